@@ -111,7 +111,7 @@ static uint32_t kind_of(const struct image_maps *m, const struct image_vma *v, c
 }
 
 /* From now on whoever opens it is held up. */
-static bool hold(struct shepherd *s, const char *path)
+static bool hold_openers(struct shepherd *s, const char *path)
 {
 	if (!s->alone->fan) {
 		int fd = fanotify_init(FAN_CLASS_CONTENT | FAN_CLOEXEC | FAN_NONBLOCK,
@@ -124,7 +124,7 @@ static bool hold(struct shepherd *s, const char *path)
 	return fanotify_mark(s->alone->fan, FAN_MARK_ADD, FAN_OPEN_PERM, AT_FDCWD, path) == 0;
 }
 
-static struct shepherd_alone_file *find(struct shepherd *s, uint32_t file)
+static struct shepherd_alone_file *find_file(struct shepherd *s, uint32_t file)
 {
 	for (size_t i = 0; i < s->alone->n; i++) {
 		if (s->alone->v[i].file == file)
@@ -140,7 +140,7 @@ static void take_back(struct shepherd *s, const struct shepherd_alone_file *f)
 
 /* Marks what may be the process's own, until the contrary is known. A segment of System V may have the same number as a
  * memfd, and a file may end within one of its mappings. */
-static void choose(struct shepherd *s)
+static void choose_files(struct shepherd *s)
 {
 	const struct image_maps *m = &s->maps;
 	size_t bytes = 0;
@@ -148,7 +148,7 @@ static void choose(struct shepherd *s)
 	for (size_t i = 0; i < 2 * m->n; i++) {
 		const struct image_vma *v = &m->v[i % m->n];
 		bool first = i < m->n;
-		struct shepherd_alone_file *f = v->file ? find(s, v->file) : NULL;
+		struct shepherd_alone_file *f = v->file ? find_file(s, v->file) : NULL;
 		struct statx st;
 		char path[80];
 		uint32_t kind;
@@ -161,7 +161,7 @@ static void choose(struct shepherd *s)
 		bytes += !first && (kind & VMA_FILED) ? v->end - v->start : 0;
 		if (!first && (!kind || bytes > ALONE_FILED_MAX)) {
 			take_back(s, f);
-		} else if (first && kind && (!(kind & VMA_FILED) || hold(s, path))) {
+		} else if (first && kind && (!(kind & VMA_FILED) || hold_openers(s, path))) {
 			s->alone->v[s->alone->n++] = (struct shepherd_alone_file){
 			    .file = v->file, .major = st.stx_dev_major, .minor = st.stx_dev_minor, .ino = st.stx_ino};
 			m->files[v->file - 1].flags = kind;
@@ -237,7 +237,7 @@ void alone_look(struct shepherd *s)
 	if (proc_read_stat(getpid(), &st) < 0 || maps_read(&s->maps, s->pid, false, NULL) < 0)
 		return;
 	s->alone->since = st.start_time;
-	choose(s);
+	choose_files(s);
 	dir = s->alone->n ? opendir("/proc") : NULL;
 	for (size_t i = 0; !dir && i < s->alone->n; i++)
 		take_back(s, &s->alone->v[i]);
@@ -366,7 +366,7 @@ int alone_written(struct shepherd *s, const uint8_t *body, size_t n)
 	return r;
 }
 
-static void answer(struct shepherd *s, int fd, bool may)
+static void answer_opener(struct shepherd *s, int fd, bool may)
 {
 	struct fanotify_response r = {.fd = fd, .response = may ? FAN_ALLOW : FAN_DENY};
 
@@ -395,7 +395,7 @@ static bool hear_questions(struct shepherd *s)
 		if (q.pid != s->pid && !s->host[0])
 			share_all(s);
 		if (q.pid == s->pid || !s->host[0] || s->alone->held_n == ARRAY_SIZE(s->alone->held)) {
-			answer(s, q.fd, q.pid == s->pid || !s->host[0]);
+			answer_opener(s, q.fd, q.pid == s->pid || !s->host[0]);
 			continue;
 		}
 		if (!s->alone->held_n)
@@ -414,7 +414,7 @@ void alone_attend(struct shepherd *s)
 		return;
 	log_warn("process %d does not come home: who opens a file that it has mapped is refused", s->pid);
 	while (s->alone->held_n)
-		answer(s, s->alone->held[--s->alone->held_n], false);
+		answer_opener(s, s->alone->held[--s->alone->held_n], false);
 }
 
 static void on_late(void *arg)

@@ -34,6 +34,7 @@
 #include "ignored_signals.h"
 #include "procfs.h"
 #include "young.h"
+#include "heartbeat.h"
 
 #include <errno.h>
 #include <string.h>
@@ -254,7 +255,7 @@ static int read_placed(void *ctx, size_t off, void *p, size_t n)
 	return tracee_read(&d->t, addr, p, n);
 }
 
-static int answer(struct shepherd *s, const struct wire_call *call, int64_t ret, struct wire_bytes segments)
+static int send_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, struct wire_bytes segments)
 {
 	struct wire_reply m = {
 	    .seq = call->seq, .tid = call->tid, .ret = ret, .home_mono_ns = clock_mono_ns(), .segments = segments};
@@ -266,10 +267,10 @@ static int answer(struct shepherd *s, const struct wire_call *call, int64_t ret,
 int call_answer(struct deputy *d, int64_t ret)
 {
 	d->call.phase = CALL_NONE;
-	return answer(d->s, &d->call.m, ret, (struct wire_bytes){0});
+	return send_reply(d->s, &d->call.m, ret, (struct wire_bytes){0});
 }
 
-static void count(struct deputy *d)
+static void count_call(struct deputy *d)
 {
 	struct shepherd *s = d->s;
 
@@ -278,7 +279,7 @@ static void count(struct deputy *d)
 	if (d->call.m.nr < ARRAY_SIZE(s->counts))
 		s->counts[d->call.m.nr].forwarded++;
 	s->status_due = true;
-	shepherd_beat_soon(s);
+	heartbeat_soon(s);
 }
 
 /* The restart block's call is taken up again instead of being made anew, so that its time goes on. */
@@ -303,7 +304,7 @@ static bool makes_thread(const struct wire_call *m)
 }
 
 /* The table's verdict, and the one call that is permitted only while the deputy has something to take up. */
-static int permitted(struct deputy *d)
+static int check_permitted(struct deputy *d)
 {
 	const struct wire_call *m = &d->call.m;
 	int r;
@@ -328,7 +329,7 @@ int call_entered(struct deputy *d)
 	return r < 0 ? r : tracee_resume(&d->t, TRACEE_TO_SYSCALL, 0);
 }
 
-static int enter(struct deputy *d)
+static int inject_call(struct deputy *d)
 {
 	struct user_regs_struct regs = d->idle_regs;
 	uint64_t deadline = clock_mono_ns() + STEP_NS;
@@ -387,7 +388,7 @@ int call_start(struct deputy *d)
 	keep_time(d);
 	d->call.resumed = take_up(d);
 	d->call.begun_ns = clock_mono_ns();
-	r = enter(d);
+	r = inject_call(d);
 	if (r <= 0)
 		return r;
 	/* It stopped: the result, or a signal, or the end of the process. */
@@ -403,7 +404,7 @@ int call_rerun(struct deputy *d)
 
 	if (d->timed.end_ns)
 		d->call.args[3] = ms_left(d->timed.end_ns);
-	r = enter(d);
+	r = inject_call(d);
 	if (r > 0)
 		d->s->stopped = d;
 	return r < 0 ? r : 0;
@@ -476,7 +477,7 @@ static bool needs_peak(const struct deputy *d)
 	       sysc_begins_program(m->nr, m->args) || (m->nr == SYS_getrusage && d->s->peak_left);
 }
 
-static int make(struct deputy *d)
+static int dispatch_call(struct deputy *d)
 {
 	const struct wire_call *m = &d->call.m;
 	struct shepherd *s = d->s;
@@ -525,22 +526,22 @@ int call_begin(struct shepherd *s, const uint8_t *body, size_t n)
 	d->call.m = m;
 	partial_forget(d);
 	if (r == 0)
-		r = permitted(d);
+		r = check_permitted(d);
 	if (r == 0 && fault_point(FAULT_SHEP_CALL) < 0)
 		deputy_lost(s, "fault point shep-call");
 	if (r < 0)
 		return r;
-	count(d);
+	count_call(d);
 	if (m.nr == SYS_rt_sigaction)
 		signals_forget_action(s, m.args[0]);
-	return make(d);
+	return dispatch_call(d);
 }
 
 int call_at_last(struct deputy *d)
 {
 	d->call.phase = CALL_NONE;
 	d->state = DEPUTY_PARKED;
-	return make(d);
+	return dispatch_call(d);
 }
 
 int call_give_back(struct deputy *d)
@@ -555,7 +556,7 @@ int call_refuse(struct shepherd *s, const uint8_t *body, size_t n)
 
 	/* A reissued call is still the one that the kernel's code belongs to. */
 	if (r == 0)
-		r = answer(s, &m, -ERESTARTNOINTR_, (struct wire_bytes){0});
+		r = send_reply(s, &m, -ERESTARTNOINTR_, (struct wire_bytes){0});
 	return r;
 }
 
@@ -604,7 +605,7 @@ int call_finish(struct deputy *d, int64_t ret)
 		return r;
 	if (r > 0)
 		reason = REASON_CALL_HOME;
-	if (reason && !s->moving)
+	if (reason && !shepherd_moves(s))
 		return call_take_home(d, reason);
 	if (reason)
 		ret = -ERESTARTNOINTR_;
@@ -623,19 +624,19 @@ int call_finish(struct deputy *d, int64_t ret)
 	} else if (may_let_signal_in(d, ret)) {
 		d->call.phase = CALL_DONE;
 		d->call.result = ret;
-		if (s->moving)
+		if (shepherd_moves(s))
 			s->lets_signal_in |= inspect_pending(d->t.pid, 0);
 		else
 			r = signals_let_in(d);
 		if (r < 0)
 			return r;
-		if (!s->moving && d->signal) {
+		if (!shepherd_moves(s) && d->signal) {
 			/* It is answered when the guest is on its way to a stop: deputy_settle(). */
 			d->state = DEPUTY_BUSY;
 			shepherd_want_home_now(s, REASON_SIGNAL);
 			return 0;
 		}
-		if (ret == -EINTR && is_timed(d->call.m.nr) && !s->moving && given == d->signals_given &&
+		if (ret == -EINTR && is_timed(d->call.m.nr) && !shepherd_moves(s) && given == d->signals_given &&
 		    ignored != d->signals_ignored) {
 			d->timed.end_ns = end_ns;
 			return call_rerun(d);
@@ -657,20 +658,20 @@ int call_finish(struct deputy *d, int64_t ret)
 		d->restart.in_scratch = !d->call.in_place && seg.len;
 		memcpy(d->restart.args, d->call.args, sizeof(d->restart.args));
 	}
-	if (s->moving && d->part.bytes)
+	if (shepherd_moves(s) && d->part.bytes)
 		ret = -ERESTARTNOINTR_;
 	if (s->trace)
 		shepherd_say_trace(d, ret);
 	r = files_offer(d, &ret);
 	if (r == 0)
-		r = answer(d->s, &d->call.m, ret, out);
+		r = send_reply(d->s, &d->call.m, ret, out);
 	if (r < 0)
 		return r;
 	d->call.phase = CALL_NONE;
 	d->state = DEPUTY_PARKED;
-	if (!s->moving && !d->park_timer)
+	if (!shepherd_moves(s) && !d->park_timer)
 		d->park_timer = loop_add_timer(s->loop, clock_mono_ns() + PARK_NS, on_park_end, d);
-	if (s->moving)
+	if (shepherd_moves(s))
 		return 0;
 	r = d->park_timer ? 0 : deputy_idle(d);
 	return r < 0 ? r : deputy_is_free(s);

@@ -19,6 +19,7 @@
 #include "signals.h"
 #include "step.h"
 #include "procfs.h"
+#include "freeze_guest.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -35,7 +36,7 @@
 #define LEAVE_NS (30 * NSEC_PER_SEC) /* each must come to run, where many do */
 
 /* Receives the image into the deputy. What it leaves to later is noted. */
-static int receive(struct shepherd *s, struct builder *b, struct buf *later, struct err *e)
+static int receive_image(struct shepherd *s, struct builder *b, struct buf *later, struct err *e)
 {
 	for (;;) {
 		struct wire_header h;
@@ -60,13 +61,13 @@ static int receive(struct shepherd *s, struct builder *b, struct buf *later, str
 	}
 }
 
-static int rebuild(struct shepherd *s, struct builder *b, struct err *e)
+static int rebuild_memory(struct shepherd *s, struct builder *b, struct err *e)
 {
 	struct buf later;
 	int r;
 
 	buf_init(&later, 0);
-	r = receive(s, b, &later, e);
+	r = receive_image(s, b, &later, e);
 	if (r == 0)
 		r = postcopy_fetch(s, &later, e);
 	buf_release(&later);
@@ -155,7 +156,7 @@ static int requeue_passed_on(struct deputy *d, struct err *e)
 	int r = 0;
 
 	for (int sig = 1; d == d->s->threads[0] && r >= 0 && sig <= SIGRTMAX; sig++) {
-		siginfo_t *sent = &d->s->passed_on[sig], waiting;
+		siginfo_t *sent = signals_passed_on(d->s, sig), waiting;
 
 		if (!sent->si_signo)
 			continue;
@@ -233,10 +234,10 @@ static int make_whole(struct shepherd *s, struct builder *b, struct err *e)
 		r = builder_init_deputy(b, main_tracee(s), &s->maps);
 	b->keeps = !s->guarded; /* whose guards would stay, too */
 	b->known = &s->own;
-	b->holds = s->postcopy.held;
-	b->room = s->precopy.kept || s->postcopy.held ? &s->precopy.room : NULL;
+	b->holds = s->postcopy->held;
+	b->room = s->precopy->kept || s->postcopy->held ? &s->precopy->room : NULL;
 	if (r == 0)
-		r = rebuild(s, b, e);
+		r = rebuild_memory(s, b, e);
 	if (r == 0)
 		r = builder_finish(b, e);
 	if (r == 0 && b->threads.n != s->threads_n)
@@ -271,14 +272,14 @@ static void stay_away(struct shepherd *s, struct builder *b, const struct err *e
 	    wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
 		deputy_lost(s, again.text);
 	(void)!shepherd_send(s);
-	s->moving = false;
+	s->state = SHEPHERD_RUNS;
 	/* Only now: a deputy that becomes idle may have a signal for the guest. */
 	if (deputy_make(s, &again) < 0)
 		deputy_lost(s, again.text);
 	precopy_forget(s);
 	maps_release(&s->own);
-	s->postcopy.changed |= s->postcopy.held;
-	s->postcopy.held = false;
+	s->postcopy->changed |= s->postcopy->held;
+	s->postcopy->held = false;
 	s->heard_ns = clock_mono_ns();
 	builder_release(b);
 	retry_later(s, e);
@@ -305,28 +306,26 @@ void shepherd_is_home(struct shepherd *s, unsigned reason, const struct err *e, 
 	shepherd_say_status(s);
 	shepherd_say_moved(s, e, freeze_ns);
 	shepherd_end(s, HELPER_END_HOME, reason, "process %d (%s) is home: %s%s%s", s->pid, s->facts.comm,
-		     reason_sentence(reason), s->home_nr ? ": " : "", s->home_nr ? sysc_name(s->home_nr) : "");
+		     reason_sentence(reason), s->wish->nr ? ": " : "", s->wish->nr ? sysc_name(s->wish->nr) : "");
 }
 
 void shepherd_come_home(struct shepherd *s, unsigned reason)
 {
 	struct err e = {0};
 
-	if (reason == REASON_SIGNAL || reason == REASON_REQUESTED)
-		s->last_home_reason = reason;
 	shepherd_missed_news(s); /* if it stays away */
-	s->postcopy.held = postcopy_hold(s);
-	if (!s->postcopy.held && maps_read(&s->own, s->pid, true, NULL) < 0)
+	s->postcopy->held = postcopy_hold(s);
+	if (!s->postcopy->held && maps_read(&s->own, s->pid, true, NULL) < 0)
 		s->own.n = 0;
 	if (shepherd_freeze_guest(s,
-				  s->postcopy.held  ? WIRE_FREEZE_HELD
-				  : s->precopy.kept ? WIRE_FREEZE_KEPT
-						    : WIRE_FREEZE,
+				  s->postcopy->held  ? WIRE_FREEZE_HELD
+				  : s->precopy->kept ? WIRE_FREEZE_KEPT
+						     : WIRE_FREEZE,
 				  &e) < 0) {
 		log_warn("process %d stays on %s: %s", s->pid, s->host, e.text);
-		if (s->postcopy.held)
+		if (s->postcopy->held)
 			precopy_forget(s);
-		s->postcopy.held = false;
+		s->postcopy->held = false;
 		shepherd_say_moved(s, &e, 0);
 		retry_later(s, &e);
 		return;
@@ -337,7 +336,6 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 void shepherd_take_home(struct shepherd *s, unsigned reason)
 {
 	struct builder *b = calloc(1, sizeof(*b));
-	struct wire_helper_move order;
 	struct err e = {0};
 	uint64_t freeze_ns;
 	int r;
@@ -366,17 +364,16 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 	if (r < 0 && r != -ESRCH)
 		deputy_lost(s, "the process cannot be let go at home");
 	freeze_ns = clock_mono_ns() - s->frozen_ns;
-	s->move_bytes = b->bytes + s->precopy.bytes;
-	if (s->precopy.kept)
+	s->move_bytes = b->bytes + s->precopy->bytes;
+	if (s->precopy->kept)
 		log_info("process %d: %.1f MB came before it stood still, %.1f MB then", s->pid,
-			 (double)s->precopy.bytes / 1e6, (double)b->bytes / 1e6);
-	if (s->postcopy.held)
+			 (double)s->precopy->bytes / 1e6, (double)b->bytes / 1e6);
+	if (s->postcopy->held)
 		log_info("process %d: home still had its memory, but for %.1f MB", s->pid, (double)b->bytes / 1e6);
 	s->cpu_us = (b->head.used.user + b->head.used.sys) / NSEC_PER_USEC;
 	s->cpu_sys_us = b->head.used.sys / NSEC_PER_USEC;
 	e.code = 0;
-	if (s->put_off.len && wire_helper_move_decode(&order, buf_head(&s->put_off), s->put_off.len) == 0 &&
-	    order.host.len)
+	if (orders_want_host(s))
 		(void)err_reason(&e, reason, -EAGAIN, "process %d had to come home first", s->pid);
 	shepherd_is_home(s, reason, &e, freeze_ns);
 }

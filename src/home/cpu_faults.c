@@ -34,7 +34,7 @@ static bool is_fault(const siginfo_t *info)
 
 /* The deputy stands. 0: handed over; 1: the kernel would end the process, or only it can write the frame. A fault
  * cannot wait: blocked, its signal has the default action. kernel/signal.c, force_sig_info_to_task(). */
-static int give(struct deputy *d, const siginfo_t *info)
+static int deliver_fault(struct deputy *d, const siginfo_t *info)
 {
 	uint64_t bit = 1ULL << (info->si_signo - 1);
 	int r = tracee_unmask(&d->t);
@@ -51,7 +51,7 @@ static int give(struct deputy *d, const siginfo_t *info)
 	d->t.sig = info->si_signo;
 	d->t.info = *info;
 	r = signals_hand_over(d);
-	d->handling.given_ns = 0; /* no flood: a program has faults only as fast as it gets on */
+	signals_do_not_count(d); /* no flood: a program has faults only as fast as it gets on */
 	return r;
 }
 
@@ -71,12 +71,12 @@ int cpu_fault_arrives(struct shepherd *s, const uint8_t *body, size_t n)
 	if (!is_fault(&info))
 		return -EPROTO;
 	/* FREEZE is on its way, or follows; or HALT, and we are asked again after SIGCONT. */
-	if (s->moving || s->head.stopped || d->t.group_stop || !signals_may_hand_over(d))
+	if (shepherd_moves(s) || s->head.stopped || d->t.group_stop || !signals_may_hand_over(d))
 		return 0;
 	r = deputy_stop(d);
 	/* One that came before it: the instruction is made again after that handler. */
 	if (r == 0 && m.signals == d->signals_given && !d->signal)
-		r = give(d, &info);
+		r = deliver_fault(d, &info);
 	if (r == 0)
 		r = signals_let_in(d);
 	if (r > 0)

@@ -4,6 +4,17 @@
  * Promise: it runs only pause() or a call of its guest, with its own signal mask; a signal that matters is never taken
  * from it without being delivered at home. Must not: have code or descriptors of ours inside.
  *
+ *            STARTED         CALL            REPLY             2 ms
+ *   NONE --------------> IDLE ------> BUSY ---------> PARKED --------> IDLE
+ *                                     | ^ ^-------------'
+ *                    we need it for a | |      CALL
+ *                    call of our own  v |
+ *                                    ASIDE
+ *
+ *   IDLE, PARKED --> STOPPED --> IDLE, at SIGCONT
+ *   any --> HELD, by a signal or a call that only home can serve --> the process comes home
+ *   at home: FINISHES --> NONE, if the move has cut a call short
+ *
  * A call is injected at a `syscall` instruction of the vdso, with its buffers in a scratch mapping. Code of ours in
  * the deputy would save two stops a call. Without it, nothing has to be hidden from close_range(), dup2() or a
  * handler, each signal is seen before it acts, and a shepherd that dies before GO leaves an untouched process.
@@ -12,15 +23,12 @@
 #include "calls.h"
 #include "exec.h"
 #include "link.h"
-#include "orders.h"
 #include "postcopy.h"
 #include "precopy.h"
 #include "partial_io.h"
 #include "signals.h"
 #include "jobctl.h"
-#include "tell.h"
 #include "threads.h"
-#include "young.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -35,12 +43,10 @@
 #include "../wire/reasons.h"
 
 #define STEP_NS (5 * NSEC_PER_SEC)
-#define END_NS (60 * NSEC_PER_SEC) /* a core dump may take its time */
-#define EXITING 4U /* PF_EXITING of the flags in /proc/PID/stat, linux/sched.h */
 #define SETTLE_NS (2 * NSEC_PER_SEC)
 #define DONTNEED_LOCKED 24 /* MADV_DONTNEED_LOCKED, Linux 5.18: as MADV_DONTNEED, also of locked memory */
 
-static int keep(struct image_maps *kept, uint64_t start, uint64_t end)
+static int keep_range(struct image_maps *kept, uint64_t start, uint64_t end)
 {
 	const struct image_vma v = {.start = start & ~(IMAGE_PAGE - 1),
 				    .end = (end + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1)};
@@ -52,22 +58,22 @@ static int keep(struct image_maps *kept, uint64_t start, uint64_t end)
 static int list_kept(const struct shepherd *s, struct image_maps *ret)
 {
 	/* ps(1) reads the arguments and the environment from the process's own stack. */
-	int r = keep(ret, s->facts.mm.arg_start, s->facts.mm.env_end);
+	int r = keep_range(ret, s->facts.mm.arg_start, s->facts.mm.env_end);
 
 	for (size_t i = 0; r == 0 && i < s->maps.n; i++) {
 		const struct image_vma *m = &s->maps.v[i];
 
 		if ((m->flags & (VMA_VDSO | VMA_VVAR | VMA_SHARED)) && !(m->flags & VMA_NAMELESS))
-			r = keep(ret, m->start, m->end);
+			r = keep_range(ret, m->start, m->end);
 	}
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
 		const struct deputy *d = s->threads[i];
 		uint64_t start, end;
 
 		if (d->scratch)
-			r = keep(ret, d->scratch, d->scratch + d->scratch_size + IMAGE_PAGE);
+			r = keep_range(ret, d->scratch, d->scratch + d->scratch_size + IMAGE_PAGE);
 		for (size_t k = 0; r == 0 && call_uses(d, k, &start, &end); k++)
-			r = keep(ret, start, end);
+			r = keep_range(ret, start, end);
 	}
 	return r;
 }
@@ -184,7 +190,7 @@ int deputy_make(struct shepherd *s, struct err *e)
 		d->scratch = 0;
 		d->scratch_size = 0;
 	}
-	if (r == 0 && !s->postcopy.kept)
+	if (r == 0 && !s->postcopy->kept)
 		r = deputy_drop_memory(s->threads[0]);
 	/* Segments and flags of a task; the rest is set for each call. */
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
@@ -245,56 +251,6 @@ int deputy_idle(struct deputy *d)
 	return deputy_pause(d);
 }
 
-/* Takes all that is left of a process that ends: the main thread's end is only told when the others' were taken. */
-static void reap(struct shepherd *s)
-{
-	uint64_t deadline = clock_mono_ns() + END_NS;
-
-	for (size_t i = s->threads_n; i-- > 0;) {
-		struct tracee *t = &s->threads[i]->t;
-
-		while (t->stop != TRACEE_ENDED) {
-			/* The end may be by the signal that it stands before. */
-			if (t->stop != TRACEE_RUNNING)
-				(void)!tracee_resume(t, TRACEE_CONT, t->stop == TRACEE_SIGNAL ? t->sig : 0);
-			if (tracee_wait(t, deadline) < 0)
-				break;
-		}
-	}
-}
-
-void deputy_lost(struct shepherd *s, const char *why)
-{
-	deputy_lost_for(s, REASON_LINK_LOST, why);
-}
-
-bool deputy_ends(const struct shepherd *s)
-{
-	struct proc_stat st;
-
-	return proc_read_stat(s->pid, &st) < 0 || st.state == 'Z' || st.state == 'X' || (st.flags & EXITING) ||
-	       inspect_pending(s->pid, SIGKILL);
-}
-
-void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why)
-{
-	if (!deputy_ends(s))
-		exec_await(s);
-	deputy_kill(s, reason, why);
-}
-
-void deputy_kill(struct shepherd *s, unsigned reason, const char *why)
-{
-	if (deputy_ends(s)) /* that we cannot go on with it is no loss of ours */
-		process_ended(s);
-	tell_lost(s, why);
-	if (main_tracee(s)->stop != TRACEE_ENDED)
-		(void)kill(s->pid, SIGKILL);
-	reap(s);
-	shepherd_end(s, HELPER_END_LOST, reason, "process %d (%s) on %s was lost and is ended by SIGKILL: %s", s->pid,
-		     s->facts.comm, s->host, why);
-}
-
 bool deputy_obeys_end(struct shepherd *s)
 {
 	uint64_t deadline = clock_mono_ns() + STEP_NS;
@@ -340,17 +296,6 @@ static void signal_given(struct deputy *d)
 	}
 	if (r < 0 && r != -ESRCH)
 		deputy_lost(s, "the deputy cannot be resumed");
-}
-
-void process_ended(struct shepherd *s)
-{
-	reap(s);
-	young_leave(s);
-	if (s->link)
-		shepherd_kill_guest(s->link);
-	postcopy_forget(s);
-	shepherd_end(s, HELPER_END_DONE, 0, "process %d (%s) has ended (status %#x)", s->pid, s->facts.comm,
-		     main_tracee(s)->status);
 }
 
 /* The call has left the kernel, with a result or with a restart code. */

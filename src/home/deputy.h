@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The original task: what it can be asked to do, and its end. */
+/* The original task: what it can be asked to do. */
 #ifndef GODWIT_HOME_DEPUTY_H
 #define GODWIT_HOME_DEPUTY_H
 
+#include "end.h"
 #include "shepherd.h"
 
 enum deputy_state {
@@ -13,6 +14,7 @@ enum deputy_state {
 	DEPUTY_ASIDE, /* its call has been interrupted for us, and is made again: call_step_aside() */
 	DEPUTY_STOPPED, /* stopped by job control: jobctl.c */
 	DEPUTY_HELD, /* held at a signal that has to be delivered at home */
+	DEPUTY_FINISHES, /* home again: it makes the rest of a call, and then goes on with image->regs; partial_io.c */
 	DEPUTY_STATE__MAX
 };
 
@@ -37,7 +39,7 @@ enum call_event {
 enum signal_phase {
 	SIGNAL_NONE,
 	SIGNAL_HELD, /* the deputy stands before it; only the kernel can begin its handler, if it has one */
-	SIGNAL_FRAMED, /* the same, but its handler can begin by a frame of ours: held_signal, and then held_mask */
+	SIGNAL_FRAMED, /* the same, but its handler can begin by a frame of ours */
 	SIGNAL_QUEUED, /* it waits in the process's own queue, blocked */
 	SIGNAL_PHASE__MAX
 };
@@ -78,18 +80,10 @@ struct deputy {
 		unsigned nr;
 		uint64_t args[6];
 	} part;
-	bool rest; /* at home it is made to the end, and then the thread goes on with: */
-	struct user_regs_struct home_regs;
 	struct buf segments, answer;
 	uint64_t scratch, scratch_size;
 	uint8_t *local; /* image of the scratch memory */
 	size_t local_size, image_size; /* room; what sysc_place() filled */
-	struct { /* the file of /proc that its call reads, if it is one that tells of the process: procfs.c */
-		bool moves; /* the read moves the position */
-		int fd;
-		uint64_t pos;
-		struct view of;
-	} view;
 	struct { /* a call with a relative time that only we know how to continue: call_continue_time() */
 		unsigned nr;
 		uint64_t end_ns; /* 0: none */
@@ -106,16 +100,11 @@ struct deputy {
 	bool unborn; /* not on the host yet: all signals are blocked */
 	uint64_t signals_given; /* handed over to its thread on the present host */
 	uint64_t signals_ignored; /* that came although nobody wants them: untraced, it would not have been woken */
-	struct { /* time that its handlers took away, since a moment: signals.c */
-		uint64_t since_ns, given_ns, sum_ns;
-		unsigned n;
-	} handling;
-	uint64_t mask_before; /* the thread's own, before the handler that was begun last */
 	int no_stack; /* the signal whose handler found no stack: a SIGSEGV at home; 0: none */
 	enum signal_phase signal;
-	siginfo_t held;
-	struct sigframe_signal held_signal;
-	uint64_t held_mask;
+	siginfo_t held; /* unless that is SIGNAL_NONE */
+	struct deputy_signals *signals; /* NULL for a young process, as `view` is */
+	struct deputy_view *view; /* procfs.c */
 };
 
 static inline struct tracee *main_tracee(struct shepherd *s)
@@ -144,15 +133,9 @@ int deputy_stop(struct deputy *d) _must_check_;
 int deputy_take_stop(struct deputy *d) _must_check_; /* the same from any stop that was not looked at */
 int deputy_idle_all(struct shepherd *s) _must_check_; /* those that stand, and have no call to finish */
 void deputy_look(struct deputy *d); /* acts on the stop that t shows */
-bool deputy_ends(const struct shepherd *s); /* somebody else has ended the process */
 /* For whoever waits for a host and lets nobody else do anything: gives the process a signal that is there and ends it,
  * whatever becomes of it on the host. False: there is none. True: it has ended, or else cannot go on any more. */
 bool deputy_obeys_end(struct shepherd *s);
-void deputy_lost(struct shepherd *s, const char *why) __attribute__((noreturn)); /* the guest is gone: SIGKILL */
-void process_ended(struct shepherd *s) __attribute__((noreturn));
-void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why) __attribute__((noreturn)); /* not the link */
-/* The same, also in the midst of execve(2). */
-void deputy_kill(struct shepherd *s, unsigned reason, const char *why) __attribute__((noreturn));
 /* Ends the call under way by interrupting it; *ret is its result or its restart code. */
 int deputy_settle(struct deputy *d, int64_t *ret, struct err *e) _must_check_;
 

@@ -13,13 +13,7 @@
  * when the old memory is gone: the kernel ends the process, and we wait for that instead of answering.
  */
 #include "exec.h"
-#include "comehome.h"
 #include "deputy.h"
-#include "link.h"
-#include "orders.h"
-#include "postcopy.h"
-#include "step.h"
-#include "young.h"
 
 #include <errno.h>
 #include <string.h>
@@ -39,29 +33,16 @@ bool exec_under_way(const struct shepherd *s)
 	       sysc_begins_program(d->call.m.nr, d->call.m.args);
 }
 
-static void begun(struct deputy *d) __attribute__((noreturn));
-static void begun(struct deputy *d)
+static void detach_new_program(struct deputy *d) __attribute__((noreturn));
+static void detach_new_program(struct deputy *d)
 {
 	struct shepherd *s = d->s;
-	unsigned nr = d->call.m.nr;
-	struct err e = {0};
 
 	d->state = DEPUTY_HELD;
 	prompt_restore(d->t.pid, &d->prompt);
 	if (fault_point(FAULT_SHEP_EXEC) < 0 || tracee_unmask(&d->t) < 0 || tracee_detach(&d->t, 0) < 0)
 		deputy_kill(s, REASON_INTERNAL, "the program that it executes cannot be let go");
-	young_leave(s);
-	shepherd_kill_guest(s->link);
-	postcopy_forget(s);
-	buf_clear(&d->answer);
-	if (s->trace)
-		shepherd_say_trace(d, 0);
-	/* As it was not answered, it has not been made for the host but has brought the process home. */
-	s->counts[nr].forwarded--;
-	shepherd_want_home(s, REASON_EXEC, nr);
-	if (s->mig)
-		(void)err_reason(&e, REASON_EXEC, -EAGAIN, "process %d has begun another program at home", s->pid);
-	shepherd_is_home(s, REASON_EXEC, &e, 0);
+	process_executed(s);
 }
 
 /* A call that fails after the kernel has taken the old memory away is followed by a SIGSEGV that ends the process:
@@ -84,7 +65,7 @@ int exec_returned(struct deputy *d, int64_t ret)
 	if (!sysc_begins_program(d->call.m.nr, d->call.m.args) || d->call.not_entered || image_is_restart(ret))
 		return 0;
 	if (ret == 0)
-		begun(d);
+		detach_new_program(d);
 	if (!has_its_memory(d))
 		process_ended(s); /* is about to: that is waited for */
 	/* A security module may forbid to a traced process what it permits otherwise. */

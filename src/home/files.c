@@ -106,10 +106,10 @@ static bool is_possible(struct shepherd *s)
 					 is_set("/proc/sys/fs/lease-break-time", KERNEL_LEAST)
 				     ? FILES_ABLE
 				     : FILES_UNABLE;
-	return s->host_files && !s->shares && !s->files->kept && s->files->able == FILES_ABLE;
+	return s->host_knows >= HOST_KNOWS_FILES && !s->shares && !s->files->kept && s->files->able == FILES_ABLE;
 }
 
-static struct shepherd_file *numbered(struct shepherd *s, uint32_t id)
+static struct shepherd_file *find_by_id(struct shepherd *s, uint32_t id)
 {
 	for (size_t i = 0; i < s->files->n; i++) {
 		if (s->files->v[i].id == id)
@@ -156,7 +156,7 @@ static int take_lease(const struct shepherd *s, const char *path, struct stat *s
 	return take_fd(&fd);
 }
 
-static bool note(struct shepherd *s, struct shepherd_file f)
+static bool add_file(struct shepherd *s, struct shepherd_file f)
 {
 	struct shepherd_file *v = reallocarray(s->files->v, s->files->n + 1, sizeof(*v));
 
@@ -190,7 +190,7 @@ static bool seems_on_host(const struct shepherd *s, const char *link)
 	char path[256] = "", part[80];
 
 	(void)snprintf(part, sizeof(part), "/mfs/.%s/", s->host);
-	return s->host_direct && readlink(link, path, sizeof(path) - 1) > 0 && strstr(path, part);
+	return s->host_knows >= HOST_KNOWS_DIRECT && readlink(link, path, sizeof(path) - 1) > 0 && strstr(path, part);
 }
 
 /* The lease is the executor's on the host, and the agent looks at it itself. */
@@ -202,7 +202,7 @@ static int lend_direct(struct shepherd *s, const struct wire_file_kept *like)
 	struct stat st;
 
 	if (same < 0 || fstat(same, &st) < 0 || !S_ISREG(st.st_mode) || ioctl(same, TICKET_IOCTL, &ticket) < 0 ||
-	    !note(s, (struct shepherd_file){.fd = (int)like->fd, .own = -1}))
+	    !add_file(s, (struct shepherd_file){.fd = (int)like->fd, .own = -1}))
 		return 0;
 	m.file = s->files->last;
 	m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
@@ -210,7 +210,7 @@ static int lend_direct(struct shepherd *s, const struct wire_file_kept *like)
 	return wire_file_direct_encode(&m, link_out(s->link));
 }
 
-static int lend(struct deputy *d, int fd, uint64_t position)
+static int lend_file(struct deputy *d, int fd, uint64_t position)
 {
 	struct shepherd *s = d->s;
 	struct wire_file_kept m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .position = position};
@@ -231,7 +231,7 @@ static int lend(struct deputy *d, int fd, uint64_t position)
 	own = take_lease(s, path, &st, &quiet);
 	if (own < 0)
 		return 0;
-	if (!note(s, (struct shepherd_file){.fd = fd, .own = own})) {
+	if (!add_file(s, (struct shepherd_file){.fd = fd, .own = own})) {
 		(void)close(own);
 		return 0;
 	}
@@ -334,7 +334,7 @@ static int offer_old(struct deputy *d, int fd)
 	if (!is_alone(s, fd) || file_read_small(path, text, sizeof(text)) < 0 ||
 	    sscanf(text, "pos: %llu", &position) != 1)
 		return 0;
-	return lend(d, fd, position);
+	return lend_file(d, fd, position);
 }
 
 /* ---- writing --------------------------------------------------------------------------------------------------- */
@@ -388,13 +388,13 @@ static int offer_ahead(struct deputy *d, int fd)
 
 	if (own < 0 || !may_be_ahead(s, own))
 		return 0;
-	if (!note(s, (struct shepherd_file){.fd = fd, .own = own, .written = true}))
+	if (!add_file(s, (struct shepherd_file){.fd = fd, .own = own, .written = true}))
 		return 0;
 	(void)take_fd(&own);
 	return wire_file_ahead_encode(&m, link_out(s->link));
 }
 
-static void failed(struct shepherd *s, struct shepherd_file *f, int error)
+static void note_write_error(struct shepherd *s, struct shepherd_file *f, int error)
 {
 	struct shepherd_failed *v = reallocarray(s->files->failed, s->files->failed_n + 1, sizeof(*v));
 
@@ -453,7 +453,7 @@ static void on_silence(void *arg)
 		s->files->late = loop_add_timer(s->loop, next + SILENT_NS, on_silence, s);
 }
 
-static int recall(struct shepherd *s, struct shepherd_file *f)
+static int recall_file(struct shepherd *s, struct shepherd_file *f)
 {
 	f->recalled_ns = clock_mono_ns();
 	if (!f->written && !s->files->late)
@@ -482,7 +482,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	struct shepherd_file *f;
 	int r = wire_file_write_decode(&m, body, n);
 
-	f = r < 0 ? NULL : numbered(s, m.file);
+	f = r < 0 ? NULL : find_by_id(s, m.file);
 	if (!f || !f->written)
 		return -EPROTO;
 	s->bytes_in += m.content.len;
@@ -496,11 +496,11 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	}
 	if (r < 0) {
 		(void)close(f->own);
-		failed(s, f, r);
+		note_write_error(s, f, r);
 	}
 	if (r == 0 || f->recalled_ns)
 		return 0;
-	r = recall(s, f);
+	r = recall_file(s, f);
 	return r < 0 ? r : shepherd_send(s);
 }
 
@@ -514,7 +514,7 @@ int files_offer(struct deputy *d, int64_t *ret)
 
 		*ret = error ? error : *ret;
 	}
-	if (*ret < 0 || d->s->moving || !is_possible(d->s))
+	if (*ret < 0 || shepherd_moves(d->s) || !is_possible(d->s))
 		return 0;
 	switch (d->call.m.nr) {
 	case SYS_openat:
@@ -535,7 +535,7 @@ int files_offer(struct deputy *d, int64_t *ret)
 		return 0;
 	}
 	d->s->files->uses[(unsigned)*ret % ARRAY_SIZE(d->s->files->uses)].enough = 0; /* another file */
-	return flags & (O_ACCMODE | O_PATH | O_DIRECT | O_DIRECTORY) ? 0 : lend(d, (int)*ret, 0);
+	return flags & (O_ACCMODE | O_PATH | O_DIRECT | O_DIRECTORY) ? 0 : lend_file(d, (int)*ret, 0);
 }
 
 /* ---- what the host says ---------------------------------------------------------------------------------------- */
@@ -550,7 +550,7 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 
 	if (r < 0 || m.bytes > sizeof(s->page_buffer))
 		return -EPROTO;
-	f = numbered(s, m.file);
+	f = find_by_id(s, m.file);
 	if (!f || f->own < 0) /* it has been told, or will see that its term is over */
 		return 0;
 	got = pread(f->own, s->page_buffer, m.bytes, (off_t)m.at);
@@ -575,7 +575,7 @@ int file_given_back(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_file_back m;
 	int r = wire_file_back_decode(&m, body, n);
 
-	f = r < 0 ? NULL : numbered(s, m.file);
+	f = r < 0 ? NULL : find_by_id(s, m.file);
 	if (!f)
 		return -EPROTO;
 	if (m.moved)
@@ -605,7 +605,7 @@ int file_closed(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_file_closed m;
 	int r = wire_file_closed_decode(&m, body, n), *v;
 
-	f = r < 0 ? NULL : numbered(s, m.file);
+	f = r < 0 ? NULL : find_by_id(s, m.file);
 	if (!f)
 		return -EPROTO;
 	v = reallocarray(s->files->closed, s->files->closed_n + 1, sizeof(*v));
@@ -640,7 +640,7 @@ int files_close_soon(struct shepherd *s)
 	struct deputy *d;
 	int r;
 
-	if (!s->files->closed_n || s->moving)
+	if (!s->files->closed_n || shepherd_moves(s))
 		return 0;
 	d = deputy_borrow(s, &r);
 	if (d)
@@ -668,7 +668,7 @@ int files_allow(struct shepherd *s, bool allowed)
 	if (allowed)
 		return 0;
 	for (size_t i = 0; s->link && r == 0 && i < s->files->n; i++)
-		r = s->files->v[i].recalled_ns ? 0 : recall(s, &s->files->v[i]);
+		r = s->files->v[i].recalled_ns ? 0 : recall_file(s, &s->files->v[i]);
 	return r < 0 || !s->link ? r : shepherd_send(s);
 }
 
@@ -680,7 +680,7 @@ void files_broken(struct shepherd *s)
 		struct shepherd_file *f = &s->files->v[i];
 
 		if (f->own >= 0 && !f->written && !f->recalled_ns && fcntl(f->own, F_GETLEASE) != F_RDLCK)
-			any |= recall(s, f) == 0;
+			any |= recall_file(s, f) == 0;
 	}
 	if (any)
 		(void)!shepherd_send(s);

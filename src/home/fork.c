@@ -20,6 +20,9 @@
 #include "step.h"
 #include "threads.h"
 #include "young.h"
+#include "postcopy.h"
+#include "retry.h"
+#include "heartbeat.h"
 
 #include <errno.h>
 #include <linux/sched.h>
@@ -84,12 +87,12 @@ static int let_go(struct shepherd *s)
 
 static int link_up(struct shepherd *s, struct err *e)
 {
-	const struct wire_helper_move order = {.mig = s->birth.mig,
+	const struct wire_helper_move order = {.mig = s->birth->mig,
 					       .host = wire_str(s->host),
 					       .address = wire_str(s->address),
 					       .port = s->port,
-					       .link_id = s->birth.link_id,
-					       .psk = {s->birth.psk, sizeof(s->birth.psk)}};
+					       .link_id = s->birth->link_id,
+					       .psk = {s->birth->psk, sizeof(s->birth->psk)}};
 	uint64_t deadline = clock_mono_ns() + LINK_NS;
 	int r;
 
@@ -112,7 +115,7 @@ static void on_word(void *arg, int fd, uint32_t events)
 	(void)events;
 	if (recv(fd, &error, sizeof(error), MSG_DONTWAIT) != sizeof(error))
 		deputy_lost(s, "its maker was lost in the midst of its birth");
-	loop_remove(s->birth.watch);
+	loop_remove(s->birth->watch);
 	(void)close(fd);
 	if (error) {
 		(void)kill(s->pid, SIGKILL);
@@ -132,24 +135,24 @@ static void forget_maker(struct shepherd *s)
 	while (s->children)
 		fork_forget(s, &s->children);
 	link_forget(take_ptr(s->link));
-	s->link_watch = s->helper_watch = NULL;
+	s->link_watch = NULL;
 	s->news = NEWS_NONE;
-	(void)close(s->helper);
-	s->helper = -1;
-	shepherd_beat_forget(s);
+	orders_forget(s);
+	heartbeat_forget(s);
 	loop_free(s->loop);
 	s->loop = NULL;
-	s->precopy.late = NULL;
+	s->precopy->late = NULL;
 	memset(s->counts, 0, sizeof(s->counts));
-	memset(s->actions, 0, sizeof(s->actions)); /* it may have been made without */
-	memset(&s->retry, 0, sizeof(s->retry));
+	signals_forget_actions(s); /* it may have been made without */
+	*s->retry = (struct retry){0};
+	*s->wish = (struct wish){0};
+	end_forget(s);
 	files_forget(s);
-	s->postcopy.drop |= s->precopy.kept;
+	s->postcopy->drop |= s->precopy->kept;
 	precopy_forget(s);
-	buf_clear(&s->put_off);
-	s->calls = s->bytes_in = s->bytes_out = s->rss = s->peak = s->cpu_us = s->cpu_sys_us = s->mig = 0;
-	s->moving = s->want_home = s->lets_signal_in = s->trace = s->status_due = false;
-	s->last_home_reason = 0;
+	s->calls = s->bytes_in = s->bytes_out = s->rss = s->peak = s->cpu_us = s->cpu_sys_us = 0;
+	s->state = SHEPHERD_RUNS;
+	s->lets_signal_in = s->trace = s->status_due = false;
 	s->head.used = (struct image_cpu){0};
 	s->head.stopped = false;
 }
@@ -161,7 +164,7 @@ struct place {
 };
 
 /* All that we know of the process is right for its child, too, but for what is a process's own. */
-static int adopt(struct shepherd *s, const struct tracee *t, const struct place *at)
+static int adopt_child(struct shepherd *s, const struct tracee *t, const struct place *at)
 {
 	struct proc_stat st;
 	struct deputy *d;
@@ -186,9 +189,10 @@ static int adopt(struct shepherd *s, const struct tracee *t, const struct place 
 	return deputy_idle(d);
 }
 
-static void become(struct shepherd *s, const struct place *at, bool shares, const struct tracee *t, int fd, int helper)
-    __attribute__((noreturn));
-static void become(struct shepherd *s, const struct place *at, bool shares, const struct tracee *t, int fd, int helper)
+static void become_child_shepherd(struct shepherd *s, const struct place *at, bool shares, const struct tracee *t,
+				  int fd, int helper) __attribute__((noreturn));
+static void become_child_shepherd(struct shepherd *s, const struct place *at, bool shares, const struct tracee *t,
+				  int fd, int helper)
 {
 	int r;
 
@@ -198,22 +202,21 @@ static void become(struct shepherd *s, const struct place *at, bool shares, cons
 	if (r == 0)
 		r = shepherd_begin(s);
 	if (r == 0)
-		r = adopt(s, t, at);
+		r = adopt_child(s, t, at);
 	if (r == 0)
 		r = shepherd_greet(s, helper);
 	if (r == 0 && leases_inherit(s) < 0)
 		shepherd_want_home(s, REASON_SHARED_MEMORY, 0);
 	if (r == 0) {
-		s->birth.watch = loop_add_fd(s->loop, fd, EPOLLIN, on_word, s);
-		r = s->birth.watch ? 0 : -ENOMEM;
+		s->birth->watch = loop_add_fd(s->loop, fd, EPOLLIN, on_word, s);
+		r = s->birth->watch ? 0 : -ENOMEM;
 	}
 	if (r < 0) {
 		(void)kill(t->pid, SIGKILL);
 		log_error("process %d has no shepherd: %s", t->pid, strerror(-r));
 		_exit(1);
 	}
-	(void)loop_run(s->loop);
-	_exit(0);
+	shepherd_unwind(); /* else each generation would stand on the stack of all earlier ones */
 }
 
 /* ---- the old one ---------------------------------------------------------------------------------------------- */
@@ -224,9 +227,9 @@ static int say_forked(struct deputy *d, pid_t pid)
 	struct wire_forked m = {.seq = d->call.m.seq,
 				.tid = d->t.pid,
 				.pid = pid,
-				.mig = s->birth.mig,
-				.link_id = s->birth.link_id,
-				.psk = {s->birth.psk, sizeof(s->birth.psk)}};
+				.mig = s->birth->mig,
+				.link_id = s->birth->link_id,
+				.psk = {s->birth->psk, sizeof(s->birth->psk)}};
 	int r = wire_forked_encode(&m, link_out(s->link));
 
 	return r < 0 ? r : shepherd_send(s);
@@ -273,7 +276,7 @@ int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct she
 	struct err e = {0};
 	int r;
 
-	if (getrandom(&s->birth, offsetof(struct shepherd_birth, watch), 0) != offsetof(struct shepherd_birth, watch))
+	if (getrandom(s->birth, offsetof(struct birth, watch), 0) != offsetof(struct birth, watch))
 		return -EIO;
 	r = handover_fork(&t, &h, &e);
 	if (r < 0) {
@@ -281,10 +284,10 @@ int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct she
 		return r;
 	}
 	if (h.new_process)
-		become(s, &at, shares, &t, h.fd, h.daemon);
+		become_child_shepherd(s, &at, shares, &t, h.fd, h.daemon);
 	*child = t;
 	c->fd = h.fd;
-	return handover_introduce(&h, s->helper, 0, 0);
+	return handover_introduce(&h, orders_connection(s), 0, 0);
 }
 
 /* The parent must not notice: it neither has a dead child nor was told of one. The deputy stands, all is blocked. */
@@ -330,7 +333,7 @@ int fork_process(struct deputy *d)
 	int64_t pid = 0;
 	int r;
 
-	if (s->helper < 0 || !s->address[0])
+	if (orders_connection(s) < 0 || !s->address[0])
 		return call_take_home(d, REASON_FORK);
 	c = calloc(1, sizeof(*c));
 	if (!c)
@@ -399,7 +402,7 @@ int fork_end(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r == 0)
 		r = take_back(d, c);
 	fork_forget(s, p);
-	return r < 0 || s->moving ? r : deputy_idle(d);
+	return r < 0 || shepherd_moves(s) ? r : deputy_idle(d);
 }
 
 int fork_released(struct shepherd *s, const uint8_t *body, size_t n)

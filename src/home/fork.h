@@ -4,6 +4,14 @@
 #define GODWIT_HOME_FORK_H
 
 #include "shepherd.h"
+#include "signals.h"
+
+/* The link of the last child that got a shepherd, or our own as such a one. */
+struct birth {
+	uint64_t mig, link_id; /* random, as the key is */
+	uint8_t psk[32];
+	struct loop_watch *watch; /* for our maker's word that the host has the process */
+};
 
 /* A child that is being born, is young, or still has its maker's memory. */
 struct shepherd_child {
@@ -21,7 +29,7 @@ struct shepherd_child {
 struct shepherd_child **fork_child(struct shepherd *s, int64_t pid); /* its place in the list, which may be empty */
 void fork_forget(struct shepherd *s, struct shepherd_child **p);
 /* Gives the child, which stands with all its signals blocked, a shepherd of its own. *of: whose scratch memory and idle
- * registers it has. What its link needs is in s->birth. Returns in the old one only; -errno: it is as it was, or has
+ * registers it has. What its link needs is in s->birth-> Returns in the old one only; -errno: it is as it was, or has
  * been killed. */
 int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct shepherd_child *c) _must_check_;
 

@@ -171,7 +171,7 @@ static int stop_all(struct shepherd *s, uint64_t deadline, struct err *e)
 }
 
 /* One thread, to a stop with no signal under way. */
-static int rest(struct deputy *d, uint64_t deadline, struct err *e)
+static int stop_thread(struct deputy *d, uint64_t deadline, struct err *e)
 {
 	struct shepherd *s = d->s;
 	int r;
@@ -214,7 +214,7 @@ static int rest(struct deputy *d, uint64_t deadline, struct err *e)
  * met there once in some twenty stops. (Single steps would lead it out as well, but for each the kernel switches twice
  * between it and us; and in a virtual machine the clock's numbers may change at each, which has the function begin
  * anew.) */
-static int stand(struct deputy *d, uint64_t deadline, struct err *e)
+static int settle_thread(struct deputy *d, uint64_t deadline, struct err *e)
 {
 	struct shepherd *s = d->s;
 	const uint64_t until = clock_mono_ns() + CLOCK_NS;
@@ -222,7 +222,7 @@ static int stand(struct deputy *d, uint64_t deadline, struct err *e)
 	int r;
 
 	for (;;) {
-		r = rest(d, deadline, e);
+		r = stop_thread(d, deadline, e);
 		if (r < 0 || d->t.stop == TRACEE_GROUP)
 			return r;
 		r = tracee_get_regs(&d->t, &regs);
@@ -250,7 +250,7 @@ int freeze_process(struct shepherd *s, struct err *e)
 	r = stop_all(s, deadline, e);
 	/* A thread that is let run for its signal may make another. */
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
-		r = stand(s->threads[i], deadline, e);
+		r = settle_thread(s->threads[i], deadline, e);
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
 		if (s->threads[i]->t.stop == TRACEE_GROUP && s->threads[0]->t.stop != TRACEE_GROUP)
 			r = err_reason(e, REASON_BUSY, -EAGAIN, "process %d is just being stopped", s->pid);
@@ -271,7 +271,7 @@ int freeze_outside_vdso(struct shepherd *s, struct err *e)
 		    REG_IP(&regs) >= s->maps.vdso_end)
 			continue;
 		went_on = 1;
-		r = d->t.stop != TRACEE_GROUP ? stand(d, deadline, e)
+		r = d->t.stop != TRACEE_GROUP ? settle_thread(d, deadline, e)
 					      : err_reason(e, REASON_BUSY, -EAGAIN,
 							   "process %d was stopped while it reads the clock", s->pid);
 	}
@@ -356,7 +356,7 @@ void freeze_give_back(struct shepherd *s)
 		partial_for_home(d, &regs);
 		if (r == 0 && d->t.stop != TRACEE_RUNNING)
 			r = freeze_leave(d, &regs, deadline);
-		rest |= d->rest;
+		rest |= d->state == DEPUTY_FINISHES;
 		if (r < 0)
 			log_warn("thread %d of process %d could not be let go in order", d->t.pid, s->pid);
 	}
@@ -367,7 +367,7 @@ void freeze_give_back(struct shepherd *s)
 
 /* What only the process itself can be asked for, by a call of (a0, address, size). The answer goes below the thread's
  * stack pointer, beyond the red zone, and what was there is put back. */
-static int ask(struct deputy *d, unsigned nr, uint64_t a0, uint64_t answer[4], int64_t *ret, struct err *e)
+static int query_process(struct deputy *d, unsigned nr, uint64_t a0, uint64_t answer[4], int64_t *ret, struct err *e)
 {
 	uint64_t at = (REG_SP(&d->image->regs) - 512) & ~15ULL, saved[4];
 	int r = tracee_read(&d->t, at, saved, sizeof(saved));
@@ -405,7 +405,7 @@ static int ask_process(struct shepherd *s, struct err *e)
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(asks); i++) {
 		int64_t v = 0;
 
-		r = ask(s->threads[0], asks[i].nr, asks[i].which, answer, &v, e);
+		r = query_process(s->threads[0], asks[i].nr, asks[i].which, answer, &v, e);
 		/* struct itimerval: interval, then the time that is left; modify_ldt: bytes of the table. */
 		if (r == 0 && (asks[i].nr == SYS_getitimer ? v == 0 && (answer[2] || answer[3]) : v > 0))
 			r = err_reason(e, asks[i].reason, -EBUSY, "process %d (%s) stays home: it has %s", s->pid,
@@ -419,7 +419,7 @@ static int ask_tid_address(struct deputy *d, struct err *e)
 {
 	uint64_t answer[4];
 	int64_t v;
-	int r = ask(d, SYS_prctl, PR_GET_TID_ADDRESS, answer, &v, e);
+	int r = query_process(d, SYS_prctl, PR_GET_TID_ADDRESS, answer, &v, e);
 
 	if (r < 0 || v < 0)
 		return err_set(e, r < 0 ? r : -ENOTSUP, "thread %d of process %d cannot say its tid address", d->t.pid,
@@ -464,7 +464,7 @@ static int take_thread(struct deputy *d, struct err *e)
 
 /* While registers of ours are in place, the process must not go on with them if we are killed: rather it ends, too.
  * tracee_settle() undoes it. */
-static int hold(struct shepherd *s)
+static int set_exitkill(struct shepherd *s)
 {
 	int r = 0;
 
@@ -483,7 +483,7 @@ int freeze_take(struct shepherd *s, struct err *e)
 	jobctl_begin(s, t->stop == TRACEE_GROUP);
 	r = tracee_find_syscall(t, s->maps.vdso_start, s->maps.vdso_end);
 	if (r == 0)
-		r = hold(s);
+		r = set_exitkill(s);
 	if (r < 0)
 		return err_reason(e, REASON_NO_VDSO, r, "the vdso of process %d has no system call", s->pid);
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)

@@ -15,24 +15,39 @@
 #define BIT(sig) (1ULL << ((sig)-1))
 #define IGNORED_BY_DEFAULT (BIT(SIGCHLD) | BIT(SIGURG) | BIT(SIGWINCH)) /* signal(7) */
 
-static int find(struct shepherd *s, pid_t tid)
+struct ignored {
+	bool known;
+	uint64_t set;
+};
+
+struct ignored *ignored_new(void)
+{
+	return calloc(1, sizeof(struct ignored));
+}
+
+void ignored_forget(struct shepherd *s)
+{
+	s->ignored->known = false;
+}
+
+static int load_ignored_set(struct shepherd *s, pid_t tid)
 {
 	struct inspect now;
-	int r = s->unwanted.known ? 0 : inspect_signals(tid, &now);
+	int r = s->ignored->known ? 0 : inspect_signals(tid, &now);
 
-	if (r < 0 || s->unwanted.known)
+	if (r < 0 || s->ignored->known)
 		return r;
-	s->unwanted.set = (now.sig_ignored | (IGNORED_BY_DEFAULT & ~now.sig_caught)) &
+	s->ignored->set = (now.sig_ignored | (IGNORED_BY_DEFAULT & ~now.sig_caught)) &
 			  ~(BIT(SIGCONT) | BIT(SIGKILL) | BIT(SIGSTOP));
-	s->unwanted.known = true;
+	s->ignored->known = true;
 	return 0;
 }
 
 int ignored_block(struct deputy *d)
 {
-	int r = find(d->s, d->t.pid);
+	int r = load_ignored_set(d->s, d->t.pid);
 
-	return r < 0 ? r : tracee_mask_more(&d->t, d->s->unwanted.set);
+	return r < 0 ? r : tracee_mask_more(&d->t, d->s->ignored->set);
 }
 
 /* What is neither blocked nor wanted would have been dropped instead of waited for. */
@@ -63,18 +78,18 @@ int ignored_waiting(struct deputy *d)
 	struct inspect now;
 	uint64_t open;
 
-	if (find(d->s, d->t.pid) < 0 || inspect_signals(d->t.pid, &now) < 0)
+	if (load_ignored_set(d->s, d->t.pid) < 0 || inspect_signals(d->t.pid, &now) < 0)
 		return -1;
 	open = now.sig_waiting & ~now.sig_blocked;
-	return open & ~d->s->unwanted.set ? -1 : open != 0;
+	return open & ~d->s->ignored->set ? -1 : open != 0;
 }
 
 bool ignored_came(struct deputy *d, int sig)
 {
 	struct inspect now;
 
-	return find(d->s, d->t.pid) == 0 && inspect_signals(d->t.pid, &now) == 0 &&
-	       (d->s->unwanted.set & ~now.sig_blocked & BIT(sig));
+	return load_ignored_set(d->s, d->t.pid) == 0 && inspect_signals(d->t.pid, &now) == 0 &&
+	       (d->s->ignored->set & ~now.sig_blocked & BIT(sig));
 }
 
 int ignored_changed(struct deputy *by)
@@ -83,7 +98,7 @@ int ignored_changed(struct deputy *by)
 	uint64_t sig = by->call.m.args[0];
 	int r = 0;
 
-	s->unwanted.known = false;
+	ignored_forget(s);
 	for (size_t i = 0; r == 0 && sig && sig < _NSIG && i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
 

@@ -5,6 +5,8 @@
 
 #include "shepherd.h"
 
+struct ignored *ignored_new(void); /* NULL: out of memory */
+void ignored_forget(struct shepherd *s); /* which they are may have changed */
 int ignored_enter(struct deputy *d) _must_check_; /* the deputy stands at the entry of its call */
 int ignored_block(struct deputy *d) _must_check_; /* any traced thread, before a call */
 /* What waits for the thread, which stands: 0 nothing, 1 only such signals, -1 others. */

@@ -29,6 +29,7 @@
 #include "deputy.h"
 #include "link.h"
 #include "signals.h"
+#include "heartbeat.h"
 
 #include "../base/clock.h"
 #include "../base/fault.h"
@@ -44,7 +45,7 @@ int jobctl_tell_again(struct shepherd *s)
 }
 
 /* A thread in a call takes what has waited before the call returns, and does not make a step until then. */
-static bool stands(const struct deputy *d)
+static bool is_stopped(const struct deputy *d)
 {
 	return d->t.group_stop || (d->stood && d->state != DEPUTY_BUSY);
 }
@@ -54,7 +55,7 @@ void jobctl_begin(struct shepherd *s, bool stopped)
 	s->head.stopped = stopped;
 	for (size_t i = 0; i < s->threads_n; i++) {
 		s->threads[i]->stood = stopped;
-		s->threads[i]->handling.given_ns = 0; /* the time of a stop is not a handler's */
+		signals_do_not_count(s->threads[i]); /* the time of a stop is not a handler's */
 	}
 }
 
@@ -75,9 +76,9 @@ int jobctl_tell(struct shepherd *s)
 	bool stopped = false;
 
 	for (size_t i = 0; !stopped && i < s->threads_n; i++)
-		stopped = stands(s->threads[i]);
+		stopped = is_stopped(s->threads[i]);
 	/* A process that is being born tells its host once it has a link, by its first way into pause(). */
-	if (s->head.stopped == stopped || !s->link || (s->moving && !stopped))
+	if (s->head.stopped == stopped || !s->link || (shepherd_moves(s) && !stopped))
 		return 0;
 	if (fault_point(FAULT_SHEP_HALT) < 0)
 		deputy_lost(s, "fault point shep-halt");
@@ -85,7 +86,7 @@ int jobctl_tell(struct shepherd *s)
 	if (stopped)
 		wake_idle(s);
 	s->status_due = true;
-	shepherd_beat_soon(s);
+	heartbeat_soon(s);
 	return jobctl_tell_again(s);
 }
 
@@ -126,7 +127,7 @@ int jobctl_wait(struct deputy *d)
 		return d->s->head.stopped ? jobctl_tell(d->s) : 0;
 	if (d->t.group_stop && d->t.stop != TRACEE_GROUP)
 		r = ask_anew(d);
-	if (r == 0 && !d->t.group_stop && !d->s->moving)
+	if (r == 0 && !d->t.group_stop && !shepherd_moves(d->s))
 		r = take_waiting(d);
 	/* It may have been stopped once more meanwhile. */
 	if (r == 0 && d->t.group_stop && d->t.stop != TRACEE_GROUP)

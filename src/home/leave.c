@@ -19,6 +19,7 @@
 #include "orders.h"
 #include "postcopy.h"
 #include "procfs.h"
+#include "heartbeat.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -64,7 +65,7 @@ static int send_preamble(int fd, uint64_t id, struct err *e)
 	return 0;
 }
 
-static bool has(const struct shepherd *s, uint32_t flag)
+static bool has_mapping(const struct shepherd *s, uint32_t flag)
 {
 	for (size_t i = 0; i < s->maps.n; i++) {
 		if (s->maps.v[i].flags & flag)
@@ -78,15 +79,27 @@ static bool has(const struct shepherd *s, uint32_t flag)
  * xlayout. */
 static int host_may_have(const struct shepherd *s, struct err *e)
 {
-	const char *what = s->guarded             ? "guards pages by MADV_GUARD_INSTALL"
-			   : has(s, VMA_LOCKED)   ? "has locked memory"
-			   : has(s, VMA_NAMELESS) ? "has shared memory"
-						  : NULL;
+	const char *what = s->guarded                     ? "guards pages by MADV_GUARD_INSTALL"
+			   : has_mapping(s, VMA_LOCKED)   ? "has locked memory"
+			   : has_mapping(s, VMA_NAMELESS) ? "has shared memory"
+							  : NULL;
 
-	if (s->host_guards || !what)
+	if (s->host_knows >= HOST_KNOWS_GUARDS || !what)
 		return 0;
 	return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT,
 			  "process %d %s, which the version of Godwit there does not know", s->pid, what);
+}
+
+/* An agent says it by the length of its xlayout, and by a byte behind that. */
+static enum host_knows knowledge_of(const struct wire_link_hello *m)
+{
+	uint8_t bits = m->xlayout.len > sizeof(struct cpu_layout) ? m->xlayout.data[sizeof(struct cpu_layout)] : 0;
+
+	if (!m->xlayout.len)
+		return HOST_KNOWS_BASICS;
+	if (!(bits & LINK_KNOWS_FILES))
+		return HOST_KNOWS_GUARDS;
+	return bits & LINK_KNOWS_DIRECT ? HOST_KNOWS_DIRECT : HOST_KNOWS_FILES;
 }
 
 static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, struct err *e)
@@ -113,11 +126,10 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, s
 	if (theirs.protocol != WIRE_PROTOCOL)
 		return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT, "the agent speaks protocol %u, we speak %u",
 				  theirs.protocol, WIRE_PROTOCOL);
-	s->host_guards = theirs.xlayout.len > 0;
-	s->host_files = theirs.xlayout.len > sizeof(here) && (theirs.xlayout.data[sizeof(here)] & LINK_KNOWS_FILES);
-	s->host_direct = s->host_files && (theirs.xlayout.data[sizeof(here)] & LINK_KNOWS_DIRECT);
-	if (shepherd_say_patience(s, link) < 0 ||
-	    (s->host_guards && wire_link_lasts_encode(&(struct wire_link_lasts){0}, link_out(link)) < 0))
+	s->host_knows = knowledge_of(&theirs);
+	if (heartbeat_say_patience(s, link) < 0 ||
+	    (s->host_knows >= HOST_KNOWS_GUARDS &&
+	     wire_link_lasts_encode(&(struct wire_link_lasts){0}, link_out(link)) < 0))
 		return err_set(e, -ENOMEM, "out of memory");
 	return host_may_have(s, e);
 }
@@ -157,7 +169,7 @@ int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order,
 }
 
 /* The first reason becomes the error; the list goes along in HELPER_MOVED. */
-static int refuse(struct shepherd *s, struct err *e)
+static int refuse_if_confined(struct shepherd *s, struct err *e)
 {
 	const struct inspect_reason *why = s->facts.reasons;
 
@@ -198,7 +210,7 @@ static int inspect_frozen(struct shepherd *s, struct err *e)
 		if (s->facts.reasons[i].reason == REASON_TRACED)
 			s->facts.reasons[i--] = s->facts.reasons[--s->facts.n];
 	}
-	return r < 0 ? r : refuse(s, e);
+	return r < 0 ? r : refuse_if_confined(s, e);
 }
 
 static void fill_head(struct shepherd *s, struct image_head *h)
@@ -283,11 +295,11 @@ static int open_pagemap(struct shepherd *s, struct err *e)
 }
 
 /* The process still runs; what the host can do for it now, it need not do during the freeze. */
-static int announce(struct shepherd *s, struct link *link, struct err *e)
+static int announce_memory(struct shepherd *s, struct link *link, struct err *e)
 {
 	_cleanup_close_ int pagemap = open_pagemap(s, e);
 	struct tracee t;
-	struct capture c = {.t = &t, .maps = &s->maps, .pagemap_fd = pagemap, .postcopy = s->postcopy.wanted};
+	struct capture c = {.t = &t, .maps = &s->maps, .pagemap_fd = pagemap, .postcopy = s->postcopy->wanted};
 	int r;
 
 	tracee_init(&t, s->pid);
@@ -306,7 +318,7 @@ static int send_process(struct shepherd *s, struct link *link, struct err *e)
 			    .maps = &s->maps,
 			    .pagemap_fd = pagemap,
 			    .send_vdso = true,
-			    .postcopy = s->postcopy.wanted};
+			    .postcopy = s->postcopy->wanted};
 	struct image_threads threads;
 	int r;
 
@@ -325,8 +337,8 @@ static int send_process(struct shepherd *s, struct link *link, struct err *e)
 	s->move_bytes = c.bytes;
 	if (r == 0 && c.left) {
 		s->move_bytes = s->rss = s->facts.dirty_bytes;
-		s->postcopy.kept = true;
-		s->postcopy.pagemap = take_fd(&pagemap);
+		s->postcopy->kept = true;
+		s->postcopy->pagemap = take_fd(&pagemap);
 	}
 	if (e && !e->reason && (r == -ECONNRESET || r == -EPIPE))
 		e->reason = REASON_LINK_LOST;
@@ -408,10 +420,10 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 	int r = order->dry_run ? inspect_process(s->pid, &s->facts, &s->maps, e) : inspect_to_leave(s, e);
 
 	if (r == 0)
-		r = refuse(s, e);
+		r = refuse_if_confined(s, e);
 	if (r < 0 || order->dry_run)
 		return r;
-	s->postcopy.wanted = s->facts.dirty_bytes >= CAPTURE_BIG_BYTES;
+	s->postcopy->wanted = s->facts.dirty_bytes >= CAPTURE_BIG_BYTES;
 	s->guarded = false;
 	r = leases_take_all(s, e);
 	if (r == 0)
@@ -419,7 +431,7 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 	if (r == 0 && fault_point(FAULT_SHEP_CONNECTED) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-connected");
 	if (r == 0)
-		r = announce(s, link, e);
+		r = announce_memory(s, link, e);
 	if (r == 0 && fault_point(FAULT_SHEP_AHEAD) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-ahead");
 	if (r < 0)

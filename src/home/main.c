@@ -8,15 +8,23 @@
 #include "alone.h"
 #include "files.h"
 #include "leases.h"
-#include "link.h"
 #include "orders.h"
 #include "procfs.h"
 #include "step.h"
+#include "end.h"
+#include "fork.h"
+#include "heartbeat.h"
+#include "ignored_signals.h"
+#include "postcopy.h"
+#include "precopy.h"
+#include "retry.h"
+#include "signals.h"
 
 #include <cap-ng.h>
 #include <errno.h>
 #include <getopt.h>
 #include <grp.h>
+#include <setjmp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -96,19 +104,34 @@ int shepherd_begin(struct shepherd *s)
 
 static bool make_parts(struct shepherd *s)
 {
-	s->alone = alone_new();
-	s->beat = beat_new();
-	s->files = files_new();
-	s->leases = leases_new();
-	s->procfs = procfs_new();
-	return s->alone && s->beat && s->files && s->leases && s->procfs;
+	return (s->alone = alone_new()) && (s->birth = calloc(1, sizeof(*s->birth))) && (s->ending = end_new()) &&
+	       (s->files = files_new()) && (s->heartbeat = heartbeat_new()) && (s->ignored = ignored_new()) &&
+	       (s->leases = leases_new()) && (s->orders = orders_new()) &&
+	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
+	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) &&
+	       (s->signals = signals_new()) && (s->wish = calloc(1, sizeof(*s->wish)));
+}
+
+static jmp_buf outermost;
+
+void shepherd_unwind(void)
+{
+	longjmp(outermost, 1);
+}
+
+static int run_shepherd(struct shepherd *s)
+{
+	(void)setjmp(outermost);
+	if (s->state == SHEPHERD_ENDS)
+		end_run(s);
+	return loop_run(s->loop) < 0;
 }
 
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
 	    {"run", required_argument, NULL, 'r'}, {"pid", required_argument, NULL, 'p'}, {0}};
-	static struct shepherd s = {.helper = -1, .run_dir = "/run/godwit"};
+	static struct shepherd s = {.run_dir = "/run/godwit"};
 	struct proc_stat st;
 	int opt, r;
 
@@ -132,7 +155,6 @@ int main(int argc, char **argv)
 	}
 	s.start_time = st.start_time;
 	maps_init(&s.maps);
-	buf_init(&s.put_off, 0);
 	(void)signal(SIGPIPE, SIG_IGN);
 	if (!make_parts(&s) || loop_new(&s.loop) < 0 || shepherd_begin(&s) < 0 ||
 	    !loop_add_timer(s.loop, clock_mono_ns() + ORDER_NS, on_order_deadline, &s)) {
@@ -149,5 +171,5 @@ int main(int argc, char **argv)
 		shepherd_end(&s, HELPER_END_HOME, REASON_INTERNAL, "the shepherd cannot become the process's user: %s",
 			     strerror(-r));
 	(void)prctl(PR_SET_DUMPABLE, 0);
-	return loop_run(s.loop) < 0;
+	return run_shepherd(&s);
 }

@@ -38,7 +38,7 @@ static const struct {
     {SYS_creat, NONE, 0, NONE, NONE},  {SYS_openat, 0, 1, NONE, 2},
 };
 
-static bool overlap(uint64_t start, uint64_t end, uint64_t at, uint64_t size)
+static bool ranges_overlap(uint64_t start, uint64_t end, uint64_t at, uint64_t size)
 {
 	return at < end && start < at + size;
 }
@@ -85,14 +85,14 @@ static bool in_the_way(const struct shepherd *s, uint64_t start, uint64_t end)
 	for (size_t i = 0; i < s->maps.n; i++) {
 		const struct image_vma *v = &s->maps.v[i];
 
-		if ((v->flags & (VMA_VDSO | VMA_VVAR)) && overlap(start, end, v->start, v->end - v->start))
+		if ((v->flags & (VMA_VDSO | VMA_VVAR)) && ranges_overlap(start, end, v->start, v->end - v->start))
 			return true;
 	}
 	for (size_t i = 0; i < s->threads_n; i++) {
 		const struct deputy *d = s->threads[i];
 		bool used = d->state == DEPUTY_BUSY || (d->restart.live && d->restart.in_scratch);
 
-		if (used && d->scratch && overlap(start, end, d->scratch, d->scratch_size + IMAGE_PAGE))
+		if (used && d->scratch && ranges_overlap(start, end, d->scratch, d->scratch_size + IMAGE_PAGE))
 			return true;
 	}
 	return false;
@@ -104,12 +104,12 @@ static void forget_scratch(struct shepherd *s, uint64_t start, uint64_t end)
 	for (size_t i = 0; i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
 
-		if (d->scratch && overlap(start, end, d->scratch, d->scratch_size + IMAGE_PAGE))
+		if (d->scratch && ranges_overlap(start, end, d->scratch, d->scratch_size + IMAGE_PAGE))
 			d->scratch = d->scratch_size = 0;
 	}
 }
 
-static int tell(struct deputy *d)
+static int send_mapped(struct deputy *d)
 {
 	struct shepherd *s = d->s;
 	struct wire_mapped m = {.seq = d->call.m.seq, .tid = d->call.m.tid};
@@ -198,7 +198,7 @@ int deputy_map(struct deputy *d)
 		return call_take_home(d, REASON_CALL_HOME);
 	if (r == 0 && ret == (int64_t)a[0]) {
 		forget_scratch(s, a[0], a[0] + a[1]);
-		r = tell(d);
+		r = send_mapped(d);
 	}
 	return r < 0 ? r : call_finish(d, ret);
 }

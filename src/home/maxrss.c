@@ -43,7 +43,7 @@ static uint64_t round_up(uint64_t bytes)
 }
 
 /* The same part, `at`, over and over, up to `end`. */
-static int repeat(struct tracee *t, uint64_t at, uint64_t part, uint64_t end)
+static int repeat_mapping(struct tracee *t, uint64_t at, uint64_t part, uint64_t end)
 {
 	int64_t v = 0;
 	int r = 0;
@@ -53,7 +53,7 @@ static int repeat(struct tracee *t, uint64_t at, uint64_t part, uint64_t end)
 	return r;
 }
 
-static int map(struct tracee *t, uint64_t bytes)
+static int map_ballast(struct tracee *t, uint64_t bytes)
 {
 	uint64_t part = round_up(bytes / PARTS + 1), size = (bytes + part - 1) / part * part, at;
 	int64_t room, v;
@@ -68,7 +68,7 @@ static int map(struct tracee *t, uint64_t bytes)
 	if (r == 0 && v >= 0) {
 		r = tracee_syscall(t, &v, SYS_madvise, at, part, COLLAPSE, 0, 0, 0);
 		if (r == 0)
-			r = repeat(t, at, part, at + size);
+			r = repeat_mapping(t, at, part, at + size);
 		if (r == 0)
 			r = tracee_syscall(t, &v, SYS_madvise, at, size, MADV_POPULATE_READ, 0, 0, 0);
 	}
@@ -89,7 +89,7 @@ int maxrss_count(struct deputy *d)
 		return 0;
 	r = tracee_mask_all(&d->t);
 	if (r == 0)
-		r = map(&d->t, s->peak - has);
+		r = map_ballast(&d->t, s->peak - has);
 	if (d->t.stop == TRACEE_ENDED)
 		process_ended(s);
 	return r;

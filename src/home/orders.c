@@ -5,7 +5,6 @@
  * depend on godwitd for anything that the process needs while it is away.
  */
 #include "orders.h"
-#include "comehome.h"
 #include "deputy.h"
 #include "files.h"
 #include "leave.h"
@@ -17,6 +16,7 @@
 #include "step.h"
 #include "tell.h"
 #include "young.h"
+#include "heartbeat.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -38,9 +38,61 @@
 #define ESTIMATE_BYTES_PER_US 700
 #define ESTIMATE_FIXED_US 5000
 
-int shepherd_say(struct shepherd *s, struct buf *b)
+struct orders {
+	int helper; /* connection to godwitd, -1 while it is away */
+	struct loop_watch *watch;
+	char home[65]; /* this node's name */
+	struct buf waiting[ORDER_PLACE__MAX]; /* HELPER_MOVE; empty: none */
+	uint64_t mig; /* of the order under way; 0: none */
+	uint64_t begun_ns;
+};
+
+struct orders *orders_new(void)
 {
-	ssize_t n = s->helper >= 0 && b->len ? sock_send_fd(s->helper, buf_head(b), b->len, -1) : 0;
+	struct orders *o = calloc(1, sizeof(*o));
+
+	if (o)
+		o->helper = -1;
+	return o;
+}
+
+static void disconnect(struct orders *o)
+{
+	loop_remove(take_ptr(o->watch));
+	(void)close(take_fd(&o->helper));
+	o->mig = 0;
+	for (int i = 0; i < ORDER_PLACE__MAX; i++) /* nobody waits for them any more */
+		buf_clear(&o->waiting[i]);
+}
+
+void orders_forget(struct shepherd *s)
+{
+	s->orders->watch = NULL; /* its epoll is the maker's, too */
+	disconnect(s->orders);
+}
+
+int orders_connection(const struct shepherd *s)
+{
+	return s->orders->helper;
+}
+
+bool orders_has(const struct shepherd *s, enum order_place which)
+{
+	return s->orders->waiting[which].len;
+}
+
+bool orders_want_host(const struct shepherd *s)
+{
+	const struct buf *b = &s->orders->waiting[ORDER_PUT_OFF];
+	struct wire_helper_move m;
+
+	return b->len && wire_helper_move_decode(&m, buf_head(b), b->len) == 0 && m.host.len;
+}
+
+/* Sends and releases b. */
+static int shepherd_say(struct shepherd *s, struct buf *b)
+{
+	ssize_t n = s->orders->helper >= 0 && b->len ? sock_send_fd(s->orders->helper, buf_head(b), b->len, -1) : 0;
 
 	buf_release(b);
 	return n < 0 ? (int)n : 0;
@@ -49,17 +101,17 @@ int shepherd_say(struct shepherd *s, struct buf *b)
 void shepherd_say_moved(struct shepherd *s, const struct err *e, uint64_t freeze_ns)
 {
 	struct wire_refusal refusals[INSPECT_REASONS_MAX];
-	struct wire_helper_moved m = {.mig = s->mig,
+	struct wire_helper_moved m = {.mig = s->orders->mig,
 				      .error = e->code,
 				      .reason = e->reason,
 				      .sentence = wire_str(e->text),
 				      .host = wire_str(s->host),
 				      .freeze_us = freeze_ns / NSEC_PER_USEC,
-				      .total_us = (clock_mono_ns() - s->order_ns) / NSEC_PER_USEC,
+				      .total_us = (clock_mono_ns() - s->orders->begun_ns) / NSEC_PER_USEC,
 				      .bytes = s->move_bytes};
 	struct buf b;
 
-	if (!s->mig)
+	if (!s->orders->mig)
 		return;
 	for (size_t i = 0; i < s->facts.n; i++)
 		refusals[i] = (struct wire_refusal){.reason = s->facts.reasons[i].reason,
@@ -70,7 +122,7 @@ void shepherd_say_moved(struct shepherd *s, const struct err *e, uint64_t freeze
 	buf_init(&b, MESSAGE_MAX);
 	if (wire_helper_moved_encode(&m, &b) < 0 || shepherd_say(s, &b) < 0)
 		log_warn("the result of a move could not be reported");
-	s->mig = 0;
+	s->orders->mig = 0;
 }
 
 void shepherd_say_status(struct shepherd *s)
@@ -86,7 +138,7 @@ void shepherd_say_status(struct shepherd *s)
 				       .calls = s->calls,
 				       .bytes_in = s->bytes_in,
 				       .bytes_out = s->bytes_out,
-				       .last_home_reason = s->last_home_reason};
+				       .last_home_reason = s->wish->told};
 	uint32_t n = 0;
 	struct buf b;
 
@@ -134,7 +186,7 @@ void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, cons
 	m.sentence = wire_str(text);
 	/* What it did since the last figures would be told to nobody. */
 	shepherd_say_status(s);
-	if (s->mig) {
+	if (s->orders->mig) {
 		struct err e = {0};
 
 		(void)err_reason(&e, reason, -ESRCH, "%s", text);
@@ -145,8 +197,8 @@ void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, cons
 		(void)!shepherd_say(s, &b);
 	log_line(how == HELPER_END_LOST ? LOG_ERROR_ : LOG_INFO_, "%s", text);
 	if (how == HELPER_END_HOME) {
-		if (s->helper >= 0)
-			(void)close(s->helper); /* nobody has to wait for what is left to do */
+		if (s->orders->helper >= 0)
+			(void)close(s->orders->helper); /* nobody has to wait for what is left to do */
 		partial_finish(s);
 	}
 	_exit(how == HELPER_END_LOST);
@@ -168,149 +220,191 @@ static void target_lost(const struct shepherd *s, const struct wire_helper_move 
 			 s->host[0] ? "on " : "at home", s->host);
 }
 
-/* A process that has not got all its memory yet would stand still for the rest of it. However long that takes: the
- * memory comes as long as the link lives. So an order to be where it is tells godwitd when all is there. */
-static int put_off(struct shepherd *s, const uint8_t *body, size_t n)
+/* Any move but that home. A dry run only finds out how much would travel. */
+static int try_move(struct shepherd *s, const struct wire_helper_move *m, struct err *e)
 {
-	buf_clear(&s->put_off);
-	return buf_append(&s->put_off, body, n);
+	int r = 0;
+
+	if (!m->dry_run)
+		return s->host[0] ? shepherd_go_on(s, m, e) : shepherd_leave_home(s, m, e);
+	if (!s->host[0])
+		r = shepherd_leave_home(s, m, e);
+	s->move_bytes = s->host[0] ? s->rss : s->facts.dirty_bytes;
+	return r;
 }
 
-static int move(struct shepherd *s, const uint8_t *body, size_t n)
+static int refuse_move(const struct shepherd *s, const struct wire_helper_move *m, struct err *e)
 {
+	if (fault_point(FAULT_SHEP_ORDERED) < 0)
+		return err_reason(e, REASON_FAULT, -EIO, "fault point shep-ordered");
+	if (m->dry_run)
+		return 0;
+	if (s->host[0] && !s->link)
+		return err_reason(e, REASON_BUSY, -EAGAIN, "process %d is just being born on %s", s->pid, s->host);
+	if (s->lent || s->shares)
+		return err_reason(e, REASON_BUSY, -EAGAIN, "process %d shares its memory with its %s, in vfork()",
+				  s->pid, s->lent ? "child" : "parent");
+	if (wire_str_equal(m->host, s->host))
+		return err_reason(e, REASON_ALREADY_THERE, -EALREADY, "process %d is there already", s->pid);
+	return 0;
+}
+
+static void answer_move(struct shepherd *s, const struct wire_helper_move *m, struct err *e)
+{
+	uint64_t estimate_ns = (ESTIMATE_FIXED_US + s->move_bytes / ESTIMATE_BYTES_PER_US) * NSEC_PER_USEC;
+
+	target_lost(s, m, e);
+	if (m->dry_run) /* an estimate of the whole, too, instead of the time that looking took */
+		s->orders->begun_ns = clock_mono_ns() - estimate_ns - ESTIMATE_FIXED_US * NSEC_PER_USEC;
+	shepherd_say_moved(s, e, m->dry_run ? estimate_ns : s->freeze_ns);
+	if (!s->host[0])
+		shepherd_end(s, HELPER_END_HOME, e->reason, "process %d stays home%s%s", s->pid, e->code ? ": " : "",
+			     e->code ? e->text : "");
+	shepherd_say_status(s);
+	shepherd_missed_news(s);
+}
+
+/* A process that has not got all its memory yet would stand still for the rest of it. However long that takes: the
+ * memory comes as long as the link lives. So an order to be where it is tells godwitd when all is there. A young child
+ * has helpers of its own in a moment, or has ended. */
+static bool put_off(struct shepherd *s, const struct wire_helper_move *m, struct buf *order)
+{
+	struct buf *place = &s->orders->waiting[ORDER_PUT_OFF], earlier = *place;
+
+	if (m->dry_run || (!young_any(s) && !postcopy_under_way(s)))
+		return false;
+	*place = *order;
+	*order = earlier;
+	/* Home need not wait for what it still has. */
+	if (!young_any(s) && !m->host.len && s->link && !s->lent && !s->shares)
+		(void)precopy_begin(s);
+	return true;
+}
+
+enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
+{
+	_cleanup_(buf_release) struct buf order = s->orders->waiting[which];
 	struct wire_helper_move m;
 	struct err e = {0};
-	int r = wire_helper_move_decode(&m, body, n);
+	int r;
 
-	if (r < 0)
-		return r;
-	if (s->mig != m.mig)
-		s->order_ns = clock_mono_ns();
-	s->mig = m.mig;
-	if (!m.dry_run && young_any(s)) /* in a moment it has helpers, or has ended */
-		return put_off(s, body, n);
-	if (!m.dry_run && postcopy_under_way(s)) {
-		r = put_off(s, body, n);
-		/* Home need not wait for what it still has. */
-		if (r == 0 && !m.host.len && s->link && !s->lent && !s->shares)
-			(void)precopy_begin(s);
-		return r;
-	}
+	buf_init(&s->orders->waiting[which], 0);
+	(void)!wire_helper_move_decode(&m, buf_head(&order), order.len); /* note_move() has understood it */
+	if (s->orders->mig != m.mig)
+		s->orders->begun_ns = clock_mono_ns();
+	s->orders->mig = m.mig;
+	if (put_off(s, &m, &order))
+		return ORDER_IS_TAKEN;
 	s->move_bytes = 0;
 	s->facts.n = 0;
-	(void)!wire_str_copy(s->home, sizeof(s->home), m.home);
+	(void)!wire_str_copy(s->orders->home, sizeof(s->orders->home), m.home);
 	if (!s->host[0]) {
 		s->cpu_us = m.cpu_us;
 		s->cpu_sys_us = m.cpu_sys_us < m.cpu_us ? m.cpu_sys_us : m.cpu_us;
 	}
-	if (fault_point(FAULT_SHEP_ORDERED) < 0) {
-		r = err_reason(&e, REASON_FAULT, -EIO, "fault point shep-ordered");
-	} else if (m.dry_run && !s->host[0]) {
-		r = shepherd_leave_home(s, &m, &e);
-		s->move_bytes = s->facts.dirty_bytes;
-	} else if (m.dry_run) {
-		s->move_bytes = s->rss;
-	} else if (s->host[0] && !s->link) {
-		r = err_reason(&e, REASON_BUSY, -EAGAIN, "process %d is just being born on %s", s->pid, s->host);
-	} else if (s->lent || s->shares) {
-		r = err_reason(&e, REASON_BUSY, -EAGAIN, "process %d shares its memory with its %s, in vfork()", s->pid,
-			       s->lent ? "child" : "parent");
-	} else if (wire_str_equal(m.host, s->host)) {
-		r = err_reason(&e, REASON_ALREADY_THERE, -EALREADY, "process %d is there already", s->pid);
-	} else if (!m.host.len) {
-		if (!precopy_begin(s))
-			shepherd_come_home(s, REASON_REQUESTED);
-		return 0;
-	} else if (!s->host[0]) {
-		r = shepherd_leave_home(s, &m, &e);
-	} else {
-		r = shepherd_go_on(s, &m, &e);
-	}
+	r = refuse_move(s, &m, &e);
+	if (r == 0 && !m.dry_run && !m.host.len)
+		return precopy_begin(s) ? ORDER_IS_TAKEN : ORDER_IS_FOR_HOME;
+	if (r == 0)
+		r = try_move(s, &m, &e);
 	if (r < 0 && !e.code)
 		(void)err_set(&e, r, "the move failed: %s", strerror(-r));
-	target_lost(s, &m, &e);
-	/* An estimate of the whole, too, instead of the time that looking took. */
-	if (m.dry_run)
-		s->order_ns = clock_mono_ns() -
-			      (2 * ESTIMATE_FIXED_US + s->move_bytes / ESTIMATE_BYTES_PER_US) * NSEC_PER_USEC;
-	shepherd_say_moved(s, &e,
-			   m.dry_run ? (ESTIMATE_FIXED_US + s->move_bytes / ESTIMATE_BYTES_PER_US) * NSEC_PER_USEC
-				     : s->freeze_ns);
+	answer_move(s, &m, &e);
+	return ORDER_IS_TAKEN;
+}
+
+static int note_move(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_helper_move m;
+	int r = wire_helper_move_decode(&m, body, n);
+
+	return r < 0 ? r : buf_append(&s->orders->waiting[ORDER_NEW], body, n);
+}
+
+static int set_trace(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_helper_trace_on m;
+	int r = wire_helper_trace_on_decode(&m, body, n);
+
+	if (r == 0)
+		s->trace = m.on;
+	return r;
+}
+
+static int tell_sentence(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_helper_tell m;
+	char text[401];
+	int r = wire_helper_tell_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	(void)!wire_str_copy(text, sizeof(text), m.sentence);
+	tell_owner(s->pid, "%s", text);
 	if (!s->host[0])
-		shepherd_end(s, HELPER_END_HOME, e.reason, "process %d stays home%s%s", s->pid, e.code ? ": " : "",
-			     e.code ? e.text : "");
-	shepherd_say_status(s);
-	shepherd_missed_news(s);
+		shepherd_end(s, HELPER_END_HOME, REASON_NONE, "process %d stays home", s->pid);
 	return 0;
 }
 
-void shepherd_take_order(struct shepherd *s)
+static int give_up_host(struct shepherd *s, const uint8_t *body, size_t n)
 {
-	_cleanup_(buf_release) struct buf order = s->put_off;
+	if (s->host[0])
+		deputy_lost(s, "its host was removed from the cluster");
+	return 0;
+}
 
-	buf_init(&s->put_off, 0);
-	(void)!move(s, buf_head(&order), order.len); /* it was understood before */
+static int set_lending(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_helper_files m;
+	int r = wire_helper_files_decode(&m, body, n);
+
+	return r < 0 ? r : files_allow(s, m.lend);
+}
+
+/* What godwitd may send. A newer one may send more, which is passed over. */
+static const struct order {
+	enum wire_type type;
+	int (*handler)(struct shepherd *s, const uint8_t *body, size_t n);
+} orders[] = {
+    {WIRE_HELPER_MOVE, note_move},
+    {WIRE_HELPER_TRACE_ON, set_trace},
+    {WIRE_HELPER_TREAT, heartbeat_set_treat},
+    {WIRE_HELPER_TELL, tell_sentence},
+    {WIRE_HELPER_GIVE_UP, give_up_host},
+    {WIRE_HELPER_FILES, set_lending},
+    {WIRE_HELPER_PATIENCE, heartbeat_set_patience},
+};
+
+static void look_for_daemon(struct shepherd *s)
+{
+	if (!loop_add_timer(s->loop, clock_mono_ns() + RECONNECT_NS, shepherd_connect_helper, s))
+		log_warn("godwitd will not be looked for again: out of memory");
 }
 
 static void on_helper(void *arg, int fd, uint32_t events)
 {
 	struct shepherd *s = arg;
-	struct wire_helper_trace_on on;
-	struct wire_helper_treat treat;
-	struct wire_helper_patience patience;
-	struct wire_helper_files files;
-	struct wire_helper_tell tell;
 	struct wire_header h;
 	uint8_t msg[4096];
 	ssize_t n = sock_recv_fd(fd, msg, sizeof(msg), NULL);
 	int r;
 
-	(void)events;
 	if (n == -EAGAIN || n == -EINTR)
 		return;
 	if (n < WIRE_HEADER_SIZE) {
-		loop_remove(s->helper_watch);
-		(void)close(fd);
-		s->helper = -1;
-		s->mig = 0;
-		buf_clear(&s->put_off); /* nobody waits for it any more */
+		disconnect(s->orders);
 		if (!s->host[0])
 			shepherd_end(s, HELPER_END_HOME, REASON_NO_DAEMON, "godwitd went away; process %d stays home",
 				     s->pid);
-		if (!loop_add_timer(s->loop, clock_mono_ns() + RECONNECT_NS, shepherd_connect_helper, s))
-			log_warn("godwitd will not be looked for again: out of memory");
+		look_for_daemon(s);
 		return;
 	}
 	r = wire_header_decode(msg, &h);
 	if (r == 0 && h.length != (size_t)n - WIRE_HEADER_SIZE)
 		r = -EPROTO;
-	if (r == 0 && h.type == WIRE_HELPER_MOVE)
-		r = move(s, msg + WIRE_HEADER_SIZE, h.length);
-	else if (r == 0 && h.type == WIRE_HELPER_TRACE_ON &&
-		 (r = wire_helper_trace_on_decode(&on, msg + WIRE_HEADER_SIZE, h.length)) == 0)
-		s->trace = on.on;
-	else if (r == 0 && h.type == WIRE_HELPER_TREAT &&
-		 (r = wire_helper_treat_decode(&treat, msg + WIRE_HEADER_SIZE, h.length)) == 0) {
-		s->treat = treat.treat;
-		shepherd_beat_soon(s);
-	} else if (r == 0 && h.type == WIRE_HELPER_TELL &&
-		   (r = wire_helper_tell_decode(&tell, msg + WIRE_HEADER_SIZE, h.length)) == 0) {
-		char text[401];
-
-		(void)!wire_str_copy(text, sizeof(text), tell.sentence);
-		tell_owner(s->pid, "%s", text);
-		if (!s->host[0])
-			shepherd_end(s, HELPER_END_HOME, REASON_NONE, "process %d stays home", s->pid);
-	} else if (r == 0 && h.type == WIRE_HELPER_GIVE_UP && s->host[0]) {
-		deputy_lost(s, "its host was removed from the cluster");
-	} else if (r == 0 && h.type == WIRE_HELPER_FILES &&
-		   (r = wire_helper_files_decode(&files, msg + WIRE_HEADER_SIZE, h.length)) == 0) {
-		r = files_allow(s, files.lend);
-	} else if (r == 0 && h.type == WIRE_HELPER_PATIENCE &&
-		   (r = wire_helper_patience_decode(&patience, msg + WIRE_HEADER_SIZE, h.length)) == 0) {
-		s->patience = patience.seconds;
-		r = s->link ? shepherd_say_patience(s, s->link) : 0;
-		shepherd_beat_soon(s);
+	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(orders); i++) {
+		if (orders[i].type == h.type)
+			r = orders[i].handler(s, msg + WIRE_HEADER_SIZE, h.length);
 	}
 	if (r < 0)
 		log_warn("an order of godwitd is not understood: %s", strerror(-r));
@@ -322,7 +416,7 @@ static int say_hello(struct shepherd *s)
 				      .state = s->host[0] ? HELPER_AWAY : HELPER_HOME,
 				      .pid = s->pid,
 				      .start_time = s->start_time,
-				      .home = wire_str(s->home),
+				      .home = wire_str(s->orders->home),
 				      .host = wire_str(s->host)};
 	struct buf b;
 	int r;
@@ -334,9 +428,9 @@ static int say_hello(struct shepherd *s)
 
 int shepherd_greet(struct shepherd *s, int helper)
 {
-	s->helper = helper;
-	s->helper_watch = loop_add_fd(s->loop, helper, EPOLLIN, on_helper, s);
-	return s->helper_watch ? say_hello(s) : -ENOMEM;
+	s->orders->helper = helper;
+	s->orders->watch = loop_add_fd(s->loop, helper, EPOLLIN, on_helper, s);
+	return s->orders->watch ? say_hello(s) : -ENOMEM;
 }
 
 void shepherd_connect_helper(void *arg)
@@ -345,16 +439,12 @@ void shepherd_connect_helper(void *arg)
 	char path[200];
 
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", s->run_dir);
-	s->helper = sock_connect_unix(path, SOCK_SEQPACKET, NULL);
-	if (s->helper >= 0 && shepherd_greet(s, s->helper) < 0) {
-		loop_remove(s->helper_watch);
-		(void)close(s->helper);
-		s->helper = -1;
-	}
-	if (s->helper >= 0)
+	s->orders->helper = sock_connect_unix(path, SOCK_SEQPACKET, NULL);
+	if (s->orders->helper >= 0 && shepherd_greet(s, s->orders->helper) < 0)
+		disconnect(s->orders);
+	if (s->orders->helper >= 0)
 		return;
 	if (!s->host[0])
 		shepherd_end(s, HELPER_END_HOME, REASON_NO_DAEMON, "godwitd cannot be reached");
-	if (!loop_add_timer(s->loop, clock_mono_ns() + RECONNECT_NS, shepherd_connect_helper, s))
-		log_warn("godwitd will not be looked for again: out of memory");
+	look_for_daemon(s);
 }

@@ -5,10 +5,23 @@
 
 #include "shepherd.h"
 
+/* Where an order to move waits. */
+enum order_place {
+	ORDER_NEW, /* it has just come */
+	ORDER_PUT_OFF, /* until the guest has all its memory, and its children their helpers */
+	ORDER_PLACE__MAX
+};
+
+enum order_result { ORDER_IS_TAKEN, ORDER_IS_FOR_HOME /* the process is to come home now */ };
+
+struct orders *orders_new(void); /* NULL: out of memory */
+void orders_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */
 void shepherd_connect_helper(void *arg);
 int shepherd_greet(struct shepherd *s, int helper) _must_check_; /* this is our connection to godwitd; owned */
-int shepherd_say(struct shepherd *s, struct buf *b); /* sends and releases b */
-void shepherd_take_order(struct shepherd *s); /* does the one that was put off */
+int orders_connection(const struct shepherd *s); /* -1 while godwitd is away */
+bool orders_has(const struct shepherd *s, enum order_place which);
+enum order_result orders_carry_out(struct shepherd *s, enum order_place which);
+bool orders_want_host(const struct shepherd *s); /* the one that is put off is for another host */
 void shepherd_say_moved(struct shepherd *s, const struct err *e, uint64_t freeze_ns);
 void shepherd_say_status(struct shepherd *s);
 void shepherd_say_trace(struct deputy *d, int64_t ret);

@@ -72,7 +72,7 @@ static bool goes_on(const struct shepherd *s, unsigned nr, const uint64_t args[6
 }
 
 /* args: as they are in the task's memory now; own: as the process has given them. */
-static bool note(struct deputy *d, unsigned nr, const uint64_t args[6], const uint64_t own[6], uint64_t done)
+static bool note_partial(struct deputy *d, unsigned nr, const uint64_t args[6], const uint64_t own[6], uint64_t done)
 {
 	struct sysc_piece piece;
 
@@ -97,7 +97,7 @@ void partial_freeze(struct deputy *d)
 	else if (REG_CALL(g) == SYS_rt_sigtimedwait && ignored_came(d, (int)REG_RESULT(g)))
 		REG_RESULT(g) = (uint64_t)-ERESTARTNOHAND_;
 	else
-		(void)!note(d, (unsigned)REG_CALL(g), args, args, REG_RESULT(g));
+		(void)!note_partial(d, (unsigned)REG_CALL(g), args, args, REG_RESULT(g));
 }
 
 void partial_for_host(struct deputy *d)
@@ -180,13 +180,13 @@ void partial_cut(struct deputy *d, int64_t *ret)
 	if (sysc_begins_anew(d->call.m.nr, d->call.m.args, *ret))
 		*ret = -ERESTARTNOINTR_;
 	else
-		(void)!note(d, d->call.m.nr, d->call.whole, d->call.m.args, (uint64_t)*ret);
+		(void)!note_partial(d, d->call.m.nr, d->call.whole, d->call.m.args, (uint64_t)*ret);
 }
 
 /* At home: has the task do the next piece with its own instruction. 0: there is none. */
 static int go_on(struct deputy *d)
 {
-	struct user_regs_struct regs = d->home_regs;
+	struct user_regs_struct regs = d->image->regs;
 	struct sysc_piece piece;
 	int r = next_piece(d, d->part.nr, d->part.args, d->part.bytes, &piece);
 
@@ -209,30 +209,31 @@ int partial_begin(struct deputy *d, const struct user_regs_struct *regs, uint64_
 	if (!d->part.bytes || REG_RESULT(regs) != d->part.bytes || d->signal || d->t.stop == TRACEE_GROUP)
 		return 0;
 	r = tracee_settle(&d->t, regs, deadline);
-	d->s->unwanted.known = false; /* it may have changed its mind at home */
+	ignored_forget(d->s); /* it may have changed its mind at home */
 	/* Its registers are those of the piece: it must not go on with them. */
 	if (r == 0)
 		r = tracee_exitkill(&d->t, true);
 	if (r < 0)
 		return r;
-	d->home_regs = *regs;
+	d->image->regs = *regs;
 	r = go_on(d);
-	d->rest = r > 0;
+	if (r > 0)
+		d->state = DEPUTY_FINISHES;
 	return r;
 }
 
 /* The process has the call's result, and goes on alone. sig: it stands before that one. */
 static void let_go(struct deputy *d, int sig)
 {
-	struct user_regs_struct regs = d->home_regs;
+	struct user_regs_struct regs = d->image->regs;
 
 	REG_RESULT(&regs) = d->part.bytes;
 	if (tracee_set_regs(&d->t, &regs) == 0)
 		(void)!tracee_detach(&d->t, sig);
-	d->rest = false;
+	d->state = DEPUTY_NONE;
 }
 
-static void look(struct deputy *d)
+static void handle_stop(struct deputy *d)
 {
 	struct user_regs_struct regs;
 	int64_t ret;
@@ -240,7 +241,7 @@ static void look(struct deputy *d)
 
 	switch (d->t.stop) {
 	case TRACEE_ENDED:
-		d->rest = false;
+		d->state = DEPUTY_NONE;
 		break;
 	case TRACEE_EXIT:
 		r = tracee_get_regs(&d->t, &regs);
@@ -270,7 +271,7 @@ void partial_finish(struct shepherd *s)
 	(void)sigaddset(&set, SIGCHLD);
 	(void)sigaddset(&set, SIGTERM);
 	for (size_t i = 0; i < s->threads_n; i++)
-		more |= s->threads[i]->rest;
+		more |= s->threads[i]->state == DEPUTY_FINISHES;
 	if (more)
 		(void)prctl(PR_SET_NAME, SHEPHERD_REST_COMM);
 	leases_drop(s);
@@ -282,15 +283,15 @@ void partial_finish(struct shepherd *s)
 		for (size_t i = 0; i < s->threads_n; i++) {
 			struct deputy *d = s->threads[i];
 
-			while (d->rest && tracee_poll(&d->t) > 0)
-				look(d);
-			more |= d->rest;
+			while (d->state == DEPUTY_FINISHES && tracee_poll(&d->t) > 0)
+				handle_stop(d);
+			more |= d->state == DEPUTY_FINISHES;
 		}
 		if (more)
 			sig = sigtimedwait(&set, NULL, &pause);
 		/* Godwit ends here: the call returns what it has done, as after any stop. */
 		for (size_t i = 0; sig == SIGTERM && i < s->threads_n; i++)
-			if (s->threads[i]->rest)
+			if (s->threads[i]->state == DEPUTY_FINISHES)
 				(void)!tracee_interrupt(&s->threads[i]->t);
 	}
 }

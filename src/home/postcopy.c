@@ -20,6 +20,7 @@
 #include "deputy.h"
 #include "exec.h"
 #include "link.h"
+#include "precopy.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -41,7 +42,7 @@ void postcopy_lost(struct shepherd *s)
 /* Passes on what the other host has sent, which is nothing but answers. 0: there is no more at the moment. */
 static int pass_reply(struct shepherd *s, bool wait)
 {
-	struct link *from = s->postcopy.from;
+	struct link *from = s->postcopy->from;
 	struct wire_header h;
 	const uint8_t *body;
 	struct err e;
@@ -51,11 +52,11 @@ static int pass_reply(struct shepherd *s, bool wait)
 		shepherd_recv_from(s, from, &h, &body);
 	else
 		r = link_recv(from, &h, &body, &e);
-	if (r < 0 || (r > 0 && (h.type != WIRE_POSTCOPY_REPLY || !s->postcopy.asked)))
+	if (r < 0 || (r > 0 && (h.type != WIRE_POSTCOPY_REPLY || !s->postcopy->asked)))
 		postcopy_lost(s);
 	if (r == 0)
 		return 0;
-	s->postcopy.asked--;
+	s->postcopy->asked--;
 	if (wire_pass_on(&h, body, link_out(s->link)) < 0)
 		deputy_lost(s, "out of memory");
 	(void)!shepherd_send(s);
@@ -68,51 +69,51 @@ static void on_from(void *arg, int fd, uint32_t events)
 
 	(void)fd;
 	(void)events;
-	while (s->postcopy.from && pass_reply(s, false))
+	while (s->postcopy->from && pass_reply(s, false))
 		;
 }
 
 int postcopy_watch(struct shepherd *s)
 {
-	if (!s->postcopy.from)
+	if (!s->postcopy->from)
 		return 0;
-	loop_remove(s->postcopy.from_watch);
-	s->postcopy.from_watch = loop_add_fd(s->loop, link_fd(s->postcopy.from), EPOLLIN, on_from, s);
-	return s->postcopy.from_watch ? 0 : -ENOMEM;
+	loop_remove(s->postcopy->from_watch);
+	s->postcopy->from_watch = loop_add_fd(s->loop, link_fd(s->postcopy->from), EPOLLIN, on_from, s);
+	return s->postcopy->from_watch ? 0 : -ENOMEM;
 }
 
 bool postcopy_look(struct shepherd *s)
 {
-	if (!s->postcopy.from)
+	if (!s->postcopy->from)
 		return false;
-	(void)link_look(s->postcopy.from);
+	(void)link_look(s->postcopy->from);
 	on_from(s, -1, 0);
-	return s->postcopy.from && link_searches(s->postcopy.from);
+	return s->postcopy->from && link_searches(s->postcopy->from);
 }
 
 int postcopy_keep_host(struct shepherd *s, struct link *from)
 {
-	s->postcopy.from = from;
-	s->postcopy.from_watch = NULL;
-	s->postcopy.asked = 0;
+	s->postcopy->from = from;
+	s->postcopy->from_watch = NULL;
+	s->postcopy->asked = 0;
 	return postcopy_watch(s);
 }
 
 void postcopy_settle(struct shepherd *s)
 {
-	while (s->postcopy.from && s->postcopy.asked)
+	while (s->postcopy->from && s->postcopy->asked)
 		(void)!pass_reply(s, true);
 }
 
 static void ask_host(struct shepherd *s, const struct wire_postcopy_request *m)
 {
-	struct link *from = s->postcopy.from;
+	struct link *from = s->postcopy->from;
 
 	if (wire_postcopy_request_encode(m, link_out(from)) < 0)
 		deputy_lost(s, "out of memory");
 	shepherd_send_to(s, from);
-	s->postcopy.asked++;
-	if (s->moving) /* nobody looks at the loop's descriptors */
+	s->postcopy->asked++;
+	if (shepherd_moves(s)) /* nobody looks at the loop's descriptors */
 		postcopy_settle(s);
 }
 
@@ -174,7 +175,7 @@ static bool is_gone(const struct shepherd *s, uint64_t addr)
 {
 	const struct image_vma *v = maps_find(&s->maps, addr);
 
-	return s->postcopy.changed && !(addr & (IMAGE_PAGE - 1)) && addr < IMAGE_TASK_END &&
+	return s->postcopy->changed && !(addr & (IMAGE_PAGE - 1)) && addr < IMAGE_TASK_END &&
 	       (!v || !maps_side_by_side(&s->maps, (size_t)(v - s->maps.v), 0));
 }
 
@@ -188,15 +189,15 @@ static int give_nothing(struct shepherd *s, const struct wire_postcopy_request *
 
 int postcopy_give(struct shepherd *s, const uint8_t *body, size_t n)
 {
-	struct capture c = {.t = main_tracee(s), .maps = &s->maps, .pagemap_fd = s->postcopy.pagemap};
+	struct capture c = {.t = main_tracee(s), .maps = &s->maps, .pagemap_fd = s->postcopy->pagemap};
 	struct wire_postcopy_request m;
 	int r = wire_postcopy_request_decode(&m, body, n);
 
-	if (r == 0 && s->postcopy.from) {
+	if (r == 0 && s->postcopy->from) {
 		ask_host(s, &m);
 		return 0;
 	}
-	if (r < 0 || !s->postcopy.kept || exec_under_way(s))
+	if (r < 0 || !s->postcopy->kept || exec_under_way(s))
 		return -EPROTO;
 	if (is_gone(s, m.addr))
 		return give_nothing(s, &m);
@@ -208,15 +209,15 @@ int postcopy_give(struct shepherd *s, const uint8_t *body, size_t n)
 
 void postcopy_forget(struct shepherd *s)
 {
-	if (s->postcopy.kept)
-		(void)close(s->postcopy.pagemap);
-	s->postcopy.kept = false;
-	if (!s->postcopy.from)
+	if (s->postcopy->kept)
+		(void)close(s->postcopy->pagemap);
+	s->postcopy->kept = false;
+	if (!s->postcopy->from)
 		return;
-	loop_remove(s->postcopy.from_watch);
-	shepherd_kill_guest(s->postcopy.from);
-	link_free(s->postcopy.from);
-	s->postcopy.from = NULL;
+	loop_remove(s->postcopy->from_watch);
+	shepherd_kill_guest(s->postcopy->from);
+	link_free(s->postcopy->from);
+	s->postcopy->from = NULL;
 }
 
 bool postcopy_hold(struct shepherd *s)
@@ -225,9 +226,9 @@ bool postcopy_hold(struct shepherd *s)
 	const struct image_maps *own = &s->own;
 	bool holds;
 
-	if (!s->postcopy.kept || s->postcopy.changed || s->guarded || !s->host_guards)
+	if (!s->postcopy->kept || s->postcopy->changed || s->guarded || s->host_knows < HOST_KNOWS_GUARDS)
 		return false;
-	maps_release(&s->precopy.room);
+	maps_release(&s->precopy->room);
 	holds = maps_read(&s->own, s->pid, true, NULL) == 0;
 	for (size_t i = 0, n; holds && i < own->n; i += n ? n : 1) {
 		struct image_vma v = own->v[i];
@@ -236,14 +237,14 @@ bool postcopy_hold(struct shepherd *s)
 		if (!n)
 			continue;
 		v.end = own->v[i + n - 1].end;
-		holds = !(v.flags & VMA_LOCKED) && maps_append(&s->precopy.room, &v) == 0;
+		holds = !(v.flags & VMA_LOCKED) && maps_append(&s->precopy->room, &v) == 0;
 	}
 	return holds;
 }
 
 void postcopy_done(struct shepherd *s)
 {
-	s->postcopy.drop = s->postcopy.drop || s->postcopy.kept;
+	s->postcopy->drop = s->postcopy->drop || s->postcopy->kept;
 	postcopy_forget(s);
 }
 
@@ -252,12 +253,12 @@ int postcopy_drop(struct shepherd *s)
 	struct deputy *d;
 	int r;
 
-	if (!s->postcopy.drop || s->moving)
+	if (!s->postcopy->drop || shepherd_moves(s))
 		return 0;
 	d = deputy_borrow(s, &r);
 	if (!d)
 		return r; /* all of them are in a call: later */
-	s->postcopy.drop = false;
+	s->postcopy->drop = false;
 	r = deputy_drop_memory(d);
 	return r < 0 ? r : deputy_give_back(d);
 }

@@ -5,6 +5,18 @@
 
 #include "shepherd.h"
 
+struct postcopy {
+	bool wanted; /* in the move that has begun */
+	bool kept; /* the deputy has memory that the guest does not have yet */
+	bool drop; /* the deputy has memory that nobody needs any more */
+	bool held; /* the process comes home, and needs only what it has written on its host */
+	bool changed; /* that has failed once: it needs all */
+	int pagemap; /* of the deputy, while `kept` */
+	struct link *from; /* to an earlier host that has such memory; NULL: none */
+	struct loop_watch *from_watch;
+	unsigned asked; /* requests to that host without an answer */
+};
+
 /* An image for another host is taken home after all: notes what IMAGE_LATER says, and has all of it, when the deputy
  * has the image's mappings. */
 int postcopy_note(struct buf *later, const uint8_t *body, size_t n) _must_check_;
@@ -19,7 +31,7 @@ int postcopy_watch(struct shepherd *s) _must_check_; /* that link has another co
 bool postcopy_look(struct shepherd *s); /* is one looked for? */
 static inline bool postcopy_under_way(const struct shepherd *s)
 {
-	return s->postcopy.kept || s->postcopy.from;
+	return s->postcopy->kept || s->postcopy->from;
 }
 /* The process is about to come home. True: most of its memory is there, in precopy.room. */
 bool postcopy_hold(struct shepherd *s);

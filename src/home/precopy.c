@@ -31,9 +31,9 @@
 #define TRIES 20 /* several calls may be using that memory, in turn */
 #define UNDER_WAY 2 /* requests, so that the host always has one */
 
-static void ask(struct shepherd *s)
+static void request_pages(struct shepherd *s)
 {
-	s->precopy.asked++;
+	s->precopy->asked++;
 	if (wire_precopy_next_encode(&(struct wire_precopy_next){0}, link_out(s->link)) < 0)
 		deputy_lost(s, "out of memory");
 	(void)!shepherd_send(s);
@@ -41,16 +41,16 @@ static void ask(struct shepherd *s)
 
 bool precopy_begin(struct shepherd *s)
 {
-	if (s->precopy.state == PRECOPY_READY)
+	if (s->precopy->state == PRECOPY_READY)
 		return false;
-	if (s->precopy.state != PRECOPY_NONE)
+	if (s->precopy->state != PRECOPY_NONE)
 		return true;
 	/* The host's figure may be from before it had all. */
 	if ((s->rss < CAPTURE_BIG_BYTES && s->facts.dirty_bytes < CAPTURE_BIG_BYTES) ||
 	    (postcopy_under_way(s) && !postcopy_hold(s)) ||
 	    wire_precopy_encode(&(struct wire_precopy){0}, link_out(s->link)) < 0)
 		return false;
-	s->precopy.state = PRECOPY_ASKED;
+	s->precopy->state = PRECOPY_ASKED;
 	prompt_hurry(&s->relaxed, true);
 	(void)!shepherd_send(s);
 	return true;
@@ -105,7 +105,8 @@ static int restore_used(struct deputy *d, struct buf *from)
 	return r;
 }
 
-static int replace(struct shepherd *s, struct deputy *d, struct builder *b, const struct image_vma *v, struct err *e)
+static int replace_mapping(struct shepherd *s, struct deputy *d, struct builder *b, const struct image_vma *v,
+			   struct err *e)
 {
 	uint64_t start, end;
 	struct deputy *other = next_use(s, d, v->start, v->end, &start, &end);
@@ -129,9 +130,9 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 		return r < 0 ? r : -EBUSY;
 	r = builder_init_deputy(&b, &d->t, &s->maps);
 	b.keeps = !s->guarded;
-	if (r == 0 && s->postcopy.drop) /* not after pages have come */
+	if (r == 0 && s->postcopy->drop) /* not after pages have come */
 		r = deputy_drop_memory(d);
-	s->postcopy.drop = false;
+	s->postcopy->drop = false;
 	if (r == 0)
 		r = save_used(d, &used);
 	while (r == 0 && wire_vma_next(&vmas, &v)) {
@@ -139,9 +140,9 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 
 		r = (v.start | v.end) & (IMAGE_PAGE - 1) || v.start >= v.end || v.end > IMAGE_TASK_END
 			? -EPROTO
-			: replace(s, d, &b, &x, e);
+			: replace_mapping(s, d, &b, &x, e);
 		if (r == 0)
-			r = maps_append(&s->precopy.room, &x);
+			r = maps_append(&s->precopy->room, &x);
 	}
 	builder_release(&b);
 	back = restore_used(d, &used);
@@ -154,24 +155,24 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 
 static void end_wait(struct shepherd *s, enum precopy_state next)
 {
-	loop_remove(s->precopy.late);
-	s->precopy.late = NULL;
-	buf_release(&s->precopy.vmas);
-	s->precopy.state = next;
+	loop_remove(s->precopy->late);
+	s->precopy->late = NULL;
+	buf_release(&s->precopy->vmas);
+	s->precopy->state = next;
 }
 
 void precopy_forget(struct shepherd *s)
 {
 	end_wait(s, PRECOPY_NONE);
-	maps_release(&s->precopy.room);
-	memset(&s->precopy, 0, sizeof(s->precopy));
+	maps_release(&s->precopy->room);
+	*s->precopy = (struct precopy){0};
 }
 
 static void on_late(void *arg)
 {
 	struct shepherd *s = arg;
 
-	s->precopy.late = NULL;
+	s->precopy->late = NULL;
 	log_info("process %d stands still for all its memory: there is no room for it at home yet", s->pid);
 	end_wait(s, PRECOPY_READY);
 }
@@ -182,36 +183,36 @@ void precopy_make_room(struct shepherd *s)
 	struct err e = {0};
 	int r;
 
-	if (s->precopy.state != PRECOPY_WAITS || s->moving || s->precopy.tries >= TRIES)
+	if (s->precopy->state != PRECOPY_WAITS || shepherd_moves(s) || s->precopy->tries >= TRIES)
 		return;
-	r = wire_precopy_vmas_decode(&m, buf_head(&s->precopy.vmas), s->precopy.vmas.len);
+	r = wire_precopy_vmas_decode(&m, buf_head(&s->precopy->vmas), s->precopy->vmas.len);
 	if (r == 0)
 		r = make_room(s, &m, &e);
 	if (r == -EBUSY) {
-		maps_release(&s->precopy.room);
-		s->precopy.tries++;
+		maps_release(&s->precopy->room);
+		s->precopy->tries++;
 		return;
 	}
 	if (r < 0) { /* on_late() goes on */
 		log_info("process %d: no room for its memory at home: %s", s->pid, e.code ? e.text : strerror(-r));
-		s->precopy.tries = TRIES;
+		s->precopy->tries = TRIES;
 		return;
 	}
 	end_wait(s, PRECOPY_COMES);
-	s->precopy.kept = true;
+	s->precopy->kept = true;
 	for (int i = 0; i < UNDER_WAY; i++)
-		ask(s);
+		request_pages(s);
 }
 
 /* The deputy has the places, and most of what belongs there. Not if the guest has moved it: then the order waits until
  * all has come to the host, which has been told nothing else. */
 static void come_to_own(struct shepherd *s, bool can)
 {
-	s->precopy.state = can ? PRECOPY_COMES : PRECOPY_NONE;
-	s->precopy.kept = can;
-	s->postcopy.changed |= !can;
-	for (int i = 0; can && !s->moving && i < UNDER_WAY; i++)
-		ask(s);
+	s->precopy->state = can ? PRECOPY_COMES : PRECOPY_NONE;
+	s->precopy->kept = can;
+	s->postcopy->changed |= !can;
+	for (int i = 0; can && !shepherd_moves(s) && i < UNDER_WAY; i++)
+		request_pages(s);
 }
 
 int precopy_vmas(struct shepherd *s, const uint8_t *body, size_t n)
@@ -219,19 +220,19 @@ int precopy_vmas(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_precopy_vmas m;
 	int r = wire_precopy_vmas_decode(&m, body, n);
 
-	if (r < 0 || s->precopy.state != PRECOPY_ASKED)
+	if (r < 0 || s->precopy->state != PRECOPY_ASKED)
 		return -EPROTO;
-	s->precopy.state = PRECOPY_READY; /* and there is nothing */
-	if (s->postcopy.kept) {
+	s->precopy->state = PRECOPY_READY; /* and there is nothing */
+	if (s->postcopy->kept) {
 		come_to_own(s, m.vmas.count > 0);
 		return 0;
 	}
-	if (!m.vmas.count || s->moving)
+	if (!m.vmas.count || shepherd_moves(s))
 		return 0;
-	s->precopy.late = loop_add_timer(s->loop, clock_mono_ns() + ROOM_NS, on_late, s);
-	if (!s->precopy.late || buf_append(&s->precopy.vmas, body, n) < 0)
+	s->precopy->late = loop_add_timer(s->loop, clock_mono_ns() + ROOM_NS, on_late, s);
+	if (!s->precopy->late || buf_append(&s->precopy->vmas, body, n) < 0)
 		deputy_lost(s, "out of memory");
-	s->precopy.state = PRECOPY_WAITS;
+	s->precopy->state = PRECOPY_WAITS;
 	precopy_make_room(s);
 	return 0;
 }
@@ -256,16 +257,16 @@ int precopy_pages(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_precopy_pages m;
 	int r = wire_precopy_pages_decode(&m, body, n);
 
-	if (r < 0 || !s->precopy.asked || (m.addr & (IMAGE_PAGE - 1)) || m.pages > sizeof(zeros) / IMAGE_PAGE ||
+	if (r < 0 || !s->precopy->asked || (m.addr & (IMAGE_PAGE - 1)) || m.pages > sizeof(zeros) / IMAGE_PAGE ||
 	    (!m.zero && m.data.len != m.pages * IMAGE_PAGE))
 		return -EPROTO;
 	/* The memory may be another program's by now. */
 	if (exec_under_way(s) || write_around(s, m.addr, m.zero ? zeros : m.data.data, m.pages * IMAGE_PAGE) < 0) {
-		s->precopy.kept = false; /* the image will have it */
-		s->postcopy.changed = s->postcopy.kept; /* and all the rest */
+		s->precopy->kept = false; /* the image will have it */
+		s->postcopy->changed = s->postcopy->kept; /* and all the rest */
 	}
-	s->precopy.bytes += m.data.len;
-	return s->precopy.kept || !s->moving ? 0 : -EIO; /* the image that is on its way relies on it */
+	s->precopy->bytes += m.data.len;
+	return s->precopy->kept || !shepherd_moves(s) ? 0 : -EIO; /* the image that is on its way relies on it */
 }
 
 int precopy_part(struct shepherd *s, const uint8_t *body, size_t n)
@@ -273,12 +274,12 @@ int precopy_part(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_precopy_part m;
 	int r = wire_precopy_part_decode(&m, body, n);
 
-	if (r < 0 || !s->precopy.asked)
+	if (r < 0 || !s->precopy->asked)
 		return -EPROTO;
-	s->precopy.asked--;
-	if (m.done || !s->precopy.kept)
-		s->precopy.state = PRECOPY_READY;
-	if (s->precopy.state == PRECOPY_COMES && !s->moving)
-		ask(s);
+	s->precopy->asked--;
+	if (m.done || !s->precopy->kept)
+		s->precopy->state = PRECOPY_READY;
+	if (s->precopy->state == PRECOPY_COMES && !shepherd_moves(s))
+		request_pages(s);
 	return 0;
 }

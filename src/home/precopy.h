@@ -5,6 +5,26 @@
 
 #include "shepherd.h"
 
+enum precopy_state {
+	PRECOPY_NONE,
+	PRECOPY_ASKED, /* the host was told */
+	PRECOPY_WAITS, /* for a deputy, to make room for the pages */
+	PRECOPY_COMES, /* pages arrive */
+	PRECOPY_READY, /* to freeze the guest */
+	PRECOPY_STATE__MAX
+};
+
+struct precopy {
+	enum precopy_state state;
+	bool kept; /* the deputy has pages that came ahead */
+	struct buf vmas; /* PRECOPY_VMAS, in PRECOPY_WAITS */
+	struct loop_watch *late; /* ends PRECOPY_WAITS */
+	struct image_maps room; /* where the pages go */
+	unsigned asked; /* requests without an answer */
+	unsigned tries; /* to make that room */
+	uint64_t bytes; /* that have come */
+};
+
 /* The process is to come home, and nothing in it waits for that. True: it runs on until its memory is here. */
 bool precopy_begin(struct shepherd *s);
 void precopy_forget(struct shepherd *s); /* it stays away, and the deputy's memory goes */

@@ -47,6 +47,19 @@ struct procfs {
 	unsigned next; /* is given up next */
 };
 
+/* The file of /proc that a thread's call reads, if it is one that tells of the process. */
+struct deputy_view {
+	bool moves; /* the read moves the position */
+	int fd;
+	uint64_t pos;
+	struct view of;
+};
+
+struct deputy_view *procfs_new_thread(void)
+{
+	return calloc(1, sizeof(struct deputy_view));
+}
+
 struct procfs *procfs_new(void)
 {
 	return calloc(1, sizeof(struct procfs));
@@ -120,7 +133,7 @@ int procfs_opened(struct deputy *d, int64_t ret)
 /* ---- read ------------------------------------------------------------------------------------------------------ */
 
 /* What is known of a descriptor that stands there. */
-static struct shepherd_view *kept(struct shepherd *s, int fd, const struct view *v, uint64_t pos)
+static struct shepherd_view *find_view(struct shepherd *s, int fd, const struct view *v, uint64_t pos)
 {
 	for (size_t i = 0; pos && i < ARRAY_SIZE(s->procfs->views); i++) {
 		struct shepherd_view *k = &s->procfs->views[i];
@@ -132,14 +145,14 @@ static struct shepherd_view *kept(struct shepherd *s, int fd, const struct view 
 	return NULL;
 }
 
-static void forget(struct shepherd_view *k)
+static void forget_view(struct shepherd_view *k)
 {
 	buf_release(&k->text);
 	k->ended = false;
 }
 
 /* Room for a descriptor: its own, or an empty one, or one whose text has been read; at last somebody's. */
-static struct shepherd_view *keep(struct shepherd *s, int fd)
+static struct shepherd_view *claim_view(struct shepherd *s, int fd)
 {
 	struct shepherd_view *best = &s->procfs->views[s->procfs->next++ % ARRAY_SIZE(s->procfs->views)];
 	unsigned good = 0;
@@ -154,12 +167,12 @@ static struct shepherd_view *keep(struct shepherd *s, int fd)
 			best = k;
 		}
 	}
-	forget(best);
+	forget_view(best);
 	/* Together the others have no more room than one may have. */
 	for (size_t i = 0, sum = 0; i < ARRAY_SIZE(s->procfs->views); i++) {
 		sum += s->procfs->views[i].text.len;
 		if (sum > VIEW_TEXT_MAX)
-			forget(&s->procfs->views[i]);
+			forget_view(&s->procfs->views[i]);
 	}
 	best->fd = fd;
 	return best;
@@ -187,15 +200,15 @@ bool procfs_concerns(struct deputy *d)
 
 	if (row < 0 || calls[row].use < USE_READ)
 		return false;
-	d->view.fd = (int)d->call.m.args[0];
+	d->view->fd = (int)d->call.m.args[0];
 	/* Where nobody may look, home has the answer. */
-	if (inspect_view(d->s->pid, d->view.fd, &d->view.of) < 0)
-		d->view.of.kind = VIEW_HOME;
-	return d->view.of.kind == VIEW_HOME || (calls[row].use != USE_WRITE && d->view.of.kind != VIEW_RIGHT);
+	if (inspect_view(d->s->pid, d->view->fd, &d->view->of) < 0)
+		d->view->of.kind = VIEW_HOME;
+	return d->view->of.kind == VIEW_HOME || (calls[row].use != USE_WRITE && d->view->of.kind != VIEW_RIGHT);
 }
 
 /* The text, from where it is to be read, to where the guest wants it. */
-static int spread(struct deputy *d, const uint8_t *p, uint64_t n, uint64_t *ret)
+static int scatter_text(struct deputy *d, const uint8_t *p, uint64_t n, uint64_t *ret)
 {
 	bool vector = calls[row_of(d->call.m.nr)].use == USE_READ_VECTOR;
 	uint64_t at = d->call.args[1] - d->scratch, count = vector ? d->call.args[2] : 1;
@@ -219,34 +232,34 @@ static int spread(struct deputy *d, const uint8_t *p, uint64_t n, uint64_t *ret)
 	return r;
 }
 
-static int seek(struct deputy *d, uint64_t pos)
+static int seek_descriptor(struct deputy *d, uint64_t pos)
 {
 	int64_t v = 0;
 	int r = tracee_mask_all(&d->t);
 
 	if (r == 0)
-		r = tracee_syscall(&d->t, &v, SYS_lseek, (uint64_t)d->view.fd, pos, SEEK_SET, 0, 0, 0);
+		r = tracee_syscall(&d->t, &v, SYS_lseek, (uint64_t)d->view->fd, pos, SEEK_SET, 0, 0, 0);
 	if (r == 0)
 		r = tracee_unmask(&d->t);
 	return r < 0 ? r : v == (int64_t)pos ? 0 : -EPROTO;
 }
 
-static int deliver(struct deputy *d, struct shepherd_view *k)
+static int deliver_view(struct deputy *d, struct shepherd_view *k)
 {
-	uint64_t rest = d->view.pos < k->text.len ? k->text.len - d->view.pos : 0, n = 0;
+	uint64_t rest = d->view->pos < k->text.len ? k->text.len - d->view->pos : 0, n = 0;
 	int r = call_place(d);
 
 	if (r == -ENOMEM)
 		return call_take_home(d, REASON_CALL_HOME);
 	if (r == 0)
-		r = spread(d, rest ? buf_head(&k->text) + d->view.pos : NULL, rest, &n);
-	if (r == 0 && n && d->view.moves)
-		r = seek(d, d->view.pos + n);
+		r = scatter_text(d, rest ? buf_head(&k->text) + d->view->pos : NULL, rest, &n);
+	if (r == 0 && n && d->view->moves)
+		r = seek_descriptor(d, d->view->pos + n);
 	if (d->t.stop == TRACEE_ENDED)
 		process_ended(d->s);
 	if (r < 0)
 		return r;
-	k->pos = d->view.pos + n;
+	k->pos = d->view->pos + n;
 	if (!n) {
 		buf_release(&k->text);
 		k->ended = true;
@@ -255,19 +268,19 @@ static int deliver(struct deputy *d, struct shepherd_view *k)
 }
 
 /* The thread that the file is of. */
-static pid_t about(const struct deputy *d)
+static pid_t subject_thread(const struct deputy *d)
 {
-	return (pid_t)(d->view.of.tid ? d->view.of.tid : d->view.of.pid);
+	return (pid_t)(d->view->of.tid ? d->view->of.tid : d->view->of.pid);
 }
 
-static int ask(struct deputy *d)
+static int ask_host(struct deputy *d)
 {
 	const struct image_mm *mm = &d->s->facts.mm;
 	struct wire_view_ask m = {.seq = d->call.m.seq,
 				  .tid = d->call.m.tid,
-				  .about = about(d),
-				  .whole = !d->view.of.tid,
-				  .kind = (uint8_t)d->view.of.kind};
+				  .about = subject_thread(d),
+				  .whole = !d->view->of.tid,
+				  .kind = (uint8_t)d->view->of.kind};
 	int r;
 
 	if (m.kind == VIEW_ARGUMENTS) {
@@ -293,24 +306,24 @@ int procfs_begin(struct deputy *d)
 	unsigned flags;
 
 	d->call.begun_ns = clock_mono_ns();
-	if (d->view.of.kind == VIEW_HOME || about_descriptor(d->s, d->view.fd, &d->view.pos, &flags) < 0 ||
+	if (d->view->of.kind == VIEW_HOME || about_descriptor(d->s, d->view->fd, &d->view->pos, &flags) < 0 ||
 	    (d->call.m.nr == SYS_preadv2 && (args[5] || args[3] == ~0ULL)))
 		return call_take_home(d, REASON_CALL_HOME);
 	/* An error, or nothing to do: the kernel says so. */
 	if ((flags & O_ACCMODE) == O_WRONLY || (flags & O_PATH) || !args[2] || (calls[row].at && (int64_t)args[3] < 0))
 		return call_start(d);
-	d->view.moves = !calls[row].at;
+	d->view->moves = !calls[row].at;
 	if (calls[row].at)
-		d->view.pos = args[3];
-	if (d->view.of.kind == VIEW_ARGUMENTS)
-		return ask(d);
-	k = kept(d->s, d->view.fd, &d->view.of, d->view.pos);
-	return k ? deliver(d, k) : ask(d);
+		d->view->pos = args[3];
+	if (d->view->of.kind == VIEW_ARGUMENTS)
+		return ask_host(d);
+	k = find_view(d->s, d->view->fd, &d->view->of, d->view->pos);
+	return k ? deliver_view(d, k) : ask_host(d);
 }
 
 /* ---- the answer ------------------------------------------------------------------------------------------------ */
 
-static char *copy(struct wire_bytes b)
+static char *copy_string(struct wire_bytes b)
 {
 	char *p = malloc((size_t)b.len + 1);
 
@@ -322,20 +335,21 @@ static char *copy(struct wire_bytes b)
 }
 
 /* A thread that waits for its deputy does not run, whatever it does on its host. */
-static bool runs(const struct deputy *d, const struct wire_view_tell *m)
+static bool thread_runs(const struct deputy *d, const struct wire_view_tell *m)
 {
-	struct deputy *of = threads_find(d->s, about(d));
+	struct deputy *of = threads_find(d->s, subject_thread(d));
 
 	return of == d || (m->running && of && of->state != DEPUTY_BUSY);
 }
 
-static int compose(struct deputy *d, const struct wire_view_tell *m, struct buf *out)
+static int compose_view(struct deputy *d, const struct wire_view_tell *m, struct buf *out)
 {
 	struct shepherd *s = d->s;
-	const struct view *v = &d->view.of;
+	const struct view *v = &d->view->of;
 	bool figures = v->kind == VIEW_STAT || v->kind == VIEW_STATM || v->kind == VIEW_STATUS;
-	_cleanup_free_ char *text = copy(m->text), *status = copy(m->status), *own = NULL, *maps = NULL;
-	struct view_host host = {.status = status, .running = runs(d, m), .used = {m->cpu_user_ns, m->cpu_sys_ns}};
+	_cleanup_free_ char *text = copy_string(m->text), *status = copy_string(m->status), *own = NULL, *maps = NULL;
+	struct view_host host = {
+	    .status = status, .running = thread_runs(d, m), .used = {m->cpu_user_ns, m->cpu_sys_ns}};
 	struct view_sizes sizes;
 	int r;
 
@@ -351,7 +365,7 @@ static int compose(struct deputy *d, const struct wire_view_tell *m, struct buf 
 	return r < 0 || !figures ? r : view_figures(v->kind, own, &host, &sizes, out);
 }
 
-static int answer(struct deputy *d, const struct wire_view_tell *m)
+static int answer_read(struct deputy *d, const struct wire_view_tell *m)
 {
 	const struct image_mm *mm = &d->s->facts.mm;
 	struct shepherd_view *k;
@@ -359,20 +373,20 @@ static int answer(struct deputy *d, const struct wire_view_tell *m)
 
 	if (m->error)
 		return call_take_home(d, REASON_CALL_HOME);
-	if (d->view.of.kind == VIEW_ARGUMENTS) {
+	if (d->view->of.kind == VIEW_ARGUMENTS) {
 		if (m->text.len != mm->env_end - mm->arg_start)
 			return -EPROTO;
 		r = tracee_write(&d->t, mm->arg_start, m->text.data, m->text.len);
 		return r < 0 ? call_take_home(d, REASON_CALL_HOME) : call_start(d);
 	}
-	k = keep(d->s, d->view.fd);
-	k->of = d->view.of;
-	r = compose(d, m, &k->text);
+	k = claim_view(d->s, d->view->fd);
+	k->of = d->view->of;
+	r = compose_view(d, m, &k->text);
 	if (r < 0) {
 		buf_release(&k->text);
 		return call_take_home(d, REASON_CALL_HOME);
 	}
-	return deliver(d, k);
+	return deliver_view(d, k);
 }
 
 int procfs_told(struct shepherd *s, const uint8_t *body, size_t n)
@@ -389,7 +403,7 @@ int procfs_told(struct shepherd *s, const uint8_t *body, size_t n)
 		return 0;
 	d->call.phase = CALL_NONE;
 	r = call_stand(d);
-	return call_conclude(d, r == 0 ? answer(d, &m) : r);
+	return call_conclude(d, r == 0 ? answer_read(d, &m) : r);
 }
 
 /* ---- from home, and home again --------------------------------------------------------------------------------- */
@@ -404,7 +418,7 @@ static void note_end(struct shepherd *s, int fd)
 	if (inspect_view(s->pid, fd, &v) < 0 || v.kind < VIEW_MAPS || v.kind > VIEW_STATUS ||
 	    about_descriptor(s, fd, &pos, &flags) < 0 || !pos)
 		return;
-	k = keep(s, fd);
+	k = claim_view(s, fd);
 	k->of = v;
 	k->pos = pos;
 	k->ended = true;
@@ -418,7 +432,7 @@ void procfs_leave_home(struct shepherd *s)
 	char path[40];
 
 	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++)
-		forget(&s->procfs->views[i]);
+		forget_view(&s->procfs->views[i]);
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd", s->pid);
 	dir = s->facts.views ? opendir(path) : NULL;
 	while (dir && (d = readdir(dir))) {

@@ -6,6 +6,7 @@
 #include "shepherd.h"
 
 struct procfs *procfs_new(void); /* NULL: out of memory */
+struct deputy_view *procfs_new_thread(void); /* likewise; released by free() */
 bool procfs_concerns(struct deputy *d); /* its CALL is for one of them */
 int procfs_begin(struct deputy *d) _must_check_; /* that CALL; the deputy stands */
 int procfs_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* VIEW_TELL */

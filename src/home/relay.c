@@ -16,6 +16,8 @@
 #include "postcopy.h"
 #include "jobctl.h"
 #include "threads.h"
+#include "freeze_guest.h"
+#include "step.h"
 
 #include <errno.h>
 #include <string.h>
@@ -37,7 +39,7 @@ static int pass_on(struct link *to, const struct wire_header *h, const uint8_t *
 }
 
 /* Reads the image to its end even when the second link fails: the first must stay usable. */
-static int relay(struct shepherd *s, struct link *to, bool *ret_left, struct err *e)
+static int relay_image(struct shepherd *s, struct link *to, bool *ret_left, struct err *e)
 {
 	struct capture c = {.t = main_tracee(s), .maps = &s->maps};
 	struct wire_header h;
@@ -83,16 +85,14 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 		/* On the other host it would run on before the signal has come: home is where it can go now. */
 		r = err_reason(e, REASON_SIGNAL, -EAGAIN, "a signal brings process %d home", s->pid);
 		shepherd_say_moved(s, e, 0);
-		s->want_home = true;
-		s->home_reason = s->last_home_reason = REASON_SIGNAL;
-		s->home_nr = 0;
+		shepherd_want_home(s, REASON_SIGNAL, 0);
 		shepherd_take_home(s, REASON_SIGNAL);
 		return r;
 	}
-	r = relay(s, to, &left, e);
+	r = relay_image(s, to, &left, e);
 	if (r == 0)
 		r = shepherd_start_guest(s, to, e);
-	s->moving = false;
+	s->state = SHEPHERD_RUNS;
 	s->heard_ns = clock_mono_ns();
 	if (r < 0) {
 		if (wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
@@ -118,8 +118,8 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 		if (jobctl_tell_again(s) < 0)
 			deputy_lost(s, "out of memory");
 		/* What the first host wished for is done; what the guest itself needs it will ask for again. */
-		if (s->retry.timer && !threads_signal_held(s))
-			s->want_home = false;
+		if (s->retry->timer && !threads_signal_held(s))
+			shepherd_drop_wish(s);
 		retry_forget(s);
 	}
 	/* Held at a signal, or called home meanwhile: then home is next. */

@@ -12,6 +12,7 @@
 #include "retry.h"
 #include "deputy.h"
 #include "threads.h"
+#include "step.h"
 
 #include "../base/clock.h"
 #include "../base/fault.h"
@@ -24,23 +25,23 @@
 
 void retry_forget(struct shepherd *s)
 {
-	loop_remove(s->retry.timer);
-	s->retry.timer = NULL;
-	s->retry.failed = 0;
-	s->retry.since_ns = 0;
+	loop_remove(s->retry->timer);
+	s->retry->timer = NULL;
+	s->retry->failed = 0;
+	s->retry->since_ns = 0;
 }
 
 static void on_pause_end(void *arg)
 {
 	struct shepherd *s = arg;
 
-	s->retry.timer = NULL; /* home is possible again: step.c */
+	s->retry->timer = NULL; /* home is possible again: step.c */
 }
 
 /* A guest whose host or home wants it away can go on as well; one that needs home itself cannot. */
 static bool can_stay(const struct shepherd *s)
 {
-	return !threads_signal_held(s) && (s->home_reason == REASON_EVICTED || s->home_reason == REASON_LEAVING);
+	return !threads_signal_held(s) && (s->wish->reason == REASON_EVICTED || s->wish->reason == REASON_LEAVING);
 }
 
 static void give_up(struct shepherd *s, const struct err *why)
@@ -52,27 +53,27 @@ static void give_up(struct shepherd *s, const struct err *why)
 		(void)snprintf(text, sizeof(text), "it cannot be taken home: %s", why->text);
 		deputy_lost(s, text);
 	}
-	log_warn("process %d stays on %s, although %s: %s", s->pid, s->host, reason_sentence(s->home_reason),
+	log_warn("process %d stays on %s, although %s: %s", s->pid, s->host, reason_sentence(s->wish->reason),
 		 why->text);
-	s->want_home = false;
+	shepherd_drop_wish(s);
 }
 
 void retry_later(struct shepherd *s, const struct err *why)
 {
-	uint64_t now = clock_mono_ns(), pause = FIRST_NS << (s->retry.failed < 16 ? s->retry.failed : 16);
+	uint64_t now = clock_mono_ns(), pause = FIRST_NS << (s->retry->failed < 16 ? s->retry->failed : 16);
 
-	loop_remove(s->retry.timer);
-	s->retry.timer = NULL;
-	if (!s->want_home)
+	loop_remove(s->retry->timer);
+	s->retry->timer = NULL;
+	if (!s->wish->stands)
 		return;
-	if (!s->retry.since_ns)
-		s->retry.since_ns = now;
-	s->retry.failed++;
-	if (now - s->retry.since_ns > LIMIT_NS || fault_point(FAULT_SHEP_AGAIN) < 0) {
+	if (!s->retry->since_ns)
+		s->retry->since_ns = now;
+	s->retry->failed++;
+	if (now - s->retry->since_ns > LIMIT_NS || fault_point(FAULT_SHEP_AGAIN) < 0) {
 		give_up(s, why);
 		return;
 	}
-	s->retry.timer = loop_add_timer(s->loop, now + (pause < PAUSE_MAX_NS ? pause : PAUSE_MAX_NS), on_pause_end, s);
-	if (!s->retry.timer)
+	s->retry->timer = loop_add_timer(s->loop, now + (pause < PAUSE_MAX_NS ? pause : PAUSE_MAX_NS), on_pause_end, s);
+	if (!s->retry->timer)
 		deputy_lost(s, "out of memory");
 }

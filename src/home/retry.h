@@ -5,12 +5,13 @@
 
 #include "shepherd.h"
 
+struct retry {
+	struct loop_watch *timer; /* ends the pause; NULL: there is none */
+	unsigned failed; /* tries */
+	uint64_t since_ns; /* the first of them */
+};
+
 void retry_later(struct shepherd *s, const struct err *why); /* a coming home has failed, the guest runs again */
 void retry_forget(struct shepherd *s); /* the wish is void, or granted */
-/* Home is wanted, not because of an attempt that failed just now, and possible. */
-static inline bool shepherd_home_now(const struct shepherd *s)
-{
-	return s->want_home && !s->retry.timer && !s->lent && s->link;
-}
 
 #endif

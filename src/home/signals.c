@@ -16,12 +16,12 @@
  * has had; one that was made before a signal is refused, and made again after the handler.
  */
 #include "signals.h"
-#include "retry.h"
 #include "calls.h"
 #include "deputy.h"
 #include "link.h"
 #include "step.h"
 #include "threads.h"
+#include "ignored_signals.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -44,8 +44,43 @@
 #define MANY_WITHIN_NS (500 * NSEC_PER_MSEC)
 #define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1)))
 
+struct signals {
+	struct shepherd_action actions[_NSIG];
+	siginfo_t passed_on[_NSIG];
+};
+
+struct deputy_signals {
+	struct { /* time that its handlers took away, since a moment */
+		uint64_t since_ns, given_ns, sum_ns;
+		unsigned n;
+	} handling;
+	uint64_t mask_before; /* the thread's own, before the handler that was begun last */
+	struct sigframe_signal held_signal; /* SIGNAL_FRAMED: how its handler begins */
+	uint64_t held_mask; /* and with which mask */
+};
+
+struct signals *signals_new(void)
+{
+	return calloc(1, sizeof(struct signals));
+}
+
+struct deputy_signals *signals_new_thread(void)
+{
+	return calloc(1, sizeof(struct deputy_signals));
+}
+
+siginfo_t *signals_passed_on(struct shepherd *s, int sig)
+{
+	return &s->signals->passed_on[sig];
+}
+
+void signals_do_not_count(struct deputy *d)
+{
+	d->signals->handling.given_ns = 0;
+}
+
 /* The deputy answers a question of one call with a struct of so many bytes. */
-static int ask(struct deputy *d, unsigned nr, uint64_t a0, void *answer, size_t n)
+static int ask_deputy(struct deputy *d, unsigned nr, uint64_t a0, void *answer, size_t n)
 {
 	bool action = nr == SYS_rt_sigaction;
 	uint64_t at;
@@ -65,8 +100,9 @@ static int ask(struct deputy *d, unsigned nr, uint64_t a0, void *answer, size_t 
 /* Only the guest's own calls change it, and those forget what was known. */
 static int action_of(struct deputy *d, int sig, struct sigframe_action *ret)
 {
-	struct shepherd_action *known = &d->s->actions[sig];
-	int r = known->known ? 0 : ask(d, SYS_rt_sigaction, (uint64_t)sig, &known->action, sizeof(known->action));
+	struct shepherd_action *known = &d->s->signals->actions[sig];
+	int r = known->known ? 0
+			     : ask_deputy(d, SYS_rt_sigaction, (uint64_t)sig, &known->action, sizeof(known->action));
 
 	known->known = r == 0;
 	*ret = known->action;
@@ -75,8 +111,16 @@ static int action_of(struct deputy *d, int sig, struct sigframe_action *ret)
 
 void signals_forget_action(struct shepherd *s, uint64_t sig)
 {
-	if (sig < ARRAY_SIZE(s->actions))
-		s->actions[sig].known = s->unwanted.known = false;
+	if (sig >= ARRAY_SIZE(s->signals->actions))
+		return;
+	s->signals->actions[sig].known = false;
+	ignored_forget(s);
+}
+
+void signals_forget_actions(struct shepherd *s)
+{
+	for (uint64_t sig = 1; sig < ARRAY_SIZE(s->signals->actions); sig++)
+		signals_forget_action(s, sig);
 }
 
 /* SA_RESETHAND: the kernel clears the handler, and leaves flags and mask. */
@@ -115,7 +159,7 @@ static bool is_for_process(const siginfo_t *info)
 	}
 }
 
-static bool blocks(const struct tracee *t, int sig)
+static bool blocks_signal(const struct tracee *t, int sig)
 {
 	char text[32];
 	uint64_t mask = t->saved_mask;
@@ -133,10 +177,10 @@ bool signals_pass_on(struct deputy *d)
 
 	/* With the siginfo that it has, only the first thread itself could send it: kernel/signal.c,
 	 * do_rt_tgsigqueueinfo(). */
-	if (first == d || first->t.pid != s->pid || !is_for_process(&d->t.info) || blocks(&first->t, sig) ||
+	if (first == d || first->t.pid != s->pid || !is_for_process(&d->t.info) || blocks_signal(&first->t, sig) ||
 	    tgkill(s->pid, first->t.pid, sig) < 0)
 		return false;
-	s->passed_on[sig] = d->t.info;
+	s->signals->passed_on[sig] = d->t.info;
 	return true;
 }
 
@@ -147,7 +191,7 @@ bool signals_is_ours(const siginfo_t *info)
 
 void signals_name_sender(struct deputy *d)
 {
-	siginfo_t *sent = &d->s->passed_on[d->t.sig];
+	siginfo_t *sent = &d->s->signals->passed_on[d->t.sig];
 
 	if (d != d->s->threads[0] || !sent->si_signo)
 		return;
@@ -177,12 +221,12 @@ bool signals_may_hand_over(const struct deputy *d)
 	const struct shepherd *s = d->s;
 
 	/* A call that was cut short ends with what it has done before the handler begins: home knows how much. */
-	return !s->moving && !shepherd_home_now(s) && !threads_signal_held(s) && !d->part.bytes;
+	return !shepherd_moves(s) && !shepherd_home_now(s) && !threads_signal_held(s) && !d->part.bytes;
 }
 
 /* How the handler begins, and the mask that it has. What the kernel does with SA_RESETHAND is done. 1: a frame that
  * only a kernel can write. */
-static int prepare(struct deputy *d, struct sigframe_signal *sig, uint64_t *mask)
+static int prepare_handler(struct deputy *d, struct sigframe_signal *sig, uint64_t *mask)
 {
 	int signo = d->t.sig, r;
 	/* The mask in force, which sigsuspend() and ppoll() change for their time; the task's own is in saved_mask. */
@@ -197,7 +241,7 @@ static int prepare(struct deputy *d, struct sigframe_signal *sig, uint64_t *mask
 	if (r == 0 && (sig->action.handler <= 1 || !(sig->action.flags & SA_RESTORER_)))
 		return 1;
 	if (r == 0 && (sig->action.flags & SA_ONSTACK))
-		r = ask(d, SYS_sigaltstack, 0, &sig->stack, sizeof(sig->stack));
+		r = ask_deputy(d, SYS_sigaltstack, 0, &sig->stack, sizeof(sig->stack));
 	if (r == 0 && ((uint32_t)sig->stack.flags & SIGFRAME_AUTODISARM))
 		return 1;
 	if (r == 0)
@@ -216,23 +260,23 @@ int signals_hand_over(struct deputy *d)
 {
 	struct sigframe_signal sig;
 	uint64_t mask;
-	int r = prepare(d, &sig, &mask);
+	int r = prepare_handler(d, &sig, &mask);
 
 	if (r != 0)
 		return r;
 	d->t.saved_mask = mask;
-	d->mask_before = sig.mask;
+	d->signals->mask_before = sig.mask;
 	if (fault_point(FAULT_SHEP_SIGNAL) < 0)
 		return -EIO;
 	r = send_signal(d, &sig);
 	d->signals_given++;
-	d->handling.given_ns = clock_mono_ns();
+	d->signals->handling.given_ns = clock_mono_ns();
 	return r < 0 ? r : tracee_unmask(&d->t);
 }
 
 int signals_hold(struct deputy *d)
 {
-	int r = prepare(d, &d->held_signal, &d->held_mask);
+	int r = prepare_handler(d, &d->signals->held_signal, &d->signals->held_mask);
 
 	return r < 0 ? r : r == 0;
 }
@@ -269,14 +313,14 @@ int signals_begin_at_home(struct deputy *d, struct user_regs_struct *regs)
 	cpu_layout_here(&here);
 	c->xstate_len = (size_t)n;
 	c->regs = *regs;
-	sigframe_cut_call(&c->regs, in_call ? (int64_t)REG_RESULT(regs) : 0, d->held_signal.action.flags);
-	if (sigframe_push(c, &d->held_signal, &here, &mem) < 0)
+	sigframe_cut_call(&c->regs, in_call ? (int64_t)REG_RESULT(regs) : 0, d->signals->held_signal.action.flags);
+	if (sigframe_push(c, &d->signals->held_signal, &here, &mem) < 0)
 		return 1; /* the kernel knows what follows then */
 	r = cpu_set_xstate(&d->t, c->xstate, c->xstate_len, &here);
 	if (r < 0)
 		return r;
 	*regs = c->regs;
-	d->t.saved_mask = d->held_mask;
+	d->t.saved_mask = d->signals->held_mask;
 	return 0;
 }
 
@@ -297,28 +341,28 @@ int signals_let_in(struct deputy *d)
 	return r;
 }
 
-static void handled(struct deputy *d)
+static void check_flood(struct deputy *d)
 {
-	uint64_t now = clock_mono_ns(), since = now - d->handling.since_ns;
+	uint64_t now = clock_mono_ns(), since = now - d->signals->handling.since_ns;
 
-	if (!d->handling.given_ns) /* of a handler that began elsewhere */
+	if (!d->signals->handling.given_ns) /* of a handler that began elsewhere */
 		return;
-	d->handling.n++;
-	d->handling.sum_ns += now - d->handling.given_ns;
-	d->handling.given_ns = 0;
+	d->signals->handling.n++;
+	d->signals->handling.sum_ns += now - d->signals->handling.given_ns;
+	d->signals->handling.given_ns = 0;
 	if (since < MANY_WITHIN_NS)
 		return;
-	if (d->handling.n >= MANY_SIGNALS && d->handling.sum_ns >= since / 10 * 7)
+	if (d->signals->handling.n >= MANY_SIGNALS && d->signals->handling.sum_ns >= since / 10 * 7)
 		shepherd_want_home(d->s, REASON_SIGNAL, 0);
-	d->handling.since_ns = now;
-	d->handling.sum_ns = d->handling.n = 0;
+	d->signals->handling.since_ns = now;
+	d->signals->handling.sum_ns = d->signals->handling.n = 0;
 }
 
 int signals_return(struct deputy *d)
 {
 	int r = tracee_mask_all(&d->t);
 
-	handled(d);
+	check_flood(d);
 	if (r == 0)
 		d->t.saved_mask = d->call.m.args[0] & ~NEVER_BLOCKED;
 	d->state = DEPUTY_BUSY;
@@ -343,15 +387,14 @@ int signals_failed(struct shepherd *s, const uint8_t *body, size_t n)
 		r = tracee_mask_all(&d->t);
 	if (r < 0)
 		return r;
-	d->t.saved_mask = d->held_signal.mask = d->mask_before;
+	d->t.saved_mask = d->signals->held_signal.mask = d->signals->mask_before;
 	d->no_stack = m.signo;
 	d->state = DEPUTY_HELD;
-	s->want_home = true;
-	s->home_reason = REASON_SIGNAL;
+	shepherd_want_home(s, REASON_SIGNAL, 0);
 	return 0;
 }
 
-static bool bit(uint64_t mask, int sig)
+static bool has_signal(uint64_t mask, int sig)
 {
 	return (mask >> (sig - 1)) & 1;
 }
@@ -359,11 +402,11 @@ static bool bit(uint64_t mask, int sig)
 enum verdict { IGNORED, FATAL, STOPS, HANDLED, MATTERS };
 
 /* What the kernel does with the signal: signal(7). */
-static enum verdict meaning(const struct inspect *facts, int sig)
+static enum verdict disposition_of(const struct inspect *facts, int sig)
 {
-	if (bit(facts->sig_caught, sig))
+	if (has_signal(facts->sig_caught, sig))
 		return HANDLED;
-	if (bit(facts->sig_ignored, sig) && sig != SIGSTOP)
+	if (has_signal(facts->sig_ignored, sig) && sig != SIGSTOP)
 		return IGNORED;
 	switch (sig) {
 	case SIGCHLD:
@@ -393,13 +436,13 @@ static enum verdict meaning(const struct inspect *facts, int sig)
 	}
 }
 
-static enum verdict judge(struct deputy *d, int sig)
+static enum verdict judge_signal(struct deputy *d, int sig)
 {
 	if (sig == SIGKILL)
 		return FATAL;
 	if (inspect_signals(d->t.pid, &d->s->facts) < 0)
 		return MATTERS;
-	return meaning(&d->s->facts, sig);
+	return disposition_of(&d->s->facts, sig);
 }
 
 /* Of the signals that the thread would take now the kernel gives the lowest first. Is that one fatal? The thread's own
@@ -411,19 +454,19 @@ bool signals_fatal_waits(const struct deputy *d)
 
 	if (inspect_signals(d->t.pid, &now) < 0)
 		return false;
-	if (sig && meaning(&now, sig) != IGNORED)
-		return meaning(&now, sig) == FATAL;
+	if (sig && disposition_of(&now, sig) != IGNORED)
+		return disposition_of(&now, sig) == FATAL;
 	now.sig_waiting &= ~(d->t.masked ? d->t.saved_mask : now.sig_blocked);
 	for (sig = 1; sig < _NSIG; sig++)
-		if (bit(now.sig_waiting, sig) && meaning(&now, sig) != IGNORED)
-			return meaning(&now, sig) == FATAL;
+		if (has_signal(now.sig_waiting, sig) && disposition_of(&now, sig) != IGNORED)
+			return disposition_of(&now, sig) == FATAL;
 	return false;
 }
 
 enum arrival signals_arrived(struct deputy *d)
 {
 	struct shepherd *s = d->s;
-	enum verdict v = judge(d, d->t.sig);
+	enum verdict v = judge_signal(d, d->t.sig);
 	bool passed_on = v == HANDLED && signals_pass_on(d);
 	int r = 0;
 	/* SIGCONT may have undone a stop that nobody has seen but who sent both, and that has ended the call:
@@ -455,8 +498,7 @@ enum arrival signals_arrived(struct deputy *d)
 		if (r >= 0) {
 			d->signal = framed ? SIGNAL_FRAMED : SIGNAL_HELD;
 			d->held = info;
-			s->want_home = true;
-			s->home_reason = REASON_SIGNAL;
+			shepherd_want_home(s, REASON_SIGNAL, 0);
 			return ARRIVAL_HELD;
 		}
 	}

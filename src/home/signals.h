@@ -5,11 +5,21 @@
 
 #include "shepherd.h"
 
+/* What the process has said to do at a signal, as far as we have asked. */
+struct shepherd_action {
+	bool known;
+	struct sigframe_action action;
+};
+
 enum arrival {
 	ARRIVAL_PASSED, /* the deputy runs on */
 	ARRIVAL_GIVEN, /* the guest has it; the deputy stands */
 	ARRIVAL_HELD, /* the process must come home for it */
 };
+
+/* NULL: out of memory. Both are released by free(). */
+struct signals *signals_new(void);
+struct deputy_signals *signals_new_thread(void);
 
 enum arrival signals_arrived(struct deputy *d); /* the deputy stands before a signal */
 bool signals_fatal_waits(const struct deputy *d);
@@ -24,7 +34,7 @@ bool signals_may_hand_over(const struct deputy *d); /* the guest runs, and is to
 /* The deputy stands before a signal that has a handler, and facts tell its masks: 0 handed over, it stands with the
  * handler's mask; 1: home's to do. */
 int signals_hand_over(struct deputy *d) _must_check_;
-/* The same, but home is on its way or wanted: notes in held_signal how the handler begins there. 1: by a frame of ours.
+/* The same, but home is on its way or wanted: notes how the handler begins there. 1: by a frame of ours.
  */
 int signals_hold(struct deputy *d) _must_check_;
 /* The thread is whole at home, and masked: the handler of the held signal begins in *regs. 1: not by a frame of ours.
@@ -35,5 +45,9 @@ int signals_let_in(struct deputy *d) _must_check_;
 int signals_return(struct deputy *d) _must_check_; /* its CALL is rt_sigreturn() */
 int signals_failed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SIGNAL_FAILED */
 void signals_forget_action(struct shepherd *s, uint64_t sig);
+void signals_forget_actions(struct shepherd *s);
+/* Of a signal on its way from another thread to the first one. si_signo is 0 when there is none. */
+siginfo_t *signals_passed_on(struct shepherd *s, int sig);
+void signals_do_not_count(struct deputy *d); /* the handler that runs now is no part of a flood of signals */
 
 #endif

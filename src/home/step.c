@@ -3,12 +3,13 @@
  * What is done next. Handlers note what they find in struct shepherd; when one has returned, shepherd_step() acts.
  * Promise: after each event of the loop all that is due is done, in this order, and nothing of it inside of a handler:
  *
+ *   STEP_ORDER    godwitd has ordered a move
  *   STEP_LOOK     a deputy has stopped while we waited for it
  *   STEP_READ     the host's next message has left the socket already
  *   STEP_NEWS     a deputy may have stopped meanwhile: which?
  *   STEP_HOME     the process must come home, and can
  *   STEP_ORDERED  it was told to, and its memory is there
- *   STEP_ORDER    the order that was put off can be carried out
+ *   STEP_PUT_OFF  the order that was put off can be carried out
  *
  * Must not: wait for an event.
  */
@@ -20,19 +21,20 @@
 #include "orders.h"
 #include "postcopy.h"
 #include "young.h"
+#include "precopy.h"
 
 #include "../wire/reasons.h"
 
 void shepherd_want_home(struct shepherd *s, unsigned reason, unsigned nr)
 {
-	bool known = s->want_home && s->home_reason == reason; /* asked again after a coming home that failed */
+	bool known = s->wish->stands && s->wish->reason == reason; /* asked again after a coming home that failed */
 
-	s->want_home = true;
-	s->home_reason = reason;
-	s->home_nr = nr;
+	s->wish->stands = true;
+	s->wish->reason = reason;
+	s->wish->nr = nr;
 	if (known)
 		return;
-	s->last_home_reason = reason;
+	s->wish->told = reason;
 	if ((reason == REASON_CALL_HOME || reason == REASON_FORK || reason == REASON_EXEC) &&
 	    nr < ARRAY_SIZE(s->counts))
 		s->counts[nr].brought_home++;
@@ -40,13 +42,23 @@ void shepherd_want_home(struct shepherd *s, unsigned reason, unsigned nr)
 
 void shepherd_want_home_now(struct shepherd *s, unsigned reason)
 {
-	if (!s->want_home) {
-		s->want_home = true;
-		s->home_reason = reason;
-		s->home_nr = 0;
+	if (!s->wish->stands) {
+		s->wish->stands = true;
+		s->wish->reason = reason;
+		s->wish->nr = 0;
 	}
-	loop_remove(s->retry.timer);
-	s->retry.timer = NULL;
+	loop_remove(s->retry->timer);
+	s->retry->timer = NULL;
+}
+
+void shepherd_drop_wish(struct shepherd *s)
+{
+	s->wish->stands = false;
+}
+
+bool shepherd_home_now(const struct shepherd *s)
+{
+	return s->wish->stands && !s->retry->timer && !s->lent && s->link;
 }
 
 void shepherd_missed_news(struct shepherd *s)
@@ -57,6 +69,8 @@ void shepherd_missed_news(struct shepherd *s)
 
 enum shepherd_next shepherd_next(const struct shepherd *s)
 {
+	if (orders_has(s, ORDER_NEW))
+		return STEP_ORDER;
 	if (s->stopped)
 		return STEP_LOOK;
 	if (s->link && !shepherd_home_now(s) && link_pending(s->link))
@@ -65,10 +79,10 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 		return STEP_NEWS;
 	if (shepherd_home_now(s))
 		return STEP_HOME;
-	if (s->precopy.state == PRECOPY_READY && !s->precopy.asked && !s->lent && s->link)
+	if (s->precopy->state == PRECOPY_READY && !s->precopy->asked && !s->lent && s->link)
 		return STEP_ORDERED;
-	if (s->put_off.len && !postcopy_under_way(s) && !young_any(s))
-		return STEP_ORDER;
+	if (orders_has(s, ORDER_PUT_OFF) && !postcopy_under_way(s) && !young_any(s))
+		return STEP_PUT_OFF;
 	return STEP_NOTHING;
 }
 
@@ -83,6 +97,19 @@ static struct deputy *with_news(const struct shepherd *s)
 	return NULL;
 }
 
+static void come_home(struct shepherd *s, unsigned reason)
+{
+	if (reason == REASON_SIGNAL || reason == REASON_REQUESTED)
+		s->wish->told = reason;
+	shepherd_come_home(s, reason);
+}
+
+static void take_order(struct shepherd *s, enum order_place which)
+{
+	if (orders_carry_out(s, which) == ORDER_IS_FOR_HOME)
+		come_home(s, REASON_REQUESTED);
+}
+
 void shepherd_step(void *arg)
 {
 	struct shepherd *s = arg;
@@ -91,6 +118,9 @@ void shepherd_step(void *arg)
 
 	while ((next = shepherd_next(s)) != STEP_NOTHING) {
 		switch (next) {
+		case STEP_ORDER:
+			take_order(s, ORDER_NEW);
+			break;
 		case STEP_LOOK:
 			d = s->stopped;
 			s->stopped = NULL;
@@ -108,13 +138,13 @@ void shepherd_step(void *arg)
 			s->news = s->stopped ? NEWS_SOME : NEWS_NONE;
 			break;
 		case STEP_HOME:
-			shepherd_come_home(s, s->home_reason);
+			come_home(s, s->wish->reason);
 			break;
 		case STEP_ORDERED:
-			shepherd_come_home(s, REASON_REQUESTED);
+			come_home(s, REASON_REQUESTED);
 			return; /* if that has failed, it is tried again after the next event */
 		default:
-			shepherd_take_order(s);
+			take_order(s, ORDER_PUT_OFF);
 			break;
 		}
 	}

@@ -5,7 +5,14 @@
 
 #include "shepherd.h"
 
-enum shepherd_next { STEP_NOTHING, STEP_LOOK, STEP_READ, STEP_NEWS, STEP_HOME, STEP_ORDERED, STEP_ORDER };
+/* That the process must come home. Only step.c writes it. */
+struct wish {
+	bool stands;
+	unsigned reason, nr; /* nr: of the call for which it must; 0: none */
+	unsigned told; /* the reason that godwitd shows as the last one */
+};
+
+enum shepherd_next { STEP_NOTHING, STEP_ORDER, STEP_LOOK, STEP_READ, STEP_NEWS, STEP_HOME, STEP_ORDERED, STEP_PUT_OFF };
 enum shepherd_next shepherd_next(const struct shepherd *s);
 void shepherd_step(void *arg); /* the shepherd: after each event */
 void shepherd_missed_news(struct shepherd *s); /* one of several deputies was waited for */
@@ -13,5 +20,8 @@ void shepherd_missed_news(struct shepherd *s); /* one of several deputies was wa
 void shepherd_want_home(struct shepherd *s, unsigned reason, unsigned nr);
 /* The same, if there is no other reason yet; and without waiting for the next try, if one has failed. */
 void shepherd_want_home_now(struct shepherd *s, unsigned reason);
+void shepherd_drop_wish(struct shepherd *s);
+/* Home is wanted, not because of an attempt that failed just now, and possible. */
+bool shepherd_home_now(const struct shepherd *s);
 
 #endif

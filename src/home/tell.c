@@ -16,14 +16,14 @@
 
 #include "../base/file.h"
 
-static void interrupt(int signo)
+static void on_alarm(int signo)
 {
 	(void)signo; /* the write ends */
 }
 
 void tell_owner(pid_t pid, const char *fmt, ...)
 {
-	struct sigaction stop = {.sa_handler = interrupt};
+	struct sigaction stop = {.sa_handler = on_alarm};
 	_cleanup_close_ int process = (int)syscall(SYS_pidfd_open, pid, 0);
 	/* The descriptor itself: who has become another user may not open the terminal again. */
 	_cleanup_close_ int fd = process < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, process, STDERR_FILENO, 0);

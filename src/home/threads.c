@@ -8,6 +8,8 @@
 #include "calls.h"
 #include "deputy.h"
 #include "jobctl.h"
+#include "procfs.h"
+#include "signals.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -18,17 +20,30 @@
 
 #define STEP_NS (5 * NSEC_PER_SEC)
 
+static void free_deputy(struct deputy *d)
+{
+	free(d->local);
+	free(d->image);
+	free(d->signals);
+	free(d->view);
+	free(d);
+}
+
 struct deputy *threads_add(struct shepherd *s, pid_t tid)
 {
-	struct deputy **v = reallocarray(s->threads, s->threads_n + 1, sizeof(struct deputy *));
-	struct deputy *d = calloc(1, sizeof(*d));
+	struct deputy **v = reallocarray(s->threads, s->threads_n + 1, sizeof(struct deputy *)), *d;
 
-	if (v)
-		s->threads = v;
-	if (d)
-		d->image = calloc(1, sizeof(*d->image));
-	if (!v || !d || !d->image) {
-		free(d);
+	if (!v)
+		return NULL;
+	s->threads = v;
+	d = calloc(1, sizeof(*d));
+	if (!d)
+		return NULL;
+	d->image = calloc(1, sizeof(*d->image));
+	d->signals = signals_new_thread();
+	d->view = procfs_new_thread();
+	if (!d->image || !d->signals || !d->view) {
+		free_deputy(d);
 		return NULL;
 	}
 	d->s = s;
@@ -65,9 +80,7 @@ void threads_remove(struct deputy *d)
 	tracee_release(&d->t);
 	buf_release(&d->segments);
 	buf_release(&d->answer);
-	free(d->local);
-	free(d->image);
-	free(d);
+	free_deputy(d);
 }
 
 void threads_clear(struct shepherd *s)
@@ -86,7 +99,7 @@ bool threads_signal_held(const struct shepherd *s)
 }
 
 /* The new task stands where its maker stood, and has not made a step. */
-static int adopt(struct deputy *maker, pid_t tid)
+static int adopt_thread(struct deputy *maker, pid_t tid)
 {
 	struct deputy *d = threads_add(maker->s, tid);
 	int r;
@@ -113,7 +126,7 @@ int thread_create(struct deputy *d)
 	if (r == 0)
 		r = tracee_syscall(&d->t, &tid, SYS_clone, flags, 0, 0, 0, 0, 0);
 	if (r == 0 && tid > 0)
-		r = adopt(d, (pid_t)tid);
+		r = adopt_thread(d, (pid_t)tid);
 	if (r == 0)
 		r = deputy_idle(d);
 	return r < 0 ? r : call_answer(d, tid);
@@ -121,7 +134,7 @@ int thread_create(struct deputy *d)
 
 /* Makes the task end by itself. It has no memory that its end could change: what the kernel clears and wakes for
  * others then, it does on the host, where the guest's thread ends likewise. */
-static int leave(struct deputy *d, int64_t status)
+static int exit_thread(struct deputy *d, int64_t status)
 {
 	uint64_t deadline = clock_mono_ns() + STEP_NS;
 	struct user_regs_struct regs = d->idle_regs;
@@ -155,7 +168,7 @@ static int forget_ended(struct deputy *d)
 
 int thread_exit(struct deputy *d, int64_t status)
 {
-	int r = leave(d, status);
+	int r = exit_thread(d, status);
 
 	if (r == 0)
 		r = call_answer(d, 0);
@@ -174,7 +187,7 @@ int thread_born(struct shepherd *s, const uint8_t *body, size_t n)
 	if (!d || !d->unborn)
 		return -EPROTO;
 	d->unborn = false;
-	if (s->moving) /* it gets its own mask when it goes on */
+	if (shepherd_moves(s)) /* it gets its own mask when it goes on */
 		return 0;
 	r = deputy_stop(d);
 	return r < 0 ? r : deputy_idle(d);
@@ -193,6 +206,6 @@ int thread_end(struct shepherd *s, const uint8_t *body, size_t n)
 		return -EPROTO;
 	r = deputy_stop(d);
 	if (r == 0)
-		r = leave(d, 0);
+		r = exit_thread(d, 0);
 	return r < 0 ? r : forget_ended(d);
 }

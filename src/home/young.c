@@ -46,7 +46,8 @@ int young_begin(struct deputy *maker, const struct tracee *t, struct shepherd_ch
 	struct deputy *d;
 	int r;
 
-	if (!s->host_files || !c->shares) /* one that has a copy of the memory needs helpers of its own */
+	if (s->host_knows < HOST_KNOWS_FILES ||
+	    !c->shares) /* one that has a copy of the memory needs helpers of its own */
 		return 0;
 	d = calloc(1, sizeof(*d));
 	if (!d)
@@ -97,7 +98,7 @@ void young_kill(struct shepherd_child *c)
 }
 
 /* The host need not hear of an end that it has asked for. */
-static int ended(struct shepherd *s, struct shepherd_child *c)
+static int forget_ended(struct shepherd *s, struct shepherd_child *c)
 {
 	bool asked = c->young->call.phase == CALL_MADE && sysc_row(c->young->call.m.nr)->cls == SYSC_EXIT;
 	struct wire_young_gone m = {.pid = c->pid};
@@ -112,16 +113,16 @@ static int ended(struct shepherd *s, struct shepherd_child *c)
 static int say_grown(struct shepherd *s, const struct shepherd_child *c)
 {
 	struct wire_young_grown m = {.pid = c->pid,
-				     .mig = s->birth.mig,
-				     .link_id = s->birth.link_id,
-				     .psk = {s->birth.psk, sizeof(s->birth.psk)}};
+				     .mig = s->birth->mig,
+				     .link_id = s->birth->link_id,
+				     .psk = {s->birth->psk, sizeof(s->birth->psk)}};
 	int r = wire_young_grown_encode(&m, link_out(s->link));
 
 	return r;
 }
 
 /* The host has yet to tell what it has kept for itself. */
-static int ask(struct shepherd *s, const struct shepherd_child *c)
+static int ask_to_grow(struct shepherd *s, const struct shepherd_child *c)
 {
 	struct wire_young_wanted m = {.pid = c->pid};
 	int r = wire_young_wanted_encode(&m, link_out(s->link));
@@ -130,10 +131,10 @@ static int ask(struct shepherd *s, const struct shepherd_child *c)
 }
 
 /* The same instead of an answer to its call, which has done nothing, and is made again afterwards. */
-static int want(struct shepherd *s, struct shepherd_child *c)
+static int grow_before_call(struct shepherd *s, struct shepherd_child *c)
 {
 	c->young->call.phase = CALL_NONE;
-	return ask(s, c);
+	return ask_to_grow(s, c);
 }
 
 /* Before a signal can act. */
@@ -155,7 +156,7 @@ static int set_actions(struct shepherd_child *c)
 }
 
 /* The deputy stands. */
-static int grow(struct shepherd *s, struct shepherd_child *c)
+static int give_shepherd(struct shepherd *s, struct shepherd_child *c)
 {
 	struct user_regs_struct regs = deputy_asleep(c->young);
 	uint64_t deadline = clock_mono_ns() + LEAVE_NS;
@@ -174,7 +175,7 @@ static int grow(struct shepherd *s, struct shepherd_child *c)
 	if (r < 0) {
 		log_warn("process %d has no shepherd, and is ended: %s", c->pid, strerror(-r));
 		young_kill(c);
-		return ended(s, c);
+		return forget_ended(s, c);
 	}
 	young_release(c);
 	return say_grown(s, c);
@@ -189,7 +190,7 @@ static int read_scratch(void *ctx, size_t off, void *p, size_t n)
 	return tracee_read(&d->t, d->scratch + off, p, n);
 }
 
-static int answer(struct deputy *d, int64_t ret)
+static int send_reply(struct deputy *d, int64_t ret)
 {
 	struct wire_bytes seg = d->call.m.segments;
 	struct wire_reply m = {.seq = d->call.m.seq, .tid = d->call.m.tid, .ret = ret, .home_mono_ns = clock_mono_ns()};
@@ -227,16 +228,16 @@ static bool has_its_memory(const struct deputy *d)
 	return !d->image_size || process_vm_readv(d->t.pid, &local, 1, &remote, 1, 0) == 1;
 }
 
-static int executed(struct shepherd *s, struct shepherd_child *c, int64_t ret)
+static int finish_exec(struct shepherd *s, struct shepherd_child *c, int64_t ret)
 {
 	struct deputy *d = c->young;
 	struct wire_reply m = {.seq = d->call.m.seq, .tid = d->call.m.tid, .ret = ret, .home_mono_ns = clock_mono_ns()};
 	int r;
 
 	if (ret == -EPERM) /* a security module may forbid to a traced process what it permits otherwise */
-		return want(s, c);
+		return grow_before_call(s, c);
 	if (ret < 0 && has_its_memory(d))
-		return answer(d, ret);
+		return send_reply(d, ret);
 	(void)!let_go(s, c);
 	m.ret = 0;
 	fork_forget(s, fork_child(s, c->pid));
@@ -245,7 +246,7 @@ static int executed(struct shepherd *s, struct shepherd_child *c, int64_t ret)
 }
 
 /* What a file of /proc tells of the process depends on the host: then it is opened anew by its own shepherd. */
-static int opened(struct shepherd *s, struct shepherd_child *c, int64_t ret)
+static int finish_open(struct shepherd *s, struct shepherd_child *c, int64_t ret)
 {
 	struct deputy *d = c->young;
 	struct view v = {0};
@@ -253,22 +254,22 @@ static int opened(struct shepherd *s, struct shepherd_child *c, int64_t ret)
 	int r = ret < 0 ? 0 : inspect_view(c->pid, (int)ret, &v);
 
 	if (r == 0 && v.kind == VIEW_RIGHT)
-		return answer(d, ret);
+		return send_reply(d, ret);
 	r = tracee_syscall(&d->t, &closed, SYS_close, (uint64_t)ret, 0, 0, 0, 0, 0);
-	return r < 0 ? r : want(s, c);
+	return r < 0 ? r : grow_before_call(s, c);
 }
 
-static int finish(struct shepherd *s, struct shepherd_child *c, int64_t ret)
+static int finish_call(struct shepherd *s, struct shepherd_child *c, int64_t ret)
 {
 	const struct wire_call *m = &c->young->call.m;
 
 	if (sysc_begins_program(m->nr, m->args))
-		return executed(s, c, ret);
-	return m->nr == SYS_open || m->nr == SYS_openat ? opened(s, c, ret) : answer(c->young, ret);
+		return finish_exec(s, c, ret);
+	return m->nr == SYS_open || m->nr == SYS_openat ? finish_open(s, c, ret) : send_reply(c->young, ret);
 }
 
 /* What its last stop means. */
-static int look(struct shepherd *s, struct shepherd_child *c)
+static int handle_stop(struct shepherd *s, struct shepherd_child *c)
 {
 	struct tracee *t = &c->young->t;
 	bool asked = c->young->call.met & CALL_MET_ASIDE;
@@ -277,24 +278,24 @@ static int look(struct shepherd *s, struct shepherd_child *c)
 	int r = 0;
 
 	if (t->stop == TRACEE_ENDED)
-		return ended(s, c);
+		return forget_ended(s, c);
 	if (t->stop == TRACEE_RUNNING || c->young->call.phase != CALL_MADE)
 		return 0;
 	if (t->stop == TRACEE_EXIT)
 		r = tracee_get_regs(t, &regs);
 	if (r == 0 && t->stop == TRACEE_EXIT && !image_is_restart((int64_t)REG_RESULT(&regs))) {
-		r = finish(s, c, (int64_t)REG_RESULT(&regs));
-		return r == 0 && asked && *fork_child(s, pid) == c && c->young ? grow(s, c) : r;
+		r = finish_call(s, c, (int64_t)REG_RESULT(&regs));
+		return r == 0 && asked && *fork_child(s, pid) == c && c->young ? give_shepherd(s, c) : r;
 	}
 	if (r == 0 && t->stop == TRACEE_EXIT && asked) /* it has done nothing, and is made again */
-		return grow(s, c);
+		return give_shepherd(s, c);
 	(void)tracee_takes_stop(t);
 	if (r == 0)
 		r = tracee_resume(t, TRACEE_TO_SYSCALL, 0);
 	return r == -ESRCH ? 0 : r; /* killed: its end is next */
 }
 
-static int make(struct shepherd *s, struct shepherd_child *c)
+static int inject_call(struct shepherd *s, struct shepherd_child *c)
 {
 	struct deputy *d = c->young;
 	uint64_t until = clock_mono_ns() + QUICK_NS;
@@ -303,7 +304,7 @@ static int make(struct shepherd *s, struct shepherd_child *c)
 	int r = call_place(d);
 
 	if (r == -ENOMEM)
-		return want(s, c);
+		return grow_before_call(s, c);
 	regs_set_call(&regs, d->t.syscall_ip, d->call.m.nr, d->call.args);
 	if (r == 0)
 		r = tracee_set_regs(&d->t, &regs);
@@ -316,7 +317,7 @@ static int make(struct shepherd *s, struct shepherd_child *c)
 	while (r == 0 && *fork_child(s, pid) == c && c->young == d && d->call.phase == CALL_MADE) {
 		r = tracee_wait(&d->t, until);
 		if (r == 0)
-			r = look(s, c);
+			r = handle_stop(s, c);
 	}
 	return r == -ETIMEDOUT ? 0 : r;
 }
@@ -352,8 +353,8 @@ int young_call(struct shepherd *s, const struct wire_call *m)
 	s->calls++;
 	/* At home a signal that waits may act before the next call. */
 	if (tracee_signal_waits(&d->t))
-		return want(s, c);
-	return make(s, c);
+		return grow_before_call(s, c);
+	return inject_call(s, c);
 }
 
 /* ---- the rest --------------------------------------------------------------------------------------------------- */
@@ -366,7 +367,7 @@ int young_look(struct shepherd *s)
 	for (struct shepherd_child *c = s->children; r == 0 && c; c = next) {
 		next = c->next;
 		if (c->young && tracee_poll(&c->young->t) > 0)
-			r = look(s, c);
+			r = handle_stop(s, c);
 	}
 	return r;
 }
@@ -378,7 +379,7 @@ static int grow_soon(struct shepherd *s, struct shepherd_child *c)
 	int r;
 
 	if (d->call.phase != CALL_MADE)
-		return grow(s, c);
+		return give_shepherd(s, c);
 	r = (d->call.met & CALL_MET_ASIDE) ? 0 : tracee_interrupt(&d->t);
 	d->call.met |= CALL_MET_ASIDE;
 	return r == -ESRCH ? 0 : r;
@@ -439,73 +440,33 @@ int young_gone(struct shepherd *s, const uint8_t *body, size_t n)
 	return 0;
 }
 
-static bool any(const struct shepherd *s, bool (*is)(const struct shepherd_child *c))
-{
-	const struct shepherd_child *c = s->children;
-
-	while (c && !is(c))
-		c = c->next;
-	return c;
-}
-
-static bool is_being_born(const struct shepherd_child *c)
-{
-	return c->young || c->fd >= 0;
-}
-
-/* Nothing else of the host is listened to. */
-static int hear(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
+int young_call_at_end(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_call m;
 
-	switch (h->type) {
-	case WIRE_YOUNG_GROWS:
-	case WIRE_YOUNG_MASK:
-	case WIRE_FORK_END:
-	case WIRE_PAGE_REQUEST:
-		return shepherd_frame(s, h, body);
-	case WIRE_CALL:
-		return wire_call_decode(&m, body, h->length) == 0 && *fork_child(s, m.tid) ? young_call(s, &m) : 0;
-	default:
-		return 0;
-	}
+	return wire_call_decode(&m, body, n) == 0 && *fork_child(s, m.tid) ? young_call(s, &m) : 0;
 }
 
-static int await(struct shepherd *s, bool (*whom)(const struct shepherd_child *c))
+int young_leave(struct shepherd *s)
 {
 	uint64_t deadline = clock_mono_ns() + LEAVE_NS;
-	struct shepherd_child *next;
 	struct wire_header h;
 	const uint8_t *body;
 	struct err e = {0};
 	int r = 0;
 
-	for (struct shepherd_child *c = s->children; r == 0 && c; c = next) {
-		next = c->next;
-		if (whom(c) && c->young)
-			r = ask(s, c);
-	}
-	while (r == 0 && any(s, whom)) {
+	for (const struct shepherd_child *c = s->children; r == 0 && c; c = c->next)
+		r = c->young ? ask_to_grow(s, c) : 0;
+	while (r == 0 && young_any(s)) {
 		r = link_flush_wait(s->link, clock_mono_ns() + LOOK_NS, &e);
 		if (r == 0)
 			r = link_recv_wait(s->link, clock_mono_ns() + LOOK_NS, &h, &body, &e);
 		if (r > 0)
-			r = hear(s, &h, body) == -EPROTO ? -EPROTO : 0;
+			r = shepherd_frame(s, &h, body) == -EPROTO ? -EPROTO : 0;
 		else if (r == -ETIMEDOUT && clock_mono_ns() < deadline)
 			r = 0;
 		if (r == 0)
 			r = young_look(s); /* one may be in a call */
 	}
 	return r;
-}
-
-void young_leave(struct shepherd *s)
-{
-	static pid_t begun; /* what fails in it must not begin it anew; the new shepherds are other processes */
-
-	if (begun == getpid())
-		return;
-	begun = getpid();
-	if (s->link && any(s, is_being_born) && await(s, is_being_born) < 0)
-		log_warn("a child of process %d has been lost with it", s->pid);
 }

@@ -13,22 +13,22 @@
 #include "../../../src/home/alone.h"
 #include "../../../src/home/calls.h"
 #include "../../../src/home/comehome.h"
+#include "../../../src/home/cpu_faults.h"
 #include "../../../src/home/deputy.h"
-#include "../../../src/home/exec.h"
+#include "../../../src/home/file_pages.h"
 #include "../../../src/home/files.h"
 #include "../../../src/home/fork.h"
-#include "../../../src/home/limit.h"
+#include "../../../src/home/freeze_guest.h"
+#include "../../../src/home/heartbeat.h"
 #include "../../../src/home/link.h"
-#include "../../../src/home/orders.h"
 #include "../../../src/home/maxrss.h"
+#include "../../../src/home/partial_io.h"
 #include "../../../src/home/postcopy.h"
 #include "../../../src/home/precopy.h"
-#include "../../../src/home/partial_io.h"
+#include "../../../src/home/procfs.h"
 #include "../../../src/home/signals.h"
 #include "../../../src/home/step.h"
 #include "../../../src/home/threads.h"
-#include "../../../src/home/cpu_faults.h"
-#include "../../../src/home/procfs.h"
 #include "../../../src/home/young.h"
 
 static struct {
@@ -98,6 +98,9 @@ int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e)
 	}
 HANDLER(call_begin, "begin")
 HANDLER(call_refuse, "refuse")
+HANDLER(young_call_at_end, "young call")
+HANDLER(file_pages_give, "file pages")
+HANDLER(heartbeat_answered, "pong")
 HANDLER(maxrss_told, "peak")
 HANDLER(postcopy_give, "give")
 HANDLER(precopy_vmas, "room")
@@ -171,32 +174,30 @@ void shepherd_drain_image(struct shepherd *s)
 	}
 UNUSED(int, link_recv_wait, struct link *l, uint64_t deadline, struct wire_header *h, const uint8_t **b, struct err *e)
 UNUSED(int, link_fd, const struct link *l)
-UNUSED(bool, link_look, struct link *l)
-UNUSED(bool, link_searches, const struct link *l)
-UNUSED(uint64_t, link_search_ns, const struct link *l)
 UNUSED(int, link_last, struct link *l, const struct link_way *way, struct err *e)
-UNUSED(bool, postcopy_look, struct shepherd *s)
+UNUSED(uint64_t, heartbeat_patience_ns, const struct shepherd *s)
 UNUSED(int, postcopy_watch, struct shepherd *s)
 UNUSED(bool, deputy_ends, const struct shepherd *s)
-UNUSED(void, limit_look, const struct shepherd *s)
 UNUSED(bool, deputy_obeys_end, struct shepherd *s)
-UNUSED(bool, exec_under_way, const struct shepherd *s)
 UNUSED(int, postcopy_drop, struct shepherd *s)
 UNUSED(void, alone_attend, struct shepherd *s)
-UNUSED(int, files_close_soon, struct shepherd *s)
-UNUSED(int, tracee_read, struct tracee *t, uint64_t addr, void *p, size_t n)
 
 #define NOTHING(name, ...)     \
 	void name(__VA_ARGS__) \
 	{                      \
 	}
-NOTHING(link_be_patient, struct link *l, uint64_t ns)
+NOTHING(heartbeat_begin, struct shepherd *s)
+NOTHING(heartbeat_soon, struct shepherd *s)
 NOTHING(postcopy_done, struct shepherd *s)
 NOTHING(postcopy_settle, struct shepherd *s)
 NOTHING(partial_cut, struct deputy *d, int64_t *ret)
 NOTHING(shepherd_missed_news, struct shepherd *s)
-NOTHING(shepherd_say_status, struct shepherd *s)
 NOTHING(shepherd_want_home, struct shepherd *s, unsigned reason, unsigned nr)
+
+void heartbeat_give_up(struct shepherd *s)
+{
+	deputy_lost(s, "");
+}
 
 void postcopy_lost(struct shepherd *s)
 {
@@ -209,12 +210,10 @@ static struct shepherd *away(void)
 {
 	static struct shepherd s;
 
-	free(s.beat);
 	buf_release(&now.out);
 	memset(&now, 0, sizeof(now));
 	one = two = (struct deputy){.s = &s, .state = DEPUTY_IDLE};
 	s = (struct shepherd){.threads = threads, .threads_n = 2, .link = (struct link *)&now, .host = "there"};
-	s.beat = beat_new();
 	return &s;
 }
 
@@ -228,16 +227,28 @@ static const char *sends(struct shepherd *s, uint16_t type)
 	return now.did;
 }
 
-static void a_call_is_made_unless_the_process_moves(void **state)
+static void the_state_decides_what_becomes_of_a_message(void **state)
 {
-	struct shepherd *s = away();
+	static const struct {
+		const char *call, *fault, *go;
+	} cases[] = {
+	    [SHEPHERD_RUNS] = {"begin", "trap",
+			       "its host sends GO, which it must not, or not so, while the process runs"},
+	    [SHEPHERD_MOVES] = {"refuse", "trap",
+				"its host sends GO, which it must not, or not so, while the process moves"},
+	    [SHEPHERD_ENDS] = {"young call", "", ""},
+	};
 
 	(void)state;
-	assert_string_equal(sends(s, WIRE_CALL), "begin");
-	assert_string_equal(sends(s, WIRE_GUEST_FAULT), "trap");
-	s->moving = true;
-	assert_string_equal(sends(s, WIRE_CALL), "refuse");
-	assert_string_equal(sends(s, WIRE_GUEST_FAULT), "trap");
+	static_assert(SHEPHERD_STATE__MAX == 3, "a new state needs its row");
+	for (unsigned i = 0; i < SHEPHERD_STATE__MAX; i++) {
+		struct shepherd *s = away();
+
+		s->state = i;
+		assert_string_equal(sends(s, WIRE_CALL), cases[i].call);
+		assert_string_equal(sends(s, WIRE_GUEST_FAULT), cases[i].fault);
+		assert_string_equal(sends(s, WIRE_GO), cases[i].go);
+	}
 }
 
 static void an_image_comes_only_when_it_was_asked_for(void **state)
@@ -250,7 +261,7 @@ static void an_image_comes_only_when_it_was_asked_for(void **state)
 			    "its host sends IMAGE_PAGES, which it must not, or not so, while the process runs");
 	assert_string_equal(sends(s, WIRE_STARTED),
 			    "its host sends STARTED, which it must not, or not so, while the process runs");
-	s->moving = true;
+	s->state = SHEPHERD_MOVES;
 	assert_int_equal(shepherd_frame(s, &part, NULL), 0);
 }
 
@@ -264,7 +275,7 @@ static void all_threads_stop_and_know_what_became_of_their_calls(void **state)
 	two.call.phase = CALL_WAITS;
 	assert_int_equal(shepherd_freeze_guest(s, WIRE_FREEZE, &e), 0);
 	assert_string_equal(now.did, "FREEZE settle answer stop give-back");
-	assert_true(s->moving);
+	assert_true(shepherd_moves(s));
 }
 
 /* Its call cannot be interrupted: the guest has given no image, and goes on. */
@@ -279,17 +290,17 @@ static void a_thread_that_does_not_stop_keeps_the_process_away(void **state)
 	assert_int_equal(shepherd_freeze_guest(s, WIRE_FREEZE, &e), -ETIMEDOUT);
 	assert_string_equal(now.did, "FREEZE stop stuck RESUME idle");
 	assert_string_equal(e.text, "it cannot be interrupted");
-	assert_false(s->moving);
+	assert_false(shepherd_moves(s));
 }
 
 static void only_a_deputy_in_a_call_is_settled_for_a_move(void **state)
 {
 	static const bool settled[] = {
 	    [DEPUTY_NONE] = false,  [DEPUTY_IDLE] = false,    [DEPUTY_PARKED] = false, [DEPUTY_BUSY] = true,
-	    [DEPUTY_ASIDE] = false, [DEPUTY_STOPPED] = false, [DEPUTY_HELD] = false};
+	    [DEPUTY_ASIDE] = false, [DEPUTY_STOPPED] = false, [DEPUTY_HELD] = false,   [DEPUTY_FINISHES] = false};
 
 	(void)state;
-	static_assert(DEPUTY_STATE__MAX == 7, "a new state needs its row");
+	static_assert(DEPUTY_STATE__MAX == 8, "a new state needs its row");
 	for (unsigned i = 0; i < DEPUTY_STATE__MAX; i++) {
 		struct shepherd *s = away();
 
@@ -328,7 +339,7 @@ static void a_signal_for_home_holds_the_deputy(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(a_call_is_made_unless_the_process_moves),
+	    cmocka_unit_test(the_state_decides_what_becomes_of_a_message),
 	    cmocka_unit_test(an_image_comes_only_when_it_was_asked_for),
 	    cmocka_unit_test(all_threads_stop_and_know_what_became_of_their_calls),
 	    cmocka_unit_test(a_thread_that_does_not_stop_keeps_the_process_away),

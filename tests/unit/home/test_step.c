@@ -12,6 +12,9 @@
 #include "../../../src/home/deputy.h"
 #include "../../../src/home/link.h"
 #include "../../../src/home/orders.h"
+#include "../../../src/home/postcopy.h"
+#include "../../../src/home/precopy.h"
+#include "../../../src/home/retry.h"
 #include "../../../src/home/step.h"
 #include "../../../src/home/young.h"
 #include "../../../src/wire/reasons.h"
@@ -22,6 +25,11 @@ static struct {
 	unsigned news; /* deputies that have stopped, and of which nobody knows */
 	unsigned home_at; /* the message that wants the process home */
 	unsigned read;
+	bool orders[ORDER_PLACE__MAX], for_home;
+	struct postcopy postcopy;
+	struct precopy precopy;
+	struct retry retry;
+	struct wish wish;
 } now;
 
 static void did(const char *what)
@@ -83,14 +91,22 @@ void deputy_look(struct deputy *d)
 void shepherd_come_home(struct shepherd *s, unsigned reason)
 {
 	did(reason == REASON_REQUESTED ? "ordered" : "home");
-	if (s->want_home)
-		s->retry.timer = (struct loop_watch *)&now;
+	if (s->wish->stands)
+		s->retry->timer = (struct loop_watch *)&now;
 }
 
-void shepherd_take_order(struct shepherd *s)
+bool orders_has(const struct shepherd *s, enum order_place which)
 {
+	(void)s;
+	return now.orders[which];
+}
+
+enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
+{
+	(void)s;
 	did("order");
-	buf_clear(&s->put_off);
+	now.orders[which] = false;
+	return now.for_home ? ORDER_IS_FOR_HOME : ORDER_IS_TAKEN;
 }
 
 void loop_remove(struct loop_watch *w)
@@ -106,6 +122,10 @@ static struct shepherd *away(size_t threads_n)
 
 	memset(&now, 0, sizeof(now));
 	s = (struct shepherd){.threads = threads, .threads_n = threads_n, .link = (struct link *)&now, .host = "there"};
+	s.postcopy = &now.postcopy;
+	s.precopy = &now.precopy;
+	s.retry = &now.retry;
+	s.wish = &now.wish;
 	return &s;
 }
 
@@ -114,7 +134,7 @@ static void after_event(struct shepherd *s, const char *expected)
 	now.did[0] = '\0';
 	shepherd_step(s);
 	assert_string_equal(now.did, expected);
-	assert_int_equal(shepherd_next(s), s->precopy.state == PRECOPY_READY ? STEP_ORDERED : STEP_NOTHING);
+	assert_int_equal(shepherd_next(s), s->precopy->state == PRECOPY_READY ? STEP_ORDERED : STEP_NOTHING);
 }
 
 static void a_stop_is_looked_at_before_the_next_message(void **state)
@@ -137,7 +157,7 @@ static void a_call_for_home_is_the_last_that_is_taken(void **state)
 	now.home_at = 2;
 	after_event(s, "read read home read"); /* it stays away, for a moment */
 	assert_int_equal(s->counts[1].brought_home, 1);
-	s->retry.timer = NULL;
+	s->retry->timer = NULL;
 	after_event(s, "home");
 }
 
@@ -165,7 +185,7 @@ static void a_new_reason_does_not_wait_for_the_next_try(void **state)
 	after_event(s, "");
 	shepherd_want_home_now(s, REASON_LEAVING);
 	after_event(s, "home");
-	assert_int_equal(s->home_reason, REASON_CALL_HOME); /* which is what it needs */
+	assert_int_equal(s->wish->reason, REASON_CALL_HOME); /* which is what it needs */
 }
 
 static void of_several_deputies_none_is_forgotten(void **state)
@@ -194,7 +214,7 @@ static void an_ordered_return_is_tried_once_for_an_event(void **state)
 
 	(void)state;
 	static_assert(PRECOPY_STATE__MAX == 5, "a new state needs its case");
-	for (s->precopy.state = PRECOPY_NONE; s->precopy.state != PRECOPY_READY; s->precopy.state++)
+	for (s->precopy->state = PRECOPY_NONE; s->precopy->state != PRECOPY_READY; s->precopy->state++)
 		after_event(s, "");
 	after_event(s, "ordered");
 	after_event(s, "ordered");
@@ -205,12 +225,22 @@ static void an_order_waits_for_the_memory(void **state)
 	struct shepherd *s = away(1);
 
 	(void)state;
-	assert_int_equal(buf_append(&s->put_off, "order", 5), 0);
-	s->postcopy.kept = true;
+	now.orders[ORDER_PUT_OFF] = true;
+	s->postcopy->kept = true;
 	after_event(s, "");
-	s->postcopy.kept = false;
+	s->postcopy->kept = false;
 	after_event(s, "order");
-	buf_release(&s->put_off);
+}
+
+static void a_new_order_is_first_and_the_step_brings_the_process_home(void **state)
+{
+	struct shepherd *s = away(1);
+
+	(void)state;
+	now.orders[ORDER_NEW] = now.for_home = true;
+	now.messages = 1;
+	after_event(s, "order ordered read");
+	assert_int_equal(s->wish->told, REASON_REQUESTED);
 }
 
 int main(void)
@@ -223,6 +253,7 @@ int main(void)
 	    cmocka_unit_test(of_several_deputies_none_is_forgotten),
 	    cmocka_unit_test(an_ordered_return_is_tried_once_for_an_event),
 	    cmocka_unit_test(an_order_waits_for_the_memory),
+	    cmocka_unit_test(a_new_order_is_first_and_the_step_brings_the_process_home),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The guest is at its end: the process has ended, is lost, or has begun another program at home.
+ * Promise: whoever finds that only notes it, and end_run() acts with no other function entered. What fails meanwhile
+ * comes here in the same way, and the end goes on behind the step that failed. Must not: kill a program that has begun
+ * at home.
+ *
+ *   LOST ---> KILL ---> SIGKILL, and its owner is told
+ *     |        |
+ *     |        `------> EXITED   --+--> young children get helpers --> the host and godwitd are told
+ *     `---------------> EXECUTED --'
+ */
+#include "end.h"
+#include "comehome.h"
+#include "deputy.h"
+#include "exec.h"
+#include "link.h"
+#include "orders.h"
+#include "postcopy.h"
+#include "step.h"
+#include "tell.h"
+#include "young.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+
+#include "../base/clock.h"
+#include "../base/file.h"
+#include "../base/log.h"
+#include "../wire/reasons.h"
+
+#define END_NS (60 * NSEC_PER_SEC) /* a core dump may take its time */
+#define EXITING 4U /* PF_EXITING of the flags in /proc/PID/stat, linux/sched.h */
+
+/* It only grows. */
+enum fate {
+	FATE_NONE,
+	FATE_LOST, /* a program that it is about to execute is waited for */
+	FATE_KILL,
+	FATE_EXITED,
+	FATE_EXECUTED,
+};
+
+struct ending {
+	enum fate fate;
+	unsigned reason; /* why it was lost */
+	char why[ERR_TEXT_MAX + 40];
+	bool children_asked; /* they have had their one chance */
+};
+
+struct ending *end_new(void)
+{
+	return calloc(1, sizeof(struct ending));
+}
+
+void end_forget(struct shepherd *s)
+{
+	*s->ending = (struct ending){0};
+}
+
+static void note_fate(struct shepherd *s, enum fate fate, unsigned reason, const char *why) __attribute__((noreturn));
+static void note_fate(struct shepherd *s, enum fate fate, unsigned reason, const char *why)
+{
+	struct ending *e = s->ending;
+
+	if (fate > e->fate) {
+		e->fate = fate;
+		e->reason = reason;
+		(void)snprintf(e->why, sizeof(e->why), "%s", why);
+	}
+	s->state = SHEPHERD_ENDS;
+	shepherd_unwind();
+}
+
+void deputy_lost(struct shepherd *s, const char *why)
+{
+	note_fate(s, FATE_LOST, REASON_LINK_LOST, why);
+}
+
+void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why)
+{
+	note_fate(s, FATE_LOST, reason, why);
+}
+
+void deputy_kill(struct shepherd *s, unsigned reason, const char *why)
+{
+	note_fate(s, FATE_KILL, reason, why);
+}
+
+void process_ended(struct shepherd *s)
+{
+	note_fate(s, FATE_EXITED, 0, "");
+}
+
+void process_executed(struct shepherd *s)
+{
+	note_fate(s, FATE_EXECUTED, 0, "");
+}
+
+/* Takes all that is left of a process that ends: the main thread's end is only told when the others' were taken. */
+static void reap_threads(struct shepherd *s)
+{
+	uint64_t deadline = clock_mono_ns() + END_NS;
+
+	for (size_t i = s->threads_n; i-- > 0;) {
+		struct tracee *t = &s->threads[i]->t;
+
+		while (t->stop != TRACEE_ENDED) {
+			/* The end may be by the signal that it stands before. */
+			if (t->stop != TRACEE_RUNNING)
+				(void)!tracee_resume(t, TRACEE_CONT, t->stop == TRACEE_SIGNAL ? t->sig : 0);
+			if (tracee_wait(t, deadline) < 0)
+				break;
+		}
+	}
+}
+
+bool deputy_ends(const struct shepherd *s)
+{
+	struct proc_stat st;
+
+	return proc_read_stat(s->pid, &st) < 0 || st.state == 'Z' || st.state == 'X' || (st.flags & EXITING) ||
+	       inspect_pending(s->pid, SIGKILL);
+}
+
+static void kill_process(struct shepherd *s)
+{
+	tell_lost(s, s->ending->why);
+	if (main_tracee(s)->stop != TRACEE_ENDED)
+		(void)kill(s->pid, SIGKILL);
+	reap_threads(s);
+	shepherd_end(s, HELPER_END_LOST, s->ending->reason,
+		     "process %d (%s) on %s was lost and is ended by SIGKILL: %s", s->pid, s->facts.comm, s->host,
+		     s->ending->why);
+}
+
+static void leave_host(struct shepherd *s)
+{
+	bool asked = s->ending->children_asked;
+
+	s->ending->children_asked = true;
+	if (s->link && young_any(s) && (asked || young_leave(s) < 0))
+		log_warn("a child of process %d has been lost with it", s->pid);
+	if (s->link)
+		shepherd_kill_guest(s->link);
+	postcopy_forget(s);
+}
+
+static void say_executed(struct shepherd *s)
+{
+	struct deputy *d = s->threads[0];
+	struct err e = {0};
+
+	buf_clear(&d->answer);
+	if (s->trace)
+		shepherd_say_trace(d, 0);
+	/* As it was not answered, it has not been made for the host but has brought the process home. */
+	s->counts[d->call.m.nr].forwarded--;
+	shepherd_want_home(s, REASON_EXEC, d->call.m.nr);
+	(void)err_reason(&e, REASON_EXEC, -EAGAIN, "process %d has begun another program at home", s->pid);
+	shepherd_is_home(s, REASON_EXEC, &e, 0);
+}
+
+void end_run(struct shepherd *s)
+{
+	struct ending *e = s->ending;
+
+	if (e->fate == FATE_LOST) {
+		e->fate = FATE_KILL;
+		if (!deputy_ends(s))
+			exec_await(s);
+	}
+	if (e->fate == FATE_KILL && !deputy_ends(s)) /* else it is no loss of ours */
+		kill_process(s);
+	if (e->fate == FATE_EXECUTED) {
+		leave_host(s);
+		say_executed(s);
+	}
+	e->fate = FATE_EXITED;
+	reap_threads(s);
+	leave_host(s);
+	shepherd_end(s, HELPER_END_DONE, 0, "process %d (%s) has ended (status %#x)", s->pid, s->facts.comm,
+		     main_tracee(s)->status);
+}

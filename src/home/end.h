@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The guest is at its end. Whoever finds that notes it by one of these, which do not return. */
+#ifndef GODWIT_HOME_END_H
+#define GODWIT_HOME_END_H
+
+#include "shepherd.h"
+
+struct ending *end_new(void); /* NULL: out of memory */
+void end_forget(struct shepherd *s); /* in the shepherd of a child: it was its maker's */
+bool deputy_ends(const struct shepherd *s); /* somebody else has ended the process */
+
+void deputy_lost(struct shepherd *s, const char *why) __attribute__((noreturn)); /* the guest is gone: SIGKILL */
+void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why) __attribute__((noreturn)); /* not the link */
+/* The same, also in the midst of execve(2). */
+void deputy_kill(struct shepherd *s, unsigned reason, const char *why) __attribute__((noreturn));
+void process_ended(struct shepherd *s) __attribute__((noreturn));
+void process_executed(struct shepherd *s) __attribute__((noreturn)); /* another program runs at home, untraced */
+
+void end_run(struct shepherd *s) __attribute__((noreturn)); /* main() acts on it */
+
+#endif

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Pages of files that the guest has mapped: they are read from the deputy's mappings.
+ * Promise: each PAGE_REQUEST is answered, with pages or with the error. Must not: answer for memory that is not a file
+ * mapping of the deputy.
+ */
+#include "file_pages.h"
+#include "deputy.h"
+#include "exec.h"
+#include "link.h"
+
+#include <errno.h>
+
+#define PAGES_MAX 256U
+
+/* Beyond the end of its file a mapping has no pages: give those before. */
+static int read_pages(struct shepherd *s, uint64_t addr, uint32_t pages, uint8_t *buf, uint32_t *ret_got)
+{
+	struct tracee *t = main_tracee(s);
+
+	if (tracee_read(t, addr, buf, pages * IMAGE_PAGE) == 0) {
+		*ret_got = pages;
+		return 0;
+	}
+	for (*ret_got = 0; *ret_got < pages; (*ret_got)++) {
+		if (tracee_read(t, addr + *ret_got * IMAGE_PAGE, buf + *ret_got * IMAGE_PAGE, IMAGE_PAGE) < 0)
+			break;
+	}
+	return *ret_got ? 0 : -EFAULT;
+}
+
+int file_pages_give(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_page_request m;
+	struct wire_page_reply out = {0};
+	const struct image_vma *v;
+	uint32_t pages, got = 0;
+	int r = wire_page_request_decode(&m, body, n);
+
+	/* A guest that waits for another program touches nothing, and that program is none of its host's business. */
+	if (r < 0 || (m.addr & (IMAGE_PAGE - 1)) || !m.pages || m.pages > PAGES_MAX || exec_under_way(s))
+		return -EPROTO;
+	out.addr = m.addr;
+	v = maps_find(&s->maps, m.addr);
+	if (!v || !v->file) {
+		out.error = -EFAULT;
+		r = wire_page_reply_encode(&out, link_out(s->link));
+		return r < 0 ? r : shepherd_send(s);
+	}
+	pages = (uint32_t)((v->end - m.addr) / IMAGE_PAGE);
+	pages = pages < m.pages ? pages : m.pages;
+	r = read_pages(s, m.addr, pages, s->page_buffer, &got);
+	if (r < 0)
+		out.error = r;
+	else
+		out.data = (struct wire_bytes){s->page_buffer, got * IMAGE_PAGE};
+	r = wire_page_reply_encode(&out, link_out(s->link));
+	return r < 0 ? r : shepherd_send(s);
+}

@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * LINK_PING and LINK_PONG: home's clocks go to the host, and the guest's figures come back.
+ * Promise: a host that is silent for longer than the process's patience ends the process. Must not: wake a host often
+ * whose guest only computes.
+ *
+ * LINK_PING goes each second. After ten that have changed nothing it goes every four seconds, until the guest makes a
+ * call or waits by a clock. One goes at once when the wall clock is set. REPLY and SIGNAL carry the time, too, so that
+ * a guest's clock is never earlier than what has happened to it.
+ */
+#include "heartbeat.h"
+#include "deputy.h"
+#include "files.h"
+#include "limit.h"
+#include "link.h"
+#include "orders.h"
+#include "postcopy.h"
+#include "precopy.h"
+#include "step.h"
+
+#include <stdio.h>
+#include <sys/resource.h>
+#include <sys/timerfd.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "../base/clock.h"
+
+#define BEAT_NS NSEC_PER_SEC
+#define CALM_NS (4 * NSEC_PER_SEC)
+#define CALM_AFTER 10 /* beats that have changed nothing */
+
+struct heartbeat {
+	struct loop_watch *timer, *clock;
+	struct loop_watch *search; /* while a link has no connection that works; else NULL */
+	int clock_fd; /* tells when somebody sets the wall clock; open as long as it is watched */
+	uint64_t ping_id, sent_ns, calls; /* of the last one; when it went, and the number of calls by then */
+	unsigned calm; /* that many of them in a row changed nothing for the guest */
+	bool guest_calm; /* as it says */
+	uint32_t patience; /* seconds, as godwitd says; 0: it has not */
+	uint8_t treat; /* enum process_treat, as godwitd says; LINK_PING carries it on */
+};
+
+struct heartbeat *heartbeat_new(void)
+{
+	return calloc(1, sizeof(struct heartbeat));
+}
+
+static uint64_t read_clock(clockid_t id)
+{
+	struct timespec ts;
+
+	(void)clock_gettime(id, &ts);
+	return (uint64_t)ts.tv_sec * NSEC_PER_SEC + (uint64_t)ts.tv_nsec;
+}
+
+void shepherd_clocks(uint64_t *mono, uint64_t *real, uint64_t *boot)
+{
+	*mono = read_clock(CLOCK_MONOTONIC);
+	*real = read_clock(CLOCK_REALTIME);
+	*boot = read_clock(CLOCK_BOOTTIME);
+}
+
+/* Both ends wait for the same time. */
+uint64_t heartbeat_patience_ns(const struct shepherd *s)
+{
+	return s->heartbeat->patience && s->host_knows >= HOST_KNOWS_GUARDS ? s->heartbeat->patience * NSEC_PER_SEC
+									    : LINK_PATIENCE_NS;
+}
+
+int heartbeat_say_patience(struct shepherd *s, struct link *to)
+{
+	struct wire_link_patience m = {.seconds = s->heartbeat->patience};
+
+	if (!s->heartbeat->patience || s->host_knows < HOST_KNOWS_GUARDS)
+		return 0;
+	link_be_patient(to, heartbeat_patience_ns(s));
+	return wire_link_patience_encode(&m, link_out(to));
+}
+
+void heartbeat_give_up(struct shepherd *s)
+{
+	char text[100], words[CLOCK_WORDS_MAX];
+
+	(void)snprintf(text, sizeof(text), "nothing was heard from the host for %s",
+		       clock_words(words, heartbeat_patience_ns(s)));
+	deputy_lost(s, text);
+}
+
+int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_link_pong m;
+	int r = wire_link_pong_decode(&m, body, n);
+
+	/* It is as big as it was, whatever of it the host has by now. */
+	if (r == 0 && postcopy_under_way(s) && m.rss < s->rss)
+		m.rss = s->rss;
+	s->heartbeat->guest_calm = r == 0 && m.calm &&
+				   m.rss <= s->rss + s->rss / 16; /* who grows may have to be moved soon */
+	if (r == 0 && (m.cpu_us != s->cpu_us || m.rss != s->rss)) {
+		s->cpu_us = m.cpu_us;
+		s->cpu_sys_us = m.cpu_sys_us < m.cpu_us ? m.cpu_sys_us : m.cpu_us;
+		s->rss = m.rss;
+		s->status_due = true;
+		limit_look(s);
+	}
+	if (s->status_due)
+		shepherd_say_status(s);
+	return r;
+}
+
+/* A host owes its guests no more than its own users, so that a negative value is none. While we drive a deputy by
+ * steps, its value is ours. */
+static void tell_nice(struct shepherd *s)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		struct deputy *d = s->threads[i];
+		int nice = getpriority(PRIO_PROCESS, (id_t)d->t.pid);
+
+		nice = nice < 0 ? 0 : nice; /* also when it has just ended */
+		if (nice == d->nice_told || d->prompt.raised || d->unborn)
+			continue;
+		d->nice_told = nice;
+		if (wire_nice_encode(&(struct wire_nice){.tid = d->t.pid, .nice = (uint8_t)nice}, link_out(s->link)) <
+		    0)
+			deputy_lost(s, "out of memory");
+	}
+}
+
+static void send_ping(void *arg);
+
+static void beat_after(struct shepherd *s, uint64_t ns)
+{
+	loop_remove(s->heartbeat->timer);
+	s->heartbeat->timer = loop_add_timer(s->loop, clock_mono_ns() + ns, send_ping, s);
+	if (!s->heartbeat->timer)
+		deputy_lost(s, "out of memory");
+}
+
+/* Looks after the connections of the links, which are made anew where they have failed. */
+static void check_connections(void *arg)
+{
+	struct shepherd *s = arg;
+	bool on;
+
+	s->heartbeat->search = NULL;
+	(void)link_look(s->link); /* what comes of it is found by shepherd_next() */
+	on = link_searches(s->link);
+	on |= postcopy_look(s);
+	if (on)
+		s->heartbeat->search = loop_add_timer(s->loop, clock_mono_ns() + link_search_ns(s->link),
+						      check_connections, s);
+}
+
+/* A home may have thousands of guests elsewhere, most of which only compute. */
+static void send_ping(void *arg)
+{
+	struct shepherd *s = arg;
+	struct wire_link_ping m = {.id = ++s->heartbeat->ping_id, .treat = s->heartbeat->treat};
+	uint64_t now = clock_mono_ns();
+	bool calm = s->heartbeat->guest_calm && s->calls == s->heartbeat->calls &&
+		    s->heard_ns > s->heartbeat->sent_ns && !s->postcopy->drop;
+
+	s->heartbeat->timer = NULL;
+	s->heartbeat->calm = calm ? s->heartbeat->calm + 1 : 0;
+	s->heartbeat->calls = s->calls;
+	s->heartbeat->sent_ns = now;
+	if (now - s->heard_ns > heartbeat_patience_ns(s))
+		heartbeat_give_up(s);
+	if (!s->heartbeat->search)
+		check_connections(s);
+	shepherd_clocks(&m.home_mono_ns, &m.home_real_ns, &m.home_boot_ns);
+	if (wire_link_ping_encode(&m, link_out(s->link)) < 0)
+		deputy_lost(s, "out of memory");
+	tell_nice(s);
+	(void)!shepherd_send(s);
+	if (files_close_soon(s) < 0)
+		deputy_lost(s, "the deputy cannot close a file");
+	prompt_hurry(&s->relaxed, shepherd_moves(s) || postcopy_under_way(s) || s->precopy->state != PRECOPY_NONE);
+	beat_after(s, s->heartbeat->calm > CALM_AFTER ? CALM_NS : BEAT_NS);
+	if (!s->postcopy->drop)
+		return;
+	if (postcopy_drop(s) < 0)
+		deputy_lost(s, "the deputy cannot be resumed");
+	shepherd_missed_news(s);
+}
+
+void heartbeat_soon(struct shepherd *s)
+{
+	if (s->heartbeat->calm <= CALM_AFTER)
+		return;
+	s->heartbeat->calm = 0;
+	beat_after(s, BEAT_NS);
+}
+
+/* The guest's wall clock is to be set as soon as home's. */
+static void on_clock(void *arg, int fd, uint32_t events)
+{
+	struct shepherd *s = arg;
+	uint64_t n;
+
+	(void)!read(fd, &n, sizeof(n)); /* ECANCELED */
+	s->heartbeat->calm = 0;
+	beat_after(s, 0);
+}
+
+/* timerfd_create(2): a timer that is never due, but cancelled when somebody sets the clock. Without it the guest hears
+ * of that by the next LINK_PING. */
+static void watch_clock(struct shepherd *s)
+{
+	static const struct itimerspec never = {.it_value.tv_sec = INT64_MAX / (int64_t)NSEC_PER_SEC};
+	int fd = timerfd_create(CLOCK_REALTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+
+	if (fd < 0)
+		return;
+	if (timerfd_settime(fd, TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET, &never, NULL) == 0)
+		s->heartbeat->clock = loop_add_fd(s->loop, fd, EPOLLIN, on_clock, s);
+	if (s->heartbeat->clock)
+		s->heartbeat->clock_fd = fd;
+	else
+		(void)close(fd);
+}
+
+void heartbeat_forget(struct shepherd *s)
+{
+	if (s->heartbeat->clock)
+		(void)close(s->heartbeat->clock_fd);
+	*s->heartbeat = (struct heartbeat){.patience = s->heartbeat->patience, .treat = s->heartbeat->treat};
+}
+
+void heartbeat_begin(struct shepherd *s)
+{
+	watch_clock(s);
+	send_ping(s);
+}
+
+int heartbeat_set_treat(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_helper_treat m;
+	int r = wire_helper_treat_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	s->heartbeat->treat = m.treat;
+	heartbeat_soon(s);
+	return 0;
+}
+
+int heartbeat_set_patience(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_helper_patience m;
+	int r = wire_helper_patience_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	s->heartbeat->patience = m.seconds;
+	heartbeat_soon(s);
+	return s->link ? heartbeat_say_patience(s, s->link) : 0;
+}

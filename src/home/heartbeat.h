@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The rhythm of LINK_PING, and how long a silent host is waited for. */
+#ifndef GODWIT_HOME_HEARTBEAT_H
+#define GODWIT_HOME_HEARTBEAT_H
+
+#include "shepherd.h"
+
+struct heartbeat *heartbeat_new(void); /* NULL: out of memory */
+void heartbeat_begin(struct shepherd *s); /* the process has its first link */
+void heartbeat_soon(struct shepherd *s); /* there is news: the next LINK_PING is due in a second at most */
+void heartbeat_forget(struct shepherd *s); /* in a child that has a loop of its own */
+int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LINK_PONG */
+int heartbeat_set_treat(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_TREAT */
+int heartbeat_set_patience(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_PATIENCE */
+int heartbeat_say_patience(struct shepherd *s, struct link *to); /* with the next message; -errno */
+uint64_t heartbeat_patience_ns(const struct shepherd *s);
+void heartbeat_give_up(struct shepherd *s) __attribute__((noreturn)); /* the host was silent for that long */
+void shepherd_clocks(uint64_t *mono, uint64_t *real, uint64_t *boot);
+
+#endif

@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* How a shepherd ends, by what was noted and what fails meanwhile. The process is a real child that sleeps; all who
+ * would do something to it or to the host are ours, and say so when they are called. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <cmocka.h>
+
+#include "../../../src/home/comehome.h"
+#include "../../../src/home/deputy.h"
+#include "../../../src/home/exec.h"
+#include "../../../src/home/link.h"
+#include "../../../src/home/orders.h"
+#include "../../../src/home/postcopy.h"
+#include "../../../src/home/step.h"
+#include "../../../src/home/tell.h"
+#include "../../../src/home/young.h"
+
+static struct {
+	char did[200];
+	jmp_buf outermost;
+	bool over;
+	bool executes; /* the deputy is in execve(2), which succeeds */
+	bool link_fails; /* while young children are looked after */
+	struct deputy deputy, young, *threads[1];
+	struct shepherd_child child;
+} now;
+
+static void did(const char *what)
+{
+	(void)strcat(strcat(now.did, *now.did ? " " : ""), what);
+}
+
+void shepherd_unwind(void)
+{
+	longjmp(now.outermost, 1);
+}
+
+void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, const char *fmt, ...)
+{
+	did(how == HELPER_END_LOST ? "lost" : how == HELPER_END_DONE ? "done" : "home");
+	now.over = true;
+	shepherd_unwind();
+}
+
+void shepherd_is_home(struct shepherd *s, unsigned reason, const struct err *e, uint64_t freeze_ns)
+{
+	shepherd_end(s, HELPER_END_HOME, reason, "home");
+}
+
+void exec_await(struct shepherd *s)
+{
+	did("await");
+	if (now.executes)
+		process_executed(s);
+}
+
+int young_leave(struct shepherd *s)
+{
+	did("children");
+	if (now.link_fails)
+		deputy_lost(s, "the link has failed");
+	return 0;
+}
+
+void tell_lost(const struct shepherd *s, const char *why)
+{
+	did(why);
+}
+
+void shepherd_kill_guest(struct link *link)
+{
+	did("KILL");
+}
+
+void postcopy_forget(struct shepherd *s)
+{
+}
+
+void shepherd_say_trace(struct deputy *d, int64_t ret)
+{
+}
+
+void shepherd_want_home(struct shepherd *s, unsigned reason, unsigned nr)
+{
+}
+
+static struct shepherd shepherd;
+
+static int begin(void **state)
+{
+	pid_t pid = fork();
+
+	if (pid == 0) {
+		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+		for (;;)
+			(void)pause();
+	}
+	memset(&now, 0, sizeof(now));
+	tracee_init(&now.deputy.t, pid);
+	now.threads[0] = &now.deputy;
+	now.child.young = &now.young;
+	shepherd = (struct shepherd){
+	    .pid = pid, .threads = now.threads, .threads_n = 1, .link = (struct link *)&now, .ending = end_new()};
+	return pid < 0;
+}
+
+static int finish(void **state)
+{
+	if (now.deputy.t.stop != TRACEE_ENDED) {
+		(void)kill(shepherd.pid, SIGKILL);
+		(void)waitpid(shepherd.pid, NULL, 0);
+	}
+	free(shepherd.ending);
+	return 0;
+}
+
+static const char *after(void (*handler)(struct shepherd *s))
+{
+	if (!setjmp(now.outermost))
+		handler(&shepherd);
+	if (!now.over)
+		end_run(&shepherd);
+	return now.did;
+}
+
+static void find_host_gone(struct shepherd *s)
+{
+	deputy_lost(s, "gone");
+}
+
+static void a_process_whose_host_is_lost_is_killed_and_its_owner_told(void **state)
+{
+	assert_string_equal(after(find_host_gone), "await gone lost");
+	assert_int_equal(WTERMSIG(now.deputy.t.status), SIGKILL);
+}
+
+static void a_process_that_somebody_has_killed_is_not_lost(void **state)
+{
+	assert_int_equal(kill(shepherd.pid, SIGKILL), 0);
+	assert_int_equal(waitid(P_PID, (id_t)shepherd.pid, &(siginfo_t){0}, WEXITED | WNOWAIT), 0);
+	assert_string_equal(after(find_host_gone), "KILL done");
+}
+
+static void a_program_that_is_about_to_begin_survives_the_host(void **state)
+{
+	now.executes = true;
+	assert_string_equal(after(find_host_gone), "await KILL home");
+	assert_false(deputy_ends(&shepherd));
+}
+
+static void a_program_that_has_begun_survives_a_link_that_fails_for_a_child(void **state)
+{
+	shepherd.children = &now.child;
+	now.link_fails = true;
+	assert_string_equal(after(process_executed), "children KILL home");
+	assert_false(deputy_ends(&shepherd));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup_teardown(a_process_whose_host_is_lost_is_killed_and_its_owner_told, begin, finish),
+	    cmocka_unit_test_setup_teardown(a_process_that_somebody_has_killed_is_not_lost, begin, finish),
+	    cmocka_unit_test_setup_teardown(a_program_that_is_about_to_begin_survives_the_host, begin, finish),
+	    cmocka_unit_test_setup_teardown(a_program_that_has_begun_survives_a_link_that_fails_for_a_child, begin,
+					    finish),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
