@@ -25,6 +25,31 @@
 	 SA_RESTORER_)
 #define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1)))
 
+/* What home has last said that the guest does at a signal. */
+struct guest_action {
+	bool known;
+	unsigned changes; /* how often it may have changed: the same for a child that has what its maker has */
+	struct sigframe_action action;
+};
+
+struct actions {
+	struct guest_action of[_NSIG];
+};
+
+struct actions *actions_new(const struct actions *of)
+{
+	struct actions *v = calloc(1, sizeof(*v));
+
+	if (v && of)
+		*v = *of;
+	return v;
+}
+
+const struct sigframe_action *action_of(const struct agent *a, unsigned sig)
+{
+	return &a->actions->of[sig].action;
+}
+
 /* The struct that the call was made with: the guest's memory may change under our hands. */
 struct given {
 	struct agent *a;
@@ -53,7 +78,7 @@ static int write_home(void *ctx, uint64_t addr, const void *p, size_t n)
 	return 0;
 }
 
-static bool writable(void *ctx, uint64_t addr, size_t n)
+static bool is_writable(void *ctx, uint64_t addr, size_t n)
 {
 	const struct given *v = ctx;
 
@@ -68,7 +93,7 @@ static bool may_discard(int sig, const struct sigframe_action *x)
 		(sig == SIGCHLD || sig == SIGCONT || sig == SIGURG || sig == SIGWINCH));
 }
 
-static bool ignores(const struct sigframe_action *x)
+static bool is_ignore(const struct sigframe_action *x)
 {
 	return x->handler == (uintptr_t)SIG_IGN;
 }
@@ -84,8 +109,8 @@ int action_change(struct guest_thread *g, const struct seccomp_notif *req)
 	if (args[0] < 1 || args[0] > SIGRTMAX || args[0] == SIGKILL || args[0] == SIGSTOP ||
 	    args[3] != KERNEL_SIGSET_BYTES || !args[1] || agent_mem_read(a, args[1], &new, sizeof(new)) < 0)
 		return 0;
-	known = &a->actions[args[0]];
-	if (!known->known || ignores(&new) != ignores(&known->action) || (new.flags & ~FLAGS_KEPT) ||
+	known = &a->actions->of[args[0]];
+	if (!known->known || is_ignore(&new) != is_ignore(&known->action) || (new.flags & ~FLAGS_KEPT) ||
 	    (args[2] && agent_mem_write(a, args[2], &known->action, sizeof(known->action)) < 0))
 		return 0;
 	new.mask &= ~NEVER_BLOCKED;
@@ -100,13 +125,13 @@ int action_call(struct guest_thread *g, const struct seccomp_notif *req)
 	const uint64_t *args = (const uint64_t *)req->data.args;
 	struct agent *a = g->a;
 	struct given v = {.a = a, .at = args[1]};
-	const struct sysc_memory mem = {read_given, NULL, &v, writable};
+	const struct sysc_memory mem = {read_given, NULL, &v, is_writable};
 	struct guest_action *known;
 	int r;
 
 	if (req->data.nr != SYS_rt_sigaction || args[0] < 1 || args[0] > SIGRTMAX || args[3] != KERNEL_SIGSET_BYTES)
 		return 0;
-	known = &a->actions[args[0]];
+	known = &a->actions->of[args[0]];
 	if (v.at && agent_mem_read(a, v.at, &v.action, sizeof(v.action)) < 0)
 		return 0;
 	if (known->known && (!v.at || (!memcmp(&v.action, &known->action, sizeof(v.action)) &&
@@ -135,7 +160,7 @@ void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answe
 
 	if (g->call.nr != SYS_rt_sigaction || ret != 0 || g->call.args[0] < 1 || g->call.args[0] > SIGRTMAX)
 		return;
-	known = &g->a->actions[g->call.args[0]];
+	known = &g->a->actions->of[g->call.args[0]];
 	known->known = false;
 	if (g->sets) {
 		known->action = g->action;
@@ -149,20 +174,20 @@ void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answe
 
 void action_forget(struct agent *a, uint64_t sig)
 {
-	if (sig >= ARRAY_SIZE(a->actions))
+	if (sig >= ARRAY_SIZE(a->actions->of))
 		return;
-	a->actions[sig].known = false;
-	a->actions[sig].changes++;
+	a->actions->of[sig].known = false;
+	a->actions->of[sig].changes++;
 }
 
 void actions_forget(struct agent *a)
 {
-	for (uint64_t sig = 0; sig < ARRAY_SIZE(a->actions); sig++)
+	for (uint64_t sig = 0; sig < ARRAY_SIZE(a->actions->of); sig++)
 		action_forget(a, sig);
 }
 
 void action_teach(struct agent *to, const struct agent *from, uint64_t sig)
 {
-	if (sig < ARRAY_SIZE(to->actions) && from->actions[sig].changes == to->actions[sig].changes)
-		to->actions[sig] = from->actions[sig];
+	if (sig < ARRAY_SIZE(to->actions->of) && from->actions->of[sig].changes == to->actions->of[sig].changes)
+		to->actions->of[sig] = from->actions->of[sig];
 }

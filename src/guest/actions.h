@@ -5,6 +5,9 @@
 
 #include "agent.h"
 
+/* A copy of `of`; of NULL: nothing is known. NULL: out of memory. Released by free(). */
+struct actions *actions_new(const struct actions *of);
+const struct sigframe_action *action_of(const struct agent *a, unsigned sig); /* as it was set last */
 /* rt_sigaction(2). 1: is answered, or on its way to home; 0: another call. */
 int action_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
 /* The same for a young process, if it makes no difference to home yet. 1: is answered, and home will have to know. */

@@ -31,7 +31,7 @@ struct alone *alone_new(void)
 }
 
 /* All of it, one part after the other: how it is now. */
-static int look(struct agent *a, uint8_t *to)
+static int read_mapped_files(struct agent *a, uint8_t *to)
 {
 	int r = 0;
 
@@ -76,7 +76,7 @@ int alone_begin(struct agent *a)
 	a->alone->told = malloc(a->alone->bytes);
 	a->alone->now = malloc(a->alone->bytes);
 	a->alone->again = malloc(a->alone->bytes);
-	return a->alone->told && a->alone->now && a->alone->again ? look(a, a->alone->told) : -ENOMEM;
+	return a->alone->told && a->alone->now && a->alone->again ? read_mapped_files(a, a->alone->told) : -ENOMEM;
 }
 
 static int send_changed(struct agent *a)
@@ -103,7 +103,7 @@ static int send_changed(struct agent *a)
 
 int alone_tell(struct agent *a)
 {
-	int r = a->alone->n ? look(a, a->alone->now) : 0;
+	int r = a->alone->n ? read_mapped_files(a, a->alone->now) : 0;
 
 	if (r < 0 || !a->alone->n || !memcmp(a->alone->now, a->alone->told, a->alone->bytes))
 		return r;
@@ -111,7 +111,7 @@ int alone_tell(struct agent *a)
 	for (int i = 0; i < TRIES; i++) {
 		uint8_t *older = a->alone->now;
 
-		r = look(a, a->alone->again);
+		r = read_mapped_files(a, a->alone->again);
 		if (r < 0)
 			return r;
 		if (!memcmp(a->alone->now, a->alone->again, a->alone->bytes))

@@ -3,6 +3,12 @@
  * System calls of the guest that its filter does not leave to the host's kernel.
  * Promise: each is answered exactly once: by home's kernel, by the agent, or by taking the process home to make it
  * there. Must not: give a restart code (512 and above) to a guest that will not be stopped by it.
+ *
+ *          +--> answered here, or taken back for home or a handler ----------------> NONE
+ *          |                       REPLY
+ *   NONE --+--> AT_HOME -----------------------------------------------------------> NONE
+ *          +--> PUT_OFF, NEEDS_CONTENT, NEEDS_TURN: held, then decided anew -------> NONE
+ *          `--> WAITS_HERE --- the thread's next call -----------------------------> NONE
  */
 #include "calls.h"
 #include "actions.h"
@@ -10,7 +16,6 @@
 #include "clock.h"
 #include "cpu.h"
 #include "files.h"
-#include "leave.h"
 #include "link.h"
 #include "map.h"
 #include "mask.h"
@@ -21,6 +26,9 @@
 #include "futex_realtime.h"
 #include "futex_timeout.h"
 #include "young.h"
+#include "family.h"
+#include "stops.h"
+#include "heartbeat.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -184,13 +192,16 @@ int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 	r = files_settle(a, m.nr, (const uint64_t *)req->data.args);
 	if (r < 0)
 		return r;
-	if (a->postcopy.moved) /* the deputy uses some of the guest's addresses for its calls */
+	if (a->postcopy->moved) /* the deputy uses some of the guest's addresses for its calls */
 		postcopy_finish(a);
-	g->call = (struct agent_call){
-	    .active = true, .id = req->id, .seq = m.seq, .since_ns = clock_mono_ns(), .nr = (unsigned)req->data.nr};
+	g->call = (struct agent_call){.phase = CALL_AT_HOME,
+				      .id = req->id,
+				      .seq = m.seq,
+				      .since_ns = clock_mono_ns(),
+				      .nr = (unsigned)req->data.nr};
 	for (int i = 0; i < 6; i++)
 		m.args[i] = g->call.args[i] = req->data.args[i];
-	if (g->reissue.armed && g->reissue.nr == g->call.nr)
+	if (g->reissue.place == REISSUE_AT_HOME && g->reissue.nr == g->call.nr)
 		m.reissue = 1;
 	if (req->data.nr == SYS_sigaltstack) /* its answer depends on it */
 		m.sp = agent_stack_pointer(g);
@@ -208,7 +219,7 @@ static bool touches_kept(const struct agent *a, unsigned nr, const uint64_t args
 	return any;
 }
 
-static int decide(struct guest_thread *g, const struct seccomp_notif *req)
+static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
 	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, a, agent_mem_writable};
@@ -219,7 +230,7 @@ static int decide(struct guest_thread *g, const struct seccomp_notif *req)
 
 	memcpy(args, req->data.args, sizeof(args));
 	buf_clear(&a->segments);
-	if (nr == SYS_restart_syscall && g->reissue.armed) {
+	if (nr == SYS_restart_syscall && g->reissue.place == REISSUE_AT_HOME) {
 		/* Stopped and continued at home before it left: which call it is only the deputy's kernel knows. The
 		 * registers still are that call's; poll() is the one that reads its array again. */
 		if (args[1] > POLL_MAX || sysc_request(SYS_poll, args, &mem, &a->segments) != SYSC_FORWARD)
@@ -335,21 +346,27 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 			agent_end(a, 1, "a thread of guest %d cannot end", a->home_pid);
 		return;
 	}
-	if (g->reissue.nr != (unsigned)req->data.nr)
-		g->reissue.armed = false;
-	g->waits = false;
-	g->reissue.native = false;
-	if (a->freeze_wanted || a->home_asked || signals_wait(g)) {
+	if (g->reissue.nr != (unsigned)req->data.nr || g->reissue.place == REISSUE_HERE)
+		g->reissue.place = REISSUE_NONE;
+	g->call.phase = CALL_NONE;
+	if (a->freeze || a->home_asked || signals_wait(g)) {
 		g->settled = agent_code_of_wait(req);
 		r = agent_take_back(g, req->id);
 	} else {
-		r = decide(g, req);
+		r = dispatch_call(g, req);
 	}
 	if (r < 0)
 		agent_end(a, 1, "call %s cannot be served: %s", sysc_name((unsigned)req->data.nr), strerror(-r));
 	/* Whatever comes after the repeated call is new. */
-	if (!a->freeze_wanted && !a->home_asked && !signals_wait(g))
-		g->reissue.armed = g->call.active && g->reissue.armed;
+	if (!a->freeze && !a->home_asked && !signals_wait(g) && g->call.phase != CALL_AT_HOME)
+		g->reissue.place = REISSUE_NONE;
+}
+
+void agent_take_held(struct guest_thread *g)
+{
+	struct seccomp_notif req = g->held;
+
+	agent_take_call(g->a, &req);
 }
 
 int agent_replied(struct guest_thread *g, const struct wire_reply *m)
@@ -360,12 +377,12 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 	int r;
 
 	/* Answers that waited behind memory say nothing of what calls cost here. */
-	if (sysc_may_block(g->call.nr) == 0 && !a->postcopy.watch) {
+	if (sysc_may_block(g->call.nr) == 0 && !a->postcopy->watch) {
 		a->answered_ns += clock_mono_ns() - g->call.since_ns;
 		a->answered++;
 	}
 	agent_clock_heard(a->maker ? a->maker : a, m->home_mono_ns);
-	if (image_is_restart(ret) && !a->freeze_wanted && !signals_wait(g))
+	if (image_is_restart(ret) && !a->freeze && !signals_wait(g))
 		return -EPROTO;
 	if (ret == 0 && sysc_begins_program(g->call.nr, g->call.args))
 		return -EPROTO; /* home has the new program, and this guest ends */
@@ -385,12 +402,12 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 		return r;
 	if (image_is_restart(ret)) {
 		/* Not done. The guest stops with a harmless code; the true one is put into the image. */
-		g->settled = g->reissue.armed && ret == -ERESTARTNOINTR_ ? g->reissue.code : ret;
+		g->settled = g->reissue.place == REISSUE_AT_HOME && ret == -ERESTARTNOINTR_ ? g->reissue.code : ret;
 		ret = -ERESTARTNOINTR_;
 	} else {
-		g->reissue.armed = false;
+		g->reissue.place = REISSUE_NONE;
 	}
-	g->call.active = false;
+	g->call.phase = CALL_NONE;
 	if (ret == 0 && g->call.nr == SYS_rt_sigreturn)
 		return signal_returned(g);
 	if (ret < 0)
@@ -415,5 +432,5 @@ int agent_reply(struct agent *a, const uint8_t *body, size_t n)
 	g = thread_of_tid(a, m.tid);
 	if (!g)
 		return young_reply(a, &m);
-	return g->call.active && m.seq == g->call.seq ? agent_replied(g, &m) : -EPROTO;
+	return g->call.phase == CALL_AT_HOME && m.seq == g->call.seq ? agent_replied(g, &m) : -EPROTO;
 }

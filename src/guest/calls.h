@@ -7,6 +7,7 @@
 
 void agent_on_notify(void *arg, int fd, uint32_t events);
 void agent_take_call(struct agent *a, const struct seccomp_notif *req); /* of a thread of ours */
+void agent_take_held(struct guest_thread *g); /* the same of the one that it holds */
 /* Out of the call that the notification is about, to a stop. */
 int agent_take_out(struct guest_thread *g, uint64_t id) _must_check_;
 /* The restart code of a wait that the kernel here was about to begin; 0: another call, which is simply made again. */

@@ -37,7 +37,7 @@
 #define ASTRAY 2048 /* the counter is of no use when it differs from the kernel's clock by this part of the time */
 
 /* ns << 32 in `ticks` at speed mult is what the stub computes. */
-static int64_t elapsed(uint64_t ticks, uint64_t mult)
+static int64_t ticks_to_ns(uint64_t ticks, uint64_t mult)
 {
 	return (int64_t)(((unsigned __int128)ticks * mult) >> 32);
 }
@@ -47,7 +47,7 @@ static uint64_t now_tick(const struct agent_clock *c)
 	return c->counter ? cpu_counter() : clock_mono_ns();
 }
 
-static struct agent_moment moment(void)
+static struct agent_moment take_moment(void)
 {
 	struct agent_moment best = {.width = UINT64_MAX};
 
@@ -61,14 +61,14 @@ static struct agent_moment moment(void)
 }
 
 /* ns << 32 in a tick, between two moments. */
-static uint64_t speed(const struct agent_moment *from, const struct agent_moment *to)
+static uint64_t counter_speed(const struct agent_moment *from, const struct agent_moment *to)
 {
 	return (uint64_t)(((unsigned __int128)(to->ns - from->ns) << 32) / (to->tick - from->tick));
 }
 
 void agent_clock_init(struct agent *a)
 {
-	struct agent_clock *c = &a->clock;
+	struct agent_clock *c = a->clock;
 	uint8_t *p = mmap(NULL, VDSO_STUB_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, a->memfd, 0);
 
 	c->why_not = p == MAP_FAILED ? "the page of the clocks cannot be mapped" : cpu_counter_bad();
@@ -79,7 +79,7 @@ void agent_clock_init(struct agent *a)
 	c->seq = 1;
 	__atomic_store_n(&c->page->seq, c->seq, __ATOMIC_RELEASE);
 	if (!c->why_not)
-		c->first = c->last = moment();
+		c->first = c->last = take_moment();
 }
 
 /* The guest's numbers are in force, or it has to ask us. Nothing but these two functions writes the page. */
@@ -107,10 +107,10 @@ static void guest_reads(struct agent_clock *c)
 }
 
 /* Brings the three clocks to now. One ns is given back, for what rounding twice may lose. */
-static void advance(struct agent_clock *c)
+static void advance_clocks(struct agent_clock *c)
 {
 	uint64_t tick = now_tick(c);
-	int64_t ns = tick > c->tick ? elapsed(tick - c->tick, c->mult) : 0;
+	int64_t ns = tick > c->tick ? ticks_to_ns(tick - c->tick, c->mult) : 0;
 
 	c->tick = tick;
 	c->real += ns + 1;
@@ -120,7 +120,7 @@ static void advance(struct agent_clock *c)
 
 /* Why the counter is not to be used any more, or NULL: the counter of a machine that was moved to another one or put to
  * sleep may have jumped, and a kernel may find out late that its processors disagree. */
-static const char *astray(const struct agent_clock *c, const struct agent_moment *now)
+static const char *why_counter_fails(const struct agent_clock *c, const struct agent_moment *now)
 {
 	uint64_t since = now->ns - c->last.ns, by;
 	const char *bad = cpu_counter_bad();
@@ -132,7 +132,7 @@ static const char *astray(const struct agent_clock *c, const struct agent_moment
 		return "the processor's counter went back";
 	if (!c->counter)
 		return NULL;
-	off = elapsed(now->tick - c->last.tick, c->mult) - (int64_t)since;
+	off = ticks_to_ns(now->tick - c->last.tick, c->mult) - (int64_t)since;
 	by = (uint64_t)(off < 0 ? -off : off);
 	if (by > since / ASTRAY + now->width + c->last.width)
 		return "the processor's counter does not agree with the kernel's clock";
@@ -140,15 +140,15 @@ static const char *astray(const struct agent_clock *c, const struct agent_moment
 }
 
 /* Learns the counter's speed. The kernel's clock, and with it the speed, is corrected all the time, but slightly. */
-static void measure(struct agent_clock *c)
+static void calibrate_counter(struct agent_clock *c)
 {
 	struct agent_moment m;
 	const struct agent_moment *from;
 
 	if (c->why_not)
 		return;
-	m = moment();
-	c->why_not = astray(c, &m);
+	m = take_moment();
+	c->why_not = why_counter_fails(c, &m);
 	if (c->why_not) {
 		log_warn("the guest asks for the time from now on: %s", c->why_not);
 		c->counter = false;
@@ -156,7 +156,7 @@ static void measure(struct agent_clock *c)
 	}
 	from = m.ns - c->last.ns < RECENT_NS ? &c->first : &c->last;
 	if ((m.width + from->width) * EXACT < m.ns - from->ns) {
-		uint64_t mult = speed(from, &m);
+		uint64_t mult = counter_speed(from, &m);
 
 		c->mult = mult - mult / SLOWER;
 		c->counter = true;
@@ -165,12 +165,12 @@ static void measure(struct agent_clock *c)
 }
 
 /* Whatever home says, nothing overflows. */
-static int64_t sane(uint64_t ns)
+static int64_t clamp_ns(uint64_t ns)
 {
 	return ns < LATEST ? (int64_t)ns : (int64_t)LATEST;
 }
 
-static void better(int64_t *at, int64_t home, bool known)
+static void take_if_later(int64_t *at, int64_t home, bool known)
 {
 	if (!known || home > *at)
 		*at = home;
@@ -178,21 +178,21 @@ static void better(int64_t *at, int64_t home, bool known)
 
 void agent_clock_sample(struct agent *a, uint64_t mono, uint64_t real, uint64_t boot)
 {
-	struct agent_clock *c = &a->clock;
+	struct agent_clock *c = a->clock;
 	bool counter = c->counter;
 
 	guest_asks(c);
 	if (c->known)
-		advance(c);
-	measure(c);
+		advance_clocks(c);
+	calibrate_counter(c);
 	if (!c->counter)
 		c->mult = (1ULL << 32) - (1ULL << 32) / SLOWER;
 	if (!c->known || c->counter != counter)
 		c->tick = now_tick(c);
-	better(&c->mono, sane(mono), c->known);
-	better(&c->boot, sane(boot), c->known);
+	take_if_later(&c->mono, clamp_ns(mono), c->known);
+	take_if_later(&c->boot, clamp_ns(boot), c->known);
 	/* The wall clock may be set: a jump of more than 100 ms is taken as it is. */
-	better(&c->real, sane(real), c->known && sane(real) > c->real - 100 * (int64_t)NSEC_PER_MSEC);
+	take_if_later(&c->real, clamp_ns(real), c->known && clamp_ns(real) > c->real - 100 * (int64_t)NSEC_PER_MSEC);
 	if (!c->known && (c->why_not || !a->b.copy.stub))
 		log_info("guest %d asks for the time at each reading: %s", a->home_pid,
 			 c->why_not ? c->why_not : "home's vdso leaves no place for the stub");
@@ -202,9 +202,9 @@ void agent_clock_sample(struct agent *a, uint64_t mono, uint64_t real, uint64_t 
 
 static int read_clock(const struct agent *a, uint64_t id, int64_t *ret)
 {
-	const struct agent_clock *c = &a->clock;
+	const struct agent_clock *c = a->clock;
 	uint64_t tick = now_tick(c);
-	int64_t ns = tick > c->tick ? elapsed(tick - c->tick, c->mult) : 0;
+	int64_t ns = tick > c->tick ? ticks_to_ns(tick - c->tick, c->mult) : 0;
 
 	switch (id) {
 	case CLOCK_REALTIME:
@@ -225,7 +225,7 @@ int64_t agent_clock_now(const struct agent *a, clockid_t id)
 {
 	int64_t v;
 
-	return a->clock.known && read_clock(a, (uint64_t)id, &v) == 0 ? v : -1;
+	return a->clock->known && read_clock(a, (uint64_t)id, &v) == 0 ? v : -1;
 }
 
 int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64_t *ret)
@@ -258,14 +258,14 @@ int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64
 
 void agent_clock_heard(struct agent *a, uint64_t mono)
 {
-	struct agent_clock *c = &a->clock;
+	struct agent_clock *c = a->clock;
 	int64_t now, by;
 
-	if (!c->known || read_clock(a, CLOCK_MONOTONIC, &now) < 0 || sane(mono) <= now)
+	if (!c->known || read_clock(a, CLOCK_MONOTONIC, &now) < 0 || clamp_ns(mono) <= now)
 		return;
 	guest_asks(c);
-	advance(c);
-	by = sane(mono) - c->mono;
+	advance_clocks(c);
+	by = clamp_ns(mono) - c->mono;
 	if (by > 0) {
 		c->mono += by;
 		c->real += by;

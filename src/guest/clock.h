@@ -5,6 +5,25 @@
 
 #include "agent.h"
 
+/* The same moment by the counter of this processor and by this host's monotonic clock. */
+struct agent_moment {
+	uint64_t tick;
+	uint64_t ns, width; /* uncertain by width */
+};
+
+/* The home's clocks: home = at tick + (tick now - tick) * mult. Each sample is late by the way here, so the greatest is
+ * the best and none is ever ahead of home: time never steps back when the process returns. */
+struct agent_clock {
+	bool known;
+	bool counter; /* ticks are the counter's, which the guest reads by itself; else ns of our own monotonic clock */
+	const char *why_not; /* the guest asks us: why; NULL when it need not */
+	struct agent_moment first, last; /* of this host */
+	uint64_t tick, mult;
+	int64_t real, mono, boot; /* home's clocks at tick */
+	struct vdso_clock *page; /* shared with the guest; never read */
+	uint64_t seq;
+};
+
 void agent_clock_init(struct agent *a);
 void agent_clock_sample(struct agent *a, uint64_t mono, uint64_t real, uint64_t boot);
 /* What home has done at that time of its own takes effect here: a sleep has ended, a file has been written. */

@@ -12,6 +12,7 @@
 #include "cpu.h"
 #include "memory.h"
 #include "threads.h"
+#include "postcopy.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -31,8 +32,28 @@ enum { CLOCK_PROF, CLOCK_VIRT, CLOCK_SCHED, CLOCK_FD };
 #define STARVES_NS (4 * NSEC_PER_MSEC)
 #define LOOKED_AT 16 /* threads, to find one that wants to run */
 
+struct cpu_time {
+	struct image_cpu seen; /* of the guest's CPU time here, what b.head.used has already */
+	uint64_t looked_ns, ran_ns; /* when agent_cpu_starves() last looked, and what the guest had used by then */
+};
+
+struct cpu_time *agent_cpu_new(void)
+{
+	return calloc(1, sizeof(struct cpu_time));
+}
+
+void agent_cpu_forget(struct agent *a)
+{
+	*a->cpu_time = (struct cpu_time){0};
+}
+
+void agent_cpu_look_anew(struct agent *a)
+{
+	a->cpu_time->looked_ns = clock_mono_ns();
+}
+
 /* Brings the total to what the task has used by now: all ns, sys of them in the kernel. */
-static void count(struct image_cpu *total, struct image_cpu *seen, uint64_t all, uint64_t sys)
+static void account_time(struct image_cpu *total, struct image_cpu *seen, uint64_t all, uint64_t sys)
 {
 	uint64_t before = seen->user + seen->sys;
 	uint64_t more = all > before ? all - before : 0;
@@ -61,7 +82,7 @@ static void count_process(struct agent *a, struct image_cpu *total)
 	struct proc_stat st;
 
 	if (all && proc_read_stat(main_tracee(a)->pid, &st) == 0)
-		count(total, &a->cpu_seen, all, st.stime * clock_tick_ns());
+		account_time(total, &a->cpu_time->seen, all, st.stime * clock_tick_ns());
 }
 
 static bool wants_to_run(struct agent *a)
@@ -80,13 +101,13 @@ static bool wants_to_run(struct agent *a)
 
 bool agent_cpu_starves(struct agent *a, uint64_t now_ns)
 {
-	uint64_t passed = now_ns - a->share.looked_ns, ran;
+	uint64_t passed = now_ns - a->cpu_time->looked_ns, ran;
 
 	if (passed < STARVES_NS)
 		return false;
-	ran = process_clock(a) - a->share.ran_ns;
-	a->share.looked_ns = now_ns;
-	a->share.ran_ns += ran;
+	ran = process_clock(a) - a->cpu_time->ran_ns;
+	a->cpu_time->looked_ns = now_ns;
+	a->cpu_time->ran_ns += ran;
 	return ran < passed / 2 && wants_to_run(a);
 }
 
@@ -104,7 +125,7 @@ static void count_thread(struct guest_thread *g, struct image_cpu *total)
 	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/schedstat", main_tracee(g->a)->pid, g->t.pid);
 	if (file_read_small(path, text, sizeof(text)) > 0)
 		(void)sscanf(text, "%" SCNu64, &all);
-	count(total, &g->cpu_seen, all, st.stime * clock_tick_ns());
+	account_time(total, &g->cpu_seen, all, st.stime * clock_tick_ns());
 }
 
 void agent_cpu_begin(struct agent *a)
@@ -148,7 +169,7 @@ struct image_cpu agent_cpu_used(struct agent *a, struct guest_thread *g)
 }
 
 /* v: seconds and their parts, of which a second has per_second. */
-static void add(int64_t v[2], uint64_t ns, int64_t per_second)
+static void add_ns(int64_t v[2], uint64_t ns, int64_t per_second)
 {
 	v[0] += (int64_t)(ns / NSEC_PER_SEC);
 	v[1] += (int64_t)(ns % NSEC_PER_SEC) / ((int64_t)NSEC_PER_SEC / per_second);
@@ -166,7 +187,7 @@ uint64_t agent_peak(struct agent *a)
 	if (proc_read_status(main_tracee(a)->pid, "VmHWM", text, sizeof(text)) == 0)
 		most = strtoull(text, NULL, 10) << 10;
 	/* What is still to come it will have soon. */
-	return a->postcopy.missing.n && most < a->b.head.bytes ? a->b.head.bytes : most;
+	return a->postcopy->missing.n && most < a->b.head.bytes ? a->b.head.bytes : most;
 }
 
 static int add_usage(struct guest_thread *g, int who, uint64_t at)
@@ -181,8 +202,8 @@ static int add_usage(struct guest_thread *g, int who, uint64_t at)
 	most = (int64_t)(agent_peak(g->a) >> 10);
 	if (agent_mem_read(g->a, at, v, sizeof(v)) < 0)
 		return -EFAULT;
-	add(v, c->user, 1000000);
-	add(v + 2, c->sys, 1000000);
+	add_ns(v, c->user, 1000000);
+	add_ns(v + 2, c->sys, 1000000);
 	v[4] = v[4] > most ? v[4] : most;
 	return agent_mem_write(g->a, at, v, sizeof(v));
 }
@@ -230,7 +251,7 @@ static int add_clock(struct guest_thread *g, int id, uint64_t at)
 		return 0;
 	if (agent_mem_read(g->a, at, v, sizeof(v)) < 0)
 		return -EFAULT;
-	add(v, c->user + (which == CLOCK_VIRT ? 0 : c->sys), (int64_t)NSEC_PER_SEC);
+	add_ns(v, c->user + (which == CLOCK_VIRT ? 0 : c->sys), (int64_t)NSEC_PER_SEC);
 	return agent_mem_write(g->a, at, v, sizeof(v));
 }
 

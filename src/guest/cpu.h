@@ -5,6 +5,8 @@
 
 #include "agent.h"
 
+struct cpu_time *agent_cpu_new(void); /* NULL: out of memory */
+void agent_cpu_forget(struct agent *a); /* in the agent of a child: it has used nothing */
 void agent_cpu_begin(struct agent *a); /* the guest is about to run */
 uint64_t agent_peak(struct agent *a); /* the most memory that the guest ever had here, in bytes */
 uint64_t agent_cpu_us(struct agent *a); /* used on hosts so far */
@@ -13,6 +15,7 @@ struct image_cpu agent_cpu_used(struct agent *a, struct guest_thread *g); /* NUL
 /* Does it want to run, and has had less than half of the time since this was last asked? Says so after 4 ms at
  * the earliest. */
 bool agent_cpu_starves(struct agent *a, uint64_t now_ns);
+void agent_cpu_look_anew(struct agent *a); /* as if that had been asked just now */
 /* Adds it to home's answer to the thread's call, in the guest's memory. 0 or -EFAULT. */
 int agent_cpu_add(struct guest_thread *g) _must_check_;
 

@@ -15,30 +15,22 @@
 #include "link.h"
 #include "memory.h"
 #include "threads.h"
+#include "family.h"
 
 #include <errno.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../image/pages.h"
+#include "../image/x86_64/trap.h"
 
 #define STEP_NS (5 * NSEC_PER_SEC)
 #define PROBE SIGURG
 #define SA_RESTORER_ 0x04000000U
 #define KERNEL_SIGSET_BYTES 8
 #define ACTION_AT 1024 /* in the builder's data, behind what else is there */
-#define FLAG_TRAP 0x100ULL
-#define ERR_WRITE 2U /* of a page fault */
-#define ERR_FETCH 16U
-#define CANONICAL_SHIFT 16 /* of four levels of page tables */
-#define INSTRUCTION_MAX 15
-#define VSYSCALL 0xffffffffff600000ULL
-
-/* Exceptions of the processor: Intel SDM 3, 6.15. */
-enum { DIVIDE, DEBUG, BREAKPOINT = 3, OVERFLOW, INVALID = 6, STACK = 12, PROTECTION, PAGE, X87 = 16, VECTOR = 19 };
 
 int cpu_fault_prepare(struct agent *a, struct err *e)
 {
@@ -55,15 +47,15 @@ int cpu_fault_prepare(struct agent *a, struct err *e)
 				    0, 0);
 }
 
-static struct sigframe_memory memory(struct agent *a)
+static struct sigframe_memory frame_memory(struct agent *a)
 {
 	return (struct sigframe_memory){agent_mem_read, agent_mem_write, a};
 }
 
 /* Of the registers only those of a restartable sequence's end may change. */
-static int probe(struct guest_thread *g, struct user_regs_struct *regs, struct sigframe_trap *ret)
+static int probe_trap(struct guest_thread *g, struct user_regs_struct *regs, struct sigframe_trap *ret)
 {
-	struct sigframe_memory mem = memory(g->a);
+	struct sigframe_memory mem = frame_memory(g->a);
 	uint8_t xstate[XSTATE_MAX];
 	struct user_regs_struct at;
 	struct cpu_layout here;
@@ -78,7 +70,7 @@ static int probe(struct guest_thread *g, struct user_regs_struct *regs, struct s
 	cpu_layout_here(&here);
 	at = *regs;
 	REG_SP(&at) = g->a->b.copy.scratch + VDSO_SCRATCH_SIZE;
-	REG_FLAGS(&at) &= ~FLAG_TRAP;
+	REG_FLAGS(&at) &= ~REG_FLAG_STEP;
 	r = tracee_set_regs(&g->t, &at);
 	if (r < 0)
 		return r;
@@ -95,7 +87,7 @@ static int probe(struct guest_thread *g, struct user_regs_struct *regs, struct s
 	return r < 0 ? r : failed;
 }
 
-static const struct image_vma *origin(const struct agent *a, uint64_t addr)
+static const struct image_vma *mapping_at(const struct agent *a, uint64_t addr)
 {
 	return maps_find(&a->b.target, addr);
 }
@@ -103,16 +95,15 @@ static const struct image_vma *origin(const struct agent *a, uint64_t addr)
 /* Clocks' code, vdso, vsyscall page: what is there is not what home has. */
 static bool is_ours(const struct agent *a, uint64_t addr)
 {
-	const struct image_vma *v = origin(a, addr);
+	const struct image_vma *v = mapping_at(a, addr);
 
-	return addr - VSYSCALL < IMAGE_PAGE || (v && (v->flags & (VMA_VDSO | VMA_VVAR)));
+	return addr - VSYSCALL_PAGE < IMAGE_PAGE || (v && (v->flags & (VMA_VDSO | VMA_VVAR)));
 }
 
 /* While another thread maps a file, its range cannot be touched for a moment. */
-static bool is_open_now(struct agent *a, uint64_t addr, uint64_t err)
+static bool is_open_now(struct agent *a, uint64_t addr, uint32_t need)
 {
-	uint32_t need = err & ERR_FETCH ? PROT_EXEC : err & ERR_WRITE ? PROT_WRITE : PROT_READ;
-	const struct image_vma *v = origin(a, addr);
+	const struct image_vma *v = mapping_at(a, addr);
 	struct image_maps now;
 	bool is;
 
@@ -125,89 +116,25 @@ static bool is_open_now(struct agent *a, uint64_t addr, uint64_t err)
 	return is;
 }
 
-static bool page_fault(struct agent *a, const siginfo_t *info, const struct sigframe_trap *t)
-{
-	uint64_t addr = (uintptr_t)info->si_addr;
-
-	/* Of another signal: the end of a file, or of the host's memory. Another code: keys of protection. An address
-	 * that is none with home's page tables is told otherwise there. */
-	return info->si_signo == SIGSEGV && (info->si_code == SEGV_MAPERR || info->si_code == SEGV_ACCERR) &&
-	       t->cr2 == addr && (uint64_t)((int64_t)(addr << CANONICAL_SHIFT) >> CANONICAL_SHIFT) == addr &&
-	       !is_ours(a, addr) && !is_open_now(a, addr, t->err);
-}
-
 /* A byte of the instruction that has failed. It has been read just now, unless somebody has taken it away since. */
-static bool code_at(struct agent *a, uint64_t addr, uint8_t *ret)
+static bool code_at(void *arg, uint64_t addr, uint8_t *ret)
 {
+	struct agent *a = arg;
+
 	return (!agent_in_file_range(a, addr, 1) || pages_present(a->pagemap, addr & ~(IMAGE_PAGE - 1)) > 0) &&
 	       tracee_read(main_tracee(a), addr, ret, 1) == 0;
 }
 
-/* What the instruction does, without its prefixes; two bytes are 0x0fXX. -1: not known. */
-static int opcode(struct agent *a, uint64_t rip)
-{
-	static const uint8_t prefixes[] = {0x26, 0x2e, 0x36, 0x3e, 0x64, 0x65, 0x66, 0x67, 0xf0, 0xf2, 0xf3};
-
-	for (uint64_t at = rip; at < rip + INSTRUCTION_MAX; at++) {
-		uint8_t c, second;
-
-		if (!code_at(a, at, &c))
-			break;
-		if (memchr(prefixes, c, sizeof(prefixes)) || (c & 0xf0) == 0x40)
-			continue;
-		if (c != 0x0f)
-			return c;
-		return code_at(a, at + 1, &second) ? 0x0f00 | second : -1;
-	}
-	return -1;
-}
-
-/* ud0, ud1, ud2 are there to fail; others home's kernel may know. */
-static bool undefined(struct agent *a, uint64_t rip)
-{
-	int op = opcode(a, rip);
-
-	return op == 0x0fff || op == 0x0fb9 || op == 0x0f0b;
-}
-
-/* in, out, cli, sti, rdpmc: a process may have been given them. */
-static bool by_grace(struct agent *a, uint64_t rip)
-{
-	int op = opcode(a, rip);
-
-	return op < 0 || (op >= 0x6c && op <= 0x6f) || (op >= 0xe4 && op <= 0xe7) || (op >= 0xec && op <= 0xef) ||
-	       op == 0xfa || op == 0xfb || op == 0x0f33;
-}
-
 /* Would the same instruction, at home, get the same signal, with the same values? */
-static bool same_at_home(struct guest_thread *g, uint64_t rip, const siginfo_t *info, const struct sigframe_trap *t)
+static bool same_at_home(struct guest_thread *g, uint64_t ip, const siginfo_t *info, const struct sigframe_trap *t)
 {
-	int sig = info->si_signo, code = info->si_code;
+	const struct trap_code code = {code_at, g->a, ip};
+	uint64_t addr = (uintptr_t)info->si_addr;
+	uint32_t need = trap_page_access(t);
 
-	if (is_ours(g->a, rip) || is_ours(g->a, rip - 1))
+	if (is_ours(g->a, ip) || is_ours(g->a, ip - 1) || !trap_is_portable(info, t, &code))
 		return false;
-	switch (t->trapno) {
-	case DIVIDE:
-	case X87:
-	case VECTOR:
-		return sig == SIGFPE;
-	case DEBUG:
-		return sig == SIGTRAP && (code == TRAP_TRACE || code == TRAP_BRKPT);
-	case BREAKPOINT:
-		return sig == SIGTRAP && code == SI_KERNEL;
-	case OVERFLOW:
-		return sig == SIGSEGV && code == SI_KERNEL;
-	case STACK:
-		return sig == SIGBUS && code == SI_KERNEL;
-	case INVALID:
-		return sig == SIGILL && undefined(g->a, rip);
-	case PROTECTION:
-		return sig == SIGSEGV && code == SI_KERNEL && !by_grace(g->a, rip);
-	case PAGE:
-		return page_fault(g->a, info, t);
-	default:
-		return false;
-	}
+	return !need || (!is_ours(g->a, addr) && !is_open_now(g->a, addr, need));
 }
 
 static int say_fault(struct guest_thread *g)
@@ -221,7 +148,7 @@ static int say_fault(struct guest_thread *g)
 }
 
 /* 1: what the kernel knows is in g->trap, and is to be trusted. */
-static int look(struct guest_thread *g)
+static int examine_fault(struct guest_thread *g)
 {
 	struct tracee before = g->t;
 	struct user_regs_struct regs;
@@ -229,7 +156,7 @@ static int look(struct guest_thread *g)
 	int r = tracee_get_regs(&g->t, &regs);
 
 	if (r == 0)
-		r = probe(g, &regs, &values);
+		r = probe_trap(g, &regs, &values);
 	g->a->news = g->a->news || g->a->threads_n > 1; /* another may have stopped while this one was waited for */
 	if (g->t.stop == TRACEE_ENDED)
 		return 0;
@@ -250,18 +177,18 @@ int cpu_fault_ask(struct guest_thread *g)
 	struct agent *a = g->a;
 	int r;
 
-	if (g->trap.asked)
+	if (g->signal == SIGNAL_FAULT_ASKED)
 		return 1;
 	/* Memory that two processes have is also what both their agents would use. */
-	if (a->home_asked || g->t.info.si_code <= 0 || a->family.held || a->family.shares || !a->b.copy.scratch)
+	if (a->home_asked || g->t.info.si_code <= 0 || a->family->held || a->family->shares || !a->b.copy.scratch)
 		return 0;
 	if (fault_point(FAULT_GUEST_TRAP) < 0)
 		agent_end(a, 1, "fault point guest-trap");
-	r = look(g);
+	r = examine_fault(g);
 	if (r <= 0)
 		return r;
 	r = say_fault(g);
-	g->trap.asked = true;
+	g->signal = SIGNAL_FAULT_ASKED;
 	return r < 0 ? r : 1;
 }
 
@@ -274,5 +201,5 @@ bool cpu_fault_is(const struct guest_thread *g, const struct guest_signal *s)
 {
 	static_assert(sizeof(s->signal.info) == sizeof(g->trap.info), "siginfo_t travels as it is");
 	/* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): it is the same copy, or another signal */
-	return g->trap.asked && memcmp(s->signal.info, &g->trap.info, sizeof(g->trap.info)) == 0;
+	return g->signal == SIGNAL_FAULT_ASKED && memcmp(s->signal.info, &g->trap.info, sizeof(g->trap.info)) == 0;
 }

@@ -8,6 +8,7 @@
 #include "leave.h"
 #include "memory.h"
 #include "windows.h"
+#include "family.h"
 
 #include <elf.h>
 #include <stdlib.h>
@@ -89,7 +90,7 @@ static bool plan_in(struct agent *a, const struct image_maps *m, struct detour *
 	       agent_mem_read(a, from, code, to - from) == 0 && detour_plan(d, code, from, to - from, stub_of(a));
 }
 
-static bool plan(struct agent *a, struct detour *d)
+static bool plan_detour(struct agent *a, struct detour *d)
 {
 	struct image_maps m;
 	bool found;
@@ -112,7 +113,7 @@ static int write_site(struct agent *a, uint64_t at, const uint8_t *bytes)
 	return r < 0 ? r : tracee_write(main_tracee(a), at, bytes, 1);
 }
 
-static int install(struct agent *a, const struct detour *d)
+static int install_detour(struct agent *a, const struct detour *d)
 {
 	int r = tracee_write(main_tracee(a), d->trampoline.at, d->trampoline.now, d->trampoline.n);
 
@@ -136,14 +137,14 @@ bool detour_add(struct agent *a, uint64_t ip)
 	}
 	if (a->detours->n == ARRAY_SIZE(a->detours->v))
 		return false;
-	if (!plan(a, &d)) {
+	if (!plan_detour(a, &d)) {
 		log_info("guest %d has no room in its code for a detour: the agent answers each read and write",
 			 a->home_pid);
 		a->detours->v[a->detours->n++] = none;
 		return false;
 	}
 	a->detours->v[a->detours->n++] = d;
-	return install(a, &d) == 0;
+	return install_detour(a, &d) == 0;
 }
 
 int detours_stopped(struct guest_thread *g)
@@ -179,23 +180,23 @@ void detours_hide(struct agent *a, struct user_regs_struct *regs)
 		REG_IP(regs) = detour_to_site(d, REG_IP(regs));
 }
 
-static int restore(struct agent *a, const struct patch *p)
+static int restore_patch(struct agent *a, const struct patch *p)
 {
 	return is_there(a, p) ? tracee_write(main_tracee(a), p->at, p->was, p->n) : 0;
 }
 
-static int uninstall(struct agent *a, const struct detour *d)
+static int uninstall_detour(struct agent *a, const struct detour *d)
 {
 	int r;
 
 	if (!is_there(a, &d->trampoline))
 		return 0;
 	r = is_there(a, &d->site) ? write_site(a, d->site.at, d->site.was) : 0;
-	if (a->family.shares) /* threads of its maker may be on the rest of the way */
+	if (a->family->shares) /* threads of its maker may be on the rest of the way */
 		return r;
 	for (size_t i = 0; r == 0 && i < DETOUR_HOPS; i++)
-		r = restore(a, &d->hop[i]);
-	return r < 0 ? r : restore(a, &d->trampoline);
+		r = restore_patch(a, &d->hop[i]);
+	return r < 0 ? r : restore_patch(a, &d->trampoline);
 }
 
 int detours_remove(struct agent *a)
@@ -204,6 +205,6 @@ int detours_remove(struct agent *a)
 	int r = 0;
 
 	for (size_t i = 0; all && r == 0 && i < all->n; i++)
-		r = uninstall(a, &all->v[i]);
+		r = uninstall_detour(a, &all->v[i]);
 	return r;
 }

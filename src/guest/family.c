@@ -4,6 +4,7 @@
  * Promise: a call is taken by the agent whose guest made it, or by nobody if that has just ended; no agent waits for
  * another that does not go on. Must not: know what a call does.
  */
+#include "family.h"
 #include "calls.h"
 #include "threads.h"
 #include "young.h"
@@ -35,17 +36,17 @@ static bool try_lock(struct agent *a, enum lock what)
 {
 	struct flock l = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = what, .l_len = 1};
 
-	return fcntl(a->family.lock, F_SETLK, &l) == 0;
+	return fcntl(a->family->lock, F_SETLK, &l) == 0;
 }
 
-static void unlock(struct agent *a, enum lock what)
+static void drop_lock(struct agent *a, enum lock what)
 {
 	struct flock l = {.l_type = F_UNLCK, .l_whence = SEEK_SET, .l_start = what, .l_len = 1};
 
-	(void)fcntl(a->family.lock, F_SETLK, &l);
+	(void)fcntl(a->family->lock, F_SETLK, &l);
 }
 
-static int lock(struct agent *a, enum lock what)
+static int take_lock(struct agent *a, enum lock what)
 {
 	uint64_t deadline = clock_mono_ns() + LOCK_NS;
 
@@ -59,17 +60,17 @@ static int lock(struct agent *a, enum lock what)
 
 int family_lock_birth(struct agent *a)
 {
-	return lock(a, LOCK_BIRTH);
+	return take_lock(a, LOCK_BIRTH);
 }
 
 void family_unlock_birth(struct agent *a)
 {
-	unlock(a, LOCK_BIRTH);
+	drop_lock(a, LOCK_BIRTH);
 }
 
 int family_prepare(struct agent *a)
 {
-	struct agent_family *f = &a->family;
+	struct agent_family *f = a->family;
 
 	f->lifeline = f->forked_uffd = -1;
 	if (getrandom(&f->word, sizeof(f->word), 0) != sizeof(f->word))
@@ -84,15 +85,15 @@ int family_prepare(struct agent *a)
 	return 0;
 }
 
-static pid_t load(const pid_t *p)
+static pid_t load_pid(const pid_t *p)
 {
 	return __atomic_load_n(p, __ATOMIC_ACQUIRE);
 }
 
 void family_leave(struct agent *a)
 {
-	if (a->family.members)
-		__atomic_store_n(&a->family.members[a->family.slot].agent, 0, __ATOMIC_RELEASE);
+	if (a->family->members)
+		__atomic_store_n(&a->family->members[a->family->slot].agent, 0, __ATOMIC_RELEASE);
 }
 
 static pid_t process_of(pid_t tid)
@@ -112,19 +113,19 @@ static int hand_on(int fd, const struct seccomp_notif *req)
 
 /* To the agent that it is for. One that has just ended has ended its guest, too; one that takes nothing any more has a
  * guest that would wait for ever. */
-static void route(struct agent *a, const struct seccomp_notif *req)
+static void route_call(struct agent *a, const struct seccomp_notif *req)
 {
 	pid_t guest = process_of((pid_t)req->pid);
 
 	for (unsigned i = 0; guest && i < FAMILY_MAX; i++) {
-		const struct family_member *m = &a->family.members[i];
+		const struct family_member *m = &a->family->members[i];
 		int r;
 
-		if (!load(&m->agent) || load(&m->guest) != guest)
+		if (!load_pid(&m->agent) || load_pid(&m->guest) != guest)
 			continue;
-		r = hand_on(a->family.routes[m->route % FAMILY_MAX][1], req);
+		r = hand_on(a->family->routes[m->route % FAMILY_MAX][1], req);
 		if (r < 0) {
-			log_warn("agent %d takes no call of its guest, which is ended: %s", load(&m->agent),
+			log_warn("agent %d takes no call of its guest, which is ended: %s", load_pid(&m->agent),
 				 strerror(-r));
 			(void)kill(guest, SIGKILL);
 		}
@@ -139,12 +140,12 @@ static bool is_ours(struct agent *a, pid_t pid)
 int family_receive(struct agent *a, int fd, struct seccomp_notif *req)
 {
 	struct pollfd p = {.fd = fd, .events = POLLIN};
-	bool several = a->family.routed; /* or were: what we were woken for, one of them may have taken */
+	bool several = a->family->routed; /* or were: what we were woken for, one of them may have taken */
 	int r = 0;
 
 	/* Whoever asks for a call when there is none waits for it. */
 	if (several && (!try_lock(a, LOCK_RECEIVE) || poll(&p, 1, 0) != 1 || !(p.revents & POLLIN))) {
-		unlock(a, LOCK_RECEIVE);
+		drop_lock(a, LOCK_RECEIVE);
 		return 0;
 	}
 	memset(req, 0, sizeof(*req));
@@ -153,12 +154,12 @@ int family_receive(struct agent *a, int fd, struct seccomp_notif *req)
 	else
 		r = 1;
 	if (several)
-		unlock(a, LOCK_RECEIVE);
+		drop_lock(a, LOCK_RECEIVE);
 	if (r <= 0 || is_ours(a, (pid_t)req->pid))
 		return r;
-	if (!a->family.routed)
+	if (!a->family->routed)
 		return -ESRCH;
-	route(a, req); /* nobody's, if its agent has just ended, and its guest is about to */
+	route_call(a, req); /* nobody's, if its agent has just ended, and its guest is about to */
 	return 0;
 }
 
@@ -174,12 +175,12 @@ static void on_route(void *arg, int fd, uint32_t events)
 
 int family_listen(struct agent *a)
 {
-	return loop_add_fd(a->loop, a->family.routes[a->family.slot][0], EPOLLIN, on_route, a) ? 0 : -ENOMEM;
+	return loop_add_fd(a->loop, a->family->routes[a->family->slot][0], EPOLLIN, on_route, a) ? 0 : -ENOMEM;
 }
 
 int family_make_routes(struct agent *a)
 {
-	struct agent_family *f = &a->family;
+	struct agent_family *f = a->family;
 
 	if (f->routed)
 		return 0;
@@ -198,12 +199,12 @@ int family_make_routes(struct agent *a)
 
 int family_claim(struct agent *a)
 {
-	struct agent_family *f = &a->family;
+	struct agent_family *f = a->family;
 	uint8_t old[sizeof(struct seccomp_notif)];
-	int slot = -EAGAIN, r = lock(a, LOCK_MEMBERS);
+	int slot = -EAGAIN, r = take_lock(a, LOCK_MEMBERS);
 
 	for (int i = 0; r == 0 && slot < 0 && i < FAMILY_MAX; i++) {
-		pid_t agent = load(&f->members[i].agent);
+		pid_t agent = load_pid(&f->members[i].agent);
 
 		/* One that was killed could not say that it left. */
 		if (agent && (kill(agent, 0) == 0 || errno != ESRCH))
@@ -215,17 +216,17 @@ int family_claim(struct agent *a)
 			;
 	}
 	if (r == 0)
-		unlock(a, LOCK_MEMBERS);
+		drop_lock(a, LOCK_MEMBERS);
 	return r < 0 ? r : slot;
 }
 
 void family_adopt(struct agent *a, int slot, pid_t guest)
 {
-	a->family.members[slot].route = a->family.slot;
-	__atomic_store_n(&a->family.members[slot].guest, guest, __ATOMIC_RELEASE);
+	a->family->members[slot].route = a->family->slot;
+	__atomic_store_n(&a->family->members[slot].guest, guest, __ATOMIC_RELEASE);
 }
 
 void family_give_back(struct agent *a, int slot)
 {
-	__atomic_store_n(&a->family.members[slot].agent, 0, __ATOMIC_RELEASE);
+	__atomic_store_n(&a->family->members[slot].agent, 0, __ATOMIC_RELEASE);
 }

@@ -5,7 +5,6 @@
  * The kernel gives a family of processes one listener for the calls that their filter asks about, and one namespace of
  * pids. So the agents of a family share these: any of them takes a call off the listener, and hands it to the one whose
  * guest made it. All else they have apart, and any may end before the others.
- * Must not: be included by anything but agent.h.
  */
 #ifndef GODWIT_GUEST_FAMILY_H
 #define GODWIT_GUEST_FAMILY_H
@@ -20,10 +19,7 @@
 #define FAMILY_MAX 32 /* agents of a family on this host; the next child is made at home */
 
 struct agent;
-struct guest_thread;
-struct guest_young;
 struct loop_watch;
-struct user_regs_struct;
 
 /* In memory that all of them share. */
 struct family_member {
@@ -48,20 +44,6 @@ struct agent_family {
 	unsigned held; /* threads of our guest that wait for a child with their memory */
 };
 
-/* A process that a thread is about to make. */
-struct guest_fork {
-	bool active;
-	uint64_t flags, stack, parent_tid, child_tid, tls; /* clone(2) */
-	unsigned signal; /* at its end, at home */
-	int slot; /* of its agent; given back if there will be none */
-	pid_t pid;
-	bool young; /* at first it has none: young.c */
-	uint64_t mask; /* its blocked signals, then */
-	uint64_t mig, link_id;
-	uint8_t psk[64];
-	size_t psk_len;
-};
-
 int family_prepare(struct agent *a); /* before the filter is installed. -errno */
 void family_leave(struct agent *a); /* the agent ends */
 
@@ -75,15 +57,6 @@ int family_claim(struct agent *a); /* a free place, for an agent that is to be f
 void family_give_back(struct agent *a, int slot);
 void family_adopt(struct agent *a, int slot, pid_t guest); /* calls of that guest come to us as well */
 
-/* fork.c: fork(), vfork() and their like. 1: home was asked; 0: the process has to make it at home. */
-int fork_begin(struct guest_thread *g, const struct seccomp_notif *req);
-void fork_not_made(struct guest_thread *g); /* home has not made it */
-int fork_told(struct agent *a, const uint8_t *body, size_t n); /* FORKED */
-/* Home has made the process: now the guest does the same. g may be gone afterwards. */
-int fork_made(struct guest_thread *g, pid_t pid);
-int fork_young(struct agent *a, const uint8_t *body, size_t n); /* YOUNG */
-/* The young process stands: it gets an agent of its own. Returns in the old one only. -errno */
-int fork_give_agent(struct guest_young *y, const struct user_regs_struct *regs);
 /* Nobody else of the family makes a thread or a process in between. */
 int family_lock_birth(struct agent *a);
 void family_unlock_birth(struct agent *a);

@@ -16,6 +16,7 @@
 #include "map.h"
 #include "memory.h"
 #include "start.h"
+#include "family.h"
 
 #include <errno.h>
 #include <linux/userfaultfd.h>
@@ -33,22 +34,49 @@
 #define WINDOW_MIN 8
 #define WINDOW_MAX 128 /* pages; PAGE_REPLY carries 256 */
 
+/* A request for pages that has no answer yet. */
+struct agent_asked {
+	struct agent *a; /* whose memory it is; NULL: it has ended */
+	bool ahead; /* nobody needs them now */
+};
+
+struct file_pages {
+	struct agent_asked *asked; /* the first one gets the next answer */
+	size_t asked_n, asked_room;
+	uint64_t fault_window; /* pages to ask for at a fault */
+	uint64_t next_fault; /* address after the last answered request */
+};
+
+struct file_pages *file_pages_new(void)
+{
+	struct file_pages *p = calloc(1, sizeof(*p));
+
+	if (p)
+		p->fault_window = WINDOW_MIN;
+	return p;
+}
+
+void file_pages_forget_maker(struct agent *a)
+{
+	a->file_pages->asked_n = 0;
+}
+
 /* Answers come in the order of the requests. */
 static int note_request(struct agent *a, bool ahead)
 {
 	struct agent *all = a->maker ? a->maker : a;
-	size_t room = all->asked_room ? all->asked_room * 2 : 16;
+	size_t room = a->file_pages->asked_room ? a->file_pages->asked_room * 2 : 16;
 
-	if (all->asked_n == all->asked_room) {
-		struct agent_asked *v = reallocarray(all->asked, room, sizeof(*v));
+	if (a->file_pages->asked_n == a->file_pages->asked_room) {
+		struct agent_asked *v = reallocarray(a->file_pages->asked, room, sizeof(*v));
 
 		if (!v)
 			return -ENOMEM;
-		all->asked = v;
-		all->asked_room = room;
+		a->file_pages->asked = v;
+		a->file_pages->asked_room = room;
 	}
 	/* One that shares its maker's memory has nothing of its own there. */
-	all->asked[all->asked_n++] = (struct agent_asked){a->uffd == all->uffd ? all : a, ahead};
+	a->file_pages->asked[a->file_pages->asked_n++] = (struct agent_asked){a->uffd == all->uffd ? all : a, ahead};
 	return 0;
 }
 
@@ -56,22 +84,23 @@ static struct agent_asked next_asked(struct agent *a)
 {
 	struct agent_asked first = {a, false};
 
-	if (!a->asked_n)
+	if (!a->file_pages->asked_n)
 		return first;
-	first = a->asked[0];
-	memmove(a->asked, a->asked + 1, --a->asked_n * sizeof(*a->asked));
+	first = a->file_pages->asked[0];
+	memmove(a->file_pages->asked, a->file_pages->asked + 1,
+		--a->file_pages->asked_n * sizeof(*a->file_pages->asked));
 	return first;
 }
 
 void file_pages_forget(struct agent *a)
 {
-	for (size_t i = 0; i < a->maker->asked_n; i++) {
-		if (a->maker->asked[i].a == a)
-			a->maker->asked[i].a = NULL;
+	for (size_t i = 0; i < a->file_pages->asked_n; i++) {
+		if (a->file_pages->asked[i].a == a)
+			a->file_pages->asked[i].a = NULL;
 	}
 }
 
-static int request(struct agent *a, uint64_t addr, bool ahead)
+static int request_window(struct agent *a, uint64_t addr, bool ahead)
 {
 	const struct image_vma *v = maps_find(&a->b.target, addr);
 	struct wire_page_request m = {.addr = addr};
@@ -81,12 +110,12 @@ static int request(struct agent *a, uint64_t addr, bool ahead)
 	if (!v || !v->file)
 		return -EFAULT;
 	/* Reading on where the last answer ended: look further ahead; a jump: start small again. */
-	if (addr == a->next_fault && a->fault_window < WINDOW_MAX)
-		a->fault_window *= 2;
-	else if (addr != a->next_fault)
-		a->fault_window = WINDOW_MIN;
+	if (addr == a->file_pages->next_fault && a->file_pages->fault_window < WINDOW_MAX)
+		a->file_pages->fault_window *= 2;
+	else if (addr != a->file_pages->next_fault)
+		a->file_pages->fault_window = WINDOW_MIN;
 	pages = (v->end - addr) / IMAGE_PAGE;
-	m.pages = (uint32_t)(pages < a->fault_window ? pages : a->fault_window);
+	m.pages = (uint32_t)(pages < a->file_pages->fault_window ? pages : a->file_pages->fault_window);
 	r = wire_page_request_encode(&m, link_out(a->link));
 	if (r == 0)
 		r = note_request(a, ahead);
@@ -95,7 +124,7 @@ static int request(struct agent *a, uint64_t addr, bool ahead)
 
 int agent_request_pages(struct agent *a, uint64_t addr)
 {
-	return request(a, addr, false);
+	return request_window(a, addr, false);
 }
 
 /* What a process touches that was just made, the next one will touch, too: so its maker gets it as well, and hands it
@@ -103,7 +132,7 @@ int agent_request_pages(struct agent *a, uint64_t addr)
 static void request_for_maker(struct agent *a, uint64_t addr)
 {
 	if (a->maker && a->uffd != a->maker->uffd && pages_present(a->maker->pagemap, addr) == 0)
-		(void)!request(a->maker, addr, true);
+		(void)!request_window(a->maker, addr, true);
 }
 
 void agent_on_fault(void *arg, int fd, uint32_t events)
@@ -114,7 +143,7 @@ void agent_on_fault(void *arg, int fd, uint32_t events)
 	(void)events;
 	while (read(fd, &msg, sizeof(msg)) == sizeof(msg)) {
 		if (msg.event == UFFD_EVENT_FORK)
-			a->family.forked_uffd = (int)msg.arg.fork.ufd;
+			a->family->forked_uffd = (int)msg.arg.fork.ufd;
 		if (msg.event != UFFD_EVENT_PAGEFAULT || agent_map_pending(a, msg.arg.pagefault.address))
 			continue;
 		if (agent_request_pages(a, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1)) < 0)
@@ -136,8 +165,8 @@ static void on_maker_end(void *arg, int fd, uint32_t events)
 
 	(void)fd;
 	(void)events;
-	loop_remove(a->family.maker_watch);
-	a->family.maker_watch = NULL;
+	loop_remove(a->family->maker_watch);
+	a->family->maker_watch = NULL;
 	if (watch_faults(a) < 0)
 		agent_end(a, 1, "out of memory");
 	agent_fault_again(a);
@@ -145,10 +174,10 @@ static void on_maker_end(void *arg, int fd, uint32_t events)
 
 int agent_serve_faults(struct agent *a)
 {
-	if (!a->family.shares)
+	if (!a->family->shares)
 		return watch_faults(a);
-	a->family.maker_watch = loop_add_fd(a->loop, a->family.lifeline, EPOLLERR, on_maker_end, a);
-	return a->family.maker_watch ? 0 : -ENOMEM;
+	a->family->maker_watch = loop_add_fd(a->loop, a->family->lifeline, EPOLLERR, on_maker_end, a);
+	return a->family->maker_watch ? 0 : -ENOMEM;
 }
 
 void agent_fault_again(struct agent *a)
@@ -217,7 +246,7 @@ int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)
 		if (r == -ENOMEM)
 			(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
 	} while ((r == -ENOMEM || r == -EAGAIN) && clock_mono_ns() < until);
-	a->next_fault = m.addr + m.data.len;
+	a->file_pages->next_fault = m.addr + m.data.len;
 	wake = (struct uffdio_range){m.addr, m.data.len};
 	(void)ioctl(a->uffd, UFFDIO_WAKE, &wake);
 	return r;

@@ -5,6 +5,8 @@
 
 #include "agent.h"
 
+struct file_pages *file_pages_new(void); /* NULL: out of memory */
+void file_pages_forget_maker(struct agent *a); /* in the agent of a child: no answer is for us */
 void agent_on_fault(void *arg, int fd, uint32_t events);
 /* Every fault that still waits is made again: another agent may have taken it, and ended. */
 void agent_fault_again(struct agent *a);

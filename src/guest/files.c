@@ -112,7 +112,7 @@ static const struct transfer {
     {SYS_writev, true, true, false}, {SYS_pwritev, true, true, true},
 };
 
-static struct guest_file *find(const struct agent *a, int fd)
+static struct guest_file *find_by_fd(const struct agent *a, int fd)
 {
 	for (size_t i = 0; i < a->files->n; i++) {
 		if (a->files->v[i]->fd == fd)
@@ -121,7 +121,7 @@ static struct guest_file *find(const struct agent *a, int fd)
 	return NULL;
 }
 
-static struct guest_file *numbered(const struct agent *a, uint32_t id)
+static struct guest_file *find_by_id(const struct agent *a, uint32_t id)
 {
 	for (size_t i = 0; i < a->files->n; i++) {
 		if (a->files->v[i]->id == id)
@@ -152,7 +152,7 @@ static bool in_term(const struct agent *a)
 	return home >= 0 && (uint64_t)home < a->files->home_until && boot_ns() < a->files->until;
 }
 
-static void forget(struct agent *a, struct guest_file *f)
+static void forget_file(struct agent *a, struct guest_file *f)
 {
 	size_t i = 0;
 
@@ -222,7 +222,7 @@ static int give_back(struct agent *a, struct guest_file *f)
 	r = files_flush(a); /* who waits for this file finds all that the guest wrote before its last read */
 	m.moved = f->position != f->told;
 	m.position = f->position;
-	forget(a, f);
+	forget_file(a, f);
 	return r < 0 ? r : wire_file_back_encode(&m, link_out(a->link));
 }
 
@@ -318,7 +318,7 @@ static uint64_t end_of(const struct guest_file *f)
 }
 
 /* Has home send on, so that `want` bytes from `at` on come, and what may be read next. */
-static int ask(struct agent *a, struct guest_file *f, uint64_t at, uint64_t want)
+static int read_ahead(struct agent *a, struct guest_file *f, uint64_t at, uint64_t want)
 {
 	bool any = false;
 	uint64_t until;
@@ -363,7 +363,7 @@ int file_content(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
-	f = numbered(a, m.file);
+	f = find_by_id(a, m.file);
 	if (!f || m.at != end_of(f)) /* given back, or read elsewhere meanwhile */
 		return 0;
 	/* Home will say what is wrong, or has the memory that is missing here. */
@@ -400,7 +400,7 @@ static bool get_places(struct agent *a, const __u64 args[6], bool vector, struct
 }
 
 /* Writes n bytes to where the read's bytes from `done` on belong. */
-static int put(struct agent *a, const struct places *p, uint64_t done, const uint8_t *from, uint64_t n)
+static int scatter_bytes(struct agent *a, const struct places *p, uint64_t done, const uint8_t *from, uint64_t n)
 {
 	int r = 0;
 
@@ -420,20 +420,20 @@ static int put(struct agent *a, const struct places *p, uint64_t done, const uin
 	return r;
 }
 
-static bool any_reads(const struct agent *a, const struct guest_file *f, enum read_phase phase)
+static bool any_reads(const struct agent *a, const struct guest_file *f, enum call_phase phase)
 {
 	for (size_t i = 0; i < a->threads_n; i++) {
-		if (a->threads[i]->read.phase == phase && (int)a->threads[i]->read.req.data.args[0] == f->fd)
+		if (a->threads[i]->call.phase == phase && (int)a->threads[i]->held.data.args[0] == f->fd)
 			return true;
 	}
 	return false;
 }
 
-static int wait_for(struct guest_thread *g, enum read_phase phase, const struct seccomp_notif *req, uint64_t done)
+static int wait_for(struct guest_thread *g, enum call_phase phase, const struct seccomp_notif *req, uint64_t done)
 {
-	g->read.phase = phase;
-	g->read.req = *req;
-	g->read.done = done;
+	g->call.phase = phase;
+	g->held = *req;
+	g->held_done = done;
 	return 1;
 }
 
@@ -499,7 +499,7 @@ static bool put_direct(struct agent *a, const struct guest_file *f, const struct
 	for (uint64_t done = 0; done < want;) {
 		ssize_t n = read_direct(a, f, piece, want - done < PIECE ? want - done : PIECE, from + done);
 
-		if (n <= 0 || put(a, p, done, piece, (uint64_t)n) < 0)
+		if (n <= 0 || scatter_bytes(a, p, done, piece, (uint64_t)n) < 0)
 			return false;
 		done += (uint64_t)n;
 	}
@@ -511,7 +511,7 @@ static int serve_read(struct guest_thread *g, const struct seccomp_notif *req, s
 {
 	struct agent *a = g->a;
 	uint64_t from = t->at ? req->data.args[3] : f->position, left, want;
-	uint64_t done = g->read.req.id == req->id ? g->read.done : 0;
+	uint64_t done = g->held.id == req->id ? g->held_done : 0;
 	static struct places p;
 	int r;
 
@@ -522,24 +522,24 @@ static int serve_read(struct guest_thread *g, const struct seccomp_notif *req, s
 	if (f->direct >= 0)
 		return put_direct(a, f, &p, from, want) ? answer_read(a, req, f, t, want) : 0;
 	/* Content is fetched for one thread at a time, and only for those that read on. */
-	if (t->at && (from < f->at || from + want > f->asked || any_reads(a, f, READ_CONTENT)))
+	if (t->at && (from < f->at || from + want > f->asked || any_reads(a, f, CALL_NEEDS_CONTENT)))
 		return 0;
-	if (any_reads(a, f, READ_CONTENT))
-		return wait_for(g, READ_TURN, req, 0);
+	if (any_reads(a, f, CALL_NEEDS_CONTENT))
+		return wait_for(g, CALL_NEEDS_TURN, req, 0);
 	while (done < want && from + done >= f->at && from + done < end_of(f)) {
 		uint64_t here = end_of(f) - from - done, n = here < want - done ? here : want - done;
 
-		if (put(a, &p, done, buf_head(&f->content) + (from + done - f->at), n) < 0)
+		if (scatter_bytes(a, &p, done, buf_head(&f->content) + (from + done - f->at), n) < 0)
 			return 0; /* home knows what such a read gives */
 		done += n;
 	}
-	r = ask(a, f, from + done, want - done);
+	r = read_ahead(a, f, from + done, want - done);
 	if (r < 0)
 		return r;
 	forget_behind(f, from + done);
 	if (done < want)
-		return wait_for(g, READ_CONTENT, req, done);
-	a->files_news |= any_reads(a, f, READ_TURN);
+		return wait_for(g, CALL_NEEDS_CONTENT, req, done);
+	a->files_news |= any_reads(a, f, CALL_NEEDS_TURN);
 	return answer_read(a, req, f, t, done);
 }
 
@@ -623,7 +623,7 @@ static int serve_close(struct guest_thread *g, const struct seccomp_notif *req, 
 
 	if (f->touched || a->files->locks)
 		return 0;
-	forget(a, f);
+	forget_file(a, f);
 	r = files_flush(a);
 	if (r == 0)
 		r = wire_file_closed_encode(&m, link_out(a->link));
@@ -639,7 +639,7 @@ static bool names_nothing(struct agent *a, uint64_t path)
 	return agent_mem_read(a, path, &first, 1) == 0 && !first;
 }
 
-static int serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
+static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
 {
 	const __u64 *args = req->data.args;
 	unsigned nr = (unsigned)req->data.nr;
@@ -673,7 +673,7 @@ static int serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 int files_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
-	struct guest_file *f = find(a, (int)req->data.args[0]);
+	struct guest_file *f = find_by_fd(a, (int)req->data.args[0]);
 	int r;
 
 	if (!f)
@@ -687,7 +687,7 @@ int files_call(struct guest_thread *g, const struct seccomp_notif *req)
 		f->streak++;
 	r = f->streak == OFTEN ? windows_prepare(g, req) : 0;
 	if (r == 0)
-		r = serve(g, req, f);
+		r = serve_call(g, req, f);
 	a->files->served += r > 0;
 	return r;
 }
@@ -713,18 +713,15 @@ void files_go_on(struct agent *a)
 	a->files_news = false;
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i];
-		struct seccomp_notif req = g->read.req;
 
-		if (g->read.phase == READ_NONE)
-			continue;
-		g->read.phase = READ_NONE;
-		agent_take_call(a, &req);
+		if (g->call.phase == CALL_NEEDS_CONTENT || g->call.phase == CALL_NEEDS_TURN)
+			agent_take_held(g);
 	}
 }
 
 /* ---- what home says -------------------------------------------------------------------------------------------- */
 
-static int refuse(struct agent *a, uint32_t id)
+static int refuse_file(struct agent *a, uint32_t id)
 {
 	int r = wire_file_back_encode(&(struct wire_file_back){.file = id}, link_out(a->link));
 
@@ -737,23 +734,23 @@ static bool is_in_use(const struct agent *a, uint64_t seq, int fd, bool written)
 	for (size_t i = 0; i < a->threads_n; i++) {
 		const struct agent_call *c = &a->threads[i]->call;
 
-		if (c->active && c->seq != seq && needs_it_home(c->nr, c->args, fd, written))
+		if (c->phase == CALL_AT_HOME && c->seq != seq && needs_it_home(c->nr, c->args, fd, written))
 			return true;
 	}
 	return false;
 }
 
 /* NULL: it was refused. */
-static struct guest_file *add(struct agent *a, uint64_t seq, uint32_t fd, uint32_t id, bool written, int *ret)
+static struct guest_file *add_file(struct agent *a, uint64_t seq, uint32_t fd, uint32_t id, bool written, int *ret)
 {
-	bool wanted = fd <= INT_MAX && seq >= a->files->spread && !find(a, (int)fd) && !numbered(a, id) &&
+	bool wanted = fd <= INT_MAX && seq >= a->files->spread && !find_by_fd(a, (int)fd) && !find_by_id(a, id) &&
 		      a->files->n < FILES_MOST && !is_in_use(a, seq, (int)fd, written);
 	struct guest_file **v = wanted ? reallocarray(a->files->v, a->files->n + 1, sizeof(struct guest_file *)) : NULL;
 	struct guest_file *f = v ? calloc(1, sizeof(*f)) : NULL;
 
 	if (v)
 		a->files->v = v;
-	*ret = f ? 0 : refuse(a, id);
+	*ret = f ? 0 : refuse_file(a, id);
 	if (!f)
 		return NULL;
 	f->fd = (int)fd;
@@ -783,7 +780,7 @@ int file_kept(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0 || m.attributes.len != sizeof(f->attributes) || m.position > INT64_MAX)
 		return -EPROTO;
-	f = add(a, m.seq, m.fd, m.file, false, &r);
+	f = add_file(a, m.seq, m.fd, m.file, false, &r);
 	if (!f)
 		return r;
 	begin_kept(a, f, m.position, m.attributes.data);
@@ -810,8 +807,8 @@ int file_direct(struct agent *a, const uint8_t *body, size_t n)
 		log_some(LOG_INFO_, "guest %d reads a file of this node by way of its home: %s", a->home_pid,
 			 strerror(-fd));
 	if (fd < 0 || fstat(fd, &st) < 0 || !look_soon(a))
-		return refuse(a, m.file);
-	f = add(a, m.seq, m.fd, m.file, false, &r);
+		return refuse_file(a, m.file);
+	f = add_file(a, m.seq, m.fd, m.file, false, &r);
 	if (!f)
 		return r;
 	begin_kept(a, f, m.position, m.attributes.data);
@@ -827,7 +824,7 @@ int file_ahead(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
-	(void)add(a, m.seq, m.fd, m.file, true, &r);
+	(void)add_file(a, m.seq, m.fd, m.file, true, &r);
 	return r;
 }
 
@@ -837,7 +834,7 @@ int file_recalled(struct agent *a, const uint8_t *body, size_t n)
 	struct guest_file *f;
 	int r = wire_file_recall_decode(&m, body, n);
 
-	f = r < 0 ? NULL : numbered(a, m.file);
+	f = r < 0 ? NULL : find_by_id(a, m.file);
 	if (f)
 		r = give_back(a, f);
 	return r < 0 ? r : agent_send(a); /* that it was closed may still wait */

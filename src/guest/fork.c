@@ -10,11 +10,11 @@
  * write into memory, we write: it may have to be fetched first. A userfaultfd tells of the fork before the call
  * returns, and gives the child's: mm/userfaultfd.c, dup_userfaultfd().
  */
+#include "fork.h"
 #include "actions.h"
 #include "calls.h"
 #include "file_pages.h"
 #include "files.h"
-#include "leave.h"
 #include "link.h"
 #include "memory.h"
 #include "postcopy.h"
@@ -22,6 +22,12 @@
 #include "threads.h"
 #include "windows.h"
 #include "young.h"
+#include "family.h"
+#include "clock.h"
+#include "stops.h"
+#include "heartbeat.h"
+#include "orders.h"
+#include "cpu.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -50,7 +56,7 @@
 	((uint64_t)(CLONE_SETTLS | CLONE_PARENT_SETTID | CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID | CLONE_DETACHED))
 
 /* What the guest asks for; false: not a process that we can make here. */
-static bool parse(struct guest_thread *g, const struct seccomp_notif *req, struct guest_fork *f)
+static bool parse_clone(struct guest_thread *g, const struct seccomp_notif *req, struct guest_fork *f)
 {
 	const uint64_t *v = (const uint64_t *)req->data.args;
 	struct clone_args c = {0};
@@ -94,8 +100,8 @@ int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 	struct guest_fork f;
 	int r;
 
-	if (a->last_pid < 0 || a->helper < 0 || a->family.shares || !agent_own_call(a) || !parse(g, req, &f) ||
-	    !a->family.forks || family_make_routes(a) < 0)
+	if (a->last_pid < 0 || orders_connection(a) < 0 || a->family->shares || !agent_own_call(a) ||
+	    !parse_clone(g, req, &f) || !a->family->forks || family_make_routes(a) < 0)
 		return 0;
 	if (agent_has_nameless(a, 0, IMAGE_TASK_END)) /* two would have it then, and each may go elsewhere */
 		return 0;
@@ -129,8 +135,8 @@ int fork_told(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	g = thread_of_tid(a, m.tid);
-	if (!g || !g->call.active || g->call.seq != m.seq || !g->fork.active || m.psk.len > sizeof(g->fork.psk) ||
-	    m.pid <= 1 || m.pid > INT32_MAX)
+	if (!g || g->call.phase != CALL_AT_HOME || g->call.seq != m.seq || !g->fork.active ||
+	    m.psk.len > sizeof(g->fork.psk) || m.pid <= 1 || m.pid > INT32_MAX)
 		return -EPROTO;
 	g->fork.young = false;
 	g->fork.pid = (pid_t)m.pid;
@@ -150,7 +156,8 @@ int fork_young(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	g = thread_of_tid(a, m.tid);
-	if (!g || !g->call.active || g->call.seq != m.seq || !g->fork.active || m.pid <= 1 || m.pid > INT32_MAX)
+	if (!g || g->call.phase != CALL_AT_HOME || g->call.seq != m.seq || !g->fork.active || m.pid <= 1 ||
+	    m.pid > INT32_MAX)
 		return -EPROTO;
 	g->fork.young = true;
 	g->fork.pid = (pid_t)m.pid;
@@ -183,7 +190,7 @@ static int clone_guest(struct guest_thread *g, const struct guest_fork *f, struc
 		g->t.syscall_ip = agent_own_call(a);
 		g->t.meanwhile = serve_uffd;
 		g->t.meanwhile_arg = a;
-		r = tracee_fork(&g->t, &pid, flags, clear, a->family.word);
+		r = tracee_fork(&g->t, &pid, flags, clear, a->family->word);
 		g->t.meanwhile = NULL;
 		g->t.syscall_ip = 0;
 	}
@@ -213,7 +220,7 @@ static void tell_ids(struct guest_thread *g, const struct guest_fork *f, struct 
 }
 
 /* A call that lasts: it waits for a word of the stub to be something else than it is. */
-static int park(struct agent *a, struct tracee *t)
+static int park_child(struct agent *a, struct tracee *t)
 {
 	struct user_regs_struct regs;
 	uint32_t word;
@@ -239,20 +246,20 @@ static int park(struct agent *a, struct tracee *t)
 static int own_clock(struct agent *a)
 {
 	struct tracee *t = main_tracee(a);
-	uint64_t at = FAMILY_CLOCKS + a->family.slot * IMAGE_PAGE;
+	uint64_t at = FAMILY_CLOCKS + a->family->slot * IMAGE_PAGE;
 	struct vdso_clock *page;
 	int64_t v = 0;
 	int r;
 
-	if (a->family.shares || !a->clock.page || !a->b.copy.stub) {
-		a->clock.page = NULL;
+	if (a->family->shares || !a->clock->page || !a->b.copy.stub) {
+		a->clock->page = NULL;
 		return 0;
 	}
 	page = mmap(NULL, IMAGE_PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, a->memfd, (off_t)at);
 	if (page == MAP_FAILED)
 		return -errno;
-	memcpy(page, a->clock.page, sizeof(*page));
-	a->clock.page = page;
+	memcpy(page, a->clock->page, sizeof(*page));
+	a->clock->page = page;
 	t->syscall_ip = agent_own_call(a);
 	r = tracee_syscall(t, &v, SYS_mmap, a->b.copy.stub + IMAGE_PAGE, IMAGE_PAGE, PROT_READ, MAP_SHARED | MAP_FIXED,
 			   (uint64_t)a->b.memfd, at);
@@ -263,11 +270,9 @@ static int own_clock(struct agent *a)
 /* The descriptors of our maker that are not ours, and its guest. */
 static int forget_maker(struct agent *a)
 {
-	link_forget(take_ptr(a->link));
-	a->link_watch = a->silence = NULL; /* gone with the loop */
-	(void)close(a->helper);
-	a->helper = -1;
-	a->helper_watch = NULL;
+	agent_link_forget(a);
+	heartbeat_forget(a);
+	orders_forget(a);
 	loop_free(a->loop);
 	a->loop = NULL;
 	while (a->threads_n) {
@@ -278,22 +283,22 @@ static int forget_maker(struct agent *a)
 		g->lifeline_watch = NULL; /* gone with the loop */
 		thread_remove(g);
 	}
-	if (!a->family.shares) {
+	if (!a->family->shares) {
 		(void)close(a->uffd);
-		a->uffd = a->b.uffd = a->family.forked_uffd;
+		a->uffd = a->b.uffd = a->family->forked_uffd;
 	}
-	a->family.forked_uffd = -1;
+	a->family->forked_uffd = -1;
 	if (a->maps_fd >= 0)
 		(void)close(a->maps_fd);
 	a->maps_fd = -1;
 	(void)close(a->pagemap);
-	a->pagemap = pages_open(a->family.members[a->family.slot].guest);
+	a->pagemap = pages_open(a->family->members[a->family->slot].guest);
 	return a->pagemap < 0 ? a->pagemap : loop_new(&a->loop);
 }
 
 /* All that we know of the guest is right for its child, too, but for what is a process's own. */
-static int adopt(struct agent *a, const struct guest_fork *f, const struct tracee *child,
-		 const struct user_regs_struct *regs)
+static int adopt_child(struct agent *a, const struct guest_fork *f, const struct tracee *child,
+		       const struct user_regs_struct *regs)
 {
 	struct guest_thread *g = thread_add(a, f->pid, child->pid);
 
@@ -310,9 +315,9 @@ static int adopt(struct agent *a, const struct guest_fork *f, const struct trace
 	a->seq = 0;
 	if (f->flags & CLEARED)
 		actions_forget(a);
-	a->freeze_wanted = a->home_asked = a->births = a->news = false;
-	a->cpu_seen = (struct image_cpu){0};
-	a->peak_told = 0;
+	a->freeze = 0;
+	a->home_asked = a->births = a->news = false;
+	agent_cpu_forget(a);
 	a->b.t = &g->t;
 	a->b.head.pid = f->pid;
 	a->b.head.used = (struct image_cpu){0};
@@ -325,26 +330,26 @@ static int adopt(struct agent *a, const struct guest_fork *f, const struct trace
 }
 
 /* In the new process: we are the child's agent from now on. */
-static void become(struct agent *a, const struct guest_fork *f, const struct tracee *child,
-		   const struct user_regs_struct *regs, int helper) __attribute__((noreturn));
-static void become(struct agent *a, const struct guest_fork *f, const struct tracee *child,
-		   const struct user_regs_struct *regs, int helper)
+static void become_child_agent(struct agent *a, const struct guest_fork *f, const struct tracee *child,
+			       const struct user_regs_struct *regs, int helper) __attribute__((noreturn));
+static void become_child_agent(struct agent *a, const struct guest_fork *f, const struct tracee *child,
+			       const struct user_regs_struct *regs, int helper)
 {
-	struct family_member *m = &a->family.members[f->slot];
+	struct family_member *m = &a->family->members[f->slot];
 	int r;
 
 	a->young = NULL; /* the others are their maker's agent's */
-	a->asked_n = 0;
-	a->family.slot = (unsigned)f->slot;
-	a->family.born = true;
-	a->family.shares = f->flags & CLONE_VM;
-	a->family.held = 0;
+	file_pages_forget_maker(a);
+	a->family->slot = (unsigned)f->slot;
+	a->family->born = true;
+	a->family->shares = f->flags & CLONE_VM;
+	a->family->held = 0;
 	m->guest = child->pid;
-	m->route = a->family.slot;
+	m->route = a->family->slot;
 	__atomic_store_n(&m->agent, getpid(), __ATOMIC_RELEASE);
 	r = forget_maker(a);
 	if (r == 0)
-		r = adopt(a, f, child, regs);
+		r = adopt_child(a, f, child, regs);
 	if (r == 0)
 		r = own_clock(a);
 	if (r == 0)
@@ -359,8 +364,7 @@ static void become(struct agent *a, const struct guest_fork *f, const struct tra
 		r = agent_greet(a, helper);
 	if (r < 0)
 		agent_end(a, 1, "process %d has no agent: %s", a->home_pid, strerror(-r));
-	(void)loop_run(a->loop);
-	_exit(0);
+	agent_unwind(); /* else each generation would stand on the stack of all earlier ones */
 }
 
 /* The child has left the memory that it shared with its maker. */
@@ -376,7 +380,7 @@ static void on_released(void *arg, int fd, uint32_t events)
 	(void)close(fd);
 	g->lifeline = -1;
 	g->phase = THREAD_GOES;
-	a->family.held--;
+	a->family->held--;
 	agent_fault_again(a);
 	if (wire_fork_released_encode(&m, link_out(a->link)) < 0 || agent_send(a) < 0)
 		agent_end(a, 1, "the link failed");
@@ -409,12 +413,12 @@ static int give_agent(struct agent *a, struct guest_thread *g, const struct gues
 	if (h.new_process) {
 		if (heard >= 0)
 			(void)close(take_fd(&heard));
-		a->family.lifeline = take_fd(&held);
+		a->family->lifeline = take_fd(&held);
 		if (y)
 			young_inherit(a, y);
-		become(a, f, child, regs, h.daemon);
+		become_child_agent(a, f, child, regs, h.daemon);
 	}
-	r = handover_introduce(&h, a->helper, child->pid, f->link_id);
+	r = handover_introduce(&h, orders_connection(a), child->pid, f->link_id);
 	if (r == 0 && heard >= 0) {
 		g->lifeline_watch = loop_add_fd(a->loop, heard, EPOLLIN, on_released, g);
 		r = g->lifeline_watch ? 0 : -ENOMEM;
@@ -423,7 +427,7 @@ static int give_agent(struct agent *a, struct guest_thread *g, const struct gues
 		return r; /* it ends: nobody will ever send it a link */
 	if (heard >= 0) {
 		g->lifeline = take_fd(&heard);
-		a->family.held += g->phase != THREAD_LENDS;
+		a->family->held += g->phase != THREAD_LENDS;
 		g->phase = THREAD_LENDS;
 		g->child = f->pid;
 	}
@@ -433,7 +437,7 @@ static int give_agent(struct agent *a, struct guest_thread *g, const struct gues
 int fork_give_agent(struct guest_young *y, const struct user_regs_struct *regs)
 {
 	struct tracee *t = &y->a->threads[0]->t;
-	int r = park(y->a, t);
+	int r = park_child(y->a, t);
 
 	return r < 0 ? r : give_agent(y->a->maker, y->lender, &y->fork, t, regs, y);
 }
@@ -453,16 +457,16 @@ static int make_child(struct guest_thread *g, const struct guest_fork *f, const 
 		if (f->flags & CLONE_SETTLS)
 			REG_TLS(&own) = f->tls;
 		tell_ids(g, f, &child);
-		r = f->young ? young_begin(g, f, &child, &own) : park(a, &child);
+		r = f->young ? young_begin(g, f, &child, &own) : park_child(a, &child);
 		if (r == 0 && !f->young)
 			r = give_agent(a, g, f, &child, &own, NULL);
 		if (r < 0)
 			(void)kill(child.pid, SIGKILL);
 		tracee_release(&child);
 	}
-	if (a->family.forked_uffd >= 0)
-		(void)close(a->family.forked_uffd);
-	a->family.forked_uffd = -1;
+	if (a->family->forked_uffd >= 0)
+		(void)close(a->family->forked_uffd);
+	a->family->forked_uffd = -1;
 	if (r < 0)
 		family_give_back(a, f->slot);
 	return r;

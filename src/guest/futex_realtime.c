@@ -15,11 +15,12 @@
 #include "futex_realtime.h"
 #include "calls.h"
 #include "clock.h"
-#include "leave.h"
 #include "memory.h"
 #include "start.h"
 #include "futex_timeout.h"
 #include "threads.h"
+#include "stops.h"
+#include "registers.h"
 
 #include <errno.h>
 #include <linux/futex.h>
@@ -45,7 +46,7 @@ static unsigned timeout_arg(unsigned nr)
 	return nr == SYS_futex_wait_ ? 4 : 3;
 }
 
-static uint32_t command(const uint64_t args[6])
+static uint32_t futex_command(const uint64_t args[6])
 {
 	return (uint32_t)args[1] & (uint32_t)FUTEX_CMD_MASK;
 }
@@ -54,8 +55,8 @@ clockid_t futex_realtime_clock(unsigned nr, const uint64_t args[6])
 {
 	switch (nr) {
 	case SYS_futex:
-		return command(args) == FUTEX_LOCK_PI || (args[1] & FUTEX_CLOCK_REALTIME) ? CLOCK_REALTIME
-											  : CLOCK_MONOTONIC;
+		return futex_command(args) == FUTEX_LOCK_PI || (args[1] & FUTEX_CLOCK_REALTIME) ? CLOCK_REALTIME
+												: CLOCK_MONOTONIC;
 	case SYS_futex_waitv:
 		return (clockid_t)args[4];
 	case SYS_futex_wait_:
@@ -72,7 +73,7 @@ static void by_monotonic(unsigned nr, uint64_t args[6])
 		args[4] = CLOCK_MONOTONIC;
 	else if (nr == SYS_futex_wait_)
 		args[5] = CLOCK_MONOTONIC;
-	else if (command(args) == FUTEX_LOCK_PI)
+	else if (futex_command(args) == FUTEX_LOCK_PI)
 		args[1] = (args[1] & FUTEX_PRIVATE_FLAG) | FUTEX_LOCK_PI2_;
 	else
 		args[1] &= ~(uint64_t)FUTEX_CLOCK_REALTIME;
@@ -107,20 +108,20 @@ static unsigned free_place(struct agent *a)
 /* Puts the point where the guest's kernel will find it: the address. */
 static uint64_t put_point(struct agent *a, unsigned place, int64_t ns)
 {
-	a->clock.page->point[place].sec = ns / (int64_t)NSEC_PER_SEC;
-	a->clock.page->point[place].nsec = ns % (int64_t)NSEC_PER_SEC;
+	a->clock->page->point[place].sec = ns / (int64_t)NSEC_PER_SEC;
+	a->clock->page->point[place].nsec = ns % (int64_t)NSEC_PER_SEC;
 	return a->b.copy.stub + VDSO_STUB_SIZE / 2 + offsetof(struct vdso_clock, point) +
-	       place * sizeof(a->clock.page->point[0]);
+	       place * sizeof(a->clock->page->point[0]);
 }
 
 /* What the guest's clock is ahead of the one that the kernel here will wait by. */
-static int64_t ahead(const struct agent *a, clockid_t clock)
+static int64_t clock_offset(const struct agent *a, clockid_t clock)
 {
 	return agent_clock_now(a, clock) - futex_timeout_now(a);
 }
 
 /* The point by the kernel's clock. */
-static int64_t reckon(const struct agent *a, const struct guest_until *u)
+static int64_t host_deadline(const struct agent *a, const struct guest_until *u)
 {
 	int64_t left = u->at - agent_clock_now(a, u->clock), at;
 
@@ -155,13 +156,13 @@ int futex_realtime_begin(struct guest_thread *g, const struct seccomp_notif *req
 	memcpy(args, req->data.args, sizeof(args));
 	u.clock = futex_realtime_clock(nr, args);
 	if ((u.clock != CLOCK_REALTIME && u.clock != CLOCK_MONOTONIC) || agent_clock_now(a, u.clock) < 0 ||
-	    !a->clock.page || !agent_own_call(a) || !read_point(a, args[arg], &u.at))
+	    !a->clock->page || !agent_own_call(a) || !read_point(a, args[arg], &u.at))
 		return 0;
 	u.point = free_place(a);
-	u.ahead = ahead(a, u.clock);
+	u.ahead = clock_offset(a, u.clock);
 	if (u.point == VDSO_POINTS)
 		return 0;
-	args[arg] = put_point(a, u.point, reckon(a, &u));
+	args[arg] = put_point(a, u.point, host_deadline(a, &u));
 	by_monotonic(nr, args);
 	r = agent_take_out(g, req->id);
 	if (r == 0)
@@ -186,7 +187,7 @@ static int stopped_in_its_own(struct guest_thread *g)
 	struct user_regs_struct regs;
 	int r;
 
-	if (!g->waits || g->t.stop != TRACEE_EVENT)
+	if (g->call.phase != CALL_WAITS_HERE || g->t.stop != TRACEE_EVENT)
 		return 0;
 	r = tracee_get_regs(&g->t, &regs);
 	if (r < 0 || REG_CALL(&regs) != SYS_futex || (REG_ARG1(&regs) & FUTEX_CMD_MASK) != FUTEX_WAIT_BITSET ||
@@ -230,7 +231,7 @@ int futex_realtime_stopped(struct guest_thread *g)
 
 bool futex_realtime_astray(const struct guest_thread *g)
 {
-	int64_t by = g->until.active ? ahead(g->a, g->until.clock) - g->until.ahead : 0;
+	int64_t by = g->until.active ? clock_offset(g->a, g->until.clock) - g->until.ahead : 0;
 
 	return by > ASTRAY || by < -ASTRAY;
 }

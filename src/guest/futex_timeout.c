@@ -59,7 +59,7 @@ static int our_offset(int64_t *ret_ns)
 
 int futex_timeout_prepare(struct agent *a)
 {
-	struct agent_waits *w = &a->waits;
+	struct agent_waits *w = a->waits;
 	int64_t offset, s;
 	char text[80];
 	int r;
@@ -83,7 +83,7 @@ int futex_timeout_prepare(struct agent *a)
 
 int64_t futex_timeout_now(const struct agent *a)
 {
-	return (int64_t)clock_mono_ns() + (a->waits.usable ? a->waits.ahead_ns : 0);
+	return (int64_t)clock_mono_ns() + (a->waits->usable ? a->waits->ahead_ns : 0);
 }
 
 /* Would a wait end in time, if the clocks went on alike? */
@@ -91,7 +91,7 @@ static bool in_time(const struct agent *a)
 {
 	int64_t guest = agent_clock_now(a, CLOCK_MONOTONIC), late = guest - futex_timeout_now(a);
 
-	return a->waits.usable && guest >= 0 && late >= MARGIN && late <= LATEST;
+	return a->waits->usable && guest >= 0 && late >= MARGIN && late <= LATEST;
 }
 
 static bool is_wait(unsigned nr)
@@ -101,8 +101,10 @@ static bool is_wait(unsigned nr)
 
 bool futex_timeout_native(struct guest_thread *g, unsigned nr, const uint64_t args[6])
 {
-	g->waits = futex_realtime_clock(nr, args) == CLOCK_MONOTONIC && in_time(g->a);
-	return g->waits;
+	bool native = futex_realtime_clock(nr, args) == CLOCK_MONOTONIC && in_time(g->a);
+
+	g->call.phase = native ? CALL_WAITS_HERE : CALL_NONE;
+	return native;
 }
 
 /* A thread that has made other calls since, which nobody told us of, does not wait any more. */
@@ -111,8 +113,8 @@ static bool waits_still(const struct guest_thread *g)
 	char path[60], text[256];
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", g->t.pid);
-	if (!g->waits || file_read_small(path, text, sizeof(text)) <= 0)
-		return g->waits;
+	if (file_read_small(path, text, sizeof(text)) <= 0)
+		return true;
 	return is_wait((unsigned)strtol(text, NULL, 10)); /* "running" is 0 */
 }
 
@@ -120,15 +122,16 @@ void futex_timeout_look(struct agent *a)
 {
 	bool right = in_time(a);
 
-	if (a->state != AGENT_RUNNING || a->freeze_wanted || a->home_asked || a->b.head.stopped)
+	if (a->state != AGENT_RUNNING || a->freeze || a->home_asked || a->b.head.stopped)
 		return;
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i];
 
-		if (!right)
-			g->waits = waits_still(g);
+		if (!right && g->call.phase == CALL_WAITS_HERE && !waits_still(g))
+			g->call.phase = CALL_NONE;
 		/* It makes its call again. One that has ended meanwhile is no matter. */
-		if (g->t.stop == TRACEE_RUNNING && (futex_realtime_astray(g) || (!right && g->waits)))
+		if (g->t.stop == TRACEE_RUNNING &&
+		    (futex_realtime_astray(g) || (!right && g->call.phase == CALL_WAITS_HERE)))
 			(void)!tracee_interrupt(&g->t);
 	}
 }

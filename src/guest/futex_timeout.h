@@ -5,6 +5,13 @@
 
 #include "agent.h"
 
+/* The guest's time namespace: its CLOCK_MONOTONIC is the host's and an offset, so that home's points in time are right
+ * for the calls that this host's kernel makes. */
+struct agent_waits {
+	bool usable;
+	int64_t ahead_ns; /* what the namespace's clock is ahead of the host's */
+};
+
 int futex_timeout_prepare(struct agent *a) _must_check_; /* before the guest is made: children go there, we do not */
 /* Is the call a wait until a point in time that this host's kernel may make as it is? */
 bool futex_timeout_native(struct guest_thread *g, unsigned nr, const uint64_t args[6]);

@@ -5,9 +5,9 @@
  * stops when it has the answer. Must not: stop or continue by the host's own job control.
  */
 #include "jobctl.h"
-#include "leave.h"
 #include "cpu_faults.h"
 #include "threads.h"
+#include "stops.h"
 
 #include <errno.h>
 
@@ -29,7 +29,8 @@ int jobctl_halt(struct agent *a, const uint8_t *body, size_t n)
 
 		if (m.stopped && g->t.stop == TRACEE_RUNNING && g->phase != THREAD_LEAVES)
 			r = tracee_interrupt(&g->t);
-		else if (!m.stopped && g->trap.asked) /* home may have been stopped when it heard of it */
+		else if (!m.stopped &&
+			 g->signal == SIGNAL_FAULT_ASKED) /* home may have been stopped when it heard of it */
 			r = cpu_fault_ask_again(g);
 		else if (!m.stopped && g->t.stop != TRACEE_RUNNING)
 			agent_stands(g);

@@ -11,10 +11,11 @@
  */
 #include "map.h"
 #include "calls.h"
-#include "leave.h"
 #include "postcopy.h"
 #include "start.h"
 #include "threads.h"
+#include "family.h"
+#include "stops.h"
 
 #include <errno.h>
 #include <linux/userfaultfd.h>
@@ -41,14 +42,14 @@ bool agent_map_pending(const struct agent *a, uint64_t addr)
 	for (size_t i = 0; i < a->threads_n; i++) {
 		const struct agent_call *c = &a->threads[i]->call;
 
-		if (c->active && c->nr == SYS_mmap && addr - c->args[0] < c->args[1])
+		if (c->phase == CALL_AT_HOME && c->nr == SYS_mmap && addr - c->args[0] < c->args[1])
 			return true;
 	}
 	return false;
 }
 
 /* Where mappings begin, from above: at the highest one that is not the stack's or the vdso's. */
-static uint64_t ceiling(const struct agent *a, const struct image_maps *m)
+static uint64_t mmap_base(const struct agent *a, const struct image_maps *m)
 {
 	const struct image_vma *stack = maps_find(m, a->b.head.mm.start_stack);
 	uint64_t room = a->b.head.limit_stack, limit = IMAGE_TASK_END, highest = 0;
@@ -76,7 +77,7 @@ static bool hint_fits(const struct image_maps *m, uint64_t hint, uint64_t len)
 }
 
 /* The address that the guest's mapping will have. 0: home has to say. */
-static int choose(struct guest_thread *g, const uint64_t args[6], uint64_t len, uint64_t *ret)
+static int choose_address(struct guest_thread *g, const uint64_t args[6], uint64_t len, uint64_t *ret)
 {
 	struct agent *a = g->a;
 	struct image_maps m;
@@ -95,13 +96,13 @@ static int choose(struct guest_thread *g, const uint64_t args[6], uint64_t len, 
 	for (size_t i = 0; r == 0 && i < a->threads_n; i++) {
 		const struct agent_call *c = &a->threads[i]->call;
 
-		if (c->active && c->nr == SYS_mmap)
+		if (c->phase == CALL_AT_HOME && c->nr == SYS_mmap)
 			r = maps_replace(&m, &(struct image_vma){.start = c->args[0], .end = c->args[0] + c->args[1]});
 	}
 	if (r == 0 && fixed) {
 		r = maps_free(&m, hint, hint + len);
 	} else if (r == 0) {
-		*ret = hint_fits(&m, hint, len) ? hint : maps_find_below(&m, ceiling(a, &m), len);
+		*ret = hint_fits(&m, hint, len) ? hint : maps_find_below(&m, mmap_base(a, &m), len);
 		r = *ret != 0;
 	}
 	maps_release(&m);
@@ -119,9 +120,9 @@ int agent_map_begin(struct guest_thread *g, const struct seccomp_notif *req)
 	/* Arguments that the kernel refuses anyhow, and places in a file beyond what fits into our offsets. What a
 	 * child maps into its maker's memory, the maker's home would not have. */
 	if (!len || args[1] > IMAGE_TASK_END || (args[5] & (IMAGE_PAGE - 1)) || args[5] >> BUILD_FILE_SHIFT ||
-	    (args[5] + len) >> BUILD_FILE_SHIFT || g->a->family.shares || !agent_own_call(g->a))
+	    (args[5] + len) >> BUILD_FILE_SHIFT || g->a->family->shares || !agent_own_call(g->a))
 		return 0;
-	r = choose(g, args, len, &at);
+	r = choose_address(g, args, len, &at);
 	if (r <= 0)
 		return r;
 	if (postcopy_absent(g->a, at, len)) /* home's memory there is about to go */
@@ -143,15 +144,16 @@ int agent_mapped(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	g = thread_of_tid(a, m.tid);
-	if (!g || !g->call.active || g->call.seq != m.seq || g->call.nr != SYS_mmap || !m.file || m.file >= FILES_MAX)
+	if (!g || g->call.phase != CALL_AT_HOME || g->call.seq != m.seq || g->call.nr != SYS_mmap || !m.file ||
+	    m.file >= FILES_MAX)
 		return -EPROTO;
 	g->call.file = m.file;
 	return 0;
 }
 
 /* One call of the guest; *ret < 0 is the kernel's error. */
-static int make(struct guest_thread *g, int *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2, uint64_t a3,
-		uint64_t a4, uint64_t a5)
+static int inject_call(struct guest_thread *g, int *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2,
+		       uint64_t a3, uint64_t a4, uint64_t a5)
 {
 	int64_t v = 0;
 	int r = tracee_syscall(&g->t, &v, nr, a0, a1, a2, a3, a4, a5);
@@ -178,16 +180,16 @@ static int map_range(struct guest_thread *g, int *ret)
 
 	*ret = fault_point(FAULT_GUEST_MAP) < 0 ? -ENOMEM : 0;
 	if (*ret == 0)
-		r = make(g, ret, SYS_mmap, c->args[0], c->args[1], alone ? prot : PROT_NONE, flags,
-			 (uint64_t)a->b.memfd, offset);
+		r = inject_call(g, ret, SYS_mmap, c->args[0], c->args[1], alone ? prot : PROT_NONE, flags,
+				(uint64_t)a->b.memfd, offset);
 	mapped = r == 0 && *ret == 0;
 	if (mapped && ioctl(a->uffd, UFFDIO_REGISTER, &reg) < 0)
 		*ret = -errno;
 	if (r == 0 && *ret == 0 && !alone)
-		r = make(g, ret, SYS_mprotect, c->args[0], c->args[1], prot, 0, 0, 0);
+		r = inject_call(g, ret, SYS_mprotect, c->args[0], c->args[1], prot, 0, 0, 0);
 	/* Home has the file there: nothing of another one may be left here. */
 	if (r == 0 && *ret < 0 && (mapped || c->replaces))
-		r = make(g, &ignored, SYS_munmap, c->args[0], c->args[1], 0, 0, 0, 0);
+		r = inject_call(g, &ignored, SYS_munmap, c->args[0], c->args[1], 0, 0, 0, 0);
 	return r;
 }
 

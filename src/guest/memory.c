@@ -58,7 +58,7 @@ bool agent_has_nameless(const struct agent *a, uint64_t start, uint64_t end)
 }
 
 /* What came from files, and what of it is left. */
-static int refresh(struct agent *a)
+static int refresh_maps(struct agent *a)
 {
 	struct image_maps now;
 	int r;
@@ -75,7 +75,7 @@ static int refresh(struct agent *a)
 }
 
 /* The first answer may be for a fault of another thread. */
-static int fetch(struct agent *a, uint64_t addr)
+static int fetch_page(struct agent *a, uint64_t addr)
 {
 	const struct image_vma *v;
 	int r = agent_request_pages(a, addr);
@@ -88,7 +88,7 @@ static int fetch(struct agent *a, uint64_t addr)
 	if (r != 0)
 		return r < 0 ? r : 0;
 	/* Beyond the end of its file, where the kernel would say the same; or there is something else by now. */
-	r = refresh(a);
+	r = refresh_maps(a);
 	v = maps_find(&a->b.target, addr);
 	return r < 0 ? r : v && v->file ? -EFAULT : 0;
 }
@@ -108,7 +108,7 @@ static int make_present(struct agent *a, uint64_t addr, size_t n)
 			continue;
 		r = pages_present(a->pagemap, p);
 		if (r == 0)
-			r = fetch(a, p);
+			r = fetch_page(a, p);
 		if (r < 0)
 			return r;
 	}
@@ -116,7 +116,7 @@ static int make_present(struct agent *a, uint64_t addr, size_t n)
 }
 
 /* Where the guest reaches memory by an address: the mapping there, or the stack that grows down to it. */
-static const struct image_vma *governing(const struct image_maps *m, uint64_t addr)
+static const struct image_vma *mapping_for(const struct image_maps *m, uint64_t addr)
 {
 	for (size_t i = 0; i < m->n; i++) {
 		const struct image_vma *v = &m->v[i];
@@ -128,14 +128,14 @@ static const struct image_vma *governing(const struct image_maps *m, uint64_t ad
 }
 
 /* May the guest do one of these things with all of the bytes? */
-static bool allows(struct agent *a, uint64_t addr, size_t n, uint32_t prot)
+static bool allows_access(struct agent *a, uint64_t addr, size_t n, uint32_t prot)
 {
 	const struct image_vma *v;
 
-	if (refresh(a) < 0)
+	if (refresh_maps(a) < 0)
 		return false;
 	for (uint64_t at = addr; at < addr + n; at = v->end) {
-		v = governing(&a->b.target, at);
+		v = mapping_for(&a->b.target, at);
 		if (!v || !(v->prot & prot))
 			return false;
 	}
@@ -177,7 +177,7 @@ bool agent_mem_writable(void *ctx, uint64_t addr, size_t n)
 	while (r == 0 && at < end)
 		r = pass_writable(a, &at);
 	/* No such mapping, unless it is a stack that is yet to grow. */
-	return r == 0 || (r == -ENOTTY && seems_writable(a, addr, n)) || allows(a, addr, n, PROT_WRITE);
+	return r == 0 || (r == -ENOTTY && seems_writable(a, addr, n)) || allows_access(a, addr, n, PROT_WRITE);
 }
 
 /* The kernel's way from one process to another knows neither a stack that is yet to grow, nor that x86 can read what
@@ -190,8 +190,8 @@ int agent_mem_read(void *ctx, uint64_t addr, void *p, size_t n)
 		return -EFAULT;
 	if (tracee_read_allowed(main_tracee(a), addr, p, n) == 0)
 		return 0;
-	return allows(a, addr, n, PROT_READ | PROT_WRITE | PROT_EXEC) ? tracee_read(main_tracee(a), addr, p, n)
-								      : -EFAULT;
+	return allows_access(a, addr, n, PROT_READ | PROT_WRITE | PROT_EXEC) ? tracee_read(main_tracee(a), addr, p, n)
+									     : -EFAULT;
 }
 
 /* Where guests have all the memory that they may have, a page for this is refused; godwitd sends guests home then and
@@ -204,7 +204,7 @@ int agent_mem_write(void *ctx, uint64_t addr, const void *p, size_t n)
 	if (make_present(a, addr, n) < 0)
 		return -EFAULT;
 	while (tracee_write_allowed(main_tracee(a), addr, p, n) < 0) {
-		if (!allows(a, addr, n, PROT_WRITE))
+		if (!allows_access(a, addr, n, PROT_WRITE))
 			return -EFAULT;
 		if (tracee_write(main_tracee(a), addr, p, n) == 0)
 			return 0;

@@ -18,15 +18,24 @@
 
 #define NICE_MAX 19
 
+struct nice {
+	int yields; /* by so much are the guest's threads nicer than home says */
+};
+
+struct nice *nice_new(void)
+{
+	return calloc(1, sizeof(struct nice));
+}
+
 int nice_here(const struct guest_thread *g)
 {
-	return g->nice + g->a->yields < NICE_MAX ? g->nice + g->a->yields : NICE_MAX;
+	return g->nice + g->a->nice->yields < NICE_MAX ? g->nice + g->a->nice->yields : NICE_MAX;
 }
 
 /* One that stands gets it when it goes on. */
-static void apply(const struct guest_thread *g)
+static void apply_nice(const struct guest_thread *g)
 {
-	if (g->a->state == AGENT_RUNNING && !g->a->freeze_wanted)
+	if (g->a->state == AGENT_RUNNING && !g->a->freeze)
 		(void)setpriority(PRIO_PROCESS, (id_t)g->t.pid, nice_here(g));
 }
 
@@ -42,7 +51,7 @@ int nice_told(struct agent *a, const uint8_t *body, size_t n)
 	g = thread_of_tid(a, m.tid);
 	if (g) {
 		g->nice = m.nice;
-		apply(g);
+		apply_nice(g);
 	}
 	return 0;
 }
@@ -56,14 +65,14 @@ void nice_look(struct agent *a)
 	(void)snprintf(path, sizeof(path), "%s/" GUESTS_NICE_FILE, a->run_dir);
 	if (file_read_small(path, text, sizeof(text)) > 0)
 		yields = atoi(text);
-	if (yields == a->yields || yields < 0 || yields > NICE_MAX)
+	if (yields == a->nice->yields || yields < 0 || yields > NICE_MAX)
 		return;
 	/* Where the kernel weighs sessions, sched(7), only that counts. It lets only some be changed at once. */
 	(void)snprintf(path, sizeof(path), "/proc/%d/autogroup", main_tracee(a)->pid);
 	(void)snprintf(text, sizeof(text), "%d", yields);
 	if (file_write(path, text, strlen(text)) == -EAGAIN)
 		return;
-	a->yields = yields;
+	a->nice->yields = yields;
 	for (i = 0; i < a->threads_n; i++)
-		apply(a->threads[i]);
+		apply_nice(a->threads[i]);
 }

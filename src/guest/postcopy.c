@@ -41,10 +41,10 @@ static int choose_features(struct agent *a)
 {
 	struct uffdio_api api = {.api = UFFD_API, .features = UFFD_FEATURE_EVENT_REMAP | UFFD_FEATURE_EVENT_REMOVE};
 
-	a->postcopy.track = a->track;
+	a->postcopy->track = a->track;
 	if (a->track)
 		api.features |= AGENT_TRACK;
-	return ioctl(a->postcopy.uffd, UFFDIO_API, &api) < 0 ? -errno : 0;
+	return ioctl(a->postcopy->uffd, UFFDIO_API, &api) < 0 ? -errno : 0;
 }
 
 int postcopy_announce(struct agent *a, const uint8_t *body, size_t n)
@@ -53,31 +53,31 @@ int postcopy_announce(struct agent *a, const uint8_t *body, size_t n)
 	struct wire_page_run run;
 	int r = wire_image_later_decode(&m, body, n);
 
-	if (r == 0 && !a->postcopy.missing.n)
+	if (r == 0 && !a->postcopy->missing.n)
 		r = choose_features(a);
 	while (r == 0 && wire_page_run_next(&m.ranges, &run)) {
 		if ((run.addr & (IMAGE_PAGE - 1)) || run.addr >= IMAGE_TASK_END || !run.pages ||
 		    run.pages > (IMAGE_TASK_END - run.addr) / IMAGE_PAGE)
 			return -EPROTO;
-		r = missing_add(&a->postcopy.missing, run.addr, run.addr + run.pages * IMAGE_PAGE, run.addr);
+		r = missing_add(&a->postcopy->missing, run.addr, run.addr + run.pages * IMAGE_PAGE, run.addr);
 	}
 	return r;
 }
 
 int postcopy_prepare(struct agent *a, struct err *e)
 {
-	for (size_t i = 0; i < a->postcopy.missing.n; i++) {
-		const struct missing_part *p = &a->postcopy.missing.v[i];
+	for (size_t i = 0; i < a->postcopy->missing.n; i++) {
+		const struct missing_part *p = &a->postcopy->missing.v[i];
 		const struct image_vma *v = maps_find(&a->b.target, p->start);
 		size_t beside = v ? maps_side_by_side(&a->b.target, (size_t)(v - a->b.target.v), 0) : 0;
 		struct uffdio_register reg = {.mode = UFFDIO_REGISTER_MODE_MISSING |
-						      (a->postcopy.track ? UFFDIO_REGISTER_MODE_WP : 0)};
+						      (a->postcopy->track ? UFFDIO_REGISTER_MODE_WP : 0)};
 
 		if (!beside || p->end > v[beside - 1].end)
 			return err_set(e, -EPROTO, "memory that is to come later is none of the image's");
 		/* With its guards, so that it stays one mapping; and all that lies beside it. */
 		reg.range = (struct uffdio_range){v->start, v[beside - 1].end - v->start};
-		if (ioctl(a->postcopy.uffd, UFFDIO_REGISTER, &reg) < 0)
+		if (ioctl(a->postcopy->uffd, UFFDIO_REGISTER, &reg) < 0)
 			return err_set(e, -errno, "registering %#" PRIx64 " for later: %s", p->start, strerror(errno));
 	}
 	return 0;
@@ -90,25 +90,25 @@ static void out_of_memory(struct agent *a)
 }
 
 /* For what the guest has in [start, end), which is of this part. */
-static void ask(struct agent *a, const struct missing_part *part, uint64_t start, uint64_t end)
+static void request_range(struct agent *a, const struct missing_part *part, uint64_t start, uint64_t end)
 {
 	struct wire_page_run run = {.addr = part->home + (start - part->start), .pages = (end - start) / IMAGE_PAGE};
 	struct wire_postcopy_request m = {.addr = run.addr, .pages = (uint32_t)run.pages};
 
-	if (buf_append(&a->postcopy.asked, &run, sizeof(run)) < 0 ||
+	if (buf_append(&a->postcopy->asked, &run, sizeof(run)) < 0 ||
 	    wire_postcopy_request_encode(&m, link_out(a->link)) < 0)
 		out_of_memory(a);
 	(void)!agent_send(a);
 }
 
-static size_t asked(const struct agent_postcopy *p)
+static size_t requests_open(const struct agent_postcopy *p)
 {
 	return p->asked.len / sizeof(struct wire_page_run);
 }
 
 static bool is_asked(const struct agent_postcopy *p, uint64_t home)
 {
-	for (size_t i = 0; i < asked(p); i++) {
+	for (size_t i = 0; i < requests_open(p); i++) {
 		struct wire_page_run run;
 
 		memcpy(&run, buf_head(&p->asked) + i * sizeof(run), sizeof(run));
@@ -121,11 +121,11 @@ static bool is_asked(const struct agent_postcopy *p, uint64_t home)
 /* The guest waits for this page: it gets the block that the page is in. */
 static void ask_for(struct agent *a, const struct missing_part *part, uint64_t page)
 {
-	struct agent_postcopy *p = &a->postcopy;
+	struct agent_postcopy *p = a->postcopy;
 	uint64_t start = page / FORECAST_BLOCK * FORECAST_BLOCK, end = start + FORECAST_BLOCK;
 
 	if (!is_asked(p, part->home + (page - part->start)))
-		ask(a, part, start > part->start ? start : part->start, end < part->end ? end : part->end);
+		request_range(a, part, start > part->start ? start : part->start, end < part->end ? end : part->end);
 	forecast_note(&p->forecast, page);
 	p->waited_ns = clock_mono_ns();
 	p->next = end;
@@ -136,20 +136,20 @@ static bool begins_program(const struct agent *a)
 {
 	const struct agent_call *c = &a->threads[0]->call;
 
-	return c->active && sysc_begins_program(c->nr, c->args);
+	return c->phase == CALL_AT_HOME && sysc_begins_program(c->nr, c->args);
 }
 
 /* All is here: the memory is the kernel's alone again, which wakes whoever waits. */
-static void finished(struct agent *a)
+static void end_postcopy(struct agent *a)
 {
-	loop_remove(a->postcopy.watch);
-	loop_remove(a->postcopy.quiet);
-	a->postcopy.watch = a->postcopy.quiet = NULL;
-	buf_release(&a->postcopy.asked);
-	(void)close(a->postcopy.uffd);
-	a->postcopy.uffd = -1;
-	a->postcopy.moved = false;
-	missing_release(&a->postcopy.missing);
+	loop_remove(a->postcopy->watch);
+	loop_remove(a->postcopy->quiet);
+	a->postcopy->watch = a->postcopy->quiet = NULL;
+	buf_release(&a->postcopy->asked);
+	(void)close(a->postcopy->uffd);
+	a->postcopy->uffd = -1;
+	a->postcopy->moved = false;
+	missing_release(&a->postcopy->missing);
 	if (wire_postcopy_done_encode(&(struct wire_postcopy_done){0}, link_out(a->link)) < 0)
 		out_of_memory(a);
 	(void)!agent_send(a);
@@ -161,7 +161,7 @@ static void on_quiet(void *arg);
  * where there are not enough processors (src/base/prompt.h). */
 static bool holds_back(struct agent *a)
 {
-	struct agent_postcopy *p = &a->postcopy;
+	struct agent_postcopy *p = a->postcopy;
 	uint64_t now = clock_mono_ns(), until = p->waited_ns + QUIET_NS;
 
 	if (p->quiet)
@@ -176,7 +176,7 @@ static bool holds_back(struct agent *a)
 /* What the guest will want soon. */
 static bool ask_foreseen(struct agent *a)
 {
-	struct agent_postcopy *p = &a->postcopy;
+	struct agent_postcopy *p = a->postcopy;
 	uint64_t at;
 
 	for (int i = 0; i < LOOKS && forecast_next(&p->forecast, &at); i++) {
@@ -188,7 +188,7 @@ static bool ask_foreseen(struct agent *a)
 		at = at > part->start ? at : part->start;
 		if (is_asked(p, part->home + (at - part->start)))
 			continue;
-		ask(a, part, at, end < part->end ? end : part->end);
+		request_range(a, part, at, end < part->end ? end : part->end);
 		return true;
 	}
 	return false;
@@ -197,11 +197,11 @@ static bool ask_foreseen(struct agent *a)
 /* Pages between others may be left when the end is reached; or all of them are under way. */
 static bool ask_next(struct agent *a)
 {
-	struct agent_postcopy *p = &a->postcopy;
+	struct agent_postcopy *p = a->postcopy;
 	const struct missing_part *part = missing_from(&p->missing, p->next);
 	uint64_t start, pages;
 
-	if (!part && asked(p))
+	if (!part && requests_open(p))
 		return false;
 	if (!part) {
 		p->next = 0;
@@ -210,22 +210,22 @@ static bool ask_next(struct agent *a)
 	start = part->start > p->next ? part->start : p->next;
 	pages = (part->end - start) / IMAGE_PAGE;
 	p->next = start + (pages < AT_ONCE ? pages : AT_ONCE) * IMAGE_PAGE;
-	ask(a, part, start, p->next);
+	request_range(a, part, start, p->next);
 	return true;
 }
 
 /* all: somebody waits for all of it. */
 static void ask_on(struct agent *a, bool all)
 {
-	struct agent_postcopy *p = &a->postcopy;
+	struct agent_postcopy *p = a->postcopy;
 
 	/* Home has the image, and may be about to have the process. */
 	if (a->state == AGENT_FROZEN || (p->leaves && !all))
 		return;
-	if (!p->missing.n && !asked(p))
-		finished(a);
-	while (p->missing.n && !p->idle && asked(p) < UNDER_WAY && !begins_program(a) && (all || !holds_back(a)) &&
-	       (ask_foreseen(a) || ask_next(a)))
+	if (!p->missing.n && !requests_open(p))
+		end_postcopy(a);
+	while (p->missing.n && !p->idle && requests_open(p) < UNDER_WAY && !begins_program(a) &&
+	       (all || !holds_back(a)) && (ask_foreseen(a) || ask_next(a)))
 		;
 }
 
@@ -233,9 +233,9 @@ static void on_quiet(void *arg)
 {
 	struct agent *a = arg;
 
-	a->postcopy.quiet = NULL;
+	a->postcopy->quiet = NULL;
 	/* Others may take its time, not we: so after each pause some comes, whatever the guest has had meanwhile. */
-	a->share.looked_ns = clock_mono_ns();
+	agent_cpu_look_anew(a);
 	ask_on(a, false);
 }
 
@@ -245,26 +245,26 @@ static int put_zero(struct agent *a, uint64_t page)
 {
 	struct uffdio_zeropage z = {.range = {page, IMAGE_PAGE}};
 
-	return ioctl(a->postcopy.uffd, UFFDIO_ZEROPAGE, &z) < 0 && (errno == EAGAIN || errno == ENOMEM) ? -errno : 0;
+	return ioctl(a->postcopy->uffd, UFFDIO_ZEROPAGE, &z) < 0 && (errno == EAGAIN || errno == ENOMEM) ? -errno : 0;
 }
 
 static void on_fault(struct agent *a, uint64_t page)
 {
-	const struct missing_part *part = missing_from(&a->postcopy.missing, page);
+	const struct missing_part *part = missing_from(&a->postcopy->missing, page);
 
 	if (part && part->start <= page) {
 		ask_for(a, part, page);
 	} else if (put_zero(a, page) < 0) { /* it is to fail again */
 		struct uffdio_range wake = {page, IMAGE_PAGE};
 
-		(void)ioctl(a->postcopy.uffd, UFFDIO_WAKE, &wake);
+		(void)ioctl(a->postcopy->uffd, UFFDIO_WAKE, &wake);
 	}
 }
 
 /* The guest's thread waits in its call until we have read of it, and no page can be put meanwhile. */
 static void take_news(struct agent *a)
 {
-	struct agent_postcopy *p = &a->postcopy;
+	struct agent_postcopy *p = a->postcopy;
 	struct uffd_msg msg;
 	int r = 0;
 
@@ -295,30 +295,30 @@ static void on_news(void *arg, int fd, uint32_t events)
 
 void postcopy_begin(struct agent *a)
 {
-	if (a->postcopy.uffd < 0)
+	if (a->postcopy->uffd < 0)
 		return;
-	if (!a->postcopy.missing.n) {
-		(void)close(a->postcopy.uffd);
-		a->postcopy.uffd = -1;
+	if (!a->postcopy->missing.n) {
+		(void)close(a->postcopy->uffd);
+		a->postcopy->uffd = -1;
 		return;
 	}
-	a->postcopy.watch = loop_add_fd(a->loop, a->postcopy.uffd, EPOLLIN, on_news, a);
-	if (!a->postcopy.watch)
+	a->postcopy->watch = loop_add_fd(a->loop, a->postcopy->uffd, EPOLLIN, on_news, a);
+	if (!a->postcopy->watch)
 		out_of_memory(a);
-	a->postcopy.idle = fault_point(FAULT_GUEST_POSTCOPY) < 0 ? IDLE_SECONDS : 0;
+	a->postcopy->idle = fault_point(FAULT_GUEST_POSTCOPY) < 0 ? IDLE_SECONDS : 0;
 	ask_on(a, false);
 }
 
 void postcopy_go_on(struct agent *a)
 {
-	if (!a->postcopy.watch)
+	if (!a->postcopy->watch)
 		return;
-	if (a->postcopy.idle)
-		a->postcopy.idle--;
+	if (a->postcopy->idle)
+		a->postcopy->idle--;
 	ask_on(a, false);
 }
 
-static void wake(const struct agent_postcopy *p, uint64_t start, uint64_t end)
+static void wake_range(const struct agent_postcopy *p, uint64_t start, uint64_t end)
 {
 	struct uffdio_range range = {start, end - start};
 
@@ -327,14 +327,14 @@ static void wake(const struct agent_postcopy *p, uint64_t start, uint64_t end)
 
 int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 {
-	struct agent_postcopy *p = &a->postcopy;
+	struct agent_postcopy *p = a->postcopy;
 	struct wire_postcopy_reply m;
 	struct wire_page_run run;
 	struct missing_part part;
 	uint64_t until = clock_mono_ns() + AGENT_SHORT_NS;
 	int r = wire_postcopy_reply_decode(&m, body, n);
 
-	if (r < 0 || !asked(p) || ((m.addr | m.at | m.end | m.data.len) & (IMAGE_PAGE - 1)) || m.at < m.addr ||
+	if (r < 0 || !requests_open(p) || ((m.addr | m.at | m.end | m.data.len) & (IMAGE_PAGE - 1)) || m.at < m.addr ||
 	    m.end > IMAGE_TASK_END || m.at + m.data.len > m.end || m.end <= m.addr)
 		return -EPROTO;
 	memcpy(&run, buf_head(&p->asked), sizeof(run));
@@ -354,10 +354,10 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 	/* The rest is zero: who waits for it asks again, and gets that. */
 	while (r == 0 && missing_of_home(&p->missing, m.addr, m.end, &part)) {
 		r = missing_cut(&p->missing, part.start, part.end);
-		wake(p, part.start, part.end);
+		wake_range(p, part.start, part.end);
 	}
 	if (m.end < run.addr + run.pages * IMAGE_PAGE) /* somebody may wait for what did not come with it */
-		wake(p, IMAGE_PAGE, IMAGE_TASK_END);
+		wake_range(p, IMAGE_PAGE, IMAGE_TASK_END);
 	if (r == 0)
 		ask_on(a, false);
 	return r;
@@ -368,14 +368,14 @@ static void wait_for_some(struct agent *a)
 {
 	take_news(a);
 	ask_on(a, true);
-	if (a->postcopy.uffd >= 0)
+	if (a->postcopy->uffd >= 0)
 		agent_await_page(a);
 }
 
 void postcopy_finish(struct agent *a)
 {
-	a->postcopy.idle = 0;
-	while (a->postcopy.watch)
+	a->postcopy->idle = 0;
+	while (a->postcopy->watch)
 		wait_for_some(a);
 }
 
@@ -383,18 +383,18 @@ void postcopy_present(struct agent *a, uint64_t addr, uint64_t n)
 {
 	uint64_t home, until = clock_mono_ns() + AGENT_SHORT_NS;
 
-	for (uint64_t page = addr & ~(IMAGE_PAGE - 1); a->postcopy.watch && page < addr + n; page += IMAGE_PAGE) {
+	for (uint64_t page = addr & ~(IMAGE_PAGE - 1); a->postcopy->watch && page < addr + n; page += IMAGE_PAGE) {
 		const struct image_vma *v = maps_find(&a->b.target, page);
 		const struct missing_part *part;
 
 		if (v && v->file)
 			continue;
-		part = missing_from(&a->postcopy.missing, page);
+		part = missing_from(&a->postcopy->missing, page);
 		if (part && part->start <= page)
 			ask_for(a, part, page);
-		while (a->postcopy.watch && missing_at(&a->postcopy.missing, page, &home))
+		while (a->postcopy->watch && missing_at(&a->postcopy->missing, page, &home))
 			wait_for_some(a);
-		while (a->postcopy.watch && put_zero(a, page) == -EAGAIN && clock_mono_ns() < until)
+		while (a->postcopy->watch && put_zero(a, page) == -EAGAIN && clock_mono_ns() < until)
 			take_news(a);
 	}
 }
@@ -402,7 +402,7 @@ void postcopy_present(struct agent *a, uint64_t addr, uint64_t n)
 bool postcopy_hold(struct agent *a)
 {
 	take_news(a);
-	if (!a->postcopy.watch || !a->postcopy.track || a->postcopy.moved)
+	if (!a->postcopy->watch || !a->postcopy->track || a->postcopy->moved)
 		return false;
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct tracee *t = &a->threads[i]->t;
@@ -419,12 +419,12 @@ bool postcopy_hold(struct agent *a)
 		if (rseq.ptr && tracee_read(t, rseq.ptr + 8, &section, sizeof(section)) == 0 && section)
 			postcopy_present(a, section, CPU_RSEQ_SECTION);
 	}
-	return a->postcopy.watch;
+	return a->postcopy->watch;
 }
 
 int postcopy_give(struct agent *a, const uint8_t *body, size_t n)
 {
-	struct capture c = {.t = main_tracee(a), .maps = &a->postcopy.left, .pagemap_fd = a->pagemap};
+	struct capture c = {.t = main_tracee(a), .maps = &a->postcopy->left, .pagemap_fd = a->pagemap};
 	struct wire_postcopy_request m;
 	int r = wire_postcopy_request_decode(&m, body, n);
 
@@ -435,7 +435,7 @@ int postcopy_give(struct agent *a, const uint8_t *body, size_t n)
 
 bool postcopy_absent(const struct agent *a, uint64_t addr, uint64_t n)
 {
-	const struct missing_part *p = a->postcopy.watch ? missing_from(&a->postcopy.missing, addr) : NULL;
+	const struct missing_part *p = a->postcopy->watch ? missing_from(&a->postcopy->missing, addr) : NULL;
 
 	return p && p->start < addr + n;
 }

@@ -3,7 +3,27 @@
 #ifndef GODWIT_GUEST_POSTCOPY_H
 #define GODWIT_GUEST_POSTCOPY_H
 
+#include "../image/forecast.h"
+#include "../image/missing.h"
 #include "agent.h"
+
+/* Memory of the guest that is still at home. */
+struct agent_postcopy {
+	int uffd; /* tells of its faults; -1: there is no such memory */
+	struct loop_watch *watch; /* NULL: the guest does not run yet, or has all */
+	struct missing missing;
+	struct buf asked; /* requests without an answer: struct wire_page_run each, by home's addresses */
+	struct forecast forecast; /* what the guest will want */
+	uint64_t next; /* address of the guest from which on to ask for the rest */
+	uint64_t waited_ns; /* when it has last waited for a page */
+	struct loop_watch *quiet; /* asks on when it has not done so for a while */
+	bool moved; /* some of it is not where home has it */
+	bool track; /* the kernel tells what was written since it came */
+	bool leaves; /* the guest is about to go home, where the rest is: only what it waits for comes */
+	unsigned idle; /* a fault point: only what is needed is asked for, so many seconds */
+	/* Of the guest that stands still here, when another host has its image but not all memory. */
+	struct image_maps left;
+};
 
 int postcopy_announce(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* IMAGE_LATER */
 /* After IMAGE_END: from now on pages that are missing are waited for. */

@@ -8,6 +8,7 @@
 #include "leave.h"
 #include "link.h"
 #include "threads.h"
+#include "postcopy.h"
 
 #include <errno.h>
 #include <string.h>
@@ -21,13 +22,13 @@ int precopy_begin(struct agent *a)
 	int r;
 
 	maps_init(&now);
-	if (a->postcopy.watch)
-		c.track = a->postcopy.track && !a->postcopy.moved;
+	if (a->postcopy->watch)
+		c.track = a->postcopy->track && !a->postcopy->moved;
 	r = agent_read_maps(a, &now, true, NULL);
 	if (r == 0)
-		r = capture_choose(&c, &a->precopy, a->postcopy.watch ? -1 : a->uffd, a->link);
+		r = capture_choose(&c, &a->precopy, a->postcopy->watch ? -1 : a->uffd, a->link);
 	maps_release(&now);
-	a->postcopy.leaves = a->postcopy.watch && a->precopy.maps.n;
+	a->postcopy->leaves = a->postcopy->watch && a->precopy.maps.n;
 	return r < 0 ? r : agent_send(a);
 }
 

@@ -9,6 +9,8 @@
 #include "clock.h"
 #include "threads.h"
 #include "futex_timeout.h"
+#include "family.h"
+#include "postcopy.h"
 
 #include <cap-ng.h>
 #include <errno.h>
@@ -75,7 +77,7 @@ static int empty_root(void)
 	return 0;
 }
 
-static int limit(int what, rlim_t value)
+static int set_rlimit(int what, rlim_t value)
 {
 	struct rlimit l = {value, value};
 
@@ -123,7 +125,7 @@ static int fence_child(int sock, uid_t uid)
 	(void)setrlimit(RLIMIT_STACK, &unlimited);
 	(void)setrlimit(RLIMIT_DATA, &unlimited);
 	(void)setrlimit(RLIMIT_AS, &unlimited);
-	if ((r = limit(RLIMIT_CORE, 0)) < 0 || (r = limit(RLIMIT_NOFILE, 16)) < 0)
+	if ((r = set_rlimit(RLIMIT_CORE, 0)) < 0 || (r = set_rlimit(RLIMIT_NOFILE, 16)) < 0)
 		return r;
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || setgroups(0, NULL) < 0 || setresgid(uid, uid, uid) < 0 ||
 	    setresuid(uid, uid, uid) < 0)
@@ -192,7 +194,7 @@ static pid_t clone_with_pid(pid_t wanted)
 static int make_child(struct agent *a, struct err *e)
 {
 	_cleanup_close_ int mine = -1;
-	int *const uffds[] = {&a->uffd, &a->postcopy.uffd};
+	int *const uffds[] = {&a->uffd, &a->postcopy->uffd};
 	int pair[2], r = 0;
 	pid_t pid;
 	uint64_t deadline = clock_mono_ns() + PREPARE_NS;
@@ -257,7 +259,7 @@ static int uffd_api(struct agent *a, struct err *e)
 
 		r = ioctl(a->uffd, UFFDIO_API, &api);
 		a->track = r == 0 && (features[i] & AGENT_TRACK);
-		a->family.forks &= r < 0 || features[i];
+		a->family->forks &= r < 0 || features[i];
 	}
 	return r < 0 ? err_set(e, -errno, "page faults cannot be served: %s", strerror(errno)) : 0;
 }
@@ -288,7 +290,7 @@ static int make_memfd(struct agent *a, struct err *e)
 	struct stat st;
 
 	a->memfd = make_full_file();
-	a->family.forks = a->memfd >= 0; /* 5.2 */
+	a->family->forks = a->memfd >= 0; /* 5.2 */
 	if (a->memfd < 0)
 		a->memfd = memfd_create("godwit", MFD_CLOEXEC);
 	if (a->memfd < 0 || ftruncate(a->memfd, INT64_MAX & ~4095LL) < 0 || fstat(a->memfd, &st) < 0)
@@ -343,11 +345,12 @@ int agent_prepare(struct agent *a, struct err *e)
 	if (r < 0)
 		log_info("each wait of guest %d until a point in time costs three stops: %s", a->home_pid,
 			 strerror(-r));
-	a->init = fork();
-	if (a->init == 0)
+	pid_t init = fork();
+
+	if (init == 0)
 		init_main(alive[0]);
 	(void)close(alive[0]);
-	if (a->init < 0)
+	if (init < 0)
 		return err_set(e, -errno, "fork: %s", strerror(errno));
 	/* Without it (CONFIG_CHECKPOINT_RESTORE) threads begin at home. */
 	a->last_pid = access("/proc/sys/kernel/ns_last_pid", W_OK) == 0 ? alive[1] : -1;

@@ -42,15 +42,15 @@ static int read_text(struct agent *a, enum view_kind kind, char **ret, size_t *r
 	return r;
 }
 
-static bool runs(struct agent *a, const struct guest_thread *g)
+static bool thread_runs(struct agent *a, const struct guest_thread *g)
 {
 	struct proc_stat st;
 
 	return proc_read_thread_stat(main_tracee(a)->pid, g->t.pid, &st) == 0 && st.state == 'R';
 }
 
-static int look(struct agent *a, const struct wire_view_ask *m, struct wire_view_tell *ret, char *status, size_t cap,
-		char **text)
+static int describe_guest(struct agent *a, const struct wire_view_ask *m, struct wire_view_tell *ret, char *status,
+			  size_t cap, char **text)
 {
 	struct guest_thread *g = thread_of_tid(a, m->about);
 	struct image_cpu used;
@@ -69,7 +69,7 @@ static int look(struct agent *a, const struct wire_view_ask *m, struct wire_view
 	if (r < 0 || n <= 0)
 		return r < 0 ? r : -ESRCH;
 	used = agent_cpu_used(a, m->whole ? NULL : g);
-	ret->running = runs(a, g);
+	ret->running = thread_runs(a, g);
 	ret->cpu_user_ns = used.user;
 	ret->cpu_sys_ns = used.sys;
 	ret->status = (struct wire_bytes){(const uint8_t *)status, (uint32_t)n};
@@ -89,7 +89,7 @@ int procfs_asked(struct agent *a, const uint8_t *body, size_t n)
 		return r;
 	out.seq = m.seq;
 	out.tid = m.tid;
-	out.error = look(a, &m, &out, status, sizeof(status), &text);
+	out.error = describe_guest(a, &m, &out, status, sizeof(status), &text);
 	r = wire_view_tell_encode(&out, link_out(a->link));
 	return r < 0 ? r : agent_send(a);
 }

@@ -4,16 +4,22 @@
  * frame is written and read as it would have done it. Promise: a handler begins before the thread makes another step,
  * at a stop of its own; its return is home's as well, so that what it lets in comes first. Must not: keep a mask or an
  * action; both are home's.
+ *
+ *             an instruction fails                its SIGNAL                    the frame is written
+ *   NONE ----------------------------> FAULT_ASKED ----------> FAULT_HANDLED --------------------------> NONE
+ *    |                                      `--- another SIGNAL, or a move: it will fail again ---------> NONE
+ *    `--- REPLY to rt_sigreturn() ---> RETURNS --- the thread stands, and gets the frame's registers ---> NONE
  */
 #include "signals.h"
 #include "actions.h"
 #include "calls.h"
 #include "clock.h"
-#include "leave.h"
 #include "link.h"
 #include "memory.h"
 #include "threads.h"
 #include "cpu_faults.h"
+#include "stops.h"
+#include "registers.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -22,7 +28,7 @@
 
 #include "../base/fault.h"
 
-static struct sigframe_memory memory(struct agent *a)
+static struct sigframe_memory frame_memory(struct agent *a)
 {
 	return (struct sigframe_memory){agent_mem_read, agent_mem_write, a};
 }
@@ -37,7 +43,7 @@ void signals_release(struct guest_signal **list)
 	}
 }
 
-static void append(struct guest_signal **list, struct guest_signal *s)
+static void append_signal(struct guest_signal **list, struct guest_signal *s)
 {
 	while (*list)
 		list = &(*list)->next;
@@ -45,11 +51,11 @@ static void append(struct guest_signal **list, struct guest_signal *s)
 	*list = s;
 }
 
-static int give(struct guest_thread *g, struct guest_signal *s)
+static int queue_signal(struct guest_thread *g, struct guest_signal *s)
 {
 	int r;
 
-	append(&g->signals, s);
+	append_signal(&g->signals, s);
 	g->mask.known = false; /* a handler has one of its own */
 	g->signals_seen++;
 	/* In a call that home has, the stop follows the answer. */
@@ -89,12 +95,12 @@ int signal_arrives(struct agent *a, const uint8_t *body, size_t n)
 	if (m.flags & SA_RESETHAND)
 		action_forget(a, signo);
 	agent_clock_heard(a, m.home_mono_ns);
-	return give(g, s);
+	return queue_signal(g, s);
 }
 
 int signal_return(struct guest_thread *g, const struct seccomp_notif *req)
 {
-	struct sigframe_memory mem = memory(g->a);
+	struct sigframe_memory mem = frame_memory(g->a);
 	struct seccomp_notif ask = *req;
 	struct sigframe_stack stack;
 	uint64_t mask;
@@ -117,7 +123,7 @@ int signal_return(struct guest_thread *g, const struct seccomp_notif *req)
 
 int signal_returned(struct guest_thread *g)
 {
-	g->returned = true;
+	g->signal = SIGNAL_RETURNS;
 	return agent_take_back(g, g->call.id);
 }
 
@@ -149,7 +155,7 @@ static int say_failed(struct guest_thread *g, const struct guest_signal *s)
 
 static int push_all(struct guest_thread *g, struct sigframe_context *c, int64_t code)
 {
-	struct sigframe_memory mem = memory(g->a);
+	struct sigframe_memory mem = frame_memory(g->a);
 	int r = 0;
 
 	while (r == 0 && g->signals) {
@@ -179,9 +185,10 @@ int signals_begin(struct guest_thread *g)
 	c = calloc(1, sizeof(*c));
 	if (!c)
 		return -ENOMEM;
-	g->trap.handled = g->signals && cpu_fault_is(g, g->signals);
+	if (g->signals && cpu_fault_is(g, g->signals))
+		g->signal = SIGNAL_FAULT_HANDLED;
 	r = take_context(g, c, &code);
-	if (r == 0 && g->returned) {
+	if (r == 0 && g->signal == SIGNAL_RETURNS) {
 		/* The frame has all of it but the segments' bases, which stay. */
 		struct user_regs_struct now = c->regs;
 
@@ -189,11 +196,10 @@ int signals_begin(struct guest_thread *g)
 		regs_keep_segments(&c->regs, &now);
 		memset(c->xstate, 0, sizeof(c->xstate));
 		memcpy(c->xstate, g->returns->xstate, g->returns->xstate_len);
-		g->returned = false;
 		code = 0;
 	}
 	g->settled = 0;
-	g->reissue.armed = g->reissue.native = false;
+	g->reissue.place = REISSUE_NONE;
 	if (r == 0)
 		r = push_all(g, c, code);
 	if (r == 0)
@@ -201,7 +207,7 @@ int signals_begin(struct guest_thread *g)
 	if (r == 0)
 		r = tracee_set_regs(&g->t, &c->regs);
 	free(c);
-	g->trap.asked = g->trap.handled = false;
+	g->signal = SIGNAL_NONE;
 	g->t.stop = TRACEE_EVENT; /* another fault that it stood before is made again when the handler returns */
 	return r;
 }

@@ -13,7 +13,7 @@ int signal_returned(struct guest_thread *g) _must_check_; /* home has taken the 
 int signals_begin(struct guest_thread *g) _must_check_;
 static inline bool signals_wait(const struct guest_thread *g)
 {
-	return g->signals || g->returned;
+	return g->signals || g->signal == SIGNAL_RETURNS;
 }
 void signals_release(struct guest_signal **list);
 

@@ -7,11 +7,12 @@
 #include "start.h"
 #include "alone.h"
 #include "calls.h"
-#include "leave.h"
 #include "nice.h"
 #include "postcopy.h"
 #include "threads.h"
 #include "cpu_faults.h"
+#include "family.h"
+#include "registers.h"
 
 #include <errno.h>
 #include <linux/filter.h>
@@ -28,7 +29,7 @@
 #define NOTIF_SET_FLAGS_ _IOW('!', 4, uint64_t) /* 6.6 */
 #define FD_SYNC_WAKE_UP_ 1ULL
 
-static int call(struct agent *a, int64_t *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2, uint64_t a3)
+static int inject_call(struct agent *a, int64_t *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2, uint64_t a3)
 {
 	int r = tracee_syscall(main_tracee(a), ret, nr, a0, a1, a2, a3, 0, 0);
 
@@ -92,7 +93,7 @@ static int install_filter(struct agent *a, struct err *e)
 	r = alone_begin(a);
 	if (r < 0)
 		return err_set(e, r, "the files that it has mapped cannot be looked at: %s", strerror(-r));
-	r = sysc_filter(own ? own + 2 : 0, a->family.word, a->kept, a->kept_n, &filter,
+	r = sysc_filter(own ? own + 2 : 0, a->family->word, a->kept, a->kept_n, &filter,
 			&count); /* a call returns behind its instruction */
 	if (r < 0 || 0x1000 + sizeof(prog) + count * sizeof(*filter) > a->b.stub_size)
 		return err_set(e, r < 0 ? r : -E2BIG, "the system-call filter cannot be made");
@@ -101,10 +102,10 @@ static int install_filter(struct agent *a, struct err *e)
 	if (r == 0)
 		r = tracee_write(main_tracee(a), at + sizeof(prog), filter, count * sizeof(*filter));
 	if (r == 0)
-		r = call(a, &fd, SYS_seccomp, SECCOMP_SET_MODE_FILTER,
-			 SECCOMP_FILTER_FLAG_NEW_LISTENER | FILTER_FLAG_WAIT_KILLABLE_RECV_ |
-			     SECCOMP_FILTER_FLAG_TSYNC | SECCOMP_FILTER_FLAG_TSYNC_ESRCH,
-			 at, 0);
+		r = inject_call(a, &fd, SYS_seccomp, SECCOMP_SET_MODE_FILTER,
+				SECCOMP_FILTER_FLAG_NEW_LISTENER | FILTER_FLAG_WAIT_KILLABLE_RECV_ |
+				    SECCOMP_FILTER_FLAG_TSYNC | SECCOMP_FILTER_FLAG_TSYNC_ESRCH,
+				at, 0);
 	if (r < 0)
 		return err_set(e, r, "the system-call filter cannot be installed: %s", strerror(-r));
 	pidfd = (int)syscall(SYS_pidfd_open, main_tracee(a)->pid, 0);
@@ -166,16 +167,20 @@ static int run_thread(struct guest_thread *g)
 	struct user_regs_struct regs = g->image->regs;
 	int r;
 
-	g->reissue.armed = g->reissue.native = false;
-	g->trap.asked = false; /* it fails again, if it does */
+	g->reissue.place = REISSUE_NONE;
+	if (g->signal == SIGNAL_FAULT_ASKED) /* it fails again, if it does */
+		g->signal = SIGNAL_NONE;
 	/* In the middle of a call: it is made again, and the deputy knows what the first time left behind. */
 	if ((int64_t)REG_CALL(&regs) >= 0 && image_is_restart((int64_t)REG_RESULT(&regs))) {
 		/* What this host's kernel makes is simply made anew, wherever: a futex must not be waited for by the
 		 * deputy, whom nobody wakes. */
-		g->reissue.native = sysc_made_by_host((unsigned)REG_CALL(&regs));
-		g->reissue.armed = sysc_row((unsigned)REG_CALL(&regs)) && !g->reissue.native;
-		g->reissue.code = g->reissue.native ? agent_native_code((int64_t)REG_RESULT(&regs))
-						    : (int64_t)REG_RESULT(&regs);
+		g->reissue.code = (int64_t)REG_RESULT(&regs);
+		if (sysc_made_by_host((unsigned)REG_CALL(&regs))) {
+			g->reissue.place = REISSUE_HERE;
+			g->reissue.code = agent_native_code(g->reissue.code);
+		} else if (sysc_row((unsigned)REG_CALL(&regs))) {
+			g->reissue.place = REISSUE_AT_HOME;
+		}
 		g->reissue.args[0] = REG_ARG0(&regs);
 		g->reissue.args[1] = REG_ARG1(&regs);
 		g->reissue.args[2] = REG_ARG3(&regs);

@@ -18,6 +18,7 @@
 #include "link.h"
 #include "threads.h"
 #include "young.h"
+#include "stops.h"
 
 /* While a deputy has a call, the stop follows the answer: a killable wait cannot be interrupted. */
 static bool all_stand(const struct agent *a)
@@ -25,7 +26,7 @@ static bool all_stand(const struct agent *a)
 	for (size_t i = 0; i < a->threads_n; i++) {
 		const struct guest_thread *g = a->threads[i];
 
-		if (g->t.stop == TRACEE_RUNNING || g->call.active || g->phase == THREAD_DUE ||
+		if (g->t.stop == TRACEE_RUNNING || g->call.phase == CALL_AT_HOME || g->phase == THREAD_DUE ||
 		    g->phase == THREAD_MAKES || g->phase == THREAD_LEAVES)
 			return false;
 	}
@@ -34,7 +35,7 @@ static bool all_stand(const struct agent *a)
 
 enum agent_next agent_next(const struct agent *a)
 {
-	if (a->freeze_wanted && all_stand(a))
+	if (a->freeze && all_stand(a))
 		return STEP_IMAGE;
 	if (a->births)
 		return STEP_BIRTH;

@@ -17,6 +17,7 @@
 #include "link.h"
 #include "memory.h"
 #include "signals.h"
+#include "family.h"
 
 #include <errno.h>
 #include <linux/sched.h>
@@ -133,7 +134,7 @@ static uint64_t thread_flags(struct guest_thread *g, const struct seccomp_notif 
 	return c.flags;
 }
 
-static int begin(struct guest_thread *g, const struct seccomp_notif *req)
+static int begin_thread(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct seccomp_notif call = *req;
 	uint64_t flags;
@@ -166,7 +167,7 @@ int thread_call(struct guest_thread *g, const struct seccomp_notif *req)
 		return fork_begin(g, req);
 	case SYS_clone:
 	case SYS_clone3:
-		r = begin(g, req);
+		r = begin_thread(g, req);
 		return r != 0 ? r : fork_begin(g, req);
 	case SYS_set_tid_address:
 		g->image->tid_address = req->data.args[0];
@@ -228,7 +229,7 @@ int thread_made(struct guest_thread *g, int64_t tid)
 	if (tid <= 1 || tid > INT32_MAX)
 		return -EPROTO;
 	/* While a child has our memory, its faults and another child's birth would come through one descriptor. */
-	if (g->a->birth || (g->fork.active && g->a->family.held)) {
+	if (g->a->birth || (g->fork.active && g->a->family->held)) {
 		g->phase = THREAD_DUE;
 		g->child = (pid_t)tid;
 		return 0;
@@ -315,8 +316,7 @@ int thread_born(struct guest_thread *g)
 	/* While home waits for the image, or job control stops it, the new thread keeps still, and its maker is to stop
 	 * again: this stop has used up the interrupt. */
 	if (r == 0)
-		r = a->freeze_wanted || a->b.head.stopped ? tracee_interrupt(&g->t)
-							  : tracee_resume(&n->t, TRACEE_CONT, 0);
+		r = a->freeze || a->b.head.stopped ? tracee_interrupt(&g->t) : tracee_resume(&n->t, TRACEE_CONT, 0);
 	if (r == 0)
 		r = tracee_resume(&g->t, TRACEE_CONT, 0);
 	if (r == 0)

@@ -4,6 +4,7 @@
 #define GODWIT_GUEST_THREADS_H
 
 #include "agent.h"
+#include "fork.h"
 
 /* What a thread is at, besides its calls: threads.c */
 enum thread_phase {
@@ -16,8 +17,35 @@ enum thread_phase {
 	THREAD_PHASE__MAX
 };
 
+/* What becomes of the thread's last call that the filter has asked about: calls.c */
+enum call_phase {
+	CALL_NONE, /* it is answered */
+	CALL_AT_HOME, /* the deputy has it */
+	CALL_PUT_OFF, /* it is held until young processes have their agents: young.c */
+	CALL_NEEDS_CONTENT, /* it is held until more of a file has come: files.c */
+	CALL_NEEDS_TURN, /* it is held behind another thread that reads by the same position */
+	CALL_WAITS_HERE, /* this host's kernel waits until a point in time, or has done so: futex_timeout.c */
+	CALL_PHASE__MAX
+};
+
+/* Beside the signals that wait in the thread's list: signals.c */
+enum signal_phase {
+	SIGNAL_NONE,
+	SIGNAL_FAULT_ASKED, /* an instruction has failed, and the thread stands there until home says what follows */
+	SIGNAL_FAULT_HANDLED, /* the handler for that is just being begun */
+	SIGNAL_RETURNS, /* home has taken the mask of rt_sigreturn(), and `returns` is next */
+	SIGNAL_PHASE__MAX
+};
+
+/* Who makes a call again that a move has interrupted. */
+enum reissue_place {
+	REISSUE_NONE,
+	REISSUE_AT_HOME,
+	REISSUE_HERE, /* this host's kernel: nobody tells us when it has done so */
+};
+
 struct agent_call {
-	bool active; /* a notification is unanswered and the deputy has the call */
+	enum call_phase phase; /* the rest is of the last one that was at home */
 	uint64_t id; /* of the notification */
 	uint64_t seq;
 	uint64_t since_ns;
@@ -35,8 +63,6 @@ struct guest_signal {
 
 /* An instruction of a thread has failed; cpu_faults.c. */
 struct guest_trap {
-	bool asked; /* home, whether a handler runs; the thread stands at the instruction until it is told */
-	bool handled; /* what begins now is its handler */
 	siginfo_t info;
 	struct sigframe_trap values; /* of the last one here: as in the kernel, frames of all signals have them */
 };
@@ -51,20 +77,14 @@ struct guest_until {
 	unsigned point; /* in the page of the clocks */
 };
 
-/* What a thread waits for that reads such a file. */
-enum read_phase {
-	READ_NONE, /* nothing */
-	READ_CONTENT, /* that comes from home */
-	READ_TURN, /* another thread, which reads by the same position */
-	READ_PHASE__MAX
-};
-
 /* One thread of the guest. */
 struct guest_thread {
 	struct agent *a;
 	struct tracee t;
 	struct image_thread *image; /* tid: at home, and in the guest's pid namespace; owned by the agent's list */
 	struct agent_call call;
+	struct seccomp_notif held; /* the call that is held */
+	uint64_t held_done; /* bytes of it that the guest has */
 	struct {
 		uint64_t id; /* of the notification of its last call */
 		bool kept; /* the answer, until the thread has stopped behind the call */
@@ -80,27 +100,19 @@ struct guest_thread {
 	struct guest_fork fork; /* the process that it is about to make */
 	int lifeline; /* of the agent of a child that has our memory */
 	struct loop_watch *lifeline_watch;
-	struct seccomp_notif put_off; /* a call that waits until young processes have their agents; id 0: none */
-	bool waits; /* when it last called, that was to wait until a point in time, which it does by itself */
 	struct guest_until until;
 	struct guest_signal *signals; /* in the order in which they came; owned */
 	uint64_t signals_seen;
 	struct sigframe_context *returns; /* what rt_sigreturn() brings back; owned. NULL: does not return */
-	bool returned; /* home has taken its mask: the thread may go on from there */
+	enum signal_phase signal;
 	struct guest_trap trap;
 	struct { /* mask.c */
 		bool known;
 		uint64_t set;
 	} mask;
-	struct { /* of a file, whose content is on its way: files.c */
-		enum read_phase phase;
-		struct seccomp_notif req;
-		uint64_t done; /* bytes that the guest has */
-	} read;
 	int64_t settled; /* restart code of the call that the freeze cut off; 0 = none */
 	struct { /* the call that it makes again because a move interrupted it */
-		bool armed; /* home's */
-		bool native; /* this host's kernel's: nobody tells us when it has been made */
+		enum reissue_place place;
 		uint64_t args[3];
 		int64_t code;
 		unsigned nr;

@@ -9,8 +9,10 @@
 #include "windows.h"
 #include "calls.h"
 #include "detours.h"
-#include "leave.h"
 #include "start.h"
+#include "family.h"
+#include "clock.h"
+#include "stops.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -47,7 +49,7 @@ static uint64_t offset_of(unsigned i)
 
 static bool has_memory_alone(const struct agent *a)
 {
-	return !a->young && !a->family.held && !a->family.shares;
+	return !a->young && !a->family->held && !a->family->shares;
 }
 
 struct window *windows_table(const struct agent *a)
@@ -86,7 +88,7 @@ static int map_in_guest(struct guest_thread *g)
 	if (r < 0 || v < 0)
 		return r;
 	a->windows->state = WINDOWS_MAPPED;
-	a->clock.page->windows = GUEST_AT;
+	a->clock->page->windows = GUEST_AT;
 	return 0;
 }
 
@@ -118,9 +120,9 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req)
 		return 0;
 	a->windows->state = WINDOWS_IMPOSSIBLE;
 	/* The mapping would count against the program's limit. */
-	r = a->b.head.limit_as != RLIM_INFINITY  ? -ENOMEM
-	    : a->clock.page && agent_own_call(a) ? make_memory(a, req->id)
-						 : -ENOTSUP;
+	r = a->b.head.limit_as != RLIM_INFINITY   ? -ENOMEM
+	    : a->clock->page && agent_own_call(a) ? make_memory(a, req->id)
+						  : -ENOTSUP;
 	if (r < 0) {
 		log_info("guest %d gets no windows, the agent answers each read and write: %s", a->home_pid,
 			 strerror(-r));
@@ -180,8 +182,8 @@ void windows_forget(struct agent *a)
 	(void)munmap(a->windows->table, SIZE);
 	*a->windows = (struct windows){.ino = a->windows->ino}; /* a child of vfork() has the mapping, too */
 	a->kept_n--;
-	if (a->clock.page)
-		a->clock.page->windows = 0;
+	if (a->clock->page)
+		a->clock->page->windows = 0;
 }
 
 void windows_hide(const struct agent *a, struct image_maps *m)

@@ -13,19 +13,21 @@
  * One that was made by fork() has a memory of its own. Pages of files that its maker had not touched come from where
  * the maker has them at home; before that changes there, it gets its own agent.
  *
- *   YOUNG --> it makes a call that is in the table as early --> CALL, REPLY
- *         --> execve(), exit() --> gone
- *         --> any other call, a fault, or time --> YOUNG_GROWS --> YOUNG_GROWN --> stands --> fork_give_agent()
+ *   LIVES --> it makes a call that is in the table as early --> CALL, REPLY
+ *         --> execve(), exit() --> ENDS
+ *         --> any other call, a fault, or time --> GROWS --> GROWN --> it stands --> fork_give_agent()
  */
 #include "young.h"
 #include "actions.h"
 #include "calls.h"
 #include "clock.h"
 #include "file_pages.h"
-#include "leave.h"
 #include "link.h"
 #include "memory.h"
 #include "threads.h"
+#include "family.h"
+#include "stops.h"
+#include "registers.h"
 
 #include <errno.h>
 #include <linux/sched.h>
@@ -71,7 +73,7 @@ static bool has_memory(const struct guest_young *y)
 	return y->a->uffd != y->a->maker->uffd;
 }
 
-static void release(struct guest_young *y)
+static void free_young(struct guest_young *y)
 {
 	struct agent *c = y->a;
 
@@ -86,6 +88,7 @@ static void release(struct guest_young *y)
 	while (c->threads_n)
 		thread_remove(c->threads[0]);
 	free(c->threads);
+	free(c->actions);
 	maps_release(&c->b.target);
 	buf_release(&c->segments);
 	buf_release(&c->later);
@@ -105,16 +108,13 @@ static bool any_has_memory(const struct agent *a)
 void young_go_on(struct agent *a)
 {
 	for (size_t i = 0; i < a->threads_n && !any_has_memory(a); i++) {
-		struct seccomp_notif req = a->threads[i]->put_off;
-
-		a->threads[i]->put_off.id = 0;
-		if (req.id)
-			agent_take_call(a, &req);
+		if (a->threads[i]->call.phase == CALL_PUT_OFF)
+			agent_take_held(a->threads[i]);
 	}
 }
 
 /* It has ended, or has another agent: who has lent it memory goes on. */
-static void part(struct guest_young *y)
+static void forget_young(struct guest_young *y)
 {
 	struct agent *a = y->a->maker;
 	struct guest_young **p = &a->young;
@@ -124,19 +124,19 @@ static void part(struct guest_young *y)
 		p = &(*p)->next;
 	*p = y->next;
 	loop_remove(y->timer);
-	release(y);
+	free_young(y);
 	a->births = true; /* for those whose calls were put off */
 	if (!lender)
 		return;
 	lender->phase = THREAD_GOES;
-	a->family.held--;
+	a->family->held--;
 	agent_thread_stopped(lender);
 }
 
 /* ---- growing ---------------------------------------------------------------------------------------------------- */
 
-static void fail(struct agent *a, int r) __attribute__((noreturn));
-static void fail(struct agent *a, int r)
+static void fail_agent(struct agent *a, int r) __attribute__((noreturn));
+static void fail_agent(struct agent *a, int r)
 {
 	agent_end(a, 1, "a process that the guest has made cannot be looked after: %s", strerror(-r));
 }
@@ -148,17 +148,17 @@ static int settle_mask(const struct guest_young *y)
 	return wire_young_mask_encode(&m, link_out(y->a->link));
 }
 
-static int grow(struct guest_young *y)
+static int ask_to_grow(struct guest_young *y)
 {
-	struct wire_young_action owed[ARRAY_SIZE(y->a->actions)];
+	struct wire_young_action owed[_NSIG];
 	struct wire_young_grows m = {.pid = y->fork.pid, .actions = {.items = owed}};
 	int r;
 
-	if (y->grows || y->ends)
+	if (y->phase != YOUNG_LIVES)
 		return 0;
-	y->grows = true;
+	y->phase = YOUNG_GROWS;
 	for (uint32_t sig = 1; sig <= (uint32_t)SIGRTMAX; sig++) {
-		const struct sigframe_action *x = &y->a->actions[sig].action;
+		const struct sigframe_action *x = action_of(y->a, sig);
 
 		if (y->owed >> (sig - 1) & 1)
 			owed[m.actions.count++] = (struct wire_young_action){sig, x->handler, x->flags, x->restorer,
@@ -174,7 +174,7 @@ int young_needs_agent(struct agent *a)
 {
 	struct guest_young *y = find_at_home(a->maker, a->home_pid);
 
-	return y ? grow(y) : 0;
+	return y ? ask_to_grow(y) : 0;
 }
 
 int young_put_off(struct guest_thread *g, const struct seccomp_notif *req)
@@ -183,9 +183,10 @@ int young_put_off(struct guest_thread *g, const struct seccomp_notif *req)
 
 	if (!any_has_memory(g->a))
 		return 0;
-	g->put_off = *req;
+	g->call.phase = CALL_PUT_OFF;
+	g->held = *req;
 	for (struct guest_young *y = g->a->young; r == 0 && y; y = y->next)
-		r = has_memory(y) ? grow(y) : 0;
+		r = has_memory(y) ? ask_to_grow(y) : 0;
 	return r < 0 ? r : 1;
 }
 
@@ -200,9 +201,9 @@ static void on_age(void *arg)
 	if (y->calls != y->calls_seen && ++y->looks < YOUNG_LOOKS)
 		y->timer = loop_add_timer(a->loop, clock_mono_ns() + YOUNG_NS, on_age, y);
 	y->calls_seen = y->calls;
-	r = y->timer ? 0 : grow(y);
+	r = y->timer ? 0 : ask_to_grow(y);
 	if (r < 0)
-		fail(y->a->maker, r);
+		fail_agent(y->a->maker, r);
 }
 
 int young_wanted(struct agent *a, const uint8_t *body, size_t n)
@@ -212,7 +213,7 @@ int young_wanted(struct agent *a, const uint8_t *body, size_t n)
 	int r = wire_young_wanted_decode(&m, body, n);
 
 	y = r == 0 ? find_at_home(a, m.pid) : NULL;
-	return y ? grow(y) : r;
+	return y ? ask_to_grow(y) : r;
 }
 
 /* It stands: an agent is forked for it. */
@@ -235,7 +236,7 @@ static int hand_on(struct guest_young *y)
 	m.error = r;
 	if (r == 0)
 		y->lender = NULL; /* waits for the new agent now */
-	part(y);
+	forget_young(y);
 	r = wire_fork_end_encode(&m, link_out(a->link));
 	return r < 0 ? r : agent_send(a);
 }
@@ -243,15 +244,16 @@ static int hand_on(struct guest_young *y)
 static int come_to_stop(struct guest_young *y)
 {
 	struct guest_thread *g = thread_of(y);
-	uint64_t id = g->call.active ? g->call.id : y->held;
-	bool in_call = g->call.active || y->holds;
+	uint64_t id = g->call.phase == CALL_AT_HOME ? g->call.id : y->held;
+	bool in_call = g->call.phase == CALL_AT_HOME || y->held;
 	int r;
 
 	if (g->t.stop == TRACEE_RUNNING && !in_call) /* young_stops() sees it, or its next call comes first */
 		return tracee_interrupt(&g->t);
 	r = g->t.stop == TRACEE_RUNNING ? agent_take_out(g, id) : 0;
 	y->a->maker->news = true;
-	g->call.active = y->holds = false;
+	g->call.phase = CALL_NONE;
+	y->held = 0;
 	return r < 0 ? r : hand_on(y);
 }
 
@@ -264,9 +266,9 @@ int young_grown(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	y = find_at_home(a, m.pid);
-	if (!y || !y->grows || y->grown || m.psk.len > sizeof(y->fork.psk))
+	if (!y || y->phase != YOUNG_GROWS || m.psk.len > sizeof(y->fork.psk))
 		return -EPROTO;
-	y->grown = true;
+	y->phase = YOUNG_GROWN;
 	y->fork.mig = m.mig;
 	y->fork.link_id = m.link_id;
 	y->fork.psk_len = m.psk.len;
@@ -277,18 +279,19 @@ int young_grown(struct agent *a, const uint8_t *body, size_t n)
 void young_inherit(struct agent *a, struct guest_young *y)
 {
 	if (has_memory(y))
-		a->family.forked_uffd = y->a->uffd;
+		a->family->forked_uffd = y->a->uffd;
 	maps_release(&a->b.target);
 	a->b.target = y->a->b.target;
 	maps_init(&y->a->b.target);
-	memcpy(a->actions, y->a->actions, sizeof(a->actions));
+	free(a->actions);
+	a->actions = take_ptr(y->a->actions);
 	a->young = NULL;
 }
 
 /* ---- its end ---------------------------------------------------------------------------------------------------- */
 
 /* Nothing of it is left here when its maker goes on. */
-static int end(struct guest_young *y, bool kills)
+static int reap_young(struct guest_young *y, bool kills)
 {
 	struct guest_thread *g = thread_of(y);
 	struct agent *a = y->a->maker;
@@ -301,7 +304,7 @@ static int end(struct guest_young *y, bool kills)
 		r = tracee_wait(&g->t, deadline);
 	a->news = true;
 	family_give_back(a, y->fork.slot);
-	part(y);
+	forget_young(y);
 	return r;
 }
 
@@ -312,26 +315,27 @@ int young_gone(struct agent *a, const uint8_t *body, size_t n)
 	int r = wire_young_gone_decode(&m, body, n);
 
 	y = r == 0 ? find_at_home(a, m.pid) : NULL;
-	return y ? end(y, true) : r;
+	return y ? reap_young(y, true) : r;
 }
 
-static int stopped(struct guest_young *y)
+static int handle_stop(struct guest_young *y)
 {
 	struct agent *a = y->a->maker;
 	struct wire_young_gone m = {.pid = y->fork.pid};
 	int r;
 
-	if (thread_of(y)->t.stop == TRACEE_ENDED && y->ends)
-		return end(y, false);
+	if (thread_of(y)->t.stop == TRACEE_ENDED && y->phase == YOUNG_ENDS)
+		return reap_young(y, false);
 	r = agent_answer_again(thread_of(y));
 	if (r < 0)
 		return r;
 	if (thread_of(y)->t.stop != TRACEE_ENDED)
-		return y->grown ? hand_on(y) : grow(y); /* for a fault, which its own agent will see again */
+		return y->phase == YOUNG_GROWN ? hand_on(y)
+					       : ask_to_grow(y); /* for a fault, which its own agent will see again */
 	r = wire_young_gone_encode(&m, link_out(a->link));
 	if (r == 0)
 		r = agent_send(a);
-	return r < 0 ? r : end(y, false);
+	return r < 0 ? r : reap_young(y, false);
 }
 
 void young_stops(struct agent *a)
@@ -341,9 +345,9 @@ void young_stops(struct agent *a)
 
 	for (struct guest_young *y = a->young; y; y = next) {
 		next = y->next;
-		r = tracee_poll(&thread_of(y)->t) > 0 ? stopped(y) : 0;
+		r = tracee_poll(&thread_of(y)->t) > 0 ? handle_stop(y) : 0;
 		if (r < 0)
-			fail(a, r);
+			fail_agent(a, r);
 	}
 }
 
@@ -376,18 +380,18 @@ static int change_action(struct guest_young *y, const struct seccomp_notif *req)
 }
 
 /* Home has it when its maker makes its next call. */
-static int leave(struct guest_young *y, const struct seccomp_notif *req)
+static int forward_exit(struct guest_young *y, const struct seccomp_notif *req)
 {
 	int r;
 
-	y->ends = true;
+	y->phase = YOUNG_ENDS;
 	r = agent_forward(thread_of(y), req);
 	if (r == 0)
 		r = agent_answer(y->a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
-	return r < 0 || !y->lender ? r : end(y, false); /* nobody waits for it: young_stops() */
+	return r < 0 || !y->lender ? r : reap_young(y, false); /* nobody waits for it: young_stops() */
 }
 
-static int forward(struct guest_young *y, const struct seccomp_notif *req)
+static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
 {
 	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, y->a, agent_mem_writable};
 	const uint64_t *args = (const uint64_t *)req->data.args;
@@ -404,35 +408,39 @@ static int forward(struct guest_young *y, const struct seccomp_notif *req)
 	return r < 0 ? r : 1;
 }
 
-static int call(struct guest_young *y, const struct seccomp_notif *req)
+/* 1: it is answered, or on its way home. */
+static int serve_early(struct guest_young *y, const struct seccomp_notif *req)
+{
+	int r = 0;
+
+	if (req->data.nr == SYS_rt_sigprocmask)
+		r = change_mask(y, req);
+	if (req->data.nr == SYS_rt_sigaction)
+		r = change_action(y, req);
+	if (r == 0)
+		r = action_call(thread_of(y), req);
+	return r != 0 ? r : forward_call(y, req);
+}
+
+static int dispatch_call(struct guest_young *y, const struct seccomp_notif *req)
 {
 	struct guest_thread *g = thread_of(y);
 	const struct sysc_row *row = sysc_row((unsigned)req->data.nr);
 	int r = 0;
 
 	y->calls++;
-	if (y->grown) { /* it was told to stop */
+	if (y->phase == YOUNG_GROWN) { /* it was told to stop */
 		r = agent_take_out(g, req->id);
 		y->a->maker->news = true;
 		return r < 0 ? r : hand_on(y);
 	}
-	if (y->grows)
-		r = 0;
-	else if (row && row->cls == SYSC_EXIT)
-		return leave(y, req);
-	else if (req->data.nr == SYS_rt_sigprocmask)
-		r = change_mask(y, req);
-	else if (req->data.nr == SYS_rt_sigaction)
-		r = change_action(y, req);
-	if (r == 0 && !y->grows && req->data.nr == SYS_rt_sigaction)
-		r = action_call(g, req);
-	if (r == 0 && !y->grows)
-		r = forward(y, req);
+	if (y->phase != YOUNG_GROWS && row && row->cls == SYSC_EXIT)
+		return forward_exit(y, req);
+	r = y->phase == YOUNG_GROWS ? 0 : serve_early(y, req);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	y->held = req->id;
-	y->holds = true;
-	return grow(y);
+	return ask_to_grow(y);
 }
 
 void young_take_call(struct guest_young *y, const struct seccomp_notif *req)
@@ -441,12 +449,12 @@ void young_take_call(struct guest_young *y, const struct seccomp_notif *req)
 	int r;
 
 	thread_of(y)->answer.id = req->id;
-	r = call(y, req);
+	r = dispatch_call(y, req);
 	if (r < 0)
-		fail(a, r);
+		fail_agent(a, r);
 }
 
-static int reply(struct guest_young *y, const struct wire_reply *m)
+static int take_reply(struct guest_young *y, const struct wire_reply *m)
 {
 	const struct agent_call *c = &thread_of(y)->call;
 	bool action = c->nr == SYS_rt_sigaction;
@@ -463,12 +471,12 @@ int young_reply(struct agent *a, const struct wire_reply *m)
 	struct guest_young *y = find_at_home(a, m->tid);
 	struct guest_thread *g = y ? thread_of(y) : NULL;
 
-	if (!g || !g->call.active || m->seq != g->call.seq)
+	if (!g || g->call.phase != CALL_AT_HOME || m->seq != g->call.seq)
 		return 0; /* to what nobody waits for */
 	if (m->ret != 0 || !sysc_begins_program(g->call.nr, g->call.args))
-		return reply(y, m);
-	y->ends = true; /* the program runs at home */
-	return end(y, true);
+		return take_reply(y, m);
+	y->phase = YOUNG_ENDS; /* the program runs at home */
+	return reap_young(y, true);
 }
 
 /* ---- its birth -------------------------------------------------------------------------------------------------- */
@@ -491,21 +499,21 @@ static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, con
 		return NULL;
 	*c = *a;
 	c->maker = a;
-	c->asked = NULL;
-	c->asked_n = c->asked_room = 0;
+	c->actions = actions_new(a->actions);
 	c->maps_fd = -1;
 	c->young = NULL;
 	c->threads = NULL;
 	c->threads_n = 0;
 	c->home_pid = f->pid;
 	c->birth = NULL;
-	c->births = c->news = c->freeze_wanted = c->home_asked = false;
+	c->freeze = 0;
+	c->births = c->news = c->home_asked = false;
 	c->files = NULL;
 	maps_init(&c->b.target);
 	buf_init(&c->segments, 0);
 	buf_init(&c->later, 0);
 	g = thread_add(c, f->pid, child->pid);
-	if (g && copy_maps(&c->b.target, &a->b.target) == 0) {
+	if (g && c->actions && copy_maps(&c->b.target, &a->b.target) == 0) {
 		g->t = *child;
 		g->t.mem_fd = -1;
 		g->image->tid_address = f->flags & CLONE_CHILD_CLEARTID ? f->child_tid : 0;
@@ -514,6 +522,7 @@ static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, con
 	while (c->threads_n)
 		thread_remove(c->threads[0]);
 	free(c->threads);
+	free(c->actions);
 	maps_release(&c->b.target);
 	free(c);
 	return NULL;
@@ -534,8 +543,8 @@ int young_begin(struct guest_thread *g, const struct guest_fork *f, const struct
 		return -ENOMEM;
 	}
 	if (!(f->flags & CLONE_VM) && a->uffd >= 0) {
-		y->a->uffd = y->a->b.uffd = a->family.forked_uffd;
-		a->family.forked_uffd = -1;
+		y->a->uffd = y->a->b.uffd = a->family->forked_uffd;
+		a->family->forked_uffd = -1;
 		y->a->pagemap = pages_open(child->pid);
 		y->faults = loop_add_fd(a->loop, y->a->uffd, EPOLLIN, agent_on_fault, y->a);
 	}
@@ -550,7 +559,7 @@ int young_begin(struct guest_thread *g, const struct guest_fork *f, const struct
 		r = tracee_resume(&thread_of(y)->t, TRACEE_CONT, 0);
 	if (r < 0) {
 		loop_remove(y->timer);
-		release(y);
+		free_young(y);
 		return r;
 	}
 	y->next = a->young;
@@ -559,7 +568,7 @@ int young_begin(struct guest_thread *g, const struct guest_fork *f, const struct
 		y->lender = g;
 		g->phase = THREAD_LENDS;
 		g->child = f->pid;
-		a->family.held++;
+		a->family->held++;
 	}
 	return 0;
 }

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * A process that the guest has made here, before it has an agent of its own.
- * Must not: be included by anything but agent.h and who needs these functions.
- */
+/* A process that the guest has made here, before it has an agent of its own. */
 #ifndef GODWIT_GUEST_YOUNG_H
 #define GODWIT_GUEST_YOUNG_H
 
-#include "agent.h"
+#include "fork.h"
+
+enum young_phase {
+	YOUNG_LIVES,
+	YOUNG_GROWS, /* home was told that it needs helpers */
+	YOUNG_GROWN, /* home has done its part */
+	YOUNG_ENDS, /* home has its end, or its program */
+};
 
 struct guest_young {
 	struct guest_young *next;
@@ -17,11 +21,8 @@ struct guest_young {
 	struct loop_watch *timer, *faults; /* faults: of its own memory */
 	uint64_t mask; /* of blocked signals; for now home blocks all */
 	uint64_t owed; /* signals whose actions home does not know yet: bit N-1 */
-	uint64_t held; /* the call that waits until it has an agent */
-	bool holds;
-	bool ends; /* home has the end, or the program */
-	bool grows; /* home was told that it needs helpers */
-	bool grown; /* home has done its part */
+	uint64_t held; /* the call that waits until it has an agent; 0: none */
+	enum young_phase phase;
 };
 
 /* The child stands at its birth. regs: with which it begins. */

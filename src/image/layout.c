@@ -419,7 +419,7 @@ int builder_make_room(struct builder *b, const struct image_vma *v, struct err *
 /* Moves the stub to where the image has nothing and unmaps all the rest of the task. */
 static int clear_fresh(struct builder *b, struct err *e)
 {
-	static const uint8_t code[] = {0x0f, 0x05, 0x0f, 0x0b}; /* syscall; ud2 */
+	static const char code[] = SYSCALL_CODE UNDEFINED_CODE;
 	struct cpu_rseq own = {0};
 	uint64_t at;
 	int r = maps_read(&b->current, b->t->pid, false, e);
@@ -440,7 +440,7 @@ static int clear_fresh(struct builder *b, struct err *e)
 			 PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE, ~0ULL,
 			 0);
 	if (r == 0)
-		r = tracee_write(b->t, at, code, sizeof(code));
+		r = tracee_write(b->t, at, code, sizeof(code) - 1);
 	if (r == 0)
 		r = batch_install(b->t, at);
 	if (r < 0)

@@ -530,7 +530,7 @@ int tracee_find_syscall(struct tracee *t, uint64_t start, uint64_t end)
 		if (r < 0)
 			return r;
 		for (size_t i = 0; i + 1 < sizeof(page); i++) {
-			if (page[i] == 0x0f && page[i + 1] == 0x05) {
+			if (memcmp(page + i, SYSCALL_CODE, SYSCALL_SIZE) == 0) {
 				t->syscall_ip = a + i;
 				return 0;
 			}

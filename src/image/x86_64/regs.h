@@ -29,6 +29,9 @@
 
 #define REG_NO_CALL (~0ULL)
 #define SYSCALL_SIZE 2 /* of its instruction, behind which it returns */
+#define SYSCALL_CODE "\x0f\x05"
+#define UNDEFINED_CODE "\x0f\x0b" /* an instruction that always fails */
+#define REG_FLAG_STEP 0x100ULL /* of REG_FLAGS: a trap after each instruction */
 
 /* The task is to make this call by the instruction at ip. */
 static inline void regs_set_call(struct user_regs_struct *r, uint64_t ip, unsigned nr, const uint64_t args[6])

@@ -44,6 +44,7 @@ int agent_mem_read(void *ctx, uint64_t addr, void *p, size_t n)
 
 struct guest {
 	struct agent a;
+	struct agent_clock clock;
 	uint8_t *stub; /* as the guest has it: its first function is clock_gettime() */
 	int (*gettime)(clockid_t, struct timespec *);
 };
@@ -101,6 +102,7 @@ static void begin(struct guest *g, const char *why_not)
 
 	bad = why_not;
 	memset(g, 0, sizeof(*g));
+	g->a.clock = &g->clock;
 	g->a.memfd = memfd_create("test", MFD_CLOEXEC);
 	assert_true(g->a.memfd >= 0);
 	assert_int_equal(ftruncate(g->a.memfd, VDSO_STUB_SIZE), 0);
@@ -115,19 +117,19 @@ static void begin(struct guest *g, const char *why_not)
 		assert_true(host(CLOCK_MONOTONIC) < deadline);
 		pass(20 * MS);
 		sample(g, 0);
-	} while (!why_not && g->a.clock.page->seq & 1);
+	} while (!why_not && g->clock.page->seq & 1);
 }
 
 static void end(struct guest *g)
 {
 	assert_int_equal(munmap(g->stub, VDSO_STUB_SIZE), 0);
-	assert_int_equal(munmap((uint8_t *)g->a.clock.page - VDSO_STUB_SIZE / 2, VDSO_STUB_SIZE), 0);
+	assert_int_equal(munmap((uint8_t *)g->clock.page - VDSO_STUB_SIZE / 2, VDSO_STUB_SIZE), 0);
 	(void)close(g->a.memfd);
 }
 
 static bool guest_reads(const struct guest *g)
 {
-	return !(g->a.clock.page->seq & 1);
+	return !(g->clock.page->seq & 1);
 }
 
 /* Clock id by both ways in turn, `times` times, with messages of different delay between. */
@@ -191,14 +193,14 @@ static void test_too_early(void **state)
 
 	(void)state;
 	begin(&g, NULL);
-	g.a.clock = (struct agent_clock){.page = g.a.clock.page, .seq = 1};
-	g.a.clock.page->seq = 1;
-	g.a.clock.first = g.a.clock.last = (struct agent_moment){
+	g.clock = (struct agent_clock){.page = g.clock.page, .seq = 1};
+	g.clock.page->seq = 1;
+	g.clock.first = g.clock.last = (struct agent_moment){
 	    .tick = cpu_counter(), .ns = (uint64_t)host(CLOCK_MONOTONIC), .width = NSEC_PER_SEC};
 	sample(&g, 0);
 	assert_false(guest_reads(&g));
 	v = by_call(&g, CLOCK_MONOTONIC);
-	g.a.clock.first.width = 0;
+	g.clock.first.width = 0;
 	end_ns = host(CLOCK_MONOTONIC) + 10 * NS;
 	do {
 		assert_true(host(CLOCK_MONOTONIC) < end_ns);
@@ -274,10 +276,10 @@ static void test_astray(void **state)
 		if (way == 2)
 			bad = "its kernel has found out";
 		else
-			g.a.clock.last.tick = way ? cpu_counter() + (1ULL << 40) : 1;
+			g.clock.last.tick = way ? cpu_counter() + (1ULL << 40) : 1;
 		sample(&g, 0);
 		assert_false(guest_reads(&g));
-		assert_non_null(g.a.clock.why_not);
+		assert_non_null(g.clock.why_not);
 		assert_true(by_call(&g, CLOCK_MONOTONIC) >= v);
 		in_order(&g, CLOCK_MONOTONIC, 2000);
 		assert_false(guest_reads(&g));

@@ -8,25 +8,23 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "../../../src/guest/alone.h"
+#include "../../../src/guest/arrive.h"
 #include "../../../src/guest/calls.h"
-#include "../../../src/guest/clock.h"
-#include "../../../src/guest/cpu.h"
 #include "../../../src/guest/file_pages.h"
 #include "../../../src/guest/files.h"
+#include "../../../src/guest/heartbeat.h"
+#include "../../../src/guest/jobctl.h"
 #include "../../../src/guest/leave.h"
 #include "../../../src/guest/link.h"
 #include "../../../src/guest/map.h"
 #include "../../../src/guest/nice.h"
 #include "../../../src/guest/postcopy.h"
 #include "../../../src/guest/precopy.h"
-#include "../../../src/guest/signals.h"
-#include "../../../src/guest/start.h"
-#include "../../../src/guest/step.h"
-#include "../../../src/guest/jobctl.h"
-#include "../../../src/guest/threads.h"
 #include "../../../src/guest/procfs.h"
-#include "../../../src/guest/futex_timeout.h"
+#include "../../../src/guest/signals.h"
+#include "../../../src/guest/step.h"
+#include "../../../src/guest/stops.h"
+#include "../../../src/guest/threads.h"
 #include "../../../src/guest/young.h"
 
 static struct {
@@ -107,6 +105,10 @@ HANDLER(file_content, "content")
 HANDLER(file_recalled, "recalled")
 HANDLER(postcopy_announce, "later")
 HANDLER(postcopy_give, "give")
+HANDLER(arrive_hello, "hello")
+HANDLER(arrive_go, "go")
+HANDLER(heartbeat_answer, "pong")
+HANDLER(heartbeat_set_patience, "patience")
 
 int agent_reply(struct agent *a, const uint8_t *body, size_t n)
 {
@@ -121,10 +123,10 @@ int agent_reply(struct agent *a, const uint8_t *body, size_t n)
 	return 0;
 }
 
-void agent_freeze(struct agent *a)
+void agent_freeze(struct agent *a, uint16_t how)
 {
 	did("freeze");
-	a->freeze_wanted = true;
+	a->freeze = how;
 }
 
 int agent_resume(struct agent *a)
@@ -137,7 +139,7 @@ int agent_resume(struct agent *a)
 void agent_give_image(struct agent *a)
 {
 	did("image");
-	a->freeze_wanted = false;
+	a->freeze = 0;
 	a->state = AGENT_FROZEN;
 }
 
@@ -153,22 +155,9 @@ bool tracee_any_news(void)
 	return true;
 }
 
-int alone_tell(struct agent *a)
+uint64_t heartbeat_deadline(const struct agent *a)
 {
-	(void)a;
-	return 0;
-}
-
-int files_tell_served(struct agent *a)
-{
-	(void)a;
-	return 0;
-}
-
-void files_heard(struct agent *a, uint64_t home_mono_ns)
-{
-	(void)a;
-	(void)home_mono_ns;
+	return 1;
 }
 
 void files_go_on(struct agent *a)
@@ -191,15 +180,9 @@ void agent_on_stop(struct agent *a)
 		return (type)0;  \
 	}
 #define A struct agent *a
-UNUSED(int, builder_frame, struct builder *b, const struct wire_header *h, const uint8_t *body, struct err *e)
-UNUSED(int, agent_built, A, struct err *e)
-UNUSED(int, agent_serve_faults, A)
-UNUSED(int, agent_run, A)
-UNUSED(uint64_t, agent_cpu_us, A)
-UNUSED(uint64_t, agent_peak, A)
+UNUSED(int, arrive_image, A, const struct wire_header *h, const uint8_t *body)
 UNUSED(int, precopy_begin, A)
 UNUSED(int, precopy_next, A)
-UNUSED(struct buf *, link_out, struct link *l)
 UNUSED(int, link_flush_wait, struct link *l, uint64_t deadline, struct err *e)
 UNUSED(int, link_flush, struct link *l, struct err *e)
 UNUSED(int, link_new_psk, struct link **ret, int fd, bool server, const char *identity, const uint8_t *psk, size_t len,
@@ -208,27 +191,17 @@ UNUSED(int, link_handshake_wait, struct link *l, uint64_t deadline, struct err *
 UNUSED(int, link_fd, const struct link *l)
 UNUSED(bool, link_look, struct link *l)
 UNUSED(bool, link_searches, const struct link *l)
-UNUSED(uint64_t, link_search_ns, const struct link *l)
 UNUSED(int, link_last, struct link *l, const struct link_way *way, struct err *e)
-UNUSED(bool, cpu_layout_valid, const struct cpu_layout *l)
 
 #define NOTHING(name, ...)     \
 	void name(__VA_ARGS__) \
 	{                      \
 	}
 NOTHING(link_set_accept, struct link *l, unsigned from)
-NOTHING(link_be_patient, struct link *l, uint64_t ns)
-NOTHING(agent_clock_sample, A, uint64_t mono, uint64_t real, uint64_t boot)
-NOTHING(agent_cpu_begin, A)
-NOTHING(agent_say_status, A)
-NOTHING(postcopy_begin, A)
-NOTHING(postcopy_go_on, A)
-NOTHING(futex_timeout_look, A)
-NOTHING(nice_look, A)
+NOTHING(link_forget, struct link *l)
+NOTHING(heartbeat_begin, A)
 NOTHING(young_go_on, A)
 NOTHING(files_look_at_leases, A)
-NOTHING(agent_fault_again, A)
-NOTHING(cpu_layout_here, struct cpu_layout *ret)
 
 static struct agent *running(void)
 {
@@ -394,10 +367,58 @@ static void the_image_waits_for_threads_that_begin_or_end(void **state)
 	for (unsigned i = 0; i < THREAD_PHASE__MAX; i++) {
 		struct agent *a = running();
 
-		a->freeze_wanted = true;
+		a->freeze = WIRE_FREEZE;
 		a->threads[0]->t.stop = TRACEE_EVENT;
 		a->threads[0]->phase = i;
 		assert_int_equal(agent_next(a), next[i]);
+	}
+}
+
+static void a_ping_is_answered_while_a_page_is_waited_for(void **state)
+{
+	struct agent *a = running();
+
+	(void)state;
+	now.page_for_reply = 1;
+	sends(WIRE_REPLY);
+	sends(WIRE_HALT);
+	sends(WIRE_LINK_PING);
+	sends(WIRE_PAGE_REPLY);
+	sends(WIRE_LINK_PING);
+	assert_string_equal(after_event(a), "reply( pong page ) halt pong");
+}
+
+static void the_image_waits_only_for_calls_that_home_has(void **state)
+{
+	static const enum agent_next next[] = {
+	    [CALL_NONE] = STEP_IMAGE,          [CALL_AT_HOME] = STEP_NOTHING,  [CALL_PUT_OFF] = STEP_IMAGE,
+	    [CALL_NEEDS_CONTENT] = STEP_IMAGE, [CALL_NEEDS_TURN] = STEP_IMAGE, [CALL_WAITS_HERE] = STEP_IMAGE};
+
+	(void)state;
+	static_assert(CALL_PHASE__MAX == 6, "a new phase needs its row");
+	for (unsigned i = 0; i < CALL_PHASE__MAX; i++) {
+		struct agent *a = running();
+
+		a->freeze = WIRE_FREEZE;
+		a->threads[0]->t.stop = TRACEE_EVENT;
+		a->threads[0]->call.phase = i;
+		assert_int_equal(agent_next(a), next[i]);
+	}
+}
+
+static void a_handler_that_returns_needs_a_stop_as_a_signal_does(void **state)
+{
+	static const bool waits[] = {[SIGNAL_NONE] = false,
+				     [SIGNAL_FAULT_ASKED] = false,
+				     [SIGNAL_FAULT_HANDLED] = false,
+				     [SIGNAL_RETURNS] = true};
+	struct guest_signal one = {0};
+
+	(void)state;
+	static_assert(SIGNAL_PHASE__MAX == 4, "a new phase needs its row");
+	for (unsigned i = 0; i < SIGNAL_PHASE__MAX; i++) {
+		assert_int_equal(signals_wait(&(struct guest_thread){.signal = i}), waits[i]);
+		assert_true(signals_wait(&(struct guest_thread){.signal = i, .signals = &one}));
 	}
 }
 
@@ -412,6 +433,9 @@ int main(void)
 	    cmocka_unit_test(what_its_state_does_not_expect_ends_the_link),
 	    cmocka_unit_test(only_a_guest_that_runs_is_given_a_reply),
 	    cmocka_unit_test(the_image_waits_for_threads_that_begin_or_end),
+	    cmocka_unit_test(a_ping_is_answered_while_a_page_is_waited_for),
+	    cmocka_unit_test(the_image_waits_only_for_calls_that_home_has),
+	    cmocka_unit_test(a_handler_that_returns_needs_a_stop_as_a_signal_does),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

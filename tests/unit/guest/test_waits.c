@@ -32,7 +32,7 @@ static unsigned interrupted;
 int64_t agent_clock_now(const struct agent *a, clockid_t id)
 {
 	assert_int_equal(id, CLOCK_MONOTONIC);
-	return a->clock.known ? (int64_t)clock_mono_ns() + ahead : -1;
+	return a->clock->known ? (int64_t)clock_mono_ns() + ahead : -1;
 }
 
 clockid_t futex_realtime_clock(unsigned nr, const uint64_t args[6])
@@ -56,6 +56,8 @@ static const uint64_t by_mono[6] = {CLOCK_MONOTONIC}, by_real[6] = {CLOCK_REALTI
 
 struct guest {
 	struct agent a;
+	struct agent_clock clock;
+	struct agent_waits waits;
 	struct guest_thread g, *list[1];
 };
 
@@ -66,8 +68,10 @@ static void a_guest(struct guest *g, pid_t pid)
 	g->a.state = AGENT_RUNNING;
 	g->a.threads = g->list;
 	g->a.threads_n = 1;
-	g->a.clock.known = true;
-	g->a.waits = (struct agent_waits){.usable = true, .ahead_ns = -4 * MS};
+	g->a.clock = &g->clock;
+	g->a.waits = &g->waits;
+	g->clock.known = true;
+	g->waits = (struct agent_waits){.usable = true, .ahead_ns = -4 * MS};
 	ahead = 0;
 	interrupted = 0;
 }
@@ -78,13 +82,13 @@ static void only_near_and_behind_home(void **state)
 
 	(void)state;
 	a_guest(&g, getpid());
-	assert_true(futex_timeout_native(&g.g, SYS_futex, by_mono) && g.g.waits);
+	assert_true(futex_timeout_native(&g.g, SYS_futex, by_mono) && g.g.call.phase == CALL_WAITS_HERE);
 	assert_true(futex_timeout_native(&g.g, SYS_futex_waitv, by_mono) && futex_timeout_native(&g.g, 455, by_mono));
 	/* The other calls that are the agent's. */
 	assert_false(futex_timeout_native(&g.g, SYS_clone, by_mono) || futex_timeout_native(&g.g, SYS_clone3, by_mono));
-	assert_false(futex_timeout_native(&g.g, SYS_clock_gettime, by_mono) || g.g.waits);
+	assert_false(futex_timeout_native(&g.g, SYS_clock_gettime, by_mono) || g.g.call.phase == CALL_WAITS_HERE);
 	ahead = -3 * MS - 1 * US; /* it would end 999 us after the guest's clock */
-	assert_false(futex_timeout_native(&g.g, SYS_futex, by_mono) || g.g.waits);
+	assert_false(futex_timeout_native(&g.g, SYS_futex, by_mono) || g.g.call.phase == CALL_WAITS_HERE);
 	ahead = -10 * MS;
 	assert_false(futex_timeout_native(&g.g, SYS_futex, by_mono));
 	ahead = 46 * MS - 100 * US;
@@ -92,10 +96,10 @@ static void only_near_and_behind_home(void **state)
 	ahead = 46 * MS + 100 * US;
 	assert_false(futex_timeout_native(&g.g, SYS_futex, by_mono));
 	ahead = 0;
-	g.a.clock.known = false;
+	g.clock.known = false;
 	assert_false(futex_timeout_native(&g.g, SYS_futex, by_mono));
-	g.a.clock.known = true;
-	g.a.waits.usable = false;
+	g.clock.known = true;
+	g.waits.usable = false;
 	assert_false(futex_timeout_native(&g.g, SYS_futex, by_mono));
 }
 
@@ -141,9 +145,9 @@ static void drift_interrupts_those_that_wait(void **state)
 	futex_timeout_look(&g.a);
 	assert_int_equal(interrupted, 0);
 	ahead = -4 * MS;
-	g.a.freeze_wanted = true;
+	g.a.freeze = WIRE_FREEZE;
 	futex_timeout_look(&g.a);
-	g.a.freeze_wanted = false;
+	g.a.freeze = 0;
 	g.a.b.head.stopped = true;
 	futex_timeout_look(&g.a);
 	g.a.b.head.stopped = false;
@@ -158,7 +162,7 @@ static void drift_interrupts_those_that_wait(void **state)
 	ahead = -4 * MS;
 	futex_timeout_look(&g.a);
 	assert_int_equal(interrupted, 0); /* its wait is over */
-	assert_false(g.g.waits);
+	assert_false(g.g.call.phase == CALL_WAITS_HERE);
 	assert_int_equal(kill(pid, SIGKILL) | kill(other, SIGKILL), 0);
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
 	assert_int_equal(waitpid(other, NULL, 0), other);

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A process arrives: LINK_HELLO, its image, and GO.
+ * Promise: home hears why an image cannot be built. Must not: let the guest run before GO.
+ */
+#include "arrive.h"
+#include "clock.h"
+#include "cpu.h"
+#include "family.h"
+#include "file_pages.h"
+#include "files.h"
+#include "link.h"
+#include "orders.h"
+#include "postcopy.h"
+#include "start.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "../base/clock.h"
+#include "../base/fault.h"
+#include "../wire/reasons.h"
+
+int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_link_hello m;
+	struct { /* also says that we know of guards */
+		struct cpu_layout here;
+		uint8_t knows;
+	} us = {.knows = LINK_KNOWS_FILES | LINK_KNOWS_DIRECT};
+	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL,
+				       .mig = a->mig,
+				       .xlayout = {(const void *)&us, offsetof(__typeof__(us), knows) + 1}};
+	int r = wire_link_hello_decode(&m, body, n);
+
+	if (r < 0 || m.protocol != WIRE_PROTOCOL || m.mig != a->mig || m.xlayout.len != sizeof(a->home_cpu))
+		return -EPROTO;
+	memcpy(&a->home_cpu, m.xlayout.data, sizeof(a->home_cpu));
+	if (!cpu_layout_valid(&a->home_cpu))
+		return -EPROTO;
+	if (fault_point(FAULT_GUEST_HELLO) < 0)
+		agent_end(a, 1, "fault point guest-hello");
+	a->state = a->family->born ? AGENT_READY : AGENT_RECEIVING;
+	cpu_layout_here(&us.here);
+	if (fault_point(FAULT_GUEST_GUARDS) < 0)
+		mine.xlayout.len = 0;
+	r = wire_link_hello_encode(&mine, link_out(a->link));
+	return r < 0 ? r : agent_send(a);
+}
+
+static int send_fail(struct agent *a, const struct err *e)
+{
+	struct wire_image_fail m = {
+	    .error = e->code, .reason = e->reason ? e->reason : REASON_INTERNAL, .sentence = wire_str(e->text)};
+
+	if (wire_image_fail_encode(&m, link_out(a->link)) == 0)
+		(void)!agent_send(a);
+	agent_end(a, 1, "process %d could not be built: %s", a->home_pid, e->text);
+}
+
+int arrive_image(struct agent *a, const struct wire_header *h, const uint8_t *body)
+{
+	struct err e = {0};
+	int r = h->type == WIRE_IMAGE_BEGIN && fault_point(FAULT_GUEST_IMAGE) < 0
+		    ? err_reason(&e, REASON_FAULT, -EIO, "fault point guest-image")
+		    : builder_frame(&a->b, h, body, &e);
+
+	if (r == 1) {
+		r = agent_built(a, &e);
+		if (r == 0 && fault_point(FAULT_GUEST_BUILT) < 0)
+			r = err_reason(&e, REASON_FAULT, -EIO, "fault point guest-built");
+		if (r == 0)
+			r = wire_image_ready_encode(&(struct wire_image_ready){0}, link_out(a->link));
+		if (r == 0)
+			return agent_send(a);
+		if (!e.code)
+			(void)err_set(&e, r, "the guest cannot be started: %s", strerror(-r));
+	}
+	if (r == 0 && h->type == WIRE_IMAGE_AHEAD) {
+		a->link_heard_ns = clock_mono_ns(); /* having memory ready may have taken long */
+		r = fault_point(FAULT_GUEST_AHEAD) < 0
+			? err_reason(&e, REASON_FAULT, -EIO, "fault point guest-ahead")
+			: wire_image_ahead_done_encode(&(struct wire_image_ahead_done){0}, link_out(a->link));
+		if (r == 0)
+			return agent_send(a);
+	}
+	return r < 0 ? send_fail(a, &e) : 0;
+}
+
+int arrive_go(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_go m;
+	int r = wire_go_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	agent_clock_sample(a, m.home_mono_ns, m.home_real_ns, m.home_boot_ns);
+	files_heard(a, m.home_mono_ns);
+	if (fault_point(FAULT_GUEST_GO) < 0)
+		agent_end(a, 1, "fault point guest-go");
+	agent_cpu_begin(a);
+	r = a->family->born ? agent_serve_faults(a) : 0;
+	if (a->family->born) /* its maker's agent may have asked for pages that it will not give */
+		agent_fault_again(a);
+	if (r == 0)
+		r = agent_run(a);
+	agent_say_status(a);
+	if (r == 0 && fault_point(FAULT_GUEST_STARTED) < 0)
+		agent_end(a, 1, "fault point guest-started");
+	if (r == 0 && a->lasts)
+		r = agent_link_last(a);
+	if (r == 0)
+		r = wire_started_encode(&(struct wire_started){0}, link_out(a->link));
+	if (r < 0)
+		return r;
+	(void)!agent_send(a);
+	postcopy_begin(a);
+	return 0;
+}

@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A thread of the guest has stopped: because it was asked to, for a fault, or because it has ended.
+ * Promise: it goes on as soon as nothing holds it; after RESUME as if nothing had been. Must not: let one go on while
+ * home waits for the image, or job control has stopped the process.
+ */
+#include "stops.h"
+#include "actions.h"
+#include "calls.h"
+#include "cpu_faults.h"
+#include "detours.h"
+#include "files.h"
+#include "futex_realtime.h"
+#include "link.h"
+#include "nice.h"
+#include "postcopy.h"
+#include "signals.h"
+#include "start.h"
+#include "threads.h"
+#include "young.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "../base/prompt.h"
+#include "../wire/reasons.h"
+
+static bool may_go(const struct guest_thread *g)
+{
+	return g->phase != THREAD_STACKLESS && g->phase != THREAD_LENDS;
+}
+
+/* It goes on from its registers: the kernel here makes an interrupted call again. */
+static int resume_thread(struct guest_thread *g)
+{
+	g->settled = 0;
+	return tracee_resume(&g->t, TRACEE_CONT, 0);
+}
+
+/* Home could not interrupt a call that the guest waits for. A stop that still comes is passed over, also one that was
+ * to last until home: who wants it home will say so again. */
+static int go_on(struct agent *a)
+{
+	int r = 0;
+
+	a->freeze = 0;
+	a->home_asked = false;
+	for (size_t i = 0; r == 0 && i < a->threads_n; i++) {
+		struct tracee *t = &a->threads[i]->t;
+
+		prompt_restore(t->pid, &(struct prompt_saved){.nice = nice_here(a->threads[i]), .raised = 1});
+		if (a->b.head.stopped)
+			continue;
+		if (a->threads[i]->signal == SIGNAL_FAULT_ASKED) {
+			r = cpu_fault_ask_again(a->threads[i]);
+			continue;
+		}
+		if (t->stop != TRACEE_RUNNING && may_go(a->threads[i]))
+			r = resume_thread(a->threads[i]);
+	}
+	return r;
+}
+
+int agent_resume(struct agent *a)
+{
+	int r;
+
+	actions_forget(a); /* a handler may have been about to begin at home */
+	a->postcopy->leaves = false;
+	if (a->state == AGENT_RUNNING && a->freeze)
+		return go_on(a);
+	if (a->state != AGENT_FROZEN)
+		return -EPROTO;
+	r = agent_run(a);
+	postcopy_go_on(a);
+	return r;
+}
+
+static void guest_died(struct guest_thread *g) __attribute__((noreturn));
+static void guest_died(struct guest_thread *g)
+{
+	struct wire_guest_died m = {.status = g->t.status};
+	struct agent *a = g->a;
+
+	if (a->link && wire_guest_died_encode(&m, link_out(a->link)) == 0)
+		(void)!agent_send(a);
+	agent_end(a, !a->link, "guest %d was killed on this node (status %#x)", a->home_pid, g->t.status);
+}
+
+static void thread_ended(struct guest_thread *g)
+{
+	if (g->phase != THREAD_LEAVES)
+		guest_died(g);
+	thread_remove(g);
+}
+
+/* Stopped by itself, for a fault or because it was asked to. */
+static void handle_stop(struct guest_thread *g)
+{
+	struct agent *a = g->a;
+
+	if (g->phase == THREAD_LENDS)
+		return; /* as if it still were in vfork() */
+	/* Asked to stop just then: the fault is told first, while the registers are still those of its instruction. Nor
+	 * does one stand that was about to end. */
+	if (g->phase == THREAD_LEAVES || (g->t.stop == TRACEE_EVENT && tracee_fault_waits(&g->t))) {
+		if (tracee_resume(&g->t, TRACEE_CONT, 0) < 0)
+			agent_end(a, 1, "the guest cannot be resumed");
+		return;
+	}
+	if (thread_not_made(g) < 0)
+		agent_end(a, 1, "the link failed");
+	if (signals_begin(g) < 0)
+		agent_end(a, 1, "guest %d cannot be given a signal", a->home_pid);
+	agent_stands(g);
+}
+
+void agent_stands(struct guest_thread *g)
+{
+	struct agent *a = g->a;
+	char text[100];
+	int asked = 0;
+
+	if (!a->freeze && !a->b.head.stopped && (g->t.stop == TRACEE_SIGNAL || g->t.stop == TRACEE_STEP))
+		asked = cpu_fault_ask(g);
+	if (asked < 0)
+		agent_end(a, 1, "guest %d cannot be asked why it has failed: %s", a->home_pid, strerror(-asked));
+	if (g->t.stop == TRACEE_ENDED) {
+		thread_ended(g);
+	} else if (a->freeze || a->b.head.stopped || asked) {
+		return; /* the image is next; a fault, too, comes after SIGCONT; SIGNAL follows, or FREEZE */
+	} else if (g->t.stop == TRACEE_SIGNAL || g->t.stop == TRACEE_STEP) {
+		(void)snprintf(text, sizeof(text), "signal %d at address %p", g->t.sig, g->t.info.si_addr);
+		if (agent_bring_home(a, g, REASON_GUEST_FAULT, 0, text) < 0)
+			agent_end(a, 1, "the link failed");
+	} else if (!a->home_asked && may_go(g) && resume_thread(g) < 0) {
+		agent_end(a, 1, "the guest cannot be resumed");
+	}
+}
+
+void agent_thread_stopped(struct guest_thread *g)
+{
+	struct agent *a = g->a;
+
+	if (agent_answer_again(g) < 0)
+		agent_end(a, 1, "guest %d cannot be given an answer again", a->home_pid);
+	if (futex_realtime_stopped(g) < 0)
+		agent_end(a, 1, "a wait of guest %d cannot be brought to an end", a->home_pid);
+	if (detours_stopped(g) < 0 || files_flush(a) < 0)
+		agent_end(a, 1, "a read or write of guest %d cannot be brought to an end", a->home_pid);
+	switch (g->t.stop) {
+	case TRACEE_ENDED:
+		thread_ended(g);
+		break;
+	case TRACEE_CLONE:
+		if (thread_born(g) < 0)
+			agent_end(a, 1, "guest %d has made a thread that home does not know", a->home_pid);
+		break;
+	default:
+		handle_stop(g);
+		break;
+	}
+}
+
+void agent_on_stop(struct agent *a)
+{
+	size_t quiet = 0; /* so many threads in a row have nothing new; the list may change meanwhile */
+
+	for (size_t i = 0; quiet < a->threads_n; i++) {
+		struct guest_thread *g = a->threads[i % a->threads_n];
+
+		if (tracee_poll(&g->t) > 0) {
+			agent_thread_stopped(g);
+			quiet = 0;
+		} else {
+			quiet++;
+		}
+	}
+	young_stops(a);
+}

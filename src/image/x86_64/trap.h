@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* An instruction has failed: what the processor's exception means. */
+#ifndef GODWIT_IMAGE_TRAP_H
+#define GODWIT_IMAGE_TRAP_H
+
+#include <signal.h>
+#include <stdbool.h>
+#include "sigframe.h"
+
+#define VSYSCALL_PAGE 0xffffffffff600000ULL /* each kernel decides by itself what is there */
+
+/* The instruction, byte by byte. read() is false where it cannot be had. */
+struct trap_code {
+	bool (*read)(void *arg, uint64_t addr, uint8_t *ret);
+	void *arg;
+	uint64_t ip;
+};
+
+/* Would every kernel give the same signal with the same values, to a process with the same memory? */
+bool trap_is_portable(const siginfo_t *info, const struct sigframe_trap *t, const struct trap_code *instruction);
+uint32_t trap_page_access(const struct sigframe_trap *t); /* the PROT_ bit that a page fault needed; 0: it is none */
+unsigned trap_breakpoint_size(uint8_t last); /* of the instruction that ends with this byte */
+
+#endif
