@@ -14,7 +14,6 @@
  * descriptors: it would read a terminal that is not its own, and could not be stopped.
  */
 #include <errno.h>
-#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,7 +26,7 @@
 #include "../base/log.h"
 #include "../base/loop.h"
 #include "../base/sock.h"
-#include "../link/link.h"
+#include "../link/dial.h"
 #include "../wire/reasons.h"
 #include "exec.h"
 #include "frames.h"
@@ -54,10 +53,8 @@ struct line {
 	struct client *asked; /* who is to ask the daemon */
 	struct loop_watch *watch, *deadline, *pulse;
 	struct link *link;
-	int fd; /* while it is being connected, else -1 */
-	uint64_t link_id, heard_ns, said_ns;
-	uint8_t psk[LINK_PSK_MAX];
-	size_t psk_len;
+	struct dial *dial; /* while it is OPENING */
+	uint64_t heard_ns, said_ns;
 	unsigned running;
 };
 
@@ -190,7 +187,7 @@ static struct line *line_for(struct broker *b, const char *node, bool patient)
 	l = calloc(1, sizeof(*l));
 	if (!l)
 		return NULL;
-	*l = (struct line){.next = b->lines, .broker = b, .patient = patient, .fd = -1};
+	*l = (struct line){.next = b->lines, .broker = b, .patient = patient};
 	(void)snprintf(l->node, sizeof(l->node), "%s", node);
 	b->lines = l;
 	return l;
@@ -300,9 +297,7 @@ static void line_free(struct line *l)
 	loop_remove(l->deadline);
 	loop_remove(l->pulse);
 	link_free(l->link);
-	if (l->fd >= 0)
-		(void)close(l->fd);
-	explicit_bzero(l->psk, sizeof(l->psk));
+	dial_forget(l->dial);
 	free(l);
 }
 
@@ -566,77 +561,33 @@ static void pulse(void *arg)
 
 /* ---- opening a line --------------------------------------------------------------------------------------------- */
 
-static void handshake(void *arg, int fd, uint32_t events)
+static void dialled(void *arg, struct link *link, const struct err *why)
 {
 	struct line *l = arg;
-	struct err e = {0};
-	int r = link_handshake(l->link, &e);
+	struct broker *b = l->broker;
+	struct err e = *why;
 
-	if (r == -EAGAIN) {
-		(void)!loop_set_events(l->watch, link_events(l->link));
-		return;
+	l->dial = NULL;
+	l->link = link;
+	if (link) {
+		l->heard_ns = l->said_ns = clock_mono_ns();
+		l->watch = loop_add_fd(b->loop, link_fd(link), EPOLLIN, line_event, l);
+		l->pulse = loop_add_timer(b->loop, l->heard_ns + EXEC_PING_NS, pulse, l);
 	}
-	if (r < 0) {
-		(void)err_prefix(&e, "%s", l->node);
-		e.reason = REASON_NODE_UNREACHABLE;
-		line_fail(l, &e);
-		return;
-	}
-	loop_remove(take_ptr(l->deadline));
-	loop_remove(l->watch);
-	l->watch = loop_add_fd(l->broker->loop, link_fd(l->link), EPOLLIN, line_event, l);
-	l->state = LINE_OPEN;
-	l->heard_ns = l->said_ns = clock_mono_ns();
-	l->pulse = loop_add_timer(l->broker->loop, l->heard_ns + EXEC_PING_NS, pulse, l);
 	if (!l->watch || !l->pulse) {
-		(void)err_set(&e, -ENOMEM, "out of memory");
+		if (link)
+			(void)err_set(&e, -ENOMEM, "out of memory");
 		line_fail(l, &e);
+		clients_sweep(b);
 		return;
 	}
+	link_set_accept(link, WIRE_FROM_EXECUTOR);
+	if (l->patient)
+		link_be_patient(link, LINK_PATIENCE_NS);
+	l->state = LINE_OPEN;
 	line_serve(l);
 	line_watch(l);
-	clients_sweep(l->broker);
-}
-
-static int begin_tls(struct line *l, struct err *e)
-{
-	struct wire_preamble p = {.version = WIRE_PROTOCOL, .kind = WIRE_KIND_LINK, .id = l->link_id};
-	uint8_t bytes[WIRE_PREAMBLE_SIZE];
-	socklen_t len = sizeof(int);
-	char identity[20];
-	int error = 0, r;
-
-	if (getsockopt(l->fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0 || error)
-		return err_reason(e, REASON_NODE_UNREACHABLE, -ECONNREFUSED, "%s cannot be reached: %s", l->node,
-				  strerror(error));
-	wire_preamble_encode(&p, bytes);
-	if (send(l->fd, bytes, sizeof(bytes), MSG_NOSIGNAL) != sizeof(bytes))
-		return err_reason(e, REASON_NODE_UNREACHABLE, -ECONNRESET, "the connection to %s broke at once",
-				  l->node);
-	(void)snprintf(identity, sizeof(identity), "%016" PRIx64, l->link_id);
-	r = link_new_psk(&l->link, l->fd, false, identity, l->psk, l->psk_len, e);
-	if (r < 0)
-		return r;
-	l->fd = -1; /* the link's */
-	explicit_bzero(l->psk, sizeof(l->psk));
-	link_set_accept(l->link, WIRE_FROM_EXECUTOR);
-	if (l->patient)
-		link_be_patient(l->link, LINK_PATIENCE_NS);
-	return 0;
-}
-
-static void connected(void *arg, int fd, uint32_t events)
-{
-	struct line *l = arg;
-	struct err e = {0};
-
-	loop_remove(take_ptr(l->watch));
-	if (begin_tls(l, &e) < 0 ||
-	    !(l->watch = loop_add_fd(l->broker->loop, link_fd(l->link), EPOLLOUT, handshake, l))) {
-		line_fail(l, &e);
-		return;
-	}
-	handshake(l, link_fd(l->link), 0);
+	clients_sweep(b);
 }
 
 /* A caller brings the daemon's answer. */
@@ -652,19 +603,13 @@ static int on_link(struct client *c, const struct wire_header *h, const uint8_t 
 		return -EPROTO;
 	wire_str_copy(address, sizeof(address), m.address);
 	l->asked = NULL;
-	l->link_id = m.link_id;
-	memcpy(l->psk, m.psk.data, m.psk.len);
-	l->psk_len = m.psk.len;
 	l->state = LINE_OPENING;
-	loop_remove(l->deadline);
-	l->deadline = loop_add_timer(l->broker->loop, clock_mono_ns() + OPEN_NS, line_late, l);
-	l->fd = sock_start_tcp(address, m.port, &e);
-	if (l->fd >= 0)
-		l->watch = loop_add_fd(l->broker->loop, l->fd, EPOLLOUT, connected, l);
-	if (l->fd < 0 || !l->watch) {
-		e.reason = REASON_NODE_UNREACHABLE;
+	loop_remove(take_ptr(l->deadline));
+	const struct dial_to to = {l->node, address, m.port, m.link_id, m.psk, clock_mono_ns() + OPEN_NS};
+
+	l->dial = dial_new(l->broker->loop, &to, dialled, l, &e);
+	if (!l->dial)
 		line_fail(l, &e);
-	}
 	return 0;
 }
 

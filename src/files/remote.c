@@ -6,14 +6,11 @@
 #include "remote.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/socket.h>
-#include <unistd.h>
 #include "../base/clock.h"
 #include "../base/log.h"
 #include "../base/sock.h"
@@ -69,11 +66,8 @@ static void lost(struct remote *r, int error, const char *why)
 	r->ahead = 0;
 	ask_forget(take_ptr(r->ask));
 	loop_remove(take_ptr(r->watch));
-	loop_remove(take_ptr(r->deadline));
+	dial_forget(take_ptr(r->dial));
 	link_free(take_ptr(r->link));
-	if (r->fd >= 0)
-		(void)close(take_fd(&r->fd));
-	explicit_bzero(r->psk, sizeof(r->psk));
 	buf_release(&r->held);
 	for (uint32_t i = 0; i < r->cap_calls; i++) {
 		if (!r->calls[i].fn)
@@ -201,66 +195,22 @@ static void pulse(void *arg)
 
 /* ---- opening one ------------------------------------------------------------------------------------------------ */
 
-static void late(void *arg)
+static void dialled(void *arg, struct link *link, const struct err *e)
 {
 	struct remote *r = arg;
 
-	r->deadline = NULL;
-	lost(r, EIO, "it does not answer");
-}
-
-static void handshake(void *arg, int fd, uint32_t events)
-{
-	struct remote *r = arg;
-	struct err e = {0};
-	int n = link_handshake(r->link, &e);
-
-	if (n == -EAGAIN) {
-		(void)!loop_set_events(r->watch, link_events(r->link));
-		return;
-	}
-	loop_remove(take_ptr(r->watch));
-	loop_remove(take_ptr(r->deadline));
-	if (n == 0)
-		r->watch = loop_add_fd(r->all->loop, link_fd(r->link), EPOLLIN, link_event, r);
+	r->dial = NULL;
+	r->link = link;
+	if (link)
+		r->watch = loop_add_fd(r->all->loop, link_fd(link), EPOLLIN, link_event, r);
 	if (!r->watch) {
-		lost(r, EIO, n < 0 ? e.text : "out of memory");
+		lost(r, EIO, link ? "out of memory" : e->text);
 		return;
 	}
+	link_set_accept(link, WIRE_FROM_EXECUTOR);
 	r->state = REMOTE_OPEN;
 	r->heard_ns = r->said_ns = r->used_ns = clock_mono_ns();
 	flush(r);
-}
-
-static void connected(void *arg, int fd, uint32_t events)
-{
-	struct remote *r = arg;
-	struct wire_preamble p = {.version = WIRE_PROTOCOL, .kind = WIRE_KIND_LINK, .id = r->link_id};
-	uint8_t bytes[WIRE_PREAMBLE_SIZE];
-	socklen_t len = sizeof(int);
-	struct err e = {0};
-	char identity[20];
-	int error = 0;
-
-	loop_remove(take_ptr(r->watch));
-	wire_preamble_encode(&p, bytes);
-	(void)snprintf(identity, sizeof(identity), "%016" PRIx64, r->link_id);
-	if (getsockopt(r->fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0 || error ||
-	    send(r->fd, bytes, sizeof(bytes), MSG_NOSIGNAL) != sizeof(bytes)) {
-		lost(r, EIO, error ? strerror(error) : "the connection broke at once");
-		return;
-	}
-	if (link_new_psk(&r->link, r->fd, false, identity, r->psk, r->psk_len, &e) < 0) {
-		lost(r, EIO, e.text);
-		return;
-	}
-	r->fd = -1; /* the link's */
-	link_set_accept(r->link, WIRE_FROM_EXECUTOR);
-	r->watch = loop_add_fd(r->all->loop, link_fd(r->link), EPOLLOUT, handshake, r);
-	if (r->watch)
-		handshake(r, link_fd(r->link), 0);
-	else
-		lost(r, EIO, "out of memory");
 }
 
 static size_t unhex(const char *s, uint8_t *to, size_t cap)
@@ -278,6 +228,7 @@ static void told(void *arg, const json_t *reply, const struct err *e)
 	const char *address = json_string_value(json_object_get(reply, "address"));
 	const char *link = json_string_value(json_object_get(reply, "link"));
 	uint16_t port = (uint16_t)json_integer_value(json_object_get(reply, "port"));
+	uint8_t psk[LINK_PSK_MAX];
 	struct err why = {0};
 
 	r->ask = NULL;
@@ -286,15 +237,19 @@ static void told(void *arg, const json_t *reply, const struct err *e)
 		     e->code ? e->text : "the daemon has no address of it");
 		return;
 	}
-	r->link_id = strtoull(link, NULL, 16);
-	r->psk_len = unhex(json_string_value(json_object_get(reply, "key")), r->psk, sizeof(r->psk));
+	const struct dial_to to = {
+	    .node = r->node,
+	    .address = address,
+	    .port = port,
+	    .link_id = strtoull(link, NULL, 16),
+	    .psk = {psk, unhex(json_string_value(json_object_get(reply, "key")), psk, sizeof(psk))},
+	    .deadline_ns = clock_mono_ns() + OPEN_SECONDS * NSEC_PER_SEC};
+
 	r->state = REMOTE_DIALING;
-	r->fd = sock_start_tcp(address, port, &why);
-	if (r->fd >= 0)
-		r->watch = loop_add_fd(r->all->loop, r->fd, EPOLLOUT, connected, r);
-	r->deadline = loop_add_timer(r->all->loop, clock_mono_ns() + OPEN_SECONDS * NSEC_PER_SEC, late, r);
-	if (!r->watch || !r->deadline)
-		lost(r, EIO, why.code ? why.text : "out of memory");
+	r->dial = dial_new(r->all->loop, &to, dialled, r, &why);
+	explicit_bzero(psk, sizeof(psk));
+	if (!r->dial)
+		lost(r, EIO, why.text);
 }
 
 struct remote *remote_get(struct remotes *all, const char *node, uid_t uid)
@@ -312,7 +267,7 @@ struct remote *remote_get(struct remotes *all, const char *node, uid_t uid)
 	r = calloc(1, sizeof(*r));
 	if (!r)
 		return NULL;
-	*r = (struct remote){.next = all->list, .all = all, .uid = uid, .fd = -1};
+	*r = (struct remote){.next = all->list, .all = all, .uid = uid};
 	(void)snprintf(r->node, sizeof(r->node), "%s", node);
 	buf_init(&r->held, 0);
 	all->list = r;

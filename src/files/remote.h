@@ -11,7 +11,7 @@
 #include <sys/types.h>
 #include "../base/buf.h"
 #include "../base/loop.h"
-#include "../link/link.h"
+#include "../link/dial.h"
 #include "../wire/wire.h"
 #include "ask.h"
 
@@ -39,12 +39,10 @@ struct remote {
 	bool going; /* its executor takes nothing new */
 	int error; /* why it was lost: an errno */
 	struct ask *ask;
-	struct loop_watch *watch, *deadline, *pulse;
+	struct loop_watch *watch, *pulse;
 	struct link *link;
-	int fd; /* while it connects, else -1 */
-	uint64_t link_id, heard_ns, said_ns, used_ns;
-	uint8_t psk[LINK_PSK_MAX];
-	size_t psk_len;
+	struct dial *dial;
+	uint64_t heard_ns, said_ns, used_ns;
 	struct buf held; /* questions that are not sent yet */
 	uint64_t ahead; /* bytes whose writing was said to be done, and is not yet */
 	struct remote_call *calls; /* by id - 1 */

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Opens a link for which a daemon has given an address and a one-time key, within a loop: connection, preamble, TLS.
+ * Promise: the caller hears of it once, by the deadline, unless it forgets the dial before. Must not: block, or know
+ * what the link is for.
+ */
+#ifndef GODWIT_LINK_DIAL_H
+#define GODWIT_LINK_DIAL_H
+
+#include "../base/loop.h"
+#include "link.h"
+
+struct dial;
+
+struct dial_to {
+	const char *node; /* for the sentences */
+	const char *address;
+	uint16_t port;
+	uint64_t link_id;
+	struct wire_bytes psk;
+	uint64_t deadline_ns;
+};
+
+/* l is the caller's, with its handshake done; or NULL, and e says why. The dial is gone by then. */
+typedef void (*dial_fn)(void *arg, struct link *l, const struct err *e);
+
+/* Copies what it needs of `to`. NULL with e: fn is not called. */
+struct dial *dial_new(struct loop *loop, const struct dial_to *to, dial_fn fn, void *arg, struct err *e) _must_check_;
+void dial_forget(struct dial *d); /* NULL is legal */
+
+#endif
