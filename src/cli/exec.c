@@ -20,6 +20,7 @@
 #include "cli.h"
 #include "client.h"
 #include "exec.h"
+#include "exec/anywhere.h"
 #include "exec/descriptors.h"
 #include "exec/exec.h"
 #include "exec/far.h"
@@ -259,8 +260,13 @@ static int describe(struct exec_session *s, struct err *e)
 
 	buf_init(&argv, 0);
 	buf_init(&env, 0);
-	if ((s->dir ? place_any(&place, s->dir, e) : place_read(&place, e)) < 0)
-		return e->code;
+	r = s->dir ? place_any(&place, s->dir, e) : place_read(&place, e);
+	if (r < 0 && !s->dir && anywhere_fits(s->argv)) { /* no node has this one, so it begins in none */
+		*e = (struct err){0};
+		r = place_any(&place, "/dev/null", e);
+	}
+	if (r < 0)
+		return r;
 	place_to_wire(&place, &m, entries);
 	read_limits(limits);
 	m.limits = (struct wire_bytes){(const uint8_t *)limits, sizeof(limits)};
@@ -413,6 +419,16 @@ static bool runs_here_then(const struct cli *cx, const struct exec_session *s)
 	       exec_may_here(cx->at, &unheard) == 0;
 }
 
+/* Nothing shows beforehand that a command will use a descriptor which its parent has open, too. */
+static void tell_of_descriptors(const struct exec_session *s)
+{
+	if (s->status && s->tail && (strstr(s->tail->text, strerror(EBADF)) || strstr(s->tail->text, "/dev/fd/")))
+		(void)fprintf(stderr,
+			      "godwit: of the descriptors beyond 2, the command had only files that %s shares; "
+			      "if it needs another one, run it without godwit exec\n",
+			      s->node);
+}
+
 static int check_options(const struct cli *cx, struct err *e)
 {
 	if (cli_given(cx, "node") + cli_given(cx, "from") + cli_given(cx, "best") > 1)
@@ -430,6 +446,7 @@ static int check_options(const struct cli *cx, struct err *e)
 
 int verb_exec(struct cli *cx)
 {
+	static struct exec_tail said;
 	_cleanup_free_ char **env = environment(cx);
 	struct exec_session s = {.at = cx->at, .dir = cli_value(cx, "dir"), .env = env, .patient = true};
 	uint64_t begin = clock_mono_ns();
@@ -449,6 +466,8 @@ int verb_exec(struct cli *cx)
 	s.argv = cx->argv;
 	if (*s.node)
 		s.homebound = given_find(&s.given, s.open, s.open & ~s.null & ~s.tty & 1, s.argv, &e) < 0;
+	if (s.given.unsure)
+		s.tail = &said;
 	r = !*s.node ? EXEC_HERE : s.homebound ? EXEC_NOT_BEGUN : exec_attempt(&s, &e);
 	if (cli_given(cx, "own-dir"))
 		r = bring_directory(&s, r, &e);
@@ -459,6 +478,7 @@ int verb_exec(struct cli *cx)
 	case EXEC_HERE:
 		return run_here(cx, &s);
 	case EXEC_DONE:
+		tell_of_descriptors(&s);
 		if (cli_given(cx, "time"))
 			say_time(s.node, begin, &s.usage);
 		return cli_end_as(s.status);

@@ -118,12 +118,17 @@ static int add_one(struct given *g, size_t *n, unsigned open, int fd, char *cons
 	}
 	d.needed = needed;
 	g->needed |= needed;
+	g->unsure |= !needed && same < 0;
 	if (r == 0 && fd < DESCRIPTORS_END && *n < DESCRIPTORS_MAX)
 		r = add(g, n, &d);
 	else if (r == 0)
 		r = -EMFILE;
 	if (r == 0 || !needed)
 		return 0;
+	if (r == -EMFILE)
+		return err_set(e, r,
+			       "descriptor %d of the command is not passed on: only %d are, with numbers below %d", fd,
+			       DESCRIPTORS_MAX, DESCRIPTORS_END);
 	return err_set(e, r, "descriptor %d of the command is %s of this node, which another one cannot have", fd,
 		       what_is(fd));
 }

@@ -13,6 +13,7 @@
 struct given {
 	char **words; /* with a NULL at the end; NULL: there are none */
 	bool needed; /* some of these, or the command is not to begin */
+	bool unsure; /* the command may lack some, which it did not seem to need */
 };
 
 /* open: those of 0, 1 and 2 that are (bits 1, 2, 4); input: 0 is a stream. argv: the command. -errno with e: it needs

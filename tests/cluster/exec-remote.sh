@@ -126,6 +126,8 @@ if cmp -s "$work/here" "$work/there"; then ok "input and files are left as they 
 is "there was something to compare" 1 "$(grep -c 'with what a shell' "$work/there")"
 says "a pipe that is given to a command" 125 "descriptor 63 of the command is a pipe of this node" g bash -c 'godwit exec --node n2 cat <(echo x)'
 says "a file that only this node has" 125 "n2: descriptor 3 is /run/games/lines, which cannot be opened there" g sh -c 'godwit exec --node n2 cat /dev/fd/3 3</run/games/lines'
+says "one that only shows when it is missed" 2 "had only files that n2 shares" \
+	g bash -c 'exec 5< <(echo x); echo "cat <&5" | godwit exec --node n2 sh; exit'
 says "here it can have them" 0 "x" g bash -c 'godwit exec --node n2 --or-local cat <(echo x)'
 is "a reader that goes ends the command as it would here" "y 141" "$(g bash -c 'godwit exec --node n2 yes | head -n 1; echo ${PIPESTATUS[0]}' | tr '\n' ' ' | sed 's/ $//')"
 size=$((64 << 20))
@@ -235,7 +237,7 @@ echo "# refusals"
 says "no such node" 125 "no node named n9 is known" g godwit exec --node n9 true
 says "two ways to say where" 125 "exclude each other" g godwit exec --node n2 --best true
 mkdir "$work/shared/gone"
-says "a directory that has gone" 125 "has no name any more" g sh -c "cd $work/shared/gone && rmdir $work/shared/gone && godwit exec --node n2 true"
+says "a directory that has gone" 125 "has no name any more" g sh -c "cd $work/shared/gone && rmdir $work/shared/gone && godwit exec --node n2 ls"
 on n1 mkdir -m 777 /run/only-here /run/both && on n2 mkdir -m 777 /run/both
 says "a directory that is not there" 125 "n2: the directory /run/only-here cannot be entered there: No such file" g sh -c 'cd /run/only-here && godwit exec --node n2 ls'
 has "and what helps" "--dir DIR" "$(cat "$work/said")"
@@ -247,15 +249,16 @@ says "nor where it has no place" 125 "n2: /run/only-here has no place there: No 
 says "another directory of that name" 125 "n2: /run/both is another directory there" g sh -c 'cd /run/both && godwit exec --node n2 ls'
 says "it runs here if that is wanted" 0 "n1" g sh -c 'cd /run/both && godwit exec --node n2 --or-local sed n /proc/sys/kernel/hostname'
 has "which is said" "the command runs here" "$(cat "$work/said")"
-g sh -c 'for i in 1 2 3 4 5 6 7 8; do timeout 60 sh -c "while :; do :; done" & done; wait' &
+g sh -c 'for i in 1 2 3 4 5 6 7 8; do timeout 60 sh -c "while :; do :; done" & echo $!; done >/run/games/crowd; wait' &
 crowd=$!
 wait_for "n2 is the better one" 30 g sh -c '[ "$(godwit exec uname -n)" = n2 ]'
 says "a command that needs it, where nobody has named a node" 0 "n1" g sh -c 'cd /run/only-here && godwit exec sed n /proc/sys/kernel/hostname'
 says "one that needs a pipe" 0 "x" g bash -c 'godwit exec cat <(echo x)'
 says "but not when nodes are named" 125 "n2: the directory /run/only-here" g sh -c 'cd /run/only-here && godwit exec --from n2 ls'
-on n1 pkill -f "while :; do :; done"
+on n1 sh -c 'xargs kill </run/games/crowd'
 wait $crowd 2>/dev/null
 is "a command that does not look at it" n2 "$(g sh -c 'cd /run/only-here && godwit exec --node n2 uname -n' 2>&1)"
+is "nor at one that was removed" n2 "$(g sh -c 'mkdir gone && cd gone && rmdir ../gone && godwit exec --node n2 uname -n' 2>&1)"
 is "the next command is where it belongs" "$work/shared" "$(x pwd)"
 says "unless an option names a file" 125 "another directory there" g sh -c 'cd /run/both && godwit exec --node n2 date -r file'
 on n2 touch /run/both/of-n2
@@ -267,7 +270,7 @@ echo "# rights"
 is "the same as here" "$(g grep ^Cap /proc/self/status)" "$(g godwit exec --node n2 grep ^Cap /proc/self/status)"
 is "no unit takes any from them" "" "$(grep -E '^(CapabilityBoundingSet|NoNewPrivileges|AmbientCapabilities)=' "$here/../../packaging/systemd/godwit-launcher.service.in")"
 mkdir -m 700 "$work/secret"
-says "a directory that the user may not enter" 125 "the working directory cannot be looked at: Permission denied" on n1 sh -c "cd $work/secret && setpriv --reuid 5 --regid 60 --clear-groups godwit exec --node n2 true"
+says "a directory that the user may not enter" 125 "the working directory cannot be looked at: Permission denied" on n1 sh -c "cd $work/secret && setpriv --reuid 5 --regid 60 --clear-groups godwit exec --node n2 ls"
 grep -v '^games:' /etc/passwd >"$work/passwd"
 on n2 mount --bind "$work/passwd" /etc/passwd
 says "a user who is not known there" 125 "n2: there is no user games" g env GODWIT_SOCKET="$(fresh 2)" godwit exec --node n2 true

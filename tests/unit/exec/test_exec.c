@@ -145,15 +145,31 @@ static void any_directory_will_do_if_the_user_says_so(void **state)
 
 static void some_commands_need_no_directory(void **state)
 {
-	static const char *const fit[][5] = {
-	    {"uname", "-n"},        {"/usr/bin/id"}, {"date", "+%F-%r"},       {"date", "--rfc-3339=ns"},
-	    {"date", "-u", "file"}, {"ps", "-F"},    {"cat", "/etc/hostname"}, {"tail", "-n", "5", "/x"},
-	    {"ls", "-l", "/tmp"},   {"df", "-h"}};
+	static const char *const fit[][5] = {{"uname", "-n"},
+					     {"/usr/bin/id"},
+					     {"date", "+%F-%r"},
+					     {"date", "--rfc-3339=ns"},
+					     {"date", "-u", "file"},
+					     {"ps", "-F"},
+					     {"cat", "/etc/hostname"},
+					     {"tail", "-n", "5", "/x"},
+					     {"ls", "-l", "/tmp"},
+					     {"df", "-h"},
+					     {"sort", "-u"},
+					     {"grep", "-c", "x", "/etc/passwd"},
+					     {"gzip"},
+					     {"python3", "--version"}};
 	static const char *const none_fit[][5] = {{"ls"},
 						  {"ls", "-l"},
 						  {"ls", "/tmp", "x"},
 						  {"cat", "x"},
 						  {"tail", "-n", "5", "x"},
+						  {"cat", "5"},
+						  {"sort", "-ox"},
+						  {"grep", "x", "y"},
+						  {"grep", "-r", "x"},
+						  {"grep", "-ex", "y"},
+						  {"./x", "--version"},
 						  {"./uname"},
 						  {"/home/x/uname"},
 						  {"uname "},
