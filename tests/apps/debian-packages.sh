@@ -25,7 +25,8 @@ for program in fakeroot dpkg-source dpkg-checkbuilddeps dh make; do
 done
 
 mkdir "$work/build" "$work/bin" && chmod 777 "$work/build"
-printf '#!/bin/sh\nexec godwit make --tool %s "$@"\n' "$(command -v make)" >"$work/bin/make"
+# -j1 unless its caller says otherwise, as make has it: the two builds of neon27 have their test servers at the same port
+printf '#!/bin/sh\nexec godwit make --tool %s -j1 "$@"\n' "$(command -v make)" >"$work/bin/make"
 chmod 755 "$work/bin/make"
 up 3
 expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
@@ -61,6 +62,7 @@ for name in $names; do
 	done
 	what=$(sed -n "s/^$name|.*|//p" <<<"$table")
 	has "$name: tests or documentation have run" "yes" "$(grep -q -e "$what" "$work/godwit.log" && echo yes)"
+	has "$name: make has installed it" "yes" "$(grep -q -E 'make .*install' "$work/godwit.log" && echo yes)"
 	grep '^  n[23]' "$work/godwit.log" >>"$work/elsewhere"
 	rm -rf "${work:?}/$name"
 done
