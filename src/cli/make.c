@@ -247,12 +247,11 @@ static bool matches(const struct build *b, const char *option, const char *comma
 
 static bool stays(struct build *b, const struct make_note *m)
 {
-	if (m->here || matches(b, "--local", m->text))
+	if (matches(b, "--local", m->text))
 		return true;
-	if (!m->stays || matches(b, "--remote", m->text))
-		return false;
-	if (*m->why)
-		make_stays_add(&b->stays, m->why, m->what);
+	if (m->stays == MAKE_LEAVES || (m->stays == MAKE_STAYS && matches(b, "--remote", m->text)))
+		return m->here;
+	make_stays_add(&b->stays, m);
 	return true;
 }
 
@@ -278,8 +277,7 @@ static void begun_here(struct build *b, const struct make_note *m)
 	if (!j)
 		return;
 	(void)snprintf(j->command, sizeof(j->command), "%s", m->text);
-	if (*m->why)
-		make_stays_add(&b->stays, m->why, m->what);
+	make_stays_add(&b->stays, m);
 	j->node = 0;
 	j->begin_ns = clock_mono_ns();
 	j->state = JOB_RUNNING;
@@ -309,8 +307,7 @@ static void job_event(void *arg, int fd, uint32_t events)
 	} else if (r == 1 && m.kind == MAKE_HERE && j->state == JOB_NEW) {
 		begun_here(b, &m);
 	} else if (r == 1 && m.kind == MAKE_SHARED) {
-		memcpy(b->nodes.list[j->node].shared, m.shared, sizeof(m.shared));
-		b->nodes.list[j->node].far = m.far;
+		b->nodes.list[j->node].known = m.known;
 	} else if (r == 1 && m.kind == MAKE_FAILED) {
 		failed(j, &m);
 	} else if (r == 1 && m.kind == MAKE_BUSY && j->state == JOB_RUNNING) {
@@ -345,8 +342,7 @@ static void schedule(struct build *b)
 		j->state = JOB_RUNNING;
 		make_nodes_begin(&b->nodes, i, now);
 		(void)snprintf(m.node, sizeof(m.node), "%s", i ? b->nodes.list[i].name : "");
-		(void)snprintf(m.shared, sizeof(m.shared), "%s", b->nodes.list[i].shared);
-		m.far = b->nodes.list[i].far;
+		m.known = b->nodes.list[i].known;
 		(void)snprintf(m.text, sizeof(m.text), "%s", b->control);
 		if (make_send(j->fd, &m) < 0)
 			j->gone = true;

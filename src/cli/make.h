@@ -11,6 +11,7 @@
 #include <jansson.h>
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "exec/make.h"
 
 #define MAKE_LOOK_NS (2 * NSEC_PER_SEC) /* between two looks at the nodes */
 #define MAKE_NODES_MAX 1024
@@ -35,8 +36,7 @@ struct make_node {
 	uint64_t busy_ns; /* until when that is believed */
 	unsigned failures;
 	uint64_t until_ns; /* it is left alone */
-	char shared[512]; /* the highest directory that it is known to share; see recipe_shared.c */
-	bool far; /* it does not, but uses it over the network */
+	struct make_known known;
 	/* for the summary */
 	unsigned done, refused;
 	uint64_t wall_ns;
@@ -105,14 +105,14 @@ bool make_jobs_set(struct make_jobs *j, unsigned n);
 #define MAKE_STAYS_MAX 64
 
 struct make_stays {
-	unsigned n, all;
+	unsigned n, movable; /* so many would leave by --remote */
 	struct {
 		char why[64], what[48];
 		unsigned count;
 	} list[MAKE_STAYS_MAX];
 };
 
-void make_stays_add(struct make_stays *s, const char *why, const char *what);
+void make_stays_add(struct make_stays *s, const struct make_note *m);
 void make_stays_tell(const struct make_stays *s, FILE *f);
 
 /* make_report.c */

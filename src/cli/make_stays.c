@@ -6,11 +6,14 @@
 
 #define PROGRAMS 5 /* that are named for each reason */
 
-void make_stays_add(struct make_stays *s, const char *why, const char *what)
+void make_stays_add(struct make_stays *s, const struct make_note *m)
 {
+	const char *why = m->why, *what = m->what;
 	unsigned i;
 
-	s->all++;
+	if (!*why)
+		return;
+	s->movable += m->stays != MAKE_STAYS_ALWAYS;
 	for (i = 0; i < s->n && (strcmp(s->list[i].why, why) != 0 || strcmp(s->list[i].what, what) != 0); i++)
 		;
 	if (i == MAKE_STAYS_MAX)
@@ -57,6 +60,6 @@ void make_stays_tell(const struct make_stays *s, FILE *f)
 		}
 		(void)fprintf(f, "%s\n", named > PROGRAMS ? " ..." : "");
 	}
-	if (s->n)
-		(void)fprintf(f, "godwit make: %u recipes might go elsewhere by --remote PATTERN\n", s->all);
+	if (s->movable)
+		(void)fprintf(f, "godwit make: %u recipes might go elsewhere by --remote PATTERN\n", s->movable);
 }

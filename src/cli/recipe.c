@@ -25,6 +25,7 @@
 #include "exec/exec.h"
 #include "exec/fresh.h"
 #include "exec/make.h"
+#include "exec/make_pid.h"
 #include "exec/place.h"
 #include "out.h"
 #include "recipe.h"
@@ -75,7 +76,7 @@ static void tell(struct recipe *r, enum make_kind kind, int status, const struct
  * node. */
 static void wait_for_place(struct recipe *r, bool here)
 {
-	struct make_note m = {.kind = MAKE_BEGIN, .here = here, .stays = r->rule.why != NULL};
+	struct make_note m = {.kind = MAKE_BEGIN, .here = here, .stays = r->stays};
 
 	make_describe(r->argv, m.text, sizeof(m.text));
 	if (r->rule.why)
@@ -85,8 +86,7 @@ static void wait_for_place(struct recipe *r, bool here)
 		run_here(r);
 	(void)snprintf(r->node, sizeof(r->node), "%s", m.node);
 	(void)snprintf(r->at, sizeof(r->at), "%s", m.text);
-	(void)snprintf(r->shared, sizeof(r->shared), "%s", m.shared);
-	r->far = m.far;
+	r->known = m.known;
 	r->most = m.most;
 }
 
@@ -125,6 +125,30 @@ static void disown_output(const struct recipe *r, const char *why, size_t said, 
 			      why);
 }
 
+/* The named pipe of the jobserver is this node's. A make there would warn of it, and one before 4.4 would end at once;
+ * gcc -flto starts one. The environment without it, in one block; NULL: out of memory. */
+static char **without_jobserver(void)
+{
+	size_t n = 0, bytes = 0;
+	char **env, *text, *word, *end;
+
+	while (environ[n])
+		bytes += strlen(environ[n++]) + 1;
+	env = calloc(1, (n + 1) * sizeof(*env) + bytes);
+	text = env ? (char *)(env + n + 1) : NULL;
+	for (size_t i = 0; env && i < n; i++) {
+		env[i] = text;
+		text = stpcpy(text, environ[i]) + 1;
+		if (strncmp(env[i], "MAKEFLAGS=", 10) != 0 && strncmp(env[i], "MFLAGS=", 7) != 0)
+			continue;
+		while ((word = strstr(env[i], " --jobserver-auth=fifo:"))) {
+			end = word + 1 + strcspn(word + 1, " ");
+			(void)memmove(word, end, strlen(end) + 1);
+		}
+	}
+	return env;
+}
+
 /* Files that come over the network have limits of their own (docs/files.md), so only what ends a build counts. */
 static bool failed_far(int status)
 {
@@ -137,10 +161,11 @@ static bool failed_far(int status)
 static int run_there(struct recipe *r, bool *here)
 {
 	static struct exec_tail said;
+	_cleanup_free_ char **env = without_jobserver();
 	struct exec_session s = {.at = r->at,
 				 .node = r->node,
 				 .argv = r->argv,
-				 .env = environ,
+				 .env = env ? env : environ,
 				 .sync = r->sync,
 				 .most = r->most,
 				 .tail = &said};
@@ -165,20 +190,20 @@ static int run_there(struct recipe *r, bool *here)
 		tell(r, MAKE_FAILED, 0, NULL, why);
 		return -1;
 	}
-	s.far = r->far ? r->shared : NULL;
-	if (r->far)
+	s.far = r->known.far ? r->known.shared : NULL;
+	if (r->known.far)
 		recipe_hold(&held);
 	result = exec_attempt(&s, &e);
-	if (r->far) {
+	if (r->known.far) {
 		again = result != EXEC_DONE || failed_far(s.status);
 		recipe_let_go(&held, !again);
 		said.n = 0;
 	}
 	switch (result) {
 	case EXEC_DONE:
-		if (r->far ? again : s.status && recipe_failed_there(r, s.status, said.text, why, sizeof(why))) {
+		if (r->known.far ? again : s.status && recipe_failed_there(r, s.status, said.text, why, sizeof(why))) {
 			disown_output(r, why, said.n, ends);
-			tell(r, MAKE_FAILED, s.status, &s.usage, r->far ? "" : why);
+			tell(r, MAKE_FAILED, s.status, &s.usage, r->known.far ? "" : why);
 			*here = true;
 			return -1;
 		}
@@ -221,16 +246,6 @@ static bool is_named_so(const struct recipe *r)
 	       (!strchr(r->argv[0], '/') && !strcmp(slash ? slash + 1 : r->file, r->argv[0]));
 }
 
-/* Names that a script makes of its process id are unique only among those of one node, also with --remote. */
-static bool uses_pid(const struct recipe *r)
-{
-	bool found = false;
-
-	for (char **w = r->argv; r->rule.why && *w; w++)
-		found |= strstr(*w, "$$") != NULL;
-	return found;
-}
-
 int verb_recipe(struct cli *cx)
 {
 	struct recipe r = {.fd = make_connect(cx->argv[0]),
@@ -243,7 +258,8 @@ int verb_recipe(struct cli *cx)
 	if (r.fd == 0 || r.fd == 1 || r.fd == 2) /* make has closed one: nothing of ours is to be in its place */
 		run_here(&r);
 	make_rule(&r.rule, r.file, r.argv, environ);
-	here |= uses_pid(&r);
+	if (r.rule.why) /* what the rule lets go makes no names of its process id */
+		r.stays = make_uses_pid(&r.rule, r.argv) ? MAKE_STAYS_ALWAYS : MAKE_STAYS;
 	/* make's end is this command's, if it does not run here */
 	(void)prctl(PR_SET_PDEATHSIG, SIGTERM);
 	do {

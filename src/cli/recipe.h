@@ -20,16 +20,16 @@ struct recipe {
 	char node[68], at[MAKE_TEXT_MAX];
 	uint32_t most; /* see EXEC_START */
 	struct make_rule rule;
-	char shared[512]; /* the highest directory that the node is known to share */
-	bool far; /* it does not, but uses it over the network: exec/far.h */
+	enum make_stay stays;
+	struct make_known known; /* of the node */
 	int failed; /* attempts on other nodes */
 	char why[MAKE_TEXT_MAX]; /* the last of them, for who compiles here then */
 	bool no_stdin;
 	bool sync; /* godwit make --sync */
 };
 
-/* recipe_shared.c: has the node all files of the recipe, and its compiler? Then r->shared and r->far say how. why: what
- * it has not. */
+/* recipe_shared.c: has the node all files of the recipe, and its compilers? Then r->known says how. why: what it has
+ * not. */
 bool recipe_is_shared(struct recipe *r, char *why, size_t cap);
 
 /* recipe_held.c: from now on, what is written to descriptors 1 and 2 waits; then it is said, or forgotten. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Does a node share the directory that has all files of a recipe, and has it the same compiler? The working directory
+ * Does a node share the directory that has all files of a recipe, and has it the same compilers? The working directory
  * is compared with each command; what lies beside it is not. If it does not share it, can it use that of this node over
  * the network (exec/far.h)? Promise: the rule is that of the working directory; compilers are compared by their
  * content. Must not: ask for each recipe.
@@ -87,45 +87,61 @@ static void sum_of(const char *path, char *text, size_t cap)
 		(void)pclose(f);
 }
 
-/* From now on this and the next recipes know it. */
-static void tell_shared(struct recipe *r, const char *dir, bool far)
+/* From now on the next recipes know it, too. */
+static void tell_known(const struct recipe *r)
 {
-	struct make_note m = {.kind = MAKE_SHARED, .far = far};
+	(void)!make_send(r->fd, &(struct make_note){.kind = MAKE_SHARED, .known = r->known});
+}
 
-	r->far = far;
-	if (snprintf(r->shared, sizeof(r->shared), "%s", dir) >= (int)sizeof(r->shared))
-		return;
-	memcpy(m.shared, r->shared, sizeof(m.shared));
-	(void)!make_send(r->fd, &m);
+static bool has_directory(struct recipe *r, char *why, size_t cap)
+{
+	char dir[PATH_MAX], far[PATH_MAX], reason[300] = "its name is too long";
+	struct make_known *k = &r->known;
+
+	if (is_under(r->rule.top, k->shared))
+		return true;
+	(void)snprintf(dir, sizeof(dir), "%s", r->rule.top);
+	k->far = !is_same_there(r, dir, NULL, "", "", NULL, 0);
+	if (!k->far) {
+		climb(r, dir);
+	} else if (far_top(dir, far) < 0 || strlen(far) >= sizeof(k->shared) ||
+		   !is_same_there(r, dir, far, "", "", reason, sizeof(reason))) {
+		(void)snprintf(why, cap, "%.200s is not the same directory there, and cannot be used from here: %s",
+			       dir, reason);
+		return false;
+	}
+	if (snprintf(k->shared, sizeof(k->shared), "%s", k->far ? far : dir) < (int)sizeof(k->shared))
+		tell_known(r);
+	else
+		k->shared[0] = '\0';
+	return true;
+}
+
+static bool has_program(struct recipe *r, const char *program, char *why, size_t cap)
+{
+	char sum[64], reason[300] = "";
+
+	if (make_programs_have(r->known.programs, program))
+		return true;
+	sum_of(program, sum, sizeof(sum));
+	if (!is_same_there(r, r->rule.top, r->known.far ? r->known.shared : NULL, program, sum, reason,
+			   sizeof(reason))) {
+		(void)snprintf(why, cap, *reason ? "%.300s" : "%.300s is another one there",
+			       *reason ? reason : program);
+		return false;
+	}
+	if (make_programs_add(r->known.programs, program))
+		tell_known(r);
+	return true;
 }
 
 bool recipe_is_shared(struct recipe *r, char *why, size_t cap)
 {
-	char dir[PATH_MAX], far[PATH_MAX], sum[64], reason[300] = "its name is too long";
-	const char *program = r->rule.program;
+	char list[MAKE_PROGRAMS], *rest = list;
+	bool has = !*r->rule.top || has_directory(r, why, cap);
 
-	if (!*r->rule.top || is_under(r->rule.top, r->shared))
-		return true;
-	(void)snprintf(dir, sizeof(dir), "%s", r->rule.top);
-	sum_of(program, sum, sizeof(sum));
-	if (is_same_there(r, dir, NULL, program, sum, NULL, 0)) {
-		climb(r, dir);
-		tell_shared(r, dir, false);
-		return true;
-	}
-	if (is_same_there(r, dir, NULL, "", "", NULL, 0)) {
-		(void)snprintf(why, cap, "%.300s is another one there", program);
-		return false;
-	}
-	if (far_top(dir, far) == 0 && strlen(far) < sizeof(r->shared) &&
-	    is_same_there(r, dir, far, program, sum, reason, sizeof(reason))) {
-		tell_shared(r, far, true);
-		return true;
-	}
-	if (*reason)
-		(void)snprintf(why, cap, "%.200s is not the same directory there, and cannot be used from here: %s",
-			       dir, reason);
-	else
-		(void)snprintf(why, cap, "%.300s is another one there", program);
-	return false;
+	(void)memcpy(list, r->rule.programs, sizeof(list));
+	while (has && *rest)
+		has = has_program(r, strsep(&rest, "\n"), why, cap);
+	return has;
 }

@@ -19,29 +19,42 @@
 
 enum make_kind {
 	MAKE_BEGIN, /* here, stays, why, what; text: the command, for people and patterns */
-	MAKE_GO, /* node, "" for this one; text: the daemon's control socket; shared */
+	MAKE_GO, /* node, "" for this one; text: the daemon's control socket; known */
 	MAKE_FAILED, /* the node had reasons of its own, told in text; "" : the recipe itself was at fault */
 	MAKE_BUSY, /* not begun: the node has more to do than GO allowed, which is in running */
 	MAKE_HERE, /* make has started it here itself, by the rule: pid, why, what, text; others may follow */
-	MAKE_SHARED, /* the node has the directory `shared`, and it is the same, or it is far */
+	MAKE_SHARED, /* known: more than GO has said */
 	MAKE_END, /* status */
 };
 
+enum make_stay {
+	MAKE_LEAVES,
+	MAKE_STAYS, /* by the rule (make_rule.h), which --remote overrules */
+	MAKE_STAYS_ALWAYS,
+};
+
 #define MAKE_TEXT_MAX 2048
+#define MAKE_PROGRAMS 512 /* bytes of a list of programs: make_rule.h */
+
+/* What recipes have found out about a node: cli/recipe_shared.c. */
+struct make_known {
+	char shared[512]; /* the highest directory that it shares, or "" */
+	uint32_t far; /* it does not share that, but uses it over the network: far.h */
+	char programs[MAKE_PROGRAMS]; /* that are the same there */
+};
 
 struct make_note {
 	uint32_t kind;
 	int32_t pid;
 	int32_t status; /* of wait(2) */
 	uint32_t here; /* BEGIN: on no other node, whatever the user says */
-	uint32_t stays; /* BEGIN: by the rule (make_rule.h), which --remote overrules */
+	uint32_t stays; /* BEGIN: enum make_stay */
 	uint32_t most; /* GO: only if fewer tasks want a CPU there; 0: in any case */
 	uint32_t running; /* BUSY */
 	uint64_t cpu_us; /* END, FAILED: what it has used on the other node */
 	char node[68];
 	char why[64], what[48]; /* BEGIN, with stays; "": that is no news */
-	char shared[512]; /* GO: the highest directory that the node is known to share, or "" */
-	uint32_t far; /* with shared: the node does not, but uses it over the network: far.h */
+	struct make_known known; /* GO, SHARED */
 	char text[MAKE_TEXT_MAX]; /* with its NUL */
 };
 

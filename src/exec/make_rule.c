@@ -337,7 +337,8 @@ static const char *script_of(char *const *argv)
 static bool environment(struct make_look *l, char *const *env)
 {
 	static const char *const hooks[] = {
-	    "LD_PRELOAD=", "FAKEROOTKEY=", "BASH_ENV=", "LD_AUDIT=", "DEPENDENCIES_OUTPUT=", "SUNPRO_DEPENDENCIES="};
+	    "LD_PRELOAD=",          "FAKEROOTKEY=",         "BASH_ENV=",         "LD_AUDIT=",
+	    "DEPENDENCIES_OUTPUT=", "SUNPRO_DEPENDENCIES=", "CXX_MODULE_MAPPER="};
 	static const char *const dirs[] = {
 	    "CPATH=",        "C_INCLUDE_PATH=", "CPLUS_INCLUDE_PATH=", "OBJC_INCLUDE_PATH=",
 	    "LIBRARY_PATH=", "COMPILER_PATH=",  "GCC_EXEC_PREFIX=",    "LD_LIBRARY_PATH="};
@@ -375,7 +376,7 @@ void make_rule(struct make_rule *ret, const char *file, char *const *argv, char 
 	bool ok;
 
 	ret->why = NULL;
-	ret->what[0] = ret->program[0] = '\0';
+	ret->what[0] = ret->programs[0] = '\0';
 	if (!getcwd(l.dir, sizeof(l.dir)) || l.dir[0] != '/' || stat(".", &st) < 0) {
 		(void)make_here(&l, "has no directory", argv[0]);
 		return;

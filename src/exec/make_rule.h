@@ -11,13 +11,18 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <sys/types.h>
+#include "make.h"
 
 struct make_rule {
 	const char *why; /* it is to run here; NULL: it may leave; "": it is too short for that, which is no news */
 	char what[48]; /* the program or word that decides */
 	char top[PATH_MAX]; /* the directory that holds all its files */
-	char program[PATH_MAX]; /* the first compiler or the like, which has to be the same on the node */
+	char programs[MAKE_PROGRAMS]; /* its compilers and the like, which have to be the same on the node */
 };
+
+/* Such a list has a newline behind each path. make_programs_add() is false when the path does not fit. */
+bool make_programs_have(const char *list, const char *path);
+bool make_programs_add(char list[MAKE_PROGRAMS], const char *path);
 
 /* file and argv as for execve(2); env is that of the command. */
 void make_rule(struct make_rule *ret, const char *file, char *const *argv, char *const *env);

@@ -47,7 +47,7 @@ static const struct {
 };
 
 /* What becomes of an option's value, which follows it, or is its rest: a file that is 'w'ritten or 'r'ead, or 't'ext.
- * '!': with it the recipe runs here. */
+ * 'l': it is a word for the linker. '!': with it the recipe runs here. */
 struct option {
 	const char *name;
 	char value;
@@ -55,11 +55,13 @@ struct option {
 
 static const struct option of_compilers[] = {
     {"-o", 'w'},
+    {"--output", 'w'},
     {"-MF", 'w'},
     {"-MJ", 'w'},
+    {"-J", 'w'},
     {"-aux-info", 'w'},
     {"-dumpdir", 'w'},
-    {"-dumpbase", 't'},
+    {"-dumpbase", 'w'},
     {"-I", 'r'},
     {"-isystem", 'r'},
     {"-iquote", 'r'},
@@ -76,7 +78,7 @@ static const struct option of_compilers[] = {
     {"-MT", 't'},
     {"-MQ", 't'},
     {"-x", 't'},
-    {"-l", 't'},
+    {"-l", 'w'}, /* of nasm: a listing */
     {"-u", 't'},
     {"-z", 't'},
     {"--param", 't'},
@@ -95,10 +97,11 @@ static const struct option of_compilers[] = {
     {"-mcpu=native", '!'},
     {"-mtune=native", '!'},
     {"-flto=jobserver", '!'},
+    {"-fmodule-mapper", '!'},
     {"-dlopen", 'w'},
     {"-dlpreopen", 'w'},
     {"-frandom-seed=", 't'},
-    {"-Xlinker", '\0'},
+    {"-Xlinker", 'l'},
     {"-ffile-prefix-map=", 't'},
     {"-fdebug-prefix-map=", 't'},
     {"-fmacro-prefix-map=", 't'},
@@ -113,6 +116,8 @@ static const struct option of_compilers[] = {
 
 static const struct option of_linkers[] = {
     {"-o", 'w'},
+    {"--output", 'w'},
+    {"--out-implib", 'w'},
     {"-Map", 'w'},
     {"--Map", 'w'},
     {"-rpath-link", 'r'},
@@ -181,7 +186,7 @@ static bool is_system(const char *path)
 	return false;
 }
 
-/* What there is of the path, without links, and what of it there is not yet. */
+/* What there is of the path, without links. false also for a link to what is not there yet: that may be anywhere. */
 static bool resolve(const struct make_look *l, const char *path, char real[PATH_MAX], struct stat *st)
 {
 	char full[PATH_MAX], *slash;
@@ -191,7 +196,8 @@ static bool resolve(const struct make_look *l, const char *path, char real[PATH_
 		return false;
 	while (!realpath(full, real)) {
 		slash = strrchr(full, '/');
-		if ((errno != ENOENT && errno != ENOTDIR) || !slash || slash == full || !strcmp(slash, "/.."))
+		if ((errno != ENOENT && errno != ENOTDIR) || !slash || slash == full || !strcmp(slash, "/..") ||
+		    lstat(full, st) == 0)
 			return false;
 		*slash = '\0';
 	}
@@ -218,6 +224,9 @@ bool make_tool_path(struct make_look *l, const char *path, bool written)
 
 	if (!strcmp(path, "/dev/null"))
 		return true;
+	/* /dev/fd/3 and /dev/stdout may lead to a shared file, but only for this process. */
+	if (is_under(path, "/dev/fd") || !strncmp(path, "/dev/std", 8) || is_under(path, "/proc"))
+		return make_here(l, "needs a descriptor of make, or this machine's /proc", path);
 	if (!resolve(l, path, real, &st))
 		return make_here(l, OUTSIDE, path);
 	if (!is_under(real, l->rule->top) && is_system(real))
@@ -226,6 +235,29 @@ bool make_tool_path(struct make_look *l, const char *path, bool written)
 		return make_here(l, OUTSIDE, path);
 	widen(l->rule->top, real, S_ISDIR(st.st_mode));
 	return l->rule->top[1] || make_here(l, OUTSIDE, path); /* all of "/" is shared by none */
+}
+
+/* A word of a compiler or linker that is no option. It may be the value of an option that the tables do not have, so it
+ * counts as written unless it is named like a source, an object or a library. */
+static bool operand(struct make_look *l, const char *word)
+{
+	static const char *const ends[] = {".a", ".o", ".so", ".la", ".lo", ".c", ".cc", ".cpp", ".cxx", ".s", ".S"};
+	const char *dot = strrchr(word, '.');
+	bool read = strstr(word, ".so.") != NULL;
+
+	if (*word == '@')
+		return make_here(l, "has its words in a file", word);
+	for (size_t i = 0; dot && i < ARRAY_SIZE(ends); i++)
+		read |= !strcmp(dot, ends[i]);
+	return make_tool_path(l, word, !read);
+}
+
+/* What may be NAME=FILE, also behind an option's own '='. */
+static bool named_file(struct make_look *l, const char *word)
+{
+	const char *file = strrchr(word, '=');
+
+	return !file || !strchr(file, '/') || make_tool_path(l, file + 1, true);
 }
 
 bool make_tool_piece(struct make_look *l, const char *text)
@@ -264,18 +296,51 @@ static enum make_tool_kind kind_of(const char *name)
 	return TOOL_NONE;
 }
 
-/* The file that a shell would execute. */
-static bool find_program(const struct make_look *l, const char *word, char path[PATH_MAX])
+static bool is_ccache(const char *real)
 {
+	return is_system(real) && !strcmp(base_of(real), "ccache");
+}
+
+bool make_programs_have(const char *list, const char *path)
+{
+	size_t n = strlen(path);
+
+	for (; *list; list += strcspn(list, "\n") + 1)
+		if (!strncmp(list, path, n) && list[n] == '\n')
+			return true;
+	return false;
+}
+
+bool make_programs_add(char list[MAKE_PROGRAMS], const char *path)
+{
+	size_t n = strlen(list);
+
+	if (make_programs_have(list, path))
+		return true;
+	if (strchr(path, '\n') || n + strlen(path) + 2 > MAKE_PROGRAMS)
+		return false;
+	(void)snprintf(list + n, MAKE_PROGRAMS - n, "%s\n", path);
+	return true;
+}
+
+/* The file that a shell would execute, without links. ccache under a compiler's name executes the next one in PATH. */
+static bool find_program(const struct make_look *l, const char *word, char real[PATH_MAX])
+{
+	char path[PATH_MAX];
 	size_t n;
 
-	if (strchr(word, '/'))
-		return snprintf(path, PATH_MAX, "%s%s%s", *word == '/' ? "" : l->dir, *word == '/' ? "" : "/", word) <
-		       PATH_MAX;
+	if (strchr(word, '/')) {
+		if (snprintf(path, PATH_MAX, "%s/%s", *word == '/' ? "" : l->dir, word) >= PATH_MAX ||
+		    !realpath(path, real))
+			return false;
+		if (!is_ccache(real))
+			return true;
+	}
 	for (const char *p = l->path; p && *p; p += n + (p[n] == ':')) {
 		n = strcspn(p, ":");
-		if (*p == '/' && snprintf(path, PATH_MAX, "%.*s/%s", (int)n, p, word) < PATH_MAX &&
-		    access(path, X_OK) == 0)
+		if (snprintf(path, PATH_MAX, "%s/%.*s/%s", *p == '/' ? "" : l->dir, (int)n, p, base_of(word)) <
+			PATH_MAX &&
+		    access(path, X_OK) == 0 && realpath(path, real) && !is_ccache(real))
 			return true;
 	}
 	return false;
@@ -284,16 +349,13 @@ static bool find_program(const struct make_look *l, const char *word, char path[
 /* A compiler by name may be anybody's script: so it has to be one of the system, and no script. */
 static bool is_true_program(struct make_look *l, const char *word)
 {
-	char path[PATH_MAX], real[PATH_MAX], head[4] = "";
+	char real[PATH_MAX], head[4] = "";
 	_cleanup_close_ int fd = -1;
 
-	if (!find_program(l, word, path) || !realpath(path, real) || !is_system(real) ||
-	    (!kind_of(base_of(real)) && strcmp(base_of(real), "ccache") != 0) ||
+	if (!find_program(l, word, real) || !is_system(real) || !kind_of(base_of(real)) ||
 	    (fd = open(real, O_RDONLY | O_CLOEXEC)) < 0 || read(fd, head, sizeof(head)) != sizeof(head) ||
-	    memcmp(head, "\177ELF", sizeof(head)) != 0)
+	    memcmp(head, "\177ELF", sizeof(head)) != 0 || !make_programs_add(l->rule->programs, real))
 		return make_here(l, UNKNOWN, word);
-	if (!*l->rule->program)
-		(void)strcpy(l->rule->program, real);
 	return true;
 }
 
@@ -352,7 +414,18 @@ static bool option(struct make_look *l, const struct option *table, size_t n, co
 	}
 	rest = strchr(word, '=');
 	rest = rest ? rest + 1 : strchr(word, '/');
-	return !rest || !strchr(rest, '/') || make_tool_path(l, rest, true);
+	return !rest || !strchr(rest, '/') || (make_tool_path(l, rest, true) && named_file(l, rest));
+}
+
+/* One word for a program with these options. *next: what it is by the option before it, then what the next one is. */
+static bool word_by(struct make_look *l, const struct option *table, size_t n, const char *word, char *next)
+{
+	char value = *next;
+
+	*next = '\0';
+	if (value)
+		return use(l, value, word);
+	return *word == '-' ? option(l, table, n, word, next) : operand(l, word);
 }
 
 /* -Wl,-Map,x.map and the like: words for another program, with commas between. */
@@ -374,11 +447,7 @@ static bool passed_on(struct make_look *l, const char *word)
 		memcpy(part, word, len);
 		part[len] = '\0';
 		word += len;
-		value = *next;
-		*next = '\0';
-		if (value          ? !use(l, value, part)
-		    : *part == '-' ? !option(l, table, n, part, next)
-				   : !make_tool_path(l, part, false))
+		if (!word_by(l, table, n, part, next))
 			return false;
 	}
 	return true;
@@ -386,21 +455,16 @@ static bool passed_on(struct make_look *l, const char *word)
 
 static bool compiler_word(struct make_look *l, const char *word)
 {
-	char value = l->tool.value;
+	struct make_tool *t = &l->tool;
 
-	l->tool.value = '\0';
-	if (value)
-		return use(l, value, word);
-	if (*word == '@')
-		return make_here(l, "has its words in a file", word);
-	if (*word != '-')
-		return make_tool_path(l, word, false);
-	if (!word[1]) /* standard input */
-		return true;
-	if (word[1] == 'W' && word[2] && strchr("alp", word[2]) && word[3] == ',')
+	if (t->value == 'l') {
+		t->value = '\0';
+		return word_by(l, of_linkers, ARRAY_SIZE(of_linkers), word, &t->link_value);
+	}
+	if (!t->value && !strncmp(word, "-W", 2) && word[2] && strchr("alp", word[2]) && word[3] == ',')
 		return passed_on(l, word);
-	return l->tool.kind == TOOL_LINKER ? option(l, of_linkers, ARRAY_SIZE(of_linkers), word, &l->tool.value)
-					   : option(l, of_compilers, ARRAY_SIZE(of_compilers), word, &l->tool.value);
+	return t->kind == TOOL_LINKER ? word_by(l, of_linkers, ARRAY_SIZE(of_linkers), word, &t->value)
+				      : word_by(l, of_compilers, ARRAY_SIZE(of_compilers), word, &t->value);
 }
 
 /* ---- the words of a command -------------------------------------------------------------------------------------- */
@@ -409,6 +473,15 @@ static bool text_word(struct make_look *l, const char *word)
 {
 	/* What tells of the machine, or of what was done elsewhere, is not printed by those. */
 	return !l->sub || make_tool_piece(l, word);
+}
+
+static bool files_word(struct make_look *l, const char *word)
+{
+	/* An option with its value in it may name a directory: cp -t/usr/bin, --target-directory=/usr/bin. */
+	if (*word == '-' && (word[1] == '-' ? strchr(word, '=') != NULL : word[strcspn(word, "t")] && word[2]))
+		return make_here(l, UNKNOWN, word);
+	return *word == '-' || !strcmp(word, "]") || !strcmp(word, "!") || !strcmp(word, "=") || !*word ||
+	       make_tool_path(l, word, true);
 }
 
 static bool libtool_word(struct make_look *l, const char *word)
@@ -456,7 +529,8 @@ bool make_tool_word(struct make_look *l, const char *word)
 	case TOOL_OBJECTS:
 		if (*word == '@' || !strncmp(word, "--plugin", 8) || !strcmp(word, "-M"))
 			return make_here(l, "has its words in a file", word);
-		return *word == '-' ? option(l, NULL, 0, word, &l->tool.value) : make_tool_path(l, word, true);
+		return *word == '-' ? option(l, NULL, 0, word, &l->tool.value)
+				    : make_tool_path(l, word, true) && named_file(l, word);
 	case TOOL_LIBTOOL:
 		return libtool_word(l, word);
 	case TOOL_LAUNCHER:
@@ -464,8 +538,7 @@ bool make_tool_word(struct make_look *l, const char *word)
 	case TOOL_SHELL:
 		return shell_word(l, word);
 	case TOOL_FILES:
-		return *word == '-' || !strcmp(word, "]") || !strcmp(word, "!") || !strcmp(word, "=") || !*word ||
-		       make_tool_path(l, word, true);
+		return files_word(l, word);
 	case TOOL_TEXT:
 		return text_word(l, word);
 	case TOOL_SED:

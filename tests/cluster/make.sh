@@ -121,6 +121,10 @@ for node in n2 n3; do on $node mount --bind /bin/true "$(realpath "$(command -v 
 g godwit make -B f1.o f2.o f3.o f4.o </dev/null >"$work/out" 2>"$work/err" || bad "a build with other compilers: $(cat "$work/err")"
 has "not to where the compiler is another one" "is another one there" "$(cat "$work/err")"
 is "which has made nothing" "" "$(grep '^  n[23]' "$work/err")"
+printf 'all: first $(foreach i,1 2 3 4,f$i.o)\nfirst: a1 a2 a3 a4\na%%:\n\tar rc $@.a\nf%%.o: first\n\tgcc -c -x c /dev/null -o $@\n' >later.mk
+rm f?.o
+g godwit make --quiet -r -f later.mk </dev/null >"$work/out" 2>"$work/err"
+is "nor after other programs have gone there" "f1.o f2.o f3.o f4.o" "$(echo f?.o)"
 for node in n2 n3; do on $node umount "$(realpath "$(command -v gcc)")"; done
 
 echo "# what recipes mean stays"
@@ -160,6 +164,9 @@ preload:
 pids: $(foreach i,1 2 3 4 5 6,q$i)
 q%:
 	@: $$$$; uname -n
+by-script: $(foreach i,1 2 3 4 5 6,s$i)
+s%:
+	@sh ./wrap.sh
 END
 alike "the environment" env
 alike "bash with pipefail" pipe
@@ -176,6 +183,10 @@ alike "as many as go, with -k" -k many
 alike "-n runs nothing" -n many
 alike "what is loaded before the C library, as by fakeroot" preloads
 is "what uses its process id stays, even with --remote" "n1 6" "$(gm pids | sort | uniq -c | awk '{ print $2, $1 }')"
+echo ': tmp.$$; uname -n' >wrap.sh
+g godwit make --remote '*' by-script </dev/null >"$work/out" 2>"$work/err"
+is "or whose script does" n1 "$(sort -u "$work/out")"
+has "and it is told" "6 recipes ran only here, because each uses its process id: wrap.sh (6)" "$(cat "$work/err")"
 is "--local" n1 "$(gm --local 'nothing*' --local '*name -n' here)"
 is "--local=, and a tool by its path" n1 "$(gm '--local=una*' --tool "$(command -v make)" here)"
 # shellcheck disable=SC2016 # written as it stands
@@ -288,6 +299,9 @@ printf '#!/bin/sh\necho "$GNUMAKEFLAGS"\n' >tool/make
 chmod -R 777 tool
 is "is told to show its jobserver" "-s --jobserver-style=pipe" "$(g env GNUMAKEFLAGS=-s godwit make --quiet --tool "$PWD/tool/make" </dev/null)"
 is "of which recipes see nothing" 0 "$(gm -k 2>/dev/null)"
+printf 'rule r\n  command = echo $$(uname -n) $$MFLAGS >$out\nbuild a: r\nbuild b: r\nbuild c: r\n' >build.ninja
+g env MFLAGS='-j2 --jobserver-auth=fifo:/run/jobs -k' godwit make --quiet --remote '*' --tool ninja >/dev/null
+is "a make on another node is not sent to a named pipe of this one" "-j2 -k" "$(sed -n 's/^n[23] //p' a b c | sort -u)"
 # As ninja 1.13 does: it asks for the version, and starts its commands by posix_spawn().
 cat >tool/ninja.c <<'END'
 #include <spawn.h>
@@ -320,6 +334,7 @@ if command -v bindfs >/dev/null; then
 		on $node mount --bind "$work/boot-$node" /proc/sys/kernel/random/boot_id
 	done
 	# "held" has the only place of n1 until "a" was made elsewhere; make itself waits until it does, before it begins "a".
+	# By -sj4 make has a jobserver of its own: ours has no second token beside a recipe that stays.
 	cat >"$work/served/Makefile" <<'END'
 all: held b
 held:
@@ -338,7 +353,7 @@ END
 		for node in n1 n2 n3; do
 			on $node bindfs -o attr_timeout=600,entry_timeout=600,negative_timeout=0 "$work/served" "$work/nfs" 9>&-
 		done
-		g sh -c 'cd "$1" && shift && stat a b source >/dev/null && exec godwit make --quiet --remote "*" --local "*until*" "$@"' sh "$work/nfs" "$@" </dev/null \
+		g sh -c 'cd "$1" && shift && stat a b source >/dev/null && exec godwit make --quiet --remote "*" --local "*until*" "$@" -sj4' sh "$work/nfs" "$@" </dev/null \
 			>"$work/out" 2>"$work/err" || bad "the build fails: $(cat "$work/out" "$work/err")"
 		for node in n1 n2 n3; do on $node umount "$work/nfs"; done
 		cat "$work/served/b"

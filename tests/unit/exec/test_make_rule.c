@@ -24,6 +24,7 @@ static int set_up(void **state)
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(made); i++)
 		r = mkdir(made[i], 0700);
 	r = r == 0 ? symlink("/run", "outside") : r;
+	r = r == 0 ? symlink("/run/godwit-not-yet", "build/dangling") : r;
 	return r == 0 ? chdir("build") : r;
 }
 
@@ -32,6 +33,7 @@ static int tear_down(void **state)
 	int r = chdir(dir);
 
 	(void)unlink("outside");
+	(void)unlink("build/dangling");
 	for (size_t i = ARRAY_SIZE(made); i-- > 0;)
 		r = r == 0 ? rmdir(made[i]) : r;
 	return r == 0 ? rmdir(dir) : r;
@@ -87,6 +89,9 @@ static void test_leaves(void **state)
 	expect_leaves("set -e; echo '  CC  x.o'; trap 'rm -f x.o; trap - HUP; kill -s HUP $$' HUP; gcc -c -o x.o x.c; "
 		      "scripts/basic/fixdep .x.o.d x.o 'gcc -c' > .x.o.cmd; rm -f .x.o.d",
 		      "/build");
+	expect_leaves("gcc -o x x.o -Xlinker -rpath -Xlinker /run/lib /usr/lib/libz.so.1 /usr/lib/libz.a -x c -",
+		      "/build");
+	expect_leaves("gcc -c x.c && cp -t sub x.o && mkdir -p sub && rm -rf --one-file-system y", "/build");
 	expect_leaves("rm -f libx.a; ar cru libx.a x.o; ranlib libx.a", "/build");
 	(void)snprintf(in_build, sizeof(in_build), "cd %s/build/sub && /usr/bin/cc -MD -MF x.d -o x.o -c %s/src/x.c",
 		       dir, dir);
@@ -125,6 +130,35 @@ static void test_stays(void **state)
 	expect_stays("gcc -c x.c)", ")");
 }
 
+static void test_other_ways_out(void **state)
+{
+	expect_stays("gcc -c x.c && cp --target-directory=/run x.o", "run");
+	expect_stays("gcc -c x.c && mv -ft/run x.o", "run");
+	expect_stays("gcc -c x.c --output /usr/local/lib/x.o", "x.o");
+	expect_stays("gcc -E x.c >dangling", "dangling");
+	expect_stays("gcc x.c -Xlinker -Map -Xlinker /usr/local/x.map", "x.map");
+	expect_stays("gcc x.c -Xlinker -plugin -Xlinker x.so", "-plugin");
+	expect_stays("gcc x.c -Wl,--dependency-file,/usr/local/x.d", "x.d");
+	expect_stays("gcc x.c -Wl,@words", "@words");
+	expect_stays("gcc -c x.c -J /usr/local/include", "include");
+	expect_stays("gcc -c x.c -dumpbase /run/x", "x");
+	expect_stays("gcc -c x.c -fmodule-mapper=localhost:1", "-fmodule-mapper=localhost:1");
+	expect_stays("gcc -c x.c -MF /proc/self/cwd/x.d", "x.d");
+	expect_stays("objcopy --dump-section .text=/run/text x.o", "text");
+	expect_stays("objcopy --dump-section=.text=/run/text x.o", "text");
+}
+
+static void test_programs(void **state)
+{
+	char gcc[PATH_MAX], ar[PATH_MAX], want[2 * PATH_MAX + 2];
+	struct make_rule r;
+
+	assert_true(realpath("/usr/bin/gcc", gcc) && realpath("/usr/bin/ar", ar));
+	look(&r, "/usr/bin/gcc -c x.c && /usr/bin/ar rc x.a x.o && /usr/bin/gcc -c y.c", NULL);
+	(void)snprintf(want, sizeof(want), "%s\n%s\n", gcc, ar);
+	assert_string_equal(r.programs, want);
+}
+
 static void test_environment(void **state)
 {
 	static const char *const here[] = {"LD_PRELOAD=libfakeroot.so", "FAKEROOTKEY=1", "BASH_ENV=x",
@@ -142,6 +176,7 @@ static void test_environment(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(test_leaves), cmocka_unit_test(test_stays),
+					   cmocka_unit_test(test_other_ways_out), cmocka_unit_test(test_programs),
 					   cmocka_unit_test(test_environment)};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);
