@@ -70,18 +70,22 @@ def large(box: measure.Sandbox, top: str, rounds: int, results: measure.Results)
                    check=True, stderr=subprocess.DEVNULL)
     serve = f'cd {top} && exec openssl s_server -WWW -cert tls -ciphersuites TLS_AES_128_GCM_SHA256 -naccept {rounds} 2>&1'
     lines = {'first': f'cat /run/mfs/n2{top}/data/0', 'again': f'cat /run/mfs/n2{top}/data/0', 'local': f'cat {top}/data/0',
-             'stream': f'echo GET /data/0 HTTP/1.0 | openssl s_client -quiet -connect {ADDRESS}:4433 2>/dev/null'}
+             'small pages': 'cat /run/copy', 'stream': f'echo GET /data/0 HTTP/1.0 | openssl s_client -quiet -connect {ADDRESS}:4433 2>/dev/null'}
     times: dict[str, list[float]] = {what: [] for what in lines}
     server = box.start('n2', 'sh', '-c', serve)
     next(line for line in server.stdout if 'ACCEPT' in line)
     for _ in range(rounds):
         seconds(box, f'{lines["local"]} >/dev/null')
         forget(top)
-        for what in 'local', 'stream', 'first', 'again':
+        # FUSE caches in pages of 4 KiB, as tmpfs does, and the kernel moves each to another list at its second use.
+        seconds(box, f'cp {top}/data/0 /run/copy')
+        for what in 'local', 'small pages', 'stream', 'first', 'again':
             times[what].append(seconds(box, f'{lines[what]} >/dev/null'))
+        seconds(box, 'rm /run/copy')
     server.wait(60)
     results.row('a large file: /mfs / a TLS stream', measure.ratios(times['first'], times['stream']), target=1.25)
     results.row('a large file, read again / from the page cache of its node', measure.ratios(times['again'], times['local']), target=1.1)
+    results.row('a large file, read again / the second use of one in tmpfs', measure.ratios(times['again'], times['small pages']), target=1.1)
     results.row('a large file: /mfs', times['first'], 's')
 
 
