@@ -170,7 +170,13 @@ static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		return;
 	readers_note_open(c->tree, fuse_req_ctx(req)->pid, c->inode->node);
 	error = inode_path(c->inode, NULL, path);
-	m.path = wire_str(path);
+	/* By /dev/fd, a file that has lost its name can be opened once more. */
+	for (const struct file *f = c->inode->files; error == ESTALE && f; f = f->next)
+		if (f->remote == c->remote) {
+			m.to = f->number;
+			error = 0;
+		}
+	m.path = wire_str(m.to ? "" : path);
 	ask_open(c, &m, error, opened);
 }
 
@@ -604,8 +610,10 @@ static void test_lock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 				   .size = (uint64_t)l->l_len};
 	struct call *c = file_call(req, fi);
 
-	if (c)
-		call_ask(c, &m, lock_tested);
+	if (!c)
+		return;
+	c->inode->locked = true; /* the other node knows him as an owner from now on */
+	call_ask(c, &m, lock_tested);
 }
 
 /* ---- directories ------------------------------------------------------------------------------------------------ */

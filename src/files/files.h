@@ -18,7 +18,8 @@ enum files_what {
 	FILES_REMOVE, /* flags: those of unlinkat(2) */
 	FILES_RENAME, /* to other; flags: those of renameat2(2) */
 	FILES_LINK, /* other becomes a name of path */
-	FILES_OPEN, /* as `file`; flags and mode: open(2). data: all of a small file that may be kept */
+	FILES_OPEN, /* as `file`; flags and mode: open(2). to: not 0, the same file as that open one. data: all of a
+		       small file that may be kept */
 	FILES_CLOSE, /* nothing is answered */
 	FILES_READ, /* size bytes from at; fewer: the end */
 	FILES_WRITE, /* data to at */
@@ -60,15 +61,28 @@ enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8
 #define FILES_XATTR_MAX 65536
 #define FILES_SILENT_NS (7 * NSEC_PER_SEC) /* then the caller gives the node up, before the executor does so */
 
+static inline uint64_t files_hash(uint64_t seed, const char *text) /* FNV-1a */
+{
+	uint64_t h = 0xcbf29ce484222325ULL ^ seed;
+
+	for (; *text; text++)
+		h = (h ^ (uint8_t)*text) * 0x100000001b3ULL;
+	return h;
+}
+
 /* The inode number that a file of a node has in /mfs. All of the tree has one device number, so that files of different
  * file systems need different ones there. */
 static inline uint64_t files_ino(const char *node, uint64_t dev, uint64_t ino)
 {
-	uint64_t h = 0xcbf29ce484222325ULL ^ dev;
+	return files_hash(dev, node) * 0x9e3779b97f4a7c15ULL + ino;
+}
 
-	for (; *node; node++)
-		h = (h ^ (uint8_t)*node) * 0x100000001b3ULL;
-	return h * 0x9e3779b97f4a7c15ULL + ino;
+/* A time as it travels. Those before 1677 and after 2262 become the nearest that can. */
+static inline int64_t files_ns(int64_t sec, int64_t nsec)
+{
+	const int64_t most = INT64_MAX / (int64_t)NSEC_PER_SEC - 1;
+
+	return (sec > most ? most : sec < -most ? -most : sec) * (int64_t)NSEC_PER_SEC + nsec;
 }
 
 #endif

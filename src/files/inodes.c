@@ -5,13 +5,12 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include "files.h"
 
 static size_t slot(const struct inodes *all, const struct inode *parent, const char *name)
 {
-	uint64_t h = 0xcbf29ce484222325ULL ^ (uintptr_t)parent; /* FNV-1a */
+	uint64_t h = files_hash((uintptr_t)parent, name);
 
-	for (; *name; name++)
-		h = (h ^ (uint8_t)*name) * 0x100000001b3ULL;
 	return (h ^ h >> 32) & (all->size - 1);
 }
 

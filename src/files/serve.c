@@ -28,6 +28,7 @@
 #include "../base/sock.h"
 #include "../wire/ticket.h"
 #include "files.h"
+#include "locks.h"
 
 #define LIST_ENTRIES 512
 #define OUT_MOST (16U << 20) /* bytes that wait to be sent: then reads wait, too */
@@ -46,13 +47,6 @@ struct opened {
 	bool kept; /* a lease: the other node may have its content */
 	bool wanted; /* it was told to give that up */
 	uint64_t secret[2]; /* of its ticket; zeros: it has none */
-};
-
-struct locker { /* who has locks: an open file description of his own for each file */
-	struct locker *next;
-	uint64_t owner, dev, ino;
-	int fd;
-	bool writes;
 };
 
 struct later {
@@ -97,7 +91,18 @@ struct asked {
 
 static int64_t ns_of(const struct statx_timestamp *t)
 {
-	return t->tv_sec * (int64_t)NSEC_PER_SEC + t->tv_nsec;
+	return files_ns(t->tv_sec, t->tv_nsec);
+}
+
+/* The other node's kernel keeps where a symbolic link leads to, and may cut that to its size. In /proc and /sys links
+ * have no true size, and change: so each target makes it another file. */
+static void look_at_link(int dir, const char *path, struct wire_file_entry *e)
+{
+	char to[PATH_MAX] = "";
+	ssize_t n = readlinkat(dir, path, to, sizeof(to) - 1);
+
+	e->size = n < 0 ? e->size : (uint64_t)n;
+	e->born_ns = files_hash(e->born_ns, to);
 }
 
 static int look(int dir, const char *path, int flags, struct wire_file_entry *ret)
@@ -121,6 +126,8 @@ static int look(int dir, const char *path, int flags, struct wire_file_entry *re
 	    .mtime_ns = ns_of(&x.stx_mtime),
 	    .ctime_ns = ns_of(&x.stx_ctime),
 	};
+	if (S_ISLNK(x.stx_mode))
+		look_at_link(dir, path, ret);
 	return 0;
 }
 
@@ -329,6 +336,7 @@ static int on_open(struct serve *s, struct asked *q)
 	const int may = O_ACCMODE | O_CREAT | O_EXCL | O_TRUNC | O_APPEND | O_SYNC | O_DSYNC | O_NOATIME;
 	int flags = (int)q->m->flags & may, r;
 	const struct wire_file_entry *e = s->entries;
+	const struct opened *like;
 	struct opened *f;
 	ssize_t n = 0;
 	int fd;
@@ -336,7 +344,10 @@ static int on_open(struct serve *s, struct asked *q)
 	r = take_number(s, q->m->file, &f);
 	if (r < 0)
 		return r;
-	fd = open(q->path, flags | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, q->m->mode & 07777);
+	like = file_at(s, (uint32_t)q->m->to);
+	if (like)
+		(void)snprintf(q->path, sizeof(q->path), "/proc/self/fd/%d", like->fd);
+	fd = open(q->path, flags | (like ? 0 : O_NOFOLLOW) | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, q->m->mode & 07777);
 	if (fd < 0)
 		return errno == EWOULDBLOCK ? LATER : -errno;
 	*f = (struct opened){.fd = fd, .kept = may_be_kept(fd, flags)};
@@ -363,6 +374,7 @@ static int on_open(struct serve *s, struct asked *q)
 
 static int on_close(struct serve *s, struct asked *q)
 {
+	locks_end_file(&s->lockers, q->f->fd);
 	if (q->f->secret[0]) { /* an agent may have it open still */
 		(void)fcntl(q->f->fd, F_SETLEASE, F_UNLCK);
 		(void)flock(q->f->fd, LOCK_UN);
@@ -545,53 +557,23 @@ static int on_list(struct serve *s, struct asked *q)
 
 /* ---- locks ------------------------------------------------------------------------------------------------------ */
 
-/* The description with which owner locks this file; a new one for who has none yet. NULL with errno. */
-static struct locker *locker_of(struct serve *s, const struct asked *q)
-{
-	bool writes = (fcntl(q->f->fd, F_GETFL) & O_ACCMODE) != O_RDONLY;
-	struct wire_file_entry e;
-	struct locker *k;
-	char path[40];
-
-	if (look(q->f->fd, "", AT_EMPTY_PATH, &e) < 0)
-		return NULL;
-	for (k = s->lockers; k; k = k->next)
-		if (k->owner == q->m->owner && k->dev == e.dev && k->ino == e.ino && k->writes >= writes)
-			return k;
-	k = calloc(1, sizeof(*k));
-	if (!k)
-		return NULL;
-	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", q->f->fd);
-	*k = (struct locker){.owner = q->m->owner, .dev = e.dev, .ino = e.ino, .writes = writes};
-	k->fd = open(path, (writes ? O_RDWR : O_RDONLY) | O_NONBLOCK | O_CLOEXEC);
-	if (k->fd < 0 && writes) /* it was opened for writing alone */
-		k->fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
-	if (k->fd < 0) {
-		free(k);
-		return NULL;
-	}
-	k->next = s->lockers;
-	s->lockers = k;
-	return k;
-}
-
 static int on_lock(struct serve *s, struct asked *q)
 {
 	struct flock l = {
 	    .l_type = (short)q->m->mode, .l_whence = SEEK_SET, .l_start = (off_t)q->m->at, .l_len = (off_t)q->m->size};
-	const struct locker *k = locker_of(s, q);
+	int fd = locks_of(&s->lockers, q->m->owner, q->f->fd);
 
-	return !k || fcntl(k->fd, F_OFD_SETLK, &l) < 0 ? -errno : 0;
+	return fd < 0 ? fd : fcntl(fd, F_OFD_SETLK, &l) < 0 ? -errno : 0;
 }
 
 static int on_lock_test(struct serve *s, struct asked *q)
 {
 	struct flock l = {
 	    .l_type = (short)q->m->mode, .l_whence = SEEK_SET, .l_start = (off_t)q->m->at, .l_len = (off_t)q->m->size};
-	const struct locker *k = locker_of(s, q);
+	int fd = locks_of(&s->lockers, q->m->owner, q->f->fd);
 
-	if (!k || fcntl(k->fd, F_OFD_GETLK, &l) < 0)
-		return -errno;
+	if (fd < 0 || fcntl(fd, F_OFD_GETLK, &l) < 0)
+		return fd < 0 ? fd : -errno;
 	const uint64_t all[] = {(uint64_t)l.l_type, (uint64_t)l.l_start, (uint64_t)l.l_len, (uint64_t)l.l_pid};
 
 	memcpy(s->data, all, sizeof(all));
@@ -601,20 +583,7 @@ static int on_lock_test(struct serve *s, struct asked *q)
 
 static int on_unlock(struct serve *s, struct asked *q)
 {
-	struct wire_file_entry e;
-	struct locker **p = &s->lockers, *k;
-
-	if (look(q->f->fd, "", AT_EMPTY_PATH, &e) < 0)
-		return -errno;
-	while ((k = *p)) {
-		if (k->owner == q->m->owner && k->dev == e.dev && k->ino == e.ino) {
-			*p = k->next;
-			(void)close(k->fd);
-			free(k);
-		} else {
-			p = &k->next;
-		}
-	}
+	locks_end_owner(&s->lockers, q->m->owner, q->f->fd);
 	return 0;
 }
 

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "files.h"
 
 #define PLACES 8192
 #define NAME 48 /* longer names are asked for each time */
@@ -20,10 +21,8 @@ struct told {
 
 static size_t place(const struct inode *parent, const char *name)
 {
-	uint64_t h = 0xcbf29ce484222325ULL ^ parent->serial; /* FNV-1a */
+	uint64_t h = files_hash(parent->serial, name);
 
-	for (; *name; name++)
-		h = (h ^ (uint8_t)*name) * 0x100000001b3ULL;
 	return (h ^ h >> 32) % PLACES;
 }
 

@@ -25,7 +25,10 @@
  * that another directory of that name is found, and each user's rights count. */
 #define DIR_SECONDS 5
 
-enum { LINK_HERE = 2, LINK_HOME, LINK_NODES, LINKS_END = 1 << 20 }; /* inodes of the links in the root */
+/* Inodes of the links in the root. The kernel keeps where a link leads to, which saves a request in every path. "here"
+ * depends on who asks, so it gets another inode each time. */
+enum { LINK_HERE = 2, LINK_HOME, LINK_NODES, LINKS_HERE = 1 << 19, LINKS_END = 1 << 20 };
+#define LINK_SIZE (LINK_NAME_MAX + 1) /* the kernel may cut a link to its size */
 
 /* ---- what all requests need ------------------------------------------------------------------------------------- */
 
@@ -155,7 +158,10 @@ static void root_stat(fuse_ino_t ino, const struct inode *i, struct stat *ret)
 {
 	*ret = (struct stat){.st_ino = i ? files_ino(i->node, 0, 1) : ino, .st_nlink = 2, .st_mode = S_IFDIR | 0755};
 	if (ino > FUSE_ROOT_ID && ino < LINKS_END)
-		*ret = (struct stat){.st_ino = ino, .st_nlink = 1, .st_mode = S_IFLNK | 0777};
+		*ret = (struct stat){.st_ino = ino < LINKS_HERE ? ino : LINK_HERE,
+				     .st_nlink = 1,
+				     .st_mode = S_IFLNK | 0777,
+				     .st_size = LINK_SIZE};
 }
 
 static void reply_top(fuse_req_t req, fuse_ino_t ino, struct inode *i)
@@ -163,6 +169,11 @@ static void reply_top(fuse_req_t req, fuse_ino_t ino, struct inode *i)
 	struct fuse_entry_param e = {
 	    .ino = i ? (uintptr_t)i : ino, .attr_timeout = NODES_SECONDS, .entry_timeout = NODES_SECONDS};
 
+	if (ino == LINK_HERE) {
+		struct tree *t = fuse_req_userdata(req);
+
+		e = (struct fuse_entry_param){.ino = LINKS_HERE + t->heres++ % (LINKS_END - LINKS_HERE)};
+	}
 	root_stat(e.ino, i, &e.attr);
 	(void)fuse_reply_entry(req, &e);
 }
@@ -300,11 +311,15 @@ static void here_told(void *arg, const json_t *reply, const struct err *e)
 static void read_root_link(fuse_req_t req, fuse_ino_t ino)
 {
 	struct tree *t = fuse_req_userdata(req);
-	struct root_call *c = ino == LINK_HERE ? calloc(1, sizeof(*c)) : NULL;
-	const struct tree_node *n = ino >= LINK_NODES ? t->nodes[ino - LINK_NODES] : NULL;
+	struct root_call *c = ino >= LINKS_HERE ? calloc(1, sizeof(*c)) : NULL;
+	const struct tree_node *n = ino >= LINK_NODES && ino < LINKS_HERE ? t->nodes[ino - LINK_NODES] : NULL;
 	char tgid[16] = "", to[sizeof(n->name) + 1] = "/";
 	struct err e = {0};
 
+	if (!c && ino >= LINKS_HERE) {
+		(void)fuse_reply_err(req, ENOMEM);
+		return;
+	}
 	if (n && n->top)
 		(void)snprintf(to, sizeof(to), ".%s", n->name);
 	if (!c) {
@@ -648,7 +663,7 @@ static void get_attributes(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info
 
 static int64_t time_of(const struct timespec *t, bool now)
 {
-	return now ? FILES_NOW : t->tv_sec * (int64_t)NSEC_PER_SEC + t->tv_nsec;
+	return now ? FILES_NOW : files_ns(t->tv_sec, t->tv_nsec);
 }
 
 static void set_attributes(fuse_req_t req, fuse_ino_t ino, struct stat *st, int what, struct fuse_file_info *fi)
@@ -814,6 +829,7 @@ static void init(void *arg, struct fuse_conn_info *conn)
 {
 	/* Whether what is kept is right, leases tell, not times. */
 	conn->want &= ~(unsigned)(FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_READDIRPLUS);
+	conn->want |= conn->capable & FUSE_CAP_CACHE_SYMLINKS;
 	conn->max_write = FILES_DATA_MAX;
 	conn->max_background = 64;
 	conn->congestion_threshold = 48;

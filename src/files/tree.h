@@ -35,6 +35,7 @@ struct tree {
 	struct tree_node **nodes;
 	size_t n_nodes;
 	uint64_t nodes_ns; /* when they were asked for */
+	uint32_t heres; /* how often "here" was looked up */
 };
 
 /* An open file or directory. */

@@ -87,11 +87,17 @@ programs='cd "$1" && export HOME=/nonexistent && git -c init.defaultBranch=m ini
 g mkdir near remote
 is "git, make, an editor's save, sqlite3" "$(g sh -c "$programs" sh "$PWD/near" 2>&1 && echo well)" "$(g sh -c "$programs" sh "$far/remote" 2>&1; echo well)"
 
+odd() { g timeout 20 "$python" - "$1" <"$here/../lib/mfs_locks.py" 2>&1; }
+is "locks, files without a name, links, times" "$(odd "$PWD/near" && echo well)" "$(odd "$far/remote"; echo well)"
+is "a link of /proc that changes" "/usr /usr/share" "$(g godwit exec --node n2 sh -c 'for d in /usr /usr/share; do cd $d; godwit exec --node n1 readlink /run/mfs/n2/proc/$$/cwd; done' | xargs)"
+
 echo "# a guest reads its host's files directly"
 head -c 8000000 /dev/urandom >big
 sum=$(sha256sum <big | cut -d ' ' -f 1)
 head -c 100000 /dev/zero | tr '\0' A >changes && chmod 666 changes
+is "here is this node for one process" n1 "$(g readlink /run/mfs/here)"
 is "what it has opened at home and there, and never an old byte" "$sum direct $sum direct n2" "$(g "$python" - "$far" <"$here/../lib/mfs_direct.py" 2>&1)"
+is "and again, after a guest has asked" n1 "$(g readlink /run/mfs/here)"
 truncate -s 1T huge
 start pinned n1 -u games godwit run --pin cksum "$far/huge"
 wait_for "a pinned program reads" 60 on n1 awk '/^rchar/ { exit $2 < 1e8 }' "/proc/$pid/io"
