@@ -108,7 +108,7 @@ bool futex_timeout_native(struct guest_thread *g, unsigned nr, const uint64_t ar
 }
 
 /* A thread that has made other calls since, which nobody told us of, does not wait any more. */
-static bool waits_still(const struct guest_thread *g)
+bool futex_timeout_sleeps(const struct guest_thread *g)
 {
 	char path[60], text[256];
 
@@ -127,7 +127,7 @@ void futex_timeout_look(struct agent *a)
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i];
 
-		if (!right && g->call.phase == CALL_WAITS_HERE && !waits_still(g))
+		if (!right && g->call.phase == CALL_WAITS_HERE && !futex_timeout_sleeps(g))
 			g->call.phase = CALL_NONE;
 		/* It makes its call again. One that has ended meanwhile is no matter. */
 		if (g->t.stop == TRACEE_RUNNING &&

@@ -6,6 +6,7 @@
  */
 #include "procfs.h"
 #include "cpu.h"
+#include "futex_timeout.h"
 #include "link.h"
 #include "memory.h"
 #include "postcopy.h"
@@ -42,13 +43,6 @@ static int read_text(struct agent *a, enum view_kind kind, char **ret, size_t *r
 	return r;
 }
 
-static bool thread_runs(struct agent *a, const struct guest_thread *g)
-{
-	struct proc_stat st;
-
-	return proc_read_thread_stat(main_tracee(a)->pid, g->t.pid, &st) == 0 && st.state == 'R';
-}
-
 static int describe_guest(struct agent *a, const struct wire_view_ask *m, struct wire_view_tell *ret, char *status,
 			  size_t cap, char **text)
 {
@@ -63,13 +57,16 @@ static int describe_guest(struct agent *a, const struct wire_view_ask *m, struct
 		return -ESRCH;
 	if (fault_point(FAULT_GUEST_VIEW) < 0)
 		return -EIO;
+	/* Whatever else it waits for here, a page or an answer of ours, it would not wait for at home. */
+	ret->running = !futex_timeout_sleeps(g);
+	if (m->kind == VIEW_RIGHT)
+		return 0;
 	r = m->kind == VIEW_ARGUMENTS ? read_memory(a, m->addr, m->bytes, text) : read_text(a, m->kind, text, &len);
 	(void)snprintf(path, sizeof(path), "/proc/%d/status", main_tracee(a)->pid);
 	n = file_read_small(path, status, cap);
 	if (r < 0 || n <= 0)
 		return r < 0 ? r : -ESRCH;
 	used = agent_cpu_used(a, m->whole ? NULL : g);
-	ret->running = thread_runs(a, g);
 	ret->cpu_user_ns = used.user;
 	ret->cpu_sys_ns = used.sys;
 	ret->status = (struct wire_bytes){(const uint8_t *)status, (uint32_t)n};

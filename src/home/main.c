@@ -92,6 +92,7 @@ static void on_order_deadline(void *arg)
 
 int shepherd_begin(struct shepherd *s)
 {
+	int r = procfs_watch(s);
 	sigset_t set;
 
 	(void)sigemptyset(&set);
@@ -99,7 +100,7 @@ int shepherd_begin(struct shepherd *s)
 	(void)sigaddset(&set, SIGTERM);
 	(void)sigaddset(&set, SIGIO);
 	loop_after_each(s->loop, shepherd_step, s);
-	return loop_add_signals(s->loop, &set, on_signal, s);
+	return r < 0 ? r : loop_add_signals(s->loop, &set, on_signal, s);
 }
 
 static bool make_parts(struct shepherd *s)

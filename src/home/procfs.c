@@ -12,11 +12,16 @@
  * not been begun, and is made again.
  *
  * Arguments and environment are memory of the process: the deputy gets what the guest has there, and makes the call.
+ * Of another process that is away, stat and status get its state from its shepherd (task_state.c), and no tracer. If
+ * that does not answer within a second, they are the kernel's.
  */
 #include "procfs.h"
 #include "calls.h"
 #include "deputy.h"
 #include "link.h"
+#include "others.h"
+#include "step.h"
+#include "task_state.h"
 #include "threads.h"
 
 #include <errno.h>
@@ -33,6 +38,9 @@
 #include "../base/file.h"
 #include "../wire/reasons.h"
 
+#define LOOK_NS (20 * NSEC_PER_MSEC) /* whether who was asked for a state is still there */
+#define STATE_NS NSEC_PER_SEC
+
 /* What was made of one of its files of /proc for the guest, who has read it up to pos. Empty and not ended: none. */
 struct shepherd_view {
 	int fd;
@@ -45,6 +53,8 @@ struct shepherd_view {
 struct procfs {
 	struct shepherd_view views[16];
 	unsigned next; /* is given up next */
+	int states_fd; /* task_state_listen() */
+	struct loop_watch *look; /* while a state is waited for */
 };
 
 /* The file of /proc that a thread's call reads, if it is one that tells of the process. */
@@ -62,7 +72,11 @@ struct deputy_view *procfs_new_thread(void)
 
 struct procfs *procfs_new(void)
 {
-	return calloc(1, sizeof(struct procfs));
+	_cleanup_free_ struct procfs *p = calloc(1, sizeof(*p));
+
+	if (p)
+		p->states_fd = task_state_listen();
+	return p && p->states_fd >= 0 ? take_ptr(p) : NULL;
 }
 
 enum use {
@@ -232,6 +246,7 @@ static int scatter_text(struct deputy *d, const uint8_t *p, uint64_t n, uint64_t
 	return r;
 }
 
+/* 1: the process that the file is of has ended. */
 static int seek_descriptor(struct deputy *d, uint64_t pos)
 {
 	int64_t v = 0;
@@ -241,6 +256,8 @@ static int seek_descriptor(struct deputy *d, uint64_t pos)
 		r = tracee_syscall(&d->t, &v, SYS_lseek, (uint64_t)d->view->fd, pos, SEEK_SET, 0, 0, 0);
 	if (r == 0)
 		r = tracee_unmask(&d->t);
+	if (r == 0 && v == -ESRCH && view_is_theirs(d->view->of.kind))
+		return 1;
 	return r < 0 ? r : v == (int64_t)pos ? 0 : -EPROTO;
 }
 
@@ -257,8 +274,8 @@ static int deliver_view(struct deputy *d, struct shepherd_view *k)
 		r = seek_descriptor(d, d->view->pos + n);
 	if (d->t.stop == TRACEE_ENDED)
 		process_ended(d->s);
-	if (r < 0)
-		return r;
+	if (r != 0)
+		return r < 0 ? r : call_finish(d, -ESRCH);
 	k->pos = d->view->pos + n;
 	if (!n) {
 		buf_release(&k->text);
@@ -298,6 +315,106 @@ static int ask_host(struct deputy *d)
 	return shepherd_send(d->s);
 }
 
+/* ---- of another process ---------------------------------------------------------------------------------------- */
+
+static int leave_to_kernel(struct deputy *d)
+{
+	struct procfs *p = d->s->procfs;
+
+	for (size_t i = 0; i < ARRAY_SIZE(p->views); i++) {
+		if (p->views[i].fd == d->view->fd)
+			forget_view(&p->views[i]);
+	}
+	return call_start(d);
+}
+
+static int deliver_state(struct deputy *d, char state)
+{
+	struct shepherd_view *k = claim_view(d->s, d->view->fd);
+	_cleanup_free_ char *text = NULL;
+	char path[60];
+
+	/* Its pid may be another one's by now; the descriptor is not. */
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", d->s->pid, d->view->fd);
+	k->of = d->view->of;
+	if (file_read_all(path, VIEW_TEXT_MAX, &text, NULL) < 0 ||
+	    view_with_state(k->of.kind, text, state, &k->text) < 0)
+		return leave_to_kernel(d);
+	return deliver_view(d, k);
+}
+
+static bool waits_for_state(const struct deputy *d)
+{
+	return d->call.phase == CALL_ASKS && view_is_theirs(d->view->of.kind);
+}
+
+/* state 0: there is no answer. */
+static void go_on_with(struct deputy *d, char state)
+{
+	int r;
+
+	shepherd_missed_news(d->s);
+	d->call.phase = CALL_NONE;
+	r = call_stand(d);
+	if (r == 0)
+		r = state ? deliver_state(d, state) : leave_to_kernel(d);
+	if (call_conclude(d, r) < 0)
+		deputy_lost(d->s, "the deputy cannot read a file of /proc");
+}
+
+static void on_state(void *arg, int fd, uint32_t events)
+{
+	char state = 0;
+	struct deputy *d = task_state_take(arg, fd, &state);
+
+	if (d && waits_for_state(d))
+		go_on_with(d, state);
+}
+
+static void on_look(void *arg)
+{
+	struct shepherd *s = arg;
+	struct deputy *given_up = NULL;
+	bool any = false;
+
+	for (size_t i = 0; i < s->threads_n; i++) {
+		struct deputy *d = s->threads[i];
+
+		if (!waits_for_state(d))
+			continue;
+		any = true;
+		if (clock_mono_ns() - d->call.begun_ns > STATE_NS || !others_shepherd_of(subject_thread(d)))
+			given_up = d;
+	}
+	s->procfs->look = any ? loop_add_timer(s->loop, clock_mono_ns() + LOOK_NS, on_look, s) : NULL;
+	if (any && !s->procfs->look)
+		deputy_lost(s, "out of memory");
+	if (given_up)
+		go_on_with(given_up, 0);
+}
+
+/* What the kernel has begun to tell, it tells to the end. */
+static int ask_state(struct deputy *d)
+{
+	struct procfs *p = d->s->procfs;
+
+	if (d->view->pos || !task_state_ask(d, subject_thread(d)))
+		return leave_to_kernel(d);
+	if (!p->look)
+		p->look = loop_add_timer(d->s->loop, clock_mono_ns() + LOOK_NS, on_look, d->s);
+	d->call.phase = CALL_ASKS;
+	d->state = DEPUTY_HELD;
+	return p->look ? 0 : -ENOMEM;
+}
+
+int procfs_watch(struct shepherd *s)
+{
+	s->procfs->look = NULL;
+	return loop_add_fd(s->loop, s->procfs->states_fd, EPOLLIN, on_state, s) ? 0 : -ENOMEM;
+}
+
+/* ---- the call -------------------------------------------------------------------------------------------------- */
+
 int procfs_begin(struct deputy *d)
 {
 	const uint64_t *args = d->call.m.args;
@@ -318,7 +435,9 @@ int procfs_begin(struct deputy *d)
 	if (d->view->of.kind == VIEW_ARGUMENTS)
 		return ask_host(d);
 	k = find_view(d->s, d->view->fd, &d->view->of, d->view->pos);
-	return k ? deliver_view(d, k) : ask_host(d);
+	if (k)
+		return deliver_view(d, k);
+	return view_is_theirs(d->view->of.kind) ? ask_state(d) : ask_host(d);
 }
 
 /* ---- the answer ------------------------------------------------------------------------------------------------ */
@@ -397,9 +516,11 @@ int procfs_told(struct shepherd *s, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
+	if (!m.tid)
+		task_state_told(&m);
 	d = threads_find(s, (pid_t)m.tid);
 	/* A move may have come between. */
-	if (!d || d->call.phase != CALL_ASKS || d->call.m.seq != m.seq)
+	if (!d || d->call.phase != CALL_ASKS || d->call.m.seq != m.seq || waits_for_state(d))
 		return 0;
 	d->call.phase = CALL_NONE;
 	r = call_stand(d);

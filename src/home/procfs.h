@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Files of /proc that tell of the process itself. */
+/* Files of /proc that tell of the process itself, or of another one that is away. */
 #ifndef GODWIT_HOME_PROCFS_H
 #define GODWIT_HOME_PROCFS_H
 
@@ -7,6 +7,7 @@
 
 struct procfs *procfs_new(void); /* NULL: out of memory */
 struct deputy_view *procfs_new_thread(void); /* likewise; released by free() */
+int procfs_watch(struct shepherd *s) _must_check_; /* in a new loop: questions and answers of other shepherds */
 bool procfs_concerns(struct deputy *d); /* its CALL is for one of them */
 int procfs_begin(struct deputy *d) _must_check_; /* that CALL; the deputy stands */
 int procfs_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* VIEW_TELL */

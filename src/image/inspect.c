@@ -310,7 +310,9 @@ static struct view own_view(const char *link, pid_t pid)
 	if (v.kind != VIEW_RIGHT && v.pid != pid) {
 		(void)snprintf(path, sizeof(path), "/proc/%d/task/%" PRId64, pid, v.pid);
 		if (access(path, F_OK) < 0)
-			v.kind = VIEW_RIGHT;
+			v.kind = v.kind == VIEW_STAT     ? VIEW_THEIR_STAT
+				 : v.kind == VIEW_STATUS ? VIEW_THEIR_STATUS
+							 : VIEW_RIGHT;
 	}
 	return v;
 }

@@ -34,6 +34,8 @@ static const struct {
     {"stat", VIEW_STAT},
     {"statm", VIEW_STATM},
     {"status", VIEW_STATUS},
+    {"stat", VIEW_THEIR_STAT},
+    {"status", VIEW_THEIR_STATUS},
     {"cmdline", VIEW_ARGUMENTS},
     {"environ", VIEW_ARGUMENTS},
     /* What a task has besides memory and CPU time is the deputy's. */
@@ -533,6 +535,17 @@ static int put_statm(const char *deputy, const struct view_host *host, const str
 		   pages(host->status, "VmRSS"), shared, text, sizes->data + sizes->stack);
 }
 
+static int put_state(char state, struct buf *out)
+{
+	static const char *const states[] = {"R (running)", "S (sleeping)", "D (disk sleep)", "T (stopped)"};
+
+	for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
+		if (states[i][0] == state)
+			return put(out, "State:\t%s\n", states[i]);
+	}
+	return -EPROTO;
+}
+
 /* 1: the line is as home has it. */
 static int status_line(const char *line, size_t len, const char *deputy, const struct view_host *host,
 		       const struct view_sizes *sizes, struct buf *out)
@@ -552,7 +565,7 @@ static int status_line(const char *line, size_t len, const char *deputy, const s
 	};
 
 	if (strncmp(line, "State:", 6) == 0)
-		return put(out, "State:\t%s\n", host->running ? "R (running)" : "S (sleeping)");
+		return put_state(host->running ? 'R' : 'S', out);
 	if (strncmp(line, "TracerPid:", 10) == 0 && !host->traced)
 		return put(out, "TracerPid:\t0\n");
 	for (size_t i = 0; i < ARRAY_SIZE(theirs); i++) {
@@ -613,6 +626,40 @@ int view_running(enum view_kind kind, const char *stopped, const char *status, b
 	return view_figures(kind, stopped, &itself, &sizes, out);
 }
 
+static int stat_with_state(const char *deputy, char state, struct buf *out)
+{
+	const char *p = strrchr(deputy, ')');
+	int r;
+
+	if (!p || p[1] != ' ' || !p[2])
+		return -EPROTO;
+	r = buf_append(out, deputy, (size_t)(p + 2 - deputy));
+	if (r == 0)
+		r = buf_append(out, &state, 1);
+	return r < 0 ? r : buf_append(out, p + 3, strlen(p + 3));
+}
+
+int view_with_state(enum view_kind kind, const char *deputy, char state, struct buf *out)
+{
+	int r = 0;
+
+	if (kind == VIEW_THEIR_STAT)
+		return stat_with_state(deputy, state, out);
+	for (const char *line = deputy; r == 0 && *line;) {
+		size_t len = strcspn(line, "\n");
+
+		len += line[len] == '\n';
+		if (strncmp(line, "State:", 6) == 0)
+			r = put_state(state, out);
+		else if (strncmp(line, "TracerPid:", 10) == 0)
+			r = put(out, "TracerPid:\t0\n");
+		else
+			r = buf_append(out, line, len);
+		line += len;
+	}
+	return r;
+}
+
 /* ---- from one text to another ---------------------------------------------------------------------------------- */
 
 static size_t line_of(const char *text, size_t pos)
@@ -650,7 +697,7 @@ static size_t find_mapping(const char *text, const char *line, bool *exact)
 
 size_t view_position(enum view_kind kind, const char *old, size_t pos, const char *now)
 {
-	bool words = kind == VIEW_STAT || kind == VIEW_STATM, exact = true;
+	bool words = kind == VIEW_STAT || kind == VIEW_STATM || kind == VIEW_THEIR_STAT, exact = true;
 	size_t line = line_of(old, pos), within = pos - line, at = 0, skip = 0, rest;
 
 	if (kind == VIEW_MAPS || kind == VIEW_SMAPS) {

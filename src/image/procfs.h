@@ -21,8 +21,15 @@ enum view_kind {
 	VIEW_STATUS,
 	VIEW_ARGUMENTS, /* is memory of the process: right once the deputy's is what the guest's is */
 	VIEW_HOME, /* only the process itself can have it, at home */
+	VIEW_THEIR_STAT, /* of another process, which may be away; view_of() cannot know that */
+	VIEW_THEIR_STATUS,
 	VIEW_KIND__MAX
 };
+
+static inline bool view_is_theirs(enum view_kind kind)
+{
+	return kind == VIEW_THEIR_STAT || kind == VIEW_THEIR_STATUS;
+}
 
 #define VIEW_TEXT_MAX ((size_t)16 << 20)
 #define VIEW_ARGUMENTS_MAX ((uint64_t)1 << 20)
@@ -64,6 +71,8 @@ int view_figures(enum view_kind kind, const char *deputy, const struct view_host
  * it has a tracer. */
 int view_running(enum view_kind kind, const char *stopped, const char *status, bool traced,
 		 struct buf *out) _must_check_;
+/* The stat or status of another one's deputy, with this letter for its state and no tracer. 0, -ENOMEM, -EPROTO. */
+int view_with_state(enum view_kind kind, const char *deputy, char state, struct buf *out) _must_check_;
 /* Where in `now` goes on who has read `old` up to pos, both texts of the same file, made in different places: at the
  * same mapping, or the same line or word. */
 size_t view_position(enum view_kind kind, const char *old, size_t pos, const char *now);

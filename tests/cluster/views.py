@@ -158,6 +158,50 @@ go.set()
 t.join()
 print(ids[1])
 '''),
+    # Each child gets to its state, and then has it whenever its parent looks.
+    'others': (0, None, '''
+import signal
+def child(work):
+    pid = os.fork()
+    if not pid: work()
+    return pid
+def compute():
+    while True: pass
+def lock():
+    held = threading.Lock()
+    held.acquire()
+    held.acquire()
+def state(pid): return stat_of(text(f'/proc/{pid}/stat'))[1]
+def becomes(pid, want):
+    end = time.monotonic() + 20
+    while any(state(pid) != want for i in range(5)) and time.monotonic() < end: pass
+    t = text(f'/proc/{pid}/task/{pid}/status')
+    print(state(pid), field(t, 'State'), field(t, 'TracerPid'), field(t, 'PPid') == str(me))
+pause()
+never, _ = os.pipe()
+for work, want in (lambda: os.read(never, 1), 'S'), (lock, 'S'), (compute, 'R'):
+    pid = child(work)
+    becomes(pid, want)
+    os.kill(pid, signal.SIGSTOP)
+    becomes(pid, 'T')
+    os.kill(pid, signal.SIGCONT)
+    becomes(pid, want)
+    fd = os.open(f'/proc/{pid}/stat', os.O_RDONLY)
+    os.kill(pid, signal.SIGKILL)
+    os.waitpid(pid, 0)
+    try: os.read(fd, 100)
+    except OSError as e: print(e.strerror)
+pid = child(lock)
+becomes(pid, 'S')
+fd = os.open(f'/proc/{pid}/status', os.O_RDONLY)
+begun = ''
+while 'FDSize' not in begun: begun += os.read(fd, 30).decode()
+pause()
+keys = lambda t: [line.split(':')[0] for line in t.splitlines()]
+print(keys(begun + whole(fd)) == keys(text(f'/proc/{pid}/status')))
+os.kill(pid, signal.SIGKILL)
+os.waitpid(pid, 0)
+'''),
     # Opened at home: it goes along, keeps its place, and tells of where the process is.
     'taken-along': (0, None, '''
 fds = {n: os.open('/proc/self/' + n, os.O_RDONLY) for n in ('maps', 'stat', 'status', 'statm')}
