@@ -270,8 +270,10 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 			r = agent_tell_used(a, 0);
 			return r < 0 ? r : agent_forward(g, req);
 		}
-		if (nr != SYS_mmap)
-			return agent_forward(g, req);
+		if (nr != SYS_mmap) {
+			r = sysc_aborts(nr, args) ? agent_tell_used(a, 0) : 0;
+			return r < 0 ? r : agent_forward(g, req);
+		}
 		r = young_put_off(g, req);
 		if (r == 0)
 			r = agent_map_begin(g, req);

@@ -474,7 +474,8 @@ static bool needs_peak(const struct deputy *d)
 	const struct wire_call *m = &d->call.m;
 
 	return m->nr == SYS_exit_group || (m->nr == SYS_exit && d->s->threads_n == 1) ||
-	       sysc_begins_program(m->nr, m->args) || (m->nr == SYS_getrusage && d->s->peak_left);
+	       sysc_begins_program(m->nr, m->args) || sysc_aborts(m->nr, m->args) ||
+	       (m->nr == SYS_getrusage && d->s->peak_left);
 }
 
 static int dispatch_call(struct deputy *d)

@@ -23,6 +23,7 @@
 #include "calls.h"
 #include "exec.h"
 #include "link.h"
+#include "maxrss.h"
 #include "postcopy.h"
 #include "precopy.h"
 #include "partial_io.h"
@@ -171,8 +172,11 @@ int deputy_give_back(struct deputy *d)
 
 int deputy_is_free(struct shepherd *s)
 {
+	int r;
+
 	precopy_make_room(s);
-	return postcopy_drop(s);
+	r = postcopy_drop(s);
+	return r < 0 ? r : maxrss_count_soon(s);
 }
 
 int deputy_make(struct shepherd *s, struct err *e)

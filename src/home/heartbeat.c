@@ -13,6 +13,7 @@
 #include "files.h"
 #include "limit.h"
 #include "link.h"
+#include "maxrss.h"
 #include "orders.h"
 #include "postcopy.h"
 #include "precopy.h"
@@ -106,7 +107,10 @@ int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
 	}
 	if (s->status_due)
 		shepherd_say_status(s);
-	return r;
+	if (r < 0 || !m.id) /* no answer of a LINK_PING: the call that follows has the peak counted */
+		return r;
+	maxrss_look(s);
+	return maxrss_count_soon(s);
 }
 
 /* A host owes its guests no more than its own users, so that a negative value is none. While we drive a deputy by

@@ -4,6 +4,7 @@
  * nothing but pages: so for a moment the deputy gets as many as the guest had. All of them are the same few, mapped
  * again and again; a page counts each time (mm/memory.c, mm/rmap.c), and the highest sum is kept when they are gone
  * (update_hiwater_rss()). Where the kernel can join small pages (MADV_COLLAPSE, Linux 6.1), 10 GB take 50 ms, else 400.
+ * That is done when the process ends by itself, and while it grows, for a signal may end it at any time.
  * Must not: take memory worth mentioning, or fail a call for it.
  */
 #include "maxrss.h"
@@ -18,6 +19,8 @@
 #define HUGE ((uint64_t)2 << 20)
 #define PARTS 256 /* about so many times are the pages mapped: each takes 8 us */
 #define UNCOUNTED ((uint64_t)2 << 20) /* less is not worth it */
+#define WHILE_IT_GROWS 4 /* it is counted anew when home's kernel lacks this part of it */
+#define WHEN_IT_RESTS 64
 #define COLLAPSE 25 /* MADV_COLLAPSE */
 
 int maxrss_told(struct shepherd *s, const uint8_t *body, size_t n)
@@ -25,9 +28,11 @@ int maxrss_told(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_guest_peak m;
 	int r = wire_guest_peak_decode(&m, body, n);
 
-	if (r == 0 && m.bytes > s->peak)
-		s->peak = m.bytes;
-	return r;
+	if (r < 0 || m.bytes <= s->peak)
+		return r;
+	s->peak = m.bytes;
+	s->peak_state = PEAK_GROWS;
+	return 0;
 }
 
 static uint64_t status_bytes(pid_t pid, const char *field)
@@ -70,7 +75,7 @@ static int map_ballast(struct tracee *t, uint64_t bytes)
 		if (r == 0)
 			r = repeat_mapping(t, at, part, at + size);
 		if (r == 0)
-			r = tracee_syscall(t, &v, SYS_madvise, at, size, MADV_POPULATE_READ, 0, 0, 0);
+			r = tracee_syscall(t, &v, SYS_madvise, at, round_up(bytes), MADV_POPULATE_READ, 0, 0, 0);
 	}
 	return r < 0 ? r : tracee_syscall(t, &v, SYS_munmap, (uint64_t)room, size + HUGE, 0, 0, 0, 0);
 }
@@ -82,6 +87,7 @@ int maxrss_count(struct deputy *d)
 	int r;
 
 	s->peak_left = false;
+	s->peak_state = PEAK_COUNTED;
 	if (s->peak <= UNCOUNTED || s->peak - UNCOUNTED <= status_bytes(s->pid, "VmHWM"))
 		return 0;
 	has = status_bytes(s->pid, "VmRSS");
@@ -93,4 +99,30 @@ int maxrss_count(struct deputy *d)
 	if (d->t.stop == TRACEE_ENDED)
 		process_ended(s);
 	return r;
+}
+
+static bool lacks(const struct shepherd *s, unsigned part)
+{
+	return s->peak > status_bytes(s->pid, "VmHWM") + UNCOUNTED + s->peak / part;
+}
+
+void maxrss_look(struct shepherd *s)
+{
+	if (s->peak_state == PEAK_GROWS)
+		s->peak_state = lacks(s, WHILE_IT_GROWS) ? PEAK_DUE : PEAK_RESTS;
+	else if (s->peak_state == PEAK_RESTS)
+		s->peak_state = lacks(s, WHEN_IT_RESTS) ? PEAK_DUE : PEAK_COUNTED;
+}
+
+int maxrss_count_soon(struct shepherd *s)
+{
+	struct deputy *d;
+	int r;
+
+	if (s->peak_state != PEAK_DUE || shepherd_moves(s))
+		return 0;
+	d = deputy_borrow(s, &r);
+	if (d)
+		r = maxrss_count(d);
+	return r < 0 || !d ? r : deputy_give_back(d);
 }

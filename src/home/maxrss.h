@@ -6,9 +6,11 @@
 #include "shepherd.h"
 
 int maxrss_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* GUEST_PEAK */
-/* Before the process ends, executes a program, is home, or asks on another host: has the kernel know it.
+/* Before the process ends, aborts, executes a program, is home, or asks on another host: has the kernel know it.
  * The deputy stands; its registers are changed.
  * What cannot be had for it is let be: only the figure is lower then. -errno: the deputy cannot be driven. */
 int maxrss_count(struct deputy *d) _must_check_;
+void maxrss_look(struct shepherd *s); /* the host has answered LINK_PING: has it grown by enough to be counted? */
+int maxrss_count_soon(struct shepherd *s) _must_check_; /* if so, by a deputy that is free, or as soon as one is */
 
 #endif

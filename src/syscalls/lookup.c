@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -99,6 +100,11 @@ bool sysc_cut_by_signal(unsigned nr, const uint64_t args[6])
 bool sysc_begins_program(unsigned nr, const uint64_t args[6])
 {
 	return nr == SYS_execve || (nr == SYS_execveat && !(args[4] & EXECVE_CHECK));
+}
+
+bool sysc_aborts(unsigned nr, const uint64_t args[6])
+{
+	return (nr == SYS_tgkill && (int)args[2] == SIGABRT) || (nr == SYS_tkill && (int)args[1] == SIGABRT);
 }
 
 bool sysc_touches(unsigned nr, const uint64_t args[6], const struct sysc_range *r)

@@ -118,6 +118,8 @@ int sysc_filter(uint64_t own_ip, uint64_t own_word, const struct sysc_range *kep
 
 /* Does the call, when it succeeds, put another program in the place of the one that makes it? */
 bool sysc_begins_program(unsigned nr, const uint64_t args[6]);
+/* Is it the call by which abort(3) ends a process? */
+bool sysc_aborts(unsigned nr, const uint64_t args[6]);
 
 /* True when a host's own kernel makes the call, or may make it: the filter asks nobody, or looks at its arguments. */
 bool sysc_made_by_host(unsigned nr);

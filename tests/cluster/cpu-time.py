@@ -50,6 +50,28 @@ def peak(y, then):
         p.close()
 
 
+# Children that have had 100 MiB for a moment end by a signal: their own, and another one's.
+ENDS = promises.PAUSE + '''
+import resource, select, signal
+resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+def counted(pid):
+    with open(f'/proc/{pid}/status') as f:
+        return any(line.startswith('VmHWM:') and int(line.split()[1]) >= 100 << 10 for line in f)
+pause()
+for end in os.abort, signal.pause:
+    pid = os.fork()
+    if not pid:
+        len(b'x' * (100 << 20))
+        end()
+    if end == signal.pause:
+        signal.alarm(60)
+        while not counted(pid): select.select([], [], [], 0.05)
+        os.kill(pid, signal.SIGKILL)
+    _, status, usage = os.wait4(pid, 0)
+    print(status, 100 <= usage.ru_maxrss >> 10 < 130)
+'''
+
+
 def run(argv):
     rng = promises.seed_of(argv)
     want = promises.unmoved(['cputime'])
@@ -57,6 +79,7 @@ def run(argv):
     y = promises.start_yard()
     peak(y, 'home')
     peak(y, 'h2')
+    promises.there_and_back(y, [sys.executable, '-IS', '-c', ENDS], 0)
     few = limited(y)
     p = promises.Program(['cputime', 'hosts'], keep_running=True)
     try:
