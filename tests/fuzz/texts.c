@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Texts that somebody types or sends, by their first letter: T a token, L an address to listen at, R a request of the
- * control socket, P what is in /proc, C a configuration file. Must hold: each is taken whole, or refused.
+ * control socket, P what is in /proc, C a configuration file, S a scenario of the simulator, V what a host says of its
+ * guest's files of /proc, and behind a "|" what home has. Must hold: each is taken whole, or refused.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -10,9 +11,12 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
+#include "image/maps.h"
+#include "image/procfs.h"
 #include "node/control.h"
 #include "node/node.h"
 #include "node/token_text.h"
+#include "sim/sim.h"
 
 static void note(void *arg, const char *file, unsigned line, const char *sentence)
 {
@@ -49,6 +53,40 @@ static void read_token(const char *text)
 		abort();
 }
 
+static void read_scenario(const char *text)
+{
+	static struct sim_scenario s;
+	struct err e = {0};
+
+	if (sim_scenario_parse("scenario", text, &s, &e) < 0 && !e.text[0])
+		abort();
+}
+
+static void read_view(char *host)
+{
+	char *cut = strchr(host, '|'), *home = cut ? cut + 1 : host + strlen(host);
+	_cleanup_free_ char *copy = strdup(home);
+	struct view_sizes sizes = {0};
+	struct image_maps maps;
+	struct buf out;
+
+	if (cut)
+		*cut = '\0';
+	buf_init(&out, 0);
+	for (enum view_kind kind = VIEW_MAPS; kind < VIEW_KIND__MAX; kind++) {
+		if (view_position(kind, host, strlen(host) / 2, home) > strlen(home))
+			abort();
+		(void)!view_figures(kind, home, &(struct view_host){.status = host}, &sizes, &out);
+		(void)!view_with_state(kind, home, host[0], &out);
+	}
+	(void)!view_maps(host, home, 0x7f0000016000, 0x7f0000018000, &out, &sizes);
+	buf_release(&out);
+	maps_init(&maps);
+	if (copy)
+		(void)!maps_parse(&maps, copy);
+	maps_release(&maps);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 {
@@ -72,6 +110,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 		(void)!sample_parse_schedstat(text, &run, &wait);
 	else if (*p == 'C')
 		read_configuration(text, n - 1);
+	else if (*p == 'S')
+		read_scenario(text);
+	else if (*p == 'V')
+		read_view(text);
 	free(text);
 	return 0;
 }
