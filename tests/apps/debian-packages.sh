@@ -62,7 +62,9 @@ for name in $names; do
 	done
 	what=$(sed -n "s/^$name|.*|//p" <<<"$table")
 	has "$name: tests or documentation have run" "yes" "$(grep -q -e "$what" "$work/godwit.log" && echo yes)"
-	has "$name: make has installed it" "yes" "$(grep -q -E 'make .*install' "$work/godwit.log" && echo yes)"
+	for target in 'check|test' install; do
+		has "$name: make $target" "yes" "$(grep -a -q -E "make( -j[0-9]+)? ($target)" "$work/godwit.log" && echo yes)"
+	done
 	grep '^  n[23]' "$work/godwit.log" >>"$work/elsewhere"
 	rm -rf "${work:?}/$name"
 done
