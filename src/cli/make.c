@@ -281,13 +281,24 @@ static void begun_here(struct build *b, const struct make_note *m)
 	j->node = 0;
 	j->begin_ns = clock_mono_ns();
 	j->state = JOB_RUNNING;
-	b->spreads = false;
+	b->spreads = m->stays == MAKE_LEAVES;
 	make_nodes_begin(&b->nodes, 0, j->begin_ns);
 	follow(j, m->pid);
 	if (!j->gone)
 		return;
 	job_stop(j, -1, false, 0);
 	job_free(j);
+}
+
+/* Would a recipe that may leave be the only one, and run here? */
+static bool is_alone_here(const struct build *b)
+{
+	const struct job *j = b->jobs;
+	unsigned most;
+
+	while (j && j->state == JOB_NEW)
+		j = j->next;
+	return !j && make_nodes_choose(&b->nodes, false, clock_mono_ns(), &most) == 0;
 }
 
 static void job_event(void *arg, int fd, uint32_t events)
@@ -306,6 +317,8 @@ static void job_event(void *arg, int fd, uint32_t events)
 		j->state = JOB_WAITING;
 	} else if (r == 1 && m.kind == MAKE_HERE && j->state == JOB_NEW) {
 		begun_here(b, &m);
+	} else if (r == 1 && m.kind == MAKE_ALONE) {
+		(void)!make_send(j->fd, &(struct make_note){.kind = is_alone_here(b) ? MAKE_GO : MAKE_BUSY});
 	} else if (r == 1 && m.kind == MAKE_SHARED) {
 		b->nodes.list[j->node].known = m.known;
 	} else if (r == 1 && m.kind == MAKE_FAILED) {

@@ -5,7 +5,7 @@
  *
  *   recipe: BEGIN    coordinator: GO, once there is room    recipe: END; or FAILED or BUSY, and BEGIN again
  *                                                           SHARED at any time before its end
- *   make: HERE
+ *   make: HERE; or ALONE, which GO or BUSY answers
  * A recipe that runs at home executes its command after GO; the coordinator then follows its process.
  * Must not: be used between nodes.
  */
@@ -22,7 +22,8 @@ enum make_kind {
 	MAKE_GO, /* node, "" for this one; text: the daemon's control socket; known */
 	MAKE_FAILED, /* the node had reasons of its own, told in text; "" : the recipe itself was at fault */
 	MAKE_BUSY, /* not begun: the node has more to do than GO allowed, which is in running */
-	MAKE_HERE, /* make has started it here itself, by the rule: pid, why, what, text; others may follow */
+	MAKE_HERE, /* make has started it here itself, with pid, stays, why, what, text; others may follow */
+	MAKE_ALONE, /* make has nothing running: may it start the next one here itself, though that could leave? */
 	MAKE_SHARED, /* known: more than GO has said */
 	MAKE_END, /* status */
 };
@@ -48,7 +49,7 @@ struct make_note {
 	int32_t pid;
 	int32_t status; /* of wait(2) */
 	uint32_t here; /* BEGIN: on no other node, whatever the user says */
-	uint32_t stays; /* BEGIN: enum make_stay */
+	uint32_t stays; /* BEGIN, HERE: enum make_stay */
 	uint32_t most; /* GO: only if fewer tasks want a CPU there; 0: in any case */
 	uint32_t running; /* BUSY */
 	uint64_t cpu_us; /* END, FAILED: what it has used on the other node */

@@ -5,7 +5,7 @@
  * LD_PRELOAD as the user had it. Must not: allocate memory or need anything but libc, for make may have called vfork().
  *
  * What stays here by the rule (make_rule.h), make starts itself, and only tells the coordinator, if that says so
- * (MAKE_DIRECT).
+ * (MAKE_DIRECT). So it does with a recipe that runs alone and would be placed here.
  *
  * GODWIT_MAKE is "SOCKET PROGRAM": the coordinator's name, and the path of godwit. No recipes are: what $(shell) runs,
  * which has make's own MAKELEVEL and not the next one; and make or ninja themselves, whose recipes are placed each by
@@ -17,12 +17,14 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <spawn.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include "fresh.h"
 #include "make.h"
@@ -30,6 +32,7 @@
 
 #define NAME "libgodwit-make.so"
 #define PUBLIC __attribute__((visibility("default")))
+#define ANSWER_MS 5000
 #define EXTRA 3 /* words before the recipe's file: godwit, recipe, SOCKET */
 
 typedef int spawn_fn(pid_t *, const char *, const posix_spawn_file_actions_t *, const posix_spawnattr_t *,
@@ -259,7 +262,27 @@ static void make_env(char **to, char *const *env, bool for_make)
 	*to = NULL;
 }
 
-/* Has it to run here, so that nothing need stand between it and make? */
+/* In a build that does one step after the other, godwit recipe would add a millisecond to each. Only a make without
+ * children asks, so that no other build waits for these answers. */
+static bool runs_alone_here(struct make_note *m)
+{
+	siginfo_t child;
+
+	if (getpid() != own_pid || waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0)
+		return false;
+	if (line < 0)
+		line = make_connect_now(coordinator);
+	*m = (struct make_note){.kind = MAKE_ALONE};
+	if (line > 2 && make_send(line, m) == 0 && poll(&(struct pollfd){line, POLLIN, 0}, 1, ANSWER_MS) == 1 &&
+	    make_receive(line, m) == 1)
+		return m->kind == MAKE_GO;
+	if (line >= 0)
+		(void)close(line); /* a late answer is not to be taken for the next one */
+	line = -1;
+	return false;
+}
+
+/* Is it to run here, so that nothing need stand between it and make? */
 static bool stays(struct make_note *m, const char *file, char *const *argv, char *const *env)
 {
 	struct make_rule rule;
@@ -267,10 +290,10 @@ static bool stays(struct make_note *m, const char *file, char *const *argv, char
 	if (!direct)
 		return false;
 	make_rule(&rule, file, argv, env);
-	if (!rule.why)
+	if (!rule.why && !runs_alone_here(m))
 		return false;
-	*m = (struct make_note){.kind = MAKE_HERE};
-	(void)snprintf(m->why, sizeof(m->why), "%s", rule.why);
+	*m = (struct make_note){.kind = MAKE_HERE, .stays = rule.why ? MAKE_STAYS : MAKE_LEAVES};
+	(void)snprintf(m->why, sizeof(m->why), "%s", rule.why ? rule.why : "");
 	(void)snprintf(m->what, sizeof(m->what), "%s", rule.what);
 	make_describe(argv, m->text, sizeof(m->text));
 	return true;
@@ -283,7 +306,7 @@ static void tell(struct make_note *m, pid_t pid)
 	bool child = getpid() != own_pid;
 	int fd;
 
-	if (!*m->why)
+	if (m->stays && !*m->why)
 		return;
 	fd = child || line < 0 ? make_connect_now(coordinator) : line;
 	m->pid = pid;

@@ -423,6 +423,13 @@ r%:
 	@uname -n
 END
 is "nodes that take nothing get nothing" n1 "$(gm | sort -u)"
+# Its first recipe puts a script in the place of godwit that counts how often make starts that.
+cp "$bin/godwit" "$bin/libgodwit-make.so" .
+printf '#!/bin/sh\necho >>between\nexec %s/godwit "$@"\n' "$bin" >counts
+printf '.NOTPARALLEL:\nall: swap 1.o 2.o 3.o 4.o\nswap:\n\tmv -f counts godwit\n%%.o:\n\tgcc -c -x c /dev/null -o $@\n' >serial.mk
+touch between && chmod 777 between counts
+says "what runs one after the other is counted" 0 "4 recipes in" g ./godwit make -r -f serial.mk </dev/null
+is "and make starts it itself" yes "$([ "$(wc -l <between)" -lt 4 ] && echo yes)"
 on n2 godwit node unblock >/dev/null
 on n3 godwit node unblock >/dev/null
 expect_soon "not blocked" n1 Nodes '{}' 'not any(x["blocked"] for x in r["nodes"])'
