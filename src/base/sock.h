@@ -22,8 +22,12 @@ int sock_connect_unix(const char *path, int type, struct err *e) _must_check_;
 int sock_listen_tcp(const char *host, uint16_t port, struct err *e) _must_check_;
 /* Waits for the connection until the deadline (CLOCK_MONOTONIC ns); returns a non-blocking fd or -errno. */
 int sock_connect_tcp(const char *host, uint16_t port, uint64_t deadline_ns, struct err *e) _must_check_;
-/* Starts a connection and returns at once a non-blocking fd; writable means decided (SO_ERROR). */
+/* Starts a connection and returns a non-blocking fd; writable means decided (SO_ERROR). It waits only for a name
+ * server, where host is a name. */
 int sock_start_tcp(const char *host, uint16_t port, struct err *e) _must_check_;
+/* The same without waiting: found is what getaddrinfo(3) has made of host and port. */
+struct addrinfo;
+int sock_start_found(const struct addrinfo *found, const char *host, uint16_t port, struct err *e) _must_check_;
 
 /* One message (SEQPACKET) or bytes (STREAM), with at most one fd (-1: none). Bytes sent or -errno: -EAGAIN when the
  * other end has not read for long. It does not wait for that, or a daemon that hangs would hold up every process. */

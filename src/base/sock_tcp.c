@@ -74,15 +74,11 @@ int sock_listen_tcp(const char *host, uint16_t port, struct err *e)
 	return fd;
 }
 
-int sock_start_tcp(const char *host, uint16_t port, struct err *e)
+int sock_start_found(const struct addrinfo *found, const char *host, uint16_t port, struct err *e)
 {
-	struct addrinfo *list = NULL;
-	int fd = -1, r = resolve(host, port, false, &list, e);
+	int fd = -1, r = -EHOSTUNREACH;
 
-	if (r < 0)
-		return r;
-	r = -EHOSTUNREACH;
-	for (const struct addrinfo *a = list; a && fd < 0; a = a->ai_next) {
+	for (const struct addrinfo *a = found; a && fd < 0; a = a->ai_next) {
 		fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 		if (fd >= 0 && connect(fd, a->ai_addr, a->ai_addrlen) < 0 && errno != EINPROGRESS) {
 			r = -errno;
@@ -92,11 +88,22 @@ int sock_start_tcp(const char *host, uint16_t port, struct err *e)
 			r = -errno;
 		}
 	}
-	freeaddrinfo(list);
 	if (fd < 0)
 		return err_set(e, r, "%s port %u cannot be reached: %s", host, port, strerror(-r));
 	tcp_options(fd);
 	return fd;
+}
+
+int sock_start_tcp(const char *host, uint16_t port, struct err *e)
+{
+	struct addrinfo *list = NULL;
+	int r = resolve(host, port, false, &list, e);
+
+	if (r < 0)
+		return r;
+	r = sock_start_found(list, host, port, e);
+	freeaddrinfo(list);
+	return r;
 }
 
 int sock_connect_tcp(const char *host, uint16_t port, uint64_t deadline_ns, struct err *e)

@@ -61,6 +61,13 @@ int address_text(const struct sockaddr_storage *sa, char ret[ADDRESS_MAX])
 	return 0;
 }
 
+bool address_is_name(const char *address)
+{
+	struct sockaddr_storage sa;
+
+	return !parse(address, &sa);
+}
+
 bool address_is_loopback(const char *address)
 {
 	return !strncmp(address, "127.", 4) || !strcmp(address, "::1") || !strcmp(address, "localhost");

@@ -27,6 +27,7 @@ enum address_kind { /* the nearest first */
 };
 
 enum address_kind address_kind(const char *address);
+bool address_is_name(const char *address); /* not numeric */
 bool address_is_loopback(const char *address);
 /* The numeric text of an IPv4 or IPv6 address; an IPv4 address in IPv6 form becomes IPv4. -EAFNOSUPPORT: none of both,
  * or one that holds for a single cable only (fe80::). */

@@ -14,9 +14,11 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "address.h"
 #include "base/log.h"
 #include "base/sock.h"
 #include "exec.h"
+#include "lookup.h"
 #include "members.h"
 #include "offers.h"
 #include "peers.h"
@@ -25,6 +27,8 @@
 
 #define HANDSHAKE_NS (3 * NSEC_PER_SEC)
 #define HALF_OPEN_MAX 64
+
+static void conn_event(void *arg, int fd, uint32_t events);
 
 /* ---- connections ------------------------------------------------------------------------------------------------ */
 
@@ -54,6 +58,7 @@ void conn_free(struct conn *c)
 		client_conn_freed(c);
 	(void)err_set(&gone, -ECANCELED, "the daemon ends, or its node leaves the cluster");
 	conn_has_met(c, &gone);
+	lookup_cancel(c->lookup);
 	loop_remove(c->watch);
 	loop_remove(c->deadline);
 	link_free(c->link);
@@ -62,22 +67,57 @@ void conn_free(struct conn *c)
 	free(c);
 }
 
-struct conn *conn_new(struct node *n, int fd, enum conn_state state, uint32_t events)
+static struct conn *conn_new(struct node *n, enum conn_state state)
 {
 	struct conn *c = calloc(1, sizeof(*c));
 
 	if (!c)
 		return NULL;
-	*c = (struct conn){.next = n->conns, .node = n, .fd = fd, .state = state};
-	c->watch = loop_add_fd(n->loop, fd, events, conn_event, c);
-	c->deadline = loop_add_timer(n->loop, clock_mono_ns() + HANDSHAKE_NS, conn_late, c);
-	if (!c->watch || !c->deadline) {
-		loop_remove(c->watch);
-		loop_remove(c->deadline);
-		free(c);
-		return NULL;
-	}
+	*c = (struct conn){.next = n->conns, .node = n, .fd = -1, .state = state};
 	n->conns = c;
+	return c;
+}
+
+/* Takes the socket over, also when it fails. */
+static int conn_watch(struct conn *c, int fd, uint32_t events, struct err *e)
+{
+	c->fd = fd;
+	c->watch = loop_add_fd(c->node->loop, fd, events, conn_event, c);
+	c->deadline = loop_add_timer(c->node->loop, clock_mono_ns() + HANDSHAKE_NS, conn_late, c);
+	return c->watch && c->deadline ? 0 : err_set(e, -ENOMEM, "out of memory");
+}
+
+static void name_found(void *arg, int fd, const struct err *e)
+{
+	struct conn *c = arg;
+	struct err why = *e;
+
+	c->lookup = NULL;
+	c->state = CONN_DIAL;
+	if (fd < 0 || conn_watch(c, fd, EPOLLOUT, &why) < 0)
+		conn_fail(c, &why);
+}
+
+static int begin_dial(struct conn *c, const char *address, uint16_t port, struct err *e)
+{
+	int fd;
+
+	if (c->state == CONN_NAME) {
+		c->lookup = lookup_connect(c->node, address, port, name_found, c);
+		return c->lookup ? 0 : err_set(e, -ENOMEM, "out of memory");
+	}
+	fd = sock_start_tcp(address, port, e);
+	return fd < 0 ? fd : conn_watch(c, fd, EPOLLOUT, e);
+}
+
+struct conn *conn_dial(struct node *n, const char *address, uint16_t port, struct err *e)
+{
+	struct conn *c = conn_new(n, address_is_name(address) ? CONN_NAME : CONN_DIAL);
+
+	if (!c)
+		(void)err_set(e, -ENOMEM, "out of memory");
+	else if (begin_dial(c, address, port, e) < 0)
+		conn_free(take_ptr(c));
 	return c;
 }
 
@@ -156,13 +196,10 @@ static void meet_gone(struct request *req, void *arg)
 void conn_meet(struct node *n, struct request *req, const char *address, uint16_t port)
 {
 	struct err e = {0};
-	int fd = sock_start_tcp(address, port, &e);
-	struct conn *c = fd >= 0 ? conn_new(n, fd, CONN_DIAL, EPOLLOUT) : NULL;
+	struct conn *c = conn_dial(n, address, port, &e);
 
 	if (!c) {
-		if (fd >= 0)
-			(void)close(fd);
-		req_refuse(req, REASON_NODE_UNREACHABLE, "%s", *e.text ? e.text : "out of memory");
+		req_refuse(req, REASON_NODE_UNREACHABLE, "%s", e.text);
 		return;
 	}
 	c->met = req;
@@ -399,7 +436,7 @@ static int conn_step(struct conn *c, struct err *e)
 	return conn_flush(c, e);
 }
 
-void conn_event(void *arg, int fd, uint32_t events)
+static void conn_event(void *arg, int fd, uint32_t events)
 {
 	struct conn *c = arg;
 	struct node *n = c->node;
@@ -492,13 +529,15 @@ static void port_accept(void *arg, int fd, uint32_t events)
 	if (s < 0)
 		return;
 	note_source(&sa, from);
-	c = make_place(n, from) ? conn_new(n, s, CONN_PREAMBLE, EPOLLIN) : NULL;
+	c = make_place(n, from) ? conn_new(n, CONN_PREAMBLE) : NULL;
 	if (!c) {
 		(void)close(s);
 		return;
 	}
 	c->came = true;
 	memcpy(c->from, from, sizeof(from));
+	if (conn_watch(c, s, EPOLLIN, NULL) < 0)
+		conn_free(c);
 }
 
 int peers_listen(struct node *n, struct err *e)

@@ -10,6 +10,7 @@
 #include "peers.h"
 
 enum conn_state {
+	CONN_NAME, /* a name server is asked where to connect to */
 	CONN_DIAL, /* TCP is being connected by us */
 	CONN_PREAMBLE, /* came in; sixteen bytes are awaited */
 	CONN_TLS, /* handshake */
@@ -21,6 +22,7 @@ enum conn_state {
 #define CONN_REMOVED "removed" /* in PEER_HELLO instead of the cluster's fingerprint */
 
 struct join;
+struct lookup;
 struct submission;
 
 struct conn {
@@ -30,9 +32,10 @@ struct conn {
 	struct join *join; /* of a connection of kind J, else NULL */
 	struct submission *submission; /* of a connection of kind C, else NULL */
 	struct request *met; /* who wants to know whom we meet there; else NULL */
+	struct lookup *lookup; /* in CONN_NAME */
 	struct loop_watch *watch, *deadline;
 	struct link *link; /* NULL before TLS */
-	int fd; /* -1 once it is the link's */
+	int fd; /* -1 in CONN_NAME, and once it is the link's */
 	enum conn_state state;
 	uint8_t kind;
 	uint64_t id;
@@ -42,12 +45,11 @@ struct conn {
 	uint8_t from[16]; /* then: its address, of IPv6 the network */
 };
 
-struct conn *conn_new(struct node *n, int fd, enum conn_state state,
-		      uint32_t events); /* NULL: no memory; fd stays the caller's */
+/* Begins to connect to an address or a name, and waits for nothing. NULL: e says why. */
+struct conn *conn_dial(struct node *n, const char *address, uint16_t port, struct err *e);
 void conn_free(struct conn *c);
 void conn_fail(struct conn *c, const struct err *e); /* ends it and reports why */
 void conn_late(void *arg);
-void conn_event(void *arg, int fd, uint32_t events);
 /* Connects to a member at that address, whichever it is; req is answered. */
 void conn_meet(struct node *n, struct request *req, const char *address, uint16_t port);
 void conn_has_met(struct conn *c, const struct err *e); /* tells who waits for it; e: NULL when it is c->peer */

@@ -9,13 +9,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/epoll.h>
 #include <time.h>
-#include <unistd.h>
 #include "address.h"
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/sock.h"
 #include "config.h"
 #include "conns.h"
 #include "join.h"
@@ -203,15 +200,9 @@ static void joiner_end(struct join *j, const struct err *e)
 /* Opens the connection to the next address. */
 static int joiner_dial(struct join *j, struct err *e)
 {
-	int fd = sock_start_tcp(j->token.addresses[j->address], j->token.port, e);
-
-	if (fd < 0)
-		return fd;
-	j->conn = conn_new(j->node, fd, CONN_DIAL, EPOLLOUT);
-	if (!j->conn) {
-		(void)close(fd);
-		return err_set(e, -ENOMEM, "out of memory");
-	}
+	j->conn = conn_dial(j->node, j->token.addresses[j->address], j->token.port, e);
+	if (!j->conn)
+		return e->code;
 	j->conn->join = j;
 	j->conn->id = j->token.id;
 	return 0;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "base/sock.h"
 #include "node.h"
 
 #define LOOK_NS (20 * NSEC_PER_MSEC)
@@ -15,15 +16,49 @@
 struct lookup {
 	struct gaicb ask;
 	struct addrinfo hints;
-	char name[ADDRESS_MAX];
-	/* of a request */
-	struct request *req;
-	void (*again)(struct request *req);
+	char name[ADDRESS_MAX], service[8];
+	struct node *node;
+	struct lookup *next; /* of those that were given up */
+	/* of one that is waited for */
+	void (*ended)(struct lookup *l, const struct err *e); /* e: NULL when it is found */
 	struct loop_watch *timer;
 	uint64_t until_ns;
+	void *arg;
+	void (*again)(struct request *req);
+	void (*done)(void *arg, int fd, const struct err *e);
+	uint16_t port;
 };
 
-static struct lookup *lookup_new(const char *name)
+/* What is under way cannot be cancelled and still writes to its memory, which waits here for its end. */
+static struct lookup *given_up;
+
+static void sweep(void)
+{
+	struct lookup **p = &given_up, *l;
+
+	while ((l = *p)) {
+		if (gai_cancel(&l->ask) == EAI_NOTCANCELED) {
+			p = &l->next;
+			continue;
+		}
+		*p = l->next;
+		if (l->ask.ar_result)
+			freeaddrinfo(l->ask.ar_result);
+		free(l);
+	}
+}
+
+void lookup_cancel(struct lookup *l)
+{
+	if (!l)
+		return;
+	loop_remove(take_ptr(l->timer));
+	l->next = given_up;
+	given_up = l;
+	sweep();
+}
+
+static struct lookup *lookup_new(struct node *n, const char *name, uint16_t port)
 {
 	struct sigevent none = {.sigev_notify = SIGEV_NONE};
 	struct lookup *l = calloc(1, sizeof(*l));
@@ -31,9 +66,12 @@ static struct lookup *lookup_new(const char *name)
 
 	if (!l)
 		return NULL;
+	l->node = n;
+	l->port = port;
 	(void)snprintf(l->name, sizeof(l->name), "%s", name);
+	(void)snprintf(l->service, sizeof(l->service), "%u", port);
 	l->hints = (struct addrinfo){.ai_socktype = SOCK_STREAM};
-	l->ask = (struct gaicb){.ar_name = l->name, .ar_request = &l->hints};
+	l->ask = (struct gaicb){.ar_name = l->name, .ar_service = l->service, .ar_request = &l->hints};
 	list[0] = &l->ask;
 	if (getaddrinfo_a(GAI_NOWAIT, list, 1, &none) == 0)
 		return l;
@@ -41,71 +79,95 @@ static struct lookup *lookup_new(const char *name)
 	return NULL;
 }
 
-/* What is under way still writes to its memory, which is then left to it. */
-static void release(struct lookup *l)
+static void look(void *arg)
 {
-	if (!l)
-		return;
-	loop_remove(take_ptr(l->timer));
-	if (gai_cancel(&l->ask) == EAI_NOTCANCELED)
-		return;
-	if (l->ask.ar_result)
-		freeaddrinfo(l->ask.ar_result);
-	free(l);
+	struct lookup *l = arg;
+	int r = gai_error(&l->ask);
+	struct err e = {0};
+
+	l->timer = NULL;
+	if (r == EAI_INPROGRESS && clock_mono_ns() < l->until_ns) {
+		l->timer = loop_add_timer(l->node->loop, clock_mono_ns() + LOOK_NS, look, l);
+		if (l->timer)
+			return;
+	}
+	if (r == EAI_INPROGRESS)
+		(void)err_set(&e, -EHOSTUNREACH, "no name server has said within %llu seconds where %s leads",
+			      ASK_SECONDS, l->name);
+	else if (r)
+		(void)err_set(&e, -EHOSTUNREACH, "the name %s leads to no address: %s", l->name, gai_strerror(r));
+	l->ended(l, r ? &e : NULL);
+}
+
+static struct lookup *lookup_wait(struct node *n, const char *name, uint16_t port,
+				  void (*ended)(struct lookup *l, const struct err *e), void *arg)
+{
+	struct lookup *l = lookup_new(n, name, port);
+
+	if (l)
+		l->timer = loop_add_timer(n->loop, clock_mono_ns(), look, l);
+	if (!l || !l->timer) {
+		lookup_cancel(l);
+		return NULL;
+	}
+	l->ended = ended;
+	l->arg = arg;
+	l->until_ns = clock_mono_ns() + ASK_SECONDS * NSEC_PER_SEC;
+	return l;
+}
+
+/* ---- for a connection ------------------------------------------------------------------------------------------ */
+
+static void connect_there(struct lookup *l, const struct err *e)
+{
+	struct err why = {0};
+	int fd = e ? e->code : sock_start_found(l->ask.ar_result, l->name, l->port, &why);
+
+	l->done(l->arg, fd, e ? e : &why);
+	lookup_cancel(l);
+}
+
+struct lookup *lookup_connect(struct node *n, const char *name, uint16_t port,
+			      void (*done)(void *arg, int fd, const struct err *e), void *arg)
+{
+	struct lookup *l = lookup_wait(n, name, port, connect_there, arg);
+
+	if (l)
+		l->done = done;
+	return l;
 }
 
 /* ---- for a request --------------------------------------------------------------------------------------------- */
 
-static void look(void *arg)
+static void answer(struct lookup *l, const struct err *e)
 {
-	struct lookup *l = arg;
-	struct request *req = l->req;
-	struct node *n = req->data;
-	int r = gai_error(&l->ask);
-	char name[ADDRESS_MAX];
+	struct request *req = l->arg;
 
-	l->timer = NULL;
-	if (r == EAI_INPROGRESS && clock_mono_ns() < l->until_ns) {
-		l->timer = loop_add_timer(n->loop, clock_mono_ns() + LOOK_NS, look, l);
-		if (l->timer)
-			return;
-	}
 	req->gone = NULL;
-	if (r == 0) {
-		req->found = l;
-		l->again(req);
+	if (e) {
+		lookup_cancel(l);
+		req_refuse(req, REASON_ADDRESS, "%s", e->text);
 		return;
 	}
-	memcpy(name, l->name, sizeof(name));
-	release(l);
-	if (r == EAI_INPROGRESS)
-		req_refuse(req, REASON_ADDRESS, "no name server has said within %llu seconds where %s leads",
-			   ASK_SECONDS, name);
-	else
-		req_refuse(req, REASON_ADDRESS, "the name %s leads to no address: %s", name, gai_strerror(r));
+	req->found = l;
+	l->again(req);
 }
 
 static void client_gone(struct request *req, void *arg)
 {
-	release(arg);
+	lookup_cancel(arg);
 	req_reply(req, NULL);
 }
 
 void lookup_for(struct request *req, const char *name, void (*again)(struct request *req))
 {
-	struct node *n = req->data;
-	struct lookup *l = lookup_new(name);
+	struct lookup *l = lookup_wait(req->data, name, 0, answer, req);
 
-	if (l)
-		l->timer = loop_add_timer(n->loop, clock_mono_ns(), look, l);
-	if (!l || !l->timer) {
-		release(l);
+	if (!l) {
 		req_refuse(req, REASON_INTERNAL, "out of memory");
 		return;
 	}
-	l->req = req;
 	l->again = again;
-	l->until_ns = clock_mono_ns() + ASK_SECONDS * NSEC_PER_SEC;
 	req->gone = client_gone;
 	req->gone_arg = l;
 }
@@ -117,7 +179,7 @@ const struct addrinfo *lookup_found(const struct request *req)
 
 void lookup_done(struct request *req)
 {
-	release(take_ptr(req->found));
+	lookup_cancel(take_ptr(req->found));
 }
 
 /* ---- where a node is -------------------------------------------------------------------------------------------- */
@@ -126,7 +188,7 @@ bool lookup_start(struct node *n, const char *name)
 {
 	if (n->lookup)
 		return false;
-	n->lookup = lookup_new(name);
+	n->lookup = lookup_new(n, name, 0);
 	return n->lookup;
 }
 
@@ -152,5 +214,5 @@ bool lookup_ended(struct node *n, char name[ADDRESS_MAX], char address[ADDRESS_M
 
 void lookup_free(struct node *n)
 {
-	release(take_ptr(n->lookup));
+	lookup_cancel(take_ptr(n->lookup));
 }

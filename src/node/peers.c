@@ -14,12 +14,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 #include "address.h"
 #include "base/log.h"
-#include "base/sock.h"
 #include "exec.h"
 #include "lookup.h"
 #include "members.h"
@@ -161,15 +159,9 @@ bool peer_connected(const struct peer *p)
 
 static int dial(struct peer *p, const char *address, struct err *e)
 {
-	int fd = sock_start_tcp(address, p->port, e);
-
-	if (fd < 0)
-		return fd;
-	p->out = conn_new(p->node, fd, CONN_DIAL, EPOLLOUT);
-	if (!p->out) {
-		(void)close(fd);
-		return err_set(e, -ENOMEM, "out of memory");
-	}
+	p->out = conn_dial(p->node, address, p->port, e);
+	if (!p->out)
+		return e->code;
 	p->out->peer = p;
 	return 0;
 }

@@ -5,11 +5,8 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/epoll.h>
 #include <time.h>
-#include <unistd.h>
 #include "base/log.h"
-#include "base/sock.h"
 #include "conns.h"
 #include "helpers.h"
 #include "json.h"
@@ -27,21 +24,14 @@
 void reach_probe(struct peer *p)
 {
 	struct err e = {0};
-	int fd;
 
 	if (p->reach.probe)
 		return;
-	fd = sock_start_tcp(p->address, p->port, &e);
-	if (fd < 0) {
+	p->reach.probe = conn_dial(p->node, p->address, p->port, &e);
+	if (p->reach.probe)
+		p->reach.probe->peer = p;
+	else
 		reach_found(p, &e);
-		return;
-	}
-	p->reach.probe = conn_new(p->node, fd, CONN_DIAL, EPOLLOUT);
-	if (!p->reach.probe) {
-		(void)close(fd);
-		return;
-	}
-	p->reach.probe->peer = p;
 }
 
 void reach_ask(struct peer *p)
