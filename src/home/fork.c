@@ -204,7 +204,7 @@ static void become_child_shepherd(struct shepherd *s, const struct place *at, bo
 	if (r == 0)
 		r = adopt_child(s, t, at);
 	if (r == 0)
-		r = shepherd_greet(s, helper);
+		r = shepherd_greet(s, helper, s->birth->link_id);
 	if (r == 0 && leases_inherit(s) < 0)
 		shepherd_want_home(s, REASON_SHARED_MEMORY, 0);
 	if (r == 0) {

@@ -410,14 +410,15 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		log_warn("an order of godwitd is not understood: %s", strerror(-r));
 }
 
-static int say_hello(struct shepherd *s)
+static int say_hello(struct shepherd *s, uint64_t link_id)
 {
 	struct wire_helper_hello m = {.kind = HELPER_SHEPHERD,
 				      .state = s->host[0] ? HELPER_AWAY : HELPER_HOME,
 				      .pid = s->pid,
 				      .start_time = s->start_time,
 				      .home = wire_str(s->orders->home),
-				      .host = wire_str(s->host)};
+				      .host = wire_str(s->host),
+				      .link_id = link_id};
 	struct buf b;
 	int r;
 
@@ -426,11 +427,11 @@ static int say_hello(struct shepherd *s)
 	return r < 0 ? r : shepherd_say(s, &b);
 }
 
-int shepherd_greet(struct shepherd *s, int helper)
+int shepherd_greet(struct shepherd *s, int helper, uint64_t link_id)
 {
 	s->orders->helper = helper;
 	s->orders->watch = loop_add_fd(s->loop, helper, EPOLLIN, on_helper, s);
-	return s->orders->watch ? say_hello(s) : -ENOMEM;
+	return s->orders->watch ? say_hello(s, link_id) : -ENOMEM;
 }
 
 void shepherd_connect_helper(void *arg)
@@ -440,7 +441,7 @@ void shepherd_connect_helper(void *arg)
 
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", s->run_dir);
 	s->orders->helper = sock_connect_unix(path, SOCK_SEQPACKET, NULL);
-	if (s->orders->helper >= 0 && shepherd_greet(s, s->orders->helper) < 0)
+	if (s->orders->helper >= 0 && shepherd_greet(s, s->orders->helper, 0) < 0)
 		disconnect(s->orders);
 	if (s->orders->helper >= 0)
 		return;

@@ -17,7 +17,8 @@ enum order_result { ORDER_IS_TAKEN, ORDER_IS_FOR_HOME /* the process is to come 
 struct orders *orders_new(void); /* NULL: out of memory */
 void orders_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */
 void shepherd_connect_helper(void *arg);
-int shepherd_greet(struct shepherd *s, int helper) _must_check_; /* this is our connection to godwitd; owned */
+/* This is our connection to godwitd; owned. link_id: of the only link of a process that was born away, else 0. */
+int shepherd_greet(struct shepherd *s, int helper, uint64_t link_id) _must_check_;
 int orders_connection(const struct shepherd *s); /* -1 while godwitd is away */
 bool orders_has(const struct shepherd *s, enum order_place which);
 enum order_result orders_carry_out(struct shepherd *s, enum order_place which);

@@ -29,6 +29,7 @@
 #include <linux/filter.h>
 #include <linux/sockios.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <openssl/crypto.h>
@@ -467,6 +468,16 @@ static void note_refusal(struct again *g, int r, uint64_t now)
 		g->refused = g->unanswered = 0;
 }
 
+/* An end that has nothing to send never learns that the other machine has started again and forgotten the connection.
+ * A keepalive is answered by a reset then, and acknowledged where the other end only stands still. */
+static void knock(const struct link *l, int on)
+{
+	static const int seconds = 1;
+
+	(void)setsockopt(l->socket.fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
+	(void)setsockopt(l->socket.fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+}
+
 static bool is_gone(struct link *l)
 {
 	struct again *g = l->again;
@@ -513,8 +524,10 @@ bool again_step(struct link *l)
 	if (l->state == LINK_OPEN)
 		forget_arrived(l);
 	if (l->state == LINK_OPEN && !is_silent(l, now)) {
-		if (g->since_ns)
+		if (g->since_ns) {
+			knock(l, false);
 			search_ends(g);
+		}
 		return false;
 	}
 	if (!g->since_ns)
@@ -524,6 +537,7 @@ bool again_step(struct link *l)
 	r = attempt(l, now);
 	if (r < 0 && r != -EAGAIN) {
 		note_refusal(g, r, now);
+		knock(l, g->refused || g->unanswered);
 		give_up_attempt(g);
 	}
 	if (r < 0) {

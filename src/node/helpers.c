@@ -346,6 +346,7 @@ static int on_hello(struct helper *h, const uint8_t *body, size_t len)
 	h->start_time = m.start_time;
 	h->mig = m.mig;
 	h->link_id = m.link_id;
+	h->links = (struct relink_links){.known = m.state != HELPER_AWAY || m.link_id, .present = m.link_id};
 	wire_str_copy(h->home, sizeof(h->home), m.home);
 	wire_str_copy(h->host, sizeof(h->host), m.host);
 	loop_remove(take_ptr(h->deadline));

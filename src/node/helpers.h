@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "wire/wire.h"
 #include "config.h"
+#include "relink.h"
 
 struct buf;
 struct eviction;
@@ -38,6 +39,7 @@ struct helper {
 	char home[NODE_NAME_MAX + 1], host[NODE_NAME_MAX + 1];
 	char comm[16], user[65]; /* of a guest, from its offer */
 	uint64_t mig, link_id;
+	struct relink_links links; /* a shepherd's */
 	uint64_t arrived_ns;
 	/* figures */
 	uint64_t cpu_us, rss, calls, bytes_in, bytes_out;

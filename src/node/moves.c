@@ -460,6 +460,7 @@ static void order(struct move *m, enum move_state state)
 	int r;
 
 	enter(m, state);
+	relink_ordered(&m->t->shepherd->links, m->link_id);
 	r = fault_point(FAULT_SHEPHERD_ORDER);
 	if (r == 0)
 		r = helper_send(m->t->shepherd, NODE_FRAME(n, helper_move, &o), -1);
@@ -508,8 +509,11 @@ void moves_helper_moved(struct helper *h, const struct wire_helper_moved *w)
 		return;
 	if (t && t->shepherd == h && !(m && m->dry_run))
 		moved(t, w, m);
-	if (!m || !is_ordered(m) || m->t != t)
+	if (!m || !is_ordered(m) || m->t != t) {
+		h->links.known &= !w->host.len; /* by an order that was given up, or that an earlier daemon gave */
 		return;
+	}
+	relink_answered(&h->links, m->link_id && wire_str_equal(w->host, m->to));
 	if (m->state == MOVE_MEMORY && w->reason == REASON_ALREADY_THERE) {
 		offer(m);
 		return;

@@ -47,13 +47,39 @@ void relink_second(struct node *n)
 			held_end(k);
 }
 
-/* An agent has said which link it has. Shepherds have not: it may be that of any that has a process away. */
+void relink_ordered(struct relink_links *l, uint64_t link_id)
+{
+	if (l->ordered) /* nobody knows what became of that */
+		l->known = false;
+	l->ordered = link_id;
+}
+
+void relink_answered(struct relink_links *l, bool used)
+{
+	if (used) {
+		l->previous = l->present;
+		l->present = l->ordered;
+	}
+	l->ordered = 0;
+}
+
+static bool may_have(const struct helper *h, uint64_t link_id)
+{
+	const struct relink_links *l = &h->links;
+
+	if (h->kind == HELPER_AGENT)
+		return h->link_id == link_id;
+	return h->state == HELPER_AWAY &&
+	       (!l->known || link_id == l->ordered || link_id == l->present || link_id == l->previous);
+}
+
+/* Who is refused gives up. So a guest ends whose home has started again and knows nothing of it. */
 static bool may_be_here(const struct node *n, uint64_t link_id)
 {
 	const struct helper *h;
 
 	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && (h->kind == HELPER_AGENT ? h->link_id == link_id : h->state == HELPER_AWAY))
+		if (h->greeted && may_have(h, link_id))
 			return true;
 	return false;
 }
