@@ -63,17 +63,23 @@ int agent_send(struct agent *a)
 
 static void on_link(void *arg, int fd, uint32_t events)
 {
+	struct agent *a = arg;
+
 	(void)fd;
-	(void)events;
-	agent_read(arg);
+	if (events & EPOLLOUT) { /* an error shows again when it is read */
+		(void)!link_flush(a->link, NULL);
+		(void)!loop_set_events(a->link_end->watch, link_events(a->link));
+	}
+	agent_read(a);
 }
 
+/* What an earlier connection has lost goes out by itself: a home that waits for it sends no ping to answer. */
 static void watch_socket(void *arg)
 {
 	struct agent *a = arg;
 
 	loop_remove(a->link_end->watch);
-	a->link_end->watch = loop_add_fd(a->loop, link_fd(a->link), EPOLLIN, on_link, a);
+	a->link_end->watch = loop_add_fd(a->loop, link_fd(a->link), link_events(a->link), on_link, a);
 	if (!a->link_end->watch)
 		agent_end(a, 1, "out of memory");
 }

@@ -10,6 +10,7 @@ import contextlib
 import hashlib
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -144,6 +145,15 @@ def goes(node, pid, to):
     return node.call('Migrate', pid=pid, to=to).get('where') == to
 
 
+def answers_meanwhile(node, *words):
+    """While the verb waits for a name server that is silent."""
+    with subprocess.Popen([os.path.join(BUILD, 'godwit'), '--at', node.dir + '/run/control.sock', *words, 'slow.example'],
+                          stderr=subprocess.PIPE, text=True) as p:
+        until('the name is asked for', lambda: p.poll() is not None or node.call('Status')['clients'] > 1)
+        assert all(node.answers() for _ in range(6)) and p.poll() is None, f'{words}: no answers while a name server was silent'
+        assert 'slow.example' in p.stderr.read()
+
+
 def addresses(m1, m2):
     print('an address is looked for when it is needed, and what is typed is looked at')
     for typed, why in (('foo bar', 'neither an address nor the name'), ('999.1.1.1', 'no IPv4 address'), ('0.0.0.0', 'nobody can connect'),
@@ -152,15 +162,9 @@ def addresses(m1, m2):
         says(m1.godwit('init', '--address', typed), 3, why)
     m1.stop()
     m1.start(names='nameserver 10.78.0.9\noptions timeout:2 attempts:1\n')  # nobody is there
-    with subprocess.Popen([os.path.join(BUILD, 'godwit'), '--at', m1.dir + '/run/control.sock', 'init', '--address', 'slow.example'],
-                          stderr=subprocess.PIPE, text=True) as p:
-        until('its name is asked for', lambda: m1.call('Status')['clients'] > 1)
-        answered = 0
-        while p.poll() is None:
-            answered += bool(m1.answers())
-        assert answered > 5, f'{answered} answers while a name server was silent'
-        assert 'slow.example' in p.stderr.read()
+    answers_meanwhile(m1, 'init', '--address')
     says(m1.godwit('init'), 0, 'node m1 at 10.78.0.1 port 7117')
+    answers_meanwhile(m1, 'node', 'meet')
     says(m1.godwit('init'), 3, 'in a cluster already')
     said = join(m2, m1)
     assert 'node m2 at 10.78.0.2 port 7117' in said and '2 nodes' in said, said
@@ -329,14 +333,50 @@ def six(m3, m4):
         m.stop()
         m.address('del', f'fd78::{number}/64')
         m.address('add', f'fd78::{number}{number}/64')
-    m3.start()
-    m4.start()
+    m3.start(hosts='fd78::44 four.example\n')
+    m4.start(hosts='fd78::44 four.example\n')
     until('m3 has lost m4', lambda: m3.sees('m4')['state'] == 'unreachable')
     says(m3.godwit('node', 'meet', 'fd78::33'), 4, 'm3, which is this node itself, answers there')
     says(m3.godwit('node', 'meet', '[fd78::44]'), 0, 'm4 is at fd78::44')
     until('both see each other', lambda: all(m.sees(o).get('reachable') for m, o in ((m3, 'm4'), (m4, 'm3'))))
+    says(m4.godwit('node', 'address', 'four.example'), 0, 'four.example')
+    until('m3 reaches m4 by its name', lambda: m3.sees('m4')['address'] == 'four.example' and m3.sees('m4').get('reachable'))
+    orphan(m3, m4)
+    says(m4.godwit('node', 'address', 'auto'), 0, 'fd78::44')
     if os.environ.get('GODWIT_FULL') == '1':
         by_name(m3, m4)
+
+
+def orphan(home, host):
+    print('a guest ends whose home has lost it without a word, as by a power cut, and has other processes away')
+
+    def ports():
+        """Of links, by the pids of their shepherds."""
+        lines = run(*home.enter, 'ss', '-Htnp', 'state', 'established', 'dport', '7117')
+        return {int(pid): port for port, pid in re.findall(r':(\d+) .*"godwit-shepherd",pid=(\d+)', lines)}
+
+    def guests():
+        return {p['pid'] for p in host.call('Processes')['processes']}
+    lost, other = (subprocess.Popen(argv) for argv in (['sleep', '600'], ['perl', '-e', 'stat("/"), select undef, undef, undef, 0.05 while 1']))
+    try:
+        until('the first one goes', lambda: goes(home, lost.pid, host.name))
+        (shepherd, port), = ports().items()
+        until('the other one goes', lambda: goes(home, other.pid, host.name))
+        home.nft(f'table inet o {{ chain c {{ type filter hook output priority 0; tcp sport {port} tcp flags & rst == 0 drop; }}; }}\n')
+        os.kill(shepherd, signal.SIGKILL)
+        lost.wait(LIMIT)
+        home.nft(f'table inet o {{ chain d {{ type filter hook input priority 0; tcp dport {port} reject with tcp reset; }}; }}\n')
+        until('its guest ends', lambda: guests() == {other.pid})
+        print('a guest whose last call is lost with its connection comes home')
+        port, = ports().values()
+        home.nft(f'table inet o {{ chain d {{ tcp dport {port} meta length > 150 counter drop; }}; }}\n')
+        until('the call is lost', lambda: 'packets 0' not in run(*home.enter, 'nft', 'list', 'table', 'inet', 'o'))
+        assert goes(home, other.pid, home.name)
+    finally:
+        for p in lost, other:
+            p.kill()
+            p.wait()
+    home.nft('delete table inet o\n')
 
 
 def by_name(m3, m4):

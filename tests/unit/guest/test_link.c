@@ -189,6 +189,7 @@ UNUSED(int, link_new_psk, struct link **ret, int fd, bool server, const char *id
        struct err *e)
 UNUSED(int, link_handshake_wait, struct link *l, uint64_t deadline, struct err *e)
 UNUSED(int, link_fd, const struct link *l)
+UNUSED(uint32_t, link_events, const struct link *l)
 UNUSED(bool, link_look, struct link *l)
 UNUSED(bool, link_searches, const struct link *l)
 UNUSED(int, link_last, struct link *l, const struct link_way *way, struct err *e)
