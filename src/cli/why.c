@@ -94,6 +94,9 @@ int verb_why(struct cli *cx)
 		out_json(reply);
 		return CLI_OK;
 	}
+	/* A guest has the number of its own home, which a process of this node may have had. */
+	if (!strcmp(out_str(reply, "state"), "guest") && why_ended(cx, pid))
+		(void)printf("A guest of this node has the same number:\n");
 	_cleanup_free_ char *comm = out_safe(out_str(reply, "comm"));
 
 	(void)printf("%lld (%s): home %s, computes on %s (%s)\n", (long long)pid, comm, out_str(reply, "home"),

@@ -4,9 +4,10 @@
 another address, and a power cut.
 
 Promise: an orderly event loses nothing: each program goes on, ends by its own handler when its home is switched off, and has computed what
-it computes undisturbed. What a power cut ends is told. GODWIT_FULL=1: 200 events; else one of each kind.
+it computes undisturbed. What a power cut ends is told on its terminal, and by `godwit why`. GODWIT_FULL=1: 200 events; else one of each kind.
 """
 import argparse
+import contextlib
 import json
 import os
 import random
@@ -67,14 +68,29 @@ def nodes(seen_from):
 
 class Program:
     def __init__(self, home):
-        self.home = home
+        self.home, self.shown = home, ''
+        self.terminal, errors = os.openpty()
         # The number that it has on its node: it tells by itself.
         self.run = subprocess.Popen([os.path.join(BIN, 'godwit'), 'sandbox', 'on', home, 'sh', '-c', 'echo $$; exec "$@"', 'sh', 'godwit', 'run',
                                      '--pin', '--patience', f'{PATIENCE}s', 'perl', '-e', WORK],
-                                    stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+                                    stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors, text=True)
+        os.close(errors)
         self.pid = self.run.stdout.readline().strip()
         if self.run.stdout.readline() != 'began\n':
-            raise Trouble(f'a program does not begin on {home}: {self.run.stderr.read()}')
+            raise Trouble(f'a program does not begin on {home}: {self.screen()}')
+
+    def __del__(self):
+        os.close(self.terminal)
+
+    def screen(self):
+        """What its terminal has shown so far."""
+        with contextlib.suppress(OSError):  # nobody has it open any more
+            while select.select([self.terminal], [], [], 0)[0]:
+                self.shown += os.read(self.terminal, 4096).decode()
+        return self.shown
+
+    def why(self):
+        return on(self.home, 'godwit', 'why', self.pid, ok=False).stdout
 
     def where(self):
         return on(self.home, 'godwit', 'where', self.pid).stdout.strip()
@@ -83,11 +99,11 @@ class Program:
         """Ends it in order. Says what is wrong with it."""
         on(self.home, 'kill', self.pid, ok=False)
         try:
-            out, err = self.run.communicate(timeout=WAIT)
+            out, _ = self.run.communicate(timeout=WAIT)
         except subprocess.TimeoutExpired:
-            return f'{self.pid} of {self.home} does not end: {on(self.home, "godwit", "why", self.pid, ok=False).stdout}'
+            return f'{self.pid} of {self.home} does not end: {self.why()}'
         if self.run.returncode or not out or not right(out):
-            return f'{self.pid} of {self.home} ended with {self.run.returncode} and said {out!r} {err!r}'
+            return f'{self.pid} of {self.home} ended with {self.run.returncode} and said {out!r} {self.screen()!r}'
         return None
 
 
@@ -129,7 +145,7 @@ class Machines:
 
     def off(self, name):
         """As godwit-evacuate.service and systemd do it: the node is drained, then its sessions end, then it goes."""
-        on(name, 'godwit', 'node', 'drain', '--timeout', f'{PATIENCE + 20}s')  # a guest may be waiting for a home that has had a power cut
+        on(name, 'godwit', 'node', 'drain', '--wait')
         self.finish([p for p in self.programs if p.home == name])
         godwit('sandbox', 'kill', name, 'all')
         godwit('sandbox', 'start', name)
@@ -186,7 +202,8 @@ class Machines:
             if p.run.returncode != -signal.SIGKILL and p.run.returncode != 128 + signal.SIGKILL:
                 raise Trouble(f'{p.pid} of {p.home} ended with {p.run.returncode} when {name} lost its power')
         for p in there:
-            until(f'{p.home} tells of {p.pid}', lambda p=p: f'process {p.pid} was lost' in log(p.home))
+            until(f'the terminal of {p.pid} of {p.home} tells of it', lambda p=p: f'(process {p.pid}) was lost with {name}' in p.screen())
+            until(f'{p.home} knows why {p.pid} has ended', lambda p=p: f'lost with {name}' in p.why())
         self.lost += len(there)
         self.programs = [p for p in self.programs if p not in gone]
         godwit('sandbox', 'start', name)
@@ -204,7 +221,7 @@ def play(count, machines, dice):
         machines.spread()
         begun = time.monotonic()
         getattr(machines, kind)(name)
-        dead = [f'{p.pid} of {p.home}: {p.run.communicate()}' for p in machines.programs if p.run.poll() is not None]
+        dead = [f'{p.pid} of {p.home}: {p.run.communicate()[0]!r} {p.screen()!r}' for p in machines.programs if p.run.poll() is not None]
         if dead:
             raise Trouble(f'{kind} of {name} has ended {"; ".join(dead)}')
         machines.settle()
