@@ -112,6 +112,8 @@ int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 	call.data.nr = SYS_clone;
 	memset(call.data.args, 0, sizeof(call.data.args));
 	call.data.args[0] = (f.flags & (PARTED | CLEARED | CLONE_VFORK)) | f.signal;
+	if (!windows_table(a)) /* a copy of the stub would look for windows that it does not have */
+		call.data.args[1] = FORK_MAY_BE_YOUNG;
 	buf_clear(&a->segments);
 	r = agent_forward(g, &call);
 	g->fork = f;

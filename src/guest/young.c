@@ -28,6 +28,7 @@
 #include "family.h"
 #include "stops.h"
 #include "registers.h"
+#include "cpu.h"
 
 #include <errno.h>
 #include <linux/sched.h>
@@ -379,13 +380,26 @@ static int change_action(struct guest_young *y, const struct seccomp_notif *req)
 	return r;
 }
 
+/* The kernel at home is about to look for the last time how much memory it had. */
+static int tell_peak(const struct guest_young *y)
+{
+	struct wire_young_peak m = {.pid = y->fork.pid};
+
+	if (y->fork.flags & CLONE_VM)
+		return 0;
+	m.bytes = agent_peak(y->a);
+	return wire_young_peak_encode(&m, link_out(y->a->link));
+}
+
 /* Home has it when its maker makes its next call. */
 static int forward_exit(struct guest_young *y, const struct seccomp_notif *req)
 {
 	int r;
 
 	y->phase = YOUNG_ENDS;
-	r = agent_forward(thread_of(y), req);
+	r = tell_peak(y);
+	if (r == 0)
+		r = agent_forward(thread_of(y), req);
 	if (r == 0)
 		r = agent_answer(y->a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
 	return r < 0 || !y->lender ? r : reap_young(y, false); /* nobody waits for it: young_stops() */
@@ -403,6 +417,8 @@ static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
 	if ((!begins && !sysc_is_early(nr, args)) || sysc_request(nr, args, &mem, &y->a->segments) != SYSC_FORWARD)
 		return 0;
 	r = begins ? settle_mask(y) : 0;
+	if (r == 0 && begins)
+		r = tell_peak(y);
 	if (r == 0)
 		r = agent_forward(thread_of(y), req);
 	return r < 0 ? r : 1;

@@ -116,6 +116,13 @@ static int memory_is_there(struct shepherd *s, const uint8_t *body, size_t n)
 	return postcopy_drop(s);
 }
 
+static int child_peak(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	int r = young_peak(s, body, n);
+
+	return r < 0 ? r : shepherd_send(s);
+}
+
 static int child_grows(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	int r = young_grows(s, body, n);
@@ -155,6 +162,7 @@ static const struct message {
     {WIRE_FORK_END, RUNS | MOVES | ENDS, fork_end},
     {WIRE_FORK_RELEASED, RUNS | MOVES, fork_released},
     {WIRE_YOUNG_MASK, RUNS | MOVES | ENDS, young_masks},
+    {WIRE_YOUNG_PEAK, RUNS | MOVES | ENDS, child_peak},
     {WIRE_YOUNG_GROWS, RUNS | MOVES | ENDS, child_grows},
     {WIRE_YOUNG_GONE, RUNS | MOVES, young_gone},
     {WIRE_VIEW_TELL, RUNS | MOVES, procfs_told},

@@ -80,24 +80,28 @@ static int map_ballast(struct tracee *t, uint64_t bytes)
 	return r < 0 ? r : tracee_syscall(t, &v, SYS_munmap, (uint64_t)room, size + HUGE, 0, 0, 0, 0);
 }
 
-int maxrss_count(struct deputy *d)
+int maxrss_raise(struct tracee *t, uint64_t peak)
 {
-	struct shepherd *s = d->s;
 	uint64_t has;
 	int r;
 
-	s->peak_left = false;
-	s->peak_state = PEAK_COUNTED;
-	if (s->peak <= UNCOUNTED || s->peak - UNCOUNTED <= status_bytes(s->pid, "VmHWM"))
+	if (peak <= UNCOUNTED || peak - UNCOUNTED <= status_bytes(t->pid, "VmHWM"))
 		return 0;
-	has = status_bytes(s->pid, "VmRSS");
-	if (has >= s->peak)
+	has = status_bytes(t->pid, "VmRSS");
+	if (has >= peak)
 		return 0;
-	r = tracee_mask_all(&d->t);
-	if (r == 0)
-		r = map_ballast(&d->t, s->peak - has);
+	r = tracee_mask_all(t);
+	return r < 0 ? r : map_ballast(t, peak - has);
+}
+
+int maxrss_count(struct deputy *d)
+{
+	int r = maxrss_raise(&d->t, d->s->peak);
+
+	d->s->peak_left = false;
+	d->s->peak_state = PEAK_COUNTED;
 	if (d->t.stop == TRACEE_ENDED)
-		process_ended(s);
+		process_ended(d->s);
 	return r;
 }
 

@@ -10,6 +10,8 @@ int maxrss_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_;
  * The deputy stands; its registers are changed.
  * What cannot be had for it is let be: only the figure is lower then. -errno: the deputy cannot be driven. */
 int maxrss_count(struct deputy *d) _must_check_;
+/* The same for any task that stands, up to so many bytes. */
+int maxrss_raise(struct tracee *t, uint64_t peak) _must_check_;
 void maxrss_look(struct shepherd *s); /* the host has answered LINK_PING: has it grown by enough to be counted? */
 int maxrss_count_soon(struct shepherd *s) _must_check_; /* if so, by a deputy that is free, or as soon as one is */
 

@@ -19,6 +19,7 @@
 #include "deputy.h"
 #include "link.h"
 #include "step.h"
+#include "maxrss.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -46,8 +47,7 @@ int young_begin(struct deputy *maker, const struct tracee *t, struct shepherd_ch
 	struct deputy *d;
 	int r;
 
-	if (s->host_knows < HOST_KNOWS_FILES ||
-	    !c->shares) /* one that has a copy of the memory needs helpers of its own */
+	if (s->host_knows < HOST_KNOWS_FILES || (!c->shares && maker->call.m.args[1] != FORK_MAY_BE_YOUNG))
 		return 0;
 	d = calloc(1, sizeof(*d));
 	if (!d)
@@ -421,6 +421,25 @@ int young_masks(struct shepherd *s, const uint8_t *body, size_t n)
 	if (c && c->young)
 		c->young->t.saved_mask = m.mask & ~NEVER_BLOCKED;
 	return 0;
+}
+
+int young_peak(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_young_peak m;
+	struct shepherd_child *c;
+	int r = wire_young_peak_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	c = *fork_child(s, m.pid);
+	if (!c || !c->young)
+		return 0;
+	if (c->young->call.phase != CALL_NONE)
+		return -EPROTO;
+	r = maxrss_raise(&c->young->t, m.bytes);
+	if (c->young->t.stop == TRACEE_ENDED)
+		return forget_ended(s, c);
+	return r == -ESRCH ? 0 : r; /* killed: its end is next */
 }
 
 int young_gone(struct shepherd *s, const uint8_t *body, size_t n)

@@ -24,6 +24,7 @@ static inline bool young_any(const struct shepherd *s)
 int young_look(struct shepherd *s); /* one of them may have stopped or ended */
 int young_grows(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GROWS */
 int young_gone(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GONE */
+int young_peak(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_PEAK */
 int young_masks(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_MASK */
 /* The maker has ended, or executes a program: all get them, and the host the time that this takes it. */
 int young_leave(struct shepherd *s) _must_check_;

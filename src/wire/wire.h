@@ -61,6 +61,10 @@ bool wire_str_equal(struct wire_bytes s, const char *text);
 /* What an agent understands, as a byte behind the xlayout of its LINK_HELLO; those of version 0.1.0 have no xlayout. */
 #define LINK_KNOWS_FILES 1U /* FILE_KEPT and YOUNG */
 #define LINK_KNOWS_DIRECT 2U /* FILE_DIRECT */
+
+/* args[1] of the CALL for a new process: the host can look after it as a young one, although it has a memory of its
+ * own. */
+#define FORK_MAY_BE_YOUNG 1U
 /* So long after home's last LINK_PING an agent reads such files; then home may have let somebody write them. */
 #define FILE_TERM_NS (10 * NSEC_PER_SEC)
 

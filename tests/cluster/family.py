@@ -82,6 +82,27 @@ def look():
     say(sum(k[:]), k[6])
 say(end(child(look)), a[5], m[6], n[7], os.read(fd, 3), sum(m[:]), sum(n[:]))
 '''),
+    # A child that has only just been made reads pages of a file that its maker never touched, while the maker ends or is replaced.
+    **{f'maker-{name}': (0, None, 0, None, [], f'''
+import mmap
+open('f', 'wb').write(b''.join(bytes([i]) * 4096 for i in range(256)))
+m = mmap.mmap(os.open('f', os.O_RDONLY), 0, mmap.MAP_PRIVATE, 1)
+pause()
+def maker(w):
+    child(lambda: os.write(w, bytes(m[i * 4096] for i in range(255, -1, -9))) and 0)
+    {how}
+for i in range(4):
+    r, w = os.pipe()
+    pid = child(maker, w)
+    os.close(w)
+    say(end(pid), os.read(r, 99), os.read(r, 1))
+''') for name, how in (('ends', 'pass'), ('executes', "os.execv('/bin/true', ['true'])"), ('is-killed', 'os.kill(os.getpid(), 9)'))},
+    # One that ends at once has had its maker's memory all the same.
+    'peak': (0, None, 0, None, [], '''
+big = bytearray(b'x') * (48 << 20)
+pause()
+say([os.wait4(child(f), 0)[2].ru_maxrss >> 10 in range(46, 80) for f in (lambda: 0, lambda: os.execv('/bin/true', ['true']))])
+'''),
     'clocks': (0, None, 0, None, [], '''
 import time
 pause()
@@ -220,14 +241,15 @@ say(first, heard, none)
 say(end(child(lambda: 7)), len(heard))
 '''
 
-
+# The same with a child that needs helpers of its own, for its write.
+GROWING = FAILING.replace('lambda: 7', 'lambda: os.write(1, b"") + 7')
 # The same with a child that has its maker's memory until it executes a program.
 LENDING = FAILING.replace('child(lambda: 7)', "os.posix_spawn('/bin/sh', ['sh', '-c', 'exit 7'], {})")
 
 
 def one(y, name):
     times, fault, ends, says, moves, text = CASES[name]
-    text = text or (LENDING if name.endswith('-lend') else FAILING)
+    text = text or (LENDING if name.endswith('-lend') else GROWING if name.startswith('birth') else FAILING)
     argv = [sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + text]
     want = promises.unmoved(argv)
     assert want[0] == 0, f'fails without being moved: {want}'
