@@ -318,7 +318,7 @@ static int adopt_child(struct agent *a, const struct guest_fork *f, const struct
 	if (f->flags & CLEARED)
 		actions_forget(a);
 	a->freeze = 0;
-	a->home_asked = a->births = a->news = false;
+	a->home_asked = a->stops = a->births = a->news = false;
 	agent_cpu_forget(a);
 	a->b.t = &g->t;
 	a->b.head.pid = f->pid;
@@ -387,7 +387,7 @@ static void on_released(void *arg, int fd, uint32_t events)
 	if (wire_fork_released_encode(&m, link_out(a->link)) < 0 || agent_send(a) < 0)
 		agent_end(a, 1, "the link failed");
 	a->births = true;
-	agent_thread_stopped(g);
+	agent_note_stop(g);
 }
 
 /* The child gets an agent of its own. g: its maker, which waits for it if they share their memory. y: or NULL. Returns
@@ -515,6 +515,6 @@ int fork_made(struct guest_thread *g, pid_t pid)
 	if (r < 0 && g->t.stop != TRACEE_ENDED)
 		return r;
 	a->news = true;
-	agent_thread_stopped(g);
+	agent_note_stop(g);
 	return 0;
 }

@@ -176,7 +176,7 @@ int futex_realtime_begin(struct guest_thread *g, const struct seccomp_notif *req
 		return r;
 	a->news = true;
 	if (g->t.stop != TRACEE_RUNNING)
-		agent_thread_stopped(g);
+		agent_note_stop(g);
 	return 1;
 }
 

@@ -3,6 +3,8 @@
  * What is done next. Handlers note what they find in struct agent; when one has returned, agent_step() acts.
  * Promise: after each event of the loop all that is due is done, in this order, and nothing of it inside of a handler:
  *
+ *   STEP_YOUNG  a young process stands, and gets its agent
+ *   STEP_STOPS  a handler has brought a thread to a stop
  *   STEP_IMAGE  home waits for the image, and all threads stand
  *   STEP_BIRTH  a thread or process may be made that had to wait for another
  *   STEP_NEWS   a thread may have stopped while another was waited for
@@ -35,6 +37,10 @@ static bool all_stand(const struct agent *a)
 
 enum agent_next agent_next(const struct agent *a)
 {
+	if (young_standing(a))
+		return STEP_YOUNG;
+	if (a->stops)
+		return STEP_STOPS;
 	if (a->freeze && all_stand(a))
 		return STEP_IMAGE;
 	if (a->births)
@@ -57,6 +63,13 @@ void agent_step(void *arg)
 
 	while ((next = agent_next(a)) != STEP_NOTHING) {
 		switch (next) {
+		case STEP_YOUNG:
+			if (young_hand_on(young_standing(a)) < 0)
+				agent_end(a, 1, "a process that the guest has made cannot be given an agent");
+			break;
+		case STEP_STOPS:
+			agent_take_stops(a);
+			break;
 		case STEP_IMAGE:
 			agent_give_image(a);
 			break;

@@ -5,7 +5,17 @@
 
 #include "agent.h"
 
-enum agent_next { STEP_NOTHING, STEP_IMAGE, STEP_BIRTH, STEP_NEWS, STEP_FILES, STEP_LATER, STEP_READ };
+enum agent_next {
+	STEP_NOTHING,
+	STEP_YOUNG,
+	STEP_STOPS,
+	STEP_IMAGE,
+	STEP_BIRTH,
+	STEP_NEWS,
+	STEP_FILES,
+	STEP_LATER,
+	STEP_READ
+};
 enum agent_next agent_next(const struct agent *a);
 void agent_step(void *arg); /* the agent: after each event */
 

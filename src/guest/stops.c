@@ -139,7 +139,8 @@ void agent_stands(struct guest_thread *g)
 	}
 }
 
-void agent_thread_stopped(struct guest_thread *g)
+/* g may be gone afterwards. */
+static void thread_stopped(struct guest_thread *g)
 {
 	struct agent *a = g->a;
 
@@ -163,6 +164,26 @@ void agent_thread_stopped(struct guest_thread *g)
 	}
 }
 
+void agent_note_stop(struct guest_thread *g)
+{
+	g->stop_due = g->a->stops = true;
+}
+
+void agent_take_stops(struct agent *a)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		struct guest_thread *g = a->threads[i];
+
+		if (!g->stop_due)
+			continue;
+		g->stop_due = false;
+		if (g->t.stop != TRACEE_RUNNING)
+			thread_stopped(g);
+		return; /* the list may have changed */
+	}
+	a->stops = false;
+}
+
 void agent_on_stop(struct agent *a)
 {
 	size_t quiet = 0; /* so many threads in a row have nothing new; the list may change meanwhile */
@@ -171,7 +192,7 @@ void agent_on_stop(struct agent *a)
 		struct guest_thread *g = a->threads[i % a->threads_n];
 
 		if (tracee_poll(&g->t) > 0) {
-			agent_thread_stopped(g);
+			thread_stopped(g);
 			quiet = 0;
 		} else {
 			quiet++;

@@ -7,7 +7,9 @@
 
 void agent_on_stop(struct agent *a); /* a thread of the guest changed state */
 void agent_stands(struct guest_thread *g); /* what a thread does that stands and has nothing to begin */
-void agent_thread_stopped(struct guest_thread *g); /* this one did, as its tracee says; g may be gone afterwards */
+/* For handlers: the thread stands or has ended, as its tracee says. It is looked at when they have returned. */
+void agent_note_stop(struct guest_thread *g);
+void agent_take_stops(struct agent *a); /* does that */
 int agent_resume(struct agent *a) _must_check_; /* RESUME */
 
 #endif

@@ -132,10 +132,7 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req)
 	if (r < 0 && g->t.stop != TRACEE_ENDED)
 		return r;
 	a->news = a->news || a->threads_n > 1;
-	if (r < 0)
-		agent_thread_stopped(g);
-	else
-		agent_stands(g);
+	agent_note_stop(g);
 	return 1;
 }
 

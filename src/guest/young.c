@@ -15,7 +15,7 @@
  *
  *   LIVES --> it makes a call that is in the table as early --> CALL, REPLY
  *         --> execve(), exit() --> ENDS
- *         --> any other call, a fault, or time --> GROWS --> GROWN --> it stands --> fork_give_agent()
+ *         --> any other call, a fault, or time --> GROWS --> GROWN --> STANDS --> fork_give_agent()
  */
 #include "young.h"
 #include "actions.h"
@@ -131,7 +131,7 @@ static void forget_young(struct guest_young *y)
 		return;
 	lender->phase = THREAD_GOES;
 	a->family->held--;
-	agent_thread_stopped(lender);
+	agent_note_stop(lender);
 }
 
 /* ---- growing ---------------------------------------------------------------------------------------------------- */
@@ -217,8 +217,7 @@ int young_wanted(struct agent *a, const uint8_t *body, size_t n)
 	return y ? ask_to_grow(y) : r;
 }
 
-/* It stands: an agent is forked for it. */
-static int hand_on(struct guest_young *y)
+int young_hand_on(struct guest_young *y)
 {
 	struct wire_fork_end m = {.pid = y->fork.pid};
 	struct agent *a = y->a->maker;
@@ -255,7 +254,8 @@ static int come_to_stop(struct guest_young *y)
 	y->a->maker->news = true;
 	g->call.phase = CALL_NONE;
 	y->held = 0;
-	return r < 0 ? r : hand_on(y);
+	y->phase = YOUNG_STANDS;
+	return r;
 }
 
 int young_grown(struct agent *a, const uint8_t *body, size_t n)
@@ -330,9 +330,11 @@ static int handle_stop(struct guest_young *y)
 	r = agent_answer_again(thread_of(y));
 	if (r < 0)
 		return r;
-	if (thread_of(y)->t.stop != TRACEE_ENDED)
-		return y->phase == YOUNG_GROWN ? hand_on(y)
-					       : ask_to_grow(y); /* for a fault, which its own agent will see again */
+	if (thread_of(y)->t.stop != TRACEE_ENDED) {
+		if (y->phase == YOUNG_GROWN)
+			y->phase = YOUNG_STANDS;
+		return ask_to_grow(y); /* for a fault, which its own agent will see again */
+	}
 	r = wire_young_gone_encode(&m, link_out(a->link));
 	if (r == 0)
 		r = agent_send(a);
@@ -448,7 +450,8 @@ static int dispatch_call(struct guest_young *y, const struct seccomp_notif *req)
 	if (y->phase == YOUNG_GROWN) { /* it was told to stop */
 		r = agent_take_out(g, req->id);
 		y->a->maker->news = true;
-		return r < 0 ? r : hand_on(y);
+		y->phase = YOUNG_STANDS;
+		return r;
 	}
 	if (y->phase != YOUNG_GROWS && row && row->cls == SYSC_EXIT)
 		return forward_exit(y, req);
@@ -523,7 +526,7 @@ static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, con
 	c->home_pid = f->pid;
 	c->birth = NULL;
 	c->freeze = 0;
-	c->births = c->news = c->home_asked = false;
+	c->stops = c->births = c->news = c->home_asked = false;
 	c->files = NULL;
 	maps_init(&c->b.target);
 	buf_init(&c->segments, 0);

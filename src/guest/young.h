@@ -9,7 +9,9 @@ enum young_phase {
 	YOUNG_LIVES,
 	YOUNG_GROWS, /* home was told that it needs helpers */
 	YOUNG_GROWN, /* home has done its part */
+	YOUNG_STANDS, /* for its agent to be forked, which is next */
 	YOUNG_ENDS, /* home has its end, or its program */
+	YOUNG_PHASE__MAX
 };
 
 struct guest_young {
@@ -31,6 +33,16 @@ int young_begin(struct guest_thread *g, const struct guest_fork *f, const struct
 struct guest_young *young_find(struct agent *a, pid_t pid); /* as we see it */
 void young_take_call(struct guest_young *y, const struct seccomp_notif *req);
 int young_reply(struct agent *a, const struct wire_reply *m) _must_check_;
+/* The one that stands for its agent; NULL: none. */
+static inline struct guest_young *young_standing(const struct agent *a)
+{
+	struct guest_young *y = a->young;
+
+	while (y && y->phase != YOUNG_STANDS)
+		y = y->next;
+	return y;
+}
+int young_hand_on(struct guest_young *y) _must_check_; /* forks that, and frees y */
 void young_stops(struct agent *a); /* looks for those that have stopped or ended */
 int young_wanted(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* YOUNG_WANTED */
 int young_grown(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GROWN */

@@ -475,7 +475,7 @@ static bool needs_peak(const struct deputy *d)
 
 	return m->nr == SYS_exit_group || (m->nr == SYS_exit && d->s->threads_n == 1) ||
 	       sysc_begins_program(m->nr, m->args) || sysc_aborts(m->nr, m->args) ||
-	       (m->nr == SYS_getrusage && d->s->peak_left);
+	       (m->nr == SYS_getrusage && maxrss_host_lacks(d->s));
 }
 
 static int dispatch_call(struct deputy *d)

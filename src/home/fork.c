@@ -23,6 +23,7 @@
 #include "postcopy.h"
 #include "retry.h"
 #include "heartbeat.h"
+#include "maxrss.h"
 
 #include <errno.h>
 #include <linux/sched.h>
@@ -147,10 +148,11 @@ static void forget_maker(struct shepherd *s)
 	*s->retry = (struct retry){0};
 	*s->wish = (struct wish){0};
 	end_forget(s);
+	maxrss_forget(s);
 	files_forget(s);
 	s->postcopy->drop |= s->precopy->kept;
 	precopy_forget(s);
-	s->calls = s->bytes_in = s->bytes_out = s->rss = s->peak = s->cpu_us = s->cpu_sys_us = 0;
+	s->calls = s->bytes_in = s->bytes_out = s->rss = s->cpu_us = s->cpu_sys_us = 0;
 	s->state = SHEPHERD_RUNS;
 	s->lets_signal_in = s->trace = s->status_due = false;
 	s->head.used = (struct image_cpu){0};

@@ -19,6 +19,7 @@
 #include "precopy.h"
 #include "retry.h"
 #include "signals.h"
+#include "maxrss.h"
 
 #include <cap-ng.h>
 #include <errno.h>
@@ -107,7 +108,7 @@ static bool make_parts(struct shepherd *s)
 {
 	return (s->alone = alone_new()) && (s->birth = calloc(1, sizeof(*s->birth))) && (s->ending = end_new()) &&
 	       (s->files = files_new()) && (s->heartbeat = heartbeat_new()) && (s->ignored = ignored_new()) &&
-	       (s->leases = leases_new()) && (s->orders = orders_new()) &&
+	       (s->leases = leases_new()) && (s->maxrss = maxrss_new()) && (s->orders = orders_new()) &&
 	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
 	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) &&
 	       (s->signals = signals_new()) && (s->wish = calloc(1, sizeof(*s->wish)));

@@ -23,15 +23,46 @@
 #define WHEN_IT_RESTS 64
 #define COLLAPSE 25 /* MADV_COLLAPSE */
 
+struct maxrss {
+	uint64_t peak; /* of its memory on hosts */
+	enum {
+		PEAK_COUNTED, /* home's kernel knows it, or nearly */
+		PEAK_GROWS, /* it has since the last LINK_PONG */
+		PEAK_RESTS, /* it had before that, by too little to be counted while it grows */
+		PEAK_DUE, /* it is counted as soon as a deputy is free */
+	} state;
+	bool left; /* that may have been on another host than the present one, and is not counted yet */
+};
+
+struct maxrss *maxrss_new(void)
+{
+	return calloc(1, sizeof(struct maxrss));
+}
+
+void maxrss_forget(struct shepherd *s)
+{
+	*s->maxrss = (struct maxrss){0};
+}
+
+void maxrss_moved_on(struct shepherd *s)
+{
+	s->maxrss->left = true;
+}
+
+bool maxrss_host_lacks(const struct shepherd *s)
+{
+	return s->maxrss->left;
+}
+
 int maxrss_told(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_guest_peak m;
 	int r = wire_guest_peak_decode(&m, body, n);
 
-	if (r < 0 || m.bytes <= s->peak)
+	if (r < 0 || m.bytes <= s->maxrss->peak)
 		return r;
-	s->peak = m.bytes;
-	s->peak_state = PEAK_GROWS;
+	s->maxrss->peak = m.bytes;
+	s->maxrss->state = PEAK_GROWS;
 	return 0;
 }
 
@@ -96,10 +127,10 @@ int maxrss_raise(struct tracee *t, uint64_t peak)
 
 int maxrss_count(struct deputy *d)
 {
-	int r = maxrss_raise(&d->t, d->s->peak);
+	int r = maxrss_raise(&d->t, d->s->maxrss->peak);
 
-	d->s->peak_left = false;
-	d->s->peak_state = PEAK_COUNTED;
+	d->s->maxrss->left = false;
+	d->s->maxrss->state = PEAK_COUNTED;
 	if (d->t.stop == TRACEE_ENDED)
 		process_ended(d->s);
 	return r;
@@ -107,15 +138,15 @@ int maxrss_count(struct deputy *d)
 
 static bool lacks(const struct shepherd *s, unsigned part)
 {
-	return s->peak > status_bytes(s->pid, "VmHWM") + UNCOUNTED + s->peak / part;
+	return s->maxrss->peak > status_bytes(s->pid, "VmHWM") + UNCOUNTED + s->maxrss->peak / part;
 }
 
 void maxrss_look(struct shepherd *s)
 {
-	if (s->peak_state == PEAK_GROWS)
-		s->peak_state = lacks(s, WHILE_IT_GROWS) ? PEAK_DUE : PEAK_RESTS;
-	else if (s->peak_state == PEAK_RESTS)
-		s->peak_state = lacks(s, WHEN_IT_RESTS) ? PEAK_DUE : PEAK_COUNTED;
+	if (s->maxrss->state == PEAK_GROWS)
+		s->maxrss->state = lacks(s, WHILE_IT_GROWS) ? PEAK_DUE : PEAK_RESTS;
+	else if (s->maxrss->state == PEAK_RESTS)
+		s->maxrss->state = lacks(s, WHEN_IT_RESTS) ? PEAK_DUE : PEAK_COUNTED;
 }
 
 int maxrss_count_soon(struct shepherd *s)
@@ -123,7 +154,7 @@ int maxrss_count_soon(struct shepherd *s)
 	struct deputy *d;
 	int r;
 
-	if (s->peak_state != PEAK_DUE || shepherd_moves(s))
+	if (s->maxrss->state != PEAK_DUE || shepherd_moves(s))
 		return 0;
 	d = deputy_borrow(s, &r);
 	if (d)

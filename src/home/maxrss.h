@@ -5,6 +5,10 @@
 
 #include "shepherd.h"
 
+struct maxrss *maxrss_new(void); /* NULL: out of memory */
+void maxrss_forget(struct shepherd *s); /* in the shepherd of a child */
+void maxrss_moved_on(struct shepherd *s); /* from one host to another */
+bool maxrss_host_lacks(const struct shepherd *s); /* neither the present host nor home may know its peak */
 int maxrss_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* GUEST_PEAK */
 /* Before the process ends, aborts, executes a program, is home, or asks on another host: has the kernel know it.
  * The deputy stands; its registers are changed.

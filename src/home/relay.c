@@ -18,6 +18,7 @@
 #include "threads.h"
 #include "freeze_guest.h"
 #include "step.h"
+#include "maxrss.h"
 
 #include <errno.h>
 #include <string.h>
@@ -114,7 +115,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 			deputy_lost(s, "out of memory");
 		}
 		shepherd_note_host(s, order);
-		s->peak_left = true;
+		maxrss_moved_on(s);
 		if (jobctl_tell_again(s) < 0)
 			deputy_lost(s, "out of memory");
 		/* What the first host wished for is done; what the guest itself needs it will ask for again. */

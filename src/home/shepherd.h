@@ -97,14 +97,6 @@ struct shepherd {
 
 	/* Figures for godwitd */
 	uint64_t calls, bytes_in, bytes_out, rss;
-	uint64_t peak; /* of its memory on hosts */
-	enum {
-		PEAK_COUNTED, /* home's kernel knows it, or nearly */
-		PEAK_GROWS, /* it has since the last LINK_PONG */
-		PEAK_RESTS, /* it had before that, by too little to be counted while it grows */
-		PEAK_DUE, /* it is counted as soon as a deputy is free */
-	} peak_state;
-	bool peak_left; /* that may have been on another host than the present one, and is not counted yet */
 	uint64_t cpu_us, cpu_sys_us; /* used on hosts, also under earlier shepherds */
 	struct shepherd_counts counts[512];
 	bool status_due; /* they have changed */
@@ -117,6 +109,7 @@ struct shepherd {
 	struct heartbeat *heartbeat;
 	struct ignored *ignored;
 	struct leases *leases;
+	struct maxrss *maxrss;
 	struct orders *orders;
 	struct postcopy *postcopy;
 	struct precopy *precopy;

@@ -166,6 +166,19 @@ void files_go_on(struct agent *a)
 	did("files");
 }
 
+void agent_take_stops(struct agent *a)
+{
+	a->stops = false;
+	did("stands");
+}
+
+int young_hand_on(struct guest_young *y)
+{
+	y->a->young = NULL;
+	did("agent");
+	return 0;
+}
+
 void agent_on_stop(struct agent *a)
 {
 	(void)a;
@@ -423,6 +436,29 @@ static void a_handler_that_returns_needs_a_stop_as_a_signal_does(void **state)
 	}
 }
 
+static void who_stands_is_looked_after_before_the_image(void **state)
+{
+	static const char *const expected[] = {[YOUNG_LIVES] = "stands image",
+					       [YOUNG_GROWS] = "stands image",
+					       [YOUNG_GROWN] = "stands image",
+					       [YOUNG_STANDS] = "agent stands image",
+					       [YOUNG_ENDS] = "stands image"};
+
+	(void)state;
+	static_assert(YOUNG_PHASE__MAX == 5, "a new phase needs its row");
+	for (unsigned i = 0; i < YOUNG_PHASE__MAX; i++) {
+		struct agent *a = running();
+		struct guest_young y = {.a = a, .phase = i};
+
+		a->young = &y;
+		a->stops = true;
+		a->freeze = WIRE_FREEZE;
+		a->threads[0]->t.stop = TRACEE_EVENT;
+		assert_string_equal(after_event(a), expected[i]);
+		a->young = NULL;
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -434,6 +470,7 @@ int main(void)
 	    cmocka_unit_test(what_its_state_does_not_expect_ends_the_link),
 	    cmocka_unit_test(only_a_guest_that_runs_is_given_a_reply),
 	    cmocka_unit_test(the_image_waits_for_threads_that_begin_or_end),
+	    cmocka_unit_test(who_stands_is_looked_after_before_the_image),
 	    cmocka_unit_test(a_ping_is_answered_while_a_page_is_waited_for),
 	    cmocka_unit_test(the_image_waits_only_for_calls_that_home_has),
 	    cmocka_unit_test(a_handler_that_returns_needs_a_stop_as_a_signal_does),
