@@ -67,7 +67,7 @@ void conn_free(struct conn *c)
 	free(c);
 }
 
-static struct conn *conn_new(struct node *n, enum conn_state state)
+static struct conn *conn_add(struct node *n, enum conn_state state)
 {
 	struct conn *c = calloc(1, sizeof(*c));
 
@@ -85,6 +85,17 @@ static int conn_watch(struct conn *c, int fd, uint32_t events, struct err *e)
 	c->watch = loop_add_fd(c->node->loop, fd, events, conn_event, c);
 	c->deadline = loop_add_timer(c->node->loop, clock_mono_ns() + HANDSHAKE_NS, conn_late, c);
 	return c->watch && c->deadline ? 0 : err_set(e, -ENOMEM, "out of memory");
+}
+
+struct conn *conn_new(struct node *n, int fd, enum conn_state state, uint32_t events)
+{
+	struct conn *c = conn_add(n, state);
+
+	if (!c)
+		(void)close(fd);
+	else if (conn_watch(c, fd, events, NULL) < 0)
+		conn_free(take_ptr(c));
+	return c;
 }
 
 static void name_found(void *arg, int fd, const struct err *e)
@@ -112,7 +123,7 @@ static int begin_dial(struct conn *c, const char *address, uint16_t port, struct
 
 struct conn *conn_dial(struct node *n, const char *address, uint16_t port, struct err *e)
 {
-	struct conn *c = conn_new(n, address_is_name(address) ? CONN_NAME : CONN_DIAL);
+	struct conn *c = conn_add(n, address_is_name(address) ? CONN_NAME : CONN_DIAL);
 
 	if (!c)
 		(void)err_set(e, -ENOMEM, "out of memory");
@@ -529,15 +540,15 @@ static void port_accept(void *arg, int fd, uint32_t events)
 	if (s < 0)
 		return;
 	note_source(&sa, from);
-	c = make_place(n, from) ? conn_new(n, CONN_PREAMBLE) : NULL;
-	if (!c) {
+	if (!make_place(n, from)) {
 		(void)close(s);
 		return;
 	}
+	c = conn_new(n, s, CONN_PREAMBLE, EPOLLIN);
+	if (!c)
+		return;
 	c->came = true;
 	memcpy(c->from, from, sizeof(from));
-	if (conn_watch(c, s, EPOLLIN, NULL) < 0)
-		conn_free(c);
 }
 
 int peers_listen(struct node *n, struct err *e)

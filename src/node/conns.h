@@ -45,6 +45,7 @@ struct conn {
 	uint8_t from[16]; /* then: its address, of IPv6 the network */
 };
 
+struct conn *conn_new(struct node *n, int fd, enum conn_state state, uint32_t events); /* takes fd; NULL: no memory */
 /* Begins to connect to an address or a name, and waits for nothing. NULL: e says why. */
 struct conn *conn_dial(struct node *n, const char *address, uint16_t port, struct err *e);
 void conn_free(struct conn *c);
