@@ -169,10 +169,12 @@ bool out_colour(FILE *f)
 
 unsigned out_width(FILE *f)
 {
+	const char *told = getenv("COLUMNS");
+	unsigned long columns = told ? strtoul(told, NULL, 10) : 0;
 	struct winsize w = {0};
 
 	if (ioctl(fileno(f), TIOCGWINSZ, &w) < 0)
-		return 0;
+		return columns <= UINT16_MAX ? (unsigned)columns : 0;
 	return w.ws_col ? w.ws_col : 80;
 }
 

@@ -44,7 +44,7 @@ const char *out_duration(char *buf, size_t cap, double us);
 double out_wanting(const json_t *node);
 
 bool out_colour(FILE *f);
-/* Terminal width of f, 0 when f is no terminal. */
+/* Terminal width of f, else COLUMNS, which watch(1) sets; else 0. */
 unsigned out_width(FILE *f);
 /* A tick or "ok", as the locale's character set allows. */
 const char *out_tick(void);

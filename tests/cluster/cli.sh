@@ -219,6 +219,7 @@ if command -v script >/dev/null; then
 	out=$(TERM=xterm script -qec "stty cols 40; godwit ps" /dev/null < /dev/null | tr -d '\r' | sed 's/\x1b\[[0-9]*m//g' | awk '{ print length }' | sort -n | tail -n 1)
 	is "lines are cut at the terminal's width only behind the last column" 1 "$((out >= 40 && out < 90))"
 fi
+is "under watch, which sets COLUMNS, as on a terminal" "" "$(COLUMNS=80 godwit nodes | grep VERSION)"
 godwit nodes | head -c 1 > /dev/null
 is "a reader that goes away" 0 "${PIPESTATUS[1]}"
 
