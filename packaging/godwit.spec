@@ -73,7 +73,7 @@ if [ -d /run/systemd/system ]; then
 		rmdir /mfs 2>/dev/null || :
 		rm -f /var/lib/godwit/drained
 		if [ -e /run/godwit/empty ]; then
-			systemctl stop godwit-guests.service godwit-evacuate.service || :
+			systemctl stop godwit-guests.service godwit-helpers.service godwit-evacuate.service || :
 			rm -rf /run/godwit
 		fi
 	fi
@@ -81,6 +81,7 @@ fi
 
 %files
 %license %{_datadir}/licenses/godwit/LICENSE
+%doc %{_datadir}/doc/godwit
 %dir /etc/godwit
 %config(noreplace) /etc/godwit/godwit.conf
 %{_bindir}/godwit

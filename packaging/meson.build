@@ -5,7 +5,7 @@ units = configuration_data({
   'sbindir' : prefix / get_option('sbindir'),
   'helpers' : prefix / helpers_dir,
 })
-foreach name : ['godwitd', 'godwit-launcher', 'godwit-guests', 'godwit-evacuate', 'godwit-sleep']
+foreach name : ['godwitd', 'godwit-launcher', 'godwit-guests', 'godwit-helpers', 'godwit-evacuate', 'godwit-sleep']
   configure_file(input : 'systemd/@0@.service.in'.format(name), output : name + '.service', configuration : units,
     install : true, install_dir : 'lib/systemd/system')
 endforeach
@@ -18,6 +18,13 @@ foreach unit : ['session-.scope', 'user@.service']
 endforeach
 foreach file, place : {'godwit.bash': 'bash-completion/completions/godwit', '_godwit': 'zsh/site-functions/_godwit', 'godwit.fish': 'fish/vendor_completions.d/godwit.fish'}
   install_data('completion' / file, rename : fs.name(place), install_dir : get_option('datadir') / fs.parent(place))
+endforeach
+# The pages that help and messages refer to.
+doc_dir = get_option('datadir') / 'doc' / 'godwit'
+install_data('../README.md', '../SECURITY.md', install_dir : doc_dir)
+install_subdir('../docs', install_dir : doc_dir, exclude_directories : ['man'])
+foreach helper : scdoc.found() ? ['shepherd', 'agent', 'execd', 'executor', 'files', 'hook'] : []
+  install_symlink('godwit-@0@.8'.format(helper), pointing_to : 'godwit-launcher.8', install_dir : get_option('mandir') / 'man8')
 endforeach
 install_symlink('godwit-sleep.service', pointing_to : '../godwit-sleep.service',
   install_dir : 'lib/systemd/system' / 'sleep.target.wants')

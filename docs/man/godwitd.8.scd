@@ -77,6 +77,9 @@ passes through the daemon: it may be stopped, upgraded and started again while t
 	What other nodes have on this one. Limits of this unit hold for all guests and commands together:
 	*systemctl set-property godwit-guests.service CPUQuota=150% MemoryMax=8G*.
 
+*godwit-helpers.service*
+	Holds the shepherds and the other helpers, which outlive the launcher. *journalctl -u 'godwit\*'* shows the logs of all units.
+
 *godwit-evacuate.service*
 	Before the machine is shut down or restarted: guests go home, and processes of this node that are away come home,
 	before sessions of users are ended.

@@ -5,5 +5,8 @@
 
 /* Its control group (version 2) is ours to divide: guests live in it, and commands of other nodes. */
 #define UNIT_GUESTS "godwit-guests.service"
+/* The launcher's, and the one into whose control group (version 2) it puts its helpers. */
+#define UNIT_LAUNCHER "godwit-launcher.service"
+#define UNIT_HELPERS "godwit-helpers.service"
 
 #endif

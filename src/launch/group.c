@@ -114,6 +114,28 @@ int group_find(struct group *g, const char *controller, const char *name, const 
 	return !g->unit || is_unit_there(g) ? 0 : group_place(g, controller, name, tag, false, mounts, cgroup, e);
 }
 
+bool group_place_helpers(char *procs, size_t cap, const char *mounts, const char *cgroup)
+{
+	char mount[256], path[256], *base;
+
+	if (mounted(mounts, "memory", mount, sizeof(mount)) || !mounted(mounts, NULL, mount, sizeof(mount)) ||
+	    !own_path(cgroup, NULL, path, sizeof(path)))
+		return false;
+	base = strrchr(path, '/');
+	*base++ = '\0';
+	return !strcmp(base, UNIT_LAUNCHER) &&
+	       snprintf(procs, cap, "%s%s/" UNIT_HELPERS "/cgroup.procs", mount, path) < (int)cap;
+}
+
+bool group_find_helpers(char *procs, size_t cap)
+{
+	_cleanup_free_ char *mounts = NULL, *cgroup = NULL;
+
+	return file_read_all("/proc/self/mounts", TEXT_MAX, &mounts, NULL) >= 0 &&
+	       file_read_all("/proc/self/cgroup", TEXT_MAX, &cgroup, NULL) >= 0 &&
+	       group_place_helpers(procs, cap, mounts, cgroup);
+}
+
 int group_make(const struct group *g, const char *controller, struct err *e)
 {
 	char path[600], word[24], given[256];

@@ -31,6 +31,10 @@ int group_place(struct group *g, const char *controller, const char *name, const
 		const char *mounts, const char *cgroup, struct err *e) _must_check_;
 /* The same for this process. Launchers with other run directories than /run/godwit have groups of their own. */
 int group_find(struct group *g, const char *controller, const char *name, const char *run, struct err *e) _must_check_;
+/* The cgroup.procs of godwit-helpers.service, from the same texts or for this process. False: there is none with
+ * version 1, nor for a launcher that is not that of godwit-launcher.service. */
+bool group_place_helpers(char *procs, size_t cap, const char *mounts, const char *cgroup);
+bool group_find_helpers(char *procs, size_t cap);
 /* Makes it, if it is not there. -errno with e; -ENOTSUP: it is there, but version 2 has not given it the controller. */
 int group_make(const struct group *g, const char *controller, struct err *e) _must_check_;
 /* Removes it. -EBUSY: somebody lives in it. */

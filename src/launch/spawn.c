@@ -24,6 +24,7 @@
 #include "base/prompt.h"
 #include "base/sock.h"
 #include "base/zygote.h"
+#include "group.h"
 
 #define SPAWN_NS (3 * NSEC_PER_SEC) /* on a node with much to do */
 #define ENV_MAX 10
@@ -83,6 +84,7 @@ static _Noreturn void child(char *const argv[], char *const env[], enum kind kin
 			    int pipe_fd)
 {
 	struct sigaction sa = {.sa_handler = SIG_DFL};
+	char helpers[600];
 	sigset_t none;
 	int fd, sig, err;
 
@@ -104,6 +106,9 @@ static _Noreturn void child(char *const argv[], char *const env[], enum kind kin
 		(void)dup3(pipe_fd, 3, O_CLOEXEC);
 	(void)close_range(4, ~0U, 0);
 	(void)umask(077);
+	/* It can work in the launcher's group as well. */
+	if (!group && group_find_helpers(helpers, sizeof(helpers)))
+		(void)!file_write(helpers, "0", 1);
 	/* "0" is the writer itself. A helper that cannot enter would escape the limit, so it does not start. */
 	err = group ? -file_write(group, "0", 1) : 0;
 	if (!err) {

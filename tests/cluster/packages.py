@@ -179,6 +179,8 @@ def main() -> None:
         different = installed(m1) ^ installed(m2)
         if different:
             sys.exit('FAIL the packages differ in\n' + '\n'.join(sorted(different, key=lambda line: line.split()[3])))
+        for m in m1, m2:
+            m.run('sh', '-ec', 'for p in /usr/bin/godwit* /usr/sbin/godwit* /usr/libexec/godwit/godwit*; do ls -L /usr/share/man/man?/$(basename $p).?*; done')
         m1.run('godwit', 'init')
         m2.run('godwit', 'join', '-', stdin=m1.run('godwit', 'token'))
         for m in m1, m2:

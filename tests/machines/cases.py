@@ -16,7 +16,7 @@ from emulated import Failed, Machine
 STAGES, STEPS = 6, 20000000
 GUESTS = 'godwit-guests.service'
 GROUP = f'/sys/fs/cgroup/system.slice/{GUESTS}'
-MEASURED_S = 20
+MEASURED_S, ASLEEP_S = 20, 90
 Nodes = dict[str, Machine]
 
 
@@ -80,8 +80,8 @@ class Job:
 class Stages(Job):
     """job.c"""
 
-    def __init__(self, home: Machine) -> None:
-        super().__init__(home, f'job {STAGES} {STEPS}')
+    def __init__(self, home: Machine, options: str = '--pin') -> None:
+        super().__init__(home, f'job {STAGES} {STEPS}', options)
         self.is_on(home)  # the first getrandom() of a newer C library maps memory that only home can
 
     def is_right(self) -> None:
@@ -263,6 +263,8 @@ def restart(at: Nodes) -> None:
         m.run('systemctl restart godwit-launcher godwitd')
         if m.run('systemctl show --property=MainPID godwitd godwit-launcher') == before:
             raise Failed(f'{m.name}: the daemons were not restarted')
+        if 'left-over' in m.run('journalctl -u godwit-launcher'):
+            raise Failed(f'{m.name}: systemd warns of helpers as of left-over processes')
         job.is_on(host)
     meet([home, host])
     job.to('home')
@@ -288,6 +290,25 @@ def reboot(at: Nodes) -> None:
     guest.to(here.name)
     guest.is_on(here)
     guest.is_right()
+
+
+def suspend(at: Nodes) -> str:
+    """A machine really sleeps, for longer than its program waits for a network: that program and its guest are home before."""
+    here, other = at['d13'], at['d12']
+    guest, own = Stages(other), Stages(here, '--pin --patience 20s')
+    for job, host in (guest, here), (own, other):
+        job.to(host.name)
+        job.is_on(host)
+    here.run(f'rtcwake --mode no --seconds {ASLEEP_S} && systemctl suspend')
+    guest.is_on(other)
+    here.wait('it has slept', lambda: 'the machine has slept for' in here.ask('journalctl -u godwitd').stdout, 600)
+    own.is_on(here)
+    meet([here, other])
+    for job, host in (guest, here), (own, other):
+        job.home.wait(f'{host.name} takes guests again', lambda: job.home.ask('godwit', 'migrate', job.pid, host.name).returncode == 0)
+        job.is_on(host)
+        job.is_right()
+    return here.run('journalctl -u godwitd -o cat | grep "has slept"').strip()
 
 
 def sandbox(at: Nodes) -> str:
@@ -357,5 +378,5 @@ Case = tuple[str, Callable[[Nodes], str | None], int]
 # Name, function, seconds. Debian 12 and 13 together; then two machines with Debian 13.
 FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('limits', limits, 600), ('job-limits', job_limits, 1500),
                      ('outgrown', outgrown, 1500), ('exec', commands, 900),
-                     ('restart', restart, 900), ('reboot', reboot, 1500), ('sandbox', sandbox, 600)]
+                     ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('sandbox', sandbox, 600)]
 SECOND: list[Case] = [('make', build, 1800), ('demo', demo, 6000)]

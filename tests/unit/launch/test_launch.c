@@ -272,6 +272,10 @@ static void the_group_stands_where_the_kernel_allows_it(void **state)
 	    group_place(&g, "cpu", "godwit-commands", "-1f", true, v2, "0::/a.slice/launcher.service\n", &e), 0);
 	assert_string_equal(g.dir, "/sys/fs/cgroup/a.slice/godwit-guests.service/godwit-commands-1f");
 	assert_true(g.unit);
+	assert_true(group_place_helpers(g.dir, sizeof(g.dir), v2, "0::/a.slice/godwit-launcher.service\n"));
+	assert_string_equal(g.dir, "/sys/fs/cgroup/a.slice/godwit-helpers.service/cgroup.procs");
+	assert_false(group_place_helpers(g.dir, sizeof(g.dir), v2, "0::/a.slice/ci.service\n"));
+	assert_false(group_place_helpers(g.dir, sizeof(g.dir), v1, "0::/a.slice/godwit-launcher.service\n"));
 	for (i = 0; i < ARRAY_SIZE(none); i++) {
 		assert_int_equal(group_place(&g, "memory", "godwit-guests", "", i % 2, none[i][0], none[i][1], &e),
 				 -ENOTSUP);
