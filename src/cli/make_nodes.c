@@ -95,6 +95,12 @@ static void look(struct make_node *n, uint64_t since, uint64_t now)
 	n->foreign = fmax(0, n->runnable - ours);
 }
 
+static bool takes_commands(const json_t *node)
+{
+	return !strcmp(out_str(node, "state"), "up") && !out_bool(node, "blocked") &&
+	       !json_is_false(json_object_get(node, "reachable"));
+}
+
 void make_nodes_update(struct make_nodes *all, const json_t *reply, uint64_t now)
 {
 	uint64_t since = all->looked_ns;
@@ -114,7 +120,7 @@ void make_nodes_update(struct make_nodes *all, const json_t *reply, uint64_t now
 		n->cpus = out_num(j, "cpus");
 		n->power = n->cpus * out_num(j, "speed") / SPEED_STANDARD;
 		n->runnable = out_num(j, "load") * n->power;
-		n->usable = self || (!strcmp(out_str(j, "state"), "up") && !out_bool(j, "blocked") && n->power > 0);
+		n->usable = self || (takes_commands(j) && n->power > 0);
 		if (self && n->power <= 0)
 			n->power = n->cpus = 1;
 		look(n, since, now);

@@ -22,6 +22,7 @@
 #include "placement.h"
 #include "policy.h"
 #include "random.h"
+#include "reach.h"
 
 #define ASK_NS (8 * NSEC_PER_SEC)
 #define SENT_NS NSEC_PER_SEC /* until a command shows in its node's load */
@@ -63,6 +64,7 @@ void method_exec_open(struct request *req)
 	const struct passwd *pw;
 	struct policy_node_view v;
 	const char *name = NULL;
+	struct err e = {0};
 	bool files = false;
 	struct peer *p;
 
@@ -83,6 +85,10 @@ void method_exec_open(struct request *req)
 	p = peer_calls_peer(req, name);
 	if (!p)
 		return;
+	if (reach_cut(p) && reach_refuse(p, &e) < 0) {
+		req_refuse_err(req, &e);
+		return;
+	}
 	if (files && policy_node_find(n->policy, name, &v) && v.node->seq && !(v.node->state & POLICY_ANSWERS)) {
 		req_refuse(req, REASON_NODE_VERSION, "%s runs Godwit %s, which serves no files yet: upgrade it", name,
 			   v.node->version);
@@ -124,8 +130,9 @@ static struct exec_sent *sent_to(struct node *n, const char *name, uint64_t now)
 static uint64_t place_cost(struct node *n, const struct policy_node_view *v, uint64_t now)
 {
 	uint64_t power = (uint64_t)v->node->cpus_milli * v->node->speed / 1000 + 1;
+	const struct peer *p = peer_find(n, v->node->name);
 
-	if (v->left || v->health == POLICY_DEAD)
+	if (v->left || v->health == POLICY_DEAD || (p && reach_none(p)))
 		return UINT64_MAX;
 	if (v->health == POLICY_SELF ? n->leaving || n->settings.node_gatekeeper
 				     : v->node->state & (POLICY_BLOCK | POLICY_LEAVING))

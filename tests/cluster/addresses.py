@@ -278,7 +278,9 @@ def firewall(m1, m2):
         until('the balancer leaves it out', lambda: any(r['reason'] == 'unreachable' for r in m1.call('Why', pid=pid)['reasons']))
         began = time.monotonic()
         says(m1.godwit('migrate', str(pid), 'm2'), 4, 'm2 can only send')
+        says(m1.godwit('exec', '--node', 'm2', 'true'), 125, 'm2 can only send')
         assert time.monotonic() - began < 2
+        assert {m1.call('Place', nodes=['m1', 'm2'])['node'] for _ in range(20)} == {'m1'}
         m2.nft('flush ruleset')
         until('m2 takes guests', lambda: goes(m1, pid, 'm2'))
     until('and says so', lambda: m1.sees('m2')['reachable'] and m2.sees('m2')['reachable'])

@@ -45,6 +45,21 @@ static void test_alone(void **state)
 	make_nodes_release(&all);
 }
 
+static void test_who_can_only_send_gets_nothing(void **state)
+{
+	_cleanup_json_ json_t *reply = json_pack("{s:[o,o]}", "nodes", node("n2", false, 4, 0), node("n1", true, 1, 0));
+	json_t *other = json_array_get(json_object_get(reply, "nodes"), 0);
+	struct make_nodes all;
+
+	assert_int_equal(make_nodes_init(&all, 1), 0);
+	for (int reachable = 0; reachable < 2; reachable++) {
+		assert_int_equal(json_object_set_new(other, "reachable", json_boolean(reachable)), 0);
+		make_nodes_update(&all, reply, S);
+		assert_int_equal(all.list[1].usable, reachable);
+	}
+	make_nodes_release(&all);
+}
+
 static void test_slots(void **state)
 {
 	struct make_nodes all;
@@ -176,8 +191,10 @@ static void test_refused(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_alone),  cmocka_unit_test(test_slots), cmocka_unit_test(test_own_load),
-	    cmocka_unit_test(test_failed), cmocka_unit_test(test_busy),  cmocka_unit_test(test_refused),
+	    cmocka_unit_test(test_alone),   cmocka_unit_test(test_who_can_only_send_gets_nothing),
+	    cmocka_unit_test(test_slots),   cmocka_unit_test(test_own_load),
+	    cmocka_unit_test(test_failed),  cmocka_unit_test(test_busy),
+	    cmocka_unit_test(test_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
