@@ -70,11 +70,15 @@ int jobs_limit(const struct group *all, const char *job, uint32_t cpu_milli, pid
 
 	if (!all->dir[0])
 		return err_set(e, -ENOTSUP, "there is no control group for what a job may use");
+	if (snprintf(g.dir, sizeof(g.dir), "%s%s" JOB "%s", all->dir, all->v2 ? "/" : "-", job) >= (int)sizeof(g.dir))
+		return err_set(e, -ENAMETOOLONG, "the name of the control group of a job is too long");
+	if (!agent) {
+		r = set_quota(&g, cpu_milli);
+		return r < 0 && r != -ENOENT ? err_set(e, r, "%s takes no other limit: %s", g.dir, strerror(-r)) : 0;
+	}
 	r = all->v2 ? group_make(all, "cpu", e) : 0;
 	if (r < 0)
 		return r;
-	if (snprintf(g.dir, sizeof(g.dir), "%s%s" JOB "%s", all->dir, all->v2 ? "/" : "-", job) >= (int)sizeof(g.dir))
-		return err_set(e, -ENAMETOOLONG, "the name of the control group of a job is too long");
 	r = all->v2 ? put(all, "cgroup.subtree_control", "+cpu") : 0;
 	if (r == 0 && mkdir(g.dir, 0755) < 0 && errno != EEXIST)
 		r = -errno;

@@ -13,7 +13,7 @@
 #include "group.h"
 
 /* all: the group of all guests, with the controller cpu. The processes that the agent has made go into the group of the
- * job, and what they make begins there. -errno with e. */
+ * job, and what they make begins there. agent 0: the group gets that limit, if it is still there. -errno with e. */
 int jobs_limit(const struct group *all, const char *job, uint32_t cpu_milli, pid_t agent, struct err *e) _must_check_;
 /* Removes the groups that nobody lives in. -EBUSY: there are others. */
 int jobs_sweep(const struct group *all);

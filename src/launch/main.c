@@ -399,7 +399,7 @@ static int check_limit(struct client *c, const struct order *o, struct err *e)
 {
 	if (!o->job[0] || o->job[strspn(o->job, "0123456789abcdef")])
 		return err_set(e, -EINVAL, "a job's name has hexadecimal digits");
-	return check_kill(c, o, e);
+	return o->pid ? check_kill(c, o, e) : 0;
 }
 
 static pid_t do_limit(struct client *c, const struct order *o, struct err *e)

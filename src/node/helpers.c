@@ -22,7 +22,7 @@
 #include "base/sock.h"
 #include "call_rate.h"
 #include "helpers.h"
-#include "job.h"
+#include "job_limits.h"
 #include "json.h"
 #include "lives.h"
 #include "move_requests.h"
@@ -34,7 +34,6 @@
 #include "relink.h"
 
 #define HELLO_NS (3 * NSEC_PER_SEC)
-#define GREW_NS (600 * NSEC_PER_SEC) /* at home, for who had more memory than it may */
 #define HELPERS_MAX 8192
 #define MESSAGE_MAX (64 * 1024)
 #define CALL_US_MAX (60U * 1000 * 1000)
@@ -380,25 +379,6 @@ static void take_counts(struct helper *h, struct wire_list list)
 	h->n_counts = k;
 }
 
-/* Home with a process that has more memory than its job may have: there the kernel does what the limit is for. */
-static void look_at_job(const struct helper *h, struct tracked *t)
-{
-	struct node *n = h->node;
-	struct err e = {0};
-	struct job j;
-
-	if (h->state != HELPER_AWAY || !t->host[0])
-		return;
-	job_find(&j, n->name, t->pid);
-	if (h->rss <= j.memory)
-		return;
-	log_info("process %d (%s) comes home: with its %llu MiB, its job has more memory than it may", t->pid, t->comm,
-		 (unsigned long long)h->rss >> 20);
-	t->not_before_ns = clock_mono_ns() + GREW_NS;
-	if (!move_start(n, t, n->name, false, MOVE_GREW, NULL, NULL, &e))
-		log_info("process %d (%s) stays on %s: %s", t->pid, t->comm, t->host, e.text);
-}
-
 static void on_status(struct helper *h, const struct wire_helper_status *m)
 {
 	uint64_t now = clock_mono_ns(), dt = now - h->figures_ns;
@@ -439,7 +419,8 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 			helper_note(h); /* now with its guest's names */
 	} else if (t && !t->move) {
 		moves_place(t, m->state == HELPER_AWAY ? m->host : wire_str(""), t->last_home_reason);
-		look_at_job(h, t);
+		if (t->host[0])
+			job_limits_look(t);
 	}
 }
 

@@ -46,13 +46,18 @@ static size_t shared(const char *a, const char *b)
 	return n;
 }
 
-static void name_it(struct job *j, const char *what)
+static uint64_t hash(const char *what)
 {
 	uint64_t h = 0xcbf29ce484222325; /* FNV-1a */
 
 	for (; *what; what++)
 		h = (h ^ (uint8_t)*what) * 0x100000001b3;
-	(void)snprintf(j->name, sizeof(j->name), "%016llx", (unsigned long long)h);
+	return h;
+}
+
+static void name_it(struct job *j, const char *what)
+{
+	(void)snprintf(j->name, sizeof(j->name), "%016llx", (unsigned long long)hash(what));
 }
 
 /* Calls fn for the group and those above it, up to the first that the daemon is in as well. */
@@ -92,8 +97,10 @@ static void memory(struct job *j, const char *dir, bool v1)
 	uint64_t most = sample_group_memory(dir, v1), used = most == UINT64_MAX ? 0 : sample_group_used(dir, v1);
 	uint64_t left = most > used ? most - used : 0;
 
-	if (left < j->memory)
-		j->memory = left;
+	if (left >= j->memory)
+		return;
+	j->memory = left;
+	j->memory_group = hash(dir);
 }
 
 void job_read(struct job *ret, const char *of, const char *own, const char *root)

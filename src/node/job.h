@@ -16,6 +16,7 @@ struct job {
 	char name[JOB_NAME + 1]; /* that of all processes that share the limit of processors; "": there is none */
 	uint32_t cpu_milli; /* that they may use together */
 	uint64_t memory; /* that it may have yet; UINT64_MAX: there is no limit */
+	uint64_t memory_group; /* the same for all processes that share that limit; 0: there is none */
 };
 
 /* Texts of /proc/PID/cgroup, of the process and of the daemon; root: of all control groups, "/sys/fs/cgroup". */

@@ -35,6 +35,7 @@
 #include "helpers.h"
 #include "interface.h"
 #include "day.h"
+#include "job_limits.h"
 #include "join.h"
 #include "launcher.h"
 #include "lives.h"
@@ -124,6 +125,7 @@ static void second(void *arg)
 	cluster_second(n);
 	admission_second(n);
 	drain_second(n);
+	job_limits_second(n);
 	policy_second(n, dt);
 	guest_memory_second(n);
 	peers_step(n);

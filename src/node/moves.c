@@ -26,7 +26,7 @@
 #include "config.h"
 #include "cpu.h"
 #include "helpers.h"
-#include "job.h"
+#include "job_limits.h"
 #include "json.h"
 #include "launcher.h"
 #include "lives.h"
@@ -380,19 +380,6 @@ static struct peer *target(struct node *n, const char *to, struct err *e)
 	return NULL;
 }
 
-/* What the process may use here, it may use there. The offer has gone before: whether it is taken is seen there. */
-static void say_job(const struct move *m, struct peer *p)
-{
-	struct wire_peer_job w = {.mig = m->mig};
-	struct job j;
-
-	job_find(&j, m->node->name, m->pid);
-	w.job = wire_str(j.name);
-	w.cpu_milli = j.cpu_milli;
-	if (p->knows_newer && j.name[0])
-		(void)!peer_send(p, NODE_FRAME(m->node, peer_job, &w), NULL);
-}
-
 static int send_offer(struct move *m, struct peer *p, struct err *e)
 {
 	struct node *n = m->node;
@@ -421,7 +408,7 @@ static int send_offer(struct move *m, struct peer *p, struct err *e)
 		return err_reason(e, REASON_FAULT, -EIO, "fault point offer-send");
 	if (peer_send(p, NODE_FRAME(n, peer_offer, &o), e) < 0)
 		return e->code;
-	say_job(m, p);
+	job_limits_offer(m->t, p, m->mig);
 	return fault_point(FAULT_OFFER_SENT) < 0 ? err_reason(e, REASON_FAULT, -EIO, "fault point offer-sent") : 0;
 }
 

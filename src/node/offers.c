@@ -228,8 +228,11 @@ void offers_helper_prepared(struct helper *h, const struct wire_helper_prepared 
 
 void offers_job(struct node *n, const struct peer *p, const struct wire_peer_job *m)
 {
+	struct wire_launch_limit anew = {.job = m->job, .cpu_milli = m->cpu_milli};
 	struct offer *o = find(n, m->mig);
 
+	if (!m->mig)
+		launcher_tell(n, NODE_FRAME(n, launch_limit, &anew));
 	if (!o || strcmp(o->home, p->name) != 0 || o->state > OFFER_PREPARE)
 		return; /* the offer was refused, or given up */
 	wire_str_copy(o->job, sizeof(o->job), m->job);

@@ -11,6 +11,7 @@
 #include "wire/wire.h"
 #include "config.h"
 #include "habits.h"
+#include "job.h"
 #include "locality.h"
 #include "usage.h"
 
@@ -50,6 +51,12 @@ struct tracked {
 	uint64_t io_cpu_us; /* and its CPU time then */
 	uint64_t io_asked_us; /* its CPU time when the question was asked */
 	uint64_t away_cpu_us, away_cpu_sys_us; /* CPU time used on hosts, as the shepherds said */
+	struct job job; /* while it is away: job_limits.c */
+	uint64_t job_looked_ns;
+	struct { /* to its host, of what the job's guests may use there */
+		uint32_t cpu_milli;
+		uint64_t ns;
+	} job_told;
 	struct locality locality;
 	struct program program; /* what it executed when that was looked at last */
 	uint64_t program_us, looked_us; /* its CPU time when that began, and as known last */

@@ -37,8 +37,8 @@ loops() {
 more_than() { [ "$(used "$1")" -gt "$2" ]; }
 groups() { find /sys/fs/cgroup -path "*$GODWIT_SANDBOX*" -name 'godwit-commands*' 2>/dev/null; }
 
-up 2 --cpus-per-node 1
-expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'
+up 3 --cpus-per-node 1
+expect_soon "they see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
 loops games 6
 loops man 1
 wait_for "all of them compute" 60 more_than man 20
@@ -106,10 +106,38 @@ before=$(used guests) begun=${EPOCHREALTIME/./}
 wait_for "its two processes compute there" 60 more_than guests $((before + 50))
 ticks=$((($(used guests) - before) * 10000)) us=$((${EPOCHREALTIME/./} - begun))
 is "they get no more than that together" "" "$([ $((ticks * 10)) -le $((us * 3)) ] || echo "$ticks us in $us")"
-for i in 1 2; do on n1 kill "$(cat "$work/job$i/pid")"; done
 jobs_left() { find /sys/fs/cgroup -path "*$GODWIT_SANDBOX*" -name '*job-*' 2>/dev/null; }
+quotas_are() {
+	[ "$(for g in $(jobs_left); do cat "$g/cpu.cfs_quota_us" "$g/cpu.max" 2>/dev/null; done | cut -d' ' -f1 | xargs)" = "$1" ]
+}
+says "one of them goes to another host" 0 "n2 -> n3" on n1 godwit migrate "$pid" n3
+wait_for "each host gives half of it" 30 quotas_are "10000 10000"
+on n1 kill "$(cat "$work/job2/pid")"
+wait_for "and the one that is left all" 30 quotas_are 20000
+on n1 kill "$(cat "$work/job1/pid")"
 no_jobs() { [ -z "$(jobs_left)" ]; }
 wait_for "and their group is gone with them" 30 no_jobs
+for i in 1 2; do
+	in_job "half$i" memory memory.limit_in_bytes 64M memory.max 64M "$python" -IS -c '
+import signal
+signal.signal(signal.SIGUSR1, lambda *_: None)
+print("ready", flush=True)
+signal.pause()
+has = b"x" * (36 << 20)
+print("grown", flush=True)
+signal.pause()'
+	wait_for "one of two that may have 64 MiB together" 60 grep -q ready "$work/half$i/out"
+	says "leaves" 0 "n1 -> n$((i + 1))" on n1 godwit migrate "$pid" "n$((i + 1))"
+	on n1 kill -USR1 "$pid"
+	wait_for "and takes more than half" 60 grep -q grown "$work/half$i/out"
+done
+for i in 1 2; do
+	logs "both come home" n1 "process $(cat "$work/half$i/pid") .* comes home: with its .* MiB, its job has more memory than it may"
+done
+for i in 1 2; do
+	on n1 kill "$(cat "$work/half$i/pid")" 2>/dev/null
+	wait_quietly 60 test -s "$work/half$i/status" || bad "half$i does not end"
+done
 in_job big memory memory.limit_in_bytes 64M memory.max 64M "$python" -c '
 import time
 has = []
@@ -117,6 +145,6 @@ while True:
     has.append(b"x" * (1 << 20))
     time.sleep(0.05 if len(has) > 20 else 0)'
 says "a job that may have 64 MiB leaves" 0 "n1 -> n2" on n1 godwit migrate "$pid" n2
-logs "it comes home when it has more" n1 "comes home: with its .* MiB, its job has more memory than it may"
+logs "it comes home when it has more" n1 "process $pid .* comes home: with its .* MiB, its job has more memory than it may"
 wait_for "where its limit holds" 60 test -s "$work/big/status"
 result
