@@ -106,16 +106,31 @@ static unsigned cpus_here(const struct build *b)
 
 static void on_token(void *arg, int fd, uint32_t events);
 
-/* As many as this node has CPUs, and those elsewhere; and one more as long as there is a place for it elsewhere. */
+/* Is there a place for whatever has a token? ninja looks for tokens only when a command of its own ends, so it must
+ * have them beforehand, and its commands wait here. */
+static bool tokens_are_places(const struct build *b)
+{
+	return b->tokens.fd >= 0 && b->is_make;
+}
+
+/* How many may run beside those here: those that do, and one more as long as there is a place for it. */
+static unsigned jobs_elsewhere(const struct build *b)
+{
+	unsigned n = 0, most;
+
+	for (const struct make_node *node = b->nodes.list + 1; node < b->nodes.list + b->nodes.n; node++)
+		n += tokens_are_places(b) || !node->usable ? node->running : (unsigned)ceil(node->cpus);
+	return n +
+	       (tokens_are_places(b) && b->spreads && make_nodes_choose(&b->nodes, false, clock_mono_ns(), &most) > 0);
+}
+
 static void set_jobs(struct build *b)
 {
-	unsigned n = cpus_here(b), most;
+	unsigned n;
 
 	if (b->tokens.fd < 0)
 		return;
-	for (unsigned i = 1; i < b->nodes.n; i++)
-		n += b->nodes.list[i].running;
-	n += b->spreads && make_nodes_choose(&b->nodes, false, clock_mono_ns(), &most) > 0;
+	n = cpus_here(b) + jobs_elsewhere(b);
 	if (b->most && n > b->most)
 		n = b->most;
 	if (make_jobs_set(&b->tokens, n))
@@ -346,7 +361,7 @@ static void schedule(struct build *b)
 		int i = j->state == JOB_WAITING ? make_nodes_choose(&b->nodes, j->here, now, &m.most) : -1;
 
 		next = j->next;
-		if (i < 0 && j->state == JOB_WAITING && b->tokens.fd >= 0)
+		if (i < 0 && j->state == JOB_WAITING && tokens_are_places(b))
 			i = 0; /* it has the token of a CPU here */
 		if (i < 0)
 			continue;
@@ -677,7 +692,7 @@ static int prepare(struct build *b, const char *tool, char ***ret_argv, char *na
 	(void)snprintf(name, cap, "godwit-make-%d-%016" PRIx64 "%s%s%s", getpid(), random_number,
 		       cli_given(b->cx, "sync") ? MAKE_SYNCED : "",
 		       b->is_make || make_jobs_suit_make(&b->tokens) ? "" : MAKE_OLDER,
-		       b->tokens.fd >= 0 && !cli_given(b->cx, "remote") ? MAKE_DIRECT : "");
+		       tokens_are_places(b) && !cli_given(b->cx, "remote") ? MAKE_DIRECT : "");
 	return set_environment(library, name, e);
 }
 

@@ -322,6 +322,12 @@ END
 gcc -o tool/ninja tool/ninja.c
 printf 'all:\n\t@echo "$$VERBOSE" "$(MAKEOVERRIDES)"\n' >inner.mk
 says "a make below ninja 1.13, of whatever version" 0 "VERBOSE" g env MAKEFLAGS=" -- VERBOSE=1" godwit make --quiet --tool "$PWD/tool/ninja" </dev/null
+cat >tool/ninja <<'END'
+#!/bin/sh
+[ $# = 0 ] || exec echo 1.13.0
+dd if="${MAKEFLAGS#*fifo:}" iflag=nonblock count=1 status=none | wc -c
+END
+is "ninja does not wait for tokens, so those of the other nodes are there at once" 2 "$(g godwit make --quiet --tool "$PWD/tool/ninja" </dev/null)"
 
 echo "# a file system whose nodes keep old times: --sync"
 # Each node has its own mount, which remembers times for ten minutes, as NFS does for one; and, so that godwit takes them for
