@@ -111,6 +111,12 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 		(void)!buf_append(&f->content, a->data.data, a->data.len);
 }
 
+/* Is the name another thing's by now than the kernel believes? By ESTALE it looks for it once more. */
+static int stale_if_gone(int error)
+{
+	return error == -ENOENT || error == -ENOTDIR || error == -ELOOP || error == -EISDIR ? ESTALE : error;
+}
+
 static void opened(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
@@ -121,8 +127,7 @@ static void opened(void *arg, const struct wire_files_answer *a)
 	if (!tree_entry(a, &e) || !inode_is(c->inode, &e)) {
 		file_close(t, f);
 		tree_changed(t, c->inode);
-		call_fail(c, a->error && a->error != -ENOENT ? a->error
-							     : ESTALE); /* the kernel looks for the name once more */
+		call_fail(c, a->error ? stale_if_gone(a->error) : ESTALE);
 		return;
 	}
 	set_up(c, a, c->inode, &e);
@@ -159,6 +164,21 @@ static void ask_open(struct call *c, struct wire_files_ask *m, int error, remote
 	call_fail(c, error);
 }
 
+/* A file that has lost its name is opened by /dev/fd, or by a path that has just become another file's. After ESTALE
+ * the kernel tries once more, and only in the first case it comes to the same inode. The number of an open file, or 0.
+ */
+static uint32_t open_without_name(const struct call *c)
+{
+	pid_t thread = fuse_req_ctx(c->req)->pid;
+	const struct file *f = c->inode->files;
+	bool again = c->inode->refused == thread;
+
+	c->inode->refused = thread;
+	while (f && f->remote != c->remote)
+		f = f->next;
+	return again && thread && f ? f->number : 0;
+}
+
 static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct wire_files_ask m = {.what = FILES_OPEN};
@@ -170,12 +190,8 @@ static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		return;
 	readers_note_open(c->tree, fuse_req_ctx(req)->pid, c->inode->node);
 	error = inode_path(c->inode, NULL, path);
-	/* By /dev/fd, a file that has lost its name can be opened once more. */
-	for (const struct file *f = c->inode->files; error == ESTALE && f; f = f->next)
-		if (f->remote == c->remote) {
-			m.to = f->number;
-			error = 0;
-		}
+	if (error == ESTALE && (m.to = open_without_name(c)))
+		error = 0;
 	m.path = wire_str(m.to ? "" : path);
 	ask_open(c, &m, error, opened);
 }
@@ -645,7 +661,8 @@ static void dir_opened(void *arg, const struct wire_files_answer *a)
 
 	if (error) {
 		file_close(t, f);
-		call_fail(c, error);
+		tree_changed(t, c->inode);
+		call_fail(c, stale_if_gone(error));
 		return;
 	}
 	file_opened(f, c->inode);

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 #include "../base/cleanup.h"
 #include "../wire/wire.h"
 
@@ -31,6 +32,7 @@ struct inode {
 	int64_t kept_mtime_ns, kept_ctime_ns;
 	uint64_t lent_size; /* as the kernel was told last, which believes it for a moment */
 	int64_t lent_ctime_ns;
+	pid_t refused; /* the thread that has last tried to open it without its name */
 	bool locked; /* somebody here has had a lock on it */
 	struct file *files; /* through which it is open */
 };

@@ -22,8 +22,9 @@
 #define ASK_SECONDS 5
 #define NODES_SECONDS 10 /* so long the list of nodes holds */
 /* So long the kernel believes that a name is a directory. What is asked for in it is asked for by its whole path, so
- * that another directory of that name is found, and each user's rights count. */
-#define DIR_SECONDS 5
+ * that another directory of that name is found, and each user's rights count. But it does not ask before it refuses to
+ * write to one. */
+#define DIR_SECONDS 0.25
 
 /* Inodes of the links in the root. The kernel keeps where a link leads to, which saves a request in every path. "here"
  * depends on who asks, so it gets another inode each time. */
@@ -400,7 +401,8 @@ static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	if (!c)
 		return;
 	m.path = wire_str(path);
-	if (told_find(c->tree->told, c->remote, c->parent, name, &e))
+	/* The kernel would follow an old link to an old file, and open that. */
+	if (told_find(c->tree->told, c->remote, c->parent, name, &e) && !S_ISLNK(e.mode))
 		give_entry(c, &e);
 	else
 		call_ask(c, &m, reply_entry);

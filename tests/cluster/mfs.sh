@@ -62,6 +62,7 @@ is "tar" "$(tar -c --sort=name --numeric-owner from | sha256sum)" "$(on n1 tar -
 echo secret >secret && chmod 600 secret
 says "what the user may not there" 1 "Permission denied" g cat "$far/secret"
 says "nor write" 1 "Permission denied" g bash -c "echo x >>$far/from/web.py"
+is "a directory that has become a file" new "$(g sh -c 'mkdir d && ls "$1/d" && rmdir d && echo new >d && cat "$1/d"' sh "$far" 2>&1)"
 says "a name that is not there" 1 "No such file" g cat "$far/nothing"
 
 says "a user whom the node does not know" 1 "Permission denied" on n1 setpriv --reuid=54321 --regid=54321 --clear-groups cat "$far/new"

@@ -8,7 +8,7 @@ import sys
 
 name, side, rounds = sys.argv[1], int(sys.argv[4]), int(sys.argv[5])
 mine, other = (os.open(path, os.O_RDWR) for path in sys.argv[2:4])
-WAYS = ['anew', 'in place', 'renamed', 'removed', 'renamed', 'anew', 'in place']
+WAYS = ['anew', 'in place', 'renamed', 'removed', 'renamed', 'anew', 'in place', 'linked', 'linked']
 
 
 def content(i):
@@ -21,9 +21,12 @@ def write(i):
     if way == 'removed':
         os.unlink(name)
         return
-    with open(name + '.new' if way == 'renamed' else name, 'r+b' if way == 'in place' else 'wb') as f:
+    path = name + {'renamed': '.new', 'linked': f'.{i % 2}'}.get(way, '')
+    with open(path, 'r+b' if way == 'in place' else 'wb') as f:
         f.write(content(i))
-    if way == 'renamed':
+    if way == 'linked':
+        os.symlink(os.path.basename(path), name + '.new')
+    if way in ('renamed', 'linked'):
         os.rename(name + '.new', name)
 
 
