@@ -15,10 +15,9 @@
 
 static const double bounds[METRICS_BUCKETS - 1] = {0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1};
 
-/* Reasons that have a line of their own; all others are one. */
-static const unsigned confining[] = {REASON_THREADS,  REASON_SHARED_MEMORY, REASON_DEVICE,
-				     REASON_LOCKED,   REASON_TRACED,        REASON_SECCOMP,
-				     REASON_REALTIME, REASON_CPU_TIMER,     REASON_DESCRIPTOR};
+/* Reasons that have a line of their own; all others are one. A metric is to have fewer than ten. */
+static const unsigned confining[] = {REASON_THREADS, REASON_SHARED_MEMORY, REASON_DEVICE,   REASON_LOCKED,
+				     REASON_TRACED,  REASON_SECCOMP,       REASON_REALTIME, REASON_DESCRIPTOR};
 
 struct tally {
 	uint64_t home, away, confined[ARRAY_SIZE(confining) + 1];
