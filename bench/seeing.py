@@ -3,7 +3,7 @@
 """What it takes to see the cluster: how long until the first answer, and what those cost who keep looking.
 
 First a sandbox of many nodes: each time another one is asked, by each verb, and again while one stands still, which the answers must name.
-Then two nodes, with guests on n2: what godwit top, ten of them, and the page cost there, beside what the daemon takes alone.
+Then two nodes, with guests on n2: what godwit top, ten of them, the page, metrics and the history cost, beside what the daemon takes alone.
 """
 import argparse
 import itertools
@@ -112,6 +112,7 @@ def tops(sandbox: measure.Sandbox, daemon: int, seconds: int, count: int, result
     results.row(f'{name}: memory of each (RSS)', rss, 'MiB')
     results.row(f'{name}: to all terminals in a second', [sent], 'KiB')
     results.row(f'{name}: CPU of the daemon', [cpu], '%')
+    results.row(f'{name}: memory of the daemon (RSS)', [rss_kib(daemon) / 1024], 'MiB')
     results.row(f'{name}: between the nodes in a second', [net], 'KiB')
 
 
@@ -129,6 +130,7 @@ def page(sandbox: measure.Sandbox, daemon: int, seconds: int, results: measure.R
             size.append(sum(len(browser.ask('POST', browser.folder + method, b'{}')[2]) for method in ('Cluster', 'History')) / 1024)
             time.sleep(max(0, begin + 1 - time.monotonic()))
     cpu, net = look(sandbox, daemon, seconds, read)
+    results.row('the page: memory of godwit web (RSS)', [rss_kib(server.pid) / 1024], 'MiB')
     server.terminate()
     used = os.wait4(server.pid, 0)[2]
     server.returncode = 0  # wait4 has taken it
@@ -138,23 +140,36 @@ def page(sandbox: measure.Sandbox, daemon: int, seconds: int, results: measure.R
     results.row('the page: between the nodes in a second', [net], 'KiB')
 
 
+def daemon_of(sandbox: measure.Sandbox, node: str) -> int:
+    return child(next(n['pid'] for n in sandbox.nodes() if n['name'] == node), 'godwitd')
+
+
+def answer(sandbox: measure.Sandbox, node: str, verb: str, results: measure.Results) -> None:
+    daemon = daemon_of(sandbox, node)
+    before = cpu_ns(daemon)
+    sizes = [len(sandbox.call('godwit', '--at', node, verb)) / 1024 for _ in range(20)]
+    results.row(f'godwit {verb}: CPU time of the daemon for one answer', [(cpu_ns(daemon) - before) / 20e6], 'ms')
+    results.row(f'godwit {verb}: one answer', sizes[:1], 'KiB')
+
+
 def cost(a: argparse.Namespace, results: measure.Results) -> None:
     with measure.Sandbox(2) as sandbox:
         running = [sandbox.start('n1', 'godwit', 'run', '--node', 'n2', 'sleep', '10000') for _ in range(a.guests)]
         try:
             measure.wait_until('all are on n2', lambda: sum(p['node'] == 'n2' for p in sandbox.json('n1', 'ps')['processes']) == a.guests, 60, 0.5)
-            daemon = child(next(n['pid'] for n in sandbox.nodes() if n['name'] == 'n2'), 'godwitd')
+            daemon = daemon_of(sandbox, 'n2')
             time.sleep(12)  # until the guests count as calm
             cpu, net = look(sandbox, daemon, a.seconds, time.sleep)
             results.row(f'nobody looks, {a.guests} guests: CPU of the daemon', [cpu], '%')
+            results.row(f'nobody looks, {a.guests} guests: memory of the daemon (RSS)', [rss_kib(daemon) / 1024], 'MiB')
             results.row(f'nobody looks, {a.guests} guests: between the nodes in a second', [net], 'KiB')
             for count in 1, 10:
                 tops(sandbox, daemon, a.seconds, count, results)
             page(sandbox, daemon, a.seconds, results)
-            before = cpu_ns(daemon)
-            for _ in range(20):
-                sandbox.call('godwit', '--at', 'n2', 'metrics')
-            results.row('godwit metrics: CPU time of the daemon for one answer', [(cpu_ns(daemon) - before) / 20e6], 'ms')
+            answer(sandbox, 'n2', 'metrics', results)
+            answer(sandbox, 'n1', 'log', results)
+            size = int(sandbox.call(*sandbox.on('n1', 'stat', '-c', '%s', '/run/godwit-state/history')))
+            results.row('the history: an event in the file', [size / (2 * a.guests)], 'bytes')  # each has begun, and moved
         finally:
             for p in running:
                 p.kill()
