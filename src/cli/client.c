@@ -119,8 +119,8 @@ static int reply_error(const char *error, const json_t *params, struct err *e)
 static int take_reply(struct client *c, size_t n, json_t **ret, bool *ret_continues, struct err *e)
 {
 	_cleanup_json_ json_t *reply = json_loadb((const char *)buf_head(&c->in), n, 0, NULL);
-	const json_t *params;
 	const char *error;
+	json_t *params;
 
 	buf_consume(&c->in, n + 1);
 	if (!json_is_object(reply))
@@ -129,7 +129,7 @@ static int take_reply(struct client *c, size_t n, json_t **ret, bool *ret_contin
 	error = json_string_value(json_object_get(reply, "error"));
 	if (error)
 		return reply_error(error, params, e);
-	*ret = json_is_object(params) ? json_deep_copy(params) : json_object();
+	*ret = json_is_object(params) ? json_incref(params) : json_object();
 	if (ret_continues)
 		*ret_continues = json_is_true(json_object_get(reply, "continues"));
 	return *ret ? 0 : err_set(e, -ENOMEM, "out of memory");

@@ -116,7 +116,9 @@ static void put(FILE *f, const json_t *event)
 		(void)fprintf(f, "ended on %s, %s%s%s", node, event_end(span, sizeof(span), event), colon, why);
 		put_used(f, event);
 	} else { /* of a later version */
-		(void)fprintf(f, "%s%s%s", what, colon, why);
+		_cleanup_free_ char *word = out_safe(what);
+
+		(void)fprintf(f, "%s%s%s", word ? word : "?", colon, why);
 	}
 }
 

@@ -1,9 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* godwit nodes: the cluster as this node's daemon knows it. Must not: make old figures look new (AGE). */
+/*
+ * godwit nodes: the cluster as this node's daemon knows it, and who does not answer it now.
+ * Must not: make old figures look new (AGE).
+ */
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include "cli.h"
 #include "client.h"
 #include "out.h"
+#include "top.h"
 
 static const struct out_column columns[] = {{"NODE"},       {"STATE"},     {"CPUS", true}, {"SPEED", true},
 					    {"LOAD", true}, {"MEM", true}, {"FREE", true}, {"GUESTS", true},
@@ -68,23 +74,64 @@ static void say_why(const json_t *n)
 		(void)fprintf(stderr, "%s: %s\n", name, why);
 }
 
+/* Of a node that seemed well until it was asked, only the view of the cluster knows. */
+static void say_missing(const json_t *view, const json_t *n)
+{
+	const json_t *m;
+	size_t i;
+
+	json_array_foreach(json_object_get(view, "missing"), i, m)
+	{
+		if (strcmp(out_str(m, "node"), out_str(n, "name")) != 0)
+			continue;
+		_cleanup_free_ char *sentence = out_safe(out_str(m, "sentence"));
+
+		(void)fprintf(stderr, "%s\n", sentence ? sentence : out_str(m, "node"));
+	}
+}
+
+static int compare(const void *a, const void *b)
+{
+	return top_compare_nodes(*(const json_t *const *)a, *(const json_t *const *)b);
+}
+
 int verb_nodes(struct cli *cx)
 {
 	_cleanup_(out_table_release) struct out_table t = {.columns = columns, .n = ARRAY_SIZE(columns)};
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *view = NULL, *reply = NULL;
+	_cleanup_free_ const json_t **sorted = NULL;
+	bool json = cli_given(cx, "json");
 	struct err e = {0};
-	const json_t *n;
-	size_t i;
+	const json_t *list;
+	size_t i, n;
 
-	if (client_ask(cx->at, "Nodes", NULL, 5, &reply, &e) < 0)
+	/* The view may be a second old, so the rows are asked for after it. A daemon of 0.1.0 has none. */
+	if ((!json && client_ask(cx->at, "Cluster", NULL, 5, &view, &e) < 0 && e.code != -ENOSYS) ||
+	    client_ask(cx->at, "Nodes", NULL, 5, &reply, &e) < 0)
 		return cli_fail(&e);
-	if (cli_given(cx, "json")) {
+	if (json) {
 		out_json(reply);
 		return CLI_OK;
 	}
-	t.n = columns_for(json_object_get(reply, "nodes"));
-	json_array_foreach(json_object_get(reply, "nodes"), i, n) add_row(&t, n);
+	list = json_object_get(reply, "nodes");
+	n = json_array_size(list);
+	sorted = calloc(n + 1, sizeof(*sorted));
+	if (!sorted) {
+		(void)err_set(&e, -ENOMEM, "out of memory");
+		return cli_fail(&e);
+	}
+	for (i = 0; i < n; i++)
+		sorted[i] = json_array_get(list, i);
+	qsort(sorted, n, sizeof(*sorted), compare);
+	t.n = columns_for(list);
+	for (i = 0; i < n; i++)
+		add_row(&t, sorted[i]);
 	out_table_print(&t, stdout);
-	json_array_foreach(json_object_get(reply, "nodes"), i, n) say_why(n);
+	for (i = 0; i < n; i++) {
+		if (json_object_get(sorted[i], "why"))
+			say_why(sorted[i]);
+		else
+			say_missing(view, sorted[i]);
+	}
 	return CLI_OK;
 }

@@ -156,7 +156,7 @@ int verb_ps(struct cli *cx)
 		out_json(reply);
 		return CLI_OK;
 	}
-	if (print(json_object_get(reply, "processes")) == 0)
+	if (print(json_object_get(reply, "processes")) == 0 && !json_array_size(json_object_get(reply, "missing")))
 		(void)fprintf(stderr,
 			      cluster ? "none of your processes is under Godwit\n"
 				      : "nothing was started with godwit run here; godwit ps --all lists what could be "

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The numbers of wire/reasons.def, as far as this program must tell them apart. Promise: the same numbers as
- * everywhere, taken from that file. Must not: add any.
+ * The numbers of wire/reasons.def, as far as this program must tell them apart, and its advice about each.
+ * Promise: the same numbers as everywhere, taken from that file. Must not: add any.
  */
 #ifndef GODWIT_CLI_REASON_H
 #define GODWIT_CLI_REASON_H
@@ -11,5 +11,9 @@ enum cli_reason {
 #include "wire/reasons.def"
 #undef REASON
 };
+
+/* What a user can do about a reason, given by its number or its word; "" for one that is not known. */
+const char *cli_advice(unsigned reason);
+const char *cli_advice_for(const char *word);
 
 #endif

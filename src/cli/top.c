@@ -31,7 +31,7 @@
 #include "trace_watch.h"
 
 #define EVERY_MS 1000
-#define SHARE 100 /* what a round costs may be so small a part of the time */
+#define SHARE 140 /* reading an answer takes so small a part of the time: with the drawing, less than 1 % */
 #define ANSWER_MS 5000 /* without an answer for so long there is no news */
 #define REST_MS 5000 /* after an arrow key rows keep their places */
 #define SAID_MS 8000
@@ -109,14 +109,12 @@ static int job_answer(struct job *j, json_t **ret, struct err *e)
 	return r < 0 ? r : 1;
 }
 
-static void no_news(struct live *l, const struct err *e)
+static void no_news(struct live *l)
 {
-	time_t at = (time_t)out_num(l->t.view, "time");
-	struct tm tm;
+	char clock[TOP_CLOCK_MAX];
 
-	(void)snprintf(l->t.lost, sizeof(l->t.lost), "%s", e->text);
-	if (l->t.view && localtime_r(&at, &tm))
-		(void)strftime(l->t.lost, sizeof(l->t.lost), "No news since %H:%M:%S. Trying again.", &tm);
+	(void)snprintf(l->t.lost, sizeof(l->t.lost), "No news since %s. Trying again.",
+		       top_clock(out_num(l->t.view, "time"), clock));
 	l->dirty = true;
 }
 
@@ -127,7 +125,7 @@ static void ask_view(struct live *l)
 	l->next_ms = now_ms() + EVERY_MS;
 	if (!job_begin(l, &l->view, JOB_VIEW, "Cluster", json_pack("{s:b}", "all", l->t.all), ANSWER_MS, &e) &&
 	    !*l->t.lost)
-		no_news(l, &e);
+		no_news(l);
 }
 
 static void view_came(struct live *l)
@@ -142,10 +140,11 @@ static void view_came(struct live *l)
 		return;
 	l->dirty = true;
 	if (r < 0) {
-		no_news(l, &e);
+		no_news(l);
 		return;
 	}
-	if (l->t.frozen) {
+	if (l->t.frozen || l->t.mode == MODE_MOVE || l->t.mode == MODE_SIGNAL || l->t.mode == MODE_CONFIRM) {
+		l->t.lost[0] = '\0';
 		json_decref(view);
 		return;
 	}
@@ -171,12 +170,16 @@ static void events_came(struct live *l)
 /* ---- orders ----------------------------------------------------------------------------------------------------- */
 
 /* The chosen process, if this node can give orders about it. */
-static const json_t *target(struct live *l)
+static const json_t *target_or_lost(struct live *l)
 {
 	const json_t *p = top_chosen(&l->t);
 	const char *home = out_str(p, "home"), *self = out_str(l->t.view, "self");
-	char text[300];
+	char text[300], name[100];
 
+	if (*l->t.lost) {
+		say(l, true, "Nothing can be done until this node's godwitd answers again.");
+		return NULL;
+	}
 	if (!p) {
 		say(l, false, "Choose a process first, with the arrow keys.");
 		return NULL;
@@ -184,8 +187,28 @@ static const json_t *target(struct live *l)
 	if (!strcmp(home, self))
 		return p;
 	(void)snprintf(text, sizeof(text), "%s was started on %s: what is to become of it is said there.",
-		       out_str(p, "comm"), home);
+		       top_name(p, false, name, sizeof(name)), home);
 	say(l, false, text);
+	return NULL;
+}
+
+static const json_t *target(struct live *l)
+{
+	const json_t *p = target_or_lost(l);
+
+	if (!top_is_lost(p))
+		return p;
+	say(l, false, "It is not there any more; w tells what became of it.");
+	return NULL;
+}
+
+static const json_t *target_to_move(struct live *l)
+{
+	const json_t *p = target(l);
+
+	if (!json_object_get(p, "kept_until"))
+		return p;
+	say(l, true, "It cannot be moved until its node answers again.");
 	return NULL;
 }
 
@@ -274,7 +297,7 @@ static int compare_room(const void *a, const void *b)
 /* The nodes with the most room. */
 static void open_menu(struct live *l)
 {
-	const json_t *p = target(l), *nodes = json_object_get(l->t.view, "nodes"), *node;
+	const json_t *p = target_to_move(l), *nodes = json_object_get(l->t.view, "nodes"), *node;
 	size_t n = json_array_size(nodes), i, k = 0;
 	const json_t **list = p ? calloc(n + 1, sizeof(*list)) : NULL;
 
@@ -303,10 +326,11 @@ static void open_menu(struct live *l)
 
 static void moved(struct live *l, const json_t *answer, const struct err *e)
 {
-	char text[400];
+	char text[sizeof(l->t.said)];
 
 	if (!answer) {
-		say(l, true, e->text);
+		(void)snprintf(text, sizeof(text), "%s. %s", e->text, cli_advice(e->reason));
+		say(l, true, text);
 		return;
 	}
 	(void)snprintf(text, sizeof(text), "%s is on %s now. It stood still for %s.", out_str(answer, "comm"),
@@ -401,7 +425,7 @@ static void text_close(struct live *l)
 
 static void why_open(struct live *l)
 {
-	const json_t *p = target(l);
+	const json_t *p = target_or_lost(l);
 	char pid[24], at[300];
 	int fds[2];
 
@@ -511,7 +535,7 @@ static void step(struct live *l, ssize_t by)
 		l->t.first_node = at < 0 ? 0 : at >= n ? (size_t)(n > 0 ? n - 1 : 0) : (size_t)at;
 		return;
 	}
-	top_choose(&l->t, at < 0 ? 0 : at + by);
+	top_choose(&l->t, at + by); /* without a choice, from above the first row */
 	l->t.rest_until_ms = now_ms() + REST_MS;
 }
 
@@ -560,7 +584,7 @@ static void key_list(struct live *l, int key)
 		open_menu(l);
 		break;
 	case 'h':
-		p = target(l);
+		p = target_to_move(l);
 		if (p)
 			order_move(l, p, "home");
 		break;
@@ -849,8 +873,13 @@ static int run(struct live *l)
 {
 	struct sigaction end = {.sa_handler = on_end}; /* without SA_RESTART: it ends a wait */
 	struct top_screen s = {.cursor = -1};
+	struct err e = {0};
 	int key;
 
+	l->t.now_ms = now_ms();
+	if (top_ask(&l->t, l->cx->at, &e) < 0)
+		return cli_fail(&e);
+	l->next_ms = now_ms() + EVERY_MS;
 	if (!initscr())
 		return CLI_FAILED;
 	(void)sigaction(SIGINT, &end, NULL);
@@ -873,104 +902,16 @@ static int run(struct live *l)
 		while ((key = getch()) != ERR) {
 			if (key == KEY_MOUSE)
 				on_mouse(l, &s);
-			on_key(l, key == '\r' ? '\n' : key);
+			if (top_is_small(&s)) /* no question could be seen */
+				l->quit |= key == 'q' || key == KEY_F(10);
+			else
+				on_key(l, key == '\r' ? '\n' : key);
 			l->dirty = true;
 		}
 	}
 	(void)endwin();
 	text_close(l);
 	top_screen_free(&s);
-	return CLI_OK;
-}
-
-/* ---- without a screen ------------------------------------------------------------------------------------------- */
-
-static int once(struct live *l, bool json)
-{
-	json_t *view = NULL;
-	struct err e = {0};
-
-	if (client_ask(l->cx->at, "Cluster", json_pack("{s:b}", "all", l->t.all), 5, &view, &e) < 0)
-		return cli_fail(&e);
-	if (json) {
-		out_json(view);
-		json_decref(view);
-		return CLI_OK;
-	}
-	top_take(&l->t, view);
-	top_answers(&l->t, stdout);
-	(void)printf("\n");
-	top_tables(&l->t, stdout);
-	return CLI_OK;
-}
-
-/* One typed line. False: the end. */
-static bool typed(struct live *l, char *line)
-{
-	static const struct {
-		const char *word, *verb, *to;
-	} verbs[] = {
-	    {"why", "why", NULL}, {"move", "migrate", NULL}, {"home", "migrate", "home"}, {"trace", "trace", NULL}};
-	char *save = NULL, *word = strtok_r(line, " \t\n", &save);
-	char *pid = word ? strtok_r(NULL, " \t\n", &save) : NULL, *to = pid ? strtok_r(NULL, " \t\n", &save) : NULL;
-	pid_t child;
-
-	if (!word)
-		return true;
-	if (!strcmp(word, "quit") || !strcmp(word, "q"))
-		return false;
-	if (!strcmp(word, "list") || !strcmp(word, "nodes")) {
-		(void)once(l, false);
-		return true;
-	}
-	for (size_t i = 0; pid && i < ARRAY_SIZE(verbs); i++) {
-		if (strcmp(verbs[i].word, word) != 0)
-			continue;
-		(void)fflush(stdout);
-		child = fork();
-		if (child == 0) {
-			const char *argv[] = {"godwit", verbs[i].verb, pid, verbs[i].to ? verbs[i].to : to, NULL};
-
-			if (l->cx->at)
-				(void)setenv("GODWIT_SOCKET", l->cx->at, 1);
-			(void)execv("/proc/self/exe", (char *const *)argv);
-			_exit(127);
-		}
-		(void)waitpid(child, NULL, 0);
-		return true;
-	}
-	(void)printf("list, nodes, why PID, move PID NODE, home PID, trace PID, quit\n");
-	return true;
-}
-
-/* Lines only: the answers, then each one that has changed. Screen readers say a line once. */
-static int lines(struct live *l)
-{
-	char before[3][500] = {"", "", ""}, *line = NULL;
-	struct pollfd in = {.fd = STDIN_FILENO, .events = POLLIN};
-	bool go_on = true;
-	size_t cap = 0, i;
-	const json_t *a;
-	struct err e = {0};
-
-	while (go_on) {
-		json_t *view = NULL;
-
-		if (client_ask(l->cx->at, "Cluster", NULL, 5, &view, &e) < 0)
-			return cli_fail(&e);
-		top_take(&l->t, view);
-		json_array_foreach(json_object_get(l->t.view, "answers"), i, a)
-		{
-			if (i >= 3 || !strcmp(before[i], out_str(a, "text")))
-				continue;
-			(void)snprintf(before[i], sizeof(before[i]), "%s", out_str(a, "text"));
-			(void)printf("%s %s\n", out_str(a, "short"), before[i]);
-		}
-		(void)fflush(stdout);
-		if (poll(&in, 1, 2000) > 0)
-			go_on = getline(&line, &cap, stdin) > 0 && typed(l, line);
-	}
-	free(line);
 	return CLI_OK;
 }
 
@@ -989,9 +930,9 @@ int verb_top(struct cli *cx)
 	l.t.ascii = strcmp(nl_langinfo(CODESET), "UTF-8") != 0;
 	l.t.all = cli_given(cx, "all");
 	if (cli_given(cx, "json") || cli_given(cx, "once") || !isatty(STDOUT_FILENO))
-		r = once(&l, cli_given(cx, "json"));
+		r = top_once(&l.t, cx->at, cli_given(cx, "json"));
 	else if (cli_given(cx, "plain") || !term || !strcmp(term, "dumb") || (plain && *plain))
-		r = lines(&l);
+		r = top_plain(&l.t, cx->at);
 	else
 		r = run(&l);
 	job_end(&l.view);

@@ -12,11 +12,13 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <wchar.h>
+#include "base/err.h"
 
 #define TOP_NAME_MAX 64
 #define TOP_TRACES 32
 #define TOP_FLIGHT_MS 400 /* that a process takes to its new place on the screen */
 #define TOP_MENU_MAX 9
+#define TOP_CLOCK_MAX 16
 
 enum top_look { /* of a character */
 		LOOK_PLAIN,
@@ -85,7 +87,7 @@ struct top_menu { /* a node that the chosen process may go to */
 };
 
 struct top {
-	json_t *view; /* the daemon's last answer; NULL: none yet */
+	json_t *view; /* the daemon's last answer */
 	json_t *events; /* of the last hour, for a big screen; NULL: none */
 	struct top_row *rows; /* those that are shown, in their order */
 	size_t n_rows, cap;
@@ -105,7 +107,7 @@ struct top {
 	int n_menu;
 	struct top_trace traces[TOP_TRACES];
 	uint64_t flight_until_ms; /* of those that fly */
-	char said[400]; /* what came of the last key; "" nothing */
+	char said[800]; /* what came of the last key; "" nothing */
 	bool said_trouble;
 	char back[TOP_NAME_MAX + 1]; /* where `b` brings the process of the last move; "" nowhere */
 	char lost[200]; /* why there is no news; "" there is */
@@ -126,6 +128,8 @@ void top_choose(struct top *t, ssize_t row); /* the nearest one that there is */
 struct top_id top_id_of(const json_t *p);
 const struct top_trace *top_trace_of(const struct top *t, const json_t *p); /* NULL: it has not just moved */
 bool top_is_away(const json_t *p);
+bool top_is_lost(const json_t *p); /* then it is no process, but the event of its loss */
+bool top_is_slow(const json_t *p); /* its move has taken a second already */
 bool top_in_flight(const struct top *t, const struct top_trace *trace);
 /* The command without its program's directory; control characters as ^[ and ?. Returns buf. */
 const char *top_name(const json_t *p, bool arguments, char *buf, size_t cap);
@@ -133,6 +137,7 @@ extern const char *const top_sort_names[SORT__MAX];
 
 /* ---- top_draw.c ---- */
 
+bool top_is_small(const struct top_screen *s); /* it has room for the answers only */
 /* Draws all of it; s->w and s->h are given, the cells made. */
 void top_draw(struct top *t, struct top_screen *s);
 void top_screen_free(struct top_screen *s);
@@ -144,10 +149,18 @@ int top_compare_nodes(const json_t *x, const json_t *y); /* one's own first, the
 /* ---- top_print.c ---- */
 
 void top_answers(const struct top *t, FILE *f);
-void top_tables(const struct top *t, FILE *f);
+void top_print_nodes(const struct top *t, FILE *f);
+void top_print_processes(const struct top *t, FILE *f);
+
+/* ---- top_plain.c: without a screen. Both return an exit code ---- */
+
+int top_once(struct top *t, const char *at, bool json);
+int top_plain(struct top *t, const char *at);
+int top_ask(struct top *t, const char *at, struct err *e); /* waits for a view, and takes it; -errno */
 
 /* ---- top_pen.c: text in columns of the terminal ---- */
 
+const char *top_clock(double seconds, char buf[static TOP_CLOCK_MAX]); /* since 1970, as "14:32:07" */
 int top_width(const char *s);
 /* Copies text so that it takes at most w columns: what is too long is cut in the middle, or with `end` at its end. */
 const char *top_fit(const char *s, int w, bool end, bool ascii, char *buf, size_t cap);

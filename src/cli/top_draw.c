@@ -4,31 +4,23 @@
  * Promise: nothing but the given state is looked at; text of others cannot leave its place. Must not: talk to a
  * terminal.
  *
- * From above: title, three answers, nodes (top_nodes.c), processes and the chosen one (top_processes.c), keys.
+ * From above: title, three answers, nodes (top_nodes.c), processes and the chosen one (top_processes.c), the last
+ * hour (top_hour.c), keys.
  */
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include "base/say.h"
 #include "out.h"
 #include "signal_process.h"
 #include "top_pen.h"
 
-#define LANES 7
-#define LANE_ROWS (LANES + 2)
+#define AIRY 20 /* rows from which on some may stay empty */
+#define SAID_ROWS 4
+#define DETAILS_X 86 /* right of the last hour */
 #define SMALL_W 40
 #define SMALL_H 10
 
 /* ---- title and answers ------------------------------------------------------------------------------------------- */
-
-static void clock_text(const json_t *view, char *buf, size_t cap)
-{
-	time_t at = (time_t)out_num(view, "time");
-	struct tm tm;
-
-	if (!localtime_r(&at, &tm) || !strftime(buf, cap, "%H:%M:%S", &tm))
-		buf[0] = '\0';
-}
 
 /* "3 nodes did not answer: n7, n41, n60"; "" when all did. */
 static void missing_text(const struct pen *p, char *buf, size_t cap)
@@ -55,12 +47,12 @@ static void missing_text(const struct pen *p, char *buf, size_t cap)
 static void draw_title(struct pen *p)
 {
 	const json_t *view = p->t->view, *node;
-	char left[200], right[300], clock[16], name[100];
+	char left[200], right[300], clock[TOP_CLOCK_MAX], name[100];
 	double cpus = 0;
 	size_t i, n = json_array_size(json_object_get(view, "nodes"));
 	int x;
 
-	clock_text(view, clock, sizeof(clock));
+	(void)top_clock(out_num(view, "time"), clock);
 	json_array_foreach(json_object_get(view, "nodes"), i, node) cpus += out_num(node, "cpus");
 	(void)snprintf(left, sizeof(left), "godwit top  %s  %s",
 		       pen_node_name(p, out_str(view, "self"), name, sizeof(name)),
@@ -83,35 +75,6 @@ static void draw_title(struct pen *p)
 	}
 }
 
-static void draw_answer(struct pen *p, int y, const json_t *a)
-{
-	const char *text = out_str(a, "text"), *more = out_str(a, "more");
-	enum top_look look = strcmp(out_str(a, "state"), "trouble") ? LOOK_BOLD : LOOK_TROUBLE;
-	int x = pen_put(p, y, 0, LOOK_DIM, out_str(a, "short"));
-
-	x = x < 10 ? 10 : x + 1;
-	pen_words(p, y, x, look, text);
-	x += top_width(text) + 1;
-	if (x + top_width(more) <= p->s->w)
-		(void)pen_put(p, y, x, LOOK_PLAIN, more);
-}
-
-/* On as many lines as it takes, three at most; returns the next one. */
-static int put_paragraph(struct pen *p, int y, int x, enum top_look look, const char *text)
-{
-	for (int line = 0; line < 3 && *text; line++) {
-		size_t n = pen_fits(text, p->s->w - x);
-
-		pen_words(p, y++, x, look, text);
-		while (text[n] && n && text[n] != ' ')
-			n--;
-		if (!n)
-			break;
-		text += n + (text[n] == ' ');
-	}
-	return y;
-}
-
 /* "7 run, 4 away" */
 static void count_text(const struct top *t, char *buf, size_t cap)
 {
@@ -121,10 +84,46 @@ static void count_text(const struct top *t, char *buf, size_t cap)
 
 	json_array_foreach(json_object_get(t->view, "processes"), i, row)
 	{
-		all += out_bool(row, "own");
-		away += out_bool(row, "own") && top_is_away(row);
+		if (!out_bool(row, "own") || out_bool(row, "silent") || !strcmp(out_str(row, "state"), "stopped"))
+			continue;
+		all++;
+		away += top_is_away(row);
 	}
 	(void)snprintf(buf, cap, "%u run, %u away", all, away);
+}
+
+/* Of the i-th answer, in so many columns: a first one that was cut would say something else. */
+static const char *answer_text(const struct top *t, size_t i, int room, char *buf, size_t cap)
+{
+	const json_t *a = json_array_get(json_object_get(t->view, "answers"), i);
+
+	if (i > 0 || top_width(out_str(a, "text")) <= room)
+		return out_str(a, "text");
+	count_text(t, buf, cap);
+	return buf;
+}
+
+/* Returns the next row. How long a silent node is waited for is worth one of its own. */
+static int draw_answer(struct pen *p, int y, size_t i, const json_t *a)
+{
+	char brief[60];
+	const char *text = answer_text(p->t, i, p->s->w - 10, brief, sizeof(brief)), *more = out_str(a, "more");
+	enum top_look look = strcmp(out_str(a, "state"), "trouble") ? LOOK_BOLD : LOOK_TROUBLE;
+	int x = pen_put(p, y, 0, LOOK_DIM, out_str(a, "short"));
+	char whole[500];
+	size_t n;
+
+	x = x < 10 ? 10 : x + 1;
+	pen_words(p, y, x, look, text);
+	x += top_width(text) + 1;
+	n = pen_fits(more, p->s->w > x ? p->s->w - x : 0);
+	while (n && more[n] && (more[n - 1] != '.' || more[n] != ' ')) /* the sentences that fit */
+		n--;
+	if (!n && *more && i == 1 && look == LOOK_TROUBLE && p->s->h >= AIRY)
+		return pen_paragraph(p, y + 1, 10, 1, LOOK_PLAIN, more);
+	(void)snprintf(whole, sizeof(whole), "%.*s", (int)n, more);
+	(void)pen_put(p, y, x, LOOK_PLAIN, whole);
+	return y + 1;
 }
 
 /* Too small for anything else: the answers, as far as there is room. */
@@ -135,108 +134,14 @@ static void draw_small(struct pen *p)
 	size_t i;
 	int y = 0;
 
-	count_text(p->t, brief, sizeof(brief));
+	y = pen_paragraph(p, y, 0, 2, LOOK_TROUBLE, p->t->lost);
 	json_array_foreach(json_object_get(p->t->view, "answers"), i, a)
 	{
-		const char *text = out_str(a, "text");
+		const char *text = answer_text(p->t, i, p->s->w, brief, sizeof(brief));
 
-		if (i == 0 && top_width(text) > p->s->w)
-			text = brief;
-		y = put_paragraph(p, y, 0, strcmp(out_str(a, "state"), "trouble") ? LOOK_PLAIN : LOOK_TROUBLE, text);
+		y = pen_paragraph(p, y, 0, p->s->h - y,
+				  strcmp(out_str(a, "state"), "trouble") ? LOOK_PLAIN : LOOK_TROUBLE, text);
 	}
-}
-
-/* ---- the last hour ----------------------------------------------------------------------------------------------- */
-
-struct lane {
-	long long pid;
-	const json_t *last; /* its newest event */
-};
-
-/* The processes that had an event last. */
-static int find_lanes(const json_t *events, struct lane *lanes)
-{
-	int n = 0, k;
-
-	for (size_t i = json_array_size(events); i-- > 0 && n < LANES;) {
-		const json_t *e = json_array_get(events, i);
-
-		for (k = 0; k < n && lanes[k].pid != (long long)out_num(e, "pid"); k++)
-			;
-		if (k == n && strcmp(out_str(e, "event"), "refused") != 0)
-			lanes[n++] = (struct lane){.pid = (long long)out_num(e, "pid"), .last = e};
-	}
-	return n;
-}
-
-/* Seconds: no more than what there is to be seen. */
-static unsigned span_of(const struct top *t)
-{
-	double since = out_num(t->view, "time") - out_num(json_array_get(t->events, 0), "time_us") / 1e6;
-
-	return since <= 300 ? 300 : since <= 900 ? 900 : 3600;
-}
-
-/* A bar for each stay, with the node's name written into it. */
-static void draw_lane(struct pen *p, int y, int x, int w, const struct lane *lane, unsigned span)
-{
-	const json_t *e, *events = p->t->events;
-	double now = out_num(p->t->view, "time"), begin = now - span;
-	char text[200], name[100], full[300];
-	size_t i;
-
-	(void)snprintf(text, sizeof(text), " %lld", lane->pid);
-	(void)top_fit(top_name(lane->last, true, full, sizeof(full)), x - 1 - top_width(text), false, p->t->ascii, name,
-		      sizeof(name));
-	(void)pen_put(p, y, pen_put(p, y, 0, LOOK_PLAIN, name), LOOK_PLAIN, text);
-	json_array_foreach(events, i, e)
-	{
-		const char *what = out_str(e, "event"), *node = out_str(e, "node"), *home = out_str(p->t->view, "self");
-		int at = (int)((out_num(e, "time_us") / 1e6 - begin) * w / span);
-		bool away = strcmp(node, home) != 0, over = !strcmp(what, "ended") || !strcmp(what, "lost");
-
-		if ((long long)out_num(e, "pid") != lane->pid || !strcmp(what, "refused"))
-			continue;
-		at = at < 0 ? 0 : at;
-		for (int k = at; k < w; k++)
-			(void)pen_put(p, y, x + k, away ? LOOK_AWAY : LOOK_HOME,
-				      over   ? " "
-				      : away ? "\u2550"
-					     : "\u2500");
-		(void)snprintf(text, sizeof(text), "%s%s",
-			       over   ? ""
-			       : away ? "\u25ba"
-				      : "\u25a0",
-			       over ? what : pen_node_name(p, node, name, sizeof(name)));
-		(void)pen_put_until(p, y, x + at, x + w, over ? LOOK_DIM : away ? LOOK_AWAY : LOOK_HOME, text);
-	}
-}
-
-static void draw_hour(struct pen *p, int y)
-{
-	struct lane lanes[LANES];
-	int n = find_lanes(p->t->events, lanes), x = 24, w = 60, right = x + w + 5;
-	const json_t *row = top_chosen(p->t);
-	unsigned span = span_of(p->t);
-	char text[700], name[300];
-
-	(void)pen_put(p, y, 0, LOOK_DIM,
-		      span == 300   ? "THE LAST 5 MINUTES"
-		      : span == 900 ? "THE LAST 15 MINUTES"
-				    : "THE LAST HOUR");
-	pen_put_right(p, y, x + w, LOOK_DIM, "now");
-	for (int i = 0; i < n; i++)
-		draw_lane(p, y + 1 + i, x, w, &lanes[i], span);
-	if (!n)
-		(void)pen_put(p, y + 1, 0, LOOK_PLAIN, "Nothing has happened to your processes.");
-	(void)pen_put(p, y, right, LOOK_DIM, "CHOSEN");
-	if (!row)
-		return;
-	(void)snprintf(text, sizeof(text), "%s  process %.0f of %s", top_name(row, true, name, sizeof(name)),
-		       out_num(row, "pid"), out_str(row, "user"));
-	pen_words(p, y + 1, right, LOOK_BOLD, text);
-	y = put_paragraph(p, y + 2, right, LOOK_PLAIN, (top_why_text(p->t, row, text, sizeof(text)), text));
-	(void)put_paragraph(p, y, right, LOOK_PLAIN, (top_speed_text(p->t, row, text, sizeof(text)), text));
 }
 
 /* ---- keys, menus, texts ------------------------------------------------------------------------------------------ */
@@ -255,7 +160,7 @@ static void draw_keys(struct pen *p, int y, const char *text)
 			return;
 		x = pen_put(p, y, x, LOOK_KEY, word);
 		(void)snprintf(word, sizeof(word), "%.*s", (int)(n - key), text + key);
-		x = pen_put(p, y, x, LOOK_PLAIN, word) + 1;
+		x = pen_put(p, y, x, LOOK_PLAIN, word) + (p->s->w >= WIDE ? 3 : 1);
 		text += n + (text[n] == '|');
 	}
 }
@@ -299,8 +204,7 @@ static void draw_menu(struct pen *p)
 	int n = p->t->n_menu, y = p->s->h - n - 2, i;
 	char text[400];
 
-	for (i = (y > 0 ? y : 0) * p->s->w; i < p->s->h * p->s->w; i++)
-		p->s->cells[i] = (struct top_cell){.c = ' '};
+	pen_clear(p, y, n + 2);
 	(void)snprintf(text, sizeof(text), "Move %s %.0f from %s to", out_str(row, "comm"), out_num(row, "pid"),
 		       out_str(row, "node"));
 	(void)pen_put(p, y++, 0, LOOK_BOLD, text);
@@ -317,6 +221,34 @@ static void draw_menu(struct pen *p)
 			p->s->cursor = y;
 	}
 	draw_keys(p, y, "Enter Move|Esc Leave it");
+}
+
+/* Who cannot see all keys sees how to get them. */
+static const char *list_keys(const struct pen *p)
+{
+	if (*p->t->back)
+		return "b Move it back|m Move|h Home|w Why|? Help|q Quit";
+	if (p->s->w >= WIDE)
+		return "m Move|h Bring home|p Pin|w Why|t Trace|k Signal|/ Filter|s Sort|u All users|z Freeze|"
+		       "? Help|q Quit";
+	if (p->s->w >= 74)
+		return "m Move|h Home|p Pin|w Why|t Trace|k Signal|/ Filter|z Freeze|? Help|q Quit";
+	return "m Move|h Home|w Why|? Help|q Quit";
+}
+
+/* What came of the last key: above the keys, on `rows` rows or as many as it takes. */
+static void draw_said(struct pen *p, int rows)
+{
+	const char *said = p->t->said;
+	int needed = 0;
+
+	for (const char *s = said; *s && needed < SAID_ROWS; needed++) {
+		s += pen_fits_words(s, p->s->w);
+		s += *s == ' ';
+	}
+	rows = needed > rows ? needed : rows;
+	pen_clear(p, p->s->h - 1 - rows, rows);
+	(void)pen_paragraph(p, p->s->h - 1 - rows, 0, rows, p->t->said_trouble ? LOOK_TROUBLE : LOOK_BOLD, said);
 }
 
 static void draw_bottom(struct pen *p)
@@ -349,9 +281,7 @@ static void draw_bottom(struct pen *p)
 	case MODE_WHY:
 	case MODE_MOVE:
 	case MODE_TRACE:
-		draw_keys(p, y,
-			  *t->back ? "b Move it back|m Move|h Home|w Why|? Help|q Quit"
-				   : "m Move|h Home|p Pin|w Why|t Trace|k Signal|/ Filter|z Freeze|? Help|q Quit");
+		draw_keys(p, y, list_keys(p));
 		break;
 	}
 }
@@ -362,29 +292,37 @@ static void draw_all(struct pen *p)
 {
 	const json_t *a;
 	int h = p->s->h, y = 1, most = h / 3 - (h < 30), bottom = h >= 16 ? 4 : 1;
-	bool airy = h >= 20, hour = p->s->w >= WIDE && h >= TALL;
+	bool airy = h >= AIRY, hour = p->s->w >= WIDE && h >= TALL;
 	size_t i;
 
 	pen_learn_names(p);
 	draw_title(p);
-	json_array_foreach(json_object_get(p->t->view, "answers"), i, a) draw_answer(p, y++, a);
+	json_array_foreach(json_object_get(p->t->view, "answers"), i, a) y = draw_answer(p, y, i, a);
 	y += airy;
 	if (h >= 14)
 		y = top_draw_nodes(p, y, most > 1 ? most : 1) + airy;
 	if (hour)
-		bottom = LANE_ROWS + 2;
+		bottom = HOUR_ROWS + 3;
 	top_draw_list(p, y, h - y - 1 - bottom);
 	if (bottom > 1)
 		pen_line(p, h - bottom);
-	if (hour)
-		draw_hour(p, h - bottom + 1);
-	if (hour && p->t->said[0])
-		pen_words(p, h - 2, 0, p->t->said_trouble ? LOOK_TROUBLE : LOOK_BOLD, p->t->said);
-	else if (bottom > 1 && !hour)
+	if (hour) {
+		top_draw_hour(p, h - bottom + 1);
+		top_draw_details(p, h - bottom + 1, DETAILS_X);
+		pen_line(p, h - 2);
+	} else if (bottom > 1) {
 		top_draw_chosen(p, h - 3);
+	}
+	if (*p->t->said)
+		draw_said(p, bottom > 1 && !hour ? 2 : 1);
 	draw_bottom(p);
 	if (p->t->mode == MODE_MOVE)
 		draw_menu(p);
+}
+
+bool top_is_small(const struct top_screen *s)
+{
+	return s->w < SMALL_W || s->h < SMALL_H;
 }
 
 void top_draw(struct top *t, struct top_screen *s)
@@ -399,12 +337,10 @@ void top_draw(struct top *t, struct top_screen *s)
 		return;
 	for (i = 0; i < s->w * s->h; i++)
 		s->cells[i].c = ' ';
-	if (t->mode == MODE_HELP || t->mode == MODE_WHY || t->mode == MODE_TRACE)
-		draw_text(&p);
-	else if (!t->view)
-		(void)pen_put(&p, 0, 0, LOOK_PLAIN, *t->lost ? t->lost : "Asking ...");
-	else if (s->w < SMALL_W || s->h < SMALL_H)
+	if (top_is_small(s))
 		draw_small(&p);
+	else if (t->mode == MODE_HELP || t->mode == MODE_WHY || t->mode == MODE_TRACE)
+		draw_text(&p);
 	else
 		draw_all(&p);
 	for (i = 0; *t->lost && i < s->w * s->h; i++) /* what is old is faint */

@@ -10,9 +10,15 @@
 #include "out.h"
 #include "top_pen.h"
 
+#define GROUPS 4 /* programs that are named in the row of a node, when not each process can be */
+
+/* Who gets a row first, when there are not enough. */
+enum rank { RANK_SELF, RANK_SILENT_MINE, RANK_SILENT, RANK_MINE, RANK_OTHER, RANK__MAX };
+
 struct node_row {
 	const json_t *node;
-	bool first; /* one's own, has one's processes, or is silent */
+	bool mine; /* the user has processes there */
+	bool shown;
 };
 
 int top_compare_nodes(const json_t *x, const json_t *y)
@@ -25,19 +31,6 @@ int top_compare_nodes(const json_t *x, const json_t *y)
 static int compare_rows(const void *a, const void *b)
 {
 	return top_compare_nodes(((const struct node_row *)a)->node, ((const struct node_row *)b)->node);
-}
-
-static bool has_mine(const struct top *t, const json_t *node)
-{
-	const json_t *p;
-	size_t i;
-
-	json_array_foreach(json_object_get(t->view, "processes"), i, p)
-	{
-		if (out_bool(p, "own") && !strcmp(out_str(p, "node"), out_str(node, "name")))
-			return true;
-	}
-	return false;
 }
 
 /* What programs want, from the left; what passes the line is more than there is. */
@@ -53,65 +46,121 @@ static void draw_bar(struct pen *p, int y, int x, int w, double programs, double
 		(void)pen_put(p, y, x + w + 1 + i, LOOK_BOLD, "\u2592");
 }
 
-/* The user's processes on a node: names, else how many of each, else a number. */
-static void draw_mine(struct pen *p, int y, int x, const char *node)
+static bool is_mine_on(const json_t *row, const char *node)
 {
-	const json_t *list = json_object_get(p->t->view, "processes"), *row;
-	bool wide = p->s->w >= WIDE;
-	int room = p->s->w - x, need = 0, count = 0, here = 0;
-	const char *only = NULL, *sign;
-	char name[300], text[400];
-	bool equal = true;
+	return out_bool(row, "own") && !strcmp(out_str(row, "node"), node);
+}
+
+/* "►xz←n1" for one that is on the node, "xz→n2" for one that has just left it; false: it is neither. */
+static bool name_text(const struct pen *p, const json_t *row, const char *node, bool arguments, char *buf, size_t cap)
+{
+	const struct top_trace *trace = out_bool(row, "own") ? top_trace_of(p->t, row) : NULL;
+	char name[300], other[100];
+
+	if (is_mine_on(row, node))
+		(void)snprintf(buf, cap, "%s%s%s%s", pen_sign_of(row),
+			       top_name(row, arguments && !trace, name, sizeof(name)), trace ? "\u2190" : "",
+			       trace ? pen_node_name(p, trace->from, other, sizeof(other)) : "");
+	else if (trace && !strcmp(trace->from, node))
+		(void)snprintf(buf, cap, "%s\u2192%s", top_name(row, false, name, sizeof(name)),
+			       pen_node_name(p, trace->to, other, sizeof(other)));
+	else
+		return false;
+	return true;
+}
+
+static bool names_fit(const struct pen *p, int x, const char *node, bool arguments)
+{
+	const json_t *row;
+	char text[420];
 	size_t i;
 
-	json_array_foreach(list, i, row)
+	json_array_foreach(json_object_get(p->t->view, "processes"), i, row)
 	{
-		if (!out_bool(row, "own") || strcmp(out_str(row, "node"), node) != 0)
+		if (!is_mine_on(row, node) || !name_text(p, row, node, arguments, text, sizeof(text)))
 			continue;
-		need += top_width(top_name(row, wide, name, sizeof(name))) + 2 + wide;
-		equal &= !only || !strcmp(only, out_str(row, "comm"));
-		only = out_str(row, "comm");
-		here += !top_is_away(row);
-		count++;
+		x += top_width(text);
+		if (x > p->s->w)
+			return false;
+		x += 1 + (p->s->w >= WIDE);
 	}
-	sign = here ? "\u25a0" : "\u25ba";
-	if (need > room + 1 + wide && count > 1) {
-		if (equal)
-			(void)snprintf(text, sizeof(text), "%s%s \u00d7%d", sign, only, count);
-		else
-			(void)snprintf(text, sizeof(text), "%s%s processes", sign, say_count((uint64_t)count).s);
-		(void)pen_put(p, y, x, here ? LOOK_HOME : LOOK_AWAY, text);
-		return;
-	}
-	json_array_foreach(list, i, row)
-	{
-		const struct top_trace *trace = out_bool(row, "own") ? top_trace_of(p->t, row) : NULL;
-		char other[100];
+	return true;
+}
 
-		if (!out_bool(row, "own"))
-			continue;
-		(void)top_name(row, wide && !trace, name, sizeof(name));
-		if (!strcmp(out_str(row, "node"), node)) {
-			(void)snprintf(text, sizeof(text), "%s%s%s%s", top_is_away(row) ? "\u25ba" : "\u25a0", name,
-				       trace ? "\u2190" : "",
-				       trace ? pen_node_name(p, trace->from, other, sizeof(other)) : "");
-			if (trace)
-				p->came[trace - p->t->traces] = (struct pen_place){y, x};
-			if (trace && top_in_flight(p->t, trace))
+/* Those that are there, and behind them those that have left. */
+static void draw_names(struct pen *p, int y, int x, const char *node, bool arguments)
+{
+	const json_t *row;
+	char text[420];
+	size_t i;
+
+	for (int left = 0; left < 2; left++) {
+		json_array_foreach(json_object_get(p->t->view, "processes"), i, row)
+		{
+			const struct top_trace *trace;
+
+			if (is_mine_on(row, node) == left || !name_text(p, row, node, arguments, text, sizeof(text)))
 				continue;
-			x = pen_put(p, y, x,
-				    trace              ? LOOK_CAME
-				    : top_is_away(row) ? LOOK_AWAY
-						       : LOOK_HOME,
-				    text) +
-			    1 + wide;
-		} else if (trace && !strcmp(trace->from, node)) {
-			(void)snprintf(text, sizeof(text), "%s\u2192%s", name,
-				       pen_node_name(p, trace->to, other, sizeof(other)));
-			p->left[trace - p->t->traces] = (struct pen_place){y, x};
-			x = pen_put(p, y, x, LOOK_DIM, text) + 1 + wide;
+			trace = top_trace_of(p->t, row);
+			if (trace)
+				(left ? p->left : p->came)[trace - p->t->traces] = (struct pen_place){y, x};
+			if (left || !trace || !top_in_flight(p->t, trace))
+				(void)pen_put(p, y, x, left ? LOOK_DIM : trace ? LOOK_CAME : pen_look_of(row), text);
+			x += top_width(text) + 1 + (p->s->w >= WIDE);
 		}
 	}
+}
+
+/* "►python3 ×14 ►xz", or if that does not fit, "►214 processes". */
+static void draw_groups(struct pen *p, int y, int x, const char *node)
+{
+	struct {
+		const json_t *row;
+		unsigned count;
+		char text[100];
+	} groups[GROUPS + 1] = {{NULL}};
+	int n = 0, end = x - 1, k;
+	const json_t *row;
+	unsigned all = 0;
+	size_t i;
+
+	json_array_foreach(json_object_get(p->t->view, "processes"), i, row)
+	{
+		if (!is_mine_on(row, node))
+			continue;
+		for (k = 0; k < n && k < GROUPS; k++)
+			if (pen_look_of(groups[k].row) == pen_look_of(row) &&
+			    !strcmp(out_str(groups[k].row, "comm"), out_str(row, "comm")))
+				break;
+		n += k == n;
+		groups[k].row = row;
+		groups[k].count++;
+		all++;
+	}
+	for (k = 0; k < n; k++) {
+		(void)snprintf(groups[k].text, sizeof(groups[k].text),
+			       groups[k].count > 1 ? "%s%.30s \u00d7%s" : "%s%.30s", pen_sign_of(groups[k].row),
+			       out_str(groups[k].row, "comm"), say_count(groups[k].count).s);
+		end += top_width(groups[k].text) + 1;
+	}
+	if (n > GROUPS || end > p->s->w) {
+		(void)snprintf(groups[0].text, sizeof(groups[0].text), "%s%s%s", pen_sign_of(groups[0].row),
+			       say_count(all).s, all > 1 && x + 16 <= p->s->w ? " processes" : "");
+		n = 1;
+	}
+	for (k = 0; k < n; k++)
+		x = pen_put(p, y, x, pen_look_of(groups[k].row), groups[k].text) + 1;
+}
+
+/* The user's processes on a node, as fully as there is room for. */
+static void draw_mine(struct pen *p, int y, int x, const char *node)
+{
+	if (p->s->w >= WIDE && names_fit(p, x, node, true))
+		draw_names(p, y, x, node, true);
+	else if (names_fit(p, x, node, false))
+		draw_names(p, y, x, node, false);
+	else
+		draw_groups(p, y, x, node);
 }
 
 /* On its way, straight over the rows between the two nodes. Where something stands, it is not seen. */
@@ -158,7 +207,7 @@ static struct node_layout node_layout(const struct pen *p)
 	struct node_layout l = {.bar_w = p->s->w >= WIDE ? 24 : p->s->w >= 80 ? 12 : 0};
 
 	l.bar = p->node_w + 6;
-	l.wanted = l.bar + l.bar_w + (l.bar_w ? 1 + l.bar_w / 3 : 0) + (p->s->w >= WIDE ? 14 : 8);
+	l.wanted = l.bar + l.bar_w + (l.bar_w ? 1 + l.bar_w / 3 : 0) + (p->s->w >= WIDE ? 20 : 9);
 	l.free = l.wanted + (p->s->w >= WIDE ? 10 : 6);
 	l.mine = l.free + 3;
 	return l;
@@ -194,9 +243,11 @@ static void draw_node(struct pen *p, int y, const json_t *node)
 			(void)snprintf(text, sizeof(text), "! no answer for %s", say_seconds(silent).s);
 		else
 			(void)snprintf(text, sizeof(text), "! %s",
-				       *out_str(node, "why")       ? out_str(node, "why")
-				       : !strcmp(state, "unknown") ? "not heard of yet"
-								   : state);
+				       json_object_get(node, "why") ? out_str(node, "why")
+				       : !strcmp(state, "unknown")  ? "not heard of yet"
+								    : state);
+		if (silent && l.bar + top_width(text) >= l.mine)
+			(void)snprintf(text, sizeof(text), "! silent %s", say_seconds(silent).s);
 		(void)pen_put_until(p, y, l.bar, l.mine - 1, LOOK_TROUBLE, text);
 		draw_mine(p, y, l.mine, out_str(node, "name"));
 		return;
@@ -211,35 +262,78 @@ static void draw_node(struct pen *p, int y, const json_t *node)
 	draw_mine(p, y, l.mine, out_str(node, "name"));
 }
 
-/* "and 51 more: 40 with room, 9 full, 2 silent" */
+static bool is_silent(const json_t *node)
+{
+	return strcmp(out_str(node, "state"), "up") != 0 || out_num(node, "silent_s") > 0;
+}
+
+/* "and 51 more: 40 with room, 9 full, 2 silent; yours are on 12 of them" */
 static void draw_more_nodes(struct pen *p, int y, const struct node_row *rows, size_t n)
 {
-	size_t room = 0, full = 0, silent = 0;
+	size_t room = 0, full = 0, silent = 0, mine = 0;
 	char text[200];
 	int len;
 
 	for (size_t i = 0; i < n; i++) {
 		const json_t *node = rows[i].node;
 
-		if (strcmp(out_str(node, "state"), "up") != 0 || out_num(node, "silent_s") > 0)
+		if (rows[i].shown)
+			continue;
+		mine += rows[i].mine;
+		if (is_silent(node))
 			silent++;
 		else if (out_num(node, "programs") + fmin(0.5, out_num(node, "cpus") / 2) <= out_num(node, "cpus"))
 			room++;
 		else
 			full++;
 	}
-	len = snprintf(text, sizeof(text), "and %zu more: %zu with room", n, room);
+	len = snprintf(text, sizeof(text), "and %zu more: %zu with room", room + full + silent, room);
 	if (full)
 		len += snprintf(text + len, sizeof(text) - (size_t)len, ", %zu full", full);
 	if (silent)
-		(void)snprintf(text + len, sizeof(text) - (size_t)len, ", %zu silent", silent);
-	(void)pen_put(p, y, 0, LOOK_DIM, text);
+		len += snprintf(text + len, sizeof(text) - (size_t)len, ", %zu silent", silent);
+	if (mine)
+		(void)snprintf(text + len, sizeof(text) - (size_t)len, "; yours are on %zu of them", mine);
+	pen_words(p, y, 0, LOOK_DIM, text);
+}
+
+static enum rank rank_of(const struct node_row *row)
+{
+	if (out_bool(row->node, "self"))
+		return RANK_SELF;
+	if (is_silent(row->node))
+		return row->mine ? RANK_SILENT_MINE : RANK_SILENT;
+	return row->mine ? RANK_MINE : RANK_OTHER;
+}
+
+static void choose_rows(const struct top *t, struct node_row *rows, size_t n, size_t room)
+{
+	json_t *used = json_object();
+	const json_t *p;
+	size_t i;
+
+	json_array_foreach(json_object_get(t->view, "processes"), i, p)
+	{
+		if (out_bool(p, "own"))
+			(void)json_object_set_new(used, out_str(p, "node"), json_true());
+	}
+	for (i = 0; i < n; i++)
+		rows[i].mine = json_object_get(used, out_str(rows[i].node, "name"));
+	json_decref(used);
+	for (enum rank rank = RANK_SELF; rank < RANK__MAX; rank++) {
+		for (i = 0; i < n && room; i++) {
+			if (rank_of(&rows[i]) != rank)
+				continue;
+			rows[i].shown = true;
+			room--;
+		}
+	}
 }
 
 int top_draw_nodes(struct pen *p, int y, int most)
 {
 	const json_t *list = json_object_get(p->t->view, "nodes"), *node;
-	size_t n = json_array_size(list), i, shown = 0, from = p->t->on_nodes ? p->t->first_node : 0, rest = 0;
+	size_t n = json_array_size(list), i, shown = 0, from = p->t->on_nodes ? p->t->first_node : 0;
 	struct node_row *rows = calloc(n + 1, sizeof(*rows));
 	struct node_layout l = node_layout(p);
 
@@ -254,6 +348,8 @@ int top_draw_nodes(struct pen *p, int y, int most)
 					      : "PROCESSORS WANTED");
 	pen_put_right(p, y, l.free, LOOK_DIM, "FREE");
 	(void)pen_put(p, y, l.mine, LOOK_DIM, "YOUR PROCESSES");
+	if (p->t->on_nodes)
+		p->s->cursor = y + 1;
 	y++;
 	if (from + (size_t)most > n)
 		p->t->first_node = from = n > (size_t)most ? n - (size_t)most : 0;
@@ -261,24 +357,11 @@ int top_draw_nodes(struct pen *p, int y, int most)
 		for (i = from; i < n && shown < (size_t)most; i++, shown++)
 			draw_node(p, y++, rows[i].node);
 	} else {
-		size_t left = (size_t)most - 1;
-
+		choose_rows(p->t, rows, n, (size_t)most - 1);
 		for (i = 0; i < n; i++)
-			rows[i].first = out_bool(rows[i].node, "self") || out_num(rows[i].node, "silent_s") > 0 ||
-					has_mine(p->t, rows[i].node);
-		for (i = 0; i < n; i++)
-			left -= rows[i].first && left ? 1 : 0;
-		for (i = 0; i < n; i++) { /* what remains, the first ones of the others fill */
-			bool show = shown < (size_t)most - 1 && (rows[i].first || (left && left--));
-
-			if (show) {
+			if (rows[i].shown)
 				draw_node(p, y++, rows[i].node);
-				shown++;
-			} else {
-				rows[rest++] = rows[i];
-			}
-		}
-		draw_more_nodes(p, y++, rows, rest);
+		draw_more_nodes(p, y++, rows, n);
 	}
 	free(rows);
 	draw_flights(p);

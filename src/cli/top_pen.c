@@ -2,6 +2,7 @@
 /* Writing on the screen of godwit top, and names of nodes in columns; see top_pen.h. */
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include "out.h"
 #include "top_pen.h"
 
@@ -26,6 +27,16 @@ static int char_width(wchar_t c)
 	int w = c < 0x7f ? 1 : wcwidth(c);
 
 	return w < 0 ? 1 : w; /* a locale without UTF-8 knows none of them */
+}
+
+const char *top_clock(double seconds, char buf[static TOP_CLOCK_MAX])
+{
+	time_t at = (time_t)seconds;
+	struct tm tm;
+
+	if (!localtime_r(&at, &tm) || !strftime(buf, TOP_CLOCK_MAX, "%H:%M:%S", &tm))
+		buf[0] = '\0';
+	return buf;
 }
 
 int top_width(const char *s)
@@ -70,7 +81,7 @@ static wchar_t plain(wchar_t c)
 {
 	static const wchar_t signs[][2] = {{0x2192, '>'}, {0x2190, '<'}, {0x25a0, '='}, {0x25ba, '>'}, {0x2502, '|'},
 					   {0x2592, '%'}, {0x2588, '#'}, {0x258c, '#'}, {0x2026, '~'}, {0xd7, 'x'},
-					   {0x25bc, 'v'}, {0x2500, '-'}, {0x2550, '='}};
+					   {0x25bc, 'v'}, {0x25b2, '^'}, {0x2500, '-'}, {0x2550, '='}};
 
 	for (size_t i = 0; i < ARRAY_SIZE(signs); i++)
 		if (signs[i][0] == c)
@@ -120,18 +131,54 @@ void pen_line(struct pen *p, int y)
 		(void)pen_put(p, y, x, LOOK_DIM, "\u2500");
 }
 
-/* Cuts behind a word that fits. */
+/* Bytes of the words that fit; of a word that is longer than all the room, what fits. */
+size_t pen_fits_words(const char *text, int room)
+{
+	size_t all = pen_fits(text, room > 0 ? room : 0), n = all;
+
+	while (text[all] && n && text[n] != ' ')
+		n--;
+	return n ? n : all;
+}
+
+int pen_paragraph(struct pen *p, int y, int x, int lines, enum top_look look, const char *text)
+{
+	for (; lines > 0 && *text; lines--, y++) {
+		size_t n = pen_fits_words(text, p->s->w - x);
+		bool cut = lines == 1 && text[n];
+		char buf[1200];
+
+		n = cut ? pen_fits_words(text, p->s->w - x - 1) : n;
+		(void)snprintf(buf, sizeof(buf), "%.*s%s", (int)n, text, cut ? "\u2026" : "");
+		(void)pen_put(p, y, x, look, buf);
+		text += n + (text[n] == ' ');
+	}
+	return y;
+}
+
 void pen_words(struct pen *p, int y, int x, enum top_look look, const char *text)
 {
-	int room = p->s->w - x;
-	char buf[500];
-	size_t n = pen_fits(text, room > 0 ? room : 0);
+	(void)pen_paragraph(p, y, x, 1, look, text);
+}
 
-	if (text[n])
-		while (n && text[n] != ' ')
-			n--;
-	(void)snprintf(buf, sizeof(buf), "%.*s", (int)n, text);
-	(void)pen_put(p, y, x, look, buf);
+void pen_clear(struct pen *p, int y, int rows)
+{
+	for (int i = 0; i < rows * p->s->w; i++)
+		pen_cell(p->s, y + i / p->s->w, i % p->s->w, ' ', LOOK_PLAIN);
+}
+
+enum top_look pen_look_of(const json_t *process)
+{
+	if (out_bool(process, "silent") || top_is_lost(process))
+		return LOOK_TROUBLE;
+	return top_is_away(process) ? LOOK_AWAY : LOOK_HOME;
+}
+
+const char *pen_sign_of(const json_t *process)
+{
+	enum top_look look = pen_look_of(process);
+
+	return look == LOOK_TROUBLE ? "!" : look == LOOK_AWAY ? "\u25ba" : "\u25a0";
 }
 
 /* ---- names of nodes ---------------------------------------------------------------------------------------------- */

@@ -7,6 +7,7 @@
 #include <string.h>
 #include "base/say.h"
 #include "out.h"
+#include "reason.h"
 #include "top_pen.h"
 
 /* ---- processes --------------------------------------------------------------------------------------------------- */
@@ -34,9 +35,9 @@ static const struct {
 } columns[COL__MAX] = {
     [COL_PID] = {"PID", 7, 60, true},       [COL_USER] = {"USER", 8, 60, false},
     [COL_NAME] = {"PROCESS", 12, 0, false}, [COL_HOME] = {"HOME", 4, WIDE, false},
-    [COL_NODE] = {"NODE", 4, WIDE, false},  [COL_WHERE] = {"WHERE", 5, 0, false},
+    [COL_NODE] = {"NODE", 4, WIDE, false},  [COL_WHERE] = {"WHERE", 6, 0, false},
     [COL_CPU] = {"CPU", 5, 50, true},       [COL_WAITS] = {"WAITS", 7, 60, true},
-    [COL_MEM] = {"MEM", 5, 80, true},       [COL_CALLS] = {"CALLS/s", 8, WIDE, true},
+    [COL_MEM] = {"MEM", 6, 80, true},       [COL_CALLS] = {"CALLS/s", 8, WIDE, true},
     [COL_AWAY] = {"AWAY", 10, WIDE, true},  [COL_WHY] = {"WHY THERE", 20, 0, false},
 };
 
@@ -44,19 +45,36 @@ struct layout {
 	int x[COL__MAX], w[COL__MAX]; /* w 0: it is not shown */
 };
 
-/* Where a process is: "n1", "n1→n2" or "moving". */
+/* Where a process is: "n1" or "n1→n2". */
 static void where_text(const struct pen *p, const json_t *row, char *buf, size_t cap)
 {
 	char home[100], node[100];
 
 	(void)pen_node_name(p, out_str(row, "home"), home, sizeof(home));
-	if (!strcmp(out_str(row, "state"), "moving"))
-		(void)snprintf(buf, cap, "moving");
-	else if (top_is_away(row))
+	if (top_is_away(row))
 		(void)snprintf(buf, cap, "%s\u2192%s", home,
 			       pen_node_name(p, out_str(row, "node"), node, sizeof(node)));
 	else
 		(void)snprintf(buf, cap, "%s", home);
+}
+
+/* Leaves out the columns that would be the same in all rows. Those to sort by stay. */
+static void drop_equal(const struct top *t, struct layout *l)
+{
+	bool users = false, homes = false, calls = false, away = false;
+
+	for (size_t i = 0; i < t->n_rows; i++) {
+		const json_t *row = t->rows[i].p;
+
+		users |= strcmp(out_str(row, "user"), out_str(t->view, "user")) != 0;
+		homes |= strcmp(out_str(row, "home"), out_str(t->view, "self")) != 0;
+		calls |= out_num(row, "calls_per_s") >= 1;
+		away |= top_is_away(row);
+	}
+	l->w[COL_USER] *= users;
+	l->w[COL_HOME] *= homes;
+	l->w[COL_CALLS] *= calls;
+	l->w[COL_AWAY] *= away;
 }
 
 static struct layout lay_out(const struct pen *p)
@@ -76,13 +94,15 @@ static struct layout lay_out(const struct pen *p)
 	if (alone)
 		l.w[COL_HOME] = l.w[COL_NODE] = l.w[COL_AWAY] = l.w[COL_CALLS] = 0;
 	if (l.w[COL_HOME])
-		l.w[COL_HOME] = l.w[COL_NODE] = p->node_w > 4 ? p->node_w : 4;
+		l.w[COL_HOME] = l.w[COL_NODE] = p->node_w > 5 ? p->node_w : 5;
+	drop_equal(p->t, &l);
 	for (size_t r = 0; l.w[COL_WHERE] && r < p->t->n_rows && r < 1000; r++) {
 		where_text(p, p->t->rows[r].p, text, sizeof(text));
 		if (top_width(text) > l.w[COL_WHERE])
 			l.w[COL_WHERE] = top_width(text);
 	}
 	if (wide) {
+		l.w[COL_NAME] = 20;
 		l.w[COL_MEM] = 8;
 		l.w[COL_WHY] = 40;
 	}
@@ -95,8 +115,8 @@ static struct layout lay_out(const struct pen *p)
 	rest += 2;
 	last_right = false;
 	if (rest > 0) {
-		l.w[COL_NAME] += wide ? rest / 2 : rest;
-		l.w[COL_WHY] += wide ? rest - rest / 2 : 0;
+		l.w[COL_NAME] += wide ? rest / 3 : rest;
+		l.w[COL_WHY] += wide ? rest - rest / 3 : 0;
 	} else { /* the reason is cut rather than left out */
 		l.w[COL_WHY] += rest;
 	}
@@ -125,8 +145,10 @@ static void put_cell(struct pen *p, int y, const struct layout *l, enum column c
 
 static void draw_headings(struct pen *p, int y, const struct layout *l)
 {
-	static const enum column of[SORT__MAX] = {COL_WAITS, COL_CPU, COL_MEM, COL_PID, COL_NAME, COL_WHERE};
-	char text[40];
+	const enum column of[SORT__MAX] = {COL_WAITS, COL_CPU,  COL_MEM,
+					   COL_PID,   COL_NAME, l->w[COL_NODE] ? COL_NODE : COL_WHERE};
+	const char *arrow = p->t->reverse ? "\u25b2" : "\u25bc";
+	char text[120];
 
 	for (int i = 0; i < SORT__MAX; i++) {
 		int x = l->x[of[i]], w = l->w[of[i]];
@@ -135,20 +157,59 @@ static void draw_headings(struct pen *p, int y, const struct layout *l)
 		p->s->heads[i].to = x + (w > 0 ? w : 0);
 	}
 	for (int i = 0; i < COL__MAX; i++) {
-		bool sorted = of[p->t->sort] == (enum column)i;
+		bool sorted = of[p->t->sort] == (enum column)i, filtered = i == COL_NAME && *p->t->filter;
 
-		(void)snprintf(text, sizeof(text), "%s%s", i == COL_MEM && l->w[i] > 6 ? "MEMORY" : columns[i].heading,
-			       sorted ? "\u25bc" : "");
-		put_cell(p, y, l, (enum column)i, sorted ? LOOK_BOLD : LOOK_DIM, text);
+		(void)snprintf(text, sizeof(text), "%s%s%s%s",
+			       i == COL_MEM && l->w[i] > 6 ? "MEMORY" : columns[i].heading, sorted ? arrow : "",
+			       filtered ? " /" : "", filtered ? p->t->filter : "");
+		put_cell(p, y, l, (enum column)i, sorted || filtered ? LOOK_BOLD : LOOK_DIM, text);
 	}
+}
+
+static bool is_stopped(const json_t *row)
+{
+	return !strcmp(out_str(row, "state"), "stopped");
+}
+
+static void draw_figures(struct pen *p, int y, const struct layout *l, const json_t *row, enum top_look look)
+{
+	double calls = out_num(row, "calls_per_s"), waits = out_num(row, "waits");
+	uint64_t memory = (uint64_t)out_num(row, "memory");
+	bool wide = p->s->w >= WIDE;
+	char cpu[40];
+
+	(void)snprintf(cpu, sizeof(cpu), wide ? "%.2f" : "%.1f", out_num(row, "cpu"));
+	put_cell(p, y, l, COL_CPU, look, cpu);
+	put_cell(p, y, l, COL_WAITS, look, waits >= 0.005 ? say_percent((uint32_t)(waits * 1000)).s : "-");
+	put_cell(p, y, l, COL_MEM, look, wide ? say_bytes(memory).s : say_bytes_short(memory).s);
+	put_cell(p, y, l, COL_CALLS, look, calls >= 1 ? say_count((uint64_t)calls).s : "-");
+	put_cell(p, y, l, COL_AWAY, look, top_is_away(row) ? say_seconds((uint64_t)out_num(row, "there_s")).s : "-");
+}
+
+static void why_cell(const json_t *row, bool wide, char *buf, size_t cap)
+{
+	const json_t *there = json_object_get(row, "why_there");
+	const char *brief = out_str(there, "short"), *sentence = out_str(there, "sentence");
+	char clock[TOP_CLOCK_MAX];
+
+	if (top_is_lost(row))
+		(void)snprintf(buf, cap, "lost at %s%s%s", top_clock(out_num(row, "time_us") / 1e6, clock),
+			       wide ? ": " : "", wide ? out_str(row, "why") : "");
+	else if (top_is_slow(row))
+		(void)snprintf(buf, cap, "moving\u2026");
+	else if (is_stopped(row))
+		(void)snprintf(buf, cap, "stopped");
+	else if (wide && *sentence && !strstr(sentence, brief) && !out_bool(row, "pinned") &&
+		 strcmp(out_str(there, "reason"), "balanced") != 0)
+		(void)snprintf(buf, cap, "%s: %s", brief, sentence);
+	else
+		(void)snprintf(buf, cap, "%s", brief);
 }
 
 static void draw_process(struct pen *p, int y, const struct layout *l, const json_t *row, bool chosen)
 {
-	const json_t *there = json_object_get(row, "why_there"), *waits = json_object_get(row, "waits");
-	bool away = top_is_away(row), own = out_bool(row, "own"), wide = p->s->w >= WIDE;
-	enum top_look look = chosen ? LOOK_CHOSEN : own ? LOOK_PLAIN : LOOK_DIM;
-	double cpu = out_num(row, "cpu"), calls = out_num(row, "calls_per_s"), share = json_number_value(waits);
+	bool trouble = out_bool(row, "silent") || top_is_lost(row);
+	enum top_look look = chosen ? LOOK_CHOSEN : out_bool(row, "own") || top_is_lost(row) ? LOOK_PLAIN : LOOK_DIM;
 	char text[700], name[300];
 
 	for (int x = 0; chosen && x < p->s->w; x++)
@@ -157,14 +218,7 @@ static void draw_process(struct pen *p, int y, const struct layout *l, const jso
 		(void)pen_put(p, y, 0, look, p->t->ascii ? "*" : ">");
 		p->s->cursor = y;
 	}
-	(void)pen_put(p, y, 1,
-		      chosen                    ? look
-		      : out_bool(row, "silent") ? LOOK_TROUBLE
-		      : away                    ? LOOK_AWAY
-						: LOOK_HOME,
-		      out_bool(row, "silent") ? "!"
-		      : away                  ? "\u25ba"
-					      : "\u25a0");
+	(void)pen_put(p, y, 1, chosen ? look : pen_look_of(row), pen_sign_of(row));
 	(void)snprintf(text, sizeof(text), "%.0f", out_num(row, "pid"));
 	put_cell(p, y, l, COL_PID, look, text);
 	put_cell(p, y, l, COL_USER, look, out_str(row, "user"));
@@ -173,21 +227,9 @@ static void draw_process(struct pen *p, int y, const struct layout *l, const jso
 	put_cell(p, y, l, COL_WHERE, look, text);
 	put_cell(p, y, l, COL_HOME, look, pen_node_name(p, out_str(row, "home"), text, sizeof(text)));
 	put_cell(p, y, l, COL_NODE, look, pen_node_name(p, out_str(row, "node"), text, sizeof(text)));
-	(void)snprintf(text, sizeof(text), wide ? "%.2f" : "%.1f", cpu);
-	put_cell(p, y, l, COL_CPU, look, out_bool(row, "silent") ? "" : text);
-	put_cell(p, y, l, COL_WAITS, look,
-		 json_is_number(waits) && share >= 0.005 ? say_percent((uint32_t)(share * 1000)).s : "-");
-	put_cell(p, y, l, COL_MEM, look,
-		 wide ? say_bytes((uint64_t)out_num(row, "memory")).s
-		      : say_bytes_short((uint64_t)out_num(row, "memory")).s);
-	put_cell(p, y, l, COL_CALLS, look, calls >= 1 ? say_count((uint64_t)calls).s : "-");
-	put_cell(p, y, l, COL_AWAY, look, away ? say_seconds((uint64_t)out_num(row, "there_s")).s : "-");
-	if (!strcmp(out_str(row, "state"), "stopped"))
-		(void)snprintf(text, sizeof(text), "stopped");
-	else if (wide && *out_str(there, "sentence") && !strstr(out_str(there, "sentence"), out_str(there, "short")))
-		(void)snprintf(text, sizeof(text), "%s: %s", out_str(there, "short"), out_str(there, "sentence"));
-	else
-		(void)snprintf(text, sizeof(text), "%s", out_str(there, "short"));
+	if (!trouble)
+		draw_figures(p, y, l, row, look);
+	why_cell(row, p->s->w >= WIDE, text, sizeof(text));
 	put_cell(p, y, l, COL_WHY, look, text);
 }
 
@@ -203,10 +245,11 @@ void top_draw_list(struct pen *p, int y, int rows)
 	p->s->list = y;
 	if (!room)
 		return;
-	if (!t->n_rows) {
-		(void)pen_put(p, y, 1, LOOK_PLAIN,
-			      *t->filter ? "No process fits the filter. Esc clears it."
-					 : "None of your processes is under Godwit. Start one:  godwit run PROGRAM");
+	if (!t->n_rows && (*t->filter || !json_array_size(json_object_get(t->view, "missing")))) {
+		(void)pen_paragraph(p, y, 1, rows, LOOK_PLAIN,
+				    *t->filter
+					? "No process fits the filter. Esc clears it."
+					: "None of your processes is under Godwit. Start one:  godwit run PROGRAM");
 		return;
 	}
 	if (t->n_rows > room)
@@ -240,30 +283,40 @@ static const json_t *node_of(const struct top *t, const char *name)
 	return NULL;
 }
 
-void top_why_text(const struct top *t, const json_t *row, char *buf, size_t cap)
+/* What follows the name of the process. */
+static void why_text(const json_t *row, char *buf, size_t cap)
 {
 	const json_t *there = json_object_get(row, "why_there");
-	const char *comm = out_str(row, "comm"), *sentence = out_str(there, "sentence");
-	long long pid = (long long)out_num(row, "pid");
+	const char *sentence = out_str(there, "sentence");
+	bool away = top_is_away(row);
 
-	if (!strcmp(out_str(there, "kind"), "confine"))
-		(void)snprintf(buf, cap, "%s %lld must stay at home: %s.", comm, pid, sentence);
+	if (top_is_lost(row))
+		(void)snprintf(buf, cap, "was lost on %s: %s.", out_str(row, "node"), out_str(row, "why"));
+	else if (!away && !strcmp(out_str(there, "kind"), "confine"))
+		(void)snprintf(buf, cap, "must stay at home: %s.", sentence);
 	else
-		(void)snprintf(buf, cap, "%s %lld is %s%s%s%s.", comm, pid, top_is_away(row) ? "on " : "at home",
-			       top_is_away(row) ? out_str(row, "node") : "", *sentence ? ": " : "", sentence);
+		(void)snprintf(buf, cap, "is %s%s%s%s.", away ? "on " : "at home", away ? out_str(row, "node") : "",
+			       *sentence ? ": " : "", sentence);
 }
 
-void top_speed_text(const struct top *t, const json_t *row, char *buf, size_t cap)
+static void speed_text(const struct top *t, const json_t *row, char *buf, size_t cap)
 {
 	double waits = out_num(row, "waits"), home = out_num(row, "waits_home");
 	const json_t *node = node_of(t, out_str(row, "node"));
 	struct said programs = say_milli((uint64_t)(out_num(node, "programs") * 1000)),
 		    cpus = say_milli((uint64_t)(out_num(node, "cpus") * 1000));
 
-	if (waits >= 0.05 && out_num(node, "programs") > out_num(node, "cpus") && strcmp(programs.s, cpus.s) != 0)
-		(void)snprintf(buf, cap, "It waits for a processor %s of the time: %s program%s %s.",
+	if (top_is_lost(row))
+		(void)snprintf(buf, cap, "Start it again: godwit run %s", out_str(row, "command"));
+	else if (out_bool(row, "silent"))
+		(void)snprintf(buf, cap, "Nothing is known of its speed.");
+	else if (is_stopped(row))
+		(void)snprintf(buf, cap, "It is stopped; k and CONT let it go on.");
+	else if (waits >= 0.05 && out_num(node, "programs") > out_num(node, "cpus") && strcmp(programs.s, cpus.s) != 0)
+		(void)snprintf(buf, cap, "It waits for a processor %s of the time: %s program%s %s processor%s.",
 			       say_percent((uint32_t)(waits * 1000)).s, programs.s,
-			       strcmp(programs.s, "1") ? "s share" : " has only", cpus.s);
+			       strcmp(programs.s, "1") ? "s share" : " has only", cpus.s,
+			       strcmp(cpus.s, "1") ? "s" : "");
 	else if (waits >= 0.05)
 		(void)snprintf(buf, cap, "It waits for a processor %s of the time.",
 			       say_percent((uint32_t)(waits * 1000)).s);
@@ -279,26 +332,51 @@ void top_speed_text(const struct top *t, const json_t *row, char *buf, size_t ca
 void top_draw_chosen(struct pen *p, int y)
 {
 	const json_t *row = top_chosen(p->t);
-	char text[700];
+	char text[800], why[600], name[100];
+	int next;
 
-	if (p->t->said[0]) {
-		pen_words(p, y, 0, p->t->said_trouble ? LOOK_TROUBLE : LOOK_BOLD, p->t->said);
-		if (top_width(p->t->said) > p->s->w) { /* the rest, from the word that did not fit */
-			size_t n = pen_fits(p->t->said, p->s->w);
-
-			while (n && p->t->said[n] != ' ')
-				n--;
-			pen_words(p, y + 1, 0, LOOK_PLAIN, p->t->said + n + 1);
-		}
-		return;
-	}
 	if (!row) {
 		if (p->t->n_rows)
 			(void)pen_put(p, y, 0, LOOK_DIM, "Arrows choose a process.");
 		return;
 	}
-	top_why_text(p->t, row, text, sizeof(text));
-	pen_words(p, y, 0, LOOK_BOLD, text);
-	top_speed_text(p->t, row, text, sizeof(text));
-	pen_words(p, y + 1, 0, LOOK_PLAIN, text);
+	why_text(row, why, sizeof(why));
+	(void)snprintf(text, sizeof(text), "%s %.0f %s", top_name(row, false, name, sizeof(name)), out_num(row, "pid"),
+		       why);
+	next = pen_paragraph(p, y, 0, top_is_lost(row) ? 1 : 2, LOOK_BOLD, text);
+	speed_text(p->t, row, text, sizeof(text));
+	(void)pen_paragraph(p, next, 0, y + 2 - next, LOOK_PLAIN, text);
+}
+
+/* On the rows before `end`; returns the next one. */
+static int draw_detail(struct pen *p, int y, int x, int end, const char *question, const char *text)
+{
+	if (y >= end || !*text)
+		return y;
+	(void)pen_put(p, y, x, LOOK_DIM, question);
+	return pen_paragraph(p, y, x + 12, end - y, LOOK_PLAIN, text);
+}
+
+void top_draw_details(struct pen *p, int y, int x)
+{
+	const json_t *row = top_chosen(p->t), *there = json_object_get(row, "why_there");
+	char text[800], why[600], name[300], fit[300];
+	int end = y + HOUR_ROWS;
+
+	(void)pen_put(p, y++, x, LOOK_DIM, "CHOSEN");
+	if (!row) {
+		(void)pen_put(p, y, x, LOOK_DIM, p->t->n_rows ? "Arrows choose a process." : "");
+		return;
+	}
+	(void)snprintf(text, sizeof(text), "  process %.0f of %s", out_num(row, "pid"), out_str(row, "user"));
+	(void)top_fit(top_name(row, true, name, sizeof(name)), p->s->w - x - top_width(text), false, p->t->ascii, fit,
+		      sizeof(fit));
+	(void)pen_put(p, y, pen_put(p, y, x, LOOK_BOLD, fit), LOOK_PLAIN, text);
+	why_text(row, why, sizeof(why));
+	(void)snprintf(text, sizeof(text), "It %s", why);
+	y = draw_detail(p, y + 1, x, end, top_is_lost(row) ? "Why gone?" : "Why there?", text);
+	speed_text(p->t, row, text, sizeof(text));
+	y = draw_detail(p, y, x, end, top_is_lost(row) ? "What helps?" : "Full speed?", text);
+	if (!strcmp(out_str(there, "kind"), "confine") || out_bool(row, "silent") || out_num(row, "waits") >= 0.05)
+		(void)draw_detail(p, y, x, end, "What helps?", cli_advice_for(out_str(there, "reason")));
 }

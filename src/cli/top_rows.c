@@ -30,9 +30,25 @@ bool top_is_away(const json_t *p)
 	return strcmp(out_str(p, "home"), out_str(p, "node")) != 0;
 }
 
+bool top_is_lost(const json_t *p)
+{
+	return json_object_get(p, "event");
+}
+
+bool top_is_slow(const json_t *p)
+{
+	return out_bool(p, "slow");
+}
+
+static bool is_moving(const json_t *p)
+{
+	return !strcmp(out_str(p, "state"), "moving");
+}
+
 const char *top_name(const json_t *p, bool arguments, char *buf, size_t cap)
 {
-	const char *command = out_str(p, arguments ? "command" : "comm");
+	bool event = !json_object_get(p, "comm"); /* which has the command only */
+	const char *command = out_str(p, arguments || event ? "command" : "comm");
 	const char *end, *slash, *s;
 	size_t n = 0;
 
@@ -52,6 +68,8 @@ const char *top_name(const json_t *p, bool arguments, char *buf, size_t cap)
 		}
 	}
 	buf[n] = '\0';
+	if (!arguments && event)
+		buf[strcspn(buf, " ")] = '\0';
 	return buf;
 }
 
@@ -117,27 +135,54 @@ bool top_in_flight(const struct top *t, const struct top_trace *trace)
 	return trace->flies && t->now_ms < t->flight_until_ms;
 }
 
-static void note_moves(struct top *t, const json_t *new)
+static int compare_keys(const void *a, const void *b)
 {
-	struct top_row *old, *found;
-	size_t n, i, moved = 0;
-	const json_t *p;
+	double d = ((const struct top_row *)a)->key - ((const struct top_row *)b)->key;
 
-	if (!t->view)
+	return d < 0 ? -1 : d > 0 ? 1 : compare_ids(a, b);
+}
+
+/* Who arrives last stands last: people remember where things are. */
+static void order_by_arrival(json_t *view, struct top_row *rows, size_t n)
+{
+	json_t *list = json_array();
+
+	qsort(rows, n, sizeof(*rows), compare_keys);
+	for (size_t i = 0; i < n; i++)
+		(void)json_array_append(list, (json_t *)rows[i].p);
+	(void)json_object_set_new(view, "processes", list);
+}
+
+/* Adds to each process what takes two views to know: "slow", and "came", which stays the same while it is there. */
+static void note_moves(struct top *t, json_t *new)
+{
+	const json_t *list = json_object_get(new, "processes");
+	_cleanup_free_ struct top_row *old = NULL, *rows = calloc(json_array_size(list) + 1, sizeof(*rows));
+	size_t n, i, moved = 0;
+	json_t *p;
+
+	if (!rows)
 		return;
 	old = sorted_ids(json_object_get(t->view, "processes"), &n);
-	json_array_foreach(json_object_get(new, "processes"), i, p)
+	json_array_foreach(list, i, p)
 	{
-		struct top_row key = {.p = p};
+		const struct top_row *found;
 
-		found = n ? bsearch(&key, old, n, sizeof(*old), compare_ids) : NULL;
-		if (found && strcmp(out_str(found->p, "node"), out_str(p, "node")) != 0) {
+		rows[i] = (struct top_row){.p = p, .key = out_num(new, "time") - out_num(p, "there_s")};
+		found = n ? bsearch(&rows[i], old, n, sizeof(*old), compare_ids) : NULL;
+		if (found && is_moving(found->p) && is_moving(p))
+			(void)json_object_set_new(p, "slow", json_true());
+		if (found && !strcmp(out_str(found->p, "node"), out_str(p, "node"))) {
+			rows[i].key = out_num(found->p, "came");
+		} else if (found) {
+			rows[i].key = out_num(new, "time");
 			trace(t, found->p, p);
 			moved++;
 		}
+		(void)json_object_set_new(p, "came", json_real(rows[i].key));
 	}
 	let_fly(t, moved);
-	free(old);
+	order_by_arrival(new, rows, i);
 }
 
 /* ---- order ------------------------------------------------------------------------------------------------------- */
@@ -161,10 +206,12 @@ static int compare_rows(const void *a, const void *b, void *arg)
 	const struct top *t = arg;
 	int r = x->key > y->key ? -1 : x->key < y->key;
 
+	if (top_is_lost(x->p) != top_is_lost(y->p))
+		return top_is_lost(x->p) ? -1 : 1;
 	if (t->sort == SORT_NAME)
 		r = strcasecmp(out_str(x->p, "comm"), out_str(y->p, "comm"));
 	else if (t->sort == SORT_PLACE)
-		r = strcmp(out_str(x->p, "node"), out_str(y->p, "node"));
+		r = strverscmp(out_str(x->p, "node"), out_str(y->p, "node"));
 	if (r)
 		return t->reverse ? -r : r;
 	return compare_ids(a, b);
@@ -206,9 +253,10 @@ static void keep_order(struct top *t, const struct top_id *old, size_t n_old)
 
 static void fill(struct top *t)
 {
-	const json_t *list = json_object_get(t->view, "processes"), *p;
-	size_t i, n = json_array_size(list);
+	const json_t *list = json_object_get(t->view, "processes"), *lost = json_object_get(t->view, "lost");
+	size_t living = json_array_size(list), n = living + json_array_size(lost);
 
+	t->n_rows = 0;
 	if (n > t->cap) {
 		struct top_row *more = reallocarray(t->rows, n, sizeof(*more));
 
@@ -217,9 +265,9 @@ static void fill(struct top *t)
 		t->rows = more;
 		t->cap = n;
 	}
-	t->n_rows = 0;
-	json_array_foreach(list, i, p)
-	{
+	for (size_t i = 0; i < n; i++) {
+		const json_t *p = i < living ? json_array_get(list, i) : json_array_get(lost, i - living);
+
 		if (wanted(t, p))
 			t->rows[t->n_rows++] = (struct top_row){.p = p, .key = key_of(t, p), .order = i};
 	}

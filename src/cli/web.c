@@ -22,6 +22,7 @@
 #include "cli.h"
 #include "client.h"
 #include "out.h"
+#include "reason.h"
 #include "signal_process.h"
 #include "trace_watch.h"
 #include "web.h"
@@ -83,13 +84,18 @@ static void reply(int fd, int status, const char *type, const char *extra, const
 	(void)send_all(fd, body, strlen(body));
 }
 
-static void refuse(int fd, int status, const char *sentence)
+static void refuse_with(int fd, int status, const char *sentence, const char *advice)
 {
-	_cleanup_json_ json_t *text = json_pack("{s:s}", "sentence", sentence);
+	_cleanup_json_ json_t *text = json_pack("{s:s, s:s}", "sentence", sentence, "advice", advice);
 	_cleanup_free_ char *body = text ? json_dumps(text, JSON_COMPACT) : NULL;
 
 	reply(fd, status, "application/json", status == 405 ? "Allow: GET, POST\r\n" : "",
 	      body ? body : "{\"sentence\":\"The daemon has refused it.\"}");
+}
+
+static void refuse(int fd, int status, const char *sentence)
+{
+	refuse_with(fd, status, sentence, "");
 }
 
 /* Reads until there are n bytes, or (n 0) until the empty line that ends the head. Where that ends, or -errno. */
@@ -187,7 +193,7 @@ static void call(const struct web *w, int fd, const char *method, const char *bo
 	}
 	if (client_ask(w->at, method, params, !strcmp(method, "Migrate") ? MOVE_SECONDS : ASK_SECONDS, &answer, &e) <
 	    0) {
-		refuse(fd, cli_exit_of(&e) == CLI_UNREACHABLE ? 503 : 409, e.text);
+		refuse_with(fd, cli_exit_of(&e) == CLI_UNREACHABLE ? 503 : 409, e.text, cli_advice(e.reason));
 		return;
 	}
 	text = json_dumps(answer, JSON_COMPACT);

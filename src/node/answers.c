@@ -2,6 +2,7 @@
 /* The three answers; see answers.h. */
 #include "answers.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,7 +12,6 @@
 #include "base/cleanup.h"
 #include "base/say.h"
 #include "wire/reasons.h"
-#include "wire/wire.h"
 #include "json.h"
 
 #define WAITS_MUCH 0.05 /* share of its time for which a process waits for a processor, from which on it is said */
@@ -19,7 +19,8 @@
 #define CROWDED 1.4 /* programs for a processor from which on it is no little matter */
 #define LONG_AGO 3600 /* seconds */
 #define TEXT_MAX 400
-#define NODES_MAX 64 /* that are told apart when they are counted */
+#define ARGUMENTS_MAX 24 /* bytes of them that stand beside a program's name */
+#define MANY_MOVES 10 /* of more in 10 s, no single one is worth the sentence */
 
 struct text {
 	char s[TEXT_MAX];
@@ -69,6 +70,20 @@ static const json_t *node_named(const json_t *view, const char *name)
 	return NULL;
 }
 
+static const char *plural(struct said number)
+{
+	return strcmp(number.s, "1") ? "s" : "";
+}
+
+static void put_clock(struct text *t, time_t at, bool seconds)
+{
+	struct tm tm;
+	char buf[16];
+
+	if (localtime_r(&at, &tm) && strftime(buf, sizeof(buf), seconds ? "%H:%M:%S" : "%H:%M", &tm))
+		put(t, "%s", buf);
+}
+
 static json_t *answer(const char *question, const char *brief, const char *state, const struct text *text,
 		      const struct text *more)
 {
@@ -79,47 +94,46 @@ static json_t *answer(const char *question, const char *brief, const char *state
 /* ---- is my work running? ----------------------------------------------------------------------------------------- */
 
 struct mine {
-	unsigned all, away, stopped, nodes;
-	double cpu;
-	const char *on[NODES_MAX]; /* nodes of those that are away */
+	unsigned all, away, stopped, silent, nodes;
+	double cpu; /* of those that are heard of */
+	const char *on; /* a node of those that are away */
 };
 
 static void count(const json_t *view, struct mine *m)
 {
+	json_t *nodes = json_object();
 	const json_t *p;
 	size_t i;
 
 	*m = (struct mine){0};
 	json_array_foreach(json_object_get(view, "processes"), i, p)
 	{
-		const char *node = str(p, "node");
-		unsigned k;
-
 		if (!yes(p, "own"))
 			continue;
 		m->all++;
-		m->cpu += num(p, "cpu");
-		m->stopped += !strcmp(str(p, "state"), "stopped");
-		if (!strcmp(node, str(p, "home")))
+		m->silent += yes(p, "silent");
+		m->cpu += yes(p, "silent") ? 0 : num(p, "cpu");
+		m->stopped += !yes(p, "silent") && !strcmp(str(p, "state"), "stopped");
+		if (!strcmp(str(p, "node"), str(p, "home")))
 			continue;
 		m->away++;
-		for (k = 0; k < m->nodes && strcmp(m->on[k], node) != 0; k++)
-			;
-		if (k == m->nodes && k < NODES_MAX)
-			m->on[m->nodes++] = node;
+		m->on = str(p, "node");
+		(void)json_object_set_new(nodes, m->on, json_true());
 	}
+	m->nodes = (unsigned)json_object_size(nodes);
+	json_decref(nodes);
 }
 
 static void put_places(struct text *t, const struct mine *m)
 {
 	if (m->all == 1 && m->away)
-		put(t, "1 process, away on %s.", m->on[0]);
+		put(t, "1 process, away on %s.", m->on);
 	else if (m->all == 1)
 		put(t, "1 process, at home.");
 	else if (!m->away)
 		put(t, "%s processes, all at home.", say_count(m->all).s);
 	else if (m->away == m->all && m->nodes == 1)
-		put(t, "%s processes, all on %s.", say_count(m->all).s, m->on[0]);
+		put(t, "%s processes, all on %s.", say_count(m->all).s, m->on);
 	else if (m->away == m->all)
 		put(t, "%s processes, all away on %u nodes.", say_count(m->all).s, m->nodes);
 	else
@@ -135,8 +149,14 @@ static json_t *running(const json_t *view, const struct mine *m)
 {
 	double here = num(node_named(view, str(view, "self")), "cpus");
 	struct text text = {.len = 0}, more = {.len = 0};
-	const char *state = "ok";
+	struct said cpu = say_milli(milli(m->cpu)), alone = say_milli(milli(here));
+	unsigned heard = m->all - m->silent;
+	const char *gets = heard == 1 ? "It gets" : "They get";
 
+	if (!m->all && json_array_size(json_object_get(view, "missing"))) {
+		put(&text, "None of your processes is on the nodes that answer.");
+		return answer("Is my work running?", "Running?", "none", &text, &more);
+	}
 	if (!m->all) {
 		put(&text, "None of your processes is under Godwit.");
 		put(&more, "Start one: godwit run PROGRAM");
@@ -147,16 +167,27 @@ static json_t *running(const json_t *view, const struct mine *m)
 		put(&more, "SIGCONT lets them go on.");
 		return answer("Is my work running?", "Running?", "attention", &text, &more);
 	}
-	put(&text, "Yes. ");
-	put_places(&text, m);
+	if (!heard) {
+		put(&text, m->all == 1 ? "Nothing is known of your process." : "Nothing is known of your %s processes.",
+		    say_count(m->all).s);
+		return answer("Is my work running?", "Running?", "attention", &text, &more);
+	}
+	if (m->silent) {
+		put(&text, "%s of your %s processes run%s; of %s nothing is known.", say_count(heard).s,
+		    say_count(m->all).s, heard == 1 ? "s" : "", say_count(m->silent).s);
+	} else {
+		put(&text, "Yes. ");
+		put_places(&text, m);
+	}
 	if (m->stopped)
 		put(&more, "%u of them %s stopped. ", m->stopped, m->stopped == 1 ? "is" : "are");
-	put(&more, "%s %s processor%s", m->all == 1 ? "It gets" : "They get", say_milli(milli(m->cpu)).s,
-	    milli(m->cpu) == 1000 ? "" : "s");
-	if (m->cpu > here && here > 0)
-		put(&more, "; %s alone has %s", str(view, "self"), say_milli(milli(here)).s);
-	put(&more, ".");
-	return answer("Is my work running?", "Running?", state, &text, &more);
+	if (!strcmp(cpu.s, "0"))
+		put(&more, heard == 1 ? "It hardly computes." : "They hardly compute.");
+	else if (m->cpu > here && here > 0 && strcmp(cpu.s, alone.s) != 0)
+		put(&more, "%s %s processor%s; %s alone has %s.", gets, cpu.s, plural(cpu), str(view, "self"), alone.s);
+	else
+		put(&more, "%s %s processor%s.", gets, cpu.s, plural(cpu));
+	return answer("Is my work running?", "Running?", m->silent ? "attention" : "ok", &text, &more);
 }
 
 /* ---- could it be faster? ---------------------------------------------------------------------------------------- */
@@ -183,6 +214,34 @@ static const json_t *silent_node(const json_t *view, unsigned *ret)
 	return worst;
 }
 
+/* Until when the first of them is waited for. Nobody waits where only the daemon is silent: its processes go on. */
+static void put_kept(struct text *t, const json_t *view, const char *node, unsigned there)
+{
+	double first = 0, left;
+	const json_t *p;
+	size_t i;
+
+	json_array_foreach(json_object_get(view, "processes"), i, p)
+	{
+		double until = yes(p, "own") && !strcmp(str(p, "node"), node) ? num(p, "kept_until") : 0;
+
+		first = until > 0 && (!first || until < first) ? until : first;
+	}
+	left = first - num(view, "time");
+	if (left <= 0) {
+		put(t, "godwit doctor looks for the cause.");
+		return;
+	}
+	put(t, there == 1 ? "It is kept " : "They are kept ");
+	if (left >= 24 * 3600) {
+		put(t, "for %s.", say_seconds((uint64_t)left).s);
+		return;
+	}
+	put(t, "until ");
+	put_clock(t, (time_t)first, true);
+	put(t, ".");
+}
+
 /* The own process for which the figure is greatest, if that is more than `much`. */
 static const json_t *most(const json_t *view, const char *figure, double much)
 {
@@ -191,7 +250,7 @@ static const json_t *most(const json_t *view, const char *figure, double much)
 
 	json_array_foreach(json_object_get(view, "processes"), i, p)
 	{
-		if (yes(p, "own") && num(p, figure) > much) {
+		if (yes(p, "own") && !yes(p, "silent") && num(p, figure) > much) {
 			much = num(p, figure);
 			best = p;
 		}
@@ -233,7 +292,7 @@ static bool put_alone(struct text *t, const json_t *view)
 static const char *crowded(const json_t *view, const json_t *waits, struct text *text, struct text *more)
 {
 	const char *name = str(waits, "node");
-	const json_t *node = node_named(view, name);
+	const json_t *node = node_named(view, name), *why = json_object_get(waits, "why_there");
 	double programs = num(node, "programs"), cpus = num(node, "cpus");
 	struct said wanted = say_milli(milli(programs)), there = say_milli(milli(cpus));
 	bool much = cpus > 0 && programs >= CROWDED * cpus;
@@ -241,12 +300,14 @@ static const char *crowded(const json_t *view, const json_t *waits, struct text 
 	put(text, "%s, on %s: ", much ? "Yes" : "A little", name);
 	if (programs > cpus && strcmp(wanted.s, there.s) != 0) /* not: 1 program has only 1 processor */
 		put(text, "%s program%s %s processor%s.", wanted.s, strcmp(wanted.s, "1") ? "s share" : " has only",
-		    there.s, strcmp(there.s, "1") ? "s" : "");
+		    there.s, plural(there));
 	else
 		put(text, "%s waits for a processor %s of its time.", str(waits, "comm"),
 		    say_percent((uint32_t)milli(num(waits, "waits"))).s);
 	if (!put_alone(more, view))
 		put_why_not(more, view, name);
+	if (!more->len && *str(why, "sentence"))
+		put(more, "%s stays there: %s.", str(waits, "comm"), str(why, "sentence"));
 	return much ? "attention" : "little";
 }
 
@@ -282,7 +343,7 @@ static json_t *faster(const json_t *view, const struct mine *m)
 		state = "trouble";
 		put(&text, "%s has not answered for %s. %u of your processes %s there.", str(silent, "name"),
 		    say_seconds((uint64_t)num(silent, "silent_s")).s, there, there == 1 ? "is" : "are");
-		put(&more, there == 1 ? "It is kept for %s." : "They are kept for %s.", LINK_PATIENCE_WORDS);
+		put_kept(&more, view, str(silent, "name"), there);
 	} else if (waits) {
 		state = crowded(view, waits, &text, &more);
 	} else if (calls) {
@@ -298,52 +359,57 @@ static json_t *faster(const json_t *view, const struct mine *m)
 		free = room(view, &cpus);
 		put(&text, "There is room: %s of %s processors are free.", say_milli(milli(free)).s,
 		    say_milli(milli(cpus)).s);
+		(void)put_alone(&more, view);
 	}
 	return answer("Could it be faster?", "Faster?", state, &text, &more);
 }
 
 /* ---- what just happened? ---------------------------------------------------------------------------------------- */
 
-static void put_clock(struct text *t, time_t at, bool seconds)
+/* The program without its directory, and the last of its arguments: jobs of one script differ at their ends. */
+static void put_command(struct text *t, const char *command)
 {
-	struct tm tm;
-	char buf[16];
+	const char *end = command + strcspn(command, " "), *name = end, *tail = end;
 
-	if (localtime_r(&at, &tm) && strftime(buf, sizeof(buf), seconds ? "%H:%M:%S" : "%H:%M", &tm))
-		put(t, "%s", buf);
+	while (name > command && name[-1] != '/')
+		name--;
+	while (strlen(tail) > ARGUMENTS_MAX)
+		tail += 1 + strcspn(tail + 1, " /");
+	put(t, "%.*s%s%s", (int)(end - name < 64 ? end - name : 64), name, tail > end ? " \u2026" : "", tail);
 }
 
-/* The first word of a command, without its directory. */
-static const char *program(const json_t *event, char *buf, size_t cap)
+static void put_reason(struct text *t, unsigned reason)
 {
-	const char *command = str(event, "command"), *slash;
-	size_t n = strcspn(command, " ");
+	const char *words = reason_why_there(reason);
 
-	for (slash = command + n; slash > command && slash[-1] != '/'; slash--)
-		;
-	(void)snprintf(buf, cap, "%.*s", (int)(n - (size_t)(slash - command)), slash);
-	return buf;
+	if (reason)
+		put(t, " %c%s.", toupper((unsigned char)*words), words + 1);
 }
 
 static void put_event(struct text *text, struct text *more, const json_t *event)
 {
-	const char *what = str(event, "event"), *why = reason_why_there(reason_find(str(event, "reason")));
-	uint64_t freeze_us = (uint64_t)num(event, "freeze_us");
-	char name[64];
+	const char *what = str(event, "event"), *signal = sigabbrev_np((int)num(event, "signal"));
+	bool home = !strcmp(what, "home");
 
-	put(text, " %s %lld ", program(event, name, sizeof(name)), (long long)num(event, "pid"));
-	if (!strcmp(what, "moved"))
-		put(text, "went %s\u2192%s: %s.", str(event, "from"), str(event, "node"), why);
-	else if (!strcmp(what, "home"))
-		put(text, "came home from %s: %s.", str(event, "from"), why);
-	else if (!strcmp(what, "lost"))
-		put(text, "was lost on %s: %s.", str(event, "node"), str(event, "why"));
+	put_command(text, str(event, "command"));
+	put_clock(more, (time_t)(num(event, "time_us") / 1e6), true);
+	put(more, ".");
+	if (home || !strcmp(what, "moved")) {
+		put(text, " %s %s \u2192 %s.", home ? "came home" : "went", str(event, "from"), str(event, "node"));
+		put_reason(more, reason_find(str(event, "reason")));
+		if (num(event, "freeze_us") > 0)
+			put(more, " It stood still for %s.", say_us((uint64_t)num(event, "freeze_us")).s);
+		return;
+	}
+	if (!strcmp(what, "lost"))
+		put(text, " was lost on %s.", str(event, "node"));
+	else if (signal)
+		put(text, " was ended by SIG%s.", signal);
 	else if (num(event, "signal") > 0)
-		put(text, "was ended by signal %d.", (int)num(event, "signal"));
+		put(text, " was ended by signal %d.", (int)num(event, "signal"));
 	else
-		put(text, "ended with exit code %d.", (int)num(event, "exit"));
-	if (freeze_us)
-		put(more, "It stood still for %s.", say_us(freeze_us).s);
+		put(text, " ended with exit code %d.", (int)num(event, "exit"));
+	put(more, " godwit why %lld tells more.", (long long)num(event, "pid"));
 }
 
 static json_t *latest(const json_t *view)
@@ -359,8 +425,9 @@ static json_t *latest(const json_t *view)
 		put(&text, "Nothing has moved since ");
 		put_clock(&text, at, false);
 		put(&text, ".");
+	} else if (!lost && num(view, "moved") > MANY_MOVES) {
+		put(&text, "%s processes moved in the last 10 s.", say_count((uint64_t)num(view, "moved")).s);
 	} else {
-		put_clock(&text, at, true);
 		put_event(&text, &more, event);
 	}
 	return answer("What just happened?", "Latest", lost ? "trouble" : "ok", &text, &more);

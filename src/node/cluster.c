@@ -33,6 +33,8 @@
 #define QUIET_NS (5 * NSEC_PER_SEC) /* busy nodes are slow to answer */
 #define KEEP_NS (60 * NSEC_PER_SEC) /* a view that nobody has asked for is forgotten */
 #define LOST_US (600LL * 1000 * 1000) /* so long a loss stands above what came later */
+#define LOST_MAX 100 /* losses that a node tells */
+#define LATELY_US (10LL * 1000 * 1000) /* moves are counted for so long */
 #define WAITING_MAX 1024 /* clients of one user at once */
 #define BYTES_MAX (3U << 20) /* of an answer: more would cut off its reader */
 
@@ -43,6 +45,7 @@ struct told { /* by another node */
 	struct question *question; /* NULL: it has answered, or cannot be asked */
 	json_t *processes; /* as it said last; NULL: never */
 	json_t *event; /* of its own processes, the newest that is worth a sentence; null or NULL: none */
+	json_t *lately; /* as lately() of that node has said; NULL: it has not */
 	uint64_t answered_ns;
 	bool waited; /* this round waits for it */
 	bool late; /* it has missed the last round */
@@ -150,6 +153,40 @@ static json_t *last_event(const struct node *n, const struct seer *seer)
 	return best;
 }
 
+/* Of the user's own processes of this node: {lost: the events of LOST_US, moved: how many moved in LATELY_US}. */
+static json_t *lately(const struct node *n, const struct seer *seer)
+{
+	const struct history *h = lives_history(n);
+	int64_t now_us = (int64_t)(clock_real_ns() / NSEC_PER_USEC);
+	json_t *lost = json_array(), *moved = json_object(), *all;
+
+	for (size_t i = h ? history_count(h) : 0; i-- > 0;) {
+		const struct history_line *line = history_at(h, i);
+		int64_t ago_us = now_us - (int64_t)line->time_us;
+		char what[16] = "", pid[24];
+		json_t *event;
+
+		if (ago_us > LOST_US)
+			break;
+		if (line->uid != seer->uid ||
+		    !(strstr(line->text, "\"lost\"") || (ago_us <= LATELY_US && strstr(line->text, "\"from\""))))
+			continue;
+		event = json_loadb(line->text, line->len, 0, NULL);
+		json_get_text(event, "event", what, sizeof(what));
+		(void)snprintf(pid, sizeof(pid), "%d", line->pid);
+		if (ago_us <= LATELY_US && (!strcmp(what, "moved") || !strcmp(what, "home")))
+			(void)json_object_set_new(moved, pid, json_true());
+		if (!strcmp(what, "lost") && json_array_size(lost) < LOST_MAX) {
+			(void)json_object_set_new(event, "home", json_string(n->name));
+			(void)json_array_append(lost, event);
+		}
+		json_decref(event);
+	}
+	all = json_pack("{s:o, s:I}", "lost", lost, "moved", (json_int_t)json_object_size(moved));
+	json_decref(moved);
+	return all;
+}
+
 /* The same name with another number is somebody else, as for godwit exec. */
 json_t *cluster_told(struct node *n, const json_t *params, struct err *e)
 {
@@ -165,8 +202,8 @@ json_t *cluster_told(struct node *n, const json_t *params, struct err *e)
 		seer.uid = (uid_t)-1;
 	list = own_processes(n, &seer);
 	left_out = json_shorten(list, BYTES_MAX);
-	return json_pack("{s:s, s:I, s:o, s:o}", "node", n->name, "left_out", (json_int_t)left_out, "event",
-			 last_event(n, &seer), "processes", list);
+	return json_pack("{s:s, s:I, s:o, s:o, s:o}", "node", n->name, "left_out", (json_int_t)left_out, "event",
+			 last_event(n, &seer), "lately", lately(n, &seer), "processes", list);
 }
 
 /* ---- what others have told --------------------------------------------------------------------------------------- */
@@ -176,6 +213,7 @@ static void told_free(struct told *t)
 	question_forget(t->question);
 	json_decref(t->processes);
 	json_decref(t->event);
+	json_decref(t->lately);
 	free(t);
 }
 
@@ -362,6 +400,26 @@ static json_t *newest_event(const struct view *v)
 	return event;
 }
 
+/* Adds "lost" and "moved" of all nodes. What one has said before it fell silent grows old, and is left out. */
+static void add_lately(const struct view *v, json_t *reply)
+{
+	json_t *own = lately(v->node, &v->seer), *lost = json_object_get(own, "lost");
+	json_int_t moved = json_get_int(own, "moved", 0);
+
+	for (const struct told *t = v->nodes; t; t = t->next) {
+		json_int_t theirs = json_get_int(t->lately, "moved", 0);
+
+		if (t->err.code)
+			continue;
+		if (json_array_size(lost) < LOST_MAX)
+			(void)json_array_extend(lost, json_object_get(t->lately, "lost"));
+		moved += theirs > 0 && theirs < INT32_MAX ? theirs : 0;
+	}
+	(void)json_object_set(reply, "lost", lost);
+	(void)json_object_set_new(reply, "moved", json_integer(moved));
+	json_decref(own);
+}
+
 static void make_reply(struct view *v)
 {
 	struct node *n = v->node;
@@ -380,6 +438,7 @@ static void make_reply(struct view *v)
 			     GODWIT_VERSION, "time", (json_int_t)(clock_real_ns() / NSEC_PER_SEC), "moves_from",
 			     policy_moves_from(n->policy) / 1000.0, "event", newest_event(v), "nodes", nodes, "missing",
 			     missing, "processes", m.all);
+	add_lately(v, v->reply);
 	(void)json_object_set_new(v->reply, "answers", answers_make(v->reply));
 	left_out = json_shorten(m.all, BYTES_MAX);
 	(void)json_object_set_new(v->reply, "left_out", json_integer((json_int_t)left_out));
@@ -443,6 +502,8 @@ static void told_answer(struct node *n, void *arg, json_t *answer, const struct 
 		t->processes = json_incref(list);
 		json_decref(t->event);
 		t->event = json_incref(json_object_get(answer, "event"));
+		json_decref(t->lately);
+		t->lately = json_incref(json_object_get(answer, "lately"));
 		t->answered_ns = clock_mono_ns();
 		t->late = false;
 	}

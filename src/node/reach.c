@@ -164,10 +164,28 @@ static bool machine_there(const struct peer *p)
 	       p->error != -EHOSTDOWN;
 }
 
+/* When the host of a process that is away was last heard of; 0: never. */
+static uint64_t heard_ns(const struct peer *p, const struct tracked *t)
+{
+	return t->shepherd && t->shepherd->figures_ns > p->heard_ns ? t->shepherd->figures_ns : p->heard_ns;
+}
+
+static uint64_t patience_ns(const struct tracked *t)
+{
+	return t->shepherd ? t->shepherd->patience * NSEC_PER_SEC : LINK_PATIENCE_NS;
+}
+
+time_t reach_kept_until(const struct node *n, const struct tracked *t)
+{
+	uint64_t end_ns = heard_ns(peer_find(n, t->host), t) + patience_ns(t);
+
+	return (time_t)((clock_real_ns() + end_ns - clock_mono_ns()) / NSEC_PER_SEC);
+}
+
 enum reach_host reach_host(const struct node *n, const struct tracked *t, char *buf, size_t cap)
 {
 	const struct peer *p = t->host[0] ? peer_find(n, t->host) : NULL;
-	uint64_t heard, now = clock_mono_ns(), patience = LINK_PATIENCE_NS;
+	uint64_t heard, now = clock_mono_ns(), patience = patience_ns(t);
 	char until[20] = "?";
 	struct tm tm;
 	time_t end;
@@ -175,21 +193,19 @@ enum reach_host reach_host(const struct node *n, const struct tracked *t, char *
 	*buf = '\0';
 	if (!p || p->trouble != PEER_UNREACHABLE)
 		return HOST_ANSWERS;
-	heard = t->shepherd && t->shepherd->figures_ns > p->heard_ns ? t->shepherd->figures_ns : p->heard_ns;
+	heard = heard_ns(p, t);
 	if (!heard || machine_there(p) || now < heard + FRESH_NS) {
 		(void)snprintf(buf, cap, "the godwitd of %s does not answer (%s); the process goes on there", p->name,
 			       p->sentence);
 		return HOST_NO_DAEMON;
 	}
-	if (t->shepherd)
-		patience = t->shepherd->patience * NSEC_PER_SEC;
 	if (now > heard + patience) { /* an order to move has begun the wait anew */
 		(void)snprintf(buf, cap,
 			       "%s has not answered for %llu s; the process will be lost unless it answers soon",
 			       p->name, (unsigned long long)((now - heard) / NSEC_PER_SEC));
 		return HOST_SILENT;
 	}
-	end = (time_t)((clock_real_ns() + heard + patience - now) / NSEC_PER_SEC);
+	end = reach_kept_until(n, t);
 	if (localtime_r(&end, &tm))
 		(void)strftime(until, sizeof(until), patience < DAY_NS ? "%H:%M:%S" : "%Y-%m-%d %H:%M", &tm);
 	(void)snprintf(buf, cap, "%s has not answered for %llu s; the process waits until %s and is then lost", p->name,

@@ -11,6 +11,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <time.h>
 #include "base/err.h"
 
 struct conn;
@@ -49,6 +50,7 @@ void reach_own_text(const struct node *n, char *buf, size_t cap); /* "": some no
 enum reach_host { HOST_ANSWERS, HOST_NO_DAEMON, HOST_SILENT }; /* SILENT: what is there cannot be ordered home */
 /* Of a process that is away; buf: for all but the first, the sentence by which ps, why and migrate say it. */
 enum reach_host reach_host(const struct node *n, const struct tracked *t, char *buf, size_t cap);
+time_t reach_kept_until(const struct node *n, const struct tracked *t); /* with HOST_SILENT: when it will be lost */
 /* Adds "reachable", when it is known, and "why" to the description of a node that is up; p: NULL for this one. */
 void reach_json(const struct node *n, const struct peer *p, json_t *to);
 /* Both of all nodes, for who joins. */

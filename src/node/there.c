@@ -20,6 +20,8 @@
 #include "reach.h"
 
 #define BACK_NS (5 * NSEC_PER_SEC) /* for so long it is said what has brought a process home */
+#define NEW_NS (10 * NSEC_PER_SEC) /* one that has hardly computed for longer has not just begun */
+#define LITTLE_MILLI 50 /* of a processor */
 
 /* "n1 has 4.6 programs for its 4 processors" */
 static void put_load(const struct policy_node *v, const char *who, uint64_t load_milli, char *buf, size_t cap)
@@ -115,9 +117,17 @@ double there_gain(const struct node *n, const struct tracked *t, const char *fro
 	const struct helper *h = t->host[0] ? t->shepherd : NULL;
 	uint32_t cpu = p ? p->cpu_milli : h ? h->cpu_milli : 0, demand = p ? p->load_milli : cpu;
 
-	return policy_gain(n->policy, from, to, demand ? demand : 1000, cpu,
-			   h ? h->calls_per_s : tracked_calls(t, cpu)) /
-	       1000.0;
+	if (!demand) /* what does not compute gets no faster */
+		return 0;
+	return policy_gain(n->policy, from, to, demand, cpu, h ? h->calls_per_s : tracked_calls(t, cpu)) / 1000.0;
+}
+
+/* To the policy, a shell that has waited for hours is young. */
+static bool only_waits(const struct node *n, const struct tracked *t)
+{
+	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
+
+	return p && p->load_milli < LITTLE_MILLI && clock_mono_ns() > t->arrived_ns + NEW_NS;
 }
 
 /* Reason number of what the policy says first, with its sentence. */
@@ -133,8 +143,13 @@ static unsigned why_policy(const struct node *n, const struct tracked *t, char *
 		return REASON_YOUNG; /* it has not been measured yet */
 	if (r.why == POLICY_WHY_CONFINED || r.why == POLICY_WHY_FAILED_LATELY)
 		return r.value ? (unsigned)r.value : REASON_BUSY;
+	if (r.why == POLICY_WHY_YOUNG && only_waits(n, t))
+		return REASON_IDLE;
 	if (r.why == POLICY_WHY_NO_GAIN)
 		(void)snprintf(buf, cap, "no node would make it faster");
+	else if (r.why == POLICY_WHY_CALL_BOUND)
+		(void)snprintf(buf, cap, "it makes %s calls a second that only %s can do",
+			       say_count(r.value > 0 ? (uint64_t)r.value : 0).s, n->name);
 	else
 		there_why(n, &r, buf, cap);
 	return r.why == POLICY_WHY_CALL_BOUND ? REASON_IO_BOUND : policy_reason_number(r.why);
@@ -144,8 +159,6 @@ static unsigned why_home(const struct node *n, const struct tracked *t, char *bu
 {
 	bool just_back = t->moves && t->arrived_ns && clock_mono_ns() < t->arrived_ns + BACK_NS;
 
-	if (t->treat == TREAT_ALONE)
-		return REASON_PINNED;
 	if (t->treat == TREAT_IO)
 		return REASON_IO_BOUND;
 	if (t->confined)
@@ -205,19 +218,23 @@ void there_tracked(const struct node *n, struct tracked *t, json_t *row)
 {
 	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
 	bool away = t->host[0], known = !away && p && p->waits_known;
+	uint64_t there_s = t->arrived_ns ? (clock_mono_ns() - t->arrived_ns) / NSEC_PER_SEC : 0;
 	char sentence[ERR_TEXT_MAX] = "";
+	enum reach_host host = reach_host(n, t, sentence, sizeof(sentence));
 	unsigned reason;
 
-	if (away && reach_host(n, t, sentence, sizeof(sentence)) != HOST_ANSWERS)
+	if (host != HOST_ANSWERS)
 		reason = REASON_NODE_UNREACHABLE;
+	else if (t->treat == TREAT_ALONE)
+		reason = REASON_PINNED;
 	else
 		reason = away ? why_away(n, t) : why_home(n, t, sentence, sizeof(sentence));
 	if (away && reason == REASON_REQUESTED) /* which is worded for its host */
 		(void)snprintf(sentence, sizeof(sentence), "it was moved by hand");
 	(void)json_object_set_new(row, "start", json_integer((json_int_t)t->start_time));
-	(void)json_object_set_new(
-	    row, "there_s",
-	    json_integer(t->arrived_ns ? (json_int_t)((clock_mono_ns() - t->arrived_ns) / NSEC_PER_SEC) : 0));
+	(void)json_object_set_new(row, "there_s", json_integer((json_int_t)there_s));
+	if (host == HOST_SILENT)
+		(void)json_object_set_new(row, "kept_until", json_integer(reach_kept_until(n, t)));
 	(void)json_object_set_new(row, "why_there", why_json(reason, sentence));
 	(void)json_object_set_new(row, "waits", share(known, known ? p->waits_milli / 1000.0 : 0));
 	(void)json_object_set_new(row, "waits_home", share(!away, 0));

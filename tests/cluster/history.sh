@@ -61,8 +61,8 @@ has "those of others without their arguments" "root n1 n2 third|" "$(seen -u nob
 has "root sees them whole" "nobody n1 n3 fourth 1000" "$(seen n2 godwit ps --cluster --all)"
 has "a host tells on a terminal whose its guests are" " HOME " "$(on n2 env TERM=xterm "$python" "$work/terminal" godwit ps </dev/null)"
 once=$(on n3 godwit top --once)
-has "by the name that it has now" " fourth $(on n1 pgrep -x fourth) went n1→n3: " "$(on -u nobody n3 godwit top --once)"
-has "top tells what moved between others" " went n1→n2: " "$once"
+has "by the name that it has now" " fourth 1000 went n1 → n3. " "$(on -u nobody n3 godwit top --once)"
+has "top tells what moved between others" " went n1 → n2. " "$once"
 has "and lists it" "third 1000" "$once"
 is "this node first, the others by name" "n3 n1 n2" "$(echo "$once" | awk '$2 == "up" { print $1 }' | paste -sd ' ')"
 is "as JSON" "3 3 n3" "$(on n3 godwit top --json | python3 -c 'import json, sys; r = json.load(sys.stdin); print(len(r["answers"]), len(r["nodes"]), r["self"])')"
@@ -83,6 +83,17 @@ wait_for "it is traced" 20 grep -q "made at home in" "$work/top.tty"
 on n1 pkill -f "terminal godwit top"
 wait_for "nothing stays when the terminal is closed" 20 on n1 sh -c '! pgrep -f "[g]odwit top"'
 
+says "without a daemon it ends as ps does" 4 "" on n1 env TERM=xterm "$python" "$work/terminal" godwit --at /run/none.sock top </dev/null
+
+echo "# top for a screen reader"
+on n1 env TERM=dumb "$python" "$work/terminal" godwit top <&8 >"$work/plain.tty" 2>&1 &
+wait_for "it begins with the answers" 20 grep -q '^Running? Yes' "$work/plain.tty"
+on n1 godwit run true
+wait_for "an event is a line" 20 grep -q ' true [0-9]* ended on n1' "$work/plain.tty"
+printf 'nodes\nquit\n' >&8
+wait $!
+is "nodes lists no processes" "1 0" "$(grep -c '^NODE' "$work/plain.tty") $(grep -c 'WHY THERE' "$work/plain.tty")"
+
 godwit sandbox kill n2 all
 SECONDS=0
 wait_for "a node that has gone is named" 2 sh -c "godwit sandbox on n3 godwit top --once | grep -q '^Missing *n2 '"
@@ -97,8 +108,9 @@ wait_for "a short program without a terminal is told, too" 20 warned
 on n1 pkill -x second
 wait $retry
 is "one that fails by itself is not begun again" 5 $?
-told() { on n1 godwit top --once | grep -q "^Latest .* was lost on n2: "; }
+told() { on n1 godwit top --once | grep -q "^Latest .* was lost on n2\. "; }
 wait_for "a loss is told although other things have happened since" 5 told # a view is up to a second old
+has "each lost one keeps a row, seen from any node" "$pid n1 n2 - - - lost first 1000" "$(on n3 godwit top --once | tr -s ' ')"
 wait_quietly 60 test -s "$work/piped/status"
 is "nothing of it in a file" "" "$(cat "$work/piped/err")"
 gone() { ! seen n3 godwit ps --cluster 2>/dev/null | grep -q ' n2 '; }
@@ -118,6 +130,12 @@ wait_for "a follower sees what was" 20 grep -q 'third 1000' "$work/follow"
 on n1 godwit run true "$(printf '\033[31m<b>')"
 wait_for "and what comes, as text" 20 grep -q '"true ?\[31m<b>"' "$work/follow"
 kill $!
+
+echo "# a history that was damaged"
+printf '\xff{\n{"time_us":%s000000,"uid":0,"pid":77,"start":1,"event":"\\u001b[2J"}\n{"time' "$(date +%s)" |
+	on n1 sh -c 'cat >>/run/godwit-state/history'
+godwit sandbox kill n1 daemon
+wait_for "what can be read of it is shown as text" 20 sh -c "godwit sandbox on n1 godwit log 77 2>&1 | grep -qF ' ?[2J'"
 
 echo "# a program of the administrator"
 mkdir -m 777 "$work/told"

@@ -173,14 +173,97 @@ static void who_moves_flies(void **state)
 	top_take(&t, view);
 	for (int ms = 0; ms <= 400; ms += 200) {
 		_cleanup_free_ char *text = NULL;
+		const char *row;
 
 		t.now_ms += ms ? 200 : 0;
 		top_draw(&t, &s);
 		text = text_of(&s);
 		assert_non_null(strstr(text, "python3\u2192n5"));
-		assert_int_equal(!!strstr(text, "  7 GB   \u25bapython3\n"), ms == 200);
+		row = strstr(text, "  7 GB") + 6;
+		assert_int_equal(!strncmp(row + strspn(row, " "), "\u25bapython3\n", 11), ms == 200);
+		assert_int_equal(!!strstr(text, "--seed 10  \u25bapython3\u2190n3\n"), ms == 400); /* and stands last */
 	}
 	top_screen_free(&s);
+	top_release(&t);
+}
+
+/* Is that on a screen of this size? */
+static bool shows(struct top *t, int w, int h, const char *part)
+{
+	struct top_screen s = {.w = w, .h = h};
+	_cleanup_free_ char *text = NULL;
+
+	top_draw(t, &s);
+	text = text_of(&s);
+	top_screen_free(&s);
+	return strstr(text, part);
+}
+
+static void a_lost_process_keeps_a_row(void **state)
+{
+	json_t *view = answer();
+	struct top t;
+
+	take(&t, false);
+	(void)json_object_set_new(view, "lost",
+				  json_pack("[{s:s, s:I, s:i, s:i, s:s, s:s, s:s, s:s}]", "event", "lost", "time_us",
+					    1797863500000000LL, "pid", 99, "start", 1, "home", "n1", "node", "n12",
+					    "command", "/bin/gcc big.c", "why", "nothing was heard"));
+	top_take(&t, view);
+	top_choose(&t, 0);
+	assert_true(shows(&t, 80, 24, "lost at 14:31:40\n"));
+	assert_true(shows(&t, 80, 24, "gcc 99 was lost on n12: nothing was heard.\n"));
+	assert_true(shows(&t, 80, 24, "Start it again: godwit run /bin/gcc big.c\n"));
+	top_release(&t);
+}
+
+static void only_a_slow_move_is_told(void **state)
+{
+	struct top t;
+
+	take(&t, false);
+	for (int second = 0; second < 2; second++) {
+		json_t *view = answer();
+
+		(void)json_object_set_new(json_array_get(json_object_get(view, "processes"), 0), "state",
+					  json_string("moving"));
+		top_take(&t, view);
+		assert_int_equal(shows(&t, 80, 24, "moving\u2026"), second);
+	}
+	top_release(&t);
+}
+
+static void a_question_is_seen_on_a_low_screen(void **state)
+{
+	struct top t;
+
+	take(&t, false);
+	t.mode = MODE_CONFIRM;
+	(void)strcpy(t.said, "End xz 4733 on n1 (TERM)? Its 3 h of computing would be lost.");
+	assert_true(shows(&t, 44, 12, "End xz 4733 on n1 (TERM)? Its 3 h of\ncomputing would be lost.\ny End it"));
+	top_release(&t);
+}
+
+/* 500 nodes, of which the last is silent, and 2,000 processes on the first 20. */
+static void a_big_cluster_is_summed_up(void **state)
+{
+	json_t *view = answer(), *nodes = json_array(), *processes = json_array();
+	struct top t = {.now_ms = 1000};
+
+	for (int i = 1; i <= 500; i++)
+		(void)json_array_append_new(nodes, json_pack("{s:o, s:b, s:s, s:i, s:i}", "name",
+							     json_sprintf("n%d", i), "self", i == 1, "state", "up",
+							     "cpus", 4, "silent_s", i == 500 ? 14 : 0));
+	for (int i = 0; i < 2000; i++)
+		(void)json_array_append_new(processes, json_pack("{s:i, s:b, s:s, s:o, s:s}", "pid", i + 1, "own", true,
+								 "home", "n1", "node", json_sprintf("n%d", i % 20 + 1),
+								 "comm", i < 20 ? "xz" : "python3"));
+	(void)json_object_set_new(view, "nodes", nodes);
+	(void)json_object_set_new(view, "processes", processes);
+	top_take(&t, view);
+	assert_true(shows(&t, 80, 24, "\u25baxz \u25bapython3 \u00d799\n"));
+	assert_true(shows(&t, 80, 24, "! no answer for 14 s\nand 494 more: 494 with room; yours are on 15 of them\n"));
+	assert_true(shows(&t, 80, 24, "1,996 more below"));
 	top_release(&t);
 }
 
@@ -196,12 +279,34 @@ static void what_others_name_stays_text(void **state)
 	json_decref(p);
 }
 
+/* Also the controls that UTF-8 has, and what turns round the order of the text. */
+static void and_in_the_answers(void **state)
+{
+	struct top t = {.view = json_pack("{s:[{s:s, s:s, s:s}]}", "answers", "short", "Latest", "text", "a\302\233b",
+					  "more", "c\342\200\256d")};
+	char text[100] = "";
+	FILE *f = fmemopen(text, sizeof(text), "w");
+
+	top_answers(&t, f);
+	(void)fclose(f);
+	assert_string_equal(text, "Latest   a??b c???d\n");
+	top_release(&t);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(screens_are_as_drawn), cmocka_unit_test(any_size_is_drawn),
-	    cmocka_unit_test(headings_are_found),   cmocka_unit_test(the_choice_stays_with_its_process),
-	    cmocka_unit_test(who_moves_flies),      cmocka_unit_test(what_others_name_stays_text),
+	    cmocka_unit_test(screens_are_as_drawn),
+	    cmocka_unit_test(any_size_is_drawn),
+	    cmocka_unit_test(headings_are_found),
+	    cmocka_unit_test(the_choice_stays_with_its_process),
+	    cmocka_unit_test(who_moves_flies),
+	    cmocka_unit_test(what_others_name_stays_text),
+	    cmocka_unit_test(and_in_the_answers),
+	    cmocka_unit_test(a_lost_process_keeps_a_row),
+	    cmocka_unit_test(only_a_slow_move_is_told),
+	    cmocka_unit_test(a_question_is_seen_on_a_low_screen),
+	    cmocka_unit_test(a_big_cluster_is_summed_up),
 	};
 
 	dir = argc > 1 ? argv[1] : ".";

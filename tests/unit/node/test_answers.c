@@ -16,6 +16,17 @@
 	"moves':0,"                                                                                                  \
 	"'why_there':{'kind':'%s','reason':'%s','sentence':'it shares memory'}}"
 
+#define MOVED                                                                                                         \
+	"{'event':'moved','time_us':999991000000,'pid':7,'command':'%s','from':'n1','node':'n3','reason':'balanced'," \
+	"'freeze_us':64000}"
+#define SILENT "{'own':true,'silent':true,'home':'n1','node':'n3','state':'away','cpu':1,'kept_until':%s}"
+
+static json_t *with(json_t *view, const char *field, json_t *value)
+{
+	assert_int_equal(json_object_set_new(view, field, value), 0);
+	return view;
+}
+
 static json_t *view_of(const char *nodes, const char *processes, const char *event)
 {
 	char text[4000];
@@ -98,15 +109,36 @@ static void could_it_be_faster(void **state)
 	expect(view_of(format(N1 "," N3, "1", "0"), waits, "null"), 1, "No. It has all the processors it wants.", "");
 }
 
+/* No figure of such a process counts, and it is waited for as long as its user has said. */
+static void a_node_is_silent(void **state)
+{
+	static const char nodes[] = "{'name':'n1','cpus':4},{'name':'n3','cpus':4,'silent_s':14}";
+	const char *both = format(P "," SILENT, "xz", "n1", "home", "0.98", "0", "0", "", "", "1000026");
+
+	(void)setenv("TZ", "UTC", 1);
+	expect(view_of(nodes, both, "null"), 0, "1 of your 2 processes runs; of 1 nothing is known.",
+	       "It gets 1 processor.");
+	expect(view_of(nodes, both, "null"), 1, "n3 has not answered for 14 s. 1 of your processes is there.",
+	       "It is kept until 13:47:06.");
+	expect(view_of(nodes, format(SILENT, "1604800"), "null"), 1,
+	       "n3 has not answered for 14 s. 1 of your processes is there.", "It is kept for 7 days.");
+	expect(view_of(nodes, format(SILENT, "null"), "null"), 0, "Nothing is known of your process.", "");
+	expect(with(view_of(nodes, "", "null"), "missing", json_pack("[{s:s}]", "node", "n3")), 0,
+	       "None of your processes is on the nodes that answer.", "");
+}
+
 static void what_just_happened(void **state)
 {
 	(void)setenv("TZ", "UTC", 1);
 	expect(view_of("", "", "null"), 2, "Nothing has moved yet.", "");
-	expect(view_of(
-		   "", "",
-		   "{'event':'moved','time_us':999991000000,'pid':7,'command':'/usr/bin/xz -9','from':'n1','node':'n3',"
-		   "'reason':'balanced','freeze_us':64000}"),
-	       2, "13:46:31 xz 7 went n1\u2192n3: faster there.", "It stood still for 64 ms.");
+	expect(view_of("", "", format(MOVED, "/usr/bin/xz -9")), 2, "xz -9 went n1 \u2192 n3.",
+	       "13:46:31. Faster there. It stood still for 64 ms.");
+	expect(view_of("", "", format(MOVED, "python3 /home/someone/work/simulate.py --seed 3")), 2,
+	       "python3 \u2026/simulate.py --seed 3 went n1 \u2192 n3.", NULL);
+	expect(with(view_of("", "", format(MOVED, "xz")), "moved", json_integer(24)), 2,
+	       "24 processes moved in the last 10 s.", "");
+	expect(view_of("", "", "{'event':'ended','time_us':999991000000,'pid':7,'command':'xz','signal':11}"), 2,
+	       "xz was ended by SIGSEGV.", "13:46:31. godwit why 7 tells more.");
 	expect(
 	    view_of("", "", "{'event':'moved','time_us':900000000000,'pid':7,'command':'xz','from':'n1','node':'n3'}"),
 	    2, "Nothing has moved since 10:00.", "");
@@ -117,6 +149,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(is_it_running),
 	    cmocka_unit_test(could_it_be_faster),
+	    cmocka_unit_test(a_node_is_silent),
 	    cmocka_unit_test(what_just_happened),
 	};
 
