@@ -6,17 +6,18 @@
  */
 'use strict';
 
-const EVERY_MS = 1000, SAID_MS = 8000, SPOKEN_MS = 10000;
+const EVERY_MS = 1000, SAID_MS = 8000, SPOKEN_MS = 10000, LEFT_MS = 6000;
 const FLIGHTS = 3; /* so many moves at once can be followed with the eyes */
 const CARDS_FROM = 13, CROWD_FROM = 101; /* nodes */
 const CHIP = 26, LANE = 17; /* characters of a name */
-const CHIPS = 7; /* processes in a track; the others are behind the name of the node */
-const LISTED = 50, TARGETS = 6, LATEST = 8;
-const LOST_US = 600e6; /* so long a loss is told on top */
-const HOUR_US = 3600e6, LANES = 7, DAYS = 6, DAY_EVERY_MS = 60000;
+const CHIPS = 6; /* places in a track; of more processes, the last place has the number */
+const NARROWEST = 78; /* pixels that a place takes at least, as page.css says */
+const NAMED = 3; /* nodes or losses that one sentence names */
+const LISTED = 50, TARGETS = 3, LATEST = 6;
+const HOUR_US = 3600e6, LANES = 7, DAYS = 6, DAYS_MOST = 12, DAY_EVERY_MS = 60000;
 const SIGNALS = ['TERM', 'INT', 'HUP', 'STOP', 'CONT', 'KILL'];
-const SCALES_US = [1 / 12, 1 / 4, 1, 6, 24, 168].map(h => h * HOUR_US);
-const EVENTS = {last: 1000}, KEPT = 200; /* to begin with; of those older than an hour */
+const SCALES_US = [1 / 30, 1 / 12, 1 / 4, 1, 6, 24, 168].map(h => h * HOUR_US);
+const EVENTS = 1000, KEPT = 200; /* to begin with; of those older than an hour */
 const FOUND = 1000, FIND_EVERY_MS = 10000, TYPED_MS = 300; /* events of a search */
 const TRACED = 8, TRACE_LINES = 12;
 const LINE = 75; /* where the processors of a node end, in % of its track */
@@ -26,14 +27,19 @@ let view = null, events = [], chosen = null, looks = new Map(), lookedFor = '', 
 let offered = {}, day = null, dayUntil = 0, frozen = false, everybody = false, lanesOpen = false;
 let past = null, pastUntil = 0; /* what was found in the history; null: the last hour is looked at, which is known */
 let spokenUntil = 0, traced = null, arrived = new Map(), ordered = []; /* processes, by their nodes */
+let left = new Map(), slow = new Set(); /* where those were that have just moved; whose move has taken a second */
+let page = 0, reverse = false, pointed = null; /* of the list; where the last order was given by the pointer */
 
 /* ---- small helps ------------------------------------------------------------------------------------------------- */
 
 async function post(method, parameters, signal) {
 	const answer = await fetch(method, {method: 'POST', headers: {'Content-Type': 'application/json'}, body: JSON.stringify(parameters), signal});
 
-	if (!answer.ok)
-		throw Object.assign(new Error((await answer.json()).sentence), {status: answer.status});
+	if (!answer.ok) {
+		const {sentence, advice} = await answer.json();
+
+		throw Object.assign(new Error(sentence), {status: answer.status, advice});
+	}
 	return answer;
 }
 
@@ -49,9 +55,12 @@ function make(tag, name, ...inside) {
 	return e;
 }
 
+/* Without what is no character, or turns round the order of what follows. */
+const safe = s => s.replace(/(?!\n)[\p{Cc}\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu, '?');
+
 function text(e, s) {
-	if (e.textContent !== s)
-		e.textContent = s;
+	if (e.textContent !== safe(s))
+		e.textContent = safe(s);
 }
 
 /* The children of parent become those of the items. What stays is the same element: it keeps focus and pointer. */
@@ -79,16 +88,20 @@ function each(parent, items, key, create, update) {
 
 const number = n => (Math.round(n * 10) / 10).toLocaleString('en');
 const count = (n, one) => `${number(n)} ${one}${n === 1 ? '' : one.endsWith('s') ? 'es' : 's'}`;
-const bytes = n => n >= 2 ** 30 ? `${number(n / 2 ** 30)} GB` : `${number(Math.round(n / 2 ** 20))} MB`;
-const still = us => us >= 1e6 ? `${number(us / 1e6)} s` : `${Math.max(1, Math.round(us / 1000))} ms`;
+const bytes = n => n >= 2 ** 30 ? `${number(n / 2 ** 30)} GB` : n >= 2 ** 20 ? `${number(Math.round(n / 2 ** 20))} MB` : `${Math.round(n / 1024)} KB`;
+const still = us => us >= 1e6 ? `${number(us / 1e6)}\u00a0s` : `${Math.max(1, Math.round(us / 1000))}\u00a0ms`;
 const took = us => us >= 1e6 ? `${number(us / 1e6)} s` : us >= 1000 ? `${number(us >= 1e5 ? Math.round(us / 1000) : us / 1000)} ms` : `${Math.round(us)} µs`;
 const percent = share => `${Math.round(100 * share)}%`;
 const clock = us => new Date(us / 1000).toLocaleTimeString('en-GB');
 const id = p => `${p.home}/${p.pid}/${p.start}`;
 const find = key => view.processes.find(p => id(p) === key);
 const mine = () => view.processes.filter(p => everybody || p.own !== false);
-/* Without the folder of the program, and without what is no character or turns round the order of what follows. */
-const words = p => (p.command || p.comm).replace(/^\S*\/(?=\S)/, '').replace(/[\p{Cc}\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu, '?');
+/* Without the folder of the program. */
+const words = p => safe(p.command || p.comm || '?').replace(/^\S*\/(?=\S)/, '');
+const sentenceOf = s => s && `${/^[a-z]+ /.test(s) && !view.nodes.some(n => s.startsWith(`${n.name} `)) ? s[0].toUpperCase() : s[0]}${s.slice(1)}${s.endsWith('.') ? '' : '.'}`;
+const some = names => `${names.slice(0, NAMED).join(', ')}${names.length > NAMED ? ', …' : ''}`;
+/* A history file that was damaged may have events that lack a field. */
+const intact = all => all.filter(e => ['event', 'command', 'node', 'why'].every(field => typeof e[field] === 'string'));
 const sign = (away, silent) => silent ? '!' : away ? '→' : '⌂';
 /* Without the folders of the arguments, and cut in the middle: jobs of one script differ at their ends. */
 function brief(s, most) {
@@ -108,15 +121,22 @@ function parts(s, most) {
 const isFull = n => n.programs + Math.min(0.5, n.cpus / 2) > n.cpus;
 
 /* How many processors it would use if it had not to wait for them. */
-const wants = p => p.cpu / Math.max(0.1, 1 - (p.waits || 0));
+const wants = p => p.silent ? 0 : p.cpu / Math.max(0.1, 1 - (p.waits || 0));
+const byName = (a, b) => b.self - a.self || a.name.localeCompare(b.name, 'en', {numeric: true});
 const isQuiet = n => !!n.silent_s || !['up', 'single'].includes(n.state);
 
-function say(sentence, undo) {
+/* at: the place on the screen that it is about; else it stands at the bottom. */
+function say(sentence, undo, at) {
+	const style = $('said').style;
+
 	back = undo || null;
 	saidUntil = Date.now() + SAID_MS;
 	text($('said').firstElementChild, sentence);
 	$('said').lastElementChild.hidden = !undo;
 	$('said').classList.add('open');
+	$('said').classList.toggle('placed', !!at);
+	style.left = at ? `${Math.max(12, Math.min(at.x - 40, innerWidth - $('said').offsetWidth - 12))}px` : '';
+	style.top = at ? `${Math.min(at.y + 24, innerHeight - $('said').offsetHeight - 12)}px` : '';
 }
 
 /* ---- orders ------------------------------------------------------------------------------------------------------ */
@@ -124,7 +144,7 @@ function say(sentence, undo) {
 const order = (p, more) => ({pid: p.pid, start: p.start, ...more});
 
 async function move(p, to, undone) {
-	const undo = undone ? null : {key: id(p), to: p.node};
+	const undo = undone ? null : {key: id(p), to: p.node}, at = pointed;
 	let sentence, done;
 
 	say(`${p.comm} is being moved to ${to}.`);
@@ -133,10 +153,10 @@ async function move(p, to, undone) {
 		done = await ask('Migrate', order(p, {to}));
 		sentence = `${p.comm} is on ${done.where} now.${done.freeze_us ? ` It stood still for ${still(done.freeze_us)}.` : ''}`;
 	} catch (e) {
-		sentence = e.message;
+		sentence = `${sentenceOf(e.message)} ${(e.advice || '').replaceAll('`', '')}`;
 	}
 	await refresh();
-	say(sentence, done && undo);
+	say(sentence, done && undo, !done && at);
 }
 
 async function pin(p) {
@@ -168,7 +188,7 @@ function askToEnd(p, name) {
 
 	yes.addEventListener('click', () => send(p, name));
 	no.addEventListener('click', () => offerSignals(false));
-	$('signals').replaceChildren(make('p', '', `End ${p.comm} ${p.pid} on ${p.node} (${name})? Its ${lasted(p.cpu_us)} of computing would be lost.`), yes, no);
+	$('signals').replaceChildren(make('p', '', `End ${safe(p.comm)} ${p.pid} on ${p.node} (${name})? Its ${lasted(p.cpu_us)} of computing would be lost.`), yes, no);
 	no.focus();
 }
 
@@ -245,7 +265,7 @@ function drawTrace() {
 	text($('tracing'), t ? 'End the trace' : 'Trace its calls');
 	if (!t)
 		return;
-	text($('trace-sum'), t.over ? `${t.over[0].toUpperCase()}${t.over.slice(1)}.` : !told ? '…'
+	text($('trace-sum'), t.over ? sentenceOf(t.over) : !told ? '…'
 		: `${count(calls.reduce((sum, c) => sum + c.count, 0), 'call')} in ${lasted(told.seconds * 1e6)}. All others are made where it computes.`);
 	text($('trace-home'), t.home.length ? `It had to come home for ${t.home.map(c => `${c.call} (${count(c.brought_home, 'time')})`).join(', ')}.` : '');
 	$('trace').querySelector('table').hidden = !calls.length;
@@ -261,6 +281,13 @@ function targets(p) {
 	if (offered.key !== key)
 		offered = {key, names: view.nodes.filter(n => n.name !== p.node && !isQuiet(n)).sort((a, b) => room(b) - room(a)).slice(0, TARGETS).map(n => n.name)};
 	return offered.names.map(name => view.nodes.find(n => n.name === name)).filter(n => n);
+}
+
+/* One that is not among the buttons becomes one. */
+function offer(name) {
+	offered.names.push(name);
+	draw();
+	$('targets').lastElementChild.firstElementChild.focus();
 }
 
 async function lookAt(p, n) {
@@ -309,7 +336,7 @@ function nodeAt(event) {
 function dragBegin(event) {
 	const chip = event.currentTarget, p = find(chip.dataset.process);
 
-	if (event.button === 0 && event.pointerType !== 'touch' && p && p.home === view.self)
+	if (event.button === 0 && event.pointerType !== 'touch' && p && p.home === view.self && !p.kept_until)
 		dragging = {key: id(p), chip, x: event.clientX, y: event.clientY, picture: null, over: null};
 }
 
@@ -346,13 +373,14 @@ function dragEnd(event) {
 
 function choose(key) {
 	chosen = chosen === key ? null : key;
+	lookedFor = '';
 	stopTrace();
 	offerSignals(false);
 	draw();
 }
 
 function createProcess(p) {
-	const b = make('button', 'process', make('span', ''), make('small', ''));
+	const b = make('button', 'process', make('i', ''), make('span', ''), make('small', '', make('bdi', '')));
 
 	b.dataset.process = id(p);
 	b.addEventListener('click', () => choose(b.dataset.process));
@@ -369,8 +397,9 @@ function drawProcess(item, p) {
 	b.setAttribute('aria-pressed', String(chosen === id(p)));
 	b.setAttribute('aria-label', `${words(p)}, process ${p.pid}, on ${p.node}, ${p.silent ? 'which is silent' : away ? 'away' : 'at home'}`);
 	b.title = words(p);
-	text(b.firstElementChild, `${sign(away, p.silent)} ${program}`);
-	text(b.lastElementChild, rest);
+	text(b.children[0], sign(away, p.silent));
+	text(b.children[1], program);
+	text(b.children[2].firstElementChild, slow.has(id(p)) ? 'moving…' : rest);
 }
 
 function createNode(n) {
@@ -382,26 +411,51 @@ function createNode(n) {
 		make('div', 'track', make('ul', '')), counted, make('small', 'memory'));
 }
 
-function stateOf(n) {
+function stateOf(n, narrow) {
 	if (n.silent_s)
-		return `no answer for ${n.silent_s} s`;
+		return `! no answer for ${lasted(n.silent_s * 1e6)}`;
 	if (isQuiet(n))
 		return n.why || n.state;
 	if (dragging && dragging.picture && looks.has(n.name))
 		return looks.get(n.name).text;
-	return `${number(n.programs)} for ${view.nodes.length < CARDS_FROM ? count(n.cpus, 'processor') : number(n.cpus)}`;
+	return narrow ? `${number(n.programs)}/${number(n.cpus)}` : `${number(n.programs)} for ${count(n.cpus, 'processor')}`;
 }
 
-function drawTrack(track, n, here) {
-	const shown = here.slice(0, CHIPS), others = Math.max(0, n.programs - shown.reduce((sum, p) => sum + wants(p), 0));
-	const width = wanted => `${LINE * wanted / Math.max(n.cpus, 0.01)}%`;
+function createMore(n) {
+	const b = make('button', 'more');
 
-	each(track, isQuiet(n) ? shown : [...shown, null], p => p ? id(p) : 'rest', p => p ? createProcess(p) : make('li', 'rest others'), (item, p) => {
-		item.style.width = width(p ? wants(p) : others);
-		if (p)
-			drawProcess(item, p);
-		else
-			item.title = here.length > CHIPS ? `${here.length - CHIPS} more of yours, and other programs` : 'other programs';
+	b.addEventListener('click', () => choose('node ' + n.name));
+	return make('li', '', b);
+}
+
+/* The number of these processes, with their sign. */
+function drawCount(b, n, all, label) {
+	const away = all.some(p => p.node !== p.home), silent = all.some(p => p.silent);
+
+	b.classList.toggle('silent', silent);
+	b.classList.toggle('away', away && !silent);
+	b.classList.toggle('home', !away && !silent);
+	b.setAttribute('aria-label', `${count(all.length, label)} on ${n.name}`);
+	text(b, `${sign(away, silent)} ${number(all.length)}`);
+}
+
+/* One's own processes, other programs, and behind them the outlines of those that have just left. */
+function drawTrack(track, n, here) {
+	const shown = here.slice(0, here.length > CHIPS ? CHIPS - 1 : CHIPS), more = here.slice(shown.length);
+	const least = n.cpus * NARROWEST / (track.clientWidth * LINE / 100);
+	const places = shown.map(p => ({key: id(p), wanted: wants(p), create: () => createProcess(p), draw: e => drawProcess(e, p)}));
+
+	if (more.length)
+		places.push({key: 'more', wanted: more.reduce((sum, p) => sum + wants(p), 0), create: () => createMore(n), draw: e => drawCount(e.firstElementChild, n, more, 'more process')});
+	const others = places.reduce((rest, i) => rest - Math.max(least, i.wanted), isQuiet(n) ? 0 : n.programs);
+
+	if (others > 0)
+		places.push({key: 'rest', wanted: others, create: () => make('li', 'rest others', make('span', '', 'others')), draw: () => {}});
+	for (const [key, l] of [...left].filter(([, i]) => i.from === n.name).slice(0, FLIGHTS))
+		places.push({key: `left ${key}`, wanted: l.wanted, create: () => make('li', 'left'), draw: e => text(e, l.text)});
+	each(track, places, i => i.key, i => i.create(), (e, i) => {
+		e.style.width = `${Math.min(100, LINE * i.wanted / Math.max(n.cpus, 0.01))}%`;
+		i.draw(e);
 	});
 }
 
@@ -409,33 +463,31 @@ function drawTrack(track, n, here) {
 const isIdle = (n, here) => !n.self && !here.length && !isQuiet(n);
 
 function drawNode(e, n, here) {
-	const part = s => e.querySelector(s), away = here.some(p => p.node !== p.home), counted = part('.count');
+	const part = s => e.querySelector(s), counted = part('.count');
 	const full = isQuiet(n) ? 0 : LINE * n.programs / Math.max(n.cpus, 0.01);
 
 	e.classList.toggle('quiet', isQuiet(n));
 	e.classList.toggle('idle', isIdle(n, here));
 	e.title = isIdle(n, here) ? `${n.name}: ${stateOf(n)}` : '';
 	e.classList.toggle('over', !!dragging && dragging.over === n.name);
-	text(part('.name'), n.self ? `${n.name} (here)` : n.name);
-	text(part('.what small'), stateOf(n));
+	e.classList.toggle('self', n.self);
+	text(part('.name'), n.name);
+	text(part('.what small'), stateOf(n, view.nodes.length >= CARDS_FROM));
 	part('.bar i').style.width = `${Math.min(LINE, full)}%`;
 	part('.bar b').style.width = `${Math.min(100 - LINE, Math.max(0, full - LINE))}%`;
 	text(part('.memory'), isQuiet(n) ? '' : `${bytes(n.free)} free`);
 	counted.hidden = !here.length;
-	counted.classList.toggle('away', away);
-	counted.classList.toggle('home', !away);
-	counted.setAttribute('aria-label', `${count(here.length, 'process')} on ${n.name}`);
-	text(counted, `${sign(away, false)} ${here.length}`);
+	drawCount(counted, n, here, 'process');
 	if (view.nodes.length < CARDS_FROM)
 		drawTrack(part('.track ul'), n, here);
 }
 
 /* Who arrives last stands last, and stays there: people remember where things are. */
 function inOrder(processes) {
-	const key = p => `${id(p)} ${p.node}`, before = arrived;
+	const key = p => `${id(p)} ${p.node}`, rank = new Map(processes.map(p => [p, arrived.get(key(p)) ?? Infinity]));
 
 	arrived = new Map();
-	processes.sort((a, b) => (before.get(key(a)) ?? Infinity) - (before.get(key(b)) ?? Infinity) || b.there_s - a.there_s || a.pid - b.pid);
+	processes.sort((a, b) => rank.get(a) - rank.get(b) || b.there_s - a.there_s || a.pid - b.pid);
 	processes.forEach((p, i) => arrived.set(key(p), i));
 	return processes;
 }
@@ -448,7 +500,7 @@ function drawIdle(idle) {
 
 function drawMap() {
 	const by = new Map(view.nodes.map(n => [n.name, []]));
-	const nodes = [...view.nodes].sort((a, b) => b.self - a.self || a.name.localeCompare(b.name, 'en', {numeric: true}));
+	const nodes = [...view.nodes].sort(byName);
 
 	for (const p of inOrder(mine()))
 		if (by.has(p.node))
@@ -457,7 +509,7 @@ function drawMap() {
 	document.body.classList.toggle('many', nodes.length >= CARDS_FROM);
 	document.body.classList.toggle('crowd', nodes.length >= CROWD_FROM);
 	drawIdle(nodes.filter(n => isIdle(n, by.get(n.name))));
-	$('empty').hidden = mine().length > 0;
+	$('empty').hidden = mine().length > 0 || view.missing.length > 0;
 	$('hint').hidden = nodes.length < 2 || nodes.length >= CARDS_FROM || !mine().length;
 	ordered = nodes.flatMap(n => by.get(n.name).map(id));
 	each($('nodes'), nodes, n => n.name, createNode, (e, n) => drawNode(e, n, by.get(n.name)));
@@ -468,8 +520,11 @@ function drawMap() {
 function drawShares(p) {
 	const waits = p.waits || 0, home = p.waits_home || 0;
 	const parts = [['computes', 'computes', Math.max(0, 1 - waits - home)], ['waits', 'waits for a processor', waits], ['waits-home', 'waits for its home', home]];
+	const instead = p.silent ? 'Nothing is known.' : p.state === 'stopped' ? 'No: it is stopped.'
+		: wants(p) < 0.01 && waits <= 0.05 && home <= 0.1 ? 'It has nothing to compute now.' : '';
 
-	text($('chosen-speed'), waits > 0.05 ? `No: ${percent(waits)} of the time it waits for a processor.`
+	$('chosen-process').classList.toggle('no-shares', !!instead);
+	text($('chosen-speed'), instead ? instead : waits > 0.05 ? `No: ${percent(waits)} of the time it waits for a processor.`
 		: home > 0.1 ? `No: ${percent(home)} of the time it waits for its home.` : 'Yes.');
 	for (const [name, , share] of parts)
 		$('shares').querySelector('.' + name).style.width = percent(share);
@@ -484,24 +539,30 @@ function createTarget(n) {
 	return make('li', '', b);
 }
 
+function drawAnother(nodes) {
+	$('another').hidden = !nodes.length;
+	each($('another'), ['', ...nodes.sort(byName).map(n => n.name)], name => name, name => new Option(name || 'Another node …', name), () => {});
+}
+
 function drawChosenProcess(p) {
-	const ours = p.home === view.self;
+	const ours = p.home === view.self, movable = ours && !p.kept_until;
 
 	text($('chosen-title'), words(p));
-	text($('chosen-what'), `process ${p.pid}, ${bytes(p.memory)}`);
+	text($('chosen-what'), `process ${p.pid}${p.silent ? '' : `, ${bytes(p.memory)}`}`);
 	text($('chosen-where'), p.node === p.home ? `At home on ${p.node}.` : `On ${p.node}; its home is ${p.home}.`);
-	text($('chosen-why'), p.why_there ? p.why_there.sentence : p.why);
+	text($('chosen-why'), sentenceOf(p.why_there ? p.why_there.sentence : p.why));
 	drawShares(p);
-	text($('elsewhere'), ours ? 'Somewhere else?' : `It was started on ${p.home}, and is moved from there.`);
-	if (ours)
+	text($('elsewhere'), movable ? 'Somewhere else?' : ours ? `It cannot be moved until ${p.node} answers again.` : `It was started on ${p.home}, and is moved from there.`);
+	if (movable)
 		look(p);
-	each($('targets'), ours ? targets(p) : [], n => n.name, createTarget, (e, n) => {
+	each($('targets'), movable ? targets(p) : [], n => n.name, createTarget, (e, n) => {
 		const found = looks.get(n.name), b = e.firstElementChild;
 
 		text(b.firstElementChild, n.name === p.home ? `Bring home to ${n.name}` : `Move to ${n.name}`);
 		text(b.lastElementChild, found ? found.text : '…');
 		b.disabled = !!found && !found.possible;
 	});
+	drawAnother(movable ? view.nodes.filter(n => n.name !== p.node && !isQuiet(n) && !offered.names.includes(n.name)) : []);
 	$('orders').hidden = !ours;
 	text($('pin'), p.pinned ? 'Let it move again' : `Keep it on ${p.node}`);
 	if (traced && traced.key !== id(p))
@@ -511,7 +572,7 @@ function drawChosenProcess(p) {
 }
 
 function drawChosenNode(n) {
-	const here = mine().filter(p => p.node === n.name);
+	const here = mine().filter(p => p.node === n.name).sort((a, b) => a.pid - b.pid);
 
 	text($('chosen-title'), n.name);
 	text($('chosen-what'), `${stateOf(n)}. ${here.length ? `${count(here.length, 'process')} of yours:` : 'None of your processes is there.'}`);
@@ -535,9 +596,22 @@ function drawChosen() {
 
 const lane = e => `${e.pid}/${e.start}`;
 
-/* Where each process was: [{key, words, stays: [{node, home, from, to, why}], moved}], who moved last first. */
+const figure = (l, name) => l.process ? l.process[name] || 0 : -1;
+const place = l => l.stays[l.stays.length - 1].node;
+/* The first one, and then those of godwit top. */
+const ORDERS = {
+	'Latest first': (a, b) => b.moved - a.moved,
+	'By waits': (a, b) => Math.floor(10 * figure(b, 'waits')) - Math.floor(10 * figure(a, 'waits')) || Math.floor(4 * figure(b, 'cpu')) - Math.floor(4 * figure(a, 'cpu')),
+	'By CPU': (a, b) => figure(b, 'cpu') - figure(a, 'cpu'),
+	'By memory': (a, b) => figure(b, 'memory') - figure(a, 'memory'),
+	'By process id': (a, b) => a.pid - b.pid,
+	'By name': (a, b) => a.words.localeCompare(b.words, 'en', {numeric: true}),
+	'By place': (a, b) => place(a).localeCompare(place(b), 'en', {numeric: true}),
+};
+
+/* Where each process was: [{key, words, stays: [{node, home, from, to, why}], moved, process}], in the chosen order. */
 function lanes(now, known, span) {
-	const all = new Map(), begin = now - span;
+	const all = new Map(), begin = now - span, by = ORDERS[$('order').value];
 	const get = (e, home) => {
 		if (!all.has(lane(e)))
 			all.set(lane(e), {key: lane(e), pid: e.pid, words: words(e), home, stays: [], moved: 0, over: false});
@@ -569,12 +643,13 @@ function lanes(now, known, span) {
 		const l = get(p, p.home), last = l.stays[l.stays.length - 1];
 
 		l.words = words(p);
+		l.process = p;
 		if (!last || last.node !== p.node)
 			stay(l, p.node, now - p.there_s * 1e6, '');
 		if (p.why_there)
 			l.stays[l.stays.length - 1].why = p.why_there.short;
 	}
-	return [...all.values()].sort((a, b) => b.moved - a.moved || a.pid - b.pid);
+	return [...all.values()].sort((a, b) => (reverse ? -1 : 1) * by(a, b) || a.pid - b.pid);
 }
 
 function drawLane(e, l, now, span) {
@@ -583,7 +658,7 @@ function drawLane(e, l, now, span) {
 	text(e.children[0].firstElementChild, program);
 	text(e.children[0].lastElementChild, ` ${rest}`);
 	e.children[0].title = `${l.words}, process ${l.pid}`;
-	each(e.children[1], l.stays.filter(s => s.to > now - span), s => `${s.node} ${s.from}`, () => make('li', '', make('b', ''), make('span', '')), (item, s) => {
+	each(e.children[1], l.stays.filter(s => s.to > now - span), s => l.stays.indexOf(s), () => make('li', '', make('b', ''), make('span', '')), (item, s) => {
 		const ended = l.over && s === l.stays[l.stays.length - 1];
 
 		item.className = s.away ? 'away' : 'home';
@@ -612,7 +687,7 @@ async function findPast() {
 	pastUntil = Date.now() + FIND_EVERY_MS;
 	found = await ask('History', {since_us: Math.round(Date.now() * 1000 - span), last: FOUND, ...find && {find}});
 	if (key === `${spanOf()} ${$('filter').value.trim()}`) /* else another answer is under way */
-		past = {key, events: found.events};
+		past = {key, events: intact(found.events)};
 }
 
 /* No wider than what there is to be seen. */
@@ -624,17 +699,29 @@ function scale(all, now, whole) {
 
 const says = (l, wanted) => `${l.words} ${l.pid} ${l.stays.map(s => `${s.node} ${s.why}`).join(' ')} ${l.over || ''}`.toLowerCase().includes(wanted);
 
+/* Returns those of the page that is open. */
+function drawPages(found) {
+	const last = Math.max(0, Math.ceil(found.length / LISTED) - 1), paged = lanesOpen && last > 0;
+
+	page = lanesOpen ? Math.min(page, last) : 0;
+	$('hour-all').hidden = found.length <= LANES;
+	text($('hour-all'), lanesOpen ? 'Show fewer' : `Show all ${number(found.length)}`);
+	$('page-back').hidden = $('page-on').hidden = !paged;
+	$('page-back').disabled = !page;
+	$('page-on').disabled = page === last;
+	text($('page'), paged ? `${number(page * LISTED + 1)} to ${number(Math.min(found.length, (page + 1) * LISTED))} of ${number(found.length)}` : '');
+	return lanesOpen ? found.slice(page * LISTED, (page + 1) * LISTED) : found.slice(0, LANES);
+}
+
 function drawHour() {
 	const now = view.time * 1e6, wanted = $('filter').value.trim().toLowerCase(), whole = past ? spanOf() : HOUR_US;
-	const all = lanes(now, past ? past.events : events, whole), span = scale(all, now, whole), found = all.filter(l => !wanted || (past && l.moved) || says(l, wanted));
-	const shown = found.slice(0, lanesOpen ? LISTED : LANES), tick = us => span <= HOUR_US ? clock(us).slice(0, 5) : when(us, span);
+	const found = lanes(now, past ? past.events : events, whole).filter(l => !wanted || (past && l.moved) || says(l, wanted));
+	const shown = drawPages(found), span = scale(shown, now, whole), tick = us => span <= HOUR_US ? clock(us).slice(0, 5) : when(us, span);
 
 	$('no-hour').hidden = found.length > 0;
 	text($('no-hour'), wanted ? 'None of your processes is found.' : 'None of your processes was under Godwit.');
 	text($('log'), `godwit log --since ${$('span').value}h`);
 	$('hour').nextElementSibling.hidden = !found.length;
-	$('hour-all').hidden = found.length <= LANES;
-	text($('hour-all'), !lanesOpen ? `Show all ${number(found.length)}` : found.length > LISTED ? `${number(found.length - LISTED)} more are not shown. Show fewer` : 'Show fewer');
 	text($('hour-begin'), tick(now - span));
 	text($('hour-half'), tick(now - span / 2));
 	text($('hour-bound'), past && past.events.length >= FOUND ? `The newest ${number(FOUND)} events only, since ${when(past.events[0].time_us, span)}. A name finds older ones.` : '');
@@ -711,11 +798,10 @@ function drawDay(e, n) {
 function drawDays() {
 	const by = new Map((day ? day.nodes : []).map(n => [n.name, n])), used = new Set(mine().map(p => p.node));
 	const known = view.nodes.filter(n => by.has(n.name) && by.get(n.name).cpus > 0)
-		.sort((a, b) => b.self - a.self || used.has(b.name) - used.has(a.name) || a.name.localeCompare(b.name, 'en', {numeric: true}));
+		.sort((a, b) => b.self - a.self || used.has(b.name) - used.has(a.name) || byName(a, b));
+	const shown = known.slice(0, Math.min(DAYS_MOST, Math.max(DAYS, known.findLastIndex(n => used.has(n.name)) + 1)));
 
-	const shown = known.slice(0, Math.max(DAYS, known.findLastIndex(n => used.has(n.name)) + 1));
-
-	text($('days-more'), known.length > shown.length ? `and ${count(known.length - shown.length, 'node')} without processes of yours` : '');
+	text($('days-more'), known.length > shown.length ? `and ${count(known.length - shown.length, 'more node')}` : '');
 	each($('days'), shown.map(n => by.get(n.name)), n => n.name, createDay, drawDay);
 }
 
@@ -725,33 +811,41 @@ function drawLatest() {
 	const shown = events.filter(e => ['moved', 'home', 'lost'].includes(e.event)).slice(-LATEST).reverse();
 
 	$('no-moves').hidden = shown.length > 0;
-	each($('latest'), shown, e => `${e.time_us}/${e.pid}`, () => make('li', '', make('span', ''), make('small', '')), (item, e) => {
-		text(item.firstElementChild, `${brief(words(e), 40)} ${e.event === 'lost' ? `was lost on ${e.node}` : `${e.from} → ${e.node}`}`);
-		text(item.lastElementChild, [clock(e.time_us), e.why, e.freeze_us ? `stood still for ${still(e.freeze_us)}` : ''].filter(s => s).join(' · '));
+	each($('latest'), shown, e => `${e.time_us}/${e.pid}`, () => make('li', '', make('b', ''), make('span', ''), make('small', '')), (item, e) => {
+		text(item.children[0], parts(words(e), CHIP).join(' '));
+		text(item.children[1], e.event === 'lost' ? `lost on ${e.node}` : `${e.from} → ${e.node}`);
+		text(item.children[2], `${clock(e.time_us)}. ${sentenceOf(e.event === 'lost' ? e.why : e.short)}${e.freeze_us ? ` It stood still for ${still(e.freeze_us)}.` : ''}`);
 	});
 }
 
 /* For screen readers, which say what changes: so nothing here counts seconds, and news come every 10 s at most. */
 function speak(alert) {
 	text($('alert'), alert);
-	if (!view || Date.now() < spokenUntil || $('news').textContent === view.answers[2].text)
+	if (!view || Date.now() < spokenUntil || $('news').textContent === safe(view.answers[2].text))
 		return;
 	text($('news'), view.answers[2].text);
 	spokenUntil = Date.now() + SPOKEN_MS;
 }
 
-function drawHead() {
-	const silent = view.missing.filter(m => m.silent_s), all = mine(), lost = events.filter(e => e.event === 'lost' && e.time_us > view.time * 1e6 - LOST_US);
+function alarms(silent, lost) {
+	return [...silent.length > NAMED ? [`${number(silent.length)} nodes do not answer: ${some(silent.map(m => m.node))}`]
+		: silent.map(m => `${m.node} has not answered for ${lasted(m.silent_s * 1e6)}.`),
+	...lost.slice(0, NAMED).map(e => `${brief(words(e), 60)} was lost on ${e.node} at ${clock(e.time_us)}: ${e.why}. Start it again with godwit run.`),
+	...lost.length > NAMED ? ['More were lost: godwit ps --ended lists them.'] : []];
+}
 
-	text($('where'), `${count(view.nodes.length, 'node')}, ${count(view.nodes.reduce((sum, n) => sum + n.cpus, 0), 'processor')}. You are ${view.user} on ${view.self}.`);
+function drawHead() {
+	const silent = view.missing.filter(m => m.silent_s), others = view.missing.filter(m => !m.silent_s), all = mine(), lost = intact(view.lost || []);
+
+	text($('where'), `${count(view.nodes.length, 'node')}, ${count(view.nodes.reduce((sum, n) => sum + n.cpus, 0), 'processor')}. You are ${view.user} on ${view.self}.`
+		+ (others.length ? ` ${count(others.length, 'node')} did not answer: ${some(others.map(m => m.node))}` : ''));
 	$('alarm').hidden = !silent.length && !lost.length;
-	text($('alarm'), [...silent.map(m => `${m.node} has not answered for ${lasted(m.silent_s * 1e6)}.`),
-		...lost.slice(-LATEST).map(e => `${brief(words(e), 60)} was lost on ${e.node} at ${clock(e.time_us)}: ${e.why}. Start it again with godwit run.`)].join('\n'));
-	speak([...silent.map(m => `${m.node} does not answer.`), ...lost.map(e => `${words(e)} was lost.`)].join(' '));
+	text($('alarm'), alarms(silent, lost).join('\n'));
+	speak([...silent.slice(0, NAMED).map(m => `${m.node} does not answer.`), ...lost.slice(0, NAMED).map(e => `${words(e)} was lost.`)].join(' '));
 	document.title = silent.length ? `! ${silent[0].node} is silent` : `${all.length} run, ${all.filter(p => p.node !== p.home).length} away`;
 	each($('answers'), view.answers, a => a.question, () => make('div', '', make('h2', ''), make('p', ''), make('small', '')), (e, a) => {
 		text(e.children[0], a.question);
-		text(e.children[1], a.text);
+		text(e.children[1], a.text.replaceAll('-', '-\u2060')); /* no line ends inside of --seed */
 		text(e.children[2], a.more);
 	});
 }
@@ -770,11 +864,23 @@ function draw() {
 
 const chips = () => new Map([...document.querySelectorAll('#nodes .process')].map(e => [e.dataset.process, e]));
 
-/* Who has moved flies there, once, and stands out for a while. */
-function fly(before, places) {
-	const now = chips(), moved = view.processes.map(id).filter(key => now.has(key) && places.has(key) && places.get(key) !== find(key).node);
+/* Notes what has changed since the last view, and returns who has moved. */
+function compare(before) {
+	const old = new Map(before.map(p => [id(p), p])), was = p => old.get(id(p)) || {};
+	const moved = mine().filter(p => was(p).node && was(p).node !== p.node);
 
-	for (const key of moved) {
+	left = new Map([...left].filter(([, l]) => l.until > Date.now()));
+	for (const p of moved)
+		left.set(id(p), {from: was(p).node, wanted: wants(was(p)), text: `${p.comm}\n→ ${p.node}`, until: Date.now() + LEFT_MS});
+	slow = new Set(view.processes.filter(p => p.state === 'moving' && was(p).state === 'moving').map(id));
+	return moved.map(id);
+}
+
+/* Who has moved flies there, once, and stands out for a while. */
+function fly(before, moved) {
+	const now = chips();
+
+	for (const key of moved.filter(i => now.has(i))) {
 		const e = now.get(key), from = before.get(key), to = e.getBoundingClientRect();
 
 		e.classList.add('new');
@@ -785,6 +891,7 @@ function fly(before, places) {
 
 function noNews(e) {
 	document.body.classList.add('stale');
+	$('columns').inert = true;
 	$('alarm').hidden = false;
 	text($('alarm'), !e.status ? 'godwit web has ended. Start it again, and open the address that it prints.'
 		: view ? `No news since ${clock(view.time * 1e6)}. Trying again: ${e.message}.` : e.message);
@@ -794,21 +901,24 @@ function noNews(e) {
 
 async function refresh() {
 	try {
-		const newest = events.length ? {last: 1000, since_us: events[events.length - 1].time_us + 1} : EVENTS;
+		const newest = {last: EVENTS, since_us: events.length ? events[events.length - 1].time_us + 1 : 0};
 		const [next, history] = await Promise.all([ask('Cluster', {all: everybody}), ask('History', newest)]);
 		const before = new Map([...chips()].map(([key, e]) => [key, e.getBoundingClientRect()]));
-		const places = new Map(view ? view.processes.map(p => [id(p), p.node]) : []);
+		const old = view ? view.processes : [];
 
 		view = next;
-		events = [...events, ...history.events].filter((e, i, all) => e.time_us > next.time * 1e6 - HOUR_US || i >= all.length - KEPT);
+		events = [...events.filter(e => e.time_us < newest.since_us), ...intact(history.events)].filter((e, i, all) => e.time_us > next.time * 1e6 - HOUR_US || i >= all.length - KEPT);
 		if (Date.now() > dayUntil) {
 			dayUntil = Date.now() + DAY_EVERY_MS;
 			day = await ask('Day', {});
 		}
 		await findPast();
 		document.body.classList.remove('stale');
+		$('columns').inert = false;
+		const moved = compare(old);
+
 		draw();
-		fly(before, places);
+		fly(before, moved);
 	} catch (e) {
 		noNews(e);
 	}
@@ -822,6 +932,7 @@ async function live() {
 	setTimeout(live, EVERY_MS);
 }
 
+document.addEventListener('pointerup', event => { pointed = {x: event.clientX, y: event.clientY}; });
 document.addEventListener('pointermove', dragOn);
 document.addEventListener('pointerup', dragEnd);
 document.addEventListener('pointercancel', dragEnd);
@@ -849,7 +960,14 @@ function search() {
 	$('filter').focus();
 }
 
+function sortBy(by) {
+	$('order').selectedIndex = ($('order').selectedIndex + by + $('order').length) % $('order').length;
+	draw();
+}
+
 const KEYS = {
+	s: () => $('order').focus(), '<': () => sortBy(-1), '>': () => sortBy(1), r: () => { reverse = !reverse; draw(); },
+	w: () => $('chosen').focus(),
 	ArrowDown: () => step(1), ArrowRight: () => step(1), ArrowUp: () => step(-1), ArrowLeft: () => step(-1),
 	b: () => $('said').classList.contains('open') && back && $('said').lastElementChild.click(),
 	u: () => { everybody = !everybody; refresh(); },
@@ -866,13 +984,14 @@ const KEYS_OF_ONE = { /* that is chosen, and was started here */
 function onKey(event) {
 	const p = view && find(chosen), key = event.key, known = KEYS[key] || (p && p.home === view.self && KEYS_OF_ONE[key]);
 
+	pointed = null;
 	if (key === 'Escape') {
 		dragEnd(event);
 		if (view && chosen)
 			choose(chosen);
 		document.activeElement.blur();
 	}
-	if (!view || !known || event.ctrlKey || event.altKey || event.metaKey || event.target.matches('input, select'))
+	if (!view || $('columns').inert || !known || event.ctrlKey || event.altKey || event.metaKey || event.target.matches('input, select'))
 		return;
 	event.preventDefault();
 	known(p);
@@ -883,6 +1002,11 @@ $('pause').addEventListener('click', () => view && freeze());
 $('filter').addEventListener('input', () => view && changeSearch());
 $('span').addEventListener('change', () => view && changeSearch());
 $('hour-all').addEventListener('click', () => { lanesOpen = !lanesOpen; draw(); });
+$('page-back').addEventListener('click', () => { page--; draw(); });
+$('page-on').addEventListener('click', () => { page++; draw(); });
+$('order').append(...Object.keys(ORDERS).map(name => new Option(name)));
+$('order').addEventListener('change', draw);
+$('another').addEventListener('change', () => $('another').value && offer($('another').value));
 $('signal').addEventListener('click', () => offerSignals($('signals').hidden));
 $('tracing').addEventListener('click', () => traced ? endTrace() : find(chosen) && trace(find(chosen)));
 $('pin').addEventListener('click', () => find(chosen) && pin(find(chosen)));

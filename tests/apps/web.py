@@ -55,6 +55,7 @@ def moves(b, pid, chip):
     b.click('#targets li[data-key="n2"] button')
     b.wait('the page says that it is done', 'document.querySelector("#said").textContent.includes("is on n2 now")')
     assert where(pid) == 'n2'
+    assert b.eval('document.querySelector(\'.node[data-key="n1"] .left\').textContent') == 'sh\n→ n2', 'an outline stays behind'
     print('ok   a click moves it')
     b.click('#said button')
     wait_until('"Move it back" does so', lambda: where(pid) == 'n1', 30)
@@ -91,6 +92,31 @@ def traces(b, pid, chip):
     b.eval(look.format('"<b>none"'))
     b.wait('nothing else is found', '!document.querySelector("#no-hour").hidden && !document.querySelector("#hour > li")')
     print('ok   the last day is searched')
+
+
+def refused(b, chip):
+    """The reason and what to do about it stand where the process was dropped."""
+    run('sandbox', 'on', 'n2', GODWIT, 'node', 'block')
+    b.wait('it is drawn at home', f'!!document.querySelector(\'.node[data-key="n1"] {chip}\')')
+    b.drag(chip, '.node[data-key="n2"] .track')
+    b.wait('it is refused, with advice', 'document.querySelector("#said").textContent.includes("godwit node unblock on it")')
+    assert 0 < b.eval('document.querySelector("#said").getBoundingClientRect().y') - b.place('.node[data-key="n2"] .track')[1] < 50
+    run('sandbox', 'on', 'n2', GODWIT, 'node', 'unblock')
+    print('ok   a refusal is told at its place')
+
+
+def crowd(b):
+    """More than a track and a page have room for, with a name that would be markup."""
+    many = subprocess.Popen([GODWIT, 'sandbox', 'on', 'n1', GODWIT, 'run', '--pin', 'bash', '-c',
+                             'for i in {1..60}; do (exec -a "$0" cat <&3) & done 3<&0; wait', '<img src=x><b>\u202e\x9b'], stdin=subprocess.PIPE)
+    b.eval('document.querySelector("#span").value = 1, document.querySelector("#filter").value = ""')
+    b.wait('the track counts them', '/^⌂ 5\\d$/.test(document.querySelector(".more")?.textContent) && view.processes.length == 62')
+    b.click('#hour-all')
+    b.click('#page-on')
+    b.wait('the list has a second page', 'document.querySelector("#page").textContent.startsWith("51 to ")')
+    assert b.eval('document.querySelector("#hour").textContent.includes("src=x><b>??") && !document.querySelector("img")')
+    many.communicate(timeout=60)
+    print('ok   many are counted and paged, and their names are text')
 
 
 def elsewhere(b, pid, start, folder):
@@ -139,6 +165,8 @@ def main():
         moves(b, pid, f'.process[data-process="n1/{pid}/{start}"]')
         traces(b, pid, f'.process[data-process="n1/{pid}/{start}"]')
         run('sandbox', 'on', 'n1', GODWIT, 'migrate', str(pid), 'home')
+        refused(b, f'.process[data-process="n1/{pid}/{start}"]')
+        crowd(b)
         elsewhere(b, pid, start, folder)
         lost(b, pid, folder)
     finally:
