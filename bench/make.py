@@ -74,7 +74,7 @@ def bench():
     finally:
         shutil.rmtree(path)
     shared = ' that share nothing' if a.apart else ''
-    results.row(f'a build: two nodes of one CPU{shared} / one node of two', measure.ratios(spans[2], spans[1]), target=1.3)
+    results.row(f'a build: two nodes of one CPU{shared} / one node of two', measure.ratios(spans[2], spans[1]), target=1.3 if a.apart else 1.05)
     results.row('a build on two nodes of one CPU', spans[2], 's')
     results.row('a build on one node of two CPUs', spans[1], 's')
 
