@@ -19,7 +19,6 @@
 #include "calls.h"
 #include "deputy.h"
 #include "link.h"
-#include "others.h"
 #include "step.h"
 #include "task_state.h"
 #include "threads.h"
@@ -246,7 +245,7 @@ static int scatter_text(struct deputy *d, const uint8_t *p, uint64_t n, uint64_t
 	return r;
 }
 
-/* 1: the process that the file is of has ended. */
+/* 1: the other process that the file is of has ended, or another thread has closed the file. */
 static int seek_descriptor(struct deputy *d, uint64_t pos)
 {
 	int64_t v = 0;
@@ -256,7 +255,7 @@ static int seek_descriptor(struct deputy *d, uint64_t pos)
 		r = tracee_syscall(&d->t, &v, SYS_lseek, (uint64_t)d->view->fd, pos, SEEK_SET, 0, 0, 0);
 	if (r == 0)
 		r = tracee_unmask(&d->t);
-	if (r == 0 && v == -ESRCH && view_is_theirs(d->view->of.kind))
+	if (r == 0 && v < 0 && view_is_theirs(d->view->of.kind))
 		return 1;
 	return r < 0 ? r : v == (int64_t)pos ? 0 : -EPROTO;
 }
@@ -332,12 +331,11 @@ static int deliver_state(struct deputy *d, char state)
 {
 	struct shepherd_view *k = claim_view(d->s, d->view->fd);
 	_cleanup_free_ char *text = NULL;
-	char path[60];
 
-	/* Its pid may be another one's by now; the descriptor is not. */
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", d->s->pid, d->view->fd);
+	/* We may see more than the process. So not by its descriptor, which may be any file by now, and only of what is
+	 * still its user's guest. */
 	k->of = d->view->of;
-	if (file_read_all(path, VIEW_TEXT_MAX, &text, NULL) < 0 ||
+	if (inspect_view_text(&k->of, k->of.kind, &text) < 0 || !task_state_known(subject_thread(d)) ||
 	    view_with_state(k->of.kind, text, state, &k->text) < 0)
 		return leave_to_kernel(d);
 	return deliver_view(d, k);
@@ -383,7 +381,7 @@ static void on_look(void *arg)
 		if (!waits_for_state(d))
 			continue;
 		any = true;
-		if (clock_mono_ns() - d->call.begun_ns > STATE_NS || !others_shepherd_of(subject_thread(d)))
+		if (clock_mono_ns() - d->call.begun_ns > STATE_NS || !task_state_known(subject_thread(d)))
 			given_up = d;
 	}
 	s->procfs->look = any ? loop_add_timer(s->loop, clock_mono_ns() + LOOK_NS, on_look, s) : NULL;

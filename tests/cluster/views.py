@@ -202,6 +202,27 @@ print(keys(begun + whole(fd)) == keys(text(f'/proc/{pid}/status')))
 os.kill(pid, signal.SIGKILL)
 os.waitpid(pid, 0)
 '''),
+    # One thread reads, while another puts a pipe in the place of its descriptor, and the file again.
+    'others-replaced': (0, None, '''
+pause()
+pid = os.fork()
+if not pid: threading.Event().wait()
+its, (pipe, _) = os.open(f'/proc/{pid}/status', os.O_RDONLY), os.pipe()
+fd, seen = os.dup(its), set()
+def replace():
+    while len(seen) < 2 or reads < 100:
+        os.dup2(pipe, fd)
+        os.dup2(its, fd)
+t, reads = threading.Thread(target=replace), 0
+t.start()
+while t.is_alive():
+    try: seen.add(os.pread(fd, 5, 0))
+    except OSError as e: seen.add(e.strerror.encode())
+    reads += 1
+os.kill(pid, 9)
+os.waitpid(pid, 0)
+print(sorted(seen))
+'''),
     # Opened at home: it goes along, keeps its place, and tells of where the process is.
     'taken-along': (0, None, '''
 fds = {n: os.open('/proc/self/' + n, os.O_RDONLY) for n in ('maps', 'stat', 'status', 'statm')}
