@@ -118,6 +118,11 @@ wait_for "what was lost is not there any more" 5 gone
 
 echo "# afterwards"
 says "why" 0 "lost with n2: " on n1 godwit why "$pid"
+# shellcheck disable=SC2016 # expanded in the node
+on n3 sh -c 'echo $(($1 - 1)) >/proc/sys/kernel/ns_last_pid; sleep 1000 >/dev/null 2>&1 &' sh "$pid"
+wait_for "a guest with the same number comes" 20 on n3 godwit migrate "$pid" n1
+says "and hides nothing" 0 "lost with n2: " on n1 godwit why "$pid"
+on n3 kill "$pid"
 has "its way" "moved n1 -> n2: its user has named that node" "$(on n1 godwit log "$pid")"
 is "each time" 3 "$(on n1 godwit log "$pid" | wc -l)"
 has "among those that have ended" " n2 lost $work/third 1000" "$(on n1 godwit ps --ended | tr -s ' ')"
