@@ -193,22 +193,18 @@ void agent_fault_again(struct agent *a)
 
 int agent_install(int uffd, uint64_t mode, uint64_t addr, const uint8_t *data, size_t n)
 {
+	size_t run = n;
+
 	while (n) {
-		struct uffdio_copy c = {.dst = addr, .src = (uintptr_t)data, .len = n, .mode = mode};
+		struct uffdio_copy c = {.dst = addr, .src = (uintptr_t)data, .len = run, .mode = mode};
 		size_t done;
 
-		if (ioctl(uffd, UFFDIO_COPY, &c) == 0)
-			return 0;
-		if (c.copy > 0) {
+		if (ioctl(uffd, UFFDIO_COPY, &c) == 0 || c.copy > 0) {
 			done = (size_t)c.copy;
+		} else if (errno == ENOENT && run > IMAGE_PAGE) { /* a run that leaves its mapping is refused whole */
+			run = IMAGE_PAGE;
+			continue;
 		} else if (errno == EEXIST || errno == ENOENT) {
-			/* A run that leaves its mapping is refused whole with ENOENT: page by page then. */
-			if (errno == ENOENT && n > IMAGE_PAGE) {
-				int r = agent_install(uffd, mode, addr, data, IMAGE_PAGE);
-
-				if (r < 0)
-					return r;
-			}
 			done = IMAGE_PAGE;
 		} else {
 			return -errno;
@@ -216,6 +212,7 @@ int agent_install(int uffd, uint64_t mode, uint64_t addr, const uint8_t *data, s
 		addr += done;
 		data += done;
 		n -= done;
+		run = n;
 	}
 	return 0;
 }
