@@ -28,6 +28,10 @@
  */
 #define AGENT_TRACK ((uint64_t)(1 << 12 | 1 << 13 | 1 << 15))
 
+/* For a step of a guest that runs. It may starve on a busy host, and would be lost: so it is waited for as a network
+ * is. */
+#define AGENT_STEP_NS LINK_PATIENCE_NS
+
 /* Decides what home may send: link.c
  *
  *         order            LINK_HELLO             IMAGE_END         GO            FREEZE

@@ -48,7 +48,6 @@
 
 #define STACK_POINTER_NS NSEC_PER_SEC
 #define STACK_POINTER_TRIES 20 /* without a pause */
-#define STEP_NS (5 * NSEC_PER_SEC)
 #define POLL_MAX 4096 /* descriptors; more is an address or flags of another call */
 
 /* The thread that has made the call, if it is to stop as soon as it has the answer. */
@@ -137,7 +136,7 @@ int agent_take_back(struct guest_thread *g, uint64_t id)
 
 int agent_take_out(struct guest_thread *g, uint64_t id)
 {
-	uint64_t deadline = clock_mono_ns() + STEP_NS;
+	uint64_t deadline = clock_mono_ns() + AGENT_STEP_NS;
 	int r = tracee_interrupt(&g->t);
 
 	if (r == 0)

@@ -26,7 +26,6 @@
 #include "../image/pages.h"
 #include "../image/x86_64/trap.h"
 
-#define STEP_NS (5 * NSEC_PER_SEC)
 #define PROBE SIGURG
 #define SA_RESTORER_ 0x04000000U
 #define KERNEL_SIGSET_BYTES 8
@@ -74,7 +73,7 @@ static int probe_trap(struct guest_thread *g, struct user_regs_struct *regs, str
 	r = tracee_set_regs(&g->t, &at);
 	if (r < 0)
 		return r;
-	failed = tracee_begin_handler(&g->t, PROBE, clock_mono_ns() + STEP_NS);
+	failed = tracee_begin_handler(&g->t, PROBE, clock_mono_ns() + AGENT_STEP_NS);
 	if (failed && failed != -EFAULT)
 		return failed;
 	r = tracee_get_regs(&g->t, &at);

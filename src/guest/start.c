@@ -167,6 +167,7 @@ static int run_thread(struct guest_thread *g)
 	struct user_regs_struct regs = g->image->regs;
 	int r;
 
+	g->t.patience_ns = AGENT_STEP_NS;
 	g->reissue.place = REISSUE_NONE;
 	if (g->signal == SIGNAL_FAULT_ASKED) /* it fails again, if it does */
 		g->signal = SIGNAL_NONE;

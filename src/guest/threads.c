@@ -288,7 +288,7 @@ static pid_t inner_id(pid_t pid)
 
 static int await_birth(struct guest_thread *g)
 {
-	int r = tracee_wait(&g->t, clock_mono_ns() + STEP_NS);
+	int r = tracee_wait(&g->t, clock_mono_ns() + (g->a->state == AGENT_RUNNING ? AGENT_STEP_NS : STEP_NS));
 
 	return r < 0 ? r : g->t.stop == TRACEE_ENDED ? -ESRCH : 0;
 }

@@ -43,7 +43,6 @@
 
 #define YOUNG_NS (50 * NSEC_PER_MSEC)
 #define YOUNG_LOOKS 10 /* as long as it makes calls */
-#define STEP_NS (5 * NSEC_PER_SEC)
 #define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1)))
 
 static struct guest_thread *thread_of(const struct guest_young *y)
@@ -296,7 +295,7 @@ static int reap_young(struct guest_young *y, bool kills)
 {
 	struct guest_thread *g = thread_of(y);
 	struct agent *a = y->a->maker;
-	uint64_t deadline = clock_mono_ns() + STEP_NS;
+	uint64_t deadline = clock_mono_ns() + AGENT_STEP_NS;
 	int r = 0;
 
 	if (kills)

@@ -45,7 +45,6 @@
 #include "../base/fault.h"
 #include "../wire/reasons.h"
 
-#define STEP_NS (5 * NSEC_PER_SEC)
 #define PARK_NS (2 * NSEC_PER_MSEC)
 #define QUICK_NS (200 * NSEC_PER_USEC)
 #define SCRATCH_MIN ((uint64_t)256 << 10)
@@ -332,7 +331,7 @@ int call_entered(struct deputy *d)
 static int inject_call(struct deputy *d)
 {
 	struct user_regs_struct regs = d->idle_regs;
-	uint64_t deadline = clock_mono_ns() + STEP_NS;
+	uint64_t deadline = deputy_deadline(d);
 	int r;
 
 	regs_set_call(&regs, d->t.syscall_ip, d->call.resumed ? SYS_restart_syscall : d->call.nr, d->call.args);

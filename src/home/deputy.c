@@ -47,6 +47,11 @@
 #define SETTLE_NS (2 * NSEC_PER_SEC)
 #define DONTNEED_LOCKED 24 /* MADV_DONTNEED_LOCKED, Linux 5.18: as MADV_DONTNEED, also of locked memory */
 
+uint64_t deputy_deadline(const struct deputy *d)
+{
+	return clock_mono_ns() + (shepherd_moves(d->s) ? STEP_NS : LINK_PATIENCE_NS);
+}
+
 static int keep_range(struct image_maps *kept, uint64_t start, uint64_t end)
 {
 	const struct image_vma v = {.start = start & ~(IMAGE_PAGE - 1),
@@ -191,6 +196,7 @@ int deputy_make(struct shepherd *s, struct err *e)
 			r = tracee_mask_all(&d->t);
 		if (r == 0)
 			r = drop_rseq(d);
+		d->t.patience_ns = LINK_PATIENCE_NS;
 		d->scratch = 0;
 		d->scratch_size = 0;
 	}
@@ -393,7 +399,7 @@ int deputy_stop(struct deputy *d)
 		int r = tracee_interrupt(&d->t);
 
 		if (r == 0)
-			r = tracee_wait(&d->t, clock_mono_ns() + STEP_NS);
+			r = tracee_wait(&d->t, deputy_deadline(d));
 		if (r < 0)
 			return r;
 		if (d->t.stop == TRACEE_ENDED)

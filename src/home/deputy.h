@@ -112,6 +112,9 @@ static inline struct tracee *main_tracee(struct shepherd *s)
 	return &s->threads[0]->t;
 }
 
+/* For a step that it begins now. A move can be refused instead, but for all else the process would be lost: so a deputy
+ * that starves, or whose control group is frozen, is waited for as a network is. */
+uint64_t deputy_deadline(const struct deputy *d);
 /* After STARTED: all become idle, and memory is dropped, unless the guest has yet to get it. */
 int deputy_make(struct shepherd *s, struct err *e) _must_check_;
 /* This one stands, with all its signals blocked: drops every page that only the process has, but what a call is using.

@@ -35,8 +35,6 @@
 #include "../base/fault.h"
 #include "../wire/reasons.h"
 
-#define STEP_NS (5 * NSEC_PER_SEC)
-
 int jobctl_tell_again(struct shepherd *s)
 {
 	int r = wire_halt_encode(&(struct wire_halt){.stopped = s->head.stopped}, link_out(s->link));
@@ -93,7 +91,7 @@ int jobctl_tell(struct shepherd *s)
 /* To a stop that tells how things are now: what we have let it do meanwhile was no part of job control. */
 static int ask_anew(struct deputy *d)
 {
-	uint64_t deadline = clock_mono_ns() + STEP_NS;
+	uint64_t deadline = deputy_deadline(d);
 	int r = tracee_mask_all(&d->t);
 
 	while (r == 0 && d->t.stop != TRACEE_GROUP && d->t.stop != TRACEE_EVENT) {

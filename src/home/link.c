@@ -216,7 +216,10 @@ void shepherd_read(struct shepherd *s)
 	if (r < 0)
 		lose_link(s, &e);
 	s->heard_ns = clock_mono_ns();
-	if (shepherd_frame(s, &h, body) < 0)
+	r = shepherd_frame(s, &h, body);
+	if (r == -ETIMEDOUT)
+		deputy_lost_for(s, REASON_TIMEOUT, "its task at home did not get a processor in time");
+	if (r < 0)
 		shepherd_refuse(s, &h);
 }
 

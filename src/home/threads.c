@@ -18,8 +18,6 @@
 
 #include "../base/clock.h"
 
-#define STEP_NS (5 * NSEC_PER_SEC)
-
 static void free_deputy(struct deputy *d)
 {
 	free(d->local);
@@ -107,7 +105,7 @@ static int adopt_thread(struct deputy *maker, pid_t tid)
 	if (!d)
 		return -ENOMEM;
 	tracee_init_child(&d->t, tid, &maker->t);
-	r = tracee_wait(&d->t, clock_mono_ns() + STEP_NS);
+	r = tracee_wait(&d->t, deputy_deadline(d));
 	if (r == 0 && d->t.stop == TRACEE_ENDED)
 		process_ended(d->s);
 	if (r < 0)
@@ -136,7 +134,7 @@ int thread_create(struct deputy *d)
  * others then, it does on the host, where the guest's thread ends likewise. */
 static int exit_thread(struct deputy *d, int64_t status)
 {
-	uint64_t deadline = clock_mono_ns() + STEP_NS;
+	uint64_t deadline = deputy_deadline(d);
 	struct user_regs_struct regs = d->idle_regs;
 	int r;
 

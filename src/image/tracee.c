@@ -31,6 +31,7 @@ void tracee_init_child(struct tracee *t, pid_t pid, const struct tracee *parent)
 	tracee_init(t, pid);
 	t->newborn = true;
 	t->exitkill = parent->exitkill;
+	t->patience_ns = parent->patience_ns;
 	t->syscall_ip = parent->syscall_ip;
 	/* It begins with its maker's mask, and what that one gets back is its own, too. */
 	t->masked = parent->masked;
@@ -379,7 +380,7 @@ int tracee_begin_syscall(struct tracee *t, unsigned nr, const uint64_t args[6], 
 int tracee_syscall(struct tracee *t, int64_t *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2, uint64_t a3,
 		   uint64_t a4, uint64_t a5)
 {
-	uint64_t deadline = clock_mono_ns() + 10 * NSEC_PER_SEC;
+	uint64_t deadline = clock_mono_ns() + (t->patience_ns ? t->patience_ns : 10 * NSEC_PER_SEC);
 	struct user_regs_struct regs;
 	int r = tracee_get_regs(t, &regs);
 

@@ -44,6 +44,7 @@ struct tracee {
 	bool masked; /* all signals are blocked for injection; saved_mask is the task's own */
 	uint64_t saved_mask;
 	uint64_t more, without; /* signals that are blocked for the call that it is in; and its mask without them */
+	uint64_t patience_ns; /* so long a call of tracee_syscall() may take; 0: ten seconds */
 	bool newborn; /* its first stop may have been told already, together with its maker's */
 	bool exitkill; /* as tracee_exitkill() has set it */
 	bool group_stop; /* its process was stopped by job control when it last came to TRACEE_EVENT or TRACEE_GROUP */

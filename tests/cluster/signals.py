@@ -9,12 +9,13 @@ import contextlib
 import os
 import signal
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import promises
 
 ROUNDS = 30
-RECVFROM, SIGTIMEDWAIT = '45', '128'
+PAUSE, RECVFROM, SIGTIMEDWAIT = '34', '45', '128'
 
 
 def move(y, p, host):
@@ -269,6 +270,37 @@ def in_flight(y, late):
         p.close()
 
 
+STARVED = '''
+import signal
+heard = []
+signal.signal(signal.SIGUSR1, lambda *_: heard.append(1))
+pause()
+while not heard:
+    sum(range(1000000))
+    os.getppid()
+print("goes on")
+'''
+
+
+def starved(y):
+    """Its deputy gets no processor, for longer than a step of a move may take: the call waits, and is made."""
+    p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + STARVED], boundaries=True)
+    y.ended.pop(p.pid, None)
+    try:
+        assert promises.at_pause(y, p), f'it does not begin: {p.finish(y.pump)}'
+        move(y, p, 'h1')
+        p.go(p.pid)
+        promises.wait_until('its deputy is idle', lambda: call_of(p.pid) == PAUSE, 60, y.pump)
+        with frozen(p.pid):
+            until = time.monotonic() + 8
+            promises.wait_until('eight seconds have passed', lambda: time.monotonic() > until, 60, y.pump)
+        os.kill(p.pid, signal.SIGUSR1)
+        got = p.finish(y.pump, 60)
+        assert got == (0, b'goes on\n'), got
+    finally:
+        p.close()
+
+
 def run(argv):
     rng = promises.seed_of(argv)
     y = promises.start_yard()
@@ -283,6 +315,7 @@ def run(argv):
         ('SIGKILL at any moment', lambda: killed(y, rng, 'steady')),
         ('while its call is on its way', lambda: in_flight(y, False)),
         ('when its deputy was interrupted for the call', lambda: in_flight(y, True)),
+        ('after its deputy was frozen', lambda: starved(y)),
         ('a timer', lambda: timer(y, 'ticks')),
         ('a timer, on an older kernel', lambda: lost_answers(y, 'ticks')),
     ]
