@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <stdlib.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -24,6 +25,20 @@
 
 #define GUESTS_NICE 10 /* a ninth of what another process gets: sched(7) */
 
+struct owner {
+	bool here;
+	int nice_fd, guests_nice; /* what the agents are told; -1: not known */
+};
+
+struct owner *owner_new(void)
+{
+	struct owner *v = calloc(1, sizeof(*v));
+
+	if (v)
+		v->nice_fd = -1;
+	return v;
+}
+
 const char *admission_closed(const struct node *n)
 {
 	const struct settings *s = &n->settings;
@@ -34,7 +49,7 @@ const char *admission_closed(const struct node *n)
 		return "is out of service and takes no guests";
 	if (n->blocked || !s->guests_take)
 		return "takes no guests";
-	if (n->owner_here && s->owner_then >= OWNER_BLOCK)
+	if (n->owner->here && s->owner_then >= OWNER_BLOCK)
 		return "takes no guests while its owner is there";
 	if (s->guests_most && helpers_guests(n) + offers_count(n) >= s->guests_most)
 		return "has as many guests as it takes";
@@ -126,9 +141,9 @@ int admission_open(struct node *n, struct err *e)
 	char path[300];
 
 	(void)snprintf(path, sizeof(path), "%s/" GUESTS_NICE_FILE, n->cfg.run_dir);
-	n->nice_fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
-	n->guests_nice = -1; /* what the daemon before has left */
-	return n->nice_fd < 0 ? err_set(e, -errno, "%s cannot be made: %s", path, strerror(errno)) : 0;
+	n->owner->nice_fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
+	n->owner->guests_nice = -1; /* what the daemon before has left */
+	return n->owner->nice_fd < 0 ? err_set(e, -errno, "%s cannot be made: %s", path, strerror(errno)) : 0;
 }
 
 /* Agents look now and then, and when they are told to. They outlive daemons; hence a file. */
@@ -137,13 +152,13 @@ static void tell_nice(struct node *n, int nice)
 	char text[8];
 	int len = snprintf(text, sizeof(text), "%-2d\n", nice);
 
-	if (nice == n->guests_nice)
+	if (nice == n->owner->guests_nice)
 		return;
-	if (pwrite(n->nice_fd, text, (size_t)len, 0) != len) {
+	if (pwrite(n->owner->nice_fd, text, (size_t)len, 0) != len) {
 		log_warn("the agents cannot be told how nice guests are to be: %s", strerror(errno));
 		return; /* it is tried again in a second */
 	}
-	n->guests_nice = nice;
+	n->owner->guests_nice = nice;
 	helpers_say_nice(n);
 }
 
@@ -152,9 +167,9 @@ void admission_second(struct node *n)
 	const struct settings *s = &n->settings;
 	bool here = *s->owner_terminals.text && is_here(s);
 
-	if (here != n->owner_here && s->owner_then >= OWNER_BLOCK) /* else it is nothing to tell each time */
+	if (here != n->owner->here && s->owner_then >= OWNER_BLOCK) /* else it is nothing to tell each time */
 		log_info("the owner of %s %s", n->name, here ? "is there" : "has left");
-	n->owner_here = here;
+	n->owner->here = here;
 	tell_nice(n, here && s->owner_then >= OWNER_YIELD ? GUESTS_NICE : 0);
 	admission_tell(n);
 	/* Also for guests that came in the moment before. */
@@ -184,4 +199,10 @@ int admission_reload(struct node *n, struct err *e)
 	admission_second(n);
 	log_info("the configuration was read again: %s and %u more", n->cfg.file, files ? files - 1 : 0);
 	return 0;
+}
+
+void admission_close(struct node *n)
+{
+	if (n->owner->nice_fd >= 0)
+		(void)close(take_fd(&n->owner->nice_fd));
 }

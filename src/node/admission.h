@@ -10,8 +10,10 @@ struct node;
 
 /* Why this node takes no guests at all now; NULL: it does. */
 const char *admission_closed(const struct node *n);
+struct owner *owner_new(void); /* NULL: out of memory */
 void admission_tell(struct node *n); /* the policy, when that has changed */
 int admission_open(struct node *n, struct err *e) _must_check_; /* while there is the right to make a file */
+void admission_close(struct node *n);
 void admission_second(struct node *n); /* is the owner there? */
 void admission_expel(struct node *n); /* sends away the guests that are here, and those that are on their way */
 /* Does it take this one's processes? 0, or -EBUSY with e. */

@@ -7,6 +7,7 @@
  */
 #include "base/clock.h"
 #include "call_rate.h"
+#include "habits.h"
 #include "helpers.h"
 #include "launcher.h"
 #include "node.h"
@@ -40,7 +41,7 @@ uint32_t tracked_calls(const struct tracked *t, uint32_t cpu_milli)
 
 	if (t->calls_away_ns && minutes < FORGET_MINUTES)
 		calls = t->calls_away >> minutes;
-	else if (habits_trips(&t->node->habits, &t->program, &known))
+	else if (habits_trips(t->node->habits, &t->program, &known))
 		calls = known;
 	calls = calls * cpu_milli / 1000;
 	return calls < UINT32_MAX ? (uint32_t)calls : UINT32_MAX;
@@ -50,7 +51,7 @@ bool call_rate_cost_more(const struct tracked *t)
 {
 	uint64_t trips;
 
-	return habits_trips(&t->node->habits, &t->program, &trips) &&
+	return habits_trips(t->node->habits, &t->program, &trips) &&
 	       trips * policy_params(t->node->policy)->call_us > 1000000;
 }
 

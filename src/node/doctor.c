@@ -21,6 +21,7 @@
 #include "base/file.h"
 #include "doctor.h"
 #include "config.h"
+#include "guest_memory.h"
 #include "helpers.h"
 #include "json.h"
 #include "launcher.h"
@@ -275,10 +276,10 @@ static void probe_memory(struct node *n, struct finding *f)
 	bool v2 = file_read_small("/sys/fs/cgroup/cgroup.controllers", text, sizeof(text)) > 0 &&
 		  strstr(text, "memory");
 
-	if (n->room.dir[0])
+	if (n->room->dir[0])
 		say(f, OK, "", "guests use %llu MiB; the control group %s (version %d) holds them below %llu MiB",
-		    (unsigned long long)n->room.used >> 20, n->room.dir, n->room.v2 ? 2 : 1,
-		    (unsigned long long)n->room.bound >> 20);
+		    (unsigned long long)n->room->used >> 20, n->room->dir, n->room->v2 ? 2 : 1,
+		    (unsigned long long)n->room->bound >> 20);
 	else if (helpers_guests(n) > 0)
 		say(f, WARN, "see in the log of godwit-launcher why there is no control group",
 		    "guests that use up the memory are sent home, but no control group holds one that is faster");

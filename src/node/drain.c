@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 #include <pwd.h>
+#include <stdlib.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,6 +27,16 @@
 #define PINGS_MAX 64 /* in a second */
 #define REPORTED_NS (3 * NSEC_PER_SEC) /* shepherds and agents find a new daemon within half a second each */
 #define HOME_AT_ONCE 8 /* more at once would only share the line, and none of them be home in time */
+
+struct suspend {
+	uint64_t slept_ns; /* how long the machine has slept since its start */
+	uint64_t woken_ns, tired_ns; /* when it woke up, and when it was said to fall asleep */
+};
+
+struct suspend *suspend_new(void)
+{
+	return calloc(1, sizeof(struct suspend));
+}
 
 /* ---- what must outlast the daemon, but not the machine's next start ---------------------------------------------- */
 
@@ -52,7 +63,7 @@ void drain_load(struct node *n)
 	paths(n, path, sizeof(path), boot, sizeof(boot));
 	if (file_read_small(path, saved, sizeof(saved)) > 0 && !strcmp(saved, boot))
 		n->drained = DRAIN_ORDERED;
-	n->slept_ns = slept();
+	n->suspend->slept_ns = slept();
 }
 
 void drain_set(struct node *n, unsigned causes, bool on)
@@ -63,9 +74,9 @@ void drain_set(struct node *n, unsigned causes, bool on)
 
 	n->drained = on ? before | causes : before & ~causes;
 	if (on && causes & DRAIN_SLEEP)
-		n->tired_ns = clock_mono_ns();
+		n->suspend->tired_ns = clock_mono_ns();
 	if (before & ~n->drained & DRAIN_SLEEP)
-		n->woken_ns = clock_mono_ns();
+		n->suspend->woken_ns = clock_mono_ns();
 	if (!((before ^ n->drained) & DRAIN_ORDERED))
 		return; /* who waits for it orders it again and again */
 	paths(n, path, sizeof(path), boot, sizeof(boot));
@@ -83,23 +94,23 @@ void drain_set(struct node *n, unsigned causes, bool on)
  * between two attempts. A ping also shows whether what was connected still is. */
 static void look_for_others(struct node *n)
 {
-	uint64_t now = clock_mono_ns(), before = n->slept_ns;
-	bool first = n->woken_ns && now < n->woken_ns + 2 * NSEC_PER_SEC;
+	uint64_t now = clock_mono_ns(), before = n->suspend->slept_ns;
+	bool first = n->suspend->woken_ns && now < n->suspend->woken_ns + 2 * NSEC_PER_SEC;
 	struct peer *p;
 	unsigned k = 0;
 
-	n->slept_ns = slept();
-	if (n->slept_ns > before + NSEC_PER_SEC) {
-		log_info("the machine has slept for %llu s", (n->slept_ns - before) / NSEC_PER_SEC);
+	n->suspend->slept_ns = slept();
+	if (n->suspend->slept_ns > before + NSEC_PER_SEC) {
+		log_info("the machine has slept for %llu s", (n->suspend->slept_ns - before) / NSEC_PER_SEC);
 		drain_set(n, DRAIN_SLEEP, false);
-		n->woken_ns = now;
+		n->suspend->woken_ns = now;
 		first = true;
 	}
-	if (n->drained & DRAIN_SLEEP && now > n->tired_ns + TIRED_NS) {
+	if (n->drained & DRAIN_SLEEP && now > n->suspend->tired_ns + TIRED_NS) {
 		log_info("the machine does not sleep, though somebody has said that it would");
 		drain_set(n, DRAIN_SLEEP, false);
 	}
-	if (!n->woken_ns || now > n->woken_ns + WAKING_NS)
+	if (!n->suspend->woken_ns || now > n->suspend->woken_ns + WAKING_NS)
 		return;
 	for (p = n->peers; p && k < PINGS_MAX; p = p->next) {
 		if (p->left || (!first && (p->out || p->in)))

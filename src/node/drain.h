@@ -7,6 +7,7 @@
 
 struct node;
 
+struct suspend *suspend_new(void); /* NULL: out of memory */
 void drain_load(struct node *n); /* after a restart */
 enum drain_cause { DRAIN_ORDERED = 1, DRAIN_SLEEP = 2 /* the machine is about to */ };
 void drain_set(struct node *n, unsigned causes, bool on);

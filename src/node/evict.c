@@ -30,6 +30,22 @@ struct eviction {
 	uint64_t since_ns;
 };
 
+struct unwanted { /* a guest that an administrator has sent home */
+	char home[NODE_NAME_MAX + 1];
+	int64_t pid;
+	uint64_t until_ns;
+};
+
+struct evictions {
+	struct unwanted unwanted[32];
+	unsigned next; /* is overwritten next */
+};
+
+struct evictions *evictions_new(void)
+{
+	return calloc(1, sizeof(struct evictions));
+}
+
 static void gone(struct request *req, void *arg)
 {
 	struct eviction *v = arg;
@@ -73,7 +89,7 @@ static void late(void *arg)
 
 static void note_unwanted(struct node *n, const struct helper *h)
 {
-	struct unwanted *u = &n->unwanted[n->next_unwanted++ % ARRAY_SIZE(n->unwanted)];
+	struct unwanted *u = &n->evictions->unwanted[n->evictions->next++ % ARRAY_SIZE(n->evictions->unwanted)];
 
 	*u = (struct unwanted){.pid = h->pid, .until_ns = clock_mono_ns() + UNWANTED_NS};
 	(void)snprintf(u->home, sizeof(u->home), "%s", h->home);
@@ -83,7 +99,7 @@ bool evicted_lately(const struct node *n, const char *home, int64_t pid)
 {
 	const struct unwanted *u;
 
-	for (u = n->unwanted; u < n->unwanted + ARRAY_SIZE(n->unwanted); u++)
+	for (u = n->evictions->unwanted; u < n->evictions->unwanted + ARRAY_SIZE(n->evictions->unwanted); u++)
 		if (u->pid == pid && !strcmp(u->home, home) && clock_mono_ns() < u->until_ns)
 			return true;
 	return false;

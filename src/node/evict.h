@@ -11,12 +11,7 @@ struct helper;
 struct node;
 struct request;
 
-struct unwanted { /* a guest that an administrator has sent home */
-	char home[NODE_NAME_MAX + 1];
-	int64_t pid;
-	uint64_t until_ns;
-};
-
+struct evictions *evictions_new(void); /* NULL: out of memory */
 /* True: the order was about a guest, and req is answered. */
 bool evict(struct request *req, int64_t pid, const char *to);
 void evict_answered(struct helper *h, bool ok, unsigned reason);

@@ -78,10 +78,10 @@ static void session_free(struct exec_session *s)
 {
 	struct exec_session **p;
 
-	for (p = &s->node->exec.sessions; *p != s; p = &(*p)->next)
+	for (p = &s->node->exec->sessions; *p != s; p = &(*p)->next)
 		;
 	*p = s->next;
-	s->node->exec.n_sessions--;
+	s->node->exec->n_sessions--;
 	launch_forget(s->launch);
 	loop_remove(s->deadline);
 	loop_remove(s->watch);
@@ -196,7 +196,7 @@ static int admit(const struct node *n, const char *home, const char *user, uid_t
 	const struct exec_session *s;
 	unsigned k = 0;
 
-	for (s = n->exec.sessions; s; s = s->next)
+	for (s = n->exec->sessions; s; s = s->next)
 		k += s->uid == uid && !s->client == !!*home;
 	if (n->leaving)
 		return err_reason(e, REASON_LEAVING, -EBUSY, "%s leaves the cluster", n->name);
@@ -204,7 +204,7 @@ static int admit(const struct node *n, const char *home, const char *user, uid_t
 		return e->code;
 	if (!launcher_there(n))
 		return err_reason(e, REASON_INTERNAL, -ENOTCONN, "the launcher of %s does not answer", n->name);
-	if (k >= (*home ? SESSIONS_PER_USER : CLIENT_SESSIONS_PER_USER) || n->exec.n_sessions >= SESSIONS_MAX)
+	if (k >= (*home ? SESSIONS_PER_USER : CLIENT_SESSIONS_PER_USER) || n->exec->n_sessions >= SESSIONS_MAX)
 		return err_reason(e, REASON_BUSY, -EBUSY, "too many executors of the user are on %s already", n->name);
 	return 0;
 }
@@ -214,7 +214,7 @@ static void sweep(struct node *n)
 {
 	struct exec_session *s, *next;
 
-	for (s = n->exec.sessions; s; s = next) {
+	for (s = n->exec->sessions; s; s = next) {
 		next = s->next;
 		if (s->state == SESSION_GOING && kill(s->pid, 0) < 0 && errno == ESRCH)
 			session_free(s);
@@ -238,7 +238,7 @@ static void session_start(struct node *n, const char *peer, uint64_t client, con
 		answer(n, peer, ask, &e, 0, NULL);
 		return;
 	}
-	*s = (struct exec_session){.next = n->exec.sessions,
+	*s = (struct exec_session){.next = n->exec->sessions,
 				   .node = n,
 				   .fd = -1,
 				   .uid = uid,
@@ -248,8 +248,8 @@ static void session_start(struct node *n, const char *peer, uint64_t client, con
 				   .link_id = random_id()};
 	(void)snprintf(s->peer, sizeof(s->peer), "%s", peer);
 	random_bytes(s->psk, sizeof(s->psk));
-	n->exec.sessions = s;
-	n->exec.n_sessions++;
+	n->exec->sessions = s;
+	n->exec->n_sessions++;
 	s->deadline = loop_add_timer(n->loop, clock_mono_ns() + LAUNCH_STEP_NS, session_late, s);
 	if (fault_point(FAULT_EXECUTOR_LAUNCH) < 0)
 		(void)err_reason(&e, REASON_FAULT, -EIO, "fault point executor-launch");
@@ -278,7 +278,7 @@ void exec_end_node(struct node *n, const char *name)
 	struct err e = {0};
 
 	(void)err_reason(&e, REASON_NODE_KEY, -EPERM, "%s was removed from the cluster", name);
-	for (s = n->exec.sessions; s; s = next) {
+	for (s = n->exec->sessions; s; s = next) {
 		next = s->next;
 		if (!strcmp(s->peer, name))
 			session_drop(s, &e);
@@ -291,7 +291,7 @@ void exec_end_client(struct node *n, uint64_t client)
 	struct err e = {0};
 
 	(void)err_reason(&e, REASON_NOT_PERMITTED, -EPERM, "the key of the client was revoked");
-	for (s = n->exec.sessions; s; s = next) {
+	for (s = n->exec->sessions; s; s = next) {
 		next = s->next;
 		if (s->client == client)
 			session_drop(s, &e);
@@ -304,7 +304,7 @@ bool exec_link(struct node *n, int fd, uint64_t link_id)
 	struct exec_session *s;
 	struct err e = {0};
 
-	for (s = n->exec.sessions; s && !(s->state == SESSION_LINK && s->link_id == link_id); s = s->next)
+	for (s = n->exec->sessions; s && !(s->state == SESSION_LINK && s->link_id == link_id); s = s->next)
 		;
 	if (!s)
 		return false;
@@ -326,10 +326,10 @@ static int stranger_free(struct exec_stranger *k)
 	struct exec_stranger **p;
 	int fd = k->fd;
 
-	for (p = &k->node->exec.strangers; *p != k; p = &(*p)->next)
+	for (p = &k->node->exec->strangers; *p != k; p = &(*p)->next)
 		;
 	*p = k->next;
-	k->node->exec.n_strangers--;
+	k->node->exec->n_strangers--;
 	loop_remove(k->watch);
 	loop_remove(k->deadline);
 	free(k);
@@ -360,7 +360,7 @@ static void stranger_event(void *arg, int fd, uint32_t events)
 	if (r >= WIRE_HEADER_SIZE && (size_t)r <= sizeof(bytes) && wire_header_decode(bytes, &h) == 0 &&
 	    h.type == WIRE_EXECUTOR_HELLO && h.length == (size_t)r - WIRE_HEADER_SIZE &&
 	    wire_executor_hello_decode(&m, bytes + WIRE_HEADER_SIZE, h.length) == 0)
-		for (s = n->exec.sessions; s && !(s->id == m.session && s->fd < 0); s = s->next)
+		for (s = n->exec->sessions; s && !(s->id == m.session && s->fd < 0); s = s->next)
 			;
 	if (!s) {
 		(void)close(fd);
@@ -383,16 +383,16 @@ static void accept_executor(void *arg, int fd, uint32_t events)
 
 	if (s < 0 || sock_peer_cred(s, &pid, &uid, &gid) < 0)
 		return;
-	if ((uid != 0 && uid != n->uid) || n->exec.n_strangers >= STRANGERS_MAX)
+	if ((uid != 0 && uid != n->uid) || n->exec->n_strangers >= STRANGERS_MAX)
 		return;
 	k = calloc(1, sizeof(*k));
 	if (!k)
 		return;
-	*k = (struct exec_stranger){.next = n->exec.strangers, .node = n, .fd = s};
+	*k = (struct exec_stranger){.next = n->exec->strangers, .node = n, .fd = s};
 	k->watch = loop_add_fd(n->loop, s, EPOLLIN, stranger_event, k);
 	k->deadline = loop_add_timer(n->loop, clock_mono_ns() + HELLO_NS, stranger_late, k);
-	n->exec.strangers = k;
-	n->exec.n_strangers++;
+	n->exec->strangers = k;
+	n->exec->n_strangers++;
 	(void)take_fd(&s);
 }
 
@@ -401,18 +401,18 @@ int exec_open_socket(struct node *n, struct err *e)
 	char path[300];
 
 	(void)snprintf(path, sizeof(path), "%s/exec.sock", n->cfg.run_dir);
-	n->exec.fd = sock_listen_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, 0600, e);
-	if (n->exec.fd < 0)
-		return n->exec.fd;
-	n->exec.watch = loop_add_fd(n->loop, n->exec.fd, EPOLLIN, accept_executor, n);
-	return n->exec.watch ? 0 : err_set(e, -ENOMEM, "out of memory");
+	n->exec->fd = sock_listen_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, 0600, e);
+	if (n->exec->fd < 0)
+		return n->exec->fd;
+	n->exec->watch = loop_add_fd(n->loop, n->exec->fd, EPOLLIN, accept_executor, n);
+	return n->exec->watch ? 0 : err_set(e, -ENOMEM, "out of memory");
 }
 
 void exec_close(struct node *n)
 {
 	struct exec_session *s, *next;
 
-	for (s = n->exec.sessions; s; s = next) {
+	for (s = n->exec->sessions; s; s = next) {
 		next = s->next;
 		if (s->client && !n->leaving) /* a client's is not about guests */
 			continue;
@@ -432,15 +432,15 @@ void exec_each_last(struct node *n, void (*fn)(struct node *n, uid_t uid, void *
 	const struct exec_session *s;
 
 	sweep(n);
-	for (s = n->exec.sessions; s; s = s->next)
+	for (s = n->exec->sessions; s; s = s->next)
 		if (s->state == SESSION_GOING || (s->client && s->state == SESSION_RUN))
 			fn(n, s->uid, arg);
 }
 
 void exec_free(struct node *n)
 {
-	while (n->exec.sessions)
-		session_free(n->exec.sessions);
-	while (n->exec.strangers)
-		(void)close(stranger_free(n->exec.strangers));
+	while (n->exec->sessions)
+		session_free(n->exec->sessions);
+	while (n->exec->strangers)
+		(void)close(stranger_free(n->exec->strangers));
 }

@@ -59,7 +59,7 @@ static const char *group_file(const struct guest_memory *r, const char *v1, cons
 /* Is the directory ours, and does it count? Then it is the one. */
 static bool room_open(struct node *n, const char *mount, const char *path, size_t len, bool v2)
 {
-	struct guest_memory *r = &n->room;
+	struct guest_memory *r = n->room;
 	char file[640];
 	const char *name = memrchr(path, '/', len);
 
@@ -81,7 +81,7 @@ void guest_memory_agent(struct helper *h)
 	const char *line, *at;
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/cgroup", h->os_pid);
-	if (h->node->room.dir[0] || file_read_small(path, text, sizeof(text)) <= 0)
+	if (h->node->room->dir[0] || file_read_small(path, text, sizeof(text)) <= 0)
 		return;
 	for (line = text; *line; line += strcspn(line, "\n"), line += *line == '\n') {
 		size_t len = strcspn(line, "\n");
@@ -98,11 +98,11 @@ void guest_memory_agent(struct helper *h)
 
 void guest_memory_close(struct node *n)
 {
-	loop_remove(take_ptr(n->room.look));
+	loop_remove(take_ptr(n->room->look));
 	memcg_event_close(n);
-	if (n->room.usage_fd >= 0)
-		(void)close(n->room.usage_fd);
-	n->room = (struct guest_memory){.usage_fd = -1};
+	if (n->room->usage_fd >= 0)
+		(void)close(n->room->usage_fd);
+	*n->room = (struct guest_memory){.usage_fd = -1};
 	n->sampler.beside = 0;
 }
 
@@ -125,7 +125,7 @@ static uint64_t read_used(const struct node *n)
 	const struct helper *h;
 	uint64_t used = 0;
 	char text[32];
-	ssize_t k = n->room.usage_fd >= 0 ? pread(n->room.usage_fd, text, sizeof(text) - 1, 0) : -1;
+	ssize_t k = n->room->usage_fd >= 0 ? pread(n->room->usage_fd, text, sizeof(text) - 1, 0) : -1;
 
 	if (k > 0) {
 		text[k] = '\0';
@@ -165,7 +165,7 @@ static uint64_t part_of(const struct node *n, unsigned percent, uint64_t least)
  * told to go, and counts for nothing here. */
 static void measure_rate(struct node *n)
 {
-	struct guest_memory *r = &n->room;
+	struct guest_memory *r = n->room;
 	uint64_t now = clock_mono_ns(), left;
 	const struct helper *h;
 
@@ -189,13 +189,13 @@ static uint64_t room_mark(const struct node *n)
 	uint64_t mark = part_of(n, MARK_PERCENT, MARK_LEAST), most = 0, ms, half = n->sampler.mem_total / 2;
 	const struct helper *h;
 
-	if (!n->room.rate)
+	if (!n->room->rate)
 		return mark;
 	for (h = n->helpers; h; h = h->next)
 		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && h->rss > most)
 			most = h->rss;
 	ms = LEAVE_NS / NSEC_PER_MSEC + most * 1000 / LEAVE_RATE;
-	mark += n->room.rate / 1000 * ms;
+	mark += n->room->rate / 1000 * ms;
 	return mark < half ? mark : half;
 }
 
@@ -242,7 +242,7 @@ static void relieve(struct node *n, uint64_t missing)
 
 static void write_bound(struct node *n, uint64_t bound)
 {
-	struct guest_memory *r = &n->room;
+	struct guest_memory *r = n->room;
 	char file[640], text[24];
 
 	(void)snprintf(text, sizeof(text), "%llu", (unsigned long long)bound);
@@ -254,8 +254,8 @@ static void write_bound(struct node *n, uint64_t bound)
 /* Does somebody wait at the bound, or would the next one? */
 static bool at_bound(const struct node *n)
 {
-	return n->room.dir[0] && !n->room.v2 &&
-	       (memcg_under_oom(n) || (n->room.bound && read_used(n) + SLACK > n->room.bound));
+	return n->room->dir[0] && !n->room->v2 &&
+	       (memcg_under_oom(n) || (n->room->bound && read_used(n) + SLACK > n->room->bound));
 }
 
 /* Is one of its threads asleep where only the kernel wakes it? */
@@ -285,7 +285,7 @@ static bool waits_for_memory(const struct helper *h)
  * and the host's own need what there is, too: so the agent gets twice the time then. */
 static void raise_bound(struct node *n, uint64_t now)
 {
-	struct guest_memory *r = &n->room;
+	struct guest_memory *r = n->room;
 	uint64_t used = read_used(n), wait = STOP_NS << r->raises;
 	const struct helper *h;
 
@@ -303,7 +303,7 @@ static void raise_bound(struct node *n, uint64_t now)
 /* Guests are at the bound. */
 static void unstick(struct node *n)
 {
-	struct guest_memory *r = &n->room;
+	struct guest_memory *r = n->room;
 	uint64_t now = clock_mono_ns();
 	struct helper *h;
 
@@ -325,7 +325,7 @@ static void look(void *arg)
 	struct node *n = arg;
 	uint64_t mark, mem_free, wait;
 
-	n->room.look = NULL;
+	n->room->look = NULL;
 	sampler_memory(&n->sampler);
 	measure_rate(n);
 	mark = room_mark(n);
@@ -336,19 +336,19 @@ static void look(void *arg)
 		unstick(n);
 		mem_free = mark; /* the next look is soon */
 	} else {
-		n->room.stuck_ns = 0;
+		n->room->stuck_ns = 0;
 		if (mem_free > mark)
 			memcg_event_set(n, read_used(n) + mem_free - mark, look_now);
 	}
 	wait = mem_free > mark ? (mem_free - mark) * 1000 / FASTEST * NSEC_PER_MSEC : 0;
 	if (wait < NSEC_PER_SEC) /* else the next sample is sooner */
-		n->room.look = loop_add_timer(n->loop, clock_mono_ns() + (wait > LOOK_MIN_NS ? wait : LOOK_MIN_NS),
-					      look, n);
+		n->room->look = loop_add_timer(n->loop, clock_mono_ns() + (wait > LOOK_MIN_NS ? wait : LOOK_MIN_NS),
+					       look, n);
 }
 
 static void look_now(struct node *n)
 {
-	loop_remove(take_ptr(n->room.look));
+	loop_remove(take_ptr(n->room->look));
 	look(n);
 }
 
@@ -358,7 +358,7 @@ static void set_bound(struct node *n, uint64_t bound)
 {
 	uint64_t step = n->sampler.mem_total / 500 + 1;
 
-	if (n->room.dir[0] && (bound >= n->room.bound + step || n->room.bound >= bound + step))
+	if (n->room->dir[0] && (bound >= n->room->bound + step || n->room->bound >= bound + step))
 		write_bound(n, bound);
 }
 
@@ -384,7 +384,7 @@ uint64_t guest_memory_needed(const struct node *n, uint64_t bytes)
 void guest_memory_second(struct node *n)
 {
 	const struct helper *h;
-	struct guest_memory *r = &n->room;
+	struct guest_memory *r = n->room;
 
 	for (h = n->helpers; h && !(h->greeted && h->kind == HELPER_AGENT); h = h->next)
 		;

@@ -25,6 +25,7 @@
 #include "job_limits.h"
 #include "json.h"
 #include "lives.h"
+#include "metrics.h"
 #include "move_requests.h"
 #include "moves.h"
 #include "node.h"
@@ -44,6 +45,16 @@ struct trace {
 	struct helper *helper;
 	struct request *req;
 };
+
+struct noted {
+	json_t *list; /* [pid, start, user, name] of helpers that were believed once */
+	size_t most; /* with so many it is time to leave out those that have ended */
+};
+
+struct noted *noted_new(void)
+{
+	return calloc(1, sizeof(struct noted));
+}
 
 static void trace_end(struct trace *t, unsigned reason, const char *sentence);
 
@@ -239,12 +250,12 @@ static bool noted_alive(const json_t *v)
 /* Leaves out what has ended; not each time, as that means a look at every one of them. */
 static void noted_sweep(struct node *n)
 {
-	if (json_array_size(n->noted) < n->noted_most)
+	if (json_array_size(n->noted->list) < n->noted->most)
 		return;
-	for (size_t i = json_array_size(n->noted); i-- > 0;)
-		if (!noted_alive(json_array_get(n->noted, i)))
-			(void)json_array_remove(n->noted, i);
-	n->noted_most = 2 * json_array_size(n->noted) + NOTED_MORE;
+	for (size_t i = json_array_size(n->noted->list); i-- > 0;)
+		if (!noted_alive(json_array_get(n->noted->list, i)))
+			(void)json_array_remove(n->noted->list, i);
+	n->noted->most = 2 * json_array_size(n->noted->list) + NOTED_MORE;
 }
 
 /* Remembers which programs are helpers, for a daemon that comes after this one. */
@@ -256,13 +267,14 @@ static void helper_note(const struct helper *h)
 	char path[300];
 
 	noted_sweep(n);
-	for (size_t i = json_array_size(n->noted); i-- > 0;)
-		if (json_integer_value(json_array_get(json_array_get(n->noted, i), 0)) == h->os_pid)
-			(void)json_array_remove(n->noted, i);
+	for (size_t i = json_array_size(n->noted->list); i-- > 0;)
+		if (json_integer_value(json_array_get(json_array_get(n->noted->list, i), 0)) == h->os_pid)
+			(void)json_array_remove(n->noted->list, i);
 	if (proc_read_stat(h->os_pid, &st) == 0)
-		(void)json_array_append_new(n->noted, json_pack("[i, I, o, o]", h->os_pid, (json_int_t)st.start_time,
-								json_text(h->user), json_text(h->comm)));
-	text = json_dumps(n->noted, JSON_COMPACT);
+		(void)json_array_append_new(n->noted->list,
+					    json_pack("[i, I, o, o]", h->os_pid, (json_int_t)st.start_time,
+						      json_text(h->user), json_text(h->comm)));
+	text = json_dumps(n->noted->list, JSON_COMPACT);
 	(void)snprintf(path, sizeof(path), "%s/helpers.json", n->cfg.state_dir);
 	if (!text || file_write_until_boot(path, text, strlen(text), 0600) < 0)
 		log_warn("%s could not be written: a restarted daemon will not know its helpers", path);
@@ -274,11 +286,11 @@ static void noted_load(struct node *n)
 	char path[300];
 
 	(void)snprintf(path, sizeof(path), "%s/helpers.json", n->cfg.state_dir);
-	json_decref(n->noted);
-	n->noted = file_read_all(path, 1 << 20, &text, NULL) == 0 ? json_loads(text, 0, NULL) : NULL;
-	if (!json_is_array(n->noted)) {
-		json_decref(n->noted);
-		n->noted = json_array();
+	json_decref(n->noted->list);
+	n->noted->list = file_read_all(path, 1 << 20, &text, NULL) == 0 ? json_loads(text, 0, NULL) : NULL;
+	if (!json_is_array(n->noted->list)) {
+		json_decref(n->noted->list);
+		n->noted->list = json_array();
 	}
 }
 
@@ -288,8 +300,8 @@ static bool helper_noted(const struct node *n, pid_t pid)
 	const json_t *v;
 	size_t i;
 
-	json_array_foreach(n->noted, i, v) if (pid > 0 && json_integer_value(json_array_get(v, 0)) == pid &&
-					       noted_alive(v)) return true;
+	json_array_foreach(n->noted->list, i, v) if (pid > 0 && json_integer_value(json_array_get(v, 0)) == pid &&
+						     noted_alive(v)) return true;
 	return false;
 }
 
@@ -300,7 +312,7 @@ static void noted_fill(struct helper *h)
 	const json_t *v;
 	size_t i;
 
-	json_array_foreach(h->node->noted, i, v)
+	json_array_foreach(h->node->noted->list, i, v)
 	{
 		if (json_integer_value(json_array_get(v, 0)) != h->os_pid || !noted_alive(v))
 			continue;
@@ -628,5 +640,5 @@ void helpers_close(struct node *n)
 			trace_end(n->helpers->traces, REASON_NO_DAEMON, "the daemon ends");
 		helper_free(n->helpers);
 	}
-	json_decref(take_ptr(n->noted));
+	json_decref(take_ptr(n->noted->list));
 }

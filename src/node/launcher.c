@@ -33,12 +33,27 @@ struct launch {
 	void *arg;
 };
 
+struct launcher {
+	int fd; /* -1: not connected */
+	struct loop_watch *watch, *retry;
+	struct launch *launches; /* that have no answer yet */
+};
+
+struct launcher *launcher_new(void)
+{
+	struct launcher *v = calloc(1, sizeof(*v));
+
+	if (v)
+		v->fd = -1;
+	return v;
+}
+
 static void launch_end(struct launch *l, pid_t pid, const struct err *e)
 {
 	struct node *n = l->node;
 	struct launch **p;
 
-	for (p = &n->launches; *p != l; p = &(*p)->next)
+	for (p = &n->launcher->launches; *p != l; p = &(*p)->next)
 		;
 	*p = l->next;
 	loop_remove(l->deadline);
@@ -53,7 +68,7 @@ static void retry(void *arg)
 {
 	struct node *n = arg;
 
-	n->launcher_retry = NULL;
+	n->launcher->retry = NULL;
 	launcher_connect(n);
 }
 
@@ -61,20 +76,20 @@ void launcher_close(struct node *n)
 {
 	struct err e = {0};
 
-	loop_remove(take_ptr(n->launcher_watch));
-	loop_remove(take_ptr(n->launcher_retry));
-	if (n->launcher_fd >= 0)
-		(void)close(take_fd(&n->launcher_fd));
+	loop_remove(take_ptr(n->launcher->watch));
+	loop_remove(take_ptr(n->launcher->retry));
+	if (n->launcher->fd >= 0)
+		(void)close(take_fd(&n->launcher->fd));
 	(void)err_set(&e, -ECONNRESET, "the launcher was lost");
-	while (n->launches)
-		launch_end(n->launches, 0, &e);
+	while (n->launcher->launches)
+		launch_end(n->launcher->launches, 0, &e);
 }
 
 static void lost(struct node *n)
 {
 	launcher_close(n);
 	log_warn("the launcher is gone; no process can move until it is back");
-	n->launcher_retry = loop_add_timer(n->loop, clock_mono_ns() + RETRY_NS, retry, n);
+	n->launcher->retry = loop_add_timer(n->loop, clock_mono_ns() + RETRY_NS, retry, n);
 }
 
 static void launcher_event(void *arg, int fd, uint32_t events)
@@ -110,7 +125,7 @@ static void launcher_event(void *arg, int fd, uint32_t events)
 		lost(n);
 		return;
 	}
-	for (l = n->launches; l && l->id != m.id; l = l->next)
+	for (l = n->launcher->launches; l && l->id != m.id; l = l->next)
 		;
 	if (m.error) {
 		(void)err_reason(&e, REASON_INTERNAL, m.error < 0 ? (int)m.error : -EIO, "launcher");
@@ -125,22 +140,22 @@ void launcher_connect(struct node *n)
 	char path[300];
 
 	(void)snprintf(path, sizeof(path), "%s/launcher.sock", n->cfg.run_dir);
-	n->launcher_fd = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, NULL);
-	if (n->launcher_fd >= 0)
-		n->launcher_watch = loop_add_fd(n->loop, n->launcher_fd, EPOLLIN, launcher_event, n);
-	if (n->launcher_watch) {
+	n->launcher->fd = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, NULL);
+	if (n->launcher->fd >= 0)
+		n->launcher->watch = loop_add_fd(n->loop, n->launcher->fd, EPOLLIN, launcher_event, n);
+	if (n->launcher->watch) {
 		log_info("the launcher is there");
 		return;
 	}
-	if (n->launcher_fd >= 0)
-		(void)close(n->launcher_fd);
-	n->launcher_fd = -1;
-	n->launcher_retry = loop_add_timer(n->loop, clock_mono_ns() + RETRY_NS, retry, n);
+	if (n->launcher->fd >= 0)
+		(void)close(n->launcher->fd);
+	n->launcher->fd = -1;
+	n->launcher->retry = loop_add_timer(n->loop, clock_mono_ns() + RETRY_NS, retry, n);
 }
 
 bool launcher_there(const struct node *n)
 {
-	return n->launcher_fd >= 0;
+	return n->launcher->fd >= 0;
 }
 
 static void late(void *arg)
@@ -173,15 +188,15 @@ static struct launch *request(struct node *n, uint64_t id, const struct buf *fra
 		(void)err_set(e, -ENOMEM, "out of memory");
 		return NULL;
 	}
-	if (send(n->launcher_fd, buf_head(frame), frame->len, MSG_NOSIGNAL | MSG_DONTWAIT) < 0) {
+	if (send(n->launcher->fd, buf_head(frame), frame->len, MSG_NOSIGNAL | MSG_DONTWAIT) < 0) {
 		(void)err_reason(e, REASON_INTERNAL, -errno, "the launcher of %s takes no request: %s", n->name,
 				 strerror(errno));
 		free(l);
 		return NULL;
 	}
-	*l = (struct launch){.next = n->launches, .node = n, .id = id, .fn = fn, .arg = arg};
+	*l = (struct launch){.next = n->launcher->launches, .node = n, .id = id, .fn = fn, .arg = arg};
 	l->deadline = loop_add_timer(n->loop, clock_mono_ns() + LAUNCH_NS, late, l);
-	n->launches = l;
+	n->launcher->launches = l;
 	return l;
 }
 
@@ -224,7 +239,7 @@ void launch_forget(struct launch *l)
 void launcher_tell(struct node *n, const struct buf *frame)
 {
 	if (launcher_there(n) && frame)
-		(void)!send(n->launcher_fd, buf_head(frame), frame->len, MSG_NOSIGNAL | MSG_DONTWAIT);
+		(void)!send(n->launcher->fd, buf_head(frame), frame->len, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 void launch_kill(struct node *n, pid_t pid)

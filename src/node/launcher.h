@@ -16,6 +16,7 @@ struct node;
 /* pid: of the helper, 0 when e is set. Called exactly once, also when the launcher is lost. */
 typedef void (*launch_fn)(struct node *n, void *arg, pid_t pid, const struct err *e);
 
+struct launcher *launcher_new(void); /* NULL: out of memory */
 void launcher_connect(struct node *n); /* retries by itself for ever */
 void launcher_close(struct node *n);
 bool launcher_there(const struct node *n);

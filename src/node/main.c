@@ -30,6 +30,7 @@
 #include "cluster.h"
 #include "config.h"
 #include "drain.h"
+#include "evict.h"
 #include "exec.h"
 #include "guest_memory.h"
 #include "helpers.h"
@@ -42,6 +43,7 @@
 #include "lookup.h"
 #include "members.h"
 #include "methods.h"
+#include "metrics.h"
 #include "moves.h"
 #include "node.h"
 #include "offers.h"
@@ -228,6 +230,21 @@ static int drop_privileges(const struct passwd *pw, struct err *e)
 
 /* ---- start ------------------------------------------------------------------------------------------------------ */
 
+static bool make_parts(struct node *n)
+{
+	bool made = (n->departure = departure_new()) && (n->evictions = evictions_new()) &&
+		    (n->exec = calloc(1, sizeof(*n->exec))) && (n->habits = calloc(1, sizeof(*n->habits))) &&
+		    (n->launcher = launcher_new()) && (n->metrics = calloc(1, sizeof(*n->metrics))) &&
+		    (n->noted = noted_new()) && (n->owner = owner_new()) && (n->processes = processes_new()) &&
+		    (n->relink = relink_new()) && (n->room = calloc(1, sizeof(*n->room))) &&
+		    (n->suspend = suspend_new());
+
+	if (made)
+		n->helper_fd = n->listen_fd = n->room->usage_fd = n->exec->fd = -1;
+	buf_init(&n->frame, 0);
+	return made;
+}
+
 static int open_sockets(struct node *n, struct err *e)
 {
 	char path[300];
@@ -331,8 +348,7 @@ static void stop(struct node *n)
 {
 	loop_remove(n->second);
 	loop_remove(n->tick);
-	n->families_saved_ns = 0;
-	families_save(n);
+	families_save_now(n);
 	control_free(n->control);
 	join_free(n);
 	moves_free(n);
@@ -363,10 +379,9 @@ static void stop(struct node *n)
 	loop_free(n->loop);
 	if (n->helper_fd >= 0)
 		(void)close(n->helper_fd);
-	if (n->nice_fd >= 0)
-		(void)close(n->nice_fd);
-	if (n->exec.fd >= 0)
-		(void)close(n->exec.fd);
+	admission_close(n);
+	if (n->exec->fd >= 0)
+		(void)close(n->exec->fd);
 }
 
 /* --check-config, --show-config */
@@ -394,8 +409,10 @@ int main(int argc, char **argv)
 	int r;
 
 	log_open("godwitd", LOG_INFO_);
-	n.launcher_fd = n.nice_fd = n.helper_fd = n.listen_fd = n.room.usage_fd = n.exec.fd = -1;
-	buf_init(&n.frame, 0);
+	if (!make_parts(&n)) {
+		log_error("out of memory");
+		return 1;
+	}
 	switch (config_parse(&n.cfg, argc, argv, &e)) {
 	case CONFIG_DONE:
 		return 0;

@@ -15,6 +15,7 @@
 #include <unistd.h>
 #include "base/file.h"
 #include "memcg_event.h"
+#include "guest_memory.h"
 #include "node.h"
 
 struct memcg_event {
@@ -27,7 +28,7 @@ struct memcg_event {
 
 static void group_path(const struct node *n, const char *name, char *buf, size_t cap)
 {
-	(void)snprintf(buf, cap, "%s/%s", n->room.dir, name);
+	(void)snprintf(buf, cap, "%s/%s", n->room->dir, name);
 }
 
 static void rings(void *arg, int fd, uint32_t events)
@@ -63,7 +64,7 @@ static struct memcg_event *hang(struct node *n, uint64_t used, void (*fn)(struct
 	if (!b)
 		return NULL;
 	*b = (struct memcg_event){.node = n, .fn = fn, .used = used, .fd = -1};
-	if (!n->room.v2)
+	if (!n->room->v2)
 		b->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	(void)snprintf(what, sizeof(what), "%llu", (unsigned long long)used);
 	if (b->fd >= 0 && ask(n, "memory.usage_in_bytes", b->fd, what) == 0 &&
@@ -74,15 +75,15 @@ static struct memcg_event *hang(struct node *n, uint64_t used, void (*fn)(struct
 
 void memcg_event_set(struct node *n, uint64_t used, void (*fn)(struct node *n))
 {
-	const struct memcg_event *old = n->room.bell;
+	const struct memcg_event *old = n->room->bell;
 	uint64_t step = n->sampler.mem_total / 500 + 1;
 	char path[640], text[24];
 
-	if (!n->room.dir[0] || (old && used < old->used + step && old->used < used + step))
+	if (!n->room->dir[0] || (old && used < old->used + step && old->used < used + step))
 		return;
 	memcg_event_close(n);
-	n->room.bell = hang(n, used, fn);
-	if (!n->room.v2)
+	n->room->bell = hang(n, used, fn);
+	if (!n->room->v2)
 		return;
 	(void)snprintf(text, sizeof(text), "%llu", (unsigned long long)used);
 	group_path(n, "memory.high", path, sizeof(path));
@@ -91,7 +92,7 @@ void memcg_event_set(struct node *n, uint64_t used, void (*fn)(struct node *n))
 
 void memcg_event_close(struct node *n)
 {
-	struct memcg_event *b = take_ptr(n->room.bell);
+	struct memcg_event *b = take_ptr(n->room->bell);
 
 	if (!b)
 		return;
@@ -105,7 +106,7 @@ bool memcg_under_oom(const struct node *n)
 {
 	char path[640], text[256];
 
-	if (!n->room.dir[0] || n->room.v2)
+	if (!n->room->dir[0] || n->room->v2)
 		return false;
 	group_path(n, "memory.oom_control", path, sizeof(path));
 	return file_read_small(path, text, sizeof(text)) > 0 && strstr(text, "under_oom 1");

@@ -23,6 +23,7 @@ void method_address(struct request *req);
 void method_forget(struct request *req);
 void method_meet(struct request *req);
 /* methods_cluster.c */
+struct departure *departure_new(void); /* NULL: out of memory */
 void method_leave(struct request *req);
 void leave_check(struct node *n); /* goes on with Leave when nothing is away or here any more */
 void method_nodes(struct request *req);

@@ -25,6 +25,16 @@
 #define LEAVE_NS (60 * NSEC_PER_SEC)
 #define FAREWELL_NS (3 * NSEC_PER_SEC) /* for connections to those with whom there was none */
 
+struct departure {
+	struct request *leaver; /* waits for Leave */
+	uint64_t until_ns, farewell_until_ns; /* farewell: 0 until the others have been told */
+};
+
+struct departure *departure_new(void)
+{
+	return calloc(1, sizeof(struct departure));
+}
+
 /* ---- Leave ---------------------------------------------------------------------------------------------------- */
 
 static void count_away(struct node *n, struct tracked *t, void *arg)
@@ -35,7 +45,7 @@ static void count_away(struct node *n, struct tracked *t, void *arg)
 /* The time is over: everything is as before, but that guests that have gone stay away. */
 static void leave_fail(struct node *n, unsigned away)
 {
-	struct request *req = take_ptr(n->leaver);
+	struct request *req = take_ptr(n->departure->leaver);
 	struct drain_left left;
 
 	drain_look(n, &left);
@@ -59,8 +69,8 @@ static bool said_farewell(struct node *n)
 	unsigned cursor = 0;
 	struct peer *p;
 
-	if (!n->farewell_until_ns) {
-		n->farewell_until_ns = clock_mono_ns() + FAREWELL_NS;
+	if (!n->departure->farewell_until_ns) {
+		n->departure->farewell_until_ns = clock_mono_ns() + FAREWELL_NS;
 		while (policy_node_next(n->policy, &cursor, &v))
 			if (v.health != POLICY_SELF && !v.left)
 				(void)peer_get(n, v.node->name, v.node->address, v.node->port);
@@ -70,12 +80,12 @@ static bool said_farewell(struct node *n)
 	}
 	for (p = n->peers; p && !p->waiting.len; p = p->next)
 		;
-	return !p || clock_mono_ns() > n->farewell_until_ns;
+	return !p || clock_mono_ns() > n->departure->farewell_until_ns;
 }
 
 static void leave_end(struct node *n)
 {
-	struct request *req = take_ptr(n->leaver);
+	struct request *req = take_ptr(n->departure->leaver);
 	struct err e = {0};
 
 	node_exit(n);
@@ -103,7 +113,7 @@ void leave_check(struct node *n)
 	if (!away && !helpers_guests(n) && !n->offers) {
 		if (said_farewell(n))
 			leave_end(n);
-	} else if (clock_mono_ns() > n->leave_until_ns) {
+	} else if (clock_mono_ns() > n->departure->until_ns) {
 		leave_fail(n, away);
 	} else {
 		drain_bring_home(n);
@@ -114,7 +124,7 @@ static void leave_gone(struct request *req, void *arg)
 {
 	struct node *n = arg;
 
-	n->leaver = NULL; /* the leave itself goes on */
+	n->departure->leaver = NULL; /* the leave itself goes on */
 	req_reply(req, NULL);
 }
 
@@ -132,9 +142,9 @@ void method_leave(struct request *req)
 		return;
 	}
 	n->leaving = true;
-	n->leave_until_ns = clock_mono_ns() + LEAVE_NS;
-	n->farewell_until_ns = 0;
-	n->leaver = req;
+	n->departure->until_ns = clock_mono_ns() + LEAVE_NS;
+	n->departure->farewell_until_ns = 0;
+	n->departure->leaver = req;
 	req->gone = leave_gone;
 	req->gone_arg = n;
 	(void)policy_event(n, &ev, NULL);

@@ -108,9 +108,9 @@ void method_exec_open(struct request *req)
 /* What was sent there lately; the oldest record is taken for a node that has none. */
 static struct exec_sent *sent_to(struct node *n, const char *name, uint64_t now)
 {
-	struct exec_sent *list = n->exec.sent, *oldest = list;
+	struct exec_sent *list = n->exec->sent, *oldest = list;
 
-	for (size_t i = 0; i < ARRAY_SIZE(n->exec.sent); i++) {
+	for (size_t i = 0; i < ARRAY_SIZE(n->exec->sent); i++) {
 		if (!strcmp(list[i].name, name)) {
 			oldest = &list[i];
 			break;
@@ -176,7 +176,7 @@ void method_place(struct request *req)
 	if (json_is_array(names) && json_array_size(names)) {
 		for (i = 0; i < json_array_size(names); i++) {
 			name = json_string_value(json_array_get(names, i));
-			if (!name || !config_name_ok(name) || i == ARRAY_SIZE(n->exec.sent)) {
+			if (!name || !config_name_ok(name) || i == ARRAY_SIZE(n->exec->sent)) {
 				req_invalid(req, "nodes");
 				return;
 			}

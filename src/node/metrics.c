@@ -29,14 +29,14 @@ void metrics_moved(struct node *n, const struct move_result *r)
 
 	while (i < METRICS_BUCKETS - 1 && (double)r->freeze_us / 1e6 > bounds[i])
 		i++;
-	n->metrics.freezes[i]++;
-	n->metrics.freeze_us += r->freeze_us;
-	n->metrics.bytes += r->bytes;
+	n->metrics->freezes[i]++;
+	n->metrics->freeze_us += r->freeze_us;
+	n->metrics->bytes += r->bytes;
 }
 
 void metrics_calls(struct helper *h)
 {
-	struct metrics *m = &h->node->metrics;
+	struct metrics *m = h->node->metrics;
 	uint64_t data = 0, other = 0, home = 0;
 
 	if (h->kind != HELPER_SHEPHERD)
@@ -80,7 +80,7 @@ static void head(FILE *f, const char *name, const char *type, const char *help)
 
 static void moves(const struct node *n, FILE *f)
 {
-	const struct metrics *m = &n->metrics;
+	const struct metrics *m = n->metrics;
 	uint64_t sum = 0;
 
 	head(f, "migrations_total", "counter", "Moves of this node's processes.");
@@ -105,7 +105,7 @@ static void moves(const struct node *n, FILE *f)
 
 static void calls(const struct node *n, FILE *f)
 {
-	const struct metrics *m = &n->metrics;
+	const struct metrics *m = n->metrics;
 	uint64_t us = 0, known = 0;
 
 	for (const struct helper *h = n->helpers; h; h = h->next) {

@@ -148,7 +148,7 @@ void metrics_open(struct node *n)
 	s->fd = sock_listen_tcp(*host ? host : "127.0.0.1", colon ? (uint16_t)atoi(colon + 1) : 0, &e);
 	if (s->fd >= 0)
 		s->watch = loop_add_fd(n->loop, s->fd, EPOLLIN, on_connect, s);
-	n->metrics.server = s;
+	n->metrics->server = s;
 	if (s->watch) {
 		log_info("metrics are served at http://%s%s/metrics", *host ? "" : "127.0.0.1", at);
 		return;
@@ -159,7 +159,7 @@ void metrics_open(struct node *n)
 
 void metrics_close(struct node *n)
 {
-	struct metrics_server *s = take_ptr(n->metrics.server);
+	struct metrics_server *s = take_ptr(n->metrics->server);
 
 	if (!s)
 		return;

@@ -30,6 +30,7 @@
 #include "json.h"
 #include "launcher.h"
 #include "lives.h"
+#include "metrics.h"
 #include "moves.h"
 #include "node.h"
 #include "peers.h"

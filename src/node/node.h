@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The daemon's state. Each part has a header of its own; most keep theirs behind a pointer.
+ * The daemon's state. Each part has a header of its own; what only one of them needs is behind a pointer.
  * Promise: everything runs in one thread, in the callbacks of one loop; no function of a part blocks.
  * Must not: be included by anything outside src/node.
  */
@@ -21,12 +21,6 @@
 #include "wire/wire.h"
 #include "config.h"
 #include "control.h"
-#include "evict.h"
-#include "exec.h"
-#include "guest_memory.h"
-#include "habits.h"
-#include "metrics.h"
-#include "relink.h"
 #include "sample.h"
 #include "settings.h"
 
@@ -47,17 +41,9 @@ struct node {
 	uint64_t incarnation;
 	bool stay, blocked, expelling, leaving;
 	unsigned drained; /* bits of enum drain_cause; 0: in service */
-	struct unwanted unwanted[32]; /* evict.c */
-	unsigned next_unwanted;
-	/* How long the machine has slept since its start, when it woke up, and when it was said to fall asleep; drain.c
-	 */
-	uint64_t slept_ns, woken_ns, tired_ns;
 	bool closed, kept; /* the policy was told that no guests are taken, and none of its own sent; see admission.c */
-	bool owner_here;
-	int nice_fd, guests_nice; /* what the agents are told; -1: not known */
 
 	struct sampler sampler;
-	struct guest_memory room; /* of guests; guest_memory.c */
 	struct policy *policy; /* always there; in no cluster it knows this node only */
 	struct buf actions; /* of the policy, that are to be carried out: one struct policy_action after the other */
 	struct recorder *recorder; /* NULL: nothing is recorded */
@@ -65,18 +51,12 @@ struct node {
 	struct loop_watch *second; /* timer of the next sample */
 	struct loop_watch *tick; /* of gossip between two samples */
 
-	struct tracked *tracked[256]; /* by pid; processes.c */
-	struct habits habits; /* of their programs */
 	struct lives *lives; /* lives.c; NULL: no history is kept */
 	struct day *day; /* methods_day.c; NULL: out of memory */
 	bool families_dirty;
-	uint64_t families_saved_ns;
 	struct helper *helpers;
-	json_t *noted; /* [pid, start, user, name] of helpers that were believed once */
-	size_t noted_most; /* with so many it is time to leave out those that have ended */
-	struct launch *launches;
-	struct loop_watch *launcher_watch, *launcher_retry, *helper_watch;
-	int launcher_fd, helper_fd;
+	struct loop_watch *helper_watch;
+	int helper_fd;
 	struct peer *peers;
 	unsigned n_peers;
 	struct lookup *lookup; /* lookup.c: a name that is asked for; NULL: none */
@@ -86,23 +66,30 @@ struct node {
 	struct members *members; /* members.c; NULL: in no cluster */
 	struct token *tokens;
 	struct join *joining; /* our own attempt, NULL: none */
-	struct relink_held held[32];
 	struct move *moves;
 	struct offer *offers;
-	struct request *leaver; /* waits for Leave */
-	uint64_t leave_until_ns, farewell_until_ns; /* farewell: 0 until the others have been told */
 	struct peer_ask *asks; /* clients that wait for what another node says; peer_calls.c */
 	struct question *questions; /* to other nodes; questions.c */
 	struct view *views; /* of the cluster, by user; cluster.c */
 	struct turn *turns; /* programs that wait until they may begin, the first first; placement.c */
 	struct loop_watch *turns_timer;
-	struct exec_state exec;
 	struct client_key *clients; /* clients.c */
 	uint32_t speed; /* POLICY_SPEED_STANDARD: the standard machine; as measured, see speed.c */
-	char cpu_model[96]; /* for which that holds */
+
+	struct departure *departure; /* methods_cluster.c */
+	struct evictions *evictions;
+	struct exec_state *exec;
+	struct habits *habits; /* of this node's programs */
+	struct launcher *launcher;
+	struct metrics *metrics;
+	struct noted *noted; /* helpers.c */
+	struct owner *owner; /* admission.c */
+	struct processes *processes;
+	struct relink *relink;
+	struct guest_memory *room; /* of guests */
+	struct suspend *suspend; /* drain.c */
 
 	uint64_t n_moves, n_failed_moves;
-	struct metrics metrics;
 	struct buf frame; /* the message that is just being sent; see NODE_FRAME */
 };
 

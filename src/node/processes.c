@@ -13,6 +13,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "call_rate.h"
+#include "habits.h"
 #include "helpers.h"
 #include "json.h"
 #include "moves.h"
@@ -24,16 +25,27 @@
 
 #define SAVE_EVERY_NS (5 * NSEC_PER_SEC)
 
+struct processes {
+	struct tracked *by_pid[256];
+	uint64_t saved_ns; /* families.json */
+};
+
+struct processes *processes_new(void)
+{
+	return calloc(1, sizeof(struct processes));
+}
+
 static struct tracked **bucket(struct node *n, pid_t pid)
 {
-	return &n->tracked[(unsigned)pid % ARRAY_SIZE(n->tracked)];
+	return &n->processes->by_pid[(unsigned)pid % ARRAY_SIZE(n->processes->by_pid)];
 }
 
 struct tracked *tracked_find(const struct node *n, pid_t pid)
 {
 	struct tracked *t;
 
-	for (t = n->tracked[(unsigned)pid % ARRAY_SIZE(n->tracked)]; t && t->pid != pid; t = t->next)
+	for (t = n->processes->by_pid[(unsigned)pid % ARRAY_SIZE(n->processes->by_pid)]; t && t->pid != pid;
+	     t = t->next)
 		;
 	return t;
 }
@@ -62,7 +74,7 @@ static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_tim
 /* What its program took, which ends now. */
 static void remember(const struct tracked *t)
 {
-	habits_note(&t->node->habits, &t->program, t->looked_us - t->program_us,
+	habits_note(t->node->habits, &t->program, t->looked_us - t->program_us,
 		    t->calls_away_ns ? &t->calls_away : NULL);
 }
 
@@ -110,8 +122,8 @@ void tracked_each(struct node *n, void (*fn)(struct node *n, struct tracked *t, 
 	struct tracked *t, *next;
 	size_t i;
 
-	for (i = 0; i < ARRAY_SIZE(n->tracked); i++) {
-		for (t = n->tracked[i]; t; t = next) {
+	for (i = 0; i < ARRAY_SIZE(n->processes->by_pid); i++) {
+		for (t = n->processes->by_pid[i]; t; t = next) {
 			next = t->next;
 			fn(n, t, arg);
 		}
@@ -235,12 +247,12 @@ bool tracked_look(struct tracked *t, uint64_t cpu_us)
 
 bool tracked_known(const struct tracked *t)
 {
-	return habits_expect(&t->node->habits, &t->program) > 0;
+	return habits_expect(t->node->habits, &t->program) > 0;
 }
 
 uint64_t tracked_expected_us(const struct tracked *t)
 {
-	uint64_t took = habits_expect(&t->node->habits, &t->program), age = t->looked_us - t->program_us;
+	uint64_t took = habits_expect(t->node->habits, &t->program), age = t->looked_us - t->program_us;
 
 	return took > 2 * age ? took - age : age;
 }
@@ -359,10 +371,10 @@ void families_save(struct node *n)
 	json_t *list, *doc;
 
 	/* A make -j changes its family all the time; what the last seconds brought is found again by the parents. */
-	if (!n->families_dirty || clock_mono_ns() < n->families_saved_ns + SAVE_EVERY_NS)
+	if (!n->families_dirty || clock_mono_ns() < n->processes->saved_ns + SAVE_EVERY_NS)
 		return;
 	n->families_dirty = false;
-	n->families_saved_ns = clock_mono_ns();
+	n->processes->saved_ns = clock_mono_ns();
 	list = json_array();
 	tracked_each(n, save_one, list);
 	boot_id(boot, sizeof(boot));
@@ -420,4 +432,10 @@ static void free_one(struct node *n, struct tracked *t, void *arg)
 void families_free(struct node *n)
 {
 	tracked_each(n, free_one, NULL);
+}
+
+void families_save_now(struct node *n)
+{
+	n->processes->saved_ns = 0;
+	families_save(n);
 }

@@ -82,6 +82,7 @@ struct tracked {
 	struct node *node;
 };
 
+struct processes *processes_new(void); /* NULL: out of memory */
 struct tracked *tracked_find(const struct node *n, pid_t pid);
 /* The process's record; made when there is none. NULL with e: no such process, or no memory. */
 struct tracked *tracked_get(struct node *n, pid_t pid, struct err *e);
@@ -104,6 +105,7 @@ enum process_treat tracked_treat(const struct tracked *t);
 void tracked_other_program(struct tracked *t); /* it has executed one: nothing is known of that yet */
 void families_load(struct node *n); /* after a restart */
 void families_save(struct node *n); /* when dirty */
+void families_save_now(struct node *n); /* however lately that was done */
 void families_free(struct node *n);
 const char *tracked_place(const struct node *n, const struct tracked *t); /* node name where it computes */
 

@@ -5,6 +5,7 @@
  * one that came a moment earlier. Must not: keep the connection of a link that nobody here can have.
  */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include "base/log.h"
@@ -16,6 +17,30 @@
 
 #define HELD_NS (6 * NSEC_PER_SEC) /* who connects gives up after five */
 
+struct relink_held {
+	int fd;
+	uint64_t link_id, until_ns; /* 0: none */
+};
+
+/* The links that a shepherd may have; 0: none. */
+struct relink_links {
+	bool known; /* false: it may have any */
+	uint64_t ordered; /* of a move that it has not answered yet */
+	uint64_t present, previous; /* pages may still come from the previous host */
+};
+
+void relink_ordered(struct relink_links *l, uint64_t link_id); /* the shepherd is ordered to open that one */
+void relink_answered(struct relink_links *l, bool used); /* used: its process has gone by it */
+
+struct relink {
+	struct relink_held held[32];
+};
+
+struct relink *relink_new(void)
+{
+	return calloc(1, sizeof(struct relink));
+}
+
 /* Nobody has asked for it yet: the other end was the first to notice. */
 static void held_end(struct relink_held *k)
 {
@@ -25,9 +50,9 @@ static void held_end(struct relink_held *k)
 
 static void hold(struct node *n, int fd, uint64_t link_id)
 {
-	struct relink_held *k, *to = n->held;
+	struct relink_held *k, *to = n->relink->held;
 
-	for (k = n->held; k < n->held + ARRAY_SIZE(n->held); k++) {
+	for (k = n->relink->held; k < n->relink->held + ARRAY_SIZE(n->relink->held); k++) {
 		if (k->until_ns && k->link_id == link_id)
 			held_end(k);
 		if (k->until_ns < to->until_ns)
@@ -42,7 +67,7 @@ void relink_second(struct node *n)
 {
 	uint64_t now = clock_mono_ns();
 
-	for (struct relink_held *k = n->held; k < n->held + ARRAY_SIZE(n->held); k++)
+	for (struct relink_held *k = n->relink->held; k < n->relink->held + ARRAY_SIZE(n->relink->held); k++)
 		if (k->until_ns && now > k->until_ns)
 			held_end(k);
 }
@@ -125,7 +150,7 @@ int relink_ask(struct helper *h, const uint8_t *body, size_t len)
 	}
 	if (helper_send(h, NODE_FRAME(n, helper_where, &where), -1) < 0)
 		return 0; /* it has found the other end meanwhile, or asks again */
-	for (struct relink_held *k = n->held; k < n->held + ARRAY_SIZE(n->held); k++) {
+	for (struct relink_held *k = n->relink->held; k < n->relink->held + ARRAY_SIZE(n->relink->held); k++) {
 		if (!k->until_ns || k->link_id != m.link_id)
 			continue;
 		(void)!give(h, k->fd);

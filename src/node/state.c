@@ -19,6 +19,7 @@
 #include "speed.h"
 #include "state.h"
 
+#define CPU_MODEL_MAX 96
 #define FILE_MAX (4U << 20)
 
 static json_t *load_json(const struct node *n, const char *name)
@@ -59,15 +60,24 @@ static void host_name(char *buf, size_t cap)
 		(void)snprintf(buf, cap, "node");
 }
 
+static json_t *model_text(void)
+{
+	char model[CPU_MODEL_MAX];
+
+	speed_cpu_model(model, sizeof(model));
+	return json_text(model);
+}
+
 /* A speed that was measured once stays, so that a restart under load changes nothing; another processor is another
  * machine. */
 static void load_speed(struct node *n, const json_t *doc)
 {
-	char model[sizeof(n->cpu_model)] = "";
+	char model[CPU_MODEL_MAX] = "", here[CPU_MODEL_MAX];
 	int64_t speed = json_get_int(doc, "speed", 0);
 
 	json_get_text(doc, "cpu_model", model, sizeof(model));
-	if (!strcmp(model, n->cpu_model) && speed > 0 && speed <= INT32_MAX)
+	speed_cpu_model(here, sizeof(here));
+	if (!strcmp(model, here) && speed > 0 && speed <= INT32_MAX)
 		n->speed = (uint32_t)speed;
 }
 
@@ -119,7 +129,6 @@ int state_load(struct node *n, struct err *e)
 		return r;
 	e->code = 0;
 	state_forget(n);
-	speed_cpu_model(n->cpu_model, sizeof(n->cpu_model));
 	doc = load_json(n, "node.json");
 	if (doc) {
 		if (n->keys)
@@ -145,7 +154,7 @@ int state_save(const struct node *n, struct err *e)
 {
 	json_t *doc = json_pack("{s:s, s:s, s:i, s:b, s:b, s:i, s:o}", "name", n->name, "address", n->address, "port",
 				n->port, "stay", n->stay, "blocked", n->blocked, "speed", (int)n->speed, "cpu_model",
-				json_text(n->cpu_model));
+				model_text());
 	int r;
 
 	if (doc && !n->given_unknown)

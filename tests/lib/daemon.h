@@ -17,7 +17,7 @@ int godwitd_main(int argc, char **argv);
 
 static struct node me;
 static char daemon_dir[] = "/tmp/godwit-daemon-XXXXXX";
-static int daemon_n2 = -1, daemon_launcher[2] = {-1, -1};
+static int daemon_n2 = -1, daemon_launcher = -1;
 
 static void daemon_must(int r, const char *what)
 {
@@ -47,14 +47,27 @@ static inline void daemon_knows_n2(void)
 	policy_entry(&me, &n2, NULL);
 }
 
+static inline void daemon_has_launcher(void)
+{
+	_cleanup_close_ int listener = -1;
+	struct err e = {0};
+	char path[100];
+
+	(void)snprintf(path, sizeof(path), "%s/launcher.sock", daemon_dir);
+	listener = sock_listen_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, 0600, &e);
+	daemon_must(listener, e.text);
+	launcher_connect(&me);
+	daemon_launcher = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	daemon_must(daemon_launcher < 0 ? -errno : 0, "the launcher");
+}
+
 static inline void daemon_up(void)
 {
 	char path[100];
 	struct err e = {0};
 
 	log_open("daemon", LOG_ERROR_);
-	me.launcher_fd = me.nice_fd = me.helper_fd = me.listen_fd = me.room.usage_fd = me.exec.fd = -1;
-	buf_init(&me.frame, 0);
+	daemon_must(make_parts(&me) ? 0 : -ENOMEM, "the parts");
 	settings_init(&me.settings);
 	daemon_must(mkdtemp(daemon_dir) ? 0 : -errno, daemon_dir);
 	(void)snprintf(me.cfg.state_dir, sizeof(me.cfg.state_dir), "%s", daemon_dir);
@@ -73,8 +86,7 @@ static inline void daemon_up(void)
 	sampler_init(&me.sampler);
 	daemon_must(sampler_step(&me.sampler, me.started_ns), "/proc");
 	daemon_must(policy_open(&me, &e), e.text);
-	daemon_must(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, daemon_launcher), "sockets");
-	me.launcher_fd = daemon_launcher[0];
+	daemon_has_launcher();
 	(void)snprintf(path, sizeof(path), "%s/control.sock", daemon_dir);
 	daemon_must(control_open(me.loop, path, node_methods, &me, me.uid, interface_text, &me.control, &e), e.text);
 	daemon_n2 = sock_listen_tcp("127.0.0.1", 0, &e);
@@ -89,7 +101,7 @@ static inline void daemon_second(void)
 
 	loop_remove(take_ptr(me.second));
 	second(&me);
-	while (recv(daemon_launcher[1], bytes, sizeof(bytes), MSG_DONTWAIT) > 0)
+	while (recv(daemon_launcher, bytes, sizeof(bytes), MSG_DONTWAIT) > 0)
 		;
 }
 
@@ -99,7 +111,7 @@ static inline void daemon_down(void)
 	const struct dirent *entry;
 
 	stop(&me);
-	(void)close(daemon_launcher[1]);
+	(void)close(daemon_launcher);
 	(void)close(daemon_n2);
 	while (dir && (entry = readdir(dir)))
 		(void)unlinkat(dirfd(dir), entry->d_name, 0);
