@@ -106,7 +106,7 @@ static void client_close(struct client *c)
 /* ---- helpers -------------------------------------------------------------------------------------------------- */
 
 /* z: of its program; NULL: it is executed, and becomes a user. */
-static pid_t start(struct launcher *l, char *const argv[], struct zygote *z, const char *group, struct err *e)
+static pid_t start_helper(struct launcher *l, char *const argv[], struct zygote *z, const char *group, struct err *e)
 {
 	struct child *c;
 	pid_t pid;
@@ -138,7 +138,7 @@ static void kill_late(void *arg)
 }
 
 /* A helper has ended, perhaps the last of its group. What lived with it ends a little later. */
-static void sweep(void *arg)
+static void sweep_groups(void *arg)
 {
 	struct launcher *l = arg;
 
@@ -148,7 +148,7 @@ static void sweep(void *arg)
 	if (guests == 0)
 		patience_end(&l->patience);
 	if ((guests == -EBUSY || commands == -EBUSY || jobs == -EBUSY) && l->sweeps-- > 0)
-		l->sweep = loop_add_timer(l->loop, clock_mono_ns() + SWEEP_NS, sweep, l);
+		l->sweep = loop_add_timer(l->loop, clock_mono_ns() + SWEEP_NS, sweep_groups, l);
 }
 
 /* Nothing else depends on it: a node without /dev/fuse has no such files, and no other loss. */
@@ -167,7 +167,7 @@ static void start_files(void *arg)
 		log_warn("%s", e.text);
 }
 
-static void reap(void *arg, int signo)
+static void reap_children(void *arg, int signo)
 {
 	struct launcher *l = arg;
 	struct child **p, *c;
@@ -195,7 +195,7 @@ static void reap(void *arg, int signo)
 	}
 	l->sweeps = SWEEPS;
 	if (!l->sweep)
-		sweep(l);
+		sweep_groups(l);
 }
 
 /* ---- the table of permitted requests ---------------------------------------------------------------------------- */
@@ -223,7 +223,7 @@ static pid_t do_shepherd(struct client *c, const struct order *o, struct err *e)
 	(void)snprintf(pid, sizeof(pid), "%" PRId64, o->pid);
 	return spawn_find("godwit-shepherd", path, sizeof(path), e) < 0
 		   ? e->code
-		   : start(c->launcher, argv, &c->launcher->shepherds, NULL, e);
+		   : start_helper(c->launcher, argv, &c->launcher->shepherds, NULL, e);
 }
 
 static int decode_agent(struct order *o, const uint8_t *body, size_t n)
@@ -265,8 +265,8 @@ static pid_t do_agent(struct client *c, const struct order *o, struct err *e)
 	(void)snprintf(mig, sizeof(mig), "%" PRIu64, o->mig);
 	if (spawn_find("godwit-agent", path, sizeof(path), e) < 0)
 		return e->code;
-	return start(c->launcher, argv, &c->launcher->agents, guests_group(c->launcher, o->bytes, procs, sizeof(procs)),
-		     e);
+	return start_helper(c->launcher, argv, &c->launcher->agents,
+			    guests_group(c->launcher, o->bytes, procs, sizeof(procs)), e);
 }
 
 static int decode_executor(struct order *o, const uint8_t *body, size_t n)
@@ -297,7 +297,7 @@ static pid_t do_executor(struct client *c, const struct order *o, struct err *e)
 	(void)snprintf(uid, sizeof(uid), "%u", o->uid);
 	memcpy(user, o->user, sizeof(user));
 	pid = spawn_find("godwit-executor", path, sizeof(path), e) < 0 ? e->code
-								       : start(c->launcher, argv, NULL, NULL, e);
+								       : start_helper(c->launcher, argv, NULL, NULL, e);
 	/* Only now, so that its start does not have to wait for what the user runs already. */
 	if (pid > 0 && c->launcher->commands.dir[0] && shares_enter(&c->launcher->commands, o->uid, pid, &why) < 0)
 		log_warn("users of other nodes do not share the processors equally: %s", why.text);
@@ -343,7 +343,8 @@ static pid_t do_hook(struct client *c, const struct order *o, struct err *e)
 		argv[5 + n] = values[n];
 		n++;
 	}
-	return spawn_find("godwit-hook", path, sizeof(path), e) < 0 ? e->code : start(c->launcher, argv, NULL, NULL, e);
+	return spawn_find("godwit-hook", path, sizeof(path), e) < 0 ? e->code
+								    : start_helper(c->launcher, argv, NULL, NULL, e);
 }
 
 static int decode_kill(struct order *o, const uint8_t *body, size_t n)
@@ -465,7 +466,7 @@ static const struct request {
 /* ---- the daemon's connection ------------------------------------------------------------------------------------ */
 
 /* Does what one message asks for. 1: it is answered already; -EPROTO: not a request. */
-static int serve(struct client *c, const uint8_t *p, size_t n, struct order *o, pid_t *ret_pid, struct err *e)
+static int serve_request(struct client *c, const uint8_t *p, size_t n, struct order *o, pid_t *ret_pid, struct err *e)
 {
 	struct wire_header h;
 	size_t i;
@@ -487,7 +488,7 @@ static int serve(struct client *c, const uint8_t *p, size_t n, struct order *o, 
 	return 0;
 }
 
-static void answer(struct client *c, const struct order *o, pid_t pid, const struct err *e)
+static void send_answer(struct client *c, const struct order *o, pid_t pid, const struct err *e)
 {
 	struct wire_launch_done m = {
 	    .id = o->id, .error = e->code, .pid = pid > 0 ? pid : 0, .sentence = wire_str(e->text)};
@@ -514,7 +515,7 @@ static void client_event(void *arg, int fd, uint32_t events)
 		client_close(c);
 		return;
 	}
-	r = (size_t)n > sizeof(bytes) ? -EPROTO : serve(c, bytes, (size_t)n, &o, &pid, &e);
+	r = (size_t)n > sizeof(bytes) ? -EPROTO : serve_request(c, bytes, (size_t)n, &o, &pid, &e);
 	if (r > 0)
 		return;
 	if (r < 0) {
@@ -524,7 +525,7 @@ static void client_event(void *arg, int fd, uint32_t events)
 	}
 	if (e.code)
 		log_info("refused: %s", e.text);
-	answer(c, &o, pid, &e);
+	send_answer(c, &o, pid, &e);
 }
 
 static void accept_client(void *arg, int fd, uint32_t events)
@@ -592,7 +593,7 @@ static int open_socket(struct launcher *l, struct err *e)
 	return 0;
 }
 
-static int run(struct launcher *l, struct err *e)
+static int run_launcher(struct launcher *l, struct err *e)
 {
 	sigset_t set;
 	int r = loop_new(&l->loop);
@@ -604,7 +605,7 @@ static int run(struct launcher *l, struct err *e)
 	(void)sigaddset(&set, SIGTERM);
 	(void)sigaddset(&set, SIGINT);
 	(void)signal(SIGPIPE, SIG_IGN);
-	r = loop_add_signals(l->loop, &set, reap, l);
+	r = loop_add_signals(l->loop, &set, reap_children, l);
 	if (r < 0 || !loop_add_fd(l->loop, l->fd, EPOLLIN, accept_client, l))
 		return err_set(e, r < 0 ? r : -ENOMEM, "the loop cannot be set up");
 	if (geteuid() == 0 && group_find(&l->memory, "memory", "godwit-guests", l->run, e) < 0)
@@ -694,7 +695,7 @@ int main(int argc, char **argv)
 	if (r == 0)
 		r = open_socket(&l, &e);
 	if (r == 0)
-		r = run(&l, &e);
+		r = run_launcher(&l, &e);
 	if (r < 0)
 		log_error("%s", e.text);
 	launcher_free(&l);

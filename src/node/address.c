@@ -32,7 +32,7 @@ _Static_assert(ADDRESS_MAX == NODE_NAME_MAX + 1, "an address has the room of a n
 
 /* ---- texts ------------------------------------------------------------------------------------------------- */
 
-static bool parse(const char *text, struct sockaddr_storage *ret)
+static bool parse_address(const char *text, struct sockaddr_storage *ret)
 {
 	struct sockaddr_in *four = (struct sockaddr_in *)ret;
 	struct sockaddr_in6 *six = (struct sockaddr_in6 *)ret;
@@ -65,7 +65,7 @@ bool address_is_name(const char *address)
 {
 	struct sockaddr_storage sa;
 
-	return !parse(address, &sa);
+	return !parse_address(address, &sa);
 }
 
 bool address_is_loopback(const char *address)
@@ -140,7 +140,7 @@ enum address_kind address_kind(const char *address)
 	struct ifaddrs *list = NULL, *i;
 	struct sockaddr_storage sa;
 
-	if (!parse(address, &sa))
+	if (!parse_address(address, &sa))
 		return ADDRESS_NAME;
 	if (address_is_loopback(address))
 		return ADDRESS_OWN;
@@ -194,7 +194,7 @@ static bool find_speaking(const struct peer *peers, const char *now, char ret[AD
 	bool found = false;
 
 	for (p = peers; p && tried < PEERS_TRIED; p = p->next) {
-		if (!parse(p->address, &sa) || source_towards(&sa, text) < 0 || address_is_loopback(text))
+		if (!parse_address(p->address, &sa) || source_towards(&sa, text) < 0 || address_is_loopback(text))
 			continue;
 		if (!found || !strcmp(text, now))
 			memcpy(ret, text, sizeof(text));
@@ -204,7 +204,7 @@ static bool find_speaking(const struct peer *peers, const char *now, char ret[AD
 			return true;
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(anywhere) && !found; i++)
-		found = parse(anywhere[i], &sa) && source_towards(&sa, ret) == 0 && !address_is_loopback(ret);
+		found = parse_address(anywhere[i], &sa) && source_towards(&sa, ret) == 0 && !address_is_loopback(ret);
 	return found;
 }
 
@@ -272,7 +272,7 @@ int address_read(const char *typed, const struct addrinfo *found, struct address
 	if (!n || n >= ADDRESS_MAX)
 		return err_set(e, -EINVAL, "an address has 1 to %d characters", ADDRESS_MAX - 1);
 	memcpy(ret->given, typed, n);
-	if (!parse(ret->given, &sa))
+	if (!parse_address(ret->given, &sa))
 		return strchr(ret->given, ':')
 			   ? err_set(e, -EINVAL, "%s is no IPv6 address; a port is given by --port", ret->given)
 			   : read_name(found, ret, e);
@@ -319,7 +319,7 @@ const char *address_configured(const struct node *n)
 }
 
 /* An address that is lost for a moment, as when a cable is out, is kept until the machine speaks from another. */
-static void choose(const struct node *n, char ret[ADDRESS_MAX])
+static void choose_address(const struct node *n, char ret[ADDRESS_MAX])
 {
 	const char *configured = address_configured(n);
 
@@ -357,11 +357,11 @@ void address_choose(struct node *n)
 		judge_old(n);
 	if (n->given_unknown && !address_configured(n))
 		return;
-	choose(n, address);
+	choose_address(n, address);
 	memcpy(n->address, address, sizeof(address));
 }
 
-static int spread(struct node *n, const char *old, struct err *e)
+static int announce_address(struct node *n, const char *old, struct err *e)
 {
 	if (strcmp(old, n->address) != 0) {
 		log_info("the address of this node is %s now, no longer %s", n->address, old);
@@ -378,7 +378,7 @@ void address_second(struct node *n)
 
 	memcpy(old, n->address, sizeof(old));
 	address_choose(n);
-	if (n->keys && strcmp(old, n->address) != 0 && spread(n, old, &e) < 0)
+	if (n->keys && strcmp(old, n->address) != 0 && announce_address(n, old, &e) < 0)
 		log_warn("%s", e.text);
 }
 
@@ -397,7 +397,7 @@ int address_change(struct node *n, const struct address_wish *w, struct err *e)
 
 	memcpy(old, n->address, sizeof(old));
 	address_take(n, w);
-	return spread(n, old, e);
+	return announce_address(n, old, e);
 }
 
 json_t *address_warnings(const struct node *n, const struct address_wish *w)

@@ -56,7 +56,7 @@ const char *admission_closed(const struct node *n)
 	return NULL;
 }
 
-static void tell(struct node *n, enum policy_admin_op op)
+static void tell_policy(struct node *n, enum policy_admin_op op)
 {
 	struct policy_event ev = {.type = POLICY_EV_ADMIN, .now_ns = clock_mono_ns()};
 
@@ -70,13 +70,13 @@ void admission_tell(struct node *n)
 
 	if (kept != n->kept) {
 		n->kept = kept;
-		tell(n, kept ? POLICY_ADMIN_STAY : POLICY_ADMIN_NOSTAY);
+		tell_policy(n, kept ? POLICY_ADMIN_STAY : POLICY_ADMIN_NOSTAY);
 	}
 	if (closed == n->closed)
 		return;
 	n->closed = closed;
 	n->expelling &= closed;
-	tell(n, closed ? POLICY_ADMIN_BLOCK : POLICY_ADMIN_UNBLOCK);
+	tell_policy(n, closed ? POLICY_ADMIN_BLOCK : POLICY_ADMIN_UNBLOCK);
 	if (closed)
 		exec_close(n);
 }
@@ -86,7 +86,7 @@ void admission_expel(struct node *n)
 	if (n->expelling)
 		return;
 	n->expelling = true;
-	tell(n, POLICY_ADMIN_EXPEL);
+	tell_policy(n, POLICY_ADMIN_EXPEL);
 }
 
 int admission_check(const struct node *n, const char *home, const char *user, struct err *e)
@@ -179,7 +179,7 @@ void admission_second(struct node *n)
 
 /* ---- reload ----------------------------------------------------------------------------------------------------- */
 
-static void late(void *arg, const char *name)
+static void log_needs_restart(void *arg, const char *name)
 {
 	log_warn("%s counts when godwitd starts next", name);
 }
@@ -191,7 +191,7 @@ int admission_reload(struct node *n, struct err *e)
 
 	if (config_read(&n->cfg, &s, &files, e) < 0)
 		return e->code;
-	settings_late(&n->settings, &s, late, NULL);
+	settings_late(&n->settings, &s, log_needs_restart, NULL);
 	n->settings = s;
 	sampler_limits(&n->sampler, n->cfg.cpus_milli ? n->cfg.cpus_milli : s.node_cpus,
 		       n->cfg.memory ? n->cfg.memory : s.node_memory, s.guests_keep_cpus, s.guests_keep_memory);

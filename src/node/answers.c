@@ -39,24 +39,24 @@ _printf_(2, 3) static void put(struct text *t, const char *fmt, ...)
 		t->len = t->len + (size_t)n < sizeof(t->s) ? t->len + (size_t)n : sizeof(t->s) - 1;
 }
 
-static const char *str(const json_t *o, const char *key)
+static const char *get_string(const json_t *o, const char *key)
 {
 	const char *s = json_string_value(json_object_get(o, key));
 
 	return s ? s : "";
 }
 
-static double num(const json_t *o, const char *key)
+static double get_number(const json_t *o, const char *key)
 {
 	return json_number_value(json_object_get(o, key));
 }
 
-static bool yes(const json_t *o, const char *key)
+static bool get_bool(const json_t *o, const char *key)
 {
 	return json_is_true(json_object_get(o, key));
 }
 
-static uint64_t milli(double v)
+static uint64_t to_milli(double v)
 {
 	return v > 0 ? (uint64_t)(v * 1000 + 0.5) : 0;
 }
@@ -66,11 +66,12 @@ static const json_t *node_named(const json_t *view, const char *name)
 	const json_t *node;
 	size_t i;
 
-	json_array_foreach(json_object_get(view, "nodes"), i, node) if (!strcmp(str(node, "name"), name)) return node;
+	json_array_foreach(json_object_get(view, "nodes"), i,
+			   node) if (!strcmp(get_string(node, "name"), name)) return node;
 	return NULL;
 }
 
-static const char *plural(struct said number)
+static const char *plural_ending(struct said number)
 {
 	return strcmp(number.s, "1") ? "s" : "";
 }
@@ -84,8 +85,8 @@ static void put_clock(struct text *t, time_t at, bool seconds)
 		put(t, "%s", buf);
 }
 
-static json_t *answer(const char *question, const char *brief, const char *state, const struct text *text,
-		      const struct text *more)
+static json_t *make_answer(const char *question, const char *brief, const char *state, const struct text *text,
+			   const struct text *more)
 {
 	return json_pack("{s:s, s:s, s:s, s:o, s:o}", "question", question, "short", brief, "state", state, "text",
 			 json_text(text->s), "more", json_text(more->s));
@@ -99,7 +100,7 @@ struct mine {
 	const char *on; /* a node of those that are away */
 };
 
-static void count(const json_t *view, struct mine *m)
+static void count_own(const json_t *view, struct mine *m)
 {
 	json_t *nodes = json_object();
 	const json_t *p;
@@ -108,16 +109,16 @@ static void count(const json_t *view, struct mine *m)
 	*m = (struct mine){0};
 	json_array_foreach(json_object_get(view, "processes"), i, p)
 	{
-		if (!yes(p, "own"))
+		if (!get_bool(p, "own"))
 			continue;
 		m->all++;
-		m->silent += yes(p, "silent");
-		m->cpu += yes(p, "silent") ? 0 : num(p, "cpu");
-		m->stopped += !yes(p, "silent") && !strcmp(str(p, "state"), "stopped");
-		if (!strcmp(str(p, "node"), str(p, "home")))
+		m->silent += get_bool(p, "silent");
+		m->cpu += get_bool(p, "silent") ? 0 : get_number(p, "cpu");
+		m->stopped += !get_bool(p, "silent") && !strcmp(get_string(p, "state"), "stopped");
+		if (!strcmp(get_string(p, "node"), get_string(p, "home")))
 			continue;
 		m->away++;
-		m->on = str(p, "node");
+		m->on = get_string(p, "node");
 		(void)json_object_set_new(nodes, m->on, json_true());
 	}
 	m->nodes = (unsigned)json_object_size(nodes);
@@ -145,32 +146,32 @@ static void put_places(struct text *t, const struct mine *m)
 		put(t, ".");
 }
 
-static json_t *running(const json_t *view, const struct mine *m)
+static json_t *answer_running(const json_t *view, const struct mine *m)
 {
-	double here = num(node_named(view, str(view, "self")), "cpus");
+	double here = get_number(node_named(view, get_string(view, "self")), "cpus");
 	struct text text = {.len = 0}, more = {.len = 0};
-	struct said cpu = say_milli(milli(m->cpu)), alone = say_milli(milli(here));
+	struct said cpu = say_milli(to_milli(m->cpu)), alone = say_milli(to_milli(here));
 	unsigned heard = m->all - m->silent;
 	const char *gets = heard == 1 ? "It gets" : "They get";
 
 	if (!m->all && json_array_size(json_object_get(view, "missing"))) {
 		put(&text, "None of your processes is on the nodes that answer.");
-		return answer("Is my work running?", "Running?", "none", &text, &more);
+		return make_answer("Is my work running?", "Running?", "none", &text, &more);
 	}
 	if (!m->all) {
 		put(&text, "None of your processes is under Godwit.");
 		put(&more, "Start one: godwit run PROGRAM");
-		return answer("Is my work running?", "Running?", "none", &text, &more);
+		return make_answer("Is my work running?", "Running?", "none", &text, &more);
 	}
 	if (m->stopped == m->all) {
 		put(&text, m->all == 1 ? "No. Your process is stopped." : "No. All %u processes are stopped.", m->all);
 		put(&more, "SIGCONT lets them go on.");
-		return answer("Is my work running?", "Running?", "attention", &text, &more);
+		return make_answer("Is my work running?", "Running?", "attention", &text, &more);
 	}
 	if (!heard) {
 		put(&text, m->all == 1 ? "Nothing is known of your process." : "Nothing is known of your %s processes.",
 		    say_count(m->all).s);
-		return answer("Is my work running?", "Running?", "attention", &text, &more);
+		return make_answer("Is my work running?", "Running?", "attention", &text, &more);
 	}
 	if (m->silent) {
 		put(&text, "%s of your %s processes run%s; of %s nothing is known.", say_count(heard).s,
@@ -184,10 +185,11 @@ static json_t *running(const json_t *view, const struct mine *m)
 	if (!strcmp(cpu.s, "0"))
 		put(&more, heard == 1 ? "It hardly computes." : "They hardly compute.");
 	else if (m->cpu > here && here > 0 && strcmp(cpu.s, alone.s) != 0)
-		put(&more, "%s %s processor%s; %s alone has %s.", gets, cpu.s, plural(cpu), str(view, "self"), alone.s);
+		put(&more, "%s %s processor%s; %s alone has %s.", gets, cpu.s, plural_ending(cpu),
+		    get_string(view, "self"), alone.s);
 	else
-		put(&more, "%s %s processor%s.", gets, cpu.s, plural(cpu));
-	return answer("Is my work running?", "Running?", m->silent ? "attention" : "ok", &text, &more);
+		put(&more, "%s %s processor%s.", gets, cpu.s, plural_ending(cpu));
+	return make_answer("Is my work running?", "Running?", m->silent ? "attention" : "ok", &text, &more);
 }
 
 /* ---- could it be faster? ---------------------------------------------------------------------------------------- */
@@ -202,10 +204,11 @@ static const json_t *silent_node(const json_t *view, unsigned *ret)
 	{
 		unsigned there = 0;
 
-		if (num(node, "silent_s") <= 0 || (worst && num(node, "silent_s") <= num(worst, "silent_s")))
+		if (get_number(node, "silent_s") <= 0 ||
+		    (worst && get_number(node, "silent_s") <= get_number(worst, "silent_s")))
 			continue;
 		json_array_foreach(json_object_get(view, "processes"), k, p)
-		    there += yes(p, "own") && !strcmp(str(p, "node"), str(node, "name"));
+		    there += get_bool(p, "own") && !strcmp(get_string(p, "node"), get_string(node, "name"));
 		if (there) {
 			worst = node;
 			*ret = there;
@@ -223,11 +226,12 @@ static void put_kept(struct text *t, const json_t *view, const char *node, unsig
 
 	json_array_foreach(json_object_get(view, "processes"), i, p)
 	{
-		double until = yes(p, "own") && !strcmp(str(p, "node"), node) ? num(p, "kept_until") : 0;
+		double until = get_bool(p, "own") && !strcmp(get_string(p, "node"), node) ? get_number(p, "kept_until")
+											  : 0;
 
 		first = until > 0 && (!first || until < first) ? until : first;
 	}
-	left = first - num(view, "time");
+	left = first - get_number(view, "time");
 	if (left <= 0) {
 		put(t, "godwit doctor looks for the cause.");
 		return;
@@ -243,15 +247,15 @@ static void put_kept(struct text *t, const json_t *view, const char *node, unsig
 }
 
 /* The own process for which the figure is greatest, if that is more than `much`. */
-static const json_t *most(const json_t *view, const char *figure, double much)
+static const json_t *top_process(const json_t *view, const char *figure, double much)
 {
 	const json_t *p, *best = NULL;
 	size_t i;
 
 	json_array_foreach(json_object_get(view, "processes"), i, p)
 	{
-		if (yes(p, "own") && !yes(p, "silent") && num(p, figure) > much) {
-			much = num(p, figure);
+		if (get_bool(p, "own") && !get_bool(p, "silent") && get_number(p, figure) > much) {
+			much = get_number(p, figure);
 			best = p;
 		}
 	}
@@ -268,13 +272,15 @@ static void put_why_not(struct text *t, const json_t *view, const char *node)
 	json_array_foreach(json_object_get(view, "processes"), i, p)
 	{
 		there = json_object_get(p, "why_there");
-		if (!yes(p, "own") || strcmp(str(p, "node"), node) != 0 || num(p, "waits") <= WAITS_MUCH)
+		if (!get_bool(p, "own") || strcmp(get_string(p, "node"), node) != 0 ||
+		    get_number(p, "waits") <= WAITS_MUCH)
 			continue;
-		if (!confined && !strcmp(str(there, "kind"), "confine")) {
-			put(t, "%s%s cannot leave: %s.", *t->s ? " " : "", str(p, "comm"), str(there, "sentence"));
+		if (!confined && !strcmp(get_string(there, "kind"), "confine")) {
+			put(t, "%s%s cannot leave: %s.", *t->s ? " " : "", get_string(p, "comm"),
+			    get_string(there, "sentence"));
 			confined = true;
-		} else if (!little && !strcmp(str(there, "reason"), "low-load")) {
-			put(t, "%sFor %s a move would gain too little.", *t->s ? " " : "", str(p, "comm"));
+		} else if (!little && !strcmp(get_string(there, "reason"), "low-load")) {
+			put(t, "%sFor %s a move would gain too little.", *t->s ? " " : "", get_string(p, "comm"));
 			little = true;
 		}
 	}
@@ -289,29 +295,29 @@ static bool put_alone(struct text *t, const json_t *view)
 	return alone;
 }
 
-static const char *crowded(const json_t *view, const json_t *waits, struct text *text, struct text *more)
+static const char *find_crowded(const json_t *view, const json_t *waits, struct text *text, struct text *more)
 {
-	const char *name = str(waits, "node");
+	const char *name = get_string(waits, "node");
 	const json_t *node = node_named(view, name), *why = json_object_get(waits, "why_there");
-	double programs = num(node, "programs"), cpus = num(node, "cpus");
-	struct said wanted = say_milli(milli(programs)), there = say_milli(milli(cpus));
+	double programs = get_number(node, "programs"), cpus = get_number(node, "cpus");
+	struct said wanted = say_milli(to_milli(programs)), there = say_milli(to_milli(cpus));
 	bool much = cpus > 0 && programs >= CROWDED * cpus;
 
 	put(text, "%s, on %s: ", much ? "Yes" : "A little", name);
 	if (programs > cpus && strcmp(wanted.s, there.s) != 0) /* not: 1 program has only 1 processor */
 		put(text, "%s program%s %s processor%s.", wanted.s, strcmp(wanted.s, "1") ? "s share" : " has only",
-		    there.s, plural(there));
+		    there.s, plural_ending(there));
 	else
-		put(text, "%s waits for a processor %s of its time.", str(waits, "comm"),
-		    say_percent((uint32_t)milli(num(waits, "waits"))).s);
+		put(text, "%s waits for a processor %s of its time.", get_string(waits, "comm"),
+		    say_percent((uint32_t)to_milli(get_number(waits, "waits"))).s);
 	if (!put_alone(more, view))
 		put_why_not(more, view, name);
-	if (!more->len && *str(why, "sentence"))
-		put(more, "%s stays there: %s.", str(waits, "comm"), str(why, "sentence"));
+	if (!more->len && *get_string(why, "sentence"))
+		put(more, "%s stays there: %s.", get_string(waits, "comm"), get_string(why, "sentence"));
 	return much ? "attention" : "little";
 }
 
-static double room(const json_t *view, double *ret_cpus)
+static double spare_room(const json_t *view, double *ret_cpus)
 {
 	const json_t *node;
 	double free = 0;
@@ -320,9 +326,9 @@ static double room(const json_t *view, double *ret_cpus)
 	*ret_cpus = 0;
 	json_array_foreach(json_object_get(view, "nodes"), i, node)
 	{
-		double cpus = num(node, "cpus"), programs = num(node, "programs");
+		double cpus = get_number(node, "cpus"), programs = get_number(node, "programs");
 
-		if (strcmp(str(node, "state"), "up") != 0 && strcmp(str(node, "state"), "single") != 0)
+		if (strcmp(get_string(node, "state"), "up") != 0 && strcmp(get_string(node, "state"), "single") != 0)
 			continue;
 		*ret_cpus += cpus;
 		free += cpus > programs ? cpus - programs : 0;
@@ -330,9 +336,10 @@ static double room(const json_t *view, double *ret_cpus)
 	return free;
 }
 
-static json_t *faster(const json_t *view, const struct mine *m)
+static json_t *answer_faster(const json_t *view, const struct mine *m)
 {
-	const json_t *waits = most(view, "waits", WAITS_MUCH), *calls = most(view, "waits_home", HOME_MUCH), *silent;
+	const json_t *waits = top_process(view, "waits", WAITS_MUCH),
+		     *calls = top_process(view, "waits_home", HOME_MUCH), *silent;
 	struct text text = {.len = 0}, more = {.len = 0};
 	const char *state = "ok";
 	unsigned there = 0;
@@ -341,27 +348,27 @@ static json_t *faster(const json_t *view, const struct mine *m)
 	silent = silent_node(view, &there);
 	if (silent) {
 		state = "trouble";
-		put(&text, "%s has not answered for %s. %u of your processes %s there.", str(silent, "name"),
-		    say_seconds((uint64_t)num(silent, "silent_s")).s, there, there == 1 ? "is" : "are");
-		put_kept(&more, view, str(silent, "name"), there);
+		put(&text, "%s has not answered for %s. %u of your processes %s there.", get_string(silent, "name"),
+		    say_seconds((uint64_t)get_number(silent, "silent_s")).s, there, there == 1 ? "is" : "are");
+		put_kept(&more, view, get_string(silent, "name"), there);
 	} else if (waits) {
-		state = crowded(view, waits, &text, &more);
+		state = find_crowded(view, waits, &text, &more);
 	} else if (calls) {
 		state = "little";
-		put(&text, "A little: %s waits for its home %s of its time.", str(calls, "comm"),
-		    say_percent((uint32_t)milli(num(calls, "waits_home"))).s);
-		put(&more, "Its files are on %s.", str(calls, "home"));
+		put(&text, "A little: %s waits for its home %s of its time.", get_string(calls, "comm"),
+		    say_percent((uint32_t)to_milli(get_number(calls, "waits_home"))).s);
+		put(&more, "Its files are on %s.", get_string(calls, "home"));
 	} else if (m->all) {
 		put(&text, m->all == 1 ? "No. It has all the processors it wants."
 				       : "No. Each process has all the processors it wants.");
 		(void)put_alone(&more, view);
 	} else {
-		free = room(view, &cpus);
-		put(&text, "There is room: %s of %s processors are free.", say_milli(milli(free)).s,
-		    say_milli(milli(cpus)).s);
+		free = spare_room(view, &cpus);
+		put(&text, "There is room: %s of %s processors are free.", say_milli(to_milli(free)).s,
+		    say_milli(to_milli(cpus)).s);
 		(void)put_alone(&more, view);
 	}
-	return answer("Could it be faster?", "Faster?", state, &text, &more);
+	return make_answer("Could it be faster?", "Faster?", state, &text, &more);
 }
 
 /* ---- what just happened? ---------------------------------------------------------------------------------------- */
@@ -388,55 +395,56 @@ static void put_reason(struct text *t, unsigned reason)
 
 static void put_event(struct text *text, struct text *more, const json_t *event)
 {
-	const char *what = str(event, "event"), *signal = sigabbrev_np((int)num(event, "signal"));
+	const char *what = get_string(event, "event"), *signal = sigabbrev_np((int)get_number(event, "signal"));
 	bool home = !strcmp(what, "home");
 
-	put_command(text, str(event, "command"));
-	put_clock(more, (time_t)(num(event, "time_us") / 1e6), true);
+	put_command(text, get_string(event, "command"));
+	put_clock(more, (time_t)(get_number(event, "time_us") / 1e6), true);
 	put(more, ".");
 	if (home || !strcmp(what, "moved")) {
-		put(text, " %s %s \u2192 %s.", home ? "came home" : "went", str(event, "from"), str(event, "node"));
-		put_reason(more, reason_find(str(event, "reason")));
-		if (num(event, "freeze_us") > 0)
-			put(more, " It stood still for %s.", say_us((uint64_t)num(event, "freeze_us")).s);
+		put(text, " %s %s \u2192 %s.", home ? "came home" : "went", get_string(event, "from"),
+		    get_string(event, "node"));
+		put_reason(more, reason_find(get_string(event, "reason")));
+		if (get_number(event, "freeze_us") > 0)
+			put(more, " It stood still for %s.", say_us((uint64_t)get_number(event, "freeze_us")).s);
 		return;
 	}
 	if (!strcmp(what, "lost"))
-		put(text, " was lost on %s.", str(event, "node"));
+		put(text, " was lost on %s.", get_string(event, "node"));
 	else if (signal)
 		put(text, " was ended by SIG%s.", signal);
-	else if (num(event, "signal") > 0)
-		put(text, " was ended by signal %d.", (int)num(event, "signal"));
+	else if (get_number(event, "signal") > 0)
+		put(text, " was ended by signal %d.", (int)get_number(event, "signal"));
 	else
-		put(text, " ended with exit code %d.", (int)num(event, "exit"));
-	put(more, " godwit why %lld tells more.", (long long)num(event, "pid"));
+		put(text, " ended with exit code %d.", (int)get_number(event, "exit"));
+	put(more, " godwit why %lld tells more.", (long long)get_number(event, "pid"));
 }
 
-static json_t *latest(const json_t *view)
+static json_t *answer_latest(const json_t *view)
 {
 	const json_t *event = json_object_get(view, "event");
-	time_t at = (time_t)(num(event, "time_us") / 1e6);
+	time_t at = (time_t)(get_number(event, "time_us") / 1e6);
 	struct text text = {.len = 0}, more = {.len = 0};
-	bool lost = !strcmp(str(event, "event"), "lost");
+	bool lost = !strcmp(get_string(event, "event"), "lost");
 
 	if (!json_is_object(event)) {
 		put(&text, "Nothing has moved yet.");
-	} else if (num(view, "time") - (double)at > LONG_AGO) {
+	} else if (get_number(view, "time") - (double)at > LONG_AGO) {
 		put(&text, "Nothing has moved since ");
 		put_clock(&text, at, false);
 		put(&text, ".");
-	} else if (!lost && num(view, "moved") > MANY_MOVES) {
-		put(&text, "%s processes moved in the last 10 s.", say_count((uint64_t)num(view, "moved")).s);
+	} else if (!lost && get_number(view, "moved") > MANY_MOVES) {
+		put(&text, "%s processes moved in the last 10 s.", say_count((uint64_t)get_number(view, "moved")).s);
 	} else {
 		put_event(&text, &more, event);
 	}
-	return answer("What just happened?", "Latest", lost ? "trouble" : "ok", &text, &more);
+	return make_answer("What just happened?", "Latest", lost ? "trouble" : "ok", &text, &more);
 }
 
 json_t *answers_make(const json_t *view)
 {
 	struct mine m;
 
-	count(view, &m);
-	return json_pack("[o, o, o]", running(view, &m), faster(view, &m), latest(view));
+	count_own(view, &m);
+	return json_pack("[o, o, o]", answer_running(view, &m), answer_faster(view, &m), answer_latest(view));
 }

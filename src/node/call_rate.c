@@ -66,7 +66,7 @@ uint64_t call_rate_since(const struct node *n, const struct policy_io *before, c
 	return policy_trips(policy_params(n->policy), &io);
 }
 
-static void ask(struct node *n, struct question *q)
+static void ask_launcher(struct node *n, struct question *q)
 {
 	struct wire_launch_calls m = {.processes = {.items = q->of, .count = q->n}};
 
@@ -75,7 +75,7 @@ static void ask(struct node *n, struct question *q)
 	q->n = 0;
 }
 
-static void gather(struct node *n, struct tracked *t, void *arg)
+static void gather_process(struct node *n, struct tracked *t, void *arg)
 {
 	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
 	struct question *q = arg;
@@ -88,25 +88,25 @@ static void gather(struct node *n, struct tracked *t, void *arg)
 	t->io_asked_us = p->cpu_us;
 	q->of[q->n++] = (struct wire_io_calls){.pid = t->pid, .calls = 1};
 	if (q->n == ASKED_MAX)
-		ask(n, q);
+		ask_launcher(n, q);
 }
 
 void call_rate_ask(struct node *n)
 {
 	struct question q = {.n = 0};
 
-	tracked_each(n, gather, &q);
-	ask(n, &q);
+	tracked_each(n, gather_process, &q);
+	ask_launcher(n, &q);
 }
 
 void call_rate_ask_one(struct tracked *t)
 {
 	struct question q = {.of = {{.pid = t->pid, .calls = 1}}, .n = 1};
 
-	ask(t->node, &q);
+	ask_launcher(t->node, &q);
 }
 
-static void told(struct node *n, int64_t pid, const struct policy_io *io)
+static void note_io(struct node *n, int64_t pid, const struct policy_io *io)
 {
 	struct tracked *t = tracked_find(n, (pid_t)pid);
 	uint64_t cpu_us;
@@ -132,7 +132,7 @@ void call_rate_told(struct node *n, struct wire_list processes)
 	while (wire_io_calls_next(&processes, &one)) {
 		const struct policy_io io = {.reads = one.calls, .reads_others = true};
 
-		told(n, one.pid, &io);
+		note_io(n, one.pid, &io);
 	}
 }
 
@@ -148,7 +148,7 @@ void call_rate_told_io(struct node *n, struct wire_list processes)
 					     .reads_others = one.others & 1,
 					     .writes_others = one.others & 2};
 
-		told(n, one.pid, &io);
+		note_io(n, one.pid, &io);
 	}
 }
 

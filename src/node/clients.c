@@ -73,7 +73,7 @@ static int from_hex(const char *text, uint8_t *out, size_t n)
 	return 0;
 }
 
-static struct client_key *find(const struct node *n, uint64_t id)
+static struct client_key *find_key(const struct node *n, uint64_t id)
 {
 	struct client_key *k;
 
@@ -82,7 +82,7 @@ static struct client_key *find(const struct node *n, uint64_t id)
 	return k;
 }
 
-static void drop(struct node *n, struct client_key *k)
+static void drop_key(struct node *n, struct client_key *k)
 {
 	struct client_key **p;
 
@@ -96,7 +96,7 @@ static void drop(struct node *n, struct client_key *k)
 void clients_free(struct node *n)
 {
 	while (n->clients)
-		drop(n, n->clients);
+		drop_key(n, n->clients);
 }
 
 static void file_path(const struct node *n, char *buf, size_t cap)
@@ -114,7 +114,7 @@ static json_t *key_json(const struct client_key *k)
 			 (json_int_t)k->revoked);
 }
 
-static int save(const struct node *n, struct err *e)
+static int save_keys(const struct node *n, struct err *e)
 {
 	char path[300], secret[SECRET_TEXT];
 	const struct client_key *k;
@@ -200,7 +200,7 @@ void clients_forget(struct node *n)
 
 int client_accept(struct conn *c, struct err *e)
 {
-	const struct client_key *k = find(c->node, c->id);
+	const struct client_key *k = find_key(c->node, c->id);
 	char identity[20];
 	int r;
 
@@ -268,7 +268,7 @@ static int may_open(const struct node *n, const struct client_key *k, unsigned p
 int client_frame(struct conn *c, const struct wire_header *h, const uint8_t *body, struct err *e)
 {
 	struct node *n = c->node;
-	const struct client_key *k = find(n, c->submission->client);
+	const struct client_key *k = find_key(n, c->submission->client);
 	struct wire_client_open m;
 	struct err why = {0};
 	uint64_t ask = random_id();
@@ -292,7 +292,7 @@ int client_frame(struct conn *c, const struct wire_header *h, const uint8_t *bod
 /* ---- the administrator's methods -------------------------------------------------------------------------------- */
 
 /* Forgets those that have been over for long. */
-static void tidy(struct node *n)
+static void forget_expired(struct node *n)
 {
 	struct client_key *k, *next;
 	int64_t old = now_seconds() - KEEP_SECONDS;
@@ -300,12 +300,12 @@ static void tidy(struct node *n)
 	for (k = n->clients; k; k = next) {
 		next = k->next;
 		if ((k->revoked && k->revoked < old) || (k->expires && k->expires < old))
-			drop(n, k);
+			drop_key(n, k);
 	}
 }
 
-static struct client_key *make(struct node *n, const struct passwd *pw, const char *label, int64_t seconds,
-			       struct err *e)
+static struct client_key *make_key(struct node *n, const struct passwd *pw, const char *label, int64_t seconds,
+				   struct err *e)
 {
 	struct client_key *k = calloc(1, sizeof(*k));
 
@@ -319,9 +319,9 @@ static struct client_key *make(struct node *n, const struct passwd *pw, const ch
 	(void)snprintf(k->label, sizeof(k->label), "%s", label);
 	random_bytes(k->secret, sizeof(k->secret));
 	n->clients = k;
-	if (save(n, e) == 0)
+	if (save_keys(n, e) == 0)
 		return k;
-	drop(n, k);
+	drop_key(n, k);
 	return NULL;
 }
 
@@ -339,7 +339,7 @@ void method_client_add(struct request *req)
 	if (req_string(req, "user", true, 64, &user) < 0 || req_string(req, "name", false, LABEL_MAX, &label) < 0 ||
 	    req_int(req, "seconds", false, 0, SECONDS_MAX, &seconds) < 0)
 		return;
-	tidy(n);
+	forget_expired(n);
 	for (k = n->clients; k; k = k->next)
 		count++;
 	pw = getpwnam(user);
@@ -358,7 +358,7 @@ void method_client_add(struct request *req)
 		req_refuse(req, REASON_BUSY, "this node has the keys of %u clients already", count);
 		return;
 	}
-	k = make(n, pw, label, seconds, &e);
+	k = make_key(n, pw, label, seconds, &e);
 	if (!k) {
 		req_refuse_err(req, &e);
 		return;
@@ -392,16 +392,16 @@ void method_client_remove(struct request *req)
 
 	if (req_string(req, "id", true, 16, &id) < 0)
 		return;
-	k = find(n, strtoull(id, NULL, 16));
+	k = find_key(n, strtoull(id, NULL, 16));
 	if (!k) {
 		req_refuse(req, REASON_NO_SUCH_PROCESS, "this node knows no client %s", id);
 		return;
 	}
 	k->revoked = k->revoked ? k->revoked : now_seconds();
 	exec_end_client(n, k->id);
-	tidy(n);
+	forget_expired(n);
 	/* It counts at once; but it must be known whether it will after a restart. */
-	if (save(n, &e) < 0)
+	if (save_keys(n, &e) < 0)
 		req_refuse_err(req, &e);
 	else
 		req_reply(req, NULL);

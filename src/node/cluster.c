@@ -45,7 +45,7 @@ struct told { /* by another node */
 	struct question *question; /* NULL: it has answered, or cannot be asked */
 	json_t *processes; /* as it said last; NULL: never */
 	json_t *event; /* of its own processes, the newest that is worth a sentence; null or NULL: none */
-	json_t *lately; /* as lately() of that node has said; NULL: it has not */
+	json_t *lately; /* as recent_events() of that node has said; NULL: it has not */
 	uint64_t answered_ns;
 	bool waited; /* this round waits for it */
 	bool late; /* it has missed the last round */
@@ -75,7 +75,7 @@ struct gathering {
 };
 
 /* Of others' processes the arguments are nobody's business. */
-static void add(const struct gathering *g, json_t *row, bool own)
+static void add_process_row(const struct gathering *g, json_t *row, bool own)
 {
 	if (!own && g->seer->uid != 0)
 		(void)json_object_set(row, "command", json_object_get(row, "comm"));
@@ -89,7 +89,7 @@ static void add_tracked(struct node *n, struct tracked *t, void *arg)
 	bool own = t->ruid == g->seer->uid;
 
 	if ((own || g->seer->all) && (t->family || t->shepherd || t->move || t->moves || t->treat != TREAT_AUTO))
-		add(g, method_tracked(n, t), own);
+		add_process_row(g, method_tracked(n, t), own);
 }
 
 static json_t *own_processes(struct node *n, const struct seer *seer)
@@ -102,7 +102,7 @@ static json_t *own_processes(struct node *n, const struct seer *seer)
 		bool own = !strcmp(h->user, seer->user);
 
 		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && (own || seer->all))
-			add(&g, method_guest(n, h), own);
+			add_process_row(&g, method_guest(n, h), own);
 	}
 	return g.list;
 }
@@ -154,7 +154,7 @@ static json_t *last_event(const struct node *n, const struct seer *seer)
 }
 
 /* Of the user's own processes of this node: {lost: the events of LOST_US, moved: how many moved in LATELY_US}. */
-static json_t *lately(const struct node *n, const struct seer *seer)
+static json_t *recent_events(const struct node *n, const struct seer *seer)
 {
 	const struct history *h = lives_history(n);
 	int64_t now_us = (int64_t)(clock_real_ns() / NSEC_PER_USEC);
@@ -203,7 +203,7 @@ json_t *cluster_told(struct node *n, const json_t *params, struct err *e)
 	list = own_processes(n, &seer);
 	left_out = json_shorten(list, BYTES_MAX);
 	return json_pack("{s:s, s:I, s:o, s:o, s:o}", "node", n->name, "left_out", (json_int_t)left_out, "event",
-			 last_event(n, &seer), "lately", lately(n, &seer), "processes", list);
+			 last_event(n, &seer), "lately", recent_events(n, &seer), "processes", list);
 }
 
 /* ---- what others have told --------------------------------------------------------------------------------------- */
@@ -403,7 +403,7 @@ static json_t *newest_event(const struct view *v)
 /* Adds "lost" and "moved" of all nodes. What one has said before it fell silent grows old, and is left out. */
 static void add_lately(const struct view *v, json_t *reply)
 {
-	json_t *own = lately(v->node, &v->seer), *lost = json_object_get(own, "lost");
+	json_t *own = recent_events(v->node, &v->seer), *lost = json_object_get(own, "lost");
 	json_int_t moved = json_get_int(own, "moved", 0);
 
 	for (const struct told *t = v->nodes; t; t = t->next) {

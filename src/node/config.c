@@ -92,7 +92,7 @@ int config_parse_listen(struct node_config *c, const char *text)
 	return 0;
 }
 
-static int copy(char *dst, size_t cap, const char *text)
+static int copy_option(char *dst, size_t cap, const char *text)
 {
 	if (!*text || strlen(text) >= cap)
 		return -EINVAL;
@@ -125,30 +125,30 @@ static int set_option(struct node_config *c, int opt, const char *arg)
 
 	switch (opt) {
 	case 's':
-		return copy(c->state_dir, sizeof(c->state_dir), arg);
+		return copy_option(c->state_dir, sizeof(c->state_dir), arg);
 	case 'r':
-		return copy(c->run_dir, sizeof(c->run_dir) - 32, arg);
+		return copy_option(c->run_dir, sizeof(c->run_dir) - 32, arg);
 	case 'n':
-		return config_name_ok(arg) ? copy(c->name, sizeof(c->name), arg) : -EINVAL;
+		return config_name_ok(arg) ? copy_option(c->name, sizeof(c->name), arg) : -EINVAL;
 	case 'l':
 		return config_parse_listen(c, arg);
 	case 'a':
-		return copy(c->advertise, sizeof(c->advertise), arg);
+		return copy_option(c->advertise, sizeof(c->advertise), arg);
 	case 'c':
 		return config_parse_milli(arg, &c->cpus_milli);
 	case 'm':
 		return config_parse_bytes(arg, &c->memory);
 	case 'u':
 		c->user_given = true;
-		return copy(c->user, sizeof(c->user), arg);
+		return copy_option(c->user, sizeof(c->user), arg);
 	case 'R':
-		return copy(c->record, sizeof(c->record), arg);
+		return copy_option(c->record, sizeof(c->record), arg);
 	case 'f':
 		c->ready_fd = isdigit((unsigned char)*arg) ? (int)strtol(arg, &end, 10) : -1;
 		return c->ready_fd >= 0 && !*end ? 0 : -EINVAL;
 	case 'C':
 		c->file_given = true;
-		return copy(c->file, sizeof(c->file), arg);
+		return copy_option(c->file, sizeof(c->file), arg);
 	case 'k':
 		c->check_only = true;
 		return 0;
@@ -183,12 +183,12 @@ enum config_result config_parse(struct node_config *c, int argc, char **argv, st
 
 	*c = (struct node_config){
 	    .state_dir = "/var/lib/godwit", .run_dir = "/run/godwit", .file = SETTINGS_FILE, .ready_fd = -1};
-	if (run && *run && copy(c->run_dir, sizeof(c->run_dir) - 32, run) < 0) {
+	if (run && *run && copy_option(c->run_dir, sizeof(c->run_dir) - 32, run) < 0) {
 		(void)err_set(e, -EINVAL, "GODWIT_RUN is too long");
 		return CONFIG_WRONG;
 	}
 	c->file_given = file && *file;
-	if (c->file_given && copy(c->file, sizeof(c->file), file) < 0) {
+	if (c->file_given && copy_option(c->file, sizeof(c->file), file) < 0) {
 		(void)err_set(e, -EINVAL, "GODWIT_CONFIG is too long");
 		return CONFIG_WRONG;
 	}

@@ -353,7 +353,7 @@ bool conn_alive(const struct node *n, const struct conn *c)
 /* ---- events of a connection ------------------------------------------------------------------------------------- */
 
 /* A connection that came in is what its preamble says. */
-static int route(struct conn *c, struct err *e)
+static int route_by_preamble(struct conn *c, struct err *e)
 {
 	struct node *n = c->node;
 	int fd;
@@ -384,11 +384,11 @@ static int conn_clear(struct conn *c, struct err *e)
 		return r;
 	}
 	r = read_preamble(c, e);
-	return r < 0 ? r : route(c, e);
+	return r < 0 ? r : route_by_preamble(c, e);
 }
 
 /* A connection that was only to be opened is. */
-static int probed(struct conn *c, struct err *e)
+static int finish_probe(struct conn *c, struct err *e)
 {
 	struct peer *p = c->peer;
 
@@ -401,7 +401,7 @@ static int probed(struct conn *c, struct err *e)
 
 /* The other end has a certificate of the cluster. Whose key counts no longer is told so, and given the time to hear it.
  */
-static int admit(struct conn *c, struct err *e)
+static int admit_peer(struct conn *c, struct err *e)
 {
 	const struct wire_peer_hello m = {.protocol = WIRE_PROTOCOL, .cluster = wire_str(CONN_REMOVED)};
 
@@ -431,9 +431,9 @@ static int conn_step(struct conn *c, struct err *e)
 		if (r < 0)
 			return answered_version(c, e) < 0 ? e->code : r;
 		if (c->peer && c->peer->reach.probe == c)
-			return probed(c, e);
+			return finish_probe(c, e);
 		c->state = CONN_HELLO;
-		r = c->join ? join_greet(c, e) : c->submission ? 0 : admit(c, e);
+		r = c->join ? join_greet(c, e) : c->submission ? 0 : admit_peer(c, e);
 		if (r == 0 && !c->join && !c->submission && c->state != CONN_REFUSED)
 			r = send_hello(c, e);
 		if (r < 0)

@@ -284,7 +284,7 @@ bool req_may_kill(const struct request *req, uid_t real, uid_t saved)
 	return req->uid == 0 || req->uid == real || req->uid == saved;
 }
 
-static json_t *param(const struct request *req, const char *name)
+static json_t *get_parameter(const struct request *req, const char *name)
 {
 	json_t *v = json_object_get(req->params, name);
 
@@ -293,7 +293,7 @@ static json_t *param(const struct request *req, const char *name)
 
 int req_string(struct request *req, const char *name, bool needed, size_t max, const char **ret)
 {
-	json_t *v = param(req, name);
+	json_t *v = get_parameter(req, name);
 
 	if (!v && !needed)
 		return 0;
@@ -308,7 +308,7 @@ int req_string(struct request *req, const char *name, bool needed, size_t max, c
 
 int req_int(struct request *req, const char *name, bool needed, int64_t min, int64_t max, int64_t *ret)
 {
-	json_t *v = param(req, name);
+	json_t *v = get_parameter(req, name);
 
 	if (!v && !needed)
 		return 0;
@@ -322,7 +322,7 @@ int req_int(struct request *req, const char *name, bool needed, int64_t min, int
 
 int req_bool(struct request *req, const char *name, bool needed, bool *ret)
 {
-	json_t *v = param(req, name);
+	json_t *v = get_parameter(req, name);
 
 	if (!v && !needed)
 		return 0;

@@ -105,7 +105,7 @@ void day_add(struct day *d, const char *name, uint32_t cpus, uint64_t programs, 
 	p->n++;
 }
 
-static json_t *mean(uint64_t sum, uint32_t n)
+static json_t *mean_or_null(uint64_t sum, uint32_t n)
 {
 	return n ? json_real((double)((sum + n / 2) / n) / 1000) : json_null();
 }
@@ -120,8 +120,8 @@ json_t *day_json(const struct day *d)
 		for (int64_t at = d->last - DAY_POINTS + 1; at <= d->last; at++) {
 			const struct point *p = point_of(node, at);
 
-			(void)json_array_append_new(programs, mean(p->programs, p->n));
-			(void)json_array_append_new(memory, mean(p->memory, p->n));
+			(void)json_array_append_new(programs, mean_or_null(p->programs, p->n));
+			(void)json_array_append_new(memory, mean_or_null(p->memory, p->n));
 		}
 		(void)json_array_append_new(nodes,
 					    json_pack("{s:s, s:f, s:o, s:o}", "name", node->name, "cpus",

@@ -47,9 +47,9 @@ struct finding {
 	const char *mend;
 };
 
-static void say(struct finding *f, int state, const char *mend, const char *fmt, ...) _printf_(4, 5);
+static void set_finding(struct finding *f, int state, const char *mend, const char *fmt, ...) _printf_(4, 5);
 
-static void say(struct finding *f, int state, const char *mend, const char *fmt, ...)
+static void set_finding(struct finding *f, int state, const char *mend, const char *fmt, ...)
 {
 	va_list ap;
 
@@ -65,27 +65,27 @@ static void say(struct finding *f, int state, const char *mend, const char *fmt,
 static void probe_daemon(struct node *n, struct finding *f)
 {
 	if (n->uid == 0)
-		say(f, WARN, "useradd --system --no-create-home godwit, then restart godwitd",
-		    "godwitd %s runs as root, without capabilities", GODWIT_VERSION);
+		set_finding(f, WARN, "useradd --system --no-create-home godwit, then restart godwitd",
+			    "godwitd %s runs as root, without capabilities", GODWIT_VERSION);
 	else
-		say(f, OK, "", "godwitd %s runs as user id %u", GODWIT_VERSION, n->uid);
+		set_finding(f, OK, "", "godwitd %s runs as user id %u", GODWIT_VERSION, n->uid);
 }
 
 static void probe_launcher(struct node *n, struct finding *f)
 {
 	if (launcher_there(n))
-		say(f, OK, "", "the launcher answers");
+		set_finding(f, OK, "", "the launcher answers");
 	else
-		say(f, FAIL, "start godwit-launcher (systemctl start godwit-launcher)",
-		    "the launcher does not answer: no process can move");
+		set_finding(f, FAIL, "start godwit-launcher (systemctl start godwit-launcher)",
+			    "the launcher does not answer: no process can move");
 }
 
 static void probe_keys(struct node *n, struct finding *f)
 {
 	if (n->keys)
-		say(f, OK, "", "this node is %s of the cluster %s", n->name, keys_fingerprint(n->keys));
+		set_finding(f, OK, "", "this node is %s of the cluster %s", n->name, keys_fingerprint(n->keys));
 	else
-		say(f, WARN, "godwit init, or godwit join TOKEN", "this node belongs to no cluster");
+		set_finding(f, WARN, "godwit init, or godwit join TOKEN", "this node belongs to no cluster");
 }
 
 static void probe_clock(struct node *n, struct finding *f)
@@ -93,12 +93,12 @@ static void probe_clock(struct node *n, struct finding *f)
 	struct timex tx = {.modes = 0};
 
 	if (adjtimex(&tx) < 0)
-		say(f, WARN, "", "the state of the clock is not known");
+		set_finding(f, WARN, "", "the state of the clock is not known");
 	else if (tx.status & STA_UNSYNC)
-		say(f, WARN, "timedatectl set-ntp true",
-		    "the clock is not synchronised; tokens and times in logs depend on it");
+		set_finding(f, WARN, "timedatectl set-ntp true",
+			    "the clock is not synchronised; tokens and times in logs depend on it");
 	else
-		say(f, OK, "", "the clock is synchronised");
+		set_finding(f, OK, "", "the clock is synchronised");
 }
 
 static void probe_clocksource(struct node *n, struct finding *f)
@@ -106,9 +106,9 @@ static void probe_clocksource(struct node *n, struct finding *f)
 	const char *bad = cpu_counter_bad();
 
 	if (bad)
-		say(f, WARN, "", "%s: guests read the clocks slowly", bad);
+		set_finding(f, WARN, "", "%s: guests read the clocks slowly", bad);
 	else
-		say(f, OK, "", "guests read the clocks without a call");
+		set_finding(f, OK, "", "guests read the clocks without a call");
 }
 
 static void probe_limits(struct node *n, struct finding *f)
@@ -117,11 +117,12 @@ static void probe_limits(struct node *n, struct finding *f)
 
 	(void)getrlimit(RLIMIT_NOFILE, &rl);
 	if (rl.rlim_cur < 1024)
-		say(f, WARN, "raise LimitNOFILE of godwitd", "godwitd may open %llu files only",
-		    (unsigned long long)rl.rlim_cur);
+		set_finding(f, WARN, "raise LimitNOFILE of godwitd", "godwitd may open %llu files only",
+			    (unsigned long long)rl.rlim_cur);
 	else
-		say(f, OK, "", "%.2f processors, %llu MiB of memory, %llu open files", n->sampler.cpus_milli / 1000.0,
-		    (unsigned long long)n->sampler.mem_total >> 20, (unsigned long long)rl.rlim_cur);
+		set_finding(f, OK, "", "%.2f processors, %llu MiB of memory, %llu open files",
+			    n->sampler.cpus_milli / 1000.0, (unsigned long long)n->sampler.mem_total >> 20,
+			    (unsigned long long)rl.rlim_cur);
 }
 
 static void probe_ptrace(struct node *n, struct finding *f)
@@ -129,10 +130,10 @@ static void probe_ptrace(struct node *n, struct finding *f)
 	char text[16];
 
 	if (file_read_small("/proc/sys/kernel/yama/ptrace_scope", text, sizeof(text)) > 0 && text[0] == '3')
-		say(f, FAIL, "set kernel.yama.ptrace_scope to 2 or less and reboot",
-		    "this kernel forbids tracing: no process can move");
+		set_finding(f, FAIL, "set kernel.yama.ptrace_scope to 2 or less and reboot",
+			    "this kernel forbids tracing: no process can move");
 	else
-		say(f, OK, "", "processes can be traced");
+		set_finding(f, OK, "", "processes can be traced");
 }
 
 /* Each guest has one of each kind (src/guest/prepare.c). */
@@ -141,15 +142,16 @@ static void probe_namespaces(struct node *n, struct finding *f)
 	static const char *const kinds[] = {"pid", "mnt", "net", "ipc", "uts"};
 	char path[60], text[32];
 
-	say(f, OK, "", "namespaces for guests are there");
+	set_finding(f, OK, "", "namespaces for guests are there");
 	for (size_t i = 0; i < ARRAY_SIZE(kinds) && f->state == OK; i++) {
 		(void)snprintf(path, sizeof(path), "/proc/self/ns/%s", kinds[i]);
 		if (access(path, F_OK) < 0)
-			say(f, FAIL, "use a kernel with CONFIG_NAMESPACES and what belongs to it",
-			    "the kernel has no %s namespaces: no guest can run here", kinds[i]);
+			set_finding(f, FAIL, "use a kernel with CONFIG_NAMESPACES and what belongs to it",
+				    "the kernel has no %s namespaces: no guest can run here", kinds[i]);
 		(void)snprintf(path, sizeof(path), "/proc/sys/user/max_%s_namespaces", kinds[i]);
 		if (file_read_small(path, text, sizeof(text)) > 0 && atoi(text) < 64)
-			say(f, WARN,
+			set_finding(
+			    f, WARN,
 			    "raise user.max_pid_namespaces, max_mnt_, max_net_, max_ipc_ and max_uts_ by sysctl",
 			    "only %d %s namespaces are allowed, and each guest needs one", atoi(text), kinds[i]);
 	}
@@ -166,28 +168,30 @@ static void probe_pids(struct node *n, struct finding *f)
 	if (uname(&uts) == 0 && sscanf(uts.release, "%u.%u", &major, &minor) == 2 &&
 	    (major < 6 || (major == 6 && minor < 14)) &&
 	    file_read_small("/proc/sys/kernel/pid_max", text, sizeof(text)) > 0 && atoi(text) < PIDS)
-		say(f, WARN, "sysctl kernel.pid_max=4194304",
-		    "a process whose pid is %d or more cannot come here: kernel.pid_max", atoi(text));
+		set_finding(f, WARN, "sysctl kernel.pid_max=4194304",
+			    "a process whose pid is %d or more cannot come here: kernel.pid_max", atoi(text));
 	else
-		say(f, OK, "", "guests can have the pid that they have at home");
+		set_finding(f, OK, "", "guests can have the pid that they have at home");
 }
 
 static void probe_proc(struct node *n, struct finding *f)
 {
 	if (n->sampler.hidden)
-		say(f, WARN, "mount /proc with gid=GROUP, add godwitd's user to that group, and restart godwitd",
+		set_finding(
+		    f, WARN, "mount /proc with gid=GROUP, add godwitd's user to that group, and restart godwitd",
 		    "/proc hides the processes of others (hidepid): none is moved automatically, and the load is only "
 		    "estimated");
 	else
-		say(f, OK, "", "all processes can be seen");
+		set_finding(f, OK, "", "all processes can be seen");
 }
 
 static void probe_time_namespace(struct node *n, struct finding *f)
 {
 	if (access("/proc/self/timens_offsets", F_OK) == 0)
-		say(f, OK, "", "guests wait until a point in time here");
+		set_finding(f, OK, "", "guests wait until a point in time here");
 	else
-		say(f, WARN, "use a kernel with CONFIG_TIME_NS",
+		set_finding(
+		    f, WARN, "use a kernel with CONFIG_TIME_NS",
 		    "the kernel has no time namespaces: each wait of a guest until a point in time costs three stops");
 }
 
@@ -218,20 +222,21 @@ static void probe_notify(struct node *n, struct finding *f)
 	long r;
 
 	if (syscall(SYS_seccomp, SECCOMP_GET_NOTIF_SIZES, 0, &sizes) < 0) {
-		say(f, FAIL, "use a kernel of at least 6.1",
-		    "the kernel has no seccomp user notification: no guest can run here");
+		set_finding(f, FAIL, "use a kernel of at least 6.1",
+			    "the kernel has no seccomp user notification: no guest can run here");
 		return;
 	}
 	/* A known flag with a bad filter is EFAULT, an unknown flag EINVAL; neither installs anything. */
 	r = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER | (1UL << 5), NULL);
 	if (r < 0 && errno == EFAULT && may_lose_answers())
-		say(f, WARN, "install the newest kernel of this system",
+		set_finding(
+		    f, WARN, "install the newest kernel of this system",
 		    "this kernel may have a guest make a call twice when the machine is suspended in the midst of it");
 	else if (r < 0 && errno == EFAULT)
-		say(f, OK, "", "calls of guests can be notified, killably");
+		set_finding(f, OK, "", "calls of guests can be notified, killably");
 	else
-		say(f, FAIL, "use a kernel of at least 6.1",
-		    "notifications of the kernel are not killable: signals would be lost");
+		set_finding(f, FAIL, "use a kernel of at least 6.1",
+			    "notifications of the kernel are not killable: signals would be lost");
 }
 
 static void probe_userfaultfd(struct node *n, struct finding *f)
@@ -239,10 +244,10 @@ static void probe_userfaultfd(struct node *n, struct finding *f)
 	int fd = (int)syscall(SYS_userfaultfd, O_CLOEXEC | UFFD_USER_MODE_ONLY);
 
 	if (fd < 0)
-		say(f, FAIL, "use a kernel with CONFIG_USERFAULTFD",
-		    "no userfaultfd (%s): pages cannot be fetched when touched", strerror(errno));
+		set_finding(f, FAIL, "use a kernel with CONFIG_USERFAULTFD",
+			    "no userfaultfd (%s): pages cannot be fetched when touched", strerror(errno));
 	else
-		say(f, OK, "", "pages can be fetched when touched");
+		set_finding(f, OK, "", "pages can be fetched when touched");
 	if (fd >= 0)
 		(void)close(fd);
 }
@@ -252,9 +257,9 @@ static void probe_pidfd(struct node *n, struct finding *f)
 	int fd = (int)syscall(SYS_pidfd_open, getpid(), 0);
 
 	if (fd < 0)
-		say(f, FAIL, "use a kernel of at least 6.1", "the kernel has no pidfd");
+		set_finding(f, FAIL, "use a kernel of at least 6.1", "the kernel has no pidfd");
 	else
-		say(f, OK, "", "pidfd is there");
+		set_finding(f, OK, "", "pidfd is there");
 	if (fd >= 0)
 		(void)close(fd);
 }
@@ -262,10 +267,10 @@ static void probe_pidfd(struct node *n, struct finding *f)
 static void probe_schedstat(struct node *n, struct finding *f)
 {
 	if (access("/proc/self/schedstat", R_OK) == 0)
-		say(f, OK, "", "run-queue times are there");
+		set_finding(f, OK, "", "run-queue times are there");
 	else
-		say(f, WARN, "use a kernel with CONFIG_SCHED_INFO",
-		    "no /proc/PID/schedstat: the load is only estimated");
+		set_finding(f, WARN, "use a kernel with CONFIG_SCHED_INFO",
+			    "no /proc/PID/schedstat: the load is only estimated");
 }
 
 /* Whether the launcher can make a group is only seen when it has made one; until then, what the machine offers. */
@@ -277,16 +282,20 @@ static void probe_memory(struct node *n, struct finding *f)
 		  strstr(text, "memory");
 
 	if (n->room->dir[0])
-		say(f, OK, "", "guests use %llu MiB; the control group %s (version %d) holds them below %llu MiB",
-		    (unsigned long long)n->room->used >> 20, n->room->dir, n->room->v2 ? 2 : 1,
-		    (unsigned long long)n->room->bound >> 20);
+		set_finding(f, OK, "",
+			    "guests use %llu MiB; the control group %s (version %d) holds them below %llu MiB",
+			    (unsigned long long)n->room->used >> 20, n->room->dir, n->room->v2 ? 2 : 1,
+			    (unsigned long long)n->room->bound >> 20);
 	else if (helpers_guests(n) > 0)
-		say(f, WARN, "see in the log of godwit-launcher why there is no control group",
+		set_finding(
+		    f, WARN, "see in the log of godwit-launcher why there is no control group",
 		    "guests that use up the memory are sent home, but no control group holds one that is faster");
 	else if (v1 || v2)
-		say(f, OK, "", "a control group (version %d) can hold guests to the memory that is free", v1 ? 1 : 2);
+		set_finding(f, OK, "", "a control group (version %d) can hold guests to the memory that is free",
+			    v1 ? 1 : 2);
 	else
-		say(f, WARN, "boot a kernel with CONFIG_MEMCG, without cgroup_disable=memory",
+		set_finding(
+		    f, WARN, "boot a kernel with CONFIG_MEMCG, without cgroup_disable=memory",
 		    "no control group for memory: guests that use it up are sent home, but nothing holds one that is "
 		    "faster");
 }
@@ -294,23 +303,25 @@ static void probe_memory(struct node *n, struct finding *f)
 static void probe_paging(struct node *n, struct finding *f)
 {
 	if (n->sampler.no_pressure)
-		say(f, WARN, "boot a kernel with CONFIG_PSI, with psi=1, or use control groups of version 2",
+		set_finding(
+		    f, WARN, "boot a kernel with CONFIG_PSI, with psi=1, or use control groups of version 2",
 		    "nothing tells how long processes wait for memory: shortage is seen by free memory and page "
 		    "faults");
 	else
-		say(f, OK, "", "processes waited for memory for %u.%u %% of the last second",
-		    n->sampler.stalled_milli / 10, n->sampler.stalled_milli % 10);
+		set_finding(f, OK, "", "processes waited for memory for %u.%u %% of the last second",
+			    n->sampler.stalled_milli / 10, n->sampler.stalled_milli % 10);
 }
 
 static void probe_files(struct node *n, struct finding *f)
 {
 	if (access("/dev/fuse", F_OK) < 0)
-		say(f, WARN, "modprobe fuse; a container has to be given the device",
+		set_finding(
+		    f, WARN, "modprobe fuse; a container has to be given the device",
 		    "there is no /dev/fuse: this node does not show the files of others, nor its state as files");
 	else if (!n->settings.files_tree)
-		say(f, OK, "", "its configuration has the files of other nodes not shown");
+		set_finding(f, OK, "", "its configuration has the files of other nodes not shown");
 	else
-		say(f, OK, "", "those of other nodes can be shown");
+		set_finding(f, OK, "", "those of other nodes can be shown");
 }
 
 static const struct probe {
@@ -359,28 +370,30 @@ static void one_way(const struct peer *p, struct finding *f)
 	const struct node *n = p->node;
 
 	if (p->reach.failed)
-		say(f, WARN, "let the port in at that node's firewall, or at the router before it",
+		set_finding(
+		    f, WARN, "let the port in at that node's firewall, or at the router before it",
 		    "it answers, but no connection can be opened to %s port %u (%s): it can send programs here, but "
 		    "gets none",
 		    p->address, p->port, p->reach.why);
 	else
-		say(f, WARN, "let the port in at this node's firewall, or at the router before it",
+		set_finding(
+		    f, WARN, "let the port in at this node's firewall, or at the router before it",
 		    "it cannot open connections to this node at %s port %u (%s): programs can be sent there, but none "
 		    "come",
 		    n->address, n->port, p->reach.told_why);
 }
 
-static void skew(const struct peer *p, struct finding *f)
+static void check_clock_skew(const struct peer *p, struct finding *f)
 {
 	int64_t s = (p->skew_ns < 0 ? -p->skew_ns : p->skew_ns) / (int64_t)NSEC_PER_SEC;
 	const char *side = p->skew_ns < 0 ? "behind" : "ahead of";
 
 	if (s >= 2 * 60 * 60)
-		say(f, WARN, SYNC, "its clock is %lld hours %s ours", (long long)(s / 3600), side);
+		set_finding(f, WARN, SYNC, "its clock is %lld hours %s ours", (long long)(s / 3600), side);
 	else if (s >= 2 * 60)
-		say(f, WARN, SYNC, "its clock is %lld minutes %s ours", (long long)(s / 60), side);
+		set_finding(f, WARN, SYNC, "its clock is %lld minutes %s ours", (long long)(s / 60), side);
 	else
-		say(f, WARN, SYNC, "its clock is %lld s %s ours", (long long)s, side);
+		set_finding(f, WARN, SYNC, "its clock is %lld s %s ours", (long long)s, side);
 }
 
 static void peer_finding(const struct doctor *d, const struct peer *p, json_t *list)
@@ -390,11 +403,13 @@ static void peer_finding(const struct doctor *d, const struct peer *p, json_t *l
 
 	(void)snprintf(name, sizeof(name), "node.%s", p->name);
 	if (p->trouble == PEER_VERSION)
-		say(&f, FAIL, "install the same version of Godwit on both nodes", "%s", p->sentence);
+		set_finding(&f, FAIL, "install the same version of Godwit on both nodes", "%s", p->sentence);
 	else if (p->trouble == PEER_KEY)
-		say(&f, FAIL, "godwit leave there, then godwit join with a token of this cluster", "%s", p->sentence);
+		set_finding(&f, FAIL, "godwit leave there, then godwit join with a token of this cluster", "%s",
+			    p->sentence);
 	else if (p->pong_ns < d->began_ns)
-		say(&f, FAIL,
+		set_finding(
+		    &f, FAIL,
 		    "check that its godwitd runs, and that the network and firewall pass its port; where it has "
 		    "another "
 		    "address now, godwit node meet ADDRESS",
@@ -402,10 +417,11 @@ static void peer_finding(const struct doctor *d, const struct peer *p, json_t *l
 	else if (p->reach.failed || p->reach.refused)
 		one_way(p, &f);
 	else if (p->skew_ns > SKEW_WARN_NS || p->skew_ns < -SKEW_WARN_NS)
-		skew(p, &f);
+		check_clock_skew(p, &f);
 	else
-		say(&f, OK, "", "version %s answers in %.3f ms%s", p->version, (double)p->rtt_ns / NSEC_PER_MSEC,
-		    p->reach.told_ns ? "; connections can be opened both ways" : "");
+		set_finding(&f, OK, "", "version %s answers in %.3f ms%s", p->version,
+			    (double)p->rtt_ns / NSEC_PER_MSEC,
+			    p->reach.told_ns ? "; connections can be opened both ways" : "");
 	(void)json_array_append_new(list, finding_json(name, &f));
 }
 

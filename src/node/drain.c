@@ -40,14 +40,14 @@ struct suspend *suspend_new(void)
 
 /* ---- what must outlast the daemon, but not the machine's next start ---------------------------------------------- */
 
-static void paths(const struct node *n, char *path, size_t path_cap, char *boot, size_t boot_cap)
+static void mark_paths(const struct node *n, char *path, size_t path_cap, char *boot, size_t boot_cap)
 {
 	(void)snprintf(path, path_cap, "%s/drained", n->cfg.state_dir);
 	if (file_read_small("/proc/sys/kernel/random/boot_id", boot, boot_cap) < 0)
 		boot[0] = '\0';
 }
 
-static uint64_t slept(void)
+static uint64_t time_suspended(void)
 {
 	struct timespec boot, mono;
 
@@ -60,10 +60,10 @@ void drain_load(struct node *n)
 {
 	char path[300], boot[64], saved[64];
 
-	paths(n, path, sizeof(path), boot, sizeof(boot));
+	mark_paths(n, path, sizeof(path), boot, sizeof(boot));
 	if (file_read_small(path, saved, sizeof(saved)) > 0 && !strcmp(saved, boot))
 		n->drained = DRAIN_ORDERED;
-	n->suspend->slept_ns = slept();
+	n->suspend->slept_ns = time_suspended();
 }
 
 void drain_set(struct node *n, unsigned causes, bool on)
@@ -79,7 +79,7 @@ void drain_set(struct node *n, unsigned causes, bool on)
 		n->suspend->woken_ns = clock_mono_ns();
 	if (!((before ^ n->drained) & DRAIN_ORDERED))
 		return; /* who waits for it orders it again and again */
-	paths(n, path, sizeof(path), boot, sizeof(boot));
+	mark_paths(n, path, sizeof(path), boot, sizeof(boot));
 	if (on)
 		r = file_write_until_boot(path, boot, strlen(boot), 0600);
 	else
@@ -99,7 +99,7 @@ static void look_for_others(struct node *n)
 	struct peer *p;
 	unsigned k = 0;
 
-	n->suspend->slept_ns = slept();
+	n->suspend->slept_ns = time_suspended();
 	if (n->suspend->slept_ns > before + NSEC_PER_SEC) {
 		log_info("the machine has slept for %llu s", (n->suspend->slept_ns - before) / NSEC_PER_SEC);
 		drain_set(n, DRAIN_SLEEP, false);
@@ -129,7 +129,7 @@ static bool out_of_reach(const struct node *n, const struct tracked *t)
 	return host && host->trouble == PEER_UNREACHABLE;
 }
 
-static void brought(struct node *n, void *arg, const struct move_result *r)
+static void on_brought_home(struct node *n, void *arg, const struct move_result *r)
 {
 	struct tracked *t = tracked_find(n, (pid_t)(intptr_t)arg);
 
@@ -153,7 +153,7 @@ static void bring_one(struct node *n, struct tracked *t, void *arg)
 
 	if (!t->host[0] || (b->start && (t->move || (!free && b->n >= HOME_AT_ONCE))))
 		return;
-	if (b->start && !move_start(n, t, n->name, false, MOVE_MUST, brought, (void *)(intptr_t)t->pid, &e)) {
+	if (b->start && !move_start(n, t, n->name, false, MOVE_MUST, on_brought_home, (void *)(intptr_t)t->pid, &e)) {
 		t->stuck = e.reason;
 		return;
 	}
@@ -178,8 +178,8 @@ void drain_second(struct node *n)
 
 /* ---- what is left ----------------------------------------------------------------------------------------------- */
 
-static void tell(struct drain_left *l, unsigned reason, const char *fmt, ...) _printf_(3, 4);
-static void tell(struct drain_left *l, unsigned reason, const char *fmt, ...)
+static void note_left(struct drain_left *l, unsigned reason, const char *fmt, ...) _printf_(3, 4);
+static void note_left(struct drain_left *l, unsigned reason, const char *fmt, ...)
 {
 	size_t len = strlen(l->text), room = sizeof(l->text) - len;
 	char one[200];
@@ -203,8 +203,8 @@ static void tell(struct drain_left *l, unsigned reason, const char *fmt, ...)
 static void tell_away(struct node *n, struct tracked *t, void *arg)
 {
 	if (t->host[0] || t->move)
-		tell(arg, t->host[0] && out_of_reach(n, t) ? REASON_NODE_UNREACHABLE : t->stuck,
-		     "process %d (%s) on %s", t->pid, t->comm, tracked_place(n, t));
+		note_left(arg, t->host[0] && out_of_reach(n, t) ? REASON_NODE_UNREACHABLE : t->stuck,
+			  "process %d (%s) on %s", t->pid, t->comm, tracked_place(n, t));
 }
 
 static void tell_commands(struct node *n, uid_t uid, void *arg)
@@ -212,9 +212,9 @@ static void tell_commands(struct node *n, uid_t uid, void *arg)
 	const struct passwd *pw = getpwuid(uid);
 
 	if (pw)
-		tell(arg, REASON_NONE, "commands of %s", pw->pw_name);
+		note_left(arg, REASON_NONE, "commands of %s", pw->pw_name);
 	else
-		tell(arg, REASON_NONE, "commands of user id %u", uid);
+		note_left(arg, REASON_NONE, "commands of user id %u", uid);
 }
 
 bool drain_reported(const struct node *n)
@@ -233,10 +233,10 @@ void drain_look(struct node *n, struct drain_left *l)
 		if (!h->greeted || h->kind != HELPER_AGENT || !h->arrived_ns)
 			continue;
 		home = peer_find(n, h->home);
-		tell(l, home && home->trouble == PEER_UNREACHABLE ? REASON_NODE_UNREACHABLE : h->stuck,
-		     "guest %lld (%s) of %s", (long long)h->pid, h->comm, h->home);
+		note_left(l, home && home->trouble == PEER_UNREACHABLE ? REASON_NODE_UNREACHABLE : h->stuck,
+			  "guest %lld (%s) of %s", (long long)h->pid, h->comm, h->home);
 	}
 	exec_each_last(n, tell_commands, l);
 	if (!drain_reported(n))
-		tell(l, REASON_NONE, "processes that have not reported to godwitd since it started");
+		note_left(l, REASON_NONE, "processes that have not reported to godwitd since it started");
 }

@@ -46,7 +46,7 @@ struct evictions *evictions_new(void)
 	return calloc(1, sizeof(struct evictions));
 }
 
-static void gone(struct request *req, void *arg)
+static void on_client_gone(struct request *req, void *arg)
 {
 	struct eviction *v = arg;
 
@@ -55,7 +55,7 @@ static void gone(struct request *req, void *arg)
 }
 
 /* Once: the guest has gone (e->code 0), or why it has not. */
-static void finish(struct eviction *v, const struct err *e)
+static void finish_eviction(struct eviction *v, const struct err *e)
 {
 	struct request *req = v->req;
 
@@ -76,7 +76,7 @@ static void finish(struct eviction *v, const struct err *e)
 	free(v);
 }
 
-static void late(void *arg)
+static void on_timeout(void *arg)
 {
 	struct eviction *v = arg;
 	struct err e = {0};
@@ -84,7 +84,7 @@ static void late(void *arg)
 	v->deadline = NULL;
 	(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT,
 			 "%s was asked to take process %lld away and has not done so yet", v->home, (long long)v->pid);
-	finish(v, &e);
+	finish_eviction(v, &e);
 }
 
 static void note_unwanted(struct node *n, const struct helper *h)
@@ -114,7 +114,7 @@ void evict_answered(struct helper *h, bool ok, unsigned reason)
 	if (!ok)
 		(void)err_reason(&e, reason, -EBUSY, "%s does not take process %lld away: %s", h->home,
 				 (long long)h->pid, reason_sentence(reason));
-	finish(h->eviction, &e);
+	finish_eviction(h->eviction, &e);
 }
 
 /* The one guest of that number. NULL: there is none, or (with e) there are several. */
@@ -168,8 +168,8 @@ bool evict(struct request *req, int64_t pid, const char *to)
 	*v = (struct eviction){.node = n, .req = req, .agent = h, .pid = pid, .since_ns = clock_mono_ns()};
 	(void)snprintf(v->comm, sizeof(v->comm), "%s", h->comm);
 	(void)snprintf(v->home, sizeof(v->home), "%s", h->home);
-	v->deadline = loop_add_timer(n->loop, v->since_ns + EVICT_NS, late, v);
-	req->gone = gone;
+	v->deadline = loop_add_timer(n->loop, v->since_ns + EVICT_NS, on_timeout, v);
+	req->gone = on_client_gone;
 	req->gone_arg = v;
 	h->eviction = v;
 	note_unwanted(n, h);

@@ -92,8 +92,8 @@ static void session_free(struct exec_session *s)
 }
 
 /* link_id 0: none, and e says why. */
-static void answer(struct node *n, const char *peer, uint64_t ask, const struct err *e, uint64_t link_id,
-		   const uint8_t psk[LINK_PSK_SIZE])
+static void answer_open(struct node *n, const char *peer, uint64_t ask, const struct err *e, uint64_t link_id,
+			const uint8_t psk[LINK_PSK_SIZE])
 {
 	struct wire_peer_exec_ready w = {
 	    .id = ask, .error = e->code, .reason = e->reason, .sentence = wire_str(e->text), .link_id = link_id};
@@ -114,7 +114,7 @@ static void session_drop(struct exec_session *s, const struct err *e)
 
 	log_some(LOG_INFO_, "no executor for user id %u of %s: %s", s->uid, s->client ? "a client" : s->peer, e->text);
 	if (s->state == SESSION_LAUNCH)
-		answer(n, s->peer, s->ask, e, 0, NULL);
+		answer_open(n, s->peer, s->ask, e, 0, NULL);
 	if (s->pid)
 		launch_kill(n, s->pid);
 	session_free(s);
@@ -170,13 +170,13 @@ static void session_greeted(struct exec_session *s, const struct wire_executor_h
 		session_drop(s, &e);
 		return;
 	}
-	answer(n, s->peer, s->ask, &e, s->link_id, s->psk);
+	answer_open(n, s->peer, s->ask, &e, s->link_id, s->psk);
 	s->state = SESSION_LINK;
 	loop_remove(s->deadline);
 	s->deadline = loop_add_timer(n->loop, clock_mono_ns() + LINK_NS, session_late, s);
 }
 
-static void launched(struct node *n, void *arg, pid_t pid, const struct err *e)
+static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *e)
 {
 	struct exec_session *s = arg;
 	struct err told = *e;
@@ -191,7 +191,7 @@ static void launched(struct node *n, void *arg, pid_t pid, const struct err *e)
 }
 
 /* What this node has against it: 0, or -errno with e. home "": a client, whom the administrator has let in. */
-static int admit(const struct node *n, const char *home, const char *user, uid_t uid, struct err *e)
+static int admit_user(const struct node *n, const char *home, const char *user, uid_t uid, struct err *e)
 {
 	const struct exec_session *s;
 	unsigned k = 0;
@@ -210,7 +210,7 @@ static int admit(const struct node *n, const char *home, const char *user, uid_t
 }
 
 /* Nobody tells of the end of those that were closed. */
-static void sweep(struct node *n)
+static void sweep_sessions(struct node *n)
 {
 	struct exec_session *s, *next;
 
@@ -227,15 +227,15 @@ static void session_start(struct node *n, const char *peer, uint64_t client, con
 	struct exec_session *s;
 	struct err e = {0};
 
-	sweep(n);
-	if (admit(n, peer, user, uid, &e) < 0) {
-		answer(n, peer, ask, &e, 0, NULL);
+	sweep_sessions(n);
+	if (admit_user(n, peer, user, uid, &e) < 0) {
+		answer_open(n, peer, ask, &e, 0, NULL);
 		return;
 	}
 	s = calloc(1, sizeof(*s));
 	if (!s) {
 		(void)err_reason(&e, REASON_INTERNAL, -ENOMEM, "out of memory");
-		answer(n, peer, ask, &e, 0, NULL);
+		answer_open(n, peer, ask, &e, 0, NULL);
 		return;
 	}
 	*s = (struct exec_session){.next = n->exec->sessions,
@@ -254,7 +254,7 @@ static void session_start(struct node *n, const char *peer, uint64_t client, con
 	if (fault_point(FAULT_EXECUTOR_LAUNCH) < 0)
 		(void)err_reason(&e, REASON_FAULT, -EIO, "fault point executor-launch");
 	else
-		s->launch = launch_executor(n, s->id, user, uid, launched, s, &e);
+		s->launch = launch_executor(n, s->id, user, uid, on_launched, s, &e);
 	if (!s->launch)
 		session_drop(s, &e);
 }
@@ -431,7 +431,7 @@ void exec_each_last(struct node *n, void (*fn)(struct node *n, uid_t uid, void *
 {
 	const struct exec_session *s;
 
-	sweep(n);
+	sweep_sessions(n);
 	for (s = n->exec->sessions; s; s = s->next)
 		if (s->state == SESSION_GOING || (s->client && s->state == SESSION_RUN))
 			fn(n, s->uid, arg);

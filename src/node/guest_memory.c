@@ -219,7 +219,7 @@ static void send_home(struct helper *h, uint64_t memory)
 }
 
 /* Sends the biggest guest home, unless what those on their way will give back is enough. */
-static void relieve(struct node *n, uint64_t missing)
+static void evict_biggest(struct node *n, uint64_t missing)
 {
 	uint64_t going = 0, most = 0, memory;
 	struct helper *h, *biggest = NULL;
@@ -301,7 +301,7 @@ static void raise_bound(struct node *n, uint64_t now)
 }
 
 /* Guests are at the bound. */
-static void unstick(struct node *n)
+static void release_stuck(struct node *n)
 {
 	struct guest_memory *r = n->room;
 	uint64_t now = clock_mono_ns();
@@ -309,7 +309,7 @@ static void unstick(struct node *n)
 
 	if (!r->stuck_ns)
 		r->stuck_ns = now;
-	relieve(n, part_of(n, MARK_PERCENT, MARK_LEAST));
+	evict_biggest(n, part_of(n, MARK_PERCENT, MARK_LEAST));
 	for (h = n->helpers; h; h = h->next)
 		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && !guest_memory_relieves(h) &&
 		    waits_for_memory(h))
@@ -320,7 +320,7 @@ static void unstick(struct node *n)
 
 static void look_now(struct node *n);
 
-static void look(void *arg)
+static void check_memory(void *arg)
 {
 	struct node *n = arg;
 	uint64_t mark, mem_free, wait;
@@ -331,9 +331,9 @@ static void look(void *arg)
 	mark = room_mark(n);
 	mem_free = n->sampler.mem_free;
 	if (mem_free < mark)
-		relieve(n, mark - mem_free);
+		evict_biggest(n, mark - mem_free);
 	if (at_bound(n)) {
-		unstick(n);
+		release_stuck(n);
 		mem_free = mark; /* the next look is soon */
 	} else {
 		n->room->stuck_ns = 0;
@@ -343,13 +343,13 @@ static void look(void *arg)
 	wait = mem_free > mark ? (mem_free - mark) * 1000 / FASTEST * NSEC_PER_MSEC : 0;
 	if (wait < NSEC_PER_SEC) /* else the next sample is sooner */
 		n->room->look = loop_add_timer(n->loop, clock_mono_ns() + (wait > LOOK_MIN_NS ? wait : LOOK_MIN_NS),
-					       look, n);
+					       check_memory, n);
 }
 
 static void look_now(struct node *n)
 {
 	loop_remove(take_ptr(n->room->look));
-	look(n);
+	check_memory(n);
 }
 
 /* The group's limit. It is never set below what is used, which the kernel would refuse or answer with a killed guest.

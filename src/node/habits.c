@@ -9,7 +9,7 @@
 #define LINE_MAX_ 1024 /* bytes of a command line that are looked at */
 #define WORDS 2
 
-static uint64_t mix(uint64_t h, const char *p, size_t n)
+static uint64_t hash_bytes(uint64_t h, const char *p, size_t n)
 {
 	for (; n; n--, p++)
 		h = (h ^ (uint8_t)*p) * 0x100000001b3ULL; /* FNV-1a */
@@ -18,14 +18,14 @@ static uint64_t mix(uint64_t h, const char *p, size_t n)
 
 struct program program_of(uid_t uid, const char *line, size_t n)
 {
-	uint64_t user = mix(0xcbf29ce484222325ULL, (const char *)&uid, sizeof(uid));
+	uint64_t user = hash_bytes(0xcbf29ce484222325ULL, (const char *)&uid, sizeof(uid));
 	size_t begin = 0;
 
 	for (unsigned i = 0; i < WORDS && begin < n; i++)
 		begin += strnlen(line + begin, n - begin) + 1;
 	begin = begin < n ? begin : n;
 	/* a line of two words is not the same as all that begin so */
-	return n ? (struct program){.all = mix(user + 1, line, n), .begin = mix(user, line, begin)}
+	return n ? (struct program){.all = hash_bytes(user + 1, line, n), .begin = hash_bytes(user, line, begin)}
 		 : (struct program){.all = 0};
 }
 
@@ -40,7 +40,7 @@ bool program_read(pid_t pid, uid_t uid, struct program *ret)
 	return ret->all != 0;
 }
 
-static void note(struct habits *h, uint64_t of, uint64_t cpu_us, const uint64_t *trips)
+static void note_habit(struct habits *h, uint64_t of, uint64_t cpu_us, const uint64_t *trips)
 {
 	struct habit *is = &h->table[of % HABITS_MAX];
 
@@ -55,11 +55,11 @@ void habits_note(struct habits *h, const struct program *p, uint64_t cpu_us, con
 {
 	if (!p->all)
 		return;
-	note(h, p->all, cpu_us ? cpu_us : 1, trips);
-	note(h, p->begin, cpu_us ? cpu_us : 1, NULL);
+	note_habit(h, p->all, cpu_us ? cpu_us : 1, trips);
+	note_habit(h, p->begin, cpu_us ? cpu_us : 1, NULL);
 }
 
-static const struct habit *find(const struct habits *h, const struct program *p)
+static const struct habit *find_habit(const struct habits *h, const struct program *p)
 {
 	const struct habit *all = &h->table[p->all % HABITS_MAX], *begin = &h->table[p->begin % HABITS_MAX];
 
@@ -68,7 +68,7 @@ static const struct habit *find(const struct habits *h, const struct program *p)
 
 uint64_t habits_expect(const struct habits *h, const struct program *p)
 {
-	const struct habit *is = find(h, p);
+	const struct habit *is = find_habit(h, p);
 
 	return is ? is->cpu_us : 0;
 }

@@ -476,7 +476,7 @@ static void on_ended(struct helper *h, const struct wire_helper_ended *m)
 static int on_forked(struct helper *maker, const struct wire_helper_forked *m, int fd);
 
 /* Decodes a message and hands it on. -EPROTO: the connection is to be ended. */
-static int dispatch(struct helper *h, unsigned type, const uint8_t *body, size_t len, int fd)
+static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body, size_t len, int fd)
 {
 	union {
 		struct wire_helper_prepared prepared;
@@ -537,7 +537,7 @@ static void helper_event(void *arg, int fd, uint32_t events)
 	}
 	if (k < WIRE_HEADER_SIZE || wire_header_decode(bytes, &head) < 0 ||
 	    head.length != (size_t)k - WIRE_HEADER_SIZE ||
-	    dispatch(h, head.type, bytes + WIRE_HEADER_SIZE, head.length, passed) < 0) {
+	    dispatch_message(h, head.type, bytes + WIRE_HEADER_SIZE, head.length, passed) < 0) {
 		log_warn("helper %d sent something unexpected; its connection is closed", h->os_pid);
 		helper_lost(h);
 	}

@@ -40,7 +40,7 @@ struct history {
 
 /* ---- lines ---------------------------------------------------------------------------------------------------- */
 
-static bool number(const json_t *event, const char *name, json_int_t max, json_int_t *ret)
+static bool get_bounded(const json_t *event, const char *name, json_int_t max, json_int_t *ret)
 {
 	const json_t *v = json_object_get(event, name);
 
@@ -49,12 +49,12 @@ static bool number(const json_t *event, const char *name, json_int_t max, json_i
 }
 
 /* What the index needs of an event. */
-static bool understand(const json_t *event, struct history_line *ret)
+static bool index_event(const json_t *event, struct history_line *ret)
 {
 	json_int_t time_us, uid, pid, start;
 
-	if (!number(event, "time_us", INT64_MAX, &time_us) || !number(event, "uid", UINT32_MAX, &uid) ||
-	    !number(event, "pid", INT32_MAX, &pid) || !number(event, "start", INT64_MAX, &start))
+	if (!get_bounded(event, "time_us", INT64_MAX, &time_us) || !get_bounded(event, "uid", UINT32_MAX, &uid) ||
+	    !get_bounded(event, "pid", INT32_MAX, &pid) || !get_bounded(event, "start", INT64_MAX, &start))
 		return false;
 	*ret = (struct history_line){
 	    .time_us = (uint64_t)time_us, .uid = (uid_t)uid, .pid = (pid_t)pid, .start = (uint64_t)start};
@@ -62,7 +62,7 @@ static bool understand(const json_t *event, struct history_line *ret)
 }
 
 /* Takes over line->text, also when it fails. */
-static int keep(struct history *h, struct history_line *line)
+static int keep_line(struct history *h, struct history_line *line)
 {
 	if (h->n == h->cap) {
 		size_t cap = h->cap ? 2 * h->cap : 64;
@@ -87,14 +87,14 @@ static int read_line(struct history *h, const char *p, size_t n)
 {
 	json_t *event = n <= HISTORY_LINE_MAX ? json_loadb(p, n, JSON_REJECT_DUPLICATES, NULL) : NULL;
 	struct history_line line;
-	bool good = understand(event, &line);
+	bool good = index_event(event, &line);
 
 	json_decref(event);
 	if (!good)
 		return 0;
 	line.len = (uint32_t)n;
 	line.text = strndup(p, n);
-	return line.text ? keep(h, &line) : -ENOMEM;
+	return line.text ? keep_line(h, &line) : -ENOMEM;
 }
 
 static int read_file(struct history *h)
@@ -155,7 +155,7 @@ static size_t cap_of(const struct share *s, size_t n, size_t room)
 	return low;
 }
 
-static void drop(struct history *h, bool (*goes)(void *arg, const struct history_line *line), void *arg)
+static void drop_lines(struct history *h, bool (*goes)(void *arg, const struct history_line *line), void *arg)
 {
 	size_t kept = h->n;
 
@@ -177,7 +177,7 @@ struct budget {
 	size_t n, cap;
 };
 
-static bool exceeds(void *arg, const struct history_line *line)
+static bool exceeds_room(void *arg, const struct history_line *line)
 {
 	const struct budget *b = arg;
 	struct share *s = share_of(b->shares, b->n, line->uid);
@@ -187,7 +187,7 @@ static bool exceeds(void *arg, const struct history_line *line)
 }
 
 /* Until the events have at most so many bytes. */
-static void shrink(struct history *h, size_t room)
+static void shrink_history(struct history *h, size_t room)
 {
 	_cleanup_free_ struct share *shares = h->bytes > room ? calloc(h->n, sizeof(*shares)) : NULL;
 	struct budget b = {.shares = shares};
@@ -202,7 +202,7 @@ static void shrink(struct history *h, size_t room)
 		s->has += h->lines[i].len + 1;
 	}
 	b.cap = cap_of(shares, b.n, room);
-	drop(h, exceeds, &b);
+	drop_lines(h, exceeds_room, &b);
 }
 
 static bool is_older(void *arg, const struct history_line *line)
@@ -215,12 +215,12 @@ static void forget_old(struct history *h, uint64_t now_us)
 	uint64_t before = h->age_us && now_us > h->age_us ? now_us - h->age_us : 0;
 
 	if (h->n && h->lines[0].time_us < before)
-		drop(h, is_older, &before);
+		drop_lines(h, is_older, &before);
 }
 
 /* ---- writing -------------------------------------------------------------------------------------------------- */
 
-static void reopen(struct history *h)
+static void reopen_file(struct history *h)
 {
 	struct stat st;
 
@@ -263,10 +263,10 @@ static void write_anew(struct history *h, uint64_t now_us)
 	}
 	h->torn = false;
 	h->anew_us = now_us;
-	reopen(h);
+	reopen_file(h);
 }
 
-static void append(struct history *h, const struct history_line *line)
+static void append_line(struct history *h, const struct history_line *line)
 {
 	char bytes[HISTORY_LINE_MAX + 2];
 	size_t n = 0;
@@ -296,7 +296,7 @@ void history_settle(struct history *h, uint64_t now_us)
 
 	forget_old(h, now_us);
 	if (h->bytes + HEAD_MAX > h->max)
-		shrink(h, h->max / 2);
+		shrink_history(h, h->max / 2);
 	/* It has lines that are damaged, or old: those may wait. */
 	more = h->size > h->bytes + HEAD_MAX && (now_us < h->anew_us || now_us > h->anew_us + DAY_US);
 	if (more || !h->size || h->size > h->max + HEAD_MAX || h->trouble || h->fd < 0)
@@ -308,7 +308,7 @@ int history_add(struct history *h, const json_t *event, uint64_t now_us)
 	struct history_line line;
 	int r;
 
-	if (!understand(event, &line))
+	if (!index_event(event, &line))
 		return -EINVAL;
 	if (!h->max)
 		return 0;
@@ -320,11 +320,11 @@ int history_add(struct history *h, const json_t *event, uint64_t now_us)
 		free(line.text);
 		return -EINVAL;
 	}
-	r = keep(h, &line);
+	r = keep_line(h, &line);
 	if (r < 0)
 		return r;
 	if (h->fd >= 0 && !h->trouble)
-		append(h, &line);
+		append_line(h, &line);
 	history_settle(h, now_us);
 	return 0;
 }
@@ -345,7 +345,7 @@ int history_open(struct history **ret, const char *path, size_t max_bytes, uint6
 		return r;
 	}
 	if (!h->trouble)
-		reopen(h);
+		reopen_file(h);
 	history_settle(h, now_us);
 	*ret = h;
 	return 0;

@@ -42,9 +42,9 @@ struct values {
 	uint32_t n;
 };
 
-static void next(struct hooks *k);
+static void run_next_hook(struct hooks *k);
 
-static void done(struct hook *h)
+static void finish_hook(struct hook *h)
 {
 	loop_remove(take_ptr(h->watch));
 	if (h->fd >= 0)
@@ -52,30 +52,30 @@ static void done(struct hook *h)
 	*h = (struct hook){.of = h->of, .fd = -1};
 }
 
-static void ended(void *arg, int fd, uint32_t events)
+static void on_hook_ended(void *arg, int fd, uint32_t events)
 {
 	struct hook *h = arg;
 
-	done(h);
-	next(h->of);
+	finish_hook(h);
+	run_next_hook(h->of);
 }
 
-static void started(struct node *n, void *arg, pid_t pid, const struct err *e)
+static void on_hook_started(struct node *n, void *arg, pid_t pid, const struct err *e)
 {
 	struct hook *h = arg;
 
 	h->launch = NULL;
 	h->fd = e->code ? -1 : (int)syscall(SYS_pidfd_open, pid, 0);
-	h->watch = h->fd < 0 ? NULL : loop_add_fd(n->loop, h->fd, EPOLLIN, ended, h);
+	h->watch = h->fd < 0 ? NULL : loop_add_fd(n->loop, h->fd, EPOLLIN, on_hook_ended, h);
 	if (e->code)
 		log_some(LOG_WARN_, "%s is not called: %s", n->settings.history_run.text, e->text);
 	if (h->watch)
 		return;
-	done(h); /* it has ended already, or nobody can see it */
-	next(h->of);
+	finish_hook(h); /* it has ended already, or nobody can see it */
+	run_next_hook(h->of);
 }
 
-static void add(struct values *s, const char *name, const json_t *value)
+static void add_variable(struct values *s, const char *name, const json_t *value)
 {
 	char *text = s->text[s->n];
 
@@ -88,7 +88,7 @@ static void add(struct values *s, const char *name, const json_t *value)
 	s->v[s->n++].text = wire_str(text);
 }
 
-static bool start(struct hook *h, const json_t *event)
+static bool start_hook(struct hook *h, const json_t *event)
 {
 	static const struct {
 		const char *name, *field;
@@ -102,10 +102,10 @@ static bool start(struct hook *h, const json_t *event)
 	struct err e = {0};
 	json_t *home = json_string(n->name);
 
-	add(&s, "HOME_NODE", home);
+	add_variable(&s, "HOME_NODE", home);
 	json_decref(home);
 	for (size_t i = 0; i < ARRAY_SIZE(given); i++)
-		add(&s, given[i].name, json_object_get(event, given[i].field));
+		add_variable(&s, given[i].name, json_object_get(event, given[i].field));
 
 	struct wire_launch_hook m = {.id = random_id(),
 				     .uid = (uint32_t)json_get_int(event, "uid", -1),
@@ -115,15 +115,15 @@ static bool start(struct hook *h, const json_t *event)
 				     .values = {.items = s.v, .count = s.n}};
 
 	h->busy = true;
-	h->launch = launch_hook(n, &m, started, h, &e);
+	h->launch = launch_hook(n, &m, on_hook_started, h, &e);
 	if (h->launch)
 		return true;
 	log_some(LOG_WARN_, "%s is not called: %s", n->settings.history_run.text, e.text);
-	done(h);
+	finish_hook(h);
 	return false;
 }
 
-static void next(struct hooks *k)
+static void run_next_hook(struct hooks *k)
 {
 	for (size_t i = 0; i < HOOKS_MAX && json_array_size(k->waiting); i++) {
 		json_t *event;
@@ -132,7 +132,7 @@ static void next(struct hooks *k)
 			continue;
 		event = json_incref(json_array_get(k->waiting, 0));
 		(void)json_array_remove(k->waiting, 0);
-		(void)start(&k->run[i], event);
+		(void)start_hook(&k->run[i], event);
 		json_decref(event);
 	}
 }
@@ -156,7 +156,7 @@ void hooks_close(struct hooks *k)
 		return;
 	for (size_t i = 0; i < HOOKS_MAX; i++) {
 		launch_forget(k->run[i].launch);
-		done(&k->run[i]);
+		finish_hook(&k->run[i]);
 	}
 	json_decref(k->waiting);
 	free(k);
@@ -172,5 +172,5 @@ void hooks_call(struct hooks *k, json_t *event)
 		return;
 	}
 	(void)json_array_append(k->waiting, event);
-	next(k);
+	run_next_hook(k);
 }

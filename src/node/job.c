@@ -35,7 +35,7 @@ static bool path_of(const char *text, const char *controller, char *path, size_t
 }
 
 /* So much of the path leads to groups that both are in. */
-static size_t shared(const char *a, const char *b)
+static size_t common_prefix(const char *a, const char *b)
 {
 	size_t n = 0;
 
@@ -46,7 +46,7 @@ static size_t shared(const char *a, const char *b)
 	return n;
 }
 
-static uint64_t hash(const char *what)
+static uint64_t hash_path(const char *what)
 {
 	uint64_t h = 0xcbf29ce484222325; /* FNV-1a */
 
@@ -57,12 +57,12 @@ static uint64_t hash(const char *what)
 
 static void name_it(struct job *j, const char *what)
 {
-	(void)snprintf(j->name, sizeof(j->name), "%016llx", (unsigned long long)hash(what));
+	(void)snprintf(j->name, sizeof(j->name), "%016llx", (unsigned long long)hash_path(what));
 }
 
 /* Calls fn for the group and those above it, up to the first that the daemon is in as well. */
-static void upward(struct job *j, const char *of, const char *own, const char *root, const char *controller,
-		   void (*fn)(struct job *j, const char *dir, bool v1))
+static void each_ancestor(struct job *j, const char *of, const char *own, const char *root, const char *controller,
+			  void (*fn)(struct job *j, const char *dir, bool v1))
 {
 	char path[400], ours[400] = "", dir[512];
 	bool v1, own_v1;
@@ -73,7 +73,7 @@ static void upward(struct job *j, const char *of, const char *own, const char *r
 	base = (size_t)snprintf(dir, sizeof(dir), "%s%s%s", root, v1 ? "/" : "", v1 ? controller : "");
 	if (!v1 && snprintf(dir + base, sizeof(dir) - base, "/unified") > 0 && access(dir, F_OK) == 0)
 		base = strlen(dir);
-	stop = base + shared(path, ours);
+	stop = base + common_prefix(path, ours);
 	if (snprintf(dir + base, sizeof(dir) - base, "%s", path) >= (int)(sizeof(dir) - base))
 		return;
 	while (strlen(dir) > stop && strlen(dir) > base + 1) {
@@ -82,7 +82,7 @@ static void upward(struct job *j, const char *of, const char *own, const char *r
 	}
 }
 
-static void cpus(struct job *j, const char *dir, bool v1)
+static void read_cpu_limit(struct job *j, const char *dir, bool v1)
 {
 	uint32_t milli = sample_group_cpus(dir, v1);
 
@@ -92,7 +92,7 @@ static void cpus(struct job *j, const char *dir, bool v1)
 	name_it(j, dir);
 }
 
-static void memory(struct job *j, const char *dir, bool v1)
+static void read_memory_limit(struct job *j, const char *dir, bool v1)
 {
 	uint64_t most = sample_group_memory(dir, v1), used = most == UINT64_MAX ? 0 : sample_group_used(dir, v1);
 	uint64_t left = most > used ? most - used : 0;
@@ -100,18 +100,18 @@ static void memory(struct job *j, const char *dir, bool v1)
 	if (left >= j->memory)
 		return;
 	j->memory = left;
-	j->memory_group = hash(dir);
+	j->memory_group = hash_path(dir);
 }
 
 void job_read(struct job *ret, const char *of, const char *own, const char *root)
 {
 	*ret = (struct job){.cpu_milli = UINT32_MAX, .memory = UINT64_MAX};
-	upward(ret, of, own, root, "cpu", cpus);
-	upward(ret, of, own, root, "memory", memory);
+	each_ancestor(ret, of, own, root, "cpu", read_cpu_limit);
+	each_ancestor(ret, of, own, root, "memory", read_memory_limit);
 }
 
 /* AllowedCPUs=, cpuset, taskset: on another machine the number of processors is what counts. */
-static void affinity(struct job *j, pid_t pid)
+static void read_affinity(struct job *j, pid_t pid)
 {
 	char list[4096], what[4200];
 	cpu_set_t own;
@@ -138,7 +138,7 @@ void job_find(struct job *ret, const char *node, pid_t pid)
 	(void)!file_read_all(path, TEXT_MAX, &of, NULL);
 	(void)!file_read_all("/proc/self/cgroup", TEXT_MAX, &own, NULL);
 	job_read(ret, of ? of : "", own ? own : "", "/sys/fs/cgroup");
-	affinity(ret, pid);
+	read_affinity(ret, pid);
 	if (!ret->name[0])
 		return;
 	(void)snprintf(what, sizeof(what), "%s %s", node, ret->name); /* other nodes have such groups, too */

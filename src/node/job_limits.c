@@ -28,7 +28,7 @@ struct guests {
 	size_t n;
 };
 
-static void gather(struct node *n, struct tracked *t, void *arg)
+static void gather_limits(struct node *n, struct tracked *t, void *arg)
 {
 	struct guests *g = arg;
 
@@ -52,11 +52,11 @@ static struct guests limited_guests(struct node *n)
 {
 	struct guests g = {0};
 
-	tracked_each(n, gather, &g);
+	tracked_each(n, gather_limits, &g);
 	g = (struct guests){.v = g.n ? calloc(g.n, sizeof(struct tracked *)) : NULL};
 	if (!g.v)
 		return g;
-	tracked_each(n, gather, &g);
+	tracked_each(n, gather_limits, &g);
 	qsort(g.v, g.n, sizeof(struct tracked *), by_job_and_host);
 	return g;
 }
@@ -66,7 +66,7 @@ static uint32_t part_of(const struct job *j, size_t there, size_t all)
 	return (uint32_t)((uint64_t)j->cpu_milli * there / all);
 }
 
-static void tell(struct peer *p, uint64_t mig, const struct job *j, uint32_t part)
+static void tell_limits(struct peer *p, uint64_t mig, const struct job *j, uint32_t part)
 {
 	struct wire_peer_job w = {.mig = mig, .job = wire_str(j->name), .cpu_milli = part};
 
@@ -90,7 +90,7 @@ void job_limits_offer(struct tracked *t, struct peer *p, uint64_t mig)
 		there += strcmp(g.v[i]->host, p->name) == 0;
 	}
 	free(g.v);
-	tell(p, mig, &t->job, part_of(&t->job, there, all));
+	tell_limits(p, mig, &t->job, part_of(&t->job, there, all));
 }
 
 /* v: the n guests of one job. */
@@ -107,7 +107,7 @@ static void share_out(struct node *node, struct tracked **v, size_t n)
 		part = part_of(&t->job, end - first, n);
 		if (part == t->job_told.cpu_milli && now - t->job_told.ns < AGAIN_NS && t->arrived_ns < t->job_told.ns)
 			continue;
-		tell(peer_find(node, t->host), 0, &t->job, part);
+		tell_limits(peer_find(node, t->host), 0, &t->job, part);
 		for (size_t i = first; i < end; i++) {
 			v[i]->job_told.cpu_milli = part;
 			v[i]->job_told.ns = now;

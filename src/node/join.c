@@ -85,7 +85,7 @@ int join_accept(struct conn *c, struct err *e)
 	return begin_psk(c, true, t->secret, WIRE_FROM_JOINER, e);
 }
 
-static int refuse(struct conn *c, unsigned reason, const char *sentence, struct err *e)
+static int refuse_join(struct conn *c, unsigned reason, const char *sentence, struct err *e)
 {
 	struct wire_join_refuse m = {.reason = reason, .sentence = wire_str(sentence)};
 	int r = wire_join_refuse_encode(&m, link_out(c->link));
@@ -94,7 +94,7 @@ static int refuse(struct conn *c, unsigned reason, const char *sentence, struct 
 	return r < 0 ? err_set(e, r, "no answer can be sent") : 0;
 }
 
-static int grant(struct conn *c, struct err *e)
+static int grant_join(struct conn *c, struct err *e)
 {
 	struct node *n = c->node;
 	const struct keys_pair *ca = keys_cluster(n->keys);
@@ -135,27 +135,28 @@ static int on_request(struct conn *c, const struct wire_join_request *m, struct 
 	char name[NODE_NAME_MAX + 1], text[ERR_TEXT_MAX];
 
 	if (!t)
-		return refuse(c, REASON_NODE_KEY, "the token has been used or has expired", e);
+		return refuse_join(c, REASON_NODE_KEY, "the token has been used or has expired", e);
 	if (m->protocol != WIRE_PROTOCOL) {
 		(void)snprintf(text, sizeof(text), "the cluster speaks protocol %d, this node %u", WIRE_PROTOCOL,
 			       m->protocol);
-		return refuse(c, REASON_NODE_VERSION, text, e);
+		return refuse_join(c, REASON_NODE_VERSION, text, e);
 	}
 	if (!wire_node_entry_next(&list, &self))
 		return err_reason(e, REASON_PROTOCOL, -EPROTO, "a node without a name wants to join");
 	wire_str_copy(name, sizeof(name), self.name);
 	if (!config_name_ok(name))
-		return refuse(c, REASON_PROTOCOL, "this is no name for a node", e);
+		return refuse_join(c, REASON_PROTOCOL, "this is no name for a node", e);
 	if (name_taken(n, name)) {
 		(void)snprintf(text, sizeof(text), "the cluster has a node named %s already; join with another name",
 			       name);
-		return refuse(c, REASON_BUSY, text, e);
+		return refuse_join(c, REASON_BUSY, text, e);
 	}
 	if (members_strict(n) && !(self.state & WIRE_STATE_NEWER))
-		return refuse(c, REASON_NODE_VERSION,
-			      "a node was removed from this cluster, and since then it takes in none of version 0.1.0: "
-			      "install the same Godwit as here",
-			      e);
+		return refuse_join(
+		    c, REASON_NODE_VERSION,
+		    "a node was removed from this cluster, and since then it takes in none of version 0.1.0: "
+		    "install the same Godwit as here",
+		    e);
 	if (!--t->uses)
 		token_drop(n, t);
 	if (fault_point(FAULT_JOIN_GRANT_SEND) < 0)
@@ -163,7 +164,7 @@ static int on_request(struct conn *c, const struct wire_join_request *m, struct 
 	log_info("node %s joins", name);
 	memcpy(c->join->name, name, sizeof(name));
 	c->join->granted = true;
-	return grant(c, e);
+	return grant_join(c, e);
 }
 
 /* From now on this key may show itself as that node. */
@@ -298,7 +299,7 @@ void join_conn_freed(struct conn *c)
 		j->conn = NULL;
 }
 
-static char *terminated(struct wire_bytes b)
+static char *copy_terminated(struct wire_bytes b)
 {
 	return strndup((const char *)b.data, b.len);
 }
@@ -307,7 +308,7 @@ static char *terminated(struct wire_bytes b)
 static int become_member(struct join *j, const struct wire_join_grant *m, struct err *e)
 {
 	struct node *n = j->node;
-	struct keys_pair ca = {.cert = terminated(m->ca_cert), .key = terminated(m->ca_key)};
+	struct keys_pair ca = {.cert = copy_terminated(m->ca_cert), .key = copy_terminated(m->ca_key)};
 	char fingerprint[KEYS_FINGERPRINT_SIZE];
 	int r = ca.cert && ca.key ? keys_fingerprint_of(ca.cert, fingerprint, e) : err_set(e, -ENOMEM, "out of memory");
 

@@ -64,7 +64,7 @@ static void launch_end(struct launch *l, pid_t pid, const struct err *e)
 	free(l);
 }
 
-static void retry(void *arg)
+static void on_retry(void *arg)
 {
 	struct node *n = arg;
 
@@ -85,11 +85,11 @@ void launcher_close(struct node *n)
 		launch_end(n->launcher->launches, 0, &e);
 }
 
-static void lost(struct node *n)
+static void lose_launcher(struct node *n)
 {
 	launcher_close(n);
 	log_warn("the launcher is gone; no process can move until it is back");
-	n->launcher->retry = loop_add_timer(n->loop, clock_mono_ns() + RETRY_NS, retry, n);
+	n->launcher->retry = loop_add_timer(n->loop, clock_mono_ns() + RETRY_NS, on_retry, n);
 }
 
 static void launcher_event(void *arg, int fd, uint32_t events)
@@ -107,7 +107,7 @@ static void launcher_event(void *arg, int fd, uint32_t events)
 	if (k < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
 	if (k < WIRE_HEADER_SIZE || (size_t)k > sizeof(bytes) || wire_header_decode(bytes, &h) < 0) {
-		lost(n);
+		lose_launcher(n);
 		return;
 	}
 	if (h.type == WIRE_LAUNCH_CALLED &&
@@ -122,7 +122,7 @@ static void launcher_event(void *arg, int fd, uint32_t events)
 	}
 	if (h.type != WIRE_LAUNCH_DONE ||
 	    wire_launch_done_decode(&m, bytes + WIRE_HEADER_SIZE, (size_t)k - WIRE_HEADER_SIZE) < 0) {
-		lost(n);
+		lose_launcher(n);
 		return;
 	}
 	for (l = n->launcher->launches; l && l->id != m.id; l = l->next)
@@ -150,7 +150,7 @@ void launcher_connect(struct node *n)
 	if (n->launcher->fd >= 0)
 		(void)close(n->launcher->fd);
 	n->launcher->fd = -1;
-	n->launcher->retry = loop_add_timer(n->loop, clock_mono_ns() + RETRY_NS, retry, n);
+	n->launcher->retry = loop_add_timer(n->loop, clock_mono_ns() + RETRY_NS, on_retry, n);
 }
 
 bool launcher_there(const struct node *n)
@@ -158,7 +158,7 @@ bool launcher_there(const struct node *n)
 	return n->launcher->fd >= 0;
 }
 
-static void late(void *arg)
+static void on_timeout(void *arg)
 {
 	struct launch *l = arg;
 	launch_fn fn = l->fn;
@@ -173,8 +173,8 @@ static void late(void *arg)
 }
 
 /* frame: the request, with id in it. */
-static struct launch *request(struct node *n, uint64_t id, const struct buf *frame, launch_fn fn, void *arg,
-			      struct err *e)
+static struct launch *send_request(struct node *n, uint64_t id, const struct buf *frame, launch_fn fn, void *arg,
+				   struct err *e)
 {
 	struct launch *l;
 
@@ -195,7 +195,7 @@ static struct launch *request(struct node *n, uint64_t id, const struct buf *fra
 		return NULL;
 	}
 	*l = (struct launch){.next = n->launcher->launches, .node = n, .id = id, .fn = fn, .arg = arg};
-	l->deadline = loop_add_timer(n->loop, clock_mono_ns() + LAUNCH_NS, late, l);
+	l->deadline = loop_add_timer(n->loop, clock_mono_ns() + LAUNCH_NS, on_timeout, l);
 	n->launcher->launches = l;
 	return l;
 }
@@ -203,7 +203,7 @@ static struct launch *request(struct node *n, uint64_t id, const struct buf *fra
 struct launch *launch_shepherd(struct node *n, pid_t pid, launch_fn fn, void *arg, struct err *e)
 {
 	struct wire_launch_shepherd m = {.id = random_id(), .pid = pid};
-	struct launch *l = request(n, m.id, NODE_FRAME(n, launch_shepherd, &m), fn, arg, e);
+	struct launch *l = send_request(n, m.id, NODE_FRAME(n, launch_shepherd, &m), fn, arg, e);
 
 	if (l)
 		l->shepherd = true;
@@ -214,7 +214,7 @@ struct launch *launch_agent(struct node *n, uint64_t mig, uint64_t bytes, launch
 {
 	struct wire_launch_agent m = {.id = random_id(), .mig = mig, .bytes = bytes};
 
-	return request(n, m.id, NODE_FRAME(n, launch_agent, &m), fn, arg, e);
+	return send_request(n, m.id, NODE_FRAME(n, launch_agent, &m), fn, arg, e);
 }
 
 struct launch *launch_executor(struct node *n, uint64_t session, const char *user, uid_t uid, launch_fn fn, void *arg,
@@ -222,12 +222,12 @@ struct launch *launch_executor(struct node *n, uint64_t session, const char *use
 {
 	struct wire_launch_executor m = {.id = random_id(), .session = session, .user = wire_str(user), .uid = uid};
 
-	return request(n, m.id, NODE_FRAME(n, launch_executor, &m), fn, arg, e);
+	return send_request(n, m.id, NODE_FRAME(n, launch_executor, &m), fn, arg, e);
 }
 
 struct launch *launch_hook(struct node *n, const struct wire_launch_hook *m, launch_fn fn, void *arg, struct err *e)
 {
-	return request(n, m->id, NODE_FRAME(n, launch_hook, m), fn, arg, e);
+	return send_request(n, m->id, NODE_FRAME(n, launch_hook, m), fn, arg, e);
 }
 
 void launch_forget(struct launch *l)

@@ -92,7 +92,7 @@ static bool is_running(pid_t pid, uint64_t start)
 	return proc_read_stat(pid, &st) == 0 && st.start_time == start && st.state != 'Z' && st.state != 'X';
 }
 
-static struct life *find(const struct node *n, pid_t pid)
+static struct life *find_life(const struct node *n, pid_t pid)
 {
 	struct life *l;
 
@@ -119,7 +119,7 @@ static void life_free(struct life *l)
 
 /* ---- events --------------------------------------------------------------------------------------------------- */
 
-static void tell(struct node *n, uid_t uid, pid_t pid, json_t *event)
+static void tell_followers(struct node *n, uid_t uid, pid_t pid, json_t *event)
 {
 	struct lives *v = n->lives;
 	int trouble;
@@ -161,7 +161,7 @@ static void name_it(struct life *l)
 }
 
 /* What it has used by now; the last figures of a host come after the process. */
-static void account(struct life *l)
+static void account_usage(struct life *l)
 {
 	const struct tracked *t = tracked_find(l->node, l->pid);
 	const struct sample_proc *p = sampler_find(&l->node->sampler, l->pid);
@@ -182,7 +182,7 @@ static void account(struct life *l)
 
 static json_t *event_of(struct life *l, const char *what, uint64_t time_us, unsigned reason, const char *why)
 {
-	account(l);
+	account_usage(l);
 	name_it(l);
 	return json_pack("{s:I, s:s, s:i, s:I, s:i, s:I, s:o, s:o, s:I, s:s, s:i, s:O, s:s, s:o}", "time_us",
 			 (json_int_t)time_us, "event", what, "pid", l->pid, "start", (json_int_t)l->start, "family",
@@ -195,15 +195,16 @@ static json_t *event_of(struct life *l, const char *what, uint64_t time_us, unsi
 }
 
 /* Takes over the event. */
-static void note(struct life *l, json_t *event)
+static void note_event(struct life *l, json_t *event)
 {
 	if (event)
-		tell(l->node, l->uid, l->pid, event);
+		tell_followers(l->node, l->uid, l->pid, event);
 	json_decref(event);
 }
 
 /* The last event of a process. status: of wait(2), or -1 when nobody knows. */
-static void finish(struct life *l, const char *what, uint64_t time_us, int status, unsigned reason, const char *why)
+static void finish_life(struct life *l, const char *what, uint64_t time_us, int status, unsigned reason,
+			const char *why)
 {
 	json_t *event = event_of(l, what, time_us, reason, why);
 
@@ -212,7 +213,7 @@ static void finish(struct life *l, const char *what, uint64_t time_us, int statu
 	if (status >= 0 && WIFSIGNALED(status))
 		(void)json_object_set_new(event, "signal", json_integer(WTERMSIG(status)));
 	hooks_call(l->node->lives->hooks, event);
-	note(l, event);
+	note_event(l, event);
 	life_free(l);
 }
 
@@ -227,16 +228,16 @@ static int status_of(const struct life *l)
 	return info.status;
 }
 
-static void ended(struct life *l)
+static void note_ended(struct life *l)
 {
-	finish(l, "ended", l->ended_us, status_of(l), REASON_NONE, NULL);
+	finish_life(l, "ended", l->ended_us, status_of(l), REASON_NONE, NULL);
 }
 
 static void end_begins(struct life *l)
 {
 	l->ended_us = now_us();
 	l->ended_ns = clock_mono_ns();
-	account(l); /* while it can still be seen */
+	account_usage(l); /* while it can still be seen */
 }
 
 static bool is_away(const struct life *l)
@@ -257,27 +258,27 @@ static void pidfd_event(void *arg, int fd, uint32_t events)
 	else if (is_away(l) && !l->told)
 		loop_remove(take_ptr(l->watch)); /* it would tell the same again and again */
 	else
-		ended(l);
+		note_ended(l);
 }
 
 void lives_lost(struct node *n, pid_t pid, unsigned reason, const char *why)
 {
-	struct life *l = find(n, pid);
+	struct life *l = find_life(n, pid);
 
 	if (l)
-		finish(l, "lost", l->ended_us ? l->ended_us : now_us(), -1, reason, why);
+		finish_life(l, "lost", l->ended_us ? l->ended_us : now_us(), -1, reason, why);
 }
 
 void lives_exited(struct node *n, pid_t pid)
 {
-	struct life *l = find(n, pid);
+	struct life *l = find_life(n, pid);
 
 	if (!l)
 		return;
 	l->told = true;
-	account(l);
+	account_usage(l);
 	if (l->ended_us && !l->watch)
-		ended(l);
+		note_ended(l);
 }
 
 void lives_second(struct node *n)
@@ -289,7 +290,7 @@ void lives_second(struct node *n)
 	for (l = n->lives->all; l; l = next) {
 		next = l->next;
 		if (l->ended_us && clock_mono_ns() > l->ended_ns + PARENT_NS)
-			ended(l);
+			note_ended(l);
 		else if (!l->ended_us && l->fd < 0 && !is_running(l->pid, l->start))
 			end_begins(l);
 	}
@@ -345,7 +346,7 @@ static struct life *life_new(struct node *n, pid_t pid, uint64_t start, uid_t ui
 /* Its record, made when there is none. NULL: no history, or no memory. */
 static struct life *life_of(struct tracked *t, const char *command)
 {
-	struct life *l = find(t->node, t->pid);
+	struct life *l = find_life(t->node, t->pid);
 
 	if (l && l->start == t->start_time)
 		l->family = t->family;
@@ -354,7 +355,7 @@ static struct life *life_of(struct tracked *t, const char *command)
 	if (l && !l->ended_us)
 		end_begins(l);
 	if (l)
-		ended(l); /* its number is used again */
+		note_ended(l); /* its number is used again */
 	/* What is told of one that has ended, its last event has said. */
 	l = is_running(t->pid, t->start_time) ? life_new(t->node, t->pid, t->start_time, t->ruid) : NULL;
 	if (!l)
@@ -370,7 +371,7 @@ static struct life *life_of(struct tracked *t, const char *command)
 
 void lives_begun(struct tracked *t, const char *command)
 {
-	const struct life *before = find(t->node, t->pid);
+	const struct life *before = find_life(t->node, t->pid);
 	bool known = before && before->start == t->start_time;
 	struct life *l = life_of(t, command);
 	char *again = l && known && *command ? strndup(command, COMMAND_MAX) : NULL;
@@ -381,7 +382,7 @@ void lives_begun(struct tracked *t, const char *command)
 		l->called = true;
 	}
 	if (l && !known)
-		note(l, event_of(l, "begun", now_us(), REASON_NONE, NULL));
+		note_event(l, event_of(l, "begun", now_us(), REASON_NONE, NULL));
 }
 
 void lives_placed(struct tracked *t, unsigned reason, const char *why, uint64_t freeze_us)
@@ -393,7 +394,7 @@ void lives_placed(struct tracked *t, unsigned reason, const char *why, uint64_t 
 
 	if (!l || !strcmp(l->place, to))
 		return;
-	account(l);
+	account_usage(l);
 	memcpy(from, l->place, sizeof(from));
 	(void)snprintf(l->place, sizeof(l->place), "%s", to);
 	if (t->host[0])
@@ -403,7 +404,7 @@ void lives_placed(struct tracked *t, unsigned reason, const char *why, uint64_t 
 	event = event_of(l, t->host[0] ? "moved" : "home", now_us(), reason, why);
 	(void)json_object_set_new(event, "from", json_string(from));
 	(void)json_object_set_new(event, "freeze_us", json_integer((json_int_t)freeze_us));
-	note(l, event);
+	note_event(l, event);
 }
 
 /* The same refusal again and again is one. */
@@ -418,12 +419,12 @@ void lives_refused(struct tracked *t, const char *to, const struct err *why)
 	(void)snprintf(l->refused_to, sizeof(l->refused_to), "%s", to);
 	event = event_of(l, "refused", now_us(), why->reason, why->text);
 	(void)json_object_set_new(event, "to", json_string(to));
-	note(l, event);
+	note_event(l, event);
 }
 
 /* ---- after a restart ------------------------------------------------------------------------------------------ */
 
-static int compare(const void *a, const void *b)
+static int compare_lives(const void *a, const void *b)
 {
 	const struct history_line *x = *(const struct history_line *const *)a;
 	const struct history_line *y = *(const struct history_line *const *)b;
@@ -482,7 +483,7 @@ static void take_up_all(struct node *n)
 	for (size_t i = 0; lines && i < k; i++)
 		lines[i] = history_at(h, i);
 	if (lines)
-		qsort(lines, k, sizeof(*lines), compare);
+		qsort(lines, k, sizeof(*lines), compare_lives);
 	for (size_t i = 0; lines && i < k; i++)
 		if (i + 1 == k || lines[i]->pid != lines[i + 1]->pid || lines[i]->start != lines[i + 1]->start)
 			take_up(n, lines[i]);
@@ -499,9 +500,9 @@ static void settle_ended(struct node *n)
 		if (is_running(l->pid, l->start))
 			continue;
 		if (l->noted_us < boot)
-			finish(l, "lost", boot, -1, REASON_NONE, "its machine was shut down or started anew");
+			finish_life(l, "lost", boot, -1, REASON_NONE, "its machine was shut down or started anew");
 		else
-			finish(l, "ended", now_us(), -1, REASON_NONE, "while godwitd did not run");
+			finish_life(l, "ended", now_us(), -1, REASON_NONE, "while godwitd did not run");
 	}
 }
 

@@ -65,7 +65,7 @@ void method_reads(struct request *req)
 	req_reply(req, json_object());
 }
 
-static void weigh(struct tracked *t, const struct policy_io *io, uint64_t cpu_us, uint64_t rss)
+static void weigh_reads(struct tracked *t, const struct policy_io *io, uint64_t cpu_us, uint64_t rss)
 {
 	struct locality *l = &t->locality;
 	uint64_t read = io->read_bytes - l->io.read_bytes;
@@ -97,8 +97,9 @@ void locality_counted(struct tracked *t, const struct policy_io *io)
 		return;
 	cpu_us = (st.utime + st.stime) * 1000000 / (uint64_t)sysconf(_SC_CLK_TCK) + t->away_cpu_us;
 	if (l->begun) {
-		weigh(t, io, cpu_us,
-		      t->host[0] && t->shepherd ? t->shepherd->rss : (uint64_t)st.rss_pages * (uint64_t)getpagesize());
+		weigh_reads(t, io, cpu_us,
+			    t->host[0] && t->shepherd ? t->shepherd->rss
+						      : (uint64_t)st.rss_pages * (uint64_t)getpagesize());
 		return;
 	}
 	l->begun = true;

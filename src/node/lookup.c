@@ -32,7 +32,7 @@ struct lookup {
 /* What is under way cannot be cancelled and still writes to its memory, which waits here for its end. */
 static struct lookup *given_up;
 
-static void sweep(void)
+static void sweep_lookups(void)
 {
 	struct lookup **p = &given_up, *l;
 
@@ -55,7 +55,7 @@ void lookup_cancel(struct lookup *l)
 	loop_remove(take_ptr(l->timer));
 	l->next = given_up;
 	given_up = l;
-	sweep();
+	sweep_lookups();
 }
 
 static struct lookup *lookup_new(struct node *n, const char *name, uint16_t port)
@@ -79,7 +79,7 @@ static struct lookup *lookup_new(struct node *n, const char *name, uint16_t port
 	return NULL;
 }
 
-static void look(void *arg)
+static void check_lookups(void *arg)
 {
 	struct lookup *l = arg;
 	int r = gai_error(&l->ask);
@@ -87,7 +87,7 @@ static void look(void *arg)
 
 	l->timer = NULL;
 	if (r == EAI_INPROGRESS && clock_mono_ns() < l->until_ns) {
-		l->timer = loop_add_timer(l->node->loop, clock_mono_ns() + LOOK_NS, look, l);
+		l->timer = loop_add_timer(l->node->loop, clock_mono_ns() + LOOK_NS, check_lookups, l);
 		if (l->timer)
 			return;
 	}
@@ -105,7 +105,7 @@ static struct lookup *lookup_wait(struct node *n, const char *name, uint16_t por
 	struct lookup *l = lookup_new(n, name, port);
 
 	if (l)
-		l->timer = loop_add_timer(n->loop, clock_mono_ns(), look, l);
+		l->timer = loop_add_timer(n->loop, clock_mono_ns(), check_lookups, l);
 	if (!l || !l->timer) {
 		lookup_cancel(l);
 		return NULL;
@@ -139,7 +139,7 @@ struct lookup *lookup_connect(struct node *n, const char *name, uint16_t port,
 
 /* ---- for a request --------------------------------------------------------------------------------------------- */
 
-static void answer(struct lookup *l, const struct err *e)
+static void answer_lookup(struct lookup *l, const struct err *e)
 {
 	struct request *req = l->arg;
 
@@ -161,7 +161,7 @@ static void client_gone(struct request *req, void *arg)
 
 void lookup_for(struct request *req, const char *name, void (*again)(struct request *req))
 {
-	struct lookup *l = lookup_wait(req->data, name, 0, answer, req);
+	struct lookup *l = lookup_wait(req->data, name, 0, answer_lookup, req);
 
 	if (!l) {
 		req_refuse(req, REASON_INTERNAL, "out of memory");

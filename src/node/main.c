@@ -107,14 +107,14 @@ void node_exit(struct node *n)
 
 /* ---- once a second ---------------------------------------------------------------------------------------------- */
 
-static void second(void *arg)
+static void on_second(void *arg)
 {
 	struct node *n = arg;
 	uint64_t now = clock_mono_ns(), dt = now - n->sampler.last_ns;
 	uint32_t cpus = n->sampler.cpus_milli;
 	uint64_t memory = n->sampler.mem_total;
 
-	n->second = loop_add_timer(n->loop, now + SAMPLE_NS, second, n);
+	n->second = loop_add_timer(n->loop, now + SAMPLE_NS, on_second, n);
 	if (sampler_step(&n->sampler, now) < 0)
 		log_debug("/proc cannot be read");
 	if (n->sampler.cpus_milli != cpus || n->sampler.mem_total != memory)
@@ -264,7 +264,7 @@ static int open_sockets(struct node *n, struct err *e)
 	return r < 0 ? r : exec_open_socket(n, e);
 }
 
-static int signals(struct node *n, struct err *e)
+static int watch_signals(struct node *n, struct err *e)
 {
 	sigset_t set;
 
@@ -290,7 +290,7 @@ static void tell_ready(const struct node *n)
 		log_info("ready: node %s, in no cluster", n->name);
 }
 
-static int start(struct node *n, struct err *e)
+static int start_daemon(struct node *n, struct err *e)
 {
 	struct rlimit files;
 	struct passwd *pw = NULL;
@@ -309,7 +309,7 @@ static int start(struct node *n, struct err *e)
 	prompt_raise(0, NULL); /* it must answer, and send processes away, above all where there is too much to do */
 	if (prepare_dirs(n, pw, e) < 0 || record_open(n, e) < 0 || open_sockets(n, e) < 0 || drop_privileges(pw, e) < 0)
 		return e->code;
-	if (state_load(n, e) < 0 || signals(n, e) < 0)
+	if (state_load(n, e) < 0 || watch_signals(n, e) < 0)
 		return e->code;
 	clients_load(n);
 	drain_load(n);
@@ -340,11 +340,11 @@ static int start(struct node *n, struct err *e)
 	if (n->keys)
 		state_load_peers(n);
 	metrics_open(n);
-	n->second = loop_add_timer(n->loop, n->started_ns + SAMPLE_NS, second, n);
+	n->second = loop_add_timer(n->loop, n->started_ns + SAMPLE_NS, on_second, n);
 	return n->second ? 0 : err_set(e, -ENOMEM, "out of memory");
 }
 
-static void stop(struct node *n)
+static void stop_daemon(struct node *n)
 {
 	loop_remove(n->second);
 	loop_remove(n->tick);
@@ -385,7 +385,7 @@ static void stop(struct node *n)
 }
 
 /* --check-config, --show-config */
-static int look(struct node *n, unsigned files, struct err *e)
+static int check_config(struct node *n, unsigned files, struct err *e)
 {
 	int r;
 
@@ -430,18 +430,18 @@ int main(int argc, char **argv)
 		return 1; /* each mistake was logged */
 	config_merge(&n.cfg, &n.settings);
 	if (n.cfg.check_only || n.cfg.show_only) {
-		r = look(&n, files, &e);
+		r = check_config(&n, files, &e);
 		if (r < 0)
 			log_error("%s", e.text);
 		return r < 0 ? 1 : 0;
 	}
-	r = start(&n, &e);
+	r = start_daemon(&n, &e);
 	if (r == 0) {
 		tell_ready(&n);
 		r = loop_run(n.loop);
 	} else {
 		log_error("%s", e.text);
 	}
-	stop(&n);
+	stop_daemon(&n);
 	return r < 0 ? 1 : 0;
 }

@@ -41,7 +41,7 @@ struct members {
 	uint64_t give_up_ns; /* 0: no helper is to be ended */
 };
 
-static struct member *find(const struct members *l, const uint8_t key[static KEYS_PUBLIC_SIZE])
+static struct member *find_member(const struct members *l, const uint8_t key[static KEYS_PUBLIC_SIZE])
 {
 	for (unsigned i = 0; l && i < l->n; i++)
 		if (!memcmp(l->m[i].key, key, KEYS_PUBLIC_SIZE))
@@ -56,7 +56,7 @@ struct statement {
 	size_t len;
 };
 
-static void add(struct statement *s, const void *p, size_t n)
+static void add_bytes(struct statement *s, const void *p, size_t n)
 {
 	memcpy(s->bytes + s->len, p, n);
 	s->len += n;
@@ -71,15 +71,15 @@ static void state_it(const struct node *n, const struct member *m, struct statem
 	for (unsigned i = 0; i < sizeof(time); i++)
 		time[i] = (uint8_t)(m->time_ns >> 8 * i);
 	ret->len = 0;
-	add(ret, what, sizeof(what));
-	add(ret, keys_fingerprint(n->keys), KEYS_FINGERPRINT_SIZE);
-	add(ret, m->key, sizeof(m->key));
-	add(ret, &m->state, 1);
-	add(ret, time, sizeof(time));
-	add(ret, m->name, strlen(m->name) + 1);
+	add_bytes(ret, what, sizeof(what));
+	add_bytes(ret, keys_fingerprint(n->keys), KEYS_FINGERPRINT_SIZE);
+	add_bytes(ret, m->key, sizeof(m->key));
+	add_bytes(ret, &m->state, 1);
+	add_bytes(ret, time, sizeof(time));
+	add_bytes(ret, m->name, strlen(m->name) + 1);
 }
 
-static void sign(const struct node *n, struct member *m)
+static void sign_member(const struct node *n, struct member *m)
 {
 	struct statement s;
 
@@ -92,9 +92,9 @@ static void sign(const struct node *n, struct member *m)
 }
 
 /* May it be believed? Whoever has signed it must be a member by what this node knows so far. */
-static bool vouched(const struct node *n, const struct member *m, bool strict)
+static bool is_vouched(const struct node *n, const struct member *m, bool strict)
 {
-	const struct member *by = find(n->members, m->by);
+	const struct member *by = find_member(n->members, m->by);
 	struct statement s;
 
 	if (!m->is_signed || (by && by->state >= MEMBER_LEFT) || (strict && (!by || by->state != MEMBER_IN)))
@@ -104,9 +104,9 @@ static bool vouched(const struct node *n, const struct member *m, bool strict)
 }
 
 /* Does it count? What only a removed node has vouched for does not. */
-static bool counts(const struct members *l, const struct member *m)
+static bool member_counts(const struct members *l, const struct member *m)
 {
-	const struct member *by = m->is_signed ? find(l, m->by) : NULL;
+	const struct member *by = m->is_signed ? find_member(l, m->by) : NULL;
 
 	return !l->strict ? m->state <= MEMBER_IN : m->state == MEMBER_IN && !(by && by->state == MEMBER_REMOVED);
 }
@@ -114,7 +114,7 @@ static bool counts(const struct members *l, const struct member *m)
 /* ---- the list ------------------------------------------------------------------------------------------------- */
 
 /* A full list gives up whom it can do without first: one that has left for longest. */
-static struct member *place(struct members *l)
+static struct member *free_slot(struct members *l)
 {
 	unsigned i, oldest = MEMBERS_MAX;
 
@@ -126,11 +126,11 @@ static struct member *place(struct members *l)
 	return oldest < MEMBERS_MAX ? &l->m[oldest] : NULL;
 }
 
-static struct member *put(struct members *l, const struct member *m)
+static struct member *put_member(struct members *l, const struct member *m)
 {
-	struct member *to = find(l, m->key);
+	struct member *to = find_member(l, m->key);
 
-	to = to ? to : place(l);
+	to = to ? to : free_slot(l);
 	if (!to) {
 		log_some(LOG_WARN_, "the list of members is full");
 		return NULL;
@@ -142,35 +142,35 @@ static struct member *put(struct members *l, const struct member *m)
 }
 
 /* Is there already what the other one would say, or more? Who was vouched for by a removed node only needs it anew. */
-static bool known(const struct members *l, const struct member *old, enum member_state state)
+static bool is_known(const struct members *l, const struct member *old, enum member_state state)
 {
-	return old && (old->state > state || (old->state == state && (state != MEMBER_IN || counts(l, old))));
+	return old && (old->state > state || (old->state == state && (state != MEMBER_IN || member_counts(l, old))));
 }
 
 /* Whom a member has vouched for that leaves now, this node vouches for: else who comes later would not believe it. */
-static void inherit(struct node *n, const struct member *gone)
+static void vouch_for_orphans(struct node *n, const struct member *gone)
 {
 	for (unsigned i = 0; i < n->members->n; i++) {
 		struct member *m = &n->members->m[i];
 
 		if (m->state == MEMBER_IN && m->is_signed && !memcmp(m->by, gone->key, sizeof(m->by)))
-			sign(n, m);
+			sign_member(n, m);
 	}
 }
 
 void members_note(struct node *n, const char *name, const uint8_t key[static KEYS_PUBLIC_SIZE], enum member_state state)
 {
 	struct member m = {.state = (uint8_t)state, .time_ns = clock_real_ns()};
-	const struct member *old = find(n->members, key);
+	const struct member *old = find_member(n->members, key);
 
-	if (!n->members || known(n->members, old, state))
+	if (!n->members || is_known(n->members, old, state))
 		return;
 	(void)snprintf(m.name, sizeof(m.name), "%s", name);
 	memcpy(m.key, key, sizeof(m.key));
 	if (state != MEMBER_SEEN)
-		sign(n, &m);
-	if (put(n->members, &m) && state == MEMBER_LEFT)
-		inherit(n, &m);
+		sign_member(n, &m);
+	if (put_member(n->members, &m) && state == MEMBER_LEFT)
+		vouch_for_orphans(n, &m);
 }
 
 void members_join(struct node *n, const char *name, const uint8_t key[static KEYS_PUBLIC_SIZE])
@@ -181,8 +181,8 @@ void members_join(struct node *n, const char *name, const uint8_t key[static KEY
 		if (strcmp(m->name, name) != 0 || m->state > MEMBER_IN || !memcmp(m->key, key, KEYS_PUBLIC_SIZE))
 			continue;
 		m->state = MEMBER_LEFT; /* the machine was set up anew */
-		sign(n, m);
-		inherit(n, m);
+		sign_member(n, m);
+		vouch_for_orphans(n, m);
 	}
 	members_note(n, name, key, MEMBER_IN);
 	members_second(n);
@@ -190,9 +190,9 @@ void members_join(struct node *n, const char *name, const uint8_t key[static KEY
 
 int members_admit(struct node *n, const char *name, const uint8_t key[static KEYS_PUBLIC_SIZE], struct err *e)
 {
-	const struct member *m = find(n->members, key);
+	const struct member *m = find_member(n->members, key);
 
-	if (m && counts(n->members, m) && !strcmp(m->name, name))
+	if (m && member_counts(n->members, m) && !strcmp(m->name, name))
 		return 0;
 	if (m && m->state >= MEMBER_LEFT)
 		return err_reason(e, REASON_NODE_KEY, -EKEYREJECTED,
@@ -212,7 +212,7 @@ int members_admit(struct node *n, const char *name, const uint8_t key[static KEY
 bool members_known(const struct node *n, const char *name)
 {
 	for (unsigned i = 0; i < n->members->n; i++)
-		if (!strcmp(n->members->m[i].name, name) && counts(n->members, &n->members->m[i]))
+		if (!strcmp(n->members->m[i].name, name) && member_counts(n->members, &n->members->m[i]))
 			return true;
 	return false;
 }
@@ -222,7 +222,7 @@ json_t *members_names(const struct node *n)
 	json_t *list = json_array();
 
 	for (unsigned i = 0; i < n->members->n; i++)
-		if (counts(n->members, &n->members->m[i]))
+		if (member_counts(n->members, &n->members->m[i]))
 			(void)json_array_append_new(list, json_string(n->members->m[i].name));
 	return list;
 }
@@ -243,7 +243,7 @@ bool members_removed(const struct node *n, const char *name)
 
 		if (strcmp(m->name, name) != 0)
 			continue;
-		if (counts(n->members, m))
+		if (member_counts(n->members, m))
 			return false;
 		removed |= m->state == MEMBER_REMOVED;
 	}
@@ -266,7 +266,7 @@ static void give_up(struct node *n, struct tracked *t, void *arg)
 }
 
 /* As when a node is lost, but without waiting for it: its processes end here, and what is there of ours. */
-static void part(struct node *n, const char *name)
+static void cut_off_node(struct node *n, const char *name)
 {
 	struct policy_event ev = {.type = POLICY_EV_PEER_LEFT, .now_ns = clock_mono_ns()};
 	struct peer *p = peer_find(n, name);
@@ -291,7 +291,7 @@ static void part(struct node *n, const char *name)
 }
 
 /* Closes what the list does not allow any more. */
-static void enforce(struct node *n)
+static void enforce_list(struct node *n)
 {
 	struct err e = {0};
 	struct conn *c;
@@ -324,18 +324,18 @@ int members_remove(struct node *n, const char *name, struct err *e)
 		} else {
 			m->state = MEMBER_IN; /* whom this node takes for a member it vouches for, whoever did before */
 		}
-		sign(n, m);
+		sign_member(n, m);
 	}
 	if (!found) { /* its key was never seen, and so nobody will vouch for it */
 		(void)snprintf(unknown.name, sizeof(unknown.name), "%s", name);
 		random_bytes(unknown.key, sizeof(unknown.key));
-		sign(n, &unknown);
-		if (!put(l, &unknown))
+		sign_member(n, &unknown);
+		if (!put_member(l, &unknown))
 			return err_reason(e, REASON_INTERNAL, -ENOSPC, "the list of members is full");
 	}
 	l->strict = l->dirty = l->news = true;
-	part(n, name);
-	enforce(n);
+	cut_off_node(n, name);
+	enforce_list(n);
 	members_second(n);
 	return 0;
 }
@@ -343,7 +343,7 @@ int members_remove(struct node *n, const char *name, struct err *e)
 /* ---- what others say -------------------------------------------------------------------------------------------- */
 
 /* The same for the same keys in the same states, in whatever order. */
-static uint64_t hash(const struct members *l)
+static uint64_t hash_list(const struct members *l)
 {
 	uint64_t sum = 0, h;
 
@@ -359,7 +359,7 @@ static uint64_t hash(const struct members *l)
 
 void members_greet(struct peer *p)
 {
-	const struct wire_peer_members_hash m = {.hash = hash(p->node->members)};
+	const struct wire_peer_members_hash m = {.hash = hash_list(p->node->members)};
 
 	if (p->knows_newer)
 		(void)!peer_send(p, NODE_FRAME(p->node, peer_members_hash, &m), NULL);
@@ -369,7 +369,7 @@ void members_hash(struct peer *p, uint64_t theirs)
 {
 	const struct wire_peer_members_ask m = {0};
 
-	if (theirs != hash(p->node->members))
+	if (theirs != hash_list(p->node->members))
 		(void)!peer_send(p, NODE_FRAME(p->node, peer_members_ask, &m), NULL);
 }
 
@@ -412,16 +412,16 @@ static bool read_member(const struct wire_member *w, struct member *ret)
 }
 
 /* Takes what is news and may be believed. */
-static bool learn(struct node *n, const struct member *m, bool strict)
+static bool learn_member(struct node *n, const struct member *m, bool strict)
 {
-	const struct member *old = find(n->members, m->key);
+	const struct member *old = find_member(n->members, m->key);
 
-	if (known(n->members, old, m->state) || (m->state == MEMBER_SEEN ? strict : !vouched(n, m, strict)))
+	if (is_known(n->members, old, m->state) || (m->state == MEMBER_SEEN ? strict : !is_vouched(n, m, strict)))
 		return false;
-	if (!put(n->members, m))
+	if (!put_member(n->members, m))
 		return false;
 	if (m->state == MEMBER_LEFT)
-		inherit(n, m);
+		vouch_for_orphans(n, m);
 	return true;
 }
 
@@ -462,7 +462,7 @@ void members_told(struct peer *p, const struct wire_peer_members *m)
 
 		more = false;
 		while (wire_member_next(&list, &w)) {
-			if (!read_member(&w, &one) || !learn(n, &one, strict))
+			if (!read_member(&w, &one) || !learn_member(n, &one, strict))
 				continue;
 			more = true;
 			if (one.state == MEMBER_REMOVED && n_gone < ARRAY_SIZE(gone))
@@ -473,8 +473,8 @@ void members_told(struct peer *p, const struct wire_peer_members *m)
 		become_strict(n, m);
 	for (i = 0; i < n_gone; i++)
 		if (members_removed(n, gone[i]) && strcmp(gone[i], n->name) != 0)
-			part(n, gone[i]);
-	enforce(n);
+			cut_off_node(n, gone[i]);
+	enforce_list(n);
 }
 
 /* ---- on disk ----------------------------------------------------------------------------------------------------- */
@@ -505,7 +505,7 @@ static void path_of(const struct node *n, char *path, size_t cap)
 	(void)snprintf(path, cap, "%s/members.json", n->cfg.state_dir);
 }
 
-static void save(struct node *n)
+static void save_members(struct node *n)
 {
 	char path[300], key[2 * KEYS_PUBLIC_SIZE + 1], by[sizeof(key)], signature[2 * KEYS_SIGNATURE_SIZE + 1];
 	json_t *list = json_array(), *doc, *o;
@@ -559,7 +559,7 @@ int members_load(struct node *n, struct err *e)
 		m.is_signed = from_hex(o, "by", m.by, sizeof(m.by)) &&
 			      from_hex(o, "signature", m.signature, sizeof(m.signature));
 		if (from_hex(o, "key", m.key, sizeof(m.key)) && config_name_ok(m.name))
-			(void)put(n->members, &m);
+			(void)put_member(n->members, &m);
 	}
 	json_decref(doc);
 	members_note(n, n->name, keys_public(n->keys), MEMBER_IN);
@@ -588,7 +588,7 @@ void members_second(struct node *n)
 	if (!l)
 		return;
 	if (l->dirty)
-		save(n);
+		save_members(n);
 	for (p = l->news ? n->peers : NULL; p; p = p->next)
 		if (peer_connected(p))
 			members_greet(p);

@@ -31,7 +31,7 @@ static void group_path(const struct node *n, const char *name, char *buf, size_t
 	(void)snprintf(buf, cap, "%s/%s", n->room->dir, name);
 }
 
-static void rings(void *arg, int fd, uint32_t events)
+static void on_threshold(void *arg, int fd, uint32_t events)
 {
 	struct memcg_event *b = arg;
 	uint64_t count;
@@ -41,7 +41,7 @@ static void rings(void *arg, int fd, uint32_t events)
 	b->fn(b->node);
 }
 
-static int ask(const struct node *n, const char *name, int fd, const char *what)
+static int register_event(const struct node *n, const char *name, int fd, const char *what)
 {
 	_cleanup_close_ int of = -1;
 	char path[640], text[64];
@@ -56,7 +56,7 @@ static int ask(const struct node *n, const char *name, int fd, const char *what)
 }
 
 /* Closing an eventfd is what takes a threshold back, so that each has its own. */
-static struct memcg_event *hang(struct node *n, uint64_t used, void (*fn)(struct node *n))
+static struct memcg_event *add_threshold(struct node *n, uint64_t used, void (*fn)(struct node *n))
 {
 	struct memcg_event *b = calloc(1, sizeof(*b));
 	char what[24];
@@ -67,9 +67,9 @@ static struct memcg_event *hang(struct node *n, uint64_t used, void (*fn)(struct
 	if (!n->room->v2)
 		b->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	(void)snprintf(what, sizeof(what), "%llu", (unsigned long long)used);
-	if (b->fd >= 0 && ask(n, "memory.usage_in_bytes", b->fd, what) == 0 &&
-	    ask(n, "memory.oom_control", b->fd, "") == 0)
-		b->watch = loop_add_fd(n->loop, b->fd, EPOLLIN, rings, b);
+	if (b->fd >= 0 && register_event(n, "memory.usage_in_bytes", b->fd, what) == 0 &&
+	    register_event(n, "memory.oom_control", b->fd, "") == 0)
+		b->watch = loop_add_fd(n->loop, b->fd, EPOLLIN, on_threshold, b);
 	return b;
 }
 
@@ -82,7 +82,7 @@ void memcg_event_set(struct node *n, uint64_t used, void (*fn)(struct node *n))
 	if (!n->room->dir[0] || (old && used < old->used + step && old->used < used + step))
 		return;
 	memcg_event_close(n);
-	n->room->bell = hang(n, used, fn);
+	n->room->bell = add_threshold(n, used, fn);
 	if (!n->room->v2)
 		return;
 	(void)snprintf(text, sizeof(text), "%llu", (unsigned long long)used);

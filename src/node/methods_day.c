@@ -38,7 +38,7 @@ void day_open(struct node *n)
 	json_decref(before);
 }
 
-static void save(const struct node *n)
+static void save_day(const struct node *n)
 {
 	json_t *told = day_json(n->day);
 	_cleanup_free_ char *text = told ? json_dumps(told, JSON_COMPACT | JSON_REAL_PRECISION(4)) : NULL;
@@ -58,7 +58,7 @@ void day_second(struct node *n)
 	if (!n->day)
 		return;
 	if (day_at(n->day, now_s()))
-		save(n);
+		save_day(n);
 	while (policy_node_next(n->policy, &cursor, &v)) {
 		const struct policy_node *e = v.node;
 
@@ -72,7 +72,7 @@ void day_second(struct node *n)
 void day_close(struct node *n)
 {
 	if (n->day)
-		save(n);
+		save_day(n);
 	day_free(take_ptr(n->day));
 }
 

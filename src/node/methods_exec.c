@@ -29,7 +29,7 @@
 
 /* ---- ExecOpen ---------------------------------------------------------------------------------------------------- */
 
-static void hex(char *out, const uint8_t *p, size_t n)
+static void write_hex(char *out, const uint8_t *p, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
 		(void)snprintf(out + 2 * i, 3, "%02x", p[i]);
@@ -51,7 +51,7 @@ void exec_ready(struct node *n, struct peer *p, const struct wire_peer_exec_read
 		return;
 	}
 	(void)snprintf(id, sizeof(id), "%016" PRIx64, w->link_id);
-	hex(key, w->psk.data, w->psk.len);
+	write_hex(key, w->psk.data, w->psk.len);
 	req_reply(req, json_pack("{s:s, s:b, s:o, s:i, s:s, s:s}", "node", p->name, "self", 0, "address",
 				 json_text(p->address), "port", p->port, "link", id, "key", key));
 	explicit_bzero(key, sizeof(key));

@@ -37,7 +37,7 @@ static bool may_match(const struct history_line *line, const char *find)
 	return strpbrk(find, "\"\\") || strcasestr(line->text, find);
 }
 
-static bool matches(const json_t *event, const char *find)
+static bool event_matches(const json_t *event, const char *find)
 {
 	static const char *const fields[] = {"event", "command", "user", "node", "from", "to", "reason", "why"};
 	char pid[24];
@@ -67,7 +67,7 @@ static json_t *events_for(const struct request *req, const struct wanted *w)
 		    line->time_us < (uint64_t)w->since_us || (w->find && !may_match(line, w->find)))
 			continue;
 		event = json_loadb(line->text, line->len, 0, NULL);
-		if ((w->ended && !is_end(event)) || (w->find && !matches(event, w->find))) {
+		if ((w->ended && !is_end(event)) || (w->find && !event_matches(event, w->find))) {
 			json_decref(event);
 			continue;
 		}

@@ -58,7 +58,7 @@ void metrics_calls(struct helper *h)
 	h->metered_home = home;
 }
 
-static void count(struct node *n, struct tracked *t, void *arg)
+static void count_process(struct node *n, struct tracked *t, void *arg)
 {
 	struct tally *a = arg;
 	size_t i;
@@ -73,21 +73,21 @@ static void count(struct node *n, struct tracked *t, void *arg)
 	a->confined[i]++;
 }
 
-static void head(FILE *f, const char *name, const char *type, const char *help)
+static void write_head(FILE *f, const char *name, const char *type, const char *help)
 {
 	(void)fprintf(f, "# HELP godwit_%s %s\n# TYPE godwit_%s %s\n", name, help, name, type);
 }
 
-static void moves(const struct node *n, FILE *f)
+static void write_moves(const struct node *n, FILE *f)
 {
 	const struct metrics *m = n->metrics;
 	uint64_t sum = 0;
 
-	head(f, "migrations_total", "counter", "Moves of this node's processes.");
+	write_head(f, "migrations_total", "counter", "Moves of this node's processes.");
 	(void)fprintf(
 	    f, "godwit_migrations_total{result=\"done\"} %llu\ngodwit_migrations_total{result=\"failed\"} %llu\n",
 	    (unsigned long long)n->n_moves, (unsigned long long)n->n_failed_moves);
-	head(f, "migration_freeze_seconds", "histogram", "How long a process stood still for a move.");
+	write_head(f, "migration_freeze_seconds", "histogram", "How long a process stood still for a move.");
 	for (unsigned i = 0; i < METRICS_BUCKETS; i++) {
 		sum += m->freezes[i];
 		if (i < METRICS_BUCKETS - 1)
@@ -99,11 +99,11 @@ static void moves(const struct node *n, FILE *f)
 	    "godwit_migration_freeze_seconds_bucket{le=\"+Inf\"} %llu\ngodwit_migration_freeze_seconds_sum %g\n"
 	    "godwit_migration_freeze_seconds_count %llu\n",
 	    (unsigned long long)sum, (double)m->freeze_us / 1e6, (unsigned long long)sum);
-	head(f, "migration_bytes_total", "counter", "Bytes that moves have sent.");
+	write_head(f, "migration_bytes_total", "counter", "Bytes that moves have sent.");
 	(void)fprintf(f, "godwit_migration_bytes_total %llu\n", (unsigned long long)m->bytes);
 }
 
-static void calls(const struct node *n, FILE *f)
+static void write_calls(const struct node *n, FILE *f)
 {
 	const struct metrics *m = n->metrics;
 	uint64_t us = 0, known = 0;
@@ -114,44 +114,44 @@ static void calls(const struct node *n, FILE *f)
 			known++;
 		}
 	}
-	head(f, "forwarded_syscalls_total", "counter",
-	     "System calls that this node has made for its processes elsewhere.");
+	write_head(f, "forwarded_syscalls_total", "counter",
+		   "System calls that this node has made for its processes elsewhere.");
 	(void)fprintf(f,
 		      "godwit_forwarded_syscalls_total{class=\"data\"} %llu\n"
 		      "godwit_forwarded_syscalls_total{class=\"other\"} %llu\n",
 		      (unsigned long long)m->data_calls, (unsigned long long)m->other_calls);
-	head(f, "brought_home_total", "counter", "Times that a system call has brought a process home.");
+	write_head(f, "brought_home_total", "counter", "Times that a system call has brought a process home.");
 	(void)fprintf(f, "godwit_brought_home_total %llu\n", (unsigned long long)m->brought_home);
-	head(f, "forwarded_syscall_seconds", "gauge",
-	     "What a call of a guest takes now that does not sleep, on average; 0: not known.");
+	write_head(f, "forwarded_syscall_seconds", "gauge",
+		   "What a call of a guest takes now that does not sleep, on average; 0: not known.");
 	(void)fprintf(f, "godwit_forwarded_syscall_seconds %g\n", known ? (double)us / (double)known / 1e6 : 0);
 }
 
-static void processes(struct node *n, FILE *f)
+static void write_processes(struct node *n, FILE *f)
 {
 	struct tally a = {0};
 
-	tracked_each(n, count, &a);
-	head(f, "processes", "gauge", "Processes of this node under Godwit.");
+	tracked_each(n, count_process, &a);
+	write_head(f, "processes", "gauge", "Processes of this node under Godwit.");
 	(void)fprintf(f, "godwit_processes{place=\"home\"} %llu\ngodwit_processes{place=\"away\"} %llu\n",
 		      (unsigned long long)a.home, (unsigned long long)a.away);
-	head(f, "confined_processes", "gauge", "Those that were found unable to leave, by reason.");
+	write_head(f, "confined_processes", "gauge", "Those that were found unable to leave, by reason.");
 	for (size_t i = 0; i <= ARRAY_SIZE(confining); i++)
 		(void)fprintf(f, "godwit_confined_processes{reason=\"%s\"} %llu\n",
 			      i < ARRAY_SIZE(confining) ? reason_word(confining[i]) : "other",
 			      (unsigned long long)a.confined[i]);
-	head(f, "guests", "gauge", "Processes of other nodes that compute here.");
+	write_head(f, "guests", "gauge", "Processes of other nodes that compute here.");
 	(void)fprintf(f, "godwit_guests %u\n", helpers_guests(n));
 }
 
-static int compare(const void *a, const void *b)
+static int compare_values(const void *a, const void *b)
 {
 	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
 
 	return x < y ? -1 : x > y;
 }
 
-static void cluster(const struct node *n, FILE *f)
+static void write_cluster(const struct node *n, FILE *f)
 {
 	const struct policy_node *self = policy_self(n->policy);
 	uint64_t *rtt = calloc(n->n_peers + 1, sizeof(*rtt));
@@ -165,15 +165,16 @@ static void cluster(const struct node *n, FILE *f)
 		if (p->rtt_ns && peer_connected(p))
 			rtt[k++] = p->rtt_ns;
 	if (k)
-		qsort(rtt, k, sizeof(*rtt), compare);
-	head(f, "nodes", "gauge", "Nodes of the cluster as this one sees them.");
+		qsort(rtt, k, sizeof(*rtt), compare_values);
+	write_head(f, "nodes", "gauge", "Nodes of the cluster as this one sees them.");
 	(void)fprintf(f, "godwit_nodes{state=\"up\"} %u\ngodwit_nodes{state=\"silent\"} %u\n", up, silent);
-	head(f, "node_load_ratio", "gauge", "Programs that want a processor, for each processor.");
+	write_head(f, "node_load_ratio", "gauge", "Programs that want a processor, for each processor.");
 	(void)fprintf(f, "godwit_node_load_ratio %g\n",
 		      self->cpus_milli
 			  ? (double)policy_programs(self->load_milli, self->cpus_milli, self->speed) / self->cpus_milli
 			  : 0);
-	head(f, "link_rtt_seconds", "gauge", "Time to another node and back, the median of all that are connected.");
+	write_head(f, "link_rtt_seconds", "gauge",
+		   "Time to another node and back, the median of all that are connected.");
 	(void)fprintf(f, "godwit_link_rtt_seconds %g\n", k ? (double)rtt[k / 2] / 1e9 : 0);
 	free(rtt);
 }
@@ -186,12 +187,12 @@ char *metrics_text(const struct node *n)
 
 	if (!f)
 		return NULL;
-	head(f, "build_info", "gauge", "Version of this daemon.");
+	write_head(f, "build_info", "gauge", "Version of this daemon.");
 	(void)fprintf(f, "godwit_build_info{version=\"%s\"} 1\n", GODWIT_VERSION);
-	moves(n, f);
-	calls(n, f);
-	processes((struct node *)n, f); /* the walk only looks */
-	cluster(n, f);
+	write_moves(n, f);
+	write_calls(n, f);
+	write_processes((struct node *)n, f); /* the walk only looks */
+	write_cluster(n, f);
 	if (fclose(f) == 0)
 		return text;
 	free(text);

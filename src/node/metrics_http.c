@@ -52,7 +52,7 @@ static void reader_end(struct reader *r)
 	free(r);
 }
 
-static void late(void *arg)
+static void on_timeout(void *arg)
 {
 	struct reader *r = arg;
 
@@ -60,7 +60,7 @@ static void late(void *arg)
 	reader_end(r);
 }
 
-static void answer(struct reader *r)
+static void answer_request(struct reader *r)
 {
 	const char *request = (const char *)buf_head(&r->in), *status = "200 OK";
 	_cleanup_free_ char *text = NULL;
@@ -98,7 +98,7 @@ static void on_reader(void *arg, int fd, uint32_t events)
 			buf_commit(&r->in, (size_t)n);
 			p[n] = '\0';
 			if (memmem(buf_head(&r->in), r->in.len, "\r\n\r\n", 4))
-				answer(r);
+				answer_request(r);
 		}
 	} else {
 		n = send(fd, buf_head(&r->out), r->out.len, MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -125,7 +125,7 @@ static void on_connect(void *arg, int fd, uint32_t events)
 	s->readers = r;
 	s->n++;
 	r->watch = loop_add_fd(s->node->loop, r->fd, EPOLLIN, on_reader, r);
-	r->deadline = loop_add_timer(s->node->loop, clock_mono_ns() + SECONDS * NSEC_PER_SEC, late, r);
+	r->deadline = loop_add_timer(s->node->loop, clock_mono_ns() + SECONDS * NSEC_PER_SEC, on_timeout, r);
 	if (!r->watch || !r->deadline)
 		reader_end(r);
 }

@@ -25,7 +25,7 @@ struct asked {
 	uint64_t id;
 };
 
-static void answer(struct node *n, const char *peer, uint64_t id, const struct err *e)
+static void answer_host(struct node *n, const char *peer, uint64_t id, const struct err *e)
 {
 	struct wire_peer_move_result w = {
 	    .id = id, .error = e->code, .reason = e->reason, .sentence = wire_str(e->text)};
@@ -39,7 +39,7 @@ static void asked_done(struct node *n, void *arg, const struct move_result *r)
 {
 	struct asked *a = arg;
 
-	answer(n, a->peer, a->id, &r->err);
+	answer_host(n, a->peer, a->id, &r->err);
 	free(a);
 }
 
@@ -73,7 +73,7 @@ void move_request_came(struct node *n, struct peer *p, const struct wire_peer_mo
 			return;
 	}
 	free(a);
-	answer(n, p->name, w->id, &e);
+	answer_host(n, p->name, w->id, &e);
 }
 
 void move_request_home(struct node *n, struct helper *agent, const char *to, unsigned reason)

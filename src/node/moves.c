@@ -92,7 +92,7 @@ const char *move_state_name(unsigned state)
 	return state < MOVE__MAX ? state_names[state] : "?";
 }
 
-static struct move *find(const struct node *n, uint64_t mig)
+static struct move *find_move(const struct node *n, uint64_t mig)
 {
 	struct move *m;
 
@@ -128,7 +128,7 @@ unsigned moves_leaving(const struct node *n)
 }
 
 /* Notes where the process is, whoever said so. True: it was elsewhere before. */
-static bool place(struct tracked *t, struct wire_bytes host)
+static bool note_place(struct tracked *t, struct wire_bytes host)
 {
 	char name[NODE_NAME_MAX + 1];
 
@@ -145,7 +145,7 @@ static bool place(struct tracked *t, struct wire_bytes host)
 
 void moves_place(struct tracked *t, struct wire_bytes host, unsigned reason)
 {
-	if (place(t, host))
+	if (note_place(t, host))
 		lives_placed(t, reason, NULL, 0);
 }
 
@@ -188,14 +188,14 @@ static void cancel_offer(struct move *m)
 /* ---- what the policy has to know ------------------------------------------------------------------------------ */
 
 /* CPU that the process wants where it is, in thousandths; 0: not known. */
-static uint32_t demand(const struct node *n, const struct tracked *t)
+static uint32_t cpu_demand(const struct node *n, const struct tracked *t)
 {
 	const struct sample_proc *s = t->host[0] ? NULL : sampler_find(&n->sampler, t->pid);
 
 	return s ? s->load_milli : 0;
 }
 
-static uint64_t resident(const struct node *n, const struct tracked *t)
+static uint64_t resident_bytes(const struct node *n, const struct tracked *t)
 {
 	struct proc_stat st;
 
@@ -219,7 +219,7 @@ static void count_begin(struct move *m)
 		ev.type = POLICY_EV_GUEST_OFFER;
 		ev.offer.mig = m->mig;
 		(void)snprintf(ev.offer.from, sizeof(ev.offer.from), "%s", m->from);
-		ev.offer.bytes = resident(m->node, m->t);
+		ev.offer.bytes = resident_bytes(m->node, m->t);
 		ev.offer.features_ok = ev.offer.returning = true;
 	} else {
 		ev.type = POLICY_EV_MOVE_STARTED;
@@ -254,7 +254,7 @@ static void count_end(struct move *m, bool ok, bool target_fault, unsigned reaso
 /* ---- the end -------------------------------------------------------------------------------------------------- */
 
 /* Ends the move and tells the requester. r->where is filled in here. */
-static void finish(struct move *m, struct move_result *r)
+static void finish_move(struct move *m, struct move_result *r)
 {
 	struct node *n = m->node;
 	move_fn fn = m->fn;
@@ -289,11 +289,11 @@ static void finish(struct move *m, struct move_result *r)
 	json_decref(r->refusals);
 }
 
-static void fail(struct move *m, bool target_fault, const struct err *e)
+static void fail_move(struct move *m, bool target_fault, const struct err *e)
 {
 	struct move_result r = {.err = *e, .target_fault = target_fault};
 
-	finish(m, &r);
+	finish_move(m, &r);
 }
 
 static void note_refusal(struct move *m, unsigned reason, const char *sentence)
@@ -305,7 +305,7 @@ static void note_refusal(struct move *m, unsigned reason, const char *sentence)
 
 static uint32_t order_ms(const struct move *m)
 {
-	uint64_t more = m->t && m->t->host[0] ? resident(m->node, m->t) / ORDER_BYTES_PER_MS : 0;
+	uint64_t more = m->t && m->t->host[0] ? resident_bytes(m->node, m->t) / ORDER_BYTES_PER_MS : 0;
 
 	return ORDER_MS + (uint32_t)(more < UINT32_MAX / 2 ? more : UINT32_MAX / 2);
 }
@@ -316,7 +316,7 @@ static bool is_ordered(const struct move *m)
 	return m->state == MOVE_MEMORY || m->state == MOVE_ORDERED;
 }
 
-static void late(void *arg)
+static void on_timeout(void *arg)
 {
 	struct move *m = arg;
 	char text[ERR_TEXT_MAX - 80];
@@ -344,10 +344,10 @@ static void late(void *arg)
 				 : m->state == MOVE_LAUNCH ? "the launcher"
 							   : "the shepherd",
 				 state_names[m->state]);
-	fail(m, m->state == MOVE_OFFER, &e);
+	fail_move(m, m->state == MOVE_OFFER, &e);
 }
 
-static void enter(struct move *m, enum move_state state)
+static void enter_state(struct move *m, enum move_state state)
 {
 	uint64_t ns = state_ns[state];
 	char text[ERR_TEXT_MAX];
@@ -357,13 +357,13 @@ static void enter(struct move *m, enum move_state state)
 		ns = reach_host(m->node, m->t, text, sizeof(text)) == HOST_SILENT ? SILENT_NS
 										  : ns + order_ms(m) * NSEC_PER_MSEC;
 	loop_remove(m->deadline);
-	m->deadline = loop_add_timer(m->node->loop, clock_mono_ns() + ns, late, m);
+	m->deadline = loop_add_timer(m->node->loop, clock_mono_ns() + ns, on_timeout, m);
 }
 
 /* ---- OFFER ----------------------------------------------------------------------------------------------------- */
 
 /* The connection to the target, known by gossip at least. */
-static struct peer *target(struct node *n, const char *to, struct err *e)
+static struct peer *connect_target(struct node *n, const char *to, struct err *e)
 {
 	struct policy_node_view v;
 	struct peer *p = policy_node_find(n->policy, to, &v) ? peer_get(n, to, v.node->address, v.node->port)
@@ -384,7 +384,7 @@ static struct peer *target(struct node *n, const char *to, struct err *e)
 static int send_offer(struct move *m, struct peer *p, struct err *e)
 {
 	struct node *n = m->node;
-	uint64_t rss = resident(n, m->t);
+	uint64_t rss = resident_bytes(n, m->t);
 	const struct passwd *pw = getpwuid(m->t->ruid);
 	uint8_t cpu[CPU_FEATURES_MAX];
 	struct wire_peer_offer o = {.mig = m->mig,
@@ -398,7 +398,7 @@ static int send_offer(struct move *m, struct peer *p, struct err *e)
 				    .cpu_features = {cpu, cpu_features(cpu, sizeof(cpu))},
 				    .dry_run = m->dry_run,
 				    .automatic = m->cause == MOVE_BALANCE || m->cause == MOVE_PLACED,
-				    .demand_milli = demand(n, m->t),
+				    .demand_milli = cpu_demand(n, m->t),
 				    .from = wire_str(m->from),
 				    .from_load_milli = m->t->host[0]             ? 0
 						       : m->cause == MOVE_PLACED ? m->t->offer_milli
@@ -413,20 +413,20 @@ static int send_offer(struct move *m, struct peer *p, struct err *e)
 	return fault_point(FAULT_OFFER_SENT) < 0 ? err_reason(e, REASON_FAULT, -EIO, "fault point offer-sent") : 0;
 }
 
-static void offer(struct move *m)
+static void make_offer(struct move *m)
 {
 	struct err e = {0};
-	struct peer *p = target(m->node, m->to, &e);
+	struct peer *p = connect_target(m->node, m->to, &e);
 
-	enter(m, MOVE_OFFER);
+	enter_state(m, MOVE_OFFER);
 	if (!p || send_offer(m, p, &e) < 0)
-		fail(m, true, &e);
+		fail_move(m, true, &e);
 }
 
 /* ---- ORDERED -------------------------------------------------------------------------------------------------- */
 
 /* MOVE_MEMORY: an order to be where the process is. The shepherd says so when all of its memory is there, too. */
-static void order(struct move *m, enum move_state state)
+static void order_shepherd(struct move *m, enum move_state state)
 {
 	struct node *n = m->node;
 	bool stays = state == MOVE_MEMORY;
@@ -447,7 +447,7 @@ static void order(struct move *m, enum move_state state)
 	struct err e = {0};
 	int r;
 
-	enter(m, state);
+	enter_state(m, state);
 	relink_ordered(&m->t->shepherd->links, m->link_id);
 	r = fault_point(FAULT_SHEPHERD_ORDER);
 	if (r == 0)
@@ -458,7 +458,7 @@ static void order(struct move *m, enum move_state state)
 		return;
 	(void)err_reason(&e, r == -EIO ? REASON_FAULT : REASON_INTERNAL, r, "the shepherd of process %d takes no order",
 			 m->pid);
-	fail(m, false, &e);
+	fail_move(m, false, &e);
 }
 
 static bool fail_moved(struct move *m, const struct wire_helper_moved *w, struct move_result *r)
@@ -474,11 +474,11 @@ static bool fail_moved(struct move *m, const struct wire_helper_moved *w, struct
 }
 
 /* Notes where it is now, also when nobody waits for it any more. */
-static void moved(struct tracked *t, const struct wire_helper_moved *w, const struct move *m)
+static void note_moved(struct tracked *t, const struct wire_helper_moved *w, const struct move *m)
 {
 	bool ordered = m && !w->error;
 
-	if (place(t, w->host))
+	if (note_place(t, w->host))
 		lives_placed(t, ordered ? causes[m->cause].reason : w->reason, ordered ? causes[m->cause].why : NULL,
 			     w->freeze_us);
 }
@@ -487,7 +487,7 @@ void moves_helper_moved(struct helper *h, const struct wire_helper_moved *w)
 {
 	struct node *n = h->node;
 	struct tracked *t = tracked_find(n, (pid_t)h->pid);
-	struct move *m = find(n, w->mig);
+	struct move *m = find_move(n, w->mig);
 	struct move_result r = {.freeze_us = w->freeze_us, .total_us = w->total_us, .bytes = w->bytes};
 	struct wire_list list = w->refusals;
 	struct wire_refusal one;
@@ -496,14 +496,14 @@ void moves_helper_moved(struct helper *h, const struct wire_helper_moved *w)
 	if (fault_point(FAULT_MOVED_REPORTED) < 0)
 		return;
 	if (t && t->shepherd == h && !(m && m->dry_run))
-		moved(t, w, m);
+		note_moved(t, w, m);
 	if (!m || !is_ordered(m) || m->t != t) {
 		h->links.known &= !w->host.len; /* by an order that was given up, or that an earlier daemon gave */
 		return;
 	}
 	relink_answered(&h->links, m->link_id && wire_str_equal(w->host, m->to));
 	if (m->state == MOVE_MEMORY && w->reason == REASON_ALREADY_THERE) {
-		offer(m);
+		make_offer(m);
 		return;
 	}
 	if (m->dry_run) {
@@ -520,37 +520,37 @@ void moves_helper_moved(struct helper *h, const struct wire_helper_moved *w)
 	if (r.err.reason == REASON_NODE_UNREACHABLE && !m->home && peer_find(n, m->to))
 		reach_probe(peer_find(n, m->to));
 	m->state = r.err.code ? m->state : MOVE_DONE;
-	finish(m, &r);
+	finish_move(m, &r);
 }
 
 /* ---- LAUNCH --------------------------------------------------------------------------------------------------- */
 
-static void launched(struct node *n, void *arg, pid_t pid, const struct err *e)
+static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *e)
 {
 	struct move *m = arg;
 
 	m->launch = NULL;
 	if (e->code)
-		fail(m, false, e);
+		fail_move(m, false, e);
 	/* else its HELPER_HELLO goes on, or has done so */
 }
 
 /* The shepherd is ordered, or first started. */
-static void shepherd(struct move *m)
+static void need_shepherd(struct move *m)
 {
 	struct err e = {0};
 
 	if (m->t->shepherd) {
-		order(m, MOVE_ORDERED);
+		order_shepherd(m, MOVE_ORDERED);
 		return;
 	}
-	enter(m, MOVE_LAUNCH);
+	enter_state(m, MOVE_LAUNCH);
 	if (fault_point(FAULT_SHEPHERD_LAUNCH) < 0)
 		(void)err_reason(&e, REASON_FAULT, -EIO, "fault point shepherd-launch");
 	else
-		m->launch = launch_shepherd(m->node, m->pid, launched, m, &e);
+		m->launch = launch_shepherd(m->node, m->pid, on_launched, m, &e);
 	if (!m->launch)
-		fail(m, false, &e);
+		fail_move(m, false, &e);
 }
 
 void moves_helper_hello(struct helper *h)
@@ -560,14 +560,14 @@ void moves_helper_hello(struct helper *h)
 	if (t)
 		say_now(t);
 	if (t && t->move && t->move->state == MOVE_LAUNCH)
-		order(t->move, MOVE_ORDERED);
+		order_shepherd(t->move, MOVE_ORDERED);
 }
 
 /* ---- OFFER ---------------------------------------------------------------------------------------------------- */
 
 void moves_accept(struct node *n, struct peer *p, const struct wire_peer_accept *a)
 {
-	struct move *m = find(n, a->mig);
+	struct move *m = find_move(n, a->mig);
 	struct wire_peer_cancel c = {.mig = a->mig};
 
 	if (fault_point(FAULT_ACCEPT_RECEIVED) < 0)
@@ -580,19 +580,19 @@ void moves_accept(struct node *n, struct peer *p, const struct wire_peer_accept 
 		struct err e = {0};
 
 		(void)err_reason(&e, REASON_PROTOCOL, -EPROTO, "%s accepted without a key", m->to);
-		fail(m, true, &e);
+		fail_move(m, true, &e);
 		return;
 	}
 	m->link_id = a->link_id;
 	m->psk_len = a->psk.len;
 	if (a->psk.len)
 		memcpy(m->psk, a->psk.data, a->psk.len);
-	shepherd(m);
+	need_shepherd(m);
 }
 
 void moves_refuse(struct node *n, struct peer *p, const struct wire_peer_refuse *w)
 {
-	struct move *m = find(n, w->mig);
+	struct move *m = find_move(n, w->mig);
 	struct err e = {0};
 
 	if (!m || m->state != MOVE_OFFER || strcmp(m->to, p->name) != 0)
@@ -603,11 +603,11 @@ void moves_refuse(struct node *n, struct peer *p, const struct wire_peer_refuse 
 	if (m->dry_run) { /* what the process itself has against it is wanted too */
 		note_refusal(m, e.reason, e.text);
 		m->look = true;
-		shepherd(m);
+		need_shepherd(m);
 		return;
 	}
 	m->settled = true;
-	fail(m, e.reason != REASON_EVICTED, &e); /* that is about the process */
+	fail_move(m, e.reason != REASON_EVICTED, &e); /* that is about the process */
 }
 
 void moves_peer_lost(struct node *n, struct peer *p, const struct err *e)
@@ -620,7 +620,7 @@ void moves_peer_lost(struct node *n, struct peer *p, const struct err *e)
 	for (m = n->moves; m; m = next) {
 		next = m->next;
 		if (m->state == MOVE_OFFER && !strcmp(m->to, p->name)) {
-			fail(m, true, &why);
+			fail_move(m, true, &why);
 			next = n->moves; /* the requester may have ended others */
 		}
 	}
@@ -674,7 +674,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	if (refuse_at_once(n, t, to, look, dry_run, e) < 0)
 		return NULL;
 	if (!home) {
-		p = target(n, to, e);
+		p = connect_target(n, to, e);
 		if (!p)
 			return NULL;
 		/* A person's order does not wait for the pause after a failed connection: the node may be back. */
@@ -708,11 +708,11 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	m->ended_at_once = &ended;
 	count_begin(m);
 	if (!p)
-		shepherd(m);
+		need_shepherd(m);
 	else if (t->host[0] && t->shepherd && !dry_run)
-		order(m, MOVE_MEMORY);
+		order_shepherd(m, MOVE_MEMORY);
 	else
-		offer(m);
+		make_offer(m);
 	if (ended)
 		return NULL;
 	m->at_once = NULL;
@@ -740,7 +740,7 @@ void moves_helper_lost(struct helper *h)
 		moves_place(t, wire_str(""), t->last_home_reason);
 	else if (away && !h->over)
 		lives_lost(h->node, t->pid, REASON_INTERNAL, "the process that looks after it here was ended");
-	(void)place(t, wire_str(""));
+	(void)note_place(t, wire_str(""));
 	if (h->let_go && t->last_home_reason == REASON_EXEC)
 		placement_again(t);
 	say_ask(t);
@@ -749,7 +749,7 @@ void moves_helper_lost(struct helper *h)
 	/* The kernel ends the deputy with its tracer. */
 	(void)err_reason(&e, away ? REASON_LINK_LOST : REASON_INTERNAL, -ECONNRESET,
 			 "the shepherd of process %d has ended%s", t->pid, away ? ", and the process with it" : "");
-	fail(t->move, false, &e);
+	fail_move(t->move, false, &e);
 }
 
 void moves_process_gone(struct tracked *t)
@@ -762,7 +762,7 @@ void moves_process_gone(struct tracked *t)
 	m->t = NULL;
 	t->move = NULL;
 	(void)err_reason(&e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has ended", t->pid);
-	fail(m, false, &e);
+	fail_move(m, false, &e);
 }
 
 void moves_free(struct node *n)

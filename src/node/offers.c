@@ -59,7 +59,7 @@ struct offer {
 	struct loop_watch *deadline;
 };
 
-static struct offer *find(const struct node *n, uint64_t mig)
+static struct offer *find_offer(const struct node *n, uint64_t mig)
 {
 	struct offer *o;
 
@@ -90,7 +90,7 @@ static void offer_free(struct offer *o)
 	free(o);
 }
 
-static void refuse(struct node *n, const char *home, uint64_t mig, unsigned reason, const char *sentence)
+static void send_refusal(struct node *n, const char *home, uint64_t mig, unsigned reason, const char *sentence)
 {
 	struct wire_peer_refuse w = {.mig = mig, .reason = reason, .sentence = wire_str(sentence)};
 	struct peer *p = peer_find(n, home);
@@ -100,33 +100,33 @@ static void refuse(struct node *n, const char *home, uint64_t mig, unsigned reas
 }
 
 /* Gives the offer up: the home is told while it still waits for an answer, and the agent is ended. */
-static void drop(struct offer *o, unsigned reason, const char *sentence)
+static void drop_offer(struct offer *o, unsigned reason, const char *sentence)
 {
 	struct node *n = o->node;
 
 	log_some(LOG_INFO_, "%s: process %lld (%s) does not come: %s (in step %s)", o->home, (long long)o->pid, o->comm,
 		 sentence, state_names[o->state]);
 	if (o->state < OFFER_LINK)
-		refuse(n, o->home, o->mig, reason, sentence);
+		send_refusal(n, o->home, o->mig, reason, sentence);
 	if (o->agent)
 		launch_kill(n, o->agent);
 	guest_done(n, o->mig, false);
 	offer_free(o);
 }
 
-static void late(void *arg)
+static void on_timeout(void *arg)
 {
 	struct offer *o = arg;
 
 	o->deadline = NULL;
-	drop(o, REASON_TIMEOUT, "a step took too long");
+	drop_offer(o, REASON_TIMEOUT, "a step took too long");
 }
 
-static void enter(struct offer *o, enum offer_state state)
+static void enter_state(struct offer *o, enum offer_state state)
 {
 	o->state = state;
 	loop_remove(o->deadline);
-	o->deadline = loop_add_timer(o->node->loop, clock_mono_ns() + state_ns[state], late, o);
+	o->deadline = loop_add_timer(o->node->loop, clock_mono_ns() + state_ns[state], on_timeout, o);
 }
 
 /* ---- steps ---------------------------------------------------------------------------------------------------- */
@@ -147,7 +147,7 @@ static void order_agent(struct offer *o, struct helper *h)
 
 	o->agent = h->os_pid;
 	if (fault_point(FAULT_AGENT_SPAWNED) < 0) {
-		drop(o, REASON_FAULT, "fault point agent-spawned");
+		drop_offer(o, REASON_FAULT, "fault point agent-spawned");
 		return;
 	}
 	/* Until the agent has its guest it says little of it; the tables show what the offer said. */
@@ -155,16 +155,16 @@ static void order_agent(struct offer *o, struct helper *h)
 	(void)snprintf(h->comm, sizeof(h->comm), "%.15s", o->comm);
 	(void)snprintf(h->user, sizeof(h->user), "%s", o->user);
 	h->pid = o->pid;
-	enter(o, OFFER_PREPARE);
+	enter_state(o, OFFER_PREPARE);
 	if (helper_send(h, NODE_FRAME(n, helper_guest, &g), -1) < 0)
-		drop(o, REASON_INTERNAL, "the agent takes no order");
+		drop_offer(o, REASON_INTERNAL, "the agent takes no order");
 	else if (fault_point(FAULT_AGENT_ORDERED) < 0)
-		drop(o, REASON_FAULT, "fault point agent-ordered");
+		drop_offer(o, REASON_FAULT, "fault point agent-ordered");
 }
 
 void offers_helper_hello(struct helper *h)
 {
-	struct offer *o = find(h->node, h->mig);
+	struct offer *o = find_offer(h->node, h->mig);
 
 	guest_memory_agent(h);
 	if (o && o->state == OFFER_LAUNCH)
@@ -173,13 +173,13 @@ void offers_helper_hello(struct helper *h)
 		launch_kill(h->node, h->os_pid); /* its offer was given back, or belonged to the daemon before us */
 }
 
-static void launched(struct node *n, void *arg, pid_t pid, const struct err *e)
+static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *e)
 {
 	struct offer *o = arg;
 
 	o->launch = NULL;
 	if (e->code)
-		drop(o, e->reason, e->text);
+		drop_offer(o, e->reason, e->text);
 	else
 		o->agent = pid;
 }
@@ -195,7 +195,7 @@ static void accept_offer(struct node *n, const char *home, uint64_t mig, uint64_
 }
 
 /* The agent has a process that is to be the guest: it, and what it makes, get no more than their job may have. */
-static void limit(const struct offer *o)
+static void limit_guest(const struct offer *o)
 {
 	struct wire_launch_limit m = {.pid = o->agent, .job = wire_str(o->job), .cpu_milli = o->cpu_milli};
 
@@ -205,31 +205,31 @@ static void limit(const struct offer *o)
 
 void offers_helper_prepared(struct helper *h, const struct wire_helper_prepared *w)
 {
-	struct offer *o = find(h->node, w->mig);
+	struct offer *o = find_offer(h->node, w->mig);
 	char sentence[ERR_TEXT_MAX];
 
 	if (!o || o->state != OFFER_PREPARE || o->agent != h->os_pid)
 		return;
 	if (w->error) {
 		wire_str_copy(sentence, sizeof(sentence), w->sentence);
-		drop(o, w->reason ? w->reason : REASON_INTERNAL, sentence);
+		drop_offer(o, w->reason ? w->reason : REASON_INTERNAL, sentence);
 		return;
 	}
 	if (fault_point(FAULT_AGENT_PREPARED) < 0) {
-		drop(o, REASON_FAULT, "fault point agent-prepared");
+		drop_offer(o, REASON_FAULT, "fault point agent-prepared");
 		return;
 	}
-	limit(o);
-	enter(o, OFFER_LINK);
+	limit_guest(o);
+	enter_state(o, OFFER_LINK);
 	accept_offer(o->node, o->home, o->mig, o->link_id, o->psk, sizeof(o->psk));
 	if (fault_point(FAULT_ACCEPT_SENT) < 0)
-		drop(o, REASON_FAULT, "fault point accept-sent");
+		drop_offer(o, REASON_FAULT, "fault point accept-sent");
 }
 
 void offers_job(struct node *n, const struct peer *p, const struct wire_peer_job *m)
 {
 	struct wire_launch_limit anew = {.job = m->job, .cpu_milli = m->cpu_milli};
-	struct offer *o = find(n, m->mig);
+	struct offer *o = find_offer(n, m->mig);
 
 	if (!m->mig)
 		launcher_tell(n, NODE_FRAME(n, launch_limit, &anew));
@@ -253,7 +253,7 @@ void offers_link(struct node *n, int fd, uint64_t link_id)
 		h = NULL;
 	if (h && helper_send(h, NODE_FRAME(n, helper_link, &w), fd) == 0) {
 		h->link_id = link_id;
-		enter(o, OFFER_BUILD);
+		enter_state(o, OFFER_BUILD);
 	} else if (!o && (h = helper_find_forked(n, link_id)) &&
 		   helper_send(h, NODE_FRAME(n, helper_link, &w), fd) == 0) {
 		h->forked = false;
@@ -266,7 +266,7 @@ void offers_link(struct node *n, int fd, uint64_t link_id)
 
 void offers_helper_status(struct helper *h)
 {
-	struct offer *o = find(h->node, h->mig);
+	struct offer *o = find_offer(h->node, h->mig);
 	bool first = !h->arrived_ns;
 
 	if (h->state != HELPER_AWAY)
@@ -283,18 +283,18 @@ void offers_helper_status(struct helper *h)
 
 void offers_helper_lost(struct helper *h)
 {
-	struct offer *o = find(h->node, h->mig);
+	struct offer *o = find_offer(h->node, h->mig);
 
 	if (!o || o->agent != h->os_pid)
 		return;
 	o->agent = 0;
-	drop(o, REASON_INTERNAL, "the agent has ended");
+	drop_offer(o, REASON_INTERNAL, "the agent has ended");
 }
 
 /* ---- the home's messages --------------------------------------------------------------------------------------- */
 
 /* What this node has against the guest: 0, or -errno with e. */
-static int admit(struct node *n, const struct peer *p, const struct wire_peer_offer *w, struct err *e)
+static int admit_guest(struct node *n, const struct peer *p, const struct wire_peer_offer *w, struct err *e)
 {
 	struct policy_event ev = {.type = POLICY_EV_GUEST_OFFER, .now_ns = clock_mono_ns()};
 	struct policy_verdict v = {0};
@@ -347,12 +347,12 @@ void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *
 	wire_str_copy(home, sizeof(home), w->home);
 	if (fault_point(FAULT_OFFER_RECEIVED) < 0)
 		return;
-	if (strcmp(home, p->name) != 0 || !w->mig || find(n, w->mig)) {
-		refuse(n, p->name, w->mig, REASON_PROTOCOL, "the offer contradicts itself");
+	if (strcmp(home, p->name) != 0 || !w->mig || find_offer(n, w->mig)) {
+		send_refusal(n, p->name, w->mig, REASON_PROTOCOL, "the offer contradicts itself");
 		return;
 	}
-	if (admit(n, p, w, &e) < 0) {
-		refuse(n, p->name, w->mig, e.reason, e.text);
+	if (admit_guest(n, p, w, &e) < 0) {
+		send_refusal(n, p->name, w->mig, e.reason, e.text);
 		return;
 	}
 	if (w->dry_run) {
@@ -363,7 +363,7 @@ void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *
 	o = calloc(1, sizeof(*o));
 	if (!o) {
 		guest_done(n, w->mig, false);
-		refuse(n, p->name, w->mig, REASON_INTERNAL, "out of memory");
+		send_refusal(n, p->name, w->mig, REASON_INTERNAL, "out of memory");
 		return;
 	}
 	*o = (struct offer){.next = n->offers,
@@ -378,24 +378,24 @@ void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *
 	wire_str_copy(o->comm, sizeof(o->comm), w->comm);
 	random_bytes(o->psk, sizeof(o->psk));
 	n->offers = o;
-	enter(o, OFFER_LAUNCH);
+	enter_state(o, OFFER_LAUNCH);
 	if (fault_point(FAULT_AGENT_LAUNCH) < 0)
 		(void)err_reason(&e, REASON_FAULT, -EIO, "fault point agent-launch");
 	else
-		o->launch = launch_agent(n, o->mig, guest_memory_bound(n), launched, o, &e);
+		o->launch = launch_agent(n, o->mig, guest_memory_bound(n), on_launched, o, &e);
 	if (!o->launch)
-		drop(o, e.reason, e.text);
+		drop_offer(o, e.reason, e.text);
 }
 
 void offers_cancel(struct node *n, struct peer *p, const struct wire_peer_cancel *w)
 {
-	struct offer *o = find(n, w->mig);
+	struct offer *o = find_offer(n, w->mig);
 
 	/* Once the link is passed, shepherd and agent settle it between themselves. */
 	if (!o || strcmp(o->home, p->name) != 0 || o->state == OFFER_BUILD || fault_point(FAULT_CANCEL_RECEIVED) < 0)
 		return;
 	o->state = OFFER_LINK; /* no answer is expected any more */
-	drop(o, REASON_REQUESTED, "its home gave the offer back");
+	drop_offer(o, REASON_REQUESTED, "its home gave the offer back");
 }
 
 /* The home cannot be heard any more; an agent whose link stands goes on, for the link has its own deadline. */
@@ -406,7 +406,7 @@ void offers_peer_lost(struct node *n, struct peer *p)
 	for (o = n->offers; o; o = next) {
 		next = o->next;
 		if (o->state != OFFER_BUILD && !strcmp(o->home, p->name)) {
-			drop(o, REASON_NODE_UNREACHABLE, "its home was lost");
+			drop_offer(o, REASON_NODE_UNREACHABLE, "its home was lost");
 			next = n->offers;
 		}
 	}

@@ -25,7 +25,7 @@ struct peer_ask {
 };
 
 /* Takes it off the list and gives its request, which is still to be answered. */
-static struct request *take(struct peer_ask *a)
+static struct request *take_request(struct peer_ask *a)
 {
 	struct request *req = a->req;
 	struct peer_ask **p;
@@ -41,7 +41,7 @@ static struct request *take(struct peer_ask *a)
 
 static void client_gone(struct request *req, void *arg)
 {
-	req_reply(take(arg), NULL);
+	req_reply(take_request(arg), NULL);
 }
 
 static void too_late(void *arg)
@@ -52,7 +52,7 @@ static void too_late(void *arg)
 
 	a->deadline = NULL;
 	memcpy(peer, a->peer, sizeof(peer));
-	req_refuse(take(a), REASON_TIMEOUT, "%s %s", peer, late);
+	req_refuse(take_request(a), REASON_TIMEOUT, "%s %s", peer, late);
 }
 
 struct peer *peer_calls_peer(struct request *req, const char *name)
@@ -96,7 +96,7 @@ struct request *peer_calls_answered(struct node *n, const struct peer *p, uint64
 
 	for (a = n->asks; a && (a->id != id || strcmp(a->peer, p->name) != 0); a = a->next)
 		;
-	return a ? take(a) : NULL;
+	return a ? take_request(a) : NULL;
 }
 
 void peer_calls_peer_lost(struct node *n, const struct peer *p, const struct err *e)
@@ -107,12 +107,13 @@ void peer_calls_peer_lost(struct node *n, const struct peer *p, const struct err
 	for (a = n->asks; a; a = next) {
 		next = a->next;
 		if (!strcmp(a->peer, p->name))
-			req_refuse(take(a), REASON_NODE_UNREACHABLE, "%s cannot be asked: %s", p->name, e->text);
+			req_refuse(take_request(a), REASON_NODE_UNREACHABLE, "%s cannot be asked: %s", p->name,
+				   e->text);
 	}
 }
 
 void peer_calls_free(struct node *n)
 {
 	while (n->asks)
-		req_refuse(take(n->asks), REASON_NO_DAEMON, "the daemon ends");
+		req_refuse(take_request(n->asks), REASON_NO_DAEMON, "the daemon ends");
 }

@@ -89,7 +89,7 @@ void peer_failed(struct peer *p, enum peer_trouble trouble, const struct err *e)
 	(void)policy_event(n, &ev, NULL);
 }
 
-static int append(struct buf *out, const struct buf *frame, struct err *e)
+static int append_frame(struct buf *out, const struct buf *frame, struct err *e)
 {
 	int r = buf_append(out, buf_head(frame), frame->len);
 
@@ -157,7 +157,7 @@ bool peer_connected(const struct peer *p)
 	return (p->out && p->out->state == CONN_OPEN) || (p->in && p->in->state == CONN_OPEN);
 }
 
-static int dial(struct peer *p, const char *address, struct err *e)
+static int dial_peer(struct peer *p, const char *address, struct err *e)
 {
 	p->out = conn_dial(p->node, address, p->port, e);
 	if (!p->out)
@@ -178,7 +178,7 @@ int peer_send(struct peer *p, const struct buf *frame, struct err *e)
 		return err_reason(e, REASON_INTERNAL, -EMSGSIZE, "a message to %s does not fit", p->name);
 	if (c) {
 		/* A broken connection is found by its event, so that nothing is reported from within here. */
-		if (append(link_out(c->link), frame, e) < 0)
+		if (append_frame(link_out(c->link), frame, e) < 0)
 			return e->code;
 		(void)!conn_flush(c, NULL);
 		return 0;
@@ -189,11 +189,11 @@ int peer_send(struct peer *p, const struct buf *frame, struct err *e)
 				  : p->trouble == PEER_KEY   ? REASON_NODE_KEY
 							     : REASON_NODE_UNREACHABLE,
 				  -EHOSTUNREACH, "%s cannot be reached: %s", p->name, p->sentence);
-	if (append(&p->waiting, frame, e) < 0)
+	if (append_frame(&p->waiting, frame, e) < 0)
 		return e->code;
 	if (p->out)
 		return 0;
-	if (dial(p, p->address, e) == 0)
+	if (dial_peer(p, p->address, e) == 0)
 		return 0;
 	buf_clear(&p->waiting);
 	p->trouble = PEER_UNREACHABLE;
@@ -271,7 +271,7 @@ static int on_hello(struct conn *c, const struct wire_peer_hello *m, struct err 
 	p->failures = 0;
 	p->sentence[0] = '\0';
 	wire_str_copy(p->version, sizeof(p->version), self.version);
-	if (p->waiting.len > 0 && append(link_out(c->link), &p->waiting, e) < 0)
+	if (p->waiting.len > 0 && append_frame(link_out(c->link), &p->waiting, e) < 0)
 		return e->code;
 	buf_release(&p->waiting);
 	p->knows_newer = self.state & WIRE_STATE_NEWER;
@@ -404,7 +404,7 @@ void peers_close(struct node *n)
 }
 
 /* Ends a peer's connections because it has fallen silent. */
-static void silence(struct node *n, const char *name)
+static void drop_silent(struct node *n, const char *name)
 {
 	struct err e = {0};
 	struct peer *p;
@@ -441,7 +441,7 @@ static void try_at(struct peer *p, const char *address)
 {
 	struct err e = {0};
 
-	if (dial(p, address, &e) < 0)
+	if (dial_peer(p, address, &e) < 0)
 		peer_failed(p, PEER_UNREACHABLE, &e);
 }
 
@@ -518,7 +518,7 @@ void peers_step(struct node *n)
 			peer_ping(p);
 		} else if (peer_connected(p) && is_silent(p, now)) {
 			memcpy(name, p->name, sizeof(name));
-			silence(n, name);
+			drop_silent(n, name);
 			return; /* callbacks may have dropped any of them: the rest has its turn in a second */
 		}
 	}

@@ -50,7 +50,7 @@ static void config_fill(const struct node *n, struct policy_config *c)
 	text_copy(c->version, sizeof(c->version), GODWIT_VERSION);
 }
 
-static void act(void *arg);
+static void run_actions(void *arg);
 
 int policy_open(struct node *n, struct err *e)
 {
@@ -61,7 +61,7 @@ int policy_open(struct node *n, struct err *e)
 
 	policy_free(take_ptr(n->policy));
 	buf_clear(&n->actions);
-	loop_after_each(n->loop, act, n);
+	loop_after_each(n->loop, run_actions, n);
 	config_fill(n, &c);
 	r = policy_new(&limits, &c, now, &n->policy);
 	if (r < 0)
@@ -290,7 +290,7 @@ static void do_action(struct node *n, const struct policy_action *a)
 }
 
 /* The loop: after each event. What an action leads to may add others. */
-static void act(void *arg)
+static void run_actions(void *arg)
 {
 	struct node *n = arg;
 	struct policy_action a;
@@ -418,7 +418,7 @@ static void guest_demands(struct node *n)
 }
 
 /* The one of each second, and those that the policy wants between. */
-static void tick(void *arg)
+static void on_tick(void *arg)
 {
 	struct node *n = arg;
 	struct policy_event ev = {.type = POLICY_EV_TICK, .now_ns = clock_mono_ns()};
@@ -426,9 +426,9 @@ static void tick(void *arg)
 
 	loop_remove(take_ptr(n->tick));
 	if (gap < NSEC_PER_SEC)
-		n->tick = loop_add_timer(n->loop, ev.now_ns + gap, tick, n);
+		n->tick = loop_add_timer(n->loop, ev.now_ns + gap, on_tick, n);
 	(void)policy_event(n, &ev, NULL);
-	act(n); /* before anything else of this second starts a move */
+	run_actions(n); /* before anything else of this second starts a move */
 }
 
 void policy_second(struct node *n, uint64_t dt_ns)
@@ -449,5 +449,5 @@ void policy_second(struct node *n, uint64_t dt_ns)
 	for (h = n->helpers; h; h = h->next)
 		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns)
 			guest_event(n, h);
-	tick(n);
+	on_tick(n);
 }

@@ -35,7 +35,7 @@ struct processes *processes_new(void)
 	return calloc(1, sizeof(struct processes));
 }
 
-static struct tracked **bucket(struct node *n, pid_t pid)
+static struct tracked **bucket_of(struct node *n, pid_t pid)
 {
 	return &n->processes->by_pid[(unsigned)pid % ARRAY_SIZE(n->processes->by_pid)];
 }
@@ -52,7 +52,7 @@ struct tracked *tracked_find(const struct node *n, pid_t pid)
 
 static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_time, const char *comm)
 {
-	struct tracked *t = calloc(1, sizeof(*t)), **b = bucket(n, pid);
+	struct tracked *t = calloc(1, sizeof(*t)), **b = bucket_of(n, pid);
 	uid_t uids[4] = {(uid_t)-1, (uid_t)-1, (uid_t)-1, (uid_t)-1};
 	gid_t gids[4];
 
@@ -72,7 +72,7 @@ static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_tim
 }
 
 /* What its program took, which ends now. */
-static void remember(const struct tracked *t)
+static void remember_habit(const struct tracked *t)
 {
 	habits_note(t->node->habits, &t->program, t->looked_us - t->program_us,
 		    t->calls_away_ns ? &t->calls_away : NULL);
@@ -83,13 +83,13 @@ static void tracked_free(struct tracked *t)
 {
 	struct tracked **p;
 
-	for (p = bucket(t->node, t->pid); *p != t; p = &(*p)->next)
+	for (p = bucket_of(t->node, t->pid); *p != t; p = &(*p)->next)
 		;
 	*p = t->next;
 	moves_process_gone(t);
 	placement_forget(t);
 	if (t->family)
-		remember(t);
+		remember_habit(t);
 	free(t->say);
 	if (t->shepherd) { /* it says HELPER_ENDED by itself */
 		t->shepherd->gone = t->pid;
@@ -199,7 +199,7 @@ struct tracked *family_child(struct tracked *above, pid_t pid)
 
 /* Takes over the family of its parent, when that is in one, and how it wants to be treated. True when something
  * changed. */
-static bool inherit(struct node *n, struct sample_proc *p)
+static bool inherit_family(struct node *n, struct sample_proc *p)
 {
 	const struct tracked *above;
 	struct sample_proc *parent;
@@ -236,7 +236,7 @@ bool tracked_look(struct tracked *t, uint64_t cpu_us)
 		return false;
 	other = t->program.all && t->program.all != is.all;
 	if (other) {
-		remember(t);
+		remember_habit(t);
 		t->program_us = t->looked_us;
 	}
 	t->program = is;
@@ -286,7 +286,7 @@ static void note_usage(struct node *n, struct tracked *t, const struct sample_pr
 }
 
 /* Ends the record of a process that has gone, and refreshes those that are there. */
-static void refresh(struct node *n, struct tracked *t, void *arg)
+static void refresh_process(struct node *n, struct tracked *t, void *arg)
 {
 	struct sample_proc *p = sampler_find(&n->sampler, t->pid);
 	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
@@ -318,12 +318,12 @@ void families_step(struct node *n)
 	bool changed;
 	size_t i;
 
-	tracked_each(n, refresh, NULL);
+	tracked_each(n, refresh_process, NULL);
 	/* Pids mostly ascend from parent to child, so that one walk finds nearly all; after a wrap it takes another. */
 	do {
 		changed = false;
 		for (i = 0; i < n->sampler.n_procs; i++)
-			changed |= inherit(n, &n->sampler.procs[i]);
+			changed |= inherit_family(n, &n->sampler.procs[i]);
 	} while (changed);
 	families_save(n);
 }

@@ -46,7 +46,7 @@ void question_forget(struct question *q)
 	free(q);
 }
 
-static void end(struct question *q, json_t *answer, const struct err *e)
+static void end_question(struct question *q, json_t *answer, const struct err *e)
 {
 	struct node *n = q->node;
 	answer_fn fn = q->fn;
@@ -56,18 +56,18 @@ static void end(struct question *q, json_t *answer, const struct err *e)
 	fn(n, arg, answer, e);
 }
 
-static void late(void *arg)
+static void on_timeout(void *arg)
 {
 	struct question *q = arg;
 	struct err e = {0};
 
 	q->deadline = NULL;
 	(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT, "%s has not answered in time", q->peer);
-	end(q, NULL, &e);
+	end_question(q, NULL, &e);
 }
 
 /* The node, if it can be asked. */
-static struct peer *asked(struct node *n, const char *name, struct err *e)
+static struct peer *peer_to_ask(struct node *n, const char *name, struct err *e)
 {
 	struct policy_node_view v;
 	bool heard = policy_node_find(n->policy, name, &v);
@@ -95,7 +95,7 @@ struct question *question_ask(struct node *n, const char *name, const char *word
 {
 	_cleanup_free_ char *text = json_dumps(params, JSON_COMPACT);
 	struct wire_peer_ask m = {.id = random_id(), .question = wire_str(word)};
-	struct peer *p = asked(n, name, e);
+	struct peer *p = peer_to_ask(n, name, e);
 	struct question *q = p && text ? calloc(1, sizeof(*q)) : NULL;
 
 	if (!p)
@@ -108,7 +108,7 @@ struct question *question_ask(struct node *n, const char *name, const char *word
 	*q = (struct question){.next = n->questions, .node = n, .id = m.id, .fn = fn, .arg = arg};
 	memcpy(q->peer, p->name, sizeof(q->peer));
 	n->questions = q;
-	q->deadline = loop_add_timer(n->loop, clock_mono_ns() + ns, late, q);
+	q->deadline = loop_add_timer(n->loop, clock_mono_ns() + ns, on_timeout, q);
 	if (q->deadline && peer_send(p, NODE_FRAME(n, peer_ask, &m), e) == 0)
 		return q;
 	if (!q->deadline)
@@ -164,7 +164,7 @@ void question_answered(struct node *n, const struct peer *p, const struct wire_p
 	} else if (!json_is_object(answer)) {
 		(void)err_reason(&e, REASON_PROTOCOL, -EPROTO, "%s has sent an answer that cannot be read", p->name);
 	}
-	end(q, e.code ? NULL : answer, &e);
+	end_question(q, e.code ? NULL : answer, &e);
 	json_decref(answer);
 }
 
@@ -176,7 +176,7 @@ void questions_peer_lost(struct node *n, const struct peer *p, const struct err 
 		struct question *next = q->next;
 
 		if (!strcmp(q->peer, p->name)) {
-			end(q, NULL, e);
+			end_question(q, NULL, e);
 			next = n->questions; /* who was told may have forgotten others */
 		}
 		q = next;

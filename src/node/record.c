@@ -60,7 +60,7 @@ void record_close(struct node *n)
 	free(take_ptr(n->recorder));
 }
 
-static void append(struct node *n)
+static void append_record(struct node *n)
 {
 	struct recorder *r = n->recorder;
 	size_t size = policy_record_put(&r->record, r->bytes, sizeof(r->bytes));
@@ -82,7 +82,7 @@ void record_start(struct node *n, const struct policy_limits *limits, const stru
 	n->recorder->record = (struct policy_record){.kind = POLICY_RECORD_START, .limits = *limits};
 	n->recorder->record.event.now_ns = now_ns;
 	n->recorder->record.event.config = *config;
-	append(n);
+	append_record(n);
 }
 
 void record_step(struct node *n, const struct policy_event *ev, int result, const struct policy_actions *act)
@@ -98,7 +98,7 @@ void record_step(struct node *n, const struct policy_event *ev, int result, cons
 	memcpy(r->a, act->a, act->n * sizeof(act->a[0]));
 	r->n_window = (uint16_t)act->n_window;
 	r->window = policy_record_window(act->window, act->n_window);
-	append(n);
+	append_record(n);
 	/* so that a daemon that is killed leaves what it has done; a tick ends what belongs together */
 	if (n->recorder && ev->type == POLICY_EV_TICK)
 		(void)fflush(n->recorder->f);
@@ -116,6 +116,6 @@ unsigned policy_freshest(struct node *n, const struct policy_node **window, unsi
 	n->recorder->record.max = max;
 	n->recorder->record.n_window = (uint16_t)k;
 	n->recorder->record.window = policy_record_window(window, k);
-	append(n);
+	append_record(n);
 	return k;
 }

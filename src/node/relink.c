@@ -22,16 +22,6 @@ struct relink_held {
 	uint64_t link_id, until_ns; /* 0: none */
 };
 
-/* The links that a shepherd may have; 0: none. */
-struct relink_links {
-	bool known; /* false: it may have any */
-	uint64_t ordered; /* of a move that it has not answered yet */
-	uint64_t present, previous; /* pages may still come from the previous host */
-};
-
-void relink_ordered(struct relink_links *l, uint64_t link_id); /* the shepherd is ordered to open that one */
-void relink_answered(struct relink_links *l, bool used); /* used: its process has gone by it */
-
 struct relink {
 	struct relink_held held[32];
 };
@@ -48,7 +38,7 @@ static void held_end(struct relink_held *k)
 	*k = (struct relink_held){0};
 }
 
-static void hold(struct node *n, int fd, uint64_t link_id)
+static void hold_connection(struct node *n, int fd, uint64_t link_id)
 {
 	struct relink_held *k, *to = n->relink->held;
 
@@ -109,7 +99,7 @@ static bool may_be_here(const struct node *n, uint64_t link_id)
 	return false;
 }
 
-static int give(struct helper *h, int fd)
+static int pass_connection(struct helper *h, int fd)
 {
 	struct wire_helper_link m = {.link_id = h->link_id};
 
@@ -122,10 +112,10 @@ bool relink_came(struct node *n, int *fd, uint64_t link_id)
 
 	for (h = n->helpers; h; h = h->next)
 		if (h->waits && h->link_id == link_id)
-			return give(h, *fd) == 0;
+			return pass_connection(h, *fd) == 0;
 	if (!may_be_here(n, link_id))
 		return false;
-	hold(n, take_fd(fd), link_id);
+	hold_connection(n, take_fd(fd), link_id);
 	return true;
 }
 
@@ -153,7 +143,7 @@ int relink_ask(struct helper *h, const uint8_t *body, size_t len)
 	for (struct relink_held *k = n->relink->held; k < n->relink->held + ARRAY_SIZE(n->relink->held); k++) {
 		if (!k->until_ns || k->link_id != m.link_id)
 			continue;
-		(void)!give(h, k->fd);
+		(void)!pass_connection(h, k->fd);
 		held_end(k);
 	}
 	return 0;

@@ -548,7 +548,7 @@ void sampler_waits(const struct sampler *s, struct sample_proc *p)
 	p->looked_wait_ns = wait;
 }
 
-static int grow(struct sampler *s)
+static int grow_table(struct sampler *s)
 {
 	size_t cap = s->cap ? s->cap * 2 : 256;
 	struct sample_proc *p = reallocarray(s->procs, cap, sizeof(*p));
@@ -565,7 +565,7 @@ static int sample_new(struct sampler *s, int proc, pid_t pid, uint64_t now_ns)
 {
 	struct sample_proc p = {.pid = pid, .uid = (uid_t)-1, .seen = s->count, .read_ns = now_ns};
 
-	if (s->n_procs == s->cap && grow(s) < 0)
+	if (s->n_procs == s->cap && grow_table(s) < 0)
 		return -ENOMEM;
 	if (refresh_stat(s, &p) < 0)
 		return 0;
@@ -575,7 +575,7 @@ static int sample_new(struct sampler *s, int proc, pid_t pid, uint64_t now_ns)
 }
 
 /* Drops those that were not seen, sorts in the new ones, sums up. known: of those before, which are sorted. */
-static void settle(struct sampler *s, size_t known)
+static void settle_sample(struct sampler *s, size_t known)
 {
 	bool more = s->n_procs > known;
 	uint64_t load = 0;
@@ -647,7 +647,7 @@ int sampler_step(struct sampler *s, uint64_t now_ns)
 		else if ((sleeps_on(s, p) && (p->kernel || !woke)) || sample_known(s, dirfd(d), p, now_ns) == 0)
 			p->seen = s->count;
 	}
-	settle(s, known);
+	settle_sample(s, known);
 	look_behind(s);
 	s->last_ns = now_ns;
 	if (s->count % LIMITS_EVERY == 1 || s->limits_old)

@@ -15,7 +15,7 @@
 #include "say.h"
 #include "processes.h"
 
-static void launched(struct node *n, void *arg, pid_t pid, const struct err *e)
+static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *e)
 {
 	if (e->code)
 		log_debug("nobody can tell a user what he should know: %s", e->text);
@@ -40,7 +40,7 @@ void say_ask(struct tracked *t)
 
 	/* One that is there has an order, or is about to end. */
 	if (t->say && !t->shepherd && !t->move)
-		(void)launch_shepherd(t->node, t->pid, launched, NULL, &e);
+		(void)launch_shepherd(t->node, t->pid, on_launched, NULL, &e);
 }
 
 void say_now(struct tracked *t)

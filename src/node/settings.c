@@ -456,7 +456,7 @@ static void take_setting(struct reading *r, size_t i, const char *value)
 }
 
 /* In buf, without the quotes around the whole or, in a list, around each word. */
-static const char *unquoted(const char *value, char *buf, size_t cap)
+static const char *strip_quotes(const char *value, char *buf, size_t cap)
 {
 	size_t n = 0, k;
 
@@ -479,7 +479,7 @@ static int take_line(void *user, const char *section, const char *name, const ch
 {
 	struct reading *r = user;
 	char own[LINE_MAX_ + 1];
-	const char *value = unquoted(text, own, sizeof(own));
+	const char *value = strip_quotes(text, own, sizeof(own));
 	size_t i;
 
 	for (i = 0; i < ARRAY_SIZE(table); i++)

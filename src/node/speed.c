@@ -34,7 +34,7 @@ static uint64_t cpu_time_ns(void)
 }
 
 /* The result depends on every step, so that no compiler leaves one out. */
-static uint64_t work(uint64_t *table, uint32_t iterations)
+static uint64_t run_workload(uint64_t *table, uint32_t iterations)
 {
 	uint64_t x = 88172645463325252ULL, sum = 0;
 	uint32_t i;
@@ -71,7 +71,7 @@ uint32_t speed_measure(void)
 		table[i] = i * 2654435761U;
 	for (i = 0; i < RUNS; i++) {
 		begin = cpu_time_ns();
-		sink += work(table, ITERATIONS);
+		sink += run_workload(table, ITERATIONS);
 		took = cpu_time_ns() - begin;
 		if (took < best)
 			best = took;

@@ -35,7 +35,7 @@ static void put_load(const struct policy_node *v, const char *who, uint64_t load
 }
 
 /* The node that a reason is about, and its name. */
-static const struct policy_node *about(const struct node *n, const struct policy_reason *r)
+static const struct policy_node *node_of_reason(const struct node *n, const struct policy_reason *r)
 {
 	struct policy_node_view v;
 
@@ -46,7 +46,7 @@ void there_why(const struct node *n, const struct policy_reason *r, char *buf, s
 {
 	const struct policy_why_info *info = policy_why_info(r->why);
 	uint64_t is = r->value > 0 ? (uint64_t)r->value : 0, needed = r->threshold > 0 ? (uint64_t)r->threshold : 0;
-	const struct policy_node *v = about(n, r);
+	const struct policy_node *v = node_of_reason(n, r);
 	char load[200];
 
 	put_load(v, "it", v->load_milli, load, sizeof(load)); /* the name of the node stands before it */
@@ -181,7 +181,7 @@ static json_t *why_json(unsigned reason, const char *sentence)
 					     : ""));
 }
 
-static json_t *share(bool known, double v)
+static json_t *share_or_null(bool known, double v)
 {
 	return known ? json_real(v < 1 ? v : 1) : json_null();
 }
@@ -236,8 +236,8 @@ void there_tracked(const struct node *n, struct tracked *t, json_t *row)
 	if (host == HOST_SILENT)
 		(void)json_object_set_new(row, "kept_until", json_integer(reach_kept_until(n, t)));
 	(void)json_object_set_new(row, "why_there", why_json(reason, sentence));
-	(void)json_object_set_new(row, "waits", share(known, known ? p->waits_milli / 1000.0 : 0));
-	(void)json_object_set_new(row, "waits_home", share(!away, 0));
+	(void)json_object_set_new(row, "waits", share_or_null(known, known ? p->waits_milli / 1000.0 : 0));
+	(void)json_object_set_new(row, "waits_home", share_or_null(!away, 0));
 }
 
 /* Share of its time in which a guest waits for calls that its home makes: at least, as of those that may sleep nobody
@@ -261,8 +261,8 @@ void there_guest(const struct node *n, const struct helper *h, json_t *row)
 	(void)json_object_set_new(row, "there_s",
 				  json_integer((json_int_t)((clock_mono_ns() - h->arrived_ns) / NSEC_PER_SEC)));
 	(void)json_object_set_new(row, "why_there", why_json(REASON_GUEST, sentence));
-	(void)json_object_set_new(row, "waits", share(h->waits_known, h->waits_milli / 1000.0));
-	(void)json_object_set_new(row, "waits_home", share(true, waits_home(n, h)));
+	(void)json_object_set_new(row, "waits", share_or_null(h->waits_known, h->waits_milli / 1000.0));
+	(void)json_object_set_new(row, "waits_home", share_or_null(true, waits_home(n, h)));
 }
 
 /* After each sample, on the node where a process computes. */

@@ -17,7 +17,7 @@
 
 static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-static uint32_t fnv(const uint8_t *p, size_t n)
+static uint32_t fnv_hash(const uint8_t *p, size_t n)
 {
 	uint32_t h = 2166136261U;
 
@@ -26,7 +26,7 @@ static uint32_t fnv(const uint8_t *p, size_t n)
 	return h;
 }
 
-static uint8_t *put(uint8_t *p, uint64_t v, unsigned bytes)
+static uint8_t *put_integer(uint8_t *p, uint64_t v, unsigned bytes)
 {
 	while (bytes--) {
 		*p++ = (uint8_t)v;
@@ -36,7 +36,7 @@ static uint8_t *put(uint8_t *p, uint64_t v, unsigned bytes)
 }
 
 /* Takes an integer off the front; the caller has checked the length. */
-static uint64_t get(const uint8_t **p, unsigned bytes)
+static uint64_t take_integer(const uint8_t **p, unsigned bytes)
 {
 	uint64_t v = 0;
 	unsigned i;
@@ -114,14 +114,14 @@ int token_encode(const struct token_text *t, char *buf, size_t cap)
 		memcpy(p, t->addresses[i], n);
 		p += n;
 	}
-	p = put(p, t->port, 2);
-	p = put(p, t->id, 8);
+	p = put_integer(p, t->port, 2);
+	p = put_integer(p, t->id, 8);
 	memcpy(p, t->secret, sizeof(t->secret));
 	p += sizeof(t->secret);
 	if (strlen(t->fingerprint) != 64 || hex_to_bytes(t->fingerprint, p, 32) < 0)
 		return -EINVAL;
-	p = put(p + 32, (uint64_t)t->expires, 8);
-	p = put(p, fnv(bytes, (size_t)(p - bytes)), 4);
+	p = put_integer(p + 32, (uint64_t)t->expires, 8);
+	p = put_integer(p, fnv_hash(bytes, (size_t)(p - bytes)), 4);
 	n = (size_t)(p - bytes);
 	if (cap < sizeof(PREFIX) + (n * 8 + 5) / 6)
 		return -ENOBUFS;
@@ -133,7 +133,7 @@ int token_encode(const struct token_text *t, char *buf, size_t cap)
 }
 
 /* Fills ret from the bytes before the check. False: they do not add up. */
-static bool parse(const uint8_t *p, size_t n, struct token_text *ret)
+static bool parse_token(const uint8_t *p, size_t n, struct token_text *ret)
 {
 	const uint8_t *end = p + n;
 	unsigned i;
@@ -154,13 +154,13 @@ static bool parse(const uint8_t *p, size_t n, struct token_text *ret)
 	}
 	if ((size_t)(end - p) != 2 + 8 + sizeof(ret->secret) + 32 + 8)
 		return false;
-	ret->port = (uint16_t)get(&p, 2);
-	ret->id = get(&p, 8);
+	ret->port = (uint16_t)take_integer(&p, 2);
+	ret->id = take_integer(&p, 8);
 	memcpy(ret->secret, p, sizeof(ret->secret));
 	p += sizeof(ret->secret);
 	for (i = 0; i < 32; i++)
 		(void)snprintf(ret->fingerprint + 2 * (size_t)i, 3, "%02x", *p++);
-	ret->expires = (int64_t)get(&p, 8);
+	ret->expires = (int64_t)take_integer(&p, 8);
 	return ret->port && ret->id;
 }
 
@@ -185,7 +185,8 @@ int token_decode(const char *text, struct token_text *ret, struct err *e)
 	n = from_text(copy, bytes, sizeof(bytes));
 	if (n >= 5)
 		check += n - 4;
-	if (n < 5 || get(&check, 4) != fnv(bytes, (size_t)n - 4) || !parse(bytes, (size_t)n - 4, &t))
+	if (n < 5 || take_integer(&check, 4) != fnv_hash(bytes, (size_t)n - 4) ||
+	    !parse_token(bytes, (size_t)n - 4, &t))
 		return err_set(e, -EINVAL, "the token is damaged: copy it whole, as one line");
 	*ret = t;
 	return 0;

@@ -7,7 +7,7 @@
 #define KEPT 0.975 /* in a second */
 
 /* What is kept of the past after so many seconds; exact for whole ones, and a straight line between them. */
-static double kept(double seconds)
+static double decay_factor(double seconds)
 {
 	double k = 1;
 
@@ -16,7 +16,7 @@ static double kept(double seconds)
 	return seconds < 1 ? k * (1 - (1 - KEPT) * seconds) : 0;
 }
 
-static void add(double *average, uint64_t *seen, uint64_t now, double seconds, double keep)
+static void add_to_average(double *average, uint64_t *seen, uint64_t now, double seconds, double keep)
 {
 	uint64_t more = now >= *seen ? now - *seen : now;
 
@@ -35,11 +35,11 @@ void usage_add(struct usage *u, const struct usage_totals *now, uint64_t now_ns)
 		u->seen_ns = now_ns;
 		return;
 	}
-	keep = kept(seconds);
-	add(&u->cpu_us, &u->seen.cpu_us, now->cpu_us, seconds, keep);
-	add(&u->calls, &u->seen.calls, now->calls, seconds, keep);
-	add(&u->sent, &u->seen.sent, now->sent, seconds, keep);
-	add(&u->received, &u->seen.received, now->received, seconds, keep);
+	keep = decay_factor(seconds);
+	add_to_average(&u->cpu_us, &u->seen.cpu_us, now->cpu_us, seconds, keep);
+	add_to_average(&u->calls, &u->seen.calls, now->calls, seconds, keep);
+	add_to_average(&u->sent, &u->seen.sent, now->sent, seconds, keep);
+	add_to_average(&u->received, &u->seen.received, now->received, seconds, keep);
 	u->weight = u->weight * keep + (1 - keep);
 	u->seen_ns = now_ns;
 }

@@ -100,7 +100,7 @@ static inline void daemon_second(void)
 	uint8_t bytes[4096];
 
 	loop_remove(take_ptr(me.second));
-	second(&me);
+	on_second(&me);
 	while (recv(daemon_launcher, bytes, sizeof(bytes), MSG_DONTWAIT) > 0)
 		;
 }
@@ -110,7 +110,7 @@ static inline void daemon_down(void)
 	DIR *dir = opendir(daemon_dir);
 	const struct dirent *entry;
 
-	stop(&me);
+	stop_daemon(&me);
 	(void)close(daemon_launcher);
 	(void)close(daemon_n2);
 	while (dir && (entry = readdir(dir)))
