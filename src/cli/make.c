@@ -371,6 +371,7 @@ static void schedule(struct build *b)
 		make_nodes_begin(&b->nodes, i, now);
 		(void)snprintf(m.node, sizeof(m.node), "%s", i ? b->nodes.list[i].name : "");
 		m.known = b->nodes.list[i].known;
+		m.vouched = matches(b, "--remote", j->command);
 		(void)snprintf(m.text, sizeof(m.text), "%s", b->control);
 		if (make_send(j->fd, &m) < 0)
 			j->gone = true;

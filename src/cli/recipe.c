@@ -87,6 +87,7 @@ static void wait_for_place(struct recipe *r, bool here)
 	(void)snprintf(r->node, sizeof(r->node), "%s", m.node);
 	(void)snprintf(r->at, sizeof(r->at), "%s", m.text);
 	r->known = m.known;
+	r->vouched = m.vouched;
 	r->most = m.most;
 }
 

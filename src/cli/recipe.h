@@ -24,6 +24,7 @@ struct recipe {
 	struct make_known known; /* of the node */
 	int failed; /* attempts on other nodes */
 	char why[MAKE_TEXT_MAX]; /* the last of them, for who compiles here then */
+	bool vouched; /* see MAKE_GO */
 	bool no_stdin;
 	bool sync; /* godwit make --sync */
 };
@@ -31,6 +32,10 @@ struct recipe {
 /* recipe_shared.c: has the node all files of the recipe, and its compilers? Then r->known says how. why: what it has
  * not. */
 bool recipe_is_shared(struct recipe *r, char *why, size_t cap);
+
+/* recipe_system.c: are these files of the system, an entry of make_system.h, the same on the node? why: which is not.
+ */
+bool recipe_same_system(const struct recipe *r, const char *entry, char *why, size_t cap);
 
 /* recipe_held.c: from now on, what is written to descriptors 1 and 2 waits; then it is said, or forgotten. */
 struct recipe_held {

@@ -3,7 +3,7 @@
  * Does a node share the directory that has all files of a recipe, and has it the same compilers? The working directory
  * is compared with each command; what lies beside it is not. If it does not share it, can it use that of this node over
  * the network (exec/far.h)? Promise: the rule is that of the working directory; compilers are compared by their
- * content. Must not: ask for each recipe.
+ * content, and so is what they read of the system. Must not: ask for each recipe.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -135,6 +135,24 @@ static bool has_program(struct recipe *r, const char *program, char *why, size_t
 	return true;
 }
 
+/* Nodes that have their system from one place need not look into it. */
+static bool has_system(struct recipe *r, const char *entry, char *why, size_t cap)
+{
+	static const char usr[] = "/usr";
+	bool in_usr = !entry[1] || is_under(entry + 1, usr);
+	char *known = r->known.system;
+
+	if (make_programs_have(known, entry) || (in_usr && make_programs_have(known, usr)))
+		return true;
+	if (in_usr && is_same_there(r, usr, NULL, "", "", NULL, 0))
+		entry = usr;
+	else if (!recipe_same_system(r, entry, why, cap))
+		return false;
+	if (make_programs_add(known, entry))
+		tell_known(r);
+	return true;
+}
+
 bool recipe_is_shared(struct recipe *r, char *why, size_t cap)
 {
 	char list[MAKE_PROGRAMS], *rest = list;
@@ -143,5 +161,8 @@ bool recipe_is_shared(struct recipe *r, char *why, size_t cap)
 	(void)memcpy(list, r->rule.programs, sizeof(list));
 	while (has && *rest)
 		has = has_program(r, strsep(&rest, "\n"), why, cap);
+	(void)memcpy(list, r->rule.system, sizeof(list));
+	for (rest = list; has && !r->vouched && *rest;)
+		has = has_system(r, strsep(&rest, "\n"), why, cap);
 	return has;
 }

@@ -35,13 +35,14 @@ enum make_stay {
 };
 
 #define MAKE_TEXT_MAX 2048
-#define MAKE_PROGRAMS 512 /* bytes of a list of programs: make_rule.h */
+#define MAKE_PROGRAMS 1024 /* bytes of a list of programs: make_rule.h */
 
 /* What recipes have found out about a node: cli/recipe_shared.c. */
 struct make_known {
 	char shared[512]; /* the highest directory that it shares, or "" */
 	uint32_t far; /* it does not share that, but uses it over the network: far.h */
 	char programs[MAKE_PROGRAMS]; /* that are the same there */
+	char system[MAKE_PROGRAMS]; /* likewise, of the system's files: make_system.h */
 };
 
 struct make_note {
@@ -50,6 +51,7 @@ struct make_note {
 	int32_t status; /* of wait(2) */
 	uint32_t here; /* BEGIN: on no other node, whatever the user says */
 	uint32_t stays; /* BEGIN, HERE: enum make_stay */
+	uint32_t vouched; /* GO: by --remote its user says that it has the same result everywhere */
 	uint32_t most; /* GO: only if fewer tasks want a CPU there; 0: in any case */
 	uint32_t running; /* BUSY */
 	uint64_t cpu_us; /* END, FAILED: what it has used on the other node */

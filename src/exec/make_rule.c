@@ -376,7 +376,7 @@ void make_rule(struct make_rule *ret, const char *file, char *const *argv, char 
 	bool ok;
 
 	ret->why = NULL;
-	ret->what[0] = ret->programs[0] = '\0';
+	ret->what[0] = ret->programs[0] = ret->system[0] = '\0';
 	if (!getcwd(l.dir, sizeof(l.dir)) || l.dir[0] != '/' || stat(".", &st) < 0) {
 		(void)make_here(&l, "has no directory", argv[0]);
 		return;

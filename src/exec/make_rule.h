@@ -18,6 +18,7 @@ struct make_rule {
 	char what[48]; /* the program or word that decides */
 	char top[PATH_MAX]; /* the directory that holds all its files */
 	char programs[MAKE_PROGRAMS]; /* its compilers and the like, which have to be the same on the node */
+	char system[MAKE_PROGRAMS]; /* likewise, what it may read of the system: make_system.h */
 };
 
 /* Such a list has a newline behind each path. make_programs_add() is false when the path does not fit. */
@@ -48,6 +49,7 @@ enum make_tool_kind {
 struct make_tool {
 	enum make_tool_kind kind;
 	char value, link_value; /* what the next word is, by the option before it; see make_tools.c */
+	bool links; /* a compiler that no option stops earlier, or a linker */
 	unsigned operands;
 	char last[PATH_MAX]; /* the last operand of cd and trap */
 };

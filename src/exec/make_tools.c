@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include "../base/cleanup.h"
 #include "make_rule.h"
+#include "make_system.h"
 
 #define OUTSIDE "has files that the nodes do not share"
 #define UNKNOWN "may do more than read and write shared files"
@@ -47,7 +48,7 @@ static const struct {
 };
 
 /* What becomes of an option's value, which follows it, or is its rest: a file that is 'w'ritten or 'r'ead, or 't'ext.
- * 'l': it is a word for the linker. '!': with it the recipe runs here. */
+ * 'L': a directory of libraries. 'l': it is a word for the linker. '!': with it the recipe runs here. */
 struct option {
 	const char *name;
 	char value;
@@ -70,7 +71,7 @@ static const struct option of_compilers[] = {
     {"-imacros", 'r'},
     {"-isysroot", 'r'},
     {"--sysroot", 'r'},
-    {"-L", 'r'},
+    {"-L", 'L'},
     {"-B", 'r'},
     {"-T", 'r'},
     {"-D", 't'},
@@ -129,7 +130,7 @@ static const struct option of_linkers[] = {
     {"--soname", 't'},
     {"-h", 't'},
     {"-z", 't'},
-    {"-L", 'r'},
+    {"-L", 'L'},
     {"-T", 'r'},
     {"--script", 'r'},
     {"--version-script", 'r'},
@@ -217,7 +218,42 @@ static void widen(char *top, char *real, bool is_dir)
 	}
 }
 
-bool make_tool_path(struct make_look *l, const char *path, bool written)
+/* Is it compared in any case, as a place where compilers look by themselves? */
+static bool is_searched(const char *path)
+{
+	static const char *const trees[] = {SYSTEM_TREES}, *const libraries[] = {SYSTEM_LIBRARY_DIRS};
+
+	for (size_t i = 0; i < ARRAY_SIZE(trees); i++)
+		if (is_under(path, trees[i]))
+			return true;
+	for (size_t i = 0; i < ARRAY_SIZE(libraries); i++)
+		if (!strcmp(path, libraries[i]))
+			return true;
+	return false;
+}
+
+static bool reads_system(struct make_look *l, const char *kind, const char *path)
+{
+	char entry[PATH_MAX + 1];
+
+	(void)snprintf(entry, sizeof(entry), "%s%s", kind, path);
+	return make_programs_add(l->rule->system, entry) || make_here(l, "names too many files of the system", path);
+}
+
+/* real: what there is of the path. A library stands for all those of its directory, as a link may name hundreds. */
+static bool reads_named(struct make_look *l, const char *path, char *real, char value)
+{
+	const char *dot = strrchr(path, '.');
+	bool library = strstr(path, ".so.") || (dot && (!strcmp(dot, ".so") || !strcmp(dot, ".a")));
+
+	if (*path == '/' && access(path, F_OK) < 0) /* the node may have it */
+		(void)snprintf(real, PATH_MAX, "%s", path);
+	if (library)
+		*strrchr(real, '/') = '\0';
+	return is_searched(real) || reads_system(l, library || value == 'L' ? SYSTEM_LIBRARIES : SYSTEM_TREE, real);
+}
+
+static bool use_path(struct make_look *l, const char *path, char value)
 {
 	char real[PATH_MAX];
 	struct stat st;
@@ -230,11 +266,16 @@ bool make_tool_path(struct make_look *l, const char *path, bool written)
 	if (!resolve(l, path, real, &st))
 		return make_here(l, OUTSIDE, path);
 	if (!is_under(real, l->rule->top) && is_system(real))
-		return !written || make_here(l, "writes to the system", path);
+		return value == 'w' ? make_here(l, "writes to the system", path) : reads_named(l, path, real, value);
 	if (st.st_dev != l->dev || !(S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
 		return make_here(l, OUTSIDE, path);
 	widen(l->rule->top, real, S_ISDIR(st.st_mode));
 	return l->rule->top[1] || make_here(l, OUTSIDE, path); /* all of "/" is shared by none */
+}
+
+bool make_tool_path(struct make_look *l, const char *path, bool written)
+{
+	return use_path(l, path, written ? 'w' : 'r');
 }
 
 /* A word of a compiler or linker that is no option. It may be the value of an option that the tables do not have, so it
@@ -368,7 +409,8 @@ static bool begin(struct make_look *l, const char *word)
 	l->tool.kind = kind_of(name);
 	if (l->tool.kind) {
 		l->works = true;
-		return is_true_program(l, word);
+		l->tool.links = l->tool.kind != TOOL_OBJECTS;
+		return is_true_program(l, word) && (l->tool.kind != TOOL_COMPILER || reads_system(l, SYSTEM_TREE, ""));
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(helpers); i++)
 		if (!strcmp(helpers[i].name, name) && (name == word || is_system(word)))
@@ -389,7 +431,7 @@ static bool use(struct make_look *l, char value, const char *word)
 {
 	if (value == 't' || !*word)
 		return true;
-	return make_tool_path(l, word, value == 'w');
+	return use_path(l, word, value);
 }
 
 /* An option of the table, whose value is its rest or the next word. What is not in the table may have a value, too:
@@ -461,6 +503,9 @@ static bool compiler_word(struct make_look *l, const char *word)
 		t->value = '\0';
 		return word_by(l, of_linkers, ARRAY_SIZE(of_linkers), word, &t->link_value);
 	}
+	if (!t->value && t->kind == TOOL_COMPILER &&
+	    (!strcmp(word, "-c") || !strcmp(word, "-S") || !strcmp(word, "-E")))
+		t->links = false;
 	if (!t->value && !strncmp(word, "-W", 2) && word[2] && strchr("alp", word[2]) && word[3] == ',')
 		return passed_on(l, word);
 	return t->kind == TOOL_LINKER ? word_by(l, of_linkers, ARRAY_SIZE(of_linkers), word, &t->value)
@@ -578,6 +623,9 @@ bool make_tool_end(struct make_look *l)
 {
 	bool ok = l->tool.kind != TOOL_CD || change_directory(l);
 
+	if (ok && l->tool.links)
+		ok = reads_system(l, SYSTEM_LIBRARIES, "");
+	l->tool.links = false;
 	l->tool.kind = TOOL_NONE;
 	l->tool.value = l->tool.link_value = '\0';
 	l->tool.operands = 0;

@@ -127,6 +127,28 @@ g godwit make --quiet -r -f later.mk </dev/null >"$work/out" 2>"$work/err"
 is "nor after other programs have gone there" "f1.o f2.o f3.o f4.o" "$(echo f?.o)"
 for node in n2 n3; do on $node umount "$(realpath "$(command -v gcc)")"; done
 
+echo "# other headers and libraries"
+project system <<'END'
+all: $(foreach i,1 2 3 4 5 6,f$i.o)
+f%.o:
+	gcc -include version.h -c f.c -o $@
+END
+echo 'int v = VERSION;' >f.c
+spread() { rm -f f?.o; g godwit make "$@" </dev/null >"$work/out" 2>"$work/err" || bad "the build fails: $(cat "$work/err")"; grep -c '^  n[23]' "$work/err"; }
+# Each node gets a /usr of its own, with a header of the same length.
+for node in n1 n2 n3; do
+	on $node sh -c "mkdir /run/up /run/work && mount -t overlay -o lowerdir=/usr,upperdir=/run/up,workdir=/run/work usr /usr &&
+		echo '#define VERSION 1' >/usr/include/version.h && touch -d 200${node#n}-01-01 /usr/include/version.h" ||
+		{ bad "$node gets no /usr of its own"; exit 1; }
+done
+has "equal ones of another time do not matter" " recipes " "$(spread >/dev/null; grep "^  n[23]" "$work/err")"
+on n2 sed -i s/1/2/ /usr/include/version.h
+on n3 sh -c 'sed s/1/2/ /usr/include/version.h >/usr/local/include/version.h'
+is "another one, or one that is found first, keeps recipes here" 0 "$(spread)"
+has "it is named" "/usr/include/version.h is not the same there" "$(cat "$work/err")"
+has "unless --remote allows it" " recipes " "$(spread --remote 'gcc *' >/dev/null; grep "^  n[23]" "$work/err")"
+for node in n1 n2 n3; do on $node umount -l /usr; done
+
 echo "# what recipes mean stays"
 project words <<'END'
 SHELL = /bin/bash

@@ -157,6 +157,9 @@ static void test_programs(void **state)
 	look(&r, "/usr/bin/gcc -c x.c && /usr/bin/ar rc x.a x.o && /usr/bin/gcc -c y.c", NULL);
 	(void)snprintf(want, sizeof(want), "%s\n%s\n", gcc, ar);
 	assert_string_equal(r.programs, want);
+	assert_string_equal(r.system, "T\n");
+	look(&r, "/usr/bin/gcc -I/usr/include/a -I/opt/b/include -L/opt/b/lib -L/usr/lib x.c /opt/b/lib/libb.a", NULL);
+	assert_string_equal(r.system, "T\nT/opt/b/include\nL/opt/b/lib\nL\n");
 }
 
 static void test_environment(void **state)

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What a recipe may read of the system, which has to be the same on its node. An entry is a letter and a path; without
+ * a path it means the places where compilers look by themselves.
+ */
+#ifndef GODWIT_EXEC_MAKE_SYSTEM_H
+#define GODWIT_EXEC_MAKE_SYSTEM_H
+
+#define SYSTEM_TREE "T" /* the file, or all files below the directory */
+#define SYSTEM_LIBRARIES "L" /* the libraries and objects in the directory */
+
+/* In the order in which they are searched. The trees have the compilers' own programs, too. */
+#define SYSTEM_TREES "/usr/local/include", "/usr/include", "/usr/lib/gcc", "/usr/libexec/gcc", "/usr/lib/clang"
+#define SYSTEM_LIBRARY_DIRS "/usr/local/lib64", "/usr/local/lib", "/usr/lib/x86_64-linux-gnu", "/usr/lib64", "/usr/lib"
+
+#endif
