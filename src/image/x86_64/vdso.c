@@ -117,18 +117,20 @@ int vdso_patch(uint8_t *image, size_t n, struct vdso_copy *c, struct err *e)
 	if (find_tables(image, n, &t) < 0)
 		return err_set(e, -EPROTO, "the vdso of the home node is not understood");
 	for (size_t i = 0; i < t.sym_count; i++) {
-		const Elf64_Sym *s = &t.sym[i];
-		const char *name = s->st_name < t.str_size ? t.str + s->st_name : "";
+		const Elf64_Sym s = t.sym[i]; /* a copy, for what is patched may lie over the tables */
+		size_t room = s.st_name < t.str_size ? t.str_size - s.st_name : 0;
 
-		if (ELF64_ST_TYPE(s->st_info) != STT_FUNC || s->st_shndx == SHN_UNDEF)
+		if (ELF64_ST_TYPE(s.st_info) != STT_FUNC || s.st_shndx == SHN_UNDEF)
 			continue;
 		for (size_t k = 0; k < sizeof(functions) / sizeof(functions[0]); k++) {
-			if (strcmp(name, functions[k].name) != 0)
+			const char *name = functions[k].name;
+
+			if (strlen(name) >= room || strncmp(t.str + s.st_name, name, room) != 0)
 				continue;
-			if (s->st_size < VDSO_ENTRY_SIZE || !inside(s->st_value, s->st_size, n))
+			if (s.st_size < VDSO_ENTRY_SIZE || !inside(s.st_value, s.st_size, n))
 				return err_set(e, -EPROTO, "function %s of the vdso is not understood", name);
-			close_rest(image, s->st_value + VDSO_ENTRY_SIZE, s->st_value + s->st_size);
-			patch(image, s->st_value, k, c);
+			close_rest(image, s.st_value + VDSO_ENTRY_SIZE, s.st_value + s.st_size);
+			patch(image, s.st_value, k, c);
 			count++;
 		}
 	}
