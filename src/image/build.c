@@ -187,6 +187,7 @@ static int put_pages(struct builder *b, uint64_t addr, const uint8_t *data, size
 		else
 			r = 0;
 		if (r == 0 && b->fresh && (v->flags & VMA_VDSO) && addr == v->start && part == v->end - v->start) {
+			free(b->vdso);
 			b->vdso = malloc(part);
 			if (!b->vdso)
 				return err_set(e, -ENOMEM, "no memory for the vdso's copy");
@@ -394,12 +395,10 @@ static int take_thread(struct builder *b, const uint8_t *body, size_t n, struct 
 	return 0;
 }
 
-int builder_frame(struct builder *b, const struct wire_header *h, const uint8_t *body, struct err *e)
+static int take_frame(struct builder *b, const struct wire_header *h, const uint8_t *body, struct err *e)
 {
 	int r;
 
-	if (e)
-		e->code = 0;
 	if (b->fresh && !b->begun && !b->ahead.n) {
 		if (h->type == WIRE_IMAGE_VMAS)
 			return take_vmas(b, body, h->length, e);
@@ -442,6 +441,16 @@ int builder_frame(struct builder *b, const struct wire_header *h, const uint8_t 
 	default:
 		return err_set(e, -EPROTO, "message %u does not belong into an image", h->type);
 	}
+}
+
+int builder_frame(struct builder *b, const struct wire_header *h, const uint8_t *body, struct err *e)
+{
+	int r;
+
+	if (e)
+		e->code = 0;
+	r = take_frame(b, h, body, e);
+	return r < 0 && e && !e->code ? err_set(e, r, "its memory cannot be built: %s", strerror(-r)) : r;
 }
 
 /* prctl(PR_SET_MM, PR_SET_MM_MAP): kernel/sys.c. */
