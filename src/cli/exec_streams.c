@@ -338,7 +338,7 @@ static enum exec_result on_error(const struct wire_exec_error *m, struct exec_se
 	char text[ERR_TEXT_MAX];
 
 	wire_str_copy(text, sizeof(text), m->sentence);
-	(void)err_reason(e, m->reason, m->error < 0 ? (int)m->error : -EIO, "%s", text);
+	(void)err_reason(e, m->reason, wire_errno(m->error), "%s", text);
 	s->running = m->running;
 	s->homebound |= m->kind == EXEC_ERROR_PLACE;
 	if (m->kind == EXEC_ERROR_COMMAND)

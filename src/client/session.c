@@ -32,6 +32,14 @@ struct session {
 
 /* ---- the daemon ------------------------------------------------------------------------------------------------- */
 
+/* A failure in the node's own words. Returns code. */
+static int told(struct err *e, int code, struct wire_bytes sentence)
+{
+	e->code = code;
+	(void)wire_str_copy(e->text, sizeof(e->text), sentence);
+	return e->text[0] ? code : err_set(e, code, "it has failed and does not say why");
+}
+
 /* Waits for one frame. -errno with e */
 static int await(struct tls *t, struct wire_header *h, const uint8_t **body, unsigned ms, struct err *e)
 {
@@ -80,9 +88,7 @@ static int ask(const struct key *k, uint64_t *ret_link, uint8_t psk[TLS_KEY_MAX]
 		(void)err_set(e, r, "it says what cannot be understood");
 	}
 	if (r == 0 && ready.error) {
-		r = ready.error < 0 ? (int)ready.error : -EIO;
-		e->code = r;
-		(void)wire_str_copy(e->text, sizeof(e->text), ready.sentence);
+		r = told(e, wire_errno(ready.error), ready.sentence);
 	} else if (r == 0) {
 		*ret_link = ready.link_id;
 		*ret_len = ready.psk.len;
@@ -214,11 +220,9 @@ static void stop_too(struct session *s)
 
 static int on_error(const struct wire_exec_error *m, struct err *e)
 {
-	(void)wire_str_copy(e->text, sizeof(e->text), m->sentence);
-	e->code = m->kind == EXEC_ERROR_LOST               ? -ECANCELED
-		  : m->error < 0 && m->error != -ECANCELED ? (int)m->error
-							   : -EIO;
-	return e->code;
+	int code = m->error == -ECANCELED ? -EIO : wire_errno(m->error);
+
+	return told(e, m->kind == EXEC_ERROR_LOST ? -ECANCELED : code, m->sentence);
 }
 
 #define ON(NAME, name, action)                                                           \

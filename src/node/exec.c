@@ -161,7 +161,7 @@ static void session_greeted(struct exec_session *s, const struct wire_executor_h
 	struct err e = {0};
 
 	if (m->error) {
-		(void)err_reason(&e, m->reason, m->error < 0 ? (int)m->error : -EIO, "refused");
+		(void)err_reason(&e, m->reason, wire_errno(m->error), "refused");
 		wire_str_copy(e.text, sizeof(e.text), m->sentence);
 	} else if (session_send(s, NODE_FRAME(n, executor_key, &key), -1) < 0) {
 		(void)err_reason(&e, REASON_INTERNAL, -EIO, "the executor takes no order");

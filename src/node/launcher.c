@@ -128,7 +128,7 @@ static void launcher_event(void *arg, int fd, uint32_t events)
 	for (l = n->launcher->launches; l && l->id != m.id; l = l->next)
 		;
 	if (m.error) {
-		(void)err_reason(&e, REASON_INTERNAL, m.error < 0 ? (int)m.error : -EIO, "launcher");
+		(void)err_reason(&e, REASON_INTERNAL, wire_errno(m.error), "launcher");
 		wire_str_copy(e.text, sizeof(e.text), m.sentence);
 	}
 	if (l)

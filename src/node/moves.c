@@ -465,8 +465,7 @@ static bool fail_moved(struct move *m, const struct wire_helper_moved *w, struct
 {
 	if (!w->error)
 		return false;
-	(void)err_reason(&r->err, w->reason ? w->reason : REASON_INTERNAL, w->error < 0 ? (int)w->error : -EIO,
-			 "it failed");
+	(void)err_reason(&r->err, w->reason ? w->reason : REASON_INTERNAL, wire_errno(w->error), "it failed");
 	if (w->sentence.len)
 		wire_str_copy(r->err.text, sizeof(r->err.text), w->sentence);
 	r->target_fault = reason_kind(r->err.reason) == REASON_KIND_node || r->err.reason == REASON_LINK_LOST;

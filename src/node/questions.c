@@ -158,8 +158,8 @@ void question_answered(struct node *n, const struct peer *p, const struct wire_p
 		return; /* it came too late */
 	answer = w->error ? NULL : json_loadb((const char *)w->answer.data, w->answer.len, 0, NULL);
 	if (w->error) {
-		(void)err_reason(&e, reason_exists(w->reason) ? w->reason : REASON_INTERNAL,
-				 w->error < 0 ? (int)w->error : -EIO, "%s", p->name);
+		(void)err_reason(&e, reason_exists(w->reason) ? w->reason : REASON_INTERNAL, wire_errno(w->error), "%s",
+				 p->name);
 		wire_str_copy(e.text, sizeof(e.text), w->sentence);
 	} else if (!json_is_object(answer)) {
 		(void)err_reason(&e, REASON_PROTOCOL, -EPROTO, "%s has sent an answer that cannot be read", p->name);

@@ -20,6 +20,11 @@ int wire_str_copy(char *dst, size_t cap, struct wire_bytes s)
 	return n < s.len ? -EMSGSIZE : 0;
 }
 
+int wire_errno(int64_t error)
+{
+	return error < 0 && error > -4096 ? (int)error : -EIO;
+}
+
 bool wire_str_equal(struct wire_bytes s, const char *text)
 {
 	return s.len == strlen(text) && (!s.len || memcmp(s.data, text, s.len) == 0);

@@ -57,6 +57,8 @@ struct wire_bytes wire_str(const char *s);
 /* Copies with a NUL to dst. 0, or -EMSGSIZE: dst (cap > 0 bytes) holds as much as fits. */
 int wire_str_copy(char *dst, size_t cap, struct wire_bytes s);
 bool wire_str_equal(struct wire_bytes s, const char *text);
+/* The field `error` of a message that tells of a failure, as a negative errno: -EIO when it is none. */
+int wire_errno(int64_t error);
 
 /* What an agent understands, as a byte behind the xlayout of its LINK_HELLO; those of version 0.1.0 have no xlayout. */
 #define LINK_KNOWS_FILES 1U /* FILE_KEPT and YOUNG */
