@@ -203,10 +203,12 @@ static void make_argv(char **to, const char *file, char *const *argv)
 /* With room for what is changed in it. */
 static size_t env_size(char *const *env)
 {
-	const char *preload = value_of(env, "LD_PRELOAD"), *flags = value_of(env, "MAKEFLAGS");
+	size_t size = (count(env) + 1) * sizeof(*env);
 
-	return (count(env) + 1) * sizeof(*env) + sizeof("LD_PRELOAD=") + sizeof("MAKEFLAGS=") +
-	       (preload ? strlen(preload) : 0) + (flags ? strlen(flags) : 0);
+	for (; *env; env++) /* a name may stand there more than once */
+		if (!strncmp(*env, "LD_PRELOAD=", 11) || !strncmp(*env, "MAKEFLAGS=", 10))
+			size += strlen(*env) + 1;
+	return size;
 }
 
 /* Takes us out of LD_PRELOAD=..., wherever we stand: fakeroot puts itself before us. false: nothing is left. */
