@@ -13,9 +13,10 @@ foreach d : ['base', 'wire', 'link', 'syscalls', 'policy', 'image', 'home', 'gue
   endif
 endforeach
 places = {'godwit' : get_option('bindir'), 'godwit-client' : get_option('bindir'), 'godwitd' : get_option('sbindir')}
+built = {}
 foreach name, parts : programs
-  executable(name, parts['sources'], dependencies : parts['deps'], link_args : parts.get('link_args', []), install : true,
-    install_dir : places.get(name, helpers_dir))
+  built += {name : executable(name, parts['sources'], dependencies : parts['deps'], link_args : parts.get('link_args', []), install : true,
+    install_dir : places.get(name, helpers_dir))}
 endforeach
 # godwit make has it loaded into make, which knows nothing of sanitizers.
 shared_library('godwit-make', 'exec/preload.c', 'exec/fresh.c', 'exec/make.c', 'exec/make_rule.c', 'exec/make_tools.c', install : true, install_dir : helpers_dir, install_mode : 'rw-r--r--',

@@ -2,5 +2,6 @@
 exec_lib = static_library('exec', files('anywhere.c', 'descriptors.c', 'far.c', 'frames.c', 'fresh.c', 'given.c', 'input.c', 'make.c', 'make_pid.c', 'make_rule.c', 'make_tools.c', 'place.c'), dependencies : [base_dep, wire_dep], include_directories : src_inc)
 exec_dep = declare_dependency(link_with : exec_lib, dependencies : [base_dep, wire_dep], include_directories : src_inc)
 programs += {'godwit-execd': {'sources': files('execd.c'), 'deps': [exec_dep, link_dep]}}
+executor_commands = files('command.c', 'gate.c', 'streams.c')
 # Its functions are found once at its start, not again in each keeper that it forks.
-programs += {'godwit-executor': {'sources': files('command.c', 'executor.c', 'gate.c', 'keeper.c', 'keepers.c', 'streams.c'), 'deps': [exec_dep, link_dep, serve_dep], 'link_args': ['-Wl,-z,now']}}
+programs += {'godwit-executor': {'sources': executor_commands + files('executor.c', 'keeper.c', 'keepers.c'), 'deps': [exec_dep, link_dep, serve_dep], 'link_args': ['-Wl,-z,now']}}

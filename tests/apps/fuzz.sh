@@ -15,6 +15,7 @@ if ! echo 'int LLVMFuzzerTestOneInput(void); int LLVMFuzzerTestOneInput(void) { 
 	exit 77
 fi
 [ -d "$build" ] || CC=clang-14 meson setup "$build" "$top" -Dfuzz=true -Db_sanitize=address,undefined -Db_lundef=false
+export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1
 failed=0
 for source in "$top"/tests/fuzz/seeds/*; do
 	target=$(basename "$source")

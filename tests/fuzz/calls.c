@@ -211,6 +211,7 @@ static void from_guest(unsigned nr, const uint64_t args[6], struct room memory, 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 {
+	const struct sysc_memory mem = {read_guest, write_guest, &(struct room){0}};
 	uint64_t args[6];
 	struct buf ans;
 	unsigned nr;
@@ -226,6 +227,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	}
 	buf_init(&ans, 0);
 	(void)at_home(nr, args, p + HEAD, n - HEAD, (int64_t)(n % 40) - 8, &ans);
+	must(sysc_apply(buf_head(&ans), ans.len, &mem) != -EPROTO);
+	(void)!sysc_apply(p + HEAD, n - HEAD, &mem); /* the same bytes as the answer of a hostile home */
 	buf_release(&ans);
 	return 0;
 }

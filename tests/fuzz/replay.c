@@ -79,6 +79,11 @@ static size_t change(uint8_t *p, size_t n)
 	return n;
 }
 
+static int is_seed(const struct dirent *d)
+{
+	return d->d_name[0] != '.';
+}
+
 static int by_name(const struct dirent **a, const struct dirent **b)
 {
 	return strcmp((*a)->d_name, (*b)->d_name);
@@ -87,20 +92,24 @@ static int by_name(const struct dirent **a, const struct dirent **b)
 static int load(const char *folder)
 {
 	struct dirent **names;
-	int n = scandir(folder, &names, NULL, by_name);
+	int n = scandir(folder, &names, is_seed, by_name), r = 0;
 
 	for (int i = 0; i < n; i++) {
 		char path[4096];
 
 		(void)snprintf(path, sizeof(path), "%s/%s", folder, names[i]->d_name);
-		if (names[i]->d_name[0] != '.' && n_seeds < SEEDS_MAX &&
-		    file_read_all(path, INPUT_MAX, &seeds[n_seeds].p, &seeds[n_seeds].n) == 0)
+		if (n_seeds < SEEDS_MAX && file_read_all(path, INPUT_MAX, &seeds[n_seeds].p, &seeds[n_seeds].n) == 0) {
 			n_seeds++;
+		} else {
+			(void)fprintf(stderr, "%s cannot be read, is longer than %d bytes, or is one of more than %d\n",
+				      path, INPUT_MAX, SEEDS_MAX);
+			r = -1;
+		}
 		free(names[i]);
 	}
 	if (n >= 0)
 		free(names);
-	return n_seeds ? 0 : -1;
+	return n_seeds ? r : -1;
 }
 
 int main(int argc, char **argv)

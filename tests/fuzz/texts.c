@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Texts that somebody types or sends, by their first letter: T a token, L an address to listen at, R a request of the
- * control socket, P what is in /proc, C a configuration file, S a scenario of the simulator, V what a host says of its
- * guest's files of /proc, and behind a "|" what home has. Must hold: each is taken whole, or refused.
+ * Texts that somebody types or sends, by their first letter: T a token, I what is inside of one, K the key of a client,
+ * E a recording of the policy's events, L an address to listen at, an amount or a name, R a request of the control
+ * socket, P what is in /proc, C a configuration file, S a scenario of the simulator, V what a host says of its guest's
+ * files of /proc, and behind a "|" what home has. Must hold: each is taken whole, or refused.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -11,6 +12,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
+#include "client/key.h"
 #include "image/maps.h"
 #include "image/procfs.h"
 #include "node/control.h"
@@ -53,6 +55,56 @@ static void read_token(const char *text)
 		abort();
 }
 
+/* Puts the check and the base64 around it, which no fuzzer finds by itself. */
+static void read_token_inside(const uint8_t *p, size_t n)
+{
+	static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+	char text[2 * TOKEN_TEXT_MAX] = "gw1.";
+	uint8_t bytes[TOKEN_TEXT_MAX + 5] = {0};
+	uint32_t check = 2166136261U;
+
+	if (n > TOKEN_TEXT_MAX)
+		return;
+	for (size_t i = 0; i < n; i++)
+		check = (check ^ (bytes[i] = p[i])) * 16777619U;
+	for (size_t i = 0; i < 4; i++)
+		bytes[n++] = (uint8_t)(check >> 8 * i);
+	for (size_t bit = 0; bit < 8 * n; bit += 6)
+		text[4 + bit / 6] = digits[(bytes[bit / 8] << 8 | bytes[bit / 8 + 1]) >> (10 - bit % 8) & 63];
+	read_token(text);
+}
+
+static void read_key(const char *text)
+{
+	struct err e = {0};
+	struct key k;
+
+	if (key_parse(text, &k, &e) < 0 ? !e.text[0] : !k.id || !memchr(k.address, 0, sizeof(k.address)))
+		abort();
+}
+
+static void read_recording(const uint8_t *p, size_t n)
+{
+	struct sim_replay done;
+	struct err e = {0};
+
+	if (sim_replay(p, n, &done, &e) < 0 && !e.text[0])
+		abort();
+}
+
+static void read_value(const char *text)
+{
+	struct node_config c = {0};
+	uint64_t bytes;
+	uint32_t milli;
+
+	if (config_parse_listen(&c, text) == 0 && strlen(c.listen) >= sizeof(c.listen))
+		abort();
+	(void)!config_parse_milli(text, &milli);
+	(void)!config_parse_bytes(text, &bytes);
+	(void)config_name_ok(text);
+}
+
 static void read_scenario(const char *text)
 {
 	static struct sim_scenario s;
@@ -91,7 +143,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 {
 	char *text = calloc(1, n + 1);
-	struct node_config c = {0};
 	json_t *request = NULL;
 	uint64_t run, wait;
 
@@ -102,8 +153,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	memcpy(text, p + 1, n - 1);
 	if (*p == 'T')
 		read_token(text);
-	else if (*p == 'L' && config_parse_listen(&c, text) == 0 && strlen(c.listen) >= sizeof(c.listen))
-		abort();
+	else if (*p == 'I')
+		read_token_inside(p + 1, n - 1);
+	else if (*p == 'K')
+		read_key(text);
+	else if (*p == 'E')
+		read_recording(p + 1, n - 1);
+	else if (*p == 'L')
+		read_value(text);
 	else if (*p == 'R' && control_frame(text, n, &request) > 0)
 		json_decref(request);
 	else if (*p == 'P')
