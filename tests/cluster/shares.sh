@@ -37,8 +37,15 @@ loops() {
 more_than() { [ "$(used "$1")" -gt "$2" ]; }
 groups() { find /sys/fs/cgroup -path "*$GODWIT_SANDBOX*" -name 'godwit-commands*' 2>/dev/null; }
 
-up 3 --cpus-per-node 1
-expect_soon "they see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
+# nodes N: a new sandbox
+nodes() {
+	godwit sandbox down 2>/dev/null
+	up "$1" --cpus-per-node 1
+	expect_soon "they see each other" n1 Nodes '{}' 'len(r["nodes"]) == '"$1"' and all(x["state"] == "up" for x in r["nodes"])'
+}
+
+# Shares and nice are exact only on one processor, and a small machine has no third one to give to a node.
+nodes 2
 loops games 6
 loops man 1
 wait_for "all of them compute" 60 more_than man 20
@@ -98,6 +105,7 @@ in_job() {
 	start "$name" n1 sh -c "$in_job" sh "$@"
 	wait_quietly 60 on n1 sh -c '[ "$(cat /proc/$1/comm)" != sh ]' sh "$pid" || bad "$name does not begin"
 }
+nodes 3
 for i in 1 2; do
 	in_job "job$i" cpu cpu.cfs_quota_us 20000 cpu.max '20000 100000' "$work/loop" -c 'while :; do :; done'
 	says "a job that may have a fifth of a processor leaves" 0 "n1 -> n2" on n1 godwit migrate "$pid" n2
