@@ -126,6 +126,14 @@ static const char *own_cpus(const struct sandbox *s, unsigned number, char *list
 	return list;
 }
 
+static int give_cpus(const struct cgroups *cg, const struct sandbox *s, const struct sandbox_node *node, struct err *e)
+{
+	char list[512];
+
+	return cgroup_set_cpus(cg, s->group, node->name, own_cpus(s, node->number, list, sizeof(list)),
+			       s->pinned ? 0 : s->cpus, e);
+}
+
 static int make_cgroups(const struct sandbox *s, struct err *e)
 {
 	struct cgroups cg;
@@ -137,12 +145,10 @@ static int make_cgroups(const struct sandbox *s, struct err *e)
 		(void)fprintf(stderr, "%s", text);
 	for (unsigned i = 0; i < s->n; i++) {
 		const char *node = s->nodes[i].name;
-		char list[512];
 		int r = cgroup_make(&cg, s->group, node, e);
 
 		if (r == 0)
-			r = cgroup_set_cpus(&cg, s->group, node, own_cpus(s, s->nodes[i].number, list, sizeof(list)),
-					    s->pinned ? 0 : s->cpus, e);
+			r = give_cpus(&cg, s, &s->nodes[i], e);
 		if (r == 0 && cgroup_has(&cg, CGROUP_MEMORY))
 			r = cgroup_set_memory(&cg, s->group, node, s->memory, e);
 		if (r < 0)
@@ -195,9 +201,8 @@ static int end_join(const struct sandbox *s, struct client *c, unsigned i, uint6
 	return r < 0 ? err_prefix(e, "%s cannot join", s->nodes[i].name) : 0;
 }
 
-/* n1 makes the cluster; the others join it, some at the same time: n1 alone answers them, and where there are a hundred
- * nodes it has a fiftieth of a processor for that. */
-static int make_cluster(struct sandbox *s, uint64_t deadline, struct err *e)
+/* n1 makes the cluster; the others join it, some at the same time. */
+static int join_all(struct sandbox *s, uint64_t deadline, struct err *e)
 {
 	_cleanup_(client_close) struct client first = CLIENT_INIT;
 	_cleanup_free_ struct client *others = calloc(s->n, sizeof(*others));
@@ -221,6 +226,19 @@ static int make_cluster(struct sandbox *s, uint64_t deadline, struct err *e)
 	for (unsigned i = 1; i < s->n; i++)
 		client_close(&others[i]);
 	return r;
+}
+
+/* n1 answers every join, so it has no limit meanwhile: with a hundredth of the machine, it would answer too late. */
+static int make_cluster(struct sandbox *s, uint64_t deadline, struct err *e)
+{
+	struct cgroups cg;
+	int r;
+
+	cgroup_probe(&cg);
+	r = cgroup_set_cpus(&cg, s->group, s->nodes[0].name, NULL, 0, e);
+	if (r == 0)
+		r = join_all(s, deadline, e);
+	return r < 0 ? r : give_cpus(&cg, s, &s->nodes[0], e);
 }
 
 /* One look at what one node knows. 0 when it sees all others, 1 with a sentence when not, -errno. */
