@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -77,6 +78,19 @@ int mount_open(struct mount *m, struct loop *loop, const char *dir, const struct
 		return 0;
 	mount_close(m);
 	return err_set(e, -ENOMEM, "out of memory");
+}
+
+/* The kernel takes the smaller of this setting, 128 KiB at first, and what init() answers. */
+int mount_allow_readahead(const char *dir, unsigned bytes)
+{
+	char path[64], kib[16];
+	struct statx st;
+
+	if (statx(AT_FDCWD, dir, AT_STATX_DONT_SYNC, 0, &st) < 0) /* stat() would wait for our own answer */
+		return -errno;
+	(void)snprintf(path, sizeof(path), "/sys/class/bdi/%u:%u/read_ahead_kb", st.stx_dev_major, st.stx_dev_minor);
+	(void)snprintf(kib, sizeof(kib), "%u", bytes >> 10);
+	return file_write(path, kib, strlen(kib));
 }
 
 void mount_close(struct mount *m)

@@ -25,6 +25,8 @@ struct mount {
  */
 int mount_open(struct mount *m, struct loop *loop, const char *dir, const struct fuse_lowlevel_ops *ops, void *arg,
 	       struct err *e) _must_check_;
+/* Lets the kernel read so many bytes ahead, if init() asks for as many. Before the loop runs. -errno. */
+int mount_allow_readahead(const char *dir, unsigned bytes) _must_check_;
 void mount_close(struct mount *m);
 
 #endif

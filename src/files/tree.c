@@ -17,6 +17,7 @@
 #include <sys/statvfs.h>
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../base/log.h"
 #include "files.h"
 
 #define ASK_SECONDS 5
@@ -832,7 +833,7 @@ static void init(void *arg, struct fuse_conn_info *conn)
 	/* Whether what is kept is right, leases tell, not times. */
 	conn->want &= ~(unsigned)(FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_READDIRPLUS);
 	conn->want |= conn->capable & FUSE_CAP_CACHE_SYMLINKS;
-	conn->max_write = FILES_DATA_MAX;
+	conn->max_write = conn->max_readahead = FILES_DATA_MAX;
 	conn->max_background = 64;
 	conn->congestion_threshold = 48;
 	conn->time_gran = 1;
@@ -901,6 +902,10 @@ int tree_open(struct tree *t, struct loop *loop, const char *run, const char *di
 	r = mount_open(&t->mount, loop, dir, &ops, t, e);
 	if (r < 0)
 		return r;
+	r = mount_allow_readahead(dir, FILES_DATA_MAX);
+	if (r < 0)
+		log_info("large files in %s are read more slowly, as /sys/class/bdi cannot be written: %s", dir,
+			 strerror(-r));
 	t->mount.is_idle = has_processors() ? is_idle : NULL;
 	loop_after_each(loop, after_each, t);
 	r = notices_new(&t->notices, loop, t->mount.session, data_forgotten, t);
