@@ -154,8 +154,14 @@ enum address_kind address_kind(const char *address)
 	return kind;
 }
 
+/* Asked every second. The route to it mostly tells, and costs less than a list of the interfaces. */
 static bool is_own(const char *address)
 {
+	struct sockaddr_storage sa;
+	char source[ADDRESS_MAX];
+
+	if (parse_address(address, &sa) && source_towards(&sa, source) == 0 && !strcmp(source, address))
+		return true;
 	return address_kind(address) == ADDRESS_OWN;
 }
 
