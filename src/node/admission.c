@@ -28,6 +28,7 @@
 struct owner {
 	bool here;
 	int nice_fd, guests_nice; /* what the agents are told; -1: not known */
+	uint64_t look_ns; /* when an idle node looks at the terminals again */
 };
 
 struct owner *owner_new(void)
@@ -109,6 +110,8 @@ bool admission_keeps(const struct node *n, const char *comm)
 
 /* ---- the owner's presence -------------------------------------------------------------------------------------- */
 
+#define IDLE_LOOK_NS (4 * NSEC_PER_SEC)
+
 /* The kernel sets a terminal's access time when somebody types, to within 8 s (tty_update_time()). */
 static bool used_lately(const char *pattern, time_t since)
 {
@@ -134,6 +137,18 @@ static bool is_here(const struct settings *s)
 	for (word = strtok_r(list, " ", &save); word && !here; word = strtok_r(NULL, " ", &save))
 		here = used_lately(word, since);
 	return here;
+}
+
+/* A machine has some sixty terminals. While nothing follows from the owner's presence, fewer looks are enough. */
+static bool look_for_owner(struct node *n)
+{
+	const struct settings *s = &n->settings;
+	uint64_t now = clock_mono_ns();
+
+	if (now < n->owner->look_ns && s->owner_then < OWNER_BLOCK && !helpers_guests(n))
+		return n->owner->here;
+	n->owner->look_ns = now + IDLE_LOOK_NS;
+	return *s->owner_terminals.text && is_here(s);
 }
 
 int admission_open(struct node *n, struct err *e)
@@ -165,7 +180,7 @@ static void tell_nice(struct node *n, int nice)
 void admission_second(struct node *n)
 {
 	const struct settings *s = &n->settings;
-	bool here = *s->owner_terminals.text && is_here(s);
+	bool here = look_for_owner(n);
 
 	if (here != n->owner->here && s->owner_then >= OWNER_BLOCK) /* else it is nothing to tell each time */
 		log_info("the owner of %s %s", n->name, here ? "is there" : "has left");
@@ -196,6 +211,7 @@ int admission_reload(struct node *n, struct err *e)
 	sampler_limits(&n->sampler, n->cfg.cpus_milli ? n->cfg.cpus_milli : s.node_cpus,
 		       n->cfg.memory ? n->cfg.memory : s.node_memory, s.guests_keep_cpus, s.guests_keep_memory);
 	policy_reconfigure(n);
+	n->owner->look_ns = 0;
 	admission_second(n);
 	log_info("the configuration was read again: %s and %u more", n->cfg.file, files ? files - 1 : 0);
 	return 0;
