@@ -22,6 +22,8 @@ static void round_(void)
 		if (pid == 0) {
 			uint64_t s = 3;
 
+			if (i == 0) /* a young child's first wait is slow to begin, and the signal would come first */
+				must(usleep(1) == 0);
 			must(write(p[1], "r", 1) == 1);
 			if (i == 0)
 				(void)pause();
