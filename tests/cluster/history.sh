@@ -22,6 +22,7 @@ terminal() {
 away() { call n1 Processes '{}' "any(x['comm'] == '$1' and x['node'] == '$2' and x['state'] == 'away' for x in r['processes'])"; }
 
 up 3
+on n3 sh -c 'echo 5000 >/proc/sys/kernel/ns_last_pid' # keeps the numbers of n1's processes free there
 cp "$(command -v sleep)" "$work/first"
 cp "$(command -v sleep)" "$work/second"
 cp "$(command -v sleep)" "$work/third"
