@@ -61,7 +61,7 @@ def fill(directory, mib, copies=60):
         for _ in range(copies):
             f.write(text)
     with open(f'{directory}/short', 'w') as f:
-        f.write('\n'.join(line[:3000]) + '\n')
+        f.write(text * 3)
     with open(f'{directory}/table.csv', 'w') as f:
         for i in range(600000):
             f.write(f'{i},{rng.randrange(1 << 30)},{rng.choice(words)}\n')

@@ -71,10 +71,10 @@ static bool is_behind_code(struct agent *a, const struct image_maps *m, const st
 	return true;
 }
 
-static bool plan_in(struct agent *a, const struct image_maps *m, struct detour *d)
+static bool plan_in(struct agent *a, const struct image_maps *m, struct detour *d, uint32_t nr)
 {
-	const struct image_vma *v = maps_find(m, d->site.at);
-	uint64_t from = d->site.at - DETOUR_AROUND, to = d->site.at + DETOUR_AROUND;
+	const struct image_vma *v = maps_find(m, d->call);
+	uint64_t from = d->call - DETOUR_AROUND, to = d->call + DETOUR_AROUND;
 	struct patch *t = &d->trampoline;
 	uint8_t code[2 * DETOUR_AROUND];
 
@@ -87,30 +87,30 @@ static bool plan_in(struct agent *a, const struct image_maps *m, struct detour *
 	to = to < t->at ? to : t->at;
 	return from < to && is_behind_code(a, m, v, t->at) &&
 	       agent_mem_read(a, t->at, t->was, DETOUR_TRAMPOLINE) == 0 &&
-	       agent_mem_read(a, from, code, to - from) == 0 && detour_plan(d, code, from, to - from, stub_of(a));
+	       agent_mem_read(a, from, code, to - from) == 0 && detour_plan(d, code, from, to - from, stub_of(a), nr);
 }
 
-static bool plan_detour(struct agent *a, struct detour *d)
+static bool plan_detour(struct agent *a, struct detour *d, uint32_t nr)
 {
 	struct image_maps m;
 	bool found;
 
 	maps_init(&m);
-	found = agent_read_maps(a, &m, false, NULL) == 0 && plan_in(a, &m, d);
+	found = agent_read_maps(a, &m, false, NULL) == 0 && plan_in(a, &m, d, nr);
 	maps_release(&m);
 	return found;
 }
 
 /* Other threads may run, and must not see half of each instruction. One that meets the trap is put right at its stop.
  */
-static int write_site(struct agent *a, uint64_t at, const uint8_t *bytes)
+static int write_site(struct agent *a, const struct patch *p, const uint8_t *bytes)
 {
-	int r = tracee_write(main_tracee(a), at, &(uint8_t){DETOUR_TRAP}, 1);
+	int r = tracee_write(main_tracee(a), p->at, &(uint8_t){DETOUR_TRAP}, 1);
 
 	if (r < 0)
 		return r;
-	r = tracee_write(main_tracee(a), at + 1, bytes + 1, SYSCALL_SIZE - 1);
-	return r < 0 ? r : tracee_write(main_tracee(a), at, bytes, 1);
+	r = tracee_write(main_tracee(a), p->at + 1, bytes + 1, p->n - 1U);
+	return r < 0 ? r : tracee_write(main_tracee(a), p->at, bytes, 1);
 }
 
 static int install_detour(struct agent *a, const struct detour *d)
@@ -119,12 +119,12 @@ static int install_detour(struct agent *a, const struct detour *d)
 
 	for (size_t i = 0; r == 0 && i < DETOUR_HOPS; i++)
 		r = tracee_write(main_tracee(a), d->hop[i].at, d->hop[i].now, d->hop[i].n);
-	return r < 0 ? r : write_site(a, d->site.at, d->site.now);
+	return r < 0 ? r : write_site(a, &d->site, d->site.now);
 }
 
-bool detour_add(struct agent *a, uint64_t ip)
+bool detour_add(struct agent *a, uint64_t ip, uint32_t nr)
 {
-	const struct detour none = {.site.at = ip - SYSCALL_SIZE};
+	const struct detour none = {.call = ip - SYSCALL_SIZE};
 	struct detour d = none;
 
 	if (!a->detours)
@@ -132,13 +132,13 @@ bool detour_add(struct agent *a, uint64_t ip)
 	if (!a->detours)
 		return false;
 	for (size_t i = 0; i < a->detours->n; i++) {
-		if (a->detours->v[i].site.at == d.site.at || detour_has(&a->detours->v[i], ip))
-			return a->detours->v[i].site.at != d.site.at;
+		if (a->detours->v[i].call == d.call || detour_has(&a->detours->v[i], ip))
+			return a->detours->v[i].trampoline.n;
 	}
 	if (a->detours->n == ARRAY_SIZE(a->detours->v))
 		return false;
-	if (!plan_detour(a, &d)) {
-		log_info("guest %d has no room in its code for a detour: the agent answers each read and write",
+	if (!plan_detour(a, &d, nr)) {
+		log_info("guest %d has no room in its code for a detour: the agent answers each such call",
 			 a->home_pid);
 		a->detours->v[a->detours->n++] = none;
 		return false;
@@ -191,7 +191,7 @@ static int uninstall_detour(struct agent *a, const struct detour *d)
 
 	if (!is_there(a, &d->trampoline))
 		return 0;
-	r = is_there(a, &d->site) ? write_site(a, d->site.at, d->site.was) : 0;
+	r = is_there(a, &d->site) ? write_site(a, &d->site, d->site.was) : 0;
 	if (a->family->shares) /* threads of its maker may be on the rest of the way */
 		return r;
 	for (size_t i = 0; r == 0 && i < DETOUR_HOPS; i++)

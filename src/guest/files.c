@@ -24,6 +24,7 @@
 #include "alone.h"
 #include "calls.h"
 #include "clock.h"
+#include "content.h"
 #include "link.h"
 #include "memory.h"
 #include "threads.h"
@@ -46,9 +47,6 @@
 #include "../wire/ticket.h"
 
 #define PIECE (256U << 10) /* asked for at once */
-#define AHEAD_FIRST (64U << 10)
-#define AHEAD_MOST (1U << 20)
-#define BEHIND (64U << 10) /* that much stays of what was read: line by line, some go back to where the line ended */
 #define FRESH_NS (300 * NSEC_PER_USEC) /* as long as a question to home would take */
 #define READ_MOST 0x7ffff000ULL /* read(2) */
 
@@ -56,11 +54,11 @@
 #define TOGETHER_NS NSEC_PER_MSEC
 #define WRITE_MOST (1U << 20) /* what FILE_WRITE can have: a write is one, as others may write behind the same end */
 
-#define FILES_MOST 64U
+#define FILES_MOST RINGS
 #define TICKET_NS NSEC_PER_SEC
 
 #define OFTEN 16 /* small calls in a row, which are worth a window */
-#define SMALL (WINDOW_BYTES / 4)
+#define SMALL (WINDOW_BYTES / 2)
 #define WRITTEN_NS (10 * NSEC_PER_MSEC) /* so long what was written may stay in one */
 #define LOOK_NS NSEC_PER_SEC /* so long one stays open for reading; home waits for two seconds beyond the term */
 
@@ -69,16 +67,13 @@ struct guest_file {
 	int fd; /* the guest's descriptor */
 	uint32_t id; /* home's number for it */
 	bool touched; /* home has made calls by the descriptor, which may have locked the file */
-	unsigned streak; /* small calls of read() or write() in a row */
+	unsigned streak; /* small calls in a row */
 	bool written; /* writes are answered, and nothing else; the rest is of files that are read: */
 	uint64_t position, told; /* of the descriptor; as home has it */
 	bool window; /* one is open: the guest may be beyond that position */
 	uint64_t size;
 	int direct; /* the file itself; -1: its content comes from home */
-	uint64_t at; /* where the content that is here begins */
-	struct buf content;
-	uint64_t asked; /* up to where it was asked for */
-	uint32_t ahead; /* so much more than was read */
+	struct content content;
 	_Alignas(struct stat) uint8_t attributes[sizeof(struct stat)]; /* as home said: */
 	uint64_t frames, seq, since_ns; /* as long as the agent's own numbers are these */
 };
@@ -159,7 +154,8 @@ static void forget_file(struct agent *a, struct guest_file *f)
 	while (a->files->v[i] != f)
 		i++;
 	a->files->v[i] = a->files->v[--a->files->n];
-	buf_release(&f->content);
+	if (f->content.ring)
+		ring_release(a, f->content.ring);
 	if (f->direct >= 0)
 		(void)close(f->direct);
 	free(f);
@@ -186,7 +182,7 @@ static void send_soon(struct agent *a)
 static void end_reading(struct agent *a, struct guest_file *f)
 {
 	if (f->window)
-		f->position += window_close(a, f->fd).len;
+		f->position = window_position(a, f->fd);
 	f->window = false;
 }
 
@@ -198,7 +194,7 @@ static int end_writing(struct agent *a)
 	if (!f)
 		return 0;
 	m.file = f->id;
-	m.content = window_close(a, f->fd);
+	m.content = window_written(a, f->fd);
 	return m.content.len ? wire_file_write_encode(&m, link_out(a->link)) : 0;
 }
 
@@ -255,6 +251,7 @@ static void on_look(void *arg)
 		if (f->direct >= 0 && !is_leased(a, f) && give_back(a, f) < 0)
 			agent_end(a, 1, "out of memory");
 	}
+	rings_trim(a);
 	a->files->look = direct ? loop_add_timer(a->loop, clock_mono_ns() + LOOK_NS, on_look, a) : NULL;
 }
 
@@ -294,6 +291,7 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 
 	if (!a->files)
 		return 0;
+	window_close_mask(a);
 	r = files_flush(a);
 	for (size_t i = a->files->n; r == 0 && i-- > 0;) {
 		struct guest_file *f = a->files->v[i];
@@ -312,47 +310,45 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 
 /* ---- content --------------------------------------------------------------------------------------------------- */
 
-static uint64_t end_of(const struct guest_file *f)
+static int read_direct(struct agent *a, struct guest_file *f, uint64_t until)
 {
-	return f->at + f->content.len;
+	struct content *c = &f->content;
+
+	for (c->asked = until; c->end < until;) {
+		struct iovec to = content_span(c, c->end, until);
+		ssize_t got = pread(f->direct, to.iov_base, to.iov_len, (off_t)c->end);
+
+		if (got <= 0) {
+			c->asked = c->end;
+			return -EIO;
+		}
+		c->end += (uint64_t)got;
+		a->files->direct_bytes += (uint64_t)got;
+	}
+	return 0;
 }
 
-/* Has home send on, so that `want` bytes from `at` on come, and what may be read next. */
+/* The guest reads `want` bytes from `at` on: they are fetched, and what may be read next. -EIO: it is left to home. */
 static int read_ahead(struct agent *a, struct guest_file *f, uint64_t at, uint64_t want)
 {
-	bool any = false;
-	uint64_t until;
+	struct content *c = &f->content;
+	uint64_t until = content_plan(c, at, want, f->size);
 	int r = 0;
 
-	if (at < f->at || at > f->asked) {
-		buf_clear(&f->content);
-		f->at = f->asked = at;
-		f->ahead = AHEAD_FIRST;
-	}
-	if (f->asked - at > f->ahead / 2)
+	if (until == c->asked)
 		return 0;
-	until = at + (want < AHEAD_MOST ? want : AHEAD_MOST) + f->ahead;
-	while (r == 0 && f->asked < until && f->asked < f->size) {
-		struct wire_file_ask m = {.file = f->id, .at = f->asked};
-		uint64_t n = f->size - f->asked;
+	if (!look_soon(a))
+		return -ENOMEM;
+	if (f->direct >= 0)
+		return read_direct(a, f, until);
+	while (r == 0 && c->asked < until) {
+		struct wire_file_ask m = {.file = f->id, .at = c->asked};
 
-		m.bytes = (uint32_t)(n < PIECE ? n : PIECE);
+		m.bytes = (uint32_t)(until - c->asked < PIECE ? until - c->asked : PIECE);
 		r = wire_file_ask_encode(&m, link_out(a->link));
-		f->asked += m.bytes;
-		any = true;
+		c->asked += m.bytes;
 	}
-	f->ahead = f->ahead < AHEAD_MOST ? f->ahead * 2 : AHEAD_MOST;
-	return r < 0 || !any ? r : agent_send(a);
-}
-
-static void forget_behind(struct guest_file *f, uint64_t at)
-{
-	uint64_t old = at > f->at + BEHIND ? at - BEHIND - f->at : 0;
-
-	if (old < AHEAD_FIRST || old > f->content.len)
-		return;
-	buf_consume(&f->content, old);
-	f->at += old;
+	return r < 0 ? r : agent_send(a);
 }
 
 int file_content(struct agent *a, const uint8_t *body, size_t n)
@@ -364,13 +360,11 @@ int file_content(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	f = find_by_id(a, m.file);
-	if (!f || m.at != end_of(f)) /* given back, or read elsewhere meanwhile */
+	if (!f || f->written) /* given back meanwhile */
 		return 0;
-	/* Home will say what is wrong, or has the memory that is missing here. */
-	if (!m.content.len || buf_append(&f->content, m.content.data, m.content.len) < 0)
+	if (!m.content.len) /* home will say what is wrong */
 		return give_back(a, f);
-	if (f->asked < end_of(f))
-		f->asked = end_of(f);
+	content_add(&f->content, m.at, m.content.data, m.content.len);
 	a->files_news = true;
 	return 0;
 }
@@ -437,79 +431,43 @@ static int wait_for(struct guest_thread *g, enum call_phase phase, const struct 
 	return 1;
 }
 
-static ssize_t read_direct(struct agent *a, const struct guest_file *f, uint8_t *to, size_t n, uint64_t at)
+/* Calls that follow the one that is about to be answered find what lies around `at`. */
+static void begin_reading(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at)
 {
-	ssize_t got = pread(f->direct, to, n, (off_t)at);
+	struct window_view v;
 
-	a->files->direct_bytes += got > 0 ? (uint64_t)got : 0;
-	return got;
-}
-
-/* What comes behind the read that is about to be answered. */
-static void begin_reading(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
-{
-	uint64_t end = f->direct >= 0 ? f->size : f->position < f->at ? 0 : end_of(f);
-	ssize_t n = end - f->position < WINDOW_BYTES ? (ssize_t)(end - f->position) : WINDOW_BYTES;
-	uint8_t *to;
-
-	if (f->streak < OFTEN || f->position + req->data.args[2] >= end || !look_soon(a))
+	if (f->streak < 2 || !windows_table(a) || !content_view(&f->content, at, &v) || !look_soon(a))
 		return;
-	to = window_take(a, req);
-	if (!to)
-		return;
-	if (f->direct >= 0)
-		n = read_direct(a, f, to, (size_t)n, f->position);
-	else
-		memcpy(to, buf_head(&f->content) + (f->position - f->at), (size_t)n);
-	window_open(a, req, n > 0 ? (size_t)n : 0);
-	f->window = true;
+	v.last = v.end == f->size;
+	f->window = window_show(a, req, &v, f->position);
 }
 
 static void begin_writing(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
 	/* What it writes by a mapping is told at each call, to keep the order. */
-	if (f->streak < OFTEN || alone_any(a))
+	if (f->streak < 2 || !windows_table(a) || req->data.nr != SYS_write || alone_any(a))
 		return;
 	if (!a->files->flush)
 		a->files->flush = loop_add_timer(a->loop, clock_mono_ns() + WRITTEN_NS, on_flush, a);
-	if (!a->files->flush || !window_take(a, req))
-		return;
-	window_open(a, req, WINDOW_BYTES);
-	a->files->writes = f;
+	if (a->files->flush && window_offer(a, req, WINDOW_BYTES))
+		a->files->writes = f;
 }
 
-static int answer_read(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, const struct transfer *t,
-		       uint64_t bytes)
+/* For a call that a window could have answered, too. */
+static int answer_kept(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret)
 {
 	int r;
 
-	if (!t->at)
-		f->position += bytes;
-	begin_reading(a, req, f);
-	r = agent_answer(a, req->id, (int64_t)bytes, 0);
+	begin_reading(a, req, f, at);
+	r = agent_answer(a, req->id, ret, 0);
 	return r < 0 ? r : 1;
-}
-
-/* False: home knows what such a read gives. */
-static bool put_direct(struct agent *a, const struct guest_file *f, const struct places *p, uint64_t from,
-		       uint64_t want)
-{
-	static uint8_t piece[PIECE];
-
-	for (uint64_t done = 0; done < want;) {
-		ssize_t n = read_direct(a, f, piece, want - done < PIECE ? want - done : PIECE, from + done);
-
-		if (n <= 0 || scatter_bytes(a, p, done, piece, (uint64_t)n) < 0)
-			return false;
-		done += (uint64_t)n;
-	}
-	return true;
 }
 
 static int serve_read(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		      const struct transfer *t)
 {
 	struct agent *a = g->a;
+	struct content *c = &f->content;
 	uint64_t from = t->at ? req->data.args[3] : f->position, left, want;
 	uint64_t done = g->held.id == req->id ? g->held_done : 0;
 	static struct places p;
@@ -519,28 +477,33 @@ static int serve_read(struct guest_thread *g, const struct seccomp_notif *req, s
 		return 0;
 	left = f->size > from ? f->size - from : 0;
 	want = p.bytes < left ? p.bytes : left;
-	if (f->direct >= 0)
-		return put_direct(a, f, &p, from, want) ? answer_read(a, req, f, t, want) : 0;
 	/* Content is fetched for one thread at a time, and only for those that read on. */
-	if (t->at && (from < f->at || from + want > f->asked || any_reads(a, f, CALL_NEEDS_CONTENT)))
+	if (t->at && f->direct < 0 &&
+	    (from < c->begin || from + want > c->asked || any_reads(a, f, CALL_NEEDS_CONTENT)))
 		return 0;
 	if (any_reads(a, f, CALL_NEEDS_CONTENT))
 		return wait_for(g, CALL_NEEDS_TURN, req, 0);
-	while (done < want && from + done >= f->at && from + done < end_of(f)) {
-		uint64_t here = end_of(f) - from - done, n = here < want - done ? here : want - done;
+	do {
+		while (done < want && from + done >= c->begin && from + done < c->end) {
+			struct iovec here = content_span(c, from + done, from + want < c->end ? from + want : c->end);
 
-		if (scatter_bytes(a, &p, done, buf_head(&f->content) + (from + done - f->at), n) < 0)
-			return 0; /* home knows what such a read gives */
-		done += n;
-	}
-	r = read_ahead(a, f, from + done, want - done);
-	if (r < 0)
-		return r;
-	forget_behind(f, from + done);
+			if (scatter_bytes(a, &p, done, here.iov_base, here.iov_len) < 0)
+				return 0; /* home knows what such a read gives */
+			done += here.iov_len;
+		}
+		r = want ? read_ahead(a, f, from + done, want - done) : 0;
+		if (r < 0)
+			return r == -EIO ? 0 : r;
+	} while (done < want && f->direct >= 0);
 	if (done < want)
 		return wait_for(g, CALL_NEEDS_CONTENT, req, done);
 	a->files_news |= any_reads(a, f, CALL_NEEDS_TURN);
-	return answer_read(a, req, f, t, done);
+	if (!t->at)
+		f->position += done;
+	if (!t->vector)
+		return answer_kept(a, req, f, from + done, (int64_t)done);
+	r = agent_answer(a, req->id, (int64_t)done, 0);
+	return r < 0 ? r : 1;
 }
 
 static int serve_write(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
@@ -577,7 +540,6 @@ static int serve_write(struct guest_thread *g, const struct seccomp_notif *req, 
 static int serve_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
 {
 	int64_t to = (int64_t)req->data.args[1], base;
-	int r;
 
 	switch ((int)req->data.args[2]) {
 	case SEEK_SET:
@@ -596,8 +558,7 @@ static int serve_seek(struct guest_thread *g, const struct seccomp_notif *req, s
 	if (__builtin_add_overflow(to, base, &to) || to < 0 || (uint64_t)to > f->size)
 		return 0;
 	f->position = (uint64_t)to;
-	r = agent_answer(g->a, req->id, to, 0);
-	return r < 0 ? r : 1;
+	return answer_kept(g->a, req, f, f->position, to);
 }
 
 /* What home said holds until anybody says anything more, and no longer than a question would take: others may change
@@ -643,7 +604,6 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 {
 	const __u64 *args = req->data.args;
 	unsigned nr = (unsigned)req->data.nr;
-	int r;
 
 	for (size_t i = 0; i < ARRAY_SIZE(transfers); i++) {
 		if (transfers[i].nr != nr || transfers[i].writes != f->written)
@@ -661,13 +621,20 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 		return args[3] == AT_EMPTY_PATH && names_nothing(g->a, args[1]) ? serve_attributes(g, req, f, args[2])
 										: 0;
 	case SYS_ioctl:
-		if (args[1] != TCGETS)
-			return 0;
-		r = agent_answer(g->a, req->id, -ENOTTY, 0);
-		return r < 0 ? r : 1;
+		return args[1] == TCGETS ? answer_kept(g->a, req, f, f->position, -ENOTTY) : 0;
 	default:
 		return 0;
 	}
+}
+
+/* Is it one that windows are good for? */
+static bool is_small(const struct seccomp_notif *req, const struct guest_file *f)
+{
+	int nr = req->data.nr;
+
+	if (nr == SYS_lseek || nr == SYS_ioctl)
+		return !f->written;
+	return (f->written ? nr == SYS_write : nr == SYS_read || nr == SYS_pread64) && req->data.args[2] <= SMALL;
 }
 
 int files_call(struct guest_thread *g, const struct seccomp_notif *req)
@@ -681,7 +648,7 @@ int files_call(struct guest_thread *g, const struct seccomp_notif *req)
 	if (!f->written && !is_leased(a, f))
 		return give_back(a, f);
 	end_reading(a, f);
-	if (req->data.nr != (f->written ? SYS_write : SYS_read) || req->data.args[2] > SMALL)
+	if (!is_small(req, f))
 		f->streak = 0;
 	else if (f->streak < OFTEN)
 		f->streak++;
@@ -750,6 +717,8 @@ static struct guest_file *add_file(struct agent *a, uint64_t seq, uint32_t fd, u
 
 	if (v)
 		a->files->v = v;
+	if (f && !written && !(f->content.ring = ring_take(a)))
+		free(take_ptr(f));
 	*ret = f ? 0 : refuse_file(a, id);
 	if (!f)
 		return NULL;
@@ -763,8 +732,8 @@ static struct guest_file *add_file(struct agent *a, uint64_t seq, uint32_t fd, u
 
 static void begin_kept(const struct agent *a, struct guest_file *f, uint64_t position, const uint8_t *attributes)
 {
-	f->at = f->position = f->told = position;
-	f->ahead = AHEAD_FIRST;
+	f->position = f->told = position;
+	content_begin(&f->content, position);
 	memcpy(f->attributes, attributes, sizeof(f->attributes));
 	f->size = (uint64_t)((const struct stat *)f->attributes)->st_size;
 	f->frames = a->frames + 1; /* the REPLY */
@@ -784,8 +753,8 @@ int file_kept(struct agent *a, const uint8_t *body, size_t n)
 	if (!f)
 		return r;
 	begin_kept(a, f, m.position, m.attributes.data);
-	(void)!buf_append(&f->content, m.content.data, m.content.len); /* else it is asked for */
-	f->asked = end_of(f);
+	f->content.asked += m.content.len;
+	content_add(&f->content, m.position, m.content.data, m.content.len);
 	return 0;
 }
 

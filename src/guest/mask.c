@@ -8,6 +8,7 @@
 #include "calls.h"
 #include "memory.h"
 #include "threads.h"
+#include "windows.h"
 
 #include <sys/syscall.h>
 
@@ -25,6 +26,8 @@ int mask_call(struct guest_thread *g, const struct seccomp_notif *req)
 	if (!g->mask.known || !only_asks((unsigned)req->data.nr, (const uint64_t *)req->data.args) ||
 	    agent_mem_write(g->a, req->data.args[2], &g->mask.set, sizeof(g->mask.set)) < 0)
 		return 0;
+	if (g->a->threads_n == 1 && !g->a->maker)
+		(void)window_show_mask(g->a, req, g->mask.set);
 	r = agent_answer(g->a, req->id, 0, 0);
 	return r < 0 ? r : 1;
 }

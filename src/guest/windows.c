@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Windows: a call that the agent answers costs two switches between processes, which is far more than a small read()
- * at home. So the agent puts what comes next of a file into memory that it shares with the guest, and a stub in the
- * guest copies from there (detours.c). Writes go the other way. files.c says when a window may be open.
- * Promise: closing one is a single atomic step and waits for no thread: each call is before it, whole, or goes to the
- * agent. Must not: believe what the guest has written into the table; open one while another process has the memory.
+ * at home. So the agent keeps what comes next of a file in a ring of memory that it shares with the guest, and a stub
+ * in the guest copies from there (detours.c). Writes go the other way. files.c says when a window may be open. Promise:
+ * closing one is a single atomic step and waits for no thread: each call is before it, whole, or goes to the agent.
+ * Must not: believe what the guest has written into the table; open one while another process has the memory.
  */
 #include "windows.h"
 #include "calls.h"
@@ -30,21 +30,21 @@
 #define NAME "godwit-windows"
 #define GUEST_AT 0x1fff00000000ULL /* far from where a kernel puts mappings */
 #define GUEST_FD 15 /* the last that a guest may have: prepare.c */
-#define SIZE (IMAGE_PAGE + (uint64_t)WINDOWS * WINDOW_BYTES) /* the table, and the bytes of each */
+#define RINGS_AT (WINDOW_TABLE + (uint64_t)FILE_WINDOWS * WINDOW_BYTES) /* behind the table and the room for writes */
+#define SIZE (RINGS_AT + (uint64_t)RINGS * RING_BYTES)
 
 struct windows {
-	enum { WINDOWS_NONE, WINDOWS_MAPPED, WINDOWS_IMPOSSIBLE } state;
-	struct window *table; /* our mapping of it all */
+	enum { WINDOWS_NONE, WINDOWS_MAPPED, WINDOWS_IMPOSSIBLE } state; /* in the guest */
+	uint8_t *memory; /* our mapping of it all; NULL: not made yet */
+	int fd; /* of that, until the guest has it */
 	uint64_t ino;
-	struct {
-		bool open;
-		size_t bytes;
-	} of[WINDOWS];
+	uint64_t taken, used; /* a bit for each ring; used: it has pages */
+	struct window opened[WINDOWS]; /* as we have left each */
 };
 
-static uint64_t offset_of(unsigned i)
+static uint64_t room_of(unsigned i)
 {
-	return IMAGE_PAGE + (uint64_t)i * WINDOW_BYTES;
+	return WINDOW_TABLE + (uint64_t)i * WINDOW_BYTES;
 }
 
 static bool has_memory_alone(const struct agent *a)
@@ -54,24 +54,78 @@ static bool has_memory_alone(const struct agent *a)
 
 struct window *windows_table(const struct agent *a)
 {
-	return a->windows && a->windows->state == WINDOWS_MAPPED ? a->windows->table : NULL;
+	return a->windows && a->windows->state == WINDOWS_MAPPED ? (struct window *)a->windows->memory : NULL;
 }
 
-/* The memory, with a descriptor for the thread that waits in call `id`; and the stub. */
-static int make_memory(struct agent *a, uint64_t id)
+static int make_memory(struct agent *a)
 {
-	_cleanup_close_ int fd = memfd_create(NAME, MFD_CLOEXEC);
-	struct seccomp_notif_addfd add = {
-	    .id = id, .flags = SECCOMP_ADDFD_FLAG_SETFD, .srcfd = (uint32_t)fd, .newfd = GUEST_FD};
+	_cleanup_close_ int fd = -1;
+	struct window *table;
 	struct stat st;
 
-	if (fd < 0 || ftruncate(fd, SIZE) < 0 || fstat(fd, &st) < 0 ||
-	    pwrite(a->memfd, window_stub, window_stub_marks.end, WINDOW_STUB_AT) < 0 ||
+	if (!a->windows && !(a->windows = calloc(1, sizeof(*a->windows))))
+		return -ENOMEM;
+	if (a->windows->memory)
+		return 0;
+	fd = memfd_create(NAME, MFD_CLOEXEC);
+	if (fd < 0 || ftruncate(fd, SIZE) < 0 || fstat(fd, &st) < 0)
+		return -errno;
+	table = mmap(NULL, SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	if (table == MAP_FAILED)
+		return -errno;
+	for (unsigned i = 0; i < WINDOWS; i++)
+		table[i].at = a->windows->opened[i].at = WINDOW_CLOSED;
+	a->windows->memory = (uint8_t *)table;
+	a->windows->ino = st.st_ino;
+	a->windows->fd = take_fd(&fd);
+	return 0;
+}
+
+static uint8_t *ring_at(const struct windows *all, unsigned i)
+{
+	return all->memory + RINGS_AT + (uint64_t)i * RING_BYTES;
+}
+
+uint8_t *ring_take(struct agent *a)
+{
+	unsigned i;
+
+	if (make_memory(a) < 0 || !~a->windows->taken)
+		return NULL;
+	i = (unsigned)__builtin_ctzll(~a->windows->taken);
+	a->windows->taken |= 1ULL << i;
+	a->windows->used |= 1ULL << i;
+	return ring_at(a->windows, i);
+}
+
+void ring_release(struct agent *a, const uint8_t *ring)
+{
+	a->windows->taken &= ~(1ULL << (uint64_t)(ring - ring_at(a->windows, 0)) / RING_BYTES);
+}
+
+void rings_trim(struct agent *a)
+{
+	struct windows *all = a->windows;
+
+	for (unsigned i = 0; all && i < RINGS; i++) {
+		if ((all->used & ~all->taken) >> i & 1)
+			(void)madvise(ring_at(all, i), RING_BYTES, MADV_REMOVE);
+	}
+	if (all)
+		all->used = all->taken;
+}
+
+/* The thread that waits in call `id` gets a descriptor of the memory, and the guest the stub. */
+static int hand_over(struct agent *a, uint64_t id)
+{
+	_cleanup_close_ int fd = take_fd(&a->windows->fd);
+	struct seccomp_notif_addfd add = {
+	    .id = id, .flags = SECCOMP_ADDFD_FLAG_SETFD, .srcfd = (uint32_t)fd, .newfd = GUEST_FD};
+
+	if (pwrite(a->memfd, window_stub, window_stub_marks.end, WINDOW_STUB_AT) < 0 ||
 	    ioctl(a->notify, SECCOMP_IOCTL_NOTIF_ADDFD, &add) < 0)
 		return -errno;
-	a->windows->ino = st.st_ino;
-	a->windows->table = mmap(NULL, SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-	return a->windows->table == MAP_FAILED ? -errno : 0;
+	return 0;
 }
 
 static int map_in_guest(struct guest_thread *g)
@@ -114,14 +168,12 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req)
 	struct agent *a = g->a;
 	int r;
 
-	if (!a->windows)
-		a->windows = calloc(1, sizeof(*a->windows));
-	if (!a->windows || a->windows->state != WINDOWS_NONE || !has_memory_alone(a) || a->birth)
+	if (make_memory(a) < 0 || a->windows->state != WINDOWS_NONE || !has_memory_alone(a) || a->birth)
 		return 0;
 	a->windows->state = WINDOWS_IMPOSSIBLE;
 	/* The mapping would count against the program's limit. */
 	r = a->b.head.limit_as != RLIM_INFINITY   ? -ENOMEM
-	    : a->clock->page && agent_own_call(a) ? make_memory(a, req->id)
+	    : a->clock->page && agent_own_call(a) ? hand_over(a, req->id)
 						  : -ENOTSUP;
 	if (r < 0) {
 		log_info("guest %d gets no windows, the agent answers each read and write: %s", a->home_pid,
@@ -136,49 +188,86 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req)
 	return 1;
 }
 
-uint8_t *window_take(struct agent *a, const struct seccomp_notif *req)
+static bool open_window(struct agent *a, const struct seccomp_notif *req, unsigned i, struct window to)
 {
-	unsigned i = req->data.args[0] % WINDOWS;
-	struct window *table = windows_table(a);
+	struct window *w = windows_table(a);
 
-	if (!table || a->windows->of[i].open || !has_memory_alone(a) || !detour_add(a, req->data.instruction_pointer) ||
-	    __atomic_exchange_n(&table[i].busy, 1, __ATOMIC_ACQUIRE))
-		return NULL;
-	return (uint8_t *)table + offset_of(i);
+	if (!w || a->windows->opened[i].at >= 0 || to.end > WINDOW_END_MOST || to.at > WINDOW_END_MOST ||
+	    !has_memory_alone(a) || !detour_add(a, req->data.instruction_pointer, (uint32_t)req->data.nr) ||
+	    __atomic_exchange_n(&w[i].busy, 1, __ATOMIC_ACQUIRE))
+		return false;
+	to.fd = (int32_t)req->data.args[0];
+	a->windows->opened[i] = to;
+	memcpy(&w[i], &to, offsetof(struct window, busy));
+	__atomic_store_n(&w[i].busy, 0, __ATOMIC_RELEASE);
+	return true;
 }
 
-void window_open(struct agent *a, const struct seccomp_notif *req, size_t bytes)
+/* Where the guest has come to. That is where it began, if it has scribbled on the table. */
+static int64_t close_window(struct agent *a, unsigned i)
 {
-	unsigned i = req->data.args[0] % WINDOWS;
-	struct window *w = &a->windows->table[i];
+	struct window *was = &a->windows->opened[i];
+	int64_t at = __atomic_exchange_n(&windows_table(a)[i].at, WINDOW_CLOSED, __ATOMIC_ACQ_REL);
 
-	a->windows->of[i].open = true;
-	a->windows->of[i].bytes = bytes;
-	w->fd = (int32_t)req->data.args[0];
-	w->nr = req->data.nr;
-	w->end = GUEST_AT + offset_of(i) + bytes;
-	w->at = (int64_t)(GUEST_AT + offset_of(i));
-	__atomic_store_n(&w->busy, 0, __ATOMIC_RELEASE);
+	if (at < was->begin || at > was->end)
+		at = was->at;
+	was->at = WINDOW_CLOSED;
+	return at;
 }
 
-struct wire_bytes window_close(struct agent *a, int fd)
+bool window_show(struct agent *a, const struct seccomp_notif *req, const struct window_view *v, uint64_t position)
 {
-	struct windows *all = a->windows;
-	unsigned i = (unsigned)fd % WINDOWS;
-	uint64_t at = (uint64_t)__atomic_exchange_n(&all->table[i].at, WINDOW_CLOSED, __ATOMIC_ACQ_REL);
-	uint64_t used = at - GUEST_AT - offset_of(i);
+	const struct window w = {.at = (int64_t)position,
+				 .begin = (int64_t)v->begin,
+				 .end = (int64_t)v->end,
+				 .base = GUEST_AT + (uint64_t)(v->bytes - a->windows->memory) - v->begin,
+				 .nr = SYS_read,
+				 .last = v->last};
 
-	all->of[i].open = false;
-	return (struct wire_bytes){(uint8_t *)all->table + offset_of(i), used <= all->of[i].bytes ? used : 0};
+	return open_window(a, req, req->data.args[0] % FILE_WINDOWS, w);
+}
+
+bool window_offer(struct agent *a, const struct seccomp_notif *req, size_t room)
+{
+	unsigned i = req->data.args[0] % FILE_WINDOWS;
+
+	return open_window(a, req, i,
+			   (struct window){.end = (int64_t)room, .base = GUEST_AT + room_of(i), .nr = SYS_write});
+}
+
+bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t mask)
+{
+	return open_window(a, req, MASK_WINDOW, (struct window){.base = mask});
+}
+
+uint64_t window_position(struct agent *a, int fd)
+{
+	return (uint64_t)close_window(a, (unsigned)fd % FILE_WINDOWS);
+}
+
+struct wire_bytes window_written(struct agent *a, int fd)
+{
+	unsigned i = (unsigned)fd % FILE_WINDOWS;
+
+	return (struct wire_bytes){a->windows->memory + room_of(i), (uint32_t)close_window(a, i)};
+}
+
+void window_close_mask(struct agent *a)
+{
+	if (windows_table(a))
+		(void)close_window(a, MASK_WINDOW);
 }
 
 void windows_forget(struct agent *a)
 {
-	if (!windows_table(a))
+	if (!a->windows || !a->windows->memory)
 		return;
-	(void)munmap(a->windows->table, SIZE);
+	if (a->windows->state == WINDOWS_MAPPED)
+		a->kept_n--;
+	if (a->windows->fd >= 0)
+		(void)close(a->windows->fd);
+	(void)munmap(a->windows->memory, SIZE);
 	*a->windows = (struct windows){.ino = a->windows->ino}; /* a child of vfork() has the mapping, too */
-	a->kept_n--;
 	if (a->clock->page)
 		a->clock->page->windows = 0;
 }

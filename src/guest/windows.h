@@ -1,22 +1,39 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Memory through which the guest reads and writes files without a call. */
+/* Memory through which the guest reads and writes files without a system call. */
 #ifndef GODWIT_GUEST_WINDOWS_H
 #define GODWIT_GUEST_WINDOWS_H
 
 #include "threads.h"
 
-#define WINDOW_BYTES (256U << 10)
+#define WINDOW_BYTES (256U << 10) /* of one for writing */
+#define RING_BYTES (2U << 20)
+#define RINGS 64U
 
 struct window;
+
+/* What a window for reading shows. */
+struct window_view {
+	const uint8_t *bytes; /* in a ring */
+	uint64_t begin, end; /* their place in the file */
+	bool last; /* the file ends there */
+};
+
+/* RING_BYTES of memory that windows can show. NULL: there is none. */
+uint8_t *ring_take(struct agent *a);
+void ring_release(struct agent *a, const uint8_t *ring);
+void rings_trim(struct agent *a); /* the kernel gets the pages of those that nobody has */
 
 /* The guest makes this call often. 1: it has got the memory, or could not, and makes the call again; 0: nothing was to
  * be done. */
 int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
-/* The WINDOW_BYTES for calls like this one, which the caller fills; window_open() must follow. NULL: not now. */
-uint8_t *window_take(struct agent *a, const struct seccomp_notif *req);
-void window_open(struct agent *a, const struct seccomp_notif *req, size_t bytes);
-/* What the guest has read or written by the open window of that descriptor; valid until the next window_take(). */
-struct wire_bytes window_close(struct agent *a, int fd);
+/* Each opens the window for calls like this one. False: not now. */
+bool window_show(struct agent *a, const struct seccomp_notif *req, const struct window_view *v, uint64_t position);
+bool window_offer(struct agent *a, const struct seccomp_notif *req, size_t room);
+bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t mask);
+/* Each closes it. */
+uint64_t window_position(struct agent *a, int fd); /* where the guest has come to */
+struct wire_bytes window_written(struct agent *a, int fd); /* valid until the next window_offer() */
+void window_close_mask(struct agent *a);
 
 struct window *windows_table(const struct agent *a); /* NULL: there is none */
 void windows_forget(struct agent *a); /* in the agent of a child, which has its own page of the clocks by now */

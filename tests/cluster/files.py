@@ -9,9 +9,11 @@ A guest does what it is asked by a FIFO, and says what came of it. In between th
 """
 import mmap
 import os
+import random
 import signal
 import sys
 import time
+import zlib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import promises
@@ -249,6 +251,45 @@ def windows(y):
         g.close()
 
 
+def lines(y):
+    """A shell seeks back and asks for its signal mask at each line, without the agent."""
+    g = Guest(y, 'h1')
+    try:
+        anew(f'{g.dir}/f', ''.join(f'{i:09}\n' for i in range(300000)))
+        g('globals().update(fd=os.open("f", os.O_RDONLY))')
+        g('globals().update(c=ctypes.CDLL(None), m=ctypes.c_uint64(), ask_mask=lambda: c.sigprocmask(0, None, ctypes.byref(m)) or m.value)')
+        before = waits(y, g.p.pid)
+        line = 'int(os.read(fd, 4096)[:9]), os.lseek(fd, i * 10 + 1000, 0), os.isatty(fd), ask_mask(), int(os.pread(fd, 9, i * 10))'
+        assert g(f'[i for i in range(0, 300000, 100) if ({line}) != (i, i * 10 + 1000, False, 0, i)]') == []
+        assert waits(y, g.p.pid) - before < 1000, f'it has waited {waits(y, g.p.pid) - before} times'
+        assert g('ask_mask(), signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP]), ask_mask(), ask_mask(), ask_mask()') == (0, set(), 1, 1, 1)
+    finally:
+        g.close()
+
+
+def ring(y):
+    """Reads of all sizes, with jumps, through a file that is larger than what the host keeps of it."""
+    g = Guest(y, 'h1')
+    try:
+        seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
+        print(f'seed {seed}')
+        rng = random.Random(seed)
+        data, at, want, steps = rng.randbytes(9000001), 0, 0, []
+        with open(f'{g.dir}/f', 'wb') as f:
+            f.write(data)
+        for _ in range(1500):
+            jump = rng.choice([-rng.randrange(100000), rng.randrange(3000000), -at]) if rng.random() < 0.1 else 0
+            at = max(at + jump, 0) % (len(data) + 1000)
+            n = rng.randrange(3000000 if rng.random() < 0.01 else 1 << rng.randrange(1, 18))
+            steps.append((at, n))
+            want = zlib.crc32(data[at:at + n], want)
+            at += len(data[at:at + n])
+        g('globals().update(fd=os.open("f", os.O_RDONLY), sums=[0])')
+        assert g(f'[sums.append(zlib.crc32(os.lseek(fd, at, 0) == at and os.read(fd, n), sums[-1])) for at, n in {steps}] and sums[-1]') == want
+    finally:
+        g.close()
+
+
 def window_faults(y):
     """A buffer that is not there is EFAULT, also in a row of calls that a window serves."""
     g = Guest(y, 'h1')
@@ -387,7 +428,7 @@ def in_vain(y):
         g.close()
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (changes, two_flags, own_writes, positions, trips, windows, window_faults, not_lent, closed, written, full_disk, limit, unread, in_vain)}
+CASES = {c.__name__.replace('_', '-'): c for c in (changes, two_flags, own_writes, positions, trips, windows, lines, ring, window_faults, not_lent, closed, written, full_disk, limit, unread, in_vain)}
 
 
 def run(argv):

@@ -7,12 +7,13 @@
 
 #include "vdso.h"
 
-#define CALL_AT 13 /* in a trampoline */
+#define NUMBER 5 /* bytes of the mov, with which a trampoline begins */
+#define CALL_AT (NUMBER + 13) /* in a trampoline */
 #define OPERAND 3 /* in a nop */
 #define CARRY 1
 #define SIGN 0x80
 
-static_assert(sizeof(struct window) == 64 && offsetof(struct window, saved) == 32 &&
+static_assert(sizeof(struct window) == 128 && offsetof(struct window, saved) == 64 &&
 		  offsetof(struct vdso_clock, windows) == 24,
 	      "as window.S has them");
 
@@ -65,31 +66,55 @@ static bool find_way(struct detour *d, const struct code *c, struct patch *from,
 	return false;
 }
 
-bool detour_plan(struct detour *d, const uint8_t *code, uint64_t at, size_t n, uint64_t stub)
+/* The shortest way has no nop twice. */
+static bool plan_hops(struct detour *d, const struct code *c)
+{
+	unsigned hops = 1;
+
+	d->site.at = d->call;
+	while (!find_way(d, c, &d->site, hops)) {
+		if (++hops > DETOUR_HOPS)
+			return false;
+	}
+	d->hop[0].n = 5;
+	put_far_jump(d->hop[0].now, d->hop[0].at, d->trampoline.at + NUMBER);
+	return true;
+}
+
+/* The bytes might be the end of a longer instruction: a mov to r8d, which has a prefix 0x4X, or a store of the same
+ * number (0xc7) at a displacement of 0xb8. */
+static bool plan_number(struct detour *d, const struct code *c)
+{
+	uint64_t at = d->call - NUMBER;
+
+	if (at < c->at + 3 || !has(c, at, (const char *)d->trampoline.now, NUMBER) ||
+	    (c->bytes[at - c->at - 1] & 0xf0) == 0x40 || memchr(c->bytes + (at - c->at - 3), 0xc7, 2))
+		return false;
+	memset(d->hop, 0, sizeof(d->hop));
+	d->site = (struct patch){.at = at, .n = NUMBER};
+	put_far_jump(d->site.now, at, d->trampoline.at);
+	return true;
+}
+
+bool detour_plan(struct detour *d, const uint8_t *code, uint64_t at, size_t n, uint64_t stub, uint32_t nr)
 {
 	static const uint8_t head[] = {
+	    0xb8, 0,    0,    0, 0, /* mov $nr, %eax */
 	    0x48, 0x8d, 0x0d, 6, 0, 0, 0, /* lea 1f(%rip), %rcx */
 	    0xff, 0x25, 7,    0, 0, 0, /* jmp *stub(%rip) */
 	    0x0f, 0x05, /* 1: syscall */
 	};
 	const struct code c = {code, at, n};
 	struct patch *t = &d->trampoline;
-	unsigned hops = 1;
 
-	if (!has(&c, d->site.at, "\x0f\x05", 2) || t->at - at > INT32_MAX / 2)
-		return false;
-	/* The shortest way has no nop twice. */
-	while (!find_way(d, &c, &d->site, hops)) {
-		if (++hops > DETOUR_HOPS)
-			return false;
-	}
-	memcpy(d->site.was, head + CALL_AT, 2);
-	d->hop[0].n = 5;
-	put_far_jump(d->hop[0].now, d->hop[0].at, t->at);
-	t->n = DETOUR_TRAMPOLINE;
 	memcpy(t->now, head, sizeof(head));
-	put_far_jump(t->now + sizeof(head), t->at + sizeof(head), d->site.at + 2);
+	memcpy(t->now + 1, &nr, sizeof(nr));
+	put_far_jump(t->now + sizeof(head), t->at + sizeof(head), d->call + 2);
 	memcpy(t->now + sizeof(head) + 5, &stub, sizeof(stub));
+	if (!has(&c, d->call, "\x0f\x05", 2) || t->at - at > INT32_MAX / 2 || !(plan_hops(d, &c) || plan_number(d, &c)))
+		return false;
+	memcpy(d->site.was, code + (d->site.at - at), d->site.n);
+	t->n = DETOUR_TRAMPOLINE;
 	return true;
 }
 
@@ -102,16 +127,21 @@ bool detour_has(const struct detour *d, uint64_t ip)
 	return d->trampoline.n && (ip == d->site.at + 1 || ip - d->trampoline.at < d->trampoline.n);
 }
 
+static bool lacks_number(const struct detour *d, uint64_t ip)
+{
+	return d->site.at != d->call && (ip == d->site.at + 1 || ip == d->trampoline.at || ip == d->site.at);
+}
+
 uint64_t detour_to_call(const struct detour *d, uint64_t ip)
 {
 	uint64_t call = d->trampoline.at + CALL_AT;
 
-	return ip == call + 2 ? ip : call;
+	return lacks_number(d, ip) ? d->site.at : ip == call + 2 ? ip : call;
 }
 
 uint64_t detour_to_site(const struct detour *d, uint64_t ip)
 {
-	return d->site.at + (detour_to_call(d, ip) - d->trampoline.at - CALL_AT);
+	return lacks_number(d, ip) ? d->site.at : d->call + (detour_to_call(d, ip) - d->trampoline.at - CALL_AT);
 }
 
 bool detour_leave_stub(struct user_regs_struct *regs, uint64_t stub, struct window *table)
@@ -125,17 +155,17 @@ bool detour_leave_stub(struct user_regs_struct *regs, uint64_t stub, struct wind
 	if (at >= m->end)
 		return false;
 	if (locked && table) {
-		struct window *w = &table[regs->r11 / sizeof(*w) % WINDOWS];
+		struct window *w = &table[regs->r11 % WINDOW_TABLE / sizeof(*w) % WINDOWS];
 
 		if (at >= m->saved) {
 			regs->rcx = w->saved[0];
 			regs->rdi = w->saved[1];
 			regs->rsi = w->saved[2];
 		}
+		if (done)
+			regs->rax = (uint64_t)w->result;
 		__atomic_store_n(&w->busy, 0, __ATOMIC_RELEASE);
 	}
 	regs->rip = regs->rcx + (done ? 2 : 0);
-	if (done)
-		regs->rax = regs->rdx;
 	return true;
 }

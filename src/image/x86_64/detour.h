@@ -8,6 +8,9 @@
  *               syscall           where the stub goes when it cannot answer
  *               jmp site + 2      and where it goes when it has
  *
+ * Where no nop is within reach, the site is the `mov $NUMBER, %eax` before the `syscall`. Its five bytes jump to the
+ * trampoline at once, which begins with that instruction.
+ *
  * Promise: every instruction of the program keeps its address and length, so a thread or a signal's frame may point
  * anywhere. Must not: touch a task; this is about bytes and registers.
  */
@@ -19,17 +22,26 @@
 #include <stdint.h>
 #include <sys/user.h>
 
-#define WINDOWS 32U /* a descriptor has the one of its lowest bits */
-#define WINDOW_CLOSED INT64_MIN
+#define FILE_WINDOWS 32U /* a descriptor has the one of its lowest bits */
+#define MASK_WINDOW FILE_WINDOWS /* for rt_sigprocmask() that only asks */
+#define WINDOWS (FILE_WINDOWS + 1)
+#define WINDOW_TABLE 8192U /* bytes for all of them, and what their address is a multiple of */
+#define WINDOW_CLOSED (INT64_MIN / 2) /* stays negative, whatever a call adds */
+#define WINDOW_END_MOST (INT64_MAX / 4)
 #define WINDOW_STUB_AT 0x800
 
-/* Bytes that the guest may read, or room that it may write; in memory that guest and agent share. */
+/* Bytes that the guest may read, or room that it may write; in memory that guest and agent share. One for reading also
+ * answers pread(), lseek() and the question whether the file is a terminal. */
 struct window {
-	int64_t at; /* the guest's address of the next byte; not above 0: closed */
-	uint64_t end;
-	int32_t fd, nr; /* for this descriptor and call */
+	int64_t at; /* the descriptor's position; negative: closed */
+	int64_t begin, end; /* the positions that it has */
+	uint64_t base; /* the guest's address of position 0; in MASK_WINDOW, the mask */
+	int64_t nr; /* read or write */
+	int32_t fd;
+	uint32_t last; /* the file ends where the window does */
 	uint32_t busy; /* a lock: only who has it uses the bytes, or opens the window */
-	uint64_t saved[4]; /* registers of the thread that has it */
+	int64_t result; /* of the thread that has it */
+	uint64_t saved[8]; /* its registers */
 };
 
 extern const uint8_t window_stub[] __attribute__((visibility("hidden")));
@@ -39,8 +51,8 @@ extern const struct window_marks {
 
 #define DETOUR_HOPS 4
 #define DETOUR_AROUND 512 /* bytes on each side of a site that hops can reach */
-#define DETOUR_TRAMPOLINE 28
-#define DETOUR_TRAP 0xcc /* the first byte of a site while the second one changes */
+#define DETOUR_TRAMPOLINE 33
+#define DETOUR_TRAP 0xcc /* the first byte of a site while the others change */
 
 struct patch {
 	uint64_t at;
@@ -48,14 +60,16 @@ struct patch {
 };
 
 struct detour {
+	uint64_t call; /* the program's `syscall` */
 	struct patch site, hop[DETOUR_HOPS], trampoline; /* hops that are not needed have no bytes */
 };
 
-/* The program has these n bytes at `at`. The caller has set where site and trampoline are, and what was in the place
- * of the trampoline. False: no `syscall` is there, or no nop within reach. */
-bool detour_plan(struct detour *d, const uint8_t *code, uint64_t at, size_t n, uint64_t stub);
+/* The program has these n bytes at `at`, and has just made call `nr`. The caller has set where call and trampoline are,
+ * and what was in the place of the trampoline. False: no `syscall` is there, or no way from it. */
+bool detour_plan(struct detour *d, const uint8_t *code, uint64_t at, size_t n, uint64_t stub, uint32_t nr);
 bool detour_has(const struct detour *d, uint64_t ip); /* is that a place which the program itself never comes to? */
-/* Such a place becomes the trampoline's `syscall`, or what is behind it; and that the site, or what is behind it. */
+/* Such a place becomes the trampoline's `syscall`, or what is behind it; and that the program's. Before the number of
+ * the call is set, both give the site. */
 uint64_t detour_to_call(const struct detour *d, uint64_t ip);
 uint64_t detour_to_site(const struct detour *d, uint64_t ip);
 /* A thread that stands in the stub goes back to its trampoline, its call done or not begun. table: the windows as we

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * read() and write() of a guest by a window, without the kernel: what detours jump to; see detour.h.
+ * Calls of a guest that a window answers, without the kernel: what detours jump to; see detour.h.
  * Registers are those of the `syscall` instruction, which may change rcx and r11. rcx has the address of one that
  * makes the call after all; behind that, the program goes on.
  * Promise: nothing counts before the one `lock add`, so that whoever finds a thread in here can undo or finish its
@@ -8,13 +8,26 @@
  *
  * This is data of the agent, copied to WINDOW_STUB_AT in the first page of the clocks' stub.
  */
+#include <asm/errno.h>
+#include <asm/unistd.h>
+
 #define WINDOWS (0x1000 - 0x800 + 24) /* vdso_clock.windows, seen from here */
+#define OF_MASK 32
+#define SHIFT 7
 #define AT 0 /* struct window */
-#define END 8
-#define FD 16
-#define NR 20
-#define BUSY 24
-#define SAVED 32
+#define BEGIN 8
+#define END 16
+#define BASE 24
+#define NR 32
+#define FD 40
+#define LAST 44
+#define BUSY 48
+#define RESULT 56
+#define SAVED 64
+
+#define READ_MOST 0x7ffff000 /* read(2) */
+#define SEEK_CUR 1
+#define TCGETS 0x5401
 
 .macro restore
 	mov	SAVED(%r11), %rcx
@@ -27,16 +40,17 @@
 	.hidden window_stub
 window_stub:
 .Lstub:
-	cmp	$1, %rax		/* read is 0, write 1 */
-	ja	.Lcall
 	cmpq	$0, .Lstub+WINDOWS(%rip)
 	je	.Lcall
+	mov	$OF_MASK, %r11d
+	cmp	$__NR_rt_sigprocmask, %rax
+	je	1f
 	mov	%edi, %r11d
 	and	$31, %r11d
-	shl	$6, %r11d
+1:	shl	$SHIFT, %r11d
 	add	.Lstub+WINDOWS(%rip), %r11
 	cmpq	$0, AT(%r11)
-	jle	.Lcall
+	js	.Lcall
 	lock btsl $0, BUSY(%r11)
 .Ltried:
 	jc	.Lcall
@@ -44,27 +58,85 @@ window_stub:
 	mov	%rdi, SAVED+8(%r11)
 	mov	%rsi, SAVED+16(%r11)
 .Lsaved:
+	/* Each call begins with the position in rcx, and ends with its RESULT and the position's change in rdi. */
+	mov	AT(%r11), %rcx
+	test	%rcx, %rcx
+	js	.Lundo
+	cmp	$__NR_rt_sigprocmask, %rax
+	je	.Lmask
 	cmp	%edi, FD(%r11)
 	jne	.Lundo
-	cmp	%eax, NR(%r11)
+	cmp	%rax, NR(%r11)
+	je	.Lcopy
+	cmpq	$__NR_read, NR(%r11)
 	jne	.Lundo
-	mov	AT(%r11), %rdi
-	test	%rdi, %rdi
-	js	.Lundo
-	mov	END(%r11), %rcx
-	sub	%rdi, %rcx
-	cmp	%rdx, %rcx
-	jb	.Lundo
-	test	%eax, %eax
-	jnz	1f
+	cmp	$__NR_lseek, %rax
+	je	.Lseek
+	cmp	$__NR_ioctl, %rax
+	je	.Lioctl
+	cmp	$__NR_pread64, %rax
+	jne	.Lundo
+	mov	%r10, %rcx
+.Lcopy:
+	cmp	BEGIN(%r11), %rcx
+	jl	.Lundo
+	mov	END(%r11), %rdi
+	sub	%rcx, %rdi
+	jl	.Lundo
+	cmp	%rdx, %rdi
+	cmova	%rdx, %rdi
+	jae	1f
+	cmpl	$0, LAST(%r11)
+	je	.Lundo
+	cmp	$READ_MOST, %rdx
+	ja	.Lundo
+1:	mov	%rdi, RESULT(%r11)
+	add	BASE(%r11), %rcx
+	xchg	%rcx, %rdi
+	cmp	$__NR_write, %eax
+	je	1f
 	xchg	%rdi, %rsi
-1:	mov	%rdx, %rcx
-	rep movsb
-	lock add %rdx, AT(%r11)		/* negative: the agent has closed it meanwhile */
+1:	rep movsb
+	cmp	$__NR_pread64, %eax
+	je	.Lstay
+	mov	RESULT(%r11), %rdi
+	jmp	.Ladd
+.Lseek:
+	cmp	$SEEK_CUR, %edx
+	ja	.Lundo
+	mov	%rsi, %rdi
+	jb	1f
+	add	%rcx, %rdi
+1:	cmp	BEGIN(%r11), %rdi
+	jl	.Lundo
+	cmp	END(%r11), %rdi
+	jg	.Lundo
+	mov	%rdi, RESULT(%r11)
+	sub	%rcx, %rdi
+	jmp	.Ladd
+.Lioctl:
+	cmp	$TCGETS, %esi
+	jne	.Lundo
+	movq	$-ENOTTY, RESULT(%r11)
+	jmp	.Lstay
+.Lmask:
+	test	%rsi, %rsi
+	jnz	.Lundo
+	test	%rdx, %rdx
+	jz	.Lundo
+	cmp	$8, %r10
+	jne	.Lundo
+	mov	BASE(%r11), %rcx
+	mov	%rcx, (%rdx)
+	movq	$0, RESULT(%r11)
+.Lstay:
+	xor	%edi, %edi
+.Ladd:
+	lock add %rdi, AT(%r11)		/* negative: the agent has closed it meanwhile */
 .Ladded:
 	js	.Lundo
 	restore
-	mov	%rdx, %rax
+	mov	RESULT(%r11), %rax
 	movl	$0, BUSY(%r11)
 .Ldone:
 	lea	2(%rcx), %r11

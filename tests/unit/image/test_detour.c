@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A real call by a detour is stopped behind each of its instructions: it is done once, by the window or by the kernel.
  */
+#include <errno.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/ptrace.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <cmocka.h>
@@ -17,12 +20,15 @@
 #include "../../../src/image/x86_64/vdso.h"
 
 #define FD 900 /* is not open: the kernel says EBADF */
-#define SITE 3
+#define SITE 7
+#define BEGIN 1000 /* the window has 8 bytes from there on */
+#define AT 1002
+#define MASK 0x6d6d6d6d6d6d6d
 
 static struct {
 	uint8_t code[4096]; /* the program's, and at WINDOW_STUB_AT the stub */
 	struct vdso_clock clock;
-	struct window table[WINDOWS];
+	_Alignas(WINDOW_TABLE) struct window table[WINDOWS];
 	char window[8], buffer[8];
 	long result;
 } * m;
@@ -38,16 +44,19 @@ static void patch(const struct patch *p)
 /* The long nop is too far away for one jump. */
 static int set_up(void **state)
 {
-	m = mmap(NULL, sizeof(*m), PROT_READ | PROT_WRITE | PROT_EXEC, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	assert_true(m != MAP_FAILED);
-	memcpy(m->code, "\x89\xc8\xcc\x0f\x05\xc3", 6); /* mov %ecx, %eax; int3; syscall; ret */
+	void *p = mmap(NULL, 2 * sizeof(*m), PROT_READ | PROT_WRITE | PROT_EXEC, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+
+	assert_true(p != MAP_FAILED);
+	m = (void *)(((uintptr_t)p + WINDOW_TABLE) & ~(uintptr_t)(WINDOW_TABLE - 1));
+	/* mov %rcx, %r10; mov %r8d, %eax; int3; syscall; ret */
+	memcpy(m->code, "\x49\x89\xca\x44\x89\xc0\xcc\x0f\x05\xc3", 10);
 	memcpy(m->code + 200, "\x0f\x1f\x84", 3);
 	memcpy(m->code + WINDOW_STUB_AT, window_stub, window_stub_marks.end);
 	m->clock.windows = (uintptr_t)m->table;
-	d = (struct detour){.site.at = (uintptr_t)m + SITE, .trampoline.at = (uintptr_t)m + 1024};
-	assert_false(detour_plan(&d, m->code, (uintptr_t)m, 512, 0));
+	d = (struct detour){.call = (uintptr_t)m + SITE, .trampoline.at = (uintptr_t)m + 1024};
+	assert_false(detour_plan(&d, m->code, (uintptr_t)m, 512, 0, 0));
 	memcpy(m->code + 99, "\x0f\x1f\x44", 3);
-	assert_true(detour_plan(&d, m->code, (uintptr_t)m, 512, (uintptr_t)m + WINDOW_STUB_AT));
+	assert_true(detour_plan(&d, m->code, (uintptr_t)m, 512, (uintptr_t)m + WINDOW_STUB_AT, 0));
 	patch(&d.trampoline);
 	for (int i = 0; i < DETOUR_HOPS; i++)
 		patch(&d.hop[i]);
@@ -55,33 +64,79 @@ static int set_up(void **state)
 	return 0;
 }
 
+#define BUFFER (-77) /* as an argument: its address */
+#define KERNEL (-EBADF)
+
+/* A call, and what it does if the window is open. */
+static const struct call {
+	long nr, args[4];
+	bool last;
+	long result, moved;
+	const char *buffer, *window; /* afterwards; NULL: as before */
+} calls[] = {
+    {SYS_read, {FD, BUFFER, 4}, false, 4, 4, "2345bbb"},
+    {SYS_write, {FD, BUFFER, 4}, false, 4, 4, NULL, "01bbbb6"},
+    {SYS_read, {FD, BUFFER, 7}, true, 6, 6, "23456"},
+    {SYS_pread64, {FD, BUFFER, 2, BEGIN}, false, 2, 0, "01bbbbb"},
+    {SYS_lseek, {FD, -2, SEEK_CUR}, false, BEGIN, -2},
+    {SYS_lseek, {FD, BEGIN + 8, SEEK_SET}, false, BEGIN + 8, 6},
+    {SYS_ioctl, {FD, TCGETS, BUFFER}, false, -ENOTTY, 0},
+    {SYS_rt_sigprocmask, {SIG_BLOCK, 0, BUFFER, 8}, false, 0, 0, "mmmmmmm"},
+    {SYS_read, {FD, BUFFER, 7}, false, KERNEL},
+    {SYS_read, {FD + FILE_WINDOWS, BUFFER, 1}, false, KERNEL},
+    {SYS_write, {FD, BUFFER, 7}, false, KERNEL},
+    {SYS_pread64, {FD, BUFFER, 2, BEGIN - 1}, true, KERNEL},
+    {SYS_pread64, {FD, BUFFER, 2, BEGIN + 9}, true, KERNEL},
+    {SYS_lseek, {FD, -3, SEEK_CUR}, true, KERNEL},
+    {SYS_lseek, {FD, INT64_MAX, SEEK_CUR}, true, KERNEL},
+    {SYS_lseek, {FD, 0, SEEK_END}, true, KERNEL},
+    {SYS_ioctl, {FD, FIONREAD, BUFFER}, false, KERNEL},
+    {SYS_fsync, {FD}, false, KERNEL},
+};
+
+static unsigned long argument(const struct call *c, int i)
+{
+	return c->args[i] == BUFFER ? (uintptr_t)m->buffer : (unsigned long)c->args[i];
+}
+
 /* Stands at the site. */
-static pid_t begin_call(int nr)
+static pid_t begin_call(const struct call *c)
 {
 	pid_t pid = fork();
 
 	if (pid == 0) {
 		(void)ptrace(PTRACE_TRACEME, 0, 0, 0);
-		m->result = ((long (*)(long, void *, long, long))(void *)m)(FD, m->buffer, 4, nr);
+		m->result = ((long (*)(unsigned long, unsigned long, unsigned long, unsigned long, long))(void *)m)(
+		    argument(c, 0), argument(c, 1), argument(c, 2), argument(c, 3), c->nr);
 		_exit(0);
 	}
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
 	return pid;
 }
 
-/* The window is closed after so many steps, and the thread taken out after so many. False: the call was over by then.
- */
-static bool meet(int nr, int closed, int steps)
+static struct window *open_window(const struct call *c)
 {
-	struct window *w = &m->table[FD % WINDOWS];
-	pid_t pid = begin_call(nr);
+	bool mask = c->nr == SYS_rt_sigprocmask;
+	struct window *w = &m->table[mask ? MASK_WINDOW : FD % FILE_WINDOWS];
+
+	*w = (struct window){
+	    .at = AT, .begin = BEGIN, .end = BEGIN + 8, .fd = FD, .nr = c->nr == SYS_write, .last = c->last};
+	w->base = mask ? MASK : (uintptr_t)m->window - BEGIN;
+	memcpy(m->window, "0123456", 8);
+	memcpy(m->buffer, "bbbbbbb", 8);
+	return w;
+}
+
+/* The window is closed after so many steps, and the thread taken out after so many. False: it has come to the kernel's
+ * call by then, or beyond. */
+static bool meet(const struct call *c, int closed, int steps)
+{
+	struct window *w = open_window(c);
+	pid_t pid = begin_call(c);
 	struct user_regs_struct regs;
 	int64_t at = 0;
 	bool inside;
 
-	*w = (struct window){.at = (intptr_t)m->window, .end = (uintptr_t)m->window + 8, .fd = FD, .nr = nr};
-	memcpy(m->window, "wwwwwww", 8);
-	memcpy(m->buffer, "bbbbbbb", 8);
 	for (int i = 0; i < steps; i++) {
 		if (i == closed)
 			at = __atomic_exchange_n(&w->at, WINDOW_CLOSED, __ATOMIC_SEQ_CST);
@@ -92,29 +147,70 @@ static bool meet(int nr, int closed, int steps)
 	inside = detour_leave_stub(&regs, (uintptr_t)m + WINDOW_STUB_AT, m->table) || detour_has(&d, regs.rip);
 	if (inside)
 		regs.rip = detour_to_call(&d, regs.rip);
-	assert_true(regs.rdi == FD && regs.rsi == (uintptr_t)m->buffer && regs.rdx == 4 && !w->busy);
+	assert_true(regs.rdi == argument(c, 0) && regs.rsi == argument(c, 1) && regs.rdx == argument(c, 2) &&
+		    regs.r10 == argument(c, 3) && !w->busy);
 	assert_true(ptrace(PTRACE_SETREGS, pid, 0, &regs) == 0 && ptrace(PTRACE_DETACH, pid, 0, 0) == 0);
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
-	assert_int_equal(m->result, (at ? at : w->at) == (intptr_t)m->window ? -9 : 4);
-	if (m->result > 0)
-		assert_string_equal(nr ? m->window : m->buffer, nr ? "bbbbwww" : "wwwwbbb");
+	assert_true(!at || w->at < 0);
+	assert_int_equal(at ? at : w->at, AT + (m->result == KERNEL ? 0 : c->moved));
+	assert_true(m->result == KERNEL || m->result == c->result);
 	return inside;
+}
+
+static void meet_each_step(const struct call *c, int closed)
+{
+	for (int steps = 1; meet(c, closed, steps); steps++)
+		assert_true(steps < 100);
+}
+
+static void each_call_is_answered_or_left_to_the_kernel(void **state)
+{
+	for (const struct call *c = calls; c < calls + sizeof(calls) / sizeof(*c); c++) {
+		meet_each_step(c, -1);
+		assert_int_equal(m->result, c->result);
+		assert_string_equal(m->buffer, c->buffer ? c->buffer : "bbbbbbb");
+		assert_string_equal(m->window, c->window ? c->window : "0123456");
+	}
 }
 
 static void each_step_meets_each_closing(void **state)
 {
-	for (int nr = 0; nr < 2; nr++) {
-		for (int closed = 0; closed < 60; closed += 3) {
-			for (int steps = 1; meet(nr, closed, steps); steps++)
-				assert_true(steps < 60);
-		}
-		assert_int_equal(m->result, 4);
+	for (const struct call *c = calls; c < calls + sizeof(calls) / sizeof(*c); c++) {
+		for (int closed = 0; c->moved && closed < 70; closed += 13)
+			meet_each_step(c, closed);
 	}
+}
+
+/* Without a nop, the way begins at the instruction that sets the number; but not at what only looks like it. */
+static void the_number_makes_room(void **state)
+{
+	static const char *const before[] = {"\x90\x90\x41", "\x90\xc7\x45", "\xc7\x44\x24", "\x90\x90\x90"};
+	uint8_t *code = m->code + 1200;
+	struct detour by = {.call = (uintptr_t)code + 8, .trampoline.at = (uintptr_t)code + 100};
+	uint64_t stub = (uintptr_t)m + WINDOW_STUB_AT;
+
+	memcpy(code + 3, "\xb8\x08\0\0\0\x0f\x05\xc3", 8); /* mov $SYS_lseek, %eax; syscall; ret */
+	for (int i = 0; i < 4; i++) {
+		memcpy(code, before[i], 3);
+		assert_false(detour_plan(&by, code, (uintptr_t)code, 16, stub, SYS_read));
+		assert_int_equal(detour_plan(&by, code, (uintptr_t)code, 16, stub, SYS_lseek), i == 3);
+	}
+	assert_memory_equal(by.site.was, code + 3, by.site.n);
+	patch(&by.trampoline);
+	patch(&by.site);
+	(void)open_window(&calls[0]);
+	assert_int_equal(((long (*)(long, long, long))(void *)code)(FD, 1, SEEK_CUR), AT + 1);
+	assert_int_equal(((long (*)(long, long, long))(void *)code)(FD, 0, SEEK_END), KERNEL);
+	assert_int_equal(detour_to_site(&by, by.site.at + 1), by.site.at);
+	assert_int_equal(detour_to_site(&by, by.trampoline.at), by.site.at);
+	assert_int_equal(detour_to_site(&by, by.trampoline.at + 5), by.call);
 }
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(each_step_meets_each_closing)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(each_call_is_answered_or_left_to_the_kernel),
+					   cmocka_unit_test(each_step_meets_each_closing),
+					   cmocka_unit_test(the_number_makes_room)};
 
 	return cmocka_run_group_tests(tests, set_up, NULL);
 }

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The part of a file that the host has: a ring that home fills at one end while the guest reads at the other.
+ * Promise: what is added never covers a byte between begin and end. Must not: know where the bytes come from.
+ */
+#include "content.h"
+
+#include <string.h>
+
+#define BEHIND (64U << 10) /* that much stays of what was read: line by line, some go back to where the line ended */
+#define AHEAD_FIRST (16U << 10)
+#define AHEAD_MOST (RING_BYTES - BEHIND)
+#define VIEW_MOST (RING_BYTES / 2) /* the agent hears from the guest at its end, and asks for more in time */
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+void content_begin(struct content *c, uint64_t at)
+{
+	c->begin = c->end = c->asked = at;
+	c->ahead = AHEAD_FIRST;
+}
+
+uint64_t content_plan(struct content *c, uint64_t at, uint64_t want, uint64_t size)
+{
+	uint64_t until;
+
+	if (at < c->begin || at > c->asked)
+		content_begin(c, at);
+	if (least(at, c->end) > c->begin + BEHIND)
+		c->begin = least(at, c->end) - BEHIND;
+	until = least(least(at + want + c->ahead, c->begin + RING_BYTES), size);
+	/* Asking costs the same for little as for much. */
+	if (until <= c->asked || (c->asked > at + want && until - c->asked < c->ahead / 4 && until < size))
+		return c->asked;
+	c->ahead = least(c->ahead * 4, AHEAD_MOST);
+	return until;
+}
+
+struct iovec content_span(const struct content *c, uint64_t at, uint64_t until)
+{
+	return (struct iovec){c->ring + at % RING_BYTES, least(until - at, RING_BYTES - at % RING_BYTES)};
+}
+
+void content_add(struct content *c, uint64_t at, const uint8_t *bytes, size_t n)
+{
+	while (at <= c->end && c->end < least(at + n, c->asked)) {
+		struct iovec to = content_span(c, c->end, least(at + n, c->asked));
+
+		memcpy(to.iov_base, bytes + (c->end - at), to.iov_len);
+		c->end += to.iov_len;
+	}
+}
+
+bool content_view(const struct content *c, uint64_t at, struct window_view *ret)
+{
+	uint64_t lap = at - at % RING_BYTES;
+
+	if (at < c->begin || at > c->end)
+		return false;
+	ret->begin = c->begin > lap ? c->begin : lap;
+	ret->end = at + content_span(c, at, least(c->end, at + VIEW_MOST)).iov_len;
+	ret->bytes = c->ring + (ret->begin - lap);
+	return true;
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The part of a file that the host has, and how far it reads ahead. */
+#ifndef GODWIT_GUEST_CONTENT_H
+#define GODWIT_GUEST_CONTENT_H
+
+#include <sys/uio.h>
+
+#include "windows.h"
+
+struct content {
+	uint8_t *ring; /* RING_BYTES; a byte lies at its position in the file, modulo that */
+	uint64_t begin, end; /* what is here */
+	uint64_t asked; /* up to where more is on its way; never beyond begin + RING_BYTES */
+	uint64_t ahead; /* so much more than the guest reads is fetched */
+};
+
+void content_begin(struct content *c, uint64_t at); /* empty, from there on */
+/* The guest reads `want` bytes at `at` of a file of that size. Makes room, so no window may show the ring. Returns up
+ * to where the caller is to fetch, from c->asked on. */
+uint64_t content_plan(struct content *c, uint64_t at, uint64_t want, uint64_t size);
+void content_add(struct content *c, uint64_t at, const uint8_t *bytes, size_t n); /* drops what is not awaited */
+struct iovec content_span(const struct content *c, uint64_t at, uint64_t until); /* as much as lies in one piece */
+bool content_view(const struct content *c, uint64_t at, struct window_view *ret); /* false: nothing is there */
+
+#endif
