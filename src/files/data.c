@@ -47,7 +47,7 @@ static struct file *file_new(struct remote *r)
 
 static void file_loose(struct file *f)
 {
-	if (f->number || f->notices)
+	if (f->number || f->notices || f->writes)
 		return;
 	buf_release(&f->content);
 	free(f);
@@ -213,6 +213,7 @@ static void created(void *arg, const struct wire_files_answer *a)
 	set_up(c, a, i, &e);
 	p.ino = (uintptr_t)i;
 	tree_stat(i, &e, &p.attr);
+	p.attr_timeout = tree_lend(i, &e);
 	if (fuse_reply_create(c->req, &p, &c->fi) == -ENOENT) {
 		file_close(t, f);
 		inode_forget(&t->inodes, i, 1);
@@ -362,11 +363,10 @@ static void note_error(struct file *f, const struct wire_files_answer *a, size_t
 	f->is_short = a->kept & FILES_SHORT;
 }
 
-/* What was still to come of a file that is closed is forgotten; close() has said what there was to say. */
+/* A write that has been answered already. */
 struct ahead {
-	struct tree *tree;
+	struct file *file;
 	struct remote *remote;
-	uint32_t number;
 	size_t size;
 };
 
@@ -375,8 +375,9 @@ static void written_ahead(void *arg, const struct wire_files_answer *a)
 	struct ahead *w = arg;
 
 	remote_written(w->remote, w->size);
-	if (w->number < w->remote->cap_files && w->remote->files[w->number])
-		note_error(w->remote->files[w->number], a, w->size);
+	note_error(w->file, a, w->size);
+	w->file->writes--;
+	file_loose(w->file);
 	free(w);
 }
 
@@ -408,7 +409,6 @@ static void write_file(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t
 		(void)fuse_reply_err(req, error);
 		return;
 	}
-	f->wrote = true;
 	tree_changed(fuse_req_userdata(req), f->inode);
 	if (f->number && !f->is_short && !f->syncs && remote_may_write_ahead(f->remote, size)) {
 		w = malloc(sizeof(*w));
@@ -421,7 +421,7 @@ static void write_file(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t
 			call_ask(c, &m, written);
 		return;
 	}
-	*w = (struct ahead){.remote = f->remote, .number = f->number, .size = size};
+	*w = (struct ahead){.file = f, .remote = f->remote, .size = size};
 	error = remote_ask(f->remote, &m, written_ahead, w);
 	if (error) {
 		remote_written(f->remote, size);
@@ -429,6 +429,7 @@ static void write_file(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t
 		(void)fuse_reply_err(req, error);
 		return;
 	}
+	f->writes++;
 	(void)fuse_reply_write(req, size);
 }
 
@@ -439,7 +440,6 @@ static void settled(void *arg, const struct wire_files_answer *a)
 	int error = c->file->error;
 
 	c->file->error = 0;
-	c->file->wrote = false;
 	call_fail(c, error ? error : a->error);
 }
 
@@ -449,7 +449,7 @@ static void flush_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
 	struct wire_files_ask m = {.what = FILES_UNLOCK, .file = f->number, .owner = fi->lock_owner};
 	struct call *c;
 
-	if (!f->wrote && !f->inode->locked) {
+	if (!f->writes && !f->error && !f->inode->locked) {
 		(void)fuse_reply_err(req, 0);
 		return;
 	}

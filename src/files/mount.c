@@ -11,30 +11,18 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../base/clock.h"
 #include "../base/file.h"
 
 #define IN_A_ROW 64 /* requests; then the links have their turn */
-#define SOON_NS (50 * NSEC_PER_USEC)
-
-/* One call of a program is several requests, and to fall asleep and be woken for each costs more than to answer it. */
-static bool receive(struct mount *m)
-{
-	uint64_t until = m->is_idle && m->is_idle(m->arg) ? clock_mono_ns() + SOON_NS : 0;
-
-	while (fuse_session_receive_buf(m->session, &m->request) <= 0) {
-		if (clock_mono_ns() >= until)
-			return false;
-	}
-	return true;
-}
 
 static void event(void *arg, int fd, uint32_t events)
 {
 	struct mount *m = arg;
 
-	for (int i = 0; i < IN_A_ROW && receive(m); i++)
+	for (int i = 0; i < IN_A_ROW && fuse_session_receive_buf(m->session, &m->request) > 0; i++)
 		fuse_session_process_buf(m->session, &m->request);
+	if (m->awake)
+		awake_stay(m->awake);
 	if (fuse_session_exited(m->session)) /* somebody has unmounted it */
 		loop_stop(m->loop, 0);
 }

@@ -8,16 +8,16 @@
 
 #define FUSE_USE_VERSION 31
 #include <fuse3/fuse_lowlevel.h>
-#include <stdbool.h>
 #include "../base/err.h"
 #include "../base/loop.h"
+#include "awake.h"
 
 struct mount {
 	struct fuse_session *session;
 	struct loop_watch *watch;
 	struct loop *loop;
 	void *arg;
-	bool (*is_idle)(void *arg); /* may the next request be waited for awake, for a moment? NULL: never */
+	struct awake *awake; /* is told of requests; may be NULL */
 	struct fuse_buf request; /* its memory serves one after the other */
 };
 

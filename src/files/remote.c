@@ -138,6 +138,7 @@ static int frame(struct remote *r, const struct wire_header *h, const uint8_t *b
 			return -EPROTO;
 		take_call(r, a.id - 1, &c);
 		c.fn(c.arg, &a);
+		awake_stay(r->all->awake);
 		return 0;
 	case WIRE_FILES_WANTED:
 		if (wire_files_wanted_decode(&w, body, h->length) < 0)

@@ -14,6 +14,7 @@
 #include "../link/dial.h"
 #include "../wire/wire.h"
 #include "ask.h"
+#include "awake.h"
 
 struct remote;
 struct remote_call;
@@ -23,6 +24,7 @@ typedef void (*remote_fn)(void *arg, const struct wire_files_answer *a);
 struct remotes {
 	struct loop *loop;
 	const char *run; /* of the daemon */
+	struct awake *awake; /* is told of answers */
 	struct remote *list;
 	void (*wanted)(void *arg, void *file); /* FILES_WANTED; the link is lost: for each file */
 	void *arg;

@@ -27,6 +27,7 @@
 #include "../base/file.h"
 #include "../base/sock.h"
 #include "../wire/ticket.h"
+#include "awake.h"
 #include "files.h"
 #include "locks.h"
 
@@ -61,6 +62,7 @@ struct serve {
 	struct buf *out;
 	void (*said)(void *arg);
 	void *arg;
+	struct awake awake;
 	struct opened *files;
 	uint32_t cap;
 	struct locker *lockers;
@@ -773,6 +775,7 @@ int serve_ask(struct serve *s, const struct wire_files_ask *m)
 {
 	int r = answer(s, m);
 
+	awake_stay(&s->awake);
 	return r == LATER ? put_off(s, m) : r;
 }
 
@@ -782,7 +785,8 @@ int serve_new(struct serve **ret, struct loop *loop, struct buf *out, void (*sai
 
 	if (!s)
 		return -ENOMEM;
-	*s = (struct serve){.loop = loop, .out = out, .said = said, .arg = arg, .last = &s->later};
+	*s = (struct serve){
+	    .loop = loop, .out = out, .said = said, .arg = arg, .awake = {.loop = loop}, .last = &s->later};
 	if (pipe2(s->synced, O_CLOEXEC | O_NONBLOCK) < 0) {
 		free(s);
 		return -errno;

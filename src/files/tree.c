@@ -9,7 +9,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -147,7 +146,7 @@ void tree_doubt(struct tree *t, const struct inode *i)
 
 /* So many seconds the kernel may believe these attributes: one cp asks five times. Not those of a directory, which
  * every user could see then, as its name is kept. */
-static double lend_attributes(struct inode *i, const struct wire_file_entry *e)
+double tree_lend(struct inode *i, const struct wire_file_entry *e)
 {
 	i->lent_size = e->size;
 	i->lent_ctime_ns = e->ctime_ns;
@@ -365,7 +364,7 @@ static void give_entry(struct call *c, const struct wire_file_entry *e)
 		return;
 	}
 	tree_stat(i, e, &p.attr);
-	p.attr_timeout = lend_attributes(i, e);
+	p.attr_timeout = tree_lend(i, e);
 	if (fuse_reply_entry(c->req, &p) == -ENOENT)
 		inode_forget(&c->tree->inodes, i, 1); /* who asked was interrupted */
 	call_free(c);
@@ -630,7 +629,7 @@ void tree_reply_attributes(void *arg, const struct wire_files_answer *a)
 		return;
 	}
 	tree_stat(c->inode, &e, &st);
-	(void)fuse_reply_attr(c->req, &st, lend_attributes(c->inode, &e));
+	(void)fuse_reply_attr(c->req, &st, tree_lend(c->inode, &e));
 	call_free(c);
 }
 
@@ -658,7 +657,7 @@ static void get_attributes(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info
 	}
 	if (told_about(req, i, &e)) {
 		tree_stat(i, &e, &st);
-		(void)fuse_reply_attr(req, &st, lend_attributes(i, &e));
+		(void)fuse_reply_attr(req, &st, tree_lend(i, &e));
 		return;
 	}
 	ask_about(req, ino, f, &m, tree_reply_attributes);
@@ -839,23 +838,6 @@ static void init(void *arg, struct fuse_conn_info *conn)
 	conn->time_gran = 1;
 }
 
-static bool is_idle(void *arg)
-{
-	const struct remote *r = ((const struct tree *)arg)->remotes.list;
-
-	while (r && !r->n_calls)
-		r = r->next;
-	return !r;
-}
-
-/* On one processor, the program could not ask meanwhile. */
-static bool has_processors(void)
-{
-	cpu_set_t set;
-
-	return sched_getaffinity(0, sizeof(set), &set) < 0 || CPU_COUNT(&set) > 1;
-}
-
 static void after_each(void *arg)
 {
 	struct tree *t = arg;
@@ -895,7 +877,8 @@ int tree_open(struct tree *t, struct loop *loop, const char *run, const char *di
 	*t = (struct tree){.loop = loop,
 			   .run = run,
 			   .told = told_new(),
-			   .remotes = {.loop = loop, .run = run, .wanted = data_wanted, .arg = t}};
+			   .awake = {.loop = loop},
+			   .remotes = {.loop = loop, .awake = &t->awake, .run = run, .wanted = data_wanted, .arg = t}};
 	if (!t->told)
 		return err_set(e, -ENOMEM, "out of memory");
 	data_ops(&ops);
@@ -906,7 +889,7 @@ int tree_open(struct tree *t, struct loop *loop, const char *run, const char *di
 	if (r < 0)
 		log_info("large files in %s are read more slowly, as /sys/class/bdi cannot be written: %s", dir,
 			 strerror(-r));
-	t->mount.is_idle = has_processors() ? is_idle : NULL;
+	t->mount.awake = &t->awake;
 	loop_after_each(loop, after_each, t);
 	r = notices_new(&t->notices, loop, t->mount.session, data_forgotten, t);
 	return r < 0 ? err_set(e, r, "no thread can be started") : 0;

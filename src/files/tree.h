@@ -27,6 +27,7 @@ struct tree {
 	struct loop *loop;
 	const char *run; /* of the daemon */
 	struct mount mount;
+	struct awake awake;
 	struct remotes remotes;
 	struct notices *notices;
 	struct inodes inodes;
@@ -43,13 +44,13 @@ struct file {
 	struct file *next; /* of the same inode */
 	struct inode *inode;
 	struct remote *remote;
-	uint32_t number; /* there; 0: it was closed, and only a notice still needs it */
+	uint32_t number; /* there; 0: it was closed, and only a notice or a write still needs it */
 	unsigned notices;
 	bool kept; /* the kernel may keep its content */
 	bool tickets; /* FILES_TICKETS */
 	bool cached; /* the kernel keeps what it reads through this file, until it is told otherwise */
 	bool syncs, is_short; /* a write is answered when it is done */
-	bool wrote; /* since the last close() or fsync() */
+	unsigned writes; /* that have been answered, and are not done yet */
 	int error; /* of a write that had been answered */
 	struct buf content; /* of a small file that is kept; of a directory: entries */
 	struct wire_list entries; /* those that were not given out yet */
@@ -86,6 +87,7 @@ void call_done(void *arg, const struct wire_files_answer *a);
 int call_names(const struct call *c, const struct file *f, char path[static PATH_MAX + 1], struct wire_files_ask *m);
 bool tree_entry(const struct wire_files_answer *a, struct wire_file_entry *ret);
 void tree_stat(const struct inode *i, const struct wire_file_entry *e, struct stat *ret);
+double tree_lend(struct inode *i, const struct wire_file_entry *e);
 void tree_reply_attributes(void *arg, const struct wire_files_answer *a);
 
 /* A request may have changed the file, or what the directory has. */
