@@ -298,6 +298,7 @@ void link_release(struct link *l)
 	(void)close(l->socket.fd);
 	buf_release(&l->in);
 	buf_release(&l->out);
+	buf_release(&l->socket.gathered);
 	OPENSSL_cleanse(l->psk, sizeof(l->psk));
 	free(l);
 }
@@ -634,6 +635,11 @@ uint64_t link_bytes_sent(const struct link *l)
 uint64_t link_bytes_received(const struct link *l)
 {
 	return l->received;
+}
+
+void link_gather(struct link *l)
+{
+	l->socket.gathers = true;
 }
 
 void link_set_rekey(struct link *l, uint64_t n)

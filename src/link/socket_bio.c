@@ -6,6 +6,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#define GATHER_MOST (256U << 10) /* stays in the CPU's caches */
+
 static int failed(BIO *b, struct socket_bio *s, void (*set_retry)(BIO *))
 {
 	if (errno == EAGAIN || errno == EWOULDBLOCK)
@@ -32,16 +34,12 @@ static int cut(BIO *b, struct socket_bio *s)
 	return -1;
 }
 
-static int bio_write(BIO *b, const char *p, size_t n, size_t *ret)
+static int send_some(BIO *b, struct socket_bio *s, const void *p, size_t n, bool more, size_t *ret)
 {
-	struct socket_bio *s = BIO_get_data(b);
 	ssize_t r;
 
-	BIO_clear_retry_flags(b);
-	if (s->cut)
-		return cut(b, s);
 	do {
-		r = send(s->fd, p, n, MSG_NOSIGNAL | MSG_DONTWAIT | (s->more ? MSG_MORE : 0));
+		r = send(s->fd, p, n, MSG_NOSIGNAL | MSG_DONTWAIT | (more ? MSG_MORE : 0));
 	} while (r < 0 && errno == EINTR);
 	if (r < 0 && (errno == EPIPE || errno == ECONNRESET)) {
 		s->reset |= errno == ECONNRESET; /* which is said once; then it looks like an end */
@@ -52,6 +50,28 @@ static int bio_write(BIO *b, const char *p, size_t n, size_t *ret)
 	s->sent += (uint64_t)r;
 	*ret = (size_t)r;
 	return 1;
+}
+
+/* A record is held back only if another follows, and that is not taken before all have gone. */
+static int bio_write(BIO *b, const char *p, size_t n, size_t *ret)
+{
+	struct socket_bio *s = BIO_get_data(b);
+	struct buf *g = &s->gathered;
+	size_t sent = 0;
+
+	BIO_clear_retry_flags(b);
+	if (s->cut)
+		return cut(b, s);
+	if (s->more && s->gathers && !g->off && g->len + n <= GATHER_MOST && buf_append(g, p, n) == 0) {
+		*ret = n;
+		return 1;
+	}
+	while (g->len) {
+		if (send_some(b, s, buf_head(g), g->len, true, &sent) < 0)
+			return -1;
+		buf_consume(g, sent);
+	}
+	return send_some(b, s, p, n, s->more, ret);
 }
 
 /* An end that speaks another version answers in clear. OpenSSL would take the half of it and call it nonsense. */

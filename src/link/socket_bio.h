@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <openssl/bio.h>
+#include "../base/buf.h"
 
 struct socket_bio { /* lives in the link, longer than the BIO */
 	int fd;
@@ -20,6 +21,8 @@ struct socket_bio { /* lives in the link, longer than the BIO */
 	bool cut; /* nothing can be sent any more */
 	bool reset; /* because the peer, or who speaks for it, knows of no such connection */
 	bool more; /* another record follows at once: the kernel may send both in one packet */
+	bool gathers; /* then the record waits here, so that one send(2) takes many */
+	struct buf gathered;
 	bool begun; /* something was read */
 	uint64_t sent; /* bytes that the kernel has taken */
 };
