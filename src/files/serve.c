@@ -531,6 +531,18 @@ static int open_dir(struct serve *s, struct asked *q)
 	return 0;
 }
 
+static void look_in(int dir, const struct dirent *d, struct wire_file_entry *ret)
+{
+	char path[32 + NAME_MAX];
+
+	if (look(dir, d->d_name, 0, ret) < 0) {
+		*ret = (struct wire_file_entry){.ino = d->d_ino, .mode = DTTOIF(d->d_type)};
+		return;
+	}
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d/%s", dir, d->d_name);
+	ret->plain = is_plain(-1, path); /* ls -l asks twice for each name */
+}
+
 static int on_list(struct serve *s, struct asked *q)
 {
 	const struct dirent *d;
@@ -546,8 +558,7 @@ static int on_list(struct serve *s, struct asked *q)
 	for (errno = 0; n < LIST_ENTRIES && (d = readdir(q->f->dir)); n++) {
 		struct wire_file_entry *e = &s->entries[n];
 
-		if (look(dirfd(q->f->dir), d->d_name, 0, e) < 0)
-			*e = (struct wire_file_entry){.ino = d->d_ino, .mode = DTTOIF(d->d_type)};
+		look_in(dirfd(q->f->dir), d, e);
 		(void)snprintf(s->names[n], sizeof(s->names[n]), "%s", d->d_name);
 		e->name = wire_str(s->names[n]);
 		e->next = q->f->dir_at = (uint64_t)d->d_off;

@@ -798,6 +798,8 @@ static void remove_xattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 {
 	struct wire_files_ask m = {.what = FILES_UNSET, .other = wire_str(name)};
 
+	if (tree_inode(ino))
+		tree_changed(fuse_req_userdata(req), tree_inode(ino));
 	ask_by_path(req, ino, &m, call_done);
 }
 
