@@ -25,6 +25,7 @@
 struct remote_call {
 	remote_fn fn; /* NULL: free */
 	void *arg;
+	uint64_t asked_ns;
 	uint32_t next_free; /* index + 1 */
 };
 
@@ -137,6 +138,7 @@ static int frame(struct remote *r, const struct wire_header *h, const uint8_t *b
 		    !r->calls[a.id - 1].fn)
 			return -EPROTO;
 		take_call(r, a.id - 1, &c);
+		r->asked_ns = c.asked_ns;
 		c.fn(c.arg, &a);
 		awake_stay(r->all->awake);
 		return 0;
@@ -301,7 +303,7 @@ static uint32_t call_new(struct remote *r, remote_fn fn, void *arg)
 	}
 	i = r->free_call;
 	r->free_call = r->calls[i - 1].next_free;
-	r->calls[i - 1] = (struct remote_call){.fn = fn, .arg = arg};
+	r->calls[i - 1] = (struct remote_call){.fn = fn, .arg = arg, .asked_ns = clock_mono_ns()};
 	r->n_calls++;
 	return i;
 }

@@ -45,6 +45,7 @@ struct remote {
 	struct link *link;
 	struct dial *dial;
 	uint64_t heard_ns, said_ns, used_ns;
+	uint64_t asked_ns; /* the question whose answer is being handled */
 	struct buf held; /* questions that are not sent yet */
 	uint64_t ahead; /* bytes whose writing was said to be done, and is not yet */
 	struct remote_call *calls; /* by id - 1 */

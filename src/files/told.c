@@ -13,7 +13,7 @@ struct told {
 	struct {
 		uint64_t parent; /* its serial number */
 		const struct remote *remote;
-		uint64_t until_ns;
+		uint64_t until_ns, dropped_ns;
 		char name[NAME];
 		struct wire_file_entry e;
 	} places[PLACES];
@@ -39,6 +39,8 @@ void told_keep(struct told *t, const struct remote *r, const struct inode *paren
 	if (!parent || !n || n > NAME)
 		return;
 	i = place(parent, name);
+	if (t->places[i].dropped_ns > r->asked_ns) /* a change has overtaken the answer */
+		return;
 	t->places[i].parent = parent->serial;
 	t->places[i].remote = r;
 	t->places[i].until_ns = clock_mono_ns() + ns;
@@ -64,6 +66,11 @@ bool told_find(const struct told *t, const struct remote *r, const struct inode 
 
 void told_drop(struct told *t, const struct inode *parent, const char *name)
 {
-	if (parent && name)
-		t->places[place(parent, name)].until_ns = 0;
+	size_t i;
+
+	if (!parent || !name)
+		return;
+	i = place(parent, name);
+	t->places[i].until_ns = 0;
+	t->places[i].dropped_ns = clock_mono_ns();
 }

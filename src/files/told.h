@@ -18,6 +18,7 @@
 struct told;
 
 struct told *told_new(void); /* NULL: out of memory */
+/* While r's answer is handled. */
 void told_keep(struct told *t, const struct remote *r, const struct inode *parent, const char *name,
 	       const struct wire_file_entry *e, uint64_t ns);
 /* False: it has to be asked for. */

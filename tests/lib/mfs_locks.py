@@ -4,6 +4,7 @@ import fcntl
 import os
 import struct
 import sys
+import threading
 
 
 def free(name, start):
@@ -47,3 +48,16 @@ for target in 'a', 'longer', 'b':
     os.unlink('link')
 os.utime('locked', (0, 1 << 34))
 print('a time far ahead stays ahead:', os.stat('locked').st_mtime > 1 << 32)
+
+
+def look_on():
+    while fd:
+        os.listdir()
+
+
+fd = os.open('grows', os.O_WRONLY | os.O_CREAT)
+looker = threading.Thread(target=look_on)
+looker.start()
+print('a writer sees its own size while another lists:', all(os.write(fd, b'x') and os.fstat(fd).st_size == n for n in range(1, 300)))
+fd = 0
+looker.join()
