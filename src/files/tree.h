@@ -74,8 +74,15 @@ struct call {
 	char name[NAME_MAX + 1], new_name[NAME_MAX + 1];
 };
 
-/* tree.c */
+/* root.c */
 struct inode *tree_inode(fuse_ino_t ino); /* NULL: the root, or one of its links */
+void root_look_up(fuse_req_t req, const char *name);
+void root_attributes(fuse_req_t req, fuse_ino_t ino); /* also of a link there, and of the root of a node */
+void root_read_link(fuse_req_t req, fuse_ino_t ino);
+void root_open(fuse_req_t req, const struct fuse_file_info *fi);
+void root_read(fuse_req_t req, size_t size, off_t off);
+
+/* call.c */
 /* For a request about a file of another node. NULL: it was answered with an error. */
 struct call *call_new(fuse_req_t req, fuse_ino_t ino) _must_check_;
 void call_free(struct call *c);
@@ -85,9 +92,15 @@ void call_ask(struct call *c, struct wire_files_ask *m, remote_fn fn);
 void call_done(void *arg, const struct wire_files_answer *a);
 /* Names the file in m: by an open one, or by its path, for which there is room in path. An errno */
 int call_names(const struct call *c, const struct file *f, char path[static PATH_MAX + 1], struct wire_files_ask *m);
+
+/* names.c */
+void names_ops(struct fuse_lowlevel_ops *ops);
+
+/* attributes.c */
+void attributes_ops(struct fuse_lowlevel_ops *ops);
 bool tree_entry(const struct wire_files_answer *a, struct wire_file_entry *ret);
 void tree_stat(const struct inode *i, const struct wire_file_entry *e, struct stat *ret);
-double tree_lend(struct inode *i, const struct wire_file_entry *e);
+double tree_lend(struct inode *i, const struct wire_file_entry *e); /* seconds for which the kernel may keep e */
 void tree_reply_attributes(void *arg, const struct wire_files_answer *a);
 
 /* A request may have changed the file, or what the directory has. */

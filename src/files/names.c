@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Names of other nodes' files: looking them up, making, removing and changing them. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "files.h"
+#include "tree.h"
+
+/* So long the kernel believes that a name is a directory. What is asked for in it is asked for by its whole path, so
+ * that another directory of that name is found, and each user's rights count. But it does not ask before it refuses to
+ * write to one. */
+#define DIR_SECONDS 0.25
+
+/* For a request about a name in a directory. */
+static struct call *name_call(fuse_req_t req, fuse_ino_t parent, const char *name, char path[static PATH_MAX + 1])
+{
+	struct call *c = call_new(req, parent);
+	int error;
+
+	if (!c)
+		return NULL;
+	c->parent = take_ptr(c->inode);
+	error = strlen(name) > NAME_MAX ? ENAMETOOLONG : inode_path(c->parent, name, path);
+	if (error) {
+		call_fail(c, error);
+		return NULL;
+	}
+	(void)snprintf(c->name, sizeof(c->name), "%s", name);
+	return c;
+}
+
+static void give_entry(struct call *c, const struct wire_file_entry *e)
+{
+	struct inode *i = inode_look(&c->tree->inodes, c->parent, c->name, e);
+	struct fuse_entry_param p = {.ino = (uintptr_t)i, .entry_timeout = S_ISDIR(e->mode) ? DIR_SECONDS : 0};
+
+	if (!i) {
+		call_fail(c, ENOMEM);
+		return;
+	}
+	tree_stat(i, e, &p.attr);
+	p.attr_timeout = tree_lend(i, e);
+	if (fuse_reply_entry(c->req, &p) == -ENOENT)
+		inode_forget(&c->tree->inodes, i, 1); /* who asked was interrupted */
+	call_free(c);
+}
+
+static void reply_entry(void *arg, const struct wire_files_answer *a)
+{
+	struct call *c = arg;
+	struct wire_file_entry e;
+
+	if (!tree_entry(a, &e)) {
+		call_fail(c, a->error ? a->error : EIO);
+		return;
+	}
+	told_keep(c->tree->told, c->remote, c->parent, c->name, &e, TOLD_NS);
+	give_entry(c, &e);
+}
+
+static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
+{
+	struct wire_files_ask m = {.what = FILES_LOOK};
+	struct wire_file_entry e;
+	char path[PATH_MAX + 1];
+	struct call *c;
+
+	if (parent == FUSE_ROOT_ID) {
+		root_look_up(req, name);
+		return;
+	}
+	c = name_call(req, parent, name, path);
+	if (!c)
+		return;
+	m.path = wire_str(path);
+	/* The kernel would follow an old link to an old file, and open that. */
+	if (told_find(c->tree->told, c->remote, c->parent, name, &e) && !S_ISLNK(e.mode))
+		give_entry(c, &e);
+	else
+		call_ask(c, &m, reply_entry);
+}
+
+static void forget(fuse_req_t req, fuse_ino_t ino, uint64_t lookups)
+{
+	struct tree *t = fuse_req_userdata(req);
+
+	if (tree_inode(ino))
+		inode_forget(&t->inodes, tree_inode(ino), lookups);
+	fuse_reply_none(req);
+}
+
+static void forget_many(fuse_req_t req, size_t count, struct fuse_forget_data *all)
+{
+	struct tree *t = fuse_req_userdata(req);
+
+	for (size_t i = 0; i < count; i++)
+		if (tree_inode(all[i].ino))
+			inode_forget(&t->inodes, tree_inode(all[i].ino), all[i].nlookup);
+	fuse_reply_none(req);
+}
+
+static void make(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev, const char *link)
+{
+	struct wire_files_ask m = {.what = FILES_MAKE, .mode = mode, .at = rdev, .other = wire_str(link)};
+	char path[PATH_MAX + 1];
+	struct call *c = name_call(req, parent, name, path);
+
+	m.path = wire_str(path);
+	if (!c)
+		return;
+	tree_changed_name(c->tree, c->parent, name);
+	call_ask(c, &m, reply_entry);
+}
+
+static void make_node(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev)
+{
+	make(req, parent, name, mode, rdev, "");
+}
+
+static void make_dir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
+{
+	make(req, parent, name, (mode & 07777) | S_IFDIR, 0, "");
+}
+
+static void make_link(fuse_req_t req, const char *link, fuse_ino_t parent, const char *name)
+{
+	make(req, parent, name, S_IFLNK, 0, link);
+}
+
+static void removed(void *arg, const struct wire_files_answer *a)
+{
+	struct call *c = arg;
+
+	if (!a->error)
+		inode_unname(&c->tree->inodes, c->parent, c->name);
+	call_fail(c, a->error);
+}
+
+static void remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, int flags)
+{
+	struct wire_files_ask m = {.what = FILES_REMOVE, .flags = (uint32_t)flags};
+	char path[PATH_MAX + 1];
+	struct call *c = name_call(req, parent, name, path);
+
+	m.path = wire_str(path);
+	if (!c)
+		return;
+	tree_changed_name(c->tree, c->parent, name);
+	call_ask(c, &m, removed);
+}
+
+static void unlink_name(fuse_req_t req, fuse_ino_t parent, const char *name)
+{
+	remove_name(req, parent, name, 0);
+}
+
+static void remove_dir(fuse_req_t req, fuse_ino_t parent, const char *name)
+{
+	remove_name(req, parent, name, AT_REMOVEDIR);
+}
+
+static void renamed(void *arg, const struct wire_files_answer *a)
+{
+	struct call *c = arg;
+	int error = a->error;
+
+	if (!error)
+		error = inode_rename(&c->tree->inodes, c->parent, c->name, c->inode, c->new_name,
+				     c->flags & RENAME_EXCHANGE);
+	call_fail(c, error);
+}
+
+static void rename_name(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t new_parent,
+			const char *new_name, unsigned flags)
+{
+	struct wire_files_ask m = {.what = FILES_RENAME, .flags = flags};
+	char path[PATH_MAX + 1], other[PATH_MAX + 1];
+	struct inode *to = tree_inode(new_parent);
+	struct call *c = name_call(req, parent, name, path);
+	int error;
+
+	if (!c)
+		return;
+	error = !to || strcmp(to->node, c->parent->node) != 0 ? EXDEV
+		: strlen(new_name) > NAME_MAX                 ? ENAMETOOLONG
+							      : inode_path(to, new_name, other);
+	if (error) {
+		call_fail(c, error);
+		return;
+	}
+	c->inode = to;
+	c->flags = flags;
+	(void)snprintf(c->new_name, sizeof(c->new_name), "%s", new_name);
+	tree_changed_name(c->tree, c->parent, name);
+	tree_changed_name(c->tree, to, new_name);
+	m.path = wire_str(path);
+	m.other = wire_str(other);
+	call_ask(c, &m, renamed);
+}
+
+static void link_name(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, const char *new_name)
+{
+	struct wire_files_ask m = {.what = FILES_LINK};
+	char path[PATH_MAX + 1], other[PATH_MAX + 1];
+	const struct inode *i = tree_inode(ino);
+	struct call *c = name_call(req, new_parent, new_name, other);
+	int error;
+
+	if (!c)
+		return;
+	error = !i || strcmp(i->node, c->parent->node) != 0 ? EXDEV : inode_path(i, NULL, path);
+	if (error) {
+		call_fail(c, error);
+		return;
+	}
+	m.path = wire_str(path);
+	m.other = wire_str(other);
+	tree_changed_name(c->tree, c->parent, new_name);
+	tree_doubt(c->tree, i);
+	call_ask(c, &m, reply_entry);
+}
+
+void names_ops(struct fuse_lowlevel_ops *ops)
+{
+	ops->lookup = lookup;
+	ops->forget = forget;
+	ops->forget_multi = forget_many;
+	ops->mknod = make_node;
+	ops->mkdir = make_dir;
+	ops->symlink = make_link;
+	ops->unlink = unlink_name;
+	ops->rmdir = remove_dir;
+	ops->rename = rename_name;
+	ops->link = link_name;
+}
