@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Shells ask for their signal mask before each line that they read.
- * Promise: a question is answered here only when home has said the answer before and nothing can have changed it since.
- * Must not: answer a change. What it lets in comes before it returns, and what it keeps out may be on its way here.
+ * Shells ask for their signal mask before each line that they read, and libraries block what is blocked already.
+ * Promise: a call is answered here only when it changes nothing, home has said the mask before, and nothing can have
+ * changed it since. Must not: answer a change. What it lets in comes before it returns, and what it keeps out may be on
+ * its way here.
  */
 #include "mask.h"
 #include "calls.h"
@@ -10,33 +11,77 @@
 #include "threads.h"
 #include "windows.h"
 
+#include <signal.h>
 #include <sys/syscall.h>
 
 #define KERNEL_SIGSET_BYTES 8
+#define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1)))
 
-static bool only_asks(unsigned nr, const uint64_t *args)
+/* False: home knows what becomes of such a call. */
+static bool mask_after(struct agent *a, const __u64 *args, uint64_t before, uint64_t *ret)
 {
-	return nr == SYS_rt_sigprocmask && !args[1] && args[2] && args[3] == KERNEL_SIGSET_BYTES;
+	uint64_t set;
+
+	*ret = before;
+	if (args[3] != KERNEL_SIGSET_BYTES || (args[1] && agent_mem_read(a, args[1], &set, sizeof(set)) < 0))
+		return false;
+	if (!args[1])
+		return true;
+	switch ((int)args[0]) {
+	case SIG_BLOCK:
+		*ret = (before | set) & ~NEVER_BLOCKED;
+		return true;
+	case SIG_UNBLOCK:
+		*ret = before & ~set;
+		return true;
+	case SIG_SETMASK:
+		*ret = set & ~NEVER_BLOCKED;
+		return true;
+	default:
+		return false;
+	}
 }
 
 int mask_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
+	const __u64 *args = req->data.args;
+	uint64_t after;
 	int r;
 
-	if (!g->mask.known || !only_asks((unsigned)req->data.nr, (const uint64_t *)req->data.args) ||
-	    agent_mem_write(g->a, req->data.args[2], &g->mask.set, sizeof(g->mask.set)) < 0)
+	if (req->data.nr != SYS_rt_sigprocmask)
 		return 0;
-	if (g->a->threads_n == 1 && !g->a->maker)
-		(void)window_show_mask(g->a, req, g->mask.set);
+	if (!mask_after(g->a, args, g->mask.set, &after)) {
+		g->mask.state = MASK_UNKNOWN;
+		return 0;
+	}
+	if (g->mask.state != MASK_KNOWN || after != g->mask.set) {
+		bool follows = g->mask.state == MASK_KNOWN || (args[1] && (int)args[0] == SIG_SETMASK);
+
+		g->mask.state = follows ? MASK_SET : !args[1] && args[2] ? MASK_ASKED : MASK_UNKNOWN;
+		g->mask.set = after;
+		return 0;
+	}
+	if (args[2] && agent_mem_write(g->a, args[2], &after, sizeof(after)) < 0)
+		return 0;
+	if (!args[1] && g->a->threads_n == 1 && !g->a->maker)
+		(void)window_show_mask(g->a, req, after);
 	r = agent_answer(g->a, req->id, 0, 0);
 	return r < 0 ? r : 1;
 }
 
 void mask_replied(struct guest_thread *g, int64_t ret)
 {
-	if (only_asks(g->call.nr, g->call.args))
-		g->mask.known = ret == 0 &&
-				agent_mem_read(g->a, g->call.args[2], &g->mask.set, sizeof(g->mask.set)) == 0;
-	else if (g->call.nr == SYS_rt_sigprocmask || g->call.nr == SYS_rt_sigreturn)
-		g->mask.known = false;
+	if (g->call.nr == SYS_rt_sigreturn)
+		g->mask.state = MASK_UNKNOWN;
+	if (g->call.nr != SYS_rt_sigprocmask || g->mask.state == MASK_UNKNOWN)
+		return;
+	if (ret == 0 && g->mask.state == MASK_ASKED)
+		ret = agent_mem_read(g->a, g->call.args[2], &g->mask.set, sizeof(g->mask.set));
+	g->mask.state = ret == 0 ? MASK_KNOWN : MASK_UNKNOWN;
+}
+
+void mask_forget(struct guest_thread *g)
+{
+	g->mask.state = MASK_UNKNOWN;
+	window_close_mask(g->a);
 }

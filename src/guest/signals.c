@@ -15,12 +15,12 @@
 #include "calls.h"
 #include "clock.h"
 #include "link.h"
+#include "mask.h"
 #include "memory.h"
 #include "threads.h"
 #include "cpu_faults.h"
 #include "stops.h"
 #include "registers.h"
-#include "windows.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -57,8 +57,7 @@ static int queue_signal(struct guest_thread *g, struct guest_signal *s)
 	int r;
 
 	append_signal(&g->signals, s);
-	g->mask.known = false; /* a handler has one of its own */
-	window_close_mask(g->a);
+	mask_forget(g);
 	g->signals_seen++;
 	/* In a call that home has, the stop follows the answer. */
 	if (g->t.stop == TRACEE_RUNNING)

@@ -108,7 +108,12 @@ struct guest_thread {
 	enum signal_phase signal;
 	struct guest_trap trap;
 	struct { /* mask.c */
-		bool known;
+		enum {
+			MASK_UNKNOWN,
+			MASK_ASKED,
+			MASK_SET,
+			MASK_KNOWN
+		} state; /* the middle two: when home has answered */
 		uint64_t set;
 	} mask;
 	int64_t settled; /* restart code of the call that the freeze cut off; 0 = none */
