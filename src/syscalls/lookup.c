@@ -89,6 +89,28 @@ bool sysc_is_early(unsigned nr, const uint64_t args[6])
 	return row && row->detail->early;
 }
 
+/* A negative number names the clock of a process or of a descriptor, which may go: clock_getres(2). */
+bool sysc_is_fixed(unsigned nr, const uint64_t args[6])
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	return row && row->detail->fixed && (nr != SYS_clock_getres || (int)args[0] >= 0);
+}
+
+bool sysc_unfixes(unsigned nr)
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	return row && row->detail->unfixes;
+}
+
+unsigned sysc_nargs(unsigned nr)
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	return row ? row->detail->nargs : 0;
+}
+
 bool sysc_cut_by_signal(unsigned nr, const uint64_t args[6])
 {
 	const struct sysc_row *row = sysc_row(nr);

@@ -174,6 +174,10 @@ bool sysc_waits(unsigned nr);
 /* True when a process that was forked away from home makes the call there also before it has helpers of its own: it
  * needs nothing but the process's own state at home, does not sleep for long, and is the same with signals blocked. */
 bool sysc_is_early(unsigned nr, const uint64_t args[6]);
+/* Does a thread get the same answer each time? Until it makes a call for which sysc_unfixes() holds. */
+bool sysc_is_fixed(unsigned nr, const uint64_t args[6]);
+bool sysc_unfixes(unsigned nr);
+unsigned sysc_nargs(unsigned nr);
 
 /* True when the call may sleep until a handler cuts it off, and does so with the signal mask that the thread has
  * outside of it. One with a mask of its own (argument sigmask) may wait for just the signals that are blocked outside.

@@ -118,6 +118,8 @@ struct sysc_detail {
 	uint8_t waits; /* has done nothing as long as it sleeps */
 	uint8_t spreads; /* what becomes of descriptors does not follow from its arguments */
 	uint8_t early; /* a process makes it at home also before it has helpers of its own */
+	uint8_t fixed; /* a thread gets the same answer each time, until it makes a call that */
+	uint8_t unfixes;
 	uint16_t ncases;
 	const struct sysc_case *cases;
 	struct sysc_arg arg[6];
