@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * godwit trace: the forwarded system calls of one process as they are made.
+ * godwit trace: the system calls of one process that is away as they are made, and where each is served.
  * Promise: each line is written at once; an interrupt ends it. Must not: slow the process down when stdout is slow
  * (the daemon then disconnects this client).
  */
@@ -17,7 +17,7 @@ int verb_trace(struct cli *cx)
 	int64_t pid;
 
 	if (cli_pid(cx->argv[0], &pid, &e) < 0 || client_open(&c, cx->at, &e) < 0 ||
-	    client_send(&c, "Trace", json_pack("{s:I}", "pid", (json_int_t)pid), true, &e) < 0)
+	    client_send(&c, "Trace", json_pack("{s:I, s:b}", "pid", (json_int_t)pid, "all", 1), true, &e) < 0)
 		return cli_fail(&e);
 	while (more) {
 		_cleanup_json_ json_t *reply = NULL;

@@ -16,13 +16,17 @@ char *watch_line(const json_t *reply)
 	uint64_t ns = (uint64_t)json_integer_value(json_object_get(reply, "time_ns"));
 	time_t s = (time_t)(ns / NSEC_PER_SEC);
 	_cleanup_free_ char *call = out_safe(out_str(reply, "line"));
-	char us[24], *line = NULL;
+	const char *served = out_str(reply, "served");
+	char us[24], took[40], *line = NULL;
 	struct tm tm = {0};
 
 	(void)localtime_r(&s, &tm);
-	if (!call || asprintf(&line, "%02d:%02d:%02d.%06u  %s  <%s>", tm.tm_hour, tm.tm_min, tm.tm_sec,
-			      (unsigned)(ns % NSEC_PER_SEC / NSEC_PER_USEC), call,
-			      out_duration(us, sizeof(us), out_num(reply, "us"))) < 0)
+	if (!strcmp(served, "kept") || !strcmp(served, "direct"))
+		(void)snprintf(took, sizeof(took), "%s", served);
+	else
+		(void)snprintf(took, sizeof(took), "<%s> home", out_duration(us, sizeof(us), out_num(reply, "us")));
+	if (!call || asprintf(&line, "%02d:%02d:%02d.%06u  %s  %s", tm.tm_hour, tm.tm_min, tm.tm_sec,
+			      (unsigned)(ns % NSEC_PER_SEC / NSEC_PER_USEC), call, took) < 0)
 		return NULL;
 	return line;
 }

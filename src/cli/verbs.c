@@ -269,9 +269,11 @@ const struct cli_verb cli_verbs[] = {
 			{"godwit treat io $$", "this shell and what it starts stay near their files"}),
 		.run = verb_treat, .min_args = 2, .max_args = -1,
 	}, {
-		.name = "trace", .args = "PID", .summary = "show the system calls that a process sends home",
-		.text = "One line for each call as it is made, until the process ends or comes home or the command is interrupted. Calls that the "
-			"host answers itself are not shown: they cost nothing.",
+		.name = "trace", .args = "PID", .summary = "show the system calls of a process, and where they are served",
+		.text = "One line for each call as it is made, until the process ends or comes home or the command is interrupted. The last word "
+			"says where it was served. home: it made a trip, and took that long there. kept: the host answered from what it "
+			"keeps, or passes it on later. direct: the host used a file of its own. Small reads and writes in a row share a "
+			"line. Calls on memory, futexes and clocks are not shown.",
 		.options = OPTIONS(OPT_JSON),
 		.examples = EXAMPLES({"godwit trace 4711", "what makes it slow when it is away"}),
 		.run = verb_trace, .min_args = 1, .max_args = 1,

@@ -10,26 +10,35 @@
 /* A shepherd may have to look at the process first. */
 #define WHY_SECONDS 15
 
-static const struct out_column call_columns[] = {{"CALL"}, {"FORWARDED", true}, {"BROUGHT HOME", true}};
+static const struct out_column call_columns[] = {
+    {"CALL"}, {"FORWARDED", true}, {"BROUGHT HOME", true}, {"KEPT", true}, {"DIRECT", true}};
 
 static void print_calls(const json_t *calls)
 {
 	_cleanup_(out_table_release) struct out_table t = {.columns = call_columns, .n = ARRAY_SIZE(call_columns)};
 	const json_t *c;
+	double bytes = 0;
+	char size[24];
 	size_t i;
 
 	json_array_foreach(calls, i, c)
 	{
-		char forwarded[24], home[24];
+		char forwarded[24], home[24], kept[24], direct[24];
 
 		(void)snprintf(forwarded, sizeof(forwarded), "%.0f", out_num(c, "forwarded"));
 		(void)snprintf(home, sizeof(home), "%.0f", out_num(c, "brought_home"));
-		out_row(&t, (const char *const[]){out_str(c, "call"), forwarded, home});
+		(void)snprintf(kept, sizeof(kept), "%.0f", out_num(c, "kept"));
+		(void)snprintf(direct, sizeof(direct), "%.0f", out_num(c, "direct"));
+		out_row(&t, (const char *const[]){out_str(c, "call"), forwarded, home, kept, direct});
+		bytes += out_num(c, "uncounted_bytes");
 	}
 	if (t.rows) {
 		(void)printf("\n");
 		out_table_print(&t, stdout);
 	}
+	if (bytes)
+		(void)printf("It has read or written another %s in calls that stay inside the process.\n",
+			     out_size(size, sizeof(size), bytes));
 }
 
 static void print_usage(const json_t *usage)

@@ -114,6 +114,8 @@ struct agent {
 	struct nice *nice;
 	struct orders *orders;
 	struct agent_postcopy *postcopy;
+	struct served *served;
+	struct twins *twins;
 	struct agent_waits *waits;
 	struct windows *windows; /* NULL: none were needed yet */
 };

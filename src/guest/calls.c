@@ -21,6 +21,7 @@
 #include "mask.h"
 #include "memory.h"
 #include "postcopy.h"
+#include "served.h"
 #include "signals.h"
 #include "threads.h"
 #include "futex_realtime.h"
@@ -65,6 +66,7 @@ int agent_answer(struct agent *a, uint64_t id, int64_t ret, uint32_t flags)
 	struct seccomp_notif_resp resp = {.id = id, .flags = flags};
 	struct guest_thread *g = stops_behind(a, id);
 
+	served_answer(a, id, ret, flags);
 	if (!flags && ret < 0 && ret > -4096)
 		resp.error = (int32_t)ret;
 	else if (!flags)
@@ -354,7 +356,10 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 		g->settled = agent_code_of_wait(req);
 		r = agent_take_back(g, req->id);
 	} else {
+		served_begin(a, req);
 		r = dispatch_call(g, req);
+		if (r == 0)
+			r = served_end(g);
 	}
 	if (r < 0)
 		agent_end(a, 1, "call %s cannot be served: %s", sysc_name((unsigned)req->data.nr), strerror(-r));

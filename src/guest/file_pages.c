@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Page faults of the guest in ranges that come from files at home.
- * Promise: each fault is answered with the page of home's mapping, or the guest comes home to have the fault there.
- * Must not: write into pages that are there already (they may be newer).
+ * Promise: each fault is answered with the page of home's mapping, or of an equal file here (twins.c), or the guest
+ * comes home to have the fault there. Must not: write into pages that are there already (they may be newer).
  *
  * Of a memory that a child shares with its maker (vfork), the faults are the maker's agent's as long as there is one:
  * its other threads go on, and what they map only their home knows. The descriptor tells each fault to one reader.
@@ -16,6 +16,7 @@
 #include "map.h"
 #include "memory.h"
 #include "start.h"
+#include "twins.h"
 #include "family.h"
 
 #include <errno.h>
@@ -59,6 +60,7 @@ struct file_pages *file_pages_new(void)
 void file_pages_forget_maker(struct agent *a)
 {
 	a->file_pages->asked_n = 0;
+	twins_forget_maker(a);
 }
 
 /* Answers come in the order of the requests. */
@@ -109,6 +111,9 @@ static int request_window(struct agent *a, uint64_t addr, bool ahead)
 
 	if (!v || !v->file)
 		return -EFAULT;
+	r = twins_fill(a, v, addr);
+	if (r != 0)
+		return r;
 	/* Reading on where the last answer ended: look further ahead; a jump: start small again. */
 	if (addr == a->file_pages->next_fault && a->file_pages->fault_window < WINDOW_MAX)
 		a->file_pages->fault_window *= 2;

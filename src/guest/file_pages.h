@@ -13,6 +13,7 @@ void agent_fault_again(struct agent *a);
 /* Copies one run into the guest; pages that are there or whose range is gone are left out. -EAGAIN: its mappings are
  * just changing, the descriptor may have news of that; -ENOMEM. Both may be tried again with the whole run. */
 int agent_install(int uffd, uint64_t mode, uint64_t addr, const uint8_t *data, size_t n) _must_check_;
+/* 0: home will answer; 1: this node had the page. */
 int agent_request_pages(struct agent *a, uint64_t addr) _must_check_;
 int agent_page_reply(struct agent *a, const uint8_t *body, size_t n) _must_check_;
 /* A young process ends: pages that are on their way to it go nowhere. */

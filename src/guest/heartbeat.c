@@ -14,6 +14,7 @@
 #include "nice.h"
 #include "orders.h"
 #include "postcopy.h"
+#include "served.h"
 #include "threads.h"
 
 #include <errno.h>
@@ -90,6 +91,8 @@ int heartbeat_answer(struct agent *a, const uint8_t *body, size_t n)
 	nice_look(a);
 	a->treat = m.treat;
 	r = files_tell_served(a);
+	if (r == 0)
+		r = served_tell(a);
 	if (r == 0 && a->state == AGENT_RUNNING)
 		r = alone_tell(a);
 	if (r >= 0)

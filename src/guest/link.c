@@ -17,7 +17,9 @@
 #include "postcopy.h"
 #include "precopy.h"
 #include "procfs.h"
+#include "served.h"
 #include "signals.h"
+#include "twins.h"
 #include "young.h"
 #include "stops.h"
 
@@ -140,6 +142,8 @@ struct message {
 static const struct message urgent[] = {
     {WIRE_PAGE_REPLY, AGENT_READY, AGENT_FROZEN, .body = agent_page_reply},
     {WIRE_POSTCOPY_REPLY, AGENT_RUNNING, AGENT_FROZEN, .body = postcopy_reply},
+    {WIRE_TWIN, AGENT_READY, AGENT_FROZEN, .body = twin_told},
+    {WIRE_SERVED_TRACE, AGENT_RECEIVING, AGENT_FROZEN, .body = served_trace},
     {WIRE_LINK_PING, AGENT_IDLE, AGENT_FROZEN, .body = heartbeat_answer},
     {WIRE_LINK_LASTS, AGENT_RECEIVING, AGENT_FROZEN, .body = note_lasts},
     {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},
@@ -305,9 +309,14 @@ void agent_send_on(struct agent *a)
 
 	a->link_end->sends = true;
 	while ((r = link_flush(a->link, &e)) == -EAGAIN && !link_searches(a->link)) {
-		if (clock_mono_ns() > deadline)
+		uint64_t since = clock_mono_ns();
+		int ready;
+
+		if (since > deadline)
 			agent_end(a, 1, "the link to %s was lost: it takes nothing any more", a->home);
-		if (sock_wait(link_fd(a->link), POLLIN | POLLOUT, clock_mono_ns() + LOOK_NS) <= 0) {
+		ready = sock_wait(link_fd(a->link), POLLIN | POLLOUT, since + LOOK_NS);
+		served_waited(a, clock_mono_ns() - since);
+		if (ready <= 0) {
 			(void)link_look(a->link); /* it may need another connection */
 			continue;
 		}

@@ -16,8 +16,10 @@
 #include "nice.h"
 #include "orders.h"
 #include "postcopy.h"
+#include "served.h"
 #include "step.h"
 #include "stops.h"
+#include "twins.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -74,7 +76,8 @@ static bool make_parts(struct agent *a)
 	       (a->clock = calloc(1, sizeof(*a->clock))) && (a->cpu_time = agent_cpu_new()) &&
 	       (a->family = calloc(1, sizeof(*a->family))) && (a->file_pages = file_pages_new()) &&
 	       (a->files = files_new()) && (a->heartbeat = heartbeat_new()) && (a->link_end = agent_link_new()) &&
-	       (a->nice = nice_new()) && (a->orders = orders_new()) && (a->waits = calloc(1, sizeof(*a->waits)));
+	       (a->nice = nice_new()) && (a->orders = orders_new()) && (a->served = served_new()) &&
+	       (a->twins = twins_new()) && (a->waits = calloc(1, sizeof(*a->waits)));
 }
 
 static jmp_buf outermost;

@@ -14,6 +14,7 @@
 #include "postcopy.h"
 #include "start.h"
 #include "threads.h"
+#include "twins.h"
 #include "family.h"
 #include "stops.h"
 
@@ -148,6 +149,7 @@ int agent_mapped(struct agent *a, const uint8_t *body, size_t n)
 	    m.file >= FILES_MAX)
 		return -EPROTO;
 	g->call.file = m.file;
+	twins_forget(a, m.file);
 	return 0;
 }
 

@@ -81,7 +81,7 @@ static int fetch_page(struct agent *a, uint64_t addr)
 	int r = agent_request_pages(a, addr);
 
 	a->fetched = 0;
-	while (r >= 0 && a->fetched != addr)
+	while (r == 0 && a->fetched != addr)
 		agent_await_page(a);
 	if (r >= 0)
 		r = pages_present(a->pagemap, addr);

@@ -12,6 +12,7 @@
 #include "nice.h"
 #include "postcopy.h"
 #include "prepare.h"
+#include "served.h"
 #include "threads.h"
 #include "futex_timeout.h"
 
@@ -51,6 +52,7 @@ void orders_forget(struct agent *a)
 {
 	(void)close(take_fd(&a->orders->helper));
 	a->orders->watch = NULL; /* gone with the loop */
+	served_forget_maker(a);
 }
 
 int orders_connection(const struct agent *a)
@@ -144,7 +146,7 @@ void agent_say_status(struct agent *a)
 	struct wire_helper_status m = {.pid = a->home_pid,
 				       .host = wire_str(a->orders->host),
 				       .state = HELPER_AWAY,
-				       .calls = a->seq,
+				       .calls = a->seq + served_as_calls(a, a->orders->call_us),
 				       .call_us = a->orders->call_us,
 				       .treat = treat_here(a),
 				       .stopped = a->b.head.stopped};

@@ -13,7 +13,9 @@
 #include "maxrss.h"
 #include "postcopy.h"
 #include "precopy.h"
+#include "served.h"
 #include "signals.h"
+#include "twins.h"
 #include "step.h"
 #include "threads.h"
 #include "cpu_faults.h"
@@ -143,6 +145,9 @@ static const struct message {
     {WIRE_CALL, MOVES, call_refuse},
     {WIRE_CALL, ENDS, young_call_at_end},
     {WIRE_PAGE_REQUEST, RUNS | MOVES | ENDS, file_pages_give},
+    {WIRE_TWIN_ASK, RUNS | MOVES, twin_asked},
+    {WIRE_SERVED, RUNS | MOVES, served_told},
+    {WIRE_SERVED_CALL, RUNS | MOVES, served_call_told},
     {WIRE_POSTCOPY_REQUEST, RUNS | MOVES, postcopy_give},
     {WIRE_POSTCOPY_DONE, RUNS | MOVES, memory_is_there},
     {WIRE_PRECOPY_VMAS, RUNS | MOVES, precopy_vmas},
@@ -253,6 +258,8 @@ void shepherd_watch_link(struct shepherd *s)
 	watch_socket(s);
 	if (s->host_knows >= HOST_KNOWS_GUARDS && link_last(s->link, &way, &e) < 0)
 		deputy_lost(s, e.text);
+	if (served_tell_host(s) < 0)
+		deputy_lost(s, "out of memory");
 	if (first)
 		heartbeat_begin(s);
 	else /* another host, which has yet to learn how fast its counter goes */

@@ -18,7 +18,9 @@
 #include "postcopy.h"
 #include "precopy.h"
 #include "retry.h"
+#include "served.h"
 #include "signals.h"
+#include "twins.h"
 #include "maxrss.h"
 
 #include <cap-ng.h>
@@ -110,8 +112,9 @@ static bool make_parts(struct shepherd *s)
 	       (s->files = files_new()) && (s->heartbeat = heartbeat_new()) && (s->ignored = ignored_new()) &&
 	       (s->leases = leases_new()) && (s->maxrss = maxrss_new()) && (s->orders = orders_new()) &&
 	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
-	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) &&
-	       (s->signals = signals_new()) && (s->wish = calloc(1, sizeof(*s->wish)));
+	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) && (s->served = served_new()) &&
+	       (s->signals = signals_new()) && (s->twins = twins_new(s->run_dir)) &&
+	       (s->wish = calloc(1, sizeof(*s->wish)));
 }
 
 static jmp_buf outermost;

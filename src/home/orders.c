@@ -13,6 +13,7 @@
 #include "precopy.h"
 #include "relay.h"
 #include "partial_io.h"
+#include "served.h"
 #include "step.h"
 #include "tell.h"
 #include "young.h"
@@ -69,6 +70,7 @@ void orders_forget(struct shepherd *s)
 {
 	s->orders->watch = NULL; /* its epoll is the maker's, too */
 	disconnect(s->orders);
+	served_forget(s);
 }
 
 int orders_connection(const struct shepherd *s)
@@ -89,8 +91,7 @@ bool orders_want_host(const struct shepherd *s)
 	return b->len && wire_helper_move_decode(&m, buf_head(b), b->len) == 0 && m.host.len;
 }
 
-/* Sends and releases b. */
-static int shepherd_say(struct shepherd *s, struct buf *b)
+int shepherd_say(struct shepherd *s, struct buf *b)
 {
 	ssize_t n = s->orders->helper >= 0 && b->len ? sock_send_fd(s->orders->helper, buf_head(b), b->len, -1) : 0;
 
@@ -326,9 +327,10 @@ static int set_trace(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_helper_trace_on m;
 	int r = wire_helper_trace_on_decode(&m, body, n);
 
-	if (r == 0)
-		s->trace = m.on;
-	return r;
+	if (r < 0)
+		return r;
+	s->trace = m.on;
+	return served_trace(s, m.on == TRACE_SERVED);
 }
 
 static int tell_sentence(struct shepherd *s, const uint8_t *body, size_t n)
@@ -366,13 +368,10 @@ static const struct order {
 	enum wire_type type;
 	int (*handler)(struct shepherd *s, const uint8_t *body, size_t n);
 } orders[] = {
-    {WIRE_HELPER_MOVE, note_move},
-    {WIRE_HELPER_TRACE_ON, set_trace},
-    {WIRE_HELPER_TREAT, heartbeat_set_treat},
-    {WIRE_HELPER_TELL, tell_sentence},
-    {WIRE_HELPER_GIVE_UP, give_up_host},
-    {WIRE_HELPER_FILES, set_lending},
-    {WIRE_HELPER_PATIENCE, heartbeat_set_patience},
+    {WIRE_HELPER_MOVE, note_move},           {WIRE_HELPER_TRACE_ON, set_trace},
+    {WIRE_HELPER_SAY_SERVED, served_wanted}, {WIRE_HELPER_TREAT, heartbeat_set_treat},
+    {WIRE_HELPER_TELL, tell_sentence},       {WIRE_HELPER_GIVE_UP, give_up_host},
+    {WIRE_HELPER_FILES, set_lending},        {WIRE_HELPER_PATIENCE, heartbeat_set_patience},
 };
 
 static void look_for_daemon(struct shepherd *s)

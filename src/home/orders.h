@@ -23,6 +23,7 @@ int orders_connection(const struct shepherd *s); /* -1 while godwitd is away */
 bool orders_has(const struct shepherd *s, enum order_place which);
 enum order_result orders_carry_out(struct shepherd *s, enum order_place which);
 bool orders_want_host(const struct shepherd *s); /* the one that is put off is for another host */
+int shepherd_say(struct shepherd *s, struct buf *b) _must_check_; /* sends and releases b */
 void shepherd_say_moved(struct shepherd *s, const struct err *e, uint64_t freeze_ns);
 void shepherd_say_status(struct shepherd *s);
 void shepherd_say_trace(struct deputy *d, int64_t ret);

@@ -115,7 +115,9 @@ struct shepherd {
 	struct precopy *precopy;
 	struct procfs *procfs;
 	struct retry *retry;
+	struct served *served;
 	struct signals *signals;
+	struct twins *twins;
 	struct wish *wish; /* to come home: step.h */
 };
 

@@ -15,17 +15,24 @@
 #define DESCRIPTORS_MAX 64 /* of more, these stand for all */
 #define READS 1
 #define WRITES 2
+#define FILES_SHIFT 2 /* the same bits for files */
 
-/* Does such a link of /proc/PID/fd lead to something that home has to read and write? Nobody fills or reads a terminal
- * at the speed of a program. */
-static bool is_other(const char *target)
+enum kind { KIND_FREE, KIND_FILE, KIND_OTHER /* home has to read and write it */ };
+
+/* What such a link of /proc/PID/fd leads to. Nobody fills or reads a terminal at the speed of a program. */
+static enum kind kind_of(const char *target)
 {
-	static const char *const free[] = {"/dev/null", "/dev/pts/", "/dev/tty", "/dev/shm/"};
+	static const struct {
+		const char *begins;
+		enum kind kind;
+	} kinds[] = {{"/dev/null", KIND_FREE}, {"/dev/pts/", KIND_FREE}, {"/dev/tty", KIND_FREE},
+		     {"/dev/shm/", KIND_FILE}, {"/dev/", KIND_OTHER},    {"/proc/", KIND_OTHER},
+		     {"/sys/", KIND_OTHER},    {"/", KIND_FILE}};
 
-	for (unsigned i = 0; i < ARRAY_SIZE(free); i++)
-		if (!strncmp(target, free[i], strlen(free[i])))
-			return false;
-	return target[0] != '/' || !strncmp(target, "/dev/", 5);
+	for (unsigned i = 0; i < ARRAY_SIZE(kinds); i++)
+		if (!strncmp(target, kinds[i].begins, strlen(kinds[i].begins)))
+			return kinds[i].kind;
+	return KIND_OTHER;
 }
 
 /* The mode of the link itself says for what the descriptor is open, without asking the file system of its target. */
@@ -40,6 +47,7 @@ static unsigned others_of(int64_t pid)
 	(void)snprintf(path, sizeof(path), "/proc/%lld/fd", (long long)pid);
 	d = opendir(path);
 	while (d && left && (ent = readdir(d))) {
+		enum kind kind;
 		ssize_t n;
 
 		if (!isdigit((unsigned char)ent->d_name[0]) || !strcmp(ent->d_name, "2")) /* errors are few */
@@ -47,9 +55,11 @@ static unsigned others_of(int64_t pid)
 		left--;
 		n = readlinkat(dirfd(d), ent->d_name, target, sizeof(target) - 1);
 		target[n > 0 ? n : 0] = '\0';
-		if (n <= 0 || !is_other(target) || fstatat(dirfd(d), ent->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		kind = n > 0 ? kind_of(target) : KIND_FREE;
+		if (kind == KIND_FREE || fstatat(dirfd(d), ent->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
 			continue;
-		others |= (st.st_mode & S_IRUSR ? READS : 0) | (st.st_mode & S_IWUSR ? WRITES : 0);
+		others |= ((st.st_mode & S_IRUSR ? READS : 0) | (st.st_mode & S_IWUSR ? WRITES : 0))
+			  << (kind == KIND_FILE ? FILES_SHIFT : 0);
 	}
 	return others;
 }

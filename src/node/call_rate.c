@@ -28,10 +28,18 @@ void call_rate_note_away(struct tracked *t)
 	const struct helper *h = t->shepherd;
 
 	/* One that does hardly anything but calls computes little; one that does neither tells nothing. */
-	if (!t->host[0] || !h || (!h->calls_per_s && h->cpu_milli < policy_params(t->node->policy)->idle_percent * 10))
+	if (!t->host[0] || !h || (!h->trips_per_s && h->cpu_milli < policy_params(t->node->policy)->idle_percent * 10))
 		return;
-	t->calls_away = h->calls_per_s * 1000ULL / (h->cpu_milli ? h->cpu_milli : 1);
+	t->calls_away = h->trips_per_s * 1000ULL / (h->cpu_milli ? h->cpu_milli : 1);
 	t->calls_away_ns = clock_mono_ns();
+	t->stays.trips += h->trips_per_s;
+	t->stays.cpu_milli += h->cpu_milli;
+}
+
+bool call_rate_of_stays(const struct tracked *t, uint64_t *ret)
+{
+	*ret = t->stays.trips * 1000 / (t->stays.cpu_milli ? t->stays.cpu_milli : 1);
+	return t->calls_away_ns;
 }
 
 /* It may have changed its ways: half as many are believed for each minute, so that it is tried again in the end. */
@@ -146,7 +154,9 @@ void call_rate_told_io(struct node *n, struct wire_list processes)
 					     .read_bytes = one.read_bytes,
 					     .written_bytes = one.written_bytes,
 					     .reads_others = one.others & 1,
-					     .writes_others = one.others & 2};
+					     .writes_others = one.others & 2,
+					     .reads_files = one.others & 4,
+					     .writes_files = one.others & 8};
 
 		note_io(n, one.pid, &io);
 	}
@@ -155,7 +165,12 @@ void call_rate_told_io(struct node *n, struct wire_list processes)
 void call_rate_measure(struct helper *h, uint64_t calls, uint64_t dt_ns)
 {
 	bool known = h->figures_ns && calls >= h->figures_calls;
+	uint64_t call_us = policy_params(h->node->policy)->call_us, trips = 0;
 
 	h->calls_per_s = known ? (uint32_t)((calls - h->figures_calls) * NSEC_PER_SEC / dt_ns) : 0;
 	h->figures_calls = calls;
+	if (known && call_us && h->cost_us > h->figures_cost_us)
+		trips = (h->cost_us - h->figures_cost_us) / call_us * 1000 / (dt_ns / NSEC_PER_MSEC);
+	h->trips_per_s = trips > UINT32_MAX ? UINT32_MAX : trips > h->calls_per_s ? (uint32_t)trips : h->calls_per_s;
+	h->figures_cost_us = h->cost_us;
 }

@@ -44,6 +44,7 @@ struct trace {
 	struct trace *next;
 	struct helper *helper;
 	struct request *req;
+	bool all;
 };
 
 struct noted {
@@ -69,6 +70,7 @@ static void helper_free(struct helper *h)
 	loop_remove(h->deadline);
 	(void)close(h->fd);
 	free(h->counts);
+	free(h->served);
 	free(h);
 }
 
@@ -175,10 +177,12 @@ void helpers_say_nice(struct node *n)
 
 /* ---- traces ----------------------------------------------------------------------------------------------------- */
 
-static void trace_order(struct helper *h, bool on)
+static void trace_order(struct helper *h)
 {
-	struct wire_helper_trace_on m = {.on = on};
+	struct wire_helper_trace_on m = {.on = h->traces != NULL};
 
+	for (const struct trace *t = h->traces; t; t = t->next)
+		m.on = t->all ? TRACE_SERVED : m.on;
 	(void)!helper_send(h, NODE_FRAME(h->node, helper_trace_on, &m), -1);
 }
 
@@ -207,34 +211,41 @@ static void trace_gone(struct request *req, void *arg)
 	struct helper *h = t->helper;
 
 	req_reply(trace_take(t), NULL);
-	if (!h->traces)
-		trace_order(h, false);
+	trace_order(h);
 }
 
-int helper_trace(struct helper *h, struct request *req, struct err *e)
+int helper_trace(struct helper *h, struct request *req, bool all, struct err *e)
 {
 	struct trace *t = calloc(1, sizeof(*t));
 
 	if (!t)
 		return err_set(e, -ENOMEM, "out of memory");
-	if (!h->traces)
-		trace_order(h, true);
-	*t = (struct trace){.next = h->traces, .helper = h, .req = req};
+	*t = (struct trace){.next = h->traces, .helper = h, .req = req, .all = all};
 	h->traces = t;
+	trace_order(h);
 	req->gone = trace_gone;
 	req->gone_arg = t;
 	return 0;
 }
 
-static void on_trace(struct helper *h, const struct wire_helper_trace *m)
+/* by: enum served_by; 0: home. */
+static void on_trace(struct helper *h, const struct wire_helper_trace *m, unsigned by)
 {
+	const char *served = !by ? "home" : by == SERVED_DIRECT ? "direct" : "kept";
 	struct trace *t;
 	char line[1001];
 
 	wire_str_copy(line, sizeof(line), m->line);
-	for (t = h->traces; t; t = t->next)
-		req_continue(t->req, json_pack("{s:I, s:I, s:o}", "time_ns", (json_int_t)m->time_ns, "us",
-					       (json_int_t)m->us, "line", json_text(line)));
+	for (t = h->traces; t; t = t->next) {
+		if (!by || t->all)
+			req_continue(t->req, json_pack("{s:I, s:I, s:o, s:s}", "time_ns", (json_int_t)m->time_ns, "us",
+						       (json_int_t)m->us, "line", json_text(line), "served", served));
+	}
+}
+
+static void on_served_call(struct helper *h, const struct wire_helper_served_call *m)
+{
+	on_trace(h, &(struct wire_helper_trace){.time_ns = m->time_ns, .line = m->line}, m->by);
 }
 
 /* ---- messages --------------------------------------------------------------------------------------------------- */
@@ -335,6 +346,7 @@ static void greet_shepherd(struct helper *h)
 		return;
 	}
 	t->shepherd = h;
+	(void)!helper_send(h, NODE_FRAME(n, helper_say_served, &(struct wire_helper_say_served){0}), -1);
 	if (h->state == HELPER_AWAY)
 		(void)snprintf(t->host, sizeof(t->host), "%s", h->host);
 	moves_helper_hello(h);
@@ -389,6 +401,19 @@ static void take_counts(struct helper *h, struct wire_list list)
 	free(h->counts);
 	h->counts = counts;
 	h->n_counts = k;
+}
+
+static void on_served(struct helper *h, struct wire_helper_served *m)
+{
+	struct wire_served_count *counts = m->counts.count ? calloc(m->counts.count, sizeof(*counts)) : NULL;
+
+	h->cost_us = m->cost_us;
+	if (!counts)
+		return;
+	free(h->served);
+	h->served = counts;
+	for (h->n_served = 0; m->counts.count && wire_served_count_next(&m->counts, &counts[h->n_served]);)
+		h->n_served++;
 }
 
 static void on_status(struct helper *h, const struct wire_helper_status *m)
@@ -484,6 +509,8 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		struct wire_helper_status status;
 		struct wire_helper_ended ended;
 		struct wire_helper_trace trace;
+		struct wire_helper_served served;
+		struct wire_helper_served_call served_call;
 		struct wire_helper_forked forked;
 	} m;
 
@@ -504,7 +531,11 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 	else if (type == WIRE_HELPER_ENDED && wire_helper_ended_decode(&m.ended, body, len) == 0)
 		on_ended(h, &m.ended);
 	else if (type == WIRE_HELPER_TRACE && wire_helper_trace_decode(&m.trace, body, len) == 0)
-		on_trace(h, &m.trace);
+		on_trace(h, &m.trace, 0);
+	else if (type == WIRE_HELPER_SERVED && wire_helper_served_decode(&m.served, body, len) == 0)
+		on_served(h, &m.served);
+	else if (type == WIRE_HELPER_SERVED_CALL && wire_helper_served_call_decode(&m.served_call, body, len) == 0)
+		on_served_call(h, &m.served_call);
 	else if (type == WIRE_HELPER_FORKED && fd >= 0 && wire_helper_forked_decode(&m.forked, body, len) == 0)
 		return on_forked(h, &m.forked, fd);
 	else

@@ -44,6 +44,8 @@ struct helper {
 	/* figures */
 	uint64_t cpu_us, rss, calls, bytes_in, bytes_out;
 	uint32_t cpu_milli, calls_per_s;
+	uint64_t cost_us, figures_cost_us; /* a shepherd's: what calls have taken from its guest (SERVED) */
+	uint32_t trips_per_s; /* calls_per_s, or as how many trips that time counts, if more */
 	uint32_t call_us; /* agent's: how long one takes that does not sleep */
 	uint32_t demand_milli; /* a guest's, over the last sample: also the time that it waited for a CPU */
 	uint32_t waits_milli; /* a guest's: share of its time in which it was ready but had no CPU */
@@ -53,6 +55,8 @@ struct helper {
 	uint64_t figures_ns, figures_cpu_us, figures_calls;
 	struct helper_count *counts;
 	size_t n_counts;
+	struct wire_served_count *served;
+	size_t n_served;
 	struct trace *traces; /* clients that look on */
 	pid_t guest; /* of an agent that was forked: the guest, which is not its child; else 0 */
 	bool forked; /* it waits for a link that no offer knows of */
@@ -86,7 +90,8 @@ struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_
 int helper_send(struct helper *h, const struct buf *frame, int fd) _must_check_;
 void helpers_say_nice(struct node *n); /* agents look at what admission.c has written for them */
 unsigned helpers_guests(const struct node *n); /* guests that run here */
-/* From now on req is answered with each forwarded call. An error leaves req to the caller. */
-int helper_trace(struct helper *h, struct request *req, struct err *e) _must_check_;
+/* From now on req is answered with each forwarded call; all: also with those that the host serves. An error leaves req
+ * to the caller. */
+int helper_trace(struct helper *h, struct request *req, bool all, struct err *e) _must_check_;
 
 #endif

@@ -176,29 +176,52 @@ static void why_gone(struct request *req, void *arg)
 	req_reply(req, NULL);
 }
 
-static int compare_count(const void *a, const void *b)
-{
-	const struct helper_count *x = a, *y = b;
-	uint64_t vx = x->forwarded + 1000 * x->brought_home, vy = y->forwarded + 1000 * y->brought_home;
+struct call_count {
+	unsigned nr;
+	uint64_t forwarded, brought_home, kept, direct, bytes;
+};
 
-	return (vx < vy) - (vx > vy);
+/* A trip home costs about a thousand times what a forwarded call does, and that eight times what a host's answer does.
+ */
+static uint64_t weight_of(const struct call_count *c)
+{
+	return 8 * (c->forwarded + 1000 * c->brought_home) + c->kept + c->direct + (c->bytes != 0);
 }
 
-/* A trip home costs about a thousand times what a forwarded call does: that is the order. */
+static int compare_count(const void *a, const void *b)
+{
+	uint64_t x = weight_of(a), y = weight_of(b);
+
+	return (x < y) - (x > y);
+}
+
 static json_t *calls_json(const struct helper *h)
 {
+	struct call_count all[SERVED_CALLS] = {0};
 	json_t *list = json_array();
-	size_t i;
 
 	if (!h)
 		return list;
-	if (h->n_counts > 1)
-		qsort(h->counts, h->n_counts, sizeof(*h->counts), compare_count);
-	for (i = 0; i < h->n_counts && i < CALLS_MAX; i++) {
-		(void)json_array_append_new(list, json_pack("{s:s, s:I, s:I}", "call", sysc_name(h->counts[i].nr),
-							    "forwarded", (json_int_t)h->counts[i].forwarded,
-							    "brought_home", (json_int_t)h->counts[i].brought_home));
+	for (size_t i = 0; i < h->n_counts; i++) {
+		const struct helper_count *c = &h->counts[i];
+
+		if (c->nr < SERVED_CALLS)
+			all[c->nr] = (struct call_count){c->nr, c->forwarded, c->brought_home};
 	}
+	for (size_t i = 0; i < h->n_served; i++) {
+		const struct wire_served_count *c = &h->served[i];
+
+		if (c->nr < SERVED_CALLS)
+			all[c->nr] = (struct call_count){
+			    c->nr, all[c->nr].forwarded, all[c->nr].brought_home, c->kept, c->direct, c->bytes};
+	}
+	qsort(all, SERVED_CALLS, sizeof(*all), compare_count);
+	for (const struct call_count *c = all; c < all + CALLS_MAX && weight_of(c); c++)
+		(void)json_array_append_new(list, json_pack("{s:s, s:I, s:I, s:I, s:I, s:I}", "call", sysc_name(c->nr),
+							    "forwarded", (json_int_t)c->forwarded, "brought_home",
+							    (json_int_t)c->brought_home, "kept", (json_int_t)c->kept,
+							    "direct", (json_int_t)c->direct, "uncounted_bytes",
+							    (json_int_t)c->bytes));
 	return list;
 }
 
@@ -349,9 +372,10 @@ void method_trace(struct request *req)
 {
 	struct err e = {0};
 	struct tracked *t;
+	bool all = false;
 	int64_t pid;
 
-	if (req_int(req, "pid", true, 1, INT32_MAX, &pid) < 0)
+	if (req_int(req, "pid", true, 1, INT32_MAX, &pid) < 0 || req_bool(req, "all", false, &all) < 0)
 		return;
 	t = method_target(req, (pid_t)pid);
 	if (!t)
@@ -359,6 +383,6 @@ void method_trace(struct request *req)
 	if (!t->shepherd)
 		req_refuse(req, REASON_ALREADY_THERE, "process %lld is at home, where it runs untouched",
 			   (long long)pid);
-	else if (helper_trace(t->shepherd, req, &e) < 0)
+	else if (helper_trace(t->shepherd, req, all, &e) < 0)
 		req_refuse_err(req, &e);
 }

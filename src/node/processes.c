@@ -74,8 +74,10 @@ static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_tim
 /* What its program took, which ends now. */
 static void remember_habit(const struct tracked *t)
 {
+	uint64_t trips;
+
 	habits_note(t->node->habits, &t->program, t->looked_us - t->program_us,
-		    t->calls_away_ns ? &t->calls_away : NULL);
+		    call_rate_of_stays(t, &trips) ? &trips : NULL);
 }
 
 /* Nobody finds it any more when its move and its turn end, so that nothing new can begin for it. */
@@ -261,7 +263,7 @@ void tracked_other_program(struct tracked *t)
 {
 	(void)tracked_look(t, t->looked_us);
 	usage_clear(&t->usage);
-	t->calls_away_ns = t->calls_home = 0;
+	t->calls_away_ns = t->calls_home = t->stays.trips = t->stays.cpu_milli = 0;
 }
 
 /* Another name is another program, unless the process has only given itself a name. What it does at home is not

@@ -46,6 +46,9 @@ struct tracked {
 	struct usage usage; /* lately; since the last exec that was seen */
 	/* calls for a second of CPU time */
 	uint64_t calls_away, calls_away_ns; /* forwarded, and when that was seen; 0: never, of this program */
+	struct { /* sums of all seconds that its program was away */
+		uint64_t trips, cpu_milli;
+	} stays;
 	uint64_t calls_home; /* that it would forward, by what it reads and writes at home */
 	struct policy_io io; /* that in all, */
 	uint64_t io_cpu_us; /* and its CPU time then */

@@ -151,12 +151,15 @@ uint32_t policy_gossip_window(uint32_t n, uint64_t want_avg, uint64_t want_max)
 	return low;
 }
 
-static uint64_t trips_one_way(const struct policy_params *par, uint64_t calls, uint64_t bytes, bool others)
+static uint64_t trips_one_way(const struct policy_params *par, uint64_t calls, uint64_t bytes, bool others, bool files)
 {
-	if (others || !par->file_us || !par->call_us)
+	bool blocks = calls <= bytes >> 10;
+
+	/* Many inherit a pipe or a socket that they never use. If blocks do go by that, the first stay shows it. */
+	if ((others && !(files && blocks)) || !par->file_us || !par->call_us)
 		return calls;
 	/* Blocks in a row share a window of the host. Who seeks in between costs more, as its first stay shows. */
-	if (calls <= bytes >> 10 && calls > bytes >> 16)
+	if (blocks && calls > bytes >> 16)
 		calls = bytes >> 16;
 	return calls / 1000 * par->file_us * 1000 / par->call_us + calls % 1000 * par->file_us / par->call_us +
 	       (bytes >> 20);
@@ -164,6 +167,6 @@ static uint64_t trips_one_way(const struct policy_params *par, uint64_t calls, u
 
 uint64_t policy_trips(const struct policy_params *par, const struct policy_io *io)
 {
-	return trips_one_way(par, io->reads, io->read_bytes, io->reads_others) +
-	       trips_one_way(par, io->writes, io->written_bytes, io->writes_others);
+	return trips_one_way(par, io->reads, io->read_bytes, io->reads_others, io->reads_files) +
+	       trips_one_way(par, io->writes, io->written_bytes, io->writes_others, io->writes_files);
 }

@@ -330,6 +330,7 @@ struct policy_io {
 	uint64_t reads, writes; /* calls */
 	uint64_t read_bytes, written_bytes;
 	bool reads_others, writes_others; /* not only files: pipes, sockets, devices */
+	bool reads_files, writes_files; /* besides those, it has files open for that */
 };
 /* So many trips to home, each of call_us, that would be. The host answers reads and writes of files itself: then one
  * costs file_us, and each MiB a trip. Opens are not counted at home; what is measured on a host has them. */

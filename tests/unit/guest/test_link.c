@@ -21,7 +21,9 @@
 #include "../../../src/guest/postcopy.h"
 #include "../../../src/guest/precopy.h"
 #include "../../../src/guest/procfs.h"
+#include "../../../src/guest/served.h"
 #include "../../../src/guest/signals.h"
+#include "../../../src/guest/twins.h"
 #include "../../../src/guest/step.h"
 #include "../../../src/guest/stops.h"
 #include "../../../src/guest/threads.h"
@@ -88,6 +90,8 @@ bool link_pending(const struct link *l)
 	}
 HANDLER(agent_page_reply, "page")
 HANDLER(postcopy_reply, "page")
+HANDLER(twin_told, "twin")
+HANDLER(served_trace, "trace")
 HANDLER(signal_arrives, "signal")
 HANDLER(jobctl_halt, "halt")
 HANDLER(agent_mapped, "mapped")
@@ -109,6 +113,10 @@ HANDLER(arrive_hello, "hello")
 HANDLER(arrive_go, "go")
 HANDLER(heartbeat_answer, "pong")
 HANDLER(heartbeat_set_patience, "patience")
+
+void served_waited(struct agent *a, uint64_t ns)
+{
+}
 
 int agent_reply(struct agent *a, const uint8_t *body, size_t n)
 {

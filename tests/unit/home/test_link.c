@@ -26,7 +26,9 @@
 #include "../../../src/home/postcopy.h"
 #include "../../../src/home/precopy.h"
 #include "../../../src/home/procfs.h"
+#include "../../../src/home/served.h"
 #include "../../../src/home/signals.h"
+#include "../../../src/home/twins.h"
 #include "../../../src/home/step.h"
 #include "../../../src/home/threads.h"
 #include "../../../src/home/young.h"
@@ -118,11 +120,19 @@ HANDLER(procfs_told, "view")
 HANDLER(file_asked, "file asked")
 HANDLER(file_written, "file written")
 HANDLER(file_closed, "file closed")
+HANDLER(twin_asked, "twin")
+HANDLER(served_told, "served")
+HANDLER(served_call_told, "served call")
 HANDLER(file_served, "file served")
 HANDLER(file_given_back, "file back")
 HANDLER(alone_written, "mapped")
 HANDLER(signals_failed, "failed")
 HANDLER(cpu_fault_arrives, "trap")
+
+int served_tell_host(struct shepherd *s)
+{
+	return 0;
+}
 
 int deputy_stop(struct deputy *d)
 {

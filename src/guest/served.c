@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What `godwit why`, `godwit trace` and the balancer learn of calls that make no trip.
+ * Promise: each call of class `forward` that the agent answers or lets pass is counted once, whichever part does so.
+ * Must not: change an answer; look at the guest's memory unless somebody traces it.
+ */
+#include "served.h"
+#include "link.h"
+#include "memory.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "../base/clock.h"
+
+#define SWITCHES_NS (12 * NSEC_PER_USEC) /* to the agent and back, which no clock of ours sees */
+#define TRIP_US 100 /* as which the policy counts a forwarded call at least */
+#define LINES_BYTES (16U << 10) /* go at once; fewer with what is sent next, or after: */
+#define LINES_NS (20 * NSEC_PER_MSEC)
+
+struct served {
+	struct { /* the one at hand */
+		const struct seccomp_notif *req; /* NULL: none */
+		bool answered, passed;
+		enum served_by by;
+		int64_t ret;
+	} call;
+	struct {
+		uint64_t id, since_ns; /* 0: none */
+	} waits; /* the first call that is held for a file's content */
+	struct wire_served_count counts[SERVED_CALLS]; /* since home was told */
+	uint64_t cost_ns, told_ns, counted_ns; /* in all; of it, what home knows, and what is in `as_calls` */
+	uint64_t as_calls;
+	bool news, traced;
+	struct loop_watch *send; /* lines that wait */
+};
+
+struct served *served_new(void)
+{
+	return calloc(1, sizeof(struct served));
+}
+
+void served_forget_maker(struct agent *a)
+{
+	memset(a->served, 0, sizeof(*a->served)); /* the timer is gone with the loop */
+}
+
+void served_begin(struct agent *a, const struct seccomp_notif *req)
+{
+	a->served->call = (__typeof__(a->served->call)){.req = req, .by = SERVED_KEPT};
+}
+
+void served_directly(struct agent *a)
+{
+	a->served->call.by = SERVED_DIRECT;
+}
+
+void served_answer(struct agent *a, uint64_t id, int64_t ret, uint32_t flags)
+{
+	struct served *s = a->served;
+
+	if (!s->call.req || s->call.req->id != id || image_is_restart(ret))
+		return;
+	s->call.answered = true;
+	s->call.passed = flags & SECCOMP_USER_NOTIF_FLAG_CONTINUE;
+	s->call.ret = ret;
+	if (s->call.passed)
+		served_directly(a);
+}
+
+void served_waited(struct agent *a, uint64_t ns)
+{
+	a->served->cost_ns += ns;
+	a->served->news = true;
+}
+
+static void on_send(void *arg)
+{
+	struct agent *a = arg;
+
+	a->served->send = NULL;
+	agent_send_on(a);
+}
+
+static int say_line(struct agent *a, enum served_by by, const char *line)
+{
+	struct wire_served_call m = {.by = by, .line = wire_str(line)};
+	int r = wire_served_call_encode(&m, link_out(a->link));
+
+	if (!a->served->send)
+		a->served->send = loop_add_timer(a->loop, clock_mono_ns() + LINES_NS, on_send, a);
+	return r;
+}
+
+/* What the call has written into the guest's memory is left out. */
+static int say_call(struct agent *a, const struct seccomp_notif *req)
+{
+	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, a};
+	const uint64_t *args = (const uint64_t *)req->data.args;
+	_cleanup_(buf_release) struct buf in = {0};
+	char line[1000], *result;
+	int r;
+
+	if (sysc_request((unsigned)req->data.nr, args, &mem, &in) != SYSC_FORWARD)
+		buf_clear(&in);
+	sysc_decode((unsigned)req->data.nr, args, in.len ? buf_head(&in) : NULL, in.len, a->served->call.ret, NULL, 0,
+		    line, sizeof(line));
+	result = strrchr(line, '=');
+	if (a->served->call.passed && result && result[1]) /* only the kernel and the guest know it */
+		(void)snprintf(result, sizeof(line) - (size_t)(result - line), "= ?");
+	r = say_line(a, a->served->call.by, line);
+	if (r == 0 && link_out(a->link)->len >= LINES_BYTES)
+		agent_send_on(a);
+	return r;
+}
+
+static void count_wait(struct guest_thread *g, uint64_t id)
+{
+	struct served *s = g->a->served;
+	bool held = g->call.phase == CALL_NEEDS_CONTENT;
+
+	if (held && !s->waits.since_ns) {
+		s->waits.id = id;
+		s->waits.since_ns = clock_mono_ns();
+	} else if (!held && s->waits.since_ns && s->waits.id == id) {
+		served_waited(g->a, clock_mono_ns() - s->waits.since_ns);
+		s->waits.since_ns = 0;
+	}
+}
+
+int served_end(struct guest_thread *g)
+{
+	struct served *s = g->a->served;
+	const struct seccomp_notif *req = take_ptr(s->call.req);
+	unsigned nr = (unsigned)req->data.nr;
+	const struct sysc_row *row = s->call.answered && nr < SERVED_CALLS ? sysc_row(nr) : NULL;
+
+	count_wait(g, req->id);
+	if (!row || row->cls != SYSC_FORWARD)
+		return 0;
+	s->counts[nr].kept += s->call.by == SERVED_KEPT;
+	s->counts[nr].direct += s->call.by == SERVED_DIRECT;
+	served_waited(g->a, SWITCHES_NS);
+	return s->traced ? say_call(g->a, req) : 0;
+}
+
+void served_window(struct agent *a, unsigned nr, int fd, uint64_t bytes, bool direct)
+{
+	char line[100];
+
+	if (!bytes || nr >= SERVED_CALLS)
+		return;
+	a->served->counts[nr].bytes += bytes;
+	a->served->news = true;
+	if (!a->served->traced)
+		return;
+	(void)snprintf(line, sizeof(line), "%s(%d, ...) = %" PRIu64 " in several calls", sysc_name(nr), fd, bytes);
+	(void)!say_line(a, direct ? SERVED_DIRECT : SERVED_KEPT, line); /* what is sent next fails as well */
+}
+
+int served_tell(struct agent *a)
+{
+	struct served *s = a->served;
+	struct wire_served m = {.cost_us = (s->cost_ns - s->told_ns + a->answered_ns) / NSEC_PER_USEC,
+				.counts = {.items = s->counts}};
+	int r;
+
+	if (!a->lasts || (!s->news && !a->answered_ns)) /* who knows the one knows the other */
+		return 0;
+	for (uint16_t nr = 0; nr < SERVED_CALLS; nr++) {
+		struct wire_served_count c = s->counts[nr];
+
+		c.nr = nr;
+		if (c.kept || c.direct || c.bytes)
+			s->counts[m.counts.count++] = c;
+	}
+	r = wire_served_encode(&m, link_out(a->link));
+	memset(s->counts, 0, sizeof(s->counts));
+	s->told_ns = s->cost_ns;
+	s->news = false;
+	return r;
+}
+
+uint64_t served_as_calls(struct agent *a, uint64_t call_us)
+{
+	struct served *s = a->served;
+	uint64_t each = (call_us > TRIP_US ? call_us : TRIP_US) * NSEC_PER_USEC,
+		 n = (s->cost_ns - s->counted_ns) / each;
+
+	s->counted_ns += n * each;
+	return s->as_calls += n;
+}
+
+int served_trace(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_served_trace m;
+	int r = wire_served_trace_decode(&m, body, n);
+
+	if (r == 0)
+		a->served->traced = m.on;
+	return r;
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Calls that are home's, but are served on this node: how many, which, and what they cost the guest. */
+#ifndef GODWIT_GUEST_SERVED_H
+#define GODWIT_GUEST_SERVED_H
+
+#include "threads.h"
+
+struct served *served_new(void); /* NULL: out of memory */
+void served_forget_maker(struct agent *a); /* in the agent of a child */
+
+/* Around the decision what becomes of a call. One that is answered in between, and not by home, counts. */
+void served_begin(struct agent *a, const struct seccomp_notif *req);
+void served_answer(struct agent *a, uint64_t id, int64_t ret, uint32_t flags);
+void served_directly(struct agent *a); /* by a file that this node has itself; else it counts as kept */
+int served_end(struct guest_thread *g) _must_check_;
+/* The guest has read or written so much by a window, in calls that nobody has seen. */
+void served_window(struct agent *a, unsigned nr, int fd, uint64_t bytes, bool direct);
+void served_waited(struct agent *a, uint64_t ns); /* the guest's calls had to wait so long for the network */
+
+int served_tell(struct agent *a) _must_check_; /* SERVED, if there is anything new */
+/* As how many forwarded calls of call_us all that counts, since the guest came. */
+uint64_t served_as_calls(struct agent *a, uint64_t call_us);
+int served_trace(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* SERVED_TRACE */
+
+#endif

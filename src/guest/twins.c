@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Pages of programs and libraries come from this node's own files, where those are equal to home's (image/twin.h).
+ * Promise: the guest gets no byte that home's file did not have when the guest first touched it; whatever is in doubt,
+ * home gives. Must not: open what is outside of TWIN_TREE, or on another file system, whose server may not answer.
+ *
+ * The pages are copied as those from home are. To map the file itself would be quicker still, but then whoever writes
+ * it here would change a program of another machine.
+ */
+#include "twins.h"
+#include "file_pages.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/openat2.h>
+#include <linux/userfaultfd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "../base/log.h"
+#include "../image/twin.h"
+
+#define TWINS_MOST 256
+#define AROUND (16 * IMAGE_PAGE) /* as the kernel maps at a fault */
+
+struct twin {
+	uint32_t file; /* home's number for it */
+	enum { TWIN_ASKED, TWIN_HERE, TWIN_NONE } state;
+	int fd;
+	struct stat st;
+};
+
+struct twins {
+	struct twin *v;
+	size_t n;
+};
+
+struct twins *twins_new(void)
+{
+	return calloc(1, sizeof(struct twins));
+}
+
+static struct twin *find_twin(const struct twins *all, uint32_t file)
+{
+	for (size_t i = 0; i < all->n; i++) {
+		if (all->v[i].file == file)
+			return &all->v[i];
+	}
+	return NULL;
+}
+
+void twins_forget(struct agent *a, uint32_t file)
+{
+	struct twin *t = find_twin(a->twins, file);
+
+	if (!t)
+		return;
+	if (t->state == TWIN_HERE)
+		(void)close(t->fd);
+	*t = a->twins->v[--a->twins->n];
+}
+
+void twins_forget_maker(struct agent *a)
+{
+	for (size_t i = a->twins->n; i-- > 0;) {
+		if (a->twins->v[i].state == TWIN_ASKED)
+			twins_forget(a, a->twins->v[i].file);
+	}
+}
+
+/* The request for pages that follows takes it along. */
+static int ask_home(struct agent *a, uint32_t file, uint64_t addr)
+{
+	struct twins *all = a->twins;
+	struct twin *v = a->lasts && all->n < TWINS_MOST ? reallocarray(all->v, all->n + 1, sizeof(*v)) : NULL;
+
+	if (!v)
+		return 0;
+	all->v = v;
+	v[all->n++] = (struct twin){.file = file, .state = TWIN_ASKED};
+	return wire_twin_ask_encode(&(struct wire_twin_ask){.file = file, .addr = addr}, link_out(a->link));
+}
+
+static int open_in_tree(const char *path)
+{
+	struct open_how how = {.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY,
+			       .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
+	_cleanup_close_ int tree = open(TWIN_TREE, O_PATH | O_CLOEXEC);
+
+	return tree < 0 ? -1 : (int)syscall(SYS_openat2, tree, path, &how, sizeof(how));
+}
+
+int twin_told(struct agent *a, const uint8_t *body, size_t n)
+{
+	_cleanup_close_ int fd = -1, table = -1;
+	uint8_t digest[TWIN_DIGEST];
+	char path[PATH_MAX];
+	struct wire_twin m;
+	struct twin *t;
+
+	if (wire_twin_decode(&m, body, n) < 0 || wire_str_copy(path, sizeof(path), m.path) < 0)
+		return -EPROTO;
+	t = find_twin(a->twins, m.file);
+	if (!t || t->state != TWIN_ASKED)
+		return 0;
+	t->state = TWIN_NONE;
+	if (m.digest.len != sizeof(digest))
+		return 0;
+	fd = open_in_tree(path);
+	if (fd < 0 || fstat(fd, &t->st) < 0 || (uint64_t)t->st.st_size != m.size)
+		return 0;
+	table = twin_table(a->run_dir);
+	if (table < 0 || twin_digest(table, fd, &t->st, digest) < 0 || memcmp(digest, m.digest.data, sizeof(digest)))
+		return 0;
+	t->state = TWIN_HERE;
+	t->fd = take_fd(&fd);
+	return 0;
+}
+
+static bool read_pages(struct agent *a, struct twin *t, uint64_t at, uint8_t *to, size_t n)
+{
+	size_t want = (uint64_t)t->st.st_size - at < n ? (uint64_t)t->st.st_size - at : n;
+
+	if (pread(t->fd, to, want, (off_t)at) == (ssize_t)want && twin_unchanged(t->fd, &t->st)) {
+		memset(to + want, 0, n - want);
+		return true;
+	}
+	log_debug("a file of guest %d has changed on this node: its pages come from home", a->home_pid);
+	(void)close(t->fd);
+	t->state = TWIN_NONE;
+	return false;
+}
+
+int twins_fill(struct agent *a, const struct image_vma *v, uint64_t addr)
+{
+	static uint8_t pages[AROUND];
+	struct twin *t = find_twin(a->twins, v->file);
+	uint64_t start = addr / AROUND * AROUND, end = start + AROUND, size;
+	struct uffdio_range wake = {addr, IMAGE_PAGE};
+
+	if (!t)
+		return ask_home(a, v->file, addr);
+	size = ((uint64_t)t->st.st_size + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
+	if (t->state != TWIN_HERE || v->offset + (addr - v->start) >= size)
+		return 0;
+	start = start > v->start ? start : v->start;
+	end = end < v->end ? end : v->end;
+	if (v->offset + (end - v->start) > size)
+		end = v->start + (size - v->offset);
+	if (!read_pages(a, t, v->offset + (start - v->start), pages, end - start) ||
+	    agent_install(a->uffd, a->track ? UFFDIO_COPY_MODE_WP : 0, start, pages, end - start) < 0)
+		return 0;
+	(void)ioctl(a->uffd, UFFDIO_WAKE, &wake); /* it may have been there, or its range be gone */
+	return 1;
+}

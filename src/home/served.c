@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Adds up what hosts say of the calls that they serve themselves, and passes it on to godwitd.
+ * Promise: the figures are of all hosts since the process left. Must not: say them to a godwitd that has not asked, as
+ * one of version 0.1.0 would end the connection.
+ */
+#include "served.h"
+#include "link.h"
+#include "orders.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "../base/clock.h"
+
+struct served {
+	struct wire_served_count counts[SERVED_CALLS];
+	uint64_t cost_us;
+	bool wanted, traced;
+};
+
+struct served *served_new(void)
+{
+	return calloc(1, sizeof(struct served));
+}
+
+void served_forget(struct shepherd *s)
+{
+	memset(s->served, 0, sizeof(*s->served));
+}
+
+static void say_counts(struct shepherd *s)
+{
+	struct wire_served_count counts[SERVED_CALLS];
+	struct wire_helper_served m = {.cost_us = s->served->cost_us, .counts = {.items = counts}};
+	_cleanup_(buf_release) struct buf b = {0};
+
+	if (!s->served->wanted)
+		return;
+	for (size_t i = 0; i < SERVED_CALLS; i++) {
+		const struct wire_served_count *c = &s->served->counts[i];
+
+		if (c->kept || c->direct || c->bytes)
+			counts[m.counts.count++] = *c;
+	}
+	if (wire_helper_served_encode(&m, &b) == 0)
+		(void)!shepherd_say(s, &b);
+}
+
+int served_told(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_served_count c;
+	struct wire_served m;
+
+	if (wire_served_decode(&m, body, n) < 0)
+		return -EPROTO;
+	while (wire_served_count_next(&m.counts, &c)) {
+		struct wire_served_count *all;
+
+		if (c.nr >= SERVED_CALLS)
+			return -EPROTO;
+		all = &s->served->counts[c.nr];
+		*all = (struct wire_served_count){.nr = c.nr,
+						  .kept = all->kept + c.kept,
+						  .direct = all->direct + c.direct,
+						  .bytes = all->bytes + c.bytes};
+	}
+	s->served->cost_us += m.cost_us;
+	s->status_due = true;
+	say_counts(s);
+	return 0;
+}
+
+int served_call_told(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_helper_served_call out = {.time_ns = clock_real_ns()};
+	_cleanup_(buf_release) struct buf b = {0};
+	struct wire_served_call m;
+
+	if (wire_served_call_decode(&m, body, n) < 0 || (m.by != SERVED_KEPT && m.by != SERVED_DIRECT))
+		return -EPROTO;
+	out.by = m.by;
+	out.line = m.line;
+	if (s->served->traced && wire_helper_served_call_encode(&out, &b) == 0)
+		(void)!shepherd_say(s, &b);
+	return 0;
+}
+
+int served_wanted(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	s->served->wanted = true;
+	say_counts(s);
+	return 0;
+}
+
+static int send_trace(struct shepherd *s)
+{
+	int r;
+
+	if (!s->link || s->host_knows < HOST_KNOWS_FILES)
+		return 0;
+	r = wire_served_trace_encode(&(struct wire_served_trace){.on = s->served->traced}, link_out(s->link));
+	return r < 0 ? r : shepherd_send(s);
+}
+
+int served_trace(struct shepherd *s, bool on)
+{
+	if (s->served->traced == on)
+		return 0;
+	s->served->traced = on;
+	return send_trace(s);
+}
+
+int served_tell_host(struct shepherd *s)
+{
+	return s->served->traced ? send_trace(s) : 0;
+}

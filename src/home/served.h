@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Calls that hosts have served for the process. */
+#ifndef GODWIT_HOME_SERVED_H
+#define GODWIT_HOME_SERVED_H
+
+#include "shepherd.h"
+
+struct served *served_new(void); /* NULL: out of memory */
+void served_forget(struct shepherd *s); /* in the shepherd of a child */
+int served_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SERVED */
+int served_call_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SERVED_CALL */
+int served_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_SAY_SERVED */
+int served_trace(struct shepherd *s, bool on) _must_check_; /* godwitd wants a line for each, or no longer */
+int served_tell_host(struct shepherd *s) _must_check_; /* the process has another one */
+
+#endif

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Digests of system files; see twin.h.
+ *
+ * A file is read under a read lease, so nobody has it open or mapped for writing then. Whoever writes it later has to
+ * open it, and these file systems set its ctime before a byte changes. So device, inode, size and ctime name its bytes,
+ * provided that the ctime is too old to be given once more.
+ *
+ * The table is a file of rows that helpers read and write without a lock. A row that two have written at once fails its
+ * check, and is worked out anew.
+ */
+#include "twin.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <openssl/evp.h>
+#include <signal.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/vfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#define BYTES_MOST (128 << 20) /* the first guest that uses a file waits until both nodes have read it */
+#define PIECE (128 << 10)
+#define SETTLED_SECONDS 3 /* some file systems keep whole seconds */
+#define SETS 1024
+#define WAYS 4
+
+struct row {
+	struct name {
+		uint64_t dev, ino, size, changed_s, changed_ns;
+	} name;
+	uint8_t digest[TWIN_DIGEST];
+	uint64_t check;
+};
+
+static uint64_t mix(const void *bytes, size_t n)
+{
+	uint64_t h = 0xcbf29ce484222325ULL;
+
+	for (const uint8_t *p = bytes; n; n--, p++)
+		h = (h ^ *p) * 0x100000001b3ULL; /* FNV-1a */
+	return h ^ h >> 32;
+}
+
+static struct name name_of(const struct stat *st)
+{
+	return (struct name){st->st_dev, st->st_ino, (uint64_t)st->st_size, (uint64_t)st->st_ctim.tv_sec,
+			     (uint64_t)st->st_ctim.tv_nsec};
+}
+
+bool twin_unchanged(int fd, const struct stat *st)
+{
+	struct name was = name_of(st), is;
+	struct stat now;
+
+	if (fstat(fd, &now) < 0)
+		return false;
+	is = name_of(&now);
+	return !memcmp(&was, &is, sizeof(is));
+}
+
+int twin_table(const char *run_dir)
+{
+	_cleanup_close_ int fd = -1;
+	char path[300];
+	struct stat st;
+
+	(void)snprintf(path, sizeof(path), "%s/digests", run_dir);
+	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600);
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return -errno;
+	/* The daemon's user may write into that directory. */
+	if (!S_ISREG(st.st_mode) || st.st_uid != 0 || (st.st_mode & 077) || st.st_nlink != 1)
+		return -EPERM;
+	return take_fd(&fd);
+}
+
+static bool is_systems(int fd, const struct stat *st)
+{
+	/* Not overlayfs, which gives a lease beside a writable mapping; nor tmpfs, where such a one sets no time; nor
+	 * images that are only read, which may all have the same times. */
+	static const unsigned long types[] = {EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC};
+	struct statfs fs;
+
+	if (!S_ISREG(st->st_mode) || st->st_uid != 0 || (st->st_mode & (S_IWGRP | S_IWOTH | S_IROTH)) != S_IROTH ||
+	    st->st_size > BYTES_MOST || fstatfs(fd, &fs) < 0)
+		return false;
+	for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
+		if ((unsigned long)fs.f_type == types[i])
+			return true;
+	}
+	return false;
+}
+
+static int hash_file(int fd, uint8_t ret[static TWIN_DIGEST])
+{
+	_cleanup_free_ uint8_t *piece = malloc(PIECE);
+	EVP_MD_CTX *md = EVP_MD_CTX_new();
+	bool ok = piece && md && EVP_DigestInit_ex(md, EVP_sha256(), NULL) == 1;
+	ssize_t n = 1;
+
+	for (off_t at = 0; ok && n > 0; at += n) {
+		n = pread(fd, piece, PIECE, at);
+		ok = n >= 0 && at <= BYTES_MOST && EVP_DigestUpdate(md, piece, (size_t)n) == 1;
+	}
+	ok = ok && EVP_DigestFinal_ex(md, ret, NULL) == 1;
+	EVP_MD_CTX_free(md);
+	return ok ? 0 : -EIO;
+}
+
+static int hash_settled(int fd, const struct stat *st, uint8_t ret[static TWIN_DIGEST])
+{
+	int r;
+
+	/* Who wants to write it waits until we are done; the signal that tells of him is one that is ignored. */
+	if (st->st_ctim.tv_sec > time(NULL) - SETTLED_SECONDS || fcntl(fd, F_SETSIG, SIGURG) < 0 ||
+	    fcntl(fd, F_SETLEASE, F_RDLCK) < 0)
+		return -EAGAIN;
+	r = hash_file(fd, ret);
+	if (r == 0 && (fcntl(fd, F_GETLEASE) != F_RDLCK || !twin_unchanged(fd, st)))
+		r = -EAGAIN;
+	(void)fcntl(fd, F_SETLEASE, F_UNLCK);
+	return r;
+}
+
+int twin_digest(int table, int fd, const struct stat *st, uint8_t ret[static TWIN_DIGEST])
+{
+	struct row set[WAYS] = {0}, row = {.name = name_of(st)};
+	uint64_t place = mix(&row.name, sizeof(row.name));
+	off_t at = (off_t)(place % SETS * sizeof(set));
+	size_t way = place / SETS % WAYS;
+	int r;
+
+	if (!is_systems(fd, st))
+		return -ENOTSUP;
+	if (pread(table, set, sizeof(set), at) < 0)
+		return -errno;
+	for (size_t i = 0; i < WAYS; i++) {
+		if (set[i].check != mix(&set[i], offsetof(struct row, check))) {
+			way = i;
+		} else if (!memcmp(&set[i].name, &row.name, sizeof(row.name))) {
+			memcpy(ret, set[i].digest, TWIN_DIGEST);
+			return 0;
+		}
+	}
+	r = hash_settled(fd, st, row.digest);
+	if (r < 0)
+		return r;
+	row.check = mix(&row, offsetof(struct row, check));
+	(void)!pwrite(table, &row, sizeof(row), at + (off_t)(way * sizeof(row))); /* else the next one reads it again */
+	memcpy(ret, row.digest, TWIN_DIGEST);
+	return 0;
+}

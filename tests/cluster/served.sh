@@ -1,0 +1,85 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# What a host serves itself: `godwit trace` and `godwit why` say where each call was served, and pages of a system file come
+# from the host's own file only while that is equal to home's.
+set -u
+# shellcheck source=tests/cluster/lib.sh
+. "$(dirname "$0")/lib.sh" served.sh
+
+# Home has them in /usr/local/src, and so has the host.
+mkdir -p "$work/home" "$work/usr/local/src"
+head -c $((4 * 1024 * 1024 - 100)) /dev/urandom >"$work/home/equal"
+for name in other changes private; do cp "$work/home/equal" "$work/home/$name"; done
+chmod 644 "$work"/home/*
+cp -p "$work"/home/* "$work/usr/local/src"
+printf 'not the same' | dd of="$work/usr/local/src/other" bs=1 seek=2000000 conv=notrunc status=none
+chmod 600 "$work/usr/local/src/private"
+made=$(date +%s)
+up 2
+
+echo "# where calls are served"
+# shellcheck disable=SC2016 # perl's own
+start calls n1 godwit run --node n2 perl -e 'until (-e "$ARGV[0]/stop") {
+	open my $f, "<", "$ARGV[0]/../home/equal" or die; sysread $f, $_, 4096 for 1 .. 4; select undef, undef, undef, 0.05 }' "$work/calls"
+: >"$work/calls.want"
+expect_soon "why counts what is kept, and what goes home" n1 Why "{\"pid\":$pid}" \
+	'any(c["call"] == "read" and c["kept"] > 0 for c in r["calls"]) and any(c["call"] == "pselect6" and c["forwarded"] and not c["kept"] for c in r["calls"])'
+says "why shows it" 0 KEPT on n1 godwit why "$pid"
+on n1 godwit trace "$pid" >"$work/trace" 2>&1 &
+wait_for "trace shows a read that is kept" 30 grep -q '  read(3, .*) = 4096  kept$' "$work/trace"
+wait_for "and a call that goes home" 30 grep -q '  pselect6(.*> home$' "$work/trace"
+touch "$work/calls/stop"
+ended calls
+wait
+
+echo "# pages of system files"
+case $(stat -f -c %T "$work") in
+ext2/ext3 | xfs | btrfs) ;;
+*)
+	result
+	echo "served.sh: the temporary directory has no file system that vouches for its files; the rest is skipped"
+	exit 77
+	;;
+esac
+cat >"$work/maps.py" <<'END'
+import hashlib, mmap, os, sys
+def rss(name):
+    with open(f'/proc/{sys.argv[2]}/smaps') as f: return int(f.read().split('/usr/local/src/' + name)[1].split('Rss:')[1].split()[0])
+if sys.argv[1] == 'given': sys.exit(print(*(name for name in ('equal', 'other', 'changes', 'private') if rss(name) > 1024)))
+def mapped(name):
+    with open('/usr/local/src/' + name, 'rb') as f: return mmap.mmap(f.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)
+def step(name):
+    open(f'{sys.argv[1]}/{name}', 'w').close()
+    with open(f'{sys.argv[1]}/go') as f: f.read()
+maps = [mapped(name) for name in ('equal', 'other', 'changes')]
+step('mapped')
+maps.append(mapped('private'))
+for m in maps: m[0], m[500000]
+step('touched')
+for m in maps: print(hashlib.sha256(m).hexdigest(), flush=True)
+step('read')
+END
+# shellcheck disable=SC2329 # called by wait_for
+settled() { [ "$(date +%s)" -gt $((made + 3)) ]; }
+reached() { wait_for "the program has $1 them" 30 test -e "$work/maps/$1"; }
+go_on() { timeout 30 tee "$work/maps/go" </dev/null || bad "the program does not wait"; }
+wait_for "the files are old enough" 10 settled
+on n1 mount --bind "$work/home" /usr/local/src
+mkdir "$work/maps"
+mkfifo "$work/maps/go"
+start maps n1 godwit run --pin "$python" -IS "$work/maps.py" "$work/maps"
+for name in equal other changes private; do sha256sum <"$work/home/$name" | cut -d' ' -f1; done >"$work/maps.want"
+reached mapped
+on n1 godwit migrate "$pid" n2 >/dev/null || bad "it does not move"
+on n2 mount --bind "$work/usr" /usr
+go_on
+reached touched
+printf 'not any more' | dd of="$work/usr/local/src/changes" bs=1 seek=3000000 conv=notrunc status=none
+go_on
+reached read
+is "it is still away" n2 "$(place n1 "$pid")"
+is "home has given the pages of all but the equal file" "other changes private" "$(on n1 "$python" "$work/maps.py" given "$pid")"
+go_on
+ended maps
+result
