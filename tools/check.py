@@ -39,7 +39,9 @@ BUILD_TIMEOUT = 900
 TOTAL = {'quick': 15 * 60, 'ci': 45 * 60, 'apps': 3 * 3600, 'full': 7 * 3600}
 GRACE = 5            # seconds between SIGTERM and SIGKILL, and for processes that are just ending
 LEFT_GRACE = 15      # for namespaces and cgroups, which the kernel takes down later
-BESIDE_AT_ONCE = 4   # cluster tests; most of them wait for half of their time
+BESIDE_AT_ONCE = 3   # cluster tests; most of them wait for half of their time
+MOST_AT_ONCE = 8     # while those that run leave the processors idle, others join them
+IDLE_LOOK, IDLE_SHARE = 0.5, 0.25  # seconds, and the share of them that counts as idle
 PROGRESS = {'apps': 120, 'full': 120}  # seconds between two words about what runs; the other kinds are soon over
 HEAD_LINES, TAIL_LINES = 15, 30  # of a failed test's log: the first complaint stands early, the logs of daemons at the end
 REPORT_LINES = 60
@@ -178,6 +180,26 @@ def listing(path):
         return os.listdir(path)
     except OSError:
         return []
+
+
+def cpu_ticks() -> tuple[int, int]:
+    """(idle, all) of this machine's processors: proc_stat(5)."""
+    with open('/proc/stat') as f:
+        ticks = [int(word) for word in f.readline().split()[1:9]]
+    return ticks[3] + ticks[4], sum(ticks)
+
+
+def wait_for_turn(running: set[concurrent.futures.Future[bool]], least: int) -> None:
+    """Until another test may begin beside these; takes out those that have ended."""
+    while len(running) >= least:
+        before = cpu_ticks()
+        ended, _ = concurrent.futures.wait(running, IDLE_LOOK, concurrent.futures.FIRST_COMPLETED)
+        idle, ticks = (now - then for now, then in zip(cpu_ticks(), before))
+        for test in ended:
+            running.remove(test)
+            test.result()
+        if not ended and len(running) < MOST_AT_ONCE and idle > IDLE_SHARE * ticks:
+            return
 
 
 def snapshot():
@@ -417,7 +439,7 @@ class Run:
                 print('     | ' + line)
             if path:
                 print(f'     all of it: {path}')
-                print(f'     again:     ./check {f"{self.kind} " if self.kind in ("apps", "full") else ""}{test.name}')
+                print(f'     again:     ./check {f"{self.kind} " if self.kind in ("apps", "full") else ""}{test.name.partition(",")[0]}')
             sys.stdout.flush()
         return verdict != 'FAIL'
 
@@ -492,10 +514,15 @@ class Run:
             # It is one test, however often it was run, and one failure.
             self.passed, self.failures = passed, [f for f in self.failures if f[0] is not test]
 
-    def at_once(self, number, tests):
-        with concurrent.futures.ThreadPoolExecutor(max_workers=number) as pool:
+    def at_once(self, least, tests):
+        running = set()
+        with concurrent.futures.ThreadPoolExecutor(max_workers=max(least, MOST_AT_ONCE)) as pool:
             try:
-                list(pool.map(self.run, tests))
+                for test in tests:
+                    wait_for_turn(running, least)
+                    running.add(pool.submit(self.run, test))
+                for future in running:
+                    future.result()
             except BaseException:
                 pool.shutdown(wait=False, cancel_futures=True)
                 self.processes.end_all()
@@ -551,6 +578,12 @@ def chosen(tests, words):
     return [t for t in tests if not words or any(w == t.name or (w not in names and w in t.name) for w in words)]
 
 
+def repeated(tests: list[Test], times: int) -> list[Test]:
+    """Each run has a name, and so a log, of its own."""
+    return [Test(f'{t.name}, run {i + 1}', t.command, t.timeout, t.directory, t.environment, 'cluster')
+            for i in range(times) for t in tests]
+
+
 def gather(run, kind):
     if kind == 'apps':
         return apps_tests(run.build)
@@ -575,20 +608,22 @@ def parse():
                                 'valgrind, and longer cluster tests.')
     p.add_argument('words', nargs='*', metavar='quick|apps|full|NAME', help='NAME: only tests whose name contains it')
     p.add_argument('--build', default=os.path.join(TOP, 'build'), metavar='DIRECTORY', help='default: build')
+    p.add_argument('--times', type=int, default=1, metavar='N', help='run each test N times, alone')
     p.add_argument('--list', action='store_true', help='build, and print the names of the tests')
     a = p.parse_intermixed_args()
     kinds = [w for w in a.words if w in TOTAL]
-    return os.path.abspath(a.build), kinds[-1] if kinds else 'ci', [w for w in a.words if w not in TOTAL], a.list
+    return os.path.abspath(a.build), kinds[-1] if kinds else 'ci', [w for w in a.words if w not in TOTAL], a.list, a.times
 
 
 def main():
-    build, kind, words, only_list = parse()
+    build, kind, words, only_list, times = parse()
     # A shell that starts us in the background makes us ignore these, and tests would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGQUIT, signal.SIG_DFL)
     signal.signal(signal.SIGHUP, signal.SIG_DFL)  # nohup
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # what was begun is ended and removed
     run = Run(kind, build)
+    run.deadline += (times - 1) * TOTAL[kind]
     try:
         if run.compile(build, 'gcc'):
             tests = gather(run, kind)
@@ -598,7 +633,7 @@ def main():
             elif not wanted and not any(w in b for w in words for b in run.built):
                 run.tell('FAIL', Test('selection', [], 0), 0, f'no test is called {" or ".join(words)}; see ./check --list')
             else:
-                run.all(wanted)
+                run.all(wanted if times == 1 else repeated(wanted, times))
     except (OSError, subprocess.SubprocessError, ValueError, KeyError) as e:
         run.tell('FAIL', Test('check', [], 0), 0, f'{type(e).__name__}: {e}')
     except KeyboardInterrupt:
