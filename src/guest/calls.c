@@ -16,6 +16,7 @@
 #include "clock.h"
 #include "cpu.h"
 #include "files.h"
+#include "fixed.h"
 #include "link.h"
 #include "map.h"
 #include "mask.h"
@@ -250,6 +251,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 	if (r == 0)
 		r = mask_call(g, req);
 	if (r == 0)
+		r = fixed_call(g, req);
+	if (r == 0)
 		r = files_call(g, req);
 	if (r != 0)
 		return r < 0 ? r : 0;
@@ -402,6 +405,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 	if (r == 0 && ret >= 0)
 		r = agent_cpu_add(g);
 	mask_replied(g, m->ret);
+	fixed_replied(g, r < 0 ? r : ret, &a->segments);
 	if (r == -EFAULT)
 		ret = -EFAULT;
 	else if (r < 0)

@@ -17,54 +17,46 @@
 #define KERNEL_SIGSET_BYTES 8
 #define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1)))
 
-/* False: home knows what becomes of such a call. */
-static bool mask_after(struct agent *a, const __u64 *args, uint64_t before, uint64_t *ret)
+/* Notes which bits the call keeps, and which it adds. False: home knows what becomes of such a call. */
+static bool note_change(struct guest_thread *g, const __u64 *args)
 {
-	uint64_t set;
+	int how = args[1] ? (int)args[0] : SIG_BLOCK;
+	uint64_t set = 0;
 
-	*ret = before;
-	if (args[3] != KERNEL_SIGSET_BYTES || (args[1] && agent_mem_read(a, args[1], &set, sizeof(set)) < 0))
+	if (args[3] != KERNEL_SIGSET_BYTES || (args[1] && agent_mem_read(g->a, args[1], &set, sizeof(set)) < 0))
 		return false;
-	if (!args[1])
-		return true;
-	switch ((int)args[0]) {
-	case SIG_BLOCK:
-		*ret = (before | set) & ~NEVER_BLOCKED;
-		return true;
-	case SIG_UNBLOCK:
-		*ret = before & ~set;
-		return true;
-	case SIG_SETMASK:
-		*ret = set & ~NEVER_BLOCKED;
-		return true;
-	default:
-		return false;
-	}
+	g->mask.keeps = how == SIG_BLOCK ? ~0ULL : how == SIG_UNBLOCK ? ~set : 0;
+	g->mask.adds = how == SIG_UNBLOCK ? 0 : set & ~NEVER_BLOCKED;
+	return how == SIG_BLOCK || how == SIG_UNBLOCK || how == SIG_SETMASK;
+}
+
+static uint64_t mask_after(const struct guest_thread *g)
+{
+	return (g->mask.set & g->mask.keeps) | g->mask.adds;
 }
 
 int mask_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	const __u64 *args = req->data.args;
-	uint64_t after;
+	uint64_t mask = g->mask.set;
 	int r;
 
 	if (req->data.nr != SYS_rt_sigprocmask)
 		return 0;
-	if (!mask_after(g->a, args, g->mask.set, &after)) {
+	if (!note_change(g, args)) {
 		g->mask.state = MASK_UNKNOWN;
 		return 0;
 	}
-	if (g->mask.state != MASK_KNOWN || after != g->mask.set) {
-		bool follows = g->mask.state == MASK_KNOWN || (args[1] && (int)args[0] == SIG_SETMASK);
-
-		g->mask.state = follows ? MASK_SET : !args[1] && args[2] ? MASK_ASKED : MASK_UNKNOWN;
-		g->mask.set = after;
+	if (g->mask.state != MASK_KNOWN || mask_after(g) != mask) {
+		g->mask.state = g->mask.state == MASK_KNOWN || !g->mask.keeps ? MASK_SET
+				: args[2]                                     ? MASK_ASKED
+									      : MASK_UNKNOWN;
 		return 0;
 	}
-	if (args[2] && agent_mem_write(g->a, args[2], &after, sizeof(after)) < 0)
+	if (args[2] && agent_mem_write(g->a, args[2], &mask, sizeof(mask)) < 0)
 		return 0;
 	if (!args[1] && g->a->threads_n == 1 && !g->a->maker)
-		(void)window_show_mask(g->a, req, after);
+		(void)window_show_mask(g->a, req, mask);
 	r = agent_answer(g->a, req->id, 0, 0);
 	return r < 0 ? r : 1;
 }
@@ -77,6 +69,7 @@ void mask_replied(struct guest_thread *g, int64_t ret)
 		return;
 	if (ret == 0 && g->mask.state == MASK_ASKED)
 		ret = agent_mem_read(g->a, g->call.args[2], &g->mask.set, sizeof(g->mask.set));
+	g->mask.set = mask_after(g);
 	g->mask.state = ret == 0 ? MASK_KNOWN : MASK_UNKNOWN;
 }
 

@@ -1,6 +1,6 @@
 programs += {'godwit-agent' : {
   'sources' : files('actions.c', 'alone.c', 'arrive.c', 'calls.c', 'clock.c', 'content.c', 'cpu.c', 'cpu_faults.c', 'detours.c',
-                    'family.c', 'file_pages.c', 'files.c', 'fork.c', 'futex_realtime.c', 'futex_timeout.c',
+                    'family.c', 'file_pages.c', 'files.c', 'fixed.c', 'fork.c', 'futex_realtime.c', 'futex_timeout.c',
                     'heartbeat.c', 'jobctl.c', 'leave.c', 'link.c', 'main.c', 'map.c', 'mask.c', 'memory.c', 'nice.c',
                     'orders.c', 'postcopy.c', 'precopy.c', 'prepare.c', 'procfs.c', 'registers.c', 'served.c',
                     'signals.c', 'start.c', 'step.c', 'stops.c', 'threads.c', 'twins.c', 'windows.c', 'young.c'),

@@ -4,6 +4,7 @@
 #define GODWIT_GUEST_THREADS_H
 
 #include "agent.h"
+#include "fixed.h"
 #include "fork.h"
 
 /* What a thread is at, besides its calls: threads.c */
@@ -115,7 +116,9 @@ struct guest_thread {
 			MASK_KNOWN
 		} state; /* the middle two: when home has answered */
 		uint64_t set;
+		uint64_t keeps, adds; /* bits, by its last rt_sigprocmask() */
 	} mask;
+	struct fixed_answers fixed;
 	int64_t settled; /* restart code of the call that the freeze cut off; 0 = none */
 	struct { /* the call that it makes again because a move interrupted it */
 		enum reissue_place place;

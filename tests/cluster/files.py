@@ -7,6 +7,7 @@ A guest does what it is asked by a FIFO, and says what came of it. In between th
 
   files.py [CASE...]
 """
+import ctypes
 import mmap
 import os
 import random
@@ -20,7 +21,7 @@ import promises
 
 FULL = 'GODWIT_FULL' in os.environ
 GUEST = '''
-import ctypes, os, resource, signal, subprocess, time, zlib
+import ctypes, os, resource, signal, subprocess, threading, time, zlib
 def code():
     line, = (x for x in open('/proc/self/maps') if 'r-xp' in x and '/libc.so' in x)
     start, end = (int(x, 16) for x in line.split()[0].split('-'))
@@ -40,6 +41,30 @@ def limited(what):
     signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
     resource.setrlimit(resource.RLIMIT_FSIZE, (1000000, resource.RLIM_INFINITY))
     return what()
+def numbers(fd, first, end):
+    # the first that cannot be written
+    for i in range(first, end):
+        try: os.write(fd, b'%07d\\n' % i)
+        except BrokenPipeError: return i
+    return end
+def numbers_with_handler(fd, n):
+    handled = []
+    signal.signal(signal.SIGALRM, lambda *_: handled.append(os.write(fd, b'handler\\n') and os.fstat(fd).st_size))
+    signal.setitimer(signal.ITIMER_REAL, 0.002, 0.002)
+    while len(handled) < n: numbers(fd, 0, 1000)
+    signal.setitimer(signal.ITIMER_REAL, 0)
+    return handled
+def told_by_futex(n):
+    w, r, seen = os.open('f', os.O_WRONLY), os.open('f', os.O_RDONLY), []
+    written, read = threading.Semaphore(0), threading.Semaphore(0)
+    def reader():
+        for i in range(n):
+            written.acquire(); seen.append(os.pread(r, 8, i * 160 + 152)); read.release()
+    t = threading.Thread(target=reader); t.start()
+    for i in range(n):
+        numbers(w, i * 20, i * 20 + 20); written.release(); read.acquire()
+    t.join()
+    return [i for i in range(n) if seen[i] != b'%07d\\n' % (i * 20 + 19)]
 ask = open('ask')
 with open('say', 'w') as say:
     for line in ask:
@@ -364,6 +389,79 @@ def written(y):
         g.close()
 
 
+def handler_writes(y):
+    """What a handler writes stands behind what was written before it, and before what follows."""
+    g = Guest(y, 'h1')
+    try:
+        sizes = g('numbers_with_handler(os.open("log", os.O_WRONLY | os.O_CREAT), 30)')
+        with open(f'{g.dir}/log', 'rb') as f:
+            lines = f.readlines()
+        assert all(lines[size // 8 - 1] == b'handler\n' for size in sizes), sizes
+        got = [int(line) for line in lines if line != b'handler\n']
+        assert got == list(range(1000)) * (len(got) // 1000)
+    finally:
+        g.close()
+
+
+def other_thread(y):
+    """A thread that hears by a futex that another has written finds it, by another descriptor."""
+    g = Guest(y, 'h1')
+    try:
+        anew(f'{g.dir}/f', '')
+        assert g('told_by_futex(200)') == []
+    finally:
+        g.close()
+
+
+def times(y):
+    """The time of a file that the writer has asked for is not ahead of its clock."""
+    g = Guest(y, 'h1')
+    try:
+        g('globals().update(fd=os.open("log", os.O_WRONLY | os.O_CREAT))')
+        assert g('all(numbers(fd, 0, 50) and os.fstat(fd).st_mtime_ns <= time.time_ns() for _ in range(100))')
+    finally:
+        g.close()
+
+
+def overlay(y):
+    """overlayfs grants a lease on a file that is mapped for writing, and so is not believed."""
+    g = Guest(y, 'h1')
+    try:
+        for name in 'lower', 'upper', 'work', 'both':
+            os.mkdir(f'{g.dir}/{name}')
+        promises.subprocess.run(['mount', '-t', 'overlay', 'overlay', '-o', 'lowerdir=lower,upperdir=upper,workdir=work', 'both'],
+                                cwd=g.dir, check=True)
+        try:
+            anew(f'{g.dir}/both/f', 'old')
+            libc = ctypes.CDLL(None)  # mmap.mmap() would keep a descriptor
+            libc.mmap.restype = ctypes.c_void_p
+            with open(f'{g.dir}/both/f', 'r+') as f:
+                at = libc.mmap(None, 3, mmap.PROT_READ | mmap.PROT_WRITE, mmap.MAP_SHARED, f.fileno(), 0)
+            assert g('globals().update(fd=os.open("both/f", os.O_RDONLY)) or os.pread(fd, 3, 0)') == b'old'
+            ctypes.memmove(at, b'new', 3)
+            libc.munmap(ctypes.c_void_p(at), 3)
+            assert g('os.pread(fd, 3, 0)') == b'new'
+        finally:
+            promises.subprocess.run(['umount', '-l', f'{g.dir}/both'], check=True)
+    finally:
+        g.close()
+
+
+def fixed(y):
+    """Ids, and masks that stay as they are, take no trip; and a change of them is seen at once."""
+    g = Guest(y, 'h1')
+    try:
+        ask = 'os.getuid(), os.getegid(), os.getresuid(), os.getgroups(), len(signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP]))'
+        assert g(f'[({ask}) for _ in range(300)][-1]') == (0, 0, (0, 0, 0), os.getgroups(), 1)
+        g('os.setgroups([7]), os.setegid(8), os.setresuid(9, 0, 10)')
+        g('len(signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT]))')
+        assert g(ask) == (9, 8, (9, 0, 10), [7], 2)
+        made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'setresuid', 1), 30, y.pump)
+        assert all(made[name] < 10 for name in ('getuid', 'getegid', 'getresuid', 'rt_sigprocmask')), made
+    finally:
+        g.close()
+
+
 def full_disk(y):
     """The write fails that would have failed at home, and as much is there as at home."""
     g = Guest(y, 'h1')
@@ -428,7 +526,8 @@ def in_vain(y):
         g.close()
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (changes, two_flags, own_writes, positions, trips, windows, lines, ring, window_faults, not_lent, closed, written, full_disk, limit, unread, in_vain)}
+CASES = {c.__name__.replace('_', '-'): c for c in (changes, two_flags, own_writes, positions, trips, windows, lines, ring, window_faults, not_lent, closed, written,
+                                                   handler_writes, other_thread, times, overlay, fixed, full_disk, limit, unread, in_vain)}
 
 
 def run(argv):
