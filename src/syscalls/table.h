@@ -120,6 +120,7 @@ struct sysc_detail {
 	uint8_t early; /* a process makes it at home also before it has helpers of its own */
 	uint8_t fixed; /* a thread gets the same answer each time, until it makes a call that */
 	uint8_t unfixes;
+	uint8_t alters; /* where paths begin, or who looks them up */
 	uint16_t ncases;
 	const struct sysc_case *cases;
 	struct sysc_arg arg[6];

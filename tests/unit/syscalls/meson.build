@@ -1,4 +1,4 @@
-foreach name : ['calls', 'filter', 'malformed', 'table']
+foreach name : ['calls', 'filter', 'malformed', 'question', 'table']
   test('syscalls-' + name,
     executable('test-syscalls-' + name, 'test_' + name + '.c', 'harness.c', dependencies : [syscalls_dep, cmocka_dep]),
     suite : 'unit', timeout : 60)
