@@ -10,6 +10,7 @@
 #include "clock.h"
 
 #define ROUND_EVENTS 32
+#define ROUND_SIGNALS 8
 
 struct loop_watch {
 	struct loop *loop;
@@ -151,14 +152,16 @@ static void sweep(struct loop *l)
 	}
 }
 
+/* One read takes all that there are, nearly always; what it leaves wakes the next round. */
 static void on_signal(void *arg, int fd, uint32_t events)
 {
 	struct loop *l = arg;
-	struct signalfd_siginfo info;
+	struct signalfd_siginfo info[ROUND_SIGNALS];
+	ssize_t n = read(fd, info, sizeof(info));
 
 	(void)events;
-	while (read(fd, &info, sizeof(info)) == sizeof(info))
-		l->signal_fn(l->signal_arg, (int)info.ssi_signo);
+	for (ssize_t i = 0; i < n / (ssize_t)sizeof(*info); i++)
+		l->signal_fn(l->signal_arg, (int)info[i].ssi_signo);
 }
 
 int loop_add_signals(struct loop *l, const sigset_t *set, loop_signal_fn fn, void *arg)
