@@ -97,6 +97,18 @@ static bool is_oversized(const struct again *g)
 	return g->kept.cap > 4 * KEPT_SOME && g->short_records > STREAM_OVER;
 }
 
+/* Where calls and answers take turns, the last record has always yet to be acknowledged. */
+static void shrink_kept(struct again *g)
+{
+	struct buf small;
+
+	buf_init(&small, g->kept.max);
+	if (buf_append(&small, buf_head(&g->kept), g->kept.len) < 0)
+		return;
+	buf_release(&g->kept);
+	g->kept = small;
+}
+
 static void forget_arrived(struct link *l)
 {
 	struct again *g = l->again;
@@ -107,8 +119,8 @@ static void forget_arrived(struct link *l)
 	if (!left)
 		g->mark = l->sent;
 	buf_consume(&g->kept, g->mark - g->kept_from);
-	if (!g->kept.len && is_oversized(g))
-		buf_release(&g->kept);
+	if (g->kept.len < KEPT_SOME && is_oversized(g))
+		shrink_kept(g);
 	g->kept_from = g->mark;
 	g->mark = l->sent;
 	g->mark_wire = l->socket.sent;
