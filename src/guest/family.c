@@ -28,7 +28,7 @@
 
 #define LOCK_NS NSEC_PER_SEC
 #define ROUTE_NS NSEC_PER_SEC
-#define SHARED_SIZE (FAMILY_MAX * sizeof(struct family_member))
+#define SHARED_SIZE (FAMILY_MAX * sizeof(struct family_member) + sizeof(unsigned))
 
 enum lock { LOCK_RECEIVE, LOCK_MEMBERS, LOCK_BIRTH };
 
@@ -36,14 +36,15 @@ static bool try_lock(struct agent *a, enum lock what)
 {
 	struct flock l = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = what, .l_len = 1};
 
-	return fcntl(a->family->lock, F_SETLK, &l) == 0;
+	return !a->family->several || fcntl(a->family->lock, F_SETLK, &l) == 0;
 }
 
 static void drop_lock(struct agent *a, enum lock what)
 {
 	struct flock l = {.l_type = F_UNLCK, .l_whence = SEEK_SET, .l_start = what, .l_len = 1};
 
-	(void)fcntl(a->family->lock, F_SETLK, &l);
+	if (a->family->several)
+		(void)fcntl(a->family->lock, F_SETLK, &l);
 }
 
 static int take_lock(struct agent *a, enum lock what)
@@ -82,7 +83,16 @@ int family_prepare(struct agent *a)
 	if (f->members == MAP_FAILED)
 		return -errno;
 	f->members[0] = (struct family_member){.agent = getpid(), .guest = main_tracee(a)->pid};
+	f->agents = (unsigned *)(f->members + FAMILY_MAX);
+	*f->agents = 1;
 	return 0;
+}
+
+/* One that fails to begin, or is killed, stays counted, which only costs time. */
+void family_grow(struct agent *a)
+{
+	a->family->several = true;
+	(void)__atomic_add_fetch(a->family->agents, 1, __ATOMIC_SEQ_CST);
 }
 
 static pid_t load_pid(const pid_t *p)
@@ -92,8 +102,10 @@ static pid_t load_pid(const pid_t *p)
 
 void family_leave(struct agent *a)
 {
-	if (a->family->members)
-		__atomic_store_n(&a->family->members[a->family->slot].agent, 0, __ATOMIC_RELEASE);
+	if (!a->family->agents)
+		return;
+	__atomic_store_n(&a->family->members[a->family->slot].agent, 0, __ATOMIC_RELEASE);
+	(void)__atomic_sub_fetch(a->family->agents, 1, __ATOMIC_SEQ_CST);
 }
 
 static pid_t process_of(pid_t tid)
@@ -140,7 +152,7 @@ static bool is_ours(struct agent *a, pid_t pid)
 int family_receive(struct agent *a, int fd, struct seccomp_notif *req)
 {
 	struct pollfd p = {.fd = fd, .events = POLLIN};
-	bool several = a->family->routed; /* or were: what we were woken for, one of them may have taken */
+	bool several = a->family->several; /* what we were woken for, one of them may have taken */
 	int r = 0;
 
 	/* Whoever asks for a call when there is none waits for it. */
@@ -153,8 +165,9 @@ int family_receive(struct agent *a, int fd, struct seccomp_notif *req)
 		r = errno == ENOENT || errno == EINTR ? 0 : -errno;
 	else
 		r = 1;
-	if (several)
-		drop_lock(a, LOCK_RECEIVE);
+	drop_lock(a, LOCK_RECEIVE);
+	/* Once we are the last one, only we can make another. */
+	a->family->several = __atomic_load_n(a->family->agents, __ATOMIC_SEQ_CST) > 1;
 	if (r <= 0 || is_ours(a, (pid_t)req->pid))
 		return r;
 	if (!a->family->routed)
@@ -207,7 +220,7 @@ int family_claim(struct agent *a)
 		pid_t agent = load_pid(&f->members[i].agent);
 
 		/* One that was killed could not say that it left. */
-		if (agent && (kill(agent, 0) == 0 || errno != ESRCH))
+		if (agent && (i == (int)f->slot || kill(agent, 0) == 0 || errno != ESRCH))
 			continue;
 		slot = i;
 		f->members[i].guest = 0;

@@ -30,6 +30,8 @@ struct family_member {
 
 struct agent_family {
 	struct family_member *members; /* [FAMILY_MAX] */
+	unsigned *agents; /* shared too: how many have begun or are about to, and have not left */
+	bool several; /* there are others, or were when we last looked; else nothing needs a lock */
 	unsigned slot; /* ours */
 	int lock; /* a file for locks that end with their holder */
 	int routes[FAMILY_MAX][2]; /* [0] is read by the member in that slot; made before the first child */
@@ -45,6 +47,7 @@ struct agent_family {
 };
 
 int family_prepare(struct agent *a); /* before the filter is installed. -errno */
+void family_grow(struct agent *a); /* another agent is about to be forked */
 void family_leave(struct agent *a); /* the agent ends */
 
 /* Takes a call off the listener: 1: it is of our guest, 0: of another's, or there is none any more. */

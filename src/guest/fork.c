@@ -406,6 +406,7 @@ static int give_agent(struct agent *a, struct guest_thread *g, const struct gues
 		heard = pair[0];
 		held = pair[1];
 	}
+	family_grow(a);
 	r = handover_fork(child, &h, &e);
 	if (r < 0) {
 		log_warn("%s", e.text);
