@@ -398,6 +398,7 @@ static int forward_exit(struct guest_young *y, const struct seccomp_notif *req)
 	int r;
 
 	y->phase = YOUNG_ENDS;
+	buf_clear(&y->a->segments); /* the answer to its last call */
 	r = tell_peak(y);
 	if (r == 0)
 		r = agent_forward(thread_of(y), req);
