@@ -322,10 +322,10 @@ static bool passes_on(const struct deputy *d)
 
 	if (d->call.m.nr == SYS_sendmmsg)
 		return true;
-	if (d->call.m.nr != SYS_sendmsg || d->call.args[1] < d->scratch ||
-	    d->call.args[1] - d->scratch > d->image_size - sizeof(m))
+	if (d->call.m.nr != SYS_sendmsg || d->call.args[1] < d->call.base ||
+	    d->call.args[1] - d->call.base > d->image_size - sizeof(m))
 		return false;
-	memcpy(&m, d->local + (d->call.args[1] - d->scratch), sizeof(m));
+	memcpy(&m, d->local + (d->call.args[1] - d->call.base), sizeof(m));
 	return m.msg_controllen > 0;
 }
 

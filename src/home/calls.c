@@ -11,6 +11,8 @@
  *   WAITS  the process is stopped, or has to make the call at home
  *   ASKS   a file of /proc tells of the process: procfs.c
  *
+ * Most calls of a busy guest are POSTED instead of MADE, and need no stop: mailbox.c.
+ *
  * From WAITS it is begun at SIGCONT. When the process moves, what waits is told to be made again, and what is made is
  * interrupted, and answered with its result or its restart code.
  *
@@ -23,6 +25,7 @@
 #include "files.h"
 #include "fork.h"
 #include "link.h"
+#include "mailbox.h"
 #include "map.h"
 #include "orders.h"
 #include "maxrss.h"
@@ -168,6 +171,8 @@ static bool place_at_home(struct deputy *d)
 			len *= d->call.m.args[in_place_args[i].count_arg];
 		if (!guest || *arg == guest || !len)
 			continue;
+		if (guest - MAILBOX_AT < mailbox_size(d->s))
+			return false;
 		if (in_place_args[i].in) {
 			if (*arg - d->scratch > d->image_size || len > d->image_size - (*arg - d->scratch) ||
 			    tracee_write(&d->t, guest, d->local + (*arg - d->scratch), len) < 0)
@@ -206,12 +211,19 @@ static int grow_local(struct deputy *d, size_t size)
 	return d->local ? 0 : -ENOMEM;
 }
 
+/* A restart block keeps its pointers for a call that is injected later. */
+static bool fits_mailbox(const struct deputy *d, ssize_t size)
+{
+	return (size_t)size <= MAILBOX_ROOM && sysc_row(d->call.m.nr)->restart != SYSC_RESTART_BLOCK;
+}
+
 /* Lays the request out in the deputy's memory. */
 int call_place(struct deputy *d)
 {
 	struct wire_bytes seg = d->call.m.segments;
 	ssize_t size = seg.len ? sysc_scratch_size(seg.data, seg.len) : 0;
 	ssize_t image = seg.len ? sysc_image_size(seg.data, seg.len) : 0;
+	uint8_t *room = NULL;
 	int r = 0;
 
 	memcpy(d->call.args, d->call.m.args, sizeof(d->call.args));
@@ -221,16 +233,24 @@ int call_place(struct deputy *d)
 	d->call.in_place = d->call.not_entered = false;
 	if (size <= 0 || image < 0)
 		return size < 0 || image < 0 ? -EPROTO : 0;
-	if ((uint64_t)size > d->scratch_size)
+	if (d->call.by_mail && fits_mailbox(d, size))
+		room = mailbox_room(d, &d->call.base);
+	else if ((uint64_t)size > d->scratch_size)
 		r = grow_scratch(d, (uint64_t)size);
+	if (!room)
+		d->call.base = d->scratch;
 	if (r == 0)
 		r = grow_local(d, (size_t)image);
 	d->image_size = (size_t)image;
 	if (r == 0)
-		r = sysc_place(seg.data, seg.len, d->scratch, d->local, d->image_size, d->call.args);
+		r = sysc_place(seg.data, seg.len, d->call.base, d->local, d->image_size, d->call.args);
 	if (r < 0)
 		return r;
 	memcpy(d->call.placed, d->call.args, sizeof(d->call.placed));
+	if (room && image)
+		memcpy(room, d->local, d->image_size);
+	if (room)
+		return 0;
 	d->call.in_place = place_at_home(d);
 	return d->call.in_place || !image ? 0 : tracee_write(&d->t, d->scratch, d->local, d->image_size);
 }
@@ -239,8 +259,13 @@ int call_place(struct deputy *d)
 static int read_placed(void *ctx, size_t off, void *p, size_t n)
 {
 	struct deputy *d = ctx;
-	uint64_t addr = d->scratch + off;
+	uint64_t addr = d->call.base + off, at = 0;
+	const uint8_t *room = d->place ? mailbox_room(d, &at) : NULL;
 
+	if (room && at == d->call.base && off <= MAILBOX_ROOM && n <= MAILBOX_ROOM - off) {
+		memcpy(p, room + off, n);
+		return 0;
+	}
 	for (size_t i = 0; d->call.in_place && i < ARRAY_SIZE(in_place_args); i++) {
 		uint64_t placed = d->call.placed[in_place_args[i].arg], len = in_place_args[i].size;
 
@@ -365,10 +390,12 @@ static int inject_call(struct deputy *d)
 
 int call_take_home(struct deputy *d, unsigned reason)
 {
+	int r = deputy_stop(d);
+
 	d->call.phase = CALL_WAITS;
 	d->state = DEPUTY_HELD;
 	shepherd_want_home(d->s, reason, d->call.m.nr);
-	return 0;
+	return r;
 }
 
 int call_start(struct deputy *d)
@@ -387,7 +414,7 @@ int call_start(struct deputy *d)
 	keep_time(d);
 	d->call.resumed = take_up(d);
 	d->call.begun_ns = clock_mono_ns();
-	r = inject_call(d);
+	r = d->call.by_mail ? mailbox_post(d) : inject_call(d);
 	if (r <= 0)
 		return r;
 	/* It stopped: the result, or a signal, or the end of the process. */
@@ -477,6 +504,32 @@ static bool needs_peak(const struct deputy *d)
 	       (m->nr == SYS_getrusage && maxrss_host_lacks(d->s));
 }
 
+/* Scratch memory grows only while the deputy stands. */
+static bool may_be_posted(struct deputy *d)
+{
+	struct wire_bytes seg = d->call.m.segments;
+	ssize_t size = seg.len ? sysc_scratch_size(seg.data, seg.len) : 0;
+
+	return mailbox_suits(d) && (fits_mailbox(d, size) || (uint64_t)size <= d->scratch_size) && !procfs_concerns(d);
+}
+
+/* As call_stand(); but a deputy that waits at its mailbox for such a call runs on. */
+static int get_ready(struct deputy *d)
+{
+	bool may = may_be_posted(d);
+	int r;
+
+	d->call.by_mail = may && mailbox_attended(d);
+	if (d->call.by_mail)
+		return 0;
+	r = call_stand(d);
+	if (r != 0 || !may || d->call.cut)
+		return r;
+	r = mailbox_prepare(d);
+	d->call.by_mail = r > 0;
+	return r < 0 ? r : 0;
+}
+
 static int dispatch_call(struct deputy *d)
 {
 	const struct wire_call *m = &d->call.m;
@@ -486,7 +539,9 @@ static int dispatch_call(struct deputy *d)
 	d->call.cut = false;
 	if (m->nr == SYS_exit && s->threads_n > 1 && d == s->threads[0])
 		return -EPROTO;
-	r = call_stand(d);
+	r = get_ready(d);
+	if (r == 0 && d->call.by_mail)
+		return call_conclude(d, call_start(d));
 	if (r == 0)
 		r = files_close(d);
 	if (r == 0 && needs_peak(d))
@@ -573,7 +628,9 @@ static void on_park_end(void *arg)
  * raised one, which is not queued yet? */
 static bool may_let_signal_in(const struct deputy *d, int64_t ret)
 {
-	if (tracee_signal_waits(&d->t))
+	if (d->t.stop == TRACEE_RUNNING) /* any would have stopped it before it said that the call was made */
+		return false;
+	if (d->signal || tracee_signal_waits(&d->t))
 		return true;
 	switch (d->call.m.nr) {
 	case SYS_rt_sigprocmask:
@@ -668,6 +725,8 @@ int call_finish(struct deputy *d, int64_t ret)
 	if (r < 0)
 		return r;
 	d->call.phase = CALL_NONE;
+	if (d->call.by_mail && d->t.stop == TRACEE_RUNNING)
+		return deputy_is_free(s);
 	d->state = DEPUTY_PARKED;
 	if (!shepherd_moves(s) && !d->park_timer)
 		d->park_timer = loop_add_timer(s->loop, clock_mono_ns() + PARK_NS, on_park_end, d);

@@ -18,9 +18,10 @@ int call_start(struct deputy *d) _must_check_;
 int call_stand(struct deputy *d) _must_check_;
 int call_conclude(struct deputy *d, int r) _must_check_; /* r: what became of its beginning */
 int call_refuse(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* to be made again elsewhere */
-int call_at_last(struct deputy *d) _must_check_; /* begins the one that came while the process was stopped */
+int call_at_last(struct deputy *d) _must_check_; /* begins one that a stop has kept from beginning */
 int call_give_back(struct deputy *d) _must_check_; /* answers a call that was not begun */
-int call_finish(struct deputy *d, int64_t ret) _must_check_; /* sends REPLY */
+/* Sends REPLY. After a posted call the deputy runs: who needs it for a call of ours has it stand by deputy_stop(). */
+int call_finish(struct deputy *d, int64_t ret) _must_check_;
 /* What the kernel has answered to the call that a signal came into. */
 int call_note_result(struct deputy *d) _must_check_;
 int call_answer(struct deputy *d, int64_t ret) _must_check_; /* a REPLY without memory */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The deputy: the original task, without its memory, held by ptrace.
- * Promise: it runs only pause() or a call of its guest, with its own signal mask; a signal that matters is never taken
- * from it without being delivered at home. Must not: have code or descriptors of ours inside.
+ * Promise: it only sleeps or makes a call of its guest, with its own signal mask; a signal that matters is never taken
+ * from it without being delivered at home. Must not: have descriptors of ours inside.
  *
  *            STARTED         CALL            REPLY             2 ms
  *   NONE --------------> IDLE ------> BUSY ---------> PARKED --------> IDLE
@@ -15,14 +15,15 @@
  *   any --> HELD, by a signal or a call that only home can serve --> the process comes home
  *   at home: FINISHES --> NONE, if the move has cut a call short
  *
- * A call is injected at a `syscall` instruction of the vdso, with its buffers in a scratch mapping. Code of ours in
- * the deputy would save two stops a call. Without it, nothing has to be hidden from close_range(), dup2() or a
- * handler, each signal is seen before it acts, and a shepherd that dies before GO leaves an untouched process.
+ * A call is injected at a `syscall` instruction of the vdso, with its buffers in a scratch mapping. Or it is posted
+ * (mailbox.c): then the deputy goes from IDLE to BUSY and back without a stop. Either way nothing has to be hidden from
+ * close_range() or dup2(), and each signal is seen before it acts.
  */
 #include "deputy.h"
 #include "calls.h"
 #include "exec.h"
 #include "link.h"
+#include "mailbox.h"
 #include "maxrss.h"
 #include "postcopy.h"
 #include "precopy.h"
@@ -66,6 +67,8 @@ static int list_kept(const struct shepherd *s, struct image_maps *ret)
 	/* ps(1) reads the arguments and the environment from the process's own stack. */
 	int r = keep_range(ret, s->facts.mm.arg_start, s->facts.mm.env_end);
 
+	if (r == 0)
+		r = keep_range(ret, MAILBOX_AT, MAILBOX_AT + mailbox_size(s));
 	for (size_t i = 0; r == 0 && i < s->maps.n; i++) {
 		const struct image_vma *m = &s->maps.v[i];
 
@@ -188,6 +191,7 @@ int deputy_make(struct shepherd *s, struct err *e)
 {
 	int r = 0;
 
+	mailbox_forget(s);
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
 
@@ -309,16 +313,11 @@ static void signal_given(struct deputy *d)
 }
 
 /* The call has left the kernel, with a result or with a restart code. */
-static void at_exit(struct deputy *d)
+static void call_left(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
-	struct user_regs_struct regs;
 	const struct sysc_row *row = sysc_row(d->call.m.nr);
-	int64_t ret;
 
-	if (tracee_get_regs(&d->t, &regs) < 0)
-		return; /* killed: the end follows */
-	ret = (int64_t)REG_RESULT(&regs);
 	if (partial_add(d, &ret) ? partial_next(d) : partial_after(d, ret)) {
 		if (call_rerun(d) < 0)
 			deputy_lost(s, "the rest of the call cannot be made");
@@ -344,6 +343,14 @@ static void at_exit(struct deputy *d)
 		deputy_lost(s, "the result cannot be sent");
 }
 
+static void at_exit(struct deputy *d)
+{
+	struct user_regs_struct regs;
+
+	if (tracee_get_regs(&d->t, &regs) == 0) /* else it was killed: the end follows */
+		call_left(d, (int64_t)REG_RESULT(&regs));
+}
+
 /* Job control stops it or lets it go on, or an interrupt of ours has come late. */
 static void at_event(struct deputy *d)
 {
@@ -361,10 +368,73 @@ static void at_event(struct deputy *d)
 		deputy_lost(d->s, "the deputy cannot be resumed");
 }
 
+/* A stop has come before a posted call was begun: it is looked at first, as that of any idle deputy. */
+static int post_again(struct deputy *d)
+{
+	int r = deputy_take_stop(d);
+
+	if (r == 0 && (d->call.met & CALL_MET_ASIDE))
+		r = deputy_is_free(d->s);
+	return r < 0 ? r : call_at_last(d);
+}
+
+/* A signal or job control has stopped it behind a posted call. That acts before the call returns. */
+static int finish_posted(struct deputy *d)
+{
+	uint64_t given = d->signals_given, ignored = d->signals_ignored;
+	int r = deputy_take_stop(d);
+
+	d->state = DEPUTY_BUSY;
+	if (r < 0)
+		return r;
+	if (d->call.result != -EINTR || ignored == d->signals_ignored || given != d->signals_given || d->signal ||
+	    d->t.group_stop)
+		return call_finish(d, d->call.result);
+	d->call.undisturbed = true; /* untraced, it would not have been woken */
+	return call_rerun(d);
+}
+
+/* It has stopped while its call was posted. True: that is a stop like any in an injected call now. */
+static bool at_mailbox(struct deputy *d)
+{
+	int where = mailbox_withdraw(d), r = where;
+
+	if (where == MAILBOX_WITHIN && d->t.stop != TRACEE_EVENT)
+		return true;
+	if (where == MAILBOX_BEFORE) {
+		r = post_again(d);
+	} else if (where == MAILBOX_BEHIND && d->t.stop != TRACEE_EVENT) {
+		r = finish_posted(d);
+	} else if (where >= 0) { /* an interrupt stops an injected call at its end */
+		d->state = DEPUTY_BUSY;
+		d->call.phase = CALL_MADE;
+		r = jobctl_tell(d->s);
+		if (r == 0 && where == MAILBOX_WITHIN)
+			at_exit(d);
+		else if (r == 0)
+			call_left(d, d->call.result);
+	}
+	if (r < 0 && r != -ESRCH)
+		deputy_lost(d->s, "the deputy cannot go on with its call");
+	return false;
+}
+
+void deputy_read_mail(struct shepherd *s)
+{
+	struct deputy *d = mailbox_take(s);
+	int r = d ? call_finish(d, d->call.result) : 0;
+
+	s->mail = d && s->threads_n > 1;
+	if (r < 0 && r != -ESRCH)
+		deputy_lost(s, "the result cannot be sent");
+}
+
 void deputy_look(struct deputy *d)
 {
 	struct shepherd *s = d->s;
 
+	if (d->call.phase == CALL_POSTED && d->t.stop != TRACEE_RUNNING && d->t.stop != TRACEE_ENDED && !at_mailbox(d))
+		return;
 	switch (d->t.stop) {
 	case TRACEE_ENDED:
 		process_ended(s);
@@ -423,6 +493,25 @@ int deputy_take_stop(struct deputy *d)
 	return deputy_stop(d);
 }
 
+/* The deputy stands, and its call was posted: that is done, given back, or like an injected one. */
+static int settle_posted(struct deputy *d)
+{
+	int where = mailbox_withdraw(d), r = where;
+
+	if (where == MAILBOX_WITHIN)
+		return d->t.stop == TRACEE_EVENT ? call_note_result(d) : 0;
+	if (where >= 0)
+		r = deputy_take_stop(d);
+	if (r < 0)
+		return r;
+	d->state = DEPUTY_BUSY;
+	d->call.phase = CALL_DONE;
+	d->call.not_entered = where == MAILBOX_BEFORE;
+	if (d->call.not_entered)
+		d->call.result = -ERESTARTNOINTR_;
+	return 0;
+}
+
 int deputy_settle(struct deputy *d, int64_t *ret, struct err *e)
 {
 	struct shepherd *s = d->s;
@@ -431,8 +520,11 @@ int deputy_settle(struct deputy *d, int64_t *ret, struct err *e)
 
 	/* Held at a signal, the result is known; stopped by job control, that it is to go on. The signal for which the
 	 * call has left the kernel may come only now. */
-	while (d->call.phase != CALL_DONE && d->t.stop != TRACEE_EXIT && d->t.stop != TRACEE_GROUP) {
-		if (d->t.stop == TRACEE_SIGNAL) {
+	while (d->call.phase == CALL_POSTED ||
+	       (d->call.phase != CALL_DONE && d->t.stop != TRACEE_EXIT && d->t.stop != TRACEE_GROUP)) {
+		if (d->call.phase == CALL_POSTED && d->t.stop != TRACEE_RUNNING) {
+			r = settle_posted(d);
+		} else if (d->t.stop == TRACEE_SIGNAL) {
 			(void)signals_arrived(d);
 		} else if (d->t.stop == TRACEE_RUNNING) {
 			r = tracee_interrupt(&d->t);

@@ -8,7 +8,7 @@
 
 enum deputy_state {
 	DEPUTY_NONE, /* not a deputy (yet, or any more) */
-	DEPUTY_IDLE, /* sleeps in pause() */
+	DEPUTY_IDLE, /* sleeps in pause(), or at its mailbox */
 	DEPUTY_PARKED, /* held at the end of a call, because the next may follow at once */
 	DEPUTY_BUSY, /* in a call of the guest */
 	DEPUTY_ASIDE, /* its call has been interrupted for us, and is made again: call_step_aside() */
@@ -23,7 +23,8 @@ enum call_phase {
 	CALL_NONE, /* it is answered, or was not looked at yet */
 	CALL_WAITS, /* not begun: for SIGCONT, or until FREEZE is on its way */
 	CALL_ASKS, /* not begun: for the host's answer, procfs.c */
-	CALL_MADE, /* the deputy is in it */
+	CALL_POSTED, /* the deputy has it in its mailbox, and is about to make it or in it: mailbox.c */
+	CALL_MADE, /* it was injected, and the deputy is in it */
 	CALL_DONE, /* the kernel has answered it with `result`, which may be a restart code */
 	CALL_PHASE__MAX
 };
@@ -53,12 +54,14 @@ struct deputy {
 	enum deputy_state state;
 	struct user_regs_struct idle_regs;
 	struct loop_watch *park_timer;
+	struct mailbox_place *place; /* NULL: it has no slot in the mailbox */
 	struct prompt_saved prompt; /* while it is driven step by step */
 
 	struct { /* the call that it is in */
 		struct wire_call m; /* segments point into `segments` */
 		uint64_t args[6]; /* as the deputy has them */
-		uint64_t placed[6]; /* as sysc_place() made them, all buffers in scratch memory */
+		uint64_t placed[6]; /* as sysc_place() made them, all buffers behind `base` */
+		uint64_t base; /* of what `local` is an image of: the scratch memory, or its room in the mailbox */
 		unsigned nr; /* that the deputy makes: m.nr, or a piece of what is left of it; partial_io.c */
 		uint64_t whole[6]; /* args, of all of it */
 		uint64_t had; /* bytes that were done before it came */
@@ -66,11 +69,13 @@ struct deputy {
 		uint64_t begun_ns;
 		enum call_phase phase;
 		/* How it is made; settled before it is entered: */
+		bool by_mail; /* it is posted, not injected; the deputy need not stand before or after it */
 		bool in_place; /* its buffers are at the guest's own addresses */
 		bool resumed; /* is restart_syscall() in truth */
 		bool cut; /* a signal came while it was on its way here: it does not wait for anything */
 		bool undisturbed; /* a signal that nobody wants has ended it, and shall not do so again */
-		unsigned met; /* in CALL_MADE: bits of enum call_event */
+		uint64_t blocks; /* in CALL_POSTED: signals that nobody wants, blocked for its time */
+		unsigned met; /* in CALL_POSTED and CALL_MADE: bits of enum call_event */
 		/* In CALL_DONE: */
 		bool not_entered; /* a signal was first: nothing was written */
 		int64_t result;
@@ -136,6 +141,7 @@ int deputy_stop(struct deputy *d) _must_check_;
 int deputy_take_stop(struct deputy *d) _must_check_; /* the same from any stop that was not looked at */
 int deputy_idle_all(struct shepherd *s) _must_check_; /* those that stand, and have no call to finish */
 void deputy_look(struct deputy *d); /* acts on the stop that t shows */
+void deputy_read_mail(struct shepherd *s); /* answers a posted call that has been made, if there is one */
 /* For whoever waits for a host and lets nobody else do anything: gives the process a signal that is there and ends it,
  * whatever becomes of it on the host. False: there is none. True: it has ended, or else cannot go on any more. */
 bool deputy_obeys_end(struct shepherd *s);

@@ -635,6 +635,19 @@ int files_close(struct deputy *d)
 	return r < 0 || masked ? r : tracee_unmask(&d->t);
 }
 
+size_t files_closed(const struct shepherd *s, const int **ret)
+{
+	*ret = s->files->closed;
+	return s->files->closed_n;
+}
+
+void files_were_closed(struct shepherd *s, size_t n)
+{
+	s->files->closed_n -= n;
+	if (n)
+		memmove(s->files->closed, s->files->closed + n, s->files->closed_n * sizeof(int));
+}
+
 int files_close_soon(struct shepherd *s)
 {
 	struct deputy *d;

@@ -14,6 +14,9 @@ int files_allow(struct shepherd *s, bool allowed) _must_check_; /* [files] lend;
 void files_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */
 /* The deputy stands, and closes what its guest has closed. */
 int files_close(struct deputy *d) _must_check_;
+/* Those descriptors, for who has the deputy close them otherwise; and that it has, the first n. */
+size_t files_closed(const struct shepherd *s, const int **ret);
+void files_were_closed(struct shepherd *s, size_t n);
 int files_close_soon(struct shepherd *s) _must_check_; /* the same, by any deputy that is not in a call */
 
 int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */

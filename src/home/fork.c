@@ -15,6 +15,7 @@
 #include "leases.h"
 #include "leave.h"
 #include "link.h"
+#include "mailbox.h"
 #include "orders.h"
 #include "precopy.h"
 #include "step.h"
@@ -148,6 +149,7 @@ static void forget_maker(struct shepherd *s)
 	*s->retry = (struct retry){0};
 	*s->wish = (struct wish){0};
 	end_forget(s);
+	mailbox_forget(s);
 	maxrss_forget(s);
 	files_forget(s);
 	s->postcopy->drop |= s->precopy->kept;

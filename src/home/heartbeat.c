@@ -166,6 +166,7 @@ static void send_ping(void *arg)
 		    s->heard_ns > s->heartbeat->sent_ns && !s->postcopy->drop;
 
 	s->heartbeat->timer = NULL;
+	s->mail = true; /* a deputy may have lost the right to tell us */
 	s->heartbeat->calm = calm ? s->heartbeat->calm + 1 : 0;
 	s->heartbeat->calls = s->calls;
 	s->heartbeat->sent_ns = now;

@@ -60,14 +60,30 @@ static int narrow_wait(struct deputy *d)
 	return r < 0 ? r : tracee_write(&d->t, d->call.args[0], &set, sizeof(set));
 }
 
+/* One with a mask of its own begins anew after them, and keeps its time. For others the mask stays what it is where
+ * that does no harm: everybody can see it, proc(5). */
+static bool needs_blocking(const struct deputy *d)
+{
+	const struct wire_call *m = &d->call.m;
+
+	return sysc_cut_by_signal(m->nr, m->args) && (d->call.undisturbed || sysc_disturbed(m->nr, m->args));
+}
+
+int ignored_during(struct deputy *d, uint64_t *ret)
+{
+	bool needs = needs_blocking(d);
+	int r = needs ? load_ignored_set(d->s, d->t.pid) : 0;
+
+	*ret = needs && r == 0 ? d->s->ignored->set : 0;
+	return r;
+}
+
 int ignored_enter(struct deputy *d)
 {
 	unsigned nr = d->call.m.nr;
 	int r;
 
-	/* One with a mask of its own begins anew after them, and keeps its time. For others the mask stays what it is
-	 * where that does no harm: everybody can see it, proc(5). */
-	if (!sysc_cut_by_signal(nr, d->call.m.args) || (!d->call.undisturbed && !sysc_disturbed(nr, d->call.m.args)))
+	if (!needs_blocking(d))
 		return 0;
 	r = ignored_block(d);
 	return r == 0 && nr == SYS_rt_sigtimedwait && d->t.more && d->call.args[0] ? narrow_wait(d) : r;
@@ -102,7 +118,8 @@ int ignored_changed(struct deputy *by)
 	for (size_t i = 0; r == 0 && sig && sig < _NSIG && i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
 
-		if (d == by || d->state != DEPUTY_BUSY || !(d->t.more & BIT(sig)) || d->t.stop != TRACEE_RUNNING)
+		if (d == by || d->state != DEPUTY_BUSY || !((d->t.more | d->call.blocks) & BIT(sig)) ||
+		    d->t.stop != TRACEE_RUNNING)
 			continue;
 		r = tracee_interrupt(&d->t);
 		if (r == 0)

@@ -8,6 +8,7 @@
 #include "alone.h"
 #include "files.h"
 #include "leases.h"
+#include "mailbox.h"
 #include "orders.h"
 #include "procfs.h"
 #include "step.h"
@@ -76,6 +77,8 @@ static void on_signal(void *arg, int signo)
 
 	if (signo == SIGCHLD)
 		s->news = NEWS_SOME;
+	else if (signo == MAILBOX_SIGNAL)
+		s->mail = true;
 	else if (signo == SIGIO) {
 		leases_broken(s);
 		files_broken(s);
@@ -102,6 +105,7 @@ int shepherd_begin(struct shepherd *s)
 	(void)sigaddset(&set, SIGCHLD);
 	(void)sigaddset(&set, SIGTERM);
 	(void)sigaddset(&set, SIGIO);
+	(void)sigaddset(&set, MAILBOX_SIGNAL);
 	loop_after_each(s->loop, shepherd_step, s);
 	return r < 0 ? r : loop_add_signals(s->loop, &set, on_signal, s);
 }
@@ -110,9 +114,10 @@ static bool make_parts(struct shepherd *s)
 {
 	return (s->alone = alone_new()) && (s->birth = calloc(1, sizeof(*s->birth))) && (s->ending = end_new()) &&
 	       (s->files = files_new()) && (s->heartbeat = heartbeat_new()) && (s->ignored = ignored_new()) &&
-	       (s->leases = leases_new()) && (s->maxrss = maxrss_new()) && (s->orders = orders_new()) &&
-	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
-	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) && (s->served = served_new()) &&
+	       (s->leases = leases_new()) && (s->mailbox = mailbox_new()) && (s->maxrss = maxrss_new()) &&
+	       (s->orders = orders_new()) && (s->postcopy = calloc(1, sizeof(*s->postcopy))) &&
+	       (s->precopy = calloc(1, sizeof(*s->precopy))) && (s->procfs = procfs_new()) &&
+	       (s->retry = calloc(1, sizeof(*s->retry))) && (s->served = served_new()) &&
 	       (s->signals = signals_new()) && (s->twins = twins_new(s->run_dir)) &&
 	       (s->wish = calloc(1, sizeof(*s->wish)));
 }

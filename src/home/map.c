@@ -9,6 +9,7 @@
 #include "calls.h"
 #include "deputy.h"
 #include "leases.h"
+#include "mailbox.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -95,7 +96,7 @@ static bool in_the_way(const struct shepherd *s, uint64_t start, uint64_t end)
 		if (used && d->scratch && ranges_overlap(start, end, d->scratch, d->scratch_size + IMAGE_PAGE))
 			return true;
 	}
-	return false;
+	return mailbox_size(s) && ranges_overlap(start, end, MAILBOX_AT, mailbox_size(s));
 }
 
 /* The next call that needs scratch memory gets it somewhere else. */
@@ -132,7 +133,7 @@ static int find_file(const struct deputy *d, size_t i, struct stat *ret)
 	char path[PATH_MAX + 60];
 
 	if (cuts[i].name != NONE)
-		name = (const char *)d->local + (d->call.args[cuts[i].name] - d->scratch);
+		name = (const char *)d->local + (d->call.args[cuts[i].name] - d->call.base);
 	if (*name == '/')
 		(void)snprintf(path, sizeof(path), "/proc/%d/root%s", d->s->pid, name);
 	else if (fd == AT_FDCWD)

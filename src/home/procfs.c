@@ -113,8 +113,10 @@ static int row_of(unsigned nr)
 static int close_again(struct deputy *d, int64_t fd)
 {
 	int64_t v;
-	int r = tracee_mask_all(&d->t);
+	int r = deputy_stop(d);
 
+	if (r == 0)
+		r = tracee_mask_all(&d->t);
 	if (r == 0)
 		r = tracee_syscall(&d->t, &v, SYS_close, (uint64_t)fd, 0, 0, 0, 0, 0);
 	return r == 0 ? tracee_unmask(&d->t) : r;

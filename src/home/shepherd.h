@@ -69,6 +69,7 @@ struct shepherd {
 	size_t threads_n;
 	struct deputy *stopped; /* has done so while it was waited for, and is to be looked at next; or NULL */
 	enum deputy_news news;
+	bool mail; /* a deputy may have made the call that was posted to it */
 	struct inspect facts;
 	bool guarded; /* it had guarded pages when it left: src/image/guards.h */
 	/* At the last departure, or when the guest last mapped a file. Numbers of files hold for life. */
@@ -109,6 +110,7 @@ struct shepherd {
 	struct heartbeat *heartbeat;
 	struct ignored *ignored;
 	struct leases *leases;
+	struct mailbox *mailbox;
 	struct maxrss *maxrss;
 	struct orders *orders;
 	struct postcopy *postcopy;

@@ -5,6 +5,7 @@
  *
  *   STEP_ORDER    godwitd has ordered a move
  *   STEP_LOOK     a deputy has stopped while we waited for it
+ *   STEP_MAIL     one may have made the call that was posted to it
  *   STEP_READ     the host's next message has left the socket already
  *   STEP_NEWS     a deputy may have stopped meanwhile: which?
  *   STEP_HOME     the process must come home, and can
@@ -73,6 +74,8 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 		return STEP_ORDER;
 	if (s->stopped)
 		return STEP_LOOK;
+	if (s->mail)
+		return STEP_MAIL;
 	if (s->link && !shepherd_home_now(s) && link_pending(s->link))
 		return STEP_READ;
 	if (s->news != NEWS_NONE)
@@ -125,6 +128,9 @@ void shepherd_step(void *arg)
 			d = s->stopped;
 			s->stopped = NULL;
 			deputy_look(d);
+			break;
+		case STEP_MAIL:
+			deputy_read_mail(s);
 			break;
 		case STEP_READ:
 			shepherd_read(s);

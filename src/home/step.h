@@ -12,7 +12,17 @@ struct wish {
 	unsigned told; /* the reason that godwitd shows as the last one */
 };
 
-enum shepherd_next { STEP_NOTHING, STEP_ORDER, STEP_LOOK, STEP_READ, STEP_NEWS, STEP_HOME, STEP_ORDERED, STEP_PUT_OFF };
+enum shepherd_next {
+	STEP_NOTHING,
+	STEP_ORDER,
+	STEP_LOOK,
+	STEP_MAIL,
+	STEP_READ,
+	STEP_NEWS,
+	STEP_HOME,
+	STEP_ORDERED,
+	STEP_PUT_OFF
+};
 enum shepherd_next shepherd_next(const struct shepherd *s);
 void shepherd_step(void *arg); /* the shepherd: after each event */
 void shepherd_missed_news(struct shepherd *s); /* one of several deputies was waited for */

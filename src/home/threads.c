@@ -8,6 +8,7 @@
 #include "calls.h"
 #include "deputy.h"
 #include "jobctl.h"
+#include "mailbox.h"
 #include "procfs.h"
 #include "signals.h"
 
@@ -75,6 +76,7 @@ void threads_remove(struct deputy *d)
 	if (s->stopped == d)
 		s->stopped = NULL;
 	loop_remove(d->park_timer);
+	mailbox_release(d);
 	tracee_release(&d->t);
 	buf_release(&d->segments);
 	buf_release(&d->answer);

@@ -85,6 +85,7 @@ static void classify(struct tracee *t, int status)
 	int sig;
 
 	t->status = status;
+	t->stops++;
 	t->sig = 0;
 	t->asked = false; /* any stop uses up an interrupt: kernel/signal.c, ptrace_stop() */
 	if (!WIFSTOPPED(status)) {
@@ -277,6 +278,11 @@ int tracee_unmask(struct tracee *t)
 		return 0;
 	t->sigstop = SIGSTOP_NONE;
 	return tracee_interrupt(t);
+}
+
+int tracee_set_mask(struct tracee *t, uint64_t mask)
+{
+	return request(PTRACE_SETSIGMASK, t, KERNEL_SIGSET_BYTES, (uintptr_t)&mask);
 }
 
 int tracee_mask_more(struct tracee *t, uint64_t set)

@@ -36,6 +36,7 @@ struct tracee {
 	int sig;
 	int status;
 	siginfo_t info;
+	uint64_t stops; /* that were seen */
 	pid_t child; /* the last one made */
 	bool entered; /* the next syscall stop is the exit */
 	bool asked; /* to stop; it has not since */
@@ -96,6 +97,7 @@ int tracee_set_regs(struct tracee *t, const struct user_regs_struct *regs) _must
 /* Blocks every signal in the task, so that injected calls cannot be interrupted; and undoes it. */
 int tracee_mask_all(struct tracee *t) _must_check_;
 int tracee_unmask(struct tracee *t) _must_check_;
+int tracee_set_mask(struct tracee *t, uint64_t mask) _must_check_; /* its own, while not all are blocked */
 /* The task stands at the entry of a call, or before it, with its own mask: blocks these as well until its next stop but
  * that at an entry. */
 int tracee_mask_more(struct tracee *t, uint64_t set) _must_check_;

@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../
 import promises
 
 ROUNDS = 30
-PAUSE, RECVFROM, SIGTIMEDWAIT = '34', '45', '128'
+PAUSE, RECVFROM, SIGTIMEDWAIT, FUTEX, EPOLL_WAIT = '34', '45', '128', '202', '232'
 
 
 def move(y, p, host):
@@ -175,7 +175,7 @@ def lost_answers(y, name):
 
 
 IN_FLIGHT = '''
-import signal, socket, time
+import signal, socket, sys, time
 class Came(Exception):
     pass
 def come(*_):
@@ -190,6 +190,8 @@ def receive(seconds):
     near.recv(1)
 far.send(b"x")
 receive(0.1)  # so that it has its memory there
+for i in range(int(sys.argv[1])):
+    os.getppid()
 try:
     receive(5)
 except Came:
@@ -236,10 +238,10 @@ def frozen(pid):
         promises.wait_until('its group is removed', lambda: removed(own), 60)
 
 
-def in_flight(y, late):
+def in_flight(y, late, posted=False):
     """A call is on its way home when a signal comes: it is cut off, as one that began in time. The shepherd stands meanwhile.
-    Late: the deputy has the signal only once the shepherd has interrupted it for the call."""
-    p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + IN_FLIGHT], boundaries=True)
+    Late: the deputy has the signal only once the shepherd has interrupted it for the call, or has posted that."""
+    p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + IN_FLIGHT, '20' if posted else '0'], boundaries=True)
     y.ended.pop(p.pid, None)
     try:
         assert promises.at_pause(y, p), f'it does not begin: {p.finish(y.pump)}'
@@ -260,7 +262,8 @@ def in_flight(y, late):
                 os.kill(p.pid, signal.SIGUSR1)
                 os.kill(shepherd, signal.SIGCONT)
                 if late:
-                    promises.wait_until('the shepherd waits for its deputy', lambda: call_of(shepherd) == SIGTIMEDWAIT, 60)
+                    promises.wait_until('the shepherd waits for its deputy', lambda: state(shepherd) == 'S' and
+                                        call_of(shepherd) == (EPOLL_WAIT if posted else SIGTIMEDWAIT), 60)
         finally:
             os.kill(shepherd, signal.SIGCONT)
         got = p.finish(y.pump, 30)
@@ -290,7 +293,7 @@ def starved(y):
         assert promises.at_pause(y, p), f'it does not begin: {p.finish(y.pump)}'
         move(y, p, 'h1')
         p.go(p.pid)
-        promises.wait_until('its deputy is idle', lambda: call_of(p.pid) == PAUSE, 60, y.pump)
+        promises.wait_until('its deputy is idle', lambda: call_of(p.pid) in (PAUSE, FUTEX), 60, y.pump)
         with frozen(p.pid):
             until = time.monotonic() + 8
             promises.wait_until('eight seconds have passed', lambda: time.monotonic() > until, 60, y.pump)
@@ -315,6 +318,7 @@ def run(argv):
         ('SIGKILL at any moment', lambda: killed(y, rng, 'steady')),
         ('while its call is on its way', lambda: in_flight(y, False)),
         ('when its deputy was interrupted for the call', lambda: in_flight(y, True)),
+        ('when the call was posted', lambda: in_flight(y, True, True)),
         ('after its deputy was frozen', lambda: starved(y)),
         ('a timer', lambda: timer(y, 'ticks')),
         ('a timer, on an older kernel', lambda: lost_answers(y, 'ticks')),

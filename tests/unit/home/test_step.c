@@ -81,6 +81,12 @@ void deputy_lost(struct shepherd *s, const char *why)
 	exit(1);
 }
 
+void deputy_read_mail(struct shepherd *s)
+{
+	did("mail");
+	s->mail = false;
+}
+
 void deputy_look(struct deputy *d)
 {
 	(void)d;
@@ -135,6 +141,17 @@ static void after_event(struct shepherd *s, const char *expected)
 	shepherd_step(s);
 	assert_string_equal(now.did, expected);
 	assert_int_equal(shepherd_next(s), s->precopy->state == PRECOPY_READY ? STEP_ORDERED : STEP_NOTHING);
+}
+
+static void a_call_that_is_made_is_answered_before_the_next_message(void **state)
+{
+	struct shepherd *s = away(2);
+
+	(void)state;
+	s->stopped = &two;
+	s->mail = true;
+	now.messages = 1;
+	after_event(s, "look mail read");
 }
 
 static void a_stop_is_looked_at_before_the_next_message(void **state)
@@ -246,6 +263,7 @@ static void a_new_order_is_first_and_the_step_brings_the_process_home(void **sta
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_call_that_is_made_is_answered_before_the_next_message),
 	    cmocka_unit_test(a_stop_is_looked_at_before_the_next_message),
 	    cmocka_unit_test(a_call_for_home_is_the_last_that_is_taken),
 	    cmocka_unit_test(who_has_lent_its_memory_waits_for_it),

@@ -1,0 +1,124 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Calls that a deputy takes from its mailbox, without a stop: src/home/mailbox.c. And what young children do without a trip.
+
+All programs of tests/programs make such calls too, once they have made a few others.
+"""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import promises
+
+MAILBOX = '201000000000-'
+CALLS = 2000
+
+BEGIN = '''
+import errno, select, signal, socket, time
+def warm():
+    for i in range(20): os.getppid()
+'''
+MANY = f'''
+r, w = os.pipe()
+near, far = socket.socketpair()
+pause()
+warm()
+pause()
+for i in range({CALLS} // 5):
+    assert os.write(w, b"%d" % i) and os.read(r, 99) == b"%d" % i
+    assert near.send(b"%d" % i) and far.recv(99) == b"%d" % i
+    assert os.stat("/dev/null").st_rdev == os.makedev(1, 3)
+pause()
+'''
+# Each close() of a file that the host has read goes home with the next call.
+NUMBERS = '''
+for name in "abc":
+    with open(name, "w") as f: f.write(name)
+pause()
+warm()
+for i in range(30):
+    fds = [os.open(name, os.O_RDONLY) for name in "abc"[:1 + i % 3] * (1 + i % 7)]
+    print(fds, [os.read(fd, 9) for fd in fds])
+    for fd in fds: os.close(fd)
+'''
+# The deputy may no longer send its shepherd a signal. Without one, each answer would wait for a heartbeat.
+OTHER_USER = '''
+pause()
+warm()
+os.setresuid(65534, 65534, 65534)
+print(sum(os.getppid() > 0 for i in range(1000)))
+'''
+# Signals that nobody wants neither end a call nor stay blocked; one that a call raises is there before it returns.
+SIGNALS = '''
+signal.signal(signal.SIGPIPE, lambda *_: print("broken"))
+signal.signal(signal.SIGALRM, signal.SIG_IGN)
+r, w = os.pipe()
+os.close(r)
+poll, (near, far) = select.epoll(), socket.socketpair()
+near.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, (0).to_bytes(8, "little") + (20000).to_bytes(8, "little"))
+c = ctypes.CDLL(None, use_errno=True)
+room = ctypes.create_string_buffer(99)
+pause()
+warm()
+signal.setitimer(signal.ITIMER_REAL, 0.002, 0.002)
+for i in range(3):
+    print(c.epoll_wait(poll.fileno(), room, 1, 20), c.read(near.fileno(), room, 1), ctypes.get_errno() == errno.EAGAIN)
+    print(c.write(w, room, 1), signal.pthread_sigmask(signal.SIG_BLOCK, []))
+'''
+ENDS_AFTER_ANSWER = '''
+c = ctypes.PyDLL(None)
+room = ctypes.create_string_buffer(256)
+pause()
+for i in range(5):
+    pid = c.fork()
+    if pid == 0: c._exit(7 + c.stat(b"/", room))
+    print(os.waitpid(pid, 0)[1])
+'''
+
+
+def python(text):
+    return [sys.executable, '-IS', '-c', promises.PAUSE + BEGIN + text]
+
+
+def has_mailbox(pid):
+    with open(f'/proc/{pid}/maps') as f:
+        return any(line.startswith(MAILBOX) for line in f)
+
+
+def sleeps(pid):
+    with open(f'/proc/{pid}/status') as f:
+        return int(dict(line.split(':', 1) for line in f)['voluntary_ctxt_switches'])
+
+
+def without_stops(y):
+    """An injected call has the deputy sleep twice. Nothing of the mailbox is left at home."""
+    p = promises.Program(python(MANY), boundaries=True)
+    try:
+        assert promises.at_pause(y, p), f'it does not begin: {p.finish(y.pump)}'
+        assert y.move(p.pid, 'h1')[0] == 0
+        p.go(p.pid)
+        assert promises.at_pause(y, p) and has_mailbox(p.pid), 'it has no mailbox'
+        before = sleeps(p.pid)
+        p.go(p.pid)
+        assert promises.at_pause(y, p), f'it does not go on: {p.finish(y.pump)}'
+        slept = sleeps(p.pid) - before
+        assert slept < CALLS * 1.2, f'the deputy has slept {slept} times for {CALLS} calls'
+        assert y.move(p.pid, 'home')[0] == 0 and not has_mailbox(p.pid), 'it does not come home without its mailbox'
+        p.go(p.pid)
+        assert p.finish(y.pump) == (0, b'')
+    finally:
+        p.close()
+
+
+def run(argv):
+    y = promises.start_yard()
+    promises.each_case(y, [
+        ('without stops', lambda: without_stops(y)),
+        ('numbers of descriptors', lambda: promises.there_and_back(y, python(NUMBERS), 0)),
+        ('as another user', lambda: promises.there_and_back(y, python(OTHER_USER), 0)),
+        ('signals', lambda: promises.there_and_back(y, python(SIGNALS), 0)),
+        ('a child that ends after an answer', lambda: promises.there_and_back(y, python(ENDS_AFTER_ANSWER), 0)),
+    ])
+
+
+promises.main(run)
