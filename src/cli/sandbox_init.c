@@ -74,7 +74,10 @@ static int write_config(struct err *e)
 {
 	static const char text[] =
 	    "# The configuration of this node of the sandbox: godwitd --show-config tells what may stand\n"
-	    "# here, and `godwit node reload` has it read again.\n";
+	    "# here, and `godwit node reload` has it read again.\n"
+	    "[files]\n"
+	    "# These nodes have all files in common, which real machines do not.\n"
+	    "direct = no\n";
 	_cleanup_close_ int fd = open(SANDBOX_CONFIG, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
 
 	if (fd < 0 && errno == EEXIST)

@@ -7,9 +7,7 @@
  *   godwit-hook USER UID PROGRAM EVENT [NAME=VALUE...]
  */
 #include <errno.h>
-#include <grp.h>
 #include <poll.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,26 +18,10 @@
 #include <unistd.h>
 #include "base/cleanup.h"
 #include "base/log.h"
+#include "user.h"
 
 #define RUN_MS 60000
 #define TERM_MS 2000 /* from SIGTERM to SIGKILL */
-
-static int become_user(const char *name, uid_t uid)
-{
-	const struct passwd *pw = getpwnam(name);
-
-	if (!pw || pw->pw_uid != uid)
-		return -ENOENT;
-	if (clearenv() != 0 || setenv("PATH", "/usr/local/bin:/usr/bin:/bin", 1) < 0 ||
-	    setenv("HOME", pw->pw_dir, 1) < 0 || setenv("USER", name, 1) < 0 || setenv("LOGNAME", name, 1) < 0)
-		return -ENOMEM;
-	if (geteuid() != 0)
-		return geteuid() == uid ? 0 : -EPERM;
-	if (initgroups(name, pw->pw_gid) < 0 || setresgid(pw->pw_gid, pw->pw_gid, pw->pw_gid) < 0 ||
-	    setresuid(uid, uid, uid) < 0)
-		return -errno;
-	return 0;
-}
 
 /* False: it runs still. */
 static bool ends_within(int pidfd, int ms)
@@ -61,7 +43,7 @@ int main(int argc, char **argv)
 		    stderr, "usage: godwit-hook USER UID PROGRAM EVENT [NAME=VALUE...] (started by godwit-launcher)\n");
 		return 2;
 	}
-	r = become_user(argv[1], (uid_t)strtoul(argv[2], NULL, 10));
+	r = user_become(argv[1], (uid_t)strtoul(argv[2], NULL, 10));
 	for (int i = 5; r == 0 && i < argc; i++)
 		r = putenv(argv[i]) ? -errno : 0;
 	if (r < 0) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * godwit-launcher: the one program of Godwit that stays root. It starts shepherds, agents and executors for
+ * godwit-launcher: the one program of Godwit that stays root. It starts shepherds, agents and users' helpers for
  * godwitd, and ends them. Promise: only the daemon's user may connect; a request that is not in the table, or whose
  * check fails, does nothing; helpers live on when the launcher ends. Must not: read a byte that came over the network,
  * nor grow another kind of request lightly.
@@ -88,6 +88,7 @@ struct order {
 	char job[17];
 	uint32_t cpu_milli;
 	struct wire_launch_hook hook; /* leads into the request */
+	int fd; /* that came with it; -1: none */
 };
 
 static void client_close(struct client *c)
@@ -105,8 +106,9 @@ static void client_close(struct client *c)
 
 /* ---- helpers -------------------------------------------------------------------------------------------------- */
 
-/* z: of its program; NULL: it is executed, and becomes a user. */
-static pid_t start_helper(struct launcher *l, char *const argv[], struct zygote *z, const char *group, struct err *e)
+/* z: of its program; NULL: it is executed, and becomes a user. connection: of an opener; else -1. */
+static pid_t start_child(struct launcher *l, char *const argv[], struct zygote *z, const char *group, int connection,
+			 struct err *e)
 {
 	struct child *c;
 	pid_t pid;
@@ -118,7 +120,10 @@ static pid_t start_helper(struct launcher *l, char *const argv[], struct zygote 
 	c = calloc(1, sizeof(*c));
 	if (!c)
 		return err_set(e, -ENOMEM, "out of memory");
-	pid = z ? spawn_by_zygote(z, argv, group, e) : spawn_helper(argv, true, group, e);
+	if (connection >= 0)
+		pid = spawn_connected(argv, connection, e);
+	else
+		pid = z ? spawn_by_zygote(z, argv, group, e) : spawn_helper(argv, true, group, e);
 	if (pid < 0) {
 		free(c);
 		return pid;
@@ -127,6 +132,11 @@ static pid_t start_helper(struct launcher *l, char *const argv[], struct zygote 
 	l->children = c;
 	l->n_children++;
 	return pid;
+}
+
+static pid_t start_helper(struct launcher *l, char *const argv[], struct zygote *z, const char *group, struct err *e)
+{
+	return start_child(l, argv, z, group, -1, e);
 }
 
 static void kill_late(void *arg)
@@ -304,6 +314,31 @@ static pid_t do_executor(struct client *c, const struct order *o, struct err *e)
 	return pid;
 }
 
+static int decode_opener(struct order *o, const uint8_t *body, size_t n)
+{
+	struct wire_launch_opener m;
+	int r = wire_launch_opener_decode(&m, body, n);
+
+	if (r == 0)
+		*o = (struct order){.id = m.id, .uid = m.uid};
+	return r < 0 ? r : wire_str_copy(o->user, sizeof(o->user), m.user);
+}
+
+/* It gives a node no more than an executor of that user would, and so has the same check. */
+static pid_t do_opener(struct client *c, const struct order *o, struct err *e)
+{
+	char path[320], uid[16], user[65];
+	char *argv[] = {path, user, uid, NULL};
+
+	if (o->fd < 0)
+		return err_set(e, -EINVAL, "an opener needs the connection to its agent");
+	(void)snprintf(uid, sizeof(uid), "%u", o->uid);
+	memcpy(user, o->user, sizeof(user));
+	return spawn_find("godwit-opener", path, sizeof(path), e) < 0
+		   ? e->code
+		   : start_child(c->launcher, argv, NULL, NULL, o->fd, e);
+}
+
 static int decode_hook(struct order *o, const uint8_t *body, size_t n)
 {
 	struct wire_launch_hook m;
@@ -457,6 +492,7 @@ static const struct request {
     {WIRE_LAUNCH_SHEPHERD, decode_shepherd, check_shepherd, do_shepherd},
     {WIRE_LAUNCH_AGENT, decode_agent, check_agent, do_agent},
     {WIRE_LAUNCH_EXECUTOR, decode_executor, check_executor, do_executor},
+    {WIRE_LAUNCH_OPENER, decode_opener, check_executor, do_opener},
     {WIRE_LAUNCH_HOOK, decode_hook, check_hook_of, do_hook},
     {WIRE_LAUNCH_KILL, decode_kill, check_kill, do_kill},
     {WIRE_LAUNCH_LIMIT, decode_limit, check_limit, do_limit},
@@ -469,8 +505,8 @@ static const struct request {
 static int serve_request(struct client *c, const uint8_t *p, size_t n, struct order *o, pid_t *ret_pid, struct err *e)
 {
 	struct wire_header h;
+	int fd = o->fd, r;
 	size_t i;
-	int r;
 
 	if (n < WIRE_HEADER_SIZE || wire_header_decode(p, &h) < 0 || h.length != n - WIRE_HEADER_SIZE)
 		return -EPROTO;
@@ -480,6 +516,7 @@ static int serve_request(struct client *c, const uint8_t *p, size_t n, struct or
 		return requests[i].question(c, p + WIRE_HEADER_SIZE, h.length) < 0 ? -EPROTO : 1;
 	if (i == ARRAY_SIZE(requests) || requests[i].decode(o, p + WIRE_HEADER_SIZE, h.length) < 0)
 		return -EPROTO;
+	o->fd = fd;
 	r = fault_point(FAULT_LAUNCH_RECEIVED) < 0 ? err_set(e, -EIO, "fault point launch-received")
 						   : requests[i].check(c, o, e);
 	*ret_pid = r < 0 ? r : requests[i].run(c, o, e);
@@ -503,19 +540,20 @@ static void client_event(void *arg, int fd, uint32_t events)
 {
 	struct client *c = arg;
 	uint8_t bytes[REQUEST_MAX];
-	struct order o = {0};
+	_cleanup_close_ int passed = -1;
+	ssize_t n = sock_recv_fd(fd, bytes, sizeof(bytes), &passed);
+	struct order o = {.fd = passed};
 	struct err e = {0};
 	pid_t pid = 0;
-	ssize_t n = recv(fd, bytes, sizeof(bytes), MSG_DONTWAIT | MSG_TRUNC);
 	int r;
 
-	if (n < 0 && (errno == EAGAIN || errno == EINTR))
+	if (n == -EAGAIN || n == -EINTR)
 		return;
-	if (n <= 0) {
+	if (n <= 0 && n != -EMSGSIZE) {
 		client_close(c);
 		return;
 	}
-	r = (size_t)n > sizeof(bytes) ? -EPROTO : serve_request(c, bytes, (size_t)n, &o, &pid, &e);
+	r = n < 0 ? -EPROTO : serve_request(c, bytes, (size_t)n, &o, &pid, &e);
 	if (r > 0)
 		return;
 	if (r < 0) {

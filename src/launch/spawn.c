@@ -120,7 +120,7 @@ static _Noreturn void child(char *const argv[], char *const env[], enum kind kin
 	_exit(127);
 }
 
-/* in: that of a zygote, becomes its descriptor 0; -1: /dev/null does. */
+/* in: becomes its descriptor 0; -1: /dev/null does. */
 static pid_t spawn(char *const argv[], enum kind kind, const char *group, int in, struct err *e)
 {
 	_cleanup_close_ int rd = -1;
@@ -154,6 +154,11 @@ static pid_t spawn(char *const argv[], enum kind kind, const char *group, int in
 pid_t spawn_helper(char *const argv[], bool users, const char *group, struct err *e)
 {
 	return spawn(argv, users ? USERS : HELPER, group, -1, e);
+}
+
+pid_t spawn_connected(char *const argv[], int connection, struct err *e)
+{
+	return spawn(argv, HELPER, NULL, connection, e);
 }
 
 /* ---- by a zygote ------------------------------------------------------------------------------------------------ */

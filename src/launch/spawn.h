@@ -19,6 +19,8 @@
  * control group to enter first; NULL: that of the helpers, if there is one (group.h). Returns the pid, or -errno with
  * e; no child is left behind then. */
 pid_t spawn_helper(char *const argv[], bool users, const char *group, struct err *e) _must_check_;
+/* One that is not a user's, with the connection as its descriptor 0. */
+pid_t spawn_connected(char *const argv[], int connection, struct err *e) _must_check_;
 
 /* A program that can be a zygote (base/zygote.h), as the launcher knows it. All 0: not tried yet. */
 struct zygote {

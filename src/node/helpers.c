@@ -28,6 +28,7 @@
 #include "metrics.h"
 #include "move_requests.h"
 #include "moves.h"
+#include "direct.h"
 #include "node.h"
 #include "offers.h"
 #include "policy.h"
@@ -70,6 +71,7 @@ static void helper_free(struct helper *h)
 	loop_remove(h->deadline);
 	(void)close(h->fd);
 	free(h->counts);
+	free(h->direct);
 	free(h->served);
 	free(h);
 }
@@ -346,6 +348,7 @@ static void greet_shepherd(struct helper *h)
 		return;
 	}
 	t->shepherd = h;
+	direct_tell(h);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_served, &(struct wire_helper_say_served){0}), -1);
 	if (h->state == HELPER_AWAY)
 		(void)snprintf(t->host, sizeof(t->host), "%s", h->host);
@@ -512,6 +515,7 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		struct wire_helper_served served;
 		struct wire_helper_served_call served_call;
 		struct wire_helper_forked forked;
+		struct wire_helper_opener opener;
 	} m;
 
 	if (type == WIRE_HELPER_HELLO)
@@ -536,6 +540,9 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		on_served(h, &m.served);
 	else if (type == WIRE_HELPER_SERVED_CALL && wire_helper_served_call_decode(&m.served_call, body, len) == 0)
 		on_served_call(h, &m.served_call);
+	else if (type == WIRE_HELPER_OPENER && h->kind == HELPER_AGENT && fd >= 0 &&
+		 wire_helper_opener_decode(&m.opener, body, len) == 0)
+		direct_start_opener(h, &m.opener, fd);
 	else if (type == WIRE_HELPER_FORKED && fd >= 0 && wire_helper_forked_decode(&m.forked, body, len) == 0)
 		return on_forked(h, &m.forked, fd);
 	else

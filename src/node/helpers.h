@@ -68,6 +68,7 @@ struct helper {
 	bool over; /* a shepherd's: it has said that its process has ended or was lost */
 	uint8_t treat; /* enum process_treat: a guest's; of a shepherd what it was told, TREAT__MAX before that */
 	bool lends; /* a shepherd: hosts answer for files */
+	char *direct; /* a shepherd's: [files] direct, as it was told; owned */
 	uint32_t patience; /* a shepherd's: seconds that it was told, or waits by itself */
 	bool evicting; /* its home was asked to take it away */
 	char evict_to[NODE_NAME_MAX + 1];

@@ -172,11 +172,12 @@ static void on_timeout(void *arg)
 	fn(l->node, l->arg, 0, &e);
 }
 
-/* frame: the request, with id in it. */
-static struct launch *send_request(struct node *n, uint64_t id, const struct buf *frame, launch_fn fn, void *arg,
-				   struct err *e)
+/* frame: the request, with id in it. fd: goes with it; -1: none. */
+static struct launch *send_request(struct node *n, uint64_t id, const struct buf *frame, int fd, launch_fn fn,
+				   void *arg, struct err *e)
 {
 	struct launch *l;
+	int r;
 
 	if (!launcher_there(n)) {
 		(void)err_reason(e, REASON_INTERNAL, -ENOTCONN, "the launcher of %s does not answer", n->name);
@@ -188,9 +189,10 @@ static struct launch *send_request(struct node *n, uint64_t id, const struct buf
 		(void)err_set(e, -ENOMEM, "out of memory");
 		return NULL;
 	}
-	if (send(n->launcher->fd, buf_head(frame), frame->len, MSG_NOSIGNAL | MSG_DONTWAIT) < 0) {
-		(void)err_reason(e, REASON_INTERNAL, -errno, "the launcher of %s takes no request: %s", n->name,
-				 strerror(errno));
+	r = (int)sock_send_fd(n->launcher->fd, buf_head(frame), frame->len, fd);
+	if (r < 0) {
+		(void)err_reason(e, REASON_INTERNAL, r, "the launcher of %s takes no request: %s", n->name,
+				 strerror(-r));
 		free(l);
 		return NULL;
 	}
@@ -203,7 +205,7 @@ static struct launch *send_request(struct node *n, uint64_t id, const struct buf
 struct launch *launch_shepherd(struct node *n, pid_t pid, launch_fn fn, void *arg, struct err *e)
 {
 	struct wire_launch_shepherd m = {.id = random_id(), .pid = pid};
-	struct launch *l = send_request(n, m.id, NODE_FRAME(n, launch_shepherd, &m), fn, arg, e);
+	struct launch *l = send_request(n, m.id, NODE_FRAME(n, launch_shepherd, &m), -1, fn, arg, e);
 
 	if (l)
 		l->shepherd = true;
@@ -214,7 +216,7 @@ struct launch *launch_agent(struct node *n, uint64_t mig, uint64_t bytes, launch
 {
 	struct wire_launch_agent m = {.id = random_id(), .mig = mig, .bytes = bytes};
 
-	return send_request(n, m.id, NODE_FRAME(n, launch_agent, &m), fn, arg, e);
+	return send_request(n, m.id, NODE_FRAME(n, launch_agent, &m), -1, fn, arg, e);
 }
 
 struct launch *launch_executor(struct node *n, uint64_t session, const char *user, uid_t uid, launch_fn fn, void *arg,
@@ -222,12 +224,20 @@ struct launch *launch_executor(struct node *n, uint64_t session, const char *use
 {
 	struct wire_launch_executor m = {.id = random_id(), .session = session, .user = wire_str(user), .uid = uid};
 
-	return send_request(n, m.id, NODE_FRAME(n, launch_executor, &m), fn, arg, e);
+	return send_request(n, m.id, NODE_FRAME(n, launch_executor, &m), -1, fn, arg, e);
+}
+
+struct launch *launch_opener(struct node *n, const char *user, uid_t uid, int fd, launch_fn fn, void *arg,
+			     struct err *e)
+{
+	struct wire_launch_opener m = {.id = random_id(), .user = wire_str(user), .uid = uid};
+
+	return send_request(n, m.id, NODE_FRAME(n, launch_opener, &m), fd, fn, arg, e);
 }
 
 struct launch *launch_hook(struct node *n, const struct wire_launch_hook *m, launch_fn fn, void *arg, struct err *e)
 {
-	return send_request(n, m->id, NODE_FRAME(n, launch_hook, m), fn, arg, e);
+	return send_request(n, m->id, NODE_FRAME(n, launch_hook, m), -1, fn, arg, e);
 }
 
 void launch_forget(struct launch *l)

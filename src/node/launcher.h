@@ -24,6 +24,8 @@ struct launch *launch_shepherd(struct node *n, pid_t pid, launch_fn fn, void *ar
 struct launch *launch_agent(struct node *n, uint64_t mig, uint64_t bytes, launch_fn fn, void *arg, struct err *e);
 struct launch *launch_executor(struct node *n, uint64_t session, const char *user, uid_t uid, launch_fn fn, void *arg,
 			       struct err *e);
+struct launch *launch_opener(struct node *n, const char *user, uid_t uid, int fd, launch_fn fn, void *arg,
+			     struct err *e);
 struct launch *launch_hook(struct node *n, const struct wire_launch_hook *m, launch_fn fn, void *arg, struct err *e);
 void launch_forget(struct launch *l); /* its function will not be called; the helper, if one comes, is ended */
 void launch_kill(struct node *n, pid_t pid);

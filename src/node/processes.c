@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "call_rate.h"
 #include "habits.h"
+#include "direct.h"
 #include "helpers.h"
 #include "json.h"
 #include "moves.h"
@@ -172,6 +173,8 @@ static void tell_treat(struct tracked *t)
 	struct wire_helper_patience p = {.seconds = t->patience ? t->patience : t->node->settings.node_patience};
 	struct wire_helper_files f = {.lend = t->node->settings.files_lend};
 
+	if (h)
+		direct_tell(h);
 	if (h && h->lends != f.lend && helper_send(h, NODE_FRAME(t->node, helper_files, &f), -1) == 0)
 		h->lends = f.lend;
 	if (h && h->patience != p.seconds && helper_send(h, NODE_FRAME(t->node, helper_patience, &p), -1) == 0)

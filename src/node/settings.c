@@ -161,6 +161,24 @@ static int parse_WORDS(const char *text, void *field, char *why, size_t cap)
 	return 0;
 }
 
+static int parse_SHARED(const char *text, void *field, char *why, size_t cap)
+{
+	struct settings_words list = {""};
+	bool on;
+
+	if (parse_SWITCH(text, &on, why, cap) == 0)
+		text = on ? "yes" : "no";
+	else if (*text != '/')
+		return complain_kind(why, cap, "is neither yes, no nor a list of absolute paths");
+	if (parse_WORDS(text, &list, why, cap) < 0 || strlen(list.text) > SETTINGS_WORDS_MAX / 2)
+		return complain_kind(why, cap, "makes the list too long");
+	for (const char *blank = list.text; (blank = strchr(blank, ' ')); blank++)
+		if (blank[1] != '/')
+			return complain_kind(why, cap, "has a path that is not absolute");
+	*(struct settings_words *)field = list;
+	return 0;
+}
+
 static const char *const owner_words[] = {"nothing", "yield", "block", "expel"};
 
 static int parse_OWNER(const char *text, void *field, char *why, size_t cap)
@@ -230,6 +248,8 @@ static void print_WORDS(const void *field, char *buf, size_t cap)
 {
 	(void)snprintf(buf, cap, "%s", ((const struct settings_words *)field)->text);
 }
+
+#define print_SHARED print_WORDS
 
 static void print_OWNER(const void *field, char *buf, size_t cap)
 {

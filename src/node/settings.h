@@ -34,6 +34,7 @@ struct settings_words {
 #define SETTINGS_PROGRAM struct settings_text
 #define SETTINGS_SWITCH bool
 #define SETTINGS_WORDS struct settings_words
+#define SETTINGS_SHARED struct settings_words /* "yes", "no", or absolute paths */
 #define SETTINGS_OWNER enum owner_then
 
 struct settings_text {

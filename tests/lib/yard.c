@@ -14,6 +14,8 @@
  * - helpers PID -> helpers PID SHEPHERD_PID AGENT_PID (0: none)
  * - status PID -> status PID HOST CALLS BROUGHT_HOME NAME=F/H...
  * - lend PID 0|1: may its hosts answer for its files? They may
+ * - direct no|yes|DIRECTORY...: [files] direct of all shepherds; at first YARD_DIRECT, or no
+ * - openers 0|1: do agents get openers? They do
  * - ahead NS: what home's monotonic clock is said to be ahead of the host's; nothing is right
  * - at any time -> ended PID HOW TEXT: a shepherd has ended
  */
@@ -21,6 +23,7 @@
 #include <fcntl.h>
 #include <getopt.h>
 #include <inttypes.h>
+#include <pwd.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -70,6 +73,8 @@ static struct {
 	struct loop *loop;
 	const char *bin;
 	char dir[200], fault_shepherd[200], fault_agent[200], preload[200];
+	char direct[200];
+	bool no_openers;
 	uint16_t port;
 	int64_t ahead_ns;
 	int listen_tcp;
@@ -288,6 +293,36 @@ static void add_shepherd(int fd, pid_t pid)
 	}
 }
 
+static void tell_direct(int fd)
+{
+	struct wire_helper_direct m = {.allowed = y.direct[0] && strcmp(y.direct, "no") != 0,
+				       .loose = wire_str(y.direct[0] == '/' ? y.direct : "")};
+	struct buf b;
+
+	buf_init(&b, 0);
+	if (wire_helper_direct_encode(&m, &b) == 0)
+		send_to(fd, &b, -1);
+}
+
+static void start_opener(const uint8_t *body, size_t n, int fd)
+{
+	char path[300], uid[16], *argv[] = {path, NULL, uid, NULL};
+	const struct passwd *pw = NULL;
+	struct wire_helper_opener m;
+	struct err e = {0};
+
+	if (!y.no_openers && wire_helper_opener_decode(&m, body, n) == 0)
+		pw = getpwuid(m.uid);
+	if (pw) {
+		(void)snprintf(path, sizeof(path), "%s/godwit-opener", y.bin);
+		(void)snprintf(uid, sizeof(uid), "%u", m.uid);
+		argv[1] = pw->pw_name;
+		if (spawn_connected(argv, fd, &e) < 0)
+			(void)fprintf(stderr, "yard: %s\n", e.text);
+	}
+	(void)close(fd);
+}
+
 static void hello(int fd, const uint8_t *body, size_t n)
 {
 	struct wire_helper_hello h;
@@ -306,6 +341,8 @@ static void hello(int fd, const uint8_t *body, size_t n)
 		return;
 	}
 	add_shepherd(fd, (pid_t)h.pid);
+	if (y.direct[0])
+		tell_direct(fd);
 	for (size_t i = 0; i < SLOTS; i++) {
 		if (y.shepherds[i].used && y.shepherds[i].pid == h.pid) {
 			y.shepherds[i].fd = fd;
@@ -493,6 +530,9 @@ static void on_helper(void *arg, int fd, uint32_t events)
 	case WIRE_HELPER_FORKED:
 		forked(body, h.length, passed);
 		break;
+	case WIRE_HELPER_OPENER:
+		start_opener(body, h.length, passed);
+		break;
 	case WIRE_HELPER_AGAIN: /* here links end with their connections */
 		(void)shutdown(fd, SHUT_RDWR);
 		break;
@@ -595,6 +635,13 @@ static void command(char *line)
 		buf_init(&out, 0);
 		if (wire_helper_files_encode(&m, &out) == 0)
 			send_to(s->fd, &out, -1);
+	} else if (sscanf(line, "direct %199[^\n]", y.direct) == 1) {
+		for (size_t i = 0; i < SLOTS; i++) {
+			if (y.shepherds[i].used && y.shepherds[i].hello)
+				tell_direct(y.shepherds[i].fd);
+		}
+	} else if (sscanf(line, "openers %63s", a) == 1) {
+		y.no_openers = *a == '0';
 	} else if (sscanf(line, "fault %63s %199s", a, b) == 2) {
 		(void)snprintf(strcmp(a, "agent") == 0 ? y.fault_agent : y.fault_shepherd, sizeof(y.fault_agent), "%s",
 			       strcmp(b, "-") == 0 ? "" : b);
@@ -672,6 +719,7 @@ int main(int argc, char **argv)
 		else
 			return 2;
 	}
+	(void)snprintf(y.direct, sizeof(y.direct), "%s", getenv("YARD_DIRECT") ? getenv("YARD_DIRECT") : "");
 	srandom((unsigned)clock_real_ns());
 	if (file_mkdir_p(y.dir, 0755) < 0 || loop_new(&y.loop) < 0)
 		return 1;

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * godwit-opener: opens direct files on a host for one agent, which is at descriptor 0 (wire/direct.h).
+ * Promise: it is the user, with the groups that the user has on this node, before it reads a request. It gives only the
+ * regular file that home has open, or a new one without a name. Must not: create, truncate or wait for a named file;
+ * be started by anybody but the launcher.
+ *
+ *   godwit-opener USER UID
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/openat2.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+#include "base/cleanup.h"
+#include "base/log.h"
+#include "base/sock.h"
+#include "wire/direct.h"
+#include "wire/wire.h"
+#include "user.h"
+
+#define FLAGS (O_ACCMODE | O_APPEND | O_NOATIME | O_SYNC | O_DSYNC) /* all others mean nothing to reads and writes */
+#define TEMPORARY "/var/tmp" /* on a disk, where /tmp may be memory: file-hierarchy(7) */
+
+/* It is looked at before it is opened, as opening a device or a leased file does something. */
+static int open_same(const struct wire_direct_open *m)
+{
+	struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS};
+	_cleanup_close_ int place = -1, fd = -1;
+	int flags = (int)(m->flags & FLAGS), r;
+	struct direct_id want, here;
+	char path[PATH_MAX];
+
+	if (m->id.len != sizeof(want) || wire_str_copy(path, sizeof(path), m->path) < 0 || path[0] != '/')
+		return -EPROTO;
+	memcpy(&want, m->id.data, sizeof(want));
+	place = (int)syscall(SYS_openat2, AT_FDCWD, path, &how, sizeof(how));
+	r = place < 0 ? -errno : direct_id_read(&here, place, getpid());
+	if (r < 0 || !direct_id_same(&want, &here))
+		return r < 0 ? r : -EXDEV;
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", place);
+	fd = open(path, flags | O_NONBLOCK | O_CLOEXEC);
+	return fd < 0 || fcntl(fd, F_SETFL, flags) < 0 ? -errno : take_fd(&fd);
+}
+
+static int open_temporary(void)
+{
+	_cleanup_close_ int fd = open(TEMPORARY, O_TMPFILE | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
+
+	return fd < 0 ? -errno : direct_has_room(fd, DIRECT_TEMPORARY_MOST) ? take_fd(&fd) : -ENOSPC;
+}
+
+/* The answer is an errno, or 0 and the file. False: the agent has gone. */
+static bool serve_request(void)
+{
+	uint8_t bytes[2 * PATH_MAX];
+	_cleanup_close_ int fd = -1;
+	struct wire_direct_open m;
+	ssize_t n = recv(STDIN_FILENO, bytes, sizeof(bytes), 0);
+	int32_t error;
+
+	if (n < WIRE_HEADER_SIZE ||
+	    wire_direct_open_decode(&m, bytes + WIRE_HEADER_SIZE, (size_t)n - WIRE_HEADER_SIZE) < 0)
+		return false;
+	fd = m.path.len ? open_same(&m) : open_temporary();
+	error = fd < 0 ? -fd : 0;
+	return sock_send_fd(STDIN_FILENO, &error, sizeof(error), fd < 0 ? -1 : fd) > 0;
+}
+
+int main(int argc, char **argv)
+{
+	int r;
+
+	log_open("godwit-opener", LOG_INFO_);
+	if (argc != 3) {
+		(void)fprintf(stderr, "usage: godwit-opener USER UID (started by godwit-launcher)\n");
+		return 2;
+	}
+	r = user_become(argv[1], (uid_t)strtoul(argv[2], NULL, 10));
+	if (r < 0) {
+		log_info("guests of %s get no direct files: %s", argv[1],
+			 r == -ENOENT ? "this node has no user of that name and id" : strerror(-r));
+		return 1;
+	}
+	(void)prctl(PR_SET_DUMPABLE, 0);
+	while (serve_request())
+		;
+	return 0;
+}

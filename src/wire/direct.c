@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See direct.h. */
+#include "direct.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+#include "../base/file.h"
+
+/* Types of statfs(2). Those of FUSE say nothing of what is behind them. */
+static const struct {
+	uint32_t type;
+	enum direct_kind kind;
+} kinds[] = {
+    {EXT4_SUPER_MAGIC, DIRECT_LOCAL}, {XFS_SUPER_MAGIC, DIRECT_LOCAL}, {BTRFS_SUPER_MAGIC, DIRECT_LOCAL},
+    {TMPFS_MAGIC, DIRECT_LOCAL},      {0x00c36400, DIRECT_COHERENT}, /* CephFS */
+    {0x0bd00bd0, DIRECT_COHERENT}, /* Lustre */
+    {0x01161970, DIRECT_COHERENT}, /* GFS2 */
+    {0x7461636f, DIRECT_COHERENT}, /* OCFS2 */
+    {0x47504653, DIRECT_COHERENT}, /* GPFS */
+    {NFS_SUPER_MAGIC, DIRECT_LOOSE},  {0xff534d42, DIRECT_LOOSE}, /* CIFS */
+    {0xfe534d42, DIRECT_LOOSE}, /* SMB2 */
+    {0x65735546, DIRECT_LOOSE}, /* FUSE */
+    {0x19830326, DIRECT_LOOSE}, /* BeeGFS */
+    {V9FS_MAGIC, DIRECT_LOOSE},
+};
+
+enum direct_kind direct_kind_of(uint64_t type)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+		if (kinds[i].type == (uint32_t)type)
+			return kinds[i].kind;
+	}
+	return DIRECT_NONE;
+}
+
+int direct_boot(char ret[DIRECT_BOOT + 1])
+{
+	static char boot[DIRECT_BOOT + 2];
+
+	if (!boot[0] && file_read_small("/proc/sys/kernel/random/boot_id", boot, sizeof(boot)) < DIRECT_BOOT)
+		return -ENOENT;
+	(void)snprintf(ret, DIRECT_BOOT + 1, "%.*s", DIRECT_BOOT, boot);
+	return 0;
+}
+
+/* Type and source, which stand behind the dash: proc_pid_mountinfo(5). */
+static int read_source(struct direct_id *id, pid_t pid, uint64_t mount)
+{
+	_cleanup_fclose_ FILE *f = NULL;
+	_cleanup_free_ char *line = NULL;
+	char path[40];
+	size_t cap = 0;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/mountinfo", pid);
+	f = fopen(path, "re");
+	while (f && getline(&line, &cap, f) > 0) {
+		const char *from = strstr(line, " - "), *to = strrchr(line, ' ');
+
+		if (strtoull(line, NULL, 10) != mount || !from || to < from + 3)
+			continue;
+		(void)snprintf(id->source, sizeof(id->source), "%.*s", (int)(to - from - 3), from + 3);
+		return 0;
+	}
+	return -ENOENT;
+}
+
+int direct_id_read(struct direct_id *ret, int fd, pid_t pid)
+{
+	struct statfs fs;
+	struct statx x;
+
+	if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS | STATX_BTIME | STATX_MNT_ID, &x) <
+		0 ||
+	    fstatfs(fd, &fs) < 0)
+		return -errno;
+	if (!S_ISREG(x.stx_mode))
+		return -EINVAL;
+	*ret = (struct direct_id){.type = (uint32_t)fs.f_type,
+				  .dev = makedev(x.stx_dev_major, x.stx_dev_minor),
+				  .ino = x.stx_ino,
+				  .size = x.stx_size,
+				  .changed = {x.stx_ctime.tv_sec, x.stx_ctime.tv_nsec}};
+	if (x.stx_mask & STATX_BTIME) {
+		ret->born[0] = x.stx_btime.tv_sec;
+		ret->born[1] = x.stx_btime.tv_nsec;
+	}
+	return direct_kind_of(ret->type) == DIRECT_LOCAL ? direct_boot(ret->source)
+							 : read_source(ret, pid, x.stx_mnt_id);
+}
+
+bool direct_id_same(const struct direct_id *a, const struct direct_id *b)
+{
+	enum direct_kind kind = direct_kind_of(a->type);
+
+	if (kind == DIRECT_NONE || a->type != b->type || a->ino != b->ino ||
+	    strncmp(a->source, b->source, sizeof(a->source)) != 0)
+		return false;
+	if (kind == DIRECT_LOCAL) /* the deputy has it open, so no other file has its number */
+		return a->dev == b->dev;
+	return a->size == b->size && memcmp(a->changed, b->changed, sizeof(a->changed)) == 0 &&
+	       (!a->born[0] || !b->born[0] || memcmp(a->born, b->born, sizeof(a->born)) == 0);
+}
+
+bool direct_has_room(int fd, uint64_t bytes)
+{
+	struct statfs fs;
+
+	return fstatfs(fd, &fs) == 0 && fs.f_bsize > 0 && fs.f_bavail >= (bytes + DIRECT_ROOM) / (uint64_t)fs.f_bsize;
+}
+
+int direct_put(int fd, const void *p, size_t n, uint64_t at)
+{
+	for (size_t done = 0; done < n;) {
+		ssize_t wrote = pwrite(fd, (const uint8_t *)p + done, n - done, (off_t)(at + done));
+
+		if (wrote <= 0)
+			return wrote < 0 ? -errno : -ENOSPC;
+		done += (size_t)wrote;
+	}
+	return 0;
+}
