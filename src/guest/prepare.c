@@ -43,8 +43,8 @@
 #include "../base/sock.h"
 #include "../wire/reasons.h"
 
-#define CHILD_MEMFD 3
-#define CHILD_SOCKET 4
+#define CHILD_MEMFD SYSC_DIRECT_FDS /* lower numbers are home's to give out; the next is for windows.c */
+#define CHILD_SOCKET 3
 /* No user of this machine: directories of users give ids up to 2^31 - 1 (winbind, sssd). */
 #define GUEST_UID_BASE 0x80000000U
 #define PID_BITS 22 /* of the kernel's highest pid */
@@ -125,7 +125,8 @@ static int fence_child(int sock, uid_t uid)
 	(void)setrlimit(RLIMIT_STACK, &unlimited);
 	(void)setrlimit(RLIMIT_DATA, &unlimited);
 	(void)setrlimit(RLIMIT_AS, &unlimited);
-	if ((r = set_rlimit(RLIMIT_CORE, 0)) < 0 || (r = set_rlimit(RLIMIT_NOFILE, 16)) < 0)
+	(void)setrlimit(RLIMIT_FSIZE, &unlimited);
+	if ((r = set_rlimit(RLIMIT_CORE, 0)) < 0)
 		return r;
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || setgroups(0, NULL) < 0 || setresgid(uid, uid, uid) < 0 ||
 	    setresuid(uid, uid, uid) < 0)
@@ -140,16 +141,16 @@ static void child_main(int memfd, int sock, uid_t uid)
 {
 	int r;
 
-	/* Both are above the two places. */
-	if (dup2(memfd, CHILD_MEMFD) < 0 || dup2(sock, CHILD_SOCKET) < 0 ||
-	    syscall(SYS_close_range, CHILD_SOCKET + 1, ~0U, 0) < 0)
+	if (set_rlimit(RLIMIT_NOFILE, CHILD_MEMFD + 2) < 0 || dup2(memfd, CHILD_MEMFD) < 0 ||
+	    dup2(sock, CHILD_SOCKET) < 0 || syscall(SYS_close_range, CHILD_SOCKET + 1, CHILD_MEMFD - 1, 0) < 0 ||
+	    syscall(SYS_close_range, CHILD_MEMFD + 1, ~0U, 0) < 0)
 		_exit(1);
 	(void)fcntl(CHILD_MEMFD, F_SETFD, 0);
 	r = fence_child(CHILD_SOCKET, uid);
 	(void)!write(CHILD_SOCKET, &r, sizeof(r));
 	if (r < 0)
 		_exit(1);
-	for (int fd = 0; fd < CHILD_MEMFD; fd++)
+	for (int fd = 0; fd < CHILD_SOCKET; fd++)
 		(void)close(fd);
 	(void)close(CHILD_SOCKET);
 	for (;;)
@@ -297,14 +298,6 @@ static int make_memfd(struct agent *a, struct err *e)
 		return err_set(e, -errno, "an empty memory file cannot be made: %s", strerror(errno));
 	a->memfd_dev = ((uint64_t)major(st.st_dev) << 32) | minor(st.st_dev);
 	a->memfd_ino = st.st_ino;
-	if (a->memfd <= CHILD_SOCKET) {
-		int fd = fcntl(a->memfd, F_DUPFD_CLOEXEC, CHILD_SOCKET + 1);
-
-		if (fd < 0)
-			return err_set(e, -errno, "descriptors: %s", strerror(errno));
-		(void)close(a->memfd);
-		a->memfd = fd;
-	}
 	return 0;
 }
 

@@ -24,6 +24,7 @@
 #include <sys/syscall.h>
 
 #include "../base/prompt.h"
+#include "../image/x86_64/direct.h"
 
 #define FILTER_FLAG_WAIT_KILLABLE_RECV_ (1UL << 5) /* 5.19 */
 #define NOTIF_SET_FLAGS_ _IOW('!', 4, uint64_t) /* 6.6 */
@@ -93,7 +94,8 @@ static int install_filter(struct agent *a, struct err *e)
 	r = alone_begin(a);
 	if (r < 0)
 		return err_set(e, r, "the files that it has mapped cannot be looked at: %s", strerror(-r));
-	r = sysc_filter(own ? own + 2 : 0, a->family->word, a->kept, a->kept_n, &filter,
+	r = sysc_filter(own ? own + 2 : 0, a->family->word,
+			own ? a->b.copy.stub + DIRECT_STUB_AT + direct_stub_marks.made : 0, a->kept, a->kept_n, &filter,
 			&count); /* a call returns behind its instruction */
 	if (r < 0 || 0x1000 + sizeof(prog) + count * sizeof(*filter) > a->b.stub_size)
 		return err_set(e, r < 0 ? r : -E2BIG, "the system-call filter cannot be made");

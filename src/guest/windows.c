@@ -29,7 +29,7 @@
 
 #define NAME "godwit-windows"
 #define GUEST_AT 0x1fff00000000ULL /* far from where a kernel puts mappings */
-#define GUEST_FD 15 /* the last that a guest may have: prepare.c */
+#define GUEST_FD (SYSC_DIRECT_FDS + 1) /* the last that a guest may have: prepare.c */
 #define RINGS_AT (WINDOW_TABLE + (uint64_t)FILE_WINDOWS * WINDOW_BYTES) /* behind the table and the room for writes */
 #define SIZE (RINGS_AT + (uint64_t)RINGS * RING_BYTES)
 

@@ -32,7 +32,7 @@ struct program {
 	unsigned nranges;
 	struct sock_filter code[CODE_MAX];
 	unsigned n;
-	uint64_t own_ip, own_word;
+	uint64_t own_ip, own_word, direct_ip;
 	const struct sysc_range *kept;
 	unsigned nkept;
 };
@@ -242,6 +242,31 @@ static int emit_tree(struct program *p, unsigned lo, unsigned hi)
 	return emit_tree(p, mid, hi);
 }
 
+/* Comes before the tree, and leaves the number loaded for it. Only comparisons of the number lead past, which keeps the
+ * kernel's bitmap. */
+static int emit_direct(struct program *p)
+{
+	const uint8_t calls = (uint8_t)__builtin_popcount(SYSC_DIRECT_CALLS), tests = 8;
+	uint8_t left = calls;
+	int r = emit(p, BPF_JMP | BPF_JGT | BPF_K, 31U - (unsigned)__builtin_clz(SYSC_DIRECT_CALLS), calls + tests, 0);
+
+	for (unsigned nr = 0; r == 0 && left; nr++) {
+		if (!(SYSC_DIRECT_CALLS >> nr & 1))
+			continue;
+		left--;
+		r = emit(p, BPF_JMP | BPF_JEQ | BPF_K, nr, left, left ? 0 : tests);
+	}
+	if (r == 0)
+		r = emit_equals(p, offsetof(struct seccomp_data, instruction_pointer), p->direct_ip, 3);
+	if (r == 0)
+		r = emit(p, BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[0]), 0, 0);
+	if (r == 0)
+		r = emit(p, BPF_JMP | BPF_JGE | BPF_K, SYSC_DIRECT_FDS, 1, 0);
+	if (r == 0)
+		r = emit(p, BPF_RET | BPF_K, SECCOMP_RET_ALLOW, 0, 0);
+	return r < 0 ? r : emit(p, BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr), 0, 0);
+}
+
 static int make_program(struct program *p)
 {
 	int r = make_ranges(p);
@@ -254,13 +279,16 @@ static int make_program(struct program *p)
 		r = emit(p, BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS, 0, 0);
 	if (r == 0)
 		r = emit(p, BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr), 0, 0);
+	if (r == 0 && p->direct_ip)
+		r = emit_direct(p);
 	return r < 0 ? r : emit_tree(p, 0, p->nranges);
 }
 
-int sysc_filter(uint64_t own_ip, uint64_t own_word, const struct sysc_range *kept, unsigned nkept,
+int sysc_filter(uint64_t own_ip, uint64_t own_word, uint64_t direct_ip, const struct sysc_range *kept, unsigned nkept,
 		struct sock_filter **ret, unsigned *ret_count)
 {
-	struct program p = {.own_ip = own_ip, .own_word = own_word, .kept = kept, .nkept = nkept};
+	struct program p = {
+	    .own_ip = own_ip, .own_word = own_word, .direct_ip = direct_ip, .kept = kept, .nkept = nkept};
 	struct sock_filter *code;
 	int r = make_program(&p);
 

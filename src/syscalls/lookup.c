@@ -225,3 +225,32 @@ enum sysc_leaves sysc_leaves(unsigned nr, const uint64_t args[6], int fd)
 	}
 	return leaves;
 }
+
+bool sysc_names(unsigned nr, const uint64_t args[6], int fd)
+{
+	const struct sysc_row *row = sysc_row(nr);
+	const struct sysc_case *c;
+
+	if (!row)
+		return false;
+	(void)sysc_decide(row, args, &c);
+	for (unsigned i = 0; i < row->detail->nargs; i++) {
+		unsigned show = sysc_arg_of(row, c, i)->show;
+
+		if ((int)args[i] == fd &&
+		    (show == SHOW_FD || show == SHOW_SEEN || show == SHOW_MOVED || show == SHOW_DIRFD))
+			return true;
+	}
+	return false;
+}
+
+bool sysc_has_path(unsigned nr)
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	for (unsigned i = 0; row && i < row->detail->nargs; i++) {
+		if (row->detail->arg[i].kind == ARG_PATH)
+			return true;
+	}
+	return false;
+}

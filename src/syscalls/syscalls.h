@@ -107,13 +107,22 @@ struct sysc_range {
 /* Does the call change mappings there? */
 bool sysc_touches(unsigned nr, const uint64_t args[6], const struct sysc_range *r);
 
+/* On its host a guest has direct files below this descriptor, and its two files of memory from there on. */
+#define SYSC_DIRECT_FDS 1022
+/* Bits by number: read, write, lseek, pread64, pwrite64, readv, writev. */
+#define SYSC_DIRECT_CALLS 0x1e0103U
+
+bool sysc_names(unsigned nr, const uint64_t args[6], int fd); /* is that descriptor one of its arguments? */
+bool sysc_has_path(unsigned nr);
+
 /* The guests' filter: struct sock_filter instructions, allocated, owned by the caller; *ret_count of them.
  * Everything not native is SECCOMP_RET_USER_NOTIF; another architecture is killed. Calls that would change mappings in
  * one of the ranges `kept` are asked; so are, now and then, some that change others near it. Calls of native_if rows,
  * and of those that change mappings, which return to own_ip are allowed whatever their arguments: the agent makes them
- * there; 0: there is no such place. So is clone(), if own_word is its sixth argument. 0 or -errno. */
+ * there; 0: there is no such place. So is clone(), if own_word is its sixth argument. So are SYSC_DIRECT_CALLS on
+ * descriptors below SYSC_DIRECT_FDS which return to direct_ip, unless that is 0. 0 or -errno. */
 struct sock_filter;
-int sysc_filter(uint64_t own_ip, uint64_t own_word, const struct sysc_range *kept, unsigned nkept,
+int sysc_filter(uint64_t own_ip, uint64_t own_word, uint64_t direct_ip, const struct sysc_range *kept, unsigned nkept,
 		struct sock_filter **ret, unsigned *ret_count);
 
 /* Does the call, when it succeeds, put another program in the place of the one that makes it? */

@@ -18,7 +18,9 @@
 /* The numbers, which the agent keeps. They count when seq is even and did not change while they were read; else the
  * function makes its system call. Time of clock i: sec and nsec of at[i], and (counter - tick) * mult >> 32 ns. */
 struct vdso_clock {
-	uint64_t seq, tick, mult;
+	uint32_t seq;
+	uint32_t direct; /* no clock's: the guest may use its direct files (direct.S). The clocks read it with seq */
+	uint64_t tick, mult;
 	uint64_t windows; /* no clock's: where the process has the table of its windows (detour.h); 0: it has none */
 	struct {
 		uint64_t sec, nsec;

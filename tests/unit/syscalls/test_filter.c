@@ -83,6 +83,7 @@ static uint32_t interpret(const struct sock_filter *f, unsigned n, const struct 
 }
 
 #define OWN_IP 0x7f0123456789ULL
+#define DIRECT_IP (OWN_IP + 0x600)
 #define OWN_WORD 0x123456789abcdef0ULL
 
 static const struct sysc_range kept = {0x7ffd00003000, 0x7ffd00009000};
@@ -92,7 +93,7 @@ static unsigned filter_len;
 static int make_filter(void **state)
 {
 	(void)state;
-	return sysc_filter(OWN_IP, OWN_WORD, &kept, 1, &filter, &filter_len);
+	return sysc_filter(OWN_IP, OWN_WORD, DIRECT_IP, &kept, 1, &filter, &filter_len);
 }
 
 static int free_filter(void **state)
@@ -111,6 +112,35 @@ static uint32_t action(int nr, uint64_t arg, bool *ret_args)
 	return interpret(filter, filter_len, &d, ret_args ? ret_args : &unused);
 }
 
+static bool is_direct(int nr)
+{
+	return nr == SYS_read || nr == SYS_write || nr == SYS_lseek || nr == SYS_pread64 || nr == SYS_pwrite64 ||
+	       nr == SYS_readv || nr == SYS_writev;
+}
+
+/* The stub's instruction adds only reads, writes and seeks, and none on the guest's files of memory. */
+static void direct_instruction(void **state)
+{
+	static const uint64_t fds[] = {0,          SYSC_DIRECT_FDS - 1,         SYSC_DIRECT_FDS, SYSC_DIRECT_FDS + 1,
+				       UINT64_MAX, 1ULL << 32 | SYSC_DIRECT_FDS};
+	bool args;
+
+	(void)state;
+	for (int nr = 0; nr < 1000; nr++) {
+		for (unsigned i = 0; i < ARRAY_SIZE(fds); i++) {
+			struct seccomp_data d = {.nr = nr, .arch = AUDIT_ARCH_X86_64, .args = {fds[i]}};
+			uint32_t elsewhere = interpret(filter, filter_len, &d, &args);
+
+			assert_true(!is_direct(nr) || elsewhere == SECCOMP_RET_USER_NOTIF);
+			d.instruction_pointer = DIRECT_IP;
+			assert_int_equal(interpret(filter, filter_len, &d, &args),
+					 is_direct(nr) && i < 2 ? SECCOMP_RET_ALLOW : elsewhere);
+			d.instruction_pointer = (uint32_t)DIRECT_IP;
+			assert_int_equal(interpret(filter, filter_len, &d, &args), elsewhere);
+		}
+	}
+}
+
 static void every_number(void **state)
 {
 	unsigned natives = 0;
@@ -127,7 +157,8 @@ static void every_number(void **state)
 			fail_msg("%s: action %#x instead of %#x", sysc_name((unsigned)nr), got, want);
 		natives += want == SECCOMP_RET_ALLOW;
 		/* Only a native number has an action that the kernel can keep in its bitmap. clone() has our word. */
-		if (args && nr != SYS_clone && (!row || (row->cls != SYSC_NATIVE_IF && !row->detail->range)))
+		if (args && nr != SYS_clone && !is_direct(nr) &&
+		    (!row || (row->cls != SYSC_NATIVE_IF && !row->detail->range)))
 			fail_msg("%s: arguments are tested", sysc_name((unsigned)nr));
 		assert_int_equal(action(nr | 0x40000000, 0, NULL), SECCOMP_RET_USER_NOTIF);
 	}
@@ -206,7 +237,7 @@ static void kept_range(void **state)
 		struct sock_filter *f;
 		unsigned n;
 
-		assert_int_equal(sysc_filter(OWN_IP, OWN_WORD, r, 1, &f, &n), 0);
+		assert_int_equal(sysc_filter(OWN_IP, OWN_WORD, DIRECT_IP, r, 1, &f, &n), 0);
 		for (unsigned k = 0; k < 4 * ARRAY_SIZE(nears) * ARRAY_SIZE(lengths); k++) {
 			uint64_t near = (uint64_t)nears[k / 4 % ARRAY_SIZE(nears)],
 				 len = lengths[k / 4 / ARRAY_SIZE(nears)];
@@ -232,11 +263,11 @@ static void kept_range(void **state)
 	/* Far away, and where nothing is kept. */
 	assert_false(is_asked(filter, filter_len, SYS_munmap, 0x7f1200000000, 0xfffff000));
 	assert_false(is_asked(filter, filter_len, SYS_mmap, 0, 0x10000));
-	assert_int_equal(sysc_filter(OWN_IP, OWN_WORD, NULL, 0, &all, &count), 0);
+	assert_int_equal(sysc_filter(OWN_IP, OWN_WORD, DIRECT_IP, NULL, 0, &all, &count), 0);
 	assert_false(is_asked(all, count, SYS_munmap, kept.start, 0x1000));
 	free(all);
 	/* Two of them. */
-	assert_int_equal(sysc_filter(OWN_IP, OWN_WORD, two, ARRAY_SIZE(two), &all, &count), 0);
+	assert_int_equal(sysc_filter(OWN_IP, OWN_WORD, DIRECT_IP, two, ARRAY_SIZE(two), &all, &count), 0);
 	assert_true(is_asked(all, count, SYS_munmap, 0x3000, 0x1000));
 	assert_true(is_asked(all, count, SYS_munmap, 0x7ffd00004000, 0x1000));
 	assert_false(is_asked(all, count, SYS_munmap, 0x10000, 0x1000));
@@ -413,9 +444,9 @@ static void under_the_kernel(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(every_number),     cmocka_unit_test(argument_tests), cmocka_unit_test(kept_range),
-	    cmocka_unit_test(own_instruction),  cmocka_unit_test(own_word),       cmocka_unit_test(other_architectures),
-	    cmocka_unit_test(under_the_kernel),
+	    cmocka_unit_test(every_number),        cmocka_unit_test(argument_tests),     cmocka_unit_test(kept_range),
+	    cmocka_unit_test(own_instruction),     cmocka_unit_test(direct_instruction), cmocka_unit_test(own_word),
+	    cmocka_unit_test(other_architectures), cmocka_unit_test(under_the_kernel),
 	};
 
 	return cmocka_run_group_tests(tests, make_filter, free_filter);

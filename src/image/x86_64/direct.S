@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Calls of a guest on direct files, which the host's kernel makes: where detours jump first; see direct.h.
+ * Registers are those of the `syscall` instruction, and rcx has the address of one that asks the agent. The kernel's
+ * own table says which descriptors are direct: on any other the call fails. What has failed goes on to the windows.
+ * Promise: whoever finds a thread in here can undo or finish its call: direct_leave_stub(). Must not: move the stack
+ * pointer, or touch the red zone.
+ *
+ * This is data of the agent, copied to DIRECT_STUB_AT in the first page of the clocks' stub.
+ */
+#include <asm/errno.h>
+#include <asm/unistd.h>
+
+#define GATE (0x1000 - 0x600 + 4) /* vdso_clock.direct, seen from here */
+#define WINDOW_STUB (0x800 - 0x600)
+#define SAVED (-128 - 32) /* struct direct_saved */
+#define FDS 1022 /* SYSC_DIRECT_FDS */
+#define CALLS 0x1e0103 /* SYSC_DIRECT_CALLS */
+#define TCGETS 0x5401
+#define SEEK_CUR 1
+
+	.section .rodata
+	.globl direct_stub
+	.hidden direct_stub
+direct_stub:
+.Lstub:
+	cmpl	$0, .Lstub+GATE(%rip)
+	je	.Lon
+	cmp	$FDS, %edi
+	jae	.Lon
+	cmp	$31, %rax
+	ja	.Lon
+	mov	$CALLS, %r11d
+	bt	%eax, %r11d
+	jc	1f
+	cmp	$__NR_ioctl, %eax
+	jne	.Lon
+	cmp	$TCGETS, %esi
+	jne	.Lon
+1:	mov	%rax, SAVED(%rsp)
+	mov	%rcx, SAVED+8(%rsp)
+	mov	%rsi, SAVED+16(%rsp)
+	mov	%rdx, SAVED+24(%rsp)
+.Lsaved:
+	cmp	$__NR_ioctl, %eax	/* what has a position here is no terminal */
+	jne	1f
+	mov	$__NR_lseek, %eax
+	xor	%esi, %esi
+	mov	$SEEK_CUR, %edx
+1:	syscall
+.Lmade:
+	mov	SAVED+8(%rsp), %rcx
+	mov	SAVED+16(%rsp), %rsi
+	mov	SAVED+24(%rsp), %rdx
+	test	%rax, %rax
+	js	.Lfailed
+	cmpl	$__NR_ioctl, SAVED(%rsp)
+	jne	.Ldone
+	mov	$-ENOTTY, %rax
+.Ldone:
+	lea	2(%rcx), %r11
+	jmp	*%r11
+.Lfailed:
+	mov	SAVED(%rsp), %rax
+.Lon:
+	jmp	.Lstub+WINDOW_STUB
+.Lend:
+
+	.balign 2
+	.globl direct_stub_marks
+	.hidden direct_stub_marks
+direct_stub_marks:
+	.short	.Lsaved - .Lstub, .Lmade - .Lstub, .Ldone - .Lstub, .Lfailed - .Lstub, .Lon - .Lstub, .Lend - .Lstub
+
+	.section .note.GNU-stack, "", @progbits
