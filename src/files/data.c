@@ -19,6 +19,7 @@
 #include "../wire/ticket.h"
 #include "files.h"
 #include "tree.h"
+#include "wal.h"
 
 #define LOCK_AGAIN_NS (5 * NSEC_PER_MSEC) /* for who waits for a lock; then ever later */
 #define LOCK_AGAIN_MOST_NS (200 * NSEC_PER_MSEC)
@@ -58,6 +59,10 @@ static void file_close(struct tree *t, struct file *f)
 	struct wire_files_ask m = {.what = FILES_CLOSE, .file = f->number};
 	struct file **p;
 
+	for (p = &t->claimed; *p && *p != f; p = &(*p)->next_claimed)
+		;
+	if (*p)
+		*p = f->next_claimed;
 	if (f->inode) {
 		for (p = &f->inode->files; *p != f; p = &(*p)->next)
 			;
@@ -92,6 +97,39 @@ static bool still_right(struct inode *i, const struct wire_file_entry *e, unsign
 	return right;
 }
 
+/* Until the claim others could change the log and the database, which were open here already. */
+static void doubt_open_files(struct tree *t, const char *node)
+{
+	for (const struct remote *r = t->remotes.list; r; r = r->next) {
+		for (uint32_t n = 1; n < r->cap_files; n++) {
+			const struct file *f = r->files[n];
+
+			if (f && f->inode && f->inode->node == node)
+				tree_doubt(t, f->inode);
+		}
+	}
+}
+
+/* The processes of this node share the pages of one inode, and write them back by one link. A file that has another
+ * path, too, or whose link is lost and still mapped, is therefore as good as another node's. */
+static void set_up_claimed(struct call *c, const struct inode *i)
+{
+	struct file *f = c->file;
+	const struct file *o = c->tree->claimed;
+
+	while (o && (o->inode->node != i->node || o->inode->dev != i->dev || o->inode->ino != i->ino ||
+		     o->inode->born_ns != i->born_ns))
+		o = o->next_claimed;
+	f->barred = o && (o->inode != i || o->remote != f->remote);
+	if (f->barred)
+		return;
+	doubt_open_files(c->tree, i->node);
+	f->next_claimed = c->tree->claimed;
+	c->tree->claimed = f;
+	c->fi.direct_io = false;
+	c->fi.keep_cache = o != NULL;
+}
+
 static void set_up(struct call *c, const struct wire_files_answer *a, struct inode *i, const struct wire_file_entry *e)
 {
 	struct file *f = c->file;
@@ -103,12 +141,16 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 	f->kept = f->cached = a->kept & FILES_KEPT;
 	f->is_short = a->kept & FILES_SHORT;
 	f->tickets = a->kept & FILES_TICKETS;
-	f->syncs = c->fi.flags & (O_SYNC | O_DSYNC);
+	f->barred = a->kept & FILES_BARRED;
+	/* SQLite shows others what it has written to its log without fsync(), so an error must not come later. */
+	f->syncs = c->fi.flags & (O_SYNC | O_DSYNC) || wal_is_log_name(i->name);
 	c->fi.fh = (uintptr_t)f;
 	c->fi.direct_io = !f->kept;
 	c->fi.keep_cache = f->kept && still_right(i, e, a->kept);
 	if (f->kept && !c->fi.keep_cache && a->data.len == e->size)
 		(void)!buf_append(&f->content, a->data.data, a->data.len);
+	if (a->kept & FILES_CLAIMED)
+		set_up_claimed(c, i);
 }
 
 /* Is the name another thing's by now than the kernel believes? By ESTALE it looks for it once more. */
@@ -571,6 +613,10 @@ static void ask_lock(fuse_req_t req, const struct fuse_file_info *fi, struct wir
 
 	if (!c)
 		return;
+	if (c->file->barred) { /* for good: SQLite opens it anew */
+		call_fail(c, waits ? ENOLCK : EAGAIN);
+		return;
+	}
 	c->inode->locked = true;
 	m.file = c->file->number;
 	m.owner = fi->lock_owner;
@@ -628,6 +674,11 @@ static void test_lock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 
 	if (!c)
 		return;
+	if (c->file->barred) {
+		(void)fuse_reply_lock(req, &(struct flock){.l_type = F_WRLCK, .l_whence = SEEK_SET});
+		call_free(c);
+		return;
+	}
 	c->inode->locked = true; /* the other node knows him as an owner from now on */
 	call_ask(c, &m, lock_tested);
 }

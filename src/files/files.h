@@ -52,6 +52,8 @@ enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8
 #define FILES_SETTLED 2 /* a later change will have another ctime */
 #define FILES_SHORT 4 /* room is short: a write may fail */
 #define FILES_TICKETS 8 /* FILES_TICKET may be asked */
+#define FILES_CLAIMED 16 /* an index of wal.h that only this link uses: it may be mapped */
+#define FILES_BARRED 32 /* one that others use: it must not be locked */
 
 #define FILES_ROOM (256U << 20) /* below that it is; 64 times what may be on the way */
 #define FILES_AHEAD (4U << 20) /* bytes that are written before the answer has come */

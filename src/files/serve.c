@@ -30,6 +30,7 @@
 #include "awake.h"
 #include "files.h"
 #include "locks.h"
+#include "wal.h"
 
 #define LIST_ENTRIES 512
 #define OUT_MOST (16U << 20) /* bytes that wait to be sent: then reads wait, too */
@@ -47,6 +48,7 @@ struct opened {
 	uint64_t dir_at;
 	bool kept; /* a lease: the other node may have its content */
 	bool wanted; /* it was told to give that up */
+	struct wal_claim *claim;
 	uint64_t secret[2]; /* of its ticket; zeros: it has none */
 };
 
@@ -66,6 +68,7 @@ struct serve {
 	struct opened *files;
 	uint32_t cap;
 	struct locker *lockers;
+	struct wal_claim *claims;
 	struct later *later, **last;
 	struct loop_watch *again, *synced_watch;
 	uint64_t tickets; /* names the socket for them; 0: there is none yet */
@@ -362,6 +365,11 @@ static int on_open(struct serve *s, struct asked *q)
 		*f = (struct opened){.fd = -1};
 		return r;
 	}
+	if ((flags & O_ACCMODE) == O_RDWR && wal_is_index(q->path)) {
+		f->claim = wal_claim(&s->claims, fd);
+		q->a->kept = is_short(fd) | (f->claim ? FILES_CLAIMED : FILES_BARRED);
+		return 0;
+	}
 	if (!f->kept) {
 		q->a->kept = (flags & O_ACCMODE) == O_RDONLY ? 0 : is_short(fd);
 		return 0;
@@ -377,6 +385,7 @@ static int on_open(struct serve *s, struct asked *q)
 static int on_close(struct serve *s, struct asked *q)
 {
 	locks_end_file(&s->lockers, q->f->fd);
+	wal_release(&s->claims, q->f->claim);
 	if (q->f->secret[0]) { /* an agent may have it open still */
 		(void)fcntl(q->f->fd, F_SETLEASE, F_UNLCK);
 		(void)flock(q->f->fd, LOCK_UN);
@@ -570,10 +579,17 @@ static int on_list(struct serve *s, struct asked *q)
 
 /* ---- locks ------------------------------------------------------------------------------------------------------ */
 
+static struct flock lock_of(const struct asked *q)
+{
+	return (struct flock){.l_type = (short)q->m->mode,
+			      .l_whence = SEEK_SET,
+			      .l_start = (off_t)(q->m->at + (q->f->claim ? WAL_SHIFT : 0)),
+			      .l_len = (off_t)q->m->size};
+}
+
 static int on_lock(struct serve *s, struct asked *q)
 {
-	struct flock l = {
-	    .l_type = (short)q->m->mode, .l_whence = SEEK_SET, .l_start = (off_t)q->m->at, .l_len = (off_t)q->m->size};
+	struct flock l = lock_of(q);
 	int fd = locks_of(&s->lockers, q->m->owner, q->f->fd);
 
 	return fd < 0 ? fd : fcntl(fd, F_OFD_SETLK, &l) < 0 ? -errno : 0;
@@ -581,12 +597,13 @@ static int on_lock(struct serve *s, struct asked *q)
 
 static int on_lock_test(struct serve *s, struct asked *q)
 {
-	struct flock l = {
-	    .l_type = (short)q->m->mode, .l_whence = SEEK_SET, .l_start = (off_t)q->m->at, .l_len = (off_t)q->m->size};
+	struct flock l = lock_of(q);
 	int fd = locks_of(&s->lockers, q->m->owner, q->f->fd);
 
 	if (fd < 0 || fcntl(fd, F_OFD_GETLK, &l) < 0)
 		return fd < 0 ? fd : -errno;
+	if (q->f->claim)
+		l.l_start &= (off_t)(WAL_SHIFT - 1);
 	const uint64_t all[] = {(uint64_t)l.l_type, (uint64_t)l.l_start, (uint64_t)l.l_len, (uint64_t)l.l_pid};
 
 	memcpy(s->data, all, sizeof(all));

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "files.h"
+#include "wal.h"
 
 #define PLACES 8192
 #define NAME 48 /* longer names are asked for each time */
@@ -36,7 +37,8 @@ void told_keep(struct told *t, const struct remote *r, const struct inode *paren
 {
 	size_t i, n = name ? strlen(name) + 1 : 0;
 
-	if (!parent || !n || n > NAME)
+	/* With an old size the kernel would cut off what is mapped. */
+	if (!parent || !n || n > NAME || wal_is_index_name(name))
 		return;
 	i = place(parent, name);
 	if (t->places[i].dropped_ns > r->asked_ns) /* a change has overtaken the answer */

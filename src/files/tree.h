@@ -32,6 +32,7 @@ struct tree {
 	struct notices *notices;
 	struct inodes inodes;
 	struct told *told;
+	struct file *claimed; /* those with FILES_CLAIMED */
 	struct reader readers[READERS];
 	struct tree_node **nodes;
 	size_t n_nodes;
@@ -42,6 +43,7 @@ struct tree {
 /* An open file or directory. */
 struct file {
 	struct file *next; /* of the same inode */
+	struct file *next_claimed;
 	struct inode *inode;
 	struct remote *remote;
 	uint32_t number; /* there; 0: it was closed, and only a notice or a write still needs it */
@@ -49,6 +51,7 @@ struct file {
 	bool kept; /* the kernel may keep its content */
 	bool tickets; /* FILES_TICKETS */
 	bool cached; /* the kernel keeps what it reads through this file, until it is told otherwise */
+	bool barred; /* FILES_BARRED */
 	bool syncs, is_short; /* a write is answered when it is done */
 	unsigned writes; /* that have been answered, and are not done yet */
 	int error; /* of a write that had been answered */

@@ -124,6 +124,17 @@ done
 wait %+ %-
 is "each sees what the other has written" 20 "$(cat count)"
 
+echo "# SQLite with a write-ahead log"
+wal() { on "$1" "$python" "$here/../lib/mfs_wal.py" "${@:2}" 2>&1; }
+is "one node at a time has the index, and knows the log's size then" "busy 7 shared busy" "$(wal n1 "$far" "$PWD" | xargs)"
+on n1 sqlite3 "$far/wal" "pragma journal_mode = wal; create table t (n unique, b)" >/dev/null
+connections=${GODWIT_FULL:+100}
+connections=${connections:-5}
+wal n2 "$PWD/wal" 2 "$connections" 5 >"$work/wal" &
+is "processes of two nodes write" "" "$(wal n1 "$far/wal" 2 "$connections" 5)"
+wait $! || bad "on the file's own node: $(cat "$work/wal")"
+is "and nothing is lost" "$((20 * connections)) ok" "$(sqlite3 wal "select count(*) from t; pragma integrity_check" | xargs)"
+
 if [ -n "${GODWIT_FULL-}" ]; then
 	echo "# a node that stands still for a minute"
 	g sh -c "echo before >$far/kept"

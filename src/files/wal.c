@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See wal.h. */
+#include "wal.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../base/cleanup.h"
+
+struct wal_claim {
+	struct wal_claim *next;
+	dev_t dev;
+	ino_t ino;
+	int fd; /* a description of its own, which has the lock */
+	unsigned users;
+};
+
+bool wal_is_index(const char *path)
+{
+	char log[PATH_MAX + 1];
+
+	if (!wal_is_index_name(path))
+		return false;
+	(void)snprintf(log, sizeof(log), "%.*swal", (int)(strlen(path) - strlen("shm")), path);
+	return access(log, F_OK) == 0;
+}
+
+static struct wal_claim *claim_new(struct wal_claim **list, int fd, const struct stat *st)
+{
+	struct flock all = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = (off_t)WAL_SHIFT};
+	_cleanup_close_ int own = -1;
+	struct wal_claim *c;
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	own = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
+	c = own < 0 || fcntl(own, F_OFD_SETLK, &all) < 0 ? NULL : malloc(sizeof(*c));
+	if (!c)
+		return NULL;
+	*c = (struct wal_claim){.next = *list, .dev = st->st_dev, .ino = st->st_ino, .fd = take_fd(&own), .users = 1};
+	*list = c;
+	return c;
+}
+
+struct wal_claim *wal_claim(struct wal_claim **list, int fd)
+{
+	struct wal_claim *c = *list;
+	struct stat st;
+
+	if (fstat(fd, &st) < 0)
+		return NULL;
+	while (c && (c->dev != st.st_dev || c->ino != st.st_ino))
+		c = c->next;
+	if (!c)
+		return claim_new(list, fd, &st);
+	c->users++;
+	return c;
+}
+
+void wal_release(struct wal_claim **list, struct wal_claim *c)
+{
+	if (!c || --c->users)
+		return;
+	while (*list != c)
+		list = &(*list)->next;
+	*list = c->next;
+	(void)close(c->fd);
+	free(c);
+}
