@@ -290,6 +290,17 @@ void data_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 /* ---- what the kernel keeps -------------------------------------------------------------------------------------- */
 
+static void forgotten(void *arg)
+{
+	struct file *f = arg;
+	struct wire_files_ask m = {.what = FILES_DROPPED, .file = f->number};
+
+	f->notices--;
+	if (f->number)
+		(void)!remote_ask(f->remote, &m, NULL, NULL);
+	file_loose(f);
+}
+
 void data_wanted(void *arg, void *file)
 {
 	struct tree *t = arg;
@@ -301,18 +312,8 @@ void data_wanted(void *arg, void *file)
 	f->inode->kept = false;
 	buf_release(&f->content);
 	f->notices++;
-	notice_content(t->notices, (uintptr_t)f->inode, 0, 0, (uintptr_t)f);
-}
-
-void data_forgotten(void *arg, uint64_t token)
-{
-	struct file *f = (struct file *)(uintptr_t)token; // NOLINT(performance-no-int-to-ptr)
-	struct wire_files_ask m = {.what = FILES_DROPPED, .file = f->number};
-
-	f->notices--;
-	if (f->number)
-		(void)!remote_ask(f->remote, &m, NULL, NULL);
-	file_loose(f);
+	notice_content(t->notices, (uintptr_t)f->inode, 0, 0);
+	notices_then(t->notices, forgotten, f);
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------------------- */
@@ -342,7 +343,7 @@ static void was_read(void *arg, const struct wire_files_answer *a)
 	}
 	(void)fuse_reply_buf(c->req, (const char *)a->data.data, a->data.len);
 	if (again) /* right now, but nobody tells when that changes */
-		notice_content(c->tree->notices, ino, (off_t)c->at, (off_t)c->size, 0);
+		notice_content(c->tree->notices, ino, (off_t)c->at, (off_t)c->size);
 	call_free(c);
 }
 
@@ -593,6 +594,11 @@ static void lock_interrupted(fuse_req_t req, void *arg)
 	c->again = loop_add_timer(c->tree->loop, 0, lock_again, c);
 }
 
+static void grant(void *arg)
+{
+	call_fail(arg, 0);
+}
+
 static void lock_told(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
@@ -600,7 +606,10 @@ static void lock_told(void *arg, const struct wire_files_answer *a)
 	if (a->error != -EAGAIN || !c->size) {
 		fuse_req_interrupt_func(c->req, NULL, NULL);
 		tree_doubt(c->tree, c->inode); /* who had the lock may have written */
-		call_fail(c, a->error);
+		if (a->error)
+			call_fail(c, a->error);
+		else /* and pages from before that may be waiting to be dropped */
+			notices_then(c->tree->notices, grant, c);
 		return;
 	}
 	c->again = loop_add_timer(c->tree->loop, c->flags ? 0 : clock_mono_ns() + c->size, lock_again, c);

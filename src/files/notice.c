@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -13,17 +14,17 @@ struct notice {
 	struct notice *next;
 	fuse_ino_t ino;
 	off_t at, len;
-	uint64_t token;
+	notice_fn done; /* instead of the above */
+	void *arg;
 };
 
 struct notices {
 	struct fuse_session *session;
-	void (*done)(void *arg, uint64_t token);
-	void *arg;
+	atomic_uint undone; /* in the list, or being done */
 	pthread_mutex_t lock; /* of the list */
 	pthread_cond_t more;
 	struct notice *first, **last;
-	int told[2]; /* pipe: tokens */
+	int told[2]; /* pipe: notices whose function is to be called */
 };
 
 static void *run(void *arg)
@@ -40,9 +41,11 @@ static void *run(void *arg)
 		if (!n->first)
 			n->last = &n->first;
 		(void)pthread_mutex_unlock(&n->lock);
-		(void)fuse_lowlevel_notify_inval_inode(n->session, o->ino, o->at, o->len); /* -ENOENT: it has none */
-		if (o->token)
-			(void)!write(n->told[1], &o->token, sizeof(o->token));
+		if (o->done)
+			(void)!write(n->told[1], o, sizeof(*o));
+		else /* -ENOENT: it has none */
+			(void)fuse_lowlevel_notify_inval_inode(n->session, o->ino, o->at, o->len);
+		n->undone--;
 		free(o);
 	}
 	return NULL;
@@ -50,20 +53,20 @@ static void *run(void *arg)
 
 static void told(void *arg, int fd, uint32_t events)
 {
-	struct notices *n = arg;
-	uint64_t token;
+	struct notice o;
 
-	while (read(fd, &token, sizeof(token)) == sizeof(token))
-		n->done(n->arg, token);
+	while (read(fd, &o, sizeof(o)) == sizeof(o))
+		o.done(o.arg);
 }
 
-void notice_content(struct notices *n, fuse_ino_t ino, off_t at, off_t len, uint64_t token)
+static void add(struct notices *n, struct notice notice)
 {
 	struct notice *o = malloc(sizeof(*o));
 
 	if (!o)
 		abort(); /* the kernel would go on showing what is old; a new server begins with nothing kept */
-	*o = (struct notice){.ino = ino, .at = at, .len = len, .token = token};
+	*o = notice;
+	n->undone++;
 	(void)pthread_mutex_lock(&n->lock);
 	*n->last = o;
 	n->last = &o->next;
@@ -71,8 +74,20 @@ void notice_content(struct notices *n, fuse_ino_t ino, off_t at, off_t len, uint
 	(void)pthread_mutex_unlock(&n->lock);
 }
 
-int notices_new(struct notices **ret, struct loop *loop, struct fuse_session *session,
-		void (*done)(void *arg, uint64_t token), void *arg)
+void notice_content(struct notices *n, fuse_ino_t ino, off_t at, off_t len)
+{
+	add(n, (struct notice){.ino = ino, .at = at, .len = len});
+}
+
+void notices_then(struct notices *n, notice_fn done, void *arg)
+{
+	if (n->undone)
+		add(n, (struct notice){.done = done, .arg = arg});
+	else
+		done(arg);
+}
+
+int notices_new(struct notices **ret, struct loop *loop, struct fuse_session *session)
 {
 	struct notices *n = calloc(1, sizeof(*n));
 	sigset_t all, old;
@@ -81,12 +96,8 @@ int notices_new(struct notices **ret, struct loop *loop, struct fuse_session *se
 
 	if (!n)
 		return -ENOMEM;
-	*n = (struct notices){.session = session,
-			      .done = done,
-			      .arg = arg,
-			      .last = &n->first,
-			      .lock = PTHREAD_MUTEX_INITIALIZER,
-			      .more = PTHREAD_COND_INITIALIZER};
+	*n = (struct notices){
+	    .session = session, .last = &n->first, .lock = PTHREAD_MUTEX_INITIALIZER, .more = PTHREAD_COND_INITIALIZER};
 	if (pipe2(n->told, O_CLOEXEC) < 0 || fcntl(n->told[0], F_SETFL, O_NONBLOCK) < 0 ||
 	    !loop_add_fd(loop, n->told[0], EPOLLIN, told, n))
 		return -EMFILE;

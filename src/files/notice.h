@@ -12,10 +12,12 @@
 
 struct notices;
 
-/* done(arg, token) is called by the loop for each notice with a token, when the kernel has forgotten. */
-int notices_new(struct notices **ret, struct loop *loop, struct fuse_session *session,
-		void (*done)(void *arg, uint64_t token), void *arg) _must_check_;
-/* len 0: to the end; token 0: nobody is told. */
-void notice_content(struct notices *n, fuse_ino_t ino, off_t at, off_t len, uint64_t token);
+typedef void (*notice_fn)(void *arg); /* is called by the loop */
+
+int notices_new(struct notices **ret, struct loop *loop, struct fuse_session *session) _must_check_;
+/* len 0: to the end. */
+void notice_content(struct notices *n, fuse_ino_t ino, off_t at, off_t len);
+/* Calls done when the kernel has forgotten all that it was told to so far; that may be at once. */
+void notices_then(struct notices *n, notice_fn done, void *arg);
 
 #endif

@@ -74,7 +74,7 @@ int tree_open(struct tree *t, struct loop *loop, const char *run, const char *di
 			 strerror(-r));
 	t->mount.awake = &t->awake;
 	loop_after_each(loop, after_each, t);
-	r = notices_new(&t->notices, loop, t->mount.session, data_forgotten, t);
+	r = notices_new(&t->notices, loop, t->mount.session);
 	return r < 0 ? err_set(e, r, "no thread can be started") : 0;
 }
 

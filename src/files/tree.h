@@ -117,7 +117,6 @@ void data_open_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void data_read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
 void data_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void data_wanted(void *arg, void *file); /* another one is to write to it, or its link is lost */
-void data_forgotten(void *arg, uint64_t token); /* the kernel has dropped its content */
 
 int tree_open(struct tree *t, struct loop *loop, const char *run, const char *dir, struct err *e) _must_check_;
 void tree_close(struct tree *t);
