@@ -57,6 +57,7 @@ static void file_loose(struct file *f)
 static void file_close(struct tree *t, struct file *f)
 {
 	struct wire_files_ask m = {.what = FILES_CLOSE, .file = f->number};
+	bool unhurried = f->kept && f->inode && !f->inode->locked; /* at worst a writer waits for it */
 	struct file **p;
 
 	for (p = &t->claimed; *p && *p != f; p = &(*p)->next_claimed)
@@ -70,7 +71,10 @@ static void file_close(struct tree *t, struct file *f)
 		inode_loose(&t->inodes, take_ptr(f->inode));
 	}
 	if (f->number) {
-		(void)!remote_ask(f->remote, &m, NULL, NULL);
+		if (unhurried)
+			remote_mention(f->remote, &m);
+		else
+			(void)!remote_ask(f->remote, &m, NULL, NULL);
 		remote_number_free(f->remote, f->number);
 	}
 	f->number = 0;

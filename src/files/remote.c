@@ -20,6 +20,7 @@
 #define OPEN_SECONDS 5 /* for the daemon, and as long again to connect */
 #define PING_NS (3 * NSEC_PER_SEC)
 #define IDLE_NS (60 * NSEC_PER_SEC) /* without an open file */
+#define SOON_NS NSEC_PER_MSEC
 #define RETRY_NS NSEC_PER_SEC /* so long a node that could not be reached is not tried again */
 
 struct remote_call {
@@ -69,6 +70,8 @@ static void lost(struct remote *r, int error, const char *why)
 	loop_remove(take_ptr(r->watch));
 	dial_forget(take_ptr(r->dial));
 	link_free(take_ptr(r->link));
+	loop_remove(take_ptr(r->soon));
+	buf_release(&r->unhurried);
 	buf_release(&r->held);
 	for (uint32_t i = 0; i < r->cap_calls; i++) {
 		if (!r->calls[i].fn)
@@ -274,6 +277,7 @@ struct remote *remote_get(struct remotes *all, const char *node, uid_t uid)
 	*r = (struct remote){.next = all->list, .all = all, .uid = uid};
 	(void)snprintf(r->node, sizeof(r->node), "%s", node);
 	buf_init(&r->held, 0);
+	buf_init(&r->unhurried, 0);
 	all->list = r;
 	r->pulse = loop_add_timer(all->loop, now + NSEC_PER_SEC, pulse, r);
 	r->ask = ask_daemon(all->loop, all->run, uid, "ExecOpen", json_pack("{s:s, s:b}", "node", node, "files", 1),
@@ -308,9 +312,38 @@ static uint32_t call_new(struct remote *r, remote_fn fn, void *arg)
 	return i;
 }
 
+/* Where the next question goes, with the unhurried ones in it. NULL: out of memory. */
+static struct buf *queue(struct remote *r)
+{
+	struct buf *to = r->state == REMOTE_OPEN && !r->held.len && !others_write(r) ? link_out(r->link) : &r->held;
+
+	if (buf_append(to, buf_head(&r->unhurried), r->unhurried.len) < 0)
+		return NULL;
+	buf_clear(&r->unhurried);
+	return to;
+}
+
+static void soon(void *arg)
+{
+	struct remote *r = arg;
+
+	r->soon = NULL;
+	if (!queue(r))
+		lost(r, ENOMEM, "out of memory");
+}
+
+void remote_mention(struct remote *r, struct wire_files_ask *m)
+{
+	if (r->state == REMOTE_OPEN && !r->soon)
+		r->soon = loop_add_timer(r->all->loop, clock_mono_ns() + SOON_NS, soon, r);
+	if (!r->soon || wire_files_ask_encode(m, &r->unhurried) < 0)
+		(void)!remote_ask(r, m, NULL, NULL);
+}
+
 int remote_ask(struct remote *r, struct wire_files_ask *m, remote_fn fn, void *arg)
 {
 	struct remote_call unused;
+	struct buf *to;
 	int n;
 
 	if (r->state == REMOTE_LOST)
@@ -319,8 +352,8 @@ int remote_ask(struct remote *r, struct wire_files_ask *m, remote_fn fn, void *a
 	if (fn && !m->id)
 		return ENOMEM;
 	r->used_ns = clock_mono_ns();
-	n = wire_files_ask_encode(m, r->state == REMOTE_OPEN && !r->held.len && !others_write(r) ? link_out(r->link)
-												 : &r->held);
+	to = queue(r);
+	n = to ? wire_files_ask_encode(m, to) : -ENOMEM;
 	if (n < 0 && fn)
 		take_call(r, m->id - 1, &unused);
 	return n == -EMSGSIZE ? ENAMETOOLONG : -n;

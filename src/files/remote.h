@@ -41,12 +41,13 @@ struct remote {
 	bool going; /* its executor takes nothing new */
 	int error; /* why it was lost: an errno */
 	struct ask *ask;
-	struct loop_watch *watch, *pulse;
+	struct loop_watch *watch, *pulse, *soon;
 	struct link *link;
 	struct dial *dial;
 	uint64_t heard_ns, said_ns, used_ns;
 	uint64_t asked_ns; /* the question whose answer is being handled */
 	struct buf held; /* questions that are not sent yet */
+	struct buf unhurried; /* questions that go with the next one, or soon */
 	uint64_t ahead; /* bytes whose writing was said to be done, and is not yet */
 	struct remote_call *calls; /* by id - 1 */
 	uint32_t n_calls, cap_calls, free_call;
@@ -58,6 +59,8 @@ struct remote {
 struct remote *remote_get(struct remotes *all, const char *node, uid_t uid);
 /* Asks; fn may be NULL, then nothing is answered. 0, or an errno: fn is not called. */
 int remote_ask(struct remote *r, struct wire_files_ask *m, remote_fn fn, void *arg) _must_check_;
+/* The same without an answer, for what need not wake the other node by itself. */
+void remote_mention(struct remote *r, struct wire_files_ask *m);
 /* May the answer to a write be given before it is done? Then it counts from here on, until remote_written(). */
 bool remote_may_write_ahead(struct remote *r, size_t bytes);
 void remote_written(struct remote *r, size_t bytes);
