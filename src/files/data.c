@@ -134,6 +134,17 @@ static void set_up_claimed(struct call *c, const struct inode *i)
 	c->fi.keep_cache = o != NULL;
 }
 
+/* Gives the kernel a small file before it asks. That waits for pages that are being read, and leaves old ones behind
+ * the end: so only if it has never had any. */
+static bool store(struct tree *t, const struct inode *i, const struct wire_bytes *data)
+{
+	struct fuse_bufvec v = FUSE_BUFVEC_INIT(data->len);
+
+	v.buf[0].mem = (void *)data->data;
+	return t->stores && !i->was_open && data->len && i->lent_size == data->len &&
+	       fuse_lowlevel_notify_store(t->mount.session, (uintptr_t)i, 0, &v, 0) == 0;
+}
+
 static void set_up(struct call *c, const struct wire_files_answer *a, struct inode *i, const struct wire_file_entry *e)
 {
 	struct file *f = c->file;
@@ -151,8 +162,11 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 	c->fi.fh = (uintptr_t)f;
 	c->fi.direct_io = !f->kept;
 	c->fi.keep_cache = f->kept && still_right(i, e, a->kept);
-	if (f->kept && !c->fi.keep_cache && a->data.len == e->size)
+	if (f->kept && !c->fi.keep_cache && a->data.len == e->size) {
 		(void)!buf_append(&f->content, a->data.data, a->data.len);
+		c->fi.keep_cache = store(c->tree, i, &a->data);
+	}
+	i->was_open = true;
 	if (a->kept & FILES_CLAIMED)
 		set_up_claimed(c, i);
 }

@@ -27,6 +27,7 @@ struct inode {
 	uint64_t lookups; /* of the kernel */
 	uint32_t children; /* that have it as parent */
 	bool top; /* the root of a node */
+	bool was_open;
 	bool kept; /* the kernel may have content of it, of the times below */
 	uint64_t kept_size;
 	int64_t kept_mtime_ns, kept_ctime_ns;

@@ -33,6 +33,10 @@ static void release_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *f
 
 static void init(void *arg, struct fuse_conn_info *conn)
 {
+	struct tree *t = arg;
+
+	/* Linux 6.12. Older ones may leave the rest of the last page as they have found it: CVE-2024-44947. */
+	t->stores = conn->proto_minor >= 41;
 	/* Whether what is kept is right, leases tell, not times. */
 	conn->want &= ~(unsigned)(FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_READDIRPLUS);
 	conn->want |= conn->capable & FUSE_CAP_CACHE_SYMLINKS;

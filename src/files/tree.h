@@ -37,6 +37,7 @@ struct tree {
 	struct tree_node **nodes;
 	size_t n_nodes;
 	uint64_t nodes_ns; /* when they were asked for */
+	bool stores; /* the kernel may be given content that it has not asked for */
 	uint32_t heres; /* how often "here" was looked up */
 };
 
