@@ -60,6 +60,7 @@ void tree_doubt(struct tree *t, const struct inode *i)
  * every user could see then, as its name is kept. */
 double tree_lend(struct inode *i, const struct wire_file_entry *e)
 {
+	i->lent_anew |= i->lent_ctime_ns && i->lent_size != e->size;
 	i->lent_size = e->size;
 	i->lent_ctime_ns = e->ctime_ns;
 	return S_ISREG(e->mode) ? (double)TOLD_NS / NSEC_PER_SEC : 0;

@@ -89,16 +89,26 @@ static void file_opened(struct file *f, struct inode *i)
 }
 
 /* What the kernel has kept is right if the file has the times of then; whoever wrote to it since has changed them. */
-static bool still_right(struct inode *i, const struct wire_file_entry *e, unsigned kept)
+static bool still_right(struct file *f, const struct wire_file_entry *e, unsigned kept)
 {
-	bool right = i->kept && i->kept_size == e->size && i->kept_mtime_ns == e->mtime_ns &&
-		     i->kept_ctime_ns == e->ctime_ns;
+	struct inode *i = f->inode;
 
+	if (!i->kept || i->kept_size != e->size || i->kept_mtime_ns != e->mtime_ns || i->kept_ctime_ns != e->ctime_ns)
+		i->version++;
+	f->version = i->version;
 	i->kept = kept & FILES_SETTLED;
 	i->kept_size = e->size;
 	i->kept_mtime_ns = e->mtime_ns;
 	i->kept_ctime_ns = e->ctime_ns;
-	return right;
+	return i->cached_version == i->version;
+}
+
+/* The kernel drops old pages when the opener runs again, and another opener may run first. So they count as gone only
+ * when the open file is used. */
+static void note_use(const struct file *f)
+{
+	if (f->version == f->inode->version)
+		f->inode->cached_version = f->version;
 }
 
 /* Until the claim others could change the log and the database, which were open here already. */
@@ -150,8 +160,9 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 	struct file *f = c->file;
 
 	file_opened(f, i);
-	if (i->lent_ctime_ns && (i->lent_size != e->size || i->lent_ctime_ns != e->ctime_ns))
+	if (i->lent_anew || (i->lent_ctime_ns && (i->lent_size != e->size || i->lent_ctime_ns != e->ctime_ns)))
 		tree_doubt(c->tree, i);
+	i->lent_anew = false;
 	told_keep(c->tree->told, c->remote, i->parent, i->name, e, TOLD_NS);
 	f->kept = f->cached = a->kept & FILES_KEPT;
 	f->is_short = a->kept & FILES_SHORT;
@@ -161,7 +172,7 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 	f->syncs = c->fi.flags & (O_SYNC | O_DSYNC) || wal_is_log_name(i->name);
 	c->fi.fh = (uintptr_t)f;
 	c->fi.direct_io = !f->kept;
-	c->fi.keep_cache = f->kept && still_right(i, e, a->kept);
+	c->fi.keep_cache = f->kept && still_right(f, e, a->kept);
 	if (f->kept && !c->fi.keep_cache && a->data.len == e->size) {
 		(void)!buf_append(&f->content, a->data.data, a->data.len);
 		c->fi.keep_cache = store(c->tree, i, &a->data);
@@ -372,6 +383,7 @@ static void read_file(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, st
 	struct call *c;
 	size_t left;
 
+	note_use(f);
 	if (f->content.len) {
 		left = m.at < f->content.len ? f->content.len - (size_t)off : 0;
 		(void)fuse_reply_buf(req, left ? (const char *)buf_head(&f->content) + off : NULL,
@@ -510,6 +522,7 @@ static void flush_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
 	struct wire_files_ask m = {.what = FILES_UNLOCK, .file = f->number, .owner = fi->lock_owner};
 	struct call *c;
 
+	note_use(f);
 	if (!f->writes && !f->error && !f->inode->locked) {
 		(void)fuse_reply_err(req, 0);
 		return;

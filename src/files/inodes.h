@@ -29,10 +29,12 @@ struct inode {
 	bool top; /* the root of a node */
 	bool was_open;
 	bool kept; /* the kernel may have content of it, of the times below */
+	uint64_t version, cached_version; /* count changes of those times; of which the kernel's pages are */
 	uint64_t kept_size;
 	int64_t kept_mtime_ns, kept_ctime_ns;
 	uint64_t lent_size; /* as the kernel was told last, which believes it for a moment */
 	int64_t lent_ctime_ns;
+	bool lent_anew; /* with another size, which the kernel takes only when who has asked runs again */
 	pid_t refused; /* the thread that has last tried to open it without its name */
 	bool locked; /* somebody here has had a lock on it */
 	struct file *files; /* through which it is open */

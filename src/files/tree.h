@@ -48,6 +48,7 @@ struct file {
 	struct inode *inode;
 	struct remote *remote;
 	uint32_t number; /* there; 0: it was closed, and only a notice or a write still needs it */
+	uint64_t version; /* of the inode when it was opened; 0: it is not cached */
 	unsigned notices;
 	bool kept; /* the kernel may keep its content */
 	bool tickets; /* FILES_TICKETS */

@@ -115,6 +115,7 @@ mkfifo turn1 turn2
 on n2 "$python" "$here/../lib/mfs_rounds.py" "$PWD/turns" turn2 turn1 1 "$rounds" >"$work/rounds" 2>&1 &
 is "each open sees the other's change" "$rounds" "$(on n1 "$python" "$here/../lib/mfs_rounds.py" "$far/turns" turn1 turn2 0 "$rounds" 2>&1)"
 wait $! || bad "on the file's own node: $(cat "$work/rounds")"
+is "also when several open at once" 0 "$(on n1 "$python" "$here/../lib/mfs_crowd.py" "$far/crowd" "$PWD/crowd" $((rounds / 50)) 2>&1)"
 for n in n1 n2; do
 	place=$work/tree
 	[ $n = n1 ] && place=$far
