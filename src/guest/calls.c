@@ -21,6 +21,7 @@
 #include "map.h"
 #include "mask.h"
 #include "memory.h"
+#include "names.h"
 #include "postcopy.h"
 #include "served.h"
 #include "signals.h"
@@ -192,6 +193,8 @@ int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 	int r;
 
 	r = files_settle(a, m.nr, (const uint64_t *)req->data.args);
+	if (r == 0)
+		r = names_settle(a, req);
 	if (r < 0)
 		return r;
 	if (a->postcopy->moved) /* the deputy uses some of the guest's addresses for its calls */
@@ -244,6 +247,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = agent_bring_home(a, g, REASON_SHARED_MEMORY, 0, "it writes a mapped file all the time");
 		return r < 0 ? r : agent_take_back(g, req->id);
 	}
+	if (r == 0)
+		r = names_call(g, req);
 	if (r == 0)
 		r = nr == SYS_rt_sigreturn ? signal_return(g, req) : thread_call(g, req);
 	if (r == 0)
@@ -406,6 +411,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 		r = agent_cpu_add(g);
 	mask_replied(g, m->ret);
 	fixed_replied(g, r < 0 ? r : ret, &a->segments);
+	names_replied(g, r < 0 ? r : ret, &a->segments);
 	if (r == -EFAULT)
 		ret = -EFAULT;
 	else if (r < 0)

@@ -44,6 +44,7 @@
 
 #include "../base/clock.h"
 #include "../base/log.h"
+#include "../syscalls/question.h"
 #include "../wire/ticket.h"
 
 #define PIECE (256U << 10) /* asked for at once */
@@ -123,6 +124,13 @@ static struct guest_file *find_by_id(const struct agent *a, uint32_t id)
 			return a->files->v[i];
 	}
 	return NULL;
+}
+
+bool files_is_kept(const struct agent *a, int fd)
+{
+	const struct guest_file *f = find_by_fd(a, fd);
+
+	return f && !f->written && f->direct < 0;
 }
 
 static uint64_t boot_ns(void)
@@ -299,7 +307,7 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 		if (needs_it_home(nr, args, f->fd, f->written))
 			r = give_back(a, f);
 		else
-			f->touched |= (int)args[0] == f->fd;
+			f->touched |= (int)args[0] == f->fd && !sysc_question(nr, args).asks;
 	}
 	a->files->locks |= nr == SYS_fcntl && (args[1] == F_SETLK || args[1] == F_SETLKW);
 	/* A child may have what home has opened, but not told yet. */

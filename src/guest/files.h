@@ -8,6 +8,7 @@
 struct files *files_new(void); /* NULL: out of memory */
 /* 1: the call is answered, or waits for content; 0: it is home's. */
 int files_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+bool files_is_kept(const struct agent *a, int fd); /* it is read here, and home lets nobody write it */
 /* This call is next for home, which then has its descriptors as the guest sees them. */
 int files_settle(struct agent *a, unsigned nr, const uint64_t args[6]) _must_check_;
 /* What the guest has written into its window goes home before whatever is said next. */

@@ -327,6 +327,7 @@ static int adopt_child(struct agent *a, const struct guest_fork *f, const struct
 	a->state = AGENT_PREPARED;
 	buf_clear(&a->segments);
 	buf_clear(&a->later);
+	a->names = NULL;
 	a->files = files_new();
 	return a->files ? 0 : -ENOMEM;
 }

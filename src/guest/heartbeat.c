@@ -11,6 +11,7 @@
 #include "files.h"
 #include "futex_timeout.h"
 #include "link.h"
+#include "names.h"
 #include "nice.h"
 #include "orders.h"
 #include "postcopy.h"
@@ -93,6 +94,8 @@ int heartbeat_answer(struct agent *a, const uint8_t *body, size_t n)
 	r = files_tell_served(a);
 	if (r == 0)
 		r = served_tell(a);
+	if (r == 0)
+		r = names_flush(a);
 	if (r == 0 && a->state == AGENT_RUNNING)
 		r = alone_tell(a);
 	if (r >= 0)

@@ -9,6 +9,7 @@
 #include "detours.h"
 #include "files.h"
 #include "heartbeat.h"
+#include "names.h"
 #include "postcopy.h"
 #include "registers.h"
 #include "stops.h"
@@ -152,7 +153,9 @@ void agent_give_image(struct agent *a)
 
 	if (!held)
 		postcopy_finish(a);
-	r = files_give_back(a);
+	r = names_give_back(a);
+	if (r == 0)
+		r = files_give_back(a);
 	if (r == 0)
 		r = agent_tell_peak(a);
 	if (r == 0) /* another host would not know what home has missed */

@@ -13,6 +13,7 @@
 #include "jobctl.h"
 #include "leave.h"
 #include "map.h"
+#include "names.h"
 #include "nice.h"
 #include "postcopy.h"
 #include "precopy.h"
@@ -146,12 +147,14 @@ static const struct message urgent[] = {
     {WIRE_SERVED_TRACE, AGENT_RECEIVING, AGENT_FROZEN, .body = served_trace},
     {WIRE_LINK_PING, AGENT_IDLE, AGENT_FROZEN, .body = heartbeat_answer},
     {WIRE_LINK_LASTS, AGENT_RECEIVING, AGENT_FROZEN, .body = note_lasts},
+    {WIRE_NAMES_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = names_offered},
     {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},
     {WIRE_KILL, AGENT_IDLE, AGENT_FROZEN, .body = guest_has_left},
 };
 
 static const struct message ordinary[] = {
     {WIRE_REPLY, AGENT_RUNNING, AGENT_RUNNING, .body = agent_reply},
+    {WIRE_NAMES, AGENT_RUNNING, AGENT_RUNNING, .body = names_told},
     {WIRE_FILE_KEPT, AGENT_RUNNING, AGENT_RUNNING, .body = file_kept},
     {WIRE_FILE_DIRECT, AGENT_RUNNING, AGENT_RUNNING, .body = file_direct},
     {WIRE_FILE_AHEAD, AGENT_RUNNING, AGENT_RUNNING, .body = file_ahead},

@@ -29,6 +29,7 @@
 #include "map.h"
 #include "orders.h"
 #include "maxrss.h"
+#include "names.h"
 #include "partial_io.h"
 #include "signals.h"
 #include "step.h"
@@ -720,6 +721,8 @@ int call_finish(struct deputy *d, int64_t ret)
 	if (s->trace)
 		shepherd_say_trace(d, ret);
 	r = files_offer(d, &ret);
+	if (r == 0)
+		r = names_tell(d, ret);
 	if (r == 0)
 		r = send_reply(d->s, &d->call.m, ret, out);
 	if (r < 0)

@@ -76,8 +76,8 @@ struct files {
 	bool kept; /* by the node's configuration */
 	struct shepherd_file *v;
 	size_t n;
-	int *closed; /* descriptors that the guest has closed, and the deputy has not yet */
-	size_t closed_n;
+	struct owed_call *owed; /* in their order */
+	size_t owed_n;
 	uint32_t last;
 	struct loop_watch *late;
 	struct shepherd_uses uses[16];
@@ -98,8 +98,7 @@ static bool is_set(const char *path, long least)
 	return file_read_small(path, text, sizeof(text)) > 0 && strtol(text, NULL, 10) >= least;
 }
 
-/* Can this machine do it at all? */
-static bool is_possible(struct shepherd *s)
+bool files_are_lent(struct shepherd *s)
 {
 	if (s->files->able == FILES_UNKNOWN)
 		s->files->able = is_set("/proc/sys/fs/leases-enable", 1) &&
@@ -251,8 +250,8 @@ static bool is_lent(const struct shepherd *s, int fd)
 		if (s->files->v[i].fd == fd)
 			return true;
 	}
-	for (size_t i = 0; i < s->files->closed_n; i++) {
-		if (s->files->closed[i] == fd)
+	for (size_t i = 0; i < s->files->owed_n; i++) {
+		if (s->files->owed[i].fd == fd)
 			return true;
 	}
 	return false;
@@ -514,7 +513,7 @@ int files_offer(struct deputy *d, int64_t *ret)
 
 		*ret = error ? error : *ret;
 	}
-	if (*ret < 0 || shepherd_moves(d->s) || !is_possible(d->s))
+	if (*ret < 0 || shepherd_moves(d->s) || !files_are_lent(d->s))
 		return 0;
 	switch (d->call.m.nr) {
 	case SYS_openat:
@@ -598,21 +597,30 @@ int file_served(struct shepherd *s, const uint8_t *body, size_t n)
 	return 0;
 }
 
+int files_owe(struct shepherd *s, struct owed_call call)
+{
+	struct owed_call *v = reallocarray(s->files->owed, s->files->owed_n + 1, sizeof(*v));
+
+	if (!v)
+		return -ENOMEM;
+	s->files->owed = v;
+	v[s->files->owed_n++] = call;
+	return 0;
+}
+
 /* Others hear of it by calls of the guest, which come behind. */
 int file_closed(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct shepherd_file *f;
 	struct wire_file_closed m;
-	int r = wire_file_closed_decode(&m, body, n), *v;
+	int r = wire_file_closed_decode(&m, body, n);
 
 	f = r < 0 ? NULL : find_by_id(s, m.file);
 	if (!f)
 		return -EPROTO;
-	v = reallocarray(s->files->closed, s->files->closed_n + 1, sizeof(*v));
-	if (!v)
-		return -ENOMEM;
-	s->files->closed = v;
-	v[s->files->closed_n++] = f->fd;
+	r = files_owe(s, (struct owed_call){.nr = SYS_close, .fd = f->fd});
+	if (r < 0)
+		return r;
 	give_up(f);
 	*f = s->files->v[--s->files->n];
 	return 0;
@@ -625,27 +633,30 @@ int files_close(struct deputy *d)
 	int64_t v;
 	int r = 0;
 
-	if (!s->files->closed_n)
+	if (!s->files->owed_n)
 		return 0;
 	if (!masked)
 		r = tracee_mask_all(&d->t);
-	while (r == 0 && s->files->closed_n)
-		r = tracee_syscall(&d->t, &v, SYS_close, (uint64_t)s->files->closed[--s->files->closed_n], 0, 0, 0, 0,
-				   0);
+	while (r == 0 && s->files->owed_n) {
+		struct owed_call c = s->files->owed[0];
+
+		files_paid(s, 1);
+		r = tracee_syscall(&d->t, &v, c.nr, (uint64_t)c.fd, c.more[0], c.more[1], 0, 0, 0);
+	}
 	return r < 0 || masked ? r : tracee_unmask(&d->t);
 }
 
-size_t files_closed(const struct shepherd *s, const int **ret)
+size_t files_owed(const struct shepherd *s, const struct owed_call **ret)
 {
-	*ret = s->files->closed;
-	return s->files->closed_n;
+	*ret = s->files->owed;
+	return s->files->owed_n;
 }
 
-void files_were_closed(struct shepherd *s, size_t n)
+void files_paid(struct shepherd *s, size_t n)
 {
-	s->files->closed_n -= n;
+	s->files->owed_n -= n;
 	if (n)
-		memmove(s->files->closed, s->files->closed + n, s->files->closed_n * sizeof(int));
+		memmove(s->files->owed, s->files->owed + n, s->files->owed_n * sizeof(struct owed_call));
 }
 
 int files_close_soon(struct shepherd *s)
@@ -653,7 +664,7 @@ int files_close_soon(struct shepherd *s)
 	struct deputy *d;
 	int r;
 
-	if (!s->files->closed_n || shepherd_moves(s))
+	if (!s->files->owed_n || shepherd_moves(s))
 		return 0;
 	d = deputy_borrow(s, &r);
 	if (d)
@@ -668,7 +679,7 @@ void files_forget(struct shepherd *s)
 	for (size_t i = 0; i < s->files->n; i++)
 		(void)close(s->files->v[i].own); /* the lease is our maker's */
 	free(s->files->v);
-	free(s->files->closed);
+	free(s->files->owed);
 	free(s->files->failed);
 	*s->files = (struct files){.kept = s->files->kept};
 }

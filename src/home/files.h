@@ -11,13 +11,22 @@ struct files *files_new(void); /* NULL: out of memory */
 int files_offer(struct deputy *d, int64_t *ret) _must_check_;
 void files_broken(struct shepherd *s); /* SIGIO: somebody wants to write one of them */
 int files_allow(struct shepherd *s, bool allowed) _must_check_; /* [files] lend; false recalls all */
+bool files_are_lent(struct shepherd *s); /* that says so, and this machine and the host can do it */
 void files_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */
-/* The deputy stands, and closes what its guest has closed. */
-int files_close(struct deputy *d) _must_check_;
-/* Those descriptors, for who has the deputy close them otherwise; and that it has, the first n. */
-size_t files_closed(const struct shepherd *s, const int **ret);
-void files_were_closed(struct shepherd *s, size_t n);
+
+/* A call on a descriptor that the host has answered, and that the deputy makes before any other; most are close(). */
+struct owed_call {
+	unsigned nr;
+	int fd;
+	uint32_t more[2]; /* its other arguments */
+};
+
+int files_owe(struct shepherd *s, struct owed_call call) _must_check_; /* -ENOMEM */
+int files_close(struct deputy *d) _must_check_; /* the deputy stands, and makes them all */
 int files_close_soon(struct shepherd *s) _must_check_; /* the same, by any deputy that is not in a call */
+/* For who has them made otherwise: which they are, and that the first n of them are made. */
+size_t files_owed(const struct shepherd *s, const struct owed_call **ret);
+void files_paid(struct shepherd *s, size_t n);
 
 int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */
 int file_served(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_SERVED */

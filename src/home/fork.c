@@ -25,6 +25,7 @@
 #include "retry.h"
 #include "heartbeat.h"
 #include "maxrss.h"
+#include "names.h"
 
 #include <errno.h>
 #include <linux/sched.h>
@@ -152,6 +153,7 @@ static void forget_maker(struct shepherd *s)
 	mailbox_forget(s);
 	maxrss_forget(s);
 	files_forget(s);
+	names_forget(s);
 	s->postcopy->drop |= s->precopy->kept;
 	precopy_forget(s);
 	s->calls = s->bytes_in = s->bytes_out = s->rss = s->cpu_us = s->cpu_sys_us = 0;

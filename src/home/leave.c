@@ -99,7 +99,9 @@ static enum host_knows knowledge_of(const struct wire_link_hello *m)
 		return HOST_KNOWS_BASICS;
 	if (!(bits & LINK_KNOWS_FILES))
 		return HOST_KNOWS_GUARDS;
-	return bits & LINK_KNOWS_DIRECT ? HOST_KNOWS_DIRECT : HOST_KNOWS_FILES;
+	if (!(bits & LINK_KNOWS_DIRECT))
+		return HOST_KNOWS_FILES;
+	return bits & LINK_KNOWS_NAMES ? HOST_KNOWS_NAMES : HOST_KNOWS_DIRECT;
 }
 
 static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, struct err *e)
@@ -129,7 +131,9 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, s
 	s->host_knows = knowledge_of(&theirs);
 	if (heartbeat_say_patience(s, link) < 0 ||
 	    (s->host_knows >= HOST_KNOWS_GUARDS &&
-	     wire_link_lasts_encode(&(struct wire_link_lasts){0}, link_out(link)) < 0))
+	     wire_link_lasts_encode(&(struct wire_link_lasts){0}, link_out(link)) < 0) ||
+	    (s->host_knows >= HOST_KNOWS_NAMES &&
+	     wire_names_offer_encode(&(struct wire_names_offer){0}, link_out(link)) < 0))
 		return err_set(e, -ENOMEM, "out of memory");
 	return host_may_have(s, e);
 }

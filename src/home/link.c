@@ -11,6 +11,7 @@
 #include "files.h"
 #include "fork.h"
 #include "maxrss.h"
+#include "names.h"
 #include "postcopy.h"
 #include "precopy.h"
 #include "served.h"
@@ -158,6 +159,8 @@ static const struct message {
     {WIRE_FILE_SERVED, RUNS | MOVES, file_served},
     {WIRE_FILE_CLOSED, RUNS | MOVES, file_closed},
     {WIRE_FILE_BACK, RUNS | MOVES, file_given_back},
+    {WIRE_NAMES_WANT, RUNS | MOVES, names_wanted},
+    {WIRE_NAMES_DONE, RUNS | MOVES, names_done},
     {WIRE_GUEST_PEAK, RUNS | MOVES, maxrss_told},
     {WIRE_FILE_MAPPED, RUNS | MOVES, alone_written},
     {WIRE_LINK_PONG, RUNS | MOVES, heartbeat_answered},

@@ -144,8 +144,8 @@ bool mailbox_suits(struct deputy *d)
 {
 	struct mailbox *m = d->s->mailbox;
 	enum verdict v = judge_call(&d->call.m);
-	const int *fds;
-	size_t closes = files_closed(d->s, &fds);
+	const struct owed_call *owed;
+	size_t closes = files_owed(d->s, &owed);
 
 	if (v == CHANGES_RIGHTS && d->place)
 		d->place->bell = BELL_UNTRIED;
@@ -286,12 +286,13 @@ static void write_rows(struct deputy *d)
 {
 	volatile struct mailbox_slot *slot = slot_of(d);
 	struct mailbox_row call = {.nr = d->call.nr};
-	const int *fds;
+	const struct owed_call *owed;
 	unsigned n = 0;
 
-	d->place->closes = (unsigned)files_closed(d->s, &fds);
+	d->place->closes = (unsigned)files_owed(d->s, &owed);
 	for (; n < d->place->closes; n++)
-		slot->rows[n] = (struct mailbox_row){.nr = SYS_close, .args = {(uint64_t)fds[n]}};
+		slot->rows[n] = (struct mailbox_row){.nr = owed[n].nr,
+						     .args = {(uint64_t)owed[n].fd, owed[n].more[0], owed[n].more[1]}};
 	slot->own[OWN_BLOCKED] = d->call.blocks;
 	if (d->call.blocks)
 		slot->rows[n++] = (struct mailbox_row){
@@ -338,7 +339,7 @@ int mailbox_post(struct deputy *d)
 /* So many rows are made, and no more will be. */
 static void close_post(struct deputy *d, unsigned made)
 {
-	files_were_closed(d->s, made < d->place->closes ? made : d->place->closes);
+	files_paid(d->s, made < d->place->closes ? made : d->place->closes);
 	d->call.result = slot_of(d)->rows[d->place->call].result;
 	d->call.phase = made > d->place->call ? CALL_DONE : CALL_NONE;
 	d->call.blocks = 0;

@@ -44,6 +44,7 @@ enum host_knows {
 	HOST_KNOWS_GUARDS, /* guard pages, locked and shared memory, LINK_PATIENCE, LINK_LASTS, FREEZE_HELD */
 	HOST_KNOWS_FILES, /* FILE_KEPT, YOUNG */
 	HOST_KNOWS_DIRECT, /* FILE_DIRECT */
+	HOST_KNOWS_NAMES, /* NAMES_OFFER */
 };
 
 /* Has another deputy stopped than the one that was waited for? Waiting may have taken the signal that told of it. */
@@ -112,6 +113,7 @@ struct shepherd {
 	struct leases *leases;
 	struct mailbox *mailbox;
 	struct maxrss *maxrss;
+	struct names *names;
 	struct orders *orders;
 	struct postcopy *postcopy;
 	struct precopy *precopy;

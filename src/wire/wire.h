@@ -63,6 +63,7 @@ int wire_errno(int64_t error);
 /* What an agent understands, as a byte behind the xlayout of its LINK_HELLO; those of version 0.1.0 have no xlayout. */
 #define LINK_KNOWS_FILES 1U /* FILE_KEPT and YOUNG */
 #define LINK_KNOWS_DIRECT 2U /* FILE_DIRECT */
+#define LINK_KNOWS_NAMES 4U /* NAMES_OFFER */
 
 /* args[1] of the CALL for a new process: the host can look after it as a young one, although it has a memory of its
  * own. */

@@ -17,6 +17,7 @@
 #include "../../../src/guest/leave.h"
 #include "../../../src/guest/link.h"
 #include "../../../src/guest/map.h"
+#include "../../../src/guest/names.h"
 #include "../../../src/guest/nice.h"
 #include "../../../src/guest/postcopy.h"
 #include "../../../src/guest/precopy.h"
@@ -91,6 +92,8 @@ bool link_pending(const struct link *l)
 HANDLER(agent_page_reply, "page")
 HANDLER(postcopy_reply, "page")
 HANDLER(twin_told, "twin")
+HANDLER(names_offered, "names offered")
+HANDLER(names_told, "names")
 HANDLER(served_trace, "trace")
 HANDLER(signal_arrives, "signal")
 HANDLER(jobctl_halt, "halt")

@@ -22,6 +22,7 @@
 #include "../../../src/home/heartbeat.h"
 #include "../../../src/home/link.h"
 #include "../../../src/home/maxrss.h"
+#include "../../../src/home/names.h"
 #include "../../../src/home/partial_io.h"
 #include "../../../src/home/postcopy.h"
 #include "../../../src/home/precopy.h"
@@ -124,6 +125,8 @@ HANDLER(twin_asked, "twin")
 HANDLER(served_told, "served")
 HANDLER(served_call_told, "served call")
 HANDLER(file_served, "file served")
+HANDLER(names_wanted, "names wanted")
+HANDLER(names_done, "names done")
 HANDLER(file_given_back, "file back")
 HANDLER(alone_written, "mapped")
 HANDLER(signals_failed, "failed")

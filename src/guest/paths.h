@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Directories of home that the guest's paths lead through. */
+#ifndef GODWIT_GUEST_PATHS_H
+#define GODWIT_GUEST_PATHS_H
+
+#include "listing.h"
+#include "../wire/wire.h"
+
+#define PATHS_NOWHERE INT32_MIN
+
+/* Where a path ends. */
+struct path_end {
+	int32_t at; /* the directory that has its last name, as in wire/names.h; PATHS_NOWHERE: not known */
+	const char *name; /* that name */
+	int type; /* DT_, or LISTING_ABSENT: the path leads to nothing */
+	bool vouched; /* home has said with its last reply that all this is so */
+};
+
+struct paths *paths_new(void); /* NULL: out of memory */
+/* From the root or the working directory. The path is cut into its names. */
+struct path_end paths_walk(struct paths *p, char *path);
+void paths_served(struct paths *p); /* the last walk has saved a trip */
+struct listing *paths_listing(struct paths *p, int32_t at);
+/* What home is to look at with the next call; `learn` has room for NAMES_LEARN_MOST. False: nothing. */
+bool paths_want(struct paths *p, struct wire_names_want *m, struct wire_names_directory *learn);
+void paths_told(struct paths *p, struct wire_names *m); /* its answer */
+
+#endif

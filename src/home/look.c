@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A call by the deputy costs twenty times as much as one of our own, so we look at directories for it.
+ * Promise: nothing here takes entries from a descriptor unless it says so. Must not: be used on a file system for
+ * which file_leases_tell_all() is false, but for look_at(): others may ask a server, or change behind their ctime.
+ */
+#include "look.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/xattr.h>
+#include <time.h>
+#include <unistd.h>
+
+bool look_at(int fd, const char *name, uint32_t mask, struct statx *ret)
+{
+	return statx(fd, name, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC, mask, ret) ==
+	       0;
+}
+
+bool look_is_open(int fd, const struct statx *x)
+{
+	if (x->stx_uid == geteuid())
+		return x->stx_mode & S_IXUSR;
+	return (x->stx_mode & S_IXGRP) && (x->stx_mode & S_IXOTH) &&
+	       fgetxattr(fd, "system.posix_acl_access", NULL, 0) < 0 && (errno == ENODATA || errno == EOPNOTSUPP);
+}
+
+/* Files get their times from the coarse clock, some in whole seconds: two changes within one tick look like one. */
+bool look_settled(int fd, struct statx *ret)
+{
+	struct timespec now;
+
+	if (clock_gettime(CLOCK_REALTIME_COARSE, &now) < 0 || !look_at(fd, "", STATX_BASIC_STATS, ret))
+		return false;
+	return ret->stx_ctime.tv_sec < now.tv_sec ||
+	       (ret->stx_ctime.tv_sec == now.tv_sec && ret->stx_ctime.tv_nsec && ret->stx_ctime.tv_nsec < now.tv_nsec);
+}
+
+bool look_same_ctime(const struct statx *a, const struct statx *b)
+{
+	return a->stx_ctime.tv_sec == b->stx_ctime.tv_sec && a->stx_ctime.tv_nsec == b->stx_ctime.tv_nsec;
+}
+
+ssize_t look_list(int fd, uint8_t *to, size_t cap)
+{
+	for (size_t n = 0;;) {
+		ssize_t got = getdents64(fd, to + n, cap - n);
+
+		if (got <= 0)
+			return got < 0 ? -1 : (ssize_t)n;
+		n += (size_t)got;
+	}
+}
+
+/* An entry that does not fit is EINVAL, and stays the next. */
+bool look_at_end(int fd)
+{
+	char room;
+
+	return getdents64(fd, &room, sizeof(room)) == 0;
+}

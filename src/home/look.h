@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Looking at directories in the deputy's place. */
+#ifndef GODWIT_HOME_LOOK_H
+#define GODWIT_HOME_LOOK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/stat.h>
+#include <sys/types.h>
+
+/* statx(2) of a name, or with "" of the descriptor. Follows no link, and waits for no server. */
+bool look_at(int fd, const char *name, uint32_t mask, struct statx *ret);
+/* May every process of our user search the directory, whatever its groups? x: its attributes. */
+bool look_is_open(int fd, const struct statx *x);
+/* Its attributes now, if each later change of it will give it another ctime. */
+bool look_settled(int fd, struct statx *ret);
+bool look_same_ctime(const struct statx *a, const struct statx *b);
+/* Reads on to its end. The number of bytes; -1: they do not fit, or cannot be read. */
+ssize_t look_list(int fd, uint8_t *to, size_t cap);
+bool look_at_end(int fd); /* getdents64(2) would give nothing more */
+
+#endif

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the host is told ahead about names and directories, and what it has done with descriptors of directories. */
+#ifndef GODWIT_HOME_NAMES_H
+#define GODWIT_HOME_NAMES_H
+
+#include "shepherd.h"
+
+struct names *names_new(void); /* NULL: out of memory */
+void names_forget(struct shepherd *s); /* in the shepherd of a child: all is its maker's */
+/* The deputy has made a call with this result, and its REPLY is next. */
+int names_tell(struct deputy *d, int64_t ret) _must_check_;
+
+int names_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* NAMES_WANT */
+int names_done(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* NAMES_DONE */
+
+#endif

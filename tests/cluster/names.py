@@ -1,0 +1,393 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Questions about names and directories that a host answers: whoever changes what, each answer is one that home could have given.
+
+A guest does what it is asked by a FIFO, and says what came of it. Its twin does the same at home.
+
+  names.py [CASE...]
+"""
+import contextlib
+import os
+import random
+import select
+import signal
+import struct
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import promises
+
+FULL = 'GODWIT_FULL' in os.environ
+NOBODY = 65534
+GUEST = '''
+import ctypes, fcntl, os, resource, sys, time, _random
+libc = ctypes.CDLL(None, use_errno=True)
+room = ctypes.create_string_buffer(32768)
+def tried(call, *args, **more):
+    try: return call(*args, **more)
+    except OSError as e: return -e.errno
+def raw(*args):
+    n = libc.syscall(*args)
+    return n if n >= 0 else -ctypes.get_errno()
+def told(st):
+    return st if isinstance(st, int) else (*st[:7], st.st_mtime_ns, st.st_ctime_ns, st.st_blocks, st.st_blksize, st.st_rdev)
+def statx(path, mask):
+    return raw(332, -100, path.encode(), 0x100, mask, room) or room.raw[:64] + room.raw[80:256]
+def opens(path):
+    return os.close(os.open(path, os.O_RDONLY))
+def look(paths):
+    """Each answer but the first may come from the host."""
+    return [(tried(os.readlink, p), told(tried(os.lstat, p)), told(tried(os.lstat, p)), told(tried(os.stat, p)), tried(os.readlink, p),
+             statx(p, 0xfff), statx(p, 0xfff), statx(p, 0x7ff), os.access(p, os.R_OK), tried(opens, p), tried(opens, p))
+            for p in paths] + [tried(scan, 'a/b')]
+def scan(path):
+    fd = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
+    try: return [(name, told(tried(os.lstat, name, dir_fd=fd))) for name in os.listdir(fd)]
+    finally: os.close(fd)
+def entries(fd, size):
+    n, at, names = raw(217, fd, room, size), 0, []
+    got = ctypes.string_at(room, max(n, 0))
+    while at < n:
+        names.append(got[at:got.index(0, at + 19)])
+        at += got[at + 16] + 256 * got[at + 17]
+    return n, names
+def in_child(fd):
+    pid = os.fork()
+    if not pid: os._exit(len(entries(fd, 32768)[1]))
+    return os.waitpid(pid, 0)[1]
+mine = []
+def juggle(seed, steps):
+    """What programs do with descriptors of directories, in any order."""
+    pick, said = lambda n, r=_random.Random(seed): int(r.random() * n), []
+    for _ in range(steps):
+        what, fd = pick(100) if mine else 0, mine[-1 - pick(len(mine)) * pick(2)] if mine else 0
+        if what < 40 and len(mine) > 9: what = 40
+        if what < 40:
+            flags = os.O_DIRECTORY | os.O_CLOEXEC * pick(2) | os.O_NONBLOCK * pick(2)
+            got = (raw(257, -100, (b'a', b'a/b', b'a/b/c')[pick(3)], flags) if what < 12 else raw(257, fd, (b'b', b'c', b'f')[pick(3)], flags)
+                   if what < 18 else raw(2, b'a/f', 0) if what < 20 else raw(32, fd) if what < 24 else raw(72, fd, 1030 * pick(2), pick(12)))
+            mine.extend([got] * (got >= 0))
+            if what < 10: got = got, entries(got, 32768)
+        elif what < 65: got = mine.remove(fd), raw(3, fd)
+        elif what < 75: got = entries(fd, (32768, 32768, 80, 8)[pick(4)])
+        elif what < 85: got = raw(72, fd, 1), raw(72, fd, 3)
+        elif what < 88: got = raw(72, fd, 2, pick(2))
+        elif what < 94: got = told(os.fstat(fd)), told(tried(os.lstat, 'f', dir_fd=fd))
+        elif what < 95: got = raw(72, fd, 4, os.O_NONBLOCK * pick(2))
+        elif what < 96: got = raw(8, fd, 0, 0)
+        elif what < 97: got = raw(8, fd, 0, 1)
+        elif what < 98: got = raw(33, fd, mine[pick(len(mine))])
+        elif what < 99: got = sorted(os.listdir('/proc/self/fd'))
+        else: got = in_child(fd) if not pick(4) else 0
+        said.append((what, fd, got))
+    return said
+def watch(path, rounds):
+    """(clock, the times of all entries in their order); every other round it first only computes for a while."""
+    seen, fd = [], os.open(path, os.O_RDONLY | os.O_DIRECTORY)
+    for i in range(rounds):
+        names = os.listdir(fd)
+        times = [os.lstat(name, dir_fd=fd).st_mtime_ns for name in names[:3]]
+        end = time.monotonic_ns() + i % 2 * 3000000
+        while time.monotonic_ns() < end: pass
+        seen.append((end, times, [os.lstat(name, dir_fd=fd).st_mtime_ns for name in names[3:]]))
+    return seen
+def sizes(*paths):
+    return [os.stat(p).st_size for p in paths for _ in range(3)][-1]
+ask = open(sys.argv[1] + '/ask')
+with open(sys.argv[1] + '/say', 'w') as say:
+    for line in ask:
+        say.write(repr(eval(line)) + '\\n')
+        say.flush()
+'''
+NAMES = ['a/b/f', 'a/b/new', 'a/b/l', 'a/b/c/f', 'a/b/new/f', 'a/b/../f', 'a/b/f/', 'a/b/F']
+
+
+class Guest:
+    """One that does what it is told, in `top`."""
+
+    def __init__(self, y, top, host, user):
+        self.y = y
+        fifos = f'{top}.{host}'
+        os.mkdir(fifos)
+        for name in 'ask', 'say':
+            os.mkfifo(f'{fifos}/{name}')
+            os.chmod(f'{fifos}/{name}', 0o666)
+        self.p = promises.Program([*user, '/usr/bin/python3', '-IS', '-c', GUEST, fifos], cwd=top)
+        self.ask = open(f'{fifos}/ask', 'w')
+        self.say = open(f'{fifos}/say')
+        if host != 'home':
+            self.move(host)
+
+    def move(self, host):
+        r, _, _, _, why = self.y.move(self.p.pid, host)
+        assert r == 0, f'it is not moved: {why}'
+
+    def begin(self, what):
+        self.ask.write(what + '\n')
+        self.ask.flush()
+
+    def end(self):
+        line = self.say.readline()
+        assert line, f'it has ended: {self.p.finish(self.y.pump)}'
+        return eval(line)
+
+    def __call__(self, what):
+        self.begin(what)
+        return self.end()
+
+    def made(self):
+        """The calls that its deputy has made by now. Home tells them when the host answers a call of this kind."""
+        before = self.counts().get('execve', 0)
+        self('tried(os.execv, "/", ["-"]), tried(os.execv, "/", ["-"])')
+        promises.wait_until('its figures', lambda: self.counts().get('execve', 0) > before, 30, self.y.pump)
+        return self.counts()
+
+    def counts(self):
+        self.y.send(f'status {self.p.pid}')
+        self.y.helpers(self.p.pid)  # is answered behind it
+        words = (word.split('=') for word in self.y.status.get(self.p.pid, '').split()[2:])
+        return {name: int(n.partition('/')[0]) for name, n in words}
+
+    def trips(self, what, *calls):
+        before = self.made()
+        self(what)
+        after = self.made()
+        return sum(after.get(call, 0) - before.get(call, 0) for call in calls)
+
+    def close(self):
+        self.ask.close()
+        self.say.close()
+        self.p.close()
+
+
+@contextlib.contextmanager
+def scene(y, *hosts, user=()):
+    """A small tree, and a guest in it for each host."""
+    base = promises.tempfile.mkdtemp()
+    top = f'{base}/top'
+    with contextlib.ExitStack() as stack:
+        stack.callback(subprocess.run, ['rm', '-rf', base], check=True)
+        os.chmod(base, 0o755)
+        os.makedirs(f'{top}/a/b/c')
+        for name in 'a/f', 'a/b/c/f', *(f'a/b/{x}' for x in 'fghijk'):
+            with open(f'{top}/{name}', 'w') as f:
+                f.write(name)
+        os.symlink('f', f'{top}/a/b/l')
+        for name in '', 'a', 'a/b', 'a/b/c':  # reading them does not change when they were read last
+            os.utime(f'{top}/{name}', (time.time() + 3600, 1e9))
+        yield top, *(stack.enter_context(contextlib.closing(Guest(y, top, host, user))) for host in hosts)
+
+
+def warm(g, paths):
+    """Until the host answers for these directories, which it does only when they are a few ms old."""
+    what = f'[tried(os.readlink, p) for p in {[f"{os.path.dirname(p)}/none" for p in paths]} for _ in range(20)] and 0'
+    promises.wait_until('the host answers', lambda: g.trips(what, 'readlink') < 10 * len(paths), 30)
+
+
+def same(what, got, want):
+    for i, (a, b) in enumerate(zip(got, want, strict=True)):
+        assert a == b, f'{what}, answer {i}: {a}, and at home {b}'
+
+
+CHANGES = {  # what, and what undoes it
+    'create': ('open("a/b/new", "w").close()', 'os.unlink("a/b/new")'),
+    'mkdir': ('os.mkdir("a/b/new")', 'os.rmdir("a/b/new")'),
+    'symlink': ('os.symlink("c", "a/b/new")', 'os.unlink("a/b/new")'),
+    'rename': ('os.rename("a/b/l", "a/b/new")', 'os.rename("a/b/new", "a/b/l")'),
+    'exchange': ('raw(316, -100, b"a/b/l", -100, b"a/b/c", 2)',) * 2,
+    'link': ('os.link("a/b/f", "f")', 'os.unlink("f")'),
+    'chmod': ('os.chmod("a/b/f", 0o600)', 'os.chmod("a/b/f", 0o644)'),
+    'truncate': ('os.truncate("a/b/f", 9000)', 'os.truncate("a/b/f", 3)'),
+    'rename above': ('os.rename("a", "z"), os.makedirs("a/b/new")', 'os.removedirs("a/b/new"), os.rename("z", "a")'),
+    'mount': ('libc.mount(b"none", b"a/b/c", b"tmpfs", 0, 0)', 'libc.umount(b"a/b/c") and 1 / 0'),
+    'mount a file': ('libc.mount(b"a/f", b"a/b/f", 0, 4096, 0)', 'libc.umount(b"a/b/f") and 1 / 0'),
+}
+
+
+def changes(y):
+    """What a process at home, a guest on another host or the guest itself has changed is seen at once."""
+    with scene(y, 'h1', 'h2', 'home') as (top, g, other, twin):
+        paths = NAMES + [f'{top}/a/b/new']
+        turns = [(name, who) for i, name in enumerate(CHANGES) for k, who in enumerate((twin, other, g)) if FULL or i % 3 == k]
+        try:
+            for name, who in turns:
+                who = twin if 'mount' in name else who  # that brings a guest home
+                for change in CHANGES[name]:
+                    warm(g, paths[:1])
+                    if who is g:
+                        got = g(f'(look({paths[:3]}), {change}, look({paths}))[-1]')
+                    else:
+                        g(f'look({paths}) and 0')
+                        who(change)
+                        got = g(f'look({paths})')
+                    same(change, got, twin(f'look({paths})'))
+        finally:
+            twin('libc.umount2(b"a/b/c", 2), libc.umount2(b"a/b/f", 2)')
+        assert not promises.trips(y, g.p)
+
+
+def own_state(y):
+    """Its working directory and its user are its own, from one call to the next."""
+    with scene(y, 'h1', 'home') as (top, g, twin):
+        os.makedirs(f'{top}/z/a/b/new')
+        os.chmod(f'{top}/a/b', 0o700)
+        for change, undo in ('os.chdir("z")', 'os.chdir("..")'), (f'os.seteuid({NOBODY})', 'os.seteuid(0)'), \
+                            (f'libc.setfsuid({NOBODY})', 'libc.setfsuid(0)'), (f'os.setuid({NOBODY})', '0'):
+            warm(g, NAMES[:1])
+            what = f'(look({NAMES[:3]}), {change}, look({NAMES}), {undo})[2]'
+            same(change, g(what), twin(what))
+        assert not promises.trips(y, g.p)
+
+
+def access_list(*entries):
+    return struct.pack('I', 2) + b''.join(struct.pack('HHi', *entry) for entry in entries)
+
+
+def rights(y):
+    """What a user may not search he does not see, also where his shepherd, who has no groups, could."""
+    with scene(y, 'h1', 'home', user=['/usr/bin/setpriv', f'--reuid={NOBODY}', f'--regid={NOBODY}', '--groups=77']) as (top, g, twin):
+        denies = access_list((1, 7, -1), (4, 5, -1), (8, 0, 77), (16, 5, -1), (32, 5, -1))
+        for name in 'a', 'a/b':
+            path = f'{top}/{name}'
+            os.chown(path, 0, 77 if name == 'a' else 0)
+            for change in (0o700, 0o705, 0o744) if name == 'a' else (0o744, 0o711, denies):
+                warm(g, NAMES[:1])
+                if change is denies:
+                    os.setxattr(path, 'system.posix_acl_access', denies)
+                else:
+                    os.chmod(path, change)
+                same(f'{name}: {change}', g(f'look({NAMES})'), twin(f'look({NAMES})'))
+                os.chmod(path, 0o755)
+
+
+def two_flags(y):
+    """Each of two guests makes a name or writes ahead, and then asks about the other's: one at least sees the other's news."""
+    with scene(y, 'h1', 'h2') as (top, a, b):
+        sides = (a, 'a', 'a/b'), (b, 'a/b', 'a')
+        for g, mine, _ in sides:
+            g(f'globals().update(fd=os.open("{mine}/log", os.O_WRONLY | os.O_CREAT))')
+        for i in range(1, 10001 if FULL else 101):
+            for g, mine, other in sides:
+                g.begin(f'(tried(os.lstat, "{other}/{i}"), os.mkdir("{mine}/{i}"), os.access("{other}/{i}", 0))[2]')
+            assert True in (a.end(), b.end()), f'round {i}: neither sees the name of the other'
+            for g, mine, other in sides:
+                os.rmdir(f'{top}/{mine}/{i}')
+                g.begin(f'(sizes("{other}/log"), os.write(fd, b"x"), sizes("{other}/log"))[2]')
+            assert i in (a.end(), b.end()), f'round {i}: neither sees what the other has written'
+
+
+def own_writes(y):
+    """A file is as long as what was written ahead has made it."""
+    with scene(y, 'h1') as (_, g):
+        g('globals().update(fd=os.open("a/log", os.O_WRONLY | os.O_CREAT))')
+        warm(g, ['a/log'])
+        got = g('[(sizes("a/log"), os.write(fd, b"x"), os.stat("a/log").st_size)[2] for _ in range(200)]')
+        assert got == list(range(1, 201)), got
+
+
+def one_moment(y):
+    """While the times of files are set from the last to the first: none is older than one seen before, or than the guest's clock."""
+    with scene(y, 'h1') as (top, g):
+        names = [f'{top}/a/b/{name}' for name in os.listdir(f'{top}/a/b')]
+        done = []
+        while not done or not select.select([g.say], [], [], 0.0002)[0]:
+            for name in reversed(names):
+                os.utime(name, ns=(0, len(done) + 1), follow_symlinks=False)
+            if not done:
+                g.begin(f'watch("a/b", {2000 if FULL else 100})')
+            done.append(time.monotonic_ns())
+        for clock, before, after in g.end():
+            assert before + after == sorted(before + after), f'it sees {before + after}'
+            assert after[0] >= len(done) or done[after[0]] > clock - 500000, f'it is {(clock - done[after[0]]) / 1e6:.1f} ms behind'
+
+
+def silent(y):
+    """Nobody waits for a host that is silent, and afterwards its guest sees what has changed."""
+    with scene(y, 'h1', 'home') as (top, g, twin):
+        warm(g, NAMES[:1])
+        agent = y.helpers(g.p.pid)[1]
+        os.kill(agent, signal.SIGSTOP)
+        try:
+            g.begin(f'look({NAMES})')
+            begun = time.monotonic()
+            os.rename(f'{top}/a/b/c', f'{top}/a/b/new')
+            os.chmod(f'{top}/a/b/f', 0o600)
+            assert time.monotonic() - begun < 5
+        finally:
+            os.kill(agent, signal.SIGCONT)
+        same('afterwards', g.end(), twin(f'look({NAMES})'))
+
+
+def descriptors(y):
+    """Numbers, flags and positions are those of home, whatever is done with descriptors of directories, and wherever."""
+    seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
+    print(f'seed {seed}')
+    with scene(y, 'h1', 'home') as (_, g, twin):
+        for i in range(60 if FULL else 4):
+            what = f'juggle({seed + i}, 500)'
+            same(what, g(what), twin(what))
+            g.move(('h2', 'home', 'h1')[i % 3])
+
+
+def full_table(y):
+    """Who can open nothing more hears that first, also of a name that is not there."""
+    with scene(y, 'home') as (_, g):
+        g('resource.setrlimit(resource.RLIMIT_NOFILE, (20, 20))')
+        g.move('h1')
+        warm(g, NAMES[:1])
+        got = g('[(tried(os.open, "a/f", 0) > 0, tried(os.readlink, "a/b/none"), tried(opens, "a/b/none"))[::2] for _ in range(20)]')
+        assert got[0] == (True, -2) and got[-1] == (False, -24) and (True, -24) in got and (False, -2) not in got, got
+
+
+def unread(y):
+    """A directory was read last when the guest has read it, and not when it has opened it or looked for names in it."""
+    with scene(y, 'h1') as (top, g):
+        os.utime(f'{top}/a', (1e9, 1e9))
+        warm(g, ['a/f'])
+        g('scan("a/b"), scan("a/b"), os.close(os.open("a", os.O_RDONLY | os.O_DIRECTORY))')
+        assert os.stat(f'{top}/a').st_atime == 1e9
+        g('scan("a/b"), scan("a")')
+        assert os.stat(f'{top}/a').st_atime > 1e9
+
+
+def let_go(y):
+    """A file system that it has looked into can be unmounted; a directory that it has closed is closed soon without another call."""
+    with scene(y, 'h1') as (top, g):
+        subprocess.run(['mount', '-t', 'tmpfs', 'none', f'{top}/a/b/c'], check=True)
+        try:
+            warm(g, NAMES[:1])
+            g('look(["a/b/c/f"] * 5), scan("a/b/c"), scan("a/b/c")')
+            assert not subprocess.run(['umount', f'{top}/a/b/c']).returncode, 'it is busy'
+        finally:
+            subprocess.run(['umount', '-lq', f'{top}/a/b/c'])
+        held = f'/proc/{g.p.pid}/fd'
+        before = len(os.listdir(held))
+        g.begin('[os.close(fd) for fd in [os.open("a", os.O_DIRECTORY)] if not os.mkdir("begun")] and all(iter(lambda: 1, 0))')
+        promises.wait_until('it has begun', lambda: os.path.exists(f'{top}/begun'), 60, y.pump)
+        promises.wait_until('it is closed', lambda: len(os.listdir(held)) == before, 60, y.pump)
+
+
+def trips(y):
+    """A listing with all its attributes takes a trip or two; where the node's configuration says so, all calls go home."""
+    with scene(y, 'h1') as (_, g):
+        calls = 'openat', 'getdents64', 'newfstatat', 'fstat', 'fcntl', 'close'
+        what = '[scan("a/b") for _ in range(10)] and 0'
+        promises.wait_until('few trips', lambda: g.trips(what, *calls) < 80, 30)
+        y.send(f'lend {g.p.pid} 0')
+        y.helpers(g.p.pid)
+        promises.wait_until('all calls go home', lambda: g.trips(what, *calls) >= 150, 60)
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, silent, descriptors, full_table, unread,
+                                                   let_go, trips)}
+
+
+def run(argv):
+    y = promises.start_yard()
+    names = promises.names_of(argv) or list(CASES)
+    promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in names])
+
+
+promises.main(run)
