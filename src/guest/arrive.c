@@ -27,7 +27,7 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 	struct { /* also says that we know of guards */
 		struct cpu_layout here;
 		uint8_t knows;
-	} us = {.knows = LINK_KNOWS_FILES | LINK_KNOWS_DIRECT | LINK_KNOWS_NAMES};
+	} us = {.knows = LINK_KNOWS_FILES | LINK_KNOWS_DIRECT | LINK_KNOWS_NAMES | LINK_KNOWS_PIPES};
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL,
 				       .mig = a->mig,
 				       .xlayout = {(const void *)&us, offsetof(__typeof__(us), knows) + 1}};

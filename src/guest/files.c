@@ -12,6 +12,9 @@
  * Writes are answered when they are on their way (FILE_AHEAD, FILE_WRITE). All that the guest can tell anybody goes the
  * same way behind them, so that nobody can see that they were not done yet.
  *
+ * So are writes into a pipe, as far as home has said that it has room (PIPE_ROOM, src/home/pipes.c). That holds until
+ * the guest's next call at home or its next signal, by which it may learn that the reader has gone.
+ *
  * A direct file (FILE_DIRECT) lies on this node. We read it by the executor's own open file, whose lease says for how
  * long: once somebody wants to write it, home gets it back.
  *
@@ -27,6 +30,7 @@
 #include "content.h"
 #include "link.h"
 #include "memory.h"
+#include "signals.h"
 #include "threads.h"
 #include "windows.h"
 
@@ -36,6 +40,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -55,6 +60,9 @@
 #define TOGETHER_NS NSEC_PER_MSEC
 #define WRITE_MOST (1U << 20) /* what FILE_WRITE can have: a write is one, as others may write behind the same end */
 
+#define ROOM_NS (25 * NSEC_PER_MSEC) /* so long it is believed that a pipe has a reader */
+#define PIPE_SHARE 3 /* of its room a window gets: one more is on its way, and one is being read */
+
 #define FILES_MOST RINGS
 #define TICKET_NS NSEC_PER_SEC
 
@@ -69,6 +77,11 @@ struct guest_file {
 	uint32_t id; /* home's number for it */
 	bool touched; /* home has made calls by the descriptor, which may have locked the file */
 	unsigned streak; /* small calls in a row */
+	struct {
+		uint64_t written, until; /* pages, as in PIPE_ROOM */
+		uint64_t most; /* room that it has had */
+		uint64_t heard_ns; /* 0: it is no pipe */
+	} pipe;
 	bool written; /* writes are answered, and nothing else; the rest is of files that are read: */
 	uint64_t position, told; /* of the descriptor; as home has it */
 	bool window; /* one is open: the guest may be beyond that position */
@@ -120,7 +133,7 @@ static struct guest_file *find_by_fd(const struct agent *a, int fd)
 static struct guest_file *find_by_id(const struct agent *a, uint32_t id)
 {
 	for (size_t i = 0; i < a->files->n; i++) {
-		if (a->files->v[i]->id == id)
+		if (a->files->v[i]->id == id && !a->files->v[i]->pipe.heard_ns)
 			return a->files->v[i];
 	}
 	return NULL;
@@ -194,16 +207,34 @@ static void end_reading(struct agent *a, struct guest_file *f)
 	f->window = false;
 }
 
+static int put_written(struct agent *a, struct guest_file *f, const struct wire_file_write *m)
+{
+	if (!f->pipe.heard_ns)
+		return wire_file_write_encode(m, link_out(a->link));
+	f->pipe.written += pipe_pages_for(m->content.len);
+	return wire_pipe_write_encode(&(struct wire_pipe_write){(uint32_t)f->fd, m->content}, link_out(a->link));
+}
+
+/* The most that one more write may have. */
+static uint64_t room_of(const struct guest_file *f)
+{
+	if (!f->pipe.heard_ns)
+		return WRITE_MOST;
+	if (f->pipe.until <= f->pipe.written || clock_mono_ns() - f->pipe.heard_ns > ROOM_NS)
+		return 0;
+	return MIN((f->pipe.until - f->pipe.written) * PIPE_PAGE, WRITE_MOST);
+}
+
 static int end_writing(struct agent *a)
 {
-	const struct guest_file *f = take_ptr(a->files->writes);
+	struct guest_file *f = take_ptr(a->files->writes);
 	struct wire_file_write m = {0};
 
 	if (!f)
 		return 0;
 	m.file = f->id;
 	m.content = window_written(a, f->fd);
-	return m.content.len ? wire_file_write_encode(&m, link_out(a->link)) : 0;
+	return m.content.len ? put_written(a, f, &m) : 0;
 }
 
 int files_flush(struct agent *a)
@@ -220,6 +251,7 @@ int files_flush(struct agent *a)
 static int give_back(struct agent *a, struct guest_file *f)
 {
 	struct wire_file_back m = {.file = f->id};
+	bool lent = !f->pipe.heard_ns;
 	int r;
 
 	end_reading(a, f);
@@ -227,7 +259,7 @@ static int give_back(struct agent *a, struct guest_file *f)
 	m.moved = f->position != f->told;
 	m.position = f->position;
 	forget_file(a, f);
-	return r < 0 ? r : wire_file_back_encode(&m, link_out(a->link));
+	return r < 0 || !lent ? r : wire_file_back_encode(&m, link_out(a->link));
 }
 
 static bool is_leased(const struct agent *a, const struct guest_file *f)
@@ -279,6 +311,15 @@ static void on_flush(void *arg)
 		agent_end(a, 1, "out of memory");
 }
 
+int files_signalled(struct agent *a)
+{
+	int r = a->files ? files_flush(a) : 0;
+
+	for (size_t i = a->files ? a->files->n : 0; r == 0 && i-- > 0;)
+		r = a->files->v[i]->pipe.heard_ns ? give_back(a, a->files->v[i]) : 0;
+	return r;
+}
+
 int files_give_back(struct agent *a)
 {
 	int r = 0;
@@ -304,7 +345,7 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 	for (size_t i = a->files->n; r == 0 && i-- > 0;) {
 		struct guest_file *f = a->files->v[i];
 
-		if (needs_it_home(nr, args, f->fd, f->written))
+		if (f->pipe.heard_ns || needs_it_home(nr, args, f->fd, f->written))
 			r = give_back(a, f);
 		else
 			f->touched |= (int)args[0] == f->fd && !sysc_question(nr, args).asks;
@@ -452,12 +493,14 @@ static void begin_reading(struct agent *a, const struct seccomp_notif *req, stru
 
 static void begin_writing(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
+	uint64_t room = MIN(room_of(f), f->pipe.heard_ns ? f->pipe.most / PIPE_SHARE * PIPE_PAGE : WINDOW_BYTES);
+
 	/* What it writes by a mapping is told at each call, to keep the order. */
 	if (f->streak < 2 || !windows_table(a) || req->data.nr != SYS_write || alone_any(a))
 		return;
 	if (!a->files->flush)
 		a->files->flush = loop_add_timer(a->loop, clock_mono_ns() + WRITTEN_NS, on_flush, a);
-	if (a->files->flush && window_offer(a, req, WINDOW_BYTES))
+	if (a->files->flush && window_offer(a, req, MIN(room, WINDOW_BYTES)))
 		a->files->writes = f;
 }
 
@@ -523,7 +566,8 @@ static int serve_write(struct guest_thread *g, const struct seccomp_notif *req, 
 	uint8_t *to;
 	int r = 0;
 
-	if ((int64_t)m.at < 0 || !get_places(a, req->data.args, t->vector, &p) || !p.bytes || p.bytes > WRITE_MOST)
+	if ((t->at && f->pipe.heard_ns) || (int64_t)m.at < 0 || !get_places(a, req->data.args, t->vector, &p) ||
+	    !p.bytes || p.bytes > WRITE_MOST)
 		return 0;
 	buf_clear(&a->segments);
 	to = buf_reserve(&a->segments, p.bytes);
@@ -537,11 +581,14 @@ static int serve_write(struct guest_thread *g, const struct seccomp_notif *req, 
 	if (r < 0)
 		return 0; /* home knows how much of it is written */
 	r = end_writing(a);
-	if (r < 0 || (r = wire_file_write_encode(&m, link_out(a->link))) < 0)
+	if (r < 0 || p.bytes > room_of(f) || (r = put_written(a, f, &m)) < 0)
 		return r;
 	begin_writing(a, req, f);
 	r = agent_answer(a, req->id, (int64_t)p.bytes, 0);
-	send_soon(a);
+	if (f->pipe.heard_ns && f->pipe.written * PIPE_SHARE >= f->pipe.most) /* more room comes only in return */
+		agent_send_on(a);
+	else
+		send_soon(a);
 	return r < 0 ? r : 1;
 }
 
@@ -715,26 +762,36 @@ static bool is_in_use(const struct agent *a, uint64_t seq, int fd, bool written)
 	return false;
 }
 
-/* NULL: it was refused. */
-static struct guest_file *add_file(struct agent *a, uint64_t seq, uint32_t fd, uint32_t id, bool written, int *ret)
+/* NULL: there is no room for it. */
+static struct guest_file *new_file(struct agent *a, uint32_t fd, bool written)
 {
-	bool wanted = fd <= INT_MAX && seq >= a->files->spread && !find_by_fd(a, (int)fd) && !find_by_id(a, id) &&
-		      a->files->n < FILES_MOST && !is_in_use(a, seq, (int)fd, written);
-	struct guest_file **v = wanted ? reallocarray(a->files->v, a->files->n + 1, sizeof(struct guest_file *)) : NULL;
+	bool fits = fd <= INT_MAX && a->files->n < FILES_MOST;
+	struct guest_file **v = fits ? reallocarray(a->files->v, a->files->n + 1, sizeof(struct guest_file *)) : NULL;
 	struct guest_file *f = v ? calloc(1, sizeof(*f)) : NULL;
 
 	if (v)
 		a->files->v = v;
 	if (f && !written && !(f->content.ring = ring_take(a)))
 		free(take_ptr(f));
-	*ret = f ? 0 : refuse_file(a, id);
 	if (!f)
 		return NULL;
 	f->fd = (int)fd;
 	f->direct = -1;
-	f->id = id;
 	f->written = written;
 	v[a->files->n++] = f;
+	return f;
+}
+
+/* NULL: it was refused. */
+static struct guest_file *add_file(struct agent *a, uint64_t seq, uint32_t fd, uint32_t id, bool written, int *ret)
+{
+	bool wanted = seq >= a->files->spread && !find_by_fd(a, (int)fd) && !find_by_id(a, id) &&
+		      !is_in_use(a, seq, (int)fd, written);
+	struct guest_file *f = wanted ? new_file(a, fd, written) : NULL;
+
+	*ret = f ? 0 : refuse_file(a, id);
+	if (f)
+		f->id = id;
 	return f;
 }
 
@@ -803,6 +860,29 @@ int file_ahead(struct agent *a, const uint8_t *body, size_t n)
 		return r;
 	(void)add_file(a, m.seq, m.fd, m.file, true, &r);
 	return r;
+}
+
+int pipe_room(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_pipe_room m;
+	struct guest_file *f;
+	int r = wire_pipe_room_decode(&m, body, n);
+
+	if (r < 0 || m.seq != a->seq)
+		return r;
+	f = find_by_fd(a, (int)m.fd);
+	/* The first one comes before the REPLY; a later one may meet a pipe that a signal has taken away. */
+	if (!f && a->threads_n == 1 && a->threads[0]->call.phase == CALL_AT_HOME && !signals_wait(a->threads[0])) {
+		f = new_file(a, m.fd, true);
+	} else if (f && !f->pipe.heard_ns) {
+		return -EPROTO;
+	}
+	if (!f)
+		return 0;
+	f->pipe.until = m.until;
+	f->pipe.most = m.pages;
+	f->pipe.heard_ns = clock_mono_ns();
+	return 0;
 }
 
 int file_recalled(struct agent *a, const uint8_t *body, size_t n)

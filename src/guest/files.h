@@ -16,6 +16,7 @@ int files_flush(struct agent *a) _must_check_;
 /* Before a message from home, which may tell the guest that a direct file was written. */
 void files_look_at_leases(struct agent *a);
 uint64_t files_direct_bytes(struct agent *a); /* read of direct files since this was asked last */
+int files_signalled(struct agent *a) _must_check_; /* a handler is to begin */
 int files_give_back(struct agent *a) _must_check_; /* all */
 int files_tell_served(struct agent *a) _must_check_; /* goes with what is sent next */
 /* Takes up what has waited: content is there, or the guest is to leave. */
@@ -26,6 +27,7 @@ int file_kept(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* F
 int file_direct(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_DIRECT */
 int file_ahead(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_AHEAD */
 int file_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_CONTENT */
+int pipe_room(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_ROOM */
 int file_recalled(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_RECALL */
 
 #endif

@@ -14,6 +14,7 @@
 #include "actions.h"
 #include "calls.h"
 #include "clock.h"
+#include "files.h"
 #include "link.h"
 #include "mask.h"
 #include "memory.h"
@@ -96,7 +97,8 @@ int signal_arrives(struct agent *a, const uint8_t *body, size_t n)
 	if (m.flags & SA_RESETHAND)
 		action_forget(a, signo);
 	agent_clock_heard(a, m.home_mono_ns);
-	return queue_signal(g, s);
+	r = queue_signal(g, s);
+	return r < 0 ? r : files_signalled(a);
 }
 
 int signal_return(struct guest_thread *g, const struct seccomp_notif *req)

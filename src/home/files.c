@@ -16,8 +16,8 @@
 #include "alone.h"
 #include "deputy.h"
 #include "link.h"
+#include "pipes.h"
 
-#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -81,6 +81,7 @@ struct files {
 	uint32_t last;
 	struct loop_watch *late;
 	struct shepherd_uses uses[16];
+	struct pipes pipes;
 	struct shepherd_failed *failed;
 	size_t failed_n;
 	uint64_t look_ns; /* not before then it is looked again who has a descriptor */
@@ -257,8 +258,8 @@ static bool is_lent(const struct shepherd *s, int fd)
 	return false;
 }
 
-/* Is it worth looking at the descriptor? Less and less often, if nothing comes of it. */
-static bool used_often(struct shepherd *s, int fd)
+/* Is it worth looking at the descriptor, and what is it of? Less and less often, if nothing comes of it. */
+static bool used_often(struct shepherd *s, int fd, mode_t *ret_type)
 {
 	struct shepherd_uses *of = &s->files->uses[(unsigned)fd % ARRAY_SIZE(s->files->uses)];
 	struct stat st;
@@ -266,13 +267,14 @@ static bool used_often(struct shepherd *s, int fd)
 
 	if (of->fd != fd || !of->enough)
 		*of = (struct shepherd_uses){.fd = fd, .enough = OFTEN};
-	if (is_lent(s, fd) || ++of->n < of->enough)
+	if (is_lent(s, fd) || pipes_have(&s->files->pipes, fd) || ++of->n < of->enough)
 		return false;
 	of->n = 0;
 	if (of->enough < SELDOM)
 		of->enough *= 2;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
-	return stat(path, &st) == 0 && S_ISREG(st.st_mode);
+	*ret_type = stat(path, &st) == 0 ? st.st_mode & S_IFMT : 0;
+	return true;
 }
 
 /* ---- descriptors from before: who else has them? --------------------------------------------------------------- */
@@ -303,8 +305,9 @@ static bool process_has_it(struct shepherd *s, int fd, pid_t pid)
 	return false;
 }
 
-/* Is the position nobody else's? False also if that takes too long to find out. */
-static bool is_alone(struct shepherd *s, int fd)
+/* Has no other descriptor got what is open at this one? With `duplicates`, the process's own may. False also if that
+ * takes too long to find out. */
+static bool is_alone(struct shepherd *s, int fd, bool duplicates)
 {
 	_cleanup_closedir_ DIR *proc = opendir("/proc");
 	uint64_t begun = clock_mono_ns();
@@ -312,10 +315,11 @@ static bool is_alone(struct shepherd *s, int fd)
 	bool alone = proc;
 
 	while (alone && (e = readdir(proc))) {
+		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
+
 		/* init may be closed even to us, and reads no file of a program. */
-		if (isdigit((unsigned char)e->d_name[0]) && strcmp(e->d_name, "1") != 0)
-			alone = !process_has_it(s, fd, (pid_t)strtol(e->d_name, NULL, 10)) &&
-				clock_mono_ns() - begun < LOOK_NS;
+		if (pid > 1 && !(duplicates && pid == s->pid))
+			alone = !process_has_it(s, fd, pid) && clock_mono_ns() - begun < LOOK_NS;
 	}
 	s->files->look_ns = clock_mono_ns() + (clock_mono_ns() - begun) * LOOK_SHARE;
 	return alone;
@@ -326,11 +330,12 @@ static int offer_old(struct deputy *d, int fd)
 	struct shepherd *s = d->s;
 	char path[60], text[512];
 	unsigned long long position;
+	mode_t type;
 
-	if (clock_mono_ns() < s->files->look_ns || !used_often(s, fd))
+	if (clock_mono_ns() < s->files->look_ns || !used_often(s, fd, &type) || type != S_IFREG)
 		return 0;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
-	if (!is_alone(s, fd) || file_read_small(path, text, sizeof(text)) < 0 ||
+	if (!is_alone(s, fd, false) || file_read_small(path, text, sizeof(text)) < 0 ||
 	    sscanf(text, "pos: %llu", &position) != 1)
 		return 0;
 	return lend_file(d, fd, position);
@@ -383,8 +388,16 @@ static int offer_ahead(struct deputy *d, int fd)
 {
 	struct shepherd *s = d->s;
 	struct wire_file_ahead m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .file = s->files->last + 1};
-	_cleanup_close_ int own = used_often(s, fd) ? same_file(s, fd) : -1;
+	_cleanup_close_ int own = -1;
+	mode_t type;
 
+	if (!used_often(s, fd, &type))
+		return 0;
+	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_PIPES && s->threads_n == 1 &&
+	    clock_mono_ns() >= s->files->look_ns && is_alone(s, fd, true))
+		pipes_add(s, &s->files->pipes, fd);
+	if (type == S_IFREG)
+		own = same_file(s, fd);
 	if (own < 0 || !may_be_ahead(s, own))
 		return 0;
 	if (!add_file(s, (struct shepherd_file){.fd = fd, .own = own, .written = true}))
@@ -393,16 +406,15 @@ static int offer_ahead(struct deputy *d, int fd)
 	return wire_file_ahead_encode(&m, link_out(s->link));
 }
 
-static void note_write_error(struct shepherd *s, struct shepherd_file *f, int error)
+static void note_write_error(struct shepherd *s, int fd, int error)
 {
 	struct shepherd_failed *v = reallocarray(s->files->failed, s->files->failed_n + 1, sizeof(*v));
 
-	log_warn("process %d: what it wrote ahead by descriptor %d is lost: %s", s->pid, f->fd, strerror(-error));
+	log_warn("process %d: what it wrote ahead by descriptor %d is lost: %s", s->pid, fd, strerror(-error));
 	if (v) {
 		s->files->failed = v;
-		v[s->files->failed_n++] = (struct shepherd_failed){f->fd, error};
+		v[s->files->failed_n++] = (struct shepherd_failed){fd, error};
 	}
-	f->own = -1;
 }
 
 /* Calls that may fail for what was written before, close(2). */
@@ -494,8 +506,8 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 		r = has_room(f->own) ? 0 : 1;
 	}
 	if (r < 0) {
-		(void)close(f->own);
-		note_write_error(s, f, r);
+		(void)close(take_fd(&f->own));
+		note_write_error(s, f->fd, r);
 	}
 	if (r == 0 || f->recalled_ns)
 		return 0;
@@ -503,18 +515,25 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	return r < 0 ? r : shepherd_send(s);
 }
 
-int files_offer(struct deputy *d, int64_t *ret)
+int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_pipe_write m;
+	int r = wire_pipe_write_decode(&m, body, n), lost = 0;
+
+	if (r < 0)
+		return r;
+	s->bytes_in += m.content.len;
+	r = pipes_write(s, &s->files->pipes, &m, &lost);
+	if (lost)
+		note_write_error(s, (int)m.fd, lost);
+	return r;
+}
+
+static int offer_file(struct deputy *d, int64_t *ret)
 {
 	const uint64_t *args = d->call.m.args;
 	uint64_t flags = 0;
 
-	if (*ret >= 0 && d->s->files->failed_n) {
-		int error = take_failure(d->s, &d->call.m);
-
-		*ret = error ? error : *ret;
-	}
-	if (*ret < 0 || shepherd_moves(d->s) || !files_are_lent(d->s))
-		return 0;
 	switch (d->call.m.nr) {
 	case SYS_openat:
 		flags = args[2];
@@ -537,6 +556,23 @@ int files_offer(struct deputy *d, int64_t *ret)
 	return flags & (O_ACCMODE | O_PATH | O_DIRECT | O_DIRECTORY) ? 0 : lend_file(d, (int)*ret, 0);
 }
 
+int files_offer(struct deputy *d, int64_t *ret)
+{
+	struct shepherd *s = d->s;
+	int r;
+
+	if (*ret >= 0 && s->files->failed_n) {
+		int error = take_failure(s, &d->call.m);
+
+		*ret = error ? error : *ret;
+	}
+	pipes_note(s, &s->files->pipes, &d->call.m);
+	if (shepherd_moves(s) || !files_are_lent(s))
+		return 0;
+	r = *ret < 0 ? 0 : offer_file(d, ret);
+	return r < 0 ? r : pipes_tell(s, &s->files->pipes);
+}
+
 /* ---- what the host says ---------------------------------------------------------------------------------------- */
 
 int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
@@ -555,7 +591,7 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	got = pread(f->own, s->page_buffer, m.bytes, (off_t)m.at);
 	out.file = m.file;
 	out.at = m.at;
-	out.content = (struct wire_bytes){s->page_buffer, got > 0 ? (uint32_t)got : 0};
+	out.content = (struct wire_bytes){s->page_buffer, got == m.bytes ? m.bytes : 0};
 	r = wire_file_content_encode(&out, link_out(s->link));
 	return r < 0 ? r : shepherd_send(s);
 }

@@ -29,6 +29,7 @@ size_t files_owed(const struct shepherd *s, const struct owed_call **ret);
 void files_paid(struct shepherd *s, size_t n);
 
 int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */
+int pipe_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* PIPE_WRITE */
 int file_served(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_SERVED */
 int file_closed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_CLOSED */
 int file_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_ASK */

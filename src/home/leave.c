@@ -101,7 +101,9 @@ static enum host_knows knowledge_of(const struct wire_link_hello *m)
 		return HOST_KNOWS_GUARDS;
 	if (!(bits & LINK_KNOWS_DIRECT))
 		return HOST_KNOWS_FILES;
-	return bits & LINK_KNOWS_NAMES ? HOST_KNOWS_NAMES : HOST_KNOWS_DIRECT;
+	if (!(bits & LINK_KNOWS_NAMES))
+		return HOST_KNOWS_DIRECT;
+	return bits & LINK_KNOWS_PIPES ? HOST_KNOWS_PIPES : HOST_KNOWS_NAMES;
 }
 
 static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, struct err *e)

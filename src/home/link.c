@@ -154,6 +154,7 @@ static const struct message {
     {WIRE_PRECOPY_VMAS, RUNS | MOVES, precopy_vmas},
     {WIRE_PRECOPY_PAGES, RUNS | MOVES, precopy_pages},
     {WIRE_PRECOPY_PART, RUNS | MOVES, precopy_part},
+    {WIRE_PIPE_WRITE, RUNS | MOVES, pipe_written},
     {WIRE_FILE_WRITE, RUNS | MOVES, file_written},
     {WIRE_FILE_ASK, RUNS | MOVES, file_asked},
     {WIRE_FILE_SERVED, RUNS | MOVES, file_served},

@@ -64,6 +64,14 @@ int wire_errno(int64_t error);
 #define LINK_KNOWS_FILES 1U /* FILE_KEPT and YOUNG */
 #define LINK_KNOWS_DIRECT 2U /* FILE_DIRECT */
 #define LINK_KNOWS_NAMES 4U /* NAMES_OFFER */
+#define LINK_KNOWS_PIPES 8U /* PIPE_ROOM */
+
+#define PIPE_PAGE 4096U /* the unit of PIPE_ROOM */
+
+static inline uint32_t pipe_pages_for(uint32_t bytes)
+{
+	return (bytes + PIPE_PAGE - 1) / PIPE_PAGE;
+}
 
 /* args[1] of the CALL for a new process: the host can look after it as a young one, although it has a memory of its
  * own. */

@@ -7,12 +7,16 @@ A guest does what it is asked by a FIFO, and says what came of it. In between th
 
   files.py [CASE...]
 """
+import contextlib
 import ctypes
+import fcntl
 import mmap
 import os
 import random
+import select
 import signal
 import sys
+import termios
 import time
 import zlib
 
@@ -447,6 +451,94 @@ def overlay(y):
         g.close()
 
 
+def piped(y):
+    """A guest, and the end from which we read a pipe that only the guest writes, as `out`."""
+    g = Guest(y, 'h1')
+    r, w = g('os.pipe()')
+    ours = os.open(f'/proc/{g.p.pid}/fd/{r}', os.O_RDONLY)
+    g(f'os.close({r}) or globals().update(out={w})')
+    return g, open(ours, 'rb', buffering=0)
+
+
+def read_numbers(pipe, first, end):
+    got = b''
+    while len(got) < (end - first) * 8:
+        assert select.select([pipe], [], [], 60)[0], f'nothing comes behind {first + len(got) // 8}'
+        more = pipe.read((end - first) * 8 - len(got))
+        assert more, 'the pipe has ended'
+        got += more
+    assert got == b''.join(b'%07d\n' % i for i in range(first, end))
+
+
+def in_pipe(pipe):
+    return int.from_bytes(fcntl.ioctl(pipe, termios.FIONREAD, bytes(4)), sys.byteorder)
+
+
+def pipe_ahead(y):
+    """Writes into a pipe take few calls at home; they are there when the guest says so, and the end follows its close()."""
+    g, pipe = piped(y)
+    try:
+        for i in range(0, 50000, 1000):
+            assert g(f'numbers(out, {i}, {i + 1000})') == i + 1000
+            assert in_pipe(pipe) == 8000
+            read_numbers(pipe, i, i + 1000)
+        made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'write', 50), 30, y.pump)
+        assert made['write'] < 2000, made
+        g('numbers(out, 0, 100), os.close(out)')
+        read_numbers(pipe, 0, 100)
+        assert select.select([pipe], [], [], 0)[0] and not pipe.read(1)
+    finally:
+        pipe.close()
+        g.close()
+
+
+def pipe_full(y):
+    """It waits in the write that finds the pipe full, and can be moved then. The pipe keeps its size."""
+    g, pipe = piped(y)
+    try:
+        g.begin('numbers(out, 0, 100000)')
+        for i, host in enumerate(('h2', 'home', 'h1', 'h2')):
+            promises.wait_until('the pipe is full', lambda: in_pipe(pipe) > 32768, 60, y.pump)
+            g.move(host)
+            read_numbers(pipe, i * 20000, i * 20000 + 20000)
+        read_numbers(pipe, 80000, 100000)
+        assert g.end() == 100000 and fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) == 65536
+    finally:
+        pipe.close()
+        g.close()
+
+
+def pipe_broken(y):
+    """The first write fails that follows the news of the reader's end."""
+    g, pipe = piped(y)
+    try:
+        assert g('numbers(out, 0, 1000)') == 1000
+        pipe.close()
+        assert g('numbers(out, 0, 1000)') == 0
+    finally:
+        pipe.close()
+        g.close()
+
+
+def pipe_stranger(y):
+    """Nothing is lost when somebody else writes into the pipe by way of /proc, and takes the room that was promised."""
+    g, pipe = piped(y)
+    try:
+        ours = os.open(f'/proc/self/fd/{pipe.fileno()}', os.O_WRONLY | os.O_NONBLOCK)
+        g.begin('numbers(out, 0, 300000)')
+        got = b''
+        while not got.endswith(b'0299999\n'):
+            with contextlib.suppress(BlockingIOError):
+                os.write(ours, bytes(65536 if got and random.random() < 0.2 else 0))
+            assert select.select([pipe], [], [], 60)[0], f'nothing comes behind {len(got) // 8}'
+            got += pipe.read(1 << 20).replace(b'\0', b'')
+        os.close(ours)
+        assert g.end() == 300000 and got == b''.join(b'%07d\n' % i for i in range(300000))
+    finally:
+        pipe.close()
+        g.close()
+
+
 def fixed(y):
     """Ids, and masks that stay as they are, take no trip; and a change of them is seen at once."""
     g = Guest(y, 'h1')
@@ -527,7 +619,7 @@ def in_vain(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, two_flags, own_writes, positions, trips, windows, lines, ring, window_faults, not_lent, closed, written,
-                                                   handler_writes, other_thread, times, overlay, fixed, full_disk, limit, unread, in_vain)}
+                                                   handler_writes, other_thread, times, overlay, pipe_ahead, pipe_full, pipe_broken, pipe_stranger, fixed, full_disk, limit, unread, in_vain)}
 
 
 def run(argv):

@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Writing ahead into pipes. The guest is the only writer, so the room that a pipe has stays free until it is used. The
+ * host answers writes that fit (PIPE_ROOM), and all others are calls of the deputy.
+ * Promise: a write that was answered never has to wait, so signals, stops and moves need not know of it. Must not: keep
+ * the pipe open, as its reader waits for the end.
+ *
+ * A reader that has gone meanwhile might as well have gone without reading. The host then gets no more room, and the
+ * deputy's next write gets SIGPIPE or EPIPE.
+ */
+#include "pipes.h"
+#include "link.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "../base/clock.h"
+#include "../base/file.h"
+#include "../base/sock.h"
+
+#define IDLE_MOST 64 /* calls; telling the room costs each of them some 10 us */
+#define FULL_NS (4 * NSEC_PER_SEC) /* the link is taken for broken after six */
+
+/* A description of our own, so that O_NONBLOCK is not the guest's. */
+static int open_pipe(const struct shepherd *s, int fd)
+{
+	char path[60];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
+	fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+	return fd < 0 ? -errno : fd;
+}
+
+/* Then the write may be meant to raise a signal or an event in the process itself. The mode of a link tells how its
+ * descriptor is open: proc_pid_fd(5). */
+static bool reads_it_too(const struct shepherd *s, const struct stat *pipe)
+{
+	_cleanup_closedir_ DIR *dir = NULL;
+	struct dirent *e;
+	struct stat st;
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", s->pid);
+	dir = opendir(path);
+	while (dir && (e = readdir(dir))) {
+		char link[40] = "", name[40];
+
+		(void)snprintf(name, sizeof(name), "pipe:[%llu]", (unsigned long long)pipe->st_ino);
+		if (readlinkat(dirfd(dir), e->d_name, link, sizeof(link) - 1) > 0 && strcmp(link, name) == 0 &&
+		    (fstatat(dirfd(dir), e->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 || (st.st_mode & S_IRUSR)))
+			return true;
+	}
+	return !dir;
+}
+
+/* With O_DIRECT each write is a packet: pipe(2). */
+static bool writes_packets(const struct shepherd *s, int fd)
+{
+	char path[60], text[256];
+	unsigned flags;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
+	return file_read_small(path, text, sizeof(text)) < 0 || sscanf(text, "pos: %*u flags: %o", &flags) != 1 ||
+	       (flags & O_DIRECT);
+}
+
+static struct shepherd_pipe *find_pipe(const struct pipes *all, int fd)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
+		if (all->v[i].pages && all->v[i].fd == fd)
+			return (struct shepherd_pipe *)&all->v[i];
+	}
+	return NULL;
+}
+
+bool pipes_have(const struct pipes *all, int fd)
+{
+	return find_pipe(all, fd);
+}
+
+static bool is_other_name(const struct shepherd *s, const struct pipes *all, const struct stat *pipe)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
+		_cleanup_close_ int own = all->v[i].pages ? open_pipe(s, all->v[i].fd) : -1;
+		struct stat st;
+
+		if (own >= 0 && fstat(own, &st) == 0 && st.st_ino == pipe->st_ino)
+			return true;
+	}
+	return false;
+}
+
+static uint32_t pages_of(int own)
+{
+	int bytes = fcntl(own, F_GETPIPE_SZ);
+
+	return bytes < 0 ? 0 : (uint32_t)bytes / PIPE_PAGE;
+}
+
+void pipes_add(struct shepherd *s, struct pipes *all, int fd)
+{
+	_cleanup_close_ int own = -1;
+	struct shepherd_pipe *p = all->v;
+	struct statfs fs;
+	struct stat st;
+	char path[60];
+
+	while (p < all->v + ARRAY_SIZE(all->v) && p->pages)
+		p++;
+	/* Anybody may open one that has a name. */
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
+	if (s->threads_n > 1 || p == all->v + ARRAY_SIZE(all->v) || statfs(path, &fs) < 0 || fs.f_type != PIPEFS_MAGIC)
+		return;
+	own = open_pipe(s, fd);
+	if (own >= 0 && fstat(own, &st) == 0 && !is_other_name(s, all, &st) && !writes_packets(s, fd) &&
+	    !reads_it_too(s, &st))
+		*p = (struct shepherd_pipe){.fd = fd, .pages = pages_of(own)};
+}
+
+/* At most. A write begins a new page unless it fits into the last, so two neighbours hold more than one page's worth;
+ * the first may be nearly read: fs/pipe.c. */
+static uint32_t pages_in_use(const struct shepherd_pipe *p, int own)
+{
+	int bytes;
+
+	if (ioctl(own, FIONREAD, &bytes) < 0)
+		return p->pages;
+	return bytes ? (uint32_t)bytes / PIPE_PAGE * 2 + 2 : 0;
+}
+
+static int tell_room(struct shepherd *s, const struct pipes *all, const struct shepherd_pipe *p, uint32_t used)
+{
+	struct wire_pipe_room m = {.seq = all->seq, .fd = (uint32_t)p->fd, .pages = p->pages, .until = p->written};
+
+	m.until += used < p->pages ? p->pages - used : 0;
+	return wire_pipe_room_encode(&m, link_out(s->link));
+}
+
+static bool has_reader(int own)
+{
+	struct pollfd f = {.fd = own};
+
+	return poll(&f, 1, 0) == 0;
+}
+
+void pipes_note(const struct shepherd *s, struct pipes *all, const struct wire_call *call)
+{
+	/* Some calls are answered elsewhere, such as fork(); and flags can be set by a duplicate. */
+	bool unknown = call->seq != all->seq + 1 || s->threads_n > 1 ||
+		       (call->nr == SYS_fcntl && call->args[1] == F_SETFL);
+
+	all->seq = call->seq;
+	for (struct shepherd_pipe *p = all->v; p < all->v + ARRAY_SIZE(all->v); p++) {
+		p->idle = (int)call->args[0] == p->fd ? 0 : p->idle + 1;
+		p->written = 0;
+		if (p->pages &&
+		    (unknown || p->idle > IDLE_MOST || sysc_leaves(call->nr, call->args, p->fd) == SYSC_LEAVES_NOTHING))
+			p->pages = 0;
+	}
+}
+
+int pipes_tell(struct shepherd *s, struct pipes *all)
+{
+	int r = 0;
+
+	for (struct shepherd_pipe *p = all->v; r == 0 && p < all->v + ARRAY_SIZE(all->v); p++) {
+		_cleanup_close_ int own = p->pages ? open_pipe(s, p->fd) : -1;
+
+		p->pages = own >= 0 && has_reader(own) ? pages_of(own) : 0;
+		if (p->pages)
+			r = tell_room(s, all, p, pages_in_use(p, own));
+	}
+	return r;
+}
+
+/* Somebody has opened the pipe by way of /proc and written into our room, or its reader has made it smaller. */
+static int make_room(int own, uint64_t deadline_ns)
+{
+	int bytes = fcntl(own, F_GETPIPE_SZ), r;
+
+	if (bytes > 0 && fcntl(own, F_SETPIPE_SZ, 2 * (unsigned)bytes) > 0)
+		return 0;
+	r = sock_wait(own, POLLOUT, deadline_ns);
+	return r < 0 ? -EIO : 0;
+}
+
+static int write_all(int own, struct wire_bytes content)
+{
+	uint64_t deadline = clock_mono_ns() + FULL_NS;
+	int r = 0;
+
+	for (uint32_t done = 0; r == 0 && done < content.len;) {
+		ssize_t wrote = write(own, content.data + done, content.len - done);
+
+		if (wrote < 0)
+			r = errno == EAGAIN ? make_room(own, deadline) : -errno;
+		else
+			done += (uint32_t)wrote;
+	}
+	return r;
+}
+
+int pipes_write(struct shepherd *s, struct pipes *all, const struct wire_pipe_write *m, int *ret_lost)
+{
+	struct shepherd_pipe *p = find_pipe(all, (int)m->fd);
+	_cleanup_close_ int own = -1;
+	uint32_t pages = pipe_pages_for(m->content.len), used;
+	int r;
+
+	if (!p)
+		return -EPROTO;
+	own = open_pipe(s, p->fd);
+	used = own < 0 ? 0 : pages_in_use(p, own);
+	r = own < 0 ? own : write_all(own, m->content);
+	*ret_lost = r == -EPIPE || r == -ENOENT || r == -ESRCH ? 0 : r; /* no reader, or the process was killed */
+	p->idle = 0;
+	p->written += pages;
+	r = tell_room(s, all, p, r < 0 ? p->pages : used + pages);
+	return r < 0 ? r : shepherd_send(s);
+}
