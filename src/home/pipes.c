@@ -29,6 +29,7 @@
 #include "../base/sock.h"
 
 #define IDLE_MOST 64 /* calls; telling the room costs each of them some 10 us */
+#define LOOK_NS (50 * NSEC_PER_MSEC)
 #define FULL_NS (4 * NSEC_PER_SEC) /* the link is taken for broken after six */
 
 /* A description of our own, so that O_NONBLOCK is not the guest's. */
@@ -41,26 +42,45 @@ static int open_pipe(const struct shepherd *s, int fd)
 	return fd < 0 ? -errno : fd;
 }
 
-/* Then the write may be meant to raise a signal or an event in the process itself. The mode of a link tells how its
- * descriptor is open: proc_pid_fd(5). */
-static bool reads_it_too(const struct shepherd *s, const struct stat *pipe)
+/* Has the process got that end? The mode of a link tells how its descriptor is open: proc_pid_fd(5). */
+static int has_end(pid_t pid, const struct stat *pipe, mode_t end)
 {
 	_cleanup_closedir_ DIR *dir = NULL;
+	char path[40], name[40];
 	struct dirent *e;
 	struct stat st;
-	char path[40];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", s->pid);
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
+	(void)snprintf(name, sizeof(name), "pipe:[%llu]", (unsigned long long)pipe->st_ino);
 	dir = opendir(path);
-	while (dir && (e = readdir(dir))) {
-		char link[40] = "", name[40];
+	if (!dir)
+		return -errno;
+	while ((e = readdir(dir))) {
+		char link[40] = "";
 
-		(void)snprintf(name, sizeof(name), "pipe:[%llu]", (unsigned long long)pipe->st_ino);
 		if (readlinkat(dirfd(dir), e->d_name, link, sizeof(link) - 1) > 0 && strcmp(link, name) == 0 &&
-		    (fstatat(dirfd(dir), e->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 || (st.st_mode & S_IRUSR)))
+		    (fstatat(dirfd(dir), e->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 || (st.st_mode & end)))
+			return 1;
+	}
+	return 0;
+}
+
+/* The guest, or another process of its user, may have opened the pipe anew, as /dev/stdout. True also if that takes too
+ * long to find out. */
+static bool has_other_writer(const struct shepherd *s, const struct stat *pipe)
+{
+	_cleanup_closedir_ DIR *proc = opendir("/proc");
+	uint64_t deadline = clock_mono_ns() + LOOK_NS;
+	struct dirent *e;
+
+	while (proc && (e = readdir(proc))) {
+		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
+
+		if (pid > 0 && pid != s->pid && pid != getpid() &&
+		    (has_end(pid, pipe, S_IWUSR) > 0 || clock_mono_ns() > deadline))
 			return true;
 	}
-	return !dir;
+	return !proc;
 }
 
 /* With O_DIRECT each write is a packet: pipe(2). */
@@ -122,8 +142,9 @@ void pipes_add(struct shepherd *s, struct pipes *all, int fd)
 	if (s->threads_n > 1 || p == all->v + ARRAY_SIZE(all->v) || statfs(path, &fs) < 0 || fs.f_type != PIPEFS_MAGIC)
 		return;
 	own = open_pipe(s, fd);
+	/* A process that reads it itself may mean to raise a signal or an event by the write. */
 	if (own >= 0 && fstat(own, &st) == 0 && !is_other_name(s, all, &st) && !writes_packets(s, fd) &&
-	    !reads_it_too(s, &st))
+	    has_end(s->pid, &st, S_IRUSR) == 0 && !has_other_writer(s, &st))
 		*p = (struct shepherd_pipe){.fd = fd, .pages = pages_of(own)};
 }
 

@@ -524,6 +524,8 @@ def pipe_stranger(y):
     """Nothing is lost when somebody else writes into the pipe by way of /proc, and takes the room that was promised."""
     g, pipe = piped(y)
     try:
+        g('numbers(out, 0, 1000)')
+        read_numbers(pipe, 0, 1000)
         ours = os.open(f'/proc/self/fd/{pipe.fileno()}', os.O_WRONLY | os.O_NONBLOCK)
         g.begin('numbers(out, 0, 300000)')
         got = b''
@@ -534,6 +536,18 @@ def pipe_stranger(y):
             got += pipe.read(1 << 20).replace(b'\0', b'')
         os.close(ours)
         assert g.end() == 300000 and got == b''.join(b'%07d\n' % i for i in range(300000))
+    finally:
+        pipe.close()
+        g.close()
+
+
+def pipe_shared(y):
+    """A pipe that another process has open for writing is left to home."""
+    g, pipe = piped(y)
+    try:
+        with open(f'/proc/self/fd/{pipe.fileno()}', 'wb'):
+            g('numbers(out, 0, 300)')
+            promises.wait_until('its writes at home', lambda: made_at_home(y, g.p.pid, 'write', 300), 30, y.pump)
     finally:
         pipe.close()
         g.close()
@@ -619,7 +633,7 @@ def in_vain(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, two_flags, own_writes, positions, trips, windows, lines, ring, window_faults, not_lent, closed, written,
-                                                   handler_writes, other_thread, times, overlay, pipe_ahead, pipe_full, pipe_broken, pipe_stranger, fixed, full_disk, limit, unread, in_vain)}
+                                                   handler_writes, other_thread, times, overlay, pipe_ahead, pipe_full, pipe_broken, pipe_stranger, pipe_shared, fixed, full_disk, limit, unread, in_vain)}
 
 
 def run(argv):
