@@ -35,6 +35,13 @@
 
 /* ---- errors -------------------------------------------------------------------------------------------- */
 
+/* SSL_get_error() needs an empty queue. To look is cheaper than to clear each of its places. */
+static void forget_errors(void)
+{
+	if (ERR_peek_error())
+		ERR_clear_error();
+}
+
 static int fail(struct link *l, struct err *e)
 {
 	l->failed = true;
@@ -432,7 +439,7 @@ int link_flush(struct link *l, struct err *e)
 				return ssl_result(l, 0, "sending", e);
 			l->records = 0;
 		}
-		ERR_clear_error();
+		forget_errors();
 		l->socket.more = l->out.len > SSL3_RT_MAX_PLAIN_LENGTH;
 		r = SSL_write_ex(l->ssl, buf_head(&l->out), l->out.len, &n);
 		l->socket.more = false;
@@ -519,7 +526,7 @@ static int read_more(struct link *l, size_t missing, struct err *e)
 	}
 	if (l->state != LINK_OPEN)
 		return l->state == LINK_CUT ? -EAGAIN : fail(l, e);
-	ERR_clear_error();
+	forget_errors();
 	r = SSL_read_ex(l->ssl, p, want, &n);
 	if (r == 1) {
 		buf_commit(&l->in, n);
