@@ -26,15 +26,18 @@
 #include <linux/seccomp.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
 #define BYTES_MAX (1U << 20)
 #define FILE_BYTES (16U << 20)
+#define LINE_BYTES 80
 #define COUNT_MAX (1UL << 40)
 
 struct calls {
-	int fd;
+	int fd, pipe[2], socket[2];
 	size_t bytes;
 	char data[BYTES_MAX];
 };
@@ -64,6 +67,46 @@ static bool do_getppid(struct calls *c, uint64_t n)
 	while (n--)
 		ok &= syscall(SYS_getppid) >= 0;
 	return ok;
+}
+
+/* Of a device, which no host answers. */
+static bool do_fstatat(struct calls *c, uint64_t n)
+{
+	struct stat st;
+	bool ok = true;
+
+	while (n--)
+		ok &= fstatat(AT_FDCWD, "/dev/null", &st, 0) == 0 && S_ISCHR(st.st_mode);
+	return ok;
+}
+
+/* These three make two calls each time. */
+static bool do_openat(struct calls *c, uint64_t n)
+{
+	bool ok = true;
+
+	while (n--)
+		ok &= close(openat(AT_FDCWD, "/dev/null", O_RDWR | O_CLOEXEC)) == 0;
+	return ok;
+}
+
+static bool pass_through(struct calls *c, const int fds[2], uint64_t n)
+{
+	bool ok = true;
+
+	while (n--)
+		ok &= write(fds[1], c->data, LINE_BYTES) == LINE_BYTES && read(fds[0], c->data, c->bytes) == LINE_BYTES;
+	return ok;
+}
+
+static bool do_pipe(struct calls *c, uint64_t n)
+{
+	return pass_through(c, c->pipe, n);
+}
+
+static bool do_socket(struct calls *c, uint64_t n)
+{
+	return pass_through(c, c->socket, n);
 }
 
 static bool do_yield(struct calls *c, uint64_t n)
@@ -284,7 +327,8 @@ static const struct {
     {"read", do_read},         {"write", do_write},       {"signal", do_signal},
     {"fault", do_fault},       {"stat", do_view},         {"maps", do_maps},
     {"plain", do_plain},       {"until", do_until},       {"until-monotonic", do_until_monotonic},
-    {"mprotect", do_mprotect},
+    {"mprotect", do_mprotect}, {"fstatat", do_fstatat},   {"openat", do_openat},
+    {"pipe", do_pipe},         {"socket", do_socket},
 };
 
 /* Doubles the count until it lasts long enough, so that reading the clock does not count. */
@@ -346,6 +390,10 @@ int main(int argc, char **argv)
 	if (c.fd < 0 || ftruncate(c.fd, FILE_BYTES) < 0) {
 		(void)fprintf(stderr, "usage: bench-calls FILE [filtered|tested]\n");
 		return 2;
+	}
+	if (pipe2(c.pipe, O_CLOEXEC) < 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, c.socket) < 0) {
+		(void)fprintf(stderr, "bench-calls: no pipe or socket: %s\n", strerror(errno));
+		return 1;
 	}
 	if (!fenced(argv[2])) {
 		(void)fprintf(stderr, "bench-calls: no filter: %s\n", strerror(errno));

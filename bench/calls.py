@@ -5,10 +5,12 @@
 native     bench-calls measures at home, on the host, at home, ... on the same processor each time
 forwarded  getppid on the host against bench-echo, which sends the frames of the same call and reply over the same kind
            of link between two processes on the processors of agent and shepherd; in turn. Once with guest and agent on
-           one processor and deputy and shepherd on the other, once with all of them on one.
+           one processor and deputy and shepherd on the other, once with all of them on one. Calls that do
+           more are measured beside it, for information.
 files      MiB/s of reading and writing through the deputy and at home; for information
 waits      a futex wait until a point of CLOCK_REALTIME and of CLOCK_MONOTONIC that has passed; mprotect; for information
-births     processes that are made and awaited, on the host and at home in turn; for information
+births     processes that are made and awaited, on the host and at home in turn. The guest has one processor, and its agent
+           the other, with home. Once more with the agent beside the guest, as Linux places them when nobody pins them.
 events     signals and faults that have a handler, files of /proc/self, on the host and at home in turn; for information
 """
 import os
@@ -19,6 +21,9 @@ import measure
 from yard import Yard
 
 NATIVE = ('getpid', 'sched_yield', 'mmap', 'futex', 'brk')
+# Forwarded besides getppid: what it is, and how many calls
+REAL = {'fstatat': ('newfstatat', 1), 'openat': ('openat or close', 2), 'pipe': ('write or read of a pipe', 2),
+        'socket': ('write or read of a socket', 2)}
 NAMES = {'mmap': 'mmap and munmap of 64 KiB', 'futex': 'futex wake', 'brk': 'brk up and down'}
 
 
@@ -112,17 +117,21 @@ def echo_us(cpu_a, cpu_b, ms):
 
 def forwarded(caller, results, a):
     caller.move('n2')
-    for label, guest, home in (('agent and shepherd on two CPUs', 1, 0), ('all on one CPU', 1, 1)):
+    for label, guest, home, target in (('agent and shepherd on two CPUs', 1, 0, 1.25), ('all on one CPU', 1, 1, 2)):
         caller.pin(guest=guest, agent=guest, home=home)
-        calls, echoes = [], []
-        for _, what in measure.turns(a.rounds, ['call', 'echo']):
-            if what == 'call':
+        calls, echoes, real = [], [], {name: [] for name in REAL}
+        for _, what in measure.turns(a.rounds, ['call', 'echo', *REAL]):
+            if what in REAL:
+                real[what].append(caller.ask(what, a.ms) / 1e3 / REAL[what][1])
+            elif what == 'call':
                 calls.append(caller.ask('getppid', a.ms * 4) / 1e3)
             else:
                 echoes.append(echo_us(guest, home, a.ms * 4))
-        results.row(f'forwarded getppid / TLS echo, {label}', measure.ratios(calls, echoes), target=2)
+        results.row(f'forwarded getppid / TLS echo, {label}', measure.ratios(calls, echoes), target=target)
         results.row(f'forwarded getppid, {label}', calls, 'us')
         results.row(f'TLS echo of the same frames, {label}', echoes, 'us')
+        for name, times in real.items():
+            results.row(f'forwarded {REAL[name][0]}, {label}', times, 'us')
     caller.move('home')
 
 
@@ -155,7 +164,14 @@ def compared(caller, results, a, kinds, per_unit, unit, targets=None):
 
 
 def births(caller, results, a):
-    compared(caller, results, a, {'fork': 'fork, exit and wait', 'spawn': 'posix_spawn of true, and wait'}, 1e6, 'ms', {'fork': 1, 'spawn': 4})
+    kinds, targets = {'fork': 'fork, exit and wait', 'spawn': 'posix_spawn of true, and wait'}, {'fork': 1, 'spawn': 4}
+    compared(caller, results, a, kinds, 1e6, 'ms', targets)
+    caller.move('n2')
+    caller.pin(guest=caller.cpu, agent=caller.cpu, home=1 - caller.cpu)
+    for name, label in kinds.items():
+        times = [caller.ask(name, a.ms * 4) / 1e6 for _ in range(a.rounds)]
+        results.row(f'{label}, on the host, agent beside the guest', times, 'ms', targets[name])
+    caller.move('home')
 
 
 def events(caller, results, a):
