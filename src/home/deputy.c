@@ -22,6 +22,7 @@
 #include "deputy.h"
 #include "calls.h"
 #include "exec.h"
+#include "ignored_signals.h"
 #include "link.h"
 #include "mailbox.h"
 #include "maxrss.h"
@@ -192,6 +193,7 @@ int deputy_make(struct shepherd *s, struct err *e)
 	int r = 0;
 
 	mailbox_forget(s);
+	ignored_forget(s);
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
 
@@ -241,8 +243,13 @@ struct user_regs_struct deputy_asleep(const struct deputy *d)
 int deputy_pause(struct deputy *d)
 {
 	struct user_regs_struct regs = deputy_asleep(d);
-	int r = tracee_set_regs(&d->t, &regs);
+	int r = mailbox_send_there(d);
 
+	if (r > 0)
+		d->state = DEPUTY_IDLE;
+	if (r != 0)
+		return r < 0 ? r : 0;
+	r = tracee_set_regs(&d->t, &regs);
 	if (r == 0 && !d->unborn)
 		r = tracee_unmask(&d->t);
 	if (r == 0)
@@ -397,8 +404,11 @@ static int finish_posted(struct deputy *d)
 /* It has stopped while its call was posted. True: that is a stop like any in an injected call now. */
 static bool at_mailbox(struct deputy *d)
 {
-	int where = mailbox_withdraw(d), r = where;
+	int where, r;
 
+	if (mailbox_ignores(d))
+		return false;
+	r = where = mailbox_withdraw(d);
 	if (where == MAILBOX_WITHIN && d->t.stop != TRACEE_EVENT)
 		return true;
 	if (where == MAILBOX_BEFORE) {
@@ -506,6 +516,7 @@ static int settle_posted(struct deputy *d)
 		return r;
 	d->state = DEPUTY_BUSY;
 	d->call.phase = CALL_DONE;
+	d->s->lets_signal_in |= where == MAILBOX_BEHIND && d->signal;
 	d->call.not_entered = where == MAILBOX_BEFORE;
 	if (d->call.not_entered)
 		d->call.result = -ERESTARTNOINTR_;

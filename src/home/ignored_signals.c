@@ -100,6 +100,13 @@ int ignored_waiting(struct deputy *d)
 	return open & ~d->s->ignored->set ? -1 : open != 0;
 }
 
+/* Its last call, or that of another thread, may have changed an action without our having heard of it yet. */
+bool ignored_surely(struct deputy *d, int sig)
+{
+	return d->s->threads_n == 1 && d->call.m.nr != SYS_rt_sigaction && load_ignored_set(d->s, d->t.pid) == 0 &&
+	       (d->s->ignored->set & BIT(sig));
+}
+
 bool ignored_came(struct deputy *d, int sig)
 {
 	struct inspect now;

@@ -13,6 +13,7 @@ int ignored_during(struct deputy *d, uint64_t *ret) _must_check_;
 int ignored_block(struct deputy *d) _must_check_; /* any traced thread, before a call */
 /* What waits for the thread, which stands: 0 nothing, 1 only such signals, -1 others. */
 int ignored_waiting(struct deputy *d);
+bool ignored_surely(struct deputy *d, int sig); /* it is such a one; false also where that is not known at once */
 bool ignored_came(struct deputy *d, int sig); /* it has waited for this one, and got it only because it is traced */
 int ignored_changed(struct deputy *by) _must_check_; /* its rt_sigaction() has been made */
 

@@ -7,8 +7,8 @@
  * user can write; put a descriptor into the process; hand the mailbox down to a child.
  *
  * The deputy stays traced and keeps its own mask. So each signal stops it before its next instruction, and an answer
- * proves that none has come before the call returned. At any stop it leaves the mailbox, and all goes on as for an
- * injected call: mailbox_withdraw().
+ * proves that none has come before the call returned. At any stop that matters it leaves the mailbox, and all goes on
+ * as for an injected call: mailbox_withdraw().
  *
  * Calls are injected where there can be no mailbox: a security module or a limit forbids it, we may not open it, or
  * the deputy may not send us a signal.
@@ -43,7 +43,7 @@ enum { OWN_BLOCKED, OWN_MASK }; /* of mailbox_slot.own: what the call blocks bes
 struct mailbox_place {
 	struct deputy *of; /* NULL: it is free */
 	enum { BELL_UNTRIED, BELL_RINGS, BELL_MUTE } bell; /* may the deputy send us a signal? */
-	uint64_t stops; /* of the deputy, when it was sent there; 0: it never was */
+	uint64_t stops; /* of the deputy, when it was sent there; 0: it has left */
 	unsigned closes, call; /* of what is posted: so many rows close descriptors; the row of the call */
 };
 
@@ -321,6 +321,23 @@ static int send_there(struct deputy *d)
 	return r < 0 ? r : tracee_resume(&d->t, TRACEE_CONT, 0);
 }
 
+int mailbox_send_there(struct deputy *d)
+{
+	int r;
+
+	if (!d->place || d->place->bell != BELL_RINGS)
+		return 0;
+	slot_of(d)->state = 0;
+	r = send_there(d);
+	return r < 0 ? r : 1;
+}
+
+void mailbox_goes_on(struct deputy *d)
+{
+	if (d->place && d->place->stops && d->place->stops + 1 == d->t.stops)
+		d->place->stops++;
+}
+
 int mailbox_post(struct deputy *d)
 {
 	int r = ignored_during(d, &d->call.blocks);
@@ -362,6 +379,17 @@ struct deputy *mailbox_take(struct shepherd *s)
 	return NULL;
 }
 
+bool mailbox_ignores(struct deputy *d)
+{
+	struct user_regs_struct regs;
+
+	if (d->t.stop != TRACEE_SIGNAL || !ignored_surely(d, d->t.sig) || tracee_get_regs(&d->t, &regs) < 0 ||
+	    (int64_t)REG_RESULT(&regs) == -EINTR || tracee_resume(&d->t, TRACEE_CONT, 0) < 0)
+		return false;
+	mailbox_goes_on(d);
+	return true;
+}
+
 /* How many rows it has made. *within: it is in the next one, and the kernel will make that again. */
 static unsigned count_made(struct deputy *d, const struct user_regs_struct *regs, bool *within)
 {
@@ -399,6 +427,7 @@ int mailbox_withdraw(struct deputy *d)
 	if (d->call.blocks && (made == call || made == call + 1))
 		r = tracee_set_mask(&d->t, slot_of(d)->own[OWN_MASK]);
 	close_post(d, made);
+	d->place->stops = 0;
 	if (within && made == call) {
 		REG_IP(&regs) += d->t.syscall_ip - (MAILBOX_AT + mailbox_marks.call);
 		d->state = DEPUTY_BUSY;

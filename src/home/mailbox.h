@@ -26,8 +26,14 @@ int mailbox_prepare(struct deputy *d) _must_check_;
 uint8_t *mailbox_room(const struct deputy *d, uint64_t *ret_at);
 /* The deputy is attended or prepared: it makes d->call, after it has closed what its guest has closed. */
 int mailbox_post(struct deputy *d) _must_check_;
+/* The deputy stands, and has no call: it is to sleep at its mailbox. 1; 0: it has no place there. */
+int mailbox_send_there(struct deputy *d) _must_check_;
+void mailbox_goes_on(struct deputy *d); /* it is resumed as it was stopped, so perhaps there */
 /* A deputy that has made its call, with d->call.result. It runs on, and is idle. NULL: none has. */
 struct deputy *mailbox_take(struct shepherd *s);
+
+/* It has stopped while its call was posted. True: for a signal that changes nothing, and it goes on. */
+bool mailbox_ignores(struct deputy *d);
 
 enum mailbox_stop {
 	MAILBOX_BEFORE, /* the call was not begun; the deputy is idle */

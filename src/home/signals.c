@@ -19,6 +19,7 @@
 #include "calls.h"
 #include "deputy.h"
 #include "link.h"
+#include "mailbox.h"
 #include "step.h"
 #include "threads.h"
 #include "ignored_signals.h"
@@ -440,6 +441,8 @@ static enum verdict judge_signal(struct deputy *d, int sig)
 {
 	if (sig == SIGKILL)
 		return FATAL;
+	if (ignored_surely(d, sig))
+		return IGNORED;
 	if (inspect_signals(d->t.pid, &d->s->facts) < 0)
 		return MATTERS;
 	return disposition_of(&d->s->facts, sig);
@@ -479,6 +482,7 @@ enum arrival signals_arrived(struct deputy *d)
 		if (d->state == DEPUTY_BUSY && ignored)
 			d->call.met |= CALL_MET_IGNORED;
 		d->signals_ignored += ignored;
+		mailbox_goes_on(d);
 		r = tracee_resume(&d->t, d->state == DEPUTY_BUSY ? TRACEE_TO_SYSCALL : TRACEE_CONT,
 				  passed_on ? 0 : d->t.sig);
 	} else {

@@ -308,8 +308,8 @@ static int inject_call(struct shepherd *s, struct shepherd_child *c)
 	regs_set_call(&regs, d->t.syscall_ip, d->call.m.nr, d->call.args);
 	if (r == 0)
 		r = tracee_set_regs(&d->t, &regs);
-	if (r == 0)
-		r = tracee_resume(&d->t, TRACEE_TO_SYSCALL, 0);
+	if (r == 0) /* an exit has no end to stop at */
+		r = tracee_resume(&d->t, sysc_row(d->call.m.nr)->cls == SYSC_EXIT ? TRACEE_CONT : TRACEE_TO_SYSCALL, 0);
 	if (r == -ESRCH)
 		return 0;
 	d->call.phase = CALL_MADE;
