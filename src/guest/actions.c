@@ -18,11 +18,6 @@
 #include <sys/syscall.h>
 
 #define KERNEL_SIGSET_BYTES 8
-#define SA_RESTORER_ 0x04000000U
-/* What every kernel keeps as it is given; newer ones clear unknown flags: kernel/signal.c, do_sigaction(). */
-#define FLAGS_KEPT                                                                                                    \
-	((uint64_t)(SA_NOCLDSTOP | SA_NOCLDWAIT | SA_SIGINFO | SA_ONSTACK | SA_RESTART | SA_NODEFER | SA_RESETHAND) | \
-	 SA_RESTORER_)
 #define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1)))
 
 /* What home has last said that the guest does at a signal. */
@@ -98,24 +93,57 @@ static bool is_ignore(const struct sigframe_action *x)
 	return x->handler == (uintptr_t)SIG_IGN;
 }
 
+bool action_is_known(const struct agent *a, unsigned sig)
+{
+	return a->actions->of[sig].known;
+}
+
+static bool is_fixed(uint64_t sig)
+{
+	return sig == SIGKILL || sig == SIGSTOP;
+}
+
+static bool can_wait(const struct agent *a, unsigned sig, const struct sigframe_action *x)
+{
+	return !is_fixed(sig) && action_is_known(a, sig) && is_ignore(x) == is_ignore(action_of(a, sig)) &&
+	       !(x->flags & ~ACTION_FLAGS_KEPT);
+}
+
+bool action_may_reset(const struct agent *a, unsigned sig)
+{
+	return can_wait(a, sig, &(struct sigframe_action){0});
+}
+
+bool action_note(struct agent *a, unsigned sig, const struct sigframe_action *action)
+{
+	struct guest_action *known = &a->actions->of[sig];
+
+	if (!can_wait(a, sig, action))
+		return false;
+	known->action = *action;
+	known->action.mask &= ~NEVER_BLOCKED;
+	known->changes++;
+	return true;
+}
+
 int action_change(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	const uint64_t *args = (const uint64_t *)req->data.args;
+	unsigned sig = (unsigned)args[0];
 	struct agent *a = g->a;
 	struct sigframe_action new;
-	struct guest_action *known;
 	int r;
 
-	if (args[0] < 1 || args[0] > SIGRTMAX || args[0] == SIGKILL || args[0] == SIGSTOP ||
-	    args[3] != KERNEL_SIGSET_BYTES || !args[1] || agent_mem_read(a, args[1], &new, sizeof(new)) < 0)
+	if (args[0] < 1 || args[0] > SIGRTMAX || args[3] != KERNEL_SIGSET_BYTES || !args[1] ||
+	    agent_mem_read(a, args[1], &new, sizeof(new)) < 0)
 		return 0;
-	known = &a->actions->of[args[0]];
-	if (!known->known || is_ignore(&new) != is_ignore(&known->action) || (new.flags & ~FLAGS_KEPT) ||
-	    (args[2] && agent_mem_write(a, args[2], &known->action, sizeof(known->action)) < 0))
+	if (is_fixed(sig)) {
+		r = agent_answer(a, req->id, -EINVAL, 0);
+		return r < 0 ? r : 2;
+	}
+	if (!can_wait(a, sig, &new) || (args[2] && agent_mem_write(a, args[2], action_of(a, sig), sizeof(new)) < 0))
 		return 0;
-	new.mask &= ~NEVER_BLOCKED;
-	known->action = new;
-	known->changes++;
+	(void)action_note(a, sig, &new);
 	r = agent_answer(a, req->id, 0, 0);
 	return r < 0 ? r : 1;
 }
@@ -165,7 +193,7 @@ void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answe
 	if (g->sets) {
 		known->action = g->action;
 		known->action.mask &= ~NEVER_BLOCKED;
-		known->known = !(g->action.flags & ~FLAGS_KEPT);
+		known->known = !(g->action.flags & ~ACTION_FLAGS_KEPT);
 	} else if (g->call.args[2] && answer->len && sysc_apply(buf_head(answer), answer->len, &mem) == 0) {
 		known->action = old;
 		known->known = true;

@@ -5,12 +5,23 @@
 
 #include "agent.h"
 
+/* What every kernel keeps as it is given; newer ones clear unknown flags: kernel/signal.c, do_sigaction(). */
+#define ACTION_FLAGS_KEPT                                                                                             \
+	((uint64_t)(SA_NOCLDSTOP | SA_NOCLDWAIT | SA_SIGINFO | SA_ONSTACK | SA_RESTART | SA_NODEFER | SA_RESETHAND) | \
+	 0x04000000U /* SA_RESTORER */)
+
 /* A copy of `of`; of NULL: nothing is known. NULL: out of memory. Released by free(). */
 struct actions *actions_new(const struct actions *of);
 const struct sigframe_action *action_of(const struct agent *a, unsigned sig); /* as it was set last */
+bool action_is_known(const struct agent *a, unsigned sig);
+/* Of a young process: it has this action from now on, if that makes no difference to home yet; would SIG_DFL make none?
+ */
+bool action_note(struct agent *a, unsigned sig, const struct sigframe_action *action);
+bool action_may_reset(const struct agent *a, unsigned sig);
 /* rt_sigaction(2). 1: is answered, or on its way to home; 0: another call. */
 int action_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
-/* The same for a young process, if it makes no difference to home yet. 1: is answered, and home will have to know. */
+/* The same for a young process, if it makes no difference to home yet. 1: is answered, and home will have to know;
+ * 2: is refused, as any kernel would. */
 int action_change(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
 /* Home's answer to it. */
 void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answer);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Puts detours into the guest's code and takes them out again: src/image/x86_64/detour.h.
+ * Puts detours into the guest's code and takes them out again: src/image/x86_64/detour.h. They lead to the windows,
+ * or to the table of actions.
  * Promise: no image, and no frame of a signal, shows anything of them. Must not: change code that the program may
  * write itself, or that is not of an ELF file.
  */
@@ -9,6 +10,7 @@
 #include "memory.h"
 #include "windows.h"
 #include "family.h"
+#include "x86_64/action_code.h"
 
 #include <elf.h>
 #include <stdlib.h>
@@ -27,6 +29,16 @@ struct detours {
 static uint64_t stub_of(const struct agent *a)
 {
 	return a->b.copy.stub + WINDOW_STUB_AT;
+}
+
+static uint64_t actions_of(const struct agent *a)
+{
+	return a->b.copy.stub + ACTION_CODE_AT;
+}
+
+static bool leave_code(const struct agent *a, struct user_regs_struct *regs, struct window *table)
+{
+	return detour_leave_stub(regs, stub_of(a), table) || action_leave_code(regs, actions_of(a));
 }
 
 /* The guest may have unloaded the library. */
@@ -87,7 +99,8 @@ static bool plan_in(struct agent *a, const struct image_maps *m, struct detour *
 	to = to < t->at ? to : t->at;
 	return from < to && is_behind_code(a, m, v, t->at) &&
 	       agent_mem_read(a, t->at, t->was, DETOUR_TRAMPOLINE) == 0 &&
-	       agent_mem_read(a, from, code, to - from) == 0 && detour_plan(d, code, from, to - from, stub_of(a), nr);
+	       agent_mem_read(a, from, code, to - from) == 0 &&
+	       detour_plan(d, code, from, to - from, nr == SYS_rt_sigaction ? actions_of(a) : stub_of(a), nr);
 }
 
 static bool plan_detour(struct agent *a, struct detour *d, uint32_t nr)
@@ -157,7 +170,7 @@ int detours_stopped(struct guest_thread *g)
 	if (!a->detours || (!failed && (g->t.stop != TRACEE_EVENT || tracee_fault_waits(&g->t))) ||
 	    tracee_get_regs(&g->t, &regs) < 0)
 		return 0;
-	if (!detour_leave_stub(&regs, stub_of(a), windows_table(a))) {
+	if (!leave_code(a, &regs, windows_table(a))) {
 		const struct detour *d = detour_at(a, REG_IP(&regs));
 
 		if (!d)
@@ -174,7 +187,7 @@ void detours_hide(struct agent *a, struct user_regs_struct *regs)
 
 	if (!a->detours)
 		return;
-	(void)detour_leave_stub(regs, stub_of(a), NULL); /* a young process gets its agent wherever it stands */
+	(void)leave_code(a, regs, NULL); /* a young process gets its agent wherever it stands */
 	d = detour_at(a, REG_IP(regs));
 	if (d)
 		REG_IP(regs) = detour_to_site(d, REG_IP(regs));

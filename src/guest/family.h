@@ -43,6 +43,7 @@ struct agent_family {
 	bool shares; /* and it still has its maker's memory */
 	int lifeline; /* ends with us: the maker goes on then; -1 */
 	struct loop_watch *maker_watch; /* the other end of it */
+	uint64_t windows; /* where our guest has them, while they are hidden: young_hide_windows() */
 	unsigned held; /* threads of our guest that wait for a child with their memory */
 };
 

@@ -18,6 +18,7 @@
 #include "link.h"
 #include "memory.h"
 #include "postcopy.h"
+#include "signals.h"
 #include "start.h"
 #include "threads.h"
 #include "windows.h"
@@ -33,6 +34,7 @@
 #include <fcntl.h>
 #include <linux/futex.h>
 #include <linux/sched.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -43,11 +45,13 @@
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../base/log.h"
+#include "../base/sock.h"
 #include "../image/handover.h"
 #include "../image/pages.h"
 #include "../wire/reasons.h"
 
 #define STEP_NS (30 * NSEC_PER_SEC) /* a process that has just been made must come to run, where many do */
+#define NEWS_NS (5 * NSEC_PER_MSEC) /* then it is looked whether the call has failed */
 /* What may come with it; anything else is home's to do. */
 #define PARTED ((uint64_t)(CLONE_FS | CLONE_FILES | CLONE_SYSVSEM | CLONE_IO)) /* of what only home has */
 #define CLEARED ((uint64_t)CLONE_CLEAR_SIGHAND) /* handlers, too; posix_spawn() of glibc 2.38 and newer */
@@ -112,8 +116,7 @@ int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 	call.data.nr = SYS_clone;
 	memset(call.data.args, 0, sizeof(call.data.args));
 	call.data.args[0] = (f.flags & (PARTED | CLEARED | CLONE_VFORK)) | f.signal;
-	if (!windows_table(a)) /* a copy of the stub would look for windows that it does not have */
-		call.data.args[1] = FORK_MAY_BE_YOUNG;
+	call.data.args[1] = FORK_MAY_BE_YOUNG;
 	buf_clear(&a->segments);
 	r = agent_forward(g, &call);
 	g->fork = f;
@@ -168,21 +171,23 @@ int fork_young(struct agent *a, const uint8_t *body, size_t n)
 }
 
 /* The kernel waits with the fork until somebody has taken its news off the descriptor. */
-static void serve_uffd(void *arg)
+static void await_news(void *arg)
 {
-	struct agent *a = arg;
+	struct guest_thread *g = arg;
+	struct agent *a = g->a;
 
-	if (a->uffd >= 0)
-		agent_on_fault(a, a->uffd, EPOLLIN);
+	if (a->family->forked_uffd < 0 && !(g->fork.flags & CLONE_VM))
+		(void)!sock_wait(a->uffd, POLLIN, clock_mono_ns() + NEWS_NS);
+	agent_on_fault(a, a->uffd, EPOLLIN);
+	if (a->threads_n == 1 && (a->family->forked_uffd >= 0 || (g->fork.flags & CLONE_VM)))
+		g->t.meanwhile = NULL;
 }
 
-/* The child stands at its birth. */
-static int clone_guest(struct guest_thread *g, const struct guest_fork *f, struct tracee *child)
+/* The guest is still in the call afterwards, unless that has failed. */
+static int inject_clone(struct guest_thread *g, const struct guest_fork *f, uint64_t flags)
 {
 	struct agent *a = g->a;
-	uint64_t clear = f->flags & CLONE_CHILD_CLEARTID ? f->child_tid : 0;
-	uint64_t flags = (f->flags & (CLONE_VM | CLONE_CHILD_CLEARTID)) | SIGCHLD;
-	int64_t pid = 0;
+	int64_t error = 0;
 	int r = family_lock_birth(a);
 
 	if (r < 0)
@@ -190,35 +195,46 @@ static int clone_guest(struct guest_thread *g, const struct guest_fork *f, struc
 	r = thread_next_id(a, f->pid);
 	if (r == 0) {
 		g->t.syscall_ip = agent_own_call(a);
-		g->t.meanwhile = serve_uffd;
-		g->t.meanwhile_arg = a;
-		r = tracee_fork(&g->t, &pid, flags, clear, a->family->word);
+		g->t.meanwhile = a->uffd >= 0 ? await_news : NULL;
+		g->t.meanwhile_arg = g;
+		r = tracee_fork_open(&g->t, &error, flags, f->child_tid, a->family->word);
 		g->t.meanwhile = NULL;
 		g->t.syscall_ip = 0;
 	}
 	family_unlock_birth(a);
-	if (r == 0 && pid < 0)
-		r = (int)pid;
+	return r < 0 ? r : (int)error;
+}
+
+/* The child stands at its birth, and has its id where it was to be written. If the kernel has done that, it proves the
+ * pid, and the guest is left in its call. */
+static int clone_guest(struct guest_thread *g, const struct guest_fork *f, struct tracee *child)
+{
+	uint32_t id = 0;
+	/* What the kernel is to write must be there before the child has a copy. */
+	bool tells = (f->flags & CLONE_CHILD_SETTID) && agent_mem_read(g->a, f->child_tid, &id, sizeof(id)) == 0 &&
+		     !(f->flags & CLONE_VM) && id != (uint32_t)f->pid;
+	int r = inject_clone(
+	    g, f, (f->flags & (CLONE_VM | CLONE_CHILD_CLEARTID)) | (tells ? CLONE_CHILD_SETTID : 0) | SIGCHLD);
+	int64_t pid = 0;
+
 	if (r < 0)
 		return r;
 	tracee_init_child(child, g->t.child, &g->t);
 	r = tracee_wait(child, clock_mono_ns() + STEP_NS);
-	if (r == 0 && (child->stop == TRACEE_ENDED || pid != f->pid))
+	if (r == 0 && child->stop == TRACEE_ENDED)
 		r = -ESRCH;
+	if (r == 0 && tells && tracee_read(child, f->child_tid, &id, sizeof(id)) == 0 && id == (uint32_t)f->pid)
+		return 0;
+	if (r == 0)
+		r = tracee_end_call(&g->t, &pid);
+	if (r == 0 && pid != f->pid)
+		r = -ESRCH;
+	id = (uint32_t)f->pid;
+	if (r == 0 && (f->flags & CLONE_CHILD_SETTID)) /* the kernel, too, does not mind when that is not possible */
+		(void)!tracee_write(child, f->child_tid, &id, sizeof(id));
 	if (r < 0)
 		(void)kill(g->t.child, SIGKILL);
 	return r;
-}
-
-/* What the kernel would have written. It, too, does not mind when that is not possible. */
-static void tell_ids(struct guest_thread *g, const struct guest_fork *f, struct tracee *child)
-{
-	uint32_t pid = (uint32_t)f->pid;
-
-	if (f->flags & CLONE_PARENT_SETTID)
-		(void)!agent_mem_write(g->a, f->parent_tid, &pid, sizeof(pid));
-	if (f->flags & CLONE_CHILD_SETTID)
-		(void)!tracee_write(child, f->child_tid, &pid, sizeof(pid));
 }
 
 /* A call that lasts: it waits for a word of the stub to be something else than it is. */
@@ -347,6 +363,7 @@ static void become_child_agent(struct agent *a, const struct guest_fork *f, cons
 	a->family->born = true;
 	a->family->shares = f->flags & CLONE_VM;
 	a->family->held = 0;
+	a->family->windows = 0;
 	m->guest = child->pid;
 	m->route = a->family->slot;
 	__atomic_store_n(&m->agent, getpid(), __ATOMIC_RELEASE);
@@ -451,8 +468,11 @@ static int make_child(struct guest_thread *g, const struct guest_fork *f, const 
 	struct user_regs_struct own = *regs;
 	struct agent *a = g->a;
 	struct tracee child;
-	int r = fault_point(FAULT_GUEST_FORK) < 0 ? -EAGAIN : clone_guest(g, f, &child);
+	int r;
 
+	if (f->young && !(f->flags & CLONE_VM))
+		young_hide_windows(a);
+	r = fault_point(FAULT_GUEST_FORK) < 0 ? -EAGAIN : clone_guest(g, f, &child);
 	if (r == 0) {
 		REG_RESULT(&own) = 0;
 		REG_CALL(&own) = REG_NO_CALL;
@@ -460,7 +480,8 @@ static int make_child(struct guest_thread *g, const struct guest_fork *f, const 
 			REG_SP(&own) = f->stack;
 		if (f->flags & CLONE_SETTLS)
 			REG_TLS(&own) = f->tls;
-		tell_ids(g, f, &child);
+		if (f->flags & CLONE_PARENT_SETTID)
+			(void)!agent_mem_write(a, f->parent_tid, &(uint32_t){(uint32_t)f->pid}, sizeof(uint32_t));
 		r = f->young ? young_begin(g, f, &child, &own) : park_child(a, &child);
 		if (r == 0 && !f->young)
 			r = give_agent(a, g, f, &child, &own, NULL);
@@ -473,7 +494,39 @@ static int make_child(struct guest_thread *g, const struct guest_fork *f, const 
 	a->family->forked_uffd = -1;
 	if (r < 0)
 		family_give_back(a, f->slot);
+	young_show_windows(a);
 	return r;
+}
+
+/* May it go on from within its call, with no further stop? */
+static bool nothing_waits(const struct guest_thread *g)
+{
+	const struct agent *a = g->a;
+
+	return g->phase == THREAD_GOES && !a->freeze && !a->home_asked && !a->b.head.stopped && !signals_wait(g);
+}
+
+/* The guest returns from its call; or, after an error, makes it anew at home. 1: it runs. asked: it was to stop. */
+static int return_from_fork(struct guest_thread *g, struct user_regs_struct *regs, int64_t result, bool asked)
+{
+	bool runs = g->t.stop == TRACEE_CLONE && result > 0 && !asked && nothing_waits(g);
+	int64_t own;
+	int r = g->t.stop == TRACEE_CLONE && !runs ? tracee_end_call(&g->t, &own) : 0;
+
+	if (result < 0) {
+		REG_NEXT(regs) = REG_CALL(regs);
+		REG_IP(regs) -= SYSCALL_SIZE;
+	} else {
+		REG_RESULT(regs) = (uint64_t)result;
+	}
+	REG_CALL(regs) = REG_NO_CALL;
+	if (r == 0)
+		r = tracee_set_regs(&g->t, regs);
+	if (r == 0 && runs)
+		r = tracee_resume(&g->t, TRACEE_CONT, 0);
+	if (r == 0 && result < 0)
+		r = agent_bring_home(g->a, g, REASON_FORK, g->call.nr, sysc_name(g->call.nr));
+	return r < 0 ? r : runs;
 }
 
 int fork_made(struct guest_thread *g, pid_t pid)
@@ -482,15 +535,12 @@ int fork_made(struct guest_thread *g, pid_t pid)
 	struct guest_fork f = g->fork;
 	struct agent *a = g->a;
 	struct user_regs_struct regs;
-	uint32_t id;
+	bool asked = g->t.asked;
 	int r;
 
 	g->fork.active = false;
 	if (pid != f.pid)
 		return -EPROTO;
-	/* What its kernel is to write must be there before the child has a copy. */
-	if (f.flags & CLONE_CHILD_SETTID)
-		(void)!agent_mem_read(a, f.child_tid, &id, sizeof(id));
 	r = agent_take_out(g, g->call.id);
 	if (r == 0)
 		r = tracee_get_regs(&g->t, &regs);
@@ -502,21 +552,13 @@ int fork_made(struct guest_thread *g, pid_t pid)
 			r = wire_fork_end_encode(&m, link_out(a->link));
 		if (r == 0)
 			r = agent_send(a);
-		if (m.error) { /* home makes the call anew */
-			REG_NEXT(&regs) = REG_CALL(&regs);
-			REG_IP(&regs) -= SYSCALL_SIZE;
-		} else {
-			REG_RESULT(&regs) = (uint64_t)pid;
-		}
-		REG_CALL(&regs) = REG_NO_CALL;
 		if (r == 0)
-			r = tracee_set_regs(&g->t, &regs);
-		if (r == 0 && m.error)
-			r = agent_bring_home(a, g, REASON_FORK, g->call.nr, sysc_name(g->call.nr));
+			r = return_from_fork(g, &regs, m.error ? m.error : pid, asked);
 	}
 	if (r < 0 && g->t.stop != TRACEE_ENDED)
 		return r;
 	a->news = true;
-	agent_note_stop(g);
+	if (r <= 0)
+		agent_note_stop(g);
 	return 0;
 }

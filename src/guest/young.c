@@ -18,6 +18,7 @@
  *         --> any other call, a fault, or time --> GROWS --> GROWN --> STANDS --> fork_give_agent()
  */
 #include "young.h"
+#include "action_table.h"
 #include "actions.h"
 #include "calls.h"
 #include "clock.h"
@@ -105,6 +106,22 @@ static bool any_has_memory(const struct agent *a)
 	return y;
 }
 
+void young_hide_windows(struct agent *a)
+{
+	if (!a->clock->page || !a->clock->page->windows)
+		return;
+	a->family->windows = a->clock->page->windows;
+	a->clock->page->windows = 0;
+}
+
+void young_show_windows(struct agent *a)
+{
+	if (!a->family->windows || any_has_memory(a))
+		return;
+	a->clock->page->windows = a->family->windows;
+	a->family->windows = 0;
+}
+
 void young_go_on(struct agent *a)
 {
 	for (size_t i = 0; i < a->threads_n && !any_has_memory(a); i++) {
@@ -124,7 +141,9 @@ static void forget_young(struct guest_young *y)
 		p = &(*p)->next;
 	*p = y->next;
 	loop_remove(y->timer);
+	action_table_close(y);
 	free_young(y);
+	young_show_windows(a);
 	a->births = true; /* for those whose calls were put off */
 	if (!lender)
 		return;
@@ -157,6 +176,7 @@ static int ask_to_grow(struct guest_young *y)
 	if (y->phase != YOUNG_LIVES)
 		return 0;
 	y->phase = YOUNG_GROWS;
+	action_table_close(y);
 	for (uint32_t sig = 1; sig <= (uint32_t)SIGRTMAX; sig++) {
 		const struct sigframe_action *x = action_of(y->a, sig);
 
@@ -376,7 +396,7 @@ static int change_action(struct guest_young *y, const struct seccomp_notif *req)
 {
 	int r = action_change(thread_of(y), req);
 
-	if (r > 0)
+	if (r == 1)
 		y->owed |= 1ULL << (req->data.args[0] - 1);
 	return r;
 }
@@ -433,6 +453,9 @@ static int serve_early(struct guest_young *y, const struct seccomp_notif *req)
 
 	if (req->data.nr == SYS_rt_sigprocmask)
 		r = change_mask(y, req);
+	if (req->data.nr == SYS_rt_sigaction && !req->data.args[1] && req->data.args[0] - 1 < (uint64_t)SIGRTMAX &&
+	    action_is_known(y->a, (unsigned)req->data.args[0]))
+		action_table_open(y, req); /* at a question, which changes nothing behind the table's back */
 	if (req->data.nr == SYS_rt_sigaction)
 		r = change_action(y, req);
 	if (r == 0)
@@ -447,6 +470,7 @@ static int dispatch_call(struct guest_young *y, const struct seccomp_notif *req)
 	int r = 0;
 
 	y->calls++;
+	action_table_close(y);
 	if (y->phase == YOUNG_GROWN) { /* it was told to stop */
 		r = agent_take_out(g, req->id);
 		y->a->maker->news = true;

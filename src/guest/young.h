@@ -23,6 +23,8 @@ struct guest_young {
 	struct loop_watch *timer, *faults; /* faults: of its own memory */
 	uint64_t mask; /* of blocked signals; for now home blocks all */
 	uint64_t owed; /* signals whose actions home does not know yet: bit N-1 */
+	unsigned action_calls; /* that the agent has answered; and whether more find a table: action_table.c */
+	bool has_table;
 	uint64_t held; /* the call that waits until it has an agent; 0: none */
 	enum young_phase phase;
 };
@@ -52,6 +54,10 @@ int young_needs_agent(struct agent *a) _must_check_;
 /* The maker is about to change what home has at an address: the call waits until no young process has a memory of its
  * own, whose pages come from there. 1: it does; 0: there is none. */
 int young_put_off(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+/* A child of fork() has the guest's detours, but not its windows. So nobody looks for them from just before its birth;
+ * and again when no young process has a memory of its own. */
+void young_hide_windows(struct agent *a);
+void young_show_windows(struct agent *a);
 void young_go_on(struct agent *a); /* such calls are made, if they may be */
 /* In the child's new agent, a copy of its maker's: what it knows better of its guest. */
 void young_inherit(struct agent *a, struct guest_young *y);

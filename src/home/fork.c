@@ -251,7 +251,7 @@ static int make_process(struct deputy *d, uint64_t flags, int64_t *pid)
 	if (r == 0)
 		r = tracee_mask_all(&d->t);
 	if (r == 0 && !at)
-		return tracee_fork(&d->t, pid, flags, 0, 0);
+		return tracee_fork(&d->t, pid, flags);
 	if (r == 0)
 		r = tracee_write(&d->t, at, &args, sizeof(args));
 	return r < 0 ? r : tracee_fork_as(&d->t, pid, at, sizeof(args));
@@ -334,7 +334,7 @@ int fork_process(struct deputy *d)
 	uint64_t flags = d->call.m.args[0];
 	struct shepherd *s = d->s;
 	struct shepherd_child *c;
-	bool told = inspect_pending(d->t.pid, (int)(flags & CSIGNAL));
+	bool told = tracee_signal_waits(&d->t) && inspect_pending(d->t.pid, (int)(flags & CSIGNAL));
 	struct tracee child;
 	int64_t pid = 0;
 	int r;

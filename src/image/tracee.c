@@ -383,10 +383,15 @@ int tracee_begin_syscall(struct tracee *t, unsigned nr, const uint64_t args[6], 
 	return r < 0 ? r : tracee_resume(t, TRACEE_TO_SYSCALL, 0);
 }
 
+static uint64_t call_deadline(const struct tracee *t)
+{
+	return clock_mono_ns() + (t->patience_ns ? t->patience_ns : 10 * NSEC_PER_SEC);
+}
+
 int tracee_syscall(struct tracee *t, int64_t *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2, uint64_t a3,
 		   uint64_t a4, uint64_t a5)
 {
-	uint64_t deadline = clock_mono_ns() + (t->patience_ns ? t->patience_ns : 10 * NSEC_PER_SEC);
+	uint64_t deadline = call_deadline(t);
 	struct user_regs_struct regs;
 	int r = tracee_get_regs(t, &regs);
 
@@ -408,25 +413,80 @@ int tracee_syscall(struct tracee *t, int64_t *ret, unsigned nr, uint64_t a0, uin
 	return r;
 }
 
-static int make_process(struct tracee *t, int64_t *ret, uint64_t nr, uint64_t a0, uint64_t a1, uint64_t a3, uint64_t a5)
+static int make_process(struct tracee *t, int64_t *ret, uint64_t nr, uint64_t a0, uint64_t a1)
 {
 	int r = set_options(t, PTRACE_O_TRACEFORK);
 
 	t->child = 0;
 	if (r == 0)
-		r = tracee_syscall(t, ret, nr, a0, a1, 0, a3, 0, a5);
+		r = tracee_syscall(t, ret, nr, a0, a1, 0, 0, 0, 0);
 	/* What the child has of it goes when it gets another tracer. */
 	return r < 0 ? r : set_options(t, 0);
 }
 
-int tracee_fork(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t child_tid, uint64_t word)
+int tracee_fork(struct tracee *t, int64_t *ret, uint64_t flags)
 {
-	return make_process(t, ret, SYS_clone, flags, 0, child_tid, word);
+	return make_process(t, ret, SYS_clone, flags, 0);
+}
+
+/* A call that fails returns to a stack that is none. */
+static int run_to_birth(struct tracee *t, int64_t *ret)
+{
+	uint64_t deadline = call_deadline(t);
+	struct user_regs_struct regs;
+	int r;
+
+	do {
+		r = tracee_resume(t, TRACEE_CONT, 0);
+		if (r == 0)
+			r = tracee_wait(t, deadline);
+	} while (r == 0 && (t->stop == TRACEE_EVENT || t->stop == TRACEE_GROUP));
+	*ret = 0;
+	t->entered = t->stop == TRACEE_CLONE;
+	if (r < 0 || t->stop == TRACEE_CLONE)
+		return r;
+	if (t->stop != TRACEE_SIGNAL || t->sig != SIGSEGV)
+		return t->stop == TRACEE_ENDED ? -ESRCH : -EPROTO;
+	t->stop = TRACEE_EVENT; /* the fault is not the task's */
+	r = tracee_get_regs(t, &regs);
+	if (r == 0)
+		*ret = (int64_t)REG_RESULT(&regs);
+	return r == 0 && *ret >= 0 ? -EPROTO : r;
+}
+
+int tracee_fork_open(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t child_tid, uint64_t word)
+{
+	struct user_regs_struct regs;
+	int r = tracee_get_regs(t, &regs);
+
+	if (r < 0)
+		return r;
+	call_registers(t, &regs, SYS_clone, (uint64_t[]){flags, 0, 0, child_tid, 0, word});
+	REG_SP(&regs) = 0;
+	t->child = 0;
+	r = tracee_set_regs(t, &regs);
+	if (r == 0)
+		r = set_options(t, PTRACE_O_TRACEFORK);
+	if (r == 0)
+		r = run_to_birth(t, ret);
+	return r < 0 ? r : set_options(t, 0);
+}
+
+int tracee_end_call(struct tracee *t, int64_t *ret)
+{
+	struct user_regs_struct regs;
+	int r = to_syscall_stop(t, TRACEE_EXIT, call_deadline(t));
+
+	if (r == 0)
+		r = tracee_get_regs(t, &regs);
+	if (r == 0)
+		*ret = (int64_t)REG_RESULT(&regs);
+	return r;
 }
 
 int tracee_fork_as(struct tracee *t, int64_t *ret, uint64_t args, uint64_t size)
 {
-	return make_process(t, ret, SYS_clone3, args, size, 0, 0);
+	return make_process(t, ret, SYS_clone3, args, size);
 }
 
 int tracee_settle(struct tracee *t, const struct user_regs_struct *regs, uint64_t deadline_ns)

@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../
 import promises
 
 MAILBOX = '201000000000-'
-CALLS = 2000
+CALLS, CHILDREN = 2000, 10
 
 BEGIN = '''
 import errno, select, signal, socket, time
@@ -74,6 +74,25 @@ for i in range(5):
     if pid == 0: c._exit(7 + c.stat(b"/", room))
     print(os.waitpid(pid, 0)[1])
 '''
+SPAWNS = f'''
+def spawn(): os.waitpid(os.posix_spawn("/bin/true", ["true"], {{}}), 0)
+pause()
+warm()
+spawn()
+pause()
+for i in range({CHILDREN}): spawn()
+pause()
+'''
+# The maker reads by a window before and after each child; the last child reads on.
+FORKS_WITH_WINDOW = f'''
+with open("text", "w") as f: f.write("".join("%05d" % i for i in range(9000)))
+pause()
+fd = os.open("text", os.O_RDONLY)
+for i in range({CHILDREN} + 1):
+    print([os.read(fd, 5) for k in range(200)][-1], flush=True)
+    if os.fork() == 0: os._exit(os.read(fd, 5)[-1] if i == {CHILDREN} else 0)
+    print(os.wait()[1])
+'''
 
 
 def python(text):
@@ -90,24 +109,43 @@ def sleeps(pid):
         return int(dict(line.split(':', 1) for line in f)['voluntary_ctxt_switches'])
 
 
-def without_stops(y):
-    """An injected call has the deputy sleep twice. Nothing of the mailbox is left at home."""
-    p = promises.Program(python(MANY), boundaries=True)
+def sleeps_between(y, text, who):
+    """How often who(pid) sleeps between the program's second and third pause. Nothing of the mailbox is left at home."""
+    p = promises.Program(python(text), boundaries=True)
     try:
         assert promises.at_pause(y, p), f'it does not begin: {p.finish(y.pump)}'
         assert y.move(p.pid, 'h1')[0] == 0
         p.go(p.pid)
         assert promises.at_pause(y, p) and has_mailbox(p.pid), 'it has no mailbox'
-        before = sleeps(p.pid)
+        before = sleeps(who(p.pid))
         p.go(p.pid)
         assert promises.at_pause(y, p), f'it does not go on: {p.finish(y.pump)}'
-        slept = sleeps(p.pid) - before
-        assert slept < CALLS * 1.2, f'the deputy has slept {slept} times for {CALLS} calls'
+        slept = sleeps(who(p.pid)) - before
         assert y.move(p.pid, 'home')[0] == 0 and not has_mailbox(p.pid), 'it does not come home without its mailbox'
         p.go(p.pid)
         assert p.finish(y.pump) == (0, b'')
+        return slept
     finally:
         p.close()
+
+
+def without_stops(y):
+    """An injected call has the deputy sleep twice."""
+    slept = sleeps_between(y, MANY, lambda pid: pid)
+    assert slept < CALLS * 1.2, f'the deputy has slept {slept} times for {CALLS} calls'
+
+
+def spawns(y):
+    """Up to glibc 2.37 each child makes 124 calls about the actions of signals."""
+    slept = sleeps_between(y, SPAWNS, lambda pid: y.helpers(pid)[1])
+    assert slept < CHILDREN * 70, f'the agent has slept {slept} times for {CHILDREN} children'
+
+
+def forks_with_window(y):
+    """On a busy machine some grow old enough for helpers of their own."""
+    y.ended.clear()
+    promises.there_and_back(y, python(FORKS_WITH_WINDOW), 0)
+    assert len(y.ended) < CHILDREN, f'nearly all children have had a shepherd: {y.ended}'
 
 
 def run(argv):
@@ -117,6 +155,8 @@ def run(argv):
         ('numbers of descriptors', lambda: promises.there_and_back(y, python(NUMBERS), 0)),
         ('as another user', lambda: promises.there_and_back(y, python(OTHER_USER), 0)),
         ('signals', lambda: promises.there_and_back(y, python(SIGNALS), 0)),
+        ('posix_spawn', lambda: spawns(y)),
+        ('children of who has a window', lambda: forks_with_window(y)),
         ('a child that ends after an answer', lambda: promises.there_and_back(y, python(ENDS_AFTER_ANSWER), 0)),
     ])
 
