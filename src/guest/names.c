@@ -79,7 +79,8 @@ struct names {
 
 	struct habit habit;
 	int32_t scans; /* the directory that it goes through */
-	uint32_t mask; /* of its last stat */
+	uint32_t mask; /* of its last stat, */
+	bool by_path; /* which began at no descriptor */
 	struct favourite favourites[FAVOURITES];
 	struct favourite last; /* asked for, also by a descriptor */
 	unsigned twice; /* not 0: it tends to ask twice in a row */
@@ -216,7 +217,11 @@ static void note_question(struct agent *a, const struct sysc_question *q, const 
 		return;
 	if (l && (is_stat(q) || q->asks == SYSC_ASKS_OPEN))
 		listing_note(l, &n->habit, end->name, !is_stat(q));
+	/* ls, rsync and os.walk list a directory, and then ask about its entries by their whole paths. */
+	if (end->at < 0 && n->by_path && q->asks == SYSC_ASKS_OPEN && (q->flags & O_DIRECTORY) && habit_reach(&n->habit))
+		paths_enter(n->paths, end);
 	if (is_stat(q)) {
+		n->by_path = end->at < 0;
 		n->mask = q->mask;
 		note_stat(n, end, a->seq);
 	}

@@ -156,6 +156,15 @@ struct path_end paths_walk(struct paths *p, char *path)
 	return end;
 }
 
+void paths_enter(struct paths *p, const struct path_end *end)
+{
+	struct path_end below = *end;
+	unsigned at = names_slot(end->at);
+
+	if (enter(p, &at, end->name, &below) && p->v[at].patience == PATIENCE_LEAST)
+		p->v[at].misses = PATIENCE_LEAST;
+}
+
 void paths_served(struct paths *p)
 {
 	for (unsigned i = 0; i < p->way_n; i++) {

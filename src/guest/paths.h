@@ -19,6 +19,8 @@ struct path_end {
 struct paths *paths_new(void); /* NULL: out of memory */
 /* From the root or the working directory. The path is cut into its names. */
 struct path_end paths_walk(struct paths *p, char *path);
+/* The last walk has ended at a directory that paths are about to lead through: it is wanted at once. */
+void paths_enter(struct paths *p, const struct path_end *end);
 void paths_served(struct paths *p); /* the last walk has saved a trip */
 struct listing *paths_listing(struct paths *p, int32_t at);
 /* What home is to look at with the next call; `learn` has room for NAMES_LEARN_MOST. False: nothing. */
