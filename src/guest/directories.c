@@ -327,6 +327,8 @@ void directories_replied(struct directories *t, unsigned nr, const uint64_t args
 
 	if (nr == SYS_close && ret == 0 && alone)
 		t->free |= number_bit((int)args[0]);
+	if (nr == SYS_read || nr == SYS_readv || nr == SYS_preadv2) /* each event of fanotify(7) brings a descriptor */
+		t->free = 0;
 	if (least < 0)
 		return;
 	note_number(t, least, ret, alone);
