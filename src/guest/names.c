@@ -218,7 +218,8 @@ static void note_question(struct agent *a, const struct sysc_question *q, const 
 	if (l && (is_stat(q) || q->asks == SYSC_ASKS_OPEN))
 		listing_note(l, &n->habit, end->name, !is_stat(q));
 	/* ls, rsync and os.walk list a directory, and then ask about its entries by their whole paths. */
-	if (end->at < 0 && n->by_path && q->asks == SYSC_ASKS_OPEN && (q->flags & O_DIRECTORY) && habit_reach(&n->habit))
+	if (end->at < 0 && n->by_path && q->asks == SYSC_ASKS_OPEN && (q->flags & O_DIRECTORY) &&
+	    habit_reach(&n->habit))
 		paths_enter(n->paths, end);
 	if (is_stat(q)) {
 		n->by_path = end->at < 0;
@@ -476,6 +477,17 @@ static int send_want(struct agent *a)
 	return wire_names_want_encode(&m, link_out(a->link));
 }
 
+/* Who waits for the process to end may unmount its working directory next. */
+static int let_go(struct agent *a)
+{
+	struct names *n = a->names;
+
+	if (!n->wanted.seq)
+		return 0;
+	n->wanted.seq = 0;
+	return wire_names_want_encode(&(struct wire_names_want){0}, link_out(a->link));
+}
+
 int names_settle(struct agent *a, const struct seccomp_notif *req)
 {
 	struct names *n = names_of(a);
@@ -486,7 +498,12 @@ int names_settle(struct agent *a, const struct seccomp_notif *req)
 	n->word.acted = false;
 	directories_expire(n->directories);
 	r = directories_tell(n->directories, false, link_out(a->link));
-	return r == 0 && n->asked.q.asks && n->asked.id == req->id ? send_want(a) : r;
+	if (r < 0)
+		return r;
+	if (req->data.nr == SYS_exit_group ||
+	    sysc_begins_program((unsigned)req->data.nr, (const uint64_t *)req->data.args))
+		return let_go(a);
+	return n->asked.q.asks && n->asked.id == req->id ? send_want(a) : 0;
 }
 
 int names_flush(struct agent *a)
@@ -497,12 +514,14 @@ int names_flush(struct agent *a)
 int names_give_back(struct agent *a)
 {
 	struct names *n = names_of(a);
+	int r;
 
 	if (!n)
 		return 0;
 	n->word.acted = true;
 	directories_expire(n->directories);
-	return names_flush(a);
+	r = names_flush(a);
+	return r < 0 ? r : let_go(a);
 }
 
 /* ---- what home says -------------------------------------------------------------------------------------------- */

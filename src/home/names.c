@@ -382,7 +382,9 @@ int names_wanted(struct shepherd *s, const uint8_t *body, size_t n)
 	int r = wire_names_want_decode(&m, body, n);
 
 	buf_clear(&s->names->want);
-	return r < 0 ? r : buf_append(&s->names->want, body, n);
+	if (r == 0 && !m.seq)
+		close_eyes(s->names);
+	return r < 0 || !m.seq ? r : buf_append(&s->names->want, body, n);
 }
 
 /* ---- what the host has done ------------------------------------------------------------------------------------ */

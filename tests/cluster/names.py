@@ -22,7 +22,7 @@ import promises
 FULL = 'GODWIT_FULL' in os.environ
 NOBODY = 65534
 GUEST = '''
-import ctypes, fcntl, os, resource, sys, time, _random
+import ctypes, fcntl, os, resource, sys, time, _random, _thread
 libc = ctypes.CDLL(None, use_errno=True)
 room = ctypes.create_string_buffer(32768)
 def tried(call, *args, **more):
@@ -137,24 +137,17 @@ class Guest:
         self.begin(what)
         return self.end()
 
-    def made(self):
-        """The calls that its deputy has made by now. Home tells them when the host answers a call of this kind."""
-        before = self.counts().get('execve', 0)
-        self('tried(os.execv, "/", ["-"]), tried(os.execv, "/", ["-"])')
-        promises.wait_until('its figures', lambda: self.counts().get('execve', 0) > before, 30, self.y.pump)
-        return self.counts()
-
-    def counts(self):
-        self.y.send(f'status {self.p.pid}')
-        self.y.helpers(self.p.pid)  # is answered behind it
-        words = (word.split('=') for word in self.y.status.get(self.p.pid, '').split()[2:])
-        return {name: int(n.partition('/')[0]) for name, n in words}
-
     def trips(self, what, *calls):
-        before = self.made()
-        self(what)
-        after = self.made()
-        return sum(after.get(call, 0) - before.get(call, 0) for call in calls)
+        """How many of these calls its deputy makes for that."""
+        y = self.y
+        y.traces.clear()
+        y.send(f'trace {self.p.pid} on')
+        promises.wait_until('it is traced', lambda: self('os.getppid()') and y.helpers(self.p.pid) and y.traces, 30)
+        y.traces.clear()
+        self(f'{what}, os.getsid(0)')
+        promises.wait_until('its last call', lambda: any(line.startswith('getsid') for line in y.traces), 30, y.pump)
+        y.send(f'trace {self.p.pid} off')
+        return sum(line.partition('(')[0] in calls for line in y.traces)
 
     def close(self):
         self.ask.close()
@@ -325,7 +318,10 @@ def descriptors(y):
     seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
     print(f'seed {seed}')
     with scene(y, 'h1', 'home') as (_, g, twin):
-        for i in range(60 if FULL else 4):
+        rounds = 60 if FULL else 4
+        for i in range(rounds):
+            for who in (g, twin) if i == rounds * 3 // 4 else ():
+                who('_thread.start_new_thread(time.sleep, (3600,)) and 0')
             what = f'juggle({seed + i}, 500)'
             same(what, g(what), twin(what))
             g.move(('h2', 'home', 'h1')[i % 3])
@@ -369,6 +365,32 @@ def let_go(y):
         promises.wait_until('it is closed', lambda: len(os.listdir(held)) == before, 60, y.pump)
 
 
+def left(y):
+    """Its working directory can be unmounted as soon as it has changed it, or has ended."""
+    for what in 'os.chdir("/")', 'os._exit(0)':
+        with scene(y, 'h1') as (top, g):
+            subprocess.run(['mount', '-t', 'tmpfs', 'none', f'{top}/a'], check=True)
+            try:
+                g('os.chdir("a")')
+                warm(g, ['./f'])
+                shepherd = y.helpers(g.p.pid)[0]
+                assert f'{top}/a' in held_by(shepherd), 'it was not looked into'
+                g.begin(what)
+                g.say.readline()
+                assert f'{top}/a' not in held_by(shepherd), what
+            finally:
+                subprocess.run(['umount', '-l', f'{top}/a'], check=True)
+
+
+def held_by(pid):
+    held = []
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        for fd in os.listdir(f'/proc/{pid}/fd'):
+            with contextlib.suppress(FileNotFoundError):
+                held.append(os.readlink(f'/proc/{pid}/fd/{fd}'))
+    return held
+
+
 def trips(y):
     """A listing with all its attributes takes a trip or two; where the node's configuration says so, all calls go home."""
     with scene(y, 'h1') as (_, g):
@@ -381,7 +403,7 @@ def trips(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, silent, descriptors, full_table, unread,
-                                                   let_go, trips)}
+                                                   let_go, left, trips)}
 
 
 def run(argv):
