@@ -69,6 +69,24 @@ static int relay_image(struct shepherd *s, struct link *to, bool *ret_left, stru
 	return result;
 }
 
+/* Signals have come while the link was made. The present host can still have them; in the move they would bring the
+ * process home. Afterwards idle deputies stand, and take no more. */
+static void hand_over_signals(struct shepherd *s)
+{
+	for (s->mail = true; s->mail;)
+		deputy_read_mail(s);
+	for (size_t i = 0; i < s->threads_n; i++) {
+		struct deputy *d = s->threads[i];
+
+		if (tracee_stands_before(&d->t) && tracee_poll(&d->t) > 0)
+			s->stopped = d;
+		while (s->stopped)
+			deputy_look(take_ptr(s->stopped));
+		if (d->state == DEPUTY_IDLE)
+			(void)!deputy_stop(d); /* if it fails, so does the move */
+	}
+}
+
 int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
 	_cleanup_link_ struct link *to = NULL;
@@ -78,6 +96,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 	s->move_bytes = 0;
 	if (r < 0)
 		return r;
+	hand_over_signals(s);
 	s->lets_signal_in = false;
 	r = shepherd_freeze_guest(s, WIRE_FREEZE_ON, e);
 	if (r < 0)
