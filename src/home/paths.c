@@ -25,6 +25,7 @@
 #include "../base/file.h"
 
 #define IDENTITY (STATX_BASIC_STATS | STATX_MNT_ID)
+#define MOUNTS_MOST (4U << 20) /* bytes */
 
 struct directory {
 	int fd;
@@ -38,6 +39,7 @@ struct paths {
 	struct directory v[NAMES_SLOTS];
 	uint64_t open, listed;
 	int mounts; /* tells of each change of the process's mounts: proc_pid_mounts(5) */
+	char *mounted; /* its text; NULL: not read since the last change */
 	struct buf entries;
 };
 
@@ -69,6 +71,7 @@ void paths_free(struct paths *p)
 	close_directories(p, UINT64_MAX);
 	cleanup_closep(&p->mounts);
 	buf_release(&p->entries);
+	free(p->mounted);
 	free(p);
 }
 
@@ -161,6 +164,24 @@ static bool has_plain_names(int fd)
 	return ioctl(fd, FS_IOC_GETFLAGS, &flags) == 0 && !(flags & (FS_CASEFOLD_FL | FS_ENCRYPT_FL));
 }
 
+/* A listing tells of the file below a mount, which may be that of a link. So an entry has no type that is called like
+ * any mount point, or that would be written otherwise among them. */
+static bool hide_covered(struct paths *p, uint8_t *entries, size_t n)
+{
+	char text[NAME_MAX + 3];
+	struct names_entry e;
+
+	(void)snprintf(text, sizeof(text), "/proc/%d/mounts", p->pid);
+	if (!p->mounted && file_read_all(text, MOUNTS_MOST, &p->mounted, NULL) < 0)
+		return false;
+	for (size_t at = 0; names_entry(entries, n, at, &e); at = e.next) {
+		(void)snprintf(text, sizeof(text), "/%s ", e.name);
+		if (e.type != DT_DIR && (strpbrk(e.name, " \t\n\\#") || strstr(p->mounted, text)))
+			entries[at + offsetof(struct dirent64, d_type)] = DT_UNKNOWN;
+	}
+	return true;
+}
+
 /* Appends its entries. -1: they are too many, or not to be relied on. */
 static ssize_t list_directory(struct paths *p, unsigned slot)
 {
@@ -174,7 +195,7 @@ static ssize_t list_directory(struct paths *p, unsigned slot)
 	    lseek(d->fd, 0, SEEK_SET) < 0)
 		return -1;
 	n = look_list(d->fd, to, NAMES_LISTING_MOST);
-	if (n < 0 || !look_is_open(d->fd, &x))
+	if (n < 0 || !look_is_open(d->fd, &x) || !hide_covered(p, to, (size_t)n))
 		return -1;
 	buf_commit(&p->entries, (size_t)n);
 	d->was.stx_ctime = x.stx_ctime;
@@ -232,8 +253,10 @@ void paths_check(struct paths *p, uint64_t set, struct wire_names *m)
 			close_directories(p, names_bit(slot));
 	}
 	/* A mount changes no ctime, and may cover a file with a link. */
-	if (poll(&mounts, 1, 0) != 0)
+	if (poll(&mounts, 1, 0) != 0) {
 		close_directories(p, UINT64_MAX);
+		free(take_ptr(p->mounted));
+	}
 	m->reached = set & p->open;
 	m->listed = set & p->listed;
 }

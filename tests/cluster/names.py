@@ -101,7 +101,7 @@ with open(sys.argv[1] + '/say', 'w') as say:
         say.write(repr(eval(line)) + '\\n')
         say.flush()
 '''
-NAMES = ['a/b/f', 'a/b/new', 'a/b/l', 'a/b/c/f', 'a/b/new/f', 'a/b/../f', 'a/b/f/', 'a/b/F']
+NAMES = ['a/b/f', 'a/b/new', 'a/b/l', 'a/b/c/f', 'a/b/new/f', 'a/b/../f', 'a/b/f/', 'a/b/F', 'a/b/g']
 
 
 class Guest:
@@ -196,6 +196,7 @@ CHANGES = {  # what, and what undoes it
     'rename above': ('os.rename("a", "z"), os.makedirs("a/b/new")', 'os.removedirs("a/b/new"), os.rename("z", "a")'),
     'mount': ('libc.mount(b"none", b"a/b/c", b"tmpfs", 0, 0)', 'libc.umount(b"a/b/c") and 1 / 0'),
     'mount a file': ('libc.mount(b"a/f", b"a/b/f", 0, 4096, 0)', 'libc.umount(b"a/b/f") and 1 / 0'),
+    'mount a link': ('raw(429, raw(428, -100, b"a/b/l", 0x101), b"", -100, b"a/b/g", 4) and 1 / 0', 'libc.umount2(b"a/b/g", 10) and 1 / 0'),
 }
 
 
@@ -217,7 +218,7 @@ def changes(y):
                         got = g(f'look({paths})')
                     same(change, got, twin(f'look({paths})'))
         finally:
-            twin('libc.umount2(b"a/b/c", 2), libc.umount2(b"a/b/f", 2)')
+            twin('libc.umount2(b"a/b/c", 2), libc.umount2(b"a/b/f", 2), libc.umount2(b"a/b/g", 10)')
         assert not promises.trips(y, g.p)
 
 
@@ -285,7 +286,7 @@ def one_moment(y):
     with scene(y, 'h1') as (top, g):
         names = [f'{top}/a/b/{name}' for name in os.listdir(f'{top}/a/b')]
         done = []
-        while not done or not select.select([g.say], [], [], 0.0002)[0]:
+        while not done or not select.select([g.say], [], [], 0.0002 * (time.monotonic() % 0.04 < 0.02))[0]: # with pauses and without
             for name in reversed(names):
                 os.utime(name, ns=(0, len(done) + 1), follow_symlinks=False)
             if not done:
