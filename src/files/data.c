@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Open files and directories of other nodes.
+ * Open files of other nodes.
  *
  * What the kernel may keep of a file, the other node decides at each open(): FILES_KEPT. Until FILES_WANTED nobody can
  * write to it there. Then the kernel drops what it has (notice.h), and FILES_DROPPED lets the writer go on. A file that
@@ -13,7 +13,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include "../base/clock.h"
 #include "../wire/ticket.h"
@@ -21,10 +20,7 @@
 #include "tree.h"
 #include "wal.h"
 
-#define LOCK_AGAIN_NS (5 * NSEC_PER_MSEC) /* for who waits for a lock; then ever later */
-#define LOCK_AGAIN_MOST_NS (200 * NSEC_PER_MSEC)
-
-static struct file *file_of(const struct fuse_file_info *fi)
+struct file *file_of(const struct fuse_file_info *fi)
 {
 	return (struct file *)(uintptr_t)fi->fh; // NOLINT(performance-no-int-to-ptr)
 }
@@ -54,7 +50,7 @@ static void file_loose(struct file *f)
 	free(f);
 }
 
-static void file_close(struct tree *t, struct file *f)
+void file_close(struct tree *t, struct file *f)
 {
 	struct wire_files_ask m = {.what = FILES_CLOSE, .file = f->number};
 	bool unhurried = f->kept && f->inode && !f->inode->locked; /* at worst a writer waits for it */
@@ -81,7 +77,7 @@ static void file_close(struct tree *t, struct file *f)
 	file_loose(f);
 }
 
-static void file_opened(struct file *f, struct inode *i)
+void file_opened(struct file *f, struct inode *i)
 {
 	f->inode = i;
 	f->next = i->files;
@@ -182,8 +178,7 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 		set_up_claimed(c, i);
 }
 
-/* Is the name another thing's by now than the kernel believes? By ESTALE it looks for it once more. */
-static int stale_if_gone(int error)
+int stale_if_gone(int error)
 {
 	return error == -ENOENT || error == -ENOTDIR || error == -ELOOP || error == -EISDIR ? ESTALE : error;
 }
@@ -207,8 +202,7 @@ static void opened(void *arg, const struct wire_files_answer *a)
 	call_free(c);
 }
 
-/* A call that opens a file, whose path is to be named still. NULL: answered. */
-static struct call *open_call(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi, struct wire_files_ask *m)
+struct call *open_call(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi, struct wire_files_ask *m)
 {
 	struct call *c = call_new(req, ino);
 
@@ -225,7 +219,7 @@ static struct call *open_call(fuse_req_t req, fuse_ino_t ino, const struct fuse_
 	return c;
 }
 
-static void ask_open(struct call *c, struct wire_files_ask *m, int error, remote_fn fn)
+void ask_open(struct call *c, struct wire_files_ask *m, int error, remote_fn fn)
 {
 	if (!error)
 		error = remote_ask(c->remote, m, fn, c);
@@ -347,7 +341,7 @@ void data_wanted(void *arg, void *file)
 
 /* ---- reading ---------------------------------------------------------------------------------------------------- */
 
-static struct call *file_call(fuse_req_t req, const struct fuse_file_info *fi)
+struct call *file_call(fuse_req_t req, const struct fuse_file_info *fi)
 {
 	struct tree *t = fuse_req_userdata(req);
 	struct file *f = file_of(fi);
@@ -599,239 +593,6 @@ static void copy(fuse_req_t req, fuse_ino_t ino, off_t off, struct fuse_file_inf
 		call_ask(c, &m, written);
 }
 
-/* ---- locks ------------------------------------------------------------------------------------------------------ */
-
-static void lock_told(void *arg, const struct wire_files_answer *a);
-
-static void lock_again(void *arg)
-{
-	struct call *c = arg;
-
-	c->again = NULL;
-	if (c->flags) /* interrupted */
-		call_fail(c, EINTR);
-	else
-		call_ask(c, &c->lock, lock_told);
-}
-
-static void lock_interrupted(fuse_req_t req, void *arg)
-{
-	struct call *c = arg;
-
-	c->flags = 1;
-	if (!c->again)
-		return; /* it is being asked for */
-	loop_remove(c->again);
-	c->again = loop_add_timer(c->tree->loop, 0, lock_again, c);
-}
-
-static void grant(void *arg)
-{
-	call_fail(arg, 0);
-}
-
-static void lock_told(void *arg, const struct wire_files_answer *a)
-{
-	struct call *c = arg;
-
-	if (a->error != -EAGAIN || !c->size) {
-		fuse_req_interrupt_func(c->req, NULL, NULL);
-		tree_doubt(c->tree, c->inode); /* who had the lock may have written */
-		if (a->error)
-			call_fail(c, a->error);
-		else /* and pages from before that may be waiting to be dropped */
-			notices_then(c->tree->notices, grant, c);
-		return;
-	}
-	c->again = loop_add_timer(c->tree->loop, c->flags ? 0 : clock_mono_ns() + c->size, lock_again, c);
-	c->size = 2 * c->size < LOCK_AGAIN_MOST_NS ? 2 * c->size : LOCK_AGAIN_MOST_NS;
-}
-
-static void ask_lock(fuse_req_t req, const struct fuse_file_info *fi, struct wire_files_ask m, bool waits)
-{
-	struct call *c = file_call(req, fi);
-
-	if (!c)
-		return;
-	if (c->file->barred) { /* for good: SQLite opens it anew */
-		call_fail(c, waits ? ENOLCK : EAGAIN);
-		return;
-	}
-	c->inode->locked = true;
-	m.file = c->file->number;
-	m.owner = fi->lock_owner;
-	c->lock = m;
-	c->size = waits ? LOCK_AGAIN_NS : 0;
-	if (waits)
-		fuse_req_interrupt_func(req, lock_interrupted, c);
-	call_ask(c, &c->lock, lock_told);
-}
-
-static void set_lock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *l, int waits)
-{
-	ask_lock(req, fi,
-		 (struct wire_files_ask){.what = FILES_LOCK,
-					 .mode = (uint32_t)l->l_type,
-					 .at = (uint64_t)l->l_start,
-					 .size = (uint64_t)l->l_len},
-		 waits);
-}
-
-static void lock_all(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int op)
-{
-	ask_lock(req, fi, (struct wire_files_ask){.what = FILES_LOCK_ALL, .flags = (uint32_t)op}, !(op & LOCK_NB));
-}
-
-static void lock_tested(void *arg, const struct wire_files_answer *a)
-{
-	struct call *c = arg;
-	uint64_t v[4];
-
-	if (a->error || a->data.len < sizeof(v)) {
-		call_fail(c, a->error ? a->error : EIO);
-		return;
-	}
-	memcpy(v, a->data.data, sizeof(v));
-	const struct flock l = {.l_type = (short)v[0],
-				.l_whence = SEEK_SET,
-				.l_start = (off_t)v[1],
-				.l_len = (off_t)v[2],
-				.l_pid = (pid_t)v[3]};
-
-	(void)fuse_reply_lock(c->req, &l);
-	call_free(c);
-}
-
-static void test_lock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *l)
-{
-	struct wire_files_ask m = {.what = FILES_LOCK_TEST,
-				   .file = file_of(fi)->number,
-				   .owner = fi->lock_owner,
-				   .mode = (uint32_t)l->l_type,
-				   .at = (uint64_t)l->l_start,
-				   .size = (uint64_t)l->l_len};
-	struct call *c = file_call(req, fi);
-
-	if (!c)
-		return;
-	if (c->file->barred) {
-		(void)fuse_reply_lock(req, &(struct flock){.l_type = F_WRLCK, .l_whence = SEEK_SET});
-		call_free(c);
-		return;
-	}
-	c->inode->locked = true; /* the other node knows him as an owner from now on */
-	call_ask(c, &m, lock_tested);
-}
-
-/* ---- directories ------------------------------------------------------------------------------------------------ */
-
-static int take_list(struct tree *t, struct file *f, const struct inode *dir, const struct wire_files_answer *a)
-{
-	struct wire_list list = a->entries;
-	struct wire_file_entry e;
-	char name[NAME_MAX + 1];
-
-	while (wire_file_entry_next(&list, &e))
-		if (e.links && wire_str_copy(name, sizeof(name), e.name) == 0)
-			told_keep(t->told, f->remote, dir, name, &e, TOLD_LIST_NS);
-	buf_clear(&f->content);
-	if (buf_append(&f->content, a->entries.data, a->entries.len) < 0)
-		return ENOMEM;
-	f->entries = (struct wire_list){
-	    .count = a->entries.count, .data = buf_head(&f->content), .len = a->entries.len};
-	f->end = a->value;
-	return 0;
-}
-
-static void dir_opened(void *arg, const struct wire_files_answer *a)
-{
-	struct call *c = arg;
-	struct tree *t = c->tree;
-	struct file *f = c->file;
-	int error = a->error ? a->error : take_list(t, f, c->inode, a);
-
-	if (error) {
-		file_close(t, f);
-		tree_changed(t, c->inode);
-		call_fail(c, stale_if_gone(error));
-		return;
-	}
-	file_opened(f, c->inode);
-	c->fi.fh = (uintptr_t)f;
-	if (fuse_reply_open(c->req, &c->fi) == -ENOENT)
-		file_close(t, f);
-	call_free(c);
-}
-
-/* The first entries come with it. */
-void data_open_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
-{
-	struct wire_files_ask m = {.what = FILES_LIST};
-	struct call *c = open_call(req, ino, fi, &m);
-	char path[PATH_MAX + 1] = "";
-	int error;
-
-	if (!c)
-		return;
-	m.flags = 0;
-	error = inode_path(c->inode, NULL, path);
-	m.path = wire_str(path);
-	ask_open(c, &m, error, dir_opened);
-}
-
-static void give_entries(struct call *c)
-{
-	struct file *f = c->file;
-	_cleanup_free_ char *bytes = malloc(c->size);
-	struct wire_list left = f->entries;
-	struct wire_file_entry e;
-	char name[NAME_MAX + 1];
-	struct stat st;
-	size_t at = 0, n;
-
-	while (bytes && wire_file_entry_next(&left, &e)) {
-		(void)!wire_str_copy(name, sizeof(name), e.name);
-		e.dev = e.links ? e.dev : f->inode->dev;
-		tree_stat(f->inode, &e, &st);
-		n = fuse_add_direntry(c->req, bytes + at, c->size - at, name, &st, (off_t)e.next);
-		if (n > c->size - at)
-			break;
-		at += n;
-		f->at = e.next;
-		f->entries = left;
-	}
-	(void)(bytes ? fuse_reply_buf(c->req, bytes, at) : fuse_reply_err(c->req, ENOMEM));
-	call_free(c);
-}
-
-static void listed(void *arg, const struct wire_files_answer *a)
-{
-	struct call *c = arg;
-	int error = a->error ? a->error : take_list(c->tree, c->file, c->inode, a);
-
-	if (error)
-		call_fail(c, error);
-	else
-		give_entries(c);
-}
-
-void data_read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
-{
-	struct file *f = file_of(fi);
-	struct wire_files_ask m = {.what = FILES_LIST, .file = f->number, .at = (uint64_t)off};
-	struct call *c = file_call(req, fi);
-
-	if (!c)
-		return;
-	c->size = size;
-	if (m.at == f->at && (f->entries.count || f->end)) {
-		give_entries(c);
-		return;
-	}
-	f->at = m.at; /* on with the next ones, or from where the reader has gone to */
-	call_ask(c, &m, listed);
-}
-
 void data_ops(struct fuse_lowlevel_ops *ops)
 {
 	ops->open = open_file;
@@ -846,7 +607,4 @@ void data_ops(struct fuse_lowlevel_ops *ops)
 	ops->fallocate = allocate;
 	ops->lseek = seek;
 	ops->copy_file_range = copy;
-	ops->setlk = set_lock;
-	ops->getlk = test_lock;
-	ops->flock = lock_all;
 }

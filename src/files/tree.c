@@ -12,7 +12,7 @@ static void open_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (ino == FUSE_ROOT_ID)
 		root_open(req, fi);
 	else
-		data_open_dir(req, ino, fi);
+		listing_open(req, ino, fi);
 }
 
 static void read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
@@ -20,7 +20,7 @@ static void read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, str
 	if (ino == FUSE_ROOT_ID)
 		root_read(req, size, off);
 	else
-		data_read_dir(req, ino, size, off, fi);
+		listing_read(req, ino, size, off, fi);
 }
 
 static void release_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
@@ -69,6 +69,7 @@ int tree_open(struct tree *t, struct loop *loop, const char *run, const char *di
 	names_ops(&ops);
 	attributes_ops(&ops);
 	data_ops(&ops);
+	locking_ops(&ops);
 	r = mount_open(&t->mount, loop, dir, &ops, t, e);
 	if (r < 0)
 		return r;

@@ -115,11 +115,26 @@ void tree_changed_name(struct tree *t, const struct inode *parent, const char *n
 
 /* data.c: what is done with open files */
 void data_ops(struct fuse_lowlevel_ops *ops);
-void data_open_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
-void data_read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
 void data_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void data_wanted(void *arg, void *file); /* another one is to write to it, or its link is lost */
+struct file *file_of(const struct fuse_file_info *fi);
+struct call *file_call(fuse_req_t req, const struct fuse_file_info *fi); /* NULL: answered */
+/* A call that opens a file, whose path is to be named still. NULL: answered. */
+struct call *open_call(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi, struct wire_files_ask *m);
+void ask_open(struct call *c, struct wire_files_ask *m, int error, remote_fn fn); /* with an errno it fails instead */
+/* Is the name another thing's by now than the kernel believes? By ESTALE it looks for it once more. */
+int stale_if_gone(int error);
+void file_opened(struct file *f, struct inode *i);
+void file_close(struct tree *t, struct file *f);
 
+/* listing.c */
+void listing_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
+void listing_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
+
+/* locking.c */
+void locking_ops(struct fuse_lowlevel_ops *ops);
+
+/* tree.c */
 int tree_open(struct tree *t, struct loop *loop, const char *run, const char *dir, struct err *e) _must_check_;
 void tree_close(struct tree *t);
 

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Locks on other nodes' files. That node never waits for one (locks.h), so who waits has it asked again. */
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+#include "../base/clock.h"
+#include "files.h"
+#include "tree.h"
+
+#define LOCK_AGAIN_NS (5 * NSEC_PER_MSEC) /* for who waits for a lock; then ever later */
+#define LOCK_AGAIN_MOST_NS (200 * NSEC_PER_MSEC)
+
+static void lock_told(void *arg, const struct wire_files_answer *a);
+
+static void lock_again(void *arg)
+{
+	struct call *c = arg;
+
+	c->again = NULL;
+	if (c->flags) /* interrupted */
+		call_fail(c, EINTR);
+	else
+		call_ask(c, &c->lock, lock_told);
+}
+
+static void lock_interrupted(fuse_req_t req, void *arg)
+{
+	struct call *c = arg;
+
+	c->flags = 1;
+	if (!c->again)
+		return; /* it is being asked for */
+	loop_remove(c->again);
+	c->again = loop_add_timer(c->tree->loop, 0, lock_again, c);
+}
+
+static void grant(void *arg)
+{
+	call_fail(arg, 0);
+}
+
+static void lock_told(void *arg, const struct wire_files_answer *a)
+{
+	struct call *c = arg;
+
+	if (a->error != -EAGAIN || !c->size) {
+		fuse_req_interrupt_func(c->req, NULL, NULL);
+		tree_doubt(c->tree, c->inode); /* who had the lock may have written */
+		if (a->error)
+			call_fail(c, a->error);
+		else /* and pages from before that may be waiting to be dropped */
+			notices_then(c->tree->notices, grant, c);
+		return;
+	}
+	c->again = loop_add_timer(c->tree->loop, c->flags ? 0 : clock_mono_ns() + c->size, lock_again, c);
+	c->size = 2 * c->size < LOCK_AGAIN_MOST_NS ? 2 * c->size : LOCK_AGAIN_MOST_NS;
+}
+
+static void ask_lock(fuse_req_t req, const struct fuse_file_info *fi, struct wire_files_ask m, bool waits)
+{
+	struct call *c = file_call(req, fi);
+
+	if (!c)
+		return;
+	if (c->file->barred) { /* for good: SQLite opens it anew */
+		call_fail(c, waits ? ENOLCK : EAGAIN);
+		return;
+	}
+	c->inode->locked = true;
+	m.file = c->file->number;
+	m.owner = fi->lock_owner;
+	c->lock = m;
+	c->size = waits ? LOCK_AGAIN_NS : 0;
+	if (waits)
+		fuse_req_interrupt_func(req, lock_interrupted, c);
+	call_ask(c, &c->lock, lock_told);
+}
+
+static void set_lock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *l, int waits)
+{
+	ask_lock(req, fi,
+		 (struct wire_files_ask){.what = FILES_LOCK,
+					 .mode = (uint32_t)l->l_type,
+					 .at = (uint64_t)l->l_start,
+					 .size = (uint64_t)l->l_len},
+		 waits);
+}
+
+static void lock_all(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int op)
+{
+	ask_lock(req, fi, (struct wire_files_ask){.what = FILES_LOCK_ALL, .flags = (uint32_t)op}, !(op & LOCK_NB));
+}
+
+static void lock_tested(void *arg, const struct wire_files_answer *a)
+{
+	struct call *c = arg;
+	uint64_t v[4];
+
+	if (a->error || a->data.len < sizeof(v)) {
+		call_fail(c, a->error ? a->error : EIO);
+		return;
+	}
+	memcpy(v, a->data.data, sizeof(v));
+	const struct flock l = {.l_type = (short)v[0],
+				.l_whence = SEEK_SET,
+				.l_start = (off_t)v[1],
+				.l_len = (off_t)v[2],
+				.l_pid = (pid_t)v[3]};
+
+	(void)fuse_reply_lock(c->req, &l);
+	call_free(c);
+}
+
+static void test_lock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *l)
+{
+	struct wire_files_ask m = {.what = FILES_LOCK_TEST,
+				   .file = file_of(fi)->number,
+				   .owner = fi->lock_owner,
+				   .mode = (uint32_t)l->l_type,
+				   .at = (uint64_t)l->l_start,
+				   .size = (uint64_t)l->l_len};
+	struct call *c = file_call(req, fi);
+
+	if (!c)
+		return;
+	if (c->file->barred) {
+		(void)fuse_reply_lock(req, &(struct flock){.l_type = F_WRLCK, .l_whence = SEEK_SET});
+		call_free(c);
+		return;
+	}
+	c->inode->locked = true; /* the other node knows him as an owner from now on */
+	call_ask(c, &m, lock_tested);
+}
+
+void locking_ops(struct fuse_lowlevel_ops *ops)
+{
+	ops->setlk = set_lock;
+	ops->getlk = test_lock;
+	ops->flock = lock_all;
+}
