@@ -13,9 +13,7 @@
 #define SOON_NS (500 * NSEC_PER_USEC)
 #define TAKEN_NS NSEC_PER_MSEC /* longer than a program needs between two calls */
 #define SLEEP_FACTOR 50 /* so many times as long as others have had the processor */
-#define CREDIT_NS                                                                                          \
-	(500 * NSEC_PER_MSEC) /* of that sleep is forgiven, for every machine has something to do at times \
-			       */
+#define CREDIT_NS (500 * NSEC_PER_MSEC) /* of that sleep is forgiven: every machine has work at times */
 #define SLEEP_MOST_NS (2 * NSEC_PER_SEC)
 
 static long switches(void)
