@@ -35,7 +35,8 @@
 #define UNDER_WAY_NS (2 * NSEC_PER_MSEC) /* of CPU time between two looks at its memory */
 #define UNDER_WAY_MOST_NS (30 * NSEC_PER_MSEC) /* one that has computed for so long may grow for ever */
 #define UNDER_WAY_TRIES 100 /* 2 s; then it goes as it is */
-#define WORTH_US 100000 /* CPU time that a program must be expected to need yet: about what a move takes both nodes */
+#define WORTH_US 100000 /* CPU time that a program must be expected to need yet */
+#define MOVE_US 30000 /* what a move takes both nodes */
 #define LOOKS 8 /* for each time as long as it has lived, once a look every 20 ms is not worth it */
 #define CALLS_COST 4 /* away, its calls would take so many times as long as all that it has done here */
 #define AGAIN_MAX 4 /* programs, one executed by the other, that are sent; then the policy has to */
@@ -99,7 +100,7 @@ static void begin_resolve(struct node *n, struct tracked *t, char to[static NODE
 /* Does it live yet? One that has ended wishes for nothing. */
 static bool begin_lives(struct tracked *t, struct proc_stat *ret)
 {
-	if (proc_read_stat(t->pid, ret) == 0 && ret->start_time == t->start_time)
+	if (proc_read_stat(t->pid, ret) == 0 && ret->start_time == t->start_time && ret->state != 'Z')
 		return true;
 	t->wish[0] = '\0';
 	return false;
@@ -179,10 +180,13 @@ static void begin_afresh(struct tracked *t)
 	t->wish_calls_bound = t->wish_steady = false;
 }
 
-/* Is it expected to compute for long enough? What its user has begun need not be known for that. */
+/* Is it expected to compute for long enough? Of a program that is not known, it is enough that its user has begun it, or
+ * that it has computed for as long as a move takes. */
 static bool begin_is_worth_it(const struct tracked *t)
 {
-	return tracked_expected_us(t) >= WORTH_US || (t->family == t->pid && !tracked_known(t));
+	uint64_t expected = tracked_expected_us(t);
+
+	return expected >= WORTH_US || (!tracked_known(t) && (t->family == t->pid || expected >= MOVE_US));
 }
 
 enum stage { BEGIN_GOES, BEGIN_STAYS, BEGIN_LATER /* look again soon */, BEGIN_RARELY /* or a little later */ };

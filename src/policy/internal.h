@@ -77,6 +77,7 @@ struct proc {
 	struct policy_process last; /* as reported, bounded; demand and calls smoothed */
 	uint64_t hash;
 	uint32_t failed_reason;
+	uint32_t demand_sampled; /* milli, as the last sample has it */
 } __attribute__((aligned(64)));
 
 enum out_kind { OUT_FREE, OUT_MOVE, OUT_DONE, OUT_PLACED };
@@ -248,7 +249,7 @@ enum policy_why proc_check(const struct policy *p, const struct proc *pr, uint64
 /* load.c */
 /* A process that was there to stay has ended: that is no lull, and its part of the exported load does not wait to fade.
  * After a short one another follows often. */
-void load_ended(struct policy *p, const struct policy_process *e);
+void load_ended(struct policy *p, const struct proc *pr);
 void load_sample(struct policy *p, const struct policy_sample *s);
 void load_publish(struct policy *p); /* own entry from the state */
 uint64_t load_promised(const struct policy *p); /* demand milli of in[] and of placements here */

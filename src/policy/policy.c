@@ -195,7 +195,7 @@ static int process_ended(struct policy *p, const struct policy_id *id, struct po
 	const struct proc *pr = id_ok(id) == 0 ? proc_find(p, id) : NULL;
 
 	if (pr) {
-		load_ended(p, &pr->last);
+		load_ended(p, pr);
 		gossip_freed(p, ret);
 	}
 	return proc_gone(p, id);

@@ -129,6 +129,7 @@ int proc_update(struct policy *p, const struct policy_process *e)
 	calls = at_most(e->calls, 10000000);
 	cpu = at_most(e->cpu_milli, 1000000);
 	pr->bound = !call_bound(p, pr, calls, cpu) ? 0 : pr->bound < BOUND_SAMPLES ? pr->bound + 1 : pr->bound;
+	pr->demand_sampled = demand;
 	if (!is_new) {
 		demand = (5 * pr->last.demand_milli + 3 * demand + 4) / 8;
 		calls = (5 * pr->last.calls + 3 * calls + 4) / 8;
