@@ -16,7 +16,9 @@ begin = time.monotonic()
 for i in range(times): subprocess.run(command, check=True)
 print((time.monotonic() - begin) / times)
 '''
-WAYS = {'home': ['godwit', 'run', '--home', 'sleep', '0.2'], 'away': ['godwit', 'run', '--node', 'n2', 'sleep', '0.2'],
+COMPUTE = ['/usr/bin/perl', '-e', '$n += $_ for 1 .. 2e6']  # some 50 ms
+WAYS = {'computes at home': ['godwit', 'run', '--home', *COMPUTE], 'computes away': ['godwit', 'run', '--node', 'n2', *COMPUTE],
+        'home': ['godwit', 'run', '--home', 'sleep', '0.2'], 'away': ['godwit', 'run', '--node', 'n2', 'sleep', '0.2'],
         'short': ['godwit', 'run', 'true'], 'alone': ['true']}
 
 
@@ -38,6 +40,8 @@ def bench():
             took[way].append(float(out) * 1000)
     took, used = ({way: v[1:] for way, v in x.items()} for x in (took, used))  # the first round warms up
     results.row('begun on another node instead of at home: CPU time of both nodes', [x - y for x, y in zip(used['away'], used['home'])], 'ms')
+    results.row('the same: time until a program that sleeps has ended', [x - y for x, y in zip(took['away'], took['home'])], 'ms', target=10)
+    results.row('the same: time until one that computes has ended', [x - y for x, y in zip(took['computes away'], took['computes at home'])], 'ms', target=10)
     results.row('godwit run true, one after the other', took['short'], 'ms')
     results.row('true without anything', took['alone'], 'ms')
 
