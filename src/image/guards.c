@@ -88,12 +88,11 @@ int guards_find(struct image_maps *ret, int pagemap_fd, pid_t pid, const struct 
 {
 	int r = 0;
 
-	for (size_t i = 0, n; r == 0 && guards_known() && i < maps->n; i += n) {
+	for (size_t i = 0, n; r == 0 && guards_known() && i < maps->n; i += n ? n : 1) {
 		const struct image_vma *v = &maps->v[i];
-		size_t beside = maps_side_by_side(maps, i, 0);
 
-		n = beside ? beside : 1;
-		if (v->flags & (VMA_VDSO | VMA_VVAR | VMA_SCRATCH))
+		n = maps_without_gap(maps, i);
+		if (!n)
 			continue;
 		r = pages_guards(pagemap_fd, v->start, v[n - 1].end, note, ret);
 		if (r == -EOPNOTSUPP)
@@ -181,9 +180,16 @@ static int clear_kept(struct builder *b, struct err *e)
 	struct maker m = {b, e};
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < b->target.n; i++) {
-		if (b->target.v[i].file)
-			r = pages_guards(pagemap, b->target.v[i].start, b->target.v[i].end, take_away, &m);
+	for (size_t i = 0, n; r == 0 && i < b->target.n; i += n ? n : 1) {
+		size_t first = i, last;
+
+		n = maps_without_gap(&b->target, i);
+		while (first < i + n && !b->target.v[first].file)
+			first++;
+		for (last = i + n; last > first && !b->target.v[last - 1].file;)
+			last--;
+		if (first < last) /* what is taken from other memory in between is made again as well */
+			r = pages_guards(pagemap, b->target.v[first].start, b->target.v[last - 1].end, take_away, &m);
 	}
 	return r == -EOPNOTSUPP ? 0 : r < 0 ? r : builder_run(b, e); /* only since 6.15 there are some */
 }

@@ -467,9 +467,10 @@ static void estimate_dirty(struct inspect *x, pid_t pid, const struct image_maps
 {
 	_cleanup_close_ int fd = pages_open(pid);
 
-	for (size_t i = 0; fd >= 0 && i < m->n; i++) {
-		if (!(m->v[i].flags & (VMA_VDSO | VMA_VVAR)))
-			(void)!pages_scan(fd, m->v[i].start, m->v[i].end, false, count_pages, &x->dirty_bytes);
+	for (size_t i = 0, n; fd >= 0 && i < m->n; i += n ? n : 1) {
+		n = maps_without_gap(m, i);
+		if (n)
+			(void)!pages_scan(fd, m->v[i].start, m->v[i + n - 1].end, false, count_pages, &x->dirty_bytes);
 	}
 }
 

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -124,6 +123,16 @@ size_t maps_side_by_side(const struct image_maps *m, size_t i, uint32_t same)
 
 	while (n && i + n < m->n && is_memory(&m->v[i + n]) && m->v[i + n].start == m->v[i + n - 1].end &&
 	       !((m->v[i].flags ^ m->v[i + n].flags) & same))
+		n++;
+	return n;
+}
+
+size_t maps_without_gap(const struct image_maps *m, size_t i)
+{
+	const uint32_t apart = VMA_VDSO | VMA_VVAR | VMA_SCRATCH;
+	size_t n = i < m->n && !(m->v[i].flags & apart);
+
+	while (n && i + n < m->n && !(m->v[i + n].flags & apart) && m->v[i + n].start == m->v[i + n - 1].end)
 		n++;
 	return n;
 }
@@ -255,19 +264,31 @@ bool maps_is_nameless(const char *name)
 	return strcmp(name, "/dev/zero (deleted)") == 0 || strncmp(name, "[anon_shmem:", 12) == 0;
 }
 
+/* A number and the character behind it; NULL: something else stands there. sscanf() takes five times as long, and a
+ * process may stand still meanwhile. */
+static const char *parse_number(const char *p, unsigned base, char behind, uint64_t *ret)
+{
+	const char *first = p;
+
+	for (*ret = 0; p && ((*p >= '0' && *p <= '9') || (base == 16 && *p >= 'a' && *p <= 'f')); p++)
+		*ret = *ret * base + (uint64_t)(*p <= '9' ? *p - '0' : *p - 'a' + 10);
+	return p == first ? NULL : *p == behind ? p + 1 : *p ? NULL : p;
+}
+
 /* "start-end perms offset dev inode   name" */
 static int parse_vma(struct image_maps *m, const char *line)
 {
 	struct image_vma v = {0};
-	unsigned major, minor;
-	uint64_t ino;
-	char perms[5];
-	int name = 0;
+	const char *perms = parse_number(parse_number(line, 16, '-', &v.start), 16, ' ', &v.end), *name;
+	uint64_t major, minor, ino;
 
-	if (sscanf(line, "%" SCNx64 "-%" SCNx64 " %4s %" SCNx64 " %x:%x %" SCNu64 " %n", &v.start, &v.end, perms,
-		   &v.offset, &major, &minor, &ino, &name) < 7 ||
-	    strlen(perms) != 4 || v.start >= v.end)
+	if (!perms || strcspn(perms, " ") != 4 || !perms[4] || v.start >= v.end)
 		return -EPROTO;
+	name = parse_number(parse_number(perms + 5, 16, ' ', &v.offset), 16, ':', &major);
+	name = parse_number(parse_number(name, 16, ' ', &minor), 10, ' ', &ino);
+	if (!name)
+		return -EPROTO;
+	name += strspn(name, " ");
 	if (v.start >= IMAGE_TASK_END)
 		return 0;
 	if (m->n && m->v[m->n - 1].end >= v.end)
@@ -282,7 +303,7 @@ static int parse_vma(struct image_maps *m, const char *line)
 	if (perms[3] == 's')
 		v.flags |= VMA_SHARED;
 	if (ino) {
-		v.file = maps_file(m, ((uint64_t)major << 32) | minor, ino);
+		v.file = maps_file(m, major << 32 | minor, ino);
 		if (!v.file)
 			return -ENOMEM;
 		if (v.flags & VMA_SHARED)
@@ -290,15 +311,15 @@ static int parse_vma(struct image_maps *m, const char *line)
 	} else {
 		v.offset = 0;
 	}
-	if (name && strncmp(line + name, "[vdso]", 6) == 0) {
+	if (strncmp(name, "[vdso]", 6) == 0) {
 		v.flags |= VMA_VDSO | VMA_CLEARS; /* only home's vdso has a name */
 		m->vdso_start = v.start;
 		m->vdso_end = v.end;
-	} else if (name && strncmp(line + name, "[vvar", 5) == 0) {
+	} else if (strncmp(name, "[vvar", 5) == 0) {
 		v.flags |= VMA_VVAR;
-	} else if ((v.flags & VMA_SHARED) && name && maps_is_nameless(line + name)) {
+	} else if ((v.flags & VMA_SHARED) && maps_is_nameless(name)) {
 		v.flags |= VMA_NAMELESS;
-	} else if (name && strncmp(line + name, "[stack]", 7) == 0) {
+	} else if (strncmp(name, "[stack]", 7) == 0) {
 		v.flags |= VMA_GROWSDOWN;
 	}
 	return maps_append(m, &v);
@@ -306,13 +327,14 @@ static int parse_vma(struct image_maps *m, const char *line)
 
 int maps_parse(struct image_maps *m, char *text)
 {
-	char *save = NULL;
-
-	for (char *line = strtok_r(text, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
+	for (char *line = text, *next; line; line = next) {
 		int r = 0;
 
+		next = strchr(line, '\n');
+		if (next)
+			*next++ = '\0';
 		/* Lines of attributes begin with a capital letter, those of mappings with an address. */
-		if (strncmp(line, "VmFlags:", 8) == 0 && m->n)
+		if (*line == 'V' && strncmp(line, "VmFlags:", 8) == 0 && m->n)
 			parse_flags(&m->v[m->n - 1], line + 8);
 		else if ((*line >= '0' && *line <= '9') || (*line >= 'a' && *line <= 'f'))
 			r = parse_vma(m, line);

@@ -31,6 +31,8 @@ const struct image_vma *maps_find(const struct image_maps *m, uint64_t addr);
 /* How many mappings from number i on are private memory of no file, side by side, and agree in the flags `same`. Where
  * a process has thousands of them, they are looked at together. 0: number i is none. */
 size_t maps_side_by_side(const struct image_maps *m, size_t i, uint32_t same);
+/* The same for mappings of any kind that are the process's own: not the vdso, its data, or scratch memory. */
+size_t maps_without_gap(const struct image_maps *m, size_t i);
 /* Puts *v into the list, in place of all or the parts of what lies there. -ENOMEM: unchanged. */
 int maps_replace(struct image_maps *m, const struct image_vma *v) _must_check_;
 /* Nothing of the list lies in [start,end). */
