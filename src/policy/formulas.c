@@ -158,8 +158,8 @@ static uint64_t trips_one_way(const struct policy_params *par, uint64_t calls, u
 	/* Many inherit a pipe or a socket that they never use. If blocks do go by that, the first stay shows it. */
 	if ((others && !(files && blocks)) || !par->file_us || !par->call_us)
 		return calls;
-	/* Blocks in a row share a window of the host. Who seeks in between costs more, as its first stay shows. */
-	if (blocks && calls > bytes >> 16)
+	/* Calls in a row share a window of the host. Who seeks in between costs more, as its first stay shows. */
+	if ((blocks || files) && calls > bytes >> 16)
 		calls = bytes >> 16;
 	return calls / 1000 * par->file_us * 1000 / par->call_us + calls % 1000 * par->file_us / par->call_us +
 	       (bytes >> 20);

@@ -97,10 +97,11 @@ static void files_cost_less_than_trips(void **state)
 	assert_int_equal(policy_trips(&p, &io), 640 + 400 + 1000);
 	io.reads_others = true;
 	assert_int_equal(policy_trips(&p, &io), 101000);
-	io.reads_files = io.writes_files =
-	    true; /* the blocks are taken for those of the file, the small writes are not */
+	/* The blocks are taken for those of a file, the small writes are not; until there is nothing else. */
+	io.reads_files = io.writes_files = true;
 	assert_int_equal(policy_trips(&p, &io), 640 + 400 + 1000);
 	io.reads_others = io.writes_others = false;
+	assert_int_equal(policy_trips(&p, &io), 640 + 400);
 	p.file_us = 0; /* hosts answer nothing */
 	assert_int_equal(policy_trips(&p, &io), 101000);
 	p.file_us = 10;
