@@ -735,6 +735,7 @@ void moves_helper_lost(struct helper *h)
 		return;
 	away = t->host[0] && !h->let_go;
 	t->shepherd = NULL;
+	placement_ends_away(t);
 	if (h->let_go)
 		moves_place(t, wire_str(""), t->last_home_reason);
 	else if (away && !h->over)

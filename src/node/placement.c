@@ -12,6 +12,7 @@
  * process, its place is the policy's to decide.
  */
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,6 +38,7 @@
 #define UNDER_WAY_TRIES 100 /* 2 s; then it goes as it is */
 #define WORTH_US 100000 /* CPU time that a program must be expected to need yet */
 #define MOVE_US 30000 /* what a move takes both nodes */
+#define PARENT_TRIES 25 /* half a second, for one that has others work for it to execute what is meant */
 #define LOOKS 8 /* for each time as long as it has lived, once a look every 20 ms is not worth it */
 #define CALLS_COST 4 /* away, its calls would take so many times as long as all that it has done here */
 #define AGAIN_MAX 4 /* programs, one executed by the other, that are sent; then the policy has to */
@@ -66,6 +68,32 @@ static void begin_here(struct tracked *t, const struct err *why)
 		say_line(t, "%s runs here, not on %s: %s", t->comm, t->wish, why->text);
 }
 
+static void tell_placed(struct tracked *t, const char *at, bool ended)
+{
+	const struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
+	struct policy_event ev = {.type = POLICY_EV_PLACED, .now_ns = clock_mono_ns()};
+
+	ev.placed.token = (uint64_t)t->pid;
+	ev.placed.ended = ended;
+	ev.placed.sampled_milli = p && !(ended && t->host[0]) ? p->load_milli : 0;
+	(void)snprintf(ev.placed.at, sizeof(ev.placed.at), "%s", at);
+	(void)snprintf(t->placed, sizeof(t->placed), "%s", ended ? "" : at);
+	(void)policy_event(t->node, &ev, NULL);
+}
+
+void placement_ends_away(struct tracked *t)
+{
+	if (t->host[0] && !strcmp(t->placed, t->host))
+		tell_placed(t, t->host, true);
+}
+
+/* Nobody tells when one ends at home. */
+static void look_for_end(struct node *n, struct tracked *t, void *arg)
+{
+	if (!t->host[0] && !strcmp(t->placed, n->name) && kill(t->pid, 0) < 0 && errno == ESRCH)
+		tell_placed(t, n->name, true);
+}
+
 static void begin_done(struct node *n, void *arg, const struct move_result *r)
 {
 	struct tracked *t = tracked_find(n, (pid_t)(intptr_t)arg);
@@ -75,6 +103,8 @@ static void begin_done(struct node *n, void *arg, const struct move_result *r)
 		t->wish_timer = loop_add_timer(n->loop, clock_mono_ns(), begin_try, t);
 		return;
 	}
+	if (t && !r->err.code && !strcmp(t->wish, "best"))
+		tell_placed(t, r->where, false);
 	if (t && r->err.code && t->wish[0])
 		begin_here(t, &r->err);
 	if (t)
@@ -84,16 +114,19 @@ static void begin_done(struct node *n, void *arg, const struct move_result *r)
 /* The node that the wish means; "" when it is this one. */
 static void begin_resolve(struct node *n, struct tracked *t, char to[static NODE_NAME_MAX + 1])
 {
-	struct policy_event ev = {.type = POLICY_EV_PLACE, .now_ns = clock_mono_ns()};
+	struct policy_event ev = {.type = POLICY_EV_PLACE};
 	struct policy_verdict v = {0};
 
 	(void)snprintf(to, NODE_NAME_MAX + 1, "%s", t->wish);
 	if (strcmp(to, "best") != 0)
 		return;
+	tracked_each(n, look_for_end, NULL);
+	ev.now_ns = clock_mono_ns();
+	ev.place.token = (uint64_t)t->pid;
 	ev.place.bytes = NODE_BEGUN_BYTES;
 	to[0] = '\0';
-	if (policy_event(n, &ev, &v) == 0 && strcmp(v.to, n->name) != 0)
-		(void)snprintf(to, NODE_NAME_MAX + 1, "%s", v.to);
+	if (policy_event(n, &ev, &v) == 0)
+		(void)snprintf(strcmp(v.to, n->name) ? to : t->placed, NODE_NAME_MAX + 1, "%s", v.to);
 	t->offer_milli = v.offer_milli;
 }
 
@@ -173,7 +206,7 @@ void placement_counted(struct tracked *t, const struct policy_io *io)
 static void begin_afresh(struct tracked *t)
 {
 	t->wish_ns = clock_mono_ns();
-	t->wish_asleep = false;
+	t->wish_asleep = t->wish_parent = false;
 	t->wish_tries = t->wish_refused = 0;
 	t->wish_run_ns = t->wish_calls_ns = 0;
 	t->wish_io = (struct policy_io){.reads = 0};
@@ -181,12 +214,24 @@ static void begin_afresh(struct tracked *t)
 }
 
 /* Is it expected to compute for long enough? Of a program that is not known, it is enough that its user has begun it, or
- * that it has computed for as long as a move takes. */
+ * that it has computed for as long as a move takes; but not of one that starts others, as wrappers do. */
 static bool begin_is_worth_it(const struct tracked *t)
 {
 	uint64_t expected = tracked_expected_us(t);
 
-	return expected >= WORTH_US || (!tracked_known(t) && (t->family == t->pid || expected >= MOVE_US));
+	return expected >= WORTH_US || (!tracked_known(t) && !t->wish_parent && (t->family == t->pid || expected >= MOVE_US));
+}
+
+/* Their numbers, each with a space behind it. False: it has none. */
+static bool read_children(struct tracked *t, char text[static CHILDREN_TEXT])
+{
+	char path[48];
+	bool any;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", t->pid, t->pid);
+	any = file_read_small(path, text, CHILDREN_TEXT) > 0;
+	t->wish_parent |= any;
+	return any;
 }
 
 enum stage { BEGIN_GOES, BEGIN_STAYS, BEGIN_LATER /* look again soon */, BEGIN_RARELY /* or a little later */ };
@@ -214,14 +259,28 @@ static enum stage stage_of_any(struct tracked *t, const struct proc_stat *st)
 	return moves_leaving(t->node) < policy_params(t->node->policy)->max_moves ? BEGIN_GOES : BEGIN_LATER;
 }
 
+/* How far is one that is to go to a node that its user has named? A wrapper would make its children there, which takes
+ * far longer, and come back for its execve. */
+static enum stage stage_of_named(struct tracked *t, const struct proc_stat *st)
+{
+	char text[CHILDREN_TEXT];
+
+	if (tracked_look(t, run_time(t->pid) / 1000 + t->away_cpu_us))
+		begin_afresh(t);
+	(void)read_children(t, text);
+	if (++t->wish_tries >= UNDER_WAY_TRIES)
+		return BEGIN_GOES;
+	if (t->wish_parent && t->wish_tries < PARENT_TRIES)
+		return BEGIN_LATER;
+	return begin_is_under_way(t, st) ? BEGIN_GOES : BEGIN_LATER;
+}
+
 static enum stage stage_of(struct tracked *t, const struct proc_stat *st)
 {
 	/* execve gives a process another name; before it a move would be undone by it. */
 	if (!strcmp(st->comm, t->wish_comm))
 		return ++t->wish_tries < EXEC_TRIES ? BEGIN_LATER : BEGIN_STAYS;
-	if (!strcmp(t->wish, "best"))
-		return stage_of_any(t, st);
-	return begin_is_under_way(t, st) || ++t->wish_tries >= UNDER_WAY_TRIES ? BEGIN_GOES : BEGIN_LATER;
+	return strcmp(t->wish, "best") ? stage_of_named(t, st) : stage_of_any(t, st);
 }
 
 static void begin_look_again(struct tracked *t, bool rarely)
@@ -300,12 +359,11 @@ void placement_child(struct tracked *t)
 /* What it has begun, and waits for. */
 static void begin_children(struct tracked *t)
 {
-	char path[48], text[CHILDREN_TEXT], *at = text, *end;
+	char text[CHILDREN_TEXT], *at = text, *end;
 	struct tracked *child;
 	pid_t pid;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", t->pid, t->pid);
-	if (file_read_small(path, text, sizeof(text)) <= 0)
+	if (!read_children(t, text))
 		return;
 	for (; (pid = (pid_t)strtol(at, &end, 10)) > 0 && *end == ' '; at = end) {
 		child = tracked_find(t->node, pid) ? NULL : family_child(t, pid);

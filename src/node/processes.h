@@ -69,6 +69,7 @@ struct tracked {
 	unsigned wish_tries, wish_refused;
 	uint64_t wish_ns; /* since when its program is looked at */
 	bool wish_asleep; /* when that was done last */
+	bool wish_parent; /* it was seen with children */
 	bool wish_warned; /* `godwit run` has said that the node cannot be had */
 	uint64_t wish_run_ns; /* CPU time when its memory was last looked at after that; 0: not yet */
 	int64_t wish_pages; /* it had then */
@@ -76,6 +77,7 @@ struct tracked {
 	uint64_t wish_calls_ns; /* and its CPU time then: wish_run_ns, once that is answered */
 	bool wish_calls_bound; /* it hardly did anything else since it was looked at before */
 	bool wish_steady; /* when it was last looked at it had computed for a while without growing, or for long */
+	char placed[NODE_NAME_MAX + 1]; /* the policy has chosen that node for it, where it still is; "": none */
 	uint32_t offer_milli; /* of its first placement */
 	struct loop_watch *wish_timer;
 	uint64_t turn_ns; /* since when it waits for its turn; 0: it does not */

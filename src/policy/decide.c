@@ -16,7 +16,7 @@ static bool order(struct policy *p, struct proc *pr, uint32_t slot, bool home, e
 	const char *to = home ? pr->last.id.home : p->node[slot].name;
 	struct policy_action *a;
 
-	if (ret->n == POLICY_ACTIONS_MAX || move_order(p, &pr->last.id, slot, false) < 0)
+	if (ret->n == POLICY_ACTIONS_MAX || move_order(p, &pr->last.id, slot) < 0)
 		return false;
 	a = action_add(ret, POLICY_DO_MOVE);
 	a->move.id = pr->last.id;
@@ -415,7 +415,7 @@ void place(struct policy *p, uint64_t token, uint64_t bytes, bool not_here, stru
 		memcpy(a->place.to, p->self.name, sizeof(a->place.to));
 	else
 		return;
-	(void)move_order(p, NULL, slot, true);
+	move_place(p, token, slot);
 	load_publish(p);
 }
 

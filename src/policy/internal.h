@@ -85,6 +85,7 @@ enum out_kind { OUT_FREE, OUT_MOVE, OUT_DONE, OUT_PLACED };
 struct out {
 	enum out_kind kind;
 	struct policy_id id; /* not of OUT_PLACED */
+	uint64_t token; /* of a placement; 0: none */
 	uint32_t slot; /* of the target; NONE: unknown there, or this node itself (OUT_PLACED) */
 	uint32_t demand_milli;
 	uint64_t bytes;
@@ -144,6 +145,7 @@ struct policy {
 	unsigned n_hints;
 	uint64_t local_q, export_q; /* runnable milli * SCALE */
 	uint64_t raw_last; /* runnable milli of the last sample; never below the local view */
+	uint64_t placed_gone; /* of it, what was placed and has left or ended since */
 	uint64_t recent_q[LULL]; /* the last samples, like the two views */
 	uint32_t samples;
 	uint64_t age_needed_ms; /* CPU time that a process must have used; follows raw_last */
@@ -222,7 +224,8 @@ bool node_is_self(const struct policy *p, const char *name); /* "" too */
 int node_entry(struct policy *p, const struct policy_node *e, bool direct);
 int node_failed(struct policy *p, const char *name, bool left, struct policy_actions *ret);
 void node_backoff(struct policy *p, uint32_t slot);
-void node_facts(struct policy *p, uint32_t slot); /* computes the hot part from the entry */
+void node_facts(struct policy *p, uint32_t slot);
+void node_one_less(struct policy *p, uint32_t slot); /* than its entry says, until the next one comes */ /* computes the hot part from the entry */
 void nodes_sweep(struct policy *p, struct policy_actions *ret);
 
 /* gossip.c */
@@ -263,7 +266,9 @@ struct here load_here(const struct policy *p);
 uint32_t load_threshold(const struct policy *p, uint32_t cpus_milli);
 
 /* moves.c */
-int move_order(struct policy *p, const struct policy_id *id, uint32_t slot, bool place);
+int move_order(struct policy *p, const struct policy_id *id, uint32_t slot);
+void move_place(struct policy *p, uint64_t token, uint32_t slot); /* slot NONE: here */
+int move_placed(struct policy *p, const struct policy_event *ev);
 bool move_under_way(struct policy *p, const struct policy_id *id);
 int move_started(struct policy *p, const struct policy_move *m);
 int move_done(struct policy *p, const struct policy_move *m);

@@ -114,6 +114,7 @@ void load_sample(struct policy *p, const struct policy_sample *s)
 	export_sample(p, raw * SCALE);
 	memory_sample(p, s);
 	p->raw_last = raw;
+	p->placed_gone = 0;
 	proc_ages(p);
 	p->sampled = true;
 	moves_sampled(p, began);
@@ -149,7 +150,8 @@ void load_publish(struct policy *p)
  * here, the last sample may have all of it, also what leaves as soon as it is under way: then the one before counts. */
 uint32_t load_for_new(const struct policy *p)
 {
-	uint64_t raw = p->raw_last > p->here_milli ? p->raw_last - p->here_milli : 0, promised = load_promised(p);
+	uint64_t gone = p->here_milli + p->placed_gone;
+	uint64_t raw = p->raw_last > gone ? p->raw_last - gone : 0, promised = load_promised(p);
 	uint64_t before = p->samples > 1 ? p->recent_q[(p->samples - 2) % LULL] / SCALE : 0;
 
 	if (promised && before < raw)

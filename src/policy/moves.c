@@ -80,17 +80,47 @@ static struct out *out_add(struct policy *p, enum out_kind kind, uint32_t slot, 
 	return o;
 }
 
-/* id NULL: a placement of a new program, else a process of this node. slot NONE: home unknown, or here (placement). */
-int move_order(struct policy *p, const struct policy_id *id, uint32_t slot, bool place_only)
+void move_place(struct policy *p, uint64_t token, uint32_t slot)
 {
-	struct proc *pr = place_only ? NULL : proc_find(p, id);
+	struct out *o = out_add(p, OUT_PLACED, slot, 1000, 0);
+
+	if (o) /* one more placement than can be remembered is still a good placement */
+		o->token = token;
+}
+
+/* Short programs follow each other faster than samples and gossip tell. */
+int move_placed(struct policy *p, const struct policy_event *ev)
+{
+	struct out *o = p->out;
+	uint32_t slot;
+
+	if (!name_ok(ev->placed.at, sizeof(ev->placed.at)) || !ev->placed.token)
+		return -EINVAL;
+	slot = node_find(p, ev->placed.at);
+	if (slot == NONE && !node_is_self(p, ev->placed.at))
+		return -ENOENT;
+	while (o < p->out + OUT_MAX && (o->kind == OUT_FREE || o->token != ev->placed.token || o->slot != slot))
+		o++;
+	p->placed_gone += ev->placed.sampled_milli;
+	if (o == p->out + OUT_MAX) { /* the node's entry has it by now */
+		if (ev->placed.ended && slot != NONE)
+			node_one_less(p, slot);
+	} else if (ev->placed.ended) {
+		out_end(p, o);
+	} else if (slot != NONE) {
+		o->kind = OUT_DONE;
+		o->since_ns = p->now;
+	}
+	load_publish(p);
+	return 0;
+}
+
+/* Of a process of this node. slot NONE: its home is not known. */
+int move_order(struct policy *p, const struct policy_id *id, uint32_t slot)
+{
+	struct proc *pr = proc_find(p, id);
 	struct out *o;
 
-	if (place_only) {
-		/* one more placement than can be remembered is still a good placement */
-		(void)out_add(p, OUT_PLACED, slot, 1000, 0);
-		return 0;
-	}
 	if (!pr)
 		return -ENOENT;
 	o = out_add(p, OUT_MOVE, slot, pr->last.demand_milli, pr->last.rss);
@@ -130,7 +160,7 @@ int move_started(struct policy *p, const struct policy_move *m)
 		return -EINVAL;
 	if (move_find(p, &m->id) || node_is_self(p, m->to))
 		return 0; /* known; or it comes here, which is not a move from here */
-	return move_order(p, &m->id, node_find(p, m->to), false);
+	return move_order(p, &m->id, node_find(p, m->to));
 }
 
 int move_done(struct policy *p, const struct policy_move *m)

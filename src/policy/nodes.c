@@ -41,6 +41,14 @@ void node_facts(struct policy *p, uint32_t slot)
 	h->room = (int64_t)e->mem_free - (int64_t)(e->mem_total / 100 * p->par.reserve_percent);
 }
 
+void node_one_less(struct policy *p, uint32_t slot)
+{
+	uint32_t *load = &p->node[slot].export_milli, one = p->hot[slot].one_milli;
+
+	*load -= *load < one ? *load : one;
+	node_facts(p, slot);
+}
+
 static void node_drop(struct policy *p, uint32_t slot)
 {
 	uint64_t hash = p->cold[slot].hash;

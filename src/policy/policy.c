@@ -259,6 +259,8 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 	case POLICY_EV_PLACE:
 		place(p, ev->place.token, ev->place.bytes, ev->place.not_here, ret);
 		return 0;
+	case POLICY_EV_PLACED:
+		return move_placed(p, ev);
 	case POLICY_EV_LEAVE:
 		return leave(p);
 	default:

@@ -136,6 +136,7 @@ enum policy_event_type {
 	POLICY_EV_PEER_LEFT, /* name: it said that it leaves; holds until a new incarnation */
 	POLICY_EV_PLACE, /* place: where to start something -> PLACE */
 	POLICY_EV_LEAVE, /* this node leaves: guests are expelled; bringing its own home is the daemon's work */
+	POLICY_EV_PLACED, /* placed: what became of something that was given a place */
 	POLICY_EV__MAX
 };
 
@@ -222,6 +223,12 @@ struct policy_event {
 			uint64_t bytes;
 			bool not_here; /* leave this node out */
 		} place;
+		struct {
+			uint64_t token; /* of that PLACE; not 0 */
+			char at[POLICY_NAME_MAX + 1]; /* the node that it was given */
+			bool ended; /* else it has come there */
+			uint32_t sampled_milli; /* what the last sample of this node has of it */
+		} placed;
 	};
 };
 

@@ -246,6 +246,12 @@ static void over_event(struct tape *t, struct policy_event *ev)
 		NUMBER(t, ev->place.bytes);
 		flag(t, &ev->place.not_here);
 		break;
+	case POLICY_EV_PLACED:
+		NUMBER(t, ev->placed.token);
+		text(t, ev->placed.at, sizeof(ev->placed.at));
+		flag(t, &ev->placed.ended);
+		NUMBER(t, ev->placed.sampled_milli);
+		break;
 	case POLICY_EV_TICK:
 	case POLICY_EV_LEAVE:
 	case POLICY_EV__MAX:

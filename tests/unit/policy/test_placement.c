@@ -219,6 +219,41 @@ static void a_decision_looks_at_a_part_of_many(void **state)
 	assert_in_range(worst, 1, 20);
 }
 
+/* Four at once, which run for so many ms and end; how many of them have begun on n1. */
+static unsigned burst_of_four(struct cluster *c, uint64_t first, unsigned ms)
+{
+	struct policy_event placed[4];
+	unsigned i, away = 0;
+
+	for (i = 0; i < 4; i++) {
+		struct policy_event ev = {.type = POLICY_EV_PLACE, .place.token = first + i};
+
+		cluster_event(c, 0, &ev);
+		placed[i] = (struct policy_event){.type = POLICY_EV_PLACED, .placed.token = first + i};
+		memcpy(placed[i].placed.at, c->act.a[0].place.to, sizeof(placed[i].placed.at));
+		if (!strcmp(placed[i].placed.at, "n1")) {
+			away++;
+			cluster_event(c, 0, &placed[i]);
+		}
+	}
+	cluster_run(c, ms);
+	for (i = 0; i < 4; i++) {
+		placed[i].placed.ended = true;
+		cluster_event(c, 0, &placed[i]);
+	}
+	return away;
+}
+
+static void one_burst_after_the_other_is_spread(void **state)
+{
+	struct cluster *c = cluster_pair();
+
+	cluster_run(c, 5000);
+	for (uint64_t i = 0; i < 12; i++)
+		assert_int_equal(burst_of_four(c, 1 + 4 * i, 100 + 200 * (unsigned)i), 2);
+	cluster_free(c);
+}
+
 static void luck_decides_among_equals(void **state)
 {
 	unsigned chosen[9] = {0}, kinds = 0, seed, i;
@@ -302,6 +337,7 @@ int main(void)
 	    cmocka_unit_test(a_placement_goes_where_the_next_best_is_no_better),
 	    cmocka_unit_test(a_silent_node_is_better_than_none_for_a_placement),
 	    cmocka_unit_test(a_decision_looks_at_a_part_of_many),
+	    cmocka_unit_test(one_burst_after_the_other_is_spread),
 	    cmocka_unit_test(luck_decides_among_equals),
 	    cmocka_unit_test(data_draw_a_process_where_that_pays),
 	    cmocka_unit_test(the_best_node_is_asked_for),

@@ -166,6 +166,13 @@ static void random_event(struct policy_event *ev)
 	case POLICY_EV_PLACE:
 		ev->place.bytes = number();
 		ev->place.not_here = rnd() % 2;
+		ev->place.token = rnd() % 4;
+		break;
+	case POLICY_EV_PLACED:
+		ev->placed.token = rnd() % 4;
+		snprintf(ev->placed.at, sizeof(ev->placed.at), "n%u", (unsigned)(rnd() % 4));
+		ev->placed.ended = rnd() % 2;
+		ev->placed.sampled_milli = (uint32_t)number();
 		break;
 	case POLICY_EV_LEAVE:
 		if (rnd() % 50) /* it ends most of what there is to test */
