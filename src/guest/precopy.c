@@ -3,17 +3,161 @@
  * Pre-copy: the process is to come home, and most of its memory travels before the guest stands still.
  * Promise: home asks for each piece, so that calls of the guest never wait for more than one. While memory is still to
  * come here (postcopy.c), home has that, and gets only what the guest has written. Must not: keep home waiting.
+ *
+ * A guest that rewrites its memory as fast as that travels would stand still for all of it in the end. Instead it
+ * stands for a moment again and again, until it has written only a quarter of what was sent: so each round is shorter.
+ * No thread is held for longer than HOLD_MOST_NS at a time, whatever home does.
  */
 #include "precopy.h"
 #include "leave.h"
 #include "link.h"
+#include "stops.h"
 #include "threads.h"
 #include "postcopy.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
+#include <time.h>
 
+#include "../base/clock.h"
+#include "../base/file.h"
 #include "../image/capture.h"
+
+#define SENT_FOR_WRITTEN 4
+#define CREDIT_PAGES 256 /* for fewer it is not woken, and it cannot save up more than twice as many */
+#define HOLD_NS (4 * NSEC_PER_MSEC) /* and as much again for each */
+#define HOLD_PAGES 1024 /* that it owes, as it does behind a slow link */
+#define HOLD_MOST_NS (80 * NSEC_PER_MSEC)
+#define LOOK_NS NSEC_PER_MSEC /* while it runs */
+#define BREATH_PAGES 32 /* so many it may write between two holds, however much it owes */
+#define BREATH_NS (50 * NSEC_PER_USEC) /* between two looks whether it has, */
+#define BREATHS 4 /* of which there are so many at once */
+#define SILENT_NS (200 * NSEC_PER_MSEC) /* home has not asked for pages, so holding is no use */
+#define THREADS_MOST 64 /* to stop more would take all the time */
+
+static struct pace {
+	pid_t of; /* the agent of a child has its maker's at first */
+	bool holds;
+	int64_t credit; /* pages that it may write */
+	uint64_t faults, faults_released; /* as last seen; when it was let go on */
+	uint64_t sent_ns; /* when the last pages went */
+	struct loop_watch *timer;
+} pace;
+
+/* ---- slowing the guest down -------------------------------------------------------------------------------------- */
+
+/* The kernel counts a minor fault for each page that is written for the first time since it was sent. */
+static uint64_t faults_so_far(struct agent *a)
+{
+	uint64_t faults = pace.faults;
+	char path[40], text[400];
+	const char *fields;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/stat", main_tracee(a)->pid);
+	fields = file_read_small(path, text, sizeof(text)) > 0 ? strrchr(text, ')') : NULL;
+	if (fields)
+		(void)sscanf(fields, ") %*s %*s %*s %*s %*s %*s %*s %" SCNu64, &faults);
+	return faults;
+}
+
+static void count_written(struct agent *a)
+{
+	uint64_t faults = faults_so_far(a);
+
+	pace.credit -= (int64_t)(faults - pace.faults);
+	pace.credit = pace.credit < 2 * CREDIT_PAGES ? pace.credit : 2 * CREDIT_PAGES;
+	pace.faults = faults;
+}
+
+static void pace_begin(struct agent *a)
+{
+	if (pace.of != a->home_pid)
+		pace = (struct pace){.of = a->home_pid};
+	pace.faults = pace.faults_released = faults_so_far(a);
+	pace.credit = 0;
+}
+
+bool precopy_holds(struct guest_thread *g)
+{
+	g->paced = pace.holds && pace.of == g->a->home_pid;
+	return g->paced;
+}
+
+static void release(struct agent *a)
+{
+	pace.holds = false;
+	pace.faults_released = pace.faults;
+	/* From the last: one that turns out to have ended goes off the list. */
+	for (size_t i = a->threads_n; a->state == AGENT_RUNNING && i-- > 0;) {
+		if (a->threads[i]->paced && a->threads[i]->t.stop != TRACEE_RUNNING)
+			agent_stands(a->threads[i]);
+	}
+}
+
+static void on_time(void *arg);
+
+static bool has_breathed(void)
+{
+	return pace.faults >= pace.faults_released + BREATH_PAGES;
+}
+
+static uint64_t hold_ns(void)
+{
+	uint64_t ns = HOLD_NS * (1 + (uint64_t)-pace.credit / HOLD_PAGES);
+
+	return ns < HOLD_MOST_NS ? ns : HOLD_MOST_NS;
+}
+
+/* Of a guest that is not held. */
+static void hold_if_it_owes(struct agent *a)
+{
+	bool owes = pace.credit < 0 && has_breathed();
+
+	loop_remove(take_ptr(pace.timer));
+	if (a->state != AGENT_RUNNING || a->freeze || a->threads_n > THREADS_MOST ||
+	    clock_mono_ns() > pace.sent_ns + SILENT_NS)
+		return;
+	pace.timer = loop_add_timer(a->loop, clock_mono_ns() + (owes ? hold_ns() : LOOK_NS), on_time, a);
+	pace.holds = owes && pace.timer;
+	for (size_t i = 0; pace.holds && i < a->threads_n; i++) {
+		struct guest_thread *g = a->threads[i];
+
+		if (g->t.stop == TRACEE_RUNNING && g->phase == THREAD_GOES && g->call.phase != CALL_AT_HOME)
+			(void)!tracee_interrupt(&g->t); /* if it has ended, that will be seen */
+	}
+}
+
+static void on_time(void *arg)
+{
+	struct agent *a = arg;
+
+	pace.timer = NULL;
+	count_written(a);
+	if (pace.holds) {
+		release(a);
+		for (int i = 0; i < BREATHS && !has_breathed(); i++) { /* the loop's timers are too coarse */
+			(void)nanosleep(&(struct timespec){.tv_nsec = BREATH_NS}, NULL);
+			count_written(a);
+		}
+	}
+	hold_if_it_owes(a);
+}
+
+static void pace_sent(struct agent *a, uint64_t pages)
+{
+	pace.sent_ns = clock_mono_ns();
+	pace.credit += (int64_t)(pages / SENT_FOR_WRITTEN);
+	count_written(a);
+	if (pace.holds && pace.credit >= CREDIT_PAGES)
+		release(a);
+	if (!pace.holds)
+		hold_if_it_owes(a);
+}
+
+/* ---- what home asks for --------------------------------------------------------------------------------------------
+ */
 
 int precopy_begin(struct agent *a)
 {
@@ -36,7 +180,12 @@ int precopy_next(struct agent *a)
 {
 	struct capture c = {.t = main_tracee(a), .pagemap_fd = a->pagemap, .batch = a->batch};
 	struct err e = {0};
+	bool paced = a->precopy.paced;
 	int r = capture_ahead(&c, &a->precopy, a->link, &e);
 
+	if (paced)
+		pace_sent(a, c.pages);
+	else if (a->precopy.paced)
+		pace_begin(a);
 	return r < 0 ? r : agent_send(a);
 }

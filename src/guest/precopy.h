@@ -3,9 +3,11 @@
 #ifndef GODWIT_GUEST_PRECOPY_H
 #define GODWIT_GUEST_PRECOPY_H
 
-#include "agent.h"
+#include "threads.h"
 
 int precopy_begin(struct agent *a) _must_check_; /* PRECOPY */
 int precopy_next(struct agent *a) _must_check_; /* PRECOPY_NEXT */
+/* The thread stands, and would go on. True: not now; agent_stands() is called again later. */
+bool precopy_holds(struct guest_thread *g);
 
 #endif

@@ -14,6 +14,7 @@
 #include "link.h"
 #include "nice.h"
 #include "postcopy.h"
+#include "precopy.h"
 #include "signals.h"
 #include "start.h"
 #include "threads.h"
@@ -122,6 +123,7 @@ void agent_stands(struct guest_thread *g)
 	char text[100];
 	int asked = 0;
 
+	g->paced = false;
 	if (!a->freeze && !a->b.head.stopped && (g->t.stop == TRACEE_SIGNAL || g->t.stop == TRACEE_STEP))
 		asked = cpu_fault_ask(g);
 	if (asked < 0)
@@ -134,7 +136,7 @@ void agent_stands(struct guest_thread *g)
 		(void)snprintf(text, sizeof(text), "signal %d at address %p", g->t.sig, g->t.info.si_addr);
 		if (agent_bring_home(a, g, REASON_GUEST_FAULT, 0, text) < 0)
 			agent_end(a, 1, "the link failed");
-	} else if (!a->home_asked && may_go(g) && resume_thread(g) < 0) {
+	} else if (!a->home_asked && may_go(g) && !precopy_holds(g) && resume_thread(g) < 0) {
 		agent_end(a, 1, "the guest cannot be resumed");
 	}
 }

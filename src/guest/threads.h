@@ -96,6 +96,7 @@ struct guest_thread {
 	bool sets;
 	uint64_t makes_tid_address; /* set_tid_address(2) of the thread that it makes */
 	enum thread_phase phase;
+	bool paced; /* it stands for precopy_holds() alone */
 	bool stop_due; /* agent_note_stop() */
 	pid_t child; /* as the phase has it */
 	struct image_cpu cpu_seen; /* of its CPU time here, what image->used has already */

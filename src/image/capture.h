@@ -18,6 +18,7 @@ struct capture_ahead {
 	unsigned round;
 	bool held; /* the target has all that the source came with, some of which the source still needs from there */
 	uint64_t pages; /* sent in this round */
+	bool paced; /* the source writes too much, and is to be slowed down */
 };
 
 struct capture {

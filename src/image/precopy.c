@@ -17,9 +17,11 @@
 #include "send.h"
 
 #define VMAS_MAX 512 /* of PRECOPY_VMAS; the others travel at the end */
-#define ROUNDS_MAX 5
+#define ROUNDS_FREE 4 /* then the source is slowed down */
+#define ROUNDS_MAX 12
 #define LITTLE_PAGES 1024 /* a few ms */
-#define LESS_PERCENT 70 /* where more than that has changed again while it was sent, another round is not worth it */
+#define LESS_PERCENT \
+	70 /* where more than that has changed again while it was sent, another such round is not worth it */
 
 int capture_choose(struct capture *c, struct capture_ahead *ahead, int uffd, struct link *link)
 {
@@ -69,7 +71,12 @@ static bool end_of_round(const struct capture *c, struct capture_ahead *a)
 		r = pages_scan(c->pagemap_fd, a->maps.v[i].start, a->maps.v[i].end, true, count, &changed);
 	a->round++;
 	a->pages = a->i = a->at = 0;
-	return r < 0 || changed <= LITTLE_PAGES || a->round >= ROUNDS_MAX || changed * 100 > sent * LESS_PERCENT;
+	if (r < 0 || changed <= LITTLE_PAGES || a->round >= ROUNDS_MAX)
+		return true;
+	if (a->paced)
+		return changed * 100 > sent * LESS_PERCENT;
+	a->paced = changed * 100 > sent * LESS_PERCENT || a->round >= ROUNDS_FREE;
+	return false;
 }
 
 /* The source may have unmapped some of them just now. Those that are there have to go: they count as sent. */

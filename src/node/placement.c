@@ -213,13 +213,14 @@ static void begin_afresh(struct tracked *t)
 	t->wish_calls_bound = t->wish_steady = false;
 }
 
-/* Is it expected to compute for long enough? Of a program that is not known, it is enough that its user has begun it, or
- * that it has computed for as long as a move takes; but not of one that starts others, as wrappers do. */
+/* Is it expected to compute for long enough? Of a program that is not known, it is enough that its user has begun it,
+ * or that it has computed for as long as a move takes; but not of one that starts others, as wrappers do. */
 static bool begin_is_worth_it(const struct tracked *t)
 {
 	uint64_t expected = tracked_expected_us(t);
 
-	return expected >= WORTH_US || (!tracked_known(t) && !t->wish_parent && (t->family == t->pid || expected >= MOVE_US));
+	return expected >= WORTH_US ||
+	       (!tracked_known(t) && !t->wish_parent && (t->family == t->pid || expected >= MOVE_US));
 }
 
 /* Their numbers, each with a space behind it. False: it has none. */

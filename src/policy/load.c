@@ -95,7 +95,9 @@ static void export_sample(struct policy *p, uint64_t raw_q)
 /* A young process of this node may be one of many, of which the next is about to begin. Guests are announced. */
 void load_ended(struct policy *p, const struct proc *pr)
 {
-	uint64_t q = (uint64_t)(pr->demand_sampled > pr->last.demand_milli ? pr->demand_sampled : pr->last.demand_milli) * SCALE;
+	uint64_t q = (uint64_t)(pr->demand_sampled > pr->last.demand_milli ? pr->demand_sampled
+									   : pr->last.demand_milli) *
+		     SCALE;
 	unsigned i;
 
 	if (!pr->home_hash && pr->last.cpu_age_us / 1000 < p->age_needed_ms)

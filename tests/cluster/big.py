@@ -265,6 +265,23 @@ while away():
     for i in range(0, N, 37): number(at(i))
     put(at(100), 100, 10)
 ''',
+    # Faster than it travels, so it is slowed down; meanwhile its threads take signals and wait for each other.
+    'rewrites': '''
+copy, turn, ticks = ctypes.string_at(big, N * PAGE), threading.Lock(), []
+def rewrite():
+    while away():
+        with turn:
+            for i in range(8): ctypes.memmove(big, copy, N * PAGE)
+signal.signal(signal.SIGALRM, lambda *a: ticks.append(1))
+signal.setitimer(signal.ITIMER_REAL, 0.02, 0.02)
+other = threading.Thread(target=rewrite)
+other.start()
+rewrite()
+other.join()
+seen = len(ticks)
+while len(ticks) == seen: signal.pause()
+signal.setitimer(signal.ITIMER_REAL, 0)
+''',
     'asleep': '''
 if away():
     e = select.epoll()
