@@ -106,6 +106,7 @@ struct agent {
 	struct agent_clock *clock;
 	struct cpu_time *cpu_time;
 	struct detours *detours; /* NULL: none were needed yet */
+	struct direct *direct; /* NULL: none were offered yet */
 	struct agent_family *family;
 	struct file_pages *file_pages;
 	struct files *files; /* NULL for a young process */

@@ -19,6 +19,7 @@
 
 #include "../base/clock.h"
 #include "../base/fault.h"
+#include "../wire/direct.h"
 #include "../wire/reasons.h"
 
 int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
@@ -27,6 +28,7 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 	struct { /* also says that we know of guards */
 		struct cpu_layout here;
 		uint8_t knows;
+		char boot[DIRECT_BOOT + 1]; /* says that we know of direct files */
 	} us = {.knows = LINK_KNOWS_FILES | LINK_KNOWS_DIRECT | LINK_KNOWS_NAMES | LINK_KNOWS_PIPES};
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL,
 				       .mig = a->mig,
@@ -42,6 +44,8 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 		agent_end(a, 1, "fault point guest-hello");
 	a->state = a->family->born ? AGENT_READY : AGENT_RECEIVING;
 	cpu_layout_here(&us.here);
+	if (direct_boot(us.boot) == 0)
+		mine.xlayout.len += DIRECT_BOOT;
 	if (fault_point(FAULT_GUEST_GUARDS) < 0)
 		mine.xlayout.len = 0;
 	r = wire_link_hello_encode(&mine, link_out(a->link));

@@ -15,6 +15,7 @@
 #include "alone.h"
 #include "clock.h"
 #include "cpu.h"
+#include "direct.h"
 #include "files.h"
 #include "fixed.h"
 #include "link.h"
@@ -247,6 +248,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = agent_bring_home(a, g, REASON_SHARED_MEMORY, 0, "it writes a mapped file all the time");
 		return r < 0 ? r : agent_take_back(g, req->id);
 	}
+	if (r == 0)
+		r = direct_call(g, req);
 	if (r == 0)
 		r = names_call(g, req);
 	if (r == 0)

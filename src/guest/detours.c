@@ -6,6 +6,7 @@
  * write itself, or that is not of an ELF file.
  */
 #include "detours.h"
+#include "direct.h"
 #include "leave.h"
 #include "memory.h"
 #include "windows.h"
@@ -16,19 +17,40 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "../base/log.h"
 #include "../image/pages.h"
 #include "../image/x86_64/detour.h"
+#include "../image/x86_64/direct.h"
 
 struct detours {
 	struct detour v[16]; /* one without a trampoline is a site that cannot have one */
 	size_t n;
 };
 
+/* Detours lead to the stub of direct files, which goes on to that of the windows. */
 static uint64_t stub_of(const struct agent *a)
 {
-	return a->b.copy.stub + WINDOW_STUB_AT;
+	return a->b.copy.stub + DIRECT_STUB_AT;
+}
+
+static bool write_stubs(const struct agent *a)
+{
+	return pwrite(a->memfd, direct_stub, direct_stub_marks.end, DIRECT_STUB_AT) == direct_stub_marks.end &&
+	       pwrite(a->memfd, window_stub, window_stub_marks.end, WINDOW_STUB_AT) == window_stub_marks.end;
+}
+
+/* False: it is in neither. */
+static bool leave_stubs(struct agent *a, struct user_regs_struct *regs, struct window *table)
+{
+	struct direct_saved saved = {0};
+
+	/* Only a thread whose memory has gone, and that never runs again, finds nothing there. */
+	if (direct_has_saved(REG_IP(regs), stub_of(a)))
+		(void)!tracee_read(main_tracee(a), REG_SP(regs) - DIRECT_SAVED_BELOW, &saved, sizeof(saved));
+	return direct_leave_stub(regs, stub_of(a), &saved) ||
+	       detour_leave_stub(regs, a->b.copy.stub + WINDOW_STUB_AT, table);
 }
 
 static uint64_t actions_of(const struct agent *a)
@@ -36,9 +58,9 @@ static uint64_t actions_of(const struct agent *a)
 	return a->b.copy.stub + ACTION_CODE_AT;
 }
 
-static bool leave_code(const struct agent *a, struct user_regs_struct *regs, struct window *table)
+static bool leave_code(struct agent *a, struct user_regs_struct *regs, struct window *table)
 {
-	return detour_leave_stub(regs, stub_of(a), table) || action_leave_code(regs, actions_of(a));
+	return leave_stubs(a, regs, table) || action_leave_code(regs, actions_of(a));
 }
 
 /* The guest may have unloaded the library. */
@@ -140,7 +162,7 @@ bool detour_add(struct agent *a, uint64_t ip, uint32_t nr)
 	const struct detour none = {.call = ip - SYSCALL_SIZE};
 	struct detour d = none;
 
-	if (!a->detours)
+	if (!a->detours && write_stubs(a))
 		a->detours = calloc(1, sizeof(*a->detours));
 	if (!a->detours)
 		return false;
@@ -160,12 +182,22 @@ bool detour_add(struct agent *a, uint64_t ip, uint32_t nr)
 	return install_detour(a, &d) == 0;
 }
 
+bool detour_returns_to(const struct agent *a, uint64_t ip)
+{
+	for (size_t i = 0; a->detours && i < a->detours->n; i++) {
+		if (detour_has(&a->detours->v[i], ip))
+			return true;
+	}
+	return false;
+}
+
 int detours_stopped(struct guest_thread *g)
 {
 	bool failed = g->t.stop == TRACEE_SIGNAL || g->t.stop == TRACEE_STEP;
 	struct user_regs_struct regs;
 	struct agent *a = g->a;
 
+	direct_stopped(a);
 	/* With a fault that is still to be told it stops once more, in the same place. */
 	if (!a->detours || (!failed && (g->t.stop != TRACEE_EVENT || tracee_fault_waits(&g->t))) ||
 	    tracee_get_regs(&g->t, &regs) < 0)

@@ -28,6 +28,7 @@
 #include "calls.h"
 #include "clock.h"
 #include "content.h"
+#include "direct.h"
 #include "link.h"
 #include "memory.h"
 #include "signals.h"
@@ -161,7 +162,7 @@ void files_heard(struct agent *a, uint64_t home_mono_ns)
 }
 
 /* By home's clock, as its word may have been long on its way; and by our own, which goes on while we are suspended. */
-static bool in_term(const struct agent *a)
+bool files_in_term(const struct agent *a)
 {
 	int64_t home = agent_clock_now(a, CLOCK_MONOTONIC);
 
@@ -264,7 +265,7 @@ static int give_back(struct agent *a, struct guest_file *f)
 
 static bool is_leased(const struct agent *a, const struct guest_file *f)
 {
-	return f->direct >= 0 ? fcntl(f->direct, F_GETLEASE) == F_RDLCK : in_term(a);
+	return f->direct >= 0 ? fcntl(f->direct, F_GETLEASE) == F_RDLCK : files_in_term(a);
 }
 
 void files_look_at_leases(struct agent *a)
@@ -623,7 +624,8 @@ static int serve_attributes(struct guest_thread *g, const struct seccomp_notif *
 	struct agent *a = g->a;
 	int r;
 
-	if (f->frames != a->frames || f->seq != a->seq || clock_mono_ns() - f->since_ns > FRESH_NS ||
+	if (direct_is_seen(a) || f->frames != a->frames || f->seq != a->seq ||
+	    clock_mono_ns() - f->since_ns > FRESH_NS ||
 	    agent_mem_write(a, to, f->attributes, sizeof(f->attributes)) < 0)
 		return 0;
 	r = agent_answer(a, req->id, 0, 0);

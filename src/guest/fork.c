@@ -13,6 +13,7 @@
 #include "fork.h"
 #include "actions.h"
 #include "calls.h"
+#include "direct.h"
 #include "file_pages.h"
 #include "files.h"
 #include "link.h"
@@ -372,8 +373,10 @@ static void become_child_agent(struct agent *a, const struct guest_fork *f, cons
 		r = adopt_child(a, f, child, regs);
 	if (r == 0)
 		r = own_clock(a);
-	if (r == 0)
+	if (r == 0) {
 		windows_forget(a);
+		direct_forget(a);
+	}
 	if (r == 0)
 		r = agent_begin(a);
 	if (r == 0)

@@ -7,6 +7,7 @@
 #include "alone.h"
 #include "cpu.h"
 #include "detours.h"
+#include "direct.h"
 #include "files.h"
 #include "heartbeat.h"
 #include "names.h"
@@ -154,6 +155,8 @@ void agent_give_image(struct agent *a)
 	if (!held)
 		postcopy_finish(a);
 	r = names_give_back(a);
+	if (r == 0)
+		r = direct_give_back(a);
 	if (r == 0)
 		r = files_give_back(a);
 	if (r == 0)

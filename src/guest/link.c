@@ -6,6 +6,7 @@
 #include "link.h"
 #include "arrive.h"
 #include "calls.h"
+#include "direct.h"
 #include "file_pages.h"
 #include "files.h"
 #include "fork.h"
@@ -128,6 +129,7 @@ static int resume_guest(struct agent *a, const uint8_t *body, size_t n)
 
 static int guest_has_left(struct agent *a, const uint8_t *body, size_t n)
 {
+	direct_end(a);
 	agent_end(a, 0, "guest %d has left", a->home_pid);
 }
 
@@ -161,6 +163,9 @@ static const struct message ordinary[] = {
     {WIRE_PIPE_ROOM, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_room},
     {WIRE_FILE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, .body = file_content},
     {WIRE_FILE_RECALL, AGENT_RUNNING, AGENT_FROZEN, .body = file_recalled},
+    {WIRE_DIRECT_OFFER, AGENT_RUNNING, AGENT_RUNNING, .body = direct_offered},
+    {WIRE_DIRECT_CONTENT, AGENT_RUNNING, AGENT_RUNNING, .body = direct_content},
+    {WIRE_DIRECT_RECALL, AGENT_RUNNING, AGENT_FROZEN, .body = direct_recalled},
     {WIRE_SIGNAL, AGENT_RUNNING, AGENT_RUNNING, .body = signal_arrives},
     {WIRE_HALT, AGENT_READY, AGENT_FROZEN, .body = jobctl_halt},
     {WIRE_MAPPED, AGENT_RUNNING, AGENT_RUNNING, .body = agent_mapped},

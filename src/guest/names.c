@@ -15,6 +15,7 @@
 #include "alone.h"
 #include "calls.h"
 #include "clock.h"
+#include "direct.h"
 #include "directories.h"
 #include "files.h"
 #include "memory.h"
@@ -111,9 +112,9 @@ static bool word_holds(const struct agent *a)
 {
 	const struct names *n = a->names;
 
-	/* What the guest writes by a mapping needs no call. */
+	/* What the guest does by a mapping or a direct file needs no call. */
 	return n->word.seq == a->seq && n->word.frames == a->frames && !n->word.acted && !alone_any(a) &&
-	       clock_mono_ns() - n->word.since_ns <= FRESH_NS &&
+	       !direct_is_seen(a) && clock_mono_ns() - n->word.since_ns <= FRESH_NS &&
 	       agent_clock_now(a, CLOCK_MONOTONIC) <= (int64_t)(n->word.home_ns + FRESH_NS);
 }
 

@@ -225,6 +225,9 @@ static int make_child(struct agent *a, struct err *e)
 		return err_set(e, -EIO, "the guest's fence was not built in time");
 	if (r < 0)
 		return err_set(e, r, "the guest cannot be fenced: %s", strerror(-r));
+	/* It closes the socket last. Whatever it kept, the guest could read or write as a direct file. */
+	if (sock_wait(mine, POLLIN, deadline) <= 0 || read(mine, &byte, 1) != 0)
+		return err_set(e, -EIO, "the guest has not closed its descriptors in time");
 	return 0;
 }
 

@@ -15,6 +15,7 @@
  * Must not: wait for an event.
  */
 #include "step.h"
+#include "direct.h"
 #include "files.h"
 #include "leave.h"
 #include "link.h"
@@ -85,6 +86,8 @@ void agent_step(void *arg)
 				agent_on_stop(a);
 			break;
 		case STEP_FILES:
+			if (direct_go_on(a) < 0)
+				agent_end(a, 1, "a file cannot be given back");
 			files_go_on(a);
 			break;
 		case STEP_LATER:

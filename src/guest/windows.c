@@ -115,15 +115,14 @@ void rings_trim(struct agent *a)
 		all->used = all->taken;
 }
 
-/* The thread that waits in call `id` gets a descriptor of the memory, and the guest the stub. */
+/* The thread that waits in call `id` gets a descriptor of the memory. */
 static int hand_over(struct agent *a, uint64_t id)
 {
 	_cleanup_close_ int fd = take_fd(&a->windows->fd);
 	struct seccomp_notif_addfd add = {
 	    .id = id, .flags = SECCOMP_ADDFD_FLAG_SETFD, .srcfd = (uint32_t)fd, .newfd = GUEST_FD};
 
-	if (pwrite(a->memfd, window_stub, window_stub_marks.end, WINDOW_STUB_AT) < 0 ||
-	    ioctl(a->notify, SECCOMP_IOCTL_NOTIF_ADDFD, &add) < 0)
+	if (ioctl(a->notify, SECCOMP_IOCTL_NOTIF_ADDFD, &add) < 0)
 		return -errno;
 	return 0;
 }

@@ -21,6 +21,7 @@
  */
 #include "calls.h"
 #include "deputy.h"
+#include "direct.h"
 #include "exec.h"
 #include "files.h"
 #include "fork.h"
@@ -34,6 +35,7 @@
 #include "signals.h"
 #include "step.h"
 #include "jobctl.h"
+#include "temporary.h"
 #include "threads.h"
 #include "ignored_signals.h"
 #include "procfs.h"
@@ -511,7 +513,8 @@ static bool may_be_posted(struct deputy *d)
 	struct wire_bytes seg = d->call.m.segments;
 	ssize_t size = seg.len ? sysc_scratch_size(seg.data, seg.len) : 0;
 
-	return mailbox_suits(d) && (fits_mailbox(d, size) || (uint64_t)size <= d->scratch_size) && !procfs_concerns(d);
+	return mailbox_suits(d) && !direct_needs_stop(d->s) &&
+	       (fits_mailbox(d, size) || (uint64_t)size <= d->scratch_size) && !procfs_concerns(d);
 }
 
 /* As call_stand(); but a deputy that waits at its mailbox for such a call runs on. */
@@ -540,11 +543,14 @@ static int dispatch_call(struct deputy *d)
 	d->call.cut = false;
 	if (m->nr == SYS_exit && s->threads_n > 1 && d == s->threads[0])
 		return -EPROTO;
+	direct_before(d);
 	r = get_ready(d);
 	if (r == 0 && d->call.by_mail)
 		return call_conclude(d, call_start(d));
 	if (r == 0)
 		r = files_close(d);
+	if (r == 0)
+		r = temporary_replace(d);
 	if (r == 0 && needs_peak(d))
 		r = maxrss_count(d);
 	if (r == 0 && m->nr == SYS_clone)

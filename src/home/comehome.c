@@ -20,6 +20,7 @@
 #include "step.h"
 #include "procfs.h"
 #include "freeze_guest.h"
+#include "temporary.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -355,6 +356,8 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 	procfs_come_home(s);
 	if (files_close(s->threads[0]) < 0)
 		deputy_lost(s, "the process cannot close a file");
+	if (temporary_replace(s->threads[0]) < 0)
+		deputy_lost(s, "there is room for one of its temporary files neither on its disk nor in memory");
 	if (maxrss_count(s->threads[0]) < 0)
 		deputy_lost(s, "the process makes no call");
 	shepherd_kill_guest(s->link);

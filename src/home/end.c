@@ -13,6 +13,7 @@
 #include "end.h"
 #include "comehome.h"
 #include "deputy.h"
+#include "direct.h"
 #include "exec.h"
 #include "link.h"
 #include "orders.h"
@@ -103,6 +104,8 @@ static void reap_threads(struct shepherd *s)
 {
 	uint64_t deadline = clock_mono_ns() + END_NS;
 
+	for (size_t i = 0; i < s->threads_n; i++)
+		tracee_let_end(&s->threads[i]->t);
 	for (size_t i = s->threads_n; i-- > 0;) {
 		struct tracee *t = &s->threads[i]->t;
 
@@ -120,6 +123,10 @@ bool deputy_ends(const struct shepherd *s)
 {
 	struct proc_stat st;
 
+	for (size_t i = 0; i < s->threads_n; i++) {
+		if (s->threads[i]->t.end == END_HELD)
+			return true;
+	}
 	return proc_read_stat(s->pid, &st) < 0 || st.state == 'Z' || st.state == 'X' || (st.flags & EXITING) ||
 	       inspect_pending(s->pid, SIGKILL);
 }
@@ -178,8 +185,14 @@ void end_run(struct shepherd *s)
 		say_executed(s);
 	}
 	e->fate = FATE_EXITED;
-	reap_threads(s);
-	leave_host(s);
+	if (s->link && direct_is_written(s)) { /* nobody is to learn of its end while it still writes */
+		leave_host(s);
+		direct_await_end(s);
+		reap_threads(s);
+	} else {
+		reap_threads(s);
+		leave_host(s);
+	}
 	shepherd_end(s, HELPER_END_DONE, 0, "process %d (%s) has ended (status %#x)", s->pid, s->facts.comm,
 		     main_tracee(s)->status);
 }

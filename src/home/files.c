@@ -15,6 +15,7 @@
 #include "files.h"
 #include "alone.h"
 #include "deputy.h"
+#include "direct.h"
 #include "link.h"
 #include "pipes.h"
 
@@ -245,7 +246,7 @@ static int lend_file(struct deputy *d, int fd, uint64_t position)
 }
 
 /* Then the deputy's position, or the descriptor itself, may be out of date. */
-static bool is_lent(const struct shepherd *s, int fd)
+bool files_is_lent(const struct shepherd *s, int fd)
 {
 	for (size_t i = 0; i < s->files->n; i++) {
 		if (s->files->v[i].fd == fd)
@@ -267,7 +268,7 @@ static bool used_often(struct shepherd *s, int fd, mode_t *ret_type)
 
 	if (of->fd != fd || !of->enough)
 		*of = (struct shepherd_uses){.fd = fd, .enough = OFTEN};
-	if (is_lent(s, fd) || pipes_have(&s->files->pipes, fd) || ++of->n < of->enough)
+	if (files_is_lent(s, fd) || pipes_have(&s->files->pipes, fd) || ++of->n < of->enough)
 		return false;
 	of->n = 0;
 	if (of->enough < SELDOM)
@@ -323,6 +324,11 @@ static bool is_alone(struct shepherd *s, int fd, bool duplicates)
 	}
 	s->files->look_ns = clock_mono_ns() + (clock_mono_ns() - begun) * LOOK_SHARE;
 	return alone;
+}
+
+bool files_nobody_else_has(struct shepherd *s, int fd)
+{
+	return clock_mono_ns() >= s->files->look_ns && is_alone(s, fd, true);
 }
 
 static int offer_old(struct deputy *d, int fd)
@@ -393,8 +399,7 @@ static int offer_ahead(struct deputy *d, int fd)
 
 	if (!used_often(s, fd, &type))
 		return 0;
-	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_PIPES && s->threads_n == 1 &&
-	    clock_mono_ns() >= s->files->look_ns && is_alone(s, fd, true))
+	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_PIPES && s->threads_n == 1 && files_nobody_else_has(s, fd))
 		pipes_add(s, &s->files->pipes, fd);
 	if (type == S_IFREG)
 		own = same_file(s, fd);
@@ -406,7 +411,7 @@ static int offer_ahead(struct deputy *d, int fd)
 	return wire_file_ahead_encode(&m, link_out(s->link));
 }
 
-static void note_write_error(struct shepherd *s, int fd, int error)
+void files_note_failure(struct shepherd *s, int fd, int error)
 {
 	struct shepherd_failed *v = reallocarray(s->files->failed, s->files->failed_n + 1, sizeof(*v));
 
@@ -472,6 +477,27 @@ static int recall_file(struct shepherd *s, struct shepherd_file *f)
 	return wire_file_recall_encode(&(struct wire_file_recall){.file = f->id}, link_out(s->link));
 }
 
+bool files_any_ahead(const struct shepherd *s)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < s->files->n; i++)
+		any |= s->files->v[i].written;
+	for (size_t i = 0; i < ARRAY_SIZE(s->files->pipes.v); i++)
+		any |= s->files->pipes.v[i].pages != 0;
+	return any;
+}
+
+int files_recall_ahead(struct shepherd *s)
+{
+	int r = 0;
+
+	memset(s->files->pipes.v, 0, sizeof(s->files->pipes.v)); /* their room ends with each call */
+	for (size_t i = 0; r == 0 && i < s->files->n; i++)
+		r = s->files->v[i].written && !s->files->v[i].recalled_ns ? recall_file(s, &s->files->v[i]) : 0;
+	return r;
+}
+
 /* All of it, or an error. */
 static int write_all(int fd, const struct wire_file_write *m)
 {
@@ -507,7 +533,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	}
 	if (r < 0) {
 		(void)close(take_fd(&f->own));
-		note_write_error(s, f->fd, r);
+		files_note_failure(s, f->fd, r);
 	}
 	if (r == 0 || f->recalled_ns)
 		return 0;
@@ -525,7 +551,7 @@ int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)
 	s->bytes_in += m.content.len;
 	r = pipes_write(s, &s->files->pipes, &m, &lost);
 	if (lost)
-		note_write_error(s, (int)m.fd, lost);
+		files_note_failure(s, (int)m.fd, lost);
 	return r;
 }
 
@@ -567,9 +593,10 @@ int files_offer(struct deputy *d, int64_t *ret)
 		*ret = error ? error : *ret;
 	}
 	pipes_note(s, &s->files->pipes, &d->call.m);
-	if (shepherd_moves(s) || !files_are_lent(s))
-		return 0;
-	r = *ret < 0 ? 0 : offer_file(d, ret);
+	r = direct_offer(d, *ret);
+	if (r < 0 || shepherd_moves(s) || !files_are_lent(s))
+		return r < 0 ? r : 0;
+	r = *ret < 0 || r > 0 ? 0 : offer_file(d, ret);
 	return r < 0 ? r : pipes_tell(s, &s->files->pipes);
 }
 

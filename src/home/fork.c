@@ -11,6 +11,7 @@
 #include "fork.h"
 #include "calls.h"
 #include "deputy.h"
+#include "direct.h"
 #include "files.h"
 #include "leases.h"
 #include "leave.h"
@@ -153,6 +154,7 @@ static void forget_maker(struct shepherd *s)
 	mailbox_forget(s);
 	maxrss_forget(s);
 	files_forget(s);
+	direct_forget(s);
 	names_forget(s);
 	s->postcopy->drop |= s->precopy->kept;
 	precopy_forget(s);

@@ -13,6 +13,7 @@
 #include "leave.h"
 #include "alone.h"
 #include "deputy.h"
+#include "direct.h"
 #include "freeze.h"
 #include "leases.h"
 #include "link.h"
@@ -36,6 +37,7 @@
 #include "../base/sock.h"
 #include "../image/alone.h"
 #include "../image/pages.h"
+#include "../wire/direct.h"
 #include "../wire/reasons.h"
 
 #define CONNECT_NS (5 * NSEC_PER_SEC)
@@ -131,6 +133,9 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, s
 		return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT, "the agent speaks protocol %u, we speak %u",
 				  theirs.protocol, WIRE_PROTOCOL);
 	s->host_knows = knowledge_of(&theirs);
+	direct_hello(s, link,
+		     theirs.xlayout.len >= sizeof(here) + 1 + DIRECT_BOOT ? theirs.xlayout.data + sizeof(here) + 1
+									  : NULL);
 	if (heartbeat_say_patience(s, link) < 0 ||
 	    (s->host_knows >= HOST_KNOWS_GUARDS &&
 	     wire_link_lasts_encode(&(struct wire_link_lasts){0}, link_out(link)) < 0) ||

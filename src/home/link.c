@@ -8,6 +8,7 @@
 #include "alone.h"
 #include "calls.h"
 #include "deputy.h"
+#include "direct.h"
 #include "files.h"
 #include "fork.h"
 #include "maxrss.h"
@@ -162,6 +163,8 @@ static const struct message {
     {WIRE_FILE_BACK, RUNS | MOVES, file_given_back},
     {WIRE_NAMES_WANT, RUNS | MOVES, names_wanted},
     {WIRE_NAMES_DONE, RUNS | MOVES, names_done},
+    {WIRE_DIRECT_CONTENT, RUNS | MOVES, direct_content},
+    {WIRE_DIRECT_BACK, RUNS | MOVES, direct_given_back},
     {WIRE_GUEST_PEAK, RUNS | MOVES, maxrss_told},
     {WIRE_FILE_MAPPED, RUNS | MOVES, alone_written},
     {WIRE_LINK_PONG, RUNS | MOVES, heartbeat_answered},

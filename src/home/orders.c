@@ -6,6 +6,7 @@
  */
 #include "orders.h"
 #include "deputy.h"
+#include "direct.h"
 #include "files.h"
 #include "leave.h"
 #include "link.h"
@@ -368,10 +369,15 @@ static const struct order {
 	enum wire_type type;
 	int (*handler)(struct shepherd *s, const uint8_t *body, size_t n);
 } orders[] = {
-    {WIRE_HELPER_MOVE, note_move},           {WIRE_HELPER_TRACE_ON, set_trace},
-    {WIRE_HELPER_SAY_SERVED, served_wanted}, {WIRE_HELPER_TREAT, heartbeat_set_treat},
-    {WIRE_HELPER_TELL, tell_sentence},       {WIRE_HELPER_GIVE_UP, give_up_host},
-    {WIRE_HELPER_FILES, set_lending},        {WIRE_HELPER_PATIENCE, heartbeat_set_patience},
+    {WIRE_HELPER_MOVE, note_move},
+    {WIRE_HELPER_TRACE_ON, set_trace},
+    {WIRE_HELPER_SAY_SERVED, served_wanted},
+    {WIRE_HELPER_TREAT, heartbeat_set_treat},
+    {WIRE_HELPER_TELL, tell_sentence},
+    {WIRE_HELPER_GIVE_UP, give_up_host},
+    {WIRE_HELPER_FILES, set_lending},
+    {WIRE_HELPER_DIRECT, direct_allow},
+    {WIRE_HELPER_PATIENCE, heartbeat_set_patience},
 };
 
 static void look_for_daemon(struct shepherd *s)

@@ -107,6 +107,7 @@ struct shepherd {
 
 	struct alone *alone;
 	struct birth *birth;
+	struct direct *direct;
 	struct ending *ending;
 	struct files *files;
 	struct heartbeat *heartbeat;
@@ -122,6 +123,7 @@ struct shepherd {
 	struct retry *retry;
 	struct served *served;
 	struct signals *signals;
+	struct spare *spares;
 	struct twins *twins;
 	struct wish *wish; /* to come home: step.h */
 };

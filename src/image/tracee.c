@@ -62,13 +62,47 @@ int tracee_seize(struct tracee *t, struct err *e)
 static int set_options(struct tracee *t, int more)
 {
 	return request(PTRACE_SETOPTIONS, t, 0,
-		       (uintptr_t)(TRACEE_OPTIONS | more | (t->exitkill ? PTRACE_O_EXITKILL : 0)));
+		       (uintptr_t)(TRACEE_OPTIONS | more | (t->exitkill ? PTRACE_O_EXITKILL : 0) |
+				   (t->end ? PTRACE_O_TRACEEXIT : 0)));
 }
 
 int tracee_exitkill(struct tracee *t, bool on)
 {
 	t->exitkill = on;
 	return set_options(t, 0);
+}
+
+int tracee_hold_end(struct tracee *t)
+{
+	if (t->end)
+		return 0;
+	t->end = END_TO_HOLD;
+	return set_options(t, 0);
+}
+
+void tracee_let_end(struct tracee *t)
+{
+	if (t->end == END_HELD) {
+		(void)request(PTRACE_CONT, t, 0, 0);
+		t->stop = TRACEE_RUNNING;
+	}
+	t->end = END_FREE;
+}
+
+/* The task stands at the beginning of its end, as those do that were made by one whose end is to be held. */
+static bool holds_end(struct tracee *t)
+{
+	unsigned long status = 0;
+
+	(void)request(PTRACE_GETEVENTMSG, t, 0, (uintptr_t)&status);
+	if (!t->end || !WIFSIGNALED((int)status)) {
+		(void)request(PTRACE_CONT, t, 0, 0);
+		return false;
+	}
+	t->end = END_HELD;
+	t->stop = TRACEE_ENDED;
+	t->status = (int)status;
+	return true;
 }
 
 int tracee_interrupt(struct tracee *t)
@@ -138,6 +172,8 @@ int tracee_poll(struct tracee *t)
 		return -errno;
 	if (r == 0)
 		return 0;
+	if (status >> 16 == PTRACE_EVENT_EXIT)
+		return holds_end(t);
 	classify(t, status);
 	return 1;
 }

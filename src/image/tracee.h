@@ -48,6 +48,11 @@ struct tracee {
 	uint64_t patience_ns; /* so long a call of tracee_syscall() may take; 0: ten seconds */
 	bool newborn; /* its first stop may have been told already, together with its maker's */
 	bool exitkill; /* as tracee_exitkill() has set it */
+	enum { /* tracee_hold_end() */
+	       END_FREE,
+	       END_TO_HOLD,
+	       END_HELD, /* TRACEE_ENDED, but it still has all that it had, and nobody else knows */
+	} end;
 	bool group_stop; /* its process was stopped by job control when it last came to TRACEE_EVENT or TRACEE_GROUP */
 	void (*meanwhile)(void *arg); /* called all the time while it is waited for; NULL: nothing to do */
 	void *meanwhile_arg;
@@ -68,6 +73,10 @@ void tracee_release(struct tracee *t); /* closes the fd; does not detach */
 int tracee_seize(struct tracee *t, struct err *e) _must_check_;
 /* From now on the task is killed when the tracer dies (on), or is let go (off). Task must be stopped. */
 int tracee_exitkill(struct tracee *t, bool on) _must_check_;
+/* If a signal kills the task from now on, it is told as ended before it lets go of anything, and goes on ending at
+ * tracee_let_end(). Task must be stopped. */
+int tracee_hold_end(struct tracee *t) _must_check_;
+void tracee_let_end(struct tracee *t); /* its true end is to be waited for */
 
 /* Asks for a stop; the stop itself comes by tracee_wait(). Harmless when already stopped: another follows. */
 int tracee_interrupt(struct tracee *t) _must_check_;

@@ -10,6 +10,7 @@
 
 #include "../../../src/guest/arrive.h"
 #include "../../../src/guest/calls.h"
+#include "../../../src/guest/direct.h"
 #include "../../../src/guest/file_pages.h"
 #include "../../../src/guest/files.h"
 #include "../../../src/guest/heartbeat.h"
@@ -111,6 +112,9 @@ HANDLER(pipe_room, "room")
 HANDLER(file_ahead, "ahead")
 HANDLER(file_content, "content")
 HANDLER(file_recalled, "recalled")
+HANDLER(direct_offered, "direct offer")
+HANDLER(direct_content, "direct content")
+HANDLER(direct_recalled, "direct recall")
 HANDLER(postcopy_announce, "later")
 HANDLER(postcopy_give, "give")
 HANDLER(arrive_hello, "hello")
@@ -170,6 +174,15 @@ bool tracee_any_news(void)
 uint64_t heartbeat_deadline(const struct agent *a)
 {
 	return 1;
+}
+
+int direct_go_on(struct agent *a)
+{
+	return 0;
+}
+
+void direct_end(struct agent *a)
+{
 }
 
 void files_go_on(struct agent *a)

@@ -14,6 +14,7 @@
 
 #include "../../../src/home/comehome.h"
 #include "../../../src/home/deputy.h"
+#include "../../../src/home/direct.h"
 #include "../../../src/home/exec.h"
 #include "../../../src/home/link.h"
 #include "../../../src/home/orders.h"
@@ -77,6 +78,15 @@ void tell_lost(const struct shepherd *s, const char *why)
 void shepherd_kill_guest(struct link *link)
 {
 	did("KILL");
+}
+
+bool direct_is_written(const struct shepherd *s)
+{
+	return false;
+}
+
+void direct_await_end(struct shepherd *s)
+{
 }
 
 void postcopy_forget(struct shepherd *s)

@@ -15,6 +15,7 @@
 #include "../../../src/home/comehome.h"
 #include "../../../src/home/cpu_faults.h"
 #include "../../../src/home/deputy.h"
+#include "../../../src/home/direct.h"
 #include "../../../src/home/file_pages.h"
 #include "../../../src/home/files.h"
 #include "../../../src/home/fork.h"
@@ -129,6 +130,8 @@ HANDLER(file_served, "file served")
 HANDLER(names_wanted, "names wanted")
 HANDLER(names_done, "names done")
 HANDLER(file_given_back, "file back")
+HANDLER(direct_content, "direct content")
+HANDLER(direct_given_back, "direct back")
 HANDLER(alone_written, "mapped")
 HANDLER(signals_failed, "failed")
 HANDLER(cpu_fault_arrives, "trap")

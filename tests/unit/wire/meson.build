@@ -9,3 +9,4 @@ test('wire-frames', executable('test-wire-frames', 'test_frames.c', dependencies
 test('wire-reasons', executable('test-wire-reasons', 'test_reasons.c', dependencies : [wire_dep, cmocka_dep]), suite : 'unit')
 test('wire-generate', python, suite : 'unit',
   args : [files('test_generate.py', '../../../src/wire/generate.py', '../../../src/wire/messages.def', '../../../src/wire/PROTOCOL.md')])
+test('wire-direct', executable('test-wire-direct', 'test_direct.c', dependencies : [wire_dep, cmocka_dep]), suite : 'unit')

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Files that the guest reads and writes by the host's kernel. */
+#ifndef GODWIT_GUEST_DIRECT_H
+#define GODWIT_GUEST_DIRECT_H
+
+#include "threads.h"
+
+/* Sees every call first. 1: it is answered, or held; 0: others are to deal with it, and home has what it needs. */
+int direct_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+bool direct_is_seen(const struct agent *a); /* may the guest learn or tell something by another way than the link? */
+void direct_stopped(struct agent *a); /* a thread stands, and has left the stub */
+int direct_go_on(struct agent *a) _must_check_; /* before the calls that were held are taken up */
+int direct_give_back(struct agent *a) _must_check_; /* all; every thread stands */
+void direct_end(struct agent *a); /* the process has ended at home, which waits until nothing is written any more */
+void direct_forget(struct agent *a); /* in the agent of a child, which has its own page of the clocks by now */
+
+int direct_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* DIRECT_OFFER */
+int direct_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* DIRECT_CONTENT */
+int direct_recalled(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* DIRECT_RECALL */
+
+#endif

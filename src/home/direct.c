@@ -1,0 +1,657 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Direct files: the host opens the file that the deputy has open, and the guest uses it there (wire/direct.h). Of a
+ * temporary file, which nobody else can reach, the host gets the content.
+ * Promise: only an open file is offered whose position no other process has. A process that is killed has not ended
+ * for anybody, nor lost its locks, while its guest may still write. Must not: let a write be ahead (files.c) while the
+ * guest has a file that others can see, by which it would overtake that write.
+ *
+ * So the two take turns: whichever has cost TURN trips gets the other's files back.
+ *
+ * On a loose file system the host is another client. Home flushes the file before it offers it, and asks the server
+ * anew when it has it back; it offers none that the process has locked, mapped or opened twice.
+ */
+#include "direct.h"
+#include "deputy.h"
+#include "files.h"
+#include "link.h"
+#include "temporary.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/kcmp.h>
+#include <linux/magic.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "../base/clock.h"
+#include "../base/file.h"
+#include "../base/sock.h"
+#include "../wire/direct.h"
+
+#define FIRST 2 /* calls by which it is looked what a descriptor stands for: one before files.c does */
+#define SELDOM 65536
+#define TURN 64
+#define SMALL (64 << 10) /* a file that is only read, and no larger, is not worth opening twice */
+#define TEMPORARY_SMALL (4U << 20) /* so much of a temporary file is sent at once */
+#define TRIP_BYTES (32U << 10) /* and so much more for each call that it has cost, in whose time that travels */
+#define WORTH_NS (2 * NSEC_PER_MSEC) /* a file that was away so long is offered again at once */
+#define SILENT_NS (FILE_TERM_NS + 2 * NSEC_PER_SEC)
+
+struct direct_file {
+	uint32_t id;
+	enum direct_kind kind;
+	int own; /* our descriptor of the same open file; that of a temporary one has a lease */
+	int spare; /* temporary.h */
+	int numbers[DIRECT_NUMBERS]; /* the process's */
+	size_t numbers_n;
+	int flags;
+	struct stat st;
+	bool recalled;
+	uint64_t since_ns;
+};
+
+/* What is known of a descriptor. */
+struct direct_number {
+	enum {
+		NUMBER_OLD, /* other processes may have the open file */
+		NUMBER_SINGLE, /* it was opened while the process was away, and nobody has got it since */
+		NUMBER_DOUBLED, /* likewise, but other descriptors of the process may have it */
+	} has;
+	unsigned uses, enough; /* calls at home; by so many it is looked at. 0: FIRST */
+};
+
+/* The present host, or the one that the process is to move to. */
+struct direct_host {
+	const struct link *link; /* NULL: it opens no files */
+	bool same_kernel;
+	struct {
+		unsigned refused, skip; /* so often in a row it did not find the file; so many are not offered now */
+	} disks[16]; /* by device */
+};
+
+struct direct {
+	bool allowed; /* [files] direct */
+	char loose[2049]; /* the directories that it names */
+	struct direct_host hosts[2];
+	struct direct_file v[DIRECT_FILES];
+	size_t n;
+	uint32_t last;
+	struct direct_number numbers[SYSC_DIRECT_FDS];
+	uint64_t spread_ns; /* when the last call began that may have given descriptors to others */
+	unsigned passed; /* writes that might have been ahead, were it not for direct files */
+	bool wants_stop; /* of a deputy, for tracee_hold_end() */
+	bool wants_turn; /* the files that are written ahead are on their way back */
+};
+
+struct direct *direct_new(void)
+{
+	return calloc(1, sizeof(struct direct));
+}
+
+void direct_forget(struct shepherd *s)
+{
+	struct direct *all = s->direct;
+
+	for (size_t i = 0; i < all->n; i++) {
+		(void)close(all->v[i].own); /* the lease is our maker's */
+		(void)close(all->v[i].spare);
+	}
+	all->n = all->passed = 0;
+	all->wants_turn = all->wants_stop = false;
+	memset(all->hosts, 0, sizeof(all->hosts));
+	memset(all->numbers, 0, sizeof(all->numbers));
+	temporary_forget(s);
+}
+
+static struct direct_host *find_host(const struct shepherd *s, const struct link *link)
+{
+	for (size_t i = 0; link && i < ARRAY_SIZE(s->direct->hosts); i++) {
+		if (s->direct->hosts[i].link == link)
+			return &s->direct->hosts[i];
+	}
+	return NULL;
+}
+
+void direct_hello(struct shepherd *s, const struct link *link, const uint8_t *boot)
+{
+	struct direct_host *hosts = s->direct->hosts, *next = &hosts[find_host(s, s->link) == hosts];
+	struct direct_host *earlier = find_host(s, link); /* a link that lay at the same address */
+	char ours[DIRECT_BOOT + 1];
+
+	if (earlier)
+		earlier->link = NULL;
+	*next = (struct direct_host){.link = boot ? link : NULL,
+				     .same_kernel = boot && direct_boot(ours) == 0 && !memcmp(boot, ours, DIRECT_BOOT)};
+}
+
+static struct direct_file *find_by_id(struct direct *all, uint32_t id)
+{
+	for (size_t i = 0; i < all->n; i++) {
+		if (all->v[i].id == id)
+			return &all->v[i];
+	}
+	return NULL;
+}
+
+static bool is_direct(const struct direct *all, int fd)
+{
+	for (size_t i = 0; i < all->n; i++) {
+		for (size_t k = 0; k < all->v[i].numbers_n; k++) {
+			if (all->v[i].numbers[k] == fd)
+				return true;
+		}
+	}
+	return false;
+}
+
+static bool is_written(const struct direct_file *f)
+{
+	return f->kind != DIRECT_TEMPORARY && (f->flags & O_ACCMODE) != O_RDONLY;
+}
+
+bool direct_is_written(const struct shepherd *s)
+{
+	for (size_t i = 0; i < s->direct->n; i++) {
+		if (is_written(&s->direct->v[i]))
+			return true;
+	}
+	return false;
+}
+
+static bool any_is_seen(const struct direct *all)
+{
+	for (size_t i = 0; i < all->n; i++) {
+		if (all->v[i].kind != DIRECT_TEMPORARY)
+			return true;
+	}
+	return false;
+}
+
+static int recall_file(struct shepherd *s, struct direct_file *f)
+{
+	bool again = f->recalled;
+
+	f->recalled = true;
+	return again ? 0 : wire_direct_recall_encode(&(struct wire_direct_recall){.file = f->id}, link_out(s->link));
+}
+
+/* ---- which files ----------------------------------------------------------------------------------------------- */
+
+static bool is_named_loose(const struct direct *all, const char *path)
+{
+	size_t n;
+
+	for (const char *dir = all->loose; *dir; dir += n + !!dir[n]) {
+		n = strcspn(dir, " ");
+		if (n && strncmp(path, dir, n) == 0 && (path[n] == '/' || dir[n - 1] == '/'))
+			return true;
+	}
+	return false;
+}
+
+/* What is written into tmpfs would count as the memory of another control group. */
+static enum direct_kind kind_of(const struct shepherd *s, const struct direct_file *f, uint64_t type)
+{
+	enum direct_kind kind = direct_kind_of(type);
+	struct rlimit limit;
+
+	if ((f->flags & O_ACCMODE) != O_RDONLY &&
+	    (type == TMPFS_MAGIC || (f->st.st_mode & (S_ISUID | S_ISGID)) ||
+	     prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) < 0 || limit.rlim_cur != RLIM_INFINITY))
+		return DIRECT_NONE;
+	if (!f->st.st_nlink)
+		return kind == DIRECT_LOCAL && (f->flags & (O_ACCMODE | O_APPEND)) == O_RDWR ? DIRECT_TEMPORARY
+											     : DIRECT_NONE;
+	if (kind == DIRECT_LOCAL)
+		return find_host(s, s->link)->same_kernel ? kind : DIRECT_NONE;
+	/* Two clients would write behind the same end. */
+	return kind == DIRECT_LOOSE && (!s->direct->loose[0] || (f->flags & O_APPEND)) ? DIRECT_NONE : kind;
+}
+
+/* Fills in all that one look at the open file tells. False: it is not for a host. */
+static bool look_at_file(struct shepherd *s, int fd, struct direct_file *f)
+{
+	_cleanup_close_ int process = pidfd_open(s->pid, 0);
+	struct statfs fs;
+
+	f->own = process < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, process, fd, 0);
+	f->flags = fcntl(f->own, F_GETFL);
+	if (f->flags < 0 || (f->flags & (O_PATH | O_DIRECT | O_ASYNC)) || fstat(f->own, &f->st) < 0 ||
+	    !S_ISREG(f->st.st_mode) || fstatfs(f->own, &fs) < 0)
+		return false;
+	f->kind = kind_of(s, f, (uint64_t)fs.f_type);
+	return f->kind != DIRECT_NONE;
+}
+
+/* The process's descriptors of the same open file. False: too many, or on a loose file system another open file. */
+static bool find_numbers(const struct shepherd *s, int fd, struct direct_file *f)
+{
+	_cleanup_closedir_ DIR *dir = NULL;
+	const struct dirent *e;
+	struct stat st;
+	char path[40];
+
+	f->numbers[f->numbers_n++] = fd;
+	if (s->direct->numbers[fd].has == NUMBER_SINGLE && f->kind != DIRECT_LOOSE)
+		return true;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", s->pid);
+	dir = opendir(path);
+	while (dir && (e = readdir(dir))) {
+		long other = strtol(e->d_name, NULL, 10), r;
+
+		if (e->d_name[0] == '.' || other == fd)
+			continue;
+		r = syscall(SYS_kcmp, s->pid, s->pid, KCMP_FILE, (unsigned long)fd, other);
+		if (r < 0 || (r == 0 && (other >= SYSC_DIRECT_FDS || f->numbers_n == DIRECT_NUMBERS)))
+			return false;
+		if (r == 0)
+			f->numbers[f->numbers_n++] = (int)other;
+		else if (f->kind == DIRECT_LOOSE && fstatat(dirfd(dir), e->d_name, &st, 0) == 0 &&
+			 st.st_ino == f->st.st_ino && st.st_dev == f->st.st_dev)
+			return false;
+	}
+	return dir;
+}
+
+/* By its number alone: Btrfs tells another device in /proc/PID/maps than to stat(). */
+static bool may_be_mapped(const struct shepherd *s, const struct stat *st)
+{
+	for (size_t i = 0; i < s->maps.files_n; i++) {
+		if (s->maps.files[i].ino == st->st_ino)
+			return true;
+	}
+	return false;
+}
+
+/* False: it has a lease, which the host's open() would break, or a lock that stands for a flush. */
+static bool read_position(const struct shepherd *s, const struct direct_file *f, uint64_t *ret)
+{
+	char path[60], text[1024];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, f->numbers[0]);
+	if (file_read_small(path, text, sizeof(text)) < 5 || strncmp(text, "pos:", 4) != 0)
+		return false;
+	*ret = strtoull(text + 4, NULL, 10);
+	return !strstr(text, "lock:") || (f->kind != DIRECT_LOOSE && fcntl(f->own, F_GETLEASE) == F_UNLCK);
+}
+
+static bool is_free(struct shepherd *s, int fd, struct direct_file *f)
+{
+	if (!find_numbers(s, fd, f))
+		return false;
+	for (size_t i = 0; i < f->numbers_n; i++) {
+		if (files_is_lent(s, f->numbers[i]) || is_direct(s->direct, f->numbers[i]))
+			return false;
+	}
+	if ((f->kind == DIRECT_LOOSE || f->kind == DIRECT_TEMPORARY) && may_be_mapped(s, &f->st))
+		return false;
+	/* Of an old temporary file another process may have a mapping and no descriptor. */
+	return s->direct->numbers[fd].has != NUMBER_OLD ||
+	       (f->kind != DIRECT_TEMPORARY && files_nobody_else_has(s, fd));
+}
+
+/* ---- offering -------------------------------------------------------------------------------------------------- */
+
+static int send_offer(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m)
+{
+	struct wire_direct_number numbers[DIRECT_NUMBERS];
+	struct direct *all = d->s->direct;
+	int r;
+
+	for (size_t i = 0; i < f->numbers_n; i++)
+		numbers[i].fd = (uint32_t)f->numbers[i];
+	f->id = m->file = ++all->last;
+	f->since_ns = clock_mono_ns();
+	m->seq = d->call.m.seq;
+	m->kind = (uint8_t)f->kind;
+	m->uid = getuid();
+	m->flags = (uint32_t)f->flags;
+	m->numbers = (struct wire_list){.items = numbers, .count = (uint32_t)f->numbers_n};
+	m->attributes = (struct wire_bytes){(void *)&f->st, sizeof(f->st)};
+	all->v[all->n++] = *f;
+	f->own = -1;
+	r = wire_direct_offer_encode(m, link_out(d->s->link));
+	return r < 0 ? r : 1;
+}
+
+/* The lease is only granted if the file is not open in another way, and tells when somebody opens it by /proc. */
+static int offer_temporary(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m, unsigned trips)
+{
+	uint64_t size = (uint64_t)f->st.st_size;
+	int own = f->own, r;
+
+	if (size > DIRECT_TEMPORARY_MOST / 2 || size > TEMPORARY_SMALL + (uint64_t)trips * TRIP_BYTES ||
+	    !direct_has_room(own, DIRECT_TEMPORARY_MOST) || fcntl(own, F_SETLEASE, F_WRLCK) < 0)
+		return 0;
+	r = send_offer(d, f, m);
+	if (r > 0)
+		r = temporary_send(d->s, m->file, own, size);
+	return r < 0 ? r : 1;
+}
+
+static int offer_named(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m)
+{
+	char link[40], path[PATH_MAX] = "";
+	struct shepherd *s = d->s;
+	struct direct_id id;
+	ssize_t n;
+
+	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", f->own);
+	n = readlink(link, path, sizeof(path) - 1);
+	if (n <= 0 || (f->kind == DIRECT_LOOSE && (!is_named_loose(s->direct, path) || fsync(f->own) < 0)) ||
+	    direct_id_read(&id, f->own, s->pid) < 0)
+		return 0;
+	m->id = (struct wire_bytes){(void *)&id, sizeof(id)};
+	m->path = wire_str(path);
+	return send_offer(d, f, m);
+}
+
+/* Is the end of the process held? One deputy is enough, which must stand for it. */
+static bool hold_end(struct deputy *d)
+{
+	struct shepherd *s = d->s;
+	bool held = false;
+
+	for (size_t i = 0; i < s->threads_n; i++)
+		held |= s->threads[i]->t.end != END_FREE;
+	s->direct->wants_stop = !held && d->t.stop == TRACEE_RUNNING;
+	return held || (!s->direct->wants_stop && tracee_hold_end(&d->t) == 0);
+}
+
+bool direct_needs_stop(const struct shepherd *s)
+{
+	return s->direct->wants_stop || s->spares;
+}
+
+/* The descriptor is looked at again at its next call. */
+static void look_again(struct direct *all, int fd, unsigned trips)
+{
+	all->numbers[fd].enough = trips ? trips : 1;
+	all->numbers[fd].uses = all->numbers[fd].enough - 1;
+}
+
+/* trips: that the descriptor has cost; 0: it has just been opened. */
+static int offer_file(struct deputy *d, int fd, struct direct_file *f, unsigned trips)
+{
+	struct wire_direct_offer m = {0};
+	struct shepherd *s = d->s;
+	unsigned *skip;
+	int r;
+
+	if (s->direct->n == DIRECT_FILES || !look_at_file(s, fd, f))
+		return 0;
+	if (f->kind == DIRECT_TEMPORARY
+		? !trips
+		: (f->flags & O_ACCMODE) == O_RDONLY && f->st.st_size <= SMALL && trips <= FIRST)
+		return 0;
+	skip = &find_host(s, s->link)->disks[f->st.st_dev % ARRAY_SIZE(s->direct->hosts->disks)].skip;
+	if (*skip) {
+		--*skip;
+		return 0;
+	}
+	if (f->kind == DIRECT_TEMPORARY ? files_is_lent(s, fd) : files_any_ahead(s)) {
+		if (trips < TURN)
+			return 0;
+		s->direct->wants_turn = true;
+		look_again(s->direct, fd, trips);
+		r = files_recall_ahead(s);
+		return r < 0 ? r : 1;
+	}
+	if (is_written(f) && !hold_end(d)) {
+		look_again(s->direct, fd, trips);
+		return 1;
+	}
+	if (!is_free(s, fd, f) || !read_position(s, f, &m.position))
+		return 0;
+	return f->kind == DIRECT_TEMPORARY ? offer_temporary(d, f, &m, trips) : offer_named(d, f, &m);
+}
+
+static int try_offer(struct deputy *d, int fd, unsigned trips)
+{
+	struct direct_file f = {.own = -1, .spare = -1};
+	int r;
+
+	if (trips >= TURN)
+		d->s->direct->wants_turn = false;
+	r = offer_file(d, fd, &f, trips);
+	if (f.own >= 0)
+		(void)close(f.own);
+	return r;
+}
+
+static int note_use(struct deputy *d, int fd, bool writes)
+{
+	struct direct *all = d->s->direct;
+	struct direct_number *of = &all->numbers[fd];
+	unsigned trips = of->enough ? of->enough : FIRST;
+	int r = 0;
+
+	if (is_direct(all, fd))
+		return 1;
+	if (++of->uses >= trips) {
+		of->uses = 0;
+		of->enough = trips < SELDOM ? 2 * trips : SELDOM;
+		r = try_offer(d, fd, trips);
+	}
+	if (r != 0 || !writes || (!any_is_seen(all) && !all->wants_turn))
+		return r;
+	if (++all->passed < TURN)
+		return 1;
+	all->passed = 0;
+	all->wants_turn = false;
+	for (size_t i = 0; r == 0 && i < all->n; i++)
+		r = all->v[i].kind == DIRECT_TEMPORARY ? 0 : recall_file(d->s, &all->v[i]);
+	return r < 0 ? r : 1;
+}
+
+static void note_shared(struct direct *all)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(all->numbers); i++)
+		all->numbers[i].has = NUMBER_OLD;
+}
+
+void direct_before(struct deputy *d)
+{
+	const struct wire_call *m = &d->call.m;
+
+	if (m->nr == SYS_close_range || sysc_leaves(m->nr, m->args, INT_MIN) != SYSC_LEAVES_NOTHING)
+		return;
+	d->s->direct->spread_ns = clock_mono_ns();
+	note_shared(d->s->direct);
+}
+
+static void note_double(struct direct *all, uint64_t from, int64_t to)
+{
+	bool known = (uint32_t)from < SYSC_DIRECT_FDS && all->numbers[(uint32_t)from].has != NUMBER_OLD;
+
+	if (known)
+		all->numbers[(uint32_t)from].has = NUMBER_DOUBLED;
+	if (to < SYSC_DIRECT_FDS)
+		all->numbers[to] = (struct direct_number){.has = known ? NUMBER_DOUBLED : NUMBER_OLD};
+}
+
+int direct_offer(struct deputy *d, int64_t ret)
+{
+	const struct wire_call *m = &d->call.m;
+	struct shepherd *s = d->s;
+	struct direct *all = s->direct;
+	bool able = all->allowed && !s->shares && !shepherd_moves(s) && find_host(s, s->link), writes = false;
+
+	if (all->wants_stop)
+		(void)hold_end(d);
+	if (ret < 0)
+		return 0;
+	switch (m->nr) {
+	case SYS_open:
+	case SYS_openat:
+	case SYS_openat2:
+	case SYS_creat:
+		if (ret >= SYSC_DIRECT_FDS)
+			return 0;
+		all->numbers[ret] = (struct direct_number){.has = d->call.begun_ns > all->spread_ns ? NUMBER_SINGLE
+												    : NUMBER_OLD};
+		return able ? try_offer(d, (int)ret, 0) : 0;
+	case SYS_fcntl:
+		if ((int)m->args[1] != F_DUPFD && (int)m->args[1] != F_DUPFD_CLOEXEC)
+			return 0;
+		/* fall through */
+	case SYS_dup:
+	case SYS_dup2:
+	case SYS_dup3:
+		note_double(all, m->args[0], ret);
+		return 0;
+	case SYS_recvmsg:
+		note_shared(all);
+		return 0;
+	case SYS_write:
+	case SYS_writev:
+	case SYS_pwrite64:
+		writes = true;
+		/* fall through */
+	case SYS_read:
+	case SYS_readv:
+	case SYS_pread64:
+		if (able && (uint32_t)m->args[0] < SYSC_DIRECT_FDS)
+			return note_use(d, (int)m->args[0], writes);
+		return is_direct(all, (int)m->args[0]) || (writes && any_is_seen(all));
+	default:
+		return 0;
+	}
+}
+
+/* ---- getting them back ----------------------------------------------------------------------------------------- */
+
+int direct_allow(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct direct *all = s->direct;
+	struct wire_helper_direct m;
+	int r = wire_helper_direct_decode(&m, body, n);
+	bool same;
+
+	if (r < 0)
+		return r;
+	same = all->allowed == !!m.allowed && wire_str_equal(m.loose, all->loose);
+	all->allowed = m.allowed;
+	(void)!wire_str_copy(all->loose, sizeof(all->loose), m.loose);
+	if (same || !all->n)
+		return 0;
+	for (size_t i = 0; r == 0 && i < all->n; i++)
+		r = recall_file(s, &all->v[i]);
+	return r < 0 ? r : shepherd_send(s);
+}
+
+void direct_broken(struct shepherd *s)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < s->direct->n; i++) {
+		struct direct_file *f = &s->direct->v[i];
+
+		if (f->kind == DIRECT_TEMPORARY && fcntl(f->own, F_GETLEASE) != F_WRLCK)
+			any |= recall_file(s, f) == 0;
+	}
+	if (any)
+		(void)!shepherd_send(s);
+}
+
+int direct_content(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_direct_content m;
+	struct direct_file *f;
+	int r = wire_direct_content_decode(&m, body, n);
+
+	f = r < 0 ? NULL : find_by_id(s->direct, m.file);
+	if (!f || f->kind != DIRECT_TEMPORARY || m.at > INT64_MAX - DIRECT_PIECE)
+		return -EPROTO;
+	s->bytes_in += m.content.len;
+	return temporary_put(f->own, &f->spare, m.content, m.at);
+}
+
+static int take_back_used(struct shepherd *s, struct direct_file *f, const struct wire_direct_back *m)
+{
+	struct direct_id id;
+	struct stat st;
+	int r = 0;
+
+	if (f->kind == DIRECT_TEMPORARY) {
+		if (m->attributes.len != sizeof(st))
+			return -EPROTO;
+		memcpy(&st, m->attributes.data, sizeof(st));
+		r = temporary_finish(f->own, &f->spare, &st);
+	}
+	if (r == 0 && lseek(f->spare >= 0 ? f->spare : f->own, (off_t)m->position, SEEK_SET) < 0)
+		r = -errno;
+	if (r == 0 && f->spare >= 0)
+		r = temporary_replace_soon(s, take_fd(&f->spare), f->numbers, f->numbers_n);
+	if (f->kind == DIRECT_LOOSE) /* this kernel drops what it has cached of a file that it finds changed */
+		(void)!direct_id_read(&id, f->own, s->pid);
+	if (m->error)
+		files_note_failure(s, f->numbers[0], wire_errno(m->error));
+	for (size_t i = 0; f->kind != DIRECT_TEMPORARY && i < f->numbers_n; i++) {
+		struct direct_number *of = &s->direct->numbers[f->numbers[i]];
+
+		if (f->recalled || clock_mono_ns() - f->since_ns >= WORTH_NS)
+			*of = (struct direct_number){.has = of->has, .enough = f->recalled ? TURN : FIRST};
+	}
+	return r;
+}
+
+/* A file system that the host does not have is offered less and less often. */
+static void note_answer(struct shepherd *s, const struct direct_file *f, enum direct_how how)
+{
+	struct direct_host *host = find_host(s, s->link);
+	size_t i = f->st.st_dev % ARRAY_SIZE(host->disks);
+
+	if (!host || how == DIRECT_NOT_NOW)
+		return;
+	if (how == DIRECT_NEVER)
+		host->link = NULL;
+	host->disks[i].refused = how != DIRECT_NOT_THERE ? 0 : host->disks[i].refused + (host->disks[i].refused < 20);
+	host->disks[i].skip = (1U << host->disks[i].refused) / 16;
+}
+
+int direct_given_back(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_direct_back m;
+	struct direct_file *f;
+	int r = wire_direct_back_decode(&m, body, n);
+
+	f = r < 0 ? NULL : find_by_id(s->direct, m.file);
+	if (!f || m.how >= DIRECT_HOW__MAX)
+		return -EPROTO;
+	note_answer(s, f, m.how);
+	if (m.how == DIRECT_USED)
+		r = take_back_used(s, f, &m);
+	if (m.how == DIRECT_CLOSED)
+		r = files_owe(s, (struct owed_call){.nr = SYS_close, .fd = f->numbers[0]});
+	if (f->kind == DIRECT_TEMPORARY)
+		(void)fcntl(f->own, F_SETLEASE, F_UNLCK);
+	(void)close(f->own);
+	if (f->spare >= 0)
+		(void)close(f->spare);
+	*f = s->direct->v[--s->direct->n];
+	return r;
+}
+
+void direct_await_end(struct shepherd *s)
+{
+	uint64_t deadline = clock_mono_ns() + SILENT_NS;
+	int fd = link_fd(s->link);
+	ssize_t n = 1;
+
+	while (n != 0 && sock_wait(fd, POLLIN, deadline) > 0) {
+		n = recv(fd, s->page_buffer, sizeof(s->page_buffer), MSG_DONTWAIT);
+		if (n < 0 && errno != EAGAIN && errno != EINTR)
+			return;
+	}
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Files that the guest reads and writes by its host's kernel. */
+#ifndef GODWIT_HOME_DIRECT_H
+#define GODWIT_HOME_DIRECT_H
+
+#include "shepherd.h"
+
+struct direct *direct_new(void); /* NULL: out of memory */
+void direct_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */
+/* The agent at the other end of this link knows direct files, and runs on that kernel; NULL: it knows none. */
+void direct_hello(struct shepherd *s, const struct link *link, const uint8_t *boot);
+bool direct_needs_stop(const struct shepherd *s); /* the next call is to be injected */
+void direct_before(struct deputy *d); /* its call is about to be made */
+/* It has made the call with this result, and its REPLY is next. 1: the descriptor is not to be lent in another way. */
+int direct_offer(struct deputy *d, int64_t ret) _must_check_;
+void direct_broken(struct shepherd *s); /* SIGIO: somebody opens a temporary file */
+bool direct_is_written(const struct shepherd *s); /* may the guest still write what others can read? */
+void direct_await_end(struct shepherd *s); /* the guest was sent KILL: until it has ended, or its term has */
+
+int direct_allow(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_DIRECT */
+int direct_content(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* DIRECT_CONTENT */
+int direct_given_back(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* DIRECT_BACK */
+
+#endif
