@@ -4,6 +4,9 @@
 
 Each program begins at home, where it waits for a line from a FIFO. In turn it is moved to a host or stays; then the line comes,
 and the time until its end counts. What it prints must be equal.
+
+With --direct 1 the host opens the files itself, as on a coherent shared file system, and temporary files live there. Each program
+then has its output to itself, as after `>`: a descriptor that another process has too is never direct.
 """
 import os
 import random
@@ -36,6 +39,14 @@ db.execute('create index i on t (b)')
 db.commit()
 print(db.execute('select count(*), min(b), max(b) from t').fetchone())
 '''
+TEMPORARY = '''
+import tempfile, zlib
+open('go').readline()
+with open('text', 'rb') as f, tempfile.TemporaryFile(dir='.') as spool:
+    spool.writelines(f)
+    spool.seek(0)
+    print(sum(map(zlib.crc32, spool)))
+'''
 # name: (argv, goal)
 PROGRAMS = {
     'gawk': (['gawk', '{n += NF} END {print n}', 'go', 'text'], 1.1),
@@ -49,6 +60,7 @@ PROGRAMS = {
     'python3, csv to csv': (['python3', '-c', PYTHON], 1.25),
     'gzip': (['gzip', '-cnf', 'go', 'text'], 1.25),
     'sqlite3, insert and index': (['python3', '-c', SQLITE], 1.25),
+    'python3 with a temporary file': (['python3', '-c', TEMPORARY], 1.25),
 }
 
 
@@ -71,10 +83,12 @@ def fill(directory, mib, copies=60):
     os.mkfifo(f'{directory}/go')
 
 
-def once(yard, directory, argv, host):
+def once(yard, directory, argv, host, direct=False):
     """(seconds, what it printed)"""
-    with tempfile.TemporaryFile() as out:
+    with open(f'{directory}/printed', 'wb') as out:
         p = subprocess.Popen(argv, cwd=directory, stdout=out, env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
+        if direct:
+            out.close()
         ended = os.pidfd_open(p.pid)  # wait() with a time limit looks only now and then
         try:
             # Opening a FIFO for writing waits until somebody reads it.
@@ -92,17 +106,19 @@ def once(yard, directory, argv, host):
             os.close(ended)
             if p.returncode is None:
                 measure.kill(p.pid)
-        out.seek(0)
+    with open(f'{directory}/printed', 'rb') as out:
+        os.unlink(out.name)
         return took, out.read()
 
 
 def bench():
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], mib=(1024, 'size of the file for sha256sum'), dir=('', 'where the files are'),
-                          programs=('', 'names, with commas between; none: all'))
+                          programs=('', 'names, with commas between; none: all'), direct=(0, '1: the host opens the files itself'))
     results = measure.Results(a.out)
     with tempfile.TemporaryDirectory(dir=a.dir or None) as directory:
         fill(directory, a.mib)
         yard = Yard()
+        yard.send(f'direct {"yes" if a.direct else "no"}')
         try:
             for name, (argv, goal) in PROGRAMS.items():
                 if a.programs and name not in a.programs.split(','):
@@ -110,12 +126,12 @@ def bench():
                 times = {None: [], 'n2': []}
                 outputs = set()
                 for _, host in measure.turns(a.rounds, list(times)):
-                    took, said = once(yard, directory, argv, host)
+                    took, said = once(yard, directory, argv, host, a.direct)
                     times[host].append(took)
                     outputs.add(said)
                 if len(outputs) != 1:
                     raise measure.Failed(f'{name} prints something else on a host')
-                results.row(f'{name}: on a host / at home', measure.ratios(times['n2'], times[None]), target=goal)
+                results.row(f'{name}: on a host{", direct" if a.direct else ""} / at home', measure.ratios(times['n2'], times[None]), target=1.05 if a.direct else goal)
                 results.row(f'{name}, at home', times[None], 's')
         finally:
             yard.close()
