@@ -484,7 +484,7 @@ static int make_child(struct guest_thread *g, const struct guest_fork *f, const 
 		if (f->flags & CLONE_SETTLS)
 			REG_TLS(&own) = f->tls;
 		if (f->flags & CLONE_PARENT_SETTID)
-			(void)!agent_mem_write(a, f->parent_tid, &(uint32_t){(uint32_t)f->pid}, sizeof(uint32_t));
+			(void)!agent_mem_write(a, f->parent_tid, &f->pid, sizeof(f->pid));
 		r = f->young ? young_begin(g, f, &child, &own) : park_child(a, &child);
 		if (r == 0 && !f->young)
 			r = give_agent(a, g, f, &child, &own, NULL);
