@@ -18,6 +18,8 @@
 
 #define HUGE ((uint64_t)2 << 20)
 #define PARTS 256 /* about so many times are the pages mapped: each takes 8 us */
+#define LITTLE ((uint64_t)64 << 20) /* up to here small pages are quicker than to make one huge one */
+#define CALL_PAGES 16 /* so many pages are made in the time of an injected call */
 #define UNCOUNTED ((uint64_t)2 << 20) /* less is not worth it */
 #define WHILE_IT_GROWS 4 /* it is counted anew when home's kernel lacks this part of it */
 #define WHEN_IT_RESTS 64
@@ -89,6 +91,26 @@ static int repeat_mapping(struct tracee *t, uint64_t at, uint64_t part, uint64_t
 	return r;
 }
 
+/* Nearly each child that ends or executes a program comes here. The part is as big as makes its pages cost what its
+ * repetitions do. */
+static int map_little_ballast(struct tracee *t, uint64_t bytes)
+{
+	uint64_t pages = (bytes + IMAGE_PAGE - 1) / IMAGE_PAGE, part = CALL_PAGES, size;
+	int64_t at, v;
+	int r;
+
+	while (part * part < pages * CALL_PAGES)
+		part += CALL_PAGES;
+	size = (pages + part - 1) / part * part * IMAGE_PAGE;
+	r = tracee_syscall(t, &at, SYS_mmap, 0, size, PROT_READ, MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, ~0ULL, 0);
+	if (r < 0 || at < 0)
+		return r;
+	r = repeat_mapping(t, (uint64_t)at, part * IMAGE_PAGE, (uint64_t)at + size);
+	if (r == 0)
+		r = tracee_syscall(t, &v, SYS_madvise, (uint64_t)at, pages * IMAGE_PAGE, MADV_POPULATE_READ, 0, 0, 0);
+	return r < 0 ? r : tracee_syscall(t, &v, SYS_munmap, (uint64_t)at, size, 0, 0, 0, 0);
+}
+
 static int map_ballast(struct tracee *t, uint64_t bytes)
 {
 	uint64_t part = round_up(bytes / PARTS + 1), size = (bytes + part - 1) / part * part, at;
@@ -122,7 +144,7 @@ int maxrss_raise(struct tracee *t, uint64_t peak)
 	if (has >= peak)
 		return 0;
 	r = tracee_mask_all(t);
-	return r < 0 ? r : map_ballast(t, peak - has);
+	return r < 0 ? r : (peak - has <= LITTLE ? map_little_ballast : map_ballast)(t, peak - has);
 }
 
 int maxrss_count(struct deputy *d)
