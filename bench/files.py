@@ -53,6 +53,7 @@ PROGRAMS = {
     'perl': (['perl', '-ne', '$n += split; END {print "$n\\n"}', 'go', 'text'], 1.1),
     'grep': (['grep', '-c', 'e.*e.*e.*z', 'go', 'text'], 1.1),
     'cut': (['cut', '-d ', '-f3', 'go', 'text'], 1.1),
+    'cut into a pipe': (['cut', '-d ', '-f3-6', 'go', 'text'], 1.1),
     'while read': (['sh', '-c', 'read x <go; n=0; while read a b; do n=$((n + 1)); done <short; echo $n'], 1.1),
     'bash: while read': (['bash', '-c', 'read x <go; n=0; while read a b; do n=$((n + 1)); done <short; echo $n'], 1.1),
     'sha256sum': (['sha256sum', 'go', 'big'], 1.1),
@@ -83,10 +84,11 @@ def fill(directory, mib, copies=60):
     os.mkfifo(f'{directory}/go')
 
 
-def once(yard, directory, argv, host, direct=False):
+def once(yard, directory, argv, host, direct=False, piped=False):
     """(seconds, what it printed)"""
     with open(f'{directory}/printed', 'wb') as out:
-        p = subprocess.Popen(argv, cwd=directory, stdout=out, env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
+        p = subprocess.Popen(argv, cwd=directory, stdout=subprocess.PIPE if piped else out, env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
+        reader = piped and subprocess.Popen(['cat'], stdin=p.stdout, stdout=out)  # stays at home
         if direct:
             out.close()
         ended = os.pidfd_open(p.pid)  # wait() with a time limit looks only now and then
@@ -106,6 +108,9 @@ def once(yard, directory, argv, host, direct=False):
             os.close(ended)
             if p.returncode is None:
                 measure.kill(p.pid)
+            if reader:
+                p.stdout.close()
+                reader.wait(60)
     with open(f'{directory}/printed', 'rb') as out:
         os.unlink(out.name)
         return took, out.read()
@@ -126,7 +131,7 @@ def bench():
                 times = {None: [], 'n2': []}
                 outputs = set()
                 for _, host in measure.turns(a.rounds, list(times)):
-                    took, said = once(yard, directory, argv, host, a.direct)
+                    took, said = once(yard, directory, argv, host, a.direct, name.endswith('into a pipe'))
                     times[host].append(took)
                     outputs.add(said)
                 if len(outputs) != 1:

@@ -56,6 +56,7 @@ struct shepherd_file {
 	uint32_t id;
 	int fd; /* the guest's */
 	bool written; /* it is not read there, but written */
+	bool in_memory; /* a written one is on tmpfs */
 	int own; /* ours, with the lease; -1: given up, or a direct file. A written one's is the guest's own */
 	uint64_t recalled_ns; /* 0: it has not been */
 	uint64_t bytes; /* written since the room was looked at */
@@ -374,20 +375,17 @@ static bool has_room(int fd)
 	return fstatfs(fd, &fs) == 0 && fs.f_bavail >= ROOM_LEAST / (uint64_t)fs.f_bsize;
 }
 
-/* An ordinary file on a disk, which nothing keeps from growing. Where tmpfs has its memory from is decided by who
- * writes.
- */
+/* An ordinary file, which nothing keeps from growing. */
 static bool may_be_ahead(const struct shepherd *s, int fd)
 {
 	struct rlimit limit;
-	struct statfs fs;
 	struct stat st;
 	int flags = fcntl(fd, F_GETFL);
 
 	return flags >= 0 && (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_DIRECT | O_SYNC | O_DSYNC | O_PATH)) &&
 	       fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && !(st.st_mode & (S_ISUID | S_ISGID)) &&
-	       fstatfs(fd, &fs) == 0 && file_leases_tell_all(fd) && fs.f_type != TMPFS_MAGIC && has_room(fd) &&
-	       prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 && limit.rlim_cur == RLIM_INFINITY && !has_quota(&st);
+	       file_leases_tell_all(fd) && has_room(fd) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
+	       limit.rlim_cur == RLIM_INFINITY && !has_quota(&st);
 }
 
 static int offer_ahead(struct deputy *d, int fd)
@@ -395,6 +393,7 @@ static int offer_ahead(struct deputy *d, int fd)
 	struct shepherd *s = d->s;
 	struct wire_file_ahead m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .file = s->files->last + 1};
 	_cleanup_close_ int own = -1;
+	struct statfs fs;
 	mode_t type;
 
 	if (!used_often(s, fd, &type))
@@ -403,9 +402,10 @@ static int offer_ahead(struct deputy *d, int fd)
 		pipes_add(s, &s->files->pipes, fd);
 	if (type == S_IFREG)
 		own = same_file(s, fd);
-	if (own < 0 || !may_be_ahead(s, own))
+	if (own < 0 || !may_be_ahead(s, own) || fstatfs(own, &fs) < 0)
 		return 0;
-	if (!add_file(s, (struct shepherd_file){.fd = fd, .own = own, .written = true}))
+	if (!add_file(s, (struct shepherd_file){
+			     .fd = fd, .own = own, .written = true, .in_memory = fs.f_type == TMPFS_MAGIC}))
 		return 0;
 	(void)take_fd(&own);
 	return wire_file_ahead_encode(&m, link_out(s->link));
@@ -498,6 +498,29 @@ int files_recall_ahead(struct shepherd *s)
 	return r;
 }
 
+/* Pages of tmpfs count against the control group of whoever makes them, for as long as the file lives. So the deputy
+ * makes those that we are about to write. While it moves, or if it fails, they count against ours. */
+static int make_pages(struct shepherd *s, const struct shepherd_file *f, const struct wire_file_write *m)
+{
+	bool appends = fcntl(f->own, F_GETFL) & O_APPEND;
+	struct deputy *d;
+	struct stat st;
+	uint64_t at;
+	int64_t v;
+	int r;
+
+	if (shepherd_moves(s) || fstat(f->own, &st) < 0)
+		return 0;
+	at = appends ? (uint64_t)st.st_size : m->placed ? m->at : (uint64_t)lseek(f->own, 0, SEEK_CUR);
+	if (at == (uint64_t)st.st_size && at % IMAGE_PAGE && at % IMAGE_PAGE + m->content.len <= IMAGE_PAGE)
+		return 0;
+	d = deputy_borrow(s, &r);
+	if (d)
+		r = tracee_syscall(&d->t, &v, SYS_fallocate, (uint64_t)f->fd, FALLOC_FL_KEEP_SIZE, at, m->content.len,
+				   0, 0);
+	return r < 0 || !d ? r : deputy_give_back(d);
+}
+
 /* All of it, or an error. */
 static int write_all(int fd, const struct wire_file_write *m)
 {
@@ -525,6 +548,9 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	s->bytes_in += m.content.len;
 	if (f->own < 0) /* an earlier one has failed, and the host does not know yet */
 		return 0;
+	r = f->in_memory ? make_pages(s, f, &m) : 0;
+	if (r < 0)
+		return r;
 	r = write_all(f->own, &m);
 	f->bytes += m.content.len;
 	if (r == 0 && f->bytes >= ROOM_LOOK) {

@@ -568,6 +568,30 @@ def fixed(y):
         g.close()
 
 
+def in_memory(y):
+    """Writes to tmpfs take few calls at home, too, and their memory counts against the writer's control group."""
+    if not os.path.exists('/sys/fs/cgroup/memory/memory.stat'):
+        print('in-memory is skipped: it needs version 1 of the memory controller')
+        return
+    g = Guest(y, 'h1')
+    group = f'/sys/fs/cgroup/memory/godwit-check-{g.p.pid}'
+    os.mkdir(group)
+    os.mkdir(f'{g.dir}/memory')
+    promises.subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=512M', 'tmpfs', f'{g.dir}/memory'], check=True)
+    try:
+        anew(f'{group}/cgroup.procs', str(g.p.pid))
+        assert g('sum(os.write(fd, b"%07d\\n" % i * 512) for fd in [os.open("memory/f", os.O_WRONLY | os.O_CREAT)] for i in range(8192))') == 32 << 20
+        with open(f'{g.dir}/memory/f', 'rb') as f, open(f'{group}/memory.usage_in_bytes') as usage:
+            assert int(usage.read()) >= 32 << 20 and os.fstat(f.fileno()).st_blocks * 512 == 32 << 20
+            assert f.read() == b''.join(b'%07d\n' % i * 512 for i in range(8192))
+        made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'write', 1), 30, y.pump)
+        assert made['write'] < 100, made
+    finally:
+        promises.subprocess.run(['umount', '-l', f'{g.dir}/memory'], check=True)
+        g.close()
+        os.rmdir(group)
+
+
 def full_disk(y):
     """The write fails that would have failed at home, and as much is there as at home."""
     g = Guest(y, 'h1')
@@ -633,7 +657,7 @@ def in_vain(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, two_flags, own_writes, positions, trips, windows, lines, ring, window_faults, not_lent, closed, written,
-                                                   handler_writes, other_thread, times, overlay, pipe_ahead, pipe_full, pipe_broken, pipe_stranger, pipe_shared, fixed, full_disk, limit, unread, in_vain)}
+                                                   handler_writes, other_thread, times, overlay, pipe_ahead, pipe_full, pipe_broken, pipe_stranger, pipe_shared, fixed, in_memory, full_disk, limit, unread, in_vain)}
 
 
 def run(argv):
