@@ -267,11 +267,12 @@ while away():
 ''',
     # Faster than it travels, so it is slowed down; meanwhile its threads take signals and wait for each other.
     'rewrites': '''
-copy, turn, ticks = ctypes.string_at(big, N * PAGE), threading.Lock(), []
+view = memoryview((ctypes.c_char * (N * PAGE)).from_address(big)).cast("B")
+firsts, turn, ticks = bytes(view[::PAGE]), threading.Lock(), []
 def rewrite():
     while away():
         with turn:
-            for i in range(8): ctypes.memmove(big, copy, N * PAGE)
+            for i in range(100): view[::PAGE] = firsts
 signal.signal(signal.SIGALRM, lambda *a: ticks.append(1))
 signal.setitimer(signal.ITIMER_REAL, 0.02, 0.02)
 other = threading.Thread(target=rewrite)
