@@ -734,8 +734,8 @@ void moves_helper_lost(struct helper *h)
 	if (!t || t->shepherd != h)
 		return;
 	away = t->host[0] && !h->let_go;
-	t->shepherd = NULL;
 	placement_ends_away(t);
+	t->shepherd = NULL;
 	if (h->let_go)
 		moves_place(t, wire_str(""), t->last_home_reason);
 	else if (away && !h->over)

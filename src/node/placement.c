@@ -21,6 +21,7 @@
 #include "admission.h"
 #include "call_rate.h"
 #include "config.h"
+#include "helpers.h"
 #include "json.h"
 #include "lives.h"
 #include "moves.h"
@@ -83,7 +84,9 @@ static void tell_placed(struct tracked *t, const char *at, bool ended)
 
 void placement_ends_away(struct tracked *t)
 {
-	if (t->host[0] && !strcmp(t->placed, t->host))
+	bool computed = t->shepherd->cpu_milli >= policy_params(t->node->policy)->idle_percent * 10;
+
+	if (t->host[0] && (computed || !strcmp(t->placed, t->host)))
 		tell_placed(t, t->host, true);
 }
 

@@ -136,7 +136,7 @@ enum policy_event_type {
 	POLICY_EV_PEER_LEFT, /* name: it said that it leaves; holds until a new incarnation */
 	POLICY_EV_PLACE, /* place: where to start something -> PLACE */
 	POLICY_EV_LEAVE, /* this node leaves: guests are expelled; bringing its own home is the daemon's work */
-	POLICY_EV_PLACED, /* placed: what became of something that was given a place */
+	POLICY_EV_PLACED, /* placed: something that was given a place has come there, or one of ours has ended */
 	POLICY_EV__MAX
 };
 
