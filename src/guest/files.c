@@ -32,6 +32,7 @@
 #include "link.h"
 #include "memory.h"
 #include "signals.h"
+#include "served.h"
 #include "threads.h"
 #include "windows.h"
 
@@ -203,9 +204,13 @@ static void send_soon(struct agent *a)
 
 static void end_reading(struct agent *a, struct guest_file *f)
 {
+	uint64_t from = f->position;
+
 	if (f->window)
 		f->position = window_position(a, f->fd);
 	f->window = false;
+	if (f->position > from)
+		served_window(a, SYS_read, f->fd, f->position - from, f->direct >= 0);
 }
 
 static int put_written(struct agent *a, struct guest_file *f, const struct wire_file_write *m)
@@ -235,6 +240,7 @@ static int end_writing(struct agent *a)
 		return 0;
 	m.file = f->id;
 	m.content = window_written(a, f->fd);
+	served_window(a, SYS_write, f->fd, m.content.len, false);
 	return m.content.len ? put_written(a, f, &m) : 0;
 }
 
@@ -705,6 +711,8 @@ int files_call(struct guest_thread *g, const struct seccomp_notif *req)
 	if (!f->written && !is_leased(a, f))
 		return give_back(a, f);
 	end_reading(a, f);
+	if (f->direct >= 0)
+		served_directly(a);
 	if (!is_small(req, f))
 		f->streak = 0;
 	else if (f->streak < OFTEN)

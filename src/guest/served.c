@@ -13,8 +13,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 
 #include "../base/clock.h"
+#include "../base/file.h"
 
 #define SWITCHES_NS (12 * NSEC_PER_USEC) /* to the agent and back, which no clock of ours sees */
 #define TRIP_US 100 /* as which the policy counts a forwarded call at least */
@@ -34,7 +36,8 @@ struct served {
 	struct wire_served_count counts[SERVED_CALLS]; /* since home was told */
 	uint64_t cost_ns, told_ns, counted_ns; /* in all; of it, what home knows, and what is in `as_calls` */
 	uint64_t as_calls;
-	bool news, traced;
+	struct proc_io io; /* the guest's, as far as it is counted; its bytes as they were last time */
+	bool io_known, news, traced;
 	struct loop_watch *send; /* lines that wait */
 };
 
@@ -51,6 +54,8 @@ void served_forget_maker(struct agent *a)
 void served_begin(struct agent *a, const struct seccomp_notif *req)
 {
 	a->served->call = (__typeof__(a->served->call)){.req = req, .by = SERVED_KEPT};
+	if (a->direct && !a->served->io_known)
+		a->served->io_known = proc_read_io(main_tracee(a)->pid, &a->served->io) == 0;
 }
 
 void served_directly(struct agent *a)
@@ -143,6 +148,10 @@ int served_end(struct guest_thread *g)
 		return 0;
 	s->counts[nr].kept += s->call.by == SERVED_KEPT;
 	s->counts[nr].direct += s->call.by == SERVED_DIRECT;
+	if (s->call.passed) { /* this node's kernel counts them, too */
+		s->io.reads += nr == SYS_read || nr == SYS_pread64 || nr == SYS_readv || nr == SYS_preadv;
+		s->io.writes += nr == SYS_write || nr == SYS_pwrite64 || nr == SYS_writev || nr == SYS_pwritev;
+	}
 	served_waited(g->a, SWITCHES_NS);
 	return s->traced ? say_call(g->a, req) : 0;
 }
@@ -161,6 +170,35 @@ void served_window(struct agent *a, unsigned nr, int fd, uint64_t bytes, bool di
 	(void)!say_line(a, direct ? SERVED_DIRECT : SERVED_KEPT, line); /* what is sent next fails as well */
 }
 
+/* Such calls that the kernel has counted, and we have not. */
+static void count_unseen(struct agent *a, unsigned nr, uint64_t *counted, uint64_t calls, uint64_t bytes)
+{
+	char line[100];
+
+	if (calls <= *counted)
+		return;
+	(void)snprintf(line, sizeof(line), "%s(...) = %" PRIu64 " in %" PRIu64 " calls", sysc_name(nr), bytes,
+		       calls - *counted);
+	a->served->counts[nr].direct += calls - *counted;
+	a->served->news = true;
+	*counted = calls;
+	if (a->served->traced)
+		(void)!say_line(a, SERVED_DIRECT, line);
+}
+
+/* The guest reads and writes direct files without us, and nothing else. */
+static void count_direct(struct agent *a)
+{
+	struct proc_io *was = &a->served->io, now;
+
+	if (!a->served->io_known || proc_read_io(main_tracee(a)->pid, &now) < 0)
+		return;
+	count_unseen(a, SYS_read, &was->reads, now.reads, now.read_bytes - was->read_bytes);
+	count_unseen(a, SYS_write, &was->writes, now.writes, now.written_bytes - was->written_bytes);
+	was->read_bytes = now.read_bytes;
+	was->written_bytes = now.written_bytes;
+}
+
 int served_tell(struct agent *a)
 {
 	struct served *s = a->served;
@@ -168,6 +206,7 @@ int served_tell(struct agent *a)
 				.counts = {.items = s->counts}};
 	int r;
 
+	count_direct(a);
 	if (!a->lasts || (!s->news && !a->answered_ns)) /* who knows the one knows the other */
 		return 0;
 	for (uint16_t nr = 0; nr < SERVED_CALLS; nr++) {

@@ -7,6 +7,14 @@ set -u
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh" served.sh
 
+case $(stat -f -c %T "$work") in
+ext2/ext3 | xfs | btrfs) ;;
+*)
+	echo "served.sh: the temporary directory has no file system that vouches for its files; skipped"
+	exit 77
+	;;
+esac
+
 # Home has them in /usr/local/src, and so has the host.
 mkdir -p "$work/home" "$work/usr/local/src"
 head -c $((4 * 1024 * 1024 - 100)) /dev/urandom >"$work/home/equal"
@@ -19,29 +27,37 @@ made=$(date +%s)
 up 2
 
 echo "# where calls are served"
-# shellcheck disable=SC2016 # perl's own
-start calls n1 godwit run --node n2 perl -e 'until (-e "$ARGV[0]/stop") {
-	open my $f, "<", "$ARGV[0]/../home/equal" or die; sysread $f, $_, 4096 for 1 .. 4; select undef, undef, undef, 0.05 }' "$work/calls"
-: >"$work/calls.want"
-expect_soon "why counts what is kept, and what goes home" n1 Why "{\"pid\":$pid}" \
-	'any(c["call"] == "read" and c["kept"] > 0 for c in r["calls"]) and any(c["call"] == "pselect6" and c["forwarded"] and not c["kept"] for c in r["calls"])'
-says "why shows it" 0 KEPT on n1 godwit why "$pid"
-on n1 godwit trace "$pid" >"$work/trace" 2>&1 &
-wait_for "trace shows a read that is kept" 30 grep -q '  read(3, .*) = 4096  kept$' "$work/trace"
-wait_for "and a call that goes home" 30 grep -q '  pselect6(.*> home$' "$work/trace"
-touch "$work/calls/stop"
-ended calls
-wait
+# reads NAME CONDITION PATTERN...: of a program that reads a file again and again, Why counts that for read, and trace shows those
+reads() {
+	local name=$1 counted=$2 pattern
+	shift 2
+	# shellcheck disable=SC2016 # perl's own
+	start "$name" n1 godwit run --node n2 perl -e 'until (-e "$ARGV[0]/stop") {
+		open my $f, "<", "$ARGV[0]/../home/equal" or die; sysread $f, $_, 4096 for 1 .. 40; select undef, undef, undef, 0.05 }' "$work/$name"
+	: >"$work/$name.want"
+	expect_soon "why counts what is $name, and what goes home" n1 Why "{\"pid\":$pid}" \
+		"any(c['call'] == 'read' and $counted for c in r['calls']) and any(c['call'] == 'pselect6' and c['forwarded'] and not c['kept'] for c in r['calls'])"
+	says "why shows it" 0 "KEPT  DIRECT" on n1 godwit why "$pid"
+	on n1 godwit trace "$pid" >"$work/trace" 2>&1 &
+	for pattern in "$@" '  pselect6(.*> home$'; do
+		wait_for "trace shows \"$pattern\"" 30 grep -q "$pattern" "$work/trace"
+	done
+	touch "$work/$name/stop"
+	ended "$name"
+	wait
+}
+# direct WORD: the setting of both nodes
+direct() {
+	for node in n1 n2; do
+		on $node sh -c "printf '[files]\ndirect = $1\n' >/run/godwit-state/godwit.conf; godwit node reload" >/dev/null || bad "$node does not take direct = $1"
+	done
+}
+reads kept "c['kept'] and c['uncounted_bytes'] and not c['direct']" '  read(3, .*) = 4096  kept$' '  read(3, \.\.\.) = [0-9]* in several calls  kept$'
+direct yes
+reads direct "c['direct'] > 200" '  read(\.\.\.) = [0-9]* in [0-9]* calls  direct$'
+direct no
 
 echo "# pages of system files"
-case $(stat -f -c %T "$work") in
-ext2/ext3 | xfs | btrfs) ;;
-*)
-	result
-	echo "served.sh: the temporary directory has no file system that vouches for its files; the rest is skipped"
-	exit 77
-	;;
-esac
 cat >"$work/maps.py" <<'END'
 import hashlib, mmap, os, sys
 def rss(name):
