@@ -307,8 +307,8 @@ static bool process_has_it(struct shepherd *s, int fd, pid_t pid)
 	return false;
 }
 
-/* Has no other descriptor got what is open at this one? With `duplicates`, the process's own may. False also if that
- * takes too long to find out. */
+/* Has no other descriptor got what is open at this one? With `duplicates`, the process's own and ours may. False also
+ * if that takes too long to find out. */
 static bool is_alone(struct shepherd *s, int fd, bool duplicates)
 {
 	_cleanup_closedir_ DIR *proc = opendir("/proc");
@@ -320,7 +320,7 @@ static bool is_alone(struct shepherd *s, int fd, bool duplicates)
 		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
 
 		/* init may be closed even to us, and reads no file of a program. */
-		if (pid > 1 && !(duplicates && pid == s->pid))
+		if (pid > 1 && !(duplicates && (pid == s->pid || pid == getpid())))
 			alone = !process_has_it(s, fd, pid) && clock_mono_ns() - begun < LOOK_NS;
 	}
 	s->files->look_ns = clock_mono_ns() + (clock_mono_ns() - begun) * LOOK_SHARE;

@@ -37,5 +37,5 @@ away daemons "$(on n2 ps -C godwitd -o user= | xargs)"
 is "none for the daemon's user, who could read the keys" "" "$(openers)"
 let_end daemons
 
-says "a mistake in the setting" 1 "neither yes, no nor a list of absolute paths" configure n1 data
+says "a mistake in the setting" 3 "neither yes, no nor a list of absolute paths" configure n1 data
 result
