@@ -252,6 +252,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = direct_call(g, req);
 	if (r == 0)
 		r = names_call(g, req);
+	else
+		names_missed(a);
 	if (r == 0)
 		r = nr == SYS_rt_sigreturn ? signal_return(g, req) : thread_call(g, req);
 	if (r == 0)

@@ -195,6 +195,11 @@ void directories_opening(struct directories *t)
 	t->free = 0;
 }
 
+void directories_missed(struct directories *t)
+{
+	t->taken = 0;
+}
+
 bool directories_call(struct directories *t, unsigned nr, const uint64_t args[6], bool alone, int64_t *ret)
 {
 	bool cloexec;

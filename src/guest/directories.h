@@ -24,6 +24,7 @@ const struct buf *directories_entries(struct directories *t, const struct sysc_q
 void directories_read(struct directories *t, int fd); /* the guest has got those */
 bool directories_are_read(const struct directories *t); /* the guest tends to read those that it opens */
 void directories_opening(struct directories *t); /* an open() is somebody else's */
+void directories_missed(struct directories *t); /* another descriptor may have been closed */
 
 /* Home's answers. up: the path was "..". */
 void directories_opened(struct directories *t, const struct sysc_question *q, bool up, int64_t ret,

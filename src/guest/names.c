@@ -384,6 +384,16 @@ int names_call(struct guest_thread *g, const struct seccomp_notif *req)
 	return r < 0 ? r : 1;
 }
 
+void names_missed(struct agent *a)
+{
+	struct names *n = names_of(a);
+
+	if (!n)
+		return;
+	n->word.acted = true;
+	directories_missed(n->directories);
+}
+
 /* ---- what goes home -------------------------------------------------------------------------------------------- */
 
 struct wishes {
@@ -552,6 +562,7 @@ int names_told(struct agent *a, const uint8_t *body, size_t len)
 	n->word.frames = a->frames + 1; /* the REPLY */
 	n->word.since_ns = clock_mono_ns();
 	n->word.home_ns = m.home_mono_ns;
+	n->word.acted |= direct_is_seen(a); /* also when it has gone back since */
 	n->word.news.opened = m.opened;
 	n->word.news.flags = m.flags;
 	n->word.news.ended = m.ended;

@@ -7,6 +7,7 @@
 
 /* Sees each call of the guest before anybody answers it. 1: it is answered; 0: it is somebody else's. */
 int names_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+void names_missed(struct agent *a); /* but for this one, on a direct file */
 /* This call is next for home, with the agent's present `seq`: says what goes before it. */
 int names_settle(struct agent *a, const struct seccomp_notif *req) _must_check_;
 void names_replied(struct guest_thread *g, int64_t ret, const struct buf *answer);

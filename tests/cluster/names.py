@@ -328,6 +328,16 @@ def descriptors(y):
             g.move(('h2', 'home', 'h1')[i % 3])
 
 
+def temporary(y):
+    """The number of a temporary file, which the host closes by itself, is the next that a copy gets."""
+    y.send('direct yes')
+    with scene(y, 'h1') as (_, g):
+        got = g('[(sum(os.write(t, b"x") for _ in range(50)), [(os.close(os.dup(fd)), os.close(t), os.dup(fd) - t)[2] '
+                'for fd in [os.open("a", os.O_DIRECTORY)]]) for _ in range(5) for t in [os.open(".", os.O_TMPFILE | os.O_RDWR)]]')
+    y.send('direct no')
+    assert got == [(50, [0])] * 5, got
+
+
 def full_table(y):
     """Who can open nothing more hears that first, also of a name that is not there."""
     with scene(y, 'home') as (_, g):
@@ -403,8 +413,8 @@ def trips(y):
         promises.wait_until('all calls go home', lambda: g.trips(what, *calls) >= 150, 60)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, silent, descriptors, full_table, unread,
-                                                   let_go, left, trips)}
+CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, silent, descriptors, temporary,
+                                                   full_table, unread, let_go, left, trips)}
 
 
 def run(argv):
