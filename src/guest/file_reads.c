@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Reads of a file that home has lent (files.c), from content that is fetched ahead of the guest.
+ * Promise: a read gets all that the file has for it, as at home. Must not: ask whether the lease still holds, which
+ * files_call() has done.
+ */
+#include "lent.h"
+#include "calls.h"
+#include "direct.h"
+#include "link.h"
+#include "memory.h"
+#include "served.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "../base/clock.h"
+
+#define PIECE (256U << 10) /* asked for at once */
+#define FRESH_NS (300 * NSEC_PER_USEC) /* as long as a question to home would take */
+
+static int read_direct(struct agent *a, struct guest_file *f, uint64_t until)
+{
+	struct content *c = &f->content;
+
+	for (c->asked = until; c->end < until;) {
+		struct iovec to = content_span(c, c->end, until);
+		ssize_t got = pread(f->direct, to.iov_base, to.iov_len, (off_t)c->end);
+
+		if (got <= 0) {
+			c->asked = c->end;
+			return -EIO;
+		}
+		c->end += (uint64_t)got;
+		a->files->direct_bytes += (uint64_t)got;
+	}
+	return 0;
+}
+
+/* The guest reads `want` bytes from `at` on: they are fetched, and what may be read next. -EIO: it is left to home. */
+static int read_ahead(struct agent *a, struct guest_file *f, uint64_t at, uint64_t want)
+{
+	struct content *c = &f->content;
+	uint64_t until = content_plan(c, at, want, f->size);
+	int r = 0;
+
+	if (until == c->asked)
+		return 0;
+	if (!lent_look_soon(a))
+		return -ENOMEM;
+	if (f->direct >= 0)
+		return read_direct(a, f, until);
+	while (r == 0 && c->asked < until) {
+		struct wire_file_ask m = {.file = f->id, .at = c->asked};
+
+		m.bytes = (uint32_t)(until - c->asked < PIECE ? until - c->asked : PIECE);
+		r = wire_file_ask_encode(&m, link_out(a->link));
+		c->asked += m.bytes;
+	}
+	return r < 0 ? r : agent_send(a);
+}
+
+int file_content(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_file_content m;
+	struct guest_file *f;
+	int r = wire_file_content_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	f = lent_by_id(a, m.file);
+	if (!f || f->written) /* given back meanwhile */
+		return 0;
+	if (!m.content.len) /* home will say what is wrong */
+		return lent_give_back(a, f);
+	content_add(&f->content, m.at, m.content.data, m.content.len);
+	a->files_news = true;
+	return 0;
+}
+
+/* Writes n bytes to where the read's bytes from `done` on belong. */
+static int scatter_bytes(struct agent *a, const struct places *p, uint64_t done, const uint8_t *from, uint64_t n)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && n; i++) {
+		uint64_t len = p->v[i].iov_len, part;
+
+		if (done >= len) {
+			done -= len;
+			continue;
+		}
+		part = len - done < n ? len - done : n;
+		r = agent_mem_write(a, (uint64_t)(uintptr_t)p->v[i].iov_base + done, from, part);
+		from += part;
+		n -= part;
+		done = 0;
+	}
+	return r;
+}
+
+static bool any_reads(const struct agent *a, const struct guest_file *f, enum call_phase phase)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		if (a->threads[i]->call.phase == phase && (int)a->threads[i]->held.data.args[0] == f->fd)
+			return true;
+	}
+	return false;
+}
+
+static int wait_for(struct guest_thread *g, enum call_phase phase, const struct seccomp_notif *req, uint64_t done)
+{
+	g->call.phase = phase;
+	g->held = *req;
+	g->held_done = done;
+	return 1;
+}
+
+void reads_end(struct agent *a, struct guest_file *f)
+{
+	uint64_t from = f->position;
+
+	if (f->window)
+		f->position = window_position(a, f->fd);
+	f->window = false;
+	if (f->position > from)
+		served_window(a, SYS_read, f->fd, f->position - from, f->direct >= 0);
+}
+
+/* Calls that follow the one that is about to be answered find what lies around `at`. */
+static void begin_reading(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at)
+{
+	struct window_view v;
+
+	if (f->streak < 2 || !windows_table(a) || !content_view(&f->content, at, &v) || !lent_look_soon(a))
+		return;
+	v.last = v.end == f->size;
+	f->window = window_show(a, req, &v, f->position);
+}
+
+/* For a call that a window could have answered, too. */
+int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret)
+{
+	int r;
+
+	begin_reading(a, req, f, at);
+	r = agent_answer(a, req->id, ret, 0);
+	return r < 0 ? r : 1;
+}
+
+int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f, const struct transfer *t)
+{
+	struct agent *a = g->a;
+	struct content *c = &f->content;
+	uint64_t from = t->at ? req->data.args[3] : f->position, left, want;
+	uint64_t done = g->held.id == req->id ? g->held_done : 0;
+	static struct places p;
+	int r;
+
+	if ((int64_t)from < 0 || !lent_get_places(a, req->data.args, t->vector, &p))
+		return 0;
+	left = f->size > from ? f->size - from : 0;
+	want = p.bytes < left ? p.bytes : left;
+	/* Content is fetched for one thread at a time, and only for those that read on. */
+	if (t->at && f->direct < 0 &&
+	    (from < c->begin || from + want > c->asked || any_reads(a, f, CALL_NEEDS_CONTENT)))
+		return 0;
+	if (any_reads(a, f, CALL_NEEDS_CONTENT))
+		return wait_for(g, CALL_NEEDS_TURN, req, 0);
+	do {
+		while (done < want && from + done >= c->begin && from + done < c->end) {
+			struct iovec here = content_span(c, from + done, from + want < c->end ? from + want : c->end);
+
+			if (scatter_bytes(a, &p, done, here.iov_base, here.iov_len) < 0)
+				return 0; /* home knows what such a read gives */
+			done += here.iov_len;
+		}
+		r = want ? read_ahead(a, f, from + done, want - done) : 0;
+		if (r < 0)
+			return r == -EIO ? 0 : r;
+	} while (done < want && f->direct >= 0);
+	if (done < want)
+		return wait_for(g, CALL_NEEDS_CONTENT, req, done);
+	a->files_news |= any_reads(a, f, CALL_NEEDS_TURN);
+	if (!t->at)
+		f->position += done;
+	if (!t->vector)
+		return reads_answer(a, req, f, from + done, (int64_t)done);
+	r = agent_answer(a, req->id, (int64_t)done, 0);
+	return r < 0 ? r : 1;
+}
+
+int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
+{
+	int64_t to = (int64_t)req->data.args[1], base;
+
+	switch ((int)req->data.args[2]) {
+	case SEEK_SET:
+		base = 0;
+		break;
+	case SEEK_CUR:
+		base = (int64_t)f->position;
+		break;
+	case SEEK_END:
+		base = (int64_t)f->size;
+		break;
+	default:
+		return 0;
+	}
+	/* How far behind its end a file may be read is the file system's. */
+	if (__builtin_add_overflow(to, base, &to) || to < 0 || (uint64_t)to > f->size)
+		return 0;
+	f->position = (uint64_t)to;
+	return reads_answer(g->a, req, f, f->position, to);
+}
+
+/* What home said holds until anybody says anything more, and no longer than a question would take: others may change
+ * the attributes. */
+int reads_attributes(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f, uint64_t to)
+{
+	struct agent *a = g->a;
+	int r;
+
+	if (direct_is_seen(a) || f->frames != a->frames || f->seq != a->seq ||
+	    clock_mono_ns() - f->since_ns > FRESH_NS ||
+	    agent_mem_write(a, to, f->attributes, sizeof(f->attributes)) < 0)
+		return 0;
+	r = agent_answer(a, req->id, 0, 0);
+	return r < 0 ? r : 1;
+}

@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Writes are answered when they are on their way (FILE_AHEAD, FILE_WRITE). All that the guest can tell anybody goes the
+ * same way behind them, so that nobody can see that they were not done yet.
+ *
+ * So are writes into a pipe, as far as home has said that it has room (PIPE_ROOM, src/home/pipes.c). That holds until
+ * the guest's next call at home or its next signal, by which it may learn that the reader has gone.
+ *
+ * Promise: writes go home in their order. Must not: have two windows open, which would lose that order.
+ */
+#include "lent.h"
+#include "alone.h"
+#include "calls.h"
+#include "link.h"
+#include "memory.h"
+#include "served.h"
+#include "signals.h"
+
+#include <errno.h>
+#include <sys/param.h>
+#include <sys/syscall.h>
+
+#include "../base/clock.h"
+
+#define TOGETHER (64U << 10) /* so much that was written goes at once; less waits for more, but not for long: */
+#define TOGETHER_NS NSEC_PER_MSEC
+#define WRITE_MOST (1U << 20) /* what FILE_WRITE can have: a write is one, as others may write behind the same end */
+#define ROOM_NS (25 * NSEC_PER_MSEC) /* so long it is believed that a pipe has a reader */
+#define PIPE_SHARE 3 /* of its room a window gets: one more is on its way, and one is being read */
+#define WRITTEN_NS (10 * NSEC_PER_MSEC) /* so long what was written may stay in one */
+
+static void on_write_time(void *arg)
+{
+	struct agent *a = arg;
+
+	a->files->timer = NULL;
+	agent_send_on(a);
+}
+
+/* Whatever else is sent takes along what waits. */
+static void send_soon(struct agent *a)
+{
+	if (!a->files->timer && link_out(a->link)->len < TOGETHER)
+		a->files->timer = loop_add_timer(a->loop, clock_mono_ns() + TOGETHER_NS, on_write_time, a);
+	if (!a->files->timer || link_out(a->link)->len >= TOGETHER)
+		agent_send_on(a);
+}
+
+static int put_written(struct agent *a, struct guest_file *f, const struct wire_file_write *m)
+{
+	if (!f->pipe.heard_ns)
+		return wire_file_write_encode(m, link_out(a->link));
+	f->pipe.written += pipe_pages_for(m->content.len);
+	return wire_pipe_write_encode(&(struct wire_pipe_write){(uint32_t)f->fd, m->content}, link_out(a->link));
+}
+
+/* The most that one more write may have. */
+static uint64_t room_of(const struct guest_file *f)
+{
+	if (!f->pipe.heard_ns)
+		return WRITE_MOST;
+	if (f->pipe.until <= f->pipe.written || clock_mono_ns() - f->pipe.heard_ns > ROOM_NS)
+		return 0;
+	return MIN((f->pipe.until - f->pipe.written) * PIPE_PAGE, WRITE_MOST);
+}
+
+static int end_writing(struct agent *a)
+{
+	struct guest_file *f = take_ptr(a->files->writes);
+	struct wire_file_write m = {0};
+
+	if (!f)
+		return 0;
+	m.file = f->id;
+	m.content = window_written(a, f->fd);
+	served_window(a, SYS_write, f->fd, m.content.len, false);
+	return m.content.len ? put_written(a, f, &m) : 0;
+}
+
+int files_flush(struct agent *a)
+{
+	int r;
+
+	if (!a->files->writes)
+		return 0;
+	r = end_writing(a);
+	send_soon(a);
+	return r;
+}
+
+static void on_flush(void *arg)
+{
+	struct agent *a = arg;
+
+	a->files->flush = NULL;
+	if (files_flush(a) < 0)
+		agent_end(a, 1, "out of memory");
+}
+
+static void begin_writing(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+{
+	uint64_t room = MIN(room_of(f), f->pipe.heard_ns ? f->pipe.most / PIPE_SHARE * PIPE_PAGE : WINDOW_BYTES);
+
+	/* What it writes by a mapping is told at each call, to keep the order. */
+	if (f->streak < 2 || !windows_table(a) || req->data.nr != SYS_write || alone_any(a))
+		return;
+	if (!a->files->flush)
+		a->files->flush = loop_add_timer(a->loop, clock_mono_ns() + WRITTEN_NS, on_flush, a);
+	if (a->files->flush && window_offer(a, req, MIN(room, WINDOW_BYTES)))
+		a->files->writes = f;
+}
+
+int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
+		 const struct transfer *t)
+{
+	struct agent *a = g->a;
+	struct wire_file_write m = {.file = f->id, .placed = t->at, .at = t->at ? req->data.args[3] : 0};
+	static struct places p;
+	uint8_t *to;
+	int r = 0;
+
+	if ((t->at && f->pipe.heard_ns) || (int64_t)m.at < 0 || !lent_get_places(a, req->data.args, t->vector, &p) ||
+	    !p.bytes || p.bytes > WRITE_MOST)
+		return 0;
+	buf_clear(&a->segments);
+	to = buf_reserve(&a->segments, p.bytes);
+	if (!to)
+		return 0;
+	m.content = (struct wire_bytes){to, (uint32_t)p.bytes};
+	for (size_t i = 0; r == 0 && i < p.n; i++) {
+		r = agent_mem_read(a, (uint64_t)(uintptr_t)p.v[i].iov_base, to, p.v[i].iov_len);
+		to += p.v[i].iov_len;
+	}
+	if (r < 0)
+		return 0; /* home knows how much of it is written */
+	r = end_writing(a);
+	if (r < 0 || p.bytes > room_of(f) || (r = put_written(a, f, &m)) < 0)
+		return r;
+	begin_writing(a, req, f);
+	r = agent_answer(a, req->id, (int64_t)p.bytes, 0);
+	if (f->pipe.heard_ns && f->pipe.written * PIPE_SHARE >= f->pipe.most) /* more room comes only in return */
+		agent_send_on(a);
+	else
+		send_soon(a);
+	return r < 0 ? r : 1;
+}
+
+int pipe_room(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_pipe_room m;
+	struct guest_file *f;
+	int r = wire_pipe_room_decode(&m, body, n);
+
+	if (r < 0 || m.seq != a->seq)
+		return r;
+	f = lent_by_fd(a, (int)m.fd);
+	/* The first one comes before the REPLY; a later one may meet a pipe that a signal has taken away. */
+	if (!f && a->threads_n == 1 && a->threads[0]->call.phase == CALL_AT_HOME && !signals_wait(a->threads[0])) {
+		f = lent_new(a, m.fd, true);
+	} else if (f && !f->pipe.heard_ns) {
+		return -EPROTO;
+	}
+	if (!f)
+		return 0;
+	f->pipe.until = m.until;
+	f->pipe.most = m.pages;
+	f->pipe.heard_ns = clock_mono_ns();
+	return 0;
+}
