@@ -403,7 +403,7 @@ static unsigned count_made(struct deputy *d, const struct user_regs_struct *regs
 		n++;
 	if (ip < mailbox_marks.call || ip > mailbox_marks.stored || mailbox_row_at(regs) != first + n * sizeof(*rows))
 		return n;
-	/* What wakes a task without a stop, as the freezer does, has the kernel set it back to the instruction. */
+	/* Woken for a signal that another thread has taken, it is set back to the instruction without a stop. */
 	if (ip == mailbox_marks.call)
 		*within = REG_NEXT(regs) == SYS_restart_syscall;
 	else
@@ -429,7 +429,11 @@ int mailbox_withdraw(struct deputy *d)
 	close_post(d, made);
 	d->place->stops = 0;
 	if (within && made == call) {
-		REG_IP(&regs) += d->t.syscall_ip - (MAILBOX_AT + mailbox_marks.call);
+		if (REG_IP(&regs) == MAILBOX_AT + mailbox_marks.call) { /* as before the kernel has set it back */
+			REG_CALL(&regs) = d->call.nr;
+			REG_RESULT(&regs) = (uint64_t)-ERESTART_RESTARTBLOCK_;
+		}
+		REG_IP(&regs) = d->t.syscall_ip + SYSCALL_SIZE;
 		d->state = DEPUTY_BUSY;
 		d->call.phase = CALL_MADE;
 	} else {

@@ -4,3 +4,7 @@ foreach t, others : {'end' : [], 'link' : files('../../../src/home/freeze_guest.
     dependencies : [image_dep, syscalls_dep, cmocka_dep]),
     suite : 'unit', timeout : 30)
 endforeach
+# It includes the file; what it does not call, the linker drops.
+test('home-mailbox', executable('test_home_mailbox', 'test_mailbox.c', '../../../src/home/x86_64/mailbox_code.S',
+  c_args : '-ffunction-sections', link_args : '-Wl,--gc-sections', dependencies : [base_dep, wire_dep, syscalls_dep, cmocka_dep]),
+  suite : 'unit', timeout : 30)

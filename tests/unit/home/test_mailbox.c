@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What becomes of a posted call, for each place at which its deputy can stop. Here the deputy is only registers. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "../../../src/home/mailbox.c" /* NOLINT(bugprone-suspicious-include): its memory is ours here */
+
+#define VDSO_CALL 0x7000
+#define MASK 0x500
+
+static struct user_regs_struct now;
+static uint64_t mask_set;
+
+int tracee_get_regs(struct tracee *t, struct user_regs_struct *ret)
+{
+	*ret = now;
+	return 0;
+}
+
+int tracee_set_regs(struct tracee *t, const struct user_regs_struct *regs)
+{
+	now = *regs;
+	return 0;
+}
+
+int tracee_set_mask(struct tracee *t, uint64_t mask)
+{
+	mask_set = mask;
+	return 0;
+}
+
+struct user_regs_struct deputy_asleep(const struct deputy *d)
+{
+	return (struct user_regs_struct){.rip = VDSO_CALL, .rax = SYS_pause};
+}
+
+size_t files_owed(const struct shepherd *s, const struct owed_call **ret)
+{
+	*ret = NULL;
+	return 0;
+}
+
+void files_paid(struct shepherd *s, size_t n)
+{
+	assert_int_equal(n, 0);
+}
+
+/* Rows: block, the call, unblock. So many are marked as made; the deputy stands `at` bytes behind their instruction. */
+static struct deputy *stopped(unsigned made, int at, int64_t rax)
+{
+	static _Alignas(IMAGE_PAGE) uint8_t memory[IMAGE_PAGE + SLOT_SIZE];
+	static struct mailbox m = {.memory = memory};
+	static struct shepherd s = {.mailbox = &m};
+	static struct deputy d;
+
+	d = (struct deputy){
+	    .s = &s, .place = m.places, .t.syscall_ip = VDSO_CALL, .call = {.nr = SYS_poll, .blocks = 1}};
+	write_rows(&d);
+	slot_of(&d)->own[OWN_MASK] = MASK;
+	for (unsigned i = 0; i < made; i++)
+		slot_of(&d)->rows[i] = (struct mailbox_row){.nr = MAILBOX_MADE, .result = 40 + i};
+	now = (struct user_regs_struct){.rip = MAILBOX_AT + mailbox_marks.call + at,
+					.rbx = MAILBOX_AT + IMAGE_PAGE + offsetof(struct mailbox_slot, rows) +
+					       made * sizeof(struct mailbox_row),
+					.rax = (uint64_t)rax,
+					.orig_rax = at == SYSCALL_SIZE ? SYS_poll : REG_NO_CALL};
+	mask_set = 0;
+	return &d;
+}
+
+static void a_call_is_made_once(void **state)
+{
+	const int stored = mailbox_marks.stored - mailbox_marks.call;
+	const struct {
+		unsigned made;
+		int at;
+		int64_t rax;
+		enum mailbox_stop where;
+		uint64_t mask;
+		int64_t result;
+	} cases[] = {
+	    {0, -mailbox_marks.call, 0, MAILBOX_BEFORE, 0}, {0, 0, SYS_rt_sigprocmask, MAILBOX_BEFORE, 0},
+	    {0, SYSCALL_SIZE, 0, MAILBOX_BEFORE, MASK},     {1, 0, SYS_poll, MAILBOX_BEFORE, MASK},
+	    {1, SYSCALL_SIZE, 3, MAILBOX_BEHIND, MASK, 3},  {1, SYSCALL_SIZE, -EINTR, MAILBOX_BEHIND, MASK, -EINTR},
+	    {1, stored, 3, MAILBOX_BEHIND, MASK, 3},        {2, 0, SYS_rt_sigprocmask, MAILBOX_BEHIND, MASK, 41},
+	    {2, SYSCALL_SIZE, 0, MAILBOX_BEHIND, 0, 41},    {3, stored + 20, 0, MAILBOX_BEHIND, 0, 41},
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct deputy *d = stopped(cases[i].made, cases[i].at, cases[i].rax);
+
+		assert_int_equal(mailbox_withdraw(d), cases[i].where);
+		assert_int_equal(mask_set, cases[i].mask);
+		assert_int_equal(now.rax, SYS_pause);
+		if (cases[i].where == MAILBOX_BEHIND)
+			assert_int_equal(d->call.result, cases[i].result);
+	}
+}
+
+/* Also where the kernel has set it back already: the number of restart_syscall() must not be taken for a result. */
+static void an_interrupted_call_has_its_restart_code(void **state)
+{
+	for (int at = 0; at <= SYSCALL_SIZE; at += SYSCALL_SIZE) {
+		struct deputy *d = stopped(1, at, at ? -ERESTART_RESTARTBLOCK_ : SYS_restart_syscall);
+
+		assert_int_equal(mailbox_withdraw(d), MAILBOX_WITHIN);
+		assert_int_equal(now.rip, VDSO_CALL + SYSCALL_SIZE);
+		assert_int_equal(now.orig_rax, SYS_poll);
+		assert_int_equal(now.rax, -ERESTART_RESTARTBLOCK_);
+		assert_int_equal(mask_set, MASK);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_call_is_made_once),
+	    cmocka_unit_test(an_interrupted_call_has_its_restart_code),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
