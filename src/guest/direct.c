@@ -11,8 +11,8 @@
  *   due ---> the gate is closed and the threads are interrupted ---> each has stopped or waits for us: DIRECT_BACK
  *       ---> its numbers are stale ---> at the guest's next call they get a plug, and the gate opens
  *
- * The kernel lets us replace a descriptor of a guest only while it waits in a call, and never close one. On a plug
- * every call of the stub fails.
+ * The kernel lets us replace a descriptor of a guest only while it waits in a call, and it cannot close one then. On a
+ * plug every call of the stub fails.
  */
 #include "direct.h"
 #include "alone.h"
@@ -55,6 +55,7 @@ struct direct_file {
 	int own; /* our descriptor of the same open file */
 	int numbers[DIRECT_NUMBERS]; /* the guest's */
 	size_t numbers_n;
+	int flags; /* as F_GETFL gives them; F_SETFL takes the file home */
 	bool writes;
 	uint64_t seq, position; /* of the offer */
 	struct stat home; /* as home saw it then */
@@ -338,6 +339,24 @@ int direct_give_back(struct agent *a)
 	return give_back_due(a, 0);
 }
 
+int direct_close_stale(struct agent *a)
+{
+	struct direct *all = a->direct;
+	struct tracee *t = main_tracee(a);
+	uint64_t ip = t->syscall_ip;
+	int64_t v;
+	int r = 0;
+
+	t->syscall_ip = agent_own_call(a);
+	for (int fd = 0; r == 0 && all && all->stale_n; fd++) {
+		r = all->stale[fd] ? tracee_syscall(t, &v, SYS_close, (uint64_t)fd, 0, 0, 0, 0, 0) : 0;
+		all->stale_n -= all->stale[fd];
+		all->stale[fd] = false;
+	}
+	t->syscall_ip = ip;
+	return r;
+}
+
 static void on_look(void *arg);
 
 static bool look_soon(struct agent *a)
@@ -514,6 +533,8 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 			f->state = FILE_IS_DUE;
 		return r;
 	}
+	if (nr == SYS_fcntl && args[1] == F_GETFL)
+		return answer_call(a, req->id, f->flags, 0);
 	if (is_asked(f, nr))
 		return answer_call(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
 	/* A network file system may wait with the attributes for another thread, which waits for a page. */
@@ -670,6 +691,7 @@ static int parse_offer(struct direct_file *f, const struct wire_direct_offer *m)
 
 	*f = (struct direct_file){.id = m->file,
 				  .kind = m->kind,
+				  .flags = (int)m->flags,
 				  .writes = (m->flags & O_ACCMODE) != O_RDONLY,
 				  .seq = m->seq,
 				  .position = m->position};

@@ -11,6 +11,8 @@ bool direct_is_seen(const struct agent *a); /* may the guest learn or tell somet
 void direct_stopped(struct agent *a); /* a thread stands, and has left the stub */
 int direct_go_on(struct agent *a) _must_check_; /* before the calls that were held are taken up */
 int direct_give_back(struct agent *a) _must_check_; /* all; every thread stands */
+/* Then, once their registers are saved: a file that the guest left behind open would stay busy for its process. */
+int direct_close_stale(struct agent *a) _must_check_;
 void direct_end(struct agent *a); /* the process has ended at home, which waits until nothing is written any more */
 void direct_forget(struct agent *a); /* in the agent of a child, which has its own page of the clocks by now */
 

@@ -123,6 +123,8 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 	maps_init(&m);
 	r = capture_threads(a, e);
 	if (r == 0)
+		r = direct_close_stale(a);
+	if (r == 0)
 		r = detours_remove(a);
 	if (r == 0)
 		r = agent_read_maps(a, &m, true, e);

@@ -53,6 +53,10 @@ int mask_call(struct guest_thread *g, const struct seccomp_notif *req)
 									      : MASK_UNKNOWN;
 		return 0;
 	}
+	/* A shell asks for each line that it reads, and direct files bring no windows. */
+	r = !args[1] && g->a->direct && g->a->threads_n == 1 && !g->a->maker ? windows_prepare(g, req) : 0;
+	if (r != 0)
+		return r;
 	if (args[2] && agent_mem_write(g->a, args[2], &mask, sizeof(mask)) < 0)
 		return 0;
 	if (!args[1] && g->a->threads_n == 1 && !g->a->maker)

@@ -39,7 +39,8 @@ struct program {
 
 static bool is_tested(const struct sysc_row *row, const struct program *p)
 {
-	return row->cls == SYSC_NATIVE_IF || row->nr == SYS_clone || (row->detail->range && p->nkept);
+	return row->cls == SYSC_NATIVE_IF || row->nr == SYS_clone || row->nr == SYS_close ||
+	       (row->detail->range && p->nkept);
 }
 
 static int emit(struct program *p, uint16_t code, uint32_t k, uint8_t jt, uint8_t jf)

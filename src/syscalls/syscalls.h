@@ -119,8 +119,8 @@ bool sysc_has_path(unsigned nr);
  * Everything not native is SECCOMP_RET_USER_NOTIF; another architecture is killed. Calls that would change mappings in
  * one of the ranges `kept` are asked; so are, now and then, some that change others near it. Calls of native_if rows,
  * and of those that change mappings, which return to own_ip are allowed whatever their arguments: the agent makes them
- * there; 0: there is no such place. So is clone(), if own_word is its sixth argument. So are SYSC_DIRECT_CALLS on
- * descriptors below SYSC_DIRECT_FDS which return to direct_ip, unless that is 0. 0 or -errno. */
+ * there; 0: there is no such place. So is close(), and clone() if own_word is its sixth argument. So are
+ * SYSC_DIRECT_CALLS on descriptors below SYSC_DIRECT_FDS which return to direct_ip, unless that is 0. 0 or -errno. */
 struct sock_filter;
 int sysc_filter(uint64_t own_ip, uint64_t own_word, uint64_t direct_ip, const struct sysc_range *kept, unsigned nkept,
 		struct sock_filter **ret, unsigned *ret_count);

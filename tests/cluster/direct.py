@@ -137,6 +137,7 @@ def native(y):
         assert g.waits() - before < 500, f'it has waited {g.waits() - before} times'
         same(g.read('out'), lines(5006)[48:])
         same(g('say_of(os.write, 3, b"x"), say_of(os.lseek, 3, -1, 0), os.close(out), say_of(os.write, out, b"x"), say_of(os.isatty, out)'), (-9, -22, None, -9, False))
+        same(g('fcntl.fcntl(3, fcntl.F_GETFL) & 0o3003, fcntl.fcntl(3, fcntl.F_SETFL, os.O_APPEND), fcntl.fcntl(3, fcntl.F_GETFL) & 0o3003'), (0, 0, os.O_APPEND))
         assert not promises.trips(y, g.p)
 
 
@@ -321,6 +322,23 @@ def own_lease(y):
         subprocess.run([f'{g.dir}/run'], check=True)
 
 
+def left_behind(y):
+    """A process that has moved on does not find its file busy, however long its old guest takes to end."""
+    with Guest(y, None) as g:
+        y.send('fault agent guest-image-sent:1:stall')
+        try:
+            g.move('h1')
+        finally:
+            y.send('fault agent -')
+        assert g.on_host(g('fd = os.open("f", os.O_RDWR | os.O_CREAT);; fd'))
+        agent = y.helpers(g.p.pid)[1]
+        try:
+            g.move('home')
+            same(g('say_of(fcntl.fcntl, fd, fcntl.F_SETLEASE, fcntl.F_WRLCK)'), 0)
+        finally:
+            os.kill(agent, signal.SIGKILL)
+
+
 def loose(y):
     """On NFS and the like a file is direct only by the setting; and the process sees what it has written, wherever it asks."""
     if not shutil.which('bindfs') or not os.path.exists('/dev/fuse'):
@@ -442,14 +460,15 @@ def too_large(y):
         same(g('os.pread(fd, 10000, 0), os.pread(fd, 9, (1 << 30) - 1)'), (pieces(10), b'\0end'))
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (native, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed, silent_home, limit, own_lease,
+CASES = {c.__name__.replace('_', '-'): c for c in (native, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed, silent_home, limit, own_lease, left_behind,
                                                    loose, temporary, unlinked, full_disk, too_large)}
+LONG = 'silent-home', 'threads', 'storm', 'too-large'
 
 
 def run(argv):
     y = promises.start_yard()
     y.send('direct yes')
-    names = promises.names_of(argv) or [name for name in CASES if FULL or name != 'silent-home']
+    names = promises.names_of(argv) or [name for name in CASES if FULL or name not in LONG]
     promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in names])
 
 

@@ -157,7 +157,7 @@ static void every_number(void **state)
 			fail_msg("%s: action %#x instead of %#x", sysc_name((unsigned)nr), got, want);
 		natives += want == SECCOMP_RET_ALLOW;
 		/* Only a native number has an action that the kernel can keep in its bitmap. clone() has our word. */
-		if (args && nr != SYS_clone && !is_direct(nr) &&
+		if (args && nr != SYS_clone && nr != SYS_close && !is_direct(nr) &&
 		    (!row || (row->cls != SYSC_NATIVE_IF && !row->detail->range)))
 			fail_msg("%s: arguments are tested", sysc_name((unsigned)nr));
 		assert_int_equal(action(nr | 0x40000000, 0, NULL), SECCOMP_RET_USER_NOTIF);
