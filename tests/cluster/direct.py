@@ -254,12 +254,18 @@ def order(y):
     """A write by the host's kernel does not overtake one that is on its way home."""
     with Guest(y) as g:
         g('a = os.open("a", os.O_WRONLY | os.O_CREAT);; r, w = os.pipe();; os.fork() or (os.close(w), os.read(r, 1), os._exit(0));; pieces(a, 10, 1);; 0')
-        g('b = os.open("b", os.O_WRONLY | os.O_CREAT);; 0')
-        g.begin('for i in range(1500): os.write(a, b"x"); os.write(b, b"x");; 0')
-        while not select.select([g.say], [], [], 0)[0]:
+        g('b = os.open("b", os.O_WRONLY | os.O_CREAT);; pieces(b, 10, 1)')
+        shepherd = y.helpers(g.p.pid)[0]
+        g.begin('os.mkdir("begun");; threading.Event().wait(0.2);; os.write(a, b"x"), os.write(b, b"x")')
+        promises.wait_until('it has begun', lambda: os.path.exists(f'{g.dir}/begun'), 30, y.pump)
+        y.pump(0.05)
+        os.kill(shepherd, signal.SIGSTOP)  # as a slow network
+        try:
+            y.pump(0.4)
             b, a = (os.path.getsize(f'{g.dir}/{name}') for name in 'ba')
-            assert a - 10 >= b, f'the second file has {b} bytes, and the first {a - 10}'
-            os.sched_yield()
+        finally:
+            os.kill(shepherd, signal.SIGCONT)
+        assert a >= b, f'the second file has {b} bytes, and the first {a}'
         g.end()
         g('os.close(w);; os.wait()')
 
