@@ -47,6 +47,16 @@ static struct pm_scan_arg_ scan_for(uint64_t start, uint64_t end)
 	};
 }
 
+/* To tell a file's page from others the kernel looks at each page itself, which takes most of a scan's time. */
+static struct pm_scan_arg_ scan_anonymous(uint64_t start, uint64_t end)
+{
+	struct pm_scan_arg_ arg = scan_for(start, end);
+
+	arg.category_inverted &= ~(uint64_t)PAGE_IS_FILE_;
+	arg.category_mask &= ~(uint64_t)PAGE_IS_FILE_;
+	return arg;
+}
+
 /* Linux before 6.15 does not know of guards, and refuses the word. Those of 6.13 and 6.14 then look swapped. */
 static int scan(int fd, struct pm_scan_arg_ *arg)
 {
@@ -174,7 +184,7 @@ int pages_next(int pagemap_fd, uint64_t start, uint64_t end, uint64_t max, uint6
 {
 	uint64_t part = end - start < AT_ONCE * IMAGE_PAGE ? end : start + AT_ONCE * IMAGE_PAGE;
 	struct next found = {.at = part, .max = max};
-	int r = first_run(pagemap_fd, scan_for(start, end), max, ret_at, ret_pages);
+	int r = first_run(pagemap_fd, scan_anonymous(start, end), max, ret_at, ret_pages);
 
 	if (r != -ENOTTY && r != -EINVAL)
 		return r;
@@ -187,7 +197,7 @@ int pages_next(int pagemap_fd, uint64_t start, uint64_t end, uint64_t max, uint6
 int pages_take(int pagemap_fd, uint64_t start, uint64_t end, uint64_t max, bool all, uint64_t *ret_at,
 	       uint64_t *ret_pages)
 {
-	struct pm_scan_arg_ arg = scan_for(start, end);
+	struct pm_scan_arg_ arg = scan_anonymous(start, end);
 	int r;
 
 	if (!all)
@@ -197,7 +207,7 @@ int pages_take(int pagemap_fd, uint64_t start, uint64_t end, uint64_t max, bool 
 		return r;
 	/* A call that also protects them may do so and fail later in the range, and nobody would know. What is not
 	 * tracked here fails, too, and goes on counting as written. */
-	arg = scan_for(*ret_at, *ret_at + *ret_pages * IMAGE_PAGE);
+	arg = scan_anonymous(*ret_at, *ret_at + *ret_pages * IMAGE_PAGE);
 	arg.flags = WP_MATCHING_;
 	(void)!scan(pagemap_fd, &arg);
 	return 0;
@@ -205,7 +215,7 @@ int pages_take(int pagemap_fd, uint64_t start, uint64_t end, uint64_t max, bool 
 
 int pages_sort(int pagemap_fd, uint64_t start, uint64_t end, pages_sort_fn fn, void *ctx)
 {
-	struct pm_scan_arg_ arg = scan_for(start, end);
+	struct pm_scan_arg_ arg = scan_anonymous(start, end);
 
 	arg.flags = CHECK_WPASYNC_;
 	arg.return_mask = PAGE_IS_WRITTEN_;

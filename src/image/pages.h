@@ -22,11 +22,11 @@ int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, bool written_only, 
 
 /* The first run of such pages in [start,end), at most max of them: *ret_at is where it begins and *ret_pages its
  * length. 0 pages: there is none up to *ret_at, from where to go on; at `end` all has been seen. For one who looks at a
- * big range piece by piece. */
+ * big range of anonymous memory piece by piece. */
 int pages_next(int pagemap_fd, uint64_t start, uint64_t end, uint64_t max, uint64_t *ret_at,
 	       uint64_t *ret_pages) _must_check_;
 
-/* For memory that is write-protect tracked by userfaultfd, WP_ASYNC. -ENOTTY and others without such a kernel (6.7).
+/* For anonymous memory that userfaultfd tracks by WP_ASYNC. -ENOTTY and others without such a kernel (6.7).
  * pages_take() is pages_next() of pages that were written since they were taken last, or of all, and takes them: the
  * caller reads them afterwards. Those that are not tracked always count as written.
  * pages_sort() is pages_scan() that also tells whether that is so, and takes nothing; -EPERM where nothing is tracked.
