@@ -3,7 +3,8 @@
  * A process with MIB of memory that nothing can compress, of which it rewrites all, or the first BUSY MiB, all the
  * time, and the rest now and then: page after page at random, or in an ORDER: up, down, or by a stride. It samples the
  * monotonic clock about each 50 us and says what its longest standstill was: what a freeze is, as the frozen one sees
- * it.
+ * it. With the ORDER "apart" it goes up, and each page is a mapping of its own, with one behind it that nobody may
+ * touch.
  *
  * Each 50 ms it appends a line to standard output: NOW GAP BEGIN, in ns of CLOCK_MONOTONIC: the longest time between
  * two samples since the line before, and where it began. The first line is "ready".
@@ -72,11 +73,11 @@ static void work(uint64_t *page, uint64_t number)
 /* By how many pages each step goes on; 0: at random. -1: there is no such order. */
 static int64_t step_of(const char *order, uint64_t busy)
 {
-	return !strcmp(order, "random")   ? 0
-	       : !strcmp(order, "up")     ? 1
-	       : !strcmp(order, "down")   ? (int64_t)busy - 1
-	       : !strcmp(order, "stride") ? STRIDE
-					  : -1;
+	return !strcmp(order, "random")                          ? 0
+	       : !strcmp(order, "up") || !strcmp(order, "apart") ? 1
+	       : !strcmp(order, "down")                          ? (int64_t)busy - 1
+	       : !strcmp(order, "stride")                        ? STRIDE
+								 : -1;
 }
 
 int main(int argc, char **argv)
@@ -85,18 +86,26 @@ int main(int argc, char **argv)
 	uint64_t busy = argc >= 3 ? strtoull(argv[2], NULL, 10) << 8 : pages;
 	int64_t step = step_of(argc >= 4 ? argv[3] : "random", busy);
 	uint64_t before, line, gap = 0, begin = 0, at = 0;
+	size_t words = argc >= 4 && !strcmp(argv[3], "apart") ? 2 * WORDS : WORDS; /* from one page to the next */
 	uint64_t *memory;
 
-	memory = mib ? mmap(NULL, mib << 20, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) : MAP_FAILED;
+	memory = mib ? mmap(NULL, pages * words * sizeof(*memory), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS,
+			    -1, 0)
+		     : MAP_FAILED;
 	if (memory == MAP_FAILED || !busy || busy > pages || step < 0) {
-		(void)fprintf(stderr, "usage: bench-memory MIB [BUSY [random|up|down|stride]]\n");
+		(void)fprintf(stderr, "usage: bench-memory MIB [BUSY [random|up|down|stride|apart]]\n");
 		return 2;
 	}
-	for (uint64_t i = 0; i < pages; i++)
-		fill(memory + i * WORDS, i);
+	for (uint64_t i = 0; i < pages; i++) {
+		fill(memory + i * words, i);
+		if (words > WORDS && mprotect(memory + i * words + WORDS, PAGE, PROT_NONE) < 0) {
+			perror("bench-memory: mprotect");
+			return 2;
+		}
+	}
 	before = now_ns(); /* how many pages are 50 us, now that they are there */
 	for (uint64_t i = 0; i < batch; i++)
-		work(memory + i % pages * WORDS, i % pages);
+		work(memory + i % pages * words, i % pages);
 	batch = batch * SAMPLE_NS / (now_ns() - before + 1) + 1;
 	(void)printf("ready\n");
 	(void)fflush(stdout);
@@ -106,7 +115,7 @@ int main(int argc, char **argv)
 		for (uint64_t i = 0; i < batch; i++) {
 			luck = next(luck);
 			at = (step ? at + (uint64_t)step : luck) % busy;
-			work(memory + at * WORDS, at);
+			work(memory + at * words, at);
 		}
 		t = now_ns();
 		if (t - before > gap) {
@@ -118,7 +127,7 @@ int main(int argc, char **argv)
 			continue;
 		for (int i = 0; i < LOOKS; i++) {
 			luck = next(luck);
-			work(memory + luck % pages * WORDS, luck % pages);
+			work(memory + luck % pages * words, luck % pages);
 		}
 		(void)printf("%" PRIu64 " %" PRIu64 " %" PRIu64 "\n", t, gap, begin);
 		(void)fflush(stdout);

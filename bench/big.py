@@ -1,0 +1,62 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The longest gap that a process sees when it is called home while its memory still follows it, or has very many mappings.
+
+Promise: a page that has changed on the way fails the bench. Must not: wait for the memory before it calls the process home.
+"""
+import tempfile
+import time
+
+import measure
+from freeze import BUSY, WAYS, Subject
+from yard import Yard
+
+
+def move(yard: Yard, subject: Subject, host: str) -> float:
+    """The longest gap in ms."""
+    begin = time.monotonic_ns()
+    error, _, _, _, text = yard.move(subject.pid, host)
+    if error:
+        raise measure.Failed(f'to {host}: {text}')
+    return subject.gap_ms(begin)
+
+
+def called_early(yard: Yard, mib: int, directory: str) -> float:
+    subject = Subject(mib, directory, order='up')
+    try:
+        move(yard, subject, 'n2')
+        return move(yard, subject, 'home')
+    finally:
+        subject.end()
+
+
+def many_mappings(yard: Yard, mappings: int, directory: str) -> list[float]:
+    subject = Subject(max(BUSY, mappings // 512), directory, BUSY, 'apart')
+    try:
+        return [move(yard, subject, host) for host in ('n2', 'n3', 'home')]
+    finally:
+        subject.end()
+
+
+def bench() -> None:
+    a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], mib=(3584, 'size of the process that is called home'),
+                          mappings=(60000, 'of the other one, half of them with a page'))
+    results = measure.Results(a.out)
+    early, many = [], []
+    yard = Yard()
+    try:
+        for _, what in measure.turns(a.rounds, ['early', 'many']):
+            with tempfile.TemporaryDirectory(dir='/dev/shm') as directory:
+                if what == 'early':
+                    early.append(called_early(yard, a.mib, directory))
+                else:
+                    many.append(many_mappings(yard, a.mappings, directory))
+    finally:
+        yard.close()
+    results.row(f'freeze, {a.mib} MiB that are rewritten in order, called home while they still follow', early, 'ms', target=20)
+    for k, way in enumerate(WAYS):
+        results.row(f'freeze, {a.mappings} mappings, {way}', [r[k] for r in many], 'ms', target=100)
+
+
+if __name__ == '__main__':
+    measure.main(bench)
