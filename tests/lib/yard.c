@@ -742,6 +742,8 @@ int main(int argc, char **argv)
 		return 1;
 	(void)loop_run(y.loop);
 	(void)unlink(path);
+	(void)snprintf(path, sizeof(path), "%s/digests", y.dir); /* src/image/twin.c */
+	(void)unlink(path);
 	(void)rmdir(y.dir);
 	return 0;
 }
