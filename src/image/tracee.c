@@ -14,11 +14,13 @@
 #include <unistd.h>
 
 #include "../base/clock.h"
+#include "../base/file.h"
 #include "image.h"
 
 #define TRACEE_OPTIONS (PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE)
 #define KERNEL_SIGSET_BYTES 8
 #define LOOK_NS (5 * (long)NSEC_PER_MSEC)
+#define END_LOOK_NS (50 * NSEC_PER_MSEC)
 #define LOOK_OFTEN_NS (100 * (long)NSEC_PER_USEC)
 
 void tracee_init(struct tracee *t, pid_t pid)
@@ -195,8 +197,19 @@ int tracee_stands_before(const struct tracee *t)
 	return info.si_status < _NSIG && info.si_status != SIGTRAP ? info.si_status : 0; /* the rest are no signals */
 }
 
+/* The kernel tells of a main thread's end only when the other threads were waited for, which is up to our caller. */
+static bool ends_untold(const struct tracee *t)
+{
+	struct proc_stat st;
+	char tgid[20];
+
+	return proc_read_thread_stat(t->pid, t->pid, &st) == 0 && st.state == 'Z' && st.num_threads > 1 &&
+	       proc_read_status(t->pid, "Tgid", tgid, sizeof(tgid)) == 0 && strtol(tgid, NULL, 10) == t->pid;
+}
+
 int tracee_wait(struct tracee *t, uint64_t deadline_ns)
 {
+	uint64_t end_look_ns = 0;
 	sigset_t set;
 
 	(void)sigemptyset(&set);
@@ -229,6 +242,10 @@ int tracee_wait(struct tracee *t, uint64_t deadline_ns)
 			return r < 0 ? r : 0;
 		if (now >= deadline_ns)
 			return -ETIMEDOUT;
+		if (end_look_ns && now >= end_look_ns && ends_untold(t))
+			return -ESRCH;
+		if (now >= end_look_ns)
+			end_look_ns = now + END_LOOK_NS;
 	}
 }
 

@@ -80,7 +80,8 @@ void tracee_let_end(struct tracee *t); /* its true end is to be waited for */
 
 /* Asks for a stop; the stop itself comes by tracee_wait(). Harmless when already stopped: another follows. */
 int tracee_interrupt(struct tracee *t) _must_check_;
-/* Waits for the next stop or end. 0, -ETIMEDOUT, -ECHILD. t->stop tells. */
+/* Waits for the next stop or end. 0, -ETIMEDOUT, -ECHILD. t->stop tells. -ESRCH: it is a main thread that has ended,
+ * and the other threads are to be waited for first. */
 int tracee_wait(struct tracee *t, uint64_t deadline_ns) _must_check_;
 /* As tracee_wait() without waiting: 1 = changed, 0 = nothing new. */
 int tracee_poll(struct tracee *t) _must_check_;

@@ -286,7 +286,7 @@ def one_moment(y):
     with scene(y, 'h1') as (top, g):
         names = [f'{top}/a/b/{name}' for name in os.listdir(f'{top}/a/b')]
         done = []
-        while not done or not select.select([g.say], [], [], 0.0002 * (time.monotonic() % 0.04 < 0.02))[0]: # with pauses and without
+        while not done or not select.select([g.say], [], [], 0.0002 * (time.monotonic() % 0.04 < 0.02))[0]:  # with pauses and without
             for name in reversed(names):
                 os.utime(name, ns=(0, len(done) + 1), follow_symlinks=False)
             if not done:

@@ -148,6 +148,20 @@ def forks_with_window(y):
     assert len(y.ended) < CHILDREN, f'nearly all children have had a shepherd: {y.ended}'
 
 
+def killed_with_threads(y):
+    """Its first call after a move meets a main thread that is dead, which the kernel does not tell before the others are waited for."""
+    for _ in range(6):
+        p = promises.Program([sys.executable, '-IS', '-c', 'import _thread, time; _thread.start_new_thread(time.sleep, (600,)); time.sleep(600)'])
+        try:
+            promises.wait_until('its thread', lambda: len(os.listdir(f'/proc/{p.pid}/task')) == 2)
+            for host in 'h1', 'h2':
+                assert y.move(p.pid, host)[0] == 0
+            os.kill(p.pid, 9)
+            promises.wait_until('its end', p.ended, 20, y.pump)
+        finally:
+            p.close()
+
+
 def run(argv):
     y = promises.start_yard()
     promises.each_case(y, [
@@ -156,6 +170,7 @@ def run(argv):
         ('as another user', lambda: promises.there_and_back(y, python(OTHER_USER), 0)),
         ('signals', lambda: promises.there_and_back(y, python(SIGNALS), 0)),
         ('posix_spawn', lambda: spawns(y)),
+        ('killed with threads', lambda: killed_with_threads(y)),
         ('children of who has a window', lambda: forks_with_window(y)),
         ('a child that ends after an answer', lambda: promises.there_and_back(y, python(ENDS_AFTER_ANSWER), 0)),
     ])
