@@ -86,7 +86,7 @@ class Walk:
         return result
 
 
-def walk(y, name, places):
+def walk(y, name, places, lend=True):
     """One run; places(n, pid's own n) says where it goes at boundary n, or None. Returns the run, its result, refusals."""
     w, refused = Walk(y, name), set()
     try:
@@ -97,6 +97,8 @@ def walk(y, name, places):
             host = places(w.n, w.passed[pid])
             if host:
                 refused.add(w.move(pid, host))
+            if host and not lend:
+                y.send(f'lend {pid} 0')
             w.p.go(pid)
         result = w.finish()
         bad = promises.lost(y, w.pids)
@@ -145,6 +147,7 @@ def one(y, name):
         least = min(least, w.n)  # a loop that waits for somebody has more of them now and then
         refused |= no
     # Some calls have found it at home. Now it goes away again before each of them; a move may be refused, so a few runs.
+    # The host answers no call on a file by itself then.
     proved = proofs.proved(name, want[1])
 
     def missing():
@@ -152,7 +155,7 @@ def one(y, name):
     for host in promises.HOSTS:
         if bad or not missing():
             break
-        _, got, no = walk(y, name, lambda n, own, host=host: host if missing() else None)
+        _, got, no = walk(y, name, lambda n, own, host=host: host if missing() else None, lend=False)
         bad += compare(want, got, f'{name}, always on {host}')
         refused |= no
     bad += [] if bad else [f'{name} says that it proves {c}, which was not made while it was away' for c in missing()]
