@@ -156,8 +156,7 @@ static void pace_sent(struct agent *a, uint64_t pages)
 		hold_if_it_owes(a);
 }
 
-/* ---- what home asks for --------------------------------------------------------------------------------------------
- */
+/* ---- what home asks for ------------------------------------------------------------------------------------------ */
 
 int precopy_begin(struct agent *a)
 {

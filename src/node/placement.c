@@ -267,12 +267,14 @@ static enum stage stage_of_any(struct tracked *t, const struct proc_stat *st)
  * far longer, and come back for its execve. */
 static enum stage stage_of_named(struct tracked *t, const struct proc_stat *st)
 {
+	unsigned tries = t->wish_tries + 1; /* also of one that gives itself another command line all the time */
 	char text[CHILDREN_TEXT];
 
 	if (tracked_look(t, run_time(t->pid) / 1000 + t->away_cpu_us))
 		begin_afresh(t);
 	(void)read_children(t, text);
-	if (++t->wish_tries >= UNDER_WAY_TRIES)
+	t->wish_tries = tries;
+	if (t->wish_tries >= UNDER_WAY_TRIES)
 		return BEGIN_GOES;
 	if (t->wish_parent && t->wish_tries < PARENT_TRIES)
 		return BEGIN_LATER;

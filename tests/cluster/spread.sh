@@ -64,6 +64,13 @@ expect_soon "it is there" n1 Processes '{}' "any(x['pid'] == $pid and x['comm'] 
 on n1 kill "$pid"
 wait_quietly 60 test -s "$work/by/status" || bad "it does not end"
 
+echo "# so does one that gives itself another command line all the time"
+# shellcheck disable=SC2016 # perl's own
+start named n1 godwit run --node n2 perl -e 'for (;;) { $0 = "step " . $n++; $m++ for 1 .. 2e4 }'
+expect_soon "it goes there" n1 History '{}' "any(x['event'] == 'moved' and x['pid'] == $pid for x in r['events'])"
+on n1 kill "$pid"
+wait_quietly 60 test -s "$work/named/status" || bad "it does not end"
+
 echo "# a process says how it wants to be treated"
 # shellcheck disable=SC2016 # the program's own variables
 start self n1 godwit run --home "$python" -c 'import os, subprocess, sys
