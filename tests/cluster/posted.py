@@ -151,7 +151,7 @@ def forks_with_window(y):
 def killed_with_threads(y):
     """Its first call after a move meets a main thread that is dead, which the kernel does not tell before the others are waited for."""
     for _ in range(6):
-        p = promises.Program([sys.executable, '-IS', '-c', 'import _thread, time; _thread.start_new_thread(time.sleep, (600,)); time.sleep(600)'])
+        p = promises.Program([sys.executable, '-IS', '-c', 'import _thread, _signal; _thread.start_new_thread(_signal.pause, ()); _signal.pause()'])
         try:
             promises.wait_until('its thread', lambda: len(os.listdir(f'/proc/{p.pid}/task')) == 2)
             for host in 'h1', 'h2':
