@@ -216,15 +216,15 @@ int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct g
 	return reads_answer(g->a, req, f, f->position, to);
 }
 
-/* What home said holds until anybody says anything more, and no longer than a question would take: others may change
- * the attributes. */
+/* What home said holds until anybody says or writes anything more, and no longer than a question would take: others may
+ * change the attributes. */
 int reads_attributes(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f, uint64_t to)
 {
 	struct agent *a = g->a;
 	int r;
 
-	if (direct_is_seen(a) || f->frames != a->frames || f->seq != a->seq ||
-	    clock_mono_ns() - f->since_ns > FRESH_NS ||
+	if (direct_is_seen(a) || a->files->writes || a->files->wrote_ns >= f->since_ns || f->frames != a->frames ||
+	    f->seq != a->seq || clock_mono_ns() - f->since_ns > FRESH_NS ||
 	    agent_mem_write(a, to, f->attributes, sizeof(f->attributes)) < 0)
 		return 0;
 	r = agent_answer(a, req->id, 0, 0);

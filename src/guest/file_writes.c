@@ -136,6 +136,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	r = end_writing(a);
 	if (r < 0 || p.bytes > room_of(f) || (r = put_written(a, f, &m)) < 0)
 		return r;
+	a->files->wrote_ns = clock_mono_ns();
 	begin_writing(a, req, f);
 	r = agent_answer(a, req->id, (int64_t)p.bytes, 0);
 	if (f->pipe.heard_ns && f->pipe.written * PIPE_SHARE >= f->pipe.most) /* more room comes only in return */

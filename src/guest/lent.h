@@ -36,6 +36,7 @@ struct files {
 	struct guest_file *writes; /* has the window for writing; NULL: none */
 	struct loop_watch *flush, *look; /* close that, and those for reading */
 	uint64_t direct_bytes; /* read since files_direct_bytes() */
+	uint64_t wrote_ns; /* when the agent last answered a write */
 	uint64_t served; /* calls that were answered, and home was not told of */
 	bool locks; /* closing any descriptor of a file takes the process's locks from it: fcntl_locking(2) */
 	uint64_t spread; /* the last CALL that may have given descriptors to others */
