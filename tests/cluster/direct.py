@@ -196,9 +196,11 @@ def storm(y):
                 'while not n: [os.lseek(x, 0, 0) for x in (fd, out, tmp)]; [os.write(x, l) for l in iter(lambda: os.read(fd, 80), b"") for x in (out, tmp)]; '
                 'rounds.append({os.pread(fd, 200000, 0), os.pread(tmp, 200000, 0), open("out", "rb").read()}.__len__());; signal.setitimer(0, 0);; set(rounds)')
         promises.wait_until('it has begun', lambda: os.path.exists(f'{g.dir}/begun'), 30, y.pump)
-        for i in range(100 if FULL else 6):
+        moves = 0
+        for host in ('h2', 'h1', 'home', 'h1', 'h3') * (20 if FULL else 2):
             y.pump(0.05)
-            g.move(('h2', 'h1', 'home')[i % 3] if i % 3 != 2 or i % 2 else 'h3')
+            moves += y.move(g.p.pid, host)[0] == 0  # a signal may bring it home instead
+        assert moves >= 5, f'{moves} moves'
         os.kill(g.p.pid, signal.SIGUSR1)
         same(g.end(), {1})
 
