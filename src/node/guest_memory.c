@@ -120,6 +120,7 @@ static uint64_t guest_memory(const struct helper *h)
 	return h->rss;
 }
 
+/* The page cache of direct files counts as free memory already. */
 static uint64_t read_used(const struct node *n)
 {
 	const struct helper *h;
@@ -129,7 +130,7 @@ static uint64_t read_used(const struct node *n)
 
 	if (k > 0) {
 		text[k] = '\0';
-		return strtoull(text, NULL, 10);
+		return sample_without_cache(n->room->dir, !n->room->v2, strtoull(text, NULL, 10));
 	}
 	for (h = n->helpers; h; h = h->next)
 		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns)

@@ -278,19 +278,24 @@ static void read_limits(struct sampler *s)
 	s->cpus_milli = cpus > s->cpus_kept_milli ? cpus - s->cpus_kept_milli : 1;
 }
 
-/* Bytes that processes of the limiting cgroup use and that cannot be reclaimed at once. */
-static uint64_t cgroup_used(const struct sampler *s)
+uint64_t sample_without_cache(const char *dir, bool v1, uint64_t used)
 {
 	char path[640];
 	_cleanup_free_ char *text = NULL;
-	uint64_t used = sample_group_used(s->memory_dir, s->memory_v1), active = 0, inactive = 0;
+	uint64_t active = 0, inactive = 0;
 
-	(void)snprintf(path, sizeof(path), "%s/memory.stat", s->memory_dir);
+	(void)snprintf(path, sizeof(path), "%s/memory.stat", dir);
 	if (file_read_all(path, 64 * 1024, &text, NULL) == 0) {
-		(void)!sample_parse_field(text, s->memory_v1 ? "total_active_file" : "active_file", &active);
-		(void)!sample_parse_field(text, s->memory_v1 ? "total_inactive_file" : "inactive_file", &inactive);
+		(void)!sample_parse_field(text, v1 ? "total_active_file" : "active_file", &active);
+		(void)!sample_parse_field(text, v1 ? "total_inactive_file" : "inactive_file", &inactive);
 	}
 	return used > active + inactive ? used - active - inactive : 0;
+}
+
+/* Bytes that processes of the limiting cgroup use and that cannot be reclaimed at once. */
+static uint64_t cgroup_used(const struct sampler *s)
+{
+	return sample_without_cache(s->memory_dir, s->memory_v1, sample_group_used(s->memory_dir, s->memory_v1));
 }
 
 void sampler_guests(struct sampler *s, const char *dir, uint64_t used)

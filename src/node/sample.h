@@ -96,6 +96,7 @@ int sample_parse_cpu_max(const char *text, uint32_t *ret_milli) _must_check_; /*
  * number. */
 uint64_t sample_group_memory(const char *dir, bool v1);
 uint64_t sample_group_used(const char *dir, bool v1);
+uint64_t sample_without_cache(const char *dir, bool v1, uint64_t used); /* less its page cache */
 uint32_t sample_group_cpus(const char *dir, bool v1);
 unsigned sample_parse_cpus(const char *text); /* how many are in a list as "0-2,5" */
 int sample_parse_loadavg(const char *text, uint32_t *ret_milli) _must_check_; /* of the last minute */
