@@ -281,6 +281,8 @@ def check_nothing_left(y):
     except AssertionError:
         left = parts_of_test()
         for pid in left:
+            with contextlib.suppress(OSError), open(f'/proc/{pid}/status') as status, open(f'/proc/{pid}/wchan') as wchan:
+                left[pid] = [left[pid], wchan.read(), *(x.split() for x in status if x.startswith(('State', 'PPid', 'TracerPid', 'NSpid')))]
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
         raise AssertionError(f'left behind: {left}') from None
