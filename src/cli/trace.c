@@ -13,11 +13,12 @@ int verb_trace(struct cli *cx)
 {
 	_cleanup_(client_close) struct client c = CLIENT_INIT;
 	struct err e = {0};
+	int all = cli_given(cx, "all") || !cli_given(cx, "json"); /* scripts take each line for a trip */
 	bool more = true, any = false;
 	int64_t pid;
 
 	if (cli_pid(cx->argv[0], &pid, &e) < 0 || client_open(&c, cx->at, &e) < 0 ||
-	    client_send(&c, "Trace", json_pack("{s:I, s:b}", "pid", (json_int_t)pid, "all", 1), true, &e) < 0)
+	    client_send(&c, "Trace", json_pack("{s:I, s:b}", "pid", (json_int_t)pid, "all", all), true, &e) < 0)
 		return cli_fail(&e);
 	while (more) {
 		_cleanup_json_ json_t *reply = NULL;
