@@ -8,6 +8,7 @@ and the time until its end counts. What it prints must be equal.
 With --direct 1 the host opens the files itself, as on a coherent shared file system, and temporary files live there. Each program
 then has its output to itself, as after `>`: a descriptor that another process has too is never direct.
 """
+import contextlib
 import os
 import random
 import select
@@ -84,23 +85,34 @@ def fill(directory, mib, copies=60):
     os.mkfifo(f'{directory}/go')
 
 
+def wait_until_open(p: subprocess.Popen[bytes], path: str) -> None:
+    deadline = time.monotonic() + 60
+    while p.poll() is None and time.monotonic() < deadline:
+        with contextlib.suppress(FileNotFoundError):
+            if any(os.path.samefile(link, path) for link in os.scandir(f'/proc/{p.pid}/fd')):
+                return
+        time.sleep(0.005)
+    raise measure.Failed(f'{p.args!r} does not open {path}')
+
+
 def once(yard, directory, argv, host, direct=False, piped=False):
     """(seconds, what it printed)"""
-    with open(f'{directory}/printed', 'wb') as out:
+    # The FIFO has its writer first: gzip does not wait for one, and would find the end.
+    with open(f'{directory}/printed', 'wb') as out, open(f'{directory}/go', 'r+b', buffering=0) as go:
         p = subprocess.Popen(argv, cwd=directory, stdout=subprocess.PIPE if piped else out, env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
         reader = piped and subprocess.Popen(['cat'], stdin=p.stdout, stdout=out)  # stays at home
         if direct:
             out.close()
         ended = os.pidfd_open(p.pid)  # wait() with a time limit looks only now and then
         try:
-            # Opening a FIFO for writing waits until somebody reads it.
-            with open(f'{directory}/go', 'w') as go:
-                if host:
-                    error, _, _, _, text = yard.move(p.pid, host)
-                    if error:
-                        raise measure.Failed(f'{argv[0]}: {text}')
-                begun = time.monotonic()
-                go.write('go on\n')
+            wait_until_open(p, go.name)
+            if host:
+                error, _, _, _, text = yard.move(p.pid, host)
+                if error:
+                    raise measure.Failed(f'{argv[0]}: {text}')
+            begun = time.monotonic()
+            go.write(b'go on\n')
+            go.close()
             if not select.select([ended], [], [], 600)[0] or p.wait():
                 raise measure.Failed(f'{argv[0]} ends with {p.returncode}')
             took = time.monotonic() - begun
