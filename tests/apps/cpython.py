@@ -48,9 +48,6 @@ RIGHT = {
     # Another process holds a lock for 0.2 s; this one tries to get it every 10 ms and wants to see that it cannot. On a busy
     # machine it may stand still for longer than that.
     (r'test_eintr\.EINTRTests\.test_all', ('failure',), 'failed to sync child in 60'),
-    # A write of more than there is room for is ended early by a move, and says how much it has written (docs/limits.md, "Calls
-    # cut short"). This case wants it to wait for room until the signal comes.
-    (r'test_io\.(C|Py)SignalsTest\.test_interrupted_write_unbuffered', ('failure',), ''),
 }
 
 
