@@ -117,12 +117,11 @@ start last n1 perl -e "$bomb" "$work/last"
 goes "$pid"
 on n2 kill -STOP "$daemon"
 : >"$work/last/go"
-wait_for "the launcher says how long it has waited" 60 grep -rq "has waited for memory" "$dir/n2"
-# The kernel may end its agent, too. Then only the daemon can tell home.
-on n2 kill -CONT "$daemon"
 wait_for "the kernel ends it" 60 test -s "$work/last/status"
+on n2 kill -CONT "$daemon"
 is "it ended as by SIGKILL" 137 "$(cat "$work/last/status")"
 logs "the log says why" n1 "$pid.*killed on"
+wait_for "and after how long" 20 grep -rq "has waited for memory" "$dir/n2"
 wait_for "the control group is gone" 60 no_groups
 if beats owner; then ok "the owner's process goes on"; else bad "the owner's process does not go on"; fi
 is "and the daemon" "$daemon" "$(call n2 Status '{}' --print pid)"
