@@ -100,6 +100,7 @@ class Guest:
         self.ask.flush()
 
     def end(self):
+        assert select.select([self.say], [], [], 60)[0], 'it does not answer'
         line = self.say.readline()
         assert line, f'it has ended: {self.p.finish(self.y.pump)}'
         return eval(line)

@@ -176,7 +176,10 @@ static void each_call_is_answered_or_left_to_the_kernel(void **state)
 static void each_step_meets_each_closing(void **state)
 {
 	for (const struct call *c = calls; c < calls + sizeof(calls) / sizeof(*c); c++) {
-		for (int closed = 0; c->moved && closed < 70; closed += 13)
+		/* Single steps are slow, so only whole reads and writes get the fine stride. */
+		int stride = c->nr == SYS_lseek || c->last ? 13 : 3;
+
+		for (int closed = 0; c->moved && closed < 70; closed += stride)
 			meet_each_step(c, closed);
 	}
 }
