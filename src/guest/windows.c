@@ -2,8 +2,9 @@
 /*
  * Windows: a call that the agent answers costs two switches between processes, which is far more than a small read()
  * at home. So the agent keeps what comes next of a file in a ring of memory that it shares with the guest, and a stub
- * in the guest copies from there (detours.c). Writes go the other way. files.c says when a window may be open. Promise:
- * closing one is a single atomic step and waits for no thread: each call is before it, whole, or goes to the agent.
+ * in the guest copies from there (detours.c). Writes go the other way. files.c says when a window may be open.
+ * Promise: closing one is a single atomic step and waits for no thread: each call is before it, whole, or goes to the
+ * agent.
  * Must not: believe what the guest has written into the table; open one while another process has the memory.
  */
 #include "windows.h"

@@ -20,7 +20,7 @@ int twin_table(const char *run_dir) _must_check_;
 /* Of the file that fd has open for reading, whose attributes are st. -ENOTSUP: it is no such file; -EAGAIN: it may be
  * written just now. */
 int twin_digest(int table, int fd, const struct stat *st, uint8_t ret[static TWIN_DIGEST]) _must_check_;
-/* Was all that has been read by fd until now still of the file that st was? */
+/* Does the file still have the content that st describes? Ask after reading it. */
 bool twin_unchanged(int fd, const struct stat *st);
 
 #endif

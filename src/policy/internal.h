@@ -224,9 +224,9 @@ bool node_is_self(const struct policy *p, const char *name); /* "" too */
 int node_entry(struct policy *p, const struct policy_node *e, bool direct);
 int node_failed(struct policy *p, const char *name, bool left, struct policy_actions *ret);
 void node_backoff(struct policy *p, uint32_t slot);
-void node_facts(struct policy *p, uint32_t slot);
+void node_facts(struct policy *p, uint32_t slot); /* computes the hot part from the entry */
+/* One process less than its entry says, until the next entry comes. */
 void node_one_less(struct policy *p, uint32_t slot);
-/* than its entry says, until the next one comes */ /* computes the hot part from the entry */
 void nodes_sweep(struct policy *p, struct policy_actions *ret);
 
 /* gossip.c */
