@@ -46,6 +46,7 @@
 #include "../wire/reasons.h"
 
 #define STEP_NS (5 * NSEC_PER_SEC)
+#define ASLEEP_MARK 0xd3b07e1f9a64c285ULL /* in a register that pause() does not read; any rare value */
 #define SETTLE_NS (2 * NSEC_PER_SEC)
 #define DONTNEED_LOCKED 24 /* MADV_DONTNEED_LOCKED, Linux 5.18: as MADV_DONTNEED, also of locked memory */
 
@@ -237,7 +238,13 @@ struct user_regs_struct deputy_asleep(const struct deputy *d)
 	REG_IP(&regs) = d->t.syscall_ip;
 	REG_NEXT(&regs) = SYS_pause;
 	REG_CALL(&regs) = REG_NO_CALL;
+	REG_ARG5(&regs) = ASLEEP_MARK;
 	return regs;
+}
+
+bool deputy_sleeps(const struct user_regs_struct *regs)
+{
+	return REG_ARG5(regs) == ASLEEP_MARK;
 }
 
 int deputy_pause(struct deputy *d)

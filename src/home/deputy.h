@@ -134,6 +134,7 @@ int deputy_ask_aside(struct deputy *d) _must_check_;
 int deputy_is_free(struct shepherd *s) _must_check_; /* what had to wait for a deputy is done */
 int deputy_give_back(struct deputy *d) _must_check_;
 struct user_regs_struct deputy_asleep(const struct deputy *d); /* registers that lead into pause() */
+bool deputy_sleeps(const struct user_regs_struct *regs); /* they are such ones, and not those of a program */
 int deputy_idle(struct deputy *d) _must_check_; /* from any stop */
 int deputy_pause(struct deputy *d) _must_check_; /* the same of one that may run: neither stopped nor held */
 /* From idle to a stop; a signal that came has been handed over, or is held. */

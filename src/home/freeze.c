@@ -104,6 +104,11 @@ static int await_stop(struct deputy *d, uint64_t deadline)
 	}
 }
 
+static int just_made(const struct shepherd *s, struct err *e)
+{
+	return err_reason(e, REASON_BUSY, -EAGAIN, "process %d has just been made away from home", s->pid);
+}
+
 /* Seizes the threads that are not in the list yet. 1: there was one. */
 static int seize_new(struct shepherd *s, struct err *e)
 {
@@ -137,8 +142,7 @@ static int seize_new(struct shepherd *s, struct err *e)
 			continue;
 		}
 		if (others_shepherd_of(tids[i]))
-			return err_reason(e, REASON_BUSY, -EAGAIN, "process %d has just been made away from home",
-					  s->pid);
+			return just_made(s, e);
 		return err_reason(e, REASON_TRACED, r, "%s", why.text);
 	}
 	return found;
@@ -243,11 +247,15 @@ static int settle_thread(struct deputy *d, uint64_t deadline, struct err *e)
 int freeze_process(struct shepherd *s, struct err *e)
 {
 	uint64_t deadline = clock_mono_ns() + FREEZE_NS;
+	struct user_regs_struct regs;
 	int r;
 
 	s->frozen_ns = clock_mono_ns();
 	threads_clear(s);
 	r = stop_all(s, deadline, e);
+	/* Nobody traces a child that was made away from home while it passes to a shepherd of its own. */
+	if (r == 0 && tracee_get_regs(main_tracee(s), &regs) == 0 && deputy_sleeps(&regs))
+		return just_made(s, e);
 	/* A thread that is let run for its signal may make another. */
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = settle_thread(s->threads[i], deadline, e);

@@ -12,10 +12,13 @@
 
 #include "../base/cleanup.h"
 #include "../base/clock.h"
+#include "../base/fault.h"
+#include "../base/file.h"
 #include "../base/sock.h"
 #include "../wire/wire.h"
 
-#define STEP_NS (5 * NSEC_PER_SEC)
+#define STEP_NS (30 * NSEC_PER_SEC) /* to give up kills the task, and a new process may wait long for its turn */
+#define AGAIN_MS 1
 
 /* What the two tell each other. */
 struct word {
@@ -42,11 +45,30 @@ static int hear(int fd, pid_t *ret_helper)
 	return w.error;
 }
 
+/* Nobody may trace a zombie. */
+static bool has_ended(pid_t pid)
+{
+	struct proc_stat st;
+
+	return proc_read_stat(pid, &st) < 0 || st.state == 'Z' || st.state == 'X';
+}
+
+/* A shepherd that was ordered to move the process may have come first. It sees a deputy, and lets go: home/freeze.c. */
+static int seize(struct tracee *t)
+{
+	uint64_t deadline = clock_mono_ns() + STEP_NS / 2;
+	struct err e;
+	int r;
+
+	while ((r = tracee_seize(t, &e)) == -EPERM && !has_ended(t->pid) && clock_mono_ns() < deadline)
+		(void)poll(NULL, 0, AGAIN_MS);
+	return r;
+}
+
 /* In the new process: the task is let go by its old tracer, and taken. */
 static int take(struct tracee *t, int fd)
 {
 	pid_t other;
-	struct err e;
 	int r = say(fd, 0);
 
 	if (r == 0)
@@ -55,7 +77,9 @@ static int take(struct tracee *t, int fd)
 	t->stop = TRACEE_RUNNING;
 	t->entered = false;
 	if (r == 0)
-		r = tracee_seize(t, &e);
+		r = fault_point(FAULT_HANDOVER);
+	if (r == 0)
+		r = seize(t);
 	if (r == 0)
 		r = tracee_interrupt(t);
 	if (r == 0)

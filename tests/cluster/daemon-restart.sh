@@ -154,6 +154,30 @@ for p in "${slow[@]}"; do
 done
 is "the others by error" 3 $n
 
+echo "# a child is told to move while it passes to a shepherd of its own"
+# shellcheck disable=SC2016 # perl's own variables
+start maker n1 -u games perl -e 'sub await { select undef, undef, undef, 0.02 until -e "$ARGV[0]/$_[0]" }
+await "go"; if (!fork) { await "stop"; print "child\n"; exit } wait; print "$?\n"' "$work/maker"
+printf 'child\n0\n' >"$work/maker.want"
+says "its maker is away" 0 "$pid" on n1 godwit migrate "$pid" n2
+held() { [ "$(on n1 pgrep -c -r T godwit-)" = "$1" ]; }
+fault handover:hold,shep-connected:hold
+: >"$work/maker/go"
+wait_for "nobody traces the child" 60 held 1
+own=$(on n1 pgrep -r T godwit-) child=$(on n1 pgrep -P "$pid")
+on n1 godwit migrate "$child" n2 >"$work/ordered" 2>&1 &
+order=$!
+wait_for "another shepherd is to move it" 60 held 2
+fault ""
+on n1 kill -CONT "$own"
+logs "its own comes second" n1 "is for process $child"
+on n1 pkill -CONT -r T godwit-
+wait $order
+has "the order is refused" "has just been made" "$(cat "$work/ordered")"
+expect_soon "its home knows where it is" n1 Where "{\"pid\":$child}" 'r["node"] == "n2" and r["state"] == "away"'
+says "it comes home" 0 "n2 -> n1" on n1 godwit migrate "$child" home
+let_end maker
+
 echo "# only a process that was lost is called lost"
 start other n1 sleep 1000
 fault "guest-built:kill"

@@ -8,12 +8,15 @@ it says is compared with the case's own text.
 
   family.py [CASE...]
 """
+import errno
 import os
+import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import promises
 
+PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
 PRELUDE = '''
 import signal, sys, threading
 heard = []
@@ -287,10 +290,45 @@ def one(y, name):
         p.close()
 
 
+def held_shepherd(y):
+    def held():
+        return [pid for pid, name in promises.parts_of_test().items()
+                if name == 'godwit-shepherd' and 'State:\tT' in promises.state(pid)]
+    return promises.wait_until('a shepherd has come to its fault point', held, 60, y.pump)[0]
+
+
+def ordered_in_handover(y):
+    """A child is told to move just when it passes from its maker's shepherd to its own, and nobody traces it."""
+    argv = [sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + 'pause()\nsay(end(child(lambda: os.write(1, b"child\\n"))))']
+    p = promises.Program(argv, boundaries=True)
+    y.ended.clear()
+    try:
+        assert promises.at_pause(y, p) == p.pid, f'it does not begin: {p.finish(y.pump)}'
+        y.send('fault shepherd handover:1:hold')
+        assert y.move(p.pid, 'h1')[0] == 0, 'it is not moved'
+        y.send('fault shepherd -')
+        p.go(p.pid)
+        own = held_shepherd(y)
+        child = p.descendants()[1]
+        r, _, _, _, why = y.move(child, 'h2')
+        assert r == -errno.EAGAIN and 'just been made' in why, f'its deputy is taken for the process: {r} {why}'
+        # The ordered shepherd had it for a moment. So has this tracer, until the child's own shepherd has tried.
+        assert promises.LIBC.ptrace(PTRACE_SEIZE, child, 0, 0) == 0
+        os.kill(own, signal.SIGCONT)
+        promises.wait_until('its shepherd waits', lambda: 'poll' in promises.state(own) or p.ended(), 60, y.pump)
+        assert promises.LIBC.ptrace(PTRACE_INTERRUPT, child, 0, 0) == 0 and os.WIFSTOPPED(os.waitpid(child, 0)[1]), 'it is lost'
+        assert promises.LIBC.ptrace(PTRACE_DETACH, child, 0, 0) == 0
+        got = p.finish(y.pump)
+        assert got == (0, b'child\n6\n'), got
+    finally:
+        y.send('fault shepherd -')
+        p.close()
+
+
 def run(argv):
     y = promises.start_yard()
-    names = promises.names_of(argv) or list(CASES)
-    promises.each_case(y, [(name, lambda name=name: one(y, name)) for name in names])
+    cases = {name: lambda name=name: one(y, name) for name in CASES} | {'ordered-in-handover': lambda: ordered_in_handover(y)}
+    promises.each_case(y, [(name, cases[name]) for name in promises.names_of(argv) or cases])
 
 
 promises.main(run)
