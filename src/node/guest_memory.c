@@ -43,7 +43,7 @@
 #define FASTEST (1ULL << 30) /* bytes that a process can fill in a second, about */
 #define LOOK_MIN_NS (10 * NSEC_PER_MSEC)
 #define RATE_NS (100 * NSEC_PER_MSEC) /* over so long it is measured how fast others take memory */
-#define LEAVE_NS (200 * NSEC_PER_MSEC) /* for leaving: until the image is on its way, and after it */
+#define LEAVE_NS (2 * NSEC_PER_SEC) /* for leaving, beside the image itself, when both nodes are busy */
 #define LEAVE_RATE (128ULL << 20) /* bytes of it per second, on a link of 1 Gb/s and more */
 #define SLACK (512ULL << 10) /* pages that the kernel has taken in advance for each CPU, about */
 #define STOP_NS (20 * NSEC_PER_MSEC) /* in which an agent tells its guest to stop, if it has a processor */

@@ -115,10 +115,14 @@ echo "# a guest that grows while the daemon is stopped: nobody waits for ever"
 cp "$work/bomb.want" "$work/last.want"
 start last n1 perl -e "$bomb" "$work/last"
 goes "$pid"
+on n2 pgrep -x perl >/dev/null || bad "n2 does not show its guest"
 on n2 kill -STOP "$daemon"
 : >"$work/last/go"
-wait_for "the kernel ends it" 60 test -s "$work/last/status"
+no_guest() { ! on n2 pgrep -x perl; }
+wait_for "the kernel ends it" 60 no_guest
+# The kernel may end its agent, too. Then only the daemon can tell home.
 on n2 kill -CONT "$daemon"
+wait_for "its home hears of it" 60 test -s "$work/last/status"
 is "it ended as by SIGKILL" 137 "$(cat "$work/last/status")"
 logs "the log says why" n1 "$pid.*killed on"
 wait_for "and after how long" 20 grep -rq "has waited for memory" "$dir/n2"
