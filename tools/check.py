@@ -8,7 +8,7 @@ CI=true a test that fails is repeated twice, alone; when it passes both times, t
 not: know what a test is about.
 
 A test is
-  - what `meson introspect --tests` lists (named unit/NAME; its own timeout),
+  - what `meson introspect --tests` lists (named unit/NAME),
   - every executable file in tests/lint (lint/NAME),
   - every executable *.sh or *.py in tests/cluster (cluster/NAME), some at once: each looks only at what is its own, and judges
     no speed that others can take from it. Among its first 40 lines, `# check: timeout SECONDS` replaces the usual one; who may
@@ -33,6 +33,7 @@ import threading
 import time
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+UNIT_TIMEOUT = 120   # at least: a deadline is for a test that hangs, and a busy machine makes some ten times slower
 LINT_TIMEOUT = 300
 CLUSTER_TIMEOUT = 600
 BUILD_TIMEOUT = 900
@@ -51,6 +52,7 @@ SLOWEST = 10         # tests that the end names
 AGAIN = 2            # times that a failed test must pass alone to count as unsteady
 AGAIN_MOST = 5       # that many failures have another reason than bad luck
 SKIP = 77
+FULL = {'GODWIT_FULL': '1'}
 # Programs in tests/cluster that tests use. New ones belong into tests/lib.
 HELPERS = {'control.py', 'fake-helper.py'}
 PR_SET_CHILD_SUBREAPER = 36
@@ -72,6 +74,7 @@ class Processes:
         self.ours = set()
         # Orphans of tests become our children, so that we see them, whatever their name is.
         ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+        forget_the_caller()
 
     def run(self, command, log, timeout, directory, environment):
         """Returns (exit status, complaint or None); -N: ended by signal N."""
@@ -156,6 +159,17 @@ class Processes:
                 except ChildProcessError:
                     pass
         return running
+
+
+def forget_the_caller() -> None:
+    """Tests inherit no ignored or blocked signal and no umask from nohup, perf or a shell that runs us in the background."""
+    for number in signal.valid_signals() - {signal.SIGPIPE, signal.SIGXFSZ}:  # subprocess resets these two
+        if signal.getsignal(number) == signal.SIG_IGN:
+            signal.signal(number, signal.SIG_DFL)
+    signal.pthread_sigmask(signal.SIG_SETMASK, [])
+    os.umask(0o022)
+    for number in signal.SIGINT, signal.SIGTERM:
+        signal.signal(number, signal.default_int_handler)  # what was begun is ended and removed
 
 
 def processes():
@@ -249,13 +263,13 @@ class Leftovers:
 
 # ---- finding tests ---------------------------------------------------------------------------------------------------
 
-def meson_tests(build, prefix):
+def meson_tests(build, prefix, full=False):
     listed = json.loads(subprocess.run(['meson', 'introspect', '--tests', build], check=True, stdout=subprocess.PIPE,
                                        stdin=subprocess.DEVNULL).stdout)
     for t in listed:
-        scale = 1 if prefix == 'unit' else 10  # sanitizers and valgrind are slow
-        yield Test(f'{prefix}/{t["name"]}', t['cmd'], (t['timeout'] or 600) * scale, t['workdir'] or build,
-                   dict(t['env'], GODWIT_BUILD=build))
+        scale = 1 if prefix == 'unit' and not full else 10  # sanitizers and valgrind are slow
+        yield Test(f'{prefix}/{t["name"]}', t['cmd'], max(t['timeout'] or 600, UNIT_TIMEOUT) * scale, t['workdir'] or build,
+                   dict(t['env'], GODWIT_BUILD=build, **FULL if full else {}))
 
 
 def lint_tests():
@@ -280,7 +294,7 @@ def cluster_tests(build, prefix='cluster', full=False, folder='cluster', slow=1)
         stage = 'cluster' if prefix == 'apps' or re.search(r'^# check: alone$', head, re.M) else 'beside'
         command = [path, os.path.join(build, 'src')] if name.endswith('.sh') else [path]
         yield Test(f'{prefix}/{os.path.splitext(name)[0]}', command, timeout * slow,
-                   environment=dict({'GODWIT_FULL': '1'} if full else {}, GODWIT_BUILD=build), stage=stage)
+                   environment=dict(FULL if full else {}, GODWIT_BUILD=build), stage=stage)
 
 
 def apps_tests(build):
@@ -588,7 +602,8 @@ def gather(run, kind):
     if kind == 'apps':
         return apps_tests(run.build)
     # What takes longest first, so that no processor has nothing to do at the end.
-    tests = sorted([*lint_tests(), *meson_tests(run.build, 'unit')], key=lambda t: t.name != 'unit/policy-members')
+    tests = sorted([*lint_tests(), *meson_tests(run.build, 'unit', kind == 'full')],
+                   key=lambda t: t.name not in ('lint/cppcheck', 'lint/driver'))
     if kind != 'quick':
         tests += cluster_tests(run.build, full=kind == 'full', slow=10 if kind == 'full' else 1)
     if kind == 'full':
@@ -617,11 +632,6 @@ def parse():
 
 def main():
     build, kind, words, only_list, times = parse()
-    # A shell that starts us in the background makes us ignore these, and tests would inherit that.
-    signal.signal(signal.SIGINT, signal.default_int_handler)
-    signal.signal(signal.SIGQUIT, signal.SIG_DFL)
-    signal.signal(signal.SIGHUP, signal.SIG_DFL)  # nohup
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # what was begun is ended and removed
     run = Run(kind, build)
     run.deadline += (times - 1) * TOTAL[kind]
     try:

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <cmocka.h>
 #include "net.h"
@@ -92,9 +93,9 @@ static void ages_follow_the_formula(void **state)
 	check_formula(160, 32, 60);
 }
 
-static void ages_follow_the_formula_on_a_thousand_nodes(void **state)
+static void ages_follow_the_formula_on_hundreds_of_nodes(void **state)
 {
-	check_formula(1000, 64, 130);
+	check_formula(getenv("GODWIT_FULL") ? 1000 : 300, 64, 130);
 }
 
 /* With questions, the default, ages are better than the formulas, for the same bytes whatever the size. */
@@ -307,7 +308,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(ages_follow_the_formula),
-	    cmocka_unit_test(ages_follow_the_formula_on_a_thousand_nodes),
+	    cmocka_unit_test(ages_follow_the_formula_on_hundreds_of_nodes),
 	    cmocka_unit_test(questions_make_no_more_traffic),
 	    cmocka_unit_test(the_window_grows_for_the_wanted_ages),
 	    cmocka_unit_test(the_inverse_is_the_least_window),
