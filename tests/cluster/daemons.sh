@@ -44,7 +44,7 @@ call()
 {
 	_node=$1
 	shift
-	python3 "$here/control.py" "$tmp/$_node/run/control.sock" "$@"
+	python3 -IS "$here/control.py" "$tmp/$_node/run/control.sock" "$@"
 }
 
 # start_daemon DIRECTORY NODE NUMBER [NAME]: a daemon with the programs of that directory; its pid in $tmp/NODE/pid

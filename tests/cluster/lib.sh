@@ -75,7 +75,7 @@ on() { godwit sandbox on "$@"; }
 call() {
 	local node=$1
 	shift
-	on "$node" "$python" "$here/control.py" $control "$@"
+	on "$node" "$python" -IS "$here/control.py" $control "$@"
 }
 until_() { call "$1" "$2" "$3" --until "$4"; }
 # expect NAME NODE METHOD PARAMETERS CONDITION; expect_soon: within 60 s

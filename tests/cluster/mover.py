@@ -223,8 +223,9 @@ class Mover:
 
     def standing(self, pid):
         """What the members of a family do that does not end."""
-        return '\n'.join(f'{promises.state(m)}; helpers {self.y.helpers(m)}; guests {guests}'
-                         for m, guests in members()[self.running[pid].cookie].items())
+        there = members()[self.running[pid].cookie]
+        lines = [f'{m}: {promises.state(m)}; helpers {self.y.helpers(m)}; guests {guests}' for m, guests in there.items()]
+        return '\n'.join(lines + promises.lost(self.y, sorted(self.y.ended)) + [repr(self.running[pid].said())])
 
     def run(self):
         self.learn()

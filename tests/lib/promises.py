@@ -31,6 +31,7 @@ PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 # about to, it is in the middle of a vfork() or an exec.
 HARMLESS = {errno.EALREADY, errno.EAGAIN, errno.ESRCH}
 MARK = f'GODWIT_TEST={secrets.token_hex(8)}'
+TOP = os.getpid()  # main() makes it the subreaper of all that the test starts
 
 
 def env(**more):
@@ -203,10 +204,12 @@ class Program:
         try:
             wait_until(f'the end of {self.name} ({self.pid})', self.ended, deadline, pump)
         except AssertionError as e:
-            self.out.seek(0)
-            raise AssertionError(f'{e}; it says {self.out.read()[-600:]}{standing([self.pid], pump)}') from None
-        self.out.seek(0)
-        return self.code, self.out.read()
+            raise AssertionError(f'{e}; it says {self.said()[-600:]}{standing([self.pid], pump)}') from None
+        return self.code, self.said()
+
+    def said(self) -> bytes:
+        """Its output so far. The position, which it shares with us, stays."""
+        return os.pread(self.out.fileno(), os.fstat(self.out.fileno()).st_size, 0)
 
     def descendants(self):
         """The process and all below it."""
@@ -238,7 +241,7 @@ def unmoved(argv, **kw):
 
 class Watcher:
     def __init__(self):
-        self.p = subprocess.Popen([f'{yard.BUILD}/tests/lib/watcher'], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.p = subprocess.Popen([f'{yard.BUILD}/tests/lib/watcher', str(TOP)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def places(self, cookie):
         """(in how many processes it is, which)"""

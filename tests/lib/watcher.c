@@ -2,12 +2,11 @@
 /*
  * The watcher: in how many places does a process live?
  * Promise: it believes nobody. It looks for 16 bytes, which a self-checking program keeps once in its memory, in the
- * memory of every process of the machine that is not older than itself, and knows nothing of shepherds, links and
- * moves. A deputy has dropped its memory and is not found; a guest is. Must not: disturb those it looks at: it reads
- * only pages that are there (another read of a guest's memory might wait for its agent), and neither stops nor traces
- * anything.
+ * memory of every process below a given one, and knows nothing of shepherds, links and moves. A deputy has dropped its
+ * memory and is not found; a guest is. Must not: disturb those it looks at: it reads only pages that are there (another
+ * read of a guest's memory might wait for its agent), and neither stops nor traces anything.
  *
- * watcher                            one cookie a line on standard input, 32 hexadecimal digits; the answer to each:
+ * watcher PID                        one cookie a line on standard input, 32 hexadecimal digits; the answer to each:
  *   COOKIE COUNT PID:COMM...         the processes whose memory has it, without Godwit's own programs, through which
  * images pass in pieces, and without the yard
  */
@@ -30,7 +29,7 @@
 #define PRESENT (3ULL << 62) /* in memory or swapped out: Documentation/admin-guide/mm/pagemap.rst */
 
 static unsigned char cookie[16];
-static uint64_t own; /* when the watcher began */
+static pid_t top; /* a subreaper: what the test starts stays below it */
 
 static bool read_pages(pid_t pid, uint64_t start, uint64_t pages)
 {
@@ -93,19 +92,8 @@ static bool has_cookie(pid_t pid)
 	return found;
 }
 
-/* When it began, in ticks since the machine did: field 22 of /proc/PID/stat, of which the name and what follows is
- * given. */
-static uint64_t begun(const char *name_end)
-{
-	const char *at = name_end;
-
-	for (int field = 2; at && field < 22; field++)
-		at = strchr(at + 1, ' ');
-	return at ? strtoull(at, NULL, 10) : 0;
-}
-
-/* The name of a process that may be a place: alive, and none of ours. */
-static bool candidate(pid_t pid, char comm[static 64])
+/* The name and the parent of a process; false: it has ended. */
+static bool alive(pid_t pid, char comm[static 64], pid_t *parent)
 {
 	char path[40], text[512], *end;
 	ssize_t n;
@@ -122,13 +110,24 @@ static bool candidate(pid_t pid, char comm[static 64])
 	end = strrchr(text, ')');
 	if (!end || !strchr(text, '(') || end[2] == 'Z' || end[2] == 'X')
 		return false;
-	if (pid == getpid())
-		own = begun(end);
-	if (begun(end) < own)
-		return false;
 	*end = '\0';
 	(void)snprintf(comm, 64, "%s", strchr(text, '(') + 1);
-	return strncmp(comm, "godwit", 6) != 0 && strcmp(comm, "yard") != 0 && pid != getpid();
+	*parent = atoi(end + 4);
+	return true;
+}
+
+/* The name of a process that may be a place: alive, of this test, and none of ours. */
+static bool candidate(pid_t pid, char comm[static 64])
+{
+	char above[64];
+	pid_t parent;
+
+	if (!alive(pid, comm, &parent) || !strncmp(comm, "godwit", 6) || !strcmp(comm, "yard") || pid == getpid())
+		return false;
+	while (parent > 1 && parent != top)
+		if (!alive(parent, above, &parent))
+			return true; /* it has just got another parent: better to look in vain */
+	return parent == top;
 }
 
 static void answer(const char *name)
@@ -154,11 +153,13 @@ static void answer(const char *name)
 	(void)fflush(stdout);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
-	char line[80], comm[64];
+	char line[80];
 
-	(void)candidate(getpid(), comm); /* notes when that was */
+	if (argc != 2)
+		return 2;
+	top = atoi(argv[1]);
 	while (fgets(line, sizeof(line), stdin)) {
 		line[strcspn(line, "\n")] = '\0';
 		for (int i = 0; i < 16; i++) {
