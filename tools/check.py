@@ -233,6 +233,14 @@ def snapshot():
     return found
 
 
+def is_of_another_run(thing: str) -> bool:
+    """Tests name things by their pid. Ours have all ended when we look, so a test that lives is somebody else's."""
+    if thing.startswith('file /tmp/godwit-check.') or (thing == 'file /run/godwit-sandbox' and listing('/run/godwit-sandbox')):
+        return True
+    pid = re.search(r'godwit\D*(\d+)', thing)
+    return pid is not None and int(pid[1]) > 1 and int(pid[1]) != os.getpid() and os.path.exists(f'/proc/{pid[1]}')
+
+
 class Leftovers:
     """What was not there before; each is told once, after the test at which it was first seen."""
 
@@ -257,8 +265,7 @@ class Leftovers:
             self.told += things
 
     def new(self):
-        # Other runs of the driver may begin and end meanwhile.
-        return {t for t in snapshot() - self.before if not t.startswith('file /tmp/godwit-check.')}
+        return {thing for thing in snapshot() - self.before if not is_of_another_run(thing)}
 
 
 # ---- finding tests ---------------------------------------------------------------------------------------------------

@@ -151,7 +151,7 @@ print("begins")
 h = b"godwit"
 for i in range(5000): h = hashlib.sha256(h).digest()
 print(h.hex())' >"$work/$name.want"
-	start "$name" "$node" "$@" "$python" -c "$steady" "$work/$name" "${rest-0.02}"
+	start "$name" "$node" "$@" "$python" -c "$steady" "$work/$name" "${rest-0.05}"
 	wait_quietly 60 test -s "$work/$name/out" || { bad "$name does not begin"; exit 1; }
 }
 beats() { # NAME: does it go on computing, wherever it is, whatever the daemons say?
