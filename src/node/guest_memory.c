@@ -8,8 +8,8 @@
  *   free memory of the host, in percent of all:
  *   above 5   new guests are let in                        (policy, reserve_percent)
  *   below 3   a process is sent to a better node           (policy, usher_percent)
- *   below 2   the biggest guest is sent home at once       (the mark; at least 12 MiB, for that takes memory too)
- *   below 1   guests get no more: they wait                (the bound, the limit of the control group; at least 8 MiB)
+ *   below 2   the biggest guest is sent home at once       (the mark; at least 20 MiB, for that takes memory too)
+ *   below 1   guests get no more: they wait                (the bound, the limit of the control group; at least 16 MiB)
  *
  * The kernel wakes the daemon when guests come to the mark, and when one waits at the bound (memcg_event.c). Who waits
  * there goes home, and so does the biggest; when their agents have told them to stop, the bound is raised by little and
@@ -36,9 +36,9 @@
 #include "node.h"
 
 #define MARK_PERCENT 2
-#define MARK_LEAST (12ULL << 20)
+#define MARK_LEAST (20ULL << 20)
 #define BOUND_PERCENT 1
-#define BOUND_LEAST (8ULL << 20)
+#define BOUND_LEAST (16ULL << 20)
 #define AGENT (8ULL << 20) /* what a guest needs beside its own memory */
 #define FASTEST (1ULL << 30) /* bytes that a process can fill in a second, about */
 #define LOOK_MIN_NS (10 * NSEC_PER_MSEC)
