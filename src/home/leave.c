@@ -27,12 +27,14 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
 #include "../base/fault.h"
+#include "../base/file.h"
 #include "../base/log.h"
 #include "../base/sock.h"
 #include "../image/alone.h"
@@ -41,7 +43,8 @@
 #include "../wire/reasons.h"
 
 #define CONNECT_NS (5 * NSEC_PER_SEC)
-#define WAITS_NS (20 * NSEC_PER_MSEC)
+#define BUSY_NS (20 * NSEC_PER_MSEC)
+#define ONE_WAIT_NS (200 * NSEC_PER_MSEC) /* a busy disk or network answers in less */
 #define MOVE_NS (60 * NSEC_PER_SEC)
 #define PROGRAMS_MAX 8 /* that it may begin while it is being frozen */
 
@@ -410,19 +413,42 @@ void shepherd_note_host(struct shepherd *s, const struct wire_helper_move *order
 	s->port = order->port;
 }
 
-/* That it cannot be stopped is only believed if it stays so: it may wait for a lock or a page just now. So may a call
- * end that its last move has interrupted. */
+static bool only_reason_is(const struct shepherd *s, enum reason reason)
+{
+	return s->facts.n == 1 && s->facts.reasons[0].reason == reason;
+}
+
+/* How often it has begun to wait. */
+static unsigned long long waits_of(pid_t pid)
+{
+	char text[24];
+
+	return proc_read_status(pid, "voluntary_ctxt_switches", text, sizeof(text)) < 0 ? 0 : strtoull(text, NULL, 10);
+}
+
+/* That it cannot be stopped is only believed if it stays in one and the same wait: who reads a disk or /mfs is nearly
+ * always in some wait, and stops when its call returns. So may a call end that its last move has interrupted. */
 static int inspect_to_leave(struct shepherd *s, struct err *e)
 {
-	uint64_t until = clock_mono_ns() + WAITS_NS;
-	int r;
+	uint64_t begun = clock_mono_ns();
+	unsigned long long waits = 0;
 
-	do
-		r = inspect_running(s->pid, &s->facts, &s->maps, e);
-	while (r == 0 && s->facts.n == 1 &&
-	       (s->facts.reasons[0].reason == REASON_UNINTERRUPTIBLE || s->facts.reasons[0].reason == REASON_BUSY) &&
-	       clock_mono_ns() < until && poll(NULL, 0, 1) == 0);
-	return r;
+	for (;;) {
+		int r = inspect_running(s->pid, &s->facts, &s->maps, e);
+		bool in_wait = r == 0 && only_reason_is(s, REASON_UNINTERRUPTIBLE);
+
+		if (!in_wait && (r < 0 || !only_reason_is(s, REASON_BUSY)))
+			return r;
+		if (in_wait && !waits)
+			waits = waits_of(s->pid);
+		if (in_wait && waits_of(s->pid) > waits) {
+			s->facts.n = 0;
+			return 0;
+		}
+		if (clock_mono_ns() - begun > (in_wait ? ONE_WAIT_NS : BUSY_NS))
+			return 0;
+		(void)poll(NULL, 0, 1);
+	}
 }
 
 int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
