@@ -11,7 +11,6 @@ clients of NFS: the guest has entered the lower one, and its host finds the uppe
 import contextlib
 import fcntl
 import os
-import select
 import shutil
 import signal
 import stat
@@ -21,13 +20,14 @@ import time
 import zlib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked
 import promises
 
 FULL = 'GODWIT_FULL' in os.environ
 BIG = 100000  # bytes of a file that is direct from its open() on
 NOBODY = 65534
 GUEST = '''
-import fcntl, mmap, os, resource, signal, socket, threading, zlib
+import fcntl, mmap, os, resource, signal, socket, sys, threading, zlib
 def say_of(call, *args):
     try: return call(*args)
     except OSError as e: return -e.errno
@@ -41,7 +41,7 @@ def temporary(n, size=1000):
     fd = os.open('.', os.O_TMPFILE | os.O_RDWR, 0o600)
     pieces(fd, n, size)
     return fd
-ask, say = open(os.dup2(os.open('ask', os.O_RDONLY), 90)), os.dup2(os.open('say', os.O_WRONLY), 91)
+ask, say = open(os.dup2(os.open(sys.argv[1] + '/ask', os.O_RDONLY), 90)), os.dup2(os.open(sys.argv[1] + '/say', os.O_WRONLY), 91)
 os.closerange(3, 90)
 for line in ask:
     *steps, last = line.split(';; ')
@@ -50,41 +50,11 @@ for line in ask:
 '''
 
 
-class Guest(contextlib.ExitStack):
+class Guest(asked.Asked):
     """One that does what it is told: statements and an expression, with `;; ` between them."""
 
     def __init__(self, y, host='h1', user=None):
-        super().__init__()
-        self.y = y
-        self.p = promises.Program(['/usr/bin/python3', '-IS', '-c', 'import os\nwhile not os.path.exists("say"): os.sched_yield()\n' + GUEST], user=user)
-        self.callback(self.p.close)
-        self.dir = self.p.dir
-        mask = os.umask(0)
-        for name in ('ask', 'say'):
-            os.mkfifo(f'{self.dir}/{name}')
-        os.umask(mask)
-        self.ask = self.enter_context(open(f'{self.dir}/ask', 'w'))
-        self.say = self.enter_context(open(f'{self.dir}/say'))
-        if host:
-            self.move(host)
-
-    def move(self, host):
-        r, _, _, _, why = self.y.move(self.p.pid, host)
-        assert r == 0, f'it is not moved: {why}'
-
-    def begin(self, what):
-        self.ask.write(what + '\n')
-        self.ask.flush()
-
-    def end(self):
-        assert select.select([self.say], [], [], 60)[0], 'it does not answer'
-        line = self.say.readline()
-        assert line, f'it has ended: {self.p.finish(self.y.pump)}'
-        return eval(line)
-
-    def __call__(self, what):
-        self.begin(what)
-        return self.end()
+        super().__init__(y, ['/usr/bin/python3', '-IS', '-c', GUEST], host, user=user)
 
     def write(self, name, content):
         with open(f'{self.dir}/{name}', 'wb') as f:
@@ -100,10 +70,6 @@ class Guest(contextlib.ExitStack):
             link = f'/proc/{promises.guest_of(self.y, self.p.pid)}/fd/{fd}'
             return os.readlink(link) if stat.S_ISREG(os.stat(link).st_mode) and os.readlink(link).startswith('/') else None
         return None
-
-    def waits(self):
-        with open(f'/proc/{promises.guest_of(self.y, self.p.pid)}/status') as f:
-            return int(dict(line.split(':', 1) for line in f)['voluntary_ctxt_switches'])
 
     def mount(self, *argv):
         subprocess.run(argv, check=True)
@@ -143,7 +109,7 @@ def native(y):
 
 def nothing_else(y):
     """A guest has no descriptor of its agent that it could read or write."""
-    with Guest(y, None) as g:
+    with Guest(y, 'home') as g:
         for host in ('h1', 'h2') * 4:
             g.move(host)
             fds = f'/proc/{promises.guest_of(y, g.p.pid)}/fd'
@@ -207,7 +173,7 @@ def storm(y):
 
 def replaced(y):
     """What the host finds by the file's name is another file: it reads its own."""
-    with Guest(y, None) as g:
+    with Guest(y, 'home') as g:
         g.write('f', b'a' * BIG)
         os.mkdir(f'{g.dir}/d')
         g.write('d/f', b'a' * BIG)
@@ -223,7 +189,7 @@ def replaced(y):
 
 def rights(y):
     """The host opens only what the user may open there; and nothing where the user gets no opener."""
-    with Guest(y, None, NOBODY) as g:
+    with Guest(y, 'home', NOBODY) as g:
         g.write('f', b'a' * BIG)
         g.write('secret', b'b' * BIG)
         secret = g('secret = os.open("secret", os.O_RDONLY);; secret')
@@ -314,7 +280,7 @@ def silent_home(y):
 
 def limit(y):
     """The limit for the size of a file holds at its byte."""
-    with Guest(y, None) as g:
+    with Guest(y, 'home') as g:
         g('signal.signal(signal.SIGXFSZ, signal.SIG_IGN);; resource.setrlimit(resource.RLIMIT_FSIZE, (50500, -1))')
         g.move('h1')
         for how in 'os.open("f", os.O_WRONLY | os.O_CREAT)', 'temporary(0)':
@@ -332,7 +298,7 @@ def own_lease(y):
 
 def left_behind(y):
     """A process that has moved on does not find its file busy, however long its old guest takes to end."""
-    with Guest(y, None) as g:
+    with Guest(y, 'home') as g:
         y.send('fault agent guest-image-sent:1:stall')
         try:
             g.move('h1')
@@ -352,7 +318,7 @@ def loose(y):
     if not shutil.which('bindfs') or not os.path.exists('/dev/fuse'):
         print('     loose: bindfs is not installed')
         return
-    with Guest(y, None) as g:
+    with Guest(y, 'home') as g:
         for name in 'server', 'mount':
             os.mkdir(f'{g.dir}/{name}')
         g.write('server/f', lines(20000))
@@ -419,7 +385,7 @@ def temporary(y):
 
 def unlinked(y):
     """One that has lost its name is temporary, unless somebody has opened it before."""
-    with Guest(y, None) as g:
+    with Guest(y, 'home') as g:
         os.mkdir(f'{g.dir}/d')
         g('os.chdir("d")')
         lower = os.open(f'{g.dir}/d', os.O_RDONLY)
@@ -437,7 +403,7 @@ def unlinked(y):
 
 def full_disk(y):
     """Home's disk has filled up while a temporary file was away: the process has all of it."""
-    with Guest(y, None) as g:
+    with Guest(y, 'home') as g:
         os.mkdir(f'{g.dir}/disk')
         with open(f'{g.dir}/image', 'wb') as f:
             f.truncate(900 << 20)

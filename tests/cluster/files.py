@@ -14,6 +14,7 @@ import mmap
 import os
 import random
 import select
+import shutil
 import signal
 import sys
 import termios
@@ -21,11 +22,12 @@ import time
 import zlib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked
 import promises
 
 FULL = 'GODWIT_FULL' in os.environ
 GUEST = '''
-import ctypes, os, resource, signal, subprocess, threading, time, zlib
+import ctypes, fcntl, os, resource, signal, subprocess, sys, threading, time, zlib
 def code():
     line, = (x for x in open('/proc/self/maps') if 'r-xp' in x and '/libc.so' in x)
     start, end = (int(x, 16) for x in line.split()[0].split('-'))
@@ -58,6 +60,18 @@ def numbers_with_handler(fd, n):
     while len(handled) < n: numbers(fd, 0, 1000)
     signal.setitimer(signal.ITIMER_REAL, 0)
     return handled
+def numbers_until_signal(fd):
+    heard, n = [], 0
+    signal.signal(signal.SIGUSR1, lambda *_: heard.append(1))
+    while not heard: n = numbers(fd, n, n + 10); sum(range(2000))
+    return n
+def last_read(fd, old):
+    """When it was about to read that for the last time. Calls of this size get no window, so each reaches the agent."""
+    last = 0
+    while True:
+        now = time.monotonic()
+        if os.pread(fd, 1 << 20, 0) != old: return last
+        last = now
 def told_by_futex(n):
     w, r, seen = os.open('f', os.O_WRONLY), os.open('f', os.O_RDONLY), []
     written, read = threading.Semaphore(0), threading.Semaphore(0)
@@ -69,50 +83,16 @@ def told_by_futex(n):
         numbers(w, i * 20, i * 20 + 20); written.release(); read.acquire()
     t.join()
     return [i for i in range(n) if seen[i] != b'%07d\\n' % (i * 20 + 19)]
-ask = open('ask')
-with open('say', 'w') as say:
+ask = open(sys.argv[1] + '/ask')
+with open(sys.argv[1] + '/say', 'w') as say:
     for line in ask:
         say.write(repr(eval(line)) + '\\n')
         say.flush()
 '''
 
 
-class Guest:
-    """One that does what it is told."""
-
-    def __init__(self, y, host, cwd=None):
-        self.y = y
-        self.p = promises.Program([sys.executable, '-IS', '-c', GUEST], cwd=cwd)
-        self.dir = cwd or self.p.dir
-        for name in ('ask', 'say'):
-            if not os.path.exists(f'{self.dir}/{name}'):
-                os.mkfifo(f'{self.dir}/{name}')
-        self.ask = open(f'{self.dir}/ask', 'w')
-        self.say = open(f'{self.dir}/say')
-        self.move(host)
-
-    def move(self, host):
-        r, _, _, _, why = self.y.move(self.p.pid, host)
-        assert r == 0, f'it is not moved: {why}'
-
-    def begin(self, what):
-        self.ask.write(what + '\n')
-        self.ask.flush()
-
-    def end(self):
-        assert select.select([self.say], [], [], 60)[0], 'it does not answer'
-        line = self.say.readline()
-        assert line, f'it has ended: {self.p.finish(self.y.pump)}'
-        return eval(line)
-
-    def __call__(self, what):
-        self.begin(what)
-        return self.end()
-
-    def close(self):
-        self.ask.close()
-        self.say.close()
-        self.p.close()
+def guest(y, host='h1'):
+    return asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], host)
 
 
 def in_place(name, text):
@@ -152,9 +132,8 @@ def shorter(name, text):
 
 def changes(y):
     """What was written before the guest was asked is there; and an open() for writing does not wait for long."""
-    g = Guest(y, 'h1')
-    slowest = 0
-    try:
+    with guest(y) as g:
+        slowest = 0
         anew(f'{g.dir}/f', '%08d' % 0)
         for i in range(1, 400 if FULL else 60):
             for how in (in_place, anew, instead, by_memory, by_other_name, shorter):
@@ -170,16 +149,11 @@ def changes(y):
                     got = g('os.pread(fd, 100, 0).decode(), os.lseek(fd, 0, 0), os.read(fd, 100).decode()')
                     assert got == (new, 0, new), f'{how.__name__}: by the same descriptor it reads {got} instead of {new}'
         assert slowest < 5, f'a writer waited for {slowest:.1f} s'
-    finally:
-        g.close()
 
 
 def two_flags(y):
     """Each of two guests writes its own file and then reads the other's: one of them at least sees the other's news."""
-    a = Guest(y, 'h1')
-    b = None
-    try:
-        b = Guest(y, 'h2')
+    with guest(y) as a, guest(y, 'h2') as b:
         for i in range(10000 if FULL else 300):
             if not i % 100:
                 anew(f'{a.dir}/flag', '0')
@@ -188,16 +162,11 @@ def two_flags(y):
                 me.begin(f'(put("flag", "{i}"), text("{other.dir}/flag"))[1]')
             seen = a.end(), b.end()
             assert str(i) in seen, f'round {i}: they see {seen}'
-    finally:
-        a.close()
-        if b:
-            b.close()
 
 
 def own_writes(y):
     """It reads a file and writes it by a second descriptor."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         anew(f'{g.dir}/f', 'a' * 100000)
         assert g('globals().update(fd=os.open("f", os.O_RDONLY)) or os.read(fd, 3)') == b'aaa'
         for i in range(20):
@@ -205,14 +174,11 @@ def own_writes(y):
             got = g(f'[os.pwrite(w, b"{i:03}", 50000) for w in [os.open("f", os.O_RDWR)] if not os.lseek(fd, 50000, 0) * 0] and os.read(fd, 3)')
             assert got == b'%03d' % i, f'round {i}: {got}'
             assert time.monotonic() - begun < 5, 'it waits for itself'
-    finally:
-        g.close()
 
 
 def positions(y):
     """A file that several processes read by one descriptor, of which some are away."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         anew(f'{g.dir}/f', ''.join(f'{i:07}\n' for i in range(4000)))
         assert g('globals().update(fd=os.open("f", os.O_RDONLY)) or os.read(fd, 8)') == b'0000000\n'
         at = 1
@@ -225,8 +191,6 @@ def positions(y):
             if i % 2:
                 g.move(('home', 'h2')[i // 2 % 2])
         assert g('[os.dup2(fd, 40), os.lseek(40, 80, 0), os.read(fd, 8), os.read(40, 8)][2:]') == [b'0000010\n', b'0000011\n']
-    finally:
-        g.close()
 
 
 def made_at_home(y, pid, name, least):
@@ -239,8 +203,7 @@ def made_at_home(y, pid, name, least):
 
 def trips(y):
     """Reading takes few calls at home: of a small file none but those that open and close it."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         anew(f'{g.dir}/small', 'text')
         anew(f'{g.dir}/big', '0123456' * 1000000)
         assert g('[text("small") for _ in range(50)]') == ['text'] * 50
@@ -248,26 +211,18 @@ def trips(y):
         made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'openat', 51), 30, y.pump)
         # One read for each line that it is told.
         assert made.get('read', 0) < 60 and made.get('fstat', 0) < 60, made
-    finally:
-        g.close()
-
-
-def waits(y, pid):
-    with open(f'/proc/{promises.guest_of(y, pid)}/status') as f:
-        return int(dict(line.split(':', 1) for line in f)['voluntary_ctxt_switches'])
 
 
 def windows(y):
     """Small calls in a row do not even reach the agent, and nothing of how that is done shows or comes home."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         code = g('code()')
         anew(f'{g.dir}/f', 'a' * 200000)
         g('globals().update(fd=os.open("f", os.O_RDONLY), out=os.open("out", os.O_WRONLY | os.O_CREAT))')
-        before = waits(y, g.p.pid)
+        before = g.waits()
         assert g('sum(os.write(out, os.read(fd, 2)) for _ in range(50000))') == 100000
         assert os.path.getsize(f'{g.dir}/out') == 100000
-        assert waits(y, g.p.pid) - before < 5000, f'it has waited {waits(y, g.p.pid) - before} times'
+        assert g.waits() - before < 5000, f'it has waited {g.waits() - before} times'
         in_place(f'{g.dir}/f', 'b' * 200000)
         assert g('os.read(fd, 2), os.lseek(fd, 0, 1)') == (b'bb', 100002)
         assert not g('"1fff00000000" in text("/proc/self/maps") + text("/proc/self/smaps")')
@@ -277,30 +232,24 @@ def windows(y):
         g.move('h2')
         g.begin('[os.write(out, b"x") for _ in range(1000)] and all(iter(lambda: 1, 0))')
         promises.wait_until('what it wrote last, without another call', lambda: os.path.getsize(f'{g.dir}/out') == 101000, 30, y.pump)
-    finally:
-        g.close()
 
 
 def lines(y):
     """A shell seeks back and asks for its signal mask at each line, without the agent."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         anew(f'{g.dir}/f', ''.join(f'{i:09}\n' for i in range(300000)))
         g('globals().update(fd=os.open("f", os.O_RDONLY))')
         g('globals().update(c=ctypes.CDLL(None), m=ctypes.c_uint64(), ask_mask=lambda: c.sigprocmask(0, None, ctypes.byref(m)) or m.value)')
-        before = waits(y, g.p.pid)
+        before = g.waits()
         line = 'int(os.read(fd, 4096)[:9]), os.lseek(fd, i * 10 + 1000, 0), os.isatty(fd), ask_mask(), int(os.pread(fd, 9, i * 10))'
         assert g(f'[i for i in range(0, 300000, 100) if ({line}) != (i, i * 10 + 1000, False, 0, i)]') == []
-        assert waits(y, g.p.pid) - before < 1000, f'it has waited {waits(y, g.p.pid) - before} times'
+        assert g.waits() - before < 1000, f'it has waited {g.waits() - before} times'
         assert g('ask_mask(), signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP]), ask_mask(), ask_mask(), ask_mask()') == (0, set(), 1, 1, 1)
-    finally:
-        g.close()
 
 
 def ring(y):
     """Reads of all sizes, with jumps, through a file that is larger than what the host keeps of it."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
         print(f'seed {seed}')
         rng = random.Random(seed)
@@ -316,14 +265,11 @@ def ring(y):
             at += len(data[at:at + n])
         g('globals().update(fd=os.open("f", os.O_RDONLY), sums=[0])')
         assert g(f'[sums.append(zlib.crc32(os.lseek(fd, at, 0) == at and os.read(fd, n), sums[-1])) for at, n in {steps}] and sums[-1]') == want
-    finally:
-        g.close()
 
 
 def window_faults(y):
     """A buffer that is not there is EFAULT, also in a row of calls that a window serves."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         anew(f'{g.dir}/f', 'a' * 10000)
         g('globals().update(c=ctypes.CDLL(None, use_errno=True), b=ctypes.create_string_buffer(1))')
         for call, flags in ('read', os.O_RDONLY), ('write', os.O_WRONLY):
@@ -331,14 +277,11 @@ def window_faults(y):
             got = g(f'sum(c.{call}({fd}, b, 1) for _ in range(100)), c.{call}({fd}, 8, 1), ctypes.get_errno(), os.lseek({fd}, 0, 1)')
             assert got == (100, -1, 14, 100), f'{call}: {got}'
             g.y.move(g.p.pid, 'h2')
-    finally:
-        g.close()
 
 
 def not_lent(y):
     """Where the node's configuration says so, all calls go home."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         anew(f'{g.dir}/big', '0123456' * 100000)
         assert g('globals().update(fd=os.open("big", os.O_RDONLY)) or os.read(fd, 7)') == b'0123456'
         y.send(f'lend {g.p.pid} 0')
@@ -348,15 +291,12 @@ def not_lent(y):
         y.send(f'lend {g.p.pid} 1')
         assert g('os.lseek(fd, 0, 0) or sum(len(os.read(fd, 1000)) for _ in range(701))') == 700000
         assert made_at_home(y, g.p.pid, 'read', made['read'] + 300) is None
-    finally:
-        g.close()
 
 
 def closed(y):
     """What it has closed is closed before home makes another call, which may get the same number; and soon in any case."""
-    g = Guest(y, 'h1')
-    held = f'/proc/{g.p.pid}/fd'
-    try:
+    with guest(y) as g:
+        held = f'/proc/{g.p.pid}/fd'
         anew(f'{g.dir}/f', 'text')
         got = g('[(os.read(fd, 9), os.close(fd), fd)[2] for _ in range(50) for fd in [os.open("f", os.O_RDONLY)]]')
         assert len(got) == 50 and len(set(got)) == 1, got
@@ -364,14 +304,11 @@ def closed(y):
         g.begin('[os.close(fd) for fd in [os.open("f", os.O_RDONLY)] if not put("begun", "")] and [0 for i in range(10 ** 8)][0]')
         promises.wait_until('it has begun', lambda: os.path.exists(f'{g.dir}/begun'), 60, y.pump)
         promises.wait_until('it is closed', lambda: len(os.listdir(held)) <= before, 60, y.pump)
-    finally:
-        g.close()
 
 
 def written(y):
     """What it has written is there when it says so, also while it moves; and it takes few calls at home."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         g('globals().update(fd=os.open("log", os.O_WRONLY | os.O_CREAT | os.O_APPEND))')
         lines = 0
         for i in range(30):
@@ -390,48 +327,36 @@ def written(y):
         made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'write', 1), 30, y.pump)
         assert made['write'] < 500, made
         assert os.path.getsize(f'{g.dir}/log') == lines * 8 + 300 + 10000
-    finally:
-        g.close()
 
 
 def handler_writes(y):
     """What a handler writes stands behind what was written before it, and before what follows."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         sizes = g('numbers_with_handler(os.open("log", os.O_WRONLY | os.O_CREAT), 30)')
         with open(f'{g.dir}/log', 'rb') as f:
             lines = f.readlines()
         assert all(lines[size // 8 - 1] == b'handler\n' for size in sizes), sizes
         got = [int(line) for line in lines if line != b'handler\n']
         assert got == list(range(1000)) * (len(got) // 1000)
-    finally:
-        g.close()
 
 
 def other_thread(y):
     """A thread that hears by a futex that another has written finds it, by another descriptor."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         anew(f'{g.dir}/f', '')
         assert g('told_by_futex(200)') == []
-    finally:
-        g.close()
 
 
 def times(y):
     """The time of a file that the writer has asked for is not ahead of its clock."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         g('globals().update(fd=os.open("log", os.O_WRONLY | os.O_CREAT))')
         assert g('all(numbers(fd, 0, 50) and os.fstat(fd).st_mtime_ns <= time.time_ns() for _ in range(100))')
-    finally:
-        g.close()
 
 
 def overlay(y):
     """overlayfs grants a lease on a file that is mapped for writing, and so is not believed."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         for name in 'lower', 'upper', 'work', 'both':
             os.mkdir(f'{g.dir}/{name}')
         promises.subprocess.run(['mount', '-t', 'overlay', 'overlay', '-o', 'lowerdir=lower,upperdir=upper,workdir=work', 'both'],
@@ -448,17 +373,16 @@ def overlay(y):
             assert g('os.pread(fd, 3, 0)') == b'new'
         finally:
             promises.subprocess.run(['umount', '-l', f'{g.dir}/both'], check=True)
-    finally:
-        g.close()
 
 
+@contextlib.contextmanager
 def piped(y):
     """A guest, and the end from which we read a pipe that only the guest writes, as `out`."""
-    g = Guest(y, 'h1')
-    r, w = g('os.pipe()')
-    ours = os.open(f'/proc/{g.p.pid}/fd/{r}', os.O_RDONLY)
-    g(f'os.close({r}) or globals().update(out={w})')
-    return g, open(ours, 'rb', buffering=0)
+    with guest(y) as g:
+        r, w = g('os.pipe()')
+        with open(f'/proc/{g.p.pid}/fd/{r}', 'rb', buffering=0) as pipe:
+            g(f'os.close({r}) or globals().update(out={w})')
+            yield g, pipe
 
 
 def read_numbers(pipe, first, end):
@@ -477,8 +401,7 @@ def in_pipe(pipe):
 
 def pipe_ahead(y):
     """Writes into a pipe take few calls at home; they are there when the guest says so, and the end follows its close()."""
-    g, pipe = piped(y)
-    try:
+    with piped(y) as (g, pipe):
         for i in range(0, 50000, 1000):
             assert g(f'numbers(out, {i}, {i + 1000})') == i + 1000
             assert in_pipe(pipe) == 8000
@@ -488,15 +411,18 @@ def pipe_ahead(y):
         g('numbers(out, 0, 100), os.close(out)')
         read_numbers(pipe, 0, 100)
         assert select.select([pipe], [], [], 0)[0] and not pipe.read(1)
-    finally:
-        pipe.close()
-        g.close()
+
+
+def assert_ahead(y, g, writes):
+    """Few of so many writes were made by the deputy."""
+    g('os.getsid(0)')
+    made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'getsid', 1), 30, y.pump)
+    assert made['write'] < writes // 2, f'of {writes} writes few were answered ahead: {made}'
 
 
 def pipe_full(y):
     """It waits in the write that finds the pipe full, and can be moved then. The pipe keeps its size."""
-    g, pipe = piped(y)
-    try:
+    with piped(y) as (g, pipe):
         g.begin('numbers(out, 0, 100000)')
         for i, host in enumerate(('h2', 'home', 'h1', 'h2')):
             promises.wait_until('the pipe is full', lambda: in_pipe(pipe) > 32768, 60, y.pump)
@@ -504,60 +430,50 @@ def pipe_full(y):
             read_numbers(pipe, i * 20000, i * 20000 + 20000)
         read_numbers(pipe, 80000, 100000)
         assert g.end() == 100000 and fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) == 65536
-    finally:
-        pipe.close()
-        g.close()
+        assert_ahead(y, g, 20000)
 
 
 def pipe_broken(y):
     """The first write fails that follows the news of the reader's end."""
-    g, pipe = piped(y)
-    try:
+    with piped(y) as (g, pipe):
         assert g('numbers(out, 0, 1000)') == 1000
         pipe.close()
         assert g('numbers(out, 0, 1000)') == 0
-    finally:
-        pipe.close()
-        g.close()
+        assert_ahead(y, g, 1000)
 
 
 def pipe_stranger(y):
     """Nothing is lost when somebody else writes into the pipe by way of /proc, and takes the room that was promised."""
-    g, pipe = piped(y)
-    try:
+    with piped(y) as (g, pipe):
         g('numbers(out, 0, 1000)')
         read_numbers(pipe, 0, 1000)
         ours = os.open(f'/proc/self/fd/{pipe.fileno()}', os.O_WRONLY | os.O_NONBLOCK)
         g.begin('numbers(out, 0, 300000)')
-        got = b''
+        got, reads = b'', 0
         while not got.endswith(b'0299999\n'):
-            with contextlib.suppress(BlockingIOError):
-                os.write(ours, bytes(65536 if got and random.random() < 0.2 else 0))
+            if reads % 5 == 4:
+                with contextlib.suppress(BlockingIOError):
+                    os.write(ours, bytes(65536))
+                y.pump(0.01)  # what is on its way meets a full pipe
             assert select.select([pipe], [], [], 60)[0], f'nothing comes behind {len(got) // 8}'
             got += pipe.read(1 << 20).replace(b'\0', b'')
+            reads += 1
         os.close(ours)
         assert g.end() == 300000 and got == b''.join(b'%07d\n' % i for i in range(300000))
-    finally:
-        pipe.close()
-        g.close()
+        assert fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) > 65536, 'no write has met a full pipe'
 
 
 def pipe_shared(y):
     """A pipe that another process has open for writing is left to home."""
-    g, pipe = piped(y)
-    try:
+    with piped(y) as (g, pipe):
         with open(f'/proc/self/fd/{pipe.fileno()}', 'wb'):
             g('numbers(out, 0, 300)')
             promises.wait_until('its writes at home', lambda: made_at_home(y, g.p.pid, 'write', 300), 30, y.pump)
-    finally:
-        pipe.close()
-        g.close()
 
 
 def fixed(y):
     """Ids, and masks that stay as they are, take no trip; and a change of them is seen at once."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         ask = 'os.getuid(), os.getegid(), os.getresuid(), os.getgroups(), len(signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP]))'
         assert g(f'[({ask}) for _ in range(300)][-1]') == (0, 0, (0, 0, 0), os.getgroups(), 1)
         g('os.setgroups([7]), os.setegid(8), os.setresuid(9, 0, 10)')
@@ -565,8 +481,6 @@ def fixed(y):
         assert g(ask) == (9, 8, (9, 0, 10), [7], 2)
         made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'setresuid', 1), 30, y.pump)
         assert all(made[name] < 10 for name in ('getuid', 'getegid', 'getresuid', 'rt_sigprocmask')), made
-    finally:
-        g.close()
 
 
 def in_memory(y):
@@ -574,7 +488,7 @@ def in_memory(y):
     if not os.path.exists('/sys/fs/cgroup/memory/memory.stat'):
         print('in-memory is skipped: it needs version 1 of the memory controller')
         return
-    g = Guest(y, 'h1')
+    g = guest(y)
     group = f'/sys/fs/cgroup/memory/godwit-check-{g.p.pid}'
     os.mkdir(group)
     os.mkdir(f'{g.dir}/memory')
@@ -595,9 +509,8 @@ def in_memory(y):
 
 def full_disk(y):
     """The write fails that would have failed at home, and as much is there as at home."""
-    g = Guest(y, 'h1')
-    disk = f'{g.dir}/disk'
-    try:
+    with guest(y) as g:
+        disk = f'{g.dir}/disk'
         os.mkdir(disk)
         with open(f'{g.dir}/image', 'wb') as f:
             os.truncate(f.fileno(), 20 << 20)
@@ -611,37 +524,28 @@ def full_disk(y):
         finally:
             g('0')
             promises.subprocess.run(['umount', disk], check=True)
-    finally:
-        g.close()
 
 
 def limit(y):
     """The limit for the size of a file holds at its byte."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         got = g('limited(lambda: fill("f"))')
         assert got == (1000000, 27), got
-    finally:
-        g.close()
 
 
 def unread(y):
     """A file that was opened and not read was not read last just now."""
-    g = Guest(y, 'h1')
-    try:
+    with guest(y) as g:
         anew(f'{g.dir}/f', 'text')
         os.utime(f'{g.dir}/f', (1e9, 1e9))
         assert g('os.close(os.open("f", os.O_RDONLY))') is None
         assert os.stat(f'{g.dir}/f').st_atime == 1e9
-    finally:
-        g.close()
 
 
 def in_vain(y):
     """A host that is silent keeps a writer waiting for some seconds, and reads nothing old afterwards."""
-    g = Guest(y, 'h1')
-    agent = y.helpers(g.p.pid)[1]
-    try:
+    with guest(y) as g:
+        agent = y.helpers(g.p.pid)[1]
         anew(f'{g.dir}/f', 'old')
         assert g('globals().update(fd=os.open("f", os.O_RDONLY)) or os.pread(fd, 3, 0)') == b'old'
         os.kill(agent, signal.SIGSTOP)
@@ -653,17 +557,107 @@ def in_vain(y):
             os.kill(agent, signal.SIGCONT)
         assert g('os.pread(fd, 3, 0)') == b'new'
         assert 5 < waited < 16, f'the writer waited for {waited:.1f} s'
-    finally:
-        g.close()
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (changes, two_flags, own_writes, positions, trips, windows, lines, ring, window_faults, not_lent, closed, written,
-                                                   handler_writes, other_thread, times, overlay, pipe_ahead, pipe_full, pipe_broken, pipe_stranger, pipe_shared, fixed, in_memory, full_disk, limit, unread, in_vain)}
+def stopped_shepherd(y):
+    """The kernel lets a writer pass a lease whose holder does not answer. By then the guest has given the file back."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'old')
+        g('globals().update(fd=os.open("f", os.O_RDONLY))')
+        g.begin('put("begun", "") or last_read(fd, b"old")')
+        promises.wait_until('it has begun', lambda: os.path.exists(f'{g.dir}/begun'), 60, y.pump)
+        waits = g.waits()
+        promises.wait_until('it reads', lambda: g.waits() > waits + 10, 60, y.pump)
+        shepherd = y.helpers(g.p.pid)[0]
+        os.kill(shepherd, signal.SIGSTOP)
+        try:
+            in_place(f'{g.dir}/f', 'new')
+            written_at = time.monotonic()
+            y.pump(1)
+        finally:
+            os.kill(shepherd, signal.SIGCONT)
+        assert g.end() < written_at, 'it has read the old content after the write'
+
+
+def behind_fuse(y):
+    """FUSE grants a lease, but tells nobody of a write on its other side."""
+    if not shutil.which('bindfs') or not os.path.exists('/dev/fuse'):
+        print('behind-fuse is skipped: it needs bindfs and /dev/fuse')
+        return
+    with guest(y) as g:
+        for name in 'behind', 'front':
+            os.mkdir(f'{g.dir}/{name}')
+        anew(f'{g.dir}/behind/f', 'old')
+        promises.subprocess.run(['bindfs', '-o', 'direct_io', 'behind', 'front'], cwd=g.dir, check=True)
+        g.callback(promises.subprocess.run, ['umount', '-l', f'{g.dir}/front'], check=True)
+        assert g('globals().update(fd=os.open("front/f", os.O_RDONLY)) or os.pread(fd, 3, 0)') == b'old'
+        in_place(f'{g.dir}/behind/f', 'new')
+        assert g('os.pread(fd, 3, 0)') == b'new'
+
+
+def two_hosts(y):
+    """A guest writes a file that a guest of another host has open; afterwards both read the new content."""
+    with guest(y) as a, guest(y, 'h2') as b:
+        anew(f'{a.dir}/f', '%05d' % 0)
+        for i in range(1, 10001 if FULL else 51):
+            for g in a, b:
+                assert g(f'globals().update(fd=os.open("{a.dir}/f", os.O_RDONLY)) or os.pread(fd, 9, 0)') == b'%05d' % (i - 1)
+            (a, b)[i % 2](f'put("{a.dir}/f", "{i:05}")')
+            assert [g('os.pread(fd, 9, 0), os.close(fd)')[0] for g in (a, b)] == [b'%05d' % i] * 2, f'round {i}'
+
+
+def impatient_writer(y):
+    """Another's open() with O_NONBLOCK fails for a file that is lent, and not where the configuration lends none."""
+    def opens():
+        with contextlib.suppress(BlockingIOError):
+            return os.close(os.open(f'{g.dir}/f', os.O_WRONLY | os.O_NONBLOCK)) is None
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'text')
+        g('os.open("f", os.O_RDONLY)')
+        assert not opens(), 'the file is not lent'
+        promises.wait_until('a later try succeeds', opens, 30, y.pump)
+        y.send(f'lend {g.p.pid} 0')
+        promises.wait_until('the setting holds', lambda: g('os.open("f", os.O_RDONLY)') and opens(), 30, y.pump)
+
+
+def own_lease(y):
+    """A lease of ours does not keep the process from one, which only the sole opener gets."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'text')
+        assert g('globals().update(fd=os.open("f", os.O_RDONLY)) or os.read(fd, 2)') == b'te'
+        assert g('fcntl.fcntl(fd, fcntl.F_SETLEASE, fcntl.F_WRLCK), [os.read(fd, 1) for _ in range(9)][:3], fcntl.fcntl(fd, fcntl.F_GETLEASE)') \
+            == (0, [b'x', b't', b''], fcntl.F_WRLCK)
+
+
+def numbered_log(y):
+    """It is moved, stopped and continued in the midst of its writes: no line is there twice, and none is missing."""
+    with guest(y) as g:
+        log = f'{g.dir}/log'
+        anew(log, '')
+        g.begin('numbers_until_signal(os.open("log", os.O_WRONLY | os.O_APPEND))')
+        for host in ('h2', 'home', 'h1', 'h3') * (25 if FULL else 1):
+            size = os.path.getsize(log)
+            promises.wait_until('it writes', lambda: os.path.getsize(log) > size + 800, 60, y.pump)
+            os.kill(g.p.pid, signal.SIGSTOP)
+            assert os.WIFSTOPPED(os.waitpid(g.p.pid, os.WUNTRACED)[1])
+            os.kill(g.p.pid, signal.SIGCONT)
+            promises.wait_until('it moves', lambda: y.move(g.p.pid, host)[0] == 0, 60, y.pump)
+        os.kill(g.p.pid, signal.SIGUSR1)
+        n = g.end()
+        with open(log, 'rb') as f:
+            assert f.read() == b''.join(b'%07d\n' % i for i in range(n))
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (
+    changes, two_flags, two_hosts, own_writes, positions, trips, windows, lines, ring, window_faults, not_lent, closed, impatient_writer,
+    own_lease, written, numbered_log, handler_writes, other_thread, times, overlay, behind_fuse, pipe_ahead, pipe_full, pipe_broken,
+    pipe_stranger, pipe_shared, fixed, in_memory, full_disk, limit, unread, in_vain, stopped_shepherd)}
+LONG = 'stopped-shepherd',
 
 
 def run(argv):
     y = promises.start_yard()
-    names = promises.names_of(argv) or list(CASES)
+    names = promises.names_of(argv) or [name for name in CASES if FULL or name not in LONG]
     promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in names])
 
 

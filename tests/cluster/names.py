@@ -17,6 +17,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked
 import promises
 
 FULL = 'GODWIT_FULL' in os.environ
@@ -104,39 +105,11 @@ with open(sys.argv[1] + '/say', 'w') as say:
 NAMES = ['a/b/f', 'a/b/new', 'a/b/l', 'a/b/c/f', 'a/b/new/f', 'a/b/../f', 'a/b/f/', 'a/b/F', 'a/b/g']
 
 
-class Guest:
+class Guest(asked.Asked):
     """One that does what it is told, in `top`."""
 
     def __init__(self, y, top, host, user):
-        self.y = y
-        fifos = f'{top}.{host}'
-        os.mkdir(fifos)
-        for name in 'ask', 'say':
-            os.mkfifo(f'{fifos}/{name}')
-            os.chmod(f'{fifos}/{name}', 0o666)
-        self.p = promises.Program([*user, '/usr/bin/python3', '-IS', '-c', GUEST, fifos], cwd=top)
-        self.ask = open(f'{fifos}/ask', 'w')
-        self.say = open(f'{fifos}/say')
-        if host != 'home':
-            self.move(host)
-
-    def move(self, host):
-        r, _, _, _, why = self.y.move(self.p.pid, host)
-        assert r == 0, f'it is not moved: {why}'
-
-    def begin(self, what):
-        self.ask.write(what + '\n')
-        self.ask.flush()
-
-    def end(self):
-        assert select.select([self.say], [], [], 60)[0], 'it does not answer'
-        line = self.say.readline()
-        assert line, f'it has ended: {self.p.finish(self.y.pump)}'
-        return eval(line)
-
-    def __call__(self, what):
-        self.begin(what)
-        return self.end()
+        super().__init__(y, [*user, '/usr/bin/python3', '-IS', '-c', GUEST], host, cwd=top)
 
     def trips(self, what, *calls):
         """How many of these calls its deputy makes for that."""
@@ -149,11 +122,6 @@ class Guest:
         promises.wait_until('its last call', lambda: any(line.startswith('getsid') for line in y.traces), 30, y.pump)
         y.send(f'trace {self.p.pid} off')
         return sum(line.partition('(')[0] in calls for line in y.traces)
-
-    def close(self):
-        self.ask.close()
-        self.say.close()
-        self.p.close()
 
 
 @contextlib.contextmanager
@@ -171,7 +139,7 @@ def scene(y, *hosts, user=()):
         os.symlink('f', f'{top}/a/b/l')
         for name in '', 'a', 'a/b', 'a/b/c':  # reading them does not change when they were read last
             os.utime(f'{top}/{name}', (time.time() + 3600, 1e9))
-        yield top, *(stack.enter_context(contextlib.closing(Guest(y, top, host, user))) for host in hosts)
+        yield top, *(stack.enter_context(Guest(y, top, host, user)) for host in hosts)
 
 
 def warm(g, paths):

@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A program that evaluates each line of the FIFO `ask`, wherever it runs, and writes the value to the FIFO `say`."""
+import contextlib
+import os
+import select
+import tempfile
+
+import promises
+
+
+class Asked(contextlib.ExitStack):
+    """guest('1 + 1') is 2; begin() and end() are the two halves of that. The program ends with close()."""
+
+    def __init__(self, y, argv, host, **more):
+        """Its last argument will be the directory of the FIFOs, which it opens in that order. more: as for a Program."""
+        super().__init__()
+        fifos = self.enter_context(tempfile.TemporaryDirectory())
+        os.chmod(fifos, 0o755)
+        for name in 'ask', 'say':
+            os.mkfifo(f'{fifos}/{name}')
+            os.chmod(f'{fifos}/{name}', 0o666)
+        self.y, self.p = y, promises.Program([*argv, fifos], **more)
+        self.callback(self.p.close)
+        self.dir = more.get('cwd') or self.p.dir
+        self.ask = self.enter_context(open(f'{fifos}/ask', 'w'))
+        self.say = self.enter_context(open(f'{fifos}/say'))
+        if host != 'home':
+            self.move(host)
+
+    def move(self, host):
+        r, _, _, _, why = self.y.move(self.p.pid, host)
+        assert r == 0, f'it is not moved: {why}'
+
+    def begin(self, what):
+        self.ask.write(what + '\n')
+        self.ask.flush()
+
+    def end(self):
+        assert select.select([self.say], [], [], 60)[0], f'it does not answer{promises.standing([self.p.pid], self.y.pump)}'
+        line = self.say.readline()
+        assert line, f'it has ended: {self.p.finish(self.y.pump)}'
+        return eval(line)
+
+    def __call__(self, what):
+        self.begin(what)
+        return self.end()
+
+    def waits(self):
+        """How often the guest has waited on its host: once for each call that reaches the agent."""
+        with open(f'/proc/{promises.guest_of(self.y, self.p.pid)}/status') as f:
+            return int(dict(line.split(':', 1) for line in f)['voluntary_ctxt_switches'])
