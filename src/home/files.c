@@ -342,7 +342,8 @@ static int offer_old(struct deputy *d, int fd)
 	if (clock_mono_ns() < s->files->look_ns || !used_often(s, fd, &type) || type != S_IFREG)
 		return 0;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
-	if (!is_alone(s, fd, false) || file_read_small(path, text, sizeof(text)) < 0 ||
+	/* Our open() would break a lease that the process has itself. */
+	if (!is_alone(s, fd, false) || file_read_small(path, text, sizeof(text)) < 0 || strstr(text, " LEASE ") ||
 	    sscanf(text, "pos: %llu", &position) != 1)
 		return 0;
 	return lend_file(d, fd, position);
