@@ -18,7 +18,6 @@
 #include <sys/syscall.h>
 
 #define KERNEL_SIGSET_BYTES 8
-#define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1)))
 
 /* What home has last said that the guest does at a signal. */
 struct guest_action {

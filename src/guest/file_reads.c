@@ -19,7 +19,6 @@
 #include "../base/clock.h"
 
 #define PIECE (256U << 10) /* asked for at once */
-#define FRESH_NS (300 * NSEC_PER_USEC) /* as long as a question to home would take */
 
 static int read_direct(struct agent *a, struct guest_file *f, uint64_t until)
 {

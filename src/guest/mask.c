@@ -15,7 +15,6 @@
 #include <sys/syscall.h>
 
 #define KERNEL_SIGSET_BYTES 8
-#define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1)))
 
 /* Notes which bits the call keeps, and which it adds. False: home knows what becomes of such a call. */
 static bool note_change(struct guest_thread *g, const __u64 *args)

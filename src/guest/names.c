@@ -31,7 +31,6 @@
 
 #include "../base/clock.h"
 
-#define FRESH_NS (300 * NSEC_PER_USEC) /* as long as a question to home would take */
 #define PATH_PIECE 256U
 #define FAVOURITES 8
 #define RECENT 16U /* so many calls at home a favourite may go unasked, and so many names without a second stat */

@@ -44,7 +44,6 @@
 
 #define YOUNG_NS (50 * NSEC_PER_MSEC)
 #define YOUNG_LOOKS 10 /* as long as it makes calls */
-#define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1)))
 
 static struct guest_thread *thread_of(const struct guest_young *y)
 {

@@ -24,6 +24,7 @@
 #include "direct.h"
 #include "exec.h"
 #include "files.h"
+#include "owed.h"
 #include "fork.h"
 #include "link.h"
 #include "mailbox.h"
@@ -548,7 +549,7 @@ static int dispatch_call(struct deputy *d)
 	if (r == 0 && d->call.by_mail)
 		return call_conclude(d, call_start(d));
 	if (r == 0)
-		r = files_close(d);
+		r = owed_make(d);
 	if (r == 0)
 		r = temporary_replace(d);
 	if (r == 0 && needs_peak(d))

@@ -9,7 +9,7 @@
 #include "retry.h"
 #include "calls.h"
 #include "deputy.h"
-#include "files.h"
+#include "owed.h"
 #include "freeze.h"
 #include "link.h"
 #include "orders.h"
@@ -354,7 +354,7 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 		return;
 	}
 	procfs_come_home(s);
-	if (files_close(s->threads[0]) < 0)
+	if (owed_make(s->threads[0]) < 0)
 		deputy_lost(s, "the process cannot close a file");
 	if (temporary_replace(s->threads[0]) < 0)
 		deputy_lost(s, "there is room for one of its temporary files neither on its disk nor in memory");

@@ -14,6 +14,7 @@
 #include "direct.h"
 #include "deputy.h"
 #include "files.h"
+#include "owed.h"
 #include "link.h"
 #include "temporary.h"
 
@@ -45,7 +46,6 @@
 #define TEMPORARY_SMALL (4U << 20) /* so much of a temporary file is sent at once */
 #define TRIP_BYTES (32U << 10) /* and so much more for each call that it has cost, in whose time that travels */
 #define WORTH_NS (2 * NSEC_PER_MSEC) /* a file that was away so long is offered again at once */
-#define SILENT_NS (FILE_TERM_NS + 2 * NSEC_PER_SEC)
 
 struct direct_file {
 	uint32_t id;
@@ -633,7 +633,7 @@ int direct_given_back(struct shepherd *s, const uint8_t *body, size_t n)
 	if (m.how == DIRECT_USED)
 		r = take_back_used(s, f, &m);
 	if (m.how == DIRECT_CLOSED)
-		r = files_owe(s, (struct owed_call){.nr = SYS_close, .fd = f->numbers[0]});
+		r = owed_add(s, (struct owed_call){.nr = SYS_close, .fd = f->numbers[0]});
 	if (f->kind == DIRECT_TEMPORARY)
 		(void)fcntl(f->own, F_SETLEASE, F_UNLCK);
 	(void)close(f->own);
@@ -645,7 +645,7 @@ int direct_given_back(struct shepherd *s, const uint8_t *body, size_t n)
 
 void direct_await_end(struct shepherd *s)
 {
-	uint64_t deadline = clock_mono_ns() + SILENT_NS;
+	uint64_t deadline = clock_mono_ns() + FILE_SILENT_NS;
 	int fd = link_fd(s->link);
 	ssize_t n = 1;
 

@@ -5,6 +5,8 @@
 
 #include "shepherd.h"
 
+#define FILE_SILENT_NS (FILE_TERM_NS + 2 * NSEC_PER_SEC) /* by then a silent host has stopped using a file */
+
 struct files *files_new(void); /* NULL: out of memory */
 /* The deputy has made a call with this result, and its REPLY is next: may the host answer for the descriptor from now
  * on? When a write by it has failed that was answered before, that is the result. */
@@ -18,20 +20,6 @@ bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by
 int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */
 void files_note_failure(struct shepherd *s, int fd, int error); /* for its next write, fsync or close */
 void files_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */
-
-/* A call on a descriptor that the host has answered, and that the deputy makes before any other; most are close(). */
-struct owed_call {
-	unsigned nr;
-	int fd;
-	uint32_t more[2]; /* its other arguments */
-};
-
-int files_owe(struct shepherd *s, struct owed_call call) _must_check_; /* -ENOMEM */
-int files_close(struct deputy *d) _must_check_; /* the deputy stands, and makes them all */
-int files_close_soon(struct shepherd *s) _must_check_; /* the same, by any deputy that is not in a call */
-/* For who has them made otherwise: which they are, and that the first n of them are made. */
-size_t files_owed(const struct shepherd *s, const struct owed_call **ret);
-void files_paid(struct shepherd *s, size_t n);
 
 int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */
 int pipe_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* PIPE_WRITE */

@@ -10,7 +10,7 @@
  */
 #include "heartbeat.h"
 #include "deputy.h"
-#include "files.h"
+#include "owed.h"
 #include "limit.h"
 #include "link.h"
 #include "maxrss.h"
@@ -179,7 +179,7 @@ static void send_ping(void *arg)
 		deputy_lost(s, "out of memory");
 	tell_nice(s);
 	(void)!shepherd_send(s);
-	if (files_close_soon(s) < 0)
+	if (owed_make_soon(s) < 0)
 		deputy_lost(s, "the deputy cannot close a file");
 	prompt_hurry(&s->relaxed, shepherd_moves(s) || postcopy_under_way(s) || s->precopy->state != PRECOPY_NONE);
 	beat_after(s, s->heartbeat->calm > CALM_AFTER ? CALM_NS : BEAT_NS);

@@ -14,7 +14,7 @@
  * the deputy may not send us a signal.
  */
 #include "mailbox.h"
-#include "files.h"
+#include "owed.h"
 #include "ignored_signals.h"
 
 #include <errno.h>
@@ -145,7 +145,7 @@ bool mailbox_suits(struct deputy *d)
 	struct mailbox *m = d->s->mailbox;
 	enum verdict v = judge_call(&d->call.m);
 	const struct owed_call *owed;
-	size_t closes = files_owed(d->s, &owed);
+	size_t closes = owed_list(d->s, &owed);
 
 	if (v == CHANGES_RIGHTS && d->place)
 		d->place->bell = BELL_UNTRIED;
@@ -289,7 +289,7 @@ static void write_rows(struct deputy *d)
 	const struct owed_call *owed;
 	unsigned n = 0;
 
-	d->place->closes = (unsigned)files_owed(d->s, &owed);
+	d->place->closes = (unsigned)owed_list(d->s, &owed);
 	for (; n < d->place->closes; n++)
 		slot->rows[n] = (struct mailbox_row){.nr = owed[n].nr,
 						     .args = {(uint64_t)owed[n].fd, owed[n].more[0], owed[n].more[1]}};
@@ -356,7 +356,7 @@ int mailbox_post(struct deputy *d)
 /* So many rows are made, and no more will be. */
 static void close_post(struct deputy *d, unsigned made)
 {
-	files_paid(d->s, made < d->place->closes ? made : d->place->closes);
+	owed_paid(d->s, made < d->place->closes ? made : d->place->closes);
 	d->call.result = slot_of(d)->rows[d->place->call].result;
 	d->call.phase = made > d->place->call ? CALL_DONE : CALL_NONE;
 	d->call.blocks = 0;

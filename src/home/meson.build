@@ -1,9 +1,10 @@
 programs += {'godwit-shepherd' : {
-  'sources' : files('alone.c', 'calls.c', 'comehome.c', 'cpu_faults.c', 'deputy.c', 'direct.c', 'end.c', 'exec.c', 'file_pages.c',
-                    'files.c', 'fork.c', 'freeze.c', 'freeze_guest.c', 'heartbeat.c', 'ignored_signals.c', 'jobctl.c',
-                    'leases.c', 'leave.c', 'limit.c', 'link.c', 'look.c', 'mailbox.c', 'main.c', 'map.c', 'maxrss.c',
-                    'names.c', 'orders.c', 'others.c', 'partial_io.c', 'paths.c', 'pipes.c', 'postcopy.c', 'precopy.c',
-                    'procfs.c', 'relay.c', 'retry.c', 'served.c', 'signals.c', 'step.c', 'task_state.c', 'tell.c', 'temporary.c',
+  'sources' : files('alone.c', 'calls.c', 'comehome.c', 'cpu_faults.c', 'deputy.c', 'direct.c', 'end.c', 'exec.c',
+                    'file_pages.c', 'file_reads.c', 'file_writes.c', 'files.c', 'fork.c', 'freeze.c', 'freeze_guest.c',
+                    'heartbeat.c', 'ignored_signals.c', 'jobctl.c', 'leases.c', 'leave.c', 'limit.c', 'link.c',
+                    'look.c', 'mailbox.c', 'main.c', 'map.c', 'maxrss.c', 'names.c', 'orders.c', 'others.c', 'owed.c',
+                    'partial_io.c', 'paths.c', 'pipes.c', 'postcopy.c', 'precopy.c', 'procfs.c', 'relay.c', 'retry.c',
+                    'served.c', 'sharers.c', 'signals.c', 'step.c', 'task_state.c', 'tell.c', 'temporary.c',
                     'threads.c', 'twins.c', 'x86_64/mailbox_code.S', 'young.c'),
   'deps' : [image_dep, syscalls_dep, link_dep, capng_dep],
   'link_args' : ['-Wl,-z,now']}} # all its functions are found once, by the zygote

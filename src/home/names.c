@@ -10,6 +10,7 @@
 #include "names.h"
 #include "deputy.h"
 #include "files.h"
+#include "owed.h"
 #include "link.h"
 #include "look.h"
 #include "paths.h"
@@ -411,7 +412,7 @@ int names_done(struct shepherd *s, const uint8_t *body, size_t n)
 		call.fd = (int)deed.fd;
 		if (call.nr == SYS_fcntl)
 			call.more[1] = deed.to;
-		r = files_owe(s, call);
+		r = owed_add(s, call);
 	}
-	return r < 0 || !m.now ? r : files_close_soon(s);
+	return r < 0 || !m.now ? r : owed_make_soon(s);
 }

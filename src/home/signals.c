@@ -43,7 +43,6 @@
  * microseconds. So many within such a time, which take most of it, bring it home. */
 #define MANY_SIGNALS 50
 #define MANY_WITHIN_NS (500 * NSEC_PER_MSEC)
-#define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1)))
 
 struct signals {
 	struct shepherd_action actions[_NSIG];

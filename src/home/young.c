@@ -34,7 +34,6 @@
 #include "../base/fault.h"
 #include "../base/log.h"
 
-#define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1)))
 #define QUICK_NS (500 * NSEC_PER_USEC) /* so long is its call waited for before others get their turn */
 #define LEAVE_NS (30 * NSEC_PER_SEC) /* where many processes run, a new one must wait for its turn */
 #define AGAIN_MS 20

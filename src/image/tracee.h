@@ -18,6 +18,8 @@
 #include "../base/err.h"
 #include "x86_64/regs.h"
 
+#define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1))) /* in a signal mask of the kernel */
+
 enum tracee_stop {
 	TRACEE_RUNNING,
 	TRACEE_EVENT, /* PTRACE_INTERRUPT, inside the kernel's get_signal(): restart codes are still undecided */

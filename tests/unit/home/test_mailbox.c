@@ -37,13 +37,13 @@ struct user_regs_struct deputy_asleep(const struct deputy *d)
 	return (struct user_regs_struct){.rip = VDSO_CALL, .rax = SYS_pause};
 }
 
-size_t files_owed(const struct shepherd *s, const struct owed_call **ret)
+size_t owed_list(const struct shepherd *s, const struct owed_call **ret)
 {
 	*ret = NULL;
 	return 0;
 }
 
-void files_paid(struct shepherd *s, size_t n)
+void owed_paid(struct shepherd *s, size_t n)
 {
 	assert_int_equal(n, 0);
 }

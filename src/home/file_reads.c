@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Files that the guest reads on its host.
+ * Promise: as long as the host reads one nobody can write it, and whoever wants to waits until the host has given it
+ * back: a trip, or 12 s if the host is silent. Must not: lend a file by a descriptor that another process has too, as
+ * its position is with the host; or one of a file system whose leases do not tell of all writers.
+ *
+ * The kernel keeps writers waiting (a read lease, fcntl(2)) and tells us by SIGIO. It would let them go on by itself
+ * after /proc/sys/fs/lease-break-time.
+ */
+#include "lent.h"
+#include "alone.h"
+#include "deputy.h"
+#include "link.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "../base/clock.h"
+#include "../base/file.h"
+#include "../wire/ticket.h"
+
+/* relatime, mount(8): would reading it now change when it was read last? */
+static bool notes_reading(const struct stat *st)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+	return st->st_atime <= st->st_mtime || st->st_atime <= st->st_ctime || now.tv_sec - st->st_atime >= 24L * 3600;
+}
+
+/* A descriptor of our own for the guest's file, with a lease. What is read by it must not show where the guest has read
+ * nothing. */
+static int take_lease(const struct shepherd *s, const char *path, struct stat *st, bool *quiet)
+{
+	_cleanup_close_ int fd = -1;
+
+	if (stat(path, st) < 0 || !S_ISREG(st->st_mode) || !st->st_size || alone_has_file(s, st))
+		return -EINVAL;
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOATIME);
+	*quiet = fd >= 0 || !notes_reading(st);
+	if (fd < 0)
+		fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	if (fd < 0 || !file_leases_tell_all(fd) || fcntl(fd, F_SETLEASE, F_RDLCK) < 0 || fstat(fd, st) < 0)
+		return -EBUSY;
+	return take_fd(&fd);
+}
+
+/* The host will say where it has read to. */
+static bool can_set_position(const struct shepherd *s, int fd)
+{
+	_cleanup_close_ int same = lent_same_file(s, fd);
+
+	return same >= 0;
+}
+
+/* By its name, as asking the file system is a trip. Whether it is true, the ticket shows. */
+static bool seems_on_host(const struct shepherd *s, const char *link)
+{
+	char path[256] = "", part[80];
+
+	(void)snprintf(part, sizeof(part), "/mfs/.%s/", s->host);
+	return s->host_knows >= HOST_KNOWS_DIRECT && readlink(link, path, sizeof(path) - 1) > 0 && strstr(path, part);
+}
+
+/* The lease is the executor's on the host, and the agent looks at it itself. */
+static int lend_direct(struct shepherd *s, const struct wire_file_kept *like)
+{
+	_cleanup_close_ int same = lent_same_file(s, (int)like->fd);
+	struct wire_file_direct m = {.seq = like->seq, .fd = like->fd, .position = like->position};
+	struct ticket ticket;
+	struct stat st;
+
+	if (same < 0 || fstat(same, &st) < 0 || !S_ISREG(st.st_mode) || ioctl(same, TICKET_IOCTL, &ticket) < 0 ||
+	    !lent_add(s, (struct shepherd_file){.fd = (int)like->fd, .own = -1}))
+		return 0;
+	m.file = s->files->last;
+	m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
+	m.pass = (struct wire_bytes){(void *)&ticket, sizeof(ticket)};
+	return wire_file_direct_encode(&m, link_out(s->link));
+}
+
+int reads_lend(struct deputy *d, int fd, uint64_t position)
+{
+	struct shepherd *s = d->s;
+	struct wire_file_kept m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .position = position};
+	uint8_t content[16384];
+	struct stat st;
+	char path[60];
+	bool quiet;
+	ssize_t n;
+	int own;
+
+	if (!s->files->last && !can_set_position(s, fd)) {
+		s->files->able = FILES_UNABLE;
+		return 0;
+	}
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
+	if (seems_on_host(s, path))
+		return lend_direct(s, &m);
+	own = take_lease(s, path, &st, &quiet);
+	if (own < 0)
+		return 0;
+	if (!lent_add(s, (struct shepherd_file){.fd = fd, .own = own})) {
+		(void)close(own);
+		return 0;
+	}
+	m.file = s->files->last;
+	m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
+	if (quiet && (uint64_t)st.st_size - position <= sizeof(content)) {
+		n = pread(own, content, sizeof(content), (off_t)position);
+		m.content = (struct wire_bytes){content, n > 0 ? (uint32_t)n : 0};
+	}
+	return wire_file_kept_encode(&m, link_out(s->link));
+}
+
+int reads_offer_old(struct deputy *d, int fd)
+{
+	struct shepherd *s = d->s;
+	char path[60], text[512];
+	unsigned long long position;
+	mode_t type;
+
+	if (clock_mono_ns() < s->files->look_ns || !lent_used_often(s, fd, &type) || type != S_IFREG)
+		return 0;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
+	/* Our open() would break a lease that the process has itself. */
+	if (!sharers_none(s, fd, false) || file_read_small(path, text, sizeof(text)) < 0 || strstr(text, " LEASE ") ||
+	    sscanf(text, "pos: %llu", &position) != 1)
+		return 0;
+	return reads_lend(d, fd, position);
+}
+
+int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_file_content out = {0};
+	struct shepherd_file *f;
+	struct wire_file_ask m;
+	ssize_t got;
+	int r = wire_file_ask_decode(&m, body, n);
+
+	if (r < 0 || m.bytes > sizeof(s->page_buffer))
+		return -EPROTO;
+	f = lent_by_id(s, m.file);
+	if (!f || f->own < 0) /* it has been told, or will see that its term is over */
+		return 0;
+	got = pread(f->own, s->page_buffer, m.bytes, (off_t)m.at);
+	out.file = m.file;
+	out.at = m.at;
+	out.content = (struct wire_bytes){s->page_buffer, got == m.bytes ? m.bytes : 0};
+	r = wire_file_content_encode(&out, link_out(s->link));
+	return r < 0 ? r : shepherd_send(s);
+}
+
+/* Others hear of it by calls of the guest, which come behind. */
+int file_closed(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct shepherd_file *f;
+	struct wire_file_closed m;
+	int r = wire_file_closed_decode(&m, body, n);
+
+	f = r < 0 ? NULL : lent_by_id(s, m.file);
+	if (!f)
+		return -EPROTO;
+	r = owed_add(s, (struct owed_call){.nr = SYS_close, .fd = f->fd});
+	if (r < 0)
+		return r;
+	lent_give_up(f);
+	*f = s->files->v[--s->files->n];
+	return 0;
+}
+
+static void on_silence(void *arg)
+{
+	struct shepherd *s = arg;
+	uint64_t now = clock_mono_ns(), next = 0;
+
+	s->files->late = NULL;
+	for (size_t i = 0; i < s->files->n; i++) {
+		struct shepherd_file *f = &s->files->v[i];
+
+		if (f->own < 0 || f->written || !f->recalled_ns)
+			continue;
+		if (now >= f->recalled_ns + FILE_SILENT_NS)
+			lent_give_up(f); /* the host does not read it any more, whatever has become of it */
+		else if (!next || f->recalled_ns < next)
+			next = f->recalled_ns;
+	}
+	if (next)
+		s->files->late = loop_add_timer(s->loop, next + FILE_SILENT_NS, on_silence, s);
+}
+
+void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f)
+{
+	if (!s->files->late)
+		s->files->late = loop_add_timer(s->loop, f->recalled_ns + FILE_SILENT_NS, on_silence, s);
+}
+
+void files_broken(struct shepherd *s)
+{
+	bool any = false;
+
+	for (size_t i = 0; s->link && i < s->files->n; i++) {
+		struct shepherd_file *f = &s->files->v[i];
+
+		if (f->own >= 0 && !f->written && !f->recalled_ns && fcntl(f->own, F_GETLEASE) != F_RDLCK)
+			any |= lent_recall(s, f) == 0;
+	}
+	if (any)
+		(void)!shepherd_send(s);
+}

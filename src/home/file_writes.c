@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Writes that the host has answered. Each is made here, in its turn, by the guest's own open file.
+ * Promise: the host may answer only while there is much room, so that a write cannot fail. What fails all the same (a
+ * broken disk) the next write, fsync or close tells, as on NFS. Must not: let it answer for a file with a quota, a
+ * limit or O_SYNC.
+ */
+#include "lent.h"
+#include "deputy.h"
+#include "link.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "../base/file.h"
+#include "../base/log.h"
+
+#define ROOM_LEAST (256ULL << 20) /* free on a disk, for writes to be answered ahead: ten times what sockets hold */
+#define ROOM_LOOK (8ULL << 20) /* bytes written between two looks */
+
+/* The options of the file system, as mountinfo has them at the end of its line: proc_pid_mountinfo(5). */
+static bool has_quota(const struct stat *st)
+{
+	_cleanup_fclose_ FILE *f = fopen("/proc/self/mountinfo", "re");
+	_cleanup_free_ char *line = NULL;
+	unsigned major, minor;
+	size_t cap = 0;
+
+	while (f && getline(&line, &cap, f) > 0) {
+		if (sscanf(line, "%*u %*u %u:%u", &major, &minor) == 2 && makedev(major, minor) == st->st_dev) {
+			const char *options = strstr(line, " - "), *at = options ? strstr(options, "quota") : NULL;
+
+			return !options || (at && (at[-1] != 'o' || at[-2] != 'n'));
+		}
+	}
+	return true; /* nothing is known */
+}
+
+static bool has_room(int fd)
+{
+	struct statfs fs;
+
+	return fstatfs(fd, &fs) == 0 && fs.f_bavail >= ROOM_LEAST / (uint64_t)fs.f_bsize;
+}
+
+/* An ordinary file, which nothing keeps from growing. */
+static bool may_be_ahead(const struct shepherd *s, int fd)
+{
+	struct rlimit limit;
+	struct stat st;
+	int flags = fcntl(fd, F_GETFL);
+
+	return flags >= 0 && (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_DIRECT | O_SYNC | O_DSYNC | O_PATH)) &&
+	       fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && !(st.st_mode & (S_ISUID | S_ISGID)) &&
+	       file_leases_tell_all(fd) && has_room(fd) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
+	       limit.rlim_cur == RLIM_INFINITY && !has_quota(&st);
+}
+
+int writes_offer(struct deputy *d, int fd)
+{
+	struct shepherd *s = d->s;
+	struct wire_file_ahead m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .file = s->files->last + 1};
+	_cleanup_close_ int own = -1;
+	struct statfs fs;
+	mode_t type;
+
+	if (!lent_used_often(s, fd, &type))
+		return 0;
+	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_PIPES && s->threads_n == 1 && files_nobody_else_has(s, fd))
+		pipes_add(s, &s->files->pipes, fd);
+	if (type == S_IFREG)
+		own = lent_same_file(s, fd);
+	if (own < 0 || !may_be_ahead(s, own) || fstatfs(own, &fs) < 0)
+		return 0;
+	if (!lent_add(s, (struct shepherd_file){
+			     .fd = fd, .own = own, .written = true, .in_memory = fs.f_type == TMPFS_MAGIC}))
+		return 0;
+	(void)take_fd(&own);
+	return wire_file_ahead_encode(&m, link_out(s->link));
+}
+
+void files_note_failure(struct shepherd *s, int fd, int error)
+{
+	struct shepherd_failed *v = reallocarray(s->files->failed, s->files->failed_n + 1, sizeof(*v));
+
+	log_warn("process %d: what it wrote ahead by descriptor %d is lost: %s", s->pid, fd, strerror(-error));
+	if (v) {
+		s->files->failed = v;
+		v[s->files->failed_n++] = (struct shepherd_failed){fd, error};
+	}
+}
+
+/* Calls that may fail for what was written before, close(2). */
+static bool tells_failure(unsigned nr)
+{
+	static const unsigned calls[] = {SYS_write,    SYS_writev, SYS_pwrite64,  SYS_pwritev,
+					 SYS_pwritev2, SYS_fsync,  SYS_fdatasync, SYS_close};
+
+	for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
+		if (calls[i] == nr)
+			return true;
+	}
+	return false;
+}
+
+/* Told once, by the next such call. */
+int writes_take_failure(struct shepherd *s, const struct wire_call *m)
+{
+	for (size_t i = 0; tells_failure(m->nr) && i < s->files->failed_n; i++) {
+		struct shepherd_failed f = s->files->failed[i];
+
+		if ((int)m->args[0] != f.fd)
+			continue;
+		s->files->failed[i] = s->files->failed[--s->files->failed_n];
+		return f.error;
+	}
+	return 0;
+}
+
+bool files_any_ahead(const struct shepherd *s)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < s->files->n; i++)
+		any |= s->files->v[i].written;
+	for (size_t i = 0; i < ARRAY_SIZE(s->files->pipes.v); i++)
+		any |= s->files->pipes.v[i].pages != 0;
+	return any;
+}
+
+int files_recall_ahead(struct shepherd *s)
+{
+	int r = 0;
+
+	memset(s->files->pipes.v, 0, sizeof(s->files->pipes.v)); /* their room ends with each call */
+	for (size_t i = 0; r == 0 && i < s->files->n; i++)
+		r = s->files->v[i].written && !s->files->v[i].recalled_ns ? lent_recall(s, &s->files->v[i]) : 0;
+	return r;
+}
+
+/* Pages of tmpfs count against the control group of whoever makes them, for as long as the file lives. So the deputy
+ * makes those that we are about to write. While it moves, or if it fails, they count against ours. */
+static int make_pages(struct shepherd *s, const struct shepherd_file *f, const struct wire_file_write *m)
+{
+	bool appends = fcntl(f->own, F_GETFL) & O_APPEND;
+	struct deputy *d;
+	struct stat st;
+	uint64_t at;
+	int64_t v;
+	int r;
+
+	if (shepherd_moves(s) || fstat(f->own, &st) < 0)
+		return 0;
+	at = appends ? (uint64_t)st.st_size : m->placed ? m->at : (uint64_t)lseek(f->own, 0, SEEK_CUR);
+	if (at == (uint64_t)st.st_size && at % IMAGE_PAGE && at % IMAGE_PAGE + m->content.len <= IMAGE_PAGE)
+		return 0;
+	d = deputy_borrow(s, &r);
+	if (d)
+		r = tracee_syscall(&d->t, &v, SYS_fallocate, (uint64_t)f->fd, FALLOC_FL_KEEP_SIZE, at, m->content.len,
+				   0, 0);
+	return r < 0 || !d ? r : deputy_give_back(d);
+}
+
+/* All of it, or an error. */
+static int write_all(int fd, const struct wire_file_write *m)
+{
+	for (uint32_t done = 0; done < m->content.len;) {
+		const uint8_t *p = m->content.data + done;
+		size_t n = m->content.len - done;
+		ssize_t wrote = m->placed ? pwrite(fd, p, n, (off_t)(m->at + done)) : write(fd, p, n);
+
+		if (wrote <= 0)
+			return wrote < 0 ? -errno : -ENOSPC;
+		done += (uint32_t)wrote;
+	}
+	return 0;
+}
+
+int file_written(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_file_write m;
+	struct shepherd_file *f;
+	int r = wire_file_write_decode(&m, body, n);
+
+	f = r < 0 ? NULL : lent_by_id(s, m.file);
+	if (!f || !f->written)
+		return -EPROTO;
+	s->bytes_in += m.content.len;
+	if (f->own < 0) /* an earlier one has failed, and the host does not know yet */
+		return 0;
+	r = f->in_memory ? make_pages(s, f, &m) : 0;
+	if (r < 0)
+		return r;
+	r = write_all(f->own, &m);
+	f->bytes += m.content.len;
+	if (r == 0 && f->bytes >= ROOM_LOOK) {
+		f->bytes = 0;
+		r = has_room(f->own) ? 0 : 1;
+	}
+	if (r < 0) {
+		(void)close(take_fd(&f->own));
+		files_note_failure(s, f->fd, r);
+	}
+	if (r == 0 || f->recalled_ns)
+		return 0;
+	r = lent_recall(s, f);
+	return r < 0 ? r : shepherd_send(s);
+}
+
+int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_pipe_write m;
+	int r = wire_pipe_write_decode(&m, body, n), lost = 0;
+
+	if (r < 0)
+		return r;
+	s->bytes_in += m.content.len;
+	r = pipes_write(s, &s->files->pipes, &m, &lost);
+	if (lost)
+		files_note_failure(s, (int)m.fd, lost);
+	return r;
+}

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What files.c, file_reads.c, file_writes.c, owed.c and sharers.c share: the files that are lent to the host. */
+#ifndef GODWIT_HOME_LENT_H
+#define GODWIT_HOME_LENT_H
+
+#include <sys/types.h>
+
+#include "files.h"
+#include "owed.h"
+#include "pipes.h"
+
+/* A file whose calls the host answers. */
+struct shepherd_file {
+	uint32_t id;
+	int fd; /* the guest's */
+	bool written; /* it is not read there, but written */
+	bool in_memory; /* a written one is on tmpfs */
+	int own; /* ours, with the lease; -1: given up, or a direct file. A written one's is the guest's own */
+	uint64_t recalled_ns; /* 0: it has not been */
+	uint64_t bytes; /* written since the room was looked at */
+};
+
+/* What a write could not do that was answered before. */
+struct shepherd_failed {
+	int fd, error;
+};
+
+/* Calls that read or write by a descriptor, one after the other. */
+struct shepherd_uses {
+	int fd;
+	unsigned n, enough; /* by which it is looked what it stands for; 0: as at first */
+};
+
+struct files {
+	enum { FILES_UNKNOWN, FILES_ABLE, FILES_UNABLE } able;
+	bool kept; /* by the node's configuration */
+	struct shepherd_file *v;
+	size_t n;
+	struct owed_call *owed; /* in their order */
+	size_t owed_n;
+	uint32_t last;
+	struct loop_watch *late;
+	struct shepherd_uses uses[16];
+	struct pipes pipes;
+	struct shepherd_failed *failed;
+	size_t failed_n;
+	uint64_t look_ns; /* not before then it is looked again who has a descriptor */
+};
+
+/* files.c */
+struct shepherd_file *lent_by_id(struct shepherd *s, uint32_t id);
+bool lent_add(struct shepherd *s, struct shepherd_file f); /* its id is s->files->last; false: out of memory */
+void lent_give_up(struct shepherd_file *f);
+int lent_recall(struct shepherd *s, struct shepherd_file *f) _must_check_;
+int lent_same_file(const struct shepherd *s, int fd);
+bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type);
+
+/* file_reads.c */
+int reads_lend(struct deputy *d, int fd, uint64_t position) _must_check_;
+int reads_offer_old(struct deputy *d, int fd) _must_check_; /* one that was not lent at its open() */
+void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
+
+/* file_writes.c */
+int writes_offer(struct deputy *d, int fd) _must_check_;
+int writes_take_failure(struct shepherd *s, const struct wire_call *m);
+
+/* sharers.c */
+bool sharers_none(struct shepherd *s, int fd, bool duplicates);
+
+#endif
