@@ -207,7 +207,10 @@ static int map_here(struct guest_thread *g)
 	if (r < 0)
 		return r;
 	g->t.syscall_ip = agent_own_call(a);
+	g->t.meanwhile = a->postcopy->watch ? postcopy_meanwhile : NULL;
+	g->t.meanwhile_arg = a;
 	r = map_range(g, &error);
+	g->t.meanwhile = NULL;
 	g->t.syscall_ip = 0;
 	if (r == 0)
 		r = maps_replace(&a->b.target, &(struct image_vma){.start = c->args[0],

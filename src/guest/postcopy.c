@@ -7,9 +7,9 @@
  * back, one that home has not is zero. Before anything that needs all of its memory (an image, a fork), the rest is
  * had. Must not: access memory of the guest that may be missing.
  *
- * The ranges have a userfaultfd of their own, which also tells of mremap(2) and madvise(2), and is closed with the last
- * page: from then on the memory is like any other. What the guest unmaps is not told and need not be: whatever it maps
- * there instead has other faults. Documentation/admin-guide/mm/userfaultfd.rst of the kernel.
+ * The ranges have a userfaultfd of their own, which also tells of mremap(2), madvise(2) and munmap(2), and is closed
+ * with the last page: from then on the memory is like any other. It does not tell when a mapping grows, which may be
+ * over what was unmapped. Documentation/admin-guide/mm/userfaultfd.rst of the kernel.
  */
 #include "postcopy.h"
 #include "cpu.h"
@@ -24,6 +24,7 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
@@ -34,13 +35,15 @@
 #define IDLE_SECONDS 2
 #define UNDER_WAY 2 /* requests, so that home always has one */
 #define QUIET_NS NSEC_PER_MSEC /* without a wait for a page, before others come that nobody has asked for */
+#define CHANGE_NS (20 * NSEC_PER_USEC)
 #define LOOKS 64 /* at places that are foreseen, and may be there already */
 
 /* A kernel that can track what is written does so: agent_prepare() has asked it. */
 static int choose_features(struct agent *a)
 {
-	struct uffdio_api api = {.api = UFFD_API, .features = UFFD_FEATURE_EVENT_REMAP | UFFD_FEATURE_EVENT_REMOVE};
+	struct uffdio_api api = {.api = UFFD_API};
 
+	api.features = UFFD_FEATURE_EVENT_REMAP | UFFD_FEATURE_EVENT_REMOVE | UFFD_FEATURE_EVENT_UNMAP;
 	a->postcopy->track = a->track;
 	if (a->track)
 		api.features |= AGENT_TRACK;
@@ -248,6 +251,13 @@ static int put_zero(struct agent *a, uint64_t page)
 	return ioctl(a->postcopy->uffd, UFFDIO_ZEROPAGE, &z) < 0 && (errno == EAGAIN || errno == ENOMEM) ? -errno : 0;
 }
 
+static void wake_range(const struct agent_postcopy *p, uint64_t start, uint64_t end)
+{
+	struct uffdio_range range = {start, end - start};
+
+	(void)ioctl(p->uffd, UFFDIO_WAKE, &range);
+}
+
 static void on_fault(struct agent *a, uint64_t page)
 {
 	const struct missing_part *part = missing_from(&a->postcopy->missing, page);
@@ -255,9 +265,7 @@ static void on_fault(struct agent *a, uint64_t page)
 	if (part && part->start <= page) {
 		ask_for(a, part, page);
 	} else if (put_zero(a, page) < 0) { /* it is to fail again */
-		struct uffdio_range wake = {page, IMAGE_PAGE};
-
-		(void)ioctl(a->postcopy->uffd, UFFDIO_WAKE, &wake);
+		wake_range(a->postcopy, page, page + IMAGE_PAGE);
 	}
 }
 
@@ -271,8 +279,9 @@ static void take_news(struct agent *a)
 	while (r == 0 && p->uffd >= 0 && read(p->uffd, &msg, sizeof(msg)) == sizeof(msg)) {
 		if (msg.event == UFFD_EVENT_PAGEFAULT) {
 			on_fault(a, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1));
-		} else if (msg.event == UFFD_EVENT_REMOVE) {
+		} else if (msg.event == UFFD_EVENT_REMOVE || msg.event == UFFD_EVENT_UNMAP) {
 			r = missing_cut(&p->missing, msg.arg.remove.start, msg.arg.remove.end);
+			wake_range(p, msg.arg.remove.start, msg.arg.remove.end); /* no reply will */
 		} else if (msg.event == UFFD_EVENT_REMAP) {
 			p->moved = true;
 			r = missing_move(&p->missing, msg.arg.remap.from, msg.arg.remap.to, msg.arg.remap.len);
@@ -286,11 +295,24 @@ static void take_news(struct agent *a)
 		out_of_memory(a);
 }
 
+/* No page can be put until the thread that has changed something has run again, perhaps on our processor. */
+static void await_change(struct agent *a)
+{
+	take_news(a);
+	(void)nanosleep(&(struct timespec){.tv_nsec = CHANGE_NS}, NULL);
+	take_news(a);
+}
+
 static void on_news(void *arg, int fd, uint32_t events)
 {
 	(void)fd;
 	(void)events;
 	take_news(arg);
+}
+
+void postcopy_meanwhile(void *agent)
+{
+	take_news(agent);
 }
 
 void postcopy_begin(struct agent *a)
@@ -318,13 +340,6 @@ void postcopy_go_on(struct agent *a)
 	ask_on(a, false);
 }
 
-static void wake_range(const struct agent_postcopy *p, uint64_t start, uint64_t end)
-{
-	struct uffdio_range range = {start, end - start};
-
-	(void)ioctl(p->uffd, UFFDIO_WAKE, &range);
-}
-
 int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct agent_postcopy *p = a->postcopy;
@@ -345,7 +360,7 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 		if (r == 0) {
 			r = missing_cut(&p->missing, part.start, part.end);
 		} else if ((r == -EAGAIN || r == -ENOMEM) && clock_mono_ns() < until) {
-			take_news(a); /* the part may lie elsewhere now */
+			await_change(a); /* the part may lie elsewhere then */
 			if (r == -ENOMEM)
 				(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS); /* as in agent_mem_write() */
 			r = 0;
@@ -379,6 +394,17 @@ void postcopy_finish(struct agent *a)
 		wait_for_some(a);
 }
 
+/* The kernel tells of a move when it is done, so the news of two threads may come in the wrong order. */
+void postcopy_before_remap(struct agent *a, uint64_t addr, uint64_t n)
+{
+	while (a->threads_n > 1 && postcopy_absent(a, addr, n)) {
+		const struct missing_part *part = missing_from(&a->postcopy->missing, addr);
+
+		ask_for(a, part, part->start > addr ? part->start : addr & ~(IMAGE_PAGE - 1));
+		wait_for_some(a);
+	}
+}
+
 void postcopy_present(struct agent *a, uint64_t addr, uint64_t n)
 {
 	uint64_t home, until = clock_mono_ns() + AGENT_SHORT_NS;
@@ -395,7 +421,7 @@ void postcopy_present(struct agent *a, uint64_t addr, uint64_t n)
 		while (a->postcopy->watch && missing_at(&a->postcopy->missing, page, &home))
 			wait_for_some(a);
 		while (a->postcopy->watch && put_zero(a, page) == -EAGAIN && clock_mono_ns() < until)
-			take_news(a);
+			await_change(a);
 	}
 }
 

@@ -38,6 +38,10 @@ void postcopy_finish(struct agent *a);
 bool postcopy_hold(struct agent *a);
 /* The same for one range, so that we can access it. */
 void postcopy_present(struct agent *a, uint64_t addr, uint64_t n);
+/* The guest is about to move the range by mremap(2). With several threads, all of it is here when this returns. */
+void postcopy_before_remap(struct agent *a, uint64_t addr, uint64_t n);
+/* For tracee.meanwhile: a call of ours that unmaps such memory returns only when its news has been taken. */
+void postcopy_meanwhile(void *agent);
 /* POSTCOPY_REQUEST: the guest has gone on to another host, which asks for what was left here. */
 int postcopy_give(struct agent *a, const uint8_t *body, size_t n) _must_check_;
 /* Is some of the range missing? */

@@ -103,6 +103,29 @@ put(at(700), 5)
 pause()
 print(number(at(700)), all_of(big, 500), all_of(at(600), 400), all_of(at(1500), N - 1500))
 '''),
+    # What is given up and then grown over is new memory, in place and after a move.
+    'regrown': (0, '''
+pause()
+print(c.mremap(big, N * PAGE, 1000 * PAGE, 0, None) == big, c.mremap(big, 1000 * PAGE, 3000 * PAGE, 0, None) == big)
+print([number(at(i)) for i in (999, 1000, 2999)], c.munmap(at(1000), 1000 * PAGE, 0))
+print(c.mremap(big, 1000 * PAGE, 1500 * PAGE, 0, None) == big, all_of(big, 1500))
+'''),
+    # Each gets the place that another has just left.
+    'moved-by-threads': (0, '''
+def work(k):
+    p, n = at(k * 800), 100
+    for _ in range(40):
+        p, n = c.mremap(p, n * PAGE, (n + 50) * PAGE, 1, None), n + 50
+        new(1)
+    out.append((k, all_of(p, n)))
+go, out = threading.Event(), []
+all = [threading.Thread(target=lambda k=k: (go.wait(), work(k))) for k in range(8)]
+for t in all: t.start()
+pause()
+go.set()
+for t in all: t.join()
+print(sorted(out))
+'''),
     'protected': (1, '''
 pause()
 print(c.mprotect(at(10), 4 * PAGE, 0), c.write(1, at(11), 1), errno.errorcode[ctypes.get_errno()], c.mprotect(at(10), 4 * PAGE, 1), number(at(12)))
@@ -120,6 +143,14 @@ q = c.mmap(at(1000), 4 * PAGE, 1, PRIVATE, fd, 0)
 print(q == at(1000), page(q)[:8], number(at(999)), number(at(1004)))
 pause()
 print(page(at(303))[:8], all_of(big, 300), all_of(at(304), 600))
+'''),
+    # The same where the host has all that the file covers, or knows it to be zero.
+    'covered-later': (0, '''
+open('f', 'wb').write(bytes(range(97, 101)) * 4096)
+fd = os.open('f', os.O_RDONLY)
+pause()
+print(c.madvise(at(300), 4 * PAGE, 4), c.mmap(at(300), 4 * PAGE, RW, PRIVATE | FIXED, fd, 0) == at(300), page(at(301))[:8])
+print(all_of(big))
 '''),
     # What the kernel at home reads and writes.
     'calls': (0, '''
