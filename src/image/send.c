@@ -82,7 +82,8 @@ int send_pages(void *ctx, uint64_t addr, uint64_t pages)
 			pages -= n;
 			continue;
 		}
-		r = tracee_read(s->c->t, addr, s->batch, n * IMAGE_PAGE);
+		/* If the guest has just dropped such a page, we would wait for ourselves to give it. */
+		r = (s->tracked ? tracee_read_present : tracee_read)(s->c->t, addr, s->batch, n * IMAGE_PAGE);
 		if (r == 0 && s->tracked && pages_sort(s->c->pagemap_fd, addr, until, pass, NULL) < 0)
 			r = -EFAULT;
 		if (r < 0)

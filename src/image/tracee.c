@@ -625,6 +625,16 @@ int tracee_read(struct tracee *t, uint64_t addr, void *p, size_t n)
 	return copy(t, addr, p, n, false, true);
 }
 
+/* By /proc/PID/mem the kernel does not wait: fs/userfaultfd.c, FAULT_FLAG_ALLOW_RETRY. */
+int tracee_read_present(struct tracee *t, uint64_t addr, void *p, size_t n)
+{
+	int fd = mem_fd(t);
+
+	if (fd < 0)
+		return fd;
+	return pread(fd, p, n, (off_t)addr) == (ssize_t)n ? 0 : -EFAULT;
+}
+
 int tracee_write(struct tracee *t, uint64_t addr, const void *p, size_t n)
 {
 	return copy(t, addr, (void *)p, n, true, true);

@@ -156,7 +156,9 @@ int tracee_detach(struct tracee *t, int sig) _must_check_;
 /* Memory, any protection. All of n bytes or -EFAULT. Not for pages that this process itself must supply. */
 int tracee_read(struct tracee *t, uint64_t addr, void *p, size_t n) _must_check_;
 int tracee_write(struct tracee *t, uint64_t addr, const void *p, size_t n) _must_check_;
-/* The same, but -EFAULT also where the task itself may not read or write. */
+/* -EFAULT also for a page that a userfaultfd has yet to give, which the others wait for. Slower. */
+int tracee_read_present(struct tracee *t, uint64_t addr, void *p, size_t n) _must_check_;
+/* As the first two, but -EFAULT also where the task itself may not read or write. */
 int tracee_read_allowed(struct tracee *t, uint64_t addr, void *p, size_t n) _must_check_;
 int tracee_write_allowed(struct tracee *t, uint64_t addr, const void *p, size_t n) _must_check_;
 

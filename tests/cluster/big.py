@@ -314,6 +314,14 @@ seen = len(ticks)
 while len(ticks) == seen: signal.pause()
 signal.setitimer(signal.ITIMER_REAL, 0)
 ''',
+    # A page may be gone between the look at it and its copy.
+    'drops': '''
+while away():
+    for i in range(100):
+        ctypes.memset(at(100), 1, 64 * PAGE)
+        c.madvise(at(100), 64 * PAGE, 4)
+put(at(100), 100, 64)
+''',
     'asleep': '''
 if away():
     e = select.epoll()
@@ -429,7 +437,8 @@ def one(y, name):
 
 def run(argv):
     os.environ.setdefault('YARD_LOG', f'{tempfile.gettempdir()}/yard.log')
-    journeys = {'journey': journey, 'needs-home': needs_home, 'needs-home-again': needs_home, **dict.fromkeys(BUSY_WITH, coming), 'called-early': lambda y, _: coming(y, 'running', True)}
+    journeys = {'journey': journey, 'needs-home': needs_home, 'needs-home-again': needs_home, **dict.fromkeys(BUSY_WITH, coming),
+                'called-early': lambda y, _: coming(y, 'running', True), 'drops': lambda y, _: coming(y, 'drops', True)}
     names = promises.names_of(argv) or [*journeys, *CASES]
     bad = promises.in_parallel(names, lambda y, name: journeys.get(name, one)(y, name))
     assert not bad, f'{len(bad)} of {len(names)} are wrong'

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A traced task: made to call, read, written, and let go in the middle of a system call without noticing. */
 #include <errno.h>
+#include <linux/userfaultfd.h>
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <cmocka.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -252,6 +254,31 @@ static void test_stands_before(void **state)
 	echo();
 }
 
+/* Our own memory stands for a guest's, whose faults nobody answers meanwhile. */
+static void test_missing_page(void **state)
+{
+	char *two = mmap(NULL, 2 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), got[2 * 4096];
+	struct uffdio_register reg = {.range = {(uintptr_t)two, 2 * 4096}, .mode = UFFDIO_REGISTER_MODE_MISSING};
+	int uffd = (int)syscall(SYS_userfaultfd, O_CLOEXEC);
+	struct tracee t;
+
+	(void)state;
+	if (uffd < 0) {
+		print_message("only root gets a userfaultfd for faults of the kernel\n");
+		skip();
+	}
+	two[0] = 'x';
+	assert_int_equal(ioctl(uffd, UFFDIO_API, &(struct uffdio_api){.api = UFFD_API}), 0);
+	assert_int_equal(ioctl(uffd, UFFDIO_REGISTER, &reg), 0);
+	tracee_init(&t, getpid());
+	assert_int_equal(tracee_read_present(&t, (uintptr_t)two, got, sizeof(got)), -EFAULT);
+	assert_int_equal(tracee_read_present(&t, (uintptr_t)two, got, 4096), 0);
+	assert_int_equal(got[0], 'x');
+	tracee_release(&t);
+	(void)close(uffd);
+	(void)munmap(two, 2 * 4096);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test_setup_teardown(test_calls_and_back, setup, teardown),
@@ -259,7 +286,8 @@ int main(void)
 					   cmocka_unit_test_setup_teardown(test_pages, setup, teardown),
 					   cmocka_unit_test_setup_teardown(test_rseq, setup, teardown),
 					   cmocka_unit_test_setup_teardown(test_deadline, setup, teardown),
-					   cmocka_unit_test_setup_teardown(test_stands_before, setup, teardown)};
+					   cmocka_unit_test_setup_teardown(test_stands_before, setup, teardown),
+					   cmocka_unit_test(test_missing_page)};
 	sigset_t set;
 
 	(void)sigemptyset(&set);
