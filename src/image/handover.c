@@ -81,11 +81,14 @@ static int take(struct tracee *t, int fd)
 	if (r == 0)
 		r = seize(t);
 	if (r == 0)
+		r = fault_point(FAULT_HANDOVER);
+	if (r == 0)
 		r = tracee_interrupt(t);
 	if (r == 0)
 		r = tracee_wait(t, clock_mono_ns() + STEP_NS);
 	if (r == 0 && t->stop == TRACEE_ENDED)
 		r = -ESRCH;
+	(void)tracee_takes_stop(t); /* SIGSTOP may have been quicker than our interrupt */
 	if (r == 0)
 		r = tracee_exitkill(t, true);
 	return say(fd, r) < 0 ? -EPIPE : r;

@@ -549,6 +549,7 @@ int tracee_settle(struct tracee *t, const struct user_regs_struct *regs, uint64_
 	/* Restart codes are decided in get_signal(): only an event or group stop lies inside it. */
 	while (t->stop != TRACEE_EVENT && t->stop != TRACEE_GROUP) {
 		r = tracee_mask_all(t);
+		(void)tracee_takes_stop(t);
 		if (r == 0)
 			r = tracee_interrupt(t);
 		if (r == 0)
@@ -559,7 +560,6 @@ int tracee_settle(struct tracee *t, const struct user_regs_struct *regs, uint64_
 			return r;
 		if (t->stop == TRACEE_ENDED)
 			return -ESRCH;
-		(void)tracee_takes_stop(t);
 	}
 	r = tracee_set_regs(t, regs);
 	if (r == 0)

@@ -8,6 +8,7 @@ it says is compared with the case's own text.
 
   family.py [CASE...]
 """
+import contextlib
 import errno
 import os
 import signal
@@ -290,44 +291,55 @@ def one(y, name):
         p.close()
 
 
-def held_shepherd(y):
+@contextlib.contextmanager
+def in_handover(y, nth, text):
+    """A program on h1, its child, and the child's new shepherd, which is held at that passing of its fault point."""
     def held():
-        return [pid for pid, name in promises.parts_of_test().items()
-                if name == 'godwit-shepherd' and 'State:\tT' in promises.state(pid)]
-    return promises.wait_until('a shepherd has come to its fault point', held, 60, y.pump)[0]
+        return [pid for pid, name in promises.parts_of_test().items() if name == 'godwit-shepherd' and 'State:\tT' in promises.state(pid)]
+    p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + text], boundaries=True)
+    try:
+        assert promises.at_pause(y, p) == p.pid, f'it does not begin: {p.finish(y.pump)}'
+        y.send(f'fault shepherd handover:{nth}:hold')
+        assert y.move(p.pid, 'h1')[0] == 0, 'it is not moved'
+        y.send('fault shepherd -')
+        p.go(p.pid)
+        own = promises.wait_until('a shepherd has come to its fault point', held, 60, y.pump)[0]
+        yield p, p.descendants()[1], own
+    finally:
+        y.send('fault shepherd -')
+        p.close()
 
 
 def ordered_in_handover(y):
     """A child is told to move just when it passes from its maker's shepherd to its own, and nobody traces it."""
-    argv = [sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + 'pause()\nsay(end(child(lambda: os.write(1, b"child\\n"))))']
-    p = promises.Program(argv, boundaries=True)
-    y.ended.clear()
-    try:
-        assert promises.at_pause(y, p) == p.pid, f'it does not begin: {p.finish(y.pump)}'
-        y.send('fault shepherd handover:1:hold')
-        assert y.move(p.pid, 'h1')[0] == 0, 'it is not moved'
-        y.send('fault shepherd -')
-        p.go(p.pid)
-        own = held_shepherd(y)
-        child = p.descendants()[1]
+    with in_handover(y, 1, 'pause()\nsay(end(child(lambda: os.write(1, b"child\\n"))))') as (p, child, own):
         r, _, _, _, why = y.move(child, 'h2')
         assert r == -errno.EAGAIN and 'just been made' in why, f'its deputy is taken for the process: {r} {why}'
         # The ordered shepherd had it for a moment. So has this tracer, until the child's own shepherd has tried.
-        assert promises.LIBC.ptrace(PTRACE_SEIZE, child, 0, 0) == 0
+        promises.wait_until('it is let go', lambda: promises.LIBC.ptrace(PTRACE_SEIZE, child, 0, 0) == 0, 60, y.pump)
         os.kill(own, signal.SIGCONT)
         promises.wait_until('its shepherd waits', lambda: 'poll' in promises.state(own) or p.ended(), 60, y.pump)
         assert promises.LIBC.ptrace(PTRACE_INTERRUPT, child, 0, 0) == 0 and os.WIFSTOPPED(os.waitpid(child, 0)[1]), 'it is lost'
         assert promises.LIBC.ptrace(PTRACE_DETACH, child, 0, 0) == 0
         got = p.finish(y.pump)
         assert got == (0, b'child\n6\n'), got
-    finally:
-        y.send('fault shepherd -')
-        p.close()
+
+
+def stopped_in_handover(y):
+    """SIGSTOP reaches a child that its new shepherd has just seized."""
+    text = 'pause()\npid = child(signal.pause)\nsay(os.waitpid(pid, os.WUNTRACED)[1] >> 8)\nos.kill(pid, 9)\nsay(end(pid))'
+    with in_handover(y, 2, text) as (p, child, own):
+        os.kill(child, signal.SIGSTOP)
+        promises.wait_until('it stands before the signal', lambda: 'State:\tt' in promises.state(child), 60, y.pump)
+        os.kill(own, signal.SIGCONT)
+        got = p.finish(y.pump, 20)
+        assert got == (0, b'19\n-9\n'), got
 
 
 def run(argv):
     y = promises.start_yard()
-    cases = {name: lambda name=name: one(y, name) for name in CASES} | {'ordered-in-handover': lambda: ordered_in_handover(y)}
+    cases = {name: lambda name=name: one(y, name) for name in CASES}
+    cases |= {'ordered-in-handover': lambda: ordered_in_handover(y), 'stopped-in-handover': lambda: stopped_in_handover(y)}
     promises.each_case(y, [(name, cases[name]) for name in promises.names_of(argv) or cases])
 
 
