@@ -634,7 +634,7 @@ static int refuse_at_once(struct node *n, const struct tracked *t, const char *t
 	const struct sample_proc *s = sampler_find(&n->sampler, t->pid);
 	struct policy_node_view v;
 
-	if (t->pid == 1 || (s && s->godwit))
+	if (t->pid == 1 || sample_is_godwit(t->comm))
 		return err_reason(e, REASON_INIT, -EPERM, "process %d is init or a part of Godwit", t->pid);
 	if (s && s->kernel)
 		return err_reason(e, REASON_KERNEL_THREAD, -EPERM, "process %d is a kernel thread", t->pid);

@@ -411,8 +411,8 @@ struct sample_proc *sampler_find(const struct sampler *s, pid_t pid)
 	return find_among(s, s->n_procs, pid);
 }
 
-/* comm of our programs; 15 characters are all that the kernel keeps. */
-static bool is_godwit(const char *comm)
+/* 15 characters are all that the kernel keeps. */
+bool sample_is_godwit(const char *comm)
 {
 	static const char *const names[] = {"godwitd", "godwit-launcher", "godwit-shepherd", "godwit-agent",
 					    "godwit-init"};
@@ -444,7 +444,7 @@ static int refresh_stat(const struct sampler *s, struct sample_proc *p)
 	p->threads = st.num_threads > 1;
 	p->rss = st.rss_pages > 0 ? (uint64_t)st.rss_pages * (uint64_t)s->page_size : 0;
 	(void)snprintf(p->comm, sizeof(p->comm), "%.15s", st.comm);
-	p->godwit = is_godwit(p->comm);
+	p->godwit = sample_is_godwit(p->comm);
 	p->cpu_us = (st.utime + st.stime) * 1000000ULL / (uint64_t)s->tick_hz;
 	return 0;
 }
