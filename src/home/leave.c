@@ -44,7 +44,7 @@
 
 #define CONNECT_NS (5 * NSEC_PER_SEC)
 #define BUSY_NS (20 * NSEC_PER_MSEC)
-#define ONE_WAIT_NS (200 * NSEC_PER_MSEC) /* a busy disk or network answers in less */
+#define ONE_WAIT_NS (500 * NSEC_PER_MSEC) /* as long as a freeze would wait for it */
 #define MOVE_NS (60 * NSEC_PER_SEC)
 #define PROGRAMS_MAX 8 /* that it may begin while it is being frozen */
 

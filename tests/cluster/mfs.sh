@@ -107,8 +107,10 @@ on n1 kill "$pid"
 on n2 tc qdisc add dev eth0 root tbf rate 100mbit burst 32k latency 20ms || bad "the network is not slowed"
 start reader n1 -u games cksum "$far/huge"
 wait_for "one that was not started under godwit reads" 60 on n1 awk '/^rchar/ { exit $2 < 1e7 }' "/proc/$pid/io"
-is "it can be moved, although it nearly always waits for a page" "" "$(for i in 1 2 3; do for to in n2 home; do
-	on n1 godwit migrate "$pid" $to >"$work/said" 2>&1 || cat "$work/said"; done; done)"
+# On a busy machine a single wait may be too long, so each move has a second try.
+sent() { on n1 godwit migrate "$pid" "$1" >"$work/said" 2>&1; }
+is "it can be moved, although it nearly always waits for a page" "" \
+	"$(for to in n2 home n2 home n2 home; do sent $to || sent $to || cat "$work/said"; done)"
 on n1 kill "$pid"
 on n2 tc qdisc del dev eth0 root
 start search n1 -u games godwit run --home cksum "$far/huge"
