@@ -297,7 +297,7 @@ static int start_nodes(struct sandbox *s, uint64_t deadline, struct err *e)
 
 	for (unsigned i = 0; r == 0 && i < s->n; i++)
 		r = interrupted ? err_set(e, -EINTR, "interrupted") : sandbox_node_start(s, &s->nodes[i], e);
-	return r == 0 ? sandbox_wait_ready(s, deadline, e) : r;
+	return r == 0 ? sandbox_wait_ready(s, deadline, &interrupted, e) : r;
 }
 
 static int bring_up(struct cli *cx, struct sandbox *s, struct err *e)
@@ -420,6 +420,6 @@ int verb_sandbox_start(struct cli *cx)
 	if (r == 0)
 		r = sandbox_node_start(&s, node, &e);
 	if (r == 0)
-		r = sandbox_wait_ready(&s, clock_mono_ns() + UP_SECONDS * NSEC_PER_SEC, &e);
+		r = sandbox_wait_ready(&s, clock_mono_ns() + UP_SECONDS * NSEC_PER_SEC, &interrupted, &e);
 	return r < 0 ? cli_fail(&e) : CLI_OK;
 }

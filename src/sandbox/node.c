@@ -18,6 +18,8 @@
 #include "cgroup.h"
 #include "sandbox.h"
 
+#define LOOK_MS 100 /* for a signal that has come before the wait */
+
 static int make_dirs(const struct sandbox *s, const struct sandbox_node *node, struct err *e)
 {
 	char path[SANDBOX_PATH_MAX];
@@ -192,18 +194,20 @@ static int read_ready(struct sandbox_node *node, struct err *e)
 	return 0;
 }
 
-int sandbox_wait_ready(struct sandbox *s, uint64_t deadline, struct err *e)
+int sandbox_wait_ready(struct sandbox *s, uint64_t deadline, const volatile sig_atomic_t *interrupted, struct err *e)
 {
 	for (unsigned i = 0; i < s->n; i++) {
 		struct sandbox_node *node = &s->nodes[i];
 
 		while (node->ready_fd >= 0) {
 			struct pollfd p = {.fd = node->ready_fd, .events = POLLIN};
-			int r = poll(&p, 1, clock_ms_until(deadline));
+			int r = poll(&p, 1, LOOK_MS);
 
-			if (r < 0 && errno == EINTR)
+			if (*interrupted)
 				return err_set(e, -EINTR, "interrupted");
-			if (r == 0)
+			if (r <= 0 && clock_mono_ns() < deadline)
+				continue;
+			if (r <= 0)
 				return err_set(e, -ETIMEDOUT, "%s: godwitd is not ready in time; see %s/%s/log",
 					       node->name, s->dir, node->name);
 			r = read_ready(node, e);

@@ -19,6 +19,7 @@
 #ifndef GODWIT_SANDBOX_SANDBOX_H
 #define GODWIT_SANDBOX_SANDBOX_H
 
+#include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -84,8 +85,9 @@ void sandbox_node_path(const struct sandbox *s, const struct sandbox_node *node,
 
 /* Starts the node's init (not its cluster membership); sets init and ready_fd. */
 int sandbox_node_start(const struct sandbox *s, struct sandbox_node *node, struct err *e) _must_check_;
-/* Waits until all nodes that have a ready_fd say that their daemon answers. */
-int sandbox_wait_ready(struct sandbox *s, uint64_t deadline, struct err *e) _must_check_;
+/* Waits until all nodes that have a ready_fd say that their daemon answers. -EINTR: *interrupted is set. */
+int sandbox_wait_ready(struct sandbox *s, uint64_t deadline, const volatile sig_atomic_t *interrupted,
+		       struct err *e) _must_check_;
 
 /* Network: net.c */
 int net_make(const struct sandbox *s, struct err *e) _must_check_;
