@@ -238,6 +238,13 @@ int loop_once(struct loop *l, int timeout_ms)
 	return 0;
 }
 
+bool loop_has_news(const struct loop *l)
+{
+	struct epoll_event event;
+
+	return epoll_wait(l->epoll, &event, 1, 0) > 0;
+}
+
 int loop_run(struct loop *l)
 {
 	l->stopped = false;

@@ -8,6 +8,7 @@
 #ifndef GODWIT_BASE_LOOP_H
 #define GODWIT_BASE_LOOP_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <signal.h>
 #include "cleanup.h"
@@ -41,6 +42,7 @@ void loop_after_each(struct loop *l, loop_timer_fn fn, void *arg);
 int loop_run(struct loop *l);
 /* One round: waits at most timeout_ms (-1: no limit) and dispatches. 0 or -errno. */
 int loop_once(struct loop *l, int timeout_ms);
+bool loop_has_news(const struct loop *l); /* a descriptor is ready now */
 void loop_stop(struct loop *l, int value);
 
 #endif

@@ -37,6 +37,7 @@
 
 #define FIRST_SECONDS 3
 #define ANSWER_NS NSEC_PER_SEC /* from the first byte of an answer to its end */
+#define REST_NS NSEC_PER_SEC /* what a recipe has left running may go on talking */
 #define JOBS_MIN 8
 #define JOBS_MAX 512
 #define PROGRESS_NS (NSEC_PER_SEC / 2)
@@ -70,6 +71,7 @@ struct build {
 	struct client daemon;
 	struct loop_watch *answer;
 	int tool; /* its process */
+	struct loop_watch *tool_watch;
 	bool is_make; /* not ninja */
 	bool progress;
 	size_t shown; /* columns of the progress line */
@@ -640,8 +642,8 @@ static int begin(struct build *b, char **argv, const char *name, pid_t *ret, str
 		(void)setrlimit(RLIMIT_NOFILE, &files);
 	}
 	fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-	if (b->tool < 0 || fd < 0 || !loop_add_fd(b->loop, b->tool, EPOLLIN, on_tool, b) ||
-	    !loop_add_fd(b->loop, listening, EPOLLIN, accept_job, b) ||
+	b->tool_watch = b->tool < 0 ? NULL : loop_add_fd(b->loop, b->tool, EPOLLIN, on_tool, b);
+	if (!b->tool_watch || fd < 0 || !loop_add_fd(b->loop, listening, EPOLLIN, accept_job, b) ||
 	    !loop_add_fd(b->loop, fd, EPOLLIN, on_signal, b) ||
 	    !loop_add_timer(b->loop, clock_mono_ns() + MAKE_LOOK_NS, look, b)) {
 		(void)kill(*ret, SIGTERM);
@@ -650,6 +652,18 @@ static int begin(struct build *b, char **argv, const char *name, pid_t *ret, str
 	if (b->progress) /* a short build says nothing */
 		(void)loop_add_timer(b->loop, clock_mono_ns() + PROGRESS_NS, progress, b);
 	return 0;
+}
+
+/* make may end before we have heard of its last recipes, or of their end. */
+static void hear_the_rest(struct build *b)
+{
+	uint64_t deadline = clock_mono_ns() + REST_NS;
+
+	loop_remove(take_ptr(b->tool_watch));
+	loop_remove(take_ptr(b->tokens_watch));
+	make_jobs_close(&b->tokens);
+	while (loop_has_news(b->loop) && clock_mono_ns() < deadline)
+		(void)loop_once(b->loop, 0);
 }
 
 static void finish(struct build *b)
@@ -780,6 +794,7 @@ int verb_make(struct cli *cx)
 	(void)loop_run(b.loop);
 	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
 		;
+	hear_the_rest(&b);
 	finish(&b);
 	return cli_end_as(status);
 }

@@ -130,6 +130,13 @@ printf 'all:\n\t@echo built | sort\nfail:\n\t@exit 3\n' >"$work/makefile"
 code 0 godwit make -s -f "$work/makefile"
 is "it builds" built "$(cat "$work/out")"
 has "and says what it has done" "1 recipes" "$(cat "$work/err")"
+# It stands still while make begins the recipe and ends.
+printf 'STOP := $(shell kill -STOP $$(ps -o ppid= -p $$PPID))\nall:\n\t@expr $$$$\n' >"$work/quick"
+godwit make -s -f "$work/quick" >"$work/out" 2>"$work/err" &
+timeout 20 sh -c 'until pgrep -P "$1" -r Z; do :; done' sh $! >/dev/null || bad "make does not end by itself"
+kill -CONT $!
+wait $!
+has "a recipe counts although make has ended first" "1 recipes" "$(cat "$work/err")"
 code 2 godwit make --quiet --report "$work/page" -f "$work/makefile" fail
 has "the page is written" "</html>" "$(cat "$work/page")"
 code 0 godwit make --version
