@@ -40,13 +40,12 @@ def fill(name):
     """(bytes that fit, errno)"""
     fd, done = os.open(name, os.O_WRONLY | os.O_CREAT), 0
     try:
-        while True: done += os.write(fd, b'x' * 3000)
+        while done < 1 << 26: done += os.write(fd, b'x' * 3000)
     except OSError as e: return done, e.errno
     finally: os.close(fd)
-def limited(what):
+def limit_size():
     signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
     resource.setrlimit(resource.RLIMIT_FSIZE, (1000000, resource.RLIM_INFINITY))
-    return what()
 def numbers(fd, first, end):
     # the first that cannot be written
     for i in range(first, end):
@@ -528,9 +527,11 @@ def full_disk(y):
 
 def limit(y):
     """The limit for the size of a file holds at its byte."""
-    with guest(y) as g:
-        got = g('limited(lambda: fill("f"))')
-        assert got == (1000000, 27), got
+    with guest(y, 'home') as g:
+        g('limit_size()')
+        g.move('h1')
+        got = g('fill("f")')
+        assert got == (1000000, 27) and not promises.trips(y, g.p), got
 
 
 def unread(y):
