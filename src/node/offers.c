@@ -37,6 +37,7 @@
 enum offer_state { OFFER_LAUNCH, OFFER_PREPARE, OFFER_LINK, OFFER_BUILD, OFFER__MAX };
 
 static const char *const state_names[] = {"launch", "prepare", "link", "build"};
+static const char *const awaited[OFFER__MAX] = {"an agent", "its agent to get ready", "the link", "the image"};
 static const uint64_t state_ns[] = {4 * NSEC_PER_SEC, 4 * NSEC_PER_SEC, 15 * NSEC_PER_SEC, 60 * NSEC_PER_SEC};
 
 static_assert(ARRAY_SIZE(state_names) == OFFER__MAX && ARRAY_SIZE(state_ns) == OFFER__MAX,
@@ -117,9 +118,12 @@ static void drop_offer(struct offer *o, unsigned reason, const char *sentence)
 static void on_timeout(void *arg)
 {
 	struct offer *o = arg;
+	char text[200];
 
 	o->deadline = NULL;
-	drop_offer(o, REASON_TIMEOUT, "a step took too long");
+	(void)snprintf(text, sizeof(text), "%s has waited %llu s in vain for %s; a node may be overloaded: try again",
+		       o->node->name, (unsigned long long)(state_ns[o->state] / NSEC_PER_SEC), awaited[o->state]);
+	drop_offer(o, REASON_TIMEOUT, text);
 }
 
 static void enter_state(struct offer *o, enum offer_state state)

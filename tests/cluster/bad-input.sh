@@ -100,10 +100,9 @@ for point in guest-ordered guest-image guest-built; do
 done
 at_home "a killed node"
 
-# sent PID NODE: the cluster may have sent it there by itself
-sent() {
-	on n1 godwit migrate "$1" "$2" >"$work/said" 2>&1 || grep -q "already" "$work/said" || bad "$1 does not go to $2: $(cat "$work/said")"
-}
+# sent PID NODE: the cluster may have sent it there by itself, or be moving it; and these jobs may overload a node for a while
+is_sent() { on n1 godwit migrate "$1" "$2" >"$work/said" 2>&1 || grep -q "already" "$work/said"; }
+sent() { wait_quietly 60 is_sent "$@" || bad "$1 does not go to $2: $(cat "$work/said")"; }
 
 echo "# the network is away while a process is there"
 says "away" 0 "$job" migrate "$job" n2

@@ -27,14 +27,13 @@ failures=0
 mkfifo "$work/never"
 exec 9<>"$work/never" # keeps the fifo open, so that reading it only waits
 
+last_words() { tail -v -n 30 "$dir"/n*/log 2>/dev/null; }
+
 # shellcheck disable=SC2329 # called by the trap
 finish() {
 	local status=$?
 	if [ $failures -gt 0 ] || [ $status -ne 0 ]; then
-		for log in "$dir"/n*/log; do
-			echo "--- $log"
-			tail -n 30 "$log"
-		done 2>/dev/null
+		cat "$work/at-first-failure" 2>/dev/null || last_words
 	fi
 	godwit sandbox down 2>/dev/null
 	rm -rf "$work"
@@ -44,6 +43,7 @@ trap finish EXIT
 ok() { echo "ok   $1"; }
 bad() {
 	echo "FAIL $1"
+	[ -e "$work/at-first-failure" ] || last_words >"$work/at-first-failure"
 	failures=$((failures + 1))
 }
 # is NAME WANTED GOT
