@@ -52,6 +52,7 @@ struct carrying {
 	struct outlet out[3];
 	struct input in;
 	bool wanted; /* standard input is sent, also before the command has begun */
+	bool begun; /* the command, in this attempt */
 	bool raw;
 	bool silent; /* nothing is heard from the node, and the broker waits for it */
 	bool ended; /* the command has, and its result is known */
@@ -361,6 +362,27 @@ static void keep_tail(struct exec_tail *t, const struct wire_bytes *data)
 	t->text[t->n] = '\0';
 }
 
+static void want_input(struct carrying *c)
+{
+	if (!c->wanted)
+		c->in.credit = EXEC_WINDOW_BYTES;
+	c->wanted = true;
+}
+
+/* Its first output may come before EXEC_STARTED. */
+static void begun(struct carrying *c)
+{
+	if (c->begun)
+		return;
+	c->begun = c->s->started = true;
+	catch_signals(c->s); /* until now they end this process, which ends the command */
+	want_input(c);
+	if (c->s->given.words)
+		input_count(&c->in);
+	terminal_raw(c);
+	say_winsize(c); /* it may have changed meanwhile */
+}
+
 static int on_data(struct carrying *c, const struct wire_exec_data *m)
 {
 	struct outlet *o;
@@ -373,6 +395,7 @@ static int on_data(struct carrying *c, const struct wire_exec_data *m)
 	}
 	if (m->fd < 1 || m->fd > 2)
 		return -EPROTO;
+	begun(c);
 	if (c->s->tail)
 		keep_tail(c->s->tail, &m->data);
 	o = &c->out[m->fd];
@@ -393,13 +416,6 @@ static int on_data(struct carrying *c, const struct wire_exec_data *m)
 		return 0;                                          \
 	}
 
-static void want_input(struct carrying *c)
-{
-	if (!c->wanted)
-		c->in.credit = EXEC_WINDOW_BYTES;
-	c->wanted = true;
-}
-
 /* So much more may be sent, or was read: exec/descriptors.h. Nothing, before the command has begun, asks for it. */
 static void on_window(struct carrying *c, const struct wire_exec_window *m, struct err *e)
 {
@@ -408,17 +424,6 @@ static void on_window(struct carrying *c, const struct wire_exec_window *m, stru
 	want_input(c);
 	if (input_used(&c->in, m->bytes, e) < 0)
 		over(c, EXEC_LOST);
-}
-
-static void begun(struct carrying *c)
-{
-	c->s->started = true;
-	catch_signals(c->s); /* until now they end this process, which ends the command */
-	want_input(c);
-	if (c->s->given.words)
-		input_count(&c->in);
-	terminal_raw(c);
-	say_winsize(c); /* it may have changed meanwhile */
 }
 
 /* As long as nobody hears them there, signals and keys are for this process: who ends it has the command ended. */

@@ -192,8 +192,11 @@ static int on_data(struct session *s, const struct wire_exec_data *m, struct err
 	return buf_append(&o->waiting, m->data.data, m->data.len) < 0 ? err_set(e, -ENOMEM, "out of memory") : 0;
 }
 
+/* Its first output may come before EXEC_STARTED. */
 static void begun(struct session *s)
 {
+	if (s->started)
+		return;
 	s->started = true;
 	sys_catch(); /* until now they end this program, which ends the command */
 	s->in_credit = EXEC_WINDOW_BYTES;
@@ -242,7 +245,7 @@ static int on_frame(struct session *s, const struct wire_header *h, const uint8_
 		ON(EXEC_ERROR, exec_error, return on_error(&m, e))
 		ON(EXEC_EXIT, exec_exit, s->status = m.status; s->over = true)
 		ON(EXEC_STOPPED, exec_stopped, stop_too(s))
-		ON(EXEC_DATA, exec_data, return on_data(s, &m, e))
+		ON(EXEC_DATA, exec_data, begun(s); return on_data(s, &m, e))
 		ON(EXEC_WINDOW, exec_window, s->in_credit += m.fd == 0 ? m.bytes : 0)
 		ON(EXEC_EOF, exec_eof, s->in_open = s->in_open && m.fd != 0)
 	default:
