@@ -73,6 +73,13 @@ void prompt_raise(pid_t pid, struct prompt_saved *saved)
 		raise_session();
 }
 
+void prompt_raise_daemon(void)
+{
+	(void)set(0, PROMPT_NICE, PROMPT_SLICE_NS, RESET_ON_FORK);
+	if (getsid(0) == getpid())
+		raise_session();
+}
+
 void prompt_raise_heirs(void)
 {
 	(void)set(0, PROMPT_NICE, PROMPT_SLICE_NS, 0);

@@ -25,7 +25,9 @@ struct prompt_saved {
  * sched_setattr(2); slices of single tasks since Linux 6.12. Needs CAP_SYS_NICE. What the caller forks is
  * as others are. saved may be NULL. */
 void prompt_raise(pid_t pid, struct prompt_saved *saved);
-/* Undoes it. */
+/* The same for a caller that somebody may have started from a shell: the weight of that session stays. */
+void prompt_raise_daemon(void);
+/* Undoes prompt_raise(). */
 void prompt_restore(pid_t pid, struct prompt_saved *saved);
 /* For a helper that has raised itself and then serves calls for hours: while nothing is urgent it has the weight of
  * others, or it would take the CPU from the machine's own users; its slice stays short. *relaxed is false at first.

@@ -661,7 +661,7 @@ static int run_launcher(struct launcher *l, struct err *e)
 	(void)!jobs_sweep(&l->jobs);
 	if (group_remove(&l->memory) == -EBUSY)
 		patience_begin(&l->patience, l->loop, &l->memory);
-	prompt_raise(0, NULL);
+	prompt_raise_daemon();
 	start_files(l);
 	log_info("ready in %s for user id %u", l->run, l->user);
 	return loop_run(l->loop);

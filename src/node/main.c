@@ -306,7 +306,7 @@ static int start_daemon(struct node *n, struct err *e)
 	r = loop_new(&n->loop);
 	if (r < 0)
 		return err_set(e, r, "out of memory");
-	prompt_raise(0, NULL); /* it must answer, and send processes away, above all where there is too much to do */
+	prompt_raise_daemon(); /* it must answer, and send processes away, above all where there is too much to do */
 	if (prepare_dirs(n, pw, e) < 0 || record_open(n, e) < 0 || open_sockets(n, e) < 0 || drop_privileges(pw, e) < 0)
 		return e->code;
 	if (state_load(n, e) < 0 || watch_signals(n, e) < 0)

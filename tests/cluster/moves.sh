@@ -9,6 +9,7 @@ test_name=moves
 . "$(dirname "$0")/daemons.sh"
 faults() { echo "$*" >"$tmp/bin/faults"; }
 
+weight=$(cat /proc/self/autogroup 2>/dev/null || :)
 play_helpers
 start_playing a 1
 start_playing b 2
@@ -16,6 +17,7 @@ start_playing c 3
 call a Init
 for n in b c; do call $n Join "{\"token\":\"$(call a Token '{}' --print token)\"}"; done
 for n in a b c; do call $n Nodes '{}' --until 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'; done
+[ "$(cat /proc/self/autogroup 2>/dev/null || :)" = "$weight" ] || die "a daemon has changed the weight of the session that has started it"
 
 sleep 1000 &
 pid=$!
@@ -164,7 +166,10 @@ call a Migrate "{\"pid\":$watched,\"to\":\"c\"}" 'r["where"] == "c"'
 faults shepherd-silent
 out=$("$bin/godwit" node --at "$tmp/a/run/control.sock" drain --timeout 1s 2>&1) && die "a is drained: $out"
 case $out in *"the time is over, and 1 left on this node: process $watched (sleep) on c"*) ;; *) die "it says: $out" ;; esac
-grep -q "sleep (process $watched) has not come home from c" "$tmp/terminal" || die "its user is not told: $(cat "$tmp/terminal")"
+end=$(($(date +%s) + 30))
+until grep -q "sleep (process $watched) has not come home from c" "$tmp/terminal"; do
+	[ "$(date +%s)" -lt $end ] || die "its user is not told: $(cat "$tmp/terminal")"
+done
 faults
 call a NodeSet '{"action":"undrain"}' 'not r["stay"]'
 
