@@ -265,7 +265,8 @@ def in_flight(y, late, posted=False):
                     promises.wait_until('the shepherd waits for its deputy', lambda: state(shepherd) == 'S' and
                                         call_of(shepherd) == (EPOLL_WAIT if posted else SIGTIMEDWAIT), 60)
         finally:
-            os.kill(shepherd, signal.SIGCONT)
+            with contextlib.suppress(ProcessLookupError):  # it has ended with its process
+                os.kill(shepherd, signal.SIGCONT)
         got = p.finish(y.pump, 30)
         assert got == (0, b'cut off\n'), got
         assert not y.ended.get(p.pid) or y.ended[p.pid][0][0] == 'done', f'it came home: {y.ended}'
