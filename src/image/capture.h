@@ -19,6 +19,7 @@ struct capture_ahead {
 	bool held; /* the target has all that the source came with, some of which the source still needs from there */
 	uint64_t pages; /* sent in this round */
 	bool paced; /* the source writes too much, and is to be slowed down */
+	unsigned in_vain; /* such rounds that were not much shorter than the one before */
 };
 
 struct capture {

@@ -18,6 +18,7 @@
 
 #define VMAS_MAX 512 /* of PRECOPY_VMAS; the others travel at the end */
 #define ROUNDS_FREE 4 /* then the source is slowed down */
+#define ROUNDS_IN_VAIN 3 /* of those: a busy host may fail to hold the source once, and that spoils a round */
 #define ROUNDS_MAX 12
 #define LITTLE_PAGES 1024 /* a few ms */
 #define LESS_PERCENT \
@@ -74,7 +75,7 @@ static bool end_of_round(const struct capture *c, struct capture_ahead *a)
 	if (r < 0 || changed <= LITTLE_PAGES || a->round >= ROUNDS_MAX)
 		return true;
 	if (a->paced)
-		return changed * 100 > sent * LESS_PERCENT;
+		return changed * 100 > sent * LESS_PERCENT && ++a->in_vain == ROUNDS_IN_VAIN;
 	a->paced = changed * 100 > sent * LESS_PERCENT || a->round >= ROUNDS_FREE;
 	return false;
 }
