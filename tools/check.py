@@ -234,9 +234,12 @@ def snapshot():
 
 
 def is_of_another_run(thing: str) -> bool:
-    """Tests name things by their pid. Ours have all ended when we look, so a test that lives is somebody else's."""
+    """Tests name things by their pid. Ours have all ended when we look, so what is still in use is somebody else's."""
     if thing.startswith('file /tmp/godwit-check.') or (thing == 'file /run/godwit-sandbox' and listing('/run/godwit-sandbox')):
         return True
+    with contextlib.suppress(OSError), open(thing.removeprefix('cgroup ') + '/cgroup.procs') as members:
+        if members.read():
+            return True
     pid = re.search(r'godwit\D*(\d+)', thing)
     return pid is not None and int(pid[1]) > 1 and int(pid[1]) != os.getpid() and os.path.exists(f'/proc/{pid[1]}')
 
