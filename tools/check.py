@@ -233,15 +233,21 @@ def snapshot():
     return found
 
 
+def has_content(path: str) -> bool:
+    with contextlib.suppress(OSError), open(path, 'rb') as f:
+        return bool(f.read(1))
+    return False
+
+
 def is_of_another_run(thing: str) -> bool:
     """Tests name things by their pid. Ours have all ended when we look, so what is still in use is somebody else's."""
     if thing.startswith('file /tmp/godwit-check.') or (thing == 'file /run/godwit-sandbox' and listing('/run/godwit-sandbox')):
         return True
-    with contextlib.suppress(OSError), open(thing.removeprefix('cgroup ') + '/cgroup.procs') as members:
-        if members.read():
-            return True
-    pid = re.search(r'godwit\D*(\d+)', thing)
-    return pid is not None and int(pid[1]) > 1 and int(pid[1]) != os.getpid() and os.path.exists(f'/proc/{pid[1]}')
+    if thing.startswith('cgroup ') and has_content(f'{thing.removeprefix("cgroup ")}/cgroup.procs'):
+        return True
+    # The numbers of a launcher's groups are no pids, and a kernel thread is no test.
+    pid = re.search(r'godwit-(?!guests|commands)[a-z/-]*(\d+)\b', thing)
+    return pid is not None and int(pid[1]) not in (1, os.getpid()) and has_content(f'/proc/{pid[1]}/cmdline')
 
 
 class Leftovers:

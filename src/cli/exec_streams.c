@@ -375,7 +375,7 @@ static void begun(struct carrying *c)
 	if (c->begun)
 		return;
 	c->begun = c->s->started = true;
-	catch_signals(c->s); /* until now they end this process, which ends the command */
+	catch_signals(c->s); /* an earlier one ends this process, which ends the command */
 	want_input(c);
 	if (c->s->given.words)
 		input_count(&c->in);

@@ -198,7 +198,7 @@ static void begun(struct session *s)
 	if (s->started)
 		return;
 	s->started = true;
-	sys_catch(); /* until now they end this program, which ends the command */
+	sys_catch(); /* an earlier one ends this program, which ends the command */
 	s->in_credit = EXEC_WINDOW_BYTES;
 	if (s->tty & 1)
 		sys_raw(true);

@@ -172,8 +172,7 @@ int file_closed(struct shepherd *s, const uint8_t *body, size_t n)
 	r = owed_add(s, (struct owed_call){.nr = SYS_close, .fd = f->fd});
 	if (r < 0)
 		return r;
-	lent_give_up(f);
-	*f = s->files->v[--s->files->n];
+	lent_remove(s, f);
 	return 0;
 }
 

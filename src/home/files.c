@@ -68,6 +68,12 @@ void lent_give_up(struct shepherd_file *f)
 	f->own = -1;
 }
 
+void lent_remove(struct shepherd *s, struct shepherd_file *f)
+{
+	lent_give_up(f);
+	*f = s->files->v[--s->files->n];
+}
+
 bool lent_add(struct shepherd *s, struct shepherd_file f)
 {
 	struct shepherd_file *v = reallocarray(s->files->v, s->files->n + 1, sizeof(*v));
@@ -193,8 +199,7 @@ int file_given_back(struct shepherd *s, const uint8_t *body, size_t n)
 		return -EPROTO;
 	if (m.moved)
 		r = set_position(s, f->fd, m.position);
-	lent_give_up(f);
-	*f = s->files->v[--s->files->n];
+	lent_remove(s, f);
 	return r;
 }
 

@@ -51,6 +51,7 @@ struct files {
 struct shepherd_file *lent_by_id(struct shepherd *s, uint32_t id);
 bool lent_add(struct shepherd *s, struct shepherd_file f); /* its id is s->files->last; false: out of memory */
 void lent_give_up(struct shepherd_file *f);
+void lent_remove(struct shepherd *s, struct shepherd_file *f); /* gives it up; another takes its place */
 int lent_recall(struct shepherd *s, struct shepherd_file *f) _must_check_;
 int lent_same_file(const struct shepherd *s, int fd);
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type);

@@ -640,7 +640,7 @@ def numbered_log(y):
             size = os.path.getsize(log)
             promises.wait_until('it writes', lambda: os.path.getsize(log) > size + 800, 60, y.pump)
             os.kill(g.p.pid, signal.SIGSTOP)
-            assert os.WIFSTOPPED(os.waitpid(g.p.pid, os.WUNTRACED)[1])
+            promises.wait_until('it has stopped', lambda: os.waitid(os.P_PID, g.p.pid, os.WSTOPPED | os.WNOHANG), 60, y.pump)
             os.kill(g.p.pid, signal.SIGCONT)
             promises.wait_until('it moves', lambda: y.move(g.p.pid, host)[0] == 0, 60, y.pump)
         os.kill(g.p.pid, signal.SIGUSR1)
