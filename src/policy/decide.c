@@ -392,7 +392,7 @@ void place(struct policy *p, uint64_t token, uint64_t bytes, bool not_here, stru
 	struct policy_action *a = action_add(ret, POLICY_DO_PLACE);
 	uint64_t own = load_for_new(p) + (uint64_t)p->own_one * p->par.stable_percent / 100;
 	int64_t room = (int64_t)p->self.mem_free - (int64_t)(p->self.mem_total / 100 * p->par.reserve_percent);
-	bool here_ok = !not_here && !(p->self.state & POLICY_LEAVING) && p->sampled;
+	bool here_ok = !not_here && !(p->self.state & POLICY_LEAVING);
 	uint32_t slot;
 
 	if (bytes > BYTES_MAX)

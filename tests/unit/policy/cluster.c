@@ -47,7 +47,7 @@ unsigned cluster_node(struct cluster *c, uint32_t cpus_milli, uint32_t speed)
 	k->seed = 77 + i;
 	k->cpus_milli = cpus_milli;
 	k->speed = speed;
-	k->mem_total = 16 * GIB;
+	k->mem_total = k->mem_free = 16 * GIB;
 	return i;
 }
 

@@ -117,6 +117,21 @@ static void placements_spread(void **state)
 	cluster_free(c);
 }
 
+static void a_node_that_has_just_started_takes_what_fits(void **state)
+{
+	struct cluster *c = cluster_new();
+	struct policy_event ev = {.type = POLICY_EV_PLACE, .place.bytes = MIB};
+
+	(void)cluster_node(c, 1000, 10000);
+	cluster_start(c);
+	cluster_event(c, 0, &ev); /* it has no sample yet */
+	assert_string_equal(c->act.a[0].place.to, "n0");
+	ev.place.bytes = 1000 * GIB;
+	cluster_event(c, 0, &ev);
+	assert_string_equal(c->act.a[0].place.to, "");
+	cluster_free(c);
+}
+
 /* Two begin on a busy node at once, on nodes that know nothing of each other's choice. */
 static void a_placement_goes_where_the_next_best_is_no_better(void **state)
 {
@@ -334,6 +349,7 @@ int main(void)
 	    cmocka_unit_test(a_promise_counts_at_once),
 	    cmocka_unit_test(refusals_name_their_reason),
 	    cmocka_unit_test(placements_spread),
+	    cmocka_unit_test(a_node_that_has_just_started_takes_what_fits),
 	    cmocka_unit_test(a_placement_goes_where_the_next_best_is_no_better),
 	    cmocka_unit_test(a_silent_node_is_better_than_none_for_a_placement),
 	    cmocka_unit_test(a_decision_looks_at_a_part_of_many),
