@@ -629,6 +629,11 @@ int control_open(struct loop *loop, const char *path, const struct control_metho
 	return 0;
 }
 
+void control_hold(struct control *c, bool held)
+{
+	(void)!loop_set_events(c->watch, held ? 0 : EPOLLIN); /* changing a watch takes no memory */
+}
+
 unsigned control_clients(const struct control *c)
 {
 	return c->n_clients;

@@ -57,6 +57,7 @@ struct control_method {
 int control_open(struct loop *loop, const char *path, const struct control_method *methods, void *data, uid_t admin,
 		 const char *interface, struct control **ret, struct err *e) _must_check_;
 void control_free(struct control *c); /* NULL is legal; requests under way lose their client */
+void control_hold(struct control *c, bool held); /* meanwhile new clients wait in the socket's queue */
 unsigned control_clients(const struct control *c);
 
 /* Final answers; each takes over `reply` (NULL: out of memory, or no parameters) and frees req. */

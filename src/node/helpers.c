@@ -7,6 +7,7 @@
  *
  * A helper that was started before this daemon has dropped to its user, and reconnects as that. It is believed because
  * the state directory has its pid and start time (helpers.json), written when the launcher told them.
+ * Until all of those are back, the tables would call their processes at home and this node empty. So clients wait.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,6 +22,7 @@
 #include "base/log.h"
 #include "base/sock.h"
 #include "call_rate.h"
+#include "control.h"
 #include "helpers.h"
 #include "job_limits.h"
 #include "json.h"
@@ -36,6 +38,7 @@
 #include "relink.h"
 
 #define HELLO_NS (3 * NSEC_PER_SEC)
+#define RETURN_NS (2 * NSEC_PER_SEC) /* a helper looks for its daemon twice a second, unless it is stopped */
 #define HELPERS_MAX 8192
 #define MESSAGE_MAX (64 * 1024)
 #define CALL_US_MAX (60U * 1000 * 1000)
@@ -51,6 +54,8 @@ struct trace {
 struct noted {
 	json_t *list; /* [pid, start, user, name] of helpers that were believed once */
 	size_t most; /* with so many it is time to leave out those that have ended */
+	unsigned awaited; /* so many of an earlier daemon have not greeted yet */
+	struct loop_watch *late;
 };
 
 struct noted *noted_new(void)
@@ -256,7 +261,7 @@ static bool noted_alive(const json_t *v)
 {
 	struct proc_stat st;
 
-	return proc_read_stat((pid_t)json_integer_value(json_array_get(v, 0)), &st) == 0 &&
+	return proc_read_stat((pid_t)json_integer_value(json_array_get(v, 0)), &st) == 0 && st.state != 'Z' &&
 	       (uint64_t)json_integer_value(json_array_get(v, 1)) == st.start_time;
 }
 
@@ -318,6 +323,40 @@ static bool helper_noted(const struct node *n, pid_t pid)
 	return false;
 }
 
+static void end_awaiting(struct node *n)
+{
+	n->noted->awaited = 0;
+	loop_remove(take_ptr(n->noted->late));
+	control_hold(n->control, false);
+}
+
+static void on_return_late(void *arg)
+{
+	struct node *n = arg;
+
+	n->noted->late = NULL;
+	log_info("%u helpers of the previous daemon are not back yet", n->noted->awaited);
+	end_awaiting(n);
+}
+
+static void begin_awaiting(struct node *n)
+{
+	unsigned alive = 0;
+
+	for (size_t i = 0; i < json_array_size(n->noted->list); i++)
+		alive += noted_alive(json_array_get(n->noted->list, i));
+	n->noted->late = alive ? loop_add_timer(n->loop, clock_mono_ns() + RETURN_NS, on_return_late, n) : NULL;
+	if (!n->noted->late)
+		return;
+	n->noted->awaited = alive;
+	control_hold(n->control, true);
+}
+
+unsigned helpers_awaited(const struct node *n)
+{
+	return n->noted->awaited;
+}
+
 /* Whose guest an agent has, its greeting does not say. */
 static void noted_fill(struct helper *h)
 {
@@ -376,6 +415,8 @@ static int on_hello(struct helper *h, const uint8_t *body, size_t len)
 	wire_str_copy(h->home, sizeof(h->home), m.home);
 	wire_str_copy(h->host, sizeof(h->host), m.host);
 	loop_remove(take_ptr(h->deadline));
+	if (helpers_awaited(h->node) && helper_noted(h->node, h->os_pid) && --h->node->noted->awaited == 0)
+		end_awaiting(h->node);
 	noted_fill(h);
 	helper_note(h);
 	log_debug("%s %d greets, process %lld", h->kind == HELPER_AGENT ? "agent" : "shepherd", h->os_pid,
@@ -665,6 +706,7 @@ static void helper_accept(void *arg, int fd, uint32_t events)
 int helpers_open(struct node *n, struct err *e)
 {
 	noted_load(n);
+	begin_awaiting(n);
 	n->helper_watch = loop_add_fd(n->loop, n->helper_fd, EPOLLIN, helper_accept, n);
 	return n->helper_watch ? 0 : err_set(e, -ENOMEM, "out of memory");
 }
@@ -673,6 +715,7 @@ int helpers_open(struct node *n, struct err *e)
 void helpers_close(struct node *n)
 {
 	loop_remove(take_ptr(n->helper_watch));
+	loop_remove(take_ptr(n->noted->late));
 	while (n->helpers) {
 		while (n->helpers->traces)
 			trace_end(n->helpers->traces, REASON_NO_DAEMON, "the daemon ends");

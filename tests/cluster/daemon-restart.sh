@@ -44,8 +44,8 @@ for node in n1 n2; do
 	on $node chown -R root:root /run/godwit-state # as systemd does at each start of a unit with a StateDirectory=
 	godwit sandbox kill $node daemon
 	expect_soon "$node has another daemon" $node Status '{}' "r['pid'] != $old and r['launcher']"
-	expect_soon "n1 knows where it is" n1 Where "{\"pid\":$pid}" 'r["node"] == "n2" and r["state"] == "away"'
-	expect_soon "n2 knows its guest" n2 Processes '{}' "any(x['pid'] == $pid and x['state'] == 'guest' for x in r['processes'])"
+	expect "n1 knows at once where it is" n1 Where "{\"pid\":$pid}" 'r["node"] == "n2" and r["state"] == "away"'
+	expect "n2 knows its guest at once" n2 Processes '{}' "any(x['pid'] == $pid and x['state'] == 'guest' for x in r['processes'])"
 	ready "kill of the daemon of $node"
 done
 for node in n1 n2; do
