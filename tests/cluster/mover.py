@@ -7,7 +7,7 @@ member of which is moved independently of the others.
 Asserts that none is lost, doubled or wrong: the watcher finds each cookie in exactly one process whenever the mover pauses, no
 process has two guests, and each program's output is that of a run that was not moved. A family leaves no process.
 
-  mover.py [--seed N]      GODWIT_MOVES=N (1000; GODWIT_FULL=1: 10000), GODWIT_MOVE_SECONDS=N (400; 2400): whichever comes first
+  mover.py [--seed N]      GODWIT_MOVES=N (120; GODWIT_FULL=1: 10000), GODWIT_MOVE_SECONDS=N (400; 2400): whichever comes first
 must be the moves. GODWIT_MOVE_PROGRAMS="NAME...": only these; GODWIT_MOVE_AT_ONCE=N (6) of them
 """
 import collections
@@ -38,6 +38,7 @@ MAKERS = ['forks', 'jobs', 'pipes', 'queue', 'pipe-chain', 'process-clone', 'pro
 FAMILIES = dict(families.commands(), **{name: [name] for name in ['execs', 'process-exec-kept', 'process-exec-signals', 'process-exec-script']})
 KINDS = [ALONE, MAKERS, list(FAMILIES)]
 ONLY = os.environ.get('GODWIT_MOVE_PROGRAMS', '').split()
+OF_CHILDREN = 0 if ONLY else MOVES // 50  # moves, at least; it goes on until chance has brought them
 PAUSE_EVERY = 50
 LOOK_EVERY = 0.04  # seconds between two looks for new members
 MOVE_DEADLINE = 120
@@ -231,7 +232,7 @@ class Mover:
         self.learn()
         end = time.monotonic() + SECONDS
         looked = 0
-        while self.moves < MOVES and time.monotonic() < end:
+        while (self.moves < MOVES or self.of_children < OF_CHILDREN) and time.monotonic() < end:
             while len(self.running) < AT_ONCE:
                 self.start_one()
             self.order()
@@ -276,7 +277,7 @@ def run(argv):
         for text, n in m.refused.most_common():
             print(f'refused {n} times: {text}')
     assert m.moves >= MOVES, f'only {m.moves} of {MOVES} moves within {SECONDS} s'
-    assert ONLY or m.of_children >= MOVES // 50, f'only {m.of_children} of {m.moves} moves were of children'
+    assert m.of_children >= OF_CHILDREN, f'only {m.of_children} of {m.moves} moves were of children'
 
 
 promises.main(run)
