@@ -133,13 +133,18 @@ static struct shepherd_alone_file *find_file(struct shepherd *s, uint32_t file)
 	return NULL;
 }
 
+static bool is_it(const struct shepherd_alone_file *f, const struct statx *st)
+{
+	return f->ino == st->stx_ino && f->major == st->stx_dev_major && f->minor == st->stx_dev_minor;
+}
+
 static void take_back(struct shepherd *s, const struct shepherd_alone_file *f)
 {
 	s->maps.files[f->file - 1].flags = 0;
 }
 
 /* Marks what may be the process's own, until the contrary is known. A segment of System V may have the same number as a
- * memfd, and a file may end within one of its mappings. */
+ * memfd, as may the files of two Btrfs subvolumes; and a file may end within one of its mappings. */
 static void choose_files(struct shepherd *s)
 {
 	const struct image_maps *m = &s->maps;
@@ -159,7 +164,7 @@ static void choose_files(struct shepherd *s)
 		(void)snprintf(path, sizeof(path), "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, s->pid, v->start, v->end);
 		kind = kind_of(m, v, path, &st);
 		bytes += !first && (kind & VMA_FILED) ? v->end - v->start : 0;
-		if (!first && (!kind || bytes > ALONE_FILED_MAX)) {
+		if (!first && (!kind || !is_it(f, &st) || bytes > ALONE_FILED_MAX)) {
 			take_back(s, f);
 		} else if (first && kind && (!(kind & VMA_FILED) || hold_openers(s, path))) {
 			s->alone->v[s->alone->n++] = (struct shepherd_alone_file){
@@ -194,11 +199,6 @@ static void look_at_mappings(struct shepherd *s, pid_t pid)
 			note_other(s, f, pid);
 	}
 	maps_release(&m);
-}
-
-static bool is_it(const struct shepherd_alone_file *f, const struct statx *st)
-{
-	return f->ino == st->stx_ino && f->major == st->stx_dev_major && f->minor == st->stx_dev_minor;
 }
 
 /* The process's own descriptors of memory count, too: what is read and written by them is at home. -errno if nobody may

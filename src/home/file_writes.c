@@ -8,50 +8,23 @@
 #include "lent.h"
 #include "deputy.h"
 #include "link.h"
+#include "room.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
 #include "../base/file.h"
 #include "../base/log.h"
 
-#define ROOM_LEAST (256ULL << 20) /* free on a disk, for writes to be answered ahead: ten times what sockets hold */
 #define ROOM_LOOK (8ULL << 20) /* bytes written between two looks */
-
-/* The options of the file system, as mountinfo has them at the end of its line: proc_pid_mountinfo(5). */
-static bool has_quota(const struct stat *st)
-{
-	_cleanup_fclose_ FILE *f = fopen("/proc/self/mountinfo", "re");
-	_cleanup_free_ char *line = NULL;
-	unsigned major, minor;
-	size_t cap = 0;
-
-	while (f && getline(&line, &cap, f) > 0) {
-		if (sscanf(line, "%*u %*u %u:%u", &major, &minor) == 2 && makedev(major, minor) == st->st_dev) {
-			const char *options = strstr(line, " - "), *at = options ? strstr(options, "quota") : NULL;
-
-			return !options || (at && (at[-1] != 'o' || at[-2] != 'n'));
-		}
-	}
-	return true; /* nothing is known */
-}
-
-static bool has_room(int fd)
-{
-	struct statfs fs;
-
-	return fstatfs(fd, &fs) == 0 && fs.f_bavail >= ROOM_LEAST / (uint64_t)fs.f_bsize;
-}
 
 /* An ordinary file, which nothing keeps from growing. */
 static bool may_be_ahead(const struct shepherd *s, int fd)
@@ -62,8 +35,8 @@ static bool may_be_ahead(const struct shepherd *s, int fd)
 
 	return flags >= 0 && (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_DIRECT | O_SYNC | O_DSYNC | O_PATH)) &&
 	       fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && !(st.st_mode & (S_ISUID | S_ISGID)) &&
-	       file_leases_tell_all(fd) && has_room(fd) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
-	       limit.rlim_cur == RLIM_INFINITY && !has_quota(&st);
+	       file_leases_tell_all(fd) && room_is_ample(fd) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
+	       limit.rlim_cur == RLIM_INFINITY && !room_has_quota(fd);
 }
 
 int writes_offer(struct deputy *d, int fd)
@@ -205,7 +178,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	f->bytes += m.content.len;
 	if (r == 0 && f->bytes >= ROOM_LOOK) {
 		f->bytes = 0;
-		r = has_room(f->own) ? 0 : 1;
+		r = room_is_ample(f->own) ? 0 : 1;
 	}
 	if (r < 0) {
 		(void)close(take_fd(&f->own));

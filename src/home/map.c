@@ -20,7 +20,6 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/sysmacros.h>
 
 #include "../base/clock.h"
 #include "../base/file.h"
@@ -147,7 +146,7 @@ bool map_is_cut(const struct deputy *d)
 {
 	const struct image_maps *m = &d->s->maps;
 	const uint64_t *args = d->call.m.args;
-	uint64_t length, dev;
+	uint64_t length;
 	struct stat st;
 	size_t i = 0;
 
@@ -164,12 +163,11 @@ bool map_is_cut(const struct deputy *d)
 	if (cuts[i].flags != NONE && !(args[cuts[i].flags] & O_TRUNC))
 		return false;
 	length = cuts[i].length == NONE ? 0 : (args[cuts[i].length] + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
-	dev = (uint64_t)major(st.st_dev) << 32 | minor(st.st_dev);
+	/* By its number alone: Btrfs tells another device in /proc/PID/maps than to stat(). */
 	for (size_t k = 0; k < m->n; k++) {
 		const struct image_vma *v = &m->v[k];
 
-		if (v->file && m->files[v->file - 1].ino == st.st_ino && m->files[v->file - 1].dev == dev &&
-		    v->offset + (v->end - v->start) > length)
+		if (v->file && m->files[v->file - 1].ino == st.st_ino && v->offset + (v->end - v->start) > length)
 			return true;
 	}
 	return false;

@@ -14,9 +14,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "../image/twin.h"
+
+#define LINK_SIZE 80
 
 struct twins {
 	int table; /* negative: there is none, and so no twins */
@@ -31,16 +34,42 @@ struct twins *twins_new(const char *run_dir)
 	return t;
 }
 
+static void link_of(const struct shepherd *s, const struct image_vma *v, char link[static LINK_SIZE])
+{
+	(void)snprintf(link, LINK_SIZE, "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, s->pid, v->start, v->end);
+}
+
 /* Its name is in path then. */
 static int open_mapped(const struct shepherd *s, const struct image_vma *v, char path[static PATH_MAX])
 {
-	char link[80];
+	char link[LINK_SIZE];
 	ssize_t n;
 
-	(void)snprintf(link, sizeof(link), "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, s->pid, v->start, v->end);
+	link_of(s, v, link);
 	n = readlink(link, path, PATH_MAX - 1);
 	path[n < 0 ? 0 : n] = '\0';
 	return strncmp(path, TWIN_TREE, strlen(TWIN_TREE)) ? -1 : open(link, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+}
+
+/* The number stands for a device and an inode of /proc/PID/maps. There all subvolumes of a Btrfs are one device, though
+ * each counts its inodes by itself. The host asks anew when the guest maps another file of that number. */
+static bool is_only_file(const struct shepherd *s, uint32_t file, const struct stat *st)
+{
+	if (st->st_ino != s->maps.files[file - 1].ino)
+		return false;
+	if (((uint64_t)major(st->st_dev) << 32 | minor(st->st_dev)) == s->maps.files[file - 1].dev)
+		return true;
+	for (size_t i = 0; i < s->maps.n; i++) {
+		char link[LINK_SIZE];
+		struct stat other;
+
+		if (s->maps.v[i].file != file)
+			continue;
+		link_of(s, &s->maps.v[i], link);
+		if (stat(link, &other) < 0 || other.st_dev != st->st_dev)
+			return false;
+	}
+	return true;
 }
 
 int twin_asked(struct shepherd *s, const uint8_t *body, size_t n)
@@ -59,7 +88,7 @@ int twin_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	v = maps_find(&s->maps, m.addr);
 	if (v && v->file && v->file == m.file && s->twins->table >= 0 && !exec_under_way(s))
 		fd = open_mapped(s, v, path);
-	if (fd >= 0 && fstat(fd, &st) == 0 && st.st_ino == s->maps.files[v->file - 1].ino &&
+	if (fd >= 0 && fstat(fd, &st) == 0 && is_only_file(s, v->file, &st) &&
 	    twin_digest(s->twins->table, fd, &st, digest) == 0) {
 		out.path = wire_str(path + strlen(TWIN_TREE));
 		out.size = (uint64_t)st.st_size;

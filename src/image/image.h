@@ -61,7 +61,7 @@ struct image_vma {
 	uint64_t offset; /* bytes in the file; of VMA_NAMELESS on a host and in an image: alone_place() */
 	uint32_t prot; /* PROT_* */
 	uint32_t flags; /* enum vma_flag */
-	uint32_t file; /* 0 = anonymous, else a number that stands for device and inode in this list */
+	uint32_t file; /* 0 = anonymous, else it stands for a device and an inode, which files of Btrfs may share */
 };
 
 struct image_maps {

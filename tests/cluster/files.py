@@ -412,11 +412,10 @@ def pipe_ahead(y):
         assert select.select([pipe], [], [], 0)[0] and not pipe.read(1)
 
 
-def assert_ahead(y, g, writes):
+def assert_ahead(g, writes):
     """Few of so many writes were made by the deputy."""
-    g('os.getsid(0)')
-    made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'getsid', 1), 30, y.pump)
-    assert made['write'] < writes // 2, f'of {writes} writes few were answered ahead: {made}'
+    made = g.made_at_home('write')
+    assert made < writes // 2, f'of {writes} writes, {made} were not answered ahead'
 
 
 def pipe_full(y):
@@ -429,7 +428,7 @@ def pipe_full(y):
             read_numbers(pipe, i * 20000, i * 20000 + 20000)
         read_numbers(pipe, 80000, 100000)
         assert g.end() == 100000 and fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) == 65536
-        assert_ahead(y, g, 20000)
+        assert_ahead(g, 20000)
 
 
 def pipe_broken(y):
@@ -438,7 +437,7 @@ def pipe_broken(y):
         assert g('numbers(out, 0, 1000)') == 1000
         pipe.close()
         assert g('numbers(out, 0, 1000)') == 0
-        assert_ahead(y, g, 1000)
+        assert_ahead(g, 1000)
 
 
 def pipe_stranger(y):
@@ -504,25 +503,6 @@ def in_memory(y):
         promises.subprocess.run(['umount', '-l', f'{g.dir}/memory'], check=True)
         g.close()
         os.rmdir(group)
-
-
-def full_disk(y):
-    """The write fails that would have failed at home, and as much is there as at home."""
-    with guest(y) as g:
-        disk = f'{g.dir}/disk'
-        os.mkdir(disk)
-        with open(f'{g.dir}/image', 'wb') as f:
-            os.truncate(f.fileno(), 20 << 20)
-        promises.subprocess.run(['mkfs.ext4', '-q', '-F', f'{g.dir}/image'], check=True)
-        promises.subprocess.run(['mount', '-o', 'loop', f'{g.dir}/image', disk], check=True)
-        try:
-            got = g('fill("disk/f")')
-            os.unlink(f'{disk}/f')
-            g.move('home')
-            assert got == g('fill("disk/f")'), got
-        finally:
-            g('0')
-            promises.subprocess.run(['umount', disk], check=True)
 
 
 def limit(y):
@@ -652,7 +632,7 @@ def numbered_log(y):
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, windows, lines, ring, window_faults, not_lent, closed, impatient_writer,
     own_lease, written, numbered_log, handler_writes, other_thread, times, overlay, behind_fuse, pipe_ahead, pipe_full, pipe_broken,
-    pipe_stranger, pipe_shared, fixed, in_memory, full_disk, limit, unread, in_vain, stopped_shepherd)}
+    pipe_stranger, pipe_shared, fixed, in_memory, limit, unread, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 
 

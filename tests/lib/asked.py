@@ -45,6 +45,16 @@ class Asked(contextlib.ExitStack):
         self.begin(what)
         return self.end()
 
+    def made_at_home(self, name):
+        """How many calls of that name its deputy has made. Once for each guest."""
+        def figures():
+            self.y.send(f'status {self.p.pid}')
+            self.y.pump(0.1)
+            made = {w.partition('=')[0]: int(w.partition('=')[2].partition('/')[0]) for w in self.y.status.get(self.p.pid, '').split()[2:]}
+            return 'getsid' in made and made
+        self('os.getsid(0)')  # figures that have this one are not older
+        return promises.wait_until('its figures', figures, 30, self.y.pump).get(name, 0)
+
     def waits(self):
         """How often the guest has waited on its host: once for each call that reaches the agent."""
         with open(f'/proc/{promises.guest_of(self.y, self.p.pid)}/status') as f:

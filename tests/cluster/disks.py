@@ -1,0 +1,215 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The file systems whose files home lends, each made anew: a full disk and a quota end a guest's writes as they do at home, and files
+of two Btrfs subvolumes that have one inode number are not taken for one file.
+
+All is mounted in a namespace of the test's own. Its /usr is on Btrfs, with the machine's directories in it.
+
+  disks.py [CASE...]
+"""
+import contextlib
+import ctypes
+import errno
+import functools
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked
+import promises
+
+MIB, PAGE = 1 << 20, 4096
+CLONE_NEWNS = 0x20000
+SIZE = 400 * MIB  # home lets a host answer writes while 256 MiB are free
+MAKE = {'ext4': ['mkfs.ext4', '-q', '-m0'], 'xfs': ['mkfs.xfs', '-q'], 'btrfs': ['mkfs.btrfs', '-q', '-msingle'], 'tmpfs': None}
+GUEST = '''
+import ctypes, os, resource, sys
+resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+c = ctypes.CDLL(None)
+c.mmap.restype = ctypes.c_void_p
+def mapped(name, pages, how='private'):
+    fd = os.open(name, os.O_RDWR if how == 'written' else os.O_RDONLY)
+    at = c.mmap(None, pages * 4096, 3 if how == 'written' else 1, 2 if how == 'private' else 1, fd, 0)
+    os.close(fd)
+    return at
+def look(at, page=0): return ctypes.string_at(at + page * 4096, 4)
+def fill(fd, size, most):
+    """(bytes that were taken, errno)"""
+    done = 0
+    try:
+        while done < most: done += os.write(fd, b'x' * size)
+    except OSError as e: return done, e.errno
+    return done, 0
+ask = open(sys.argv[1] + '/ask')
+with open(sys.argv[1] + '/say', 'w') as say:
+    for line in ask:
+        say.write(repr(eval(line)) + '\\n')
+        say.flush()
+'''
+
+
+def guest(y, host='h1'):
+    return asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], host)
+
+
+def tool(*argv):
+    done = subprocess.run(argv, capture_output=True, text=True, timeout=120)
+    assert not done.returncode, f'{argv}: {done.stderr}'
+
+
+def put(name, content):
+    with open(name, 'wb') as f:
+        f.write(content)
+
+
+def why_not(kind):
+    with open('/proc/filesystems') as f:
+        if kind not in f.read().split() and not os.path.exists(f'/lib/modules/{os.uname().release}/kernel/fs/{kind}'):
+            return f'this kernel has no {kind}'
+    return MAKE[kind] and not shutil.which(MAKE[kind][0]) and f'{MAKE[kind][0]} is not installed'
+
+
+@contextlib.contextmanager
+def disk(kind):
+    with tempfile.TemporaryDirectory() as place:
+        if MAKE[kind]:
+            with tempfile.NamedTemporaryFile() as image:
+                image.truncate(SIZE)
+                tool(*MAKE[kind], image.name)
+                tool('mount', '-o', 'loop', image.name, place)
+        else:
+            tool('mount', '-t', kind, '-o', f'size={SIZE}', kind, place)
+        try:
+            yield place
+        finally:
+            tool('umount', '-l', place)
+
+
+def namesakes(place, name, *contents):
+    """Files of that name and of one inode number: one in the place, and the others in snapshots of it."""
+    names = [f'{place}/{name}']
+    put(names[0], contents[0])
+    for i, content in enumerate(contents[1:]):
+        tool('btrfs', 'subvolume', 'snapshot', place, f'{place}/{name}-{i}')
+        names.append(f'{place}/{name}-{i}/{name}')
+        put(names[-1], content)
+    assert len({os.stat(n).st_ino for n in names}) == 1
+    return names
+
+
+def assert_all_there(g, fd, name, taken):
+    assert g(f'os.close({fd})') is None
+    assert os.path.getsize(name) == taken, f'writes took {taken} bytes, and the file has {os.path.getsize(name)}'
+
+
+def fills_up(kind, y):
+    """The host answers writes. Then somebody else takes most of the room: no write that succeeds is lost."""
+    with disk(kind) as place, guest(y) as g:
+        fd = g(f'os.open("{place}/f", os.O_WRONLY | os.O_CREAT)')
+        assert g(f'fill({fd}, 100, 100000)') == (100000, 0)
+        assert g.made_at_home('write') < 100, 'its writes were not answered ahead'
+        room = os.statvfs(place)
+        with open(f'{place}/ballast', 'wb') as f:
+            os.posix_fallocate(f.fileno(), 0, room.f_bavail * room.f_bsize - 48 * MIB)
+        taken, error = g(f'fill({fd}, 100000, {SIZE})')
+        assert error == errno.ENOSPC and taken > 16 * MIB, (taken, error)
+        assert_all_there(g, fd, f'{place}/f', 100000 + taken)
+
+
+def quota(y):
+    """The disk has room, but the subvolume has not."""
+    with disk('btrfs') as place, guest(y) as g:
+        tool('btrfs', 'quota', 'enable', place)
+        tool('btrfs', 'quota', 'rescan', '-W', place)
+        tool('btrfs', 'qgroup', 'limit', '2M', place)
+        fd = g(f'os.open("{place}/f", os.O_WRONLY | os.O_CREAT)')
+        taken, error = g(f'fill({fd}, 30000, {SIZE})')
+        assert error == errno.EDQUOT, (taken, error)
+        assert_all_there(g, fd, f'{place}/f', taken)
+
+
+def cut(kind, y):
+    """What a guest has cut off a file is gone from its mapping."""
+    with disk(kind) as place, guest(y) as g:
+        put(f'{place}/f', b'x' * 2 * PAGE)
+        at = g(f'mapped("{place}/f", 2)')
+        assert g(f'look({at}, 1)') == b'xxxx'
+        assert not promises.trips(y, g.p)
+        g(f'os.truncate("{place}/f", {PAGE})')
+        g.begin(f'look({at}, 1) and os._exit(0)')
+        assert g.p.finish(y.pump)[0] == -signal.SIGBUS, 'it still has the page'
+
+
+def one_inode_twin(y):
+    """The host has a twin of one of the files."""
+    names = ['/usr/twin', '/usr/twin-0/twin']
+    promises.wait_until('the file is old enough for a twin', lambda: os.stat(names[0]).st_ctime < time.time() - 4, 30, y.pump)
+    for begins in 'home', 'h1':
+        with guest(y, begins) as g:
+            places = g(f'[mapped(name, 1024) for name in {names}]')
+            if begins == 'home':
+                g.move('h1')
+            got = g(f'[look(at, page) for at in {places} for page in (0, 500, 1000)]')
+            assert got == [b'usr_'] * 3 + [b'home'] * 3, got
+
+
+def one_inode_shared(y):
+    """A process may take along a small file that it maps shared. The other one does not become the same memory."""
+    with disk('btrfs') as place:
+        first, second = namesakes(place, 'f', b'1111' * 1024, b'2222' * 1024)
+        with guest(y, 'home') as g:
+            a, b = g(f'mapped("{first}", 1, "written"), mapped("{second}", 1, "written")')
+            y.move(g.p.pid, 'h1')  # it may stay
+            got = g(f'ctypes.memset({a}, 97, 4) and look({a}), look({b})')
+            assert got == (b'aaaa', b'2222'), f'both mapped at home: {got}'
+        with guest(y, 'home') as g:
+            a = g(f'mapped("{first}", 1, "written")')
+            g.move('h1')
+            got = g(f'ctypes.memset({a}, 98, 4) and look({a}), look(b := mapped("{second}", 1, "shared")), b')
+            assert got[:2] == (b'bbbb', b'2222'), f'one mapped on the host: {got}'
+            for place in 'h2', 'home':
+                y.move(g.p.pid, place)
+                assert g(f'look({a}), look({got[2]})') == got[:2], f'after a move to {place}'
+
+
+def put_usr_on_btrfs():
+    with disk('btrfs') as place:
+        os.chmod(place, 0o755)
+        namesakes(place, 'twin', b'usr_' * MIB, b'home' * MIB)
+        for name in os.listdir('/usr'):
+            if os.path.isdir(f'/usr/{name}'):
+                os.mkdir(f'{place}/{name}')
+                tool('mount', '--rbind', f'/usr/{name}', f'{place}/{name}')
+        tool('mount', '--rbind', place, '/usr')
+
+
+# name: (file system, function)
+CASES = {
+    **{f'{kind}-fills-up': (kind, functools.partial(fills_up, kind)) for kind in MAKE},
+    **{f'{kind}-cut': (kind, functools.partial(cut, kind)) for kind in MAKE},
+    'quota': ('btrfs', quota), 'one-inode-shared': ('btrfs', one_inode_shared), 'one-inode-twin': ('btrfs', one_inode_twin),
+}
+
+
+def run(argv):
+    assert promises.LIBC.unshare(CLONE_NEWNS) == 0, os.strerror(ctypes.get_errno())
+    tool('mount', '--make-rprivate', '/')
+    cases = []
+    for name in promises.names_of(argv) or CASES:
+        kind, case = CASES[name]
+        if why_not(kind):
+            print(f'{name} is skipped: {why_not(kind)}')
+        else:
+            cases.append((name, lambda case=case: case(y)))
+    if not why_not('btrfs'):
+        put_usr_on_btrfs()
+    y = promises.start_yard()
+    promises.each_case(y, cases)
+
+
+promises.main(run)
