@@ -42,10 +42,18 @@ says "away" 0 "$pid" on n1 godwit migrate "$pid" n2
 for node in n1 n2; do
 	old=$(call $node Status '{}' --print pid)
 	on $node chown -R root:root /run/godwit-state # as systemd does at each start of a unit with a StateDirectory=
+	rm -f "$work/back"
+	# shellcheck disable=SC2016 # the inner shell's
+	timeout 120 godwit sandbox on n1 sh -c 'until [ -e "$1" ]; do godwit where "$2"; done' - "$work/back" "$pid" >"$work/places" 2>/dev/null &
+	asker=$!
+	wait_for "somebody asks where it is" 60 test -s "$work/places"
 	godwit sandbox kill $node daemon
 	expect_soon "$node has another daemon" $node Status '{}' "r['pid'] != $old and r['launcher']"
 	expect "n1 knows at once where it is" n1 Where "{\"pid\":$pid}" 'r["node"] == "n2" and r["state"] == "away"'
 	expect "n2 knows its guest at once" n2 Processes '{}' "any(x['pid'] == $pid and x['state'] == 'guest' for x in r['processes'])"
+	: >"$work/back"
+	wait $asker
+	is "nobody was told another place" n2 "$(sort -u "$work/places")"
 	ready "kill of the daemon of $node"
 done
 for node in n1 n2; do
