@@ -25,6 +25,7 @@
 #define TOGETHER (64U << 10) /* so much that was written goes at once; less waits for more, but not for long: */
 #define TOGETHER_NS NSEC_PER_MSEC
 #define WRITE_MOST (1U << 20) /* what FILE_WRITE can have: a write is one, as others may write behind the same end */
+#define AT_MOST (1ULL << 40) /* home judges a pwrite() beyond: a file of ext4 may end at 2 TiB */
 #define ROOM_NS (25 * NSEC_PER_MSEC) /* so long it is believed that a pipe has a reader */
 #define PIPE_SHARE 3 /* of its room a window gets: one more is on its way, and one is being read */
 #define WRITTEN_NS (10 * NSEC_PER_MSEC) /* so long what was written may stay in one */
@@ -119,7 +120,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	uint8_t *to;
 	int r = 0;
 
-	if ((t->at && f->pipe.heard_ns) || (int64_t)m.at < 0 || !lent_get_places(a, req->data.args, t->vector, &p) ||
+	if ((t->at && f->pipe.heard_ns) || m.at > AT_MOST || !lent_get_places(a, req->data.args, t->vector, &p) ||
 	    !p.bytes || p.bytes > WRITE_MOST)
 		return 0;
 	buf_clear(&a->segments);

@@ -16,6 +16,7 @@
 #include "files.h"
 #include "owed.h"
 #include "link.h"
+#include "room.h"
 #include "temporary.h"
 
 #include <dirent.h>
@@ -331,7 +332,7 @@ static int offer_temporary(struct deputy *d, struct direct_file *f, struct wire_
 	int own = f->own, r;
 
 	if (size > DIRECT_TEMPORARY_MOST / 2 || size > TEMPORARY_SMALL + (uint64_t)trips * TRIP_BYTES ||
-	    !direct_has_room(own, DIRECT_TEMPORARY_MOST) || fcntl(own, F_SETLEASE, F_WRLCK) < 0)
+	    !direct_has_room(own, DIRECT_TEMPORARY_MOST) || room_has_quota(own) || fcntl(own, F_SETLEASE, F_WRLCK) < 0)
 		return 0;
 	r = send_offer(d, f, m);
 	if (r > 0)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Whether a file can grow without fail, so that a host may answer its writes (file_writes.c).
+ * Whether a file can grow without fail, so that a host may answer its writes (file_writes.c) or keep it (direct.c).
  * Promise: the file system itself is asked. Must not: go by the options of the mount, as quotaon(8) and btrfs-quota(8)
  * leave none.
  */

@@ -75,15 +75,15 @@ def why_not(kind):
 
 
 @contextlib.contextmanager
-def disk(kind):
+def disk(kind, size=SIZE):
     with tempfile.TemporaryDirectory() as place:
         if MAKE[kind]:
             with tempfile.NamedTemporaryFile() as image:
-                image.truncate(SIZE)
+                image.truncate(size)
                 tool(*MAKE[kind], image.name)
                 tool('mount', '-o', 'loop', image.name, place)
         else:
-            tool('mount', '-t', kind, '-o', f'size={SIZE}', kind, place)
+            tool('mount', '-t', kind, '-o', f'size={size}', kind, place)
         try:
             yield place
         finally:
@@ -102,9 +102,9 @@ def namesakes(place, name, *contents):
     return names
 
 
-def assert_all_there(g, fd, name, taken):
-    assert g(f'os.close({fd})') is None
-    assert os.path.getsize(name) == taken, f'writes took {taken} bytes, and the file has {os.path.getsize(name)}'
+def assert_all_there(g, fd, taken):
+    size, _ = g(f'os.fstat({fd}).st_size, os.close({fd})')
+    assert size == taken, f'writes took {taken} bytes, and the file has {size}'
 
 
 def fills_up(kind, y):
@@ -118,19 +118,31 @@ def fills_up(kind, y):
             os.posix_fallocate(f.fileno(), 0, room.f_bavail * room.f_bsize - 48 * MIB)
         taken, error = g(f'fill({fd}, 100000, {SIZE})')
         assert error == errno.ENOSPC and taken > 16 * MIB, (taken, error)
-        assert_all_there(g, fd, f'{place}/f', 100000 + taken)
+        assert_all_there(g, fd, 100000 + taken)
 
 
-def quota(y):
-    """The disk has room, but the subvolume has not."""
-    with disk('btrfs') as place, guest(y) as g:
+def far(kind, y):
+    """A write beyond the largest size of a file fails, also among writes that the host answers."""
+    with disk(kind) as place, guest(y) as g:
+        fd = g(f'os.open("{place}/f", os.O_WRONLY | os.O_CREAT)')
+        ask = f'[fill({fd}, 100, 1000) and c.pwrite({fd}, b"xx", 2, ctypes.c_long(at)) for at in (1 << 50, (1 << 63) - 1)]'
+        got = g(ask)
+        g.move('home')
+        assert got == g(ask), got
+
+
+def quota(flags, y):
+    """The disk has room, but the subvolume has not. A file without a name must not escape that by living on the host."""
+    y.send('direct ' + ('yes' if flags == os.O_TMPFILE else 'no'))
+    with disk('btrfs', 8 * SIZE) as place, guest(y) as g:
+        g.callback(y.send, 'direct no')
         tool('btrfs', 'quota', 'enable', place)
         tool('btrfs', 'quota', 'rescan', '-W', place)
         tool('btrfs', 'qgroup', 'limit', '2M', place)
-        fd = g(f'os.open("{place}/f", os.O_WRONLY | os.O_CREAT)')
-        taken, error = g(f'fill({fd}, 30000, {SIZE})')
+        fd = g(f'os.open("{place}/{"f" if flags == os.O_CREAT else ""}", os.O_RDWR | {flags})')
+        taken, error = g(f'fill({fd}, 30000, {16 * MIB})')
         assert error == errno.EDQUOT, (taken, error)
-        assert_all_there(g, fd, f'{place}/f', taken)
+        assert_all_there(g, fd, taken)
 
 
 def cut(kind, y):
@@ -192,7 +204,9 @@ def put_usr_on_btrfs():
 CASES = {
     **{f'{kind}-fills-up': (kind, functools.partial(fills_up, kind)) for kind in MAKE},
     **{f'{kind}-cut': (kind, functools.partial(cut, kind)) for kind in MAKE},
-    'quota': ('btrfs', quota), 'one-inode-shared': ('btrfs', one_inode_shared), 'one-inode-twin': ('btrfs', one_inode_twin),
+    **{f'{kind}-far': (kind, functools.partial(far, kind)) for kind in ('ext4', 'tmpfs')},
+    'quota': ('btrfs', functools.partial(quota, os.O_CREAT)), 'quota-temporary': ('btrfs', functools.partial(quota, os.O_TMPFILE)),
+    'one-inode-shared': ('btrfs', one_inode_shared), 'one-inode-twin': ('btrfs', one_inode_twin),
 }
 
 
