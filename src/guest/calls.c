@@ -390,6 +390,12 @@ void agent_take_held(struct guest_thread *g)
 	agent_take_call(g->a, &req);
 }
 
+void agent_note_lease(struct agent *a)
+{
+	for (size_t i = 0; i < a->threads_n; i++)
+		a->threads[i]->call.met_lease = true;
+}
+
 int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 {
 	struct agent *a = g->a;
@@ -433,6 +439,9 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 	g->call.phase = CALL_NONE;
 	if (ret == 0 && g->call.nr == SYS_rt_sigreturn)
 		return signal_returned(g);
+	/* An open() with O_NONBLOCK does not wait for a lease; at home there would have been none. */
+	if (ret == -EAGAIN && g->call.met_lease && sysc_has_path(g->call.nr))
+		return agent_take_back(g, g->call.id);
 	if (ret < 0)
 		fork_not_made(g);
 	if (ret >= 0 && g->call.nr == SYS_clone)

@@ -157,6 +157,7 @@ static void forget_file(struct agent *a, struct direct_file *f)
 {
 	(void)close(f->own);
 	*f = a->direct->v[--a->direct->n];
+	agent_note_lease(a);
 	set_gate(a);
 }
 
@@ -303,6 +304,7 @@ static void make_due(struct agent *a, struct direct_file *f)
 	if (f->state == FILE_COMES)
 		return;
 	f->state = FILE_IS_DUE;
+	agent_note_lease(a);
 	(void)close_gate(a, NULL);
 	a->files_news = true;
 }

@@ -123,6 +123,7 @@ static void forget_file(struct agent *a, struct guest_file *f)
 	if (f->direct >= 0)
 		(void)close(f->direct);
 	free(f);
+	agent_note_lease(a);
 	a->files_news = true; /* for those that wait for content */
 }
 

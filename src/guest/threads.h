@@ -52,6 +52,7 @@ struct agent_call {
 	uint64_t since_ns;
 	unsigned nr;
 	uint64_t args[6];
+	bool met_lease; /* a file went back meanwhile, perhaps because this call has met home's lease on it */
 	bool replaces; /* mmap: what lies there goes */
 	uint32_t file; /* mmap: home's number for it; 0: not told yet */
 };

@@ -172,6 +172,11 @@ int files_offer(struct deputy *d, int64_t *ret)
 
 		*ret = error ? error : *ret;
 	}
+	/* If it has met a lease of ours, the host hears of that before the reply, and makes the call again. */
+	if (*ret == -EAGAIN && sysc_has_path(d->call.m.nr)) {
+		files_broken(s);
+		direct_broken(s);
+	}
 	pipes_note(s, &s->files->pipes, &d->call.m);
 	r = direct_offer(d, *ret);
 	if (r < 0 || shepherd_moves(s) || !files_are_lent(s))

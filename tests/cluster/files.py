@@ -601,6 +601,18 @@ def impatient_writer(y):
         promises.wait_until('the setting holds', lambda: g('os.open("f", os.O_RDONLY)') and opens(), 30, y.pump)
 
 
+def own_impatient_open(y):
+    """The guest's own open() with O_NONBLOCK does not fail, though the file is lent, or lives on the host."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'text')
+        assert g('[os.open("f", flags) > 0 for flags in (os.O_RDONLY, os.O_WRONLY | os.O_NONBLOCK)]') == [True, True]
+    y.send('direct yes')
+    with guest(y) as g:
+        g.callback(y.send, 'direct no')
+        fd = g('os.open(".", os.O_RDWR | os.O_TMPFILE)')
+        assert g(f'numbers({fd}, 0, 100), os.read(os.open("/proc/self/fd/{fd}", os.O_RDONLY | os.O_NONBLOCK), 8)') == (100, b'0000000\n')
+
+
 def own_lease(y):
     """A lease of ours does not keep the process from one, which only the sole opener gets."""
     with guest(y) as g:
@@ -631,7 +643,7 @@ def numbered_log(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, windows, lines, ring, window_faults, not_lent, closed, impatient_writer,
-    own_lease, written, numbered_log, handler_writes, other_thread, times, overlay, behind_fuse, pipe_ahead, pipe_full, pipe_broken,
+    own_impatient_open, own_lease, written, numbered_log, handler_writes, other_thread, times, overlay, behind_fuse, pipe_ahead, pipe_full, pipe_broken,
     pipe_stranger, pipe_shared, fixed, in_memory, limit, unread, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 
