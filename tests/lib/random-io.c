@@ -1,0 +1,506 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * random-io SEED STEPS: uses a few files of its working directory in random ways, and prints what each step gave.
+ * Promise: on one file system the output follows from the arguments alone. It is printed at the end, so that printing
+ * takes no file back from a host. Must not: look at what docs/limits.md says that a host shows otherwise.
+ *
+ * It begins when it can read descriptor 102 to its end, or has none.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/sendfile.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
+#define PICK(a) ((a)[below(COUNT(a))])
+#define BEGIN_FD 102
+#define FIRST_FD 3
+#define FDS 6 /* it uses so many numbers, open or not */
+#define MOST (300 << 10) /* bytes of one call */
+#define PAGE 4096
+
+static const char *const names[] = {"a", "b", "c", "d"};
+static uint64_t state, sum;
+static uint8_t *in, *out; /* MOST bytes each; behind them is no memory */
+static int last_fd = FIRST_FD;
+static enum { CLOSED, READS, WRITES, BOTH } modes[FIRST_FD + FDS]; /* asking the kernel would be another step */
+
+static uint64_t below(uint64_t n)
+{
+	state = state * 6364136223846793005U + 1442695040888963407U;
+	return (state >> 24) % n;
+}
+
+static int other_fd(void)
+{
+	return FIRST_FD + (int)below(FDS);
+}
+
+/* Mostly the same again, as a host takes only files that are used much; and seldom a closed one. */
+static int some_fd(void)
+{
+	if (below(3) == 0)
+		last_fd = other_fd();
+	for (int i = 0; i < 4 && modes[last_fd] == CLOSED; i++)
+		last_fd = other_fd();
+	return last_fd;
+}
+
+static size_t some_size(void)
+{
+	static const size_t most[] = {2, 20, 20, 200, 200, 5000, 5000, 70000};
+
+	return below(below(100) ? PICK(most) : MOST);
+}
+
+static off_t some_place(void)
+{
+	return (off_t)(some_size() * (1 + below(4)));
+}
+
+static long noted(long result)
+{
+	sum = sum * 1000003 + (uint64_t)(result < 0 ? -errno : result);
+	return result;
+}
+
+static void note_bytes(const uint8_t *p, long n)
+{
+	for (long i = 0; i < n; i++)
+		sum = sum * 31 + p[i];
+}
+
+static void note_attributes(int r, const struct stat *st)
+{
+	if (noted(r) == 0)
+		(void)noted(st->st_size + (long)st->st_nlink * MOST + st->st_mode);
+}
+
+/* A number beyond those that it uses would never be closed. */
+static void keep(int fd, unsigned mode)
+{
+	if (noted(fd) >= FIRST_FD + FDS)
+		(void)close(fd);
+	else if (fd >= 0)
+		modes[last_fd = fd] = mode;
+}
+
+static void drop(int fd)
+{
+	(void)noted(below(8) ? close(fd) : close_range((unsigned)fd, (unsigned)fd, 0));
+	modes[fd] = CLOSED;
+}
+
+/* ---- reading and writing --------------------------------------------------------------------------------------- */
+
+enum transfer { READ, WRITE, PREAD, PWRITE, READV, WRITEV, PREADV, PWRITEV, APPEND, SEEK, TRANSFERS };
+
+static void transfer(enum transfer what, int fd, size_t n, off_t at)
+{
+	const uint8_t *from = out + below(MOST - n);
+	const struct iovec to_parts[] = {{in, n / 3}, {in + n / 3, n - n / 3}};
+	const struct iovec from_parts[] = {{(void *)from, n / 3}, {out, n - n / 3}};
+	long got = 0;
+
+	switch (what) {
+	case READ:
+		got = noted(read(fd, in, n));
+		break;
+	case PREAD:
+		got = noted(pread(fd, in, n, at));
+		break;
+	case READV:
+		got = noted(readv(fd, to_parts, 2));
+		break;
+	case PREADV:
+		got = noted(preadv2(fd, to_parts, 2, below(2) ? at : -1, 0));
+		break;
+	case WRITE:
+		(void)noted(write(fd, from, n));
+		break;
+	case PWRITE:
+		(void)noted(pwrite(fd, from, n, at));
+		break;
+	case WRITEV:
+		(void)noted(writev(fd, from_parts, 2));
+		break;
+	case PWRITEV:
+		(void)noted(pwritev(fd, from_parts, 2, at));
+		break;
+	case APPEND:
+		(void)noted(pwritev2(fd, from_parts, 2, -1, RWF_APPEND));
+		break;
+	default:
+		(void)noted(lseek(fd, below(2) ? (off_t)n : -(off_t)n, (int)below(3)));
+	}
+	note_bytes(in, got);
+}
+
+/* Mostly one that the descriptor allows. */
+static enum transfer some_transfer(int fd)
+{
+	static const enum transfer reads[] = {READ, READ, PREAD, READV, PREADV, SEEK};
+	static const enum transfer writes[] = {WRITE, WRITE, PWRITE, WRITEV, PWRITEV, APPEND};
+
+	if (modes[fd] == BOTH || below(8) == 0)
+		return (enum transfer)below(TRANSFERS);
+	return modes[fd] == READS ? PICK(reads) : PICK(writes);
+}
+
+static void once(void)
+{
+	int fd = some_fd();
+	size_t n = some_size();
+	off_t at = some_place();
+
+	transfer(some_transfer(fd), fd, n, at);
+}
+
+/* One kind of call in a row, as a host wants it for a window; in some rows another one comes between. */
+static void row(void)
+{
+	int fd = some_fd(), other = below(2) ? fd : other_fd();
+	enum transfer what = modes[fd] == READS || (modes[fd] == BOTH && below(2)) ? READ : WRITE;
+	enum transfer between = some_transfer(other);
+	size_t n = some_size() % 9000, every = 1 + below(100);
+
+	if (below(4) == 0)
+		what = some_transfer(fd);
+	if (what == READ && below(2)) /* else most would be at the end */
+		(void)noted(lseek(fd, 0, SEEK_SET));
+	for (size_t i = 1, end = below(100); i <= end; i++) {
+		transfer(what, fd, n, (off_t)(i * n));
+		if (i % every == 0)
+			transfer(between, other, n, (off_t)(i * n / 2));
+	}
+}
+
+static void without_buffer(void)
+{
+	int fd = some_fd();
+
+	(void)noted(below(2) ? read(fd, in + MOST, 10) : write(fd, out + MOST, 10));
+}
+
+static void copy(void)
+{
+	int from = some_fd(), to = other_fd();
+	size_t n = some_size();
+	struct stat a, b;
+
+	/* What comes of copying a file onto itself depends on its cache. */
+	if (fstat(from, &a) == 0 && fstat(to, &b) == 0 && a.st_ino != b.st_ino)
+		(void)noted(below(2) ? sendfile(to, from, NULL, n) : copy_file_range(from, NULL, to, NULL, n, 0));
+}
+
+static void map(void)
+{
+	int fd = some_fd();
+	struct stat st;
+	size_t n = fstat(fd, &st) < 0 || st.st_size > MOST ? 0 : (size_t)st.st_size;
+	uint8_t *p = mmap(NULL, n, PROT_READ, below(4) ? MAP_PRIVATE : MAP_SHARED, fd, 0);
+
+	if (noted(p == MAP_FAILED ? -1 : 0) < 0)
+		return;
+	note_bytes(p, (long)n);
+	(void)munmap(p, n);
+}
+
+/* ---- descriptors ----------------------------------------------------------------------------------------------- */
+
+static int some_flags(void)
+{
+	static const int ways[] = {O_RDONLY, O_RDONLY, O_RDONLY, O_WRONLY, O_WRONLY | O_CREAT, O_RDWR | O_CREAT};
+	static const int more[] = {0, 0, 0, 0, 0, 0, O_APPEND, O_TRUNC, O_CLOEXEC, O_NONBLOCK, O_PATH};
+	int way = PICK(ways);
+
+	return way | PICK(more);
+}
+
+static void open_name(void)
+{
+	int flags = some_flags();
+
+	drop(other_fd());
+	keep(open(PICK(names), flags, 0600), READS + (flags & O_ACCMODE));
+}
+
+/* Home lends only a file that nobody has open for writing. Now and then it is written anew while it is open. */
+static void open_input(void)
+{
+	const char *name = below(2) ? "input" : "other input";
+
+	if (access(name, F_OK) < 0 || below(8) == 0) {
+		int fd = open(name, O_WRONLY | O_CREAT | (below(2) ? O_TRUNC : O_NONBLOCK), 0600);
+
+		for (uint64_t left = 1 + below(10); left; left--)
+			transfer(WRITE, fd, below(name[0] == 'i' ? MOST : 3000), 0);
+		(void)noted(close(fd));
+	}
+	drop(other_fd());
+	keep(open(name, O_RDONLY), READS);
+}
+
+static void open_nameless(void)
+{
+	drop(other_fd());
+	keep(open(".", O_RDWR | O_TMPFILE, 0600), BOTH);
+}
+
+static void open_again(void)
+{
+	int flags = some_flags();
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", some_fd());
+	keep(open(path, flags, 0600), READS + (flags & O_ACCMODE));
+}
+
+static void close_some(void)
+{
+	drop(some_fd());
+}
+
+static void duplicate(void)
+{
+	int fd = some_fd(), to = other_fd();
+
+	keep(below(2) ? dup2(fd, to) : below(2) ? dup(fd) : fcntl(fd, F_DUPFD, to), modes[fd]);
+}
+
+static void set_flags(void)
+{
+	int fd = some_fd();
+
+	(void)noted(fcntl(fd, F_SETFL, below(2) ? O_APPEND : 0));
+}
+
+static void ask(void)
+{
+	int fd = some_fd(), n = 0;
+	struct stat st;
+
+	note_attributes(fstat(fd, &st), &st);
+	(void)noted(below(2) ? lseek(fd, 0, SEEK_CUR) : fcntl(fd, below(2) ? F_GETFL : F_GETFD));
+	if (below(4) == 0)
+		(void)noted(ioctl(fd, FIONREAD, &n) < 0 ? -1 : labs(n) + isatty(fd));
+}
+
+static void lock(void)
+{
+	struct flock all = {.l_type = below(2) ? F_WRLCK : below(2) ? F_RDLCK : F_UNLCK};
+	int fd = some_fd();
+
+	if (below(2))
+		(void)noted(fcntl(fd, below(2) ? F_SETLK : F_OFD_SETLK, &all));
+	else
+		(void)noted(flock(fd, LOCK_NB | (below(2) ? LOCK_EX : LOCK_UN)));
+}
+
+/* To itself. */
+static void pass(void)
+{
+	union {
+		struct cmsghdr head;
+		char all[CMSG_SPACE(sizeof(int))];
+	} c = {.head = {.cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
+	struct msghdr m = {.msg_control = &c, .msg_controllen = sizeof(c)};
+	int fd = some_fd(), pair[2];
+
+	memcpy(CMSG_DATA(&c.head), &fd, sizeof(fd));
+	if (fcntl(fd, F_GETFD) < 0 || socketpair(AF_UNIX, SOCK_DGRAM, 0, pair) < 0)
+		return;
+	if (noted(sendmsg(pair[0], &m, 0)) == 0) {
+		for (int i = 0; i < 20; i++)
+			transfer(READ, fd, 10, 0);
+		if (noted(recvmsg(pair[1], &m, 0)) == 0)
+			memcpy(&fd, CMSG_DATA(&c.head), sizeof(fd));
+	}
+	(void)close(pair[0]);
+	(void)close(pair[1]);
+	keep(fd, modes[last_fd]);
+}
+
+/* ---- files ----------------------------------------------------------------------------------------------------- */
+
+static void resize(void)
+{
+	static const int ways[] = {0, FALLOC_FL_KEEP_SIZE, FALLOC_FL_KEEP_SIZE | FALLOC_FL_PUNCH_HOLE};
+	int fd = some_fd(), way = PICK(ways);
+	off_t at = some_place();
+
+	(void)noted(below(2) ? ftruncate(fd, at) : below(2) ? truncate(PICK(names), at) : fallocate(fd, way, at, 5000));
+}
+
+static void rename_some(void)
+{
+	const char *from = PICK(names), *to = PICK(names);
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", some_fd());
+	if (below(2))
+		(void)noted(below(2) ? rename(from, to) : unlink(from));
+	else
+		(void)noted(linkat(AT_FDCWD, below(2) ? from : path, AT_FDCWD, to, AT_SYMLINK_FOLLOW));
+}
+
+static void look(void)
+{
+	DIR *dir = below(2) ? opendir(".") : NULL;
+	const struct dirent *e;
+	struct stat st;
+	long all = 0;
+
+	note_attributes(stat(PICK(names), &st), &st);
+	while (dir && (e = readdir(dir))) /* in any order */
+		all += e->d_name[0] != '.' && fstatat(dirfd(dir), e->d_name, &st, 0) == 0 ? st.st_size + e->d_name[0]
+											  : 0;
+	(void)noted(dir ? all + closedir(dir) : 0);
+}
+
+/* ---- others who use them --------------------------------------------------------------------------------------- */
+
+static void *in_thread(void *unused)
+{
+	row();
+	return unused;
+}
+
+static void thread(void)
+{
+	pthread_t t;
+
+	if (pthread_create(&t, NULL, in_thread, NULL) == 0)
+		(void)pthread_join(t, NULL);
+}
+
+static void note_end(pid_t child)
+{
+	int status = 0;
+
+	(void)noted(child < 0 || waitpid(child, &status, 0) < 0 ? -1 : status);
+}
+
+static void child(void)
+{
+	pid_t pid = fork();
+
+	if (pid == 0) {
+		row();
+		_exit((int)(sum % 251));
+	}
+	note_end(pid);
+}
+
+static void on_signal(int signo)
+{
+	int error = errno;
+
+	row();
+	errno = error;
+}
+
+static void handler(void)
+{
+	(void)raise(SIGUSR1);
+}
+
+/* A child reads what is written into a pipe between the reads of a file. */
+static void through_pipe(void)
+{
+	int fd = some_fd(), ends[2];
+	pid_t pid = fcntl(fd, F_GETFD) < 0 || pipe(ends) < 0 ? -1 : fork();
+	size_t n = some_size() % 9000;
+
+	if (pid < 0)
+		return;
+	(void)close(ends[pid == 0]);
+	if (pid == 0) {
+		for (ssize_t got; (got = read(ends[0], in, MOST)) > 0;)
+			note_bytes(in, got);
+		_exit((int)(sum % 251));
+	}
+	for (uint64_t left = below(200); left; left--) {
+		transfer(READ, fd, n, 0);
+		transfer(WRITE, ends[1], n, 0);
+	}
+	(void)close(ends[1]);
+	note_end(pid);
+}
+
+#define STEP(function, weight)              \
+	{                                   \
+#function, function, weight \
+	}
+static const struct {
+	const char *name;
+	void (*take)(void);
+	unsigned weight;
+} steps[] = {
+    STEP(row, 90),       STEP(once, 60),        STEP(without_buffer, 1), STEP(copy, 6),       STEP(map, 2),
+    STEP(open_name, 20), STEP(open_input, 20),  STEP(open_nameless, 5),  STEP(open_again, 3), STEP(close_some, 8),
+    STEP(duplicate, 5),  STEP(set_flags, 4),    STEP(ask, 30),           STEP(lock, 4),       STEP(pass, 1),
+    STEP(resize, 8),     STEP(rename_some, 8),  STEP(look, 12),          STEP(thread, 2),     STEP(child, 1),
+    STEP(handler, 3),    STEP(through_pipe, 1),
+};
+
+static size_t some_step(void)
+{
+	unsigned all = 0;
+	size_t i;
+
+	for (i = 0; i < COUNT(steps); i++)
+		all += steps[i].weight;
+	all = (unsigned)below(all);
+	for (i = 0; all >= steps[i].weight; i++)
+		all -= steps[i].weight;
+	return i;
+}
+
+static uint8_t *new_buffer(void)
+{
+	uint8_t *p = mmap(NULL, MOST + PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+	if (p == MAP_FAILED || mprotect(p + MOST, PAGE, PROT_NONE) < 0)
+		exit(2);
+	for (size_t i = 0; i < MOST; i++)
+		p[i] = (uint8_t)below(256);
+	return p;
+}
+
+int main(int argc, char **argv)
+{
+	char *text = NULL, byte;
+	size_t size = 0;
+	FILE *said = open_memstream(&text, &size);
+
+	if (argc != 3 || !said || signal(SIGUSR1, on_signal) == SIG_ERR)
+		return 2;
+	state = strtoull(argv[1], NULL, 10);
+	in = new_buffer();
+	out = new_buffer();
+	while (read(BEGIN_FD, &byte, 1) > 0)
+		;
+	for (long i = 0, n = atol(argv[2]); i < n; i++) {
+		size_t step = some_step();
+
+		sum = 0;
+		steps[step].take();
+		(void)fprintf(said, "%ld %s %d %lx\n", i, steps[step].name, last_fd, (unsigned long)sum);
+	}
+	return fclose(said) != 0 || fwrite(text, 1, size, stdout) != size;
+}
