@@ -11,6 +11,7 @@
  */
 #include "alone.h"
 #include "deputy.h"
+#include "files.h"
 #include "step.h"
 
 #include <dirent.h>
@@ -24,7 +25,6 @@
 #include <string.h>
 #include <sys/fanotify.h>
 #include <sys/mman.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
@@ -315,20 +315,6 @@ bool alone_has_file(const struct shepherd *s, const struct stat *st)
 	return false;
 }
 
-/* A message may bring a descriptor to another process. */
-static bool passes_on(const struct deputy *d)
-{
-	struct msghdr m;
-
-	if (d->call.m.nr == SYS_sendmmsg)
-		return true;
-	if (d->call.m.nr != SYS_sendmsg || d->call.args[1] < d->call.base ||
-	    d->call.args[1] - d->call.base > d->image_size - sizeof(m))
-		return false;
-	memcpy(&m, d->local + (d->call.args[1] - d->call.base), sizeof(m));
-	return m.msg_controllen > 0;
-}
-
 bool alone_is_written(const struct deputy *d)
 {
 	struct stat st;
@@ -340,7 +326,7 @@ bool alone_is_written(const struct deputy *d)
 	while (i < ARRAY_SIZE(writes) && writes[i].nr != d->call.m.nr)
 		i++;
 	if (i == ARRAY_SIZE(writes))
-		return passes_on(d);
+		return files_are_passed(d);
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", d->s->pid, (int)d->call.m.args[writes[i].fd]);
 	return stat(path, &st) == 0 && alone_has_file(d->s, &st);
 }

@@ -26,6 +26,7 @@
 #include "files.h"
 #include "owed.h"
 #include "fork.h"
+#include "leases.h"
 #include "link.h"
 #include "mailbox.h"
 #include "map.h"
@@ -670,6 +671,8 @@ int call_finish(struct deputy *d, int64_t ret)
 		return r;
 	if (r > 0)
 		reason = REASON_CALL_HOME;
+	if (ret == -EAGAIN && sysc_has_path(d->call.m.nr) && leases_any_broken(s)) /* its open() has met our own */
+		reason = REASON_SHARED_MEMORY;
 	if (reason && !shepherd_moves(s))
 		return call_take_home(d, reason);
 	if (reason)

@@ -135,6 +135,19 @@ int lent_recall(struct shepherd *s, struct shepherd_file *f)
 	return wire_file_recall_encode(&(struct wire_file_recall){.file = f->id}, link_out(s->link));
 }
 
+/* O_TRUNC empties a file also where it is opened only for reading, and then breaks no lease: fs/open.c. */
+static int recall_emptied(struct deputy *d)
+{
+	const struct wire_call *m = &d->call.m;
+	uint64_t flags = m->nr == SYS_openat ? m->args[2] : m->nr == SYS_open ? m->args[1] : 0;
+	struct files *all = d->s->files;
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && (flags & (O_ACCMODE | O_TRUNC)) == O_TRUNC && i < all->n; i++)
+		r = all->v[i].written || all->v[i].recalled_ns ? 0 : lent_recall(d->s, &all->v[i]);
+	return r;
+}
+
 static int offer_file(struct deputy *d, int64_t *ret)
 {
 	const uint64_t *args = d->call.m.args;
@@ -177,8 +190,11 @@ int files_offer(struct deputy *d, int64_t *ret)
 		files_broken(s);
 		direct_broken(s);
 	}
+	s->files->passed |= files_are_passed(d);
 	pipes_note(s, &s->files->pipes, &d->call.m);
-	r = direct_offer(d, *ret);
+	r = recall_emptied(d);
+	if (r == 0)
+		r = direct_offer(d, *ret);
 	if (r < 0 || shepherd_moves(s) || !files_are_lent(s))
 		return r < 0 ? r : 0;
 	r = *ret < 0 || r > 0 ? 0 : offer_file(d, ret);
@@ -228,7 +244,7 @@ void files_forget(struct shepherd *s)
 	free(s->files->v);
 	free(s->files->owed);
 	free(s->files->failed);
-	*s->files = (struct files){.kept = s->files->kept};
+	*s->files = (struct files){.kept = s->files->kept, .passed = s->files->passed};
 }
 
 int files_allow(struct shepherd *s, bool allowed)

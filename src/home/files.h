@@ -16,6 +16,7 @@ int files_allow(struct shepherd *s, bool allowed) _must_check_; /* [files] lend;
 bool files_are_lent(struct shepherd *s); /* that says so, and this machine and the host can do it */
 bool files_is_lent(const struct shepherd *s, int fd);
 bool files_nobody_else_has(struct shepherd *s, int fd); /* no other process has the open file; false if not known */
+bool files_are_passed(const struct deputy *d); /* may its call send descriptors in a message? */
 bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by some descriptor? */
 int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */
 void files_note_failure(struct shepherd *s, int fd, int error); /* for its next write, fsync or close */

@@ -181,13 +181,19 @@ int leases_inherit(struct shepherd *s)
 	return r;
 }
 
+bool leases_any_broken(const struct shepherd *s)
+{
+	for (size_t i = 0; i < s->leases->n; i++) {
+		if (fcntl(s->leases->v[i].fd, F_GETLEASE) != F_RDLCK)
+			return true;
+	}
+	return false;
+}
+
 void leases_broken(struct shepherd *s)
 {
-	for (size_t i = 0; s->host[0] && i < s->leases->n; i++) {
-		if (fcntl(s->leases->v[i].fd, F_GETLEASE) == F_RDLCK)
-			continue;
-		log_info("process %d is wanted at home: somebody opens a file for writing that it maps", s->pid);
-		shepherd_want_home_now(s, REASON_SHARED_MEMORY);
+	if (!s->host[0] || !leases_any_broken(s))
 		return;
-	}
+	log_info("process %d is wanted at home: somebody opens a file for writing that it maps", s->pid);
+	shepherd_want_home_now(s, REASON_SHARED_MEMORY);
 }

@@ -11,6 +11,7 @@ int leases_take_all(struct shepherd *s, struct err *e) _must_check_; /* that s->
 bool leases_has(const struct shepherd *s, const struct stat *st);
 void leases_drop(struct shepherd *s); /* the process is home */
 int leases_inherit(struct shepherd *s) _must_check_; /* we are the shepherd of a child now */
+bool leases_any_broken(const struct shepherd *s); /* somebody has tried to open one for writing */
 void leases_broken(struct shepherd *s); /* SIGIO */
 
 #endif

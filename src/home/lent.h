@@ -44,6 +44,7 @@ struct files {
 	struct pipes pipes;
 	struct shepherd_failed *failed;
 	size_t failed_n;
+	bool passed; /* it has sent descriptors while it was away, which may not have been received yet */
 	uint64_t look_ns; /* not before then it is looked again who has a descriptor */
 };
 

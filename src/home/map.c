@@ -123,6 +123,28 @@ static int send_mapped(struct deputy *d)
 	return m.file ? wire_mapped_encode(&m, link_out(s->link)) : -EPROTO;
 }
 
+/* Names that lead us to our own descriptors, and where the process's are in its directory of /proc. */
+static const struct {
+	const char *begins, *there;
+} selves[] = {
+    {"/proc/self/", ""},    {"/proc/thread-self/", ""}, {"/dev/fd/", "fd/"},
+    {"/dev/stdin", "fd/0"}, {"/dev/stdout", "fd/1"},    {"/dev/stderr", "fd/2"},
+};
+
+static void absolute_path(const struct shepherd *s, const char *name, char *ret, size_t cap)
+{
+	const char *there = "root";
+
+	for (size_t i = 0; i < ARRAY_SIZE(selves); i++) {
+		if (strncmp(name, selves[i].begins, strlen(selves[i].begins)) == 0) {
+			there = selves[i].there;
+			name += strlen(selves[i].begins);
+			break;
+		}
+	}
+	(void)snprintf(ret, cap, "/proc/%d/%s%s", s->pid, there, name);
+}
+
 /* What the call in row i is about, as the process sees it. */
 static int find_file(const struct deputy *d, size_t i, struct stat *ret)
 {
@@ -134,7 +156,7 @@ static int find_file(const struct deputy *d, size_t i, struct stat *ret)
 	if (cuts[i].name != NONE)
 		name = (const char *)d->local + (d->call.args[cuts[i].name] - d->call.base);
 	if (*name == '/')
-		(void)snprintf(path, sizeof(path), "/proc/%d/root%s", d->s->pid, name);
+		absolute_path(d->s, name, path, sizeof(path));
 	else if (fd == AT_FDCWD)
 		(void)snprintf(path, sizeof(path), "/proc/%d/cwd/%s", d->s->pid, name);
 	else

@@ -4,12 +4,19 @@
  * Promise: in doubt it has; looking takes a small share of the time. Must not: stop any process for it.
  */
 #include "lent.h"
+#include "deputy.h"
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/kcmp.h>
+#include <linux/sockios.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -18,6 +25,55 @@
 
 #define LOOK_NS (50 * NSEC_PER_MSEC) /* for looking: in so long some 5000 descriptors are seen */
 #define LOOK_SHARE 50 /* 1/50 of the time may be spent on it */
+
+bool files_are_passed(const struct deputy *d)
+{
+	struct msghdr m;
+
+	if (d->call.m.nr == SYS_sendmmsg)
+		return true;
+	if (d->call.m.nr != SYS_sendmsg || d->call.args[1] < d->call.base ||
+	    d->call.args[1] - d->call.base > d->image_size - sizeof(m))
+		return false;
+	memcpy(&m, d->local + (d->call.args[1] - d->call.base), sizeof(m));
+	return m.msg_controllen > 0;
+}
+
+/* A descriptor in a message is in nobody's table. Until it is received, the message counts as its socket's output. */
+static bool has_sent_unread(const struct shepherd *s, int fd)
+{
+	_cleanup_close_ int same = -1;
+	socklen_t len = sizeof(int);
+	int domain, unread;
+	struct statx x;
+	char path[60];
+
+	/* To close a copy of another kind of file might flush it. */
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
+	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE, &x) < 0 || !S_ISSOCK(x.stx_mode))
+		return false;
+	same = lent_same_file(s, fd);
+	return getsockopt(same, SOL_SOCKET, SO_DOMAIN, &domain, &len) == 0 && domain == AF_UNIX &&
+	       ioctl(same, SIOCOUTQ, &unread) == 0 && unread > 0;
+}
+
+/* Before it left, the process may have sent descriptors of which we know nothing. */
+static bool may_be_on_their_way(const struct shepherd *s)
+{
+	_cleanup_closedir_ DIR *dir = NULL;
+	struct dirent *e;
+	char path[40];
+
+	if (s->files->passed)
+		return true;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo", s->pid);
+	dir = opendir(path);
+	while (dir && (e = readdir(dir))) {
+		if (e->d_name[0] != '.' && has_sent_unread(s, (int)strtol(e->d_name, NULL, 10)))
+			return true;
+	}
+	return !dir;
+}
 
 /* True also where nobody may look. */
 static bool is_same(const struct shepherd *s, int fd, pid_t pid, long other)
@@ -52,7 +108,7 @@ bool sharers_none(struct shepherd *s, int fd, bool duplicates)
 	_cleanup_closedir_ DIR *proc = opendir("/proc");
 	uint64_t begun = clock_mono_ns();
 	struct dirent *e;
-	bool alone = proc;
+	bool alone = proc && !may_be_on_their_way(s);
 
 	while (alone && (e = readdir(proc))) {
 		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);

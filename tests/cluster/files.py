@@ -16,6 +16,7 @@ import random
 import select
 import shutil
 import signal
+import socket
 import sys
 import termios
 import time
@@ -27,7 +28,7 @@ import promises
 
 FULL = 'GODWIT_FULL' in os.environ
 GUEST = '''
-import ctypes, fcntl, os, resource, signal, subprocess, sys, threading, time, zlib
+import ctypes, fcntl, mmap, os, resource, signal, socket, subprocess, sys, threading, time, zlib
 def code():
     line, = (x for x in open('/proc/self/maps') if 'r-xp' in x and '/libc.so' in x)
     start, end = (int(x, 16) for x in line.split()[0].split('-'))
@@ -613,6 +614,41 @@ def own_impatient_open(y):
         assert g(f'numbers({fd}, 0, 100), os.read(os.open("/proc/self/fd/{fd}", os.O_RDONLY | os.O_NONBLOCK), 8)') == (100, b'0000000\n')
 
 
+def own_open_of_mapped(y):
+    """Nor does that fail for a file which it maps shared, under whatever name."""
+    for name in 'f', 'link', '/proc/self/fd/40':
+        with guest(y) as g:
+            anew(f'{g.dir}/f', 'text')
+            os.symlink('/proc/self/fd/40', f'{g.dir}/link')
+            g('globals().update(m=mmap.mmap(os.dup2(os.open("f", os.O_RDONLY), 40), 4, prot=mmap.PROT_READ))')
+            assert not promises.trips(y, g.p)
+            assert g(f'os.write(os.open("{name}", os.O_WRONLY | os.O_NONBLOCK), b"n"), m[:]') == (1, b'next'), name
+
+
+def own_truncation(y):
+    """Linux lets an open() for reading empty a file, and breaks no lease for that."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'text')
+        assert g('[os.read(fd, 9) for fd in [os.open("f", os.O_RDONLY), os.open("f", os.O_RDONLY | os.O_TRUNC)]]') == [b'', b'']
+
+
+def in_a_message(y):
+    """A descriptor that is on its way to another process shares its position, too: sent on the host, or before the move."""
+    for sent_at in 'h1', 'home':
+        with guest(y, sent_at) as g, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as ours:
+            anew(f'{g.dir}/f', 'a' * 3000)
+            ours.bind(f'{g.dir}/socket')
+            g('globals().update(fd=os.open("f", os.O_RDONLY), s=socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))')
+            g('s.connect("socket"), socket.send_fds(s, [b"x"], [fd])')
+            if sent_at == 'home':
+                g.move('h1')
+            else:
+                g('s.close()')
+            assert g('sum(len(os.read(fd, 1)) for _ in range(2000))') == 2000
+            with open(socket.recv_fds(ours, 1, 1)[1][0], 'rb', buffering=0) as f:
+                assert f.tell() == 2000, f'sent at {sent_at}: it is at {f.tell()}'
+
+
 def own_lease(y):
     """A lease of ours does not keep the process from one, which only the sole opener gets."""
     with guest(y) as g:
@@ -643,7 +679,8 @@ def numbered_log(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, windows, lines, ring, window_faults, not_lent, closed, impatient_writer,
-    own_impatient_open, own_lease, written, numbered_log, handler_writes, other_thread, times, overlay, behind_fuse, pipe_ahead, pipe_full, pipe_broken,
+    own_impatient_open, own_open_of_mapped, own_truncation, in_a_message,
+    own_lease, written, numbered_log, handler_writes, other_thread, times, overlay, behind_fuse, pipe_ahead, pipe_full, pipe_broken,
     pipe_stranger, pipe_shared, fixed, in_memory, limit, unread, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 

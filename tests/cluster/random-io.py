@@ -41,11 +41,12 @@ def away(y, argv, rng, restless):
 def one(y, rng, seed, direct, restless):
     argv = [f'{yard.BUILD}/tests/lib/random-io', str(seed), str(STEPS)]
     want = promises.unmoved(argv)
-    assert want[0] == 0 and want[1].count(b'\n') == STEPS, f'it fails at home: {want[0]} {want[1][-200:]}'
+    assert want[0] == 0 and want[1].count(b'step') == STEPS, f'it fails at home: {want[0]} {want[1][-200:]}'
     y.send(f'direct {direct}')
     got = away(y, argv, rng, restless)
-    for ours, homes in itertools.zip_longest(got[1].splitlines(), want[1].splitlines()):
-        assert ours == homes, f'{ours} instead of {homes}; exit code {got[0]}'
+    lines = want[1].decode().splitlines()
+    for i, (ours, homes) in enumerate(itertools.zip_longest(got[1].decode().splitlines(), lines)):
+        assert ours == homes, '\n'.join([f'"{ours}" instead of "{homes}"; exit code {got[0]}. Before that:', *lines[max(i - 8, 0):i], ''])
 
 
 def run(argv):

@@ -35,6 +35,7 @@
 
 static const char *const names[] = {"a", "b", "c", "d"};
 static uint64_t state, sum;
+static FILE *said;
 static uint8_t *in, *out; /* MOST bytes each; behind them is no memory */
 static int last_fd = FIRST_FD;
 static enum { CLOSED, READS, WRITES, BOTH } modes[FIRST_FD + FDS]; /* asking the kernel would be another step */
@@ -74,7 +75,10 @@ static off_t some_place(void)
 
 static long noted(long result)
 {
-	sum = sum * 1000003 + (uint64_t)(result < 0 ? -errno : result);
+	long value = result < 0 ? -errno : result;
+
+	sum = sum * 1000003 + (uint64_t)value;
+	(void)fprintf(said, " %ld", value);
 	return result;
 }
 
@@ -82,6 +86,8 @@ static void note_bytes(const uint8_t *p, long n)
 {
 	for (long i = 0; i < n; i++)
 		sum = sum * 31 + p[i];
+	if (n > 0)
+		(void)fprintf(said, " %lx", (unsigned long)sum);
 }
 
 static void note_attributes(int r, const struct stat *st)
@@ -109,6 +115,9 @@ static void drop(int fd)
 
 enum transfer { READ, WRITE, PREAD, PWRITE, READV, WRITEV, PREADV, PWRITEV, APPEND, SEEK, TRANSFERS };
 
+static const char *const transfers[] = {"read",   "write",  "pread",   "pwrite", "readv",
+					"writev", "preadv", "pwritev", "append", "seek"};
+
 static void transfer(enum transfer what, int fd, size_t n, off_t at)
 {
 	const uint8_t *from = out + below(MOST - n);
@@ -116,6 +125,7 @@ static void transfer(enum transfer what, int fd, size_t n, off_t at)
 	const struct iovec from_parts[] = {{(void *)from, n / 3}, {out, n - n / 3}};
 	long got = 0;
 
+	(void)fprintf(said, "\n  %s of %d, %zu, %ld:", transfers[what], fd, n, (long)at);
 	switch (what) {
 	case READ:
 		got = noted(read(fd, in, n));
@@ -486,8 +496,8 @@ int main(int argc, char **argv)
 {
 	char *text = NULL, byte;
 	size_t size = 0;
-	FILE *said = open_memstream(&text, &size);
 
+	said = open_memstream(&text, &size);
 	if (argc != 3 || !said || signal(SIGUSR1, on_signal) == SIG_ERR)
 		return 2;
 	state = strtoull(argv[1], NULL, 10);
@@ -499,8 +509,9 @@ int main(int argc, char **argv)
 		size_t step = some_step();
 
 		sum = 0;
+		(void)fprintf(said, "step %ld, %s:", i, steps[step].name);
 		steps[step].take();
-		(void)fprintf(said, "%ld %s %d %lx\n", i, steps[step].name, last_fd, (unsigned long)sum);
+		(void)fprintf(said, "\n");
 	}
 	return fclose(said) != 0 || fwrite(text, 1, size, stdout) != size;
 }
