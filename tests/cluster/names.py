@@ -78,7 +78,7 @@ def juggle(seed, steps):
         elif what < 94: got = told(os.fstat(fd)), told(tried(os.lstat, 'f', dir_fd=fd))
         elif what < 95: got = raw(72, fd, 4, os.O_NONBLOCK * pick(2))
         elif what < 96: got = raw(8, fd, 0, 0)
-        elif what < 97: got = raw(8, fd, 0, 1)
+        elif what < 97: got = tried(os.lseek, fd, 0, 1) % (2 ** 63 - 2 ** 31)  # Btrfs has two numbers for the end
         elif what < 98: got = raw(33, fd, mine[pick(len(mine))])
         elif what < 99: got = sorted(os.listdir('/proc/self/fd'))
         else: got = in_child(fd) if not pick(4) else 0

@@ -57,11 +57,13 @@ def build(kind: str, folder: str, version: str = '') -> pathlib.Path:
         subprocess.run(['git', 'clone', '--quiet', f'file://{TOP}', tree], check=True)
         del environment['BUILT']
     log = pathlib.Path(folder) / 'log'
+    earlier = set(pathlib.Path(folder).iterdir())
     with open(log, 'w') as f:
         p = subprocess.run([tree / 'tools/package', kind, folder], stdout=f, stderr=f, env=environment)
     if p.returncode:
         sys.exit(f'FAIL tools/package {kind}\n{log.read_text()[-3000:]}')
-    return next(pathlib.Path(folder).glob(f'godwit[_-]{version}*.{kind}'))
+    made, = set(pathlib.Path(folder).glob(f'godwit[_-][0-9]*.{kind}')) - earlier
+    return made
 
 
 class Job:

@@ -107,10 +107,11 @@ static inline void daemon_second(void)
 
 static inline void daemon_down(void)
 {
-	DIR *dir = opendir(daemon_dir);
 	const struct dirent *entry;
+	DIR *dir;
 
 	stop_daemon(&me);
+	dir = opendir(daemon_dir); /* Btrfs lists no file that is made later */
 	(void)close(daemon_launcher);
 	(void)close(daemon_n2);
 	while (dir && (entry = readdir(dir)))
