@@ -41,7 +41,7 @@ def away(y, argv, rng, restless):
 def one(y, rng, seed, direct, restless):
     argv = [f'{yard.BUILD}/tests/lib/random-io', str(seed), str(STEPS)]
     want = promises.unmoved(argv)
-    assert want[0] == 0 and want[1].count(b'step') == STEPS, f'it fails at home: {want[0]} {want[1][-200:]}'
+    assert want[0] == 0 and want[1].count(b'step') >= STEPS, f'it fails at home: {want[0]} {want[1][-200:]}'
     y.send(f'direct {direct}')
     got = away(y, argv, rng, restless)
     lines = want[1].decode().splitlines()

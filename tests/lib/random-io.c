@@ -9,8 +9,10 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
+#include <spawn.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +20,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -36,6 +39,7 @@
 static const char *const names[] = {"a", "b", "c", "d"};
 static uint64_t state, sum;
 static FILE *said;
+static char *self;
 static uint8_t *in, *out; /* MOST bytes each; behind them is no memory */
 static int last_fd = FIRST_FD;
 static enum { CLOSED, READS, WRITES, BOTH } modes[FIRST_FD + FDS]; /* asking the kernel would be another step */
@@ -202,8 +206,9 @@ static void row(void)
 static void without_buffer(void)
 {
 	int fd = some_fd();
+	size_t at = MOST - below(2) * PAGE; /* none of it is there, or half */
 
-	(void)noted(below(2) ? read(fd, in + MOST, 10) : write(fd, out + MOST, 10));
+	(void)noted(below(2) ? read(fd, in + at, 2 * PAGE) : write(fd, out + at, 2 * PAGE));
 }
 
 static void copy(void)
@@ -215,6 +220,19 @@ static void copy(void)
 	/* What comes of copying a file onto itself depends on its cache. */
 	if (fstat(from, &a) == 0 && fstat(to, &b) == 0 && a.st_ino != b.st_ino)
 		(void)noted(below(2) ? sendfile(to, from, NULL, n) : copy_file_range(from, NULL, to, NULL, n, 0));
+}
+
+static void copy_by_pipe(void)
+{
+	int from = some_fd(), to = other_fd(), ends[2];
+	size_t n = some_size() % PAGE;
+
+	if (modes[from] == CLOSED || modes[to] == CLOSED || pipe2(ends, O_NONBLOCK) < 0)
+		return;
+	if (noted(splice(from, NULL, ends[1], NULL, n, 0)) > 0)
+		(void)noted(splice(ends[0], NULL, to, NULL, n, 0));
+	(void)close(ends[0]);
+	(void)close(ends[1]);
 }
 
 static void map(void)
@@ -308,6 +326,30 @@ static void ask(void)
 	(void)noted(below(2) ? lseek(fd, 0, SEEK_CUR) : fcntl(fd, below(2) ? F_GETFL : F_GETFD));
 	if (below(4) == 0)
 		(void)noted(ioctl(fd, FIONREAD, &n) < 0 ? -1 : labs(n) + isatty(fd));
+}
+
+static void advise(void)
+{
+	struct pollfd p = {.fd = some_fd(), .events = POLLIN | POLLOUT};
+
+	if (below(2))
+		(void)noted(poll(&p, 1, 0) + p.revents);
+	else if (below(8))
+		(void)noted(posix_fadvise(p.fd, 0, 0, POSIX_FADV_SEQUENTIAL));
+	else
+		(void)noted(fchmod(p.fd, below(2) ? 0600 : 0640));
+}
+
+/* The limit holds for a few steps. */
+static void limit(void)
+{
+	struct rlimit size = {(rlim_t)some_place(), RLIM_INFINITY};
+
+	(void)noted(setrlimit(RLIMIT_FSIZE, &size));
+	row();
+	row();
+	size.rlim_cur = RLIM_INFINITY;
+	(void)noted(setrlimit(RLIMIT_FSIZE, &size));
 }
 
 static void lock(void)
@@ -416,6 +458,16 @@ static void child(void)
 	note_end(pid);
 }
 
+/* Another program gets the descriptors, and prints its own steps. */
+static void program(void)
+{
+	char seed[20], *argv[] = {self, seed, (char[]){"5"}, NULL};
+	pid_t pid;
+
+	(void)snprintf(seed, sizeof(seed), "%u", (unsigned)below(1U << 30));
+	note_end(posix_spawn(&pid, self, NULL, NULL, argv, environ) == 0 ? pid : -1);
+}
+
 static void on_signal(int signo)
 {
 	int error = errno;
@@ -461,11 +513,12 @@ static const struct {
 	void (*take)(void);
 	unsigned weight;
 } steps[] = {
-    STEP(row, 90),       STEP(once, 60),        STEP(without_buffer, 1), STEP(copy, 6),       STEP(map, 2),
-    STEP(open_name, 20), STEP(open_input, 20),  STEP(open_nameless, 5),  STEP(open_again, 3), STEP(close_some, 8),
-    STEP(duplicate, 5),  STEP(set_flags, 4),    STEP(ask, 30),           STEP(lock, 4),       STEP(pass, 1),
-    STEP(resize, 8),     STEP(rename_some, 8),  STEP(look, 12),          STEP(thread, 2),     STEP(child, 1),
-    STEP(handler, 3),    STEP(through_pipe, 1),
+    STEP(row, 90),         STEP(once, 60),       STEP(without_buffer, 1), STEP(copy, 6),       STEP(map, 2),
+    STEP(open_name, 20),   STEP(open_input, 20), STEP(open_nameless, 5),  STEP(open_again, 3), STEP(close_some, 8),
+    STEP(duplicate, 5),    STEP(set_flags, 4),   STEP(ask, 30),           STEP(lock, 4),       STEP(pass, 1),
+    STEP(resize, 8),       STEP(rename_some, 8), STEP(look, 12),          STEP(thread, 2),     STEP(child, 1),
+    STEP(handler, 3),      STEP(program, 1),     STEP(limit, 1),          STEP(advise, 6),     STEP(copy_by_pipe, 3),
+    STEP(through_pipe, 1),
 };
 
 static size_t some_step(void)
@@ -498,8 +551,9 @@ int main(int argc, char **argv)
 	size_t size = 0;
 
 	said = open_memstream(&text, &size);
-	if (argc != 3 || !said || signal(SIGUSR1, on_signal) == SIG_ERR)
+	if (argc != 3 || !said || signal(SIGUSR1, on_signal) == SIG_ERR || signal(SIGXFSZ, SIG_IGN) == SIG_ERR)
 		return 2;
+	self = argv[0];
 	state = strtoull(argv[1], NULL, 10);
 	in = new_buffer();
 	out = new_buffer();
