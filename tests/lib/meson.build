@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 yard = executable('yard', 'yard.c', dependencies : [base_dep, wire_dep, syscalls_dep, launch_dep])
 watcher = executable('watcher', 'watcher.c')
-executable('random-io', 'random-io.c', dependencies : dependency('threads'))
+executable('random-io', 'random-io.c', link_args : '-pthread')
 shared_module('clock-lies', 'clock-lies.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('no-force', 'no-force.c', name_prefix : '', override_options : ['b_sanitize=none'])
 # A daemon that speaks the next version of the protocol: only these files know the number.
