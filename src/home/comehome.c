@@ -298,7 +298,6 @@ static int let_go(struct shepherd *s, struct builder *b)
 				  deadline);
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = freeze_leave(s->threads[i], &image_threads_find(&b->threads, s->threads[i]->t.pid)->regs, deadline);
-	freeze_restore_priorities(s);
 	return r;
 }
 

@@ -34,7 +34,6 @@
 #define COME_BACK_NS (20 * NSEC_PER_SEC)
 #define CLOCK_NS (2 * NSEC_PER_SEC)
 #define MOMENT_NS 10000
-#define CALL_AGAIN_NS (5 * NSEC_PER_MSEC) /* for all that make their call again */
 
 static bool is_thread(const struct shepherd *s, pid_t tid)
 {
@@ -279,6 +278,7 @@ int freeze_outside_vdso(struct shepherd *s, struct err *e)
 		    REG_IP(&regs) >= s->maps.vdso_end)
 			continue;
 		went_on = 1;
+		prompt_restore(d->t.pid, &d->prompt);
 		r = d->t.stop != TRACEE_GROUP ? settle_thread(d, deadline, e)
 					      : err_reason(e, REASON_BUSY, -EAGAIN,
 							   "process %d was stopped while it reads the clock", s->pid);
@@ -288,30 +288,13 @@ int freeze_outside_vdso(struct shepherd *s, struct err *e)
 
 int freeze_leave(struct deputy *d, const struct user_regs_struct *regs, uint64_t deadline)
 {
-	int64_t code = (int64_t)REG_CALL(regs) < 0 ? 0 : (int64_t)REG_RESULT(regs);
 	int r = partial_begin(d, regs, deadline);
 
 	others_needed(regs);
+	prompt_restore(d->t.pid, &d->prompt);
 	if (r != 0)
 		return r < 0 ? r : 0;
-	if (!image_is_restart(code) || code == -ERESTARTNOINTR_)
-		prompt_restore(d->t.pid, &d->prompt);
 	return tracee_leave(&d->t, regs, deadline);
-}
-
-void freeze_restore_priorities(struct shepherd *s)
-{
-	uint64_t until = clock_mono_ns() + CALL_AGAIN_NS;
-
-	for (size_t i = 0; i < s->threads_n; i++) {
-		struct deputy *d = s->threads[i];
-		struct proc_stat st;
-
-		while (d->prompt.raised && clock_mono_ns() < until && proc_read_stat(d->t.pid, &st) == 0 &&
-		       st.state == 'R')
-			(void)nanosleep(&(struct timespec){.tv_nsec = MOMENT_NS}, NULL);
-		prompt_restore(d->t.pid, &d->prompt);
-	}
 }
 
 /* Calls that give -EINTR to any stop, signal(7), those on a socket with a time limit among them: they are to be made
@@ -355,6 +338,7 @@ void freeze_give_back(struct shepherd *s)
 		if (d->t.stop == TRACEE_RUNNING && d->image_taken &&
 		    (tracee_interrupt(&d->t) < 0 || tracee_wait(&d->t, deadline) < 0))
 			log_warn("thread %d of process %d does not stop", d->t.pid, s->pid);
+		prompt_restore(d->t.pid, &d->prompt);
 		if (d->t.stop == TRACEE_RUNNING || d->t.stop == TRACEE_ENDED)
 			continue;
 		if (d->t.stop == TRACEE_SIGNAL && !d->image_taken)
@@ -368,7 +352,6 @@ void freeze_give_back(struct shepherd *s)
 		if (r < 0)
 			log_warn("thread %d of process %d could not be let go in order", d->t.pid, s->pid);
 	}
-	freeze_restore_priorities(s);
 	if (!rest)
 		threads_clear(s);
 }

@@ -15,11 +15,7 @@ void freeze_give_back(struct shepherd *s);
 /* Lets threads go on that stand inside the vdso, by maps that are true now, until they stand elsewhere. 0: there was
  * none; 1: the process may be another one now. -errno with e. */
 int freeze_outside_vdso(struct shepherd *s, struct err *e) _must_check_;
-/* Lets one thread go, with these registers; freeze_restore_priorities() follows when all have gone. One that makes its
- * call again is hurried until then: the kernel makes it again a moment after it has decided so, longer where others
- * wait for the CPU, and a handler that runs in between is one that came before the call, which nothing cuts off any
- * more. */
+/* Lets one thread go, with these registers and its own priority, which its children would inherit. */
 int freeze_leave(struct deputy *d, const struct user_regs_struct *regs, uint64_t deadline) _must_check_;
-void freeze_restore_priorities(struct shepherd *s);
 
 #endif

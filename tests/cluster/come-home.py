@@ -14,7 +14,6 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../
 import promises
 
 
-
 def waits(pid, sig):
     """Is the signal waiting to be taken?"""
     with open(f'/proc/{pid}/status') as f:
@@ -159,6 +158,29 @@ def shared(y):
         y.send('fault shepherd -')
 
 
+NAPS = '''
+import os, select
+seen = {os.nice(3)}
+os.write(1, b'ready\\n')
+while not select.select([102], [], [], 0.001)[0]: seen.add(os.getpriority(os.PRIO_PROCESS, 0))
+print(len(seen))
+'''
+
+
+def own_priority(y):
+    """A process is hurried while it moves. It never runs so, also where the call that it makes again returns at once: its children would
+    keep that priority."""
+    p = promises.Program([sys.executable, '-IS', '-c', NAPS], keep_running=True)
+    try:
+        promises.wait_until('it is ready', p.said, 60, y.pump)
+        for to in ('h1', 'home') * 5:
+            promises.wait_until(f'a move to {to}', lambda to=to: y.move(p.pid, to, 30)[0] == 0, 60, y.pump)
+        got = p.finish(y.pump, 30)
+        assert got == (0, b'ready\n1\n'), f'it has had so many priorities: {got}'
+    finally:
+        p.close()
+
+
 def run(argv):
     y = promises.start_yard()
     cases = [
@@ -170,6 +192,7 @@ def run(argv):
         ('a call, not stopped', lambda: calls(y, times('shep-settle', 2))),
         ('a signal, given up', lambda: given_up(y)),
         ('its node leaves, not rebuilt', lambda: leaving(y, times('shep-rebuilt', 2), 0)),
+        ('its own priority', lambda: own_priority(y)),
         ('no writing by force', lambda: unforced(y)),
         ('shared memory, neither built nor rebuilt', lambda: shared(y)),
         ('its node leaves, given up', lambda: leaving(y, 'shep-rebuilt:1,shep-again:1', 1)),
