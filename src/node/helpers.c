@@ -352,11 +352,6 @@ static void begin_awaiting(struct node *n)
 	control_hold(n->control, true);
 }
 
-unsigned helpers_awaited(const struct node *n)
-{
-	return n->noted->awaited;
-}
-
 /* Whose guest an agent has, its greeting does not say. */
 static void noted_fill(struct helper *h)
 {
@@ -415,7 +410,7 @@ static int on_hello(struct helper *h, const uint8_t *body, size_t len)
 	wire_str_copy(h->home, sizeof(h->home), m.home);
 	wire_str_copy(h->host, sizeof(h->host), m.host);
 	loop_remove(take_ptr(h->deadline));
-	if (helpers_awaited(h->node) && helper_noted(h->node, h->os_pid) && --h->node->noted->awaited == 0)
+	if (h->node->noted->awaited && helper_noted(h->node, h->os_pid) && --h->node->noted->awaited == 0)
 		end_awaiting(h->node);
 	noted_fill(h);
 	helper_note(h);

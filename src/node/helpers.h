@@ -91,7 +91,6 @@ struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_
 int helper_send(struct helper *h, const struct buf *frame, int fd) _must_check_;
 void helpers_say_nice(struct node *n); /* agents look at what admission.c has written for them */
 unsigned helpers_guests(const struct node *n); /* guests that run here */
-unsigned helpers_awaited(const struct node *n); /* of the previous daemon, in the first moments; they may have guests */
 /* From now on req is answered with each forwarded call; all: also with those that the host serves. An error leaves req
  * to the caller. */
 int helper_trace(struct helper *h, struct request *req, bool all, struct err *e) _must_check_;

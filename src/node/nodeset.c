@@ -84,7 +84,7 @@ static void answer_fill(struct node *n, struct answer *a)
 		return;
 	}
 	drain_look(n, &a->left);
-	a->expelling = a->left.n + helpers_awaited(n);
+	a->expelling = a->left.n;
 }
 
 static json_t *answer_json(const struct answer *a)
