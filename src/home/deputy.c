@@ -40,6 +40,7 @@
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
+#include "../image/capture.h"
 #include "../base/fault.h"
 #include "../base/file.h"
 #include "../base/log.h"
@@ -63,12 +64,31 @@ static int keep_range(struct image_maps *kept, uint64_t start, uint64_t end)
 	return v.start < v.end ? maps_replace(kept, &v) : 0;
 }
 
+/* All that the guest may still have to get. What the process has written into mappings of files goes in any case: it
+ * was in the image, and would hide the file from a guest that gives such a page back. */
+static int list_to_come(const struct shepherd *s, struct image_maps *ret)
+{
+	/* After a coming home that failed, what is left of a big mapping may be small. */
+	uint64_t least = s->postcopy->held || s->postcopy->changed ? 0 : CAPTURE_LATER_PAGES * IMAGE_PAGE;
+	int r = 0;
+
+	for (size_t i = 0, n; r == 0 && i < s->maps.n; i += n ? n : 1) {
+		const struct image_vma *v = &s->maps.v[i];
+
+		n = maps_side_by_side(&s->maps, i, 0);
+		if (n && v[n - 1].end - v->start >= least)
+			r = maps_append(ret, &(struct image_vma){.start = v->start, .end = v[n - 1].end});
+	}
+	return r;
+}
+
 /* What has to stay. */
 static int list_kept(const struct shepherd *s, struct image_maps *ret)
 {
-	/* ps(1) reads the arguments and the environment from the process's own stack. */
-	int r = keep_range(ret, s->facts.mm.arg_start, s->facts.mm.env_end);
+	int r = s->postcopy->kept ? list_to_come(s, ret) : 0;
 
+	if (r == 0) /* ps(1) reads the arguments and the environment from the process's own stack */
+		r = keep_range(ret, s->facts.mm.arg_start, s->facts.mm.env_end);
 	if (r == 0)
 		r = keep_range(ret, MAILBOX_AT, MAILBOX_AT + mailbox_size(s));
 	for (size_t i = 0; r == 0 && i < s->maps.n; i++) {
@@ -207,7 +227,7 @@ int deputy_make(struct shepherd *s, struct err *e)
 		d->scratch = 0;
 		d->scratch_size = 0;
 	}
-	if (r == 0 && !s->postcopy->kept)
+	if (r == 0)
 		r = deputy_drop_memory(s->threads[0]);
 	/* Segments and flags of a task; the rest is set for each call. */
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)

@@ -40,6 +40,7 @@ struct capture {
 	uint64_t pages, bytes; /* counted */
 };
 
+#define CAPTURE_LATER_PAGES 256 /* neighbouring mappings with fewer travel in the image */
 #define CAPTURE_BIG_BYTES ((uint64_t)4 << 20) /* of a process; the freeze is shorter then, if it rewrites all, too */
 #define CAPTURE_BATCH ((size_t)64 * IMAGE_PAGE) /* stays in the CPU's cache from reading to sending */
 

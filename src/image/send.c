@@ -12,7 +12,6 @@
 
 #define FLUSH_BYTES ((size_t)256 << 10)
 #define STALL_NS (30 * NSEC_PER_SEC)
-#define BIG_PAGES 256
 
 int send_flush(struct link *link, bool all, struct err *e)
 {
@@ -101,11 +100,11 @@ bool send_is_big(const struct capture *c, uint64_t start, uint64_t end)
 {
 	uint64_t at = start, pages = 0, total = 0;
 
-	while (at < end && total < BIG_PAGES) {
-		if (pages_next(c->pagemap_fd, at, end, BIG_PAGES - total, &at, &pages) < 0)
+	while (at < end && total < CAPTURE_LATER_PAGES) {
+		if (pages_next(c->pagemap_fd, at, end, CAPTURE_LATER_PAGES - total, &at, &pages) < 0)
 			return false;
 		total += pages;
 		at += pages * IMAGE_PAGE;
 	}
-	return total >= BIG_PAGES;
+	return total >= CAPTURE_LATER_PAGES;
 }

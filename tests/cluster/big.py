@@ -63,6 +63,17 @@ print(all_of(big))
 pause()
 print(all_of(big))
 '''),
+    # Freed pages of a file are the file's again, not what the deputy still has of them.
+    'dropped-of-a-file': (0, '''
+with open('f', 'wb') as f: f.write(b'file' * 2048)
+m = c.mmap(None, 2 * PAGE, RW, PRIVATE, os.open('f', os.O_RDONLY), 0)
+put(m, 7, 2)
+c.mprotect(m + PAGE, PAGE, 1)
+pause()
+print(number(m), c.madvise(m, 2 * PAGE, 4), page(m)[:4])
+pause()
+print(page(m + PAGE)[:4])
+'''),
     # A page at another address is still the page that home has.
     'moved-to': (1, '''
 to = new(2 * N)
