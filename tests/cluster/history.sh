@@ -111,7 +111,8 @@ wait $retry
 is "one that fails by itself is not begun again" 5 $?
 told() { on n1 godwit top --once | grep -q "^Latest .* was lost on n2\. "; }
 wait_for "a loss is told although other things have happened since" 5 told # a view is up to a second old
-has "each lost one keeps a row, seen from any node" "$pid n1 n2 - - - lost first 1000" "$(on n3 godwit top --once | tr -s ' ')"
+row() { on n3 godwit top --once | tr -s ' ' | grep -qF "$pid n1 n2 - - - lost first 1000"; }
+wait_for "each lost one keeps a row, seen from any node" 5 row
 wait_quietly 60 test -s "$work/piped/status"
 is "nothing of it in a file" "" "$(cat "$work/piped/err")"
 gone() { ! seen n3 godwit ps --cluster 2>/dev/null | grep -q ' n2 '; }
