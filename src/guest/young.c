@@ -445,6 +445,15 @@ static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
 	return r < 0 ? r : 1;
 }
 
+/* Would home tell an old action that it has not heard of? */
+static bool asks_for_owed(const struct guest_young *y, const struct seccomp_notif *req)
+{
+	const __u64 *args = req->data.args;
+
+	return req->data.nr == SYS_rt_sigaction && args[1] && args[2] && args[0] - 1 < (uint64_t)SIGRTMAX &&
+	       (y->owed >> (args[0] - 1) & 1);
+}
+
 /* 1: it is answered, or on its way home. */
 static int serve_early(struct guest_young *y, const struct seccomp_notif *req)
 {
@@ -457,6 +466,8 @@ static int serve_early(struct guest_young *y, const struct seccomp_notif *req)
 		action_table_open(y, req); /* at a question, which changes nothing behind the table's back */
 	if (req->data.nr == SYS_rt_sigaction)
 		r = change_action(y, req);
+	if (r == 0 && asks_for_owed(y, req))
+		return 0;
 	if (r == 0)
 		r = action_call(thread_of(y), req);
 	return r != 0 ? r : forward_call(y, req);

@@ -240,6 +240,9 @@ static int prepare_handler(struct deputy *d, struct sigframe_signal *sig, uint64
 		return 1;
 	if (r == 0 && (sig->action.handler <= 1 || !(sig->action.flags & SA_RESTORER_)))
 		return 1;
+	/* To set the default action would drop another one that waits, if that action is to ignore it. */
+	if (r == 0 && (sig->action.flags & SA_RESETHAND) && (d->s->facts.sig_waiting >> (signo - 1) & 1))
+		return 1;
 	if (r == 0 && (sig->action.flags & SA_ONSTACK))
 		r = ask_deputy(d, SYS_sigaltstack, 0, &sig->stack, sizeof(sig->stack));
 	if (r == 0 && ((uint32_t)sig->stack.flags & SIGFRAME_AUTODISARM))

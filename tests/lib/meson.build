@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 yard = executable('yard', 'yard.c', dependencies : [base_dep, wire_dep, syscalls_dep, launch_dep])
 watcher = executable('watcher', 'watcher.c')
-executable('random-io', 'random-io.c', link_args : '-pthread')
+foreach name : ['random-io', 'random-signals']
+  executable(name, name + '.c', link_args : '-pthread')
+endforeach
 shared_module('clock-lies', 'clock-lies.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('no-force', 'no-force.c', name_prefix : '', override_options : ['b_sanitize=none'])
 # A daemon that speaks the next version of the protocol: only these files know the number.

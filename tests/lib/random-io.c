@@ -1,21 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * random-io SEED STEPS: uses a few files of its working directory in random ways, and prints what each step gave.
- * Promise: on one file system the output follows from the arguments alone. It is printed at the end, so that printing
- * takes no file back from a host. Must not: look at what docs/limits.md says that a host shows otherwise.
- *
- * It begins when it can read descriptor 102 to its end, or has none.
+ * Uses a few files of its working directory in random ways (random-steps.h).
+ * Promise: on one file system the output follows from the arguments alone. Must not: look at what docs/limits.md says
+ * that a host shows otherwise.
  */
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
-#include <spawn.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
@@ -25,30 +18,18 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
-#define PICK(a) ((a)[below(COUNT(a))])
-#define BEGIN_FD 102
+#include "random-steps.h"
+
 #define FIRST_FD 3
 #define FDS 6 /* it uses so many numbers, open or not */
 #define MOST (300 << 10) /* bytes of one call */
 #define PAGE 4096
 
 static const char *const names[] = {"a", "b", "c", "d"};
-static uint64_t state, sum;
-static FILE *said;
-static char *self;
 static uint8_t *in, *out; /* MOST bytes each; behind them is no memory */
 static int last_fd = FIRST_FD;
 static enum { CLOSED, READS, WRITES, BOTH } modes[FIRST_FD + FDS]; /* asking the kernel would be another step */
-
-static uint64_t below(uint64_t n)
-{
-	state = state * 6364136223846793005U + 1442695040888963407U;
-	return (state >> 24) % n;
-}
 
 static int other_fd(void)
 {
@@ -77,21 +58,17 @@ static off_t some_place(void)
 	return (off_t)(some_size() * (1 + below(4)));
 }
 
-static long noted(long result)
+static uint64_t sum_of(uint64_t sum, const uint8_t *p, long n)
 {
-	long value = result < 0 ? -errno : result;
-
-	sum = sum * 1000003 + (uint64_t)value;
-	(void)fprintf(said, " %ld", value);
-	return result;
+	for (long i = 0; i < n; i++)
+		sum = sum * 31 + p[i];
+	return sum;
 }
 
 static void note_bytes(const uint8_t *p, long n)
 {
-	for (long i = 0; i < n; i++)
-		sum = sum * 31 + p[i];
 	if (n > 0)
-		(void)fprintf(said, " %lx", (unsigned long)sum);
+		(void)fprintf(said, " %lx", (unsigned long)sum_of(0, p, n));
 }
 
 static void note_attributes(int r, const struct stat *st)
@@ -440,32 +417,15 @@ static void thread(void)
 		(void)pthread_join(t, NULL);
 }
 
-static void note_end(pid_t child)
-{
-	int status = 0;
-
-	(void)noted(child < 0 || waitpid(child, &status, 0) < 0 ? -1 : status);
-}
-
 static void child(void)
 {
-	pid_t pid = fork();
+	pid_t pid = fork_anew();
 
 	if (pid == 0) {
 		row();
-		_exit((int)(sum % 251));
+		_exit(print_all());
 	}
 	note_end(pid);
-}
-
-/* Another program gets the descriptors, and prints its own steps. */
-static void program(void)
-{
-	char seed[20], *argv[] = {self, seed, (char[]){"5"}, NULL};
-	pid_t pid;
-
-	(void)snprintf(seed, sizeof(seed), "%u", (unsigned)below(1U << 30));
-	note_end(posix_spawn(&pid, self, NULL, NULL, argv, environ) == 0 ? pid : -1);
 }
 
 static void on_signal(int signo)
@@ -485,16 +445,19 @@ static void handler(void)
 static void through_pipe(void)
 {
 	int fd = some_fd(), ends[2];
-	pid_t pid = fcntl(fd, F_GETFD) < 0 || pipe(ends) < 0 ? -1 : fork();
+	pid_t pid = fcntl(fd, F_GETFD) < 0 || pipe(ends) < 0 ? -1 : fork_anew();
 	size_t n = some_size() % 9000;
 
 	if (pid < 0)
 		return;
 	(void)close(ends[pid == 0]);
 	if (pid == 0) {
+		uint64_t sum = 0;
+
 		for (ssize_t got; (got = read(ends[0], in, MOST)) > 0;)
-			note_bytes(in, got);
-		_exit((int)(sum % 251));
+			sum = sum_of(sum, in, got);
+		(void)noted((long)(sum / 2));
+		_exit(print_all());
 	}
 	for (uint64_t left = below(200); left; left--) {
 		transfer(READ, fd, n, 0);
@@ -504,15 +467,7 @@ static void through_pipe(void)
 	note_end(pid);
 }
 
-#define STEP(function, weight)              \
-	{                                   \
-#function, function, weight \
-	}
-static const struct {
-	const char *name;
-	void (*take)(void);
-	unsigned weight;
-} steps[] = {
+static const struct step steps[] = {
     STEP(row, 90),         STEP(once, 60),       STEP(without_buffer, 1), STEP(copy, 6),       STEP(map, 2),
     STEP(open_name, 20),   STEP(open_input, 20), STEP(open_nameless, 5),  STEP(open_again, 3), STEP(close_some, 8),
     STEP(duplicate, 5),    STEP(set_flags, 4),   STEP(ask, 30),           STEP(lock, 4),       STEP(pass, 1),
@@ -520,19 +475,6 @@ static const struct {
     STEP(handler, 3),      STEP(program, 1),     STEP(limit, 1),          STEP(advise, 6),     STEP(copy_by_pipe, 3),
     STEP(through_pipe, 1),
 };
-
-static size_t some_step(void)
-{
-	unsigned all = 0;
-	size_t i;
-
-	for (i = 0; i < COUNT(steps); i++)
-		all += steps[i].weight;
-	all = (unsigned)below(all);
-	for (i = 0; all >= steps[i].weight; i++)
-		all -= steps[i].weight;
-	return i;
-}
 
 static uint8_t *new_buffer(void)
 {
@@ -545,27 +487,15 @@ static uint8_t *new_buffer(void)
 	return p;
 }
 
-int main(int argc, char **argv)
+static void begin(void)
 {
-	char *text = NULL, byte;
-	size_t size = 0;
-
-	said = open_memstream(&text, &size);
-	if (argc != 3 || !said || signal(SIGUSR1, on_signal) == SIG_ERR || signal(SIGXFSZ, SIG_IGN) == SIG_ERR)
-		return 2;
-	self = argv[0];
-	state = strtoull(argv[1], NULL, 10);
+	if (signal(SIGUSR1, on_signal) == SIG_ERR || signal(SIGXFSZ, SIG_IGN) == SIG_ERR)
+		exit(2);
 	in = new_buffer();
 	out = new_buffer();
-	while (read(BEGIN_FD, &byte, 1) > 0)
-		;
-	for (long i = 0, n = atol(argv[2]); i < n; i++) {
-		size_t step = some_step();
+}
 
-		sum = 0;
-		(void)fprintf(said, "step %ld, %s:", i, steps[step].name);
-		steps[step].take();
-		(void)fprintf(said, "\n");
-	}
-	return fclose(said) != 0 || fwrite(text, 1, size, stdout) != size;
+int main(int argc, char **argv)
+{
+	return take_steps(argc, argv, begin, steps, COUNT(steps));
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Promise: With SA_RESETHAND the handler runs once and the default is back; flags and mask stay.
+ * Promise: With SA_RESETHAND the handler runs once and the default is back; flags and mask stay, and so does a
+ * second signal that waits.
  * Proves: rt_sigaction
  */
 #include <signal.h>
@@ -15,6 +16,17 @@ static void on_usr1(int sig)
 {
 	(void)sig;
 	runs++;
+}
+
+static void second_waits(const struct sigaction *sa)
+{
+	sigset_t set, none, waiting;
+
+	must(sigemptyset(&none) == 0 && sigemptyset(&set) == 0 && sigaddset(&set, SIGWINCH) == 0);
+	must(sigaction(SIGWINCH, sa, NULL) == 0 && sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+	must(raise(SIGWINCH) == 0 && kill(getpid(), SIGWINCH) == 0 && sigsuspend(&none) < 0);
+	must(sigpending(&waiting) == 0 && sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
+	say("the second waits %d", sigismember(&waiting, SIGWINCH));
 }
 
 static void round_(void)
@@ -36,6 +48,7 @@ static void round_(void)
 	}
 	must(waitpid(pid, &status, 0) == pid);
 	say("the second ends it %d", WIFSIGNALED(status) && WTERMSIG(status) == SIGUSR1);
+	second_waits(&sa);
 }
 
 int main(void)

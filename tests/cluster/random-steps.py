@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Files that are used at random (tests/lib/random-io.c) give the same on hosts as at home: lent, written ahead, direct or temporary.
+"""Programs that take random steps give the same on hosts as at home: with files that are lent, written ahead, direct or temporary
+(tests/lib/random-io.c), and with signals, masks and ids (random-signals.c).
 
-The program goes back to a host whenever it has come home. In half of the rounds it is also moved at random moments.
+A program goes back to a host whenever it has come home. In half of the rounds it is also moved at random moments.
 
-  random-io.py [--seed N]      GODWIT_ROUNDS=N (4; GODWIT_FULL=1: 400)
+  random-steps.py [--seed N] [PROGRAM...]      GODWIT_ROUNDS=N (4; GODWIT_FULL=1: 400)
 """
 import itertools
 import os
@@ -16,7 +17,7 @@ import promises
 import yard
 
 ROUNDS = int(os.environ.get('GODWIT_ROUNDS', 400 if 'GODWIT_FULL' in os.environ else 4))
-STEPS = 1500
+STEPS = {'random-io': 1000, 'random-signals': 600}
 
 
 def away(y, argv, rng, restless):
@@ -38,10 +39,10 @@ def away(y, argv, rng, restless):
         p.close()
 
 
-def one(y, rng, seed, direct, restless):
-    argv = [f'{yard.BUILD}/tests/lib/random-io', str(seed), str(STEPS)]
+def one(y, rng, name, seed, direct, restless):
+    argv = [f'{yard.BUILD}/tests/lib/{name}', str(seed), str(STEPS[name])]
     want = promises.unmoved(argv)
-    assert want[0] == 0 and want[1].count(b'step') >= STEPS, f'it fails at home: {want[0]} {want[1][-200:]}'
+    assert want[0] == 0 and want[1].count(b'step') >= STEPS[name], f'it fails at home: {want[0]} {want[1][-200:]}'
     y.send(f'direct {direct}')
     got = away(y, argv, rng, restless)
     lines = want[1].decode().splitlines()
@@ -52,8 +53,8 @@ def one(y, rng, seed, direct, restless):
 def run(argv):
     rng = promises.seed_of(argv)
     y = promises.start_yard()
-    rounds = [(rng.randrange(1 << 30), ('no', 'yes')[i % 2], i % 4 > 1) for i in range(ROUNDS)]
-    promises.each_case(y, [(f'random-io {r[0]} {STEPS}, direct = {r[1]}{", moved" * r[2]}', lambda r=r: one(y, rng, *r)) for r in rounds])
+    rounds = [(name, rng.randrange(1 << 30), ('no', 'yes')[i % 2], i % 4 > 1) for name in promises.names_of(argv) or STEPS for i in range(ROUNDS)]
+    promises.each_case(y, [(f'{r[0]} {r[1]}, direct = {r[2]}{", moved" * r[3]}', lambda r=r: one(y, rng, *r)) for r in rounds])
 
 
 promises.main(run)

@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Sends itself signals, and changes their actions, its mask and its ids in random ways (random-steps.h).
+ * Promise: the output follows from the arguments alone, as each signal comes at a call or an instruction of its own.
+ * Must not: use a signal whose default action ends or stops it, unless that is meant.
+ */
+#include <grp.h>
+#include <poll.h>
+#include <pthread.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+
+#include "random-steps.h"
+
+#define REALTIME 40
+#define DEEPEST 3 /* handlers within handlers */
+
+static const int signals[] = {SIGUSR1, SIGUSR2, SIGPIPE, SIGURG, SIGWINCH, SIGALRM, REALTIME, REALTIME + 1};
+static const struct timespec at_once;
+static char other_stack[256 << 10];
+static sigjmp_buf *way_out;
+static unsigned depth;
+
+static void simple_step(void);
+
+static bool is_harmless(int signo)
+{
+	return signo == SIGURG || signo == SIGWINCH;
+}
+
+static sigset_t some_set(void)
+{
+	uint64_t bits = below(256);
+	sigset_t set;
+
+	bits &= below(2) ? 255 : below(256);
+	(void)sigemptyset(&set);
+	for (size_t i = 0; i < COUNT(signals); i++)
+		(void)(bits >> i & 1 && sigaddset(&set, signals[i]));
+	return set;
+}
+
+static void note_set(const sigset_t *set)
+{
+	uint64_t bits;
+
+	memcpy(&bits, set, sizeof(bits));
+	(void)noted((long)bits);
+}
+
+static void ask_mask(void)
+{
+	sigset_t set;
+
+	(void)sigprocmask(SIG_BLOCK, NULL, &set);
+	note_set(&set);
+}
+
+/* ---- actions --------------------------------------------------------------------------------------------------- */
+
+static void on_signal(int signo, siginfo_t *info, void *context)
+{
+	ucontext_t *before = context;
+	int error = errno;
+
+	(void)fprintf(said, "\n  handler of %d, code %d:", signo, info->si_code);
+	(void)noted(info->si_code == SI_QUEUE ? info->si_value.sival_int : 0);
+	(void)noted((uintptr_t)&error - (uintptr_t)other_stack < sizeof(other_stack));
+	note_set(&before->uc_sigmask);
+	if (below(2))
+		ask_mask();
+	if (++depth <= DEEPEST && below(3) == 0)
+		simple_step();
+	depth--;
+	if (below(8) == 0)
+		(void)sigaddset(&before->uc_sigmask, PICK(signals));
+	if (signo == SIGSEGV)
+		siglongjmp(*way_out, 1);
+	errno = error;
+}
+
+static void note_action(const struct sigaction *a)
+{
+	(void)noted(a->sa_handler == SIG_DFL ? 0 : a->sa_handler == SIG_IGN ? 1 : 2);
+	(void)noted((unsigned)a->sa_flags);
+	note_set(&a->sa_mask);
+}
+
+static void set_action(void)
+{
+	static const int flags[] = {0, 0, SA_RESTART, SA_NODEFER, SA_ONSTACK, SA_ONSTACK | SA_NODEFER};
+	struct sigaction a = {.sa_sigaction = on_signal, .sa_mask = some_set()}, old;
+	int signo = PICK(signals);
+
+	a.sa_flags = SA_SIGINFO | PICK(flags);
+	if (is_harmless(signo) && below(3) == 0)
+		a.sa_flags |= (int)SA_RESETHAND;
+	if (below(4) == 0)
+		a.sa_handler = is_harmless(signo) && below(2) ? SIG_DFL : SIG_IGN;
+	if (noted(sigaction(signo, below(4) ? &a : NULL, &old)) == 0)
+		note_action(&old);
+}
+
+static void set_stack(void)
+{
+	stack_t s = {.ss_sp = other_stack, .ss_size = sizeof(other_stack), .ss_flags = below(3) ? 0 : SS_DISABLE}, old;
+
+	if (noted(sigaltstack(depth || below(2) ? NULL : &s, &old)) == 0)
+		(void)noted(old.ss_flags);
+}
+
+/* ---- masks ----------------------------------------------------------------------------------------------------- */
+
+static void set_mask(void)
+{
+	static const int ways[] = {SIG_BLOCK, SIG_UNBLOCK, SIG_UNBLOCK, SIG_SETMASK};
+	sigset_t set = some_set(), old;
+	int way = PICK(ways);
+
+	/* In a row, as a host answers by itself what changes nothing. */
+	for (uint64_t left = below(4) ? 1 : below(30); left; left--) {
+		(void)noted(sigprocmask(way, &set, &old));
+		note_set(&old);
+		if (below(2))
+			ask_mask();
+	}
+}
+
+static void ask_often(void)
+{
+	for (uint64_t left = below(30); left; left--)
+		ask_mask();
+}
+
+static void wait_with_mask(void)
+{
+	sigset_t set = some_set();
+
+	(void)noted(below(2) ? ppoll(NULL, 0, &at_once, &set) : pselect(0, NULL, NULL, NULL, &at_once, &set));
+}
+
+/* ---- sending and taking ---------------------------------------------------------------------------------------- */
+
+static void send_signal(void)
+{
+	int signo = PICK(signals);
+	union sigval value = {.sival_int = (int)below(100)};
+
+	(void)noted(below(2)   ? kill(getpid(), signo)
+		    : below(2) ? tgkill(getpid(), gettid(), signo)
+			       : sigqueue(getpid(), signo, value));
+}
+
+static void break_pipe(void)
+{
+	int ends[2];
+
+	if (pipe(ends) < 0)
+		return;
+	for (uint64_t left = below(30); left; left--)
+		(void)noted(write(ends[1], "x", 1));
+	(void)close(ends[0]);
+	(void)noted(write(ends[1], "x", 1));
+	(void)close(ends[1]);
+}
+
+static void take_signal(void)
+{
+	sigset_t set = some_set();
+	struct signalfd_siginfo info;
+	int fd = below(2) ? -1 : signalfd(-1, &set, SFD_NONBLOCK);
+
+	(void)noted(fd < 0                              ? sigtimedwait(&set, NULL, &at_once)
+		    : read(fd, &info, sizeof(info)) < 0 ? -1
+							: (long)info.ssi_signo);
+	if (fd >= 0)
+		(void)close(fd);
+	if (sigpending(&set) == 0)
+		note_set(&set);
+}
+
+static void fault(void)
+{
+	static int *volatile nowhere;
+	sigjmp_buf here;
+
+	way_out = &here;
+	if (sigsetjmp(here, 1) == 0)
+		*nowhere = 1;
+	ask_mask();
+}
+
+/* ---- ids ------------------------------------------------------------------------------------------------------- */
+
+static void ask_ids(void)
+{
+	gid_t groups[4], real, effective, saved;
+	int n = getgroups(4, groups);
+
+	(void)noted(n > 0 ? groups[0] : n);
+	(void)noted(getresgid(&real, &effective, &saved) < 0 ? -1 : (long)(real * 100 + effective * 10 + saved));
+	(void)noted(getgid() + getuid());
+	(void)noted(umask((mode_t)below(64)));
+}
+
+/* Not the effective ones, by which it would stay at home. */
+static void set_ids(void)
+{
+	gid_t id = (gid_t)below(5);
+
+	(void)noted(below(2) ? setgroups(below(2), &id) : below(2) ? setresgid(-1, -1, id) : setresuid(-1, -1, id));
+}
+
+static void simple_step(void)
+{
+	static const struct step steps[] = {STEP(set_action, 2), STEP(set_mask, 3), STEP(send_signal, 4),
+					    STEP(take_signal, 1), STEP(ask_ids, 1)};
+
+	some_step(steps, COUNT(steps))->take();
+}
+
+/* ---- others ---------------------------------------------------------------------------------------------------- */
+
+static void *in_thread(void *unused)
+{
+	set_mask();
+	set_action();
+	(void)noted(tgkill(getpid(), gettid(), PICK(signals)));
+	ask_mask();
+	return unused;
+}
+
+/* Neither thread may get a signal that waits for the whole process. */
+static void thread(void)
+{
+	sigset_t all, old;
+	pthread_t t;
+
+	(void)sigfillset(&all);
+	(void)sigprocmask(SIG_BLOCK, &all, &old);
+	while (noted(sigtimedwait(&all, NULL, &at_once)) > 0)
+		;
+	depth += DEEPEST;
+	if (pthread_create(&t, NULL, in_thread, NULL) == 0)
+		(void)pthread_join(t, NULL);
+	depth -= DEEPEST;
+	(void)sigprocmask(SIG_SETMASK, &old, NULL);
+}
+
+static void child(void)
+{
+	pid_t pid = fork_anew();
+
+	for (int i = 0; pid == 0 && i < 5; i++)
+		simple_step();
+	if (pid == 0)
+		_exit(print_all());
+	note_end(pid);
+}
+
+static const struct step steps[] = {
+    STEP(set_action, 40),  STEP(set_stack, 8),  STEP(set_mask, 60),    STEP(ask_often, 10), STEP(wait_with_mask, 15),
+    STEP(send_signal, 90), STEP(break_pipe, 4), STEP(take_signal, 15), STEP(fault, 4),      STEP(ask_ids, 15),
+    STEP(set_ids, 4),      STEP(thread, 2),     STEP(child, 3),        STEP(program, 1),
+};
+
+/* First it tells what it has inherited. */
+static void begin(void)
+{
+	struct sigaction a = {.sa_sigaction = on_signal, .sa_flags = SA_SIGINFO}, old;
+
+	ask_mask();
+	for (size_t i = 0; i < COUNT(signals); i++) {
+		if (sigaction(signals[i], &a, &old) == 0)
+			note_action(&old);
+	}
+	(void)sigaction(SIGSEGV, &a, NULL);
+}
+
+int main(int argc, char **argv)
+{
+	return take_steps(argc, argv, begin, steps, COUNT(steps));
+}
