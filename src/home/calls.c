@@ -598,6 +598,8 @@ int call_begin(struct shepherd *s, const uint8_t *body, size_t n)
 	count_call(d);
 	if (m.nr == SYS_rt_sigaction)
 		signals_forget_action(s, m.args[0]);
+	if (m.nr == SYS_sigaltstack)
+		signals_forget_stack(d);
 	return dispatch_call(d);
 }
 

@@ -54,6 +54,8 @@ struct deputy_signals {
 		uint64_t since_ns, given_ns, sum_ns;
 		unsigned n;
 	} handling;
+	bool knows_stack;
+	struct sigframe_stack stack; /* its alternate one */
 	uint64_t mask_before; /* the thread's own, before the handler that was begun last */
 	struct sigframe_signal held_signal; /* SIGNAL_FRAMED: how its handler begins */
 	uint64_t held_mask; /* and with which mask */
@@ -107,6 +109,22 @@ static int action_of(struct deputy *d, int sig, struct sigframe_action *ret)
 	known->known = r == 0;
 	*ret = known->action;
 	return r;
+}
+
+/* Every frame names it, also that of a handler which does not use it: a kernel sets it from there at the return. */
+static int stack_of(struct deputy *d, struct sigframe_stack *ret)
+{
+	struct deputy_signals *own = d->signals;
+	int r = own->knows_stack ? 0 : ask_deputy(d, SYS_sigaltstack, 0, &own->stack, sizeof(own->stack));
+
+	own->knows_stack = r == 0;
+	*ret = own->stack;
+	return r;
+}
+
+void signals_forget_stack(struct deputy *d)
+{
+	d->signals->knows_stack = false;
 }
 
 void signals_forget_action(struct shepherd *s, uint64_t sig)
@@ -236,6 +254,8 @@ static int prepare_handler(struct deputy *d, struct sigframe_signal *sig, uint64
 	*sig = (struct sigframe_signal){0};
 	memcpy(sig->info, &d->t.info, sizeof(sig->info));
 	r = action_of(d, signo, &sig->action);
+	if (r == 0)
+		r = stack_of(d, &sig->stack);
 	if (r == -ENOMEM) /* it may map nothing more, not even for our question */
 		return 1;
 	if (r == 0 && (sig->action.handler <= 1 || !(sig->action.flags & SA_RESTORER_)))
@@ -243,8 +263,6 @@ static int prepare_handler(struct deputy *d, struct sigframe_signal *sig, uint64
 	/* To set the default action would drop another one that waits, if that action is to ignore it. */
 	if (r == 0 && (sig->action.flags & SA_RESETHAND) && (d->s->facts.sig_waiting >> (signo - 1) & 1))
 		return 1;
-	if (r == 0 && (sig->action.flags & SA_ONSTACK))
-		r = ask_deputy(d, SYS_sigaltstack, 0, &sig->stack, sizeof(sig->stack));
 	if (r == 0 && ((uint32_t)sig->stack.flags & SIGFRAME_AUTODISARM))
 		return 1;
 	if (r == 0)

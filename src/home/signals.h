@@ -44,6 +44,7 @@ int signals_begin_at_home(struct deputy *d, struct user_regs_struct *regs) _must
 int signals_let_in(struct deputy *d) _must_check_;
 int signals_return(struct deputy *d) _must_check_; /* its CALL is rt_sigreturn() */
 int signals_failed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SIGNAL_FAILED */
+void signals_forget_stack(struct deputy *d); /* it calls sigaltstack(2) */
 void signals_forget_action(struct shepherd *s, uint64_t sig);
 void signals_forget_actions(struct shepherd *s);
 /* Of a signal on its way from another thread to the first one. si_signo is 0 when there is none. */

@@ -268,7 +268,7 @@ static void open_nameless(void)
 
 static void open_again(void)
 {
-	int flags = some_flags();
+	int flags = some_flags() & ~O_PATH; /* that would show an old size of a temporary file */
 	char path[40];
 
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", some_fd());

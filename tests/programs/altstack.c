@@ -31,6 +31,14 @@ static void on_usr1(int sig)
 		on_alt++;
 }
 
+/* It runs on the ordinary stack. The kernel sets the alternate one from its frame when it returns. */
+static void on_usr2(int sig, siginfo_t *info, void *context)
+{
+	(void)sig;
+	(void)info;
+	must(((ucontext_t *)context)->uc_stack.ss_sp == room);
+}
+
 static void on_segv(int sig)
 {
 	char here;
@@ -60,6 +68,8 @@ static void round_(void)
 	must(sigaltstack(&ss, NULL) == 0 && sigaction(SIGUSR1, &sa, NULL) == 0);
 	sa.sa_handler = on_segv;
 	must(sigaction(SIGSEGV, &sa, NULL) == 0);
+	must(sigaction(SIGUSR2, &(struct sigaction){.sa_sigaction = on_usr2, .sa_flags = SA_SIGINFO}, NULL) == 0);
+	must(raise(SIGUSR2) == 0);
 	for (int i = 0; i < 10; i++) {
 		burn_ms(1);
 		must(sigaltstack(NULL, &seen) == 0 && seen.ss_sp == room && seen.ss_size == SIZE && seen.ss_flags == 0);
