@@ -419,13 +419,24 @@ static void thread(void)
 
 static void child(void)
 {
-	pid_t pid = fork_anew();
+	static const struct step steps[] = {STEP(row, 2),       STEP(once, 2), STEP(open_name, 2), STEP(close_some, 2),
+					    STEP(duplicate, 4), STEP(ask, 2),  STEP(look, 1)};
 
-	if (pid == 0) {
-		row();
-		_exit(print_all());
-	}
-	note_end(pid);
+	in_child(steps, COUNT(steps));
+}
+
+static void program(void)
+{
+	posix_spawn_file_actions_t actions;
+	int fd = some_fd(), flags = some_flags();
+
+	if (posix_spawn_file_actions_init(&actions) != 0)
+		return;
+	(void)(below(2) && posix_spawn_file_actions_adddup2(&actions, fd, other_fd()));
+	fd = other_fd();
+	(void)(below(2) && posix_spawn_file_actions_addopen(&actions, fd, PICK(names), flags, 0600));
+	spawn(&actions, NULL);
+	(void)posix_spawn_file_actions_destroy(&actions);
 }
 
 static void on_signal(int signo)
@@ -471,7 +482,7 @@ static const struct step steps[] = {
     STEP(row, 90),         STEP(once, 60),       STEP(without_buffer, 1), STEP(copy, 6),       STEP(map, 2),
     STEP(open_name, 20),   STEP(open_input, 20), STEP(open_nameless, 5),  STEP(open_again, 3), STEP(close_some, 8),
     STEP(duplicate, 5),    STEP(set_flags, 4),   STEP(ask, 30),           STEP(lock, 4),       STEP(pass, 1),
-    STEP(resize, 8),       STEP(rename_some, 8), STEP(look, 12),          STEP(thread, 2),     STEP(child, 1),
+    STEP(resize, 8),       STEP(rename_some, 8), STEP(look, 12),          STEP(thread, 2),     STEP(child, 3),
     STEP(handler, 3),      STEP(program, 1),     STEP(limit, 1),          STEP(advise, 6),     STEP(copy_by_pipe, 3),
     STEP(through_pipe, 1),
 };

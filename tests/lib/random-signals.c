@@ -254,19 +254,27 @@ static void thread(void)
 
 static void child(void)
 {
-	pid_t pid = fork_anew();
+	static const struct step steps[] = {STEP(simple_step, 1), STEP(set_action, 2), STEP(set_mask, 1)};
 
-	for (int i = 0; pid == 0 && i < 5; i++)
-		simple_step();
-	if (pid == 0)
-		_exit(print_all());
-	note_end(pid);
+	in_child(steps, COUNT(steps));
+}
+
+static void program(void)
+{
+	static const short flags[] = {0, POSIX_SPAWN_SETSIGDEF, POSIX_SPAWN_SETSIGMASK,
+				      POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK};
+	sigset_t defaults = some_set(), mask = some_set();
+	posix_spawnattr_t a;
+
+	if (!posix_spawnattr_init(&a) && !posix_spawnattr_setflags(&a, PICK(flags)) &&
+	    !posix_spawnattr_setsigdefault(&a, &defaults) && !posix_spawnattr_setsigmask(&a, &mask))
+		spawn(NULL, &a);
 }
 
 static const struct step steps[] = {
     STEP(set_action, 40),  STEP(set_stack, 8),  STEP(set_mask, 60),    STEP(ask_often, 10), STEP(wait_with_mask, 15),
     STEP(send_signal, 90), STEP(break_pipe, 4), STEP(take_signal, 15), STEP(fault, 4),      STEP(ask_ids, 15),
-    STEP(set_ids, 4),      STEP(thread, 2),     STEP(child, 3),        STEP(program, 1),
+    STEP(set_ids, 4),      STEP(thread, 2),     STEP(child, 8),        STEP(program, 3),
 };
 
 /* First it tells what it has inherited. */

@@ -69,14 +69,22 @@ static void note_end(pid_t child)
 	(void)noted(child < 0 || waitpid(child, &status, 0) < 0 ? -1 : status);
 }
 
-/* A step: this program begins anew in a child, and prints a few steps of its own. */
-static void program(void)
+/* For this program to begin anew, and to print a few steps of its own. */
+static char **new_arguments(void)
 {
-	char seed[20], *argv[] = {self, seed, (char[]){"5"}, NULL};
-	pid_t pid;
+	static char seed[20], few[] = "5", *argv[] = {NULL, seed, few, NULL};
 
 	(void)snprintf(seed, sizeof(seed), "%u", (unsigned)below(1U << 30));
-	note_end(posix_spawn(&pid, self, NULL, NULL, argv, environ) == 0 ? pid : -1);
+	argv[0] = self;
+	return argv;
+}
+
+static void spawn(const posix_spawn_file_actions_t *actions, const posix_spawnattr_t *attributes)
+{
+	pid_t pid;
+
+	errno = posix_spawn(&pid, self, actions, attributes, new_arguments(), environ);
+	note_end(errno ? -1 : pid);
 }
 
 static const struct step *some_step(const struct step *steps, size_t n)
@@ -88,6 +96,21 @@ static const struct step *some_step(const struct step *steps, size_t n)
 	for (all = (unsigned)below(all); all >= steps->weight; steps++)
 		all -= steps->weight;
 	return steps;
+}
+
+/* A child takes some of these steps. Then it prints them, or executes the program. */
+static void in_child(const struct step *steps, size_t n)
+{
+	pid_t pid = fork_anew();
+
+	if (pid != 0) {
+		(void)below(2); /* the next child is another one */
+		note_end(pid);
+		return;
+	}
+	for (uint64_t left = below(6); left; left--)
+		some_step(steps, n)->take();
+	_exit(below(2) ? print_all() : execv(self, new_arguments()));
 }
 
 /* Returns the exit code. */
