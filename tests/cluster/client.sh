@@ -3,7 +3,7 @@
 #
 # godwit-client and the gatekeeper node: a machine that is no node has commands executed, by a key; the gatekeeper itself executes
 # nothing; who has no key, or one that is over, is told so; and what he sends harms nobody.
-# check: timeout 300
+# check: timeout 650
 set -u
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh" client.sh

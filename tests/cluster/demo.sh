@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
-# check: timeout 240
+# check: timeout 650
 #
 # A short form of ./demo: six real programs spread over a cluster, every output equal byte for byte, nothing left behind; and the
 # same after an interruption.

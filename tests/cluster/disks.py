@@ -20,8 +20,8 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
-import asked
-import promises
+import asked  # noqa: E402
+import promises  # noqa: E402
 
 MIB, PAGE = 1 << 20, 4096
 CLONE_NEWNS = 0x20000

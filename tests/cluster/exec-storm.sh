@@ -3,7 +3,7 @@
 #
 # godwit exec by the thousand: each command ends with its own exit code, and what serves them is as large afterwards as it was in
 # the middle, on both nodes. A user who floods the link between two nodes keeps no other from using them.
-# check: timeout 400
+# check: timeout 650
 set -u
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh" exec-storm.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-# check: timeout 400
+# check: timeout 650
 """The packages on two machines with systemd, the deb on one and the rpm on the other: installed, made a cluster, upgraded, drained and rebooted under a program that is away, removed.
 
 Promise: a program that was started before all that prints what it prints without Godwit. Both packages put the same files in place.

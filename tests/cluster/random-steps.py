@@ -13,8 +13,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
-import promises
-import yard
+import promises  # noqa: E402
+import yard  # noqa: E402
 
 ROUNDS = int(os.environ.get('GODWIT_ROUNDS', 400 if 'GODWIT_FULL' in os.environ else 4))
 STEPS = {'random-io': 1000, 'random-signals': 600}
