@@ -190,6 +190,7 @@ static int fault_do(enum fault_action action)
 
 int fault_point(enum fault f)
 {
+	const struct fault_rule *due = NULL;
 	unsigned i;
 
 	if (__builtin_expect(faults.state == OFF, 1))
@@ -198,8 +199,8 @@ int fault_point(enum fault f)
 		faults_init();
 	if (faults.file)
 		faults_refresh();
-	for (i = 0; i < faults.n_rules; i++)
-		if (faults.rules[i].point == f && ++faults.rules[i].passed == faults.rules[i].nth)
-			return fault_do(faults.rules[i].action);
-	return 0;
+	for (i = 0; i < faults.n_rules; i++) /* each rule counts each passing */
+		if (faults.rules[i].point == f && ++faults.rules[i].passed == faults.rules[i].nth && !due)
+			due = &faults.rules[i];
+	return due ? fault_do(due->action) : 0;
 }
