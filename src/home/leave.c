@@ -18,6 +18,7 @@
 #include "leases.h"
 #include "link.h"
 #include "orders.h"
+#include "mailbox.h"
 #include "postcopy.h"
 #include "procfs.h"
 #include "heartbeat.h"
@@ -70,10 +71,11 @@ static int send_preamble(int fd, uint64_t id, struct err *e)
 	return 0;
 }
 
+/* The deputy's mailbox is shared memory, but not the process's. */
 static bool has_mapping(const struct shepherd *s, uint32_t flag)
 {
 	for (size_t i = 0; i < s->maps.n; i++) {
-		if (s->maps.v[i].flags & flag)
+		if ((s->maps.v[i].flags & flag) && s->maps.v[i].start - MAILBOX_AT >= mailbox_size(s))
 			return true;
 	}
 	return false;
@@ -89,7 +91,8 @@ static int host_may_have(const struct shepherd *s, struct err *e)
 			   : has_mapping(s, VMA_NAMELESS) ? "has shared memory"
 							  : NULL;
 
-	if (s->host_knows >= HOST_KNOWS_GUARDS || !what)
+	/* A child that was made there has only what its maker has. */
+	if (s->host_knows >= HOST_KNOWS_GUARDS || !what || (s->threads_n && s->threads[0]->unborn))
 		return 0;
 	return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT,
 			  "process %d %s, which the version of Godwit there does not know", s->pid, what);
