@@ -740,8 +740,10 @@ int call_finish(struct deputy *d, int64_t ret)
 	if (r < 0)
 		return r;
 	d->call.phase = CALL_NONE;
-	if (d->call.by_mail && d->t.stop == TRACEE_RUNNING)
+	if (d->call.by_mail && d->t.stop == TRACEE_RUNNING) {
+		jobctl_wake(d);
 		return deputy_is_free(s);
+	}
 	d->state = DEPUTY_PARKED;
 	if (!shepherd_moves(s) && !d->park_timer)
 		d->park_timer = loop_add_timer(s->loop, clock_mono_ns() + PARK_NS, on_park_end, d);

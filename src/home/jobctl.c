@@ -59,14 +59,10 @@ void jobctl_begin(struct shepherd *s, bool stopped)
 
 /* The stop that one thread tells of may be over, and others may have passed their SIGCONT already: then nothing else
  * would wake them to end "stood". */
-static void wake_idle(struct shepherd *s)
+void jobctl_wake(struct deputy *d)
 {
-	for (size_t i = 0; i < s->threads_n; i++) {
-		struct deputy *d = s->threads[i];
-
-		if (d->state == DEPUTY_IDLE && d->t.stop == TRACEE_RUNNING)
-			(void)!tracee_interrupt(&d->t); /* killed: its end follows */
-	}
+	if (d->stood && d->state == DEPUTY_IDLE && d->t.stop == TRACEE_RUNNING)
+		(void)!tracee_interrupt(&d->t); /* killed: its end follows */
 }
 
 int jobctl_tell(struct shepherd *s)
@@ -81,8 +77,8 @@ int jobctl_tell(struct shepherd *s)
 	if (fault_point(FAULT_SHEP_HALT) < 0)
 		deputy_lost(s, "fault point shep-halt");
 	jobctl_begin(s, stopped);
-	if (stopped)
-		wake_idle(s);
+	for (size_t i = 0; i < s->threads_n; i++)
+		jobctl_wake(s->threads[i]);
 	s->status_due = true;
 	heartbeat_soon(s);
 	return jobctl_tell_again(s);
