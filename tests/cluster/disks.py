@@ -45,12 +45,7 @@ def fill(fd, size, most):
         while done < most: done += os.write(fd, b'x' * size)
     except OSError as e: return done, e.errno
     return done, 0
-ask = open(sys.argv[1] + '/ask')
-with open(sys.argv[1] + '/say', 'w') as say:
-    for line in ask:
-        say.write(repr(eval(line)) + '\\n')
-        say.flush()
-'''
+''' + asked.ANSWERS
 
 
 def guest(y, host='h1'):

@@ -83,12 +83,7 @@ def told_by_futex(n):
         numbers(w, i * 20, i * 20 + 20); written.release(); read.acquire()
     t.join()
     return [i for i in range(n) if seen[i] != b'%07d\\n' % (i * 20 + 19)]
-ask = open(sys.argv[1] + '/ask')
-with open(sys.argv[1] + '/say', 'w') as say:
-    for line in ask:
-        say.write(repr(eval(line)) + '\\n')
-        say.flush()
-'''
+''' + asked.ANSWERS
 
 
 def guest(y, host='h1'):

@@ -96,12 +96,7 @@ def watch(path, rounds):
     return seen
 def sizes(*paths):
     return [os.stat(p).st_size for p in paths for _ in range(3)][-1]
-ask = open(sys.argv[1] + '/ask')
-with open(sys.argv[1] + '/say', 'w') as say:
-    for line in ask:
-        say.write(repr(eval(line)) + '\\n')
-        say.flush()
-'''
+''' + asked.ANSWERS
 NAMES = ['a/b/f', 'a/b/new', 'a/b/l', 'a/b/c/f', 'a/b/new/f', 'a/b/../f', 'a/b/f/', 'a/b/F', 'a/b/g']
 
 

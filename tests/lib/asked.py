@@ -7,6 +7,15 @@ import tempfile
 
 import promises
 
+# The end of such a program in Python.
+ANSWERS = '''
+ask = open(sys.argv[1] + '/ask')
+with open(sys.argv[1] + '/say', 'w') as say:
+    for line in ask:
+        say.write(repr(eval(line)) + '\\n')
+        say.flush()
+'''
+
 
 class Asked(contextlib.ExitStack):
     """guest('1 + 1') is 2; begin() and end() are the two halves of that. The program ends with close()."""
