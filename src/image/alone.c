@@ -16,6 +16,7 @@
 
 #define TEXT_MAX ((size_t)256 << 20)
 #define FORKNOEXEC 0x40U /* PF_FORKNOEXEC of the flags in /proc/PID/stat, linux/sched.h */
+#define KTHREAD 0x200000U /* PF_KTHREAD */
 
 bool alone_find_device(uint64_t *ret)
 {
@@ -85,20 +86,17 @@ static bool is_of(const struct image_maps *m, uint64_t dev, uint64_t ino)
 	return false;
 }
 
-/* 1; 0: it has not; -EPERM and others when that cannot be known. */
-static int has_some(const struct proc_stat *other, const struct image_maps *of)
+/* 1; 0: it has not; -ESRCH: the thread has ended, and has no mappings any more; other errors: it cannot be known. */
+static int thread_has_some(pid_t pid, pid_t tid, const struct image_maps *of)
 {
 	_cleanup_free_ char *text = NULL;
-	char path[40];
+	char path[60];
 	int r;
 
-	/* Its main thread has ended, and has no mappings any more; the others have. */
-	if (other->state == 'Z' && other->num_threads > 1)
-		return -EPERM;
-	(void)snprintf(path, sizeof(path), "/proc/%d/maps", other->pid);
+	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/maps", pid, tid);
 	r = file_read_all(path, TEXT_MAX, &text, NULL);
-	if (r < 0)
-		return r == -ENOENT || r == -ESRCH ? 0 : r;
+	if (r < 0 || !*text)
+		return r < 0 && r != -ENOENT ? r : -ESRCH;
 	for (const char *line = text; line && *line; line = strchr(line, '\n')) {
 		unsigned major, minor;
 		const char *perms;
@@ -113,6 +111,29 @@ static int has_some(const struct proc_stat *other, const struct image_maps *of)
 			return 1;
 	}
 	return 0;
+}
+
+/* A process keeps its memory until its last thread has ended, which need not be the main one. */
+static int has_some(pid_t pid, const struct image_maps *of)
+{
+	_cleanup_closedir_ DIR *dir = NULL;
+	int r = thread_has_some(pid, pid, of);
+	const struct dirent *d;
+	char path[40];
+
+	if (r != -ESRCH)
+		return r;
+	(void)snprintf(path, sizeof(path), "/proc/%d/task", pid);
+	dir = opendir(path);
+	if (!dir)
+		return errno == ENOENT || errno == ESRCH ? 0 : -errno;
+	while (r == -ESRCH && (d = readdir(dir))) {
+		pid_t tid = (pid_t)strtol(d->d_name, NULL, 10);
+
+		if (tid > 0 && tid != pid)
+			r = thread_has_some(pid, tid, of);
+	}
+	return r == -ESRCH ? 0 : r;
 }
 
 bool alone_with_memory(pid_t pid, const struct image_maps *m, pid_t *ret_other)
@@ -137,10 +158,10 @@ bool alone_with_memory(pid_t pid, const struct image_maps *m, pid_t *ret_other)
 		int has;
 
 		/* Two processes have such memory in common by fork(), and until one of them executes a program. */
-		if (other <= 0 || other == pid || proc_read_stat(other, &st) < 0 ||
+		if (other <= 0 || other == pid || proc_read_stat(other, &st) < 0 || (st.flags & KTHREAD) ||
 		    !((own.flags | st.flags) & FORKNOEXEC))
 			continue;
-		has = has_some(&st, m);
+		has = has_some(other, m);
 		alone &= has == 0;
 		if (has > 0) {
 			*ret_other = other;

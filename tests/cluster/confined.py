@@ -93,6 +93,22 @@ def leave():
     os.waitpid(held.pop(), 0)
     held.pop().close()
 ''',
+    # The first child has none of the memory, and is no reason to stay.
+    ('shared-memory', 'main threads have ended'): '''
+r, w = os.pipe()
+def child():
+    pid = os.fork()
+    if not pid:
+        os.close(w)
+        threading.Thread(target=lambda: (os.read(r, 1), os._exit(0))).start()
+        call(60, 0) # exit
+    while b') Z ' not in open(f'/proc/{pid}/stat', 'rb').read(): os.sched_yield()
+    return pid
+def enter(): held.extend([child(), mmap.mmap(-1, 4 * PAGE), child()])
+def leave():
+    os.kill(held[2], signal.SIGKILL)
+    os.waitpid(held.pop(), 0)
+''',
     ('shared-memory', 'open elsewhere'): '''
 def enter():
     fd = os.memfd_create('shared')
