@@ -140,22 +140,25 @@ int reads_offer_old(struct deputy *d, int fd)
 
 int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 {
-	struct wire_file_content out = {0};
+	struct buf *out = link_out(s->link);
+	struct wire_file_content answer;
+	size_t before = out->len;
 	struct shepherd_file *f;
 	struct wire_file_ask m;
-	ssize_t got;
+	uint8_t *to;
 	int r = wire_file_ask_decode(&m, body, n);
 
-	if (r < 0 || m.bytes > sizeof(s->page_buffer))
+	if (r < 0)
 		return -EPROTO;
 	f = lent_by_id(s, m.file);
 	if (!f || f->own < 0) /* it has been told, or will see that its term is over */
 		return 0;
-	got = pread(f->own, s->page_buffer, m.bytes, (off_t)m.at);
-	out.file = m.file;
-	out.at = m.at;
-	out.content = (struct wire_bytes){s->page_buffer, got == m.bytes ? m.bytes : 0};
-	r = wire_file_content_encode(&out, link_out(s->link));
+	answer = (struct wire_file_content){.file = m.file, .at = m.at};
+	r = wire_file_content_encode_reserve(&answer, m.bytes, out, &to);
+	if (r == 0 && pread(f->own, to, m.bytes, (off_t)m.at) != m.bytes) {
+		out->len = before;
+		r = wire_file_content_encode(&answer, out);
+	}
 	return r < 0 ? r : shepherd_send(s);
 }
 
