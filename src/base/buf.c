@@ -28,13 +28,13 @@ uint8_t *buf_reserve(struct buf *b, size_t n)
 		return NULL;
 	if (b->off + b->len + n <= b->cap)
 		return b->data + b->off + b->len;
-	/* Moving down what is left is cheaper than a copy in new memory. */
-	if (b->off && b->len + n <= b->cap) {
+	/* Moving down what is left is cheaper than a copy in new memory, unless it has to be done again and again. */
+	if (b->off >= b->len / 2 && b->off && b->len + n <= b->cap) {
 		memmove(b->data, b->data + b->off, b->len);
 		b->off = 0;
 		return b->data + b->len;
 	}
-	while (cap < b->len + n)
+	while (cap < b->len + n || cap == b->cap)
 		cap *= 2;
 	/* realloc() can move the pages of a big block without copying them, if its beginning is still wanted. */
 	p = b->off ? malloc(cap) : realloc(b->data, cap);

@@ -96,7 +96,6 @@ static int files_ask(struct executor *x, const struct wire_files_ask *m)
 {
 	if (x->client || (!x->serve && serve_new(&x->serve, x->loop, link_out(x->link), files_said, x) < 0))
 		return -EPROTO;
-	link_gather(x->link);
 	return serve_ask(x->serve, m);
 }
 

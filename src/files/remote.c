@@ -214,7 +214,6 @@ static void dialled(void *arg, struct link *link, const struct err *e)
 		return;
 	}
 	link_set_accept(link, WIRE_FROM_EXECUTOR);
-	link_gather(link);
 	r->state = REMOTE_OPEN;
 	r->heard_ns = r->said_ns = r->used_ns = clock_mono_ns();
 	flush(r);

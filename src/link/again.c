@@ -32,6 +32,7 @@
 #include <netinet/tcp.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 
@@ -50,8 +51,7 @@
  * may have done that, and the other end may still come to us. */
 #define REFUSED_MAX 5
 #define UNANSWERED_MAX 12
-#define KEPT_SOME ((size_t)16 << 10) /* then it is looked at what has arrived */
-#define STREAM_OVER 4 /* short records in a row */
+#define KEPT_SOME ((size_t)32 << 10) /* then it is looked at what has arrived */
 #define KEPT_MAX ((size_t)64 << 20)
 #define DRAIN_CHUNK ((size_t)16 << 10)
 #define MESSAGE_MAX 256
@@ -61,9 +61,7 @@ struct again {
 	char node[LINK_NAME_MAX + 1];
 	uint8_t secret[LINK_PSK_SIZE];
 
-	struct buf kept; /* of the stream, from kept_from up to link.sent */
-	uint64_t kept_from;
-	uint64_t mark, mark_wire; /* the stream up to `mark` has arrived when the socket's first mark_wire bytes have */
+	struct buf kept; /* the end of the stream, up to link.sent */
 	bool unheard; /* nothing has come by this connection yet: what it takes may be lost */
 	struct buf late; /* came by an earlier connection, and was not handed out yet */
 
@@ -75,7 +73,6 @@ struct again {
 	int daemon; /* -1: not connected */
 	char address[LINK_NAME_MAX + 1]; /* "": not known */
 	uint16_t port;
-	uint64_t short_records; /* sent in a row */
 	int dial; /* is being connected; -1: none */
 	struct link *fresh; /* is shaking hands; NULL: none */
 	bool said; /* LINK_AGAIN, on that one */
@@ -91,54 +88,49 @@ static uint64_t on_its_way(const struct link *l)
 	return ioctl(l->socket.fd, SIOCOUTQ, &n) < 0 || n < 0 ? l->socket.sent : (uint64_t)n;
 }
 
-/* Not in the midst of a stream, which would need the memory again at once. */
-static bool is_oversized(const struct again *g)
+/* How much of the stream's end the other one may lack. A record is longer than what it carries, and is of use only when
+ * it is whole. */
+static uint64_t unconfirmed(const struct link *l)
 {
-	return g->kept.cap > 4 * KEPT_SOME && g->short_records > STREAM_OVER;
+	uint64_t left;
+
+	if (l->again->unheard || l->state != LINK_OPEN)
+		return UINT64_MAX;
+	left = on_its_way(l) + l->socket.gathered.len;
+	return left ? left + SSL3_RT_MAX_PLAIN_LENGTH : 0;
+}
+
+static void keep_only(struct buf *kept, uint64_t n)
+{
+	buf_consume(kept, kept->len - MIN(kept->len, n));
 }
 
 /* Where calls and answers take turns, the last record has always yet to be acknowledged. */
-static void shrink_kept(struct again *g)
+static void shrink_kept(struct link *l)
 {
-	struct buf small;
+	struct buf *kept = &l->again->kept, small;
 
-	buf_init(&small, g->kept.max);
-	if (buf_append(&small, buf_head(&g->kept), g->kept.len) < 0)
+	if (kept->cap <= 2 * KEPT_SOME || !socket_bio_is_calm(&l->socket))
 		return;
-	buf_release(&g->kept);
-	g->kept = small;
-}
-
-static void forget_arrived(struct link *l)
-{
-	struct again *g = l->again;
-	uint64_t left = on_its_way(l);
-
-	if (g->unheard || l->socket.sent < g->mark_wire + left)
+	keep_only(kept, unconfirmed(l));
+	buf_init(&small, kept->max);
+	if (kept->len > KEPT_SOME || buf_append(&small, buf_head(kept), kept->len) < 0)
 		return;
-	if (!left)
-		g->mark = l->sent;
-	buf_consume(&g->kept, g->mark - g->kept_from);
-	if (g->kept.len < KEPT_SOME && is_oversized(g))
-		shrink_kept(g);
-	g->kept_from = g->mark;
-	g->mark = l->sent;
-	g->mark_wire = l->socket.sent;
+	buf_release(kept);
+	*kept = small;
 }
 
 void again_keep(struct link *l, const uint8_t *p, size_t n)
 {
-	struct again *g = l->again;
+	struct buf *kept = &l->again->kept;
+	uint64_t needed = kept->len + n > KEPT_SOME ? unconfirmed(l) : UINT64_MAX;
+	size_t part = MIN(n, needed);
 
-	g->short_records = n < KEPT_SOME ? g->short_records + 1 : 0;
-	if (g->kept.len > KEPT_SOME || is_oversized(g))
-		forget_arrived(l);
-	if (buf_append(&g->kept, p, n) == 0)
-		return;
-	/* From here on a connection that fails before all this has arrived ends the link. */
-	buf_release(&g->kept);
-	g->kept_from = g->mark = l->sent + n;
-	g->mark_wire = l->socket.sent;
+	keep_only(kept, needed - part);
+	/* Without it, a connection that fails before all this has arrived ends the link. */
+	if (buf_append(kept, p + (n - part), part) < 0)
+		buf_release(kept);
+	shrink_kept(l);
 }
 
 /* ---- what has come ----------------------------------------------------------------------------------------------- */
@@ -217,7 +209,8 @@ void again_cut(struct link *l)
 	}
 	if (quiet >= 0)
 		(void)close(quiet);
-	l->want_out = l->flush_blocked = false;
+	l->want_out = false;
+	l->writing = 0;
 }
 
 /* ---- godwitd says where the other end is, and passes on connections of it ---------------------------------------- */
@@ -380,9 +373,9 @@ static int go_on(struct link *l, uint64_t has)
 	size_t more = fresh->in.len - fresh->given;
 	int fd = l->socket.fd;
 
-	if (has < g->kept_from || has > l->sent)
+	if (has > l->sent || l->sent - has > g->kept.len)
 		return err_set(&l->error, -ECONNRESET, "the connection failed, and what was on its way is lost");
-	buf_consume(&g->kept, has - g->kept_from);
+	keep_only(&g->kept, l->sent - has);
 	g->kept.max = 0;
 	if (buf_append(&g->kept, buf_head(&l->out), l->out.len) < 0 ||
 	    buf_append(&g->late, buf_head(&fresh->in) + fresh->given, more) < 0)
@@ -392,13 +385,14 @@ static int go_on(struct link *l, uint64_t has)
 	l->out.max = LINK_OUT_MAX + KEPT_MAX;
 	buf_init(&g->kept, KEPT_MAX);
 	l->received += more;
-	l->sent = g->kept_from = g->mark = has;
-	g->mark_wire = fresh->socket.sent;
+	l->sent = has;
 	g->unheard = !g->way.guest;
 
 	SSL_free(l->ssl);
 	l->ssl = take_ptr(fresh->ssl);
+	buf_release(&l->socket.gathered);
 	l->socket = fresh->socket;
+	buf_init(&fresh->socket.gathered, 0);
 	l->socket.fd = fd;
 	(void)SSL_set_app_data(l->ssl, l);
 	BIO_set_data(SSL_get_rbio(l->ssl), &l->socket);
@@ -533,8 +527,7 @@ bool again_step(struct link *l)
 
 	if (l->failed || l->state == LINK_OVER)
 		return true;
-	if (l->state == LINK_OPEN)
-		forget_arrived(l);
+	shrink_kept(l);
 	if (l->state == LINK_OPEN && !is_silent(l, now)) {
 		if (g->since_ns) {
 			knock(l, false);
@@ -583,8 +576,6 @@ int link_last(struct link *l, const struct link_way *way, struct err *e)
 	g->daemon = g->dial = -1;
 	buf_init(&g->kept, KEPT_MAX);
 	buf_init(&g->late, 0);
-	g->kept_from = g->mark = l->sent;
-	g->mark_wire = l->socket.sent;
 	l->again = g;
 	return 0;
 }

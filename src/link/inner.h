@@ -23,7 +23,7 @@ struct link {
 	bool ready, failed;
 	enum link_state state;
 	bool want_out; /* the last operation waits for room in the socket */
-	bool flush_blocked; /* a record of `out` is under way */
+	size_t writing; /* bytes at the head of `out` whose record is under way */
 	bool drained; /* the last link_recv() found the socket empty */
 	unsigned accept;
 	struct buf in, out;
@@ -48,7 +48,7 @@ void link_release(struct link *l); /* link_free() of one without `again`; withou
 
 /* ---- again.c; the link has `again` ---------------------------------------------------------------------------- */
 
-/* These bytes were sent, and are not counted in l->sent yet. */
+/* These are the last bytes that l->sent counts. */
 void again_keep(struct link *l, const uint8_t *p, size_t n);
 /* The connection has failed, or is given up: what has come by it is kept for again_late(), and l->state says how it is.
  */

@@ -9,6 +9,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
+#include <sys/param.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -298,7 +299,7 @@ void link_release(struct link *l)
 	if (!l)
 		return;
 	/* In the middle of a record a goodbye cannot be sent; the peer then sees, rightly, a broken connection. */
-	if (l->ready && !l->failed && !l->flush_blocked)
+	if (l->ready && !l->failed && !l->writing)
 		(void)SSL_shutdown(l->ssl);
 	ERR_clear_error();
 	SSL_free(l->ssl);
@@ -420,10 +421,8 @@ static int not_ready(struct link *l, struct err *e)
 	return l->failed ? fail(l, e) : err_set(e, -ENOTCONN, "the link has not finished its handshake");
 }
 
-int link_flush(struct link *l, struct err *e)
+static int send_out(struct link *l, struct err *e)
 {
-	if (l->failed || !l->ready)
-		return not_ready(l, e);
 	while (l->out.len) {
 		size_t n;
 		int r;
@@ -434,35 +433,49 @@ int link_flush(struct link *l, struct err *e)
 			return discard_out(l);
 
 		/* Never in the middle of a record: OpenSSL finishes that one first. */
-		if (!l->flush_blocked && l->records >= l->rekey) {
+		if (!l->writing && l->records >= l->rekey) {
 			if (!SSL_key_update(l->ssl, SSL_KEY_UPDATE_NOT_REQUESTED))
 				return ssl_result(l, 0, "sending", e);
 			l->records = 0;
 		}
+		/* Given more, OpenSSL would finish a record that had to wait and begin the next in one call. Then we
+		 * would know neither which record is the last, nor how much the other end may have. */
+		if (!l->writing)
+			l->writing = MIN(l->out.len, SSL3_RT_MAX_PLAIN_LENGTH);
 		forget_errors();
-		l->socket.more = l->out.len > SSL3_RT_MAX_PLAIN_LENGTH;
-		r = SSL_write_ex(l->ssl, buf_head(&l->out), l->out.len, &n);
+		l->socket.more = l->out.len > l->writing;
+		r = SSL_write_ex(l->ssl, buf_head(&l->out), l->writing, &n);
 		l->socket.more = false;
 		if (r != 1) {
-			l->flush_blocked = true;
 			if (l->socket.cut && !l->again)
 				continue;
 			r = ssl_result(l, r, "sending", e);
-			l->flush_blocked = r == -EAGAIN && l->state == LINK_OPEN;
 			if (l->state != LINK_OPEN)
 				continue;
 			return r;
 		}
-		l->flush_blocked = false;
+		l->writing = 0;
 		l->want_out = false;
 		l->records++;
-		if (l->again)
-			again_keep(l, buf_head(&l->out), n);
 		l->sent += n;
 		buf_consume(&l->out, n);
 	}
 	l->resends = false;
 	return 0;
+}
+
+int link_flush(struct link *l, struct err *e)
+{
+	const uint8_t *first = buf_head(&l->out); /* what is consumed stays in its place */
+	uint64_t before = l->sent;
+	int r;
+
+	if (l->failed || !l->ready)
+		return not_ready(l, e);
+	r = send_out(l, e);
+	if (l->again && l->sent > before)
+		again_keep(l, first, l->sent - before);
+	return r;
 }
 
 int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e)
@@ -642,11 +655,6 @@ uint64_t link_bytes_sent(const struct link *l)
 uint64_t link_bytes_received(const struct link *l)
 {
 	return l->received;
-}
-
-void link_gather(struct link *l)
-{
-	l->socket.gathers = true;
 }
 
 void link_set_rekey(struct link *l, uint64_t n)

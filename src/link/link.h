@@ -133,10 +133,6 @@ void link_set_accept(struct link *l, unsigned from);
 uint64_t link_bytes_sent(const struct link *l);
 uint64_t link_bytes_received(const struct link *l);
 
-/* For a link that carries much: hands the kernel many records at a time, which costs 256 KiB and saves most packets.
- * Not together with link_last(), which counts on the socket having all that has left link_out(). */
-void link_gather(struct link *l);
-
 /* Changes the sending key after each n records (0: the default, which stays below RFC 8446 5.5). */
 void link_set_rekey(struct link *l, uint64_t n);
 

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #define GATHER_MOST (256U << 10) /* stays in the CPU's caches */
@@ -34,12 +35,18 @@ static int cut(BIO *b, struct socket_bio *s)
 	return -1;
 }
 
-static int send_some(BIO *b, struct socket_bio *s, const void *p, size_t n, bool more, size_t *ret)
+/* Sends of what is gathered, and behind that of these n bytes. Returns how many of these, or -1. */
+static ssize_t send_some(BIO *b, struct socket_bio *s, const void *p, size_t n)
 {
+	struct buf *g = &s->gathered;
+	int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (s->more ? MSG_MORE : 0);
+	struct iovec v[2] = {{buf_head(g), g->len}, {(void *)p, n}};
+	const struct msghdr both = {.msg_iov = v, .msg_iovlen = 2};
+	size_t gathered;
 	ssize_t r;
 
 	do {
-		r = send(s->fd, p, n, MSG_NOSIGNAL | MSG_DONTWAIT | (more ? MSG_MORE : 0));
+		r = g->len ? sendmsg(s->fd, &both, flags) : send(s->fd, p, n, flags);
 	} while (r < 0 && errno == EINTR);
 	if (r < 0 && (errno == EPIPE || errno == ECONNRESET)) {
 		s->reset |= errno == ECONNRESET; /* which is said once; then it looks like an end */
@@ -48,8 +55,9 @@ static int send_some(BIO *b, struct socket_bio *s, const void *p, size_t n, bool
 	if (r < 0)
 		return failed(b, s, retry_write);
 	s->sent += (uint64_t)r;
-	*ret = (size_t)r;
-	return 1;
+	gathered = MIN((size_t)r, g->len);
+	buf_consume(g, gathered);
+	return r - (ssize_t)gathered;
 }
 
 /* A record is held back only if another follows, and that is not taken before all have gone. */
@@ -57,21 +65,25 @@ static int bio_write(BIO *b, const char *p, size_t n, size_t *ret)
 {
 	struct socket_bio *s = BIO_get_data(b);
 	struct buf *g = &s->gathered;
-	size_t sent = 0;
+	ssize_t sent;
 
 	BIO_clear_retry_flags(b);
 	if (s->cut)
 		return cut(b, s);
-	if (s->more && s->gathers && !g->off && g->len + n <= GATHER_MOST && buf_append(g, p, n) == 0) {
+	if (s->more && !g->off && g->len + n <= GATHER_MOST && buf_append(g, p, n) == 0) {
 		*ret = n;
 		return 1;
 	}
-	while (g->len) {
-		if (send_some(b, s, buf_head(g), g->len, true, &sent) < 0)
-			return -1;
-		buf_consume(g, sent);
-	}
-	return send_some(b, s, p, n, s->more, ret);
+	s->singles = g->len || s->more ? 0 : s->singles + 1;
+	if (g->cap && socket_bio_is_calm(s))
+		buf_release(g);
+	do {
+		sent = send_some(b, s, p, n);
+	} while (sent == 0 && n);
+	if (sent < 0)
+		return -1;
+	*ret = (size_t)sent;
+	return 1;
 }
 
 /* An end that speaks another version answers in clear. OpenSSL would take the half of it and call it nonsense. */

@@ -151,7 +151,7 @@ static void fill(uint8_t *p, size_t n, uint32_t x)
 }
 
 /* 64 frames of 1 MiB, in a socket that holds far less; each 7th record gets a new key. */
-static void send_bulk(bool gathered)
+static void bulk(void **state)
 {
 	_cleanup_free_ uint8_t *page = malloc(MIB), *expected = malloc(MIB);
 	unsigned queued = 0, got = 0;
@@ -160,8 +160,6 @@ static void send_bulk(bool gathered)
 	assert_true(page && expected);
 	pair_open(&p);
 	link_set_rekey(p.client, 7);
-	if (gathered)
-		link_gather(p.client);
 	while (got < 64) {
 		struct wire_image_pages m = {.pages = 256};
 		struct wire_header h;
@@ -185,20 +183,11 @@ static void send_bulk(bool gathered)
 			assert_memory_equal(m.data.data, expected, MIB);
 		}
 		assert_int_equal(r, 0);
+		assert_true(link_out(p.client)->len || got == queued); /* nothing is held back */
 	}
 	assert_int_equal(link_flush(p.client, NULL), 0);
 	expect_nothing(p.server);
 	pair_close(&p);
-}
-
-static void bulk(void **state)
-{
-	send_bulk(false);
-}
-
-static void bulk_gathered(void **state)
-{
-	send_bulk(true);
 }
 
 static void send_raw(struct link *l, const void *bytes, size_t n)
@@ -443,13 +432,19 @@ static void out_is_bounded(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(both_ways),           cmocka_unit_test(bytes_of_a_frame),
-	    cmocka_unit_test(bytes_of_the_stream), cmocka_unit_test(bulk),
-	    cmocka_unit_test(bulk_gathered),       cmocka_unit_test(wrong_frames),
-	    cmocka_unit_test(nobody_at_first),     cmocka_unit_test(changed_record),
-	    cmocka_unit_test(end_in_order),        cmocka_unit_test(end_in_a_message),
-	    cmocka_unit_test(end_without_goodbye), cmocka_unit_test(deadlines),
-	    cmocka_unit_test(out_is_bounded),      cmocka_unit_test(reset),
+	    cmocka_unit_test(both_ways),
+	    cmocka_unit_test(bytes_of_a_frame),
+	    cmocka_unit_test(bytes_of_the_stream),
+	    cmocka_unit_test(bulk),
+	    cmocka_unit_test(wrong_frames),
+	    cmocka_unit_test(nobody_at_first),
+	    cmocka_unit_test(changed_record),
+	    cmocka_unit_test(end_in_order),
+	    cmocka_unit_test(end_in_a_message),
+	    cmocka_unit_test(end_without_goodbye),
+	    cmocka_unit_test(deadlines),
+	    cmocka_unit_test(out_is_bounded),
+	    cmocka_unit_test(reset),
 	};
 
 	return cmocka_run_group_tests_name("link-frames", tests, NULL, NULL);
