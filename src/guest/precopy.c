@@ -37,21 +37,21 @@
 #define SILENT_NS (200 * NSEC_PER_MSEC) /* home has not asked for pages, so holding is no use */
 #define THREADS_MOST 64 /* to stop more would take all the time */
 
-static struct pace {
+static struct brake {
 	pid_t of; /* the agent of a child has its maker's at first */
 	bool holds;
 	int64_t credit; /* pages that it may write */
 	uint64_t faults, faults_released; /* as last seen; when it was let go on */
 	uint64_t sent_ns; /* when the last pages went */
 	struct loop_watch *timer;
-} pace;
+} brake;
 
 /* ---- slowing the guest down -------------------------------------------------------------------------------------- */
 
 /* The kernel counts a minor fault for each page that is written for the first time since it was sent. */
 static uint64_t faults_so_far(struct agent *a)
 {
-	uint64_t faults = pace.faults;
+	uint64_t faults = brake.faults;
 	char path[40], text[400];
 	const char *fields;
 
@@ -66,29 +66,29 @@ static void count_written(struct agent *a)
 {
 	uint64_t faults = faults_so_far(a);
 
-	pace.credit -= (int64_t)(faults - pace.faults);
-	pace.credit = pace.credit < 2 * CREDIT_PAGES ? pace.credit : 2 * CREDIT_PAGES;
-	pace.faults = faults;
+	brake.credit -= (int64_t)(faults - brake.faults);
+	brake.credit = brake.credit < 2 * CREDIT_PAGES ? brake.credit : 2 * CREDIT_PAGES;
+	brake.faults = faults;
 }
 
 static void pace_begin(struct agent *a)
 {
-	if (pace.of != a->home_pid)
-		pace = (struct pace){.of = a->home_pid};
-	pace.faults = pace.faults_released = faults_so_far(a);
-	pace.credit = 0;
+	if (brake.of != a->home_pid)
+		brake = (struct brake){.of = a->home_pid};
+	brake.faults = brake.faults_released = faults_so_far(a);
+	brake.credit = 0;
 }
 
 bool precopy_holds(struct guest_thread *g)
 {
-	g->paced = pace.holds && pace.of == g->a->home_pid;
+	g->paced = brake.holds && brake.of == g->a->home_pid;
 	return g->paced;
 }
 
 static void release(struct agent *a)
 {
-	pace.holds = false;
-	pace.faults_released = pace.faults;
+	brake.holds = false;
+	brake.faults_released = brake.faults;
 	/* From the last: one that turns out to have ended goes off the list. */
 	for (size_t i = a->threads_n; a->state == AGENT_RUNNING && i-- > 0;) {
 		if (a->threads[i]->paced && a->threads[i]->t.stop != TRACEE_RUNNING)
@@ -100,12 +100,12 @@ static void on_time(void *arg);
 
 static bool has_breathed(void)
 {
-	return pace.faults >= pace.faults_released + BREATH_PAGES;
+	return brake.faults >= brake.faults_released + BREATH_PAGES;
 }
 
 static uint64_t hold_ns(void)
 {
-	uint64_t ns = HOLD_NS * (1 + (uint64_t)-pace.credit / HOLD_PAGES);
+	uint64_t ns = HOLD_NS * (1 + (uint64_t)-brake.credit / HOLD_PAGES);
 
 	return ns < HOLD_MOST_NS ? ns : HOLD_MOST_NS;
 }
@@ -113,15 +113,15 @@ static uint64_t hold_ns(void)
 /* Of a guest that is not held. */
 static void hold_if_it_owes(struct agent *a)
 {
-	bool owes = pace.credit < 0 && has_breathed();
+	bool owes = brake.credit < 0 && has_breathed();
 
-	loop_remove(take_ptr(pace.timer));
+	loop_remove(take_ptr(brake.timer));
 	if (a->state != AGENT_RUNNING || a->freeze || a->threads_n > THREADS_MOST ||
-	    clock_mono_ns() > pace.sent_ns + SILENT_NS)
+	    clock_mono_ns() > brake.sent_ns + SILENT_NS)
 		return;
-	pace.timer = loop_add_timer(a->loop, clock_mono_ns() + (owes ? hold_ns() : LOOK_NS), on_time, a);
-	pace.holds = owes && pace.timer;
-	for (size_t i = 0; pace.holds && i < a->threads_n; i++) {
+	brake.timer = loop_add_timer(a->loop, clock_mono_ns() + (owes ? hold_ns() : LOOK_NS), on_time, a);
+	brake.holds = owes && brake.timer;
+	for (size_t i = 0; brake.holds && i < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i];
 
 		if (g->t.stop == TRACEE_RUNNING && g->phase == THREAD_GOES && g->call.phase != CALL_AT_HOME)
@@ -133,9 +133,9 @@ static void on_time(void *arg)
 {
 	struct agent *a = arg;
 
-	pace.timer = NULL;
+	brake.timer = NULL;
 	count_written(a);
-	if (pace.holds) {
+	if (brake.holds) {
 		release(a);
 		for (int i = 0; i < BREATHS && !has_breathed(); i++) { /* the loop's timers are too coarse */
 			(void)nanosleep(&(struct timespec){.tv_nsec = BREATH_NS}, NULL);
@@ -147,12 +147,12 @@ static void on_time(void *arg)
 
 static void pace_sent(struct agent *a, uint64_t pages)
 {
-	pace.sent_ns = clock_mono_ns();
-	pace.credit += (int64_t)(pages / SENT_FOR_WRITTEN);
+	brake.sent_ns = clock_mono_ns();
+	brake.credit += (int64_t)(pages / SENT_FOR_WRITTEN);
 	count_written(a);
-	if (pace.holds && pace.credit >= CREDIT_PAGES)
+	if (brake.holds && brake.credit >= CREDIT_PAGES)
 		release(a);
-	if (!pace.holds)
+	if (!brake.holds)
 		hold_if_it_owes(a);
 }
 
