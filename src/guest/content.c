@@ -10,7 +10,6 @@
 #define BEHIND (64U << 10) /* that much stays of what was read: line by line, some go back to where the line ended */
 #define AHEAD_FIRST (16U << 10)
 #define AHEAD_MOST (RING_BYTES - BEHIND)
-#define VIEW_MOST (RING_BYTES / 2) /* the agent hears from the guest at its end, and asks for more in time */
 
 static uint64_t least(uint64_t a, uint64_t b)
 {
@@ -54,14 +53,9 @@ void content_add(struct content *c, uint64_t at, const uint8_t *bytes, size_t n)
 	}
 }
 
-bool content_view(const struct content *c, uint64_t at, struct window_view *ret)
+struct window_view content_view(const struct content *c, uint64_t until, uint64_t size)
 {
-	uint64_t lap = at - at % RING_BYTES;
+	uint64_t end = least(c->end, until);
 
-	if (at < c->begin || at > c->end)
-		return false;
-	ret->begin = c->begin > lap ? c->begin : lap;
-	ret->end = at + content_span(c, at, least(c->end, at + VIEW_MOST)).iov_len;
-	ret->bytes = c->ring + (ret->begin - lap);
-	return true;
+	return (struct window_view){.ring = c->ring, .begin = c->begin, .end = end, .last = end == size};
 }

@@ -15,11 +15,15 @@ struct content {
 };
 
 void content_begin(struct content *c, uint64_t at); /* empty, from there on */
-/* The guest reads `want` bytes at `at` of a file of that size. Makes room, so no window may show the ring. Returns up
- * to where the caller is to fetch, from c->asked on. */
+/* The guest reads `want` bytes at `at` of a file of that size. Makes room, so the guest must be kept out of the
+ * window. Returns up to where the caller is to fetch, from c->asked on. */
 uint64_t content_plan(struct content *c, uint64_t at, uint64_t want, uint64_t size);
 void content_add(struct content *c, uint64_t at, const uint8_t *bytes, size_t n); /* drops what is not awaited */
 struct iovec content_span(const struct content *c, uint64_t at, uint64_t until); /* as much as lies in one piece */
-bool content_view(const struct content *c, uint64_t at, struct window_view *ret); /* false: nothing is there */
+struct window_view content_view(const struct content *c, uint64_t until, uint64_t size); /* no further than until */
+static inline bool content_reaches(const struct content *c, uint64_t at)
+{
+	return at >= c->begin && at <= c->end;
+}
 
 #endif

@@ -13,12 +13,16 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
 
 #define PIECE (256U << 10) /* asked for at once */
+#define STRIDE (RING_BYTES / 4) /* so far a window is moved at a time */
+#define STRIDE_NS (100 * NSEC_PER_MSEC) /* who takes longer for that may as well call the agent at the end of: */
+#define VIEW_BYTES (RING_BYTES / 2)
 
 static int read_direct(struct agent *a, struct guest_file *f, uint64_t until)
 {
@@ -38,11 +42,10 @@ static int read_direct(struct agent *a, struct guest_file *f, uint64_t until)
 	return 0;
 }
 
-/* The guest reads `want` bytes from `at` on: they are fetched, and what may be read next. -EIO: it is left to home. */
-static int read_ahead(struct agent *a, struct guest_file *f, uint64_t at, uint64_t want)
+/* -EIO: it is left to home. */
+static int fetch_until(struct agent *a, struct guest_file *f, uint64_t until)
 {
 	struct content *c = &f->content;
-	uint64_t until = content_plan(c, at, want, f->size);
 	int r = 0;
 
 	if (until == c->asked)
@@ -59,6 +62,64 @@ static int read_ahead(struct agent *a, struct guest_file *f, uint64_t at, uint64
 		c->asked += m.bytes;
 	}
 	return r < 0 ? r : agent_send(a);
+}
+
+/* Returns by how many bytes. */
+static uint64_t note_position(struct agent *a, struct guest_file *f, uint64_t position)
+{
+	uint64_t bytes = position > f->position ? position - f->position : 0;
+
+	f->position = position;
+	served_window(a, SYS_read, f->fd, bytes, f->direct >= 0);
+	return bytes;
+}
+
+void reads_end(struct agent *a, struct guest_file *f)
+{
+	if (f->window)
+		(void)note_position(a, f, window_position(a, f->fd));
+	f->window = false;
+}
+
+/* The window of a guest that reads on shows all that has come, and more is fetched. Returns how far the guest has read
+ * since the last time. */
+static uint64_t move_window(struct agent *a, struct guest_file *f)
+{
+	struct content *c = &f->content;
+	uint64_t position, bytes, until;
+	struct window_view v;
+	int r;
+
+	if (!f->window || !window_hold(a, f->fd, &position))
+		return 0;
+	bytes = note_position(a, f, position);
+	if (!bytes || !content_reaches(c, position)) {
+		window_show_next(a, f->fd, NULL);
+		return 0;
+	}
+	until = content_plan(c, position, 0, f->size);
+	v = content_view(c, f->size, f->size);
+	window_show_next(a, f->fd, &v);
+	r = fetch_until(a, f, until);
+	if (r < 0 && r != -EIO)
+		agent_end(a, 1, "out of memory");
+	return v.last ? 0 : bytes;
+}
+
+static void on_stride(void *arg)
+{
+	struct agent *a = arg;
+	struct pace *p = &a->files->reading;
+	uint64_t most = 0;
+
+	p->timer = NULL;
+	for (size_t i = 0; i < a->files->n; i++) {
+		uint64_t bytes = move_window(a, a->files->v[i]);
+
+		most = MAX(most, bytes);
+	}
+	if (p->every_ns < STRIDE_NS) /* if that fails, the guest calls at the end of its window */
+		(void)pace_set(p, a->loop, pace_next(p, most, STRIDE, STRIDE_NS), on_stride, a);
 }
 
 int file_content(struct agent *a, const uint8_t *body, size_t n)
@@ -117,26 +178,16 @@ static int wait_for(struct guest_thread *g, enum call_phase phase, const struct 
 	return 1;
 }
 
-void reads_end(struct agent *a, struct guest_file *f)
-{
-	uint64_t from = f->position;
-
-	if (f->window)
-		f->position = window_position(a, f->fd);
-	f->window = false;
-	if (f->position > from)
-		served_window(a, SYS_read, f->fd, f->position - from, f->direct >= 0);
-}
-
 /* Calls that follow the one that is about to be answered find what lies around `at`. */
 static void begin_reading(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at)
 {
-	struct window_view v;
+	const struct window_view v = content_view(&f->content, at + VIEW_BYTES, f->size);
 
-	if (f->streak < 2 || !windows_table(a) || !content_view(&f->content, at, &v) || !lent_look_soon(a))
+	if (f->streak < 2 || !windows_table(a) || !content_reaches(&f->content, at) || !lent_look_soon(a))
 		return;
-	v.last = v.end == f->size;
 	f->window = window_show(a, req, &v, f->position);
+	if (f->window && !v.last)
+		(void)pace_set(&a->files->reading, a->loop, PACE_FASTEST_NS, on_stride, a);
 }
 
 /* For a call that a window could have answered, too. */
@@ -176,7 +227,7 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 				return 0; /* home knows what such a read gives */
 			done += here.iov_len;
 		}
-		r = want ? read_ahead(a, f, from + done, want - done) : 0;
+		r = want ? fetch_until(a, f, content_plan(c, from + done, want - done, f->size)) : 0;
 		if (r < 0)
 			return r == -EIO ? 0 : r;
 	} while (done < want && f->direct >= 0);

@@ -65,17 +65,17 @@ static uint64_t room_of(const struct guest_file *f)
 	return MIN((f->pipe.until - f->pipe.written) * PIPE_PAGE, WRITE_MOST);
 }
 
+static int put_window(struct agent *a, struct guest_file *f, struct wire_bytes written)
+{
+	served_window(a, SYS_write, f->fd, written.len, false);
+	return written.len ? put_written(a, f, &(struct wire_file_write){.file = f->id, .content = written}) : 0;
+}
+
 static int end_writing(struct agent *a)
 {
 	struct guest_file *f = take_ptr(a->files->writes);
-	struct wire_file_write m = {0};
 
-	if (!f)
-		return 0;
-	m.file = f->id;
-	m.content = window_written(a, f->fd);
-	served_window(a, SYS_write, f->fd, m.content.len, false);
-	return m.content.len ? put_written(a, f, &m) : 0;
+	return f ? put_window(a, f, window_written(a, f->fd)) : 0;
 }
 
 int files_flush(struct agent *a)
@@ -89,13 +89,37 @@ int files_flush(struct agent *a)
 	return r;
 }
 
+static void on_flush(void *arg);
+
+/* What was written goes home. The window stays open while the guest writes on, but not for a pipe, whose room is not
+ * believed for long. */
+static int move_window(struct agent *a, struct guest_file *f)
+{
+	struct pace *p = &a->files->writing;
+	uint64_t bytes;
+	int r;
+
+	if (f->pipe.heard_ns || !window_hold(a, f->fd, &bytes))
+		return end_writing(a);
+	r = put_window(a, f, window_offer_next(a, f->fd));
+	if (r < 0)
+		return r;
+	if (!bytes && p->every_ns == WRITTEN_NS)
+		return end_writing(a);
+	return pace_set(p, a->loop, pace_next(p, bytes, WINDOW_BYTES / 2, WRITTEN_NS), on_flush, a) ? 0
+												    : end_writing(a);
+}
+
 static void on_flush(void *arg)
 {
 	struct agent *a = arg;
 
-	a->files->flush = NULL;
-	if (files_flush(a) < 0)
+	a->files->writing.timer = NULL;
+	if (!a->files->writes)
+		return;
+	if (move_window(a, a->files->writes) < 0)
 		agent_end(a, 1, "out of memory");
+	agent_send_on(a);
 }
 
 static void begin_writing(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
@@ -105,9 +129,8 @@ static void begin_writing(struct agent *a, const struct seccomp_notif *req, stru
 	/* What it writes by a mapping is told at each call, to keep the order. */
 	if (f->streak < 2 || !windows_table(a) || req->data.nr != SYS_write || alone_any(a))
 		return;
-	if (!a->files->flush)
-		a->files->flush = loop_add_timer(a->loop, clock_mono_ns() + WRITTEN_NS, on_flush, a);
-	if (a->files->flush && window_offer(a, req, MIN(room, WINDOW_BYTES)))
+	if (pace_set(&a->files->writing, a->loop, f->pipe.heard_ns ? WRITTEN_NS : PACE_FASTEST_NS, on_flush, a) &&
+	    window_offer(a, req, MIN(room, WINDOW_BYTES)))
 		a->files->writes = f;
 }
 

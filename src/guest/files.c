@@ -50,7 +50,7 @@
 #define TICKET_NS NSEC_PER_SEC
 
 #define OFTEN 16 /* small calls in a row, which are worth a window */
-#define SMALL (WINDOW_BYTES / 2)
+#define SMALL (128U << 10)
 #define LOOK_NS NSEC_PER_SEC /* so long one stays open for reading; home waits for two seconds beyond the term */
 
 struct files *files_new(void)

@@ -7,6 +7,7 @@
 
 #include "content.h"
 #include "files.h"
+#include "pace.h"
 
 /* A file of home whose calls are answered here. */
 struct guest_file {
@@ -34,7 +35,8 @@ struct files {
 	size_t n;
 	struct loop_watch *timer; /* what was written is sent by then */
 	struct guest_file *writes; /* has the window for writing; NULL: none */
-	struct loop_watch *flush, *look; /* close that, and those for reading */
+	struct loop_watch *look; /* closes those for reading */
+	struct pace reading, writing; /* move them, and the one for writing */
 	uint64_t direct_bytes; /* read since files_direct_bytes() */
 	uint64_t wrote_ns; /* when the agent last answered a write */
 	uint64_t served; /* calls that were answered, and home was not told of */

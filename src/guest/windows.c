@@ -3,6 +3,7 @@
  * Windows: a call that the agent answers costs two switches between processes, which is far more than a small read()
  * at home. So the agent keeps what comes next of a file in a ring of memory that it shares with the guest, and a stub
  * in the guest copies from there (detours.c). Writes go the other way. files.c says when a window may be open.
+ * While a guest reads or writes on, the agent moves the window, so that the guest need not wait for it.
  * Promise: closing one is a single atomic step and waits for no thread: each call is before it, whole, or goes to the
  * agent.
  * Must not: believe what the guest has written into the table; open one while another process has the memory.
@@ -25,13 +26,15 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "../base/clock.h"
 #include "../base/log.h"
-#include "../image/x86_64/detour.h"
 
 #define NAME "godwit-windows"
 #define GUEST_AT 0x1fff00000000ULL /* far from where a kernel puts mappings */
 #define GUEST_FD (SYSC_DIRECT_FDS + 1) /* the last that a guest may have: prepare.c */
-#define RINGS_AT (WINDOW_TABLE + (uint64_t)FILE_WINDOWS * WINDOW_BYTES) /* behind the table and the room for writes */
+#define ROOM_BYTES (2ULL * WINDOW_BYTES) /* for writes: the guest fills one half while the other is sent */
+#define RINGS_AT (WINDOW_TABLE + FILE_WINDOWS * ROOM_BYTES)
+#define HOLD_NS (20 * NSEC_PER_USEC) /* a thread that runs has made its call by then */
 #define SIZE (RINGS_AT + (uint64_t)RINGS * RING_BYTES)
 
 struct windows {
@@ -45,7 +48,7 @@ struct windows {
 
 static uint64_t room_of(unsigned i)
 {
-	return WINDOW_TABLE + (uint64_t)i * WINDOW_BYTES;
+	return WINDOW_TABLE + i * ROOM_BYTES;
 }
 
 static bool has_memory_alone(const struct agent *a)
@@ -188,6 +191,16 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req)
 	return 1;
 }
 
+/* With its lock, which this gives back. */
+static void set_window(struct agent *a, unsigned i, const struct window *to)
+{
+	struct window *w = &windows_table(a)[i];
+
+	a->windows->opened[i] = *to;
+	memcpy(w, &a->windows->opened[i], offsetof(struct window, busy));
+	__atomic_store_n(&w->busy, 0, __ATOMIC_RELEASE);
+}
+
 static bool open_window(struct agent *a, const struct seccomp_notif *req, unsigned i, struct window to)
 {
 	struct window *w = windows_table(a);
@@ -197,20 +210,21 @@ static bool open_window(struct agent *a, const struct seccomp_notif *req, unsign
 	    __atomic_exchange_n(&w[i].busy, 1, __ATOMIC_ACQUIRE))
 		return false;
 	to.fd = (int32_t)req->data.args[0];
-	a->windows->opened[i] = to;
-	memcpy(&w[i], &to, offsetof(struct window, busy));
-	__atomic_store_n(&w[i].busy, 0, __ATOMIC_RELEASE);
+	set_window(a, i, &to);
 	return true;
 }
 
 /* Where the guest has come to. That is where it began, if it has scribbled on the table. */
+static int64_t believed(const struct window *was, int64_t at)
+{
+	return at < was->begin || at > was->end ? was->at : at;
+}
+
 static int64_t close_window(struct agent *a, unsigned i)
 {
 	struct window *was = &a->windows->opened[i];
-	int64_t at = __atomic_exchange_n(&windows_table(a)[i].at, WINDOW_CLOSED, __ATOMIC_ACQ_REL);
+	int64_t at = believed(was, __atomic_exchange_n(&windows_table(a)[i].at, WINDOW_CLOSED, __ATOMIC_ACQ_REL));
 
-	if (at < was->begin || at > was->end)
-		at = was->at;
 	was->at = WINDOW_CLOSED;
 	return at;
 }
@@ -220,7 +234,7 @@ bool window_show(struct agent *a, const struct seccomp_notif *req, const struct 
 	const struct window w = {.at = (int64_t)position,
 				 .begin = (int64_t)v->begin,
 				 .end = (int64_t)v->end,
-				 .base = GUEST_AT + (uint64_t)(v->bytes - a->windows->memory) - v->begin,
+				 .base = GUEST_AT + (uint64_t)(v->ring - a->windows->memory),
 				 .nr = SYS_read,
 				 .last = v->last};
 
@@ -240,6 +254,52 @@ bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t
 	return open_window(a, req, MASK_WINDOW, (struct window){.base = mask});
 }
 
+bool window_hold(struct agent *a, int fd, uint64_t *ret_position)
+{
+	unsigned i = (unsigned)fd % FILE_WINDOWS;
+	struct window *w = &windows_table(a)[i], *was = &a->windows->opened[i];
+	uint64_t deadline = clock_mono_ns() + HOLD_NS;
+
+	while (__atomic_exchange_n(&w->busy, 1, __ATOMIC_ACQUIRE)) {
+		if (clock_mono_ns() > deadline)
+			return false;
+	}
+	was->at = believed(was, __atomic_load_n(&w->at, __ATOMIC_RELAXED));
+	*ret_position = (uint64_t)was->at;
+	return true;
+}
+
+void window_show_next(struct agent *a, int fd, const struct window_view *v)
+{
+	unsigned i = (unsigned)fd % FILE_WINDOWS;
+	struct window w = a->windows->opened[i];
+
+	if (v && v->end <= WINDOW_END_MOST) {
+		w.begin = (int64_t)v->begin;
+		w.end = (int64_t)v->end;
+		w.last = v->last;
+	}
+	set_window(a, i, &w);
+}
+
+static struct wire_bytes written_in(const struct agent *a, const struct window *w, int64_t bytes)
+{
+	return (struct wire_bytes){a->windows->memory + (w->base - GUEST_AT), (uint32_t)bytes};
+}
+
+struct wire_bytes window_offer_next(struct agent *a, int fd)
+{
+	unsigned i = (unsigned)fd % FILE_WINDOWS;
+	struct window w = a->windows->opened[i];
+	struct wire_bytes written = written_in(a, &w, w.at);
+	uint64_t first = GUEST_AT + room_of(i);
+
+	w.at = 0;
+	w.base = w.base == first ? first + WINDOW_BYTES : first;
+	set_window(a, i, &w);
+	return written;
+}
+
 uint64_t window_position(struct agent *a, int fd)
 {
 	return (uint64_t)close_window(a, (unsigned)fd % FILE_WINDOWS);
@@ -249,7 +309,7 @@ struct wire_bytes window_written(struct agent *a, int fd)
 {
 	unsigned i = (unsigned)fd % FILE_WINDOWS;
 
-	return (struct wire_bytes){a->windows->memory + room_of(i), (uint32_t)close_window(a, i)};
+	return written_in(a, &a->windows->opened[i], close_window(a, i));
 }
 
 void window_close_mask(struct agent *a)

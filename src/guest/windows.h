@@ -5,16 +5,16 @@
 
 #include "threads.h"
 
-#define WINDOW_BYTES (256U << 10) /* of one for writing */
-#define RING_BYTES (2U << 20)
-#define RINGS 64U
+#include "../image/x86_64/detour.h"
 
-struct window;
+#define WINDOW_BYTES (512U << 10) /* of one for writing */
+#define RING_BYTES WINDOW_RING
+#define RINGS 64U
 
 /* What a window for reading shows. */
 struct window_view {
-	const uint8_t *bytes; /* in a ring */
-	uint64_t begin, end; /* their place in the file */
+	const uint8_t *ring;
+	uint64_t begin, end; /* in the file */
 	bool last; /* the file ends there */
 };
 
@@ -30,9 +30,13 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req) _mu
 bool window_show(struct agent *a, const struct seccomp_notif *req, const struct window_view *v, uint64_t position);
 bool window_offer(struct agent *a, const struct seccomp_notif *req, size_t room);
 bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t mask);
+/* Keeps the guest out of an open window for a moment. False: it is in there. One of the next two must follow. */
+bool window_hold(struct agent *a, int fd, uint64_t *ret_position);
+void window_show_next(struct agent *a, int fd, const struct window_view *v); /* NULL: the same */
+struct wire_bytes window_offer_next(struct agent *a, int fd); /* what was written; valid until the next offer */
 /* Each closes it. */
 uint64_t window_position(struct agent *a, int fd); /* where the guest has come to */
-struct wire_bytes window_written(struct agent *a, int fd); /* valid until the next window_offer() */
+struct wire_bytes window_written(struct agent *a, int fd); /* valid until the next offer */
 void window_close_mask(struct agent *a);
 
 struct window *windows_table(const struct agent *a); /* NULL: there is none */

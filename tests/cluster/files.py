@@ -72,6 +72,20 @@ def last_read(fd, old):
         now = time.monotonic()
         if os.pread(fd, 1 << 20, 0) != old: return last
         last = now
+def copy_slowly(name, seed):
+    """Now and then it goes back, and reads the same again."""
+    r, w = os.open('f', os.O_RDONLY), os.open(name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
+    while True:
+        seed = zlib.crc32(b'%d' % seed)
+        piece = os.read(r, 1 + (seed >> 8) % (1 << seed % 17))
+        if seed % 7 == 0:
+            os.lseek(r, -len(piece), 1)
+            piece = os.read(r, len(piece))
+        if not piece: return os.close(r), os.close(w)
+        os.write(w, piece); sum(range(len(piece) // 32))
+def copy_twice(seed):
+    t = threading.Thread(target=copy_slowly, args=('b', seed + 1)); t.start()
+    return copy_slowly('a', seed), t.join()
 def told_by_futex(n):
     w, r, seen = os.open('f', os.O_WRONLY), os.open('f', os.O_RDONLY), []
     written, read = threading.Semaphore(0), threading.Semaphore(0)
@@ -260,6 +274,21 @@ def ring(y):
             at += len(data[at:at + n])
         g('globals().update(fd=os.open("f", os.O_RDONLY), sums=[0])')
         assert g(f'[sums.append(zlib.crc32(os.lseek(fd, at, 0) == at and os.read(fd, n), sums[-1])) for at, n in {steps}] and sums[-1]') == want
+
+
+def streams(y):
+    """Windows move while a guest reads and writes on, also in two threads."""
+    with guest(y) as g:
+        seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
+        print(f'seed {seed}')
+        data = random.Random(seed).randbytes(20000001)
+        with open(f'{g.dir}/f', 'wb') as f:
+            f.write(data)
+        for copy, names in (f'copy_slowly("c", {seed})', 'c'), (f'copy_twice({seed})', 'ab'):
+            said = g(copy)
+            for name in names:
+                with open(f'{g.dir}/{name}', 'rb') as f:
+                    assert f.read() == data, f'{copy} = {said}: {name} is no copy'
 
 
 def window_faults(y):
@@ -673,8 +702,8 @@ def numbered_log(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    changes, two_flags, two_hosts, own_writes, positions, trips, windows, lines, ring, window_faults, not_lent, closed, impatient_writer,
-    own_impatient_open, own_open_of_mapped, own_truncation, in_a_message,
+    changes, two_flags, two_hosts, own_writes, positions, trips, windows, lines, ring, streams, window_faults, not_lent, closed,
+    impatient_writer, own_impatient_open, own_open_of_mapped, own_truncation, in_a_message,
     own_lease, written, numbered_log, handler_writes, other_thread, times, overlay, behind_fuse, pipe_ahead, pipe_full, pipe_broken,
     pipe_stranger, pipe_shared, fixed, in_memory, limit, unread, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',

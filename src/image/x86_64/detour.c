@@ -14,7 +14,7 @@
 #define SIGN 0x80
 
 static_assert(sizeof(struct window) == 128 && offsetof(struct window, saved) == 64 &&
-		  offsetof(struct vdso_clock, windows) == 24,
+		  offsetof(struct vdso_clock, windows) == 24 && WINDOW_RING == 0x200000,
 	      "as window.S has them");
 
 struct code {

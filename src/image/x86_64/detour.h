@@ -28,6 +28,7 @@
 #define WINDOW_TABLE 8192U /* bytes for all of them, and what their address is a multiple of */
 #define WINDOW_CLOSED (INT64_MIN / 2) /* stays negative, whatever a call adds */
 #define WINDOW_END_MOST (INT64_MAX / 4)
+#define WINDOW_RING (2U << 20) /* bytes. A window for writing ends before that. */
 #define WINDOW_STUB_AT 0x800
 
 /* Bytes that the guest may read, or room that it may write; in memory that guest and agent share. One for reading also
@@ -35,13 +36,14 @@
 struct window {
 	int64_t at; /* the descriptor's position; negative: closed */
 	int64_t begin, end; /* the positions that it has */
-	uint64_t base; /* the guest's address of position 0; in MASK_WINDOW, the mask */
+	uint64_t
+	    base; /* a byte lies at its position modulo WINDOW_RING behind this address; in MASK_WINDOW, the mask */
 	int64_t nr; /* read or write */
 	int32_t fd;
 	uint32_t last; /* the file ends where the window does */
-	uint32_t busy; /* a lock: only who has it uses the bytes, or opens the window */
+	uint32_t busy; /* a lock: only who has it uses the bytes, or opens or moves the window */
 	int64_t result; /* of the thread that has it */
-	uint64_t saved[8]; /* its registers */
+	uint64_t saved[8]; /* its registers, and what else it has to remember */
 };
 
 extern const uint8_t window_stub[] __attribute__((visibility("hidden")));

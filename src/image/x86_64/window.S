@@ -24,6 +24,8 @@
 #define BUSY 48
 #define RESULT 56
 #define SAVED 64
+#define REST 88
+#define RING 0x200000 /* WINDOW_RING */
 
 #define READ_MOST 0x7ffff000 /* read(2) */
 #define SEEK_CUR 1
@@ -91,13 +93,25 @@ window_stub:
 	cmp	$READ_MOST, %rdx
 	ja	.Lundo
 1:	mov	%rdi, RESULT(%r11)
+	and	$RING-1, %ecx
+	lea	-RING(%rcx,%rdi), %rsi	/* so much of a read lies at the ring's beginning */
+	mov	%rsi, REST(%r11)
+	test	%rsi, %rsi
+	jle	1f
+	sub	%rsi, %rdi
+1:	mov	SAVED+16(%r11), %rsi
 	add	BASE(%r11), %rcx
 	xchg	%rcx, %rdi
 	cmp	$__NR_write, %eax
 	je	1f
 	xchg	%rdi, %rsi
 1:	rep movsb
-	cmp	$__NR_pread64, %eax
+	mov	REST(%r11), %rcx
+	test	%rcx, %rcx
+	jle	1f
+	mov	BASE(%r11), %rsi
+	rep movsb
+1:	cmp	$__NR_pread64, %eax
 	je	.Lstay
 	mov	RESULT(%r11), %rdi
 	jmp	.Ladd

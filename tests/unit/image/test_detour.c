@@ -23,6 +23,7 @@
 #define SITE 7
 #define BEGIN 1000 /* the window has 8 bytes from there on */
 #define AT 1002
+#define LAP (3L * WINDOW_RING) /* a position at the ring's beginning */
 #define MASK 0x6d6d6d6d6d6d6d
 
 static struct {
@@ -31,6 +32,7 @@ static struct {
 	_Alignas(WINDOW_TABLE) struct window table[WINDOWS];
 	char window[8], buffer[8];
 	long result;
+	char ring[WINDOW_RING];
 } * m;
 
 static struct detour d;
@@ -179,8 +181,27 @@ static void each_step_meets_each_closing(void **state)
 		/* Single steps are slow, so only whole reads and writes get the fine stride. */
 		int stride = c->nr == SYS_lseek || c->last ? 13 : 3;
 
-		for (int closed = 0; c->moved && closed < 70; closed += stride)
+		for (int closed = 0; c->moved && closed < 80; closed += stride)
 			meet_each_step(c, closed);
+	}
+}
+
+static void a_read_goes_round_the_ring(void **state)
+{
+	for (long before = 0; before <= 6; before++) {
+		struct window *w = open_window(&calls[0]);
+		struct call c = {SYS_read, {FD, BUFFER, 6}};
+		pid_t pid;
+
+		w->base = (uintptr_t)m->ring;
+		w->begin = w->at = LAP - before;
+		w->end = w->begin + 7;
+		for (long i = 0; i < 7; i++)
+			m->ring[(w->begin + i) % WINDOW_RING] = (char)('0' + i);
+		pid = begin_call(&c);
+		assert_true(ptrace(PTRACE_DETACH, pid, 0, 0) == 0 && waitpid(pid, NULL, 0) == pid);
+		assert_true(m->result == 6 && w->at == w->begin + 6);
+		assert_string_equal(m->buffer, "012345b");
 	}
 }
 
@@ -213,6 +234,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(each_call_is_answered_or_left_to_the_kernel),
 					   cmocka_unit_test(each_step_meets_each_closing),
+					   cmocka_unit_test(a_read_goes_round_the_ring),
 					   cmocka_unit_test(the_number_makes_room)};
 
 	return cmocka_run_group_tests(tests, set_up, NULL);
