@@ -4,10 +4,6 @@
  * Promise: what they say rebuilds the daemon's tables after a restart; a helper that says something else than
  * messages.def allows is cut off. Must not: take the word of a process that is neither root's nor was started by the
  * launcher.
- *
- * A helper that was started before this daemon has dropped to its user, and reconnects as that. It is believed because
- * the state directory has its pid and start time (helpers.json), written when the launcher told them.
- * Until all of those are back, the tables would call their processes at home and this node empty. So clients wait.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -18,7 +14,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "base/fault.h"
-#include "base/file.h"
 #include "base/log.h"
 #include "base/sock.h"
 #include "call_rate.h"
@@ -36,13 +31,12 @@
 #include "policy.h"
 #include "processes.h"
 #include "relink.h"
+#include "roster.h"
 
 #define HELLO_NS (3 * NSEC_PER_SEC)
-#define RETURN_NS (2 * NSEC_PER_SEC) /* a helper looks for its daemon twice a second, unless it is stopped */
 #define HELPERS_MAX 8192
 #define MESSAGE_MAX (64 * 1024)
 #define CALL_US_MAX (60U * 1000 * 1000)
-#define NOTED_MORE 32
 
 struct trace {
 	struct trace *next;
@@ -50,18 +44,6 @@ struct trace {
 	struct request *req;
 	bool all;
 };
-
-struct noted {
-	json_t *list; /* [pid, start, user, name] of helpers that were believed once */
-	size_t most; /* with so many it is time to leave out those that have ended */
-	unsigned awaited; /* so many of an earlier daemon have not greeted yet */
-	struct loop_watch *late;
-};
-
-struct noted *noted_new(void)
-{
-	return calloc(1, sizeof(struct noted));
-}
 
 static void trace_end(struct trace *t, unsigned reason, const char *sentence);
 
@@ -257,119 +239,6 @@ static void on_served_call(struct helper *h, const struct wire_helper_served_cal
 
 /* ---- messages --------------------------------------------------------------------------------------------------- */
 
-static bool noted_alive(const json_t *v)
-{
-	struct proc_stat st;
-
-	return proc_read_stat((pid_t)json_integer_value(json_array_get(v, 0)), &st) == 0 && st.state != 'Z' &&
-	       (uint64_t)json_integer_value(json_array_get(v, 1)) == st.start_time;
-}
-
-/* Leaves out what has ended; not each time, as that means a look at every one of them. */
-static void noted_sweep(struct node *n)
-{
-	if (json_array_size(n->noted->list) < n->noted->most)
-		return;
-	for (size_t i = json_array_size(n->noted->list); i-- > 0;)
-		if (!noted_alive(json_array_get(n->noted->list, i)))
-			(void)json_array_remove(n->noted->list, i);
-	n->noted->most = 2 * json_array_size(n->noted->list) + NOTED_MORE;
-}
-
-/* Remembers which programs are helpers, for a daemon that comes after this one. */
-static void helper_note(const struct helper *h)
-{
-	struct node *n = h->node;
-	_cleanup_free_ char *text = NULL;
-	struct proc_stat st;
-	char path[300];
-
-	noted_sweep(n);
-	for (size_t i = json_array_size(n->noted->list); i-- > 0;)
-		if (json_integer_value(json_array_get(json_array_get(n->noted->list, i), 0)) == h->os_pid)
-			(void)json_array_remove(n->noted->list, i);
-	if (proc_read_stat(h->os_pid, &st) == 0)
-		(void)json_array_append_new(n->noted->list,
-					    json_pack("[i, I, o, o]", h->os_pid, (json_int_t)st.start_time,
-						      json_text(h->user), json_text(h->comm)));
-	text = json_dumps(n->noted->list, JSON_COMPACT);
-	(void)snprintf(path, sizeof(path), "%s/helpers.json", n->cfg.state_dir);
-	if (!text || file_write_until_boot(path, text, strlen(text), 0600) < 0)
-		log_warn("%s could not be written: a restarted daemon will not know its helpers", path);
-}
-
-static void noted_load(struct node *n)
-{
-	_cleanup_free_ char *text = NULL;
-	char path[300];
-
-	(void)snprintf(path, sizeof(path), "%s/helpers.json", n->cfg.state_dir);
-	json_decref(n->noted->list);
-	n->noted->list = file_read_all(path, 1 << 20, &text, NULL) == 0 ? json_loads(text, 0, NULL) : NULL;
-	if (!json_is_array(n->noted->list)) {
-		json_decref(n->noted->list);
-		n->noted->list = json_array();
-	}
-}
-
-/* Is the process one of them? */
-static bool helper_noted(const struct node *n, pid_t pid)
-{
-	const json_t *v;
-	size_t i;
-
-	json_array_foreach(n->noted->list, i, v) if (pid > 0 && json_integer_value(json_array_get(v, 0)) == pid &&
-						     noted_alive(v)) return true;
-	return false;
-}
-
-static void end_awaiting(struct node *n)
-{
-	n->noted->awaited = 0;
-	loop_remove(take_ptr(n->noted->late));
-	control_hold(n->control, false);
-}
-
-static void on_return_late(void *arg)
-{
-	struct node *n = arg;
-
-	n->noted->late = NULL;
-	log_info("%u helpers of the previous daemon are not back yet", n->noted->awaited);
-	end_awaiting(n);
-}
-
-static void begin_awaiting(struct node *n)
-{
-	unsigned alive = 0;
-
-	for (size_t i = 0; i < json_array_size(n->noted->list); i++)
-		alive += noted_alive(json_array_get(n->noted->list, i));
-	n->noted->late = alive ? loop_add_timer(n->loop, clock_mono_ns() + RETURN_NS, on_return_late, n) : NULL;
-	if (!n->noted->late)
-		return;
-	n->noted->awaited = alive;
-	control_hold(n->control, true);
-}
-
-/* Whose guest an agent has, its greeting does not say. */
-static void noted_fill(struct helper *h)
-{
-	const char *user, *comm;
-	const json_t *v;
-	size_t i;
-
-	json_array_foreach(h->node->noted->list, i, v)
-	{
-		if (json_integer_value(json_array_get(v, 0)) != h->os_pid || !noted_alive(v))
-			continue;
-		user = json_string_value(json_array_get(v, 2));
-		comm = json_string_value(json_array_get(v, 3));
-		(void)snprintf(h->user, sizeof(h->user), "%s", user ? user : "");
-		(void)snprintf(h->comm, sizeof(h->comm), "%s", comm ? comm : "");
-	}
-}
-
 static void greet_shepherd(struct helper *h)
 {
 	struct node *n = h->node;
@@ -410,10 +279,7 @@ static int on_hello(struct helper *h, const uint8_t *body, size_t len)
 	wire_str_copy(h->home, sizeof(h->home), m.home);
 	wire_str_copy(h->host, sizeof(h->host), m.host);
 	loop_remove(take_ptr(h->deadline));
-	if (h->node->noted->awaited && helper_noted(h->node, h->os_pid) && --h->node->noted->awaited == 0)
-		end_awaiting(h->node);
-	noted_fill(h);
-	helper_note(h);
+	roster_greeted(h);
 	log_debug("%s %d greets, process %lld", h->kind == HELPER_AGENT ? "agent" : "shepherd", h->os_pid,
 		  (long long)h->pid);
 	if (h->kind == HELPER_SHEPHERD) {
@@ -492,7 +358,7 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 
 		offers_helper_status(h);
 		if (came && h->arrived_ns)
-			helper_note(h); /* now with its guest's names */
+			roster_note(h); /* now with its guest's names */
 	} else if (t && !t->move) {
 		moves_place(t, m->state == HELPER_AWAY ? m->host : wire_str(""), t->last_home_reason);
 		if (t->host[0])
@@ -690,7 +556,7 @@ static void helper_accept(void *arg, int fd, uint32_t events)
 
 	if (s < 0 || sock_peer_cred(s, &pid, &uid, &gid) < 0)
 		return;
-	if (helpers_full(n) || (uid != 0 && uid != n->uid && !helper_noted(n, pid))) {
+	if (helpers_full(n) || (uid != 0 && uid != n->uid && !roster_has(n, pid))) {
 		log_some(LOG_WARN_, "refused a helper's connection from process %d, user id %u", pid, uid);
 		return;
 	}
@@ -700,8 +566,7 @@ static void helper_accept(void *arg, int fd, uint32_t events)
 
 int helpers_open(struct node *n, struct err *e)
 {
-	noted_load(n);
-	begin_awaiting(n);
+	roster_open(n);
 	n->helper_watch = loop_add_fd(n->loop, n->helper_fd, EPOLLIN, helper_accept, n);
 	return n->helper_watch ? 0 : err_set(e, -ENOMEM, "out of memory");
 }
@@ -710,11 +575,10 @@ int helpers_open(struct node *n, struct err *e)
 void helpers_close(struct node *n)
 {
 	loop_remove(take_ptr(n->helper_watch));
-	loop_remove(take_ptr(n->noted->late));
 	while (n->helpers) {
 		while (n->helpers->traces)
 			trace_end(n->helpers->traces, REASON_NO_DAEMON, "the daemon ends");
 		helper_free(n->helpers);
 	}
-	json_decref(take_ptr(n->noted->list));
+	roster_close(n);
 }

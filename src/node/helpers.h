@@ -78,7 +78,6 @@ struct helper {
 	uint64_t relieve_ns; /* it was sent home for want of memory; 0: never */
 };
 
-struct noted *noted_new(void); /* NULL: out of memory */
 int helpers_open(struct node *n, struct err *e) _must_check_;
 void helpers_close(struct node *n);
 struct helper *helper_find_agent(const struct node *n, const char *home, int64_t pid);

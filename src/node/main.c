@@ -55,6 +55,7 @@
 #include "questions.h"
 #include "record.h"
 #include "relink.h"
+#include "roster.h"
 #include "speed.h"
 #include "state.h"
 #include "there.h"
@@ -235,7 +236,7 @@ static bool make_parts(struct node *n)
 	bool made = (n->departure = departure_new()) && (n->evictions = evictions_new()) &&
 		    (n->exec = calloc(1, sizeof(*n->exec))) && (n->habits = calloc(1, sizeof(*n->habits))) &&
 		    (n->launcher = launcher_new()) && (n->metrics = calloc(1, sizeof(*n->metrics))) &&
-		    (n->noted = noted_new()) && (n->owner = owner_new()) && (n->processes = processes_new()) &&
+		    (n->roster = roster_new()) && (n->owner = owner_new()) && (n->processes = processes_new()) &&
 		    (n->relink = relink_new()) && (n->room = calloc(1, sizeof(*n->room))) &&
 		    (n->suspend = suspend_new());
 

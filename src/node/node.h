@@ -82,7 +82,7 @@ struct node {
 	struct habits *habits; /* of this node's programs */
 	struct launcher *launcher;
 	struct metrics *metrics;
-	struct noted *noted; /* helpers.c */
+	struct roster *roster; /* roster.c */
 	struct owner *owner; /* admission.c */
 	struct processes *processes;
 	struct relink *relink;

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Which programs are helpers, for a daemon that comes after this one.
+ * Promise: a pid counts only together with its start time. Must not: speak to a helper.
+ *
+ * A helper that was started before this daemon has dropped to its user, and reconnects as that. It is believed because
+ * the state directory has its pid and start time (helpers.json), written when the launcher told them.
+ * Until all of those are back, the tables would call their processes at home and this node empty. So clients wait.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "base/file.h"
+#include "base/log.h"
+#include "control.h"
+#include "helpers.h"
+#include "json.h"
+#include "node.h"
+#include "roster.h"
+
+#define RETURN_NS (2 * NSEC_PER_SEC) /* a helper looks for its daemon twice a second, unless it is stopped */
+#define SWEEP_MORE 32
+
+struct roster {
+	json_t *list; /* [pid, start, user, name] of helpers that were believed once */
+	size_t most; /* with so many it is time to leave out those that have ended */
+	unsigned awaited; /* so many of an earlier daemon have not greeted yet */
+	struct loop_watch *late;
+};
+
+struct roster *roster_new(void)
+{
+	return calloc(1, sizeof(struct roster));
+}
+
+static bool is_alive(const json_t *v)
+{
+	struct proc_stat st;
+
+	return proc_read_stat((pid_t)json_integer_value(json_array_get(v, 0)), &st) == 0 && st.state != 'Z' &&
+	       (uint64_t)json_integer_value(json_array_get(v, 1)) == st.start_time;
+}
+
+/* Leaves out what has ended; not each time, as that means a look at every one of them. */
+static void sweep_list(struct node *n)
+{
+	if (json_array_size(n->roster->list) < n->roster->most)
+		return;
+	for (size_t i = json_array_size(n->roster->list); i-- > 0;)
+		if (!is_alive(json_array_get(n->roster->list, i)))
+			(void)json_array_remove(n->roster->list, i);
+	n->roster->most = 2 * json_array_size(n->roster->list) + SWEEP_MORE;
+}
+
+void roster_note(const struct helper *h)
+{
+	struct node *n = h->node;
+	_cleanup_free_ char *text = NULL;
+	struct proc_stat st;
+	char path[300];
+
+	sweep_list(n);
+	for (size_t i = json_array_size(n->roster->list); i-- > 0;)
+		if (json_integer_value(json_array_get(json_array_get(n->roster->list, i), 0)) == h->os_pid)
+			(void)json_array_remove(n->roster->list, i);
+	if (proc_read_stat(h->os_pid, &st) == 0)
+		(void)json_array_append_new(n->roster->list,
+					    json_pack("[i, I, o, o]", h->os_pid, (json_int_t)st.start_time,
+						      json_text(h->user), json_text(h->comm)));
+	text = json_dumps(n->roster->list, JSON_COMPACT);
+	(void)snprintf(path, sizeof(path), "%s/helpers.json", n->cfg.state_dir);
+	if (!text || file_write_until_boot(path, text, strlen(text), 0600) < 0)
+		log_warn("%s could not be written: a restarted daemon will not know its helpers", path);
+}
+
+static void load_list(struct node *n)
+{
+	_cleanup_free_ char *text = NULL;
+	char path[300];
+
+	(void)snprintf(path, sizeof(path), "%s/helpers.json", n->cfg.state_dir);
+	json_decref(n->roster->list);
+	n->roster->list = file_read_all(path, 1 << 20, &text, NULL) == 0 ? json_loads(text, 0, NULL) : NULL;
+	if (!json_is_array(n->roster->list)) {
+		json_decref(n->roster->list);
+		n->roster->list = json_array();
+	}
+}
+
+bool roster_has(const struct node *n, pid_t pid)
+{
+	const json_t *v;
+	size_t i;
+
+	json_array_foreach(n->roster->list, i, v) if (pid > 0 && json_integer_value(json_array_get(v, 0)) == pid &&
+						      is_alive(v)) return true;
+	return false;
+}
+
+static void end_awaiting(struct node *n)
+{
+	n->roster->awaited = 0;
+	loop_remove(take_ptr(n->roster->late));
+	control_hold(n->control, false);
+}
+
+static void on_return_late(void *arg)
+{
+	struct node *n = arg;
+
+	n->roster->late = NULL;
+	log_info("%u helpers of the previous daemon are not back yet", n->roster->awaited);
+	end_awaiting(n);
+}
+
+static void begin_awaiting(struct node *n)
+{
+	unsigned alive = 0;
+
+	for (size_t i = 0; i < json_array_size(n->roster->list); i++)
+		alive += is_alive(json_array_get(n->roster->list, i));
+	n->roster->late = alive ? loop_add_timer(n->loop, clock_mono_ns() + RETURN_NS, on_return_late, n) : NULL;
+	if (!n->roster->late)
+		return;
+	n->roster->awaited = alive;
+	control_hold(n->control, true);
+}
+
+/* Whose guest an agent has, its greeting does not say. */
+static void fill_names(struct helper *h)
+{
+	const char *user, *comm;
+	const json_t *v;
+	size_t i;
+
+	json_array_foreach(h->node->roster->list, i, v)
+	{
+		if (json_integer_value(json_array_get(v, 0)) != h->os_pid || !is_alive(v))
+			continue;
+		user = json_string_value(json_array_get(v, 2));
+		comm = json_string_value(json_array_get(v, 3));
+		(void)snprintf(h->user, sizeof(h->user), "%s", user ? user : "");
+		(void)snprintf(h->comm, sizeof(h->comm), "%s", comm ? comm : "");
+	}
+}
+
+void roster_greeted(struct helper *h)
+{
+	struct node *n = h->node;
+
+	if (n->roster->awaited && roster_has(n, h->os_pid) && --n->roster->awaited == 0)
+		end_awaiting(n);
+	fill_names(h);
+	roster_note(h);
+}
+
+void roster_open(struct node *n)
+{
+	load_list(n);
+	begin_awaiting(n);
+}
+
+void roster_close(struct node *n)
+{
+	loop_remove(take_ptr(n->roster->late));
+	json_decref(take_ptr(n->roster->list));
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The list of helpers that outlasts the daemon. */
+#ifndef GODWIT_NODE_ROSTER_H
+#define GODWIT_NODE_ROSTER_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+struct helper;
+struct node;
+
+struct roster *roster_new(void); /* NULL: out of memory */
+void roster_open(struct node *n); /* reads the previous daemon's; clients wait until its helpers are back */
+void roster_close(struct node *n);
+bool roster_has(const struct node *n, pid_t pid);
+void roster_greeted(struct helper *h); /* notes it; one that is back gets the names of its guest again */
+void roster_note(const struct helper *h); /* its names have changed */
+
+#endif
