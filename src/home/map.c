@@ -164,6 +164,17 @@ static int find_file(const struct deputy *d, size_t i, struct stat *ret)
 	return stat(path, ret);
 }
 
+/* Its flags are in memory, and may have the name looked up in other ways. */
+static bool is_openat2_that_empties(const struct deputy *d)
+{
+	uint64_t flags, at = d->call.args[2] - d->call.base;
+
+	if (d->call.m.nr != SYS_openat2 || at > d->image_size || d->image_size - at < sizeof(flags))
+		return false;
+	memcpy(&flags, d->local + at, sizeof(flags));
+	return flags & O_TRUNC;
+}
+
 bool map_is_cut(const struct deputy *d)
 {
 	const struct image_maps *m = &d->s->maps;
@@ -172,7 +183,7 @@ bool map_is_cut(const struct deputy *d)
 	struct stat st;
 	size_t i = 0;
 
-	if (alone_is_written(d))
+	if (alone_is_written(d) || is_openat2_that_empties(d))
 		return true;
 	while (i < ARRAY_SIZE(cuts) && cuts[i].nr != d->call.m.nr)
 		i++;
