@@ -23,6 +23,7 @@
 
 #include "../base/file.h"
 #include "../base/log.h"
+#include "../wire/direct.h"
 
 #define ROOM_LOOK (8ULL << 20) /* bytes written between two looks */
 
@@ -35,7 +36,7 @@ static bool may_be_ahead(const struct shepherd *s, int fd)
 
 	return flags >= 0 && (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_DIRECT | O_SYNC | O_DSYNC | O_PATH)) &&
 	       fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && !(st.st_mode & (S_ISUID | S_ISGID)) &&
-	       file_leases_tell_all(fd) && room_is_ample(fd) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
+	       file_leases_tell_all(fd) && direct_has_room(fd, 0) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
 	       limit.rlim_cur == RLIM_INFINITY && !room_has_quota(fd);
 }
 
@@ -178,7 +179,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	f->bytes += m.content.len;
 	if (r == 0 && f->bytes >= ROOM_LOOK) {
 		f->bytes = 0;
-		r = room_is_ample(f->own) ? 0 : 1;
+		r = direct_has_room(f->own, 0) ? 0 : 1;
 	}
 	if (r < 0) {
 		(void)close(take_fd(&f->own));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Whether a file can grow without fail, so that a host may answer its writes (file_writes.c) or keep it (direct.c).
+ * Whether a file has a quota: then no host may answer its writes (file_writes.c) or keep it (direct.c).
  * Promise: the file system itself is asked. Must not: go by the options of the mount, as quotaon(8) and btrfs-quota(8)
  * leave none.
  */
@@ -17,15 +17,6 @@
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
-
-#define AMPLE (256ULL << 20) /* ten times what sockets hold */
-
-bool room_is_ample(int fd)
-{
-	struct statfs fs;
-
-	return fstatfs(fd, &fs) == 0 && fs.f_bavail >= AMPLE / (uint64_t)fs.f_bsize;
-}
 
 /* Btrfs knows nothing of quotactl(2). It has this directory while its quotas are on: fs/btrfs/sysfs.c, Linux 5.9. */
 static bool has_qgroups(int fd)

@@ -19,7 +19,7 @@
 #define DIRECT_FILES 64 /* of one process */
 #define DIRECT_BOOT 36 /* characters of a kernel's boot id */
 #define DIRECT_PIECE (256U << 10) /* DIRECT_CONTENT */
-#define DIRECT_ROOM (256ULL << 20) /* stays free on a disk that has temporary files, or may get them back */
+#define DIRECT_ROOM (256ULL << 20) /* stays free on a disk whose writes a host answers: ten times what sockets hold */
 /* Bytes of them that a host keeps for a guest: they travel while it stands. */
 #define DIRECT_TEMPORARY_MOST (512ULL << 20)
 
