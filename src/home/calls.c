@@ -20,6 +20,7 @@
  * that its time goes on.
  */
 #include "calls.h"
+#include "buffers.h"
 #include "deputy.h"
 #include "direct.h"
 #include "exec.h"
@@ -46,7 +47,6 @@
 
 #include <errno.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
@@ -55,28 +55,6 @@
 
 #define PARK_NS (2 * NSEC_PER_MSEC)
 #define QUICK_NS (200 * NSEC_PER_USEC)
-#define SCRATCH_MIN ((uint64_t)256 << 10)
-/* Where it lies if it can: far from where the guest's kernel puts what the guest maps. */
-#define SCRATCH_AT 0x200000000000ULL
-#define SCRATCH_SLOT ((uint64_t)64 << 20)
-#define SCRATCH_SLOTS 1024
-
-/* Calls whose restart block keeps pointers into user memory. They use the guest's own addresses, which the process has
- * at home too: kernel/time/hrtimer.c, fs/select.c. */
-static const struct {
-	unsigned nr;
-	int arg, count_arg; /* pointer, and the argument that counts its elements (-1: one) */
-	size_t size;
-	bool in;
-} in_place_args[] = {
-    {SYS_poll, 0, 1, 8, true},
-    {SYS_nanosleep, 0, -1, 16, true},
-    {SYS_nanosleep, 1, -1, 16, false},
-    {SYS_clock_nanosleep, 2, -1, 16, true},
-    {SYS_clock_nanosleep, 3, -1, 16, false},
-    {SYS_restart_syscall, 0, 1, 8, true}, /* of a poll() that was interrupted before: see agent */
-};
-
 /* Calls that the kernel fails with EINTR when they are cut off, and so keeps no time for: args[3] is ms. A move cuts
  * them off unseen. */
 static bool is_timed(unsigned nr)
@@ -115,175 +93,6 @@ void call_continue_time(const struct deputy *d, struct user_regs_struct *regs)
 		REG_ARG3(regs) = ms_left(d->timed.end_ns);
 }
 
-static int map_scratch(struct deputy *d, uint64_t size, int64_t *ret)
-{
-	return tracee_syscall(&d->t, ret, SYS_mmap, SCRATCH_AT + (uint64_t)d->t.pid % SCRATCH_SLOTS * SCRATCH_SLOT,
-			      size + IMAGE_PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE,
-			      ~0ULL, 0);
-}
-
-/* A process that may not map much more (RLIMIT_AS) gets just what it needs, or -ENOMEM. */
-static int grow_scratch(struct deputy *d, uint64_t size)
-{
-	uint64_t least = (size + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
-	int64_t at = 0, v;
-	bool masked = d->t.masked;
-	int r = tracee_mask_all(&d->t);
-
-	if (r == 0 && d->scratch)
-		r = tracee_syscall(&d->t, &v, SYS_munmap, d->scratch, d->scratch_size + IMAGE_PAGE, 0, 0, 0, 0);
-	d->scratch = 0;
-	size = size < SCRATCH_MIN ? SCRATCH_MIN : (size + 0xffff) & ~0xffffULL;
-	if (r == 0)
-		r = map_scratch(d, size, &at);
-	if (r == 0 && at == -ENOMEM) {
-		size = least;
-		r = map_scratch(d, size, &at);
-	}
-	if (r < 0)
-		return r;
-	if (at < 0)
-		return (int)at;
-	d->scratch = (uint64_t)at;
-	d->scratch_size = size;
-	return masked ? 0 : tracee_unmask(&d->t);
-}
-
-int call_aside(struct deputy *d, uint64_t *ret)
-{
-	int r = d->scratch ? 0 : grow_scratch(d, 0);
-
-	*ret = d->scratch + d->scratch_size;
-	return r;
-}
-
-/* Puts the buffers of calls that sleep at the guest's own addresses; false when they are not mapped at home. */
-static bool place_at_home(struct deputy *d)
-{
-	bool any = false;
-
-	for (size_t i = 0; i < ARRAY_SIZE(in_place_args); i++) {
-		uint64_t guest, len, *arg;
-		uint8_t out[16];
-
-		if (in_place_args[i].nr != d->call.m.nr)
-			continue;
-		any = true;
-		guest = d->call.m.args[in_place_args[i].arg];
-		arg = &d->call.args[in_place_args[i].arg];
-		len = in_place_args[i].size;
-		if (in_place_args[i].count_arg >= 0)
-			len *= d->call.m.args[in_place_args[i].count_arg];
-		if (!guest || *arg == guest || !len)
-			continue;
-		if (guest - MAILBOX_AT < mailbox_size(d->s))
-			return false;
-		if (in_place_args[i].in) {
-			if (*arg - d->scratch > d->image_size || len > d->image_size - (*arg - d->scratch) ||
-			    tracee_write(&d->t, guest, d->local + (*arg - d->scratch), len) < 0)
-				return false;
-		} else if (tracee_read(&d->t, guest, out, sizeof(out)) < 0) {
-			return false;
-		}
-		*arg = guest;
-	}
-	return any;
-}
-
-bool call_uses(const struct deputy *d, size_t i, uint64_t *start, uint64_t *end)
-{
-	bool under_way = d->state == DEPUTY_BUSY || d->state == DEPUTY_ASIDE;
-
-	for (size_t k = 0; under_way && d->call.in_place && k < ARRAY_SIZE(in_place_args); k++) {
-		uint64_t count = in_place_args[k].count_arg >= 0 ? d->call.args[in_place_args[k].count_arg] : 1;
-
-		if (in_place_args[k].nr != d->call.m.nr || !d->call.args[in_place_args[k].arg] || i-- > 0)
-			continue;
-		*start = d->call.args[in_place_args[k].arg];
-		*end = *start + count * in_place_args[k].size;
-		return true;
-	}
-	return false;
-}
-
-static int grow_local(struct deputy *d, size_t size)
-{
-	if (size <= d->local_size)
-		return 0;
-	free(d->local);
-	d->local = malloc(size);
-	d->local_size = d->local ? size : 0;
-	return d->local ? 0 : -ENOMEM;
-}
-
-/* A restart block keeps its pointers for a call that is injected later. */
-static bool fits_mailbox(const struct deputy *d, ssize_t size)
-{
-	return (size_t)size <= MAILBOX_ROOM && sysc_row(d->call.m.nr)->restart != SYSC_RESTART_BLOCK;
-}
-
-/* Lays the request out in the deputy's memory. */
-int call_place(struct deputy *d)
-{
-	struct wire_bytes seg = d->call.m.segments;
-	ssize_t size = seg.len ? sysc_scratch_size(seg.data, seg.len) : 0;
-	ssize_t image = seg.len ? sysc_image_size(seg.data, seg.len) : 0;
-	uint8_t *room = NULL;
-	int r = 0;
-
-	memcpy(d->call.args, d->call.m.args, sizeof(d->call.args));
-	d->call.nr = d->call.m.nr;
-	d->call.had = d->call.sum = 0;
-	d->call.undisturbed = false;
-	d->call.in_place = d->call.not_entered = false;
-	if (size <= 0 || image < 0)
-		return size < 0 || image < 0 ? -EPROTO : 0;
-	if (d->call.by_mail && fits_mailbox(d, size))
-		room = mailbox_room(d, &d->call.base);
-	else if ((uint64_t)size > d->scratch_size)
-		r = grow_scratch(d, (uint64_t)size);
-	if (!room)
-		d->call.base = d->scratch;
-	if (r == 0)
-		r = grow_local(d, (size_t)image);
-	d->image_size = (size_t)image;
-	if (r == 0)
-		r = sysc_place(seg.data, seg.len, d->call.base, d->local, d->image_size, d->call.args);
-	if (r < 0)
-		return r;
-	memcpy(d->call.placed, d->call.args, sizeof(d->call.placed));
-	if (room && image)
-		memcpy(room, d->local, d->image_size);
-	if (room)
-		return 0;
-	d->call.in_place = place_at_home(d);
-	return d->call.in_place || !image ? 0 : tracee_write(&d->t, d->scratch, d->local, d->image_size);
-}
-
-/* Reads a piece of what sysc_place() laid out, from wherever it really lies. */
-static int read_placed(void *ctx, size_t off, void *p, size_t n)
-{
-	struct deputy *d = ctx;
-	uint64_t addr = d->call.base + off, at = 0;
-	const uint8_t *room = d->place ? mailbox_room(d, &at) : NULL;
-
-	if (room && at == d->call.base && off <= MAILBOX_ROOM && n <= MAILBOX_ROOM - off) {
-		memcpy(p, room + off, n);
-		return 0;
-	}
-	for (size_t i = 0; d->call.in_place && i < ARRAY_SIZE(in_place_args); i++) {
-		uint64_t placed = d->call.placed[in_place_args[i].arg], len = in_place_args[i].size;
-
-		if (in_place_args[i].nr != d->call.m.nr)
-			continue;
-		if (in_place_args[i].count_arg >= 0)
-			len *= d->call.m.args[in_place_args[i].count_arg];
-		if (addr - placed < len)
-			addr = d->call.m.args[in_place_args[i].arg] + (addr - placed);
-	}
-	return tracee_read(&d->t, addr, p, n);
-}
-
 static int send_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, struct wire_bytes segments)
 {
 	struct wire_reply m = {
@@ -317,14 +126,7 @@ static bool take_up(struct deputy *d)
 	bool same = d->restart.live && d->call.m.reissue && d->restart.nr == d->call.m.nr;
 
 	d->restart.live = false;
-	if (!same)
-		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(in_place_args); i++) {
-		if (in_place_args[i].nr == d->call.m.nr &&
-		    d->restart.args[in_place_args[i].arg] != d->call.args[in_place_args[i].arg])
-			return false;
-	}
-	return true;
+	return same && buffers_are_those_of(d, d->restart.args);
 }
 
 static bool makes_thread(const struct wire_call *m)
@@ -406,7 +208,7 @@ int call_take_home(struct deputy *d, unsigned reason)
 int call_start(struct deputy *d)
 {
 	struct user_regs_struct regs;
-	int r = call_place(d);
+	int r = buffers_place(d);
 
 	if (r == -ENOMEM) /* at home the call needs no memory besides the process's own */
 		return call_take_home(d, REASON_CALL_HOME);
@@ -509,20 +311,10 @@ static bool needs_peak(const struct deputy *d)
 	       (m->nr == SYS_getrusage && maxrss_host_lacks(d->s));
 }
 
-/* Scratch memory grows only while the deputy stands. */
-static bool may_be_posted(struct deputy *d)
-{
-	struct wire_bytes seg = d->call.m.segments;
-	ssize_t size = seg.len ? sysc_scratch_size(seg.data, seg.len) : 0;
-
-	return mailbox_suits(d) && !direct_needs_stop(d->s) &&
-	       (fits_mailbox(d, size) || (uint64_t)size <= d->scratch_size) && !procfs_concerns(d);
-}
-
 /* As call_stand(); but a deputy that waits at its mailbox for such a call runs on. */
 static int get_ready(struct deputy *d)
 {
-	bool may = may_be_posted(d);
+	bool may = mailbox_suits(d) && !direct_needs_stop(d->s) && buffers_have_room(d) && !procfs_concerns(d);
 	int r;
 
 	d->call.by_mail = may && mailbox_attended(d);
@@ -714,8 +506,8 @@ int call_finish(struct deputy *d, int64_t ret)
 	}
 	buf_clear(&d->answer);
 	/* Also of an interrupted call: select() leaves there what is left of its time. */
-	if (seg.len && !d->call.not_entered)
-		r = sysc_collect(seg.data, seg.len, ret, d->call.had, read_placed, d, &d->answer);
+	if (!d->call.not_entered)
+		r = buffers_collect(d, ret);
 	if (r == 0 && fault_point(FAULT_SHEP_REPLY) < 0)
 		deputy_lost(s, "fault point shep-reply");
 	if (r < 0)

@@ -5,13 +5,7 @@
 
 #include "deputy.h"
 
-/* Memory of the deputy for a question of ours, a page; what a call has left in its own is not touched. */
-int call_aside(struct deputy *d, uint64_t *ret) _must_check_;
 int call_begin(struct shepherd *s, const uint8_t *body, size_t n) _must_check_;
-/* Memory of the guest's own addresses that the call uses which the deputy is in: its i-th piece. False: there is none.
- */
-bool call_uses(const struct deputy *d, size_t i, uint64_t *start, uint64_t *end);
-int call_place(struct deputy *d) _must_check_; /* its request lies in the deputy's memory; -ENOMEM */
 /* The deputy enters the call, and its end is looked at, or comes later. */
 int call_start(struct deputy *d) _must_check_;
 /* 0: the deputy stands; 1: a signal was there before the call, which is to be made after it. */

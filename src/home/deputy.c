@@ -20,6 +20,7 @@
  * close_range() or dup2(), and each signal is seen before it acts.
  */
 #include "deputy.h"
+#include "buffers.h"
 #include "calls.h"
 #include "exec.h"
 #include "ignored_signals.h"
@@ -103,7 +104,7 @@ static int list_kept(const struct shepherd *s, struct image_maps *ret)
 
 		if (d->scratch)
 			r = keep_range(ret, d->scratch, d->scratch + d->scratch_size + IMAGE_PAGE);
-		for (size_t k = 0; r == 0 && call_uses(d, k, &start, &end); k++)
+		for (size_t k = 0; r == 0 && buffers_in_place(d, k, &start, &end); k++)
 			r = keep_range(ret, start, end);
 	}
 	return r;

@@ -9,6 +9,7 @@
  *   agent (FORK_END)    ->  we: a word to the new shepherd, which links itself to the new agent, GO, STARTED
  */
 #include "fork.h"
+#include "buffers.h"
 #include "calls.h"
 #include "deputy.h"
 #include "direct.h"
@@ -248,7 +249,7 @@ static int make_process(struct deputy *d, uint64_t flags, int64_t *pid)
 {
 	struct clone_args args = {.flags = flags & ~(uint64_t)CSIGNAL, .exit_signal = flags & CSIGNAL};
 	uint64_t at = 0;
-	int r = flags & CLONE_CLEAR_SIGHAND ? call_aside(d, &at) : 0;
+	int r = flags & CLONE_CLEAR_SIGHAND ? buffers_aside(d, &at) : 0;
 
 	if (r == 0)
 		r = tracee_mask_all(&d->t);
@@ -304,7 +305,7 @@ static int take_back(struct deputy *d, const struct shepherd_child *c)
 	uint64_t at, set = c->signal ? 1ULL << (c->signal - 1) : 0, zero[2] = {0};
 	bool tell = c->signal && !c->told;
 	int64_t v = 0;
-	int r = call_aside(d, &at);
+	int r = buffers_aside(d, &at);
 
 	(void)kill(c->pid, SIGKILL);
 	if (r == 0)

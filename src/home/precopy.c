@@ -13,7 +13,7 @@
  * overwritten.
  */
 #include "precopy.h"
-#include "calls.h"
+#include "buffers.h"
 #include "deputy.h"
 #include "exec.h"
 #include "link.h"
@@ -66,7 +66,7 @@ static struct deputy *next_use(const struct shepherd *s, const struct deputy *bu
 
 	*ret_start = *ret_end = end;
 	for (size_t i = 0; i < s->threads_n; i++) {
-		for (size_t k = 0; s->threads[i] != but && call_uses(s->threads[i], k, &start, &until); k++) {
+		for (size_t k = 0; s->threads[i] != but && buffers_in_place(s->threads[i], k, &start, &until); k++) {
 			if (start >= *ret_start || until <= at)
 				continue;
 			*ret_start = start > at ? start : at;
@@ -83,7 +83,7 @@ static int save_used(struct deputy *d, struct buf *to)
 	uint64_t start, end;
 	int r = 0;
 
-	for (size_t k = 0; r == 0 && call_uses(d, k, &start, &end); k++) {
+	for (size_t k = 0; r == 0 && buffers_in_place(d, k, &start, &end); k++) {
 		uint8_t *p = buf_reserve(to, end - start);
 
 		r = p ? tracee_read(&d->t, start, p, end - start) : -ENOMEM;
@@ -98,7 +98,7 @@ static int restore_used(struct deputy *d, struct buf *from)
 	uint64_t start, end;
 	int r = 0;
 
-	for (size_t k = 0; r == 0 && from->len && call_uses(d, k, &start, &end); k++) {
+	for (size_t k = 0; r == 0 && from->len && buffers_in_place(d, k, &start, &end); k++) {
 		r = tracee_write(&d->t, start, buf_head(from), end - start);
 		buf_consume(from, end - start);
 	}

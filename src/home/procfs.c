@@ -16,6 +16,7 @@
  * that does not answer within a second, they are the kernel's.
  */
 #include "procfs.h"
+#include "buffers.h"
 #include "calls.h"
 #include "deputy.h"
 #include "link.h"
@@ -265,7 +266,7 @@ static int seek_descriptor(struct deputy *d, uint64_t pos)
 static int deliver_view(struct deputy *d, struct shepherd_view *k)
 {
 	uint64_t rest = d->view->pos < k->text.len ? k->text.len - d->view->pos : 0, n = 0;
-	int r = call_place(d);
+	int r = buffers_place(d);
 
 	if (r == -ENOMEM)
 		return call_take_home(d, REASON_CALL_HOME);

@@ -16,6 +16,7 @@
  * has had; one that was made before a signal is refused, and made again after the handler.
  */
 #include "signals.h"
+#include "buffers.h"
 #include "calls.h"
 #include "deputy.h"
 #include "link.h"
@@ -87,7 +88,7 @@ static int ask_deputy(struct deputy *d, unsigned nr, uint64_t a0, void *answer, 
 	bool action = nr == SYS_rt_sigaction;
 	uint64_t at;
 	int64_t v = 0;
-	int r = call_aside(d, &at);
+	int r = buffers_aside(d, &at);
 
 	if (r == 0)
 		r = tracee_mask_all(&d->t);
@@ -146,7 +147,7 @@ static int reset_action(struct deputy *d, int sig, struct sigframe_action action
 {
 	uint64_t at;
 	int64_t v = 0;
-	int r = call_aside(d, &at);
+	int r = buffers_aside(d, &at);
 
 	action.handler = 0;
 	if (r == 0)

@@ -15,7 +15,7 @@
  *   agent: forks another, FORK_END   ->  fork.c
  */
 #include "young.h"
-#include "calls.h"
+#include "buffers.h"
 #include "deputy.h"
 #include "link.h"
 #include "step.h"
@@ -142,7 +142,7 @@ static int set_actions(struct shepherd_child *c)
 	struct deputy *d = c->young;
 	uint64_t at = 0;
 	int64_t v;
-	int r = c->owed ? call_aside(d, &at) : 0;
+	int r = c->owed ? buffers_aside(d, &at) : 0;
 
 	for (uint64_t sig = 1; r == 0 && at && sig <= SIGRTMAX; sig++) {
 		if (!c->owed[sig].known)
@@ -300,7 +300,7 @@ static int inject_call(struct shepherd *s, struct shepherd_child *c)
 	uint64_t until = clock_mono_ns() + QUICK_NS;
 	struct user_regs_struct regs = d->idle_regs;
 	pid_t pid = c->pid;
-	int r = call_place(d);
+	int r = buffers_place(d);
 
 	if (r == -ENOMEM)
 		return grow_before_call(s, c);

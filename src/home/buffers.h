@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The buffers of the call that a deputy makes for its guest. */
+#ifndef GODWIT_HOME_BUFFERS_H
+#define GODWIT_HOME_BUFFERS_H
+
+#include "deputy.h"
+
+bool buffers_have_room(const struct deputy *d); /* more is had only while the deputy stands */
+int buffers_place(struct deputy *d) _must_check_; /* lays the request out in the deputy's memory; -ENOMEM */
+int buffers_collect(struct deputy *d, int64_t ret) _must_check_; /* appends what the call has written to d->answer */
+/* Does a restart block that the same call has left with these arguments point to them? */
+bool buffers_are_those_of(const struct deputy *d, const uint64_t args[6]);
+/* The i-th piece at the guest's own addresses that the call uses which the deputy is in. False: there is none. */
+bool buffers_in_place(const struct deputy *d, size_t i, uint64_t *start, uint64_t *end);
+/* Memory of the deputy for a question of ours, a page; what a call has left in its own is not touched. */
+int buffers_aside(struct deputy *d, uint64_t *ret) _must_check_;
+
+#endif
