@@ -107,7 +107,7 @@ def fills_up(kind, y):
     with disk(kind) as place, guest(y) as g:
         fd = g(f'os.open("{place}/f", os.O_WRONLY | os.O_CREAT)')
         assert g(f'fill({fd}, 100, 100000)') == (100000, 0)
-        assert g.made_at_home('write') < 100, 'its writes were not answered ahead'
+        assert g.made_at_home()['write'] < 100, 'its writes were not answered ahead'
         room = os.statvfs(place)
         with open(f'{place}/ballast', 'wb') as f:
             os.posix_fallocate(f.fileno(), 0, room.f_bavail * room.f_bsize - 48 * MIB)

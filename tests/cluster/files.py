@@ -202,14 +202,6 @@ def positions(y):
         assert g('[os.dup2(fd, 40), os.lseek(40, 80, 0), os.read(fd, 8), os.read(40, 8)][2:]') == [b'0000010\n', b'0000011\n']
 
 
-def made_at_home(y, pid, name, least):
-    """Calls of the guest that its deputy has made, as soon as there are so many of one kind."""
-    y.send(f'status {pid}')
-    y.pump(0.1)
-    made = {w.partition('=')[0]: int(w.partition('=')[2].partition('/')[0]) for w in y.status.get(pid, '').split()[2:]}
-    return made if made.get(name, 0) >= least else None
-
-
 def trips(y):
     """Reading takes few calls at home: of a small file none but those that open and close it."""
     with guest(y) as g:
@@ -217,9 +209,9 @@ def trips(y):
         anew(f'{g.dir}/big', '0123456' * 1000000)
         assert g('[text("small") for _ in range(50)]') == ['text'] * 50
         assert g('sum(len(os.read(fd, 1000)) for fd in [os.open("big", os.O_RDONLY)] for _ in range(7001))') == 7000000
-        made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'openat', 51), 30, y.pump)
+        made = g.made_at_home()
         # One read for each line that it is told.
-        assert made.get('read', 0) < 60 and made.get('fstat', 0) < 60, made
+        assert made['openat'] >= 51 and made['read'] < 60 and made['fstat'] < 60, made
 
 
 def windows(y):
@@ -311,10 +303,11 @@ def not_lent(y):
         y.send(f'lend {g.p.pid} 0')
         y.send(f'helpers {g.p.pid}')
         assert g('sum(len(os.read(fd, 1000)) for _ in range(700))') == 699993
-        made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'read', 600), 30, y.pump)
+        made = g.made_at_home()['read']
+        assert made >= 600, made
         y.send(f'lend {g.p.pid} 1')
         assert g('os.lseek(fd, 0, 0) or sum(len(os.read(fd, 1000)) for _ in range(701))') == 700000
-        assert made_at_home(y, g.p.pid, 'read', made['read'] + 300) is None
+        assert g.made_at_home()['read'] < made + 300
 
 
 def closed(y):
@@ -346,9 +339,8 @@ def written(y):
             if i % 3 == 2:
                 g.move(('h2', 'home', 'h1')[i // 3 % 3])
         g.move('h1')
-        y.send(f'status {g.p.pid}')
         g('[os.write(fd, b"x") for i in range(10000)] and 0')
-        made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'write', 1), 30, y.pump)
+        made = g.made_at_home()
         assert made['write'] < 500, made
         assert os.path.getsize(f'{g.dir}/log') == lines * 8 + 300 + 10000
 
@@ -430,7 +422,7 @@ def pipe_ahead(y):
             assert g(f'numbers(out, {i}, {i + 1000})') == i + 1000
             assert in_pipe(pipe) == 8000
             read_numbers(pipe, i, i + 1000)
-        made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'write', 50), 30, y.pump)
+        made = g.made_at_home()
         assert made['write'] < 2000, made
         g('numbers(out, 0, 100), os.close(out)')
         read_numbers(pipe, 0, 100)
@@ -439,7 +431,7 @@ def pipe_ahead(y):
 
 def assert_ahead(g, writes):
     """Few of so many writes were made by the deputy."""
-    made = g.made_at_home('write')
+    made = g.made_at_home()['write']
     assert made < writes // 2, f'of {writes} writes, {made} were not answered ahead'
 
 
@@ -491,7 +483,7 @@ def pipe_shared(y):
     with piped(y) as (g, pipe):
         with open(f'/proc/self/fd/{pipe.fileno()}', 'wb'):
             g('numbers(out, 0, 300)')
-            promises.wait_until('its writes at home', lambda: made_at_home(y, g.p.pid, 'write', 300), 30, y.pump)
+            assert g.made_at_home()['write'] >= 300
 
 
 def fixed(y):
@@ -502,7 +494,7 @@ def fixed(y):
         g('os.setgroups([7]), os.setegid(8), os.setresuid(9, 0, 10)')
         g('len(signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT]))')
         assert g(ask) == (9, 8, (9, 0, 10), [7], 2)
-        made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'setresuid', 1), 30, y.pump)
+        made = g.made_at_home()
         assert all(made[name] < 10 for name in ('getuid', 'getegid', 'getresuid', 'rt_sigprocmask')), made
 
 
@@ -522,7 +514,7 @@ def in_memory(y):
         with open(f'{g.dir}/memory/f', 'rb') as f, open(f'{group}/memory.usage_in_bytes') as usage:
             assert int(usage.read()) >= 32 << 20 and os.fstat(f.fileno()).st_blocks * 512 == 32 << 20
             assert f.read() == b''.join(b'%07d\n' % i * 512 for i in range(8192))
-        made = promises.wait_until('its figures', lambda: made_at_home(y, g.p.pid, 'write', 1), 30, y.pump)
+        made = g.made_at_home()
         assert made['write'] < 100, made
     finally:
         promises.subprocess.run(['umount', '-l', f'{g.dir}/memory'], check=True)
@@ -654,6 +646,9 @@ def own_truncation(y):
     with guest(y) as g:
         anew(f'{g.dir}/f', 'text')
         assert g('[os.read(fd, 9) for fd in [os.open("f", os.O_RDONLY), os.open("f", os.O_RDONLY | os.O_TRUNC)]]') == [b'', b'']
+        anew(f'{g.dir}/f', 'text')
+        openat2 = 'ctypes.CDLL(None).syscall(437, -100, b"f", (ctypes.c_uint64 * 3)(os.O_TRUNC), 24)'
+        assert g(f'[os.read(fd, 9) for fd in [os.open("f", os.O_RDONLY), {openat2}]]') == [b'', b'']
 
 
 def in_a_message(y):

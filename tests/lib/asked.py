@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A program that evaluates each line of the FIFO `ask`, wherever it runs, and writes the value to the FIFO `say`."""
+import collections
 import contextlib
 import os
 import select
@@ -30,6 +31,7 @@ class Asked(contextlib.ExitStack):
             os.chmod(f'{fifos}/{name}', 0o666)
         self.y, self.p = y, promises.Program([*argv, fifos], **more)
         self.callback(self.p.close)
+        self.marks = 0
         self.dir = more.get('cwd') or self.p.dir
         self.ask = self.enter_context(open(f'{fifos}/ask', 'w'))
         self.say = self.enter_context(open(f'{fifos}/say'))
@@ -54,15 +56,17 @@ class Asked(contextlib.ExitStack):
         self.begin(what)
         return self.end()
 
-    def made_at_home(self, name):
-        """How many calls of that name its deputy has made. Once for each guest."""
+    def made_at_home(self):
+        """How many calls of each name its present deputy has made."""
         def figures():
             self.y.send(f'status {self.p.pid}')
             self.y.pump(0.1)
-            made = {w.partition('=')[0]: int(w.partition('=')[2].partition('/')[0]) for w in self.y.status.get(self.p.pid, '').split()[2:]}
-            return 'getsid' in made and made
+            words = (w.partition('=') for w in self.y.status.get(self.p.pid, '').split()[2:])
+            made = collections.Counter({name: int(counts.partition('/')[0]) for name, _, counts in words})
+            return made['getsid'] >= self.marks and made
         self('os.getsid(0)')  # figures that have this one are not older
-        return promises.wait_until('its figures', figures, 30, self.y.pump).get(name, 0)
+        self.marks += 1
+        return promises.wait_until('its figures', figures, 30, self.y.pump)
 
     def waits(self):
         """How often the guest has waited on its host: once for each call that reaches the agent."""
