@@ -269,7 +269,7 @@ def ring(y):
 
 
 def streams(y):
-    """Windows move while a guest reads and writes on, also in two threads."""
+    """Windows move while a guest reads and writes on, also in two threads; and so does the guest."""
     with guest(y) as g:
         seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
         print(f'seed {seed}')
@@ -281,6 +281,13 @@ def streams(y):
             for name in names:
                 with open(f'{g.dir}/{name}', 'rb') as f:
                     assert f.read() == data, f'{copy} = {said}: {name} is no copy'
+        g.begin(f'copy_slowly("d", {seed})')
+        for i, host in enumerate(('h2', 'home', 'h1', 'h2')):
+            promises.wait_until('it copies', lambda i=i: os.path.exists(f'{g.dir}/d') and os.path.getsize(f'{g.dir}/d') > (i + 1) << 21, 60, y.pump)
+            g.move(host)
+        g.end()
+        with open(f'{g.dir}/d', 'rb') as f:
+            assert f.read() == data, 'moved meanwhile, it makes no copy'
 
 
 def window_faults(y):

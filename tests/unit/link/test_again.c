@@ -13,6 +13,7 @@
 #include "../../../src/link/inner.h"
 
 #define CUTS 40
+#define SOCKET_ROOM 40000
 #define ROOM_MAX 60000 /* the largest message, which takes several records */
 
 /* What both daemons do for the two ends: one asks where the other is, and that one gets the connection. */
@@ -176,10 +177,15 @@ static void hear(struct end *e)
 		fail_msg("after %llu messages: %s", (unsigned long long)e->got, err.text);
 }
 
+/* Sockets hold little and are not always read, so that connections break in the midst of records. */
 static void step(struct yard *y, struct end *e)
 {
+	int room = SOCKET_ROOM;
+
+	(void)setsockopt(link_fd(e->link), SOL_SOCKET, SO_SNDBUF, &room, sizeof(room));
 	(void)!link_flush(e->link, NULL);
-	hear(e);
+	if (random() % 3)
+		hear(e);
 	(void)link_look(e->link);
 	yard_step(y);
 }
