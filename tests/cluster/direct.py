@@ -294,6 +294,11 @@ def own_lease(y):
         same(g('fcntl.fcntl(fd, fcntl.F_SETLEASE, fcntl.F_WRLCK), pieces(fd, 20), fcntl.fcntl(fd, fcntl.F_GETLEASE)'), (0, None, fcntl.F_WRLCK))
         g('fd = os.open("run", os.O_WRONLY | os.O_CREAT, 0o755);; os.write(fd, open("/bin/true", "rb").read());; os.close(fd)')
         subprocess.run([f'{g.dir}/run'], check=True)
+    with Guest(y, 'home') as g:
+        g('fd, plain = (os.open(name, os.O_RDWR | os.O_CREAT) for name in "fg");; fcntl.fcntl(fd, fcntl.F_SETLEASE, fcntl.F_WRLCK)')
+        g.move('h1')
+        promises.wait_until('a file without a lease is direct', lambda: g.on_host(g('[os.read(x, 1) for x in (fd, plain) * 20];; plain')), 30, y.pump)
+        same(g('[os.read(fd, 1) for _ in range(200)];; fcntl.fcntl(fd, fcntl.F_GETLEASE)'), fcntl.F_WRLCK)
 
 
 def left_behind(y):
