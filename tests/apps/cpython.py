@@ -13,6 +13,7 @@ import glob
 import os
 import re
 import shutil
+import socket
 import sys
 import tempfile
 import xml.etree.ElementTree
@@ -45,6 +46,8 @@ test_zipfile test_zipimport test_zlib
 RIGHT = {
     # Wants an answer within 10 ms: less than a process stands still when it is moved.
     (r'test_epoll\.TestEPoll\.test_control_and_wait', ('failure',), 'then - now > 0.01'),
+    # Waits for a second, and for two at most. The timeout of epoll_wait restarts when the process leaves home: docs/limits.md.
+    (r'test_selectors\.(Epoll|Default)SelectorTestCase\.test_timeout', ('failure',), 'dt <= 2.0'),
     # Another process holds a lock for 0.2 s; this one tries to get it every 10 ms and wants to see that it cannot. On a busy
     # machine it may stand still for longer than that.
     (r'test_eintr\.EINTRTests\.test_all', ('failure',), 'failed to sync child in 60'),
@@ -59,9 +62,18 @@ def tests_of_python():
     return '/usr/bin/' + found[-1].split('/')[3]
 
 
+def lacking() -> list[str]:
+    """Options that leave out what this kernel lacks, and the tests take for granted."""
+    try:
+        socket.socket(socket.AF_INET, socket.SOCK_DGRAM, socket.IPPROTO_UDPLITE).close()
+    except OSError:
+        return ['--ignore', '*UDPLITE*']
+    return []
+
+
 def command(python, module):
     # -u none: nothing that wants a network, a sound card or gigabytes. -v: where it hangs, when it does.
-    return [python, '-B', '-m', 'test', '-u', 'none', '--junit-xml', 'cases.xml', '--tempdir', 't', '-v', module]
+    return [python, '-B', '-m', 'test', '-u', 'none', '--junit-xml', 'cases.xml', '--tempdir', 't', *lacking(), '-v', module]
 
 
 def cases(path):

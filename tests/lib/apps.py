@@ -121,6 +121,10 @@ class Herd:
     def total(self):
         return sum(self.moves.values())
 
+    def helpers(self, pid):
+        """For promises.standing()."""
+        return self.y.helpers(pid)
+
     def pump(self, timeout=0.02):
         self.y.pump(timeout)
         self._hear()
