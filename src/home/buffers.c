@@ -18,21 +18,34 @@
 #define SCRATCH_SLOT ((uint64_t)64 << 20)
 #define SCRATCH_SLOTS 1024
 
-/* Calls whose restart block keeps pointers into user memory. They use the guest's own addresses, which the process has
- * at home too: kernel/time/hrtimer.c, fs/select.c. */
-static const struct {
+/* Calls whose restart block keeps a pointer into user memory. It is the guest's own address, which the process has at
+ * home too: kernel/time/hrtimer.c, fs/select.c. */
+static const struct kept_pointer {
 	unsigned nr;
-	int arg, count_arg; /* pointer, and the argument that counts its elements (-1: one) */
+	int arg, count_arg; /* the pointer, and the argument that counts its elements (-1: one) */
 	size_t size;
-	bool in;
-} in_place_args[] = {
+	bool in; /* the call reads it, and nothing else */
+} kept_pointers[] = {
     {SYS_poll, 0, 1, 8, true},
-    {SYS_nanosleep, 0, -1, 16, true},
     {SYS_nanosleep, 1, -1, 16, false},
-    {SYS_clock_nanosleep, 2, -1, 16, true},
     {SYS_clock_nanosleep, 3, -1, 16, false},
     {SYS_restart_syscall, 0, 1, 8, true}, /* of a poll() that was interrupted before: see agent */
 };
+
+/* NULL: the call has none. */
+static const struct kept_pointer *kept_pointer_of(const struct deputy *d)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(kept_pointers); i++) {
+		if (kept_pointers[i].nr == d->call.m.nr)
+			return &kept_pointers[i];
+	}
+	return NULL;
+}
+
+static uint64_t kept_bytes(const struct deputy *d, const struct kept_pointer *p)
+{
+	return p->size * (p->count_arg >= 0 ? d->call.m.args[p->count_arg] : 1);
+}
 
 static int map_scratch(struct deputy *d, uint64_t size, int64_t *ret)
 {
@@ -76,53 +89,34 @@ int buffers_aside(struct deputy *d, uint64_t *ret)
 	return r;
 }
 
-/* Puts the buffers of calls that sleep at the guest's own addresses; false when they are not mapped at home. */
-static bool place_at_home(struct deputy *d)
+/* False: the deputy may not write there. Its mappings are those that the process had when it left. */
+static bool place_at_home(struct deputy *d, const struct kept_pointer *p)
 {
-	bool any = false;
+	uint64_t guest = d->call.m.args[p->arg], len = kept_bytes(d, p), at = d->call.args[p->arg] - d->scratch;
+	uint8_t old[16];
 
-	for (size_t i = 0; i < ARRAY_SIZE(in_place_args); i++) {
-		uint64_t guest, len, *arg;
-		uint8_t out[16];
-
-		if (in_place_args[i].nr != d->call.m.nr)
-			continue;
-		any = true;
-		guest = d->call.m.args[in_place_args[i].arg];
-		arg = &d->call.args[in_place_args[i].arg];
-		len = in_place_args[i].size;
-		if (in_place_args[i].count_arg >= 0)
-			len *= d->call.m.args[in_place_args[i].count_arg];
-		if (!guest || *arg == guest || !len)
-			continue;
-		if (guest - MAILBOX_AT < mailbox_size(d->s))
-			return false;
-		if (in_place_args[i].in) {
-			if (*arg - d->scratch > d->image_size || len > d->image_size - (*arg - d->scratch) ||
-			    tracee_write(&d->t, guest, d->local + (*arg - d->scratch), len) < 0)
-				return false;
-		} else if (tracee_read(&d->t, guest, out, sizeof(out)) < 0) {
-			return false;
-		}
-		*arg = guest;
-	}
-	return any;
+	if (!guest || d->call.args[p->arg] == guest || !len)
+		return true;
+	if (guest - MAILBOX_AT < mailbox_size(d->s))
+		return false;
+	if (p->in ? at > d->image_size || len > d->image_size - at : tracee_read_allowed(&d->t, guest, old, len) < 0)
+		return false;
+	if (tracee_write_allowed(&d->t, guest, p->in ? d->local + at : old, len) < 0)
+		return false;
+	d->call.args[p->arg] = guest;
+	return true;
 }
 
-bool buffers_in_place(const struct deputy *d, size_t i, uint64_t *start, uint64_t *end)
+bool buffers_in_place(const struct deputy *d, uint64_t *start, uint64_t *end)
 {
 	bool under_way = d->state == DEPUTY_BUSY || d->state == DEPUTY_ASIDE;
+	const struct kept_pointer *p = under_way && d->call.in_place ? kept_pointer_of(d) : NULL;
 
-	for (size_t k = 0; under_way && d->call.in_place && k < ARRAY_SIZE(in_place_args); k++) {
-		uint64_t count = in_place_args[k].count_arg >= 0 ? d->call.args[in_place_args[k].count_arg] : 1;
-
-		if (in_place_args[k].nr != d->call.m.nr || !d->call.args[in_place_args[k].arg] || i-- > 0)
-			continue;
-		*start = d->call.args[in_place_args[k].arg];
-		*end = *start + count * in_place_args[k].size;
-		return true;
-	}
-	return false;
+	if (!p || !d->call.args[p->arg])
+		return false;
+	*start = d->call.args[p->arg];
+	*end = *start + kept_bytes(d, p);
+	return true;
 }
 
 static int grow_local(struct deputy *d, size_t size)
@@ -146,6 +140,7 @@ int buffers_place(struct deputy *d)
 	struct wire_bytes seg = d->call.m.segments;
 	ssize_t size = seg.len ? sysc_scratch_size(seg.data, seg.len) : 0;
 	ssize_t image = seg.len ? sysc_image_size(seg.data, seg.len) : 0;
+	const struct kept_pointer *kept = kept_pointer_of(d);
 	uint8_t *room = NULL;
 	int r = 0;
 
@@ -174,14 +169,15 @@ int buffers_place(struct deputy *d)
 		memcpy(room, d->local, d->image_size);
 	if (room)
 		return 0;
-	d->call.in_place = place_at_home(d);
-	return d->call.in_place || !image ? 0 : tracee_write(&d->t, d->scratch, d->local, d->image_size);
+	d->call.in_place = kept && place_at_home(d, kept);
+	return (d->call.in_place && kept->in) || !image ? 0 : tracee_write(&d->t, d->scratch, d->local, d->image_size);
 }
 
 /* Reads a piece of what sysc_place() laid out, from wherever it really lies. */
 static int read_placed(void *ctx, size_t off, void *p, size_t n)
 {
 	struct deputy *d = ctx;
+	const struct kept_pointer *kept = d->call.in_place ? kept_pointer_of(d) : NULL;
 	uint64_t addr = d->call.base + off, at = 0;
 	const uint8_t *room = d->place ? mailbox_room(d, &at) : NULL;
 
@@ -189,16 +185,8 @@ static int read_placed(void *ctx, size_t off, void *p, size_t n)
 		memcpy(p, room + off, n);
 		return 0;
 	}
-	for (size_t i = 0; d->call.in_place && i < ARRAY_SIZE(in_place_args); i++) {
-		uint64_t placed = d->call.placed[in_place_args[i].arg], len = in_place_args[i].size;
-
-		if (in_place_args[i].nr != d->call.m.nr)
-			continue;
-		if (in_place_args[i].count_arg >= 0)
-			len *= d->call.m.args[in_place_args[i].count_arg];
-		if (addr - placed < len)
-			addr = d->call.m.args[in_place_args[i].arg] + (addr - placed);
-	}
+	if (kept && addr - d->call.placed[kept->arg] < kept_bytes(d, kept))
+		addr = d->call.m.args[kept->arg] + (addr - d->call.placed[kept->arg]);
 	return tracee_read(&d->t, addr, p, n);
 }
 
@@ -219,10 +207,7 @@ bool buffers_have_room(const struct deputy *d)
 
 bool buffers_are_those_of(const struct deputy *d, const uint64_t args[6])
 {
-	for (size_t i = 0; i < ARRAY_SIZE(in_place_args); i++) {
-		if (in_place_args[i].nr == d->call.m.nr &&
-		    args[in_place_args[i].arg] != d->call.args[in_place_args[i].arg])
-			return false;
-	}
-	return true;
+	const struct kept_pointer *p = kept_pointer_of(d);
+
+	return !p || args[p->arg] == d->call.args[p->arg];
 }

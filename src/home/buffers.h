@@ -10,8 +10,8 @@ int buffers_place(struct deputy *d) _must_check_; /* lays the request out in the
 int buffers_collect(struct deputy *d, int64_t ret) _must_check_; /* appends what the call has written to d->answer */
 /* Does a restart block that the same call has left with these arguments point to them? */
 bool buffers_are_those_of(const struct deputy *d, const uint64_t args[6]);
-/* The i-th piece at the guest's own addresses that the call uses which the deputy is in. False: there is none. */
-bool buffers_in_place(const struct deputy *d, size_t i, uint64_t *start, uint64_t *end);
+/* What the call that the deputy is in uses at the guest's own address. False: nothing. */
+bool buffers_in_place(const struct deputy *d, uint64_t *start, uint64_t *end);
 /* Memory of the deputy for a question of ours, a page; what a call has left in its own is not touched. */
 int buffers_aside(struct deputy *d, uint64_t *ret) _must_check_;
 

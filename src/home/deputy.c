@@ -104,7 +104,7 @@ static int list_kept(const struct shepherd *s, struct image_maps *ret)
 
 		if (d->scratch)
 			r = keep_range(ret, d->scratch, d->scratch + d->scratch_size + IMAGE_PAGE);
-		for (size_t k = 0; r == 0 && buffers_in_place(d, k, &start, &end); k++)
+		if (r == 0 && buffers_in_place(d, &start, &end))
 			r = keep_range(ret, start, end);
 	}
 	return r;

@@ -66,13 +66,12 @@ static struct deputy *next_use(const struct shepherd *s, const struct deputy *bu
 
 	*ret_start = *ret_end = end;
 	for (size_t i = 0; i < s->threads_n; i++) {
-		for (size_t k = 0; s->threads[i] != but && buffers_in_place(s->threads[i], k, &start, &until); k++) {
-			if (start >= *ret_start || until <= at)
-				continue;
-			*ret_start = start > at ? start : at;
-			*ret_end = until < end ? until : end;
-			by = s->threads[i];
-		}
+		if (s->threads[i] == but || !buffers_in_place(s->threads[i], &start, &until) || start >= *ret_start ||
+		    until <= at)
+			continue;
+		*ret_start = start > at ? start : at;
+		*ret_end = until < end ? until : end;
+		by = s->threads[i];
 	}
 	return by;
 }
@@ -81,28 +80,25 @@ static struct deputy *next_use(const struct shepherd *s, const struct deputy *bu
 static int save_used(struct deputy *d, struct buf *to)
 {
 	uint64_t start, end;
-	int r = 0;
+	uint8_t *p;
 
-	for (size_t k = 0; r == 0 && buffers_in_place(d, k, &start, &end); k++) {
-		uint8_t *p = buf_reserve(to, end - start);
-
-		r = p ? tracee_read(&d->t, start, p, end - start) : -ENOMEM;
-		if (r == 0)
-			buf_commit(to, end - start);
-	}
-	return r;
+	if (!buffers_in_place(d, &start, &end) || start == end)
+		return 0;
+	p = buf_reserve(to, end - start);
+	if (!p)
+		return -ENOMEM;
+	if (tracee_read(&d->t, start, p, end - start) < 0)
+		return -EFAULT;
+	buf_commit(to, end - start);
+	return 0;
 }
 
-static int restore_used(struct deputy *d, struct buf *from)
+static int restore_used(struct deputy *d, const struct buf *from)
 {
 	uint64_t start, end;
-	int r = 0;
 
-	for (size_t k = 0; r == 0 && from->len && buffers_in_place(d, k, &start, &end); k++) {
-		r = tracee_write(&d->t, start, buf_head(from), end - start);
-		buf_consume(from, end - start);
-	}
-	return r;
+	return from->len && buffers_in_place(d, &start, &end) ? tracee_write(&d->t, start, buf_head(from), from->len)
+							      : 0;
 }
 
 static int replace_mapping(struct shepherd *s, struct deputy *d, struct builder *b, const struct image_vma *v,

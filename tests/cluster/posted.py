@@ -65,6 +65,27 @@ for i in range(3):
     print(c.epoll_wait(poll.fileno(), room, 1, 20), c.read(near.fileno(), room, 1), ctypes.get_errno() == errno.EAGAIN)
     print(c.write(w, room, 1), signal.pthread_sigmask(signal.SIG_BLOCK, []))
 '''
+# Calls that sleep use the guest's own addresses, where the deputy still has the protection of the time before the move.
+PROTECTED = '''
+import mmap
+c = ctypes.CDLL(None, use_errno=True)
+pages = mmap.mmap(-1, 8192, mmap.MAP_PRIVATE)
+first = ctypes.addressof(ctypes.c_char.from_buffer(pages))
+places = [ctypes.c_void_p(first), ctypes.c_void_p(first + 4096)]
+c.mprotect(places[0], 4096, 0), c.mprotect(places[1], 4096, mmap.PROT_READ)
+signal.signal(signal.SIGALRM, lambda *_: None)
+pause()
+c.mprotect(places[0], 8192, mmap.PROT_READ | mmap.PROT_WRITE)
+for at in places:
+    words = (ctypes.c_long * 2).from_address(at.value)
+    words[:] = 0, 1000
+    print(c.nanosleep(at, None), c.clock_nanosleep(time.CLOCK_MONOTONIC, 1, at, None))
+    words[0] = 1 | select.POLLOUT << 32
+    print(c.poll(at, 1, 0), words[0] >> 48)
+    signal.setitimer(signal.ITIMER_REAL, 0.02, 0.02)
+    print(c.nanosleep((ctypes.c_long * 2)(1000, 0), at), ctypes.get_errno(), words[0] // 100)
+    signal.setitimer(signal.ITIMER_REAL, 0)
+'''
 ENDS_AFTER_ANSWER = '''
 c = ctypes.PyDLL(None)
 room = ctypes.create_string_buffer(256)
@@ -169,6 +190,7 @@ def run(argv):
         ('numbers of descriptors', lambda: promises.there_and_back(y, python(NUMBERS), 0)),
         ('as another user', lambda: promises.there_and_back(y, python(OTHER_USER), 0)),
         ('signals', lambda: promises.there_and_back(y, python(SIGNALS), 0)),
+        ('sleeps in memory that was protected', lambda: promises.there_and_back(y, python(PROTECTED), 0)),
         ('posix_spawn', lambda: spawns(y)),
         ('killed with threads', lambda: killed_with_threads(y)),
         ('children of who has a window', lambda: forks_with_window(y)),
