@@ -5,9 +5,11 @@
  */
 #define BOUNDARIES_BY_HAND
 #include <fcntl.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "promise.h"
@@ -120,6 +122,17 @@ static void by_calls(struct mapping *m, size_t from, size_t n)
 		m->want[from + i] = in_file(page + i);
 }
 
+/* Calls that may sleep, with what they read and write in the midst of a page. */
+static void by_waits(uint64_t *page)
+{
+	struct pollfd *p = (struct pollfd *)(page + 1);
+	struct timespec *t = (struct timespec *)(page + 2);
+
+	*p = (struct pollfd){.fd = file, .events = POLLIN};
+	*t = (struct timespec){0};
+	must(poll(p, 1, 1000) == 1 && p->revents == POLLIN && nanosleep(t, t) == 0);
+}
+
 static void change(struct mapping *m)
 {
 	size_t from = below(m->pages), n = 1 + below(m->pages - from), page = below(2) ? MOST : below(MOST - n + 1);
@@ -169,6 +182,9 @@ static void change(struct mapping *m)
 			return;
 		m->wiped = !m->wiped;
 		must(madvise(m->at, m->pages * PAGE, m->wiped ? MADV_WIPEONFORK : MADV_KEEPONFORK) == 0);
+		return;
+	case 11:
+		by_waits(m->at[from]);
 		return;
 	default:
 		look(m, from, below(2) ? n : 1);
