@@ -11,6 +11,11 @@ await() {
 		read -r -t 0.01 _ <> wait-here
 	done
 }
+# bash does not always collect a child by itself.
+has_ended() {
+	local stat
+	! read -r stat 2> /dev/null < "/proc/$1/stat" || [[ $stat = *') Z '* ]]
+}
 mkfifo wait-here
 for ((round = 0; round < ${1:-5}; round++)); do
 	got=0
@@ -34,13 +39,13 @@ for ((round = 0; round < ${1:-5}; round++)); do
 	wait "$sleeper"
 	echo "wait was cut short: $? $((got > 4))"
 	kill "$helper" "$sleeper"
-	await '! kill -0 "$helper" 2> /dev/null'
+	await 'has_ended "$helper"'
 	wait "$helper" 2> /dev/null
 	code=$?
 	# Of a signal that comes when wait has just been cut short bash remembers that it is to cut short the next one, too.
 	((code == 138)) && { wait "$helper"; code=$?; }
 	echo "the helper ended with $code"
-	await '! kill -0 "$sleeper" 2> /dev/null'
+	await 'has_ended "$sleeper"'
 	wait "$sleeper" 2> /dev/null
 	echo "the sleeper ended with $?"
 
