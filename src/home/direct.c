@@ -505,7 +505,7 @@ int direct_offer(struct deputy *d, int64_t ret)
 	case SYS_fcntl:
 		if ((int)m->args[1] != F_DUPFD && (int)m->args[1] != F_DUPFD_CLOEXEC)
 			return 0;
-		/* fall through */
+		__attribute__((fallthrough));
 	case SYS_dup:
 	case SYS_dup2:
 	case SYS_dup3:
@@ -518,7 +518,7 @@ int direct_offer(struct deputy *d, int64_t ret)
 	case SYS_writev:
 	case SYS_pwrite64:
 		writes = true;
-		/* fall through */
+		__attribute__((fallthrough));
 	case SYS_read:
 	case SYS_readv:
 	case SYS_pread64:

@@ -56,7 +56,7 @@ static void expect(json_t *view, size_t i, const char *text, const char *more)
 
 static char buf[3000];
 
-static const char *format(const char *fmt, ...)
+__attribute__((format(printf, 1, 2))) static const char *format(const char *fmt, ...)
 {
 	static unsigned turn;
 	char *at = buf + 1000 * (turn++ % 3);
