@@ -241,7 +241,7 @@ static int describe(struct exec_session *s, struct err *e)
 	static struct wire_place_entry entries[PLACE_ENTRIES];
 	static struct place place;
 	uint64_t limits[2 * RLIM_NLIMITS];
-	_cleanup_(buf_release) struct buf argv, env;
+	_cleanup_(buf_release) struct buf argv = {0}, env = {0};
 	struct wire_exec_start m = {.node = wire_str(s->node),
 				    .mask = file_mask(),
 				    .nice = getpriority(PRIO_PROCESS, 0),

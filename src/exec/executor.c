@@ -325,7 +325,7 @@ static int say_hello(int fd, const struct orders *o, const struct err *e)
 {
 	struct wire_executor_hello m = {
 	    .session = o->session, .error = e->code, .reason = e->reason, .sentence = wire_str(e->text)};
-	_cleanup_(buf_release) struct buf b;
+	_cleanup_(buf_release) struct buf b = {0};
 
 	buf_init(&b, MESSAGE_MAX);
 	return wire_executor_hello_encode(&m, &b) == 0 && sock_send_fd(fd, buf_head(&b), b.len, -1) > 0 ? 0 : -EIO;

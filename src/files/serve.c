@@ -781,7 +781,7 @@ static void ask_again(void *arg)
 
 static int put_off(struct serve *s, const struct wire_files_ask *m)
 {
-	_cleanup_(buf_release) struct buf b;
+	_cleanup_(buf_release) struct buf b = {0};
 	struct later *l;
 
 	buf_init(&b, 0);

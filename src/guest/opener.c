@@ -18,7 +18,7 @@
 int opener_start(struct agent *a, uint32_t uid)
 {
 	_cleanup_close_ int ours = -1, theirs = -1;
-	_cleanup_(buf_release) struct buf b;
+	_cleanup_(buf_release) struct buf b = {0};
 	int pair[2], r;
 
 	buf_init(&b, 0);
@@ -34,7 +34,7 @@ int opener_start(struct agent *a, uint32_t uid)
 
 int opener_open(int opener, const struct wire_direct_open *m)
 {
-	_cleanup_(buf_release) struct buf b;
+	_cleanup_(buf_release) struct buf b = {0};
 	_cleanup_close_ int fd = -1;
 	int32_t error;
 	int r;

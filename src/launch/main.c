@@ -459,7 +459,7 @@ static int count_calls(struct client *c, const uint8_t *body, size_t n)
 	char path[320];
 	uint32_t k = 0;
 	int r;
-	_cleanup_(buf_release) struct buf b;
+	_cleanup_(buf_release) struct buf b = {0};
 
 	buf_init(&b, 0);
 	if (wire_launch_calls_decode(&m, body, n) < 0)
@@ -529,7 +529,7 @@ static void send_answer(struct client *c, const struct order *o, pid_t pid, cons
 {
 	struct wire_launch_done m = {
 	    .id = o->id, .error = e->code, .pid = pid > 0 ? pid : 0, .sentence = wire_str(e->text)};
-	_cleanup_(buf_release) struct buf b;
+	_cleanup_(buf_release) struct buf b = {0};
 
 	buf_init(&b, 0);
 	if (wire_launch_done_encode(&m, &b) < 0 || send(c->fd, buf_head(&b), b.len, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)

@@ -225,7 +225,7 @@ static void ask(struct link *l, uint64_t now)
 {
 	struct again *g = l->again;
 	struct wire_helper_again m = {.link_id = strtoull(l->identity, NULL, 16), .node = wire_str(g->node)};
-	_cleanup_(buf_release) struct buf b;
+	_cleanup_(buf_release) struct buf b = {0};
 	char path[200];
 
 	if (g->asked_ns && now < g->asked_ns + ASK_NS)
@@ -347,7 +347,7 @@ static int connected(struct link *l)
 	if (send(g->dial, bytes, sizeof(bytes), MSG_NOSIGNAL) != sizeof(bytes))
 		return -ECONNRESET;
 	begin_attempt(l, take_fd(&g->dial), false);
-	return g->fresh ? 0 : -ENOMEM;
+	return 0;
 }
 
 static int say(struct link *l)
@@ -445,7 +445,7 @@ static int attempt(struct link *l, uint64_t now)
 	if (r == 0 && !g->fresh)
 		r = connected(l);
 	if (r == 0)
-		r = shake_hands(l);
+		r = g->fresh ? shake_hands(l) : -ENOMEM;
 	return r == -EAGAIN && (g->fresh || g->dial >= 0) && now > g->tried_ns + TRIED_NS ? -ETIMEDOUT : r;
 }
 

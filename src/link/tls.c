@@ -158,7 +158,7 @@ int link_identity_new(struct link_identity **ret, const char *ca_pem, const char
 		r = err_set(e, -ENOMEM, "out of memory");
 	else
 		r = fill_ctx(id->ctx, ca, cert, key, e);
-	if (r == 0)
+	if (id && r == 0)
 		(void)tls_cert_name(cert, id->name);
 	X509_free(ca);
 	X509_free(cert);

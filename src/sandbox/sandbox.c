@@ -214,7 +214,7 @@ int sandbox_node_socket(const struct sandbox_node *node, char *buf, size_t cap, 
 
 int sandbox_socket(const char *name, char *buf, size_t cap, struct err *e)
 {
-	_cleanup_(sandbox_release) struct sandbox s;
+	_cleanup_(sandbox_release) struct sandbox s = {0};
 	const struct sandbox_node *node;
 	int r = sandbox_named(&s, NULL, e);
 
