@@ -154,6 +154,10 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	if (!f || f->own < 0) /* it has been told, or will see that its term is over */
 		return 0;
 	answer = (struct wire_file_content){.file = m.file, .at = m.at};
+	/* A host that gives the image reads nothing, so each would wait for the other. It gives the file back anyway.
+	 */
+	if (shepherd_moves(s))
+		m.bytes = 0;
 	r = wire_file_content_encode_reserve(&answer, m.bytes, out, &to);
 	if (r == 0 && pread(f->own, to, m.bytes, (off_t)m.at) != m.bytes) {
 		out->len = before;
