@@ -21,8 +21,9 @@
 
 #define PIECE (256U << 10) /* asked for at once */
 #define STRIDE (RING_BYTES / 4) /* so far a window is moved at a time */
-#define STRIDE_NS (100 * NSEC_PER_MSEC) /* who takes longer for that may as well call the agent at the end of: */
-#define VIEW_BYTES (RING_BYTES / 2)
+#define STRIDE_NS (100 * NSEC_PER_MSEC) /* the window of a guest that takes longer for that is not moved */
+#define VIEW_BYTES \
+	(RING_BYTES / 2) /* of a new one: at its end the agent hears from the guest, in time to ask for more */
 
 static int read_direct(struct agent *a, struct guest_file *f, uint64_t until)
 {

@@ -274,8 +274,9 @@ void window_show_next(struct agent *a, int fd, const struct window_view *v)
 	unsigned i = (unsigned)fd % FILE_WINDOWS;
 	struct window w = a->windows->opened[i];
 
-	if (v && v->end <= WINDOW_END_MOST) {
+	if (v)
 		w.begin = (int64_t)v->begin;
+	if (v && v->end <= WINDOW_END_MOST) {
 		w.end = (int64_t)v->end;
 		w.last = v->last;
 	}

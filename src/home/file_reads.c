@@ -27,6 +27,8 @@
 #include "../base/file.h"
 #include "../wire/ticket.h"
 
+#define CONTENT_MOST (1U << 20) /* what FILE_CONTENT can have */
+
 /* relatime, mount(8): would reading it now change when it was read last? */
 static bool notes_reading(const struct stat *st)
 {
@@ -148,14 +150,13 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	uint8_t *to;
 	int r = wire_file_ask_decode(&m, body, n);
 
-	if (r < 0)
+	if (r < 0 || m.bytes > CONTENT_MOST)
 		return -EPROTO;
 	f = lent_by_id(s, m.file);
 	if (!f || f->own < 0) /* it has been told, or will see that its term is over */
 		return 0;
 	answer = (struct wire_file_content){.file = m.file, .at = m.at};
-	/* A host that gives the image reads nothing, so each would wait for the other. It gives the file back anyway.
-	 */
+	/* A host that gives the image reads nothing, so each would wait for the other. */
 	if (shepherd_moves(s))
 		m.bytes = 0;
 	r = wire_file_content_encode_reserve(&answer, m.bytes, out, &to);
