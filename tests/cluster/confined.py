@@ -213,7 +213,7 @@ def enter():
     os.wait()
     until('219') # restart_syscall
 def leave():
-    c.syscall(202, ctypes.byref(word), 1, 1, None, None, 0)
+    while not c.syscall(202, ctypes.byref(word), 1, 1, None, None, 0): pass # after a stop, it waits again only when it runs
     held.pop().join()
     say(done)
 ''',
