@@ -42,6 +42,11 @@ void heartbeat_forget(struct agent *a)
 	*a->heartbeat = (struct heartbeat){.patience_ns = a->heartbeat->patience_ns};
 }
 
+uint64_t heartbeat_patience_ns(const struct agent *a)
+{
+	return a->heartbeat->patience_ns;
+}
+
 uint64_t heartbeat_deadline(const struct agent *a)
 {
 	return clock_mono_ns() + a->heartbeat->patience_ns;

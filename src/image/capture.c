@@ -103,7 +103,7 @@ static int announce(struct capture *c, struct link *link, struct err *e)
 	r = wire_image_ahead_encode(&m, link_out(link));
 	if (r < 0)
 		return err_set(e, r, "the image cannot be announced: %s", strerror(-r));
-	return send_flush(link, true, e);
+	return send_flush(c, link, true, e);
 }
 
 /* For as long as something is sent; *ret is to be released. */
@@ -174,7 +174,7 @@ static int send_image(struct capture *c, struct image_head *h, const struct imag
 		return err_set(e, r, "the image cannot be queued: %s", strerror(-r));
 	r = send_vmas(c, link, e);
 	if (r == 0)
-		r = send_flush(link, true, e); /* the target builds while the pages are on their way */
+		r = send_flush(c, link, true, e); /* the target builds while the pages are on their way */
 	if (r == 0 && c->postcopy)
 		r = postcopy_leave(&s, threads, left);
 	for (size_t i = 0, n; r == 0 && i < c->maps->n; i += n) {
@@ -210,7 +210,7 @@ static int send_image(struct capture *c, struct image_head *h, const struct imag
 	r = wire_image_end_encode(&end, link_out(link));
 	if (r < 0)
 		return err_set(e, r, "the image cannot be queued: %s", strerror(-r));
-	return send_flush(link, true, e);
+	return send_flush(c, link, true, e);
 }
 
 int capture_send(struct capture *c, struct image_head *h, const struct image_threads *threads, struct link *link,

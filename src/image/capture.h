@@ -37,6 +37,7 @@ struct capture {
 				       this; NULL: it has nothing */
 	uint8_t *batch; /* CAPTURE_BATCH bytes that have been written before, so that they are there; NULL: had when
 			   needed */
+	uint64_t patience_ns; /* for a receiver that takes nothing; 0: 30 s, where the source can go on without it */
 	uint64_t pages, bytes; /* counted */
 };
 
@@ -52,9 +53,7 @@ int capture_thread(struct tracee *t, struct image_thread *ret, struct err *e) _m
  * lay out and have memory ready before the freeze. Whatever changes afterwards costs only time. */
 int capture_announce(struct capture *c, struct link *link, struct err *e) _must_check_;
 
-/* A receiver that takes nothing for 30 s is given up; how long the whole takes depends on size and line.
- *
- * Sends IMAGE_BEGIN, all threads, all mappings but scratch ones, all pages that must travel now, IMAGE_END. */
+/* Sends IMAGE_BEGIN, all threads, all mappings but scratch ones, all pages that must travel now, IMAGE_END. */
 int capture_send(struct capture *c, struct image_head *h, const struct image_threads *threads, struct link *link,
 		 struct err *e) _must_check_;
 /* Answers a POSTCOPY_REQUEST for memory that capture_send() has left, of a task that stands still or whose memory

@@ -13,11 +13,11 @@
 #define FLUSH_BYTES ((size_t)256 << 10)
 #define STALL_NS (30 * NSEC_PER_SEC)
 
-int send_flush(struct link *link, bool all, struct err *e)
+int send_flush(const struct capture *c, struct link *link, bool all, struct err *e)
 {
 	if (!all && link_out(link)->len < FLUSH_BYTES)
 		return 0;
-	return link_flush_wait(link, clock_mono_ns() + STALL_NS, e);
+	return link_flush_wait(link, clock_mono_ns() + (c->patience_ns ? c->patience_ns : STALL_NS), e);
 }
 
 static int send_run(struct sender *s, uint64_t addr, uint32_t pages, bool zero, const uint8_t *data)
@@ -53,7 +53,7 @@ static int send_batch(struct sender *s, uint64_t addr, uint32_t pages)
 		}
 		i = k;
 	}
-	return send_flush(s->link, false, s->e);
+	return send_flush(s->c, s->link, false, s->e);
 }
 
 static int pass(void *ctx, uint64_t addr, uint64_t pages, bool written)

@@ -24,7 +24,7 @@ struct sender {
 /* ctx: the sender; a pages_fn. */
 int send_pages(void *ctx, uint64_t addr, uint64_t pages) _must_check_;
 /* Waits until the link has taken what is queued: all of it, or enough that memory does not grow. */
-int send_flush(struct link *link, bool all, struct err *e) _must_check_;
+int send_flush(const struct capture *c, struct link *link, bool all, struct err *e) _must_check_;
 
 /* Is there so much memory that it is worth a special way? */
 bool send_is_big(const struct capture *c, uint64_t start, uint64_t end);

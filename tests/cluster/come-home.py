@@ -7,6 +7,7 @@ process has ended by SIGKILL with a word about it, or stays where it is because 
 """
 import errno
 import os
+import select
 import signal
 import sys
 
@@ -181,6 +182,45 @@ def own_priority(y):
         p.close()
 
 
+OUTAGE = 35  # seconds: longer than home waits for a host that takes no image
+# Mappings so small travel in the image, and the sockets do not hold them all.
+SCATTERED = '''
+import mmap, os, signal, zlib
+parts = [mmap.mmap(-1, 1 << 19, mmap.MAP_PRIVATE) for _ in range(200)]
+for i, m in enumerate(parts[::2]): m.write(bytes([i + 1]) * len(m))
+for m in parts[1::2]: m.close()
+def crcs(): return [zlib.crc32(m) for m in parts[::2]]
+had, over = crcs(), []
+signal.signal(signal.SIGUSR1, lambda *a: over.append(1))
+os.write(1, b'ready ')
+while not over: pass
+print(crcs() == had)
+'''
+
+
+def outage(y: promises.yard.Yard) -> None:
+    """A host waits for a silent home as long in the middle of an image as at any other time."""
+    p = promises.Program([sys.executable, '-IS', '-c', SCATTERED])
+    try:
+        promises.wait_until('it is ready', p.said, 60, y.pump)
+        y.send('fault shepherd shep-freeze-sent:hold')
+        assert y.move(p.pid, 'h1')[0] == 0, 'it is not moved'
+        shepherd, agent = y.helpers(p.pid)
+        y.send(f'move {p.pid} h2')
+        promises.wait_until('the shepherd stands', lambda: 'T (stopped)' in promises.state(shepherd), 60, y.pump)
+        with open(os.pidfd_open(agent), 'rb') as end:
+            gave_up = select.select([end], [], [], OUTAGE)[0]
+        os.kill(shepherd, signal.SIGCONT)
+        assert not gave_up, 'the host has given up'
+        assert y.wait_line(f'moved {p.pid}').split()[3] == '0', 'it is not moved on'
+        os.kill(p.pid, signal.SIGUSR1)
+        got = p.finish(y.pump, 30)
+        assert got == (0, b'ready True\n'), f'it says {got}'
+    finally:
+        y.send('fault shepherd -')
+        p.close()
+
+
 def run(argv):
     y = promises.start_yard()
     cases = [
@@ -197,6 +237,8 @@ def run(argv):
         ('shared memory, neither built nor rebuilt', lambda: shared(y)),
         ('its node leaves, given up', lambda: leaving(y, 'shep-rebuilt:1,shep-again:1', 1)),
     ]
+    if os.environ.get('GODWIT_FULL') == '1':
+        cases.append(('home is silent in the middle of the image', lambda: outage(y)))
     promises.each_case(y, cases)
 
 
