@@ -58,7 +58,7 @@ static int send_fail(struct agent *a, const struct err *e)
 	    .error = e->code, .reason = e->reason ? e->reason : REASON_INTERNAL, .sentence = wire_str(e->text)};
 
 	if (wire_image_fail_encode(&m, link_out(a->link)) == 0)
-		(void)!agent_send(a);
+		(void)agent_send(a);
 	agent_end(a, 1, "process %d could not be built: %s", a->home_pid, e->text);
 }
 
@@ -117,7 +117,7 @@ int arrive_go(struct agent *a, const uint8_t *body, size_t n)
 		r = wire_started_encode(&(struct wire_started){0}, link_out(a->link));
 	if (r < 0)
 		return r;
-	(void)!agent_send(a);
+	(void)agent_send(a);
 	postcopy_begin(a);
 	return 0;
 }

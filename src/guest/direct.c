@@ -219,7 +219,7 @@ static int send_content(struct agent *a, const struct direct_file *f)
 
 			if (r < 0)
 				return r;
-			agent_send_on(a);
+			(void)agent_send(a);
 			at += n;
 		}
 		if (end < 0)

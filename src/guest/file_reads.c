@@ -62,9 +62,7 @@ static int fetch_until(struct agent *a, struct guest_file *f, uint64_t until)
 		r = wire_file_ask_encode(&m, link_out(a->link));
 		c->asked += m.bytes;
 	}
-	if (r == 0) /* home may be waiting to send what was asked for earlier */
-		agent_send_on(a);
-	return r;
+	return r < 0 ? r : agent_send(a);
 }
 
 /* Returns by how many bytes. */

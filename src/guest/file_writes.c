@@ -35,7 +35,7 @@ static void on_write_time(void *arg)
 	struct agent *a = arg;
 
 	a->files->timer = NULL;
-	agent_send_on(a);
+	(void)agent_send(a);
 }
 
 /* Whatever else is sent takes along what waits. */
@@ -44,7 +44,7 @@ static void send_soon(struct agent *a)
 	if (!a->files->timer && link_out(a->link)->len < TOGETHER)
 		a->files->timer = loop_add_timer(a->loop, clock_mono_ns() + TOGETHER_NS, on_write_time, a);
 	if (!a->files->timer || link_out(a->link)->len >= TOGETHER)
-		agent_send_on(a);
+		(void)agent_send(a);
 }
 
 static int put_written(struct agent *a, struct guest_file *f, const struct wire_file_write *m)
@@ -119,7 +119,7 @@ static void on_flush(void *arg)
 		return;
 	if (move_window(a, a->files->writes) < 0)
 		agent_end(a, 1, "out of memory");
-	agent_send_on(a);
+	(void)agent_send(a);
 }
 
 static void begin_writing(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
@@ -164,7 +164,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	begin_writing(a, req, f);
 	r = agent_answer(a, req->id, (int64_t)p.bytes, 0);
 	if (f->pipe.heard_ns && f->pipe.written * PIPE_SHARE >= f->pipe.most) /* more room comes only in return */
-		agent_send_on(a);
+		(void)agent_send(a);
 	else
 		send_soon(a);
 	return r < 0 ? r : 1;

@@ -27,21 +27,17 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../base/prompt.h"
-#include "../base/sock.h"
 
 #define HANDSHAKE_NS (10 * NSEC_PER_SEC)
-#define LOOK_NS (2 * NSEC_PER_SEC)
 
 struct link_end {
 	struct loop_watch *watch;
-	bool sends; /* it is sending, and reads meanwhile: agent_send_on() */
 };
 
 struct link_end *agent_link_new(void)
@@ -58,8 +54,15 @@ void agent_link_forget(struct agent *a)
 int agent_send(struct agent *a)
 {
 	struct err e;
-	int r = a->link_end->sends ? 0 : link_flush_wait(a->link, heartbeat_deadline(a), &e);
+	int r = link_flush(a->link, &e);
 
+	if (r == -EAGAIN) {
+		uint64_t since = clock_mono_ns();
+
+		r = link_flush_wait(a->link, heartbeat_deadline(a), &e);
+		if (a->state == AGENT_RUNNING)
+			served_waited(a, clock_mono_ns() - since);
+	}
 	if (r < 0)
 		agent_end(a, 1, "the link to %s was lost: %s", a->home, e.text);
 	return 0;
@@ -306,37 +309,6 @@ void agent_await_page(struct agent *a)
 	} while (h.type != WIRE_PAGE_REPLY && h.type != WIRE_POSTCOPY_REPLY);
 	if (a->uffd == all->uffd) /* a young process may have the memory of its maker */
 		a->fetched = all->fetched;
-}
-
-void agent_send_on(struct agent *a)
-{
-	uint64_t deadline = heartbeat_deadline(a);
-	struct wire_header h;
-	const uint8_t *body;
-	struct err e = {0};
-	int r;
-
-	a->link_end->sends = true;
-	while ((r = link_flush(a->link, &e)) == -EAGAIN && !link_searches(a->link)) {
-		uint64_t since = clock_mono_ns();
-		int ready;
-
-		if (since > deadline)
-			agent_end(a, 1, "the link to %s was lost: it takes nothing any more", a->home);
-		ready = sock_wait(link_fd(a->link), POLLIN | POLLOUT, since + LOOK_NS);
-		served_waited(a, clock_mono_ns() - since);
-		if (ready <= 0) {
-			(void)link_look(a->link); /* it may need another connection */
-			continue;
-		}
-		if (receive_message(a, 0, &h, &body))
-			handle_or_keep(a, &h, body);
-	}
-	a->link_end->sends = false;
-	if (r == -EAGAIN) /* the connection has broken, and home sends nothing until there is another one */
-		(void)!agent_send(a);
-	else if (r < 0)
-		agent_end(a, 1, "the link to %s was lost: %s", a->home, e.text);
 }
 
 int agent_link_start(struct agent *a, int fd, struct err *e)

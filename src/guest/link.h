@@ -13,9 +13,6 @@ void agent_read(struct agent *a); /* takes the next message, if it is there */
 void agent_read_later(struct agent *a); /* the same of those that have waited */
 /* Until the next one from home is installed. Other messages wait for the loop. */
 void agent_await_page(struct agent *a);
-int agent_send(struct agent *a) _must_check_; /* flushes link_out() */
-/* The same where home may be sending, too, more than the sockets hold: what comes meanwhile waits for the loop. Not for
- * handlers of messages, whose body it would overwrite. */
-void agent_send_on(struct agent *a);
+int agent_send(struct agent *a); /* flushes link_out(). Always 0: a lost link ends the agent */
 
 #endif

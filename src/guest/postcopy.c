@@ -101,7 +101,7 @@ static void request_range(struct agent *a, const struct missing_part *part, uint
 	if (buf_append(&a->postcopy->asked, &run, sizeof(run)) < 0 ||
 	    wire_postcopy_request_encode(&m, link_out(a->link)) < 0)
 		out_of_memory(a);
-	(void)!agent_send(a);
+	(void)agent_send(a);
 }
 
 static size_t requests_open(const struct agent_postcopy *p)
@@ -155,7 +155,7 @@ static void end_postcopy(struct agent *a)
 	missing_release(&a->postcopy->missing);
 	if (wire_postcopy_done_encode(&(struct wire_postcopy_done){0}, link_out(a->link)) < 0)
 		out_of_memory(a);
-	(void)!agent_send(a);
+	(void)agent_send(a);
 }
 
 static void on_quiet(void *arg);

@@ -87,7 +87,7 @@ static void on_send(void *arg)
 	struct agent *a = arg;
 
 	a->served->send = NULL;
-	agent_send_on(a);
+	(void)agent_send(a);
 }
 
 static int say_line(struct agent *a, enum served_by by, const char *line)
@@ -118,7 +118,7 @@ static int say_call(struct agent *a, const struct seccomp_notif *req)
 		(void)snprintf(result, sizeof(line) - (size_t)(result - line), "= ?");
 	r = say_line(a, a->served->call.by, line);
 	if (r == 0 && link_out(a->link)->len >= LINES_BYTES)
-		agent_send_on(a);
+		(void)agent_send(a);
 	return r;
 }
 

@@ -85,7 +85,7 @@ static void guest_died(struct guest_thread *g)
 	struct agent *a = g->a;
 
 	if (a->link && wire_guest_died_encode(&m, link_out(a->link)) == 0)
-		(void)!agent_send(a);
+		(void)agent_send(a);
 	agent_end(a, !a->link, "guest %d was killed on this node (status %#x)", a->home_pid, g->t.status);
 }
 

@@ -156,8 +156,7 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	if (!f || f->own < 0) /* it has been told, or will see that its term is over */
 		return 0;
 	answer = (struct wire_file_content){.file = m.file, .at = m.at};
-	/* A host that gives the image reads nothing, so each would wait for the other. */
-	if (shepherd_moves(s))
+	if (shepherd_moves(s)) /* the host gives the file back */
 		m.bytes = 0;
 	r = wire_file_content_encode_reserve(&answer, m.bytes, out, &to);
 	if (r == 0 && pread(f->own, to, m.bytes, (off_t)m.at) != m.bytes) {

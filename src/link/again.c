@@ -390,9 +390,9 @@ static int go_on(struct link *l, uint64_t has)
 
 	SSL_free(l->ssl);
 	l->ssl = take_ptr(fresh->ssl);
-	buf_release(&l->socket.gathered);
+	socket_bio_release(&l->socket);
 	l->socket = fresh->socket;
-	buf_init(&fresh->socket.gathered, 0);
+	fresh->socket = (struct socket_bio){.fd = fresh->socket.fd};
 	l->socket.fd = fd;
 	(void)SSL_set_app_data(l->ssl, l);
 	BIO_set_data(SSL_get_rbio(l->ssl), &l->socket);

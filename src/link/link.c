@@ -306,7 +306,7 @@ void link_release(struct link *l)
 	(void)close(l->socket.fd);
 	buf_release(&l->in);
 	buf_release(&l->out);
-	buf_release(&l->socket.gathered);
+	socket_bio_release(&l->socket);
 	OPENSSL_cleanse(l->psk, sizeof(l->psk));
 	free(l);
 }
@@ -482,10 +482,13 @@ int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e)
 {
 	for (;;) {
 		int r = link_flush(l, e);
+		short events = POLLIN;
 
 		if (r != -EAGAIN)
 			return r;
-		r = wait_ready(l, l->want_out ? POLLOUT : POLLIN, deadline_ns, "sending", e);
+		if (l->want_out) /* the other end may be waiting here, too */
+			events = socket_bio_take_in(&l->socket, LINK_OUT_MAX) ? POLLIN | POLLOUT : POLLOUT;
+		r = wait_ready(l, events, deadline_ns, "sending", e);
 		if (r < 0)
 			return r;
 	}
@@ -612,7 +615,9 @@ bool link_pending(const struct link *l)
 {
 	if (l->again && (l->failed || l->state == LINK_OVER || again_is_late(l))) /* no event of the fd tells */
 		return true;
-	return l->ready && !l->failed && !l->drained && (l->in.len > l->given || SSL_has_pending(l->ssl));
+	if (!l->ready || l->failed)
+		return false;
+	return l->socket.early.len || (!l->drained && (l->in.len > l->given || SSL_has_pending(l->ssl)));
 }
 
 uint32_t link_events(const struct link *l)

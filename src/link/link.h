@@ -109,8 +109,9 @@ struct buf *link_out(struct link *l);
 /* Sends what waits: 0 all is sent, -EAGAIN the rest waits for EPOLLOUT, or an error. To a peer that has gone everything
  * is "sent": link_recv() gives what came from it, and then the error. */
 int link_flush(struct link *l, struct err *e) _must_check_;
-/* The same with waiting: 0, -ETIMEDOUT (the rest still waits), or an error. It does not read meanwhile: two ends that
- * send each other more than the sockets hold, and both wait here, stand still until the deadline. */
+/* The same with waiting: 0, -ETIMEDOUT (the rest still waits), or an error. Up to LINK_OUT_MAX bytes that
+ * come meanwhile are kept for link_recv(), so two ends may wait here at once; ask link_pending() afterwards. The frame
+ * that link_recv() gave last stays valid. */
 int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e) _must_check_;
 
 /*

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #define GATHER_MOST (256U << 10) /* stays in the CPU's caches */
+#define TAKE_MOST (64U << 10)
 
 static int failed(BIO *b, struct socket_bio *s, void (*set_retry)(BIO *))
 {
@@ -96,12 +97,47 @@ static bool is_preamble(const struct socket_bio *s)
 	       !memcmp(head, magic, sizeof(head));
 }
 
+bool socket_bio_take_in(struct socket_bio *s, size_t most)
+{
+	uint8_t *to;
+	ssize_t r;
+
+	if (s->early.len >= most || !(to = buf_reserve(&s->early, TAKE_MOST)))
+		return false;
+	r = recv(s->fd, to, TAKE_MOST, MSG_DONTWAIT);
+	if (r > 0)
+		buf_commit(&s->early, (size_t)r);
+	else if (r < 0 && (errno == EAGAIN || errno == EINTR))
+		r = 1;
+	else if (r < 0 && errno == ECONNRESET) /* the kernel says each error once */
+		s->reset = true;
+	else if (r < 0)
+		s->error = errno;
+	if (!s->early.len)
+		buf_release(&s->early);
+	return r > 0;
+}
+
+static size_t read_early(struct socket_bio *s, char *p, size_t n)
+{
+	n = MIN(n, s->early.len);
+	memcpy(p, buf_head(&s->early), n);
+	buf_consume(&s->early, n);
+	if (!s->early.len)
+		buf_release(&s->early);
+	return n;
+}
+
 static int bio_read(BIO *b, char *p, size_t n, size_t *ret)
 {
 	struct socket_bio *s = BIO_get_data(b);
 	ssize_t r;
 
 	BIO_clear_retry_flags(b);
+	if (s->early.len) {
+		*ret = read_early(s, p, n);
+		return 1;
+	}
 	if (!s->begun && is_preamble(s)) {
 		s->error = EPROTONOSUPPORT;
 		return -1;
@@ -161,4 +197,10 @@ BIO *socket_bio_new(struct socket_bio *s)
 	BIO_set_data(b, s);
 	BIO_set_init(b, 1);
 	return b;
+}
+
+void socket_bio_release(struct socket_bio *s)
+{
+	buf_release(&s->gathered);
+	buf_release(&s->early);
 }

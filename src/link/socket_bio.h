@@ -23,6 +23,7 @@ struct socket_bio { /* lives in the link, longer than the BIO */
 	bool more; /* another record follows at once */
 	struct buf gathered; /* such records wait here, so that one send(2) takes many */
 	uint64_t singles; /* records in a row that went by themselves */
+	struct buf early; /* taken off the socket, and not yet by OpenSSL */
 	bool begun; /* something was read */
 	uint64_t sent; /* bytes that the kernel has taken */
 };
@@ -35,5 +36,9 @@ static inline bool socket_bio_is_calm(const struct socket_bio *s)
 
 /* The BIO belongs to the caller; NULL: out of memory. */
 BIO *socket_bio_new(struct socket_bio *s);
+void socket_bio_release(struct socket_bio *s); /* its buffers */
+
+/* Makes room in the socket: what has come waits in `early`, up to `most` bytes. False: no more can be taken. */
+bool socket_bio_take_in(struct socket_bio *s, size_t most);
 
 #endif

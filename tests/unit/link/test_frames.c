@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 
 #define MIB (1U << 20)
 
@@ -412,6 +413,73 @@ static void deadlines(void **state)
 	pair_close(&p);
 }
 
+/* Sends 16 MiB before it reads as many. The frame that it had stays as it is. */
+static bool send_then_read(struct link *l)
+{
+	static uint8_t zeros[MIB];
+	uint64_t deadline = clock_mono_ns() + TEST_NS;
+	struct wire_image_pages m = {.pages = 256, .data = {zeros, MIB}};
+	struct wire_link_ping ping;
+	struct wire_header h;
+	const uint8_t *body;
+
+	if (link_recv_wait(l, deadline, &h, &body, NULL) != 1)
+		return false;
+	for (m.addr = 0; m.addr < 16; m.addr++) {
+		if (wire_image_pages_encode(&m, link_out(l)) < 0)
+			return false;
+	}
+	if (link_flush_wait(l, deadline, NULL) < 0 || wire_link_ping_decode(&ping, body, h.length) < 0 || ping.id != 7)
+		return false;
+	for (unsigned i = 0; i < 16; i++) {
+		if (link_recv_wait(l, deadline, &h, &body, NULL) != 1 ||
+		    wire_image_pages_decode(&m, body, h.length) < 0 || m.addr != i)
+			return false;
+	}
+	return true;
+}
+
+static void both_wait_to_send(void **state)
+{
+	struct pair p;
+	int status;
+	pid_t pid;
+
+	pair_open(&p);
+	append_ping(p.client, 7);
+	append_ping(p.server, 7);
+	assert_int_equal(link_flush(p.client, NULL), 0);
+	assert_int_equal(link_flush(p.server, NULL), 0);
+	pid = fork();
+	if (pid == 0)
+		_exit(!send_then_read(p.client));
+	link_forget(take_ptr(p.client));
+	assert_true(send_then_read(p.server));
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	assert_int_equal(status, 0);
+	pair_close(&p);
+}
+
+/* No event of the socket tells of what has come during a wait to send. */
+static void came_while_sending(void **state)
+{
+	static uint8_t zeros[MIB];
+	const struct wire_image_pages m = {.pages = 256, .data = {zeros, MIB}};
+	struct pair p;
+
+	pair_open(&p);
+	expect_nothing(p.client);
+	append_ping(p.server, 7);
+	assert_int_equal(link_flush(p.server, NULL), 0);
+	for (unsigned i = 0; i < 16; i++)
+		assert_int_equal(wire_image_pages_encode(&m, link_out(p.client)), 0);
+	assert_int_equal(link_flush_wait(p.client, 0, NULL), -ETIMEDOUT);
+	assert_true(link_pending(p.client));
+	expect_ping(p.client, 7);
+	assert_false(link_pending(p.client));
+	pair_close(&p);
+}
+
 /* More than LINK_OUT_MAX may not wait. */
 static void out_is_bounded(void **state)
 {
@@ -443,6 +511,8 @@ int main(void)
 	    cmocka_unit_test(end_in_a_message),
 	    cmocka_unit_test(end_without_goodbye),
 	    cmocka_unit_test(deadlines),
+	    cmocka_unit_test(both_wait_to_send),
+	    cmocka_unit_test(came_while_sending),
 	    cmocka_unit_test(out_is_bounded),
 	    cmocka_unit_test(reset),
 	};
