@@ -7,6 +7,8 @@
  *
  * A reader that has gone meanwhile might as well have gone without reading. The host then gets no more room, and the
  * deputy's next write gets SIGPIPE or EPIPE.
+ *
+ * An ordinary pipe holds less than a program writes during a trip. So one that carries a stream is enlarged.
  */
 #include "pipes.h"
 #include "link.h"
@@ -31,6 +33,9 @@
 #define IDLE_MOST 64 /* calls; telling the room costs each of them some 10 us */
 #define LOOK_NS (50 * NSEC_PER_MSEC)
 #define FULL_NS (4 * NSEC_PER_SEC) /* the link is taken for broken after six */
+#define ORDINARY_PAGES 16 /* pipe(7); another size is a program's own choice */
+#define STREAM_BYTES (1U << 20) /* then a pipe is enlarged, to that size */
+#define SPARE_PIPES 16 /* of that size: a quarter of what a user may have by default */
 
 /* A description of our own, so that O_NONBLOCK is not the guest's. */
 static int open_pipe(const struct shepherd *s, int fd)
@@ -231,6 +236,34 @@ static int write_all(int own, struct wire_bytes content)
 	return r;
 }
 
+/* A user whose pipes are beyond /proc/sys/fs/pipe-user-pages-soft gets only tiny new ones. The kernel does not tell how
+ * far that is, so we try. */
+static bool user_has_spare_pages(void)
+{
+	int held[SPARE_PIPES], ends[2];
+	size_t n = 0;
+	bool has = true;
+
+	while (has && n < ARRAY_SIZE(held) && (has = pipe2(ends, O_CLOEXEC) == 0)) {
+		(void)close(ends[1]);
+		held[n++] = ends[0];
+		has = fcntl(ends[0], F_SETPIPE_SZ, STREAM_BYTES) > 0;
+	}
+	while (n)
+		(void)close(held[--n]);
+	return has;
+}
+
+static void note_stream(struct shepherd_pipe *p, int own, uint32_t bytes)
+{
+	bool begins = p->streamed < STREAM_BYTES && p->streamed + bytes >= STREAM_BYTES;
+
+	p->streamed += bytes;
+	if (begins && pages_of(own) == ORDINARY_PAGES && user_has_spare_pages() &&
+	    fcntl(own, F_SETPIPE_SZ, STREAM_BYTES) > 0)
+		p->pages = STREAM_BYTES / PIPE_PAGE;
+}
+
 int pipes_write(struct shepherd *s, struct pipes *all, const struct wire_pipe_write *m, int *ret_lost)
 {
 	struct shepherd_pipe *p = find_pipe(all, (int)m->fd);
@@ -246,6 +279,8 @@ int pipes_write(struct shepherd *s, struct pipes *all, const struct wire_pipe_wr
 	*ret_lost = r == -EPIPE || r == -ENOENT || r == -ESRCH ? 0 : r; /* no reader, or the process was killed */
 	p->idle = 0;
 	p->written += pages;
+	if (r == 0)
+		note_stream(p, own, m->content.len);
 	r = tell_room(s, all, p, r < 0 ? p->pages : used + pages);
 	return r < 0 ? r : shepherd_send(s);
 }

@@ -9,6 +9,7 @@ struct shepherd_pipe {
 	int fd; /* the guest's */
 	uint32_t pages; /* that it holds; 0: this is none */
 	uint64_t written; /* pages of PIPE_WRITE since the last call */
+	uint64_t streamed; /* bytes of all of them */
 	unsigned idle; /* calls since it was last written */
 };
 
