@@ -5,8 +5,8 @@
 Each program begins at home, where it waits for a line from a FIFO. In turn it is moved to a host or stays; then the line comes,
 and the time until its end counts. What it prints must be equal.
 
-With --direct 1 the host opens the files itself, as on a coherent shared file system, and temporary files live there. Each program
-then has its output to itself, as after `>`: a descriptor that another process has too is never direct.
+Home and host behave as two machines without a shared file system, so only temporary files live on the host.
+With --direct 1 the host opens all files itself, as on a coherent shared file system. Each program then has its output to itself, as after `>`: a descriptor that another process has too is never direct.
 """
 import contextlib
 import os
@@ -135,7 +135,9 @@ def bench():
     with tempfile.TemporaryDirectory(dir=a.dir or None) as directory:
         fill(directory, a.mib)
         yard = Yard()
-        yard.send(f'direct {"yes" if a.direct else "no"}')
+        yard.send('direct yes')
+        if not a.direct:
+            yard.send('fault agent guest-boot')
         try:
             for name, (argv, goal) in PROGRAMS.items():
                 if a.programs and name not in a.programs.split(','):

@@ -46,6 +46,8 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 	cpu_layout_here(&us.here);
 	if (direct_boot(us.boot) == 0)
 		mine.xlayout.len += DIRECT_BOOT;
+	if (fault_point(FAULT_GUEST_BOOT) < 0)
+		us.boot[0] ^= 1;
 	if (fault_point(FAULT_GUEST_GUARDS) < 0)
 		mine.xlayout.len = 0;
 	r = wire_link_hello_encode(&mine, link_out(a->link));

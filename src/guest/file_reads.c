@@ -6,7 +6,6 @@
  */
 #include "lent.h"
 #include "calls.h"
-#include "direct.h"
 #include "link.h"
 #include "memory.h"
 #include "served.h"
@@ -132,8 +131,10 @@ int file_content(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	f = lent_by_id(a, m.file);
-	if (!f || f->written) /* given back meanwhile */
+	if (!f) /* given back meanwhile */
 		return 0;
+	if (f->written)
+		return scans_content(a, f, m.content);
 	if (!m.content.len) /* home will say what is wrong */
 		return lent_give_back(a, f);
 	content_add(&f->content, m.at, m.content.data, m.content.len);
@@ -171,14 +172,6 @@ static bool any_reads(const struct agent *a, const struct guest_file *f, enum ca
 	return false;
 }
 
-static int wait_for(struct guest_thread *g, enum call_phase phase, const struct seccomp_notif *req, uint64_t done)
-{
-	g->call.phase = phase;
-	g->held = *req;
-	g->held_done = done;
-	return 1;
-}
-
 /* Calls that follow the one that is about to be answered find what lies around `at`. */
 static void begin_reading(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at)
 {
@@ -201,6 +194,15 @@ int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_
 	return r < 0 ? r : 1;
 }
 
+/* Has what a pread() wants been asked for, or is it worth that? */
+static bool is_near(struct guest_file *f, uint64_t from, uint64_t want, bool was_held)
+{
+	const struct content *c = &f->content;
+
+	return was_held || (from >= c->begin && from <= c->asked && c->asked > c->begin) ||
+	       lent_reads_on(f, from, want);
+}
+
 int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f, const struct transfer *t)
 {
 	struct agent *a = g->a;
@@ -215,11 +217,13 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 	left = f->size > from ? f->size - from : 0;
 	want = p.bytes < left ? p.bytes : left;
 	/* Content is fetched for one thread at a time, and only for those that read on. */
-	if (t->at && f->direct < 0 &&
-	    (from < c->begin || from + want > c->asked || any_reads(a, f, CALL_NEEDS_CONTENT)))
+	if (!t->at)
+		f->row = 0;
+	else if (f->direct < 0 &&
+		 (any_reads(a, f, CALL_NEEDS_CONTENT) || !is_near(f, from, want, g->held.id == req->id)))
 		return 0;
 	if (any_reads(a, f, CALL_NEEDS_CONTENT))
-		return wait_for(g, CALL_NEEDS_TURN, req, 0);
+		return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
 	do {
 		while (done < want && from + done >= c->begin && from + done < c->end) {
 			struct iovec here = content_span(c, from + done, from + want < c->end ? from + want : c->end);
@@ -233,7 +237,7 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 			return r == -EIO ? 0 : r;
 	} while (done < want && f->direct >= 0);
 	if (done < want)
-		return wait_for(g, CALL_NEEDS_CONTENT, req, done);
+		return lent_wait_for(g, CALL_NEEDS_CONTENT, req, done);
 	a->files_news |= any_reads(a, f, CALL_NEEDS_TURN);
 	if (!t->at)
 		f->position += done;
@@ -267,16 +271,13 @@ int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct g
 	return reads_answer(g->a, req, f, f->position, to);
 }
 
-/* What home said holds until anybody says or writes anything more, and no longer than a question would take: others may
- * change the attributes. */
+/* Others may change the attributes, in spite of the lease. */
 int reads_attributes(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f, uint64_t to)
 {
 	struct agent *a = g->a;
 	int r;
 
-	if (direct_is_seen(a) || a->files->writes || a->files->wrote_ns >= f->since_ns || f->frames != a->frames ||
-	    f->seq != a->seq || clock_mono_ns() - f->since_ns > FRESH_NS ||
-	    agent_mem_write(a, to, f->attributes, sizeof(f->attributes)) < 0)
+	if (!lent_is_fresh(a, &f->moment) || agent_mem_write(a, to, f->attributes, sizeof(f->attributes)) < 0)
 		return 0;
 	r = agent_answer(a, req->id, 0, 0);
 	return r < 0 ? r : 1;

@@ -25,7 +25,6 @@
 #define TOGETHER (64U << 10) /* so much that was written goes at once; less waits for more, but not for long: */
 #define TOGETHER_NS NSEC_PER_MSEC
 #define WRITE_MOST (1U << 20) /* what FILE_WRITE can have: a write is one, as others may write behind the same end */
-#define AT_MOST (1ULL << 40) /* home judges a pwrite() beyond: a file of ext4 may end at 2 TiB */
 #define ROOM_NS (25 * NSEC_PER_MSEC) /* so long it is believed that a pipe has a reader */
 #define PIPE_SHARE 3 /* of its room a window gets: one more is on its way, and one is being read */
 #define WRITTEN_NS (10 * NSEC_PER_MSEC) /* so long what was written may stay in one */
@@ -49,6 +48,8 @@ static void send_soon(struct agent *a)
 
 static int put_written(struct agent *a, struct guest_file *f, const struct wire_file_write *m)
 {
+	if (m->placed)
+		f->written_to = m->at + m->content.len;
 	if (!f->pipe.heard_ns)
 		return wire_file_write_encode(m, link_out(a->link));
 	f->pipe.written += pipe_pages_for(m->content.len);
@@ -67,8 +68,12 @@ static uint64_t room_of(const struct guest_file *f)
 
 static int put_window(struct agent *a, struct guest_file *f, struct wire_bytes written)
 {
-	served_window(a, SYS_write, f->fd, written.len, false);
-	return written.len ? put_written(a, f, &(struct wire_file_write){.file = f->id, .content = written}) : 0;
+	bool placed = a->files->placed;
+	struct wire_file_write m = {
+	    .file = f->id, .placed = placed, .at = placed ? f->written_to : 0, .content = written};
+
+	served_window(a, placed ? SYS_pwrite64 : SYS_write, f->fd, written.len, false);
+	return written.len ? put_written(a, f, &m) : 0;
 }
 
 static int end_writing(struct agent *a)
@@ -127,10 +132,11 @@ static void begin_writing(struct agent *a, const struct seccomp_notif *req, stru
 	uint64_t room = MIN(room_of(f), f->pipe.heard_ns ? f->pipe.most / PIPE_SHARE * PIPE_PAGE : WINDOW_BYTES);
 
 	/* What it writes by a mapping is told at each call, to keep the order. */
-	if (f->streak < 2 || !windows_table(a) || req->data.nr != SYS_write || alone_any(a))
+	if (f->streak < 2 || !windows_table(a) || alone_any(a))
 		return;
+	a->files->placed = req->data.nr == SYS_pwrite64;
 	if (pace_set(&a->files->writing, a->loop, f->pipe.heard_ns ? WRITTEN_NS : PACE_FASTEST_NS, on_flush, a) &&
-	    window_offer(a, req, MIN(room, WINDOW_BYTES)))
+	    window_offer(a, req, MIN(room, WINDOW_BYTES), f->written_to))
 		a->files->writes = f;
 }
 
@@ -140,6 +146,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	struct agent *a = g->a;
 	struct wire_file_write m = {.file = f->id, .placed = t->at, .at = t->at ? req->data.args[3] : 0};
 	static struct places p;
+	bool follows;
 	uint8_t *to;
 	int r = 0;
 
@@ -158,10 +165,12 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	if (r < 0)
 		return 0; /* home knows how much of it is written */
 	r = end_writing(a);
+	follows = !t->at || m.at == f->written_to;
 	if (r < 0 || p.bytes > room_of(f) || (r = put_written(a, f, &m)) < 0)
 		return r;
 	a->files->wrote_ns = clock_mono_ns();
-	begin_writing(a, req, f);
+	if (follows)
+		begin_writing(a, req, f);
 	r = agent_answer(a, req->id, (int64_t)p.bytes, 0);
 	if (f->pipe.heard_ns && f->pipe.written * PIPE_SHARE >= f->pipe.most) /* more room comes only in return */
 		(void)agent_send(a);

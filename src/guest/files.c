@@ -7,8 +7,8 @@
  * Home keeps others from writing the file (a read lease, src/home/file_reads.c) and says so by FILE_KEPT, at an open()
  * or at the third read in a row. From then on the descriptor's position is ours, and what is read comes ahead of the
  * guest. Before a call that may move, close or share the descriptor, home gets it back (FILE_BACK) with its position;
- * so it does when somebody wants to write the file, who waits for that, and when the guest leaves. file_reads.c and
- * file_writes.c answer the calls.
+ * so it does when somebody wants to write the file, who waits for that, and when the guest leaves. file_reads.c,
+ * file_scans.c and file_writes.c answer the calls.
  *
  * A direct file (FILE_DIRECT) lies on this node. We read it by the executor's own open file, whose lease says for how
  * long: once somebody wants to write it, home gets it back.
@@ -21,6 +21,7 @@
 #include "lent.h"
 #include "calls.h"
 #include "clock.h"
+#include "direct.h"
 #include "link.h"
 #include "memory.h"
 #include "served.h"
@@ -33,6 +34,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -51,6 +53,8 @@
 
 #define OFTEN 16 /* small calls in a row, which are worth a window */
 #define SMALL (128U << 10)
+#define NEAR (64U << 10) /* so far a pread() may lie from the end of the one before, in a row */
+#define ROW 4 /* so many of them are worth asking ahead */
 #define LOOK_NS NSEC_PER_SEC /* so long one stays open for reading; home waits for two seconds beyond the term */
 
 struct files *files_new(void)
@@ -244,6 +248,35 @@ bool lent_get_places(struct agent *a, const __u64 args[6], bool vector, struct p
 	return true;
 }
 
+bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes)
+{
+	bool near = at + NEAR >= f->read_to && at <= f->read_to + NEAR;
+
+	f->read_to = at + bytes;
+	f->row = near ? MIN(f->row + 1, ROW) : 0;
+	return f->row == ROW;
+}
+
+struct moment lent_moment(const struct agent *a, uint64_t frames)
+{
+	return (struct moment){.frames = frames, .seq = a->seq, .ns = clock_mono_ns()};
+}
+
+/* Until anybody says or writes anything more, and no longer than a question would take. */
+bool lent_is_fresh(const struct agent *a, const struct moment *m)
+{
+	return !direct_is_seen(a) && !a->files->writes && a->files->wrote_ns < m->ns && m->frames == a->frames &&
+	       m->seq == a->seq && clock_mono_ns() - m->ns <= FRESH_NS;
+}
+
+int lent_wait_for(struct guest_thread *g, enum call_phase phase, const struct seccomp_notif *req, uint64_t done)
+{
+	g->call.phase = phase;
+	g->held = *req;
+	g->held_done = done;
+	return 1;
+}
+
 /* The answer needs nobody, and the news travels with what is sent next. */
 static int serve_close(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
 {
@@ -279,7 +312,9 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 			continue;
 		return f->written ? writes_serve(g, req, f, &transfers[i]) : reads_serve(g, req, f, &transfers[i]);
 	}
-	switch (f->written ? UINT_MAX : nr) {
+	if (f->written)
+		return nr == SYS_pread64 ? scans_serve(g, req, f) : 0;
+	switch (nr) {
 	case SYS_close:
 		return serve_close(g, req, f);
 	case SYS_lseek:
@@ -303,7 +338,8 @@ static bool is_small(const struct seccomp_notif *req, const struct guest_file *f
 
 	if (nr == SYS_lseek || nr == SYS_ioctl)
 		return !f->written;
-	return (f->written ? nr == SYS_write : nr == SYS_read || nr == SYS_pread64) && req->data.args[2] <= SMALL;
+	return (f->written ? nr == SYS_write || nr == SYS_pwrite64 : nr == SYS_read || nr == SYS_pread64) &&
+	       req->data.args[2] <= SMALL;
 }
 
 int files_call(struct guest_thread *g, const struct seccomp_notif *req)
@@ -417,9 +453,7 @@ static void begin_kept(const struct agent *a, struct guest_file *f, uint64_t pos
 	content_begin(&f->content, position);
 	memcpy(f->attributes, attributes, sizeof(f->attributes));
 	f->size = (uint64_t)((const struct stat *)f->attributes)->st_size;
-	f->frames = a->frames + 1; /* the REPLY */
-	f->seq = a->seq;
-	f->since_ns = clock_mono_ns();
+	f->moment = lent_moment(a, a->frames + 1); /* the REPLY */
 }
 
 int file_kept(struct agent *a, const uint8_t *body, size_t n)

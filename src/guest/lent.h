@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What files.c, file_reads.c and file_writes.c share: the files that home has lent. */
+/* What files.c, file_reads.c, file_scans.c and file_writes.c share: the files that home has lent. */
 #ifndef GODWIT_GUEST_LENT_H
 #define GODWIT_GUEST_LENT_H
 
@@ -9,25 +9,45 @@
 #include "files.h"
 #include "pace.h"
 
+#define AT_MOST (1ULL << 40) /* home judges a place beyond: a file of ext4 may end at 2 TiB */
+#define SCAN_BYTES (256U << 10)
+
+/* When home said something, by the agent's own numbers. */
+struct moment {
+	uint64_t frames, seq, ns;
+};
+
 /* A file of home whose calls are answered here. */
 struct guest_file {
 	int fd; /* the guest's descriptor */
 	uint32_t id; /* home's number for it */
 	bool touched; /* home has made calls by the descriptor, which may have locked the file */
 	unsigned streak; /* small calls in a row */
+	uint64_t read_to, written_to; /* where the last pread() and pwrite() ended */
+	int row; /* preads in a row, each near the one before; negative: so many do not count */
+	unsigned asks; /* FILE_ASK without an answer yet, of a file that is written */
 	struct {
 		uint64_t written, until; /* pages, as in PIPE_ROOM */
 		uint64_t most; /* room that it has had */
 		uint64_t heard_ns; /* 0: it is no pipe */
 	} pipe;
-	bool written; /* writes are answered, and nothing else; the rest is of files that are read: */
+	bool written; /* writes are answered, and scans; the rest is of files that are only read: */
 	uint64_t position, told; /* of the descriptor; as home has it */
 	bool window; /* one is open: the guest may be beyond that position */
 	uint64_t size;
 	int direct; /* the file itself; -1: its content comes from home */
 	struct content content;
-	_Alignas(struct stat) uint8_t attributes[sizeof(struct stat)]; /* as home said: */
-	uint64_t frames, seq, since_ns; /* as long as the agent's own numbers are these */
+	_Alignas(struct stat) uint8_t attributes[sizeof(struct stat)];
+	struct moment moment; /* of those */
+};
+
+/* Content of a file that is written. */
+struct scan {
+	uint32_t file; /* 0: none */
+	uint64_t call; /* the notification for which it was asked */
+	uint64_t asked_ns, at, bytes;
+	struct moment moment;
+	uint8_t content[SCAN_BYTES];
 };
 
 struct files {
@@ -35,6 +55,7 @@ struct files {
 	size_t n;
 	struct loop_watch *timer; /* what was written is sent by then */
 	struct guest_file *writes; /* has the window for writing; NULL: none */
+	bool placed; /* it takes pwrite(), from that file's written_to on */
 	struct loop_watch *look; /* closes those for reading */
 	struct pace reading, writing; /* move them, and the one for writing */
 	uint64_t direct_bytes; /* read since files_direct_bytes() */
@@ -43,6 +64,7 @@ struct files {
 	bool locks; /* closing any descriptor of a file takes the process's locks from it: fcntl_locking(2) */
 	uint64_t spread; /* the last CALL that may have given descriptors to others */
 	uint64_t home_until, until; /* by home's monotonic clock; by our own since boot */
+	struct scan scan;
 };
 
 /* A call that reads or writes, and where its arguments are. */
@@ -65,6 +87,11 @@ struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written);
 int lent_give_back(struct agent *a, struct guest_file *f) _must_check_; /* frees it */
 bool lent_look_soon(struct agent *a); /* at leases and open windows. False: out of memory */
 bool lent_get_places(struct agent *a, const __u64 args[6], bool vector, struct places *p); /* false: home's to judge */
+bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes); /* notes a pread(): is it one of a row? */
+struct moment lent_moment(const struct agent *a, uint64_t frames); /* now, with so many messages from home */
+bool lent_is_fresh(const struct agent *a, const struct moment *m); /* does what home said then still hold? */
+int lent_wait_for(struct guest_thread *g, enum call_phase phase, const struct seccomp_notif *req,
+		  uint64_t done); /* 1 */
 
 /* Those that take a call return as files_call() does. */
 void reads_end(struct agent *a, struct guest_file *f); /* closes its window */
@@ -73,6 +100,8 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f);
 int reads_attributes(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f, uint64_t to);
 int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret);
+int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f); /* pread() */
+int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_;
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		 const struct transfer *t);
 

@@ -241,12 +241,13 @@ bool window_show(struct agent *a, const struct seccomp_notif *req, const struct 
 	return open_window(a, req, req->data.args[0] % FILE_WINDOWS, w);
 }
 
-bool window_offer(struct agent *a, const struct seccomp_notif *req, size_t room)
+bool window_offer(struct agent *a, const struct seccomp_notif *req, size_t room, uint64_t offset)
 {
 	unsigned i = req->data.args[0] % FILE_WINDOWS;
 
-	return open_window(a, req, i,
-			   (struct window){.end = (int64_t)room, .base = GUEST_AT + room_of(i), .nr = SYS_write});
+	return open_window(
+	    a, req, i,
+	    (struct window){.end = (int64_t)room, .base = GUEST_AT + room_of(i), .nr = req->data.nr, .offset = offset});
 }
 
 bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t mask)
@@ -295,6 +296,7 @@ struct wire_bytes window_offer_next(struct agent *a, int fd)
 	struct wire_bytes written = written_in(a, &w, w.at);
 	uint64_t first = GUEST_AT + room_of(i);
 
+	w.offset += (uint64_t)w.at;
 	w.at = 0;
 	w.base = w.base == first ? first + WINDOW_BYTES : first;
 	set_window(a, i, &w);

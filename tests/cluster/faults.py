@@ -73,6 +73,7 @@ CASES = {
     'shep-fork': [], 'shep-birth': [], 'guest-fork': [], 'guest-track': [],
     # One that guards pages: confined.py; that gets signals in its calls: signals.py.
     'guest-guards': [], 'guest-answer': [],
+    'guest-boot': [],  # direct.py
     'guest-freeze': [('back', 1, LOST, LOST)],
     # Home has the whole image by then.
     'guest-image-sent': [('back', 1, STAYS, STAYS)],

@@ -21,10 +21,12 @@ import sys
 import termios
 import time
 import zlib
+from typing import BinaryIO
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked
 import promises
+from yard import Yard
 
 FULL = 'GODWIT_FULL' in os.environ
 GUEST = '''
@@ -86,6 +88,11 @@ def copy_slowly(name, seed):
 def copy_twice(seed):
     t = threading.Thread(target=copy_slowly, args=('b', seed + 1)); t.start()
     return copy_slowly('a', seed), t.join()
+def scan(fd, first, end):
+    """The numbers that are not at their places."""
+    return [i for i in range(first, end) if os.pread(fd, 8, i * 8) != b'%07d\\n' % i]
+def place_numbers(fd, end):
+    return sum(os.pwrite(fd, b'%07d\\n' % i, i * 8) for i in range(end))
 def told_by_futex(n):
     w, r, seen = os.open('f', os.O_WRONLY), os.open('f', os.O_RDONLY), []
     written, read = threading.Semaphore(0), threading.Semaphore(0)
@@ -100,8 +107,8 @@ def told_by_futex(n):
 ''' + asked.ANSWERS
 
 
-def guest(y, host='h1'):
-    return asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], host)
+def guest(y, host='h1', user=None):
+    return asked.Asked(y, ['/usr/bin/python3' if user else sys.executable, '-IS', '-c', GUEST], host, user=user)
 
 
 def in_place(name, text):
@@ -290,6 +297,39 @@ def streams(y):
             assert f.read() == data, 'moved meanwhile, it makes no copy'
 
 
+def placed(y: Yard) -> None:
+    """pwrite() and pread() in a row take few calls at home, also in a file that is both read and written."""
+    with guest(y) as g:
+        both = g('os.open("f", os.O_RDWR | os.O_CREAT)')
+        before = g.waits()
+        assert g(f'place_numbers({both}, 400000)') == 3200000
+        assert g.waits() - before < 20000, f'it has waited {g.waits() - before} times'
+        with open(f'{g.dir}/f', 'rb') as f:
+            assert f.read() == b''.join(b'%07d\n' % i for i in range(400000))
+        assert g(f'scan({both}, 0, 5000), scan({both}, 399990, 400001), os.close({both})') == ([], [400000], None)
+        assert g('scan(os.open("f", os.O_RDONLY), 10000, 400000)') == []
+        made = g.made_at_home()
+        assert made['pwrite64'] < 100 and made['pread64'] < 100, made
+
+
+def scans(y: Yard) -> None:
+    """Two guests go through one file, and each changes what the other reads next: one at least sees the other's news."""
+    with guest(y) as a, guest(y, 'h2') as b:
+        for g in a, b:
+            g(f'globals().update(fd=os.open("{a.dir}/f", os.O_RDWR | os.O_CREAT)) or place_numbers(fd, 20000)')
+        for i in range(10000 if FULL else 200):
+            new = b'%8d' % i
+            for g, mine, other in (a, 160, 168), (b, 168, 160):
+                g.begin(f'scan(fd, 0, 20), os.pwrite(fd, {new}, {mine}), os.pread(fd, 8, {other}), os.pread(fd, 8, {mine})')
+            seen = a.end(), b.end()
+            assert new in (seen[0][2], seen[1][2]) and all(s[0] == [] and s[3] == new for s in seen), f'round {i}: {seen}'
+        # One that makes no other call sees a change, too.
+        a.begin('scan(fd, 0, 20), put("begun", ""), any(os.pread(fd, 1, 0) == b"x" for _ in iter(int, 1))')
+        promises.wait_until('it has begun', lambda: os.path.exists(f'{a.dir}/begun'), 60, y.pump)
+        in_place(f'{a.dir}/f', 'x')
+        assert a.end()[2]
+
+
 def window_faults(y):
     """A buffer that is not there is EFAULT, also in a row of calls that a window serves."""
     with guest(y) as g:
@@ -399,9 +439,9 @@ def overlay(y):
 
 
 @contextlib.contextmanager
-def piped(y):
+def piped(y, user=None):
     """A guest, and the end from which we read a pipe that only the guest writes, as `out`."""
-    with guest(y) as g:
+    with guest(y, user=user) as g:
         r, w = g('os.pipe()')
         with open(f'/proc/{g.p.pid}/fd/{r}', 'rb', buffering=0) as pipe:
             g(f'os.close({r}) or globals().update(out={w})')
@@ -469,6 +509,7 @@ def pipe_stranger(y):
     with piped(y) as (g, pipe):
         g('numbers(out, 0, 1000)')
         read_numbers(pipe, 0, 1000)
+        fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 32768)  # a stream does not enlarge this one
         ours = os.open(f'/proc/self/fd/{pipe.fileno()}', os.O_WRONLY | os.O_NONBLOCK)
         g.begin('numbers(out, 0, 300000)')
         got, reads = b'', 0
@@ -482,7 +523,34 @@ def pipe_stranger(y):
             reads += 1
         os.close(ours)
         assert g.end() == 300000 and got == b''.join(b'%07d\n' % i for i in range(300000))
-        assert fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) > 65536, 'no write has met a full pipe'
+        assert fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) > 32768, 'no write has met a full pipe'
+
+
+def size_after_stream(g: asked.Asked, pipe: BinaryIO) -> int:
+    for i in range(0, 300000, 2000):  # each fits
+        g(f'numbers(out, {i}, {i + 2000})')
+        read_numbers(pipe, i, i + 2000)
+    return fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ)
+
+
+def pipe_stream(y: Yard) -> None:
+    """A pipe that carries a stream is enlarged, unless a program has chosen its size."""
+    with piped(y) as (g, pipe):
+        assert size_after_stream(g, pipe) == 1 << 20
+    with piped(y) as (g, pipe):
+        fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 1 << 17)
+        assert size_after_stream(g, pipe) == 1 << 17
+
+
+def pipe_of_many(y: Yard) -> None:
+    """Nor where that would take the last of what its user may have in pipes."""
+    with open('/proc/sys/fs/pipe-user-pages-soft') as f:
+        if (most := int(f.read()) // 256) not in range(20, 400):
+            return print('not tried, as this machine has another limit:')
+    with piped(y, user=60000 + os.getpid() % 4000) as (g, pipe):
+        g(f'[fcntl.fcntl(os.pipe()[0], fcntl.F_SETPIPE_SZ, 1 << 20) for _ in range({most - 10})]')
+        assert size_after_stream(g, pipe) == 65536
+        assert g.made_at_home()['write'] < 30000, 'it is not written ahead at all'
 
 
 def pipe_shared(y):
@@ -704,10 +772,10 @@ def numbered_log(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    changes, two_flags, two_hosts, own_writes, positions, trips, windows, lines, ring, streams, window_faults, not_lent, closed,
+    changes, two_flags, two_hosts, own_writes, positions, trips, windows, lines, ring, streams, placed, scans, window_faults, not_lent, closed,
     impatient_writer, own_impatient_open, own_open_of_mapped, own_truncation, in_a_message,
     own_lease, written, numbered_log, handler_writes, other_thread, times, overlay, behind_fuse, pipe_ahead, pipe_full, pipe_broken,
-    pipe_stranger, pipe_shared, fixed, in_memory, limit, unread, in_vain, stopped_shepherd)}
+    pipe_stranger, pipe_shared, pipe_stream, pipe_of_many, fixed, in_memory, limit, unread, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 
 

@@ -171,12 +171,30 @@ static void row(void)
 
 	if (below(4) == 0)
 		what = some_transfer(fd);
+	else if (below(3) == 0)
+		what = what == READ ? PREAD : PWRITE;
 	if (what == READ && below(2)) /* else most would be at the end */
 		(void)noted(lseek(fd, 0, SEEK_SET));
 	for (size_t i = 1, end = below(100); i <= end; i++) {
 		transfer(what, fd, n, (off_t)(i * n));
 		if (i % every == 0)
 			transfer(between, other, n, (off_t)(i * n / 2));
+	}
+}
+
+/* As a database: it writes page after page, and reads them again while it changes some that lie ahead. */
+static void scan(void)
+{
+	int fd = some_fd(), other = below(2) ? fd : other_fd();
+	size_t n = 1 + some_size() % 9000, pages = below(200), every = 1 + below(40);
+	enum transfer between = below(2) ? PWRITE : some_transfer(other);
+
+	for (size_t i = 0; i < pages; i++)
+		transfer(PWRITE, fd, n, (off_t)(i * n));
+	for (size_t i = 0; i < pages; i++) {
+		transfer(PREAD, fd, n, (off_t)(i * n));
+		if (i % every == 0)
+			transfer(between, other, n, (off_t)((i + below(3)) * n));
 	}
 }
 
@@ -227,13 +245,19 @@ static void map(void)
 
 /* ---- descriptors ----------------------------------------------------------------------------------------------- */
 
+/* Only a guest itself may open with O_NONBLOCK what it has mapped: docs/limits.md. */
+static int allowed(int flags)
+{
+	return is_child ? flags & ~O_NONBLOCK : flags;
+}
+
 static int some_flags(void)
 {
 	static const int ways[] = {O_RDONLY, O_RDONLY, O_RDONLY, O_WRONLY, O_WRONLY | O_CREAT, O_RDWR | O_CREAT};
 	static const int more[] = {0, 0, 0, 0, 0, 0, O_APPEND, O_TRUNC, O_CLOEXEC, O_NONBLOCK, O_PATH};
 	int way = PICK(ways);
 
-	return way | PICK(more);
+	return allowed(way | PICK(more));
 }
 
 static void open_name(void)
@@ -250,7 +274,7 @@ static void open_input(void)
 	const char *name = below(2) ? "input" : "other input";
 
 	if (access(name, F_OK) < 0 || below(8) == 0) {
-		int fd = open(name, O_WRONLY | O_CREAT | (below(2) ? O_TRUNC : O_NONBLOCK), 0600);
+		int fd = open(name, O_WRONLY | O_CREAT | allowed(below(2) ? O_TRUNC : O_NONBLOCK), 0600);
 
 		for (uint64_t left = 1 + below(10); left; left--)
 			transfer(WRITE, fd, below(name[0] == 'i' ? MOST : 3000), 0);
@@ -428,7 +452,7 @@ static void child(void)
 static void program(void)
 {
 	posix_spawn_file_actions_t actions;
-	int fd = some_fd(), flags = some_flags();
+	int fd = some_fd(), flags = some_flags() & ~O_NONBLOCK;
 
 	if (posix_spawn_file_actions_init(&actions) != 0)
 		return;
@@ -484,7 +508,7 @@ static const struct step steps[] = {
     STEP(duplicate, 5),    STEP(set_flags, 4),   STEP(ask, 30),           STEP(lock, 4),       STEP(pass, 1),
     STEP(resize, 8),       STEP(rename_some, 8), STEP(look, 12),          STEP(thread, 2),     STEP(child, 3),
     STEP(handler, 3),      STEP(program, 1),     STEP(limit, 1),          STEP(advise, 6),     STEP(copy_by_pipe, 3),
-    STEP(through_pipe, 1),
+    STEP(through_pipe, 1), STEP(scan, 6),
 };
 
 static uint8_t *new_buffer(void)

@@ -9,9 +9,11 @@
 
 #include <errno.h>
 #include <spawn.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -22,6 +24,7 @@
 #function, function, weight \
 	}
 #define BEGIN_FD 102
+#define FEW "5" /* steps of a program that a child executes */
 
 struct step {
 	const char *name;
@@ -30,6 +33,7 @@ struct step {
 };
 
 static uint64_t state; /* of chance */
+static bool is_child; /* of another such process */
 static FILE *said;
 static char *self, *text;
 static size_t text_size;
@@ -57,6 +61,7 @@ static pid_t fork_anew(void)
 {
 	pid_t pid = fork();
 
+	is_child |= pid == 0;
 	if (pid == 0 && (!(said = open_memstream(&text, &text_size)) || fprintf(said, "child:") < 0))
 		_exit(2);
 	return pid;
@@ -72,7 +77,7 @@ static void note_end(pid_t child)
 /* For this program to begin anew, and to print a few steps of its own. */
 static char **new_arguments(void)
 {
-	static char seed[20], few[] = "5", *argv[] = {NULL, seed, few, NULL};
+	static char seed[20], few[] = FEW, *argv[] = {NULL, seed, few, NULL};
 
 	(void)snprintf(seed, sizeof(seed), "%u", (unsigned)below(1U << 30));
 	argv[0] = self;
@@ -122,6 +127,7 @@ static int take_steps(int argc, char **argv, void (*begin)(void), const struct s
 	if (argc != 3 || !said)
 		return 2;
 	self = argv[0];
+	is_child = strcmp(argv[2], FEW) == 0;
 	state = strtoull(argv[1], NULL, 10);
 	begin();
 	while (read(BEGIN_FD, &byte, 1) > 0)

@@ -13,7 +13,7 @@
 #define CARRY 1
 #define SIGN 0x80
 
-static_assert(sizeof(struct window) == 128 && offsetof(struct window, saved) == 64 &&
+static_assert(sizeof(struct window) == 128 && offsetof(struct window, saved) == 72 &&
 		  offsetof(struct vdso_clock, windows) == 24 && WINDOW_RING == 0x200000,
 	      "as window.S has them");
 

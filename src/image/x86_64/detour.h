@@ -38,12 +38,13 @@ struct window {
 	int64_t begin, end; /* the positions that it has */
 	uint64_t
 	    base; /* a byte lies at its position modulo WINDOW_RING behind this address; in MASK_WINDOW, the mask */
-	int64_t nr; /* read or write */
+	int64_t nr; /* read, write or pwrite64 */
 	int32_t fd;
 	uint32_t last; /* the file ends where the window does */
+	uint64_t offset; /* pwrite() is answered if it is for this place in the file, plus `at` */
 	uint32_t busy; /* a lock: only who has it uses the bytes, or opens or moves the window */
 	int64_t result; /* of the thread that has it */
-	uint64_t saved[8]; /* its registers, and what else it has to remember */
+	uint64_t saved[7]; /* its registers, and what else it has to remember */
 };
 
 extern const uint8_t window_stub[] __attribute__((visibility("hidden")));

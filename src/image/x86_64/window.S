@@ -21,10 +21,11 @@
 #define NR 32
 #define FD 40
 #define LAST 44
-#define BUSY 48
-#define RESULT 56
-#define SAVED 64
-#define REST 88
+#define OFFSET 48
+#define BUSY 56
+#define RESULT 64
+#define SAVED 72
+#define REST 96
 #define RING 0x200000 /* WINDOW_RING */
 
 #define READ_MOST 0x7ffff000 /* read(2) */
@@ -69,8 +70,14 @@ window_stub:
 	cmp	%edi, FD(%r11)
 	jne	.Lundo
 	cmp	%rax, NR(%r11)
+	jne	1f
+	cmp	$__NR_pwrite64, %eax
+	jne	.Lcopy
+	mov	OFFSET(%r11), %rdi
+	add	%rcx, %rdi
+	cmp	%rdi, %r10
 	je	.Lcopy
-	cmpq	$__NR_read, NR(%r11)
+1:	cmpq	$__NR_read, NR(%r11)
 	jne	.Lundo
 	cmp	$__NR_lseek, %rax
 	je	.Lseek
@@ -103,6 +110,8 @@ window_stub:
 	add	BASE(%r11), %rcx
 	xchg	%rcx, %rdi
 	cmp	$__NR_write, %eax
+	je	1f
+	cmp	$__NR_pwrite64, %eax
 	je	1f
 	xchg	%rdi, %rsi
 1:	rep movsb

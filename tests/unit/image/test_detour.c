@@ -23,6 +23,7 @@
 #define SITE 7
 #define BEGIN 1000 /* the window has 8 bytes from there on */
 #define AT 1002
+#define OFFSET 50000
 #define LAP (3L * WINDOW_RING) /* a position at the ring's beginning */
 #define MASK 0x6d6d6d6d6d6d6d
 
@@ -80,6 +81,7 @@ static const struct call {
     {SYS_write, {FD, BUFFER, 4}, false, 4, 4, NULL, "01bbbb6"},
     {SYS_read, {FD, BUFFER, 7}, true, 6, 6, "23456"},
     {SYS_pread64, {FD, BUFFER, 2, BEGIN}, false, 2, 0, "01bbbbb"},
+    {SYS_pwrite64, {FD, BUFFER, 4, OFFSET + AT}, false, 4, 4, NULL, "01bbbb6"},
     {SYS_lseek, {FD, -2, SEEK_CUR}, false, BEGIN, -2},
     {SYS_lseek, {FD, BEGIN + 8, SEEK_SET}, false, BEGIN + 8, 6},
     {SYS_ioctl, {FD, TCGETS, BUFFER}, false, -ENOTTY, 0},
@@ -89,6 +91,7 @@ static const struct call {
     {SYS_write, {FD, BUFFER, 7}, false, KERNEL},
     {SYS_pread64, {FD, BUFFER, 2, BEGIN - 1}, true, KERNEL},
     {SYS_pread64, {FD, BUFFER, 2, BEGIN + 9}, true, KERNEL},
+    {SYS_pwrite64, {FD, BUFFER, 4, OFFSET + AT + 1}, false, KERNEL},
     {SYS_lseek, {FD, -3, SEEK_CUR}, true, KERNEL},
     {SYS_lseek, {FD, INT64_MAX, SEEK_CUR}, true, KERNEL},
     {SYS_lseek, {FD, 0, SEEK_END}, true, KERNEL},
@@ -121,8 +124,8 @@ static struct window *open_window(const struct call *c)
 	bool mask = c->nr == SYS_rt_sigprocmask;
 	struct window *w = &m->table[mask ? MASK_WINDOW : FD % FILE_WINDOWS];
 
-	*w = (struct window){
-	    .at = AT, .begin = BEGIN, .end = BEGIN + 8, .fd = FD, .nr = c->nr == SYS_write, .last = c->last};
+	*w = (struct window){.at = AT, .begin = BEGIN, .end = BEGIN + 8, .fd = FD, .last = c->last, .offset = OFFSET};
+	w->nr = c->nr == SYS_write || c->nr == SYS_pwrite64 ? c->nr : SYS_read;
 	w->base = mask ? MASK : (uintptr_t)m->window - BEGIN;
 	memcpy(m->window, "0123456", 8);
 	memcpy(m->buffer, "bbbbbbb", 8);
