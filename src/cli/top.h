@@ -2,7 +2,7 @@
 /*
  * godwit top: the parts of it.
  * Promise: what is drawn follows from the daemon's answer and struct top alone, so that a test compares whole screens.
- * Must not: word an answer or a reason; the daemon does. Only top.c knows the terminal.
+ * Must not: word an answer or a reason; the daemon does. Only top.c and top_keys.c know the terminal.
  */
 #ifndef GODWIT_CLI_TOP_H
 #define GODWIT_CLI_TOP_H
