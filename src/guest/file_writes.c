@@ -24,7 +24,7 @@
 
 #define TOGETHER (64U << 10) /* so much that was written goes at once; less waits for more, but not for long: */
 #define TOGETHER_NS NSEC_PER_MSEC
-#define WRITE_MOST (1U << 20) /* what FILE_WRITE can have: a write is one, as others may write behind the same end */
+#define WRITE_MOST WIRE_FILE_WRITE_CONTENT_MAX /* a write is one message, as others may write behind the same end */
 #define ROOM_NS (25 * NSEC_PER_MSEC) /* so long it is believed that a pipe has a reader */
 #define PIPE_SHARE 3 /* of its room a window gets: one more is on its way, and one is being read */
 #define WRITTEN_NS (10 * NSEC_PER_MSEC) /* so long what was written may stay in one */

@@ -27,8 +27,6 @@
 #include "../base/file.h"
 #include "../wire/ticket.h"
 
-#define CONTENT_MOST (1U << 20) /* what FILE_CONTENT can have */
-
 /* relatime, mount(8): would reading it now change when it was read last? */
 static bool notes_reading(const struct stat *st)
 {
@@ -93,7 +91,7 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 {
 	struct shepherd *s = d->s;
 	struct wire_file_kept m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .position = position};
-	uint8_t content[16384];
+	uint8_t content[WIRE_FILE_KEPT_CONTENT_MAX];
 	struct stat st;
 	char path[60];
 	bool quiet;
@@ -150,7 +148,7 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	uint8_t *to;
 	int r = wire_file_ask_decode(&m, body, n);
 
-	if (r < 0 || m.bytes > CONTENT_MOST)
+	if (r < 0 || m.bytes > WIRE_FILE_CONTENT_CONTENT_MAX)
 		return -EPROTO;
 	f = lent_by_id(s, m.file);
 	if (!f || f->own < 0) /* it has been told, or will see that its term is over */
