@@ -322,18 +322,21 @@ def tidy_tests(build):
     with open(os.path.join(build, 'compile_commands.json')) as f:  # not what is for other systems
         built = {os.path.realpath(os.path.join(c['directory'], c['file'])) for c in json.load(f)}
     for folder in sorted(listing(os.path.join(TOP, 'src'))):
-        files = [f for f in built if f.startswith(os.path.join(os.path.realpath(TOP), 'src', folder, ''))]
+        files = [f for f in built if f.startswith(os.path.join(os.path.realpath(TOP), 'src', folder, '')) and f.endswith('.c')]
         if files:
             yield Test(f'tidy/{folder}', ['clang-tidy-14', '--quiet', '-p', build] + sorted(files), 1800)
 
 
 NOT_UNDER_VALGRIND = {
     'base-file': '/proc/self tells of valgrind, which this test compares with itself',
+    'image-detour': 'it goes through its own code in single steps',
     'image-inspect': '/proc/self/exe is valgrind',
     'image-maps': '/proc/self tells of valgrind',
     'image-vdso': 'valgrind hides the vdso',
     'image-tracee': 'valgrind does not let it trace',
+    'launch': 'a child shows the descriptors of valgrind as its own',
     'node-fault': '/proc/self/exe is valgrind',
+    'node-lives': 'valgrind 3.19 does not know pidfd_open()',
     'syscalls-calls': 'gives system calls addresses that are wrong on purpose',
     'syscalls-filter': 'valgrind does not know the clone() it makes',
 }

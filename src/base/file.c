@@ -314,6 +314,7 @@ int proc_read_uids(pid_t pid, uid_t ret_uids[4], gid_t ret_gids[4])
 
 	if (r < 0)
 		return r;
+	/* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): -errno is negative */
 	u = strstr(text, "\nUid:");
 	g = strstr(text, "\nGid:");
 	if (!u || !g || sscanf(u + 5, "%u %u %u %u", &ret_uids[0], &ret_uids[1], &ret_uids[2], &ret_uids[3]) != 4 ||

@@ -96,8 +96,7 @@ struct said say_us(uint64_t us)
 	}
 	if (us >= 60000000)
 		return say_seconds(us / 1000000);
-	r = say_milli(us / 1000);
-	(void)strcat(r.s, " s");
+	(void)snprintf(r.s, sizeof(r.s), "%.29s s", say_milli(us / 1000).s);
 	return r;
 }
 

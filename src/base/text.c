@@ -46,6 +46,7 @@ static void make_plain(char *text)
 
 	if (!strncmp(from, "\xef\xbb\xbf", 3))
 		from += 3;
+	/* NOLINTNEXTLINE(clang-analyzer-core.uninitialized.Branch): the text is terminated */
 	while (*from) {
 		if ((k = wide_blank(from)) > 0) {
 			*text++ = ' ';

@@ -212,7 +212,7 @@ static void take_words(struct line *l, bool bash, int argc, char **argv)
 		l->number[l->n] = i;
 		l->word[l->n++] = equals ? "" : argv[i];
 	}
-	l->typed = l->word[l->n - 1];
+	l->typed = l->n ? l->word[l->n - 1] : "";
 }
 
 /* What is typed begins with '-'. */

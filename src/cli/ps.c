@@ -45,6 +45,7 @@ static void choose(const struct row *rows, size_t n, bool *shown)
 		bool empty = true, equal = n > 1;
 
 		for (size_t i = 0; i < n; i++) {
+			/* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): fill() has set each cell */
 			empty &= !strcmp(rows[i].cells[c], "-") || !strcmp(rows[i].cells[c], "0");
 			equal &= !strcmp(rows[i].cells[c], rows[0].cells[c]);
 		}

@@ -175,7 +175,7 @@ static int begin_until_done(struct cli *cx, unsigned again)
 		_cleanup_free_ char *host = NULL, *why = NULL;
 		_cleanup_json_ json_t *lost = NULL;
 		char program[64];
-		int status;
+		int status = 0;
 		pid_t pid;
 
 		if (try_once(cx, &pid, &status, &e) < 0) {

@@ -140,6 +140,7 @@ static pid_t fork_on(const struct sandbox_node *node, int *ret_pidfd, struct err
 	_cleanup_close_ int here = open("/proc/self/ns/pid", O_RDONLY | O_CLOEXEC);
 	pid_t child;
 
+	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): without a node the caller has an error */
 	*ret_pidfd = (int)syscall(SYS_pidfd_open, node->init, 0);
 	if (here < 0 || *ret_pidfd < 0 || setns(*ret_pidfd, CLONE_NEWPID) < 0)
 		return err_set(e, -errno, "cannot enter %s: %s", node->name, strerror(errno));

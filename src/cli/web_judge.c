@@ -28,10 +28,11 @@ static bool same(const char *a, const char *b, size_t n)
 {
 	unsigned char differs = 0;
 
-	if (strnlen(a, n) < n)
-		return false;
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
+		if (!a[i])
+			return false;
 		differs |= (unsigned char)(a[i] ^ b[i]);
+	}
 	return !differs;
 }
 

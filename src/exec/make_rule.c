@@ -277,10 +277,10 @@ static bool in_parentheses(struct script *s)
 
 	if (++s->depth > DEPTH)
 		return refuse(s);
-	(void)strcpy(dir, s->l->dir);
+	(void)snprintf(dir, sizeof(dir), "%s", s->l->dir);
 	s->p++;
 	ok = list(s, ')');
-	(void)strcpy(s->l->dir, dir);
+	(void)snprintf(s->l->dir, sizeof(s->l->dir), "%s", dir);
 	s->depth--;
 	return ok;
 }
@@ -381,7 +381,7 @@ void make_rule(struct make_rule *ret, const char *file, char *const *argv, char 
 		(void)make_here(&l, "has no directory", argv[0]);
 		return;
 	}
-	(void)strcpy(ret->top, l.dir);
+	(void)snprintf(ret->top, sizeof(ret->top), "%s", l.dir);
 	l.dev = st.st_dev;
 	for (char *const *v = env; *v; v++)
 		if (!strncmp(*v, "PATH=", 5))

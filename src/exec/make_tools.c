@@ -615,7 +615,7 @@ static bool change_directory(struct make_look *l)
 		return make_here(l, "changes to a directory that is not there yet", "cd");
 	if (!make_tool_path(l, l->tool.last, true))
 		return false;
-	(void)strcpy(l->dir, real);
+	(void)snprintf(l->dir, sizeof(l->dir), "%s", real);
 	return true;
 }
 

@@ -256,7 +256,7 @@ static void make_env(char **to, char *const *env, bool for_make)
 		*to++ = *env;
 		if (!flags && !us)
 			continue;
-		to[-1] = strcpy(text, *env);
+		to[-1] = memcpy(text, *env, strlen(*env) + 1);
 		left = flags ? leave_flags(text) : leave(text);
 		text += strlen(text) + 1;
 		to -= !left;

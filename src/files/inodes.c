@@ -52,6 +52,7 @@ static struct inode *unname(struct inodes *all, struct inode **p)
 {
 	struct inode *i = *p;
 
+	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): an inode with a parent is in the table */
 	*p = i->next;
 	i->next = NULL;
 	free(take_ptr(i->name));

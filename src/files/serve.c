@@ -560,6 +560,7 @@ static int on_list(struct serve *s, struct asked *q)
 
 	if (r < 0)
 		return r;
+	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): -errno is negative */
 	if (!q->f->dir)
 		return -ENOTDIR;
 	if (q->m->at != q->f->dir_at)

@@ -114,7 +114,8 @@ int twin_told(struct agent *a, const uint8_t *body, size_t n)
 	if (fd < 0 || fstat(fd, &t->st) < 0 || (uint64_t)t->st.st_size != m.size)
 		return 0;
 	table = twin_table(a->run_dir);
-	if (table < 0 || twin_digest(table, fd, &t->st, digest) < 0 || memcmp(digest, m.digest.data, sizeof(digest)))
+	if (table < 0 || twin_digest(table, fd, &t->st, digest) < 0 ||
+	    memcmp(digest, m.digest.data, sizeof(digest)) != 0)
 		return 0;
 	t->state = TWIN_HERE;
 	t->fd = take_fd(&fd);

@@ -151,8 +151,8 @@ static void choose_files(struct shepherd *s)
 	size_t bytes = 0;
 
 	for (size_t i = 0; i < 2 * m->n; i++) {
-		const struct image_vma *v = &m->v[i % m->n];
 		bool first = i < m->n;
+		const struct image_vma *v = &m->v[first ? i : i - m->n];
 		struct shepherd_alone_file *f = v->file ? find_file(s, v->file) : NULL;
 		struct statx st;
 		char path[80];

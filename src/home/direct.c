@@ -354,6 +354,7 @@ static int offer_named(struct deputy *d, struct direct_file *f, struct wire_dire
 		return 0;
 	m->id = (struct wire_bytes){(void *)&id, sizeof(id)};
 	m->path = wire_str(path);
+	/* NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): the caller is done with the offer */
 	return send_offer(d, f, m);
 }
 

@@ -347,6 +347,7 @@ static int take_sight(struct sight *v, const struct deputy *d, int64_t ret)
 	if (r < 0 || is_steady(v))
 		return r < 0 ? r : 1;
 	v->m.facts.count = 0;
+	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only what was opened has entries */
 	if (v->m.entries.len && lseek(opened->fd, 0, SEEK_SET) < 0)
 		return -errno;
 	v->m.entries = (struct wire_bytes){0};

@@ -82,6 +82,7 @@ static void hand_over_signals(struct shepherd *s)
 			s->stopped = d;
 		while (s->stopped)
 			deputy_look(take_ptr(s->stopped));
+		/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): no thread is NULL */
 		if (d->state == DEPUTY_IDLE)
 			(void)!deputy_stop(d); /* if it fails, so does the move */
 	}

@@ -40,7 +40,7 @@ void tell_owner(pid_t pid, const char *fmt, ...)
 	for (n = strlen(text); begin < n; begin++)
 		if ((unsigned char)text[begin] < ' ' || (unsigned char)text[begin] >= 0x7f)
 			text[begin] = '?';
-	memcpy(text + n, "\r\n", 2);
+	memcpy(text + n, "\r\n", sizeof("\r\n"));
 	(void)sigaction(SIGALRM, &stop, NULL);
 	(void)alarm(1);
 	(void)!write(fd, text, n + 2);

@@ -35,6 +35,7 @@ int main(int argc, char **argv)
 {
 	_cleanup_close_ int pidfd = -1;
 	int r, status = 0;
+	const char *home;
 	pid_t pid;
 
 	log_open("godwit-hook", LOG_INFO_);
@@ -51,7 +52,8 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	(void)umask(022);
-	if (chdir(getenv("HOME")) < 0 && chdir("/") < 0)
+	home = getenv("HOME");
+	if ((!home || chdir(home) < 0) && chdir("/") < 0)
 		return 1;
 	pid = fork();
 	if (pid == 0) {

@@ -51,8 +51,10 @@ static int take_children(const struct group *g, pid_t agent)
 	_cleanup_closedir_ DIR *d = opendir("/proc");
 	const struct dirent *entry;
 	struct proc_stat st;
-	int r = d ? 0 : -errno;
+	int r = 0;
 
+	if (!d)
+		return -errno;
 	while (r == 0 && (entry = readdir(d))) {
 		pid_t pid = (pid_t)atoi(entry->d_name);
 

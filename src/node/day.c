@@ -107,7 +107,9 @@ void day_add(struct day *d, const char *name, uint32_t cpus, uint64_t programs, 
 
 static json_t *mean_or_null(uint64_t sum, uint32_t n)
 {
-	return n ? json_real((double)((sum + n / 2) / n) / 1000) : json_null();
+	uint64_t milli = n ? (sum + n / 2) / n : 0;
+
+	return n ? json_real((double)milli / 1000) : json_null();
 }
 
 json_t *day_json(const struct day *d)
@@ -127,7 +129,7 @@ json_t *day_json(const struct day *d)
 					    json_pack("{s:s, s:f, s:o, s:o}", "name", node->name, "cpus",
 						      node->cpus / 1000.0, "programs", programs, "memory", memory));
 	}
-	return json_pack("{s:I, s:o}", "time", (json_int_t)(d->last * DAY_POINT_S), "nodes", nodes);
+	return json_pack("{s:I, s:o}", "time", (json_int_t)d->last * DAY_POINT_S, "nodes", nodes);
 }
 
 static void take_up(struct day *d, const json_t *told)

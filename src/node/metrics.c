@@ -175,6 +175,7 @@ static void write_cluster(const struct node *n, FILE *f)
 			  : 0);
 	write_head(f, "link_rtt_seconds", "gauge",
 		   "Time to another node and back, the median of all that are connected.");
+	/* NOLINTNEXTLINE(bugprone-integer-division): that of an index */
 	(void)fprintf(f, "godwit_link_rtt_seconds %g\n", k ? (double)rtt[k / 2] / 1e9 : 0);
 	free(rtt);
 }

@@ -347,7 +347,7 @@ static void a_client_that_does_not_read_is_cut(void **state)
 {
 	struct server *s = *state;
 	int fd = client(s);
-	uint64_t deadline = clock_mono_ns() + 5 * NSEC_PER_SEC;
+	uint64_t deadline = clock_mono_ns() + 120 * NSEC_PER_SEC; /* valgrind takes long for so many answers */
 
 	say(fd, "{\"method\":\"t.Flood\",\"more\":true}");
 	while (!s->gone && clock_mono_ns() < deadline)

@@ -188,7 +188,7 @@ static void hidden_processes_are_noticed(void **state)
 	assert_true(pid >= 0);
 	if (pid == 0) {
 		sampler_init(&s);
-		if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
+		if (unshare(CLONE_NEWNS) < 0 || mount("", "/", "", MS_REC | MS_PRIVATE, NULL) < 0 ||
 		    mount("proc", "/proc", "proc", 0, "hidepid=2") < 0)
 			_exit(77);
 		if (sampler_step(&s, clock_mono_ns()) < 0 || s.hidden)
