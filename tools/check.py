@@ -406,7 +406,7 @@ class Run:
         for path in (e['TMPDIR'], reports):
             os.mkdir(path)
             os.chmod(path, 0o1777)
-        e['ASAN_OPTIONS'] = f'abort_on_error=1:detect_leaks=1:log_path={reports}/report'
+        e['ASAN_OPTIONS'] = f'abort_on_error=1:detect_leaks=1:verify_asan_link_order=0:log_path={reports}/report'
         e['UBSAN_OPTIONS'] = f'halt_on_error=1:print_stacktrace=1:log_path={reports}/report'
         e.update(test.environment)
         return e, reports

@@ -57,9 +57,10 @@ int verb_log(struct cli *cx)
 	bool follow = cli_given(cx, "follow"), more = true, any = false;
 	uint64_t deadline = clock_mono_ns() + LOG_SECONDS * NSEC_PER_SEC;
 	struct err e = {0};
-	json_t *p = NULL;
+	_cleanup_json_ json_t *p = NULL;
 
-	if (params(cx, &p, &e) < 0 || client_open(&c, cx->at, &e) < 0 || client_send(&c, "History", p, follow, &e) < 0)
+	if (params(cx, &p, &e) < 0 || client_open(&c, cx->at, &e) < 0 ||
+	    client_send(&c, "History", take_ptr(p), follow, &e) < 0)
 		return cli_fail(&e);
 	while (more) {
 		_cleanup_json_ json_t *reply = NULL;

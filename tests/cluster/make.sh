@@ -471,8 +471,9 @@ for node in n2 n3; do
 done
 project busy <<'END'
 all: $(foreach i,1 2 3 4 5 6,r$i)
+# Two run at once, so that this node is not enough.
 r%:
-	@echo $@
+	@touch $@.begun; until [ -e r1.begun ] && [ -e r2.begun ]; do sleep 0.05; done; echo $@
 END
 g godwit make --remote '*' </dev/null >"$work/out" 2>"$work/err" || bad "a build on busy nodes: $(cat "$work/err")"
 is "each recipe runs once" "r1 r2 r3 r4 r5 r6 " "$(sort "$work/out" | tr '\n' ' ')"

@@ -100,6 +100,10 @@ echo "# guests that grow faster than anybody looks"
 bomb='my ($w, @x) = @ARGV; 1 until -e "$w/go"; push @x, chr(97 + $_ % 26) x 4e6 for 1 .. 70; open my $f, ">", "$w/full"; 1 until -e "$w/stop";
 print length($x[$_]), substr($x[$_], 2e6, 1), "\n" for 0 .. $#x'
 "$python" -c 'for i in range(1, 71): print("4000000" + chr(97 + i % 26))' >"$work/bomb.want"
+if grep -q __asan_init "$bin/godwitd"; then
+	echo "not tried: an agent with sanitizers needs more memory than the host keeps for it"
+	ROUNDS=0
+fi
 for round in $(seq "${ROUNDS:-3}"); do
 	cp "$work/bomb.want" "$work/bomb$round.want"
 	start "bomb$round" n1 perl -e "$bomb" "$work/bomb$round"
