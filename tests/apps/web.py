@@ -55,7 +55,7 @@ def moves(b, pid, chip):
     b.click('#targets li[data-key="n2"] button')
     b.wait('the page says that it is done', 'document.querySelector("#said").textContent.includes("is on n2 now")')
     assert where(pid) == 'n2'
-    assert b.eval('document.querySelector(\'.node[data-key="n1"] .left\').textContent') == 'sh\n→ n2', 'an outline stays behind'
+    b.wait('an outline stays behind', 'document.querySelector(\'.node[data-key="n1"] .left\')?.textContent === "sh\\n→ n2"')
     print('ok   a click moves it')
     b.click('#said button')
     wait_until('"Move it back" does so', lambda: where(pid) == 'n1', 30)
