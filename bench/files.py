@@ -130,7 +130,7 @@ def once(yard, directory, argv, host, direct=False, piped=False):
 
 def bench():
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], mib=(1024, 'size of the file for sha256sum'), dir=('', 'where the files are'),
-                          programs=('', 'names, with commas between; none: all'), direct=(0, '1: the host opens the files itself'))
+                          programs=('', 'names, with semicolons between; none: all'), direct=(0, '1: the host opens the files itself'))
     results = measure.Results(a.out)
     with tempfile.TemporaryDirectory(dir=a.dir or None) as directory:
         fill(directory, a.mib)
@@ -140,7 +140,7 @@ def bench():
             yard.send('fault agent guest-boot')
         try:
             for name, (argv, goal) in PROGRAMS.items():
-                if a.programs and name not in a.programs.split(','):
+                if a.programs and name not in a.programs.split(';'):
                     continue
                 times = {None: [], 'n2': []}
                 outputs = set()

@@ -23,5 +23,6 @@ for source in "$top"/tests/fuzz/seeds/*; do
 	mkdir "$TMPDIR/$target"
 	"$build/tests/fuzz/fuzz-$target" -max_total_time=60 -max_len=4096 -timeout=10 -rss_limit_mb=2048 \
 		-artifact_prefix="$build/failed-$target-" "$TMPDIR/$target" "$source" || failed=1
+	rm -r "${TMPDIR:?}/$target"
 done
 exit $failed
