@@ -208,25 +208,33 @@ static uint64_t resident_bytes(const struct node *n, const struct tracked *t)
 }
 
 /* A process that comes home is expected here, as any guest that was admitted; one that is sent away by hand is expected
- * there. What the policy itself has ordered, it knows. */
-static void count_begin(struct move *m)
+ * there. What the policy itself has ordered, it knows. Several hosts may have counted on the same free memory of home,
+ * which is an error for those that come too late. */
+static int count_begin(struct move *m, struct err *e)
 {
 	struct policy_event ev = {.now_ns = clock_mono_ns()};
+	struct policy_verdict v = {0};
 
 	if (m->dry_run || (m->cause != MOVE_BY_HAND && !m->home))
-		return;
+		return 0;
 	if (m->home) {
 		ev.type = POLICY_EV_GUEST_OFFER;
 		ev.offer.mig = m->mig;
 		(void)snprintf(ev.offer.from, sizeof(ev.offer.from), "%s", m->from);
 		ev.offer.bytes = resident_bytes(m->node, m->t);
 		ev.offer.features_ok = ev.offer.returning = true;
+		ev.offer.automatic = m->cause == MOVE_BALANCE;
 	} else {
 		ev.type = POLICY_EV_MOVE_STARTED;
 		policy_process_id(m->node, m->t, &ev.move.id);
 		(void)snprintf(ev.move.to, sizeof(ev.move.to), "%s", m->to);
 	}
-	m->counted = policy_event(m->node, &ev, NULL) == 0;
+	m->counted = policy_event(m->node, &ev, &v) == 0;
+	if (v.why != POLICY_WHY_NODE_MEMORY)
+		return 0;
+	m->counted = false;
+	return err_reason(e, policy_reason_number(v.why), -EBUSY, "%s has %lld MiB to spare, and it needs %lld MiB",
+			  m->to, (long long)v.value, (long long)v.threshold);
 }
 
 static void count_end(struct move *m, bool ok, bool target_fault, unsigned reason)
@@ -705,8 +713,9 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 		t->begun[0] = '\0'; /* what was said when it began is of the past */
 	m->at_once = e;
 	m->ended_at_once = &ended;
-	count_begin(m);
-	if (!p)
+	if (count_begin(m, e) < 0)
+		fail_move(m, false, e);
+	else if (!p)
 		need_shepherd(m);
 	else if (t->host[0] && t->shepherd && !dry_run)
 		order_shepherd(m, MOVE_MEMORY);

@@ -2,7 +2,8 @@
 /*
  * The answer to a node that wants to send a process here.
  * Promise: a place that was promised counts at once in the exported load and the free memory. A process that comes
- * home is refused for nothing but missing features. Must not: trust the sender's judgement.
+ * home is refused only for missing features, and for memory if it comes for its speed. Must not: trust the sender's
+ * judgement.
  */
 #include <errno.h>
 #include <string.h>
@@ -77,17 +78,17 @@ static enum policy_why offer_check(struct policy *p, const struct policy_offer *
 		return POLICY_WHY_FEATURES;
 	if (!in_find(p, 0, false))
 		return POLICY_WHY_OFFERS;
-	if (o->returning)
+	if (o->returning && !o->automatic)
 		return POLICY_WHY_NONE;
-	if (p->self.state & POLICY_BLOCK)
+	if (!o->returning && p->self.state & POLICY_BLOCK)
 		return POLICY_WHY_NODE_BLOCKED;
-	if (p->expelling || p->self.state & POLICY_LEAVING)
+	if (!o->returning && (p->expelling || p->self.state & POLICY_LEAVING))
 		return POLICY_WHY_NODE_LEAVING;
 	*value = room_here(p) > 0 ? room_here(p) / (1 << 20) : 0;
 	*threshold = (int64_t)(o->bytes >> 20);
 	if (room_here(p) < (int64_t)o->bytes)
 		return POLICY_WHY_NODE_MEMORY;
-	if (o->automatic && crowded(p, o, value, threshold))
+	if (o->automatic && !o->returning && crowded(p, o, value, threshold))
 		return POLICY_WHY_CROWDED;
 	return POLICY_WHY_NONE;
 }

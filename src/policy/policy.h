@@ -180,7 +180,7 @@ struct policy_offer {
 	uint32_t demand_milli; /* CPU it wants; 0: not known, one CPU */
 	bool features_ok; /* this node's CPU and kernel can run it */
 	bool automatic; /* the other node's policy decided, not a person: refused also when it would not pay */
-	bool returning; /* this node is the process's home: never refused for blocking or leaving */
+	bool returning; /* this node is the process's home: refused only for memory, and only if automatic */
 };
 
 enum policy_admin_op {

@@ -4,7 +4,7 @@
 #
 # Memory ushering: processes that together outgrow the node on which they were started, and fit in the cluster, all end with the
 # output that they have where there is memory enough; the same with ushering off, and nothing else changed, are killed by the
-# kernel. Nothing is balanced here: what moves, moves for memory.
+# kernel. Nothing is balanced here: what moves, moves for memory. Guests that go home for their speed do not overfill it.
 set -u
 [ "${GODWIT_FULL:-}" = 1 ] || { echo "ushering.sh: takes minutes, and is run by ./check full"; exit 77; }
 # shellcheck source=tests/cluster/lib.sh
@@ -69,6 +69,29 @@ came=$(moves)
 if [ "$came" -ge 3 ]; then ok "and were elsewhere for it"; else bad "only $came guests anywhere: nothing was tested"; fi
 echo "# with ushering: $right of 5 in $took s, $came guests came"
 for n in n1 n2 n3 n4; do expect_soon "$n has its memory again" $n Status '{}' 'r["free"] > 200 << 20 and not r.get("guests")'; done
+
+echo "# three hosts send their guests home at once, where there is room for one"
+holder='import os, sys
+held = b"x" * (130 << 20)
+open(sys.argv[1] + "/full", "w").close()
+while not os.path.exists(sys.argv[1] + "/stop"): sum(range(100000))'
+held=()
+for n in n2 n3 n4; do
+	start "held-$n" n1 godwit run --home "$python" -c "$holder" "$work/held-$n"
+	held+=("$pid")
+	wait_for "it has its memory" 60 test -e "$work/held-$n/full"
+	wait_for "and goes to $n" 60 on n1 godwit migrate "$pid" $n
+	expect_soon "n1 has its memory again" n1 Status '{}' 'r["free"] > 200 << 20'
+done
+for n in n2 n3 n4; do expect_soon "$n knows that" $n Nodes '{}' 'all(x["free"] > 200 << 20 for x in r["nodes"] if x["name"] == "n1")'; done
+on n1 godwit treat io "${held[@]}"
+one_is_home() { for p in "${held[@]}"; do place n1 "$p"; done | grep -q n1; }
+wait_for "one comes" 60 one_is_home
+for n in n2 n3 n4; do : >"$work/held-$n/stop"; done
+for n in n2 n3 n4; do
+	wait_for "the one of $n ends" 60 test -s "$work/held-$n/status"
+	is "and is not killed" 0 "$(cat "$work/held-$n/status")"
+done
 godwit sandbox down
 
 echo "# without"

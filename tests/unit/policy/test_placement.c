@@ -60,6 +60,26 @@ static void a_promise_counts_at_once(void **state)
 	cluster_free(c);
 }
 
+/* Two hosts have seen the same free memory. */
+static void home_has_the_last_word_on_memory(void **state)
+{
+	struct cluster *c = cluster_pair();
+	struct policy_event ev = {.type = POLICY_EV_GUEST_OFFER};
+
+	cluster_run(c, 5000);
+	ev.offer = (struct policy_offer){
+	    .mig = 1, .bytes = 8 * GIB, .features_ok = true, .automatic = true, .returning = true, .from = "n0"};
+	cluster_event(c, 1, &ev);
+	assert_true(c->act.a[0].admit.accept);
+	ev.offer.mig++;
+	cluster_event(c, 1, &ev);
+	assert_int_equal(c->act.a[0].admit.why, POLICY_WHY_NODE_MEMORY);
+	ev.offer.automatic = false; /* it has to come */
+	cluster_event(c, 1, &ev);
+	assert_true(c->act.a[0].admit.accept);
+	cluster_free(c);
+}
+
 static void refusals_name_their_reason(void **state)
 {
 	struct cluster *c = cluster_pair();
@@ -347,6 +367,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_promise_counts_at_once),
+	    cmocka_unit_test(home_has_the_last_word_on_memory),
 	    cmocka_unit_test(refusals_name_their_reason),
 	    cmocka_unit_test(placements_spread),
 	    cmocka_unit_test(a_node_that_has_just_started_takes_what_fits),
