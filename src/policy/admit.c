@@ -42,11 +42,11 @@ uint64_t admit_arrived(const struct policy *p)
 	return sum;
 }
 
-/* Bytes for guests beyond the reserve and what was promised. */
-static int64_t room_here(const struct policy *p)
+/* Bytes beyond the reserve and what was promised. A process that has just come home may be in no sample yet. */
+static int64_t room_here(const struct policy *p, bool returning)
 {
 	return (int64_t)p->mem_now - (int64_t)(p->self.mem_total / 100 * p->par.reserve_percent) -
-	       (int64_t)admit_promised(p);
+	       (int64_t)admit_promised(p) - (returning ? (int64_t)admit_arrived(p) : 0);
 }
 
 /* Would the guest be better off where it is? A free CPU here is always good. Otherwise several nodes may have chosen
@@ -73,6 +73,8 @@ uint32_t policy_offer_load(const struct policy *p)
 
 static enum policy_why offer_check(struct policy *p, const struct policy_offer *o, int64_t *value, int64_t *threshold)
 {
+	int64_t room = room_here(p, o->returning);
+
 	*value = *threshold = 0;
 	if (!o->features_ok)
 		return POLICY_WHY_FEATURES;
@@ -84,9 +86,9 @@ static enum policy_why offer_check(struct policy *p, const struct policy_offer *
 		return POLICY_WHY_NODE_BLOCKED;
 	if (!o->returning && (p->expelling || p->self.state & POLICY_LEAVING))
 		return POLICY_WHY_NODE_LEAVING;
-	*value = room_here(p) > 0 ? room_here(p) / (1 << 20) : 0;
+	*value = room > 0 ? room / (1 << 20) : 0;
 	*threshold = (int64_t)(o->bytes >> 20);
-	if (room_here(p) < (int64_t)o->bytes)
+	if (room < (int64_t)o->bytes)
 		return POLICY_WHY_NODE_MEMORY;
 	if (o->automatic && !o->returning && crowded(p, o, value, threshold))
 		return POLICY_WHY_CROWDED;

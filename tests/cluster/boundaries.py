@@ -24,10 +24,13 @@ import proofs
 
 FULL = os.environ.get('GODWIT_FULL') == '1'
 # Moves of one run at most, and fresh runs; in full, calls has no bound, as it has no loops.
-MOST = 1000 if FULL else 10
+FEW = 10
+MOST = 1000 if FULL else FEW
 FRESH = 200
 # Programs that wait for a driver of their own, or for ever.
 WITHOUT = {'heard'}
+# Those that count what holds only between moves: docs/limits.md.
+SELDOM = {'signal-first'}
 
 
 def is_away(pid):
@@ -138,7 +141,7 @@ def one(y, name):
     if want[0] != 0:
         return [f'{name} fails without being moved: {want}'], ''
     count, least, bad, refused, moves = w.n, w.n, [], set(), 0
-    most = count if FULL and name == 'calls' else MOST
+    most = count if FULL and name == 'calls' else FEW if name in SELDOM else MOST
     y.made = {}
     for first in (0, 1) if FULL else (0,):
         w, got, no = walk(y, name, turns(first, count, most))
@@ -161,7 +164,7 @@ def one(y, name):
     bad += [] if bad else [f'{name} says that it proves {c}, which was not made while it was away' for c in missing()]
     if moves < min(least, most) // 4 and not refused:
         bad.append(f'{name}: only {moves} moves at {count} boundaries')
-    if FULL and not bad:
+    if FULL and count and not bad:
         for k in range(1, count + 1, -(-count // (count if name == 'calls' else FRESH))):
             _, got, no = walk(y, name, lambda n, own, k=k: {k: 'h1', k + 1: 'home'}.get(n))
             bad += compare(want, got, f'{name}, moved at boundary {k}')

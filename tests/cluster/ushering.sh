@@ -71,15 +71,16 @@ echo "# with ushering: $right of 5 in $took s, $came guests came"
 for n in n1 n2 n3 n4; do expect_soon "$n has its memory again" $n Status '{}' 'r["free"] > 200 << 20 and not r.get("guests")'; done
 
 echo "# three hosts send their guests home at once, where there is room for one"
-holder='import os, sys
+holder='import signal, sys
 held = b"x" * (130 << 20)
 open(sys.argv[1] + "/full", "w").close()
-while not os.path.exists(sys.argv[1] + "/stop"): sum(range(100000))'
+signal.pause()'
 held=()
 for n in n2 n3 n4; do
-	start "held-$n" n1 godwit run --home "$python" -c "$holder" "$work/held-$n"
+	start "held-$n" n1 godwit run --pin "$python" -c "$holder" "$work/held-$n"
 	held+=("$pid")
 	wait_for "it has its memory" 60 test -e "$work/held-$n/full"
+	expect_soon "n1 has seen that" n1 Status '{}' 'r["free"] < 150 << 20'
 	wait_for "and goes to $n" 60 on n1 godwit migrate "$pid" $n
 	expect_soon "n1 has its memory again" n1 Status '{}' 'r["free"] > 200 << 20'
 done
@@ -87,10 +88,10 @@ for n in n2 n3 n4; do expect_soon "$n knows that" $n Nodes '{}' 'all(x["free"] >
 on n1 godwit treat io "${held[@]}"
 one_is_home() { for p in "${held[@]}"; do place n1 "$p"; done | grep -q n1; }
 wait_for "one comes" 60 one_is_home
-for n in n2 n3 n4; do : >"$work/held-$n/stop"; done
+on n1 kill "${held[@]}"
 for n in n2 n3 n4; do
 	wait_for "the one of $n ends" 60 test -s "$work/held-$n/status"
-	is "and is not killed" 0 "$(cat "$work/held-$n/status")"
+	is "and not for want of memory" 143 "$(cat "$work/held-$n/status")"
 done
 godwit sandbox down
 

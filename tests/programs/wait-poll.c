@@ -16,6 +16,12 @@ static void show(const char *what, struct pollfd *p, nfds_t n, int timeout)
 	say("%s: %d: %x %x %x", what, r, p[0].revents, p[1].revents, p[2].revents);
 }
 
+/* Whoever looks at the other end in /proc just then keeps it open for a moment. */
+static void await_close(int fd)
+{
+	must(poll(&(struct pollfd){.fd = fd}, 1, 60000) == 1);
+}
+
 static void round_(void)
 {
 	int a[2], b[2];
@@ -32,8 +38,10 @@ static void round_(void)
 	show("no descriptor", p, 3, 60000);
 	p[2] = (struct pollfd){b[0], POLLIN, 0};
 	must(close(b[1]) == 0);
+	await_close(b[0]);
 	show("hung up", p, 3, 60000);
 	must(close(a[0]) == 0);
+	await_close(a[1]);
 	p[0].fd = -1;
 	show("nobody reads", p, 3, 60000);
 	say_result("far too many", syscall(SYS_poll, p, 1L << 30, 0));

@@ -74,6 +74,9 @@ static void home_has_the_last_word_on_memory(void **state)
 	ev.offer.mig++;
 	cluster_event(c, 1, &ev);
 	assert_int_equal(c->act.a[0].admit.why, POLICY_WHY_NODE_MEMORY);
+	cluster_event(c, 1, &(struct policy_event){.type = POLICY_EV_GUEST_DONE, .guest = {.mig = 1, .ok = true}});
+	cluster_event(c, 1, &ev);
+	assert_int_equal(c->act.a[0].admit.why, POLICY_WHY_NODE_MEMORY);
 	ev.offer.automatic = false; /* it has to come */
 	cluster_event(c, 1, &ev);
 	assert_true(c->act.a[0].admit.accept);
