@@ -330,8 +330,9 @@ mkfifo -m 666 healed
 begin cut sh -c 'echo up; read -r x <healed; echo "$x"; exit 7'
 begin unwanted sh -c 'echo up; exec sleep 1555'
 godwit sandbox net cut n2
+# 4c0: the handlers of a sanitizer for SIGBUS, SIGFPE and SIGSEGV.
 # shellcheck disable=SC2016 # expanded in the node
-wait_for "the network cut: signals are for godwit exec itself" 40 on n1 sh -c 'grep -q "^SigCgt:.*0$" /proc/$1/status' sh "$pid"
+wait_for "the network cut: signals are for godwit exec itself" 40 on n1 sh -c 'grep -q "^SigCgt:.0*\(4c0\)\?$" /proc/$1/status' sh "$pid"
 on n1 kill -INT "$pid"
 code unwanted 130
 says "a new command does not wait" 125 "n2" x true
