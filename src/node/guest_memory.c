@@ -27,6 +27,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 #include "base/file.h"
 #include "base/log.h"
@@ -42,7 +43,6 @@
 #define AGENT (8ULL << 20) /* what a guest needs beside its own memory */
 #define FASTEST (1ULL << 30) /* bytes that a process can fill in a second, about */
 #define LOOK_MIN_NS (10 * NSEC_PER_MSEC)
-#define RATE_NS (100 * NSEC_PER_MSEC) /* over so long it is measured how fast others take memory */
 #define LEAVE_NS (2 * NSEC_PER_SEC) /* for leaving, beside the image itself, when both nodes are busy */
 #define LEAVE_RATE (128ULL << 20) /* bytes of it per second, on a link of 1 Gb/s and more */
 #define SLACK (512ULL << 10) /* pages that the kernel has taken in advance for each CPU, about */
@@ -162,42 +162,37 @@ static uint64_t part_of(const struct node *n, unsigned percent, uint64_t least)
 	return part > least ? part : least;
 }
 
-/* How fast the host's own processes take memory away, in bytes per second. A guest that grows is stopped when it is
- * told to go, and counts for nothing here. */
-static void measure_rate(struct node *n)
+/* The time in which the biggest guest leaves. */
+static uint64_t leave_ms(const struct node *n)
+{
+	const struct helper *h;
+	uint64_t most = 0;
+
+	for (h = n->helpers; h; h = h->next)
+		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && h->rss > most)
+			most = h->rss;
+	return LEAVE_NS / NSEC_PER_MSEC + most * 1000 / LEAVE_RATE;
+}
+
+/* A guest that grows is stopped when it is told to go, and counts for nothing here. */
+static void note_growth(struct node *n)
 {
 	struct guest_memory *r = n->room;
-	uint64_t now = clock_mono_ns(), left;
 	const struct helper *h;
 
 	/* Without a group, what comes in for a guest would look as if others took it. */
 	for (h = r->usage_fd < 0 ? n->helpers : NULL; h; h = h->next)
 		if (h->kind == HELPER_AGENT && !h->arrived_ns)
-			r->rate = r->rate_ns = 0;
-	if (r->rate_ns && now - r->rate_ns < RATE_NS)
-		return;
-	left = n->sampler.mem_free + read_used(n);
-	r->rate = r->rate_ns && left < r->rate_left
-		      ? (r->rate_left - left) * 1000 / ((now - r->rate_ns) / NSEC_PER_MSEC + 1)
-		      : 0;
-	r->rate_ns = now;
-	r->rate_left = left;
+			r->growth = (struct growth){0};
+	growth_note(&r->growth, n->sampler.mem_free + read_used(n), clock_mono_ns(), leave_ms(n));
 }
 
 /* Below so many free bytes guests go home: see the top. */
 static uint64_t room_mark(const struct node *n)
 {
-	uint64_t mark = part_of(n, MARK_PERCENT, MARK_LEAST), most = 0, ms, half = n->sampler.mem_total / 2;
-	const struct helper *h;
+	uint64_t mark = part_of(n, MARK_PERCENT, MARK_LEAST), more = growth_expected(&n->room->growth, leave_ms(n));
 
-	if (!n->room->rate)
-		return mark;
-	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && h->rss > most)
-			most = h->rss;
-	ms = LEAVE_NS / NSEC_PER_MSEC + most * 1000 / LEAVE_RATE;
-	mark += n->room->rate / 1000 * ms;
-	return mark < half ? mark : half;
+	return more ? MIN(mark + more, n->sampler.mem_total / 2) : mark;
 }
 
 bool guest_memory_relieves(const struct helper *h)
@@ -328,7 +323,7 @@ static void check_memory(void *arg)
 
 	n->room->look = NULL;
 	sampler_memory(&n->sampler);
-	measure_rate(n);
+	note_growth(n);
 	mark = room_mark(n);
 	mem_free = n->sampler.mem_free;
 	if (mem_free < mark)

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include "growth.h"
 
 struct helper;
 struct loop_watch;
@@ -16,8 +17,7 @@ struct guest_memory {
 	bool v2;
 	int usage_fd; /* -1 without a group */
 	uint64_t used, bound; /* bytes, of all guests together; see guest_memory.c */
-	uint64_t rate, rate_left,
-	    rate_ns; /* bytes per second that others take; what was left to them and us, and when */
+	struct growth growth;
 	struct loop_watch *look;
 	struct memcg_event *bell; /* memcg_event.c; NULL: none */
 	uint64_t stuck_ns; /* since when guests have been seen at the limit; 0: they are not */

@@ -83,6 +83,17 @@ says "n2 does not take it again" 3 "n2: the node has not enough free memory" mig
 let_end job
 wait_for "the control group is gone" 60 no_groups
 
+echo "# small programs of the owner, while more than half of the memory is in use"
+# shellcheck disable=SC2016 # perl's own variables
+start big n1 perl -e 'my $held = "x"; $held x= 130 << 20; open my $f, ">", "$ARGV[0]/full"; sleep 1000' "$work/big"
+wait_for "a guest has its memory" 60 test -e "$work/big/full"
+goes "$pid"
+expect_soon "n2 is half full" n2 Status '{}' 'r["free"] < 128 << 20'
+for _ in $(seq 10); do on n2 "$python" -c 'for i in range(2000000): pass'; done
+is "the guest is not sent home for them" "n2 0" "$(place n1 "$pid") $(grep -c "guest $pid .* is sent home" "$dir/n2/log")"
+on n1 kill "$pid"
+wait_for "the control group is gone" 60 no_groups
+
 echo "# a guest in the way of the owner"
 grow second n1 60 60
 second=$pid
