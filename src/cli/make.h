@@ -11,6 +11,7 @@
 #include <jansson.h>
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "client.h"
 #include "exec/make.h"
 
 #define MAKE_LOOK_NS (2 * NSEC_PER_SEC) /* between two looks at the nodes */
@@ -114,6 +115,48 @@ struct make_stays {
 
 void make_stays_add(struct make_stays *s, const struct make_note *m);
 void make_stays_tell(const struct make_stays *s, FILE *f);
+
+struct build {
+	struct cli *cx;
+	struct loop *loop;
+	struct make_nodes nodes;
+	struct make_history history;
+	struct make_stays stays;
+	struct make_jobs tokens;
+	struct loop_watch *tokens_watch;
+	unsigned most; /* -j of the user; 0: none */
+	bool spreads; /* the last recipe that began was one that may leave */
+	struct job *jobs;
+	char control[256]; /* the daemon's socket */
+	struct client daemon;
+	struct loop_watch *answer;
+	int tool; /* its process */
+	struct loop_watch *tool_watch;
+	bool is_make; /* not ninja */
+	bool progress;
+	size_t shown; /* columns of the progress line */
+};
+
+/* make_recipes.c */
+unsigned make_cpus_here(const struct build *b);
+/* Is there a place for whatever has a token? ninja looks for tokens only when a command of its own ends, so it must
+ * have them beforehand, and its commands wait here. */
+bool make_tokens_are_places(const struct build *b);
+void make_set_tokens(struct build *b); /* to as many as may run now */
+void make_schedule(struct build *b); /* lets those begin for which there is room */
+void make_accept_recipe(void *arg, int fd, uint32_t events); /* for the loop; arg is the build */
+void make_forget_recipes(struct build *b);
+
+/* make_tool.c */
+/* Settles how many commands the tool may run. The caller frees the list, but not its words. NULL: out of memory. */
+char **make_tool_argv(struct build *b, const char *tool);
+/* Sets what makes the tool load the library, and the library find the socket `name`. */
+int make_tool_environment(const char *library, const char *name, struct err *e) _must_check_;
+
+/* make_progress.c */
+void make_show_progress(struct build *b); /* in a moment: a short build says nothing */
+void make_hide_progress(struct build *b);
+void make_say(struct build *b, const char *node, const char *text, const char *then);
 
 /* make_report.c */
 void make_summary(const struct make_history *h, const struct make_nodes *all, double cpu_here, FILE *f);
