@@ -289,7 +289,7 @@ static void on_signal(void *arg, int signo)
 /* ---- start ------------------------------------------------------------------------------------------------------ */
 
 /* Of root's rights one stays until a command is executed: leases on files of others that the user may read
- * (src/files/serve.c). Without it they are only read anew each time. */
+ * (src/files/serve.h). Without it they are only read anew each time. */
 static void keep_lease(void)
 {
 	struct __user_cap_header_struct head = {.version = _LINUX_CAPABILITY_VERSION_3};

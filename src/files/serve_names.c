@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The questions about names, attributes and directories; see serve.h. */
+#include "serving.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+#include "../base/clock.h"
+
+/* ---- entries ---------------------------------------------------------------------------------------------------- */
+
+static int64_t ns_of(const struct statx_timestamp *t)
+{
+	return files_ns(t->tv_sec, t->tv_nsec);
+}
+
+/* The other node's kernel keeps where a symbolic link leads to, and may cut that to its size. In /proc and /sys links
+ * have no true size, and change: so each target makes it another file. */
+static void look_at_link(int dir, const char *path, struct wire_file_entry *e)
+{
+	char to[PATH_MAX] = "";
+	ssize_t n = readlinkat(dir, path, to, sizeof(to) - 1);
+
+	e->size = n < 0 ? e->size : (uint64_t)n;
+	e->born_ns = files_hash(e->born_ns, to);
+}
+
+static int look(int dir, const char *path, int flags, struct wire_file_entry *ret)
+{
+	struct statx x;
+
+	if (statx(dir, path, flags | AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS | STATX_BTIME, &x) < 0)
+		return -errno;
+	*ret = (struct wire_file_entry){
+	    .dev = makedev(x.stx_dev_major, x.stx_dev_minor),
+	    .ino = x.stx_ino,
+	    .born_ns = x.stx_mask & STATX_BTIME ? (uint64_t)ns_of(&x.stx_btime) : 0,
+	    .mode = x.stx_mode,
+	    .links = x.stx_nlink,
+	    .uid = x.stx_uid,
+	    .gid = x.stx_gid,
+	    .rdev = makedev(x.stx_rdev_major, x.stx_rdev_minor),
+	    .size = x.stx_size,
+	    .blocks = x.stx_blocks,
+	    .atime_ns = ns_of(&x.stx_atime),
+	    .mtime_ns = ns_of(&x.stx_mtime),
+	    .ctime_ns = ns_of(&x.stx_ctime),
+	};
+	if (S_ISLNK(x.stx_mode))
+		look_at_link(dir, path, ret);
+	return 0;
+}
+
+/* Of a path, or an open file. */
+static uint8_t is_plain(int fd, const char *path)
+{
+	return (path ? llistxattr(path, NULL, 0) : flistxattr(fd, NULL, 0)) == 0;
+}
+
+int serving_add_entry(struct serve *s, struct asked *q, const char *path)
+{
+	int r = q->f ? look(q->f->fd, "", AT_EMPTY_PATH, &s->entries[0]) : look(AT_FDCWD, path, 0, &s->entries[0]);
+
+	if (r < 0)
+		return r;
+	s->entries[0].plain = is_plain(q->f ? q->f->fd : -1, q->f ? NULL : path);
+	q->a->entries = (struct wire_list){.items = s->entries, .count = 1};
+	return 0;
+}
+
+int serve_look(struct serve *s, struct asked *q)
+{
+	return serving_add_entry(s, q, q->path);
+}
+
+static int change_size(const struct asked *q)
+{
+	int fd, r;
+
+	if (q->f)
+		return ftruncate(q->f->fd, (off_t)q->m->size) < 0 ? -errno : 0;
+	fd = open(q->path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (fd < 0)
+		return errno == EWOULDBLOCK ? LATER : -errno;
+	r = ftruncate(fd, (off_t)q->m->size) < 0 ? -errno : 0;
+	(void)close(fd);
+	return r;
+}
+
+static struct timespec time_of(const struct asked *q, unsigned bit, int64_t ns)
+{
+	int64_t sec = ns / (int64_t)NSEC_PER_SEC, rest = ns % (int64_t)NSEC_PER_SEC;
+
+	if (!(q->m->flags & bit))
+		return (struct timespec){.tv_nsec = UTIME_OMIT};
+	if (ns == FILES_NOW)
+		return (struct timespec){.tv_nsec = UTIME_NOW};
+	return rest < 0 ? (struct timespec){sec - 1, rest + (int64_t)NSEC_PER_SEC} : (struct timespec){sec, rest};
+}
+
+/* The owner first: to change it takes the set-user-ID bit away. */
+int serve_change(struct serve *s, struct asked *q)
+{
+	const struct wire_files_ask *m = q->m;
+	const struct timespec times[] = {time_of(q, FILES_ATIME, m->atime_ns), time_of(q, FILES_MTIME, m->mtime_ns)};
+	uid_t uid = m->flags & FILES_UID ? m->uid : (uid_t)-1;
+	gid_t gid = m->flags & FILES_GID ? m->gid : (gid_t)-1;
+	int r = m->flags & FILES_SIZE ? change_size(q) : 0;
+
+	if (r == 0 && m->flags & (FILES_UID | FILES_GID))
+		r = (q->f ? fchown(q->f->fd, uid, gid) : lchown(q->path, uid, gid)) < 0 ? -errno : 0;
+	if (r == 0 && m->flags & FILES_MODE)
+		r = (q->f ? fchmod(q->f->fd, m->mode & 07777) : chmod(q->path, m->mode & 07777)) < 0 ? -errno : 0;
+	if (r == 0 && m->flags & (FILES_ATIME | FILES_MTIME))
+		r = (q->f ? futimens(q->f->fd, times) : utimensat(AT_FDCWD, q->path, times, AT_SYMLINK_NOFOLLOW)) < 0
+			? -errno
+			: 0;
+	return r ? r : serving_add_entry(s, q, q->path);
+}
+
+int serve_text(struct serve *s, struct asked *q)
+{
+	ssize_t n = readlink(q->path, (char *)s->data, PATH_MAX);
+
+	q->a->data = (struct wire_bytes){s->data, n > 0 ? (size_t)n : 0};
+	return n < 0 ? -errno : 0;
+}
+
+int serve_make(struct serve *s, struct asked *q)
+{
+	int r;
+
+	if (S_ISDIR(q->m->mode))
+		r = mkdir(q->path, q->m->mode & 07777);
+	else if (S_ISLNK(q->m->mode))
+		r = symlink(q->other, q->path);
+	else
+		r = mknod(q->path, q->m->mode, (dev_t)q->m->at);
+	return r < 0 ? -errno : serving_add_entry(s, q, q->path);
+}
+
+int serve_remove(struct serve *s, struct asked *q)
+{
+	return unlinkat(AT_FDCWD, q->path, (int)q->m->flags & AT_REMOVEDIR) < 0 ? -errno : 0;
+}
+
+int serve_rename(struct serve *s, struct asked *q)
+{
+	return renameat2(AT_FDCWD, q->path, AT_FDCWD, q->other, q->m->flags) < 0 ? -errno : 0;
+}
+
+int serve_link(struct serve *s, struct asked *q)
+{
+	return linkat(AT_FDCWD, q->path, AT_FDCWD, q->other, 0) < 0 ? -errno : serving_add_entry(s, q, q->other);
+}
+
+int serve_may(struct serve *s, struct asked *q)
+{
+	return faccessat(AT_FDCWD, q->path, (int)q->m->mode & 7, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
+}
+
+int serve_space(struct serve *s, struct asked *q)
+{
+	struct statvfs v;
+
+	if (statvfs(q->path, &v) < 0)
+		return -errno;
+	const uint64_t all[] = {v.f_bsize, v.f_frsize, v.f_blocks, v.f_bfree, v.f_bavail, v.f_files,
+				v.f_ffree, v.f_favail, v.f_fsid,   v.f_flag,  v.f_namemax};
+
+	memcpy(s->data, all, sizeof(all));
+	q->a->data = (struct wire_bytes){s->data, sizeof(all)};
+	return 0;
+}
+
+/* ---- extended attributes ---------------------------------------------------------------------------------------- */
+
+int serving_give_data(const struct serve *s, struct asked *q, ssize_t n)
+{
+	q->a->data = (struct wire_bytes){s->data, n > 0 ? (size_t)n : 0};
+	return n < 0 ? -errno : 0;
+}
+
+int serve_get(struct serve *s, struct asked *q)
+{
+	return serving_give_data(s, q,
+				 q->f ? fgetxattr(q->f->fd, q->other, s->data, sizeof(s->data))
+				      : lgetxattr(q->path, q->other, s->data, sizeof(s->data)));
+}
+
+int serve_get_all(struct serve *s, struct asked *q)
+{
+	return serving_give_data(s, q,
+				 q->f ? flistxattr(q->f->fd, (char *)s->data, sizeof(s->data))
+				      : llistxattr(q->path, (char *)s->data, sizeof(s->data)));
+}
+
+int serve_set(struct serve *s, struct asked *q)
+{
+	const struct wire_bytes *d = &q->m->data;
+
+	return lsetxattr(q->path, q->other, d->data, d->len, (int)q->m->flags) < 0 ? -errno : 0;
+}
+
+int serve_unset(struct serve *s, struct asked *q)
+{
+	return lremovexattr(q->path, q->other) < 0 ? -errno : 0;
+}
+
+/* ---- directories ------------------------------------------------------------------------------------------------ */
+
+static int open_dir(struct serve *s, struct asked *q)
+{
+	struct opened *f;
+	int r = serving_take_number(s, q->m->file, &f), fd;
+
+	if (r < 0)
+		return r;
+	fd = open(q->path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	*f = (struct opened){.fd = fd, .dir = fdopendir(fd)};
+	if (!f->dir) {
+		(void)close(take_fd(&f->fd));
+		return -ENOMEM;
+	}
+	q->f = f;
+	return 0;
+}
+
+static void look_in(int dir, const struct dirent *d, struct wire_file_entry *ret)
+{
+	char path[32 + NAME_MAX];
+
+	if (look(dir, d->d_name, 0, ret) < 0) {
+		*ret = (struct wire_file_entry){.ino = d->d_ino, .mode = DTTOIF(d->d_type)};
+		return;
+	}
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d/%s", dir, d->d_name);
+	ret->plain = is_plain(-1, path); /* ls -l asks twice for each name */
+}
+
+int serve_list(struct serve *s, struct asked *q)
+{
+	const struct dirent *d;
+	uint32_t n = 0;
+	int r = q->f ? 0 : open_dir(s, q);
+
+	if (r < 0)
+		return r;
+	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): -errno is negative */
+	if (!q->f->dir)
+		return -ENOTDIR;
+	if (q->m->at != q->f->dir_at)
+		seekdir(q->f->dir, (long)q->m->at);
+	for (errno = 0; n < LIST_ENTRIES && (d = readdir(q->f->dir)); n++) {
+		struct wire_file_entry *e = &s->entries[n];
+
+		look_in(dirfd(q->f->dir), d, e);
+		(void)snprintf(s->names[n], sizeof(s->names[n]), "%s", d->d_name);
+		e->name = wire_str(s->names[n]);
+		e->next = q->f->dir_at = (uint64_t)d->d_off;
+	}
+	q->a->entries = (struct wire_list){.items = s->entries, .count = n};
+	q->a->value = n < LIST_ENTRIES;
+	return n < LIST_ENTRIES && errno ? -errno : 0;
+}
