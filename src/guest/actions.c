@@ -22,13 +22,15 @@
 /* What home has last said that the guest does at a signal. */
 struct guest_action {
 	bool known;
-	unsigned changes; /* how often it may have changed: the same for a child that has what its maker has */
+	uint64_t change; /* the last that it may have had: the same only for a child that has what its maker has */
 	struct sigframe_action action;
 };
 
 struct actions {
 	struct guest_action of[_NSIG];
 };
+
+static uint64_t changes; /* numbers them, for the guest and its young children together */
 
 struct actions *actions_new(const struct actions *of)
 {
@@ -121,7 +123,7 @@ bool action_note(struct agent *a, unsigned sig, const struct sigframe_action *ac
 		return false;
 	known->action = *action;
 	known->action.mask &= ~NEVER_BLOCKED;
-	known->changes++;
+	known->change = ++changes;
 	return true;
 }
 
@@ -172,7 +174,9 @@ int action_call(struct guest_thread *g, const struct seccomp_notif *req)
 	if (sysc_request(SYS_rt_sigaction, args, &mem, &a->segments) != SYSC_FORWARD)
 		return 0;
 	g->sets = v.at != 0;
-	known->changes += g->sets;
+	if (g->sets)
+		known->change = ++changes;
+	g->action_change = known->change;
 	g->action = v.action;
 	known->known = false; /* until the answer, which another thread may precede */
 	r = agent_forward(g, req);
@@ -197,6 +201,7 @@ void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answe
 		known->action = old;
 		known->known = true;
 	}
+	known->known &= known->change == g->action_change; /* a handler with SA_RESETHAND may have begun meanwhile */
 }
 
 void action_forget(struct agent *a, uint64_t sig)
@@ -204,7 +209,7 @@ void action_forget(struct agent *a, uint64_t sig)
 	if (sig >= ARRAY_SIZE(a->actions->of))
 		return;
 	a->actions->of[sig].known = false;
-	a->actions->of[sig].changes++;
+	a->actions->of[sig].change = ++changes;
 }
 
 void actions_forget(struct agent *a)
@@ -215,6 +220,6 @@ void actions_forget(struct agent *a)
 
 void action_teach(struct agent *to, const struct agent *from, uint64_t sig)
 {
-	if (sig < ARRAY_SIZE(to->actions->of) && from->actions->of[sig].changes == to->actions->of[sig].changes)
+	if (sig < ARRAY_SIZE(to->actions->of) && from->actions->of[sig].change == to->actions->of[sig].change)
 		to->actions->of[sig] = from->actions->of[sig];
 }

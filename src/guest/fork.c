@@ -405,8 +405,9 @@ static void on_released(void *arg, int fd, uint32_t events)
 	g->phase = THREAD_GOES;
 	a->family->held--;
 	agent_fault_again(a);
-	if (wire_fork_released_encode(&m, link_out(a->link)) < 0 || agent_send(a) < 0)
-		agent_end(a, 1, "the link failed");
+	if (wire_fork_released_encode(&m, link_out(a->link)) < 0)
+		agent_end(a, 1, "out of memory");
+	(void)agent_send(a);
 	a->births = true;
 	agent_note_stop(g);
 }

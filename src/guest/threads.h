@@ -95,6 +95,7 @@ struct guest_thread {
 	int nice; /* as home says */
 	struct sigframe_action action; /* that its rt_sigaction(2) sets, if it does: actions.c */
 	bool sets;
+	uint64_t action_change; /* the last of that action when the call went home */
 	uint64_t makes_tid_address; /* set_tid_address(2) of the thread that it makes */
 	enum thread_phase phase;
 	bool paced; /* it stands for precopy_holds() alone */

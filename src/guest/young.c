@@ -329,12 +329,19 @@ static int reap_young(struct guest_young *y, bool kills)
 
 int young_gone(struct agent *a, const uint8_t *body, size_t n)
 {
+	const struct agent_call *c;
 	struct wire_young_gone m;
 	struct guest_young *y;
 	int r = wire_young_gone_decode(&m, body, n);
 
 	y = r == 0 ? find_at_home(a, m.pid) : NULL;
-	return y ? reap_young(y, true) : r;
+	if (!y)
+		return r;
+	c = &thread_of(y)->call;
+	if (y->lender || c->phase != CALL_AT_HOME || sysc_row(c->nr)->cls != SYSC_EXIT)
+		return reap_young(y, true);
+	y->phase = YOUNG_ENDS; /* nobody waits for that: young_stops() */
+	return agent_answer(y->a, c->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
 }
 
 static int handle_stop(struct guest_young *y)
@@ -411,19 +418,14 @@ static int tell_peak(const struct guest_young *y)
 	return wire_young_peak_encode(&m, link_out(y->a->link));
 }
 
-/* Home has it when its maker makes its next call. */
+/* It waits in the call until YOUNG_GONE: a signal may have come first, for which it needs its memory. */
 static int forward_exit(struct guest_young *y, const struct seccomp_notif *req)
 {
 	int r;
 
-	y->phase = YOUNG_ENDS;
 	buf_clear(&y->a->segments); /* the answer to its last call */
 	r = tell_peak(y);
-	if (r == 0)
-		r = agent_forward(thread_of(y), req);
-	if (r == 0)
-		r = agent_answer(y->a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
-	return r < 0 || !y->lender ? r : reap_young(y, false); /* nobody waits for it: young_stops() */
+	return r < 0 ? r : agent_forward(thread_of(y), req);
 }
 
 static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
@@ -445,12 +447,12 @@ static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
 	return r < 0 ? r : 1;
 }
 
-/* Would home tell an old action that it has not heard of? */
-static bool asks_for_owed(const struct guest_young *y, const struct seccomp_notif *req)
+/* Home would tell an old action, and might get the one that is owed after the new one. */
+static bool changes_owed(const struct guest_young *y, const struct seccomp_notif *req)
 {
 	const __u64 *args = req->data.args;
 
-	return req->data.nr == SYS_rt_sigaction && args[1] && args[2] && args[0] - 1 < (uint64_t)SIGRTMAX &&
+	return req->data.nr == SYS_rt_sigaction && args[1] && args[0] - 1 < (uint64_t)SIGRTMAX &&
 	       (y->owed >> (args[0] - 1) & 1);
 }
 
@@ -466,7 +468,7 @@ static int serve_early(struct guest_young *y, const struct seccomp_notif *req)
 		action_table_open(y, req); /* at a question, which changes nothing behind the table's back */
 	if (req->data.nr == SYS_rt_sigaction)
 		r = change_action(y, req);
-	if (r == 0 && asks_for_owed(y, req))
+	if (r == 0 && changes_owed(y, req))
 		return 0;
 	if (r == 0)
 		r = action_call(thread_of(y), req);

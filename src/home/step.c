@@ -107,6 +107,17 @@ static void come_home(struct shepherd *s, unsigned reason)
 	shepherd_come_home(s, reason);
 }
 
+/* The host waits also for the end of the last one. */
+static void look_at_children(struct shepherd *s)
+{
+	bool any = s->children;
+
+	if (young_look(s) < 0)
+		deputy_lost(s, "a child that it has just made cannot be looked after");
+	if (s->link && any)
+		(void)!shepherd_send(s);
+}
+
 static void take_order(struct shepherd *s, enum order_place which)
 {
 	if (orders_carry_out(s, which) == ORDER_IS_FOR_HOME)
@@ -137,10 +148,7 @@ void shepherd_step(void *arg)
 			break;
 		case STEP_NEWS:
 			s->stopped = with_news(s);
-			if (young_look(s) < 0)
-				deputy_lost(s, "a child that it has just made cannot be looked after");
-			if (s->link && s->children)
-				(void)!shepherd_send(s);
+			look_at_children(s);
 			s->news = s->stopped ? NEWS_SOME : NEWS_NONE;
 			break;
 		case STEP_HOME:

@@ -96,12 +96,10 @@ void young_kill(struct shepherd_child *c)
 		;
 }
 
-/* The host need not hear of an end that it has asked for. */
 static int forget_ended(struct shepherd *s, struct shepherd_child *c)
 {
-	bool asked = c->young->call.phase == CALL_MADE && sysc_row(c->young->call.m.nr)->cls == SYSC_EXIT;
 	struct wire_young_gone m = {.pid = c->pid};
-	int r = asked ? 0 : wire_young_gone_encode(&m, link_out(s->link));
+	int r = wire_young_gone_encode(&m, link_out(s->link));
 
 	fork_forget(s, fork_child(s, c->pid));
 	return r;
@@ -334,8 +332,10 @@ int young_call(struct shepherd *s, const struct wire_call *m)
 	struct deputy *d = c ? c->young : NULL;
 	int r;
 
-	if (!d || d->call.phase != CALL_NONE)
-		return c && !d ? 0 : -EPROTO; /* its new agent makes the call again */
+	if (!d) /* it has just been killed, or its new agent makes the call again */
+		return 0;
+	if (d->call.phase != CALL_NONE)
+		return -EPROTO;
 	buf_clear(&d->segments);
 	r = m->segments.len ? buf_append(&d->segments, m->segments.data, m->segments.len) : 0;
 	d->call.m = *m;
@@ -462,7 +462,7 @@ int young_call_at_end(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_call m;
 
-	return wire_call_decode(&m, body, n) == 0 && *fork_child(s, m.tid) ? young_call(s, &m) : 0;
+	return wire_call_decode(&m, body, n) == 0 ? young_call(s, &m) : 0;
 }
 
 int young_leave(struct shepherd *s)

@@ -29,7 +29,7 @@ foreach p : [
   'process-exit-handlers', 'process-filter', 'process-fork', 'process-groups', 'process-killed', 'process-no-hang',
   'process-older-calls', 'process-orphans', 'process-sessions', 'process-shell', 'process-spawn', 'process-tracer',
   'process-tree', 'process-vfork', 'process-vfork-actions',
-  'process-vfork-orphan', 'process-wait', 'process-waitid', 'process-zombies', 'queue', 'reader',
+  'process-vfork-orphan', 'process-wait', 'process-waitid', 'process-young', 'process-zombies', 'queue', 'reader',
   'robust', 'segments', 'shifts', 'signal-alternate-stack', 'signal-asked', 'signal-child', 'signal-deadly-faults',
   'signal-deferred', 'signal-ends-in-handler', 'signal-fault-address', 'signal-faults', 'signal-first', 'signal-flood', 'signal-fork-in-handler',
   'signal-frame', 'signal-group', 'signal-ignored', 'signal-in-clock', 'signal-info', 'signal-io', 'signal-jump',

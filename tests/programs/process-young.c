@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Promise: A child that has only just been made gets its signals before it exits, can be killed in the midst of its
+ * calls, and has signal actions of its own.
+ * Proves: kill wait4 rt_sigaction
+ */
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define BOUNDARIES_BY_HAND /* a child that waits at one is young no more */
+#include "promise.h"
+
+#define COMPUTES_MS 10
+
+static int end_of(pid_t pid)
+{
+	int status;
+
+	must(pid > 0 && waitpid(pid, &status, 0) == pid);
+	return status;
+}
+
+static void signal_before_exit(int sig, int status)
+{
+	uint64_t begun = now_ns();
+	pid_t pid = fork();
+	bool in_time;
+
+	if (pid == 0) {
+		burn_ms(COMPUTES_MS);
+		_exit(0);
+	}
+	must(pid > 0 && kill(pid, sig) == 0);
+	in_time = now_ns() - begun < COMPUTES_MS * 1000000ULL;
+	must(end_of(pid) == status || !in_time);
+}
+
+static void killed_in_calls(void)
+{
+	pid_t pid = fork();
+
+	while (pid == 0)
+		(void)close(999);
+	burn_ms(2);
+	must(pid > 0 && kill(pid, SIGKILL) == 0 && end_of(pid) == SIGKILL);
+}
+
+static void on_signal(int sig)
+{
+	(void)sig;
+}
+
+static void own_actions(void)
+{
+	struct sigaction now;
+	pid_t pid = fork();
+
+	if (pid == 0) {
+		burn_ms(3);
+		_exit(signal(SIGUSR1, SIG_IGN) != SIG_DFL);
+	}
+	must(signal(SIGUSR1, on_signal) == SIG_DFL && end_of(pid) == 0);
+	must(sigaction(SIGUSR1, NULL, &now) == 0 && now.sa_handler == on_signal);
+	must(signal(SIGUSR1, SIG_DFL) == on_signal);
+}
+
+static void round_(void)
+{
+	boundary();
+	signal_before_exit(SIGTERM, SIGTERM);
+	signal_before_exit(SIGWINCH, 0);
+	for (int i = 0; i < 10; i++)
+		killed_in_calls();
+	own_actions();
+	say("all have ended");
+}
+
+int main(void)
+{
+	return promise_run(round_);
+}
