@@ -307,8 +307,10 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 			break;
 		if (nr == SYS_madvise) /* what comes later would take the guard's place */
 			postcopy_finish(a);
-		if (nr == SYS_mremap)
+		if (nr == SYS_mremap) {
 			postcopy_before_remap(a, args[0], args[1]);
+			a->files_covered |= a->postcopy->watch || a->precopy.maps.n;
+		}
 		return agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
 	case SYSC_NOSYS:
 		return agent_answer(a, req->id, -ENOSYS, 0);

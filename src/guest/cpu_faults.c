@@ -23,7 +23,6 @@
 
 #include "../base/clock.h"
 #include "../base/fault.h"
-#include "../image/pages.h"
 #include "../image/x86_64/trap.h"
 
 #define PROBE SIGURG
@@ -120,7 +119,7 @@ static bool code_at(void *arg, uint64_t addr, uint8_t *ret)
 {
 	struct agent *a = arg;
 
-	return (!agent_in_file_range(a, addr, 1) || pages_present(a->pagemap, addr & ~(IMAGE_PAGE - 1)) > 0) &&
+	return (!agent_in_file_range(a, addr, 1) || agent_has_page(a, addr)) &&
 	       tracee_read(main_tracee(a), addr, ret, 1) == 0;
 }
 

@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 #include "../base/log.h"
-#include "../image/pages.h"
 #include "../image/x86_64/detour.h"
 #include "../image/x86_64/direct.h"
 
@@ -68,7 +67,7 @@ static bool is_there(struct agent *a, const struct patch *p)
 {
 	uint8_t now[sizeof(p->now)];
 
-	return p->n && pages_present(a->pagemap, p->at) == 1 && tracee_read(main_tracee(a), p->at, now, p->n) == 0 &&
+	return p->n && agent_has_page(a, p->at) && tracee_read(main_tracee(a), p->at, now, p->n) == 0 &&
 	       memcmp(now, p->now, p->n) == 0;
 }
 

@@ -104,12 +104,12 @@ void file_pages_forget(struct agent *a)
 
 static int request_window(struct agent *a, uint64_t addr, bool ahead)
 {
-	const struct image_vma *v = maps_find(&a->b.target, addr);
 	struct wire_page_request m = {.addr = addr};
+	int r = agent_check_file_ranges(a);
+	const struct image_vma *v = maps_find(&a->b.target, addr);
 	uint64_t pages;
-	int r;
 
-	if (!v || !v->file)
+	if (r < 0 || !v || !v->file)
 		return -EFAULT;
 	r = twins_fill(a, v, addr);
 	if (r != 0)

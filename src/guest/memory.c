@@ -57,6 +57,14 @@ bool agent_has_nameless(const struct agent *a, uint64_t start, uint64_t end)
 	return false;
 }
 
+/* A read by /proc/PID/mem gets a page back from swap, and fails at once for one that we would have to give. */
+bool agent_has_page(struct agent *a, uint64_t addr)
+{
+	uint8_t byte;
+
+	return pages_resident(a->pagemap, addr) == 1 || tracee_read_present(main_tracee(a), addr, &byte, 1) == 0;
+}
+
 /* What came from files, and what of it is left. */
 static int refresh_maps(struct agent *a)
 {
@@ -71,7 +79,13 @@ static int refresh_maps(struct agent *a)
 	}
 	maps_release(&a->b.target);
 	a->b.target = now;
+	a->files_covered = false;
 	return 0;
+}
+
+int agent_check_file_ranges(struct agent *a)
+{
+	return a->files_covered ? refresh_maps(a) : 0;
 }
 
 /* The first answer may be for a fault of another thread. */
@@ -83,9 +97,7 @@ static int fetch_page(struct agent *a, uint64_t addr)
 	a->fetched = 0;
 	while (r == 0 && a->fetched != addr)
 		agent_await_page(a);
-	if (r >= 0)
-		r = pages_present(a->pagemap, addr);
-	if (r != 0)
+	if (r < 0 || agent_has_page(a, addr))
 		return r < 0 ? r : 0;
 	/* Beyond the end of its file, where the kernel would say the same; or there is something else by now. */
 	r = refresh_maps(a);
@@ -97,18 +109,15 @@ static int make_present(struct agent *a, uint64_t addr, size_t n)
 {
 	if (!n || addr + n < addr || addr + n > IMAGE_TASK_END)
 		return n ? -EFAULT : 0;
+	if (a->files_covered && agent_in_file_range(a, addr, n) && refresh_maps(a) < 0)
+		return -EFAULT;
 	postcopy_present(a, addr, n);
 	if (!agent_in_file_range(a, addr, n))
 		return 0;
 	for (uint64_t p = addr & ~(IMAGE_PAGE - 1); p < addr + n; p += IMAGE_PAGE) {
 		const struct image_vma *v = maps_find(&a->b.target, p);
-		int r;
+		int r = v && v->file && !agent_has_page(a, p) ? fetch_page(a, p) : 0;
 
-		if (!v || !v->file)
-			continue;
-		r = pages_present(a->pagemap, p);
-		if (r == 0)
-			r = fetch_page(a, p);
 		if (r < 0)
 			return r;
 	}

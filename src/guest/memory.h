@@ -12,6 +12,10 @@ bool agent_mem_writable(void *ctx, uint64_t addr, size_t n);
 #define AGENT_SHORT_NS (4 * NSEC_PER_SEC)
 #define AGENT_SHORT_LOOK_MS 5
 bool agent_in_file_range(const struct agent *a, uint64_t addr, uint64_t len);
+bool agent_has_page(struct agent *a, uint64_t addr); /* can it be accessed without waiting for us? */
+/* Before pages of a file are put anywhere. The kernel refuses them where the guest has unmapped the file, unless memory
+ * lies there by now that a userfaultfd watches, as for pre-copy and post-copy. */
+int agent_check_file_ranges(struct agent *a) _must_check_;
 /* Has the guest shared memory without a file in [start,end)? Home has its place, and no other process has it. */
 bool agent_has_nameless(const struct agent *a, uint64_t start, uint64_t end);
 

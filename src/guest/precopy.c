@@ -172,6 +172,7 @@ int precopy_begin(struct agent *a)
 	if (r == 0)
 		r = capture_choose(&c, &a->precopy, a->postcopy->watch ? -1 : a->uffd, a->link);
 	maps_release(&now);
+	a->files_covered = true;
 	a->postcopy->leaves = a->postcopy->watch && a->precopy.maps.n;
 	return r < 0 ? r : agent_send(a);
 }
@@ -182,8 +183,11 @@ int precopy_next(struct agent *a)
 	    .t = main_tracee(a), .pagemap_fd = a->pagemap, .batch = a->batch, .patience_ns = heartbeat_patience_ns(a)};
 	struct err e = {0};
 	bool paced = a->precopy.paced;
-	int r = capture_ahead(&c, &a->precopy, a->link, &e);
+	int r;
 
+	if (a->postcopy->moved) /* what is written at its old address would overwrite what is still to come */
+		postcopy_finish(a);
+	r = capture_ahead(&c, &a->precopy, a->link, &e);
 	if (paced)
 		pace_sent(a, c.pages);
 	else if (a->precopy.paced)

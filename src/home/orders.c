@@ -100,6 +100,17 @@ int shepherd_say(struct shepherd *s, struct buf *b)
 	return n < 0 ? (int)n : 0;
 }
 
+/* An order to come home is tried while it is put off. If that fails, it is not carried out a second time. */
+static void forget_answered(struct shepherd *s)
+{
+	struct buf *order = &s->orders->waiting[ORDER_PUT_OFF];
+	struct wire_helper_move m;
+
+	if (order->len && wire_helper_move_decode(&m, buf_head(order), order->len) == 0 && m.mig == s->orders->mig)
+		buf_clear(order);
+	s->orders->mig = 0;
+}
+
 void shepherd_say_moved(struct shepherd *s, const struct err *e, uint64_t freeze_ns)
 {
 	struct wire_refusal refusals[INSPECT_REASONS_MAX];
@@ -124,7 +135,7 @@ void shepherd_say_moved(struct shepherd *s, const struct err *e, uint64_t freeze
 	buf_init(&b, MESSAGE_MAX);
 	if (wire_helper_moved_encode(&m, &b) < 0 || shepherd_say(s, &b) < 0)
 		log_warn("the result of a move could not be reported");
-	s->orders->mig = 0;
+	forget_answered(s);
 }
 
 void shepherd_say_status(struct shepherd *s)

@@ -14,6 +14,7 @@
 #include "link.h"
 #include "orders.h"
 #include "postcopy.h"
+#include "precopy.h"
 #include "jobctl.h"
 #include "threads.h"
 #include "freeze_guest.h"
@@ -115,6 +116,8 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 		r = shepherd_start_guest(s, to, e);
 	s->state = SHEPHERD_RUNS;
 	s->heard_ns = clock_mono_ns();
+	s->postcopy->drop |= s->precopy->kept; /* this order has overtaken one to come home */
+	precopy_forget(s);
 	if (r < 0) {
 		if (wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
 			deputy_lost(s, "out of memory");

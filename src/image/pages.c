@@ -198,6 +198,7 @@ int pages_take(int pagemap_fd, uint64_t start, uint64_t end, uint64_t max, bool 
 	       uint64_t *ret_pages)
 {
 	struct pm_scan_arg_ arg = scan_anonymous(start, end);
+	uint64_t at, pages;
 	int r;
 
 	if (!all)
@@ -206,10 +207,11 @@ int pages_take(int pagemap_fd, uint64_t start, uint64_t end, uint64_t max, bool 
 	if (r < 0 || !*ret_pages)
 		return r;
 	/* A call that also protects them may do so and fail later in the range, and nobody would know. What is not
-	 * tracked here fails, too, and goes on counting as written. */
+	 * tracked here fails, too, and goes on counting as written. Without room for a result, the kernel would also
+	 * protect a page that has been dropped meanwhile, which would then seem to be there. */
 	arg = scan_anonymous(*ret_at, *ret_at + *ret_pages * IMAGE_PAGE);
 	arg.flags = WP_MATCHING_;
-	(void)!scan(pagemap_fd, &arg);
+	(void)!first_run(pagemap_fd, arg, *ret_pages, &at, &pages);
 	return 0;
 }
 
@@ -243,11 +245,21 @@ int pages_swapped(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, voi
 	return scan_of(pagemap_fd, start, end, PAGE_IS_SWAPPED_, fn, ctx);
 }
 
-int pages_present(int pagemap_fd, uint64_t addr)
+static int entry_has(int pagemap_fd, uint64_t addr, uint64_t bits)
 {
 	uint64_t entry;
 
 	if (pread(pagemap_fd, &entry, sizeof(entry), (off_t)(addr / IMAGE_PAGE * 8)) != sizeof(entry))
 		return errno ? -errno : -EIO;
-	return (entry & (PM_PRESENT | PM_SWAPPED)) != 0;
+	return (entry & bits) != 0;
+}
+
+int pages_present(int pagemap_fd, uint64_t addr)
+{
+	return entry_has(pagemap_fd, addr, PM_PRESENT | PM_SWAPPED);
+}
+
+int pages_resident(int pagemap_fd, uint64_t addr)
+{
+	return entry_has(pagemap_fd, addr, PM_PRESENT);
 }

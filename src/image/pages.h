@@ -41,7 +41,9 @@ int pages_sort(int pagemap_fd, uint64_t start, uint64_t end, pages_sort_fn fn, v
 int pages_guards(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
 int pages_swapped(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
 
-/* Is page addr there (in memory or swapped out)? 1, 0 or -errno. */
+/* Is page addr there (in memory or swapped out)? 1, 0 or -errno. A write-protected page of a file that was dropped
+ * leaves a marker, which looks swapped out. */
 int pages_present(int pagemap_fd, uint64_t addr) _must_check_;
+int pages_resident(int pagemap_fd, uint64_t addr) _must_check_; /* the same: in memory */
 
 #endif

@@ -8,13 +8,16 @@ no page comes to the host that nothing has asked for.
 
   big.py [CASE...]
 """
+import contextlib
 import os
 import re
 import sys
 import tempfile
+from collections.abc import Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import promises
+from yard import Yard
 
 # Page i of `big` is full of the number i, and the whole is more than what is sent while a process stands still.
 PRELUDE = '''
@@ -73,6 +76,23 @@ pause()
 print(number(m), c.madvise(m, 2 * PAGE, 4), page(m)[:4])
 pause()
 print(page(m + PAGE)[:4])
+'''),
+    # On a host, such a page leaves a marker that looks like a page in swap.
+    'dropped-and-passed': (0, '''
+with open('f', 'wb') as f: f.write(b'file' * 2048)
+m = c.mmap(None, 2 * PAGE, RW, PRIVATE, os.open('f', os.O_RDONLY), 0)
+r, w = os.pipe()
+pause()
+print(page(m)[:4], c.madvise(m, 2 * PAGE, 4), c.write(w, m, 8), c.read(r, m + PAGE + 1, 8), page(m + PAGE)[:12])
+'''),
+    # The deputy still has the file there.
+    'grown-over-a-file': (0, '''
+with open('f', 'wb') as f: f.write(b'file' * 20480)
+c.mmap(at(N - 20), 20 * PAGE, 1, PRIVATE | FIXED, os.open('f', os.O_RDONLY), 0)
+r, w = os.pipe()
+pause()
+print(c.munmap(at(N - 20), 20 * PAGE, 0), c.mremap(big, (N - 20) * PAGE, N * PAGE, 0, None) == big)
+print(c.write(w, at(N - 10), 8), os.read(r, 8), all_of(big))
 '''),
     # A page at another address is still the page that home has.
     'moved-to': (1, '''
@@ -407,6 +427,67 @@ print(all_of(big))
     return [], ''
 
 
+@contextlib.contextmanager
+def without_its_memory(y: Yard, text: str) -> Iterator[promises.Program]:
+    """It runs on h1 and gets only the pages that it touches. In the end it says what it says unmoved."""
+    prelude = "def waits(name): return 'GODWIT_GO' in os.environ and not os.path.exists(name)\npause()\nos.mkdir('begun')\n"
+    argv = [sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + prelude + text]
+    want = promises.unmoved(argv)
+    with contextlib.closing(promises.Program(argv, boundaries=True)) as p:
+        assert promises.at_pause(y, p), 'it has ended'
+        y.send('fault agent guest-postcopy')
+        r, _, _, _, why = y.move(p.pid, 'h1')
+        y.send('fault agent -')
+        assert r == 0, f'it does not go to h1: {why}'
+        p.go(p.pid)
+        promises.wait_until('it has begun', lambda: os.path.isdir(f'{p.dir}/begun'), 30, y.pump)
+        yield p
+        got = p.finish(y.pump)
+        assert got == want, f'{got} instead of {want}'
+
+
+def moved_while_coming(y: Yard, _: str) -> tuple[list[str], str]:
+    """It moves memory that home still has, and writes at the old address, while its pages go ahead of it."""
+    text = '''
+view = memoryview((ctypes.c_char * (3000 * PAGE)).from_address(big)).cast('B')
+firsts = bytes(view[::PAGE])
+def rewrite(seconds):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end: view[::PAGE] = firsts
+rewrite(0.001)
+os.mkdir('rewrites')
+while waits('ordered'): rewrite(0.001)
+rewrite(0.03)
+q = c.mremap(at(5000), 100 * PAGE, 200 * PAGE, 1, None)
+assert c.mremap(big, 5000 * PAGE, 5100 * PAGE, 0, None) == big
+put(at(5000), 7, 100)
+rewrite(0.3)
+while waits('home'): rewrite(0.001)
+print(all_of(q, 100), all_of(big))
+'''
+    with without_its_memory(y, text) as p:
+        promises.wait_until('it rewrites', lambda: os.path.isdir(f'{p.dir}/rewrites'), 30, y.pump)
+        os.mkdir(f'{p.dir}/ordered')
+        r, _, _, _, why = y.move(p.pid, 'home')
+        assert r == 0, f'it does not come home: {why}'
+        os.mkdir(f'{p.dir}/home')
+    return [], ''
+
+
+def order_fails_early(y: Yard, _: str) -> tuple[list[str], str]:
+    """An order to come home that has failed during post-copy is not carried out after it."""
+    y.send('fault shepherd shep-rebuilt:1')
+    with without_its_memory(y, "while waits('end'): sum(range(100000))\nprint(all_of(big))") as p:
+        y.send('fault shepherd -')
+        assert y.move(p.pid, 'home')[0] != 0, 'the fault was not met'
+        promises.wait_until('home has its memory free', lambda: resident(p.pid) < 5e6, 30, y.pump)
+        for host in 'h2', 'home':
+            r, _, _, _, why = y.move(p.pid, host)
+            assert r == 0, f'it does not go to {host}: {why}'
+        os.mkdir(f'{p.dir}/end')
+    return [], ''
+
+
 # What a guest has done to its memory before it has all of it, and a call that only home can make.
 NEEDS_HOME = """
 pause()
@@ -449,7 +530,8 @@ def one(y, name):
 def run(argv):
     os.environ.setdefault('YARD_LOG', f'{tempfile.gettempdir()}/yard.log')
     journeys = {'journey': journey, 'needs-home': needs_home, 'needs-home-again': needs_home, **dict.fromkeys(BUSY_WITH, coming),
-                'called-early': lambda y, _: coming(y, 'running', True), 'drops': lambda y, _: coming(y, 'drops', True)}
+                'called-early': lambda y, _: coming(y, 'running', True), 'drops': lambda y, _: coming(y, 'drops', True),
+                'moved-while-coming': moved_while_coming, 'order-fails-early': order_fails_early}
     names = promises.names_of(argv) or [*journeys, *CASES]
     bad = promises.in_parallel(names, lambda y, name: journeys.get(name, one)(y, name))
     assert not bad, f'{len(bad)} of {len(names)} are wrong'
