@@ -356,10 +356,11 @@ int file_find_program(const char *name, char *buf, size_t cap)
 	return -ENOENT;
 }
 
+/* The tmpfs without a size is that of memfd_create(2), whose descriptors do not count as writers. */
 bool file_leases_tell_all(int fd)
 {
 	struct statfs fs;
 
 	return fstatfs(fd, &fs) == 0 && (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
-					 fs.f_type == BTRFS_SUPER_MAGIC || fs.f_type == TMPFS_MAGIC);
+					 fs.f_type == BTRFS_SUPER_MAGIC || (fs.f_type == TMPFS_MAGIC && fs.f_blocks));
 }

@@ -52,6 +52,7 @@
 
 #define STACK_POINTER_NS NSEC_PER_SEC
 #define STACK_POINTER_TRIES 20 /* without a pause */
+#define RECALL_NS (250 * NSEC_PER_MSEC) /* in which a lent file is back, on a busy machine */
 #define POLL_MAX 4096 /* descriptors; more is an address or flags of another call */
 
 /* The thread that has made the call, if it is to stop as soon as it has the answer. */
@@ -352,6 +353,7 @@ int64_t agent_code_of_wait(const struct seccomp_notif *req)
 void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 {
 	struct guest_thread *g = thread_find(a, (pid_t)req->pid);
+	bool signalled;
 	int r;
 
 	if (fault_point(FAULT_GUEST_CALL) < 0)
@@ -368,8 +370,10 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 	}
 	if (g->reissue.nr != (unsigned)req->data.nr || g->reissue.place == REISSUE_HERE)
 		g->reissue.place = REISSUE_NONE;
+	/* A signal waits for a read that has begun, as it does in Linux: a long one would begin anew for ever. */
+	signalled = signals_wait(g) && g->call.phase != CALL_NEEDS_CONTENT;
 	g->call.phase = CALL_NONE;
-	if (a->freeze || a->home_asked || signals_wait(g)) {
+	if (a->freeze || a->home_asked || signalled) {
 		g->settled = agent_code_of_wait(req);
 		r = agent_take_back(g, req->id);
 	} else {
@@ -396,6 +400,14 @@ void agent_note_lease(struct agent *a)
 {
 	for (size_t i = 0; i < a->threads_n; i++)
 		a->threads[i]->call.met_lease = true;
+}
+
+/* Has it been interrupted while it waited for a lease of ours? At home there would have been none. If it waited for
+ * something else, the signal might as well have come just before it. */
+static bool waited_for_us(const struct agent_call *c, int64_t ret)
+{
+	return ret == -ERESTARTSYS_ && c->met_lease && sysc_has_path(c->nr) &&
+	       clock_mono_ns() - c->since_ns < RECALL_NS;
 }
 
 int agent_replied(struct guest_thread *g, const struct wire_reply *m)
@@ -431,6 +443,8 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 		ret = -EFAULT;
 	else if (r < 0)
 		return r;
+	if (waited_for_us(&g->call, ret))
+		ret = -ERESTARTNOINTR_;
 	if (image_is_restart(ret)) {
 		/* Not done. The guest stops with a harmless code; the true one is put into the image. */
 		g->settled = g->reissue.place == REISSUE_AT_HOME && ret == -ERESTARTNOINTR_ ? g->reissue.code : ret;

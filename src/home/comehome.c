@@ -9,6 +9,7 @@
 #include "retry.h"
 #include "calls.h"
 #include "deputy.h"
+#include "files.h"
 #include "owed.h"
 #include "freeze.h"
 #include "leases.h"
@@ -303,6 +304,7 @@ static int let_go(struct shepherd *s, struct builder *b)
 
 void shepherd_is_home(struct shepherd *s, unsigned reason, const struct err *e, uint64_t freeze_ns)
 {
+	files_tell_failures(s);
 	(void)strcpy(s->host, "");
 	shepherd_say_status(s);
 	shepherd_say_moved(s, e, freeze_ns);

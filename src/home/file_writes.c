@@ -9,6 +9,7 @@
 #include "deputy.h"
 #include "link.h"
 #include "room.h"
+#include "tell.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -99,6 +100,14 @@ int writes_take_failure(struct shepherd *s, const struct wire_call *m)
 		return f.error;
 	}
 	return 0;
+}
+
+void files_tell_failures(const struct shepherd *s)
+{
+	for (size_t i = 0; i < s->files->failed_n; i++)
+		tell_owner(s->pid, "some of what %s (process %d) wrote to descriptor %d on %s is lost: %s",
+			   s->facts.comm, s->pid, s->files->failed[i].fd, s->host,
+			   strerror(-s->files->failed[i].error));
 }
 
 bool files_any_ahead(const struct shepherd *s)

@@ -186,7 +186,7 @@ int files_offer(struct deputy *d, int64_t *ret)
 		*ret = error ? error : *ret;
 	}
 	/* If it has met a lease of ours, the host hears of that before the reply, and makes the call again. */
-	if (*ret == -EAGAIN && sysc_has_path(d->call.m.nr)) {
+	if ((*ret == -EAGAIN || *ret == -ERESTARTSYS_) && sysc_has_path(d->call.m.nr)) {
 		files_broken(s);
 		direct_broken(s);
 	}

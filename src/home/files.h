@@ -17,6 +17,8 @@ bool files_are_lent(struct shepherd *s); /* that says so, and this machine and t
 bool files_is_lent(const struct shepherd *s, int fd);
 bool files_nobody_else_has(struct shepherd *s, int fd); /* no other process has the open file; false if not known */
 bool files_are_passed(const struct deputy *d); /* may its call send descriptors in a message? */
+/* The process comes home, where no call can fail for them any more: its owner is told instead. */
+void files_tell_failures(const struct shepherd *s);
 bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by some descriptor? */
 int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */
 void files_note_failure(struct shepherd *s, int fd, int error); /* for its next write, fsync or close */

@@ -93,6 +93,17 @@ def scan(fd, first, end):
     return [i for i in range(first, end) if os.pread(fd, 8, i * 8) != b'%07d\\n' % i]
 def place_numbers(fd, end):
     return sum(os.pwrite(fd, b'%07d\\n' % i, i * 8) for i in range(end))
+def ticking(seconds, f):
+    """With a signal so often, which has a handler without SA_RESTART."""
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, seconds, seconds)
+    try: return f()
+    finally: signal.setitimer(signal.ITIMER_REAL, 0)
+def open_twice(libc=ctypes.CDLL(None, use_errno=True)):
+    """The errno of the second open(), which Python itself would repeat."""
+    r, w = os.open('f', os.O_RDONLY), libc.open(b'f', os.O_WRONLY)
+    os.close(r)
+    return ctypes.get_errno() if w < 0 else libc.close(w)
 def told_by_futex(n):
     w, r, seen = os.open('f', os.O_WRONLY), os.open('f', os.O_RDONLY), []
     written, read = threading.Semaphore(0), threading.Semaphore(0)
@@ -705,8 +716,35 @@ def own_impatient_open(y):
         assert g(f'numbers({fd}, 0, 100), os.read(os.open("/proc/self/fd/{fd}", os.O_RDONLY | os.O_NONBLOCK), 8)') == (100, b'0000000\n')
 
 
+def own_interrupted_open(y: Yard) -> None:
+    """Nor does a signal interrupt its open() for writing, which waits until the file is back."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'text')
+        assert g('ticking(0.005, lambda: {open_twice() for _ in range(1000)})') == {0}
+        assert not promises.trips(y, g.p)
+
+
+def long_read(y: Yard) -> None:
+    """A read ends although it takes longer than the time between two signals."""
+    with guest(y) as g:
+        content = random.randbytes(1 << 20) * 64
+        with open(f'{g.dir}/f', 'wb') as f:
+            f.write(content)
+        assert g('zlib.crc32(ticking(0.01, lambda: os.read(os.open("f", os.O_RDONLY), 1 << 27)))') == zlib.crc32(content)
+        assert not promises.trips(y, g.p)
+
+
+def memfd(y: Yard) -> None:
+    """Linux grants a lease for a memfd, but does not count its descriptor as a writer."""
+    with guest(y) as g:
+        fd = g('os.memfd_create("m")')
+        _, reader = g(f'os.write({fd}, b"old"), os.open("/proc/self/fd/{fd}", os.O_RDONLY)')
+        assert g(f'os.pwrite({fd}, b"newer", 0), os.read({reader}, 9)') == (5, b'newer')
+        assert not promises.trips(y, g.p)
+
+
 def own_open_of_mapped(y):
-    """Nor does that fail for a file which it maps shared, under whatever name."""
+    """Its open() with O_NONBLOCK does not fail for a file which it maps shared, under whatever name."""
     for name in 'f', 'link', '/proc/self/fd/40':
         with guest(y) as g:
             anew(f'{g.dir}/f', 'text')
@@ -773,7 +811,7 @@ def numbered_log(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, windows, lines, ring, streams, placed, scans, window_faults, not_lent, closed,
-    impatient_writer, own_impatient_open, own_open_of_mapped, own_truncation, in_a_message,
+    impatient_writer, own_impatient_open, own_interrupted_open, long_read, memfd, own_open_of_mapped, own_truncation, in_a_message,
     own_lease, written, numbered_log, handler_writes, other_thread, times, overlay, behind_fuse, pipe_ahead, pipe_full, pipe_broken,
     pipe_stranger, pipe_shared, pipe_stream, pipe_of_many, fixed, in_memory, limit, unread, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
