@@ -44,7 +44,6 @@
 #define OFFER_NS (8 * NSEC_PER_SEC) /* an agent is started meanwhile */
 #define LAUNCH_NS (5 * NSEC_PER_SEC)
 #define ORDER_MS 30000 /* for what does not depend on the process's size */
-#define ORDER_BYTES_PER_MS 10000 /* and for the memory of a guest, by a slow line: to its host, and then home */
 #define ORDER_MORE_NS (5 * NSEC_PER_SEC) /* a shepherd of version 0.1.0 has a deadline, and ours is longer by that */
 #define SILENT_NS (3 * NSEC_PER_SEC)
 
@@ -195,7 +194,7 @@ static uint32_t cpu_demand(const struct node *n, const struct tracked *t)
 	return s ? s->load_milli : 0;
 }
 
-static uint64_t resident_bytes(const struct node *n, const struct tracked *t)
+static uint64_t memory_bytes(const struct node *n, const struct tracked *t)
 {
 	struct proc_stat st;
 
@@ -203,7 +202,7 @@ static uint64_t resident_bytes(const struct node *n, const struct tracked *t)
 		return t->shepherd ? t->shepherd->rss : 0;
 	/* Not the last sample: a program may have grown since, and the target must know. */
 	return proc_read_stat(t->pid, &st) == 0 && st.rss_pages > 0
-		   ? (uint64_t)st.rss_pages * (uint64_t)n->sampler.page_size
+		   ? (uint64_t)st.rss_pages * (uint64_t)n->sampler.page_size + sampler_swapped(&n->sampler, t->pid)
 		   : 0;
 }
 
@@ -221,7 +220,7 @@ static int count_begin(struct move *m, struct err *e)
 		ev.type = POLICY_EV_GUEST_OFFER;
 		ev.offer.mig = m->mig;
 		(void)snprintf(ev.offer.from, sizeof(ev.offer.from), "%s", m->from);
-		ev.offer.bytes = resident_bytes(m->node, m->t);
+		ev.offer.bytes = memory_bytes(m->node, m->t);
 		ev.offer.features_ok = ev.offer.returning = true;
 		ev.offer.automatic = m->cause == MOVE_BALANCE;
 	} else {
@@ -313,7 +312,7 @@ static void note_refusal(struct move *m, unsigned reason, const char *sentence)
 
 static uint32_t order_ms(const struct move *m)
 {
-	uint64_t more = m->t && m->t->host[0] ? resident_bytes(m->node, m->t) / ORDER_BYTES_PER_MS : 0;
+	uint64_t more = m->t && m->t->host[0] ? memory_bytes(m->node, m->t) / MOVE_LEAST_BYTES_PER_MS : 0;
 
 	return ORDER_MS + (uint32_t)(more < UINT32_MAX / 2 ? more : UINT32_MAX / 2);
 }
@@ -392,7 +391,7 @@ static struct peer *connect_target(struct node *n, const char *to, struct err *e
 static int send_offer(struct move *m, struct peer *p, struct err *e)
 {
 	struct node *n = m->node;
-	uint64_t rss = resident_bytes(n, m->t);
+	uint64_t rss = memory_bytes(n, m->t);
 	const struct passwd *pw = getpwuid(m->t->ruid);
 	uint8_t cpu[CPU_FEATURES_MAX];
 	struct wire_peer_offer o = {.mig = m->mig,

@@ -10,6 +10,8 @@
 #include "wire/wire.h"
 #include "config.h"
 
+#define MOVE_LEAST_BYTES_PER_MS 10000 /* of a slow line */
+
 struct helper;
 struct move;
 struct node;

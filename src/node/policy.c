@@ -377,7 +377,7 @@ static void process_event(struct node *n, struct tracked *t, void *arg)
 	ev.process.cpu_age_us = p->cpu_us + t->away_cpu_us;
 	if (expected > ev.process.cpu_age_us)
 		ev.process.cpu_age_us = expected;
-	ev.process.rss = p->rss;
+	ev.process.rss = p->rss + sampler_swapped(&n->sampler, t->pid);
 	ev.process.arrived_ns = t->moves ? t->arrived_ns : 0;
 	ev.process.calls = tracked_calls(t, p->cpu_milli);
 	(void)policy_event(n, &ev, NULL);

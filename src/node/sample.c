@@ -14,6 +14,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/sysinfo.h>
 #include <unistd.h>
 #include "base/clock.h"
 #include "base/file.h"
@@ -22,6 +24,7 @@
 #define PF_KTHREAD_FLAG 0x00200000U /* linux/sched.h */
 #define LIMITS_EVERY 10 /* samples between two looks at the limits */
 #define WAITS_NS (5 * NSEC_PER_SEC) /* between two looks at the threads of a process */
+#define THREADS_BUSY_MILLI 50 /* of a CPU: for less, the threads of a process are not looked at one by one */
 #define WAITS_THREADS 256 /* of more, these stand for all */
 #define SLEEPS 8 /* samples that found a process asleep; then one in 4 looks at it, */
 #define SLEEPS_LONG 64 /* and after so many one in 16 */
@@ -441,7 +444,7 @@ static int refresh_stat(const struct sampler *s, struct sample_proc *p)
 	p->ppid = st.ppid;
 	p->state = st.state;
 	p->kernel = st.flags & PF_KTHREAD_FLAG;
-	p->threads = st.num_threads > 1;
+	p->threads = st.num_threads > 1 ? (uint32_t)st.num_threads : 0;
 	p->rss = st.rss_pages > 0 ? (uint64_t)st.rss_pages * (uint64_t)s->page_size : 0;
 	(void)snprintf(p->comm, sizeof(p->comm), "%.15s", st.comm);
 	p->godwit = sample_is_godwit(p->comm);
@@ -472,44 +475,6 @@ static uint32_t per_mille(uint64_t part_ns, uint64_t whole_ns)
 	return v > 1000000 ? 1000000 : (uint32_t)v;
 }
 
-/*
- * One process that was there before. The first line of schedstat is the leader's alone, so with several threads the run
- * time comes from stat; what the other threads wait is not seen, and the load then errs towards less.
- */
-static int sample_known(const struct sampler *s, int proc, struct sample_proc *p, uint64_t now_ns)
-{
-	uint64_t run = 0, wait = 0, before_cpu = p->cpu_us, start = p->start_time;
-	uint64_t interval_ns = p->read_ns ? now_ns - p->read_ns : 0;
-
-	p->measured = true;
-	p->read_ns = now_ns;
-	p->no_schedstat = read_schedstat(proc, p->pid, &run, &wait) < 0;
-	if (!p->no_schedstat && run == p->run_ns && wait == p->wait_ns && !p->threads && p->state != 'R') {
-		p->load_milli = p->cpu_milli = 0;
-		p->slept++;
-		return 0;
-	}
-	p->slept = 0;
-	if (refresh_stat(s, p) < 0)
-		return -ESRCH;
-	if (p->start_time != start || run < p->run_ns) { /* another process under the same pid */
-		p->load_milli = p->cpu_milli = 0;
-	} else if (p->no_schedstat) {
-		p->cpu_milli = per_mille((p->cpu_us - before_cpu) * 1000, interval_ns);
-		p->load_milli = p->state == 'R' ? 1000 : 0;
-	} else {
-		p->cpu_milli = per_mille(run - p->run_ns, interval_ns);
-		if (p->threads && p->cpu_us >= before_cpu && (p->cpu_us - before_cpu) * 1000 > run - p->run_ns)
-			p->cpu_milli = per_mille((p->cpu_us - before_cpu) * 1000, interval_ns);
-		p->load_milli = p->cpu_milli + per_mille(wait - p->wait_ns, interval_ns);
-	}
-	if (!p->no_schedstat && !p->threads)
-		p->cpu_us = run / 1000; /* finer than ticks */
-	p->run_ns = run;
-	p->wait_ns = wait;
-	return 0;
-}
-
 /* Run time and run-queue wait of the threads that there are. */
 static bool threads_sum(pid_t pid, uint64_t *ret_run_ns, uint64_t *ret_wait_ns)
 {
@@ -535,6 +500,58 @@ static bool threads_sum(pid_t pid, uint64_t *ret_run_ns, uint64_t *ret_wait_ns)
 	return *ret_run_ns > 0;
 }
 
+/* How much its threads have waited for a CPU since the last sample; `least` where they do not tell. One that ends takes
+ * its totals along, and not all are looked at. So they tell only how waiting compares with running. */
+static uint32_t threads_wait(struct sample_proc *p, uint32_t least)
+{
+	uint64_t run = p->threads_run_ns, wait = p->threads_wait_ns, milli;
+
+	p->threads_run_ns = 0;
+	if (p->cpu_milli < THREADS_BUSY_MILLI || !threads_sum(p->pid, &p->threads_run_ns, &p->threads_wait_ns) ||
+	    !run || p->threads_run_ns <= run || p->threads_wait_ns < wait)
+		return least;
+	milli = (uint64_t)per_mille(p->threads_wait_ns - wait, p->threads_run_ns - run) * p->cpu_milli / 1000;
+	return (uint32_t)MAX(least, MIN(milli, (uint64_t)p->threads * 1000));
+}
+
+/* One process that was there before. Its schedstat is the leader's alone, so with several threads the run time comes
+ * from stat. */
+static int sample_known(const struct sampler *s, int proc, struct sample_proc *p, uint64_t now_ns)
+{
+	uint64_t run = 0, wait = 0, before_cpu = p->cpu_us, start = p->start_time;
+	uint64_t interval_ns = p->read_ns ? now_ns - p->read_ns : 0;
+	uint32_t waits;
+
+	p->measured = true;
+	p->read_ns = now_ns;
+	p->no_schedstat = read_schedstat(proc, p->pid, &run, &wait) < 0;
+	if (!p->no_schedstat && run == p->run_ns && wait == p->wait_ns && !p->threads && p->state != 'R') {
+		p->load_milli = p->cpu_milli = 0;
+		p->slept++;
+		return 0;
+	}
+	p->slept = 0;
+	if (refresh_stat(s, p) < 0)
+		return -ESRCH;
+	if (p->start_time != start || run < p->run_ns) { /* another process under the same pid */
+		p->load_milli = p->cpu_milli = 0;
+	} else if (p->no_schedstat) {
+		p->cpu_milli = per_mille((p->cpu_us - before_cpu) * 1000, interval_ns);
+		p->load_milli = p->state == 'R' ? 1000 : 0;
+	} else {
+		p->cpu_milli = per_mille(run - p->run_ns, interval_ns);
+		if (p->threads && p->cpu_us >= before_cpu && (p->cpu_us - before_cpu) * 1000 > run - p->run_ns)
+			p->cpu_milli = per_mille((p->cpu_us - before_cpu) * 1000, interval_ns);
+		waits = per_mille(wait - p->wait_ns, interval_ns);
+		p->load_milli = p->cpu_milli + (p->threads ? threads_wait(p, waits) : waits);
+	}
+	if (!p->no_schedstat && !p->threads)
+		p->cpu_us = run / 1000; /* finer than ticks */
+	p->run_ns = run;
+	p->wait_ns = wait;
+	return 0;
+}
+
 void sampler_waits(const struct sampler *s, struct sample_proc *p)
 {
 	uint64_t run = p->run_ns, wait = p->wait_ns, dt = s->last_ns - p->looked_ns, ready;
@@ -551,6 +568,20 @@ void sampler_waits(const struct sampler *s, struct sample_proc *p)
 	p->looked_ns = s->last_ns;
 	p->looked_run_ns = run;
 	p->looked_wait_ns = wait;
+}
+
+uint64_t sampler_swapped(const struct sampler *s, pid_t pid)
+{
+	char kib[32];
+
+	return s->swaps && proc_read_status(pid, "VmSwap", kib, sizeof(kib)) >= 0 ? strtoull(kib, NULL, 10) << 10 : 0;
+}
+
+static bool uses_swap(void)
+{
+	struct sysinfo info;
+
+	return sysinfo(&info) == 0 && info.freeswap < info.totalswap;
 }
 
 static int grow_table(struct sampler *s)
@@ -658,6 +689,7 @@ int sampler_step(struct sampler *s, uint64_t now_ns)
 	if (s->count % LIMITS_EVERY == 1 || s->limits_old)
 		read_limits(s);
 	s->limits_old = false;
+	s->swaps = uses_swap();
 	sample_paging(s, interval);
 	sampler_memory(s);
 	return r;

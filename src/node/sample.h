@@ -5,8 +5,7 @@
  * for long. Must not: decide anything.
  *
  * Load is the average number of runnable tasks over the interval: each process's growth of run time and of run-queue
- * wait
- * (/proc/PID/schedstat), divided by the interval.
+ * wait (/proc/PID/schedstat), divided by the interval.
  */
 #ifndef GODWIT_NODE_SAMPLE_H
 #define GODWIT_NODE_SAMPLE_H
@@ -23,13 +22,14 @@ struct sample_proc {
 	char state; /* of stat(5) */
 	bool kernel; /* kernel thread */
 	bool godwit; /* one of our own programs, by name */
-	bool threads; /* more than one */
+	uint32_t threads; /* 0: only one */
 	bool no_schedstat;
 	bool measured; /* seen in two samples, so that loads mean something */
 	uint32_t seen; /* number of the sample in which it was last there */
 	uint32_t slept; /* samples in a row that found it asleep */
 	uint64_t read_ns; /* when its totals were read */
 	uint64_t run_ns, wait_ns; /* totals at the last sample */
+	uint64_t threads_run_ns, threads_wait_ns; /* the same of all threads, if they were busy; else 0 */
 	uint64_t cpu_us; /* CPU time so far, all threads */
 	uint32_t load_milli; /* runnable over the last interval; 1000 = one task all the time */
 	uint32_t cpu_milli; /* of it: on a processor */
@@ -59,6 +59,7 @@ struct sampler {
 	bool hidden; /* /proc does not show the processes of others (hidepid, proc(5)): load is the machine's average */
 	uint64_t mem_total, mem_free; /* bytes */
 	uint32_t stalled_milli, faults; /* over the last interval: see struct policy_sample */
+	bool swaps; /* some of the swap space is in use */
 	bool no_pressure; /* the kernel does not tell how long processes wait for memory */
 	bool paging_of_group; /* whose totals these are */
 	uint64_t stalled_us, faults_all; /* totals at the last sample */
@@ -81,6 +82,7 @@ int sampler_step(struct sampler *s, uint64_t now_ns) _must_check_;
 /* Finds out how long the process waits for a processor, when it is time for that. Costs nothing for one with a single
  * thread, and a small read for each thread of the others. */
 void sampler_waits(const struct sampler *s, struct sample_proc *p);
+uint64_t sampler_swapped(const struct sampler *s, pid_t pid); /* bytes of it in swap, which a move takes along */
 /* Guests, whose group is in the directory dir, use so many bytes. */
 void sampler_guests(struct sampler *s, const char *dir, uint64_t used);
 /* Only looks how much memory is free now. */

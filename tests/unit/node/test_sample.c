@@ -2,6 +2,7 @@
 /* Sampling: the parsers of /proc text, and one real sample of this machine. */
 #include <errno.h>
 #include <grp.h>
+#include <pthread.h>
 #include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -115,6 +116,44 @@ static void a_busy_process_is_load(void **state)
 	assert_true(s.mem_total > 0 && s.mem_free <= s.mem_total);
 	assert_null(sampler_find(&s, 0));
 	sampler_release(&s);
+}
+
+static void *compute(void *arg)
+{
+	for (volatile bool ever = true; ever;)
+		;
+	return arg;
+}
+
+/* The first thread sleeps, as it does beside a pool. Four others share one CPU. */
+static void threads_that_wait_are_load(void **state)
+{
+	uint64_t deadline = clock_mono_ns() + 20 * NSEC_PER_SEC, until;
+	uint32_t load = 0;
+	struct sampler s;
+	pid_t pid = fork();
+
+	assert_true(pid >= 0);
+	if (pid == 0) {
+		pthread_t thread;
+		cpu_set_t one = {0};
+
+		CPU_SET(sched_getcpu(), &one);
+		(void)sched_setaffinity(0, sizeof(one), &one);
+		for (int i = 0; i < 4; i++)
+			(void)pthread_create(&thread, NULL, compute, NULL);
+		_exit(pause());
+	}
+	sampler_init(&s);
+	while ((load < 3500 || load > 4500) && clock_mono_ns() < deadline) {
+		for (until = clock_mono_ns() + 300 * NSEC_PER_MSEC; clock_mono_ns() < until;)
+			;
+		load = sampler_step(&s, clock_mono_ns()) == 0 ? sampler_find(&s, pid)->load_milli : 0;
+	}
+	assert_int_equal(kill(pid, SIGKILL), 0);
+	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	sampler_release(&s);
+	assert_in_range(load, 3500, 4500);
 }
 
 /* Of many that sleep few are looked at, and one that wakes up is noticed. */
@@ -264,6 +303,7 @@ int main(void)
 	    cmocka_unit_test(processors_of_a_list_are_counted),
 	    cmocka_unit_test(fields_are_found_by_whole_name),
 	    cmocka_unit_test(a_busy_process_is_load),
+	    cmocka_unit_test(threads_that_wait_are_load),
 	    cmocka_unit_test(pressure_is_its_total),
 	    cmocka_unit_test(limits_of_the_command_line_hold),
 	};
