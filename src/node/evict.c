@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "base/log.h"
 #include "config.h"
 #include "evict.h"
 #include "helpers.h"
@@ -173,6 +174,7 @@ bool evict(struct request *req, int64_t pid, const char *to)
 	req->gone_arg = v;
 	h->eviction = v;
 	note_unwanted(n, h);
+	log_info("guest %lld (%s) of %s is sent home: root has ordered that", (long long)pid, h->comm, h->home);
 	if (!h->evicting) /* else the policy has asked already */
 		move_request_home(n, h, "home", REASON_EVICTED);
 	return true;

@@ -41,6 +41,7 @@ struct helper {
 	uint64_t mig, link_id;
 	struct relink_links links; /* a shepherd's */
 	uint64_t arrived_ns;
+	uint64_t left_ns; /* when its guest went to another host, which still fetches memory here; 0: it has not */
 	/* figures */
 	uint64_t cpu_us, rss, calls, bytes_in, bytes_out;
 	uint32_t cpu_milli, calls_per_s;

@@ -92,7 +92,7 @@ void move_request_home(struct node *n, struct helper *agent, const char *to, uns
 }
 
 /* Tells the policy what became of its wish. */
-void move_request_done(struct node *n, struct helper *agent, bool ok, unsigned reason)
+static void end_request(struct node *n, struct helper *agent, bool ok, unsigned reason, bool target_fault)
 {
 	struct policy_event ev = {.type = POLICY_EV_MOVE_DONE, .now_ns = clock_mono_ns()};
 
@@ -102,9 +102,32 @@ void move_request_done(struct node *n, struct helper *agent, bool ok, unsigned r
 	ev.move.id.pid = agent->pid;
 	(void)snprintf(ev.move.to, sizeof(ev.move.to), "%s", agent->evict_to);
 	ev.move.ok = ok;
+	ev.move.target_fault = target_fault;
 	ev.move.reason = reason;
 	(void)policy_event(n, &ev, NULL);
 	evict_answered(agent, ok, reason);
+}
+
+void move_request_done(struct node *n, struct helper *agent, bool ok, unsigned reason)
+{
+	end_request(n, agent, ok, reason, false);
+}
+
+/* The request or its answer may have been lost with the connection. To ask again does no harm. */
+void move_requests_peer_lost(struct node *n, const struct peer *p)
+{
+	for (struct helper *h = n->helpers; h; h = h->next)
+		if (h->evicting && !strcmp(h->home, p->name))
+			move_request_done(n, h, false, REASON_NODE_UNREACHABLE);
+}
+
+void move_requests_expire(struct node *n)
+{
+	uint64_t most_ns = policy_params(n->policy)->move_timeout_ms * NSEC_PER_MSEC;
+
+	for (struct helper *h = n->helpers; h; h = h->next)
+		if (h->evicting && clock_mono_ns() - h->evict_ns > most_ns)
+			move_request_done(n, h, false, REASON_TIMEOUT);
 }
 
 void move_request_answered(struct node *n, struct peer *p, const struct wire_peer_move_result *w)
@@ -116,5 +139,8 @@ void move_request_answered(struct node *n, struct peer *p, const struct wire_pee
 	if (w->error)
 		log_info("%s does not take process %lld away: %s", h->home, (long long)h->pid,
 			 reason_sentence(w->reason));
-	move_request_done(n, h, w->error == 0, w->reason);
+	else
+		h->left_ns = clock_mono_ns();
+	end_request(n, h, w->error == 0, w->reason,
+		    w->error && strcmp(h->evict_to, h->home) != 0 && reason_kind(w->reason) == REASON_KIND_node);
 }

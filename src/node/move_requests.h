@@ -16,5 +16,7 @@ void move_request_came(struct node *n, struct peer *p, const struct wire_peer_mo
 void move_request_answered(struct node *n, struct peer *p, const struct wire_peer_move_result *m); /* host */
 void move_request_done(struct node *n, struct helper *agent, bool ok,
 		       unsigned reason); /* host: the policy hears of it */
+void move_requests_peer_lost(struct node *n, const struct peer *p); /* host */
+void move_requests_expire(struct node *n); /* host: once a second */
 
 #endif

@@ -22,6 +22,7 @@
 #include "lookup.h"
 #include "members.h"
 #include "move_requests.h"
+#include "move_requests.h"
 #include "moves.h"
 #include "nodeset.h"
 #include "peers.h"
@@ -84,6 +85,7 @@ void peer_failed(struct peer *p, enum peer_trouble trouble, const struct err *e)
 	if (trouble == PEER_UNREACHABLE)
 		(void)err_prefix(&told, "%s cannot be reached", p->name);
 	moves_peer_lost(n, p, &told);
+	move_requests_peer_lost(n, p);
 	offers_peer_lost(n, p);
 	peer_calls_peer_lost(n, p, &told);
 	(void)policy_event(n, &ev, NULL);

@@ -431,12 +431,38 @@ static void on_tick(void *arg)
 	run_actions(n); /* before anything else of this second starts a move */
 }
 
+/* What a process has left behind follows it by post-copy. What takes longer than on the slowest line will stay. */
+static uint64_t still_held(uint64_t bytes, uint64_t left_ns)
+{
+	return bytes > (clock_mono_ns() - left_ns) / NSEC_PER_MSEC * MOVE_LEAST_BYTES_PER_MS ? bytes : 0;
+}
+
+static void add_deputy(struct node *n, struct tracked *t, void *sum)
+{
+	const struct sample_proc *p = t->host[0] && !t->move ? sampler_find(&n->sampler, t->pid) : NULL;
+
+	*(uint64_t *)sum += p ? still_held(p->rss, t->arrived_ns) : 0;
+}
+
+static void held_event(struct node *n)
+{
+	struct policy_event ev = {.type = POLICY_EV_HELD, .now_ns = clock_mono_ns()};
+
+	tracked_each(n, add_deputy, &ev.held);
+	for (const struct helper *h = n->helpers; h; h = h->next)
+		ev.held += h->left_ns ? still_held(h->rss, h->left_ns) : 0;
+	if (ev.held)
+		(void)policy_event(n, &ev, NULL);
+}
+
 void policy_second(struct node *n, uint64_t dt_ns)
 {
 	struct policy_event ev = {.type = POLICY_EV_SAMPLE, .now_ns = clock_mono_ns()};
 	struct helper *h;
 
 	guest_demands(n);
+	move_requests_expire(n);
+	held_event(n);
 
 	ev.sample.dt_ns = dt_ns;
 	ev.sample.runnable_milli = n->sampler.load_milli;
@@ -447,7 +473,7 @@ void policy_second(struct node *n, uint64_t dt_ns)
 	call_rate_ask(n);
 	tracked_each(n, process_event, NULL);
 	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns)
+		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && !h->left_ns)
 			guest_event(n, h);
 	on_tick(n);
 }

@@ -203,7 +203,7 @@ static void balance(struct policy *p, struct policy_actions *ret)
 }
 
 /* Where a guest goes when it must: home, unless another node is faster by more than home_percent or home is out of
- * reach. Home is always a place it can go to. */
+ * reach. Home is always a place it can go to, and the only one once a move of it has failed. */
 static void expel_one(struct policy *p, struct proc *pr, struct policy_actions *ret)
 {
 	uint32_t home = proc_home_slot(p, pr), slot;
@@ -213,7 +213,7 @@ static void expel_one(struct policy *p, struct proc *pr, struct policy_actions *
 
 	survey(p, pr->last.rss);
 	slot = choose(p, NONE);
-	if (slot != NONE && slot != home) {
+	if (slot != NONE && slot != home && !pr->failed_reason) {
 		there = calls_slow(p, pr) + slow_there(&p->hot[slot], demand);
 		if (home != NONE && node_health(p, &p->pulse[home]) != POLICY_DEAD)
 			at_home = slow_there(&p->hot[home], demand);

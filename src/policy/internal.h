@@ -154,6 +154,7 @@ struct policy {
 	uint32_t here_milli; /* demand of out[] that the samples still contain */
 	uint64_t here_bytes;
 	uint64_t mem_now; /* free as the last sample said; what self says lacks what was promised */
+	uint64_t mem_held, mem_held_next; /* by processes that have left: at the last sample, and at the next */
 	uint64_t mem_fall; /* bytes per second by which it becomes less */
 	uint64_t mem_fell; /* in the last sample alone */
 	bool mem_pressed; /* the last sample had signs of paging */

@@ -246,6 +246,8 @@ void judge_return(const struct policy *p, const struct here *here, const struct 
 		judge_gain(p, here, pr, h, true, ret);
 }
 
+#define LINK_BUSY_US 2000000
+
 /* What keeps this node from sending anything away, loads apart. */
 enum policy_why gate_check(const struct policy *p, const struct here *here, int64_t *value, int64_t *threshold)
 {
@@ -258,5 +260,7 @@ enum policy_why gate_check(const struct policy *p, const struct here *here, int6
 		return say(POLICY_WHY_INTERVAL, (int64_t)(since / MS), p->par.min_interval_ms, value, threshold);
 	if (p->n_moves >= moves_allowed(p, here))
 		return say(POLICY_WHY_MOVES, p->n_moves, moves_allowed(p, here), value, threshold);
+	if (travel_us(p, p->mem_held) > LINK_BUSY_US) /* a move whose memory still follows takes all of the link */
+		return say(POLICY_WHY_MOVES, p->n_moves + 1, 1, value, threshold);
 	return POLICY_WHY_NONE;
 }

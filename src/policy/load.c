@@ -29,8 +29,8 @@ static bool pressed(const struct policy *p, const struct policy_sample *s)
 static void memory_sample(struct policy *p, const struct policy_sample *s)
 {
 	uint64_t now = s->mem_free < p->self.mem_total ? s->mem_free : p->self.mem_total;
-	uint64_t before = p->mem_now + moves_freed(p), ms = s->dt_ns / MS;
-	uint64_t fallen = p->sampled && now < before ? before - now : 0;
+	uint64_t before = p->mem_now + p->mem_held + moves_freed(p), after = now + p->mem_held_next;
+	uint64_t fallen = p->sampled && after < before ? before - after : 0, ms = s->dt_ns / MS;
 
 	/* A guest that has just come took what it was promised, once. */
 	fallen = fallen > admit_arrived(p) ? fallen - admit_arrived(p) : 0;
@@ -39,6 +39,8 @@ static void memory_sample(struct policy *p, const struct policy_sample *s)
 	p->mem_fall = fallen < p->mem_fell ? fallen : p->mem_fell;
 	p->mem_fell = fallen;
 	p->mem_now = now;
+	p->mem_held = p->mem_held_next;
+	p->mem_held_next = 0;
 	p->mem_pressed = pressed(p, s);
 }
 
@@ -51,12 +53,18 @@ static uint64_t memory_soon(const struct policy *p, uint64_t rss)
 	return soon < most ? soon : most;
 }
 
+/* What is on its way out counts as gone. */
+static uint64_t memory_going(const struct policy *p)
+{
+	return p->here_bytes + p->mem_held;
+}
+
 uint64_t memory_missing(const struct policy *p, uint64_t rss)
 {
 	uint32_t percent = p->par.reserve_percent > p->par.usher_percent ? p->par.reserve_percent
 									 : p->par.usher_percent;
 	uint64_t want = p->self.mem_total / 100 * percent + memory_soon(p, rss);
-	uint64_t mem_free = p->mem_now + p->here_bytes; /* what is on its way out counts as gone */
+	uint64_t mem_free = p->mem_now + memory_going(p);
 
 	return want > mem_free ? want - mem_free : 0;
 }
@@ -68,12 +76,12 @@ bool memory_short(struct policy *p, uint64_t rss)
 
 	if (!p->par.usher_percent)
 		return false;
-	if (p->mem_now + p->here_bytes < low || p->mem_pressed)
+	if (p->mem_now + memory_going(p) < low || p->mem_pressed)
 		p->mem_short = true;
 	else if (!missing)
 		p->mem_short = false;
 	/* what those on their way will give back may be enough against paging, too */
-	return p->mem_short && (missing || !p->here_bytes);
+	return p->mem_short && (missing || !memory_going(p));
 }
 
 /* The exported view falls slowly, so that a short lull attracts nothing. By that alone a node that has become free

@@ -261,6 +261,9 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 		return 0;
 	case POLICY_EV_PLACED:
 		return move_placed(p, ev);
+	case POLICY_EV_HELD:
+		p->mem_held_next = ev->held < p->self.mem_total ? ev->held : p->self.mem_total;
+		return 0;
 	case POLICY_EV_LEAVE:
 		return leave(p);
 	default:
@@ -309,10 +312,12 @@ static void view_slot(const struct policy *p, uint32_t i, struct policy_node_vie
 {
 	const struct pulse *is = &p->pulse[i];
 	const struct hot *h = &p->hot[i];
+	uint64_t expected;
 
 	*ret = (struct policy_node_view){.node = &p->node[i], .health = node_health(p, is), .left = is->left};
 	ret->age_us = (uint64_t)((int64_t)p->now - is->born_ns) / 1000;
-	ret->expected_milli = h->export_milli + (uint32_t)((uint64_t)h->one_milli * h->out_milli / 1000);
+	expected = h->export_milli + (uint64_t)h->one_milli * h->out_milli / 1000;
+	ret->expected_milli = expected < UINT32_MAX ? (uint32_t)expected : UINT32_MAX;
 }
 
 static void view_self(const struct policy *p, struct policy_node_view *ret)

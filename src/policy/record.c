@@ -252,6 +252,9 @@ static void over_event(struct tape *t, struct policy_event *ev)
 		flag(t, &ev->placed.ended);
 		NUMBER(t, ev->placed.sampled_milli);
 		break;
+	case POLICY_EV_HELD:
+		NUMBER(t, ev->held);
+		break;
 	case POLICY_EV_TICK:
 	case POLICY_EV_LEAVE:
 	case POLICY_EV__MAX:

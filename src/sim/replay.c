@@ -38,6 +38,7 @@ static const char *const event_words[POLICY_EV__MAX] = {
     [POLICY_EV_PLACE] = "placement",
     [POLICY_EV_LEAVE] = "leave",
     [POLICY_EV_PLACED] = "placed",
+    [POLICY_EV_HELD] = "held",
 };
 
 static const char *const action_words[POLICY_DO__MAX] = {

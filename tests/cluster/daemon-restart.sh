@@ -62,6 +62,20 @@ for node in n1 n2; do
 done
 says "it comes home" 0 "$pid" on n1 godwit migrate "$pid" home
 
+echo "# a host's request that its home never reads"
+says "away again" 0 "$pid" on n1 godwit migrate "$pid" n2
+on n1 kill -STOP "$(call n1 Status '{}' --print pid)"
+on n2 godwit migrate "$pid" home >"$work/lost" 2>&1 &
+asker=$!
+logs "the host has asked" n2 "guest $pid .*is sent home"
+godwit sandbox kill n1 daemon
+wait $asker
+has "who asked is told" "cannot be reached" "$(cat "$work/lost")"
+ready "a lost request"
+wait_for "the next request is sent" 30 on n2 godwit migrate "$pid" home
+settled "after it"
+is "and obeyed" n1 "$where"
+
 echo "# a launcher that answers when nobody waits any more: the next order goes to the shepherd that it started, which stays"
 read -r init _ <"$dir/n1/pid"
 launcher=$(pgrep -P "$init" -f godwit-launcher)

@@ -245,6 +245,7 @@ static void finish(struct cluster *c, struct sim_proc *pr, bool ok, unsigned to,
 		return;
 	ev.move.id = cluster_id(c, (unsigned)(pr - c->proc), pr->node);
 	snprintf(ev.move.to, sizeof(ev.move.to), "n%u", to);
+	c->node[pr->node].held += ok && c->postcopy ? pr->rss : 0;
 	ev.move.ok = ok;
 	ev.move.target_fault = target_fault;
 	assert_int_equal(policy_step(c->node[pr->node].policy, &ev, ok ? &c->act : &spare), 0);
@@ -282,7 +283,7 @@ static void begin_move(struct cluster *c, unsigned from, const struct policy_act
 	}
 	pr->moving = true;
 	pr->to = (unsigned)to;
-	pr->move_end = c->now + 200000000ULL + pr->rss * 10; /* 100 MB/s */
+	pr->move_end = c->now + 200000000ULL + (c->postcopy ? 0 : pr->rss * 10); /* 100 MB/s */
 	c->node[from].moves_out++;
 }
 
@@ -381,6 +382,9 @@ static void second(struct cluster *c, unsigned i)
 		n->max_guests = guests;
 	ev.sample.dt_ns = dt;
 	ev.sample.runnable_milli = (uint32_t)(n->run_area / dt);
+	used += n->held;
+	if (n->held)
+		cluster_event(c, i, &(struct policy_event){.type = POLICY_EV_HELD, .held = n->held});
 	ev.sample.mem_free = n->config.mem_total > used ? n->config.mem_total - used : 0;
 	ev.sample.stalled_milli = n->stalled_milli;
 	ev.sample.faults = n->faults;

@@ -23,6 +23,7 @@ struct sim_node {
 	uint64_t run_area; /* runnable milli * ns since the last sample */
 	uint64_t last_sample;
 	uint32_t stalled_milli, faults; /* signs of paging that it measures */
+	uint64_t held; /* bytes of processes that have left, if cluster.postcopy */
 	unsigned max_guests; /* most guests at once so far */
 	unsigned moves_out, refused;
 	unsigned suspect_notices, dead_notices, alive_notices, expelled;
@@ -42,6 +43,7 @@ struct cluster {
 	uint64_t now;
 	unsigned n;
 	uint64_t next_mig;
+	bool postcopy; /* memory stays where a process has left, until the test frees it */
 	bool moves_fail; /* every move fails by the target's fault */
 	struct sim_node node[CLUSTER_NODES];
 	struct sim_proc proc[CLUSTER_PROCS];

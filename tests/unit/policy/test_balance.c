@@ -386,6 +386,27 @@ static void stay_block_and_expel(void **state)
 	cluster_free(c);
 }
 
+/* The idle node may refuse for what gossip does not tell, such as the features of its CPU. */
+static void an_expelled_guest_goes_home_when_its_move_has_failed(void **state)
+{
+	struct cluster *c = equal_nodes(3);
+	struct policy_event ev = {.type = POLICY_EV_ADMIN, .admin.op = POLICY_ADMIN_EXPEL};
+	unsigned guest = cluster_proc(c, 0);
+
+	c->proc[guest].node = 1;
+	c->proc[cluster_proc(c, 0)].flags = 0;
+	cluster_run(c, 10000);
+	ev.now_ns = c->now;
+	assert_int_equal(policy_step(c->node[1].policy, &ev, &c->act), 0); /* and it is not carried out */
+	assert_int_equal(c->act.n, 1);
+	assert_string_equal(c->act.a[0].move.to, "n2");
+	ev = (struct policy_event){.type = POLICY_EV_MOVE_DONE, .move = {.id = c->act.a[0].move.id, .reason = 1}};
+	cluster_event(c, 1, &ev);
+	cluster_run(c, 4500);
+	assert_int_equal(c->proc[guest].node, 0);
+	cluster_free(c);
+}
+
 static void a_leaving_node_is_emptied_and_gets_nothing(void **state)
 {
 	struct cluster *c = equal_nodes(3);
@@ -427,6 +448,7 @@ int main(void)
 	    cmocka_unit_test(a_refusing_target_is_left_alone),
 	    cmocka_unit_test(a_mad_neighbour_is_not_flooded),
 	    cmocka_unit_test(stay_block_and_expel),
+	    cmocka_unit_test(an_expelled_guest_goes_home_when_its_move_has_failed),
 	    cmocka_unit_test(a_leaving_node_is_emptied_and_gets_nothing),
 	};
 

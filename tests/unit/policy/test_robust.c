@@ -174,6 +174,9 @@ static void random_event(struct policy_event *ev)
 		ev->placed.ended = rnd() % 2;
 		ev->placed.sampled_milli = (uint32_t)number();
 		break;
+	case POLICY_EV_HELD:
+		ev->held = number();
+		break;
 	case POLICY_EV_LEAVE:
 		if (rnd() % 50) /* it ends most of what there is to test */
 			ev->type = POLICY_EV_TICK;

@@ -324,6 +324,50 @@ static void a_node_without_memory_sends_a_process_whatever_the_load(void **state
 	cluster_free(c);
 }
 
+/* So many processes of 3,900 MiB, which have computed for a day, on the first of two nodes with 64 GiB. */
+static struct cluster *big_processes(unsigned n, uint32_t cpus)
+{
+	struct cluster *c = cluster_new();
+
+	for (unsigned i = 0; i < 2; i++)
+		c->node[cluster_node(c, cpus * 1000, 10000)].config.mem_total = 62 * GIB;
+	c->postcopy = true;
+	cluster_start(c);
+	while (n--) {
+		struct sim_proc *pr = &c->proc[cluster_proc(c, 0)];
+
+		pr->rss = 3900 * MIB;
+		pr->cpu_us = 86400 * 1000000ULL;
+	}
+	return c;
+}
+
+static void memory_that_still_follows_counts_as_freed(void **state)
+{
+	struct cluster *c = big_processes(16, 16);
+
+	cluster_run(c, 300000);
+	assert_int_equal(cluster_moves(c), 1);
+	c->node[0].held = 0;
+	cluster_run(c, 60000);
+	assert_int_equal(cluster_moves(c), 1);
+	cluster_free(c);
+}
+
+static void big_old_processes_go_when_the_link_is_free(void **state)
+{
+	struct cluster *c = big_processes(12, 8);
+	unsigned first;
+
+	cluster_run(c, 300000);
+	first = cluster_moves(c);
+	assert_in_range(first, 1, 3);
+	c->node[0].held = 0;
+	cluster_run(c, 300000);
+	assert_in_range(cluster_moves(c), first + 1, 4);
+	cluster_free(c);
+}
+
 /* 4 GiB, of which big and small leave 596 MiB: little, but more than the reserve. n1 has 16 GiB. */
 static struct cluster *little_memory(unsigned *big, unsigned *small)
 {
@@ -569,6 +613,8 @@ int main(void)
 	    cmocka_unit_test(a_guest_that_begins_to_call_goes_home_soon),
 	    cmocka_unit_test(short_memory_at_the_target_vetoes),
 	    cmocka_unit_test(a_node_without_memory_sends_a_process_whatever_the_load),
+	    cmocka_unit_test(memory_that_still_follows_counts_as_freed),
+	    cmocka_unit_test(big_old_processes_go_when_the_link_is_free),
 	    cmocka_unit_test(signs_of_paging_send_a_process),
 	    cmocka_unit_test(falling_memory_sends_a_process_in_time),
 	    cmocka_unit_test(what_was_promised_to_one_is_not_given_to_another),
