@@ -210,8 +210,10 @@ int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 		m.args[i] = g->call.args[i] = req->data.args[i];
 	if (g->reissue.place == REISSUE_AT_HOME && g->reissue.nr == g->call.nr)
 		m.reissue = 1;
-	if (req->data.nr == SYS_sigaltstack) /* its answer depends on it */
-		m.sp = agent_stack_pointer(g);
+	if (req->data.nr == SYS_sigaltstack) {
+		m.sp = agent_stack_pointer(g); /* its answer depends on it */
+		g->set_stack |= m.args[0] != 0;
+	}
 	m.segments = (struct wire_bytes){a->segments.len ? buf_head(&a->segments) : NULL, a->segments.len};
 	r = wire_call_encode(&m, link_out(a->link));
 	return r < 0 ? r : agent_send(a);
@@ -350,6 +352,19 @@ int64_t agent_code_of_wait(const struct seccomp_notif *req)
 	return req->data.nr == SYS_futex && (op == FUTEX_WAIT || op == FUTEX_WAIT_BITSET) ? -ERESTARTNOHAND_ : 0;
 }
 
+/* A signal waits for a read that has begun, as it does in Linux: a long one would begin anew for ever. If the signal
+ * cannot wait, such a read is made at home. */
+static bool read_goes_first(struct guest_thread *g)
+{
+	if (g->call.phase != CALL_NEEDS_CONTENT)
+		return false;
+	if (signals_can_wait(g))
+		return true;
+	if (g->held_done && agent_bring_home(g->a, g, REASON_SIGNAL, 0, "signals keep it from reading a file") < 0)
+		agent_end(g->a, 1, "out of memory");
+	return false;
+}
+
 void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 {
 	struct guest_thread *g = thread_find(a, (pid_t)req->pid);
@@ -370,8 +385,7 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 	}
 	if (g->reissue.nr != (unsigned)req->data.nr || g->reissue.place == REISSUE_HERE)
 		g->reissue.place = REISSUE_NONE;
-	/* A signal waits for a read that has begun, as it does in Linux: a long one would begin anew for ever. */
-	signalled = signals_wait(g) && g->call.phase != CALL_NEEDS_CONTENT;
+	signalled = signals_wait(g) && !read_goes_first(g);
 	g->call.phase = CALL_NONE;
 	if (a->freeze || a->home_asked || signalled) {
 		g->settled = agent_code_of_wait(req);

@@ -180,18 +180,17 @@ int futex_realtime_begin(struct guest_thread *g, const struct seccomp_notif *req
 	return 1;
 }
 
-/* A wait that the guest makes by itself: it is not to be taken up by restart_syscall(2), but made again by its point in
- * time, which may mean another moment by now. */
+/* A wait that the guest makes by itself is made again: its point in time may mean another moment by now. Nor could
+ * restart_syscall(2) take it up, as that is made at home, where it belongs to another call. */
 static int stopped_in_its_own(struct guest_thread *g)
 {
 	struct user_regs_struct regs;
 	int r;
 
-	if (g->call.phase != CALL_WAITS_HERE || g->t.stop != TRACEE_EVENT)
+	if (g->t.stop != TRACEE_EVENT)
 		return 0;
 	r = tracee_get_regs(&g->t, &regs);
-	if (r < 0 || REG_CALL(&regs) != SYS_futex || (REG_ARG1(&regs) & FUTEX_CMD_MASK) != FUTEX_WAIT_BITSET ||
-	    (int64_t)REG_RESULT(&regs) != -ERESTART_RESTARTBLOCK_)
+	if (r < 0 || REG_CALL(&regs) != SYS_futex || (int64_t)REG_RESULT(&regs) != -ERESTART_RESTARTBLOCK_)
 		return r;
 	REG_RESULT(&regs) = (uint64_t)agent_native_code((int64_t)REG_RESULT(&regs));
 	return tracee_set_regs(&g->t, &regs);

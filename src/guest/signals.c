@@ -101,6 +101,15 @@ int signal_arrives(struct agent *a, const uint8_t *body, size_t n)
 	return r < 0 ? r : files_signalled(a);
 }
 
+bool signals_can_wait(const struct guest_thread *g)
+{
+	const struct guest_signal *s = g->signals;
+
+	while (s && !(s->signal.action.flags & SA_NODEFER))
+		s = s->next;
+	return !s;
+}
+
 int signal_return(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct sigframe_memory mem = frame_memory(g->a);
@@ -114,8 +123,8 @@ int signal_return(struct guest_thread *g, const struct seccomp_notif *req)
 	if (!g->returns)
 		return -ENOMEM;
 	r = sigframe_pop(g->returns, agent_stack_pointer(g), &mask, &stack, &mem);
-	/* An alternate stack that arms itself again is set by home's kernel. */
-	if (r < 0 || ((uint32_t)stack.flags & SIGFRAME_AUTODISARM))
+	/* Home's kernel sets an alternate stack that arms itself again, or that the handler has changed. */
+	if (r < 0 || g->set_stack || ((uint32_t)stack.flags & SIGFRAME_AUTODISARM))
 		return 0;
 	memset(ask.data.args, 0, sizeof(ask.data.args));
 	ask.data.args[0] = mask;
@@ -167,6 +176,7 @@ static int push_all(struct guest_thread *g, struct sigframe_context *c, int64_t 
 		sigframe_cut_call(&c->regs, code, s->signal.action.flags);
 		code = 0;
 		g->signals = s->next;
+		g->set_stack = false;
 		s->signal.trap = g->trap.values;
 		if (sigframe_push(c, &s->signal, &g->a->home_cpu, &mem) < 0)
 			r = say_failed(g, s);

@@ -16,5 +16,7 @@ static inline bool signals_wait(const struct guest_thread *g)
 	return g->signals || g->signal == SIGNAL_RETURNS;
 }
 void signals_release(struct guest_signal **list);
+/* May those that wait do so for long? Home blocks each until its handler returns, but not one with SA_NODEFER. */
+bool signals_can_wait(const struct guest_thread *g);
 
 #endif

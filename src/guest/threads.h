@@ -96,6 +96,7 @@ struct guest_thread {
 	struct sigframe_action action; /* that its rt_sigaction(2) sets, if it does: actions.c */
 	bool sets;
 	uint64_t action_change; /* the last of that action when the call went home */
+	bool set_stack; /* it has called sigaltstack(2) since its last handler began */
 	uint64_t makes_tid_address; /* set_tid_address(2) of the thread that it makes */
 	enum thread_phase phase;
 	bool paced; /* it stands for precopy_holds() alone */

@@ -26,6 +26,7 @@
 #include "ignored_signals.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -39,6 +40,7 @@
 
 #define SA_RESTORER_ 0x04000000U
 #define KERNEL_SIGSET_BYTES 8
+#define CHILDREN_TEXT_MAX (1U << 20)
 #define COME_NS (2 * NSEC_PER_MSEC) /* for a signal that was seen waiting */
 /* Signals that come faster than they get to the host and back leave a program no time of its own: home they take
  * microseconds. So many within such a time, which take most of it, bring it home. */
@@ -158,9 +160,27 @@ static int reset_action(struct deputy *d, int sig, struct sigframe_action action
 	return r < 0 ? r : (int)v;
 }
 
-/* Sent to the process, and not to one of its threads? What may be either is left to the thread that has it. */
-static bool is_for_process(const siginfo_t *info)
+static bool is_child_of(const struct deputy *d, pid_t child)
 {
+	_cleanup_free_ char *list = NULL;
+	char path[60], *at;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", d->s->pid, d->t.pid);
+	if (file_read_all(path, CHILDREN_TEXT_MAX, &list, NULL) < 0)
+		return false;
+	for (at = list; *at >= '0' && *at <= '9'; at += *at == ' ') {
+		if (strtol(at, &at, 10) == child)
+			return true;
+	}
+	return false;
+}
+
+/* Would the kernel have preferred the first thread? What may have been sent to one thread is left to that which has it.
+ */
+static bool is_for_first(const struct deputy *d)
+{
+	const siginfo_t *info = &d->t.info;
+
 	switch (info->si_signo) {
 	case SIGPIPE: /* whoever has written gets these */
 	case SIGXFSZ:
@@ -170,9 +190,13 @@ static bool is_for_process(const siginfo_t *info)
 	case SIGFPE:
 	case SIGTRAP:
 	case SIGSYS:
+	case SIGCONT: /* to send one of these again would undo a stop or a SIGCONT that has come since */
+	case SIGTSTP:
+	case SIGTTIN:
+	case SIGTTOU:
 		return false;
-	case SIGCHLD:
-		return info->si_code > 0 || info->si_code == SI_USER;
+	case SIGCHLD: /* the thread that has made the child is preferred */
+		return info->si_code > 0 ? !is_child_of(d, info->si_pid) : info->si_code == SI_USER;
 	default:
 		return info->si_code == SI_USER || info->si_code == SI_KERNEL;
 	}
@@ -196,7 +220,8 @@ bool signals_pass_on(struct deputy *d)
 
 	/* With the siginfo that it has, only the first thread itself could send it: kernel/signal.c,
 	 * do_rt_tgsigqueueinfo(). */
-	if (first == d || first->t.pid != s->pid || !is_for_process(&d->t.info) || blocks_signal(&first->t, sig) ||
+	if (first == d || first->t.pid != s->pid || !is_for_first(d) || blocks_signal(&first->t, sig) ||
+	    (sig >= SIGRTMIN && s->signals->passed_on[sig].si_signo) || /* each has a sender of its own */
 	    tgkill(s->pid, first->t.pid, sig) < 0)
 		return false;
 	s->signals->passed_on[sig] = d->t.info;

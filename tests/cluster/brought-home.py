@@ -90,6 +90,14 @@ if pid: say(os.waitpid(pid, 0)[1] == 0x83); os._exit(0) # by SIGQUIT, with a cor
 pause()
 signal.raise_signal(signal.SIGQUIT)
 '''),
+    'stack-set-by-a-handler': ('call', '''
+def stack(at): return (ctypes.c_ulong * 3)(at, 0, 16 * PAGE)
+a, b, now = c.mmap(None, 16 * PAGE, 3, 0x22, -1, 0), c.mmap(None, 16 * PAGE, 3, 0x22, -1, 0), stack(0)
+handler = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_int)(lambda sig: c.sigaltstack(stack(b), None))
+c.signal(10, handler), c.sigaltstack(stack(a), None)
+pause()
+say(c.kill(os.getpid(), 10), c.sigaltstack(None, now), now[0] == a) # the return has set it back
+'''),
     'stack-that-disarms-itself': ('signal', '''
 stack = c.mmap(None, 16 * PAGE, 3, 0x22, -1, 0)
 assert c.sigaltstack(struct.pack('QiQ', stack, -2147483648, 16 * PAGE), None) == 0 # SS_AUTODISARM

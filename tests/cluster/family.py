@@ -39,6 +39,30 @@ pause()
 def down(n): return end(child(down, n - 1)) + 1 if n else 0
 say(down(6), len(heard), os.getpid() == os.getpgrp())
 '''),
+    # Go waits so. Linux would take the wait up by restart_syscall().
+    'stopped-in-timed-wait': (0, None, 0, None, [], '''
+import ctypes
+c, word, errors = ctypes.CDLL(None, use_errno=True), ctypes.c_int(), set()
+pause()
+def stop(parent):
+    for sig in [signal.SIGSTOP, signal.SIGCONT] * 10: os.kill(parent, sig), sum(range(300000))
+signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+pid = child(stop, os.getpid())
+while not os.waitpid(pid, os.WNOHANG)[0]:
+    c.syscall(202, ctypes.byref(word), 128, 0, (ctypes.c_long * 2)(0, 50000000))  # FUTEX_WAIT_PRIVATE
+    errors.add(ctypes.get_errno())
+say(errors)
+'''),
+    # On a busy machine a child may end before its maker waits.
+    'made-by-a-thread': (0, None, 0, None, [], '''
+import ctypes
+def interrupted():
+    pid = child(lambda: sum(range(5000000)) and 0)
+    return ctypes.CDLL(None).poll(None, 0, 3000) < 0 and end(pid) == 0
+pause()
+t = threading.Thread(target=lambda: say(any(interrupted() for _ in range(3))))
+t.start(); t.join()
+'''),
     'many': (0, None, 0, None, [], '''
 pause()
 r, w = os.pipe()

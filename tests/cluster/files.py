@@ -99,6 +99,11 @@ def ticking(seconds, f):
     signal.setitimer(signal.ITIMER_REAL, seconds, seconds)
     try: return f()
     finally: signal.setitimer(signal.ITIMER_REAL, 0)
+def undefer(libc=ctypes.CDLL(None)):
+    action = (ctypes.c_ulong * 19)()
+    libc.sigaction(signal.SIGALRM, None, action)
+    action[17] |= 0x40000000  # SA_NODEFER
+    return libc.sigaction(signal.SIGALRM, action, None)
 def open_twice(libc=ctypes.CDLL(None, use_errno=True)):
     """The errno of the second open(), which Python itself would repeat."""
     r, w = os.open('f', os.O_RDONLY), libc.open(b'f', os.O_WRONLY)
@@ -725,13 +730,15 @@ def own_interrupted_open(y: Yard) -> None:
 
 
 def long_read(y: Yard) -> None:
-    """A read ends although it takes longer than the time between two signals."""
+    """A read ends although it takes longer than the time between two signals: at home, if those cannot wait."""
     with guest(y) as g:
         content = random.randbytes(1 << 20) * 64
         with open(f'{g.dir}/f', 'wb') as f:
             f.write(content)
         assert g('zlib.crc32(ticking(0.01, lambda: os.read(os.open("f", os.O_RDONLY), 1 << 27)))') == zlib.crc32(content)
         assert not promises.trips(y, g.p)
+        assert g('zlib.crc32(ticking(0.01, lambda: undefer() or os.read(os.open("f", os.O_RDONLY), 1 << 27)))') == zlib.crc32(content)
+        promises.wait_until('it has come home', lambda: promises.trips(y, g.p), 30, y.pump)
 
 
 def memfd(y: Yard) -> None:
