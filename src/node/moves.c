@@ -194,16 +194,12 @@ static uint32_t cpu_demand(const struct node *n, const struct tracked *t)
 	return s ? s->load_milli : 0;
 }
 
-static uint64_t memory_bytes(const struct node *n, const struct tracked *t)
+static uint64_t memory_bytes(const struct tracked *t)
 {
-	struct proc_stat st;
-
 	if (t->host[0])
 		return t->shepherd ? t->shepherd->rss : 0;
 	/* Not the last sample: a program may have grown since, and the target must know. */
-	return proc_read_stat(t->pid, &st) == 0 && st.rss_pages > 0
-		   ? (uint64_t)st.rss_pages * (uint64_t)n->sampler.page_size + sampler_swapped(&n->sampler, t->pid)
-		   : 0;
+	return sample_status_bytes(t->pid, "VmRSS") + sample_status_bytes(t->pid, "VmSwap");
 }
 
 /* A process that comes home is expected here, as any guest that was admitted; one that is sent away by hand is expected
@@ -220,7 +216,7 @@ static int count_begin(struct move *m, struct err *e)
 		ev.type = POLICY_EV_GUEST_OFFER;
 		ev.offer.mig = m->mig;
 		(void)snprintf(ev.offer.from, sizeof(ev.offer.from), "%s", m->from);
-		ev.offer.bytes = memory_bytes(m->node, m->t);
+		ev.offer.bytes = memory_bytes(m->t);
 		ev.offer.features_ok = ev.offer.returning = true;
 		ev.offer.automatic = m->cause == MOVE_BALANCE;
 	} else {
@@ -312,7 +308,7 @@ static void note_refusal(struct move *m, unsigned reason, const char *sentence)
 
 static uint32_t order_ms(const struct move *m)
 {
-	uint64_t more = m->t && m->t->host[0] ? memory_bytes(m->node, m->t) / MOVE_LEAST_BYTES_PER_MS : 0;
+	uint64_t more = m->t && m->t->host[0] ? memory_bytes(m->t) / MOVE_LEAST_BYTES_PER_MS : 0;
 
 	return ORDER_MS + (uint32_t)(more < UINT32_MAX / 2 ? more : UINT32_MAX / 2);
 }
@@ -391,7 +387,7 @@ static struct peer *connect_target(struct node *n, const char *to, struct err *e
 static int send_offer(struct move *m, struct peer *p, struct err *e)
 {
 	struct node *n = m->node;
-	uint64_t rss = memory_bytes(n, m->t);
+	uint64_t rss = memory_bytes(m->t);
 	const struct passwd *pw = getpwuid(m->t->ruid);
 	uint8_t cpu[CPU_FEATURES_MAX];
 	struct wire_peer_offer o = {.mig = m->mig,

@@ -377,7 +377,7 @@ static void process_event(struct node *n, struct tracked *t, void *arg)
 	ev.process.cpu_age_us = p->cpu_us + t->away_cpu_us;
 	if (expected > ev.process.cpu_age_us)
 		ev.process.cpu_age_us = expected;
-	ev.process.rss = p->rss + sampler_swapped(&n->sampler, t->pid);
+	ev.process.rss = p->rss;
 	ev.process.arrived_ns = t->moves ? t->arrived_ns : 0;
 	ev.process.calls = tracked_calls(t, p->cpu_milli);
 	(void)policy_event(n, &ev, NULL);
@@ -441,7 +441,9 @@ static void add_deputy(struct node *n, struct tracked *t, void *sum)
 {
 	const struct sample_proc *p = t->host[0] && !t->move ? sampler_find(&n->sampler, t->pid) : NULL;
 
-	*(uint64_t *)sum += p ? still_held(p->rss, t->arrived_ns) : 0;
+	/* It keeps pages of mapped files, too, which nobody waits for. */
+	if (p && still_held(p->rss, t->arrived_ns))
+		*(uint64_t *)sum += still_held(sample_status_bytes(t->pid, "RssAnon"), t->arrived_ns);
 }
 
 static void held_event(struct node *n)

@@ -15,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <sys/sysinfo.h>
 #include <unistd.h>
 #include "base/clock.h"
 #include "base/file.h"
@@ -570,18 +569,11 @@ void sampler_waits(const struct sampler *s, struct sample_proc *p)
 	p->looked_wait_ns = wait;
 }
 
-uint64_t sampler_swapped(const struct sampler *s, pid_t pid)
+uint64_t sample_status_bytes(pid_t pid, const char *field)
 {
 	char kib[32];
 
-	return s->swaps && proc_read_status(pid, "VmSwap", kib, sizeof(kib)) >= 0 ? strtoull(kib, NULL, 10) << 10 : 0;
-}
-
-static bool uses_swap(void)
-{
-	struct sysinfo info;
-
-	return sysinfo(&info) == 0 && info.freeswap < info.totalswap;
+	return proc_read_status(pid, field, kib, sizeof(kib)) < 0 ? 0 : strtoull(kib, NULL, 10) << 10;
 }
 
 static int grow_table(struct sampler *s)
@@ -689,7 +681,6 @@ int sampler_step(struct sampler *s, uint64_t now_ns)
 	if (s->count % LIMITS_EVERY == 1 || s->limits_old)
 		read_limits(s);
 	s->limits_old = false;
-	s->swaps = uses_swap();
 	sample_paging(s, interval);
 	sampler_memory(s);
 	return r;

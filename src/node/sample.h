@@ -59,7 +59,6 @@ struct sampler {
 	bool hidden; /* /proc does not show the processes of others (hidepid, proc(5)): load is the machine's average */
 	uint64_t mem_total, mem_free; /* bytes */
 	uint32_t stalled_milli, faults; /* over the last interval: see struct policy_sample */
-	bool swaps; /* some of the swap space is in use */
 	bool no_pressure; /* the kernel does not tell how long processes wait for memory */
 	bool paging_of_group; /* whose totals these are */
 	uint64_t stalled_us, faults_all; /* totals at the last sample */
@@ -82,7 +81,7 @@ int sampler_step(struct sampler *s, uint64_t now_ns) _must_check_;
 /* Finds out how long the process waits for a processor, when it is time for that. Costs nothing for one with a single
  * thread, and a small read for each thread of the others. */
 void sampler_waits(const struct sampler *s, struct sample_proc *p);
-uint64_t sampler_swapped(const struct sampler *s, pid_t pid); /* bytes of it in swap, which a move takes along */
+uint64_t sample_status_bytes(pid_t pid, const char *field); /* of /proc/PID/status, as "VmSwap"; 0: not known */
 /* Guests, whose group is in the directory dir, use so many bytes. */
 void sampler_guests(struct sampler *s, const char *dir, uint64_t used);
 /* Only looks how much memory is free now. */
