@@ -285,7 +285,11 @@ int young_grown(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	y = find_at_home(a, m.pid);
-	if (!y || y->phase != YOUNG_GROWS || m.psk.len > sizeof(y->fork.psk))
+	if (!y) { /* it has just been killed here */
+		r = wire_fork_end_encode(&(struct wire_fork_end){.pid = m.pid, .error = -ESRCH}, link_out(a->link));
+		return r < 0 ? r : agent_send(a);
+	}
+	if (y->phase != YOUNG_GROWS || m.psk.len > sizeof(y->fork.psk))
 		return -EPROTO;
 	y->phase = YOUNG_GROWN;
 	y->fork.mig = m.mig;

@@ -319,6 +319,19 @@ static int inject_call(struct shepherd *s, struct shepherd_child *c)
 	return r == -ETIMEDOUT ? 0 : r;
 }
 
+/* Any step may fail for a child that has just been killed, which is no failure of its maker's. */
+static int unless_killed(struct shepherd *s, pid_t pid, int r)
+{
+	struct shepherd_child *c = r < 0 ? *fork_child(s, pid) : NULL;
+	struct user_regs_struct regs;
+
+	if (!c || !c->young)
+		return r;
+	if (c->young->t.stop == TRACEE_ENDED)
+		return forget_ended(s, c);
+	return tracee_get_regs(&c->young->t, &regs) == -ESRCH ? 0 : r; /* its end is next */
+}
+
 static bool may_make(const struct wire_call *m)
 {
 	const struct sysc_row *row = sysc_row(m->nr);
@@ -353,7 +366,7 @@ int young_call(struct shepherd *s, const struct wire_call *m)
 	/* At home a signal that waits may act before the next call. */
 	if (tracee_signal_waits(&d->t))
 		return grow_before_call(s, c);
-	return inject_call(s, c);
+	return unless_killed(s, (pid_t)m->tid, inject_call(s, c));
 }
 
 /* ---- the rest --------------------------------------------------------------------------------------------------- */
@@ -364,9 +377,11 @@ int young_look(struct shepherd *s)
 	int r = 0;
 
 	for (struct shepherd_child *c = s->children; r == 0 && c; c = next) {
+		pid_t pid = c->pid;
+
 		next = c->next;
 		if (c->young && tracee_poll(&c->young->t) > 0)
-			r = handle_stop(s, c);
+			r = unless_killed(s, pid, handle_stop(s, c));
 	}
 	return r;
 }
