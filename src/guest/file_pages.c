@@ -222,6 +222,23 @@ int agent_install(int uffd, uint64_t mode, uint64_t addr, const uint8_t *data, s
 	return 0;
 }
 
+/* Where the file still is: pre-copy may have begun while the pages were on their way. */
+static int install_pages(struct agent *a, const struct wire_page_reply *m)
+{
+	uint64_t end = m->addr + m->data.len;
+	int r = agent_check_file_ranges(a);
+
+	for (uint64_t at = m->addr, until; r == 0 && at < end; at = until) {
+		const struct image_vma *v = maps_find(&a->b.target, at);
+
+		until = !v ? at + IMAGE_PAGE : v->end < end ? v->end : end;
+		if (v && v->file)
+			r = agent_install(a->uffd, a->track ? UFFDIO_COPY_MODE_WP : 0, at,
+					  m->data.data + (at - m->addr), until - at);
+	}
+	return r;
+}
+
 int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct agent_asked asked;
@@ -244,7 +261,7 @@ int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)
 	}
 	/* Where guests have all the memory that they may have, as in agent_mem_write(). */
 	do {
-		r = agent_install(a->uffd, a->track ? UFFDIO_COPY_MODE_WP : 0, m.addr, m.data.data, m.data.len);
+		r = install_pages(a, &m);
 		if (r == -ENOMEM)
 			(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
 	} while ((r == -ENOMEM || r == -EAGAIN) && clock_mono_ns() < until);

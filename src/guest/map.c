@@ -128,6 +128,9 @@ int agent_map_begin(struct guest_thread *g, const struct seccomp_notif *req)
 		return r;
 	if (postcopy_absent(g->a, at, len)) /* home's memory there is about to go */
 		postcopy_finish(g->a);
+	r = capture_ahead_without(&g->a->precopy, at, at + len);
+	if (r < 0)
+		return r;
 	call.data.args[0] = at;
 	call.data.args[1] = len;
 	call.data.args[3] = (args[3] & ~NOT_FORWARDED) | MAP_FIXED;

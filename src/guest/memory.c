@@ -217,7 +217,8 @@ int agent_mem_write(void *ctx, uint64_t addr, const void *p, size_t n)
 			return -EFAULT;
 		if (tracee_write(main_tracee(a), addr, p, n) == 0)
 			return 0;
-		if (clock_mono_ns() >= until)
+		/* That may have made the stack grow, by a page that post-copy has to give. */
+		if (clock_mono_ns() >= until || make_present(a, addr, n) < 0)
 			return -EFAULT;
 		(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
 	}

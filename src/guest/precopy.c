@@ -187,7 +187,10 @@ int precopy_next(struct agent *a)
 
 	if (a->postcopy->moved) /* what is written at its old address would overwrite what is still to come */
 		postcopy_finish(a);
-	r = capture_ahead(&c, &a->precopy, a->link, &e);
+	if (a->precopy.held && !a->postcopy->watch) /* nothing tells any more what is written */
+		r = wire_precopy_part_encode(&(struct wire_precopy_part){.done = 1}, link_out(a->link));
+	else
+		r = capture_ahead(&c, &a->precopy, a->link, &e);
 	if (paced)
 		pace_sent(a, c.pages);
 	else if (a->precopy.paced)

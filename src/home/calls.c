@@ -214,7 +214,7 @@ int call_start(struct deputy *d)
 		return call_take_home(d, REASON_CALL_HOME);
 	if (r < 0)
 		return r;
-	if (map_is_cut(d))
+	if (map_is_cut(d) || map_outlives_close(d))
 		return call_take_home(d, REASON_CALL_HOME);
 	if (!partial_take_up(d))
 		return call_finish(d, (int64_t)d->call.sum);

@@ -50,7 +50,6 @@
 #define STEP_NS (5 * NSEC_PER_SEC)
 #define ASLEEP_MARK 0xd3b07e1f9a64c285ULL /* in a register that pause() does not read; any rare value */
 #define SETTLE_NS (2 * NSEC_PER_SEC)
-#define DONTNEED_LOCKED 24 /* MADV_DONTNEED_LOCKED, Linux 5.18: as MADV_DONTNEED, also of locked memory */
 
 uint64_t deputy_deadline(const struct deputy *d)
 {

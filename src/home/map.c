@@ -206,6 +206,34 @@ bool map_is_cut(const struct deputy *d)
 	return false;
 }
 
+static bool is_mapped(const struct image_maps *m, uint64_t ino)
+{
+	for (size_t k = 0; k < m->n; k++) {
+		if (m->v[k].file && m->files[m->v[k].file - 1].ino == ino)
+			return true;
+	}
+	return false;
+}
+
+bool map_outlives_close(const struct deputy *d)
+{
+	const struct shepherd *s = d->s;
+	int fd = (int)d->call.m.args[0];
+	char path[60], text[1024];
+	struct statx st;
+
+	if (d->call.m.nr != SYS_close)
+		return false;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
+	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_MODE | STATX_INO, &st) < 0 ||
+	    !S_ISREG(st.stx_mode) || !is_mapped(&s->maps, st.stx_ino))
+		return false;
+	if ((st.stx_mode & (S_IXUSR | S_IXGRP | S_IXOTH)) && !opened_read_only(s, fd))
+		return true;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
+	return file_read_small(path, text, sizeof(text)) < 0 || strstr(text, " FLOCK ") || strstr(text, " OFDLCK ");
+}
+
 int deputy_map(struct deputy *d)
 {
 	struct shepherd *s = d->s;

@@ -10,5 +10,8 @@ int deputy_map(struct deputy *d) _must_check_;
 /* Its CALL, which is laid out, makes a file shorter that the process maps: pages that the guest has would be gone, and
  * only at home the kernel can take them away. */
 bool map_is_cut(const struct deputy *d);
+/* Is it a close() of a mapped file that is locked, or executable and open for writing? Both last as long as the
+ * deputy's mapping, and home does not hear of munmap(). */
+bool map_outlives_close(const struct deputy *d);
 
 #endif

@@ -306,7 +306,7 @@ static int drop_unnamed(struct builder *b, uint64_t at, uint64_t end, struct err
 		uint64_t until = named && named->start < end ? named->start : end;
 
 		if (at < until)
-			r = builder_call(b, e, "dropping pages", SYS_madvise, at, until - at, MADV_DONTNEED, 0, 0, 0);
+			r = builder_call(b, e, "dropping pages", SYS_madvise, at, until - at, DONTNEED_LOCKED, 0, 0, 0);
 		at = until < end ? named->end : end;
 	}
 	return r;

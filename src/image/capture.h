@@ -65,6 +65,8 @@ int capture_give(struct capture *c, const struct wire_postcopy_request *m, uint8
 int capture_choose(struct capture *c, struct capture_ahead *ahead, int uffd, struct link *link) _must_check_;
 /* Answers PRECOPY_NEXT. 0 or -errno */
 int capture_ahead(struct capture *c, struct capture_ahead *ahead, struct link *link, struct err *e) _must_check_;
+/* A file is mapped there. Of its pages the image has only the written ones, so none may be taken before. -ENOMEM */
+int capture_ahead_without(struct capture_ahead *a, uint64_t start, uint64_t end) _must_check_;
 /* Sends only the pages of one range, all of them (the vdso, for an image that is passed on). */
 int capture_send_range(struct capture *c, uint64_t start, uint64_t end, struct link *link, struct err *e) _must_check_;
 

@@ -17,6 +17,7 @@
 #include "../base/err.h"
 
 #define IMAGE_PAGE 4096ULL
+#define DONTNEED_LOCKED 24 /* MADV_DONTNEED_LOCKED, Linux 5.18: as MADV_DONTNEED, also of locked memory */
 #define IMAGE_THREADS_MAX 1024 /* of a process that moves */
 /* User addresses end here (47 bits); what lies above is the kernel's, also [vsyscall]. */
 #define IMAGE_TASK_END 0x7ffffffff000ULL

@@ -187,7 +187,7 @@ static int clear_piece(struct builder *b, const struct image_vma *c, const struc
 		r = builder_call(b, e, "changing protection", SYS_mprotect, start, end - start, prot, 0, 0, 0);
 	/* What the deputy may still have of its own copies would shadow the file. */
 	if (r == 0 && c->file && !(t->flags & VMA_SHARED) && (t->prot & PROT_WRITE))
-		r = builder_call(b, e, "dropping pages", SYS_madvise, start, end - start, MADV_DONTNEED, 0, 0, 0);
+		r = builder_call(b, e, "dropping pages", SYS_madvise, start, end - start, DONTNEED_LOCKED, 0, 0, 0);
 	return r < 0 || !((c->flags ^ t->flags) & VMA_ADVICE) ? r : advise(b, t, c, start, end, e);
 }
 

@@ -85,6 +85,14 @@ r, w = os.pipe()
 pause()
 print(page(m)[:4], c.madvise(m, 2 * PAGE, 4), c.write(w, m, 8), c.read(r, m + PAGE + 1, 8), page(m + PAGE)[:12])
 '''),
+    # The host's kernel lets the stack grow for the agent, but gives it no page that is missing.
+    'stack-grows': (0, '''
+def lowest(): return int(next(line for line in open('/proc/self/maps') if '[stack]' in line).split('-')[0], 16)
+for low in range(lowest(), lowest() - 600 * PAGE, -PAGE): ctypes.memset(low, 1, PAGE)
+r, w = os.pipe()
+pause()
+print(os.write(w, b'deep'), c.read(r, low - 2 * PAGE, 4), ctypes.string_at(low - 2 * PAGE, 5))
+'''),
     # The deputy still has the file there.
     'grown-over-a-file': (0, '''
 with open('f', 'wb') as f: f.write(b'file' * 20480)
@@ -352,6 +360,15 @@ while away():
         ctypes.memset(at(100), 1, 64 * PAGE)
         c.madvise(at(100), 64 * PAGE, 4)
 put(at(100), 100, 64)
+''',
+    # Files take the place of memory that is being sent ahead.
+    'maps': '''
+with open('f', 'wb') as f: f.write(bytes(PAGE))
+fd, view, n = os.open('f', os.O_RDONLY), memoryview((ctypes.c_char * (N * PAGE)).from_address(big)).cast("B"), 0
+firsts = bytes(view[1000 * PAGE::PAGE])
+while away():
+    if n < 1000 and c.mmap(at(n), PAGE, RW, PRIVATE | FIXED, fd, 0) == at(n): put(at(n), n); n += 1
+    view[1000 * PAGE::PAGE] = firsts
 ''',
     'asleep': '''
 if away():

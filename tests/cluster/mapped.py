@@ -7,6 +7,7 @@ Both say the same; and it has come home by itself as often as the case says.
 
   mapped.py [CASE...]      GODWIT_FULL=1: also host-is-silent, which takes 45 s
 """
+import contextlib
 import os
 import signal
 import subprocess
@@ -14,6 +15,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import promises
+from yard import Yard
 
 PRELUDE = '''
 import ctypes, errno, os, resource, threading, time
@@ -51,6 +53,30 @@ print(c.read(fd, p + PAGE, 100), look(p, [0, 1, 2]))
 print(mapped(fd, 4, RW, PRIVATE | FIXED, q + 2 * PAGE, 9) == q + 2 * PAGE, look(q, range(8)))
 pause()
 print(look(p, [0, 1, 2]), look(q, range(16)), look(s, range(4)))
+'''),
+    'locked': (0, None, '''
+p = mapped(fd, 2, RW)
+print(c.mlock(ctypes.c_void_p(p), PAGE), ctypes.memset(p, 120, 1) == p)
+pause()
+print(look(p, [0, 1]), ctypes.memset(p, 121, 2) == p)
+pause()
+print(look(p, [0, 1]))
+'''),
+    # The deputy's mapping would keep the lock, and the file busy.
+    'flock': (1, None, '''
+import fcntl
+pause()
+for i in range(2):
+    locked = os.open('f', os.O_RDONLY)
+    fcntl.flock(locked, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    print(c.munmap(mapped(locked, 4), 4 * PAGE, 0), os.close(locked))
+'''),
+    'executed': (1, None, '''
+with open('/bin/true', 'rb') as f: text = f.read()
+pause()
+program = os.open('program', os.O_RDWR | os.O_CREAT, 0o755)
+print(os.write(program, text) == len(text), c.munmap(mapped(program, 4), 4 * PAGE, 0), os.close(program))
+print(os.waitpid(os.posix_spawn('program', ['program'], {}), 0)[1])
 '''),
     'advice': (0, None, '''
 p = mapped(fd, 4)
@@ -166,6 +192,17 @@ while True:
 '''
 
 
+def other_user(y: Yard) -> None:
+    """A process that writes a file by a mapping stays at home while a process of another user has that file open."""
+    text = "import mmap\nm = mmap.mmap(os.open('f', os.O_RDWR), PAGE)\nos.close(fd)\npause()"
+    argv = ['/usr/bin/python3', '-IS', '-c', promises.PAUSE + PRELUDE + text]
+    with contextlib.closing(promises.Program(argv, boundaries=True, user=65534)) as p:
+        assert promises.at_pause(y, p), f'it does not begin: {p.finish(y.pump)}'
+        with open(f'{p.dir}/f', 'r+b'):
+            r, _, _, _, why = y.move(p.pid, 'h1')
+        assert r != 0 and f'process {os.getpid()} ' in why, f'it does not stay: {r} {why}'
+
+
 def counting(y):
     """A program that counts on h1."""
     p = promises.Program([sys.executable, '-IS', '-c', PRELUDE + COUNTS])
@@ -208,7 +245,7 @@ def host_is_silent(y):
 
 def run(argv):
     y = promises.start_yard()
-    more = {'host-dies': host_dies, 'host-is-silent': host_is_silent}
+    more = {'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user}
     names = promises.names_of(argv) or [n for n in [*CASES, *more] if n != 'host-is-silent' or os.environ.get('GODWIT_FULL') == '1']
     promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else more[name](y)) for name in names])
 
