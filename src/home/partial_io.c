@@ -59,11 +59,13 @@ static bool goes_on(const struct shepherd *s, unsigned nr, const uint64_t args[6
 	char path[50];
 	struct stat st;
 
-	if (on == SYSC_ON_NOTHING || on == SYSC_ON_ANY)
-		return on == SYSC_ON_ANY;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, (int)args[0]);
+	if (on == SYSC_ON_NOTHING)
+		return false;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, (int)args[sysc_rest_descriptor(nr)]);
 	if (stat(path, &st) < 0)
 		return false;
+	if (on == SYSC_ON_ANY) /* into a pipe goes what has come and fits; the rest would wait, perhaps for ever */
+		return !S_ISFIFO(st.st_mode);
 	if (on == SYSC_ON_SOCKET)
 		return S_ISSOCK(st.st_mode) && is_stream_socket(s, (int)args[0]);
 	if (on == SYSC_ON_SOURCE)

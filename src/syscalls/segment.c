@@ -209,6 +209,8 @@ int sysc_place(const uint8_t *segments, size_t n, uint64_t base, uint8_t *local,
 	return 0;
 }
 
+#define CHANGES_MAX (64U << 10) /* bytes of an answer for collect_changes(): some 3,000 entries of poll() */
+
 /* The state of sysc_collect(). */
 struct collector {
 	const struct seg_list *l;
@@ -283,6 +285,49 @@ static uint32_t bytes_had(struct collector *c, const struct seg *s, uint32_t len
 	return (uint32_t)n;
 }
 
+static void put_head(uint8_t *p, const struct seg *s, uint32_t from, uint32_t len)
+{
+	seg_put64(p, s->addr + from);
+	seg_put32(p + 8, len);
+	seg_put32(p + 12, s->flags & SEG_SOFT);
+}
+
+/* As select() with one set for reading and writing. */
+static bool is_written_twice(const struct seg_list *l, const struct seg *s)
+{
+	for (const struct seg *other = l->seg; other < s; other++) {
+		if ((other->dir & SEG_OUT) && other->addr == s->addr)
+			return true;
+	}
+	return false;
+}
+
+/* The kernel writes only a part of what it has read, such as `revents`, and other threads may change the rest
+ * meanwhile. So of the `len` bytes that lie behind the answer's end, only those that have changed are appended. 0: that
+ * would take too much room, and nothing is. */
+static int collect_changes(const struct seg *s, uint32_t len, struct buf *out)
+{
+	_cleanup_(buf_release) struct buf changes = {0};
+	const uint8_t *now = buf_head(out) + out->len + ANSWER_HEAD;
+
+	buf_init(&changes, CHANGES_MAX);
+	for (uint32_t from = 0, to; from < len; from = to + 1) {
+		uint8_t *p;
+
+		for (to = from; to < len && now[to] != s->data[to];)
+			to++;
+		if (to == from)
+			continue;
+		p = buf_reserve(&changes, ANSWER_HEAD + to - from);
+		if (!p)
+			return 0;
+		put_head(p, s, from, to - from);
+		memcpy(p + ANSWER_HEAD, now + from, to - from);
+		buf_commit(&changes, ANSWER_HEAD + to - from);
+	}
+	return changes.len && buf_append(out, buf_head(&changes), changes.len) < 0 ? -ENOBUFS : 1;
+}
+
 /* Appends what one segment brought back. */
 static int collect_one(struct collector *c, const struct seg *s, struct buf *out)
 {
@@ -302,12 +347,12 @@ static int collect_one(struct collector *c, const struct seg *s, struct buf *out
 	p = buf_reserve(out, ANSWER_HEAD + (size_t)len);
 	if (!p)
 		return -ENOBUFS;
-	seg_put64(p, s->addr + had);
-	seg_put32(p + 8, len);
-	seg_put32(p + 12, s->flags & SEG_SOFT);
+	put_head(p, s, had, len);
 	r = c->read(c->ctx, s->off + had, p + ANSWER_HEAD, len);
-	if (r < 0)
-		return r;
+	if (r == 0 && (s->dir & SEG_IN) && !had && !s->nfix && !is_written_twice(c->l, s))
+		r = collect_changes(s, len, out);
+	if (r != 0)
+		return r < 0 ? r : 0;
 	/* The guest gets its own pointers back, not those into the scratch memory. */
 	for (unsigned k = 0; k < s->nfix; k++) {
 		uint32_t off, target;

@@ -147,9 +147,10 @@ enum sysc_on {
 	SYSC_ON_STREAM, /* a pipe, terminal or socket: writing to a regular file is not cut short */
 	SYSC_ON_SOCKET, /* one of type SOCK_STREAM */
 	SYSC_ON_SOURCE, /* /dev/zero, /dev/random, /dev/urandom */
-	SYSC_ON_ANY
+	SYSC_ON_ANY /* but a pipe */
 };
 enum sysc_on sysc_goes_on(unsigned nr, const uint64_t args[6]);
+unsigned sysc_rest_descriptor(unsigned nr); /* the argument that this is about; of a copy, its target */
 /* True when a signal that nobody wants may change the call's result, once it has woken the task: it ends early, or with
  * EINTR. Any other the kernel simply makes again. */
 bool sysc_disturbed(unsigned nr, const uint64_t args[6]);

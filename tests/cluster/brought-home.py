@@ -77,6 +77,11 @@ say(call(311, pid, vector(got), 1, vector(word), 1, 0)) # process_vm_writev
 os.write(down[1], b'x')
 say(os.waitpid(pid, 0)[1] >> 8)
 '''),
+    'send-without-a-copy': ('call', '''
+import socket
+a, b = socket.socketpair()
+say(a.send(b'x', 0x4000000), b.recv(1)) # MSG_ZEROCOPY
+'''),
     'a-little-locked-memory': ('call', '''
 p = c.mmap(None, 4 * PAGE, 3, 0x22, -1, 0)
 say(call(149, p, 4 * PAGE)) # mlock; and with that it goes on

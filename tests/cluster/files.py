@@ -67,6 +67,11 @@ def numbers_until_signal(fd):
     signal.signal(signal.SIGUSR1, lambda *_: heard.append(1))
     while not heard: n = numbers(fd, n, n + 10); sum(range(2000))
     return n
+def relay_until_signal():
+    heard, (r, w), fd = [], os.pipe(), os.open('f', os.O_RDONLY)
+    signal.signal(signal.SIGUSR1, lambda *_: heard.append(1))
+    put('begun', '')
+    while not heard: os.read(r, os.sendfile(w, fd, 0, 1 << 20))
 def last_read(fd, old):
     """When it was about to read that for the last time. Calls of this size get no window, so each reaches the agent."""
     last = 0
@@ -577,6 +582,21 @@ def pipe_shared(y):
             assert g.made_at_home()['write'] >= 300
 
 
+def pipe_sendfile(y: Yard) -> None:
+    """sendfile() gives a pipe what fits. A move does not take that for a call that it has cut short."""
+    with guest(y, 'home') as g:
+        anew(f'{g.dir}/f', 'x' * (1 << 20))
+        g.begin('relay_until_signal()')
+        promises.wait_until('it has begun', lambda: os.path.exists(f'{g.dir}/begun'), 60, y.pump)
+        for _ in range(15):
+            g.move('h1')
+            waits = g.waits()
+            promises.wait_until('it goes on', lambda: g.waits() > waits + 10, 30, y.pump)
+            g.move('home')
+        os.kill(g.p.pid, signal.SIGUSR1)
+        assert g.end() is None
+
+
 def fixed(y):
     """Ids, and masks that stay as they are, take no trip; and a change of them is seen at once."""
     with guest(y) as g:
@@ -820,7 +840,7 @@ CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, windows, lines, ring, streams, placed, scans, window_faults, not_lent, closed,
     impatient_writer, own_impatient_open, own_interrupted_open, long_read, memfd, own_open_of_mapped, own_truncation, in_a_message,
     own_lease, written, numbered_log, handler_writes, other_thread, times, overlay, behind_fuse, pipe_ahead, pipe_full, pipe_broken,
-    pipe_stranger, pipe_shared, pipe_stream, pipe_of_many, fixed, in_memory, limit, unread, in_vain, stopped_shepherd)}
+    pipe_stranger, pipe_shared, pipe_stream, pipe_of_many, pipe_sendfile, fixed, in_memory, limit, unread, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 
 

@@ -48,7 +48,7 @@ foreach p : [
   'trap-nested', 'trap-threads', 'wait-epoll-edge', 'wait-epoll-level',
   'wait-epoll-nested', 'wait-epoll-once', 'wait-eventfd', 'wait-ignored', 'wait-inotify', 'wait-older-calls', 'wait-poll',
   'wait-poll-mask', 'wait-process', 'wait-select', 'wait-select-mask', 'wait-signalfd', 'wait-timeouts',
-  'wait-timerfd', 'whole-counts', 'x87'
+  'wait-timerfd', 'whole-counts', 'written-back', 'x87'
 ]
   executable(p, p + '.c', link_with : promise, c_args : cc.get_supported_arguments(promise_args),
              link_args : ['-fno-sanitize=all', '-pthread'])
