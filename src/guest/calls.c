@@ -28,6 +28,7 @@
 #include "signals.h"
 #include "threads.h"
 #include "futex_realtime.h"
+#include "futex_restart.h"
 #include "futex_timeout.h"
 #include "young.h"
 #include "family.h"
@@ -246,6 +247,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 			buf_clear(&a->segments);
 		return agent_forward(g, req);
 	}
+	if (futex_restart_is_ours(g, req))
+		return agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
 	r = alone_tell(a);
 	if (r > 0) {
 		r = agent_bring_home(a, g, REASON_SHARED_MEMORY, 0, "it writes a mapped file all the time");

@@ -17,6 +17,7 @@
 #include "clock.h"
 #include "memory.h"
 #include "start.h"
+#include "futex_restart.h"
 #include "futex_timeout.h"
 #include "threads.h"
 #include "stops.h"
@@ -180,22 +181,6 @@ int futex_realtime_begin(struct guest_thread *g, const struct seccomp_notif *req
 	return 1;
 }
 
-/* A wait that the guest makes by itself is made again: its point in time may mean another moment by now. Nor could
- * restart_syscall(2) take it up, as that is made at home, where it belongs to another call. */
-static int stopped_in_its_own(struct guest_thread *g)
-{
-	struct user_regs_struct regs;
-	int r;
-
-	if (g->t.stop != TRACEE_EVENT)
-		return 0;
-	r = tracee_get_regs(&g->t, &regs);
-	if (r < 0 || REG_CALL(&regs) != SYS_futex || (int64_t)REG_RESULT(&regs) != -ERESTART_RESTARTBLOCK_)
-		return r;
-	REG_RESULT(&regs) = (uint64_t)agent_native_code((int64_t)REG_RESULT(&regs));
-	return tracee_set_regs(&g->t, &regs);
-}
-
 int futex_realtime_stopped(struct guest_thread *g)
 {
 	struct user_regs_struct regs = g->until.regs, end;
@@ -205,7 +190,7 @@ int futex_realtime_stopped(struct guest_thread *g)
 	if (g->t.stop == TRACEE_ENDED)
 		return 0;
 	if (!g->until.active)
-		return stopped_in_its_own(g);
+		return futex_restart_stopped(g);
 	if (g->t.stop != TRACEE_EXIT)
 		return -EPROTO;
 	g->until.active = false;

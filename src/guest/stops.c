@@ -11,6 +11,7 @@
 #include "detours.h"
 #include "files.h"
 #include "futex_realtime.h"
+#include "futex_restart.h"
 #include "link.h"
 #include "nice.h"
 #include "postcopy.h"
@@ -35,8 +36,10 @@ static bool may_go(const struct guest_thread *g)
 /* It goes on from its registers: the kernel here makes an interrupted call again. */
 static int resume_thread(struct guest_thread *g)
 {
+	int r = futex_restart_resumes(g);
+
 	g->settled = 0;
-	return tracee_resume(&g->t, TRACEE_CONT, 0);
+	return r < 0 ? r : tracee_resume(&g->t, TRACEE_CONT, 0);
 }
 
 /* Home could not interrupt a call that the guest waits for. A stop that still comes is passed over, also one that was

@@ -96,6 +96,10 @@ struct guest_thread {
 	struct sigframe_action action; /* that its rt_sigaction(2) sets, if it does: actions.c */
 	bool sets;
 	uint64_t action_change; /* the last of that action when the call went home */
+	struct { /* its last relative wait that a stop has interrupted: futex_restart.c */
+		uint64_t ip; /* behind the call; 0: none */
+		bool stands; /* it is in that stop */
+	} futex;
 	bool set_stack; /* it has called sigaltstack(2) since its last handler began */
 	uint64_t makes_tid_address; /* set_tid_address(2) of the thread that it makes */
 	enum thread_phase phase;

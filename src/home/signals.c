@@ -195,8 +195,10 @@ static bool is_for_first(const struct deputy *d)
 	case SIGTTIN:
 	case SIGTTOU:
 		return false;
-	case SIGCHLD: /* the thread that has made the child is preferred */
-		return info->si_code > 0 ? !is_child_of(d, info->si_pid) : info->si_code == SI_USER;
+	case SIGCHLD: /* the thread that has made the child is preferred, which may just have reaped it */
+		if (info->si_code <= 0)
+			return info->si_code == SI_USER;
+		return d->call.m.nr != SYS_wait4 && d->call.m.nr != SYS_waitid && !is_child_of(d, info->si_pid);
 	default:
 		return info->si_code == SI_USER || info->si_code == SI_KERNEL;
 	}

@@ -45,13 +45,14 @@ import ctypes
 c, word, errors = ctypes.CDLL(None, use_errno=True), ctypes.c_int(), set()
 pause()
 def stop(parent):
-    for sig in [signal.SIGSTOP, signal.SIGCONT] * 10: os.kill(parent, sig), sum(range(300000))
+    while not os.path.exists('enough'):
+        for sig in signal.SIGSTOP, signal.SIGCONT: os.kill(parent, sig), sum(range(300000))
 signal.signal(signal.SIGCHLD, signal.SIG_DFL)
 pid = child(stop, os.getpid())
-while not os.waitpid(pid, os.WNOHANG)[0]:
-    c.syscall(202, ctypes.byref(word), 128, 0, (ctypes.c_long * 2)(0, 50000000))  # FUTEX_WAIT_PRIVATE
+for i in range(2):
+    c.syscall(202, ctypes.byref(word), 128, 0, (ctypes.c_long * 2)(0, 200000000))  # FUTEX_WAIT_PRIVATE
     errors.add(ctypes.get_errno())
-say(errors)
+say(errors, os.mkdir('enough'), end(pid))
 '''),
     # On a busy machine a child may end before its maker waits.
     'made-by-a-thread': (0, None, 0, None, [], '''
