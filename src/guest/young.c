@@ -25,6 +25,7 @@
 #include "file_pages.h"
 #include "link.h"
 #include "memory.h"
+#include "orders.h"
 #include "threads.h"
 #include "family.h"
 #include "stops.h"
@@ -40,6 +41,7 @@
 
 #include "../base/clock.h"
 #include "../base/log.h"
+#include "../image/handover.h"
 #include "../image/pages.h"
 
 #define YOUNG_NS (50 * NSEC_PER_MSEC)
@@ -235,15 +237,49 @@ int young_wanted(struct agent *a, const uint8_t *body, size_t n)
 	return y ? ask_to_grow(y) : r;
 }
 
+static int say_fork_end(struct agent *a, int64_t pid, int error)
+{
+	int r = wire_fork_end_encode(&(struct wire_fork_end){.pid = pid, .error = error}, link_out(a->link));
+
+	return r < 0 ? r : agent_send(a);
+}
+
+static void on_daemon_time(void *arg)
+{
+	struct guest_young *y = arg;
+
+	y->timer = NULL;
+	y->phase = YOUNG_STANDS;
+}
+
+static bool waits_for_daemon(struct guest_young *y)
+{
+	struct agent *a = y->a->maker;
+	uint64_t now = clock_mono_ns();
+
+	if (!y->daemon_ns)
+		y->daemon_ns = now + HANDOVER_DAEMON_NS;
+	if (orders_connection(a) >= 0 || now >= y->daemon_ns)
+		return false;
+	loop_remove(y->timer);
+	y->timer = loop_add_timer(a->loop, now + HANDOVER_LOOK_NS, on_daemon_time, y);
+	if (y->timer)
+		y->phase = YOUNG_WAITS;
+	return y->timer;
+}
+
 int young_hand_on(struct guest_young *y)
 {
-	struct wire_fork_end m = {.pid = y->fork.pid};
+	int64_t pid = y->fork.pid;
 	struct agent *a = y->a->maker;
 	struct guest_thread *g = thread_of(y);
 	struct user_regs_struct regs;
 	int64_t code;
-	int r = agent_interrupted(g, &regs, &code);
+	int r;
 
+	if (waits_for_daemon(y))
+		return 0;
+	r = agent_interrupted(g, &regs, &code);
 	if (r == 0)
 		r = fork_give_agent(y, &regs);
 	if (r < 0) {
@@ -251,12 +287,10 @@ int young_hand_on(struct guest_young *y)
 		(void)kill(g->t.pid, SIGKILL);
 		family_give_back(a, y->fork.slot);
 	}
-	m.error = r;
 	if (r == 0)
 		y->lender = NULL; /* waits for the new agent now */
 	forget_young(y);
-	r = wire_fork_end_encode(&m, link_out(a->link));
-	return r < 0 ? r : agent_send(a);
+	return say_fork_end(a, pid, r);
 }
 
 static int come_to_stop(struct guest_young *y)
@@ -285,10 +319,8 @@ int young_grown(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	y = find_at_home(a, m.pid);
-	if (!y) { /* it has just been killed here */
-		r = wire_fork_end_encode(&(struct wire_fork_end){.pid = m.pid, .error = -ESRCH}, link_out(a->link));
-		return r < 0 ? r : agent_send(a);
-	}
+	if (!y) /* it has just been killed here */
+		return say_fork_end(a, m.pid, -ESRCH);
 	if (y->phase != YOUNG_GROWS || m.psk.len > sizeof(y->fork.psk))
 		return -EPROTO;
 	y->phase = YOUNG_GROWN;
@@ -364,9 +396,10 @@ static int handle_stop(struct guest_young *y)
 			y->phase = YOUNG_STANDS;
 		return ask_to_grow(y); /* for a fault, which its own agent will see again */
 	}
-	r = wire_young_gone_encode(&m, link_out(a->link));
-	if (r == 0)
-		r = agent_send(a);
+	if (y->phase == YOUNG_LIVES || y->phase == YOUNG_GROWS)
+		r = wire_young_gone_encode(&m, link_out(a->link)) < 0 ? -ENOMEM : agent_send(a);
+	else /* it has its shepherd, which waits for a word */
+		r = say_fork_end(a, m.pid, -ESRCH);
 	return r < 0 ? r : reap_young(y, false);
 }
 

@@ -10,6 +10,7 @@ enum young_phase {
 	YOUNG_GROWS, /* home was told that it needs helpers */
 	YOUNG_GROWN, /* home has done its part */
 	YOUNG_STANDS, /* for its agent to be forked, which is next */
+	YOUNG_WAITS, /* the same, but godwitd is not there to hear of that agent */
 	YOUNG_ENDS, /* home has its end, or its program */
 	YOUNG_PHASE__MAX
 };
@@ -26,6 +27,7 @@ struct guest_young {
 	unsigned action_calls; /* that the agent has answered; and whether more find a table: action_table.c */
 	bool has_table;
 	uint64_t held; /* the call that waits until it has an agent; 0: none */
+	uint64_t daemon_ns; /* until when it may be in YOUNG_WAITS; 0: it has not been */
 	enum young_phase phase;
 };
 

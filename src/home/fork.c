@@ -402,6 +402,10 @@ int fork_end(struct shepherd *s, const uint8_t *body, size_t n)
 			fork_forget(s, p);
 		return 0;
 	}
+	if (c->grown) { /* its shepherd ends it */
+		fork_forget(s, p);
+		return 0;
+	}
 	d = threads_find(s, c->maker);
 	r = d ? deputy_stop(d) : -EPROTO;
 	if (r == 0) /* the signal for its end must find all blocked */

@@ -22,6 +22,8 @@ struct shepherd_child {
 	bool told; /* such a signal waits for the maker already */
 	bool shares;
 	struct deputy *young; /* as long as it has no shepherd of its own: young.c; owned */
+	bool grown; /* it has been young, so its maker knows of it, whatever becomes of it */
+	uint64_t daemon_ns; /* until when it waits for godwitd, to get its shepherd; 0: it has not */
 	bool keeps; /* its maker where it is: counted in `lent` */
 	struct shepherd_action *owed; /* what it has set and its deputy has not, [65]; owned. NULL: nothing */
 };

@@ -20,6 +20,7 @@
 #include "link.h"
 #include "step.h"
 #include "maxrss.h"
+#include "orders.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -33,6 +34,7 @@
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../base/log.h"
+#include "../image/handover.h"
 
 #define QUICK_NS (500 * NSEC_PER_USEC) /* so long is its call waited for before others get their turn */
 #define LEAVE_NS (30 * NSEC_PER_SEC) /* where many processes run, a new one must wait for its turn */
@@ -152,13 +154,33 @@ static int set_actions(struct shepherd_child *c)
 	return r;
 }
 
+static void on_daemon_time(void *arg)
+{
+	((struct shepherd *)arg)->news = NEWS_SOME; /* young_look() */
+}
+
+/* A new shepherd has to be introduced to godwitd, which may be restarting. */
+static bool waits_for_daemon(struct shepherd *s, struct shepherd_child *c)
+{
+	uint64_t now = clock_mono_ns();
+
+	if (orders_connection(s) >= 0 || s->state == SHEPHERD_ENDS)
+		return false;
+	if (!c->daemon_ns)
+		c->daemon_ns = now + HANDOVER_DAEMON_NS;
+	return now < c->daemon_ns && loop_add_timer(s->loop, now + HANDOVER_LOOK_NS, on_daemon_time, s);
+}
+
 /* The deputy stands. */
 static int give_shepherd(struct shepherd *s, struct shepherd_child *c)
 {
 	struct user_regs_struct regs = deputy_asleep(c->young);
 	uint64_t deadline = clock_mono_ns() + LEAVE_NS;
-	int r = set_actions(c);
+	int r;
 
+	if (waits_for_daemon(s, c))
+		return 0;
+	r = set_actions(c);
 	if (r == 0)
 		r = tracee_set_regs(&c->young->t, &regs);
 
@@ -175,6 +197,7 @@ static int give_shepherd(struct shepherd *s, struct shepherd_child *c)
 		return forget_ended(s, c);
 	}
 	young_release(c);
+	c->grown = true;
 	return say_grown(s, c);
 }
 
@@ -382,6 +405,8 @@ int young_look(struct shepherd *s)
 		next = c->next;
 		if (c->young && tracee_poll(&c->young->t) > 0)
 			r = unless_killed(s, pid, handle_stop(s, c));
+		else if (c->young && c->daemon_ns)
+			r = give_shepherd(s, c);
 	}
 	return r;
 }

@@ -10,6 +10,10 @@
 
 #include "tracee.h"
 
+/* So long a young process waits for a daemon that restarts, and so often it is looked whether that is back. */
+#define HANDOVER_DAEMON_NS (60 * NSEC_PER_SEC)
+#define HANDOVER_LOOK_NS (100 * NSEC_PER_MSEC)
+
 struct handover {
 	pid_t helper; /* the new process; as seen by the old one */
 	int fd; /* SEQPACKET between the two; owned by the caller */

@@ -62,6 +62,23 @@ for node in n1 n2; do
 done
 says "it comes home" 0 "$pid" on n1 godwit migrate "$pid" home
 
+echo "# killed while a guest has a young child"
+# shellcheck disable=SC2016 # perl's own variables
+start young n1 perl -e 'sub await { 1 until -e "$ARGV[0]/$_[0]" }
+await "go"; until (-e "$ARGV[0]/stop") { if (!fork) { for (1 .. 3e6) {} exit } wait; die "child: $?" if $?; mkdir "$ARGV[0]/one" }' "$work/young"
+: >"$work/young.want"
+says "its maker is away" 0 "$pid" on n1 godwit migrate "$pid" n2
+: >"$work/young/go"
+for node in n1 n2; do
+	[ "$(place n1 "$pid")" = n2 ] || wait_for "and again" 60 on n1 godwit migrate "$pid" n2
+	rmdir "$work/young/one" 2>/dev/null
+	wait_for "the next child is young" 60 test -e "$work/young/one"
+	godwit sandbox kill $node daemon
+	ready "a young child"
+done
+let_end young
+pid=$(cat "$work/job/pid")
+
 echo "# a host's request that its home never reads"
 says "away again" 0 "$pid" on n1 godwit migrate "$pid" n2
 on n1 kill -STOP "$(call n1 Status '{}' --print pid)"

@@ -39,7 +39,12 @@ pause()
 def down(n): return end(child(down, n - 1)) + 1 if n else 0
 say(down(6), len(heard), os.getpid() == os.getpgrp())
 '''),
-    # Go waits so. Linux would take the wait up by restart_syscall().
+    # Its maker has long had its pid, and waits for it.
+    'gets-no-agent': (0, 'agent handover', 0, '-9\n', [], '''
+pause()
+say(end(child(lambda: sum(range(30000000)) and 0)))
+'''),
+    # Go waits so. Its time goes on across the stops.
     'stopped-in-timed-wait': (0, None, 0, None, [], '''
 import ctypes
 c, word, errors = ctypes.CDLL(None, use_errno=True), ctypes.c_int(), set()

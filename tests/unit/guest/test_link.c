@@ -463,14 +463,12 @@ static void a_handler_that_returns_needs_a_stop_as_a_signal_does(void **state)
 
 static void who_stands_is_looked_after_before_the_image(void **state)
 {
-	static const char *const expected[] = {[YOUNG_LIVES] = "stands image",
-					       [YOUNG_GROWS] = "stands image",
-					       [YOUNG_GROWN] = "stands image",
-					       [YOUNG_STANDS] = "agent stands image",
-					       [YOUNG_ENDS] = "stands image"};
+	static const char *const expected[] = {
+	    [YOUNG_LIVES] = "stands image",        [YOUNG_GROWS] = "stands image", [YOUNG_GROWN] = "stands image",
+	    [YOUNG_STANDS] = "agent stands image", [YOUNG_WAITS] = "stands image", [YOUNG_ENDS] = "stands image"};
 
 	(void)state;
-	static_assert(YOUNG_PHASE__MAX == 5, "a new phase needs its row");
+	static_assert(YOUNG_PHASE__MAX == 6, "a new phase needs its row");
 	for (unsigned i = 0; i < YOUNG_PHASE__MAX; i++) {
 		struct agent *a = running();
 		struct guest_young y = {.a = a, .phase = i};
