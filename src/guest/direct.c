@@ -461,7 +461,7 @@ static bool needs_it_home(const struct direct_file *f, unsigned nr, const uint64
 	bool apart = f->kind == DIRECT_LOOSE || f->kind == DIRECT_TEMPORARY; /* home has not the same content */
 
 	if (row && row->cls == SYSC_EXIT)
-		return f->kind != DIRECT_TEMPORARY && f->writes;
+		return f->kind != DIRECT_TEMPORARY && (f->writes || nr == SYS_exit_group);
 	if (apart && (nr == SYS_linkat || (nr == SYS_ioctl && (uint32_t)args[1] == FICLONERANGE_)))
 		return true;
 	if (f->kind == DIRECT_LOOSE && sysc_has_path(nr)) /* it may be this file's */

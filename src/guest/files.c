@@ -210,6 +210,8 @@ static bool needs_it_home(unsigned nr, const uint64_t args[6], int fd, bool writ
 
 int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 {
+	/* Its parent is to find no lock or lease that the shepherd still holds. */
+	bool ends = nr == SYS_exit_group || (nr == SYS_exit && a->threads_n == 1);
 	int r = 0;
 
 	if (!a->files)
@@ -219,7 +221,7 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 	for (size_t i = a->files->n; r == 0 && i-- > 0;) {
 		struct guest_file *f = a->files->v[i];
 
-		if (f->pipe.heard_ns || needs_it_home(nr, args, f->fd, f->written))
+		if (f->pipe.heard_ns || ends || needs_it_home(nr, args, f->fd, f->written))
 			r = lent_give_back(a, f);
 		else
 			f->touched |= (int)args[0] == f->fd && !sysc_question(nr, args).asks;

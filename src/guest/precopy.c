@@ -20,6 +20,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <time.h>
 
 #include "../base/clock.h"
@@ -172,6 +173,12 @@ int precopy_begin(struct agent *a)
 	if (r == 0)
 		r = capture_choose(&c, &a->precopy, a->postcopy->watch ? -1 : a->uffd, a->link);
 	maps_release(&now);
+	for (size_t i = 0; r == 0 && i < a->threads_n; i++) { /* files that are about to be mapped */
+		const struct agent_call *call = &a->threads[i]->call;
+
+		if (call->phase == CALL_AT_HOME && call->nr == SYS_mmap)
+			r = capture_ahead_without(&a->precopy, call->args[0], call->args[0] + call->args[1]);
+	}
 	a->files_covered = true;
 	a->postcopy->leaves = a->postcopy->watch && a->precopy.maps.n;
 	return r < 0 ? r : agent_send(a);

@@ -131,8 +131,9 @@ int reads_offer_old(struct deputy *d, int fd)
 	if (clock_mono_ns() < s->files->look_ns || !lent_used_often(s, fd, &type) || type != S_IFREG)
 		return 0;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
-	/* Our open() would break a lease that the process has itself. */
-	if (!sharers_none(s, fd, false) || file_read_small(path, text, sizeof(text)) < 0 || strstr(text, " LEASE ") ||
+	/* Our open() would break a lease that the process has itself, and the host would not know that close() frees a
+	 * lock. */
+	if (!sharers_none(s, fd, false) || file_read_small(path, text, sizeof(text)) < 0 || strstr(text, "lock:") ||
 	    sscanf(text, "pos: %llu", &position) != 1)
 		return 0;
 	return reads_lend(d, fd, position);
