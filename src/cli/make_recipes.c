@@ -184,13 +184,15 @@ static bool matches(const struct build *b, const char *option, const char *comma
 	size_t n = strlen(option);
 
 	for (char **w = b->cx->words; w < b->cx->argv; w++) {
-		const char *pattern = NULL;
+		const char *pattern;
 
 		if (!strcmp(*w, option) && w + 1 < b->cx->argv)
 			pattern = *++w;
 		else if (!strncmp(*w, option, n) && (*w)[n] == '=')
 			pattern = *w + n + 1;
-		if (pattern && fnmatch(pattern, command, 0) == 0)
+		else
+			continue;
+		if (fnmatch(pattern, command, 0) == 0)
 			return true;
 	}
 	return false;
