@@ -4,7 +4,8 @@
  * link. Most execute a program or end within a millisecond.
  *
  * Promise: a young process does what it would do with an agent of its own; what only that can do for it waits until it
- * has one. Must not: keep it from signals for longer than YOUNG_LOOKS * YOUNG_NS and what the helpers take to begin.
+ * has one. Must not: keep it from signals for longer than YOUNG_LOOKS * YOUNG_NS and what the helpers take to begin,
+ * which includes the wait for a daemon that restarts.
  *
  * Home blocks all its signals. So its mask is kept here, and so is what it says to do at signals, as long as that makes
  * no difference to a program that it executes: execve(2) keeps only which of them are ignored. Both go home before

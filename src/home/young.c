@@ -168,7 +168,12 @@ static bool waits_for_daemon(struct shepherd *s, struct shepherd_child *c)
 		return false;
 	if (!c->daemon_ns)
 		c->daemon_ns = now + HANDOVER_DAEMON_NS;
-	return now < c->daemon_ns && loop_add_timer(s->loop, now + HANDOVER_LOOK_NS, on_daemon_time, s);
+	if (now >= c->daemon_ns)
+		return false;
+	if (now < c->look_ns)
+		return true;
+	c->look_ns = now + HANDOVER_LOOK_NS;
+	return loop_add_timer(s->loop, c->look_ns, on_daemon_time, s);
 }
 
 /* The deputy stands. */
