@@ -175,9 +175,21 @@ static bool is_openat2_that_empties(const struct deputy *d)
 	return flags & O_TRUNC;
 }
 
+/* Is some of the file mapped beyond that length? By its number alone: Btrfs tells another device in /proc/PID/maps than
+ * to stat(). */
+static bool maps_beyond(const struct image_maps *m, uint64_t ino, uint64_t length)
+{
+	for (size_t k = 0; k < m->n; k++) {
+		const struct image_vma *v = &m->v[k];
+
+		if (v->file && m->files[v->file - 1].ino == ino && v->offset + (v->end - v->start) > length)
+			return true;
+	}
+	return false;
+}
+
 bool map_is_cut(const struct deputy *d)
 {
-	const struct image_maps *m = &d->s->maps;
 	const uint64_t *args = d->call.m.args;
 	uint64_t length;
 	struct stat st;
@@ -196,23 +208,7 @@ bool map_is_cut(const struct deputy *d)
 	if (cuts[i].flags != NONE && !(args[cuts[i].flags] & O_TRUNC))
 		return false;
 	length = cuts[i].length == NONE ? 0 : (args[cuts[i].length] + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
-	/* By its number alone: Btrfs tells another device in /proc/PID/maps than to stat(). */
-	for (size_t k = 0; k < m->n; k++) {
-		const struct image_vma *v = &m->v[k];
-
-		if (v->file && m->files[v->file - 1].ino == st.st_ino && v->offset + (v->end - v->start) > length)
-			return true;
-	}
-	return false;
-}
-
-static bool is_mapped(const struct image_maps *m, uint64_t ino)
-{
-	for (size_t k = 0; k < m->n; k++) {
-		if (m->v[k].file && m->files[m->v[k].file - 1].ino == ino)
-			return true;
-	}
-	return false;
+	return maps_beyond(&d->s->maps, st.st_ino, length);
 }
 
 bool map_outlives_close(const struct deputy *d)
@@ -226,7 +222,7 @@ bool map_outlives_close(const struct deputy *d)
 		return false;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
 	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_MODE | STATX_INO, &st) < 0 ||
-	    !S_ISREG(st.stx_mode) || !is_mapped(&s->maps, st.stx_ino))
+	    !S_ISREG(st.stx_mode) || !maps_beyond(&s->maps, st.stx_ino, 0))
 		return false;
 	if ((st.stx_mode & (S_IXUSR | S_IXGRP | S_IXOTH)) && !opened_read_only(s, fd))
 		return true;
