@@ -187,12 +187,15 @@ static bool begin_is_under_way(struct tracked *t, const struct proc_stat *st)
 
 void placement_counted(struct tracked *t, const struct policy_io *io)
 {
-	uint64_t us = policy_params(t->node->policy)->call_us;
+	uint64_t us = policy_params(t->node->policy)->call_us, ns = t->wish_run_ns - t->wish_calls_ns, trips;
 
-	if (!t->wish[0] || t->wish_run_ns == t->wish_calls_ns)
+	if (!t->wish[0] || !ns)
 		return;
-	t->wish_calls_bound = call_rate_since(t->node, &t->wish_io, io) * us * 1000 >
-			      CALLS_COST * (t->wish_run_ns - t->wish_calls_ns);
+	trips = call_rate_since(t->node, &t->wish_io, io);
+	t->wish_calls_bound = trips * us * 1000 > CALLS_COST * ns;
+	/* The policy judges it at its first sample, before the launcher has answered the question of that second. */
+	if (!t->io_cpu_us)
+		t->calls_home = t->wish_calls_bound ? trips * NSEC_PER_SEC / ns : 0;
 	t->wish_io = *io;
 	t->wish_calls_ns = t->wish_run_ns;
 	if (t->wish_steady && t->wish_timer && !begin_stays(t)) { /* this was all that it waited for */
