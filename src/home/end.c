@@ -27,6 +27,7 @@
 #include <stdio.h>
 
 #include "../base/clock.h"
+#include "../base/fault.h"
 #include "../base/file.h"
 #include "../base/log.h"
 #include "../wire/reasons.h"
@@ -137,6 +138,7 @@ static void kill_process(struct shepherd *s)
 	if (main_tracee(s)->stop != TRACEE_ENDED)
 		(void)kill(s->pid, SIGKILL);
 	reap_threads(s);
+	(void)!fault_point(FAULT_SHEP_LOST);
 	shepherd_end(s, HELPER_END_LOST, s->ending->reason,
 		     "process %d (%s) on %s was lost and is ended by SIGKILL: %s", s->pid, s->facts.comm, s->host,
 		     s->ending->why);

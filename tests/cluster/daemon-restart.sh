@@ -236,9 +236,19 @@ fault "guest-built:kill"
 says "its target fails before the commit" 4 "goes on at home" on n1 godwit migrate "$pid" n2
 fault ""
 says "it is alive" 0 "$pid" on n1 godwit migrate "$pid" n2
-fault "guest-freeze:kill"
-says "its host fails" 6 "was lost" on n1 godwit migrate "$pid" home
+fault guest-freeze:kill,shep-lost:hold
+on n1 godwit migrate "$pid" home >"$work/ordered" 2>&1 &
+order=$!
+wait_for "its host fails" 60 held 1
 fault ""
+start witness n1 godwit run --home sleep 1000
+expect_soon "another is known" n1 Processes '{}' "any(x['pid'] == $pid for x in r['processes'])"
+on n1 kill "$pid"
+expect_soon "the daemon has looked for those that have gone" n1 Processes '{}' "all(x['pid'] != $pid for x in r['processes'])"
+on n1 pkill -CONT -r T godwit-
+wait $order
+is "who gave the order gets the code of a loss" 6 $?
+has "and is told" "was lost" "$(cat "$work/ordered")"
 pid=$(cat "$work/job/pid")
 says "and it still moves" 0 "$pid" on n1 godwit migrate "$pid" n2
 let_end job
