@@ -18,6 +18,7 @@
 #include "jobctl.h"
 #include "threads.h"
 #include "freeze_guest.h"
+#include "signals.h"
 #include "step.h"
 #include "maxrss.h"
 
@@ -130,6 +131,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 		for (size_t i = 0; i < s->threads_n; i++) {
 			s->threads[i]->signals_given = s->threads[i]->signals_answered = 0;
 			s->threads[i]->nice_told = -1;
+			signals_do_not_count(s->threads[i]); /* the time of a move is not a handler's */
 		}
 		if (!left) {
 			shepherd_kill_guest(from);

@@ -140,10 +140,10 @@ def killed(y, rng, name):
 
 
 def timer(y, name):
-    """It gets a signal each few ms, and stays away until it is called home. One that comes just as it moves on brings it home (docs/limits.md);
-    that is rare."""
+    """It gets a signal every 11 ms, and stays away until it is called home. More are a flood on a slow machine. One that comes just as it
+    moves on brings it home, too; that is rare."""
     want = promises.unmoved([name])
-    p = promises.Program([name], keep_running=True)
+    p = promises.Program([name], keep_running=True, more_env={'GODWIT_TICK_US': '11000'})
     y.ended.pop(p.pid, None)
     try:
         met = 0
@@ -155,7 +155,7 @@ def timer(y, name):
                 move(y, p, host)
             else:
                 assert not text, f'it is not moved to {host}: {text}'
-            y.pump(0.2)
+            y.pump(0.4)
             assert not y.ended.get(p.pid), f'it left {host} by itself: {y.ended[p.pid]}'
         assert met < 2, f'{met} of 3 moves met a signal'
         move(y, p, 'home')

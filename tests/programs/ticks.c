@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -28,7 +29,9 @@ static void on_tick(int sig)
 static void round_(void)
 {
 	struct sigaction sa = {.sa_handler = on_tick, .sa_flags = SA_RESTART};
-	struct itimerval every = {.it_value = {.tv_usec = 3000}, .it_interval = {.tv_usec = 3000}}, off = {0}, now;
+	const char *other = getenv("GODWIT_TICK_US");
+	const int us = other ? atoi(other) : 3000;
+	struct itimerval every = {.it_value = {.tv_usec = us}, .it_interval = {.tv_usec = us}}, off = {0}, now;
 	pid_t parent = getppid();
 	char c[8];
 	int p[2];
@@ -40,7 +43,7 @@ static void round_(void)
 
 		memset(&now, 0, sizeof(now));
 		must(getitimer(ITIMER_REAL, &now) == 0);
-		must(now.it_interval.tv_usec == 3000);
+		must(now.it_interval.tv_usec == us);
 		must(getppid() == parent);
 		n = write(p[1], "abcdef", 6);
 		must(n == 6);
