@@ -26,6 +26,8 @@ struct session {
 	struct outlet out[3];
 	uint8_t open, tty;
 	bool merged, in_open, started, over;
+	bool ended; /* the command itself; what it has left in the background may still write */
+	bool interrupted; /* a signal that asks for an end has been passed on */
 	uint64_t in_credit, said_ms, heard_ms;
 	int status;
 	int unwritten; /* errno of standard output */
@@ -123,6 +125,15 @@ static void say_signal(struct session *s, int signo, bool group)
 	(void)!wire_exec_signal_encode(&m, &s->tls.out);
 }
 
+/* No command is left to take the signal, so it is ours. */
+static void end_by_signal(struct session *s, int signo)
+{
+	s->status = signo;
+	s->over = true;
+	for (int i = 1; i < 3; i++)
+		buf_clear(&s->out[i].waiting);
+}
+
 static void pass_signals(struct session *s)
 {
 	bool group;
@@ -131,7 +142,10 @@ static void pass_signals(struct session *s)
 	while (sys_signal(&signo, &group)) {
 		if (signo == SYS_CONT && s->tty & 1)
 			sys_raw(true);
-		if (signo == SYS_WINCH)
+		s->interrupted |= exec_asks_for_end(signo);
+		if (s->ended && exec_asks_for_end(signo))
+			end_by_signal(s, signo);
+		else if (signo == SYS_WINCH)
 			say_size(s);
 		else
 			say_signal(s, signo, group || signo == SYS_CONT);
@@ -206,6 +220,8 @@ static void begun(struct session *s)
 	if (s->tty & 1)
 		sys_raw(true);
 	say_size(s); /* it may have changed meanwhile */
+	if (s->o->no_stdin)
+		say_eof(s, 0);
 }
 
 /* The command stands still: so do we, that the shell sees it. */
@@ -222,6 +238,14 @@ static void stop_too(struct session *s)
 		sys_raw(true);
 	say_size(s);
 	say_signal(s, SYS_CONT, true);
+}
+
+static void command_ended(struct session *s, const struct wire_exec_exit *m)
+{
+	s->status = m->status;
+	s->ended = true;
+	s->in_open = false;
+	s->over = !m->more || s->interrupted;
 }
 
 static int on_error(const struct wire_exec_error *m, struct err *e)
@@ -246,7 +270,7 @@ static int on_frame(struct session *s, const struct wire_header *h, const uint8_
 	switch (h->type) {
 		ON(EXEC_STARTED, exec_started, begun(s))
 		ON(EXEC_ERROR, exec_error, return on_error(&m, e))
-		ON(EXEC_EXIT, exec_exit, s->status = m.status; s->over = true)
+		ON(EXEC_EXIT, exec_exit, command_ended(s, &m))
 		ON(EXEC_STOPPED, exec_stopped, stop_too(s))
 		ON(EXEC_DATA, exec_data, begun(s); return on_data(s, &m, e))
 		ON(EXEC_WINDOW, exec_window, s->in_credit += m.fd == 0 ? m.bytes : 0)
@@ -306,7 +330,7 @@ static int step(struct session *s, struct err *e)
 	if (s->over)
 		w.socket = -1;
 	sys_wait(&w);
-	if (!s->over && s->started)
+	if (s->started)
 		pass_signals(s);
 	if (w.in)
 		read_input(s);

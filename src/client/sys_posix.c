@@ -46,10 +46,19 @@ static int nonblocking(int fd)
 													     : 0;
 }
 
+/* A standard descriptor that is closed must still look so to sys_look(). */
+static int set_aside(int *fd)
+{
+	_cleanup_close_ int first = *fd;
+
+	*fd = fcntl(first, F_DUPFD, 3);
+	return *fd < 0 ? -errno : nonblocking(*fd);
+}
+
 int sys_begin(struct err *e)
 {
 	(void)signal(SIGPIPE, SIG_IGN);
-	if (pipe(signal_pipe) < 0 || nonblocking(signal_pipe[0]) < 0 || nonblocking(signal_pipe[1]) < 0)
+	if (pipe(signal_pipe) < 0 || set_aside(&signal_pipe[0]) < 0 || set_aside(&signal_pipe[1]) < 0)
 		return err_set(e, -errno, "no pipe: %s", strerror(errno));
 	return 0;
 }

@@ -105,7 +105,8 @@ static enum exec_more what_is_left(const struct command *c)
 	return more;
 }
 
-/* Its caller is to end, but cannot take the rest of a pipe now. A client reads nothing behind EXEC_EXIT. */
+/* Its caller is to end, but cannot take the rest of a pipe now. A client that is to end reads nothing behind EXEC_EXIT.
+ */
 static bool is_held_up(const struct command *c)
 {
 	return c->interrupted && c->master < 0 && !c->executor->client && !(c->out[0].credit && c->out[1].credit);
@@ -144,6 +145,8 @@ int command_signal(struct executor *x, const struct wire_exec_signal *m)
 	struct command *c = command_find(x, m->id);
 	struct keeper_order o = {.signo = m->signo, .group = m->group};
 
+	if (m->signo == SIGCONT) /* any other frame may have crossed EXEC_STOPPED */
+		x->paused = false;
 	if (!c)
 		return 0;
 	(void)!send(c->keeper.fd, &o, sizeof(o), MSG_NOSIGNAL | MSG_DONTWAIT);

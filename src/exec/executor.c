@@ -135,7 +135,6 @@ static void link_event(void *arg, int fd, uint32_t events)
 
 	while ((r = link_recv(x->link, &h, &body, &e)) > 0) {
 		x->heard_ns = clock_mono_ns();
-		x->paused = false;
 		r = frame(x, &h, body);
 		if (r < 0) {
 			log_warn("%s came out of place", wire_type_name(h.type));

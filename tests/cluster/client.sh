@@ -46,6 +46,10 @@ is "with a login's variables and those it is told" "games /usr/games 1" "$(c --e
 is "on the node that is named" n3 "$(c --node n3 uname -n)"
 is "on this one, which is no gatekeeper yet" n1 "$(c --node n1 uname -n)"
 is "its input and output" "a b" "$(printf 'a b' | c cat)"
+code "--no-stdin gives an empty input" 0 --no-stdin cat
+# shellcheck disable=SC2016 # expanded there
+is "what is left in the background is waited for" "early late" "$(c sh -c '(while kill -0 $$; do :; done 2>/dev/null; seq 1e6 >/dev/null; echo late) & echo early' | xargs)"
+is "a closed standard error" 7 "$(on n1 timeout -s KILL 20 sh -c 'exec "$@" 2>&-' - "$bin/godwit-client" --config "$key" --dir / sh -c 'echo x >&2; exit 7'; echo $?)"
 code "exit code 0" 0 true
 code "exit code 1" 1 false
 code "exit code 77" 77 sh -c 'exit 77'
@@ -137,7 +141,7 @@ begin() {
 	(cd / && exec godwit sandbox on n1 env -i PATH="$PATH" "$bin/godwit-client" --config "$key" --dir "$work/shared" --node "${2:-n2}" \
 		sh -c "sleep $1; echo went on") >"$work/ended.out" 2>"$work/ended" </dev/null &
 	client=$!
-	wait_for "it runs" 20 sleeps "${2:-n2}" "$1" 1
+	wait_for "it runs" 20 sleeps "${2:-n2}" "${1%% *}" 1
 }
 # The client in the node, not what waits for it.
 inside() { pgrep -f "godwit-client --config $key " | while read -r p; do [ "$(cat "/proc/$p/comm")" = godwit-client ] && echo "$p"; done; }
@@ -150,6 +154,11 @@ kill -TERM "$(inside)"
 wait $client
 is "a signal is passed on, to the command alone" 143 $?
 wait_for "and what it has started ends with it" 20 sleeps n2 3712 0
+begin '3714 & exit 0 #'
+wait_for "its command has ended, and it waits" 20 sh -c "! pgrep -fx 'sh -c sleep 3714 .*'"
+kill -TERM "$(inside)"
+wait_for "a signal ends it then" 20 sleeps n2 3714 0
+wait $client
 begin 3715
 kill -TSTP "$(inside)"
 stopped() { grep -q '^State:.T' "/proc/$(inside)/status"; }
