@@ -27,6 +27,7 @@
 #define UP_FD 3 /* `godwit sandbox up` listens on the other end */
 #define RESTART_MIN_NS (50 * NSEC_PER_MSEC)
 #define RESTART_MAX_NS (5 * NSEC_PER_SEC)
+#define RESTART_KILLED_NS (200 * NSEC_PER_MSEC) /* at most: to be killed again and again is no failure of its own */
 #define STEADY_NS (10 * NSEC_PER_SEC) /* who has lived that long begins anew at the shortest delay */
 #define EARLY_DEATHS 3 /* so many before the daemon was ever ready, and `up` is told */
 #define TERM_NS (2 * NSEC_PER_SEC)
@@ -192,6 +193,8 @@ static void child_ended(struct node_init *in, struct child *c, int status)
 		c->delay = RESTART_MIN_NS;
 	else
 		c->delay = 2 * c->delay > RESTART_MAX_NS ? RESTART_MAX_NS : 2 * c->delay;
+	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL && c->delay > RESTART_KILLED_NS)
+		c->delay = RESTART_KILLED_NS;
 	c->restart_at = now + c->delay;
 	log_warn("%s has ended (%s); it starts again in %llu ms", c->name, how,
 		 (unsigned long long)(c->delay / NSEC_PER_MSEC));

@@ -399,6 +399,7 @@ int verb_sandbox_start(struct cli *cx)
 {
 	_cleanup_(sandbox_release) struct sandbox s = {.lock = -1};
 	struct sandbox_node *node = NULL;
+	struct cgroups cg;
 	struct err e = {0};
 	int r = sandbox_named(&s, cli_value(cx, "name"), &e);
 
@@ -416,6 +417,9 @@ int verb_sandbox_start(struct cli *cx)
 		(void)err_set(&e, -EEXIST, "%s is running", node->name);
 		return cli_fail(&e);
 	}
+	cgroup_probe(&cg);
+	if (cgroup_has(&cg, CGROUP_FREEZER)) /* a dead node may be stalled, too */
+		may_fail(cgroup_freeze(&cg, s.group, node->name, false, NULL));
 	r = sandbox_kill_processes(&s, node->name, clock_mono_ns() + UP_SECONDS * NSEC_PER_SEC, &e);
 	if (r == 0)
 		r = sandbox_node_start(&s, node, &e);

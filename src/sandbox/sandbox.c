@@ -24,6 +24,9 @@ int sandbox_need_root(struct err *e)
 {
 	if (geteuid() != 0)
 		return err_set(e, -EPERM, "the sandbox needs root; try: sudo godwit sandbox ...");
+	/* A node sees the control groups of its sandbox but not the record, and would sweep them up as remains. */
+	if (access(SANDBOX_STATE_DIR, F_OK) == 0)
+		return err_set(e, -EPERM, "this is a node of a sandbox; leave it with `exit` first");
 	return 0;
 }
 

@@ -168,11 +168,13 @@ wait $server 2>/dev/null
 is "its processes have ended" 137 $?
 godwit sandbox on n2 true 2>/dev/null
 is "a dead node runs nothing" 125 $?
-godwit sandbox start n2
-is "start it again" 0 $?
+godwit sandbox stall n2 on
+timeout 60 godwit sandbox start n2
+is "start it again, though it is stalled" 0 $?
 wait_for "it is up" 60 state_is n2 up
 
 echo "# down"
+is "not from a node" 1 "$(godwit sandbox on n1 godwit sandbox down 2>&1 | grep -c 'this is a node of a sandbox')"
 godwit sandbox on n3 sh -c 'trap "" TERM INT HUP; (setsid sh -c "echo > '"$work"'/orphan; exec sleep 600" &) ; exit 0'
 wait_for "an orphan runs" 60 test -e "$work/orphan"
 godwit sandbox on n3 sleep 600 &
