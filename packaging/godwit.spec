@@ -69,7 +69,8 @@ if [ -d /run/systemd/system ]; then
 	if [ $1 -ge 1 ]; then
 		systemctl try-restart godwit-launcher.service godwitd.service || :
 	else
-		umount -l /run/godwit/cluster /mfs 2>/dev/null || :
+		umount -l /run/godwit/cluster 2>/dev/null || :
+		! grep -q '^godwit /mfs fuse' /proc/mounts || umount -l /mfs || :
 		rmdir /mfs 2>/dev/null || :
 		rm -f /var/lib/godwit/drained
 		if [ -e /run/godwit/empty ]; then

@@ -58,12 +58,12 @@ static int serve(const char *run, const char *tree_dir, struct err *e)
 		return err_set(e, r, "out of memory");
 	(void)snprintf(dir, sizeof(dir), "%s/cluster", run);
 	r = state_open(&state, loop, run, dir, e);
-	if (r == 0)
-		r = tree_open(&tree, loop, run, tree_dir, e);
-	if (r == 0) {
+	if (r == 0 && mount_would_hide(tree_dir))
+		log_warn("the cluster's files are not mounted, as %s is not empty", tree_dir);
+	else if (r == 0 && (r = tree_open(&tree, loop, run, tree_dir, e)) == 0)
 		log_info("the cluster's state is in %s, its files are in %s", dir, tree_dir);
+	if (r == 0)
 		r = loop_run(loop);
-	}
 	tree_close(&tree);
 	state_close(&state);
 	loop_free(loop);

@@ -2,6 +2,7 @@
 /* See mount.h. */
 #include "mount.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -34,6 +35,23 @@ static void unmount_dead(const char *dir)
 
 	while (stat(dir, &st) < 0 && errno == ENOTCONN && umount2(dir, MNT_DETACH) == 0)
 		;
+}
+
+static bool has_entries(const char *dir)
+{
+	_cleanup_closedir_ DIR *d = opendir(dir);
+	const struct dirent *entry;
+
+	while (d && (entry = readdir(d)))
+		if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+			return true;
+	return false;
+}
+
+bool mount_would_hide(const char *dir)
+{
+	unmount_dead(dir);
+	return has_entries(dir);
 }
 
 int mount_open(struct mount *m, struct loop *loop, const char *dir, const struct fuse_lowlevel_ops *ops, void *arg,

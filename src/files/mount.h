@@ -29,4 +29,7 @@ int mount_open(struct mount *m, struct loop *loop, const char *dir, const struct
 int mount_allow_readahead(const char *dir, unsigned bytes) _must_check_;
 void mount_close(struct mount *m);
 
+/* Are there files in the directory, or in another file system that is mounted on it? */
+bool mount_would_hide(const char *dir);
+
 #endif

@@ -201,6 +201,11 @@ wait_for "which is reached" 30 g godwit exec --node n2 true
 wait_for "the file is truncated" 30 test -s "$work/old/status"
 is "and no other one" "t text" "$(cat "$work/old/err" before) $(cat after)"
 
+echo "# a directory that has files of its own"
+on n2 sh -c 'umount -l /run/mfs && echo own >/run/mfs/file && pkill -x godwit-files'
+logs "is not hidden" n2 "/run/mfs is not empty"
+is "and they can be read" own "$(on n2 cat /run/mfs/file)"
+
 echo "# a node that dies"
 on n1 bash -c "exec 5<$far/from/web.py; touch /run/opened; until [ -e /run/dead ]; do read -r -t 0.05 <>/run/never; done; cat <&5; cat $far/new; ls /run/mfs" >"$work/dead" 2>&1 &
 on n1 mkfifo /run/never
