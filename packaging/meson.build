@@ -12,8 +12,9 @@ endforeach
 install_data('systemd/sysusers.conf', rename : 'godwit.conf', install_dir : 'lib/sysusers.d')
 install_data('systemd/tmpfiles.conf', rename : 'godwit.conf', install_dir : 'lib/tmpfiles.d')
 meson.add_install_script('install-config', meson.project_source_root() / 'docs' / 'godwit.conf')
-# Sessions of users: session-N.scope, user@N.service.
-foreach unit : ['session-.scope', 'user@.service']
+# Sessions of users: session-N.scope, user@N.service. And tunnels, over which nodes may talk.
+foreach unit : ['session-.scope', 'user@.service', 'wg-quick@.service', 'openvpn@.service', 'openvpn-client@.service',
+                'openvpn-server@.service', 'tailscaled.service']
   install_data('systemd/stop-late.conf', rename : 'godwit.conf', install_dir : 'lib/systemd/system' / unit + '.d')
 endforeach
 foreach file, place : {'godwit.bash': 'bash-completion/completions/godwit', '_godwit': 'zsh/site-functions/_godwit', 'godwit.fish': 'fish/vendor_completions.d/godwit.fish'}

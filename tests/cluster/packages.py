@@ -22,7 +22,7 @@ sys.path.insert(0, str(TOP / 'tests/lib'))
 import machines  # noqa: E402
 
 FIRST = '0.1.0'  # the first version that was released
-STAGES = 8
+STAGES = 10
 STEPS = 100000
 # Computes all the time; the sum after each stage is told, and the next stage begins when it may.
 PROGRAM = r'''
@@ -152,11 +152,17 @@ def nodes_up(m: machines.Machine, number: int) -> bool:
     return sum(line.split()[1:2] == ['up'] for line in m.ask('godwit', 'nodes').stdout.splitlines()) == number
 
 
+def replace_command(m: machines.Machine, unit: str, command: str) -> None:
+    """The unit runs that command, without a console."""
+    m.run('mkdir', '-p', f'/run/systemd/system/{unit}.d')
+    m.run('tee', f'/run/systemd/system/{unit}.d/test.conf',
+          stdin=f'[Service]\nStandardInput=null\nExecStart=\nExecStart=/bin/sh -c "{command}"\n')
+    m.run('systemctl', 'daemon-reload')
+
+
 def suspend(m: machines.Machine, instead: str) -> None:
     """All that systemd does, but the last step: a machine in namespaces cannot sleep alone."""
-    m.run('mkdir', '-p', '/run/systemd/system/systemd-suspend.service.d')
-    m.run('tee', '/run/systemd/system/systemd-suspend.service.d/test.conf', stdin=f'[Service]\nExecStart=\nExecStart=/bin/sh -c "{instead}"\n')
-    m.run('systemctl', 'daemon-reload')
+    replace_command(m, 'systemd-suspend.service', instead)
     m.run('systemctl', 'start', 'suspend.target')
 
 
@@ -196,6 +202,17 @@ def main() -> None:
             if m.run('systemctl', 'show', '--property=MainPID', 'godwitd', 'godwit-launcher') == before:
                 sys.exit(f'FAIL the upgrade of {m.name} did not restart the daemons')
             job.is_on('m2', f'and goes on there after an upgrade of its {what}')
+        before = m2.run('systemctl', 'show', '--property=MainPID', 'godwit-guests')
+        m2.run('pkill', '-x', 'sleep')
+        m2.wait('its units sleep again', lambda: m2.ask('pgrep', '-cx', 'sleep').stdout == '2\n')
+        if m2.run('systemctl', 'show', '--property=MainPID', 'godwit-guests') != before:
+            sys.exit("FAIL the guests' unit has ended with its sleep")
+        job.is_on('m2', 'and when every sleep on its host is killed')
+        # Nobody can ask the machine meanwhile, so it returns to its default target by itself.
+        replace_command(m2, 'rescue.service', 'while pgrep -x godwitd; do sleep 0.1; done; kill -s RTMIN 1; exec sleep infinity')
+        m2.ask('systemctl', '--no-block', 'isolate', 'rescue.target')
+        job.is_on('m1', 'it is home after its host was in rescue mode')
+        m1.wait('m2 takes it after that', lambda: m1.ask('godwit', 'migrate', job.pid, 'm2').returncode == 0)
         m2.run('godwit', 'node', 'drain', '--wait')
         job.is_on('m1', 'it is home when its host is drained')
         m2.run('godwit', 'node', 'undrain')
