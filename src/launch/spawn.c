@@ -27,7 +27,7 @@
 #include "group.h"
 
 #define SPAWN_NS (3 * NSEC_PER_SEC) /* on a node with much to do */
-#define ENV_MAX 10
+#define ENV_MAX 11
 #define ENV_BYTES 4096
 #define ROOM 400 /* bytes for the words of a zygote's children */
 
@@ -48,9 +48,10 @@ int spawn_find(const char *name, char *buf, size_t cap, struct err *e)
 static void clean_environment(char *env[static ENV_MAX], char *text, size_t cap, bool zygote)
 {
 	static const char *const names[] = {
-	    "GODWIT_LOG",   "GODWIT_RUN",    "GODWIT_FAULT", "GODWIT_FAULT_FILE", "JOURNAL_STREAM",
+	    "GODWIT_LOG",        "GODWIT_RUN",     "GODWIT_FAULT",
+	    "GODWIT_FAULT_FILE", "JOURNAL_STREAM", "GODWIT_TEST", /* a test finds its helpers by it */
 #ifdef __SANITIZE_ADDRESS__ /* a build for tests: its reports must arrive where the tests look for them */
-	    "ASAN_OPTIONS", "UBSAN_OPTIONS",
+	    "ASAN_OPTIONS",      "UBSAN_OPTIONS",
 #endif
 	};
 	static char path[] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";

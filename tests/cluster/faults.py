@@ -210,6 +210,9 @@ def random_kill(f, rng):
         end = time.monotonic() + 0.5
         while time.monotonic() < end and not p.ended():
             f.y.pump(0.05)
+        # A shepherd looks for its host for some seconds before it gives the process up.
+        promises.wait_until('it ends or is at home', lambda: p.ended() or not f.y.helpers(p.pid)[0] or f.y.move(p.pid, 'home')[0] == -errno.EALREADY,
+                            60, f.y.pump)
         f.y.lines.clear()
         if p.ended():
             assert p.code == -signal.SIGKILL, f'ended with {p.code}'
@@ -251,6 +254,7 @@ def run(argv):
             except (AssertionError, promises.yard.Lost) as e:
                 bad += 1
                 print(f'   random kill {i}: {e}', flush=True)
+        bad += not names and KILLS >= 24 and LOST not in results  # no helper was hit
         print(f'random kills: {results.count(STAYS)} went on, {results.count(LOST)} were ended by SIGKILL')
     finally:
         f.close()

@@ -60,6 +60,9 @@ def parts_of_test():
             with open(f'/proc/{d}/environ', 'rb') as f:
                 if MARK.encode() not in f.read():
                     continue
+            with open(f'/proc/{d}/cmdline', 'rb') as f:
+                if b' --zygote\0' in f.read():  # it serves no process, and ends with its yard
+                    continue
             with open(f'/proc/{d}/stat') as f:
                 stat = f.read()
         except OSError:
