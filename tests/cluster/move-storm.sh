@@ -61,5 +61,7 @@ half() {
 
 up 3
 expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
+# The history is kept in memory up to its size, which the first half is to fill.
+on n1 sh -c 'printf "[history]\nsize = 64K\n" >/run/godwit-state/godwit.conf && godwit node reload' >/dev/null || bad "n1 does not take its configuration"
 half_and_half half "n1 godwitd" "n1 godwit-shepherd" "n2 godwitd" "n2 godwit-agent" "n3 godwit-agent"
 result
