@@ -87,6 +87,8 @@ class Mover:
     def start_one(self):
         names = ONLY or self.rng.choice(KINDS)
         name = self.rng.choice(names)
+        if name not in self.want:
+            self.learn(name)
         p = promises.Program(FAMILIES.get(name, [name]), keep_running=True)
         p.name = name
         self.running[p.pid] = p
@@ -100,17 +102,11 @@ class Mover:
         self.pids[first].add(pid)
         self.next_at[pid] = time.monotonic() + self.rng.random() * (0.05 if pid == first else 0.02)
 
-    def learn(self):
-        """What each program says when it is not moved."""
-        names = ONLY or sum(KINDS, [])
-        for at in range(0, len(names), AT_ONCE):
-            some = [promises.Program(FAMILIES.get(name, [name]), keep_running=True) for name in names[at:at + AT_ONCE]]
-            for p in some:
-                p.stop()
-            for name, p in zip(names[at:], some):
-                self.want[name] = p.finish(None)
-                p.close()
-                assert self.want[name][0] == 0, f'{name} fails without being moved: {self.want[name]}'
+    def learn(self, name):
+        """What the program says when it is not moved."""
+        with contextlib.closing(promises.Program(FAMILIES.get(name, [name]), keep_running=True)) as p:
+            self.want[name] = p.finish(self.pump)
+        assert self.want[name][0] == 0, f'{name} fails without being moved: {self.want[name]}'
 
     def stop_one(self, pid):
         """It is moved on until it has ended."""
@@ -229,7 +225,6 @@ class Mover:
         return '\n'.join(lines + promises.lost(self.y, sorted(self.y.ended)) + [repr(self.running[pid].said())])
 
     def run(self):
-        self.learn()
         end = time.monotonic() + SECONDS
         looked = 0
         while (self.moves < MOVES or self.of_children < OF_CHILDREN) and time.monotonic() < end:

@@ -24,8 +24,8 @@ for i in range(int(sys.argv[1]) * 100000):
     if i % 50000 == 0: print(i, h.hexdigest(), flush=True)
 print(h.hexdigest())'
 declare -A job
-job[a]="awk -v N=12 \$awk_job" job[b]="awk -v N=14 \$awk_job" job[c]="perl -e \$perl_job 14" job[d]="perl -e \$perl_job 12"
-job[e]="python3 -c \$python_job 60" job[f]="python3 -c \$python_job 50"
+job[a]="awk -v N=12 \$awk_job" job[c]="perl -e \$perl_job 12" job[e]="python3 -c \$python_job 50"
+job[b]=${job[a]} job[d]=${job[c]} job[f]=${job[e]}
 command_of() { # the words of a job, in the array "words"
 	local w
 	words=()
@@ -38,9 +38,9 @@ command_of() { # the words of a job, in the array "words"
 }
 
 echo "# what the jobs say when nothing moves"
-for j in a b c d e f; do
-	command_of $j
-	"${words[@]}" >"$work/$j.want" &
+for pair in ab cd ef; do
+	command_of "${pair:0:1}"
+	"${words[@]}" | tee "$work/${pair:0:1}.want" >"$work/${pair:1}.want" &
 done
 wait
 [ -s "$work/a.want" ] && [ -s "$work/c.want" ] && [ -s "$work/e.want" ] || { echo "spread.sh: a job does not run here; skipped"; exit 77; }

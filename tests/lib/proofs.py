@@ -4,6 +4,7 @@
 Promise: reads the opening comments ("Promise: ..." and "Proves: CALL...") and src/syscalls/syscalls.tbl, and nothing else.
 Must not: need a build or root; tests/programs/PROOFS.md is made from it by tests/lint/proofs.
 """
+import functools
 import os
 import re
 
@@ -17,6 +18,7 @@ ALL_FORWARDED = 'all-that-are-forwarded'
 NONE = 'no-call'
 
 
+@functools.cache
 def rows():
     """{name of a call: class}, in the order of the table."""
     found = {}
@@ -28,6 +30,7 @@ def rows():
     return found
 
 
+@functools.cache
 def programs():
     """{name: (promise, calls that it proves)}; without the comment: ('', [])."""
     found = {}
