@@ -27,7 +27,7 @@ struct session {
 	uint8_t open, tty;
 	bool merged, in_open, started, over;
 	bool ended; /* the command itself; what it has left in the background may still write */
-	bool interrupted; /* a signal that asks for an end has been passed on */
+	int interrupted; /* the last signal that was passed on and asks for an end */
 	uint64_t in_credit, said_ms, heard_ms;
 	int status;
 	int unwritten; /* errno of standard output */
@@ -140,9 +140,10 @@ static void pass_signals(struct session *s)
 	int signo;
 
 	while (sys_signal(&signo, &group)) {
-		if (signo == SYS_CONT && s->tty & 1)
+		if (signo == SYS_CONT && s->tty & 1 && !s->ended)
 			sys_raw(true);
-		s->interrupted |= exec_asks_for_end(signo);
+		if (exec_asks_for_end(signo))
+			s->interrupted = signo;
 		if (s->ended && exec_asks_for_end(signo))
 			end_by_signal(s, signo);
 		else if (signo == SYS_WINCH)
@@ -245,7 +246,11 @@ static void command_ended(struct session *s, const struct wire_exec_exit *m)
 	s->status = m->status;
 	s->ended = true;
 	s->in_open = false;
-	s->over = !m->more || s->interrupted;
+	s->over = !m->more || (s->interrupted && s->interrupted == (m->status & 0x7f));
+	if (s->tty & 1)
+		sys_raw(false); /* ^C is for us now */
+	if (m->more == EXEC_MORE_OWN) /* the signal has come too late for the command */
+		end_by_signal(s, s->interrupted);
 }
 
 static int on_error(const struct wire_exec_error *m, struct err *e)
@@ -368,6 +373,10 @@ static int carry(struct session *s, struct err *e)
 	s->said_ms = s->heard_ms = begin;
 	while (r == 0 && (!s->over || s->out[1].waiting.len || s->out[2].waiting.len)) {
 		r = step(s, e);
+		if (r < 0 && s->ended) { /* its status and its own output are here */
+			s->over = true;
+			r = 0;
+		}
 		if (r == 0 && !s->started && !s->over && sys_ms() > begin + 2 * MS(EXEC_START_NS))
 			r = err_set(e, -ETIMEDOUT, "the command is not begun");
 	}

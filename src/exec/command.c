@@ -105,11 +105,10 @@ static enum exec_more what_is_left(const struct command *c)
 	return more;
 }
 
-/* Its caller is to end, but cannot take the rest of a pipe now. A client that is to end reads nothing behind EXEC_EXIT.
- */
+/* Its caller is to end, but cannot take the rest of a pipe now. */
 static bool is_held_up(const struct command *c)
 {
-	return c->interrupted && c->master < 0 && !c->executor->client && !(c->out[0].credit && c->out[1].credit);
+	return c->interrupted && c->master < 0 && !(c->out[0].credit && c->out[1].credit);
 }
 
 bool command_finish(struct command *c)
@@ -150,7 +149,8 @@ int command_signal(struct executor *x, const struct wire_exec_signal *m)
 	if (!c)
 		return 0;
 	(void)!send(c->keeper.fd, &o, sizeof(o), MSG_NOSIGNAL | MSG_DONTWAIT);
-	c->interrupted |= exec_asks_for_end(m->signo);
+	/* A client then gives up the rest, which it must not for a signal that the command has handled. */
+	c->interrupted |= exec_asks_for_end(m->signo) && (!x->client || c->ended);
 	(void)command_finish(c);
 	return 0;
 }

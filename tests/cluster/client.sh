@@ -159,6 +159,14 @@ wait_for "its command has ended, and it waits" 20 sh -c "! pgrep -fx 'sh -c slee
 kill -TERM "$(inside)"
 wait_for "a signal ends it then" 20 sleeps n2 3714 0
 wait $client
+mkfifo "$work/unread" && exec 8<>"$work/unread"
+(cd / && exec godwit sandbox on n1 "$bin/godwit-client" --config "$key" --dir / --node n2 sh -c 'yes & exec sleep 3716') >"$work/unread" </dev/null &
+client=$!
+wait_for "a command whose output nobody reads" 20 sleeps n2 3716 1
+has_gone() { ! kill -TERM "$(inside)"; }
+wait_for "signals end it, and then the client" 20 has_gone || kill -KILL "$(inside)"
+wait $client
+exec 8<&-
 begin 3715
 kill -TSTP "$(inside)"
 stopped() { grep -q '^State:.T' "/proc/$(inside)/status"; }
