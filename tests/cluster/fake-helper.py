@@ -3,7 +3,7 @@
 """Plays godwit-shepherd or godwit-agent, by the name under which it is called, and moves nothing.
 
 It speaks the HELPER_* messages of messages.def, so that the daemon's side of a move can be tested alone. The file `faults` beside it may
-say what to do wrong: shepherd-fail, shepherd-silent, shepherd-die, agent-refuse, agent-silent, agent-die.
+say what to do wrong: shepherd-fail, shepherd-holds (fails once that word is gone), shepherd-silent, shepherd-die, agent-refuse, agent-silent, agent-die.
 Promise: ends when the daemon's socket or its link ends. Must not: touch the process that it is given.
 """
 import contextlib
@@ -107,7 +107,10 @@ def shepherd():
         if fault('shepherd-silent'):
             continue
         error, reason, sentence, refusals = 0, 0, '', b''
-        if fault('shepherd-fail'):
+        held = fault('shepherd-holds')
+        while fault('shepherd-holds'):
+            time.sleep(0.05)
+        if held or fault('shepherd-fail'):
             error, reason, sentence, host = -95, 1, 'it has more than one thread', ''
             refusals = struct.pack('<I', 1) + text(sentence)
         elif host and host == at and not dry_run:

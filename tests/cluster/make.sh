@@ -621,7 +621,7 @@ project lost <<'END'
 all: $(foreach i,1 2 3 4 5 6,t$i)
 	cat t*
 t%:
-	@uname -n >>started; sleep 1.5; echo $* >$@
+	@uname -n >>started; uname -n | grep -q n2 && sleep 4323; sleep 1.5; echo $* >$@
 END
 start lost n1 -u games godwit make --quiet --remote '*' -C "$PWD"
 wait_for "a recipe runs there" 30 grep -q n2 started
