@@ -19,7 +19,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../
 import promises
 
 DEF = os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../src/base/fault.def')
-KILLS = int(os.environ.get('GODWIT_KILLS', '24'))
+KILLS = int(os.environ.get('GODWIT_KILLS', '100' if os.environ.get('GODWIT_FULL') == '1' else '16'))
 
 # What is done with a process at home, and the passing of the point that fails: "out" to h1; "call" out, and it makes calls
 # there; "signal" out, and handlers begin there; "trap" out, and its own instructions fail there; "stop" out, and it is stopped;
@@ -254,7 +254,7 @@ def run(argv):
             except (AssertionError, promises.yard.Lost) as e:
                 bad += 1
                 print(f'   random kill {i}: {e}', flush=True)
-        bad += not names and KILLS >= 24 and LOST not in results  # no helper was hit
+        bad += not names and KILLS >= 16 and LOST not in results  # no helper was hit
         print(f'random kills: {results.count(STAYS)} went on, {results.count(LOST)} were ended by SIGKILL')
     finally:
         f.close()

@@ -7,10 +7,11 @@
 set -u
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh" move-storm.sh
+[ -n "${GODWIT_FULL:-}" ] || GROWTH=200 # 2 KB for each process
 # shellcheck source=tests/cluster/growth.sh
 . "$here/growth.sh" n1 n2 n3
 
-begun=200 moved=40 # each half, in three rows at once
+begun=100 moved=20 # each half, in three rows at once
 [ -z "${GODWIT_FULL:-}" ] || begun=3000 moved=600
 
 # ROW COUNT: processes that begin away, have a child there, and execute another program; prints what is wrong
@@ -62,6 +63,6 @@ half() {
 up 3
 expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
 # The history is kept in memory up to its size, which the first half is to fill.
-on n1 sh -c 'printf "[history]\nsize = 64K\n" >/run/godwit-state/godwit.conf && godwit node reload' >/dev/null || bad "n1 does not take its configuration"
+on n1 sh -c 'printf "[history]\nsize = 32K\n" >/run/godwit-state/godwit.conf && godwit node reload' >/dev/null || bad "n1 does not take its configuration"
 half_and_half half "n1 godwitd" "n1 godwit-shepherd" "n2 godwitd" "n2 godwit-agent" "n3 godwit-agent"
 result
