@@ -6,8 +6,9 @@
 Afterwards the process is alive in exactly one place, can be moved again and ends with the right output; or, only at the
 points that CASES names, it has ended by SIGKILL and the yard was told why. Nothing is left behind.
 
-  faults.py [--seed N] [POINT...]      GODWIT_KILLS=N: random kills (24)
+  faults.py [--seed N] [POINT... | random]      GODWIT_KILLS=N: random kills (16; GODWIT_FULL=1: 100)
 """
+import contextlib
 import errno
 import os
 import re
@@ -88,11 +89,10 @@ def points():
 
 
 class Field:
-    def __init__(self):
-        self.y = promises.start_yard()
+    def __init__(self, y, want):
+        self.y = y
         self.watcher = promises.Watcher()
-        self.want = promises.unmoved(['steady'])
-        assert self.want[0] == 0, f'steady fails without being moved: {self.want}'
+        self.want = want
 
     def fault(self, kind, text):
         self.y.send(f'fault {kind} {text}')
@@ -146,7 +146,6 @@ class Field:
 
     def close(self):
         self.watcher.close()
-        promises.check_nothing_left(self.y)
 
 
 def one(f, name, leg, nth, mode, outcome):
@@ -227,6 +226,23 @@ def random_kill(f, rng):
         p.close()
 
 
+def random_kills(f, rng):
+    results = [random_kill(f, rng) for _ in range(KILLS)]
+    told = f'{results.count(STAYS)} went on, {results.count(LOST)} were ended by SIGKILL'
+    return ['no helper was hit'] if KILLS >= 16 and LOST not in results else [], told
+
+
+def at_point(f, name):
+    bad = []
+    for leg, nth, error, kill in CASES[name]:
+        for mode, outcome in (('error', error), ('kill', kill)):
+            try:
+                one(f, name, leg, nth, mode, outcome)
+            except (AssertionError, promises.yard.Lost) as e:
+                bad.append(f'{name} {leg} by {mode}: {e}')
+    return bad, f'{2 * len(CASES[name])} cases'
+
+
 def run(argv):
     rng = promises.seed_of(argv)
     names = promises.names_of(argv)
@@ -234,31 +250,14 @@ def run(argv):
     assert not missing, f'fault points without a case: {missing}'
     gone = [n for n in CASES if n not in points()]
     assert not gone, f'cases without a fault point: {gone}'
-    f = Field()
-    bad = count = 0
-    try:
-        for name in names or points():
-            for leg, nth, error, kill in CASES[name]:
-                for mode, outcome in (('error', error), ('kill', kill)):
-                    count += 1
-                    try:
-                        one(f, name, leg, nth, mode, outcome)
-                    except (AssertionError, promises.yard.Lost) as e:
-                        bad += 1
-                        print(f'   {name} {leg} by {mode}: {e}', flush=True)
-        print(f'{count} cases of {len(names or points())} points, {bad} wrong', flush=True)
-        results = []
-        for i in range(0 if names else KILLS):
-            try:
-                results.append(random_kill(f, rng))
-            except (AssertionError, promises.yard.Lost) as e:
-                bad += 1
-                print(f'   random kill {i}: {e}', flush=True)
-        bad += not names and KILLS >= 16 and LOST not in results  # no helper was hit
-        print(f'random kills: {results.count(STAYS)} went on, {results.count(LOST)} were ended by SIGKILL')
-    finally:
-        f.close()
-    assert not bad, f'{bad} faults end badly'
+    want = promises.unmoved(['steady'])
+    assert want[0] == 0, f'steady fails without being moved: {want}'
+
+    def work(y, name):
+        with contextlib.closing(Field(y, want)) as f:
+            return random_kills(f, rng) if name == 'random' else at_point(f, name)
+    bad = promises.in_parallel(names or ['random', *(n for n in points() if CASES[n])], work)
+    assert not bad, f'{len(bad)} faults end badly'
 
 
 promises.main(run)

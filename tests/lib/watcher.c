@@ -8,7 +8,7 @@
  *
  * watcher PID                        one cookie a line on standard input, 32 hexadecimal digits; the answer to each:
  *   COOKIE COUNT PID:COMM...         the processes whose memory has it, without Godwit's own programs, through which
- * images pass in pieces, and without the yard
+ * images pass in pieces, and without the yard and the test, which is in Python
  */
 #include <ctype.h>
 #include <dirent.h>
@@ -122,7 +122,8 @@ static bool candidate(pid_t pid, char comm[static 64])
 	char above[64];
 	pid_t parent;
 
-	if (!alive(pid, comm, &parent) || !strncmp(comm, "godwit", 6) || !strcmp(comm, "yard") || pid == getpid())
+	if (!alive(pid, comm, &parent) || !strncmp(comm, "godwit", 6) || !strcmp(comm, "yard") ||
+	    !strcmp(comm, "python3") || pid == getpid())
 		return false;
 	while (parent > 1 && parent != top)
 		if (!alive(parent, above, &parent))
