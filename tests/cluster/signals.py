@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# check: timeout 650
 """Handlers run on the host: the process does not come home for them, and has each signal once.
 
 Signals from outside while it computes and while it waits in a call; a timer that interrupts all it does, with moves in between;
@@ -193,10 +194,13 @@ def come(*_):
     raise Came
 signal.signal(signal.SIGUSR1, come)
 near, far = socket.socketpair()
+flag = ctypes.c_char(b"\\0")  # the test sets it in the guest's memory
+with open("flag", "w") as f:
+    f.write(str(ctypes.addressof(flag)))
 def receive(seconds):
     pause()
     end = time.monotonic() + seconds
-    while time.monotonic() < end:
+    while flag.value == b"\\0" and time.monotonic() < end:
         pass
     near.recv(1)
 far.send(b"x")
@@ -204,7 +208,7 @@ receive(0.1)  # so that it has its memory there
 for i in range(int(sys.argv[1])):
     os.getppid()
 try:
-    receive(5)
+    receive(120)
 except Came:
     print("cut off")
 '''
@@ -268,6 +272,8 @@ def in_flight(y, late, posted=False):
         promises.wait_until('it computes', lambda: steadily('R'), 60, y.pump)
         os.kill(shepherd, signal.SIGSTOP)
         try:
+            with open(f'{p.dir}/flag') as address, open(f'/proc/{guest}/mem', 'wb', buffering=0) as memory:
+                os.pwrite(memory.fileno(), b'1', int(address.read()))
             promises.wait_until('it waits for its call', lambda: steadily('S') and call_of(guest) == RECVFROM, 60)
             with frozen(p.pid) if late else contextlib.nullcontext():
                 os.kill(p.pid, signal.SIGUSR1)
