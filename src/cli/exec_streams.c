@@ -65,6 +65,7 @@ struct carrying {
 	int typed; /* the signal for which the last key stands, or 0 */
 	enum exec_result result;
 	uint64_t used;
+	uint64_t stalled_ns; /* when a reader that keeps us from ending took its last bytes; 0: none does */
 };
 
 /* ---- what the caller has
@@ -618,6 +619,10 @@ static bool step(struct carrying *c, struct err *e)
 			lost(c, e);
 		return true;
 	}
+	if (!hurry || !c->stalled_ns)
+		c->stalled_ns = clock_mono_ns();
+	else if (clock_mono_ns() > c->stalled_ns + STALLED_MS * NSEC_PER_MSEC)
+		return false; /* also if signals keep waking us */
 	timeout = wanted(c, p);
 	r = poll(p, P__MAX, hurry ? STALLED_MS : timeout);
 	if (r < 0)
@@ -631,6 +636,8 @@ static bool step(struct carrying *c, struct err *e)
 	for (i = 1; i < 3; i++)
 		if (p[P_IN + i].revents)
 			write_output(c, i);
+	if (!hurry || p[P_OUT].revents || p[P_ERR].revents)
+		c->stalled_ns = 0;
 	return r > 0 || !hurry;
 }
 
