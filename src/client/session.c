@@ -247,10 +247,8 @@ static void command_ended(struct session *s, const struct wire_exec_exit *m)
 	s->ended = true;
 	s->in_open = false;
 	s->over = !m->more || (s->interrupted && s->interrupted == (m->status & 0x7f));
-	if (s->tty & 1)
-		sys_raw(false); /* ^C is for us now */
 	if (m->more == EXEC_MORE_OWN) /* the signal has come too late for the command */
-		end_by_signal(s, s->interrupted);
+		end_by_signal(s, m->status);
 }
 
 static int on_error(const struct wire_exec_error *m, struct err *e)
@@ -332,6 +330,8 @@ static int step(struct session *s, struct err *e)
 	w.in = !s->over && s->started && s->in_open && s->in_credit && s->tls.out.len < EXEC_BACKLOG;
 	for (i = 1; i < 3; i++)
 		w.out[i] = s->out[i].waiting.len != 0;
+	if (s->ended && s->tty & 1 && !w.out[1] && !w.out[2])
+		sys_raw(false); /* ^C is for us now */
 	if (s->over)
 		w.socket = -1;
 	sys_wait(&w);

@@ -315,6 +315,7 @@ int sys_end(int status)
 {
 	int i;
 
+	catching = false; /* ^C ends the wait */
 	/* What the last pieces held is written. */
 	for (i = 1; i < 3; i++)
 		if (streams[i].begun)

@@ -125,6 +125,8 @@ bool command_finish(struct command *c)
 	m.more = (uint8_t)what_is_left(c);
 	if (c->told ? m.more >= c->told_more : m.more == EXEC_MORE_OWN && !is_held_up(c))
 		return false;
+	if (x->client && m.more == EXEC_MORE_OWN) /* one that does not know `more` must not call that a success */
+		m.status = c->interrupted;
 	m.used = streams_end_input(c);
 	if (c->placed)
 		m.used = c->place;
@@ -150,7 +152,8 @@ int command_signal(struct executor *x, const struct wire_exec_signal *m)
 		return 0;
 	(void)!send(c->keeper.fd, &o, sizeof(o), MSG_NOSIGNAL | MSG_DONTWAIT);
 	/* A client then gives up the rest, which it must not for a signal that the command has handled. */
-	c->interrupted |= exec_asks_for_end(m->signo) && (!x->client || c->ended);
+	if (exec_asks_for_end(m->signo) && (!x->client || c->ended))
+		c->interrupted = m->signo;
 	(void)command_finish(c);
 	return 0;
 }

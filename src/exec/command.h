@@ -46,7 +46,7 @@ struct command {
 	struct outlet *terminal; /* the one that reads the master, or NULL */
 	bool started, ended, told;
 	uint8_t told_more; /* enum exec_more, once it is told */
-	bool interrupted; /* its caller has passed on a signal that asks for the end */
+	int interrupted; /* the signal that its caller has passed on, and that asks for the end; 0: none */
 	bool alone; /* see keeper_note */
 	int status;
 	struct exec_usage usage;

@@ -166,6 +166,7 @@ wait_for "a command whose output nobody reads" 20 sleeps n2 3716 1
 has_gone() { ! kill -TERM "$(inside)"; }
 wait_for "signals end it, and then the client" 20 has_gone || kill -KILL "$(inside)"
 wait $client
+is "which says so" 143 $?
 exec 8<&-
 begin 3715
 kill -TSTP "$(inside)"
