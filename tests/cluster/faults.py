@@ -173,7 +173,7 @@ def one(f, name, leg, nth, mode, outcome):
             promises.wait_until('the fault', p.ended, 60, f.y.pump)
         if leg == 'view' and outcome == STAYS:
             promises.wait_until('it has come home', lambda: f.y.ended.get(p.pid), 60, f.y.pump)
-        if leg == 'exec': # it may have come home for something else
+        if leg == 'exec':  # it may have come home for something else
             promises.wait_until('the fault', lambda: p.ended() or not f.y.move(p.pid, 'h1', 60), 60, f.y.pump)
         f.fault(kind, '-')
         if outcome == STAYS:

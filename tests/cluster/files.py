@@ -229,7 +229,7 @@ def trips(y):
         assert g('sum(len(os.read(fd, 1000)) for fd in [os.open("big", os.O_RDONLY)] for _ in range(7001))') == 7000000
         made = g.made_at_home()
         # One read for each line that it is told.
-        assert made['openat'] >= 51 and made['read'] < 60 and made['fstat'] < 60, made
+        assert made['openat'] >= 51 and made['read'] < 60 and made['fstat'] + made['newfstatat'] < 60, made
 
 
 def windows(y):

@@ -166,6 +166,16 @@ def suspend(m: machines.Machine, instead: str) -> None:
     m.run('systemctl', 'start', 'suspend.target')
 
 
+def rescue(m: machines.Machine) -> None:
+    """Into rescue mode. Nobody can ask the machine meanwhile, so it returns to its default target by itself."""
+    def started() -> str:
+        return m.ask('systemctl', 'show', '--value', '--property=ActiveEnterTimestampMonotonic', 'godwit-evacuate').stdout
+    replace_command(m, 'rescue.service', 'while pgrep -x godwitd; do sleep 0.1; done; kill -s RTMIN 1; exec sleep infinity')
+    before = started()
+    m.ask('systemctl', '--no-block', 'isolate', 'rescue.target')
+    m.wait('it is back from rescue mode', lambda: started() not in ('', '0\n', before))
+
+
 def change_address(m: machines.Machine, address: str) -> None:
     """As NetworkManager does it."""
     script = m.run('sh', '-c', 'ls /usr/lib/NetworkManager/dispatcher.d/godwit /etc/NetworkManager/dispatcher.d/godwit 2>/dev/null; true').strip()
@@ -208,13 +218,13 @@ def main() -> None:
         if m2.run('systemctl', 'show', '--property=MainPID', 'godwit-guests') != before:
             sys.exit("FAIL the guests' unit has ended with its sleep")
         job.is_on('m2', 'and when every sleep on its host is killed')
-        # Nobody can ask the machine meanwhile, so it returns to its default target by itself.
-        replace_command(m2, 'rescue.service', 'while pgrep -x godwitd; do sleep 0.1; done; kill -s RTMIN 1; exec sleep infinity')
-        m2.ask('systemctl', '--no-block', 'isolate', 'rescue.target')
+        rescue(m2)
         job.is_on('m1', 'it is home after its host was in rescue mode')
         m1.wait('m2 takes it after that', lambda: m1.ask('godwit', 'migrate', job.pid, 'm2').returncode == 0)
         m2.run('godwit', 'node', 'drain', '--wait')
         job.is_on('m1', 'it is home when its host is drained')
+        rescue(m2)
+        m2.run('test', '-e', '/var/lib/godwit/drained')
         m2.run('godwit', 'node', 'undrain')
         m1.wait('m2 takes it again', lambda: m1.ask('godwit', 'migrate', job.pid, 'm2').returncode == 0)
         m2.reboot()
