@@ -146,15 +146,8 @@ call a Where "{\"pid\":$turn}" --until 'r["node"] == "b"'
 call a Where "{\"pid\":$other}" 'r["node"] == "a"' # its client did not wait
 
 # Those that have ended before they could go are in nobody's way: 20 took 5 s.
-twenty() { # OPTION...: how long they take, in $ms
-	began=$(date +%s%N)
-	for _ in $(seq 20); do GODWIT_RUN=$tmp/a/run timeout 60 "$bin/godwit" run "$@" true || die "run $*"; done
-	ms=$((($(date +%s%N) - began) / 1000000))
-}
-twenty --home
-at_home=$ms
-twenty --node b
-[ $ms -lt $((at_home + 2500)) ] || die "short commands wait for others that have ended: $ms ms, and $at_home ms with --home"
+# shellcheck disable=SC2016 # expanded there
+GODWIT_RUN=$tmp/a/run timeout 2.5 sh -c 'for i in $(seq 20); do "$0" run --node b true || exit 1; done' "$bin/godwit" || die "short commands wait for others that have ended"
 
 # The helpers that only play end with a daemon whose process is no more.
 kill "$pid" "$other" "$busy" "$turn"

@@ -107,8 +107,8 @@ def shepherd():
         if fault('shepherd-silent'):
             continue
         error, reason, sentence, refusals = 0, 0, '', b''
-        held = fault('shepherd-holds')
-        while fault('shepherd-holds'):
+        held, end = fault('shepherd-holds'), time.monotonic() + 60
+        while fault('shepherd-holds') and time.monotonic() < end:
             time.sleep(0.05)
         if held or fault('shepherd-fail'):
             error, reason, sentence, host = -95, 1, 'it has more than one thread', ''

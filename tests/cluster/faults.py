@@ -6,7 +6,7 @@
 Afterwards the process is alive in exactly one place, can be moved again and ends with the right output; or, only at the
 points that CASES names, it has ended by SIGKILL and the yard was told why. Nothing is left behind.
 
-  faults.py [--seed N] [POINT... | random]      GODWIT_KILLS=N: random kills (16; GODWIT_FULL=1: 100)
+  faults.py [--seed N] [POINT... | random]      GODWIT_KILLS=N: random kills (24; GODWIT_FULL=1: 100)
 """
 import contextlib
 import errno
@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../
 import promises
 
 DEF = os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../src/base/fault.def')
-KILLS = int(os.environ.get('GODWIT_KILLS', '100' if os.environ.get('GODWIT_FULL') == '1' else '16'))
+KILLS = int(os.environ.get('GODWIT_KILLS', '100' if os.environ.get('GODWIT_FULL') == '1' else '24'))
 
 # What is done with a process at home, and the passing of the point that fails: "out" to h1; "call" out, and it makes calls
 # there; "signal" out, and handlers begin there; "trap" out, and its own instructions fail there; "stop" out, and it is stopped;
@@ -229,7 +229,7 @@ def random_kill(f, rng):
 def random_kills(f, rng):
     results = [random_kill(f, rng) for _ in range(KILLS)]
     told = f'{results.count(STAYS)} went on, {results.count(LOST)} were ended by SIGKILL'
-    return ['no helper was hit'] if KILLS >= 16 and LOST not in results else [], told
+    return ['no helper was hit'] if KILLS >= 24 and LOST not in results else [], told
 
 
 def at_point(f, name):

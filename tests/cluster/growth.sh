@@ -7,7 +7,7 @@
 # shellcheck disable=SC2154 # bin, python and work are lib.sh's
 
 looked_at=("$@")
-GROWTH=${GROWTH:-400} # KB that a program may have more
+GROWTH=400 # KB that a program may have more
 grep -q __asan_init "$bin/godwitd" && GROWTH=1000000 # it keeps what is freed
 
 # NODE PROGRAM PROCESSES DESCRIPTORS KB, for all programs of ours on these nodes
@@ -42,7 +42,7 @@ settled() {
 }
 # grown MIDDLE END: those that have
 grown() {
-	awk -v most="$GROWTH" 'NR == FNR { before[$1 " " $2] = $5; next } $5 - before[$1 " " $2] > most { print $1, $2, before[$1 " " $2], "->", $5, "KB" }' \
+	awk -v most=$GROWTH 'NR == FNR { before[$1 " " $2] = $5; next } $5 - before[$1 " " $2] > most { print $1, $2, before[$1 " " $2], "->", $5, "KB" }' \
 		"$work/$1" "$work/$2"
 }
 

@@ -7,12 +7,12 @@
 set -u
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh" move-storm.sh
-[ -n "${GODWIT_FULL:-}" ] || GROWTH=200 # 2 KB for each process
 # shellcheck source=tests/cluster/growth.sh
 . "$here/growth.sh" n1 n2 n3
 
-begun=100 moved=20 # each half, in three rows at once
+begun=100 moved=40 # each half, in three rows at once
 [ -z "${GODWIT_FULL:-}" ] || begun=3000 moved=600
+[ -n "${GODWIT_FULL:-}" ] || GROWTH=$((GROWTH / 2)) # a leak of 2 KB for each process shows
 
 # ROW COUNT: processes that begin away, have a child there, and execute another program; prints what is wrong
 cat >"$work/begin.py" <<'END'

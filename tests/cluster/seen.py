@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-# check: timeout 650
 """A process that is away, seen at home by the tools that everybody uses: ps, top, lsof, renice, kill, /proc/PID.
 
 Promise: they show of it what they show of it at home, but for memory and CPU time; and what they do to it takes effect.
@@ -12,7 +11,6 @@ import re
 import shutil
 import subprocess
 import sys
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import promises
@@ -173,6 +171,12 @@ print('heard')
 '''
 
 
+def computed(pid):
+    """Seconds of CPU time."""
+    with open(f'/proc/{pid}/schedstat') as f:
+        return int(f.read().split()[0]) / 1e9
+
+
 def left_alone(y):
     """Home speaks less often to a guest that has done nothing but to compute for ten seconds."""
     p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + COMPUTES], boundaries=True)
@@ -181,8 +185,7 @@ def left_alone(y):
         move(y, p, 'h1')
         p.go(p.pid)
         guest = promises.guest_of(y, p.pid)
-        until = time.monotonic() + 13
-        promises.wait_until('it has computed for long', lambda: time.monotonic() > until, 120, y.pump)
+        promises.wait_until('it has computed for long', lambda: computed(guest) > 13, 120, y.pump)
         os.setpriority(os.PRIO_PROCESS, p.pid, 4)
         promises.wait_until('the new nice value', lambda: os.getpriority(os.PRIO_PROCESS, guest) == 4, 20, y.pump)
         tool('kill', '-USR1', str(p.pid))

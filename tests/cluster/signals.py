@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-# check: timeout 650
 """Handlers run on the host: the process does not come home for them, and has each signal once.
 
 Signals from outside while it computes and while it waits in a call; a timer that interrupts all it does, with moves in between;

@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-# check: timeout 650
 """A process that is away reads its own files of /proc where it is, and they tell of itself.
 
 Each case runs unmoved, and again so that it is on h1 from its first pause on and at home from its second (if it has one).

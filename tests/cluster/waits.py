@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-# check: timeout 650
 """Waits until a point in time, on a host.
 
 (a) threads that wait until points in time of CLOCK_MONOTONIC stay on the host, and none wakes early;

@@ -133,7 +133,7 @@ static void what_just_happened(void **state)
 	expect(view_of("", "", "null"), 2, "Nothing has moved yet.", "");
 	expect(view_of("", "", format(MOVED, "/usr/bin/xz -9")), 2, "xz -9 went n1 \u2192 n3.",
 	       "13:46:31. Faster there. It stood still for 64 ms.");
-	expect(view_of("", "", format(MOVED, "python3 /home/someone/work/simulate.py --seed 3")), 2,
+	expect(view_of("", "", format(MOVED, "python3 /data/project/work/simulate.py --seed 3")), 2,
 	       "python3 \u2026/simulate.py --seed 3 went n1 \u2192 n3.", NULL);
 	expect(with(view_of("", "", format(MOVED, "xz")), "moved", json_integer(24)), 2,
 	       "24 processes moved in the last 10 s.", "");
