@@ -81,7 +81,7 @@ passes through the daemon: it may be stopped, upgraded and started again while t
 	Holds the shepherds and the other helpers, which outlive the launcher. *journalctl -u 'godwit\*'* shows the logs of all units.
 
 *godwit-evacuate.service*
-	Before the machine is shut down or restarted: guests go home, and processes of this node that are away come home,
+	Before the machine is shut down, restarted or put into rescue mode: guests go home, and processes of this node that are away come home,
 	before sessions of users are ended.
 
 *godwit-sleep.service*

@@ -619,9 +619,9 @@ static bool step(struct carrying *c, struct err *e)
 			lost(c, e);
 		return true;
 	}
-	if (!hurry || !c->stalled_ns)
+	if (hurry && !c->stalled_ns)
 		c->stalled_ns = clock_mono_ns();
-	else if (clock_mono_ns() > c->stalled_ns + STALLED_MS * NSEC_PER_MSEC)
+	else if (hurry && clock_mono_ns() > c->stalled_ns + STALLED_MS * NSEC_PER_MSEC)
 		return false; /* also if signals keep waking us */
 	timeout = wanted(c, p);
 	r = poll(p, P__MAX, hurry ? STALLED_MS : timeout);

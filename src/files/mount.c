@@ -37,21 +37,17 @@ static void unmount_dead(const char *dir)
 		;
 }
 
-static bool has_entries(const char *dir)
+bool mount_would_hide(const char *dir)
 {
-	_cleanup_closedir_ DIR *d = opendir(dir);
+	_cleanup_closedir_ DIR *d = NULL;
 	const struct dirent *entry;
 
+	unmount_dead(dir);
+	d = opendir(dir);
 	while (d && (entry = readdir(d)))
 		if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
 			return true;
 	return false;
-}
-
-bool mount_would_hide(const char *dir)
-{
-	unmount_dead(dir);
-	return has_entries(dir);
 }
 
 int mount_open(struct mount *m, struct loop *loop, const char *dir, const struct fuse_lowlevel_ops *ops, void *arg,
