@@ -9,7 +9,7 @@ not: know what a test is about.
 
 A test is
   - what `meson introspect --tests` lists (named unit/NAME),
-  - every executable file in tests/lint (lint/NAME),
+  - every executable file in tests/lint (lint/NAME); they use the processors that the last cluster tests leave idle,
   - every executable *.sh or *.py in tests/cluster (cluster/NAME), some at once: each looks only at what is its own, and judges
     no speed that others can take from it. Among its first 40 lines, `# check: timeout SECONDS` replaces the usual one; who may
     take longest begins first. `# check: alone` has it run after all others, by itself,
@@ -55,6 +55,8 @@ SKIP = 77
 FULL = {'GODWIT_FULL': '1'}
 # Programs in tests/cluster that tests use. New ones belong into tests/lib.
 HELPERS = {'control.py', 'fake-helper.py'}
+LINTS_THAT_WAIT = {'driver'}  # the others only compute, and need no processor to be free
+LONG_LINTS = ['lint/driver', 'lint/cppcheck', 'lint/shell', 'lint/headers']
 PR_SET_CHILD_SUBREAPER = 36
 
 
@@ -303,7 +305,7 @@ def lint_tests():
     for name in sorted(listing(folder)):
         path = os.path.join(folder, name)
         if os.path.isfile(path) and os.access(path, os.X_OK):
-            yield Test(f'lint/{name}', [path], LINT_TIMEOUT)
+            yield Test(f'lint/{name}', [path], LINT_TIMEOUT, stage='parallel' if name in LINTS_THAT_WAIT else 'last')
 
 
 def cluster_tests(build, prefix='cluster', full=False, folder='cluster', slow=1):
@@ -514,12 +516,12 @@ class Run:
         for t in threads:
             t.start()
         try:
-            with self.stage('unit and lint'):
+            with self.stage('unit'):
                 self.at_once(max(2, os.cpu_count() or 2), [t for t in tests if t.stage == 'parallel'])
             beside = sorted((t for t in tests if t.stage == 'beside'), key=lambda t: -t.timeout)
-            if beside:
-                with self.stage('cluster at once'):
-                    self.at_once(BESIDE_AT_ONCE, beside)
+            with self.stage('cluster and lint' if beside else 'lint'):
+                self.at_once(BESIDE_AT_ONCE, beside + [t for t in tests if t.stage == 'last'])
+                if beside:
                     # What is still needed is known when all have ended.
                     self.look('one of ' + ', '.join(t.name for t in beside), any(t in beside for t, _ in self.failures))
             with self.stage('cluster alone'):
@@ -631,8 +633,7 @@ def gather(run, kind):
     if kind == 'apps':
         return apps_tests(run.build)
     # What takes longest first, so that no processor has nothing to do at the end.
-    tests = sorted([*lint_tests(), *meson_tests(run.build, 'unit', kind == 'full')],
-                   key=lambda t: t.name not in ('lint/cppcheck', 'lint/driver'))
+    tests = sorted([*lint_tests(), *meson_tests(run.build, 'unit', kind == 'full')], key=lambda t: t.name not in LONG_LINTS)
     if kind != 'quick':
         tests += cluster_tests(run.build, full=kind == 'full', slow=10 if kind == 'full' else 1)
     if kind == 'full':
