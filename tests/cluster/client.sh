@@ -19,10 +19,7 @@ code() {
 	c "$@" >"$work/out" 2>"$work/err" </dev/null
 	is "$what" "$wanted" $?
 }
-sleepers() { # NODE SECONDS: how many "sleep SECONDS" run there
-	# shellcheck disable=SC2016 # expanded in the node
-	on "$1" sh -c 'k=0; for p in /proc/[0-9]*; do [ "$(tr "\0" " " <$p/cmdline 2>/dev/null)" = "sleep $1 " ] && k=$((k + 1)); done; echo $k' sh "$2"
-}
+sleepers() { on "$1" pgrep -cxf "sleep $2"; } # NODE SECONDS: how many "sleep SECONDS" run there
 sleeps() { [ "$(sleepers "$1" "$2")" = "$3" ]; }
 
 up 3

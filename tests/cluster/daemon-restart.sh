@@ -8,8 +8,6 @@ set -u
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh" daemon-restart.sh
 
-export GODWIT_FAULT_FILE=$work/faults
-: >"$work/faults"
 fault() { echo "$1" >"$work/faults.new"; mv "$work/faults.new" "$work/faults"; }
 all_up='len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'
 # ready: both daemons and launchers are there and know each other
@@ -33,9 +31,86 @@ home() { # NAME: from $where back to n1
 	on n1 godwit migrate "$pid" home >"$work/said" 2>&1 || bad "$1: not home: $(cat "$work/said")"
 }
 
-up 2
-ready start
-steady job n1
+# Where the point stands: the daemon of n1 or n2, or the launchers. A point that the way of a good move does not pass needs another fault first.
+node_of() {
+	case $1 in
+	offer-send | offer-sent | accept-received | shepherd-* | moved-reported | move-cancel) echo n1 ;;
+	offer-received | agent-* | accept-sent | link-pass | cancel-received | offer-cpu) echo n2 ;;
+	esac
+}
+first_of() { case $1 in move-cancel | cancel-received) echo "shepherd-launch:error," ;; esac; }
+attempt() { # POINT ACTION: a move with the fault; its exit code in $code
+	fault "$(first_of "$1")$1:$2"
+	timeout 120 godwit sandbox on n1 godwit migrate "$pid" n2 >"$work/moved" 2>&1
+	code=$?
+	[ $code -ne 124 ] || bad "$1:$2: the command hangs"
+}
+back() { # NAME: whatever was, it lives in one place, computes, and can be moved home
+	settled "$1"
+	beats job || bad "$1: it does not compute"
+	home "$1"
+}
+points=$(awk -F'[(,"]' '/^FAULT\(([1-9]|[1-4][0-9]),/ { print tolower($3) }' "$here/../../src/base/fault.def" | tr -d ' ' | tr _ -)
+# What comes of each: 0: the process is there all the same; 1: the fault is the reason; 4: the other end has gone.
+want() {
+	case $1 in
+	shepherd-ordered | launch-forked) echo 0 ;;
+	accept-sent | link-pass) echo 4 ;;
+	offer-cpu) echo 3 ;;
+	offer-send | offer-sent | shepherd-launch | shepherd-order | move-cancel) echo 1 ;;
+	agent-launch | agent-spawned | agent-ordered | agent-prepared | cancel-received | launch-received | launch-fork) echo 1 ;;
+	*) echo "one of which this test knows nothing" ;;
+	esac
+}
+cluster() {
+	export GODWIT_FAULT_FILE=$work/faults
+	: >"$work/faults"
+	up 2
+	ready start
+	steady job n1
+}
+
+by_error() {
+	echo "# each fault point of the daemons and the launcher, by error"
+	cluster
+	n=$(wc -w <<<"$points")
+	# Three of them are found by a deadline alone, the last after 35 s: three other processes wait for that meanwhile. In whatever
+	# order they come, each meets one.
+	fault "offer-received:error,accept-received:error,moved-reported:error"
+	slow=() waiting=()
+	for i in 1 2 3; do
+		start "slow$i" n1 sleep 1000
+		slow+=("$pid")
+		{
+			timeout 120 godwit sandbox on n1 godwit migrate "$pid" n2 >"$work/slow$i/said" 2>&1
+			echo $? >"$work/slow$i/code"
+		} &
+		waiting+=($!)
+	done
+	expect_soon "three moves are under way" n1 Processes '{}' \
+		"all(any(x['pid'] == p and x['state'] == 'moving' for x in r['processes']) for p in (${slow[0]}, ${slow[1]}, ${slow[2]}))"
+	expect_soon "and one has come" n2 Processes '{}' 'len(r["processes"]) == 1'
+	pid=$(cat "$work/job/pid")
+	for point in $points; do
+		case $point in offer-received | accept-received | moved-reported) continue ;; esac
+		attempt "$point" error
+		fault ""
+		[ $code = "$(want "$point")" ] || bad "$point:error: exit code $code instead of $(want "$point"): $(cat "$work/moved")"
+		back "$point:error"
+		n=$((n - 1))
+	done
+	wait "${waiting[@]}"
+	is "the slow ones time out" "5 5 5" "$(cat "$work"/slow?/code | paste -sd ' ')"
+	for p in "${slow[@]}"; do
+		[ "$(place n1 "$p")" = n1 ] || says "$p comes home" 0 "$p" on n1 godwit migrate "$p" home
+		on n1 kill "$p"
+	done
+	is "the others by error" 3 "$n"
+	let_end job
+	expect_soon "nothing stays" n2 Processes '{}' 'r["processes"] == []'
+}
+aside by_error
+cluster
 
 echo "# killed while a process is away"
 says "away" 0 "$pid" on n1 godwit migrate "$pid" n2
@@ -107,29 +182,8 @@ for ((i = 0; i < ${GODWIT_FULL:+9}+1; i++)); do
 	says "it comes home again" 0 "$pid" on n1 godwit migrate "$pid" home
 done
 
-# Where the point stands: the daemon of n1 or n2, or the launchers. A point that the way of a good move does not pass needs another fault first.
-node_of() {
-	case $1 in
-	offer-send | offer-sent | accept-received | shepherd-* | moved-reported | move-cancel) echo n1 ;;
-	offer-received | agent-* | accept-sent | link-pass | cancel-received | offer-cpu) echo n2 ;;
-	esac
-}
-first_of() { case $1 in move-cancel | cancel-received) echo "shepherd-launch:error," ;; esac; }
-attempt() { # POINT ACTION: a move with the fault; its exit code in $code
-	fault "$(first_of "$1")$1:$2"
-	timeout 120 godwit sandbox on n1 godwit migrate "$pid" n2 >"$work/moved" 2>&1
-	code=$?
-	[ $code -ne 124 ] || bad "$1:$2: the command hangs"
-}
-back() { # NAME: whatever was, it lives in one place, computes, and can be moved home
-	settled "$1"
-	beats job || bad "$1: it does not compute"
-	home "$1"
-}
-points=$(awk -F'[(,"]' '/^FAULT\(([1-9]|[1-4][0-9]),/ { print tolower($3) }' "$here/../../src/base/fault.def" | tr -d ' ' | tr _ -)
-n=0
-
 echo "# each fault point of the daemons and the launcher, by kill"
+n=0
 declare -A daemon
 for node in n1 n2; do daemon[$node]=$(call $node Status '{}' --print pid); done
 for point in $points; do
@@ -147,51 +201,6 @@ for point in $points; do
 done
 ok "$n points by kill"
 [ $n -ge 19 ] || bad "only $n fault points were found"
-
-echo "# the same by error"
-# Three of them are found by a deadline alone, the last after 35 s: three other processes wait for that meanwhile. In whatever
-# order they come, each meets one.
-fault "offer-received:error,accept-received:error,moved-reported:error"
-slow=() waiting=()
-for i in 1 2 3; do
-	start "slow$i" n1 sleep 1000
-	slow+=("$pid")
-	{
-		timeout 120 godwit sandbox on n1 godwit migrate "$pid" n2 >"$work/slow$i/said" 2>&1
-		echo $? >"$work/slow$i/code"
-	} &
-	waiting+=($!)
-done
-expect_soon "three moves are under way" n1 Processes '{}' \
-	"all(any(x['pid'] == p and x['state'] == 'moving' for x in r['processes']) for p in (${slow[0]}, ${slow[1]}, ${slow[2]}))"
-expect_soon "and one has come" n2 Processes '{}' 'len(r["processes"]) == 1'
-# What comes of each: 0: the process is there all the same; 1: the fault is the reason; 4: the other end has gone.
-want() {
-	case $1 in
-	shepherd-ordered | launch-forked) echo 0 ;;
-	accept-sent | link-pass) echo 4 ;;
-	offer-cpu) echo 3 ;;
-	offer-send | offer-sent | shepherd-launch | shepherd-order | move-cancel) echo 1 ;;
-	agent-launch | agent-spawned | agent-ordered | agent-prepared | cancel-received | launch-received | launch-fork) echo 1 ;;
-	*) echo "one of which this test knows nothing" ;;
-	esac
-}
-pid=$(cat "$work/job/pid")
-for point in $points; do
-	case $point in offer-received | accept-received | moved-reported) continue ;; esac
-	attempt "$point" error
-	fault ""
-	[ $code = "$(want "$point")" ] || bad "$point:error: exit code $code instead of $(want "$point"): $(cat "$work/moved")"
-	back "$point:error"
-	n=$((n - 1))
-done
-wait "${waiting[@]}"
-is "the slow ones time out" "5 5 5" "$(cat "$work"/slow?/code | paste -sd ' ')"
-for p in "${slow[@]}"; do
-	[ "$(place n1 "$p")" = n1 ] || says "$p comes home" 0 "$p" on n1 godwit migrate "$p" home
-	on n1 kill "$p"
-done
-is "the others by error" 3 $n
 
 echo "# a child is told to move while it passes to a shepherd of its own"
 # shellcheck disable=SC2016 # perl's own variables

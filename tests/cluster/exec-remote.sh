@@ -8,12 +8,8 @@ set -u
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh" exec-remote.sh
 
-export GODWIT_FAULT_FILE=$work/faults # read by the daemons at each point
-: >"$work/faults"
 fault() { printf '%s' "$1" >"$work/faults.new" && mv "$work/faults.new" "$work/faults"; }
 full=${GODWIT_FULL:-}
-mkdir "$work/shared" && chmod 777 "$work/shared"
-cd "$work/shared" || exit 1
 # g COMMAND...: as an ordinary user on n1; x: the command there on n2
 g() { timeout 120 godwit sandbox on -u games n1 "$@"; }
 x() { g godwit exec --node n2 "$@"; }
@@ -34,20 +30,62 @@ here_and_there() {
 	if cmp -s "$work/here" "$work/there"; then ok "$what"; else bad "$what: $(diff "$work/here" "$work/there" | head -n 5)"; fi
 }
 # sleepers NODE N: the states of the processes there that are "sleep N"
-sleepers() {
-	# shellcheck disable=SC2016 # expanded in the node
-	on "$1" sh -c 'for p in /proc/[0-9]*; do
-		[ "$(cat $p/comm 2>/dev/null)" = sleep ] && tr "\0" " " <$p/cmdline | grep -q " $1 " && sed -n "s/^State:.\(.\).*/\1/p" $p/status
-	done' sh "$2"
-}
+sleepers() { on "$1" ps -C sleep -o state=,args= | sed -n "s/ .* $2\$//p"; }
 sleeps() { [ "$(sleepers "$1" "$2")" = "$3" ]; } # NODE N STATES
 none() { sleeps "$1" "$2" ''; }
 
 # fresh N: another name for the daemon's socket, and so another broker, which has no link yet
 fresh() { printf '/run/godwit%*s/control.sock' "$1" '' | tr ' ' /; }
+# begin NAME COMMAND...: a godwit exec on n1 whose pid there is $pid, once its command has written "up"
+begin() {
+	local name=$1
+	shift
+	# a shell has its background commands ignore some signals, and so would theirs
+	start "$name" n1 -u games env --default-signal=INT,QUIT godwit exec --node n2 "$@"
+	wait_quietly 30 grep -q up "$work/$name/out" || bad "$name does not begin: $(cat "$work/$name/err")"
+}
+code() { # NAME WANTED: how it has ended
+	wait_quietly 60 test -s "$work/$1/status" || bad "$1 does not end"
+	is "$1" "$2" "$(cat "$work/$1/status")"
+}
 
-up 3
-expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
+cluster() {
+	export GODWIT_FAULT_FILE=$work/faults # read by the daemons at each point
+	: >"$work/faults"
+	mkdir -m 777 "$work/shared" && cd "$work/shared" || exit 1
+	up 3
+	expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
+}
+
+network_fails() {
+	echo "# the network fails, and a node"
+	cluster
+	# A network that comes back is waited for, unless the user does not want to.
+	mkfifo -m 666 healed
+	begin cut sh -c 'echo up; read -r x <healed; echo "$x"; exit 7'
+	begin unwanted sh -c 'echo up; exec sleep 1555'
+	godwit sandbox net cut n2
+	# 4c0: the handlers of a sanitizer for SIGBUS, SIGFPE and SIGSEGV.
+	# shellcheck disable=SC2016 # expanded in the node
+	wait_for "the network cut: signals are for godwit exec itself" 40 on n1 sh -c 'grep -q "^SigCgt:.0*\(4c0\)\?$" /proc/$1/status' sh "$pid"
+	on n1 kill -INT "$pid"
+	code unwanted 130
+	says "a new command does not wait" 125 "n2" x true
+	godwit sandbox net heal n2
+	wait_for "the command that was ended has gone" 60 none n2 1555
+	timeout 60 sh -c 'echo "it goes on" >healed'
+	code cut 7
+	has "and the other goes on" "it goes on" "$(cat "$work/cut/out")"
+	start node n1 -u games godwit exec --node n3 sh -c 'echo up; exec sleep 1444'
+	wait_quietly 30 grep -q up "$work/node/out" || bad "node does not begin"
+	godwit sandbox kill n3 all
+	code node 125
+	has "the node killed: it is said" "n3" "$(cat "$work/node/err")"
+	expect_soon "n2 is reached" n1 Nodes '{}' 'any(x["name"] == "n2" and x["state"] == "up" for x in r["nodes"])'
+	there "n2 answers" n2 uname -n
+}
+aside network_fails
+cluster
 
 echo "# what a command finds"
 there "it runs there" n2 uname -n
@@ -176,18 +214,6 @@ for signal in TERM KILL INT SEGV; do
 	g bash -c "godwit exec --node n2 sh -c 'kill -$signal \$\$'; exit \$?" 2>/dev/null
 	is "ended by SIG$signal" $((128 + number)) $?
 done
-# begin NAME COMMAND...: a godwit exec on n1 whose pid there is $pid, once its command has written "up"
-begin() {
-	local name=$1
-	shift
-	# a shell has its background commands ignore some signals, and so would theirs
-	start "$name" n1 -u games env --default-signal=INT,QUIT godwit exec --node n2 "$@"
-	wait_quietly 30 grep -q up "$work/$name/out" || bad "$name does not begin: $(cat "$work/$name/err")"
-}
-code() { # NAME WANTED: how it has ended
-	wait_quietly 60 test -s "$work/$1/status" || bad "$1 does not end"
-	is "$1" "$2" "$(cat "$work/$1/status")"
-}
 for signal in INT TERM HUP QUIT USR1 USR2; do
 	begin "caught-$signal" bash -c "trap 'echo got; exit 9' $signal; echo up; sleep 1000 & wait; sleep 1000"
 	on n1 kill -$signal "$pid"
@@ -354,31 +380,8 @@ begin keeper sh -c 'echo up; sleep 1666 & exec sleep 1666'
 on n2 sh -c 'for p in /proc/[0-9]*; do [ "$(cat $p/comm 2>/dev/null)" = godwit-keeper ] && kill -KILL ${p#/proc/}; done'
 code keeper 125
 wait_for "the keeper killed: the command has gone" 20 none n2 1666
-# A network that comes back is waited for, unless the user does not want to.
-mkfifo -m 666 healed
-begin cut sh -c 'echo up; read -r x <healed; echo "$x"; exit 7'
-begin unwanted sh -c 'echo up; exec sleep 1555'
-godwit sandbox net cut n2
-# 4c0: the handlers of a sanitizer for SIGBUS, SIGFPE and SIGSEGV.
-# shellcheck disable=SC2016 # expanded in the node
-wait_for "the network cut: signals are for godwit exec itself" 40 on n1 sh -c 'grep -q "^SigCgt:.0*\(4c0\)\?$" /proc/$1/status' sh "$pid"
-on n1 kill -INT "$pid"
-code unwanted 130
-says "a new command does not wait" 125 "n2" x true
-godwit sandbox net heal n2
-wait_for "the command that was ended has gone" 60 none n2 1555
-timeout 60 sh -c 'echo "it goes on" >healed'
-code cut 7
-has "and the other goes on" "it goes on" "$(cat "$work/cut/out")"
-start node n1 -u games godwit exec --node n3 sh -c 'echo up; exec sleep 1444'
-wait_quietly 30 grep -q up "$work/node/out" || bad "node does not begin"
-godwit sandbox kill n3 all
-code node 125
-has "the node killed: it is said" "n3" "$(cat "$work/node/err")"
 
 echo "# more than run at once" # exec-storm.sh has thousands
-expect_soon "n2 is reached" n1 Nodes '{}' 'any(x["name"] == "n2" and x["state"] == "up" for x in r["nodes"])'
-there "n2 answers" n2 uname -n
 # 300 commands of one user wait for a lock: more than run together; another user is not among those who wait
 exec 7>lock
 chmod 666 lock

@@ -16,7 +16,7 @@ unshare --net --pid --fork true 2>/dev/null || { echo "$test_name: new namespace
 
 work=$(mktemp -d)
 chmod 755 "$work"
-export GODWIT_SANDBOX=t$(($$ % 1000000))
+export GODWIT_SANDBOX=t$((BASHPID % 1000000))
 unset GODWIT_SOCKET GODWIT_RUN GODWIT_FAULT
 PATH=$bin:$PATH
 dir=/run/godwit-sandbox/$GODWIT_SANDBOX
@@ -24,6 +24,8 @@ control=/run/godwit/control.sock
 python=/usr/bin/python3 # which other users may execute; no wrapper, which would execute another program later
 [ -x "$python" ] || python=$(python3 -c 'import sys; print(sys.executable)')
 failures=0
+unset asides
+declare -A asides # name -> pid
 mkfifo "$work/never"
 exec 9<>"$work/never" # keeps the fifo open, so that reading it only waits
 
@@ -34,6 +36,10 @@ finish() {
 	local status=$?
 	if [ $failures -gt 0 ] || [ $status -ne 0 ]; then
 		cat "$work/at-first-failure" 2>/dev/null || last_words
+	fi
+	if [ -n "${asides[*]-}" ]; then
+		kill "${asides[@]}" 2>/dev/null
+		wait "${asides[@]}"
 	fi
 	godwit sandbox down 2>/dev/null
 	rm -rf "$work"
@@ -166,7 +172,24 @@ let_end() {
 }
 place() { call "$1" Where "{\"pid\":$2}" --print node 2>/dev/null; }
 
+# aside FUNCTION: runs it while the test goes on, with a sandbox and a $work of its own; `result` tells what it has said.
+aside() {
+	(
+		# shellcheck source=/dev/null
+		. "$here/lib.sh" "$1" "$bin"
+		"$1"
+		result
+	) >"$work/$1.aside" 2>&1 &
+	asides[$1]=$!
+}
+
 result() {
+	local name
+	for name in "${!asides[@]}"; do
+		wait "${asides[$name]}" || bad "$name has ended with $?"
+		unset "asides[$name]"
+		cat "$work/$name.aside"
+	done
 	if [ $failures -gt 0 ]; then
 		echo "$failures failures"
 		exit 1

@@ -11,8 +11,6 @@ set -u
 for program in make gcc ninja; do
 	command -v $program >/dev/null || { echo "make.sh: needs $program; skipped"; exit 77; }
 done
-mkdir "$work/shared" && chmod 777 "$work/shared"
-cd "$work/shared" || exit 1
 # g COMMAND...: as an ordinary user on n1
 g() { timeout 120 godwit sandbox on -u games n1 "$@"; }
 # what is tested is most often that a recipe is the same elsewhere, so it goes there whatever it does
@@ -27,8 +25,7 @@ project() {
 sleepers() { # N: how many processes "sleep N" there are on any node
 	local node count=0
 	for node in n1 n2 n3; do
-		# shellcheck disable=SC2016 # expanded in the node
-		count=$((count + $(on $node sh -c 'for p in /proc/[0-9]*; do tr "\0" " " <$p/cmdline 2>/dev/null; echo; done' | grep -c "^sleep $1 ")))
+		count=$((count + $(on $node pgrep -cxf "sleep $1")))
 	done
 	echo $count
 }
@@ -56,8 +53,31 @@ elsewhere() {
 	if grep -q '^n[23]$' "$@"; then ok "$what"; else bad "$what: all on $(sort -u "$@" | tr '\n' ' ')"; fi
 }
 
-up 3
-expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
+cluster() {
+	mkdir -m 777 "$work/shared" && cd "$work/shared" || exit 1
+	up 3
+	expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
+}
+
+node_fails() {
+	echo "# a node that fails"
+	cluster
+	project lost <<'END'
+all: $(foreach i,1 2 3 4 5 6,t$i)
+	cat t*
+t%:
+	@uname -n >>started; uname -n | grep -q n2 && sleep 4323; sleep 1.5; echo $* >$@
+END
+	start lost n1 -u games godwit make --quiet --remote '*' -C "$PWD"
+	wait_for "a recipe runs there" 30 grep -q n2 started
+	godwit sandbox kill n2 all >/dev/null
+	wait_for "make ends" 90 test -s "$work/lost/status"
+	is "in order" 0 "$(cat "$work/lost/status")"
+	is "with all that it was to make" "1 2 3 4 5 6 " "$(cat t* | tr '\n' ' ')"
+	has "and it is told" "n2: " "$(cat "$work/lost/err")"
+}
+aside node_fails
+cluster
 
 echo "# a build in C, with sub-directories"
 project c <<'END'
@@ -616,19 +636,4 @@ on n1 kill -INT -- "-$pid"
 wait_for "make has ended" 30 test -s "$work/interrupted/status"
 is "and none has begun again" 3 "$(wc -l <places)"
 
-echo "# a node that fails"
-project lost <<'END'
-all: $(foreach i,1 2 3 4 5 6,t$i)
-	cat t*
-t%:
-	@uname -n >>started; uname -n | grep -q n2 && sleep 4323; sleep 1.5; echo $* >$@
-END
-start lost n1 -u games godwit make --quiet --remote '*' -C "$PWD"
-wait_for "a recipe runs there" 30 grep -q n2 started
-godwit sandbox kill n2 all >/dev/null
-wait_for "make ends" 90 test -s "$work/lost/status"
-is "in order" 0 "$(cat "$work/lost/status")"
-is "with all that it was to make" "1 2 3 4 5 6 " "$(cat t* | tr '\n' ' ')"
-has "and it is told" "n2: " "$(cat "$work/lost/err")"
-
-[ $failures = 0 ]
+result

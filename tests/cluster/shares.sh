@@ -10,8 +10,9 @@ set -u
 . "$(dirname "$0")/lib.sh" shares.sh
 
 grep -qw cpu /proc/cgroups || { echo "this kernel has no control groups for processors"; exit 77; }
+used=$work/used.py loop=$work/loop
 # How much CPU time the user's loops on n2 have had, in ticks; or how nice the guest is.
-cat >"$work/used.py" <<'END'
+cat >"$used" <<'END'
 import glob, os, sys
 sum_ = 0
 what = sys.argv[1]
@@ -27,8 +28,8 @@ for p in glob.glob('/proc/[0-9]*'):
 print(sum_)
 END
 # used USER: of this machine; or "guests", each of whom has a user of its own there
-used() { on n2 "$python" "$work/used.py" "$([ "$1" = guests ] && echo guests || id -u "$1")"; }
-cp /bin/dash "$work/loop" && chmod 755 "$work" "$work/loop"
+used() { on n2 "$python" "$used" "$([ "$1" = guests ] && echo guests || id -u "$1")"; }
+cp /bin/dash "$loop" && chmod 755 "$work" "$loop"
 # loops USER N: so many commands of that user on n2, until "stop" is there
 loops() {
 	# shellcheck disable=SC2016 # expanded there
@@ -37,12 +38,78 @@ loops() {
 more_than() { [ "$(used "$1")" -gt "$2" ]; }
 groups() { find /sys/fs/cgroup -path "*$GODWIT_SANDBOX*" -name 'godwit-commands*' 2>/dev/null; }
 
-# nodes N: a new sandbox
-nodes() {
-	godwit sandbox down 2>/dev/null
+nodes() { # N
 	up "$1" --cpus-per-node 1
 	expect_soon "they see each other" n1 Nodes '{}' 'len(r["nodes"]) == '"$1"' and all(x["state"] == "up" for x in r["nodes"])'
 }
+
+# in_job CONTROLLER FILE1 VALUE1 FILE2 VALUE2 COMMAND...: starts it on n1 in a group with that limit, in version 1 or 2 of the interface
+# shellcheck disable=SC2016 # expanded there
+in_job='c=$1 file=$2 value=$3
+g=$(sed -n "s|^[0-9]*:$c\(,[^:]*\)\?:|/sys/fs/cgroup/$c|p" /proc/self/cgroup)
+[ -n "$g" ] || { file=$4 value=$5 g=$(sed -n "s|^0::|/sys/fs/cgroup|p" /proc/self/cgroup) g=${g%/*}; }
+shift 5
+mkdir -p "$g/job" && echo "$value" >"$g/job/$file" && echo $$ >"$g/job/cgroup.procs" && exec "$@"'
+in_job() {
+	local name=$1
+	shift
+	start "$name" n1 sh -c "$in_job" sh "$@"
+	wait_quietly 60 on n1 sh -c '[ "$(cat /proc/$1/comm)" != sh ]' sh "$pid" || bad "$name does not begin"
+}
+jobs_left() { find /sys/fs/cgroup -path "*$GODWIT_SANDBOX*" -name '*job-*' 2>/dev/null; }
+quotas_are() {
+	[ "$(for g in $(jobs_left); do cat "$g/cpu.cfs_quota_us" "$g/cpu.max" 2>/dev/null; done | cut -d' ' -f1 | xargs)" = "$1" ]
+}
+no_jobs() { [ -z "$(jobs_left)" ]; }
+half='import signal
+signal.signal(signal.SIGUSR1, lambda *_: None)
+print("ready", flush=True)
+signal.pause()
+has = b"x" * (36 << 20)
+print("grown", flush=True)
+signal.pause()'
+grows='import time
+has = []
+while True:
+    has.append(b"x" * (1 << 20))
+    time.sleep(0.05 if len(has) > 20 else 0)'
+
+limits() {
+	nodes 3
+	for i in 1 2; do
+		in_job "job$i" cpu cpu.cfs_quota_us 20000 cpu.max '20000 100000' "$loop" -c 'while :; do :; done'
+		says "a job that may have a fifth of a processor leaves" 0 "n1 -> n2" on n1 godwit migrate "$pid" n2
+	done
+	before=$(used guests) begun=${EPOCHREALTIME/./}
+	wait_for "its two processes compute there" 60 more_than guests $((before + 50))
+	ticks=$((($(used guests) - before) * 10000)) us=$((${EPOCHREALTIME/./} - begun))
+	is "they get no more than that together" "" "$([ $((ticks * 10)) -le $((us * 3)) ] || echo "$ticks us in $us")"
+	says "one of them goes to another host" 0 "n2 -> n3" on n1 godwit migrate "$pid" n3
+	wait_for "each host gives half of it" 30 quotas_are "10000 10000"
+	on n1 kill "$(cat "$work/job2/pid")"
+	wait_for "and the one that is left all" 30 quotas_are 20000
+	on n1 kill "$(cat "$work/job1/pid")"
+	wait_for "and their group is gone with them" 30 no_jobs
+	for i in 1 2; do
+		in_job "half$i" memory memory.limit_in_bytes 64M memory.max 64M "$python" -IS -c "$half"
+		wait_for "one of two that may have 64 MiB together" 60 grep -q ready "$work/half$i/out"
+		says "leaves" 0 "n1 -> n$((i + 1))" on n1 godwit migrate "$pid" "n$((i + 1))"
+		on n1 kill -USR1 "$pid"
+		wait_for "and takes more than half" 60 grep -q grown "$work/half$i/out"
+	done
+	for i in 1 2; do
+		logs "both come home" n1 "process $(cat "$work/half$i/pid") .* comes home: with its .* MiB, its job has more memory than it may"
+	done
+	for i in 1 2; do
+		on n1 kill "$(cat "$work/half$i/pid")" 2>/dev/null
+		wait_quietly 60 test -s "$work/half$i/status" || bad "half$i does not end"
+	done
+	in_job big memory memory.limit_in_bytes 64M memory.max 64M "$python" -c "$grows"
+	says "a job that may have 64 MiB leaves" 0 "n1 -> n2" on n1 godwit migrate "$pid" n2
+	logs "it comes home when it has more" n1 "process $pid .* comes home: with its .* MiB, its job has more memory than it may"
+	wait_for "where its limit holds" 60 test -s "$work/big/status"
+}
+aside limits
 
 # Shares and nice are exact only on one processor, and a small machine has no third one to give to a node.
 nodes 2
@@ -60,14 +127,15 @@ has "by a group for each user" "-$(id -u man)" "$(groups)"
 : >"$work/stop"
 for user in games man; do wait_quietly 60 test -s "$work/$user/status" || bad "the commands of $user do not end"; done
 gone() { [ -z "$(groups)" ]; }
-wait_for "which is gone with the commands" 30 gone
+wait_quietly 30 gone & # the broker stays for 20 s
+going=$!
 
 : >"$work/tty"
 on n2 sh -c 'echo "[owner]
 terminals = $1/tty" >/run/godwit-state/godwit.conf; godwit node stay; godwit node reload' sh "$work" >/dev/null || bad "n2 does not take its configuration"
-start guest n1 godwit run --node n2 "$work/loop" -c 'while :; do :; done'
+start guest n1 godwit run --node n2 "$loop" -c 'while :; do :; done'
 wait_for "a guest computes on n2" 60 more_than guests 20
-start local n2 "$work/loop" -c 'while :; do :; done'
+start local n2 "$loop" -c 'while :; do :; done'
 wait_for "so does a program that was started there" 60 more_than root 20
 # ratio: how many tenths of what the guest gets the other one gets in some seconds
 ratio() {
@@ -78,7 +146,7 @@ ratio() {
 	echo "the node's own loop: $own ticks, the guest's: $guest"
 	ratio=$((own * 10 / (guest + 1)))
 }
-nice_of_guest() { on n2 "$python" "$work/used.py" nice; }
+nice_of_guest() { on n2 "$python" "$used" nice; }
 yields() { [ "$(nice_of_guest)" = "$1" ]; }
 wait_for "the guest yields while somebody uses the terminal" 30 yields 10
 ratio
@@ -91,68 +159,6 @@ for who in guest:n1 local:n2; do
 	on "${who#*:}" kill "$(cat "$work/${who%:*}/pid")"
 	wait_quietly 60 test -s "$work/${who%:*}/status" || bad "${who%:*} does not end"
 done
-
-# in_job CONTROLLER FILE1 VALUE1 FILE2 VALUE2 COMMAND...: starts it on n1 in a group with that limit, in version 1 or 2 of the interface
-# shellcheck disable=SC2016 # expanded there
-in_job='c=$1 file=$2 value=$3
-g=$(sed -n "s|^[0-9]*:$c\(,[^:]*\)\?:|/sys/fs/cgroup/$c|p" /proc/self/cgroup)
-[ -n "$g" ] || { file=$4 value=$5 g=$(sed -n "s|^0::|/sys/fs/cgroup|p" /proc/self/cgroup) g=${g%/*}; }
-shift 5
-mkdir -p "$g/job" && echo "$value" >"$g/job/$file" && echo $$ >"$g/job/cgroup.procs" && exec "$@"'
-in_job() {
-	local name=$1
-	shift
-	start "$name" n1 sh -c "$in_job" sh "$@"
-	wait_quietly 60 on n1 sh -c '[ "$(cat /proc/$1/comm)" != sh ]' sh "$pid" || bad "$name does not begin"
-}
-nodes 3
-for i in 1 2; do
-	in_job "job$i" cpu cpu.cfs_quota_us 20000 cpu.max '20000 100000' "$work/loop" -c 'while :; do :; done'
-	says "a job that may have a fifth of a processor leaves" 0 "n1 -> n2" on n1 godwit migrate "$pid" n2
-done
-before=$(used guests) begun=${EPOCHREALTIME/./}
-wait_for "its two processes compute there" 60 more_than guests $((before + 50))
-ticks=$((($(used guests) - before) * 10000)) us=$((${EPOCHREALTIME/./} - begun))
-is "they get no more than that together" "" "$([ $((ticks * 10)) -le $((us * 3)) ] || echo "$ticks us in $us")"
-jobs_left() { find /sys/fs/cgroup -path "*$GODWIT_SANDBOX*" -name '*job-*' 2>/dev/null; }
-quotas_are() {
-	[ "$(for g in $(jobs_left); do cat "$g/cpu.cfs_quota_us" "$g/cpu.max" 2>/dev/null; done | cut -d' ' -f1 | xargs)" = "$1" ]
-}
-says "one of them goes to another host" 0 "n2 -> n3" on n1 godwit migrate "$pid" n3
-wait_for "each host gives half of it" 30 quotas_are "10000 10000"
-on n1 kill "$(cat "$work/job2/pid")"
-wait_for "and the one that is left all" 30 quotas_are 20000
-on n1 kill "$(cat "$work/job1/pid")"
-no_jobs() { [ -z "$(jobs_left)" ]; }
-wait_for "and their group is gone with them" 30 no_jobs
-for i in 1 2; do
-	in_job "half$i" memory memory.limit_in_bytes 64M memory.max 64M "$python" -IS -c '
-import signal
-signal.signal(signal.SIGUSR1, lambda *_: None)
-print("ready", flush=True)
-signal.pause()
-has = b"x" * (36 << 20)
-print("grown", flush=True)
-signal.pause()'
-	wait_for "one of two that may have 64 MiB together" 60 grep -q ready "$work/half$i/out"
-	says "leaves" 0 "n1 -> n$((i + 1))" on n1 godwit migrate "$pid" "n$((i + 1))"
-	on n1 kill -USR1 "$pid"
-	wait_for "and takes more than half" 60 grep -q grown "$work/half$i/out"
-done
-for i in 1 2; do
-	logs "both come home" n1 "process $(cat "$work/half$i/pid") .* comes home: with its .* MiB, its job has more memory than it may"
-done
-for i in 1 2; do
-	on n1 kill "$(cat "$work/half$i/pid")" 2>/dev/null
-	wait_quietly 60 test -s "$work/half$i/status" || bad "half$i does not end"
-done
-in_job big memory memory.limit_in_bytes 64M memory.max 64M "$python" -c '
-import time
-has = []
-while True:
-    has.append(b"x" * (1 << 20))
-    time.sleep(0.05 if len(has) > 20 else 0)'
-says "a job that may have 64 MiB leaves" 0 "n1 -> n2" on n1 godwit migrate "$pid" n2
-logs "it comes home when it has more" n1 "process $pid .* comes home: with its .* MiB, its job has more memory than it may"
-wait_for "where its limit holds" 60 test -s "$work/big/status"
+wait $going
+is "the groups of the users are gone with their commands" 0 $?
 result

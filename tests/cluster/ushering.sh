@@ -26,6 +26,7 @@ for c in chunks: h.update(c)
 print(len(chunks), h.hexdigest())'
 
 for j in $jobs; do "$python" -c "$grower" 3 "$j" >"$work/small" || { echo "ushering.sh: the job does not run here; skipped"; exit 77; }; done
+expected=$work
 for j in $jobs; do
 	"$python" -c "import hashlib
 chunks, h = [], hashlib.sha256()
@@ -33,7 +34,7 @@ for i in range($most):
     chunks.append(bytes([(i + ord('$j')) % 251]) * (1 << 20))
     h.update(chunks[i // 3][::4096])
 for c in chunks: h.update(c)
-print(len(chunks), h.hexdigest())" >"$work/$j.expected"
+print(len(chunks), h.hexdigest())" >"$expected/$j"
 done
 
 # cluster POLICY: four nodes with that in [policy]
@@ -54,11 +55,23 @@ run() {
 	right=0
 	for j in $jobs; do
 		wait_quietly 300 test -s "$work/$1$j/status"
-		[ "$(cat "$work/$1$j/status" 2>/dev/null)" = 0 ] && cmp -s "$work/$1$j/out" "$work/$j.expected" && right=$((right + 1))
+		[ "$(cat "$work/$1$j/status" 2>/dev/null)" = 0 ] && cmp -s "$work/$1$j/out" "$expected/$j" && right=$((right + 1))
 	done
 	took=$((SECONDS - begin))
 }
 moves() { cat "$dir"/n*/log | grep -c ' has come$'; }
+
+without() {
+	echo "# without"
+	cluster 'usher-percent = 0'
+	run off
+	killed=0
+	for j in $jobs; do [ "$(cat "$work/off$j/status" 2>/dev/null)" = 137 ] && killed=$((killed + 1)); done
+	if [ $killed -gt 0 ]; then ok "some are killed"; else bad "none is killed: $right of 5 are right"; fi
+	is "nothing has moved" 0 "$(moves)"
+	echo "# without ushering: $right of 5 in $took s, $killed killed"
+}
+aside without
 
 echo "# with ushering"
 cluster ''
@@ -93,14 +106,4 @@ for n in n2 n3 n4; do
 	wait_for "the one of $n ends" 60 test -s "$work/held-$n/status"
 	is "and not for want of memory" 143 "$(cat "$work/held-$n/status")"
 done
-godwit sandbox down
-
-echo "# without"
-cluster 'usher-percent = 0'
-run off
-killed=0
-for j in $jobs; do [ "$(cat "$work/off$j/status" 2>/dev/null)" = 137 ] && killed=$((killed + 1)); done
-if [ $killed -gt 0 ]; then ok "some are killed"; else bad "none is killed: $right of 5 are right"; fi
-is "nothing has moved" 0 "$(moves)"
-echo "# without ushering: $right of 5 in $took s, $killed killed"
 result
