@@ -131,14 +131,13 @@ int main(int argc, char **argv)
 		r = read_key(&p, &e);
 	if (r == 0) {
 		r = session_run(&p.orders, &status, &e);
-		if (r < 0)
+		if (r != 0)
 			(void)err_prefix(&e, "%s", p.orders.key.address);
 	}
 	memset(p.orders.key.secret, 0, sizeof(p.orders.key.secret));
 	buf_release(&p.orders.argv);
 	buf_release(&p.orders.env);
-	if (r == 0)
-		return sys_end(status);
-	(void)fprintf(stderr, "godwit-client: %s\n", e.text);
-	return SELF;
+	if (r != 0)
+		(void)fprintf(stderr, "godwit-client: %s\n", e.text);
+	return r < 0 ? SELF : sys_end(status);
 }

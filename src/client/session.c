@@ -27,6 +27,7 @@ struct session {
 	uint8_t open, tty;
 	bool merged, in_open, started, over;
 	bool ended; /* the command itself; what it has left in the background may still write */
+	bool cut; /* the link was lost after that */
 	int interrupted; /* the last signal that was passed on and asks for an end */
 	uint64_t in_credit, said_ms, heard_ms;
 	int status;
@@ -374,7 +375,7 @@ static int carry(struct session *s, struct err *e)
 	while (r == 0 && (!s->over || s->out[1].waiting.len || s->out[2].waiting.len)) {
 		r = step(s, e);
 		if (r < 0 && s->ended) { /* its status and its own output are here */
-			s->over = true;
+			s->over = s->cut = true;
 			r = 0;
 		}
 		if (r == 0 && !s->started && !s->over && sys_ms() > begin + 2 * MS(EXEC_START_NS))
@@ -389,7 +390,10 @@ static int carry(struct session *s, struct err *e)
 	if (s->unwritten)
 		return err_set(e, -ECANCELED, "the output of the command cannot be written: %s",
 			       strerror(s->unwritten));
-	return r;
+	if (!s->cut)
+		return r;
+	(void)err_prefix(e, "the command has ended, but output of its background processes may be missing");
+	return SESSION_CUT;
 }
 
 int session_run(const struct session_orders *o, int *ret_status, struct err *e)

@@ -19,8 +19,10 @@ struct session_orders {
 	bool no_stdin, no_tty;
 };
 
-/* 0 and *ret_status, a status of wait(2); -ECANCELED with e: the command has ended otherwise than by itself; else
- * -errno with e: it was not begun. */
+#define SESSION_CUT 1
+
+/* 0 and *ret_status, a status of wait(2); SESSION_CUT: the same, and e tells of output that may be missing; -ECANCELED
+ * with e: the command has ended otherwise than by itself; else -errno with e: it was not begun. */
 int session_run(const struct session_orders *o, int *ret_status, struct err *e) _must_check_;
 
 #endif

@@ -151,11 +151,24 @@ kill -TERM "$(inside)"
 wait $client
 is "a signal is passed on, to the command alone" 143 $?
 wait_for "and what it has started ends with it" 20 sleeps n2 3712 0
-begin '3714 & exit 0 #'
-wait_for "its command has ended, and it waits" 20 sh -c "! pgrep -fx 'sh -c sleep 3714 .*'"
+# leaves SECONDS NODE: the same for a command that ends with 7 and leaves its sleep behind. The node ends the input when it tells the client.
+leaves() {
+	(cd / && exec godwit sandbox on n1 "$bin/godwit-client" --config "$key" --dir / --node "$2" \
+		sh -c "exec 3<&0; (cat <&3; echo alone; exec sleep $1) & exit 7") >"$work/left.out" 2>"$work/left" <"$work/never" &
+	client=$!
+	wait_for "its command has ended, and it waits" 20 grep -q alone "$work/left.out"
+	wait_for "for what is left" 20 sleeps "$2" "$1" 1
+}
+leaves 3714 n2
 kill -TERM "$(inside)"
 wait_for "a signal ends it then" 20 sleeps n2 3714 0
 wait $client
+rm "$work/left.out"
+leaves 3717 n2
+on n1 pkill -KILL godwit-executor
+wait $client
+is "the link is lost then: the command's exit code" 7 $?
+has "and a warning" "output of its background processes may be missing" "$(cat "$work/left")"
 mkfifo "$work/unread" && exec 8<>"$work/unread"
 (cd / && exec godwit sandbox on n1 "$bin/godwit-client" --config "$key" --dir / --node n2 sh -c 'yes & exec sleep 3716') >"$work/unread" </dev/null &
 client=$!
