@@ -457,7 +457,7 @@ static void order_shepherd(struct move *m, enum move_state state)
 		r = helper_send(m->t->shepherd, NODE_FRAME(n, helper_move, &o), -1);
 	if (r == 0 && fault_point(FAULT_SHEPHERD_ORDERED) < 0)
 		return; /* as if its answer were lost: the deadline ends it */
-	if (r == 0)
+	if (r == 0 || r == -EPIPE || r == -ECONNRESET) /* it has ended, and its last words tell how */
 		return;
 	(void)err_reason(&e, r == -EIO ? REASON_FAULT : REASON_INTERNAL, r, "the shepherd of process %d takes no order",
 			 m->pid);
@@ -495,8 +495,10 @@ void moves_helper_moved(struct helper *h, const struct wire_helper_moved *w)
 	struct wire_refusal one;
 	char sentence[ERR_TEXT_MAX];
 
-	if (fault_point(FAULT_MOVED_REPORTED) < 0)
+	if (fault_point(FAULT_MOVED_REPORTED) < 0) {
+		log_warn("a fault point drops the report of a move");
 		return;
+	}
 	if (t && t->shepherd == h && !(m && m->dry_run))
 		note_moved(t, w, m);
 	if (!m || !is_ordered(m) || m->t != t) {
@@ -729,6 +731,26 @@ void move_forget(struct move *m)
 	m->fn = NULL;
 }
 
+/* Its shepherd has let the process go before it began with the order, as a call or a signal brought that home. */
+static void meet_at_home(struct move *m)
+{
+	struct err e = {0};
+
+	if (m->home && !m->look)
+		(void)err_reason(&e, REASON_ALREADY_THERE, -EALREADY, "process %d is on %s already", m->pid, m->to);
+	else if (m->cause != MOVE_BY_HAND) /* what spoke for the move may hold no longer */
+		(void)err_reason(&e, REASON_BUSY, -EAGAIN, "process %d had to come home first", m->pid);
+	if (e.code) {
+		fail_move(m, false, &e);
+		return;
+	}
+	(void)snprintf(m->from, sizeof(m->from), "%s", m->node->name);
+	if (m->state == MOVE_MEMORY)
+		make_offer(m);
+	else
+		need_shepherd(m);
+}
+
 void moves_helper_lost(struct helper *h)
 {
 	struct tracked *t = tracked_find(h->node, (pid_t)h->pid);
@@ -750,6 +772,10 @@ void moves_helper_lost(struct helper *h)
 	say_ask(t);
 	if (!t->move || !is_ordered(t->move))
 		return;
+	if (h->let_go) {
+		meet_at_home(t->move);
+		return;
+	}
 	/* The kernel ends the deputy with its tracer. */
 	(void)err_reason(&e, away ? REASON_LINK_LOST : REASON_INTERNAL, -ECONNRESET,
 			 "the shepherd of process %d has ended%s", t->pid, away ? ", and the process with it" : "");

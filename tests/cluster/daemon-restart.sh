@@ -90,6 +90,7 @@ by_error() {
 	expect_soon "three moves are under way" n1 Processes '{}' \
 		"all(any(x['pid'] == p and x['state'] == 'moving' for x in r['processes']) for p in (${slow[0]}, ${slow[1]}, ${slow[2]}))"
 	expect_soon "and one has come" n2 Processes '{}' 'len(r["processes"]) == 1'
+	logs "whose report is dropped" n1 "drops the report of a move"
 	pid=$(cat "$work/job/pid")
 	for point in $points; do
 		case $point in offer-received | accept-received | moved-reported) continue ;; esac
@@ -110,6 +111,36 @@ by_error() {
 	expect_soon "nothing stays" n2 Processes '{}' 'r["processes"] == []'
 }
 aside by_error
+
+held() { [ "$(on n1 pgrep -c -r T godwit-)" = "$1" ]; }
+# meets PLACE CODE WORDS: an order to go there meets a process that a call is just bringing home
+meets() {
+	# shellcheck disable=SC2016 # perl's own variables; 272 is unshare()
+	start "to-$1" n1 perl -e 'select undef, undef, undef, 0.02 until -e "$ARGV[0]/go"; syscall 272, 0; sleep 1000' "$work/to-$1"
+	says "it is away" 0 "$pid" on n1 godwit migrate "$pid" n2
+	fault shep-kill-sent:hold
+	: >"$work/to-$1/go"
+	wait_for "it is nearly home" 60 held 1
+	fault ""
+	on n1 godwit migrate "$pid" "$1" >"$work/ordered" 2>&1 &
+	order=$!
+	expect_soon "the order is given" n1 Where "{\"pid\":$pid}" 'r["state"] == "moving"'
+	on n1 pkill -CONT -r T godwit-
+	wait $order
+	is "to $1: its exit code" "$2" $?
+	has "and what it says" "$3" "$(cat "$work/ordered")"
+	on n1 kill "$pid"
+}
+late_orders() {
+	export GODWIT_FAULT_FILE=$work/faults
+	: >"$work/faults"
+	up 3
+	expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
+	meets n3 0 "> n3"
+	meets home 3 "on n1 already"
+}
+aside late_orders
+
 cluster
 
 echo "# killed while a process is away"
@@ -208,7 +239,6 @@ start maker n1 -u games perl -e 'sub await { select undef, undef, undef, 0.02 un
 await "go"; if (!fork) { await "stop"; print "child\n"; exit } wait; print "$?\n"' "$work/maker"
 printf 'child\n0\n' >"$work/maker.want"
 says "its maker is away" 0 "$pid" on n1 godwit migrate "$pid" n2
-held() { [ "$(on n1 pgrep -c -r T godwit-)" = "$1" ]; }
 fault handover:hold,shep-connected:hold
 : >"$work/maker/go"
 wait_for "nobody traces the child" 60 held 1
