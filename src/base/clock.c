@@ -25,6 +25,11 @@ uint64_t clock_real_ns(void)
 	return read_ns(CLOCK_REALTIME);
 }
 
+uint64_t clock_cpu_ns(void)
+{
+	return read_ns(CLOCK_THREAD_CPUTIME_ID);
+}
+
 int clock_ms_until(uint64_t deadline_ns)
 {
 	uint64_t now = clock_mono_ns(), ms;

@@ -24,7 +24,7 @@
 #include "../base/file.h"
 
 #define LOOK_NS (50 * NSEC_PER_MSEC) /* for looking: in so long some 5000 descriptors are seen */
-#define LOOK_SHARE 50 /* 1/50 of the time may be spent on it */
+#define LOOK_SHARE 50 /* 1/50 of a processor may be spent on it */
 
 bool files_are_passed(const struct deputy *d)
 {
@@ -106,7 +106,7 @@ static bool process_has_it(struct shepherd *s, int fd, pid_t pid)
 bool sharers_none(struct shepherd *s, int fd, bool duplicates)
 {
 	_cleanup_closedir_ DIR *proc = opendir("/proc");
-	uint64_t begun = clock_mono_ns();
+	uint64_t begun = clock_mono_ns(), used = clock_cpu_ns();
 	struct dirent *e;
 	bool alone = proc && !may_be_on_their_way(s);
 
@@ -117,7 +117,7 @@ bool sharers_none(struct shepherd *s, int fd, bool duplicates)
 		if (pid > 1 && !(duplicates && (pid == s->pid || pid == getpid())))
 			alone = !process_has_it(s, fd, pid) && clock_mono_ns() - begun < LOOK_NS;
 	}
-	s->files->look_ns = clock_mono_ns() + (clock_mono_ns() - begun) * LOOK_SHARE;
+	s->files->look_ns = clock_mono_ns() + (clock_cpu_ns() - used) * LOOK_SHARE;
 	return alone;
 }
 
