@@ -304,12 +304,14 @@ static int let_go(struct shepherd *s, struct builder *b)
 
 void shepherd_is_home(struct shepherd *s, unsigned reason, const struct err *e, uint64_t freeze_ns)
 {
+	bool by_call = s->wish->nr || reason == REASON_CALL_HOME; /* read() has the number 0 */
+
 	files_tell_failures(s);
 	(void)strcpy(s->host, "");
 	shepherd_say_status(s);
 	shepherd_say_moved(s, e, freeze_ns);
 	shepherd_end(s, HELPER_END_HOME, reason, "process %d (%s) is home: %s%s%s", s->pid, s->facts.comm,
-		     reason_sentence(reason), s->wish->nr ? ": " : "", s->wish->nr ? sysc_name(s->wish->nr) : "");
+		     reason_sentence(reason), by_call ? ": " : "", by_call ? sysc_name(s->wish->nr) : "");
 }
 
 void shepherd_come_home(struct shepherd *s, unsigned reason)
