@@ -42,7 +42,7 @@ GRACE = 5            # seconds between SIGTERM and SIGKILL, and for processes th
 LEFT_GRACE = 15      # for namespaces and cgroups, which the kernel takes down later
 BESIDE_AT_ONCE = 3   # cluster tests; most of them wait for half of their time
 MOST_AT_ONCE = 8     # while those that run leave the processors idle, others join them
-IDLE_LOOK, IDLE_SHARE = 0.5, 0.25  # seconds, and the share of them that counts as idle
+IDLE_LOOK, IDLE_SHARE = 0.5, 0.15  # seconds, and the share of them that counts as idle
 PROGRESS = {'apps': 120, 'full': 120}  # seconds between two words about what runs; the other kinds are soon over
 HEAD_LINES, TAIL_LINES = 15, 30  # of a failed test's log: the first complaint stands early, the logs of daemons at the end
 REPORT_LINES = 60
@@ -56,7 +56,7 @@ FULL = {'GODWIT_FULL': '1'}
 # Programs in tests/cluster that tests use. New ones belong into tests/lib.
 HELPERS = {'control.py', 'fake-helper.py'}
 LINTS_THAT_WAIT = {'driver'}  # the others only compute, and need no processor to be free
-LONG_LINTS = ['lint/driver', 'lint/cppcheck', 'lint/shell', 'lint/headers']
+LONG = {'lint/driver', 'lint/cppcheck', 'lint/shell', 'lint/headers', 'unit/sim-run'}  # they begin before their like
 PR_SET_CHILD_SUBREAPER = 36
 
 
@@ -633,7 +633,7 @@ def gather(run, kind):
     if kind == 'apps':
         return apps_tests(run.build)
     # What takes longest first, so that no processor has nothing to do at the end.
-    tests = sorted([*lint_tests(), *meson_tests(run.build, 'unit', kind == 'full')], key=lambda t: t.name not in LONG_LINTS)
+    tests = sorted([*lint_tests(), *meson_tests(run.build, 'unit', kind == 'full')], key=lambda t: t.name not in LONG)
     if kind != 'quick':
         tests += cluster_tests(run.build, full=kind == 'full', slow=10 if kind == 'full' else 1)
     if kind == 'full':

@@ -178,4 +178,4 @@ def run(argv):
     assert not bad, f'{len(bad)} boundaries are not crossed in order'
 
 
-promises.main(run)
+promises.main(run, apart=True)

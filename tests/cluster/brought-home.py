@@ -264,6 +264,7 @@ def one(y, name):
             p.go(pid)
         got = p.finish(y.pump)
         assert got == want, f'code {got[0]}: {got[1].decode()}--- instead of {want[0]}: {want[1].decode()}'
+        promises.wait_until('the last words of its shepherd', lambda: not y.helpers(p.pid)[0], 60, y.pump)
         assert not promises.lost(y, list(y.ended)), promises.lost(y, list(y.ended))
         told += [t for pid in y.ended for t in trips(y, pid)]
         assert any(why in t for t in told), f'it has not come home for that, but: {told}'

@@ -92,15 +92,20 @@ def places(y, want, hosts):
         p.close()
 
 
-def waits(y, rng):
+def waits(y):
     """(d) until the wait has ended it is at no place for long."""
     want = promises.unmoved(['epoll-time'])
-    p = promises.Program(['epoll-time'])
+    p = promises.Program(['epoll-time'], keep_running=True)
     try:
         moves = 0
-        while not p.ended():
-            moves += moved(y, p.pid, rng.choice(promises.HOSTS)) if not p.ended() else 0
-            y.pump(0.05)
+
+        def has_ended() -> bool:
+            nonlocal moves
+            moves += moved(y, p.pid, promises.HOSTS[moves % 3])
+            if moves > 2:
+                p.stop()
+            return p.ended()
+        promises.wait_until('its end', has_ended, 60, lambda _: y.pump(0.05))
         got = p.finish(y.pump)
         assert got == want, f'after {moves} moves: {got} instead of {want}'
         assert moves > 2, f'only {moves} moves'
@@ -136,7 +141,7 @@ def run(argv):
     print(f'{" ".join(sources)}: {rate:.0f} waits in a second of its time', flush=True)
     for way in WAYS:
         places(y, want, way)
-    waits(y, rng)
+    waits(y)
     promises.check_nothing_left(y)
     without_counter()
     y = promises.start_yard()

@@ -73,6 +73,7 @@ call a Nodes '{}' --until 'any(x["name"] == "b" and not x["blocked"] for x in r[
 taken
 
 echo "4. how many, and what is kept"
+call b Status '{}' --until 'r["guests"] == 0'
 configure b '[guests]\nmost = 1\n'
 call a Migrate "{\"pid\":$other,\"to\":\"b\"}" 'r["where"] == "b"'
 migrate b 'p["reason"] == "blocked" and "as many guests as it takes" in p["sentence"]'

@@ -470,4 +470,4 @@ def run(argv):
     promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in names])
 
 
-promises.main(run)
+promises.main(run, apart=True)

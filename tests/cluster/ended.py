@@ -40,7 +40,6 @@ def one(signo, test, programs):
                              env=dict(os.environ, TMPDIR=d, GODWIT_AT_ONCE='2'), stdout=subprocess.DEVNULL, start_new_session=True)
         promises.wait_until('it has guests away', lambda: 'godwit-agent' in names() or p.poll() is not None, 60)
         assert p.poll() is None, f'{test} ends before it is told to, with {p.returncode}'
-        yards = names()['yard']
         os.kill(p.pid, signo)
         promises.wait_until(f'the end of {test}', lambda: p.poll() is not None, 20)
         try:
@@ -51,7 +50,7 @@ def one(signo, test, programs):
             for pid in sum(names().values(), []):
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGKILL)
-        left = os.listdir(d) + [x for x in (f'/tmp/godwit-yard-{pid}' for pid in yards) if os.path.exists(x)]
+        left = os.listdir(d)
         assert not left, f'{test} leaves {left}'
         assert p.returncode == 128 + signo, f'{test} ends with {p.returncode}'
 

@@ -57,6 +57,23 @@ cluster() {
 	expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
 }
 
+# It also shows that what has failed holds no place any more.
+flood() {
+	echo "# more than run at once" # exec-storm.sh has thousands
+	# 300 commands of one user wait for a lock: more than run together; another user is not among those who wait
+	exec 7>lock
+	chmod 666 lock
+	flock 7
+	# shellcheck disable=SC2016 # expanded there
+	start flood n1 -u games sh -c 'for i in $(seq 300); do godwit exec --node n2 sh -c "echo $i >>begun; flock -s lock echo $i" & done; wait'
+	wait_for "256 of 300 run" 60 sh -c '[ "$(wc -l <begun)" = 256 ]'
+	is "another user is served at once" n2 "$(timeout 20 godwit sandbox on -u man n1 godwit exec --node n2 uname -n)"
+	is "the others still wait" 256 "$(wc -l <begun)"
+	flock -u 7
+	wait_quietly 120 test -s "$work/flood/status" || bad "the flood does not end"
+	is "all 300 have run" "$(seq 300 | sha256sum)" "$(sort -n "$work/flood/out" | sha256sum)"
+}
+
 network_fails() {
 	echo "# the network fails, and a node"
 	cluster
@@ -83,6 +100,7 @@ network_fails() {
 	has "the node killed: it is said" "n3" "$(cat "$work/node/err")"
 	expect_soon "n2 is reached" n1 Nodes '{}' 'any(x["name"] == "n2" and x["state"] == "up" for x in r["nodes"])'
 	there "n2 answers" n2 uname -n
+	flood
 }
 aside network_fails
 cluster
@@ -233,6 +251,7 @@ for command in 'yes', 'head -c 700000 /dev/zero':
 END
 is "SIGTERM while nobody reads" "-15 True -15 True" "$(g "$python" unread 2>&1 | xargs)"
 begin stops sh -c 'echo up; exec sleep 1234'
+wait_for "it sleeps there" 20 sleeps n2 1234 S
 on n1 kill -TSTP "$pid"
 # shellcheck disable=SC2016 # expanded in the node
 {
@@ -381,17 +400,5 @@ on n2 sh -c 'for p in /proc/[0-9]*; do [ "$(cat $p/comm 2>/dev/null)" = godwit-k
 code keeper 125
 wait_for "the keeper killed: the command has gone" 20 none n2 1666
 
-echo "# more than run at once" # exec-storm.sh has thousands
-# 300 commands of one user wait for a lock: more than run together; another user is not among those who wait
-exec 7>lock
-chmod 666 lock
-flock 7
-# shellcheck disable=SC2016 # expanded there
-start flood n1 -u games sh -c 'for i in $(seq 300); do godwit exec --node n2 sh -c "echo $i >>begun; flock -s lock echo $i" & done; wait'
-wait_for "256 of 300 run" 60 sh -c '[ "$(wc -l <begun)" = 256 ]'
-is "another user is served at once" n2 "$(timeout 20 godwit sandbox on -u man n1 godwit exec --node n2 uname -n)"
-is "the others still wait" 256 "$(wc -l <begun)"
-flock -u 7
-wait_quietly 120 test -s "$work/flood/status" || bad "the flood does not end"
-is "all 300 have run" "$(seq 300 | sha256sum)" "$(sort -n "$work/flood/out" | sha256sum)"
+flood
 result

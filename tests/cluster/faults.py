@@ -260,4 +260,4 @@ def run(argv):
     assert not bad, f'{len(bad)} faults end badly'
 
 
-promises.main(run)
+promises.main(run, apart=True)

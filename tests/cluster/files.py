@@ -229,7 +229,15 @@ def trips(y):
         assert g('sum(len(os.read(fd, 1000)) for fd in [os.open("big", os.O_RDONLY)] for _ in range(7001))') == 7000000
         made = g.made_at_home()
         # One read for each line that it is told.
-        assert made['openat'] >= 51 and made['read'] < 60 and made['fstat'] + made['newfstatat'] < 60, made
+        assert made['openat'] >= 51 and made['read'] < 60, made
+
+        def stats_at_home() -> int:
+            before = g.made_at_home()
+            g('[text("small") for _ in range(50)]')
+            more = g.made_at_home() - before
+            return more['fstat'] + more['newfstatat']
+        # The host answers them only for 300 us after the open, so the guest needs a processor at once.
+        promises.wait_until('few fstat() go home', lambda: stats_at_home() < 60, 30, y.pump)
 
 
 def windows(y):
@@ -358,12 +366,11 @@ def not_lent(y):
     with guest(y) as g:
         anew(f'{g.dir}/big', '0123456' * 100000)
         assert g('globals().update(fd=os.open("big", os.O_RDONLY)) or os.read(fd, 7)') == b'0123456'
-        y.send(f'lend {g.p.pid} 0')
-        y.send(f'helpers {g.p.pid}')
+        g.lend(False)
         assert g('sum(len(os.read(fd, 1000)) for _ in range(700))') == 699993
         made = g.made_at_home()['read']
         assert made >= 600, made
-        y.send(f'lend {g.p.pid} 1')
+        g.lend(True)
         assert g('os.lseek(fd, 0, 0) or sum(len(os.read(fd, 1000)) for _ in range(701))') == 700000
         assert g.made_at_home()['read'] < made + 300
 
@@ -703,4 +710,4 @@ def run(argv):
     promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in names])
 
 
-promises.main(run)
+promises.main(run, apart=True)

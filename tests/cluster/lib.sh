@@ -24,8 +24,7 @@ control=/run/godwit/control.sock
 python=/usr/bin/python3 # which other users may execute; no wrapper, which would execute another program later
 [ -x "$python" ] || python=$(python3 -c 'import sys; print(sys.executable)')
 failures=0
-unset asides
-declare -A asides # name -> pid
+declare -gA asides=() # name -> pid
 mkfifo "$work/never"
 exec 9<>"$work/never" # keeps the fifo open, so that reading it only waits
 
@@ -33,14 +32,15 @@ last_words() { tail -v -n 30 "$dir"/n*/log 2>/dev/null; }
 
 # shellcheck disable=SC2329 # called by the trap
 finish() {
-	local status=$?
+	local status=$? name
+	trap '' TERM
 	if [ $failures -gt 0 ] || [ $status -ne 0 ]; then
 		cat "$work/at-first-failure" 2>/dev/null || last_words
 	fi
-	if [ -n "${asides[*]-}" ]; then
-		kill "${asides[@]}" 2>/dev/null
-		wait "${asides[@]}"
-	fi
+	for name in "${!asides[@]}"; do
+		! jobs -pr | grep -qx "${asides[$name]}" || kill "${asides[$name]}"
+		collect "$name"
+	done
 	godwit sandbox down 2>/dev/null
 	rm -rf "$work"
 }
@@ -183,13 +183,17 @@ aside() {
 	asides[$1]=$!
 }
 
+# collect NAME: waits for an aside. Its words count, as bash forgets an exit status when the pid is used again.
+collect() {
+	wait "${asides[$1]}" 2>/dev/null
+	unset "asides[$1]"
+	cat "$work/$1.aside"
+	grep -qxF "$1: all is well" "$work/$1.aside"
+}
+
 result() {
 	local name
-	for name in "${!asides[@]}"; do
-		wait "${asides[$name]}" || bad "$name has ended with $?"
-		unset "asides[$name]"
-		cat "$work/$name.aside"
-	done
+	for name in "${!asides[@]}"; do collect "$name" || bad "$name has failed"; done
 	if [ $failures -gt 0 ]; then
 		echo "$failures failures"
 		exit 1

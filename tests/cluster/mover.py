@@ -275,4 +275,4 @@ def run(argv):
     assert m.of_children >= OF_CHILDREN, f'only {m.of_children} of {m.moves} moves were of children'
 
 
-promises.main(run)
+promises.main(run, apart=True)

@@ -7,6 +7,7 @@
 import contextlib
 import fcntl
 import os
+import random
 import select
 import signal
 import sys
@@ -141,7 +142,7 @@ def of_many(y: Yard) -> None:
     with open('/proc/sys/fs/pipe-user-pages-soft') as f:
         if (most := int(f.read()) // 256) not in range(20, 400):
             return print('not tried, as this machine has another limit:')
-    with piped(y, user=60000 + os.getpid() % 4000) as (g, pipe):
+    with piped(y, user=random.randrange(60000, 64000)) as (g, pipe):
         g(f'[fcntl.fcntl(os.pipe()[0], fcntl.F_SETPIPE_SZ, 1 << 20) for _ in range({most - 10})]')
         assert size_after_stream(g, pipe) == 65536
         assert g.made_at_home()['write'] < 30000, 'it is not written ahead at all'
@@ -179,4 +180,4 @@ def run(argv):
     promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in promises.names_of(argv) or CASES])
 
 
-promises.main(run)
+promises.main(run, apart=True)

@@ -83,7 +83,7 @@ for at in places:
     words[0] = 1 | select.POLLOUT << 32
     print(c.poll(at, 1, 0), words[0] >> 48)
     signal.setitimer(signal.ITIMER_REAL, 0.02, 0.02)
-    print(c.nanosleep((ctypes.c_long * 2)(1000, 0), at), ctypes.get_errno(), words[0] // 100)
+    print(c.nanosleep((ctypes.c_long * 2)(950, 0), at), ctypes.get_errno(), words[0] // 100)
     signal.setitimer(signal.ITIMER_REAL, 0)
 '''
 ENDS_AFTER_ANSWER = '''

@@ -79,4 +79,4 @@ def run(argv):
 
 
 if __name__ == '__main__':
-    promises.main(run)
+    promises.main(run, apart=True)

@@ -36,7 +36,7 @@ loops() {
 	start "$1" n1 -u "$1" sh -c 'for i in $(seq $2); do godwit exec --node n2 "$1/loop" -c "while [ ! -e $1/stop ]; do :; done" & done; wait' sh "$work" "$2"
 }
 more_than() { [ "$(used "$1")" -gt "$2" ]; }
-groups() { find /sys/fs/cgroup -path "*$GODWIT_SANDBOX*" -name 'godwit-commands*' 2>/dev/null; }
+groups() { find /sys/fs/cgroup -path "*/godwit-$GODWIT_SANDBOX-*" -name 'godwit-commands*' 2>/dev/null; }
 
 nodes() { # N
 	up "$1" --cpus-per-node 1
@@ -56,7 +56,7 @@ in_job() {
 	start "$name" n1 sh -c "$in_job" sh "$@"
 	wait_quietly 60 on n1 sh -c '[ "$(cat /proc/$1/comm)" != sh ]' sh "$pid" || bad "$name does not begin"
 }
-jobs_left() { find /sys/fs/cgroup -path "*$GODWIT_SANDBOX*" -name '*job-*' 2>/dev/null; }
+jobs_left() { find /sys/fs/cgroup -path "*/godwit-$GODWIT_SANDBOX-*" -name '*job-*' 2>/dev/null; }
 quotas_are() {
 	[ "$(for g in $(jobs_left); do cat "$g/cpu.cfs_quota_us" "$g/cpu.max" 2>/dev/null; done | cut -d' ' -f1 | xargs)" = "$1" ]
 }
@@ -127,7 +127,7 @@ has "by a group for each user" "-$(id -u man)" "$(groups)"
 : >"$work/stop"
 for user in games man; do wait_quietly 60 test -s "$work/$user/status" || bad "the commands of $user do not end"; done
 gone() { [ -z "$(groups)" ]; }
-wait_quietly 30 gone & # the broker stays for 20 s
+wait_quietly 30 gone && : >"$work/gone" & # the broker stays for 20 s
 going=$!
 
 : >"$work/tty"
@@ -160,5 +160,5 @@ for who in guest:n1 local:n2; do
 	wait_quietly 60 test -s "$work/${who%:*}/status" || bad "${who%:*} does not end"
 done
 wait $going
-is "the groups of the users are gone with their commands" 0 $?
+if [ -e "$work/gone" ]; then ok "the groups of the users are gone with their commands"; else bad "groups outlive their commands"; fi
 result

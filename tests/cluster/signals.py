@@ -193,13 +193,14 @@ def come(*_):
     raise Came
 signal.signal(signal.SIGUSR1, come)
 near, far = socket.socketpair()
-flag = ctypes.c_char(b"\\0")  # the test sets it in the guest's memory
+flag = (ctypes.c_char * 2)()  # the test sets the first in the guest's memory when it finds the second set
 with open("flag", "w") as f:
     f.write(str(ctypes.addressof(flag)))
 def receive(seconds):
     pause()
     end = time.monotonic() + seconds
-    while flag.value == b"\\0" and time.monotonic() < end:
+    flag[1] = seconds > 1
+    while flag[0] == b"\\0" and time.monotonic() < end:
         pass
     near.recv(1)
 far.send(b"x")
@@ -268,11 +269,13 @@ def in_flight(y, late, posted=False):
         p.go(p.pid)
         assert promises.at_pause(y, p), f'it does not go on: {p.finish(y.pump)}'
         p.go(p.pid)
-        promises.wait_until('it computes', lambda: steadily('R'), 60, y.pump)
+        with open(f'{p.dir}/flag') as address, open(f'/proc/{guest}/mem', 'rb', buffering=0) as memory:
+            flag = int(address.read())
+            promises.wait_until('it computes', lambda: os.pread(memory.fileno(), 1, flag + 1) == b'\1' and steadily('R'), 60, y.pump)
         os.kill(shepherd, signal.SIGSTOP)
         try:
-            with open(f'{p.dir}/flag') as address, open(f'/proc/{guest}/mem', 'wb', buffering=0) as memory:
-                os.pwrite(memory.fileno(), b'1', int(address.read()))
+            with open(f'/proc/{guest}/mem', 'wb', buffering=0) as memory:
+                os.pwrite(memory.fileno(), b'1', flag)
             promises.wait_until('it waits for its call', lambda: steadily('S') and call_of(guest) == RECVFROM, 60)
             with frozen(p.pid) if late else contextlib.nullcontext():
                 os.kill(p.pid, signal.SIGUSR1)

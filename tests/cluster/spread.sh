@@ -181,7 +181,8 @@ echo "# a node leaves the cluster whose daemon has just begun"
 steady last n1 godwit run --node n3
 expect_soon "a guest is there" n3 Processes '{}' "any(x['pid'] == $pid for x in r['processes'])"
 godwit sandbox kill n3 daemon
-until call n3 Leave '{}' True >/dev/null 2>&1; do wait_quietly 1 false; done
+wait_for "n3 leaves" 60 call n3 Leave '{}' True
+logs "n1 hears of it" n1 "node n3 leaves the cluster"
 is "the guest has gone first" "moved leaves" "$(sed -n "s/.*info: moved $pid .* n3 -> n[12].*/moved/p; s/.*node n3 leaves the cluster.*/leaves/p" "$dir/n1/log" | tail -2 | tr '\n' ' ' | sed 's/ $//')"
 let_end last
 result

@@ -142,9 +142,8 @@ def quick(y, *argv):
         for _ in range(ROUNDS):
             os.kill(j.pid, signal.SIGCONT)
             os.kill(j.pid, signal.SIGSTOP)
+        j.stopped()
         j.stands()
-        while os.waitpid(j.pid, os.WUNTRACED | os.WCONTINUED | os.WNOHANG)[0]:
-            pass
         j.go_on()
         j.runs()
         j.at_end(want)

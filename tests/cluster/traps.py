@@ -54,6 +54,7 @@ def stays_away(y, argv, hosts):
         got = p.finish(y.pump, 60)
         assert got == want, f'{got} instead of {want}'
         assert not promises.lost(y, [p.pid]), promises.lost(y, [p.pid])
+        promises.wait_until('the last words of its shepherd', lambda: not y.helpers(p.pid)[0], 60, y.pump)
         n = y.made.get('rt_sigreturn', [0])[0]
         assert n > FAULTS, f'only {n} handlers have returned on the hosts: {y.made}'
     finally:

@@ -64,7 +64,7 @@ print([m for m in maps() if m[4].startswith('/') or m[4].startswith('[v')] == be
 m = mmap.mmap(-1, 5 * PAGE, flags=mmap.MAP_PRIVATE)
 shared = mmap.mmap(f.fileno(), PAGE, prot=mmap.PROT_READ)
 here = where(m)
-print(at(here)[0][0], [x[2] for x in maps() if x[4] == sys.executable and 's' in x[2]])
+print(at(here)[0][0], [x[2] for x in maps() if x[4] == os.path.realpath(sys.executable) and 's' in x[2]])
 c.mprotect(ctypes.c_void_p(here + PAGE), ctypes.c_size_t(PAGE), 1)
 print(at(here)[0][0], at(here + PAGE)[0][0], at(here + 2 * PAGE)[0][0])
 headers = [line for line in text('smaps').splitlines() if line[0] in '0123456789abcdef']

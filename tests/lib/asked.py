@@ -81,6 +81,12 @@ class Asked(contextlib.ExitStack):
         self.marks += 1
         return promises.wait_until('its figures', figures, 30, self.y.pump)
 
+    def lend(self, allowed: bool) -> None:
+        """Sets [files] lend, and waits until the shepherd has read the order: its figures come from the same loop."""
+        self.y.send(f'lend {self.p.pid} {allowed:d}')
+        self.y.helpers(self.p.pid)
+        self.made_at_home()
+
     def waits(self):
         """How often the guest has waited on its host: once for each call that reaches the agent."""
         with open(f'/proc/{promises.guest_of(self.y, self.p.pid)}/status') as f:

@@ -29,6 +29,7 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 HOSTS = ['h1', 'h2', 'h3']
 WRONG_MOST = 4  # cases of a test: one may spoil the yard for all others, and each of those takes its deadline
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
+CLONE_NEWNS, CLONE_NEWPID, MS_REC, MS_PRIVATE = 0x20000, 0x20000000, 0x4000, 0x40000
 # Refusals that a test of promises may meet and that say nothing against them: it is there already, it has just ended or is
 # about to, it is in the middle of a vfork() or an exec.
 HARMLESS = {errno.EALREADY, errno.EAGAIN, errno.ESRCH}
@@ -44,7 +45,7 @@ def env(**more):
 
 
 def start_yard():
-    inherited = dict(os.environ)
+    inherited = dict(os.environ, TMPDIR=tempfile.gettempdir())
     inherited.update([MARK.split('=')])
     return yard.Yard(env=inherited)
 
@@ -85,6 +86,12 @@ def wait_until(what, condition, deadline=60, step=None):
             step(0.02)
         else:
             select.select([], [], [], 0.02)
+
+
+def lives(pid: int) -> bool:
+    with contextlib.suppress(OSError), open(f'/proc/{pid}/stat') as f:
+        return f.read().rpartition(')')[2].split()[0] not in 'ZX'
+    return False
 
 
 def descendants(pids):
@@ -217,8 +224,13 @@ class Program:
         return os.pread(self.out.fileno(), os.fstat(self.out.fileno()).st_size, 0)
 
     def descendants(self):
-        """The process and all below it."""
-        return descendants([self.pid])
+        """The process and those below it, without a look at all others. One may be missed while its sibling ends: proc(5)."""
+        found = [self.pid]
+        for pid in found:
+            for path in glob.glob(f'/proc/{pid}/task/*/children'):
+                with contextlib.suppress(OSError), open(path) as f:
+                    found += filter(lives, map(int, f.read().split()))
+        return found
 
     def close(self):
         """Also more than once."""
@@ -456,12 +468,15 @@ def each_case(y, cases):
     try:
         assert cases, 'no case has such a name'
         for name, case in cases:
+            earlier = set(y.ended)
             try:
                 case()
                 print(f'ok   {name}', flush=True)
             except (AssertionError, yard.Lost) as e:
                 bad += 1
-                print(f'FAIL {name}: {e} {list(y.ended.values())[-1:]}', flush=True)
+                at = traceback.extract_tb(e.__traceback__)[-1]
+                ends = [how for pid, how in y.ended.items() if pid not in earlier]
+                print(f'FAIL {name}, {os.path.basename(at.filename)}:{at.lineno}: {e} {ends[-1:]}', flush=True)
                 assert bad < WRONG_MOST, f'{bad} are wrong; the others are not tried'
     finally:
         check_nothing_left(y)
@@ -504,8 +519,28 @@ def _clear(top):
     remove(f'{top}/')
 
 
-def main(run):
-    """Runs run(argv) in a process of its own and ends as that does; see the top of this file."""
+def _become_init(signals: set[signal.Signals]) -> None:
+    """Returns in the first process of a new PID namespace. Its parent passes these blocked signals on, and ends as it does."""
+    global TOP
+    assert LIBC.unshare(CLONE_NEWPID) == 0, f'no PID namespace: {os.strerror(ctypes.get_errno())}'
+    sys.stdout.flush()
+    init = os.fork()
+    if init == 0:
+        TOP = 1
+        LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
+        assert LIBC.unshare(CLONE_NEWNS) == 0 and LIBC.mount(None, b'/', None, MS_REC | MS_PRIVATE, None) == 0
+        assert LIBC.mount(b'proc', b'/proc', b'proc', 0, None) == 0, f'no /proc: {os.strerror(ctypes.get_errno())}'
+        return
+    while not (ended := os.waitpid(init, os.WNOHANG))[0]:
+        if (signo := signal.sigwait(signals | {signal.SIGCHLD})) in signals:
+            os.kill(init, signo)
+    os._exit(os.WEXITSTATUS(ended[1]) if os.WIFEXITED(ended[1]) else 128 + os.WTERMSIG(ended[1]))
+
+
+def main(run, apart: bool = False):
+    """Runs run(argv) in a process of its own and ends as that does; see the top of this file.
+
+    apart: it sees only its own processes. A shepherd looks through all descriptors for who shares one, and gives up if there are many."""
     if os.geteuid() != 0:
         print('SKIP: moving processes of others needs root')
         sys.exit(77)
@@ -513,8 +548,10 @@ def main(run):
     ours = {signal.SIGTERM, signal.SIGINT}
     for signo in ours | {signal.SIGQUIT, signal.SIGHUP}:
         signal.signal(signo, signal.SIG_DFL)
-    assert LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0
     mask = signal.pthread_sigmask(signal.SIG_BLOCK, ours | {signal.SIGCHLD})
+    if apart:
+        _become_init(ours)
+    assert LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0
     tempfile.tempdir = top = tempfile.mkdtemp(prefix='g-')
     os.chmod(top, 0o755)
     sys.stdout.flush()

@@ -417,6 +417,17 @@ static void status(const uint8_t *body, size_t n)
 			       sysc_name(c.nr), c.forwarded, c.brought_home);
 }
 
+/* A shepherd that lets its process go has answered all orders that it has begun. The others are for the next one. */
+static void take_orders_back(pid_t pid)
+{
+	for (struct move *m = y.moves; m < y.moves + SLOTS; m++) {
+		if (m->used && m->pid == pid && m->ordered && m->host[0]) {
+			m->ordered = false;
+			m->want_shepherd = true;
+		}
+	}
+}
+
 static void ended(int fd, const uint8_t *body, size_t n)
 {
 	struct wire_helper_ended m;
@@ -437,6 +448,8 @@ static void ended(int fd, const uint8_t *body, size_t n)
 		    text);
 		if (s->status[0])
 			say("status %d %s", s->pid, s->status);
+		if (m.process == HELPER_END_HOME)
+			take_orders_back(s->pid);
 		shepherd_gone(s);
 	}
 }
@@ -710,7 +723,7 @@ int main(int argc, char **argv)
 	sigset_t set;
 	int opt, helper;
 
-	(void)snprintf(y.dir, sizeof(y.dir), "/tmp/godwit-yard-%d", getpid());
+	(void)snprintf(y.dir, sizeof(y.dir), "%s/godwit-yard-%d", getenv("TMPDIR") ?: "/tmp", getpid());
 	while ((opt = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		if (opt == 'b')
 			y.bin = optarg;
