@@ -74,6 +74,7 @@ struct move {
 	enum move_cause cause;
 	bool counted; /* the policy was told, and is to be told of the end */
 	bool settled; /* the target keeps nothing for this move, or may be building: it is not told to forget it */
+	bool met; /* meet_at_home() has given it a second shepherd; it gets no third */
 	uint64_t link_id;
 	uint8_t psk[64];
 	size_t psk_len;
@@ -744,6 +745,7 @@ static void meet_at_home(struct move *m)
 		fail_move(m, false, &e);
 		return;
 	}
+	m->met = true;
 	(void)snprintf(m->from, sizeof(m->from), "%s", m->node->name);
 	if (m->state == MOVE_MEMORY)
 		make_offer(m);
@@ -772,7 +774,7 @@ void moves_helper_lost(struct helper *h)
 	say_ask(t);
 	if (!t->move || !is_ordered(t->move))
 		return;
-	if (h->let_go) {
+	if (h->let_go && !t->move->met) {
 		meet_at_home(t->move);
 		return;
 	}

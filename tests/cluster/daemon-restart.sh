@@ -138,6 +138,12 @@ late_orders() {
 	expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
 	meets n3 0 "> n3"
 	meets home 3 "on n1 already"
+	start unanswered n1 sleep 1000
+	fault moved-reported:error
+	says "a second shepherd answers for one that has ended" 0 "$pid" on n1 godwit migrate --dry-run "$pid" n2
+	fault moved-reported:1:error,moved-reported:2:error
+	says "but no third" 3 "the shepherd of process $pid has ended" on n1 godwit migrate --dry-run "$pid" n2
+	on n1 kill "$pid"
 }
 aside late_orders
 

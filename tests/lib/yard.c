@@ -47,6 +47,7 @@ struct move {
 	bool used, want_shepherd;
 	bool ordered; /* the shepherd has it; its end without an answer is the answer */
 	bool prepared;
+	bool taken_back; /* from one shepherd; the next is the last */
 	pid_t pid;
 	uint64_t id; /* mig and link id */
 	char host[65];
@@ -421,9 +422,9 @@ static void status(const uint8_t *body, size_t n)
 static void take_orders_back(pid_t pid)
 {
 	for (struct move *m = y.moves; m < y.moves + SLOTS; m++) {
-		if (m->used && m->pid == pid && m->ordered && m->host[0]) {
+		if (m->used && m->pid == pid && m->ordered && m->host[0] && !m->taken_back) {
 			m->ordered = false;
-			m->want_shepherd = true;
+			m->want_shepherd = m->taken_back = true;
 		}
 	}
 }
