@@ -59,6 +59,7 @@ def run(_):
     assert ctypes.CDLL(None).prctl(36, 1, 0, 0, 0) == 0  # PR_SET_CHILD_SUBREAPER
     one(signal.SIGTERM, 'programs.py', ['steady', 'process-tree', 'forks'])
     one(signal.SIGINT, 'mover.py', [])
+    one(signal.SIGTERM, 'traps.py', [])  # it has no PID namespace that would end its processes
 
 
 promises.main(run)

@@ -237,7 +237,7 @@ def trips(y):
             more = g.made_at_home() - before
             return more['fstat'] + more['newfstatat']
         # The host answers them only for 300 us after the open, so the guest needs a processor at once.
-        promises.wait_until('few fstat() go home', lambda: stats_at_home() < 60, 30, y.pump)
+        promises.wait_until('few fstat() go home', lambda: all(stats_at_home() < 60 for _ in range(3)), 30, y.pump)
 
 
 def windows(y):
@@ -475,7 +475,7 @@ def in_memory(y):
         print('in-memory is skipped: it needs version 1 of the memory controller')
         return
     g = guest(y)
-    group = f'/sys/fs/cgroup/memory/godwit-check-{g.p.pid}'
+    group = f'/sys/fs/cgroup/memory/godwit-check-x{os.path.basename(g.dir)}'
     os.mkdir(group)
     os.mkdir(f'{g.dir}/memory')
     promises.subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=512M', 'tmpfs', f'{g.dir}/memory'], check=True)

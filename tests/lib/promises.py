@@ -29,7 +29,7 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 HOSTS = ['h1', 'h2', 'h3']
 WRONG_MOST = 4  # cases of a test: one may spoil the yard for all others, and each of those takes its deadline
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
-CLONE_NEWNS, CLONE_NEWPID, MS_REC, MS_PRIVATE = 0x20000, 0x20000000, 0x4000, 0x40000
+CLONE_NEWNS, CLONE_NEWIPC, CLONE_NEWPID, MS_REC, MS_PRIVATE = 0x20000, 0x8000000, 0x20000000, 0x4000, 0x40000
 # Refusals that a test of promises may meet and that say nothing against them: it is there already, it has just ended or is
 # about to, it is in the middle of a vfork() or an exec.
 HARMLESS = {errno.EALREADY, errno.EAGAIN, errno.ESRCH}
@@ -528,8 +528,10 @@ def _become_init(signals: set[signal.Signals]) -> None:
     if init == 0:
         TOP = 1
         LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
-        assert LIBC.unshare(CLONE_NEWNS) == 0 and LIBC.mount(None, b'/', None, MS_REC | MS_PRIVATE, None) == 0
-        assert LIBC.mount(b'proc', b'/proc', b'proc', 0, None) == 0, f'no /proc: {os.strerror(ctypes.get_errno())}'
+        # Programs name queues and shared memory by their pids, which others have too.
+        assert LIBC.unshare(CLONE_NEWNS | CLONE_NEWIPC) == 0 and LIBC.mount(None, b'/', None, MS_REC | MS_PRIVATE, None) == 0
+        for kind, place in (b'proc', b'/proc'), (b'tmpfs', b'/dev/shm'):
+            assert LIBC.mount(kind, place, kind, 0, None) == 0, f'no {place.decode()}: {os.strerror(ctypes.get_errno())}'
         return
     while not (ended := os.waitpid(init, os.WNOHANG))[0]:
         if (signo := signal.sigwait(signals | {signal.SIGCHLD})) in signals:
