@@ -32,7 +32,7 @@ int opener_start(struct agent *a, uint32_t uid)
 	return r < 0 ? r : take_fd(&ours);
 }
 
-int opener_open(int opener, const struct wire_direct_open *m)
+static int ask_opener(int opener, const struct wire_direct_open *m)
 {
 	_cleanup_(buf_release) struct buf b = {0};
 	_cleanup_close_ int fd = -1;
@@ -48,4 +48,15 @@ int opener_open(int opener, const struct wire_direct_open *m)
 	    sock_recv_fd(opener, &error, sizeof(error), &fd) != sizeof(error))
 		return -ECONNRESET;
 	return fd >= 0 ? take_fd(&fd) : wire_errno(-(int64_t)error);
+}
+
+/* While the opener still has its own copy, the file cannot be executed or leased. It has closed that when it refuses
+ * the next request. */
+int opener_open(int opener, const struct wire_direct_open *m)
+{
+	_cleanup_close_ int fd = ask_opener(opener, m);
+
+	if (fd >= 0 && m->path.len && ask_opener(opener, &(struct wire_direct_open){.path = wire_str("/")}) != -EPROTO)
+		return -ECONNRESET;
+	return take_fd(&fd);
 }
