@@ -4,6 +4,8 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #define BUF_FIRST 4096
@@ -70,6 +72,22 @@ int buf_append(struct buf *b, const void *p, size_t n)
 	memcpy(to, p, n);
 	b->len += n;
 	return 0;
+}
+
+int buf_printf(struct buf *b, const char *fmt, ...)
+{
+	char *text;
+	va_list ap;
+	int n, r;
+
+	va_start(ap, fmt);
+	n = vasprintf(&text, fmt, ap);
+	va_end(ap);
+	if (n < 0)
+		return -ENOMEM;
+	r = buf_append(b, text, (size_t)n);
+	free(text);
+	return r;
 }
 
 void buf_consume(struct buf *b, size_t n)

@@ -35,6 +35,7 @@ static inline uint8_t *buf_head(const struct buf *b)
 uint8_t *buf_reserve(struct buf *b, size_t n) _must_check_;
 void buf_commit(struct buf *b, size_t n);
 int buf_append(struct buf *b, const void *p, size_t n) _must_check_; /* 0, -ENOMEM, -ENOBUFS */
+int buf_printf(struct buf *b, const char *fmt, ...) _printf_(2, 3) _must_check_; /* likewise; appends no NUL */
 void buf_consume(struct buf *b, size_t n); /* n <= len */
 
 #endif

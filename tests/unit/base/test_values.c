@@ -87,6 +87,22 @@ static void buf_gives_back_what_was_put_in(void **state)
 	assert_int_equal(b.len, 0);
 }
 
+static void buf_takes_formatted_text_whole_or_not_at_all(void **state)
+{
+	struct buf b;
+
+	(void)state;
+	buf_init(&b, 1006);
+	assert_int_equal(buf_printf(&b, "%s=%03d", "ab", 7), 0);
+	assert_int_equal(buf_printf(&b, "%1001s", "x"), -ENOBUFS);
+	assert_int_equal(buf_printf(&b, "%1000s", "x"), 0);
+	assert_int_equal(buf_printf(&b, "%s", ""), 0);
+	assert_int_equal(b.len, 1006);
+	assert_memory_equal(buf_head(&b), "ab=007 ", 7);
+	assert_int_equal(buf_head(&b)[1005], 'x');
+	buf_release(&b);
+}
+
 static void buf_refuses_more_than_its_maximum(void **state)
 {
 	uint8_t bytes[100] = {0};
@@ -267,6 +283,7 @@ int main(void)
 	    cmocka_unit_test(err_keeps_code_reason_and_sentence),
 	    cmocka_unit_test(err_cuts_what_is_too_long),
 	    cmocka_unit_test(buf_gives_back_what_was_put_in),
+	    cmocka_unit_test(buf_takes_formatted_text_whole_or_not_at_all),
 	    cmocka_unit_test(buf_refuses_more_than_its_maximum),
 	    cmocka_unit_test(clock_rounds_deadlines_up),
 	    cmocka_unit_test(clock_says_times_as_people_do),
