@@ -8,8 +8,8 @@
  * Such a file is known by where /proc/PID/fd leads to, after it was opened, and before each read once there is one: the
  * way to it, a link or a directory in between, and what became of its descriptor since make no difference. A read from
  * its beginning asks the host (VIEW_ASK, VIEW_TELL), while the deputy stands; further ones go on in the text that was
- * made then, as the kernel does. The position is the kernel's own. If the process is to move meanwhile, the call has
- * not been begun, and is made again.
+ * made then, as the kernel does, by whichever descriptor of that open file. The position is the kernel's own. If the
+ * process is to move meanwhile, the call has not been begun, and is made again.
  *
  * Arguments and environment are memory of the process: the deputy gets what the guest has there, and makes the call.
  * Of another process that is away, stat and status get its state from its shepherd (task_state.c), and no tracer. If
@@ -19,6 +19,7 @@
 #include "buffers.h"
 #include "calls.h"
 #include "deputy.h"
+#include "lent.h"
 #include "link.h"
 #include "step.h"
 #include "task_state.h"
@@ -27,6 +28,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <linux/kcmp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,7 +45,8 @@
 
 /* What was made of one of its files of /proc for the guest, who has read it up to pos. Empty and not ended: none. */
 struct shepherd_view {
-	int fd;
+	int fd; /* the process's, by which it was first read */
+	int own; /* ours of the same open file, by which its duplicates are known; < 0: none */
 	struct view of;
 	uint64_t pos;
 	struct buf text;
@@ -74,9 +77,12 @@ struct procfs *procfs_new(void)
 {
 	_cleanup_free_ struct procfs *p = calloc(1, sizeof(*p));
 
-	if (p)
-		p->states_fd = task_state_listen();
-	return p && p->states_fd >= 0 ? take_ptr(p) : NULL;
+	if (!p)
+		return NULL;
+	for (size_t i = 0; i < ARRAY_SIZE(p->views); i++)
+		p->views[i].own = -1;
+	p->states_fd = task_state_listen();
+	return p->states_fd >= 0 ? take_ptr(p) : NULL;
 }
 
 enum use {
@@ -148,14 +154,30 @@ int procfs_opened(struct deputy *d, int64_t ret)
 
 /* ---- read ------------------------------------------------------------------------------------------------------ */
 
+static bool is_used(const struct shepherd_view *k)
+{
+	return k->text.len || k->ended;
+}
+
+/* Is it of the open file that the process has at fd? Without kcmp(2), only the number tells. */
+static bool is_of(const struct shepherd *s, const struct shepherd_view *k, int fd)
+{
+	long r;
+
+	if (!is_used(k))
+		return false;
+	r = k->own < 0 ? -1 : syscall(SYS_kcmp, getpid(), s->pid, KCMP_FILE, (unsigned long)k->own, (unsigned long)fd);
+	return r < 0 ? k->fd == fd : r == 0;
+}
+
 /* What is known of a descriptor that stands there. */
 static struct shepherd_view *find_view(struct shepherd *s, int fd, const struct view *v, uint64_t pos)
 {
 	for (size_t i = 0; pos && i < ARRAY_SIZE(s->procfs->views); i++) {
 		struct shepherd_view *k = &s->procfs->views[i];
 
-		if ((k->text.len || k->ended) && k->fd == fd && k->of.kind == v->kind && k->of.pid == v->pid &&
-		    k->of.tid == v->tid && k->pos == pos)
+		if (k->of.kind == v->kind && k->of.pid == v->pid && k->of.tid == v->tid && k->pos == pos &&
+		    is_of(s, k, fd))
 			return k;
 	}
 	return NULL;
@@ -165,6 +187,8 @@ static void forget_view(struct shepherd_view *k)
 {
 	buf_release(&k->text);
 	k->ended = false;
+	if (k->own >= 0)
+		(void)close(take_fd(&k->own));
 }
 
 /* Room for a descriptor: its own, or an empty one, or one whose text has been read; at last somebody's. */
@@ -175,8 +199,7 @@ static struct shepherd_view *claim_view(struct shepherd *s, int fd)
 
 	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++) {
 		struct shepherd_view *k = &s->procfs->views[i];
-		bool used = k->text.len || k->ended;
-		unsigned is = used && k->fd == fd ? 3 : !used ? 2 : k->ended ? 1 : 0;
+		unsigned is = is_of(s, k, fd) ? 3 : !is_used(k) ? 2 : k->ended ? 1 : 0;
 
 		if (is > good) {
 			good = is;
@@ -191,6 +214,7 @@ static struct shepherd_view *claim_view(struct shepherd *s, int fd)
 			forget_view(&s->procfs->views[i]);
 	}
 	best->fd = fd;
+	best->own = lent_same_file(s, fd);
 	return best;
 }
 
@@ -324,7 +348,7 @@ static int leave_to_kernel(struct deputy *d)
 	struct procfs *p = d->s->procfs;
 
 	for (size_t i = 0; i < ARRAY_SIZE(p->views); i++) {
-		if (p->views[i].fd == d->view->fd)
+		if (is_of(d->s, &p->views[i], d->view->fd))
 			forget_view(&p->views[i]);
 	}
 	return call_start(d);
@@ -546,52 +570,70 @@ static void note_end(struct shepherd *s, int fd)
 	k->ended = true;
 }
 
-/* One that was read in part would not be allowed to leave. */
-void procfs_leave_home(struct shepherd *s)
+static void each_descriptor(struct shepherd *s, void (*fn)(struct shepherd *s, int fd))
 {
 	_cleanup_closedir_ DIR *dir = NULL;
 	struct dirent *d;
 	char path[40];
 
-	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++)
-		forget_view(&s->procfs->views[i]);
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd", s->pid);
-	dir = s->facts.views ? opendir(path) : NULL;
+	dir = opendir(path);
 	while (dir && (d = readdir(dir))) {
 		if (d->d_name[0] != '.')
-			note_end(s, (int)strtol(d->d_name, NULL, 10));
+			fn(s, (int)strtol(d->d_name, NULL, 10));
 	}
 }
 
+static void forget_views(struct shepherd *s)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++)
+		forget_view(&s->procfs->views[i]);
+}
+
+/* One that was read in part would not be allowed to leave. */
+void procfs_leave_home(struct shepherd *s)
+{
+	forget_views(s);
+	if (s->facts.views)
+		each_descriptor(s, note_end);
+}
+
 /* The kernel has kept what is left of the text at the position: of the deputy's. */
-static void go_on_at_home(struct shepherd *s, const struct shepherd_view *k)
+static void go_on_at_home(struct shepherd *s, int fd)
 {
 	struct tracee *t = main_tracee(s);
+	struct shepherd_view *k;
 	struct view v;
 	struct buf now, old;
 	uint64_t pos;
 	unsigned flags;
 	int64_t at;
 
+	if (inspect_view(s->pid, fd, &v) < 0 || v.kind == VIEW_RIGHT || about_descriptor(s, fd, &pos, &flags) < 0)
+		return;
+	k = find_view(s, fd, &v, pos);
+	if (!k)
+		return;
 	buf_init(&now, 0);
 	buf_init(&old, 0);
-	if (inspect_view(s->pid, k->fd, &v) == 0 && v.kind == k->of.kind &&
-	    about_descriptor(s, k->fd, &pos, &flags) == 0 && pos == k->pos && inspect_read_view(&v, true, &now) == 0 &&
-	    buf_append(&now, "", 1) == 0 && (!k->text.len || buf_append(&old, buf_head(&k->text), k->text.len) == 0) &&
-	    buf_append(&old, "", 1) == 0) {
+	if (inspect_read_view(&v, true, &now) == 0 && buf_append(&now, "", 1) == 0 &&
+	    buf_append(&old, buf_head(&k->text), k->text.len) == 0 && buf_append(&old, "", 1) == 0) {
 		pos = k->ended ? now.len - 1
 			       : view_position(v.kind, (char *)buf_head(&old), pos, (char *)buf_head(&now));
-		if (tracee_syscall(t, &at, SYS_lseek, (uint64_t)k->fd, 0, SEEK_SET, 0, 0, 0) == 0)
-			(void)!tracee_syscall(t, &at, SYS_lseek, (uint64_t)k->fd, pos, SEEK_SET, 0, 0, 0);
+		if (tracee_syscall(t, &at, SYS_lseek, (uint64_t)fd, 0, SEEK_SET, 0, 0, 0) == 0)
+			(void)!tracee_syscall(t, &at, SYS_lseek, (uint64_t)fd, pos, SEEK_SET, 0, 0, 0);
 	}
 	buf_release(&now);
 	buf_release(&old);
+	forget_view(k); /* its duplicates have moved with it */
 }
 
 void procfs_come_home(struct shepherd *s)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++) {
-		if (s->procfs->views[i].text.len || s->procfs->views[i].ended)
-			go_on_at_home(s, &s->procfs->views[i]);
-	}
+	bool any = false;
+
+	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++)
+		any |= is_used(&s->procfs->views[i]);
+	if (any)
+		each_descriptor(s, go_on_at_home);
 }

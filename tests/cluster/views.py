@@ -244,6 +244,31 @@ for fd in fds.values(): os.lseek(fd, 0, 0)
 print(len(at(here, whole(fds['maps']))), len(at(here + (6 << 12), text('maps'))), field(whole(fds['status']), 'TracerPid'))
 print(int(whole(fds['statm']).split()[0]) * PAGE == sum(x[1] - x[0] for x in maps() if x[4] != '[vsyscall]'))
 '''),
+    # The place belongs to the open file, not to the number of a descriptor.
+    'duplicates': (0, None, '''
+kept = []
+def grow(): kept.extend(mmap.mmap(-1, PAGE, prot=1 + 2 * (i % 2), flags=mmap.MAP_PRIVATE) for i in range(8))
+def by_another(fd, read):
+    other = os.dup(fd)
+    try: return read(other)
+    finally: os.close(other)
+fd, status = (os.open('/proc/self/' + n, os.O_RDONLY) for n in ('maps', 'status'))
+pause()
+by_another(fd, whole)
+grow()
+print([whole(fd)])
+os.lseek(fd, 0, 0)
+end = len(whole(fd))
+os.close(fd)
+grow()
+print(os.open('/proc/self/maps', os.O_RDONLY) == fd, os.lseek(fd, end, 0) == end, whole(fd).endswith('\\n'))
+os.lseek(fd, 0, 0)
+by_another(fd, whole)
+begun = by_another(status, lambda other: os.read(other, 3)).decode()
+grow()
+pause()
+print([whole(fd)], field(begun + whole(status), 'Tgid') == str(me))
+'''),
     # Only the kernel at home knows where it is.
     'half-read': (1, None, '''
 fd = os.open('/proc/self/status', os.O_RDONLY)
