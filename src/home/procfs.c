@@ -19,7 +19,6 @@
 #include "buffers.h"
 #include "calls.h"
 #include "deputy.h"
-#include "lent.h"
 #include "link.h"
 #include "step.h"
 #include "task_state.h"
@@ -45,8 +44,7 @@
 
 /* What was made of one of its files of /proc for the guest, who has read it up to pos. Empty and not ended: none. */
 struct shepherd_view {
-	int fd; /* the process's, by which it was first read */
-	int own; /* ours of the same open file, by which its duplicates are known; < 0: none */
+	int fd; /* by which it was read last; it may have been closed */
 	struct view of;
 	uint64_t pos;
 	struct buf text;
@@ -77,12 +75,9 @@ struct procfs *procfs_new(void)
 {
 	_cleanup_free_ struct procfs *p = calloc(1, sizeof(*p));
 
-	if (!p)
-		return NULL;
-	for (size_t i = 0; i < ARRAY_SIZE(p->views); i++)
-		p->views[i].own = -1;
-	p->states_fd = task_state_listen();
-	return p->states_fd >= 0 ? take_ptr(p) : NULL;
+	if (p)
+		p->states_fd = task_state_listen();
+	return p && p->states_fd >= 0 ? take_ptr(p) : NULL;
 }
 
 enum use {
@@ -113,6 +108,94 @@ static int row_of(unsigned nr)
 			return (int)i;
 	}
 	return -1;
+}
+
+/* ---- the texts that are kept ----------------------------------------------------------------------------------- */
+
+static bool is_used(const struct shepherd_view *k)
+{
+	return k->text.len || k->ended;
+}
+
+static bool same_view(const struct view *a, const struct view *b)
+{
+	return a->kind == b->kind && a->pid == b->pid && a->tid == b->tid;
+}
+
+static bool leads_to(const struct shepherd *s, int fd, const struct view *v)
+{
+	struct view now;
+
+	return inspect_view(s->pid, fd, &now) == 0 && same_view(&now, v);
+}
+
+/* Is it of the open file that the process has at fd? */
+static bool is_of(const struct shepherd *s, const struct shepherd_view *k, int fd)
+{
+	return is_used(k) && (k->fd == fd || syscall(SYS_kcmp, s->pid, s->pid, KCMP_FILE, (unsigned long)k->fd,
+						     (unsigned long)fd) == 0);
+}
+
+/* What is known of a descriptor that stands there. One that stands just where a closed one stood is taken for its
+ * duplicate: to be sure, we would have to keep the file open. */
+static struct shepherd_view *find_view(struct shepherd *s, int fd, const struct view *v, uint64_t pos)
+{
+	struct shepherd_view *closed = NULL;
+
+	for (size_t i = 0; pos && i < ARRAY_SIZE(s->procfs->views); i++) {
+		struct shepherd_view *k = &s->procfs->views[i];
+
+		if (!is_used(k) || !same_view(&k->of, v) || k->pos != pos)
+			continue;
+		if (is_of(s, k, fd))
+			return k;
+		if (!leads_to(s, k->fd, v))
+			closed = k;
+	}
+	return closed;
+}
+
+static void forget_view(struct shepherd_view *k)
+{
+	buf_release(&k->text);
+	k->ended = false;
+}
+
+/* A file that was just opened is nobody's duplicate. */
+static void forget_closed(struct shepherd *s, int fd, const struct view *v)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++) {
+		struct shepherd_view *k = &s->procfs->views[i];
+
+		if (is_used(k) && same_view(&k->of, v) && (k->fd == fd || !leads_to(s, k->fd, v)))
+			forget_view(k);
+	}
+}
+
+/* Room for a descriptor: its own, or an empty one, or one whose text has been read; at last somebody's. */
+static struct shepherd_view *claim_view(struct shepherd *s, int fd)
+{
+	struct shepherd_view *best = &s->procfs->views[s->procfs->next++ % ARRAY_SIZE(s->procfs->views)];
+	unsigned good = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++) {
+		struct shepherd_view *k = &s->procfs->views[i];
+		unsigned is = is_of(s, k, fd) ? 3 : !is_used(k) ? 2 : k->ended ? 1 : 0;
+
+		if (is > good) {
+			good = is;
+			best = k;
+		}
+	}
+	forget_view(best);
+	/* Together the others have no more room than one may have. */
+	for (size_t i = 0, sum = 0; i < ARRAY_SIZE(s->procfs->views); i++) {
+		sum += s->procfs->views[i].text.len;
+		if (sum > VIEW_TEXT_MAX)
+			forget_view(&s->procfs->views[i]);
+	}
+	best->fd = fd;
+	return best;
 }
 
 /* ---- opened ---------------------------------------------------------------------------------------------------- */
@@ -146,6 +229,7 @@ int procfs_opened(struct deputy *d, int64_t ret)
 		return 0;
 	if (r == 0 && v.kind != VIEW_HOME) {
 		s->facts.views |= v.kind != VIEW_RIGHT;
+		forget_closed(s, (int)ret, &v);
 		return 0;
 	}
 	r = close_again(d, ret);
@@ -153,70 +237,6 @@ int procfs_opened(struct deputy *d, int64_t ret)
 }
 
 /* ---- read ------------------------------------------------------------------------------------------------------ */
-
-static bool is_used(const struct shepherd_view *k)
-{
-	return k->text.len || k->ended;
-}
-
-/* Is it of the open file that the process has at fd? Without kcmp(2), only the number tells. */
-static bool is_of(const struct shepherd *s, const struct shepherd_view *k, int fd)
-{
-	long r;
-
-	if (!is_used(k))
-		return false;
-	r = k->own < 0 ? -1 : syscall(SYS_kcmp, getpid(), s->pid, KCMP_FILE, (unsigned long)k->own, (unsigned long)fd);
-	return r < 0 ? k->fd == fd : r == 0;
-}
-
-/* What is known of a descriptor that stands there. */
-static struct shepherd_view *find_view(struct shepherd *s, int fd, const struct view *v, uint64_t pos)
-{
-	for (size_t i = 0; pos && i < ARRAY_SIZE(s->procfs->views); i++) {
-		struct shepherd_view *k = &s->procfs->views[i];
-
-		if (k->of.kind == v->kind && k->of.pid == v->pid && k->of.tid == v->tid && k->pos == pos &&
-		    is_of(s, k, fd))
-			return k;
-	}
-	return NULL;
-}
-
-static void forget_view(struct shepherd_view *k)
-{
-	buf_release(&k->text);
-	k->ended = false;
-	if (k->own >= 0)
-		(void)close(take_fd(&k->own));
-}
-
-/* Room for a descriptor: its own, or an empty one, or one whose text has been read; at last somebody's. */
-static struct shepherd_view *claim_view(struct shepherd *s, int fd)
-{
-	struct shepherd_view *best = &s->procfs->views[s->procfs->next++ % ARRAY_SIZE(s->procfs->views)];
-	unsigned good = 0;
-
-	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++) {
-		struct shepherd_view *k = &s->procfs->views[i];
-		unsigned is = is_of(s, k, fd) ? 3 : !is_used(k) ? 2 : k->ended ? 1 : 0;
-
-		if (is > good) {
-			good = is;
-			best = k;
-		}
-	}
-	forget_view(best);
-	/* Together the others have no more room than one may have. */
-	for (size_t i = 0, sum = 0; i < ARRAY_SIZE(s->procfs->views); i++) {
-		sum += s->procfs->views[i].text.len;
-		if (sum > VIEW_TEXT_MAX)
-			forget_view(&s->procfs->views[i]);
-	}
-	best->fd = fd;
-	best->own = lent_same_file(s, fd);
-	return best;
-}
 
 /* What the kernel says of a descriptor: where it stands, and how it was opened. */
 static int about_descriptor(const struct shepherd *s, int fd, uint64_t *pos, unsigned *flags)
@@ -282,7 +302,7 @@ static int seek_descriptor(struct deputy *d, uint64_t pos)
 		r = tracee_syscall(&d->t, &v, SYS_lseek, (uint64_t)d->view->fd, pos, SEEK_SET, 0, 0, 0);
 	if (r == 0)
 		r = tracee_unmask(&d->t);
-	if (r == 0 && v < 0 && view_is_theirs(d->view->of.kind))
+	if (r == 0 && v < 0)
 		return 1;
 	return r < 0 ? r : v == (int64_t)pos ? 0 : -EPROTO;
 }
@@ -301,7 +321,8 @@ static int deliver_view(struct deputy *d, struct shepherd_view *k)
 	if (d->t.stop == TRACEE_ENDED)
 		process_ended(d->s);
 	if (r != 0)
-		return r < 0 ? r : call_finish(d, -ESRCH);
+		return r < 0 ? r : call_finish(d, view_is_theirs(d->view->of.kind) ? -ESRCH : -EBADF);
+	k->fd = d->view->fd;
 	k->pos = d->view->pos + n;
 	if (!n) {
 		buf_release(&k->text);
@@ -523,6 +544,8 @@ static int answer_read(struct deputy *d, const struct wire_view_tell *m)
 		r = tracee_write(&d->t, mm->arg_start, m->text.data, m->text.len);
 		return r < 0 ? call_take_home(d, REASON_CALL_HOME) : call_start(d);
 	}
+	if (!leads_to(d->s, d->view->fd, &d->view->of)) /* another thread has closed or replaced it meanwhile */
+		return procfs_concerns(d) ? procfs_begin(d) : call_start(d);
 	k = claim_view(d->s, d->view->fd);
 	k->of = d->view->of;
 	r = compose_view(d, m, &k->text);

@@ -41,6 +41,11 @@ def joined(lines):
         if found and '/' in rest and found[-1][1:] == (lo, mode, begin, rest): lo = found.pop()[0]
         found.append((lo, hi, mode, end, rest))
     return found
+def at_one_moment(*names):
+    # Python may map an arena or move its heap between two reads.
+    while True:
+        texts = [text(n) for n in ('statm', *names, 'statm')]
+        if texts[0].split()[0] == texts[-1].split()[0]: return texts[1:-1]
 def at(address, t=None): return [m[2:] for m in maps(t) if m[0] <= address < m[1]]
 def field(t, key): return next(line.split(':', 1)[1].strip() for line in t.splitlines() if line.split(':')[0].strip() == key)
 def stat_of(t): return [t[:t.rindex(')') + 1]] + t[t.rindex(')') + 1:].split()
@@ -67,19 +72,21 @@ here = where(m)
 print(at(here)[0][0], [x[2] for x in maps() if x[4] == os.path.realpath(sys.executable) and 's' in x[2]])
 c.mprotect(ctypes.c_void_p(here + PAGE), ctypes.c_size_t(PAGE), 1)
 print(at(here)[0][0], at(here + PAGE)[0][0], at(here + 2 * PAGE)[0][0])
-headers = [line for line in text('smaps').splitlines() if line[0] in '0123456789abcdef']
-print(joined(headers) == joined(text('maps').splitlines()), text('smaps').count('VmFlags:') == len(headers), ' uw' in text('smaps'))
+smaps, plain = at_one_moment('smaps', 'maps')
+headers = [line for line in smaps.splitlines() if line[0] in '0123456789abcdef']
+print(joined(headers) == joined(plain.splitlines()), smaps.count('VmFlags:') == len(headers), ' uw' in smaps)
 print('[rollup]' in text('smaps_rollup'), field(text('smaps_rollup'), 'Rss') > '0')
 pause()
 print(at(here + PAGE)[0][0], at(address(c.getpid)))
 '''),
     'sizes': (0, None, '''
 def look(say=print):
-    m = [x for x in maps() if x[4] != '[vsyscall]']
+    m, t, statm, st = at_one_moment('maps', 'status', 'statm', 'stat')
+    m = [x for x in maps(m) if x[4] != '[vsyscall]']
     total = sum(x[1] - x[0] for x in m)
     data = sum(x[1] - x[0] for x in m if x[2][1] == 'w' and x[2][3] == 'p' and x[4] != '[stack]')
     stack = sum(x[1] - x[0] for x in m if x[4] == '[stack]')
-    t, statm, st = text('status'), [int(x) for x in text('statm').split()], stat_of(text('stat'))
+    statm, st = [int(x) for x in statm.split()], stat_of(st)
     kb = lambda key: int(field(t, key).split()[0]) << 10
     rss = int(st[22]) * PAGE
     say(kb('VmSize') == total == statm[0] * PAGE == int(st[21]), kb('VmData') == data, kb('VmStk') == stack,
@@ -223,6 +230,23 @@ os.kill(pid, 9)
 os.waitpid(pid, 0)
 print(sorted(seen))
 '''),
+    'own-replaced': (0, None, '''
+pause()
+its, (pipe, _) = os.open('/proc/self/stat', os.O_RDONLY), os.pipe2(os.O_NONBLOCK)
+fd, seen = os.dup(its), set()
+def replace():
+    while reads < 200:
+        os.dup2(pipe, fd)
+        os.dup2(its, fd)
+t, reads = threading.Thread(target=replace), 0
+t.start()
+while t.is_alive():
+    os.lseek(its, 0, 0)
+    try: seen.add(os.read(fd, 1))
+    except OSError as e: seen.add(e.errno)
+    reads += 1
+print(seen - {str(me)[:1].encode(), errno.EAGAIN, errno.EBADF})
+'''),
     # Opened at home: it goes along, keeps its place, and tells of where the process is.
     'taken-along': (0, None, '''
 fds = {n: os.open('/proc/self/' + n, os.O_RDONLY) for n in ('maps', 'stat', 'status', 'statm')}
@@ -242,7 +266,9 @@ print(os.lseek(got, 0, 0), len(at(here, whole(got))))
 pause()
 for fd in fds.values(): os.lseek(fd, 0, 0)
 print(len(at(here, whole(fds['maps']))), len(at(here + (6 << 12), text('maps'))), field(whole(fds['status']), 'TracerPid'))
-print(int(whole(fds['statm']).split()[0]) * PAGE == sum(x[1] - x[0] for x in maps() if x[4] != '[vsyscall]'))
+def size(): return int(os.pread(fds['statm'], 100, 0).split()[0]) * PAGE
+while (before := size(), t := text('maps'))[0] != size(): pass
+print(before == sum(x[1] - x[0] for x in maps(t) if x[4] != '[vsyscall]'))
 '''),
     # The place belongs to the open file, not to the number of a descriptor.
     'duplicates': (0, None, '''
@@ -255,6 +281,11 @@ def by_another(fd, read):
 fd, status = (os.open('/proc/self/' + n, os.O_RDONLY) for n in ('maps', 'status'))
 pause()
 by_another(fd, whole)
+grow()
+print([whole(fd)])
+os.lseek(fd, 0, 0)
+whole(fd)
+for i in range(20): text('statm')
 grow()
 print([whole(fd)])
 os.lseek(fd, 0, 0)
