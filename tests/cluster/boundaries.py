@@ -6,6 +6,7 @@
 (a) a run in which it goes away at the first, home at the second, and so on. Its children have their own turns.
 (b) GODWIT_FULL=1: one the other way round, so that each of its calls is made once on a host and once at home; and for each
     boundary a fresh run that goes to a host there and comes home at the next one.
+(c) for the programs of proofs.always_away(), one in which it leaves home again before each call.
 Output and exit code equal those of a run that is not moved. Each call that the program says it proves was made while it
 was away, if need be in a further run; calls.c makes all that the table forwards. A program with many boundaries has its
 moves spread over them.
@@ -148,6 +149,11 @@ def one(y, name):
         bad += compare(want, got, f'{name}, moved at every boundary, {("away", "home")[first]} first')
         moves += w.moves
         least = min(least, w.n)  # a loop that waits for somebody has more of them now and then
+        refused |= no
+    if count and name in proofs.always_away():
+        w, got, no = walk(y, name, lambda n, own: 'h1')
+        bad += compare(want, got, f'{name}, away before every call')
+        bad += [] if w.moves else [f'{name} has never left home: {count} boundaries, {no}']
         refused |= no
     # Some calls have found it at home. Now it goes away again before each of them; a move may be refused, so a few runs.
     # The host answers no call on a file by itself then.

@@ -60,6 +60,14 @@ r, w = os.pipe()
 threading.Thread(target=os.read, args=(r, 1), daemon=True).start()
 os.execv('/bin/echo', ['echo', 'one of several threads'])
 '''),
+    'end-of-the-main-thread': ('call', '''
+def last():
+    while b') Z ' not in open('/proc/self/stat', 'rb').read(): os.sched_yield()
+    say('it goes on')
+    os._exit(0)
+threading.Thread(target=last).start()
+call(60, 0) # exit
+'''),
     'memory-of-a-child': ('call', '''
 word, got = ctypes.create_string_buffer(b'parent', 16), ctypes.create_string_buffer(16)
 def vector(x): return struct.pack('QQ', ctypes.addressof(x), 16)

@@ -286,10 +286,10 @@ def enter():
     if pid := os.fork(): sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 ''',
 }
-# Those that are no program's own doing.
-OTHERS = {'zombie', '32-bit'}
+# Those that have a function of their own.
+OTHERS = {'zombie', '32-bit', 'device'}
 ELSEWHERE = {
-    'device': 'test_maps.c: no device of a small machine can be mapped', 'pinned': 'moves.sh', 'init': 'moves.sh', 'kernel': 'control.py refuses it to everybody', 'aio': 'shows as shared-memory',
+    'pinned': 'mfs.sh', 'init': 'moves.sh', 'kernel': 'the unit test of the launcher', 'aio': 'shows as shared-memory',
     'vfork': 'the program process-vfork', 'disk-wait': 'the parent in the program process-vfork', 'shadow-stack': 'needs a CPU that has them',
 }
 # pause() for ever in 32-bit code: mov eax, 29; int 0x80; jmp back.
@@ -374,6 +374,34 @@ def old(y):
         p.wait()
 
 
+def device(y):
+    """A small machine has no device that can be mapped, but newer kernels map the ring of a perf event as one."""
+    text = '''
+fd = call(298, ctypes.create_string_buffer(struct.pack('IIQQQQQ', 1, 112, 0, 0, 0, 0, 0), 112), 0, -1, -1, 0)
+p = mapped(2 * PAGE, R, SHARED, fd)
+os.close(fd)
+pause()
+c.munmap(p, 2 * PAGE)
+pause()
+os._exit(0)'''
+    p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + text], boundaries=True)
+    try:
+        pid = promises.at_pause(y, p)
+        assert pid, f'it does not begin: {p.finish(y.pump)}'
+        with open(f'/proc/{pid}/smaps') as f:
+            flags = re.search(r'perf_event.*?VmFlags:([^\n]*)', f.read(), re.S)[1].split()
+        if 'pf' not in flags:
+            print('not tried, as this kernel maps that ring as memory:')
+            return
+        refused(y, pid, 'device')
+        p.go(pid)
+        moves(y, promises.at_pause(y, p))
+        p.go(pid)
+        assert p.finish(y.pump) == (0, b''), 'it does not end as it should'
+    finally:
+        p.close()
+
+
 def guarded(y):
     """To a host whose version of Godwit knows no guarded pages it does not go; to others it does."""
     text = 'p = mapped(PAGE, RW, PRIVATE | ANON)\nsay(c.madvise(ctypes.c_void_p(p), ctypes.c_size_t(PAGE), 102))\npause()\nos._exit(0)'
@@ -403,7 +431,7 @@ def run(argv):
     tried = {key[0] for key in CASES if key[0] != 'busy'} | OTHERS
     assert tried | set(ELSEWHERE) == reasons(), f'without a case, or no reason: {(tried | set(ELSEWHERE)) ^ reasons()}'
     y = promises.start_yard()
-    cases = [('zombie', lambda: zombie(y)), ('32-bit', lambda: old(y)), ('guarded', lambda: guarded(y))]
+    cases = [('zombie', lambda: zombie(y)), ('32-bit', lambda: old(y)), ('device', lambda: device(y)), ('guarded', lambda: guarded(y))]
     for (reason, case, *where), text in CASES.items():
         for on_host in (False, True)[:1 if AT_HOME in where else 2]:
             cases.append((' '.join(filter(None, (reason, case, 'on a host' if on_host else ''))),

@@ -46,6 +46,25 @@ def programs():
     return found
 
 
+def spells_out(name: str, call: str) -> bool:
+    """Then a boundary stands before the call."""
+    with open(os.path.join(PROGRAMS, f'{name}.c'), encoding='utf-8') as f:
+        return bool(re.search(rf'\b{call}\(|SYS_{call}\b', f.read()))
+
+
+@functools.cache
+def always_away() -> set[str]:
+    """Programs that need a run in which they leave home before every call, as nobody can count what they do on a host: for each call
+    that the host serves, the program that proves the fewest others; and those that docs/limits.md names."""
+    with open(os.path.join(TOP, 'docs/limits.md'), encoding='utf-8') as f:
+        found = set(re.findall(r'`([\w-]+)`', f.read())) & set(programs())
+    for call, where in rows().items():
+        proving = [name for name, (_, calls) in programs().items() if call in calls]
+        if proving and where in USED and where != 'forward':
+            found.add(min(proving, key=lambda name: (not spells_out(name, call), len(programs()[name][1]))))
+    return found
+
+
 def proved(name, output):
     """The calls of a program that its driver can count while it is away: those that come home in one way or the other."""
     table = rows()

@@ -66,6 +66,18 @@ static void test_smaps(void **state)
 	maps_release(&m);
 }
 
+static void test_device(void **state)
+{
+	struct image_maps m = {0};
+
+	assert_int_equal(parse(&m, "1000-2000 rw-s 00000000 00:05 9 /dev/dri/card0\nVmFlags: rd wr sh pf de dd \n"
+				   "2000-3000 rw-s 00000000 00:05 8 /dev/fb0\nVmFlags: rd wr sh io de dd \n"),
+			 0);
+	assert_true(m.v[0].flags & VMA_DEVICE);
+	assert_true(m.v[1].flags & VMA_DEVICE);
+	maps_release(&m);
+}
+
 static void test_malformed(void **state)
 {
 	static const char *const bad[] = {
@@ -283,11 +295,17 @@ static void test_many_files(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_smaps),      cmocka_unit_test(test_malformed),
-					   cmocka_unit_test(test_own),        cmocka_unit_test(test_same_layout),
-					   cmocka_unit_test(test_files_stay), cmocka_unit_test(test_gap),
-					   cmocka_unit_test(test_below),      cmocka_unit_test(test_replace),
-					   cmocka_unit_test(test_many_files), cmocka_unit_test(test_joined_while_read)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(test_smaps),
+					   cmocka_unit_test(test_device),
+					   cmocka_unit_test(test_malformed),
+					   cmocka_unit_test(test_own),
+					   cmocka_unit_test(test_same_layout),
+					   cmocka_unit_test(test_files_stay),
+					   cmocka_unit_test(test_gap),
+					   cmocka_unit_test(test_below),
+					   cmocka_unit_test(test_replace),
+					   cmocka_unit_test(test_many_files),
+					   cmocka_unit_test(test_joined_while_read)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

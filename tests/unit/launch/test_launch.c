@@ -40,6 +40,19 @@ static void only_ordinary_processes_are_targets(void **state)
 	assert_int_equal(e.reason, REASON_INIT);
 }
 
+static void kernel_threads_are_no_targets(void **state)
+{
+	struct proc_stat st;
+	struct err e = {0};
+
+	if (proc_read_stat(2, &st) < 0 || strcmp(st.comm, "kthreadd") != 0) {
+		print_message("this pid namespace shows no kernel thread\n");
+		skip();
+	}
+	assert_int_equal(check_target(2, getppid(), &e), -EPERM);
+	assert_int_equal(e.reason, REASON_KERNEL_THREAD);
+}
+
 static void its_own_children_are_no_targets(void **state)
 {
 	struct err e = {0};
@@ -411,6 +424,7 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(only_ordinary_processes_are_targets),
+	    cmocka_unit_test(kernel_threads_are_no_targets),
 	    cmocka_unit_test(its_own_children_are_no_targets),
 	    cmocka_unit_test(helpers_start_with_a_clean_slate),
 	    cmocka_unit_test(commands_of_users_have_all_rights_and_helpers_few),

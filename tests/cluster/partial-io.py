@@ -1,0 +1,70 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A call that waits until all is written, sent or received returns the whole count, also when moves meet it halfway.
+
+A child at home is the other end. It passes more than a pipe or socket holds before each move, so the call has done a part each time.
+
+  partial-io.py [CASE...]
+"""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import promises
+
+WAY = ('h1', 'h2', 'home')
+PIECE = 3 << 19
+TOTAL = PIECE * (len(WAY) + 1)
+PROGRAM = f'''
+import random, socket, sys
+ends, call, receives = sys.argv[1:]
+data = random.Random(1).randbytes({TOTAL})
+theirs, ours = os.pipe() if ends == 'pipe' else [s.detach() for s in socket.socketpair()]
+pid = os.fork()
+if not pid:
+    os.close(ours)
+    with open(theirs, 'wb' if receives else 'rb') as f:
+        for at in range(0, {TOTAL}, {PIECE}):
+            if at: pause()
+            if receives: f.write(data[at:at + {PIECE}]), f.flush()
+            else: assert f.read({PIECE}) == data[at:at + {PIECE}]
+        assert receives or not f.read()
+    os._exit(0)
+os.close(theirs)
+if ends == 'socket': s = socket.socket(fileno=ours)
+with open('data', 'wb') as f: f.write(data)
+print(eval(call), flush=True)
+os.close(ours)
+os._exit(os.waitpid(pid, 0)[1] != 0)
+'''
+# name: (what lies between the two, the call, whether it receives)
+CASES = {
+    'write': ('pipe', 'os.write(ours, data)', ''),
+    'writev': ('pipe', 'os.writev(ours, [data[:1], data[1:2000000], b"", data[2000000:]])', ''),
+    'send': ('socket', 's.send(data)', ''),
+    'sendfile': ('socket', 'os.sendfile(ours, os.open("data", os.O_RDONLY), 0, len(data))', ''),
+    'recv': ('socket', '(s.recv(len(data), socket.MSG_WAITALL) == data) * len(data)', 'receives'),
+}
+
+
+def one(y, name):
+    p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + PROGRAM, *CASES[name]], boundaries=True)
+    try:
+        for place in WAY:
+            child = promises.at_pause(y, p)
+            assert child, f'it has ended on its way to {place}: {p.finish(y.pump)}'
+            r, _, _, _, why = y.move(p.pid, place)
+            assert r == 0, f'it is not moved to {place}: {why}'
+            p.go(child)
+        got = p.finish(y.pump)
+        assert got == (0, b'%d\n' % TOTAL), f'{got} instead of {TOTAL} bytes'
+    finally:
+        p.close()
+
+
+def run(argv):
+    y = promises.start_yard()
+    promises.each_case(y, [(name, lambda name=name: one(y, name)) for name in promises.names_of(argv) or CASES])
+
+
+promises.main(run)
