@@ -44,7 +44,7 @@
 
 /* What was made of one of its files of /proc for the guest, who has read it up to pos. Empty and not ended: none. */
 struct shepherd_view {
-	int fd; /* by which it was read last; it may have been closed */
+	int fd; /* by which it was read; it may have been closed */
 	struct view of;
 	uint64_t pos;
 	struct buf text;
@@ -129,29 +129,32 @@ static bool leads_to(const struct shepherd *s, int fd, const struct view *v)
 	return inspect_view(s->pid, fd, &now) == 0 && same_view(&now, v);
 }
 
-/* Is it of the open file that the process has at fd? */
-static bool is_of(const struct shepherd *s, const struct shepherd_view *k, int fd)
+static bool are_duplicates(const struct shepherd *s, int fd, int other)
 {
-	return is_used(k) && (k->fd == fd || syscall(SYS_kcmp, s->pid, s->pid, KCMP_FILE, (unsigned long)k->fd,
-						     (unsigned long)fd) == 0);
+	return syscall(SYS_kcmp, s->pid, s->pid, KCMP_FILE, (unsigned long)fd, (unsigned long)other) == 0;
 }
 
 /* What is known of a descriptor that stands there. One that stands just where a closed one stood is taken for its
  * duplicate: to be sure, we would have to keep the file open. */
 static struct shepherd_view *find_view(struct shepherd *s, int fd, const struct view *v, uint64_t pos)
 {
-	struct shepherd_view *closed = NULL;
+	struct shepherd_view *duplicate = NULL, *closed = NULL;
 
 	for (size_t i = 0; pos && i < ARRAY_SIZE(s->procfs->views); i++) {
 		struct shepherd_view *k = &s->procfs->views[i];
 
 		if (!is_used(k) || !same_view(&k->of, v) || k->pos != pos)
 			continue;
-		if (is_of(s, k, fd))
+		if (k->fd == fd)
 			return k;
-		if (!leads_to(s, k->fd, v))
+		if (are_duplicates(s, k->fd, fd))
+			duplicate = k;
+		else if (!leads_to(s, k->fd, v))
 			closed = k;
 	}
+	if (duplicate || !closed)
+		return duplicate;
+	closed->fd = fd;
 	return closed;
 }
 
@@ -172,15 +175,16 @@ static void forget_closed(struct shepherd *s, int fd, const struct view *v)
 	}
 }
 
-/* Room for a descriptor: its own, or an empty one, or one whose text has been read; at last somebody's. */
-static struct shepherd_view *claim_view(struct shepherd *s, int fd)
+/* Room for a descriptor: its own, an empty one, that of a closed file with its number, or one whose text has been
+ * read; at last somebody's. */
+static struct shepherd_view *claim_view(struct shepherd *s, int fd, const struct view *v)
 {
 	struct shepherd_view *best = &s->procfs->views[s->procfs->next++ % ARRAY_SIZE(s->procfs->views)];
 	unsigned good = 0;
 
 	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++) {
 		struct shepherd_view *k = &s->procfs->views[i];
-		unsigned is = is_of(s, k, fd) ? 3 : !is_used(k) ? 2 : k->ended ? 1 : 0;
+		unsigned is = !is_used(k) ? 3 : k->fd != fd ? k->ended : same_view(&k->of, v) ? 4 : 2;
 
 		if (is > good) {
 			good = is;
@@ -195,6 +199,7 @@ static struct shepherd_view *claim_view(struct shepherd *s, int fd)
 			forget_view(&s->procfs->views[i]);
 	}
 	best->fd = fd;
+	best->of = *v;
 	return best;
 }
 
@@ -292,7 +297,7 @@ static int scatter_text(struct deputy *d, const uint8_t *p, uint64_t n, uint64_t
 	return r;
 }
 
-/* 1: the other process that the file is of has ended, or another thread has closed the file. */
+/* ESRCH: whom the file is of has ended. EBADF: another thread has closed or replaced the descriptor. */
 static int seek_descriptor(struct deputy *d, uint64_t pos)
 {
 	int64_t v = 0;
@@ -302,9 +307,9 @@ static int seek_descriptor(struct deputy *d, uint64_t pos)
 		r = tracee_syscall(&d->t, &v, SYS_lseek, (uint64_t)d->view->fd, pos, SEEK_SET, 0, 0, 0);
 	if (r == 0)
 		r = tracee_unmask(&d->t);
-	if (r == 0 && v < 0)
-		return 1;
-	return r < 0 ? r : v == (int64_t)pos ? 0 : -EPROTO;
+	if (r < 0 || v == (int64_t)pos)
+		return r;
+	return v == -ESRCH || view_is_theirs(d->view->of.kind) ? ESRCH : EBADF;
 }
 
 static int deliver_view(struct deputy *d, struct shepherd_view *k)
@@ -321,8 +326,7 @@ static int deliver_view(struct deputy *d, struct shepherd_view *k)
 	if (d->t.stop == TRACEE_ENDED)
 		process_ended(d->s);
 	if (r != 0)
-		return r < 0 ? r : call_finish(d, view_is_theirs(d->view->of.kind) ? -ESRCH : -EBADF);
-	k->fd = d->view->fd;
+		return r < 0 ? r : call_finish(d, -r);
 	k->pos = d->view->pos + n;
 	if (!n) {
 		buf_release(&k->text);
@@ -369,7 +373,7 @@ static int leave_to_kernel(struct deputy *d)
 	struct procfs *p = d->s->procfs;
 
 	for (size_t i = 0; i < ARRAY_SIZE(p->views); i++) {
-		if (is_of(d->s, &p->views[i], d->view->fd))
+		if (p->views[i].fd == d->view->fd)
 			forget_view(&p->views[i]);
 	}
 	return call_start(d);
@@ -377,12 +381,11 @@ static int leave_to_kernel(struct deputy *d)
 
 static int deliver_state(struct deputy *d, char state)
 {
-	struct shepherd_view *k = claim_view(d->s, d->view->fd);
+	struct shepherd_view *k = claim_view(d->s, d->view->fd, &d->view->of);
 	_cleanup_free_ char *text = NULL;
 
 	/* We may see more than the process. So not by its descriptor, which may be any file by now, and only of what is
 	 * still its user's guest. */
-	k->of = d->view->of;
 	if (inspect_view_text(&k->of, k->of.kind, &text) < 0 || !task_state_known(subject_thread(d)) ||
 	    view_with_state(k->of.kind, text, state, &k->text) < 0)
 		return leave_to_kernel(d);
@@ -546,8 +549,7 @@ static int answer_read(struct deputy *d, const struct wire_view_tell *m)
 	}
 	if (!leads_to(d->s, d->view->fd, &d->view->of)) /* another thread has closed or replaced it meanwhile */
 		return procfs_concerns(d) ? procfs_begin(d) : call_start(d);
-	k = claim_view(d->s, d->view->fd);
-	k->of = d->view->of;
+	k = claim_view(d->s, d->view->fd, &d->view->of);
 	r = compose_view(d, m, &k->text);
 	if (r < 0) {
 		buf_release(&k->text);
@@ -587,8 +589,7 @@ static void note_end(struct shepherd *s, int fd)
 	if (inspect_view(s->pid, fd, &v) < 0 || v.kind < VIEW_MAPS || v.kind > VIEW_STATUS ||
 	    about_descriptor(s, fd, &pos, &flags) < 0 || !pos)
 		return;
-	k = claim_view(s, fd);
-	k->of = v;
+	k = claim_view(s, fd, &v);
 	k->pos = pos;
 	k->ended = true;
 }

@@ -233,11 +233,10 @@ print(sorted(seen))
     'own-replaced': (0, None, '''
 pause()
 its, (pipe, _) = os.open('/proc/self/stat', os.O_RDONLY), os.pipe2(os.O_NONBLOCK)
-fd, seen = os.dup(its), set()
+fd, null, seen = os.dup(its), os.open('/dev/null', os.O_RDONLY), set()
 def replace():
     while reads < 200:
-        os.dup2(pipe, fd)
-        os.dup2(its, fd)
+        for other in (pipe, its, null, its): os.dup2(other, fd)
 t, reads = threading.Thread(target=replace), 0
 t.start()
 while t.is_alive():
@@ -245,7 +244,7 @@ while t.is_alive():
     try: seen.add(os.read(fd, 1))
     except OSError as e: seen.add(e.errno)
     reads += 1
-print(seen - {str(me)[:1].encode(), errno.EAGAIN, errno.EBADF})
+print(seen - {str(me)[:1].encode(), b'', errno.EAGAIN, errno.EBADF})
 '''),
     # Opened at home: it goes along, keeps its place, and tells of where the process is.
     'taken-along': (0, None, '''
@@ -297,6 +296,7 @@ os.lseek(fd, 0, 0)
 by_another(fd, whole)
 begun = by_another(status, lambda other: os.read(other, 3)).decode()
 grow()
+print([whole(fd)])
 pause()
 print([whole(fd)], field(begun + whole(status), 'Tgid') == str(me))
 '''),
