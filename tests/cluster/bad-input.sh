@@ -101,7 +101,7 @@ for point in guest-ordered guest-image guest-built; do
 done
 at_home "a killed node"
 
-# sent PID NODE: the cluster may have sent it there by itself, or be moving it; and these jobs may overload a node for a while
+# sent PID NODE: it may be there already, or on its way; and these jobs may overload a node for a while
 is_sent() { on n1 godwit migrate "$1" "$2" >"$work/said" 2>&1 || grep -q "already" "$work/said"; }
 sent() { wait_quietly 60 is_sent "$@" || bad "$1 does not go to $2: $(cat "$work/said")"; }
 
@@ -112,7 +112,7 @@ killed=$pid
 steady terminated n1
 terminated=$pid
 # shellcheck disable=SC2016 # its own variables
-start filled n1 godwit run --node n2 "$python" -c 'import os, sys
+start filled n1 godwit run --pin --node n2 "$python" -c 'import os, sys
 memory = bytearray(300 << 20)
 for i in range(0, len(memory), 4096): memory[i] = i >> 12 & 255
 print("filled", flush=True)
@@ -121,7 +121,7 @@ print(all(memory[i] == i >> 12 & 255 for i in range(0, len(memory), 4096)))' "$w
 printf 'filled\nTrue\n' >"$work/filled.want"
 filled=$pid
 wait_quietly 60 test -s "$work/filled/out" || bad "it does not begin"
-start impatient n1 godwit run --node n2 --patience 10s perl -e '1 while 1'
+start impatient n1 godwit run --pin --node n2 --patience 10s perl -e '1 while 1'
 impatient=$pid
 sent "$filled" home
 sent "$killed" n2
