@@ -28,7 +28,7 @@ struct launch {
 	struct node *node;
 	struct loop_watch *deadline;
 	uint64_t id;
-	bool shepherd;
+	bool stays; /* the helper is not ended although nobody waits */
 	launch_fn fn; /* NULL: nobody waits any more */
 	void *arg;
 };
@@ -59,7 +59,7 @@ static void launch_end(struct launch *l, pid_t pid, const struct err *e)
 	loop_remove(l->deadline);
 	if (l->fn)
 		l->fn(n, l->arg, pid, e);
-	else if (pid > 0 && !l->shepherd)
+	else if (pid > 0 && !l->stays)
 		launch_kill(n, pid);
 	free(l);
 }
@@ -208,7 +208,7 @@ struct launch *launch_shepherd(struct node *n, pid_t pid, launch_fn fn, void *ar
 	struct launch *l = send_request(n, m.id, NODE_FRAME(n, launch_shepherd, &m), -1, fn, arg, e);
 
 	if (l)
-		l->shepherd = true;
+		l->stays = true;
 	return l;
 }
 
@@ -244,6 +244,13 @@ void launch_forget(struct launch *l)
 {
 	if (l)
 		l->fn = NULL;
+}
+
+void launch_keep(struct launch *l)
+{
+	launch_forget(l);
+	if (l)
+		l->stays = true;
 }
 
 void launcher_tell(struct node *n, const struct buf *frame)

@@ -28,6 +28,7 @@ struct launch *launch_opener(struct node *n, const char *user, uid_t uid, int fd
 			     struct err *e);
 struct launch *launch_hook(struct node *n, const struct wire_launch_hook *m, launch_fn fn, void *arg, struct err *e);
 void launch_forget(struct launch *l); /* its function will not be called; the helper, if one comes, is ended */
+void launch_keep(struct launch *l); /* likewise, but the helper stays: it has spoken before the launcher */
 void launch_kill(struct node *n, pid_t pid);
 void launcher_tell(struct node *n, const struct buf *frame); /* what needs no answer; NULL: nothing */
 

@@ -150,6 +150,7 @@ static void order_agent(struct offer *o, struct helper *h)
 				      .mono_ahead_ns = o->mono_ahead_ns};
 
 	o->agent = h->os_pid;
+	launch_keep(take_ptr(o->launch));
 	if (fault_point(FAULT_AGENT_SPAWNED) < 0) {
 		drop_offer(o, REASON_FAULT, "fault point agent-spawned");
 		return;

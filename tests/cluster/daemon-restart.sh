@@ -147,6 +147,28 @@ late_orders() {
 }
 aside late_orders
 
+late_launcher() {
+	echo "# a guest runs before its launcher has said that there is an agent"
+	export GODWIT_FAULT_FILE=$work/faults
+	: >"$work/faults"
+	up 3
+	expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
+	start second n1 sleep 1000
+	second=$pid
+	start first n1 sleep 1000
+	says "it has a shepherd" 0 "$pid" on n1 godwit migrate "$pid" n2
+	fault launch-forked:hold
+	says "it moves on" 0 "$pid" on n1 godwit migrate "$pid" n3
+	logs "its host knows" n3 "guest $pid .*has come"
+	wait_for "the launcher stands" 60 on n3 pgrep -r T godwit-launcher
+	fault ""
+	on n3 pkill -CONT godwit-launcher
+	says "the launcher has caught up" 0 "$second" on n1 godwit migrate "$second" n3
+	says "and the first is alive" 0 "n3 -> n1" on n1 godwit migrate "$pid" home
+	on n1 kill "$pid" "$second"
+}
+aside late_launcher
+
 cluster
 
 echo "# killed while a process is away"
