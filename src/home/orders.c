@@ -362,9 +362,12 @@ static int tell_sentence(struct shepherd *s, const uint8_t *body, size_t n)
 
 static int give_up_host(struct shepherd *s, const uint8_t *body, size_t n)
 {
-	if (s->host[0])
+	struct wire_helper_give_up m;
+	int r = wire_helper_give_up_decode(&m, body, n);
+
+	if (r == 0 && s->host[0] && wire_str_equal(m.node, s->host))
 		deputy_lost(s, "its host was removed from the cluster");
-	return 0;
+	return r;
 }
 
 static int set_lending(struct shepherd *s, const uint8_t *body, size_t n)

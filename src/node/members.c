@@ -254,7 +254,7 @@ bool members_removed(const struct node *n, const char *name)
 
 static void give_up(struct node *n, struct tracked *t, void *arg)
 {
-	const struct wire_helper_give_up m = {0};
+	const struct wire_helper_give_up m = {.node = wire_str(t->host)};
 
 	if (!t->host[0] || !t->shepherd || !members_removed(n, t->host))
 		return;
@@ -267,7 +267,7 @@ static void give_up(struct node *n, struct tracked *t, void *arg)
 
 void members_check_helper(struct helper *h)
 {
-	const struct wire_helper_give_up m = {0};
+	const struct wire_helper_give_up m = {.node = wire_str(h->home)};
 	struct node *n = h->node;
 
 	if (h->kind == HELPER_SHEPHERD && members_removed(n, h->host))
