@@ -537,7 +537,7 @@ static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *
 	m->launch = NULL;
 	if (e->code)
 		fail_move(m, false, e);
-	/* else its HELPER_HELLO goes on, or has done so */
+	/* else its HELPER_HELLO goes on */
 }
 
 /* The shepherd is ordered, or first started. */
@@ -564,8 +564,10 @@ void moves_helper_hello(struct helper *h)
 
 	if (t)
 		say_now(t);
-	if (t && t->move && t->move->state == MOVE_LAUNCH)
-		order_shepherd(t->move, MOVE_ORDERED);
+	if (!t || !t->move || t->move->state != MOVE_LAUNCH)
+		return;
+	launch_keep(take_ptr(t->move->launch));
+	order_shepherd(t->move, MOVE_ORDERED);
 }
 
 /* ---- OFFER ---------------------------------------------------------------------------------------------------- */

@@ -174,8 +174,9 @@ void offers_helper_hello(struct helper *h)
 	guest_memory_agent(h);
 	if (o && o->state == OFFER_LAUNCH)
 		order_agent(o, h);
-	else if (!o && h->state == HELPER_PREPARING)
-		launch_kill(h->node, h->os_pid); /* its offer was given back, or belonged to the daemon before us */
+	/* Its offer was given back, or belonged to the daemon before us. One that has a link may pass GO any moment. */
+	else if (!o && h->state == HELPER_PREPARING && !h->link_id)
+		launch_kill(h->node, h->os_pid);
 }
 
 static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *e)
@@ -238,10 +239,12 @@ void offers_job(struct node *n, const struct peer *p, const struct wire_peer_job
 
 	if (!m->mig)
 		launcher_tell(n, NODE_FRAME(n, launch_limit, &anew));
-	if (!o || strcmp(o->home, p->name) != 0 || o->state > OFFER_PREPARE)
+	if (!o || strcmp(o->home, p->name) != 0)
 		return; /* the offer was refused, or given up */
 	wire_str_copy(o->job, sizeof(o->job), m->job);
 	o->cpu_milli = m->cpu_milli;
+	if (o->state > OFFER_PREPARE) /* the agent was quicker than this message */
+		limit_guest(o);
 }
 
 void offers_link(struct node *n, int fd, uint64_t link_id)

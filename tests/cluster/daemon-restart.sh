@@ -147,9 +147,9 @@ late_orders() {
 }
 aside late_orders
 
-late_launcher() {
+late_words() {
 	echo "# a guest runs before its launcher has said that there is an agent"
-	export GODWIT_FAULT_FILE=$work/faults
+	export GODWIT_FAULT_FILE=$work/faults GODWIT_LOG=debug
 	: >"$work/faults"
 	up 3
 	expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
@@ -162,12 +162,38 @@ late_launcher() {
 	logs "its host knows" n3 "guest $pid .*has come"
 	wait_for "the launcher stands" 60 on n3 pgrep -r T godwit-launcher
 	fault ""
-	on n3 pkill -CONT godwit-launcher
+	for n in n1 n2 n3; do on $n pkill -CONT godwit-launcher; done
 	says "the launcher has caught up" 0 "$second" on n1 godwit migrate "$second" n3
 	says "and the first is alive" 0 "n3 -> n1" on n1 godwit migrate "$pid" home
+
+	echo "# a host's next daemon finds an agent that waits for GO"
+	fault shep-ready:hold
+	on n1 godwit migrate "$pid" n2 >"$work/ordered" 2>&1 &
+	order=$!
+	wait_for "the guest is built" 60 held 1
+	fault ""
+	old=$(call n2 Status '{}' --print pid)
+	godwit sandbox kill n2 daemon
+	expect_soon "n2 has another daemon" n2 Status '{}' "r['pid'] != $old and r['launcher']"
+	logs "which has heard of the agent" n2 "agent .* greets, process $pid$"
+	wait_for "its launcher has done what it was told" 60 on n1 godwit migrate "$second" n2
+	on n1 pkill -CONT -r T godwit-
+	wait $order || bad "the move fails: $(cat "$work/ordered")"
+	says "the other goes home" 0 "n2 -> n1" on n1 godwit migrate "$second" home
+
+	echo "# a node is removed that a process is just leaving"
+	fault shep-go-sent:hold
+	on n1 godwit migrate "$pid" n3 >"$work/ordered" 2>&1 &
+	order=$!
+	wait_for "it is past GO" 60 held 1
+	fault ""
+	says "the node is removed" 0 "" on n1 godwit node forget n2
+	on n1 pkill -CONT -r T godwit-
+	wait $order || bad "the move fails: $(cat "$work/ordered")"
+	says "the process lives" 0 "n3 -> n1" on n1 godwit migrate "$pid" home
 	on n1 kill "$pid" "$second"
 }
-aside late_launcher
+aside late_words
 
 cluster
 
