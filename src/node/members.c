@@ -265,6 +265,11 @@ static void give_up(struct node *n, struct tracked *t, void *arg)
 	n->members->give_up_ns = clock_mono_ns() + GIVE_UP_NS;
 }
 
+void members_check_process(struct tracked *t)
+{
+	give_up(t->node, t, NULL);
+}
+
 void members_check_helper(struct helper *h)
 {
 	const struct wire_helper_give_up m = {.node = wire_str(h->home)};

@@ -21,6 +21,7 @@ struct conn;
 struct helper;
 struct node;
 struct peer;
+struct tracked;
 struct wire_peer_members;
 
 enum member_state { /* what is higher replaces what is lower; the numbers are those on the wire and in members.json */
@@ -48,6 +49,8 @@ void members_note(struct node *n, const char *name, const uint8_t key[static KEY
 int members_remove(struct node *n, const char *name, struct err *e) _must_check_;
 /* Ends the process of a helper whose other node was removed. */
 void members_check_helper(struct helper *h);
+/* It has reached a host: ends it if that node was removed meanwhile. */
+void members_check_process(struct tracked *t);
 bool members_known(const struct node *n, const char *name); /* is there a member of that name? */
 json_t *members_names(const struct node *n); /* of those that count; an array */
 bool members_strict(const struct node *n); /* was any node removed? */

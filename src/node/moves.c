@@ -30,6 +30,7 @@
 #include "json.h"
 #include "launcher.h"
 #include "lives.h"
+#include "members.h"
 #include "metrics.h"
 #include "moves.h"
 #include "node.h"
@@ -484,6 +485,7 @@ static void note_moved(struct tracked *t, const struct wire_helper_moved *w, con
 	if (note_place(t, w->host))
 		lives_placed(t, ordered ? causes[m->cause].reason : w->reason, ordered ? causes[m->cause].why : NULL,
 			     w->freeze_us);
+	members_check_process(t);
 }
 
 void moves_helper_moved(struct helper *h, const struct wire_helper_moved *w)

@@ -191,7 +191,18 @@ late_words() {
 	on n1 pkill -CONT -r T godwit-
 	wait $order || bad "the move fails: $(cat "$work/ordered")"
 	says "the process lives" 0 "n3 -> n1" on n1 godwit migrate "$pid" home
-	on n1 kill "$pid" "$second"
+
+	echo "# a node is removed that a process is just reaching"
+	fault shep-started:hold
+	on n1 godwit migrate "$pid" n3 >"$work/ordered" 2>&1 &
+	order=$!
+	wait_for "it runs there" 60 held 1
+	fault ""
+	says "that node is removed" 0 "" on n1 godwit node forget n3
+	on n1 pkill -CONT -r T godwit-
+	wait $order
+	logs "the process ends" n1 "process $pid .*its host was removed"
+	on n1 kill "$second"
 }
 aside late_words
 
