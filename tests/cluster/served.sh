@@ -32,7 +32,7 @@ reads() {
 	local name=$1 counted=$2 pattern traces
 	shift 2
 	# shellcheck disable=SC2016 # perl's own
-	start "$name" n1 godwit run --node n2 perl -e 'until (-e "$ARGV[0]/stop") {
+	start "$name" n1 godwit run --pin --node n2 perl -e 'until (-e "$ARGV[0]/stop") {
 		open my $f, "<", "$ARGV[0]/../home/equal" or die; sysread $f, $_, 4096 for 1 .. 40; select undef, undef, undef, 0.05 }' "$work/$name"
 	: >"$work/$name.want"
 	expect_soon "why counts what is $name, and what goes home" n1 Why "{\"pid\":$pid}" \

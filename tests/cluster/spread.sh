@@ -73,7 +73,7 @@ wait_quietly 60 test -s "$work/named/status" || bad "it does not end"
 
 echo "# a process says how it wants to be treated"
 # shellcheck disable=SC2016 # the program's own variables
-start self n1 godwit run --home "$python" -c 'import os, subprocess, sys
+start self n1 godwit run --pin "$python" -c 'import os, subprocess, sys
 def treat(how): subprocess.run(["godwit", "treat", how, str(os.getpid())], check=True)
 def work_until(name):
     while not os.path.exists(sys.argv[1] + "/" + name): sum(range(20000))
@@ -110,13 +110,12 @@ for i in 1 2 3; do
 done
 start copier n1 godwit run dd if=/dev/zero of=/dev/null bs=1
 copier=$pid
-start caller n1 godwit run --home "$python" -c 'import os, sys
+start caller n1 godwit run --pin "$python" -c 'import os, sys
 while not os.path.exists(sys.argv[1]): pass
 print("called")' "$work/caller/stop"
 echo "called" >"$work/caller.want"
-# unless it has left already
-call n1 Migrate "{\"pid\":$pid,\"to\":\"n2\"}" 'r["where"] == "n2"' >"$work/said" 2>&1 || [ "$(place n1 "$pid")" != n1 ] ||
-	bad "it does not move: $(cat "$work/said")"
+call n1 Migrate "{\"pid\":$pid,\"to\":\"n2\"}" 'r["where"] == "n2"' >"$work/said" 2>&1 || bad "it does not move: $(cat "$work/said")"
+on n1 godwit unpin "$pid" >"$work/said" 2>&1 || bad "it stays pinned: $(cat "$work/said")"
 expect_soon "it is home again" n1 Where "{\"pid\":$pid}" 'r["state"] == "home"'
 expect_soon "and known for its calls" n1 Why "{\"pid\":$pid}" 'any("its place is at home" in x["sentence"] for x in r["reasons"])'
 let_end caller
@@ -178,7 +177,7 @@ says "another user may not take it home" 3 "belongs to another user" on -u daemo
 let_end user
 
 echo "# a node leaves the cluster whose daemon has just begun"
-steady last n1 godwit run --node n3
+steady last n1 godwit run --pin --node n3
 expect_soon "a guest is there" n3 Processes '{}' "any(x['pid'] == $pid for x in r['processes'])"
 godwit sandbox kill n3 daemon
 wait_for "n3 leaves" 60 call n3 Leave '{}' True
