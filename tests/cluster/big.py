@@ -28,7 +28,7 @@ P, S, I, L = ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int, ctypes.c_long
 c.mmap.restype = c.mremap.restype = P
 c.mmap.argtypes = [P, S, I, I, I, L]
 c.mremap.argtypes = [P, S, S, I, P]
-for f in (c.munmap, c.madvise, c.mprotect): f.argtypes = [P, S, I]
+for f in (c.munmap, c.madvise, c.mprotect, c.msync): f.argtypes = [P, S, I]
 for f in (c.read, c.write): f.argtypes = [I, P, S]
 RW, PRIVATE, ANON, FIXED, NORESERVE = 3, 2, 0x20, 0x10, 0x4000
 def new(pages, at=None, flags=0): return c.mmap(at, pages * PAGE, RW, PRIVATE | ANON | flags | (FIXED if at else 0), -1, 0)
