@@ -317,6 +317,6 @@ int requests_serve(struct client *c, const uint8_t *p, size_t n, struct order *o
 						   : requests[i].check(c, o, e);
 	*ret_pid = r < 0 ? r : requests[i].run(c, o, e);
 	if (*ret_pid > 0 && fault_point(FAULT_LAUNCH_FORKED) < 0)
-		log_debug("fault point launch-forked"); /* only its kill and stall mean something here */
+		log_debug("fault point launch-forked"); /* its error means nothing here */
 	return 0;
 }

@@ -147,6 +147,13 @@ late_orders() {
 }
 aside late_orders
 
+hold_move() { # NAME POINT NODE: the move of $pid there stands at that point; its command is $order
+	fault "$2:hold"
+	on n1 godwit migrate "$pid" "$3" >"$work/ordered" 2>&1 &
+	order=$!
+	wait_for "$1" 60 held 1
+	fault ""
+}
 late_words() {
 	echo "# a guest runs before its launcher has said that there is an agent"
 	export GODWIT_FAULT_FILE=$work/faults GODWIT_LOG=debug
@@ -167,40 +174,28 @@ late_words() {
 	says "and the first is alive" 0 "n3 -> n1" on n1 godwit migrate "$pid" home
 
 	echo "# a host's next daemon finds an agent that waits for GO"
-	fault shep-ready:hold
-	on n1 godwit migrate "$pid" n2 >"$work/ordered" 2>&1 &
-	order=$!
-	wait_for "the guest is built" 60 held 1
-	fault ""
+	hold_move "the guest is built" shep-ready n2
 	old=$(call n2 Status '{}' --print pid)
 	godwit sandbox kill n2 daemon
 	expect_soon "n2 has another daemon" n2 Status '{}' "r['pid'] != $old and r['launcher']"
 	logs "which has heard of the agent" n2 "agent .* greets, process $pid$"
 	wait_for "its launcher has done what it was told" 60 on n1 godwit migrate "$second" n2
 	on n1 pkill -CONT -r T godwit-
-	wait $order || bad "the move fails: $(cat "$work/ordered")"
+	wait "$order" || bad "the move fails: $(cat "$work/ordered")"
 	says "the other goes home" 0 "n2 -> n1" on n1 godwit migrate "$second" home
 
 	echo "# a node is removed that a process is just leaving"
-	fault shep-go-sent:hold
-	on n1 godwit migrate "$pid" n3 >"$work/ordered" 2>&1 &
-	order=$!
-	wait_for "it is past GO" 60 held 1
-	fault ""
+	hold_move "it is past GO" shep-go-sent n3
 	says "the node is removed" 0 "" on n1 godwit node forget n2
 	on n1 pkill -CONT -r T godwit-
-	wait $order || bad "the move fails: $(cat "$work/ordered")"
+	wait "$order" || bad "the move fails: $(cat "$work/ordered")"
 	says "the process lives" 0 "n3 -> n1" on n1 godwit migrate "$pid" home
 
 	echo "# a node is removed that a process is just reaching"
-	fault shep-started:hold
-	on n1 godwit migrate "$pid" n3 >"$work/ordered" 2>&1 &
-	order=$!
-	wait_for "it runs there" 60 held 1
-	fault ""
+	hold_move "it runs there" shep-started n3
 	says "that node is removed" 0 "" on n1 godwit node forget n3
 	on n1 pkill -CONT -r T godwit-
-	wait $order
+	wait "$order"
 	logs "the process ends" n1 "process $pid .*its host was removed"
 	on n1 kill "$second"
 }
