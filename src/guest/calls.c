@@ -24,6 +24,7 @@
 #include "memory.h"
 #include "names.h"
 #include "postcopy.h"
+#include "precopy.h"
 #include "served.h"
 #include "signals.h"
 #include "threads.h"
@@ -483,6 +484,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 		return thread_ended_at_home(g);
 	if (g->call.nr == SYS_mmap)
 		return agent_map_end(g, ret);
+	precopy_replied(g);
 	return agent_answer(a, g->call.id, ret, 0);
 }
 

@@ -86,6 +86,13 @@ bool precopy_holds(struct guest_thread *g)
 	return g->paced;
 }
 
+/* A hold passes over a thread whose call is at home. */
+void precopy_replied(struct guest_thread *g)
+{
+	if (brake.holds && brake.of == g->a->home_pid && g->t.stop == TRACEE_RUNNING && !g->t.asked)
+		(void)!tracee_interrupt(&g->t); /* if it has ended, that will be seen */
+}
+
 static void release(struct agent *a)
 {
 	brake.holds = false;

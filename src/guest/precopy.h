@@ -9,5 +9,6 @@ int precopy_begin(struct agent *a) _must_check_; /* PRECOPY */
 int precopy_next(struct agent *a) _must_check_; /* PRECOPY_NEXT */
 /* The thread stands, and would go on. True: not now; agent_stands() is called again later. */
 bool precopy_holds(struct guest_thread *g);
+void precopy_replied(struct guest_thread *g); /* its call is about to be answered */
 
 #endif

@@ -116,7 +116,7 @@ print(c.poll(P(at(2000)), 1, 1000), fds[1] >> 16, number(to + 1001 * PAGE), numb
 print(all_of(big), all_of(to, 2 * N))
 '''),
     'moved-away': (0, '''
-wall = new(1, at(N))
+c.mmap(at(N), PAGE, RW, PRIVATE | ANON, -1, 0)  # a wall, unless something else lies there
 pause()
 q = c.mremap(at(0), N * PAGE, 2 * N * PAGE, 1, None)
 print(q != big, [number(q + i * PAGE) for i in (0, 1, N - 1, N, 2 * N - 1)], new(N, big) == big)
@@ -352,6 +352,14 @@ other.join()
 seen = len(ticks)
 while len(ticks) == seen: signal.pause()
 signal.setitimer(signal.ITIMER_REAL, 0)
+''',
+    # Most of its time it waits for a call, in which the host cannot hold it.
+    'calls': '''
+view, n = memoryview((ctypes.c_char * (N * PAGE)).from_address(big)).cast("B"), 0
+while away():
+    part = slice(n * PAGE, (n + 500) * PAGE, PAGE)
+    view[part], n = bytes(view[part]), (n + 500) % N
+    select.select([], [], [], 0.0005)
 ''',
     # A page may be gone between the look at it and its copy.
     'drops': '''
