@@ -28,6 +28,12 @@ import argparse, asyncio, decimal, email.message, http.client, json, logging, sy
 print(len(sys.modules))'''
 WALK = '''import os
 print(sum(e.stat(follow_symlinks=False).st_size for top, _, _ in os.walk(open('go').read()) for e in os.scandir(top)))'''
+SPLIT = '''import tempfile
+place = tempfile.mkdtemp(dir='.')
+open('go').readline()
+for i in range(3000):
+    with open(f'{place}/{i}', 'w') as f: print(i, file=f)
+print(i)'''
 
 Program = tuple[list[str], str, float | None]  # what is run, what it is told, and the goal
 
@@ -35,6 +41,7 @@ Program = tuple[list[str], str, float | None]  # what is run, what it is told, a
 def programs(tree: str) -> dict[str, Program]:
     cc1, system = (subprocess.check_output(['gcc', x], text=True).strip() for x in ('-print-prog-name=cc1', '-print-multiarch'))
     compiler = [cc1, '-quiet', '-imultiarch', system, '-O2', '-imacros', 'go', '-o', '-']
+    files = subprocess.check_output(['find', tree, '-type', 'f', '-print0'], text=True)
     return {
         'cc1': (compiler + ['large.c'], '\n', 2),
         'cc1 of headers only': (compiler + ['headers.c'], '\n', None),
@@ -42,6 +49,8 @@ def programs(tree: str) -> dict[str, Program]:
         'find -name': (['find', '-files0-from', 'go', '-name', 'a*.h'], tree, 2),
         'find -size': (['find', '-files0-from', 'go', '-size', '+100k'], tree, 2),
         'grep -r': (['grep', '-rlf', 'go', tree], 'O_TMPFILE\n', None),
+        'wc -l': (['wc', '-l', '--files0-from', 'go'], files, None),
+        'python3 writing small files': (['python3', '-c', SPLIT], '\n', None),
         'python3 imports': (['python3', '-c', IMPORTS], '\n', None),
         'python3 os.walk': (['python3', '-c', WALK], tree, None),
     }
@@ -88,7 +97,7 @@ def once(yard: Yard, directory: str, program: Program, host: str | None) -> tupl
 
 
 def bench() -> None:
-    a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], tree=('/usr/include', 'what tar, find and grep go through'),
+    a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], tree=('/usr/include', 'what tar, find, grep and wc go through'),
                           programs=('', 'names, with commas between; none: all'))
     results = measure.Results(a.out)
     with tempfile.TemporaryDirectory() as directory:

@@ -270,15 +270,3 @@ int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct g
 	f->position = (uint64_t)to;
 	return reads_answer(g->a, req, f, f->position, to);
 }
-
-/* Others may change the attributes, in spite of the lease. */
-int reads_attributes(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f, uint64_t to)
-{
-	struct agent *a = g->a;
-	int r;
-
-	if (!lent_is_fresh(a, &f->moment) || agent_mem_write(a, to, f->attributes, sizeof(f->attributes)) < 0)
-		return 0;
-	r = agent_answer(a, req->id, 0, 0);
-	return r < 0 ? r : 1;
-}

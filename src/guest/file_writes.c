@@ -48,6 +48,7 @@ static void send_soon(struct agent *a)
 
 static int put_written(struct agent *a, struct guest_file *f, const struct wire_file_write *m)
 {
+	f->trial -= f->trial > 0;
 	if (m->placed)
 		f->written_to = m->at + m->content.len;
 	if (!f->pipe.heard_ns)

@@ -8,7 +8,7 @@
  * or at the third read in a row. From then on the descriptor's position is ours, and what is read comes ahead of the
  * guest. Before a call that may move, close or share the descriptor, home gets it back (FILE_BACK) with its position;
  * so it does when somebody wants to write the file, who waits for that, and when the guest leaves. file_reads.c,
- * file_scans.c and file_writes.c answer the calls.
+ * file_scans.c, file_writes.c and file_opens.c answer the calls.
  *
  * A direct file (FILE_DIRECT) lies on this node. We read it by the executor's own open file, whose lease says for how
  * long: once somebody wants to write it, home gets it back.
@@ -33,7 +33,6 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -221,10 +220,11 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 	for (size_t i = a->files->n; r == 0 && i-- > 0;) {
 		struct guest_file *f = a->files->v[i];
 
-		if (f->pipe.heard_ns || ends || needs_it_home(nr, args, f->fd, f->written))
+		f->touched |= (int)args[0] == f->fd ? !sysc_question(nr, args).asks
+						    : needs_it_home(nr, args, f->fd, false);
+		if (f->pipe.heard_ns || ends || needs_it_home(nr, args, f->fd, f->written) ||
+		    opens_trial_ends_by(f, nr, args))
 			r = lent_give_back(a, f);
-		else
-			f->touched |= (int)args[0] == f->fd && !sysc_question(nr, args).asks;
 	}
 	a->files->locks |= nr == SYS_fcntl && (args[1] == F_SETLK || args[1] == F_SETLKW);
 	/* A child may have what home has opened, but not told yet. */
@@ -297,16 +297,8 @@ static int serve_close(struct guest_thread *g, const struct seccomp_notif *req, 
 	return r < 0 ? r : 1;
 }
 
-static bool names_nothing(struct agent *a, uint64_t path)
-{
-	char first;
-
-	return agent_mem_read(a, path, &first, 1) == 0 && !first;
-}
-
 static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
 {
-	const __u64 *args = req->data.args;
 	unsigned nr = (unsigned)req->data.nr;
 
 	for (size_t i = 0; i < ARRAY_SIZE(transfers); i++) {
@@ -314,23 +306,13 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 			continue;
 		return f->written ? writes_serve(g, req, f, &transfers[i]) : reads_serve(g, req, f, &transfers[i]);
 	}
-	if (f->written)
-		return nr == SYS_pread64 ? scans_serve(g, req, f) : 0;
-	switch (nr) {
-	case SYS_close:
+	if (nr == SYS_pread64)
+		return scans_serve(g, req, f);
+	if (nr == SYS_close && !f->written)
 		return serve_close(g, req, f);
-	case SYS_lseek:
+	if (nr == SYS_lseek && !f->written)
 		return reads_seek(g, req, f);
-	case SYS_fstat:
-		return reads_attributes(g, req, f, args[1]);
-	case SYS_newfstatat:
-		return args[3] == AT_EMPTY_PATH && names_nothing(g->a, args[1]) ? reads_attributes(g, req, f, args[2])
-										: 0;
-	case SYS_ioctl:
-		return args[1] == TCGETS ? reads_answer(g->a, req, f, f->position, -ENOTTY) : 0;
-	default:
-		return 0;
-	}
+	return opens_serve(g->a, req, f);
 }
 
 /* Is it one that windows are good for? */
@@ -352,7 +334,7 @@ int files_call(struct guest_thread *g, const struct seccomp_notif *req)
 
 	if (!f)
 		return 0;
-	if (!f->written && !is_leased(a, f))
+	if (f->written ? opens_trial_has_expired(f) : !is_leased(a, f))
 		return lent_give_back(a, f);
 	reads_end(a, f);
 	if (f->direct >= 0)
@@ -444,18 +426,25 @@ static struct guest_file *add_file(struct agent *a, uint64_t seq, uint32_t fd, u
 	struct guest_file *f = wanted ? lent_new(a, fd, written) : NULL;
 
 	*ret = f ? 0 : refuse_file(a, id);
-	if (f)
-		f->id = id;
+	if (!f)
+		return NULL;
+	f->id = id;
+	opens_note(a, f, seq);
 	return f;
+}
+
+static void note_attributes(const struct agent *a, struct guest_file *f, const uint8_t *attributes)
+{
+	memcpy(f->attributes, attributes, sizeof(f->attributes));
+	f->moment = lent_moment(a, a->frames + 1); /* the REPLY */
 }
 
 static void begin_kept(const struct agent *a, struct guest_file *f, uint64_t position, const uint8_t *attributes)
 {
 	f->position = f->told = position;
 	content_begin(&f->content, position);
-	memcpy(f->attributes, attributes, sizeof(f->attributes));
+	note_attributes(a, f, attributes);
 	f->size = (uint64_t)((const struct stat *)f->attributes)->st_size;
-	f->moment = lent_moment(a, a->frames + 1); /* the REPLY */
 }
 
 int file_kept(struct agent *a, const uint8_t *body, size_t n)
@@ -512,6 +501,24 @@ int file_ahead(struct agent *a, const uint8_t *body, size_t n)
 		return r;
 	(void)add_file(a, m.seq, m.fd, m.file, true, &r);
 	return r;
+}
+
+int file_new(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_file_new m;
+	struct guest_file *f;
+	int r = wire_file_new_decode(&m, body, n);
+
+	if (r < 0 || m.attributes.len != sizeof(f->attributes))
+		return -EPROTO;
+	f = add_file(a, m.seq, m.fd, m.file, true, &r);
+	if (!f)
+		return r;
+	note_attributes(a, f, m.attributes.data);
+	if (a->threads_n > 1) /* another may have written the file while they were on their way */
+		f->moment.frames = 0;
+	opens_begin_trial(f);
+	return 0;
 }
 
 int file_recalled(struct agent *a, const uint8_t *body, size_t n)

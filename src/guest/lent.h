@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What files.c, file_reads.c, file_scans.c and file_writes.c share: the files that home has lent. */
+/* What files.c, file_reads.c, file_scans.c, file_writes.c and file_opens.c share: the files that home has lent. */
 #ifndef GODWIT_GUEST_LENT_H
 #define GODWIT_GUEST_LENT_H
 
@@ -21,7 +21,9 @@ struct moment {
 struct guest_file {
 	int fd; /* the guest's descriptor */
 	uint32_t id; /* home's number for it */
-	bool touched; /* home has made calls by the descriptor, which may have locked the file */
+	bool touched; /* home has made calls by the descriptor, which may have locked the file or moved a written one */
+	int flags; /* as F_GETFL gives them after the open(); 0: not known */
+	unsigned trial; /* writes that are to follow at once, or it goes back: file_opens.c */
 	unsigned streak; /* small calls in a row */
 	uint64_t read_to, written_to; /* where the last pread() and pwrite() ended */
 	int row; /* preads in a row, each near the one before; negative: so many do not count */
@@ -98,11 +100,15 @@ void reads_end(struct agent *a, struct guest_file *f); /* closes its window */
 int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		const struct transfer *t);
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f);
-int reads_attributes(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f, uint64_t to);
 int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret);
 int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f); /* pread() */
 int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_;
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		 const struct transfer *t);
+int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* any other call */
+void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq); /* it is lent behind that CALL */
+void opens_begin_trial(struct guest_file *f);
+bool opens_trial_has_expired(const struct guest_file *f);
+bool opens_trial_ends_by(const struct guest_file *f, unsigned nr, const uint64_t args[6]); /* a call at home */
 
 #endif

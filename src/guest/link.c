@@ -183,6 +183,7 @@ static const struct message ordinary[] = {
     {WIRE_FILE_KEPT, AGENT_RUNNING, AGENT_RUNNING, .body = file_kept},
     {WIRE_FILE_DIRECT, AGENT_RUNNING, AGENT_RUNNING, .body = file_direct},
     {WIRE_FILE_AHEAD, AGENT_RUNNING, AGENT_RUNNING, .body = file_ahead},
+    {WIRE_FILE_NEW, AGENT_RUNNING, AGENT_RUNNING, .body = file_new},
     {WIRE_PIPE_ROOM, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_room},
     {WIRE_FILE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, .body = file_content},
     {WIRE_FILE_RECALL, AGENT_RUNNING, AGENT_FROZEN, .body = file_recalled},

@@ -333,7 +333,8 @@ static void forget_facts(struct names *n, int64_t key)
 /* A file under a lease has no news, and nobody notices that it is read. */
 static bool has_no_effect(const struct agent *a, unsigned nr, const uint64_t args[6])
 {
-	static const unsigned calls[] = {SYS_read, SYS_pread64, SYS_readv, SYS_lseek, SYS_ioctl, SYS_close};
+	static const unsigned calls[] = {SYS_read,  SYS_pread64, SYS_readv,     SYS_lseek,
+					 SYS_ioctl, SYS_fcntl,   SYS_fadvise64, SYS_close};
 
 	for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
 		if (calls[i] == nr)

@@ -178,6 +178,11 @@ static bool any_is_seen(const struct direct *all)
 	return false;
 }
 
+bool direct_forbids_ahead(const struct shepherd *s)
+{
+	return any_is_seen(s->direct) || s->direct->wants_turn;
+}
+
 static int recall_file(struct shepherd *s, struct direct_file *f)
 {
 	bool again = f->recalled;
@@ -445,7 +450,7 @@ static int note_use(struct deputy *d, int fd, bool writes)
 		of->enough = trips < SELDOM ? 2 * trips : SELDOM;
 		r = try_offer(d, fd, trips);
 	}
-	if (r != 0 || !writes || (!any_is_seen(all) && !all->wants_turn))
+	if (r != 0 || !writes || !direct_forbids_ahead(d->s))
 		return r;
 	if (++all->passed < TURN)
 		return 1;

@@ -82,6 +82,7 @@ static int lend_direct(struct shepherd *s, const struct wire_file_kept *like)
 	    !lent_add(s, (struct shepherd_file){.fd = (int)like->fd, .own = -1}))
 		return 0;
 	m.file = s->files->last;
+	lent_hide_attributes(s, &st);
 	m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
 	m.pass = (struct wire_bytes){(void *)&ticket, sizeof(ticket)};
 	return wire_file_direct_encode(&m, link_out(s->link));
@@ -113,6 +114,7 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 		return 0;
 	}
 	m.file = s->files->last;
+	lent_hide_attributes(s, &st);
 	m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
 	if (quiet && (uint64_t)st.st_size - position <= sizeof(content)) {
 		n = pread(own, content, sizeof(content), (off_t)position);

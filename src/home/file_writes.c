@@ -6,7 +6,9 @@
  * limit or O_SYNC.
  */
 #include "lent.h"
+#include "alone.h"
 #include "deputy.h"
+#include "direct.h"
 #include "link.h"
 #include "room.h"
 #include "tell.h"
@@ -29,39 +31,67 @@
 #define ROOM_LOOK (8ULL << 20) /* bytes written between two looks */
 
 /* An ordinary file, which nothing keeps from growing. */
-static bool may_be_ahead(const struct shepherd *s, int fd)
+static bool may_be_ahead(const struct shepherd *s, int fd, struct stat *st)
 {
 	struct rlimit limit;
-	struct stat st;
 	int flags = fcntl(fd, F_GETFL);
 
 	return flags >= 0 && (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_DIRECT | O_SYNC | O_DSYNC | O_PATH)) &&
-	       fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && !(st.st_mode & (S_ISUID | S_ISGID)) &&
+	       fstat(fd, st) == 0 && S_ISREG(st->st_mode) && !(st->st_mode & (S_ISUID | S_ISGID)) &&
 	       file_leases_tell_all(fd) && direct_has_room(fd, 0) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
-	       limit.rlim_cur == RLIM_INFINITY && !room_has_quota(fd);
+	       limit.rlim_cur == RLIM_INFINITY && !room_has_quota(fd) && !alone_has_file(s, st);
+}
+
+/* True: the host is to hear of it as number s->files->last. */
+static bool lend_written(struct shepherd *s, int fd, struct stat *ret)
+{
+	_cleanup_close_ int own = lent_same_file(s, fd);
+	struct statfs fs;
+
+	if (own < 0 || !may_be_ahead(s, own, ret) || fstatfs(own, &fs) < 0 ||
+	    !lent_add(s, (struct shepherd_file){
+			     .fd = fd, .own = own, .written = true, .in_memory = fs.f_type == TMPFS_MAGIC}))
+		return false;
+	(void)take_fd(&own);
+	return true;
+}
+
+/* A database that exists is mostly read, and O_TMPFILE is for direct.c. */
+static bool opens_to_write(uint64_t flags)
+{
+	if (flags & (O_PATH | O_DIRECTORY))
+		return false;
+	return (flags & O_ACCMODE) == O_WRONLY || ((flags & O_ACCMODE) == O_RDWR && (flags & (O_EXCL | O_TRUNC)));
+}
+
+int writes_offer_new(struct deputy *d, int fd, uint64_t flags)
+{
+	struct shepherd *s = d->s;
+	struct stat st;
+	struct wire_file_new m = {.seq = d->call.m.seq,
+				  .fd = (uint32_t)fd,
+				  .file = s->files->last + 1,
+				  .attributes = {(void *)&st, sizeof(st)}};
+
+	if (s->host_knows < HOST_KNOWS_NEW || !opens_to_write(flags) || direct_forbids_ahead(s) ||
+	    !lend_written(s, fd, &st))
+		return 0;
+	lent_hide_attributes(s, &st);
+	return wire_file_new_encode(&m, link_out(s->link));
 }
 
 int writes_offer(struct deputy *d, int fd)
 {
 	struct shepherd *s = d->s;
 	struct wire_file_ahead m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .file = s->files->last + 1};
-	_cleanup_close_ int own = -1;
-	struct statfs fs;
+	struct stat st;
 	mode_t type;
 
 	if (!lent_used_often(s, fd, &type))
 		return 0;
 	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_PIPES && s->threads_n == 1 && files_nobody_else_has(s, fd))
 		pipes_add(s, &s->files->pipes, fd);
-	if (type == S_IFREG)
-		own = lent_same_file(s, fd);
-	if (own < 0 || !may_be_ahead(s, own) || fstatfs(own, &fs) < 0)
-		return 0;
-	if (!lent_add(s, (struct shepherd_file){
-			     .fd = fd, .own = own, .written = true, .in_memory = fs.f_type == TMPFS_MAGIC}))
-		return 0;
-	(void)take_fd(&own);
-	return wire_file_ahead_encode(&m, link_out(s->link));
+	return type == S_IFREG && lend_written(s, fd, &st) ? wire_file_ahead_encode(&m, link_out(s->link)) : 0;
 }
 
 void files_note_failure(struct shepherd *s, int fd, int error)

@@ -9,6 +9,7 @@
 #include "deputy.h"
 #include "direct.h"
 #include "link.h"
+#include "look.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,6 +26,7 @@
 #define KERNEL_LEAST 20 /* seconds */
 #define OFTEN 3 /* reads in a row by which it is worth looking who else has a descriptor */
 #define SELDOM 4096
+#define FCHMODAT2_ 452 /* Linux 6.6 */
 #define SERVED_PER_TRIP 8 /* 12 us, and 100 */
 
 struct files *files_new(void)
@@ -94,6 +96,15 @@ int lent_same_file(const struct shepherd *s, int fd)
 	return process < 0 ? -errno : (int)syscall(SYS_pidfd_getfd, process, fd, 0);
 }
 
+/* A process comes home for unshare() and setns(), so one look is enough. */
+void lent_hide_attributes(struct shepherd *s, struct stat *st)
+{
+	if (s->files->owners == OWNERS_UNKNOWN)
+		s->files->owners = look_same_user_namespace(s->pid) ? OWNERS_SAME : OWNERS_OTHER;
+	if (s->files->owners == OWNERS_OTHER && s->host_knows >= HOST_KNOWS_NEW)
+		st->st_mode = 0;
+}
+
 /* Then the deputy's position, or the descriptor itself, may be out of date. */
 bool files_is_lent(const struct shepherd *s, int fd)
 {
@@ -148,6 +159,16 @@ static int recall_emptied(struct deputy *d)
 	return r;
 }
 
+/* A write of ours would clear such a bit where one of root's keeps it: setattr_should_drop_suidgid() in fs/attr.c. */
+static bool sets_id_bit(const struct wire_call *m)
+{
+	uint64_t mode = m->nr == SYS_chmod || m->nr == SYS_fchmod      ? m->args[1]
+			: m->nr == SYS_fchmodat || m->nr == FCHMODAT2_ ? m->args[2]
+								       : 0;
+
+	return mode & (S_ISUID | S_ISGID);
+}
+
 static int offer_file(struct deputy *d, int64_t *ret)
 {
 	const uint64_t *args = d->call.m.args;
@@ -172,7 +193,9 @@ static int offer_file(struct deputy *d, int64_t *ret)
 		return 0;
 	}
 	d->s->files->uses[(unsigned)*ret % ARRAY_SIZE(d->s->files->uses)].enough = 0; /* another file */
-	return flags & (O_ACCMODE | O_PATH | O_DIRECT | O_DIRECTORY) ? 0 : reads_lend(d, (int)*ret, 0);
+	if (flags & O_ACCMODE)
+		return writes_offer_new(d, (int)*ret, flags);
+	return flags & (O_PATH | O_DIRECT | O_DIRECTORY) ? 0 : reads_lend(d, (int)*ret, 0);
 }
 
 int files_offer(struct deputy *d, int64_t *ret)
@@ -192,7 +215,7 @@ int files_offer(struct deputy *d, int64_t *ret)
 	}
 	s->files->passed |= files_are_passed(d);
 	pipes_note(s, &s->files->pipes, &d->call.m);
-	r = recall_emptied(d);
+	r = sets_id_bit(&d->call.m) ? files_recall_ahead(s) : recall_emptied(d);
 	if (r == 0)
 		r = direct_offer(d, *ret);
 	if (r < 0 || shepherd_moves(s) || !files_are_lent(s))

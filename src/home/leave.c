@@ -111,7 +111,9 @@ static enum host_knows knowledge_of(const struct wire_link_hello *m)
 		return HOST_KNOWS_FILES;
 	if (!(bits & LINK_KNOWS_NAMES))
 		return HOST_KNOWS_DIRECT;
-	return bits & LINK_KNOWS_PIPES ? HOST_KNOWS_PIPES : HOST_KNOWS_NAMES;
+	if (!(bits & LINK_KNOWS_PIPES))
+		return HOST_KNOWS_NAMES;
+	return bits & LINK_KNOWS_NEW ? HOST_KNOWS_NEW : HOST_KNOWS_PIPES;
 }
 
 static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, struct err *e)

@@ -33,6 +33,7 @@ struct shepherd_uses {
 
 struct files {
 	enum { FILES_UNKNOWN, FILES_ABLE, FILES_UNABLE } able;
+	enum { OWNERS_UNKNOWN, OWNERS_SAME, OWNERS_OTHER } owners; /* of files, as the process sees them and we do */
 	bool kept; /* by the node's configuration */
 	struct shepherd_file *v;
 	size_t n;
@@ -55,6 +56,7 @@ void lent_give_up(struct shepherd_file *f);
 void lent_remove(struct shepherd *s, struct shepherd_file *f); /* gives it up; another takes its place */
 int lent_recall(struct shepherd *s, struct shepherd_file *f) _must_check_;
 int lent_same_file(const struct shepherd *s, int fd);
+void lent_hide_attributes(struct shepherd *s, struct stat *st); /* from the host, if the guest would see others */
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type);
 
 /* file_reads.c */
@@ -64,6 +66,7 @@ void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
 
 /* file_writes.c */
 int writes_offer(struct deputy *d, int fd) _must_check_;
+int writes_offer_new(struct deputy *d, int fd, uint64_t flags) _must_check_; /* at its open() */
 int writes_take_failure(struct shepherd *s, const struct wire_call *m);
 
 /* sharers.c */

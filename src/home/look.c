@@ -6,6 +6,7 @@
  */
 #include "look.h"
 
+#include <stdio.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -60,4 +61,15 @@ bool look_at_end(int fd)
 	char room;
 
 	return getdents64(fd, &room, sizeof(room)) == 0;
+}
+
+bool look_same_user_namespace(pid_t pid)
+{
+	struct stat ours, its;
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/ns/user", pid);
+	if (stat("/proc/self/ns/user", &ours) < 0)
+		return errno == ENOENT; /* a kernel without */
+	return stat(path, &its) == 0 && its.st_ino == ours.st_ino;
 }

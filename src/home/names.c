@@ -103,9 +103,6 @@ void names_forget(struct shepherd *s)
 
 static bool has_our_user(const struct shepherd *s)
 {
-	struct stat ours, its;
-	char path[40];
-
 	for (size_t i = 0; i < s->threads_n; i++) {
 		uid_t uids[4];
 		gid_t gids[4];
@@ -114,10 +111,7 @@ static bool has_our_user(const struct shepherd *s)
 		    uids[3] != geteuid())
 			return false;
 	}
-	(void)snprintf(path, sizeof(path), "/proc/%d/ns/user", s->pid);
-	if (stat("/proc/self/ns/user", &ours) < 0)
-		return errno == ENOENT; /* a kernel without */
-	return stat(path, &its) == 0 && its.st_ino == ours.st_ino;
+	return look_same_user_namespace(s->pid);
 }
 
 static struct eyes *open_eyes(const struct shepherd *s)

@@ -46,6 +46,7 @@ enum host_knows {
 	HOST_KNOWS_DIRECT, /* FILE_DIRECT */
 	HOST_KNOWS_NAMES, /* NAMES_OFFER */
 	HOST_KNOWS_PIPES, /* PIPE_ROOM */
+	HOST_KNOWS_NEW, /* FILE_NEW */
 };
 
 /* Has another deputy stopped than the one that was waited for? Waiting may have taken the signal that told of it. */

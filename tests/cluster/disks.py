@@ -22,6 +22,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked  # noqa: E402
 import promises  # noqa: E402
+from yard import Yard  # noqa: E402
 
 MIB, PAGE = 1 << 20, 4096
 CLONE_NEWNS = 0x20000
@@ -116,6 +117,17 @@ def fills_up(kind, y):
         assert_all_there(g, fd, 100000 + taken)
 
 
+def full_before_write(y: Yard) -> None:
+    """Home lends a file at its open(), but not for long: the first write to a disk that has filled up meanwhile fails."""
+    with disk('tmpfs') as place, guest(y) as g:
+        fd = g(f'os.open("{place}/f", os.O_WRONLY | os.O_CREAT)')
+        trial_ends = time.monotonic() + 0.025
+        with open(f'{place}/ballast', 'wb') as f:
+            os.posix_fallocate(f.fileno(), 0, SIZE)
+        promises.wait_until('the trial is over', lambda: time.monotonic() > trial_ends, 30, y.pump)
+        assert g(f'fill({fd}, 100, 100)') == (0, errno.ENOSPC)
+
+
 def far(kind, y):
     """A write beyond the largest size of a file fails, also among writes that the host answers."""
     with disk(kind) as place, guest(y) as g:
@@ -199,6 +211,7 @@ def put_usr_on_btrfs():
 CASES = {
     **{f'{kind}-fills-up': (kind, functools.partial(fills_up, kind)) for kind in MAKE},
     **{f'{kind}-cut': (kind, functools.partial(cut, kind)) for kind in MAKE},
+    'full-before-write': ('tmpfs', full_before_write),
     **{f'{kind}-far': (kind, functools.partial(far, kind)) for kind in ('ext4', 'tmpfs')},
     'quota': ('btrfs', functools.partial(quota, os.O_CREAT)), 'quota-temporary': ('btrfs', functools.partial(quota, os.O_TMPFILE)),
     'one-inode-shared': ('btrfs', one_inode_shared), 'one-inode-twin': ('btrfs', one_inode_twin),

@@ -240,6 +240,50 @@ def trips(y):
         promises.wait_until('few fstat() go home', lambda: all(stats_at_home() < 60 for _ in range(3)), 30, y.pump)
 
 
+def small_files(y: Yard) -> None:
+    """What libraries ask about a file that they have just opened takes no trip, nor does the first write."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'text')
+        asks = ('fcntl.fcntl(fd, fcntl.F_GETFL), os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_SEQUENTIAL), os.read(fd, 9), os.close(fd)')
+        g('globals().update(c=ctypes.CDLL(None), b=ctypes.create_string_buffer(64))')
+        asks = f'c.ioctl(fd, ctypes.c_ulong(0x802c542a), b), {asks}'  # TCGETS2
+        before = g.made_at_home()
+        assert g(f'{{({asks}) for _ in range(100) for fd in [os.open("f", os.O_RDONLY)]}}') == {(-1, 0o100000, None, b'text', None)}
+        more = g.made_at_home() - before
+        assert more['openat'] == 100 and more['fcntl'] + more['fadvise64'] + more['ioctl'] + more['close'] == 0, more
+
+        def writes_at_home() -> int:
+            before = g.made_at_home()
+            g('[put(str(i), str(i)) for i in range(100)]')
+            more = g.made_at_home() - before
+            return more['write'] + more['lseek'] + more['ioctl']
+        # The host answers them only for 25 ms after the open. Two writes tell the results.
+        promises.wait_until('no write goes home', lambda: writes_at_home() <= 2, 30, y.pump)
+        for i in range(100):
+            with open(f'{g.dir}/{i}') as f:
+                assert f.read() == str(i)
+
+
+def other_owners(y: Yard) -> None:
+    """In a user namespace, a file that was just opened has the owner that the process sees at home."""
+    with guest(y, 'home') as g:
+        anew(f'{g.dir}/f', 'text')
+        g('ctypes.CDLL(None).unshare(0x10000000)')
+        ask = '{(os.fstat(fd).st_uid, os.close(fd)) for flags in (os.O_RDONLY, os.O_WRONLY) * 50 for fd in [os.open("f", flags)]}'
+        assert g(ask) == {(65534, None)}
+        g.move('h1')
+        got = g(ask)
+        assert got == {(65534, None)} and g.has_stayed(), got
+
+
+def set_user_id(y: Yard) -> None:
+    """A write by root leaves the bit that it has set, at once or after other writes."""
+    with guest(y) as g:
+        for n, what in (0, 'fd'), (20, 'fd'), (21, '"f21"'):
+            g(f'[(numbers(fd, 0, {n}), os.chmod({what}, 0o4700), os.write(fd, b"x"), os.close(fd)) for fd in [os.open("f{n}", os.O_WRONLY | os.O_CREAT)]]')
+            assert os.stat(f'{g.dir}/f{n}').st_mode & 0o7777 == 0o4700, f'after {n} writes'
+
+
 def windows(y):
     """Small calls in a row do not even reach the agent, and nothing of how that is done shows or comes home."""
     with guest(y) as g:
@@ -697,7 +741,8 @@ def numbered_log(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    changes, two_flags, two_hosts, own_writes, positions, trips, windows, lines, ring, streams, placed, scans, window_faults, not_lent, closed,
+    changes, two_flags, two_hosts, own_writes, positions, trips, small_files, other_owners, set_user_id, windows, lines, ring,
+    streams, placed, scans, window_faults, not_lent, closed,
     impatient_writer, own_impatient_open, own_interrupted_open, long_read, memfd, own_open_of_mapped, own_truncation, in_a_message,
     own_lease, written, numbered_log, handler_writes, other_thread, times, overlay, behind_fuse,
     fixed, in_memory, limit, unread, in_vain, stopped_shepherd)}

@@ -284,6 +284,33 @@ static void open_input(void)
 	keep(open(name, O_RDONLY), READS);
 }
 
+/* As libraries do it: they ask about the file at once, and write little. */
+static void open_and_ask(void)
+{
+	static const int ways[] = {O_RDONLY, O_WRONLY | O_CREAT, O_WRONLY | O_CREAT | O_TRUNC,
+				   O_RDWR | O_CREAT | O_TRUNC};
+	static const int more[] = {0, O_APPEND, O_CLOEXEC, O_NOFOLLOW, O_NOATIME, O_NOCTTY, O_DSYNC, O_ASYNC, 1 << 30};
+	int flags = PICK(ways), fd;
+	struct stat st;
+
+	flags |= PICK(more);
+	drop(other_fd());
+	fd = open(PICK(names), flags, 0600);
+	for (uint64_t left = fd < 0 ? 0 : below(8); left; left--) {
+		int on = (int)below(2);
+
+		if (below(3) == 0)
+			transfer(on ? WRITE : (enum transfer)below(TRANSFERS), fd, some_size(), 0);
+		else if (below(8) == 0)
+			(void)noted(below(2) ? ioctl(fd, FIONBIO, &on)
+					     : copy_file_range(last_fd, NULL, fd, NULL, on, 0));
+		note_attributes(fstat(fd, &st), &st);
+		(void)noted(below(2) ? fcntl(fd, F_GETFL) : lseek(fd, 0, SEEK_CUR));
+		(void)noted(below(2) ? isatty(fd) : posix_fadvise(fd, 0, on - 1, POSIX_FADV_SEQUENTIAL));
+	}
+	keep(fd, READS + (flags & O_ACCMODE));
+}
+
 static void open_nameless(void)
 {
 	drop(other_fd());
@@ -508,7 +535,7 @@ static const struct step steps[] = {
     STEP(duplicate, 5),    STEP(set_flags, 4),   STEP(ask, 30),           STEP(lock, 4),       STEP(pass, 1),
     STEP(resize, 8),       STEP(rename_some, 8), STEP(look, 12),          STEP(thread, 2),     STEP(child, 3),
     STEP(handler, 3),      STEP(program, 1),     STEP(limit, 1),          STEP(advise, 6),     STEP(copy_by_pipe, 3),
-    STEP(through_pipe, 1), STEP(scan, 6),
+    STEP(through_pipe, 1), STEP(scan, 6),        STEP(open_and_ask, 20),
 };
 
 static uint8_t *new_buffer(void)

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What libraries ask about a file that they have just opened: its attributes, its flags, its position, and whether it
+ * is a terminal. Each question would double the trips of a program that goes through many small files.
+ * Promise: home would give the same answer. Must not: keep a file for long that home lent before it was written.
+ *
+ * Such a file is on trial (FILE_NEW). Home has looked at the free space only at the open(), and cannot offer direct or
+ * temporary files while writes may be ahead. So the file goes back unless its first writes follow at once.
+ */
+#include "lent.h"
+#include "calls.h"
+#include "memory.h"
+#include "threads.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/ioctl.h>
+#include <sys/syscall.h>
+
+#include "../base/clock.h"
+
+#define TRIAL_WRITES 3 /* after which home lends any file */
+#define TRIAL_NS (25 * NSEC_PER_MSEC)
+#define LARGEFILE_ 0100000 /* the kernel adds it to each open(); the C library calls it 0 */
+#define TCGETS2_ 0x802c542aU /* isatty(3) from glibc 2.42 on */
+/* Flags of open() that the file keeps, and those that it does not: do_dentry_open() in fs/open.c. */
+#define FLAGS_KEPT (O_ACCMODE | O_APPEND | O_NONBLOCK | O_NOFOLLOW | O_NOATIME | LARGEFILE_)
+#define FLAGS_SPENT (O_CREAT | O_EXCL | O_NOCTTY | O_TRUNC | O_CLOEXEC)
+
+void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		const struct agent_call *c = &a->threads[i]->call;
+		uint64_t flags = c->args[c->nr == SYS_openat ? 2 : 1];
+
+		if (c->phase == CALL_AT_HOME && c->seq == seq && (c->nr == SYS_open || c->nr == SYS_openat) &&
+		    !(flags & ~(uint64_t)(FLAGS_KEPT | FLAGS_SPENT)))
+			f->flags = (int)(flags & FLAGS_KEPT) | LARGEFILE_;
+	}
+}
+
+void opens_begin_trial(struct guest_file *f)
+{
+	f->trial = TRIAL_WRITES;
+}
+
+bool opens_trial_has_expired(const struct guest_file *f)
+{
+	return f->trial && clock_mono_ns() - f->moment.ns > TRIAL_NS;
+}
+
+/* Also by a lock, which the shepherd's copy of the descriptor would hold for a moment after the process is killed. */
+bool opens_trial_ends_by(const struct guest_file *f, unsigned nr, const uint64_t args[6])
+{
+	return f->trial && (f->touched || ((int)args[0] != f->fd && sysc_has_path(nr)));
+}
+
+static int answer_call(struct agent *a, const struct seccomp_notif *req, int64_t ret)
+{
+	int r = agent_answer(a, req->id, ret, 0);
+
+	return r < 0 ? r : 1;
+}
+
+static bool names_nothing(struct agent *a, uint64_t path)
+{
+	char first;
+
+	return agent_mem_read(a, path, &first, 1) == 0 && !first;
+}
+
+/* Others may change the attributes, in spite of a lease. Without a mode they are not as the guest would see them. */
+static int serve_attributes(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t to)
+{
+	if (!((const struct stat *)f->attributes)->st_mode || !lent_is_fresh(a, &f->moment) ||
+	    agent_mem_write(a, to, f->attributes, sizeof(f->attributes)) < 0)
+		return 0;
+	return answer_call(a, req, 0);
+}
+
+int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+{
+	const __u64 *args = req->data.args;
+
+	switch (req->data.nr) {
+	case SYS_fstat:
+		return serve_attributes(a, req, f, args[1]);
+	case SYS_newfstatat:
+		return args[3] == AT_EMPTY_PATH && names_nothing(a, args[1]) ? serve_attributes(a, req, f, args[2]) : 0;
+	case SYS_ioctl:
+		if (args[1] != TCGETS && args[1] != TCGETS2_)
+			return 0;
+		return f->written ? answer_call(a, req, -ENOTTY) : reads_answer(a, req, f, f->position, -ENOTTY);
+	case SYS_fcntl: /* F_SETFL takes the file home, but ioctl(FIONBIO) may not */
+		return args[1] == F_GETFL && f->flags && !f->touched ? answer_call(a, req, f->flags) : 0;
+	case SYS_lseek:
+		return !args[1] && args[2] == SEEK_CUR && f->trial == TRIAL_WRITES ? answer_call(a, req, 0) : 0;
+	case SYS_fadvise64: /* content comes ahead anyway */
+		return !f->written && !args[1] && !args[2] && args[3] == POSIX_FADV_SEQUENTIAL ? answer_call(a, req, 0)
+											       : 0;
+	default:
+		return 0;
+	}
+}
