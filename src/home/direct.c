@@ -169,10 +169,16 @@ bool direct_is_written(const struct shepherd *s)
 	return false;
 }
 
-static bool any_is_seen(const struct direct *all)
+/* Nobody sees a temporary file, and a read of a loose one may miss the writes of other nodes anyway. */
+static bool may_overtake(const struct direct_file *f)
+{
+	return f->kind == DIRECT_LOOSE ? is_written(f) : f->kind != DIRECT_TEMPORARY;
+}
+
+static bool any_may_overtake(const struct direct *all)
 {
 	for (size_t i = 0; i < all->n; i++) {
-		if (all->v[i].kind != DIRECT_TEMPORARY)
+		if (may_overtake(&all->v[i]))
 			return true;
 	}
 	return false;
@@ -180,7 +186,7 @@ static bool any_is_seen(const struct direct *all)
 
 bool direct_forbids_ahead(const struct shepherd *s)
 {
-	return any_is_seen(s->direct) || s->direct->wants_turn;
+	return any_may_overtake(s->direct) || s->direct->wants_turn;
 }
 
 static int recall_file(struct shepherd *s, struct direct_file *f)
@@ -406,7 +412,7 @@ static int offer_file(struct deputy *d, int fd, struct direct_file *f, unsigned 
 		--*skip;
 		return 0;
 	}
-	if (f->kind == DIRECT_TEMPORARY ? files_is_lent(s, fd) : files_any_ahead(s)) {
+	if (f->kind == DIRECT_TEMPORARY ? files_is_lent(s, fd) : may_overtake(f) && files_any_ahead(s)) {
 		if (trips < TURN)
 			return 0;
 		s->direct->wants_turn = true;
@@ -457,7 +463,7 @@ static int note_use(struct deputy *d, int fd, bool writes)
 	all->passed = 0;
 	all->wants_turn = false;
 	for (size_t i = 0; r == 0 && i < all->n; i++)
-		r = all->v[i].kind == DIRECT_TEMPORARY ? 0 : recall_file(d->s, &all->v[i]);
+		r = may_overtake(&all->v[i]) ? recall_file(d->s, &all->v[i]) : 0;
 	return r < 0 ? r : 1;
 }
 
@@ -530,7 +536,7 @@ int direct_offer(struct deputy *d, int64_t ret)
 	case SYS_pread64:
 		if (able && (uint32_t)m->args[0] < SYSC_DIRECT_FDS)
 			return note_use(d, (int)m->args[0], writes);
-		return is_direct(all, (int)m->args[0]) || (writes && any_is_seen(all));
+		return is_direct(all, (int)m->args[0]) || (writes && any_may_overtake(all));
 	default:
 		return 0;
 	}

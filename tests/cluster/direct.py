@@ -22,6 +22,7 @@ import zlib
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked
 import promises
+from yard import Yard
 
 FULL = 'GODWIT_FULL' in os.environ
 BIG = 100000  # bytes of a file that is direct from its open() on
@@ -337,21 +338,28 @@ def left_behind(y):
             os.kill(agent, signal.SIGKILL)
 
 
-def loose(y):
-    """On NFS and the like a file is direct only by the setting; and the process sees what it has written, wherever it asks."""
+def enter_loose_mount(g: Guest) -> bool:
+    """It has the file f, and the guest goes to h1. False: this machine cannot mount it."""
     if not shutil.which('bindfs') or not os.path.exists('/dev/fuse'):
         print('     loose: bindfs is not installed')
-        return
+        return False
+    for name in 'server', 'mount':
+        os.mkdir(f'{g.dir}/{name}')
+    g.write('server/f', lines(20000))
+    bindfs = 'bindfs', '-o', 'attr_timeout=600,entry_timeout=600', f'{g.dir}/server', f'{g.dir}/mount'
+    g.mount(*bindfs)
+    g('os.chdir("mount")')
+    old = b'version 2' in subprocess.run(['bindfs', '--fuse-version'], capture_output=True).stdout
+    g.mount('bindfs', *['-ononempty'] * old, *bindfs[1:])
+    g.move('h1')
+    return True
+
+
+def loose(y):
+    """On NFS and the like a file is direct only by the setting; and the process sees what it has written, wherever it asks."""
     with Guest(y, 'home') as g:
-        for name in 'server', 'mount':
-            os.mkdir(f'{g.dir}/{name}')
-        g.write('server/f', lines(20000))
-        bindfs = 'bindfs', '-o', 'attr_timeout=600,entry_timeout=600', f'{g.dir}/server', f'{g.dir}/mount'
-        g.mount(*bindfs)
-        g('os.chdir("mount")')
-        old = b'version 2' in subprocess.run(['bindfs', '--fuse-version'], capture_output=True).stdout
-        g.mount('bindfs', *['-ononempty'] * old, *bindfs[1:])
-        g.move('h1')
+        if not enter_loose_mount(g):
+            return
         assert not g.on_host(g('fd = os.open("f", os.O_RDONLY);; fd')), 'it is direct without the setting'
         y.send(f'direct /elsewhere {g.dir}/mount')
         g.callback(y.send, 'direct yes')
@@ -370,6 +378,26 @@ def loose(y):
         assert not is_direct('os.open("f", os.O_RDWR);; fcntl.lockf(fd, fcntl.LOCK_EX)'), 'locked'
         assert not is_direct('os.open("f", os.O_RDWR);; twice = os.open("f", os.O_RDONLY)'), 'opened twice'
         g('os.close(twice);; os.close(fd);; os.chdir("/")')
+
+
+def loose_input(y: Yard) -> None:
+    """A file that is only read there stays direct while writes to home's disk are ahead. One that is written does not."""
+    with Guest(y, 'home') as g:
+        if not enter_loose_mount(g):
+            return
+        y.send(f'direct {g.dir}/mount')
+        g.callback(y.send, 'direct yes')
+        promises.wait_until('it is direct', lambda: g.on_host(g('fd = os.open("f", os.O_RDONLY);; fd')) or g('os.close(fd)'), 30, y.pump)
+        os.mkdir(f'{g.dir}/local')
+        g.mount('mount', '-t', 'tmpfs', '-o', 'size=512M', 'tmpfs', f'{g.dir}/local')  # a host writes no file of tmpfs itself
+        g(f'os.close(fd);; out = os.open("{g.dir}/local/copy", os.O_WRONLY | os.O_CREAT);; pieces(out, 5, 1);; 0')
+        before = g.made_at_home()
+        same(g('fd = os.open("f", os.O_RDONLY);; sum(os.write(out, os.read(fd, 8)) for _ in range(20000))'), 160000)
+        more = g.made_at_home() - before
+        assert g.on_host(g('fd')) and more['read'] + more['write'] < 50, more
+        same(g.read('local/copy'), b'01234' + lines(20000))
+        assert not g.on_host(g('os.close(fd);; fd = os.open("f", os.O_RDWR);; fd')), 'it could overtake a write'
+        g('os.close(fd);; os.chdir("/")')
 
 
 def temporary(y):
@@ -459,7 +487,8 @@ def too_large(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (native, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed,
-                                                   silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, temporary, unlinked, full_disk, too_large)}
+                                                   silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, loose_input,
+                                                   temporary, unlinked, full_disk, too_large)}
 LONG = 'silent-home', 'silent-home-awaited', 'threads', 'storm', 'too-large'
 
 
