@@ -3,14 +3,20 @@
 #include "loop.h"
 
 #include <errno.h>
+#include <sched.h>
 #include <stdbool.h>
 #include <sys/epoll.h>
+#include <sys/resource.h>
 #include <sys/signalfd.h>
 
 #include "clock.h"
 
 #define ROUND_EVENTS 32
 #define ROUND_SIGNALS 8
+#define TAKEN_NS NSEC_PER_MSEC /* longer than a program needs between two calls */
+#define SLEEP_FACTOR 50 /* so many times as long as others have had the processor */
+#define CREDIT_NS (500 * NSEC_PER_MSEC) /* of that sleep is forgiven: every machine has work at times */
+#define SLEEP_MOST_NS (2 * NSEC_PER_SEC)
 
 struct loop_watch {
 	struct loop *loop;
@@ -33,6 +39,10 @@ struct loop {
 	void *signal_arg;
 	loop_timer_fn after_fn;
 	void *after_arg;
+	uint64_t due_ns; /* of the event that is expected; 0: none is */
+	bool punctual; /* the last one came in time, so this one is awaited awake */
+	uint64_t owed_ns; /* until then it should sleep, as others have wanted the processor */
+	long switches; /* involuntary ones, as last seen */
 };
 
 int loop_new(struct loop **ret)
@@ -214,12 +224,53 @@ static void run_timers(struct loop *l)
 	}
 }
 
+void loop_expect(struct loop *l, uint64_t ns)
+{
+	l->due_ns = clock_mono_ns() + ns;
+}
+
+void loop_arrived(struct loop *l, uint64_t slack_ns)
+{
+	if (l->due_ns)
+		l->punctual = clock_mono_ns() < l->due_ns + slack_ns;
+	l->due_ns = 0;
+}
+
+/* False: a hypervisor has taken the processor. */
+static bool was_switched(struct loop *l)
+{
+	long before = l->switches;
+	struct rusage u;
+
+	l->switches = getrusage(RUSAGE_THREAD, &u) < 0 ? 0 : u.ru_nivcsw;
+	return l->switches != before;
+}
+
+/* Who takes the processor for a whole time slice delays the next event, as only a sleeper may interrupt it. On a busy
+ * machine the loop therefore sleeps. */
+static bool stays_awake(struct loop *l)
+{
+	uint64_t before = clock_mono_ns(), now, sleep_ns;
+
+	if (!l->punctual || before >= l->due_ns || l->owed_ns >= before + CREDIT_NS)
+		return false;
+	(void)sched_yield();
+	now = clock_mono_ns();
+	sleep_ns = SLEEP_FACTOR * (now - before);
+	if (now - before > TAKEN_NS && was_switched(l))
+		l->owed_ns = (l->owed_ns > now ? l->owed_ns : now) +
+			     (sleep_ns < SLEEP_MOST_NS ? sleep_ns : SLEEP_MOST_NS);
+	return true;
+}
+
 int loop_once(struct loop *l, int timeout_ms)
 {
 	struct epoll_event events[ROUND_EVENTS];
 	uint64_t deadline = next_deadline(l);
 	int n;
 
+	if (timeout_ms && stays_awake(l))
+		timeout_ms = 0;
 	if (deadline != UINT64_MAX && (timeout_ms < 0 || clock_ms_until(deadline) < timeout_ms))
 		timeout_ms = clock_ms_until(deadline);
 	n = epoll_wait(l->epoll, events, ROUND_EVENTS, timeout_ms);

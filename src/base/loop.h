@@ -38,6 +38,11 @@ int loop_add_signals(struct loop *l, const sigset_t *set, loop_signal_fn fn, voi
 /* Calls fn whenever a callback has returned, before the next one, and when loop_run() begins. One for each loop. */
 void loop_after_each(struct loop *l, loop_timer_fn fn, void *arg);
 
+/* To wake a halted processor takes 25 us and more. So if the last expected event came in time, the loop looks for the
+ * next without sleeping, for `ns` at most. It offers the processor between two looks, and sleeps if others want it. */
+void loop_expect(struct loop *l, uint64_t ns);
+void loop_arrived(struct loop *l, uint64_t slack_ns); /* that event; it is in time if it is no later than that */
+
 /* Runs until loop_stop(); returns its value, or -errno of epoll_wait. */
 int loop_run(struct loop *l);
 /* One round: waits at most timeout_ms (-1: no limit) and dispatches. 0 or -errno. */

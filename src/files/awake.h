@@ -1,22 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * Keeps a loop from sleeping for a moment. One call of a program is several requests, and to fall asleep and be woken
- * for each costs more than to answer it.
- * Promise: only a processor that nobody else wants is used for that. Must not: cost anything while no requests come.
- */
+/* One call of a program is several requests, and to fall asleep and be woken for each costs more than to answer it. */
 #ifndef GODWIT_FILES_AWAKE_H
 #define GODWIT_FILES_AWAKE_H
 
+#include "../base/clock.h"
 #include "../base/loop.h"
 
-struct awake {
-	struct loop *loop;
-	struct loop_watch *turn; /* NULL: the loop may sleep */
-	uint64_t until_ns;
-	uint64_t owed_ns; /* until then it should sleep, as others have wanted the processor */
-};
+#define AWAKE_NS (500 * NSEC_PER_USEC)
 
 /* A request or an answer has come. If it followed another closely, the next is waited for awake. */
-void awake_stay(struct awake *a);
+static inline void awake_stay(struct loop *loop)
+{
+	loop_arrived(loop, AWAKE_NS);
+	loop_expect(loop, AWAKE_NS);
+}
 
 #endif

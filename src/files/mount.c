@@ -23,7 +23,7 @@ static void event(void *arg, int fd, uint32_t events)
 	for (int i = 0; i < IN_A_ROW && fuse_session_receive_buf(m->session, &m->request) > 0; i++)
 		fuse_session_process_buf(m->session, &m->request);
 	if (m->awake)
-		awake_stay(m->awake);
+		awake_stay(m->loop);
 	if (fuse_session_exited(m->session)) /* somebody has unmounted it */
 		loop_stop(m->loop, 0);
 }

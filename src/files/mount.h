@@ -17,7 +17,7 @@ struct mount {
 	struct loop_watch *watch;
 	struct loop *loop;
 	void *arg;
-	struct awake *awake; /* is told of requests; may be NULL */
+	bool awake; /* it waits awake for requests that follow each other closely */
 	struct fuse_buf request; /* its memory serves one after the other */
 };
 

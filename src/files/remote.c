@@ -152,7 +152,7 @@ static int frame(struct remote *r, const struct wire_header *h, const uint8_t *b
 		take_call(r, a.id - 1, &c);
 		r->asked_ns = c.asked_ns;
 		c.fn(c.arg, &a);
-		awake_stay(r->all->awake);
+		awake_stay(r->all->loop);
 		return 0;
 	case WIRE_FILES_WANTED:
 		if (wire_files_wanted_decode(&w, body, h->length) < 0)

@@ -24,7 +24,6 @@ typedef void (*remote_fn)(void *arg, const struct wire_files_answer *a);
 struct remotes {
 	struct loop *loop;
 	const char *run; /* of the daemon */
-	struct awake *awake; /* is told of answers */
 	struct remote *list;
 	void (*wanted)(void *arg, void *file); /* FILES_WANTED; the link is lost: for each file */
 	void *arg;

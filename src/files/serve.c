@@ -146,7 +146,7 @@ int serve_ask(struct serve *s, const struct wire_files_ask *m)
 {
 	int r = answer(s, m);
 
-	awake_stay(&s->awake);
+	awake_stay(s->loop);
 	return r == LATER ? put_off(s, m) : r;
 }
 
@@ -156,8 +156,7 @@ int serve_new(struct serve **ret, struct loop *loop, struct buf *out, void (*sai
 
 	if (!s)
 		return -ENOMEM;
-	*s = (struct serve){
-	    .loop = loop, .out = out, .said = said, .arg = arg, .awake = {.loop = loop}, .last = &s->later};
+	*s = (struct serve){.loop = loop, .out = out, .said = said, .arg = arg, .last = &s->later};
 	if (pipe2(s->synced, O_CLOEXEC | O_NONBLOCK) < 0) {
 		free(s);
 		return -errno;

@@ -30,7 +30,6 @@ struct serve {
 	struct buf *out;
 	void (*said)(void *arg);
 	void *arg;
-	struct awake awake;
 	struct opened *files;
 	uint32_t cap;
 	struct locker *lockers;

@@ -62,8 +62,7 @@ int tree_open(struct tree *t, struct loop *loop, const char *run, const char *di
 	*t = (struct tree){.loop = loop,
 			   .run = run,
 			   .told = told_new(),
-			   .awake = {.loop = loop},
-			   .remotes = {.loop = loop, .awake = &t->awake, .run = run, .wanted = data_wanted, .arg = t}};
+			   .remotes = {.loop = loop, .run = run, .wanted = data_wanted, .arg = t}};
 	if (!t->told)
 		return err_set(e, -ENOMEM, "out of memory");
 	names_ops(&ops);
@@ -77,7 +76,7 @@ int tree_open(struct tree *t, struct loop *loop, const char *run, const char *di
 	if (r < 0)
 		log_info("large files in %s are read more slowly, as /sys/class/bdi cannot be written: %s", dir,
 			 strerror(-r));
-	t->mount.awake = &t->awake;
+	t->mount.awake = true;
 	loop_after_each(loop, after_each, t);
 	r = notices_new(&t->notices, loop, t->mount.session);
 	return r < 0 ? err_set(e, r, "no thread can be started") : 0;

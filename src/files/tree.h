@@ -27,7 +27,6 @@ struct tree {
 	struct loop *loop;
 	const char *run; /* of the daemon */
 	struct mount mount;
-	struct awake awake;
 	struct remotes remotes;
 	struct notices *notices;
 	struct inodes inodes;

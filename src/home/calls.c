@@ -55,6 +55,9 @@
 
 #define PARK_NS (2 * NSEC_PER_MSEC)
 #define QUICK_NS (200 * NSEC_PER_USEC)
+/* Waiting awake counts as load. So only bursts get it, and guests that the policy calls home whatever the load is. */
+#define NEXT_CALL_NS (200 * NSEC_PER_USEC)
+
 /* Calls that the kernel fails with EINTR when they are cut off, and so keeps no time for: args[3] is ms. A move cuts
  * them off unseen. */
 static bool is_timed(unsigned nr)
@@ -99,6 +102,7 @@ static int send_reply(struct shepherd *s, const struct wire_call *call, int64_t 
 	    .seq = call->seq, .tid = call->tid, .ret = ret, .home_mono_ns = clock_mono_ns(), .segments = segments};
 	int r = wire_reply_encode(&m, link_out(s->link));
 
+	loop_expect(s->loop, NEXT_CALL_NS);
 	return r < 0 ? r : shepherd_send(s);
 }
 
@@ -368,6 +372,7 @@ int call_begin(struct shepherd *s, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
+	loop_arrived(s->loop, 0);
 	d = threads_find(s, (pid_t)m.tid);
 	if (!d) {
 		r = young_call(s, &m);

@@ -137,6 +137,32 @@ static void timers_fire_once_and_not_early(void **state)
 	assert_int_equal(w->fired, 5);
 }
 
+static void assert_sleeps(struct world *w)
+{
+	uint64_t begun = clock_mono_ns();
+
+	assert_int_equal(loop_once(w->loop, 2), 0);
+	assert_true(clock_mono_ns() - begun >= 2 * NSEC_PER_MSEC);
+}
+
+static void it_stays_awake_only_while_events_come_in_time(void **state)
+{
+	struct world *w = *state;
+
+	loop_expect(w->loop, 60 * NSEC_PER_SEC);
+	assert_sleeps(w); /* none has come yet */
+	loop_arrived(w->loop, 0);
+	assert_sleeps(w); /* none is expected */
+	loop_expect(w->loop, 60 * NSEC_PER_SEC);
+	assert_int_equal(loop_once(w->loop, -1), 0);
+	assert_int_equal(w->late, 0);
+	loop_expect(w->loop, 0);
+	assert_sleeps(w); /* it is overdue */
+	loop_arrived(w->loop, 0);
+	loop_expect(w->loop, 60 * NSEC_PER_SEC);
+	assert_sleeps(w); /* the last one was late */
+}
+
 static void on_second(void *arg)
 {
 	struct world *w = arg;
@@ -225,6 +251,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(a_removed_watch_is_never_called, setup, teardown),
 	    cmocka_unit_test_setup_teardown(timers_fire_once_and_not_early, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_timer_may_remove_another_that_is_due, setup, teardown),
+	    cmocka_unit_test_setup_teardown(it_stays_awake_only_while_events_come_in_time, setup, teardown),
 	    cmocka_unit_test_setup_teardown(signals_arrive_in_the_loop, setup, teardown),
 	    cmocka_unit_test_setup_teardown(what_a_callback_notes_is_done_before_the_next, setup, teardown),
 	};
