@@ -42,7 +42,6 @@ struct loop {
 	uint64_t due_ns; /* of the event that is expected; 0: none is */
 	bool punctual; /* the last one came in time, so this one is awaited awake */
 	uint64_t owed_ns; /* until then it should sleep, as others have wanted the processor */
-	long switches; /* involuntary ones, as last seen */
 };
 
 int loop_new(struct loop **ret)
@@ -236,14 +235,11 @@ void loop_arrived(struct loop *l, uint64_t slack_ns)
 	l->due_ns = 0;
 }
 
-/* False: a hypervisor has taken the processor. */
-static bool was_switched(struct loop *l)
+static long switches(void)
 {
-	long before = l->switches;
 	struct rusage u;
 
-	l->switches = getrusage(RUSAGE_THREAD, &u) < 0 ? 0 : u.ru_nivcsw;
-	return l->switches != before;
+	return getrusage(RUSAGE_THREAD, &u) < 0 ? 0 : u.ru_nivcsw;
 }
 
 /* Who takes the processor for a whole time slice delays the next event, as only a sleeper may interrupt it. On a busy
@@ -251,13 +247,15 @@ static bool was_switched(struct loop *l)
 static bool stays_awake(struct loop *l)
 {
 	uint64_t before = clock_mono_ns(), now, sleep_ns;
+	long n;
 
 	if (!l->punctual || before >= l->due_ns || l->owed_ns >= before + CREDIT_NS)
 		return false;
+	n = switches();
 	(void)sched_yield();
 	now = clock_mono_ns();
 	sleep_ns = SLEEP_FACTOR * (now - before);
-	if (now - before > TAKEN_NS && was_switched(l))
+	if (now - before > TAKEN_NS && switches() != n) /* else a hypervisor has taken it */
 		l->owed_ns = (l->owed_ns > now ? l->owed_ns : now) +
 			     (sleep_ns < SLEEP_MOST_NS ? sleep_ns : SLEEP_MOST_NS);
 	return true;

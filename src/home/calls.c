@@ -55,7 +55,7 @@
 
 #define PARK_NS (2 * NSEC_PER_MSEC)
 #define QUICK_NS (200 * NSEC_PER_USEC)
-/* Waiting awake counts as load. So only bursts get it, and guests that the policy calls home whatever the load is. */
+/* Waiting awake counts as load. So it is short, and mostly serves bursts: docs/policy.md. */
 #define NEXT_CALL_NS (200 * NSEC_PER_USEC)
 
 /* Calls that the kernel fails with EINTR when they are cut off, and so keeps no time for: args[3] is ms. A move cuts
