@@ -41,7 +41,8 @@ void loop_after_each(struct loop *l, loop_timer_fn fn, void *arg);
 /* To wake a halted processor takes 25 us and more. So if the last expected event came in time, the loop looks for the
  * next without sleeping, for `ns` at most. It offers the processor between two looks, and sleeps if others want it. */
 void loop_expect(struct loop *l, uint64_t ns);
-void loop_arrived(struct loop *l, uint64_t slack_ns); /* that event; it is in time if it is no later than that */
+/* The expected event has come. It counts as in time if it is less than slack_ns late. */
+void loop_arrived(struct loop *l, uint64_t slack_ns);
 
 /* Runs until loop_stop(); returns its value, or -errno of epoll_wait. */
 int loop_run(struct loop *l);

@@ -18,13 +18,13 @@
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
+#include "../syscalls/question.h"
 
-#define TRIAL_WRITES 3 /* after which home lends any file */
+#define TRIAL_WRITES 3 /* after which home lends any file: OFTEN in home/files.c */
 #define TRIAL_NS (25 * NSEC_PER_MSEC)
-#define LARGEFILE_ 0100000 /* the kernel adds it to each open(); the C library calls it 0 */
-#define TCGETS2_ 0x802c542aU /* isatty(3) from glibc 2.42 on */
+#define TCGETS2_ 0x802c542aU /* a C library may ask this for isatty(3) */
 /* Flags of open() that the file keeps, and those that it does not: do_dentry_open() in fs/open.c. */
-#define FLAGS_KEPT (O_ACCMODE | O_APPEND | O_NONBLOCK | O_NOFOLLOW | O_NOATIME | LARGEFILE_)
+#define FLAGS_KEPT (O_ACCMODE | O_APPEND | O_NONBLOCK | O_NOFOLLOW | O_NOATIME | LARGE_FILE)
 #define FLAGS_SPENT (O_CREAT | O_EXCL | O_NOCTTY | O_TRUNC | O_CLOEXEC)
 
 void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq)
@@ -35,7 +35,7 @@ void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq)
 
 		if (c->phase == CALL_AT_HOME && c->seq == seq && (c->nr == SYS_open || c->nr == SYS_openat) &&
 		    !(flags & ~(uint64_t)(FLAGS_KEPT | FLAGS_SPENT)))
-			f->flags = (int)(flags & FLAGS_KEPT) | LARGEFILE_;
+			f->flags = (int)(flags & FLAGS_KEPT) | LARGE_FILE; /* the kernel adds that to each */
 	}
 }
 

@@ -221,7 +221,7 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 		struct guest_file *f = a->files->v[i];
 
 		f->touched |= (int)args[0] == f->fd ? !sysc_question(nr, args).asks
-						    : needs_it_home(nr, args, f->fd, false);
+						    : f->written && needs_it_home(nr, args, f->fd, false);
 		if (f->pipe.heard_ns || ends || needs_it_home(nr, args, f->fd, f->written) ||
 		    opens_trial_ends_by(f, nr, args))
 			r = lent_give_back(a, f);

@@ -4,7 +4,7 @@
  * temporary file, which nobody else can reach, the host gets the content.
  * Promise: only an open file is offered whose position no other process has. A process that is killed has not ended
  * for anybody, nor lost its locks, while its guest may still write. Must not: let a write be ahead (file_writes.c)
- * while the guest has a file that others can see, by which it would overtake that write.
+ * while the guest has a file by which it could be seen to overtake that write.
  *
  * So the two take turns: whichever has cost TURN trips gets the other's files back.
  *

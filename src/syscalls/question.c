@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #define STAT_FLAGS (AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_EMPTY_PATH)
-#define LARGE_FILE 0100000 /* O_LARGEFILE, which the C library's header makes 0 */
 #define OPEN_FLAGS (O_NOCTTY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC | O_DIRECTORY | LARGE_FILE)
 #define NO (-1)
 

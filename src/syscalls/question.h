@@ -5,6 +5,8 @@
 
 #include "syscalls.h"
 
+#define LARGE_FILE 0100000 /* O_LARGEFILE, which the C library's header makes 0 */
+
 enum sysc_asks {
 	SYSC_ASKS_NOTHING, /* another call; or one whose arguments the kernel might refuse before it looks at the name
 			    */

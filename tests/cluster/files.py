@@ -244,9 +244,9 @@ def small_files(y: Yard) -> None:
     """What libraries ask about a file that they have just opened takes no trip, nor does the first write."""
     with guest(y) as g:
         anew(f'{g.dir}/f', 'text')
-        asks = ('fcntl.fcntl(fd, fcntl.F_GETFL), os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_SEQUENTIAL), os.read(fd, 9), os.close(fd)')
+        asks = ('c.ioctl(fd, ctypes.c_ulong(0x802c542a), b), '  # TCGETS2
+                'fcntl.fcntl(fd, fcntl.F_GETFL), os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_SEQUENTIAL), os.read(fd, 9), os.close(fd)')
         g('globals().update(c=ctypes.CDLL(None), b=ctypes.create_string_buffer(64))')
-        asks = f'c.ioctl(fd, ctypes.c_ulong(0x802c542a), b), {asks}'  # TCGETS2
         before = g.made_at_home()
         assert g(f'{{({asks}) for _ in range(100) for fd in [os.open("f", os.O_RDONLY)]}}') == {(-1, 0o100000, None, b'text', None)}
         more = g.made_at_home() - before
