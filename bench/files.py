@@ -55,6 +55,7 @@ PROGRAMS = {
     'grep': (['grep', '-c', 'e.*e.*e.*z', 'go', 'text'], 1.1),
     'cut': (['cut', '-d ', '-f3', 'go', 'text'], 1.1),
     'cut into a pipe': (['cut', '-d ', '-f3-6', 'go', 'text'], 1.1),
+    'cut to a terminal': (['cut', '-d ', '-f3-6', 'go', 'short'], None),
     'while read': (['sh', '-c', 'read x <go; n=0; while read a b; do n=$((n + 1)); done <short; echo $n'], 1.1),
     'bash: while read': (['bash', '-c', 'read x <go; n=0; while read a b; do n=$((n + 1)); done <short; echo $n'], 1.1),
     'sha256sum': (['sha256sum', 'go', 'big'], 1.1),
@@ -95,12 +96,23 @@ def wait_until_open(p: subprocess.Popen[bytes], path: str) -> None:
     raise measure.Failed(f'{p.args!r} does not open {path}')
 
 
-def once(yard, directory, argv, host, direct=False, piped=False):
+def open_sink(name: str) -> tuple[int, int] | None:
+    """The ends for reading and writing of what the program prints into; None: that is a file."""
+    if name.endswith('into a pipe'):
+        return os.pipe()
+    return os.openpty() if name.endswith('to a terminal') else None
+
+
+def once(yard, directory, name, host, direct=False):
     """(seconds, what it printed)"""
     # The FIFO has its writer first: gzip does not wait for one, and would find the end.
     with open(f'{directory}/printed', 'wb') as out, open(f'{directory}/go', 'r+b', buffering=0) as go:
-        p = subprocess.Popen(argv, cwd=directory, stdout=subprocess.PIPE if piped else out, env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
-        reader = piped and subprocess.Popen(['cat'], stdin=p.stdout, stdout=out)  # stays at home
+        argv, sink = PROGRAMS[name][0], open_sink(name)
+        p = subprocess.Popen(argv, cwd=directory, stdout=sink[1] if sink else out, env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
+        # It stays at home. At the end of a terminal it complains of EIO.
+        reader = sink and subprocess.Popen(['cat'], stdin=sink[0], stdout=out, stderr=subprocess.DEVNULL)
+        for end in sink or ():
+            os.close(end)
         if direct:
             out.close()
         ended = os.pidfd_open(p.pid)  # wait() with a time limit looks only now and then
@@ -121,7 +133,6 @@ def once(yard, directory, argv, host, direct=False, piped=False):
             if p.returncode is None:
                 measure.kill(p.pid)
             if reader:
-                p.stdout.close()
                 reader.wait(60)
     with open(f'{directory}/printed', 'rb') as out:
         os.unlink(out.name)
@@ -139,18 +150,18 @@ def bench():
         if not a.direct:
             yard.send('fault agent guest-boot')
         try:
-            for name, (argv, goal) in PROGRAMS.items():
+            for name, (_, goal) in PROGRAMS.items():
                 if a.programs and name not in a.programs.split(';'):
                     continue
                 times = {None: [], 'n2': []}
                 outputs = set()
                 for _, host in measure.turns(a.rounds, list(times)):
-                    took, said = once(yard, directory, argv, host, a.direct, name.endswith('into a pipe'))
+                    took, said = once(yard, directory, name, host, a.direct)
                     times[host].append(took)
                     outputs.add(said)
                 if len(outputs) != 1:
                     raise measure.Failed(f'{name} prints something else on a host')
-                results.row(f'{name}: on a host{", direct" if a.direct else ""} / at home', measure.ratios(times['n2'], times[None]), target=1.05 if a.direct else goal)
+                results.row(f'{name}: on a host{", direct" if a.direct else ""} / at home', measure.ratios(times['n2'], times[None]), target=1.05 if a.direct and goal else goal)
                 results.row(f'{name}, at home', times[None], 's')
         finally:
             yard.close()

@@ -88,7 +88,7 @@ int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_f
 	case SYS_newfstatat:
 		return args[3] == AT_EMPTY_PATH && names_nothing(a, args[1]) ? serve_attributes(a, req, f, args[2]) : 0;
 	case SYS_ioctl:
-		if (args[1] != TCGETS && args[1] != TCGETS2_)
+		if ((args[1] != TCGETS && args[1] != TCGETS2_) || f->pipe.heard_ns) /* that may be a terminal */
 			return 0;
 		return f->written ? answer_call(a, req, -ENOTTY) : reads_answer(a, req, f, f->position, -ENOTTY);
 	case SYS_fcntl: /* F_SETFL takes the file home, but ioctl(FIONBIO) may not */

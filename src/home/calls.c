@@ -39,6 +39,7 @@
 #include "step.h"
 #include "jobctl.h"
 #include "temporary.h"
+#include "terminal.h"
 #include "threads.h"
 #include "ignored_signals.h"
 #include "procfs.h"
@@ -343,6 +344,8 @@ static int dispatch_call(struct deputy *d)
 		return -EPROTO;
 	direct_before(d);
 	r = get_ready(d);
+	if (r == 0)
+		terminal_settle(s);
 	if (r == 0 && d->call.by_mail)
 		return call_conclude(d, call_start(d));
 	if (r == 0)

@@ -23,6 +23,7 @@
 #include "procfs.h"
 #include "freeze_guest.h"
 #include "temporary.h"
+#include "terminal.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -358,6 +359,7 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 		return;
 	}
 	procfs_come_home(s);
+	terminal_settle(s);
 	if (owed_make(s->threads[0]) < 0)
 		deputy_lost(s, "the process cannot close a file");
 	if (temporary_replace(s->threads[0]) < 0)

@@ -91,6 +91,9 @@ int writes_offer(struct deputy *d, int fd)
 		return 0;
 	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_PIPES && s->threads_n == 1 && files_nobody_else_has(s, fd))
 		pipes_add(s, &s->files->pipes, fd);
+	if (type == S_IFCHR && s->host_knows >= HOST_KNOWS_TERMINALS && s->threads_n == 1 &&
+	    pipes_add_terminal(s, &s->files->pipes, fd))
+		lent_count_anew(s, fd);
 	return type == S_IFREG && lend_written(s, fd, &st) ? wire_file_ahead_encode(&m, link_out(s->link)) : 0;
 }
 

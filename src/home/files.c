@@ -138,6 +138,11 @@ bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type)
 	return true;
 }
 
+void lent_count_anew(struct shepherd *s, int fd)
+{
+	s->files->uses[(unsigned)fd % ARRAY_SIZE(s->files->uses)].enough = 0;
+}
+
 int lent_recall(struct shepherd *s, struct shepherd_file *f)
 {
 	f->recalled_ns = clock_mono_ns();
@@ -192,7 +197,7 @@ static int offer_file(struct deputy *d, int64_t *ret)
 	default:
 		return 0;
 	}
-	d->s->files->uses[(unsigned)*ret % ARRAY_SIZE(d->s->files->uses)].enough = 0; /* another file */
+	lent_count_anew(d->s, (int)*ret); /* another file */
 	if (flags & O_ACCMODE)
 		return writes_offer_new(d, (int)*ret, flags);
 	return flags & (O_PATH | O_DIRECT | O_DIRECTORY) ? 0 : reads_lend(d, (int)*ret, 0);

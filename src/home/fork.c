@@ -21,6 +21,7 @@
 #include "orders.h"
 #include "precopy.h"
 #include "step.h"
+#include "terminal.h"
 #include "threads.h"
 #include "young.h"
 #include "postcopy.h"
@@ -155,6 +156,7 @@ static void forget_maker(struct shepherd *s)
 	mailbox_forget(s);
 	maxrss_forget(s);
 	files_forget(s);
+	terminal_forget(s);
 	direct_forget(s);
 	names_forget(s);
 	s->postcopy->drop |= s->precopy->kept;

@@ -113,7 +113,9 @@ static enum host_knows knowledge_of(const struct wire_link_hello *m)
 		return HOST_KNOWS_DIRECT;
 	if (!(bits & LINK_KNOWS_PIPES))
 		return HOST_KNOWS_NAMES;
-	return bits & LINK_KNOWS_NEW ? HOST_KNOWS_NEW : HOST_KNOWS_PIPES;
+	if (!(bits & LINK_KNOWS_NEW))
+		return HOST_KNOWS_PIPES;
+	return bits & LINK_KNOWS_TERMINALS ? HOST_KNOWS_TERMINALS : HOST_KNOWS_NEW;
 }
 
 static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, struct err *e)

@@ -22,6 +22,7 @@
 #include "retry.h"
 #include "served.h"
 #include "signals.h"
+#include "terminal.h"
 #include "twins.h"
 #include "maxrss.h"
 #include "names.h"
@@ -121,7 +122,7 @@ static bool make_parts(struct shepherd *s)
 	       (s->maxrss = maxrss_new()) && (s->names = names_new()) && (s->orders = orders_new()) &&
 	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
 	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) && (s->served = served_new()) &&
-	       (s->signals = signals_new()) && (s->twins = twins_new(s->run_dir)) &&
+	       (s->signals = signals_new()) && (s->terminal = terminal_new()) && (s->twins = twins_new(s->run_dir)) &&
 	       (s->wish = calloc(1, sizeof(*s->wish)));
 }
 

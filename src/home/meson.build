@@ -5,6 +5,6 @@ programs += {'godwit-shepherd' : {
                     'look.c', 'mailbox.c', 'main.c', 'map.c', 'maxrss.c', 'names.c', 'orders.c', 'others.c', 'owed.c',
                     'partial_io.c', 'paths.c', 'pipes.c', 'postcopy.c', 'precopy.c', 'procfs.c', 'relay.c', 'retry.c',
                     'room.c', 'served.c', 'sharers.c', 'signals.c', 'step.c', 'task_state.c', 'tell.c', 'temporary.c',
-                    'threads.c', 'twins.c', 'x86_64/mailbox_code.S', 'young.c'),
+                    'terminal.c', 'threads.c', 'twins.c', 'x86_64/mailbox_code.S', 'young.c'),
   'deps' : [image_dep, syscalls_dep, link_dep, capng_dep],
   'link_args' : ['-Wl,-z,now']}} # all its functions are found once, by the zygote

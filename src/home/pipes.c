@@ -9,9 +9,12 @@
  * deputy's next write gets SIGPIPE or EPIPE.
  *
  * An ordinary pipe holds less than a program writes during a trip. So one that carries a stream is enlarged.
+ *
+ * A terminal gets room in the same way; terminal.c does the writing.
  */
 #include "pipes.h"
 #include "link.h"
+#include "terminal.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -35,6 +38,7 @@
 #define FULL_NS (4 * NSEC_PER_SEC) /* the link is taken for broken after six */
 #define ORDINARY_PAGES 16 /* pipe(7); another size is a program's own choice */
 #define STREAM_BYTES (1U << 20) /* then a pipe is enlarged, to that size */
+#define TERMINAL_PAGES 16 /* as much as Linux keeps for the reader of one */
 #define SPARE_PIPES 16 /* of that size: a quarter of what a user may have by default */
 
 /* A description of our own, so that O_NONBLOCK is not the guest's. */
@@ -116,7 +120,7 @@ bool pipes_have(const struct pipes *all, int fd)
 static bool is_other_name(const struct shepherd *s, const struct pipes *all, const struct stat *pipe)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
-		_cleanup_close_ int own = all->v[i].pages ? open_pipe(s, all->v[i].fd) : -1;
+		_cleanup_close_ int own = all->v[i].pages && !all->v[i].terminal ? open_pipe(s, all->v[i].fd) : -1;
 		struct stat st;
 
 		if (own >= 0 && fstat(own, &st) == 0 && st.st_ino == pipe->st_ino)
@@ -132,19 +136,41 @@ static uint32_t pages_of(int own)
 	return bytes < 0 ? 0 : (uint32_t)bytes / PIPE_PAGE;
 }
 
+static struct shepherd_pipe *find_free(struct pipes *all)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
+		if (!all->v[i].pages)
+			return &all->v[i];
+	}
+	return NULL;
+}
+
+/* There is one backlog, and so one terminal. */
+bool pipes_add_terminal(struct shepherd *s, struct pipes *all, int fd)
+{
+	struct shepherd_pipe *p = find_free(all);
+	unsigned device = p ? terminal_device(s, fd) : 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
+		if (all->v[i].pages && all->v[i].terminal && all->v[i].terminal != device)
+			return false;
+	}
+	if (device)
+		*p = (struct shepherd_pipe){.fd = fd, .pages = TERMINAL_PAGES, .terminal = device};
+	return device;
+}
+
 void pipes_add(struct shepherd *s, struct pipes *all, int fd)
 {
 	_cleanup_close_ int own = -1;
-	struct shepherd_pipe *p = all->v;
+	struct shepherd_pipe *p = find_free(all);
 	struct statfs fs;
 	struct stat st;
 	char path[60];
 
-	while (p < all->v + ARRAY_SIZE(all->v) && p->pages)
-		p++;
 	/* Anybody may open one that has a name. */
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
-	if (s->threads_n > 1 || p == all->v + ARRAY_SIZE(all->v) || statfs(path, &fs) < 0 || fs.f_type != PIPEFS_MAGIC)
+	if (!p || statfs(path, &fs) < 0 || fs.f_type != PIPEFS_MAGIC)
 		return;
 	own = open_pipe(s, fd);
 	/* A process that reads it itself may mean to raise a signal or an event by the write. */
@@ -195,16 +221,27 @@ void pipes_note(const struct shepherd *s, struct pipes *all, const struct wire_c
 	}
 }
 
+static int tell_of_pipe(struct shepherd *s, const struct pipes *all, struct shepherd_pipe *p)
+{
+	_cleanup_close_ int own = open_pipe(s, p->fd);
+
+	p->pages = own >= 0 && has_reader(own) ? pages_of(own) : 0;
+	return p->pages ? tell_room(s, all, p, pages_in_use(p, own)) : 0;
+}
+
+static int tell_of_terminal(struct shepherd *s, const struct pipes *all, struct shepherd_pipe *p)
+{
+	p->pages = terminal_device(s, p->fd) == p->terminal ? TERMINAL_PAGES : 0;
+	return p->pages ? tell_room(s, all, p, 0) : 0;
+}
+
 int pipes_tell(struct shepherd *s, struct pipes *all)
 {
 	int r = 0;
 
 	for (struct shepherd_pipe *p = all->v; r == 0 && p < all->v + ARRAY_SIZE(all->v); p++) {
-		_cleanup_close_ int own = p->pages ? open_pipe(s, p->fd) : -1;
-
-		p->pages = own >= 0 && has_reader(own) ? pages_of(own) : 0;
 		if (p->pages)
-			r = tell_room(s, all, p, pages_in_use(p, own));
+			r = p->terminal ? tell_of_terminal(s, all, p) : tell_of_pipe(s, all, p);
 	}
 	return r;
 }
@@ -264,23 +301,39 @@ static void note_stream(struct shepherd_pipe *p, int own, uint32_t bytes)
 		p->pages = STREAM_BYTES / PIPE_PAGE;
 }
 
+/* Returns the pages that are in use afterwards. */
+static int write_pipe(struct shepherd *s, struct shepherd_pipe *p, struct wire_bytes content, int *ret_lost)
+{
+	_cleanup_close_ int own = open_pipe(s, p->fd);
+	uint32_t used = own < 0 ? 0 : pages_in_use(p, own);
+	int r = own < 0 ? own : write_all(own, content);
+
+	*ret_lost = r == -EPIPE || r == -ENOENT || r == -ESRCH ? 0 : r; /* no reader, or the process was killed */
+	if (r < 0)
+		return (int)p->pages;
+	note_stream(p, own, content.len);
+	return (int)(used + pipe_pages_for(content.len));
+}
+
+static int write_terminal(struct shepherd *s, const struct shepherd_pipe *p, struct wire_bytes content)
+{
+	int r = terminal_write(s, p->fd, content);
+
+	return r < 0 ? r : r > 0 ? 0 : (int)p->pages;
+}
+
 int pipes_write(struct shepherd *s, struct pipes *all, const struct wire_pipe_write *m, int *ret_lost)
 {
 	struct shepherd_pipe *p = find_pipe(all, (int)m->fd);
-	_cleanup_close_ int own = -1;
-	uint32_t pages = pipe_pages_for(m->content.len), used;
-	int r;
+	int used, r;
 
 	if (!p)
 		return -EPROTO;
-	own = open_pipe(s, p->fd);
-	used = own < 0 ? 0 : pages_in_use(p, own);
-	r = own < 0 ? own : write_all(own, m->content);
-	*ret_lost = r == -EPIPE || r == -ENOENT || r == -ESRCH ? 0 : r; /* no reader, or the process was killed */
+	used = p->terminal ? write_terminal(s, p, m->content) : write_pipe(s, p, m->content, ret_lost);
+	if (used < 0)
+		return used;
 	p->idle = 0;
-	p->written += pages;
-	if (r == 0)
-		note_stream(p, own, m->content.len);
-	r = tell_room(s, all, p, r < 0 ? p->pages : used + pages);
+	p->written += pipe_pages_for(m->content.len);
+	r = tell_room(s, all, p, (uint32_t)used);
 	return r < 0 ? r : shepherd_send(s);
 }

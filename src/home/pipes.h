@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Pipes into which the guest writes without waiting for home. */
+/* Pipes and terminals into which the guest writes without waiting for home. */
 #ifndef GODWIT_HOME_PIPES_H
 #define GODWIT_HOME_PIPES_H
 
@@ -8,6 +8,7 @@
 struct shepherd_pipe {
 	int fd; /* the guest's */
 	uint32_t pages; /* that it holds; 0: this is none */
+	unsigned terminal; /* its device; 0: it is a pipe */
 	uint64_t written; /* pages of PIPE_WRITE since the last call */
 	uint64_t streamed; /* bytes of all of them */
 	unsigned idle; /* calls since it was last written */
@@ -20,6 +21,7 @@ struct pipes {
 
 /* The guest often writes by this descriptor, which is of a pipe and no other process's. */
 void pipes_add(struct shepherd *s, struct pipes *all, int fd);
+bool pipes_add_terminal(struct shepherd *s, struct pipes *all, int fd); /* likewise, of a device. False: not this */
 bool pipes_have(const struct pipes *all, int fd);
 /* The deputy has made this call: forgets the pipes that it may have changed. */
 void pipes_note(const struct shepherd *s, struct pipes *all, const struct wire_call *call);

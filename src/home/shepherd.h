@@ -47,6 +47,7 @@ enum host_knows {
 	HOST_KNOWS_NAMES, /* NAMES_OFFER */
 	HOST_KNOWS_PIPES, /* PIPE_ROOM */
 	HOST_KNOWS_NEW, /* FILE_NEW */
+	HOST_KNOWS_TERMINALS, /* PIPE_ROOM may be of one */
 };
 
 /* Has another deputy stopped than the one that was waited for? Waiting may have taken the signal that told of it. */
@@ -125,6 +126,7 @@ struct shepherd {
 	struct served *served;
 	struct signals *signals;
 	struct spare *spares;
+	struct terminal *terminal;
 	struct twins *twins;
 	struct wish *wish; /* to come home: step.h */
 };

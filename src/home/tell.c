@@ -5,25 +5,20 @@
  * not: write to anything but a terminal, as a file or a pipe belongs to the program alone.
  */
 #include "tell.h"
+#include "terminal.h"
 
 #include <poll.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "../base/clock.h"
 #include "../base/file.h"
-
-static void on_alarm(int signo)
-{
-	(void)signo; /* the write ends */
-}
 
 void tell_owner(pid_t pid, const char *fmt, ...)
 {
-	struct sigaction stop = {.sa_handler = on_alarm};
 	_cleanup_close_ int process = (int)syscall(SYS_pidfd_open, pid, 0);
 	/* The descriptor itself: who has become another user may not open the terminal again. */
 	_cleanup_close_ int fd = process < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, process, STDERR_FILENO, 0);
@@ -41,10 +36,7 @@ void tell_owner(pid_t pid, const char *fmt, ...)
 		if ((unsigned char)text[begin] < ' ' || (unsigned char)text[begin] >= 0x7f)
 			text[begin] = '?';
 	memcpy(text + n, "\r\n", sizeof("\r\n"));
-	(void)sigaction(SIGALRM, &stop, NULL);
-	(void)alarm(1);
-	(void)!write(fd, text, n + 2);
-	(void)alarm(0);
+	(void)terminal_write_within(fd, text, n + 2, NSEC_PER_SEC);
 }
 
 void tell_lost(const struct shepherd *s, const char *why)

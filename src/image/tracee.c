@@ -257,9 +257,10 @@ int tracee_resume(struct tracee *t, enum tracee_resume how, int sig)
 	    [TRACEE_SINGLESTEP] = PTRACE_SINGLESTEP,
 	    [TRACEE_LISTEN] = PTRACE_LISTEN,
 	};
-	int r = request(requests[how], t, 0, (uintptr_t)(t->sigstop == SIGSTOP_DUE ? SIGSTOP : sig));
+	int given = t->sigstop == SIGSTOP_DUE ? SIGSTOP : sig, r = request(requests[how], t, 0, (uintptr_t)given);
 
 	if (r == 0) {
+		t->given = given;
 		if (t->sigstop == SIGSTOP_DUE)
 			t->sigstop = SIGSTOP_TAKEN;
 		t->stop = TRACEE_RUNNING;

@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Writing ahead to a terminal. The host treats it as a pipe (pipes.c). But a terminal promises no room: its user may
+ * stop it at any moment, for as long as they like.
+ * Promise: the guest's output keeps its order, and what follows from its next call comes behind it. Must not: keep a
+ * signal or a move waiting for the terminal; write while the process is stopped, over the prompt of its shell.
+ *
+ * What cannot be written is the backlog, and the host gets no more room. Before the process acts again, a process of
+ * ours takes all of the backlog into one write(). That holds the terminal's lock until it is done, so every later
+ * writer waits behind it, as behind a full buffer: iterate_tty_write() in drivers/tty/tty_io.c.
+ *
+ * A process that is killed leaves its backlog unwritten, as if it had been killed in those writes.
+ */
+#include "terminal.h"
+#include "lent.h"
+#include "deputy.h"
+
+#include <cap-ng.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/major.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/sysmacros.h>
+#include <sys/ioctl.h>
+#include <sys/time.h>
+#include <sys/wait.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "../base/clock.h"
+#include "../base/file.h"
+#include "../base/log.h"
+#include "../base/sock.h"
+
+#define STALL_NS (100 * NSEC_PER_MSEC) /* a terminal that takes longer for a message has stalled */
+#define AGAIN_NS (10 * NSEC_PER_SEC) /* so long the deputy then makes the writes; it is the terminal that is slow */
+#define WRITER_NS (2 * NSEC_PER_SEC) /* for the writer to begin; the link is taken for broken after six */
+#define BACKLOG_MOST (1U << 20) /* far more than the room that a host gets */
+#define CONSOLES 64 /* minor numbers; serial lines follow */
+#define PTY_MASTER makedev(TTYAUX_MAJOR, 2)
+
+struct terminal {
+	struct buf backlog;
+	int fd; /* the guest's open file, while there is a backlog */
+	struct loop_watch *timer;
+	uint64_t again_ns;
+};
+
+struct terminal *terminal_new(void)
+{
+	struct terminal *t = calloc(1, sizeof(*t));
+
+	if (!t)
+		return NULL;
+	buf_init(&t->backlog, BACKLOG_MOST);
+	t->fd = -1;
+	return t;
+}
+
+static void drop_backlog(struct terminal *t)
+{
+	buf_release(&t->backlog);
+	loop_remove(take_ptr(t->timer));
+	if (t->fd >= 0)
+		(void)close(take_fd(&t->fd));
+}
+
+void terminal_forget(struct shepherd *s)
+{
+	s->terminal->timer = NULL; /* gone with the loop */
+	drop_backlog(s->terminal);
+}
+
+/* On a serial line the time of a byte may matter. */
+static bool is_screen(unsigned device)
+{
+	return major(device) - UNIX98_PTY_SLAVE_MAJOR < UNIX98_PTY_MAJOR_COUNT ||
+	       (major(device) == TTY_MAJOR && minor(device) < CONSOLES);
+}
+
+unsigned terminal_device(const struct shepherd *s, int fd)
+{
+	_cleanup_close_ int same = -1;
+	struct termios mode;
+	unsigned device;
+	struct stat st;
+	int discipline;
+
+	if (s->terminal->backlog.len || clock_mono_ns() < s->terminal->again_ns)
+		return 0;
+	same = lent_same_file(s, fd);
+	/* Only a terminal's driver is asked anything. With TOSTOP, a write may stop the process. */
+	if (same < 0 || fstat(same, &st) < 0 || !S_ISCHR(st.st_mode) || st.st_rdev == PTY_MASTER ||
+	    (major(st.st_rdev) != TTYAUX_MAJOR && !is_screen((unsigned)st.st_rdev)) || tcgetattr(same, &mode) < 0 ||
+	    (mode.c_lflag & TOSTOP) || (fcntl(same, F_GETFL) & O_NONBLOCK))
+		return 0;
+	if (ioctl(same, TIOCGETD, &discipline) < 0 || discipline != N_TTY || ioctl(same, TIOCGDEV, &device) < 0)
+		return 0;
+	return is_screen(device) ? device : 0;
+}
+
+static void on_alarm(int signo)
+{
+	(void)signo; /* the write ends */
+}
+
+ssize_t terminal_write_within(int fd, const void *p, size_t n, uint64_t ns)
+{
+	const struct timeval every = {(time_t)(ns / NSEC_PER_SEC), (suseconds_t)(ns % NSEC_PER_SEC / NSEC_PER_USEC)};
+	ssize_t wrote;
+
+	(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL);
+	(void)setitimer(ITIMER_REAL, &(struct itimerval){every, every}, NULL); /* the first may come before the write */
+	wrote = write(fd, p, n);
+	wrote = wrote < 0 ? -errno : wrote;
+	(void)setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL);
+	return wrote;
+}
+
+/* A terminal that was hung up takes nothing more, and tells the deputy so. False: it has not taken all. */
+static bool write_backlog(struct terminal *t)
+{
+	ssize_t n = terminal_write_within(t->fd, buf_head(&t->backlog), t->backlog.len, STALL_NS);
+
+	if (n == (ssize_t)t->backlog.len) {
+		drop_backlog(t);
+		return true;
+	}
+	t->again_ns = clock_mono_ns() + AGAIN_NS;
+	if (n >= 0)
+		buf_consume(&t->backlog, (size_t)n);
+	else if (n != -EINTR && n != -EAGAIN)
+		drop_backlog(t);
+	return false;
+}
+
+static bool is_stopped(const struct shepherd *s)
+{
+	return s->head.stopped || s->threads[0]->t.group_stop;
+}
+
+/* Its parent may see the stop before we do. */
+static bool is_stopping(const struct shepherd *s)
+{
+	int sig = s->threads[0]->t.given;
+
+	return sig == SIGSTOP || sig == SIGTSTP || sig == SIGTTIN || sig == SIGTTOU;
+}
+
+static void write_if_ready(struct terminal *t)
+{
+	if (t->backlog.len && poll(&(struct pollfd){.fd = t->fd, .events = POLLOUT}, 1, 0) > 0)
+		(void)write_backlog(t);
+}
+
+static void on_time(void *arg)
+{
+	struct shepherd *s = arg;
+	struct terminal *t = s->terminal;
+
+	t->timer = NULL;
+	if (!is_stopped(s))
+		write_if_ready(t);
+	if (t->backlog.len && !(t->timer = loop_add_timer(s->loop, clock_mono_ns() + STALL_NS, on_time, s)))
+		deputy_lost(s, "out of memory");
+}
+
+int terminal_write(struct shepherd *s, int fd, struct wire_bytes content)
+{
+	struct terminal *t = s->terminal;
+	bool first = !t->backlog.len;
+	int r;
+
+	if (!content.len)
+		return -EPROTO;
+	if (first && (t->fd = lent_same_file(s, fd)) < 0) /* the process was killed */
+		return 0;
+	r = buf_append(&t->backlog, content.data, content.len);
+	if (r < 0 || !first)
+		return r;
+	if (!is_stopped(s) && !is_stopping(s) && write_backlog(t))
+		return 1;
+	t->timer = t->backlog.len ? loop_add_timer(s->loop, clock_mono_ns() + STALL_NS, on_time, s) : NULL;
+	return t->backlog.len && !t->timer ? -ENOMEM : 0;
+}
+
+/* It waits for as long as the process would have, and may outlive us. So it keeps nothing but the terminal. */
+static void run_writer(struct terminal *t, int tell) __attribute__((noreturn));
+static void run_writer(struct terminal *t, int tell)
+{
+	pid_t pid = getpid();
+
+	capng_clear(CAPNG_SELECT_CAPS);
+	if (capng_apply(CAPNG_SELECT_CAPS) < 0 || dup2(t->fd, STDIN_FILENO) < 0 || dup2(tell, STDOUT_FILENO) < 0)
+		_exit(1);
+	closefrom(STDERR_FILENO);
+	(void)sigprocmask(SIG_SETMASK, &(sigset_t){0}, NULL);
+	if (write(STDOUT_FILENO, &pid, sizeof(pid)) < 0)
+		_exit(1);
+	while (t->backlog.len) {
+		ssize_t n = write(STDIN_FILENO, buf_head(&t->backlog), t->backlog.len);
+
+		if (n > 0)
+			buf_consume(&t->backlog, (size_t)n);
+		else if (errno != EAGAIN || poll(&(struct pollfd){.events = POLLOUT}, 1, -1) < 0)
+			_exit(1);
+	}
+	_exit(0);
+}
+
+/* After it has told its pid, it sleeps nowhere but in its write. */
+static int await_writer(int heard)
+{
+	uint64_t deadline = clock_mono_ns() + WRITER_NS;
+	struct proc_stat st;
+	pid_t pid;
+
+	if (sock_wait(heard, POLLIN, deadline) <= 0)
+		return -ETIMEDOUT;
+	if (read(heard, &pid, sizeof(pid)) != sizeof(pid))
+		return -EAGAIN;
+	while (proc_read_stat(pid, &st) == 0 && st.state != 'S' && st.state != 'Z' && clock_mono_ns() < deadline)
+		(void)poll(NULL, 0, 1);
+	return 0;
+}
+
+/* As a grandchild, whose end is no news to a tracer. */
+static int start_writer(struct terminal *t)
+{
+	_cleanup_close_ int heard = -1;
+	int ends[2], r;
+	pid_t child;
+
+	if (pipe2(ends, O_CLOEXEC) < 0)
+		return -errno;
+	heard = ends[0];
+	child = fork();
+	if (child == 0 && fork() == 0)
+		run_writer(t, ends[1]);
+	if (child == 0)
+		_exit(0);
+	r = child < 0 ? -errno : 0;
+	(void)close(ends[1]);
+	if (r < 0)
+		return r;
+	(void)waitpid(child, NULL, 0);
+	return await_writer(heard);
+}
+
+void terminal_settle(struct shepherd *s)
+{
+	struct terminal *t = s->terminal;
+	int r;
+
+	write_if_ready(t);
+	if (!t->backlog.len)
+		return;
+	r = start_writer(t);
+	if (r < 0)
+		log_warn("process %d: %zu bytes for its terminal, which takes none, may be lost or late: %s", s->pid,
+			 t->backlog.len, strerror(-r));
+	t->again_ns = clock_mono_ns() + AGAIN_NS;
+	drop_backlog(t);
+}
