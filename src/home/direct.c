@@ -381,6 +381,11 @@ static bool hold_end(struct deputy *d)
 	return held || (!s->direct->wants_stop && tracee_hold_end(&d->t) == 0);
 }
 
+bool direct_is_single(const struct shepherd *s, int fd)
+{
+	return (unsigned)fd < SYSC_DIRECT_FDS && s->direct->numbers[fd].has == NUMBER_SINGLE;
+}
+
 bool direct_needs_stop(const struct shepherd *s)
 {
 	return s->direct->wants_stop || s->spares;

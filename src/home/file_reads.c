@@ -11,6 +11,7 @@
 #include "lent.h"
 #include "alone.h"
 #include "deputy.h"
+#include "direct.h"
 #include "link.h"
 
 #include <errno.h>
@@ -128,15 +129,16 @@ int reads_offer_old(struct deputy *d, int fd)
 	struct shepherd *s = d->s;
 	char path[60], text[512];
 	unsigned long long position;
+	bool single = direct_is_single(s, fd);
 	mode_t type;
 
-	if (clock_mono_ns() < s->files->look_ns || !lent_used_often(s, fd, &type) || type != S_IFREG)
+	if ((!single && clock_mono_ns() < s->files->look_ns) || !lent_used_often(s, fd, &type) || type != S_IFREG)
 		return 0;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
 	/* Our open() would break a lease that the process has itself, and the host would not know that close() frees a
 	 * lock. */
-	if (!sharers_none(s, fd, false) || file_read_small(path, text, sizeof(text)) < 0 || strstr(text, "lock:") ||
-	    sscanf(text, "pos: %llu", &position) != 1)
+	if ((!single && !sharers_none(s, fd, false)) || file_read_small(path, text, sizeof(text)) < 0 ||
+	    strstr(text, "lock:") || sscanf(text, "pos: %llu", &position) != 1)
 		return 0;
 	return reads_lend(d, fd, position);
 }
