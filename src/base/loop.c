@@ -3,6 +3,7 @@
 #include "loop.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <sched.h>
 #include <stdbool.h>
 #include <sys/epoll.h>
@@ -31,6 +32,7 @@ struct loop_watch {
 
 struct loop {
 	int epoll, signal_fd;
+	int near_fd; /* -1: none */
 	bool stopped;
 	int value;
 	struct loop_watch *watches;
@@ -50,7 +52,7 @@ int loop_new(struct loop **ret)
 
 	if (!l)
 		return -ENOMEM;
-	l->signal_fd = -1;
+	l->signal_fd = l->near_fd = -1;
 	l->epoll = epoll_create1(EPOLL_CLOEXEC);
 	if (l->epoll < 0) {
 		int r = -errno;
@@ -261,6 +263,24 @@ static bool stays_awake(struct loop *l)
 	return true;
 }
 
+void loop_wake_near(struct loop *l, int fd)
+{
+	l->near_fd = fd;
+}
+
+/* poll() passes a waker's wish for its own processor on to the scheduler. epoll does not: ep_poll_callback() in
+ * fs/eventpoll.c. */
+static int wait_for_events(const struct loop *l, struct epoll_event events[ROUND_EVENTS], int timeout_ms)
+{
+	struct pollfd both[] = {{.fd = l->near_fd, .events = POLLIN}, {.fd = l->epoll, .events = POLLIN}};
+	int n;
+
+	if (l->near_fd < 0 || !timeout_ms)
+		return epoll_wait(l->epoll, events, ROUND_EVENTS, timeout_ms);
+	n = poll(both, ARRAY_SIZE(both), timeout_ms);
+	return n <= 0 ? n : epoll_wait(l->epoll, events, ROUND_EVENTS, 0);
+}
+
 int loop_once(struct loop *l, int timeout_ms)
 {
 	struct epoll_event events[ROUND_EVENTS];
@@ -271,7 +291,7 @@ int loop_once(struct loop *l, int timeout_ms)
 		timeout_ms = 0;
 	if (deadline != UINT64_MAX && (timeout_ms < 0 || clock_ms_until(deadline) < timeout_ms))
 		timeout_ms = clock_ms_until(deadline);
-	n = epoll_wait(l->epoll, events, ROUND_EVENTS, timeout_ms);
+	n = wait_for_events(l, events, timeout_ms);
 	if (n < 0)
 		return errno == EINTR ? 0 : -errno;
 	for (int i = 0; i < n; i++) {

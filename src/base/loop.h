@@ -44,6 +44,10 @@ void loop_expect(struct loop *l, uint64_t ns);
 /* The expected event has come. It counts as in time if it is less than slack_ns late. */
 void loop_arrived(struct loop *l, uint64_t slack_ns);
 
+/* The loop watches this fd for input, and is to wake on the processor of whoever causes that, if the kernel offers it:
+ * a seccomp listener does (Linux 6.6). -1: on any processor. */
+void loop_wake_near(struct loop *l, int fd);
+
 /* Runs until loop_stop(); returns its value, or -errno of epoll_wait. */
 int loop_run(struct loop *l);
 /* One round: waits at most timeout_ms (-1: no limit) and dispatches. 0 or -errno. */

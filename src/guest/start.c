@@ -121,6 +121,7 @@ static int install_filter(struct agent *a, struct err *e)
 
 int agent_serve(struct agent *a)
 {
+	loop_wake_near(a->loop, a->notify);
 	return loop_add_fd(a->loop, a->notify, EPOLLIN, agent_on_notify, a) ? 0 : -ENOMEM;
 }
 

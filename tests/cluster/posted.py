@@ -8,7 +8,9 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked
 import promises
+from yard import Yard
 
 MAILBOX = '201000000000-'
 CALLS, CHILDREN = 2000, 10
@@ -183,6 +185,19 @@ def killed_with_threads(y):
             p.close()
 
 
+def stays_on_its_processor(y: Yard) -> None:
+    """The agent wakes where the guest has called. On another processor, it would take the guest there with each answer."""
+    def migrations() -> int:
+        with open(f'/proc/{promises.guest_of(y, g.p.pid)}/sched') as f:
+            return next(int(line.split()[-1]) for line in f if line.startswith('se.nr_migrations'))
+    if not os.path.exists('/proc/self/sched') or tuple(map(int, os.uname().release.split('.')[:2])) < (6, 6):
+        return print('not tried, as this kernel does not wake a listener there, or does not count it:')
+    with asked.Asked(y, [sys.executable, '-IS', '-c', 'import os, sys' + asked.ANSWERS], 'h1') as g:
+        before = migrations()
+        g(f'sum(os.getuid() for _ in range({25 * CALLS}))')  # Linux spreads the two only once they have been busy for a while
+        assert (n := migrations() - before) < CALLS, f'it has changed its processor {n} times'
+
+
 def run(argv):
     y = promises.start_yard()
     promises.each_case(y, [
@@ -191,6 +206,7 @@ def run(argv):
         ('as another user', lambda: promises.there_and_back(y, python(OTHER_USER), 0)),
         ('signals', lambda: promises.there_and_back(y, python(SIGNALS), 0)),
         ('sleeps in memory that was protected', lambda: promises.there_and_back(y, python(PROTECTED), 0)),
+        ('a call that the agent answers', lambda: stays_on_its_processor(y)),
         ('posix_spawn', lambda: spawns(y)),
         ('killed with threads', lambda: killed_with_threads(y)),
         ('children of who has a window', lambda: forks_with_window(y)),
