@@ -17,7 +17,7 @@
 #define WRITES 2
 #define FILES_SHIFT 2 /* the same bits for files */
 
-enum kind { KIND_FREE, KIND_FILE, KIND_OTHER /* home has to read and write it */ };
+enum kind { KIND_FREE, KIND_FILE, KIND_PIPE, KIND_OTHER /* home has to read and write it */ };
 
 /* What such a link of /proc/PID/fd leads to. Nobody fills or reads a terminal at the speed of a program. */
 static enum kind kind_of(const char *target)
@@ -27,7 +27,7 @@ static enum kind kind_of(const char *target)
 		enum kind kind;
 	} kinds[] = {{"/dev/null", KIND_FREE}, {"/dev/pts/", KIND_FREE}, {"/dev/tty", KIND_FREE},
 		     {"/dev/shm/", KIND_FILE}, {"/dev/", KIND_OTHER},    {"/proc/", KIND_OTHER},
-		     {"/sys/", KIND_OTHER},    {"/", KIND_FILE}};
+		     {"/sys/", KIND_OTHER},    {"/", KIND_FILE}, {"pipe:", KIND_PIPE}};
 
 	for (unsigned i = 0; i < ARRAY_SIZE(kinds); i++)
 		if (!strncmp(target, kinds[i].begins, strlen(kinds[i].begins)))
@@ -35,11 +35,25 @@ static enum kind kind_of(const char *target)
 	return KIND_OTHER;
 }
 
+/* A host writes ahead into the pipe of a process with one thread. If others write it too, the first stay shows that. */
+static bool is_like_file(enum kind kind, mode_t mode, bool one_thread)
+{
+	return kind == KIND_FILE || (kind == KIND_PIPE && !(mode & S_IRUSR) && one_thread);
+}
+
+static bool has_one_thread(int64_t pid)
+{
+	struct proc_stat st;
+
+	return proc_read_stat((pid_t)pid, &st) == 0 && st.num_threads == 1;
+}
+
 /* The mode of the link itself says for what the descriptor is open, without asking the file system of its target. */
 static unsigned others_of(int64_t pid)
 {
 	_cleanup_closedir_ DIR *d = NULL;
 	unsigned left = DESCRIPTORS_MAX, others = 0;
+	bool one_thread = has_one_thread(pid);
 	const struct dirent *ent;
 	char path[40], target[64];
 	struct stat st;
@@ -59,7 +73,7 @@ static unsigned others_of(int64_t pid)
 		if (kind == KIND_FREE || fstatat(dirfd(d), ent->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
 			continue;
 		others |= ((st.st_mode & S_IRUSR ? READS : 0) | (st.st_mode & S_IWUSR ? WRITES : 0))
-			  << (kind == KIND_FILE ? FILES_SHIFT : 0);
+			  << (is_like_file(kind, st.st_mode, one_thread) ? FILES_SHIFT : 0);
 	}
 	return others;
 }

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -414,8 +415,12 @@ static void what_is_no_file_is_seen(void **state)
 	assert_int_equal(others_with(NULL, 0), 4); /* it reads a file */
 	assert_int_equal(pipe(fds), 0);
 	assert_int_equal(others_with(fds, 1), 4 | 1);
-	assert_int_equal(others_with(fds + 1, 1), 4 | 2);
-	assert_int_equal(others_with(fds, 2), 4 | 3);
+	assert_int_equal(others_with(fds + 1, 1), 4 | 8); /* a host writes ahead into it */
+	assert_int_equal(others_with(fds, 2), 4 | 8 | 1);
+	(void)close(fds[0]);
+	(void)close(fds[1]);
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+	assert_int_equal(others_with(fds, 1), 4 | 3);
 	(void)close(fds[0]);
 	(void)close(fds[1]);
 }
