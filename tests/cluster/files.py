@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Files of home that are read and written on a host: whoever writes them, by whatever means, no byte is older than at home; and
-what a guest has written is there before anybody hears of it.
+"""Files of home that are read on a host: whoever writes them, by whatever means, no byte is older than at home.
 
 A guest does what it is asked by a FIFO, and says what came of it. In between the files change at home.
 
@@ -21,113 +20,9 @@ import time
 import zlib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
-import asked
 import promises
+from file_guest import FULL, anew, guest, in_place
 from yard import Yard
-
-FULL = 'GODWIT_FULL' in os.environ
-GUEST = '''
-import ctypes, fcntl, mmap, os, resource, signal, socket, subprocess, sys, threading, time, zlib
-def code():
-    line, = (x for x in open('/proc/self/maps') if 'r-xp' in x and '/libc.so' in x)
-    start, end = (int(x, 16) for x in line.split()[0].split('-'))
-    return zlib.crc32(ctypes.string_at(start, end - start))
-def text(name):
-    with open(name) as f: return f.read()
-def put(name, text):
-    with open(name, 'w') as f: f.write(text)
-def fill(name):
-    """(bytes that fit, errno)"""
-    fd, done = os.open(name, os.O_WRONLY | os.O_CREAT), 0
-    try:
-        while done < 1 << 26: done += os.write(fd, b'x' * 3000)
-    except OSError as e: return done, e.errno
-    finally: os.close(fd)
-def limit_size():
-    signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
-    resource.setrlimit(resource.RLIMIT_FSIZE, (1000000, resource.RLIM_INFINITY))
-def numbers_with_handler(fd, n):
-    """The real handler writes the signal's number. Python's own comes later, and notes the size."""
-    handled = []
-    signal.signal(signal.SIGALRM, lambda *_: handled.append(os.fstat(fd).st_size))
-    signal.set_wakeup_fd(fd)
-    signal.setitimer(signal.ITIMER_REAL, 0.002, 0.002)
-    while len(handled) < n: numbers(fd, 0, 1000)
-    signal.setitimer(signal.ITIMER_REAL, 0)
-    return handled
-def numbers_until_signal(fd):
-    heard, n = [], 0
-    signal.signal(signal.SIGUSR1, lambda *_: heard.append(1))
-    while not heard: n = numbers(fd, n, n + 10); sum(range(2000))
-    return n
-def last_read(fd, old):
-    """When it was about to read that for the last time. Calls of this size get no window, so each reaches the agent."""
-    last = 0
-    while True:
-        now = time.monotonic()
-        if os.pread(fd, 1 << 20, 0) != old: return last
-        last = now
-def copy_slowly(name, seed):
-    """Now and then it goes back, and reads the same again."""
-    r, w = os.open('f', os.O_RDONLY), os.open(name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
-    while True:
-        seed = zlib.crc32(b'%d' % seed)
-        piece = os.read(r, 1 + (seed >> 8) % (1 << seed % 17))
-        if seed % 7 == 0:
-            os.lseek(r, -len(piece), 1)
-            piece = os.read(r, len(piece))
-        if not piece: return os.close(r), os.close(w)
-        os.write(w, piece); sum(range(len(piece) // 32))
-def copy_twice(seed):
-    t = threading.Thread(target=copy_slowly, args=('b', seed + 1)); t.start()
-    return copy_slowly('a', seed), t.join()
-def scan(fd, first, end):
-    """The numbers that are not at their places."""
-    return [i for i in range(first, end) if os.pread(fd, 8, i * 8) != b'%07d\\n' % i]
-def place_numbers(fd, end):
-    return sum(os.pwrite(fd, b'%07d\\n' % i, i * 8) for i in range(end))
-def ticking(seconds, f):
-    """With a signal so often, which has a handler without SA_RESTART."""
-    signal.signal(signal.SIGALRM, lambda *_: None)
-    signal.setitimer(signal.ITIMER_REAL, seconds, seconds)
-    try: return f()
-    finally: signal.setitimer(signal.ITIMER_REAL, 0)
-def undefer(libc=ctypes.CDLL(None)):
-    action = (ctypes.c_ulong * 19)()
-    libc.sigaction(signal.SIGALRM, None, action)
-    action[17] |= 0x40000000  # SA_NODEFER
-    return libc.sigaction(signal.SIGALRM, action, None)
-def open_twice(libc=ctypes.CDLL(None, use_errno=True)):
-    """The errno of the second open(), which Python itself would repeat."""
-    r, w = os.open('f', os.O_RDONLY), libc.open(b'f', os.O_WRONLY)
-    os.close(r)
-    return ctypes.get_errno() if w < 0 else libc.close(w)
-def told_by_futex(n):
-    w, r, seen = os.open('f', os.O_WRONLY), os.open('f', os.O_RDONLY), []
-    written, read = threading.Semaphore(0), threading.Semaphore(0)
-    def reader():
-        for i in range(n):
-            written.acquire(); seen.append(os.pread(r, 8, i * 160 + 152)); read.release()
-    t = threading.Thread(target=reader); t.start()
-    for i in range(n):
-        numbers(w, i * 20, i * 20 + 20); written.release(); read.acquire()
-    t.join()
-    return [i for i in range(n) if seen[i] != b'%07d\\n' % (i * 20 + 19)]
-''' + asked.NUMBERS + asked.ANSWERS
-
-
-def guest(y, host='h1', user=None):
-    return asked.Asked(y, ['/usr/bin/python3' if user else sys.executable, '-IS', '-c', GUEST], host, user=user)
-
-
-def in_place(name, text):
-    with open(name, 'r+') as f:
-        f.write(text)
-
-
-def anew(name, text):
-    with open(name, 'w') as f:
-        f.write(text)
 
 
 def instead(name, text):
@@ -276,14 +171,6 @@ def other_owners(y: Yard) -> None:
         assert got == {(65534, None)} and g.has_stayed(), got
 
 
-def set_user_id(y: Yard) -> None:
-    """A write by root leaves the bit that it has set, at once or after other writes."""
-    with guest(y) as g:
-        for n, what in (0, 'fd'), (20, 'fd'), (21, '"f21"'):
-            g(f'[(numbers(fd, 0, {n}), os.chmod({what}, 0o4700), os.write(fd, b"x"), os.close(fd)) for fd in [os.open("f{n}", os.O_WRONLY | os.O_CREAT)]]')
-            assert os.stat(f'{g.dir}/f{n}').st_mode & 0o7777 == 0o4700, f'after {n} writes'
-
-
 def windows(y):
     """Small calls in a row do not even reach the agent, and nothing of how that is done shows or comes home."""
     with guest(y) as g:
@@ -338,61 +225,6 @@ def ring(y):
         assert g(f'[sums.append(zlib.crc32(os.lseek(fd, at, 0) == at and os.read(fd, n), sums[-1])) for at, n in {steps}] and sums[-1]') == want
 
 
-def streams(y):
-    """Windows move while a guest reads and writes on, also in two threads; and so does the guest."""
-    with guest(y) as g:
-        seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
-        print(f'seed {seed}')
-        data = random.Random(seed).randbytes(20000001)
-        with open(f'{g.dir}/f', 'wb') as f:
-            f.write(data)
-        for copy, names in (f'copy_slowly("c", {seed})', 'c'), (f'copy_twice({seed})', 'ab'):
-            said = g(copy)
-            for name in names:
-                with open(f'{g.dir}/{name}', 'rb') as f:
-                    assert f.read() == data, f'{copy} = {said}: {name} is no copy'
-        g.begin(f'copy_slowly("d", {seed})')
-        for i, host in enumerate(('h2', 'home', 'h1', 'h2')):
-            promises.wait_until('it copies', lambda i=i: os.path.exists(f'{g.dir}/d') and os.path.getsize(f'{g.dir}/d') > (i + 1) << 21, 60, y.pump)
-            g.move(host)
-        g.end()
-        with open(f'{g.dir}/d', 'rb') as f:
-            assert f.read() == data, 'moved meanwhile, it makes no copy'
-
-
-def placed(y: Yard) -> None:
-    """pwrite() and pread() in a row take few calls at home, also in a file that is both read and written."""
-    with guest(y) as g:
-        both = g('os.open("f", os.O_RDWR | os.O_CREAT)')
-        before = g.waits()
-        assert g(f'place_numbers({both}, 400000)') == 3200000
-        assert g.waits() - before < 20000, f'it has waited {g.waits() - before} times'
-        with open(f'{g.dir}/f', 'rb') as f:
-            assert f.read() == b''.join(b'%07d\n' % i for i in range(400000))
-        assert g(f'scan({both}, 0, 5000), scan({both}, 399990, 400001), os.close({both})') == ([], [400000], None)
-        assert g('scan(os.open("f", os.O_RDONLY), 10000, 400000)') == []
-        made = g.made_at_home()
-        assert made['pwrite64'] < 100 and made['pread64'] < 100, made
-
-
-def scans(y: Yard) -> None:
-    """Two guests go through one file, and each changes what the other reads next: one at least sees the other's news."""
-    with guest(y) as a, guest(y, 'h2') as b:
-        for g in a, b:
-            g(f'globals().update(fd=os.open("{a.dir}/f", os.O_RDWR | os.O_CREAT)) or place_numbers(fd, 20000)')
-        for i in range(10000 if FULL else 200):
-            new = b'%8d' % i
-            for g, mine, other in (a, 160, 168), (b, 168, 160):
-                g.begin(f'scan(fd, 0, 20), os.pwrite(fd, {new}, {mine}), os.pread(fd, 8, {other}), os.pread(fd, 8, {mine})')
-            seen = a.end(), b.end()
-            assert new in (seen[0][2], seen[1][2]) and all(s[0] == [] and s[3] == new for s in seen), f'round {i}: {seen}'
-        # One that makes no other call sees a change, too.
-        a.begin('scan(fd, 0, 20), put("begun", ""), any(os.pread(fd, 1, 0) == b"x" for _ in iter(int, 1))')
-        promises.wait_until('it has begun', lambda: os.path.exists(f'{a.dir}/begun'), 60, y.pump)
-        in_place(f'{a.dir}/f', 'x')
-        assert a.end()[2]
-
-
 def window_faults(y):
     """A buffer that is not there is EFAULT, also in a row of calls that a window serves."""
     with guest(y) as g:
@@ -432,54 +264,6 @@ def closed(y):
         promises.wait_until('it is closed', lambda: len(os.listdir(held)) <= before, 60, y.pump)
 
 
-def written(y):
-    """What it has written is there when it says so, also while it moves; and it takes few calls at home."""
-    with guest(y) as g:
-        g('globals().update(fd=os.open("log", os.O_WRONLY | os.O_CREAT | os.O_APPEND))')
-        lines = 0
-        for i in range(30):
-            g(f'[os.write(fd, b"%07d\\n" % i) for i in range({lines}, {lines + 300})] and 0')
-            lines += 300
-            with open(f'{g.dir}/log', 'a+') as f:
-                f.write('from home\n')
-                f.seek(0)
-                got = [int(line) for line in f if 'home' not in line]
-            assert got == list(range(lines)), f'{len(got)} lines of {lines} are there'
-            if i % 3 == 2:
-                g.move(('h2', 'home', 'h1')[i // 3 % 3])
-        g.move('h1')
-        g('[os.write(fd, b"x") for i in range(10000)] and 0')
-        made = g.made_at_home()
-        assert made['write'] < 500, made
-        assert os.path.getsize(f'{g.dir}/log') == lines * 8 + 300 + 10000
-
-
-def handler_writes(y):
-    """What a handler writes stands behind what was written before it, and before what follows."""
-    with guest(y) as g:
-        sizes = g('numbers_with_handler(os.open("log", os.O_WRONLY | os.O_CREAT | os.O_NONBLOCK), 30)')
-        with open(f'{g.dir}/log', 'rb') as f:
-            log, mark = f.read(), bytes([signal.SIGALRM])
-        assert g.has_stayed() and all(len(part) % 8 == 0 for part in log.split(mark))
-        assert all(log.count(mark, 0, size) > i for i, size in enumerate(sorted(sizes))), sizes
-        got = [int(line) for line in log.replace(mark, b'').split()]
-        assert got == list(range(1000)) * (len(got) // 1000)
-
-
-def other_thread(y):
-    """A thread that hears by a futex that another has written finds it, by another descriptor."""
-    with guest(y) as g:
-        anew(f'{g.dir}/f', '')
-        assert g('told_by_futex(200)') == []
-
-
-def times(y):
-    """The time of a file that the writer has asked for is not ahead of its clock."""
-    with guest(y) as g:
-        g('globals().update(fd=os.open("log", os.O_WRONLY | os.O_CREAT))')
-        assert g('all(numbers(fd, 0, 50) and os.fstat(fd).st_mtime_ns <= time.time_ns() for _ in range(100))')
-
-
 def overlay(y):
     """overlayfs grants a lease on a file that is mapped for writing, and so is not believed."""
     with guest(y) as g:
@@ -511,39 +295,6 @@ def fixed(y):
         assert g(ask) == (9, 8, (9, 0, 10), [7], 2)
         made = g.made_at_home()
         assert all(made[name] < 10 for name in ('getuid', 'getegid', 'getresuid', 'rt_sigprocmask')), made
-
-
-def in_memory(y):
-    """Writes to tmpfs take few calls at home, too, and their memory counts against the writer's control group."""
-    if not os.path.exists('/sys/fs/cgroup/memory/memory.stat'):
-        print('in-memory is skipped: it needs version 1 of the memory controller')
-        return
-    g = guest(y)
-    group = f'/sys/fs/cgroup/memory/godwit-check-x{os.path.basename(g.dir)}'
-    os.mkdir(group)
-    os.mkdir(f'{g.dir}/memory')
-    promises.subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=512M', 'tmpfs', f'{g.dir}/memory'], check=True)
-    try:
-        anew(f'{group}/cgroup.procs', str(g.p.pid))
-        assert g('sum(os.write(fd, b"%07d\\n" % i * 512) for fd in [os.open("memory/f", os.O_WRONLY | os.O_CREAT)] for i in range(8192))') == 32 << 20
-        with open(f'{g.dir}/memory/f', 'rb') as f, open(f'{group}/memory.usage_in_bytes') as usage:
-            assert int(usage.read()) >= 32 << 20 and os.fstat(f.fileno()).st_blocks * 512 == 32 << 20
-            assert f.read() == b''.join(b'%07d\n' % i * 512 for i in range(8192))
-        made = g.made_at_home()
-        assert made['write'] < 100, made
-    finally:
-        promises.subprocess.run(['umount', '-l', f'{g.dir}/memory'], check=True)
-        g.close()
-        os.rmdir(group)
-
-
-def limit(y):
-    """The limit for the size of a file holds at its byte."""
-    with guest(y, 'home') as g:
-        g('limit_size()')
-        g.move('h1')
-        got = g('fill("f")')
-        assert got == (1000000, 27) and g.has_stayed(), got
 
 
 def unread(y):
@@ -721,31 +472,10 @@ def own_lease(y):
             == (0, [b'x', b't', b''], fcntl.F_WRLCK)
 
 
-def numbered_log(y):
-    """It is moved, stopped and continued in the midst of its writes: no line is there twice, and none is missing."""
-    with guest(y) as g:
-        log = f'{g.dir}/log'
-        anew(log, '')
-        g.begin('numbers_until_signal(os.open("log", os.O_WRONLY | os.O_APPEND))')
-        for host in ('h2', 'home', 'h1', 'h3') * (25 if FULL else 1):
-            size = os.path.getsize(log)
-            promises.wait_until('it writes', lambda: os.path.getsize(log) > size + 800, 60, y.pump)
-            os.kill(g.p.pid, signal.SIGSTOP)
-            promises.wait_until('it has stopped', lambda: os.waitid(os.P_PID, g.p.pid, os.WSTOPPED | os.WNOHANG), 60, y.pump)
-            os.kill(g.p.pid, signal.SIGCONT)
-            promises.wait_until('it moves', lambda: y.move(g.p.pid, host)[0] == 0, 60, y.pump)
-        os.kill(g.p.pid, signal.SIGUSR1)
-        n = g.end()
-        with open(log, 'rb') as f:
-            assert f.read() == b''.join(b'%07d\n' % i for i in range(n))
-
-
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    changes, two_flags, two_hosts, own_writes, positions, trips, small_files, other_owners, set_user_id, windows, lines, ring,
-    streams, placed, scans, window_faults, not_lent, closed,
-    impatient_writer, own_impatient_open, own_interrupted_open, long_read, memfd, own_open_of_mapped, own_truncation, in_a_message,
-    own_lease, written, numbered_log, handler_writes, other_thread, times, overlay, behind_fuse,
-    fixed, in_memory, limit, unread, in_vain, stopped_shepherd)}
+    changes, two_flags, two_hosts, own_writes, positions, trips, small_files, other_owners, windows, lines, ring, window_faults,
+    not_lent, closed, impatient_writer, own_impatient_open, own_interrupted_open, long_read, memfd, own_open_of_mapped,
+    own_truncation, in_a_message, own_lease, overlay, behind_fuse, fixed, unread, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 
 

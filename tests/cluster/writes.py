@@ -1,0 +1,190 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Files of home that are written on a host: what a guest has written is there, once, before anybody hears of it.
+
+  writes.py [CASE...]
+"""
+import os
+import random
+import signal
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import promises
+from file_guest import FULL, anew, guest, in_place
+from yard import Yard
+
+
+def set_user_id(y: Yard) -> None:
+    """A write by root leaves the bit that it has set, at once or after other writes."""
+    with guest(y) as g:
+        for n, what in (0, 'fd'), (20, 'fd'), (21, '"f21"'):
+            g(f'[(numbers(fd, 0, {n}), os.chmod({what}, 0o4700), os.write(fd, b"x"), os.close(fd)) for fd in [os.open("f{n}", os.O_WRONLY | os.O_CREAT)]]')
+            assert os.stat(f'{g.dir}/f{n}').st_mode & 0o7777 == 0o4700, f'after {n} writes'
+
+
+def written(y):
+    """What it has written is there when it says so, also while it moves; and it takes few calls at home."""
+    with guest(y) as g:
+        g('globals().update(fd=os.open("log", os.O_WRONLY | os.O_CREAT | os.O_APPEND))')
+        lines = 0
+        for i in range(30):
+            g(f'[os.write(fd, b"%07d\\n" % i) for i in range({lines}, {lines + 300})] and 0')
+            lines += 300
+            with open(f'{g.dir}/log', 'a+') as f:
+                f.write('from home\n')
+                f.seek(0)
+                got = [int(line) for line in f if 'home' not in line]
+            assert got == list(range(lines)), f'{len(got)} lines of {lines} are there'
+            if i % 3 == 2:
+                g.move(('h2', 'home', 'h1')[i // 3 % 3])
+        g.move('h1')
+        g('[os.write(fd, b"x") for i in range(10000)] and 0')
+        made = g.made_at_home()
+        assert made['write'] < 500, made
+        assert os.path.getsize(f'{g.dir}/log') == lines * 8 + 300 + 10000
+
+
+def numbered_log(y):
+    """It is moved, stopped and continued in the midst of its writes: no line is there twice, and none is missing."""
+    with guest(y) as g:
+        log = f'{g.dir}/log'
+        anew(log, '')
+        g.begin('numbers_until_signal(os.open("log", os.O_WRONLY | os.O_APPEND))')
+        for host in ('h2', 'home', 'h1', 'h3') * (25 if FULL else 1):
+            size = os.path.getsize(log)
+            promises.wait_until('it writes', lambda: os.path.getsize(log) > size + 800, 60, y.pump)
+            os.kill(g.p.pid, signal.SIGSTOP)
+            promises.wait_until('it has stopped', lambda: os.waitid(os.P_PID, g.p.pid, os.WSTOPPED | os.WNOHANG), 60, y.pump)
+            os.kill(g.p.pid, signal.SIGCONT)
+            promises.wait_until('it moves', lambda: y.move(g.p.pid, host)[0] == 0, 60, y.pump)
+        os.kill(g.p.pid, signal.SIGUSR1)
+        n = g.end()
+        with open(log, 'rb') as f:
+            assert f.read() == b''.join(b'%07d\n' % i for i in range(n))
+
+
+def handler_writes(y):
+    """What a handler writes stands behind what was written before it, and before what follows."""
+    with guest(y) as g:
+        sizes = g('numbers_with_handler(os.open("log", os.O_WRONLY | os.O_CREAT | os.O_NONBLOCK), 30)')
+        with open(f'{g.dir}/log', 'rb') as f:
+            log, mark = f.read(), bytes([signal.SIGALRM])
+        assert g.has_stayed() and all(len(part) % 8 == 0 for part in log.split(mark))
+        assert all(log.count(mark, 0, size) > i for i, size in enumerate(sorted(sizes))), sizes
+        got = [int(line) for line in log.replace(mark, b'').split()]
+        assert got == list(range(1000)) * (len(got) // 1000)
+
+
+def other_thread(y):
+    """A thread that hears by a futex that another has written finds it, by another descriptor."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', '')
+        assert g('told_by_futex(200)') == []
+
+
+def times(y):
+    """The time of a file that the writer has asked for is not ahead of its clock."""
+    with guest(y) as g:
+        g('globals().update(fd=os.open("log", os.O_WRONLY | os.O_CREAT))')
+        assert g('all(numbers(fd, 0, 50) and os.fstat(fd).st_mtime_ns <= time.time_ns() for _ in range(100))')
+
+
+def in_memory(y):
+    """Writes to tmpfs take few calls at home, too, and their memory counts against the writer's control group."""
+    if not os.path.exists('/sys/fs/cgroup/memory/memory.stat'):
+        print('in-memory is skipped: it needs version 1 of the memory controller')
+        return
+    g = guest(y)
+    group = f'/sys/fs/cgroup/memory/godwit-check-x{os.path.basename(g.dir)}'
+    os.mkdir(group)
+    os.mkdir(f'{g.dir}/memory')
+    promises.subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=512M', 'tmpfs', f'{g.dir}/memory'], check=True)
+    try:
+        anew(f'{group}/cgroup.procs', str(g.p.pid))
+        assert g('sum(os.write(fd, b"%07d\\n" % i * 512) for fd in [os.open("memory/f", os.O_WRONLY | os.O_CREAT)] for i in range(8192))') == 32 << 20
+        with open(f'{g.dir}/memory/f', 'rb') as f, open(f'{group}/memory.usage_in_bytes') as usage:
+            assert int(usage.read()) >= 32 << 20 and os.fstat(f.fileno()).st_blocks * 512 == 32 << 20
+            assert f.read() == b''.join(b'%07d\n' % i * 512 for i in range(8192))
+        made = g.made_at_home()
+        assert made['write'] < 100, made
+    finally:
+        promises.subprocess.run(['umount', '-l', f'{g.dir}/memory'], check=True)
+        g.close()
+        os.rmdir(group)
+
+
+def limit(y):
+    """The limit for the size of a file holds at its byte."""
+    with guest(y, 'home') as g:
+        g('limit_size()')
+        g.move('h1')
+        got = g('fill("f")')
+        assert got == (1000000, 27) and g.has_stayed(), got
+
+
+def placed(y: Yard) -> None:
+    """pwrite() and pread() in a row take few calls at home, also in a file that is both read and written."""
+    with guest(y) as g:
+        both = g('os.open("f", os.O_RDWR | os.O_CREAT)')
+        before = g.waits()
+        assert g(f'place_numbers({both}, 400000)') == 3200000
+        assert g.waits() - before < 20000, f'it has waited {g.waits() - before} times'
+        with open(f'{g.dir}/f', 'rb') as f:
+            assert f.read() == b''.join(b'%07d\n' % i for i in range(400000))
+        assert g(f'scan({both}, 0, 5000), scan({both}, 399990, 400001), os.close({both})') == ([], [400000], None)
+        assert g('scan(os.open("f", os.O_RDONLY), 10000, 400000)') == []
+        made = g.made_at_home()
+        assert made['pwrite64'] < 100 and made['pread64'] < 100, made
+
+
+def scans(y: Yard) -> None:
+    """Two guests go through one file, and each changes what the other reads next: one at least sees the other's news."""
+    with guest(y) as a, guest(y, 'h2') as b:
+        for g in a, b:
+            g(f'globals().update(fd=os.open("{a.dir}/f", os.O_RDWR | os.O_CREAT)) or place_numbers(fd, 20000)')
+        for i in range(10000 if FULL else 200):
+            new = b'%8d' % i
+            for g, mine, other in (a, 160, 168), (b, 168, 160):
+                g.begin(f'scan(fd, 0, 20), os.pwrite(fd, {new}, {mine}), os.pread(fd, 8, {other}), os.pread(fd, 8, {mine})')
+            seen = a.end(), b.end()
+            assert new in (seen[0][2], seen[1][2]) and all(s[0] == [] and s[3] == new for s in seen), f'round {i}: {seen}'
+        # One that makes no other call sees a change, too.
+        a.begin('scan(fd, 0, 20), put("begun", ""), any(os.pread(fd, 1, 0) == b"x" for _ in iter(int, 1))')
+        promises.wait_until('it has begun', lambda: os.path.exists(f'{a.dir}/begun'), 60, y.pump)
+        in_place(f'{a.dir}/f', 'x')
+        assert a.end()[2]
+
+
+def streams(y):
+    """Windows move while a guest reads and writes on, also in two threads; and so does the guest."""
+    with guest(y) as g:
+        seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
+        print(f'seed {seed}')
+        data = random.Random(seed).randbytes(20000001)
+        with open(f'{g.dir}/f', 'wb') as f:
+            f.write(data)
+        for copy, names in (f'copy_slowly("c", {seed})', 'c'), (f'copy_twice({seed})', 'ab'):
+            said = g(copy)
+            for name in names:
+                with open(f'{g.dir}/{name}', 'rb') as f:
+                    assert f.read() == data, f'{copy} = {said}: {name} is no copy'
+        g.begin(f'copy_slowly("d", {seed})')
+        for i, host in enumerate(('h2', 'home', 'h1', 'h2')):
+            promises.wait_until('it copies', lambda i=i: os.path.exists(f'{g.dir}/d') and os.path.getsize(f'{g.dir}/d') > (i + 1) << 21, 60, y.pump)
+            g.move(host)
+        g.end()
+        with open(f'{g.dir}/d', 'rb') as f:
+            assert f.read() == data, 'moved meanwhile, it makes no copy'
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (
+    set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, limit, placed, scans, streams)}
+
+
+def run(argv: list[str]) -> None:
+    y = promises.start_yard()
+    promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in promises.names_of(argv) or CASES])
+
+
+promises.main(run, apart=True)
