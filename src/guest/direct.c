@@ -41,6 +41,7 @@
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../base/log.h"
+#include "../syscalls/question.h"
 #include "../wire/direct.h"
 
 #define LOOK_NS NSEC_PER_SEC /* home waits for two seconds beyond the term */
@@ -541,6 +542,8 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 			f->state = FILE_IS_DUE;
 		return r;
 	}
+	if (sysc_asks_terminal(nr, args))
+		return answer_call(a, req->id, -ENOTTY, 0);
 	if (nr == SYS_fcntl && args[1] == F_GETFL)
 		return answer_call(a, req->id, f->flags, 0);
 	if (is_asked(f, nr))

@@ -14,15 +14,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/ioctl.h>
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
 #include "../syscalls/question.h"
 
-#define TRIAL_WRITES 3 /* after which home lends any file: OFTEN in home/files.c */
 #define TRIAL_NS (25 * NSEC_PER_MSEC)
-#define TCGETS2_ 0x802c542aU /* a C library may ask this for isatty(3) */
 /* Flags of open() that the file keeps, and those that it does not: do_dentry_open() in fs/open.c. */
 #define FLAGS_KEPT (O_ACCMODE | O_APPEND | O_NONBLOCK | O_NOFOLLOW | O_NOATIME | LARGE_FILE)
 #define FLAGS_SPENT (O_CREAT | O_EXCL | O_NOCTTY | O_TRUNC | O_CLOEXEC)
@@ -31,9 +28,9 @@ void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq)
 {
 	for (size_t i = 0; i < a->threads_n; i++) {
 		const struct agent_call *c = &a->threads[i]->call;
-		uint64_t flags = c->args[c->nr == SYS_openat ? 2 : 1];
+		uint64_t flags;
 
-		if (c->phase == CALL_AT_HOME && c->seq == seq && (c->nr == SYS_open || c->nr == SYS_openat) &&
+		if (c->phase == CALL_AT_HOME && c->seq == seq && sysc_opens(c->nr, c->args, &flags) &&
 		    !(flags & ~(uint64_t)(FLAGS_KEPT | FLAGS_SPENT)))
 			f->flags = (int)(flags & FLAGS_KEPT) | LARGE_FILE; /* the kernel adds that to each */
 	}
@@ -41,7 +38,7 @@ void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq)
 
 void opens_begin_trial(struct guest_file *f)
 {
-	f->trial = TRIAL_WRITES;
+	f->trial = FILE_OFTEN;
 }
 
 bool opens_trial_has_expired(const struct guest_file *f)
@@ -88,13 +85,14 @@ int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_f
 	case SYS_newfstatat:
 		return args[3] == AT_EMPTY_PATH && names_nothing(a, args[1]) ? serve_attributes(a, req, f, args[2]) : 0;
 	case SYS_ioctl:
-		if ((args[1] != TCGETS && args[1] != TCGETS2_) || f->pipe.heard_ns) /* that may be a terminal */
+		if (!sysc_asks_terminal(SYS_ioctl, (const uint64_t *)args) ||
+		    f->pipe.heard_ns) /* that may be a terminal */
 			return 0;
 		return f->written ? answer_call(a, req, -ENOTTY) : reads_answer(a, req, f, f->position, -ENOTTY);
 	case SYS_fcntl: /* F_SETFL takes the file home, but ioctl(FIONBIO) may not */
 		return args[1] == F_GETFL && f->flags && !f->touched ? answer_call(a, req, f->flags) : 0;
 	case SYS_lseek:
-		return !args[1] && args[2] == SEEK_CUR && f->trial == TRIAL_WRITES ? answer_call(a, req, 0) : 0;
+		return !args[1] && args[2] == SEEK_CUR && f->trial == FILE_OFTEN ? answer_call(a, req, 0) : 0;
 	case SYS_fadvise64: /* content comes ahead anyway */
 		return !f->written && !args[1] && !args[2] && args[3] == POSIX_FADV_SEQUENTIAL ? answer_call(a, req, 0)
 											       : 0;

@@ -24,9 +24,7 @@
 #include "../base/file.h"
 
 #define KERNEL_LEAST 20 /* seconds */
-#define OFTEN 3 /* reads in a row by which it is worth looking who else has a descriptor */
 #define SELDOM 4096
-#define FCHMODAT2_ 452 /* Linux 6.6 */
 #define SERVED_PER_TRIP 8 /* 12 us, and 100 */
 
 struct files *files_new(void)
@@ -127,7 +125,7 @@ bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type)
 	char path[60];
 
 	if (of->fd != fd || !of->enough)
-		*of = (struct shepherd_uses){.fd = fd, .enough = OFTEN};
+		*of = (struct shepherd_uses){.fd = fd, .enough = FILE_OFTEN};
 	if (files_is_lent(s, fd) || pipes_have(&s->files->pipes, fd) || ++of->n < of->enough)
 		return false;
 	of->n = 0;
@@ -155,11 +153,13 @@ int lent_recall(struct shepherd *s, struct shepherd_file *f)
 static int recall_emptied(struct deputy *d)
 {
 	const struct wire_call *m = &d->call.m;
-	uint64_t flags = m->nr == SYS_openat ? m->args[2] : m->nr == SYS_open ? m->args[1] : 0;
 	struct files *all = d->s->files;
+	uint64_t flags;
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && (flags & (O_ACCMODE | O_TRUNC)) == O_TRUNC && i < all->n; i++)
+	if (!sysc_opens(m->nr, m->args, &flags) || (flags & (O_ACCMODE | O_TRUNC)) != O_TRUNC)
+		return 0;
+	for (size_t i = 0; r == 0 && i < all->n; i++)
 		r = all->v[i].written || all->v[i].recalled_ns ? 0 : lent_recall(d->s, &all->v[i]);
 	return r;
 }
@@ -167,25 +167,25 @@ static int recall_emptied(struct deputy *d)
 /* A write of ours would clear such a bit where one of root's keeps it: setattr_should_drop_suidgid() in fs/attr.c. */
 static bool sets_id_bit(const struct wire_call *m)
 {
-	uint64_t mode = m->nr == SYS_chmod || m->nr == SYS_fchmod      ? m->args[1]
-			: m->nr == SYS_fchmodat || m->nr == FCHMODAT2_ ? m->args[2]
-								       : 0;
+	uint64_t mode;
 
-	return mode & (S_ISUID | S_ISGID);
+	return sysc_sets_mode(m->nr, m->args, &mode) && (mode & (S_ISUID | S_ISGID));
 }
 
-static int offer_file(struct deputy *d, int64_t *ret)
+static int offer_new(struct deputy *d, int fd, uint64_t flags)
+{
+	lent_count_anew(d->s, fd);
+	if (flags & O_ACCMODE)
+		return writes_offer_new(d, fd, flags);
+	return flags & (O_PATH | O_DIRECT | O_DIRECTORY) ? 0 : reads_lend(d, fd, 0);
+}
+
+static int offer_file(struct deputy *d, int64_t ret)
 {
 	const uint64_t *args = d->call.m.args;
-	uint64_t flags = 0;
+	uint64_t flags;
 
 	switch (d->call.m.nr) {
-	case SYS_openat:
-		flags = args[2];
-		break;
-	case SYS_open:
-		flags = args[1];
-		break;
 	case SYS_read:
 	case SYS_readv:
 	case SYS_pread64:
@@ -195,12 +195,8 @@ static int offer_file(struct deputy *d, int64_t *ret)
 	case SYS_pwrite64:
 		return writes_offer(d, (int)args[0]);
 	default:
-		return 0;
+		return sysc_opens(d->call.m.nr, args, &flags) ? offer_new(d, (int)ret, flags) : 0;
 	}
-	lent_count_anew(d->s, (int)*ret); /* another file */
-	if (flags & O_ACCMODE)
-		return writes_offer_new(d, (int)*ret, flags);
-	return flags & (O_PATH | O_DIRECT | O_DIRECTORY) ? 0 : reads_lend(d, (int)*ret, 0);
 }
 
 int files_offer(struct deputy *d, int64_t *ret)
@@ -225,7 +221,7 @@ int files_offer(struct deputy *d, int64_t *ret)
 		r = direct_offer(d, *ret);
 	if (r < 0 || shepherd_moves(s) || !files_are_lent(s))
 		return r < 0 ? r : 0;
-	r = *ret < 0 || r > 0 ? 0 : offer_file(d, ret);
+	r = *ret < 0 || r > 0 ? 0 : offer_file(d, *ret);
 	return r < 0 ? r : pipes_tell(s, &s->files->pipes);
 }
 

@@ -27,7 +27,7 @@ static enum kind kind_of(const char *target)
 		enum kind kind;
 	} kinds[] = {{"/dev/null", KIND_FREE}, {"/dev/pts/", KIND_FREE}, {"/dev/tty", KIND_FREE},
 		     {"/dev/shm/", KIND_FILE}, {"/dev/", KIND_OTHER},    {"/proc/", KIND_OTHER},
-		     {"/sys/", KIND_OTHER},    {"/", KIND_FILE}, {"pipe:", KIND_PIPE}};
+		     {"/sys/", KIND_OTHER},    {"/", KIND_FILE},         {"pipe:", KIND_PIPE}};
 
 	for (unsigned i = 0; i < ARRAY_SIZE(kinds); i++)
 		if (!strncmp(target, kinds[i].begins, strlen(kinds[i].begins)))

@@ -254,3 +254,28 @@ bool sysc_has_path(unsigned nr)
 	}
 	return false;
 }
+
+static bool find_shown(unsigned nr, const uint64_t args[6], unsigned show, uint64_t *ret)
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	for (unsigned i = 0; row && i < row->detail->nargs; i++) {
+		if (row->detail->arg[i].show == show) {
+			*ret = args[i];
+			return true;
+		}
+	}
+	return false;
+}
+
+bool sysc_opens(unsigned nr, const uint64_t args[6], uint64_t *ret_flags)
+{
+	return sysc_has_path(nr) && find_shown(nr, args, SHOW_OFLAGS, ret_flags);
+}
+
+bool sysc_sets_mode(unsigned nr, const uint64_t args[6], uint64_t *ret_mode)
+{
+	uint64_t flags;
+
+	return !find_shown(nr, args, SHOW_OFLAGS, &flags) && find_shown(nr, args, SHOW_MODE, ret_mode);
+}

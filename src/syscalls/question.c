@@ -7,10 +7,12 @@
 #include "segment.h"
 
 #include <fcntl.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#define TCGETS2_ 0x802c542aU /* the header's own needs a struct that the C library does not have */
 #define STAT_FLAGS (AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_EMPTY_PATH)
 #define OPEN_FLAGS (O_NOCTTY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC | O_DIRECTORY | LARGE_FILE)
 #define NO (-1)
@@ -66,6 +68,11 @@ struct sysc_question sysc_question(unsigned nr, const uint64_t args[6])
 			return read_question(&shapes[i], args);
 	}
 	return (struct sysc_question){0};
+}
+
+bool sysc_asks_terminal(unsigned nr, const uint64_t args[6])
+{
+	return nr == SYS_ioctl && ((uint32_t)args[1] == TCGETS || (uint32_t)args[1] == TCGETS2_);
 }
 
 bool sysc_alters(unsigned nr)

@@ -114,6 +114,8 @@ bool sysc_touches(unsigned nr, const uint64_t args[6], const struct sysc_range *
 
 bool sysc_names(unsigned nr, const uint64_t args[6], int fd); /* is that descriptor one of its arguments? */
 bool sysc_has_path(unsigned nr);
+bool sysc_opens(unsigned nr, const uint64_t args[6], uint64_t *ret_flags); /* a path, with flags that are an argument */
+bool sysc_sets_mode(unsigned nr, const uint64_t args[6], uint64_t *ret_mode); /* as chmod() and mkdir() do; no open() */
 
 /* The guests' filter: struct sock_filter instructions, allocated, owned by the caller; *ret_count of them.
  * Everything not native is SECCOMP_RET_USER_NOTIF; another architecture is killed. Calls that would change mappings in

@@ -80,6 +80,7 @@ static inline uint32_t pipe_pages_for(uint32_t bytes)
 #define FORK_MAY_BE_YOUNG 1U
 /* So long after home's last LINK_PING an agent reads such files; then home may have let somebody write them. */
 #define FILE_TERM_NS (10 * NSEC_PER_SEC)
+#define FILE_OFTEN 3 /* reads or writes by a descriptor, after which home looks whether it can lend the file */
 
 /* Who may send a message (wire_type_from()); a receiver accepts those whose bits it has set. */
 enum wire_from {

@@ -103,6 +103,9 @@ def native(y):
         same(g('sum(os.write(out, os.read(3, 8)) + os.isatty(3) + len(os.pread(out, 1, 0)) + 0 * os.lseek(3, 0, 1) for _ in range(5000))'), 45000)
         assert g.waits() - before < 500, f'it has waited {g.waits() - before} times'
         same(g.read('out'), lines(5006)[48:])
+        before = g.made_at_home()
+        same(g('[say_of(fcntl.ioctl, 3, 0x802c542a, bytes(64)) for _ in range(9)]'), [-25] * 9)  # TCGETS2
+        same((g.made_at_home() - before)['ioctl'], 0, 'trips for isatty() of a new C library')
         same(g('say_of(os.write, 3, b"x"), say_of(os.lseek, 3, -1, 0), os.close(out), say_of(os.write, out, b"x"), say_of(os.isatty, out)'), (-9, -22, None, -9, False))
         same(g('fcntl.fcntl(3, fcntl.F_GETFL) & 0o3003, fcntl.fcntl(3, fcntl.F_SETFL, os.O_APPEND), fcntl.fcntl(3, fcntl.F_GETFL) & 0o3003'), (0, 0, os.O_APPEND))
         assert g.has_stayed()

@@ -270,6 +270,20 @@ static void what_becomes_of_descriptors(void **state)
 	assert_int_equal(sysc_leaves(SYS_clone, thread, 6), SYSC_LEAVES_ALL);
 }
 
+static void flags_and_modes_are_found_in_any_place(void **state)
+{
+	const uint64_t args[6] = {10, 11, 12, 13};
+	uint64_t v;
+
+	(void)state;
+	assert_true(sysc_opens(SYS_open, args, &v) && v == 11);
+	assert_true(sysc_opens(SYS_openat, args, &v) && v == 12);
+	assert_false(sysc_opens(SYS_pipe2, args, &v) || sysc_opens(SYS_mq_open, args, &v));
+	assert_true(sysc_sets_mode(SYS_fchmod, args, &v) && v == 11);
+	assert_true(sysc_sets_mode(SYS_fchmodat, args, &v) && v == 12);
+	assert_false(sysc_sets_mode(SYS_openat, args, &v)); /* without O_CREAT its mode is garbage */
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -278,6 +292,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(classes, guest_setup, guest_teardown),
 	    cmocka_unit_test(permissions),
 	    cmocka_unit_test(what_becomes_of_descriptors),
+	    cmocka_unit_test(flags_and_modes_are_found_in_any_place),
 	    cmocka_unit_test_setup_teardown(strings_at_the_end, guest_setup, guest_teardown),
 	    cmocka_unit_test_setup_teardown(decoding, guest_setup, guest_teardown),
 	};
