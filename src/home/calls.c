@@ -8,7 +8,7 @@
  *   NONE ----------------> MADE ----------------> DONE ----------------> NONE
  *    | ^                     ^--------------------'
  *    v |                          made again
- *   WAITS  the process is stopped, or has to make the call at home
+ *   WAITS  the process is stopped, has to make the call at home, or is ahead of its terminal: terminal.c
  *   ASKS   a file of /proc tells of the process: procfs.c
  *
  * Most calls of a busy guest are POSTED instead of MADE, and need no stop: mailbox.c.
@@ -342,10 +342,12 @@ static int dispatch_call(struct deputy *d)
 	d->call.cut = false;
 	if (m->nr == SYS_exit && s->threads_n > 1 && d == s->threads[0])
 		return -EPROTO;
+	if (terminal_holds_call(s)) {
+		d->call.phase = CALL_WAITS;
+		return d->t.stop == TRACEE_RUNNING ? 0 : deputy_idle(d);
+	}
 	direct_before(d);
 	r = get_ready(d);
-	if (r == 0)
-		terminal_settle(s);
 	if (r == 0 && d->call.by_mail)
 		return call_conclude(d, call_start(d));
 	if (r == 0)

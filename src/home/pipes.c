@@ -38,7 +38,7 @@
 #define FULL_NS (4 * NSEC_PER_SEC) /* the link is taken for broken after six */
 #define ORDINARY_PAGES 16 /* pipe(7); another size is a program's own choice */
 #define STREAM_BYTES (1U << 20) /* then a pipe is enlarged, to that size */
-#define TERMINAL_PAGES 16 /* as much as Linux keeps for the reader of one */
+#define TERMINAL_PAGES 16 /* so far the guest may be ahead of its terminal */
 #define SPARE_PIPES 16 /* of that size: a quarter of what a user may have by default */
 
 /* A description of our own, so that O_NONBLOCK is not the guest's. */
@@ -319,7 +319,7 @@ static int write_terminal(struct shepherd *s, const struct shepherd_pipe *p, str
 {
 	int r = terminal_write(s, p->fd, content);
 
-	return r < 0 ? r : r > 0 ? 0 : (int)p->pages;
+	return r < 0 ? r : terminal_device(s, p->fd) == p->terminal ? 0 : (int)p->pages;
 }
 
 int pipes_write(struct shepherd *s, struct pipes *all, const struct wire_pipe_write *m, int *ret_lost)

@@ -5,9 +5,10 @@
  * Promise: the guest's output keeps its order, and what follows from its next call comes behind it. Must not: keep a
  * signal or a move waiting for the terminal; write while the process is stopped, over the prompt of its shell.
  *
- * What cannot be written is the backlog, and the host gets no more room. Before the process acts again, a process of
- * ours takes all of the backlog into one write(). That holds the terminal's lock until it is done, so every later
- * writer waits behind it, as behind a full buffer: iterate_tty_write() in drivers/tty/tty_io.c.
+ * What cannot be written is the backlog. The host then gets no more room, and the guest's next call waits, as if the
+ * process were still in those writes. A signal handler and a move home cannot wait. For them a process of ours takes
+ * all of the backlog into one write(). That holds the terminal's lock until it is done, so every later writer waits
+ * behind it, as behind a full buffer: iterate_tty_write() in drivers/tty/tty_io.c.
  *
  * A process that is killed leaves its backlog unwritten, as if it had been killed in those writes.
  */
@@ -22,8 +23,8 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/sysmacros.h>
 #include <sys/ioctl.h>
+#include <sys/sysmacros.h>
 #include <sys/time.h>
 #include <sys/wait.h>
 #include <termios.h>
@@ -35,6 +36,7 @@
 #include "../base/sock.h"
 
 #define STALL_NS (100 * NSEC_PER_MSEC) /* a terminal that takes longer for a message has stalled */
+#define LOOK_NS (20 * NSEC_PER_MSEC)
 #define AGAIN_NS (10 * NSEC_PER_SEC) /* so long the deputy then makes the writes; it is the terminal that is slow */
 #define WRITER_NS (2 * NSEC_PER_SEC) /* for the writer to begin; the link is taken for broken after six */
 #define BACKLOG_MOST (1U << 20) /* far more than the room that a host gets */
@@ -44,6 +46,7 @@
 struct terminal {
 	struct buf backlog;
 	int fd; /* the guest's open file, while there is a backlog */
+	uint64_t signals; /* that the guest had got before it */
 	struct loop_watch *timer;
 	uint64_t again_ns;
 };
@@ -119,51 +122,64 @@ ssize_t terminal_write_within(int fd, const void *p, size_t n, uint64_t ns)
 	return wrote;
 }
 
-/* A terminal that was hung up takes nothing more, and tells the deputy so. False: it has not taken all. */
-static bool write_backlog(struct terminal *t)
+/* A terminal that was hung up takes nothing more, and tells the deputy so. */
+static void write_backlog(struct terminal *t)
 {
 	ssize_t n = terminal_write_within(t->fd, buf_head(&t->backlog), t->backlog.len, STALL_NS);
 
-	if (n == (ssize_t)t->backlog.len) {
-		drop_backlog(t);
-		return true;
-	}
-	t->again_ns = clock_mono_ns() + AGAIN_NS;
-	if (n >= 0)
+	if (n != (ssize_t)t->backlog.len)
+		t->again_ns = clock_mono_ns() + AGAIN_NS;
+	if (n > 0)
 		buf_consume(&t->backlog, (size_t)n);
-	else if (n != -EINTR && n != -EAGAIN)
+	if (!t->backlog.len || (n < 0 && n != -EINTR && n != -EAGAIN))
 		drop_backlog(t);
-	return false;
-}
-
-static bool is_stopped(const struct shepherd *s)
-{
-	return s->head.stopped || s->threads[0]->t.group_stop;
-}
-
-/* Its parent may see the stop before we do. */
-static bool is_stopping(const struct shepherd *s)
-{
-	int sig = s->threads[0]->t.given;
-
-	return sig == SIGSTOP || sig == SIGTSTP || sig == SIGTTIN || sig == SIGTTOU;
 }
 
 static void write_if_ready(struct terminal *t)
 {
 	if (t->backlog.len && poll(&(struct pollfd){.fd = t->fd, .events = POLLOUT}, 1, 0) > 0)
-		(void)write_backlog(t);
+		write_backlog(t);
+}
+
+/* Or about to be: its parent may see the stop before we do. */
+static bool is_stopped(const struct shepherd *s)
+{
+	const struct tracee *t = &s->threads[0]->t;
+
+	return s->head.stopped || t->group_stop || t->given == SIGSTOP || t->given == SIGTSTP || t->given == SIGTTIN ||
+	       t->given == SIGTTOU;
+}
+
+static bool is_interrupted(const struct shepherd *s)
+{
+	return s->threads[0]->signals_given != s->terminal->signals;
+}
+
+static void on_time(void *arg);
+
+/* Until the call has begun: another part may take the stop that was meant for that. */
+static int look_soon(struct shepherd *s)
+{
+	struct terminal *t = s->terminal;
+
+	if (t->timer || (!t->backlog.len && s->threads[0]->call.phase != CALL_WAITS))
+		return 0;
+	t->timer = loop_add_timer(s->loop, clock_mono_ns() + LOOK_NS, on_time, s);
+	return t->timer ? 0 : -ENOMEM;
 }
 
 static void on_time(void *arg)
 {
 	struct shepherd *s = arg;
-	struct terminal *t = s->terminal;
+	struct deputy *d = s->threads[0];
 
-	t->timer = NULL;
+	s->terminal->timer = NULL;
+	d->t.given = 0; /* if no stop has followed by now, none will: the process ignores it, or is orphaned */
 	if (!is_stopped(s))
-		write_if_ready(t);
-	if (t->backlog.len && !(t->timer = loop_add_timer(s->loop, clock_mono_ns() + STALL_NS, on_time, s)))
+		write_if_ready(s->terminal);
+	if (d->call.phase == CALL_WAITS && d->state == DEPUTY_IDLE && (!s->terminal->backlog.len || is_interrupted(s)))
+		(void)!tracee_interrupt(&d->t); /* its call is begun at that stop; killed: its end follows */
+	if (look_soon(s) < 0)
 		deputy_lost(s, "out of memory");
 }
 
@@ -180,10 +196,10 @@ int terminal_write(struct shepherd *s, int fd, struct wire_bytes content)
 	r = buf_append(&t->backlog, content.data, content.len);
 	if (r < 0 || !first)
 		return r;
-	if (!is_stopped(s) && !is_stopping(s) && write_backlog(t))
-		return 1;
-	t->timer = t->backlog.len ? loop_add_timer(s->loop, clock_mono_ns() + STALL_NS, on_time, s) : NULL;
-	return t->backlog.len && !t->timer ? -ENOMEM : 0;
+	t->signals = s->threads[0]->signals_answered;
+	if (!is_stopped(s))
+		write_backlog(t);
+	return look_soon(s);
 }
 
 /* It waits for as long as the process would have, and may outlive us. So it keeps nothing but the terminal. */
@@ -263,4 +279,15 @@ void terminal_settle(struct shepherd *s)
 			 t->backlog.len, strerror(-r));
 	t->again_ns = clock_mono_ns() + AGAIN_NS;
 	drop_backlog(t);
+}
+
+bool terminal_holds_call(struct shepherd *s)
+{
+	if (!s->terminal->backlog.len)
+		return false;
+	if (is_interrupted(s))
+		terminal_settle(s);
+	else if (!is_stopped(s))
+		write_if_ready(s->terminal);
+	return s->terminal->backlog.len;
 }

@@ -9,9 +9,11 @@ struct terminal *terminal_new(void); /* NULL: out of memory */
 void terminal_forget(struct shepherd *s); /* in the shepherd of a child */
 /* The device behind the guest's descriptor, if writes to it may be answered ahead just now; else 0. */
 unsigned terminal_device(const struct shepherd *s, int fd);
-/* What the host has answered. 1: it is written; 0: it waits, or the terminal is gone; -errno. */
+/* What the host has answered. It may have to wait, and then terminal_device() is 0. */
 int terminal_write(struct shepherd *s, int fd, struct wire_bytes content) _must_check_;
-/* Before the process makes a call or runs at home: whatever it writes next follows what still waits. */
+/* The guest's call is to wait for earlier writes. Its idle deputy is interrupted when that is over. */
+bool terminal_holds_call(struct shepherd *s);
+/* Before the process runs at home: whatever it writes next follows what still waits. */
 void terminal_settle(struct shepherd *s);
 /* write(2), which gives up after so long. The bytes written, or -errno; -EINTR if none were in time. */
 ssize_t terminal_write_within(int fd, const void *p, size_t n, uint64_t ns);

@@ -28,6 +28,7 @@ def until_signal():
     try: numbers(out, 0, 10 ** 7)
     except KeyboardInterrupt: return 'interrupted'
 signal.signal(signal.SIGINT, signal.default_int_handler)
+signal.signal(signal.SIGUSR1, lambda *_: None)
 ''' + asked.NUMBERS + asked.ANSWERS
 
 
@@ -71,11 +72,20 @@ class Screen(contextlib.ExitStack):
         assert made < writes // 2, f'of {writes} writes, {made} were not answered ahead'
 
     def stall(self) -> None:
-        """Output is stopped as by Ctrl-S, after 1000 lines. The guest has written ten more, and heard that they are done."""
-        self.guest.begin('numbers(out, 0, 1000)')
-        assert self.read(8000) == lines(0, 1000) and self.guest.end() == 1000
-        termios.tcflow(self.slave, termios.TCOOFF)
-        assert self.guest('numbers(out, 1000, 1010)') == 1010
+        """Output is stopped as by Ctrl-S. The guest writes ten lines all the same, notes that in a file, and is about to answer."""
+        note = f'{self.guest.dir}/note'
+        self.guest('globals().update(note=os.open("note", os.O_WRONLY | os.O_CREAT))')
+        for _ in range(10):  # a guest that waits 25 ms for a processor leaves its next write to home
+            self.guest('numbers(out, 0, 100), numbers(note, 0, 10)')
+            assert self.read(800) == lines(0, 100)
+            size = os.path.getsize(note)
+            termios.tcflow(self.slave, termios.TCOOFF)
+            self.guest.begin('numbers(out, 1000, 1010), numbers(note, 0, 1)')
+            with contextlib.suppress(AssertionError):
+                return promises.wait_until('its note', lambda: os.path.getsize(note) > size, 3, self.y.pump)
+            self.go_on()
+            assert self.guest.end() == (1010, 1) and self.read(80) == lines(1000, 1010)
+        raise AssertionError('no write to a stopped terminal is answered')
 
     def go_on(self) -> None:
         termios.tcflow(self.slave, termios.TCOON)
@@ -84,13 +94,12 @@ class Screen(contextlib.ExitStack):
 def ahead(y: Yard) -> None:
     """Writes take few calls at home, also by two descriptors in turn; and it stays a terminal."""
     with Screen(y) as s:
+        s.guest('globals().update(other=os.dup(out))')
+        for writes in ('numbers(out, 0, 500)', 'take_turns((out, other), 0, 500)', 'asks_between(0, 500)') * 5:  # each fits
+            assert s.guest(writes) is not False and s.read(4000) == lines(0, 500), writes
+        s.assert_ahead(4000)
         s.guest.begin('numbers(out, 0, 20000)')
         assert s.read(160000) == lines(0, 20000) and s.guest.end() == 20000
-        s.guest.begin('take_turns((out, os.dup(out)), 0, 5000)')
-        assert s.read(40000) == lines(0, 5000) and s.guest.end() is None
-        s.guest.begin('asks_between(0, 1000)')
-        assert s.read(8000) == lines(0, 1000) and s.guest.end() is True
-        s.assert_ahead(10000)
 
 
 def prompt(y: Yard) -> None:
@@ -104,21 +113,29 @@ def prompt(y: Yard) -> None:
 
 
 def stalled(y: Yard) -> None:
-    """A stopped terminal keeps what was answered ahead of later writes, also if the process moves or ends meanwhile."""
-    for then in 'h2', 'home', 'end':
+    """The guest's next call waits for a stopped terminal, also after a stop and a move to another host."""
+    with Screen(y) as s:
+        s.stall()
+        for host in 'h2', 'h1':
+            assert not select.select([s.guest.say], [], [], 0.2)[0], 'it goes on before its output'
+            s.guest.move(host)
+        os.kill(s.guest.p.pid, signal.SIGSTOP)
+        promises.wait_until('it has stopped', lambda: os.waitid(os.P_PID, s.guest.p.pid, os.WSTOPPED | os.WNOHANG), 60, y.pump)
+        os.kill(s.guest.p.pid, signal.SIGCONT)
+        s.go_on()
+        assert s.guest.end() == (1010, 1) and s.read(80) == lines(1000, 1010)
+
+
+def cannot_wait(y: Yard) -> None:
+    """A handler runs and a process comes home although the terminal is stopped. What was answered stays ahead of later writes."""
+    for act in lambda g: os.kill(g.p.pid, signal.SIGUSR1), lambda g: g.move('home'):
         with Screen(y) as s:
             s.stall()
-            if then == 'end':
-                s.guest.begin('os._exit(0)')
-                promises.wait_until('it has ended', lambda: not promises.lives(s.guest.p.pid), 60, y.pump)
-            else:
-                s.guest.move(then)
-                s.guest.begin('numbers(out, 1010, 1100)')
+            act(s.guest)
+            assert s.guest.end() == (1010, 1)
+            s.guest.begin('numbers(out, 1010, 1100)')
             s.go_on()
-            end = 1010 if then == 'end' else 1100
-            os.write(s.slave, b'$' if then == 'end' else b'')
-            assert s.read((end - 1000) * 8) == lines(1000, end), then
-            assert s.read(1) == b'$' if then == 'end' else s.guest.end() == end
+            assert s.read(800) == lines(1000, 1100) and s.guest.end() == 1100
 
 
 def unread(y: Yard) -> None:
@@ -164,17 +181,21 @@ def hung_up(y: Yard) -> None:
 
 
 def left_to_home(y: Yard) -> None:
-    """A write that must not wait, or that may stop the process, is the deputy's."""
-    for flags, mode in (os.O_NONBLOCK, 0), (0, termios.TOSTOP):
-        with Screen(y, flags) as s:
-            attributes = termios.tcgetattr(s.slave)
-            attributes[tty.LFLAG] |= mode
-            termios.tcsetattr(s.slave, termios.TCSANOW, attributes)
-            assert s.guest('numbers(out, 0, 300)') == 300 and s.read(2400) == lines(0, 300)
-            assert s.guest.made_at_home()['write'] >= 300
+    """A write that must not wait is the deputy's. So is one that may stop the process, also if that begins amid a stream."""
+    with Screen(y, os.O_NONBLOCK) as s:
+        assert s.guest('numbers(out, 0, 300)') == 300 and s.read(2400) == lines(0, 300)
+        assert s.guest.made_at_home()['write'] >= 300
+    with Screen(y) as s:
+        s.guest.begin('numbers(out, 0, 20000)')
+        got = s.read(8000)
+        mode = termios.tcgetattr(s.slave)
+        mode[tty.LFLAG] |= termios.TOSTOP
+        termios.tcsetattr(s.slave, termios.TCSANOW, mode)
+        assert got + s.read(152000) == lines(0, 20000) and s.guest.end() == 20000
+        assert s.guest.made_at_home()['write'] >= 5000
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (ahead, prompt, stalled, unread, stopped, hung_up, left_to_home)}
+CASES = {c.__name__.replace('_', '-'): c for c in (ahead, prompt, stalled, cannot_wait, unread, stopped, hung_up, left_to_home)}
 
 
 def run(argv: list[str]) -> None:
