@@ -20,6 +20,7 @@
 #include "fixed.h"
 #include "link.h"
 #include "map.h"
+#include "mappings.h"
 #include "mask.h"
 #include "memory.h"
 #include "names.h"
@@ -50,6 +51,7 @@
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../base/fault.h"
+#include "../image/guards.h"
 #include "../wire/reasons.h"
 
 #define STACK_POINTER_NS NSEC_PER_SEC
@@ -232,6 +234,28 @@ static bool touches_kept(const struct agent *a, unsigned nr, const uint64_t args
 	return any;
 }
 
+/* A call that the host's kernel makes once we know of it. False: only home can make it. */
+static bool prepare_native(struct agent *a, unsigned nr, const uint64_t args[6])
+{
+	bool guards = nr == SYS_madvise && guards_is_advice(args[2]);
+
+	/* Files' ranges must keep their addresses: the deputy knows them by those. And what the kernel notes of their
+	 * pages for us keeps it from guarding them. So must shared memory, which mremap(2) can also map a second time.
+	 */
+	if ((nr == SYS_mremap || guards) && (agent_in_file_range(a, args[0], args[1]) ||
+					     agent_has_nameless(a, args[0], args[0] + (args[1] ? args[1] : 1))))
+		return false;
+	if (nr == SYS_madvise)
+		mappings_note_advice(a);
+	if (guards) /* what comes later would take the guard's place */
+		postcopy_finish(a);
+	if (nr == SYS_mremap) {
+		postcopy_before_remap(a, args[0], args[1]);
+		a->files_covered |= a->postcopy->watch || a->precopy.maps.n;
+	}
+	return true;
+}
+
 static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
@@ -307,20 +331,9 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = agent_tell_used(a, 0); /* for the last time */
 		return r < 0 ? r : agent_forward(g, req);
 	case SYSC_NATIVE:
-		/* Files' ranges must keep their addresses: the deputy knows them by those. And what the kernel notes of
-		 * their pages for us keeps it from guarding them. So must shared memory, which mremap(2) can also map
-		 * a second time. */
-		if ((nr == SYS_mremap || nr == SYS_madvise) &&
-		    (agent_in_file_range(a, args[0], args[1]) ||
-		     agent_has_nameless(a, args[0], args[0] + (args[1] ? args[1] : 1))))
-			break;
-		if (nr == SYS_madvise) /* what comes later would take the guard's place */
-			postcopy_finish(a);
-		if (nr == SYS_mremap) {
-			postcopy_before_remap(a, args[0], args[1]);
-			a->files_covered |= a->postcopy->watch || a->precopy.maps.n;
-		}
-		return agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+		if (prepare_native(a, nr, args))
+			return agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+		break;
 	case SYSC_NOSYS:
 		return agent_answer(a, req->id, -ENOSYS, 0);
 	default:

@@ -7,7 +7,7 @@
  */
 #include "detours.h"
 #include "direct.h"
-#include "leave.h"
+#include "mappings.h"
 #include "memory.h"
 #include "windows.h"
 #include "family.h"
@@ -130,7 +130,7 @@ static bool plan_detour(struct agent *a, struct detour *d, uint32_t nr)
 	bool found;
 
 	maps_init(&m);
-	found = agent_read_maps(a, &m, false, NULL) == 0 && plan_in(a, &m, d, nr);
+	found = mappings_read(a, &m) == 0 && plan_in(a, &m, d, nr);
 	maps_release(&m);
 	return found;
 }

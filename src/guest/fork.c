@@ -17,6 +17,7 @@
 #include "file_pages.h"
 #include "files.h"
 #include "link.h"
+#include "mappings.h"
 #include "memory.h"
 #include "postcopy.h"
 #include "signals.h"
@@ -404,6 +405,7 @@ static void on_released(void *arg, int fd, uint32_t events)
 	g->lifeline = -1;
 	g->phase = THREAD_GOES;
 	a->family->held--;
+	mappings_note_advice(a); /* what the child did to them, its own agent saw */
 	agent_fault_again(a);
 	if (wire_fork_released_encode(&m, link_out(a->link)) < 0)
 		agent_end(a, 1, "out of memory");

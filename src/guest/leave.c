@@ -10,75 +10,22 @@
 #include "direct.h"
 #include "files.h"
 #include "heartbeat.h"
+#include "mappings.h"
 #include "names.h"
 #include "postcopy.h"
 #include "registers.h"
 #include "stops.h"
 #include "threads.h"
-#include "windows.h"
 
 #include <errno.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../base/file.h"
 #include "../base/prompt.h"
-#include "../image/alone.h"
 #include "../image/capture.h"
-
-/* The stub has cut vvar's place into pieces; the next host looks for a place for its own. */
-static void join_vvar(struct image_maps *m)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < m->n; i++) {
-		if (n && (m->v[i].flags & m->v[n - 1].flags & VMA_VVAR) && m->v[n - 1].end == m->v[i].start)
-			m->v[n - 1].end = m->v[i].end;
-		else
-			m->v[n++] = m->v[i];
-	}
-	m->n = n;
-}
-
-/* Turns memfd mappings back into files' ranges, and marks the vdso's copy and what is left of vvar's place. */
-int agent_read_maps(struct agent *a, struct image_maps *m, bool with_flags, struct err *e)
-{
-	int r = maps_read(m, main_tracee(a)->pid, with_flags, e);
-
-	windows_hide(a, m);
-	for (size_t i = 0; r == 0 && i < m->n; i++) {
-		struct image_vma *v = &m->v[i];
-		uint64_t offset = v->offset;
-
-		v->flags &= ~(uint32_t)VMA_MAYWRITE;
-		if (v->start >= a->b.head.vdso_start && v->end <= a->b.head.vdso_end) {
-			v->flags = VMA_VDSO | a->b.home_clears;
-			v->file = 0;
-			v->offset = 0;
-		} else if (v->file && m->files[v->file - 1].dev == a->memfd_dev &&
-			   m->files[v->file - 1].ino == a->memfd_ino) {
-			v->file = (uint32_t)(offset >> BUILD_FILE_SHIFT);
-			v->offset = offset & ((1ULL << BUILD_FILE_SHIFT) - 1);
-			if (!v->file)
-				*v = (struct image_vma){v->start, v->end, 0, PROT_READ, VMA_VVAR, 0};
-		} else if (v->flags & VMA_NAMELESS) {
-			/* As it came: nobody can make any here, nor move it. */
-			const struct image_vma *had = maps_find(&a->b.target, v->start);
-
-			v->file = 0;
-			v->offset = had ? alone_place(had, v->start) : 0;
-			v->flags |= had ? had->flags & VMA_FILED : 0;
-		} else if (v->file) {
-			return err_set(e, -EPROTO, "the guest has a mapping that nobody made");
-		}
-	}
-	if (r == 0)
-		join_vvar(m);
-	return r;
-}
 
 static int capture_threads(struct agent *a, struct err *e)
 {
@@ -128,13 +75,14 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 	if (r == 0)
 		r = detours_remove(a);
 	if (r == 0)
-		r = agent_read_maps(a, &m, true, e);
+		r = mappings_read_frozen(a, &m, e);
 	if (r == 0 && !t->syscall_ip)
 		r = tracee_find_syscall(t, h->vdso_start, h->vdso_end);
 	if (r == 0)
 		r = tracee_syscall(t, &brk, SYS_brk, 0, 0, 0, 0, 0, 0);
 	if (r == 0) {
 		h->mm.brk = (uint64_t)brk;
+		c.unguarded = !mappings_may_be_guarded(a);
 		c.ahead = a->freeze == WIRE_FREEZE_KEPT ? &a->precopy : NULL;
 		c.held = held ? &a->postcopy->missing : NULL;
 		if (proc_read_stat(t->pid, &st) == 0)
@@ -184,6 +132,8 @@ void agent_give_image(struct agent *a)
 
 void agent_freeze(struct agent *a, uint16_t how)
 {
+	if (how == WIRE_FREEZE_ON) /* if this fails, so does the reading in the freeze */
+		(void)mappings_look_ahead(a);
 	a->freeze = how;
 	a->files_news = true;
 	for (size_t i = 0; i < a->threads_n; i++) {

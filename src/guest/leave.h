@@ -7,7 +7,5 @@
 
 void agent_freeze(struct agent *a, uint16_t how); /* FREEZE, or one of its like */
 void agent_give_image(struct agent *a); /* all threads stand, and home waits for it */
-/* The guest's mappings now, with files' ranges as such. */
-int agent_read_maps(struct agent *a, struct image_maps *m, bool with_flags, struct err *e) _must_check_;
 
 #endif

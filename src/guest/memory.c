@@ -6,8 +6,8 @@
  */
 #include "memory.h"
 #include "file_pages.h"
-#include "leave.h"
 #include "link.h"
+#include "mappings.h"
 #include "postcopy.h"
 #include "threads.h"
 
@@ -72,7 +72,7 @@ static int refresh_maps(struct agent *a)
 	int r;
 
 	maps_init(&now);
-	r = agent_read_maps(a, &now, false, NULL);
+	r = mappings_read(a, &now);
 	if (r < 0) {
 		maps_release(&now);
 		return r;

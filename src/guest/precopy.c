@@ -9,8 +9,8 @@
  * No thread is held for longer than HOLD_MOST_NS at a time, whatever home does.
  */
 #include "precopy.h"
-#include "leave.h"
 #include "link.h"
+#include "mappings.h"
 #include "stops.h"
 #include "threads.h"
 #include "postcopy.h"
@@ -168,17 +168,13 @@ static void pace_sent(struct agent *a, uint64_t pages)
 
 int precopy_begin(struct agent *a)
 {
-	struct image_maps now;
-	struct capture c = {.t = main_tracee(a), .maps = &now, .pagemap_fd = a->pagemap, .track = a->track};
+	struct capture c = {
+	    .t = main_tracee(a), .maps = mappings_look_ahead(a), .pagemap_fd = a->pagemap, .track = a->track};
 	int r;
 
-	maps_init(&now);
 	if (a->postcopy->watch)
 		c.track = a->postcopy->track && !a->postcopy->moved;
-	r = agent_read_maps(a, &now, true, NULL);
-	if (r == 0)
-		r = capture_choose(&c, &a->precopy, a->postcopy->watch ? -1 : a->uffd, a->link);
-	maps_release(&now);
+	r = c.maps ? capture_choose(&c, &a->precopy, a->postcopy->watch ? -1 : a->uffd, a->link) : -EIO;
 	for (size_t i = 0; r == 0 && i < a->threads_n; i++) { /* files that are about to be mapped */
 		const struct agent_call *call = &a->threads[i]->call;
 

@@ -112,7 +112,7 @@ static int find_guards(struct capture *c, struct image_maps *ret, struct err *e)
 	int r;
 
 	maps_init(ret);
-	r = guards_find(ret, c->pagemap_fd, c->t->pid, c->maps, e);
+	r = c->unguarded ? 0 : guards_find(ret, c->pagemap_fd, c->t->pid, c->maps, e);
 	c->guards = ret;
 	c->guarded = ret->n > 0;
 	return r;

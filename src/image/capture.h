@@ -26,6 +26,7 @@ struct capture {
 	struct tracee *t;
 	const struct image_maps *maps; /* of the source, numbered as the receiver shall know the files */
 	const struct image_maps *guards; /* in them; set by the functions here */
+	bool unguarded; /* it is known that there are none */
 	bool guarded; /* there were some */
 	int pagemap_fd;
 	bool track; /* file ranges are write-protect tracked: send only what was written */

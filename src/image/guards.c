@@ -37,6 +37,11 @@ bool guards_known(void)
 	return known == YES;
 }
 
+bool guards_is_advice(uint64_t advice)
+{
+	return (int)advice == INSTALL || (int)advice == REMOVE;
+}
+
 static int nothing(void *ctx, uint64_t addr, uint64_t pages)
 {
 	(void)ctx;

@@ -14,6 +14,7 @@
 #include "../wire/wire.h"
 #include "build.h"
 
+bool guards_is_advice(uint64_t advice); /* of madvise(2) */
 /* Has this kernel such guards? */
 bool guards_known(void);
 /* Linux 6.13 and 6.14: it has, and shows them as if they were swapped out. */

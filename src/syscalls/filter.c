@@ -184,6 +184,42 @@ static int emit_range(struct program *p, const struct sysc_range *kept)
 	return r;
 }
 
+static int emit_ask(struct program *p, bool with_word)
+{
+	int r = emit_own(p, with_word);
+
+	return r < 0 ? r : emit(p, BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF, 0, 0);
+}
+
+static int emit_case(struct program *p, const struct sysc_case *c)
+{
+	/* The low half of a 64-bit argument of struct seccomp_data. */
+	uint32_t off = (uint32_t)(offsetof(struct seccomp_data, args) + 8u * c->cond[0].arg);
+	int r = emit(p, BPF_LD | BPF_W | BPF_ABS, off, 0, 0);
+	unsigned test;
+
+	if (r == 0 && c->cond[0].mask != UINT32_MAX)
+		r = emit(p, BPF_ALU | BPF_AND | BPF_K, c->cond[0].mask, 0, 0);
+	test = p->n;
+	if (r == 0)
+		r = emit(p, BPF_JMP | BPF_JEQ | BPF_K, c->cond[0].value, 0, 0);
+	if (r == 0)
+		r = c->cls == SYSC_NATIVE ? emit(p, BPF_RET | BPF_K, SECCOMP_RET_ALLOW, 0, 0) : emit_ask(p, false);
+	if (r == 0)
+		p->code[test].jf = (uint8_t)(p->n - test - 1);
+	return r;
+}
+
+/* Up to the last native one; the rest is for the agent to tell apart. */
+static unsigned cases_to_test(const struct sysc_detail *d)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < d->ncases && (d->cases[i].cls == SYSC_NATIVE || d->cases[i].cls == CASE_ASK); i++)
+		n = d->cases[i].cls == SYSC_NATIVE ? i + 1 : n;
+	return n;
+}
+
 /* The tests of a native_if row, in the order of its cases: the first that holds decides. */
 static int emit_row(struct program *p, const struct sysc_row *row)
 {
@@ -194,24 +230,9 @@ static int emit_row(struct program *p, const struct sysc_row *row)
 		r = emit_range(p, &p->kept[i]);
 	if (r == 0 && row->cls == SYSC_NATIVE)
 		return emit(p, BPF_RET | BPF_K, SECCOMP_RET_ALLOW, 0, 0);
-	for (unsigned i = 0; d && i < d->ncases && r == 0; i++) {
-		const struct sysc_case *c = &d->cases[i];
-		/* The low half of a 64-bit argument of struct seccomp_data. */
-		uint32_t off = (uint32_t)(offsetof(struct seccomp_data, args) + 8u * c->cond[0].arg);
-
-		if (c->cls != SYSC_NATIVE)
-			break; /* the rest is for the agent to tell apart */
-		r = emit(p, BPF_LD | BPF_W | BPF_ABS, off, 0, 0);
-		if (r == 0 && c->cond[0].mask != UINT32_MAX)
-			r = emit(p, BPF_ALU | BPF_AND | BPF_K, c->cond[0].mask, 0, 0);
-		if (r == 0)
-			r = emit(p, BPF_JMP | BPF_JEQ | BPF_K, c->cond[0].value, 0, 1);
-		if (r == 0)
-			r = emit(p, BPF_RET | BPF_K, SECCOMP_RET_ALLOW, 0, 0);
-	}
-	if (r == 0)
-		r = emit_own(p, row->nr == SYS_clone);
-	return r < 0 ? r : emit(p, BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF, 0, 0);
+	for (unsigned i = 0; r == 0 && i < cases_to_test(d); i++)
+		r = emit_case(p, &d->cases[i]);
+	return r < 0 ? r : emit_ask(p, row->nr == SYS_clone);
 }
 
 /* The decision among ranges [lo, hi). The depth is the logarithm of their number. */

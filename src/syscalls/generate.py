@@ -184,6 +184,9 @@ class Row:
             raise Bad(f"{self.name}: an ELSE class needs cases")
         if self.cls == "native_if" and (not self.cases or not self.otherwise):
             raise Bad(f"{self.name}: native_if needs cases and an ELSE class")
+        tested = max((i for i, c in enumerate(self.cases) if c.cls == "native"), default=0)
+        if any(c.cls not in ("native", "ask") or len(c.conds) != 1 or c.conds[0][1] for c in self.cases[:tested]):
+            raise Bad(f"{self.name}: the filter cannot test a case that stands before a native one")
 
 
 def load(path):
