@@ -88,7 +88,7 @@ struct agent {
 	uint8_t treat; /* enum process_treat, as LINK_PING says; godwitd here is told */
 
 	/* What handlers have noted for agent_step() */
-	uint16_t freeze; /* home waits for the image: FREEZE, or one of its like; 0: it does not */
+	uint16_t freeze; /* home waits for the image, or soon will: FREEZE, or one of its like; 0: it does not */
 	bool home_asked; /* BRING_HOME was sent */
 	bool stops; /* a thread stands that is yet to be looked at: agent_note_stop() */
 	bool births; /* a birth is over: who waits for its turn may be next */

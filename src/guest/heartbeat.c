@@ -47,9 +47,16 @@ uint64_t heartbeat_patience_ns(const struct agent *a)
 	return a->heartbeat->patience_ns;
 }
 
+/* In a move, home may be waiting for the next host. */
+static uint64_t patience_now(const struct agent *a)
+{
+	return a->state == AGENT_FROZEN || a->freeze == WIRE_FREEZE_SOON ? heartbeat_frozen_ns(a)
+									 : a->heartbeat->patience_ns;
+}
+
 uint64_t heartbeat_deadline(const struct agent *a)
 {
-	return clock_mono_ns() + a->heartbeat->patience_ns;
+	return clock_mono_ns() + patience_now(a);
 }
 
 /* Home's clocks are wanted by those that wait by them, and its rhythm is that of memory which is still to come. */
@@ -123,9 +130,7 @@ uint64_t heartbeat_frozen_ns(const struct agent *a)
 static void on_silence(void *arg)
 {
 	struct agent *a = arg;
-	uint64_t now = clock_mono_ns(),
-		 patience = a->state == AGENT_FROZEN ? heartbeat_frozen_ns(a) : a->heartbeat->patience_ns,
-		 next = a->link_heard_ns + patience, look;
+	uint64_t now = clock_mono_ns(), patience = patience_now(a), next = a->link_heard_ns + patience, look;
 	char words[CLOCK_WORDS_MAX];
 
 	if (now > next) /* it sends LINK_PING every few seconds */

@@ -211,6 +211,7 @@ static const struct message ordinary[] = {
     {WIRE_GO, AGENT_READY, AGENT_READY, .body = arrive_go},
     {WIRE_PRECOPY, AGENT_RUNNING, AGENT_RUNNING, .whole = send_precopy},
     {WIRE_PRECOPY_NEXT, AGENT_RUNNING, AGENT_RUNNING, .whole = send_precopy},
+    {WIRE_FREEZE_SOON, AGENT_READY, AGENT_FROZEN, .body = agent_announce},
     {WIRE_FREEZE, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
     {WIRE_FREEZE_ON, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
     {WIRE_FREEZE_KEPT, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},

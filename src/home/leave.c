@@ -98,24 +98,15 @@ static int host_may_have(const struct shepherd *s, struct err *e)
 			  "process %d %s, which the version of Godwit there does not know", s->pid, what);
 }
 
-/* An agent says it by the length of its xlayout, and by a byte behind that. */
+/* An agent says it by the length of its xlayout, and by a byte behind that: LINK_KNOWS_*, in the same order. */
 static enum host_knows knowledge_of(const struct wire_link_hello *m)
 {
 	uint8_t bits = m->xlayout.len > sizeof(struct cpu_layout) ? m->xlayout.data[sizeof(struct cpu_layout)] : 0;
+	enum host_knows knows = HOST_KNOWS_GUARDS;
 
-	if (!m->xlayout.len)
-		return HOST_KNOWS_BASICS;
-	if (!(bits & LINK_KNOWS_FILES))
-		return HOST_KNOWS_GUARDS;
-	if (!(bits & LINK_KNOWS_DIRECT))
-		return HOST_KNOWS_FILES;
-	if (!(bits & LINK_KNOWS_NAMES))
-		return HOST_KNOWS_DIRECT;
-	if (!(bits & LINK_KNOWS_PIPES))
-		return HOST_KNOWS_NAMES;
-	if (!(bits & LINK_KNOWS_NEW))
-		return HOST_KNOWS_PIPES;
-	return bits & LINK_KNOWS_TERMINALS ? HOST_KNOWS_TERMINALS : HOST_KNOWS_NEW;
+	for (; knows + 1 < HOST_KNOWS__MAX && (bits & 1); bits >>= 1)
+		knows++;
+	return m->xlayout.len ? knows : HOST_KNOWS_BASICS;
 }
 
 static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, struct err *e)
@@ -270,6 +261,11 @@ static int await_built(struct link *link, unsigned wanted, struct err *e)
 	return err_reason(e, fail.reason, -EIO, "the process cannot be built there: %s", text);
 }
 
+int shepherd_await_layout(struct link *link, struct err *e)
+{
+	return await_built(link, WIRE_IMAGE_AHEAD_DONE, e);
+}
+
 int shepherd_start_guest(struct shepherd *s, struct link *link, struct err *e)
 {
 	int r = await_built(link, WIRE_IMAGE_READY, e);
@@ -329,7 +325,7 @@ static int announce_memory(struct shepherd *s, struct link *link, struct err *e)
 	s->guarded = c.guarded;
 	if (r == 0)
 		r = host_may_have(s, e);
-	return r < 0 ? r : await_built(link, WIRE_IMAGE_AHEAD_DONE, e);
+	return r < 0 ? r : shepherd_await_layout(link, e);
 }
 
 static int send_process(struct shepherd *s, struct link *link, struct err *e)

@@ -9,6 +9,7 @@
 int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e) _must_check_;
 int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
 		       struct err *e) _must_check_;
+int shepherd_await_layout(struct link *link, struct err *e) _must_check_; /* the answer to IMAGE_AHEAD */
 /* Waits for IMAGE_READY, sends GO on the link, and waits for STARTED; the second without the first. */
 int shepherd_start_guest(struct shepherd *s, struct link *link, struct err *e) _must_check_;
 int shepherd_go(struct shepherd *s, struct link *link, struct err *e) _must_check_;

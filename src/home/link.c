@@ -181,6 +181,7 @@ static const struct message {
     {WIRE_SIGNAL_FAILED, RUNS | MOVES, signals_failed},
     {WIRE_GUEST_FAULT, RUNS | MOVES, cpu_fault_arrives},
     {WIRE_GUEST_DIED, RUNS | MOVES, guest_died},
+    {WIRE_IMAGE_AHEAD, MOVES, NULL},
     {WIRE_IMAGE_BEGIN, MOVES, NULL},
     {WIRE_IMAGE_THREAD, MOVES, NULL},
     {WIRE_IMAGE_VMAS, MOVES, NULL},

@@ -16,6 +16,7 @@
 #include "postcopy.h"
 #include "precopy.h"
 #include "jobctl.h"
+#include "terminal.h"
 #include "threads.h"
 #include "freeze_guest.h"
 #include "signals.h"
@@ -41,21 +42,54 @@ static int pass_on(struct link *to, const struct wire_header *h, const uint8_t *
 	return r;
 }
 
-/* Reads the image to its end even when the second link fails: the first must stay usable. */
-static int relay_image(struct shepherd *s, struct link *to, bool *ret_left, struct err *e)
+/* The next part of the image, or of what announces it. */
+static void next_part(struct shepherd *s, struct wire_header *h, const uint8_t **body)
+{
+	int r;
+
+	do {
+		shepherd_recv_from(s, s->link, h, body);
+		r = shepherd_frame(s, h, *body);
+	} while (r > 0);
+	if (r < 0)
+		shepherd_refuse(s, h);
+}
+
+/* The second host lays out the mappings while the guest computes on: 3 us for each. FREEZE_ON must follow, also if that
+ * has failed. */
+static int relay_layout(struct shepherd *s, struct link *to, struct err *e)
+{
+	struct wire_header h;
+	const uint8_t *body;
+	bool any = false;
+	int r = 0;
+
+	s->state = SHEPHERD_MOVES;
+	prompt_hurry(&s->relaxed, true);
+	if (wire_freeze_soon_encode(&(struct wire_freeze_soon){0}, link_out(s->link)) < 0)
+		deputy_lost(s, "out of memory");
+	(void)!shepherd_send(s);
+	do {
+		next_part(s, &h, &body);
+		any |= h.type == WIRE_IMAGE_VMAS;
+		if (r == 0 && any)
+			r = pass_on(to, &h, body, e);
+	} while (h.type != WIRE_IMAGE_AHEAD);
+	if (r == 0 && any)
+		r = link_flush_wait(to, clock_mono_ns() + STALL_NS, e);
+	return r < 0 || !any ? r : shepherd_await_layout(to, e);
+}
+
+/* Reads the image to its end even when the second link fails, or has failed with `result`: the first must stay
+ * usable. */
+static int relay_image(struct shepherd *s, struct link *to, int result, bool *ret_left, struct err *e)
 {
 	struct capture c = {.t = main_tracee(s), .maps = &s->maps};
 	struct wire_header h;
 	const uint8_t *body;
-	int result = 0, r;
 
 	do {
-		shepherd_recv_from(s, s->link, &h, &body);
-		r = shepherd_frame(s, &h, body);
-		if (r < 0)
-			shepherd_refuse(s, &h);
-		if (r > 0)
-			continue;
+		next_part(s, &h, &body);
 		s->move_bytes += h.length;
 		*ret_left |= h.type == WIRE_IMAGE_LATER;
 		/* Only home has the true vdso. */
@@ -90,17 +124,18 @@ static void hand_over_signals(struct shepherd *s)
 	}
 }
 
-int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
+static int move_on(struct shepherd *s, const struct wire_helper_move *order, bool announces, struct err *e)
 {
 	_cleanup_link_ struct link *to = NULL;
 	bool left = false;
-	int r = shepherd_open_link(s, order, &to, e);
+	int r = shepherd_open_link(s, order, &to, e), laid_out;
 
 	s->move_bytes = 0;
 	if (r < 0)
 		return r;
 	hand_over_signals(s);
 	s->lets_signal_in = false;
+	laid_out = announces ? relay_layout(s, to, e) : 0;
 	r = shepherd_freeze_guest(s, WIRE_FREEZE_ON, e);
 	if (r < 0)
 		return r;
@@ -112,7 +147,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 		shepherd_take_home(s, REASON_SIGNAL);
 		return r;
 	}
-	r = relay_image(s, to, &left, e);
+	r = relay_image(s, to, laid_out, &left, e);
 	if (r == 0)
 		r = shepherd_start_guest(s, to, e);
 	s->state = SHEPHERD_RUNS;
@@ -128,6 +163,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 
 		loop_remove(s->link_watch);
 		s->link = take_ptr(to);
+		terminal_moved_on(s);
 		for (size_t i = 0; i < s->threads_n; i++) {
 			s->threads[i]->signals_given = s->threads[i]->signals_answered = 0;
 			s->threads[i]->nice_told = -1;
@@ -153,5 +189,15 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 		deputy_lost(s, "the deputy cannot be resumed");
 	if (r == 0)
 		shepherd_watch_link(s);
+	return r;
+}
+
+int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
+{
+	enum host_knows first = s->host_knows; /* the link to the second host replaces that */
+	int r = move_on(s, order, first >= HOST_KNOWS_SOON, e);
+
+	if (r < 0)
+		s->host_knows = first;
 	return r;
 }

@@ -48,6 +48,8 @@ enum host_knows {
 	HOST_KNOWS_PIPES, /* PIPE_ROOM */
 	HOST_KNOWS_NEW, /* FILE_NEW */
 	HOST_KNOWS_TERMINALS, /* PIPE_ROOM may be of one */
+	HOST_KNOWS_SOON, /* FREEZE_SOON */
+	HOST_KNOWS__MAX
 };
 
 /* Has another deputy stopped than the one that was waited for? Waiting may have taken the signal that told of it. */

@@ -155,6 +155,11 @@ static bool is_interrupted(const struct shepherd *s)
 	return s->threads[0]->signals_given != s->terminal->signals;
 }
 
+void terminal_moved_on(struct shepherd *s)
+{
+	s->terminal->signals = is_interrupted(s) ? UINT64_MAX : 0;
+}
+
 static void on_time(void *arg);
 
 /* Until the call has begun: another part may take the stop that was meant for that. */

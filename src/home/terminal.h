@@ -13,6 +13,7 @@ unsigned terminal_device(const struct shepherd *s, int fd);
 int terminal_write(struct shepherd *s, int fd, struct wire_bytes content) _must_check_;
 /* The guest's call is to wait for earlier writes. Its idle deputy is interrupted when that is over. */
 bool terminal_holds_call(struct shepherd *s);
+void terminal_moved_on(struct shepherd *s); /* before signals are counted anew, for another host */
 /* Before the process runs at home: whatever it writes next follows what still waits. */
 void terminal_settle(struct shepherd *s);
 /* write(2), which gives up after so long. The bytes written, or -errno; -EINTR if none were in time. */

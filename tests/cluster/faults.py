@@ -62,7 +62,7 @@ CASES = {
     'guest-ordered': [('out', 1, STAYS, STAYS), ('on', 1, STAYS, STAYS)],
     'guest-prepared': [('out', 1, STAYS, STAYS), ('on', 1, STAYS, STAYS)],
     'guest-hello': [('out', 1, STAYS, STAYS), ('on', 1, STAYS, STAYS)],
-    'guest-ahead': [('out', 1, STAYS, STAYS)],
+    'guest-ahead': [('out', 1, STAYS, STAYS), ('on', 1, STAYS, STAYS)],
     'guest-image': [('out', 1, STAYS, STAYS), ('on', 1, STAYS, STAYS)],
     'guest-built': [('out', 1, STAYS, STAYS), ('on', 1, STAYS, STAYS)],
     'guest-go': [('out', 1, STAYS, STAYS), ('on', 1, STAYS, STAYS)],

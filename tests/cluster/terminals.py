@@ -115,6 +115,7 @@ def prompt(y: Yard) -> None:
 def stalled(y: Yard) -> None:
     """The guest's next call waits for a stopped terminal, also after a stop and a move to another host."""
     with Screen(y) as s:
+        s.guest('os.kill(os.getpid(), signal.SIGUSR1)')  # an earlier signal does not count
         s.stall()
         for host in 'h2', 'h1':
             assert not select.select([s.guest.say], [], [], 0.2)[0], 'it goes on before its output'
