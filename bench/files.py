@@ -48,6 +48,7 @@ with open('text', 'rb') as f, tempfile.TemporaryFile(dir='.') as spool:
     spool.seek(0)
     print(sum(map(zlib.crc32, spool)))
 '''
+FILTERED = 'under a filter that allows all'  # at home: no direct file can be faster
 # name: (argv, goal)
 PROGRAMS = {
     'gawk': (['gawk', '{n += NF} END {print n}', 'go', 'text'], 1.1),
@@ -108,6 +109,8 @@ def once(yard, directory, name, host, direct=False):
     # The FIFO has its writer first: gzip does not wait for one, and would find the end.
     with open(f'{directory}/printed', 'wb') as out, open(f'{directory}/go', 'r+b', buffering=0) as go:
         argv, sink = PROGRAMS[name][0], open_sink(name)
+        if host == FILTERED:
+            argv, host = [measure.program('bench-filtered'), 'allow', *argv], None
         p = subprocess.Popen(argv, cwd=directory, stdout=sink[1] if sink else out, env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
         # It stays at home. At the end of a terminal it complains of EIO.
         reader = sink and subprocess.Popen(['cat'], stdin=sink[0], stdout=out, stderr=subprocess.DEVNULL)
@@ -153,7 +156,7 @@ def bench():
             for name, (_, goal) in PROGRAMS.items():
                 if a.programs and name not in a.programs.split(';'):
                     continue
-                times = {None: [], 'n2': []}
+                times = {None: [], 'n2': []} | ({FILTERED: []} if a.direct else {})
                 outputs = set()
                 for _, host in measure.turns(a.rounds, list(times)):
                     took, said = once(yard, directory, name, host, a.direct)
@@ -162,6 +165,8 @@ def bench():
                 if len(outputs) != 1:
                     raise measure.Failed(f'{name} prints something else on a host')
                 results.row(f'{name}: on a host{", direct" if a.direct else ""} / at home', measure.ratios(times['n2'], times[None]), target=1.05 if a.direct and goal else goal)
+                if a.direct:
+                    results.row(f'{name}: {FILTERED} / at home', measure.ratios(times[FILTERED], times[None]))
                 results.row(f'{name}, at home', times[None], 's')
         finally:
             yard.close()

@@ -36,6 +36,7 @@ for i in range(3000):
 print(i)'''
 
 Program = tuple[list[str], str, float | None]  # what is run, what it is told, and the goal
+ASKED = 'with a listener that does nothing'  # at home: no agent can be faster
 
 
 def programs(tree: str) -> dict[str, Program]:
@@ -74,6 +75,8 @@ def trips_of(yard: Yard, pid: int) -> dict[str, int]:
 def once(yard: Yard, directory: str, program: Program, host: str | None) -> tuple[float, int, dict[str, int]]:
     """(seconds, a hash of what it printed, trips by call)"""
     argv, line, _ = program
+    if host == ASKED:
+        argv, host = [measure.program('bench-filtered'), 'ask', *argv], None
     with tempfile.TemporaryFile() as out:
         p = subprocess.Popen(argv, cwd=directory, stdout=out, env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
         ended = os.pidfd_open(p.pid)  # wait() with a time limit looks only now and then
@@ -108,15 +111,16 @@ def bench() -> None:
                 if a.programs and name not in a.programs.split(','):
                     continue
                 expected = once(yard, directory, program, None)[1]  # and all is in home's memory from now on
-                times: dict[str | None, list[float]] = {None: [], 'n2': []}
+                times: dict[str | None, list[float]] = {None: [], 'n2': [], ASKED: []}
                 trips = []
                 for _, host in measure.turns(a.rounds, list(times)):
                     took, said, made = once(yard, directory, program, host)
                     if said != expected:
-                        raise measure.Failed(f'{name} prints something else {"on a host" if host else "the second time"}')
+                        raise measure.Failed(f'{name} prints something else {"on a host" if host == "n2" else "the second time"}')
                     times[host].append(took)
-                    trips += [made] if host else []
+                    trips += [made] if host == 'n2' else []
                 results.row(f'{name}: on a host / at home', measure.ratios(times['n2'], times[None]), target=program[2])
+                results.row(f'{name}: {ASKED} / at home', measure.ratios(times[ASKED], times[None]))
                 results.row(f'{name}, at home', times[None], 's')
                 results.row(f'{name}: trips', [sum(made.values()) for made in trips])
                 most = sorted(((statistics.median(made.get(call, 0) for made in trips), call) for call in trips[0]), reverse=True)
