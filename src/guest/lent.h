@@ -31,7 +31,7 @@ struct guest_file {
 	struct {
 		uint64_t written, until; /* pages, as in PIPE_ROOM */
 		uint64_t most; /* room that it has had */
-		uint64_t heard_ns; /* 0: it is no pipe */
+		uint64_t heard_ns; /* 0: it is neither a pipe nor a terminal */
 	} pipe;
 	bool written; /* writes are answered, and scans; the rest is of files that are only read: */
 	uint64_t position, told; /* of the descriptor; as home has it */

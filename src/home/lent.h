@@ -58,7 +58,7 @@ int lent_recall(struct shepherd *s, struct shepherd_file *f) _must_check_;
 int lent_same_file(const struct shepherd *s, int fd);
 void lent_hide_attributes(struct shepherd *s, struct stat *st); /* from the host, if the guest would see others */
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type);
-void lent_count_anew(struct shepherd *s, int fd); /* for that */
+void lent_count_anew(struct shepherd *s, int fd); /* lent_used_often() begins at its first call again */
 
 /* file_reads.c */
 int reads_lend(struct deputy *d, int fd, uint64_t position) _must_check_;

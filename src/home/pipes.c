@@ -10,7 +10,7 @@
  *
  * An ordinary pipe holds less than a program writes during a trip. So one that carries a stream is enlarged.
  *
- * A terminal gets room in the same way; terminal.c does the writing.
+ * A terminal gets room in the same way, but cannot keep that promise: terminal.c does the writing and the waiting.
  */
 #include "pipes.h"
 #include "link.h"

@@ -21,7 +21,8 @@ struct pipes {
 
 /* The guest often writes by this descriptor, which is of a pipe and no other process's. */
 void pipes_add(struct shepherd *s, struct pipes *all, int fd);
-bool pipes_add_terminal(struct shepherd *s, struct pipes *all, int fd); /* likewise, of a device. False: not this */
+/* The guest often writes by this descriptor of a device. False: its writes stay trips. */
+bool pipes_add_terminal(struct shepherd *s, struct pipes *all, int fd);
 bool pipes_have(const struct pipes *all, int fd);
 /* The deputy has made this call: forgets the pipes that it may have changed. */
 void pipes_note(const struct shepherd *s, struct pipes *all, const struct wire_call *call);

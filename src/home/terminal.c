@@ -196,8 +196,11 @@ int terminal_write(struct shepherd *s, int fd, struct wire_bytes content)
 
 	if (!content.len)
 		return -EPROTO;
-	if (first && (t->fd = lent_same_file(s, fd)) < 0) /* the process was killed */
+	if (first && (t->fd = lent_same_file(s, fd)) < 0) {
+		if (!deputy_ends(s))
+			files_note_failure(s, fd, -EIO);
 		return 0;
+	}
 	r = buf_append(&t->backlog, content.data, content.len);
 	if (r < 0 || !first)
 		return r;
