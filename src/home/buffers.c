@@ -54,6 +54,17 @@ static int map_scratch(struct deputy *d, uint64_t size, int64_t *ret)
 			      ~0ULL, 0);
 }
 
+bool buffers_is_scratch(const struct shepherd *s, const struct image_vma *v)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		const struct deputy *d = s->threads[i];
+
+		if (d->scratch == v->start && d->scratch + d->scratch_size + IMAGE_PAGE == v->end)
+			return true;
+	}
+	return false;
+}
+
 /* A process that may not map much more (RLIMIT_AS) gets just what it needs, or -ENOMEM. */
 static int grow_scratch(struct deputy *d, uint64_t size)
 {

@@ -14,5 +14,6 @@ bool buffers_are_those_of(const struct deputy *d, const uint64_t args[6]);
 bool buffers_in_place(const struct deputy *d, uint64_t *start, uint64_t *end);
 /* Memory of the deputy for a question of ours, a page; what a call has left in its own is not touched. */
 int buffers_aside(struct deputy *d, uint64_t *ret) _must_check_;
+bool buffers_is_scratch(const struct shepherd *s, const struct image_vma *v); /* of any deputy, and nothing else */
 
 #endif

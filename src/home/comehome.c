@@ -39,14 +39,28 @@
 
 #define LEAVE_NS (30 * NSEC_PER_SEC) /* each must come to run, where many do */
 
+/* Changes with whatever a deputy does. */
+static uint64_t count_stops(const struct shepherd *s)
+{
+	uint64_t stops = (uint64_t)s->threads_n << 48;
+
+	for (size_t i = 0; i < s->threads_n; i++)
+		stops += s->threads[i]->t.stops;
+	return stops;
+}
+
 /* Receives the image into the deputy. What it leaves to later is noted. */
 static int receive_image(struct shepherd *s, struct builder *b, struct buf *later, struct err *e)
 {
-	for (;;) {
+	for (uint64_t looked = 0;;) {
 		struct wire_header h;
 		const uint8_t *body;
-		int r;
+		int r = b->laid_out || looked == count_stops(s) ? 0
+								: builder_look(b, e); /* while the host looks, too */
 
+		if (r < 0)
+			return r;
+		looked = b->laid_out ? 0 : count_stops(s);
 		shepherd_recv_from(s, s->link, &h, &body); /* the only whole copy is there */
 		r = shepherd_frame(s, &h, body);
 		if (r < 0)
@@ -321,8 +335,8 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 
 	shepherd_missed_news(s); /* if it stays away */
 	s->postcopy->held = postcopy_hold(s);
-	if (!s->postcopy->held && maps_read(&s->own, s->pid, true, NULL) < 0)
-		s->own.n = 0;
+	if (!s->postcopy->held)
+		(void)!deputy_read_own(s); /* the builder tries again */
 	if (shepherd_freeze_guest(s,
 				  s->postcopy->held  ? WIRE_FREEZE_HELD
 				  : s->precopy->kept ? WIRE_FREEZE_KEPT

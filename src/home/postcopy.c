@@ -222,18 +222,6 @@ void postcopy_forget(struct shepherd *s)
 	s->postcopy->from = NULL;
 }
 
-/* For the flags the kernel looks at each page, and the guest gets none meanwhile. Only we change those of a deputy. */
-static int read_own(struct shepherd *s)
-{
-	struct image_maps now;
-	bool same;
-
-	maps_init(&now);
-	same = s->own.n && maps_read(&now, s->pid, false, NULL) == 0 && maps_same_layout(&now, &s->own);
-	maps_release(&now);
-	return same ? 0 : maps_read(&s->own, s->pid, true, NULL);
-}
-
 bool postcopy_hold(struct shepherd *s)
 {
 	const uint32_t apart = VMA_LOCKED | VMA_GROWSDOWN | VMA_NORESERVE;
@@ -243,7 +231,7 @@ bool postcopy_hold(struct shepherd *s)
 	if (!s->postcopy->kept || s->postcopy->changed || s->guarded || s->host_knows < HOST_KNOWS_GUARDS)
 		return false;
 	maps_release(&s->precopy->room);
-	holds = read_own(s) == 0;
+	holds = deputy_read_own(s) == 0;
 	for (size_t i = 0, n; holds && i < own->n; i += n ? n : 1) {
 		struct image_vma v = own->v[i];
 

@@ -119,6 +119,7 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 	struct wire_list vmas = m->vmas;
 	struct builder b;
 	struct wire_vma v;
+	bool replaced = false;
 	int r, back;
 	struct deputy *d = deputy_borrow(s, &r);
 
@@ -137,8 +138,14 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 		r = (v.start | v.end) & (IMAGE_PAGE - 1) || v.start >= v.end || v.end > IMAGE_TASK_END
 			? -EPROTO
 			: replace_mapping(s, d, &b, &x, e);
-		if (r == 0)
+		replaced |= r != 1;
+		if (r >= 0)
 			r = maps_append(&s->precopy->room, &x);
+	}
+	maps_release(&s->own);
+	if (!replaced) {
+		s->own = b.current;
+		maps_init(&b.current);
 	}
 	builder_release(&b);
 	back = restore_used(d, &used);
@@ -146,6 +153,8 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 		back = deputy_give_back(d);
 	if (back < 0)
 		deputy_lost(s, "the deputy cannot be resumed");
+	if (r == 0 && replaced) /* that takes longer with each page that comes */
+		r = deputy_read_own(s);
 	return r < 0 ? r : maps_read(&s->maps, s->pid, false, NULL);
 }
 

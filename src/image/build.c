@@ -86,6 +86,8 @@ void builder_release(struct builder *b)
 	image_threads_release(&b->threads);
 	maps_release(&b->ahead);
 	missing_release(&b->named);
+	missing_release(&b->kept);
+	missing_release(&b->held);
 	if (b->pagemap > 0)
 		(void)close(b->pagemap);
 	b->pagemap = 0;
@@ -178,7 +180,7 @@ static int put_pages(struct builder *b, uint64_t addr, const uint8_t *data, size
 		part = v->end - addr < n ? v->end - addr : n;
 		if (v->flags & VMA_VDSO)
 			r = !b->fresh ? 0 : addr - v->start + part > VDSO_MAX ? -EPROTO : 0;
-		else if (b->fresh && !layout_had_ahead(b, v))
+		else if (b->fresh && v->file)
 			r = copy_missing(b, addr, data, part, e);
 		else if (!shared_here(b, v, addr))
 			r = (v->file                ? write_to_file
@@ -256,23 +258,26 @@ static int open_pagemap(struct builder *b, struct err *e)
 	return b->pagemap < 0 ? err_set(e, b->pagemap, "the deputy's pagemap: %s", strerror(-b->pagemap)) : 0;
 }
 
-/* Believed only if they are there. */
+/* drop_old() looks whether they are there. */
 static int take_kept(struct builder *b, const uint8_t *body, size_t n, struct err *e)
 {
 	struct wire_image_kept m;
-	uint64_t at, end, pages = 1;
 	int r = wire_image_kept_decode(&m, body, n);
 
 	if (r < 0 || !b->room || !m.pages || m.addr >= IMAGE_TASK_END ||
 	    m.pages > (IMAGE_TASK_END - m.addr) / IMAGE_PAGE)
 		return err_set(e, -EPROTO, "a message about pages that are kept is malformed");
-	r = open_pagemap(b, e);
-	if (r < 0)
-		return r;
-	/* Not always in one run: a page that the kernel just moves to another place looks swapped out. */
-	end = m.addr + m.pages * IMAGE_PAGE;
-	for (uint64_t next = m.addr; r == 0 && pages && next < end; next = at + pages * IMAGE_PAGE) {
-		r = pages_next(b->pagemap, next, end, (end - next) / IMAGE_PAGE, &at, &pages);
+	r = missing_add(&b->kept, m.addr, m.addr + m.pages * IMAGE_PAGE, m.addr);
+	return r < 0 || note_named(b, m.addr, m.pages) < 0 ? err_set(e, -ENOMEM, "out of memory") : 0;
+}
+
+static int check_kept(const struct builder *b, const struct missing_part *kept, struct err *e)
+{
+	uint64_t at, pages = 1;
+	int r = 0;
+
+	for (uint64_t next = kept->start; r == 0 && pages && next < kept->end; next = at + pages * IMAGE_PAGE) {
+		r = pages_next(b->pagemap, next, kept->end, (kept->end - next) / IMAGE_PAGE, &at, &pages);
 		if (at == next)
 			continue;
 		/* A page that was never written travels with its neighbours, and here is the kernel's page of zeros. */
@@ -280,8 +285,9 @@ static int take_kept(struct builder *b, const uint8_t *body, size_t n, struct er
 		pages = b->holds && pages_present(b->pagemap, next) == 1;
 	}
 	if (r < 0 || !pages)
-		return err_set(e, r < 0 ? r : -ENODATA, "of the pages at %#" PRIx64 " not all have been kept", m.addr);
-	return note_named(b, m.addr, m.pages) < 0 ? err_set(e, -ENOMEM, "out of memory") : 0;
+		return err_set(e, r < 0 ? r : -ENODATA, "of the pages at %#" PRIx64 " not all have been kept",
+			       kept->start);
+	return 0;
 }
 
 /* Whatever is there. */
@@ -293,7 +299,8 @@ static int take_held(struct builder *b, const uint8_t *body, size_t n, struct er
 	if (r < 0 || !b->holds || !m.pages || m.addr >= IMAGE_TASK_END ||
 	    m.pages > (IMAGE_TASK_END - m.addr) / IMAGE_PAGE)
 		return err_set(e, -EPROTO, "a message about pages that home has is malformed");
-	return note_named(b, m.addr, m.pages) < 0 ? err_set(e, -ENOMEM, "out of memory") : 0;
+	r = missing_add(&b->held, m.addr, m.addr + m.pages * IMAGE_PAGE, m.addr);
+	return r < 0 ? err_set(e, r, "out of memory") : 0;
 }
 
 /* Of the pages in [at, end), which are there, those that the image has not named. */
@@ -312,20 +319,36 @@ static int drop_unnamed(struct builder *b, uint64_t at, uint64_t end, struct err
 	return r;
 }
 
-static int drop_old_in(struct builder *b, uint64_t at, uint64_t end, struct err *e)
+struct sweep {
+	struct builder *b;
+	struct err *e;
+};
+
+static int sweep_run(void *ctx, uint64_t at, uint64_t pages)
 {
-	uint64_t pages = 0;
+	const struct sweep *s = ctx;
+	int r = missing_cut(&s->b->kept, at, at + pages * IMAGE_PAGE);
+
+	return r < 0 ? r : drop_unnamed(s->b, at, at + pages * IMAGE_PAGE, s->e);
+}
+
+/* What is held may be most of a big process, and stays as it is. */
+static int sweep_range(struct builder *b, uint64_t at, uint64_t end, struct err *e)
+{
 	int r = 0;
 
 	while (r == 0 && at < end) {
-		r = pages_next(b->pagemap, at, end, (end - at) / IMAGE_PAGE, &at, &pages);
-		if (r == 0)
-			r = drop_unnamed(b, at, at + pages * IMAGE_PAGE, e);
-		at += pages * IMAGE_PAGE;
+		const struct missing_part *held = missing_from(&b->held, at);
+		uint64_t until = held && held->start < end ? held->start : end;
+
+		if (at < until)
+			r = pages_each(b->pagemap, at, until, sweep_run, &(struct sweep){b, e});
+		at = until < end ? held->end : end;
 	}
 	return r;
 }
 
+/* One look at the deputy's pages finds those that are old, and nearly all that it was to keep. */
 static int drop_old(struct builder *b, struct err *e)
 {
 	int r = b->room ? open_pagemap(b, e) : 0;
@@ -336,8 +359,10 @@ static int drop_old(struct builder *b, struct err *e)
 
 		for (uint64_t at = room->start; r == 0 && layout_next_memory(b, at, &start, &end) && start < room->end;
 		     at = end)
-			r = drop_old_in(b, start, end < room->end ? end : room->end, e);
+			r = sweep_range(b, start, end < room->end ? end : room->end, e);
 	}
+	for (size_t i = 0; r == 0 && i < b->kept.n; i++)
+		r = check_kept(b, &b->kept.v[i], e);
 	if (r < 0)
 		return e && e->code ? r : err_set(e, r, "the pages of the deputy cannot be listed");
 	return builder_run(b, e); /* before others come, that were left to later */
@@ -426,15 +451,15 @@ static int take_frame(struct builder *b, const struct wire_header *h, const uint
 		b->complete = h->type == WIRE_IMAGE_END;
 		if (!b->threads.n)
 			return err_set(e, -EPROTO, "the image has no thread");
-		r = b->laid_out || (b->laid_out = layout_was_ahead(b)) ? 0 : layout_make(b, e);
+		r = b->laid_out ? 0 : layout_make(b, e);
 		if (r == 0 && h->type == WIRE_IMAGE_PAGES)
 			r = take_pages(b, body, h->length, e);
 		else if (r == 0 && h->type == WIRE_IMAGE_KEPT)
 			r = take_kept(b, body, h->length, e);
 		else if (r == 0 && h->type == WIRE_IMAGE_HELD)
 			r = take_held(b, body, h->length, e);
-		else if (r == 0)
-			r = b->fresh ? layout_unregister(b, e) : drop_old(b, e);
+		else if (r == 0 && !b->fresh)
+			r = drop_old(b, e);
 		if (r == 0 && b->complete)
 			r = guards_make(b, e);
 		return r < 0 ? r : h->type == WIRE_IMAGE_END;
@@ -490,7 +515,7 @@ static int finish_fresh(struct builder *b, struct err *e)
 		r = builder_call(b, e, "setting the name", SYS_prctl, PR_SET_NAME, at_name, 0, 0, 0, 0);
 	if (r == 0)
 		r = builder_call(b, e, "setting the personality", SYS_personality, b->head.personality, 0, 0, 0, 0, 0);
-	return r;
+	return r < 0 ? r : layout_allow_huge_pages(b, e);
 }
 
 static int finish_deputy(struct builder *b, struct err *e)

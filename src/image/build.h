@@ -78,7 +78,6 @@ struct builder {
 	uint32_t home_clears; /* VMA_CLEARS, or 0 */
 	struct image_maps ahead; /* fresh only: laid out before the process stood still; empty: nothing was */
 	uint64_t ahead_deadline_ns; /* of having memory ready */
-	bool memory_ahead; /* there are pages, too, not only mappings */
 	bool begun, laid_out, complete; /* complete: IMAGE_END has been seen, whatever became of it */
 	uint64_t pages, bytes;
 	uint64_t unmap_start, unmap_end; /* gathered, not yet done */
@@ -88,6 +87,8 @@ struct builder {
 					  left; NULL: nowhere */
 	bool holds; /* the latter: some of that is nowhere else */
 	struct missing named; /* pages that the image has named; all others of what was sent ahead are zero */
+	struct missing kept; /* those of them that it has not brought */
+	struct missing held; /* pages that its host never had; they are right, too */
 	bool keeps; /* its own mappings of memory stay, empty, where the image has them, too */
 	int pagemap; /* of the deputy; 0 until it is needed */
 	uint64_t stub, stub_size; /* where the injected calls are made; 0 bytes: it is not there (any more) */
@@ -105,13 +106,16 @@ struct builder {
 /* t is stopped and all its signals are blocked. For a deputy, files is the list whose numbers the image uses. */
 int builder_init_fresh(struct builder *b, struct tracee *t, int memfd, int uffd, bool track) _must_check_;
 int builder_init_deputy(struct builder *b, struct tracee *t, const struct image_maps *files) _must_check_;
-/* While the process is away: the deputy gets new, empty memory in this place. -EEXIST: it has something else there. */
+/* Reads the deputy's mappings, which need not wait for the image. They must not change afterwards. */
+int builder_look(struct builder *b, struct err *e) _must_check_;
+/* While the process is away: the deputy gets new, empty memory in this place. 1: it keeps what it has there. -EEXIST:
+ * it has something else there. */
 int builder_make_room(struct builder *b, const struct image_vma *v, struct err *e) _must_check_;
 void builder_release(struct builder *b);
 
 /* Takes one IMAGE_* frame. 0: more to come, 1: the image is complete and built, but for the registers. A fresh task may
  * get mappings and IMAGE_AHEAD before IMAGE_BEGIN: they are laid out, and memory is had for the runs (at most 10 s are
- * spent on that); the image's own mappings then decide whether that was right or is done again.
+ * spent on that); the image's own mappings then decide which of them are made again.
  * -EPROTO and others with the sentence in e. */
 int builder_frame(struct builder *b, const struct wire_header *h, const uint8_t *body, struct err *e) _must_check_;
 

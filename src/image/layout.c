@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -46,8 +47,6 @@ static bool has_whole(const struct builder *b, const struct image_vma *c, const 
  * has been made beside it may have become one with it. */
 static bool serves(const struct builder *b, const struct image_vma *c, const struct image_vma *t)
 {
-	if (b->fresh)
-		return false;
 	if (c->flags & (VMA_VDSO | VMA_VVAR))
 		return !replaces_vvar(c, t);
 	if (t->flags & VMA_NAMELESS) /* on a host nobody can make any, nor move it */
@@ -277,50 +276,19 @@ bool layout_next_memory(const struct builder *b, uint64_t addr, uint64_t *ret_st
 	return true;
 }
 
-bool layout_had_ahead(const struct builder *b, const struct image_vma *t)
+/* Page faults in files' ranges are ours to serve. */
+static int register_files(struct builder *b, struct err *e)
 {
-	return (t->flags & VMA_NAMELESS) || (b->ahead.n && b->memory_ahead && !t->file && (t->prot & PROT_WRITE));
-}
-
-/* Mapping number i and those beside it that are treated alike, *n in all. */
-static struct uffdio_range range_of(const struct builder *b, size_t i, size_t *n)
-{
-	const struct image_vma *t = &b->target.v[i];
-	size_t beside = maps_side_by_side(&b->target, i, 0);
-
-	for (*n = 1; *n < beside && layout_had_ahead(b, &t[*n]) == layout_had_ahead(b, t);)
-		++*n;
-	return (struct uffdio_range){t->start, t[*n - 1].end - t->start};
-}
-
-/* Page faults in files' ranges are ours to serve. Anonymous memory is registered only while it is filled: UFFDIO_COPY
- * puts a page into place without clearing it first. */
-static int register_ranges(struct builder *b, struct err *e)
-{
-	for (size_t i = 0, n; i < b->target.n; i += n) {
+	for (size_t i = 0; i < b->target.n; i++) {
 		const struct image_vma *t = &b->target.v[i];
 		struct uffdio_register reg = {
-		    .range = range_of(b, i, &n),
-		    .mode = UFFDIO_REGISTER_MODE_MISSING | (b->track && t->file ? UFFDIO_REGISTER_MODE_WP : 0),
+		    .range = {t->start, t->end - t->start},
+		    .mode = UFFDIO_REGISTER_MODE_MISSING | (b->track ? UFFDIO_REGISTER_MODE_WP : 0),
 		};
 
-		if (!(t->flags & (VMA_VDSO | VMA_VVAR)) && !layout_had_ahead(b, t) &&
-		    ioctl(b->uffd, UFFDIO_REGISTER, &reg) < 0)
+		if (t->file && ioctl(b->uffd, UFFDIO_REGISTER, &reg) < 0)
 			return err_set(e, -errno, "registering %#" PRIx64 " for page faults: %s", t->start,
 				       strerror(errno));
-	}
-	return 0;
-}
-
-int layout_unregister(struct builder *b, struct err *e)
-{
-	for (size_t i = 0, n; i < b->target.n; i += n) {
-		const struct image_vma *t = &b->target.v[i];
-		struct uffdio_range range = range_of(b, i, &n);
-
-		if (!t->file && !(t->flags & (VMA_VDSO | VMA_VVAR)) && !layout_had_ahead(b, t) &&
-		    ioctl(b->uffd, UFFDIO_UNREGISTER, &range) < 0)
-			return err_set(e, -errno, "unregistering %#" PRIx64 ": %s", t->start, strerror(errno));
 	}
 	return 0;
 }
@@ -401,7 +369,7 @@ int builder_make_room(struct builder *b, const struct image_vma *v, struct err *
 	int r = b->current.n ? 0 : maps_read(&b->current, b->t->pid, true, e);
 
 	if (r == 0 && has_many(b, v))
-		return 0;
+		return 1;
 
 	for (size_t i = 0; r == 0 && i < b->current.n; i++) {
 		const struct image_vma *c = &b->current.v[i];
@@ -491,7 +459,7 @@ static int lock(struct builder *b, struct err *e)
 }
 
 /* To read the flags, the kernel looks at each page. Only we change those of a deputy. */
-static int read_current(struct builder *b, struct err *e)
+int builder_look(struct builder *b, struct err *e)
 {
 	int r = maps_read(&b->current, b->t->pid, false, e);
 
@@ -502,53 +470,107 @@ static int read_current(struct builder *b, struct err *e)
 	return 0;
 }
 
-int layout_make(struct builder *b, struct err *e)
-{
-	int r;
-
-	if (b->fresh) {
-		r = clear_fresh(b, e);
-	} else {
-		r = read_current(b, e);
-		b->stub = maps_find_gap(&b->target, &b->current, 0x10000, BATCH_STUB_SIZE);
-		if (r == 0 && b->holds)
-			r = for_pieces(b, &b->current, &b->target, check_piece, e);
-		if (r == 0)
-			r = for_pieces(b, &b->current, &b->target, clear_piece, e);
-		if (r == 0)
-			r = flush_unmap(b, e);
-	}
-	if (r == 0)
-		r = for_pieces(b, &b->target, &b->current, create_piece, e);
-	if (r == 0 && !b->fresh)
-		r = empty_kept(b, e);
-	if (r == 0)
-		r = lock(b, e);
-	if (r == 0)
-		r = builder_run(b, e);
-	if (r == 0 && b->fresh)
-		r = register_ranges(b, e);
-	b->laid_out = true;
-	return r;
-}
-
 static bool same_vma(const struct image_vma *x, const struct image_vma *y)
 {
 	return x->start == y->start && x->end == y->end && x->offset == y->offset && x->prot == y->prot &&
 	       x->flags == y->flags && x->file == y->file;
 }
 
-bool layout_was_ahead(struct builder *b)
+/* Calls fn for each whole mapping of list that `other` has not got just so. */
+static int for_different(struct builder *b, const struct image_maps *list, const struct image_maps *other, piece_fn fn,
+			 struct err *e)
 {
-	bool same = b->ahead.n && b->ahead.n == b->target.n;
+	int r = 0;
 
-	for (size_t i = 0; same && i < b->ahead.n; i++)
-		same = same_vma(&b->ahead.v[i], &b->target.v[i]);
-	if (!same) {
+	for (size_t i = 0, k = 0; r == 0 && i < list->n; i++) {
+		const struct image_vma *v = &list->v[i];
+
+		while (k < other->n && other->v[k].start < v->start)
+			k++;
+		if (k == other->n || !same_vma(v, &other->v[k]))
+			r = fn(b, v, NULL, v->start, v->end, e);
+	}
+	return r;
+}
+
+/* These depend on each other, or on the stub that reads the clocks. */
+static int refuse_special(struct builder *b, const struct image_vma *v, const struct image_vma *other, uint64_t start,
+			  uint64_t end, struct err *e)
+{
+	return v->flags & (VMA_VDSO | VMA_VVAR | VMA_NAMELESS) ? -ENOTSUP : 0;
+}
+
+static int unmap_piece(struct builder *b, const struct image_vma *v, const struct image_vma *other, uint64_t start,
+		       uint64_t end, struct err *e)
+{
+	return builder_call(b, e, "unmapping", SYS_munmap, start, end - start, 0, 0, 0, 0);
+}
+
+static bool builds_on_ahead(struct builder *b)
+{
+	return b->ahead.n && maps_free(&b->target, b->stub, b->stub + BATCH_STUB_SIZE) &&
+	       for_different(b, &b->ahead, &b->target, refuse_special, NULL) == 0 &&
+	       for_different(b, &b->target, &b->ahead, refuse_special, NULL) == 0;
+}
+
+/* Of what was laid out ahead, only the mappings that the process has changed since are made anew. */
+static int make_fresh(struct builder *b, struct err *e)
+{
+	int r;
+
+	if (builds_on_ahead(b)) {
+		r = for_different(b, &b->ahead, &b->target, unmap_piece, e);
+	} else {
 		maps_release(&b->ahead);
 		b->copy.stub = b->copy.scratch = 0;
+		r = clear_fresh(b, e);
 	}
-	return same;
+	if (r == 0)
+		r = for_different(b, &b->target, &b->ahead, create_piece, e);
+	if (r == 0)
+		r = lock(b, e);
+	/* A huge page around one that we write would pass for memory that has come, and post-copy would never fetch it.
+	 * Only now, as khugepaged learns of a mapping when that is made: mm/khugepaged.c, khugepaged_enter_vma(). */
+	if (r == 0)
+		r = builder_call(b, e, "keeping huge pages out", SYS_prctl, PR_SET_THP_DISABLE, 1, 0, 0, 0, 0);
+	if (r == 0)
+		r = builder_run(b, e);
+	return r < 0 ? r : register_files(b, e);
+}
+
+int layout_allow_huge_pages(struct builder *b, struct err *e)
+{
+	int inherited = prctl(PR_GET_THP_DISABLE, 0, 0, 0, 0); /* bit 0, and flags of Linux 6.18 */
+
+	inherited = inherited < 0 ? 0 : inherited;
+	return builder_call(b, e, "allowing huge pages", SYS_prctl, PR_SET_THP_DISABLE, (unsigned)inherited & 1,
+			    (unsigned)inherited & ~1U, 0, 0, 0);
+}
+
+static int make_in_deputy(struct builder *b, struct err *e)
+{
+	int r = b->current.n ? 0 : builder_look(b, e);
+
+	b->stub = maps_find_gap(&b->target, &b->current, 0x10000, BATCH_STUB_SIZE);
+	if (r == 0 && b->holds)
+		r = for_pieces(b, &b->current, &b->target, check_piece, e);
+	if (r == 0)
+		r = for_pieces(b, &b->current, &b->target, clear_piece, e);
+	if (r == 0)
+		r = flush_unmap(b, e);
+	if (r == 0)
+		r = for_pieces(b, &b->target, &b->current, create_piece, e);
+	if (r == 0)
+		r = empty_kept(b, e);
+	if (r == 0)
+		r = lock(b, e);
+	return r < 0 ? r : builder_run(b, e);
+}
+
+int layout_make(struct builder *b, struct err *e)
+{
+	b->laid_out = true;
+	return b->fresh ? make_fresh(b, e) : make_in_deputy(b, e);
 }
 
 /* The guest-to-be touches its pages itself. Where that fails they are had when they are written. */
@@ -585,7 +607,7 @@ static int populate_run(struct builder *b, const struct wire_page_run *run, uint
 
 		if (!v)
 			break;
-		if (layout_had_ahead(b, v))
+		if (!v->file && (v->prot & PROT_WRITE))
 			r = populate(b, at, part, waiting, e);
 		at = part;
 	}
@@ -601,12 +623,10 @@ int layout_ahead(struct builder *b, const uint8_t *body, size_t n, struct err *e
 
 	if (r < 0 || !b->target.n)
 		return err_set(e, -EPROTO, "a message with pages to come is malformed");
-	b->ahead = b->target; /* register_ranges() looks there */
-	b->memory_ahead = m.runs.count > 0;
-	r = layout_make(b, e);
-	b->laid_out = false;
+	r = make_fresh(b, e);
 	if (r == 0 && b->guards.n && !guards_known()) /* while the process still runs */
 		r = guards_make(b, e);
+	b->ahead = b->target;
 	maps_init(&b->target); /* to be filled by the image */
 	b->guards.n = 0;
 	b->ahead_deadline_ns = clock_mono_ns() + AHEAD_NS;

@@ -9,23 +9,17 @@
 
 #include "build.h"
 
-/* Makes the target's mappings. On a fresh task they are there when it returns, and page faults in them are ours. */
+/* Makes the target's mappings. On a fresh task they are there when it returns, and page faults in files' ranges are
+ * ours. */
 int layout_make(struct builder *b, struct err *e) _must_check_;
 
 /* Takes the body of IMAGE_AHEAD, which ends what comes before IMAGE_BEGIN: the mappings of a process that still runs,
  * and now where it has pages. */
 int layout_ahead(struct builder *b, const uint8_t *body, size_t n, struct err *e) _must_check_;
 
-/* Is the image's layout the one that was made ahead? If not, that is forgotten, and the task is to be laid out anew. */
-bool layout_was_ahead(struct builder *b);
-
+/* Fresh: undoes what layout_make() has done against huge pages. The call waits for builder_run(). */
+int layout_allow_huge_pages(struct builder *b, struct err *e) _must_check_;
 /* The next mappings from addr on that have memory, private and not of a file, with nothing between them. */
 bool layout_next_memory(const struct builder *b, uint64_t addr, uint64_t *ret_start, uint64_t *ret_end);
-/* Is its memory had ahead, or shared? Then pages are simply written; else, and in files' ranges, they are put by
- * userfaultfd. */
-bool layout_had_ahead(const struct builder *b, const struct image_vma *t);
-
-/* Fresh, when all pages are there: the faults of anonymous memory are the kernel's again. */
-int layout_unregister(struct builder *b, struct err *e) _must_check_;
 
 #endif

@@ -89,6 +89,20 @@ uint32_t maps_file(struct image_maps *m, uint64_t dev, uint64_t ino)
 	return *place = (uint32_t)++m->files_n;
 }
 
+int maps_copy(struct image_maps *to, const struct image_maps *from)
+{
+	int r = 0;
+
+	maps_release(to);
+	for (size_t i = 0; r == 0 && i < from->files_n; i++)
+		r = maps_file(to, from->files[i].dev, from->files[i].ino) ? 0 : -ENOMEM;
+	for (size_t i = 0; r == 0 && i < from->n; i++)
+		r = maps_append(to, &from->v[i]);
+	if (r < 0)
+		maps_release(to);
+	return r;
+}
+
 size_t maps_above(const void *v, size_t n, size_t size, uint64_t addr)
 {
 	size_t lo = 0, hi = n;
@@ -344,42 +358,56 @@ int maps_parse(struct image_maps *m, char *text)
 	return 0;
 }
 
-/* Line by line, as the kernel writes them. */
-static int read_all(struct image_maps *m, const char *path)
+int maps_open(struct maps_reader *ret, pid_t pid, bool with_flags)
 {
-	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
-	_cleanup_free_ char *text = malloc(TEXT_AT_ONCE + 1);
-	size_t len = 0;
-	ssize_t n = 1;
-	int r = fd < 0 ? -errno : text ? 0 : -ENOMEM;
+	char path[40];
 
-	while (r == 0 && n > 0) {
-		char *end;
+	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, with_flags ? "smaps" : "maps");
+	*ret = (struct maps_reader){.fd = open(path, O_RDONLY | O_CLOEXEC)};
+	if (ret->fd < 0)
+		return -errno;
+	ret->text = malloc(TEXT_AT_ONCE + 1);
+	if (!ret->text)
+		(void)close(ret->fd);
+	return ret->text ? 0 : -ENOMEM;
+}
 
-		n = read(fd, text + len, TEXT_AT_ONCE - len);
-		if (n < 0)
-			return -errno;
-		len += (size_t)n;
-		end = n ? memrchr(text, '\n', len) : text + len;
-		if (!end) /* a longer name than the kernel allows */
-			return -EPROTO;
-		*end = '\0';
-		r = maps_parse(m, text);
-		len -= n ? (size_t)(end + 1 - text) : len;
-		memmove(text, end + 1, len);
-	}
-	return r;
+void maps_close(struct maps_reader *from)
+{
+	if (from->text)
+		(void)close(from->fd);
+	free(take_ptr(from->text));
+}
+
+/* Line by line, as the kernel writes them. */
+int maps_read_some(struct image_maps *m, struct maps_reader *from)
+{
+	ssize_t n = read(from->fd, from->text + from->len, TEXT_AT_ONCE - from->len);
+	char *end;
+	int r;
+
+	if (n < 0)
+		return -errno;
+	from->len += (size_t)n;
+	end = n ? memrchr(from->text, '\n', from->len) : from->text + from->len;
+	if (!end) /* a longer name than the kernel allows */
+		return -EPROTO;
+	*end = '\0';
+	r = maps_parse(m, from->text);
+	from->len -= n ? (size_t)(end + 1 - from->text) : from->len;
+	memmove(from->text, end + 1, from->len);
+	return r < 0 ? r : n > 0;
 }
 
 int maps_read(struct image_maps *m, pid_t pid, bool with_flags, struct err *e)
 {
-	char path[40];
-	int r;
+	_cleanup_(maps_close) struct maps_reader from = {0};
+	int r = maps_open(&from, pid, with_flags);
 
 	m->n = 0;
 	m->vdso_start = m->vdso_end = 0;
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, with_flags ? "smaps" : "maps");
-	r = read_all(m, path);
+	while (r >= 0 && (r = maps_read_some(m, &from)) > 0)
+		;
 	if (r == -EPROTO)
 		return err_set(e, r, "the mappings of process %d are not understood", pid);
 	return r < 0 ? err_set(e, r, "the mappings of process %d cannot be read: %s", pid, strerror(-r)) : 0;
@@ -391,16 +419,18 @@ static bool same_file(const struct image_maps *a, uint32_t x, const struct image
 		      : x == y;
 }
 
+bool maps_same_one(const struct image_maps *a, const struct image_vma *x, const struct image_maps *b,
+		   const struct image_vma *y)
+{
+	return x->start == y->start && x->end == y->end && x->prot == y->prot && x->offset == y->offset &&
+	       !((x->flags ^ y->flags) & VMA_SHARED) && same_file(a, x->file, b, y->file);
+}
+
 bool maps_same_layout(const struct image_maps *a, const struct image_maps *b)
 {
-	if (a->n != b->n)
-		return false;
-	for (size_t i = 0; i < a->n; i++) {
-		const struct image_vma *x = &a->v[i], *y = &b->v[i];
-
-		if (x->start != y->start || x->end != y->end || x->prot != y->prot || x->offset != y->offset ||
-		    ((x->flags ^ y->flags) & VMA_SHARED) || !same_file(a, x->file, b, y->file))
+	for (size_t i = 0; a->n == b->n && i < a->n; i++) {
+		if (!maps_same_one(a, &a->v[i], b, &b->v[i]))
 			return false;
 	}
-	return true;
+	return a->n == b->n;
 }

@@ -16,6 +16,15 @@ void maps_release(struct image_maps *m);
  * only prot, shared and the special names are known. 0 or -errno. The mappings in m are replaced; the numbers of
  * files that m knows already stay, so that two readings can be compared. */
 int maps_read(struct image_maps *m, pid_t pid, bool with_flags, struct err *e) _must_check_;
+/* The same bit by bit, for one who has other work meanwhile. */
+struct maps_reader {
+	int fd;
+	char *text; /* NULL: it is not open */
+	size_t len;
+};
+int maps_open(struct maps_reader *ret, pid_t pid, bool with_flags) _must_check_;
+int maps_read_some(struct image_maps *m, struct maps_reader *from) _must_check_; /* appends; 1: there is more */
+void maps_close(struct maps_reader *from);
 /* Parses one text of either file; for tests and fuzzing. -EPROTO when it is not in the format of proc(5). */
 int maps_parse(struct image_maps *m, char *text) _must_check_;
 
@@ -23,6 +32,7 @@ int maps_parse(struct image_maps *m, char *text) _must_check_;
 bool maps_is_nameless(const char *name);
 
 int maps_append(struct image_maps *m, const struct image_vma *v) _must_check_;
+int maps_copy(struct image_maps *to, const struct image_maps *from) _must_check_; /* -ENOMEM leaves it empty */
 /* Index of the first of n ascending ranges that ends above addr, n: none. Each has `size` bytes and begins with its
  * start and end, as struct image_vma does. */
 size_t maps_above(const void *v, size_t n, size_t size, uint64_t addr);
@@ -42,6 +52,8 @@ uint32_t maps_file(struct image_maps *m, uint64_t dev, uint64_t ino);
 /* Do both lists have the same ranges of the same files with the same protection? Then the flags of one hold for the
  * other. */
 bool maps_same_layout(const struct image_maps *a, const struct image_maps *b);
+bool maps_same_one(const struct image_maps *a, const struct image_vma *x, const struct image_maps *b,
+		   const struct image_vma *y); /* the same for x of a, and y of b */
 /* A gap of `size` bytes at a multiple of 64 KiB, as low as possible from `from`, free in m and (may be NULL) in
  * other. 0 when there is none. */
 uint64_t maps_find_gap(const struct image_maps *m, const struct image_maps *other, uint64_t from, uint64_t size);

@@ -166,6 +166,13 @@ int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, bool written_only, 
 	return r;
 }
 
+int pages_each(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx)
+{
+	int r = scan_ioctl(pagemap_fd, scan_anonymous(start, end), fn, NULL, ctx);
+
+	return r == -ENOTTY || r == -EINVAL ? scan_file(pagemap_fd, start, end, fn, ctx) : r;
+}
+
 struct next {
 	uint64_t at, pages, max;
 };

@@ -19,6 +19,8 @@ typedef int (*pages_fn)(void *ctx, uint64_t addr, uint64_t pages);
  * tracked (userfaultfd WP_ASYNC), so only pages written since they were put there count; the caller knows that the
  * kernel tracks. PAGEMAP_SCAN where the kernel has it (6.7), else the plain file. 0 or -errno. */
 int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, bool written_only, pages_fn fn, void *ctx) _must_check_;
+/* The same for memory that is of no file, and faster. */
+int pages_each(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
 
 /* The first run of such pages in [start,end), at most max of them: *ret_at is where it begins and *ret_pages its
  * length. 0 pages: there is none up to *ret_at, from where to go on; at `end` all has been seen. For one who looks at a
