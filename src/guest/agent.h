@@ -113,6 +113,7 @@ struct agent {
 	struct files *files; /* NULL for a young process */
 	struct heartbeat *heartbeat;
 	struct link_end *link_end;
+	struct look_ahead *look_ahead;
 	struct mappings *mappings;
 	struct names *names; /* NULL: home has not offered any */
 	struct nice *nice;

@@ -482,8 +482,6 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 		/* Not done. The guest stops with a harmless code; the true one is put into the image. */
 		g->settled = g->reissue.place == REISSUE_AT_HOME && ret == -ERESTARTNOINTR_ ? g->reissue.code : ret;
 		ret = -ERESTARTNOINTR_;
-		if (a->freeze == WIRE_FREEZE_SOON && !g->t.asked) /* only FREEZE_ON stops every thread */
-			(void)!tracee_interrupt(&g->t); /* killed: its end follows */
 	} else {
 		g->reissue.place = REISSUE_NONE;
 	}

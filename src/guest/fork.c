@@ -17,6 +17,7 @@
 #include "file_pages.h"
 #include "files.h"
 #include "link.h"
+#include "look_ahead.h"
 #include "mappings.h"
 #include "memory.h"
 #include "postcopy.h"
@@ -292,6 +293,7 @@ static int forget_maker(struct agent *a)
 {
 	agent_link_forget(a);
 	heartbeat_forget(a);
+	look_ahead_forget(a);
 	orders_forget(a);
 	loop_free(a->loop);
 	a->loop = NULL;

@@ -50,8 +50,7 @@ uint64_t heartbeat_patience_ns(const struct agent *a)
 /* In a move, home may be waiting for the next host. */
 static uint64_t patience_now(const struct agent *a)
 {
-	return a->state == AGENT_FROZEN || a->freeze == WIRE_FREEZE_SOON ? heartbeat_frozen_ns(a)
-									 : a->heartbeat->patience_ns;
+	return a->state == AGENT_FROZEN ? heartbeat_frozen_ns(a) : a->heartbeat->patience_ns;
 }
 
 uint64_t heartbeat_deadline(const struct agent *a)

@@ -130,20 +130,6 @@ void agent_give_image(struct agent *a)
 	a->state = AGENT_FROZEN;
 }
 
-/* Mappings that cannot be read just now are left out. */
-int agent_announce(struct agent *a, const uint8_t *body, size_t n)
-{
-	const struct image_maps none = {0}, *maps;
-	struct capture c = {.t = main_tracee(a), .unguarded = true, .postcopy = true};
-
-	prompt_hurry(&a->relaxed, true);
-	a->freeze = WIRE_FREEZE_SOON;
-	maps = mappings_look_ahead(a);
-	c.maps = maps ? maps : &none;
-	c.patience_ns = heartbeat_frozen_ns(a);
-	return capture_announce(&c, a->link, &(struct err){0});
-}
-
 void agent_freeze(struct agent *a, uint16_t how)
 {
 	a->freeze = how;

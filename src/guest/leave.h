@@ -5,7 +5,6 @@
 
 #include "agent.h"
 
-int agent_announce(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FREEZE_SOON */
 void agent_freeze(struct agent *a, uint16_t how); /* FREEZE, or one of its like */
 void agent_give_image(struct agent *a); /* all threads stand, and home waits for it */
 

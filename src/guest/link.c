@@ -13,6 +13,7 @@
 #include "heartbeat.h"
 #include "jobctl.h"
 #include "leave.h"
+#include "look_ahead.h"
 #include "map.h"
 #include "names.h"
 #include "nice.h"
@@ -128,16 +129,18 @@ static int note_lasts(struct agent *a, const uint8_t *body, size_t n)
 	return wire_link_lasts_decode(&m, body, n);
 }
 
-static int send_precopy(struct agent *a, const struct wire_header *h, const uint8_t *body)
+static int send_precopy(struct agent *a, const uint8_t *body, size_t n)
 {
-	(void)body;
 	prompt_hurry(&a->relaxed, true);
-	return h->type == WIRE_PRECOPY ? precopy_begin(a) : precopy_next(a);
+	return precopy_next(a);
 }
 
 static int freeze_guest(struct agent *a, const struct wire_header *h, const uint8_t *body)
 {
-	(void)body;
+	int r = look_ahead_finish(a);
+
+	if (r < 0)
+		return r;
 	if (fault_point(FAULT_GUEST_FREEZE) < 0)
 		agent_end(a, 1, "fault point guest-freeze");
 	prompt_hurry(&a->relaxed, true);
@@ -209,9 +212,9 @@ static const struct message ordinary[] = {
     {WIRE_IMAGE_LATER, AGENT_RECEIVING, AGENT_RECEIVING, .body = postcopy_announce},
     {WIRE_IMAGE_END, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},
     {WIRE_GO, AGENT_READY, AGENT_READY, .body = arrive_go},
-    {WIRE_PRECOPY, AGENT_RUNNING, AGENT_RUNNING, .whole = send_precopy},
-    {WIRE_PRECOPY_NEXT, AGENT_RUNNING, AGENT_RUNNING, .whole = send_precopy},
-    {WIRE_FREEZE_SOON, AGENT_READY, AGENT_FROZEN, .body = agent_announce},
+    {WIRE_PRECOPY, AGENT_RUNNING, AGENT_RUNNING, .whole = look_ahead_begin},
+    {WIRE_PRECOPY_NEXT, AGENT_RUNNING, AGENT_RUNNING, .body = send_precopy},
+    {WIRE_FREEZE_SOON, AGENT_READY, AGENT_FROZEN, .whole = look_ahead_begin},
     {WIRE_FREEZE, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
     {WIRE_FREEZE_ON, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
     {WIRE_FREEZE_KEPT, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},

@@ -13,6 +13,7 @@
 #include "futex_timeout.h"
 #include "heartbeat.h"
 #include "link.h"
+#include "look_ahead.h"
 #include "mappings.h"
 #include "nice.h"
 #include "orders.h"
@@ -77,8 +78,9 @@ static bool make_parts(struct agent *a)
 	       (a->clock = calloc(1, sizeof(*a->clock))) && (a->cpu_time = agent_cpu_new()) &&
 	       (a->family = calloc(1, sizeof(*a->family))) && (a->file_pages = file_pages_new()) &&
 	       (a->files = files_new()) && (a->heartbeat = heartbeat_new()) && (a->link_end = agent_link_new()) &&
-	       (a->mappings = mappings_new()) && (a->nice = nice_new()) && (a->orders = orders_new()) &&
-	       (a->served = served_new()) && (a->twins = twins_new()) && (a->waits = calloc(1, sizeof(*a->waits)));
+	       (a->look_ahead = look_ahead_new()) && (a->mappings = mappings_new()) && (a->nice = nice_new()) &&
+	       (a->orders = orders_new()) && (a->served = served_new()) && (a->twins = twins_new()) &&
+	       (a->waits = calloc(1, sizeof(*a->waits)));
 }
 
 static jmp_buf outermost;

@@ -11,6 +11,7 @@
  */
 #include "map.h"
 #include "calls.h"
+#include "mappings.h"
 #include "postcopy.h"
 #include "start.h"
 #include "threads.h"
@@ -242,6 +243,7 @@ int agent_map_end(struct guest_thread *g, int64_t ret)
 
 	if (ret >= 0 && ((uint64_t)ret != g->call.args[0] || !g->call.file))
 		return -EPROTO;
+	mappings_note_file(a);
 	r = ret < 0 ? agent_answer(a, g->call.id, ret, 0) : map_here(g);
 	/* Faults that came meanwhile come again. */
 	(void)ioctl(a->uffd, UFFDIO_WAKE, &range);

@@ -16,12 +16,15 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "../base/clock.h"
 #include "../image/alone.h"
 
 #define BINDING (VMA_DONTFORK | VMA_WIPEONFORK | VMA_DONTDUMP | VMA_LOCKED)
 
 struct mappings {
 	struct image_maps ahead;
+	struct maps_reader reader; /* open while those are being read */
+	bool spoilt; /* the guest has mapped a file meanwhile, perhaps where they show memory */
 	bool advised;
 };
 
@@ -55,12 +58,10 @@ static void join_vvar(struct image_maps *m)
 }
 
 /* Turns memfd mappings back into files' ranges, and marks the vdso's copy and what is left of vvar's place. */
-static int read_mappings(struct agent *a, struct image_maps *m, bool with_flags, struct err *e)
+static int translate_mappings(struct agent *a, struct image_maps *m, struct err *e)
 {
-	int r = maps_read(m, main_tracee(a)->pid, with_flags, e);
-
 	windows_hide(a, m);
-	for (size_t i = 0; r == 0 && i < m->n; i++) {
+	for (size_t i = 0; i < m->n; i++) {
 		struct image_vma *v = &m->v[i];
 		uint64_t offset = v->offset;
 
@@ -86,9 +87,15 @@ static int read_mappings(struct agent *a, struct image_maps *m, bool with_flags,
 			return err_set(e, -EPROTO, "the guest has a mapping that nobody made");
 		}
 	}
-	if (r == 0)
-		join_vvar(m);
-	return r;
+	join_vvar(m);
+	return 0;
+}
+
+static int read_mappings(struct agent *a, struct image_maps *m, bool with_flags, struct err *e)
+{
+	int r = maps_read(m, main_tracee(a)->pid, with_flags, e);
+
+	return r < 0 ? r : translate_mappings(a, m, e);
 }
 
 int mappings_read(struct agent *a, struct image_maps *m)
@@ -96,15 +103,38 @@ int mappings_read(struct agent *a, struct image_maps *m)
 	return read_mappings(a, m, false, NULL);
 }
 
-const struct image_maps *mappings_look_ahead(struct agent *a)
+void mappings_note_file(struct agent *a)
 {
-	struct image_maps *ahead = &a->mappings->ahead;
+	a->mappings->spoilt = true;
+}
 
-	maps_release(ahead);
-	if (read_mappings(a, ahead, true, NULL) == 0)
-		return ahead;
-	maps_release(ahead);
-	return NULL;
+void mappings_forget(struct agent *a)
+{
+	maps_close(&a->mappings->reader);
+	maps_release(&a->mappings->ahead);
+	a->mappings->spoilt = false;
+}
+
+int mappings_look_ahead(struct agent *a, uint64_t until_ns, const struct image_maps **ret)
+{
+	struct mappings *m = a->mappings;
+	int r = 0;
+
+	if (!m->reader.text) {
+		mappings_forget(a);
+		r = maps_open(&m->reader, main_tracee(a)->pid, true);
+	}
+	while (r >= 0 && (r = maps_read_some(&m->ahead, &m->reader)) > 0) {
+		if (clock_mono_ns() >= until_ns)
+			return -EAGAIN;
+	}
+	maps_close(&m->reader);
+	if (r == 0)
+		r = m->spoilt ? read_mappings(a, &m->ahead, true, NULL) : translate_mappings(a, &m->ahead, NULL);
+	if (r < 0)
+		maps_release(&m->ahead);
+	*ret = &m->ahead;
+	return r < 0 ? -EIO : 0;
 }
 
 static bool has_binding_flags(const struct image_maps *m)

@@ -10,7 +10,6 @@
  */
 #include "precopy.h"
 #include "link.h"
-#include "mappings.h"
 #include "stops.h"
 #include "threads.h"
 #include "postcopy.h"
@@ -166,15 +165,14 @@ static void pace_sent(struct agent *a, uint64_t pages)
 
 /* ---- what home asks for ------------------------------------------------------------------------------------------ */
 
-int precopy_begin(struct agent *a)
+int precopy_begin(struct agent *a, const struct image_maps *maps)
 {
-	struct capture c = {
-	    .t = main_tracee(a), .maps = mappings_look_ahead(a), .pagemap_fd = a->pagemap, .track = a->track};
+	struct capture c = {.t = main_tracee(a), .maps = maps, .pagemap_fd = a->pagemap, .track = a->track};
 	int r;
 
 	if (a->postcopy->watch)
 		c.track = a->postcopy->track && !a->postcopy->moved;
-	r = c.maps ? capture_choose(&c, &a->precopy, a->postcopy->watch ? -1 : a->uffd, a->link) : -EIO;
+	r = capture_choose(&c, &a->precopy, a->postcopy->watch ? -1 : a->uffd, a->link);
 	for (size_t i = 0; r == 0 && i < a->threads_n; i++) { /* files that are about to be mapped */
 		const struct agent_call *call = &a->threads[i]->call;
 

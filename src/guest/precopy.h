@@ -5,7 +5,7 @@
 
 #include "threads.h"
 
-int precopy_begin(struct agent *a) _must_check_; /* PRECOPY */
+int precopy_begin(struct agent *a, const struct image_maps *maps) _must_check_; /* PRECOPY */
 int precopy_next(struct agent *a) _must_check_; /* PRECOPY_NEXT */
 /* The thread stands, and would go on. True: not now; agent_stands() is called again later. */
 bool precopy_holds(struct guest_thread *g);

@@ -42,7 +42,7 @@ enum agent_next agent_next(const struct agent *a)
 		return STEP_YOUNG;
 	if (a->stops)
 		return STEP_STOPS;
-	if (a->freeze && a->freeze != WIRE_FREEZE_SOON && all_stand(a))
+	if (a->freeze && all_stand(a))
 		return STEP_IMAGE;
 	if (a->births)
 		return STEP_BIRTH;

@@ -29,6 +29,7 @@
 #include "heartbeat.h"
 #include "maxrss.h"
 #include "names.h"
+#include "next_host.h"
 
 #include <errno.h>
 #include <linux/sched.h>
@@ -143,6 +144,7 @@ static void forget_maker(struct shepherd *s)
 	link_forget(take_ptr(s->link));
 	s->link_watch = NULL;
 	s->news = NEWS_NONE;
+	next_host_forget(s);
 	orders_forget(s);
 	heartbeat_forget(s);
 	loop_free(s->loop);

@@ -13,6 +13,7 @@
 #include "owed.h"
 #include "limit.h"
 #include "link.h"
+#include "next_host.h"
 #include "maxrss.h"
 #include "orders.h"
 #include "postcopy.h"
@@ -181,7 +182,8 @@ static void send_ping(void *arg)
 	(void)!shepherd_send(s);
 	if (owed_make_soon(s) < 0)
 		deputy_lost(s, "the deputy cannot close a file");
-	prompt_hurry(&s->relaxed, shepherd_moves(s) || postcopy_under_way(s) || s->precopy->state != PRECOPY_NONE);
+	prompt_hurry(&s->relaxed, shepherd_moves(s) || postcopy_under_way(s) || s->precopy->state != PRECOPY_NONE ||
+				      next_host_order(s));
 	beat_after(s, s->heartbeat->calm > CALM_AFTER ? CALM_NS : BEAT_NS);
 	if (!s->postcopy->drop)
 		return;

@@ -243,29 +243,27 @@ static void fill_head(struct shepherd *s, struct image_head *h)
 				     .sys = s->cpu_sys_us * NSEC_PER_USEC};
 }
 
-/* Waits for one answer of the agent that builds; it may be IMAGE_FAIL instead. */
-static int await_built(struct link *link, unsigned wanted, struct err *e)
+int shepherd_judge_built(const struct wire_header *h, const uint8_t *body, unsigned wanted, struct err *e)
 {
 	struct wire_image_fail fail;
-	struct wire_header h;
-	const uint8_t *body;
 	char text[401];
-	int r = shepherd_recv(link, &h, &body, clock_mono_ns() + MOVE_NS, e);
 
-	if (r < 0)
-		return r;
-	if (h.type == wanted)
+	if (h->type == wanted)
 		return 0;
-	if (h.type != WIRE_IMAGE_FAIL || wire_image_fail_decode(&fail, body, h.length) < 0)
+	if (h->type != WIRE_IMAGE_FAIL || wire_image_fail_decode(&fail, body, h->length) < 0)
 		return err_reason(e, REASON_PROTOCOL, -EPROTO, "the agent answers the image with %s",
-				  wire_type_name(h.type));
+				  wire_type_name(h->type));
 	(void)!wire_str_copy(text, sizeof(text), fail.sentence);
 	return err_reason(e, fail.reason, -EIO, "the process cannot be built there: %s", text);
 }
 
-int shepherd_await_layout(struct link *link, struct err *e)
+static int await_built(struct link *link, unsigned wanted, struct err *e)
 {
-	return await_built(link, WIRE_IMAGE_AHEAD_DONE, e);
+	struct wire_header h;
+	const uint8_t *body;
+	int r = shepherd_recv(link, &h, &body, clock_mono_ns() + MOVE_NS, e);
+
+	return r < 0 ? r : shepherd_judge_built(&h, body, wanted, e);
 }
 
 int shepherd_start_guest(struct shepherd *s, struct link *link, struct err *e)
@@ -327,7 +325,7 @@ static int announce_memory(struct shepherd *s, struct link *link, struct err *e)
 	s->guarded = c.guarded;
 	if (r == 0)
 		r = host_may_have(s, e);
-	return r < 0 ? r : shepherd_await_layout(link, e);
+	return r < 0 ? r : await_built(link, WIRE_IMAGE_AHEAD_DONE, e);
 }
 
 static int send_process(struct shepherd *s, struct link *link, struct err *e)
@@ -495,6 +493,7 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 		deputy_lost(s, e->text);
 	for (size_t i = 0; i < s->threads_n; i++)
 		prompt_restore(s->threads[i]->t.pid, &s->threads[i]->prompt);
+	(void)!maps_copy(&s->own, &s->maps); /* else they are read when they are needed */
 	shepherd_watch_link(s);
 	return 0;
 }

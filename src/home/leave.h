@@ -9,7 +9,8 @@
 int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e) _must_check_;
 int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
 		       struct err *e) _must_check_;
-int shepherd_await_layout(struct link *link, struct err *e) _must_check_; /* the answer to IMAGE_AHEAD */
+/* An answer of the agent that builds: 0 if it is the one that is wanted. It may be IMAGE_FAIL instead. */
+int shepherd_judge_built(const struct wire_header *h, const uint8_t *body, unsigned wanted, struct err *e) _must_check_;
 /* Waits for IMAGE_READY, sends GO on the link, and waits for STARTED; the second without the first. */
 int shepherd_start_guest(struct shepherd *s, struct link *link, struct err *e) _must_check_;
 int shepherd_go(struct shepherd *s, struct link *link, struct err *e) _must_check_;

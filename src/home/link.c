@@ -13,6 +13,7 @@
 #include "fork.h"
 #include "maxrss.h"
 #include "names.h"
+#include "next_host.h"
 #include "postcopy.h"
 #include "precopy.h"
 #include "served.h"
@@ -181,7 +182,6 @@ static const struct message {
     {WIRE_SIGNAL_FAILED, RUNS | MOVES, signals_failed},
     {WIRE_GUEST_FAULT, RUNS | MOVES, cpu_fault_arrives},
     {WIRE_GUEST_DIED, RUNS | MOVES, guest_died},
-    {WIRE_IMAGE_AHEAD, MOVES, NULL},
     {WIRE_IMAGE_BEGIN, MOVES, NULL},
     {WIRE_IMAGE_THREAD, MOVES, NULL},
     {WIRE_IMAGE_VMAS, MOVES, NULL},
@@ -194,6 +194,8 @@ static const struct message {
 
 int shepherd_frame(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
 {
+	if (next_host_pass_on(s, h, body))
+		return 1;
 	for (size_t i = 0; i < ARRAY_SIZE(messages); i++) {
 		const struct message *m = &messages[i];
 		int r;

@@ -10,6 +10,7 @@
 #include "files.h"
 #include "leave.h"
 #include "link.h"
+#include "next_host.h"
 #include "postcopy.h"
 #include "precopy.h"
 #include "relay.h"
@@ -108,6 +109,8 @@ static void forget_answered(struct shepherd *s)
 
 	if (order->len && wire_helper_move_decode(&m, buf_head(order), order->len) == 0 && m.mig == s->orders->mig)
 		buf_clear(order);
+	if (next_host_order(s) == s->orders->mig)
+		next_host_drop(s);
 	s->orders->mig = 0;
 }
 
@@ -233,7 +236,7 @@ static void target_lost(const struct shepherd *s, const struct wire_helper_move 
 			 s->host[0] ? "on " : "at home", s->host);
 }
 
-/* Any move but that home. A dry run only finds out how much would travel. */
+/* Any move but that home. A dry run only finds out how much would travel. 1: not yet. */
 static int try_move(struct shepherd *s, const struct wire_helper_move *m, struct err *e)
 {
 	int r = 0;
@@ -277,17 +280,27 @@ static void answer_move(struct shepherd *s, const struct wire_helper_move *m, st
 	shepherd_missed_news(s);
 }
 
+/* In the place of one that was put off earlier, which godwitd has given up. */
+static void keep_order(struct shepherd *s, struct buf *order)
+{
+	struct buf *place = &s->orders->waiting[ORDER_PUT_OFF], earlier = *place;
+
+	*place = *order;
+	*order = earlier;
+}
+
 /* A process that has not got all its memory yet would stand still for the rest of it. However long that takes: the
  * memory comes as long as the link lives. So an order to be where it is tells godwitd when all is there. A young child
  * has helpers of its own in a moment, or has ended. */
 static bool put_off(struct shepherd *s, const struct wire_helper_move *m, struct buf *order)
 {
-	struct buf *place = &s->orders->waiting[ORDER_PUT_OFF], earlier = *place;
+	bool overtakes = next_host_order(s) && next_host_order(s) != m->mig;
 
-	if (m->dry_run || (!young_any(s) && !postcopy_under_way(s)))
+	if (m->dry_run || (!young_any(s) && !postcopy_under_way(s) && !overtakes && !next_host_is_awaited(s)))
 		return false;
-	*place = *order;
-	*order = earlier;
+	if (overtakes)
+		next_host_drop(s);
+	keep_order(s, order);
 	/* Home need not wait for what it still has. */
 	if (!young_any(s) && !m->host.len && s->link && !s->lent && !s->shares)
 		(void)precopy_begin(s);
@@ -320,6 +333,10 @@ enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
 		return precopy_begin(s) ? ORDER_IS_TAKEN : ORDER_IS_FOR_HOME;
 	if (r == 0)
 		r = try_move(s, &m, &e);
+	if (r > 0) {
+		keep_order(s, &order);
+		return ORDER_IS_TAKEN;
+	}
 	if (r < 0 && !e.code)
 		(void)err_set(&e, r, "the move failed: %s", strerror(-r));
 	answer_move(s, &m, &e);
@@ -412,6 +429,7 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		return;
 	if (n < WIRE_HEADER_SIZE) {
 		disconnect(s->orders);
+		next_host_drop(s);
 		if (!s->host[0])
 			shepherd_end(s, HELPER_END_HOME, REASON_NO_DAEMON, "godwitd went away; process %d stays home",
 				     s->pid);

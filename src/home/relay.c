@@ -12,6 +12,7 @@
 #include "deputy.h"
 #include "leave.h"
 #include "link.h"
+#include "next_host.h"
 #include "orders.h"
 #include "postcopy.h"
 #include "precopy.h"
@@ -42,7 +43,6 @@ static int pass_on(struct link *to, const struct wire_header *h, const uint8_t *
 	return r;
 }
 
-/* The next part of the image, or of what announces it. */
 static void next_part(struct shepherd *s, struct wire_header *h, const uint8_t **body)
 {
 	int r;
@@ -55,38 +55,13 @@ static void next_part(struct shepherd *s, struct wire_header *h, const uint8_t *
 		shepherd_refuse(s, h);
 }
 
-/* The second host lays out the mappings while the guest computes on: 3 us for each. FREEZE_ON must follow, also if that
- * has failed. */
-static int relay_layout(struct shepherd *s, struct link *to, struct err *e)
-{
-	struct wire_header h;
-	const uint8_t *body;
-	bool any = false;
-	int r = 0;
-
-	s->state = SHEPHERD_MOVES;
-	prompt_hurry(&s->relaxed, true);
-	if (wire_freeze_soon_encode(&(struct wire_freeze_soon){0}, link_out(s->link)) < 0)
-		deputy_lost(s, "out of memory");
-	(void)!shepherd_send(s);
-	do {
-		next_part(s, &h, &body);
-		any |= h.type == WIRE_IMAGE_VMAS;
-		if (r == 0 && any)
-			r = pass_on(to, &h, body, e);
-	} while (h.type != WIRE_IMAGE_AHEAD);
-	if (r == 0 && any)
-		r = link_flush_wait(to, clock_mono_ns() + STALL_NS, e);
-	return r < 0 || !any ? r : shepherd_await_layout(to, e);
-}
-
-/* Reads the image to its end even when the second link fails, or has failed with `result`: the first must stay
- * usable. */
-static int relay_image(struct shepherd *s, struct link *to, int result, bool *ret_left, struct err *e)
+/* Reads the image to its end even when the second link fails: the first must stay usable. */
+static int relay_image(struct shepherd *s, struct link *to, bool *ret_left, struct err *e)
 {
 	struct capture c = {.t = main_tracee(s), .maps = &s->maps};
 	struct wire_header h;
 	const uint8_t *body;
+	int result = 0;
 
 	do {
 		next_part(s, &h, &body);
@@ -124,18 +99,16 @@ static void hand_over_signals(struct shepherd *s)
 	}
 }
 
-static int move_on(struct shepherd *s, const struct wire_helper_move *order, bool announces, struct err *e)
+static int move_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
 	_cleanup_link_ struct link *to = NULL;
 	bool left = false;
-	int r = shepherd_open_link(s, order, &to, e), laid_out;
+	int r = next_host_link(s, order, &to, e);
 
-	s->move_bytes = 0;
-	if (r < 0)
+	if (r != 0)
 		return r;
 	hand_over_signals(s);
 	s->lets_signal_in = false;
-	laid_out = announces ? relay_layout(s, to, e) : 0;
 	r = shepherd_freeze_guest(s, WIRE_FREEZE_ON, e);
 	if (r < 0)
 		return r;
@@ -147,7 +120,7 @@ static int move_on(struct shepherd *s, const struct wire_helper_move *order, boo
 		shepherd_take_home(s, REASON_SIGNAL);
 		return r;
 	}
-	r = relay_image(s, to, laid_out, &left, e);
+	r = relay_image(s, to, &left, e);
 	if (r == 0)
 		r = shepherd_start_guest(s, to, e);
 	s->state = SHEPHERD_RUNS;
@@ -195,7 +168,7 @@ static int move_on(struct shepherd *s, const struct wire_helper_move *order, boo
 int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
 	enum host_knows first = s->host_knows; /* the link to the second host replaces that */
-	int r = move_on(s, order, first >= HOST_KNOWS_SOON, e);
+	int r = move_on(s, order, e);
 
 	if (r < 0)
 		s->host_knows = first;

@@ -5,6 +5,7 @@
 
 #include "shepherd.h"
 
+/* 1: not yet; see next_host_link(). */
 int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e) _must_check_;
 
 #endif

@@ -19,6 +19,7 @@
 #include "comehome.h"
 #include "deputy.h"
 #include "link.h"
+#include "next_host.h"
 #include "orders.h"
 #include "postcopy.h"
 #include "young.h"
@@ -84,7 +85,7 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 		return STEP_HOME;
 	if (s->precopy->state == PRECOPY_READY && !s->precopy->asked && !s->lent && s->link)
 		return STEP_ORDERED;
-	if (orders_has(s, ORDER_PUT_OFF) && !postcopy_under_way(s) && !young_any(s))
+	if (orders_has(s, ORDER_PUT_OFF) && !postcopy_under_way(s) && !young_any(s) && !next_host_is_awaited(s))
 		return STEP_PUT_OFF;
 	return STEP_NOTHING;
 }

@@ -54,6 +54,7 @@ CASES = {
     'shep-freeze-sent': [('back', 1, LOST, LOST), ('on', 1, LOST, LOST)],
     'shep-rebuilt': [('back', 1, STAYS, LOST)],
     'shep-kill-sent': [('back', 1, LOST, LOST)],
+    'shep-laid-out': [('on', 1, STAYS, LOST)],
     'shep-relayed': [('on', 1, STAYS, LOST)],
     'shep-exec': [('exec', 1, LOST, LOST)],
     'shep-settle': [('back', 1, STAYS, LOST), ('on', 1, STAYS, LOST)],

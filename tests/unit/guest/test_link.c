@@ -17,6 +17,7 @@
 #include "../../../src/guest/jobctl.h"
 #include "../../../src/guest/leave.h"
 #include "../../../src/guest/link.h"
+#include "../../../src/guest/look_ahead.h"
 #include "../../../src/guest/map.h"
 #include "../../../src/guest/names.h"
 #include "../../../src/guest/nice.h"
@@ -111,7 +112,6 @@ HANDLER(file_direct, "file")
 HANDLER(pipe_room, "room")
 HANDLER(file_ahead, "ahead")
 HANDLER(file_new, "ahead")
-HANDLER(agent_announce, "announce")
 HANDLER(file_content, "content")
 HANDLER(file_recalled, "recalled")
 HANDLER(direct_offered, "direct offer")
@@ -228,9 +228,14 @@ void direct_mind_term(struct agent *a)
 		fail_msg(#name); \
 		return (type)0;  \
 	}
+int look_ahead_finish(struct agent *a)
+{
+	return 0;
+}
+
 #define A struct agent *a
 UNUSED(int, arrive_image, A, const struct wire_header *h, const uint8_t *body)
-UNUSED(int, precopy_begin, A)
+UNUSED(int, look_ahead_begin, A, const struct wire_header *h, const uint8_t *body)
 UNUSED(int, precopy_next, A)
 UNUSED(int, link_flush_wait, struct link *l, uint64_t deadline, struct err *e)
 UNUSED(int, link_flush, struct link *l, struct err *e)

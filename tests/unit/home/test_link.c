@@ -24,6 +24,7 @@
 #include "../../../src/home/link.h"
 #include "../../../src/home/maxrss.h"
 #include "../../../src/home/names.h"
+#include "../../../src/home/next_host.h"
 #include "../../../src/home/partial_io.h"
 #include "../../../src/home/postcopy.h"
 #include "../../../src/home/precopy.h"
@@ -88,6 +89,11 @@ int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e)
 		did(wire_type_name(h.type));
 		buf_consume(&now.out, WIRE_HEADER_SIZE + h.length);
 	}
+	return 0;
+}
+
+int next_host_pass_on(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
+{
 	return 0;
 }
 

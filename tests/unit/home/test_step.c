@@ -11,6 +11,7 @@
 #include "../../../src/home/comehome.h"
 #include "../../../src/home/deputy.h"
 #include "../../../src/home/link.h"
+#include "../../../src/home/next_host.h"
 #include "../../../src/home/orders.h"
 #include "../../../src/home/postcopy.h"
 #include "../../../src/home/precopy.h"
@@ -113,6 +114,12 @@ enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
 	did("order");
 	now.orders[which] = false;
 	return now.for_home ? ORDER_IS_FOR_HOME : ORDER_IS_TAKEN;
+}
+
+bool next_host_is_awaited(const struct shepherd *s)
+{
+	(void)s;
+	return false;
 }
 
 void loop_remove(struct loop_watch *w)
