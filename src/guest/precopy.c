@@ -9,6 +9,7 @@
  * No thread is held for longer than HOLD_MOST_NS at a time, whatever home does.
  */
 #include "precopy.h"
+#include "cpu.h"
 #include "link.h"
 #include "stops.h"
 #include "threads.h"
@@ -34,6 +35,7 @@
 #define BREATH_PAGES 32 /* so many it may write between two holds, however much it owes */
 #define BREATH_NS (50 * NSEC_PER_USEC) /* between two looks whether it has, */
 #define BREATHS 4 /* of which there are so many at once */
+#define TURN_NS NSEC_PER_MSEC /* for a guest that gets no processor */
 #define SILENT_NS (200 * NSEC_PER_MSEC) /* home has not asked for pages, so holding is no use */
 #define THREADS_MOST 64 /* to stop more would take all the time */
 
@@ -191,6 +193,11 @@ int precopy_next(struct agent *a)
 	bool paced = a->precopy.paced;
 	int r;
 
+	/* We go before the guest where there are not enough processors (src/base/prompt.h), and home keeps us busy. */
+	if (agent_cpu_starves(a, clock_mono_ns())) {
+		(void)nanosleep(&(struct timespec){.tv_nsec = TURN_NS}, NULL);
+		agent_cpu_look_anew(a);
+	}
 	if (a->postcopy->moved) /* what is written at its old address would overwrite what is still to come */
 		postcopy_finish(a);
 	if (a->precopy.held && !a->postcopy->watch) /* nothing tells any more what is written */
