@@ -3,8 +3,9 @@
  * The least that a forwarded call can cost: the frames of a call without buffers and of its reply, on a link over
  * TCP on the loopback, between two processes that do nothing else.
  *
- * bench-echo CPU-A CPU-B MS: A asks, B answers; prints the us of one echo. The measure that bench/calls.py holds
- * forwarded calls against. Must not: be run as a test.
+ * bench-echo CPU-A CPU-B MS [chain]: A asks, B answers; prints the us of one echo. The measure that bench/calls.py
+ * holds forwarded calls against. With "chain", A asks for a guest whose getppid() it hears of by seccomp, and B has a
+ * deputy make that call: the switches of a forwarded call, and none of its other work. Must not: be run as a test.
  */
 #include <errno.h>
 #include <sched.h>
@@ -13,7 +14,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include <linux/filter.h>
+#include <linux/futex.h>
+#include <linux/seccomp.h>
 #include <netinet/in.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -25,7 +31,11 @@
 
 #define PATIENCE (120 * NSEC_PER_SEC)
 
+#define NOTIF_SET_FLAGS_ _IOW('!', 4, uint64_t) /* Linux 6.6 */
+#define FD_SYNC_WAKE_UP_ 1ULL
+
 static const uint8_t psk[LINK_PSK_SIZE] = {1};
+static bool chain;
 
 __attribute__((noreturn)) static void die(const char *what, const struct err *e)
 {
@@ -92,12 +102,71 @@ static void flush(struct link *l, int encoded)
 		die("sending", &e);
 }
 
+/* True in the child, which ends with us. */
+static bool fork_helper(void)
+{
+	pid_t pid = fork();
+
+	if (pid < 0)
+		die("fork", NULL);
+	if (pid == 0)
+		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+	return pid == 0;
+}
+
+/* Returns when the other process has given the turn back. */
+static void give_turn(uint32_t *turn, uint32_t to)
+{
+	__atomic_store_n(turn, to, __ATOMIC_SEQ_CST);
+	(void)syscall(SYS_futex, turn, FUTEX_WAKE, 1, NULL, NULL, 0);
+	while (__atomic_load_n(turn, __ATOMIC_SEQ_CST) == to)
+		(void)syscall(SYS_futex, turn, FUTEX_WAIT, to, NULL, NULL, 0);
+}
+
+static uint32_t *start_deputy(void)
+{
+	uint32_t *turn = mmap(NULL, sizeof(*turn), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+
+	if (turn == MAP_FAILED)
+		die("mmap", NULL);
+	if (!fork_helper())
+		return turn;
+	for (;;) {
+		(void)syscall(SYS_getppid);
+		give_turn(turn, 0);
+	}
+}
+
+/* Returns the listener of a child that calls getppid() for ever. We have the filter, too, and make no such call. */
+static int start_guest(void)
+{
+	struct sock_filter code[] = {
+	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_getppid, 0, 1),
+	    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
+	    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+	};
+	int fd = (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER,
+			      &(struct sock_fprog){ARRAY_SIZE(code), code});
+
+	if (fd < 0)
+		die("seccomp, which needs root", NULL);
+	(void)ioctl(fd, NOTIF_SET_FLAGS_, FD_SYNC_WAKE_UP_);
+	if (!fork_helper())
+		return fd;
+	for (;;)
+		(void)syscall(SYS_getppid);
+}
+
 static void serve(int fd)
 {
+	uint32_t *turn = chain ? start_deputy() : NULL;
 	struct link *l = open_link(fd, true);
 	struct wire_reply m = {.ret = 1};
 
 	while (receive(l)) {
+		if (turn)
+			give_turn(turn, 1);
 		m.seq++;
 		flush(l, wire_reply_encode(&m, link_out(l)));
 	}
@@ -108,15 +177,23 @@ static void serve(int fd)
 static double ask(struct link *l, uint64_t least)
 {
 	struct wire_call m = {.nr = SYS_getppid, .sp = 1UL << 46};
+	int listener = chain ? start_guest() : -1;
 
 	for (uint64_t n = 16;; n *= 2) {
 		uint64_t begin = clock_mono_ns(), ns;
 
 		for (uint64_t i = 0; i < n; i++) {
+			struct seccomp_notif call = {0};
+
+			if (chain && ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) < 0)
+				die("hearing of a call", NULL);
 			m.seq++;
 			flush(l, wire_call_encode(&m, link_out(l)));
 			if (!receive(l))
 				die("the other end has ended", NULL);
+			if (chain &&
+			    ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &(struct seccomp_notif_resp){.id = call.id}) < 0)
+				die("answering a call", NULL);
 		}
 		ns = clock_mono_ns() - begin;
 		if (ns >= least)
@@ -130,8 +207,9 @@ int main(int argc, char **argv)
 	int fds[2], status;
 	pid_t pid;
 
-	if (argc != 4) {
-		(void)fprintf(stderr, "usage: bench-echo CPU-A CPU-B MS\n");
+	chain = argc == 5 && strcmp(argv[4], "chain") == 0;
+	if (argc != 4 + chain) {
+		(void)fprintf(stderr, "usage: bench-echo CPU-A CPU-B MS [chain]\n");
 		return 2;
 	}
 	pair(fds);

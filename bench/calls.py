@@ -109,8 +109,8 @@ def native_rounds(caller, fenced, results, a):
     results.row('clock_gettime on the host, agent on another CPU', host['clock'], 'ns')
 
 
-def echo_us(cpu_a, cpu_b, ms):
-    p = subprocess.run([measure.program('bench-echo'), str(cpu_a), str(cpu_b), str(ms)], check=True, stdout=subprocess.PIPE,
+def echo_us(cpu_a: int, cpu_b: int, ms: int, *more: str) -> float:
+    p = subprocess.run([measure.program('bench-echo'), str(cpu_a), str(cpu_b), str(ms), *more], check=True, stdout=subprocess.PIPE,
                        text=True)
     return float(p.stdout)
 
@@ -119,15 +119,18 @@ def forwarded(caller, results, a):
     caller.move('n2')
     for label, guest, home, target in (('agent and shepherd on two CPUs', 1, 0, 1.25), ('all on one CPU', 1, 1, 2)):
         caller.pin(guest=guest, agent=guest, home=home)
-        calls, echoes, real = [], [], {name: [] for name in REAL}
-        for _, what in measure.turns(a.rounds, ['call', 'echo', *REAL]):
+        calls, echoes, chains, real = [], [], [], {name: [] for name in REAL}
+        for _, what in measure.turns(a.rounds, ['call', 'echo', 'chain', *REAL]):
             if what in REAL:
                 real[what].append(caller.ask(what, a.ms) / 1e3 / REAL[what][1])
             elif what == 'call':
                 calls.append(caller.ask('getppid', a.ms * 4) / 1e3)
+            elif what == 'chain':
+                chains.append(echo_us(guest, home, a.ms * 4, 'chain'))
             else:
                 echoes.append(echo_us(guest, home, a.ms * 4))
         results.row(f'forwarded getppid / TLS echo, {label}', measure.ratios(calls, echoes), target=target)
+        results.row(f'four processes that only pass the call on / TLS echo, {label}', measure.ratios(chains, echoes))
         results.row(f'forwarded getppid, {label}', calls, 'us')
         results.row(f'TLS echo of the same frames, {label}', echoes, 'us')
         for name, times in real.items():
