@@ -18,6 +18,9 @@
 #define SLEEP_FACTOR 50 /* so many times as long as others have had the processor */
 #define CREDIT_NS (500 * NSEC_PER_MSEC) /* of that sleep is forgiven: every machine has work at times */
 #define SLEEP_MOST_NS (2 * NSEC_PER_SEC)
+#define PUNCTUAL_MOST 2 /* calls come in bursts, so one pause does not end the waiting awake */
+#define CROWDED 3
+#define REST 256
 
 struct loop_watch {
 	struct loop *loop;
@@ -42,7 +45,11 @@ struct loop {
 	loop_timer_fn after_fn;
 	void *after_arg;
 	uint64_t due_ns; /* of the event that is expected; 0: none is */
-	bool punctual; /* the last one came in time, so this one is awaited awake */
+	unsigned punctual; /* so many may come late before the next is awaited asleep */
+	enum { LOOK_NONE, LOOK_ALONE, LOOK_SWITCHED } look; /* the last one for it: had others run just before? */
+	unsigned crowded; /* so many in a row came while others had the processor */
+	unsigned rest; /* so many are awaited asleep, as their sender seems to share the processor */
+	long switches;
 	uint64_t owed_ns; /* until then it should sleep, as others have wanted the processor */
 };
 
@@ -230,10 +237,30 @@ void loop_expect(struct loop *l, uint64_t ns)
 	l->due_ns = clock_mono_ns() + ns;
 }
 
+/* Who shares a processor with the sender saves no wake-up by looking, and delays it: since Linux 6.6 a yield may come
+ * back at once although others are ready, if they have had more than their share. */
+static void note_crowding(struct loop *l)
+{
+	l->rest -= l->rest > 0;
+	if (l->look != LOOK_NONE)
+		l->crowded = l->look == LOOK_SWITCHED ? l->crowded + 1 : 0;
+	if (l->crowded == CROWDED) {
+		l->crowded--;
+		l->rest = REST;
+	}
+}
+
 void loop_arrived(struct loop *l, uint64_t slack_ns)
 {
-	if (l->due_ns)
-		l->punctual = clock_mono_ns() < l->due_ns + slack_ns;
+	if (!l->due_ns)
+		return;
+	if (clock_mono_ns() < l->due_ns + slack_ns) {
+		l->punctual += l->punctual < PUNCTUAL_MOST;
+		note_crowding(l);
+	} else {
+		l->punctual -= l->punctual > 0;
+	}
+	l->look = LOOK_NONE;
 	l->due_ns = 0;
 }
 
@@ -251,13 +278,15 @@ static bool stays_awake(struct loop *l)
 	uint64_t before = clock_mono_ns(), now, sleep_ns;
 	long n;
 
-	if (!l->punctual || before >= l->due_ns || l->owed_ns >= before + CREDIT_NS)
+	if (!l->punctual || l->rest || before >= l->due_ns || l->owed_ns >= before + CREDIT_NS)
 		return false;
-	n = switches();
+	n = l->look == LOOK_NONE ? switches() : l->switches;
 	(void)sched_yield();
 	now = clock_mono_ns();
+	l->switches = switches();
+	l->look = l->switches == n ? LOOK_ALONE : LOOK_SWITCHED;
 	sleep_ns = SLEEP_FACTOR * (now - before);
-	if (now - before > TAKEN_NS && switches() != n) /* else a hypervisor has taken it */
+	if (now - before > TAKEN_NS && l->look == LOOK_SWITCHED) /* else a hypervisor has taken it */
 		l->owed_ns = (l->owed_ns > now ? l->owed_ns : now) +
 			     (sleep_ns < SLEEP_MOST_NS ? sleep_ns : SLEEP_MOST_NS);
 	return true;
@@ -275,7 +304,7 @@ static int wait_for_events(const struct loop *l, struct epoll_event events[ROUND
 	struct pollfd both[] = {{.fd = l->near_fd, .events = POLLIN}, {.fd = l->epoll, .events = POLLIN}};
 	int n;
 
-	if (l->near_fd < 0 || !timeout_ms)
+	if (l->near_fd < 0 || !timeout_ms || clock_mono_ns() < l->due_ns) /* what is expected comes from elsewhere */
 		return epoll_wait(l->epoll, events, ROUND_EVENTS, timeout_ms);
 	n = poll(both, ARRAY_SIZE(both), timeout_ms);
 	return n <= 0 ? n : epoll_wait(l->epoll, events, ROUND_EVENTS, 0);

@@ -38,8 +38,9 @@ int loop_add_signals(struct loop *l, const sigset_t *set, loop_signal_fn fn, voi
 /* Calls fn whenever a callback has returned, before the next one, and when loop_run() begins. One for each loop. */
 void loop_after_each(struct loop *l, loop_timer_fn fn, void *arg);
 
-/* To wake a halted processor takes 25 us and more. So if the last expected event came in time, the loop looks for the
- * next without sleeping, for `ns` at most. It offers the processor between two looks, and sleeps if others want it. */
+/* To wake a halted processor takes 25 us and more. So if expected events have come in time lately, the loop looks for
+ * the next without sleeping, for `ns` at most. It offers the processor between two looks, and sleeps if others want it
+ * or the sender shares it. */
 void loop_expect(struct loop *l, uint64_t ns);
 /* The expected event has come. It counts as in time if it is less than slack_ns late. */
 void loop_arrived(struct loop *l, uint64_t slack_ns);

@@ -161,6 +161,13 @@ static void it_stays_awake_only_while_events_come_in_time(void **state)
 	loop_arrived(w->loop, 0);
 	loop_expect(w->loop, 60 * NSEC_PER_SEC);
 	assert_sleeps(w); /* the last one was late */
+	for (int i = 0; i < 3; i++) {
+		loop_expect(w->loop, i < 2 ? 60 * NSEC_PER_SEC : 0);
+		loop_arrived(w->loop, 0);
+	}
+	loop_expect(w->loop, 60 * NSEC_PER_SEC);
+	assert_int_equal(loop_once(w->loop, -1), 0); /* one pause between two bursts */
+	assert_int_equal(w->late, 0);
 }
 
 static void on_second(void *arg)
