@@ -69,7 +69,8 @@ static bool names_nothing(struct agent *a, uint64_t path)
 /* Others may change the attributes, in spite of a lease. Without a mode they are not as the guest would see them. */
 static int serve_attributes(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t to)
 {
-	if (!((const struct stat *)f->attributes)->st_mode || !lent_is_fresh(a, &f->moment) ||
+	if (!((const struct stat *)f->attributes)->st_mode || !lent_is_undisturbed(a, &f->moment) ||
+	    clock_mono_ns() - f->moment.ns > FRESH_NS ||
 	    agent_mem_write(a, to, f->attributes, sizeof(f->attributes)) < 0)
 		return 0;
 	return answer_call(a, req, 0);

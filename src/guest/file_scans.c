@@ -3,7 +3,7 @@
  * A guest that goes through a file by pread() which it also writes, as a database does. Such a file gets no lease, so
  * what follows the bytes that it asks for serves only the calls that come at once.
  * Promise: it is as if the guest had made those calls at the moment when home read. Must not: use that content once the
- * guest may have learned or done anything else (lent_is_fresh()).
+ * guest may have learned or done anything else, or a clock could show it to be older than HOLDS_NS.
  */
 #include "lent.h"
 #include "alone.h"
@@ -18,7 +18,7 @@
 #include "../base/clock.h"
 
 #define ASK_LEAST (32U << 10)
-#define LATE_NS (2 * NSEC_PER_MSEC) /* an answer that took longer may be old, and serves only the call that waited */
+#define HOLDS_NS (2300 * NSEC_PER_USEC) /* from the question on; a later answer serves only the call that waited */
 
 /* Twice as much as the guest has come through while the last answer held. */
 static int ask_for_content(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
@@ -40,8 +40,14 @@ static int ask_for_content(struct guest_thread *g, const struct seccomp_notif *r
 	s->call = req->id;
 	s->bytes = s->moment.ns = 0;
 	s->asked_ns = clock_mono_ns();
+	loop_expect(a->loop, HOLDS_NS / 2);
 	(void)agent_send(a);
 	return lent_wait_for(g, CALL_NEEDS_CONTENT, req, 0);
+}
+
+static bool holds(const struct agent *a, const struct scan *s)
+{
+	return lent_is_undisturbed(a, &s->moment) && clock_mono_ns() - s->asked_ns <= HOLDS_NS;
 }
 
 int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
@@ -57,7 +63,7 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 	if (a->threads_n > 1 || f->pipe.heard_ns || alone_any(a) || !want || want > SCAN_BYTES / 4 || at > AT_MOST ||
 	    (!again && !lent_reads_on(f, at, want)))
 		return 0;
-	if (s->file != f->id || at < s->at || at + want > s->at + s->bytes || !(again || lent_is_fresh(a, &s->moment)))
+	if (s->file != f->id || at < s->at || at + want > s->at + s->bytes || !(again || holds(a, s)))
 		return again ? 0 : ask_for_content(g, req, f);
 	if (agent_mem_write(a, req->data.args[1], s->content + (at - s->at), want) < 0)
 		return 0; /* home knows what such a read gives */
@@ -72,6 +78,7 @@ int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes conte
 
 	if (!f->asks || content.len > SCAN_BYTES)
 		return -EPROTO;
+	loop_arrived(a->loop, 0);
 	a->files_news = true;
 	/* A signal may have taken the call away for which it was asked, and its handler have written since. */
 	if (--f->asks || s->file != f->id || g->call.phase != CALL_NEEDS_CONTENT || g->held.id != s->call)
@@ -82,7 +89,6 @@ int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes conte
 	}
 	memcpy(s->content, content.data, content.len);
 	s->bytes = content.len;
-	if (clock_mono_ns() - s->asked_ns <= LATE_NS)
-		s->moment = lent_moment(a, a->frames);
+	s->moment = lent_moment(a, a->frames);
 	return 0;
 }

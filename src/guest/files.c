@@ -264,11 +264,10 @@ struct moment lent_moment(const struct agent *a, uint64_t frames)
 	return (struct moment){.frames = frames, .seq = a->seq, .ns = clock_mono_ns()};
 }
 
-/* Until anybody says or writes anything more, and no longer than a question would take. */
-bool lent_is_fresh(const struct agent *a, const struct moment *m)
+bool lent_is_undisturbed(const struct agent *a, const struct moment *m)
 {
 	return !direct_is_seen(a) && !a->files->writes && a->files->wrote_ns < m->ns && m->frames == a->frames &&
-	       m->seq == a->seq && clock_mono_ns() - m->ns <= FRESH_NS;
+	       m->seq == a->seq;
 }
 
 int lent_wait_for(struct guest_thread *g, enum call_phase phase, const struct seccomp_notif *req, uint64_t done)

@@ -91,7 +91,8 @@ bool lent_look_soon(struct agent *a); /* at leases and open windows. False: out 
 bool lent_get_places(struct agent *a, const __u64 args[6], bool vector, struct places *p); /* false: home's to judge */
 bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes); /* notes a pread(): is it one of a row? */
 struct moment lent_moment(const struct agent *a, uint64_t frames); /* now, with so many messages from home */
-bool lent_is_fresh(const struct agent *a, const struct moment *m); /* does what home said then still hold? */
+bool lent_is_undisturbed(const struct agent *a,
+			 const struct moment *m); /* has nobody said or written anything since? */
 int lent_wait_for(struct guest_thread *g, enum call_phase phase, const struct seccomp_notif *req,
 		  uint64_t done); /* 1 */
 
