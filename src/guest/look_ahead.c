@@ -5,7 +5,7 @@
  * the guest.
  */
 #include "look_ahead.h"
-#include "heartbeat.h"
+#include "link.h"
 #include "mappings.h"
 #include "precopy.h"
 #include "threads.h"
@@ -39,9 +39,9 @@ void look_ahead_forget(struct agent *a)
 static int announce_mappings(struct agent *a, const struct image_maps *maps)
 {
 	struct capture c = {.t = main_tracee(a), .maps = maps, .unguarded = true, .postcopy = true};
+	int r = capture_announce(&c, a->link, &(struct err){0});
 
-	c.patience_ns = heartbeat_frozen_ns(a);
-	return capture_announce(&c, a->link, &(struct err){0});
+	return r < 0 ? r : agent_send(a);
 }
 
 /* -EAGAIN: it is not done. */

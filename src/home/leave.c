@@ -325,6 +325,8 @@ static int announce_memory(struct shepherd *s, struct link *link, struct err *e)
 	s->guarded = c.guarded;
 	if (r == 0)
 		r = host_may_have(s, e);
+	if (r == 0)
+		r = link_flush_wait(link, clock_mono_ns() + MOVE_NS, e);
 	return r < 0 ? r : await_built(link, WIRE_IMAGE_AHEAD_DONE, e);
 }
 
@@ -493,7 +495,8 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 		deputy_lost(s, e->text);
 	for (size_t i = 0; i < s->threads_n; i++)
 		prompt_restore(s->threads[i]->t.pid, &s->threads[i]->prompt);
-	(void)!maps_copy(&s->own, &s->maps); /* else they are read when they are needed */
+	if (s->postcopy->kept) /* to read them anew would keep its pages from the guest; postcopy_done() ends that */
+		(void)!maps_copy(&s->own, &s->maps);
 	shepherd_watch_link(s);
 	return 0;
 }

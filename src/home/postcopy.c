@@ -246,6 +246,7 @@ bool postcopy_hold(struct shepherd *s)
 
 void postcopy_done(struct shepherd *s)
 {
+	s->own.n = 0; /* their flags are from before the freeze */
 	s->postcopy->drop = s->postcopy->drop || s->postcopy->kept;
 	postcopy_forget(s);
 }

@@ -83,7 +83,7 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 		return STEP_NEWS;
 	if (shepherd_home_now(s))
 		return STEP_HOME;
-	if (s->precopy->state == PRECOPY_READY && !s->precopy->asked && !s->lent && s->link)
+	if (s->precopy->state == PRECOPY_READY && !s->precopy->asked && !s->lent && s->link && !next_host_order(s))
 		return STEP_ORDERED;
 	if (orders_has(s, ORDER_PUT_OFF) && !postcopy_under_way(s) && !young_any(s) && !next_host_is_awaited(s))
 		return STEP_PUT_OFF;

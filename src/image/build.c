@@ -23,6 +23,7 @@
 
 #define MAPPINGS_ALWAYS 65530 /* the kernel's own limit, which many raise */
 
+#define OPEN_MOST (128ULL << 20)
 #define VDSO_MAX ((size_t)1 << 20)
 #define FILE_BITS 18 /* of the number of a file */
 #define RSEQ_SIZE 32 /* of struct rseq when it was new; kernel/rseq.c, ORIG_RSEQ_SIZE */
@@ -117,21 +118,24 @@ static bool shared_here(const struct builder *b, const struct image_vma *v, uint
 }
 
 /* Memory that the task may not write itself, others write by force only, and a kernel may forbid that
- * (proc_mem.force_override): it is opened for the moment then. */
+ * (proc_mem.force_override): it is opened for the moment then. A part that was opened would stay a mapping of its own,
+ * so memory is opened as a whole, unless that reserves too much. */
 static int write_pages(struct builder *b, const struct image_vma *v, uint64_t addr, const uint8_t *data, size_t n,
 		       struct err *e)
 {
+	bool whole = !v->file && v->end - v->start <= OPEN_MOST;
+	uint64_t start = whole ? v->start : addr, size = whole ? v->end - v->start : n;
 	int r = tracee_write(b->t, addr, data, n), closed;
 
 	if (r != -EFAULT || (v->prot & PROT_WRITE))
 		return r;
-	r = builder_call(b, e, "opening pages", SYS_mprotect, addr, n, PROT_READ | PROT_WRITE, 0, 0, 0);
+	r = builder_call(b, e, "opening pages", SYS_mprotect, start, size, PROT_READ | PROT_WRITE, 0, 0, 0);
 	if (r == 0)
 		r = builder_run(b, e);
 	if (r < 0)
 		return r;
 	r = tracee_write(b->t, addr, data, n);
-	closed = builder_call(b, e, "closing pages", SYS_mprotect, addr, n, v->prot, 0, 0, 0);
+	closed = builder_call(b, e, "closing pages", SYS_mprotect, start, size, v->prot, 0, 0, 0);
 	return r < 0 ? r : closed;
 }
 

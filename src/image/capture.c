@@ -101,9 +101,7 @@ static int announce(struct capture *c, struct link *link, struct err *e)
 	/* What the process unmaps meanwhile cannot be scanned, and need not be: the list is only a hint. */
 	m = (struct wire_image_ahead){.runs = {.items = runs->v, .count = runs->n}};
 	r = wire_image_ahead_encode(&m, link_out(link));
-	if (r < 0)
-		return err_set(e, r, "the image cannot be announced: %s", strerror(-r));
-	return send_flush(c, link, true, e);
+	return r < 0 ? err_set(e, r, "the image cannot be announced: %s", strerror(-r)) : 0;
 }
 
 /* For as long as something is sent; *ret is to be released. */

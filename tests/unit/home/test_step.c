@@ -122,6 +122,12 @@ bool next_host_is_awaited(const struct shepherd *s)
 	return false;
 }
 
+uint64_t next_host_order(const struct shepherd *s)
+{
+	(void)s;
+	return 0;
+}
+
 void loop_remove(struct loop_watch *w)
 {
 	(void)w;
