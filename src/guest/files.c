@@ -51,6 +51,7 @@
 #define TICKET_NS NSEC_PER_SEC
 
 #define OFTEN 16 /* small calls in a row, which are worth a window */
+#define LONG (4U << 20) /* so much more of a file is worth one at once */
 #define SMALL (128U << 10)
 #define NEAR (64U << 10) /* so far a pread() may lie from the end of the one before, in a row */
 #define ROW 4 /* so many of them are worth asking ahead */
@@ -342,7 +343,7 @@ int files_call(struct guest_thread *g, const struct seccomp_notif *req)
 		f->streak = 0;
 	else if (f->streak < OFTEN)
 		f->streak++;
-	r = f->streak == OFTEN ? windows_prepare(g, req) : 0;
+	r = f->streak == OFTEN || (f->streak >= 2 && f->size > f->position + LONG) ? windows_prepare(g, req) : 0;
 	if (r == 0)
 		r = serve_call(g, req, f);
 	a->files->served += r > 0;
