@@ -57,14 +57,21 @@ static int put_written(struct agent *a, struct guest_file *f, const struct wire_
 	return wire_pipe_write_encode(&(struct wire_pipe_write){(uint32_t)f->fd, m->content}, link_out(a->link));
 }
 
-/* The most that one more write may have. */
-static uint64_t room_of(const struct guest_file *f)
+/* The most that one more write may have, behind one of so many bytes. */
+static uint64_t room_behind(const struct guest_file *f, uint64_t bytes)
 {
+	uint64_t written = f->pipe.written + (bytes ? pipe_pages_for(bytes) : 0);
+
 	if (!f->pipe.heard_ns)
 		return WRITE_MOST;
-	if (f->pipe.until <= f->pipe.written || clock_mono_ns() - f->pipe.heard_ns > ROOM_NS)
+	if (f->pipe.until <= written || clock_mono_ns() - f->pipe.heard_ns > ROOM_NS)
 		return 0;
-	return MIN((f->pipe.until - f->pipe.written) * PIPE_PAGE, WRITE_MOST);
+	return MIN((f->pipe.until - written) * PIPE_PAGE, WRITE_MOST);
+}
+
+static uint64_t window_most(const struct guest_file *f)
+{
+	return f->pipe.heard_ns ? MIN(f->pipe.most / PIPE_SHARE * PIPE_PAGE, WINDOW_BYTES) : WINDOW_BYTES;
 }
 
 static int put_window(struct agent *a, struct guest_file *f, struct wire_bytes written)
@@ -97,23 +104,23 @@ int files_flush(struct agent *a)
 
 static void on_flush(void *arg);
 
-/* What was written goes home. The window stays open while the guest writes on, but not for a pipe, whose room is not
- * believed for long. */
+/* What was written goes home. The window stays open while the guest writes on. */
 static int move_window(struct agent *a, struct guest_file *f)
 {
 	struct pace *p = &a->files->writing;
-	uint64_t bytes;
+	uint64_t bytes, room;
 	int r;
 
-	if (f->pipe.heard_ns || !window_hold(a, f->fd, &bytes))
+	if (!window_hold(a, f->fd, &bytes))
 		return end_writing(a);
-	r = put_window(a, f, window_offer_next(a, f->fd));
+	room = MIN(room_behind(f, bytes), window_most(f));
+	r = put_window(a, f, window_offer_next(a, f->fd, room));
 	if (r < 0)
 		return r;
-	if (!bytes && p->every_ns == WRITTEN_NS)
+	if (!room || (!bytes && p->every_ns == WRITTEN_NS) ||
+	    !pace_set(p, a->loop, pace_next(p, bytes, window_most(f) / 2, WRITTEN_NS), on_flush, a))
 		return end_writing(a);
-	return pace_set(p, a->loop, pace_next(p, bytes, WINDOW_BYTES / 2, WRITTEN_NS), on_flush, a) ? 0
-												    : end_writing(a);
+	return 0;
 }
 
 static void on_flush(void *arg)
@@ -130,14 +137,14 @@ static void on_flush(void *arg)
 
 static void begin_writing(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
-	uint64_t room = MIN(room_of(f), f->pipe.heard_ns ? f->pipe.most / PIPE_SHARE * PIPE_PAGE : WINDOW_BYTES);
+	uint64_t room = MIN(room_behind(f, 0), window_most(f));
 
 	/* What it writes by a mapping is told at each call, to keep the order. */
-	if (f->streak < 2 || !windows_table(a) || alone_any(a))
+	if (f->streak < 2 || !room || !windows_table(a) || alone_any(a))
 		return;
 	a->files->placed = req->data.nr == SYS_pwrite64;
-	if (pace_set(&a->files->writing, a->loop, f->pipe.heard_ns ? WRITTEN_NS : PACE_FASTEST_NS, on_flush, a) &&
-	    window_offer(a, req, MIN(room, WINDOW_BYTES), f->written_to))
+	if (pace_set(&a->files->writing, a->loop, PACE_FASTEST_NS, on_flush, a) &&
+	    window_offer(a, req, room, f->written_to))
 		a->files->writes = f;
 }
 
@@ -167,7 +174,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 		return 0; /* home knows how much of it is written */
 	r = end_writing(a);
 	follows = !t->at || m.at == f->written_to;
-	if (r < 0 || p.bytes > room_of(f) || (r = put_written(a, f, &m)) < 0)
+	if (r < 0 || p.bytes > room_behind(f, 0) || (r = put_written(a, f, &m)) < 0)
 		return r;
 	a->files->wrote_ns = clock_mono_ns();
 	if (follows)

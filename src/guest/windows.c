@@ -289,7 +289,7 @@ static struct wire_bytes written_in(const struct agent *a, const struct window *
 	return (struct wire_bytes){a->windows->memory + (w->base - GUEST_AT), (uint32_t)bytes};
 }
 
-struct wire_bytes window_offer_next(struct agent *a, int fd)
+struct wire_bytes window_offer_next(struct agent *a, int fd, size_t room)
 {
 	unsigned i = (unsigned)fd % FILE_WINDOWS;
 	struct window w = a->windows->opened[i];
@@ -298,6 +298,7 @@ struct wire_bytes window_offer_next(struct agent *a, int fd)
 
 	w.offset += (uint64_t)w.at;
 	w.at = 0;
+	w.end = (int64_t)room;
 	w.base = w.base == first ? first + WINDOW_BYTES : first;
 	set_window(a, i, &w);
 	return written;

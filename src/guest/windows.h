@@ -33,7 +33,8 @@ bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t
 /* Keeps the guest out of an open window for a moment. False: it is in there. One of the next two must follow. */
 bool window_hold(struct agent *a, int fd, uint64_t *ret_position);
 void window_show_next(struct agent *a, int fd, const struct window_view *v); /* NULL: the same */
-struct wire_bytes window_offer_next(struct agent *a, int fd); /* what was written; valid until the next offer */
+struct wire_bytes window_offer_next(struct agent *a, int fd,
+				    size_t room); /* what was written; valid until the next offer */
 /* Each closes it. */
 uint64_t window_position(struct agent *a, int fd); /* where the guest has come to */
 struct wire_bytes window_written(struct agent *a, int fd); /* valid until the next offer */
