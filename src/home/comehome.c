@@ -6,6 +6,7 @@
  * home for.
  */
 #include "comehome.h"
+#include "mappings.h"
 #include "retry.h"
 #include "calls.h"
 #include "deputy.h"
@@ -49,14 +50,21 @@ static uint64_t count_stops(const struct shepherd *s)
 	return stops;
 }
 
+/* While the host looks at the guest. */
+static int look_at_deputy(struct shepherd *s, struct builder *b, struct err *e)
+{
+	const struct image_maps *now = mappings_now(s, e);
+
+	return now ? builder_set_current(b, now, e) : e->code;
+}
+
 /* Receives the image into the deputy. What it leaves to later is noted. */
 static int receive_image(struct shepherd *s, struct builder *b, struct buf *later, struct err *e)
 {
 	for (uint64_t looked = 0;;) {
 		struct wire_header h;
 		const uint8_t *body;
-		int r = b->laid_out || looked == count_stops(s) ? 0
-								: builder_look(b, e); /* while the host looks, too */
+		int r = b->laid_out || looked == count_stops(s) ? 0 : look_at_deputy(s, b, e);
 
 		if (r < 0)
 			return r;
@@ -251,7 +259,6 @@ static int make_whole(struct shepherd *s, struct builder *b, struct err *e)
 	if (r == 0)
 		r = builder_init_deputy(b, main_tracee(s), &s->maps);
 	b->keeps = !s->guarded; /* whose guards would stay, too */
-	b->known = &s->own;
 	b->holds = s->postcopy->held;
 	b->room = s->precopy->kept || s->postcopy->held ? &s->precopy->room : NULL;
 	if (r == 0)
@@ -295,7 +302,7 @@ static void stay_away(struct shepherd *s, struct builder *b, const struct err *e
 	if (deputy_make(s, &again) < 0)
 		deputy_lost(s, again.text);
 	precopy_forget(s);
-	maps_release(&s->own);
+	mappings_forget(s);
 	s->postcopy->changed |= s->postcopy->held;
 	s->postcopy->held = false;
 	s->heard_ns = clock_mono_ns();
@@ -335,8 +342,8 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 
 	shepherd_missed_news(s); /* if it stays away */
 	s->postcopy->held = postcopy_hold(s);
-	if (!s->postcopy->held)
-		(void)!deputy_read_own(s); /* the builder tries again */
+	if (!mappings_are_known(s)) /* better now than in the freeze */
+		(void)mappings_now(s, NULL);
 	if (shepherd_freeze_guest(s,
 				  s->postcopy->held  ? WIRE_FREEZE_HELD
 				  : s->precopy->kept ? WIRE_FREEZE_KEPT

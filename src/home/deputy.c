@@ -111,41 +111,6 @@ static int list_kept(const struct shepherd *s, struct image_maps *ret)
 
 /* In few calls, each of which costs two stops: gaps make madvise(2) say -ENOMEM, but only after all the rest was
  * dropped. */
-/* Gives the mappings the flags that they had. False: one is new, and neither scratch memory nor the mailbox. */
-static bool inherit_flags(const struct shepherd *s, struct image_maps *now)
-{
-	for (struct image_vma *v = now->v; v < now->v + now->n; v++) {
-		const struct image_vma *had = maps_find(&s->own, v->start);
-
-		if (had && maps_same_one(now, v, &s->own, had))
-			v->flags = had->flags;
-		else if (buffers_is_scratch(s, v) || v->start - MAILBOX_AT < mailbox_size(s))
-			v->flags |= VMA_NORESERVE;
-		else
-			return false;
-	}
-	return true;
-}
-
-/* For the flags the kernel looks at each page, and the guest gets no answer meanwhile. Only we change those of a
- * deputy. */
-int deputy_read_own(struct shepherd *s)
-{
-	struct image_maps now = {0};
-	int r;
-
-	if (s->own.n && maps_read(&now, s->pid, false, NULL) == 0 && inherit_flags(s, &now)) {
-		maps_release(&s->own);
-		s->own = now;
-		return 0;
-	}
-	maps_release(&now);
-	r = maps_read(&s->own, s->pid, true, NULL);
-	if (r < 0)
-		s->own.n = 0;
-	return r;
-}
-
 int deputy_drop_memory(struct deputy *d)
 {
 	const struct image_maps *maps = &d->s->maps;

@@ -123,7 +123,6 @@ static inline struct tracee *main_tracee(struct shepherd *s)
 uint64_t deputy_deadline(const struct deputy *d);
 /* After STARTED: all become idle, and memory is dropped, unless the guest has yet to get it. */
 int deputy_make(struct shepherd *s, struct err *e) _must_check_;
-int deputy_read_own(struct shepherd *s) _must_check_; /* brings s->own up to date, or empties it */
 /* This one stands, with all its signals blocked: drops every page that only the process has, but what a call is using
  * and what the guest has yet to get. */
 int deputy_drop_memory(struct deputy *d) _must_check_;

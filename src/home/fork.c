@@ -18,6 +18,7 @@
 #include "leave.h"
 #include "link.h"
 #include "mailbox.h"
+#include "mappings.h"
 #include "orders.h"
 #include "precopy.h"
 #include "step.h"
@@ -144,6 +145,7 @@ static void forget_maker(struct shepherd *s)
 	link_forget(take_ptr(s->link));
 	s->link_watch = NULL;
 	s->news = NEWS_NONE;
+	mappings_forget(s);
 	next_host_forget(s);
 	orders_forget(s);
 	heartbeat_forget(s);

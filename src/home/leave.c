@@ -17,6 +17,7 @@
 #include "freeze.h"
 #include "leases.h"
 #include "link.h"
+#include "mappings.h"
 #include "orders.h"
 #include "mailbox.h"
 #include "postcopy.h"
@@ -496,7 +497,7 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 	for (size_t i = 0; i < s->threads_n; i++)
 		prompt_restore(s->threads[i]->t.pid, &s->threads[i]->prompt);
 	if (s->postcopy->kept) /* to read them anew would keep its pages from the guest; postcopy_done() ends that */
-		(void)!maps_copy(&s->own, &s->maps);
+		mappings_assume(s, &s->maps);
 	shepherd_watch_link(s);
 	return 0;
 }

@@ -10,6 +10,7 @@
 #include "deputy.h"
 #include "leases.h"
 #include "mailbox.h"
+#include "mappings.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -242,7 +243,7 @@ int deputy_map(struct deputy *d)
 	d->call.begun_ns = clock_mono_ns();
 	if (!can_be_lent(s, a) || in_the_way(s, a[0], a[0] + a[1]))
 		return call_take_home(d, REASON_CALL_HOME);
-	s->own.n = 0; /* the mapping may replace its like, which has other flags */
+	mappings_forget(s); /* the mapping may replace its like, which has other flags */
 	r = tracee_mask_all(&d->t);
 	if (r == 0)
 		r = tracee_syscall(&d->t, &ret, SYS_mmap, a[0], a[1], a[2], a[3], a[4], a[5]);

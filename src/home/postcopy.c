@@ -20,6 +20,7 @@
 #include "deputy.h"
 #include "exec.h"
 #include "link.h"
+#include "mappings.h"
 #include "precopy.h"
 
 #include <errno.h>
@@ -225,13 +226,14 @@ void postcopy_forget(struct shepherd *s)
 bool postcopy_hold(struct shepherd *s)
 {
 	const uint32_t apart = VMA_LOCKED | VMA_GROWSDOWN | VMA_NORESERVE;
-	const struct image_maps *own = &s->own;
+	const struct image_maps *own;
 	bool holds;
 
 	if (!s->postcopy->kept || s->postcopy->changed || s->guarded || s->host_knows < HOST_KNOWS_GUARDS)
 		return false;
 	maps_release(&s->precopy->room);
-	holds = deputy_read_own(s) == 0;
+	own = mappings_now(s, NULL);
+	holds = own;
 	for (size_t i = 0, n; holds && i < own->n; i += n ? n : 1) {
 		struct image_vma v = own->v[i];
 
@@ -246,7 +248,7 @@ bool postcopy_hold(struct shepherd *s)
 
 void postcopy_done(struct shepherd *s)
 {
-	s->own.n = 0; /* their flags are from before the freeze */
+	mappings_forget(s); /* their flags are from before the freeze */
 	s->postcopy->drop = s->postcopy->drop || s->postcopy->kept;
 	postcopy_forget(s);
 }

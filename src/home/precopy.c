@@ -17,6 +17,7 @@
 #include "deputy.h"
 #include "exec.h"
 #include "link.h"
+#include "mappings.h"
 #include "postcopy.h"
 
 #include <errno.h>
@@ -51,6 +52,8 @@ bool precopy_begin(struct shepherd *s)
 	    wire_precopy_encode(&(struct wire_precopy){0}, link_out(s->link)) < 0)
 		return false;
 	s->precopy->state = PRECOPY_ASKED;
+	if (!mappings_are_known(s))
+		mappings_read_soon(s);
 	prompt_hurry(&s->relaxed, true);
 	(void)!shepherd_send(s);
 	return true;
@@ -117,6 +120,7 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 {
 	_cleanup_(buf_release) struct buf used = {0};
 	struct wire_list vmas = m->vmas;
+	const struct image_maps *own;
 	struct builder b;
 	struct wire_vma v;
 	bool replaced = false;
@@ -127,6 +131,9 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 		return r < 0 ? r : -EBUSY;
 	r = builder_init_deputy(&b, &d->t, &s->maps);
 	b.keeps = !s->guarded;
+	own = r == 0 ? mappings_now(s, e) : NULL;
+	if (r == 0)
+		r = own ? builder_set_current(&b, own, e) : -EIO;
 	if (r == 0 && s->postcopy->drop) /* not after pages have come */
 		r = deputy_drop_memory(d);
 	s->postcopy->drop = false;
@@ -138,14 +145,9 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 		r = (v.start | v.end) & (IMAGE_PAGE - 1) || v.start >= v.end || v.end > IMAGE_TASK_END
 			? -EPROTO
 			: replace_mapping(s, d, &b, &x, e);
-		replaced |= r != 1;
+		replaced |= r != 1 && r != -EBUSY;
 		if (r >= 0)
 			r = maps_append(&s->precopy->room, &x);
-	}
-	maps_release(&s->own);
-	if (!replaced) {
-		s->own = b.current;
-		maps_init(&b.current);
 	}
 	builder_release(&b);
 	back = restore_used(d, &used);
@@ -153,9 +155,9 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 		back = deputy_give_back(d);
 	if (back < 0)
 		deputy_lost(s, "the deputy cannot be resumed");
-	if (r == 0 && replaced) /* that takes longer with each page that comes */
-		r = deputy_read_own(s);
-	return r < 0 ? r : maps_read(&s->maps, s->pid, false, NULL);
+	if (replaced)
+		mappings_read_soon(s);
+	return r < 0 || !replaced ? r : maps_read(&s->maps, s->pid, false, NULL);
 }
 
 static void end_wait(struct shepherd *s, enum precopy_state next)
@@ -188,7 +190,8 @@ void precopy_make_room(struct shepherd *s)
 	struct err e = {0};
 	int r;
 
-	if (s->precopy->state != PRECOPY_WAITS || shepherd_moves(s) || s->precopy->tries >= TRIES)
+	if (s->precopy->state != PRECOPY_WAITS || shepherd_moves(s) || s->precopy->tries >= TRIES ||
+	    mappings_are_coming(s))
 		return;
 	r = wire_precopy_vmas_decode(&m, buf_head(&s->precopy->vmas), s->precopy->vmas.len);
 	if (r == 0)

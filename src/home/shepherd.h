@@ -80,7 +80,6 @@ struct shepherd {
 	bool guarded; /* it had guarded pages when it left: src/image/guards.h */
 	/* At the last departure, or when the guest last mapped a file. Numbers of files hold for life. */
 	struct image_maps maps;
-	struct image_maps own; /* of the deputy with their flags, as last read; may be empty */
 	struct image_head head; /* at the last departure; `stopped`: as the host was told last */
 
 	char host[65]; /* "" = at home; else the threads are deputies */
@@ -118,6 +117,7 @@ struct shepherd {
 	struct ignored *ignored;
 	struct leases *leases;
 	struct mailbox *mailbox;
+	struct mappings *mappings;
 	struct maxrss *maxrss;
 	struct names *names;
 	struct next_host *next_host;

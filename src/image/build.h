@@ -82,7 +82,6 @@ struct builder {
 	uint64_t pages, bytes;
 	uint64_t unmap_start, unmap_end; /* gathered, not yet done */
 	/* deputy only */
-	const struct image_maps *known; /* its mappings with their flags, before the process stood still; or NULL */
 	const struct image_maps *room; /* where it has memory that was sent ahead (pre-copy), or that the process has
 					  left; NULL: nowhere */
 	bool holds; /* the latter: some of that is nowhere else */
@@ -106,8 +105,8 @@ struct builder {
 /* t is stopped and all its signals are blocked. For a deputy, files is the list whose numbers the image uses. */
 int builder_init_fresh(struct builder *b, struct tracee *t, int memfd, int uffd, bool track) _must_check_;
 int builder_init_deputy(struct builder *b, struct tracee *t, const struct image_maps *files) _must_check_;
-/* Reads the deputy's mappings, which need not wait for the image. They must not change afterwards. */
-int builder_look(struct builder *b, struct err *e) _must_check_;
+/* The deputy's mappings with their flags, which the builder would otherwise read itself. They must not change later. */
+int builder_set_current(struct builder *b, const struct image_maps *maps, struct err *e) _must_check_;
 /* While the process is away: the deputy gets new, empty memory in this place. 1: it keeps what it has there. -EEXIST:
  * it has something else there. */
 int builder_make_room(struct builder *b, const struct image_vma *v, struct err *e) _must_check_;

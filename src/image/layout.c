@@ -458,15 +458,19 @@ static int lock(struct builder *b, struct err *e)
 	return r;
 }
 
-/* To read the flags, the kernel looks at each page. Only we change those of a deputy. */
-int builder_look(struct builder *b, struct err *e)
+int builder_set_current(struct builder *b, const struct image_maps *maps, struct err *e)
 {
-	int r = maps_read(&b->current, b->t->pid, false, e);
+	b->current.n = 0;
+	for (size_t i = 0; i < maps->n; i++) {
+		struct image_vma v = maps->v[i];
 
-	if (r < 0 || !b->known || !maps_same_layout(&b->current, b->known))
-		return r < 0 ? r : maps_read(&b->current, b->t->pid, true, e);
-	for (size_t i = 0; i < b->current.n; i++)
-		b->current.v[i].flags = b->known->v[i].flags | (b->current.v[i].flags & (VMA_NAMELESS | VMA_FILED));
+		if (v.file)
+			v.file = maps_file(&b->current, maps->files[v.file - 1].dev, maps->files[v.file - 1].ino);
+		if (v.file && (v.flags & VMA_SHARED))
+			v.flags |= b->current.files[v.file - 1].flags;
+		if (!v.file != !maps->v[i].file || maps_append(&b->current, &v) < 0)
+			return err_set(e, -ENOMEM, "no memory for the list of mappings");
+	}
 	return 0;
 }
 
@@ -549,7 +553,7 @@ int layout_allow_huge_pages(struct builder *b, struct err *e)
 
 static int make_in_deputy(struct builder *b, struct err *e)
 {
-	int r = b->current.n ? 0 : builder_look(b, e);
+	int r = b->current.n ? 0 : maps_read(&b->current, b->t->pid, true, e);
 
 	b->stub = maps_find_gap(&b->target, &b->current, 0x10000, BATCH_STUB_SIZE);
 	if (r == 0 && b->holds)
