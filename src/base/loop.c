@@ -14,6 +14,7 @@
 
 #define ROUND_EVENTS 32
 #define ROUND_SIGNALS 8
+#define TURN_NS (200 * NSEC_PER_USEC)
 #define TAKEN_NS NSEC_PER_MSEC /* longer than a program needs between two calls */
 #define SLEEP_FACTOR 50 /* so many times as long as others have had the processor */
 #define CREDIT_NS (500 * NSEC_PER_MSEC) /* of that sleep is forgiven: every machine has work at times */
@@ -44,6 +45,8 @@ struct loop {
 	void *signal_arg;
 	loop_timer_fn after_fn;
 	void *after_arg;
+	bool unfinished; /* that is to be called again without an event */
+	uint64_t looked_ns; /* for events, the last time */
 	uint64_t due_ns; /* of the event that is expected; 0: none is */
 	unsigned punctual; /* so many may come late before the next is awaited asleep */
 	enum { LOOK_NONE, LOOK_ALONE, LOOK_SWITCHED } look; /* the last one for it: had others run just before? */
@@ -202,8 +205,19 @@ void loop_after_each(struct loop *l, loop_timer_fn fn, void *arg)
 	l->after_arg = arg;
 }
 
-static void after(const struct loop *l)
+bool loop_turn_is_over(const struct loop *l)
 {
+	return clock_mono_ns() - l->looked_ns > TURN_NS;
+}
+
+void loop_come_back(struct loop *l)
+{
+	l->unfinished = true;
+}
+
+static void after(struct loop *l)
+{
+	l->unfinished = false;
 	if (l->after_fn)
 		l->after_fn(l->after_arg);
 }
@@ -316,11 +330,14 @@ int loop_once(struct loop *l, int timeout_ms)
 	uint64_t deadline = next_deadline(l);
 	int n;
 
-	if (timeout_ms && stays_awake(l))
+	if (timeout_ms && (l->unfinished || stays_awake(l)))
 		timeout_ms = 0;
 	if (deadline != UINT64_MAX && (timeout_ms < 0 || clock_ms_until(deadline) < timeout_ms))
 		timeout_ms = clock_ms_until(deadline);
 	n = wait_for_events(l, events, timeout_ms);
+	l->looked_ns = clock_mono_ns();
+	if (n == 0 && l->unfinished)
+		after(l);
 	if (n < 0)
 		return errno == EINTR ? 0 : -errno;
 	for (int i = 0; i < n; i++) {

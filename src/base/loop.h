@@ -38,6 +38,10 @@ int loop_add_signals(struct loop *l, const sigset_t *set, loop_signal_fn fn, voi
 /* Calls fn whenever a callback has returned, before the next one, and when loop_run() begins. One for each loop. */
 void loop_after_each(struct loop *l, loop_timer_fn fn, void *arg);
 
+/* For that function, if its work may never run out: other events have not been looked for in 200 us. */
+bool loop_turn_is_over(const struct loop *l);
+void loop_come_back(struct loop *l); /* it is to be called again soon, also without an event */
+
 /* To wake a halted processor takes 25 us and more. So if expected events have come in time lately, the loop looks for
  * the next without sleeping, for `ns` at most. It offers the processor between two looks, and sleeps if others want it
  * or the sender shares it. */

@@ -10,7 +10,7 @@
  *   STEP_NEWS   a thread may have stopped while another was waited for
  *   STEP_FILES  who waits for a file's content may go on
  *   STEP_LATER  a message came while a page was waited for
- *   STEP_READ   the next message has left the socket already
+ *   STEP_READ   the next message has left the socket already; a stream of them pauses for other events
  *
  * Must not: wait for an event.
  */
@@ -52,7 +52,7 @@ enum agent_next agent_next(const struct agent *a)
 		return STEP_FILES;
 	if (a->later.len)
 		return STEP_LATER;
-	if (a->link && link_pending(a->link))
+	if (a->link && link_pending(a->link) && !loop_turn_is_over(a->loop))
 		return STEP_READ;
 	return STEP_NOTHING;
 }
@@ -98,4 +98,6 @@ void agent_step(void *arg)
 			break;
 		}
 	}
+	if (a->link && link_pending(a->link))
+		loop_come_back(a->loop);
 }

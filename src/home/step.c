@@ -6,7 +6,7 @@
  *   STEP_ORDER    godwitd has ordered a move
  *   STEP_LOOK     a deputy has stopped while we waited for it
  *   STEP_MAIL     one may have made the call that was posted to it
- *   STEP_READ     the host's next message has left the socket already
+ *   STEP_READ     the host's next message has left the socket already; a stream of them pauses for other events
  *   STEP_NEWS     a deputy may have stopped meanwhile: which?
  *   STEP_HOME     the process must come home, and can
  *   STEP_ORDERED  it was told to, and its memory is there
@@ -77,7 +77,7 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 		return STEP_LOOK;
 	if (s->mail)
 		return STEP_MAIL;
-	if (s->link && !shepherd_home_now(s) && link_pending(s->link))
+	if (s->link && !shepherd_home_now(s) && link_pending(s->link) && !loop_turn_is_over(s->loop))
 		return STEP_READ;
 	if (s->news != NEWS_NONE)
 		return STEP_NEWS;
@@ -128,10 +128,11 @@ static void take_order(struct shepherd *s, enum order_place which)
 void shepherd_step(void *arg)
 {
 	struct shepherd *s = arg;
-	enum shepherd_next next;
+	enum shepherd_next next = STEP_NOTHING;
 	struct deputy *d;
 
-	while ((next = shepherd_next(s)) != STEP_NOTHING) {
+	/* If STEP_ORDERED has failed, it is tried again after the next event. */
+	while (next != STEP_ORDERED && (next = shepherd_next(s)) != STEP_NOTHING) {
 		switch (next) {
 		case STEP_ORDER:
 			take_order(s, ORDER_NEW);
@@ -157,10 +158,12 @@ void shepherd_step(void *arg)
 			break;
 		case STEP_ORDERED:
 			come_home(s, REASON_REQUESTED);
-			return; /* if that has failed, it is tried again after the next event */
+			break;
 		default:
 			take_order(s, ORDER_PUT_OFF);
 			break;
 		}
 	}
+	if (s->link && link_pending(s->link))
+		loop_come_back(s->loop);
 }

@@ -233,10 +233,27 @@ int look_ahead_finish(struct agent *a)
 	return 0;
 }
 
+void loop_come_back(struct loop *l)
+{
+	fail();
+}
+
+void loop_remove(struct loop_watch *w)
+{
+	fail();
+}
+
+bool loop_turn_is_over(const struct loop *l)
+{
+	return false;
+}
+
 #define A struct agent *a
 UNUSED(int, arrive_image, A, const struct wire_header *h, const uint8_t *body)
 UNUSED(int, look_ahead_begin, A, const struct wire_header *h, const uint8_t *body)
 UNUSED(int, precopy_next, A)
+UNUSED(int, loop_set_events, struct loop_watch *w, uint32_t events)
+UNUSED(struct loop_watch *, loop_add_fd, struct loop *l, int fd, uint32_t events, loop_fd_fn fn, void *arg)
 UNUSED(int, link_flush_wait, struct link *l, uint64_t deadline, struct err *e)
 UNUSED(int, link_flush, struct link *l, struct err *e)
 UNUSED(int, link_new_psk, struct link **ret, int fd, bool server, const char *identity, const uint8_t *psk, size_t len,

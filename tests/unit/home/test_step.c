@@ -25,7 +25,7 @@ static struct {
 	unsigned messages; /* that have left the socket */
 	unsigned news; /* deputies that have stopped, and of which nobody knows */
 	unsigned home_at; /* the message that wants the process home */
-	unsigned read;
+	unsigned read, turn; /* so many end the turn; 0: none does */
 	bool orders[ORDER_PLACE__MAX], for_home;
 	struct postcopy postcopy;
 	struct precopy precopy;
@@ -128,6 +128,18 @@ uint64_t next_host_order(const struct shepherd *s)
 	return 0;
 }
 
+bool loop_turn_is_over(const struct loop *l)
+{
+	(void)l;
+	return now.turn && now.read >= now.turn;
+}
+
+void loop_come_back(struct loop *l)
+{
+	(void)l;
+	did("again");
+}
+
 void loop_remove(struct loop_watch *w)
 {
 	(void)w;
@@ -176,6 +188,18 @@ static void a_stop_is_looked_at_before_the_next_message(void **state)
 	s->stopped = &one;
 	now.messages = 2;
 	after_event(s, "look read read");
+}
+
+static void a_stream_of_messages_pauses_for_other_events(void **state)
+{
+	struct shepherd *s = away(1);
+
+	(void)state;
+	now.messages = 5;
+	now.turn = 2;
+	now.news = 1;
+	s->news = NEWS_SOME;
+	after_event(s, "read read look again");
 }
 
 static void a_call_for_home_is_the_last_that_is_taken(void **state)
@@ -278,6 +302,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_call_that_is_made_is_answered_before_the_next_message),
 	    cmocka_unit_test(a_stop_is_looked_at_before_the_next_message),
+	    cmocka_unit_test(a_stream_of_messages_pauses_for_other_events),
 	    cmocka_unit_test(a_call_for_home_is_the_last_that_is_taken),
 	    cmocka_unit_test(who_has_lent_its_memory_waits_for_it),
 	    cmocka_unit_test(a_new_reason_does_not_wait_for_the_next_try),
