@@ -155,8 +155,10 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 		back = deputy_give_back(d);
 	if (back < 0)
 		deputy_lost(s, "the deputy cannot be resumed");
-	if (replaced)
+	if (replaced && r == 0)
 		mappings_read_soon(s);
+	else if (replaced) /* the next try cannot wait for that: a call stands aside only for a moment */
+		mappings_forget(s);
 	return r < 0 || !replaced ? r : maps_read(&s->maps, s->pid, false, NULL);
 }
 
