@@ -336,7 +336,7 @@ int loop_once(struct loop *l, int timeout_ms)
 		timeout_ms = clock_ms_until(deadline);
 	n = wait_for_events(l, events, timeout_ms);
 	l->looked_ns = clock_mono_ns();
-	if (n == 0 && l->unfinished)
+	if (n >= 0 && l->unfinished) /* first, as an event may use up the turn */
 		after(l);
 	if (n < 0)
 		return errno == EINTR ? 0 : -errno;

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -170,6 +171,35 @@ static void it_stays_awake_only_while_events_come_in_time(void **state)
 	assert_int_equal(w->late, 0);
 }
 
+static void on_slow_event(void *arg, int fd, uint32_t events)
+{
+	const struct world *w = arg;
+
+	while (!loop_turn_is_over(w->loop))
+		;
+}
+
+static void work_without_end(void *arg)
+{
+	struct world *w = arg;
+
+	w->fired += !loop_turn_is_over(w->loop);
+	loop_come_back(w->loop);
+}
+
+static void unfinished_work_goes_on_between_slow_events(void **state)
+{
+	struct world *w = *state;
+	int always = eventfd(1, EFD_CLOEXEC);
+
+	assert_non_null(loop_add_fd(w->loop, always, EPOLLIN, on_slow_event, w));
+	loop_after_each(w->loop, work_without_end, w);
+	for (int i = 0; i < 100 && !w->fired; i++)
+		assert_int_equal(loop_once(w->loop, -1), 0);
+	assert_int_equal(w->fired, 1);
+	assert_int_equal(close(always), 0);
+}
+
 static void on_second(void *arg)
 {
 	struct world *w = arg;
@@ -259,6 +289,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(timers_fire_once_and_not_early, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_timer_may_remove_another_that_is_due, setup, teardown),
 	    cmocka_unit_test_setup_teardown(it_stays_awake_only_while_events_come_in_time, setup, teardown),
+	    cmocka_unit_test_setup_teardown(unfinished_work_goes_on_between_slow_events, setup, teardown),
 	    cmocka_unit_test_setup_teardown(signals_arrive_in_the_loop, setup, teardown),
 	    cmocka_unit_test_setup_teardown(what_a_callback_notes_is_done_before_the_next, setup, teardown),
 	};
