@@ -534,6 +534,8 @@ static int sample_known(const struct sampler *s, int proc, struct sample_proc *p
 		return -ESRCH;
 	if (p->start_time != start || run < p->run_ns) { /* another process under the same pid */
 		p->load_milli = p->cpu_milli = 0;
+	} else if (p->state == 'Z' && !p->threads) { /* no load, whether or not its parent has waited for it yet */
+		p->load_milli = p->cpu_milli = 0;
 	} else if (p->no_schedstat) {
 		p->cpu_milli = per_mille((p->cpu_us - before_cpu) * 1000, interval_ns);
 		p->load_milli = p->state == 'R' ? 1000 : 0;

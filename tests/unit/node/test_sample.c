@@ -118,6 +118,34 @@ static void a_busy_process_is_load(void **state)
 	sampler_release(&s);
 }
 
+static void one_that_has_ended_is_no_load(void **state)
+{
+	struct sampler s;
+	siginfo_t info;
+	int go[2];
+	pid_t pid;
+	char c;
+
+	assert_int_equal(pipe(go), 0);
+	pid = fork();
+	assert_true(pid >= 0);
+	if (pid == 0) {
+		(void)close(go[1]);
+		(void)!read(go[0], &c, 1);
+		for (uint64_t until = clock_mono_ns() + 50 * NSEC_PER_MSEC; clock_mono_ns() < until;)
+			;
+		_exit(0);
+	}
+	sampler_init(&s);
+	assert_int_equal(sampler_step(&s, clock_mono_ns()), 0);
+	assert_int_equal(close(go[0]) | close(go[1]), 0);
+	assert_int_equal(waitid(P_PID, (id_t)pid, &info, WEXITED | WNOWAIT), 0);
+	assert_int_equal(sampler_step(&s, clock_mono_ns()), 0);
+	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_int_equal(sampler_find(&s, pid)->load_milli, 0);
+	sampler_release(&s);
+}
+
 static void *compute(void *arg)
 {
 	for (volatile bool ever = true; ever;)
@@ -303,6 +331,7 @@ int main(void)
 	    cmocka_unit_test(processors_of_a_list_are_counted),
 	    cmocka_unit_test(fields_are_found_by_whole_name),
 	    cmocka_unit_test(a_busy_process_is_load),
+	    cmocka_unit_test(one_that_has_ended_is_no_load),
 	    cmocka_unit_test(threads_that_wait_are_load),
 	    cmocka_unit_test(pressure_is_its_total),
 	    cmocka_unit_test(limits_of_the_command_line_hold),
