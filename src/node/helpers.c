@@ -80,6 +80,7 @@ static void helper_lost(struct helper *h)
 		if (h->arrived_ns) {
 			(void)snprintf(ev.id.home, sizeof(ev.id.home), "%s", h->home);
 			ev.id.pid = h->pid;
+			offers_guest_gone(h);
 			(void)policy_event(h->node, &ev, NULL);
 			log_info("guest %lld of %s has gone", (long long)h->pid, h->home);
 		}

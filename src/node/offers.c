@@ -289,6 +289,12 @@ void offers_helper_status(struct helper *h)
 	}
 }
 
+void offers_guest_gone(const struct helper *h)
+{
+	if (!find_offer(h->node, h->mig))
+		guest_done(h->node, h->mig, false);
+}
+
 void offers_helper_lost(struct helper *h)
 {
 	struct offer *o = find_offer(h->node, h->mig);

@@ -16,6 +16,8 @@ void offers_cancel(struct node *n, struct peer *p, const struct wire_peer_cancel
 void offers_helper_hello(struct helper *h);
 void offers_helper_prepared(struct helper *h, const struct wire_helper_prepared *m);
 void offers_helper_status(struct helper *h);
+/* What was promised to it is free again, even if no sample has seen it yet. */
+void offers_guest_gone(const struct helper *h);
 void offers_helper_lost(struct helper *h);
 void offers_link(struct node *n, int fd, uint64_t link_id); /* takes fd over */
 void offers_peer_lost(struct node *n, struct peer *p);

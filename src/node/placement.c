@@ -43,6 +43,7 @@
 #define LOOKS 8 /* for each time as long as it has lived, once a look every 20 ms is not worth it */
 #define CALLS_COST 4 /* away, its calls would take so many times as long as all that it has done here */
 #define AGAIN_MAX 4 /* programs, one executed by the other, that are sent; then the policy has to */
+#define EXPECTED_NS NSEC_PER_SEC /* after a move, the host counts a process whatever it does, at least so long */
 #define CHILDREN_TEXT 512 /* of more children the sampler tells */
 #define TURN_EVERY_NS (20 * NSEC_PER_MSEC)
 #define TURN_ANSWER_NS (2 * NSEC_PER_SEC) /* then it asks again, and need not trust a silent daemon for long */
@@ -85,8 +86,9 @@ static void tell_placed(struct tracked *t, const char *at, bool ended)
 void placement_ends_away(struct tracked *t)
 {
 	bool computed = t->shepherd->cpu_milli >= policy_params(t->node->policy)->idle_percent * 10;
+	bool expected = clock_mono_ns() < t->arrived_ns + EXPECTED_NS;
 
-	if (t->host[0] && (computed || !strcmp(t->placed, t->host)))
+	if (t->host[0] && (computed || expected || !strcmp(t->placed, t->host)))
 		tell_placed(t, t->host, true);
 }
 
@@ -162,8 +164,8 @@ static uint64_t run_time(pid_t pid)
 
 /* While it is being linked and sets itself up, a program grows and makes calls, each of which would go home; and one
  * that is about to end is not worth a move. It is under way when it has computed for a while without growing, or for
- * long. Where it goes by luck, its calls in that while have to be counted, too: those since it began say little, as
- * until then it was mostly being linked. */
+ * long; see also placement_counted(). Where it goes by luck, its calls in that while have to be counted, too: those
+ * since it began say little, as until then it was mostly being linked. */
 static bool begin_is_under_way(struct tracked *t, const struct proc_stat *st)
 {
 	uint64_t run = run_time(t->pid);
@@ -185,6 +187,16 @@ static bool begin_is_under_way(struct tracked *t, const struct proc_stat *st)
 	return false;
 }
 
+/* Is it expected to compute for long enough? Of a program that is not known, it is enough that its user has begun it,
+ * or that it has computed for as long as a move takes; but not of one that starts others, as wrappers do. */
+static bool begin_is_worth_it(const struct tracked *t)
+{
+	uint64_t expected = tracked_expected_us(t);
+
+	return expected >= WORTH_US ||
+	       (!tracked_known(t) && !t->wish_parent && (t->family == t->pid || expected >= MOVE_US));
+}
+
 void placement_counted(struct tracked *t, const struct policy_io *io)
 {
 	uint64_t us = policy_params(t->node->policy)->call_us, ns = t->wish_run_ns - t->wish_calls_ns, trips;
@@ -196,6 +208,10 @@ void placement_counted(struct tracked *t, const struct policy_io *io)
 	/* The policy judges it at its first sample, before the launcher has answered the question of that second. */
 	if (!t->io_cpu_us)
 		t->calls_home = t->wish_calls_bound ? trips * NSEC_PER_SEC / ns : 0;
+	/* A program that is known to last need not stop growing, if it has read what it needs: a compiler never does.
+	 */
+	if (t->wish_calls_ns && io->reads == t->wish_io.reads && tracked_known(t) && begin_is_worth_it(t))
+		t->wish_steady = true;
 	t->wish_io = *io;
 	t->wish_calls_ns = t->wish_run_ns;
 	if (t->wish_steady && t->wish_timer && !begin_stays(t)) { /* this was all that it waited for */
@@ -217,16 +233,6 @@ static void begin_afresh(struct tracked *t)
 	t->wish_run_ns = t->wish_calls_ns = 0;
 	t->wish_io = (struct policy_io){.reads = 0};
 	t->wish_calls_bound = t->wish_steady = false;
-}
-
-/* Is it expected to compute for long enough? Of a program that is not known, it is enough that its user has begun it,
- * or that it has computed for as long as a move takes; but not of one that starts others, as wrappers do. */
-static bool begin_is_worth_it(const struct tracked *t)
-{
-	uint64_t expected = tracked_expected_us(t);
-
-	return expected >= WORTH_US ||
-	       (!tracked_known(t) && !t->wish_parent && (t->family == t->pid || expected >= MOVE_US));
 }
 
 /* Their numbers, each with a space behind it. False: it has none. */

@@ -83,7 +83,8 @@ void there_why(const struct node *n, const struct policy_reason *r, char *buf, s
 	case POLICY_WHY_REVERSED:
 		(void)snprintf(buf, cap, "%s: the process would not be faster there", load);
 		break;
-	case POLICY_WHY_CROWDED:
+	case POLICY_WHY_CROWDED: /* with those that are on their way */
+		put_load(v, "it", v->export_milli, load, sizeof(load));
 		(void)snprintf(buf, cap, "%s: the process is better off where it is", load);
 		break;
 	case POLICY_WHY_NO_GAIN:

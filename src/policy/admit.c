@@ -123,7 +123,7 @@ int admit_offer(struct policy *p, const struct policy_offer *offer, struct polic
 	return 0;
 }
 
-int admit_done(struct policy *p, uint64_t mig, bool ok)
+int admit_done(struct policy *p, uint64_t mig, bool ok, struct policy_actions *ret)
 {
 	struct in *in = in_find(p, mig, true);
 
@@ -136,6 +136,8 @@ int admit_done(struct policy *p, uint64_t mig, bool ok)
 		in->used = false;
 	}
 	load_publish(p);
+	if (!ok && in->came)
+		gossip_freed(p, ret);
 	return 0;
 }
 

@@ -85,7 +85,7 @@ enum out_kind { OUT_FREE, OUT_MOVE, OUT_DONE, OUT_PLACED };
 struct out {
 	enum out_kind kind;
 	struct policy_id id; /* not of OUT_PLACED */
-	uint64_t token; /* of a placement; 0: none */
+	uint64_t token; /* of a placement, or the pid of one of ours that has been moved; 0: none */
 	uint32_t slot; /* of the target; NONE: unknown there, or this node itself (OUT_PLACED) */
 	uint32_t demand_milli;
 	uint64_t bytes;
@@ -284,7 +284,7 @@ uint32_t moves_allowed(const struct policy *p, const struct here *here);
 uint64_t admit_promised(const struct policy *p); /* bytes that guests will take that have not come */
 uint64_t admit_arrived(const struct policy *p); /* of those that came since the last sample began */
 int admit_offer(struct policy *p, const struct policy_offer *o, struct policy_actions *ret);
-int admit_done(struct policy *p, uint64_t mig, bool ok);
+int admit_done(struct policy *p, uint64_t mig, bool ok, struct policy_actions *ret);
 void admit_expire(struct policy *p);
 void admit_sampled(struct policy *p, uint64_t from_ns);
 

@@ -80,6 +80,12 @@ static struct out *out_add(struct policy *p, enum out_kind kind, uint32_t slot, 
 	return o;
 }
 
+static void out_settle(struct policy *p, struct out *o)
+{
+	if (o->slot == NONE && !o->here)
+		out_end(p, o);
+}
+
 void move_place(struct policy *p, uint64_t token, uint32_t slot)
 {
 	struct out *o = out_add(p, OUT_PLACED, slot, 1000, 0);
@@ -106,7 +112,8 @@ int move_placed(struct policy *p, const struct policy_event *ev)
 		if (ev->placed.ended && slot != NONE)
 			node_one_less(p, slot);
 	} else if (ev->placed.ended) {
-		out_end(p, o);
+		out_unthere(p, o);
+		out_settle(p, o);
 	} else if (slot != NONE) {
 		o->kind = OUT_DONE;
 		o->since_ns = p->now;
@@ -180,6 +187,7 @@ int move_done(struct policy *p, const struct policy_move *m)
 		p->n_moves--;
 		o->kind = OUT_DONE;
 		o->since_ns = p->now;
+		o->token = o->id.home[0] ? 0 : (uint64_t)o->id.pid; /* its end is told as that of one that was placed */
 		if (slot != NONE)
 			p->hot[slot].backoff_level = 0;
 		proc_left(p, &m->id);
@@ -207,12 +215,6 @@ void moves_expire(struct policy *p)
 		if (o->kind != OUT_FREE && p->now - o->since_ns >= limit)
 			out_end(p, o);
 	}
-}
-
-static void out_settle(struct policy *p, struct out *o)
-{
-	if (o->slot == NONE && !o->here)
-		out_end(p, o);
 }
 
 void moves_seen_fresh(struct policy *p, uint32_t slot)

@@ -245,7 +245,7 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 	case POLICY_EV_GUEST_OFFER:
 		return admit_offer(p, &ev->offer, ret);
 	case POLICY_EV_GUEST_DONE:
-		return admit_done(p, ev->guest.mig, ev->guest.ok);
+		return admit_done(p, ev->guest.mig, ev->guest.ok, ret);
 	case POLICY_EV_ADMIN:
 		r = admin(p, ev->admin.op, &ev->admin.id);
 		if (r == 0 && ev->admin.op == POLICY_ADMIN_EXPEL)

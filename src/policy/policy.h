@@ -130,7 +130,7 @@ enum policy_event_type {
 	POLICY_EV_MOVE_STARTED, /* move: one that was not ordered here (by hand); others may be announced again */
 	POLICY_EV_MOVE_DONE, /* move: it has gone, or could not */
 	POLICY_EV_GUEST_OFFER, /* offer: another node wants to send a process -> ADMIT */
-	POLICY_EV_GUEST_DONE, /* guest: an admitted guest has come (ok) or will not */
+	POLICY_EV_GUEST_DONE, /* guest: an admitted guest has come (ok); or will not, or has gone again */
 	POLICY_EV_ADMIN, /* admin */
 	POLICY_EV_PEER_FAILED, /* name: it could not be reached; holds until it is heard of again */
 	POLICY_EV_PEER_LEFT, /* name: it said that it leaves; holds until a new incarnation */
@@ -225,7 +225,7 @@ struct policy_event {
 			bool not_here; /* leave this node out */
 		} place;
 		struct {
-			uint64_t token; /* of that PLACE; not 0 */
+			uint64_t token; /* of that PLACE, or the pid of one that was moved; not 0 */
 			char at[POLICY_NAME_MAX + 1]; /* the node that it was given */
 			bool ended; /* else it has come there */
 			uint32_t sampled_milli; /* what the last sample of this node has of it */

@@ -292,6 +292,51 @@ static void one_burst_after_the_other_is_spread(void **state)
 	cluster_free(c);
 }
 
+static uint32_t expected_at_n1(const struct cluster *c)
+{
+	struct policy_node_view v;
+
+	assert_true(policy_node_find(c->node[0].policy, "n1", &v));
+	return v.expected_milli;
+}
+
+/* The last of a burst is often moved just before it ends. */
+static void one_that_ends_right_after_its_move_counts_no_more(void **state)
+{
+	struct cluster *c = cluster_pair();
+	struct policy_id id = cluster_id(c, cluster_proc(c, 0), 0);
+	struct policy_event ev = {.type = POLICY_EV_MOVE_STARTED, .move = {.id = id, .to = "n1", .ok = true}};
+
+	cluster_run(c, 5000);
+	cluster_event(c, 0, &ev);
+	ev.type = POLICY_EV_MOVE_DONE;
+	cluster_event(c, 0, &ev);
+	assert_in_range(expected_at_n1(c), 900, 1100);
+	ev = (struct policy_event){.type = POLICY_EV_PLACED, .placed = {.token = id.pid, .at = "n1", .ended = true}};
+	cluster_event(c, 0, &ev);
+	assert_int_equal(expected_at_n1(c), 0);
+	cluster_free(c);
+}
+
+static void a_guest_that_no_sample_has_seen_frees_its_cpu(void **state)
+{
+	struct cluster *c = cluster_pair();
+	struct policy_event ev = {.type = POLICY_EV_GUEST_DONE, .guest = {.mig = 1, .ok = true}};
+
+	for (unsigned i = 0; i < 3; i++)
+		c->proc[cluster_proc(c, 0)].flags = 0;
+	cluster_run(c, 5000);
+	assert_true(offer(c, 1, MIB, true)->admit.accept);
+	cluster_event(c, 1, &ev);
+	assert_int_equal(policy_self(c->node[1].policy)->export_milli, 1000);
+	ev.guest.ok = false;
+	cluster_event(c, 1, &ev);
+	assert_int_equal(policy_self(c->node[1].policy)->export_milli, 0);
+	assert_int_equal(c->act.n, 1); /* n0 hears of it at once */
+	assert_int_equal(c->act.a[0].type, POLICY_DO_GOSSIP);
+	cluster_free(c);
+}
+
 static void luck_decides_among_equals(void **state)
 {
 	unsigned chosen[9] = {0}, kinds = 0, seed, i;
@@ -378,6 +423,8 @@ int main(void)
 	    cmocka_unit_test(a_silent_node_is_better_than_none_for_a_placement),
 	    cmocka_unit_test(a_decision_looks_at_a_part_of_many),
 	    cmocka_unit_test(one_burst_after_the_other_is_spread),
+	    cmocka_unit_test(one_that_ends_right_after_its_move_counts_no_more),
+	    cmocka_unit_test(a_guest_that_no_sample_has_seen_frees_its_cpu),
 	    cmocka_unit_test(luck_decides_among_equals),
 	    cmocka_unit_test(data_draw_a_process_where_that_pays),
 	    cmocka_unit_test(the_best_node_is_asked_for),
