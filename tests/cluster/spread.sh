@@ -45,9 +45,20 @@ done
 wait
 [ -s "$work/a.want" ] && [ -s "$work/c.want" ] && [ -s "$work/e.want" ] || { echo "spread.sh: a job does not run here; skipped"; exit 77; }
 
-echo "# six jobs on n1 of three nodes"
 up 3
 expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
+
+echo "# a host is free at once when guests end that no sample has seen"
+start first n1 sh -c 'while :; do :; done'
+expect_soon "n2 has heard of a busy n1" n2 Nodes '{}' 'any(x["name"] == "n1" and x["programs"] > 0.5 for x in r["nodes"])'
+# shellcheck disable=SC2016 # expanded in the node
+on n1 sh -c 'for i in 1 2 3; do sleep 1000 & all="$all $!"; godwit migrate $! n2; done; kill $all; wait' >"$work/said" 2>&1
+is "three have been there" 3 "$(grep -c n2 "$work/said")"
+expect_soon "they have gone" n2 Processes '{}' 'r["processes"] == []'
+expect "n2 does not count them" n2 Place '{"nodes":["n1","n2"]}' 'r["node"] == "n2"'
+on n1 kill "$pid"
+
+echo "# six jobs on n1 of three nodes"
 for j in a b c d e f; do
 	command_of $j
 	start $j n1 godwit run --home "${words[@]}"
