@@ -208,8 +208,7 @@ void placement_counted(struct tracked *t, const struct policy_io *io)
 	/* The policy judges it at its first sample, before the launcher has answered the question of that second. */
 	if (!t->io_cpu_us)
 		t->calls_home = t->wish_calls_bound ? trips * NSEC_PER_SEC / ns : 0;
-	/* A program that is known to last need not stop growing, if it has read what it needs: a compiler never does.
-	 */
+	/* A compiler never stops growing. Of a program that is known to last, it is enough that it reads no more. */
 	if (t->wish_calls_ns && io->reads == t->wish_io.reads && tracked_known(t) && begin_is_worth_it(t))
 		t->wish_steady = true;
 	t->wish_io = *io;
