@@ -155,7 +155,6 @@ static int examine_fault(struct guest_thread *g)
 
 	if (r == 0)
 		r = probe_trap(g, &regs, &values);
-	g->a->news = g->a->news || g->a->threads_n > 1; /* another may have stopped while this one was waited for */
 	if (g->t.stop == TRACEE_ENDED)
 		return 0;
 	/* For all others it still stands where it stood. */

@@ -338,7 +338,7 @@ static int adopt_child(struct agent *a, const struct guest_fork *f, const struct
 	if (f->flags & CLEARED)
 		actions_forget(a);
 	a->freeze = 0;
-	a->home_asked = a->stops = a->births = a->news = false;
+	a->home_asked = a->stops = a->births = false;
 	agent_cpu_forget(a);
 	a->b.t = &g->t;
 	a->b.head.pid = f->pid;
@@ -565,7 +565,6 @@ int fork_made(struct guest_thread *g, pid_t pid)
 	}
 	if (r < 0 && g->t.stop != TRACEE_ENDED)
 		return r;
-	a->news = true;
 	if (r <= 0)
 		agent_note_stop(g);
 	return 0;

@@ -175,7 +175,6 @@ int futex_realtime_begin(struct guest_thread *g, const struct seccomp_notif *req
 		r = make_call(g, &u, nr, args);
 	if (r < 0 && g->t.stop != TRACEE_ENDED)
 		return r;
-	a->news = true;
 	if (g->t.stop != TRACEE_RUNNING)
 		agent_note_stop(g);
 	return 1;

@@ -251,7 +251,6 @@ int agent_map_end(struct guest_thread *g, int64_t ret)
 		return r;
 	if (r < 0 && g->t.stop != TRACEE_ENDED)
 		return r;
-	a->news = a->news || a->threads_n > 1;
 	agent_note_stop(g);
 	return 0;
 }

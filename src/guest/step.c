@@ -46,7 +46,7 @@ enum agent_next agent_next(const struct agent *a)
 		return STEP_IMAGE;
 	if (a->births)
 		return STEP_BIRTH;
-	if (a->news)
+	if (tracee_news_missed())
 		return STEP_NEWS;
 	if (a->files_news)
 		return STEP_FILES;
@@ -81,7 +81,6 @@ void agent_step(void *arg)
 			young_go_on(a);
 			break;
 		case STEP_NEWS:
-			a->news = false;
 			if (tracee_any_news())
 				agent_on_stop(a);
 			break;

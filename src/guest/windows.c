@@ -186,7 +186,6 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req)
 	r = map_before_call(g, req->id);
 	if (r < 0 && g->t.stop != TRACEE_ENDED)
 		return r;
-	a->news = a->news || a->threads_n > 1;
 	agent_note_stop(g);
 	return 1;
 }

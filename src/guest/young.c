@@ -304,7 +304,6 @@ static int come_to_stop(struct guest_young *y)
 	if (g->t.stop == TRACEE_RUNNING && !in_call) /* young_stops() sees it, or its next call comes first */
 		return tracee_interrupt(&g->t);
 	r = g->t.stop == TRACEE_RUNNING ? agent_take_out(g, id) : 0;
-	y->a->maker->news = true;
 	g->call.phase = CALL_NONE;
 	y->held = 0;
 	y->phase = YOUNG_STANDS;
@@ -358,7 +357,6 @@ static int reap_young(struct guest_young *y, bool kills)
 		(void)kill(g->t.pid, SIGKILL);
 	while (r == 0 && g->t.stop != TRACEE_ENDED)
 		r = tracee_wait(&g->t, deadline);
-	a->news = true;
 	family_give_back(a, y->fork.slot);
 	forget_young(y);
 	return r;
@@ -523,7 +521,6 @@ static int dispatch_call(struct guest_young *y, const struct seccomp_notif *req)
 	action_table_close(y);
 	if (y->phase == YOUNG_GROWN) { /* it was told to stop */
 		r = agent_take_out(g, req->id);
-		y->a->maker->news = true;
 		y->phase = YOUNG_STANDS;
 		return r;
 	}
@@ -600,7 +597,7 @@ static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, con
 	c->home_pid = f->pid;
 	c->birth = NULL;
 	c->freeze = 0;
-	c->stops = c->births = c->news = c->home_asked = false;
+	c->stops = c->births = c->home_asked = false;
 	c->files = NULL;
 	maps_init(&c->b.target);
 	buf_init(&c->segments, 0);

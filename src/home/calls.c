@@ -435,7 +435,7 @@ static void on_park_end(void *arg)
 
 	d->park_timer = NULL;
 	if (d->state == DEPUTY_PARKED && deputy_idle(d) < 0)
-		d->s->news = NEWS_SOME; /* killed meanwhile */
+		d->s->news = true; /* killed meanwhile */
 }
 
 /* What has come before the call returns is handled before: signal(7). May the call itself have let a signal in, or

@@ -340,7 +340,6 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 {
 	struct err e = {0};
 
-	shepherd_missed_news(s); /* if it stays away */
 	s->postcopy->held = postcopy_hold(s);
 	if (!mappings_are_known(s)) /* better now than in the freeze */
 		(void)mappings_now(s, NULL);

@@ -144,7 +144,7 @@ static void forget_maker(struct shepherd *s)
 		fork_forget(s, &s->children);
 	link_forget(take_ptr(s->link));
 	s->link_watch = NULL;
-	s->news = NEWS_NONE;
+	s->news = false;
 	mappings_forget(s);
 	next_host_forget(s);
 	orders_forget(s);

@@ -185,11 +185,8 @@ static void send_ping(void *arg)
 	prompt_hurry(&s->relaxed, shepherd_moves(s) || postcopy_under_way(s) || s->precopy->state != PRECOPY_NONE ||
 				      next_host_order(s));
 	beat_after(s, s->heartbeat->calm > CALM_AFTER ? CALM_NS : BEAT_NS);
-	if (!s->postcopy->drop)
-		return;
 	if (postcopy_drop(s) < 0)
 		deputy_lost(s, "the deputy cannot be resumed");
-	shepherd_missed_news(s);
 }
 
 void heartbeat_soon(struct shepherd *s)

@@ -244,7 +244,6 @@ static void on_link(void *arg, int fd, uint32_t events)
 
 	(void)fd;
 	(void)events;
-	shepherd_missed_news(s); /* waiting for the deputy that makes a call */
 	shepherd_read(s);
 }
 

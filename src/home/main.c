@@ -81,7 +81,7 @@ static void on_signal(void *arg, int signo)
 	struct shepherd *s = arg;
 
 	if (signo == SIGCHLD)
-		s->news = NEWS_SOME;
+		s->news = true;
 	else if (signo == MAILBOX_SIGNAL)
 		s->mail = true;
 	else if (signo == SIGIO) {

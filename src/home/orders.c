@@ -277,7 +277,6 @@ static void answer_move(struct shepherd *s, const struct wire_helper_move *m, st
 		shepherd_end(s, HELPER_END_HOME, e->reason, "process %d stays home%s%s", s->pid, e->code ? ": " : "",
 			     e->code ? e->text : "");
 	shepherd_say_status(s);
-	shepherd_missed_news(s);
 }
 
 /* In the place of one that was put off earlier, which godwitd has given up. */

@@ -402,7 +402,6 @@ static void go_on_with(struct deputy *d, char state)
 {
 	int r;
 
-	shepherd_missed_news(d->s);
 	d->call.phase = CALL_NONE;
 	r = call_stand(d);
 	if (r == 0)

@@ -52,13 +52,6 @@ enum host_knows {
 	HOST_KNOWS__MAX
 };
 
-/* Has another deputy stopped than the one that was waited for? Waiting may have taken the signal that told of it. */
-enum deputy_news {
-	NEWS_NONE,
-	NEWS_MAYBE,
-	NEWS_SOME, /* it is to be found out which */
-};
-
 struct shepherd_counts { /* per call number */
 	uint64_t forwarded, brought_home;
 };
@@ -74,7 +67,7 @@ struct shepherd {
 	struct deputy **threads; /* [0] is the main thread; none while the process is at home and free */
 	size_t threads_n;
 	struct deputy *stopped; /* has done so while it was waited for, and is to be looked at next; or NULL */
-	enum deputy_news news;
+	bool news; /* a deputy has stopped, and it is to be found out which */
 	bool mail; /* a deputy may have made the call that was posted to it */
 	struct inspect facts;
 	bool guarded; /* it had guarded pages when it left: src/image/guards.h */

@@ -63,12 +63,6 @@ bool shepherd_home_now(const struct shepherd *s)
 	return s->wish->stands && !s->retry->timer && !s->lent && s->link;
 }
 
-void shepherd_missed_news(struct shepherd *s)
-{
-	if ((s->threads_n > 1 || s->children) && s->news == NEWS_NONE)
-		s->news = NEWS_MAYBE;
-}
-
 enum shepherd_next shepherd_next(const struct shepherd *s)
 {
 	if (orders_has(s, ORDER_NEW))
@@ -79,7 +73,7 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 		return STEP_MAIL;
 	if (s->link && !shepherd_home_now(s) && link_pending(s->link) && !loop_turn_is_over(s->loop))
 		return STEP_READ;
-	if (s->news != NEWS_NONE)
+	if (s->news || tracee_news_missed())
 		return STEP_NEWS;
 	if (shepherd_home_now(s))
 		return STEP_HOME;
@@ -92,7 +86,7 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 
 static struct deputy *with_news(const struct shepherd *s)
 {
-	if (s->news == NEWS_MAYBE && !tracee_any_news())
+	if (!tracee_any_news())
 		return NULL;
 	for (size_t i = 0; i < s->threads_n; i++) {
 		if (tracee_poll(&s->threads[i]->t) > 0)
@@ -128,11 +122,10 @@ static void take_order(struct shepherd *s, enum order_place which)
 void shepherd_step(void *arg)
 {
 	struct shepherd *s = arg;
-	enum shepherd_next next = STEP_NOTHING;
+	enum shepherd_next next, tried = STEP_NOTHING;
 	struct deputy *d;
 
-	/* If STEP_ORDERED has failed, it is tried again after the next event. */
-	while (next != STEP_ORDERED && (next = shepherd_next(s)) != STEP_NOTHING) {
+	while ((next = shepherd_next(s)) != STEP_NOTHING && next != tried) {
 		switch (next) {
 		case STEP_ORDER:
 			take_order(s, ORDER_NEW);
@@ -151,12 +144,13 @@ void shepherd_step(void *arg)
 		case STEP_NEWS:
 			s->stopped = with_news(s);
 			look_at_children(s);
-			s->news = s->stopped ? NEWS_SOME : NEWS_NONE;
+			s->news = s->stopped;
 			break;
 		case STEP_HOME:
 			come_home(s, s->wish->reason);
 			break;
 		case STEP_ORDERED:
+			tried = next; /* if it fails, it is tried again after the next event */
 			come_home(s, REASON_REQUESTED);
 			break;
 		default:

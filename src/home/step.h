@@ -25,7 +25,6 @@ enum shepherd_next {
 };
 enum shepherd_next shepherd_next(const struct shepherd *s);
 void shepherd_step(void *arg); /* the shepherd: after each event */
-void shepherd_missed_news(struct shepherd *s); /* one of several deputies was waited for */
 /* For handlers: the process must come home, when they have returned. */
 void shepherd_want_home(struct shepherd *s, unsigned reason, unsigned nr);
 /* The same, if there is no other reason yet; and without waiting for the next try, if one has failed. */

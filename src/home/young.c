@@ -156,7 +156,7 @@ static int set_actions(struct shepherd_child *c)
 
 static void on_daemon_time(void *arg)
 {
-	((struct shepherd *)arg)->news = NEWS_SOME; /* young_look() */
+	((struct shepherd *)arg)->news = true; /* young_look() */
 }
 
 /* A new shepherd has to be introduced to godwitd, which may be restarting. */

@@ -23,6 +23,8 @@
 #define END_LOOK_NS (50 * NSEC_PER_MSEC)
 #define LOOK_OFTEN_NS (100 * (long)NSEC_PER_USEC)
 
+static bool has_waited; /* of the whole process, as SIGCHLD is */
+
 void tracee_init(struct tracee *t, pid_t pid)
 {
 	*t = (struct tracee){.pid = pid, .stop = TRACEE_RUNNING, .mem_fd = -1};
@@ -180,10 +182,16 @@ int tracee_poll(struct tracee *t)
 	return 1;
 }
 
+bool tracee_news_missed(void)
+{
+	return has_waited;
+}
+
 bool tracee_any_news(void)
 {
 	siginfo_t info = {0};
 
+	has_waited = false;
 	return waitid(P_ALL, 0, &info, WEXITED | WSTOPPED | WNOHANG | WNOWAIT | __WALL) == 0 && info.si_pid;
 }
 
@@ -212,6 +220,7 @@ int tracee_wait(struct tracee *t, uint64_t deadline_ns)
 	uint64_t end_look_ns = 0;
 	sigset_t set;
 
+	has_waited = true;
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
 	if (t->newborn) {

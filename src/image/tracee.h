@@ -92,6 +92,9 @@ int tracee_poll(struct tracee *t) _must_check_;
 /* Has something happened to any task that we trace, that was not taken by tracee_wait() or tracee_poll() yet? One
  * call, however many there are. Also true for an untaken end of a child. */
 bool tracee_any_news(void);
+/* tracee_wait() takes SIGCHLD, which may have told of another task, too. True from then until tracee_any_news() is
+ * asked. A loop must not sleep meanwhile. */
+bool tracee_news_missed(void);
 /* The signal before which the task has stopped, when neither of the two has told so yet; or 0. */
 int tracee_stands_before(const struct tracee *t);
 

@@ -67,6 +67,18 @@ for i in range(3):
     print(c.epoll_wait(poll.fileno(), room, 1, 20), c.read(near.fileno(), room, 1), ctypes.get_errno() == errno.EAGAIN)
     print(c.write(w, room, 1), signal.pthread_sigmask(signal.SIG_BLOCK, []))
 '''
+# A stop of the deputy that stays and the ends of the others may come with a single SIGCHLD.
+THREADS_END = '''
+c = ctypes.CDLL(None)
+barrier, threads = ctypes.create_string_buffer(64), [ctypes.c_ulong() for i in range(12)]
+c.pthread_barrier_init(barrier, None, len(threads) + 1)
+pause()
+for i in range(300):
+    for t in threads: assert c.pthread_create(ctypes.byref(t), None, c.pthread_barrier_wait, barrier) == 0
+    c.pthread_barrier_wait(barrier)
+    signal.sigtimedwait([signal.SIGUSR1], i % 30 * 0.00005)
+    for t in threads: c.pthread_join(t, None)
+'''
 # Calls that sleep use the guest's own addresses, where the deputy still has the protection of the time before the move.
 PROTECTED = '''
 import mmap
@@ -209,6 +221,7 @@ def run(argv):
         ('a call that the agent answers', lambda: stays_on_its_processor(y)),
         ('posix_spawn', lambda: spawns(y)),
         ('killed with threads', lambda: killed_with_threads(y)),
+        ('a call ends with all other threads', lambda: promises.there_and_back(y, python(THREADS_END), 0)),
         ('children of who has a window', lambda: forks_with_window(y)),
         ('a child that ends after an answer', lambda: promises.there_and_back(y, python(ENDS_AFTER_ANSWER), 0)),
     ])

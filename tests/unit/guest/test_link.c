@@ -37,6 +37,7 @@ static struct {
 	jmp_buf ended;
 	uint16_t types[20]; /* of the messages that home has sent */
 	unsigned n, taken;
+	bool waited; /* for a thread */
 	unsigned in_socket; /* of those: epoll tells of them */
 	int page_for_reply; /* its handler has to wait for a page */
 } now;
@@ -168,8 +169,14 @@ int threads_next_birth(struct agent *a)
 	return 0;
 }
 
+bool tracee_news_missed(void)
+{
+	return now.waited;
+}
+
 bool tracee_any_news(void)
 {
+	now.waited = false;
 	return true;
 }
 
@@ -373,7 +380,7 @@ static void births_and_stops_come_before_messages(void **state)
 	struct agent *a = running();
 
 	(void)state;
-	a->births = a->news = true;
+	a->births = now.waited = true;
 	sends(WIRE_MAPPED);
 	sends(WIRE_VIEW_ASK);
 	assert_string_equal(after_event(a), "mapped birth stops view");

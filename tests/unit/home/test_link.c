@@ -216,7 +216,6 @@ NOTHING(heartbeat_soon, struct shepherd *s)
 NOTHING(postcopy_done, struct shepherd *s)
 NOTHING(postcopy_settle, struct shepherd *s)
 NOTHING(partial_cut, struct deputy *d, int64_t *ret)
-NOTHING(shepherd_missed_news, struct shepherd *s)
 NOTHING(shepherd_want_home, struct shepherd *s, unsigned reason, unsigned nr)
 
 void heartbeat_give_up(struct shepherd *s)

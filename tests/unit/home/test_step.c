@@ -24,6 +24,7 @@ static struct {
 	char did[200];
 	unsigned messages; /* that have left the socket */
 	unsigned news; /* deputies that have stopped, and of which nobody knows */
+	bool waited; /* for one of them, which has taken the signal that told of others */
 	unsigned home_at; /* the message that wants the process home */
 	unsigned read, turn; /* so many end the turn; 0: none does */
 	bool orders[ORDER_PLACE__MAX], for_home;
@@ -52,8 +53,14 @@ void shepherd_read(struct shepherd *s)
 		shepherd_want_home(s, REASON_CALL_HOME, 1);
 }
 
+bool tracee_news_missed(void)
+{
+	return now.waited;
+}
+
 bool tracee_any_news(void)
 {
+	now.waited = false;
 	return now.news;
 }
 
@@ -98,6 +105,7 @@ void deputy_look(struct deputy *d)
 void shepherd_come_home(struct shepherd *s, unsigned reason)
 {
 	did(reason == REASON_REQUESTED ? "ordered" : "home");
+	now.waited = true;
 	if (s->wish->stands)
 		s->retry->timer = (struct loop_watch *)&now;
 }
@@ -198,7 +206,7 @@ static void a_stream_of_messages_pauses_for_other_events(void **state)
 	now.messages = 5;
 	now.turn = 2;
 	now.news = 1;
-	s->news = NEWS_SOME;
+	s->news = true;
 	after_event(s, "read read look again");
 }
 
@@ -247,17 +255,15 @@ static void of_several_deputies_none_is_forgotten(void **state)
 	struct shepherd *s = away(2);
 
 	(void)state;
-	shepherd_missed_news(s);
+	now.waited = true;
 	after_event(s, "");
-	shepherd_missed_news(s);
+	now.waited = true;
 	now.news = 2;
 	now.messages = 1;
 	after_event(s, "read look look");
 	s = away(1);
 	now.news = 1;
-	shepherd_missed_news(s); /* it was the one that was waited for */
-	after_event(s, "");
-	s->news = NEWS_SOME;
+	now.waited = true; /* for the end of the other one */
 	after_event(s, "look");
 }
 
@@ -271,7 +277,8 @@ static void an_ordered_return_is_tried_once_for_an_event(void **state)
 	for (s->precopy->state = PRECOPY_NONE; s->precopy->state != PRECOPY_READY; s->precopy->state++)
 		after_event(s, "");
 	after_event(s, "ordered");
-	after_event(s, "ordered");
+	now.news = 1; /* of a deputy that stops meanwhile */
+	after_event(s, "ordered look");
 }
 
 static void an_order_waits_for_the_memory(void **state)

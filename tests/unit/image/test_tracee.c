@@ -242,6 +242,9 @@ static void test_stands_before(void **state)
 	assert_int_equal(tracee_wait(&s.t, until), 0);
 	assert_int_equal(s.t.stop, TRACEE_SIGNAL);
 	assert_int_equal(s.t.sig, SIGUSR1);
+	assert_true(tracee_news_missed());
+	assert_false(tracee_any_news());
+	assert_false(tracee_news_missed());
 	assert_int_equal(tracee_resume(&s.t, TRACEE_CONT, 0), 0);
 	assert_int_equal(tracee_interrupt(&s.t), 0);
 	while (!tracee_any_news() && clock_mono_ns() < until)
