@@ -20,6 +20,7 @@
 #define CREDIT_NS (500 * NSEC_PER_MSEC) /* of that sleep is forgiven: every machine has work at times */
 #define SLEEP_MOST_NS (2 * NSEC_PER_SEC)
 #define PUNCTUAL_MOST 2 /* calls come in bursts, so one pause does not end the waiting awake */
+#define JUST_LATE_NS (100 * NSEC_PER_USEC) /* what a sender needs once it has the processor */
 #define CROWDED 3
 #define REST 256
 
@@ -50,7 +51,7 @@ struct loop {
 	uint64_t due_ns; /* of the event that is expected; 0: none is */
 	unsigned punctual; /* so many may come late before the next is awaited asleep */
 	enum { LOOK_NONE, LOOK_ALONE, LOOK_SWITCHED } look; /* the last one for it: had others run just before? */
-	unsigned crowded; /* so many in a row came while others had the processor */
+	unsigned crowded; /* so many in a row seemed to come from this processor */
 	unsigned rest; /* so many are awaited asleep, as their sender seems to share the processor */
 	long switches;
 	uint64_t owed_ns; /* until then it should sleep, as others have wanted the processor */
@@ -251,13 +252,14 @@ void loop_expect(struct loop *l, uint64_t ns)
 	l->due_ns = clock_mono_ns() + ns;
 }
 
-/* Who shares a processor with the sender saves no wake-up by looking, and delays it: since Linux 6.6 a yield may come
- * back at once although others are ready, if they have had more than their share. */
-static void note_crowding(struct loop *l)
+/* Who shares a processor with the sender saves no wake-up by looking, and delays it: a yield does not pass the
+ * processor to another control group, nor (Linux 6.6) to a task that has had more than its share. Such a sender runs
+ * between two looks, or as soon as we give up. */
+static void note_crowding(struct loop *l, bool sender_was_near)
 {
-	l->rest -= l->rest > 0;
-	if (l->look != LOOK_NONE)
-		l->crowded = l->look == LOOK_SWITCHED ? l->crowded + 1 : 0;
+	if (l->look == LOOK_NONE)
+		return;
+	l->crowded = sender_was_near ? l->crowded + 1 : 0;
 	if (l->crowded == CROWDED) {
 		l->crowded--;
 		l->rest = REST;
@@ -266,13 +268,19 @@ static void note_crowding(struct loop *l)
 
 void loop_arrived(struct loop *l, uint64_t slack_ns)
 {
+	uint64_t now;
+
 	if (!l->due_ns)
 		return;
-	if (clock_mono_ns() < l->due_ns + slack_ns) {
+	now = clock_mono_ns();
+	if (now < l->due_ns + slack_ns) {
 		l->punctual += l->punctual < PUNCTUAL_MOST;
-		note_crowding(l);
+		l->rest -= l->rest > 0;
+		note_crowding(l, l->look == LOOK_SWITCHED);
 	} else {
 		l->punctual -= l->punctual > 0;
+		if (now < l->due_ns + slack_ns + JUST_LATE_NS)
+			note_crowding(l, true);
 	}
 	l->look = LOOK_NONE;
 	l->due_ns = 0;

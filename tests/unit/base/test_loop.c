@@ -171,6 +171,24 @@ static void it_stays_awake_only_while_events_come_in_time(void **state)
 	assert_int_equal(w->late, 0);
 }
 
+static void it_sleeps_if_events_come_as_soon_as_it_gives_up(void **state)
+{
+	struct world *w = *state;
+
+	for (int i = 0; i < 20; i++) {
+		loop_expect(w->loop, 60 * NSEC_PER_SEC);
+		loop_arrived(w->loop, 0);
+		loop_expect(w->loop, 60 * NSEC_PER_SEC);
+		assert_int_equal(loop_once(w->loop, 1), 0);
+		loop_expect(w->loop, 0);
+		loop_arrived(w->loop, 0);
+	}
+	loop_expect(w->loop, 60 * NSEC_PER_SEC);
+	loop_arrived(w->loop, 0);
+	loop_expect(w->loop, 60 * NSEC_PER_SEC);
+	assert_sleeps(w);
+}
+
 static void on_slow_event(void *arg, int fd, uint32_t events)
 {
 	const struct world *w = arg;
@@ -289,6 +307,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(timers_fire_once_and_not_early, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_timer_may_remove_another_that_is_due, setup, teardown),
 	    cmocka_unit_test_setup_teardown(it_stays_awake_only_while_events_come_in_time, setup, teardown),
+	    cmocka_unit_test_setup_teardown(it_sleeps_if_events_come_as_soon_as_it_gives_up, setup, teardown),
 	    cmocka_unit_test_setup_teardown(unfinished_work_goes_on_between_slow_events, setup, teardown),
 	    cmocka_unit_test_setup_teardown(signals_arrive_in_the_loop, setup, teardown),
 	    cmocka_unit_test_setup_teardown(what_a_callback_notes_is_done_before_the_next, setup, teardown),
