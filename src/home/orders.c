@@ -205,7 +205,7 @@ void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, cons
 	if (s->orders->mig) {
 		struct err e = {0};
 
-		(void)err_reason(&e, reason, -ESRCH, "%s", text);
+		(void)err_reason(&e, how == HELPER_END_DONE ? REASON_NO_SUCH_PROCESS : reason, -ESRCH, "%s", text);
 		shepherd_say_moved(s, &e, 0);
 	}
 	buf_init(&b, MESSAGE_MAX);

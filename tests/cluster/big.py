@@ -11,6 +11,7 @@ no page comes to the host that nothing has asked for.
 import contextlib
 import os
 import re
+import signal
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -513,6 +514,30 @@ def order_fails_early(y: Yard, _: str) -> tuple[list[str], str]:
     return [], ''
 
 
+def sleeps_in_loop(pid: int) -> bool:
+    with open(f'/proc/{pid}/syscall') as f:
+        return f.read().split()[0] == '232'  # epoll_wait
+
+
+def ends_while_ordered(y: Yard, _: str) -> tuple[list[str], str]:
+    """An order that waits for the host is answered with the end of the process, which is no fault of Godwit."""
+    argv = [sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + 'pause()']
+    with contextlib.closing(promises.Program(argv, boundaries=True)) as p:
+        assert promises.at_pause(y, p) and y.move(p.pid, 'h1')[0] == 0, 'it does not go to h1'
+        shepherd, agent = y.helpers(p.pid)
+        os.kill(agent, signal.SIGSTOP)
+        try:
+            y.send(f'move {p.pid} home')
+            y.helpers(p.pid)  # the yard answers in order
+            promises.wait_until('the shepherd has read the order', lambda: sleeps_in_loop(shepherd), 30, y.pump)
+            os.kill(p.pid, signal.SIGKILL)
+        finally:
+            os.kill(agent, signal.SIGCONT)
+        said = y.wait_line(f'moved {p.pid}')
+        assert y.refused[p.pid] == ['no-process'], f'{y.refused[p.pid]}: {said}'
+    return [], ''
+
+
 # What a guest has done to its memory before it has all of it, and a call that only home can make.
 NEEDS_HOME = """
 pause()
@@ -556,7 +581,7 @@ def run(argv):
     os.environ.setdefault('YARD_LOG', f'{tempfile.gettempdir()}/yard.log')
     journeys = {'journey': journey, 'needs-home': needs_home, 'needs-home-again': needs_home, **dict.fromkeys(BUSY_WITH, coming),
                 'called-early': lambda y, _: coming(y, 'running', True), 'drops-early': lambda y, _: coming(y, 'drops', True),
-                'moved-while-coming': moved_while_coming, 'order-fails-early': order_fails_early}
+                'moved-while-coming': moved_while_coming, 'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered}
     names = promises.names_of(argv) or [*journeys, *CASES]
     bad = promises.in_parallel(names, lambda y, name: journeys.get(name, one)(y, name))
     assert not bad, f'{len(bad)} of {len(names)} are wrong'
