@@ -5,6 +5,8 @@
 Four jobs of one kind at a time, of about as much CPU time as --lengths says: python3, perl, and gcc -c of a generated file; directly, and by a
 wrapper as pyenv, conda and nvm install them: a script that executes a second one, which executes the program. Promise: both ways in turn, by the
 same loop. Must not: judge a job that has failed.
+
+The one node also runs them with two jobs held on each processor. That is the best that placement can do, if it costs nothing.
 """
 import json
 import os
@@ -38,6 +40,12 @@ set -e
 program=$1
 shift
 exec "/usr/bin/$program" "$@"
+'''
+# Runs a command on the first or the last of the processors that it may use.
+HOLD = '''while read -r key cpus; do [ "$key" = Cpus_allowed_list: ] && break; done </proc/self/status
+[ "$1" = 0 ] && cpu=${cpus%%[,-]*} || cpu=${cpus##*[,-]}
+shift
+exec taskset -c "$cpu" "$@"
 '''
 LOOP = {'python3': 'n = 0\nfor i in range({}): n += i * i % 7', 'perl': '$n += $_ * $_ % 7 for 1 .. {}'}
 FUNCTION = '''static int f{0}(int *a, int n) {{ int s = 0; for (int i = 0; i < n; i++) {{ if (a[i] % {1}) s += a[i] * {0}; else s ^= a[n - i - 1] << (i & 7); }}
@@ -76,6 +84,12 @@ def calibrate(work, kind, seconds):
         size *= 2
 
 
+def commands(job: list[str], where: str) -> list[list[str]]:
+    if where != 'held':
+        return [(['godwit', 'run'] if where == 'spread' else []) + job] * JOBS
+    return [['sh', '-c', HOLD, 'sh', str(i % 2), *job] for i in range(JOBS)]
+
+
 def bench():
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], lengths=('1,5', 'seconds of CPU time that a job takes'),
                           kinds=('python3,perl,gcc', 'programs'), ways=('direct,wrapped', 'how they begin'))
@@ -91,17 +105,18 @@ def bench():
                 size = calibrate(work, kind, length)
                 for way in a.ways.split(','):
                     job = command(work, kind, size, way == 'wrapped')
-                    took = {'spread': [], 'alone': []}
+                    took = {'spread': [], 'alone': [], 'held': []}
                     for _, where in measure.turns(a.rounds, list(took)):
-                        sandbox, prefix = (two, ['godwit', 'run']) if where == 'spread' else (one, [])
+                        sandbox = two if where == 'spread' else one
                         sandbox.rest()
-                        out = json.loads(sandbox.call(*sandbox.on('n1', sys.executable, '-c', START, json.dumps([prefix + job] * JOBS)), timeout=600))
+                        out = json.loads(sandbox.call(*sandbox.on('n1', sys.executable, '-c', START, json.dumps(commands(job, where))), timeout=600))
                         if isinstance(out, list):
                             raise measure.Failed(f'{kind}: exit codes {out}')
                         took[where].append(out)
                         results.note(f'{kind} {length:g} s, {way}, {where}: {out:.2f} s')
                     results.row(f'{JOBS} jobs at once, {kind} of {length:g} s, {way}: two nodes / one with both processors',
                                 measure.ratios(took['spread'], took['alone']), target=1.1)
+                    results.row('the same held two by two, without Godwit / free', measure.ratios(took['held'], took['alone']))
 
 
 if __name__ == '__main__':
