@@ -3,7 +3,7 @@
 """Short jobs that begin at once: on one of two one-processor nodes by godwit run, against one node with both processors and no Godwit.
 
 Four jobs of one kind at a time, of about as much CPU time as --lengths says: python3, perl, and gcc -c of a generated file; directly, and by a
-wrapper as pyenv, conda and nvm install them: a script that executes a second one, which executes the program. Promise: both ways in turn, by the
+wrapper as pyenv, conda and nvm install them: a script that executes a second one, which executes the program. Promise: all ways in turn, by the
 same loop. Must not: judge a job that has failed.
 
 The one node also runs them with two jobs held on each processor. That is the best that placement can do, if it costs nothing.

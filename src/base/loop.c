@@ -252,9 +252,8 @@ void loop_expect(struct loop *l, uint64_t ns)
 	l->due_ns = clock_mono_ns() + ns;
 }
 
-/* Who shares a processor with the sender saves no wake-up by looking, and delays it: a yield does not pass the
- * processor to another control group, nor (Linux 6.6) to a task that has had more than its share. Such a sender runs
- * between two looks, or as soon as we give up. */
+/* Who shares a processor with the sender saves no wake-up by looking, and delays it: since Linux 6.6 a yield may come
+ * back at once although others are ready. Such a sender runs between two looks, or as soon as we give up. */
 static void note_crowding(struct loop *l, bool sender_was_near)
 {
 	if (l->look == LOOK_NONE)

@@ -20,7 +20,6 @@
 #include "calls.h"
 #include "deputy.h"
 #include "link.h"
-#include "step.h"
 #include "task_state.h"
 #include "threads.h"
 
