@@ -16,6 +16,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import apps
@@ -27,7 +28,8 @@ NOBODY = 65534
 PAUSE = 0.05     # seconds between two moves of a process
 TIMES = 4        # a test that was too quick for a move is run again
 MEAN = 1         # moves of all tests together, divided by their number
-BUDGET = 300
+BUDGET = 600     # seconds for a test
+SLOWER = 4       # a moved one gets so many times its unmoved time on top: some make thousands of threads
 # Their output depends on the time, they take minutes, or they end half-way by a signal where they are not moved, too.
 NOT = {'re/uniprops*', 're/fold_grind*', 're/speed*', 'op/alarm.t', 'op/magic.t', 'op/sselect.t', 'op/time.t', 'op/time_loop.t'}
 
@@ -58,17 +60,19 @@ def program(top, name):
 
 
 def one(y, top, name, rng):
+    begun = time.monotonic()
     p = program(top, name)
     try:
         want = outcome(p.finish(None, BUDGET))
     finally:
         p.close()
+    budget = BUDGET + round(SLOWER * (time.monotonic() - begun))
     moves, bad, told = 0, [], ''
     for i in range(TIMES):
         p = program(top, name)
         try:
             herd = apps.Herd(y, rng, lambda p=p: [p.pid], pause=PAUSE / (i + 1))
-            said = p.finish(herd.pump, BUDGET)
+            said = p.finish(herd.pump, budget)
             herd.settle()
         finally:
             p.close()
