@@ -11,6 +11,7 @@ are moved, and after each step the screen must become the one of the session tha
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
@@ -123,6 +124,12 @@ WINDOW = [
 STEPS = HELLO + JOBS + EDITING + VIM + WINDOW
 
 
+def listens(path: str) -> bool:
+    """The file is there already between bind() and listen()."""
+    with socket.socket(socket.AF_UNIX) as s:
+        return s.connect_ex(path) == 0
+
+
 class Terminal:
     """A tmux with one window, in a directory of its own; `pump` is called in every wait."""
 
@@ -133,7 +140,7 @@ class Terminal:
         for name, text in (('a-long-name', 'contents\n'), ('another', '')):
             with open(f'{self.p.dir}/{name}', 'w') as f:
                 f.write(text)
-        promises.wait_until('tmux listens', lambda: os.path.exists(f'{self.p.dir}/socket') or self.p.ended(), 30, pump)
+        promises.wait_until('tmux listens', lambda: listens(f'{self.p.dir}/socket') or self.p.ended(), 30, pump)
         self.tmux('set-option', '-g', 'status', 'off', ';', 'set-option', '-g', 'default-terminal', 'screen', ';',
                   'set-option', '-g', 'escape-time', '0')
         self.tmux('new-session', '-d', '-x', '80', '-y', '24', '-s', 's', '-c', self.p.dir, "exec env PS1='$ ' bash --norc --noprofile -i")
