@@ -70,13 +70,13 @@ uint64_t heartbeat_patience_ns(const struct shepherd *s)
 									    : LINK_PATIENCE_NS;
 }
 
-int heartbeat_say_patience(struct shepherd *s, struct link *to)
+int heartbeat_say_patience(struct shepherd *s, struct link *to, enum host_knows knows)
 {
 	struct wire_link_patience m = {.seconds = s->heartbeat->patience};
 
-	if (!s->heartbeat->patience || s->host_knows < HOST_KNOWS_GUARDS)
+	if (!s->heartbeat->patience || knows < HOST_KNOWS_GUARDS)
 		return 0;
-	link_be_patient(to, heartbeat_patience_ns(s));
+	link_be_patient(to, m.seconds * NSEC_PER_SEC);
 	return wire_link_patience_encode(&m, link_out(to));
 }
 
@@ -259,5 +259,5 @@ int heartbeat_set_patience(struct shepherd *s, const uint8_t *body, size_t n)
 		return r;
 	s->heartbeat->patience = m.seconds;
 	heartbeat_soon(s);
-	return s->link ? heartbeat_say_patience(s, s->link) : 0;
+	return s->link ? heartbeat_say_patience(s, s->link, s->host_knows) : 0;
 }

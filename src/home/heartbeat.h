@@ -12,7 +12,8 @@ void heartbeat_forget(struct shepherd *s); /* in a child that has a loop of its 
 int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LINK_PONG */
 int heartbeat_set_treat(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_TREAT */
 int heartbeat_set_patience(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_PATIENCE */
-int heartbeat_say_patience(struct shepherd *s, struct link *to); /* with the next message; -errno */
+/* With the next message, if that host knows of it. -errno */
+int heartbeat_say_patience(struct shepherd *s, struct link *to, enum host_knows knows);
 uint64_t heartbeat_patience_ns(const struct shepherd *s);
 void heartbeat_give_up(struct shepherd *s) __attribute__((noreturn)); /* the host was silent for that long */
 void shepherd_clocks(uint64_t *mono, uint64_t *real, uint64_t *boot);

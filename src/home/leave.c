@@ -85,7 +85,7 @@ static bool has_mapping(const struct shepherd *s, uint32_t flag)
 /* Version 0.1.0 would map guarded pages as ones that nobody may touch, but lose the process when a thread begins with a
  * guard; and it would take the marks of locked and of shared memory for a fault of the image. Its LINK_HELLO has no
  * xlayout. */
-static int host_may_have(const struct shepherd *s, struct err *e)
+static int host_may_have(const struct shepherd *s, enum host_knows knows, struct err *e)
 {
 	const char *what = s->guarded                     ? "guards pages by MADV_GUARD_INSTALL"
 			   : has_mapping(s, VMA_LOCKED)   ? "has locked memory"
@@ -93,7 +93,7 @@ static int host_may_have(const struct shepherd *s, struct err *e)
 							  : NULL;
 
 	/* A child that was made there has only what its maker has. */
-	if (s->host_knows >= HOST_KNOWS_GUARDS || !what || (s->threads_n && s->threads[0]->unborn))
+	if (knows >= HOST_KNOWS_GUARDS || !what || (s->threads_n && s->threads[0]->unborn))
 		return 0;
 	return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT,
 			  "process %d %s, which the version of Godwit there does not know", s->pid, what);
@@ -112,7 +112,7 @@ static enum host_knows knowledge_of(const struct wire_link_hello *m)
 	return m->xlayout.len ? knows : HOST_KNOWS_BASICS;
 }
 
-static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, struct err *e)
+static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, enum host_knows *ret, struct err *e)
 {
 	struct cpu_layout here;
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL, .mig = mig, .xlayout = {(void *)&here, sizeof(here)}};
@@ -136,20 +136,19 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, s
 	if (theirs.protocol != WIRE_PROTOCOL)
 		return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT, "the agent speaks protocol %u, we speak %u",
 				  theirs.protocol, WIRE_PROTOCOL);
-	s->host_knows = knowledge_of(&theirs);
+	*ret = knowledge_of(&theirs);
 	direct_hello(s, link,
 		     theirs.xlayout.len >= sizeof(here) + 1 + DIRECT_BOOT ? theirs.xlayout.data + sizeof(here) + 1
 									  : NULL);
-	if (heartbeat_say_patience(s, link) < 0 ||
-	    (s->host_knows >= HOST_KNOWS_GUARDS &&
-	     wire_link_lasts_encode(&(struct wire_link_lasts){0}, link_out(link)) < 0) ||
-	    (s->host_knows >= HOST_KNOWS_NAMES &&
-	     wire_names_offer_encode(&(struct wire_names_offer){0}, link_out(link)) < 0))
+	if (heartbeat_say_patience(s, link, *ret) < 0 ||
+	    (*ret >= HOST_KNOWS_GUARDS && wire_link_lasts_encode(&(struct wire_link_lasts){0}, link_out(link)) < 0) ||
+	    (*ret >= HOST_KNOWS_NAMES && wire_names_offer_encode(&(struct wire_names_offer){0}, link_out(link)) < 0))
 		return err_set(e, -ENOMEM, "out of memory");
-	return host_may_have(s, e);
+	return host_may_have(s, *ret, e);
 }
 
-int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret, struct err *e)
+int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
+		       enum host_knows *ret_knows, struct err *e)
 {
 	uint64_t deadline = clock_mono_ns() + CONNECT_NS;
 	_cleanup_link_ struct link *link = NULL;
@@ -176,7 +175,7 @@ int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order,
 	link_be_patient(link, LINK_PATIENCE_NS);
 	r = link_handshake_wait(link, deadline, e);
 	if (r == 0)
-		r = exchange_hello(s, link, order->mig, e);
+		r = exchange_hello(s, link, order->mig, ret_knows, e);
 	if (r < 0)
 		return r;
 	*ret = take_ptr(link);
@@ -325,7 +324,7 @@ static int announce_memory(struct shepherd *s, struct link *link, struct err *e)
 	tracee_release(&t);
 	s->guarded = c.guarded;
 	if (r == 0)
-		r = host_may_have(s, e);
+		r = host_may_have(s, s->host_knows, e);
 	if (r == 0)
 		r = link_flush_wait(link, clock_mono_ns() + MOVE_NS, e);
 	return r < 0 ? r : await_built(link, WIRE_IMAGE_AHEAD_DONE, e);
@@ -353,7 +352,7 @@ static int send_process(struct shepherd *s, struct link *link, struct err *e)
 	free(threads.v);
 	s->guarded = c.guarded;
 	if (r == 0)
-		r = host_may_have(s, e);
+		r = host_may_have(s, s->host_knows, e);
 	s->move_bytes = c.bytes;
 	if (r == 0 && c.left) {
 		s->move_bytes = s->rss = s->facts.dirty_bytes;
@@ -470,7 +469,7 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 	s->guarded = false;
 	r = leases_take_all(s, e);
 	if (r == 0)
-		r = shepherd_open_link(s, order, &link, e);
+		r = shepherd_open_link(s, order, &link, &s->host_knows, e);
 	if (r == 0 && fault_point(FAULT_SHEP_CONNECTED) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-connected");
 	if (r == 0)

@@ -154,7 +154,7 @@ static int begin_layout(struct shepherd *s, struct err *e)
 	return 1;
 }
 
-static int take_link(struct shepherd *s, struct link **ret, struct err *e)
+static int take_link(struct shepherd *s, struct link **ret, enum host_knows *ret_knows, struct err *e)
 {
 	struct next_host *n = s->next_host;
 	int r = n->error.code;
@@ -164,27 +164,27 @@ static int take_link(struct shepherd *s, struct link **ret, struct err *e)
 	else if (fault_point(FAULT_SHEP_LAID_OUT) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-laid-out");
 	if (r == 0) {
-		s->host_knows = n->knows;
+		*ret_knows = n->knows;
 		*ret = take_ptr(n->link);
 	}
 	next_host_drop(s);
 	return r;
 }
 
-int next_host_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret, struct err *e)
+int next_host_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
+		   enum host_knows *ret_knows, struct err *e)
 {
 	struct next_host *n = s->next_host;
-	enum host_knows present = s->host_knows;
 	int r;
 
 	if (n->state == NEXT_DONE)
-		return take_link(s, ret, e);
-	r = shepherd_open_link(s, order, &n->link, e);
-	n->knows = s->host_knows;
-	s->host_knows = present;
+		return take_link(s, ret, ret_knows, e);
+	r = shepherd_open_link(s, order, &n->link, &n->knows, e);
 	if (r < 0)
 		return r;
 	n->mig = order->mig;
 	/* A guest that runs on may come by something that version 0.1.0 cannot have. */
-	return present >= HOST_KNOWS_SOON && n->knows >= HOST_KNOWS_GUARDS ? begin_layout(s, e) : take_link(s, ret, e);
+	if (s->host_knows < HOST_KNOWS_SOON || n->knows < HOST_KNOWS_GUARDS)
+		return take_link(s, ret, ret_knows, e);
+	return begin_layout(s, e);
 }

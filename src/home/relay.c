@@ -99,11 +99,12 @@ static void hand_over_signals(struct shepherd *s)
 	}
 }
 
-static int move_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
+int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
 	_cleanup_link_ struct link *to = NULL;
+	enum host_knows knows;
 	bool left = false;
-	int r = next_host_link(s, order, &to, e);
+	int r = next_host_link(s, order, &to, &knows, e);
 
 	if (r != 0)
 		return r;
@@ -136,6 +137,7 @@ static int move_on(struct shepherd *s, const struct wire_helper_move *order, str
 
 		loop_remove(s->link_watch);
 		s->link = take_ptr(to);
+		s->host_knows = knows;
 		terminal_moved_on(s);
 		for (size_t i = 0; i < s->threads_n; i++) {
 			s->threads[i]->signals_given = s->threads[i]->signals_answered = 0;
@@ -162,15 +164,5 @@ static int move_on(struct shepherd *s, const struct wire_helper_move *order, str
 		deputy_lost(s, "the deputy cannot be resumed");
 	if (r == 0)
 		shepherd_watch_link(s);
-	return r;
-}
-
-int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
-{
-	enum host_knows first = s->host_knows; /* the link to the second host replaces that */
-	int r = move_on(s, order, e);
-
-	if (r < 0)
-		s->host_knows = first;
 	return r;
 }

@@ -78,8 +78,8 @@ struct shepherd {
 	char host[65]; /* "" = at home; else the threads are deputies */
 	char address[65]; /* of the host, where its daemon listens */
 	uint16_t port;
-	enum host_knows host_knows; /* of the one that was spoken to last */
 	struct link *link; /* to the present host, NULL at home */
+	enum host_knows host_knows; /* of that host, also while the guest moves on to another */
 	struct loop_watch *link_watch;
 	uint64_t heard_ns;
 	bool relaxed; /* prompt_hurry() */

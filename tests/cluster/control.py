@@ -170,4 +170,5 @@ def main(args):
             raise SystemExit(f'{args[1]}: {why}\ngot: {error} {json.dumps(parameters)}')
 
 
-main(sys.argv[1:])
+if __name__ == '__main__':
+    main(sys.argv[1:])
