@@ -3,7 +3,7 @@
 #
 # A cluster in the middle of an upgrade: n1 and n2 run this version, n3 and n4 the released one, which is built from git.
 # They know each other, each godwit command works with the other version's daemon, and the released test programs say the
-# same when they move among all four, from a home of either version.
+# same when they move among all four, from a home of either version. Then n3 and n4 are upgraded while processes are away.
 #
 #   released.sh [DIRECTORY-OF-PROGRAMS [--seed N] [NAME...]]
 # check: timeout 3600
@@ -29,30 +29,49 @@ fi
 mkdir "$work/mixed"
 cat >"$work/mixed/godwitd" <<EOF
 #!/bin/bash
-case \$HOSTNAME in n1 | n2) exec ${bin@Q}/godwitd "\$@" ;; esac
+[ ! -e ${work@Q}/"new-\$HOSTNAME" ] || exec ${bin@Q}/godwitd "\$@"
 exec ${old@Q}/godwitd "\$@" --config /dev/null
 EOF
 cat >"$work/mixed/godwit-launcher" <<EOF
 #!/bin/bash
-case \$HOSTNAME in n1 | n2) exec ${bin@Q}/godwit-launcher "\$@" ;; esac
+[ ! -e ${work@Q}/"new-\$HOSTNAME" ] || exec ${bin@Q}/godwit-launcher "\$@"
 exec ${old@Q}/godwit-launcher --exec all
 EOF
 chmod 755 "$work/mixed/"*
+touch "$work/new-n1" "$work/new-n2"
 GODWIT_LIBEXEC=$work/mixed up 4 --cpus-per-node 2
 for node in n1 n3; do
 	expect_soon "$node sees all" $node Nodes '{}' 'len(r["nodes"]) == 4 and all(x["state"] == "up" for x in r["nodes"])'
 done
 expect "the versions differ" n1 Nodes '{}' 'len({x["version"] for x in r["nodes"]}) == 2'
 
+mkdir "$work/project"
+for i in 1 2 3 4 5 6 7 8; do echo "int f$i(void) { return $i; }" >"$work/project/$i.c"; done
+echo 'all: 1.o 2.o 3.o 4.o 5.o 6.o 7.o 8.o; @echo built $^' >"$work/project/Makefile"
+head -c 3000000 /dev/urandom >"$work/bytes"
+sum=$(cksum <"$work/bytes")
+
+# verbs DIRECTORY-OF-PROGRAMS FROM TO
+verbs() {
+	local godwit=(on "$2" "$1/godwit") what job=job$((++jobs))
+	what="$("$1/godwit" --version | head -n 1) on $2"
+	says "$what: nodes" 0 "$3" "${godwit[@]}" nodes
+	says "$what: run" 7 said "${godwit[@]}" run --node "$3" sh -c 'echo said; exit 7'
+	says "$what: exec" 7 "$3" "${godwit[@]}" exec --node "$3" sh -c 'hostname; exit 7'
+	says "$what: exec reads a file" 0 "$sum" "${godwit[@]}" exec --node "$3" cksum <"$work/bytes"
+	says "$what: exec reads a pipe" 0 "$sum" "${godwit[@]}" exec --node "$3" cksum < <(cat "$work/bytes")
+	says "$what: make" 0 'built 1.o' "${godwit[@]}" make -B -j8 -C "$work/project"
+	steady "$job" "$2"
+	says "$what: migrate" 0 "$3" "${godwit[@]}" migrate "$pid" "$3"
+	says "$what: where" 0 "$3" "${godwit[@]}" where "$pid"
+	says "$what: why" 0 "$3" "${godwit[@]}" why "$pid"
+	says "$what: ps" 0 "$pid" "${godwit[@]}" ps
+	let_end "$job"
+}
+jobs=0
 for commands in "$bin" "$old"; do
-	for pair in 'n1 n3' 'n3 n1'; do
-		read -r from to <<<"$pair"
-		what="$("$commands/godwit" --version | head -n 1) on $from"
-		says "$what: nodes" 0 "$to" on "$from" "$commands/godwit" nodes
-		says "$what: ps" 0 '' on "$from" "$commands/godwit" ps
-		says "$what: run" 7 said on "$from" "$commands/godwit" run --node "$to" sh -c 'echo said; exit 7'
-		says "$what: exec" 7 "$to" on "$from" "$commands/godwit" exec --node "$to" sh -c 'hostname; exit 7'
-	done
+	verbs "$commands" n1 n3
+	verbs "$commands" n3 n1
 done
 
 for node in n1 n3; do
@@ -61,5 +80,29 @@ for node in n1 n3; do
 	else
 		bad "programs whose home is $node"
 	fi
+done
+
+declare -A pids
+ways='n1-n4 n3-n1 n3-n4'
+for way in $ways; do
+	steady "$way" "${way%-*}"
+	pids[$way]=$pid
+	says "$way: it leaves before the upgrade" 0 "${way#*-}" on "${way%-*}" godwit migrate "$pid" "${way#*-}"
+done
+for node in n3 n4; do
+	touch "$work/new-$node"
+	godwit sandbox kill $node launcher && godwit sandbox kill $node daemon || bad "$node cannot be upgraded"
+done
+for node in n1 n3 n4; do
+	expect_soon "after the upgrade, $node sees all" $node Nodes '{}' '[x["state"] for x in r["nodes"]] == ["up"] * 4 and len({x["version"] for x in r["nodes"]}) == 1'
+	expect_soon "$node has a launcher" $node Status '{}' 'r["launcher"]'
+done
+for way in $ways; do
+	beats "$way" || bad "$way: it does not compute"
+	expect_soon "$way: its home knows where it is" "${way%-*}" Where "{\"pid\":${pids[$way]}}" "r['node'] == '${way#*-}'"
+	for to in n2 n4 home; do
+		says "$way: it goes to $to" 0 '' on "${way%-*}" godwit migrate "${pids[$way]}" $to
+	done
+	let_end "$way"
 done
 result
