@@ -394,8 +394,7 @@ static void on_ended(struct helper *h, const struct wire_helper_ended *m)
 	else
 		log_debug("%s of %lld ends: %s", h->kind == HELPER_AGENT ? "agent" : "shepherd", (long long)h->pid,
 			  sentence);
-	h->let_go = m->process == HELPER_END_HOME;
-	h->over = !h->let_go;
+	h->fate = m->process;
 	if (h->kind == HELPER_SHEPHERD && m->process == HELPER_END_LOST)
 		lives_lost(h->node, pid, m->reason, why_lost(sentence));
 	else if (h->kind == HELPER_SHEPHERD && m->process == HELPER_END_DONE)

@@ -65,8 +65,7 @@ struct helper {
 		     */
 	bool reset; /* one ECONNRESET has been passed over */
 	bool stopped; /* by job control */
-	bool let_go; /* a shepherd's: it has said that its process is at home and free */
-	bool over; /* a shepherd's: it has said that its process has ended or was lost */
+	unsigned fate; /* what it has said of its process at its own end, HELPER_END_*; 0: nothing yet */
 	uint8_t treat; /* enum process_treat: a guest's; of a shepherd what it was told, TREAT__MAX before that */
 	bool lends; /* a shepherd: hosts answer for files */
 	char *direct; /* a shepherd's: [files] direct, as it was told; owned */

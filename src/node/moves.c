@@ -761,30 +761,33 @@ void moves_helper_lost(struct helper *h)
 {
 	struct tracked *t = tracked_find(h->node, (pid_t)h->pid);
 	struct err e = {0};
-	bool away;
+	bool let_go = h->fate == HELPER_END_HOME, away;
 
 	if (!t || t->shepherd != h)
 		return;
-	away = t->host[0] && !h->let_go;
+	away = t->host[0] && !let_go;
 	placement_ends_away(t);
 	t->shepherd = NULL;
-	if (h->let_go)
+	if (let_go)
 		moves_place(t, wire_str(""), t->last_home_reason);
-	else if (away && !h->over)
+	else if (away && !h->fate)
 		lives_lost(h->node, t->pid, REASON_INTERNAL, "the process that looks after it here was ended");
 	(void)note_place(t, wire_str(""));
-	if (h->let_go && t->last_home_reason == REASON_EXEC)
+	if (let_go && t->last_home_reason == REASON_EXEC)
 		placement_again(t);
 	say_ask(t);
 	if (!t->move || !is_ordered(t->move))
 		return;
-	if (h->let_go && !t->move->met) {
+	if (let_go && !t->move->met) {
 		meet_at_home(t->move);
 		return;
 	}
-	/* The kernel ends the deputy with its tracer. */
-	(void)err_reason(&e, away ? REASON_LINK_LOST : REASON_INTERNAL, -ECONNRESET,
-			 "the shepherd of process %d has ended%s", t->pid, away ? ", and the process with it" : "");
+	if (h->fate == HELPER_END_DONE)
+		(void)err_reason(&e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has ended", t->pid);
+	else /* the kernel ends the deputy with its tracer */
+		(void)err_reason(&e, away ? REASON_LINK_LOST : REASON_INTERNAL, -ECONNRESET,
+				 "the shepherd of process %d has ended%s", t->pid,
+				 away ? ", and the process with it" : "");
 	fail_move(t->move, false, &e);
 }
 

@@ -310,7 +310,7 @@ static void refresh_process(struct node *n, struct tracked *t, void *arg)
 		return;
 	}
 	/* Whether it has ended or was lost, its shepherd says a moment later. */
-	if (t->host[0] && t->shepherd && !t->shepherd->over)
+	if (t->host[0] && t->shepherd && t->shepherd->fate < HELPER_END_DONE)
 		return;
 	/* A process that was registered since the sample is not in it yet. */
 	if (!p && kill(t->pid, 0) == 0 && t->arrived_ns > n->sampler.last_ns)

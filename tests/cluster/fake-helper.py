@@ -104,6 +104,9 @@ def shepherd():
             used = r.int('Q')
         if fault('shepherd-die'):
             os._exit(1)
+        if fault('shepherd-done'):  # the order has crossed its last words
+            send(207, struct.pack('<qI', pid, 0) + text('it has ended') + struct.pack('<B', 2))
+            return
         if fault('shepherd-silent'):
             continue
         error, reason, sentence, refusals = 0, 0, '', b''

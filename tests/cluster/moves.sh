@@ -174,6 +174,10 @@ faults
 call a NodeSet '{"action":"undrain"}' 'not r["stay"]'
 
 echo "7. the end of a process"
+call a Migrate "{\"pid\":$pid,\"to\":\"b\"}" --until 'r.get("where") == "b" or p.get("reason") == "already-there"'
+faults shepherd-done
+migrate home 'p["reason"] == "no-process"' # it is not lost
+faults
 kill $pid
 call a Processes '{}' --until "not any(x['pid'] == $pid for x in r['processes'])"
 call a Where "{\"pid\":$pid}" --until 'e and p["reason"] == "no-process"'
