@@ -8,20 +8,20 @@ import tempfile
 import time
 
 import measure
-from freeze import BUSY, WAYS, Subject
+from freeze import BUSY, WAYS, WITHOUT_PAUSES, Subject
 from yard import Yard
 
 
-def move(yard: Yard, subject: Subject, host: str) -> float:
+def move(yard: Yard, subject: Subject, host: str) -> tuple[float, float]:
     """The longest gap in ms."""
     begin = time.monotonic_ns()
     error, _, _, _, text = yard.move(subject.pid, host)
     if error:
         raise measure.Failed(f'to {host}: {text}')
-    return subject.gap_ms(begin)
+    return subject.gaps_ms(begin)
 
 
-def called_early(yard: Yard, mib: int, directory: str) -> float:
+def called_early(yard: Yard, mib: int, directory: str) -> tuple[float, float]:
     subject = Subject(mib, directory, order='up')
     try:
         move(yard, subject, 'n2')
@@ -30,7 +30,7 @@ def called_early(yard: Yard, mib: int, directory: str) -> float:
         subject.end()
 
 
-def many_mappings(yard: Yard, mappings: int, directory: str) -> list[float]:
+def many_mappings(yard: Yard, mappings: int, directory: str) -> list[tuple[float, float]]:
     subject = Subject(max(BUSY, mappings // 512), directory, BUSY, 'apart')
     try:
         return [move(yard, subject, host) for host in ('n2', 'n3', 'home')]
@@ -53,9 +53,11 @@ def bench() -> None:
                     many.append(many_mappings(yard, a.mappings, directory))
     finally:
         yard.close()
-    results.row(f'freeze, {a.mib} MiB that are rewritten in order, called home while they still follow', early, 'ms', target=20)
+    results.row(f'freeze, {a.mib} MiB that are rewritten in order, called home while they still follow', [r[0] for r in early], 'ms', target=20)
+    results.row(WITHOUT_PAUSES, [r[1] for r in early], 'ms')
     for k, way in enumerate(WAYS):
-        results.row(f'freeze, {a.mappings} mappings, {way}', [r[k] for r in many], 'ms', target=100)
+        results.row(f'freeze, {a.mappings} mappings, {way}', [r[k][0] for r in many], 'ms', target=100)
+        results.row(WITHOUT_PAUSES, [r[k][1] for r in many], 'ms')
 
 
 if __name__ == '__main__':

@@ -16,9 +16,11 @@ import tempfile
 import time
 
 import measure
+from pauses import Pauses, outside
 from yard import Yard
 
 BUSY = 4  # MiB
+WITHOUT_PAUSES = 'the same without the time in which a processor ran nothing at all'
 WAYS = ('home -> host', 'host -> host', 'host -> home')
 
 
@@ -33,6 +35,7 @@ class Subject:
             self.p = subprocess.Popen([measure.program('bench-memory'), str(mib), str(busy or mib), order], stdin=subprocess.DEVNULL, stdout=log,
                                       stderr=log, start_new_session=True)
         self.pid = self.p.pid
+        self.pauses = Pauses()
         measure.wait_until('start of bench-memory', lambda: len(self.samples()) >= 2)
 
     def samples(self):
@@ -42,21 +45,24 @@ class Subject:
             raise measure.Failed(f'memory is damaged: {lines[-1]}')
         return [tuple(map(int, line.split())) for line in lines[1:]]
 
-    def gap_ms(self, begin_ns):
-        """The longest standstill since then; waits for the first line of the time after."""
+    def gaps_ms(self, begin_ns: int) -> tuple[float, float]:
+        """The longest standstill since then; and the same without the machine's own pauses. Waits for the first line of the time after."""
         end_ns = time.monotonic_ns()
 
         def seen():
             lines = [s for s in self.samples() if s[0] > begin_ns]
             return lines if lines and lines[-1][0] > end_ns else None
-        return max(gap for _, gap, _ in measure.wait_until('the process runs again', seen)) / 1e6
+        gaps = [(at, at + gap) for _, gap, at in measure.wait_until('the process runs again', seen)]
+        pauses = self.pauses.so_far()
+        return max(b - a for a, b in gaps) / 1e6, max(outside(pauses, a, b) for a, b in gaps) / 1e6
 
     def end(self):
         measure.kill(self.pid)
+        self.pauses.close()
 
 
 def godwit(yard, mib, directory, busy=None, order='random'):
-    """[(freeze ms, total ms) of each way]"""
+    """[(freeze ms, total ms, freeze ms without the machine's pauses) of each way]"""
     subject = Subject(mib, directory, busy, order)
     result = []
     try:
@@ -66,7 +72,8 @@ def godwit(yard, mib, directory, busy=None, order='random'):
             total = (time.monotonic_ns() - begin) / 1e6
             if error:
                 raise measure.Failed(f'{mib} MiB to {host}: {text}')
-            result.append((subject.gap_ms(begin), total))
+            gap, own = subject.gaps_ms(begin)
+            result.append((gap, total, own))
     finally:
         subject.end()
     return result
@@ -125,7 +132,7 @@ def criu(tool, mib, directory):
         subject.p.wait(30)  # its pid must be free
         criu_run(tool, 'restore', images, '-d')
         total = (time.monotonic_ns() - begin) / 1e6
-        return subject.gap_ms(begin), total
+        return subject.gaps_ms(begin)[0], total
     finally:
         subject.end()
         shutil.rmtree(images)
@@ -134,6 +141,7 @@ def criu(tool, mib, directory):
 def report(results, mib, ours, orderly, calm, waiting, theirs):
     for k, way in enumerate(WAYS):
         results.row(f'freeze, {mib} MiB that are rewritten in order, {way}', [r[k][0] for r in orderly], 'ms')
+        results.row(WITHOUT_PAUSES, [r[k][2] for r in orderly], 'ms')
         results.row(f'freeze, {mib} MiB that wait in a call, {way}', [r[k] for r in waiting], 'ms')
         freezes = [r[k][0] for r in ours]
         results.row(f'freeze, {mib} MiB, {way}', freezes, 'ms')
