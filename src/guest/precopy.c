@@ -190,7 +190,7 @@ int precopy_next(struct agent *a)
 {
 	struct capture c = {.t = main_tracee(a), .pagemap_fd = a->pagemap, .batch = a->batch};
 	struct err e = {0};
-	bool paced = a->precopy.paced;
+	bool paced = a->precopy.state == AHEAD_PACED;
 	int r;
 
 	/* We go before the guest where there are not enough processors (src/base/prompt.h), and home keeps us busy. */
@@ -206,7 +206,7 @@ int precopy_next(struct agent *a)
 		r = capture_ahead(&c, &a->precopy, a->link, &e);
 	if (paced)
 		pace_sent(a, c.pages);
-	else if (a->precopy.paced)
+	else if (a->precopy.state == AHEAD_PACED)
 		pace_begin(a);
 	return r < 0 ? r : agent_send(a);
 }

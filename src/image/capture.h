@@ -17,9 +17,13 @@ struct capture_ahead {
 	uint64_t at; /* all before this address was sent at least once; in later rounds everything was */
 	unsigned round;
 	bool held; /* the target has all that the source came with, some of which the source still needs from there */
-	uint64_t pages; /* sent in this round */
-	bool paced; /* the source writes too much, and is to be slowed down */
-	unsigned in_vain; /* such rounds that were not much shorter than the one before */
+	uint64_t pages, before; /* sent in this round; in the one before, if that was paced */
+	enum {
+		AHEAD_FREE,
+		AHEAD_PACED, /* the source writes too much, and is to be slowed down */
+		AHEAD_DONE, /* another round is not worth it */
+	} state;
+	unsigned in_vain; /* paced rounds that were not much shorter than the one before */
 };
 
 struct capture {

@@ -173,6 +173,14 @@ int pages_each(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *
 	return r == -ENOTTY || r == -EINVAL ? scan_file(pagemap_fd, start, end, fn, ctx) : r;
 }
 
+int pages_written(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx)
+{
+	struct pm_scan_arg_ arg = scan_anonymous(start, end);
+
+	arg.category_mask |= PAGE_IS_WRITTEN_;
+	return scan_ioctl(pagemap_fd, arg, fn, NULL, ctx);
+}
+
 struct next {
 	uint64_t at, pages, max;
 };

@@ -21,6 +21,8 @@ typedef int (*pages_fn)(void *ctx, uint64_t addr, uint64_t pages);
 int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, bool written_only, pages_fn fn, void *ctx) _must_check_;
 /* The same for memory that is of no file, and faster. */
 int pages_each(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
+/* Those of them that were written since they were protected. */
+int pages_written(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
 
 /* The first run of such pages in [start,end), at most max of them: *ret_at is where it begins and *ret_pages its
  * length. 0 pages: there is none up to *ret_at, from where to go on; at `end` all has been seen. For one who looks at a

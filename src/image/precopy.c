@@ -21,6 +21,8 @@
 #define ROUNDS_IN_VAIN 3 /* of those: a busy host may fail to hold the source once, and that spoils a round */
 #define ROUNDS_MAX 12
 #define LITTLE_PAGES 1024 /* a few ms */
+#define SLICE (64ULL << 20) /* of a paced source, so much is searched at a time: it runs freely meanwhile */
+#define SLICES_MOST 1024 /* of one mapping, which may be huge and empty */
 #define LESS_PERCENT \
 	70 /* where more than that has changed again while it was sent, another such round is not worth it */
 
@@ -62,22 +64,44 @@ static int count(void *ctx, uint64_t addr, uint64_t pages)
 	return 0;
 }
 
-/* Has all been sent that is worth it? */
-static bool end_of_round(const struct capture *c, struct capture_ahead *a)
+static void judge_free_round(const struct capture *c, struct capture_ahead *a)
 {
-	uint64_t changed = 0, sent = a->pages;
+	uint64_t changed = 0;
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < a->maps.n; i++)
-		r = pages_scan(c->pagemap_fd, a->maps.v[i].start, a->maps.v[i].end, true, count, &changed);
+		r = pages_written(c->pagemap_fd, a->maps.v[i].start, a->maps.v[i].end, count, &changed);
+	if (r < 0 || changed <= LITTLE_PAGES)
+		a->state = AHEAD_DONE;
+	else if (changed * 100 > a->pages * LESS_PERCENT || a->round >= ROUNDS_FREE)
+		a->state = AHEAD_PACED;
+}
+
+/* By what was sent: while all pages were counted, the source would write more than a short round has. */
+static void judge_paced_round(struct capture_ahead *a)
+{
+	a->in_vain += a->before && a->pages * 100 > a->before * LESS_PERCENT;
+	a->before = a->pages;
+	if (a->pages <= 2 * LITTLE_PAGES || a->in_vain == ROUNDS_IN_VAIN || a->round >= ROUNDS_MAX)
+		a->state = AHEAD_DONE;
+}
+
+static void end_round(const struct capture *c, struct capture_ahead *a)
+{
 	a->round++;
+	if (a->state == AHEAD_PACED)
+		judge_paced_round(a);
+	else
+		judge_free_round(c, a);
 	a->pages = a->i = a->at = 0;
-	if (r < 0 || changed <= LITTLE_PAGES || a->round >= ROUNDS_MAX)
-		return true;
-	if (a->paced)
-		return changed * 100 > sent * LESS_PERCENT && ++a->in_vain == ROUNDS_IN_VAIN;
-	a->paced = changed * 100 > sent * LESS_PERCENT || a->round >= ROUNDS_FREE;
-	return false;
+}
+
+/* Up to where the present mapping is searched for one answer. */
+static uint64_t slice_end(const struct capture_ahead *a, const struct image_vma *v)
+{
+	uint64_t part = (v->end - v->start) / SLICES_MOST & ~(IMAGE_PAGE - 1), size = part > SLICE ? part : SLICE;
+
+	return a->state == AHEAD_PACED && a->at + size < v->end ? a->at + size : v->end;
 }
 
 /* The source may have unmapped some of them just now. Those that are there have to go: they count as sent. */
@@ -102,23 +126,31 @@ int capture_ahead(struct capture *c, struct capture_ahead *a, struct link *link,
 	struct wire_precopy_part m = {0};
 	int r = 0;
 
-	while (r == 0 && room && a->i < a->maps.n) {
+	/* Home has more than one request under way, so some come after the end. */
+	while (r == 0 && room && a->i < a->maps.n && a->state != AHEAD_DONE) {
 		const struct image_vma *v = &a->maps.v[a->i];
+		uint64_t end;
 
 		a->at = a->at > v->start ? a->at : v->start;
+		end = slice_end(a, v);
 		/* What was unmapped or replaced since is no longer ours to send ahead. */
-		if (a->at >= v->end || pages_take(c->pagemap_fd, a->at, v->end, room, !a->round, &at, &pages) < 0 ||
-		    !pages) {
+		if (a->at >= end || pages_take(c->pagemap_fd, a->at, end, room, !a->round, &at, &pages) < 0 ||
+		    (!pages && end == v->end)) {
 			a->i++;
 			continue;
+		}
+		if (!pages) {
+			a->at = end;
+			break;
 		}
 		r = send_what_is_there(&s, at, pages);
 		a->at = at + pages * IMAGE_PAGE;
 		a->pages += pages;
 		room -= pages;
 	}
-	if (r == 0 && a->i == a->maps.n)
-		m.done = end_of_round(c, a);
+	if (r == 0 && a->i == a->maps.n && a->state != AHEAD_DONE)
+		end_round(c, a);
+	m.done = a->state == AHEAD_DONE;
 	return r < 0 ? r : wire_precopy_part_encode(&m, link_out(link));
 }
 
