@@ -24,18 +24,23 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../image/capture.h"
+#include "../image/layout.h"
 
 #define AT_ONCE 32 /* pages of a request for what comes next; a call of the guest may have to wait for such answers */
 #define IDLE_SECONDS 2
 #define UNDER_WAY 2 /* requests, so that home always has one */
 #define QUIET_NS NSEC_PER_MSEC /* without a wait for a page, before others come that nobody has asked for */
 #define CHANGE_NS (20 * NSEC_PER_USEC)
+#define RELEASE_BYTES (64ULL << 20) /* at a time */
+#define RELEASE_PARTS 1024 /* at most, of one mapping, which may be huge and empty */
+#define RELEASE_NS (500 * NSEC_PER_USEC) /* for parts in a row, and for the guest afterwards */
 #define LOOKS 64 /* at places that are foreseen, and may be there already */
 
 /* A kernel that can track what is written does so: agent_prepare() has asked it. */
@@ -151,7 +156,8 @@ static void end_postcopy(struct agent *a)
 	buf_release(&a->postcopy->asked);
 	(void)close(a->postcopy->uffd);
 	a->postcopy->uffd = -1;
-	a->postcopy->moved = false;
+	a->postcopy->moved = a->postcopy->remaps = false;
+	a->postcopy->released = 0;
 	missing_release(&a->postcopy->missing);
 	if (wire_postcopy_done_encode(&(struct wire_postcopy_done){0}, link_out(a->link)) < 0)
 		out_of_memory(a);
@@ -159,6 +165,47 @@ static void end_postcopy(struct agent *a)
 }
 
 static void on_quiet(void *arg);
+
+/* False: no part is left, or it cannot be split off. Never a file's range, which a kernel may take from the other
+ * userfaultfd. */
+static bool release_part(struct agent *a)
+{
+	struct agent_postcopy *p = a->postcopy;
+	uint64_t start, end, size;
+
+	if (!layout_next_memory(&a->b, p->released, &start, &end))
+		return false;
+	size = MAX((end - maps_find(&a->b.target, start)->start) / RELEASE_PARTS, RELEASE_BYTES);
+	p->released = end - start <= size ? end : (start + size) / RELEASE_BYTES * RELEASE_BYTES;
+	/* EINVAL: the guest has unmapped it. */
+	return ioctl(p->uffd, UFFDIO_UNREGISTER, &(struct uffdio_range){start, p->released - start}) == 0 ||
+	       errno == EINVAL;
+}
+
+/* The kernel takes the write protection off each page, 20 ms for a GiB, and neither the guest's page faults nor its
+ * calls are served meanwhile: userfaultfd_clear_vma() in mm/userfaultfd.c. So big mappings go part by part. That splits
+ * them for the time, which would fail an mremap(2) that is still under way. */
+static void release_some(struct agent *a)
+{
+	struct agent_postcopy *p = a->postcopy;
+	uint64_t until = clock_mono_ns() + RELEASE_NS;
+	bool more = p->track && !p->remaps && !p->moved;
+
+	if (more && p->quiet)
+		return;
+	while (more && clock_mono_ns() < until)
+		more = release_part(a);
+	if (more)
+		p->quiet = loop_add_timer(a->loop, clock_mono_ns() + RELEASE_NS, on_quiet, a);
+	if (!more || !p->quiet)
+		end_postcopy(a);
+}
+
+void postcopy_finish_release(struct agent *a)
+{
+	if (a->postcopy->released)
+		end_postcopy(a);
+}
 
 /* Whoever touches its memory at random would only wait for longer if more was under way. And we go before the guest
  * where there are not enough processors (src/base/prompt.h). */
@@ -226,7 +273,7 @@ static void ask_on(struct agent *a, bool all)
 	if (a->state == AGENT_FROZEN || (p->leaves && !all))
 		return;
 	if (!p->missing.n && !requests_open(p))
-		end_postcopy(a);
+		(all ? end_postcopy : release_some)(a);
 	while (p->missing.n && !p->idle && requests_open(p) < UNDER_WAY && !begins_program(a) &&
 	       (all || !holds_back(a)) && (ask_foreseen(a) || ask_next(a)))
 		;
@@ -397,6 +444,8 @@ void postcopy_finish(struct agent *a)
 /* The kernel tells of a move when it is done, so the news of two threads may come in the wrong order. */
 void postcopy_before_remap(struct agent *a, uint64_t addr, uint64_t n)
 {
+	postcopy_finish_release(a);
+	a->postcopy->remaps = a->postcopy->watch;
 	while (a->threads_n > 1 && postcopy_absent(a, addr, n)) {
 		const struct missing_part *part = missing_from(&a->postcopy->missing, addr);
 
@@ -427,6 +476,7 @@ void postcopy_present(struct agent *a, uint64_t addr, uint64_t n)
 
 bool postcopy_hold(struct agent *a)
 {
+	postcopy_finish_release(a);
 	take_news(a);
 	if (!a->postcopy->watch || !a->postcopy->track || a->postcopy->moved)
 		return false;

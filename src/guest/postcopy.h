@@ -17,6 +17,8 @@ struct agent_postcopy {
 	uint64_t next; /* address of the guest from which on to ask for the rest */
 	uint64_t waited_ns; /* when it has last waited for a page */
 	struct loop_watch *quiet; /* asks on when it has not done so for a while */
+	uint64_t released; /* all has come, and memory below this address is the kernel's alone again; or 0 */
+	bool remaps; /* the guest has called mremap(2) meanwhile */
 	bool moved; /* some of it is not where home has it */
 	bool track; /* the kernel tells what was written since it came */
 	bool leaves; /* the guest is about to go home, where the rest is: only what it waits for comes */
@@ -33,6 +35,8 @@ void postcopy_go_on(struct agent *a); /* at each LINK_PING: what paused may go o
 int postcopy_reply(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* POSTCOPY_REPLY */
 /* Returns when all is here. */
 void postcopy_finish(struct agent *a);
+/* The same, if that takes no trip. For who relies on what is tracked, or on mappings being whole. */
+void postcopy_finish_release(struct agent *a);
 /* Can home do without what is missing here, and what was not written? Then the memory that an image is made from is
  * here when this returns. False: all has to be here. */
 bool postcopy_hold(struct agent *a);

@@ -172,6 +172,7 @@ int precopy_begin(struct agent *a, const struct image_maps *maps)
 	struct capture c = {.t = main_tracee(a), .maps = maps, .pagemap_fd = a->pagemap, .track = a->track};
 	int r;
 
+	postcopy_finish_release(a);
 	if (a->postcopy->watch)
 		c.track = a->postcopy->track && !a->postcopy->moved;
 	r = capture_choose(&c, &a->precopy, a->postcopy->watch ? -1 : a->uffd, a->link);

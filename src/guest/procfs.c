@@ -36,6 +36,7 @@ static int read_text(struct agent *a, enum view_kind kind, char **ret, size_t *r
 	char path[60];
 	int r;
 
+	postcopy_finish_release(a);
 	(void)snprintf(path, sizeof(path), "/proc/%d/%s", main_tracee(a)->pid, itself ? view_name(kind) : "maps");
 	r = file_read_all(path, VIEW_TEXT_MAX, ret, ret_len);
 	if (r >= 0)

@@ -454,10 +454,10 @@ print(all_of(big))
 
 
 @contextlib.contextmanager
-def without_its_memory(y: Yard, text: str) -> Iterator[promises.Program]:
+def without_its_memory(y: Yard, text: str, at_home: str = '') -> Iterator[promises.Program]:
     """It runs on h1 and gets only the pages that it touches. In the end it says what it says unmoved."""
     prelude = "def waits(name): return 'GODWIT_GO' in os.environ and not os.path.exists(name)\npause()\nos.mkdir('begun')\n"
-    argv = [sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + prelude + text]
+    argv = [sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + at_home + prelude + text]
     want = promises.unmoved(argv)
     with contextlib.closing(promises.Program(argv, boundaries=True)) as p:
         assert promises.at_pause(y, p), 'it has ended'
@@ -497,6 +497,26 @@ print(all_of(q, 100), all_of(big))
         r, _, _, _, why = y.move(p.pid, 'home')
         assert r == 0, f'it does not come home: {why}'
         os.mkdir(f'{p.dir}/home')
+    return [], ''
+
+
+def released_in_parts(y: Yard, _: str) -> tuple[list[str], str]:
+    """When all has come, big mappings stop being watched part by part. They end up whole, and a file in one of them is still served."""
+    text = '''
+with open('f', 'wb') as f: f.write(b'file' * 1024)
+c.mmap(wide + 40000 * PAGE, PAGE, 1, PRIVATE | FIXED, os.open('f', os.O_RDONLY), 0)
+os.mkdir('mapped')
+while waits('end'): select.select([], [], [], 0.01)
+print(page(wide + 40000 * PAGE)[:8], number(wide + 20000 * PAGE), number(wide + 39000 * PAGE))
+print(number(c.mremap(wide, 40000 * PAGE, 50000 * PAGE, 1, None) + 1000 * PAGE))
+'''
+    with without_its_memory(y, text, 'wide = new(80000)\nput(wide, 1, 2000)\nput(wide + 39000 * PAGE, 5)\n') as p:
+        promises.wait_until('it has mapped the file', lambda: os.path.isdir(f'{p.dir}/mapped'), 30, y.pump)
+        promises.wait_until('home has its memory free', lambda: resident(p.pid) < 5e6, 30, y.pump)
+        with open(f'/proc/{promises.guest_of(y, p.pid)}/maps') as f:
+            ranges = [[int(x, 16) for x in line.split()[0].split('-')] for line in f]
+        assert sum(end - start >= 39999 * 4096 for start, end in ranges) == 2, 'a mapping stays split'
+        os.mkdir(f'{p.dir}/end')
     return [], ''
 
 
@@ -581,7 +601,7 @@ def run(argv):
     os.environ.setdefault('YARD_LOG', f'{tempfile.gettempdir()}/yard.log')
     journeys = {'journey': journey, 'needs-home': needs_home, 'needs-home-again': needs_home, **dict.fromkeys(BUSY_WITH, coming),
                 'called-early': lambda y, _: coming(y, 'running', True), 'drops-early': lambda y, _: coming(y, 'drops', True),
-                'moved-while-coming': moved_while_coming, 'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered}
+                'moved-while-coming': moved_while_coming, 'released-in-parts': released_in_parts, 'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered}
     names = promises.names_of(argv) or [*journeys, *CASES]
     bad = promises.in_parallel(names, lambda y, name: journeys.get(name, one)(y, name))
     assert not bad, f'{len(bad)} of {len(names)} are wrong'
