@@ -4,15 +4,17 @@
  * time, and the rest now and then: page after page at random, or in an ORDER: up, down, or by a stride. It samples the
  * monotonic clock about each 50 us and says what its longest standstill was: what a freeze is, as the frozen one sees
  * it. With the ORDER "apart" it goes up, and each page is a mapping of its own, with one behind it that nobody may
- * touch.
+ * touch. With "calls" it goes up, and makes a call at each sample that only its home can answer.
  *
  * Each 50 ms it appends a line to standard output: NOW GAP BEGIN, in ns of CLOCK_MONOTONIC: the longest time between
  * two samples since the line before, and where it began. The first line is "ready".
  * It runs until it is killed.
  * Promise: notices when a page comes back from a move with other content, says so, and ends with 3.
- * Must not: make system calls between two samples but the clock's; use a signal, which would bring a guest home.
+ * Must not: otherwise make system calls between two samples but the clock's; use a signal, which would bring a guest
+ * home.
  */
 #include <inttypes.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -73,11 +75,12 @@ static void work(uint64_t *page, uint64_t number)
 /* By how many pages each step goes on; 0: at random. -1: there is no such order. */
 static int64_t step_of(const char *order, uint64_t busy)
 {
-	return !strcmp(order, "random")                          ? 0
-	       : !strcmp(order, "up") || !strcmp(order, "apart") ? 1
-	       : !strcmp(order, "down")                          ? (int64_t)busy - 1
-	       : !strcmp(order, "stride")                        ? STRIDE
-								 : -1;
+	if (!strcmp(order, "up") || !strcmp(order, "apart") || !strcmp(order, "calls"))
+		return 1;
+	return !strcmp(order, "random")   ? 0
+	       : !strcmp(order, "down")   ? (int64_t)busy - 1
+	       : !strcmp(order, "stride") ? STRIDE
+					  : -1;
 }
 
 int main(int argc, char **argv)
@@ -87,13 +90,14 @@ int main(int argc, char **argv)
 	int64_t step = step_of(argc >= 4 ? argv[3] : "random", busy);
 	uint64_t before, line, gap = 0, begin = 0, at = 0;
 	size_t words = argc >= 4 && !strcmp(argv[3], "apart") ? 2 * WORDS : WORDS; /* from one page to the next */
+	bool calls = argc >= 4 && !strcmp(argv[3], "calls");
 	uint64_t *memory;
 
 	memory = mib ? mmap(NULL, pages * words * sizeof(*memory), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS,
 			    -1, 0)
 		     : MAP_FAILED;
 	if (memory == MAP_FAILED || !busy || busy > pages || step < 0) {
-		(void)fprintf(stderr, "usage: bench-memory MIB [BUSY [random|up|down|stride|apart]]\n");
+		(void)fprintf(stderr, "usage: bench-memory MIB [BUSY [random|up|down|stride|apart|calls]]\n");
 		return 2;
 	}
 	for (uint64_t i = 0; i < pages; i++) {
@@ -117,6 +121,8 @@ int main(int argc, char **argv)
 			at = (step ? at + (uint64_t)step : luck) % busy;
 			work(memory + at * words, at);
 		}
+		if (calls)
+			(void)getppid();
 		t = now_ns();
 		if (t - before > gap) {
 			gap = t - before;

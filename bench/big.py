@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The longest gap that a process sees when it is called home while its memory still follows it, or has very many mappings.
+"""The longest gap that a process sees when it is called home while its memory still follows it, makes calls while it leaves, or has very many mappings.
 
 Promise: a page that has changed on the way fails the bench. Must not: wait for the memory before it calls the process home.
 """
@@ -30,6 +30,22 @@ def called_early(yard: Yard, mib: int, directory: str) -> tuple[float, float]:
         subject.end()
 
 
+def calling(yard: Yard, mib: int, directory: str) -> tuple[float, float]:
+    """Until all its memory has followed, and home has dropped it."""
+    def is_free() -> bool:
+        with open(f'/proc/{subject.pid}/statm') as f:
+            return int(f.read().split()[1]) < BUSY << 8
+    subject = Subject(mib, directory, BUSY, 'calls')
+    try:
+        begin = time.monotonic_ns()
+        move(yard, subject, 'n2')
+        yard.move(subject.pid, 'n2')  # answered when all has come
+        measure.wait_until('home has its memory free', is_free)
+        return subject.gaps_ms(begin)
+    finally:
+        subject.end()
+
+
 def many_mappings(yard: Yard, mappings: int, directory: str) -> list[tuple[float, float]]:
     subject = Subject(max(BUSY, mappings // 512), directory, BUSY, 'apart')
     try:
@@ -39,22 +55,26 @@ def many_mappings(yard: Yard, mappings: int, directory: str) -> list[tuple[float
 
 
 def bench() -> None:
-    a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], mib=(3584, 'size of the process that is called home'),
+    a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], mib=(3584, 'size of the big process'),
                           mappings=(60000, 'of the other one, half of them with a page'))
     results = measure.Results(a.out)
-    early, many = [], []
+    early, calls, many = [], [], []
     yard = Yard()
     try:
-        for _, what in measure.turns(a.rounds, ['early', 'many']):
+        for _, what in measure.turns(a.rounds, ['early', 'calls', 'many']):
             with tempfile.TemporaryDirectory(dir='/dev/shm') as directory:
                 if what == 'early':
                     early.append(called_early(yard, a.mib, directory))
+                elif what == 'calls':
+                    calls.append(calling(yard, a.mib, directory))
                 else:
                     many.append(many_mappings(yard, a.mappings, directory))
     finally:
         yard.close()
     results.row(f'freeze, {a.mib} MiB that are rewritten in order, called home while they still follow', [r[0] for r in early], 'ms', target=20)
     results.row(WITHOUT_PAUSES, [r[1] for r in early], 'ms')
+    results.row(f'freeze, {a.mib} MiB that make calls, from home to a host until home has dropped them', [r[0] for r in calls], 'ms', target=20)
+    results.row(WITHOUT_PAUSES, [r[1] for r in calls], 'ms')
     for k, way in enumerate(WAYS):
         results.row(f'freeze, {a.mappings} mappings, {way}', [r[k][0] for r in many], 'ms', target=100)
         results.row(WITHOUT_PAUSES, [r[k][1] for r in many], 'ms')

@@ -38,6 +38,7 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
@@ -47,6 +48,9 @@
 #include "../base/log.h"
 #include "../wire/reasons.h"
 
+#define PART_BYTES (16ULL << 20) /* of memory are dropped at a time, in 1.5 ms */
+#define PARTS_MOST 1024 /* of one mapping, which may be huge and empty */
+#define HUGE_PAGE (2ULL << 20)
 #define STEP_NS (5 * NSEC_PER_SEC)
 #define ASLEEP_MARK 0xd3b07e1f9a64c285ULL /* in a register that pause() does not read; any rare value */
 #define SETTLE_NS (2 * NSEC_PER_SEC)
@@ -111,23 +115,52 @@ static int list_kept(const struct shepherd *s, struct image_maps *ret)
 
 /* In few calls, each of which costs two stops: gaps make madvise(2) say -ENOMEM, but only after all the rest was
  * dropped. */
-int deputy_drop_memory(struct deputy *d)
+static int drop_range(struct deputy *d, const struct image_maps *kept, uint64_t at, uint64_t end)
 {
-	const struct image_maps *maps = &d->s->maps;
-	uint64_t at = maps->n ? maps->v[0].start : 0, end = maps->n ? maps->v[maps->n - 1].end : 0;
-	struct image_maps kept;
-	int r;
+	int r = 0;
 
-	maps_init(&kept);
-	r = list_kept(d->s, &kept);
-	for (size_t i = 0; r == 0 && i <= kept.n && at < end; i++) {
-		uint64_t until = i < kept.n && kept.v[i].start < end ? kept.v[i].start : end;
+	for (size_t i = 0; r == 0 && i <= kept->n && at < end; i++) {
+		uint64_t until = i < kept->n && kept->v[i].start < end ? kept->v[i].start : end;
 		int64_t v;
 
 		if (at < until)
 			r = tracee_syscall(&d->t, &v, SYS_madvise, at, until - at, DONTNEED_LOCKED, 0, 0, 0);
-		if (i < kept.n && kept.v[i].end > at)
-			at = kept.v[i].end;
+		if (i < kept->n && kept->v[i].end > at)
+			at = kept->v[i].end;
+	}
+	return r;
+}
+
+/* Up to where the mappings from `at` on make one part. */
+static uint64_t part_end(const struct image_maps *maps, uint64_t at)
+{
+	uint64_t bytes = 0;
+
+	for (size_t i = maps_above(maps->v, maps->n, sizeof(*maps->v), at); i < maps->n; i++) {
+		const struct image_vma *v = &maps->v[i];
+		uint64_t start = MAX(at, v->start), most = MAX(PART_BYTES, (v->end - v->start) / PARTS_MOST);
+
+		if (bytes + (v->end - start) > most)
+			return (start + (most - MIN(bytes, most)) + HUGE_PAGE) / HUGE_PAGE * HUGE_PAGE;
+		bytes += v->end - start;
+	}
+	return UINT64_MAX;
+}
+
+int deputy_drop_memory(struct deputy *d, uint64_t *at, uint64_t until_ns)
+{
+	_cleanup_(maps_release) struct image_maps kept = {0};
+	const struct image_maps *maps = &d->s->maps;
+	uint64_t end = maps->n ? maps->v[maps->n - 1].end : 0;
+	int r = list_kept(d->s, &kept);
+
+	for (*at = MAX(*at, maps->n ? maps->v[0].start : 0); r == 0 && *at < end;) {
+		uint64_t from = *at;
+
+		*at = until_ns == UINT64_MAX ? end : MIN(part_end(maps, from), end);
+		r = drop_range(d, &kept, from, *at);
+		if (r == 0 && *at < end && clock_mono_ns() >= until_ns)
+			return 1;
 	}
 	/* Of shared memory that only drops this task's view. */
 	for (size_t i = 0; r == 0 && i < maps->n; i++) {
@@ -137,7 +170,6 @@ int deputy_drop_memory(struct deputy *d)
 		if ((m->flags & VMA_NAMELESS) && !(m->flags & VMA_FILED) && maps_free(&kept, m->start, m->end))
 			r = tracee_syscall(&d->t, &v, SYS_madvise, m->start, m->end - m->start, MADV_REMOVE, 0, 0, 0);
 	}
-	maps_release(&kept);
 	return r;
 }
 
@@ -228,7 +260,7 @@ int deputy_make(struct shepherd *s, struct err *e)
 		d->scratch_size = 0;
 	}
 	if (r == 0)
-		r = deputy_drop_memory(s->threads[0]);
+		r = deputy_drop_memory(s->threads[0], &(uint64_t){0}, UINT64_MAX);
 	/* Segments and flags of a task; the rest is set for each call. */
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = tracee_get_regs(&s->threads[i]->t, &s->threads[i]->idle_regs);

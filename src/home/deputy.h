@@ -124,8 +124,8 @@ uint64_t deputy_deadline(const struct deputy *d);
 /* After STARTED: all become idle, and memory is dropped, unless the guest has yet to get it. */
 int deputy_make(struct shepherd *s, struct err *e) _must_check_;
 /* This one stands, with all its signals blocked: drops every page that only the process has, but what a call is using
- * and what the guest has yet to get. */
-int deputy_drop_memory(struct deputy *d) _must_check_;
+ * and what the guest has yet to get. It begins at the address *at. 1: the time is up, and *at is where to go on. */
+int deputy_drop_memory(struct deputy *d, uint64_t *at, uint64_t until_ns) _must_check_;
 /* A deputy that is in no call stands, with all its signals blocked, for calls of ours; and goes back to what it did.
  * NULL: it failed, or there is none at the moment (*ret_error: 0); as soon as there is, deputy_is_free() is called. */
 struct deputy *deputy_borrow(struct shepherd *s, int *ret_error);

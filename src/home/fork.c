@@ -163,6 +163,7 @@ static void forget_maker(struct shepherd *s)
 	terminal_forget(s);
 	direct_forget(s);
 	names_forget(s);
+	s->postcopy->dropped.pause = NULL;
 	s->postcopy->drop |= s->precopy->kept;
 	precopy_forget(s);
 	s->calls = s->bytes_in = s->bytes_out = s->rss = s->cpu_us = s->cpu_sys_us = 0;

@@ -29,8 +29,11 @@
 #include <unistd.h>
 
 #include "../base/clock.h"
+#include "../base/fault.h"
 #include "../wire/reasons.h"
 
+#define DROP_NS NSEC_PER_MSEC /* for dropping memory, and for calls afterwards */
+#define DROP_SHARE 8 /* this part of the time since the last turn is added */
 #define LATER_MAX ((size_t)64 << 20) /* bytes of what a host may leave to later: four million ranges */
 
 /* ---- from another host ----------------------------------------------------------------------------------------- */
@@ -253,17 +256,44 @@ void postcopy_done(struct shepherd *s)
 	postcopy_forget(s);
 }
 
+static void on_pause_end(void *arg)
+{
+	struct shepherd *s = arg;
+
+	s->postcopy->dropped.pause = NULL;
+	if (postcopy_drop(s) < 0)
+		s->news = true; /* killed meanwhile */
+}
+
+/* The kernel needs 100 ms for a GiB. A deputy that is rarely free drops more at a time. */
 int postcopy_drop(struct shepherd *s)
 {
+	struct postcopy *p = s->postcopy;
 	struct deputy *d;
+	uint64_t now, turn, pause = DROP_NS;
 	int r;
 
-	if (!s->postcopy->drop || shepherd_moves(s))
+	if (!p->drop || p->dropped.pause || shepherd_moves(s))
 		return 0;
 	d = deputy_borrow(s, &r);
 	if (!d)
 		return r; /* all of them are in a call: later */
-	s->postcopy->drop = false;
-	r = deputy_drop_memory(d);
-	return r < 0 ? r : deputy_give_back(d);
+	now = clock_mono_ns();
+	turn = DROP_NS + (p->dropped.ns ? now - p->dropped.ns : 0) / DROP_SHARE;
+	if (fault_point(FAULT_SHEP_DROP) < 0) {
+		turn = 0;
+		pause = NSEC_PER_SEC / 2;
+	}
+	r = deputy_drop_memory(d, &p->dropped.at, now + turn);
+	p->drop = r > 0;
+	p->dropped.ns = clock_mono_ns();
+	if (p->drop)
+		p->dropped.pause = loop_add_timer(s->loop, p->dropped.ns + pause, on_pause_end, s);
+	else
+		p->dropped.at = p->dropped.ns = 0;
+	if (r >= 0)
+		r = deputy_give_back(d);
+	if (r == 0 && !p->drop)
+		precopy_make_room(s);
+	return r;
 }

@@ -9,6 +9,10 @@ struct postcopy {
 	bool wanted; /* in the move that has begun */
 	bool kept; /* the deputy has memory that the guest does not have yet */
 	bool drop; /* the deputy has memory that nobody needs any more */
+	struct { /* how far that has gone, if it takes several turns */
+		uint64_t at, ns;
+		struct loop_watch *pause;
+	} dropped;
 	bool held; /* the process comes home, and needs only what it has written on its host */
 	bool changed; /* that has failed once: it needs all */
 	int pagemap; /* of the deputy, while `kept` */
@@ -37,7 +41,8 @@ static inline bool postcopy_under_way(const struct shepherd *s)
 bool postcopy_hold(struct shepherd *s);
 void postcopy_lost(struct shepherd *s) __attribute__((noreturn)); /* the node that it has left, which still had some */
 void postcopy_settle(struct shepherd *s); /* before a move: what was asked of that host is answered */
-/* The deputy's memory goes as soon as one of its threads can be asked for it. */
+/* The deputy's memory goes as soon as one of its threads can be asked for it; a part at a time, with calls in between.
+ */
 int postcopy_drop(struct shepherd *s) _must_check_;
 
 #endif

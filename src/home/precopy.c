@@ -134,9 +134,6 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 	own = r == 0 ? mappings_now(s, e) : NULL;
 	if (r == 0)
 		r = own ? builder_set_current(&b, own, e) : -EIO;
-	if (r == 0 && s->postcopy->drop) /* not after pages have come */
-		r = deputy_drop_memory(d);
-	s->postcopy->drop = false;
 	if (r == 0)
 		r = save_used(d, &used);
 	while (r == 0 && wire_vma_next(&vmas, &v)) {
@@ -182,6 +179,10 @@ static void on_late(void *arg)
 	struct shepherd *s = arg;
 
 	s->precopy->late = NULL;
+	if (clock_mono_ns() < s->postcopy->dropped.ns + ROOM_NS) /* its old memory is still going */
+		s->precopy->late = loop_add_timer(s->loop, clock_mono_ns() + ROOM_NS, on_late, s);
+	if (s->precopy->late)
+		return;
 	log_info("process %d stands still for all its memory: there is no room for it at home yet", s->pid);
 	end_wait(s, PRECOPY_READY);
 }
@@ -192,8 +193,9 @@ void precopy_make_room(struct shepherd *s)
 	struct err e = {0};
 	int r;
 
+	/* Old memory must not be dropped after pages have come. */
 	if (s->precopy->state != PRECOPY_WAITS || shepherd_moves(s) || s->precopy->tries >= TRIES ||
-	    mappings_are_coming(s))
+	    mappings_are_coming(s) || s->postcopy->drop)
 		return;
 	r = wire_precopy_vmas_decode(&m, buf_head(&s->precopy->vmas), s->precopy->vmas.len);
 	if (r == 0)

@@ -9,6 +9,7 @@ no page comes to the host that nothing has asked for.
   big.py [CASE...]
 """
 import contextlib
+import errno
 import os
 import re
 import signal
@@ -520,6 +521,38 @@ print(number(c.mremap(wide, 40000 * PAGE, 50000 * PAGE, 1, None) + 1000 * PAGE))
     return [], ''
 
 
+HALF_DROPPED = {'half-dropped-home': 'home', 'half-dropped-on': 'h2', 'half-dropped-forks': 'os.waitpid(os.fork() or os._exit(0), 0)',
+                'half-dropped-needs-home': 'c.msync(at(0), PAGE, 4)'}
+
+
+def half_dropped(y: Yard, name: str) -> tuple[list[str], str]:
+    """Home serves calls while it drops its copy of the memory, and anything may come in between."""
+    what, pages = HALF_DROPPED[name], 16000
+    moves = what.isalnum()
+    text = f'''
+while waits('go'): select.select([], [], [], 0.005)
+put(more, 9, 100)
+os.mkdir('served')
+{'' if moves else what}
+while waits('end'): select.select([], [], [], 0.005)
+print(all_of(big), all_of(more, {pages}))
+'''
+    y.send(f'fault shepherd {",".join(f"shep-drop:{i}" for i in (1, 2, 3))}')
+    with without_its_memory(y, text, f'more = new({pages})\nput(more, 1, {pages})\n') as p:
+        y.send('fault shepherd -')
+        assert y.move(p.pid, 'h1')[0] == -errno.EALREADY  # answered when all has come
+        assert resident(p.pid) > 20e6, 'home drops all at once'
+        os.mkdir(f'{p.dir}/go')
+        promises.wait_until('its calls are served', lambda: os.path.isdir(f'{p.dir}/served'), 30, y.pump)
+        if moves:
+            r, _, _, _, why = y.move(p.pid, what)
+            assert r == 0, f'it does not go to {what}: {why}'
+        if not name.endswith('home'):
+            promises.wait_until('home has its memory free', lambda: resident(p.pid) < 5e6, 30, y.pump)
+        os.mkdir(f'{p.dir}/end')
+    return [], ''
+
+
 def order_fails_early(y: Yard, _: str) -> tuple[list[str], str]:
     """An order to come home that has failed during post-copy is not carried out after it."""
     y.send('fault shepherd shep-rebuilt:1')
@@ -601,7 +634,8 @@ def run(argv):
     os.environ.setdefault('YARD_LOG', f'{tempfile.gettempdir()}/yard.log')
     journeys = {'journey': journey, 'needs-home': needs_home, 'needs-home-again': needs_home, **dict.fromkeys(BUSY_WITH, coming),
                 'called-early': lambda y, _: coming(y, 'running', True), 'drops-early': lambda y, _: coming(y, 'drops', True),
-                'moved-while-coming': moved_while_coming, 'released-in-parts': released_in_parts, 'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered}
+                'moved-while-coming': moved_while_coming, 'released-in-parts': released_in_parts, **dict.fromkeys(HALF_DROPPED, half_dropped),
+                'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered}
     names = promises.names_of(argv) or [*journeys, *CASES]
     bad = promises.in_parallel(names, lambda y, name: journeys.get(name, one)(y, name))
     assert not bad, f'{len(bad)} of {len(names)} are wrong'

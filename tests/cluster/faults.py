@@ -70,7 +70,7 @@ CASES = {
     'guest-started': [('out', 1, STAYS, STAYS), ('on', 1, STAYS, STAYS)],
     'guest-call': [('call', 1, LOST, LOST)],
     # Needs a program that maps files: mapped.py has it; or a big one: big.py.
-    'guest-map': [], 'guest-postcopy': [],
+    'guest-map': [], 'guest-postcopy': [], 'shep-drop': [],
     # Or one that forks: family.py has them.
     'shep-fork': [], 'shep-birth': [], 'guest-fork': [], 'guest-track': [],
     # One that guards pages: confined.py; that gets signals in its calls: signals.py.
