@@ -329,7 +329,9 @@ static int build_one(struct agent *a, struct image_thread *image, struct err *e)
 	struct tracee *t = main_tracee(a);
 	struct guest_thread *g;
 	int64_t tid = 0;
-	int r = thread_next_id(a, image->tid);
+	/* Nobody else makes tasks in the namespace yet, and the kernel counts up. */
+	bool follows = a->threads_n > 1 && image->tid == a->threads[a->threads_n - 1]->image->tid + 1;
+	int r = follows ? 0 : thread_next_id(a, image->tid);
 
 	if (r == 0)
 		r = tracee_syscall(t, &tid, SYS_clone, IMAGE_THREAD_FLAGS | CLONE_SYSVSEM, 0, 0, 0, 0, 0);

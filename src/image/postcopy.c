@@ -53,9 +53,14 @@ static int send_hot_pages(struct sender *s, uint64_t start, uint64_t end, const 
 {
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < n && pages[i] < end; i++) {
-		if (pages[i] >= start && (!i || pages[i] != pages[i - 1]))
-			r = send_pages(s, pages[i], 1);
+	for (size_t i = 0; r == 0 && i < n && pages[i] < end;) {
+		uint64_t first = pages[i++], until = first + IMAGE_PAGE;
+
+		if (first < start)
+			continue;
+		for (; i < n && pages[i] <= until && pages[i] < end; i++)
+			until = pages[i] + IMAGE_PAGE;
+		r = send_pages(s, first, (until - first) / IMAGE_PAGE);
 	}
 	return r;
 }
