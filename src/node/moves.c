@@ -16,7 +16,6 @@
  */
 #include <assert.h>
 #include <errno.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,19 +23,16 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "config.h"
-#include "cpu.h"
 #include "helpers.h"
-#include "job_limits.h"
 #include "json.h"
 #include "launcher.h"
 #include "lives.h"
 #include "members.h"
 #include "metrics.h"
-#include "moves.h"
+#include "move.h"
 #include "node.h"
 #include "peers.h"
 #include "placement.h"
-#include "policy.h"
 #include "processes.h"
 #include "random.h"
 #include "reach.h"
@@ -48,8 +44,6 @@
 #define ORDER_MORE_NS (5 * NSEC_PER_SEC) /* a shepherd of version 0.1.0 has a deadline, and ours is longer by that */
 #define SILENT_NS (3 * NSEC_PER_SEC)
 
-enum move_state { MOVE_MEMORY, MOVE_OFFER, MOVE_LAUNCH, MOVE_ORDERED, MOVE_DONE, MOVE__MAX };
-
 static const char *const state_names[] = {"memory", "offer", "launch", "ordered", "done"};
 
 static_assert(ARRAY_SIZE(state_names) == MOVE__MAX, "each state has a name");
@@ -58,35 +52,6 @@ static_assert(ARRAY_SIZE(state_names) == MOVE__MAX, "each state has a name");
 static const uint64_t state_ns[] = {ORDER_MORE_NS, OFFER_NS, LAUNCH_NS, ORDER_MORE_NS, 0};
 
 static_assert(ARRAY_SIZE(state_ns) == MOVE__MAX, "each state has a deadline");
-
-struct move {
-	struct move *next;
-	struct node *node;
-	struct tracked *t; /* NULL: the process has ended */
-	pid_t pid;
-	uint64_t start_time;
-	char comm[16];
-	uint64_t mig;
-	enum move_state state;
-	char from[NODE_NAME_MAX + 1], to[NODE_NAME_MAX + 1]; /* node names */
-	bool home; /* `to` is this node */
-	bool look; /* dry run without a target */
-	bool dry_run;
-	enum move_cause cause;
-	bool counted; /* the policy was told, and is to be told of the end */
-	bool settled; /* the target keeps nothing for this move, or may be building: it is not told to forget it */
-	bool met; /* meet_at_home() has given it a second shepherd; it gets no third */
-	uint64_t link_id;
-	uint8_t psk[64];
-	size_t psk_len;
-	struct launch *launch;
-	struct loop_watch *deadline;
-	json_t *refusals; /* dry run */
-	move_fn fn;
-	void *arg;
-	struct err *at_once; /* while move_start() runs: a failure goes there, and to nobody else */
-	bool *ended_at_once;
-};
 
 const char *move_state_name(unsigned state)
 {
@@ -176,86 +141,6 @@ static void log_move(const struct move *m, const struct move_result *r)
 			 r->err.text, reason_word(r->err.reason), state_names[m->state]);
 }
 
-static void cancel_offer(struct move *m)
-{
-	struct wire_peer_cancel c = {.mig = m->mig};
-	struct peer *p = peer_find(m->node, m->to);
-
-	if (!p || m->home || m->look || m->state == MOVE_MEMORY || fault_point(FAULT_MOVE_CANCEL) < 0)
-		return; /* a target that hears nothing drops the agent at its own deadline */
-	(void)!peer_send(p, NODE_FRAME(m->node, peer_cancel, &c), NULL);
-}
-
-/* ---- what the policy has to know ------------------------------------------------------------------------------ */
-
-/* CPU that the process wants where it is, in thousandths; 0: not known. */
-static uint32_t cpu_demand(const struct node *n, const struct tracked *t)
-{
-	const struct sample_proc *s = t->host[0] ? NULL : sampler_find(&n->sampler, t->pid);
-
-	return s ? s->load_milli : 0;
-}
-
-static uint64_t memory_bytes(const struct tracked *t)
-{
-	if (t->host[0])
-		return t->shepherd ? t->shepherd->rss : 0;
-	/* Not the last sample: a program may have grown since, and the target must know. */
-	return sample_status_bytes(t->pid, "VmRSS") + sample_status_bytes(t->pid, "VmSwap");
-}
-
-/* A process that comes home is expected here, as any guest that was admitted; one that is sent away by hand is expected
- * there. What the policy itself has ordered, it knows. Several hosts may have counted on the same free memory of home,
- * which is an error for those that come too late. */
-static int count_begin(struct move *m, struct err *e)
-{
-	struct policy_event ev = {.now_ns = clock_mono_ns()};
-	struct policy_verdict v = {0};
-
-	if (m->dry_run || (m->cause != MOVE_BY_HAND && !m->home))
-		return 0;
-	if (m->home) {
-		ev.type = POLICY_EV_GUEST_OFFER;
-		ev.offer.mig = m->mig;
-		(void)snprintf(ev.offer.from, sizeof(ev.offer.from), "%s", m->from);
-		ev.offer.bytes = memory_bytes(m->t);
-		ev.offer.features_ok = ev.offer.returning = true;
-		ev.offer.automatic = m->cause == MOVE_BALANCE;
-	} else {
-		ev.type = POLICY_EV_MOVE_STARTED;
-		policy_process_id(m->node, m->t, &ev.move.id);
-		(void)snprintf(ev.move.to, sizeof(ev.move.to), "%s", m->to);
-	}
-	m->counted = policy_event(m->node, &ev, &v) == 0;
-	if (v.why != POLICY_WHY_NODE_MEMORY)
-		return 0;
-	m->counted = false;
-	return err_reason(e, policy_reason_number(v.why), -EBUSY, "%s has %lld MiB to spare, and it needs %lld MiB",
-			  m->to, (long long)v.value, (long long)v.threshold);
-}
-
-static void count_end(struct move *m, bool ok, bool target_fault, unsigned reason)
-{
-	struct policy_event ev = {.now_ns = clock_mono_ns()};
-
-	if (!m->counted)
-		return;
-	m->counted = false;
-	if (m->home) {
-		ev.type = POLICY_EV_GUEST_DONE;
-		ev.guest.mig = m->mig;
-		ev.guest.ok = ok;
-	} else {
-		ev.type = POLICY_EV_MOVE_DONE;
-		ev.move.id = (struct policy_id){.pid = m->pid, .start_time = m->start_time};
-		(void)snprintf(ev.move.to, sizeof(ev.move.to), "%s", m->to);
-		ev.move.ok = ok;
-		ev.move.target_fault = target_fault;
-		ev.move.reason = reason;
-	}
-	(void)policy_event(m->node, &ev, NULL);
-}
-
 /* ---- the end -------------------------------------------------------------------------------------------------- */
 
 /* Ends the move and tells the requester. r->where is filled in here. */
@@ -271,9 +156,9 @@ static void finish_move(struct move *m, struct move_result *r)
 		(void)snprintf(r->where, sizeof(r->where), "%s", m->t ? tracked_place(n, m->t) : m->from);
 	r->refusals = m->refusals ? json_incref(m->refusals) : NULL;
 	log_move(m, r);
-	count_end(m, !r->err.code, r->target_fault, r->err.reason);
+	move_count_end(m, !r->err.code, r->target_fault, r->err.reason);
 	if (r->err.code && !m->settled && !m->dry_run)
-		cancel_offer(m);
+		move_cancel_offer(m);
 	if (!m->dry_run) {
 		n->n_moves += !r->err.code;
 		n->n_failed_moves += !!r->err.code;
@@ -310,7 +195,7 @@ static void note_refusal(struct move *m, unsigned reason, const char *sentence)
 
 static uint32_t order_ms(const struct move *m)
 {
-	uint64_t more = m->t && m->t->host[0] ? memory_bytes(m->t) / MOVE_LEAST_BYTES_PER_MS : 0;
+	uint64_t more = m->t && m->t->host[0] ? move_memory_bytes(m->t) / MOVE_LEAST_BYTES_PER_MS : 0;
 
 	return ORDER_MS + (uint32_t)(more < UINT32_MAX / 2 ? more : UINT32_MAX / 2);
 }
@@ -367,64 +252,13 @@ static void enter_state(struct move *m, enum move_state state)
 
 /* ---- OFFER ----------------------------------------------------------------------------------------------------- */
 
-/* The connection to the target, known by gossip at least. */
-static struct peer *connect_target(struct node *n, const char *to, struct err *e)
-{
-	struct policy_node_view v;
-	struct peer *p = policy_node_find(n->policy, to, &v) ? peer_get(n, to, v.node->address, v.node->port)
-							     : peer_find(n, to);
-
-	if (!p)
-		(void)err_set(e, -ENOMEM, "out of memory");
-	else if (p->trouble == PEER_VERSION || p->trouble == PEER_KEY)
-		(void)err_reason(e, p->trouble == PEER_VERSION ? REASON_NODE_VERSION : REASON_NODE_KEY, -EPROTO, "%s",
-				 p->sentence);
-	else if (reach_cut(p))
-		(void)reach_refuse(p, e);
-	else
-		return p;
-	return NULL;
-}
-
-static int send_offer(struct move *m, struct peer *p, struct err *e)
-{
-	struct node *n = m->node;
-	uint64_t rss = memory_bytes(m->t);
-	const struct passwd *pw = getpwuid(m->t->ruid);
-	uint8_t cpu[CPU_FEATURES_MAX];
-	struct wire_peer_offer o = {.mig = m->mig,
-				    .home = wire_str(n->name),
-				    .pid = m->pid,
-				    .uid = m->t->ruid,
-				    .user = wire_str(pw ? pw->pw_name : ""),
-				    .comm = wire_str(m->comm),
-				    .bytes = rss,
-				    .rss = rss,
-				    .cpu_features = {cpu, cpu_features(cpu, sizeof(cpu))},
-				    .dry_run = m->dry_run,
-				    .automatic = m->cause == MOVE_BALANCE || m->cause == MOVE_PLACED,
-				    .demand_milli = cpu_demand(n, m->t),
-				    .from = wire_str(m->from),
-				    .from_load_milli = m->t->host[0]             ? 0
-						       : m->cause == MOVE_PLACED ? m->t->offer_milli
-										 : policy_offer_load(n->policy),
-				    .home_mono_ns = clock_mono_ns()};
-
-	if (fault_point(FAULT_OFFER_SEND) < 0)
-		return err_reason(e, REASON_FAULT, -EIO, "fault point offer-send");
-	if (peer_send(p, NODE_FRAME(n, peer_offer, &o), e) < 0)
-		return e->code;
-	job_limits_offer(m->t, p, m->mig);
-	return fault_point(FAULT_OFFER_SENT) < 0 ? err_reason(e, REASON_FAULT, -EIO, "fault point offer-sent") : 0;
-}
-
 static void make_offer(struct move *m)
 {
 	struct err e = {0};
-	struct peer *p = connect_target(m->node, m->to, &e);
+	struct peer *p = move_connect(m->node, m->to, &e);
 
 	enter_state(m, MOVE_OFFER);
-	if (!p || send_offer(m, p, &e) < 0)
+	if (!p || move_send_offer(m, p, &e) < 0)
 		fail_move(m, true, &e);
 }
 
@@ -683,7 +517,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	if (refuse_at_once(n, t, to, look, dry_run, e) < 0)
 		return NULL;
 	if (!home) {
-		p = connect_target(n, to, e);
+		p = move_connect(n, to, e);
 		if (!p)
 			return NULL;
 		/* A person's order does not wait for the pause after a failed connection: the node may be back. */
@@ -715,7 +549,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 		t->begun[0] = '\0'; /* what was said when it began is of the past */
 	m->at_once = e;
 	m->ended_at_once = &ended;
-	if (count_begin(m, e) < 0)
+	if (move_count_begin(m, e) < 0)
 		fail_move(m, false, e);
 	else if (!p)
 		need_shepherd(m);
@@ -814,7 +648,7 @@ void moves_free(struct node *n)
 
 		(void)err_reason(&r.err, REASON_LEAVING, -ECANCELED, "the daemon ends, or its node leaves the cluster");
 		(void)snprintf(r.where, sizeof(r.where), "%s", m->from);
-		count_end(m, false, false, REASON_NONE);
+		move_count_end(m, false, false, REASON_NONE);
 		move_free(m);
 		if (fn)
 			fn(n, arg, &r);
