@@ -406,7 +406,7 @@ int maps_read(struct image_maps *m, pid_t pid, bool with_flags, struct err *e)
 
 	m->n = 0;
 	m->vdso_start = m->vdso_end = 0;
-	while (r >= 0 && (r = maps_read_some(m, &from)) > 0)
+	while (from.text && (r = maps_read_some(m, &from)) > 0)
 		;
 	if (r == -EPROTO)
 		return err_set(e, r, "the mappings of process %d are not understood", pid);

@@ -157,10 +157,16 @@ static void *compute(void *arg)
 static void threads_that_wait_are_load(void **state)
 {
 	uint64_t deadline = clock_mono_ns() + 20 * NSEC_PER_SEC, until;
+	const char *preload = getenv("LD_PRELOAD");
 	uint32_t load = 0;
 	struct sampler s;
-	pid_t pid = fork();
+	pid_t pid;
 
+	if (preload && strstr(preload, "vgpreload")) {
+		print_message("under valgrind only one thread at a time is ready to run\n");
+		skip();
+	}
+	pid = fork();
 	assert_true(pid >= 0);
 	if (pid == 0) {
 		pthread_t thread;
