@@ -129,6 +129,7 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 
 	if (!d)
 		return r < 0 ? r : -EBUSY;
+	maps_release(&s->precopy->room); /* of an earlier try, or of postcopy_hold() if the last page came meanwhile */
 	r = builder_init_deputy(&b, &d->t, &s->maps);
 	b.keeps = !s->guarded;
 	own = r == 0 ? mappings_now(s, e) : NULL;
@@ -201,7 +202,6 @@ void precopy_make_room(struct shepherd *s)
 	if (r == 0)
 		r = make_room(s, &m, &e);
 	if (r == -EBUSY) {
-		maps_release(&s->precopy->room);
 		s->precopy->tries++;
 		return;
 	}

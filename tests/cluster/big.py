@@ -572,6 +572,44 @@ def sleeps_in_loop(pid: int) -> bool:
         return f.read().split()[0] == '232'  # epoll_wait
 
 
+def crosses_order(y: Yard, _: str) -> tuple[list[str], str]:
+    """Home asks for pages ahead while it still has the memory; but the host fetches all of that before it reads the request."""
+    text = '''
+def after(seconds, number):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end: pass
+    return c.syscall(number)
+made = new(1100, 0x200000000)
+put(made, 1, 1100)
+for i in range(100): after(0, 39)
+if 'GODWIT_GO' in os.environ:
+    after(0, 110), os.mkdir('spins')
+    if not after(0.5, 57): os._exit(0)
+while waits('end'): select.select([], [], [], 0.005)
+print(all_of(big), all_of(made, 1100))
+'''
+    with without_its_memory(y, text) as p:
+        promises.wait_until('it spins', lambda: os.path.isdir(f'{p.dir}/spins'), 30, y.pump)
+        (shepherd, agent), guest = y.helpers(p.pid), promises.guest_of(y, p.pid)
+
+        def call() -> str:
+            with open(f'/proc/{guest}/syscall') as f:
+                return f.read().split()[0]
+        promises.wait_until('it computes', lambda: call() not in ('83', '-1'), 30, y.pump)
+        os.kill(agent, signal.SIGSTOP)
+        try:
+            promises.wait_until('it waits for its agent', lambda: call() != 'running', 30, y.pump)
+            y.send(f'move {p.pid} home')
+            y.helpers(p.pid)  # the yard answers in order
+            promises.wait_until('the shepherd has read the order', lambda: sleeps_in_loop(shepherd), 30, y.pump)
+        finally:
+            os.kill(agent, signal.SIGCONT)
+        said = y.wait_line(f'moved {p.pid}')
+        assert said.split()[3] == '0', said
+        os.mkdir(f'{p.dir}/end')
+    return [], ''
+
+
 def ends_while_ordered(y: Yard, _: str) -> tuple[list[str], str]:
     """An order that waits for the host is answered with the end of the process, which is no fault of Godwit."""
     argv = [sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + 'pause()']
@@ -635,7 +673,7 @@ def run(argv):
     journeys = {'journey': journey, 'needs-home': needs_home, 'needs-home-again': needs_home, **dict.fromkeys(BUSY_WITH, coming),
                 'called-early': lambda y, _: coming(y, 'running', True), 'drops-early': lambda y, _: coming(y, 'drops', True),
                 'moved-while-coming': moved_while_coming, 'released-in-parts': released_in_parts, **dict.fromkeys(HALF_DROPPED, half_dropped),
-                'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered}
+                'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered, 'crosses-order': crosses_order}
     names = promises.names_of(argv) or [*journeys, *CASES]
     bad = promises.in_parallel(names, lambda y, name: journeys.get(name, one)(y, name))
     assert not bad, f'{len(bad)} of {len(names)} are wrong'
