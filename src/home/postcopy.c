@@ -275,6 +275,10 @@ int postcopy_drop(struct shepherd *s)
 
 	if (!p->drop || p->dropped.pause || shepherd_moves(s))
 		return 0;
+	if (p->from) { /* each page that the guest waits for would wait for a turn */
+		p->dropped.ns = 0;
+		return 0;
+	}
 	d = deputy_borrow(s, &r);
 	if (!d)
 		return r; /* all of them are in a call: later */
