@@ -262,7 +262,7 @@ static void on_pause_end(void *arg)
 
 	s->postcopy->dropped.pause = NULL;
 	if (postcopy_drop(s) < 0)
-		s->news = true; /* killed meanwhile */
+		deputy_lost(s, "the deputy cannot be resumed");
 }
 
 /* The kernel needs 100 ms for a GiB. A deputy that is rarely free drops more at a time. */
