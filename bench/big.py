@@ -13,7 +13,7 @@ from yard import Yard
 
 
 def move(yard: Yard, subject: Subject, host: str) -> tuple[float, float]:
-    """The longest gap in ms."""
+    """The longest gap in ms, with and without the machine's own pauses."""
     begin = time.monotonic_ns()
     error, _, _, _, text = yard.move(subject.pid, host)
     if error:

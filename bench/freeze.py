@@ -28,6 +28,7 @@ class Subject:
     """A running bench-memory."""
 
     def __init__(self, mib, directory, busy=None, order='random'):
+        self.pauses = Pauses()  # first: if it fails, no process is left running
         self.path = os.path.join(directory, 'log')
         with open(self.path, 'w') as log:
             os.set_inheritable(log.fileno(), True)
@@ -35,7 +36,6 @@ class Subject:
             self.p = subprocess.Popen([measure.program('bench-memory'), str(mib), str(busy or mib), order], stdin=subprocess.DEVNULL, stdout=log,
                                       stderr=log, start_new_session=True)
         self.pid = self.p.pid
-        self.pauses = Pauses()
         measure.wait_until('start of bench-memory', lambda: len(self.samples()) >= 2)
 
     def samples(self):

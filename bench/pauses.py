@@ -5,8 +5,11 @@ A real-time process on each processor wakes every 2 ms, and notes when it is lat
 Promise: a time counts once, however many processors have missed it. Must not: be used without root.
 """
 import os
+import select
 import subprocess
 import sys
+
+import measure
 
 WITNESS = '''
 import os, select, sys, time
@@ -44,9 +47,9 @@ class Pauses:
     def listen(self) -> None:
         for p, spans in self.late.items():
             assert p.stdout
-            line = p.stdout.readline()
+            line = p.stdout.readline() if select.select([p.stdout], [], [], 10)[0] else b''
             if not line:
-                raise OSError('a real-time process cannot be started')
+                raise measure.Failed('the real-time process that notes pauses does not answer; it needs root, and SCHED_FIFO in this control group')
             times = list(map(int, line.split()))
             spans += zip(times[::2], times[1::2])
 

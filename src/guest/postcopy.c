@@ -8,7 +8,7 @@
  * had. Must not: access memory of the guest that may be missing.
  *
  * The ranges have a userfaultfd of their own, which also tells of mremap(2), madvise(2) and munmap(2), and is closed
- * with the last page: from then on the memory is like any other. It does not tell when a mapping grows, which may be
+ * after the last page: from then on the memory is like any other. It does not tell when a mapping grows, which may be
  * over what was unmapped. Documentation/admin-guide/mm/userfaultfd.rst of the kernel.
  */
 #include "postcopy.h"

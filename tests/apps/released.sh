@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # A cluster in the middle of an upgrade: n1 and n2 run this version, n3 and n4 the released one, which is built from git.
-# They know each other, each godwit command works with the other version's daemon, and the released test programs say the
+# They know each other, the common verbs work with the other version's daemon, and the released test programs say the
 # same when they move among all four, from a home of either version. Then n3 and n4 are upgraded while processes are away.
 #
 #   released.sh [DIRECTORY-OF-PROGRAMS [--seed N] [NAME...]]

@@ -528,7 +528,7 @@ HALF_DROPPED = {'half-dropped-home': 'home', 'half-dropped-on': 'h2', 'half-drop
 def half_dropped(y: Yard, name: str) -> tuple[list[str], str]:
     """Home serves calls while it drops its copy of the memory, and anything may come in between."""
     what, pages = HALF_DROPPED[name], 16000
-    moves = what.isalnum()
+    moves = what in ('home', 'h2')
     text = f'''
 while waits('go'): select.select([], [], [], 0.005)
 put(more, 9, 100)
