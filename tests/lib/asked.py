@@ -27,6 +27,16 @@ with open(sys.argv[1] + '/say', 'w') as say:
 '''
 
 
+def open_if_read(fifo):
+    """None: it has no reader yet."""
+    try:
+        fd = os.open(fifo, os.O_WRONLY | os.O_NONBLOCK)
+    except OSError:
+        return None
+    os.set_blocking(fd, True)
+    return open(fd, 'w')
+
+
 class Asked(contextlib.ExitStack):
     """guest('1 + 1') is 2; begin() and end() are the two halves of that. The program ends with close()."""
 
@@ -42,7 +52,7 @@ class Asked(contextlib.ExitStack):
         self.callback(self.p.close)
         self.marks = 0
         self.dir = more.get('cwd') or self.p.dir
-        self.ask = self.enter_context(open(f'{fifos}/ask', 'w'))
+        self.ask = self.enter_context(promises.wait_until('it has begun', lambda: open_if_read(f'{fifos}/ask'), 60, y.pump))
         self.say = self.enter_context(open(f'{fifos}/say'))
         if host != 'home':
             self.move(host)
