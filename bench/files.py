@@ -57,6 +57,9 @@ PROGRAMS = {
     'cut': (['cut', '-d ', '-f3', 'go', 'text'], 1.1),
     'cut into a pipe': (['cut', '-d ', '-f3-6', 'go', 'text'], 1.1),
     'cut to a terminal': (['cut', '-d ', '-f3-6', 'go', 'short'], None),
+    'gawk from a pipe': (['gawk', '{n += NF} END {print n}', 'go', '-'], None),
+    'cut from a pipe into a pipe': (['cut', '-d ', '-f3-6', 'go', '-'], None),
+    'bash: while read from a pipe': (['bash', '-c', 'read x <go; n=0; while read a b; do n=$((n + 1)); done; echo $n'], None),
     'while read': (['sh', '-c', 'read x <go; n=0; while read a b; do n=$((n + 1)); done <short; echo $n'], 1.1),
     'bash: while read': (['bash', '-c', 'read x <go; n=0; while read a b; do n=$((n + 1)); done <short; echo $n'], 1.1),
     'sha256sum': (['sha256sum', 'go', 'big'], 1.1),
@@ -104,14 +107,24 @@ def open_sink(name: str) -> tuple[int, int] | None:
     return os.openpty() if name.endswith('to a terminal') else None
 
 
+def start_source(directory: str, name: str) -> subprocess.Popen[bytes] | None:
+    """What writes the program's input, at home; None: it reads files."""
+    if 'from a pipe' not in name:
+        return None
+    return subprocess.Popen(['head', '-n10000', 'short'] if 'while read' in name else ['cat', 'text'], cwd=directory, stdout=subprocess.PIPE)
+
+
 def once(yard, directory, name, host, direct=False):
     """(seconds, what it printed)"""
     # The FIFO has its writer first: gzip does not wait for one, and would find the end.
     with open(f'{directory}/printed', 'wb') as out, open(f'{directory}/go', 'r+b', buffering=0) as go:
-        argv, sink = PROGRAMS[name][0], open_sink(name)
+        argv, source, sink = PROGRAMS[name][0], start_source(directory, name), open_sink(name)
         if host == FILTERED:
             argv, host = [measure.program('bench-filtered'), 'allow', *argv], None
-        p = subprocess.Popen(argv, cwd=directory, stdout=sink[1] if sink else out, env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
+        p = subprocess.Popen(argv, cwd=directory, stdin=source and source.stdout, stdout=sink[1] if sink else out,
+                             env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
+        if source:
+            source.stdout.close()
         # It stays at home. At the end of a terminal it complains of EIO.
         reader = sink and subprocess.Popen(['cat'], stdin=sink[0], stdout=out, stderr=subprocess.DEVNULL)
         for end in sink or ():
@@ -135,8 +148,8 @@ def once(yard, directory, name, host, direct=False):
             os.close(ended)
             if p.returncode is None:
                 measure.kill(p.pid)
-            if reader:
-                reader.wait(60)
+            for other in filter(None, (source, reader)):
+                other.wait(60)
     with open(f'{directory}/printed', 'rb') as out:
         os.unlink(out.name)
         return took, out.read()

@@ -30,7 +30,7 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 		uint8_t knows;
 		char boot[DIRECT_BOOT + 1]; /* says that we know of direct files */
 	} us = {.knows = LINK_KNOWS_FILES | LINK_KNOWS_DIRECT | LINK_KNOWS_NAMES | LINK_KNOWS_PIPES | LINK_KNOWS_NEW |
-			 LINK_KNOWS_TERMINALS | LINK_KNOWS_SOON};
+			 LINK_KNOWS_TERMINALS | LINK_KNOWS_SOON | LINK_KNOWS_CONTENT};
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL,
 				       .mig = a->mig,
 				       .xlayout = {(const void *)&us, offsetof(__typeof__(us), knows) + 1}};

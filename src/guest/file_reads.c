@@ -21,7 +21,6 @@
 #define PIECE (256U << 10) /* asked for at once */
 #define STRIDE (RING_BYTES / 4) /* so far a window is moved at a time */
 #define STRIDE_NS (100 * NSEC_PER_MSEC) /* the window of a guest that takes longer for that is not moved */
-#define STREAM_NS_PER_BYTE 10 /* 100 MB/s */
 #define VIEW_BYTES \
 	(RING_BYTES / 2) /* of a new one: at its end the agent hears from the guest, in time to ask for more */
 
@@ -119,8 +118,7 @@ static void on_stride(void *arg)
 
 		most = MAX(most, bytes);
 	}
-	/* To fetch a fast stream is work for another processor than the guest's. */
-	loop_wake_near(a->loop, most * STREAM_NS_PER_BYTE > p->every_ns ? -1 : a->notify);
+	lent_note_speed(a, most, p->every_ns);
 	if (p->every_ns < STRIDE_NS) /* if that fails, the guest calls at the end of its window */
 		(void)pace_set(p, a->loop, pace_next(p, most, STRIDE, STRIDE_NS), on_stride, a);
 }

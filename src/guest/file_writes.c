@@ -123,6 +123,11 @@ static int move_window(struct agent *a, struct guest_file *f)
 	return 0;
 }
 
+int writes_put(struct agent *a)
+{
+	return a->files->writes ? move_window(a, a->files->writes) : 0;
+}
+
 static void on_flush(void *arg)
 {
 	struct agent *a = arg;
@@ -130,7 +135,7 @@ static void on_flush(void *arg)
 	a->files->writing.timer = NULL;
 	if (!a->files->writes)
 		return;
-	if (move_window(a, a->files->writes) < 0)
+	if (writes_put(a) < 0)
 		agent_end(a, 1, "out of memory");
 	(void)agent_send(a);
 }

@@ -55,6 +55,7 @@
 #define SMALL (128U << 10)
 #define NEAR (64U << 10) /* so far a pread() may lie from the end of the one before, in a row */
 #define ROW 4 /* so many of them are worth asking ahead */
+#define STREAM_NS_PER_BYTE 10 /* 100 MB/s */
 #define LOOK_NS NSEC_PER_SEC /* so long one stays open for reading; home waits for two seconds beyond the term */
 
 struct files *files_new(void)
@@ -189,6 +190,10 @@ int files_signalled(struct agent *a)
 {
 	int r = a->files ? files_flush(a) : 0;
 
+	if (r == 0 && a->files && a->files->pipe.content.ring) {
+		r = pipe_reads_end(a);
+		(void)agent_send(a); /* the handler may never make a call */
+	}
 	for (size_t i = a->files ? a->files->n : 0; r == 0 && i-- > 0;)
 		r = a->files->v[i]->pipe.heard_ns ? lent_give_back(a, a->files->v[i]) : 0;
 	return r;
@@ -196,7 +201,7 @@ int files_signalled(struct agent *a)
 
 int files_give_back(struct agent *a)
 {
-	int r = 0;
+	int r = pipe_reads_end(a);
 
 	while (r == 0 && a->files->n)
 		r = lent_give_back(a, a->files->v[0]);
@@ -218,6 +223,8 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 		return 0;
 	window_close_mask(a);
 	r = files_flush(a);
+	if (r == 0)
+		r = pipe_reads_end(a);
 	for (size_t i = a->files->n; r == 0 && i-- > 0;) {
 		struct guest_file *f = a->files->v[i];
 
@@ -258,6 +265,12 @@ bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes)
 	f->read_to = at + bytes;
 	f->row = near ? MIN(f->row + 1, ROW) : 0;
 	return f->row == ROW;
+}
+
+/* To fetch a fast stream is work for another processor than the guest's. */
+void lent_note_speed(struct agent *a, uint64_t bytes, uint64_t ns)
+{
+	loop_wake_near(a->loop, bytes * STREAM_NS_PER_BYTE > ns ? -1 : a->notify);
 }
 
 struct moment lent_moment(const struct agent *a, uint64_t frames)
@@ -332,8 +345,11 @@ int files_call(struct guest_thread *g, const struct seccomp_notif *req)
 	struct guest_file *f = lent_by_fd(a, (int)req->data.args[0]);
 	int r;
 
-	if (!f)
-		return 0;
+	if (!f) {
+		r = pipe_reads_call(g, req);
+		a->files->served += r > 0;
+		return r;
+	}
 	if (f->written ? opens_trial_has_expired(f) : !is_leased(a, f))
 		return lent_give_back(a, f);
 	reads_end(a, f);

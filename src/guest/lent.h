@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What files.c, file_reads.c, file_scans.c, file_writes.c and file_opens.c share: the files that home has lent. */
+/* What files.c, file_*.c and pipe_reads.c share: the files and pipes that home has lent. */
 #ifndef GODWIT_GUEST_LENT_H
 #define GODWIT_GUEST_LENT_H
 
@@ -52,6 +52,18 @@ struct scan {
 	uint8_t content[SCAN_BYTES];
 };
 
+/* What follows in a pipe. Its positions count from the end of the read that has brought it. */
+struct pipe_loan {
+	struct content content; /* without a ring there is no loan; it begins where home's pipe does */
+	int fd;
+	uint64_t seq; /* of that read */
+	uint64_t position;
+	bool window; /* one is open: the guest may be beyond that position */
+	unsigned asks; /* PIPE_TAKEN without an answer yet */
+	uint64_t reads; /* that the agent has answered, also of earlier loans */
+	struct pace pace;
+};
+
 struct files {
 	struct guest_file **v;
 	size_t n;
@@ -66,6 +78,7 @@ struct files {
 	bool locks; /* closing any descriptor of a file takes the process's locks from it: fcntl_locking(2) */
 	uint64_t spread; /* the last CALL that may have given descriptors to others */
 	uint64_t home_until, until; /* by home's monotonic clock; by our own since boot */
+	struct pipe_loan pipe;
 	struct scan scan;
 };
 
@@ -90,6 +103,7 @@ int lent_give_back(struct agent *a, struct guest_file *f) _must_check_; /* frees
 bool lent_look_soon(struct agent *a); /* at leases and open windows. False: out of memory */
 bool lent_get_places(struct agent *a, const __u64 args[6], bool vector, struct places *p); /* false: home's to judge */
 bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes); /* notes a pread(): is it one of a row? */
+void lent_note_speed(struct agent *a, uint64_t bytes, uint64_t ns); /* at which the guest reads */
 struct moment lent_moment(const struct agent *a, uint64_t frames); /* now, with so many messages from home */
 bool lent_is_undisturbed(const struct agent *a,
 			 const struct moment *m); /* has nobody said or written anything since? */
@@ -106,6 +120,9 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_;
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		 const struct transfer *t);
+int writes_put(struct agent *a) _must_check_; /* as files_flush(), but the window stays open and nothing is sent yet */
+int pipe_reads_call(struct guest_thread *g, const struct seccomp_notif *req);
+int pipe_reads_end(struct agent *a) _must_check_; /* of the loan; that goes with what is sent next */
 int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* any other call */
 void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq); /* it is lent behind that CALL */
 void opens_begin_trial(struct guest_file *f);

@@ -188,6 +188,7 @@ static const struct message ordinary[] = {
     {WIRE_FILE_AHEAD, AGENT_RUNNING, AGENT_RUNNING, .body = file_ahead},
     {WIRE_FILE_NEW, AGENT_RUNNING, AGENT_RUNNING, .body = file_new},
     {WIRE_PIPE_ROOM, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_room},
+    {WIRE_PIPE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_content},
     {WIRE_FILE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, .body = file_content},
     {WIRE_FILE_RECALL, AGENT_RUNNING, AGENT_FROZEN, .body = file_recalled},
     {WIRE_DIRECT_OFFER, AGENT_RUNNING, AGENT_RUNNING, .body = direct_offered},

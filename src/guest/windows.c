@@ -235,7 +235,8 @@ bool window_show(struct agent *a, const struct seccomp_notif *req, const struct 
 				 .end = (int64_t)v->end,
 				 .base = GUEST_AT + (uint64_t)(v->ring - a->windows->memory),
 				 .nr = SYS_read,
-				 .last = v->last};
+				 .last = v->last,
+				 .pipe = v->pipe};
 
 	return open_window(a, req, req->data.args[0] % FILE_WINDOWS, w);
 }

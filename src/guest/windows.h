@@ -16,6 +16,7 @@ struct window_view {
 	const uint8_t *ring;
 	uint64_t begin, end; /* in the file */
 	bool last; /* the file ends there */
+	bool pipe; /* the guest sees no positions */
 };
 
 /* RING_BYTES of memory that windows can show. NULL: there is none. */

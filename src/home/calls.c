@@ -35,6 +35,7 @@
 #include "maxrss.h"
 #include "names.h"
 #include "partial_io.h"
+#include "pipe_reads.h"
 #include "signals.h"
 #include "step.h"
 #include "jobctl.h"
@@ -347,6 +348,7 @@ static int dispatch_call(struct deputy *d)
 		return d->t.stop == TRACEE_RUNNING ? 0 : deputy_idle(d);
 	}
 	direct_before(d);
+	pipe_reads_before(d);
 	r = get_ready(d);
 	if (r == 0 && d->call.by_mail)
 		return call_conclude(d, call_start(d));

@@ -13,6 +13,7 @@
 #include "deputy.h"
 #include "direct.h"
 #include "link.h"
+#include "pipe_reads.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -124,7 +125,7 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	return wire_file_kept_encode(&m, link_out(s->link));
 }
 
-int reads_offer_old(struct deputy *d, int fd)
+int reads_offer_old(struct deputy *d, int fd, int64_t got)
 {
 	struct shepherd *s = d->s;
 	char path[60], text[512];
@@ -132,7 +133,11 @@ int reads_offer_old(struct deputy *d, int fd)
 	bool single = direct_is_single(s, fd);
 	mode_t type;
 
-	if ((!single && clock_mono_ns() < s->files->look_ns) || !lent_used_often(s, fd, &type) || type != S_IFREG)
+	if ((!single && clock_mono_ns() < s->files->look_ns) || !lent_used_often(s, fd, &type))
+		return 0;
+	if (type == S_IFIFO)
+		pipe_reads_add(s, fd, got);
+	if (type != S_IFREG)
 		return 0;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
 	/* Our open() would break a lease that the process has itself, and the host would not know that close() frees a

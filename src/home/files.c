@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Files of which the host answers calls: which are lent, when one is offered, and how it comes back. file_reads.c has
- * those that are read, file_writes.c those that are written, and pipes.c the pipes.
+ * those that are read, file_writes.c those that are written, and pipe_reads.c and pipes.c the pipes.
  * Promise: when a file is back, the deputy's descriptor has the guest's position. Must not: lend one while the process
  * moves.
  */
@@ -10,6 +10,7 @@
 #include "direct.h"
 #include "link.h"
 #include "look.h"
+#include "pipe_reads.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -126,7 +127,7 @@ bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type)
 
 	if (of->fd != fd || !of->enough)
 		*of = (struct shepherd_uses){.fd = fd, .enough = FILE_OFTEN};
-	if (files_is_lent(s, fd) || pipes_have(&s->files->pipes, fd) || ++of->n < of->enough)
+	if (files_is_lent(s, fd) || pipes_have(&s->files->pipes, fd) || pipe_reads_have(s, fd) || ++of->n < of->enough)
 		return false;
 	of->n = 0;
 	if (of->enough < SELDOM)
@@ -184,12 +185,14 @@ static int offer_file(struct deputy *d, int64_t ret)
 {
 	const uint64_t *args = d->call.m.args;
 	uint64_t flags;
+	int r;
 
 	switch (d->call.m.nr) {
 	case SYS_read:
 	case SYS_readv:
 	case SYS_pread64:
-		return reads_offer_old(d, (int)args[0]);
+		r = reads_offer_old(d, (int)args[0], ret);
+		return r < 0 ? r : pipe_reads_offer(d, ret);
 	case SYS_write:
 	case SYS_writev:
 	case SYS_pwrite64:
@@ -265,6 +268,7 @@ void files_forget(struct shepherd *s)
 {
 	for (size_t i = 0; i < s->files->n; i++)
 		(void)close(s->files->v[i].own); /* the lease is our maker's */
+	pipe_reads_forget(s);
 	free(s->files->v);
 	free(s->files->owed);
 	free(s->files->failed);

@@ -99,7 +99,7 @@ static int host_may_have(const struct shepherd *s, enum host_knows knows, struct
 			  "process %d %s, which the version of Godwit there does not know", s->pid, what);
 }
 
-static_assert(LINK_KNOWS_SOON == 1U << (HOST_KNOWS__MAX - 1 - HOST_KNOWS_FILES), "one bit for each, up to the last");
+static_assert(LINK_KNOWS_CONTENT == 1U << (HOST_KNOWS__MAX - 1 - HOST_KNOWS_FILES), "one bit for each, up to the last");
 
 /* An agent says it by the length of its xlayout, and by a byte behind that: LINK_KNOWS_*, in the same order. */
 static enum host_knows knowledge_of(const struct wire_link_hello *m)

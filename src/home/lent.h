@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What files.c, file_reads.c, file_writes.c, owed.c and sharers.c share: the files that are lent to the host. */
+/* What files.c, file_reads.c, file_writes.c, pipe_reads.c, owed.c and sharers.c share: what is lent to the host. */
 #ifndef GODWIT_HOME_LENT_H
 #define GODWIT_HOME_LENT_H
 
@@ -43,6 +43,7 @@ struct files {
 	struct loop_watch *late;
 	struct shepherd_uses uses[16];
 	struct pipes pipes;
+	struct pipe_reads *pipe_reads; /* NULL: it reads no pipe that suits */
 	struct shepherd_failed *failed;
 	size_t failed_n;
 	bool passed; /* it has sent descriptors while it was away, which may not have been received yet */
@@ -62,7 +63,7 @@ void lent_count_anew(struct shepherd *s, int fd); /* lent_used_often() begins at
 
 /* file_reads.c */
 int reads_lend(struct deputy *d, int fd, uint64_t position) _must_check_;
-int reads_offer_old(struct deputy *d, int fd) _must_check_; /* one that was not lent at its open() */
+int reads_offer_old(struct deputy *d, int fd, int64_t got) _must_check_; /* one that was not lent at its open() */
 void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
 
 /* file_writes.c */

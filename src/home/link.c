@@ -14,6 +14,7 @@
 #include "maxrss.h"
 #include "names.h"
 #include "next_host.h"
+#include "pipe_reads.h"
 #include "postcopy.h"
 #include "precopy.h"
 #include "served.h"
@@ -156,6 +157,7 @@ static const struct message {
     {WIRE_PRECOPY_VMAS, RUNS | MOVES, precopy_vmas},
     {WIRE_PRECOPY_PAGES, RUNS | MOVES, precopy_pages},
     {WIRE_PRECOPY_PART, RUNS | MOVES, precopy_part},
+    {WIRE_PIPE_TAKEN, RUNS | MOVES, pipe_taken},
     {WIRE_PIPE_WRITE, RUNS | MOVES, pipe_written},
     {WIRE_FILE_WRITE, RUNS | MOVES, file_written},
     {WIRE_FILE_ASK, RUNS | MOVES, file_asked},

@@ -14,19 +14,17 @@
  */
 #include "pipes.h"
 #include "link.h"
+#include "pipe_ends.h"
 #include "terminal.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
@@ -34,63 +32,8 @@
 #include "../base/sock.h"
 
 #define IDLE_MOST 64 /* calls; telling the room costs each of them some 10 us */
-#define LOOK_NS (50 * NSEC_PER_MSEC)
 #define FULL_NS (4 * NSEC_PER_SEC) /* the link is taken for broken after six */
-#define ORDINARY_PAGES 16 /* pipe(7); another size is a program's own choice */
-#define STREAM_BYTES (1U << 20) /* then a pipe is enlarged, to that size */
 #define TERMINAL_PAGES 16 /* so far the guest may be ahead of its terminal */
-#define SPARE_PIPES 16 /* of that size: a quarter of what a user may have by default */
-
-/* A description of our own, so that O_NONBLOCK is not the guest's. */
-static int open_pipe(const struct shepherd *s, int fd)
-{
-	char path[60];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
-	fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
-	return fd < 0 ? -errno : fd;
-}
-
-/* Has the process got that end? The mode of a link tells how its descriptor is open: proc_pid_fd(5). */
-static int has_end(pid_t pid, const struct stat *pipe, mode_t end)
-{
-	_cleanup_closedir_ DIR *dir = NULL;
-	char path[40], name[40];
-	struct dirent *e;
-	struct stat st;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
-	(void)snprintf(name, sizeof(name), "pipe:[%llu]", (unsigned long long)pipe->st_ino);
-	dir = opendir(path);
-	if (!dir)
-		return -errno;
-	while ((e = readdir(dir))) {
-		char link[40] = "";
-
-		if (readlinkat(dirfd(dir), e->d_name, link, sizeof(link) - 1) > 0 && strcmp(link, name) == 0 &&
-		    (fstatat(dirfd(dir), e->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 || (st.st_mode & end)))
-			return 1;
-	}
-	return 0;
-}
-
-/* The guest, or another process of its user, may have opened the pipe anew, as /dev/stdout. True also if that takes too
- * long to find out. */
-static bool has_other_writer(const struct shepherd *s, const struct stat *pipe)
-{
-	_cleanup_closedir_ DIR *proc = opendir("/proc");
-	uint64_t deadline = clock_mono_ns() + LOOK_NS;
-	struct dirent *e;
-
-	while (proc && (e = readdir(proc))) {
-		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
-
-		if (pid > 0 && pid != s->pid && pid != getpid() &&
-		    (has_end(pid, pipe, S_IWUSR) > 0 || clock_mono_ns() > deadline))
-			return true;
-	}
-	return !proc;
-}
 
 /* With O_DIRECT each write is a packet: pipe(2). */
 static bool writes_packets(const struct shepherd *s, int fd)
@@ -120,20 +63,15 @@ bool pipes_have(const struct pipes *all, int fd)
 static bool is_other_name(const struct shepherd *s, const struct pipes *all, const struct stat *pipe)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
-		_cleanup_close_ int own = all->v[i].pages && !all->v[i].terminal ? open_pipe(s, all->v[i].fd) : -1;
+		_cleanup_close_ int own = all->v[i].pages && !all->v[i].terminal
+					      ? pipe_open_end(s, all->v[i].fd, O_WRONLY)
+					      : -1;
 		struct stat st;
 
 		if (own >= 0 && fstat(own, &st) == 0 && st.st_ino == pipe->st_ino)
 			return true;
 	}
 	return false;
-}
-
-static uint32_t pages_of(int own)
-{
-	int bytes = fcntl(own, F_GETPIPE_SZ);
-
-	return bytes < 0 ? 0 : (uint32_t)bytes / PIPE_PAGE;
 }
 
 static struct shepherd_pipe *find_free(struct pipes *all)
@@ -164,19 +102,15 @@ void pipes_add(struct shepherd *s, struct pipes *all, int fd)
 {
 	_cleanup_close_ int own = -1;
 	struct shepherd_pipe *p = find_free(all);
-	struct statfs fs;
 	struct stat st;
-	char path[60];
 
-	/* Anybody may open one that has a name. */
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
-	if (!p || statfs(path, &fs) < 0 || fs.f_type != PIPEFS_MAGIC)
+	if (!p || !pipe_is_unnamed(s, fd))
 		return;
-	own = open_pipe(s, fd);
+	own = pipe_open_end(s, fd, O_WRONLY);
 	/* A process that reads it itself may mean to raise a signal or an event by the write. */
 	if (own >= 0 && fstat(own, &st) == 0 && !is_other_name(s, all, &st) && !writes_packets(s, fd) &&
-	    has_end(s->pid, &st, S_IRUSR) == 0 && !has_other_writer(s, &st))
-		*p = (struct shepherd_pipe){.fd = fd, .pages = pages_of(own)};
+	    pipe_has_end(s->pid, &st, S_IRUSR) == 0 && !pipe_others_have_end(s, &st, S_IWUSR))
+		*p = (struct shepherd_pipe){.fd = fd, .pages = pipe_pages(own)};
 }
 
 /* At most. A write begins a new page unless it fits into the last, so two neighbours hold more than one page's worth;
@@ -223,9 +157,9 @@ void pipes_note(const struct shepherd *s, struct pipes *all, const struct wire_c
 
 static int tell_of_pipe(struct shepherd *s, const struct pipes *all, struct shepherd_pipe *p)
 {
-	_cleanup_close_ int own = open_pipe(s, p->fd);
+	_cleanup_close_ int own = pipe_open_end(s, p->fd, O_WRONLY);
 
-	p->pages = own >= 0 && has_reader(own) ? pages_of(own) : 0;
+	p->pages = own >= 0 && has_reader(own) ? pipe_pages(own) : 0;
 	return p->pages ? tell_room(s, all, p, pages_in_use(p, own)) : 0;
 }
 
@@ -273,45 +207,18 @@ static int write_all(int own, struct wire_bytes content)
 	return r;
 }
 
-/* A user whose pipes are beyond /proc/sys/fs/pipe-user-pages-soft gets only tiny new ones. The kernel does not tell how
- * far that is, so we try. */
-static bool user_has_spare_pages(void)
-{
-	int held[SPARE_PIPES], ends[2];
-	size_t n = 0;
-	bool has = true;
-
-	while (has && n < ARRAY_SIZE(held) && (has = pipe2(ends, O_CLOEXEC) == 0)) {
-		(void)close(ends[1]);
-		held[n++] = ends[0];
-		has = fcntl(ends[0], F_SETPIPE_SZ, STREAM_BYTES) > 0;
-	}
-	while (n)
-		(void)close(held[--n]);
-	return has;
-}
-
-static void note_stream(struct shepherd_pipe *p, int own, uint32_t bytes)
-{
-	bool begins = p->streamed < STREAM_BYTES && p->streamed + bytes >= STREAM_BYTES;
-
-	p->streamed += bytes;
-	if (begins && pages_of(own) == ORDINARY_PAGES && user_has_spare_pages() &&
-	    fcntl(own, F_SETPIPE_SZ, STREAM_BYTES) > 0)
-		p->pages = STREAM_BYTES / PIPE_PAGE;
-}
-
 /* Returns the pages that are in use afterwards. */
 static int write_pipe(struct shepherd *s, struct shepherd_pipe *p, struct wire_bytes content, int *ret_lost)
 {
-	_cleanup_close_ int own = open_pipe(s, p->fd);
+	_cleanup_close_ int own = pipe_open_end(s, p->fd, O_WRONLY);
 	uint32_t used = own < 0 ? 0 : pages_in_use(p, own);
 	int r = own < 0 ? own : write_all(own, content);
 
 	*ret_lost = r == -EPIPE || r == -ENOENT || r == -ESRCH ? 0 : r; /* no reader, or the process was killed */
 	if (r < 0)
 		return (int)p->pages;
-	note_stream(p, own, content.len);
+	if (pipe_note_stream(own, &p->streamed, content.len))
+		p->pages = PIPE_STREAM_BYTES / PIPE_PAGE;
 	return (int)(used + pipe_pages_for(content.len));
 }
 

@@ -35,10 +35,15 @@ static enum kind kind_of(const char *target)
 	return KIND_OTHER;
 }
 
-/* A host writes ahead into the pipe of a process with one thread. If others write it too, the first stay shows that. */
-static bool is_like_file(enum kind kind, mode_t mode, bool one_thread)
+/* A host reads and writes ahead in the pipes of a process with one thread. If others have the same end, the first stay
+ * shows that. A pipe that is read counts as both kinds, as short messages each take a trip. */
+static unsigned bits_of(enum kind kind, mode_t mode, bool one_thread)
 {
-	return kind == KIND_FILE || (kind == KIND_PIPE && !(mode & S_IRUSR) && one_thread);
+	unsigned bits = (mode & S_IRUSR ? READS : 0) | (mode & S_IWUSR ? WRITES : 0);
+
+	if (kind == KIND_PIPE && one_thread && bits != (READS | WRITES))
+		return bits << FILES_SHIFT | (bits & READS);
+	return kind == KIND_FILE ? bits << FILES_SHIFT : bits;
 }
 
 static bool has_one_thread(int64_t pid)
@@ -72,8 +77,7 @@ static unsigned others_of(int64_t pid)
 		kind = n > 0 ? kind_of(target) : KIND_FREE;
 		if (kind == KIND_FREE || fstatat(dirfd(d), ent->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
 			continue;
-		others |= ((st.st_mode & S_IRUSR ? READS : 0) | (st.st_mode & S_IWUSR ? WRITES : 0))
-			  << (is_like_file(kind, st.st_mode, one_thread) ? FILES_SHIFT : 0);
+		others |= bits_of(kind, st.st_mode, one_thread);
 	}
 	return others;
 }

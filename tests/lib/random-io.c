@@ -529,13 +529,65 @@ static void through_pipe(void)
 	note_end(pid);
 }
 
+static void use_pipe(int fd, int other)
+{
+	int left = 0;
+
+	switch (below(8)) {
+	case 0:
+		(void)noted(ioctl(fd, FIONREAD, &left) < 0 ? -1 : left);
+		break;
+	case 1:
+		(void)noted(lseek(fd, 0, (int)below(7)));
+		break;
+	case 2:
+		(void)noted(pread(fd, in, 1, (off_t)below(2000)));
+		break;
+	case 3:
+		(void)noted(isatty(fd) - 1);
+		break;
+	case 4:
+		(void)noted(read(fd, in + MOST, 1));
+		break;
+	case 5:
+		handler();
+		break;
+	default:
+		transfer(READ, other, below(300), 0);
+		break;
+	}
+}
+
+/* Reads in rows from a pipe that it fills itself, at times with packets. */
+static void from_pipe(void)
+{
+	int ends[2], other = pipe2(ends, O_NONBLOCK) < 0 ? -1 : dup(ends[0]);
+
+	if (other < 0)
+		return;
+	for (uint64_t rows = below(30); rows; rows--) {
+		size_t n = some_size() % 6000;
+
+		(void)fcntl(ends[1], F_SETFL, O_NONBLOCK | (below(5) ? 0 : O_DIRECT));
+		transfer(WRITE, ends[1], below(30000), 0);
+		for (uint64_t left = below(60); left; left--) {
+			transfer(READ, ends[0], n, 0);
+			if (!below(15))
+				use_pipe(ends[0], other);
+		}
+	}
+	(void)close(ends[0]);
+	(void)close(ends[1]);
+	(void)close(other);
+}
+
 static const struct step steps[] = {
     STEP(row, 90),         STEP(once, 60),       STEP(without_buffer, 1), STEP(copy, 6),       STEP(map, 2),
     STEP(open_name, 20),   STEP(open_input, 20), STEP(open_nameless, 5),  STEP(open_again, 3), STEP(close_some, 8),
     STEP(duplicate, 5),    STEP(set_flags, 4),   STEP(ask, 30),           STEP(lock, 4),       STEP(pass, 1),
     STEP(resize, 8),       STEP(rename_some, 8), STEP(look, 12),          STEP(thread, 2),     STEP(child, 3),
     STEP(handler, 3),      STEP(program, 1),     STEP(limit, 1),          STEP(advise, 6),     STEP(copy_by_pipe, 3),
-    STEP(through_pipe, 1), STEP(scan, 6),        STEP(open_and_ask, 20),
+    STEP(through_pipe, 1), STEP(scan, 6),        STEP(open_and_ask, 20),  STEP(from_pipe, 2),
 };
 
 static uint8_t *new_buffer(void)

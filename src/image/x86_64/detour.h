@@ -40,7 +40,8 @@ struct window {
 	    base; /* a byte lies at its position modulo WINDOW_RING behind this address; in MASK_WINDOW, the mask */
 	int64_t nr; /* read, write or pwrite64 */
 	int32_t fd;
-	uint32_t last; /* the file ends where the window does */
+	uint16_t last; /* the file ends where the window does */
+	uint16_t pipe; /* lseek() fails, and pread() is not answered */
 	uint64_t offset; /* pwrite() is answered if it is for this place in the file, plus `at` */
 	uint32_t busy; /* a lock: only who has it uses the bytes, or opens or moves the window */
 	int64_t result; /* of the thread that has it */

@@ -21,6 +21,7 @@
 #define NR 32
 #define FD 40
 #define LAST 44
+#define PIPE 46
 #define OFFSET 48
 #define BUSY 56
 #define RESULT 64
@@ -85,6 +86,8 @@ window_stub:
 	je	.Lioctl
 	cmp	$__NR_pread64, %rax
 	jne	.Lundo
+	cmpw	$0, PIPE(%r11)
+	jne	.Lundo
 	mov	%r10, %rcx
 .Lcopy:
 	cmp	BEGIN(%r11), %rcx
@@ -95,7 +98,7 @@ window_stub:
 	cmp	%rdx, %rdi
 	cmova	%rdx, %rdi
 	jae	1f
-	cmpl	$0, LAST(%r11)
+	cmpw	$0, LAST(%r11)
 	je	.Lundo
 	cmp	$READ_MOST, %rdx
 	ja	.Lundo
@@ -127,6 +130,10 @@ window_stub:
 .Lseek:
 	cmp	$SEEK_CUR, %edx
 	ja	.Lundo
+	movq	$-ESPIPE, RESULT(%r11)
+	cmpw	$0, PIPE(%r11)
+	jne	.Lstay
+	cmp	$SEEK_CUR, %edx
 	mov	%rsi, %rdi
 	jb	1f
 	add	%rcx, %rdi

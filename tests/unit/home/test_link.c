@@ -26,6 +26,7 @@
 #include "../../../src/home/names.h"
 #include "../../../src/home/next_host.h"
 #include "../../../src/home/partial_io.h"
+#include "../../../src/home/pipe_reads.h"
 #include "../../../src/home/postcopy.h"
 #include "../../../src/home/precopy.h"
 #include "../../../src/home/procfs.h"
@@ -126,6 +127,7 @@ HANDLER(young_peak, "young peak")
 HANDLER(young_gone, "young gone")
 HANDLER(procfs_told, "view")
 HANDLER(file_asked, "file asked")
+HANDLER(pipe_taken, "pipe taken")
 HANDLER(pipe_written, "pipe written")
 HANDLER(file_written, "file written")
 HANDLER(file_closed, "file closed")

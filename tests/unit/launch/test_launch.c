@@ -376,7 +376,7 @@ static void whose_commands_are_executed(void **state)
 	assert_int_equal(check_user("games", (uid_t)-1, 65534, EXEC_ALL, &e), -EPERM);
 }
 
-/* A child with these descriptors besides one of a file and the terminal of nobody: what is said of it? */
+/* A child with these descriptors besides the terminal of nobody: what is said of it? */
 static unsigned others_with(const int *fds, unsigned n)
 {
 	struct wire_process_io io = {.others = 255};
@@ -386,13 +386,12 @@ static unsigned others_with(const int *fds, unsigned n)
 	assert_int_equal(pipe(ready), 0);
 	pid = fork();
 	if (pid == 0) {
-		(void)dup2(open("/proc/self/exe", O_RDONLY), 100);
 		(void)dup2(open("/dev/null", O_RDWR), 101);
 		for (unsigned i = 0; i < n; i++)
 			(void)dup2(fds[i], 102 + (int)i);
 		(void)dup2(ready[1], 2); /* not looked at */
 		(void)close_range(0, 1, 0);
-		(void)close_range(3, 99, 0);
+		(void)close_range(3, 100, 0);
 		(void)close_range(102 + n, ~0U, 0);
 		(void)!write(2, "r", 1);
 		(void)pause();
@@ -412,15 +411,17 @@ static void what_is_no_file_is_seen(void **state)
 {
 	int fds[2];
 
-	assert_int_equal(others_with(NULL, 0), 4); /* it reads a file */
+	fds[0] = open("/proc/self/exe", O_RDONLY);
+	assert_int_equal(others_with(fds, 1), 4); /* it reads a file */
+	(void)close(fds[0]);
 	assert_int_equal(pipe(fds), 0);
-	assert_int_equal(others_with(fds, 1), 4 | 1);
-	assert_int_equal(others_with(fds + 1, 1), 4 | 8); /* a host writes ahead into it */
+	assert_int_equal(others_with(fds, 1), 4 | 1); /* a host reads ahead in it, unless its messages are short */
+	assert_int_equal(others_with(fds + 1, 1), 8); /* a host writes ahead into it */
 	assert_int_equal(others_with(fds, 2), 4 | 8 | 1);
 	(void)close(fds[0]);
 	(void)close(fds[1]);
 	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
-	assert_int_equal(others_with(fds, 1), 4 | 3);
+	assert_int_equal(others_with(fds, 1), 3);
 	(void)close(fds[0]);
 	(void)close(fds[1]);
 }

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A pipe of the guest, for reading ahead (pipe_reads.c) and writing ahead (pipes.c). */
+#ifndef GODWIT_HOME_PIPE_ENDS_H
+#define GODWIT_HOME_PIPE_ENDS_H
+
+#include <sys/stat.h>
+
+#include "shepherd.h"
+
+#define PIPE_STREAM_BYTES (1U << 20) /* a pipe that has carried so much is enlarged, to that size */
+
+bool pipe_is_unnamed(const struct shepherd *s, int fd); /* anybody may open one that has a name */
+/* A description of our own, so that O_NONBLOCK is not the guest's; or -errno. access: O_RDONLY or O_WRONLY. */
+int pipe_open_end(const struct shepherd *s, int fd, int access);
+/* end: S_IRUSR or S_IWUSR. 1, 0 or -errno. */
+int pipe_has_end(pid_t pid, const struct stat *pipe, mode_t end);
+/* True also if that takes too long to find out. */
+bool pipe_others_have_end(const struct shepherd *s, const struct stat *pipe, mode_t end);
+uint32_t pipe_pages(int own); /* that it can hold; 0: not known */
+/* So many more bytes have passed, which are added to *streamed. True: the pipe was enlarged just now. */
+bool pipe_note_stream(int own, uint64_t *streamed, uint64_t bytes);
+
+#endif
