@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
+#include <time.h>
 
 #define STATUS_MAX ((size_t)4 << 20) /* bytes; with 65536 groups, NGROUPS_MAX, it has 700 KB */
 #define PID_NS_OF_MACHINE 0xEFFFFFFCU /* PROC_PID_INIT_INO in include/linux/proc_ns.h: the same in every kernel */
@@ -363,4 +364,9 @@ bool file_leases_tell_all(int fd)
 
 	return fstatfs(fd, &fs) == 0 && (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
 					 fs.f_type == BTRFS_SUPER_MAGIC || (fs.f_type == TMPFS_MAGIC && fs.f_blocks));
+}
+
+bool file_access_is_due(int64_t accessed_s, int64_t modified_s, int64_t changed_s)
+{
+	return accessed_s <= modified_s || accessed_s <= changed_s || accessed_s <= time(NULL) - 24L * 3600 + 60;
 }

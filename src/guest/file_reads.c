@@ -8,6 +8,7 @@
 #include "calls.h"
 #include "link.h"
 #include "memory.h"
+#include "names.h"
 #include "served.h"
 
 #include <errno.h>
@@ -17,6 +18,7 @@
 #include <unistd.h>
 
 #include "../base/clock.h"
+#include "../base/file.h"
 
 #define PIECE (256U << 10) /* asked for at once */
 #define STRIDE (RING_BYTES / 4) /* so far a window is moved at a time */
@@ -178,7 +180,7 @@ static void begin_reading(struct agent *a, const struct seccomp_notif *req, stru
 {
 	const struct window_view v = content_view(&f->content, at + VIEW_BYTES, f->size);
 
-	if (f->streak < 2 || !windows_table(a) || !content_reaches(&f->content, at) || !lent_look_soon(a))
+	if (f->streak < 2 || !f->begun || !windows_table(a) || !content_reaches(&f->content, at) || !lent_look_soon(a))
 		return;
 	f->window = window_show(a, req, &v, f->position);
 	if (f->window && !v.last)
@@ -204,6 +206,19 @@ static bool is_near(struct guest_file *f, uint64_t from, uint64_t want, bool was
 	       lent_reads_on(f, from, want);
 }
 
+/* Home reads ahead without a trace, and sets the access time when it hears of the guest's first read. */
+static int note_begun(struct agent *a, struct guest_file *f)
+{
+	const struct stat *st = (const struct stat *)f->attributes;
+
+	f->begun = true;
+	if (file_access_is_due(st->st_atime, st->st_mtime, st->st_ctime)) {
+		f->moment.frames = 0;
+		names_forget_inode(a, st->st_ino);
+	}
+	return f->direct >= 0 ? 0 : wire_file_ask_encode(&(struct wire_file_ask){.file = f->id}, link_out(a->link));
+}
+
 int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f, const struct transfer *t)
 {
 	struct agent *a = g->a;
@@ -215,6 +230,9 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 
 	if ((int64_t)from < 0 || !lent_get_places(a, req->data.args, t->vector, &p))
 		return 0;
+	r = p.bytes && !f->begun ? note_begun(a, f) : 0;
+	if (r < 0)
+		return r;
 	left = f->size > from ? f->size - from : 0;
 	want = p.bytes < left ? p.bytes : left;
 	/* Content is fetched for one thread at a time, and only for those that read on. */

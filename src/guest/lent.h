@@ -34,6 +34,7 @@ struct guest_file {
 		uint64_t heard_ns; /* 0: it is neither a pipe nor a terminal */
 	} pipe;
 	bool written; /* writes are answered, and scans; the rest is of files that are only read: */
+	bool begun; /* the guest has read from it */
 	uint64_t position, told; /* of the descriptor; as home has it */
 	bool window; /* one is open: the guest may be beyond that position */
 	uint64_t size;

@@ -330,6 +330,16 @@ static void forget_facts(struct names *n, int64_t key)
 	}
 }
 
+void names_forget_inode(struct agent *a, uint64_t inode)
+{
+	struct names *n = names_of(a);
+
+	for (size_t i = 0; n && i < n->word.facts_n; i++) {
+		if (n->word.facts[i].attributes.stx_ino == inode)
+			n->word.facts[i].key = PATHS_NOWHERE;
+	}
+}
+
 /* A file under a lease has no news, and nobody notices that it is read. */
 static bool has_no_effect(const struct agent *a, unsigned nr, const uint64_t args[6])
 {

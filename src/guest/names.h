@@ -11,6 +11,7 @@ void names_missed(struct agent *a); /* but for this one, on a direct file */
 /* This call is next for home, with the agent's present `seq`: says what goes before it. */
 int names_settle(struct agent *a, const struct seccomp_notif *req) _must_check_;
 void names_replied(struct guest_thread *g, int64_t ret, const struct buf *answer);
+void names_forget_inode(struct agent *a, uint64_t inode); /* the guest changes its attributes */
 /* These go with what is sent next. */
 int names_flush(struct agent *a) _must_check_; /* home is to close and copy what the guest has */
 int names_give_back(struct agent *a) _must_check_; /* and to have all positions as the guest does, which leaves */

@@ -13,6 +13,7 @@
 #include "deputy.h"
 #include "direct.h"
 #include "link.h"
+#include "look.h"
 #include "pipe_reads.h"
 
 #include <errno.h>
@@ -22,24 +23,13 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../wire/ticket.h"
 
-/* relatime, mount(8): would reading it now change when it was read last? */
-static bool notes_reading(const struct stat *st)
-{
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_REALTIME, &now);
-	return st->st_atime <= st->st_mtime || st->st_atime <= st->st_ctime || now.tv_sec - st->st_atime >= 24L * 3600;
-}
-
-/* A descriptor of our own for the guest's file, with a lease. What is read by it must not show where the guest has read
- * nothing. */
+/* A descriptor of our own for the guest's file, with a lease. *quiet: it sets no access time. */
 static int take_lease(const struct shepherd *s, const char *path, struct stat *st, bool *quiet)
 {
 	_cleanup_close_ int fd = -1;
@@ -47,7 +37,7 @@ static int take_lease(const struct shepherd *s, const char *path, struct stat *s
 	if (stat(path, st) < 0 || !S_ISREG(st->st_mode) || !st->st_size || alone_has_file(s, st))
 		return -EINVAL;
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOATIME);
-	*quiet = fd >= 0 || !notes_reading(st);
+	*quiet = fd >= 0;
 	if (fd < 0)
 		fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0 || !file_leases_tell_all(fd) || fcntl(fd, F_SETLEASE, F_RDLCK) < 0 || fstat(fd, st) < 0)
@@ -97,7 +87,7 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	uint8_t content[WIRE_FILE_KEPT_CONTENT_MAX];
 	struct stat st;
 	char path[60];
-	bool quiet;
+	bool quiet, noted;
 	ssize_t n;
 	int own;
 
@@ -111,14 +101,15 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	own = take_lease(s, path, &st, &quiet);
 	if (own < 0)
 		return 0;
-	if (!lent_add(s, (struct shepherd_file){.fd = fd, .own = own})) {
+	noted = look_notes_reading(own, false, file_access_is_due(st.st_atime, st.st_mtime, st.st_ctime));
+	if (!lent_add(s, (struct shepherd_file){.fd = fd, .own = own, .notes_reading = noted})) {
 		(void)close(own);
 		return 0;
 	}
 	m.file = s->files->last;
 	lent_hide_attributes(s, &st);
 	m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
-	if (quiet && (uint64_t)st.st_size - position <= sizeof(content)) {
+	if ((quiet || !noted) && (uint64_t)st.st_size - position <= sizeof(content)) {
 		n = pread(own, content, sizeof(content), (off_t)position);
 		m.content = (struct wire_bytes){content, n > 0 ? (uint32_t)n : 0};
 	}
@@ -148,6 +139,17 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 	return reads_lend(d, fd, position);
 }
 
+/* By the guest's own open file, so that the kernel sets the access time as it would have. */
+static int note_reading(const struct shepherd *s, const struct shepherd_file *f)
+{
+	_cleanup_close_ int same = f->notes_reading ? lent_same_file(s, f->fd) : -1;
+	char byte;
+
+	if (same >= 0)
+		(void)!pread(same, &byte, 1, 0);
+	return 0;
+}
+
 int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct buf *out = link_out(s->link);
@@ -163,6 +165,8 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	f = lent_by_id(s, m.file);
 	if (!f || f->own < 0) /* it has been told, or will see that its term is over */
 		return 0;
+	if (!m.bytes)
+		return note_reading(s, f);
 	answer = (struct wire_file_content){.file = m.file, .at = m.at};
 	if (shepherd_moves(s)) /* the host gives the file back */
 		m.bytes = 0;

@@ -10,6 +10,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
@@ -37,6 +38,17 @@ bool look_settled(int fd, struct statx *ret)
 		return false;
 	return ret->stx_ctime.tv_sec < now.tv_sec ||
 	       (ret->stx_ctime.tv_sec == now.tv_sec && ret->stx_ctime.tv_nsec && ret->stx_ctime.tv_nsec < now.tv_nsec);
+}
+
+bool look_notes_reading(int fd, bool directory, bool due)
+{
+	struct statvfs fs;
+
+	if (fstatvfs(fd, &fs) < 0)
+		return true;
+	if (fs.f_flag & (ST_NOATIME | ST_RDONLY | (directory ? ST_NODIRATIME : 0)))
+		return false;
+	return due || !(fs.f_flag & ST_RELATIME);
 }
 
 bool look_same_ctime(const struct statx *a, const struct statx *b)

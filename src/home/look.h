@@ -14,6 +14,8 @@ bool look_at(int fd, const char *name, uint32_t mask, struct statx *ret);
 bool look_is_open(int fd, const struct statx *x);
 /* Its attributes now, if each later change of it will give it another ctime. */
 bool look_settled(int fd, struct statx *ret);
+/* Would a read set its access time? due: file_access_is_due() */
+bool look_notes_reading(int fd, bool directory, bool due);
 bool look_same_ctime(const struct statx *a, const struct statx *b);
 /* Reads on to its end. The number of bytes; -1: they do not fit, or cannot be read. */
 ssize_t look_list(int fd, uint8_t *to, size_t cap);

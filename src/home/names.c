@@ -20,10 +20,8 @@
 #include <limits.h>
 #include <stdio.h>
 #include <sys/pidfd.h>
-#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
-#include <time.h>
 
 #include "../base/clock.h"
 #include "../base/file.h"
@@ -32,7 +30,6 @@
 #define IDLE_NS (2 * NSEC_PER_SEC) /* after which we let go of all directories */
 #define PLACES 8
 #define LABEL_MOST 256
-#define DAY (24L * 3600)
 
 /* What we need for looking; there while the host asks. */
 struct eyes {
@@ -259,27 +256,15 @@ static void add_first_entries(struct sight *v, const struct place *p, const uint
 	}
 }
 
-/* relatime, mount(8): would it show that the directory was read? The guest has not read it yet. */
-static bool notes_reading(int fd, const struct statx *x)
-{
-	struct statvfs fs;
-
-	if (fstatvfs(fd, &fs) < 0)
-		return true;
-	if (fs.f_flag & (ST_NOATIME | ST_NODIRATIME | ST_RDONLY))
-		return false;
-	return !(fs.f_flag & ST_RELATIME) || x->stx_atime.tv_sec <= x->stx_mtime.tv_sec ||
-	       x->stx_atime.tv_sec <= x->stx_ctime.tv_sec || time(NULL) - x->stx_atime.tv_sec >= DAY - 60;
-}
-
 /* By the guest's own open directory, which then stands where it would at home. If the guest does not take the entries,
- * the host has it rewound. */
+ * the host has it rewound. Nothing must show that it was read. */
 static int read_opened(struct sight *v, const struct place *p)
 {
+	bool due = file_access_is_due(p->x.stx_atime.tv_sec, p->x.stx_mtime.tv_sec, p->x.stx_ctime.tv_sec);
 	struct statx x;
 	ssize_t n;
 
-	if (!v->want.read || p->x.stx_size > NAMES_OPENED_MOST || notes_reading(p->fd, &p->x) ||
+	if (!v->want.read || p->x.stx_size > NAMES_OPENED_MOST || look_notes_reading(p->fd, true, due) ||
 	    !look_settled(p->fd, &x) || !look_same_ctime(&x, &p->x))
 		return 0;
 	n = look_list(p->fd, v->entries, sizeof(v->entries));

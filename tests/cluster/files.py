@@ -306,6 +306,21 @@ def unread(y):
         assert os.stat(f'{g.dir}/f').st_atime == 1e9
 
 
+def accessed(y):
+    """A read sets the access time where it does so at home: cleaners of /tmp go by that."""
+    with guest(y) as g:
+        seen = {}
+        for place in 'h1', 'home':
+            for size, flags in (4, 0), (1000000, 0), (4, os.O_NOATIME):
+                anew(f'{g.dir}/f', 'x' * size)
+                os.utime(f'{g.dir}/f', (1e9, 1e9))
+                its, = g(f'[(os.read(fd, 2), os.fstat(fd).st_atime, os.close(fd))[1] for fd in [os.open("f", {flags})]]')
+                seen.setdefault(place, []).append((its > 1e9, os.stat(f'{g.dir}/f').st_atime > 1e9))
+            if place != 'home':
+                g.move('home')
+        assert seen['h1'] == seen['home'], seen
+
+
 def in_vain(y):
     """A host that is silent keeps a writer waiting for some seconds, and reads nothing old afterwards."""
     with guest(y) as g:
@@ -475,7 +490,7 @@ def own_lease(y):
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, small_files, other_owners, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, own_impatient_open, own_interrupted_open, long_read, memfd, own_open_of_mapped,
-    own_truncation, in_a_message, own_lease, overlay, behind_fuse, fixed, unread, in_vain, stopped_shepherd)}
+    own_truncation, in_a_message, own_lease, overlay, behind_fuse, fixed, unread, accessed, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 
 
