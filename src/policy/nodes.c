@@ -98,7 +98,7 @@ static uint32_t evict(struct policy *p, bool direct)
 static int node_add(struct policy *p, const char *name, bool direct, uint32_t *ret)
 {
 	uint64_t hash = hash_string(p->hash_seed, name);
-	uint32_t slot = table_take(&p->nodes, hash);
+	uint32_t high = p->nodes.high, slot = table_take(&p->nodes, hash);
 
 	if (slot == NONE && evict(p, direct) != NONE)
 		slot = table_take(&p->nodes, hash);
@@ -107,6 +107,9 @@ static int node_add(struct policy *p, const char *name, bool direct, uint32_t *r
 	p->pulse[slot] = (struct pulse){.used = 1};
 	p->hot[slot] = (struct hot){.state = 0};
 	p->cold[slot] = (struct cold){.hash = hash};
+	/* It can get programs before the next sweep. A slot that was in use may be listed still. */
+	if (slot >= high)
+		p->alive[p->n_alive++] = slot;
 	*ret = slot;
 	return 0;
 }

@@ -155,6 +155,23 @@ static void a_node_that_has_just_started_takes_what_fits(void **state)
 	cluster_free(c);
 }
 
+static void a_node_that_has_just_joined_gets_programs(void **state)
+{
+	struct cluster *c = cluster_new();
+	struct policy_event hello = {.type = POLICY_EV_ENTRY}, ev = {.type = POLICY_EV_PLACE, .place.not_here = true};
+
+	(void)cluster_node(c, 1000, 10000);
+	cluster_start(c);
+	cluster_run(c, 5000);
+	hello.entry = *policy_self(c->node[0].policy);
+	hello.entry.name[1] = '1';
+	hello.direct = true;
+	cluster_event(c, 0, &hello);
+	cluster_event(c, 0, &ev); /* before the next tick */
+	assert_string_equal(c->act.a[0].place.to, "n1");
+	cluster_free(c);
+}
+
 /* Two begin on a busy node at once, on nodes that know nothing of each other's choice. */
 static void a_placement_goes_where_the_next_best_is_no_better(void **state)
 {
@@ -418,6 +435,7 @@ int main(void)
 	    cmocka_unit_test(home_has_the_last_word_on_memory),
 	    cmocka_unit_test(refusals_name_their_reason),
 	    cmocka_unit_test(placements_spread),
+	    cmocka_unit_test(a_node_that_has_just_joined_gets_programs),
 	    cmocka_unit_test(a_node_that_has_just_started_takes_what_fits),
 	    cmocka_unit_test(a_placement_goes_where_the_next_best_is_no_better),
 	    cmocka_unit_test(a_silent_node_is_better_than_none_for_a_placement),
