@@ -22,6 +22,11 @@ void content_begin(struct content *c, uint64_t at)
 	c->ahead = AHEAD_FIRST;
 }
 
+static uint64_t plan_until(const struct content *c, uint64_t wanted, uint64_t size)
+{
+	return least(least(wanted + c->ahead, c->begin + RING_BYTES), size);
+}
+
 uint64_t content_plan(struct content *c, uint64_t at, uint64_t want, uint64_t size)
 {
 	uint64_t until;
@@ -30,10 +35,14 @@ uint64_t content_plan(struct content *c, uint64_t at, uint64_t want, uint64_t si
 		content_begin(c, at);
 	if (least(at, c->end) > c->begin + BEHIND)
 		c->begin = least(at, c->end) - BEHIND;
-	until = least(least(at + want + c->ahead, c->begin + RING_BYTES), size);
+	until = plan_until(c, at + want, size);
 	/* Asking costs the same for little as for much. */
 	if (until <= c->asked || (c->asked > at + want && until - c->asked < c->ahead / 4 && until < size))
 		return c->asked;
+	/* A guest that has got so far without asking is past the first small steps. */
+	if (at - c->begin > c->ahead)
+		c->ahead = at - c->begin;
+	until = plan_until(c, at + want, size);
 	c->ahead = least(c->ahead * 4, AHEAD_MOST);
 	return until;
 }

@@ -21,6 +21,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -28,6 +29,10 @@
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../wire/ticket.h"
+
+#define SMALL (16U << 10) /* such a file always goes with its loan */
+#define FIRST_MOST WIRE_FILE_KEPT_CONTENT_MAX
+#define FIRST_FADES 16 /* by this part with each larger file */
 
 /* A descriptor of our own for the guest's file, with a lease. *quiet: it sets no access time. */
 static int take_lease(const struct shepherd *s, const char *path, struct stat *st, bool *quiet)
@@ -80,15 +85,29 @@ static int lend_direct(struct shepherd *s, const struct wire_file_kept *like)
 	return wire_file_direct_encode(&m, link_out(s->link));
 }
 
+/* Of a larger file goes as much as the guest has lately asked for at the beginning of others. We do not hear whether
+ * it reads what it gets unasked, so that amount fades until it asks again. */
+static struct wire_bytes first_content(struct shepherd *s, int own, uint64_t position, uint64_t size)
+{
+	uint32_t *first = &s->files->first_bytes;
+	uint64_t bytes = size > position ? size - position : 0;
+	ssize_t n;
+
+	if (bytes > SMALL) {
+		bytes = s->host_knows >= HOST_KNOWS_CONTENT && *first >= SMALL ? MIN(bytes, *first) : 0;
+		*first -= *first / FIRST_FADES;
+	}
+	n = bytes ? pread(own, s->page_buffer, bytes, (off_t)position) : 0;
+	return (struct wire_bytes){s->page_buffer, n > 0 ? (uint32_t)n : 0};
+}
+
 int reads_lend(struct deputy *d, int fd, uint64_t position)
 {
 	struct shepherd *s = d->s;
 	struct wire_file_kept m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .position = position};
-	uint8_t content[WIRE_FILE_KEPT_CONTENT_MAX];
 	struct stat st;
 	char path[60];
 	bool quiet, noted;
-	ssize_t n;
 	int own;
 
 	if (!s->files->last && !can_set_position(s, fd)) {
@@ -109,10 +128,8 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	m.file = s->files->last;
 	lent_hide_attributes(s, &st);
 	m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
-	if ((quiet || !noted) && (uint64_t)st.st_size - position <= sizeof(content)) {
-		n = pread(own, content, sizeof(content), (off_t)position);
-		m.content = (struct wire_bytes){content, n > 0 ? (uint32_t)n : 0};
-	}
+	if (quiet || !noted)
+		m.content = first_content(s, own, position, (uint64_t)st.st_size);
 	return wire_file_kept_encode(&m, link_out(s->link));
 }
 
@@ -167,6 +184,8 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 		return 0;
 	if (!m.bytes)
 		return note_reading(s, f);
+	if (!f->written && m.at <= FIRST_MOST)
+		s->files->first_bytes = (uint32_t)MIN(MAX(s->files->first_bytes, 2 * (m.at + m.bytes)), FIRST_MOST);
 	answer = (struct wire_file_content){.file = m.file, .at = m.at};
 	if (shepherd_moves(s)) /* the host gives the file back */
 		m.bytes = 0;

@@ -41,6 +41,7 @@ struct files {
 	struct owed_call *owed; /* in their order */
 	size_t owed_n;
 	uint32_t last;
+	uint32_t first_bytes; /* of a file, which the guest is likely to read */
 	struct loop_watch *late;
 	struct shepherd_uses uses[16];
 	struct pipes pipes;

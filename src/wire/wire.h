@@ -68,7 +68,7 @@ int wire_errno(int64_t error);
 #define LINK_KNOWS_NEW 16U /* FILE_NEW */
 #define LINK_KNOWS_TERMINALS 32U /* PIPE_ROOM may be of one */
 #define LINK_KNOWS_SOON 64U /* FREEZE_SOON */
-#define LINK_KNOWS_CONTENT 128U /* PIPE_CONTENT */
+#define LINK_KNOWS_CONTENT 128U /* PIPE_CONTENT; more than 16 KiB in FILE_KEPT */
 
 #define PIPE_PAGE 4096U /* the unit of PIPE_ROOM */
 

@@ -135,6 +135,28 @@ def trips(y):
         promises.wait_until('few fstat() go home', lambda: all(stats_at_home() < 60 for _ in range(3)), 30, y.pump)
 
 
+def first_bytes(y):
+    """A guest that reads what it opens gets the content with the open(). One that stops reading stops getting it."""
+    def read_by_shepherd(what):
+        """(calls, bytes) of its pread(), with some of its signals"""
+        def so_far():
+            with open(f'/proc/{y.helpers(g.p.pid)[0]}/io') as f:
+                io = dict(line.split(':') for line in f)
+            return int(io['syscr']), int(io['rchar'])
+        before = so_far()
+        assert g(f'all({what} and not os.close(fd) for _ in range(200) for fd in [os.open("f", os.O_RDONLY)])')
+        return [now - then for now, then in zip(so_far(), before)]
+    with guest(y) as g:
+        text = random.randbytes(30000).hex()
+        anew(f'{g.dir}/f', text)
+        os.utime(f'{g.dir}/f', (time.time() + 9, 1e9))  # no read is made for the access time
+        unread, _ = read_by_shepherd('True')
+        calls, _ = read_by_shepherd(f'zlib.crc32(b"".join(os.read(fd, 4000) for _ in range(15))) == {zlib.crc32(text.encode())}')
+        assert calls - unread < 300, f'{calls - unread} pieces for 200 files'
+        _, sent = read_by_shepherd('True')
+        assert sent < 40 * len(text), f'{sent} bytes that it does not read'
+
+
 def small_files(y: Yard) -> None:
     """What libraries ask about a file that they have just opened takes no trip, nor does the first write."""
     with guest(y) as g:
@@ -488,7 +510,7 @@ def own_lease(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    changes, two_flags, two_hosts, own_writes, positions, trips, small_files, other_owners, windows, lines, ring, window_faults,
+    changes, two_flags, two_hosts, own_writes, positions, trips, first_bytes, small_files, other_owners, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, own_impatient_open, own_interrupted_open, long_read, memfd, own_open_of_mapped,
     own_truncation, in_a_message, own_lease, overlay, behind_fuse, fixed, unread, accessed, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
