@@ -220,7 +220,9 @@ int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 		g->set_stack |= m.args[0] != 0;
 	}
 	m.segments = (struct wire_bytes){a->segments.len ? buf_head(&a->segments) : NULL, a->segments.len};
-	loop_expect(a->loop, REPLY_NS);
+	/* Around a birth, the child or its maker wants the processor that we would wait on. */
+	if (!a->maker && !a->young && m.nr != SYS_clone)
+		loop_expect(a->loop, REPLY_NS);
 	r = wire_call_encode(&m, link_out(a->link));
 	return r < 0 ? r : agent_send(a);
 }

@@ -104,7 +104,8 @@ static int send_reply(struct shepherd *s, const struct wire_call *call, int64_t 
 	    .seq = call->seq, .tid = call->tid, .ret = ret, .home_mono_ns = clock_mono_ns(), .segments = segments};
 	int r = wire_reply_encode(&m, link_out(s->link));
 
-	loop_expect(s->loop, NEXT_CALL_NS);
+	if (!s->children) /* their deputies want the processor */
+		loop_expect(s->loop, NEXT_CALL_NS);
 	return r < 0 ? r : shepherd_send(s);
 }
 
