@@ -46,6 +46,7 @@
 #define CALLS_COST 4 /* away, its calls would take so many times as long as all that it has done here */
 #define AGAIN_MAX 4 /* programs, one executed by the other, that are sent; then the policy has to */
 #define EXPECTED_NS NSEC_PER_SEC /* after a move, the host counts a process whatever it does, at least so long */
+#define WATCHED_NS (NSEC_PER_SEC / 2) /* at twice that age it has been in a sample */
 #define CHILDREN_TEXT 512 /* of more children the sampler tells */
 #define TURN_EVERY_NS (20 * NSEC_PER_MSEC)
 #define TURN_ANSWER_NS (2 * NSEC_PER_SEC) /* then it asks again, and need not trust a silent daemon for long */
@@ -94,11 +95,17 @@ void placement_ends_away(struct tracked *t)
 		tell_placed(t, t->host, true);
 }
 
+void placement_ends_here(struct tracked *t)
+{
+	if (!t->host[0] && !strcmp(t->placed, t->node->name))
+		tell_placed(t, t->node->name, true);
+}
+
 /* Nobody tells when one ends at home. */
 static void look_for_end(struct node *n, struct tracked *t, void *arg)
 {
-	if (!t->host[0] && !strcmp(t->placed, n->name) && kill(t->pid, 0) < 0 && errno == ESRCH)
-		tell_placed(t, n->name, true);
+	if (!strcmp(t->placed, n->name) && kill(t->pid, 0) < 0 && errno == ESRCH)
+		placement_ends_here(t);
 }
 
 static void begin_done(struct node *n, void *arg, const struct move_result *r)
@@ -318,6 +325,18 @@ static void begin_look_again(struct tracked *t, bool rarely)
 		t->wish[0] = '\0';
 }
 
+/* One that ends before a sample would be remembered as short, and not be placed the next time. So its CPU time is noted
+ * whenever its age has doubled. */
+static void watch_age(void *arg)
+{
+	struct tracked *t = arg;
+	uint64_t now = clock_mono_ns(), age = MAX(now - t->wish_ns, EXEC_EVERY_NS), run = run_time(t->pid);
+
+	t->looked_us = MAX(t->looked_us, run / 1000 + t->away_cpu_us);
+	t->age_timer = run && !t->host[0] && age < WATCHED_NS ? loop_add_timer(t->node->loop, now + age, watch_age, t)
+							      : NULL;
+}
+
 static void begin_try(void *arg)
 {
 	struct tracked *t = arg;
@@ -341,6 +360,8 @@ static void begin_try(void *arg)
 		return;
 	}
 	(void)snprintf(t->comm, sizeof(t->comm), "%.15s", st.comm);
+	if (!t->age_timer)
+		watch_age(t);
 	begin_resolve(n, t, to);
 	if (!to[0] || !strcmp(to, n->name)) {
 		t->wish[0] = '\0';
@@ -520,6 +541,7 @@ void placement_forget(struct tracked *t)
 			turn_end(t->node, q, true);
 	}
 	loop_remove(take_ptr(t->wish_timer));
+	loop_remove(take_ptr(t->age_timer));
 	t->wish[0] = '\0';
 }
 

@@ -315,6 +315,7 @@ static void refresh_process(struct node *n, struct tracked *t, void *arg)
 	/* A process that was registered since the sample is not in it yet. */
 	if (!p && kill(t->pid, 0) == 0 && t->arrived_ns > n->sampler.last_ns)
 		return;
+	placement_ends_here(t);
 	policy_process_id(n, t, &ev.id);
 	(void)policy_event(n, &ev, NULL);
 	n->families_dirty |= t->family != 0;

@@ -80,6 +80,7 @@ struct tracked {
 	char placed[NODE_NAME_MAX + 1]; /* the policy has chosen that node for it, where it still is; "": none */
 	uint32_t offer_milli; /* of its first placement */
 	struct loop_watch *wish_timer;
+	struct loop_watch *age_timer; /* for looked_us, once it has its place and until samples tell */
 	uint64_t turn_ns; /* since when it waits for its turn; 0: it does not */
 	char begun[NODE_NAME_MAX + 1]; /* the wish once more, for a program that the one begun executes; "": none */
 	unsigned begun_again;
