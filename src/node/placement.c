@@ -34,7 +34,6 @@
 #include "say.h"
 
 #define EXEC_EVERY_NS (20 * NSEC_PER_MSEC)
-#define LASTING_EVERY_NS (4 * NSEC_PER_MSEC) /* at first, for a program that is known to last */
 #define EXEC_TRIES 250 /* 5 s for a program to come to its execve */
 #define UNDER_WAY_NS (2 * NSEC_PER_MSEC) /* of CPU time between two looks at its memory */
 #define UNDER_WAY_MOST_NS (30 * NSEC_PER_MSEC) /* one that has computed for so long may grow for ever */
@@ -306,21 +305,11 @@ static enum stage stage_of(struct tracked *t, const struct proc_stat *st)
 	return strcmp(t->wish, "best") ? stage_of_named(t, st) : stage_of_any(t, st);
 }
 
-/* It takes two looks at least to find a program under way, and another node may be idle meanwhile. */
-static uint64_t begin_pause(const struct tracked *t, bool rarely)
-{
-	uint64_t share = (clock_mono_ns() - t->wish_ns) / LOOKS;
-
-	if (rarely)
-		return MAX(share, EXEC_EVERY_NS);
-	if (!strcmp(t->wish, "best") && tracked_known(t) && begin_is_worth_it(t))
-		return MIN(MAX(share, LASTING_EVERY_NS), EXEC_EVERY_NS);
-	return EXEC_EVERY_NS;
-}
-
 static void begin_look_again(struct tracked *t, bool rarely)
 {
-	t->wish_timer = loop_add_timer(t->node->loop, clock_mono_ns() + begin_pause(t, rarely), begin_try, t);
+	uint64_t now = clock_mono_ns(), pause = rarely ? (now - t->wish_ns) / LOOKS : 0;
+
+	t->wish_timer = loop_add_timer(t->node->loop, now + MAX(pause, EXEC_EVERY_NS), begin_try, t);
 	if (!t->wish_timer)
 		t->wish[0] = '\0';
 }
