@@ -135,7 +135,7 @@ static void on_flush(void *arg)
 	a->files->writing.timer = NULL;
 	if (!a->files->writes)
 		return;
-	if (writes_put(a) < 0)
+	if (move_window(a, a->files->writes) < 0)
 		agent_end(a, 1, "out of memory");
 	(void)agent_send(a);
 }

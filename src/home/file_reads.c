@@ -30,7 +30,7 @@
 #include "../base/file.h"
 #include "../wire/ticket.h"
 
-#define SMALL (16U << 10) /* such a file always goes with its loan */
+#define SMALL (16U << 10) /* such a file goes with its loan, whatever the guest has read of others */
 #define FIRST_MOST WIRE_FILE_KEPT_CONTENT_MAX
 #define FIRST_FADES 16 /* by this part with each larger file */
 
@@ -157,14 +157,13 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 }
 
 /* By the guest's own open file, so that the kernel sets the access time as it would have. */
-static int note_reading(const struct shepherd *s, const struct shepherd_file *f)
+static void note_reading(const struct shepherd *s, const struct shepherd_file *f)
 {
 	_cleanup_close_ int same = f->notes_reading ? lent_same_file(s, f->fd) : -1;
 	char byte;
 
 	if (same >= 0)
 		(void)!pread(same, &byte, 1, 0);
-	return 0;
 }
 
 int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
@@ -182,8 +181,10 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	f = lent_by_id(s, m.file);
 	if (!f || f->own < 0) /* it has been told, or will see that its term is over */
 		return 0;
-	if (!m.bytes)
-		return note_reading(s, f);
+	if (!m.bytes) {
+		note_reading(s, f);
+		return 0;
+	}
 	if (!f->written && m.at <= FIRST_MOST)
 		s->files->first_bytes = (uint32_t)MIN(MAX(s->files->first_bytes, 2 * (m.at + m.bytes)), FIRST_MOST);
 	answer = (struct wire_file_content){.file = m.file, .at = m.at};

@@ -27,7 +27,7 @@
 
 #define AHEAD_LEAST (16U << 10)
 #define PIECE (256U << 10) /* goes before the reply, or twice what the guest reads in one call */
-#define WORTH_READS 64 /* a search for other readers takes as long as so many trips */
+#define WORTH_READS 64 /* that the pipe can fill, for which we search for other readers */
 #define IN_VAIN_MOST 8 /* then one read in 128 brings a loan */
 
 struct pipe_reads {
