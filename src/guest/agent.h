@@ -81,7 +81,7 @@ struct agent {
 	uint64_t link_heard_ns;
 	bool lasts; /* home knows how to go on by another connection */
 	bool relaxed; /* prompt_hurry() */
-	uint64_t frames; /* that home has sent */
+	uint64_t news; /* messages of home by which the guest may have learned anything: moment.h */
 	uint64_t seq; /* of the last CALL */
 	struct buf segments; /* of the call at hand */
 	uint64_t answered_ns, answered; /* calls that do not sleep, since godwitd was last told */

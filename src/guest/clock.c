@@ -97,7 +97,7 @@ static void guest_reads(struct agent_clock *c)
 {
 	const int64_t at[8] = {[CLOCK_REALTIME] = c->real, [CLOCK_MONOTONIC] = c->mono, [CLOCK_BOOTTIME] = c->boot};
 
-	if (!c->counter || !c->page)
+	if (!c->counter || !c->page || c->unread)
 		return;
 	c->page->tick = c->tick;
 	c->page->mult = c->mult;
@@ -239,6 +239,20 @@ int64_t agent_clock_now(const struct agent *a, clockid_t id)
 	return a->clock->known && read_clock(a, (uint64_t)id, &v) == 0 ? v : -1;
 }
 
+void agent_clock_watch(struct agent *a)
+{
+	a->clock->unread = true;
+	guest_asks(a->clock);
+}
+
+static void end_watch(struct agent_clock *c)
+{
+	if (!c->unread)
+		return;
+	c->unread = false;
+	guest_reads(c);
+}
+
 int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64_t *ret)
 {
 	uint64_t id = nr == SYS_clock_gettime ? args[0] & 0xffffffff : CLOCK_REALTIME;
@@ -248,6 +262,7 @@ int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64
 
 	if (r < 0)
 		return r;
+	end_watch(a->clock);
 	pair[0] = v / (int64_t)NSEC_PER_SEC;
 	pair[1] = v % (int64_t)NSEC_PER_SEC;
 	*ret = 0;

@@ -22,12 +22,15 @@ struct agent_clock {
 	int64_t real, mono, boot; /* home's clocks at tick */
 	struct vdso_clock *page; /* shared with the guest; never read */
 	uint64_t seq;
+	bool unread; /* since agent_clock_watch() */
 };
 
 void agent_clock_init(struct agent *a);
 void agent_clock_sample(struct agent *a, uint64_t mono, uint64_t real, uint64_t boot);
 /* What home has done at that time of its own takes effect here: a sleep has ended, a file has been written. */
 void agent_clock_heard(struct agent *a, uint64_t mono);
+/* The guest has to ask us for its next reading. */
+void agent_clock_watch(struct agent *a);
 /* Answers clock_gettime or gettimeofday; -ENOSYS when the clock is not ours to answer. */
 int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64_t *ret) _must_check_;
 

@@ -70,7 +70,7 @@ static bool names_nothing(struct agent *a, uint64_t path)
 static int serve_attributes(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t to)
 {
 	if (!((const struct stat *)f->attributes)->st_mode || !lent_is_undisturbed(a, &f->moment) ||
-	    clock_mono_ns() - f->moment.ns > FRESH_NS ||
+	    !moment_is_recent(a, (int64_t)(clock_mono_ns() - f->moment.ns), MOMENT_NS) ||
 	    agent_mem_write(a, to, f->attributes, sizeof(f->attributes)) < 0)
 		return 0;
 	return answer_call(a, req, 0);

@@ -140,6 +140,7 @@ int file_content(struct agent *a, const uint8_t *body, size_t n)
 		return scans_content(a, f, m.content);
 	if (!m.content.len) /* home will say what is wrong */
 		return lent_give_back(a, f);
+	a->news--; /* nobody has changed these bytes since the file was lent */
 	content_add(&f->content, m.at, m.content.data, m.content.len);
 	a->files_news = true;
 	return 0;
@@ -213,7 +214,7 @@ static int note_begun(struct agent *a, struct guest_file *f)
 
 	f->begun = true;
 	if (file_access_is_due(st->st_atime, st->st_mtime, st->st_ctime)) {
-		f->moment.frames = 0;
+		f->moment.news = 0;
 		names_forget_inode(a, st->st_ino);
 	}
 	return f->direct >= 0 ? 0 : wire_file_ask_encode(&(struct wire_file_ask){.file = f->id}, link_out(a->link));

@@ -3,7 +3,7 @@
  * A guest that goes through a file by pread() which it also writes, as a database does. Such a file gets no lease, so
  * what follows the bytes that it asks for serves only the calls that come at once.
  * Promise: it is as if the guest had made those calls at the moment when home read. Must not: use that content once the
- * guest may have learned or done anything else, or a clock could show it to be older than HOLDS_NS.
+ * guest may have learned or done anything else, or a clock could show it to be older than HOLDS_NS (moment.c).
  */
 #include "lent.h"
 #include "alone.h"
@@ -47,7 +47,8 @@ static int ask_for_content(struct guest_thread *g, const struct seccomp_notif *r
 
 static bool holds(const struct agent *a, const struct scan *s)
 {
-	return lent_is_undisturbed(a, &s->moment) && clock_mono_ns() - s->asked_ns <= HOLDS_NS;
+	return lent_is_undisturbed(a, &s->moment) &&
+	       moment_is_recent(a, (int64_t)(clock_mono_ns() - s->asked_ns), HOLDS_NS);
 }
 
 int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
@@ -89,6 +90,6 @@ int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes conte
 	}
 	memcpy(s->content, content.data, content.len);
 	s->bytes = content.len;
-	s->moment = lent_moment(a, a->frames);
+	s->moment = moment_begin(a, false);
 	return 0;
 }

@@ -273,15 +273,9 @@ void lent_note_speed(struct agent *a, uint64_t bytes, uint64_t ns)
 	loop_wake_near(a->loop, bytes * STREAM_NS_PER_BYTE > ns ? -1 : a->notify);
 }
 
-struct moment lent_moment(const struct agent *a, uint64_t frames)
-{
-	return (struct moment){.frames = frames, .seq = a->seq, .ns = clock_mono_ns()};
-}
-
 bool lent_is_undisturbed(const struct agent *a, const struct moment *m)
 {
-	return !direct_is_seen(a) && !a->files->writes && a->files->wrote_ns < m->ns && m->frames == a->frames &&
-	       m->seq == a->seq;
+	return !direct_is_seen(a) && !a->files->writes && a->files->wrote_ns < m->ns && moment_is_last(a, m);
 }
 
 int lent_wait_for(struct guest_thread *g, enum call_phase phase, const struct seccomp_notif *req, uint64_t done)
@@ -449,13 +443,13 @@ static struct guest_file *add_file(struct agent *a, uint64_t seq, uint32_t fd, u
 	return f;
 }
 
-static void note_attributes(const struct agent *a, struct guest_file *f, const uint8_t *attributes)
+static void note_attributes(struct agent *a, struct guest_file *f, const uint8_t *attributes)
 {
 	memcpy(f->attributes, attributes, sizeof(f->attributes));
-	f->moment = lent_moment(a, a->frames + 1); /* the REPLY */
+	f->moment = moment_begin(a, true);
 }
 
-static void begin_kept(const struct agent *a, struct guest_file *f, uint64_t position, const uint8_t *attributes)
+static void begin_kept(struct agent *a, struct guest_file *f, uint64_t position, const uint8_t *attributes)
 {
 	f->position = f->told = position;
 	content_begin(&f->content, position);
@@ -532,7 +526,7 @@ int file_new(struct agent *a, const uint8_t *body, size_t n)
 		return r;
 	note_attributes(a, f, m.attributes.data);
 	if (a->threads_n > 1) /* another may have written the file while they were on their way */
-		f->moment.frames = 0;
+		f->moment.news = 0;
 	opens_begin_trial(f);
 	return 0;
 }

@@ -5,8 +5,6 @@
 
 #include "agent.h"
 
-#define FRESH_NS (300 * NSEC_PER_USEC) /* so long holds what home has said of a file: a question would take as long */
-
 struct files *files_new(void); /* NULL: out of memory */
 /* 1: the call is answered, or waits for content; 0: it is home's. */
 int files_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;

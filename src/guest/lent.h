@@ -7,15 +7,11 @@
 
 #include "content.h"
 #include "files.h"
+#include "moment.h"
 #include "pace.h"
 
 #define AT_MOST (1ULL << 40) /* home judges a place beyond: a file of ext4 may end at 2 TiB */
 #define SCAN_BYTES (256U << 10)
-
-/* When home said something, by the agent's own numbers. */
-struct moment {
-	uint64_t frames, seq, ns;
-};
 
 /* A file of home whose calls are answered here. */
 struct guest_file {
@@ -105,7 +101,6 @@ bool lent_look_soon(struct agent *a); /* at leases and open windows. False: out 
 bool lent_get_places(struct agent *a, const __u64 args[6], bool vector, struct places *p); /* false: home's to judge */
 bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes); /* notes a pread(): is it one of a row? */
 void lent_note_speed(struct agent *a, uint64_t bytes, uint64_t ns); /* at which the guest reads */
-struct moment lent_moment(const struct agent *a, uint64_t frames); /* now, with so many messages from home */
 bool lent_is_undisturbed(const struct agent *a,
 			 const struct moment *m); /* has nobody said or written anything since? */
 int lent_wait_for(struct guest_thread *g, enum call_phase phase, const struct seccomp_notif *req,

@@ -243,7 +243,7 @@ static const struct message *admit_message(struct agent *a, const struct wire_he
 			continue;
 		if (a->state < m->first || a->state > m->last)
 			refuse_message(a, h);
-		a->frames++;
+		a->news++;
 		files_look_at_leases(a);
 		return m;
 	}

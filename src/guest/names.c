@@ -9,7 +9,7 @@
  *
  * It is as if the guest had made its next calls at that moment. The guest could tell the difference only by news from
  * home, by others' answers to what it has done meanwhile, or by its clock. So home's word holds until any message
- * comes, until the guest makes any call that may have an effect, and no longer than a trip would take.
+ * comes, until the guest makes any call that may have an effect, and for a moment at most (moment.c).
  */
 #include "names.h"
 #include "alone.h"
@@ -19,6 +19,7 @@
 #include "directories.h"
 #include "files.h"
 #include "memory.h"
+#include "moment.h"
 #include "paths.h"
 #include "threads.h"
 
@@ -26,6 +27,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
 
@@ -68,9 +70,9 @@ struct names {
 		bool up; /* its path was ".." */
 	} wanted;
 	struct { /* home's word */
-		uint64_t seq, frames; /* holds as long as the agent's own numbers are these, */
-		uint64_t since_ns, home_ns; /* not for long by either clock, */
-		bool acted; /* and until the guest does something that others may notice */
+		struct moment moment;
+		uint64_t home_ns; /* the same by home's clock: it may have been long on its way */
+		bool acted; /* the guest has done something since that others may notice */
 		struct fact facts[NAMES_FACTS_MOST];
 		size_t facts_n;
 		struct directory_news news;
@@ -110,11 +112,12 @@ static struct names *names_of(const struct agent *a)
 static bool word_holds(const struct agent *a)
 {
 	const struct names *n = a->names;
+	int64_t here = (int64_t)(clock_mono_ns() - n->word.moment.ns);
+	int64_t there = agent_clock_now(a, CLOCK_MONOTONIC) - (int64_t)n->word.home_ns;
 
 	/* What the guest does by a mapping or a direct file needs no call. */
-	return n->word.seq == a->seq && n->word.frames == a->frames && !n->word.acted && !alone_any(a) &&
-	       !direct_is_seen(a) && clock_mono_ns() - n->word.since_ns <= FRESH_NS &&
-	       agent_clock_now(a, CLOCK_MONOTONIC) <= (int64_t)(n->word.home_ns + FRESH_NS);
+	return moment_is_last(a, &n->word.moment) && !n->word.acted && !alone_any(a) && !direct_is_seen(a) &&
+	       moment_is_recent(a, MAX(here, there), MOMENT_NS);
 }
 
 static int64_t key_of(const struct names *n, int32_t at)
@@ -381,7 +384,7 @@ int names_call(struct guest_thread *g, const struct seccomp_notif *req)
 	bool done;
 	int r = 0;
 
-	if (!names_of(a))
+	if (!names_of(a) || req->data.nr == SYS_clock_gettime || req->data.nr == SYS_gettimeofday)
 		return 0;
 	q = sysc_question((unsigned)req->data.nr, args);
 	done = q.asks ? take_question(a, &q, req->id, &ret) : take_other_call(a, (unsigned)req->data.nr, args, &ret);
@@ -568,9 +571,7 @@ int names_told(struct agent *a, const uint8_t *body, size_t len)
 		f->key = PATHS_NOWHERE;
 		memcpy(&f->attributes, one.attributes.data, sizeof(f->attributes));
 	}
-	n->word.seq = m.seq;
-	n->word.frames = a->frames + 1; /* the REPLY */
-	n->word.since_ns = clock_mono_ns();
+	n->word.moment = moment_begin(a, true);
 	n->word.home_ns = m.home_mono_ns;
 	n->word.acted |= direct_is_seen(a); /* also when it has gone back since */
 	n->word.news.opened = m.opened;
@@ -603,7 +604,7 @@ void names_replied(struct guest_thread *g, int64_t ret, const struct buf *answer
 	if (!n)
 		return;
 	q = sysc_question(g->call.nr, g->call.args);
-	told = n->word.seq == g->call.seq && n->word.seq == g->a->seq;
+	told = n->word.moment.seq == g->call.seq && g->call.seq == g->a->seq;
 	news = told && !is_in_use(g, (int)ret) ? &n->word.news : &none;
 	if (q.asks == SYSC_ASKS_OPEN) {
 		directories_opened(n->directories, &q, n->wanted.up, ret, news, alone);

@@ -131,7 +131,7 @@ def trips(y):
             g('[text("small") for _ in range(50)]')
             more = g.made_at_home() - before
             return more['fstat'] + more['newfstatat']
-        # The host answers them only for 300 us after the open, so the guest needs a processor at once.
+        # The host answers them only for 10 ms after the open, so the guest needs a processor at once.
         promises.wait_until('few fstat() go home', lambda: all(stats_at_home() < 60 for _ in range(3)), 30, y.pump)
 
 

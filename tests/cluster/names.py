@@ -19,6 +19,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked
 import promises
+from yard import Yard
 
 FULL = 'GODWIT_FULL' in os.environ
 NOBODY = 65534
@@ -94,6 +95,10 @@ def watch(path, rounds):
         while time.monotonic_ns() < end: pass
         seen.append((end, times, [os.lstat(name, dir_fd=fd).st_mtime_ns for name in names[3:]]))
     return seen
+def ponder(path, rounds):
+    """Asks about the name again and again, with a millisecond of work and no clock in between."""
+    return [(sum(range(steps)), tried(os.readlink, path)) for _ in range(rounds)] and 0
+begun = time.process_time(); sum(range(200000)); steps = int(200 / (time.process_time() - begun))
 def sizes(*paths):
     return [os.stat(p).st_size for p in paths for _ in range(3)][-1]
 ''' + asked.ANSWERS
@@ -262,6 +267,13 @@ def one_moment(y):
             assert after[0] >= len(done) or done[after[0]] > clock - 500000, f'it is {(clock - done[after[0]]) / 1e6:.1f} ms behind'
 
 
+def no_clock(y: Yard) -> None:
+    """A guest that reads no clock cannot tell how old an answer is. So answers serve it for longer, but not until the next ping."""
+    with scene(y, 'h1') as (_, g):
+        warm(g, NAMES[:1])
+        promises.wait_until('few trips', lambda: 10 <= g.trips('ponder("a/b/none", 200)', 'readlink') < 100, 30)
+
+
 def silent(y):
     """Nobody waits for a host that is silent, and afterwards its guest sees what has changed."""
     with scene(y, 'h1', 'home') as (top, g, twin):
@@ -379,8 +391,8 @@ def trips(y):
         promises.wait_until('all calls go home', lambda: g.trips(what, *calls) >= 150, 60)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, silent, descriptors, temporary,
-                                                   full_table, unread, let_go, left, trips)}
+CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, no_clock, silent, descriptors,
+                                                   temporary, full_table, unread, let_go, left, trips)}
 
 
 def run(argv):
