@@ -5,6 +5,7 @@
 Each program begins at home, where it waits for a line from a FIFO. In turn it is moved to a host or stays; then the line comes,
 and the time until its end counts. What it prints must be equal.
 """
+import ctypes
 import os
 import select
 import statistics
@@ -35,6 +36,7 @@ for i in range(3000):
     with open(f'{place}/{i}', 'w') as f: print(i, file=f)
 print(i)'''
 
+CLONE_NEWNET = 0x40000000
 Program = tuple[list[str], str, float | None]  # what is run, what it is told, and the goal
 ASKED = 'with a listener that does nothing'  # at home: no agent can be faster
 
@@ -99,9 +101,19 @@ def once(yard: Yard, directory: str, program: Program, host: str | None) -> tupl
         return took, hash(out.read()), trips_of(yard, p.pid) if host else {}
 
 
+def slow_network(mbit: int) -> None:
+    """This process and its children get a loopback of their own."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET):
+        raise measure.Failed(f'no network namespace: {os.strerror(ctypes.get_errno())}')
+    subprocess.run('ip link set lo up mtu 1500'.split(), check=True)
+    subprocess.run(f'tc qdisc add dev lo root tbf rate {mbit}mbit burst 32k latency 200ms'.split(), check=True)
+
+
 def bench() -> None:
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], tree=('/usr/include', 'what tar, find, grep and wc go through'),
-                          programs=('', 'names, with commas between; none: all'))
+                          programs=('', 'names, with commas between; none: all'), mbit=(0, 'the speed of the network in Mbit/s; 0: no limit'))
+    if a.mbit:
+        slow_network(a.mbit)
     results = measure.Results(a.out)
     with tempfile.TemporaryDirectory() as directory:
         fill(directory)

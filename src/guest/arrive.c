@@ -15,6 +15,7 @@
 #include "start.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <string.h>
 
 #include "../base/clock.h"
@@ -28,9 +29,10 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 	struct { /* also says that we know of guards */
 		struct cpu_layout here;
 		uint8_t knows;
-		char boot[DIRECT_BOOT + 1]; /* says that we know of direct files */
-	} us = {.knows = LINK_KNOWS_FILES | LINK_KNOWS_DIRECT | LINK_KNOWS_NAMES | LINK_KNOWS_PIPES | LINK_KNOWS_NEW |
-			 LINK_KNOWS_TERMINALS | LINK_KNOWS_SOON | LINK_KNOWS_CONTENT};
+		char boot[DIRECT_BOOT]; /* says that we know of direct files */
+		uint8_t knows_more;
+	} us = {.knows = LINK_KNOWS_ALL & UINT8_MAX, .knows_more = LINK_KNOWS_ALL >> CHAR_BIT};
+	char boot[DIRECT_BOOT + 1];
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL,
 				       .mig = a->mig,
 				       .xlayout = {(const void *)&us, offsetof(__typeof__(us), knows) + 1}};
@@ -45,8 +47,10 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 		agent_end(a, 1, "fault point guest-hello");
 	a->state = a->family->born ? AGENT_READY : AGENT_RECEIVING;
 	cpu_layout_here(&us.here);
-	if (direct_boot(us.boot) == 0)
-		mine.xlayout.len += DIRECT_BOOT;
+	if (direct_boot(boot) == 0) {
+		memcpy(us.boot, boot, sizeof(us.boot));
+		mine.xlayout.len += sizeof(us.boot) + sizeof(us.knows_more);
+	}
 	if (fault_point(FAULT_GUEST_BOOT) < 0)
 		us.boot[0] ^= 1;
 	if (fault_point(FAULT_GUEST_GUARDS) < 0)

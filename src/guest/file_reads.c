@@ -44,6 +44,25 @@ static int read_direct(struct agent *a, struct guest_file *f, uint64_t until)
 	return 0;
 }
 
+/* As far as that has the content. */
+static void read_twin(const struct agent *a, struct guest_file *f, uint64_t until)
+{
+	struct content *c = &f->content;
+
+	while (c->end < until) {
+		struct iovec to = content_span(c, c->end, until);
+
+		if (!twin_read(a, &f->twin, c->end, to.iov_base, to.iov_len))
+			return;
+		c->asked = c->end += to.iov_len;
+	}
+}
+
+static bool lies_here(const struct guest_file *f)
+{
+	return f->direct >= 0 || f->twin.fd >= 0;
+}
+
 /* -EIO: it is left to home. */
 static int fetch_until(struct agent *a, struct guest_file *f, uint64_t until)
 {
@@ -56,6 +75,9 @@ static int fetch_until(struct agent *a, struct guest_file *f, uint64_t until)
 		return -ENOMEM;
 	if (f->direct >= 0)
 		return read_direct(a, f, until);
+	read_twin(a, f, until);
+	if (c->asked == until)
+		return 0;
 	while (r == 0 && c->asked < until) {
 		struct wire_file_ask m = {.file = f->id, .at = c->asked};
 
@@ -239,7 +261,7 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 	/* Content is fetched for one thread at a time, and only for those that read on. */
 	if (!t->at)
 		f->row = 0;
-	else if (f->direct < 0 &&
+	else if (!lies_here(f) &&
 		 (any_reads(a, f, CALL_NEEDS_CONTENT) || !is_near(f, from, want, g->held.id == req->id)))
 		return 0;
 	if (any_reads(a, f, CALL_NEEDS_CONTENT))
@@ -255,7 +277,7 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		r = want ? fetch_until(a, f, content_plan(c, from + done, want - done, f->size)) : 0;
 		if (r < 0)
 			return r == -EIO ? 0 : r;
-	} while (done < want && f->direct >= 0);
+	} while (done < want && lies_here(f));
 	if (done < want)
 		return lent_wait_for(g, CALL_NEEDS_CONTENT, req, done);
 	a->files_news |= any_reads(a, f, CALL_NEEDS_TURN);

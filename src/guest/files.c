@@ -13,6 +13,8 @@
  * A direct file (FILE_DIRECT) lies on this node. We read it by the executor's own open file, whose lease says for how
  * long: once somebody wants to write it, home gets it back.
  *
+ * Of a system file (FILE_TWIN) this node may have an equal one. Then the content comes from that, under home's lease.
+ *
  * A guest that makes many small calls in a row gets a window (windows.c). One for reading is closed before anything
  * else is done with its descriptor. Only one is open for writing, and it is emptied before home hears anything else.
  *
@@ -42,6 +44,7 @@
 
 #include "../base/clock.h"
 #include "../base/log.h"
+#include "../image/twin.h"
 #include "../syscalls/question.h"
 #include "../wire/ticket.h"
 
@@ -125,8 +128,8 @@ static void forget_file(struct agent *a, struct guest_file *f)
 	a->files->v[i] = a->files->v[--a->files->n];
 	if (f->content.ring)
 		ring_release(a, f->content.ring);
-	if (f->direct >= 0)
-		(void)close(f->direct);
+	cleanup_closep(&f->direct);
+	cleanup_closep(&f->twin.fd);
 	free(f);
 	agent_note_lease(a);
 	a->files_news = true; /* for those that wait for content */
@@ -422,7 +425,7 @@ struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written)
 	if (!f)
 		return NULL;
 	f->fd = (int)fd;
-	f->direct = -1;
+	f->direct = f->twin.fd = -1;
 	f->written = written;
 	v[a->files->n++] = f;
 	return f;
@@ -471,6 +474,22 @@ int file_kept(struct agent *a, const uint8_t *body, size_t n)
 	begin_kept(a, f, m.position, m.attributes.data);
 	f->content.asked += m.content.len;
 	content_add(&f->content, m.position, m.content.data, m.content.len);
+	return 0;
+}
+
+int file_twin(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_file_twin m;
+	struct guest_file *f;
+	int r = wire_file_twin_decode(&m, body, n);
+
+	if (r < 0 || m.attributes.len != sizeof(f->attributes) || m.position > INT64_MAX)
+		return -EPROTO;
+	f = add_file(a, m.seq, m.fd, m.file, false, &r);
+	if (!f)
+		return r;
+	begin_kept(a, f, m.position, m.attributes.data);
+	f->twin = twin_open(a, m.path, f->size, m.digest, TWIN_OPENED_MOST);
 	return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "files.h"
 #include "moment.h"
 #include "pace.h"
+#include "twins.h"
 
 #define AT_MOST (1ULL << 40) /* home judges a place beyond: a file of ext4 may end at 2 TiB */
 #define SCAN_BYTES (256U << 10)
@@ -34,7 +35,8 @@ struct guest_file {
 	uint64_t position, told; /* of the descriptor; as home has it */
 	bool window; /* one is open: the guest may be beyond that position */
 	uint64_t size;
-	int direct; /* the file itself; -1: its content comes from home */
+	int direct; /* the file itself; -1: its content comes from home, */
+	struct twin_file twin; /* or from this one */
 	struct content content;
 	_Alignas(struct stat) uint8_t attributes[sizeof(struct stat)];
 	struct moment moment; /* of those */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Pages of programs and libraries come from this node's own files, where those are equal to home's (image/twin.h).
+ * Pages of programs and libraries come from this node's own files, where those are equal to home's (image/twin.h). So
+ * does the content of system files that the guest reads (file_reads.c).
  * Promise: the guest gets no byte that home's file did not have when the guest first touched it; whatever is in doubt,
  * home gives. Must not: open what is outside of TWIN_TREE, or on another file system, whose server may not answer.
  *
@@ -29,9 +30,8 @@
 
 struct twin {
 	uint32_t file; /* home's number for it */
-	enum { TWIN_ASKED, TWIN_HERE, TWIN_NONE } state;
-	int fd;
-	struct stat st;
+	bool asked; /* home has yet to answer */
+	struct twin_file here;
 };
 
 struct twins {
@@ -59,15 +59,14 @@ void twins_forget(struct agent *a, uint32_t file)
 
 	if (!t)
 		return;
-	if (t->state == TWIN_HERE)
-		(void)close(t->fd);
+	cleanup_closep(&t->here.fd);
 	*t = a->twins->v[--a->twins->n];
 }
 
 void twins_forget_maker(struct agent *a)
 {
 	for (size_t i = a->twins->n; i-- > 0;) {
-		if (a->twins->v[i].state == TWIN_ASKED)
+		if (a->twins->v[i].asked)
 			twins_forget(a, a->twins->v[i].file);
 	}
 }
@@ -81,59 +80,70 @@ static int ask_home(struct agent *a, uint32_t file, uint64_t addr)
 	if (!v)
 		return 0;
 	all->v = v;
-	v[all->n++] = (struct twin){.file = file, .state = TWIN_ASKED};
+	v[all->n++] = (struct twin){.file = file, .asked = true, .here.fd = -1};
 	return wire_twin_ask_encode(&(struct wire_twin_ask){.file = file, .addr = addr}, link_out(a->link));
 }
 
 static int open_in_tree(const char *path)
 {
-	struct open_how how = {.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY,
+	struct open_how how = {.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY | O_NOATIME,
 			       .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
 	_cleanup_close_ int tree = open(TWIN_TREE, O_PATH | O_CLOEXEC);
 
 	return tree < 0 ? -1 : (int)syscall(SYS_openat2, tree, path, &how, sizeof(how));
 }
 
-int twin_told(struct agent *a, const uint8_t *body, size_t n)
+struct twin_file twin_open(const struct agent *a, struct wire_bytes path, uint64_t size, struct wire_bytes digest,
+			   off_t most)
 {
 	_cleanup_close_ int fd = -1, table = -1;
-	uint8_t digest[TWIN_DIGEST];
-	char path[PATH_MAX];
+	struct twin_file t = {.fd = -1};
+	uint8_t ours[TWIN_DIGEST];
+	char name[PATH_MAX];
+
+	if (digest.len != sizeof(ours) || wire_str_copy(name, sizeof(name), path) < 0)
+		return t;
+	fd = open_in_tree(name);
+	if (fd < 0 || fstat(fd, &t.st) < 0 || (uint64_t)t.st.st_size != size)
+		return t;
+	table = twin_table(a->run_dir);
+	if (table >= 0 && twin_digest(table, fd, &t.st, most, ours) == 0 && !memcmp(ours, digest.data, sizeof(ours)))
+		t.fd = take_fd(&fd);
+	return t;
+}
+
+bool twin_read(const struct agent *a, struct twin_file *t, uint64_t at, void *to, size_t n)
+{
+	if (t->fd < 0)
+		return false;
+	if (pread(t->fd, to, n, (off_t)at) == (ssize_t)n && twin_unchanged(t->fd, &t->st))
+		return true;
+	log_debug("a file of guest %d has changed on this node: its content comes from home", a->home_pid);
+	(void)close(take_fd(&t->fd));
+	return false;
+}
+
+int twin_told(struct agent *a, const uint8_t *body, size_t n)
+{
 	struct wire_twin m;
 	struct twin *t;
 
-	if (wire_twin_decode(&m, body, n) < 0 || wire_str_copy(path, sizeof(path), m.path) < 0)
+	if (wire_twin_decode(&m, body, n) < 0)
 		return -EPROTO;
 	t = find_twin(a->twins, m.file);
-	if (!t || t->state != TWIN_ASKED)
+	if (!t || !t->asked)
 		return 0;
-	t->state = TWIN_NONE;
-	if (m.digest.len != sizeof(digest))
-		return 0;
-	fd = open_in_tree(path);
-	if (fd < 0 || fstat(fd, &t->st) < 0 || (uint64_t)t->st.st_size != m.size)
-		return 0;
-	table = twin_table(a->run_dir);
-	if (table < 0 || twin_digest(table, fd, &t->st, digest) < 0 ||
-	    memcmp(digest, m.digest.data, sizeof(digest)) != 0)
-		return 0;
-	t->state = TWIN_HERE;
-	t->fd = take_fd(&fd);
+	t->asked = false;
+	t->here = twin_open(a, m.path, m.size, m.digest, TWIN_MAPPED_MOST);
 	return 0;
 }
 
-static bool read_pages(struct agent *a, struct twin *t, uint64_t at, uint8_t *to, size_t n)
+static bool read_pages(const struct agent *a, struct twin_file *t, uint64_t at, uint8_t *to, size_t n)
 {
 	size_t want = (uint64_t)t->st.st_size - at < n ? (uint64_t)t->st.st_size - at : n;
 
-	if (pread(t->fd, to, want, (off_t)at) == (ssize_t)want && twin_unchanged(t->fd, &t->st)) {
-		memset(to + want, 0, n - want);
-		return true;
-	}
-	log_debug("a file of guest %d has changed on this node: its pages come from home", a->home_pid);
-	(void)close(t->fd);
-	t->state = TWIN_NONE;
-	return false;
+	memset(to + want, 0, n - want);
+	return twin_read(a, t, at, to, want);
 }
 
 int twins_fill(struct agent *a, const struct image_vma *v, uint64_t addr)
@@ -145,14 +155,14 @@ int twins_fill(struct agent *a, const struct image_vma *v, uint64_t addr)
 
 	if (!t)
 		return ask_home(a, v->file, addr);
-	size = ((uint64_t)t->st.st_size + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
-	if (t->state != TWIN_HERE || v->offset + (addr - v->start) >= size)
+	size = ((uint64_t)t->here.st.st_size + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
+	if (t->here.fd < 0 || v->offset + (addr - v->start) >= size)
 		return 0;
 	start = start > v->start ? start : v->start;
 	end = end < v->end ? end : v->end;
 	if (v->offset + (end - v->start) > size)
 		end = v->start + (size - v->offset);
-	if (!read_pages(a, t, v->offset + (start - v->start), pages, end - start) ||
+	if (!read_pages(a, &t->here, v->offset + (start - v->start), pages, end - start) ||
 	    agent_install(a->uffd, a->track ? UFFDIO_COPY_MODE_WP : 0, start, pages, end - start) < 0)
 		return 0;
 	(void)ioctl(a->uffd, UFFDIO_WAKE, &wake); /* it may have been there, or its range be gone */

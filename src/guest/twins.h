@@ -1,10 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Files that the guest has mapped, and that this node has as well. */
+/* Files that the guest has mapped or reads, and that this node has as well. */
 #ifndef GODWIT_GUEST_TWINS_H
 #define GODWIT_GUEST_TWINS_H
 
 #include "agent.h"
 
+/* This node's file with the content of one of home's. */
+struct twin_file {
+	int fd; /* -1: there is none */
+	struct stat st;
+};
+
+/* path, size and digest: as home has told them. most: as for twin_digest(). */
+struct twin_file twin_open(const struct agent *a, struct wire_bytes path, uint64_t size, struct wire_bytes digest,
+			   off_t most);
+/* False: there is none, or it has changed and is closed now. */
+bool twin_read(const struct agent *a, struct twin_file *t, uint64_t at, void *to, size_t n);
 /* Puts the page at addr of this mapping into the guest, and those around it. 1: done; 0: home has to give it, and may
  * have been asked which file it is. */
 int twins_fill(struct agent *a, const struct image_vma *v, uint64_t addr) _must_check_;

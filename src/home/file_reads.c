@@ -15,9 +15,11 @@
 #include "link.h"
 #include "look.h"
 #include "pipe_reads.h"
+#include "twins.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -59,12 +61,12 @@ static bool can_set_position(const struct shepherd *s, int fd)
 }
 
 /* By its name, as asking the file system is a trip. Whether it is true, the ticket shows. */
-static bool seems_on_host(const struct shepherd *s, const char *link)
+static bool seems_on_host(const struct shepherd *s, const char *path)
 {
-	char path[256] = "", part[80];
+	char part[80];
 
 	(void)snprintf(part, sizeof(part), "/mfs/.%s/", s->host);
-	return s->host_knows >= HOST_KNOWS_DIRECT && readlink(link, path, sizeof(path) - 1) > 0 && strstr(path, part);
+	return s->host_knows >= HOST_KNOWS_DIRECT && strstr(path, part);
 }
 
 /* The lease is the executor's on the host, and the agent looks at it itself. */
@@ -101,23 +103,39 @@ static struct wire_bytes first_content(struct shepherd *s, int own, uint64_t pos
 	return (struct wire_bytes){s->page_buffer, n > 0 ? (uint32_t)n : 0};
 }
 
+/* For a file that we can read without a trace. */
+static int send_content(struct shepherd *s, struct wire_file_kept *m, const char *path, const struct stat *st)
+{
+	struct shepherd_file *f = lent_by_id(s, m->file);
+	int r = (uint64_t)st->st_size > m->position + SMALL ? twin_offer(s, m, f->own, path, st) : 0;
+
+	f->twin = r > 0;
+	if (r != 0)
+		return r < 0 ? r : 0;
+	m->content = first_content(s, f->own, m->position, (uint64_t)st->st_size);
+	return wire_file_kept_encode(m, link_out(s->link));
+}
+
 int reads_lend(struct deputy *d, int fd, uint64_t position)
 {
 	struct shepherd *s = d->s;
 	struct wire_file_kept m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .position = position};
-	struct stat st;
-	char path[60];
+	struct stat st, shown;
+	char link[60], path[PATH_MAX];
 	bool quiet, noted;
+	ssize_t n;
 	int own;
 
 	if (!s->files->last && !can_set_position(s, fd)) {
 		s->files->able = FILES_UNABLE;
 		return 0;
 	}
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
+	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
+	n = readlink(link, path, sizeof(path) - 1);
+	path[n < 0 ? 0 : n] = '\0';
 	if (seems_on_host(s, path))
 		return lend_direct(s, &m);
-	own = take_lease(s, path, &st, &quiet);
+	own = take_lease(s, link, &st, &quiet);
 	if (own < 0)
 		return 0;
 	noted = look_notes_reading(own, false, file_access_is_due(st.st_atime, st.st_mtime, st.st_ctime));
@@ -126,11 +144,10 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 		return 0;
 	}
 	m.file = s->files->last;
-	lent_hide_attributes(s, &st);
-	m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
-	if (quiet || !noted)
-		m.content = first_content(s, own, position, (uint64_t)st.st_size);
-	return wire_file_kept_encode(&m, link_out(s->link));
+	shown = st;
+	lent_hide_attributes(s, &shown);
+	m.attributes = (struct wire_bytes){(void *)&shown, sizeof(shown)};
+	return quiet || !noted ? send_content(s, &m, path, &st) : wire_file_kept_encode(&m, link_out(s->link));
 }
 
 int reads_offer_old(struct deputy *d, int fd, int64_t got)
@@ -185,6 +202,9 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 		note_reading(s, f);
 		return 0;
 	}
+	if (f->twin)
+		twin_missed(s);
+	f->twin = false;
 	if (!f->written && m.at <= FIRST_MOST)
 		s->files->first_bytes = (uint32_t)MIN(MAX(s->files->first_bytes, 2 * (m.at + m.bytes)), FIRST_MOST);
 	answer = (struct wire_file_content){.file = m.file, .at = m.at};

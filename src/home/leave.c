@@ -25,6 +25,7 @@
 #include "heartbeat.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -99,12 +100,18 @@ static int host_may_have(const struct shepherd *s, enum host_knows knows, struct
 			  "process %d %s, which the version of Godwit there does not know", s->pid, what);
 }
 
-static_assert(LINK_KNOWS_CONTENT == 1U << (HOST_KNOWS__MAX - 1 - HOST_KNOWS_FILES), "one bit for each, up to the last");
+static_assert(LINK_KNOWS_ALL + 1 == 1U << (HOST_KNOWS__MAX - HOST_KNOWS_FILES), "one bit for each");
 
-/* An agent says it by the length of its xlayout, and by a byte behind that: LINK_KNOWS_*, in the same order. */
+static unsigned byte_at(struct wire_bytes b, size_t at)
+{
+	return at < b.len ? b.data[at] : 0;
+}
+
+/* An agent says it by the length of its xlayout, and by two bytes behind that: LINK_KNOWS_*, in the same order. */
 static enum host_knows knowledge_of(const struct wire_link_hello *m)
 {
-	uint8_t bits = m->xlayout.len > sizeof(struct cpu_layout) ? m->xlayout.data[sizeof(struct cpu_layout)] : 0;
+	size_t first = sizeof(struct cpu_layout), second = first + 1 + DIRECT_BOOT;
+	unsigned bits = byte_at(m->xlayout, first) | byte_at(m->xlayout, second) << CHAR_BIT;
 	enum host_knows knows = HOST_KNOWS_GUARDS;
 
 	for (; knows + 1 < HOST_KNOWS__MAX && (bits & 1); bits >>= 1)

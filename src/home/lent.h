@@ -15,6 +15,7 @@ struct shepherd_file {
 	int fd; /* the guest's */
 	bool written; /* it is not read there, but written */
 	bool notes_reading; /* the first read sets its access time */
+	bool twin; /* the host is to read its own file, and has not asked for ours yet */
 	bool in_memory; /* a written one is on tmpfs */
 	int own; /* ours, with the lease; -1: given up, or a direct file. A written one's is the guest's own */
 	uint64_t recalled_ns; /* 0: it has not been */

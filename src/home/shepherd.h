@@ -50,6 +50,7 @@ enum host_knows {
 	HOST_KNOWS_TERMINALS, /* PIPE_ROOM may be of one */
 	HOST_KNOWS_SOON, /* FREEZE_SOON */
 	HOST_KNOWS_CONTENT, /* PIPE_CONTENT; more than 16 KiB in FILE_KEPT */
+	HOST_KNOWS_TWINS, /* FILE_TWIN */
 	HOST_KNOWS__MAX
 };
 

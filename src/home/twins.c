@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Tells a host the path and the digest of a file that the guest has mapped (image/twin.h).
+ * Tells a host the path and the digest of a file that the guest has mapped or reads (image/twin.h).
  * Promise: TWIN_ASK is answered while the process lives. Must not: tell of another file than the one that has that
  * number.
  */
@@ -20,18 +20,25 @@
 #include "../image/twin.h"
 
 #define LINK_SIZE 80
+#define SKIP 16 /* files that are not offered after a miss, which costs a trip */
 
 struct twins {
 	int table; /* negative: there is none, and so no twins */
+	unsigned skip;
 };
 
 struct twins *twins_new(const char *run_dir)
 {
-	struct twins *t = malloc(sizeof(*t));
+	struct twins *t = calloc(1, sizeof(*t));
 
 	if (t)
 		t->table = twin_table(run_dir);
 	return t;
+}
+
+static bool is_in_tree(const char *path)
+{
+	return strncmp(path, TWIN_TREE, strlen(TWIN_TREE)) == 0;
 }
 
 static void link_of(const struct shepherd *s, const struct image_vma *v, char link[static LINK_SIZE])
@@ -48,7 +55,7 @@ static int open_mapped(const struct shepherd *s, const struct image_vma *v, char
 	link_of(s, v, link);
 	n = readlink(link, path, PATH_MAX - 1);
 	path[n < 0 ? 0 : n] = '\0';
-	return strncmp(path, TWIN_TREE, strlen(TWIN_TREE)) ? -1 : open(link, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	return is_in_tree(path) ? open(link, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
 }
 
 /* The number stands for a device and an inode of /proc/PID/maps. There all subvolumes of a Btrfs are one device, though
@@ -89,10 +96,39 @@ int twin_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	if (v && v->file && v->file == m.file && s->twins->table >= 0 && !exec_under_way(s))
 		fd = open_mapped(s, v, path);
 	if (fd >= 0 && fstat(fd, &st) == 0 && is_only_file(s, v->file, &st) &&
-	    twin_digest(s->twins->table, fd, &st, digest) == 0) {
+	    twin_digest(s->twins->table, fd, &st, TWIN_MAPPED_MOST, digest) == 0) {
 		out.path = wire_str(path + strlen(TWIN_TREE));
 		out.size = (uint64_t)st.st_size;
 		out.digest = (struct wire_bytes){digest, sizeof(digest)};
 	}
 	return wire_twin_encode(&out, link_out(s->link)); /* goes with the pages that are asked for next */
+}
+
+int twin_offer(struct shepherd *s, const struct wire_file_kept *like, int own, const char *path, const struct stat *st)
+{
+	uint8_t digest[TWIN_DIGEST];
+	struct wire_file_twin m = {.seq = like->seq,
+				   .fd = like->fd,
+				   .file = like->file,
+				   .position = like->position,
+				   .attributes = like->attributes,
+				   .digest = {digest, sizeof(digest)}};
+	int r;
+
+	if (s->host_knows < HOST_KNOWS_TWINS || s->twins->table < 0 || !is_in_tree(path))
+		return 0;
+	if (s->twins->skip) {
+		s->twins->skip--;
+		return 0;
+	}
+	if (twin_digest(s->twins->table, own, st, TWIN_OPENED_MOST, digest) < 0)
+		return 0;
+	m.path = wire_str(path + strlen(TWIN_TREE));
+	r = wire_file_twin_encode(&m, link_out(s->link));
+	return r < 0 ? r : 1;
+}
+
+void twin_missed(struct shepherd *s)
+{
+	s->twins->skip = SKIP;
 }

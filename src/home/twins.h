@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which file the deputy has mapped, for a host that may have the same. */
+/* Which file the deputy has mapped or reads, for a host that may have the same. */
 #ifndef GODWIT_HOME_TWINS_H
 #define GODWIT_HOME_TWINS_H
 
@@ -7,5 +7,10 @@
 
 struct twins *twins_new(const char *run_dir); /* as root. NULL: out of memory */
 int twin_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* TWIN_ASK */
+/* FILE_TWIN instead of this FILE_KEPT. own: our descriptor of the file at `path`, whose attributes are st.
+ * 1: it is on its way; 0: the host is to get the content from us. */
+int twin_offer(struct shepherd *s, const struct wire_file_kept *like, int own, const char *path,
+	       const struct stat *st) _must_check_;
+void twin_missed(struct shepherd *s); /* the host has asked for the content after all */
 
 #endif

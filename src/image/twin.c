@@ -23,10 +23,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#define BYTES_MOST (128 << 20) /* the first guest that uses a file waits until both nodes have read it */
 #define PIECE (128 << 10)
 #define SETTLED_SECONDS 3 /* some file systems keep whole seconds */
-#define SETS 1024
+#define SETS 8192
 #define WAYS 4
 
 struct row {
@@ -87,7 +86,7 @@ static bool is_systems(int fd, const struct stat *st)
 	struct statfs fs;
 
 	if (!S_ISREG(st->st_mode) || st->st_uid != 0 || (st->st_mode & (S_IWGRP | S_IWOTH | S_IROTH)) != S_IROTH ||
-	    st->st_size > BYTES_MOST || fstatfs(fd, &fs) < 0)
+	    st->st_size > TWIN_MAPPED_MOST || fstatfs(fd, &fs) < 0)
 		return false;
 	for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
 		if ((unsigned long)fs.f_type == types[i])
@@ -105,29 +104,39 @@ static int hash_file(int fd, uint8_t ret[static TWIN_DIGEST])
 
 	for (off_t at = 0; ok && n > 0; at += n) {
 		n = pread(fd, piece, PIECE, at);
-		ok = n >= 0 && at <= BYTES_MOST && EVP_DigestUpdate(md, piece, (size_t)n) == 1;
+		ok = n >= 0 && at <= TWIN_MAPPED_MOST && EVP_DigestUpdate(md, piece, (size_t)n) == 1;
 	}
 	ok = ok && EVP_DigestFinal_ex(md, ret, NULL) == 1;
 	EVP_MD_CTX_free(md);
 	return ok ? 0 : -EIO;
 }
 
-static int hash_settled(int fd, const struct stat *st, uint8_t ret[static TWIN_DIGEST])
+/* A lease belongs to the open file, and the caller may have one of its own. */
+static int open_again(int fd)
 {
+	int flags = fcntl(fd, F_GETFL);
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	return flags < 0 ? -1 : open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | (flags & O_NOATIME));
+}
+
+static int hash_settled(int file, const struct stat *st, uint8_t ret[static TWIN_DIGEST])
+{
+	_cleanup_close_ int fd = open_again(file);
 	int r;
 
 	/* Who wants to write it waits until we are done; the signal that tells of him is one that is ignored. */
-	if (st->st_ctim.tv_sec > time(NULL) - SETTLED_SECONDS || fcntl(fd, F_SETSIG, SIGURG) < 0 ||
+	if (fd < 0 || st->st_ctim.tv_sec > time(NULL) - SETTLED_SECONDS || fcntl(fd, F_SETSIG, SIGURG) < 0 ||
 	    fcntl(fd, F_SETLEASE, F_RDLCK) < 0)
 		return -EAGAIN;
 	r = hash_file(fd, ret);
 	if (r == 0 && (fcntl(fd, F_GETLEASE) != F_RDLCK || !twin_unchanged(fd, st)))
 		r = -EAGAIN;
-	(void)fcntl(fd, F_SETLEASE, F_UNLCK);
 	return r;
 }
 
-int twin_digest(int table, int fd, const struct stat *st, uint8_t ret[static TWIN_DIGEST])
+int twin_digest(int table, int fd, const struct stat *st, off_t most, uint8_t ret[static TWIN_DIGEST])
 {
 	struct row set[WAYS] = {0}, row = {.name = name_of(st)};
 	uint64_t place = mix(&row.name, sizeof(row.name));
@@ -147,7 +156,7 @@ int twin_digest(int table, int fd, const struct stat *st, uint8_t ret[static TWI
 			return 0;
 		}
 	}
-	r = hash_settled(fd, st, row.digest);
+	r = st->st_size > most ? -EFBIG : hash_settled(fd, st, row.digest);
 	if (r < 0)
 		return r;
 	row.check = mix(&row, offsetof(struct row, check));

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The file systems whose files home lends, each made anew: a full disk and a quota end a guest's writes as they do at home, and files
-of two Btrfs subvolumes that have one inode number are not taken for one file.
+of two Btrfs subvolumes that have one inode number are not taken for one file. A host reads its own system files where they equal home's.
 
 All is mounted in a namespace of the test's own. Its /usr is on Btrfs, with the machine's directories in it.
 
@@ -12,12 +12,14 @@ import ctypes
 import errno
 import functools
 import os
+import random
 import shutil
 import signal
 import subprocess
 import sys
 import tempfile
 import time
+import zlib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked  # noqa: E402
@@ -28,8 +30,10 @@ MIB, PAGE = 1 << 20, 4096
 CLONE_NEWNS = 0x20000
 SIZE = 400 * MIB  # home lets a host answer writes while 256 MiB are free
 MAKE = {'ext4': ['mkfs.ext4', '-q', '-m0'], 'xfs': ['mkfs.xfs', '-q'], 'btrfs': ['mkfs.btrfs', '-q', '-msingle'], 'tmpfs': None}
+TEXTS = [random.Random(seed).randbytes(900000) for seed in (1, 2)]
+SYSTEM_FILES = {'text': TEXTS[0], 'other': TEXTS[1], 'at-home': TEXTS[0], 'on-host': TEXTS[0], 'for-both': TEXTS[0]}
 GUEST = '''
-import ctypes, os, resource, sys
+import ctypes, os, resource, sys, zlib
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 c = ctypes.CDLL(None)
 c.mmap.restype = ctypes.c_void_p
@@ -39,6 +43,7 @@ def mapped(name, pages, how='private'):
     os.close(fd)
     return at
 def look(at, page=0): return ctypes.string_at(at + page * 4096, 4)
+def sum_of(fd, most): return zlib.crc32(b''.join(os.read(fd, 1000) for _ in range(most // 1000)))
 def fill(fd, size, most):
     """(bytes that were taken, errno)"""
     done = 0
@@ -164,10 +169,61 @@ def cut(kind, y):
         assert g.p.finish(y.pump)[0] == -signal.SIGBUS, 'it still has the page'
 
 
+def wait_for_age(y: Yard, name: str) -> None:
+    promises.wait_until('the file is old enough for a twin', lambda: os.stat(name).st_ctime < time.time() - 4, 30, y.pump)
+
+
+def reader(y: Yard, name: str, at_home: str | None = None) -> asked.Asked:
+    """A guest that has that system file open as `fd`. At home, another one may be in its place."""
+    apart = ['/usr/bin/unshare', '-m', 'sh', '-c', f'mount --bind /usr/{at_home} /usr/{name} && exec "$@"', 'sh'] if at_home else []
+    wait_for_age(y, '/usr/for-both')
+    g = asked.Asked(y, [*apart, sys.executable, '-IS', '-c', GUEST], 'h1')
+    g('zlib.crc32(bytes(100))')  # home reads a library once, for its digest
+    g(f'globals().update(fd=os.open("/usr/{name}", os.O_RDONLY))')
+    return g
+
+
+def read_by_shepherd(y: Yard, g: asked.Asked) -> int:
+    with open(f'/proc/{y.helpers(g.p.pid)[0]}/io') as f:
+        return int(dict(line.split(':') for line in f)['rchar'])
+
+
+def assert_from_twin(y: Yard, g: asked.Asked, first: int, most: int) -> None:
+    before = read_by_shepherd(y, g)
+    assert g(f'os.lseek(fd, {first}, 0), sum_of(fd, {most})') == (first, zlib.crc32(TEXTS[0][first:first + most]))
+    sent = read_by_shepherd(y, g) - before
+    assert sent < 10000, f'from {first} on, home has read {sent} bytes'
+
+
+def twin_read(y: Yard) -> None:
+    """Nothing of a system file travels, in whatever order it is read."""
+    with reader(y, 'text') as g:
+        for first, most in (0, 1000000), (700000, 50000), (5, 100000):
+            assert_from_twin(y, g, first, most)
+        places = [800000, 3, 899990, 400000]
+        assert g(f'[os.pread(fd, 20, at) for at in {places}]') == [TEXTS[0][at:at + 20] for at in places]
+
+
+def twin_differs(y: Yard) -> None:
+    """The host's file has the same path and size, and other bytes."""
+    with reader(y, 'text', 'other') as g:
+        assert g('sum_of(fd, 1000000)') == zlib.crc32(TEXTS[1])
+        assert g.made_at_home()['read'] < 100, 'it was not lent'
+
+
+def twin_changes(name: str, at_home: str | None, y: Yard) -> None:
+    """The host's file is written while the guest reads. That shows only if it is home's file, too."""
+    with reader(y, name, at_home) as g:
+        assert_from_twin(y, g, 0, 20000)
+        with open(f'/usr/{name}', 'r+b') as f:
+            f.write(TEXTS[1])
+        assert g('sum_of(fd, 1000000)') == zlib.crc32(TEXTS[not at_home][20000:])
+
+
 def one_inode_twin(y):
     """The host has a twin of one of the files."""
     names = ['/usr/twin', '/usr/twin-0/twin']
-    promises.wait_until('the file is old enough for a twin', lambda: os.stat(names[0]).st_ctime < time.time() - 4, 30, y.pump)
+    wait_for_age(y, names[0])
     for begins in 'home', 'h1':
         with guest(y, begins) as g:
             places = g(f'[mapped(name, 1024) for name in {names}]')
@@ -200,6 +256,8 @@ def put_usr_on_btrfs():
     with disk('btrfs') as place:
         os.chmod(place, 0o755)
         namesakes(place, 'twin', b'usr_' * MIB, b'home' * MIB)
+        for name, content in SYSTEM_FILES.items():
+            put(f'{place}/{name}', content)
         for name in os.listdir('/usr'):
             if os.path.isdir(f'/usr/{name}'):
                 os.mkdir(f'{place}/{name}')
@@ -215,6 +273,9 @@ CASES = {
     **{f'{kind}-far': (kind, functools.partial(far, kind)) for kind in ('ext4', 'tmpfs')},
     'quota': ('btrfs', functools.partial(quota, os.O_CREAT)), 'quota-temporary': ('btrfs', functools.partial(quota, os.O_TMPFILE)),
     'one-inode-shared': ('btrfs', one_inode_shared), 'one-inode-twin': ('btrfs', one_inode_twin),
+    'twin-read': ('btrfs', twin_read), 'twin-differs': ('btrfs', twin_differs),
+    'twin-changes': ('btrfs', functools.partial(twin_changes, 'on-host', 'at-home')),
+    'twin-written': ('btrfs', functools.partial(twin_changes, 'for-both', None)),
 }
 
 
