@@ -95,6 +95,15 @@ static uint32_t evict(struct policy *p, bool direct)
 	return oldest;
 }
 
+static bool is_listed(const struct policy *p, uint32_t slot)
+{
+	for (uint32_t i = 0; i < p->n_alive; i++) {
+		if (p->alive[i] == slot)
+			return true;
+	}
+	return false;
+}
+
 static int node_add(struct policy *p, const char *name, bool direct, uint32_t *ret)
 {
 	uint64_t hash = hash_string(p->hash_seed, name);
@@ -108,7 +117,7 @@ static int node_add(struct policy *p, const char *name, bool direct, uint32_t *r
 	p->hot[slot] = (struct hot){.state = 0};
 	p->cold[slot] = (struct cold){.hash = hash};
 	/* It can get programs before the next sweep. A slot that was in use may be listed still. */
-	if (slot >= high)
+	if (slot >= high || !is_listed(p, slot))
 		p->alive[p->n_alive++] = slot;
 	*ret = slot;
 	return 0;

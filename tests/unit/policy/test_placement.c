@@ -164,11 +164,14 @@ static void a_node_that_has_just_joined_gets_programs(void **state)
 	cluster_start(c);
 	cluster_run(c, 5000);
 	hello.entry = *policy_self(c->node[0].policy);
-	hello.entry.name[1] = '1';
 	hello.direct = true;
-	cluster_event(c, 0, &hello);
-	cluster_event(c, 0, &ev); /* before the next tick */
-	assert_string_equal(c->act.a[0].place.to, "n1");
+	for (char digit = '1'; digit <= '2'; digit++) { /* the second gets the slot of the first */
+		hello.entry.name[1] = digit;
+		cluster_event(c, 0, &hello);
+		cluster_event(c, 0, &ev); /* before the next tick */
+		assert_string_equal(c->act.a[0].place.to, hello.entry.name);
+		cluster_run(c, 610000); /* more than forget_ms */
+	}
 	cluster_free(c);
 }
 
