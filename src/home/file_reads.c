@@ -30,6 +30,7 @@
 
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../base/log.h"
 #include "../wire/ticket.h"
 
 #define SMALL (16U << 10) /* such a file goes with its loan, whatever the guest has read of others */
@@ -181,6 +182,9 @@ static void note_reading(const struct shepherd *s, const struct shepherd_file *f
 
 	if (same >= 0)
 		(void)!pread(same, &byte, 1, 0);
+	else if (f->notes_reading)
+		log_some(LOG_WARN_, "process %d: the access time of the file at descriptor %d cannot be set: %s",
+			 s->pid, f->fd, strerror(-same));
 }
 
 int file_asked(struct shepherd *s, const uint8_t *body, size_t n)

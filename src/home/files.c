@@ -91,8 +91,9 @@ bool lent_add(struct shepherd *s, struct shepherd_file f)
 int lent_same_file(const struct shepherd *s, int fd)
 {
 	_cleanup_close_ int process = pidfd_open(s->pid, 0);
+	int same = process < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, process, fd, 0);
 
-	return process < 0 ? -errno : (int)syscall(SYS_pidfd_getfd, process, fd, 0);
+	return same < 0 ? -errno : same;
 }
 
 /* A process comes home for unshare() and setns(), so one look is enough. */
@@ -233,7 +234,9 @@ static int set_position(const struct shepherd *s, int fd, uint64_t position)
 {
 	_cleanup_close_ int same = lent_same_file(s, fd);
 
-	return same < 0 || lseek(same, (off_t)position, SEEK_SET) < 0 ? -errno : 0;
+	if (same < 0)
+		return same;
+	return lseek(same, (off_t)position, SEEK_SET) < 0 ? -errno : 0;
 }
 
 int file_given_back(struct shepherd *s, const uint8_t *body, size_t n)
