@@ -83,6 +83,7 @@ int pipe_reads_end(struct agent *a)
 	close_window(a, p);
 	r = put_taken(a, p, true);
 	loop_remove(p->pace.timer);
+	lent_note_speed(a, 0, p->pace.every_ns);
 	ring_release(a, p->content.ring);
 	*p = (struct pipe_loan){.reads = p->reads};
 	a->files_news = true; /* for a read that waits */

@@ -36,6 +36,7 @@ struct pipe_reads {
 	uint64_t streamed; /* bytes that the guest has read */
 	uint64_t ahead; /* so many the host should have in hand */
 	unsigned in_vain, skip; /* loans in a row of which nothing was read; reads that bring none */
+	bool shared; /* another reader has turned up: this loan is the last */
 	struct {
 		int own; /* our end of the pipe; negative: there is no loan */
 		uint64_t seq, bytes; /* of the read that it follows */
@@ -64,7 +65,8 @@ void pipe_reads_before(struct deputy *d)
 {
 	const struct pipe_reads *p = d->s->files->pipe_reads;
 
-	if (p && (p->loan.own >= 0 || sysc_leaves(d->call.m.nr, d->call.m.args, p->fd) == SYSC_LEAVES_NOTHING))
+	if (p &&
+	    (p->shared || p->loan.own >= 0 || sysc_leaves(d->call.m.nr, d->call.m.args, p->fd) == SYSC_LEAVES_NOTHING))
 		pipe_reads_forget(d->s);
 }
 
@@ -147,7 +149,7 @@ static struct wire_bytes next_content(struct shepherd *s, struct pipe_reads *p)
 	static_assert(sizeof(s->page_buffer) >= PIPE_STREAM_BYTES, "room for all that may be ahead");
 	p->ahead = MIN(MAX(MAX(p->ahead, least), p->loan.taken / 2), PIPE_STREAM_BYTES - PIPE_PAGE);
 	/* Looking costs the same for little as for much. */
-	if (has > p->ahead - p->ahead / 8 || shepherd_moves(s) || !files_are_lent(s))
+	if (has > p->ahead - p->ahead / 8 || p->shared || shepherd_moves(s) || !files_are_lent(s))
 		return (struct wire_bytes){0};
 	most = p->loan.sent ? p->ahead - has : MIN(p->ahead, MAX(PIECE, least));
 	if (pipe_pages(p->copy[0]) * PIPE_PAGE < p->ahead) /* if Linux refuses that, we see less far */
@@ -211,10 +213,13 @@ int pipe_taken(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0 || !p || p->loan.own < 0 || m.bytes > p->loan.sent - p->loan.taken)
 		return -EPROTO;
 	(void)pipe_note_stream(p->loan.own, &p->streamed, m.bytes);
-	if (!drop_bytes(p, p->loan.own, m.bytes))
+	/* What the host still has of its copy is no longer in the pipe. */
+	if (!p->shared && !drop_bytes(p, p->loan.own, m.bytes)) {
+		p->shared = true;
 		log_some(LOG_WARN_,
 			 "process %d: another process reads the pipe at descriptor %d, and has got the same bytes",
 			 s->pid, p->fd);
+	}
 	p->loan.taken += m.bytes;
 	if (m.last) {
 		end_loan(p);

@@ -21,7 +21,7 @@ import asked  # noqa: E402
 import promises  # noqa: E402
 
 GUEST = '''
-import os, signal, subprocess, sys, threading, zlib
+import array, os, signal, subprocess, sys, threading, zlib
 def take(n):
     return [int(os.read(fd, 8)) for _ in range(n)]
 def sum_all(size, crc=0):
@@ -34,11 +34,13 @@ def error(f, *args):
 def compute_until_signal():
     while not heard: pass
     heard.clear()
+def compute_until_flag():
+    while not flag[0]: pass
 def in_thread(n):
     got = []
     t = threading.Thread(target=lambda: got.extend(take(n))); t.start(); t.join()
     return got
-heard = []
+heard, flag = [], array.array('b', [0])
 signal.signal(signal.SIGALRM, lambda *_: heard.append(1))
 ''' + asked.ANSWERS
 
@@ -143,6 +145,23 @@ def other_readers(y):
         g('child.communicate()')
 
 
+def late_reader(y):
+    """A reader that turns up during a loan may get the guest's bytes. Once home has seen that, it lends no more."""
+    with Fed(y) as g:
+        flag = g('flag.buffer_info()[0]')
+        g.until_ahead()
+        with open(f'/proc/self/fd/{g.pipe.fileno()}', 'rb', buffering=0) as ours:
+            g.feed(300)
+            g.begin('take(100), compute_until_flag(), take(100)')
+            promises.wait_until('the pipe has the rest', lambda: g.left() == 200, 30, y.pump)
+            ours.read(200 * 8)
+            with open(f'/proc/{promises.guest_of(y, g.p.pid)}/mem', 'wb', buffering=0) as memory:  # a signal would end the loan
+                os.pwrite(memory.fileno(), b'1', flag)
+            g.end()
+            g.taken = g.fed
+            assert g.trips_for_thousand() >= 1000
+
+
 def packets(y):
     """A read of a packet drops what does not fit."""
     with Fed(y) as g:
@@ -212,7 +231,7 @@ def restless(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    ahead, room, in_turns, told_by_signal, other_readers, packets, closed, turned_off, stream, restless)}
+    ahead, room, in_turns, told_by_signal, other_readers, late_reader, packets, closed, turned_off, stream, restless)}
 
 
 def run(argv):
