@@ -3,8 +3,9 @@
  * Writes are answered when they are on their way (FILE_AHEAD, FILE_WRITE). All that the guest can tell anybody goes the
  * same way behind them, so that nobody can see that they were not done yet.
  *
- * So are writes into a pipe or a terminal, as far as home has said that it has room (PIPE_ROOM, src/home/pipes.c). That
- * holds until the guest's next call at home or its next signal, by which it may learn that the reader has gone.
+ * So are writes into a pipe or a terminal, as far as home has said that it has room (PIPE_ROOM,
+ * src/home/pipe_writes.c). That holds until the guest's next call at home or its next signal, by which it may learn
+ * that the reader has gone.
  *
  * Promise: writes go home in their order. Must not: have two windows open, which would lose that order.
  */

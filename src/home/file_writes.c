@@ -90,9 +90,9 @@ int writes_offer(struct deputy *d, int fd)
 	if (!lent_used_often(s, fd, &type))
 		return 0;
 	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_PIPES && s->threads_n == 1 && files_nobody_else_has(s, fd))
-		pipes_add(s, &s->files->pipes, fd);
+		pipe_writes_add(s, &s->files->pipes, fd);
 	if (type == S_IFCHR && s->host_knows >= HOST_KNOWS_TERMINALS && s->threads_n == 1 &&
-	    pipes_add_terminal(s, &s->files->pipes, fd))
+	    pipe_writes_add_terminal(s, &s->files->pipes, fd))
 		lent_count_anew(s, fd);
 	return type == S_IFREG && lend_written(s, fd, &st) ? wire_file_ahead_encode(&m, link_out(s->link)) : 0;
 }
@@ -241,7 +241,7 @@ int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	s->bytes_in += m.content.len;
-	r = pipes_write(s, &s->files->pipes, &m, &lost);
+	r = pipe_writes_make(s, &s->files->pipes, &m, &lost);
 	if (lost)
 		files_note_failure(s, (int)m.fd, lost);
 	return r;

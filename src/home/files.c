@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Files of which the host answers calls: which are lent, when one is offered, and how it comes back. file_reads.c has
- * those that are read, file_writes.c those that are written, and pipe_reads.c and pipes.c the pipes.
+ * those that are read, file_writes.c those that are written, and pipe_reads.c and pipe_writes.c the pipes.
  * Promise: when a file is back, the deputy's descriptor has the guest's position. Must not: lend one while the process
  * moves.
  */
@@ -128,7 +128,8 @@ bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type)
 
 	if (of->fd != fd || !of->enough)
 		*of = (struct shepherd_uses){.fd = fd, .enough = FILE_OFTEN};
-	if (files_is_lent(s, fd) || pipes_have(&s->files->pipes, fd) || pipe_reads_have(s, fd) || ++of->n < of->enough)
+	if (files_is_lent(s, fd) || pipe_writes_have(&s->files->pipes, fd) || pipe_reads_have(s, fd) ||
+	    ++of->n < of->enough)
 		return false;
 	of->n = 0;
 	if (of->enough < SELDOM)
@@ -219,14 +220,14 @@ int files_offer(struct deputy *d, int64_t *ret)
 		direct_broken(s);
 	}
 	s->files->passed |= files_are_passed(d);
-	pipes_note(s, &s->files->pipes, &d->call.m);
+	pipe_writes_note(s, &s->files->pipes, &d->call.m);
 	r = sets_id_bit(&d->call.m) ? files_recall_ahead(s) : recall_emptied(d);
 	if (r == 0)
 		r = direct_offer(d, *ret);
 	if (r < 0 || shepherd_moves(s) || !files_are_lent(s))
 		return r < 0 ? r : 0;
 	r = *ret < 0 || r > 0 ? 0 : offer_file(d, *ret);
-	return r < 0 ? r : pipes_tell(s, &s->files->pipes);
+	return r < 0 ? r : pipe_writes_tell(s, &s->files->pipes);
 }
 
 /* The position belongs to what is open, not to the descriptor: ours for the same has it too. */

@@ -7,7 +7,7 @@
 
 #include "files.h"
 #include "owed.h"
-#include "pipes.h"
+#include "pipe_writes.h"
 
 /* A file whose calls the host answers. */
 struct shepherd_file {
@@ -45,7 +45,7 @@ struct files {
 	uint32_t first_bytes; /* of a file, which the guest is likely to read */
 	struct loop_watch *late;
 	struct shepherd_uses uses[16];
-	struct pipes pipes;
+	struct pipe_writes pipes;
 	struct pipe_reads *pipe_reads; /* NULL: it reads no pipe that suits */
 	struct shepherd_failed *failed;
 	size_t failed_n;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A pipe of the guest, for reading ahead (pipe_reads.c) and writing ahead (pipes.c). */
+/* A pipe of the guest, for reading ahead (pipe_reads.c) and writing ahead (pipe_writes.c). */
 #ifndef GODWIT_HOME_PIPE_ENDS_H
 #define GODWIT_HOME_PIPE_ENDS_H
 

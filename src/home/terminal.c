@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Writing ahead to a terminal. The host treats it as a pipe (pipes.c). But a terminal promises no room: its user may
- * stop it at any moment, for as long as they like.
- * Promise: the guest's output keeps its order, and what follows from its next call comes behind it. Must not: keep a
- * signal or a move waiting for the terminal; write while the process is stopped, over the prompt of its shell.
+ * Writing ahead to a terminal. The host treats it as a pipe (pipe_writes.c). But a terminal promises no room: its user
+ * may stop it at any moment, for as long as they like. Promise: the guest's output keeps its order, and what follows
+ * from its next call comes behind it. Must not: keep a signal or a move waiting for the terminal; write while the
+ * process is stopped, over the prompt of its shell.
  *
  * What cannot be written is the backlog. The host then gets no more room, and the guest's next call waits, as if the
  * process were still in those writes. A signal handler and a move home cannot wait. For them a process of ours takes

@@ -12,7 +12,7 @@
  *
  * A terminal gets room in the same way, but cannot keep that promise: terminal.c does the writing and the waiting.
  */
-#include "pipes.h"
+#include "pipe_writes.h"
 #include "link.h"
 #include "pipe_ends.h"
 #include "terminal.h"
@@ -46,7 +46,7 @@ static bool writes_packets(const struct shepherd *s, int fd)
 	       (flags & O_DIRECT);
 }
 
-static struct shepherd_pipe *find_pipe(const struct pipes *all, int fd)
+static struct shepherd_pipe *find_pipe(const struct pipe_writes *all, int fd)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
 		if (all->v[i].pages && all->v[i].fd == fd)
@@ -55,12 +55,12 @@ static struct shepherd_pipe *find_pipe(const struct pipes *all, int fd)
 	return NULL;
 }
 
-bool pipes_have(const struct pipes *all, int fd)
+bool pipe_writes_have(const struct pipe_writes *all, int fd)
 {
 	return find_pipe(all, fd);
 }
 
-static bool is_other_name(const struct shepherd *s, const struct pipes *all, const struct stat *pipe)
+static bool is_other_name(const struct shepherd *s, const struct pipe_writes *all, const struct stat *pipe)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
 		_cleanup_close_ int own = all->v[i].pages && !all->v[i].terminal
@@ -74,7 +74,7 @@ static bool is_other_name(const struct shepherd *s, const struct pipes *all, con
 	return false;
 }
 
-static struct shepherd_pipe *find_free(struct pipes *all)
+static struct shepherd_pipe *find_free(struct pipe_writes *all)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
 		if (!all->v[i].pages)
@@ -84,7 +84,7 @@ static struct shepherd_pipe *find_free(struct pipes *all)
 }
 
 /* There is one backlog, and so one terminal. */
-bool pipes_add_terminal(struct shepherd *s, struct pipes *all, int fd)
+bool pipe_writes_add_terminal(struct shepherd *s, struct pipe_writes *all, int fd)
 {
 	struct shepherd_pipe *p = find_free(all);
 	unsigned device = p ? terminal_device(s, fd) : 0;
@@ -98,7 +98,7 @@ bool pipes_add_terminal(struct shepherd *s, struct pipes *all, int fd)
 	return device;
 }
 
-void pipes_add(struct shepherd *s, struct pipes *all, int fd)
+void pipe_writes_add(struct shepherd *s, struct pipe_writes *all, int fd)
 {
 	_cleanup_close_ int own = -1;
 	struct shepherd_pipe *p = find_free(all);
@@ -124,7 +124,7 @@ static uint32_t pages_in_use(const struct shepherd_pipe *p, int own)
 	return bytes ? (uint32_t)bytes / PIPE_PAGE * 2 + 2 : 0;
 }
 
-static int tell_room(struct shepherd *s, const struct pipes *all, const struct shepherd_pipe *p, uint32_t used)
+static int tell_room(struct shepherd *s, const struct pipe_writes *all, const struct shepherd_pipe *p, uint32_t used)
 {
 	struct wire_pipe_room m = {.seq = all->seq, .fd = (uint32_t)p->fd, .pages = p->pages, .until = p->written};
 
@@ -139,7 +139,7 @@ static bool has_reader(int own)
 	return poll(&f, 1, 0) == 0;
 }
 
-void pipes_note(const struct shepherd *s, struct pipes *all, const struct wire_call *call)
+void pipe_writes_note(const struct shepherd *s, struct pipe_writes *all, const struct wire_call *call)
 {
 	/* Some calls are answered elsewhere, such as fork(); and flags can be set by a duplicate. */
 	bool unknown = call->seq != all->seq + 1 || s->threads_n > 1 ||
@@ -155,7 +155,7 @@ void pipes_note(const struct shepherd *s, struct pipes *all, const struct wire_c
 	}
 }
 
-static int tell_of_pipe(struct shepherd *s, const struct pipes *all, struct shepherd_pipe *p)
+static int tell_of_pipe(struct shepherd *s, const struct pipe_writes *all, struct shepherd_pipe *p)
 {
 	_cleanup_close_ int own = pipe_open_end(s, p->fd, O_WRONLY);
 
@@ -163,13 +163,13 @@ static int tell_of_pipe(struct shepherd *s, const struct pipes *all, struct shep
 	return p->pages ? tell_room(s, all, p, pages_in_use(p, own)) : 0;
 }
 
-static int tell_of_terminal(struct shepherd *s, const struct pipes *all, struct shepherd_pipe *p)
+static int tell_of_terminal(struct shepherd *s, const struct pipe_writes *all, struct shepherd_pipe *p)
 {
 	p->pages = terminal_device(s, p->fd) == p->terminal ? TERMINAL_PAGES : 0;
 	return p->pages ? tell_room(s, all, p, 0) : 0;
 }
 
-int pipes_tell(struct shepherd *s, struct pipes *all)
+int pipe_writes_tell(struct shepherd *s, struct pipe_writes *all)
 {
 	int r = 0;
 
@@ -229,7 +229,7 @@ static int write_terminal(struct shepherd *s, const struct shepherd_pipe *p, str
 	return r < 0 ? r : terminal_device(s, p->fd) == p->terminal ? 0 : (int)p->pages;
 }
 
-int pipes_write(struct shepherd *s, struct pipes *all, const struct wire_pipe_write *m, int *ret_lost)
+int pipe_writes_make(struct shepherd *s, struct pipe_writes *all, const struct wire_pipe_write *m, int *ret_lost)
 {
 	struct shepherd_pipe *p = find_pipe(all, (int)m->fd);
 	int used, r;
