@@ -23,6 +23,7 @@
 #include "threads.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -185,12 +186,21 @@ static int send_content(struct agent *a, const struct direct_file *f)
 	return errno == ENXIO ? 0 : -errno;
 }
 
+/* A client of NFS 3 knows only by size and times that its pages are old, and two writes may get the same times. */
+void direct_forget_cached(const struct direct_file *f)
+{
+	if (f->unsettled)
+		(void)posix_fadvise(f->own, 0, 0, POSIX_FADV_DONTNEED);
+}
+
 /* A later fsync() at home knows nothing of this kernel's cache. */
 static int flush_file(const struct direct_file *f)
 {
 	bool apart = f->kind == DIRECT_COHERENT || f->kind == DIRECT_LOOSE;
+	int r = apart && f->writes && fdatasync(f->own) < 0 ? -errno : 0;
 
-	return apart && f->writes && fdatasync(f->own) < 0 ? -errno : 0;
+	direct_forget_cached(f);
+	return r;
 }
 
 /* id: of a call that a thread waits in, or 0. With one, the file is closed on this node when home hears of it. */

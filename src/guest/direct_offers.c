@@ -18,9 +18,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/pidfd.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "../base/log.h"
+
+#define SETTLED_SECONDS 60 /* the clock of a file's server may be behind ours */
 
 static int refuse_file(struct agent *a, uint32_t id, enum direct_how how)
 {
@@ -130,6 +133,7 @@ static int parse_offer(struct direct_file *f, const struct wire_direct_offer *m)
 	    !m->path.len != (m->kind == DIRECT_TEMPORARY) || !list.count)
 		return -EPROTO;
 	memcpy(&f->home, m->attributes.data, sizeof(f->home));
+	f->unsettled = f->kind == DIRECT_LOOSE && (f->writes || f->home.st_ctime > time(NULL) - SETTLED_SECONDS);
 	while (f->numbers_n < DIRECT_NUMBERS && wire_direct_number_next(&list, &one)) {
 		if (one.fd >= SYSC_DIRECT_FDS)
 			return -EPROTO;
@@ -157,6 +161,7 @@ int direct_offered(struct agent *a, const uint8_t *body, size_t n)
 			  strerror(-f.own));
 		return refuse_file(a, m.file, a->direct->no_opener ? DIRECT_NEVER : DIRECT_NOT_THERE);
 	}
+	direct_forget_cached(&f);
 	a->direct->v[a->direct->n++] = f;
 	return f.kind == DIRECT_TEMPORARY ? 0 : begin_file(a, &a->direct->v[a->direct->n - 1]);
 }

@@ -17,6 +17,7 @@ struct direct_file {
 	size_t numbers_n;
 	int flags; /* as F_GETFL gives them; F_SETFL takes the file home */
 	bool writes;
+	bool unsettled; /* a loose one that may change although its times do not */
 	uint64_t seq, position; /* of the offer */
 	struct stat home; /* as home saw it then */
 	struct timespec loaded; /* when its content was written here */
@@ -46,6 +47,7 @@ bool direct_look_soon(struct agent *a); /* false: out of memory */
 void direct_make_due(struct agent *a, struct direct_file *f);
 int direct_send_back(struct agent *a, struct direct_file *f, enum direct_how how, uint64_t id) _must_check_;
 int direct_send_back_due(struct agent *a, uint64_t id) _must_check_;
+void direct_forget_cached(const struct direct_file *f);
 void direct_remove(struct agent *a, struct direct_file *f); /* another takes its place */
 
 /* direct_calls.c */

@@ -595,9 +595,21 @@ int direct_content(struct shepherd *s, const uint8_t *body, size_t n)
 	return temporary_put(f->own, &f->spare, m.content, m.at);
 }
 
-static int take_back_used(struct shepherd *s, struct direct_file *f, const struct wire_direct_back *m)
+/* A client that finds a file changed drops its pages, but that of NFS does not while the file is open for writing:
+ * nfs_update_inode() in fs/nfs/inode.c. It would give their old bytes, and write them back with the next new one. */
+static void forget_cached(const struct shepherd *s, const struct direct_file *f)
 {
 	struct direct_id id;
+
+	if (f->kind != DIRECT_LOOSE)
+		return;
+	(void)!direct_id_read(&id, f->own, s->pid);
+	if (is_written(f))
+		(void)posix_fadvise(f->own, 0, 0, POSIX_FADV_DONTNEED);
+}
+
+static int take_back_used(struct shepherd *s, struct direct_file *f, const struct wire_direct_back *m)
+{
 	struct stat st;
 	int r = 0;
 
@@ -611,8 +623,7 @@ static int take_back_used(struct shepherd *s, struct direct_file *f, const struc
 		r = -errno;
 	if (r == 0 && f->spare >= 0)
 		r = temporary_replace_soon(s, take_fd(&f->spare), f->numbers, f->numbers_n);
-	if (f->kind == DIRECT_LOOSE) /* this kernel drops what it has cached of a file that it finds changed */
-		(void)!direct_id_read(&id, f->own, s->pid);
+	forget_cached(s, f);
 	if (m->error)
 		files_note_failure(s, f->numbers[0], wire_errno(m->error));
 	for (size_t i = 0; f->kind != DIRECT_TEMPORARY && i < f->numbers_n; i++) {
@@ -670,6 +681,8 @@ void direct_await_end(struct shepherd *s)
 	while (n != 0 && sock_wait(fd, POLLIN, deadline) > 0) {
 		n = recv(fd, s->page_buffer, sizeof(s->page_buffer), MSG_DONTWAIT);
 		if (n < 0 && errno != EAGAIN && errno != EINTR)
-			return;
+			break;
 	}
+	for (size_t i = 0; i < s->direct->n; i++)
+		forget_cached(s, &s->direct->v[i]);
 }

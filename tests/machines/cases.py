@@ -17,6 +17,8 @@ STAGES, STEPS = 6, 20000000
 GUESTS = 'godwit-guests.service'
 GROUP = f'/sys/fs/cgroup/system.slice/{GUESTS}'
 MEASURED_S, ASLEEP_S = 20, 90
+SETTING = '/etc/godwit/godwit.conf.d/case.conf'
+ROUNDS = 30  # of scribble.py
 Nodes = dict[str, Machine]
 
 
@@ -28,7 +30,7 @@ class Job:
     def __init__(self, home: Machine, command: str, options: str = '--pin') -> None:
         Job.number += 1
         self.home, self.folder, self.stage = home, f'/home/alice/job{Job.number}', 0
-        home.run(f'set -e; mkdir {self.folder}; cd {self.folder}; cat >script; (sh script >out 2>err; echo $? >status) </dev/null >/dev/null 2>&1 &',
+        home.run(f'set -e; mkdir {self.folder}; cd {self.folder}; cat >script; (set +e; sh script >out 2>err; echo $? >status) </dev/null >/dev/null 2>&1 &',
                  stdin=f'echo $$ >pid; exec godwit run {options} {command}\n', user='alice')
         home.wait(f'{command} begins', lambda: self.file('pid') != '')
         self.pid = self.file('pid').strip()
@@ -168,6 +170,49 @@ def files(at: Nodes) -> None:
             job.to('home')
             home.run(f'touch {job.folder}/end', user='alice')
             job.ended()
+
+
+def scribble(home: Machine, host: Machine, server: Machine) -> int:
+    """How many of its reads and writes were direct."""
+    job = Job(home, f'python3 -IS /data/scribble.py /data/file {ROUNDS}')
+    home.wait('it has made its file', lambda: job.file('out') != '')
+    job.to(host.name)
+    home.run(f'touch {job.folder}/go', user='alice')
+    home.wait('it is done', lambda: job.file('out').count('\n') == 2 or job.file('status') != '', 600)
+    if job.file('status') or job.where() != host.name:
+        raise job.trouble(f'it has not done its work on {host.name}')
+
+    def direct() -> int:
+        calls = json.loads(home.run('godwit', 'why', '--json', job.pid, user='alice'))['calls']
+        return sum(c['direct'] for c in calls)
+    home.wait('most of its reads and writes are direct', lambda: direct() > 50 * ROUNDS, 60)
+    made = direct()
+    home.run(f'touch {job.folder}/end', user='alice')
+    job.ended()
+    if server.run('python3', '-c', 'import zlib; print("ready", zlib.crc32(open("/srv/data/file", "rb").read()), sep="\\n")') != job.file('out'):
+        raise job.trouble('the server has other bytes than the job has written')
+    return made
+
+
+def direct_on_nfs(at: Nodes) -> str:
+    """Home and host are two clients of one NFS server. A guest with a direct file reads what it has written, by either of them."""
+    server, told = at['d13'], []
+    # Small inodes keep whole seconds. So NFS 3 hides some changes from a client, as it does within a tick of a fast server.
+    server.run('mkdir -p /srv/data && mkfs.ext4 -qF -I 128 /srv/disk 64M && mount /srv/disk /srv/data && chown alice /srv/data')
+    server.run('systemctl start nfs-server && exportfs -i -o rw,no_subtree_check "*:/srv/data"')
+    server.run('cat >/srv/data/scribble.py', stdin=(pathlib.Path(__file__).parent / 'scribble.py').read_bytes())
+    try:
+        for m in at.values():
+            m.run(f'mkdir -p /data $(dirname {SETTING}) && cat >{SETTING} && godwit node reload', stdin='[files]\ndirect = /data\n')
+        for version in '3,nolock', '4.2':
+            for m in at.values():
+                m.run(f'umount /data; mount -t nfs -o vers={version} {server.address}:/srv/data /data', seconds=600)
+            told += [scribble(home, host, server) for home, host in ((at['d12'], at['d13']), (at['d13'], at['d12']))]
+    finally:
+        for m in at.values():
+            m.ask(f'pkill -KILL -u alice -x python3; umount -l /data; rm -f {SETTING}; godwit node reload')
+        server.ask('systemctl stop nfs-server; umount /srv/data')
+    return f'NFS 3 and 4.2, from both machines: {min(told)} to {max(told)} of {100 * ROUNDS} reads and writes were direct'
 
 
 def limits(at: Nodes) -> str:
@@ -376,7 +421,7 @@ def demo(at: Nodes) -> str:
 
 Case = tuple[str, Callable[[Nodes], str | None], int]
 # Name, function, seconds. Debian 12 and 13 together; then two machines with Debian 13.
-FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('limits', limits, 600), ('job-limits', job_limits, 1500),
-                     ('outgrown', outgrown, 1500), ('exec', commands, 900),
+FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('direct-nfs', direct_on_nfs, 2400), ('limits', limits, 600),
+                     ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('exec', commands, 900),
                      ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('sandbox', sandbox, 600)]
 SECOND: list[Case] = [('make', build, 1800), ('demo', demo, 6000)]

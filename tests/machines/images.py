@@ -22,7 +22,7 @@ DISK = '4G'
 IMAGE_S, PACKAGE_S = 1800, 1800
 # A server with login sessions, Godwit's build and what the cases call. The rest of the list is tools/install-dependencies.
 PACKAGES = ['systemd-sysv', 'dbus', 'libpam-systemd', 'udev', 'procps', 'openssh-server', 'sudo', 'iputils-ping', 'nfs-kernel-server',
-            'nfs-common', 'make', 'ccache', 'linux-image-cloud-amd64']
+            'nfs-common', 'e2fsprogs', 'make', 'ccache', 'linux-image-cloud-amd64']
 LEFT_OUT = {'lintian', 'rpm'}  # of the set "package": large, and not needed for a Debian package
 QUIET = ['apt-daily.timer', 'apt-daily-upgrade.timer', 'dpkg-db-backup.timer', 'e2scrub_all.timer', 'e2scrub_reap.service', 'fstrim.timer',
          'getty@tty1.service', 'man-db.timer', 'systemd-timesyncd.service']
