@@ -24,7 +24,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/kcmp.h>
-#include <linux/magic.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,6 +35,7 @@
 #include <unistd.h>
 
 #include "../base/clock.h"
+#include "../base/fault.h"
 #include "../base/file.h"
 #include "../base/sock.h"
 #include "../wire/direct.h"
@@ -83,6 +83,7 @@ struct direct_host {
 struct direct {
 	bool allowed; /* [files] direct */
 	char loose[2049]; /* the directories that it names */
+	bool fuse_as_nfs; /* for tests on a kernel without NFS */
 	struct direct_host hosts[2];
 	struct direct_file v[DIRECT_FILES];
 	size_t n;
@@ -96,7 +97,11 @@ struct direct {
 
 struct direct *direct_new(void)
 {
-	return calloc(1, sizeof(struct direct));
+	struct direct *all = calloc(1, sizeof(*all));
+
+	if (all)
+		all->fuse_as_nfs = fault_point(FAULT_SHEP_FUSE) < 0;
+	return all;
 }
 
 void direct_forget(struct shepherd *s)
@@ -211,15 +216,21 @@ static bool is_named_loose(const struct direct *all, const char *path)
 	return false;
 }
 
-/* What is written into tmpfs would count as the memory of another control group. */
+static bool host_may_write(const struct shepherd *s, const struct direct_file *f, uint64_t type)
+{
+	struct rlimit limit;
+
+	if (!direct_may_write(type) && !(s->direct->fuse_as_nfs && direct_kind_of(type) == DIRECT_LOOSE))
+		return false;
+	return !(f->st.st_mode & (S_ISUID | S_ISGID)) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
+	       limit.rlim_cur == RLIM_INFINITY;
+}
+
 static enum direct_kind kind_of(const struct shepherd *s, const struct direct_file *f, uint64_t type)
 {
 	enum direct_kind kind = direct_kind_of(type);
-	struct rlimit limit;
 
-	if ((f->flags & O_ACCMODE) != O_RDONLY &&
-	    (type == TMPFS_MAGIC || (f->st.st_mode & (S_ISUID | S_ISGID)) ||
-	     prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) < 0 || limit.rlim_cur != RLIM_INFINITY))
+	if (kind == DIRECT_NONE || ((f->flags & O_ACCMODE) != O_RDONLY && !host_may_write(s, f, type)))
 		return DIRECT_NONE;
 	if (!f->st.st_nlink)
 		return kind == DIRECT_LOCAL && (f->flags & (O_ACCMODE | O_APPEND)) == O_RDWR ? DIRECT_TEMPORARY

@@ -14,31 +14,47 @@
 #include <unistd.h>
 #include "../base/file.h"
 
-/* Types of statfs(2). Those of FUSE say nothing of what is behind them. */
-static const struct {
+/* Types of statfs(2).
+ *
+ * Some are only for reading. What is written into tmpfs would count as the memory of another control group. A server of
+ * FUSE, and 9p with cache=loose, may keep a file's old size although we ask anew: home would miss what a host appends.
+ */
+static const struct file_system {
 	uint32_t type;
 	enum direct_kind kind;
+	bool written;
 } kinds[] = {
-    {EXT4_SUPER_MAGIC, DIRECT_LOCAL}, {XFS_SUPER_MAGIC, DIRECT_LOCAL}, {BTRFS_SUPER_MAGIC, DIRECT_LOCAL},
-    {TMPFS_MAGIC, DIRECT_LOCAL},      {0x00c36400, DIRECT_COHERENT}, /* CephFS */
-    {0x0bd00bd0, DIRECT_COHERENT}, /* Lustre */
-    {0x01161970, DIRECT_COHERENT}, /* GFS2 */
-    {0x7461636f, DIRECT_COHERENT}, /* OCFS2 */
-    {0x47504653, DIRECT_COHERENT}, /* GPFS */
-    {NFS_SUPER_MAGIC, DIRECT_LOOSE},  {0xff534d42, DIRECT_LOOSE}, /* CIFS */
-    {0xfe534d42, DIRECT_LOOSE}, /* SMB2 */
-    {0x65735546, DIRECT_LOOSE}, /* FUSE */
-    {0x19830326, DIRECT_LOOSE}, /* BeeGFS */
-    {V9FS_MAGIC, DIRECT_LOOSE},
+    {EXT4_SUPER_MAGIC, DIRECT_LOCAL, true},  {XFS_SUPER_MAGIC, DIRECT_LOCAL, true},
+    {BTRFS_SUPER_MAGIC, DIRECT_LOCAL, true}, {TMPFS_MAGIC, DIRECT_LOCAL, false},
+    {0x00c36400, DIRECT_COHERENT, true}, /* CephFS */
+    {0x0bd00bd0, DIRECT_COHERENT, true}, /* Lustre */
+    {0x01161970, DIRECT_COHERENT, true}, /* GFS2 */
+    {0x7461636f, DIRECT_COHERENT, true}, /* OCFS2 */
+    {0x47504653, DIRECT_COHERENT, true}, /* GPFS */
+    {NFS_SUPER_MAGIC, DIRECT_LOOSE, true},   {0xff534d42, DIRECT_LOOSE, true}, /* CIFS */
+    {0xfe534d42, DIRECT_LOOSE, true}, /* SMB2 */
+    {0x19830326, DIRECT_LOOSE, true}, /* BeeGFS */
+    {0x65735546, DIRECT_LOOSE, false}, /* FUSE */
+    {V9FS_MAGIC, DIRECT_LOOSE, false},
 };
 
-enum direct_kind direct_kind_of(uint64_t type)
+static struct file_system file_system_of(uint64_t type)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
 		if (kinds[i].type == (uint32_t)type)
-			return kinds[i].kind;
+			return kinds[i];
 	}
-	return DIRECT_NONE;
+	return (struct file_system){.kind = DIRECT_NONE};
+}
+
+enum direct_kind direct_kind_of(uint64_t type)
+{
+	return file_system_of(type).kind;
+}
+
+bool direct_may_write(uint64_t type)
+{
+	return file_system_of(type).written;
 }
 
 int direct_boot(char ret[DIRECT_BOOT + 1])

@@ -49,6 +49,7 @@ struct direct_id {
 };
 
 enum direct_kind direct_kind_of(uint64_t type); /* of files that have a name there */
+bool direct_may_write(uint64_t type); /* else only files that are open for reading are direct there */
 int direct_boot(char ret[DIRECT_BOOT + 1]) _must_check_;
 /* Of a regular file on a mount of process `pid`, as its server knows it now. -errno */
 int direct_id_read(struct direct_id *ret, int fd, pid_t pid) _must_check_;

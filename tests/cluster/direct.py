@@ -341,7 +341,7 @@ def left_behind(y):
             os.kill(agent, signal.SIGKILL)
 
 
-def enter_loose_mount(g: Guest) -> bool:
+def enter_loose_mount(g: Guest, as_nfs: bool = True) -> bool:
     """It has the file f, and the guest goes to h1. False: this machine cannot mount it."""
     if not shutil.which('bindfs') or not os.path.exists('/dev/fuse'):
         print('     loose: bindfs is not installed')
@@ -354,6 +354,8 @@ def enter_loose_mount(g: Guest) -> bool:
     g('os.chdir("mount")')
     old = b'version 2' in subprocess.run(['bindfs', '--fuse-version'], capture_output=True).stdout
     g.mount('bindfs', *['-ononempty'] * old, *bindfs[1:])
+    g.y.send(f'fault shepherd {"shep-fuse" if as_nfs else "-"}')
+    g.callback(g.y.send, 'fault shepherd -')
     g.move('h1')
     return True
 
@@ -400,6 +402,18 @@ def loose_input(y: Yard) -> None:
         assert g.on_host(g('fd')) and more['read'] + more['write'] < 50, more
         same(g.read('local/copy'), b'01234' + lines(20000))
         assert not g.on_host(g('os.close(fd);; fd = os.open("f", os.O_RDWR);; fd')), 'it could overtake a write'
+        g('os.close(fd);; os.chdir("/")')
+
+
+def fuse_written(y: Yard) -> None:
+    """A file of FUSE is direct only for reading. Home's sshfs would go on telling the old size of one that the host has written."""
+    with Guest(y, 'home') as g:
+        if not enter_loose_mount(g, as_nfs=False):
+            return
+        y.send(f'direct {g.dir}/mount')
+        g.callback(y.send, 'direct yes')
+        promises.wait_until('it is direct', lambda: g.on_host(g('fd = os.open("f", os.O_RDONLY);; fd')) or g('os.close(fd)'), 30, y.pump)
+        assert not g.on_host(g('os.close(fd);; fd = os.open("f", os.O_RDWR);; [os.pread(fd, 1, 0) for _ in range(40)];; fd'))
         g('os.close(fd);; os.chdir("/")')
 
 
@@ -490,7 +504,7 @@ def too_large(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (native, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed,
-                                                   silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, loose_input,
+                                                   silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, loose_input, fuse_written,
                                                    temporary, unlinked, full_disk, too_large)}
 LONG = 'silent-home', 'silent-home-awaited', 'threads', 'storm', 'too-large'
 

@@ -76,6 +76,7 @@ CASES = {
     # One that guards pages: confined.py; that gets signals in its calls: signals.py.
     'guest-guards': [], 'guest-answer': [],
     'shep-lost': [],  # the process has ended: daemon-restart.sh has what its daemon makes of that
+    'shep-fuse': [],  # no failure: direct.py makes NFS of FUSE by it
     'guest-boot': [],  # no failure: bench/files.py makes two machines of one by it
     'guest-freeze': [('back', 1, LOST, LOST)],
     # Home has the whole image by then.
