@@ -35,14 +35,39 @@
 
 #define SMALL (16U << 10) /* such a file goes with its loan, whatever the guest has read of others */
 #define FIRST_MOST WIRE_FILE_KEPT_CONTENT_MAX
+#define WANTED_NS (10 * NSEC_PER_SEC) /* a client of NFS 3 tries again after five: NFS_JUKEBOX_RETRY_TIME */
 #define FIRST_FADES 16 /* by this part with each larger file */
+
+/* Takes the place that is free soonest. */
+static void note_wanted(struct files *all, int own)
+{
+	struct shepherd_wanted *w = all->wanted;
+	struct stat st;
+
+	for (size_t i = 1; i < ARRAY_SIZE(all->wanted); i++)
+		w = all->wanted[i].until_ns < w->until_ns ? &all->wanted[i] : w;
+	if (fstat(own, &st) == 0)
+		*w = (struct shepherd_wanted){st.st_dev, st.st_ino, st.st_ctim, clock_mono_ns() + WANTED_NS};
+}
+
+/* A writer that does not wait, as a file server does not, tries again later. It would meet a new lease each time. */
+static bool is_wanted(const struct files *all, const struct stat *st)
+{
+	for (const struct shepherd_wanted *w = all->wanted; w < all->wanted + ARRAY_SIZE(all->wanted); w++) {
+		if (w->ino == st->st_ino && w->dev == st->st_dev && w->changed.tv_sec == st->st_ctim.tv_sec &&
+		    w->changed.tv_nsec == st->st_ctim.tv_nsec && clock_mono_ns() < w->until_ns)
+			return true;
+	}
+	return false;
+}
 
 /* A descriptor of our own for the guest's file, with a lease. *quiet: it sets no access time. */
 static int take_lease(const struct shepherd *s, const char *path, struct stat *st, bool *quiet)
 {
 	_cleanup_close_ int fd = -1;
 
-	if (stat(path, st) < 0 || !S_ISREG(st->st_mode) || !st->st_size || alone_has_file(s, st))
+	if (stat(path, st) < 0 || !S_ISREG(st->st_mode) || !st->st_size || alone_has_file(s, st) ||
+	    is_wanted(s->files, st))
 		return -EINVAL;
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOATIME);
 	*quiet = fd >= 0;
@@ -272,8 +297,10 @@ void files_broken(struct shepherd *s)
 	for (size_t i = 0; s->link && i < s->files->n; i++) {
 		struct shepherd_file *f = &s->files->v[i];
 
-		if (f->own >= 0 && !f->written && !f->recalled_ns && fcntl(f->own, F_GETLEASE) != F_RDLCK)
-			any |= lent_recall(s, f) == 0;
+		if (f->own < 0 || f->written || f->recalled_ns || fcntl(f->own, F_GETLEASE) == F_RDLCK)
+			continue;
+		note_wanted(s->files, f->own);
+		any |= lent_recall(s, f) == 0;
 	}
 	if (any)
 		(void)!shepherd_send(s);

@@ -33,6 +33,14 @@ struct shepherd_uses {
 	unsigned n, enough; /* by which it is looked what it stands for; 0: as at first */
 };
 
+/* A file that somebody has wanted to write while it was lent. */
+struct shepherd_wanted {
+	dev_t dev;
+	ino_t ino;
+	struct timespec changed; /* by then */
+	uint64_t until_ns;
+};
+
 struct files {
 	enum { FILES_UNKNOWN, FILES_ABLE, FILES_UNABLE } able;
 	enum { OWNERS_UNKNOWN, OWNERS_SAME, OWNERS_OTHER } owners; /* of files, as the process sees them and we do */
@@ -45,6 +53,7 @@ struct files {
 	uint32_t first_bytes; /* of a file, which the guest is likely to read */
 	struct loop_watch *late;
 	struct shepherd_uses uses[16];
+	struct shepherd_wanted wanted[16];
 	struct pipe_writes pipes;
 	struct pipe_reads *pipe_reads; /* NULL: it reads no pipe that suits */
 	struct shepherd_failed *failed;

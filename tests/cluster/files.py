@@ -421,6 +421,24 @@ def impatient_writer(y):
         promises.wait_until('the setting holds', lambda: g('os.open("f", os.O_RDONLY)') and opens(), 30, y.pump)
 
 
+def writer_tries_again(y: Yard) -> None:
+    """A file server opens with O_NONBLOCK, and its client comes back seconds later. The file is lent again only once it is written."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'old')
+        g('globals().update(fd=os.open("f", os.O_RDONLY))')
+        try:
+            os.close(os.open(f'{g.dir}/f', os.O_WRONLY | os.O_NONBLOCK))
+            raise AssertionError('the file is not lent')
+        except BlockingIOError:
+            os.close(os.open(f'{g.dir}/f', os.O_WRONLY))  # waits until it is back
+        assert g('{os.pread(fd, 3, 0) for _ in range(100)}, os.read(os.open("f", os.O_RDONLY), 3)') == ({b'old'}, b'old')
+        os.close(os.open(f'{g.dir}/f', os.O_WRONLY | os.O_NONBLOCK))
+        in_place(f'{g.dir}/f', 'new')
+        before = g.made_at_home()
+        assert g('{os.pread(fd, 3, 0) for _ in range(1000)}') == {b'new'}
+        assert (g.made_at_home() - before)['pread64'] < 500, 'it is not lent again'
+
+
 def own_impatient_open(y):
     """The guest's own open() with O_NONBLOCK does not fail, though the file is lent, or lives on the host."""
     with guest(y) as g:
@@ -511,8 +529,8 @@ def own_lease(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, first_bytes, small_files, other_owners, windows, lines, ring, window_faults,
-    not_lent, closed, impatient_writer, own_impatient_open, own_interrupted_open, long_read, memfd, own_open_of_mapped,
-    own_truncation, in_a_message, own_lease, overlay, behind_fuse, fixed, unread, accessed, in_vain, stopped_shepherd)}
+    not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, memfd,
+    own_open_of_mapped, own_truncation, in_a_message, own_lease, overlay, behind_fuse, fixed, unread, accessed, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 
 
