@@ -11,6 +11,7 @@
 #include "leases.h"
 #include "mailbox.h"
 #include "mappings.h"
+#include "precopy.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -256,7 +257,9 @@ int deputy_map(struct deputy *d)
 		return call_take_home(d, REASON_CALL_HOME);
 	if (r == 0 && ret == (int64_t)a[0]) {
 		forget_scratch(s, a[0], a[0] + a[1]);
-		r = send_mapped(d);
+		r = precopy_mapped(s, &(struct image_vma){.start = a[0], .end = a[0] + a[1]});
+		if (r == 0)
+			r = send_mapped(d);
 	}
 	return r < 0 ? r : call_finish(d, ret);
 }

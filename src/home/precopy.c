@@ -22,6 +22,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "../base/clock.h"
 #include "../base/log.h"
@@ -115,14 +116,44 @@ static int replace_mapping(struct shepherd *s, struct deputy *d, struct builder 
 	return builder_make_room(b, v, e);
 }
 
+/* The host may have listed its memory before it had the REPLY. Unless it is of 0.1.0, it sends nothing ahead there. */
+int precopy_mapped(struct shepherd *s, const struct image_vma *v)
+{
+	bool early = s->precopy->state == PRECOPY_ASKED || s->precopy->state == PRECOPY_WAITS;
+
+	return early && s->host_knows >= HOST_KNOWS_SOON ? maps_replace(&s->precopy->files, v) : 0;
+}
+
+/* The host's list, without the places of those files. */
+static int list_places(const struct shepherd *s, struct wire_list vmas, struct image_maps *ret)
+{
+	const struct image_maps *files = &s->precopy->files;
+	struct wire_vma v;
+	int r = 0;
+
+	while (r == 0 && wire_vma_next(&vmas, &v)) {
+		size_t i = maps_above(files->v, files->n, sizeof(*files->v), v.start);
+
+		if ((v.start | v.end) & (IMAGE_PAGE - 1) || v.start >= v.end || v.end > IMAGE_TASK_END)
+			return -EPROTO;
+		for (uint64_t at = v.start; r == 0 && at < v.end; i++) {
+			uint64_t until = i < files->n ? MIN(files->v[i].start, v.end) : v.end;
+
+			if (at < until)
+				r = maps_append(ret, &(struct image_vma){at, until, 0, v.prot, v.flags, 0});
+			at = i < files->n ? files->v[i].end : v.end;
+		}
+	}
+	return r;
+}
+
 /* Places for the pages in the deputy. */
 static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, struct err *e)
 {
 	_cleanup_(buf_release) struct buf used = {0};
-	struct wire_list vmas = m->vmas;
+	_cleanup_(maps_release) struct image_maps places = {0};
 	const struct image_maps *own;
 	struct builder b;
-	struct wire_vma v;
 	bool replaced = false;
 	int r, back;
 	struct deputy *d = deputy_borrow(s, &r);
@@ -137,15 +168,13 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 		r = own ? builder_set_current(&b, own, e) : -EIO;
 	if (r == 0)
 		r = save_used(d, &used);
-	while (r == 0 && wire_vma_next(&vmas, &v)) {
-		struct image_vma x = {v.start, v.end, 0, v.prot, v.flags, 0};
-
-		r = (v.start | v.end) & (IMAGE_PAGE - 1) || v.start >= v.end || v.end > IMAGE_TASK_END
-			? -EPROTO
-			: replace_mapping(s, d, &b, &x, e);
+	if (r == 0)
+		r = list_places(s, m->vmas, &places);
+	for (size_t i = 0; r == 0 && i < places.n; i++) {
+		r = replace_mapping(s, d, &b, &places.v[i], e);
 		replaced |= r != 1 && r != -EBUSY;
 		if (r >= 0)
-			r = maps_append(&s->precopy->room, &x);
+			r = maps_append(&s->precopy->room, &places.v[i]);
 	}
 	builder_release(&b);
 	back = restore_used(d, &used);
@@ -165,6 +194,7 @@ static void end_wait(struct shepherd *s, enum precopy_state next)
 	loop_remove(s->precopy->late);
 	s->precopy->late = NULL;
 	buf_release(&s->precopy->vmas);
+	maps_release(&s->precopy->files);
 	s->precopy->state = next;
 }
 

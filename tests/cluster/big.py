@@ -553,6 +553,31 @@ print(all_of(big), all_of(more, {pages}))
     return [], ''
 
 
+def maps_before_room(y: Yard, _: str) -> tuple[list[str], str]:
+    """It maps files into memory that its host has chosen to send ahead, while home cannot make room for that yet."""
+    text = '''
+with open('f', 'wb') as f: f.write(bytes(PAGE))
+fd = os.open('f', os.O_RDONLY)
+def cover(n): put(c.mmap(more + (8000 + 2 * n) * PAGE, PAGE, RW, PRIVATE | FIXED, fd, 0), n)
+for n in range(300):
+    cover(n)
+    if waits('end'): select.select([], [], [], 0.01)
+while waits('end'): select.select([], [], [], 0.01)
+print(all_of(big), all_of(more, 16000))
+'''
+    y.send(f'fault shepherd {",".join(f"shep-drop:{i}" for i in (1, 2, 3))}')
+    with without_its_memory(y, text, 'more = new(16000)\nput(more, 1, 16000)\n') as p:
+        y.send('fault shepherd -')
+        assert y.move(p.pid, 'h1')[0] == -errno.EALREADY  # answered when all has come
+        r, _, _, _, why = y.move(p.pid, 'home')
+        assert r == 0, f'it does not come home: {why}'
+        os.mkdir(f'{p.dir}/end')
+    with open(os.environ['YARD_LOG']) as f:
+        early = re.search(rf'process {p.pid}: (\d+)\.\d MB came before it stood still', f.read())
+    assert early and int(early[1]) > 60, f'its memory came home with it: {early}'
+    return [], ''
+
+
 def order_fails_early(y: Yard, _: str) -> tuple[list[str], str]:
     """An order to come home that has failed during post-copy is not carried out after it."""
     y.send('fault shepherd shep-rebuilt:1')
@@ -673,7 +698,8 @@ def run(argv):
     journeys = {'journey': journey, 'needs-home': needs_home, 'needs-home-again': needs_home, **dict.fromkeys(BUSY_WITH, coming),
                 'called-early': lambda y, _: coming(y, 'running', True), 'drops-early': lambda y, _: coming(y, 'drops', True),
                 'moved-while-coming': moved_while_coming, 'released-in-parts': released_in_parts, **dict.fromkeys(HALF_DROPPED, half_dropped),
-                'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered, 'crosses-order': crosses_order}
+                'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered, 'crosses-order': crosses_order,
+                'maps-before-room': maps_before_room}
     names = promises.names_of(argv) or [*journeys, *CASES]
     bad = promises.in_parallel(names, lambda y, name: journeys.get(name, one)(y, name))
     assert not bad, f'{len(bad)} of {len(names)} are wrong'
