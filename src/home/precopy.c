@@ -53,6 +53,7 @@ bool precopy_begin(struct shepherd *s)
 	    wire_precopy_encode(&(struct wire_precopy){0}, link_out(s->link)) < 0)
 		return false;
 	s->precopy->state = PRECOPY_ASKED;
+	maps_release(&s->precopy->files); /* the host makes a new list */
 	if (!mappings_are_known(s))
 		mappings_read_soon(s);
 	prompt_hurry(&s->relaxed, true);
