@@ -48,6 +48,12 @@ with open('text', 'rb') as f, tempfile.TemporaryFile(dir='.') as spool:
     spool.seek(0)
     print(sum(map(zlib.crc32, spool)))
 '''
+MAPPED = '''
+import mmap, re
+open('go').readline()
+with open('text') as f, mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ) as text:
+    print(len(re.findall(rb'e\\w*z ', text)))
+'''
 FILTERED = 'under a filter that allows all'  # at home: no direct file can be faster
 # name: (argv, goal)
 PROGRAMS = {
@@ -68,6 +74,7 @@ PROGRAMS = {
     'gzip': (['gzip', '-cnf', 'go', 'text'], 1.25),
     'sqlite3, insert and index': (['python3', '-c', SQLITE], 1.25),
     'python3 with a temporary file': (['python3', '-c', TEMPORARY], 1.25),
+    'python3 searching a mapped file': (['python3', '-c', MAPPED], None),
 }
 
 

@@ -75,7 +75,6 @@ struct agent {
 	struct sysc_range kept[3]; /* changed at home only: vdso and vvar's place; what alone.c and windows.c add */
 	unsigned kept_n;
 	struct capture_ahead precopy; /* what home has of the guest's memory */
-	uint64_t fetched; /* address of the last pages that came */
 
 	struct link *link;
 	uint64_t link_heard_ns;

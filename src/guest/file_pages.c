@@ -9,6 +9,9 @@
  *
  * Such ranges are private mappings of one empty memfd, as userfaultfd refuses those of ordinary files. So the kernel
  * keeps track of what the guest unmaps, splits or protects, and write protection tells which pages it has changed.
+ *
+ * A guest that goes through a range in order gets pages ahead, as many as it has passed. So home reads and sends while
+ * the guest computes. We hear of its progress only by a fault, at which it waits for one piece.
  */
 #include "file_pages.h"
 #include "calls.h"
@@ -26,35 +29,41 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 
 #include "../base/clock.h"
 #include "../base/log.h"
 #include "../image/pages.h"
 #include "../wire/reasons.h"
 
-#define WINDOW_MIN 8
-#define WINDOW_MAX 128 /* pages; PAGE_REPLY carries 256 */
+#define FIRST (8 * IMAGE_PAGE) /* bytes that a fault asks for, at least */
+#define PIECE (64 * IMAGE_PAGE) /* of one request */
+#define AHEAD_MOST (4U << 20) /* the answer to a call waits behind them: 35 ms at 1 Gbit/s */
+#define SCANS 8
 
 /* A request for pages that has no answer yet. */
 struct agent_asked {
 	struct agent *a; /* whose memory it is; NULL: it has ended */
-	bool ahead; /* nobody needs them now */
+	uint64_t start, end;
+	bool ahead; /* nobody needed them when they were asked for */
+};
+
+/* Faults that have followed each other through a range. */
+struct page_scan {
+	uint64_t start, end; /* of what was asked for */
+	uint64_t used; /* the number of its last fault */
 };
 
 struct file_pages {
 	struct agent_asked *asked; /* the first one gets the next answer */
 	size_t asked_n, asked_room;
-	uint64_t fault_window; /* pages to ask for at a fault */
-	uint64_t next_fault; /* address after the last answered request */
+	struct page_scan scans[SCANS];
+	uint64_t faults;
 };
 
 struct file_pages *file_pages_new(void)
 {
-	struct file_pages *p = calloc(1, sizeof(*p));
-
-	if (p)
-		p->fault_window = WINDOW_MIN;
-	return p;
+	return calloc(1, sizeof(struct file_pages));
 }
 
 void file_pages_forget_maker(struct agent *a)
@@ -63,35 +72,51 @@ void file_pages_forget_maker(struct agent *a)
 	twins_forget_maker(a);
 }
 
-/* Answers come in the order of the requests. */
-static int note_request(struct agent *a, bool ahead)
+/* One that shares its maker's memory has nothing of its own there. */
+static struct agent *owner_of(struct agent *a)
 {
-	struct agent *all = a->maker ? a->maker : a;
-	size_t room = a->file_pages->asked_room ? a->file_pages->asked_room * 2 : 16;
+	return a->maker && a->uffd == a->maker->uffd ? a->maker : a;
+}
 
-	if (a->file_pages->asked_n == a->file_pages->asked_room) {
-		struct agent_asked *v = reallocarray(a->file_pages->asked, room, sizeof(*v));
+/* Answers come in the order of the requests. */
+static int ask_home(struct agent *a, uint64_t start, uint64_t end, bool ahead)
+{
+	struct wire_page_request m = {.addr = start, .pages = (uint32_t)((end - start) / IMAGE_PAGE)};
+	struct file_pages *p = a->file_pages;
+	int r;
+
+	if (p->asked_n == p->asked_room) {
+		size_t room = p->asked_room ? p->asked_room * 2 : 16;
+		struct agent_asked *v = reallocarray(p->asked, room, sizeof(*v));
 
 		if (!v)
 			return -ENOMEM;
-		a->file_pages->asked = v;
-		a->file_pages->asked_room = room;
+		p->asked = v;
+		p->asked_room = room;
 	}
-	/* One that shares its maker's memory has nothing of its own there. */
-	a->file_pages->asked[a->file_pages->asked_n++] = (struct agent_asked){a->uffd == all->uffd ? all : a, ahead};
-	return 0;
+	r = wire_page_request_encode(&m, link_out(a->link));
+	if (r == 0)
+		p->asked[p->asked_n++] = (struct agent_asked){owner_of(a), start, end, ahead};
+	return r;
 }
 
-static struct agent_asked next_asked(struct agent *a)
+static struct agent_asked next_asked(struct file_pages *p)
 {
-	struct agent_asked first = {a, false};
+	struct agent_asked first = p->asked[0];
 
-	if (!a->file_pages->asked_n)
-		return first;
-	first = a->file_pages->asked[0];
-	memmove(a->file_pages->asked, a->file_pages->asked + 1,
-		--a->file_pages->asked_n * sizeof(*a->file_pages->asked));
+	memmove(p->asked, p->asked + 1, --p->asked_n * sizeof(*p->asked));
 	return first;
+}
+
+bool file_page_is_awaited(struct agent *a, uint64_t addr)
+{
+	const struct file_pages *p = a->file_pages;
+
+	for (size_t i = 0; i < p->asked_n; i++) {
+		if (p->asked[i].a == owner_of(a) && addr >= p->asked[i].start && addr < p->asked[i].end)
+			return true;
+	}
+	return false;
 }
 
 void file_pages_forget(struct agent *a)
@@ -102,42 +127,73 @@ void file_pages_forget(struct agent *a)
 	}
 }
 
-static int request_window(struct agent *a, uint64_t addr, bool ahead)
+/* The one that this fault goes on with, or a new one in the place of the oldest. */
+static struct page_scan *scan_of(struct file_pages *p, uint64_t addr, bool awaited)
 {
-	struct wire_page_request m = {.addr = addr};
-	int r = agent_check_file_ranges(a);
-	const struct image_vma *v = maps_find(&a->b.target, addr);
-	uint64_t pages;
+	struct page_scan *oldest = p->scans;
 
-	if (r < 0 || !v || !v->file)
-		return -EFAULT;
-	r = twins_fill(a, v, addr);
-	if (r != 0)
-		return r;
-	/* Reading on where the last answer ended: look further ahead; a jump: start small again. */
-	if (addr == a->file_pages->next_fault && a->file_pages->fault_window < WINDOW_MAX)
-		a->file_pages->fault_window *= 2;
-	else if (addr != a->file_pages->next_fault)
-		a->file_pages->fault_window = WINDOW_MIN;
-	pages = (v->end - addr) / IMAGE_PAGE;
-	m.pages = (uint32_t)(pages < a->file_pages->fault_window ? pages : a->file_pages->fault_window);
-	r = wire_page_request_encode(&m, link_out(a->link));
-	if (r == 0)
-		r = note_request(a, ahead);
-	return r < 0 ? r : agent_send(a);
+	for (struct page_scan *s = p->scans; s < p->scans + SCANS; s++) {
+		if (addr == s->end || (awaited && addr >= s->start && addr < s->end))
+			return s;
+		oldest = s->used < oldest->used ? s : oldest;
+	}
+	*oldest = (struct page_scan){.start = addr, .end = addr};
+	return oldest;
+}
+
+/* Asks for the page, unless it is on its way, and for what the guest is likely to touch next. */
+static int ask_along(struct agent *a, const struct image_vma *v, uint64_t addr)
+{
+	struct page_scan *s = scan_of(a->file_pages, addr, file_page_is_awaited(a, addr));
+	uint64_t until = MIN(v->end, addr + MIN(addr - s->start + FIRST, AHEAD_MOST));
+	int r = 0;
+
+	s->used = ++a->file_pages->faults;
+	while (r == 0 && s->end < until) {
+		uint64_t end = MIN(until, s->end + PIECE);
+		bool ahead = s->end != addr;
+
+		if (file_page_is_awaited(a, s->end))
+			break;
+		if (ahead && ((end - s->end < PIECE && end < v->end) || agent_map_pending(a, s->end) ||
+			      pages_present(a->pagemap, s->end) != 0))
+			break;
+		r = ask_home(a, s->end, end, ahead);
+		s->end = end;
+	}
+	return r;
+}
+
+/* *ret: its range. 0: home has to give the page; 1: this node had it. */
+static int fill_here(struct agent *a, uint64_t addr, const struct image_vma **ret)
+{
+	int r = agent_check_file_ranges(a);
+
+	*ret = maps_find(&a->b.target, addr);
+	return r < 0 || !*ret || !(*ret)->file ? -EFAULT : twins_fill(a, *ret, addr);
 }
 
 int agent_request_pages(struct agent *a, uint64_t addr)
 {
-	return request_window(a, addr, false);
+	const struct image_vma *v;
+	int r = fill_here(a, addr, &v);
+
+	if (r != 0)
+		return r;
+	r = ask_along(a, v, addr);
+	return r < 0 ? r : agent_send(a);
 }
 
 /* What a process touches that was just made, the next one will touch, too: so its maker gets it as well, and hands it
  * down to all. */
 static void request_for_maker(struct agent *a, uint64_t addr)
 {
-	if (a->maker && a->uffd != a->maker->uffd && pages_present(a->maker->pagemap, addr) == 0)
-		(void)!request_window(a->maker, addr, true);
+	struct agent *maker = a->maker;
+	const struct image_vma *v;
+
+	if (owner_of(a) == a && maker && pages_present(maker->pagemap, addr) == 0 && fill_here(maker, addr, &v) == 0 &&
+	    ask_home(maker, addr, MIN(v->end, addr + FIRST), true) == 0)
+		(void)agent_send(maker);
 }
 
 void agent_on_fault(void *arg, int fd, uint32_t events)
@@ -239,34 +295,44 @@ static int install_pages(struct agent *a, const struct wire_page_reply *m)
 	return r;
 }
 
+/* Where guests have all the memory that they may have, as in agent_mem_write(). */
+static int install_needed(struct agent *a, const struct wire_page_reply *m)
+{
+	uint64_t until = clock_mono_ns() + AGENT_SHORT_NS;
+	int r;
+
+	do {
+		r = install_pages(a, m);
+		if (r == -ENOMEM)
+			(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
+	} while ((r == -ENOMEM || r == -EAGAIN) && clock_mono_ns() < until);
+	return r;
+}
+
 int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct agent_asked asked;
 	struct wire_page_reply m;
-	struct uffdio_range wake;
-	uint64_t until = clock_mono_ns() + AGENT_SHORT_NS;
 	int r = wire_page_reply_decode(&m, body, n);
 
-	if (r < 0 || (m.addr & (IMAGE_PAGE - 1)) || (m.data.len & (IMAGE_PAGE - 1)))
+	if (r < 0 || !a->file_pages->asked_n)
 		return -EPROTO;
-	asked = next_asked(a);
+	asked = next_asked(a->file_pages);
+	if (m.addr != asked.start || (m.data.len & (IMAGE_PAGE - 1)))
+		return -EPROTO;
 	a = asked.a;
-	if (!a || (asked.ahead && (m.error || !m.data.len)))
+	if (!a)
 		return 0;
-	a->fetched = m.addr;
-	if (m.error || !m.data.len) {
+	if (!asked.ahead && (m.error || !m.data.len)) {
 		/* Beyond the end of the file: at home the same instruction raises the same SIGBUS. */
 		return agent_bring_home(a, NULL, REASON_GUEST_FAULT, 0,
 					"it touched a page that its file does not have");
 	}
-	/* Where guests have all the memory that they may have, as in agent_mem_write(). */
-	do {
-		r = install_pages(a, &m);
-		if (r == -ENOMEM)
-			(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
-	} while ((r == -ENOMEM || r == -EAGAIN) && clock_mono_ns() < until);
-	a->file_pages->next_fault = m.addr + m.data.len;
-	wake = (struct uffdio_range){m.addr, m.data.len};
-	(void)ioctl(a->uffd, UFFDIO_WAKE, &wake);
+	if (!asked.ahead)
+		r = install_needed(a, &m);
+	else if (!m.error)
+		(void)!install_pages(a, &m);
+	/* Who waits for a page that has not come asks for it again. */
+	(void)ioctl(a->uffd, UFFDIO_WAKE, &(struct uffdio_range){asked.start, asked.end - asked.start});
 	return r;
 }

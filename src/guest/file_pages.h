@@ -15,6 +15,7 @@ void agent_fault_again(struct agent *a);
 int agent_install(int uffd, uint64_t mode, uint64_t addr, const uint8_t *data, size_t n) _must_check_;
 /* 0: home will answer; 1: this node had the page. */
 int agent_request_pages(struct agent *a, uint64_t addr) _must_check_;
+bool file_page_is_awaited(struct agent *a, uint64_t addr); /* home has been asked for it, and has yet to answer */
 int agent_page_reply(struct agent *a, const uint8_t *body, size_t n) _must_check_;
 /* A young process ends: pages that are on their way to it go nowhere. */
 void file_pages_forget(struct agent *a);

@@ -339,8 +339,6 @@ void agent_await_page(struct agent *a)
 		(void)!receive_message(all, deadline, &h, &body);
 		handle_or_keep(all, &h, body);
 	} while (h.type != WIRE_PAGE_REPLY && h.type != WIRE_POSTCOPY_REPLY);
-	if (a->uffd == all->uffd) /* a young process may have the memory of its maker */
-		a->fetched = all->fetched;
 }
 
 int agent_link_start(struct agent *a, int fd, struct err *e)

@@ -88,15 +88,26 @@ int agent_check_file_ranges(struct agent *a)
 	return a->files_covered ? refresh_maps(a) : 0;
 }
 
-/* The first answer may be for a fault of another thread. */
+/* An earlier request that includes the page may not bring it. Then it gets one of its own. */
+static int await_page(struct agent *a, uint64_t addr)
+{
+	bool earlier;
+	int r;
+
+	do {
+		earlier = file_page_is_awaited(a, addr);
+		r = agent_request_pages(a, addr);
+		while (r == 0 && file_page_is_awaited(a, addr))
+			agent_await_page(a);
+	} while (r == 0 && earlier && !agent_has_page(a, addr));
+	return r;
+}
+
 static int fetch_page(struct agent *a, uint64_t addr)
 {
 	const struct image_vma *v;
-	int r = agent_request_pages(a, addr);
+	int r = await_page(a, addr);
 
-	a->fetched = 0;
-	while (r == 0 && a->fetched != addr)
-		agent_await_page(a);
 	if (r < 0 || agent_has_page(a, addr))
 		return r < 0 ? r : 0;
 	/* Beyond the end of its file, where the kernel would say the same; or there is something else by now. */

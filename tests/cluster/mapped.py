@@ -14,6 +14,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked
 import promises
 from yard import Yard
 
@@ -31,6 +32,9 @@ def mapped(fd, n, prot=R, flags=PRIVATE, at=None, off=0):
     p = c.mmap(at, n * PAGE, prot, flags, fd, off * PAGE)
     return p if p != 2 ** 64 - 1 else errno.errorcode[ctypes.get_errno()]
 def look(p, pages, n=2): return b' '.join(ctypes.string_at(p + i * PAGE, n) for i in pages)
+def numbered(name, pages):
+    with open(name, 'wb') as f: f.writelines((b'%s%07d' % (name.encode(), i)).ljust(PAGE) for i in range(pages))
+    return os.open(name, os.O_RDONLY)
 '''
 
 # name: (how often it comes home by itself, the agent's fault, text)
@@ -53,6 +57,34 @@ print(c.read(fd, p + PAGE, 100), look(p, [0, 1, 2]))
 print(mapped(fd, 4, RW, PRIVATE | FIXED, q + 2 * PAGE, 9) == q + 2 * PAGE, look(q, range(8)))
 pause()
 print(look(p, [0, 1, 2]), look(q, range(16)), look(s, range(4)))
+'''),
+    # Each step comes while pages are on their way ahead of the guest.
+    'scanned': (0, None, '''
+import zlib
+def scan(p, first, end): return zlib.crc32(look(p, range(first, end), 8))
+a, b, out = numbered('a', 3000), numbered('b', 3000), os.open('out', os.O_RDWR | os.O_CREAT)
+pause()
+p = mapped(a, 3000, RW)
+print(ctypes.memset(p + 1500 * PAGE + 1, 120, 3) > 0, scan(p, 0, 1100), scan(p, 1100, 3000))
+p = mapped(a, 3000)
+print(scan(p, 0, 1020), mapped(b, 500, R, PRIVATE | FIXED, p + 1100 * PAGE) > 0, scan(p, 1020, 3000))
+p = mapped(a, 3000, RW)
+print(scan(p, 0, 1020), mapped(-1, 500, RW, PRIVATE | ANON | FIXED, p + 1100 * PAGE) > 0, scan(p, 1020, 3000))
+p = mapped(a, 3000)
+print(scan(p, 0, 1020), c.pwrite(out, ctypes.c_void_p(p + 1900 * PAGE), 900 * PAGE, 0), zlib.crc32(os.pread(out, 1 << 24, 0)))
+p = mapped(a, 3000)
+print(scan(p, 0, 1020), os.waitpid(os.fork() or os._exit(scan(p, 1020, 3000) % 100), 0)[1], scan(p, 1020, 3000))
+p = mapped(a, 5000)
+print(scan(p, 0, 3000), c.pwrite(out, ctypes.c_void_p(p + 2999 * PAGE), PAGE, 0))
+with open('a', 'ab') as f: f.write(b'grown'.ljust(PAGE) * 1000)
+print(scan(p, 3000, 4000))
+p, sums = mapped(b, 3000), {}
+threads = [threading.Thread(target=lambda i=i: sums.update({i: c.memchr(ctypes.c_void_p(p + i * 200 * PAGE), 0, 600 * PAGE)})) for i in range(12)]
+print([t.start() for t in threads], [t.join() for t in threads], sorted(sums.items()), scan(p, 0, 3000))
+p = mapped(b, 3000)
+print(scan(p, 0, 1020))
+pause()
+print(scan(p, 1020, 3000))
 '''),
     'locked': (0, None, '''
 p = mapped(fd, 2, RW)
@@ -203,6 +235,21 @@ def other_user(y: Yard) -> None:
         assert r != 0 and f'process {os.getpid()} ' in why, f'it does not stay: {r} {why}'
 
 
+def ahead(y: Yard) -> None:
+    """A guest that goes through a file in order finds as much again on its host. One that jumps about gets little."""
+    with asked.Asked(y, [sys.executable, '-IS', '-c', 'import sys\n' + PRELUDE + asked.ANSWERS], 'h1') as g:
+        def present_after(pages: str) -> int:
+            # The answer to each getppid() comes behind the pages that were asked for.
+            g(f'globals().update(p=mapped(numbered("a", 8000), 8000)) or [(look(p, [i]), os.getppid()) for i in {pages}] and 0')
+            with open(f'/proc/{promises.guest_of(y, g.p.pid)}/pagemap', 'rb') as f:
+                return sum(entry >> 63 for entry in memoryview(os.pread(f.fileno(), 8000 * 8, g('p // PAGE') * 8)).cast('Q'))
+        for pages, least, most in ('range(1100)', 1900, 2300), ('range(4200)', 4900, 5300), ('range(0, 8000, 100)', 80, 700):
+            n = present_after(pages)
+            assert least <= n <= most, f'{n} pages are on the host after it has touched {pages}'
+            g('c.munmap(p, 8000 * PAGE, 0), os.unlink("a")')
+        assert g.has_stayed()
+
+
 def counting(y):
     """A program that counts on h1."""
     p = promises.Program([sys.executable, '-IS', '-c', PRELUDE + COUNTS])
@@ -245,7 +292,7 @@ def host_is_silent(y):
 
 def run(argv):
     y = promises.start_yard()
-    more = {'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user}
+    more = {'ahead': ahead, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user}
     names = promises.names_of(argv) or [n for n in [*CASES, *more] if n != 'host-is-silent' or os.environ.get('GODWIT_FULL') == '1']
     promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else more[name](y)) for name in names])
 
