@@ -35,6 +35,9 @@ open('go').readline()
 for i in range(3000):
     with open(f'{place}/{i}', 'w') as f: print(i, file=f)
 print(i)'''
+MAPS = '''import ctypes, os
+c, fd = ctypes.CDLL(None), os.open('large.c', os.O_RDONLY)
+print(sum(c.mmap(None, 4096, 1, 2, fd, 0) != -1 for _ in range(int(open('go').read()))))'''
 
 CLONE_NEWNET = 0x40000000
 Program = tuple[list[str], str, float | None]  # what is run, what it is told, and the goal
@@ -54,6 +57,8 @@ def programs(tree: str) -> dict[str, Program]:
         'grep -r': (['grep', '-rlf', 'go', tree], 'O_TMPFILE\n', None),
         'wc -l': (['wc', '-l', '--files0-from', 'go'], files, None),
         'python3 writing small files': (['python3', '-c', SPLIT], '\n', None),
+        'python3 making 1000 mappings': (['python3', '-c', MAPS], '1000', None),
+        'python3 making 10000 mappings': (['python3', '-c', MAPS], '10000', None),
         'python3 imports': (['python3', '-c', IMPORTS], '\n', None),
         'python3 os.walk': (['python3', '-c', WALK], tree, None),
     }

@@ -12,6 +12,7 @@
 #include "map.h"
 #include "calls.h"
 #include "mappings.h"
+#include "memory.h"
 #include "postcopy.h"
 #include "start.h"
 #include "threads.h"
@@ -35,19 +36,31 @@
 #define STACK_ROOM_MAX ((uint64_t)16 << 30)
 #define SPREAD ((uint64_t)2 << 40) /* more than mappings begin apart from each other by chance */
 #define FILES_MAX (1U << 18) /* numbers of files in an image */
+#define ROOM_STEPS 16 /* mappings that are passed in search of room; as many pay for one search without the list */
 #define MAP_FIXED_NOREPLACE_ 0x100000U
 /* Home must have no memory by them; the guest gets its pages when it touches them. */
 #define NOT_FORWARDED ((uint64_t)(MAP_FIXED_NOREPLACE_ | MAP_POPULATE | MAP_NONBLOCK))
 
-bool agent_map_pending(const struct agent *a, uint64_t addr)
+static struct { /* where to look for room without reading all mappings, and how often that may still be done */
+	uint64_t below;
+	size_t times;
+} nearby;
+
+static bool any_pending(const struct agent *a, uint64_t start, uint64_t end)
 {
 	for (size_t i = 0; i < a->threads_n; i++) {
 		const struct agent_call *c = &a->threads[i]->call;
 
-		if (c->phase == CALL_AT_HOME && c->nr == SYS_mmap && addr - c->args[0] < c->args[1])
+		if (c->phase == CALL_AT_HOME && c->nr == SYS_mmap && start < c->args[0] + c->args[1] &&
+		    c->args[0] < end)
 			return true;
 	}
 	return false;
+}
+
+bool agent_map_pending(const struct agent *a, uint64_t addr)
+{
+	return any_pending(a, addr, addr + 1);
 }
 
 /* Where mappings begin, from above: at the highest one that is not the stack's or the vdso's. */
@@ -78,6 +91,28 @@ static bool hint_fits(const struct image_maps *m, uint64_t hint, uint64_t len)
 	return true;
 }
 
+/* Room at the last address that was chosen, or a little below. To read all mappings each time would take a program with
+ * hundreds of libraries longer than all else. Now and then they are read all the same, so that places further up are
+ * used again: the deputy keeps what the guest has unmapped until it is covered. 0: none was found. */
+static uint64_t room_nearby(struct agent *a, uint64_t len)
+{
+	uint64_t end = nearby.below;
+
+	for (int i = 0; nearby.times && i < ROOM_STEPS && end >= len + HINT_MIN; i++) {
+		struct image_vma v;
+
+		if (agent_query_mapping(a, end - len, &v) < 0 || any_pending(a, end - len, end))
+			return 0;
+		if (v.start >= end) {
+			nearby.times--;
+			nearby.below = end;
+			return end - len;
+		}
+		end = v.start;
+	}
+	return 0;
+}
+
 /* The address that the guest's mapping will have. 0: home has to say. */
 static int choose_address(struct guest_thread *g, const uint64_t args[6], uint64_t len, uint64_t *ret)
 {
@@ -92,6 +127,8 @@ static int choose_address(struct guest_thread *g, const uint64_t args[6], uint64
 		return 0;
 	if (fixed && !(args[3] & MAP_FIXED_NOREPLACE_))
 		return 1;
+	if (!fixed && !hint && (*ret = room_nearby(a, len)) != 0)
+		return 1;
 	maps_init(&m);
 	r = maps_read(&m, main_tracee(a)->pid, false, NULL);
 	/* What others of its threads are about to map is not free either. */
@@ -103,8 +140,13 @@ static int choose_address(struct guest_thread *g, const uint64_t args[6], uint64
 	}
 	if (r == 0 && fixed) {
 		r = maps_free(&m, hint, hint + len);
+	} else if (r == 0 && hint_fits(&m, hint, len)) {
+		*ret = hint;
+		r = 1;
 	} else if (r == 0) {
-		*ret = hint_fits(&m, hint, len) ? hint : maps_find_below(&m, mmap_base(a, &m), len);
+		*ret = maps_find_below(&m, mmap_base(a, &m), len);
+		nearby.below = *ret + len;
+		nearby.times = m.n / ROOM_STEPS;
 		r = *ret != 0;
 	}
 	maps_release(&m);

@@ -12,23 +12,11 @@
 #include "threads.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
-#include <stdio.h>
-#include <sys/ioctl.h>
 #include <sys/mman.h>
 
 #include "../base/clock.h"
 #include "../image/pages.h"
-
-/* PROCMAP_QUERY of linux/fs.h, since Linux 6.11: the mapping at an address, if it may be written. */
-struct maps_query {
-	uint64_t size, query_flags, query_addr, vma_start, vma_end, vma_flags, vma_page_size, vma_offset, inode;
-	uint32_t dev_major, dev_minor, vma_name_size, build_id_size;
-	uint64_t vma_name_addr, build_id_addr;
-};
-#define MAPS_QUERY _IOWR('f', 17, struct maps_query)
-#define MAPS_QUERY_WRITABLE 2
 
 bool agent_in_file_range(const struct agent *a, uint64_t addr, uint64_t len)
 {
@@ -171,18 +159,22 @@ static bool seems_writable(struct agent *a, uint64_t addr, size_t n)
 	return make_present(a, last, 1) == 0 && tracee_read_allowed(main_tracee(a), last, &byte, 1) == 0;
 }
 
+int agent_query_mapping(struct agent *a, uint64_t addr, struct image_vma *ret)
+{
+	if (a->maps_fd < 0)
+		a->maps_fd = maps_query_open(main_tracee(a)->pid);
+	return a->maps_fd < 0 ? a->maps_fd : maps_query(a->maps_fd, addr, NULL, ret);
+}
+
 /* Moves *at behind the writable mapping that it lies in. */
 static int pass_writable(struct agent *a, uint64_t *at)
 {
-	struct maps_query q = {.size = sizeof(q), .query_flags = MAPS_QUERY_WRITABLE, .query_addr = *at};
-	char path[40];
+	struct image_vma v;
+	int r = agent_query_mapping(a, *at, &v);
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/maps", main_tracee(a)->pid);
-	if (a->maps_fd < 0)
-		a->maps_fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (a->maps_fd < 0 || ioctl(a->maps_fd, MAPS_QUERY, &q) < 0)
-		return -errno;
-	*at = q.vma_end;
+	if (r < 0 || v.start > *at || !(v.prot & PROT_WRITE))
+		return r < 0 ? r : -ENOENT;
+	*at = v.end;
 	return 0;
 }
 

@@ -12,6 +12,7 @@ bool agent_mem_writable(void *ctx, uint64_t addr, size_t n);
 #define AGENT_SHORT_NS (4 * NSEC_PER_SEC)
 #define AGENT_SHORT_LOOK_MS 5
 bool agent_in_file_range(const struct agent *a, uint64_t addr, uint64_t len);
+int agent_query_mapping(struct agent *a, uint64_t addr, struct image_vma *ret) _must_check_; /* as maps_query() */
 bool agent_has_page(struct agent *a, uint64_t addr); /* can it be accessed without waiting for us? */
 /* Before pages of a file are put anywhere. The kernel refuses them where the guest has unmapped the file, unless memory
  * lies there by now that a userfaultfd watches, as for pre-copy and post-copy. */

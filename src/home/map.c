@@ -116,7 +116,7 @@ static int send_mapped(struct deputy *d)
 	struct shepherd *s = d->s;
 	struct wire_mapped m = {.seq = d->call.m.seq, .tid = d->call.m.tid};
 	const struct image_vma *v;
-	int r = maps_read(&s->maps, s->pid, false, NULL);
+	int r = maps_read_one(&s->maps, s->pid, d->call.m.args[0]);
 
 	if (r < 0)
 		return r;

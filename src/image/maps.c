@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -13,6 +14,17 @@
 
 #define TEXT_AT_ONCE ((size_t)64 << 10) /* many lines: with flags, the whole text has 700 bytes for each mapping */
 #define LOWEST 0x10000ULL /* no mapping is put below: vm.mmap_min_addr */
+
+/* PROCMAP_QUERY of linux/fs.h, since Linux 6.11 */
+struct query {
+	uint64_t size, query_flags, query_addr, vma_start, vma_end, vma_flags, vma_page_size, vma_offset, inode;
+	uint32_t dev_major, dev_minor, vma_name_size, build_id_size;
+	uint64_t vma_name_addr, build_id_addr;
+};
+#define QUERY _IOWR('f', 17, struct query)
+#define QUERY_PROT 7U /* the same bits as those of mmap() */
+#define QUERY_SHARED 8U
+#define QUERY_OR_NEXT 0x10U
 
 void maps_init(struct image_maps *m)
 {
@@ -27,19 +39,29 @@ void maps_release(struct image_maps *m)
 	maps_init(m);
 }
 
+/* Room for two more. */
+static int make_room(struct image_maps *m)
+{
+	size_t cap = m->cap ? m->cap * 2 + 2 : 128;
+	void *p;
+
+	if (m->n + 2 <= m->cap)
+		return 0;
+	p = reallocarray(m->v, cap, sizeof(*m->v));
+	if (!p)
+		return -ENOMEM;
+	m->v = p;
+	m->cap = cap;
+	return 0;
+}
+
 int maps_append(struct image_maps *m, const struct image_vma *v)
 {
-	if (m->n == m->cap) {
-		size_t cap = m->cap ? m->cap * 2 : 128;
-		void *p = reallocarray(m->v, cap, sizeof(*m->v));
+	int r = make_room(m);
 
-		if (!p)
-			return -ENOMEM;
-		m->v = p;
-		m->cap = cap;
-	}
-	m->v[m->n++] = *v;
-	return 0;
+	if (r == 0)
+		m->v[m->n++] = *v;
+	return r;
 }
 
 /* Where the number of that file is in the index, or where it belongs: 0 is there then. The index has twice as many
@@ -205,38 +227,26 @@ bool maps_free(const struct image_maps *m, uint64_t start, uint64_t end)
 
 int maps_replace(struct image_maps *m, const struct image_vma *v)
 {
-	struct image_maps out = {0};
-	bool put = false;
-	int r = 0;
+	size_t first = maps_above(m->v, m->n, sizeof(*v), v->start), end = first, n = 0;
+	struct image_vma parts[3];
 
-	for (size_t i = 0; r == 0 && i < m->n; i++) {
-		struct image_vma left = m->v[i], right = m->v[i];
-
-		if (left.end > v->start)
-			left.end = v->start;
-		if (right.start < v->end) {
-			right.offset += right.file ? v->end - right.start : 0;
-			right.start = v->end;
-		}
-		if (left.start < left.end)
-			r = maps_append(&out, &left);
-		if (r == 0 && !put && right.start < right.end) {
-			r = maps_append(&out, v);
-			put = true;
-		}
-		if (r == 0 && right.start < right.end)
-			r = maps_append(&out, &right);
+	while (end < m->n && m->v[end].start < v->end)
+		end++;
+	if (first < end && m->v[first].start < v->start) {
+		parts[n] = m->v[first];
+		parts[n++].end = v->start;
 	}
-	if (r == 0 && !put)
-		r = maps_append(&out, v);
-	if (r < 0) {
-		free(out.v);
-		return r;
+	parts[n++] = *v;
+	if (first < end && m->v[end - 1].end > v->end) {
+		parts[n] = m->v[end - 1];
+		parts[n].offset += parts[n].file ? v->end - parts[n].start : 0;
+		parts[n++].start = v->end;
 	}
-	free(m->v);
-	m->v = out.v;
-	m->n = out.n;
-	m->cap = out.cap;
+	if (make_room(m) < 0)
+		return -ENOMEM;
+	memmove(m->v + first + n, m->v + end, (m->n - end) * sizeof(*v));
+	memcpy(m->v + first, parts, n * sizeof(*v));
+	m->n = m->n - (end - first) + n;
 	return 0;
 }
 
@@ -411,6 +421,46 @@ int maps_read(struct image_maps *m, pid_t pid, bool with_flags, struct err *e)
 	if (r == -EPROTO)
 		return err_set(e, r, "the mappings of process %d are not understood", pid);
 	return r < 0 ? err_set(e, r, "the mappings of process %d cannot be read: %s", pid, strerror(-r)) : 0;
+}
+
+int maps_query_open(pid_t pid)
+{
+	char path[40];
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/maps", pid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	return fd < 0 ? -errno : fd;
+}
+
+int maps_query(int fd, uint64_t addr, struct image_maps *files, struct image_vma *ret)
+{
+	struct query q = {.size = sizeof(q), .query_flags = QUERY_OR_NEXT, .query_addr = addr};
+
+	if (ioctl(fd, QUERY, &q) < 0)
+		return -errno;
+	*ret = (struct image_vma){.start = q.vma_start,
+				  .end = q.vma_end,
+				  .prot = q.vma_flags & QUERY_PROT,
+				  .flags = q.vma_flags & QUERY_SHARED ? VMA_SHARED : 0};
+	if (!files || !q.inode)
+		return 0;
+	ret->offset = q.vma_offset;
+	ret->file = maps_file(files, (uint64_t)q.dev_major << 32 | q.dev_minor, q.inode);
+	return ret->file ? 0 : -ENOMEM;
+}
+
+int maps_read_one(struct image_maps *m, pid_t pid, uint64_t addr)
+{
+	_cleanup_close_ int fd = maps_query_open(pid);
+	struct image_vma v = {0};
+	int r = fd < 0 ? fd : maps_query(fd, addr, m, &v);
+
+	if (r == -ENOTTY)
+		return maps_read(m, pid, false, NULL);
+	if (r == 0 && v.file && (v.flags & VMA_SHARED))
+		v.flags |= m->files[v.file - 1].flags;
+	return r < 0 ? r : maps_replace(m, &v);
 }
 
 static bool same_file(const struct image_maps *a, uint32_t x, const struct image_maps *b, uint32_t y)

@@ -25,6 +25,12 @@ struct maps_reader {
 int maps_open(struct maps_reader *ret, pid_t pid, bool with_flags) _must_check_;
 int maps_read_some(struct image_maps *m, struct maps_reader *from) _must_check_; /* appends; 1: there is more */
 void maps_close(struct maps_reader *from);
+/* The mapping at addr or the next one above, without the list: PROCMAP_QUERY. It has no flag but VMA_SHARED. Its file
+ * gets a number in `files`, or none if that is NULL. -ENOENT: there is no mapping; -ENOTTY: Linux before 6.11. */
+int maps_query_open(pid_t pid) _must_check_; /* the descriptor for that, or -errno */
+int maps_query(int fd, uint64_t addr, struct image_maps *files, struct image_vma *ret) _must_check_;
+/* Brings m up to date after the process has mapped a file at addr and changed no other file's range. */
+int maps_read_one(struct image_maps *m, pid_t pid, uint64_t addr) _must_check_;
 /* Parses one text of either file; for tests and fuzzing. -EPROTO when it is not in the format of proc(5). */
 int maps_parse(struct image_maps *m, char *text) _must_check_;
 

@@ -250,6 +250,30 @@ def ahead(y: Yard) -> None:
         assert g.has_stayed()
 
 
+def many(y: Yard) -> None:
+    """Neither node reads all mappings for each new one. What the guest has unmapped does not pile up in the deputy."""
+    def read_by_helpers() -> list[int]:
+        def calls(pid: int) -> int:
+            with open(f'/proc/{pid}/io') as f:
+                return int(dict(line.split(':') for line in f)['syscr'])
+        return [calls(pid) for pid in y.helpers(g.p.pid)]
+
+    def in_deputy() -> int:
+        with open(f'/proc/{g.p.pid}/maps') as f:
+            return sum(line.endswith('/f\n') for line in f)
+    with asked.Asked(y, [sys.executable, '-IS', '-c', 'import sys\n' + PRELUDE + asked.ANSWERS], 'h1') as g:
+        g('globals().update(held=[mapped(fd, 1) for _ in range(2000)])')
+        before = read_by_helpers()
+        g('held.extend(mapped(fd, 1, off=i % 7 * 2) for i in range(700))')
+        reads = [now - then for now, then in zip(read_by_helpers(), before)]
+        assert g('[look(p, [0], 1) for p in held[2000:]]') == [bytes([97 + i % 7 * 2]) for i in range(700)]
+        if tuple(map(int, os.uname().release.split('.')[:2])) >= (6, 11):
+            assert max(reads) < 700 * 15, f'shepherd and agent read {reads} times for 700 mappings'
+        g('[(held.append(mapped(fd, 1)), c.munmap(held.pop(-2), PAGE, 0)) for _ in range(2000)] and 0')
+        assert in_deputy() < 3100, f'the deputy has {in_deputy()} mappings for 2700'
+        assert g.has_stayed()
+
+
 def counting(y):
     """A program that counts on h1."""
     p = promises.Program([sys.executable, '-IS', '-c', PRELUDE + COUNTS])
@@ -292,7 +316,7 @@ def host_is_silent(y):
 
 def run(argv):
     y = promises.start_yard()
-    more = {'ahead': ahead, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user}
+    more = {'ahead': ahead, 'many': many, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user}
     names = promises.names_of(argv) or [n for n in [*CASES, *more] if n != 'host-is-silent' or os.environ.get('GODWIT_FULL') == '1']
     promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else more[name](y)) for name in names])
 

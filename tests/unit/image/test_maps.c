@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <cmocka.h>
@@ -293,19 +294,47 @@ static void test_many_files(void **state)
 	assert_true(time_for(131072) < 64 * few + 0.05);
 }
 
+/* Mappings of two files that split, cover and join each other. */
+static void test_read_one(void **state)
+{
+	enum { PAGES = 64 };
+	char *area = mmap(NULL, (PAGES + 2) * IMAGE_PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	int fds[2] = {memfd_create("a", 0), memfd_create("b", 0)};
+	struct image_maps kept = {0}, anew = {0};
+	unsigned seed = 1;
+
+	(void)state;
+	assert_int_equal(maps_read(&kept, getpid(), false, NULL), 0);
+	for (int i = 0; i < 500; i++) {
+		size_t first = 1 + (size_t)rand_r(&seed) % (PAGES - 8), pages = 1 + (size_t)rand_r(&seed) % 8;
+		int how = rand_r(&seed);
+		char *at = mmap(
+		    area + first * IMAGE_PAGE, pages * IMAGE_PAGE, how & 1 ? PROT_READ : PROT_READ | PROT_EXEC,
+		    MAP_FIXED | (how & 2 ? MAP_SHARED : MAP_PRIVATE), fds[how >> 2 & 1], (off_t)(first * IMAGE_PAGE));
+
+		assert_int_equal(maps_read_one(&kept, getpid(), (uintptr_t)at), 0);
+		assert_int_equal(maps_read(&anew, getpid(), false, NULL), 0);
+		for (size_t page = 1; page <= PAGES; page++) {
+			const struct image_vma *x = maps_find(&kept, (uintptr_t)area + page * IMAGE_PAGE);
+			const struct image_vma *y = maps_find(&anew, (uintptr_t)area + page * IMAGE_PAGE);
+
+			assert_true(x && y && (x->file || y->file ? maps_same_one(&kept, x, &anew, y) : true));
+		}
+	}
+	assert_int_equal(munmap(area, (PAGES + 2) * IMAGE_PAGE) | close(fds[0]) | close(fds[1]), 0);
+	maps_release(&kept);
+	maps_release(&anew);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_smaps),
-					   cmocka_unit_test(test_device),
-					   cmocka_unit_test(test_malformed),
-					   cmocka_unit_test(test_own),
-					   cmocka_unit_test(test_same_layout),
-					   cmocka_unit_test(test_files_stay),
-					   cmocka_unit_test(test_gap),
-					   cmocka_unit_test(test_below),
-					   cmocka_unit_test(test_replace),
-					   cmocka_unit_test(test_many_files),
-					   cmocka_unit_test(test_joined_while_read)};
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(test_smaps),       cmocka_unit_test(test_device),
+	    cmocka_unit_test(test_malformed),   cmocka_unit_test(test_own),
+	    cmocka_unit_test(test_same_layout), cmocka_unit_test(test_files_stay),
+	    cmocka_unit_test(test_gap),         cmocka_unit_test(test_below),
+	    cmocka_unit_test(test_replace),     cmocka_unit_test(test_many_files),
+	    cmocka_unit_test(test_read_one),    cmocka_unit_test(test_joined_while_read)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
