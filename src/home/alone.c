@@ -39,6 +39,7 @@
 
 #define MEMFD "/memfd:" /* what the kernel calls such memory, on a file system where nobody else can make a name */
 #define XFS_MAGIC 0x58465342
+#define FILES_MOST 256 /* Node.js has a ring for each worker thread */
 #define HELD_NS (45 * NSEC_PER_SEC) /* as for a lease, /proc/sys/fs/lease-break-time */
 
 /* A file, or memory by a descriptor, that the process may have alone. */
@@ -46,10 +47,11 @@ struct shepherd_alone_file {
 	uint32_t file; /* its number in `maps` */
 	uint32_t major, minor; /* as stat(2) tells them, which on Btrfs /proc/PID/maps does not */
 	uint64_t ino;
+	bool ring; /* its descriptor gives no way to its memory */
 };
 
 struct alone {
-	struct shepherd_alone_file v[16];
+	struct shepherd_alone_file v[FILES_MOST];
 	size_t n;
 	uint64_t since; /* who has begun later was not looked at: clock ticks after boot */
 	pid_t other; /* has one of them, too; 0: nobody is known */
@@ -92,7 +94,7 @@ static bool is_local(const char *path)
 	return false;
 }
 
-/* VMA_NAMELESS for a memfd, with VMA_FILED for a file; else 0. */
+/* VMA_NAMELESS for a memfd or a ring, with VMA_FILED for a file; else 0. */
 static uint32_t kind_of(const struct image_maps *m, const struct image_vma *v, const char *path, struct statx *st)
 {
 	char name[sizeof(MEMFD)];
@@ -100,6 +102,8 @@ static uint32_t kind_of(const struct image_maps *m, const struct image_vma *v, c
 
 	if (!alone_find_device(&memory) || statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_BASIC_STATS, st) < 0)
 		return 0;
+	if (v->flags & VMA_RING)
+		return VMA_NAMELESS;
 	if (m->files[v->file - 1].dev == memory)
 		return readlink(path, name, sizeof(name)) == sizeof(name) && !memcmp(name, MEMFD, sizeof(name) - 1)
 			   ? VMA_NAMELESS
@@ -167,8 +171,11 @@ static void choose_files(struct shepherd *s)
 		if (!first && (!kind || !is_it(f, &st) || bytes > ALONE_FILED_MAX)) {
 			take_back(s, f);
 		} else if (first && kind && (!(kind & VMA_FILED) || hold_openers(s, path))) {
-			s->alone->v[s->alone->n++] = (struct shepherd_alone_file){
-			    .file = v->file, .major = st.stx_dev_major, .minor = st.stx_dev_minor, .ino = st.stx_ino};
+			s->alone->v[s->alone->n++] = (struct shepherd_alone_file){.file = v->file,
+										  .major = st.stx_dev_major,
+										  .minor = st.stx_dev_minor,
+										  .ino = st.stx_ino,
+										  .ring = v->flags & VMA_RING};
 			m->files[v->file - 1].flags = kind;
 		}
 	}
@@ -221,7 +228,8 @@ static int look_at_descriptors(struct shepherd *s, pid_t pid)
 		for (size_t i = 0; i < s->alone->n; i++) {
 			const struct shepherd_alone_file *f = &s->alone->v[i];
 
-			if (is_it(f, &st) && (pid != s->pid || !(s->maps.files[f->file - 1].flags & VMA_FILED)))
+			if (is_it(f, &st) &&
+			    (pid != s->pid || !(f->ring || (s->maps.files[f->file - 1].flags & VMA_FILED))))
 				note_other(s, f, pid);
 		}
 	}

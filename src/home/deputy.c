@@ -98,7 +98,9 @@ static int list_kept(const struct shepherd *s, struct image_maps *ret)
 	for (size_t i = 0; r == 0 && i < s->maps.n; i++) {
 		const struct image_vma *m = &s->maps.v[i];
 
-		if ((m->flags & (VMA_VDSO | VMA_VVAR | VMA_SHARED)) && !(m->flags & VMA_NAMELESS))
+		/* No fault brings back a page of a ring. */
+		if (((m->flags & (VMA_VDSO | VMA_VVAR | VMA_SHARED)) && !(m->flags & VMA_NAMELESS)) ||
+		    (m->flags & VMA_RING))
 			r = keep_range(ret, m->start, m->end);
 	}
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {

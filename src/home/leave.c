@@ -217,7 +217,7 @@ static int inspect_frozen(struct shepherd *s, struct err *e)
 	maps_release(&now);
 	if (r < 0)
 		return r;
-	r = same ? inspect_again(s->pid, &s->facts, e) : inspect_process(s->pid, &s->facts, &s->maps, e);
+	r = same ? inspect_again(s->pid, &s->facts, &s->maps, e) : inspect_process(s->pid, &s->facts, &s->maps, e);
 	if (r == 0 && !same)
 		r = leases_take_all(s, e);
 	if (r == 0 && same && !alone_with_memory(s->pid, &s->maps, &s->facts.shares_with))

@@ -69,7 +69,7 @@ static bool can_be_rebuilt(const struct image_maps *m)
 			continue;
 		bytes += v->end - v->start;
 		if (bytes > ALONE_MAX || (v->flags & VMA_LOCKED) || !v->file ||
-		    (!(v->flags & VMA_FILED) && m->files[v->file - 1].dev != dev))
+		    (!(v->flags & (VMA_FILED | VMA_RING)) && m->files[v->file - 1].dev != dev))
 			return false;
 	}
 	return true;

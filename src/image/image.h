@@ -51,6 +51,7 @@ enum vma_flag {
 	VMA_SHADOW_STACK = 1 << 22,
 	VMA_NAMELESS = 1 << 23, /* shared, without a file that has a name: alone.h */
 	VMA_FILED = 1 << 24, /* is treated so, but is a file, which keeps what is in it */
+	VMA_RING = 1 << 25, /* of io_uring(7); only at home, where it may be treated so, too: io_uring.h */
 };
 #define VMA_TRAVELS (0x07ffU | VMA_LOCKED | VMA_NAMELESS | VMA_FILED) /* flags of a mapping in an image */
 #define IMAGE_LOCKED_MAX (64ULL << 10) /* bytes of locked memory that travel: what secrets are kept in */

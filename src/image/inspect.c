@@ -17,10 +17,12 @@
 #include "../base/file.h"
 #include "../wire/reasons.h"
 #include "alone.h"
+#include "io_uring.h"
 #include "pages.h"
 
 #define PF_KTHREAD_ 0x00200000 /* linux/sched.h */
 #define PF_EXITING_ 0x00000004
+#define PF_IO_WORKER_ 0x00000010
 
 static void add(struct inspect *x, enum reason reason, const char *fmt, ...) _printf_(3, 4);
 static void add(struct inspect *x, enum reason reason, const char *fmt, ...)
@@ -230,6 +232,28 @@ static void check_maps(struct inspect *x, const struct image_maps *m, bool alone
 		add(x, REASON_NO_VDSO, "it has no vdso, or has changed it");
 }
 
+/* Comes before check_maps(), which would only call them shared memory or a device. */
+static void check_rings(struct inspect *x, pid_t pid, const struct image_maps *m)
+{
+	static const struct {
+		enum reason reason;
+		const char *what;
+	} bad[] = {
+	    [URING_BUSY] = {REASON_BUSY, "its io_uring has a request in flight"},
+	    [URING_POLLED] = {REASON_DESCRIPTOR,
+			      "a thread of the kernel polls its io_uring; Julia and other programs with "
+			      "libuv do without that if they start with UV_USE_IO_URING=0"},
+	    [URING_CLOSED] = {REASON_DESCRIPTOR,
+			      "it has an io_uring, and this node needs Linux 6.10 or newer to move that"},
+	    [URING_OTHER] = {REASON_DESCRIPTOR, "it uses io_uring, which only works at home"},
+	};
+	enum uring_state state = uring_state_of(pid, m);
+
+	x->rings = state != URING_NONE;
+	if (bad[state].what)
+		add(x, bad[state].reason, "%s", bad[state].what);
+}
+
 ssize_t inspect_threads(pid_t pid, pid_t **ret)
 {
 	_cleanup_closedir_ DIR *dir = NULL;
@@ -283,6 +307,8 @@ static void check_thread(struct inspect *x, pid_t pid, pid_t tid, const char *ma
 	if (proc_read_status_text(tid, &text) < 0 || is_ending(tid, &st))
 		return;
 	check_tracer(x, (pid_t)number(text, "TracerPid", 10));
+	if (st.flags & PF_IO_WORKER_)
+		add(x, REASON_THREADS, "its thread %d is one that the kernel has made for io_uring", tid);
 	if (number(text, "Seccomp", 10))
 		add(x, REASON_SECCOMP, "it has a system-call filter of its own");
 	for (size_t i = 0; i < ARRAY_SIZE(same); i++) {
@@ -394,9 +420,9 @@ int inspect_view(pid_t pid, int fd, struct view *ret)
 /* Descriptors whose working is tied to the memory or the CPU of the process. */
 static int check_descriptors(struct inspect *x, pid_t pid)
 {
-	static const char *const bad[] = {"anon_inode:[io_uring]",   "anon_inode:[userfaultfd]",
-					  "anon_inode:[perf_event]", "anon_inode:bpf-prog",
-					  "anon_inode:kvm-vm",       "anon_inode:seccomp notify"};
+	static const char *const bad[] = {
+	    URING_NAME,          "anon_inode:[userfaultfd]", "anon_inode:[perf_event]", "anon_inode:bpf-prog",
+	    "anon_inode:kvm-vm", "anon_inode:seccomp notify"};
 	_cleanup_closedir_ DIR *dir = NULL;
 	char path[300], target[64];
 	struct view v;
@@ -419,6 +445,8 @@ static int check_descriptors(struct inspect *x, pid_t pid)
 			add(x, REASON_DESCRIPTOR, "its descriptor %s is %s, which shows its memory", d->d_name, target);
 		if (reads_view(pid, d->d_name, &v))
 			add(x, REASON_DESCRIPTOR, "it is just reading %s, its descriptor %s", target, d->d_name);
+		if (x->rings && strcmp(target, URING_NAME) == 0) /* check_rings() has judged it */
+			continue;
 		for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
 			if (strcmp(target, bad[i]) == 0)
 				add(x, REASON_DESCRIPTOR, "its descriptor %s is %s, which only works at home",
@@ -575,6 +603,7 @@ static int look(pid_t pid, struct inspect *ret, struct image_maps *maps, bool de
 	r = read_maps(ret, maps, pid, e);
 	if (r < 0)
 		return r;
+	check_rings(ret, pid, maps);
 	check_maps(ret, maps, alone_with_memory(pid, maps, &ret->shares_with));
 	r = check_beside_maps(ret, pid, ppid, descriptors, e);
 	if (r == 0)
@@ -592,7 +621,7 @@ int inspect_running(pid_t pid, struct inspect *ret, struct image_maps *maps, str
 	return look(pid, ret, maps, false, e);
 }
 
-int inspect_again(pid_t pid, struct inspect *x, struct err *e)
+int inspect_again(pid_t pid, struct inspect *x, const struct image_maps *maps, struct err *e)
 {
 	struct inspect old = *x;
 	pid_t ppid;
@@ -600,8 +629,10 @@ int inspect_again(pid_t pid, struct inspect *x, struct err *e)
 
 	memset(x, 0, sizeof(*x));
 	r = check_task(x, pid, &ppid, e);
-	if (r > 0)
+	if (r > 0) {
+		check_rings(x, pid, maps);
 		r = check_beside_maps(x, pid, ppid, true, e);
+	}
 	x->mm.brk = old.mm.brk;
 	x->dirty_bytes = old.dirty_bytes;
 	return r;

@@ -34,6 +34,7 @@ struct inspect {
 	struct image_mm mm; /* brk is only known to the page here: start of the heap's mapping end */
 	uint64_t dirty_bytes; /* estimate of what a move sends */
 	pid_t shares_with; /* somebody who has some of its shared memory, too; 0: nobody is known */
+	bool rings; /* it has mapped an io_uring */
 	bool views; /* it has files of /proc open that tell of its memory or CPU time */
 };
 
@@ -42,7 +43,7 @@ struct inspect {
 int inspect_process(pid_t pid, struct inspect *ret, struct image_maps *maps, struct err *e) _must_check_;
 /* The same for a process that has been inspected and whose mappings are what they were: looks at all but these, which
  * is what takes long. */
-int inspect_again(pid_t pid, struct inspect *x, struct err *e) _must_check_;
+int inspect_again(pid_t pid, struct inspect *x, const struct image_maps *maps, struct err *e) _must_check_;
 /* The same without a look at its descriptors, for a process that will be looked at again when it stands: whoever looks
  * holds the file for a moment, and a program could see that a pipe's end which it has just closed is open. */
 int inspect_running(pid_t pid, struct inspect *ret, struct image_maps *maps, struct err *e) _must_check_;

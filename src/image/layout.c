@@ -131,6 +131,20 @@ static int advise(struct builder *b, const struct image_vma *t, const struct ima
 	return 0;
 }
 
+/* The kernel holds the pages of a ring, and does not look at them now. */
+static int zero_ring(struct builder *b, uint64_t start, uint64_t end, struct err *e)
+{
+	static const uint8_t zeros[IMAGE_PAGE];
+	int r = builder_run(b, e);
+
+	for (uint64_t at = start; r == 0 && at < end; at += IMAGE_PAGE) {
+		r = tracee_write(b->t, at, zeros, sizeof(zeros));
+		if (r < 0)
+			(void)err_set(e, r, "emptying the ring at %#" PRIx64 ": %s", at, strerror(-r));
+	}
+	return r;
+}
+
 /* Shared memory that the deputy has kept. Before Linux 6.6 it can only be emptied where it may be written. */
 static int empty(struct builder *b, const struct image_vma *c, const struct image_vma *t, uint64_t start, uint64_t end,
 		 struct err *e)
@@ -143,7 +157,9 @@ static int empty(struct builder *b, const struct image_vma *c, const struct imag
 		r = builder_call(b, e, "opening memory", SYS_mprotect, start, end - start, prot, 0, 0, 0);
 	}
 	if (r == 0)
-		r = builder_call(b, e, "emptying memory", SYS_madvise, start, end - start, MADV_REMOVE, 0, 0, 0);
+		r = c->flags & VMA_RING
+			? zero_ring(b, start, end, e)
+			: builder_call(b, e, "emptying memory", SYS_madvise, start, end - start, MADV_REMOVE, 0, 0, 0);
 	if (r == 0 && prot != t->prot)
 		r = builder_call(b, e, "changing protection", SYS_mprotect, start, end - start, t->prot, 0, 0, 0);
 	return r;

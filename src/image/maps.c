@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "../base/file.h"
+#include "io_uring.h"
 
 #define TEXT_AT_ONCE ((size_t)64 << 10) /* many lines: with flags, the whole text has 700 bytes for each mapping */
 #define LOWEST 0x10000ULL /* no mapping is put below: vm.mmap_min_addr */
@@ -343,6 +344,8 @@ static int parse_vma(struct image_maps *m, const char *line)
 		v.flags |= VMA_VVAR;
 	} else if ((v.flags & VMA_SHARED) && maps_is_nameless(name)) {
 		v.flags |= VMA_NAMELESS;
+	} else if (ino && strcmp(name, URING_NAME) == 0) {
+		v.flags |= VMA_RING;
 	} else if (strncmp(name, "[stack]", 7) == 0) {
 		v.flags |= VMA_GROWSDOWN;
 	}
