@@ -440,8 +440,10 @@ static int check_descriptors(struct inspect *x, pid_t pid)
 		target[n] = '\0';
 		v = own_view(target, pid);
 		x->views |= v.kind != VIEW_RIGHT;
-		/* It was opened while the process was here; from afar it would be the deputy's. */
-		if (v.kind == VIEW_HOME)
+		/* It was opened while the process was here; from afar it would be the deputy's. A guest comes home to
+		 * read or write `mem`, which has no other use and no state but its position: Julia keeps it open for
+		 * its compiler. */
+		if (v.kind == VIEW_HOME && strcmp(strrchr(target, '/'), "/mem") != 0)
 			add(x, REASON_DESCRIPTOR, "its descriptor %s is %s, which shows its memory", d->d_name, target);
 		if (reads_view(pid, d->d_name, &v))
 			add(x, REASON_DESCRIPTOR, "it is just reading %s, its descriptor %s", target, d->d_name);

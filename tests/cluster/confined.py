@@ -187,7 +187,7 @@ def leave(): os.close(held.pop())
     ('descriptor', 'userfaultfd'): HOLDS % '323, 0o2000001',
     ('descriptor', 'perf_event'): HOLDS % '298, ctypes.create_string_buffer(struct.pack("IIQQQQQ", 1, 112, 0, 0, 0, 0, 0), 112), 0, -1, -1, 0',
     ('descriptor', 'memory'): '''
-def enter(): held.append(os.open('/proc/self/mem', os.O_RDONLY))
+def enter(): held.append(os.open('/proc/self/pagemap', os.O_RDONLY))
 def leave(): os.close(held.pop())
 ''',
     ('not-dumpable', '', STAYS): '''

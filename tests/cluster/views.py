@@ -427,6 +427,12 @@ b = ctypes.create_string_buffer(b'its own memory')
 fd = os.open('/proc/self/mem', os.O_RDONLY)
 print(os.pread(fd, 14, ctypes.addressof(b)))
 '''),
+    'memory-kept-open': (1, None, '''
+b, fd = ctypes.create_string_buffer(b'old'), os.open('/proc/self/mem', os.O_RDWR)
+pause()
+b.value = b'new'
+print(os.lseek(fd, ctypes.addressof(b), 0) > 0, os.write(os.dup(fd), b'N'), b.value, os.read(fd, 2))
+'''),
     'memory-by-directory': (1, None, '''
 d = os.open('/proc/self', os.O_RDONLY)
 pause()
