@@ -195,6 +195,15 @@ static bool do_clock(struct calls *c, uint64_t n)
 	return ok;
 }
 
+static bool do_time(struct calls *c, uint64_t n)
+{
+	bool ok = true;
+
+	while (n--)
+		ok &= time(NULL) > 0;
+	return ok;
+}
+
 static bool do_read(struct calls *c, uint64_t n)
 {
 	bool ok = true;
@@ -321,14 +330,30 @@ static const struct {
 	const char *name;
 	bool (*run)(struct calls *c, uint64_t n);
 } measures[] = {
-    {"fork", do_fork},         {"spawn", do_spawn},       {"getpid", do_getpid},
-    {"getppid", do_getppid},   {"sched_yield", do_yield}, {"mmap", do_mmap},
-    {"futex", do_futex},       {"brk", do_brk},           {"clock", do_clock},
-    {"read", do_read},         {"write", do_write},       {"signal", do_signal},
-    {"fault", do_fault},       {"stat", do_view},         {"maps", do_maps},
-    {"plain", do_plain},       {"until", do_until},       {"until-monotonic", do_until_monotonic},
-    {"mprotect", do_mprotect}, {"fstatat", do_fstatat},   {"openat", do_openat},
-    {"pipe", do_pipe},         {"socket", do_socket},
+    {"fork", do_fork},
+    {"spawn", do_spawn},
+    {"getpid", do_getpid},
+    {"getppid", do_getppid},
+    {"sched_yield", do_yield},
+    {"mmap", do_mmap},
+    {"futex", do_futex},
+    {"brk", do_brk},
+    {"clock", do_clock},
+    {"time", do_time},
+    {"read", do_read},
+    {"write", do_write},
+    {"signal", do_signal},
+    {"fault", do_fault},
+    {"stat", do_view},
+    {"maps", do_maps},
+    {"plain", do_plain},
+    {"until", do_until},
+    {"until-monotonic", do_until_monotonic},
+    {"mprotect", do_mprotect},
+    {"fstatat", do_fstatat},
+    {"openat", do_openat},
+    {"pipe", do_pipe},
+    {"socket", do_socket},
 };
 
 /* Doubles the count until it lasts long enough, so that reading the clock does not count. */

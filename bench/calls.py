@@ -21,6 +21,7 @@ import measure
 from yard import Yard
 
 NATIVE = ('getpid', 'sched_yield', 'mmap', 'futex', 'brk')
+CLOCKS = ('clock', 'time')
 # Forwarded besides getppid: what it is, and how many calls
 REAL = {'fstatat': ('newfstatat', 1), 'openat': ('openat or close', 2), 'pipe': ('write or read of a pipe', 2),
         'socket': ('write or read of a socket', 2)}
@@ -84,7 +85,7 @@ def native(caller, results, a):
 
 def native_rounds(caller, fenced, results, a):
     floors = {how: [] for how in FLOORS}
-    home, host, near = {n: [] for n in NATIVE + ('clock',)}, {n: [] for n in NATIVE + ('clock',)}, []
+    home, host, near = {n: [] for n in NATIVE + CLOCKS}, {n: [] for n in NATIVE + CLOCKS}, []
     for _ in range(a.rounds):
         for name, values in home.items():
             values.append(caller.ask(name, a.ms))
@@ -107,6 +108,8 @@ def native_rounds(caller, fenced, results, a):
     results.row('clock_gettime at home', home['clock'], 'ns')
     results.row('clock_gettime on the host, agent on the same CPU', near, 'ns')
     results.row('clock_gettime on the host, agent on another CPU', host['clock'], 'ns')
+    results.row('time at home', home['time'], 'ns')
+    results.row('time on the host', host['time'], 'ns')
 
 
 def echo_us(cpu_a: int, cpu_b: int, ms: int, *more: str) -> float:

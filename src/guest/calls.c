@@ -312,6 +312,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 			return r < 0 ? r : 0;
 		break;
 	case SYSC_FORWARD:
+		if (nr == SYS_time && agent_clock_time(a, args[0], &ret) == 0)
+			return agent_answer(a, req->id, ret, 0);
 		if (sysc_begins_program(nr, args)) {
 			/* When it succeeds, nobody asks us any more. With several threads it is done at home. */
 			if (a->threads_n > 1)
@@ -458,6 +460,8 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 		a->answered++;
 	}
 	agent_clock_heard(a->maker ? a->maker : a, m->home_mono_ns);
+	if (g->call.nr == SYS_time && ret > 0)
+		agent_clock_told_second(a->maker ? a->maker : a, ret);
 	if (image_is_restart(ret) && !a->freeze && !signals_wait(g))
 		return -EPROTO;
 	if (ret == 0 && sysc_begins_program(g->call.nr, g->call.args))

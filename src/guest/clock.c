@@ -4,7 +4,8 @@
  * Promise: never ahead of home's true time, and CLOCK_MONOTONIC never steps back, also across moves (design: time),
  * whether the guest reads it by the vdso or by the call. Only a home that has slept sets it back.
  * Must not: answer clocks that only home knows (CPU time of the process; the raw, TAI and
- * coarse clocks, which differ from the others by what only home's kernel knows).
+ * coarse clocks, which differ from the others by what only home's kernel knows). time(2) reads a coarse clock, so home
+ * has to say once for each second that it has begun.
  *
  * Where this host's kernel trusts the processor's counter, so do we: the guest computes the time from it by the numbers
  * in its stub (src/image/x86_64/clock.S), and a call is answered from the same numbers, so that the two can be mixed.
@@ -105,6 +106,7 @@ static void guest_reads(struct agent_clock *c)
 		c->page->at[i].sec = (uint64_t)at[i] / NSEC_PER_SEC;
 		c->page->at[i].nsec = (uint64_t)at[i] % NSEC_PER_SEC;
 	}
+	c->page->at[CLOCK_REALTIME_COARSE].sec = (uint64_t)c->second;
 	__atomic_store_n(&c->page->seq, ++c->seq, __ATOMIC_RELEASE);
 }
 
@@ -280,6 +282,28 @@ int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64
 	default:
 		return -ENOSYS;
 	}
+}
+
+int agent_clock_time(struct agent *a, uint64_t at, int64_t *ret)
+{
+	int64_t now = agent_clock_now(a, CLOCK_REALTIME);
+
+	*ret = now / (int64_t)NSEC_PER_SEC;
+	if (now < 0 || *ret != a->clock->second || (at && agent_mem_write(a, at, ret, sizeof(*ret)) < 0))
+		return -ENOSYS;
+	end_watch(a->clock);
+	return 0;
+}
+
+void agent_clock_told_second(struct agent *a, int64_t second)
+{
+	struct agent_clock *c = a->clock;
+
+	if (!c->known || second == c->second)
+		return;
+	guest_asks(c);
+	c->second = second;
+	guest_reads(c);
 }
 
 void agent_clock_heard(struct agent *a, uint64_t mono)

@@ -20,6 +20,7 @@ struct agent_clock {
 	struct agent_moment first, last; /* of this host */
 	uint64_t tick, mult;
 	int64_t real, mono, boot; /* home's clocks at tick */
+	int64_t second; /* what time(2) has last given at home */
 	struct vdso_clock *page; /* shared with the guest; never read */
 	uint64_t seq;
 	bool unread; /* since agent_clock_watch() */
@@ -33,6 +34,9 @@ void agent_clock_heard(struct agent *a, uint64_t mono);
 void agent_clock_watch(struct agent *a);
 /* Answers clock_gettime or gettimeofday; -ENOSYS when the clock is not ours to answer. */
 int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64_t *ret) _must_check_;
+/* Answers time(2) within the second that home has last given for it; else -ENOSYS. */
+int agent_clock_time(struct agent *a, uint64_t at, int64_t *ret) _must_check_;
+void agent_clock_told_second(struct agent *a, int64_t second);
 
 /* Home's clock of this kind as the guest can read it now; -1: not known, or not ours. */
 int64_t agent_clock_now(const struct agent *a, clockid_t id);

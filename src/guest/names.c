@@ -384,7 +384,8 @@ int names_call(struct guest_thread *g, const struct seccomp_notif *req)
 	bool done;
 	int r = 0;
 
-	if (!names_of(a) || req->data.nr == SYS_clock_gettime || req->data.nr == SYS_gettimeofday)
+	if (!names_of(a) || req->data.nr == SYS_clock_gettime || req->data.nr == SYS_gettimeofday ||
+	    req->data.nr == SYS_time)
 		return 0;
 	q = sysc_question((unsigned)req->data.nr, args);
 	done = q.asks ? take_question(a, &q, req->id, &ret) : take_other_call(a, (unsigned)req->data.nr, args, &ret);

@@ -6,7 +6,8 @@
 (b) on a host it does not enter the kernel for them, and its output is the same;
 (c) where home keeps the data of the clocks, a host has pages of its own: they are in nobody's way, and not in the image;
 (d) a wait whose time only home knows ends in time, though the process moves all the while;
-(e) the first two once more where the processor's counter cannot be used and each reading is a call.
+(e) the first two once more where the processor's counter cannot be used and each reading is a call;
+(f) time() makes few trips, and is not ahead of the time that a file gets afterwards.
 
   clocks.py [--seed N]      GODWIT_MOVES=N (150)
 """
@@ -17,7 +18,9 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked
 import promises
+from yard import Yard
 
 MOVES = int(os.environ.get('GODWIT_MOVES', '150'))
 CLOCKSOURCES = '/sys/devices/system/clocksource/clocksource0/available_clocksource'
@@ -71,6 +74,27 @@ def kernel_entries(y):
         return n * 1e9 / ns
     finally:
         p.close()
+
+
+def seconds(y: Yard) -> None:
+    """(f) around two turns of the second"""
+    text = '''
+import ctypes, os, sys
+c = ctypes.CDLL(None)
+def turns(n):
+    fd, first, wrong = os.open('f', os.O_WRONLY | os.O_CREAT), c.time(None), []
+    while (before := c.time(None)) < first + n:
+        os.utime(fd)
+        changed = os.fstat(fd).st_mtime_ns // 10 ** 9
+        if changed < before: wrong.append((before, changed))
+    return wrong
+'''
+    with asked.Asked(y, [sys.executable, '-IS', '-c', text + asked.ANSWERS], 'h1') as g:
+        assert g('turns(2)') == []
+        before = g.made_at_home()
+        g('max(c.time(None) for _ in range(50000))')
+        trips = (g.made_at_home() - before)['time']
+        assert trips < 2000, f'{trips} of 50000 calls of time() go home'
 
 
 def places(y, want, hosts):
@@ -142,6 +166,7 @@ def run(argv):
     for way in WAYS:
         places(y, want, way)
     waits(y)
+    seconds(y)
     promises.check_nothing_left(y)
     without_counter()
     y = promises.start_yard()

@@ -2,7 +2,7 @@
 /*
  * Promise: a process that does nothing but read clocks may be stopped anywhere in doing so: no clock goes back, by
  * the vdso or by the call, nothing is written but the result, and no value that it keeps meanwhile is lost.
- * Proves: gettimeofday clock_gettime
+ * Proves: gettimeofday clock_gettime time
  */
 #include <string.h>
 #include <sys/syscall.h>
@@ -23,7 +23,7 @@ static struct {
 } box;
 
 static const clockid_t clocks[] = {CLOCK_REALTIME, CLOCK_MONOTONIC, CLOCK_BOOTTIME};
-static int64_t last[3];
+static int64_t last[4];
 
 static void not_back(int which, int64_t v)
 {
@@ -59,6 +59,17 @@ static void read_day(void)
 	must(v <= last[0]);
 }
 
+/* It lags behind the fine clock, but is never ahead of it. */
+static void read_second(unsigned i)
+{
+	time_t stored = -1, second = time(i & 1 ? &stored : NULL);
+
+	must(stored == (i & 1 ? second : -1));
+	not_back(3, second * NS);
+	read_one(0);
+	must(second * NS <= last[0]);
+}
+
 static void round_(void)
 {
 	uint64_t a = 1, b = 2, c = 3, d = 4, e = 5;
@@ -69,6 +80,7 @@ static void round_(void)
 		read_one(i);
 		b += a;
 		read_day();
+		read_second(i);
 		c ^= b * 3;
 		read_one(i + 1);
 		d = d * 5 + c;

@@ -13,6 +13,7 @@
 #define MULT 16
 #define SEC 32
 #define NSEC 40
+#define TOLD (SEC + 5 * 16) /* the pair of CLOCK_REALTIME_COARSE */
 #define CLOCK_SHIFT 4 /* bytes of one clock's pair */
 #define SECOND 1000000000
 
@@ -89,6 +90,24 @@ vdso_stub:
 	syscall
 	ret
 
+/* time_t time(time_t *rdi): the second of the coarse clock, which turns a little later than that of the others. So only
+ * one that home has told is given. */
+	.balign 16
+.Ltime:
+	xor	%r9d, %r9d
+	read_clock .Ltime_slow
+	cmp	TOLD(%r8), %r11
+	jne	.Ltime_slow
+	mov	%r11, %rax
+	test	%rdi, %rdi
+	jz	3f
+	mov	%rax, (%rdi)
+3:	ret
+.Ltime_slow:
+	mov	$201, %eax
+	syscall
+	ret
+
 /* ssize_t getrandom(void *rdi, size_t rsi, unsigned edx, void *rcx, size_t r8): with a state of the caller's, which the
  * call does not need. r8 = -1 asks how large that is, and is told that there is no such function; whoever is found behind
  * that asks again. The call is not interrupted, so that nobody needs rcx again, which it changes. */
@@ -112,6 +131,7 @@ vdso_stub:
 vdso_stub_functions:
 	.short	.Lgettime - .Lstub, .Lgettime_slow - .Lstub
 	.short	.Lgettimeofday - .Lstub, .Lgettimeofday_slow - .Lstub
+	.short	.Ltime - .Lstub, .Ltime_slow - .Lstub
 	.short	.Lgetrandom - .Lstub, .Lgetrandom_slow - .Lstub
 	.globl vdso_stub_size
 	.hidden vdso_stub_size

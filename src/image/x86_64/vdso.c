@@ -16,7 +16,7 @@ static const struct {
 } functions[] = {
     {"__vdso_clock_gettime", SYS_clock_gettime, VDSO_GETTIME},
     {"__vdso_gettimeofday", SYS_gettimeofday, VDSO_GETTIMEOFDAY},
-    {"__vdso_time", SYS_time, -1}, /* the second of the coarse clock, which only home knows */
+    {"__vdso_time", SYS_time, VDSO_TIME},
     {"__vdso_getcpu", SYS_getcpu, -1},
     {"__vdso_clock_getres", SYS_clock_getres, -1},
     /* glibc takes nothing but EAGAIN as a reason to make the system call instead. */

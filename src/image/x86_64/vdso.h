@@ -24,7 +24,7 @@ struct vdso_clock {
 	uint64_t windows; /* no clock's: where the process has the table of its windows (detour.h); 0: it has none */
 	struct {
 		uint64_t sec, nsec;
-	} at[8]; /* by clockid_t; only REALTIME, MONOTONIC and BOOTTIME are read */
+	} at[8]; /* by clockid_t: REALTIME, MONOTONIC, BOOTTIME; REALTIME_COARSE has what time() last gave at home */
 #define VDSO_POINTS 246 /* that the page has room for */
 	/* For the kernel to read: points in time until which threads wait (src/guest/futex_realtime.c). */
 	struct {
@@ -32,7 +32,7 @@ struct vdso_clock {
 	} point[VDSO_POINTS];
 };
 
-enum vdso_function { VDSO_GETTIME, VDSO_GETTIMEOFDAY, VDSO_GETRANDOM, VDSO_FUNCTIONS };
+enum vdso_function { VDSO_GETTIME, VDSO_GETTIMEOFDAY, VDSO_TIME, VDSO_GETRANDOM, VDSO_FUNCTIONS };
 
 #define VDSO_STUB_SIZE 0x2000
 #define VDSO_SCRATCH_SIZE VDSO_STUB_SIZE

@@ -354,6 +354,12 @@ static void test_stub_place(void **state)
 		assert_true(fast == (result[0] == 1002));
 		assert_true(walk(pid, &s, s.copy.entry[VDSO_GETTIME], CLOCK_MONOTONIC_RAW, at, never) > 4);
 		assert_true(walk(pid, &s, s.copy.entry[VDSO_GETTIMEOFDAY], at, 0, never) >= (fast ? 25 : 8));
+		s.clock->at[CLOCK_REALTIME_COARSE].sec = 1002;
+		assert_true(walk(pid, &s, s.copy.entry[VDSO_TIME], at + 32, 0, never) >= (fast ? 25 : 7));
+		assert_true(fast == (result[4] == 1002));
+		s.clock->at[CLOCK_REALTIME_COARSE].sec = 1001;
+		assert_true(walk(pid, &s, s.copy.entry[VDSO_TIME], at + 32, 0, never) >= 7);
+		assert_true((uint64_t)time(NULL) - result[4] < 60);
 		for (is_question = 0; s.random && is_question < 2; is_question++)
 			assert_true(walk(pid, &s, s.copy.entry[VDSO_GETRANDOM], at + 64, 8, never) > 4);
 		assert_true(fast == (result[0] == 1002 && result[1] == 7654));
