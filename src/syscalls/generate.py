@@ -132,8 +132,8 @@ class Case:
             if mask > 0xFFFFFFFF or value & ~mask:
                 raise Bad(f"'{text}' can never hold")
             self.conds.append((names.index(m[1]), 0, mask, value, text))
-        if len(self.conds) > 2:
-            raise Bad("more than two conditions")
+        if len(self.conds) > 3:
+            raise Bad("more than three conditions")
         self.symbol = words.pop(0) if words and re.fullmatch(r"[A-Z][A-Z0-9_]*", words[0]) else ""
         self.cls = words.pop(0) if words else ""
         if self.cls not in CLASSES + ["ask"] or self.cls == "native_if":

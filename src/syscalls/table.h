@@ -104,7 +104,7 @@ struct sysc_case {
 	const char *name; /* symbol of the first condition's value, or "" */
 	uint8_t cls;
 	uint8_t nconds;
-	struct sysc_cond cond[2];
+	struct sysc_cond cond[3];
 	const struct sysc_arg *arg[6]; /* NULL: as in the row */
 };
 

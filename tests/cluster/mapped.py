@@ -86,6 +86,20 @@ print(scan(p, 0, 1020))
 pause()
 print(scan(p, 1020, 3000))
 '''),
+    # As OpenBLAS does it. With a node, the call is for home.
+    'local-policy': (0, None, '''
+def bind(p, pages, nodes=None): return c.syscall(237, ctypes.c_void_p(p), ctypes.c_size_t(pages * PAGE), 1, nodes, ctypes.c_size_t(64), 0) and ctypes.get_errno()
+p, q = mapped(-1, 8, RW, PRIVATE | ANON), mapped(fd, 8)
+pause()
+print(ctypes.memset(p, 120, 8 * PAGE) == p, bind(p + PAGE, 2), bind(q + PAGE, 2), bind(p + 1, 1), c.munmap(p + 6 * PAGE, PAGE, 0), bind(p, 8))
+pause()
+print(look(p, range(6)), look(q, range(8)))
+'''),
+    'policy-with-node': (1, None, '''
+p = mapped(-1, 8, RW, PRIVATE | ANON)
+pause()
+print(c.syscall(237, ctypes.c_void_p(p), ctypes.c_size_t(PAGE), 1, ctypes.byref(ctypes.c_long(1)), ctypes.c_size_t(64), 0))
+'''),
     'locked': (0, None, '''
 p = mapped(fd, 2, RW)
 print(c.mlock(ctypes.c_void_p(p), PAGE), ctypes.memset(p, 120, 1) == p)
