@@ -18,6 +18,7 @@
 #include "link.h"
 #include "map.h"
 #include "memory.h"
+#include "served.h"
 #include "start.h"
 #include "twins.h"
 #include "family.h"
@@ -40,12 +41,14 @@
 #define PIECE (64 * IMAGE_PAGE) /* of one request */
 #define AHEAD_MOST (4U << 20) /* the answer to a call waits behind them: 35 ms at 1 Gbit/s */
 #define SCANS 8
+#define START_BYTES (64U << 20) /* to wait for these is the price of a move; for more, that of staying */
 
 /* A request for pages that has no answer yet. */
 struct agent_asked {
 	struct agent *a; /* whose memory it is; NULL: it has ended */
 	uint64_t start, end;
 	bool ahead; /* nobody needed them when they were asked for */
+	uint64_t needed_ns; /* since when somebody waits for one; 0: nobody does */
 };
 
 /* Faults that have followed each other through a range. */
@@ -58,7 +61,8 @@ struct file_pages {
 	struct agent_asked *asked; /* the first one gets the next answer */
 	size_t asked_n, asked_room;
 	struct page_scan scans[SCANS];
-	uint64_t faults;
+	uint64_t faults, bytes; /* so far */
+	uint64_t counted_ns; /* the balancer knows of the waits until then */
 };
 
 struct file_pages *file_pages_new(void)
@@ -96,7 +100,7 @@ static int ask_home(struct agent *a, uint64_t start, uint64_t end, bool ahead)
 	}
 	r = wire_page_request_encode(&m, link_out(a->link));
 	if (r == 0)
-		p->asked[p->asked_n++] = (struct agent_asked){owner_of(a), start, end, ahead};
+		p->asked[p->asked_n++] = (struct agent_asked){owner_of(a), start, end, ahead, 0};
 	return r;
 }
 
@@ -108,15 +112,20 @@ static struct agent_asked next_asked(struct file_pages *p)
 	return first;
 }
 
-bool file_page_is_awaited(struct agent *a, uint64_t addr)
+static struct agent_asked *request_of(struct agent *a, uint64_t addr)
 {
-	const struct file_pages *p = a->file_pages;
+	struct file_pages *p = a->file_pages;
 
 	for (size_t i = 0; i < p->asked_n; i++) {
 		if (p->asked[i].a == owner_of(a) && addr >= p->asked[i].start && addr < p->asked[i].end)
-			return true;
+			return &p->asked[i];
 	}
-	return false;
+	return NULL;
+}
+
+bool file_page_is_awaited(struct agent *a, uint64_t addr)
+{
+	return request_of(a, addr);
 }
 
 void file_pages_forget(struct agent *a)
@@ -176,11 +185,15 @@ static int fill_here(struct agent *a, uint64_t addr, const struct image_vma **re
 int agent_request_pages(struct agent *a, uint64_t addr)
 {
 	const struct image_vma *v;
+	struct agent_asked *asked;
 	int r = fill_here(a, addr, &v);
 
 	if (r != 0)
 		return r;
 	r = ask_along(a, v, addr);
+	asked = request_of(a, addr);
+	if (asked && !asked->needed_ns)
+		asked->needed_ns = clock_mono_ns();
 	return r < 0 ? r : agent_send(a);
 }
 
@@ -309,6 +322,19 @@ static int install_needed(struct agent *a, const struct wire_page_reply *m)
 	return r;
 }
 
+/* A guest that waits for mapped files more than it computes belongs at home. Threads that wait together count once. */
+static void count_wait(struct agent *a, const struct agent_asked *asked, size_t bytes)
+{
+	struct file_pages *p = a->file_pages;
+	uint64_t now = clock_mono_ns();
+
+	p->bytes += bytes;
+	if (!asked->needed_ns || p->bytes <= START_BYTES)
+		return;
+	served_waited(a, now - MAX(asked->needed_ns, p->counted_ns));
+	p->counted_ns = now;
+}
+
 int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct agent_asked asked;
@@ -332,6 +358,7 @@ int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)
 		r = install_needed(a, &m);
 	else if (!m.error)
 		(void)!install_pages(a, &m);
+	count_wait(a, &asked, m.data.len);
 	/* Who waits for a page that has not come asks for it again. */
 	(void)ioctl(a->uffd, UFFDIO_WAKE, &(struct uffdio_range){asked.start, asked.end - asked.start});
 	return r;

@@ -130,6 +130,19 @@ on n1 godwit unpin "$pid" >"$work/said" 2>&1 || bad "it stays pinned: $(cat "$wo
 expect_soon "it is home again" n1 Where "{\"pid\":$pid}" 'r["state"] == "home"'
 expect_soon "and known for its calls" n1 Why "{\"pid\":$pid}" 'any("its place is at home" in x["sentence"] for x in r["reasons"])'
 let_end caller
+
+echo "# so does one that mostly waits for the pages of mapped files"
+start mapper n1 godwit run --pin "$python" -c 'import mmap, os, sys
+with open(sys.argv[1] + ".data", "wb") as f: f.truncate(256 << 20)
+with open(f.name) as f:
+    while not os.path.exists(sys.argv[1]): assert not any(mmap.mmap(f.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)[::4096])
+print("mapped")' "$work/mapper/stop"
+echo "mapped" >"$work/mapper.want"
+call n1 Migrate "{\"pid\":$pid,\"to\":\"n2\"}" 'r["where"] == "n2"' >"$work/said" 2>&1 || bad "it does not move: $(cat "$work/said")"
+on n1 godwit unpin "$pid" >"$work/said" 2>&1 || bad "it stays pinned: $(cat "$work/said")"
+expect_soon "that one is home again, too" n1 Where "{\"pid\":$pid}" 'r["state"] == "home"'
+expect_soon "and known for its waits" n1 Why "{\"pid\":$pid}" 'any("its place is at home" in x["sentence"] for x in r["reasons"])'
+let_end mapper
 # What a driver starts and waits for is what is sent away.
 start driver n1 godwit run sh -c "until [ -e '$work/driver/stop' ]; do perl -e '\$n += \$_ for 1 .. 2e7'; done"
 driver=$pid
