@@ -28,6 +28,7 @@
 #include "precopy.h"
 #include "served.h"
 #include "signals.h"
+#include "sleeps.h"
 #include "threads.h"
 #include "futex_realtime.h"
 #include "futex_restart.h"
@@ -299,6 +300,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = fixed_call(g, req);
 	if (r == 0)
 		r = files_call(g, req);
+	if (r == 0)
+		r = sleep_call(g, req);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	switch (touches_kept(a, nr, args) ? SYSC_HOME : sysc_request(nr, args, &mem, &a->segments)) {

@@ -17,6 +17,7 @@
 #include "postcopy.h"
 #include "precopy.h"
 #include "signals.h"
+#include "sleeps.h"
 #include "start.h"
 #include "threads.h"
 #include "young.h"
@@ -151,7 +152,7 @@ static void thread_stopped(struct guest_thread *g)
 
 	if (agent_answer_again(g) < 0)
 		agent_end(a, 1, "guest %d cannot be given an answer again", a->home_pid);
-	if (futex_realtime_stopped(g) < 0)
+	if (futex_realtime_stopped(g) < 0 || sleep_stopped(g) < 0)
 		agent_end(a, 1, "a wait of guest %d cannot be brought to an end", a->home_pid);
 	if (detours_stopped(g) < 0 || files_flush(a) < 0)
 		agent_end(a, 1, "a read or write of guest %d cannot be brought to an end", a->home_pid);

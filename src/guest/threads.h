@@ -100,6 +100,7 @@ struct guest_thread {
 		uint64_t ip; /* behind the call; 0: none */
 		bool stands; /* it is in that stop */
 	} futex;
+	uint64_t slept_at; /* behind the call of its last sleep on this host: sleeps.c; 0: none */
 	bool set_stack; /* it has called sigaltstack(2) since its last handler began */
 	uint64_t makes_tid_address; /* set_tid_address(2) of the thread that it makes */
 	enum thread_phase phase;

@@ -7,7 +7,8 @@
 (c) where home keeps the data of the clocks, a host has pages of its own: they are in nobody's way, and not in the image;
 (d) a wait whose time only home knows ends in time, though the process moves all the while;
 (e) the first two once more where the processor's counter cannot be used and each reading is a call;
-(f) time() makes few trips, and is not ahead of the time that a file gets afterwards.
+(f) time() makes few trips, and is not ahead of the time that a file gets afterwards;
+(g) short sleeps of a program with threads make no trip.
 
   clocks.py [--seed N]      GODWIT_MOVES=N (150)
 """
@@ -97,6 +98,20 @@ def turns(n):
         assert trips < 2000, f'{trips} of 50000 calls of time() go home'
 
 
+def naps(y: Yard) -> None:
+    """(g)"""
+    text = '''
+import ctypes, os, sys, threading
+c, other = ctypes.CDLL(None), threading.Thread(target=threading.Event().wait, daemon=True)
+'''
+    with asked.Asked(y, [sys.executable, '-IS', '-c', text + asked.ANSWERS], 'h1') as g:
+        for first, us, trips in ('0', 20, 100), ('other.start()', 20, 0), ('0', 200, 100):
+            before = g.made_at_home()
+            assert g(f'({first}, {{c.usleep({us}) for _ in range(100)}})[1]') == {0}
+            made = (g.made_at_home() - before)['clock_nanosleep']
+            assert made == trips, f'{made} of 100 sleeps of {us} us go home, instead of {trips}'
+
+
 def places(y, want, hosts):
     """(c) hosts[i]: where it goes at boundary i."""
     p = promises.Program(['places'], boundaries=True)
@@ -167,6 +182,7 @@ def run(argv):
         places(y, want, way)
     waits(y)
     seconds(y)
+    naps(y)
     promises.check_nothing_left(y)
     without_counter()
     y = promises.start_yard()
