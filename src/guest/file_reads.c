@@ -21,6 +21,7 @@
 #include "../base/file.h"
 
 #define PIECE (256U << 10) /* asked for at once */
+#define TRIP_MOST RING_BYTES /* a longer pread() comes in pieces, which home sends while the host copies */
 #define STRIDE (RING_BYTES / 4) /* so far a window is moved at a time */
 #define STRIDE_NS (100 * NSEC_PER_MSEC) /* the window of a guest that takes longer for that is not moved */
 #define VIEW_BYTES \
@@ -258,10 +259,10 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		return r;
 	left = f->size > from ? f->size - from : 0;
 	want = p.bytes < left ? p.bytes : left;
-	/* Content is fetched for one thread at a time, and only for those that read on. */
+	/* Content is fetched for one thread at a time, and only for those that read on or read much. */
 	if (!t->at)
 		f->row = 0;
-	else if (!lies_here(f) &&
+	else if (!lies_here(f) && p.bytes <= TRIP_MOST &&
 		 (any_reads(a, f, CALL_NEEDS_CONTENT) || !is_near(f, from, want, g->held.id == req->id)))
 		return 0;
 	if (any_reads(a, f, CALL_NEEDS_CONTENT))

@@ -135,6 +135,19 @@ def trips(y):
         promises.wait_until('few fstat() go home', lambda: all(stats_at_home() < 60 for _ in range(3)), 30, y.pump)
 
 
+def large_preads(y: Yard) -> None:
+    """A pread() that no trip could carry keeps the guest on its host, also while another thread makes one."""
+    with guest(y) as g:
+        data = random.randbytes(40 << 20)
+        with open(f'{g.dir}/f', 'wb') as f:
+            f.write(data)
+        g('globals().update(fd=os.open("f", os.O_RDONLY), got={})')
+        g('globals().update(ts=[threading.Thread(target=lambda at=at: got.update({at: zlib.crc32(os.pread(fd, 20 << 20, at))})) for at in (7, 9 << 20, 30 << 20)])')
+        got = g('([t.start() for t in ts], [t.join() for t in ts], got)[2]')
+        assert got == {at: zlib.crc32(data[at:at + (20 << 20)]) for at in (7, 9 << 20, 30 << 20)}, got
+        assert g.has_stayed()
+
+
 def first_bytes(y):
     """A guest that reads what it opens gets the content with the open(). One that stops reading stops getting it."""
     def read_by_shepherd(what):
@@ -528,7 +541,7 @@ def own_lease(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    changes, two_flags, two_hosts, own_writes, positions, trips, first_bytes, small_files, other_owners, windows, lines, ring, window_faults,
+    changes, two_flags, two_hosts, own_writes, positions, trips, large_preads, first_bytes, small_files, other_owners, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, memfd,
     own_open_of_mapped, own_truncation, in_a_message, own_lease, overlay, behind_fuse, fixed, unread, accessed, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
