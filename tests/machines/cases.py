@@ -172,6 +172,24 @@ def files(at: Nodes) -> None:
             job.ended()
 
 
+def runtime(at: Nodes) -> str:
+    """A guest maps files and scans one. With the io_uring of libuv it moves too, or is told that its home's kernel is too old."""
+    said = []
+    for home, host in (at['d12'], at['d13']), (at['d13'], at['d12']):
+        for name in 'tests/lib/ring.py', 'tests/machines/runtime.py':
+            home.run(f'cat >{pathlib.Path(name).name}', stdin=(images.TOP / name).read_bytes(), user='alice')
+        for argument in '', 'ring':
+            job = Job(home, f'python3 ../runtime.py {argument}')
+            job.next()
+            moved = home.ask('godwit', 'migrate', job.pid, host.name, user='alice')
+            if moved.returncode and not (argument and home.name == 'd12' and 'Linux 6.10' in moved.stderr):
+                raise job.trouble(moved.stderr)
+            job.is_on(home if moved.returncode else host)
+            job.end()
+        said.append(f'a ring {"stays on" if moved.returncode else "leaves"} Linux {home.run("uname -v").split("Debian ")[1].split()[0]}')
+    return '; '.join(said)
+
+
 def scribble(home: Machine, host: Machine, server: Machine) -> int:
     """How many of its reads and writes were direct."""
     job = Job(home, f'python3 -IS /data/scribble.py /data/file {ROUNDS}')
@@ -421,7 +439,8 @@ def demo(at: Nodes) -> str:
 
 Case = tuple[str, Callable[[Nodes], str | None], int]
 # Name, function, seconds. Debian 12 and 13 together; then two machines with Debian 13.
-FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('direct-nfs', direct_on_nfs, 2400), ('limits', limits, 600),
+FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('runtime', runtime, 1200),
+                     ('direct-nfs', direct_on_nfs, 2400), ('limits', limits, 600),
                      ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('exec', commands, 900),
                      ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('sandbox', sandbox, 600)]
 SECOND: list[Case] = [('make', build, 1800), ('demo', demo, 6000)]
