@@ -4,7 +4,12 @@
  * Promise: guessed a second after it has begun to compute, by the kernel's count of what it reads and writes; measured
  * when it has been away, which then counts for it, and for its program when that is begun again. Must not: wait for the
  * launcher, who alone may read those counts.
+ *
+ * Many programs look up thousands of files while they start, as Python does to import a large package, and then only
+ * compute. So what a young program costs until its first cheap second on a host says nothing of the rest of it. The
+ * next run stays at home for that long instead.
  */
+#include <sys/param.h>
 #include "base/clock.h"
 #include "call_rate.h"
 #include "habits.h"
@@ -17,29 +22,71 @@
 #define ASKED_MAX 32 /* processes in one question, as LAUNCH_CALLS has it */
 #define LEAST_US 10000 /* of CPU time, for a rate */
 #define FORGET_MINUTES 6
+#define START_MOST_US 3000000 /* of CPU time */
+#define START_SECONDS 2 /* on a host, for a start to be remembered */
 
 struct question {
 	struct wire_io_calls of[ASKED_MAX];
 	uint32_t n;
 };
 
+static uint64_t age_of(const struct tracked *t)
+{
+	return t->looked_us - t->program_us;
+}
+
+/* Trips in a second of CPU time that take as long again. */
+static uint64_t break_even(const struct tracked *t)
+{
+	return 1000000 / MAX(policy_params(t->node->policy)->call_us, 1);
+}
+
+/* Of a process that its user has sent away, the user wants to know what it costs. */
+static bool may_be_starting(const struct tracked *t)
+{
+	return t->balanced && t->start.seconds == t->stays.seconds && age_of(t) < START_MOST_US;
+}
+
+static void add_second(struct away_sums *sums, const struct helper *h)
+{
+	sums->trips += h->trips_per_s;
+	sums->cpu_milli += h->cpu_milli;
+	sums->seconds++;
+}
+
 void call_rate_note_away(struct tracked *t)
 {
 	const struct helper *h = t->shepherd;
+	uint64_t rate;
 
 	/* One that does hardly anything but calls computes little; one that does neither tells nothing. */
 	if (!t->host[0] || !h || (!h->trips_per_s && h->cpu_milli < policy_params(t->node->policy)->idle_percent * 10))
 		return;
-	t->calls_away = h->trips_per_s * 1000ULL / (h->cpu_milli ? h->cpu_milli : 1);
-	t->calls_away_ns = clock_mono_ns();
-	t->stays.trips += h->trips_per_s;
-	t->stays.cpu_milli += h->cpu_milli;
+	rate = h->trips_per_s * 1000ULL / MAX(h->cpu_milli, 1);
+	if (rate > break_even(t) && may_be_starting(t)) {
+		add_second(&t->start, h);
+		t->start_us = age_of(t);
+	} else {
+		t->calls_away = rate;
+		t->calls_away_ns = clock_mono_ns();
+	}
+	add_second(&t->stays, h);
 }
 
-bool call_rate_of_stays(const struct tracked *t, uint64_t *ret)
+bool call_rate_of_stays(const struct tracked *t, uint64_t *ret, uint64_t *ret_start_us)
 {
-	*ret = t->stays.trips * 1000 / (t->stays.cpu_milli ? t->stays.cpu_milli : 1);
-	return t->calls_away_ns;
+	bool apart = t->start.seconds >= START_SECONDS && age_of(t) > 2 * t->start_us;
+	struct away_sums start = apart ? t->start : (struct away_sums){0};
+
+	*ret_start_us = apart ? t->start_us : 0;
+	*ret = (t->stays.trips - start.trips) * 1000 / MAX(t->stays.cpu_milli - start.cpu_milli, 1);
+	return t->stays.seconds > start.seconds;
+}
+
+/* One that has come home in the midst of it needs a while more. */
+static bool is_in_known_start(const struct tracked *t)
+{
+	return age_of(t) < MAX(habits_start(t->node->habits, &t->program), t->start_us * 3 / 2);
 }
 
 /* It may have changed its ways: half as many are believed for each minute, so that it is tried again in the end. */
@@ -51,6 +98,8 @@ uint32_t tracked_calls(const struct tracked *t, uint32_t cpu_milli)
 		calls = t->calls_away >> minutes;
 	else if (habits_trips(t->node->habits, &t->program, &known))
 		calls = known;
+	if (is_in_known_start(t)) /* no more than keeps it here, as the policy forgets a high figure slowly */
+		calls = MAX(calls, break_even(t) * 5 / 4);
 	calls = calls * cpu_milli / 1000;
 	return calls < UINT32_MAX ? (uint32_t)calls : UINT32_MAX;
 }
@@ -59,8 +108,7 @@ bool call_rate_cost_more(const struct tracked *t)
 {
 	uint64_t trips;
 
-	return habits_trips(t->node->habits, &t->program, &trips) &&
-	       trips * policy_params(t->node->policy)->call_us > 1000000;
+	return is_in_known_start(t) || (habits_trips(t->node->habits, &t->program, &trips) && trips > break_even(t));
 }
 
 uint64_t call_rate_since(const struct node *n, const struct policy_io *before, const struct policy_io *now)

@@ -82,3 +82,18 @@ bool habits_trips(const struct habits *h, const struct program *p, uint64_t *ret
 	*ret = is->trips - 1;
 	return true;
 }
+
+void habits_note_start(struct habits *h, const struct program *p, uint64_t start_us)
+{
+	struct habit *is = &h->table[p->all % HABITS_MAX];
+
+	if (p->all && is->of == p->all && start_us > is->start_us)
+		is->start_us = start_us;
+}
+
+uint64_t habits_start(const struct habits *h, const struct program *p)
+{
+	const struct habit *is = &h->table[p->all % HABITS_MAX];
+
+	return p->all && is->of == p->all ? is->start_us : 0;
+}

@@ -21,6 +21,7 @@ struct habit {
 	uint64_t of; /* one of a program's two numbers; 0: free */
 	uint64_t cpu_us;
 	uint64_t trips; /* for a second of CPU time, and 1; 0: it never was away */
+	uint64_t start_us; /* CPU time for which it makes many calls at its start; 0: not known */
 };
 
 struct habits {
@@ -41,5 +42,7 @@ void habits_note(struct habits *h, const struct program *p, uint64_t cpu_us, con
 uint64_t habits_expect(const struct habits *h, const struct program *p); /* CPU time, us; 0: not known */
 /* Of just these words: all that is begun by `python3 -c` has little in common. False: not known. */
 bool habits_trips(const struct habits *h, const struct program *p, uint64_t *ret);
+void habits_note_start(struct habits *h, const struct program *p, uint64_t start_us); /* after habits_note() */
+uint64_t habits_start(const struct habits *h, const struct program *p); /* the longest, of just these words */
 
 #endif

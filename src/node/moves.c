@@ -316,9 +316,11 @@ static void note_moved(struct tracked *t, const struct wire_helper_moved *w, con
 {
 	bool ordered = m && !w->error;
 
-	if (note_place(t, w->host))
+	if (note_place(t, w->host)) {
+		t->balanced = ordered && causes[m->cause].reason == REASON_BALANCED;
 		lives_placed(t, ordered ? causes[m->cause].reason : w->reason, ordered ? causes[m->cause].why : NULL,
 			     w->freeze_us);
+	}
 	members_check_process(t);
 }
 

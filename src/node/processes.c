@@ -75,10 +75,11 @@ static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_tim
 /* What its program took, which ends now. */
 static void remember_habit(const struct tracked *t)
 {
-	uint64_t trips;
+	uint64_t trips, start_us;
 
 	habits_note(t->node->habits, &t->program, t->looked_us - t->program_us,
-		    call_rate_of_stays(t, &trips) ? &trips : NULL);
+		    call_rate_of_stays(t, &trips, &start_us) ? &trips : NULL);
+	habits_note_start(t->node->habits, &t->program, start_us);
 }
 
 /* Nobody finds it any more when its move and its turn end, so that nothing new can begin for it. */
@@ -266,7 +267,8 @@ void tracked_other_program(struct tracked *t)
 {
 	(void)tracked_look(t, t->looked_us);
 	usage_clear(&t->usage);
-	t->calls_away_ns = t->calls_home = t->stays.trips = t->stays.cpu_milli = 0;
+	t->calls_away_ns = t->calls_home = t->start_us = 0;
+	t->stays = t->start = (struct away_sums){0};
 }
 
 /* Another name is another program, unless the process has only given itself a name. What it does at home is not
@@ -281,9 +283,9 @@ static void note_usage(struct node *n, struct tracked *t, const struct sample_pr
 		now.received = t->shepherd->bytes_out;
 	}
 	usage_add(&t->usage, &now, n->sampler.last_ns);
-	call_rate_note_away(t);
 	if (now.cpu_us > t->looked_us)
 		t->looked_us = now.cpu_us;
+	call_rate_note_away(t);
 	if (strcmp(t->comm, p->comm) != 0)
 		tracked_other_program(t);
 	else if (t->family && !t->program.all)

@@ -20,6 +20,10 @@ struct loop_watch;
 struct move;
 struct node;
 
+struct away_sums {
+	uint64_t trips, cpu_milli, seconds;
+};
+
 /* A process at home that Godwit cares for: of a family, or touched by hand. Lives until the process has gone. */
 struct tracked {
 	struct tracked *next;
@@ -46,9 +50,10 @@ struct tracked {
 	struct usage usage; /* lately; since the last exec that was seen */
 	/* calls for a second of CPU time */
 	uint64_t calls_away, calls_away_ns; /* forwarded, and when that was seen; 0: never, of this program */
-	struct { /* sums of all seconds that its program was away */
-		uint64_t trips, cpu_milli;
-	} stays;
+	struct away_sums stays; /* of all seconds that its program was away, */
+	struct away_sums start; /* and of the first ones, if those cost more than it computed: call_rate.c */
+	uint64_t start_us; /* the program's CPU time at the end of those */
+	bool balanced; /* it is where it is by the policy's choice */
 	uint64_t calls_home; /* that it would forward, by what it reads and writes at home */
 	struct policy_io io; /* that in all, */
 	uint64_t io_cpu_us; /* and its CPU time then */

@@ -160,6 +160,35 @@ let_end worker
 let_end reader
 for i in 1 2 3; do let_end busy$i; done
 
+echo "# a program whose start is costly stays at home for that, but not for the rest of its life"
+start busy n1 sh -c "until [ -e '$work/busy/stop' ]; do :; done"
+: >"$work/busy.want"
+mkdir "$work/starts"
+starter() {
+	start "$1" n1 godwit run "$python" -c 'import os, sys, time
+def until(name, work):
+    while not os.path.exists(sys.argv[1] + "/" + name): work()
+while time.process_time() < 0.05: pass
+until("started", lambda: sum(range(500)))
+until("stop", lambda: sum(range(200000)))' "$work/starts"
+	: >"$work/$1.want"
+}
+starter first-run
+expect_soon "it leaves, and comes back for its calls" n1 Processes '{}' "any(x['pid'] == $pid and x['moves'] >= 2 for x in r['processes'])"
+: >"$work/starts/started"
+expect_soon "it leaves again once it computes" n1 Processes '{}' \
+	"any(x['pid'] == $pid and x['node'] != 'n1' and x['cpu_us'] > 4e6 for x in r['processes'])"
+: >"$work/starts/stop"
+ended first-run
+rm "$work/starts/stop"
+expect_soon "its end is noted" n1 Processes '{}' "all(x['pid'] != $pid for x in r['processes'])"
+starter second-run
+expect_soon "the next run leaves too, but not at once" n1 History '{}' \
+	"min([x['used'].get('n1', 0) for x in r['events'] if x['event'] == 'moved' and x['pid'] == $pid] or [0]) >= 100000"
+: >"$work/starts/stop"
+ended second-run
+let_end busy
+
 echo "# what is done at home for those that are away takes no more from others there than they would"
 start loop n1 sh -c 'while :; do :; done'
 loop=$pid
