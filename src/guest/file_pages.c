@@ -39,7 +39,7 @@
 
 #define FIRST (8 * IMAGE_PAGE) /* bytes that a fault asks for, at least */
 #define PIECE (64 * IMAGE_PAGE) /* of one request */
-#define AHEAD_MOST (4U << 20) /* the answer to a call waits behind them: 35 ms at 1 Gbit/s */
+#define AHEAD_MOST (4U << 20) /* for all scans: the answer to a call waits behind them, 35 ms at 1 Gbit/s */
 #define SCANS 8
 #define START_BYTES (64U << 20) /* to wait for these is the price of a move; for more, that of staying */
 
@@ -162,7 +162,7 @@ static int ask_along(struct agent *a, const struct image_vma *v, uint64_t addr)
 		uint64_t end = MIN(until, s->end + PIECE);
 		bool ahead = s->end != addr;
 
-		if (file_page_is_awaited(a, s->end))
+		if (file_page_is_awaited(a, s->end) || (ahead && a->file_pages->asked_n >= AHEAD_MOST / PIECE))
 			break;
 		if (ahead && ((end - s->end < PIECE && end < v->end) || agent_map_pending(a, s->end) ||
 			      pages_present(a->pagemap, s->end) != 0))
