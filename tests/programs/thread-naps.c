@@ -26,12 +26,13 @@ static void on_signal(int sig)
 static void *nap(void *raw)
 {
 	for (int i = 0; i < NAPS; i++) {
-		struct timespec t = {.tv_nsec = NAP_NS}, *left = i & 1 ? &t : NULL;
+		const uint64_t ns = i % 16 ? NAP_NS : 3 * NAP_NS; /* home makes the longer ones */
+		struct timespec t = {.tv_nsec = (long)ns}, *left = i & 1 ? &t : NULL;
 		sig_atomic_t before = handled;
 		uint64_t start = now_ns();
 		long r = raw ? syscall(SYS_nanosleep, &t, left) : nanosleep(&t, left);
 
-		must(r == 0 ? now_ns() - start >= NAP_NS : errno == EINTR && handled != before);
+		must(r == 0 ? now_ns() - start >= ns : errno == EINTR && handled != before);
 	}
 	return NULL;
 }
