@@ -170,7 +170,7 @@ def until(name, work):
     while not os.path.exists(sys.argv[1] + "/" + name): work()
 while time.process_time() < 0.05: pass
 until("started", lambda: sum(range(500)))
-until("stop", lambda: sum(range(200000)))' "$work/starts"
+until("stop", lambda: sum(range(5000000)))' "$work/starts"
 	: >"$work/$1.want"
 }
 starter first-run
