@@ -36,7 +36,7 @@
 #define STACK_ROOM_MAX ((uint64_t)16 << 30)
 #define SPREAD ((uint64_t)2 << 40) /* more than mappings begin apart from each other by chance */
 #define FILES_MAX (1U << 18) /* numbers of files in an image */
-#define ROOM_STEPS 16 /* mappings that are passed in search of room; as many pay for one search without the list */
+#define ROOM_STEPS 16 /* a search nearby passes so many mappings; a full list allows one such search per so many */
 #define MAP_FIXED_NOREPLACE_ 0x100000U
 /* Home must have no memory by them; the guest gets its pages when it touches them. */
 #define NOT_FORWARDED ((uint64_t)(MAP_FIXED_NOREPLACE_ | MAP_POPULATE | MAP_NONBLOCK))
