@@ -59,6 +59,8 @@ void call_rate_note_away(struct tracked *t)
 	const struct helper *h = t->shepherd;
 	uint64_t rate;
 
+	if (!t->host[0] && t->start.seconds && t->start.seconds == t->stays.seconds)
+		t->start_came_home = true;
 	/* One that does hardly anything but calls computes little; one that does neither tells nothing. */
 	if (!t->host[0] || !h || (!h->trips_per_s && h->cpu_milli < policy_params(t->node->policy)->idle_percent * 10))
 		return;
@@ -73,9 +75,15 @@ void call_rate_note_away(struct tracked *t)
 	add_second(&t->stays, h);
 }
 
+/* One costly second is no reason to keep the next run at home, unless that was the rest of a known start. */
+static bool start_matters(const struct tracked *t)
+{
+	return t->start.seconds >= START_SECONDS || t->start_came_home || habits_start(t->node->habits, &t->program);
+}
+
 bool call_rate_of_stays(const struct tracked *t, uint64_t *ret, uint64_t *ret_start_us)
 {
-	bool apart = t->start.seconds >= START_SECONDS && age_of(t) > 2 * t->start_us;
+	bool apart = start_matters(t) && age_of(t) > 2 * t->start_us;
 	struct away_sums start = apart ? t->start : (struct away_sums){0};
 
 	*ret_start_us = apart ? t->start_us : 0;
@@ -84,7 +92,7 @@ bool call_rate_of_stays(const struct tracked *t, uint64_t *ret, uint64_t *ret_st
 }
 
 /* One that has come home in the midst of it needs a while more. */
-static bool is_in_known_start(const struct tracked *t)
+bool call_rate_is_starting(const struct tracked *t)
 {
 	return age_of(t) < MAX(habits_start(t->node->habits, &t->program), t->start_us * 3 / 2);
 }
@@ -98,8 +106,6 @@ uint32_t tracked_calls(const struct tracked *t, uint32_t cpu_milli)
 		calls = t->calls_away >> minutes;
 	else if (habits_trips(t->node->habits, &t->program, &known))
 		calls = known;
-	if (is_in_known_start(t)) /* no more than keeps it here, as the policy forgets a high figure slowly */
-		calls = MAX(calls, break_even(t) * 5 / 4);
 	calls = calls * cpu_milli / 1000;
 	return calls < UINT32_MAX ? (uint32_t)calls : UINT32_MAX;
 }
@@ -108,7 +114,8 @@ bool call_rate_cost_more(const struct tracked *t)
 {
 	uint64_t trips;
 
-	return is_in_known_start(t) || (habits_trips(t->node->habits, &t->program, &trips) && trips > break_even(t));
+	return call_rate_is_starting(t) ||
+	       (habits_trips(t->node->habits, &t->program, &trips) && trips > break_even(t));
 }
 
 uint64_t call_rate_since(const struct node *n, const struct policy_io *before, const struct policy_io *now)

@@ -87,8 +87,8 @@ void habits_note_start(struct habits *h, const struct program *p, uint64_t start
 {
 	struct habit *is = &h->table[p->all % HABITS_MAX];
 
-	if (p->all && is->of == p->all && start_us > is->start_us)
-		is->start_us = start_us;
+	if (p->all && is->of == p->all)
+		is->start_us = start_us ? start_us : is->start_us * 7 / 8;
 }
 
 uint64_t habits_start(const struct habits *h, const struct program *p)

@@ -42,7 +42,8 @@ void habits_note(struct habits *h, const struct program *p, uint64_t cpu_us, con
 uint64_t habits_expect(const struct habits *h, const struct program *p); /* CPU time, us; 0: not known */
 /* Of just these words: all that is begun by `python3 -c` has little in common. False: not known. */
 bool habits_trips(const struct habits *h, const struct program *p, uint64_t *ret);
-void habits_note_start(struct habits *h, const struct program *p, uint64_t start_us); /* after habits_note() */
-uint64_t habits_start(const struct habits *h, const struct program *p); /* the longest, of just these words */
+/* After habits_note(). start_us 0: it was past its start when it left, so the next run may leave a little earlier. */
+void habits_note_start(struct habits *h, const struct program *p, uint64_t start_us);
+uint64_t habits_start(const struct habits *h, const struct program *p); /* of just these words */
 
 #endif

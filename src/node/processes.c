@@ -76,10 +76,11 @@ static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_tim
 static void remember_habit(const struct tracked *t)
 {
 	uint64_t trips, start_us;
+	bool was_away = call_rate_of_stays(t, &trips, &start_us);
 
-	habits_note(t->node->habits, &t->program, t->looked_us - t->program_us,
-		    call_rate_of_stays(t, &trips, &start_us) ? &trips : NULL);
-	habits_note_start(t->node->habits, &t->program, start_us);
+	habits_note(t->node->habits, &t->program, t->looked_us - t->program_us, was_away ? &trips : NULL);
+	if (start_us || (was_away && !t->start.seconds))
+		habits_note_start(t->node->habits, &t->program, start_us);
 }
 
 /* Nobody finds it any more when its move and its turn end, so that nothing new can begin for it. */
@@ -269,6 +270,7 @@ void tracked_other_program(struct tracked *t)
 	usage_clear(&t->usage);
 	t->calls_away_ns = t->calls_home = t->start_us = 0;
 	t->stays = t->start = (struct away_sums){0};
+	t->start_came_home = false;
 }
 
 /* Another name is another program, unless the process has only given itself a name. What it does at home is not

@@ -53,6 +53,7 @@ struct tracked {
 	struct away_sums stays; /* of all seconds that its program was away, */
 	struct away_sums start; /* and of the first ones, if those cost more than it computed: call_rate.c */
 	uint64_t start_us; /* the program's CPU time at the end of those */
+	bool start_came_home; /* before it had a cheap second */
 	bool balanced; /* it is where it is by the policy's choice */
 	uint64_t calls_home; /* that it would forward, by what it reads and writes at home */
 	struct policy_io io; /* that in all, */

@@ -25,7 +25,7 @@
 #define DOUBTFUL 3 /* unanswered questions after which a node is suspect whatever its age, and accused */
 #define HOPELESS 5 /* after which it may count as dead */
 #define FAR_FUTURE (1ULL << 61) /* ns, 73 years: no clock is so wrong */
-#define PLACE_IS_HOME (1ULL << POLICY_WHY_IO_BOUND | 1ULL << POLICY_WHY_CALL_BOUND)
+#define PLACE_IS_HOME (1ULL << POLICY_WHY_IO_BOUND | 1ULL << POLICY_WHY_CALL_BOUND | 1ULL << POLICY_WHY_STARTING)
 #define LOOK_MAX 256 /* nodes compared for one decision; and processes, where that is dear */
 #define TRIES 4 /* targets looked at before a decision is put off to the next tick */
 

@@ -234,6 +234,7 @@ enum policy_why proc_check(const struct policy *p, const struct proc *pr, uint64
 	WHY(IO_BOUND, e->flags & POLICY_PROC_IO);
 	WHY(CALL_BOUND, proc_call_bound(p, pr, value, threshold));
 	(void)below(0, 0, value, threshold);
+	WHY(STARTING, e->flags & POLICY_PROC_STARTING && !(e->flags & POLICY_PROC_CPU));
 	WHY(NOT_FAMILY, !(e->flags & POLICY_PROC_FAMILY));
 	WHY(MOVING, pr->moving || e->flags & POLICY_PROC_BUSY);
 	WHY(RESIDENCE, e->arrived_ns && below(here_ns / MS, residence(p, pr), value, threshold));

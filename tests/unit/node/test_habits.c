@@ -59,6 +59,23 @@ static void trips_are_known_of_who_was_away(void **state)
 	assert_int_equal(known, 1500);
 }
 
+static void a_start_shrinks_until_it_shows_again(void **state)
+{
+	struct habits h = {0};
+	struct program a = OF(0, "python3\0a.py\0x\0"), b = OF(0, "python3\0a.py\0y\0");
+
+	habits_note(&h, &a, 9000000, NULL);
+	assert_int_equal(habits_start(&h, &a), 0);
+	habits_note_start(&h, &a, 2400000);
+	assert_int_equal(habits_start(&h, &a), 2400000);
+	assert_int_equal(habits_start(&h, &b), 0);
+	for (int i = 0; i < 12; i++)
+		habits_note_start(&h, &a, 0);
+	assert_in_range(habits_start(&h, &a), 400000, 500000);
+	habits_note_start(&h, &a, 600000);
+	assert_int_equal(habits_start(&h, &a), 600000);
+}
+
 static void many_programs_need_no_more_room(void **state)
 {
 	struct habits h = {0};
@@ -74,9 +91,8 @@ static void many_programs_need_no_more_room(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(words_and_user_make_a_program),
-	    cmocka_unit_test(the_last_times_count_most),
-	    cmocka_unit_test(trips_are_known_of_who_was_away),
+	    cmocka_unit_test(words_and_user_make_a_program),   cmocka_unit_test(the_last_times_count_most),
+	    cmocka_unit_test(trips_are_known_of_who_was_away), cmocka_unit_test(a_start_shrinks_until_it_shows_again),
 	    cmocka_unit_test(many_programs_need_no_more_room),
 	};
 

@@ -77,6 +77,23 @@ static void idle_young_and_new_ones_stay(void **state)
 	cluster_free(c);
 }
 
+static void one_that_is_starting_goes_right_after(void **state)
+{
+	struct cluster *c = cluster_pair();
+	unsigned busy = cluster_proc(c, 0), starts = cluster_proc(c, 0);
+
+	c->proc[busy].flags = 0;
+	c->proc[starts].flags |= POLICY_PROC_STARTING;
+	cluster_run(c, 20000);
+	assert_true(has_reason(c, starts, POLICY_WHY_STARTING, ""));
+	assert_false(has_reason(c, starts, POLICY_WHY_CALL_BOUND, ""));
+	assert_int_equal(cluster_moves(c), 0);
+	c->proc[starts].flags &= ~(unsigned)POLICY_PROC_STARTING;
+	cluster_run(c, 2000);
+	assert_int_equal(c->proc[starts].node, 1);
+	cluster_free(c);
+}
+
 static void the_older_process_goes(void **state)
 {
 	struct cluster *c = cluster_pair();
@@ -603,6 +620,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(processes_that_may_not_move_stay),
 	    cmocka_unit_test(idle_young_and_new_ones_stay),
+	    cmocka_unit_test(one_that_is_starting_goes_right_after),
 	    cmocka_unit_test(the_older_process_goes),
 	    cmocka_unit_test(a_move_that_costs_more_than_it_saves_is_not_made),
 	    cmocka_unit_test(forwarded_calls_keep_a_process_home),
