@@ -7,7 +7,8 @@
  *
  * Many programs look up thousands of files while they start, as Python does to import a large package, and then only
  * compute. So what a young program costs until its first cheap second on a host says nothing of the rest of it. The
- * next run stays at home for that long instead.
+ * next run stays at home for that long instead. The same goes for a runtime that sets itself up by calls that a host
+ * cannot make.
  */
 #include <sys/param.h>
 #include "base/clock.h"
@@ -23,6 +24,8 @@
 #define LEAST_US 10000 /* of CPU time, for a rate */
 #define FORGET_MINUTES 6
 #define START_MOST_US 3000000 /* of CPU time */
+#define SETTING_UP_US 300000 /* of CPU time; a later call that brings one home is part of its work */
+#define SETTING_UP_MORE_US 30000 /* more such calls tend to follow */
 #define START_SECONDS 2 /* on a host, for a start to be remembered */
 
 struct question {
@@ -73,6 +76,15 @@ void call_rate_note_away(struct tracked *t)
 		t->calls_away_ns = clock_mono_ns();
 	}
 	add_second(&t->stays, h);
+}
+
+bool call_rate_note_call(struct tracked *t)
+{
+	if (age_of(t) > SETTING_UP_US)
+		return false;
+	t->start_us = age_of(t) + SETTING_UP_MORE_US;
+	t->start_came_home = true;
+	return true;
 }
 
 /* One costly second is no reason to keep the next run at home, unless that was the rest of a known start. */

@@ -18,6 +18,7 @@ uint32_t tracked_calls(const struct tracked *t, uint32_t cpu_milli);
 /* CALLS/s of godwit ps: the helper has counted so many in all, dt_ns after its last figures. */
 void call_rate_measure(struct helper *h, uint64_t calls, uint64_t dt_ns);
 void call_rate_note_away(struct tracked *t); /* after new figures of its host */
+bool call_rate_note_call(struct tracked *t); /* one has brought it home. True: that was a part of its start */
 /* Trips for a second of CPU time, over all the time that its program was away. False: it never was. A long and costly
  * start that the program has outlived does not count: *ret_start_us is its CPU time then, and else 0. */
 bool call_rate_of_stays(const struct tracked *t, uint64_t *ret, uint64_t *ret_start_us);

@@ -8,6 +8,7 @@
 
 #define LINE_MAX_ 1024 /* bytes of a command line that are looked at */
 #define WORDS 2
+#define SHORT_START_US 250000 /* to leave before its end would cost more than it can save */
 
 static uint64_t hash_bytes(uint64_t h, const char *p, size_t n)
 {
@@ -88,7 +89,9 @@ void habits_note_start(struct habits *h, const struct program *p, uint64_t start
 	struct habit *is = &h->table[p->all % HABITS_MAX];
 
 	if (p->all && is->of == p->all)
-		is->start_us = start_us ? start_us : is->start_us * 7 / 8;
+		is->start_us = start_us                        ? start_us
+			       : is->start_us > SHORT_START_US ? is->start_us * 7 / 8
+							       : is->start_us;
 }
 
 uint64_t habits_start(const struct habits *h, const struct program *p)

@@ -103,6 +103,7 @@ static bool note_place(struct tracked *t, struct wire_bytes host)
 		name[0] = '\0';
 	if (!strcmp(t->host, name))
 		return false;
+	placement_leaves(t);
 	(void)snprintf(t->host, sizeof(t->host), "%s", name);
 	t->arrived_ns = clock_mono_ns();
 	t->node->families_dirty = true;
@@ -316,6 +317,8 @@ static void note_moved(struct tracked *t, const struct wire_helper_moved *w, con
 {
 	bool ordered = m && !w->error;
 
+	if (ordered)
+		t->begun_there = m->cause == MOVE_PLACED || m->cause == MOVE_WISHED;
 	if (note_place(t, w->host)) {
 		t->balanced = ordered && causes[m->cause].reason == REASON_BALANCED;
 		lives_placed(t, ordered ? causes[m->cause].reason : w->reason, ordered ? causes[m->cause].why : NULL,
@@ -611,6 +614,8 @@ void moves_helper_lost(struct helper *h)
 	(void)note_place(t, wire_str(""));
 	if (let_go && t->last_home_reason == REASON_EXEC)
 		placement_again(t);
+	if (let_go && t->last_home_reason == REASON_CALL_HOME)
+		placement_after_call(t);
 	say_ask(t);
 	if (!t->move || !is_ordered(t->move))
 		return;

@@ -5,7 +5,8 @@
  * unless its user has named the node. While max_moves leave already, who would be better off elsewhere waits for its
  * turn before it executes: if it ran meanwhile it would take the CPU time that those need to get away. It waits for a
  * minute at most. What is a script at first, or `env`, soon executes the program that is meant, and that begins at
- * home: it is sent after its user's wish as well. Must not: make anybody wait who is as well off here.
+ * home: it is sent after its user's wish as well. So is one that a call has brought home while it was setting itself
+ * up, as runtimes do. Must not: make anybody wait who is as well off here.
  *
  * Where nobody has named a node, one that sleeps stays, and its children are looked at: a compiler's driver has others
  * compute for it. What is known to end soon, or to execute another program, stays, too. Once the sampler has measured a
@@ -43,7 +44,7 @@
 #define PARENT_TRIES 25 /* half a second, for one that has others work for it to execute what is meant */
 #define LOOKS 8 /* for each time as long as it has lived, once a look every 20 ms is not worth it */
 #define CALLS_COST 4 /* away, its calls would take so many times as long as all that it has done here */
-#define AGAIN_MAX 4 /* programs, one executed by the other, that are sent; then the policy has to */
+#define AGAIN_MAX 4 /* times that one is sent again; then the policy has to */
 #define EXPECTED_NS NSEC_PER_SEC /* after a move, the host counts a process whatever it does, at least so long */
 #define WATCHED_NS (NSEC_PER_SEC / 2) /* at twice that age it has been in a sample */
 #define CHILDREN_TEXT 512 /* of more children the sampler tells */
@@ -91,6 +92,12 @@ void placement_ends_away(struct tracked *t)
 	bool expected = clock_mono_ns() < t->arrived_ns + EXPECTED_NS;
 
 	if (t->host[0] && (computed || expected || !strcmp(t->placed, t->host)))
+		tell_placed(t, t->host, true);
+}
+
+void placement_leaves(struct tracked *t)
+{
+	if (t->host[0] && !strcmp(t->placed, t->host))
 		tell_placed(t, t->host, true);
 }
 
@@ -292,7 +299,7 @@ static enum stage stage_of_named(struct tracked *t, const struct proc_stat *st)
 	t->wish_tries = tries;
 	if (t->wish_tries >= UNDER_WAY_TRIES)
 		return BEGIN_GOES;
-	if (t->wish_parent && t->wish_tries < PARENT_TRIES)
+	if ((t->wish_parent && t->wish_tries < PARENT_TRIES) || (st->state == 'R' && call_rate_is_starting(t)))
 		return BEGIN_LATER;
 	return begin_is_under_way(t, st) ? BEGIN_GOES : BEGIN_LATER;
 }
@@ -344,7 +351,7 @@ static void begin_try(void *arg)
 		begin_look_again(t, stage == BEGIN_RARELY);
 		return;
 	}
-	if (stage == BEGIN_STAYS) {
+	if (stage == BEGIN_STAYS || t->host[0]) { /* a later order goes first */
 		t->wish[0] = '\0';
 		return;
 	}
@@ -383,6 +390,13 @@ void placement_again(struct tracked *t)
 		free(take_ptr(t->say)); /* that it has stayed here is not the last word */
 	if (t->begun[0] || t->family)
 		begin_wish(t, t->begun[0] ? t->begun : "best");
+}
+
+void placement_after_call(struct tracked *t)
+{
+	(void)tracked_look(t, run_time(t->pid) / 1000 + t->away_cpu_us);
+	if (t->begun_there && call_rate_note_call(t))
+		placement_again(t);
 }
 
 void placement_child(struct tracked *t)

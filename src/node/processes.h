@@ -90,6 +90,7 @@ struct tracked {
 	uint64_t turn_ns; /* since when it waits for its turn; 0: it does not */
 	char begun[NODE_NAME_MAX + 1]; /* the wish once more, for a program that the one begun executes; "": none */
 	unsigned begun_again;
+	bool begun_there; /* the last move that was ordered for it was such a placement */
 	char *say; /* say.c; NULL: nothing */
 	struct node *node;
 };

@@ -82,6 +82,15 @@ expect_soon "it goes there" n1 History '{}' "any(x['event'] == 'moved' and x['pi
 on n1 kill "$pid"
 wait_quietly 60 test -s "$work/named/status" || bad "it does not end"
 
+echo "# and one that a call brings home while it sets itself up"
+# shellcheck disable=SC2016 # perl's own; call 26 is msync
+start runtime n1 godwit run --node n2 perl -e 'select undef, undef, undef, 0.1 until -e $ARGV[0]; syscall 26, 0, 0, 4; 1 while 1' "$work/runtime/away"
+expect_soon "it goes to its node" n1 Where "{\"pid\":$pid}" 'r["node"] == "n2" and r["state"] == "away"'
+: >"$work/runtime/away"
+expect_soon "and again after the call" n1 History '{}' "sum(x['event'] == 'moved' and x['pid'] == $pid and 'named' in x['why'] for x in r['events']) == 2"
+on n1 kill "$pid"
+wait_quietly 60 test -s "$work/runtime/status" || bad "it does not end"
+
 echo "# a process says how it wants to be treated"
 # shellcheck disable=SC2016 # the program's own variables
 start self n1 godwit run --pin "$python" -c 'import os, subprocess, sys

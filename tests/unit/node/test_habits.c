@@ -74,6 +74,9 @@ static void a_start_shrinks_until_it_shows_again(void **state)
 	assert_in_range(habits_start(&h, &a), 400000, 500000);
 	habits_note_start(&h, &a, 600000);
 	assert_int_equal(habits_start(&h, &a), 600000);
+	habits_note_start(&h, &a, 60000);
+	habits_note_start(&h, &a, 0);
+	assert_int_equal(habits_start(&h, &a), 60000);
 }
 
 static void many_programs_need_no_more_room(void **state)
