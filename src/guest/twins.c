@@ -3,7 +3,7 @@
  * Pages of programs and libraries come from this node's own files, where those are equal to home's (image/twin.h). So
  * does the content of system files that the guest reads (file_reads.c).
  * Promise: the guest gets no byte that home's file did not have when the guest first touched it; whatever is in doubt,
- * home gives. Must not: open what is outside of TWIN_TREE, or on another file system, whose server may not answer.
+ * home gives. Must not: open a file in another way than by twin_find().
  *
  * The pages are copied as those from home are. To map the file itself would be quicker still, but then whoever writes
  * it here would change a program of another machine.
@@ -12,14 +12,11 @@
 #include "file_pages.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
-#include <linux/openat2.h>
 #include <linux/userfaultfd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "../base/log.h"
@@ -84,15 +81,6 @@ static int ask_home(struct agent *a, uint32_t file, uint64_t addr)
 	return wire_twin_ask_encode(&(struct wire_twin_ask){.file = file, .addr = addr}, link_out(a->link));
 }
 
-static int open_in_tree(const char *path)
-{
-	struct open_how how = {.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY | O_NOATIME,
-			       .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
-	_cleanup_close_ int tree = open(TWIN_TREE, O_PATH | O_CLOEXEC);
-
-	return tree < 0 ? -1 : (int)syscall(SYS_openat2, tree, path, &how, sizeof(how));
-}
-
 struct twin_file twin_open(const struct agent *a, struct wire_bytes path, uint64_t size, struct wire_bytes digest,
 			   off_t most)
 {
@@ -103,7 +91,7 @@ struct twin_file twin_open(const struct agent *a, struct wire_bytes path, uint64
 
 	if (digest.len != sizeof(ours) || wire_str_copy(name, sizeof(name), path) < 0)
 		return t;
-	fd = open_in_tree(name);
+	fd = twin_find(name);
 	if (fd < 0 || fstat(fd, &t.st) < 0 || (uint64_t)t.st.st_size != size)
 		return t;
 	table = twin_table(a->run_dir);

@@ -36,11 +36,6 @@ struct twins *twins_new(const char *run_dir)
 	return t;
 }
 
-static bool is_in_tree(const char *path)
-{
-	return strncmp(path, TWIN_TREE, strlen(TWIN_TREE)) == 0;
-}
-
 static void link_of(const struct shepherd *s, const struct image_vma *v, char link[static LINK_SIZE])
 {
 	(void)snprintf(link, LINK_SIZE, "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, s->pid, v->start, v->end);
@@ -55,7 +50,7 @@ static int open_mapped(const struct shepherd *s, const struct image_vma *v, char
 	link_of(s, v, link);
 	n = readlink(link, path, PATH_MAX - 1);
 	path[n < 0 ? 0 : n] = '\0';
-	return is_in_tree(path) ? open(link, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
+	return twin_name(path) ? open(link, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
 }
 
 /* The number stands for a device and an inode of /proc/PID/maps. There all subvolumes of a Btrfs are one device, though
@@ -97,7 +92,7 @@ int twin_asked(struct shepherd *s, const uint8_t *body, size_t n)
 		fd = open_mapped(s, v, path);
 	if (fd >= 0 && fstat(fd, &st) == 0 && is_only_file(s, v->file, &st) &&
 	    twin_digest(s->twins->table, fd, &st, TWIN_MAPPED_MOST, digest) == 0) {
-		out.path = wire_str(path + strlen(TWIN_TREE));
+		out.path = wire_str(twin_name(path));
 		out.size = (uint64_t)st.st_size;
 		out.digest = (struct wire_bytes){digest, sizeof(digest)};
 	}
@@ -115,7 +110,7 @@ int twin_offer(struct shepherd *s, const struct wire_file_kept *like, int own, c
 				   .digest = {digest, sizeof(digest)}};
 	int r;
 
-	if (s->host_knows < HOST_KNOWS_TWINS || s->twins->table < 0 || !is_in_tree(path))
+	if (s->host_knows < HOST_KNOWS_TWINS || s->twins->table < 0 || !twin_name(path))
 		return 0;
 	if (s->twins->skip) {
 		s->twins->skip--;
@@ -123,7 +118,7 @@ int twin_offer(struct shepherd *s, const struct wire_file_kept *like, int own, c
 	}
 	if (twin_digest(s->twins->table, own, st, TWIN_OPENED_MOST, digest) < 0)
 		return 0;
-	m.path = wire_str(path + strlen(TWIN_TREE));
+	m.path = wire_str(twin_name(path));
 	r = wire_file_twin_encode(&m, link_out(s->link));
 	return r < 0 ? r : 1;
 }

@@ -14,15 +14,20 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <linux/openat2.h>
 #include <openssl/evp.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
+#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 
+#define USR "/usr/"
+#define OPT "/opt/"
 #define PIECE (128 << 10)
 #define SETTLED_SECONDS 3 /* some file systems keep whole seconds */
 #define SETS 8192
@@ -62,6 +67,31 @@ bool twin_unchanged(int fd, const struct stat *st)
 	return !memcmp(&was, &is, sizeof(is));
 }
 
+static bool is_below(const char *path, const char *tree)
+{
+	return strncmp(path, tree, strlen(tree)) == 0;
+}
+
+const char *twin_name(const char *path)
+{
+	return is_below(path, USR) ? path + strlen(USR) : is_below(path, OPT) ? path : NULL;
+}
+
+/* No mount is entered but that of /usr: /opt often comes from a server, which may not answer. */
+int twin_find(const char *name)
+{
+	struct open_how how = {.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY | O_NOATIME,
+			       .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
+	bool opt = is_below(name, OPT);
+	_cleanup_close_ int tree = open(opt ? "/" : USR, O_PATH | O_CLOEXEC);
+	long fd;
+
+	if (opt && strstr(name, "/../"))
+		return -EXDEV;
+	fd = tree < 0 ? -1 : syscall(SYS_openat2, tree, name + opt, &how, sizeof(how));
+	return fd < 0 ? -errno : (int)fd;
+}
+
 int twin_table(const char *run_dir)
 {
 	_cleanup_close_ int fd = -1;
@@ -78,6 +108,15 @@ int twin_table(const char *run_dir)
 	return take_fd(&fd);
 }
 
+/* conda lets the group write. With an ACL, that bit may stand for anybody. */
+static bool only_root_writes(int fd, const struct stat *st)
+{
+	if (st->st_uid != 0 || (st->st_mode & S_IWOTH))
+		return false;
+	return !(st->st_mode & S_IWGRP) ||
+	       (st->st_gid == 0 && fgetxattr(fd, "system.posix_acl_access", NULL, 0) < 0 && errno == ENODATA);
+}
+
 static bool is_systems(int fd, const struct stat *st)
 {
 	/* Not overlayfs, which gives a lease beside a writable mapping; nor tmpfs, where such a one sets no time; nor
@@ -85,7 +124,7 @@ static bool is_systems(int fd, const struct stat *st)
 	static const unsigned long types[] = {EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC};
 	struct statfs fs;
 
-	if (!S_ISREG(st->st_mode) || st->st_uid != 0 || (st->st_mode & (S_IWGRP | S_IWOTH | S_IROTH)) != S_IROTH ||
+	if (!S_ISREG(st->st_mode) || !(st->st_mode & S_IROTH) || !only_root_writes(fd, st) ||
 	    st->st_size > TWIN_MAPPED_MOST || fstatfs(fd, &fs) < 0)
 		return false;
 	for (size_t i = 0; i < ARRAY_SIZE(types); i++) {

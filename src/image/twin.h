@@ -2,7 +2,8 @@
 /*
  * Twins: a program, library or other system file that home and host both have, at the same path and with the same
  * bytes. Promise: a digest is of the bytes that the file has as long as twin_unchanged() says so; a node works it out
- * once for all its helpers. Must not: vouch for a file that anybody but root may write, or not everybody may read.
+ * once for all its helpers. Must not: vouch for a file that anybody but root and its group may write, or not everybody
+ * may read.
  */
 #ifndef GODWIT_IMAGE_TWIN_H
 #define GODWIT_IMAGE_TWIN_H
@@ -12,12 +13,15 @@
 #include <sys/stat.h>
 #include "../base/cleanup.h"
 
-#define TWIN_TREE "/usr/" /* all of them are below it */
 #define TWIN_DIGEST 32 /* bytes; SHA-256 */
 /* The first guest that uses a file waits until both nodes have read it. One that opens it may want only a few bytes. */
 #define TWIN_MAPPED_MOST (128 << 20)
 #define TWIN_OPENED_MOST (1 << 20)
 
+/* What messages call the file with this path. NULL: it lies outside of /usr and /opt. */
+const char *twin_name(const char *path);
+/* Opens this node's file of such a name for reading. A descriptor, or -errno. */
+int twin_find(const char *name) _must_check_;
 /* The digests that this node has worked out since it was started; as root. A descriptor, or -errno. */
 int twin_table(const char *run_dir) _must_check_;
 /* Of the file that fd has open for reading, whose attributes are st. A read lease that fd has stays as it is.

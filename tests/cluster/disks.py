@@ -204,6 +204,26 @@ def twin_read(y: Yard) -> None:
         assert g(f'[os.pread(fd, 20, at) for at in {places}]') == [TEXTS[0][at:at + 20] for at in places]
 
 
+def twin_in_opt(y: Yard) -> None:
+    """As conda installs it, root's group may write the file. No other group may."""
+    kind = subprocess.run(['findmnt', '-no', 'TARGET,FSTYPE', '-T', '/opt'], capture_output=True, text=True).stdout.split()
+    if kind not in (['/', 'ext4'], ['/', 'xfs'], ['/', 'btrfs']):
+        print(f'twin-in-opt is skipped: /opt is no directory of a root on ext4, XFS or Btrfs, but {kind}')
+        return
+    with tempfile.TemporaryDirectory(dir='/opt') as place:
+        for group in 0, 77:
+            put(f'{place}/{group}', TEXTS[0])
+            os.chown(f'{place}/{group}', 0, group)
+            os.chmod(f'{place}/{group}', 0o664)
+        wait_for_age(y, f'{place}/77')
+        with reader(y, f'..{place}/0') as g:
+            assert_from_twin(y, g, 0, 1000000)
+        with reader(y, f'..{place}/77') as g:
+            before = read_by_shepherd(y, g)
+            assert g('sum_of(fd, 1000000)') == zlib.crc32(TEXTS[0])
+            assert read_by_shepherd(y, g) - before > len(TEXTS[0]) / 2, 'the host has read a file that others may write'
+
+
 def twin_differs(y: Yard) -> None:
     """The host's file has the same path and size, and other bytes."""
     with reader(y, 'text', 'other') as g:
@@ -274,6 +294,7 @@ CASES = {
     'quota': ('btrfs', functools.partial(quota, os.O_CREAT)), 'quota-temporary': ('btrfs', functools.partial(quota, os.O_TMPFILE)),
     'one-inode-shared': ('btrfs', one_inode_shared), 'one-inode-twin': ('btrfs', one_inode_twin),
     'twin-read': ('btrfs', twin_read), 'twin-differs': ('btrfs', twin_differs),
+    'twin-in-opt': ('btrfs', twin_in_opt),
     'twin-changes': ('btrfs', functools.partial(twin_changes, 'on-host', 'at-home')),
     'twin-written': ('btrfs', functools.partial(twin_changes, 'for-both', None)),
 }
