@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Writes are answered when they are on their way (FILE_AHEAD, FILE_WRITE). All that the guest can tell anybody goes the
- * same way behind them, so that nobody can see that they were not done yet.
+ * same way behind them, so that nobody can see that they were not done yet. The same holds for a seek to a given place.
  *
  * So are writes into a pipe or a terminal, as far as home has said that it has room (PIPE_ROOM,
  * src/home/pipe_writes.c). That holds until the guest's next call at home or its next signal, by which it may learn
@@ -190,6 +190,34 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 		(void)agent_send(a);
 	else
 		send_soon(a);
+	return r < 0 ? r : 1;
+}
+
+int seeks_offered(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_seek_offer m;
+
+	a->files->seeks = true;
+	return wire_seek_offer_decode(&m, body, n);
+}
+
+/* Others may share the position. So the seek goes home in its turn, and home answers each that depends on it. */
+int writes_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+{
+	struct wire_file_seek m = {.file = f->id, .position = req->data.args[1]};
+	int r;
+
+	if (!a->files->seeks || f->pipe.heard_ns || m.position > AT_MOST)
+		return 0;
+	r = end_writing(a);
+	if (r == 0)
+		r = wire_file_seek_encode(&m, link_out(a->link));
+	if (r < 0)
+		return r;
+	f->trial -= f->trial > 0;
+	a->files->wrote_ns = clock_mono_ns();
+	r = agent_answer(a, req->id, (int64_t)m.position, 0);
+	send_soon(a);
 	return r < 0 ? r : 1;
 }
 

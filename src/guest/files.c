@@ -322,6 +322,8 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 		return serve_close(g, req, f);
 	if (nr == SYS_lseek && !f->written)
 		return reads_seek(g, req, f);
+	if (nr == SYS_lseek && req->data.args[2] == SEEK_SET)
+		return writes_seek(g->a, req, f);
 	return opens_serve(g->a, req, f);
 }
 

@@ -69,6 +69,7 @@ struct files {
 	struct loop_watch *timer; /* what was written is sent by then */
 	struct guest_file *writes; /* has the window for writing; NULL: none */
 	bool placed; /* it takes pwrite(), from that file's written_to on */
+	bool seeks; /* home takes FILE_SEEK */
 	struct loop_watch *look; /* closes those for reading */
 	struct pace reading, writing; /* move them, and the one for writing */
 	uint64_t direct_bytes; /* read since files_direct_bytes() */
@@ -118,6 +119,7 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_;
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		 const struct transfer *t);
+int writes_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* with SEEK_SET */
 int writes_put(struct agent *a) _must_check_; /* as files_flush(), but the window stays open and nothing is sent yet */
 int pipe_reads_call(struct guest_thread *g, const struct seccomp_notif *req);
 int pipe_reads_end(struct agent *a) _must_check_; /* of the loan; that goes with what is sent next */

@@ -176,6 +176,7 @@ static const struct message urgent[] = {
     {WIRE_LINK_PING, AGENT_IDLE, AGENT_FROZEN, .body = heartbeat_answer},
     {WIRE_LINK_LASTS, AGENT_RECEIVING, AGENT_FROZEN, .body = note_lasts},
     {WIRE_NAMES_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = names_offered},
+    {WIRE_SEEK_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = seeks_offered},
     {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},
     {WIRE_KILL, AGENT_IDLE, AGENT_FROZEN, .body = guest_has_left},
 };

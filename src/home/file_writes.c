@@ -202,6 +202,21 @@ static int write_all(int fd, const struct wire_file_write *m)
 	return 0;
 }
 
+/* What the host has answered since is dropped, and the guest hears of the error at its next such call. */
+static int take_back(struct shepherd *s, struct shepherd_file *f, int error)
+{
+	int r;
+
+	if (error) {
+		(void)close(take_fd(&f->own));
+		files_note_failure(s, f->fd, error);
+	}
+	if (f->recalled_ns)
+		return 0;
+	r = lent_recall(s, f);
+	return r < 0 ? r : shepherd_send(s);
+}
+
 int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_file_write m;
@@ -219,18 +234,22 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 		return r;
 	r = write_all(f->own, &m);
 	f->bytes += m.content.len;
-	if (r == 0 && f->bytes >= ROOM_LOOK) {
-		f->bytes = 0;
-		r = direct_has_room(f->own, 0) ? 0 : 1;
-	}
-	if (r < 0) {
-		(void)close(take_fd(&f->own));
-		files_note_failure(s, f->fd, r);
-	}
-	if (r == 0 || f->recalled_ns)
+	if (r < 0)
+		return take_back(s, f, r);
+	if (f->bytes < ROOM_LOOK)
 		return 0;
-	r = lent_recall(s, f);
-	return r < 0 ? r : shepherd_send(s);
+	f->bytes = 0;
+	return direct_has_room(f->own, 0) ? 0 : take_back(s, f, 0);
+}
+
+int file_positioned(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_file_seek m;
+	struct shepherd_file *f = wire_file_seek_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.file);
+
+	if (!f || !f->written)
+		return -EPROTO;
+	return f->own < 0 || lseek(f->own, (off_t)m.position, SEEK_SET) >= 0 ? 0 : take_back(s, f, -errno);
 }
 
 int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)

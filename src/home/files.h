@@ -25,6 +25,7 @@ void files_note_failure(struct shepherd *s, int fd, int error); /* for its next 
 void files_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */
 
 int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */
+int file_positioned(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_SEEK */
 int pipe_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* PIPE_WRITE */
 int file_served(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_SERVED */
 int file_closed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_CLOSED */

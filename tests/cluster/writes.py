@@ -138,6 +138,23 @@ def placed(y: Yard) -> None:
         assert made['pwrite64'] < 100 and made['pread64'] < 100, made
 
 
+def records(y: Yard) -> None:
+    """Seeks between writes take no calls at home, and the position is right for whoever shares it."""
+    with guest(y) as g:
+        fd = g('os.open("f", os.O_WRONLY | os.O_CREAT)')
+        assert g(f'[os.lseek({fd}, 0, 1), os.lseek({fd}, 24, 0), os.lseek({fd}, 0, 1)]') == [0, 24, 24]
+        assert g(f'all(os.lseek({fd}, i * 8, 0) == i * 8 and os.write({fd}, b"%07d\\n" % i) for k in range(5000) for i in [k * 37 % 5000])')
+        with open(f'{g.dir}/f', 'rb') as f:
+            assert f.read() == b''.join(b'%07d\n' % i for i in range(5000))
+        assert g.made_at_home()['lseek'] < 100, g.made_at_home()
+        for at, host in (16, 'h2'), (48, 'home'), (80, 'h1'):
+            g(f'[os.lseek({fd}, {at}, 0) and os.write({fd}, b"x") for _ in range(9)] and os.lseek({fd}, {at + 8}, 0)')
+            with open(f'/proc/{g.p.pid}/fdinfo/{fd}') as f:
+                assert f.readline().split() == ['pos:', str(at + 8)]
+            g.move(host)
+            assert g(f'os.lseek({fd}, 0, 1)') == at + 8
+
+
 def scans(y: Yard) -> None:
     """Two guests go through one file, and each changes what the other reads next: one at least sees the other's news."""
     with guest(y) as a, guest(y, 'h2') as b:
@@ -179,7 +196,7 @@ def streams(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, limit, placed, scans, streams)}
+    set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, limit, placed, records, scans, streams)}
 
 
 def run(argv: list[str]) -> None:

@@ -145,7 +145,7 @@ static void transfer(enum transfer what, int fd, size_t n, off_t at)
 static enum transfer some_transfer(int fd)
 {
 	static const enum transfer reads[] = {READ, READ, PREAD, READV, PREADV, SEEK};
-	static const enum transfer writes[] = {WRITE, WRITE, PWRITE, WRITEV, PWRITEV, APPEND};
+	static const enum transfer writes[] = {WRITE, WRITE, PWRITE, WRITEV, PWRITEV, APPEND, SEEK};
 
 	if (modes[fd] == BOTH || below(8) == 0)
 		return (enum transfer)below(TRANSFERS);
@@ -176,6 +176,8 @@ static void row(void)
 	if (what == READ && below(2)) /* else most would be at the end */
 		(void)noted(lseek(fd, 0, SEEK_SET));
 	for (size_t i = 1, end = below(100); i <= end; i++) {
+		if (what == WRITE && every % 3 == 0) /* records, as Fortran writes them */
+			(void)noted(lseek(fd, (off_t)(below(20) * n), SEEK_SET));
 		transfer(what, fd, n, (off_t)(i * n));
 		if (i % every == 0)
 			transfer(between, other, n, (off_t)(i * n / 2));
