@@ -42,6 +42,15 @@ static const struct policy_node *node_of_reason(const struct node *n, const stru
 	return r->node[0] && policy_node_find(n->policy, r->node, &v) ? v.node : policy_self(n->policy);
 }
 
+/* Processes in transit count, so a node that is still idle may be full. Without any, buf stays as it is. */
+static void put_expected_load(const struct node *n, const char *name, char *buf, size_t cap)
+{
+	struct policy_node_view v;
+
+	if (policy_node_find(n->policy, name, &v) && v.expected_milli > v.node->export_milli)
+		put_load(v.node, "with those on their way, it", v.expected_milli, buf, cap);
+}
+
 void there_why(const struct node *n, const struct policy_reason *r, char *buf, size_t cap)
 {
 	const struct policy_why_info *info = policy_why_info(r->why);
@@ -81,6 +90,7 @@ void there_why(const struct node *n, const struct policy_reason *r, char *buf, s
 		break;
 	case POLICY_WHY_NODE_LOADED:
 	case POLICY_WHY_REVERSED:
+		put_expected_load(n, r->node, load, sizeof(load));
 		(void)snprintf(buf, cap, "%s: the process would not be faster there", load);
 		break;
 	case POLICY_WHY_CROWDED: /* with those that are on their way */
