@@ -210,6 +210,16 @@ static int read_stat(const char *path, pid_t pid, struct proc_stat *ret)
 	return 0;
 }
 
+int proc_open(pid_t pid, const char *name)
+{
+	char path[64];
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	return fd < 0 ? -errno : fd;
+}
+
 int proc_read_stat(pid_t pid, struct proc_stat *ret)
 {
 	char path[40];

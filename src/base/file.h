@@ -39,7 +39,8 @@ struct proc_stat {
 	uint64_t start_code, end_code, start_stack, start_data, end_data, start_brk;
 	uint64_t arg_start, arg_end, env_start, env_end;
 };
-/* procdir: "/proc" or another mount; -ESRCH when gone, -EINVAL when unreadable. */
+int proc_open(pid_t pid, const char *name) _must_check_; /* /proc/PID/NAME for reading: a descriptor, or -errno */
+/* -ESRCH when gone, -EINVAL when unreadable. */
 int proc_read_stat(pid_t pid, struct proc_stat *ret) _must_check_;
 /* The same of one thread: utime and stime are its own. */
 int proc_read_thread_stat(pid_t pid, pid_t tid, struct proc_stat *ret) _must_check_;

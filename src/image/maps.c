@@ -428,12 +428,7 @@ int maps_read(struct image_maps *m, pid_t pid, bool with_flags, struct err *e)
 
 int maps_query_open(pid_t pid)
 {
-	char path[40];
-	int fd;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/maps", pid);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	return fd < 0 ? -errno : fd;
+	return proc_open(pid, "maps");
 }
 
 int maps_query(int fd, uint64_t addr, struct image_maps *files, struct image_vma *ret)

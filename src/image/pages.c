@@ -9,6 +9,8 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
+#include "../base/file.h"
+
 /* The headers of Debian 12 are older than the call; the names carry an underscore for the day they are not. */
 struct pm_scan_arg_ {
 	uint64_t size, flags, start, end, walk_end, vec, vec_len, max_pages;
@@ -145,12 +147,7 @@ static int scan_file(int fd, uint64_t start, uint64_t end, pages_fn fn, void *ct
 
 int pages_open(pid_t pid)
 {
-	char path[40];
-	int fd;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/pagemap", pid);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	return fd < 0 ? -errno : fd;
+	return proc_open(pid, "pagemap");
 }
 
 int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, bool written_only, pages_fn fn, void *ctx)
