@@ -42,13 +42,14 @@ static const struct policy_node *node_of_reason(const struct node *n, const stru
 	return r->node[0] && policy_node_find(n->policy, r->node, &v) ? v.node : policy_self(n->policy);
 }
 
-/* Processes in transit count, so a node that is still idle may be full. Without any, buf stays as it is. */
+/* As that node was judged: guests count before its own samples show them. */
 static void put_expected_load(const struct node *n, const char *name, char *buf, size_t cap)
 {
 	struct policy_node_view v;
 
-	if (policy_node_find(n->policy, name, &v) && v.expected_milli > v.node->export_milli)
-		put_load(v.node, "with those on their way, it", v.expected_milli, buf, cap);
+	if (policy_node_find(n->policy, name, &v))
+		put_load(v.node, v.expected_milli > v.node->export_milli ? "with those on their way, it" : "it",
+			 v.expected_milli, buf, cap);
 }
 
 void there_why(const struct node *n, const struct policy_reason *r, char *buf, size_t cap)
