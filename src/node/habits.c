@@ -20,14 +20,17 @@ static uint64_t hash_bytes(uint64_t h, const char *p, size_t n)
 struct program program_of(uid_t uid, const char *line, size_t n)
 {
 	uint64_t user = hash_bytes(0xcbf29ce484222325ULL, (const char *)&uid, sizeof(uid));
-	size_t begin = 0;
+	size_t begin = 0, second = strnlen(line, n) + 1;
 
+	if (!n)
+		return (struct program){.all = 0};
 	for (unsigned i = 0; i < WORDS && begin < n; i++)
 		begin += strnlen(line + begin, n - begin) + 1;
 	begin = begin < n ? begin : n;
 	/* a line of two words is not the same as all that begin so */
-	return n ? (struct program){.all = hash_bytes(user + 1, line, n), .begin = hash_bytes(user, line, begin)}
-		 : (struct program){.all = 0};
+	return (struct program){.all = hash_bytes(user + 1, line, n),
+				.begin = hash_bytes(user, line, begin),
+				.script = second < n && line[second] != '-'};
 }
 
 bool program_read(pid_t pid, uid_t uid, struct program *ret)
@@ -84,19 +87,42 @@ bool habits_trips(const struct habits *h, const struct program *p, uint64_t *ret
 	return true;
 }
 
+static void note_start(struct habits *h, uint64_t of, uint64_t start_us)
+{
+	struct habit *is = &h->table[of % HABITS_MAX];
+
+	if (!of || is->of != of)
+		return;
+	if (start_us)
+		is->start_us = start_us;
+	else if (is->start_us > SHORT_START_US)
+		is->start_us = is->start_us * 7 / 8;
+}
+
 void habits_note_start(struct habits *h, const struct program *p, uint64_t start_us)
 {
-	struct habit *is = &h->table[p->all % HABITS_MAX];
-
-	if (p->all && is->of == p->all)
-		is->start_us = start_us                        ? start_us
-			       : is->start_us > SHORT_START_US ? is->start_us * 7 / 8
-							       : is->start_us;
+	note_start(h, p->script ? p->begin : p->all, start_us);
 }
 
 uint64_t habits_start(const struct habits *h, const struct program *p)
 {
-	const struct habit *is = &h->table[p->all % HABITS_MAX];
+	uint64_t of = p->script ? p->begin : p->all;
+	const struct habit *is = &h->table[of % HABITS_MAX];
 
-	return p->all && is->of == p->all ? is->start_us : 0;
+	return of && is->of == of ? is->start_us : 0;
+}
+
+void habits_note_loads(struct habits *h, const struct program *p)
+{
+	struct habit *all = &h->table[p->all % HABITS_MAX], *begin = &h->table[p->begin % HABITS_MAX];
+
+	all->loads |= p->all && all->of == p->all;
+	begin->loads |= p->all && begin->of == p->begin;
+}
+
+bool habits_loads(const struct habits *h, const struct program *p)
+{
+	const struct habit *is = find_habit(h, p);
+
+	return is && is->loads;
 }

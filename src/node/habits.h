@@ -22,6 +22,7 @@ struct habit {
 	uint64_t cpu_us;
 	uint64_t trips; /* for a second of CPU time, and 1; 0: it never was away */
 	uint64_t start_us; /* CPU time for which it makes many calls at its start; 0: not known */
+	bool loads; /* a run has gone through many modules at first */
 };
 
 struct habits {
@@ -30,6 +31,7 @@ struct habits {
 
 struct program {
 	uint64_t all, begin; /* of its command line; all 0: not known */
+	bool script; /* its second word is no option */
 };
 
 /* line: n bytes, the words with a NUL behind each, as /proc/PID/cmdline has them. */
@@ -44,6 +46,9 @@ uint64_t habits_expect(const struct habits *h, const struct program *p); /* CPU 
 bool habits_trips(const struct habits *h, const struct program *p, uint64_t *ret);
 /* After habits_note(). start_us 0: it was past its start when it left, so the next run may leave a little earlier. */
 void habits_note_start(struct habits *h, const struct program *p, uint64_t start_us);
-uint64_t habits_start(const struct habits *h, const struct program *p); /* of just these words */
+/* Of a script whatever its arguments are, and else of just these words. */
+uint64_t habits_start(const struct habits *h, const struct program *p);
+void habits_note_loads(struct habits *h, const struct program *p); /* after habits_note() */
+bool habits_loads(const struct habits *h, const struct program *p);
 
 #endif

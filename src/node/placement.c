@@ -10,7 +10,7 @@
  *
  * Where nobody has named a node, one that sleeps stays, and its children are looked at: a compiler's driver has others
  * compute for it. What is known to end soon, or to execute another program, stays, too. Once the sampler has measured a
- * process, its place is the policy's to decide.
+ * process, its place is the policy's to decide, which waits until it has loaded its modules.
  */
 #include <errno.h>
 #include <signal.h>
@@ -38,6 +38,10 @@
 #define EXEC_TRIES 250 /* 5 s for a program to come to its execve */
 #define UNDER_WAY_NS (2 * NSEC_PER_MSEC) /* of CPU time between two looks at its memory */
 #define UNDER_WAY_MOST_NS (30 * NSEC_PER_MSEC) /* one that has computed for so long may grow for ever */
+#define LOADING_READ_NS NSEC_PER_MSEC /* of CPU time for a read; Python's imports make three, and seven trips */
+#define LOADING_LULL_NS (10 * NSEC_PER_MSEC) /* the same once it has begun: large libraries take their time */
+#define LOADING_LOOK_NS (100 * NSEC_PER_MSEC) /* of CPU time between two looks at such a one, at most */
+#define LOADING_MOST_US 3000000 /* of CPU time; then it is the program's work */
 #define UNDER_WAY_TRIES 100 /* 2 s; then it goes as it is */
 #define WORTH_US 100000 /* CPU time that a program must be expected to need yet */
 #define MOVE_US 30000 /* what a move takes both nodes */
@@ -177,6 +181,33 @@ static uint64_t run_time(pid_t pid)
 													       : 0;
 }
 
+bool placement_is_loading(const struct tracked *t)
+{
+	return t->wish[0] && t->wish_loads;
+}
+
+static bool has_input(const struct policy_io *io)
+{
+	return io->reads_files || io->reads_others;
+}
+
+/* Many reads although no file is open mean many files. One look may catch one of those open, but hardly two in a row.
+ */
+static bool loads_files(const struct tracked *t, const struct policy_io *io, uint64_t ns)
+{
+	uint64_t least = MAX(ns / (t->wish_loads ? LOADING_LULL_NS : LOADING_READ_NS), 1);
+
+	if (t->looked_us - t->program_us >= LOADING_MOST_US || io->reads < t->wish_io.reads + least)
+		return false;
+	return !has_input(io) || (t->wish_loads && !has_input(&t->wish_io));
+}
+
+/* CPU time from one look to the next. One that loads makes pauses, which grow with the modules that it has. */
+static uint64_t look_span(const struct tracked *t)
+{
+	return t->wish_loads ? MAX(MIN(t->wish_run_ns / 4, LOADING_LOOK_NS), UNDER_WAY_NS) : UNDER_WAY_NS;
+}
+
 /* While it is being linked and sets itself up, a program grows and makes calls, each of which would go home; and one
  * that is about to end is not worth a move. It is under way when it has computed for a while without growing, or for
  * long; see also placement_counted(). Where it goes by luck, its calls in that while have to be counted, too: those
@@ -190,7 +221,7 @@ static bool begin_is_under_way(struct tracked *t, const struct proc_stat *st)
 		return true;
 	if (t->wish_steady && t->wish_calls_ns == t->wish_run_ns && !begin_stays(t))
 		return true;
-	if (t->wish_run_ns && run < t->wish_run_ns + UNDER_WAY_NS)
+	if (t->wish_run_ns && run < t->wish_run_ns + look_span(t))
 		return false;
 	steady = run >= UNDER_WAY_MOST_NS || (t->wish_run_ns && st->rss_pages == t->wish_pages);
 	if (steady && strcmp(t->wish, "best") != 0)
@@ -223,9 +254,14 @@ void placement_counted(struct tracked *t, const struct policy_io *io)
 	/* The policy judges it at its first sample, before the launcher has answered the question of that second. */
 	if (!t->io_cpu_us)
 		t->calls_home = t->wish_calls_bound ? trips * NSEC_PER_SEC / ns : 0;
-	/* A compiler never stops growing. Of a program that is known to last, it is enough that it reads no more. */
-	if (t->wish_calls_ns && io->reads == t->wish_io.reads && tracked_known(t) && begin_is_worth_it(t))
+	/* A compiler never stops growing. Of a program that is known to last, it is enough that it reads no more,
+	 * unless that is likely to be a pause between two modules. */
+	if (t->wish_calls_ns && io->reads == t->wish_io.reads && tracked_known(t) && begin_is_worth_it(t) &&
+	    !habits_loads(t->node->habits, &t->program))
 		t->wish_steady = true;
+	t->wish_loads = t->wish_calls_ns && !strcmp(t->wish, "best") && loads_files(t, io, ns);
+	t->wish_steady &= !t->wish_loads;
+	t->loaded_long |= t->wish_loads && t->looked_us - t->program_us > WORTH_US;
 	t->wish_io = *io;
 	t->wish_calls_ns = t->wish_run_ns;
 	if (t->wish_steady && t->wish_timer && !begin_stays(t)) { /* this was all that it waited for */
@@ -246,7 +282,7 @@ static void begin_afresh(struct tracked *t)
 	t->wish_tries = t->wish_refused = 0;
 	t->wish_run_ns = t->wish_calls_ns = 0;
 	t->wish_io = (struct policy_io){.reads = 0};
-	t->wish_calls_bound = t->wish_steady = false;
+	t->wish_calls_bound = t->wish_loads = t->wish_steady = false;
 }
 
 /* Their numbers, each with a space behind it. False: it has none. */
@@ -268,7 +304,8 @@ static enum stage stage_of_any(struct tracked *t, const struct proc_stat *st)
 {
 	const struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
 
-	if ((p && p->measured) || t->treat != TREAT_AUTO || admission_keeps(t->node, st->comm))
+	if ((p && p->measured && (!t->wish_loads || st->state == 'S')) || t->treat != TREAT_AUTO ||
+	    admission_keeps(t->node, st->comm))
 		return BEGIN_STAYS;
 	if (tracked_look(t, run_time(t->pid) / 1000 + t->away_cpu_us))
 		begin_afresh(t);

@@ -15,6 +15,7 @@ struct tracked;
  * then; "": it stays here). */
 void placement_register(struct request *req, struct tracked *t, const char *wish);
 void placement_counted(struct tracked *t, const struct policy_io *io); /* it has made so many that read and write */
+bool placement_is_loading(const struct tracked *t); /* modules, each of which would take trips */
 void placement_again(struct tracked *t); /* it came home as it has executed a program */
 void placement_after_call(struct tracked *t); /* it came home to make a call */
 void placement_child(struct tracked *t); /* one of a family has begun it */

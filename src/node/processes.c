@@ -79,6 +79,8 @@ static void remember_habit(const struct tracked *t)
 	bool was_away = call_rate_of_stays(t, &trips, &start_us);
 
 	habits_note(t->node->habits, &t->program, t->looked_us - t->program_us, was_away ? &trips : NULL);
+	if (t->loaded_long)
+		habits_note_loads(t->node->habits, &t->program);
 	if (start_us || (was_away && !t->start.seconds))
 		habits_note_start(t->node->habits, &t->program, start_us);
 }
@@ -270,7 +272,7 @@ void tracked_other_program(struct tracked *t)
 	usage_clear(&t->usage);
 	t->calls_away_ns = t->calls_home = t->start_us = 0;
 	t->stays = t->start = (struct away_sums){0};
-	t->start_came_home = false;
+	t->start_came_home = t->loaded_long = false;
 }
 
 /* Another name is another program, unless the process has only given itself a name. What it does at home is not

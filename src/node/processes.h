@@ -54,6 +54,7 @@ struct tracked {
 	struct away_sums start; /* and of the first ones, if those cost more than it computed: call_rate.c */
 	uint64_t start_us; /* the program's CPU time at the end of those */
 	bool start_came_home; /* before it had a cheap second */
+	bool loaded_long; /* its program went through many modules at first: placement.c */
 	bool balanced; /* it is where it is by the policy's choice */
 	uint64_t calls_home; /* that it would forward, by what it reads and writes at home */
 	struct policy_io io; /* that in all, */
@@ -82,6 +83,7 @@ struct tracked {
 	struct policy_io wish_io; /* what it has read and written, */
 	uint64_t wish_calls_ns; /* and its CPU time then: wish_run_ns, once that is answered */
 	bool wish_calls_bound; /* it hardly did anything else since it was looked at before */
+	bool wish_loads; /* it has gone through file after file since then, as an interpreter does to import modules */
 	bool wish_steady; /* when it was last looked at it had computed for a while without growing, or for long */
 	char placed[NODE_NAME_MAX + 1]; /* the policy has chosen that node for it, where it still is; "": none */
 	uint32_t offer_milli; /* of its first placement */

@@ -196,6 +196,20 @@ expect_soon "the next run leaves too, but not at once" n1 History '{}' \
 	"min([x['used'].get('n1', 0) for x in r['events'] if x['event'] == 'moved' and x['pid'] == $pid] or [0]) >= 100000"
 : >"$work/starts/stop"
 ended second-run
+
+echo "# one that goes through file after file, as imports do, leaves only afterwards; one that reads a single file does not wait"
+start importer n1 godwit run "$python" -ISc 'import os, time
+while time.process_time() < 0.4: os.read(fd := os.open(os.__file__, os.O_RDONLY), 9), os.close(fd), sum(range(9000))
+while True: pass'
+expect_soon "the importer leaves late" n1 History '{}' \
+	"min([x['used'].get('n1', 0) for x in r['events'] if x['event'] == 'moved' and x['pid'] == $pid] or [0]) >= 350000"
+on n1 kill "$pid"
+start streamer n1 godwit run "$python" -IS -c 'import os
+fd = os.open(os.__file__, os.O_RDONLY)
+while True: os.pread(fd, 9000, 0), sum(range(9000))'
+expect_soon "the other one early" n1 History '{}' \
+	"min([x['used'].get('n1', 0) for x in r['events'] if x['event'] == 'moved' and x['pid'] == $pid] or [9e9]) < 2500000"
+on n1 kill "$pid"
 let_end busy
 
 echo "# what is done at home for those that are away takes no more from others there than they would"

@@ -63,12 +63,17 @@ static void a_start_shrinks_until_it_shows_again(void **state)
 {
 	struct habits h = {0};
 	struct program a = OF(0, "python3\0a.py\0x\0"), b = OF(0, "python3\0a.py\0y\0");
+	struct program c = OF(0, "python3\0-c\0x\0"), d = OF(0, "python3\0-c\0y\0");
 
 	habits_note(&h, &a, 9000000, NULL);
 	assert_int_equal(habits_start(&h, &a), 0);
 	habits_note_start(&h, &a, 2400000);
 	assert_int_equal(habits_start(&h, &a), 2400000);
-	assert_int_equal(habits_start(&h, &b), 0);
+	assert_int_equal(habits_start(&h, &b), 2400000);
+	habits_note(&h, &c, 9000000, NULL);
+	habits_note_start(&h, &c, 800000);
+	assert_int_equal(habits_start(&h, &c), 800000);
+	assert_int_equal(habits_start(&h, &d), 0);
 	for (int i = 0; i < 12; i++)
 		habits_note_start(&h, &a, 0);
 	assert_in_range(habits_start(&h, &a), 400000, 500000);
@@ -77,6 +82,18 @@ static void a_start_shrinks_until_it_shows_again(void **state)
 	habits_note_start(&h, &a, 60000);
 	habits_note_start(&h, &a, 0);
 	assert_int_equal(habits_start(&h, &a), 60000);
+}
+
+static void loading_is_known_of_the_same_script(void **state)
+{
+	struct habits h = {0};
+	struct program a = OF(0, "python3\0a.py\0x\0"), b = OF(0, "python3\0a.py\0y\0"), c = OF(0, "python3\0b.py\0");
+
+	habits_note(&h, &a, 2000000, NULL);
+	habits_note(&h, &c, 2000000, NULL);
+	habits_note_loads(&h, &a);
+	assert_true(habits_loads(&h, &a) && habits_loads(&h, &b));
+	assert_false(habits_loads(&h, &c));
 }
 
 static void many_programs_need_no_more_room(void **state)
@@ -94,8 +111,11 @@ static void many_programs_need_no_more_room(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(words_and_user_make_a_program),   cmocka_unit_test(the_last_times_count_most),
-	    cmocka_unit_test(trips_are_known_of_who_was_away), cmocka_unit_test(a_start_shrinks_until_it_shows_again),
+	    cmocka_unit_test(words_and_user_make_a_program),
+	    cmocka_unit_test(the_last_times_count_most),
+	    cmocka_unit_test(trips_are_known_of_who_was_away),
+	    cmocka_unit_test(a_start_shrinks_until_it_shows_again),
+	    cmocka_unit_test(loading_is_known_of_the_same_script),
 	    cmocka_unit_test(many_programs_need_no_more_room),
 	};
 
