@@ -183,7 +183,7 @@ static uint64_t run_time(pid_t pid)
 
 bool placement_is_loading(const struct tracked *t)
 {
-	return t->wish[0] && t->wish_loads;
+	return t->wish[0] && t->wish_loads && t->looked_us - t->program_us < LOADING_MOST_US;
 }
 
 static bool has_input(const struct policy_io *io)
@@ -191,13 +191,12 @@ static bool has_input(const struct policy_io *io)
 	return io->reads_files || io->reads_others;
 }
 
-/* Many reads although no file is open mean many files. One look may catch one of those open, but hardly two in a row.
- */
+/* Many reads although no file is open mean many files. One look may catch one open, but hardly two in a row. */
 static bool loads_files(const struct tracked *t, const struct policy_io *io, uint64_t ns)
 {
 	uint64_t least = MAX(ns / (t->wish_loads ? LOADING_LULL_NS : LOADING_READ_NS), 1);
 
-	if (t->looked_us - t->program_us >= LOADING_MOST_US || io->reads < t->wish_io.reads + least)
+	if (io->reads < t->wish_io.reads + least)
 		return false;
 	return !has_input(io) || (t->wish_loads && !has_input(&t->wish_io));
 }
@@ -260,7 +259,7 @@ void placement_counted(struct tracked *t, const struct policy_io *io)
 	    !habits_loads(t->node->habits, &t->program))
 		t->wish_steady = true;
 	t->wish_loads = t->wish_calls_ns && !strcmp(t->wish, "best") && loads_files(t, io, ns);
-	t->wish_steady &= !t->wish_loads;
+	t->wish_steady &= !placement_is_loading(t);
 	t->loaded_long |= t->wish_loads && t->looked_us - t->program_us > WORTH_US;
 	t->wish_io = *io;
 	t->wish_calls_ns = t->wish_run_ns;
@@ -304,7 +303,7 @@ static enum stage stage_of_any(struct tracked *t, const struct proc_stat *st)
 {
 	const struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
 
-	if ((p && p->measured && (!t->wish_loads || st->state == 'S')) || t->treat != TREAT_AUTO ||
+	if ((p && p->measured && (!placement_is_loading(t) || st->state == 'S')) || t->treat != TREAT_AUTO ||
 	    admission_keeps(t->node, st->comm))
 		return BEGIN_STAYS;
 	if (tracked_look(t, run_time(t->pid) / 1000 + t->away_cpu_us))
