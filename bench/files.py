@@ -54,6 +54,16 @@ open('go').readline()
 with open('text') as f, mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ) as text:
     print(len(re.findall(rb'e\\w*z ', text)))
 '''
+RECORDS = '''
+import os, zlib
+open('go').readline()
+fd = os.open('records', os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
+for i in range(10000):
+    os.lseek(fd, i * 37 % 1000 * 8000, os.SEEK_SET)
+    os.write(fd, b'%7d\\n' % sum(range(i, i + 2000)) * 800)
+os.close(fd)
+print(zlib.crc32(open('records', 'rb').read()))
+'''
 FILTERED = 'under a filter that allows all'  # at home: no direct file can be faster
 # name: (argv, goal)
 PROGRAMS = {
@@ -74,6 +84,7 @@ PROGRAMS = {
     'gzip': (['gzip', '-cnf', 'go', 'text'], 1.25),
     'sqlite3, insert and index': (['python3', '-c', SQLITE], 1.25),
     'python3 with a temporary file': (['python3', '-c', TEMPORARY], 1.25),
+    'python3 writing records': (['python3', '-c', RECORDS], None),
     'python3 searching a mapped file': (['python3', '-c', MAPPED], None),
 }
 
