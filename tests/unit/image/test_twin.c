@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Whatever name a home sends, a host opens nothing outside of /usr and /opt. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,6 +23,10 @@ static void no_name_leads_elsewhere(void **state)
 					    "bin/../../etc/passwd"};
 	_cleanup_close_ int fd = twin_find(twin_name("/usr/include/stdio.h"));
 
+	if (fd == -ENOSYS) {
+		print_message("there is no openat2(2), as under valgrind 3.19\n");
+		skip();
+	}
 	assert_true(fd >= 0);
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
 		assert_true(twin_find(names[i]) < 0);
