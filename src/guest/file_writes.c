@@ -201,7 +201,7 @@ int seeks_offered(struct agent *a, const uint8_t *body, size_t n)
 	return wire_seek_offer_decode(&m, body, n);
 }
 
-/* Others may share the position. So the seek goes home in its turn, and home answers each that depends on it. */
+/* Others may share the position. So this seek goes home in its turn, and relative ones are left to home. */
 int writes_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
 	struct wire_file_seek m = {.file = f->id, .position = req->data.args[1]};

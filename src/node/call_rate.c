@@ -23,7 +23,6 @@
 #define ASKED_MAX 32 /* processes in one question, as LAUNCH_CALLS has it */
 #define LEAST_US 10000 /* of CPU time, for a rate */
 #define FORGET_MINUTES 6
-#define START_MOST_US 3000000 /* of CPU time */
 #define SETTING_UP_US 300000 /* of CPU time; a later call that brings one home is part of its work */
 #define SETTING_UP_MORE_US 30000 /* more such calls tend to follow */
 #define START_SECONDS 2 /* on a host, for a start to be remembered */
@@ -32,11 +31,6 @@ struct question {
 	struct wire_io_calls of[ASKED_MAX];
 	uint32_t n;
 };
-
-static uint64_t age_of(const struct tracked *t)
-{
-	return t->looked_us - t->program_us;
-}
 
 /* Trips in a second of CPU time that take as long again. */
 static uint64_t break_even(const struct tracked *t)
@@ -47,7 +41,7 @@ static uint64_t break_even(const struct tracked *t)
 /* Of a process that its user has sent away, the user wants to know what it costs. */
 static bool may_be_starting(const struct tracked *t)
 {
-	return t->balanced && t->start.seconds == t->stays.seconds && age_of(t) < START_MOST_US;
+	return t->balanced && t->start.seconds == t->stays.seconds && tracked_age_us(t) < START_MOST_US;
 }
 
 static void add_second(struct away_sums *sums, const struct helper *h)
@@ -70,7 +64,7 @@ void call_rate_note_away(struct tracked *t)
 	rate = h->trips_per_s * 1000ULL / MAX(h->cpu_milli, 1);
 	if (rate > break_even(t) && may_be_starting(t)) {
 		add_second(&t->start, h);
-		t->start_us = age_of(t);
+		t->start_us = tracked_age_us(t);
 	} else {
 		t->calls_away = rate;
 		t->calls_away_ns = clock_mono_ns();
@@ -80,9 +74,9 @@ void call_rate_note_away(struct tracked *t)
 
 bool call_rate_note_call(struct tracked *t)
 {
-	if (age_of(t) > SETTING_UP_US)
+	if (tracked_age_us(t) > SETTING_UP_US)
 		return false;
-	t->start_us = age_of(t) + SETTING_UP_MORE_US;
+	t->start_us = tracked_age_us(t) + SETTING_UP_MORE_US;
 	t->start_came_home = true;
 	return true;
 }
@@ -95,7 +89,7 @@ static bool start_matters(const struct tracked *t)
 
 bool call_rate_of_stays(const struct tracked *t, uint64_t *ret, uint64_t *ret_start_us)
 {
-	bool apart = start_matters(t) && age_of(t) > 2 * t->start_us;
+	bool apart = start_matters(t) && tracked_age_us(t) > 2 * t->start_us;
 	struct away_sums start = apart ? t->start : (struct away_sums){0};
 
 	*ret_start_us = apart ? t->start_us : 0;
@@ -106,7 +100,7 @@ bool call_rate_of_stays(const struct tracked *t, uint64_t *ret, uint64_t *ret_st
 /* One that has come home in the midst of it needs a while more. */
 bool call_rate_is_starting(const struct tracked *t)
 {
-	return age_of(t) < MAX(habits_start(t->node->habits, &t->program), t->start_us * 3 / 2);
+	return tracked_age_us(t) < MAX(habits_start(t->node->habits, &t->program), t->start_us * 3 / 2);
 }
 
 /* It may have changed its ways: half as many are believed for each minute, so that it is tried again in the end. */

@@ -12,6 +12,8 @@ struct helper;
 struct node;
 struct tracked;
 
+#define START_MOST_US 3000000 /* of CPU time; what a program does later is its work */
+
 /* Calls a second that a process at home would forward if it were away, using so much CPU; 0: not known. What it did
  * forward counts, else what its program did, else what it reads and writes at home. */
 uint32_t tracked_calls(const struct tracked *t, uint32_t cpu_milli);

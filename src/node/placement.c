@@ -41,7 +41,6 @@
 #define LOADING_READ_NS NSEC_PER_MSEC /* of CPU time for a read; Python's imports make three, and seven trips */
 #define LOADING_LULL_NS (10 * NSEC_PER_MSEC) /* the same once it has begun: large libraries take their time */
 #define LOADING_LOOK_NS (100 * NSEC_PER_MSEC) /* of CPU time between two looks at such a one, at most */
-#define LOADING_MOST_US 3000000 /* of CPU time; then it is the program's work */
 #define UNDER_WAY_TRIES 100 /* 2 s; then it goes as it is */
 #define WORTH_US 100000 /* CPU time that a program must be expected to need yet */
 #define MOVE_US 30000 /* what a move takes both nodes */
@@ -183,7 +182,7 @@ static uint64_t run_time(pid_t pid)
 
 bool placement_is_loading(const struct tracked *t)
 {
-	return t->wish[0] && t->wish_loads && t->looked_us - t->program_us < LOADING_MOST_US;
+	return t->wish[0] && t->wish_loads && tracked_age_us(t) < START_MOST_US;
 }
 
 static bool has_input(const struct policy_io *io)
@@ -260,7 +259,7 @@ void placement_counted(struct tracked *t, const struct policy_io *io)
 		t->wish_steady = true;
 	t->wish_loads = t->wish_calls_ns && !strcmp(t->wish, "best") && loads_files(t, io, ns);
 	t->wish_steady &= !placement_is_loading(t);
-	t->loaded_long |= t->wish_loads && t->looked_us - t->program_us > WORTH_US;
+	t->loaded_long |= t->wish_loads && tracked_age_us(t) > WORTH_US;
 	t->wish_io = *io;
 	t->wish_calls_ns = t->wish_run_ns;
 	if (t->wish_steady && t->wish_timer && !begin_stays(t)) { /* this was all that it waited for */

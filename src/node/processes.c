@@ -78,7 +78,7 @@ static void remember_habit(const struct tracked *t)
 	uint64_t trips, start_us;
 	bool was_away = call_rate_of_stays(t, &trips, &start_us);
 
-	habits_note(t->node->habits, &t->program, t->looked_us - t->program_us, was_away ? &trips : NULL);
+	habits_note(t->node->habits, &t->program, tracked_age_us(t), was_away ? &trips : NULL);
 	if (t->loaded_long)
 		habits_note_loads(t->node->habits, &t->program);
 	if (start_us || (was_away && !t->start.seconds))
@@ -254,6 +254,11 @@ bool tracked_look(struct tracked *t, uint64_t cpu_us)
 	return other;
 }
 
+uint64_t tracked_age_us(const struct tracked *t)
+{
+	return t->looked_us - t->program_us;
+}
+
 bool tracked_known(const struct tracked *t)
 {
 	return habits_expect(t->node->habits, &t->program) > 0;
@@ -261,7 +266,7 @@ bool tracked_known(const struct tracked *t)
 
 uint64_t tracked_expected_us(const struct tracked *t)
 {
-	uint64_t took = habits_expect(t->node->habits, &t->program), age = t->looked_us - t->program_us;
+	uint64_t took = habits_expect(t->node->habits, &t->program), age = tracked_age_us(t);
 
 	return took > 2 * age ? took - age : age;
 }

@@ -83,7 +83,7 @@ struct tracked {
 	struct policy_io wish_io; /* what it has read and written, */
 	uint64_t wish_calls_ns; /* and its CPU time then: wish_run_ns, once that is answered */
 	bool wish_calls_bound; /* it hardly did anything else since it was looked at before */
-	bool wish_loads; /* it has gone through file after file since then, as an interpreter does to import modules */
+	bool wish_loads; /* by the last count it reads file after file, as an interpreter does to import modules */
 	bool wish_steady; /* when it was last looked at it had computed for a while without growing, or for long */
 	char placed[NODE_NAME_MAX + 1]; /* the policy has chosen that node for it, where it still is; "": none */
 	uint32_t offer_milli; /* of its first placement */
@@ -99,6 +99,7 @@ struct tracked {
 
 struct processes *processes_new(void); /* NULL: out of memory */
 struct tracked *tracked_find(const struct node *n, pid_t pid);
+uint64_t tracked_age_us(const struct tracked *t); /* CPU time of its present program, as known last */
 /* The process's record; made when there is none. NULL with e: no such process, or no memory. */
 struct tracked *tracked_get(struct node *n, pid_t pid, struct err *e);
 /* Calls fn for each; fn may free the one that it is given. */
