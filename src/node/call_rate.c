@@ -4,11 +4,6 @@
  * Promise: guessed a second after it has begun to compute, by the kernel's count of what it reads and writes; measured
  * when it has been away, which then counts for it, and for its program when that is begun again. Must not: wait for the
  * launcher, who alone may read those counts.
- *
- * Many programs look up thousands of files while they start, as Python does to import a large package, and then only
- * compute. So what a young program costs until its first cheap second on a host says nothing of the rest of it. The
- * next run stays at home for that long instead. The same goes for a runtime that sets itself up by calls that a host
- * cannot make.
  */
 #include <sys/param.h>
 #include "base/clock.h"
@@ -19,13 +14,11 @@
 #include "node.h"
 #include "placement.h"
 #include "processes.h"
+#include "start.h"
 
 #define ASKED_MAX 32 /* processes in one question, as LAUNCH_CALLS has it */
 #define LEAST_US 10000 /* of CPU time, for a rate */
 #define FORGET_MINUTES 6
-#define SETTING_UP_US 300000 /* of CPU time; a later call that brings one home is part of its work */
-#define SETTING_UP_MORE_US 30000 /* more such calls tend to follow */
-#define START_SECONDS 2 /* on a host, for a start to be remembered */
 
 struct question {
 	struct wire_io_calls of[ASKED_MAX];
@@ -38,69 +31,39 @@ static uint64_t break_even(const struct tracked *t)
 	return 1000000 / MAX(policy_params(t->node->policy)->call_us, 1);
 }
 
-/* Of a process that its user has sent away, the user wants to know what it costs. */
-static bool may_be_starting(const struct tracked *t)
+void away_sums_add(struct away_sums *sums, const struct away_sums *more)
 {
-	return t->balanced && t->start.seconds == t->stays.seconds && tracked_age_us(t) < START_MOST_US;
-}
-
-static void add_second(struct away_sums *sums, const struct helper *h)
-{
-	sums->trips += h->trips_per_s;
-	sums->cpu_milli += h->cpu_milli;
-	sums->seconds++;
+	sums->trips += more->trips;
+	sums->cpu_milli += more->cpu_milli;
+	sums->seconds += more->seconds;
 }
 
 void call_rate_note_away(struct tracked *t)
 {
 	const struct helper *h = t->shepherd;
+	struct away_sums second;
 	uint64_t rate;
 
-	if (!t->host[0] && t->start.seconds && t->start.seconds == t->stays.seconds)
-		t->start_came_home = true;
+	if (!t->host[0])
+		start_note_home(t);
 	/* One that does hardly anything but calls computes little; one that does neither tells nothing. */
 	if (!t->host[0] || !h || (!h->trips_per_s && h->cpu_milli < policy_params(t->node->policy)->idle_percent * 10))
 		return;
-	rate = h->trips_per_s * 1000ULL / MAX(h->cpu_milli, 1);
-	if (rate > break_even(t) && may_be_starting(t)) {
-		add_second(&t->start, h);
-		t->start_us = tracked_age_us(t);
-	} else {
+	second = (struct away_sums){.trips = h->trips_per_s, .cpu_milli = h->cpu_milli, .seconds = 1};
+	rate = second.trips * 1000 / MAX(second.cpu_milli, 1);
+	if (rate <= break_even(t) || !start_note_costly(t, &second)) {
 		t->calls_away = rate;
 		t->calls_away_ns = clock_mono_ns();
 	}
-	add_second(&t->stays, h);
+	away_sums_add(&t->stays, &second);
 }
 
-bool call_rate_note_call(struct tracked *t)
+bool call_rate_of_stays(const struct tracked *t, uint64_t *ret)
 {
-	if (tracked_age_us(t) > SETTING_UP_US)
-		return false;
-	t->start_us = tracked_age_us(t) + SETTING_UP_MORE_US;
-	t->start_came_home = true;
-	return true;
-}
+	struct away_sums start = start_apart(t);
 
-/* One costly second is no reason to keep the next run at home, unless that was the rest of a known start. */
-static bool start_matters(const struct tracked *t)
-{
-	return t->start.seconds >= START_SECONDS || t->start_came_home || habits_start(t->node->habits, &t->program);
-}
-
-bool call_rate_of_stays(const struct tracked *t, uint64_t *ret, uint64_t *ret_start_us)
-{
-	bool apart = start_matters(t) && tracked_age_us(t) > 2 * t->start_us;
-	struct away_sums start = apart ? t->start : (struct away_sums){0};
-
-	*ret_start_us = apart ? t->start_us : 0;
 	*ret = (t->stays.trips - start.trips) * 1000 / MAX(t->stays.cpu_milli - start.cpu_milli, 1);
 	return t->stays.seconds > start.seconds;
-}
-
-/* One that has come home in the midst of it needs a while more. */
-bool call_rate_is_starting(const struct tracked *t)
-{
-	return tracked_age_us(t) < MAX(habits_start(t->node->habits, &t->program), t->start_us * 3 / 2);
 }
 
 /* It may have changed its ways: half as many are believed for each minute, so that it is tried again in the end. */
@@ -120,8 +83,7 @@ bool call_rate_cost_more(const struct tracked *t)
 {
 	uint64_t trips;
 
-	return call_rate_is_starting(t) ||
-	       (habits_trips(t->node->habits, &t->program, &trips) && trips > break_even(t));
+	return start_is_remembered(t) || (habits_trips(t->node->habits, &t->program, &trips) && trips > break_even(t));
 }
 
 uint64_t call_rate_since(const struct node *n, const struct policy_io *before, const struct policy_io *now)

@@ -12,7 +12,11 @@ struct helper;
 struct node;
 struct tracked;
 
-#define START_MOST_US 3000000 /* of CPU time; what a program does later is its work */
+struct away_sums {
+	uint64_t trips, cpu_milli, seconds;
+};
+
+void away_sums_add(struct away_sums *sums, const struct away_sums *more);
 
 /* Calls a second that a process at home would forward if it were away, using so much CPU; 0: not known. What it did
  * forward counts, else what its program did, else what it reads and writes at home. */
@@ -20,15 +24,12 @@ uint32_t tracked_calls(const struct tracked *t, uint32_t cpu_milli);
 /* CALLS/s of godwit ps: the helper has counted so many in all, dt_ns after its last figures. */
 void call_rate_measure(struct helper *h, uint64_t calls, uint64_t dt_ns);
 void call_rate_note_away(struct tracked *t); /* after new figures of its host */
-bool call_rate_note_call(struct tracked *t); /* one has brought it home. True: that was a part of its start */
-/* Trips for a second of CPU time, over all the time that its program was away. False: it never was. A long and costly
- * start that the program has outlived does not count: *ret_start_us is its CPU time then, and else 0. */
-bool call_rate_of_stays(const struct tracked *t, uint64_t *ret, uint64_t *ret_start_us);
+/* Trips for a second of CPU time, over all the time that its program was away after its start. False: it never was. */
+bool call_rate_of_stays(const struct tracked *t, uint64_t *ret);
 void call_rate_ask(struct node *n); /* each second, after the sample: the launcher counts for those at home */
 void call_rate_ask_one(struct tracked *t); /* out of turn */
 void call_rate_told(struct node *n, struct wire_list processes); /* the answer of version 0.1.0 */
 void call_rate_told_io(struct node *n, struct wire_list processes); /* that of newer ones */
-bool call_rate_is_starting(const struct tracked *t); /* and that is known to take many calls */
 bool call_rate_cost_more(const struct tracked *t); /* away, than it computes, as far as it is remembered of this age */
 uint64_t call_rate_since(const struct node *n, const struct policy_io *before, const struct policy_io *now); /* trips */
 

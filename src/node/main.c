@@ -50,7 +50,7 @@
 #include "offers.h"
 #include "peer_calls.h"
 #include "peers.h"
-#include "placement.h"
+#include "turns.h"
 #include "policy.h"
 #include "processes.h"
 #include "questions.h"
@@ -94,7 +94,7 @@ void node_exit(struct node *n)
 	cluster_free(n);
 	questions_free(n);
 	peer_calls_free(n);
-	placement_free(n);
+	turns_free(n);
 	exec_free(n);
 	clients_forget(n);
 	tokens_free(n);
@@ -376,7 +376,7 @@ static void stop_daemon(struct node *n)
 	cluster_free(n);
 	questions_free(n);
 	peer_calls_free(n);
-	placement_free(n);
+	turns_free(n);
 	exec_free(n);
 	peers_close(n);
 	launcher_close(n);

@@ -16,7 +16,7 @@
 #include "methods.h"
 #include "node.h"
 #include "peers.h"
-#include "placement.h"
+#include "turns.h"
 #include "processes.h"
 #include "reach.h"
 #include "there.h"
@@ -331,7 +331,7 @@ void method_register(struct request *req)
 	families_register(t, treat);
 	t->patience = (uint32_t)patience;
 	lives_begun(t, command);
-	placement_register(req, t, wish);
+	turn_ask(req, t, wish);
 }
 
 void method_pin(struct request *req)

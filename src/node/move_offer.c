@@ -60,7 +60,7 @@ int move_send_offer(struct move *m, struct peer *p, struct err *e)
 				    .demand_milli = cpu_demand(n, m->t),
 				    .from = wire_str(m->from),
 				    .from_load_milli = m->t->host[0]             ? 0
-						       : m->cause == MOVE_PLACED ? m->t->offer_milli
+						       : m->cause == MOVE_PLACED ? m->t->placement.offer_milli
 										 : policy_offer_load(n->policy),
 				    .home_mono_ns = clock_mono_ns()};
 

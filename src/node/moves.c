@@ -318,7 +318,7 @@ static void note_moved(struct tracked *t, const struct wire_helper_moved *w, con
 	bool ordered = m && !w->error;
 
 	if (ordered)
-		t->begun_there = m->cause == MOVE_PLACED || m->cause == MOVE_WISHED;
+		t->placement.last_move = m->cause == MOVE_PLACED || m->cause == MOVE_WISHED;
 	if (note_place(t, w->host)) {
 		t->balanced = ordered && causes[m->cause].reason == REASON_BALANCED;
 		lives_placed(t, ordered ? causes[m->cause].reason : w->reason, ordered ? causes[m->cause].why : NULL,
@@ -551,7 +551,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	n->moves = m;
 	t->move = m;
 	if (!dry_run && cause != MOVE_WISHED && cause != MOVE_PLACED)
-		t->begun[0] = '\0'; /* what was said when it began is of the past */
+		t->placement.begun[0] = '\0'; /* what was said when it began is of the past */
 	m->at_once = e;
 	m->ended_at_once = &ended;
 	if (move_count_begin(m, e) < 0)

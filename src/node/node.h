@@ -72,7 +72,7 @@ struct node {
 	struct peer_ask *asks; /* clients that wait for what another node says; peer_calls.c */
 	struct question *questions; /* to other nodes; questions.c */
 	struct view *views; /* of the cluster, by user; cluster.c */
-	struct turn *turns; /* programs that wait until they may begin, the first first; placement.c */
+	struct turn *turns; /* programs that wait until they may begin, the first first; turns.c */
 	struct loop_watch *turns_timer;
 	struct client_key *clients; /* clients.c */
 	uint32_t speed; /* POLICY_SPEED_STANDARD: the standard machine; as measured, see speed.c */

@@ -21,12 +21,12 @@
 #include "moves.h"
 #include "node.h"
 #include "peers.h"
-#include "placement.h"
 #include "policy.h"
 #include "processes.h"
 #include "random.h"
 #include "reach.h"
 #include "record.h"
+#include "start.h"
 #include "state.h"
 
 #define POLICY_NODES 1024 /* known at a time; the policy takes its memory at the start */
@@ -371,8 +371,7 @@ static void process_event(struct node *n, struct tracked *t, void *arg)
 	policy_process_id(n, t, &ev.process.id);
 	if (t->confined && ev.now_ns >= t->not_before_ns)
 		t->confined = 0;
-	ev.process.flags = POLICY_PROC_FAMILY | treat_flag(t->treat) |
-			   (call_rate_is_starting(t) || placement_is_loading(t) ? POLICY_PROC_STARTING : 0) |
+	ev.process.flags = POLICY_PROC_FAMILY | treat_flag(t->treat) | (start_goes_on(t) ? POLICY_PROC_STARTING : 0) |
 			   (t->move || ev.now_ns < t->not_before_ns ? POLICY_PROC_BUSY : 0);
 	ev.process.confined = t->confined ? t->confined : admission_keeps(n, t->comm) ? REASON_PROGRAM : REASON_NONE;
 	ev.process.cpu_milli = p->cpu_milli;

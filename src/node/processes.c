@@ -20,6 +20,7 @@
 #include "moves.h"
 #include "node.h"
 #include "processes.h"
+#include "turns.h"
 #include "placement.h"
 #include "policy.h"
 #include "usage.h"
@@ -75,14 +76,11 @@ static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_tim
 /* What its program took, which ends now. */
 static void remember_habit(const struct tracked *t)
 {
-	uint64_t trips, start_us;
-	bool was_away = call_rate_of_stays(t, &trips, &start_us);
+	uint64_t trips;
+	bool was_away = call_rate_of_stays(t, &trips);
 
 	habits_note(t->node->habits, &t->program, tracked_age_us(t), was_away ? &trips : NULL);
-	if (t->loaded_long)
-		habits_note_loads(t->node->habits, &t->program);
-	if (start_us || (was_away && !t->start.seconds))
-		habits_note_start(t->node->habits, &t->program, start_us);
+	start_remember(t);
 }
 
 /* Nobody finds it any more when its move and its turn end, so that nothing new can begin for it. */
@@ -94,6 +92,7 @@ static void tracked_free(struct tracked *t)
 		;
 	*p = t->next;
 	moves_process_gone(t);
+	turn_forget(t);
 	placement_forget(t);
 	if (t->family)
 		remember_habit(t);
@@ -247,6 +246,8 @@ bool tracked_look(struct tracked *t, uint64_t cpu_us)
 	if (other) {
 		remember_habit(t);
 		t->program_us = t->looked_us;
+		t->stays = (struct away_sums){0};
+		t->start = (struct start){0};
 	}
 	t->program = is;
 	if (cpu_us > t->looked_us)
@@ -275,9 +276,7 @@ void tracked_other_program(struct tracked *t)
 {
 	(void)tracked_look(t, t->looked_us);
 	usage_clear(&t->usage);
-	t->calls_away_ns = t->calls_home = t->start_us = 0;
-	t->stays = t->start = (struct away_sums){0};
-	t->start_came_home = t->loaded_long = false;
+	t->calls_away_ns = t->calls_home = 0;
 }
 
 /* Another name is another program, unless the process has only given itself a name. What it does at home is not

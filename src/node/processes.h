@@ -9,20 +9,19 @@
 #include "base/err.h"
 #include "policy/policy.h"
 #include "wire/wire.h"
+#include "call_rate.h"
 #include "config.h"
 #include "habits.h"
 #include "job.h"
 #include "locality.h"
+#include "placement.h"
+#include "start.h"
 #include "usage.h"
 
 struct helper;
 struct loop_watch;
 struct move;
 struct node;
-
-struct away_sums {
-	uint64_t trips, cpu_milli, seconds;
-};
 
 /* A process at home that Godwit cares for: of a family, or touched by hand. Lives until the process has gone. */
 struct tracked {
@@ -50,11 +49,8 @@ struct tracked {
 	struct usage usage; /* lately; since the last exec that was seen */
 	/* calls for a second of CPU time */
 	uint64_t calls_away, calls_away_ns; /* forwarded, and when that was seen; 0: never, of this program */
-	struct away_sums stays; /* of all seconds that its program was away, */
-	struct away_sums start; /* and of the first ones, if those cost more than it computed: call_rate.c */
-	uint64_t start_us; /* the program's CPU time at the end of those */
-	bool start_came_home; /* before it had a cheap second */
-	bool loaded_long; /* its program went through many modules at first: placement.c */
+	struct away_sums stays; /* of all seconds that its program was away */
+	struct start start;
 	bool balanced; /* it is where it is by the policy's choice */
 	uint64_t calls_home; /* that it would forward, by what it reads and writes at home */
 	struct policy_io io; /* that in all, */
@@ -70,29 +66,8 @@ struct tracked {
 	struct locality locality;
 	struct program program; /* what it executed when that was looked at last */
 	uint64_t program_us, looked_us; /* its CPU time when that began, and as known last */
-	/* placement of a new family's root, once the command has been executed */
-	char wish[NODE_NAME_MAX + 1]; /* node or "best"; "": none */
-	char wish_comm[16]; /* its name before execve */
-	unsigned wish_tries, wish_refused;
-	uint64_t wish_ns; /* since when its program is looked at */
-	bool wish_asleep; /* when that was done last */
-	bool wish_parent; /* it was seen with children */
-	bool wish_warned; /* `godwit run` has said that the node cannot be had */
-	uint64_t wish_run_ns; /* CPU time when its memory was last looked at after that; 0: not yet */
-	int64_t wish_pages; /* it had then */
-	struct policy_io wish_io; /* what it has read and written, */
-	uint64_t wish_calls_ns; /* and its CPU time then: wish_run_ns, once that is answered */
-	bool wish_calls_bound; /* it hardly did anything else since it was looked at before */
-	bool wish_loads; /* by the last count it reads file after file, as an interpreter does to import modules */
-	bool wish_steady; /* when it was last looked at it had computed for a while without growing, or for long */
-	char placed[NODE_NAME_MAX + 1]; /* the policy has chosen that node for it, where it still is; "": none */
-	uint32_t offer_milli; /* of its first placement */
-	struct loop_watch *wish_timer;
-	struct loop_watch *age_timer; /* for looked_us, once it has its place and until samples tell */
 	uint64_t turn_ns; /* since when it waits for its turn; 0: it does not */
-	char begun[NODE_NAME_MAX + 1]; /* the wish once more, for a program that the one begun executes; "": none */
-	unsigned begun_again;
-	bool begun_there; /* the last move that was ordered for it was such a placement */
+	struct placement placement;
 	char *say; /* say.c; NULL: nothing */
 	struct node *node;
 };

@@ -36,6 +36,7 @@ static inline void daemon_knows_n2(void)
 				     .address = wire_str("127.0.0.1"),
 				     .incarnation = 1,
 				     .seq = ++seq,
+				     .state = POLICY_UP,
 				     .cpus_milli = 64000,
 				     .speed = 2000,
 				     .mem_total = 1ULL << 40,

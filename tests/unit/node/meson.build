@@ -2,5 +2,6 @@ foreach t : ['answers', 'sample', 'fault', 'control', 'token', 'speed', 'usage',
   test('node-' + t, executable('test_node_' + t, 'test_' + t + '.c', dependencies : [node_dep, cmocka_dep]), suite : 'unit')
 endforeach
 test('node-page', python, suite : 'unit', args : [files('test_page.py'), meson.project_build_root() / 'src/godwitd', meson.project_source_root()])
-test('node-daemon', executable('test_node_daemon', 'test_daemon.c', dependencies : [node_dep, cmocka_dep], include_directories : '../..'), suite : 'unit')
-test('node-lives', executable('test_node_lives', 'test_lives.c', dependencies : [node_dep, cmocka_dep], include_directories : '../..'), suite : 'unit')
+foreach t : ['daemon', 'lives', 'start'] # with a whole daemon
+  test('node-' + t, executable('test_node_' + t, 'test_' + t + '.c', dependencies : [node_dep, cmocka_dep], include_directories : '../..'), suite : 'unit')
+endforeach

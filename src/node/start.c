@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Whether a program is still in a start that would be costly on a host.
+ * Promise: no start lasts for ever, and one that is remembered shrinks. Must not: move anything, or ask anybody.
+ *
+ * Many programs look up thousands of files while they start, as Python does to import a large package, and then only
+ * compute. Runtimes set themselves up by calls that a host cannot make. Home learns of that in two ways:
+ *
+ * - At home the kernel counts reads, but no names. Many reads without an open input mean many files.
+ * - On a host every trip is counted. What a young program costs until its first cheap second says nothing of the rest
+ *   of it. The next run stays at home for that long instead.
+ */
+#include <sys/param.h>
+#include "base/clock.h"
+#include "habits.h"
+#include "node.h"
+#include "processes.h"
+#include "start.h"
+
+#define START_MOST_US 3000000 /* of CPU time; what a program does later is its work */
+#define LOADING_READ_NS NSEC_PER_MSEC /* of CPU time for a read; Python's imports make three, and seven trips */
+#define LOADING_LULL_NS (10 * NSEC_PER_MSEC) /* the same once it has begun: large libraries take their time */
+#define LOADING_LONG_US 100000 /* of CPU time; hardly any program reads its own files for so long */
+#define SETTING_UP_US 300000 /* of CPU time; a later call that brings one home is part of its work */
+#define SETTING_UP_MORE_US 30000 /* more such calls tend to follow */
+#define COSTLY_SECONDS 2 /* on a host, for a start to be remembered */
+
+static bool is_young(const struct tracked *t)
+{
+	return tracked_age_us(t) < START_MOST_US;
+}
+
+bool start_is_loading(const struct tracked *t)
+{
+	return t->start.loads && is_young(t);
+}
+
+/* One that has come home in the midst of it needs a while more. */
+bool start_is_remembered(const struct tracked *t)
+{
+	return tracked_age_us(t) < MAX(habits_start(t->node->habits, &t->program), t->start.end_us * 3 / 2);
+}
+
+bool start_goes_on(const struct tracked *t)
+{
+	return start_is_loading(t) || start_is_remembered(t);
+}
+
+static bool has_input(const struct policy_io *io)
+{
+	return io->reads_files || io->reads_others;
+}
+
+/* One count may catch a module open, but hardly two in a row. */
+void start_note_reads(struct tracked *t, const struct policy_io *before, const struct policy_io *now, uint64_t ns)
+{
+	struct start *s = &t->start;
+	uint64_t least = MAX(ns / (s->loads ? LOADING_LULL_NS : LOADING_READ_NS), 1);
+
+	s->loads = now->reads >= before->reads + least && (!has_input(now) || (s->loads && !has_input(before)));
+	s->loaded_long |= s->loads && tracked_age_us(t) > LOADING_LONG_US;
+}
+
+void start_uncounted(struct tracked *t)
+{
+	t->start.loads = false;
+}
+
+static bool had_no_cheap_second(const struct tracked *t)
+{
+	return t->start.away.seconds == t->stays.seconds;
+}
+
+/* Of a process that its user has sent away, the user wants to know what it costs. */
+bool start_note_costly(struct tracked *t, const struct away_sums *second)
+{
+	if (!t->balanced || !had_no_cheap_second(t) || !is_young(t))
+		return false;
+	away_sums_add(&t->start.away, second);
+	t->start.end_us = tracked_age_us(t);
+	return true;
+}
+
+void start_note_home(struct tracked *t)
+{
+	t->start.came_home |= t->start.away.seconds && had_no_cheap_second(t);
+}
+
+bool start_note_call(struct tracked *t)
+{
+	if (tracked_age_us(t) > SETTING_UP_US)
+		return false;
+	t->start.end_us = tracked_age_us(t) + SETTING_UP_MORE_US;
+	t->start.came_home = true;
+	return true;
+}
+
+/* One costly second is no reason to keep the next run at home, unless that was the rest of a known start. */
+static bool is_outlived(const struct tracked *t)
+{
+	const struct start *s = &t->start;
+	bool matters = s->away.seconds >= COSTLY_SECONDS || s->came_home || habits_start(t->node->habits, &t->program);
+
+	return matters && tracked_age_us(t) > 2 * s->end_us;
+}
+
+struct away_sums start_apart(const struct tracked *t)
+{
+	return is_outlived(t) ? t->start.away : (struct away_sums){0};
+}
+
+void start_remember(const struct tracked *t)
+{
+	struct habits *h = t->node->habits;
+
+	if (t->start.loaded_long)
+		habits_note_loads(h, &t->program);
+	if (t->start.end_us && is_outlived(t))
+		habits_note_start(h, &t->program, t->start.end_us);
+	else if (t->stays.seconds && !t->start.away.seconds)
+		habits_note_start(h, &t->program, 0);
+}

@@ -1,0 +1,284 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* When a program's start is over, and how its placement follows from that. Its CPU time and its reads are made up. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include "lib/daemon.h"
+#include <cmocka.h>
+#include "node/there.h"
+
+#define MS 1000 /* in us of CPU time */
+#define COSTLY 50000 /* trips in a second */
+#define CHEAP 10
+
+static pid_t child;
+static struct tracked run;
+static struct helper shepherd;
+static struct policy_io counted;
+
+static int setup(void **state)
+{
+	daemon_up();
+	child = fork();
+	if (child == 0) {
+		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+		for (;;)
+			(void)getppid();
+	}
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	daemon_down();
+	(void)kill(child, SIGKILL);
+	(void)waitpid(child, NULL, 0);
+	return 0;
+}
+
+static int forget_habits(void **state)
+{
+	memset(me.habits, 0, sizeof(*me.habits));
+	return 0;
+}
+
+/* A run of one script. */
+static void begins(char argument)
+{
+	char line[] = "python3\0job.py\0?";
+
+	line[sizeof(line) - 2] = argument;
+	run = (struct tracked){.node = &me, .shepherd = &shepherd, .program = program_of(0, line, sizeof(line))};
+	counted = (struct policy_io){.reads = 0};
+}
+
+static void at_home(unsigned ms, unsigned reads, bool input_open)
+{
+	struct policy_io before = counted;
+
+	run.host[0] = '\0';
+	run.looked_us += (uint64_t)ms * MS;
+	counted = (struct policy_io){.reads = before.reads + reads, .reads_files = input_open};
+	start_note_reads(&run, &before, &counted, ms * NSEC_PER_MSEC);
+	call_rate_note_away(&run);
+}
+
+static void second_away(unsigned ms, unsigned trips)
+{
+	strcpy(run.host, "n2");
+	run.looked_us += (uint64_t)ms * MS;
+	shepherd = (struct helper){.cpu_milli = ms, .trips_per_s = trips};
+	call_rate_note_away(&run);
+}
+
+/* Returns the trips that a second of its work took. */
+static uint64_t ends(void)
+{
+	uint64_t trips = 0;
+	bool away = call_rate_of_stays(&run, &trips);
+
+	habits_note(me.habits, &run.program, tracked_age_us(&run), away ? &trips : NULL);
+	start_remember(&run);
+	return trips;
+}
+
+static void modules_are_many_reads_without_an_input(void **state)
+{
+	begins('a');
+	at_home(10, 9, false);
+	assert_false(start_goes_on(&run));
+	at_home(10, 30, false);
+	assert_true(start_goes_on(&run));
+	at_home(100, 10, false); /* a large library */
+	assert_true(start_goes_on(&run));
+	at_home(10, 30, true); /* caught with one open */
+	assert_true(start_goes_on(&run));
+	at_home(100, 9, false);
+	assert_false(start_goes_on(&run));
+}
+
+static void a_reader_of_one_file_loads_nothing(void **state)
+{
+	begins('a');
+	at_home(10, 300, true);
+	assert_false(start_goes_on(&run));
+	at_home(10, 30, false);
+	at_home(10, 300, true);
+	at_home(10, 300, true); /* its work has begun */
+	assert_false(start_goes_on(&run));
+}
+
+static void reading_file_after_file_for_ever_is_work(void **state)
+{
+	begins('a');
+	at_home(2990, 9000, false);
+	assert_true(start_goes_on(&run));
+	at_home(10, 30, false);
+	assert_false(start_goes_on(&run));
+}
+
+static void costly_start(void)
+{
+	begins('a');
+	run.balanced = true;
+	second_away(300, COSTLY);
+	second_away(300, COSTLY);
+	second_away(1000, CHEAP);
+}
+
+static void a_costly_start_keeps_later_runs_at_home_for_as_long(void **state)
+{
+	costly_start();
+	assert_int_equal(ends(), CHEAP);
+	begins('b');
+	at_home(599, 0, false);
+	assert_true(start_goes_on(&run));
+	at_home(1, 0, false);
+	assert_false(start_goes_on(&run));
+	second_away(1000, CHEAP);
+	(void)ends();
+	assert_int_equal(habits_start(me.habits, &run.program), 600 * MS * 7 / 8);
+}
+
+static void later_calls_are_work(void **state)
+{
+	costly_start();
+	second_away(1000, COSTLY);
+	assert_int_equal(ends(), (CHEAP + COSTLY) / 2);
+	assert_int_equal(habits_start(me.habits, &run.program), 600 * MS);
+}
+
+static void a_stay_by_order_is_no_start(void **state)
+{
+	begins('a');
+	second_away(500, COSTLY);
+	second_away(500, COSTLY);
+	second_away(1000, CHEAP);
+	second_away(1000, CHEAP);
+	assert_true(ends() > COSTLY / 2);
+	assert_int_equal(habits_start(me.habits, &run.program), 0);
+}
+
+static void one_costly_second_counts_only_if_it_came_home(void **state)
+{
+	for (int home = 0; home < 2; home++) {
+		begins('a');
+		run.balanced = true;
+		second_away(300, COSTLY);
+		if (home)
+			at_home(100, 0, false);
+		assert_true(start_goes_on(&run));
+		second_away(1000, CHEAP);
+		(void)ends();
+		assert_int_equal(habits_start(me.habits, &run.program), home ? 300 * MS : 0);
+	}
+}
+
+static void only_an_early_call_belongs_to_the_start(void **state)
+{
+	begins('a');
+	at_home(100, 0, false);
+	assert_true(start_note_call(&run));
+	assert_true(start_goes_on(&run));
+	at_home(250, 0, false);
+	assert_false(start_note_call(&run));
+	assert_false(start_goes_on(&run));
+}
+
+static struct tracked *tracked_child(void)
+{
+	struct err e = {0};
+	struct tracked *t = tracked_get(&me, child, &e);
+
+	assert_non_null(t);
+	(void)tracked_look(t, 0);
+	return t;
+}
+
+/* A script often executes the same interpreter once more, which leaves the process its name. */
+static void another_program_has_a_start_of_its_own(void **state)
+{
+	struct tracked *t = tracked_child();
+
+	assert_true(start_note_call(t));
+	t->program.all++;
+	assert_true(tracked_look(t, 0));
+	assert_false(start_goes_on(t));
+}
+
+/* How often it was looked at before it was sent there. The launcher never answers, so it gets no further. */
+static unsigned looks_until_it_leaves(struct tracked *t)
+{
+	uint64_t deadline = clock_mono_ns() + 20 * NSEC_PER_SEC;
+	unsigned looks;
+
+	strcpy(t->comm, "godwit");
+	placement_begin(t, "n2", true);
+	while (!t->move && clock_mono_ns() < deadline) {
+		daemon_knows_n2();
+		assert_int_equal(loop_once(me.loop, 100), 0);
+	}
+	assert_non_null(t->move);
+	looks = t->placement.look.tries;
+	moves_free(&me);
+	return looks;
+}
+
+static void a_named_node_gets_one_with_an_endless_start_too(void **state)
+{
+	struct tracked *t = tracked_child();
+
+	assert_in_range(looks_until_it_leaves(t), 1, 99);
+	habits_note(me.habits, &t->program, 1, NULL);
+	habits_note_start(me.habits, &t->program, 100000 * MS);
+	assert_int_equal(looks_until_it_leaves(t), 100);
+}
+
+static const char *why_not_n2(void)
+{
+	static char text[300];
+	const struct policy_reason r = {.why = POLICY_WHY_NODE_LOADED, .node = "n2"};
+
+	there_why(&me, &r, text, sizeof(text));
+	return text;
+}
+
+static void a_placed_program_counts_at_its_host_until_it_leaves(void **state)
+{
+	struct tracked *t = tracked_child();
+	struct policy_event ev = {.type = POLICY_EV_PLACE, .place = {.token = (uint64_t)child, .not_here = true}};
+	struct policy_verdict v = {0};
+
+	daemon_knows_n2();
+	assert_ptr_equal(strstr(why_not_n2(), "it has 0"), why_not_n2());
+	ev.now_ns = clock_mono_ns();
+	assert_int_equal(policy_event(&me, &ev, &v), 0);
+	assert_string_equal(v.to, "n2");
+	strcpy(t->placement.counted_at, "n2");
+	moves_place(t, wire_str("n2"), REASON_BALANCED);
+	assert_non_null(strstr(why_not_n2(), "with those on their way, it has 1"));
+	moves_place(t, wire_str(""), REASON_CALL_HOME);
+	assert_ptr_equal(strstr(why_not_n2(), "it has 0"), why_not_n2());
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup(modules_are_many_reads_without_an_input, forget_habits),
+	    cmocka_unit_test_setup(a_reader_of_one_file_loads_nothing, forget_habits),
+	    cmocka_unit_test_setup(reading_file_after_file_for_ever_is_work, forget_habits),
+	    cmocka_unit_test_setup(a_costly_start_keeps_later_runs_at_home_for_as_long, forget_habits),
+	    cmocka_unit_test_setup(later_calls_are_work, forget_habits),
+	    cmocka_unit_test_setup(a_stay_by_order_is_no_start, forget_habits),
+	    cmocka_unit_test_setup(one_costly_second_counts_only_if_it_came_home, forget_habits),
+	    cmocka_unit_test_setup(only_an_early_call_belongs_to_the_start, forget_habits),
+	    cmocka_unit_test_setup(another_program_has_a_start_of_its_own, forget_habits),
+	    cmocka_unit_test_setup(a_named_node_gets_one_with_an_endless_start_too, forget_habits),
+	    cmocka_unit_test_setup(a_placed_program_counts_at_its_host_until_it_leaves, forget_habits),
+	};
+
+	return cmocka_run_group_tests(tests, setup, teardown);
+}
