@@ -55,6 +55,7 @@ struct alone {
 	size_t n;
 	uint64_t since; /* who has begun later was not looked at: clock ticks after boot */
 	pid_t other; /* has one of them, too; 0: nobody is known */
+	enum { WITHIN_LIMITS, TOO_MANY, TOO_LARGE } exceeds; /* why one was not chosen */
 	int fan; /* tells who opens one; 0: there is no file */
 	struct loop_watch *watch;
 	int held[16]; /* who waits for the process to be home */
@@ -108,7 +109,7 @@ static uint32_t kind_of(const struct image_maps *m, const struct image_vma *v, c
 		return readlink(path, name, sizeof(name)) == sizeof(name) && !memcmp(name, MEMFD, sizeof(name) - 1)
 			   ? VMA_NAMELESS
 			   : 0;
-	return S_ISREG(st->stx_mode) && is_local(path) && v->end - v->start <= ALONE_FILED_MAX &&
+	return S_ISREG(st->stx_mode) && is_local(path) &&
 		       v->offset + (v->end - v->start) <= ((st->stx_size + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1))
 		   ? VMA_NAMELESS | VMA_FILED
 		   : 0;
@@ -163,12 +164,20 @@ static void choose_files(struct shepherd *s)
 		uint32_t kind;
 
 		if (!(v->flags & VMA_SHARED) || (v->flags & (VMA_NAMELESS | VMA_VVAR)) || !v->file ||
-		    (first ? f || !(v->prot & PROT_WRITE) || s->alone->n == ARRAY_SIZE(s->alone->v) : !f))
+		    (first ? f || !(v->prot & PROT_WRITE) : !f))
 			continue;
+		if (first && s->alone->n == FILES_MOST) {
+			s->alone->exceeds = TOO_MANY;
+			continue;
+		}
 		(void)snprintf(path, sizeof(path), "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, s->pid, v->start, v->end);
 		kind = kind_of(m, v, path, &st);
 		bytes += !first && (kind & VMA_FILED) ? v->end - v->start : 0;
-		if (!first && (!kind || !is_it(f, &st) || bytes > ALONE_FILED_MAX)) {
+		if (bytes > ALONE_FILED_MAX || ((kind & VMA_FILED) && v->end - v->start > ALONE_FILED_MAX)) {
+			s->alone->exceeds = TOO_LARGE;
+			kind = 0;
+		}
+		if (!first && (!kind || !is_it(f, &st))) {
 			take_back(s, f);
 		} else if (first && kind && (!(kind & VMA_FILED) || hold_openers(s, path))) {
 			s->alone->v[s->alone->n++] = (struct shepherd_alone_file){.file = v->file,
@@ -300,14 +309,23 @@ int alone_still(struct shepherd *s, struct err *e)
 	    s->facts.comm, s->alone->other);
 }
 
-void alone_say_other(const struct shepherd *s, struct err *e)
+void alone_say_more(const struct shepherd *s, struct err *e)
 {
 	pid_t other = s->alone->other ? s->alone->other : s->facts.shares_with;
 	struct proc_stat st;
 	size_t n = strlen(e->text);
 
-	if (other && e->reason == REASON_SHARED_MEMORY && proc_read_stat(other, &st) == 0)
+	if (e->reason != REASON_SHARED_MEMORY)
+		return;
+	if (other && proc_read_stat(other, &st) == 0)
 		(void)snprintf(e->text + n, sizeof(e->text) - n, "; process %d (%s) has it, too", st.pid, st.comm);
+	else if (s->alone->exceeds == TOO_MANY)
+		(void)snprintf(e->text + n, sizeof(e->text) - n, "; only %d shared files and io_uring rings can move",
+			       FILES_MOST);
+	else if (s->alone->exceeds == TOO_LARGE)
+		(void)snprintf(e->text + n, sizeof(e->text) - n,
+			       "; only %d KiB of files can move that are mapped for writing",
+			       (int)(ALONE_FILED_MAX >> 10));
 }
 
 /* ---- while it is away ------------------------------------------------------------------------------------------- */

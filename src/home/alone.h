@@ -11,8 +11,8 @@ struct alone *alone_new(void); /* NULL: out of memory */
 void alone_look(struct shepherd *s);
 /* The process stands still: is that so yet? It may have forked, or somebody may wait. */
 int alone_still(struct shepherd *s, struct err *e) _must_check_;
-/* Appends to the sentence which says that it stays for shared memory who else has it, if that is known. */
-void alone_say_other(const struct shepherd *s, struct err *e);
+/* Appends to the sentence which says that it stays for shared memory who else has it, or which limit it exceeds. */
+void alone_say_more(const struct shepherd *s, struct err *e);
 bool alone_has_file(const struct shepherd *s, const struct stat *st); /* such a file */
 /* Would the call write such a file by its descriptor, or give that to others? */
 bool alone_is_written(const struct deputy *d);

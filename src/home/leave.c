@@ -200,7 +200,7 @@ static int refuse_if_confined(struct shepherd *s, struct err *e)
 	/* As the launcher has it: one that has ended is not there, rather than not to be moved now. */
 	(void)err_reason(e, why->reason, why->reason == REASON_ZOMBIE ? -ESRCH : -EBUSY,
 			 "process %d (%s) stays home: %s", s->pid, s->facts.comm, why->sentence);
-	alone_say_other(s, e);
+	alone_say_more(s, e);
 	return e->code;
 }
 

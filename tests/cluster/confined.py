@@ -335,6 +335,7 @@ def one(y, reason, text, on_host, where):
             promises.wait_until('it has come home', lambda: any(e[0] == 'home' for e in y.ended.get(pid, [])), 60, y.pump)
         why = refused(y, pid, reason)
         assert reason != 'shared-memory' or ('os.fork()' in text) == ('has it, too' in why), why
+        assert ('80 * PAGE' in text) == ('only 256 KiB' in why), why
         p.go(pid)
         if 'def leave' in text:
             pid = promises.at_pause(y, p)

@@ -35,6 +35,7 @@ STAYS = {
     'buffers': ('call(REGISTER, unused.fd, 0, struct.pack("QQ", ctypes.addressof(used.events), 8), 1)', 'it uses io_uring'),
     'polled': ('globals().update(r=Ring(64, SQPOLL))', 'UV_USE_IO_URING=0'),
     'worker': ('used.watch(fds[1], ASYNC), used.submit()', 'the kernel has made for io_uring'),
+    'too-many': ('__import__("resource").setrlimit(7, (4000, 4000)), globals().update(r=[Ring() for _ in range(255)])', 'only 256 shared'),
     'forked': ('os.fork() or (ask.close(), LIBC.prctl(1, 9), select.select([], [], []))', 'has it, too'),
 }
 
