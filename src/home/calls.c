@@ -25,6 +25,7 @@
 #include "direct.h"
 #include "exec.h"
 #include "files.h"
+#include "late_errors.h"
 #include "owed.h"
 #include "fork.h"
 #include "leases.h"
@@ -225,6 +226,7 @@ int call_start(struct deputy *d)
 		return call_take_home(d, REASON_CALL_HOME);
 	if (!partial_take_up(d))
 		return call_finish(d, (int64_t)d->call.sum);
+	late_errors_before(d);
 	keep_time(d);
 	d->call.resumed = take_up(d);
 	d->call.begun_ns = clock_mono_ns();
@@ -536,9 +538,10 @@ int call_finish(struct deputy *d, int64_t ret)
 	}
 	if (shepherd_moves(s) && d->part.bytes)
 		ret = -ERESTARTNOINTR_;
+	ret = late_errors_result(d, ret);
 	if (s->trace)
 		shepherd_say_trace(d, ret);
-	r = files_offer(d, &ret);
+	r = files_offer(d, ret);
 	if (r == 0)
 		r = names_tell(d, ret);
 	if (r == 0)

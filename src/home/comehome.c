@@ -6,6 +6,7 @@
  * home for.
  */
 #include "comehome.h"
+#include "late_errors.h"
 #include "mappings.h"
 #include "retry.h"
 #include "calls.h"
@@ -328,7 +329,7 @@ void shepherd_is_home(struct shepherd *s, unsigned reason, const struct err *e, 
 {
 	bool by_call = s->wish->nr || reason == REASON_CALL_HOME; /* read() has the number 0 */
 
-	files_tell_failures(s);
+	late_errors_tell_owner(s);
 	(void)strcpy(s->host, "");
 	shepherd_say_status(s);
 	shepherd_say_moved(s, e, freeze_ns);

@@ -14,6 +14,7 @@
 #include "direct.h"
 #include "deputy.h"
 #include "files.h"
+#include "late_errors.h"
 #include "owed.h"
 #include "link.h"
 #include "room.h"
@@ -636,7 +637,7 @@ static int take_back_used(struct shepherd *s, struct direct_file *f, const struc
 		r = temporary_replace_soon(s, take_fd(&f->spare), f->numbers, f->numbers_n);
 	forget_cached(s, f);
 	if (m->error)
-		files_note_failure(s, f->numbers[0], wire_errno(m->error));
+		late_errors_note(s, f->numbers[0], wire_errno(m->error));
 	for (size_t i = 0; f->kind != DIRECT_TEMPORARY && i < f->numbers_n; i++) {
 		struct direct_number *of = &s->direct->numbers[f->numbers[i]];
 

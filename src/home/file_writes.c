@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Writes that the host has answered. Each is made here, in its turn, by the guest's own open file.
- * Promise: the host may answer only while there is much room, so that a write cannot fail. What fails all the same (a
- * broken disk) the next write, fsync or close tells, as on NFS. Must not: let it answer for a file with a quota, a
- * limit or O_SYNC.
+ * Promise: the host may answer only while there is much room, so that a write cannot fail. What fails all the same is
+ * a late error (late_errors.c). Must not: let it answer for a file with a quota, a limit or O_SYNC.
  */
 #include "lent.h"
 #include "alone.h"
 #include "deputy.h"
 #include "direct.h"
+#include "late_errors.h"
 #include "link.h"
 #include "room.h"
-#include "tell.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -97,52 +96,6 @@ int writes_offer(struct deputy *d, int fd)
 	return type == S_IFREG && lend_written(s, fd, &st) ? wire_file_ahead_encode(&m, link_out(s->link)) : 0;
 }
 
-void files_note_failure(struct shepherd *s, int fd, int error)
-{
-	struct shepherd_failed *v = reallocarray(s->files->failed, s->files->failed_n + 1, sizeof(*v));
-
-	log_warn("process %d: what it wrote ahead by descriptor %d is lost: %s", s->pid, fd, strerror(-error));
-	if (v) {
-		s->files->failed = v;
-		v[s->files->failed_n++] = (struct shepherd_failed){fd, error};
-	}
-}
-
-/* Calls that may fail for what was written before, close(2). */
-static bool tells_failure(unsigned nr)
-{
-	static const unsigned calls[] = {SYS_write,    SYS_writev, SYS_pwrite64,  SYS_pwritev,
-					 SYS_pwritev2, SYS_fsync,  SYS_fdatasync, SYS_close};
-
-	for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
-		if (calls[i] == nr)
-			return true;
-	}
-	return false;
-}
-
-/* Told once, by the next such call. */
-int writes_take_failure(struct shepherd *s, const struct wire_call *m)
-{
-	for (size_t i = 0; tells_failure(m->nr) && i < s->files->failed_n; i++) {
-		struct shepherd_failed f = s->files->failed[i];
-
-		if ((int)m->args[0] != f.fd)
-			continue;
-		s->files->failed[i] = s->files->failed[--s->files->failed_n];
-		return f.error;
-	}
-	return 0;
-}
-
-void files_tell_failures(const struct shepherd *s)
-{
-	for (size_t i = 0; i < s->files->failed_n; i++)
-		tell_owner(s->pid, "some of what %s (process %d) wrote to descriptor %d on %s is lost: %s",
-			   s->facts.comm, s->pid, s->files->failed[i].fd, s->host,
-			   strerror(-s->files->failed[i].error));
-}
-
 bool files_any_ahead(const struct shepherd *s)
 {
 	bool any = false;
@@ -209,7 +162,7 @@ static int take_back(struct shepherd *s, struct shepherd_file *f, int error)
 
 	if (error) {
 		(void)close(take_fd(&f->own));
-		files_note_failure(s, f->fd, error);
+		late_errors_note(s, f->fd, error);
 	}
 	if (f->recalled_ns)
 		return 0;
@@ -262,6 +215,6 @@ int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)
 	s->bytes_in += m.content.len;
 	r = pipe_writes_make(s, &s->files->pipes, &m, &lost);
 	if (lost)
-		files_note_failure(s, (int)m.fd, lost);
+		late_errors_note(s, (int)m.fd, lost);
 	return r;
 }

@@ -204,18 +204,13 @@ static int offer_file(struct deputy *d, int64_t ret)
 	}
 }
 
-int files_offer(struct deputy *d, int64_t *ret)
+int files_offer(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
 	int r;
 
-	if (*ret >= 0 && s->files->failed_n) {
-		int error = writes_take_failure(s, &d->call.m);
-
-		*ret = error ? error : *ret;
-	}
 	/* If it has met a lease of ours, the host hears of that before the reply, and makes the call again. */
-	if ((*ret == -EAGAIN || *ret == -ERESTARTSYS_) && sysc_has_path(d->call.m.nr)) {
+	if ((ret == -EAGAIN || ret == -ERESTARTSYS_) && sysc_has_path(d->call.m.nr)) {
 		files_broken(s);
 		direct_broken(s);
 	}
@@ -223,10 +218,10 @@ int files_offer(struct deputy *d, int64_t *ret)
 	pipe_writes_note(s, &s->files->pipes, &d->call.m);
 	r = sets_id_bit(&d->call.m) ? files_recall_ahead(s) : recall_emptied(d);
 	if (r == 0)
-		r = direct_offer(d, *ret);
+		r = direct_offer(d, ret);
 	if (r < 0 || shepherd_moves(s) || !files_are_lent(s))
 		return r < 0 ? r : 0;
-	r = *ret < 0 || r > 0 ? 0 : offer_file(d, *ret);
+	r = ret < 0 || r > 0 ? 0 : offer_file(d, ret);
 	return r < 0 ? r : pipe_writes_tell(s, &s->files->pipes);
 }
 
@@ -275,7 +270,6 @@ void files_forget(struct shepherd *s)
 	pipe_reads_forget(s);
 	free(s->files->v);
 	free(s->files->owed);
-	free(s->files->failed);
 	*s->files = (struct files){.kept = s->files->kept, .passed = s->files->passed};
 }
 

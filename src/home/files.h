@@ -9,19 +9,16 @@
 
 struct files *files_new(void); /* NULL: out of memory */
 /* The deputy has made a call with this result, and its REPLY is next: may the host answer for the descriptor from now
- * on? When a write by it has failed that was answered before, that is the result. */
-int files_offer(struct deputy *d, int64_t *ret) _must_check_;
+ * on? */
+int files_offer(struct deputy *d, int64_t ret) _must_check_;
 void files_broken(struct shepherd *s); /* SIGIO: somebody wants to write one of them */
 int files_allow(struct shepherd *s, bool allowed) _must_check_; /* [files] lend; false recalls all */
 bool files_are_lent(struct shepherd *s); /* that says so, and this machine and the host can do it */
 bool files_is_lent(const struct shepherd *s, int fd);
 bool files_nobody_else_has(struct shepherd *s, int fd); /* no other process has the open file; false if not known */
 bool files_are_passed(const struct deputy *d); /* may its call send descriptors in a message? */
-/* The process comes home, where no call can fail for them any more: its owner is told instead. */
-void files_tell_failures(const struct shepherd *s);
 bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by some descriptor? */
 int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */
-void files_note_failure(struct shepherd *s, int fd, int error); /* for its next write, fsync or close */
 void files_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */
 
 int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */

@@ -14,6 +14,7 @@
 #include "deputy.h"
 #include "direct.h"
 #include "files.h"
+#include "late_errors.h"
 #include "leases.h"
 #include "leave.h"
 #include "link.h"
@@ -160,6 +161,7 @@ static void forget_maker(struct shepherd *s)
 	mailbox_forget(s);
 	maxrss_forget(s);
 	files_forget(s);
+	late_errors_forget(s);
 	terminal_forget(s);
 	direct_forget(s);
 	names_forget(s);

@@ -22,11 +22,6 @@ struct shepherd_file {
 	uint64_t bytes; /* written since the room was looked at */
 };
 
-/* What a write could not do that was answered before. */
-struct shepherd_failed {
-	int fd, error;
-};
-
 /* Calls that read or write by a descriptor, one after the other. */
 struct shepherd_uses {
 	int fd;
@@ -56,8 +51,6 @@ struct files {
 	struct shepherd_wanted wanted[16];
 	struct pipe_writes pipes;
 	struct pipe_reads *pipe_reads; /* NULL: it reads no pipe that suits */
-	struct shepherd_failed *failed;
-	size_t failed_n;
 	bool passed; /* it has sent descriptors while it was away, which may not have been received yet */
 	uint64_t look_ns; /* not before then it is looked again who has a descriptor */
 };
@@ -81,7 +74,6 @@ void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
 /* file_writes.c */
 int writes_offer(struct deputy *d, int fd) _must_check_;
 int writes_offer_new(struct deputy *d, int fd, uint64_t flags) _must_check_; /* at its open() */
-int writes_take_failure(struct shepherd *s, const struct wire_call *m);
 
 /* sharers.c */
 bool sharers_none(struct shepherd *s, int fd, bool duplicates);

@@ -111,6 +111,7 @@ struct shepherd {
 	struct files *files;
 	struct heartbeat *heartbeat;
 	struct ignored *ignored;
+	struct late_error *late_errors; /* NULL: none */
 	struct leases *leases;
 	struct mailbox *mailbox;
 	struct mappings *mappings;

@@ -13,6 +13,7 @@
  * A process that is killed leaves its backlog unwritten, as if it had been killed in those writes.
  */
 #include "terminal.h"
+#include "late_errors.h"
 #include "lent.h"
 #include "deputy.h"
 
@@ -198,7 +199,7 @@ int terminal_write(struct shepherd *s, int fd, struct wire_bytes content)
 		return -EPROTO;
 	if (first && (t->fd = lent_same_file(s, fd)) < 0) {
 		if (!deputy_ends(s))
-			files_note_failure(s, fd, -EIO);
+			late_errors_note(s, fd, -EIO);
 		return 0;
 	}
 	r = buf_append(&t->backlog, content.data, content.len);

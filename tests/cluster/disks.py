@@ -13,8 +13,10 @@ import errno
 import functools
 import os
 import random
+import select
 import shutil
 import signal
+import struct
 import subprocess
 import sys
 import tempfile
@@ -32,10 +34,12 @@ SIZE = 400 * MIB  # home lets a host answer writes while 256 MiB are free
 MAKE = {'ext4': ['mkfs.ext4', '-q', '-m0'], 'xfs': ['mkfs.xfs', '-q'], 'btrfs': ['mkfs.btrfs', '-q', '-msingle'], 'tmpfs': None}
 TEXTS = [random.Random(seed).randbytes(900000) for seed in (1, 2)]
 SYSTEM_FILES = {'text': TEXTS[0], 'other': TEXTS[1], 'at-home': TEXTS[0], 'on-host': TEXTS[0], 'for-both': TEXTS[0]}
+# Version, and then tag, permissions and id for the owner, a user, the group, the mask and others: linux/posix_acl_xattr.h
+USER_77_WRITES = struct.pack('<I' + 5 * 'HHi', 2, 1, 6, -1, 2, 6, 77, 4, 4, -1, 16, 6, -1, 32, 4, -1)
 GUEST = '''
 import ctypes, os, resource, sys, zlib
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-c = ctypes.CDLL(None)
+c = ctypes.CDLL(None, use_errno=True)
 c.mmap.restype = ctypes.c_void_p
 def mapped(name, pages, how='private'):
     fd = os.open(name, os.O_RDWR if how == 'written' else os.O_RDONLY)
@@ -76,12 +80,12 @@ def why_not(kind):
 
 
 @contextlib.contextmanager
-def disk(kind, size=SIZE):
+def disk(kind, size=SIZE, options=()):
     with tempfile.TemporaryDirectory() as place:
         if MAKE[kind]:
             with tempfile.NamedTemporaryFile() as image:
                 image.truncate(size)
-                tool(*MAKE[kind], image.name)
+                tool(*MAKE[kind], *options, image.name)
                 tool('mount', '-o', 'loop', image.name, place)
         else:
             tool('mount', '-t', kind, '-o', f'size={size}', kind, place)
@@ -141,6 +145,42 @@ def far(kind, y):
         got = g(ask)
         g.move('home')
         assert got == g(ask), got
+
+
+@contextlib.contextmanager
+def failed_ahead(y: Yard):
+    """(guest, descriptor) with a late error. Without extents a file ends at 16 GiB, and a seek beyond that is answered ahead."""
+    with disk('ext4', options=('-b1024', '-O^extent,^64bit')) as place, guest(y) as g:
+        fd = g(f'os.open("{place}/f", os.O_WRONLY | os.O_CREAT)')
+        assert g(f'fill({fd}, 100, 1000), os.lseek({fd}, 1 << 38, 0)') == ((1000, 0), 1 << 38)
+        yield g, fd
+
+
+def late_error(y: Yard) -> None:
+    """It is told once, and the write that tells it writes nothing."""
+    for call in 'write({}, b"xx", 2)', 'pwrite({}, b"xx", 2, 1000)', 'fsync({})', 'close({})':
+        with failed_ahead(y) as (g, fd):
+            name = os.readlink(f'/proc/{g.p.pid}/fd/{fd}')
+            g.lend(False)
+            assert g(f'c.{call.format(fd)}, ctypes.get_errno()') == (-1, errno.EINVAL), call
+            assert os.path.getsize(name) == 1000, call
+            assert 'close' in call or g(f'os.write({fd}, b"xx")') == 2
+
+
+def late_error_untold(y: Yard) -> None:
+    """No call can report it any more: the terminal does, and another file of that number is written."""
+    for how in 'os.dup2(os.open("g", os.O_WRONLY | os.O_CREAT), {0})', 'c.syscall(436, {0}, {0}, 0), os.open("g", os.O_WRONLY | os.O_CREAT)', 'os._exit(0)':
+        with failed_ahead(y) as (g, fd), contextlib.ExitStack() as ends:
+            master, slave = (ends.enter_context(open(end, 'rb', 0)) for end in os.openpty())
+            g(f'os.dup2(os.open("{os.ttyname(slave.fileno())}", os.O_WRONLY | os.O_NOCTTY), 2)')
+            g.begin(how.format(fd))
+            said = b''
+            while b'is lost: Invalid argument' not in said:
+                assert select.select([master], [], [], 60)[0], f'{how}: the terminal shows only {said!r}'
+                said += master.read(999)
+            if 'exit' not in how:
+                g.end()
+                assert g(f'os.write({fd}, b"xx"), os.close({fd})') == (2, None)
 
 
 def quota(flags, y):
@@ -205,23 +245,25 @@ def twin_read(y: Yard) -> None:
 
 
 def twin_in_opt(y: Yard) -> None:
-    """As conda installs it, root's group may write the file. No other group may."""
+    """As conda installs it, root's group may write the file. No other group may, nor a user whom an ACL names."""
     kind = subprocess.run(['findmnt', '-no', 'TARGET,FSTYPE', '-T', '/opt'], capture_output=True, text=True).stdout.split()
     if kind not in (['/', 'ext4'], ['/', 'xfs'], ['/', 'btrfs']):
         print(f'twin-in-opt is skipped: /opt is no directory of a root on ext4, XFS or Btrfs, but {kind}')
         return
     with tempfile.TemporaryDirectory(dir='/opt') as place:
-        for group in 0, 77:
-            put(f'{place}/{group}', TEXTS[0])
-            os.chown(f'{place}/{group}', 0, group)
-            os.chmod(f'{place}/{group}', 0o664)
-        wait_for_age(y, f'{place}/77')
-        with reader(y, f'..{place}/0') as g:
+        for name, group in ('roots', 0), ('groups', 77), ('named', 0):
+            put(f'{place}/{name}', TEXTS[0])
+            os.chown(f'{place}/{name}', 0, group)
+            os.chmod(f'{place}/{name}', 0o664)
+        os.setxattr(f'{place}/named', 'system.posix_acl_access', USER_77_WRITES)
+        wait_for_age(y, f'{place}/named')
+        with reader(y, f'..{place}/roots') as g:
             assert_from_twin(y, g, 0, 1000000)
-        with reader(y, f'..{place}/77') as g:
-            before = read_by_shepherd(y, g)
-            assert g('sum_of(fd, 1000000)') == zlib.crc32(TEXTS[0])
-            assert read_by_shepherd(y, g) - before > len(TEXTS[0]) / 2, 'the host has read a file that others may write'
+        for name in 'groups', 'named':
+            with reader(y, f'..{place}/{name}') as g:
+                before = read_by_shepherd(y, g)
+                assert g('sum_of(fd, 1000000)') == zlib.crc32(TEXTS[0])
+                assert read_by_shepherd(y, g) - before > len(TEXTS[0]) / 2, f'the host has read "{name}", which others may write'
 
 
 def twin_differs(y: Yard) -> None:
@@ -291,6 +333,7 @@ CASES = {
     **{f'{kind}-cut': (kind, functools.partial(cut, kind)) for kind in MAKE},
     'full-before-write': ('tmpfs', full_before_write),
     **{f'{kind}-far': (kind, functools.partial(far, kind)) for kind in ('ext4', 'tmpfs')},
+    'late-error': ('ext4', late_error), 'late-error-untold': ('ext4', late_error_untold),
     'quota': ('btrfs', functools.partial(quota, os.O_CREAT)), 'quota-temporary': ('btrfs', functools.partial(quota, os.O_TMPFILE)),
     'one-inode-shared': ('btrfs', one_inode_shared), 'one-inode-twin': ('btrfs', one_inode_twin),
     'twin-read': ('btrfs', twin_read), 'twin-differs': ('btrfs', twin_differs),
