@@ -21,6 +21,7 @@
 #include "served.h"
 #include "start.h"
 #include "twins.h"
+#include "young.h"
 #include "family.h"
 
 #include <errno.h>
@@ -361,5 +362,5 @@ int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)
 	count_wait(a, &asked, m.data.len);
 	/* Who waits for a page that has not come asks for it again. */
 	(void)ioctl(a->uffd, UFFDIO_WAKE, &(struct uffdio_range){asked.start, asked.end - asked.start});
-	return r;
+	return r < 0 && a->maker ? young_needs_agent(a) : r; /* it may have been killed, and its maker goes on */
 }

@@ -315,7 +315,7 @@ static int forget_maker(struct agent *a)
 	a->maps_fd = -1;
 	(void)close(a->pagemap);
 	a->pagemap = pages_open(a->family->members[a->family->slot].guest);
-	return a->pagemap < 0 ? a->pagemap : loop_new(&a->loop);
+	return a->pagemap < 0 && a->pagemap != -ESRCH ? a->pagemap : loop_new(&a->loop);
 }
 
 /* All that we know of the guest is right for its child, too, but for what is a process's own. */
@@ -376,6 +376,8 @@ static void become_child_agent(struct agent *a, const struct guest_fork *f, cons
 		r = adopt_child(a, f, child, regs);
 	if (r == 0)
 		r = own_clock(a);
+	if (r == -ESRCH) /* it has just been killed, which its shepherd has yet to hear: stops.c */
+		r = 0;
 	if (r == 0) {
 		windows_forget(a);
 		direct_forget(a);

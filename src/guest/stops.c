@@ -9,6 +9,7 @@
 #include "calls.h"
 #include "cpu_faults.h"
 #include "detours.h"
+#include "family.h"
 #include "files.h"
 #include "futex_realtime.h"
 #include "futex_restart.h"
@@ -82,21 +83,22 @@ int agent_resume(struct agent *a)
 	return r;
 }
 
-static void guest_died(struct guest_thread *g) __attribute__((noreturn));
-static void guest_died(struct guest_thread *g)
+void agent_guest_died(struct agent *a, int status)
 {
-	struct wire_guest_died m = {.status = g->t.status};
-	struct agent *a = g->a;
+	struct wire_guest_died m = {.status = status};
 
 	if (a->link && wire_guest_died_encode(&m, link_out(a->link)) == 0)
 		(void)agent_send(a);
-	agent_end(a, !a->link, "guest %d was killed on this node (status %#x)", a->home_pid, g->t.status);
+	agent_end(a, !a->link, "guest %d was killed on this node (status %#x)", a->home_pid, status);
 }
 
 static void thread_ended(struct guest_thread *g)
 {
+	/* A child's shepherd would try for long to reach an agent that has gone. It finds out at GO. */
+	if (g->a->family->born && g->a->state < AGENT_READY)
+		return;
 	if (g->phase != THREAD_LEAVES)
-		guest_died(g);
+		agent_guest_died(g->a, g->t.status);
 	thread_remove(g);
 }
 

@@ -154,6 +154,54 @@ static void forget_young(struct guest_young *y)
 	agent_note_stop(lender);
 }
 
+/* Nothing of it is left here when its maker goes on. */
+static int reap_young(struct guest_young *y, bool kills)
+{
+	struct guest_thread *g = thread_of(y);
+	struct agent *a = y->a->maker;
+	uint64_t deadline = clock_mono_ns() + AGENT_STEP_NS;
+	int r = 0;
+
+	if (kills)
+		(void)kill(g->t.pid, SIGKILL);
+	while (r == 0 && g->t.stop != TRACEE_ENDED)
+		r = tracee_wait(&g->t, deadline);
+	family_give_back(a, y->fork.slot);
+	forget_young(y);
+	return r;
+}
+
+static int say_fork_end(struct agent *a, int64_t pid, int error)
+{
+	int r = wire_fork_end_encode(&(struct wire_fork_end){.pid = pid, .error = error}, link_out(a->link));
+
+	return r < 0 ? r : agent_send(a);
+}
+
+/* It ends here, and home does not know that yet. */
+static int lose_young(struct guest_young *y)
+{
+	struct wire_young_gone m = {.pid = y->fork.pid};
+	struct agent *a = y->a->maker;
+	int r = 0;
+
+	if (y->phase == YOUNG_LIVES || y->phase == YOUNG_GROWS)
+		r = wire_young_gone_encode(&m, link_out(a->link)) < 0 ? -ENOMEM : agent_send(a);
+	else if (y->phase != YOUNG_ENDS) /* it has its shepherd, which waits for a word */
+		r = say_fork_end(a, m.pid, -ESRCH);
+	return r < 0 ? r : reap_young(y, thread_of(y)->t.stop != TRACEE_ENDED);
+}
+
+/* Any step may fail for one that has just been killed here, as for lack of memory. Its maker need not end with it. */
+static int spare_maker(struct agent *a, int64_t pid, int r)
+{
+	struct guest_young *y = r < 0 && r != -EPROTO ? find_at_home(a, pid) : NULL;
+
+	if (y && r != -ESRCH)
+		log_warn("process %d cannot be looked after, and is ended: %s", y->fork.pid, strerror(-r));
+	return y ? lose_young(y) : r;
+}
+
 /* ---- growing ---------------------------------------------------------------------------------------------------- */
 
 static void fail_agent(struct agent *a, int r) __attribute__((noreturn));
@@ -236,13 +284,6 @@ int young_wanted(struct agent *a, const uint8_t *body, size_t n)
 
 	y = r == 0 ? find_at_home(a, m.pid) : NULL;
 	return y ? ask_to_grow(y) : r;
-}
-
-static int say_fork_end(struct agent *a, int64_t pid, int error)
-{
-	int r = wire_fork_end_encode(&(struct wire_fork_end){.pid = pid, .error = error}, link_out(a->link));
-
-	return r < 0 ? r : agent_send(a);
 }
 
 static void on_daemon_time(void *arg)
@@ -328,7 +369,7 @@ int young_grown(struct agent *a, const uint8_t *body, size_t n)
 	y->fork.link_id = m.link_id;
 	y->fork.psk_len = m.psk.len;
 	memcpy(y->fork.psk, m.psk.data, m.psk.len);
-	return come_to_stop(y);
+	return spare_maker(a, m.pid, come_to_stop(y));
 }
 
 void young_inherit(struct agent *a, struct guest_young *y)
@@ -345,26 +386,9 @@ void young_inherit(struct agent *a, struct guest_young *y)
 
 /* ---- its end ---------------------------------------------------------------------------------------------------- */
 
-/* Nothing of it is left here when its maker goes on. */
-static int reap_young(struct guest_young *y, bool kills)
-{
-	struct guest_thread *g = thread_of(y);
-	struct agent *a = y->a->maker;
-	uint64_t deadline = clock_mono_ns() + AGENT_STEP_NS;
-	int r = 0;
-
-	if (kills)
-		(void)kill(g->t.pid, SIGKILL);
-	while (r == 0 && g->t.stop != TRACEE_ENDED)
-		r = tracee_wait(&g->t, deadline);
-	family_give_back(a, y->fork.slot);
-	forget_young(y);
-	return r;
-}
-
 int young_gone(struct agent *a, const uint8_t *body, size_t n)
 {
-	const struct agent_call *c;
+	struct agent_call *c;
 	struct wire_young_gone m;
 	struct guest_young *y;
 	int r = wire_young_gone_decode(&m, body, n);
@@ -376,30 +400,22 @@ int young_gone(struct agent *a, const uint8_t *body, size_t n)
 	if (y->lender || c->phase != CALL_AT_HOME || sysc_row(c->nr)->cls != SYSC_EXIT)
 		return reap_young(y, true);
 	y->phase = YOUNG_ENDS; /* nobody waits for that: young_stops() */
+	c->phase = CALL_NONE; /* if it was killed at home first, a shepherd that moves its maker gives this call back */
 	return agent_answer(y->a, c->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
 }
 
 static int handle_stop(struct guest_young *y)
 {
-	struct agent *a = y->a->maker;
-	struct wire_young_gone m = {.pid = y->fork.pid};
 	int r;
 
-	if (thread_of(y)->t.stop == TRACEE_ENDED && y->phase == YOUNG_ENDS)
-		return reap_young(y, false);
+	if (thread_of(y)->t.stop == TRACEE_ENDED)
+		return lose_young(y);
 	r = agent_answer_again(thread_of(y));
-	if (r < 0)
-		return r;
-	if (thread_of(y)->t.stop != TRACEE_ENDED) {
-		if (y->phase == YOUNG_GROWN)
-			y->phase = YOUNG_STANDS;
-		return ask_to_grow(y); /* for a fault, which its own agent will see again */
-	}
-	if (y->phase == YOUNG_LIVES || y->phase == YOUNG_GROWS)
-		r = wire_young_gone_encode(&m, link_out(a->link)) < 0 ? -ENOMEM : agent_send(a);
-	else /* it has its shepherd, which waits for a word */
-		r = say_fork_end(a, m.pid, -ESRCH);
-	return r < 0 ? r : reap_young(y, false);
+	if (r < 0 || thread_of(y)->t.stop == TRACEE_ENDED)
+		return r < 0 ? r : -ESRCH;
+	if (y->phase == YOUNG_GROWN)
+		y->phase = YOUNG_STANDS;
+	return ask_to_grow(y); /* for a fault, which its own agent will see again */
 }
 
 void young_stops(struct agent *a)
@@ -408,8 +424,10 @@ void young_stops(struct agent *a)
 	int r;
 
 	for (struct guest_young *y = a->young; y; y = next) {
+		pid_t pid = y->fork.pid;
+
 		next = y->next;
-		r = tracee_poll(&thread_of(y)->t) > 0 ? handle_stop(y) : 0;
+		r = tracee_poll(&thread_of(y)->t) > 0 ? spare_maker(a, pid, handle_stop(y)) : 0;
 		if (r < 0)
 			fail_agent(a, r);
 	}
@@ -539,7 +557,7 @@ void young_take_call(struct guest_young *y, const struct seccomp_notif *req)
 	int r;
 
 	thread_of(y)->answer.id = req->id;
-	r = dispatch_call(y, req);
+	r = spare_maker(a, y->fork.pid, dispatch_call(y, req));
 	if (r < 0)
 		fail_agent(a, r);
 }
@@ -564,7 +582,7 @@ int young_reply(struct agent *a, const struct wire_reply *m)
 	if (!g || g->call.phase != CALL_AT_HOME || m->seq != g->call.seq)
 		return 0; /* to what nobody waits for */
 	if (m->ret != 0 || !sysc_begins_program(g->call.nr, g->call.args))
-		return take_reply(y, m);
+		return spare_maker(a, m->tid, take_reply(y, m));
 	y->phase = YOUNG_ENDS; /* the program runs at home */
 	return reap_young(y, true);
 }

@@ -15,6 +15,7 @@
 #include "deputy.h"
 #include "direct.h"
 #include "exec.h"
+#include "fork.h"
 #include "link.h"
 #include "orders.h"
 #include "postcopy.h"
@@ -33,7 +34,6 @@
 #include "../wire/reasons.h"
 
 #define END_NS (60 * NSEC_PER_SEC) /* a core dump may take its time */
-#define EXITING 4U /* PF_EXITING of the flags in /proc/PID/stat, linux/sched.h */
 
 /* It only grows. */
 enum fate {
@@ -122,14 +122,11 @@ static void reap_threads(struct shepherd *s)
 
 bool deputy_ends(const struct shepherd *s)
 {
-	struct proc_stat st;
-
 	for (size_t i = 0; i < s->threads_n; i++) {
 		if (s->threads[i]->t.end == END_HELD)
 			return true;
 	}
-	return proc_read_stat(s->pid, &st) < 0 || st.state == 'Z' || st.state == 'X' || (st.flags & EXITING) ||
-	       inspect_pending(s->pid, SIGKILL);
+	return inspect_ends(s->pid);
 }
 
 static void kill_process(struct shepherd *s)
@@ -195,6 +192,7 @@ void end_run(struct shepherd *s)
 		reap_threads(s);
 		leave_host(s);
 	}
+	fork_end_unlinked(s);
 	shepherd_end(s, HELPER_END_DONE, 0, "process %d (%s) has ended (status %#x)", s->pid, s->facts.comm,
 		     main_tracee(s)->status);
 }

@@ -49,6 +49,7 @@
 #include "../base/fault.h"
 #include "../base/file.h"
 #include "../base/log.h"
+#include "../base/sock.h"
 #include "../image/handover.h"
 #include "../wire/reasons.h"
 
@@ -109,9 +110,37 @@ static int link_up(struct shepherd *s, struct err *e)
 		e->code = 0;
 		(void)poll(NULL, 0, AGAIN_MS);
 	}
+	return r;
+}
+
+static int begin_guest(struct shepherd *s, struct err *e)
+{
+	int r = link_up(s, e);
+
 	if (r == 0 && fault_point(FAULT_SHEP_BIRTH) < 0)
 		r = err_set(e, -EIO, "fault point shep-birth");
 	return r < 0 ? r : shepherd_go(s, s->link, e);
+}
+
+/* *ret: the host's error. False: our maker's shepherd has ended, or says nothing. */
+static bool take_word(struct shepherd *s, int *ret)
+{
+	_cleanup_close_ int fd = s->birth->word;
+
+	s->birth->word = 0;
+	loop_remove(take_ptr(s->birth->watch));
+	return sock_wait(fd, POLLIN, clock_mono_ns() + LINK_NS) > 0 &&
+	       recv(fd, ret, sizeof(*ret), MSG_DONTWAIT) == sizeof(*ret);
+}
+
+/* Its agent would wait for the link until its deadline, and with it a maker that has lent the process its memory. */
+void fork_end_unlinked(struct shepherd *s)
+{
+	struct err e = {0};
+	int error;
+
+	if (s->birth->word && take_word(s, &error) && !error && link_up(s, &e) == 0)
+		shepherd_kill_guest(s->link);
 }
 
 /* The host has it, or cannot. */
@@ -121,17 +150,16 @@ static void on_word(void *arg, int fd, uint32_t events)
 	struct err e = {0};
 	int error;
 
+	(void)fd;
 	(void)events;
-	if (recv(fd, &error, sizeof(error), MSG_DONTWAIT) != sizeof(error))
+	if (!take_word(s, &error))
 		deputy_lost(s, "its maker was lost in the midst of its birth");
-	loop_remove(s->birth->watch);
-	(void)close(fd);
 	if (error) {
 		(void)kill(s->pid, SIGKILL);
 		process_ended(s);
 	}
-	if (link_up(s, &e) < 0)
-		deputy_lost(s, e.text);
+	if (begin_guest(s, &e) < 0)
+		deputy_lost_for(s, e.reason == REASON_HOST_KILLED ? e.reason : REASON_LINK_LOST, e.text);
 	if (let_go(s) < 0)
 		deputy_lost(s, "the deputy cannot be resumed");
 	shepherd_watch_link(s);
@@ -204,7 +232,7 @@ static int adopt_child(struct shepherd *s, const struct tracee *t, const struct 
 	s->pid = t->pid;
 	s->start_time = st.start_time;
 	s->facts.inner_pid = t->pid;
-	return deputy_idle(d);
+	return 0;
 }
 
 static void become_child_shepherd(struct shepherd *s, const struct place *at, bool shares, const struct tracee *t,
@@ -216,6 +244,7 @@ static void become_child_shepherd(struct shepherd *s, const struct place *at, bo
 
 	forget_maker(s);
 	s->shares = shares;
+	s->birth->word = fd;
 	r = loop_new(&s->loop);
 	if (r == 0)
 		r = shepherd_begin(s);
@@ -234,6 +263,8 @@ static void become_child_shepherd(struct shepherd *s, const struct place *at, bo
 		log_error("process %d has no shepherd: %s", t->pid, strerror(-r));
 		_exit(1);
 	}
+	if (deputy_idle(s->threads[0]) < 0) /* as when it has just been killed */
+		deputy_lost(s, "the deputy cannot be resumed");
 	shepherd_unwind(); /* else each generation would stand on the stack of all earlier ones */
 }
 
@@ -269,14 +300,12 @@ static int make_process(struct deputy *d, uint64_t flags, int64_t *pid)
 	return r < 0 ? r : tracee_fork_as(&d->t, pid, at, sizeof(args));
 }
 
-/* The kernel's part: a task that is traced by us, and sleeps. */
-static int fork_deputy(struct deputy *d, uint64_t flags, struct tracee *child, int64_t *pid)
+/* The new task is traced by us, and is to sleep. -ESRCH: somebody has killed it already. */
+static int take_child(struct deputy *d, struct tracee *child)
 {
 	struct user_regs_struct regs = deputy_asleep(d);
-	int r = make_process(d, flags, pid);
+	int r;
 
-	if (r < 0 || *pid < 0)
-		return r;
 	tracee_init_child(child, d->t.child, &d->t);
 	r = tracee_wait(child, clock_mono_ns() + STEP_NS);
 	if (r == 0 && child->stop == TRACEE_ENDED)
@@ -298,7 +327,8 @@ int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct she
 		return -EIO;
 	r = handover_fork(&t, &h, &e);
 	if (r < 0) {
-		log_warn("%s", e.text);
+		if (r != -ESRCH) /* else somebody has killed it */
+			log_warn("%s", e.text);
 		return r;
 	}
 	if (h.new_process)
@@ -356,7 +386,7 @@ int fork_process(struct deputy *d)
 	c = calloc(1, sizeof(*c));
 	if (!c)
 		return -ENOMEM;
-	r = fork_deputy(d, flags & FORK_FLAGS, &child, &pid);
+	r = make_process(d, flags & FORK_FLAGS, &pid);
 	if (r < 0 || pid < 0) {
 		free(c);
 		if (r == 0)
@@ -373,10 +403,12 @@ int fork_process(struct deputy *d)
 				     .keeps = flags & CLONE_VFORK};
 	s->children = c;
 	s->lent += c->keeps;
-	r = fault_point(FAULT_SHEP_FORK) < 0 ? -EAGAIN : bring_up(d, &child, c);
+	r = take_child(d, &child);
+	if (r == 0)
+		r = fault_point(FAULT_SHEP_FORK) < 0 ? -EAGAIN : bring_up(d, &child, c);
 	if (r < 0) { /* before the host has heard of it; it may be ours still */
 		(void)kill(c->pid, SIGKILL);
-		while (tracee_wait(&child, clock_mono_ns() + STEP_NS) == 0 && child.stop != TRACEE_ENDED)
+		while (child.stop != TRACEE_ENDED && tracee_wait(&child, clock_mono_ns() + STEP_NS) == 0)
 			;
 		r = take_back(d, c);
 		fork_forget(s, &s->children);

@@ -10,7 +10,8 @@
 struct birth {
 	uint64_t mig, link_id; /* random, as the key is */
 	uint8_t psk[32];
-	struct loop_watch *watch; /* for our maker's word that the host has the process */
+	struct loop_watch *watch; /* for our maker's word that the host has the process, */
+	int word; /* which comes by this; 0: none is awaited */
 };
 
 /* A child that is being born, is young, or still has its maker's memory. */
@@ -32,9 +33,11 @@ struct shepherd_child {
 struct shepherd_child **fork_child(struct shepherd *s, int64_t pid); /* its place in the list, which may be empty */
 void fork_forget(struct shepherd *s, struct shepherd_child **p);
 /* Gives the child, which stands with all its signals blocked, a shepherd of its own. *of: whose scratch memory and idle
- * registers it has. What its link needs is in s->birth-> Returns in the old one only; -errno: it is as it was, or has
+ * registers it has. What its link needs is in s->birth. Returns in the old one only; -errno: it is as it was, or has
  * been killed. */
 int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct shepherd_child *c) _must_check_;
+/* Our process has ended, and its end has been taken. If that was before its link was made, the host is told. */
+void fork_end_unlinked(struct shepherd *s);
 
 bool fork_permitted(uint64_t flags); /* those of a CALL for a new process */
 int fork_process(struct deputy *d)

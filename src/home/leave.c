@@ -300,6 +300,8 @@ int shepherd_go(struct shepherd *s, struct link *link, struct err *e)
 	if (r == 0)
 		r = shepherd_recv(link, &h, &body, deadline, e);
 	s->freeze_ns = clock_mono_ns() - s->frozen_ns;
+	if (r == 0 && h.type == WIRE_GUEST_DIED)
+		r = err_reason(e, REASON_HOST_KILLED, -EIO, "the guest was killed on its host");
 	if (r == 0 && h.type != WIRE_STARTED)
 		r = err_reason(e, REASON_PROTOCOL, -EPROTO, "the agent answers GO with %s", wire_type_name(h.type));
 	return r;

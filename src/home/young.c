@@ -196,8 +196,9 @@ static int give_shepherd(struct shepherd *s, struct shepherd_child *c)
 		(void)poll(NULL, 0, AGAIN_MS);
 		r = fork_give_shepherd(c->young, &c->young->t, c);
 	}
-	if (r < 0) {
+	if (r < 0 && r != -ESRCH) /* else somebody has killed it */
 		log_warn("process %d has no shepherd, and is ended: %s", c->pid, strerror(-r));
+	if (r < 0) {
 		young_kill(c);
 		return forget_ended(s, c);
 	}

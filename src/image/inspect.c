@@ -652,3 +652,11 @@ bool inspect_pending(pid_t pid, int sig)
 		return (pending >> (sig - 1)) & 1;
 	return (pending & ~number(text, "SigBlk", 16)) != 0;
 }
+
+bool inspect_ends(pid_t pid)
+{
+	struct proc_stat st;
+
+	/* In this order: the kernel takes the signal first, and sets the flag a moment later. */
+	return inspect_pending(pid, SIGKILL) || proc_read_stat(pid, &st) < 0 || (st.flags & PF_EXITING_);
+}

@@ -61,6 +61,7 @@ int inspect_read_view(const struct view *v, bool traced, struct buf *out) _must_
 
 /* Does a signal wait to be delivered to the process? sig 0: any that it does not block. False when it is gone. */
 bool inspect_pending(pid_t pid, int sig);
+bool inspect_ends(pid_t pid); /* it has been killed, exits, or has ended */
 
 /* Lists the threads of a process, the main one first. *ret is to be freed. Their number, or -ESRCH, -ENOMEM. */
 ssize_t inspect_threads(pid_t pid, pid_t **ret) _must_check_;

@@ -330,21 +330,21 @@ def one(y, name):
 
 
 @contextlib.contextmanager
-def in_handover(y, nth, text):
-    """A program on h1, its child, and the child's new shepherd, which is held at that passing of its fault point."""
+def in_handover(y, nth, text, helper='shepherd'):
+    """A program on h1, its child, and the child's new helper, which is held at that passing of its fault point."""
     def held():
-        return [pid for pid, name in promises.parts_of_test().items() if name == 'godwit-shepherd' and 'State:\tT' in promises.state(pid)]
+        return [pid for pid, name in promises.parts_of_test().items() if name == f'godwit-{helper}' and 'State:\tT' in promises.state(pid)]
     p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + text], boundaries=True)
     try:
         assert promises.at_pause(y, p) == p.pid, f'it does not begin: {p.finish(y.pump)}'
-        y.send(f'fault shepherd handover:{nth}:hold')
+        y.send(f'fault {helper} handover:{nth}:hold')
         assert y.move(p.pid, 'h1')[0] == 0, 'it is not moved'
-        y.send('fault shepherd -')
+        y.send(f'fault {helper} -')
         p.go(p.pid)
-        own = promises.wait_until('a shepherd has come to its fault point', held, 60, y.pump)[0]
+        own = promises.wait_until('a helper has come to its fault point', held, 60, y.pump)[0]
         yield p, p.descendants()[1], own
     finally:
-        y.send('fault shepherd -')
+        y.send(f'fault {helper} -')
         p.close()
 
 
@@ -374,10 +374,22 @@ def stopped_in_handover(y):
         assert got == (0, b'19\n-9\n'), got
 
 
+def killed_in_handover(y):
+    """A child with its maker's memory is killed when it has a shepherd, but no link yet. Its agent would wait 30 s for that."""
+    text = "os.mkfifo('f'); pause()\nsay(end(os.posix_spawn('/bin/true', ['true'], {}, file_actions=[(os.POSIX_SPAWN_OPEN, 0, 'f', 0, 0)])))"
+    with in_handover(y, 1, text, 'agent') as (p, child, own):
+        os.kill(child, signal.SIGKILL)
+        promises.wait_until('its shepherd has let it end', lambda: 'TracerPid:\t0' in promises.state(child), 60, y.pump)
+        os.kill(own, signal.SIGCONT)
+        got = p.finish(y.pump, 20)
+        assert got == (0, b'-9\n'), got
+
+
 def run(argv):
     y = promises.start_yard()
     cases = {name: lambda name=name: one(y, name) for name in CASES}
-    cases |= {'ordered-in-handover': lambda: ordered_in_handover(y), 'stopped-in-handover': lambda: stopped_in_handover(y)}
+    cases |= {'ordered-in-handover': lambda: ordered_in_handover(y), 'stopped-in-handover': lambda: stopped_in_handover(y),
+              'killed-in-handover': lambda: killed_in_handover(y)}
     promises.each_case(y, [(name, cases[name]) for name in promises.names_of(argv) or cases])
 
 

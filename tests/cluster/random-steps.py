@@ -1,14 +1,16 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Programs that take random steps give the same on hosts as at home: with files that are lent, written ahead, direct or temporary
-(tests/lib/random-io.c), and with signals, masks and ids (random-signals.c).
+(tests/lib/random-io.c), with signals, masks and ids (random-signals.c), and with children that are killed young (random-births.c).
 
 A program goes back to a host whenever it has come home. In half of the rounds it is also moved at random moments.
 
   random-steps.py [--seed N] [PROGRAM...]      GODWIT_ROUNDS=N (4; GODWIT_FULL=1: 400)
 """
+import contextlib
 import itertools
 import os
+import signal
 import sys
 import time
 
@@ -17,20 +19,21 @@ import promises  # noqa: E402
 import yard  # noqa: E402
 
 ROUNDS = int(os.environ.get('GODWIT_ROUNDS', 400 if 'GODWIT_FULL' in os.environ else 4))
-STEPS = {'random-io': 1000, 'random-signals': 600}
+STEPS = {'random-io': 1000, 'random-signals': 600, 'random-births': 100}
+USERS = {'random-births': 65534}
 
 
-def away(y, argv, rng, restless):
+def away(y, argv, user, rng, restless, meanwhile=None):
     """(exit code, output)"""
-    p = promises.Program(argv, keep_running=True)
+    p = promises.Program(argv, keep_running=True, user=user)
     y.ended.pop(p.pid, None)
     trips, due = 0, 0
 
     def keep_away(timeout):
         nonlocal trips, due
-        y.pump(timeout)
+        y.pump(meanwhile(p) if meanwhile else timeout)
         if promises.trips(y, p) > trips or (restless and time.monotonic() > due):
-            trips, due = promises.trips(y, p), time.monotonic() + rng.random() / 4
+            trips, due = promises.trips(y, p), time.monotonic() + rng.random() ** 3 / 4
             y.move(p.pid, rng.choice(promises.HOSTS))
     try:
         promises.wait_until('it is on a host', lambda: y.move(p.pid, 'h1')[0] == 0, 60, y.pump)
@@ -41,20 +44,35 @@ def away(y, argv, rng, restless):
 
 def one(y, rng, name, seed, direct, restless):
     argv = [f'{yard.BUILD}/tests/lib/{name}', str(seed), str(STEPS[name])]
-    want = promises.unmoved(argv)
+    want = promises.unmoved(argv, user=USERS.get(name))
     assert want[0] == 0 and want[1].count(b'step') >= STEPS[name], f'it fails at home: {want[0]} {want[1][-200:]}'
     y.send(f'direct {direct}')
-    got = away(y, argv, rng, restless)
+    got = away(y, argv, USERS.get(name), rng, restless)
     lines = want[1].decode().splitlines()
     for i, (ours, homes) in enumerate(itertools.zip_longest(got[1].decode().splitlines(), lines)):
         assert ours == homes, '\n'.join([f'"{ours}" instead of "{homes}"; exit code {got[0]}. Before that:', *lines[max(i - 8, 0):i], ''])
+
+
+def with_killer(y, rng, seed, on_host):
+    """Somebody kills its children at home, or their guests, as a host without memory would. It takes all its steps all the same."""
+    def kill_children(p):
+        with contextlib.suppress(AssertionError, OSError):  # it is not away, or they have gone
+            for child in promises.descendants([promises.guest_of(y, p.pid)])[1:] if on_host else p.descendants()[1:]:
+                os.kill(child, signal.SIGKILL)
+        return rng.random() / 200
+    steps = STEPS['random-births']
+    code, said = away(y, [f'{yard.BUILD}/tests/lib/random-births', str(seed), str(steps)], USERS['random-births'], rng, False, kill_children)
+    assert code == 0 and said.count(b'step') == steps, f'exit code {code}: {said[-200:]}'
 
 
 def run(argv):
     rng = promises.seed_of(argv)
     y = promises.start_yard()
     rounds = [(name, rng.randrange(1 << 30), ('no', 'yes')[i % 2], i % 4 > 1) for name in promises.names_of(argv) or STEPS for i in range(ROUNDS)]
-    promises.each_case(y, [(f'{r[0]} {r[1]}, direct = {r[2]}{", moved" * r[3]}', lambda r=r: one(y, rng, *r)) for r in rounds])
+    cases = [(f'{r[0]} {r[1]}, direct = {r[2]}{", moved" * r[3]}', lambda r=r: one(y, rng, *r)) for r in rounds]
+    killed = [(seed, direct == 'yes') for name, seed, direct, restless in rounds if name == 'random-births' and restless]
+    cases += [(f'random-births {k[0]}, killed {("at home", "on its host")[k[1]]}', lambda k=k: with_killer(y, rng, *k)) for k in killed]
+    promises.each_case(y, cases)
 
 
 promises.main(run)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 yard = executable('yard', 'yard.c', dependencies : [base_dep, wire_dep, syscalls_dep, launch_dep])
 watcher = executable('watcher', 'watcher.c')
-foreach name : ['random-io', 'random-signals']
+foreach name : ['random-births', 'random-io', 'random-signals']
   executable(name, name + '.c', link_args : '-pthread')
 endforeach
 shared_module('clock-lies', 'clock-lies.c', name_prefix : '', override_options : ['b_sanitize=none'])

@@ -84,7 +84,7 @@ static char **new_arguments(void)
 	return argv;
 }
 
-static void spawn(const posix_spawn_file_actions_t *actions, const posix_spawnattr_t *attributes)
+static inline void spawn(const posix_spawn_file_actions_t *actions, const posix_spawnattr_t *attributes)
 {
 	pid_t pid;
 
@@ -104,7 +104,7 @@ static const struct step *some_step(const struct step *steps, size_t n)
 }
 
 /* A child takes some of these steps. Then it prints them, or executes the program. */
-static void in_child(const struct step *steps, size_t n)
+static inline void in_child(const struct step *steps, size_t n)
 {
 	pid_t pid = fork_anew();
 

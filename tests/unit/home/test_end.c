@@ -16,6 +16,7 @@
 #include "../../../src/home/deputy.h"
 #include "../../../src/home/direct.h"
 #include "../../../src/home/exec.h"
+#include "../../../src/home/fork.h"
 #include "../../../src/home/link.h"
 #include "../../../src/home/orders.h"
 #include "../../../src/home/postcopy.h"
@@ -86,6 +87,10 @@ bool direct_is_written(const struct shepherd *s)
 }
 
 void direct_await_end(struct shepherd *s)
+{
+}
+
+void fork_end_unlinked(struct shepherd *s)
 {
 }
 

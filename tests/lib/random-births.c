@@ -1,0 +1,321 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Makes children in all ways, and kills, stops or outlives them at any moment of their first milliseconds
+ * (random-steps.h).
+ * Promise: the output follows from the arguments alone, as a child that is to get a signal never ends by itself.
+ * Must not: be run by root, whom no limit on processes binds.
+ */
+#include <fcntl.h>
+#include <pthread.h>
+#include <sched.h>
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+
+#include "random-steps.h"
+
+#define PAGE 4096
+#define PAGES 64
+#define SIBLINGS 4
+
+enum pastime { COMPUTES, LOOKS, OPENS, MASKS, TOUCHES, WRITES, SLEEPS, EXECUTES, FAILS_TO_EXECUTE, PASTIMES };
+
+static const int deadly[] = {SIGKILL, SIGKILL, SIGKILL, SIGTERM, SIGINT, 40};
+static char sleep_path[] = "/bin/sleep", long_time[] = "1000", *sleeper[] = {sleep_path, long_time, NULL};
+static const volatile char *mapped; /* PAGES pages of the file, each of which begins with its number */
+static volatile pid_t lent_to;
+static int file, null;
+
+static void compute(uint64_t steps)
+{
+	for (volatile uint64_t i = 0; i < steps; i++)
+		;
+}
+
+/* From nothing to some 30 ms, mostly little. */
+static uint64_t a_while(void)
+{
+	return below(2ULL << below(25));
+}
+
+static bool pages_are_right(void)
+{
+	for (int i = PAGES - 1; i >= 0; i -= 7) {
+		if (mapped[(size_t)i * PAGE] != i)
+			return false;
+	}
+	return true;
+}
+
+static void spend_time(enum pastime how)
+{
+	sigset_t set;
+	struct stat st;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGTERM);
+	if (how == LOOKS)
+		(void)stat("/", &st);
+	if (how == OPENS)
+		(void)close(open("/etc/passwd", O_RDONLY));
+	if (how == MASKS)
+		(void)(sigprocmask(SIG_BLOCK, &set, NULL) || getppid() < 0 || sigprocmask(SIG_UNBLOCK, &set, NULL));
+	if (how == TOUCHES && !pages_are_right())
+		_exit(3);
+	if (how == WRITES)
+		(void)!write(null, "x", 1);
+	if (how == SLEEPS)
+		(void)pause();
+	if (how == EXECUTES || how == FAILS_TO_EXECUTE)
+		(void)execv(how == EXECUTES ? sleeper[0] : "/none", sleeper);
+}
+
+/* Chance is the parent's, so that a child of vfork() changes nothing. */
+struct life {
+	enum pastime first, then;
+	uint64_t times;
+};
+
+static struct life some_life(void)
+{
+	return (struct life){(enum pastime)below(PASTIMES), (enum pastime)below(PASTIMES), below(20)};
+}
+
+static int live(void *arg)
+{
+	const struct life *l = arg;
+
+	for (uint64_t i = 0;; i++)
+		spend_time(i < l->times ? l->first : l->then);
+	return 0;
+}
+
+static pid_t endless_child(void)
+{
+	struct life l = some_life();
+	pid_t pid = -1;
+
+	if (below(6) == 0)
+		return (errno = posix_spawn(&pid, sleeper[0], NULL, NULL, sleeper, environ)) ? -1 : pid;
+	pid = fork();
+	if (pid == 0)
+		_exit(live(&l));
+	return pid;
+}
+
+static void end_child(pid_t pid)
+{
+	int signo = PICK(deadly);
+
+	(void)noted(pid > 0 ? kill(pid, signo) : -1);
+	note_end(pid);
+}
+
+static void killed(void)
+{
+	pid_t pid = endless_child();
+
+	compute(a_while());
+	end_child(pid);
+}
+
+static void siblings(void)
+{
+	pid_t pids[SIBLINGS];
+
+	for (int i = 0; i < SIBLINGS; i++)
+		pids[i] = endless_child();
+	for (int i = 0, first = (int)below(SIBLINGS); i < SIBLINGS; i++)
+		end_child(pids[(first + i) % SIBLINGS]);
+}
+
+static void stopped(void)
+{
+	pid_t pid = endless_child();
+	int status = 0;
+
+	compute(a_while());
+	if (noted(pid > 0 ? kill(pid, SIGSTOP) : -1) < 0)
+		return;
+	(void)noted(waitpid(pid, &status, WUNTRACED) < 0 ? -1 : status);
+	(void)noted(kill(pid, SIGCONT));
+	(void)noted(waitpid(pid, &status, WCONTINUED) < 0 ? -1 : status);
+	end_child(pid);
+}
+
+/* Either may come first. */
+static void killed_as_it_ends(void)
+{
+	uint64_t its = a_while() / 16, mine = a_while() / 16;
+	bool executes = below(2);
+	pid_t pid = fork();
+	int status = 0;
+
+	if (pid == 0) {
+		compute(its);
+		_exit(executes ? execl("/bin/false", "false", NULL) : 1);
+	}
+	compute(mine);
+	(void)noted(pid > 0 && kill(pid, SIGKILL) == 0 && waitpid(pid, &status, 0) == pid &&
+		    (status == SIGKILL || status == 1 << 8));
+}
+
+static void *kill_borrower(void *arg)
+{
+	while (!lent_to)
+		(void)sched_yield();
+	compute(*(const uint64_t *)arg);
+	return lent_to > 0 && kill(lent_to, SIGKILL) == 0 ? arg : NULL;
+}
+
+static int borrow(void *arg)
+{
+	lent_to = (pid_t)syscall(SYS_getpid);
+	return live(arg);
+}
+
+/* Its maker stands still, so another thread ends it. */
+static void killed_with_our_memory(void)
+{
+	static char stack[64 << 10] __attribute__((aligned(16)));
+	struct life l = some_life();
+	uint64_t delay = a_while();
+	pthread_t killer;
+	pid_t pid;
+
+	lent_to = 0;
+	if (noted(pthread_create(&killer, NULL, kill_borrower, &delay)))
+		return;
+	pid = clone(borrow, stack + sizeof(stack), CLONE_VM | CLONE_VFORK | SIGCHLD, &l);
+	if (!lent_to)
+		lent_to = -1;
+	(void)noted(pthread_join(killer, NULL));
+	note_end(pid);
+}
+
+static void map_file(void)
+{
+	mapped = mmap((void *)mapped, (size_t)PAGES * PAGE, PROT_READ, MAP_PRIVATE | (mapped ? MAP_FIXED : 0), file, 0);
+	if (mapped == MAP_FAILED)
+		_exit(2);
+}
+
+/* The child has pages of a file that nobody has touched, and its maker puts something else in their place. */
+static void mapped_over(void)
+{
+	uint64_t delay = a_while();
+	int other = open("/bin/sleep", O_RDONLY);
+	pid_t pid;
+
+	map_file();
+	pid = fork();
+	if (pid == 0) {
+		compute(delay);
+		_exit(pages_are_right());
+	}
+	(void)noted(mmap((void *)mapped, (size_t)PAGES * PAGE, PROT_READ, MAP_PRIVATE | MAP_FIXED, other, 0) == mapped);
+	(void)close(other);
+	note_end(pid);
+	map_file();
+}
+
+static void orphan(void)
+{
+	uint64_t delay = a_while();
+	int ends[2];
+	pid_t pid = pipe(ends) < 0 ? -1 : fork();
+	char byte = 0;
+
+	if (pid == 0 && fork() == 0) {
+		compute(delay);
+		_exit(write(ends[1], pages_are_right() ? "y" : "n", 1) != 1);
+	}
+	if (pid == 0)
+		_exit(delay & 1 ? raise(SIGKILL) : 0);
+	note_end(pid);
+	if (pid < 0)
+		return;
+	(void)close(ends[1]);
+	(void)noted(read(ends[0], &byte, 1) == 1 ? byte : 0);
+	(void)close(ends[0]);
+}
+
+static void crashes(void)
+{
+	uint64_t delay = a_while();
+	pid_t pid = fork();
+
+	if (pid == 0) {
+		compute(delay);
+		*(volatile char *)mapped = 1;
+	}
+	note_end(pid);
+}
+
+static void told_ids(void)
+{
+	pid_t ours = 0, its = 0;
+	pid_t pid = (pid_t)syscall(SYS_clone, CLONE_PARENT_SETTID | CLONE_CHILD_SETTID | SIGCHLD, 0, &ours, &its, 0);
+
+	if (pid == 0)
+		_exit(its == syscall(SYS_getpid));
+	(void)noted(ours == pid && !its);
+	note_end(pid);
+}
+
+static void *nothing(void *arg)
+{
+	return arg;
+}
+
+static void at_the_limit(void)
+{
+	struct rlimit was, none = {0};
+	pthread_t thread;
+	pid_t pid;
+
+	if (noted(getrlimit(RLIMIT_NPROC, &was)) < 0)
+		return;
+	none.rlim_max = was.rlim_max;
+	(void)noted(setrlimit(RLIMIT_NPROC, &none));
+	pid = fork();
+	if (pid == 0)
+		_exit(0);
+	note_end(pid);
+	(void)noted(posix_spawn(&pid, "/bin/true", NULL, NULL, sleeper, environ));
+	(void)noted(pthread_create(&thread, NULL, nothing, NULL));
+	(void)noted(setrlimit(RLIMIT_NPROC, &was));
+}
+
+static void begin(void)
+{
+	static char page[PAGE];
+
+	null = open("/dev/null", O_WRONLY);
+	file = open("pages", O_RDWR | O_CREAT | O_TRUNC, 0600);
+	for (page[0] = 0; page[0] < PAGES; page[0]++) {
+		if (write(file, page, PAGE) != PAGE)
+			_exit(2);
+	}
+	map_file();
+	if (setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0}) < 0)
+		_exit(2);
+}
+
+int main(int argc, char **argv)
+{
+	static const struct step steps[] = {STEP(killed, 10),
+					    STEP(siblings, 2),
+					    STEP(stopped, 3),
+					    STEP(killed_as_it_ends, 6),
+					    STEP(killed_with_our_memory, 4),
+					    STEP(mapped_over, 2),
+					    STEP(orphan, 2),
+					    STEP(crashes, 1),
+					    STEP(told_ids, 1),
+					    STEP(at_the_limit, 1)};
+
+	return take_steps(argc, argv, begin, steps, COUNT(steps));
+}
