@@ -100,11 +100,20 @@ static pid_t load_pid(const pid_t *p)
 	return __atomic_load_n(p, __ATOMIC_ACQUIRE);
 }
 
+/* Only while the place is ours: a new agent may have taken it already, and even have left it to another. */
+void family_hand_on(struct agent *a, int slot, pid_t agent)
+{
+	pid_t us = getpid();
+
+	(void)__atomic_compare_exchange_n(&a->family->members[slot].agent, &us, agent, false, __ATOMIC_RELEASE,
+					  __ATOMIC_RELAXED);
+}
+
 void family_leave(struct agent *a)
 {
 	if (!a->family->agents)
 		return;
-	__atomic_store_n(&a->family->members[a->family->slot].agent, 0, __ATOMIC_RELEASE);
+	family_give_back(a, (int)a->family->slot);
 	(void)__atomic_sub_fetch(a->family->agents, 1, __ATOMIC_SEQ_CST);
 }
 
@@ -241,5 +250,5 @@ void family_adopt(struct agent *a, int slot, pid_t guest)
 
 void family_give_back(struct agent *a, int slot)
 {
-	__atomic_store_n(&a->family->members[slot].agent, 0, __ATOMIC_RELEASE);
+	family_hand_on(a, slot, 0);
 }

@@ -59,6 +59,8 @@ int family_make_routes(struct agent *a);
 int family_listen(struct agent *a); /* to ours, in a new loop. -errno */
 int family_claim(struct agent *a); /* a free place, for an agent that is to be forked. -EAGAIN: there is none */
 void family_give_back(struct agent *a, int slot);
+/* To an agent that was just forked. Else the place would count as free if we ended before that one came to run. */
+void family_hand_on(struct agent *a, int slot, pid_t agent);
 void family_adopt(struct agent *a, int slot, pid_t guest); /* calls of that guest come to us as well */
 
 /* Nobody else of the family makes a thread or a process in between. */

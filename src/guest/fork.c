@@ -173,6 +173,15 @@ int fork_young(struct agent *a, const uint8_t *body, size_t n)
 	return 0;
 }
 
+void fork_gone(struct agent *a, int64_t pid)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		struct guest_fork *f = &a->threads[i]->fork;
+
+		f->gone |= f->active && f->young && f->pid == pid;
+	}
+}
+
 /* The kernel waits with the fork until somebody has taken its news off the descriptor. */
 static void await_news(void *arg)
 {
@@ -449,6 +458,7 @@ static int give_agent(struct agent *a, struct guest_thread *g, const struct gues
 			young_inherit(a, y);
 		become_child_agent(a, f, child, regs, h.daemon);
 	}
+	family_hand_on(a, f->slot, h.helper);
 	r = handover_introduce(&h, orders_connection(a), child->pid, f->link_id);
 	if (r == 0 && heard >= 0) {
 		g->lifeline_watch = loop_add_fd(a->loop, heard, EPOLLIN, on_released, g);
@@ -473,6 +483,12 @@ int fork_give_agent(struct guest_young *y, const struct user_regs_struct *regs)
 	return r < 0 ? r : give_agent(y->a->maker, y->lender, &y->fork, t, regs, y);
 }
 
+static void tell_maker(struct agent *a, const struct guest_fork *f)
+{
+	if (f->flags & CLONE_PARENT_SETTID)
+		(void)!agent_mem_write(a, f->parent_tid, &f->pid, sizeof(f->pid));
+}
+
 static int make_child(struct guest_thread *g, const struct guest_fork *f, const struct user_regs_struct *regs)
 {
 	struct user_regs_struct own = *regs;
@@ -480,6 +496,11 @@ static int make_child(struct guest_thread *g, const struct guest_fork *f, const 
 	struct tracee child;
 	int r;
 
+	if (f->gone) { /* as if it had been killed before its first instruction */
+		tell_maker(a, f);
+		family_give_back(a, f->slot);
+		return 0;
+	}
 	if (f->young && !(f->flags & CLONE_VM))
 		young_hide_windows(a);
 	r = fault_point(FAULT_GUEST_FORK) < 0 ? -EAGAIN : clone_guest(g, f, &child);
@@ -490,8 +511,7 @@ static int make_child(struct guest_thread *g, const struct guest_fork *f, const 
 			REG_SP(&own) = f->stack;
 		if (f->flags & CLONE_SETTLS)
 			REG_TLS(&own) = f->tls;
-		if (f->flags & CLONE_PARENT_SETTID)
-			(void)!agent_mem_write(a, f->parent_tid, &f->pid, sizeof(f->pid));
+		tell_maker(a, f);
 		r = f->young ? young_begin(g, f, &child, &own) : park_child(a, &child);
 		if (r == 0 && !f->young)
 			r = give_agent(a, g, f, &child, &own, NULL);

@@ -34,7 +34,6 @@
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../base/prompt.h"
-#include "../image/inspect.h"
 
 #define HANDSHAKE_NS (10 * NSEC_PER_SEC)
 #define SLICE_NS (NSEC_PER_SEC / 2)
@@ -255,8 +254,6 @@ static const struct message *admit_message(struct agent *a, const struct wire_he
 
 static void check_handled(struct agent *a, const struct wire_header *h, int r)
 {
-	if (r == -ESRCH && a->threads_n && inspect_ends(main_tracee(a)->pid))
-		agent_guest_died(a, SIGKILL);
 	if (r < 0)
 		agent_end(a, 1, "message %s from %s is not understood: %s", wire_type_name(h->type), a->home,
 			  strerror(-r));

@@ -26,6 +26,7 @@
 #include "../base/file.h"
 #include "../base/log.h"
 #include "../base/sock.h"
+#include "../image/inspect.h"
 #include "../wire/reasons.h"
 
 #define RECONNECT_NS (500 * NSEC_PER_MSEC)
@@ -60,6 +61,16 @@ int orders_connection(const struct agent *a)
 	return a->orders->helper;
 }
 
+/* Any step may fail for a guest that has just been killed here. Home would take that for the end of this node. */
+static void tell_if_killed(struct agent *a)
+{
+	struct err e = {0};
+
+	if (a->link && a->state >= AGENT_READY && a->threads_n && inspect_ends(main_tracee(a)->pid) &&
+	    wire_guest_died_encode(&(struct wire_guest_died){.status = SIGKILL}, link_out(a->link)) == 0)
+		(void)!link_flush(a->link, &e);
+}
+
 void agent_end(struct agent *a, int status, const char *fmt, ...)
 {
 	char text[400];
@@ -70,6 +81,8 @@ void agent_end(struct agent *a, int status, const char *fmt, ...)
 	va_end(ap);
 	a = a->maker ? a->maker : a;
 	family_leave(a);
+	if (status)
+		tell_if_killed(a);
 	if (a->orders->helper >= 0) {
 		struct wire_helper_ended m = {.pid = a->home_pid,
 					      .sentence = wire_str(text),

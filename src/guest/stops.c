@@ -83,13 +83,15 @@ int agent_resume(struct agent *a)
 	return r;
 }
 
-void agent_guest_died(struct agent *a, int status)
+static void guest_died(struct guest_thread *g) __attribute__((noreturn));
+static void guest_died(struct guest_thread *g)
 {
-	struct wire_guest_died m = {.status = status};
+	struct wire_guest_died m = {.status = g->t.status};
+	struct agent *a = g->a;
 
 	if (a->link && wire_guest_died_encode(&m, link_out(a->link)) == 0)
 		(void)agent_send(a);
-	agent_end(a, !a->link, "guest %d was killed on this node (status %#x)", a->home_pid, status);
+	agent_end(a, !a->link, "guest %d was killed on this node (status %#x)", a->home_pid, g->t.status);
 }
 
 static void thread_ended(struct guest_thread *g)
@@ -98,7 +100,7 @@ static void thread_ended(struct guest_thread *g)
 	if (g->a->family->born && g->a->state < AGENT_READY)
 		return;
 	if (g->phase != THREAD_LEAVES)
-		agent_guest_died(g->a, g->t.status);
+		guest_died(g);
 	thread_remove(g);
 }
 

@@ -10,7 +10,6 @@ void agent_stands(struct guest_thread *g); /* what a thread does that stands and
 /* For handlers: the thread stands or has ended, as its tracee says. It is looked at when they have returned. */
 void agent_note_stop(struct guest_thread *g);
 void agent_take_stops(struct agent *a); /* does that */
-void agent_guest_died(struct agent *a, int status) __attribute__((noreturn)); /* here; home is told */
 int agent_resume(struct agent *a) _must_check_; /* RESUME */
 
 #endif

@@ -393,14 +393,17 @@ int young_gone(struct agent *a, const uint8_t *body, size_t n)
 	struct guest_young *y;
 	int r = wire_young_gone_decode(&m, body, n);
 
-	y = r == 0 ? find_at_home(a, m.pid) : NULL;
-	if (!y)
+	if (r < 0)
 		return r;
+	fork_gone(a, m.pid);
+	y = find_at_home(a, m.pid);
+	if (!y)
+		return 0;
 	c = &thread_of(y)->call;
 	if (y->lender || c->phase != CALL_AT_HOME || sysc_row(c->nr)->cls != SYSC_EXIT)
 		return reap_young(y, true);
 	y->phase = YOUNG_ENDS; /* nobody waits for that: young_stops() */
-	c->phase = CALL_NONE; /* if it was killed at home first, a shepherd that moves its maker gives this call back */
+	c->phase = CALL_NONE; /* if it was killed at home first, an older shepherd may yet give this call back */
 	return agent_answer(y->a, c->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
 }
 

@@ -275,11 +275,17 @@ int call_interrupted(struct deputy *d)
 	return call_rerun(d);
 }
 
+/* A deputy forks with all signals blocked. One that has come for its process group would miss the child. */
+static bool signal_precedes_fork(const struct deputy *d)
+{
+	return d->call.m.nr == SYS_clone && !makes_thread(&d->call.m) && tracee_signal_waits(&d->t);
+}
+
 int call_stand(struct deputy *d)
 {
 	int r = deputy_stop(d);
 
-	if (r == 0 && d->signals_given != d->call.m.signals)
+	if (r == 0 && (d->signals_given != d->call.m.signals || signal_precedes_fork(d)))
 		r = signals_let_in(d); /* and with it the others that wait */
 	if (r == 0 && !d->signal)
 		r = jobctl_wait(d);
@@ -428,8 +434,9 @@ int call_refuse(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_call m;
 	int r = wire_call_decode(&m, body, n);
 
-	/* A reissued call is still the one that the kernel's code belongs to. */
-	if (r == 0)
+	/* A reissued call is still the one that the kernel's code belongs to. A call of no thread is that of a young
+	 * child that has ended, whose answer the agent would not expect. */
+	if (r == 0 && threads_find(s, (pid_t)m.tid))
 		r = send_reply(s, &m, -ERESTARTNOINTR_, (struct wire_bytes){0});
 	return r;
 }

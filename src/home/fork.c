@@ -313,6 +313,21 @@ static int take_child(struct deputy *d, struct tracee *child)
 	return r < 0 ? r : tracee_set_regs(child, &regs);
 }
 
+/* A signal for the process group may have come just before the fork. Unblocked, it would have put that off:
+ * copy_process() in kernel/fork.c. */
+static bool has_missed_signal(const struct deputy *d, const struct tracee *child)
+{
+	uint64_t sent = tracee_sent_signals(&d->t) & ~d->t.saved_mask;
+
+	for (size_t i = 0; i < d->s->threads_n; i++) { /* another thread may have taken one that ends jobs */
+		int sig = tracee_stands_before(&d->s->threads[i]->t);
+
+		if (sig == SIGHUP || sig == SIGINT || sig == SIGQUIT || sig == SIGTERM)
+			sent |= 1ULL << (sig - 1);
+	}
+	return sent && (sent & ~tracee_sent_signals(child));
+}
+
 int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct shepherd_child *c)
 {
 	const struct place at = {of->idle_regs, of->scratch, of->scratch_size};
@@ -405,7 +420,7 @@ int fork_process(struct deputy *d)
 	s->lent += c->keeps;
 	r = take_child(d, &child);
 	if (r == 0)
-		r = fault_point(FAULT_SHEP_FORK) < 0 ? -EAGAIN : bring_up(d, &child, c);
+		r = fault_point(FAULT_SHEP_FORK) < 0 || has_missed_signal(d, &child) ? -EAGAIN : bring_up(d, &child, c);
 	if (r < 0) { /* before the host has heard of it; it may be ours still */
 		(void)kill(c->pid, SIGKILL);
 		while (child.stop != TRACEE_ENDED && tracee_wait(&child, clock_mono_ns() + STEP_NS) == 0)
@@ -431,6 +446,8 @@ int fork_end(struct shepherd *s, const uint8_t *body, size_t n)
 		return r;
 	p = fork_child(s, m.pid);
 	c = *p;
+	if (!c && m.error) /* it was young, and has just been killed here */
+		return 0;
 	if (!c || (c->young ? !m.error : c->fd < 0) || m.error > 0 || m.error < -4095)
 		return -EPROTO;
 	error = (int)m.error;

@@ -62,7 +62,7 @@ static int seize(struct tracee *t)
 
 	while ((r = tracee_seize(t, &e)) == -EPERM && !has_ended(t->pid) && clock_mono_ns() < deadline)
 		(void)poll(NULL, 0, AGAIN_MS);
-	return r;
+	return r == -EPERM && has_ended(t->pid) ? -ESRCH : r;
 }
 
 /* In the new process: the task is let go by its old tracer, and taken. */

@@ -375,6 +375,22 @@ bool tracee_signal_waits(const struct tracee *t)
 	return false;
 }
 
+uint64_t tracee_sent_signals(const struct tracee *t)
+{
+	struct __ptrace_peeksiginfo_args args = {.flags = PTRACE_PEEKSIGINFO_SHARED, .nr = 32};
+	siginfo_t info[32];
+	uint64_t set = 0;
+	long n;
+
+	for (; (n = ptrace(PTRACE_PEEKSIGINFO, t->pid, &args, info)) > 0; args.off += (uint64_t)n) {
+		for (long i = 0; i < n; i++) {
+			if (info[i].si_code == SI_USER || (info[i].si_code == SI_KERNEL && info[i].si_signo != SIGALRM))
+				set |= 1ULL << (info[i].si_signo - 1);
+		}
+	}
+	return set;
+}
+
 bool tracee_fault_waits(const struct tracee *t)
 {
 	struct __ptrace_peeksiginfo_args args = {.nr = 1};

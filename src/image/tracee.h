@@ -119,6 +119,8 @@ int tracee_set_mask(struct tracee *t, uint64_t mask) _must_check_; /* its own, w
 int tracee_mask_more(struct tracee *t, uint64_t set) _must_check_;
 /* Does a signal wait for the stopped task, blocked or not? Two short calls, where inspect_pending() reads a file. */
 bool tracee_signal_waits(const struct tracee *t);
+/* Those that wait for its process and may have been for its whole group, from kill(2) or a terminal: bit N-1. */
+uint64_t tracee_sent_signals(const struct tracee *t);
 /* Has an instruction of the stopped task failed, and the signal for that is still to be told? The next stop is for it.
  */
 bool tracee_fault_waits(const struct tracee *t);

@@ -6,6 +6,7 @@
  * Must not: be run by root, whom no limit on processes binds.
  */
 #include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
@@ -19,6 +20,8 @@
 #define PAGE 4096
 #define PAGES 64
 #define SIBLINGS 4
+#define THINGS 5 /* that make_something() knows */
+#define SURVIVOR_MS 10000
 
 enum pastime { COMPUTES, LOOKS, OPENS, MASKS, TOUCHES, WRITES, SLEEPS, EXECUTES, FAILS_TO_EXECUTE, PASTIMES };
 
@@ -242,6 +245,110 @@ static void orphan(void)
 	(void)close(ends[0]);
 }
 
+static void *nothing(void *arg)
+{
+	return arg;
+}
+
+/* A thread, or a child in one of four ways, and its end. 1 if all went right. */
+static int make_something(uint64_t what)
+{
+	pthread_t thread;
+	int status = 1;
+	pid_t pid;
+
+	if (what == 0)
+		return pthread_create(&thread, NULL, nothing, NULL) == 0 && pthread_join(thread, NULL) == 0;
+	if (what == 1 && posix_spawn(&pid, "/bin/true", NULL, NULL, sleeper, environ) != 0)
+		return 0;
+	if (what > 1 && (pid = fork()) == 0)
+		_exit(what == 2 ? !pages_are_right() : what == 3 ? write(null, "x", 1) != 1 : pause());
+	if (what == 4 && pid > 0)
+		(void)kill(pid, SIGKILL);
+	return pid > 0 && waitpid(pid, &status, 0) == pid && status == (what == 4 ? SIGKILL : 0);
+}
+
+/* The argument is its own chance; it gets back how much went right. */
+static void *make_some(void *arg)
+{
+	uint64_t *plan = arg, right = 0;
+
+	for (int i = 0; i < SIBLINGS; i++, *plan /= THINGS)
+		right += (uint64_t)make_something(*plan % THINGS);
+	*plan = right;
+	return NULL;
+}
+
+static void side_by_side(void)
+{
+	pthread_t threads[SIBLINGS];
+	uint64_t plans[SIBLINGS];
+
+	for (int i = 0; i < SIBLINGS; i++) {
+		plans[i] = below(1U << 30);
+		if (pthread_create(&threads[i], NULL, make_some, &plans[i]) != 0)
+			_exit(2);
+	}
+	for (int i = 0; i < SIBLINGS; i++)
+		(void)noted(pthread_join(threads[i], NULL) == 0 ? (long)plans[i] : -1);
+}
+
+static void *make_for_ever(void *arg)
+{
+	while (make_something(*(const uint64_t *)arg)) /* that fails once execve() has begun */
+		;
+	return NULL;
+}
+
+/* A child ends or executes a program while its other thread is making something. */
+static void ends_amid_births(void)
+{
+	uint64_t what = below(THINGS - 1), delay = a_while();
+	bool executes = below(2);
+	pthread_t thread;
+	pid_t pid = fork();
+
+	if (pid == 0 && pthread_create(&thread, NULL, make_for_ever, &what) == 0)
+		compute(delay);
+	if (pid == 0)
+		_exit(executes ? execl("/bin/false", "false", NULL) : 7);
+	note_end(pid);
+}
+
+static void *idle(void *arg)
+{
+	(void)pause();
+	return arg;
+}
+
+/* A signal for a process group reaches every child, whenever it is born: copy_process() in kernel/fork.c. */
+static void group_killed(void)
+{
+	struct life l = some_life();
+	int ends[2], signo = PICK(deadly);
+	bool threaded = below(2);
+	pid_t pid = pipe(ends) < 0 ? -1 : fork();
+	pthread_t thread;
+
+	if (pid == 0 && threaded)
+		(void)pthread_create(&thread, NULL, idle, NULL);
+	for (int i = 0; pid == 0 && i < 2 * SIBLINGS && setpgid(0, 0) == 0 && fork() != 0; i++)
+		;
+	if (pid == 0)
+		_exit(live(&l));
+	if (noted(pid < 0 ? -1 : 0) < 0)
+		return;
+	(void)close(ends[1]);
+	(void)setpgid(pid, pid);
+	compute(a_while());
+	(void)noted(kill(-pid, signo));
+	note_end(pid);
+	if (!threaded) /* see docs/limits.md */
+		(void)noted(poll(&(struct pollfd){.fd = ends[0]}, 1, SURVIVOR_MS));
+	(void)kill(-pid, SIGKILL);
+	(void)close(ends[0]);
+}
+
 static void crashes(void)
 {
 	uint64_t delay = a_while();
@@ -263,11 +370,6 @@ static void told_ids(void)
 		_exit(its == syscall(SYS_getpid));
 	(void)noted(ours == pid && !its);
 	note_end(pid);
-}
-
-static void *nothing(void *arg)
-{
-	return arg;
 }
 
 static void at_the_limit(void)
@@ -314,6 +416,9 @@ int main(int argc, char **argv)
 					    STEP(mapped_over, 2),
 					    STEP(orphan, 2),
 					    STEP(crashes, 1),
+					    STEP(side_by_side, 2),
+					    STEP(ends_amid_births, 3),
+					    STEP(group_killed, 3),
 					    STEP(told_ids, 1),
 					    STEP(at_the_limit, 1)};
 

@@ -47,11 +47,6 @@ static void did(const char *what)
 	(void)strcat(strcat(now.did, *now.did ? " " : ""), what);
 }
 
-void agent_guest_died(struct agent *a, int status)
-{
-	agent_end(a, 0, "killed");
-}
-
 void agent_end(struct agent *a, int status, const char *fmt, ...)
 {
 	va_list ap;
