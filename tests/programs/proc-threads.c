@@ -42,7 +42,8 @@ static void look_at_maps(char *text, size_t n)
 
 	must(read_all("/proc/self/maps", text, n) > 100);
 	for (char *line = strtok_r(text, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
-		must(sscanf(line, "%lx-%lx %7s", &from, &to, flags) == 3 && from >= last && to > from);
+		/* One that has merged with its neighbour between two reads begins before the last one's end. */
+		must(sscanf(line, "%lx-%lx %7s", &from, &to, flags) == 3 && to > last && to > from);
 		must(strlen(flags) == 4);
 		last = to;
 		code |= from <= (unsigned long)look_at_maps && to > (unsigned long)look_at_maps && flags[2] == 'x' &&
