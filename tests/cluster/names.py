@@ -99,6 +99,14 @@ def ponder(path, rounds):
     """Asks about the name again and again, with a millisecond of work and no clock in between."""
     return [(sum(range(steps)), tried(os.readlink, path)) for _ in range(rounds)] and 0
 begun = time.process_time(); sum(range(200000)); steps = int(200 / (time.process_time() - begun))
+def climb(top, depth, keep):
+    """Down and up again by "..", as find does; with `keep` all descriptors stay open, as in tar."""
+    said, fds = [], [os.open(top, os.O_DIRECTORY)]
+    for name in ['d'] * depth + ['..'] * depth:
+        fds.append(os.open(name, os.O_DIRECTORY, dir_fd=fds[-1]))
+        said.append((fds[-1], entries(fds[-1], 32768), told(os.lstat('d', dir_fd=fds[-1])), entries(fds[-1], 32768)))
+        if not keep: os.close(fds.pop(0))
+    return said + [os.close(fd) for fd in fds]
 def sizes(*paths):
     return [os.stat(p).st_size for p in paths for _ in range(3)][-1]
 ''' + asked.ANSWERS
@@ -305,6 +313,27 @@ def descriptors(y):
             g.move(('h2', 'home', 'h1')[i % 3])
 
 
+def beyond_tables(y):
+    """More directories, longer paths and higher descriptors than a host keeps track of."""
+    with scene(y, 'h1', 'home') as (top, g, twin):
+        places = [f'p{i % 12}/q{i}' for i in range(100)] + ['/'.join('d' * depth) for depth in (30, 63, 64, 65, 140)]
+        for place in places + ['d/' * 142]:
+            os.makedirs(f'{top}/{place}', exist_ok=True)
+        for place, _, _ in os.walk(top):
+            os.utime(place, (time.time() + 3600, 1e9))
+        for keep in False, True:
+            same('climbing', g(f'climb("d", 140, {keep})'), twin(f'climb("d", 140, {keep})'))
+        rng = random.Random(1)
+        for _ in range(12 if FULL else 3):
+            warm(g, [f'{places[0]}/x'])
+            what = f'[[tried(os.readlink, f"{{p}}/{{n % 3}}") for n in range(12)] for p in {rng.sample(places, len(places))}]'
+            same('searching', g(what), twin(what))
+            for place in rng.sample(places, 30):
+                name = f'{top}/{place}/{rng.randrange(3)}'
+                os.unlink(name) if os.path.islink(name) else os.symlink(place, name)
+        assert g.has_stayed()
+
+
 def temporary(y):
     """The number of a temporary file, which the host closes by itself, is the next that a copy gets."""
     y.send('direct yes')
@@ -392,7 +421,7 @@ def trips(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, no_clock, silent, descriptors,
-                                                   temporary, full_table, unread, let_go, left, trips)}
+                                                   beyond_tables, temporary, full_table, unread, let_go, left, trips)}
 
 
 def run(argv):
