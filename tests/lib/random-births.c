@@ -402,7 +402,7 @@ static void begin(void)
 			_exit(2);
 	}
 	map_file();
-	if (setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0}) < 0)
+	if (setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0}) < 0 || signal(SIGINT, SIG_DFL) == SIG_ERR)
 		_exit(2);
 }
 
