@@ -28,6 +28,7 @@
 #include <string.h>
 
 #include "../base/prompt.h"
+#include "../image/inspect.h"
 #include "../wire/reasons.h"
 
 static bool may_go(const struct guest_thread *g)
@@ -83,15 +84,14 @@ int agent_resume(struct agent *a)
 	return r;
 }
 
-static void guest_died(struct guest_thread *g) __attribute__((noreturn));
-static void guest_died(struct guest_thread *g)
+static void guest_died(struct agent *a, int status) __attribute__((noreturn));
+static void guest_died(struct agent *a, int status)
 {
-	struct wire_guest_died m = {.status = g->t.status};
-	struct agent *a = g->a;
+	struct wire_guest_died m = {.status = status};
 
 	if (a->link && wire_guest_died_encode(&m, link_out(a->link)) == 0)
 		(void)agent_send(a);
-	agent_end(a, !a->link, "guest %d was killed on this node (status %#x)", a->home_pid, g->t.status);
+	agent_end(a, !a->link, "guest %d was killed on this node (status %#x)", a->home_pid, status);
 }
 
 static void thread_ended(struct guest_thread *g)
@@ -100,7 +100,7 @@ static void thread_ended(struct guest_thread *g)
 	if (g->a->family->born && g->a->state < AGENT_READY)
 		return;
 	if (g->phase != THREAD_LEAVES)
-		guest_died(g);
+		guest_died(g->a, g->t.status);
 	thread_remove(g);
 }
 
@@ -208,5 +208,8 @@ void agent_on_stop(struct agent *a)
 			quiet++;
 		}
 	}
+	/* The kernel tells of the main thread's end only after that of a new one, of which we have yet to hear. */
+	if (a->birth && inspect_ends(main_tracee(a)->pid))
+		guest_died(a, SIGKILL);
 	young_stops(a);
 }

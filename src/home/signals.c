@@ -576,6 +576,8 @@ enum arrival signals_arrived(struct deputy *d)
 	}
 	if (r < 0 && r != -ESRCH)
 		deputy_lost(s, "a signal cannot be delivered");
+	if (d->t.stop == TRACEE_ENDED) /* which the kernel tells only once */
+		process_ended(s);
 	d->t.stop = TRACEE_RUNNING; /* killed, if it is not: the end follows */
 	return ARRIVAL_PASSED;
 }

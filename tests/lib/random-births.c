@@ -21,6 +21,7 @@
 #define PAGES 64
 #define SIBLINGS 4
 #define THINGS 5 /* that make_something() knows */
+#define AGAIN_MS 100
 #define SURVIVOR_MS 10000
 
 enum pastime { COMPUTES, LOOKS, OPENS, MASKS, TOUCHES, WRITES, SLEEPS, EXECUTES, FAILS_TO_EXECUTE, PASTIMES };
@@ -253,6 +254,7 @@ static void *nothing(void *arg)
 /* A thread, or a child in one of four ways, and its end. 1 if all went right. */
 static int make_something(uint64_t what)
 {
+	struct life asleep = {SLEEPS, SLEEPS, 0};
 	pthread_t thread;
 	int status = 1;
 	pid_t pid;
@@ -262,7 +264,7 @@ static int make_something(uint64_t what)
 	if (what == 1 && posix_spawn(&pid, "/bin/true", NULL, NULL, sleeper, environ) != 0)
 		return 0;
 	if (what > 1 && (pid = fork()) == 0)
-		_exit(what == 2 ? !pages_are_right() : what == 3 ? write(null, "x", 1) != 1 : pause());
+		_exit(what == 2 ? !pages_are_right() : what == 3 ? write(null, "x", 1) != 1 : live(&asleep));
 	if (what == 4 && pid > 0)
 		(void)kill(pid, SIGKILL);
 	return pid > 0 && waitpid(pid, &status, 0) == pid && status == (what == 4 ? SIGKILL : 0);
@@ -349,6 +351,82 @@ static void group_killed(void)
 	(void)close(ends[0]);
 }
 
+static void on_signal(int signo)
+{
+}
+
+/* As by `timeout --kill-after`, only faster. The child says when it has its handler. */
+static void warned_and_killed(void)
+{
+	struct life l = some_life();
+	int ends[2];
+	pid_t pid = pipe(ends) < 0 ? -1 : fork();
+	char byte;
+
+	if (pid == 0 && signal(SIGWINCH, on_signal) != SIG_ERR && write(ends[1], "", 1) == 1)
+		_exit(live(&l));
+	if (pid == 0)
+		_exit(2);
+	if (noted(pid < 0 ? -1 : 0) < 0)
+		return;
+	(void)close(ends[1]);
+	(void)noted(read(ends[0], &byte, 1));
+	(void)close(ends[0]);
+	(void)kill(pid, SIGWINCH);
+	compute(a_while() / 256);
+	end_child(pid);
+}
+
+/* A job makes things while it is stopped and continued, or while handlers run in all its processes. */
+static void job_disturbed(void)
+{
+	static const int signals[] = {SIGSTOP, SIGTSTP, SIGWINCH};
+	const struct sigaction action = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
+	uint64_t plan = below(1U << 30);
+	struct pollfd end = {.events = POLLIN};
+	pid_t pid = fork();
+
+	if (pid == 0 && setpgid(0, 0) == 0 && sigaction(SIGWINCH, &action, NULL) == 0 &&
+	    sigaction(SIGCHLD, &action, NULL) == 0)
+		(void)make_some(&plan);
+	if (pid == 0)
+		_exit((int)plan);
+	if (noted(pid < 0 ? -1 : 0) < 0)
+		return;
+	(void)setpgid(pid, pid);
+	for (int i = 0; i < 2 * SIBLINGS; i++) {
+		compute(a_while() / 4);
+		(void)kill(-pid, PICK(signals));
+		compute(a_while() / 4);
+		(void)kill(-pid, SIGCONT);
+	}
+	/* The kernel itself may give a new child the stop, and not the SIGCONT that followed during its birth. */
+	end.fd = (int)syscall(SYS_pidfd_open, pid, 0);
+	while (end.fd >= 0 && poll(&end, 1, AGAIN_MS) == 0)
+		(void)kill(-pid, SIGCONT);
+	(void)close(end.fd);
+	(void)kill(-pid, SIGKILL); /* if somebody else has killed it, its children sleep on */
+	note_end(pid);
+}
+
+/* Its children end by themselves, and each closes the pipe. */
+static void maker_killed(void)
+{
+	uint64_t what = 1 + below(THINGS - 2);
+	int ends[2];
+	pid_t pid = pipe(ends) < 0 ? -1 : fork();
+
+	if (pid == 0)
+		_exit(make_for_ever(&what) == NULL);
+	if (noted(pid < 0 ? -1 : 0) < 0)
+		return;
+	(void)close(ends[1]);
+	compute(a_while());
+	end_child(pid);
+	(void)noted(poll(&(struct pollfd){.fd = ends[0]}, 1, SURVIVOR_MS));
+	(void)close(ends[0]);
+}
+
 static void crashes(void)
 {
 	uint64_t delay = a_while();
@@ -416,6 +494,9 @@ int main(int argc, char **argv)
 					    STEP(mapped_over, 2),
 					    STEP(orphan, 2),
 					    STEP(crashes, 1),
+					    STEP(warned_and_killed, 6),
+					    STEP(job_disturbed, 3),
+					    STEP(maker_killed, 3),
 					    STEP(side_by_side, 2),
 					    STEP(ends_amid_births, 3),
 					    STEP(group_killed, 3),
