@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# check: timeout 1200
 """Programs that take random steps give the same on hosts as at home: with files that are lent, written ahead, direct or temporary
 (tests/lib/random-io.c), with signals, masks and ids (random-signals.c), and with children that are killed young (random-births.c).
 
 A program goes back to a host whenever it has come home. In half of the rounds it is also moved at random moments.
 
-  random-steps.py [--seed N] [PROGRAM...]      GODWIT_ROUNDS=N (4; GODWIT_FULL=1: 400)
+  random-steps.py [--seed N] [PROGRAM...]      GODWIT_ROUNDS=N (4; GODWIT_FULL=1: 400, and 40 with children)
 """
 import contextlib
 import itertools
@@ -20,6 +21,7 @@ import yard  # noqa: E402
 
 ROUNDS = int(os.environ.get('GODWIT_ROUNDS', 400 if 'GODWIT_FULL' in os.environ else 4))
 STEPS = {'random-io': 1000, 'random-signals': 600, 'random-births': 100}
+MOST_ROUNDS = {} if 'GODWIT_ROUNDS' in os.environ else {'random-births': 40}  # each takes seconds
 USERS = {'random-births': 65534}
 
 
@@ -68,7 +70,8 @@ def with_killer(y, rng, seed, on_host):
 def run(argv):
     rng = promises.seed_of(argv)
     y = promises.start_yard()
-    rounds = [(name, rng.randrange(1 << 30), ('no', 'yes')[i % 2], i % 4 > 1) for name in promises.names_of(argv) or STEPS for i in range(ROUNDS)]
+    rounds = [(name, rng.randrange(1 << 30), ('no', 'yes')[i % 2], i % 4 > 1) for name in promises.names_of(argv) or STEPS
+              for i in range(min(ROUNDS, MOST_ROUNDS.get(name, ROUNDS)))]
     cases = [(f'{r[0]} {r[1]}, direct = {r[2]}{", moved" * r[3]}', lambda r=r: one(y, rng, *r)) for r in rounds]
     killed = [(seed, direct == 'yes') for name, seed, direct, restless in rounds if name == 'random-births' and restless]
     cases += [(f'random-births {k[0]}, killed {("at home", "on its host")[k[1]]}', lambda k=k: with_killer(y, rng, *k)) for k in killed]
