@@ -150,8 +150,7 @@ echo "mapped" >"$work/mapper.want"
 call n1 Migrate "{\"pid\":$pid,\"to\":\"n2\"}" 'r["where"] == "n2"' >"$work/said" 2>&1 || bad "it does not move: $(cat "$work/said")"
 on n1 godwit unpin "$pid" >"$work/said" 2>&1 || bad "it stays pinned: $(cat "$work/said")"
 expect_soon "that one is home again, too" n1 Where "{\"pid\":$pid}" 'r["state"] == "home"'
-# On a busy machine it may have had so little CPU time that they count as its start.
-expect_soon "and known for its waits" n1 Why "{\"pid\":$pid}" 'any("that only home can do" in x["sentence"] for x in r["reasons"])'
+expect_soon "and known for its waits" n1 Why "{\"pid\":$pid}" 'any("its place is at home" in x["sentence"] for x in r["reasons"])'
 let_end mapper
 # What a driver starts and waits for is what is sent away.
 start driver n1 godwit run sh -c "until [ -e '$work/driver/stop' ]; do perl -e '\$n += \$_ for 1 .. 2e7'; done"
