@@ -301,7 +301,7 @@ int shepherd_go(struct shepherd *s, struct link *link, struct err *e)
 		r = shepherd_recv(link, &h, &body, deadline, e);
 	s->freeze_ns = clock_mono_ns() - s->frozen_ns;
 	if (r == 0 && h.type == WIRE_GUEST_DIED)
-		r = err_reason(e, REASON_HOST_KILLED, -EIO, "the guest was killed on its host");
+		r = err_reason(e, REASON_HOST_KILLED, -EIO, "%s", reason_sentence(REASON_HOST_KILLED));
 	if (r == 0 && h.type != WIRE_STARTED)
 		r = err_reason(e, REASON_PROTOCOL, -EPROTO, "the agent answers GO with %s", wire_type_name(h.type));
 	return r;

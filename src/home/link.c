@@ -111,7 +111,7 @@ static int guest_died(struct shepherd *s, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
-	deputy_lost_for(s, REASON_HOST_KILLED, "the guest was killed on its host");
+	deputy_lost_for(s, REASON_HOST_KILLED, reason_sentence(REASON_HOST_KILLED));
 }
 
 static int memory_is_there(struct shepherd *s, const uint8_t *body, size_t n)

@@ -658,5 +658,5 @@ bool inspect_ends(pid_t pid)
 	struct proc_stat st;
 
 	/* In this order: the kernel takes the signal first, and sets the flag a moment later. */
-	return inspect_pending(pid, SIGKILL) || proc_read_stat(pid, &st) < 0 || (st.flags & PF_EXITING_);
+	return inspect_pending(pid, SIGKILL) || is_ending(pid, &st);
 }
