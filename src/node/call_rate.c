@@ -58,6 +58,13 @@ void call_rate_note_away(struct tracked *t)
 	away_sums_add(&t->stays, &second);
 }
 
+/* Its host may have sent it home for figures that have come after the last sample here. */
+void call_rate_note_return(struct tracked *t)
+{
+	if (t->host[0] && t->shepherd && t->shepherd->figures_ns > t->node->sampler.last_ns)
+		call_rate_note_away(t);
+}
+
 bool call_rate_of_stays(const struct tracked *t, uint64_t *ret)
 {
 	struct away_sums start = start_apart(t);

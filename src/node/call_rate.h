@@ -23,7 +23,8 @@ void away_sums_add(struct away_sums *sums, const struct away_sums *more);
 uint32_t tracked_calls(const struct tracked *t, uint32_t cpu_milli);
 /* CALLS/s of godwit ps: the helper has counted so many in all, dt_ns after its last figures. */
 void call_rate_measure(struct helper *h, uint64_t calls, uint64_t dt_ns);
-void call_rate_note_away(struct tracked *t); /* after new figures of its host */
+void call_rate_note_away(struct tracked *t); /* each second, after the sample */
+void call_rate_note_return(struct tracked *t); /* its shepherd says that it is home; before those figures are taken */
 /* Trips for a second of CPU time, over all the time that its program was away after its start. False: it never was. */
 bool call_rate_of_stays(const struct tracked *t, uint64_t *ret);
 void call_rate_ask(struct node *n); /* each second, after the sample: the launcher counts for those at home */

@@ -333,6 +333,8 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 	uint64_t now = clock_mono_ns(), dt = now - h->figures_ns;
 	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
 
+	if (t && m->state != HELPER_AWAY)
+		call_rate_note_return(t);
 	if (dt >= NSEC_PER_SEC / 4) {
 		h->cpu_milli = h->figures_ns && m->cpu_us >= h->figures_cpu_us
 				   ? (uint32_t)((m->cpu_us - h->figures_cpu_us) * 1000000 / dt)

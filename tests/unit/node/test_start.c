@@ -177,6 +177,22 @@ static void one_costly_second_counts_only_if_it_came_home(void **state)
 	}
 }
 
+static void the_last_second_of_a_stay_counts_once(void **state)
+{
+	for (int sampled = 0; sampled < 2; sampled++) {
+		begins('a');
+		second_away(1000, CHEAP);
+		shepherd = (struct helper){.cpu_milli = 100, .trips_per_s = COSTLY};
+		shepherd.figures_ns = sampled ? me.sampler.last_ns - 1 : me.sampler.last_ns + 1;
+		if (sampled)
+			call_rate_note_away(&run);
+		call_rate_note_return(&run);
+		at_home(100, 0, false);
+		assert_int_equal(tracked_calls(&run, 100), COSTLY);
+		assert_int_equal(run.stays.seconds, 2);
+	}
+}
+
 static void only_an_early_call_belongs_to_the_start(void **state)
 {
 	begins('a');
@@ -274,6 +290,7 @@ int main(void)
 	    cmocka_unit_test_setup(later_calls_are_work, forget_habits),
 	    cmocka_unit_test_setup(a_stay_by_order_is_no_start, forget_habits),
 	    cmocka_unit_test_setup(one_costly_second_counts_only_if_it_came_home, forget_habits),
+	    cmocka_unit_test_setup(the_last_second_of_a_stay_counts_once, forget_habits),
 	    cmocka_unit_test_setup(only_an_early_call_belongs_to_the_start, forget_habits),
 	    cmocka_unit_test_setup(another_program_has_a_start_of_its_own, forget_habits),
 	    cmocka_unit_test_setup(a_named_node_gets_one_with_an_endless_start_too, forget_habits),
