@@ -243,7 +243,8 @@ static int note_begun(struct agent *a, struct guest_file *f)
 	return f->direct >= 0 ? 0 : wire_file_ask_encode(&(struct wire_file_ask){.file = f->id}, link_out(a->link));
 }
 
-int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f, const struct transfer *t)
+int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
+		const struct sysc_transfer *t)
 {
 	struct agent *a = g->a;
 	struct content *c = &f->content;

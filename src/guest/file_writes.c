@@ -155,7 +155,7 @@ static void begin_writing(struct agent *a, const struct seccomp_notif *req, stru
 }
 
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
-		 const struct transfer *t)
+		 const struct sysc_transfer *t)
 {
 	struct agent *a = g->a;
 	struct wire_file_write m = {.file = f->id, .placed = t->at, .at = t->at ? req->data.args[3] : 0};

@@ -66,12 +66,6 @@ struct files *files_new(void)
 	return calloc(1, sizeof(struct files));
 }
 
-static const struct transfer transfers[] = {
-    {SYS_read, false, false, false}, {SYS_pread64, false, false, true}, {SYS_readv, false, true, false},
-    {SYS_preadv, false, true, true}, {SYS_write, true, false, false},   {SYS_pwrite64, true, false, true},
-    {SYS_writev, true, true, false}, {SYS_pwritev, true, true, true},
-};
-
 struct guest_file *lent_by_fd(const struct agent *a, int fd)
 {
 	for (size_t i = 0; i < a->files->n; i++) {
@@ -310,12 +304,12 @@ static int serve_close(struct guest_thread *g, const struct seccomp_notif *req, 
 static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
 {
 	unsigned nr = (unsigned)req->data.nr;
+	const struct sysc_transfer t = sysc_transfer(nr);
 
-	for (size_t i = 0; i < ARRAY_SIZE(transfers); i++) {
-		if (transfers[i].nr != nr || transfers[i].writes != f->written)
-			continue;
-		return f->written ? writes_serve(g, req, f, &transfers[i]) : reads_serve(g, req, f, &transfers[i]);
-	}
+	if (t.writes && !t.flags && f->written)
+		return writes_serve(g, req, f, &t);
+	if (t.reads && !t.flags && !f->written)
+		return reads_serve(g, req, f, &t);
 	if (nr == SYS_pread64)
 		return scans_serve(g, req, f);
 	if (nr == SYS_close && !f->written)

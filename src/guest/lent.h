@@ -82,13 +82,6 @@ struct files {
 	struct scan scan;
 };
 
-/* A call that reads or writes, and where its arguments are. */
-struct transfer {
-	unsigned nr;
-	bool writes;
-	bool vector, at; /* args[1] and [2] are a vector; args[3] is the position */
-};
-
 /* Where a read puts what it gets, or a write takes it from. */
 struct places {
 	struct iovec v[IOV_MAX];
@@ -112,13 +105,13 @@ int lent_wait_for(struct guest_thread *g, enum call_phase phase, const struct se
 /* Those that take a call return as files_call() does. */
 void reads_end(struct agent *a, struct guest_file *f); /* closes its window */
 int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
-		const struct transfer *t);
+		const struct sysc_transfer *t);
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f);
 int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret);
 int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f); /* pread() */
 int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_;
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
-		 const struct transfer *t);
+		 const struct sysc_transfer *t);
 int writes_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* with SEEK_SET */
 int writes_put(struct agent *a) _must_check_; /* as files_flush(), but the window stays open and nothing is sent yet */
 int pipe_reads_call(struct guest_thread *g, const struct seccomp_notif *req);

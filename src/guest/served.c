@@ -149,8 +149,8 @@ int served_end(struct guest_thread *g)
 	s->counts[nr].kept += s->call.by == SERVED_KEPT;
 	s->counts[nr].direct += s->call.by == SERVED_DIRECT;
 	if (s->call.passed) { /* this node's kernel counts them, too */
-		s->io.reads += nr == SYS_read || nr == SYS_pread64 || nr == SYS_readv || nr == SYS_preadv;
-		s->io.writes += nr == SYS_write || nr == SYS_pwrite64 || nr == SYS_writev || nr == SYS_pwritev;
+		s->io.reads += sysc_transfer(nr).reads;
+		s->io.writes += sysc_transfer(nr).writes;
 	}
 	served_waited(g->a, SWITCHES_NS);
 	return s->traced ? say_call(g->a, req) : 0;

@@ -60,11 +60,6 @@ void late_errors_note(struct shepherd *s, int fd, int error)
 		tell(s, fd, error);
 }
 
-static bool writes(unsigned nr)
-{
-	return nr == SYS_write || nr == SYS_writev || nr == SYS_pwrite64 || nr == SYS_pwritev || nr == SYS_pwritev2;
-}
-
 /* Calls that close a descriptor and report no error of that: dup(2), close_range(2). */
 static bool closes_silently(const struct deputy *d, uint32_t fd)
 {
@@ -88,7 +83,7 @@ void late_errors_before(struct deputy *d)
 	for (struct late_error **at = &d->s->late_errors; *at;) {
 		int fd = (*at)->fd;
 
-		if (writes(d->call.m.nr) && (int)d->call.m.args[0] == fd)
+		if (sysc_transfer(d->call.m.nr).writes && (int)d->call.m.args[0] == fd)
 			d->call.args[COUNT_ARG] = 0;
 		if (closes_silently(d, (uint32_t)fd))
 			tell(d->s, fd, take(at));
@@ -104,7 +99,7 @@ static bool reports(const struct deputy *d, int64_t ret)
 
 	if (nr == SYS_close) /* the descriptor is gone even if it fails */
 		return !image_is_restart(ret);
-	return ret == 0 && (writes(nr) || nr == SYS_fsync || nr == SYS_fdatasync);
+	return ret == 0 && (sysc_transfer(nr).writes || nr == SYS_fsync || nr == SYS_fdatasync);
 }
 
 int64_t late_errors_result(struct deputy *d, int64_t ret)

@@ -79,34 +79,14 @@ struct procfs *procfs_new(void)
 	return p && p->states_fd >= 0 ? take_ptr(p) : NULL;
 }
 
-enum use {
-	USE_OPEN, /* the result is a descriptor */
-	USE_TAKE, /* gets descriptors from others */
-	USE_READ, /* args: descriptor, buffer, its size */
-	USE_READ_VECTOR,
-	USE_WRITE, /* matters where even home would not read */
-};
-
-static const struct {
-	unsigned nr;
-	enum use use;
-	bool at; /* args[3] is the position */
-} calls[] = {
-    {SYS_open, USE_OPEN, false},         {SYS_creat, USE_OPEN, false},        {SYS_openat, USE_OPEN, false},
-    {SYS_openat2, USE_OPEN, false},      {SYS_recvmsg, USE_TAKE, false},      {SYS_recvmmsg, USE_TAKE, false},
-    {SYS_pidfd_getfd, USE_TAKE, false},  {SYS_read, USE_READ, false},         {SYS_pread64, USE_READ, true},
-    {SYS_readv, USE_READ_VECTOR, false}, {SYS_preadv, USE_READ_VECTOR, true}, {SYS_preadv2, USE_READ_VECTOR, true},
-    {SYS_write, USE_WRITE, false},       {SYS_pwrite64, USE_WRITE, true},     {SYS_writev, USE_WRITE, false},
-    {SYS_pwritev, USE_WRITE, true},      {SYS_pwritev2, USE_WRITE, true},
-};
-
-static int row_of(unsigned nr)
+static bool opens(unsigned nr)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
-		if (calls[i].nr == nr)
-			return (int)i;
-	}
-	return -1;
+	return nr == SYS_open || nr == SYS_creat || nr == SYS_openat || nr == SYS_openat2;
+}
+
+static bool takes_descriptors(unsigned nr)
+{
+	return nr == SYS_recvmsg || nr == SYS_recvmmsg || nr == SYS_pidfd_getfd;
 }
 
 /* ---- the texts that are kept ----------------------------------------------------------------------------------- */
@@ -219,15 +199,13 @@ static int close_again(struct deputy *d, int64_t fd)
 int procfs_opened(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
-	int row = ret < 0 ? -1 : row_of(d->call.m.nr), r;
 	struct view v;
+	int r;
 
-	if (row < 0 || calls[row].use > USE_TAKE)
-		return 0;
-	if (calls[row].use == USE_TAKE) {
+	if (ret >= 0 && takes_descriptors(d->call.m.nr))
 		s->facts.views = true;
+	if (ret < 0 || !opens(d->call.m.nr))
 		return 0;
-	}
 	r = inspect_view(s->pid, (int)ret, &v);
 	if (r == -EBADF) /* another thread was quick */
 		return 0;
@@ -260,21 +238,22 @@ static int about_descriptor(const struct shepherd *s, int fd, uint64_t *pos, uns
 
 bool procfs_concerns(struct deputy *d)
 {
-	int row = d->s->facts.views ? row_of(d->call.m.nr) : -1;
+	const struct sysc_transfer t = sysc_transfer(d->call.m.nr);
 
-	if (row < 0 || calls[row].use < USE_READ)
+	/* A write matters where even home would not read. */
+	if (!d->s->facts.views || (!t.reads && !t.writes))
 		return false;
 	d->view->fd = (int)d->call.m.args[0];
 	/* Where nobody may look, home has the answer. */
 	if (inspect_view(d->s->pid, d->view->fd, &d->view->of) < 0)
 		d->view->of.kind = VIEW_HOME;
-	return d->view->of.kind == VIEW_HOME || (calls[row].use != USE_WRITE && d->view->of.kind != VIEW_RIGHT);
+	return d->view->of.kind == VIEW_HOME || (t.reads && d->view->of.kind != VIEW_RIGHT);
 }
 
 /* The text, from where it is to be read, to where the guest wants it. */
 static int scatter_text(struct deputy *d, const uint8_t *p, uint64_t n, uint64_t *ret)
 {
-	bool vector = calls[row_of(d->call.m.nr)].use == USE_READ_VECTOR;
+	bool vector = sysc_transfer(d->call.m.nr).vector;
 	uint64_t at = d->call.args[1] - d->scratch, count = vector ? d->call.args[2] : 1;
 	int r = 0;
 
@@ -465,19 +444,19 @@ int procfs_watch(struct shepherd *s)
 int procfs_begin(struct deputy *d)
 {
 	const uint64_t *args = d->call.m.args;
-	int row = row_of(d->call.m.nr);
+	const struct sysc_transfer t = sysc_transfer(d->call.m.nr);
 	struct shepherd_view *k;
 	unsigned flags;
 
 	d->call.begun_ns = clock_mono_ns();
 	if (d->view->of.kind == VIEW_HOME || about_descriptor(d->s, d->view->fd, &d->view->pos, &flags) < 0 ||
-	    (d->call.m.nr == SYS_preadv2 && (args[5] || args[3] == ~0ULL)))
+	    (t.flags && (args[5] || args[3] == ~0ULL)))
 		return call_take_home(d, REASON_CALL_HOME);
 	/* An error, or nothing to do: the kernel says so. */
-	if ((flags & O_ACCMODE) == O_WRONLY || (flags & O_PATH) || !args[2] || (calls[row].at && (int64_t)args[3] < 0))
+	if ((flags & O_ACCMODE) == O_WRONLY || (flags & O_PATH) || !args[2] || (t.at && (int64_t)args[3] < 0))
 		return call_start(d);
-	d->view->moves = !calls[row].at;
-	if (calls[row].at)
+	d->view->moves = !t.at;
+	if (t.at)
 		d->view->pos = args[3];
 	if (d->view->of.kind == VIEW_ARGUMENTS)
 		return ask_host(d);

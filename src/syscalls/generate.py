@@ -23,7 +23,7 @@ NESTED = {"iovin": "IOV_IN", "iovout": "IOV_OUT", "msgin": "MSG_IN", "msgout": "
 WITH_LENGTH = {"iovin", "iovout", "mmsgin", "fdset", "caps"}
 SHOWS = ["none", "bytes", "ints", "time"]
 RULES = {"always": "ALWAYS", "ok": "OK", "pos": "POS", "intr": "INTR", "ret": "RET", "soft": "ALWAYS"}
-FLAGS = {"block", "range", "counted", "waits", "spreads", "early", "fixed", "unfixes", "alters"}
+FLAGS = {"block", "range", "counted", "reads", "writes", "waits", "spreads", "early", "fixed", "unfixes", "alters"}
 NAME = r"[a-z_][a-z0-9_]*"
 
 
@@ -243,12 +243,11 @@ def emit_c(rows):
         if row.cases:
             emit_cases(row, out)
         otherwise = (row.otherwise or row.cls).upper()
-        cases = f"{len(row.cases)}, cases_{row.nr}" if row.cases else "0, NULL"
+        cases = f".ncases = {len(row.cases)}, .cases = cases_{row.nr}" if row.cases else ".ncases = 0"
         args = ", ".join(a.emit() for a in row.args)
+        flags = "".join(f", .{flag} = true" for flag in sorted(row.flags))
         out.append(f"static const struct sysc_detail detail_{row.nr} = {{SYSC_{otherwise}, {len(row.args)}, "
-                   f"{int('block' in row.flags)}, {row.own_mask()}, {int('range' in row.flags)}, "
-                   f"{int('counted' in row.flags)}, {int('waits' in row.flags)}, {int('spreads' in row.flags)}, {int('early' in row.flags)}, "
-                   f"{int('fixed' in row.flags)}, {int('unfixes' in row.flags)}, {int('alters' in row.flags)}, {cases}, {{{args}}}}};")
+                   f"{row.own_mask()}, {cases}, .arg = {{{args}}}{flags}}};")
     out += ["", "const struct sysc_row sysc_rows[] = {"]
     for row in rows:
         out.append(f'\t[{row.nr}] = {{{row.nr}, "{row.name}", SYSC_{row.cls.upper()}, '

@@ -62,7 +62,21 @@ int sysc_may_block(unsigned nr)
 {
 	const struct sysc_row *row = sysc_row(nr);
 
-	return row && row->detail->may_block;
+	return row && row->detail->block;
+}
+
+struct sysc_transfer sysc_transfer(unsigned nr)
+{
+	const struct sysc_row *row = sysc_row(nr);
+	const struct sysc_detail *d = row ? row->detail : NULL;
+
+	if (!d || (!d->reads && !d->writes))
+		return (struct sysc_transfer){0};
+	return (struct sysc_transfer){.reads = d->reads,
+				      .writes = d->writes,
+				      .vector = d->arg[1].kind == ARG_IOV_IN || d->arg[1].kind == ARG_IOV_OUT,
+				      .at = d->nargs > 3,
+				      .flags = d->nargs > 5};
 }
 
 bool sysc_counted(unsigned nr)

@@ -179,6 +179,15 @@ bool sysc_begins_anew(unsigned nr, const uint64_t args[6], int64_t ret);
 /* True when the kernel counts the call among a process's reads and writes, /proc/PID/io. */
 bool sysc_counted(unsigned nr);
 
+/* A call of the family of read(2) or write(2). Its first argument is the descriptor; all is false for any other. */
+struct sysc_transfer {
+	bool reads, writes;
+	bool vector; /* args[1] and [2] are a vector and its length, not a buffer and its size */
+	bool at; /* args[3] is the position */
+	bool flags; /* args[5] has those of preadv2(2), and the position may be -1 */
+};
+struct sysc_transfer sysc_transfer(unsigned nr);
+
 /* True when the call does nothing but to wait, until it is done at once: interrupted and made again with the time that
  * is left it is the same call for whoever made it. */
 bool sysc_waits(unsigned nr);

@@ -111,16 +111,9 @@ struct sysc_case {
 struct sysc_detail {
 	uint8_t otherwise; /* class when there are cases and none holds */
 	uint8_t nargs;
-	uint8_t may_block;
 	uint8_t own_mask; /* 1 + index of the argument with the signal mask that it sleeps with; 0: it has none */
-	uint8_t range; /* its first two arguments are a range of memory whose mappings it changes */
-	uint8_t counted; /* in /proc/PID/io */
-	uint8_t waits; /* has done nothing as long as it sleeps */
-	uint8_t spreads; /* what becomes of descriptors does not follow from its arguments */
-	uint8_t early; /* a process makes it at home also before it has helpers of its own */
-	uint8_t fixed; /* a thread gets the same answer each time, until it makes a call that */
-	uint8_t unfixes;
-	uint8_t alters; /* where paths begin, or who looks them up */
+	/* The flags, which syscalls.tbl explains. */
+	bool block, range, counted, reads, writes, waits, spreads, early, fixed, unfixes, alters;
 	uint16_t ncases;
 	const struct sysc_case *cases;
 	struct sysc_arg arg[6];

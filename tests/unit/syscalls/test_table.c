@@ -151,6 +151,11 @@ static void permissions(void **state)
 	args[4] = 0;
 	assert_true(sysc_may_block(SYS_read) && sysc_may_block(SYS_wait4) && !sysc_may_block(SYS_getuid));
 	assert_true(sysc_counted(SYS_pwrite64) && !sysc_counted(SYS_openat) && !sysc_counted(100000));
+	assert_true(sysc_transfer(SYS_read).reads && !sysc_transfer(SYS_read).at && !sysc_transfer(SYS_read).vector);
+	assert_true(sysc_transfer(SYS_pwrite64).writes && sysc_transfer(SYS_pwrite64).at);
+	assert_true(sysc_transfer(SYS_writev).vector && !sysc_transfer(SYS_writev).at);
+	assert_true(sysc_transfer(SYS_preadv2).flags && !sysc_transfer(SYS_preadv).flags);
+	assert_false(sysc_transfer(SYS_sendfile).writes || sysc_transfer(100000).reads);
 	assert_true(sysc_waits(SYS_epoll_wait) && sysc_waits(SYS_read));
 	/* Interrupted, it has written some of it. */
 	assert_false(sysc_waits(SYS_write) || sysc_waits(SYS_execve) || sysc_waits(100000));
