@@ -50,6 +50,8 @@ RIGHT = {
     (r'test_selectors\.(Epoll|Default)SelectorTestCase\.test_timeout', ('failure',), 'dt <= 2.0'),
     # Sets an alarm for 50 ms again and again. If it stands still twice for that long, a second alarm comes before it has turned them off.
     (r'test_socket\.InterruptedSendTimeoutTest\.\w+', ('error',), 'self.setAlarm(0)'),
+    # Sets an alarm for 50 ms, and only then begins to expect its exception.
+    (r'test_socket\.InterruptedRecvTimeoutTest\.\w+', ('error',), 'in assertRaises\n    context = '),
     # Another process holds a lock for 0.2 s; this one tries to get it every 10 ms and wants to see that it cannot. On a busy
     # machine it may stand still for longer than that.
     (r'test_eintr\.EINTRTests\.test_all', ('failure',), 'failed to sync child in 60'),
