@@ -7,10 +7,6 @@
  * has one. Must not: keep it from signals for longer than YOUNG_LOOKS * YOUNG_NS and what the helpers take to begin,
  * which includes the wait for a daemon that restarts.
  *
- * Home blocks all its signals. So its mask is kept here, and so is what it says to do at signals, as long as that makes
- * no difference to a program that it executes: execve(2) keeps only which of them are ignored. Both go home before
- * anything else could tell.
- *
  * One that was made by fork() has a memory of its own. Pages of files that its maker had not touched come from where
  * the maker has them at home; before that changes there, it gets its own agent.
  *
@@ -19,6 +15,7 @@
  *         --> any other call, a fault, or time --> GROWS --> GROWN --> STANDS --> fork_give_agent()
  */
 #include "young.h"
+#include "young_calls.h"
 #include "action_table.h"
 #include "actions.h"
 #include "calls.h"
@@ -48,16 +45,11 @@
 #define YOUNG_NS (50 * NSEC_PER_MSEC)
 #define YOUNG_LOOKS 10 /* as long as it makes calls */
 
-static struct guest_thread *thread_of(const struct guest_young *y)
-{
-	return y->a->threads[0];
-}
-
 struct guest_young *young_find(struct agent *a, pid_t pid)
 {
 	struct guest_young *y = a->young;
 
-	while (y && thread_of(y)->t.pid != pid)
+	while (y && young_thread(y)->t.pid != pid)
 		y = y->next;
 	return y;
 }
@@ -157,7 +149,7 @@ static void forget_young(struct guest_young *y)
 /* Nothing of it is left here when its maker goes on. */
 static int reap_young(struct guest_young *y, bool kills)
 {
-	struct guest_thread *g = thread_of(y);
+	struct guest_thread *g = young_thread(y);
 	struct agent *a = y->a->maker;
 	uint64_t deadline = clock_mono_ns() + AGENT_STEP_NS;
 	int r = 0;
@@ -189,7 +181,7 @@ static int lose_young(struct guest_young *y)
 		r = wire_young_gone_encode(&m, link_out(a->link)) < 0 ? -ENOMEM : agent_send(a);
 	else if (y->phase != YOUNG_ENDS) /* it has its shepherd, which waits for a word */
 		r = say_fork_end(a, m.pid, -ESRCH);
-	return r < 0 ? r : reap_young(y, thread_of(y)->t.stop != TRACEE_ENDED);
+	return r < 0 ? r : reap_young(y, young_thread(y)->t.stop != TRACEE_ENDED);
 }
 
 /* Any step may fail for one that has just been killed here, as for lack of memory. Its maker need not end with it. */
@@ -210,13 +202,6 @@ static void fail_agent(struct agent *a, int r)
 	agent_end(a, 1, "a process that the guest has made cannot be looked after: %s", strerror(-r));
 }
 
-static int settle_mask(const struct guest_young *y)
-{
-	struct wire_young_mask m = {.pid = y->fork.pid, .mask = y->mask};
-
-	return wire_young_mask_encode(&m, link_out(y->a->link));
-}
-
 static int ask_to_grow(struct guest_young *y)
 {
 	struct wire_young_action owed[_NSIG];
@@ -234,7 +219,7 @@ static int ask_to_grow(struct guest_young *y)
 			owed[m.actions.count++] = (struct wire_young_action){sig, x->handler, x->flags, x->restorer,
 									     x->mask};
 	}
-	r = settle_mask(y);
+	r = young_settle_mask(y);
 	if (r == 0)
 		r = wire_young_grows_encode(&m, link_out(y->a->link));
 	return r < 0 ? r : agent_send(y->a->maker);
@@ -314,7 +299,7 @@ int young_hand_on(struct guest_young *y)
 {
 	int64_t pid = y->fork.pid;
 	struct agent *a = y->a->maker;
-	struct guest_thread *g = thread_of(y);
+	struct guest_thread *g = young_thread(y);
 	struct user_regs_struct regs;
 	int64_t code;
 	int r;
@@ -337,7 +322,7 @@ int young_hand_on(struct guest_young *y)
 
 static int come_to_stop(struct guest_young *y)
 {
-	struct guest_thread *g = thread_of(y);
+	struct guest_thread *g = young_thread(y);
 	uint64_t id = g->call.phase == CALL_AT_HOME ? g->call.id : y->held;
 	bool in_call = g->call.phase == CALL_AT_HOME || y->held;
 	int r;
@@ -399,7 +384,7 @@ int young_gone(struct agent *a, const uint8_t *body, size_t n)
 	y = find_at_home(a, m.pid);
 	if (!y)
 		return 0;
-	c = &thread_of(y)->call;
+	c = &young_thread(y)->call;
 	if (y->lender || c->phase != CALL_AT_HOME || sysc_row(c->nr)->cls != SYSC_EXIT)
 		return reap_young(y, true);
 	y->phase = YOUNG_ENDS; /* nobody waits for that: young_stops() */
@@ -411,10 +396,10 @@ static int handle_stop(struct guest_young *y)
 {
 	int r;
 
-	if (thread_of(y)->t.stop == TRACEE_ENDED)
+	if (young_thread(y)->t.stop == TRACEE_ENDED)
 		return lose_young(y);
-	r = agent_answer_again(thread_of(y));
-	if (r < 0 || thread_of(y)->t.stop == TRACEE_ENDED)
+	r = agent_answer_again(young_thread(y));
+	if (r < 0 || young_thread(y)->t.stop == TRACEE_ENDED)
 		return r < 0 ? r : -ESRCH;
 	if (y->phase == YOUNG_GROWN)
 		y->phase = YOUNG_STANDS;
@@ -430,7 +415,7 @@ void young_stops(struct agent *a)
 		pid_t pid = y->fork.pid;
 
 		next = y->next;
-		r = tracee_poll(&thread_of(y)->t) > 0 ? spare_maker(a, pid, handle_stop(y)) : 0;
+		r = tracee_poll(&young_thread(y)->t) > 0 ? spare_maker(a, pid, handle_stop(y)) : 0;
 		if (r < 0)
 			fail_agent(a, r);
 	}
@@ -438,105 +423,10 @@ void young_stops(struct agent *a)
 
 /* ---- calls ------------------------------------------------------------------------------------------------------ */
 
-/* 1: is answered. */
-static int change_mask(struct guest_young *y, const struct seccomp_notif *req)
-{
-	const uint64_t *args = (const uint64_t *)req->data.args;
-	struct agent *c = y->a;
-	uint64_t set = 0, old = y->mask;
-
-	if (args[3] != sizeof(set) || (args[1] && args[0] > SIG_SETMASK) ||
-	    (args[1] && agent_mem_read(c, args[1], &set, sizeof(set)) < 0) ||
-	    (args[2] && agent_mem_write(c, args[2], &old, sizeof(old)) < 0))
-		return 0;
-	if (args[1])
-		y->mask = args[0] == SIG_BLOCK ? old | set : args[0] == SIG_UNBLOCK ? old & ~set : set;
-	y->mask &= ~NEVER_BLOCKED;
-	return agent_answer(c, req->id, 0, 0) < 0 ? -EIO : 1;
-}
-
-static int change_action(struct guest_young *y, const struct seccomp_notif *req)
-{
-	int r = action_change(thread_of(y), req);
-
-	if (r == 1)
-		y->owed |= 1ULL << (req->data.args[0] - 1);
-	return r;
-}
-
-/* The kernel at home is about to look for the last time how much memory it had. */
-static int tell_peak(const struct guest_young *y)
-{
-	struct wire_young_peak m = {.pid = y->fork.pid};
-
-	if (y->fork.flags & CLONE_VM)
-		return 0;
-	m.bytes = agent_peak(y->a);
-	return wire_young_peak_encode(&m, link_out(y->a->link));
-}
-
-/* It waits in the call until YOUNG_GONE: a signal may have come first, for which it needs its memory. */
-static int forward_exit(struct guest_young *y, const struct seccomp_notif *req)
-{
-	int r;
-
-	buf_clear(&y->a->segments); /* the answer to its last call */
-	r = tell_peak(y);
-	return r < 0 ? r : agent_forward(thread_of(y), req);
-}
-
-static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
-{
-	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, y->a, agent_mem_writable};
-	const uint64_t *args = (const uint64_t *)req->data.args;
-	unsigned nr = (unsigned)req->data.nr;
-	bool begins = sysc_begins_program(nr, args);
-	int r;
-
-	buf_clear(&y->a->segments);
-	if ((!begins && !sysc_is_early(nr, args)) || sysc_request(nr, args, &mem, &y->a->segments) != SYSC_FORWARD)
-		return 0;
-	r = begins ? settle_mask(y) : 0;
-	if (r == 0 && begins)
-		r = tell_peak(y);
-	if (r == 0)
-		r = agent_forward(thread_of(y), req);
-	return r < 0 ? r : 1;
-}
-
-/* Home would tell an old action, and might get the one that is owed after the new one. */
-static bool changes_owed(const struct guest_young *y, const struct seccomp_notif *req)
-{
-	const __u64 *args = req->data.args;
-
-	return req->data.nr == SYS_rt_sigaction && args[1] && args[0] - 1 < (uint64_t)SIGRTMAX &&
-	       (y->owed >> (args[0] - 1) & 1);
-}
-
-/* 1: it is answered, or on its way home. */
-static int serve_early(struct guest_young *y, const struct seccomp_notif *req)
-{
-	int r = 0;
-
-	if (req->data.nr == SYS_rt_sigprocmask)
-		r = change_mask(y, req);
-	if (req->data.nr == SYS_rt_sigaction && !req->data.args[1] && req->data.args[0] - 1 < (uint64_t)SIGRTMAX &&
-	    action_is_known(y->a, (unsigned)req->data.args[0]))
-		action_table_open(y, req); /* at a question, which changes nothing behind the table's back */
-	if (req->data.nr == SYS_rt_sigaction)
-		r = change_action(y, req);
-	if (r == 0 && changes_owed(y, req))
-		return 0;
-	if (r == 0)
-		r = action_call(thread_of(y), req);
-	return r != 0 ? r : forward_call(y, req);
-}
-
 static int dispatch_call(struct guest_young *y, const struct seccomp_notif *req)
 {
-	struct guest_thread *g = thread_of(y);
-	const struct sysc_row *row = sysc_row((unsigned)req->data.nr);
-	int r = 0;
+	struct guest_thread *g = young_thread(y);
+	int r;
 
 	y->calls++;
 	action_table_close(y);
@@ -545,9 +435,7 @@ static int dispatch_call(struct guest_young *y, const struct seccomp_notif *req)
 		y->phase = YOUNG_STANDS;
 		return r;
 	}
-	if (y->phase != YOUNG_GROWS && row && row->cls == SYSC_EXIT)
-		return forward_exit(y, req);
-	r = y->phase == YOUNG_GROWS ? 0 : serve_early(y, req);
+	r = y->phase == YOUNG_GROWS ? 0 : young_serve(y, req);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	y->held = req->id;
@@ -559,7 +447,7 @@ void young_take_call(struct guest_young *y, const struct seccomp_notif *req)
 	struct agent *a = y->a->maker;
 	int r;
 
-	thread_of(y)->answer.id = req->id;
+	young_thread(y)->answer.id = req->id;
 	r = spare_maker(a, y->fork.pid, dispatch_call(y, req));
 	if (r < 0)
 		fail_agent(a, r);
@@ -567,10 +455,10 @@ void young_take_call(struct guest_young *y, const struct seccomp_notif *req)
 
 static int take_reply(struct guest_young *y, const struct wire_reply *m)
 {
-	const struct agent_call *c = &thread_of(y)->call;
+	const struct agent_call *c = &young_thread(y)->call;
 	bool action = c->nr == SYS_rt_sigaction;
 	uint64_t sig = c->args[0];
-	int r = agent_replied(thread_of(y), m);
+	int r = agent_replied(young_thread(y), m);
 
 	if (r == 0 && action)
 		action_teach(y->a->maker, y->a, sig);
@@ -580,7 +468,7 @@ static int take_reply(struct guest_young *y, const struct wire_reply *m)
 int young_reply(struct agent *a, const struct wire_reply *m)
 {
 	struct guest_young *y = find_at_home(a, m->tid);
-	struct guest_thread *g = y ? thread_of(y) : NULL;
+	struct guest_thread *g = y ? young_thread(y) : NULL;
 
 	if (!g || g->call.phase != CALL_AT_HOME || m->seq != g->call.seq)
 		return 0; /* to what nobody waits for */
@@ -665,9 +553,9 @@ int young_begin(struct guest_thread *g, const struct guest_fork *f, const struct
 	y->mask = f->mask;
 	y->timer = loop_add_timer(a->loop, clock_mono_ns() + YOUNG_NS, on_age, y);
 	family_adopt(a, f->slot, child->pid); /* any agent of the family may take its first call */
-	r = y->timer && (y->faults || !has_memory(y)) ? tracee_set_regs(&thread_of(y)->t, regs) : -ENOMEM;
+	r = y->timer && (y->faults || !has_memory(y)) ? tracee_set_regs(&young_thread(y)->t, regs) : -ENOMEM;
 	if (r == 0)
-		r = tracee_resume(&thread_of(y)->t, TRACEE_CONT, 0);
+		r = tracee_resume(&young_thread(y)->t, TRACEE_CONT, 0);
 	if (r < 0) {
 		loop_remove(y->timer);
 		free_young(y);

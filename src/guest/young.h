@@ -31,6 +31,11 @@ struct guest_young {
 	enum young_phase phase;
 };
 
+static inline struct guest_thread *young_thread(const struct guest_young *y)
+{
+	return y->a->threads[0];
+}
+
 /* The child stands at its birth. regs: with which it begins. */
 int young_begin(struct guest_thread *g, const struct guest_fork *f, const struct tracee *child,
 		const struct user_regs_struct *regs) _must_check_;

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The calls that a young process makes without an agent of its own.
+ * Promise: each has the result that it has at home. Must not: change the phase of the process, or end it.
+ *
+ * Home blocks all its signals. So its mask is kept here, and so is what it says to do at signals, as long as that makes
+ * no difference to a program that it executes: execve(2) keeps only which of them are ignored. Both go home before
+ * anything else could tell.
+ */
+#include "young_calls.h"
+#include "action_table.h"
+#include "actions.h"
+#include "calls.h"
+#include "cpu.h"
+#include "link.h"
+#include "memory.h"
+
+#include <errno.h>
+#include <linux/sched.h>
+#include <signal.h>
+#include <sys/syscall.h>
+
+int young_settle_mask(const struct guest_young *y)
+{
+	struct wire_young_mask m = {.pid = y->fork.pid, .mask = y->mask};
+
+	return wire_young_mask_encode(&m, link_out(y->a->link));
+}
+
+/* 1: is answered. */
+static int change_mask(struct guest_young *y, const struct seccomp_notif *req)
+{
+	const uint64_t *args = (const uint64_t *)req->data.args;
+	struct agent *c = y->a;
+	uint64_t set = 0, old = y->mask;
+
+	if (args[3] != sizeof(set) || (args[1] && args[0] > SIG_SETMASK) ||
+	    (args[1] && agent_mem_read(c, args[1], &set, sizeof(set)) < 0) ||
+	    (args[2] && agent_mem_write(c, args[2], &old, sizeof(old)) < 0))
+		return 0;
+	if (args[1])
+		y->mask = args[0] == SIG_BLOCK ? old | set : args[0] == SIG_UNBLOCK ? old & ~set : set;
+	y->mask &= ~NEVER_BLOCKED;
+	return agent_answer(c, req->id, 0, 0) < 0 ? -EIO : 1;
+}
+
+static int change_action(struct guest_young *y, const struct seccomp_notif *req)
+{
+	int r = action_change(young_thread(y), req);
+
+	if (r == 1)
+		y->owed |= 1ULL << (req->data.args[0] - 1);
+	return r;
+}
+
+/* The kernel at home is about to look for the last time how much memory it had. */
+static int tell_peak(const struct guest_young *y)
+{
+	struct wire_young_peak m = {.pid = y->fork.pid};
+
+	if (y->fork.flags & CLONE_VM)
+		return 0;
+	m.bytes = agent_peak(y->a);
+	return wire_young_peak_encode(&m, link_out(y->a->link));
+}
+
+/* It waits in the call until YOUNG_GONE: a signal may have come first, for which it needs its memory. */
+static int forward_exit(struct guest_young *y, const struct seccomp_notif *req)
+{
+	int r;
+
+	buf_clear(&y->a->segments); /* the answer to its last call */
+	r = tell_peak(y);
+	if (r == 0)
+		r = agent_forward(young_thread(y), req);
+	return r < 0 ? r : 1;
+}
+
+static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
+{
+	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, y->a, agent_mem_writable};
+	const uint64_t *args = (const uint64_t *)req->data.args;
+	unsigned nr = (unsigned)req->data.nr;
+	bool begins = sysc_begins_program(nr, args);
+	int r;
+
+	buf_clear(&y->a->segments);
+	if ((!begins && !sysc_is_early(nr, args)) || sysc_request(nr, args, &mem, &y->a->segments) != SYSC_FORWARD)
+		return 0;
+	r = begins ? young_settle_mask(y) : 0;
+	if (r == 0 && begins)
+		r = tell_peak(y);
+	if (r == 0)
+		r = agent_forward(young_thread(y), req);
+	return r < 0 ? r : 1;
+}
+
+/* Home would tell an old action, and might get the one that is owed after the new one. */
+static bool changes_owed(const struct guest_young *y, const struct seccomp_notif *req)
+{
+	const __u64 *args = req->data.args;
+
+	return req->data.nr == SYS_rt_sigaction && args[1] && args[0] - 1 < (uint64_t)SIGRTMAX &&
+	       (y->owed >> (args[0] - 1) & 1);
+}
+
+int young_serve(struct guest_young *y, const struct seccomp_notif *req)
+{
+	const struct sysc_row *row = sysc_row((unsigned)req->data.nr);
+	int r = 0;
+
+	if (row && row->cls == SYSC_EXIT)
+		return forward_exit(y, req);
+	if (req->data.nr == SYS_rt_sigprocmask)
+		r = change_mask(y, req);
+	if (req->data.nr == SYS_rt_sigaction && !req->data.args[1] && req->data.args[0] - 1 < (uint64_t)SIGRTMAX &&
+	    action_is_known(y->a, (unsigned)req->data.args[0]))
+		action_table_open(y, req); /* at a question, which changes nothing behind the table's back */
+	if (req->data.nr == SYS_rt_sigaction)
+		r = change_action(y, req);
+	if (r == 0 && changes_owed(y, req))
+		return 0;
+	if (r == 0)
+		r = action_call(young_thread(y), req);
+	return r != 0 ? r : forward_call(y, req);
+}
