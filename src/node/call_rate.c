@@ -18,6 +18,8 @@
 
 #define ASKED_MAX 32 /* processes in one question, as LAUNCH_CALLS has it */
 #define LEAST_US 10000 /* of CPU time, for a rate */
+#define SECOND_LEAST_NS (900 * NSEC_PER_MSEC) /* a host reports about once a second */
+#define LAST_LEAST_NS (200 * NSEC_PER_MSEC) /* of the rest of a stay */
 #define FORGET_MINUTES 6
 
 struct question {
@@ -34,23 +36,36 @@ static uint64_t break_even(const struct tracked *t)
 void away_sums_add(struct away_sums *sums, const struct away_sums *more)
 {
 	sums->trips += more->trips;
-	sums->cpu_milli += more->cpu_milli;
+	sums->cpu_us += more->cpu_us;
 	sums->seconds += more->seconds;
 }
 
-void call_rate_note_away(struct tracked *t)
+static uint64_t rate_of(uint64_t trips, uint64_t cpu_us)
 {
-	const struct helper *h = t->shepherd;
-	struct away_sums second;
-	uint64_t rate;
+	return trips * 1000000 / MAX(cpu_us, 1000);
+}
 
-	if (!t->host[0])
-		start_note_home(t);
+static uint64_t growth(uint64_t before, uint64_t now)
+{
+	return now > before ? now - before : 0;
+}
+
+static void note_second(struct tracked *t)
+{
+	const struct policy_params *par = policy_params(t->node->policy);
+	struct helper *h = t->shepherd;
+	struct away_totals was = h->noted;
+	struct away_sums second = {.cpu_us = growth(was.cpu_us, h->told.cpu_us), .seconds = 1};
+	uint64_t lost = par->call_us ? growth(was.cost_us, h->told.cost_us) / par->call_us : 0, rate;
+
+	h->noted = h->told;
+	second.trips = MAX(growth(was.calls, h->told.calls), lost);
 	/* One that does hardly anything but calls computes little; one that does neither tells nothing. */
-	if (!t->host[0] || !h || (!h->trips_per_s && h->cpu_milli < policy_params(t->node->policy)->idle_percent * 10))
+	if (!second.trips && second.cpu_us * 100 < (h->told.ns - was.ns) / NSEC_PER_USEC * par->idle_percent)
 		return;
-	second = (struct away_sums){.trips = h->trips_per_s, .cpu_milli = h->cpu_milli, .seconds = 1};
-	rate = second.trips * 1000 / MAX(second.cpu_milli, 1);
+	rate = rate_of(second.trips, second.cpu_us);
+	if (rate <= break_even(t))
+		start_note_cheap(t, &second);
 	if (rate <= break_even(t) || !start_note_costly(t, &second)) {
 		t->calls_away = rate;
 		t->calls_away_ns = clock_mono_ns();
@@ -58,18 +73,31 @@ void call_rate_note_away(struct tracked *t)
 	away_sums_add(&t->stays, &second);
 }
 
-/* Its host may have sent it home for figures that have come after the last sample here. */
-void call_rate_note_return(struct tracked *t)
+void call_rate_note_away(struct tracked *t, const struct away_totals *now)
 {
-	if (t->host[0] && t->shepherd && t->shepherd->figures_ns > t->node->sampler.last_ns)
-		call_rate_note_away(t);
+	struct helper *h = t->shepherd;
+
+	/* Between two reports of its host, the shepherd knows of further calls but of no further CPU time. */
+	if (h->told.ns && now->cpu_us == h->told.cpu_us)
+		return;
+	h->told = *now;
+	if (!h->noted.ns)
+		h->noted = *now;
+	if (now->ns - h->noted.ns >= SECOND_LEAST_NS)
+		note_second(t);
+}
+
+void call_rate_note_end(struct tracked *t)
+{
+	if (t->shepherd->told.ns - t->shepherd->noted.ns >= LAST_LEAST_NS)
+		note_second(t);
 }
 
 bool call_rate_of_stays(const struct tracked *t, uint64_t *ret)
 {
 	struct away_sums start = start_apart(t);
 
-	*ret = (t->stays.trips - start.trips) * 1000 / MAX(t->stays.cpu_milli - start.cpu_milli, 1);
+	*ret = rate_of(t->stays.trips - start.trips, t->stays.cpu_us - start.cpu_us);
 	return t->stays.seconds > start.seconds;
 }
 
@@ -190,17 +218,4 @@ void call_rate_told_io(struct node *n, struct wire_list processes)
 
 		note_io(n, one.pid, &io);
 	}
-}
-
-void call_rate_measure(struct helper *h, uint64_t calls, uint64_t dt_ns)
-{
-	bool known = h->figures_ns && calls >= h->figures_calls;
-	uint64_t call_us = policy_params(h->node->policy)->call_us, trips = 0;
-
-	h->calls_per_s = known ? (uint32_t)((calls - h->figures_calls) * NSEC_PER_SEC / dt_ns) : 0;
-	h->figures_calls = calls;
-	if (known && call_us && h->cost_us > h->figures_cost_us)
-		trips = (h->cost_us - h->figures_cost_us) / call_us * 1000 / (dt_ns / NSEC_PER_MSEC);
-	h->trips_per_s = trips > UINT32_MAX ? UINT32_MAX : trips > h->calls_per_s ? (uint32_t)trips : h->calls_per_s;
-	h->figures_cost_us = h->cost_us;
 }

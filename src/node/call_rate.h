@@ -8,12 +8,17 @@
 #include "policy/policy.h"
 #include "wire/wire.h"
 
-struct helper;
 struct node;
 struct tracked;
 
 struct away_sums {
-	uint64_t trips, cpu_milli, seconds;
+	uint64_t trips, cpu_us, seconds;
+};
+
+/* What a shepherd has counted for its process until ns; 0: it has told nothing yet. */
+struct away_totals {
+	uint64_t ns, cpu_us, calls;
+	uint64_t cost_us; /* what the calls have taken from the guest (SERVED) */
 };
 
 void away_sums_add(struct away_sums *sums, const struct away_sums *more);
@@ -21,10 +26,8 @@ void away_sums_add(struct away_sums *sums, const struct away_sums *more);
 /* Calls a second that a process at home would forward if it were away, using so much CPU; 0: not known. What it did
  * forward counts, else what its program did, else what it reads and writes at home. */
 uint32_t tracked_calls(const struct tracked *t, uint32_t cpu_milli);
-/* CALLS/s of godwit ps: the helper has counted so many in all, dt_ns after its last figures. */
-void call_rate_measure(struct helper *h, uint64_t calls, uint64_t dt_ns);
-void call_rate_note_away(struct tracked *t); /* each second, after the sample */
-void call_rate_note_return(struct tracked *t); /* its shepherd says that it is home; before those figures are taken */
+void call_rate_note_away(struct tracked *t, const struct away_totals *now); /* its shepherd has told them */
+void call_rate_note_end(struct tracked *t); /* of a stay, whose last figures may be why its host has sent it home */
 /* Trips for a second of CPU time, over all the time that its program was away after its start. False: it never was. */
 bool call_rate_of_stays(const struct tracked *t, uint64_t *ret);
 void call_rate_ask(struct node *n); /* each second, after the sample: the launcher counts for those at home */

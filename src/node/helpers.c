@@ -333,13 +333,14 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 	uint64_t now = clock_mono_ns(), dt = now - h->figures_ns;
 	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
 
-	if (t && m->state != HELPER_AWAY)
-		call_rate_note_return(t);
 	if (dt >= NSEC_PER_SEC / 4) {
 		h->cpu_milli = h->figures_ns && m->cpu_us >= h->figures_cpu_us
 				   ? (uint32_t)((m->cpu_us - h->figures_cpu_us) * 1000000 / dt)
 				   : 0;
-		call_rate_measure(h, m->calls, dt);
+		h->calls_per_s = h->figures_ns && m->calls >= h->figures_calls
+				     ? (uint32_t)((m->calls - h->figures_calls) * NSEC_PER_SEC / dt)
+				     : 0;
+		h->figures_calls = m->calls;
 		h->figures_ns = now;
 		h->figures_cpu_us = m->cpu_us;
 	}
@@ -364,6 +365,9 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 		t->away_cpu_us = m->cpu_us;
 		t->away_cpu_sys_us = m->cpu_sys_us;
 	}
+	if (t && t->shepherd == h && m->state == HELPER_AWAY)
+		call_rate_note_away(
+		    t, &(struct away_totals){.ns = now, .cpu_us = m->cpu_us, .calls = m->calls, .cost_us = h->cost_us});
 	if (h->kind == HELPER_AGENT) {
 		bool came = !h->arrived_ns;
 
@@ -399,6 +403,8 @@ static void on_ended(struct helper *h, const struct wire_helper_ended *m)
 		log_debug("%s of %lld ends: %s", h->kind == HELPER_AGENT ? "agent" : "shepherd", (long long)h->pid,
 			  sentence);
 	h->fate = m->process;
+	if (t && t->shepherd == h)
+		call_rate_note_end(t);
 	if (h->kind == HELPER_SHEPHERD && m->process == HELPER_END_LOST)
 		lives_lost(h->node, pid, m->reason, why_lost(sentence));
 	else if (h->kind == HELPER_SHEPHERD && m->process == HELPER_END_DONE)

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "wire/wire.h"
 #include "config.h"
+#include "call_rate.h"
 #include "relink.h"
 
 struct buf;
@@ -45,8 +46,8 @@ struct helper {
 	/* figures */
 	uint64_t cpu_us, rss, calls, bytes_in, bytes_out;
 	uint32_t cpu_milli, calls_per_s;
-	uint64_t cost_us, figures_cost_us; /* a shepherd's: what calls have taken from its guest (SERVED) */
-	uint32_t trips_per_s; /* calls_per_s, or as how many trips that time counts, if more */
+	uint64_t cost_us; /* a shepherd's: what calls have taken from its guest (SERVED) */
+	struct away_totals told, noted; /* a shepherd's: the latest, and those that call_rate.c has learnt from */
 	uint32_t call_us; /* agent's: how long one takes that does not sleep */
 	uint32_t demand_milli; /* a guest's, over the last sample: also the time that it waited for a CPU */
 	uint32_t waits_milli; /* a guest's: share of its time in which it was ready but had no CPU */

@@ -293,7 +293,8 @@ static void note_usage(struct node *n, struct tracked *t, const struct sample_pr
 	usage_add(&t->usage, &now, n->sampler.last_ns);
 	if (now.cpu_us > t->looked_us)
 		t->looked_us = now.cpu_us;
-	call_rate_note_away(t);
+	if (!t->host[0])
+		start_note_home(t);
 	if (strcmp(t->comm, p->comm) != 0)
 		tracked_other_program(t);
 	else if (t->family && !t->program.all)

@@ -81,6 +81,12 @@ bool start_note_costly(struct tracked *t, const struct away_sums *second)
 	return true;
 }
 
+void start_note_cheap(struct tracked *t, const struct away_sums *second)
+{
+	if (had_no_cheap_second(t))
+		t->start.over_us = tracked_age_us(t) - MIN(second->cpu_us, tracked_age_us(t));
+}
+
 void start_note_home(struct tracked *t)
 {
 	t->start.came_home |= t->start.away.seconds && had_no_cheap_second(t);
@@ -95,13 +101,16 @@ bool start_note_call(struct tracked *t)
 	return true;
 }
 
-/* One costly second is no reason to keep the next run at home, unless that was the rest of a known start. */
+/* One costly second is no reason to keep the next run at home, unless that was the rest of a known start. What is
+ * costly beyond a known start, and never cheap, is the program's work. */
 static bool is_outlived(const struct tracked *t)
 {
 	const struct start *s = &t->start;
-	bool matters = s->away.seconds >= COSTLY_SECONDS || s->came_home || habits_start(t->node->habits, &t->program);
+	bool known = habits_start(t->node->habits, &t->program);
 
-	return matters && tracked_age_us(t) > 2 * s->end_us;
+	if (known && s->away.seconds && had_no_cheap_second(t))
+		return false;
+	return (known || s->away.seconds >= COSTLY_SECONDS || s->came_home) && tracked_age_us(t) > 2 * s->end_us;
 }
 
 struct away_sums start_apart(const struct tracked *t)
@@ -109,14 +118,28 @@ struct away_sums start_apart(const struct tracked *t)
 	return is_outlived(t) ? t->start.away : (struct away_sums){0};
 }
 
+/* How long later runs stay at home; 0: this one gives no reason to. If it was sent home for its calls, nobody has seen
+ * where those end. The next run then tries where this one was cheap, or in its middle, which settles whether they are a
+ * start at all. */
+static uint64_t length_us(const struct tracked *t)
+{
+	const struct start *s = &t->start;
+	uint64_t most = MIN(tracked_age_us(t), START_MOST_US);
+
+	if (!is_outlived(t))
+		return s->away.seconds && had_no_cheap_second(t) ? most : 0;
+	if (!s->away.seconds || !s->came_home)
+		return s->end_us;
+	return MAX(s->end_us, s->over_us ? MIN(s->over_us, most / 2) : most / 2);
+}
+
 void start_remember(const struct tracked *t)
 {
 	struct habits *h = t->node->habits;
+	uint64_t us = length_us(t);
 
 	if (t->start.loaded_long)
 		habits_note_loads(h, &t->program);
-	if (t->start.end_us && is_outlived(t))
-		habits_note_start(h, &t->program, t->start.end_us);
-	else if (t->stays.seconds && !t->start.away.seconds)
-		habits_note_start(h, &t->program, 0);
+	if (us || (t->stays.seconds && !t->start.away.seconds))
+		habits_note_start(h, &t->program, us);
 }

@@ -16,6 +16,7 @@ struct start {
 	bool loaded_long;
 	struct away_sums away; /* its first seconds on hosts, if those cost more than it computed */
 	uint64_t end_us; /* its CPU time at the end of those */
+	uint64_t over_us; /* at the beginning of its first cheap second */
 	bool came_home; /* before it had a cheap second */
 };
 
@@ -28,6 +29,7 @@ void start_note_reads(struct tracked *t, const struct policy_io *before, const s
 void start_uncounted(struct tracked *t); /* no further count will come */
 /* A second on a host has cost more than it computed, and is not yet in t->stays. True: it was a part of its start. */
 bool start_note_costly(struct tracked *t, const struct away_sums *second);
+void start_note_cheap(struct tracked *t, const struct away_sums *second); /* likewise, one that has not */
 void start_note_home(struct tracked *t); /* a sample has found it there */
 bool start_note_call(struct tracked *t); /* one has brought it home. True: that was a part of its start */
 

@@ -18,6 +18,7 @@ static pid_t child;
 static struct tracked run;
 static struct helper shepherd;
 static struct policy_io counted;
+static struct away_totals told;
 
 static int setup(void **state)
 {
@@ -53,6 +54,9 @@ static void begins(char argument)
 	line[sizeof(line) - 2] = argument;
 	run = (struct tracked){.node = &me, .shepherd = &shepherd, .program = program_of(0, line, sizeof(line))};
 	counted = (struct policy_io){.reads = 0};
+	shepherd = (struct helper){0};
+	told = (struct away_totals){.ns = 1};
+	call_rate_note_away(&run, &told);
 }
 
 static void at_home(unsigned ms, unsigned reads, bool input_open)
@@ -63,15 +67,22 @@ static void at_home(unsigned ms, unsigned reads, bool input_open)
 	run.looked_us += (uint64_t)ms * MS;
 	counted = (struct policy_io){.reads = before.reads + reads, .reads_files = input_open};
 	start_note_reads(&run, &before, &counted, ms * NSEC_PER_MSEC);
-	call_rate_note_away(&run);
+	start_note_home(&run);
+}
+
+static void away(unsigned wall_ms, unsigned ms, unsigned trips)
+{
+	strcpy(run.host, "n2");
+	run.looked_us += (uint64_t)ms * MS;
+	told.ns += wall_ms * NSEC_PER_MSEC;
+	told.cpu_us += (uint64_t)ms * MS;
+	told.calls += trips;
+	call_rate_note_away(&run, &told);
 }
 
 static void second_away(unsigned ms, unsigned trips)
 {
-	strcpy(run.host, "n2");
-	run.looked_us += (uint64_t)ms * MS;
-	shepherd = (struct helper){.cpu_milli = ms, .trips_per_s = trips};
-	call_rate_note_away(&run);
+	away(1000, ms, trips);
 }
 
 /* Returns the trips that a second of its work took. */
@@ -173,24 +184,55 @@ static void one_costly_second_counts_only_if_it_came_home(void **state)
 		assert_true(start_goes_on(&run));
 		second_away(1000, CHEAP);
 		(void)ends();
-		assert_int_equal(habits_start(me.habits, &run.program), home ? 300 * MS : 0);
+		assert_int_equal(habits_start(me.habits, &run.program), home ? 400 * MS : 0);
 	}
 }
 
-static void the_last_second_of_a_stay_counts_once(void **state)
+static void the_last_figures_of_a_stay_count(void **state)
 {
-	for (int sampled = 0; sampled < 2; sampled++) {
-		begins('a');
-		second_away(1000, CHEAP);
-		shepherd = (struct helper){.cpu_milli = 100, .trips_per_s = COSTLY};
-		shepherd.figures_ns = sampled ? me.sampler.last_ns - 1 : me.sampler.last_ns + 1;
-		if (sampled)
-			call_rate_note_away(&run);
-		call_rate_note_return(&run);
-		at_home(100, 0, false);
-		assert_int_equal(tracked_calls(&run, 100), COSTLY);
-		assert_int_equal(run.stays.seconds, 2);
+	begins('a');
+	second_away(1000, CHEAP);
+	away(300, 100, COSTLY);
+	assert_int_equal(tracked_calls(&run, 1000), CHEAP);
+	call_rate_note_end(&run);
+	assert_int_equal(tracked_calls(&run, 100), COSTLY);
+	assert_int_equal(run.stays.seconds, 2);
+}
+
+static void calls_count_with_the_cpu_time_between_them(void **state)
+{
+	begins('a');
+	away(950, 0, CHEAP); /* somebody has asked about it, just before its host reports */
+	away(50, 1000, 0);
+	assert_int_equal(tracked_calls(&run, 1000), CHEAP);
+	assert_int_equal(run.stays.seconds, 1);
+}
+
+/* It leaves as soon as it may, and is soon sent home. Returns whether it has left. */
+static bool costly_throughout(char argument, unsigned ms)
+{
+	bool leaves;
+
+	begins(argument);
+	run.balanced = true;
+	while (tracked_age_us(&run) < ms * MS && call_rate_cost_more(&run))
+		at_home(10, 0, false);
+	leaves = tracked_age_us(&run) < ms * MS;
+	if (leaves) {
+		away(300, 20, 3000);
+		call_rate_note_end(&run);
+		at_home(ms - (unsigned)(tracked_age_us(&run) / MS), 0, false);
 	}
+	(void)ends();
+	return leaves;
+}
+
+static void two_runs_show_that_calls_are_no_start(void **state)
+{
+	assert_true(costly_throughout('a', 2000));
+	assert_true(costly_throughout('a', 2500));
+	assert_false(costly_throughout('a', 2000));
+	assert_false(costly_throughout('b', 2000));
 }
 
 static void only_an_early_call_belongs_to_the_start(void **state)
@@ -290,7 +332,9 @@ int main(void)
 	    cmocka_unit_test_setup(later_calls_are_work, forget_habits),
 	    cmocka_unit_test_setup(a_stay_by_order_is_no_start, forget_habits),
 	    cmocka_unit_test_setup(one_costly_second_counts_only_if_it_came_home, forget_habits),
-	    cmocka_unit_test_setup(the_last_second_of_a_stay_counts_once, forget_habits),
+	    cmocka_unit_test_setup(the_last_figures_of_a_stay_count, forget_habits),
+	    cmocka_unit_test_setup(calls_count_with_the_cpu_time_between_them, forget_habits),
+	    cmocka_unit_test_setup(two_runs_show_that_calls_are_no_start, forget_habits),
 	    cmocka_unit_test_setup(only_an_early_call_belongs_to_the_start, forget_habits),
 	    cmocka_unit_test_setup(another_program_has_a_start_of_its_own, forget_habits),
 	    cmocka_unit_test_setup(a_named_node_gets_one_with_an_endless_start_too, forget_habits),
