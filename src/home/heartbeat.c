@@ -29,6 +29,7 @@
 #include "../base/clock.h"
 
 #define BEAT_NS NSEC_PER_SEC
+#define FIRST_BEAT_NS (300 * NSEC_PER_MSEC) /* both daemons learn soon what its calls cost */
 #define CALM_NS (4 * NSEC_PER_SEC)
 #define CALM_AFTER 10 /* beats that have changed nothing */
 
@@ -184,7 +185,7 @@ static void send_ping(void *arg)
 		deputy_lost(s, "the deputy cannot close a file");
 	prompt_hurry(&s->relaxed, shepherd_moves(s) || postcopy_under_way(s) || s->precopy->state != PRECOPY_NONE ||
 				      next_host_order(s));
-	beat_after(s, s->heartbeat->calm > CALM_AFTER ? CALM_NS : BEAT_NS);
+	beat_after(s, m.id == 1 ? FIRST_BEAT_NS : s->heartbeat->calm > CALM_AFTER ? CALM_NS : BEAT_NS);
 	if (postcopy_drop(s) < 0)
 		deputy_lost(s, "the deputy cannot be resumed");
 }

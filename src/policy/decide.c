@@ -235,6 +235,13 @@ static bool recall_pays(const struct policy *p, const struct proc *pr)
 	       pr->last.cpu_age_us * calls_slow(p, pr) / 1000 > move_cost_us(p, pr);
 }
 
+/* It gets hardly anything done here, and others may wait for it, as for tar in a pipeline. While its memory still
+ * follows, its calls are slow for that reason. */
+static bool is_urgent(const struct policy *p, const struct proc *pr)
+{
+	return pr->swamped && p->now >= pr->last.arrived_ns + 2 * move_cost_us(p, pr) * 1000;
+}
+
 /* Guests whose place is at home go there, whatever the loads, when there is room. */
 static void recall(struct policy *p, struct policy_actions *ret)
 {
@@ -249,7 +256,8 @@ static void recall(struct policy *p, struct policy_actions *ret)
 		int64_t value, threshold;
 
 		if (!pr->used || !pr->home_hash || !recall_pays(p, pr) ||
-		    proc_check(p, pr, skip, &value, &threshold) != POLICY_WHY_NONE)
+		    proc_check(p, pr, skip | (is_urgent(p, pr) ? 1ULL << POLICY_WHY_RESIDENCE : 0), NULL, NULL) !=
+			POLICY_WHY_NONE)
 			continue;
 		home = proc_home_slot(p, pr);
 		if (home != NONE && node_check(p, &p->hot[home], pr->last.rss, &value, &threshold) == POLICY_WHY_NONE)

@@ -71,6 +71,7 @@ struct proc {
 	bool used, pinned, moving;
 	uint8_t times; /* it has left this node lately */
 	uint8_t bound; /* samples in a row in which its calls took more time than it computed */
+	bool swamped; /* by calls, in the last sample */
 	uint32_t home_slot; /* guess, true if the slot's hash is home_hash */
 	uint64_t home_hash; /* 0: this node is its home */
 	uint64_t seen_ns, failed_until;

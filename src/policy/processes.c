@@ -10,6 +10,8 @@
 #define UNSEEN_NS (3500 * MS) /* three measurements missed */
 #define AGE_DIVISOR 4
 #define BOUND_SAMPLES 2 /* in a row */
+#define SWAMPED_TIMES 4 /* as long as it computes; the imports of Python take twice as long */
+#define SWAMPED_US 100000 /* of each second */
 #define TIMES_MAX 5 /* 32 times the residence */
 
 /* A recorded home that is this node's own name means the same as none. */
@@ -108,6 +110,13 @@ static bool call_bound(const struct policy *p, const struct proc *pr, uint32_t c
 	return (uint64_t)calls * p->par.call_us >= bound_from(pr) * (cpu_milli ? cpu_milli : 1);
 }
 
+static bool is_swamped(const struct policy *p, uint32_t calls, uint32_t cpu_milli)
+{
+	uint64_t lost_us = (uint64_t)calls * p->par.call_us;
+
+	return lost_us >= SWAMPED_US && lost_us >= SWAMPED_TIMES * 1000ULL * cpu_milli;
+}
+
 int proc_update(struct policy *p, const struct policy_process *e)
 {
 	struct proc *pr;
@@ -129,6 +138,7 @@ int proc_update(struct policy *p, const struct policy_process *e)
 	calls = at_most(e->calls, 10000000);
 	cpu = at_most(e->cpu_milli, 1000000);
 	pr->bound = !call_bound(p, pr, calls, cpu) ? 0 : pr->bound < BOUND_SAMPLES ? pr->bound + 1 : pr->bound;
+	pr->swamped = is_swamped(p, calls, cpu);
 	pr->demand_sampled = demand;
 	if (!is_new) {
 		demand = (5 * pr->last.demand_milli + 3 * demand + 4) / 8;

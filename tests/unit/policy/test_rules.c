@@ -247,6 +247,33 @@ static void a_call_bound_guest_returns_to_a_busy_home(void **state)
 	cluster_free(c);
 }
 
+/* Its first stay, if it makes so many calls there. */
+static uint64_t stay_ms(uint32_t calls, uint64_t rss)
+{
+	struct cluster *c = cluster_pair();
+	unsigned stays = cluster_proc(c, 0);
+	struct sim_proc *goes = &c->proc[cluster_proc(c, 0)];
+	uint64_t ms = 0;
+
+	c->proc[stays].flags = 0;
+	goes->rss = rss;
+	for (unsigned i = 0; i < 600 && goes->node == 0; i++)
+		cluster_run(c, 100);
+	assert_int_equal(goes->node, 1);
+	goes->calls = calls;
+	for (; !goes->moving && ms < 60000; ms += 100)
+		cluster_run(c, 100);
+	cluster_free(c);
+	return ms;
+}
+
+static void a_guest_that_hardly_computes_need_not_stay_its_time(void **state)
+{
+	assert_in_range(stay_ms(50000, MIB), 100, 1500);
+	assert_in_range(stay_ms(20000, MIB), 2900, 4500);
+	assert_in_range(stay_ms(50000, 256 * MIB), 2900, 4500); /* its memory may be why its calls are slow */
+}
+
 /* It computed, and now does nothing but call: what the smoothed figures say of it is true no more. */
 static void a_guest_that_begins_to_call_goes_home_soon(void **state)
 {
@@ -628,6 +655,7 @@ int main(void)
 	    cmocka_unit_test(a_calling_guest_returns_when_home_is_free),
 	    cmocka_unit_test(slow_calls_count_for_more),
 	    cmocka_unit_test(a_call_bound_guest_returns_to_a_busy_home),
+	    cmocka_unit_test(a_guest_that_hardly_computes_need_not_stay_its_time),
 	    cmocka_unit_test(a_guest_that_begins_to_call_goes_home_soon),
 	    cmocka_unit_test(short_memory_at_the_target_vetoes),
 	    cmocka_unit_test(a_node_without_memory_sends_a_process_whatever_the_load),
