@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Jobs that lose by moving: begun at once by godwit run on one of two one-processor nodes, against the same node without Godwit.
+"""Jobs that lose by moving, at least at times: begun at once by godwit run on one of two one-processor nodes, against the same node without Godwit.
 
 Home cannot see their calls, so only a stay on a host shows what they cost. In each round the jobs are new to the daemon, and run twice.
 Promise: all ways in turn, by the same loop. Must not: judge a job that has failed.
@@ -28,9 +28,15 @@ for phase in range(4):
     sum(i * i % 7 for i in range(3000000))
     for i in range(80000):
         os.close(os.open(__file__, os.O_RDONLY))
+''',
+    'bursts': '''import os
+for phase in range(4):
+    sum(i * i % 7 for i in range(140000000))
+    for i in range(20000):
+        os.close(os.open(__file__, os.O_RDONLY))
 '''}
 KINDS = {'commits': 'python3, a commit to SQLite every half millisecond', 'opens': 'python3, computing and opening files by turns',
-         'tar': 'tar with gzip, of which only gzip gains'}
+         'bursts': 'python3, a burst of opens every eight seconds', 'tar': 'tar with gzip, of which only gzip gains'}
 
 
 def job(work: str, kind: str, turn: int) -> list[str]:

@@ -21,6 +21,7 @@
 #define SECOND_LEAST_NS (900 * NSEC_PER_MSEC) /* a host reports about once a second */
 #define LAST_LEAST_NS (200 * NSEC_PER_MSEC) /* of the rest of a stay */
 #define FORGET_MINUTES 6
+#define RETRY_LEAST_US 6000000 /* of CPU time */
 
 struct question {
 	struct wire_io_calls of[ASKED_MAX];
@@ -50,6 +51,18 @@ static uint64_t growth(uint64_t before, uint64_t now)
 	return now > before ? now - before : 0;
 }
 
+/* The whole stay counts: a burst of calls that has brought it home is over in a moment there. If it is not, the next
+ * stay has nothing else. */
+static void note_work(struct tracked *t, const struct away_sums *second)
+{
+	struct away_sums *stay = &t->shepherd->stay;
+
+	away_sums_add(stay, second);
+	t->calls_away = rate_of(stay->trips, stay->cpu_us);
+	t->calls_away_ns = clock_mono_ns();
+	t->calls_away_age_us = tracked_age_us(t);
+}
+
 static void note_second(struct tracked *t)
 {
 	const struct policy_params *par = policy_params(t->node->policy);
@@ -66,10 +79,8 @@ static void note_second(struct tracked *t)
 	rate = rate_of(second.trips, second.cpu_us);
 	if (rate <= break_even(t))
 		start_note_cheap(t, &second);
-	if (rate <= break_even(t) || !start_note_costly(t, &second)) {
-		t->calls_away = rate;
-		t->calls_away_ns = clock_mono_ns();
-	}
+	if (rate <= break_even(t) || !start_note_costly(t, &second))
+		note_work(t, &second);
 	away_sums_add(&t->stays, &second);
 }
 
@@ -101,12 +112,20 @@ bool call_rate_of_stays(const struct tracked *t, uint64_t *ret)
 	return t->stays.seconds > start.seconds;
 }
 
+/* A try costs about half a second of CPU time, which is little beside what it has computed since the last one. */
+static bool deserves_a_try(const struct tracked *t)
+{
+	uint64_t then = t->calls_away_age_us;
+
+	return t->calls_away > break_even(t) && tracked_age_us(t) > then + MAX(2 * then, RETRY_LEAST_US);
+}
+
 /* It may have changed its ways: half as many are believed for each minute, so that it is tried again in the end. */
 uint32_t tracked_calls(const struct tracked *t, uint32_t cpu_milli)
 {
 	uint64_t minutes = (clock_mono_ns() - t->calls_away_ns) / (60 * NSEC_PER_SEC), calls = t->calls_home, known;
 
-	if (t->calls_away_ns && minutes < FORGET_MINUTES)
+	if (t->calls_away_ns && minutes < FORGET_MINUTES && !deserves_a_try(t))
 		calls = t->calls_away >> minutes;
 	else if (habits_trips(t->node->habits, &t->program, &known))
 		calls = known;

@@ -48,6 +48,7 @@ struct helper {
 	uint32_t cpu_milli, calls_per_s;
 	uint64_t cost_us; /* a shepherd's: what calls have taken from its guest (SERVED) */
 	struct away_totals told, noted; /* a shepherd's: the latest, and those that call_rate.c has learnt from */
+	struct away_sums stay; /* what those amount to, apart from its program's start */
 	uint32_t call_us; /* agent's: how long one takes that does not sleep */
 	uint32_t demand_milli; /* a guest's, over the last sample: also the time that it waited for a CPU */
 	uint32_t waits_milli; /* a guest's: share of its time in which it was ready but had no CPU */

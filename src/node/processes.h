@@ -49,6 +49,7 @@ struct tracked {
 	struct usage usage; /* lately; since the last exec that was seen */
 	/* calls for a second of CPU time */
 	uint64_t calls_away, calls_away_ns; /* forwarded, and when that was seen; 0: never, of this program */
+	uint64_t calls_away_age_us; /* its tracked_age_us() then */
 	struct away_sums stays; /* of all seconds that its program was away */
 	struct start start;
 	bool balanced; /* it is where it is by the policy's choice */

@@ -46,6 +46,13 @@ static int forget_habits(void **state)
 	return 0;
 }
 
+static void another_stay(void)
+{
+	shepherd = (struct helper){0};
+	told = (struct away_totals){.ns = 1};
+	call_rate_note_away(&run, &told);
+}
+
 /* A run of one script. */
 static void begins(char argument)
 {
@@ -54,9 +61,7 @@ static void begins(char argument)
 	line[sizeof(line) - 2] = argument;
 	run = (struct tracked){.node = &me, .shepherd = &shepherd, .program = program_of(0, line, sizeof(line))};
 	counted = (struct policy_io){.reads = 0};
-	shepherd = (struct helper){0};
-	told = (struct away_totals){.ns = 1};
-	call_rate_note_away(&run, &told);
+	another_stay();
 }
 
 static void at_home(unsigned ms, unsigned reads, bool input_open)
@@ -195,8 +200,36 @@ static void the_last_figures_of_a_stay_count(void **state)
 	away(300, 100, COSTLY);
 	assert_int_equal(tracked_calls(&run, 1000), CHEAP);
 	call_rate_note_end(&run);
-	assert_int_equal(tracked_calls(&run, 100), COSTLY);
+	assert_int_equal(tracked_calls(&run, 1000), (CHEAP + COSTLY) * 10 / 11);
 	assert_int_equal(run.stays.seconds, 2);
+}
+
+static void a_burst_of_calls_keeps_nobody_at_home(void **state)
+{
+	begins('a');
+	for (int i = 0; i < 20; i++)
+		second_away(1000, 0);
+	second_away(20, 8000);
+	assert_in_range(tracked_calls(&run, 1000), 390, 400);
+	another_stay();
+	second_away(20, 8000);
+	assert_int_equal(tracked_calls(&run, 1000), 400000);
+}
+
+static void it_is_tried_again_ever_more_rarely(void **state)
+{
+	unsigned tries = 0;
+
+	begins('a');
+	while (tracked_age_us(&run) < 100000 * MS) {
+		at_home(1000, 0, false);
+		if (tracked_calls(&run, 1000))
+			continue;
+		another_stay();
+		second_away(20, 8000);
+		tries++;
+	}
+	assert_int_equal(tries, 4); /* after 1, 8, 25 and 76 s */
 }
 
 static void calls_count_with_the_cpu_time_between_them(void **state)
@@ -333,6 +366,8 @@ int main(void)
 	    cmocka_unit_test_setup(a_stay_by_order_is_no_start, forget_habits),
 	    cmocka_unit_test_setup(one_costly_second_counts_only_if_it_came_home, forget_habits),
 	    cmocka_unit_test_setup(the_last_figures_of_a_stay_count, forget_habits),
+	    cmocka_unit_test_setup(a_burst_of_calls_keeps_nobody_at_home, forget_habits),
+	    cmocka_unit_test_setup(it_is_tried_again_ever_more_rarely, forget_habits),
 	    cmocka_unit_test_setup(calls_count_with_the_cpu_time_between_them, forget_habits),
 	    cmocka_unit_test_setup(two_runs_show_that_calls_are_no_start, forget_habits),
 	    cmocka_unit_test_setup(only_an_early_call_belongs_to_the_start, forget_habits),
