@@ -62,6 +62,7 @@ struct helper {
 	size_t n_served;
 	struct trace *traces; /* clients that look on */
 	pid_t guest; /* of an agent that was forked: the guest, which is not its child; else 0 */
+	bool chosen; /* an agent's: a policy has sent its guest for its speed */
 	bool forked; /* it waits for a link that no offer knows of */
 	bool waits; /* not a helper's own connection, but one on which it waits for the other end of its link: relink.c
 		     */

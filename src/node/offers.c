@@ -51,6 +51,7 @@ struct offer {
 	char home[NODE_NAME_MAX + 1], user[65], comm[65];
 	int64_t pid;
 	uint64_t bytes;
+	bool automatic;
 	int64_t mono_ahead_ns; /* home's clock, of ours; the offer's way makes it seem less */
 	char job[17]; /* which shares cpu_milli of the processors; "": there is no such limit */
 	uint32_t cpu_milli;
@@ -160,6 +161,7 @@ static void order_agent(struct offer *o, struct helper *h)
 	(void)snprintf(h->comm, sizeof(h->comm), "%.15s", o->comm);
 	(void)snprintf(h->user, sizeof(h->user), "%s", o->user);
 	h->pid = o->pid;
+	h->chosen = o->automatic;
 	enter_state(o, OFFER_PREPARE);
 	if (helper_send(h, NODE_FRAME(n, helper_guest, &g), -1) < 0)
 		drop_offer(o, REASON_INTERNAL, "the agent takes no order");
@@ -385,6 +387,7 @@ void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *
 			    .mig = w->mig,
 			    .link_id = random_id(),
 			    .pid = w->pid,
+			    .automatic = w->automatic,
 			    .bytes = w->bytes,
 			    .mono_ahead_ns = (int64_t)(w->home_mono_ns - now)};
 	memcpy(o->home, home, sizeof(o->home));

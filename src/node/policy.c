@@ -392,7 +392,7 @@ static void guest_event(struct node *n, struct helper *h)
 
 	text_copy(ev.process.id.home, sizeof(ev.process.id.home), h->home);
 	ev.process.id.pid = h->pid;
-	ev.process.flags = POLICY_PROC_FAMILY | treat_flag(h->treat) |
+	ev.process.flags = POLICY_PROC_FAMILY | treat_flag(h->treat) | (h->chosen ? POLICY_PROC_CHOSEN : 0) |
 			   (h->evicting || guest_memory_relieves(h) ? POLICY_PROC_BUSY : 0);
 	ev.process.cpu_milli = h->cpu_milli;
 	ev.process.demand_milli = h->demand_milli > h->cpu_milli ? h->demand_milli : h->cpu_milli;

@@ -239,7 +239,8 @@ static bool recall_pays(const struct policy *p, const struct proc *pr)
  * follows, its calls are slow for that reason. */
 static bool is_urgent(const struct policy *p, const struct proc *pr)
 {
-	return pr->swamped && p->now >= pr->last.arrived_ns + 2 * move_cost_us(p, pr) * 1000;
+	return pr->swamped && pr->last.flags & POLICY_PROC_CHOSEN &&
+	       p->now >= pr->last.arrived_ns + 2 * move_cost_us(p, pr) * 1000;
 }
 
 /* Guests whose place is at home go there, whatever the loads, when there is room. */

@@ -102,6 +102,7 @@ enum policy_process_flag {
 	POLICY_PROC_CPU = 8, /* it is to be treated as one that only computes: its calls do not count */
 	POLICY_PROC_IO = 16, /* its place is at home, unless memory is short there */
 	POLICY_PROC_STARTING = 32, /* the same for now: its program is known to make many calls at this age */
+	POLICY_PROC_CHOSEN = 64, /* a guest that a policy has sent here for its speed, not a person or a shortage */
 };
 
 /* What the daemon measured of one process that runs on this node, over the last second. */

@@ -195,7 +195,8 @@ static void measure(struct sim *s, uint32_t node, uint32_t job, double dt)
 
 	if (j->state == JOB_RUNS && (j->measured || j->home != node)) {
 		p->id = id_of(s, job, node);
-		p->flags = POLICY_PROC_FAMILY | (j->asking ? POLICY_PROC_BUSY : 0);
+		p->flags = POLICY_PROC_FAMILY | (j->home != node ? POLICY_PROC_CHOSEN : 0) |
+			   (j->asking ? POLICY_PROC_BUSY : 0);
 		p->cpu_milli = (uint32_t)(j->cpu_area / dt * 1000 + 0.5);
 		p->demand_milli = (uint32_t)(j->run_area / dt * 1000 + 0.5);
 		p->cpu_age_us = (uint64_t)(j->cpu_s * 1e6);

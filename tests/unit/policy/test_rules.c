@@ -248,7 +248,7 @@ static void a_call_bound_guest_returns_to_a_busy_home(void **state)
 }
 
 /* Its first stay, if it makes so many calls there. */
-static uint64_t stay_ms(uint32_t calls, uint64_t rss)
+static uint64_t stay_ms(uint32_t calls, uint64_t rss, uint32_t flags)
 {
 	struct cluster *c = cluster_pair();
 	unsigned stays = cluster_proc(c, 0);
@@ -261,6 +261,7 @@ static uint64_t stay_ms(uint32_t calls, uint64_t rss)
 		cluster_run(c, 100);
 	assert_int_equal(goes->node, 1);
 	goes->calls = calls;
+	goes->flags |= flags;
 	for (; !goes->moving && ms < 60000; ms += 100)
 		cluster_run(c, 100);
 	cluster_free(c);
@@ -269,9 +270,11 @@ static uint64_t stay_ms(uint32_t calls, uint64_t rss)
 
 static void a_guest_that_hardly_computes_need_not_stay_its_time(void **state)
 {
-	assert_in_range(stay_ms(50000, MIB), 100, 1500);
-	assert_in_range(stay_ms(20000, MIB), 2900, 4500);
-	assert_in_range(stay_ms(50000, 256 * MIB), 2900, 4500); /* its memory may be why its calls are slow */
+	assert_in_range(stay_ms(50000, MIB, POLICY_PROC_CHOSEN), 100, 1500);
+	assert_in_range(stay_ms(50000, MIB, 0), 2900, 4500); /* its user has sent it */
+	assert_in_range(stay_ms(20000, MIB, POLICY_PROC_CHOSEN), 2900, 4500);
+	/* Its memory may be why its calls are slow. */
+	assert_in_range(stay_ms(50000, 256 * MIB, POLICY_PROC_CHOSEN), 2900, 4500);
 }
 
 /* It computed, and now does nothing but call: what the smoothed figures say of it is true no more. */
