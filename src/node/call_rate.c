@@ -127,7 +127,7 @@ uint32_t tracked_calls(const struct tracked *t, uint32_t cpu_milli)
 
 	if (t->calls_away_ns && minutes < FORGET_MINUTES && !deserves_a_try(t))
 		calls = t->calls_away >> minutes;
-	else if (habits_trips(t->node->habits, &t->program, &known))
+	else if (habits_trips(t->node->habits, &t->program, tracked_age_us(t), &known))
 		calls = known;
 	calls = calls * cpu_milli / 1000;
 	return calls < UINT32_MAX ? (uint32_t)calls : UINT32_MAX;
@@ -137,7 +137,8 @@ bool call_rate_cost_more(const struct tracked *t)
 {
 	uint64_t trips;
 
-	return start_is_remembered(t) || (habits_trips(t->node->habits, &t->program, &trips) && trips > break_even(t));
+	return start_is_remembered(t) ||
+	       (habits_trips(t->node->habits, &t->program, tracked_age_us(t), &trips) && trips > break_even(t));
 }
 
 uint64_t call_rate_since(const struct node *n, const struct policy_io *before, const struct policy_io *now)

@@ -8,6 +8,7 @@
 
 #define LINE_MAX_ 1024 /* bytes of a command line that are looked at */
 #define WORDS 2
+#define OUTLASTS_US 3000000 /* beyond twice as long as earlier runs, a run does something else */
 #define SHORT_START_US 250000 /* to leave before its end would cost more than it can save */
 
 static uint64_t hash_bytes(uint64_t h, const char *p, size_t n)
@@ -44,6 +45,15 @@ bool program_read(pid_t pid, uid_t uid, struct program *ret)
 	return ret->all != 0;
 }
 
+/* A run that has failed at once says little beside one that has done its work. */
+static void note_trips(struct habit *is, uint64_t cpu_us, uint64_t trips)
+{
+	double share = (double)cpu_us / (double)(is->trips_us + cpu_us);
+
+	is->trips = (uint64_t)((double)is->trips * (1 - share) + (double)trips * share + 0.5);
+	is->trips_us = is->trips_us ? (is->trips_us + cpu_us) / 2 : cpu_us;
+}
+
 static void note_habit(struct habits *h, uint64_t of, uint64_t cpu_us, const uint64_t *trips)
 {
 	struct habit *is = &h->table[of % HABITS_MAX];
@@ -52,7 +62,7 @@ static void note_habit(struct habits *h, uint64_t of, uint64_t cpu_us, const uin
 		*is = (struct habit){.of = of, .cpu_us = cpu_us};
 	is->cpu_us = (is->cpu_us + cpu_us) / 2;
 	if (trips)
-		is->trips = (is->trips ? (is->trips - 1 + *trips) / 2 : *trips) + 1;
+		note_trips(is, cpu_us, *trips);
 }
 
 void habits_note(struct habits *h, const struct program *p, uint64_t cpu_us, const uint64_t *trips)
@@ -77,13 +87,13 @@ uint64_t habits_expect(const struct habits *h, const struct program *p)
 	return is ? is->cpu_us : 0;
 }
 
-bool habits_trips(const struct habits *h, const struct program *p, uint64_t *ret)
+bool habits_trips(const struct habits *h, const struct program *p, uint64_t age_us, uint64_t *ret)
 {
 	const struct habit *is = &h->table[p->all % HABITS_MAX];
 
-	if (!p->all || is->of != p->all || !is->trips)
+	if (!p->all || is->of != p->all || !is->trips_us || age_us > 2 * is->trips_us + OUTLASTS_US)
 		return false;
-	*ret = is->trips - 1;
+	*ret = is->trips;
 	return true;
 }
 

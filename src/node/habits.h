@@ -20,7 +20,8 @@
 struct habit {
 	uint64_t of; /* one of a program's two numbers; 0: free */
 	uint64_t cpu_us;
-	uint64_t trips; /* for a second of CPU time, and 1; 0: it never was away */
+	uint64_t trips; /* for a second of CPU time */
+	uint64_t trips_us; /* CPU time of the runs that were away; 0: none was */
 	uint64_t start_us; /* CPU time for which it makes many calls at its start; 0: not known */
 	bool loads; /* a run has gone through many modules at first */
 };
@@ -42,8 +43,9 @@ bool program_read(pid_t pid, uid_t uid, struct program *ret);
 /* trips: for a second of CPU time, while it was away; NULL: it was not. */
 void habits_note(struct habits *h, const struct program *p, uint64_t cpu_us, const uint64_t *trips);
 uint64_t habits_expect(const struct habits *h, const struct program *p); /* CPU time, us; 0: not known */
-/* Of just these words: all that is begun by `python3 -c` has little in common. False: not known. */
-bool habits_trips(const struct habits *h, const struct program *p, uint64_t *ret);
+/* Of just these words: all that is begun by `python3 -c` has little in common. False: not known of a run that has
+ * used so much CPU time. */
+bool habits_trips(const struct habits *h, const struct program *p, uint64_t age_us, uint64_t *ret);
 /* After habits_note(). start_us 0: it was past its start when it left, so the next run may leave a little earlier. */
 void habits_note_start(struct habits *h, const struct program *p, uint64_t start_us);
 /* Of a script whatever its arguments are, and else of just these words. */

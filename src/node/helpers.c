@@ -331,6 +331,7 @@ static void on_served(struct helper *h, struct wire_helper_served *m)
 static void on_status(struct helper *h, const struct wire_helper_status *m)
 {
 	uint64_t now = clock_mono_ns(), dt = now - h->figures_ns;
+	const struct away_totals totals = {.ns = now, .cpu_us = m->cpu_us, .calls = m->calls, .cost_us = h->cost_us};
 	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
 
 	if (dt >= NSEC_PER_SEC / 4) {
@@ -366,8 +367,9 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 		t->away_cpu_sys_us = m->cpu_sys_us;
 	}
 	if (t && t->shepherd == h && m->state == HELPER_AWAY)
-		call_rate_note_away(
-		    t, &(struct away_totals){.ns = now, .cpu_us = m->cpu_us, .calls = m->calls, .cost_us = h->cost_us});
+		call_rate_note_away(t, &totals);
+	else if (t && t->shepherd == h) /* while t still says who has sent it away */
+		call_rate_note_end(t);
 	if (h->kind == HELPER_AGENT) {
 		bool came = !h->arrived_ns;
 

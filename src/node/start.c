@@ -102,14 +102,14 @@ bool start_note_call(struct tracked *t)
 }
 
 /* One costly second is no reason to keep the next run at home, unless that was the rest of a known start. What is
- * costly beyond a known start, and never cheap, is the program's work. */
+ * costly beyond a known start, near the middle of a run, and never cheap, is the program's work. */
 static bool is_outlived(const struct tracked *t)
 {
 	const struct start *s = &t->start;
 	bool known = habits_start(t->node->habits, &t->program);
 
 	if (known && s->away.seconds && had_no_cheap_second(t))
-		return false;
+		return tracked_age_us(t) > 3 * s->end_us;
 	return (known || s->away.seconds >= COSTLY_SECONDS || s->came_home) && tracked_age_us(t) > 2 * s->end_us;
 }
 

@@ -48,15 +48,29 @@ static void trips_are_known_of_who_was_away(void **state)
 	uint64_t trips = 3000, none = 0, known;
 
 	habits_note(&h, &a, 500000, NULL);
-	assert_false(habits_trips(&h, &a, &known));
+	assert_false(habits_trips(&h, &a, 0, &known));
 	habits_note(&h, &a, 500000, &trips);
 	habits_note(&h, &a, 500000, NULL);
-	assert_true(habits_trips(&h, &a, &known));
+	assert_true(habits_trips(&h, &a, 0, &known));
 	assert_int_equal(known, 3000);
-	assert_false(habits_trips(&h, &b, &known)); /* another script, another cost */
+	assert_false(habits_trips(&h, &b, 0, &known)); /* another script, another cost */
 	habits_note(&h, &a, 500000, &none);
-	assert_true(habits_trips(&h, &a, &known));
+	assert_true(habits_trips(&h, &a, 0, &known));
 	assert_int_equal(known, 1500);
+}
+
+static void a_short_run_says_little_of_a_long_one(void **state)
+{
+	struct habits h = {0};
+	struct program a = OF(0, "python3\0a.py\0");
+	uint64_t imports = 50000, work = 10, known;
+
+	habits_note(&h, &a, 500000, &imports);
+	assert_true(habits_trips(&h, &a, 4000000, &known));
+	assert_false(habits_trips(&h, &a, 4000001, &known));
+	habits_note(&h, &a, 499500000, &work);
+	assert_true(habits_trips(&h, &a, 100000000, &known));
+	assert_int_equal(known, 60);
 }
 
 static void a_start_shrinks_until_it_shows_again(void **state)
@@ -114,6 +128,7 @@ int main(void)
 	    cmocka_unit_test(words_and_user_make_a_program),
 	    cmocka_unit_test(the_last_times_count_most),
 	    cmocka_unit_test(trips_are_known_of_who_was_away),
+	    cmocka_unit_test(a_short_run_says_little_of_a_long_one),
 	    cmocka_unit_test(a_start_shrinks_until_it_shows_again),
 	    cmocka_unit_test(loading_is_known_of_the_same_script),
 	    cmocka_unit_test(many_programs_need_no_more_room),

@@ -268,6 +268,13 @@ static void two_runs_show_that_calls_are_no_start(void **state)
 	assert_false(costly_throughout('b', 2000));
 }
 
+static void one_early_try_does_not_judge_a_long_run(void **state)
+{
+	assert_true(costly_throughout('a', 2000));
+	assert_true(costly_throughout('b', 100000));
+	assert_true(costly_throughout('b', 100000));
+}
+
 static void only_an_early_call_belongs_to_the_start(void **state)
 {
 	begins('a');
@@ -368,6 +375,7 @@ int main(void)
 	    cmocka_unit_test_setup(the_last_figures_of_a_stay_count, forget_habits),
 	    cmocka_unit_test_setup(a_burst_of_calls_keeps_nobody_at_home, forget_habits),
 	    cmocka_unit_test_setup(it_is_tried_again_ever_more_rarely, forget_habits),
+	    cmocka_unit_test_setup(one_early_try_does_not_judge_a_long_run, forget_habits),
 	    cmocka_unit_test_setup(calls_count_with_the_cpu_time_between_them, forget_habits),
 	    cmocka_unit_test_setup(two_runs_show_that_calls_are_no_start, forget_habits),
 	    cmocka_unit_test_setup(only_an_early_call_belongs_to_the_start, forget_habits),
