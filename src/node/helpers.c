@@ -399,7 +399,10 @@ static void on_ended(struct helper *h, const struct wire_helper_ended *m)
 	char sentence[ERR_TEXT_MAX];
 
 	wire_str_copy(sentence, sizeof(sentence), m->sentence);
-	if (m->process == HELPER_END_LOST)
+	if (m->process == HELPER_END_LOST && h->kind == HELPER_AGENT &&
+	    !h->arrived_ns) /* its home knows what follows */
+		log_info("process %lld of %s has not arrived: %s", (long long)h->pid, h->home, sentence);
+	else if (m->process == HELPER_END_LOST)
 		log_warn("process %lld was lost: %s", (long long)h->pid, sentence);
 	else
 		log_debug("%s of %lld ends: %s", h->kind == HELPER_AGENT ? "agent" : "shepherd", (long long)h->pid,
@@ -423,7 +426,7 @@ static void on_ended(struct helper *h, const struct wire_helper_ended *m)
 
 static int on_forked(struct helper *maker, const struct wire_helper_forked *m, int fd);
 
-/* Decodes a message and hands it on. -EPROTO: the connection is to be ended. */
+/* Decodes a message and hands it on. An error ends the connection; -ESRCH: its process has gone, which is logged. */
 static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body, size_t len, int fd)
 {
 	union {
@@ -480,6 +483,7 @@ static void helper_event(void *arg, int fd, uint32_t events)
 	_cleanup_close_ int passed = -1;
 	struct wire_header head;
 	ssize_t k = sock_recv_fd(fd, bytes, sizeof(bytes), &passed);
+	int r = -EPROTO;
 
 	if (k == -EAGAIN || k == -EINTR)
 		return;
@@ -493,12 +497,13 @@ static void helper_event(void *arg, int fd, uint32_t events)
 		helper_lost(h);
 		return;
 	}
-	if (k < WIRE_HEADER_SIZE || wire_header_decode(bytes, &head) < 0 ||
-	    head.length != (size_t)k - WIRE_HEADER_SIZE ||
-	    dispatch_message(h, head.type, bytes + WIRE_HEADER_SIZE, head.length, passed) < 0) {
+	if (k >= WIRE_HEADER_SIZE && wire_header_decode(bytes, &head) >= 0 &&
+	    head.length == (size_t)k - WIRE_HEADER_SIZE)
+		r = dispatch_message(h, head.type, bytes + WIRE_HEADER_SIZE, head.length, passed);
+	if (r < 0 && r != -ESRCH)
 		log_warn("helper %d sent something unexpected; its connection is closed", h->os_pid);
+	if (r < 0)
 		helper_lost(h);
-	}
 }
 
 static void hello_late(void *arg)

@@ -78,6 +78,10 @@ for point in guest-ordered guest-prepared guest-hello guest-image guest-built gu
 	beats job || bad "$point: it does not go on"
 done
 at_home "a killed agent"
+fault guest-built
+on n1 godwit migrate "$job" n2 >"$work/said" 2>&1 && bad "it moves although it cannot be built"
+fault ""
+logs "a move that fails is no loss for the host" n2 "process $job of n1 has not arrived"
 expect_soon "nothing is left on n2" n2 Processes '{}' 'r["processes"] == []'
 for point in guest-ordered guest-image guest-built; do
 	fault "$point:stall" # there it stands while the whole node dies
