@@ -45,6 +45,22 @@ done
 wait
 [ -s "$work/a.want" ] && [ -s "$work/c.want" ] && [ -s "$work/e.want" ] || { echo "spread.sh: a job does not run here; skipped"; exit 77; }
 
+# shellcheck disable=SC2317,SC2329 # called by aside
+swamped() {
+	up 2
+	on n2 sh -c 'printf "\n[policy]\nresidence-ms = 3600000\n" >>/run/godwit-state/godwit.conf'
+	call n2 NodeSet '{"action":"reload"}' || bad "the configuration of n2"
+	expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'
+	start busy n1 sh -c 'while :; do :; done'
+	local busy=$pid
+	start opener n1 godwit run "$python" -IS -c 'import os
+while True: os.close(os.open("/dev/null", os.O_RDONLY))'
+	expect_soon "one that the balancer has sent, and that only calls, need not stay its time" n1 Processes '{}' \
+		"any(x['pid'] == $pid and x['moves'] >= 2 for x in r['processes'])"
+	on n1 kill "$pid" "$busy"
+}
+aside swamped
+
 up 3
 expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
 
