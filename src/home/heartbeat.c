@@ -37,6 +37,7 @@ struct heartbeat {
 	struct loop_watch *timer, *clock;
 	struct loop_watch *search; /* while a link has no connection that works; else NULL */
 	int clock_fd; /* tells when somebody sets the wall clock; open as long as it is watched */
+	bool told_news; /* to the daemon, after the last answer */
 	uint64_t ping_id, sent_ns, calls; /* of the last one; when it went, and the number of calls by then */
 	unsigned calm; /* that many of them in a row changed nothing for the guest */
 	bool guest_calm; /* as it says */
@@ -90,6 +91,16 @@ void heartbeat_give_up(struct shepherd *s)
 	deputy_lost(s, text);
 }
 
+/* The daemon takes its rates from two reports, so the same figures once more tell it that the process rests. */
+static void tell_daemon(struct shepherd *s)
+{
+	bool news = s->status_due;
+
+	if (news || s->heartbeat->told_news)
+		shepherd_say_status(s);
+	s->heartbeat->told_news = news;
+}
+
 int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_link_pong m;
@@ -107,8 +118,7 @@ int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
 		s->status_due = true;
 		limit_look(s);
 	}
-	if (s->status_due)
-		shepherd_say_status(s);
+	tell_daemon(s);
 	if (r < 0 || !m.id) /* no answer of a LINK_PING: the call that follows has the peak counted */
 		return r;
 	maxrss_look(s);
