@@ -276,7 +276,8 @@ static void answer_move(struct shepherd *s, const struct wire_helper_move *m, st
 	if (!s->host[0])
 		shepherd_end(s, HELPER_END_HOME, e->reason, "process %d stays home%s%s", s->pid, e->code ? ": " : "",
 			     e->code ? e->text : "");
-	shepherd_say_status(s);
+	if (!m->dry_run) /* with the CPU time of the last report it would seem to rest */
+		shepherd_say_status(s);
 }
 
 /* In the place of one that was put off earlier, which godwitd has given up. */
