@@ -480,6 +480,7 @@ void shepherd_connect_helper(void *arg)
 	s->orders->helper = sock_connect_unix(path, SOCK_SEQPACKET, NULL);
 	if (s->orders->helper >= 0 && shepherd_greet(s, s->orders->helper, 0) < 0)
 		disconnect(s->orders);
+	s->status_due |= s->host[0] != '\0'; /* a new daemon knows nothing, not even of one that rests */
 	if (s->orders->helper >= 0)
 		return;
 	if (!s->host[0])

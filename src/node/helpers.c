@@ -334,6 +334,8 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 	const struct away_totals totals = {.ns = now, .cpu_us = m->cpu_us, .calls = m->calls, .cost_us = h->cost_us};
 	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
 
+	if (t && !h->figures_ns && h->state == HELPER_AWAY) /* it has used all that before this daemon began */
+		t->usage = (struct usage){0};
 	if (dt >= NSEC_PER_SEC / 4) {
 		h->cpu_milli = h->figures_ns && m->cpu_us >= h->figures_cpu_us
 				   ? (uint32_t)((m->cpu_us - h->figures_cpu_us) * 1000000 / dt)

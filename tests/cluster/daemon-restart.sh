@@ -204,6 +204,13 @@ aside late_words
 cluster
 
 echo "# killed while a process is away"
+job=$pid
+start resting n1 godwit run --pin --node n2 "$python" -IS -c 'import os, time
+while time.process_time() < 0.5: sum(range(500000))
+os.read(os.pipe()[0], 1)'
+resting=$pid pid=$job
+rests="any(x['pid'] == $resting and x['node'] == 'n2' and x['cpu_us'] > 4e5 and x['memory'] > 1e6 and x['cpu'] == 0 == x['calls_per_s'] for x in r['processes'])"
+expect_soon "one has come to rest on a host" n1 Processes '{}' "$rests"
 says "away" 0 "$pid" on n1 godwit migrate "$pid" n2
 for node in n1 n2; do
 	old=$(call $node Status '{}' --print pid)
@@ -222,6 +229,9 @@ for node in n1 n2; do
 	is "nobody was told another place" n2 "$(sort -u "$work/places")"
 	ready "kill of the daemon of $node"
 done
+expect_soon "the new daemon knows what that one has used" n1 Processes '{}' "$rests"
+expect "but does not take it for recent" n1 Why "{\"pid\":$resting}" 'not r.get("usage") or r["usage"]["cpu"] < 0.02'
+on n1 kill "$resting"
 for node in n1 n2; do
 	godwit sandbox kill $node launcher
 	expect_soon "$node has another launcher" $node Status '{}' 'r["launcher"]'

@@ -107,15 +107,6 @@ expect_soon "and again after the call" n1 History '{}' "sum(x['event'] == 'moved
 on n1 kill "$pid"
 wait_quietly 60 test -s "$work/runtime/status" || bad "it does not end"
 
-echo "# home sees that a guest has come to rest"
-start resting n1 godwit run --pin --node n2 "$python" -IS -c 'import os, sys
-while not os.path.exists(sys.argv[1]): sum(range(200000))
-os.read(os.pipe()[0], 1)' "$work/resting/rest"
-expect_soon "it computes" n1 Processes '{}' "any(x['pid'] == $pid and x['node'] == 'n2' and x['cpu'] > 0 and x['calls_per_s'] > 0 for x in r['processes'])"
-: >"$work/resting/rest"
-expect_soon "and then it does not" n1 Processes '{}' "any(x['pid'] == $pid and x['node'] == 'n2' and x['cpu'] == 0 == x['calls_per_s'] for x in r['processes'])"
-on n1 kill "$pid"
-
 echo "# a process says how it wants to be treated"
 # shellcheck disable=SC2016 # the program's own variables
 start self n1 godwit run --pin "$python" -c 'import os, subprocess, sys
