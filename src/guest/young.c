@@ -267,8 +267,14 @@ int young_wanted(struct agent *a, const uint8_t *body, size_t n)
 	struct guest_young *y;
 	int r = wire_young_wanted_decode(&m, body, n);
 
-	y = r == 0 ? find_at_home(a, m.pid) : NULL;
-	return y ? ask_to_grow(y) : r;
+	if (r < 0)
+		return r;
+	/* Its maker has ended at home, and the birth may have to wait for a child that never gives their memory back.
+	 */
+	if (fork_cancel(a, m.pid))
+		return say_fork_end(a, m.pid, -ESRCH);
+	y = find_at_home(a, m.pid);
+	return y ? ask_to_grow(y) : 0;
 }
 
 static void on_daemon_time(void *arg)
@@ -380,7 +386,7 @@ int young_gone(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
-	fork_gone(a, m.pid);
+	(void)fork_cancel(a, m.pid);
 	y = find_at_home(a, m.pid);
 	if (!y)
 		return 0;

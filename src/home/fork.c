@@ -394,7 +394,7 @@ int fork_process(struct deputy *d)
 	bool told = tracee_signal_waits(&d->t) && inspect_pending(d->t.pid, (int)(flags & CSIGNAL));
 	struct tracee child;
 	int64_t pid = 0;
-	int r;
+	int idle, r;
 
 	if (orders_connection(s) < 0 || !s->address[0])
 		return call_take_home(d, REASON_FORK);
@@ -420,7 +420,7 @@ int fork_process(struct deputy *d)
 	s->lent += c->keeps;
 	r = take_child(d, &child);
 	if (r == 0)
-		r = fault_point(FAULT_SHEP_FORK) < 0 || has_missed_signal(d, &child) ? -EAGAIN : bring_up(d, &child, c);
+		r = has_missed_signal(d, &child) || fault_point(FAULT_SHEP_FORK) < 0 ? -EAGAIN : bring_up(d, &child, c);
 	if (r < 0) { /* before the host has heard of it; it may be ours still */
 		(void)kill(c->pid, SIGKILL);
 		while (child.stop != TRACEE_ENDED && tracee_wait(&child, clock_mono_ns() + STEP_NS) == 0)
@@ -431,8 +431,9 @@ int fork_process(struct deputy *d)
 		return r < 0 ? r : call_take_home(d, REASON_FORK);
 	}
 	tracee_release(&child);
-	r = deputy_idle(d);
-	return r < 0 ? r : call_answer(d, pid);
+	idle = deputy_idle(d);
+	r = call_answer(d, pid); /* also if the maker has just been killed: its child waits to be made on the host */
+	return idle < 0 ? idle : r;
 }
 
 int fork_end(struct shepherd *s, const uint8_t *body, size_t n)
@@ -461,6 +462,12 @@ int fork_end(struct shepherd *s, const uint8_t *body, size_t n)
 		return 0;
 	}
 	if (c->grown) { /* its shepherd ends it */
+		fork_forget(s, p);
+		return 0;
+	}
+	if (s->state == SHEPHERD_ENDS) { /* there is no maker any more who might notice */
+		if (c->young)
+			young_kill(c);
 		fork_forget(s, p);
 		return 0;
 	}

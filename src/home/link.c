@@ -180,7 +180,7 @@ static const struct message {
     {WIRE_YOUNG_MASK, RUNS | MOVES | ENDS, young_masks},
     {WIRE_YOUNG_PEAK, RUNS | MOVES | ENDS, child_peak},
     {WIRE_YOUNG_GROWS, RUNS | MOVES | ENDS, child_grows},
-    {WIRE_YOUNG_GONE, RUNS | MOVES, young_gone},
+    {WIRE_YOUNG_GONE, RUNS | MOVES | ENDS, young_gone},
     {WIRE_VIEW_TELL, RUNS | MOVES, procfs_told},
     {WIRE_SIGNAL_FAILED, RUNS | MOVES, signals_failed},
     {WIRE_GUEST_FAULT, RUNS | MOVES, cpu_fault_arrives},

@@ -330,14 +330,14 @@ def one(y, name):
 
 
 @contextlib.contextmanager
-def in_handover(y, nth, text, helper='shepherd'):
-    """A program on h1, its child, and the child's new helper, which is held at that passing of its fault point."""
+def in_handover(y, nth, text, helper='shepherd', point='handover'):
+    """A program on h1, its child, and the helper that is held at that passing of its fault point."""
     def held():
         return [pid for pid, name in promises.parts_of_test().items() if name == f'godwit-{helper}' and 'State:\tT' in promises.state(pid)]
     p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + text], boundaries=True)
     try:
         assert promises.at_pause(y, p) == p.pid, f'it does not begin: {p.finish(y.pump)}'
-        y.send(f'fault {helper} handover:{nth}:hold')
+        y.send(f'fault {helper} {point}:{nth}:hold')
         assert y.move(p.pid, 'h1')[0] == 0, 'it is not moved'
         y.send(f'fault {helper} -')
         p.go(p.pid)
@@ -385,11 +385,56 @@ def killed_in_handover(y):
         assert got == (0, b'-9\n'), got
 
 
+def ends_soon(y, pid):
+    """Sooner than after the 30 s for which its maker's shepherd would wait."""
+    promises.wait_until('the child has ended', lambda: not promises.lives(pid), 15, y.pump)
+
+
+def maker_killed_in_birth(y):
+    """The deputy has made the child, and the host has not heard of it."""
+    with in_handover(y, 1, 'pause()\nend(child(lambda: say("child")))', point='shep-fork') as (p, child, own):
+        os.kill(p.pid, signal.SIGKILL)
+        os.kill(own, signal.SIGCONT)
+        ends_soon(y, child)
+        got = p.finish(y.pump)
+        assert got == (-9, b'child\n'), got
+
+
+def maker_killed_before_birth(y):
+    """The birth on the host waits for a child of another thread, which keeps their memory."""
+    text = """
+import ctypes
+c, actions = ctypes.CDLL(None), ctypes.create_string_buffer(200)
+for name in b'begun', b'never':
+    os.mkfifo(name), c.posix_spawn_file_actions_addopen(actions, 0, name, os.O_RDONLY, 0)
+pause()
+threading.Thread(target=c.posix_spawn, args=(None, b'/bin/true', actions, None, (ctypes.c_char_p * 2)(b'true'), None)).start()
+os.open('begun', os.O_WRONLY)
+child(lambda: 0)
+"""
+    p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + text], boundaries=True)
+    try:
+        assert promises.at_pause(y, p) == p.pid and y.move(p.pid, 'h1')[0] == 0, 'it is not moved'
+        p.go(p.pid)
+        promises.wait_until('it has two children', lambda: len(p.descendants()) == 3, 60, y.pump)
+        with open(f'/proc/{p.pid}/task/{p.pid}/children') as f:
+            child = int(f.read())
+        borrower, = set(p.descendants()) - {p.pid, child}
+        promises.wait_until('the second stands', lambda: 'State:\tt' in promises.state(child), 60, y.pump)
+        os.kill(p.pid, signal.SIGKILL)
+        ends_soon(y, child)
+        assert promises.lives(borrower), 'the other child has ended, too'
+        os.kill(borrower, signal.SIGKILL)
+    finally:
+        p.close()
+
+
 def run(argv):
     y = promises.start_yard()
     cases = {name: lambda name=name: one(y, name) for name in CASES}
     cases |= {'ordered-in-handover': lambda: ordered_in_handover(y), 'stopped-in-handover': lambda: stopped_in_handover(y),
-              'killed-in-handover': lambda: killed_in_handover(y)}
+              'killed-in-handover': lambda: killed_in_handover(y), 'maker-killed-in-birth': lambda: maker_killed_in_birth(y),
+              'maker-killed-before-birth': lambda: maker_killed_before_birth(y)}
     promises.each_case(y, [(name, cases[name]) for name in promises.names_of(argv) or cases])
 
 
