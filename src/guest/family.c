@@ -36,15 +36,14 @@ static bool try_lock(struct agent *a, enum lock what)
 {
 	struct flock l = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = what, .l_len = 1};
 
-	return !a->family->several || fcntl(a->family->lock, F_SETLK, &l) == 0;
+	return fcntl(a->family->lock, F_SETLK, &l) == 0;
 }
 
 static void drop_lock(struct agent *a, enum lock what)
 {
 	struct flock l = {.l_type = F_UNLCK, .l_whence = SEEK_SET, .l_start = what, .l_len = 1};
 
-	if (a->family->several)
-		(void)fcntl(a->family->lock, F_SETLK, &l);
+	(void)fcntl(a->family->lock, F_SETLK, &l);
 }
 
 static int take_lock(struct agent *a, enum lock what)
@@ -59,6 +58,7 @@ static int take_lock(struct agent *a, enum lock what)
 	return 0;
 }
 
+/* Also by one that is alone: other agents begin and end while a thread is being made. */
 int family_lock_birth(struct agent *a)
 {
 	return take_lock(a, LOCK_BIRTH);
@@ -174,7 +174,8 @@ int family_receive(struct agent *a, int fd, struct seccomp_notif *req)
 		r = errno == ENOENT || errno == EINTR ? 0 : -errno;
 	else
 		r = 1;
-	drop_lock(a, LOCK_RECEIVE);
+	if (several)
+		drop_lock(a, LOCK_RECEIVE);
 	/* Once we are the last one, only we can make another. */
 	a->family->several = __atomic_load_n(a->family->agents, __ATOMIC_SEQ_CST) > 1;
 	if (r <= 0 || is_ours(a, (pid_t)req->pid))

@@ -31,7 +31,7 @@ struct family_member {
 struct agent_family {
 	struct family_member *members; /* [FAMILY_MAX] */
 	unsigned *agents; /* shared too: how many have begun or are about to, and have not left */
-	bool several; /* there are others, or were when we last looked; else nothing needs a lock */
+	bool several; /* there are others, or were when we last looked; else the listener needs no lock */
 	unsigned slot; /* ours */
 	int lock; /* a file for locks that end with their holder */
 	int routes[FAMILY_MAX][2]; /* [0] is read by the member in that slot; made before the first child */

@@ -30,6 +30,7 @@
 
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../base/log.h"
 #include "../base/sock.h"
 #include "../wire/reasons.h"
 
@@ -222,6 +223,16 @@ static void birth_end(struct agent *a)
 	family_unlock_birth(a);
 }
 
+static int make_at_home(struct guest_thread *g, int error)
+{
+	int r = thread_not_made(g);
+
+	log_info("thread %d could not be made here: %s", g->child, strerror(-error));
+	if (r == 0)
+		r = agent_bring_home(g->a, g, REASON_CALL_HOME, SYS_clone, sysc_name(SYS_clone));
+	return r < 0 ? r : agent_take_back(g, g->call.id);
+}
+
 int thread_made(struct guest_thread *g, int64_t tid)
 {
 	int r;
@@ -241,11 +252,7 @@ int thread_made(struct guest_thread *g, int64_t tid)
 		r = thread_next_id(g->a, (pid_t)tid);
 	g->phase = THREAD_MAKES;
 	g->child = (pid_t)tid;
-	if (r < 0) {
-		r = thread_not_made(g);
-		return r < 0 ? r : agent_answer(g->a, g->call.id, -EAGAIN, 0);
-	}
-	return agent_answer(g->a, g->call.id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+	return r < 0 ? make_at_home(g, r) : agent_answer(g->a, g->call.id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
 }
 
 int thread_ended_at_home(struct guest_thread *g)

@@ -10,6 +10,8 @@ it says is compared with the case's own text.
 """
 import contextlib
 import errno
+import fcntl
+import glob
 import os
 import signal
 import sys
@@ -18,6 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../
 import promises
 
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
+LOCK_BIRTH = 2  # src/guest/family.c
 PRELUDE = '''
 import signal, sys, threading
 heard = []
@@ -429,12 +432,29 @@ child(lambda: 0)
         p.close()
 
 
+def births_locked(y):
+    """Another agent of the family does not get on with a birth. So a thread is made at home."""
+    p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + 'pause()\nthreading.Thread(target=say, args=(1,)).start()'],
+                         boundaries=True)
+    try:
+        assert promises.at_pause(y, p) == p.pid and y.move(p.pid, 'h1')[0] == 0, 'it is not moved'
+        path, = [fd for fd in glob.glob(f'/proc/{y.helpers(p.pid)[1]}/fd/*') if 'godwit-family' in os.readlink(fd)]
+        with open(path, 'w') as locks:
+            fcntl.lockf(locks, fcntl.LOCK_EX, 1, LOCK_BIRTH)
+            p.go(p.pid)
+            got = p.finish(y.pump)
+        assert got == (0, b'1\n'), got
+        promises.wait_until('it has come home', lambda: promises.trips(y, p) == 1, 15, y.pump)
+    finally:
+        p.close()
+
+
 def run(argv):
     y = promises.start_yard()
     cases = {name: lambda name=name: one(y, name) for name in CASES}
     cases |= {'ordered-in-handover': lambda: ordered_in_handover(y), 'stopped-in-handover': lambda: stopped_in_handover(y),
               'killed-in-handover': lambda: killed_in_handover(y), 'maker-killed-in-birth': lambda: maker_killed_in_birth(y),
-              'maker-killed-before-birth': lambda: maker_killed_before_birth(y)}
+              'maker-killed-before-birth': lambda: maker_killed_before_birth(y), 'births-locked': lambda: births_locked(y)}
     promises.each_case(y, [(name, cases[name]) for name in promises.names_of(argv) or cases])
 
 
