@@ -2,11 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # check: timeout 1200
 """Programs that take random steps give the same on hosts as at home: with files that are lent, written ahead, direct or temporary
-(tests/lib/random-io.c), with signals, masks and ids (random-signals.c), and with children that are killed young (random-births.c).
+(tests/lib/random-io.c), with signals, masks and ids (random-signals.c), with children that are killed young (random-births.c),
+and with threads that do all of that at once (random-threads.c).
 
 A program goes back to a host whenever it has come home. In half of the rounds it is also moved at random moments.
 
-  random-steps.py [--seed N] [PROGRAM...]      GODWIT_ROUNDS=N (4; GODWIT_FULL=1: 400, and 40 with children)
+  random-steps.py [--seed N] [PROGRAM...]      GODWIT_ROUNDS=N (4; GODWIT_FULL=1: 400, and 40 with children or threads)
 """
 import contextlib
 import itertools
@@ -20,9 +21,9 @@ import promises  # noqa: E402
 import yard  # noqa: E402
 
 ROUNDS = int(os.environ.get('GODWIT_ROUNDS', 400 if 'GODWIT_FULL' in os.environ else 4))
-STEPS = {'random-io': 1000, 'random-signals': 600, 'random-births': 100}
-MOST_ROUNDS = {} if 'GODWIT_ROUNDS' in os.environ else {'random-births': 40}  # each takes seconds
-USERS = {'random-births': 65534}
+STEPS = {'random-io': 1000, 'random-signals': 600, 'random-births': 100, 'random-threads': 30}
+MOST_ROUNDS = {} if 'GODWIT_ROUNDS' in os.environ else {'random-births': 40, 'random-threads': 40}  # each takes seconds
+USERS = {'random-births': 65534, 'random-threads': 65534}
 
 
 def away(y, argv, user, rng, restless, meanwhile=None):

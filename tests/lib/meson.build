@@ -4,8 +4,10 @@ watcher = executable('watcher', 'watcher.c')
 foreach name : ['random-io', 'random-signals']
   executable(name, name + '.c', link_args : '-pthread')
 endforeach
-# Its children crash, and have stacks that a sanitizer does not know.
-executable('random-births', 'random-births.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
+# They cause faults, and have stacks that a sanitizer does not know.
+foreach name : ['random-births', 'random-threads']
+  executable(name, name + '.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
+endforeach
 shared_module('clock-lies', 'clock-lies.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('no-force', 'no-force.c', name_prefix : '', override_options : ['b_sanitize=none'])
 # A daemon that speaks the next version of the protocol: only these files know the number.

@@ -1,0 +1,443 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Threads that use files, memory, signals, waits and children at the same time (random-steps.h). Each has its own
+ * chance, directory and part of the memory, and checks its own results. A step notes the line of each one's first
+ * failure, or 0.
+ * Promise: that is 0 however they are scheduled. Must not: assume that a call is not interrupted.
+ */
+#include <dirent.h>
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include "random-steps.h"
+
+#define PAGE 4096U
+#define WORDS (PAGE / sizeof(uint64_t))
+#define WORKERS 4
+#define PAGES 512 /* of each; together so many that they follow a move */
+#define FILE_PAGES 64
+#define NS 1000000000L
+#define RW (PROT_READ | PROT_WRITE)
+#define must(condition) ((condition) ? (void)0 : fail(__LINE__))
+
+static struct worker {
+	pthread_t thread;
+	uint64_t luck, want[PAGES], in_file[FILE_PAGES];
+	uint64_t (*memory)[WORDS];
+	int dir, line, error;
+	atomic_uint sent, got; /* signals */
+	atomic_uint marks; /* directories in its own that it has made, for others to find */
+} workers[WORKERS];
+
+static _Thread_local struct worker *me;
+static _Thread_local char *closed; /* a page that the handler of a fault opens */
+static _Thread_local volatile unsigned faults;
+static pthread_barrier_t all_there;
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static uint64_t appended;
+static unsigned chosen; /* a bit for each action of this step */
+static bool sets_user; /* glibc hangs if a thread is cancelled in the handler that setuid() has it run */
+static int pages, journal;
+
+static void fail(int line)
+{
+	if (me->line)
+		return;
+	me->line = line;
+	me->error = errno;
+}
+
+static uint64_t luck(uint64_t n)
+{
+	me->luck = me->luck * 6364136223846793005U + 1442695040888963407U;
+	return (me->luck >> 24) % n;
+}
+
+static int64_t now(clockid_t clock)
+{
+	struct timespec t;
+
+	(void)clock_gettime(clock, &t);
+	return t.tv_sec * NS + t.tv_nsec;
+}
+
+static void use_memory(void)
+{
+	for (uint64_t i = luck(PAGES), n = luck(PAGES), step = 1 + luck(7); n; n--, i = (i + step) % PAGES) {
+		must(me->memory[i][0] == me->want[i] && me->memory[i][WORDS - 1] == me->want[i]);
+		me->memory[i][0] = me->memory[i][WORDS - 1] = me->want[i] = luck(1U << 30);
+	}
+}
+
+static void drop_memory(void)
+{
+	uint64_t from = luck(PAGES - 16), n = 1 + luck(16);
+	void *at = me->memory[from];
+
+	if (luck(2))
+		must(madvise(at, n * PAGE, MADV_DONTNEED) == 0);
+	else
+		must(mmap(at, n * PAGE, RW, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) == at);
+	memset(&me->want[from], 0, n * sizeof(me->want[0]));
+}
+
+static void grow_memory(void)
+{
+	size_t size = 1 + luck(1 << 20);
+	char *p = calloc(size, 1), *q;
+
+	p[size - 1] = 1;
+	q = realloc(p, size + luck(1 << 22));
+	must(memchr(q, 1, size) == q + size - 1);
+	free(q);
+}
+
+static void map_pages(void)
+{
+	uint64_t from = luck(FILE_PAGES), n = 1 + luck(FILE_PAGES - from);
+	uint64_t(*p)[WORDS] = mmap(NULL, n * PAGE, RW, MAP_PRIVATE, pages, (off_t)(from * PAGE));
+
+	must(p != MAP_FAILED);
+	for (uint64_t i = 0, step = 1 + luck(9); p != MAP_FAILED && i < n; i += step) {
+		p[i][1] = i;
+		must(p[i][0] == from + i);
+	}
+	must(munmap(p, n * PAGE) == 0);
+}
+
+static void load_library(void)
+{
+	void *library = dlopen("libm.so.6", RTLD_NOW);
+	double (*root)(double) = NULL;
+
+	*(void **)&root = library ? dlsym(library, "cbrt") : NULL;
+	must(root && (int)(root(1000) + 0.5) == 10 && dlclose(library) == 0);
+}
+
+static void write_file(void)
+{
+	int fd = openat(me->dir, "file", O_WRONLY | O_CLOEXEC);
+	uint64_t from = luck(FILE_PAGES), n = 1 + luck(FILE_PAGES - from);
+
+	must(lseek(fd, (off_t)(from * PAGE), SEEK_SET) >= 0);
+	for (uint64_t i = 0, page = luck(PAGES - n); i < n; i++) {
+		must(write(fd, me->memory[page + i], PAGE) == PAGE);
+		me->in_file[from + i] = me->want[page + i];
+	}
+	must(close(fd) == 0);
+}
+
+static void read_file(void)
+{
+	int fd = openat(me->dir, "file", (luck(4) ? O_RDONLY : O_RDWR) | O_CLOEXEC);
+
+	for (uint64_t i = 0, n = luck(FILE_PAGES), page = luck(PAGES - n); i < n; i++) {
+		must(read(fd, me->memory[page + i], PAGE) == PAGE);
+		me->want[page + i] = me->in_file[i];
+		must(me->memory[page + i][0] == me->in_file[i]);
+		if (luck(64) == 0) /* the reader's own lease must give way */
+			write_file();
+	}
+	must(close(fd) == 0);
+}
+
+static void temporary_file(void)
+{
+	int fd = openat(me->dir, ".", O_RDWR | O_TMPFILE | O_CLOEXEC, 0600);
+	uint64_t n = 1 + luck(40), page = luck(PAGES - n), word = 0;
+
+	for (uint64_t i = 0; i < n; i++)
+		must(write(fd, me->memory[page + i], PAGE) == PAGE);
+	for (uint64_t i = 0; i < n; i++)
+		must(pread(fd, &word, sizeof(word), (off_t)(i * PAGE)) == sizeof(word) && word == me->want[page + i]);
+	must(lseek(fd, 0, SEEK_CUR) == (off_t)(n * PAGE) && close(fd) == 0);
+}
+
+/* All read through one descriptor. */
+static void read_shared(void)
+{
+	for (uint64_t n = luck(30), word = 0; n; n--) {
+		uint64_t page = luck(FILE_PAGES);
+
+		must(pread(pages, &word, sizeof(word), (off_t)(page * PAGE)) == sizeof(word) && word == page);
+	}
+}
+
+static void append(void)
+{
+	struct stat st;
+
+	(void)pthread_mutex_lock(&lock);
+	for (uint64_t n = luck(20); n; n--, appended++)
+		must(write(journal, "x", 1) == 1);
+	if (luck(3) == 0)
+		must(stat("journal", &st) == 0 && (uint64_t)st.st_size == appended);
+	(void)pthread_mutex_unlock(&lock);
+}
+
+/* What a thread has learnt through memory holds for names, too. */
+static void find_marks(void)
+{
+	const struct worker *other = &workers[luck(WORKERS)];
+	unsigned marks = other->marks;
+	struct stat st;
+	char name[20];
+
+	(void)snprintf(name, sizeof(name), "%u", marks - 1);
+	must(!marks || fstatat(other->dir, name, &st, 0) == 0);
+	(void)snprintf(name, sizeof(name), "%u", marks);
+	(void)fstatat(other->dir, name, &st, 0);
+	(void)snprintf(name, sizeof(name), "%u", me->marks);
+	if (luck(4) == 0) {
+		must(mkdirat(me->dir, name, 0700) == 0);
+		me->marks++;
+	}
+}
+
+static void list_marks(void)
+{
+	DIR *dir = fdopendir(openat(me->dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+	const struct dirent *entry;
+	unsigned found = 0;
+	struct stat st;
+
+	while (dir && (entry = readdir(dir)))
+		found += fstatat(dirfd(dir), entry->d_name, &st, 0) == 0 && S_ISDIR(st.st_mode);
+	must(dir && found == me->marks + 2 && closedir(dir) == 0);
+}
+
+static void *echo(void *arg)
+{
+	int fd = *(int *)arg;
+	uint64_t word;
+
+	while (read(fd, &word, sizeof(word)) == sizeof(word) && write(fd, &word, sizeof(word)) == sizeof(word))
+		;
+	return NULL;
+}
+
+/* With a new thread, which ends by itself or is cancelled in its read(). */
+static void talk(void)
+{
+	pthread_t thread;
+	int ends[2];
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0 ||
+	    (errno = pthread_create(&thread, NULL, echo, &ends[1]))) {
+		fail(__LINE__);
+		return;
+	}
+	for (uint64_t n = luck(10), word; n; n--)
+		must(write(ends[0], &n, sizeof(n)) == sizeof(n) && read(ends[0], &word, sizeof(word)) > 0 && word == n);
+	must(luck(2) && !sets_user ? pthread_cancel(thread) == 0 : shutdown(ends[0], SHUT_WR) == 0);
+	must(pthread_join(thread, NULL) == 0 && close(ends[0]) == 0 && close(ends[1]) == 0);
+}
+
+static void wait_a_little(void)
+{
+	clockid_t clock = luck(2) ? CLOCK_REALTIME : CLOCK_MONOTONIC;
+	int64_t ns = (int64_t)luck(2ULL << luck(21)), end = now(clock) + ns;
+	struct timespec until = {end / NS, end % NS}, left = {0, ns};
+	pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+	pthread_cond_t never = PTHREAD_COND_INITIALIZER;
+	uint64_t how = luck(3);
+
+	(void)pthread_mutex_lock(&mutex);
+	while (how == 0 && pthread_cond_clockwait(&never, &mutex, clock, &until) != ETIMEDOUT)
+		;
+	while (how == 1 && nanosleep(&left, &left) < 0)
+		;
+	while (how == 2 && ppoll(NULL, 0, &left, NULL) < 0)
+		;
+	must(now(clock) >= end - 200000); /* a host's clock may be so far off: docs/limits.md */
+	(void)pthread_mutex_unlock(&mutex);
+}
+
+static void on_signal(int signo, siginfo_t *info, void *context)
+{
+	((struct worker *)info->si_ptr)->got += pthread_equal(pthread_self(), ((struct worker *)info->si_ptr)->thread);
+}
+
+static void signal_another(void)
+{
+	struct worker *to = &workers[luck(WORKERS)];
+
+	to->sent++;
+	must(pthread_sigqueue(to->thread, SIGRTMIN, (union sigval){.sival_ptr = to}) == 0);
+}
+
+static void block_signals(void)
+{
+	sigset_t all, old, seen;
+	unsigned got;
+
+	(void)sigemptyset(&all);
+	(void)sigaddset(&all, SIGRTMIN);
+	must(pthread_sigmask(SIG_BLOCK, &all, &old) == 0);
+	got = me->got;
+	read_shared();
+	must(got == me->got && pthread_sigmask(SIG_SETMASK, &old, &seen) == 0 && sigismember(&seen, SIGRTMIN));
+}
+
+static void on_fault(int signo)
+{
+	faults++;
+	if (!closed || mprotect(closed, PAGE, RW) < 0)
+		_exit(3);
+}
+
+static void fault(void)
+{
+	uint64_t page = luck(PAGES);
+	unsigned before = faults;
+
+	closed = (char *)me->memory[page];
+	atomic_signal_fence(memory_order_seq_cst);
+	must(mprotect(closed, PAGE, PROT_NONE) == 0);
+	must(*(volatile uint64_t *)me->memory[page] == me->want[page] && faults == before + 1);
+	closed = NULL;
+}
+
+/* The C library has each thread make the call, by a signal. */
+static void set_user(void)
+{
+	must(!sets_user || setuid(getuid()) == 0);
+}
+
+static void await_child(pid_t pid)
+{
+	int status = 0;
+
+	must(pid > 0 && waitpid(pid, &status, 0) == pid);
+	errno = status;
+	must(status == 0);
+}
+
+static void run_program(void)
+{
+	static char name[] = "true", *argv[] = {name, NULL};
+	pid_t pid = -1;
+
+	must((errno = posix_spawn(&pid, "/bin/true", NULL, NULL, argv, environ)) == 0);
+	await_child(pid);
+}
+
+static void fork_child(void)
+{
+	static void (*const lives[])(void) = {use_memory, map_pages, read_shared, temporary_file, talk, run_program};
+	void (*life)(void) = lives[luck(COUNT(lives))];
+	pid_t pid = fork();
+
+	if (pid == 0) {
+		me->line = 0;
+		life();
+		use_memory();
+		_exit(me->line != 0);
+	}
+	await_child(pid);
+}
+
+static void (*const actions[])(void) = {use_memory,    drop_memory, grow_memory,    map_pages,     load_library,
+					write_file,    read_file,   temporary_file, read_shared,   append,
+					find_marks,    list_marks,  talk,           wait_a_little, signal_another,
+					block_signals, fault,       set_user,       run_program,   fork_child};
+
+static void *work(void *arg)
+{
+	me = arg;
+	(void)pthread_barrier_wait(&all_there);
+	for (uint64_t n = luck(40); n; n--) {
+		uint64_t i = luck(COUNT(actions));
+
+		if (chosen >> i & 1)
+			actions[i]();
+	}
+	(void)pthread_barrier_wait(&all_there);
+	(void)getppid(); /* a signal that was sent has its handler run before a call returns */
+	must(me->got == me->sent);
+	return NULL;
+}
+
+static void together(void)
+{
+	chosen = (unsigned)(below(1U << 30) | below(1U << 30) * below(2));
+	sets_user = below(4) == 0;
+	for (struct worker *w = workers; w < workers + WORKERS; w++) {
+		w->luck = below(1U << 30);
+		w->line = w->error = 0;
+	}
+	workers[0].thread = pthread_self();
+	for (struct worker *w = workers + 1; w < workers + WORKERS; w++) {
+		if (pthread_create(&w->thread, NULL, work, w) != 0)
+			_exit(2);
+	}
+	(void)work(workers);
+	for (struct worker *w = workers; w < workers + WORKERS; w++) {
+		if (w > workers && pthread_join(w->thread, NULL) != 0)
+			_exit(2);
+		if (noted(w->line))
+			(void)noted(w->error);
+	}
+}
+
+static void begin_worker(struct worker *w)
+{
+	char name[] = {(char)('a' + (w - workers)), 0};
+	int fd;
+
+	w->dir = mkdir(name, 0700) < 0 ? -1 : open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	fd = openat(w->dir, "file", O_WRONLY | O_CREAT, 0600);
+	w->memory = mmap(NULL, PAGES * PAGE, RW, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
+	if (w->memory == MAP_FAILED || ftruncate(fd, FILE_PAGES * PAGE) < 0 || close(fd) < 0)
+		_exit(2);
+}
+
+static void *sleep_on(void *arg)
+{
+	(void)pause();
+	return arg;
+}
+
+/* glibc sets a handler at the first time. A child that is made just then may get the note of that, but no handler. */
+static void cancel_once(void)
+{
+	pthread_t thread;
+
+	if (pthread_create(&thread, NULL, sleep_on, NULL) || pthread_cancel(thread) || pthread_join(thread, NULL))
+		_exit(2);
+}
+
+static void begin(void)
+{
+	const struct sigaction queued = {.sa_sigaction = on_signal, .sa_flags = SA_SIGINFO | SA_RESTART};
+	int fd = open("pages", O_WRONLY | O_CREAT, 0600);
+
+	for (uint64_t page[WORDS] = {0}; page[0] < FILE_PAGES; page[0]++) {
+		if (write(fd, page, PAGE) != PAGE)
+			_exit(2);
+	}
+	(void)close(fd);
+	cancel_once();
+	pages = open("pages", O_RDONLY | O_CLOEXEC);
+	journal = open("journal", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+	for (struct worker *w = workers; w < workers + WORKERS; w++)
+		begin_worker(w);
+	if (sigaction(SIGRTMIN, &queued, NULL) < 0 || signal(SIGSEGV, on_fault) == SIG_ERR ||
+	    pthread_barrier_init(&all_there, NULL, WORKERS) != 0)
+		_exit(2);
+}
+
+int main(int argc, char **argv)
+{
+	static const struct step steps[] = {STEP(together, 1)};
+
+	return take_steps(argc, argv, begin, steps, COUNT(steps));
+}
