@@ -6,6 +6,7 @@
 and with threads that do all of that at once (random-threads.c).
 
 A program goes back to a host whenever it has come home. In half of the rounds it is also moved at random moments.
+In a further round it is hindered as well: steps of its moves fail, its helpers pause, and it is stopped and continued.
 
   random-steps.py [--seed N] [PROGRAM...]      GODWIT_ROUNDS=N (4; GODWIT_FULL=1: 400, and 40 with children or threads)
 """
@@ -24,6 +25,10 @@ ROUNDS = int(os.environ.get('GODWIT_ROUNDS', 400 if 'GODWIT_FULL' in os.environ 
 STEPS = {'random-io': 1000, 'random-signals': 600, 'random-births': 100, 'random-threads': 30}
 MOST_ROUNDS = {} if 'GODWIT_ROUNDS' in os.environ else {'random-births': 40, 'random-threads': 40}  # each takes seconds
 USERS = {'random-births': 65534, 'random-threads': 65534}
+# Fault points at which an error must do no harm: faults.py, family.py, mapped.py.
+HARMLESS = {'shepherd': 'shep-connected shep-ahead shep-asked shep-frozen shep-image-sent shep-ready shep-rebuilt shep-laid-out shep-relayed '
+                        'shep-settle shep-fork'.split(),
+            'agent': 'guest-ahead guest-image guest-built guest-map guest-fork guest-answer guest-postcopy guest-track'.split()}
 
 
 def away(y, argv, user, rng, restless, meanwhile=None):
@@ -45,12 +50,29 @@ def away(y, argv, user, rng, restless, meanwhile=None):
         p.close()
 
 
-def one(y, rng, name, seed, direct, restless):
+def hinder(y, rng, name, p):
+    """Returns how long to wait for the next time."""
+    for kind, points in HARMLESS.items():
+        y.send(f'fault {kind} {",".join(f"{point}:{rng.choice([1, 1, 2, 3, 9])}" for point in rng.sample(points, 2))}')
+    pid = rng.choice([*y.helpers(p.pid), p.pid * (name != 'random-signals')])  # that one would note the SIGCONT
+    if pid:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGSTOP)
+            y.pump(rng.random() ** 4 / 20)
+            os.kill(pid, signal.SIGCONT)
+    return rng.random() / 50
+
+
+def one(y, rng, name, seed, direct, restless, hindered=False):
     argv = [f'{yard.BUILD}/tests/lib/{name}', str(seed), str(STEPS[name])]
     want = promises.unmoved(argv, user=USERS.get(name))
     assert want[0] == 0 and want[1].count(b'step') >= STEPS[name], f'it fails at home: {want[0]} {want[1][-200:]}'
     y.send(f'direct {direct}')
-    got = away(y, argv, USERS.get(name), rng, restless)
+    try:
+        got = away(y, argv, USERS.get(name), rng, restless, (lambda p: hinder(y, rng, name, p)) if hindered else None)
+    finally:
+        for kind in HARMLESS:
+            y.send(f'fault {kind} -')
     lines = want[1].decode().splitlines()
     for i, (ours, homes) in enumerate(itertools.zip_longest(got[1].decode().splitlines(), lines)):
         assert ours == homes, '\n'.join([f'"{ours}" instead of "{homes}"; exit code {got[0]}. Before that:', *lines[max(i - 8, 0):i], ''])
@@ -74,6 +96,8 @@ def run(argv):
     rounds = [(name, rng.randrange(1 << 30), ('no', 'yes')[i % 2], i % 4 > 1) for name in promises.names_of(argv) or STEPS
               for i in range(min(ROUNDS, MOST_ROUNDS.get(name, ROUNDS)))]
     cases = [(f'{r[0]} {r[1]}, direct = {r[2]}{", moved" * r[3]}', lambda r=r: one(y, rng, *r)) for r in rounds]
+    hindered = [(name, rng.randrange(1 << 30), rng.choice(['no', 'yes'])) for name, _, direct, restless in rounds if restless and direct == 'yes']
+    cases += [(f'{h[0]} {h[1]}, direct = {h[2]}, hindered', lambda h=h: one(y, rng, *h, True, True)) for h in hindered]
     killed = [(seed, direct == 'yes') for name, seed, direct, restless in rounds if name == 'random-births' and restless]
     cases += [(f'random-births {k[0]}, killed {("at home", "on its host")[k[1]]}', lambda k=k: with_killer(y, rng, *k)) for k in killed]
     promises.each_case(y, cases)
