@@ -33,6 +33,7 @@
 #include "futex_realtime.h"
 #include "futex_restart.h"
 #include "futex_timeout.h"
+#include "turns.h"
 #include "young.h"
 #include "family.h"
 #include "stops.h"
@@ -328,7 +329,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 			r = sysc_aborts(nr, args) ? agent_tell_used(a, 0) : 0;
 			return r < 0 ? r : agent_forward(g, req);
 		}
-		r = young_put_off(g, req);
+		r = turn_wait(g, req);
 		if (r == 0)
 			r = agent_map_begin(g, req);
 		if (r != 0)
@@ -495,6 +496,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 		g->reissue.place = REISSUE_NONE;
 	}
 	g->call.phase = CALL_NONE;
+	a->births |= g->fork.active || g->call.nr == SYS_mmap; /* turns.c */
 	if (ret == 0 && g->call.nr == SYS_rt_sigreturn)
 		return signal_returned(g);
 	/* An open() with O_NONBLOCK does not wait for a lease; at home there would have been none. */

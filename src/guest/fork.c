@@ -24,6 +24,7 @@
 #include "signals.h"
 #include "start.h"
 #include "threads.h"
+#include "turns.h"
 #include "windows.h"
 #include "young.h"
 #include "family.h"
@@ -112,6 +113,9 @@ int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 		return 0;
 	if (agent_has_nameless(a, 0, IMAGE_TASK_END)) /* two would have it then, and each may go elsewhere */
 		return 0;
+	r = turn_wait(g, req);
+	if (r != 0)
+		return r;
 	postcopy_finish(a); /* the child's copy is the kernel's */
 	f.slot = family_claim(a);
 	if (f.slot < 0)

@@ -6,7 +6,7 @@
  *   STEP_YOUNG  a young process stands, and gets its agent
  *   STEP_STOPS  a handler has brought a thread to a stop
  *   STEP_IMAGE  home waits for the image, and all threads stand
- *   STEP_BIRTH  a thread or process may be made that had to wait for another
+ *   STEP_BIRTH  a thread, a process or a mapping may be made that had to wait for another
  *   STEP_NEWS   a thread may have stopped while another was waited for
  *   STEP_FILES  who waits for a file's content may go on
  *   STEP_LATER  a message came while a page was waited for
@@ -20,6 +20,7 @@
 #include "leave.h"
 #include "link.h"
 #include "threads.h"
+#include "turns.h"
 #include "young.h"
 #include "stops.h"
 
@@ -78,7 +79,7 @@ void agent_step(void *arg)
 			a->births = false;
 			if (threads_next_birth(a) < 0)
 				agent_end(a, 1, "a thread or process could not be made");
-			young_go_on(a);
+			turns_go_on(a);
 			break;
 		case STEP_NEWS:
 			if (tracee_any_news())

@@ -22,7 +22,7 @@ enum thread_phase {
 enum call_phase {
 	CALL_NONE, /* it is answered */
 	CALL_AT_HOME, /* the deputy has it */
-	CALL_PUT_OFF, /* it is held until young processes have their agents: young.c */
+	CALL_PUT_OFF, /* it is held until it may map a file or make a process: turns.c */
 	CALL_NEEDS_CONTENT, /* it is held until more of a file has come: files.c */
 	CALL_NEEDS_TURN, /* it is held behind another thread that reads by the same position */
 	CALL_WAITS_HERE, /* this host's kernel waits until a point in time, or has done so: futex_timeout.c */

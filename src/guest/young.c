@@ -116,14 +116,6 @@ void young_show_windows(struct agent *a)
 	a->family->windows = 0;
 }
 
-void young_go_on(struct agent *a)
-{
-	for (size_t i = 0; i < a->threads_n && !any_has_memory(a); i++) {
-		if (a->threads[i]->call.phase == CALL_PUT_OFF)
-			agent_take_held(a->threads[i]);
-	}
-}
-
 /* It has ended, or has another agent: who has lent it memory goes on. */
 static void forget_young(struct guest_young *y)
 {
@@ -232,17 +224,13 @@ int young_needs_agent(struct agent *a)
 	return y ? ask_to_grow(y) : 0;
 }
 
-int young_put_off(struct guest_thread *g, const struct seccomp_notif *req)
+int young_make_way(struct agent *a)
 {
 	int r = 0;
 
-	if (!any_has_memory(g->a))
-		return 0;
-	g->call.phase = CALL_PUT_OFF;
-	g->held = *req;
-	for (struct guest_young *y = g->a->young; r == 0 && y; y = y->next)
+	for (struct guest_young *y = a->young; r == 0 && y; y = y->next)
 		r = has_memory(y) ? ask_to_grow(y) : 0;
-	return r < 0 ? r : 1;
+	return r < 0 ? r : any_has_memory(a);
 }
 
 /* On a busy machine it may take its time to come to its program. */

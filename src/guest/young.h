@@ -58,14 +58,13 @@ int young_grown(struct agent *a, const uint8_t *body, size_t n) _must_check_; /*
 int young_gone(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GONE */
 /* What its guest needs, only an agent of its own can do. */
 int young_needs_agent(struct agent *a) _must_check_;
-/* The maker is about to change what home has at an address: the call waits until no young process has a memory of its
- * own, whose pages come from there. 1: it does; 0: there is none. */
-int young_put_off(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+/* The maker is about to change what home has at an address. Those with a memory of their own, whose pages come from
+ * there, are to get their agents. 1: there are such; 0: there is none. */
+int young_make_way(struct agent *a) _must_check_;
 /* A child of fork() has the guest's detours, but not its windows. So nobody looks for them from just before its birth;
  * and again when no young process has a memory of its own. */
 void young_hide_windows(struct agent *a);
 void young_show_windows(struct agent *a);
-void young_go_on(struct agent *a); /* such calls are made, if they may be */
 /* In the child's new agent, a copy of its maker's: what it knows better of its guest. */
 void young_inherit(struct agent *a, struct guest_young *y);
 

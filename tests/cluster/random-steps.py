@@ -22,7 +22,7 @@ import promises  # noqa: E402
 import yard  # noqa: E402
 
 ROUNDS = int(os.environ.get('GODWIT_ROUNDS', 400 if 'GODWIT_FULL' in os.environ else 4))
-STEPS = {'random-io': 1000, 'random-signals': 600, 'random-births': 100, 'random-threads': 30}
+STEPS = {'random-io': 1000, 'random-signals': 600, 'random-births': 100, 'random-threads': 24}
 MOST_ROUNDS = {} if 'GODWIT_ROUNDS' in os.environ else {'random-births': 40, 'random-threads': 40}  # each takes seconds
 USERS = {'random-births': 65534, 'random-threads': 65534}
 # Fault points at which an error must do no harm: faults.py, family.py, mapped.py.

@@ -24,6 +24,7 @@
 #define WORKERS 4
 #define PAGES 512 /* of each; together so many that they follow a move */
 #define FILE_PAGES 64
+#define CHOSEN 4
 #define NS 1000000000L
 #define RW (PROT_READ | PROT_WRITE)
 #define must(condition) ((condition) ? (void)0 : fail(__LINE__))
@@ -32,6 +33,9 @@ static struct worker {
 	pthread_t thread;
 	uint64_t luck, want[PAGES], in_file[FILE_PAGES];
 	uint64_t (*memory)[WORDS];
+	const uint64_t *_Atomic shown; /* a mapping of one page of the file `pages`, */
+	atomic_uint shown_page; /* and which */
+	_Atomic uint64_t version; /* its file `version` holds that, or a later one */
 	int dir, line, error;
 	atomic_uint sent, got; /* signals */
 	atomic_uint marks; /* directories in its own that it has made, for others to find */
@@ -43,7 +47,7 @@ static _Thread_local volatile unsigned faults;
 static pthread_barrier_t all_there;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static uint64_t appended;
-static unsigned chosen; /* a bit for each action of this step */
+static void (*chosen[CHOSEN])(void); /* the actions of this step: few, so that they meet often */
 static bool sets_user; /* glibc hangs if a thread is cancelled in the handler that setuid() has it run */
 static int pages, journal;
 
@@ -111,6 +115,25 @@ static void map_pages(void)
 		must(p[i][0] == from + i);
 	}
 	must(munmap(p, n * PAGE) == 0);
+}
+
+static void show_page(void)
+{
+	const uint64_t *old = atomic_exchange(&me->shown, NULL);
+	void *p;
+
+	must(!old || munmap((void *)old, PAGE) == 0);
+	me->shown_page = (unsigned)luck(FILE_PAGES);
+	p = mmap(NULL, PAGE, PROT_READ, MAP_PRIVATE, pages, (off_t)me->shown_page * PAGE);
+	must(p != MAP_FAILED);
+	me->shown = p;
+}
+
+/* A child has each mapping that its memory tells of. */
+static void look_at_shown(void)
+{
+	for (const struct worker *w = workers; w < workers + WORKERS; w++)
+		must(!w->shown || *w->shown == w->shown_page);
 }
 
 static void load_library(void)
@@ -181,6 +204,44 @@ static void append(void)
 	if (luck(3) == 0)
 		must(stat("journal", &st) == 0 && (uint64_t)st.st_size == appended);
 	(void)pthread_mutex_unlock(&lock);
+}
+
+static void write_version(void)
+{
+	int fd = openat(me->dir, "version", O_WRONLY | O_CLOEXEC);
+
+	for (uint64_t n = luck(30), next = me->version + 1; n; n--, next++) {
+		must(pwrite(fd, &next, sizeof(next), (off_t)(next % FILE_PAGES * sizeof(next))) == sizeof(next));
+		me->version = next;
+	}
+	must(close(fd) == 0);
+}
+
+static void read_version(void)
+{
+	const struct worker *other = &workers[luck(WORKERS)];
+	int fd = openat(other->dir, "version", O_RDONLY | O_CLOEXEC);
+
+	for (uint64_t n = luck(30); n; n--) {
+		uint64_t least = other->version, word = 0;
+
+		must(pread(fd, &word, sizeof(word), (off_t)(least % FILE_PAGES * sizeof(word))) >= 0 && word >= least);
+	}
+	must(close(fd) == 0);
+}
+
+static void use_versions(void)
+{
+	(luck(2) ? read_version : write_version)();
+}
+
+/* Both descriptors have the same content, so readers notice nothing. */
+static void replace_shared(void)
+{
+	int fd = open("pages", O_RDONLY | O_CLOEXEC);
+
+	must(dup3(fd, pages, O_CLOEXEC) == pages && close(fd) == 0);
+	read_shared();
 }
 
 /* What a thread has learnt through memory holds for names, too. */
@@ -321,54 +382,53 @@ static void await_child(pid_t pid)
 	must(status == 0);
 }
 
+static char true_path[] = "/bin/true", *true_argv[] = {true_path, NULL};
+
 static void run_program(void)
 {
-	static char name[] = "true", *argv[] = {name, NULL};
 	pid_t pid = -1;
 
-	must((errno = posix_spawn(&pid, "/bin/true", NULL, NULL, argv, environ)) == 0);
+	must((errno = posix_spawn(&pid, true_path, NULL, NULL, true_argv, environ)) == 0);
 	await_child(pid);
 }
 
 static void fork_child(void)
 {
-	static void (*const lives[])(void) = {use_memory, map_pages, read_shared, temporary_file, talk, run_program};
+	static void (*const lives[])(void) = {use_memory,  map_pages,    read_shared, temporary_file, talk,
+					      run_program, read_version, fault,       wait_a_little};
 	void (*life)(void) = lives[luck(COUNT(lives))];
 	pid_t pid = fork();
 
 	if (pid == 0) {
 		me->line = 0;
 		life();
+		look_at_shown();
 		use_memory();
-		_exit(me->line != 0);
+		_exit(me->line || (luck(3) == 0 && execv(true_path, true_argv)));
 	}
 	await_child(pid);
 }
 
-static void (*const actions[])(void) = {use_memory,    drop_memory, grow_memory,    map_pages,     load_library,
-					write_file,    read_file,   temporary_file, read_shared,   append,
-					find_marks,    list_marks,  talk,           wait_a_little, signal_another,
-					block_signals, fault,       set_user,       run_program,   fork_child};
+static void (*const actions[])(void) = {use_memory,    drop_memory,  grow_memory,    map_pages,     load_library,
+					write_file,    read_file,    temporary_file, read_shared,   append,
+					find_marks,    list_marks,   talk,           wait_a_little, signal_another,
+					block_signals, fault,        set_user,       run_program,   fork_child,
+					show_page,     use_versions, replace_shared, fork_child,    run_program};
 
 static void *work(void *arg)
 {
 	me = arg;
 	(void)pthread_barrier_wait(&all_there);
-	for (uint64_t n = luck(40); n; n--) {
-		uint64_t i = luck(COUNT(actions));
-
-		if (chosen >> i & 1)
-			actions[i]();
-	}
+	for (uint64_t n = luck(25); n; n--)
+		chosen[luck(CHOSEN)]();
 	(void)pthread_barrier_wait(&all_there);
 	(void)getppid(); /* a signal that was sent has its handler run before a call returns */
 	must(me->got == me->sent);
 	return NULL;
 }
 
-static void together(void)
+static void work_together(void)
 {
-	chosen = (unsigned)(below(1U << 30) | below(1U << 30) * below(2));
 	sets_user = below(4) == 0;
 	for (struct worker *w = workers; w < workers + WORKERS; w++) {
 		w->luck = below(1U << 30);
@@ -388,6 +448,22 @@ static void together(void)
 	}
 }
 
+static void any_actions(void)
+{
+	for (size_t i = 0; i < CHOSEN; i++)
+		chosen[i] = PICK(actions);
+	work_together();
+}
+
+/* A birth may have to wait on the host, when home has made it already: src/guest/turns.c. */
+static void births_and_mappings(void)
+{
+	static void (*const these[CHOSEN])(void) = {talk, run_program, fork_child, show_page};
+
+	memcpy(chosen, these, sizeof(chosen));
+	work_together();
+}
+
 static void begin_worker(struct worker *w)
 {
 	char name[] = {(char)('a' + (w - workers)), 0};
@@ -396,7 +472,8 @@ static void begin_worker(struct worker *w)
 	w->dir = mkdir(name, 0700) < 0 ? -1 : open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	fd = openat(w->dir, "file", O_WRONLY | O_CREAT, 0600);
 	w->memory = mmap(NULL, PAGES * PAGE, RW, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
-	if (w->memory == MAP_FAILED || ftruncate(fd, FILE_PAGES * PAGE) < 0 || close(fd) < 0)
+	if (w->memory == MAP_FAILED || ftruncate(fd, FILE_PAGES * PAGE) < 0 || close(fd) < 0 ||
+	    mknodat(w->dir, "version", S_IFREG | 0600, 0) < 0)
 		_exit(2);
 }
 
@@ -437,7 +514,7 @@ static void begin(void)
 
 int main(int argc, char **argv)
 {
-	static const struct step steps[] = {STEP(together, 1)};
+	static const struct step steps[] = {STEP(any_actions, 5), STEP(births_and_mappings, 1)};
 
 	return take_steps(argc, argv, begin, steps, COUNT(steps));
 }

@@ -30,6 +30,7 @@
 #include "../../../src/guest/step.h"
 #include "../../../src/guest/stops.h"
 #include "../../../src/guest/threads.h"
+#include "../../../src/guest/turns.h"
 #include "../../../src/guest/young.h"
 
 static struct {
@@ -282,7 +283,7 @@ UNUSED(int, link_last, struct link *l, const struct link_way *way, struct err *e
 NOTHING(link_set_accept, struct link *l, unsigned from)
 NOTHING(link_forget, struct link *l)
 NOTHING(heartbeat_begin, A)
-NOTHING(young_go_on, A)
+NOTHING(turns_go_on, A)
 NOTHING(files_look_at_leases, A)
 
 static struct agent *running(void)
