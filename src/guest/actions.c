@@ -202,6 +202,8 @@ void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answe
 		known->known = true;
 	}
 	known->known &= known->change == g->action_change; /* a handler with SA_RESETHAND may have begun meanwhile */
+	if (g->sets) /* a child that another thread has made meanwhile may have the old action, and must not teach it */
+		known->change = ++changes;
 }
 
 void action_forget(struct agent *a, uint64_t sig)
@@ -210,6 +212,19 @@ void action_forget(struct agent *a, uint64_t sig)
 		return;
 	a->actions->of[sig].known = false;
 	a->actions->of[sig].change = ++changes;
+}
+
+uint64_t actions_mark(void)
+{
+	return changes;
+}
+
+void actions_forget_since(struct agent *a, uint64_t mark)
+{
+	for (uint64_t sig = 0; sig < ARRAY_SIZE(a->actions->of); sig++) {
+		if (a->actions->of[sig].change > mark)
+			action_forget(a, sig);
+	}
 }
 
 void actions_forget(struct agent *a)

@@ -29,5 +29,8 @@ void action_forget(struct agent *a, uint64_t sig); /* home's kernel has changed 
 /* A process knows what the other has learned, if neither has changed it since one has made the other. */
 void action_teach(struct agent *to, const struct agent *from, uint64_t sig);
 void actions_forget(struct agent *a);
+/* A child's deputy may lack what another thread has changed between the call for its birth and the birth here. */
+uint64_t actions_mark(void);
+void actions_forget_since(struct agent *a, uint64_t mark);
 
 #endif

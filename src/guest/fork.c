@@ -128,6 +128,7 @@ int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 	r = agent_forward(g, &call);
 	g->fork = f;
 	g->fork.active = true;
+	g->fork.actions = actions_mark();
 	return r < 0 ? r : 1;
 }
 
@@ -354,6 +355,8 @@ static int adopt_child(struct agent *a, const struct guest_fork *f, const struct
 	a->seq = 0;
 	if (f->flags & CLEARED)
 		actions_forget(a);
+	else if (!f->young)
+		actions_forget_since(a, f->actions);
 	a->freeze = 0;
 	a->home_asked = a->stops = a->births = false;
 	agent_cpu_forget(a);

@@ -13,6 +13,7 @@ struct guest_fork {
 	uint64_t flags, stack, parent_tid, child_tid, tls; /* clone(2) */
 	unsigned signal; /* at its end, at home */
 	int slot; /* of its agent; given back if there will be none */
+	uint64_t actions; /* actions_mark() when home was asked */
 	pid_t pid;
 	bool young; /* at first it has none: young.c */
 	bool gone; /* and it ends at home before it was made here */

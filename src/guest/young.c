@@ -543,6 +543,8 @@ int young_begin(struct guest_thread *g, const struct guest_fork *f, const struct
 	}
 	if (f->flags & CLONE_CLEAR_SIGHAND)
 		actions_forget(y->a);
+	else
+		actions_forget_since(y->a, f->actions);
 	y->fork = *f;
 	y->mask = f->mask;
 	y->timer = loop_add_timer(a->loop, clock_mono_ns() + YOUNG_NS, on_age, y);

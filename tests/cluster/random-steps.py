@@ -6,7 +6,8 @@
 and with threads that do all of that at once (random-threads.c).
 
 A program goes back to a host whenever it has come home. In half of the rounds it is also moved at random moments.
-In a further round it is hindered as well: steps of its moves fail, its helpers pause, and it is stopped and continued.
+In a further round it is hindered as well: steps of its moves fail, its helpers pause, its children are moved, and it is
+stopped and continued.
 
   random-steps.py [--seed N] [PROGRAM...]      GODWIT_ROUNDS=N (4; GODWIT_FULL=1: 400, and 40 with children or threads)
 """
@@ -54,6 +55,8 @@ def hinder(y, rng, name, p):
     """Returns how long to wait for the next time."""
     for kind, points in HARMLESS.items():
         y.send(f'fault {kind} {",".join(f"{point}:{rng.choice([1, 1, 2, 3, 9])}" for point in rng.sample(points, 2))}')
+    for child in p.descendants()[1:][-1:]:
+        y.move(child, rng.choice([*promises.HOSTS, 'home']))
     pid = rng.choice([*y.helpers(p.pid), p.pid * (name != 'random-signals')])  # that one would note the SIGCONT
     if pid:
         with contextlib.suppress(ProcessLookupError):

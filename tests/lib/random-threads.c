@@ -44,6 +44,7 @@ static struct worker {
 static _Thread_local struct worker *me;
 static _Thread_local char *closed; /* a page that the handler of a fault opens */
 static _Thread_local volatile unsigned faults;
+static _Thread_local volatile int handled;
 static pthread_barrier_t all_there;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static uint64_t appended;
@@ -348,6 +349,34 @@ static void block_signals(void)
 	must(got == me->got && pthread_sigmask(SIG_SETMASK, &old, &seen) == 0 && sigismember(&seen, SIGRTMIN));
 }
 
+static void on_one(int signo)
+{
+	handled = 1;
+}
+
+static void on_two(int signo)
+{
+	handled = 2;
+}
+
+/* Not at the same time as another thread. */
+static void use_handler(void)
+{
+	struct sigaction action;
+	int which = 1 + (int)luck(2);
+
+	must(sigaction(SIGUSR1, NULL, &action) == 0 && signal(SIGUSR1, which == 1 ? on_one : on_two) != SIG_ERR);
+	handled = 0;
+	must(luck(2) || (raise(SIGUSR1) == 0 && handled == which));
+}
+
+static void change_handler(void)
+{
+	(void)pthread_mutex_lock(&lock);
+	use_handler();
+	(void)pthread_mutex_unlock(&lock);
+}
+
 static void on_fault(int signo)
 {
 	faults++;
@@ -401,6 +430,8 @@ static void fork_child(void)
 
 	if (pid == 0) {
 		me->line = 0;
+		if (luck(2))
+			use_handler();
 		life();
 		look_at_shown();
 		use_memory();
@@ -409,11 +440,11 @@ static void fork_child(void)
 	await_child(pid);
 }
 
-static void (*const actions[])(void) = {use_memory,    drop_memory,  grow_memory,    map_pages,     load_library,
-					write_file,    read_file,    temporary_file, read_shared,   append,
-					find_marks,    list_marks,   talk,           wait_a_little, signal_another,
-					block_signals, fault,        set_user,       run_program,   fork_child,
-					show_page,     use_versions, replace_shared, fork_child,    run_program};
+static void (*const actions[])(void) = {
+    use_memory,     drop_memory,    grow_memory,    map_pages,  load_library, write_file, read_file,
+    temporary_file, read_shared,    append,         find_marks, list_marks,   talk,       wait_a_little,
+    signal_another, block_signals,  fault,          set_user,   run_program,  fork_child, show_page,
+    use_versions,   replace_shared, change_handler, fork_child, run_program};
 
 static void *work(void *arg)
 {
@@ -459,6 +490,14 @@ static void any_actions(void)
 static void births_and_mappings(void)
 {
 	static void (*const these[CHOSEN])(void) = {talk, run_program, fork_child, show_page};
+
+	memcpy(chosen, these, sizeof(chosen));
+	work_together();
+}
+
+static void births_and_handlers(void)
+{
+	static void (*const these[CHOSEN])(void) = {change_handler, run_program, fork_child, change_handler};
 
 	memcpy(chosen, these, sizeof(chosen));
 	work_together();
@@ -514,7 +553,8 @@ static void begin(void)
 
 int main(int argc, char **argv)
 {
-	static const struct step steps[] = {STEP(any_actions, 5), STEP(births_and_mappings, 1)};
+	static const struct step steps[] = {STEP(any_actions, 5), STEP(births_and_mappings, 1),
+					    STEP(births_and_handlers, 1)};
 
 	return take_steps(argc, argv, begin, steps, COUNT(steps));
 }
