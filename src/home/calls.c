@@ -481,6 +481,8 @@ int call_finish(struct deputy *d, int64_t ret)
 	unsigned reason = 0;
 	int r;
 
+	if (d->call.m.nr == SYS_rt_sigaction) /* for another thread's signal we may have asked while it was under way */
+		signals_forget_action(s, d->call.m.args[0]);
 	if (exec_returned(d, ret))
 		reason = REASON_EXEC;
 	r = procfs_opened(d, ret);

@@ -29,6 +29,8 @@
 #define RW (PROT_READ | PROT_WRITE)
 #define must(condition) ((condition) ? (void)0 : fail(__LINE__))
 
+typedef void action(void);
+
 static struct worker {
 	pthread_t thread;
 	uint64_t luck, want[PAGES], in_file[FILE_PAGES];
@@ -48,9 +50,9 @@ static _Thread_local volatile int handled;
 static pthread_barrier_t all_there;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static uint64_t appended;
-static void (*chosen[CHOSEN])(void); /* the actions of this step: few, so that they meet often */
+static action *const *chosen; /* the actions of this step: few, so that they meet often */
 static bool sets_user; /* glibc hangs if a thread is cancelled in the handler that setuid() has it run */
-static int pages, journal;
+static int top, pages, in_turn, journal;
 
 static void fail(int line)
 {
@@ -203,7 +205,7 @@ static void append(void)
 	for (uint64_t n = luck(20); n; n--, appended++)
 		must(write(journal, "x", 1) == 1);
 	if (luck(3) == 0)
-		must(stat("journal", &st) == 0 && (uint64_t)st.st_size == appended);
+		must(fstatat(top, "journal", &st, 0) == 0 && (uint64_t)st.st_size == appended);
 	(void)pthread_mutex_unlock(&lock);
 }
 
@@ -239,7 +241,7 @@ static void use_versions(void)
 /* Both descriptors have the same content, so readers notice nothing. */
 static void replace_shared(void)
 {
-	int fd = open("pages", O_RDONLY | O_CLOEXEC);
+	int fd = openat(top, "pages", O_RDONLY | O_CLOEXEC);
 
 	must(dup3(fd, pages, O_CLOEXEC) == pages && close(fd) == 0);
 	read_shared();
@@ -262,6 +264,34 @@ static void find_marks(void)
 		must(mkdirat(me->dir, name, 0700) == 0);
 		me->marks++;
 	}
+}
+
+static void change_directory(void)
+{
+	struct stat here = {0}, own = {0};
+
+	(void)stat("file", &here);
+	(void)pthread_mutex_lock(&lock);
+	must(fchdir(me->dir) == 0 && stat("file", &here) == 0 && fstatat(me->dir, "file", &own, 0) == 0);
+	must(here.st_ino == own.st_ino);
+	(void)pthread_mutex_unlock(&lock);
+}
+
+/* Whoever has the lock finds the position where the last one left it, whatever others do beside. */
+static void read_on(void)
+{
+	static uint64_t page;
+	uint64_t words[WORDS];
+
+	(void)pthread_mutex_lock(&lock);
+	for (uint64_t n = luck(20); n; n--, page++) {
+		if (page == FILE_PAGES)
+			must(lseek(in_turn, 0, SEEK_SET) == (off_t)(page = 0));
+		must(read(in_turn, words, PAGE) == PAGE && words[0] == page);
+	}
+	(void)pthread_mutex_unlock(&lock);
+	if (luck(3) == 0)
+		must(close(fcntl(in_turn, F_DUPFD_CLOEXEC, 0)) == 0);
 }
 
 static void list_marks(void)
@@ -362,10 +392,10 @@ static void on_two(int signo)
 /* Not at the same time as another thread. */
 static void use_handler(void)
 {
-	struct sigaction action;
+	struct sigaction old;
 	int which = 1 + (int)luck(2);
 
-	must(sigaction(SIGUSR1, NULL, &action) == 0 && signal(SIGUSR1, which == 1 ? on_one : on_two) != SIG_ERR);
+	must(sigaction(SIGUSR1, NULL, &old) == 0 && signal(SIGUSR1, which == 1 ? on_one : on_two) != SIG_ERR);
 	handled = 0;
 	must(luck(2) || (raise(SIGUSR1) == 0 && handled == which));
 }
@@ -375,6 +405,12 @@ static void change_handler(void)
 	(void)pthread_mutex_lock(&lock);
 	use_handler();
 	(void)pthread_mutex_unlock(&lock);
+}
+
+static void run_handler(void)
+{
+	handled = 0;
+	must(raise(SIGUSR1) == 0 && handled);
 }
 
 static void on_fault(int signo)
@@ -423,9 +459,9 @@ static void run_program(void)
 
 static void fork_child(void)
 {
-	static void (*const lives[])(void) = {use_memory,  map_pages,    read_shared, temporary_file, talk,
-					      run_program, read_version, fault,       wait_a_little};
-	void (*life)(void) = lives[luck(COUNT(lives))];
+	static action *const lives[] = {use_memory,  map_pages,    read_shared, temporary_file, talk,
+					run_program, read_version, fault,       wait_a_little};
+	action *life = lives[luck(COUNT(lives))];
 	pid_t pid = fork();
 
 	if (pid == 0) {
@@ -440,11 +476,11 @@ static void fork_child(void)
 	await_child(pid);
 }
 
-static void (*const actions[])(void) = {
-    use_memory,     drop_memory,    grow_memory,    map_pages,  load_library, write_file, read_file,
-    temporary_file, read_shared,    append,         find_marks, list_marks,   talk,       wait_a_little,
-    signal_another, block_signals,  fault,          set_user,   run_program,  fork_child, show_page,
-    use_versions,   replace_shared, change_handler, fork_child, run_program};
+static action *const actions[] = {
+    use_memory,  drop_memory, grow_memory,    map_pages,  load_library, write_file,    read_file,      temporary_file,
+    read_shared, append,      find_marks,     list_marks, talk,         wait_a_little, signal_another, block_signals,
+    fault,       set_user,    run_program,    fork_child, show_page,    use_versions,  replace_shared, change_directory,
+    read_on,     run_handler, change_handler, fork_child, run_program};
 
 static void *work(void *arg)
 {
@@ -458,8 +494,9 @@ static void *work(void *arg)
 	return NULL;
 }
 
-static void work_together(void)
+static void work_together(action *const these[CHOSEN])
 {
+	chosen = these;
 	sets_user = below(4) == 0;
 	for (struct worker *w = workers; w < workers + WORKERS; w++) {
 		w->luck = below(1U << 30);
@@ -481,26 +518,27 @@ static void work_together(void)
 
 static void any_actions(void)
 {
+	action *some[CHOSEN];
+
 	for (size_t i = 0; i < CHOSEN; i++)
-		chosen[i] = PICK(actions);
-	work_together();
+		some[i] = PICK(actions);
+	work_together(some);
 }
 
 /* A birth may have to wait on the host, when home has made it already: src/guest/turns.c. */
 static void births_and_mappings(void)
 {
-	static void (*const these[CHOSEN])(void) = {talk, run_program, fork_child, show_page};
-
-	memcpy(chosen, these, sizeof(chosen));
-	work_together();
+	work_together((action *const[]){talk, run_program, fork_child, show_page});
 }
 
 static void births_and_handlers(void)
 {
-	static void (*const these[CHOSEN])(void) = {change_handler, run_program, fork_child, change_handler};
+	work_together((action *const[]){change_handler, run_program, fork_child, change_handler});
+}
 
-	memcpy(chosen, these, sizeof(chosen));
-	work_together();
+static void handlers(void)
+{
+	work_together((action *const[]){change_handler, change_handler, run_handler, run_handler});
 }
 
 static void begin_worker(struct worker *w)
@@ -542,19 +580,21 @@ static void begin(void)
 	}
 	(void)close(fd);
 	cancel_once();
+	top = open(".", O_PATH | O_CLOEXEC);
 	pages = open("pages", O_RDONLY | O_CLOEXEC);
+	in_turn = open("pages", O_RDONLY | O_CLOEXEC);
 	journal = open("journal", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 	for (struct worker *w = workers; w < workers + WORKERS; w++)
 		begin_worker(w);
 	if (sigaction(SIGRTMIN, &queued, NULL) < 0 || signal(SIGSEGV, on_fault) == SIG_ERR ||
-	    pthread_barrier_init(&all_there, NULL, WORKERS) != 0)
+	    signal(SIGUSR1, on_one) == SIG_ERR || pthread_barrier_init(&all_there, NULL, WORKERS) != 0)
 		_exit(2);
 }
 
 int main(int argc, char **argv)
 {
 	static const struct step steps[] = {STEP(any_actions, 5), STEP(births_and_mappings, 1),
-					    STEP(births_and_handlers, 1)};
+					    STEP(births_and_handlers, 1), STEP(handlers, 1)};
 
 	return take_steps(argc, argv, begin, steps, COUNT(steps));
 }
