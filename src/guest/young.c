@@ -257,8 +257,7 @@ int young_wanted(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
-	/* Its maker has ended at home, and the birth may have to wait for a child that never gives their memory back.
-	 */
+	/* Its maker has ended at home. The birth might wait for ever for another thread's child of vfork(). */
 	if (fork_cancel(a, m.pid))
 		return say_fork_end(a, m.pid, -ESRCH);
 	y = find_at_home(a, m.pid);

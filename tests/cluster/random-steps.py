@@ -57,7 +57,7 @@ def hinder(y, rng, name, p):
         y.send(f'fault {kind} {",".join(f"{point}:{rng.choice([1, 1, 2, 3, 9])}" for point in rng.sample(points, 2))}')
     for child in p.descendants()[1:][-1:]:
         y.move(child, rng.choice([*promises.HOSTS, 'home']))
-    pid = rng.choice([*y.helpers(p.pid), p.pid * (name != 'random-signals')])  # that one would note the SIGCONT
+    pid = rng.choice([*y.helpers(p.pid), 0 if name == 'random-signals' else p.pid])  # that one would note the SIGCONT
     if pid:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGSTOP)

@@ -349,7 +349,7 @@ static void wait_a_little(void)
 		;
 	while (how == 2 && ppoll(NULL, 0, &left, NULL) < 0)
 		;
-	must(now(clock) >= end - 200000); /* a host's clock may be so far off: docs/limits.md */
+	must(now(clock) >= end - 200000); /* a host's clock may lag: docs/limits.md */
 	(void)pthread_mutex_unlock(&mutex);
 }
 
