@@ -75,7 +75,8 @@ for commands in "$bin" "$old"; do
 done
 
 for node in n1 n3; do
-	if on $node env GODWIT_BUILD="$tree/build" "$python" "$here/../lib/moved_by_daemon.py" "${arguments[@]}"; then
+	[ -e "$work/new-$node" ] && home=() || home=(--released-home)
+	if on $node env GODWIT_BUILD="$tree/build" "$python" "$here/../lib/moved_by_daemon.py" "${home[@]}" "${arguments[@]}"; then
 		ok "programs whose home is $node"
 	else
 		bad "programs whose home is $node"
