@@ -26,12 +26,15 @@
 
 void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq)
 {
+	f->touched = true; /* unless it is new */
 	for (size_t i = 0; i < a->threads_n; i++) {
 		const struct agent_call *c = &a->threads[i]->call;
 		uint64_t flags;
 
-		if (c->phase == CALL_AT_HOME && c->seq == seq && sysc_opens(c->nr, c->args, &flags) &&
-		    !(flags & ~(uint64_t)(FLAGS_KEPT | FLAGS_SPENT)))
+		if (c->phase != CALL_AT_HOME || c->seq != seq || !sysc_opens(c->nr, c->args, &flags))
+			continue;
+		f->touched = false;
+		if (!(flags & ~(uint64_t)(FLAGS_KEPT | FLAGS_SPENT)))
 			f->flags = (int)(flags & FLAGS_KEPT) | LARGE_FILE; /* the kernel adds that to each */
 	}
 }

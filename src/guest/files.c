@@ -205,9 +205,14 @@ int files_give_back(struct agent *a)
 	return r < 0 ? r : agent_send(a);
 }
 
-static bool needs_it_home(unsigned nr, const uint64_t args[6], int fd, bool written)
+/* Home has the position of a file that is written, and of one that is read only by pread(), as a database is. */
+static bool needs_it_home(const struct guest_file *f, unsigned nr, const uint64_t args[6])
 {
-	return sysc_leaves(nr, args, fd) > (written ? SYSC_LEAVES_OPEN : SYSC_LEAVES_ALL);
+	enum sysc_leaves leaves = sysc_leaves(nr, args, f->fd);
+
+	if (f->written)
+		return leaves > SYSC_LEAVES_OPEN;
+	return leaves > (f->position == f->told && !f->window ? SYSC_LEAVES_POSITION : SYSC_LEAVES_ALL);
 }
 
 int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
@@ -226,9 +231,8 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 		struct guest_file *f = a->files->v[i];
 
 		f->touched |= (int)args[0] == f->fd ? !sysc_question(nr, args).asks
-						    : f->written && needs_it_home(nr, args, f->fd, false);
-		if (f->pipe.heard_ns || ends || needs_it_home(nr, args, f->fd, f->written) ||
-		    opens_trial_ends_by(f, nr, args))
+						    : f->written && sysc_leaves(nr, args, f->fd) != SYSC_LEAVES_ALL;
+		if (f->pipe.heard_ns || ends || needs_it_home(f, nr, args) || opens_trial_ends_by(f, nr, args))
 			r = lent_give_back(a, f);
 	}
 	a->files->locks |= nr == SYS_fcntl && (args[1] == F_SETLK || args[1] == F_SETLKW);
@@ -401,7 +405,8 @@ static bool is_in_use(const struct agent *a, uint64_t seq, int fd, bool written)
 	for (size_t i = 0; i < a->threads_n; i++) {
 		const struct agent_call *c = &a->threads[i]->call;
 
-		if (c->phase == CALL_AT_HOME && c->seq != seq && needs_it_home(c->nr, c->args, fd, written))
+		if (c->phase == CALL_AT_HOME && c->seq != seq &&
+		    sysc_leaves(c->nr, c->args, fd) > (written ? SYSC_LEAVES_OPEN : SYSC_LEAVES_ALL))
 			return true;
 	}
 	return false;

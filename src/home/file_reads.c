@@ -176,11 +176,26 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	return quiet || !noted ? send_content(s, &m, path, &st) : wire_file_kept_encode(&m, link_out(s->link));
 }
 
+static int lend_old(struct deputy *d, int fd, bool single)
+{
+	char path[60], text[2048];
+	unsigned long long position;
+	ssize_t n;
+
+	if (!single && !sharers_none(d->s, fd, false))
+		return 0;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", d->s->pid, fd);
+	n = file_read_small(path, text, sizeof(text));
+	/* Our open() would break a lease that the process has itself. That comes last among its locks. */
+	if (n < 0 || (size_t)n >= sizeof(text) - 1 || strstr(text, "LEASE") ||
+	    sscanf(text, "pos: %llu", &position) != 1)
+		return 0;
+	return reads_lend(d, fd, position);
+}
+
 int reads_offer_old(struct deputy *d, int fd, int64_t got)
 {
 	struct shepherd *s = d->s;
-	char path[60], text[512];
-	unsigned long long position;
 	bool single = direct_is_single(s, fd);
 	mode_t type;
 
@@ -188,15 +203,7 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 		return 0;
 	if (type == S_IFIFO)
 		pipe_reads_add(s, fd, got);
-	if (type != S_IFREG)
-		return 0;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
-	/* Our open() would break a lease that the process has itself, and the host would not know that close() frees a
-	 * lock. */
-	if ((!single && !sharers_none(s, fd, false)) || file_read_small(path, text, sizeof(text)) < 0 ||
-	    strstr(text, "lock:") || sscanf(text, "pos: %llu", &position) != 1)
-		return 0;
-	return reads_lend(d, fd, position);
+	return type == S_IFREG ? lend_old(d, fd, single) : 0;
 }
 
 /* By the guest's own open file, so that the kernel sets the access time as it would have. */

@@ -14,7 +14,7 @@ RANGES = [(0, 336), (424, 469)]
 CLASSES = ["native", "native_if", "forward", "agent", "exit", "home", "nosys"]
 RESTARTS = {"-": "NONE", "E": "NEVER", "S": "SYS", "H": "NOHAND", "B": "BLOCK"}
 RESTART_WORDS = {"-": "", "E": "`EINTR`", "S": "restarts", "H": "unless handled", "B": "restart block"}
-VALUES = ["int", "uint", "size", "off", "fd", "seen", "moved", "dirfd", "pid", "id", "sig", "mode", "hex", "addr", "clock", "oflags",
+VALUES = ["int", "uint", "size", "off", "fd", "seen", "locked", "moved", "dirfd", "pid", "id", "sig", "mode", "hex", "addr", "clock", "oflags",
           "prot", "mapflags", "atflags", "whence", "family", "socktype", "msgflags", "accmode", "waitopts"]
 NARROW = {"int", "uint"}  # the kernel looks at 32 bits of such a length
 STRINGS = ["str", "str16", "path"]

@@ -236,6 +236,8 @@ enum sysc_leaves sysc_leaves(unsigned nr, const uint64_t args[6], int fd)
 			return SYSC_LEAVES_NOTHING;
 		if (show == SHOW_MOVED)
 			leaves = SYSC_LEAVES_OPEN;
+		if (show == SHOW_LOCKED)
+			leaves = SYSC_LEAVES_POSITION;
 	}
 	return leaves;
 }
@@ -251,8 +253,7 @@ bool sysc_names(unsigned nr, const uint64_t args[6], int fd)
 	for (unsigned i = 0; i < row->detail->nargs; i++) {
 		unsigned show = sysc_arg_of(row, c, i)->show;
 
-		if ((int)args[i] == fd &&
-		    (show == SHOW_FD || show == SHOW_SEEN || show == SHOW_MOVED || show == SHOW_DIRFD))
+		if ((int)args[i] == fd && show >= SHOW_FD && show <= SHOW_DIRFD)
 			return true;
 	}
 	return false;

@@ -168,6 +168,7 @@ int sysc_rest(unsigned nr, const uint64_t args[6], uint64_t done, const struct s
 /* What a call that home makes does to a descriptor of the guest. */
 enum sysc_leaves {
 	SYSC_LEAVES_ALL, /* nothing */
+	SYSC_LEAVES_POSITION, /* nothing, but it may use the position */
 	SYSC_LEAVES_OPEN, /* it may have another position */
 	SYSC_LEAVES_NOTHING /* it may be closed, or be something else, or others may have it too */
 };

@@ -37,10 +37,11 @@ enum arg_show {
 	SHOW_UINT,
 	SHOW_SIZE,
 	SHOW_OFF,
-	SHOW_FD,
+	SHOW_FD, /* the first kind of descriptor */
 	SHOW_SEEN, /* likewise, but it stays as it is, */
+	SHOW_LOCKED, /* although the call may use its position, */
 	SHOW_MOVED, /* or only its position does not */
-	SHOW_DIRFD,
+	SHOW_DIRFD, /* the last */
 	SHOW_PID,
 	SHOW_ID,
 	SHOW_SIG,

@@ -15,6 +15,7 @@ import random
 import shutil
 import signal
 import socket
+import struct
 import sys
 import time
 import zlib
@@ -531,6 +532,26 @@ def in_a_message(y):
                 assert f.tell() == 2000, f'sent at {sent_at}: it is at {f.tell()}'
 
 
+def locked(y: Yard) -> None:
+    """A file is lent although it is locked. A lock counts from the guest's position, and ends with close()."""
+    def is_free(at: int) -> bool:
+        with open(f'{g.dir}/f', 'rb') as f:
+            return fcntl.fcntl(f, fcntl.F_GETLK, struct.pack('hhqqi4x', fcntl.F_WRLCK, 0, at, 1, 0))[0] == fcntl.F_UNLCK
+    with guest(y) as g:
+        anew(f'{g.dir}/f', ''.join('%07d\n' % i for i in range(20000)))
+        fd = g('os.open("f", os.O_RDONLY)')
+        assert g(f'[x for i in range(20) for x in fcntl.lockf({fd}, fcntl.LOCK_SH, 1, i) or scan({fd}, i * 1000, i * 1000 + 1000)]') == []
+        assert g.made_at_home()['pread64'] < 20, g.made_at_home()
+        g(f'[os.read({fd}, 10) for _ in range(100)] and fcntl.lockf({fd}, fcntl.LOCK_SH, 1, 0, os.SEEK_CUR)')
+        assert [is_free(at) for at in (999, 1000, 1001)] == [True, False, True]
+        g.move('h2')
+        assert g(f'scan({fd}, 0, 20000)') == []
+        assert g.made_at_home()['pread64'] < 5000, g.made_at_home()
+        before = g.made_at_home()
+        g(f'os.close({fd})')
+        assert (g.made_at_home() - before)['close'] == 1 and is_free(1000)
+
+
 def own_lease(y):
     """A lease of ours does not keep the process from one, which only the sole opener gets."""
     with guest(y) as g:
@@ -543,7 +564,7 @@ def own_lease(y):
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, large_preads, first_bytes, small_files, other_owners, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, memfd,
-    own_open_of_mapped, own_truncation, in_a_message, own_lease, overlay, behind_fuse, fixed, unread, accessed, in_vain, stopped_shepherd)}
+    own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 
 

@@ -387,6 +387,10 @@ static void lock(void)
 	struct flock all = {.l_type = below(2) ? F_WRLCK : below(2) ? F_RDLCK : F_UNLCK};
 	int fd = some_fd();
 
+	if (!below(3)) { /* that fails if it begins before the file does */
+		all.l_whence = SEEK_CUR;
+		all.l_start = -some_place();
+	}
 	if (below(2))
 		(void)noted(fcntl(fd, below(2) ? F_SETLK : F_OFD_SETLK, &all));
 	else

@@ -37,7 +37,7 @@ static void agrees_with_table(void **state)
 				path = args[i] = 4096;
 			else if (a->kind == ARG_OUT)
 				out = args[i] = 8192;
-			else if (a->show == SHOW_DIRFD || a->show == SHOW_SEEN || a->show == SHOW_MOVED)
+			else if (a->show >= SHOW_SEEN && a->show <= SHOW_DIRFD)
 				args[i] = (uint64_t)(fd = 7);
 			else if (a->show == SHOW_INT || a->show == SHOW_UINT)
 				args[i] = 100;
