@@ -12,6 +12,7 @@ import contextlib
 import os
 import random
 import select
+import sqlite3
 import subprocess
 import tempfile
 import time
@@ -39,6 +40,13 @@ with open('table.csv') as f:
 db.execute('create index i on t (b)')
 db.commit()
 print(db.execute('select count(*), min(b), max(b) from t').fetchone())
+'''
+QUERIES = '''
+import sqlite3, sys
+open('go').readline()
+db = sqlite3.connect(f'file:table.db?mode={sys.argv[1]}', uri=True)
+for part in 'abc', 'xy', 'q', 'ee':
+    print(db.execute('select count(*), sum(b) from t where c like ?', [f'%{part}%']).fetchone())
 '''
 TEMPORARY = '''
 import tempfile, zlib
@@ -83,6 +91,8 @@ PROGRAMS = {
     'python3, csv to csv': (['python3', '-c', PYTHON], 1.25),
     'gzip': (['gzip', '-cnf', 'go', 'text'], 1.25),
     'sqlite3, insert and index': (['python3', '-c', SQLITE], 1.25),
+    'sqlite3, queries': (['python3', '-c', QUERIES, 'rw'], None),
+    'sqlite3, queries in read-only mode': (['python3', '-c', QUERIES, 'ro'], None),
     'python3 with a temporary file': (['python3', '-c', TEMPORARY], 1.25),
     'python3 writing records': (['python3', '-c', RECORDS], None),
     'python3 searching a mapped file': (['python3', '-c', MAPPED], None),
@@ -102,6 +112,9 @@ def fill(directory, mib, copies=60):
     with open(f'{directory}/table.csv', 'w') as f:
         for i in range(600000):
             f.write(f'{i},{rng.randrange(1 << 30)},{rng.choice(words)}\n')
+    with open(f'{directory}/table.csv') as f, contextlib.closing(sqlite3.connect(f'{directory}/table.db')) as db, db:
+        db.execute('create table t (a int, b int, c)')
+        db.executemany('insert into t values (?, ?, ?)', 3 * [row.rstrip().split(',') for row in f])
     with open(f'{directory}/big', 'wb') as f:
         for _ in range(mib):
             f.write(rng.randbytes(1 << 20))

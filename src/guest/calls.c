@@ -405,6 +405,7 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 		return;
 	}
 	g->answer.id = req->id;
+	scans_close_window(a);
 	if (g->phase == THREAD_LEAVES) { /* makes exit(2) again, whose answer was lost; home has done it */
 		if (agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE) < 0)
 			agent_end(a, 1, "a thread of guest %d cannot end", a->home_pid);

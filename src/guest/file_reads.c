@@ -190,6 +190,21 @@ static int scatter_bytes(struct agent *a, const struct places *p, uint64_t done,
 	return r;
 }
 
+/* As much of a read as is here, from *done on. */
+static int copy_content(struct agent *a, const struct content *c, const struct places *p, uint64_t from, uint64_t want,
+			uint64_t *done)
+{
+	while (*done < want && from + *done >= c->begin && from + *done < c->end) {
+		struct iovec here = content_span(c, from + *done, MIN(from + want, c->end));
+		int r = scatter_bytes(a, p, *done, here.iov_base, here.iov_len);
+
+		if (r < 0)
+			return r;
+		*done += here.iov_len;
+	}
+	return 0;
+}
+
 static bool any_reads(const struct agent *a, const struct guest_file *f, enum call_phase phase)
 {
 	for (size_t i = 0; i < a->threads_n; i++) {
@@ -207,6 +222,8 @@ static void begin_reading(struct agent *a, const struct seccomp_notif *req, stru
 	if (f->streak < 2 || !f->begun || !windows_table(a) || !content_reaches(&f->content, at) || !lent_look_soon(a))
 		return;
 	f->window = window_show(a, req, &v, f->position);
+	if (f->window && req->data.nr == SYS_pread64) /* if it reads on, we hear of it next there */
+		f->read_to = v.end;
 	if (f->window && !v.last)
 		(void)pace_set(&a->files->reading, a->loop, PACE_FASTEST_NS, on_stride, a);
 }
@@ -228,6 +245,26 @@ static bool is_near(struct guest_file *f, uint64_t from, uint64_t want, bool was
 
 	return was_held || (from >= c->begin && from <= c->asked && c->asked > c->begin) ||
 	       lent_reads_on(f, from, want);
+}
+
+/* A database looks ahead at one page of its tree, and comes back. What lies between is kept. */
+static bool looks_ahead(const struct guest_file *f, uint64_t from, uint64_t want)
+{
+	return want <= NEAR && from > f->read_to + NEAR && from > f->content.begin && from < f->content.asked &&
+	       !lies_here(f);
+}
+
+static int serve_look_ahead(struct agent *a, const struct seccomp_notif *req, struct guest_file *f,
+			    const struct places *p, uint64_t from, uint64_t want)
+{
+	uint64_t done = 0;
+	int r;
+
+	f->read_to = from + want;
+	if (copy_content(a, &f->content, p, from, want, &done) < 0 || done < want)
+		return 0;
+	r = agent_answer(a, req->id, (int64_t)done, 0);
+	return r < 0 ? r : 1;
 }
 
 /* Home reads ahead without a trace, and sets the access time when it hears of the guest's first read. */
@@ -260,6 +297,8 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		return r;
 	left = f->size > from ? f->size - from : 0;
 	want = p.bytes < left ? p.bytes : left;
+	if (t->at && g->held.id != req->id && looks_ahead(f, from, want))
+		return serve_look_ahead(a, req, f, &p, from, want);
 	/* Content is fetched for one thread at a time, and only for those that read on or read much. */
 	if (!t->at)
 		f->row = 0;
@@ -269,13 +308,8 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 	if (any_reads(a, f, CALL_NEEDS_CONTENT))
 		return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
 	do {
-		while (done < want && from + done >= c->begin && from + done < c->end) {
-			struct iovec here = content_span(c, from + done, from + want < c->end ? from + want : c->end);
-
-			if (scatter_bytes(a, &p, done, here.iov_base, here.iov_len) < 0)
-				return 0; /* home knows what such a read gives */
-			done += here.iov_len;
-		}
+		if (copy_content(a, c, &p, from, want, &done) < 0)
+			return 0; /* home knows what such a read gives */
 		r = want ? fetch_until(a, f, content_plan(c, from + done, want - done, f->size)) : 0;
 		if (r < 0)
 			return r == -EIO ? 0 : r;
@@ -283,7 +317,9 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 	if (done < want)
 		return lent_wait_for(g, CALL_NEEDS_CONTENT, req, done);
 	a->files_news |= any_reads(a, f, CALL_NEEDS_TURN);
-	if (!t->at)
+	if (t->at)
+		f->read_to = from + done;
+	else
 		f->position += done;
 	if (!t->vector)
 		return reads_answer(a, req, f, from + done, (int64_t)done);

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A guest that goes through a file by pread() which it also writes, as a database does. Such a file gets no lease, so
- * what follows the bytes that it asks for serves only the calls that come at once.
+ * A guest that goes through a file by pread() which it has open for writing, as a database does. Such a file gets no
+ * lease, so what follows the bytes that it asks for serves only the calls that come at once.
  * Promise: it is as if the guest had made those calls at the moment when home read. Must not: use that content once the
  * guest may have learned or done anything else, or a clock could show it to be older than HOLDS_NS (moment.c).
+ *
+ * While the guest is quick, the next part is on its way. That is of a later moment, so the guest never goes back from
+ * it. A window shows a part until the agent hears anything: a call, which a clock's reading is too, or a message.
  */
 #include "lent.h"
 #include "alone.h"
 #include "calls.h"
+#include "family.h"
 #include "link.h"
 #include "memory.h"
 
@@ -17,79 +21,218 @@
 
 #include "../base/clock.h"
 
-#define ASK_LEAST (32U << 10)
+#define PART_LEAST (32U << 10)
+#define PART_MOST (256U << 10)
 #define HOLDS_NS (2300 * NSEC_PER_USEC) /* from the question on; a later answer serves only the call that waited */
+#define QUICK_AHEAD 2 /* parts that the guest has gone through quickly, which are worth asking for the next */
+#define QUICK_MOST 8
 
-/* Twice as much as the guest has come through while the last answer held. */
-static int ask_for_content(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
+void scans_close_window(struct agent *a)
 {
-	struct agent *a = g->a;
-	struct scan *s = &a->files->scan;
-	uint64_t at = req->data.args[3], used = s->file == f->id && at > s->at ? at - s->at : 0;
-	struct wire_file_ask m = {.file = f->id, .at = at};
-	int r = files_flush(a);
+	struct scan *s = a->files ? &a->files->scan : NULL;
 
-	m.bytes = (uint32_t)MIN(MAX(2 * MAX(used, req->data.args[2]), ASK_LEAST), SCAN_BYTES);
-	if (r == 0)
-		r = wire_file_ask_encode(&m, link_out(a->link));
+	if (!s || !s->timer)
+		return;
+	loop_remove(take_ptr(s->timer));
+	(void)window_position(a, s->fd);
+}
+
+static void on_window_time(void *arg)
+{
+	scans_close_window(arg);
+}
+
+static void open_window(struct agent *a, const struct seccomp_notif *req, const struct guest_file *f)
+{
+	struct scan *s = &a->files->scan;
+	const struct window_view v = {.ring = f->content.ring, .begin = s->now.at, .end = s->now.at + s->now.bytes};
+
+	if (a->threads_n > 1 || !window_show_placed(a, req, &v))
+		return;
+	s->fd = f->fd;
+	s->timer = loop_add_timer(a->loop, s->now.asked_ns + MOMENT_UNSEEN_NS, on_window_time, a);
+	if (!s->timer)
+		(void)window_position(a, s->fd);
+}
+
+static bool has_bytes(const struct scan_part *p, uint64_t at, uint64_t want)
+{
+	return at >= p->at && at + want <= p->at + p->bytes;
+}
+
+static bool is_recent(const struct agent *a, const struct scan_part *p)
+{
+	return moment_is_recent(a, (int64_t)(clock_mono_ns() - p->asked_ns), HOLDS_NS);
+}
+
+/* What the guest gets now is news to all else that home has said. Its next reading of a clock comes to us again, so
+ * what is too old for its last one must be dropped. */
+static struct moment tell_news(struct agent *a)
+{
+	a->news++;
+	return moment_begin(a, false);
+}
+
+/* Whole records, so that the next part begins with one. */
+static int ask_for_part(struct agent *a, struct guest_file *f, struct scan_part *p, uint64_t at, uint64_t bytes,
+			uint64_t record)
+{
+	struct wire_file_ask m = {.file = f->id, .at = at, .bytes = (uint32_t)(bytes - bytes % record)};
+	int r = wire_file_ask_encode(&m, link_out(a->link));
+
 	if (r < 0)
 		return r;
 	f->asks++;
-	s->file = f->id;
-	s->at = at;
-	s->call = req->id;
-	s->bytes = s->moment.ns = 0;
-	s->asked_ns = clock_mono_ns();
-	loop_expect(a->loop, HOLDS_NS / 2);
+	*p = (struct scan_part){.at = at, .bytes = m.bytes, .asked_ns = clock_mono_ns(), .awaited = true};
 	(void)agent_send(a);
+	return 0;
+}
+
+/* A part that is asked for ahead must last while the guest reads two, and have time to spare. */
+static void note_speed(struct agent *a, uint64_t at)
+{
+	struct scan *s = &a->files->scan;
+	uint64_t took = clock_mono_ns() - s->entered_ns;
+
+	if (!moment_is_recent(a, 3 * (int64_t)took, HOLDS_NS))
+		s->quick = 0;
+	else if (at >= s->now.at + s->now.bytes && s->now.bytes > PART_MOST / 2)
+		s->quick = MIN(s->quick + 1, QUICK_MOST);
+	lent_note_speed(a, s->quick ? s->now.bytes : 0, took);
+}
+
+static int wait_for_part(struct guest_thread *g, const struct seccomp_notif *req)
+{
+	loop_expect(g->a->loop, HOLDS_NS / 2);
 	return lent_wait_for(g, CALL_NEEDS_CONTENT, req, 0);
 }
 
-static bool holds(const struct agent *a, const struct scan *s)
+/* Twice as much as the guest has come through while the last answer held. */
+static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
 {
-	return lent_is_undisturbed(a, &s->moment) &&
-	       moment_is_recent(a, (int64_t)(clock_mono_ns() - s->asked_ns), HOLDS_NS);
+	struct agent *a = g->a;
+	struct scan *s = &a->files->scan;
+	uint64_t want = req->data.args[2], at = req->data.args[3];
+	uint64_t used = s->file == f->id && at > s->now.at ? at - s->now.at : 0;
+	int r = files_flush(a);
+
+	if (!f->content.ring)
+		f->content.ring = ring_take(a);
+	if (r < 0 || !f->content.ring || !lent_look_soon(a))
+		return r;
+	if (s->file == f->id && lent_is_undisturbed(a, &s->moment))
+		note_speed(a, at);
+	else
+		s->quick /= 2;
+	s->file = f->id;
+	s->call = req->id;
+	s->next = (struct scan_part){0};
+	s->moment = tell_news(a);
+	used = s->quick >= QUICK_AHEAD ? PART_MOST : MIN(MAX(2 * MAX(used, want), PART_LEAST), PART_MOST);
+	r = ask_for_part(a, f, &s->now, at, used, want);
+	return r < 0 ? r : wait_for_part(g, req);
+}
+
+static int answer_from_part(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+{
+	struct scan *s = &a->files->scan;
+	uint64_t want = req->data.args[2], at = req->data.args[3];
+	bool holds = lent_is_undisturbed(a, &s->moment) && is_recent(a, &s->now);
+	struct moment m = tell_news(a);
+	int r = 0;
+
+	f->read_to = at + want;
+	s->moment.news = holds ? m.news : 0;
+	for (uint64_t done = 0; done < want;) {
+		struct iovec here = content_span(&f->content, at + done, at + want);
+
+		if (agent_mem_write(a, req->data.args[1] + done, here.iov_base, here.iov_len) < 0)
+			return 0; /* home knows what such a read gives */
+		done += here.iov_len;
+	}
+	holds = holds && lent_is_undisturbed(a, &s->moment); /* a page of the buffer may have been fetched */
+	if (holds)
+		open_window(a, req, f);
+	r = agent_answer(a, req->id, (int64_t)want, 0);
+	if (r == 0 && holds && s->quick >= QUICK_AHEAD && !s->next.asked_ns && !s->now.last)
+		r = ask_for_part(a, f, &s->next, s->now.at + s->now.bytes, PART_MOST, want);
+	return r < 0 ? r : 1;
+}
+
+static bool another_waits(const struct agent *a, const struct seccomp_notif *req)
+{
+	uint64_t call = a->files->scan.call;
+
+	for (size_t i = 0; call && call != req->id && i < a->threads_n; i++) {
+		if (a->threads[i]->call.phase == CALL_NEEDS_CONTENT && a->threads[i]->held.id == call)
+			return true;
+	}
+	return false;
+}
+
+/* The agent does not see the calls that a window answers. */
+static bool reads_on(const struct scan *s, struct guest_file *f, uint64_t at, uint64_t want)
+{
+	bool follows = s->file == f->id && at >= s->now.at && at <= s->now.at + s->now.bytes + NEAR;
+
+	return lent_reads_on(f, at, want) || (follows && f->row >= 0);
 }
 
 int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
 {
 	struct agent *a = g->a;
-	const struct scan *s = &a->files->scan;
+	struct scan *s = &a->files->scan;
 	uint64_t want = req->data.args[2], at = req->data.args[3];
-	bool again = s->file == f->id && s->call == req->id;
-	int r;
 
-	if (again && f->asks)
-		return lent_wait_for(g, CALL_NEEDS_CONTENT, req, 0);
-	if (a->threads_n > 1 || f->pipe.heard_ns || alone_any(a) || !want || want > SCAN_BYTES / 4 || at > AT_MOST ||
-	    (!again && !lent_reads_on(f, at, want)))
+	if (f->pipe.heard_ns || alone_any(a) || a->family->held || !want || want > PART_MOST / 4 || at > AT_MOST ||
+	    another_waits(a, req))
 		return 0;
-	if (s->file != f->id || at < s->at || at + want > s->at + s->bytes || !(again || holds(a, s)))
-		return again ? 0 : ask_for_content(g, req, f);
-	if (agent_mem_write(a, req->data.args[1], s->content + (at - s->at), want) < 0)
-		return 0; /* home knows what such a read gives */
-	r = agent_answer(a, req->id, (int64_t)want, 0);
-	return r < 0 ? r : 1;
+	if (s->file == f->id && s->call == req->id) {
+		if (s->now.awaited)
+			return wait_for_part(g, req);
+		s->call = 0;
+		s->entered_ns = clock_mono_ns();
+		if (has_bytes(&s->now, at, want))
+			return answer_from_part(a, req, f);
+		f->row = -(int)(PART_MOST / 4096); /* the file ends before, or cannot be read */
+		return 0;
+	}
+	if (s->file == f->id && !s->now.awaited && lent_is_undisturbed(a, &s->moment)) {
+		if (has_bytes(&s->next, at, want) && is_recent(a, &s->next)) {
+			if (s->next.awaited)
+				return wait_for_part(g, req);
+			note_speed(a, at);
+			s->now = s->next;
+			s->next = (struct scan_part){0};
+			s->entered_ns = clock_mono_ns();
+		}
+		if (has_bytes(&s->now, at, want) && is_recent(a, &s->now))
+			return answer_from_part(a, req, f);
+	}
+	return reads_on(s, f, at, want) ? begin_scan(g, req, f) : 0;
 }
 
 int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content)
 {
 	struct scan *s = &a->files->scan;
-	const struct guest_thread *g = a->threads[0];
+	struct scan_part *p = s->now.awaited ? &s->now : &s->next;
 
-	if (!f->asks || content.len > SCAN_BYTES)
+	if (!f->asks)
 		return -EPROTO;
 	loop_arrived(a->loop, 0);
 	a->files_news = true;
-	/* A signal may have taken the call away for which it was asked, and its handler have written since. */
-	if (--f->asks || s->file != f->id || g->call.phase != CALL_NEEDS_CONTENT || g->held.id != s->call)
+	if (--f->asks || s->file != f->id || !p->awaited) /* a later question counts */
 		return 0;
-	if (!content.len) { /* the file ends before, or cannot be read */
-		f->row = -(int)(SCAN_BYTES / 4096);
-		return 0;
-	}
-	memcpy(s->content, content.data, content.len);
-	s->bytes = content.len;
-	s->moment = moment_begin(a, false);
+	if (content.len > p->bytes)
+		return -EPROTO;
+	p->awaited = false;
+	p->last = content.len < p->bytes;
+	p->bytes = content.len;
+	f->content.end = p->at;
+	f->content.asked = p->at + p->bytes;
+	content_add(&f->content, p->at, content.data, content.len);
+	/* What home has said before the first part is older than that. */
+	if (p == &s->now || s->moment.news + 1 == a->news)
+		s->moment.news = a->news;
 	return 0;
 }

@@ -56,7 +56,6 @@
 #define OFTEN 16 /* small calls in a row, which are worth a window */
 #define LONG (4U << 20) /* so much more of a file is worth one at once */
 #define SMALL (128U << 10)
-#define NEAR (64U << 10) /* so far a pread() may lie from the end of the one before, in a row */
 #define ROW 4 /* so many of them are worth asking ahead */
 #define STREAM_NS_PER_BYTE 10 /* 100 MB/s */
 #define LOOK_NS NSEC_PER_SEC /* so long one stays open for reading; home waits for two seconds beyond the term */
@@ -120,6 +119,7 @@ static void forget_file(struct agent *a, struct guest_file *f)
 	while (a->files->v[i] != f)
 		i++;
 	a->files->v[i] = a->files->v[--a->files->n];
+	scans_close_window(a);
 	if (f->content.ring)
 		ring_release(a, f->content.ring);
 	cleanup_closep(&f->direct);
@@ -148,8 +148,9 @@ static bool is_leased(const struct agent *a, const struct guest_file *f)
 	return f->direct >= 0 ? fcntl(f->direct, F_GETLEASE) == F_RDLCK : files_in_term(a);
 }
 
-void files_look_at_leases(struct agent *a)
+void files_before_message(struct agent *a)
 {
+	scans_close_window(a);
 	for (size_t i = 0; i < a->files->n; i++) {
 		struct guest_file *f = a->files->v[i];
 
@@ -332,7 +333,7 @@ static bool is_small(const struct seccomp_notif *req, const struct guest_file *f
 
 	if (nr == SYS_lseek || nr == SYS_ioctl)
 		return !f->written;
-	return (f->written ? nr == SYS_write || nr == SYS_pwrite64 : nr == SYS_read || nr == SYS_pread64) &&
+	return (nr == SYS_pread64 || (f->written ? nr == SYS_write || nr == SYS_pwrite64 : nr == SYS_read)) &&
 	       req->data.args[2] <= SMALL;
 }
 

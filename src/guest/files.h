@@ -13,8 +13,9 @@ bool files_is_kept(const struct agent *a, int fd); /* it is read here, and home 
 int files_settle(struct agent *a, unsigned nr, const uint64_t args[6]) _must_check_;
 /* What the guest has written into its window goes home before whatever is said next. */
 int files_flush(struct agent *a) _must_check_;
-/* Before a message from home, which may tell the guest that a direct file was written. */
-void files_look_at_leases(struct agent *a);
+void scans_close_window(struct agent *a); /* before each call, by which the guest may learn or do something */
+/* That may tell the guest that a direct file was written, or one that it scans. */
+void files_before_message(struct agent *a);
 uint64_t files_direct_bytes(struct agent *a); /* read of direct files since this was asked last */
 int files_signalled(struct agent *a) _must_check_; /* a handler is to begin */
 int files_give_back(struct agent *a) _must_check_; /* all */

@@ -12,7 +12,7 @@
 #include "twins.h"
 
 #define AT_MOST (1ULL << 40) /* home judges a place beyond: a file of ext4 may end at 2 TiB */
-#define SCAN_BYTES (256U << 10)
+#define NEAR (64U << 10) /* so far a pread() may lie from the end of the one before, in a row */
 
 /* A file of home whose calls are answered here. */
 struct guest_file {
@@ -42,13 +42,24 @@ struct guest_file {
 	struct moment moment; /* of those */
 };
 
-/* Content of a file that is written. */
+/* What home has read of a file at one moment. It lies in the file's ring. */
+struct scan_part {
+	uint64_t at, bytes;
+	uint64_t asked_ns; /* 0: there is no such part */
+	bool awaited;
+	bool last; /* the file ends there */
+};
+
+/* Content of a file that is open for writing. */
 struct scan {
 	uint32_t file; /* 0: none */
-	uint64_t call; /* the notification for which it was asked */
-	uint64_t asked_ns, at, bytes;
-	struct moment moment;
-	uint8_t content[SCAN_BYTES];
+	uint64_t call; /* the notification that waits for `now`; 0: none */
+	struct scan_part now, next;
+	struct moment moment; /* both hold as long as it is the last */
+	uint64_t entered_ns; /* when it began to read `now` */
+	unsigned quick; /* whole parts that it has lately read in a short time */
+	struct loop_watch *timer; /* closes the window; NULL: none is open */
+	int fd; /* of that */
 };
 
 /* What follows in a pipe. Its positions count from the end of the read that has brought it. */

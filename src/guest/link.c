@@ -246,7 +246,7 @@ static const struct message *admit_message(struct agent *a, const struct wire_he
 		if (a->state < m->first || a->state > m->last)
 			refuse_message(a, h);
 		a->news++;
-		files_look_at_leases(a);
+		files_before_message(a);
 		return m;
 	}
 	return NULL;

@@ -8,9 +8,6 @@
 #include "moment.h"
 #include "clock.h"
 
-/* The end also for a guest that asks again and again until something changes, or counts time without a clock. */
-#define UNSEEN_NS (10 * (int64_t)NSEC_PER_MSEC)
-
 /* Other threads may learn the time from waits that we do not hear of. */
 static bool has_one_thread(const struct agent *a)
 {
@@ -31,5 +28,5 @@ bool moment_is_last(const struct agent *a, const struct moment *m)
 
 bool moment_is_recent(const struct agent *a, int64_t age_ns, int64_t seen_ns)
 {
-	return age_ns <= seen_ns || (age_ns <= UNSEEN_NS && has_one_thread(a) && a->clock->unread);
+	return age_ns <= seen_ns || (age_ns <= MOMENT_UNSEEN_NS && has_one_thread(a) && a->clock->unread);
 }

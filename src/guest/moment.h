@@ -8,6 +8,8 @@
 #include "../base/clock.h"
 
 #define MOMENT_NS (300 * NSEC_PER_USEC) /* a question would take as long */
+/* The end also for a guest that asks again and again until something changes, or counts time without a clock. */
+#define MOMENT_UNSEEN_NS (10 * (int64_t)NSEC_PER_MSEC)
 
 /* When home said something, by the agent's own numbers. With `news` 0 it holds no more. */
 struct moment {

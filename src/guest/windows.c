@@ -228,17 +228,28 @@ static int64_t close_window(struct agent *a, unsigned i)
 	return at;
 }
 
-bool window_show(struct agent *a, const struct seccomp_notif *req, const struct window_view *v, uint64_t position)
+static bool show_view(struct agent *a, const struct seccomp_notif *req, const struct window_view *v, uint64_t position,
+		      int nr)
 {
 	const struct window w = {.at = (int64_t)position,
 				 .begin = (int64_t)v->begin,
 				 .end = (int64_t)v->end,
 				 .base = GUEST_AT + (uint64_t)(v->ring - a->windows->memory),
-				 .nr = SYS_read,
+				 .nr = nr,
 				 .last = v->last,
 				 .pipe = v->pipe};
 
 	return open_window(a, req, req->data.args[0] % FILE_WINDOWS, w);
+}
+
+bool window_show(struct agent *a, const struct seccomp_notif *req, const struct window_view *v, uint64_t position)
+{
+	return show_view(a, req, v, position, SYS_read);
+}
+
+bool window_show_placed(struct agent *a, const struct seccomp_notif *req, const struct window_view *v)
+{
+	return show_view(a, req, v, v->begin, SYS_pread64);
 }
 
 bool window_offer(struct agent *a, const struct seccomp_notif *req, size_t room, uint64_t offset)

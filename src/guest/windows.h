@@ -29,6 +29,7 @@ void rings_trim(struct agent *a); /* the kernel gets the pages of those that nob
 int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
 /* Each opens the window for calls like this one. False: not now. */
 bool window_show(struct agent *a, const struct seccomp_notif *req, const struct window_view *v, uint64_t position);
+bool window_show_placed(struct agent *a, const struct seccomp_notif *req, const struct window_view *v); /* pread() */
 bool window_offer(struct agent *a, const struct seccomp_notif *req, size_t room, uint64_t offset /* of pwrite() */);
 bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t mask);
 /* Keeps the guest out of an open window for a moment. False: it is in there. One of the next two must follow. */

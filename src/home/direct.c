@@ -257,6 +257,15 @@ static bool look_at_file(struct shepherd *s, int fd, struct direct_file *f)
 	return f->kind != DIRECT_NONE;
 }
 
+bool direct_may_follow(struct shepherd *s, int fd)
+{
+	struct direct_file f = {.own = -1};
+	bool may = s->direct->allowed && find_host(s, s->link) && look_at_file(s, fd, &f);
+
+	cleanup_closep(&f.own);
+	return may;
+}
+
 /* The process's descriptors of the same open file. False: too many, or on a loose file system another open file. */
 static bool find_numbers(const struct shepherd *s, int fd, struct direct_file *f)
 {

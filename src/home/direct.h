@@ -16,6 +16,7 @@ void direct_before(struct deputy *d); /* its call is about to be made */
 int direct_offer(struct deputy *d, int64_t ret) _must_check_;
 void direct_broken(struct shepherd *s); /* SIGIO: somebody opens a temporary file */
 bool direct_forbids_ahead(const struct shepherd *s); /* a direct file could overtake a write that is ahead */
+bool direct_may_follow(struct shepherd *s, int fd); /* is its file of a kind that this host could take? */
 bool direct_is_written(const struct shepherd *s); /* may the guest still write what others can read? */
 void direct_await_end(struct shepherd *s); /* the guest was sent KILL: until it has ended, or its term has */
 

@@ -198,11 +198,15 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 	struct shepherd *s = d->s;
 	bool single = direct_is_single(s, fd);
 	mode_t type;
+	int r;
 
 	if ((!single && clock_mono_ns() < s->files->look_ns) || !lent_used_often(s, fd, &type))
 		return 0;
 	if (type == S_IFIFO)
 		pipe_reads_add(s, fd, got);
+	r = type == S_IFREG && d->call.m.nr == SYS_pread64 ? writes_offer_for_scans(d, fd) : 0;
+	if (r != 0)
+		return r < 0 ? r : 0;
 	return type == S_IFREG ? lend_old(d, fd, single) : 0;
 }
 
@@ -226,6 +230,7 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	size_t before = out->len;
 	struct shepherd_file *f;
 	struct wire_file_ask m;
+	struct stat st;
 	uint8_t *to;
 	int r = wire_file_ask_decode(&m, body, n);
 
@@ -246,6 +251,8 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	answer = (struct wire_file_content){.file = m.file, .at = m.at};
 	if (shepherd_moves(s)) /* the host gives the file back */
 		m.bytes = 0;
+	if (f->written && fstat(f->own, &st) == 0) /* the host does not know where such a file ends */
+		m.bytes = m.at < (uint64_t)st.st_size ? (uint32_t)MIN(m.bytes, (uint64_t)st.st_size - m.at) : 0;
 	r = wire_file_content_encode_reserve(&answer, m.bytes, out, &to);
 	if (r == 0 && pread(f->own, to, m.bytes, (off_t)m.at) != m.bytes) {
 		out->len = before;

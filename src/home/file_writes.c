@@ -79,11 +79,25 @@ int writes_offer_new(struct deputy *d, int fd, uint64_t flags)
 	return wire_file_new_encode(&m, link_out(s->link));
 }
 
+/* 1: it is offered. */
+static int offer_ahead(struct deputy *d, int fd)
+{
+	struct wire_file_ahead m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .file = d->s->files->last + 1};
+	struct stat st;
+
+	if (!lend_written(d->s, fd, &st))
+		return 0;
+	return wire_file_ahead_encode(&m, link_out(d->s->link)) < 0 ? -ENOMEM : 1;
+}
+
+int writes_offer_for_scans(struct deputy *d, int fd)
+{
+	return direct_forbids_ahead(d->s) || direct_may_follow(d->s, fd) ? 0 : offer_ahead(d, fd);
+}
+
 int writes_offer(struct deputy *d, int fd)
 {
 	struct shepherd *s = d->s;
-	struct wire_file_ahead m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .file = s->files->last + 1};
-	struct stat st;
 	mode_t type;
 
 	if (!lent_used_often(s, fd, &type))
@@ -93,7 +107,7 @@ int writes_offer(struct deputy *d, int fd)
 	if (type == S_IFCHR && s->host_knows >= HOST_KNOWS_TERMINALS && s->threads_n == 1 &&
 	    pipe_writes_add_terminal(s, &s->files->pipes, fd))
 		lent_count_anew(s, fd);
-	return type == S_IFREG && lend_written(s, fd, &st) ? wire_file_ahead_encode(&m, link_out(s->link)) : 0;
+	return type == S_IFREG && offer_ahead(d, fd) < 0 ? -ENOMEM : 0;
 }
 
 bool files_any_ahead(const struct shepherd *s)

@@ -73,6 +73,8 @@ void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
 
 /* file_writes.c */
 int writes_offer(struct deputy *d, int fd) _must_check_;
+int writes_offer_for_scans(struct deputy *d,
+			   int fd) _must_check_; /* of one that is open for writing. 1: it is offered */
 int writes_offer_new(struct deputy *d, int fd, uint64_t flags) _must_check_; /* at its open() */
 
 /* sharers.c */

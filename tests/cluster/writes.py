@@ -155,24 +155,6 @@ def records(y: Yard) -> None:
             assert g(f'os.lseek({fd}, 0, 1)') == at + 8
 
 
-def scans(y: Yard) -> None:
-    """Two guests go through one file, and each changes what the other reads next: one at least sees the other's news."""
-    with guest(y) as a, guest(y, 'h2') as b:
-        for g in a, b:
-            g(f'globals().update(fd=os.open("{a.dir}/f", os.O_RDWR | os.O_CREAT)) or place_numbers(fd, 20000)')
-        for i in range(10000 if FULL else 200):
-            new = b'%8d' % i
-            for g, mine, other in (a, 160, 168), (b, 168, 160):
-                g.begin(f'scan(fd, 0, 20), os.pwrite(fd, {new}, {mine}), os.pread(fd, 8, {other}), os.pread(fd, 8, {mine})')
-            seen = a.end(), b.end()
-            assert new in (seen[0][2], seen[1][2]) and all(s[0] == [] and s[3] == new for s in seen), f'round {i}: {seen}'
-        # One that makes no other call sees a change, too.
-        a.begin('scan(fd, 0, 20), put("begun", ""), any(os.pread(fd, 1, 0) == b"x" for _ in iter(int, 1))')
-        promises.wait_until('it has begun', lambda: os.path.exists(f'{a.dir}/begun'), 60, y.pump)
-        in_place(f'{a.dir}/f', 'x')
-        assert a.end()[2]
-
-
 def streams(y):
     """Windows move while a guest reads and writes on, also in two threads; and so does the guest."""
     with guest(y) as g:
@@ -196,7 +178,7 @@ def streams(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, limit, placed, records, scans, streams)}
+    set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, limit, placed, records, streams)}
 
 
 def run(argv: list[str]) -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The guest of tests/cluster/files.py and writes.py, and two ways to change a file at home."""
+"""The guest of tests/cluster/files.py, writes.py and scans.py, and two ways to change a file at home."""
 import os
 import sys
 
@@ -64,6 +64,27 @@ def copy_twice(seed):
 def scan(fd, first, end):
     """The numbers that are not at their places."""
     return [i for i in range(first, end) if os.pread(fd, 8, i * 8) != b'%07d\\n' % i]
+def walk_tree(fd, pages):
+    """The pages that are wrong. Now and then it looks ahead, as SQLite does for an inner page."""
+    order = (k for i in range(pages) for k in ([i + 170, i] if i % 400 == 399 and i + 170 < pages else [i]))
+    return [i for i in order if os.pread(fd, 4096, i * 4096) != b'%07d\\n' % i * 512]
+def in_threads(*works):
+    said = []
+    threads = [threading.Thread(target=lambda work=work: said.append(work())) for work in works]
+    for t in threads: t.start()
+    for t in threads: t.join()
+    return said
+def last_seen(fd, n):
+    """For each of n numbers at the file's beginning, the last time before it read that."""
+    seen = {}
+    while len(seen) < n:
+        now = time.monotonic_ns()
+        for _ in range(20): seen[int(os.pread(fd, 8, 0))] = now
+    return seen
+def mapped_and_read(fd, name, places):
+    with open(name) as f, mmap.mmap(f.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ) as m:
+        return [(int(m[at:at + 8]), int(os.pread(fd, 8, 0))) for at in range(places - 1 << 17, 0, -1 << 17)
+                if all(os.pread(fd, 8, 0) for _ in range(1000))]
 def place_numbers(fd, end):
     return sum(os.pwrite(fd, b'%07d\\n' % i, i * 8) for i in range(end))
 def ticking(seconds, f):

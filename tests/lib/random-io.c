@@ -200,6 +200,26 @@ static void scan(void)
 	}
 }
 
+/* So quickly and so far that content comes ahead of it. */
+static void long_scan(void)
+{
+	int fd = some_fd(), other = below(2) ? fd : other_fd();
+	size_t n = below(2) ? PAGE : 1000 + below(9000), size = (4 + below(8)) * MOST;
+	uint64_t sum = 0, seldom = 20 + below(1000);
+
+	for (size_t at = 0; at < size; at += MOST)
+		transfer(PWRITE, fd, MOST - 1 - below(9), (off_t)at);
+	for (size_t at = 0; at < size + n; at += n) {
+		long got = pread(fd, in, n, (off_t)(at + (below(seldom) ? 0 : below(size / 2))));
+
+		sum = sum_of(sum + (uint64_t)got, in, got);
+		if (!below(seldom))
+			transfer(below(2) ? PWRITE : some_transfer(other), other, n, (off_t)(at + below(MOST)));
+	}
+	(void)fprintf(said, " %lx", (unsigned long)sum);
+	(void)noted(ftruncate(fd, some_place()));
+}
+
 static void without_buffer(void)
 {
 	int fd = some_fd();
@@ -593,7 +613,7 @@ static const struct step steps[] = {
     STEP(duplicate, 5),    STEP(set_flags, 4),   STEP(ask, 30),           STEP(lock, 4),       STEP(pass, 1),
     STEP(resize, 8),       STEP(rename_some, 8), STEP(look, 12),          STEP(thread, 2),     STEP(child, 3),
     STEP(handler, 3),      STEP(program, 1),     STEP(limit, 1),          STEP(advise, 6),     STEP(copy_by_pipe, 3),
-    STEP(through_pipe, 1), STEP(scan, 6),        STEP(open_and_ask, 20),  STEP(from_pipe, 2),
+    STEP(through_pipe, 1), STEP(scan, 6),        STEP(open_and_ask, 20),  STEP(from_pipe, 2),  STEP(long_scan, 1),
 };
 
 static uint8_t *new_buffer(void)

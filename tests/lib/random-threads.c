@@ -223,7 +223,7 @@ static void write_version(void)
 static void read_version(void)
 {
 	const struct worker *other = &workers[luck(WORKERS)];
-	int fd = openat(other->dir, "version", O_RDONLY | O_CLOEXEC);
+	int fd = openat(other->dir, "version", (luck(2) ? O_RDWR : O_RDONLY) | O_CLOEXEC);
 
 	for (uint64_t n = luck(30); n; n--) {
 		uint64_t least = other->version, word = 0;

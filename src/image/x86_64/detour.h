@@ -38,7 +38,7 @@ struct window {
 	int64_t begin, end; /* the positions that it has */
 	uint64_t
 	    base; /* a byte lies at its position modulo WINDOW_RING behind this address; in MASK_WINDOW, the mask */
-	int64_t nr; /* read, write or pwrite64 */
+	int64_t nr; /* read, write, pwrite64, or pread64 for a window that knows no position */
 	int32_t fd;
 	uint16_t last; /* the file ends where the window does */
 	uint16_t pipe; /* lseek() fails, and pread() is not answered */

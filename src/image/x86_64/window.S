@@ -72,6 +72,8 @@ window_stub:
 	jne	.Lundo
 	cmp	%rax, NR(%r11)
 	jne	1f
+	cmp	$__NR_pread64, %eax
+	je	.Lplaced
 	cmp	$__NR_pwrite64, %eax
 	jne	.Lcopy
 	mov	OFFSET(%r11), %rdi
@@ -88,6 +90,7 @@ window_stub:
 	jne	.Lundo
 	cmpw	$0, PIPE(%r11)
 	jne	.Lundo
+.Lplaced:
 	mov	%r10, %rcx
 .Lcopy:
 	cmp	BEGIN(%r11), %rcx

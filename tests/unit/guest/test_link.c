@@ -284,7 +284,7 @@ NOTHING(link_set_accept, struct link *l, unsigned from)
 NOTHING(link_forget, struct link *l)
 NOTHING(heartbeat_begin, A)
 NOTHING(turns_go_on, A)
-NOTHING(files_look_at_leases, A)
+NOTHING(files_before_message, A)
 
 static struct agent *running(void)
 {

@@ -76,6 +76,7 @@ static const struct call {
 	bool last;
 	long result, moved;
 	const char *buffer, *window; /* afterwards; NULL: as before */
+	bool placed; /* the window knows no position */
 } calls[] = {
     {SYS_read, {FD, BUFFER, 4}, false, 4, 4, "2345bbb"},
     {SYS_write, {FD, BUFFER, 4}, false, 4, 4, NULL, "01bbbb6"},
@@ -97,6 +98,10 @@ static const struct call {
     {SYS_lseek, {FD, 0, SEEK_END}, true, KERNEL},
     {SYS_ioctl, {FD, FIONREAD, BUFFER}, false, KERNEL},
     {SYS_fsync, {FD}, false, KERNEL},
+    {SYS_pread64, {FD, BUFFER, 2, BEGIN + 1}, false, 2, 0, "12bbbbb", .placed = true},
+    {SYS_pread64, {FD, BUFFER, 2, BEGIN + 7}, false, KERNEL, .placed = true},
+    {SYS_read, {FD, BUFFER, 1}, false, KERNEL, .placed = true},
+    {SYS_lseek, {FD, 0, SEEK_CUR}, false, KERNEL, .placed = true},
 };
 
 static unsigned long argument(const struct call *c, int i)
@@ -125,7 +130,7 @@ static struct window *open_window(const struct call *c)
 	struct window *w = &m->table[mask ? MASK_WINDOW : FD % FILE_WINDOWS];
 
 	*w = (struct window){.at = AT, .begin = BEGIN, .end = BEGIN + 8, .fd = FD, .last = c->last, .offset = OFFSET};
-	w->nr = c->nr == SYS_write || c->nr == SYS_pwrite64 ? c->nr : SYS_read;
+	w->nr = c->nr == SYS_write || c->nr == SYS_pwrite64 ? c->nr : c->placed ? SYS_pread64 : SYS_read;
 	w->base = mask ? MASK : (uintptr_t)m->window - BEGIN;
 	memcpy(m->window, "0123456", 8);
 	memcpy(m->buffer, "bbbbbbb", 8);
