@@ -48,6 +48,19 @@ db = sqlite3.connect(f'file:table.db?mode={sys.argv[1]}', uri=True)
 for part in 'abc', 'xy', 'q', 'ee':
     print(db.execute('select count(*), sum(b) from t where c like ?', [f'%{part}%']).fetchone())
 '''
+UPDATABLE = '''
+open('go').readline()
+with open('text', 'r+') as f:  # as Fortran opens its input
+    print(sum(len(line.split()) for line in f))
+'''
+ARCHIVE = '''
+import zipfile
+open('go').readline()
+with open('text', 'rb') as f, zipfile.ZipFile('archive', 'w', zipfile.ZIP_DEFLATED) as z:
+    for i in range(2000):
+        z.writestr(str(i), f.read(10000))
+    print(sum(member.CRC for member in z.infolist()))
+'''
 TEMPORARY = '''
 import tempfile, zlib
 open('go').readline()
@@ -93,6 +106,8 @@ PROGRAMS = {
     'sqlite3, insert and index': (['python3', '-c', SQLITE], 1.25),
     'sqlite3, queries': (['python3', '-c', QUERIES, 'rw'], None),
     'sqlite3, queries in read-only mode': (['python3', '-c', QUERIES, 'ro'], None),
+    'python3 reading a file that is open for writing': (['python3', '-c', UPDATABLE], None),
+    'python3 writing a zip archive': (['python3', '-c', ARCHIVE], None),
     'python3 with a temporary file': (['python3', '-c', TEMPORARY], 1.25),
     'python3 writing records': (['python3', '-c', RECORDS], None),
     'python3 searching a mapped file': (['python3', '-c', MAPPED], None),

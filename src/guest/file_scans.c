@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A guest that goes through a file by pread() which it has open for writing, as a database does. Such a file gets no
+ * A guest that goes through a file which it has open for writing, as a database or Fortran does. Such a file gets no
  * lease, so what follows the bytes that it asks for serves only the calls that come at once.
  * Promise: it is as if the guest had made those calls at the moment when home read. Must not: use that content once the
  * guest may have learned or done anything else, or a clock could show it to be older than HOLDS_NS (moment.c).
@@ -9,15 +9,15 @@
  * it. A window shows a part until the agent hears anything: a call, which a clock's reading is too, or a message.
  */
 #include "lent.h"
-#include "alone.h"
 #include "calls.h"
 #include "family.h"
 #include "link.h"
 #include "memory.h"
+#include "served.h"
 
 #include <errno.h>
-#include <string.h>
 #include <sys/param.h>
+#include <sys/syscall.h>
 
 #include "../base/clock.h"
 
@@ -30,11 +30,17 @@
 void scans_close_window(struct agent *a)
 {
 	struct scan *s = a->files ? &a->files->scan : NULL;
+	uint64_t position;
 
 	if (!s || !s->timer)
 		return;
 	loop_remove(take_ptr(s->timer));
-	(void)window_position(a, s->fd);
+	position = window_position(a, s->shown->fd);
+	if (!s->with_position)
+		return;
+	served_window(a, SYS_read, s->shown->fd, position > s->shown->position ? position - s->shown->position : 0,
+		      false);
+	s->shown->position = position;
 }
 
 static void on_window_time(void *arg)
@@ -42,17 +48,25 @@ static void on_window_time(void *arg)
 	scans_close_window(arg);
 }
 
-static void open_window(struct agent *a, const struct seccomp_notif *req, const struct guest_file *f)
+static void open_window(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
 	struct scan *s = &a->files->scan;
 	const struct window_view v = {.ring = f->content.ring, .begin = s->now.at, .end = s->now.at + s->now.bytes};
 
-	if (a->threads_n > 1 || !window_show_placed(a, req, &v))
+	if (a->threads_n > 1)
 		return;
-	s->fd = f->fd;
+	s->with_position = f->has_position && f->position >= v.begin && f->position <= v.end;
+	if (!(s->with_position ? window_show(a, req, &v, f->position) : window_show_placed(a, req, &v)))
+		return;
+	s->shown = f;
 	s->timer = loop_add_timer(a->loop, s->now.asked_ns + MOMENT_UNSEEN_NS, on_window_time, a);
 	if (!s->timer)
-		(void)window_position(a, s->fd);
+		(void)window_position(a, f->fd);
+}
+
+static uint64_t place_of(const struct seccomp_notif *req, const struct guest_file *f)
+{
+	return req->data.nr == SYS_read ? f->position : req->data.args[3];
 }
 
 static bool has_bytes(const struct scan_part *p, uint64_t at, uint64_t want)
@@ -112,7 +126,7 @@ static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, s
 {
 	struct agent *a = g->a;
 	struct scan *s = &a->files->scan;
-	uint64_t want = req->data.args[2], at = req->data.args[3];
+	uint64_t want = req->data.args[2], at = place_of(req, f);
 	uint64_t used = s->file == f->id && at > s->now.at ? at - s->now.at : 0;
 	int r = files_flush(a);
 
@@ -136,7 +150,7 @@ static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, s
 static int answer_from_part(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
 	struct scan *s = &a->files->scan;
-	uint64_t want = req->data.args[2], at = req->data.args[3];
+	uint64_t want = req->data.args[2], at = place_of(req, f);
 	bool holds = lent_is_undisturbed(a, &s->moment) && is_recent(a, &s->now);
 	struct moment m = tell_news(a);
 	int r = 0;
@@ -150,6 +164,8 @@ static int answer_from_part(struct agent *a, const struct seccomp_notif *req, st
 			return 0; /* home knows what such a read gives */
 		done += here.iov_len;
 	}
+	if (req->data.nr == SYS_read)
+		f->position += want;
 	holds = holds && lent_is_undisturbed(a, &s->moment); /* a page of the buffer may have been fetched */
 	if (holds)
 		open_window(a, req, f);
@@ -182,10 +198,13 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 {
 	struct agent *a = g->a;
 	struct scan *s = &a->files->scan;
-	uint64_t want = req->data.args[2], at = req->data.args[3];
+	uint64_t want = req->data.args[2], at;
+	int r;
 
-	if (f->pipe.heard_ns || alone_any(a) || a->family->held || !want || want > PART_MOST / 4 || at > AT_MOST ||
-	    another_waits(a, req))
+	if (req->data.nr == SYS_read && a->files->writes == f && (r = files_flush(a)) < 0) /* for the position */
+		return r;
+	at = place_of(req, f);
+	if (f->pipe.heard_ns || a->family->held || !want || want > PART_MOST || at > AT_MOST || another_waits(a, req))
 		return 0;
 	if (s->file == f->id && s->call == req->id) {
 		if (s->now.awaited)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Writes are answered when they are on their way (FILE_AHEAD, FILE_WRITE). All that the guest can tell anybody goes the
- * same way behind them, so that nobody can see that they were not done yet. The same holds for a seek to a given place.
+ * same way behind them, so that nobody can see that they were not done yet.
  *
  * So are writes into a pipe or a terminal, as far as home has said that it has room (PIPE_ROOM,
  * src/home/pipe_writes.c). That holds until the guest's next call at home or its next signal, by which it may learn
@@ -38,9 +38,10 @@ static void on_write_time(void *arg)
 	(void)agent_send(a);
 }
 
-/* Whatever else is sent takes along what waits. */
-static void send_soon(struct agent *a)
+void writes_send_soon(struct agent *a)
 {
+	if (!link_out(a->link)->len)
+		return;
 	if (!a->files->timer && link_out(a->link)->len < TOGETHER)
 		a->files->timer = loop_add_timer(a->loop, clock_mono_ns() + TOGETHER_NS, on_write_time, a);
 	if (!a->files->timer || link_out(a->link)->len >= TOGETHER)
@@ -49,9 +50,15 @@ static void send_soon(struct agent *a)
 
 static int put_written(struct agent *a, struct guest_file *f, const struct wire_file_write *m)
 {
+	int r = m->placed ? 0 : positions_tell(a, f);
+
+	if (r < 0)
+		return r;
 	f->trial -= f->trial > 0;
 	if (m->placed)
 		f->written_to = m->at + m->content.len;
+	else if (f->has_position)
+		f->told = f->position += m->content.len;
 	if (!f->pipe.heard_ns)
 		return wire_file_write_encode(m, link_out(a->link));
 	f->pipe.written += pipe_pages_for(m->content.len);
@@ -85,7 +92,7 @@ static int put_window(struct agent *a, struct guest_file *f, struct wire_bytes w
 	return written.len ? put_written(a, f, &m) : 0;
 }
 
-static int end_writing(struct agent *a)
+int writes_end(struct agent *a)
 {
 	struct guest_file *f = take_ptr(a->files->writes);
 
@@ -98,8 +105,8 @@ int files_flush(struct agent *a)
 
 	if (!a->files->writes)
 		return 0;
-	r = end_writing(a);
-	send_soon(a);
+	r = writes_end(a);
+	writes_send_soon(a);
 	return r;
 }
 
@@ -113,14 +120,14 @@ static int move_window(struct agent *a, struct guest_file *f)
 	int r;
 
 	if (!window_hold(a, f->fd, &bytes))
-		return end_writing(a);
+		return writes_end(a);
 	room = MIN(room_behind(f, bytes), window_most(f));
 	r = put_window(a, f, window_offer_next(a, f->fd, room));
 	if (r < 0)
 		return r;
 	if (!room || (!bytes && p->every_ns == WRITTEN_NS) ||
 	    !pace_set(p, a->loop, pace_next(p, bytes, window_most(f) / 2, WRITTEN_NS), on_flush, a))
-		return end_writing(a);
+		return writes_end(a);
 	return 0;
 }
 
@@ -178,7 +185,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	}
 	if (r < 0)
 		return 0; /* home knows how much of it is written */
-	r = end_writing(a);
+	r = writes_end(a);
 	follows = !t->at || m.at == f->written_to;
 	if (r < 0 || p.bytes > room_behind(f, 0) || (r = put_written(a, f, &m)) < 0)
 		return r;
@@ -189,35 +196,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	if (f->pipe.heard_ns && f->pipe.written * PIPE_SHARE >= f->pipe.most) /* more room comes only in return */
 		(void)agent_send(a);
 	else
-		send_soon(a);
-	return r < 0 ? r : 1;
-}
-
-int seeks_offered(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_seek_offer m;
-
-	a->files->seeks = true;
-	return wire_seek_offer_decode(&m, body, n);
-}
-
-/* Others may share the position. So this seek goes home in its turn, and relative ones are left to home. */
-int writes_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
-{
-	struct wire_file_seek m = {.file = f->id, .position = req->data.args[1]};
-	int r;
-
-	if (!a->files->seeks || f->pipe.heard_ns || m.position > AT_MOST)
-		return 0;
-	r = end_writing(a);
-	if (r == 0)
-		r = wire_file_seek_encode(&m, link_out(a->link));
-	if (r < 0)
-		return r;
-	f->trial -= f->trial > 0;
-	a->files->wrote_ns = clock_mono_ns();
-	r = agent_answer(a, req->id, (int64_t)m.position, 0);
-	send_soon(a);
+		writes_send_soon(a);
 	return r < 0 ? r : 1;
 }
 

@@ -8,7 +8,7 @@
  * or at the third read in a row. From then on the descriptor's position is ours, and what is read comes ahead of the
  * guest. Before a call that may move, close or share the descriptor, home gets it back (FILE_BACK) with its position;
  * so it does when somebody wants to write the file, who waits for that, and when the guest leaves. file_reads.c,
- * file_scans.c, file_writes.c and file_opens.c answer the calls.
+ * file_scans.c, file_writes.c, file_positions.c and file_opens.c answer the calls.
  *
  * A direct file (FILE_DIRECT) lies on this node. We read it by the executor's own open file, whose lease says for how
  * long: once somebody wants to write it, home gets it back.
@@ -119,7 +119,6 @@ static void forget_file(struct agent *a, struct guest_file *f)
 	while (a->files->v[i] != f)
 		i++;
 	a->files->v[i] = a->files->v[--a->files->n];
-	scans_close_window(a);
 	if (f->content.ring)
 		ring_release(a, f->content.ring);
 	cleanup_closep(&f->direct);
@@ -136,6 +135,7 @@ int lent_give_back(struct agent *a, struct guest_file *f)
 	int r;
 
 	reads_end(a, f);
+	scans_close_window(a);
 	r = files_flush(a); /* who waits for this file finds all that the guest wrote before its last read */
 	m.moved = f->position != f->told;
 	m.position = f->position;
@@ -235,6 +235,8 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 						    : f->written && sysc_leaves(nr, args, f->fd) != SYSC_LEAVES_ALL;
 		if (f->pipe.heard_ns || ends || needs_it_home(f, nr, args) || opens_trial_ends_by(f, nr, args))
 			r = lent_give_back(a, f);
+		else if ((r = positions_tell(a, f)) == 0 && f->has_position)
+			f->has_position = sysc_leaves(nr, args, f->fd) <= SYSC_LEAVES_POSITION;
 	}
 	a->files->locks |= nr == SYS_fcntl && (args[1] == F_SETLK || args[1] == F_SETLKW);
 	/* A child may have what home has opened, but not told yet. */
@@ -310,20 +312,20 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 {
 	unsigned nr = (unsigned)req->data.nr;
 	const struct sysc_transfer t = sysc_transfer(nr);
+	int r;
 
 	if (t.writes && !t.flags && f->written)
 		return writes_serve(g, req, f, &t);
 	if (t.reads && !t.flags && !f->written)
 		return reads_serve(g, req, f, &t);
-	if (nr == SYS_pread64)
+	if (nr == SYS_pread64 || (nr == SYS_read && f->has_position))
 		return scans_serve(g, req, f);
 	if (nr == SYS_close && !f->written)
 		return serve_close(g, req, f);
 	if (nr == SYS_lseek && !f->written)
 		return reads_seek(g, req, f);
-	if (nr == SYS_lseek && req->data.args[2] == SEEK_SET)
-		return writes_seek(g->a, req, f);
-	return opens_serve(g->a, req, f);
+	r = nr == SYS_lseek ? positions_seek(g->a, req, f) : 0;
+	return r != 0 ? r : opens_serve(g->a, req, f);
 }
 
 /* Is it one that windows are good for? */
@@ -333,7 +335,7 @@ static bool is_small(const struct seccomp_notif *req, const struct guest_file *f
 
 	if (nr == SYS_lseek || nr == SYS_ioctl)
 		return !f->written;
-	return (nr == SYS_pread64 || (f->written ? nr == SYS_write || nr == SYS_pwrite64 : nr == SYS_read)) &&
+	return (nr == SYS_read || nr == SYS_pread64 || (f->written && (nr == SYS_write || nr == SYS_pwrite64))) &&
 	       req->data.args[2] <= SMALL;
 }
 
@@ -400,8 +402,7 @@ static int refuse_file(struct agent *a, uint32_t id)
 	return r < 0 ? r : agent_send(a);
 }
 
-/* Home has offered it behind the call `seq`. Is one of another thread under way, which may move or close it? */
-static bool is_in_use(const struct agent *a, uint64_t seq, int fd, bool written)
+bool lent_is_in_use(const struct agent *a, uint64_t seq, int fd, bool written)
 {
 	for (size_t i = 0; i < a->threads_n; i++) {
 		const struct agent_call *c = &a->threads[i]->call;
@@ -437,7 +438,7 @@ struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written)
 static struct guest_file *add_file(struct agent *a, uint64_t seq, uint32_t fd, uint32_t id, bool written, int *ret)
 {
 	bool wanted = seq >= a->files->spread && !lent_by_fd(a, (int)fd) && !lent_by_id(a, id) &&
-		      !is_in_use(a, seq, (int)fd, written);
+		      !lent_is_in_use(a, seq, (int)fd, written);
 	struct guest_file *f = wanted ? lent_new(a, fd, written) : NULL;
 
 	*ret = f ? 0 : refuse_file(a, id);

@@ -30,9 +30,10 @@ struct guest_file {
 		uint64_t most; /* room that it has had */
 		uint64_t heard_ns; /* 0: it is neither a pipe nor a terminal */
 	} pipe;
-	bool written; /* writes are answered, and scans; the rest is of files that are only read: */
-	bool begun; /* the guest has read from it */
 	uint64_t position, told; /* of the descriptor; as home has it */
+	bool has_position; /* they count, although it is written: file_positions.c */
+	bool written; /* writes are answered, and scans; the rest is of files that are only read, but for the ring: */
+	bool begun; /* the guest has read from it */
 	bool window; /* one is open: the guest may be beyond that position */
 	uint64_t size;
 	int direct; /* the file itself; -1: its content comes from home, */
@@ -59,7 +60,8 @@ struct scan {
 	uint64_t entered_ns; /* when it began to read `now` */
 	unsigned quick; /* whole parts that it has lately read in a short time */
 	struct loop_watch *timer; /* closes the window; NULL: none is open */
-	int fd; /* of that */
+	struct guest_file *shown; /* by that */
+	bool with_position; /* it answers read() and lseek(), too */
 };
 
 /* What follows in a pipe. Its positions count from the end of the read that has brought it. */
@@ -103,6 +105,8 @@ struct places {
 struct guest_file *lent_by_fd(const struct agent *a, int fd); /* NULL: there is none */
 struct guest_file *lent_by_id(const struct agent *a, uint32_t id);
 struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written);
+/* Home has said something behind the call `seq`. Is one of another thread under way, which may move or close it? */
+bool lent_is_in_use(const struct agent *a, uint64_t seq, int fd, bool written);
 int lent_give_back(struct agent *a, struct guest_file *f) _must_check_; /* frees it */
 bool lent_look_soon(struct agent *a); /* at leases and open windows. False: out of memory */
 bool lent_get_places(struct agent *a, const __u64 args[6], bool vector, struct places *p); /* false: home's to judge */
@@ -119,11 +123,14 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		const struct sysc_transfer *t);
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f);
 int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret);
-int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f); /* pread() */
+int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f); /* read(), pread() */
 int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_;
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		 const struct sysc_transfer *t);
-int writes_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* with SEEK_SET */
+int writes_end(struct agent *a) _must_check_; /* as files_flush(), but nothing is sent yet */
+void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
+int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f);
+int positions_tell(struct agent *a, struct guest_file *f) _must_check_; /* goes with what is sent next */
 int writes_put(struct agent *a) _must_check_; /* as files_flush(), but the window stays open and nothing is sent yet */
 int pipe_reads_call(struct guest_thread *g, const struct seccomp_notif *req);
 int pipe_reads_end(struct agent *a) _must_check_; /* of the loan; that goes with what is sent next */

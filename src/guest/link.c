@@ -188,6 +188,7 @@ static const struct message ordinary[] = {
     {WIRE_FILE_DIRECT, AGENT_RUNNING, AGENT_RUNNING, .body = file_direct},
     {WIRE_FILE_TWIN, AGENT_RUNNING, AGENT_RUNNING, .body = file_twin},
     {WIRE_FILE_AHEAD, AGENT_RUNNING, AGENT_RUNNING, .body = file_ahead},
+    {WIRE_FILE_POSITION, AGENT_RUNNING, AGENT_RUNNING, .body = file_position},
     {WIRE_FILE_NEW, AGENT_RUNNING, AGENT_RUNNING, .body = file_new},
     {WIRE_PIPE_ROOM, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_room},
     {WIRE_PIPE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_content},

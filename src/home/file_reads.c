@@ -204,7 +204,7 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 		return 0;
 	if (type == S_IFIFO)
 		pipe_reads_add(s, fd, got);
-	r = type == S_IFREG && d->call.m.nr == SYS_pread64 ? writes_offer_for_scans(d, fd) : 0;
+	r = type == S_IFREG ? writes_offer_for_scans(d, fd) : 0;
 	if (r != 0)
 		return r < 0 ? r : 0;
 	return type == S_IFREG ? lend_old(d, fd, single) : 0;

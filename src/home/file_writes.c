@@ -23,6 +23,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "../base/clock.h"
 #include "../base/file.h"
 #include "../base/log.h"
 #include "../wire/direct.h"
@@ -92,6 +93,8 @@ static int offer_ahead(struct deputy *d, int fd)
 
 int writes_offer_for_scans(struct deputy *d, int fd)
 {
+	if (d->call.m.nr != SYS_pread64 && d->s->host_knows < HOST_KNOWS_POSITIONS)
+		return 0;
 	return direct_forbids_ahead(d->s) || direct_may_follow(d->s, fd) ? 0 : offer_ahead(d, fd);
 }
 
@@ -108,6 +111,41 @@ int writes_offer(struct deputy *d, int fd)
 	    pipe_writes_add_terminal(s, &s->files->pipes, fd))
 		lent_count_anew(s, fd);
 	return type == S_IFREG && offer_ahead(d, fd) < 0 ? -ENOMEM : 0;
+}
+
+/* A call that may share the descriptor, or change its flags, ends the loan. So one look is enough. */
+static void look_at_sharers(struct shepherd *s, struct shepherd_file *f)
+{
+	bool single = direct_is_single(s, f->fd);
+
+	if (!single && clock_mono_ns() < s->files->look_ns)
+		return;
+	f->position = !(fcntl(f->own, F_GETFL) & O_APPEND) && (single || sharers_none(s, f->fd, false))
+			  ? POSITION_OWN
+			  : POSITION_SHARED;
+}
+
+int writes_tell_position(struct deputy *d)
+{
+	const struct wire_call *call = &d->call.m;
+	const struct sysc_transfer t = sysc_transfer(call->nr);
+	struct wire_file_position m = {.seq = call->seq};
+	struct shepherd *s = d->s;
+	struct shepherd_file *f = s->files->v, *end = f + s->files->n;
+	off_t at;
+
+	if (s->host_knows < HOST_KNOWS_POSITIONS || !(call->nr == SYS_lseek || ((t.reads || t.writes) && !t.at)))
+		return 0;
+	while (f != end && f->fd != (int)call->args[0])
+		f++;
+	if (f == end || !f->written || f->own < 0 || f->recalled_ns)
+		return 0;
+	if (f->position == POSITION_UNKNOWN && !t.writes)
+		look_at_sharers(s, f);
+	at = f->position == POSITION_OWN ? lseek(f->own, 0, SEEK_CUR) : -1;
+	m.file = f->id;
+	m.position = (uint64_t)at;
+	return at < 0 ? 0 : wire_file_position_encode(&m, link_out(s->link));
 }
 
 bool files_any_ahead(const struct shepherd *s)

@@ -222,6 +222,8 @@ int files_offer(struct deputy *d, int64_t ret)
 	if (r < 0 || shepherd_moves(s) || !files_are_lent(s))
 		return r < 0 ? r : 0;
 	r = ret < 0 || r > 0 ? 0 : offer_file(d, ret);
+	if (r >= 0 && ret >= 0)
+		r = writes_tell_position(d);
 	return r < 0 ? r : pipe_writes_tell(s, &s->files->pipes);
 }
 

@@ -17,6 +17,7 @@ struct shepherd_file {
 	bool notes_reading; /* the first read sets its access time */
 	bool twin; /* the host is to read its own file, and has not asked for ours yet */
 	bool in_memory; /* a written one is on tmpfs */
+	enum { POSITION_UNKNOWN, POSITION_OWN, POSITION_SHARED } position; /* of a written one */
 	int own; /* ours, with the lease; -1: given up, or a direct file. A written one's is the guest's own */
 	uint64_t recalled_ns; /* 0: it has not been */
 	uint64_t bytes; /* written since the room was looked at */
@@ -75,6 +76,7 @@ void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
 int writes_offer(struct deputy *d, int fd) _must_check_;
 int writes_offer_for_scans(struct deputy *d,
 			   int fd) _must_check_; /* of one that is open for writing. 1: it is offered */
+int writes_tell_position(struct deputy *d) _must_check_; /* behind a call that has succeeded */
 int writes_offer_new(struct deputy *d, int fd, uint64_t flags) _must_check_; /* at its open() */
 
 /* sharers.c */

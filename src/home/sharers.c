@@ -101,7 +101,7 @@ static bool process_has_it(struct shepherd *s, int fd, pid_t pid)
 	return false;
 }
 
-/* Has no other descriptor got what is open at this one? With `duplicates`, the process's own and ours may. False also
+/* Has no other descriptor got what is open at this one? Ours may, and with `duplicates` the process's own. False also
  * if that takes too long to find out. */
 bool sharers_none(struct shepherd *s, int fd, bool duplicates)
 {
@@ -114,7 +114,7 @@ bool sharers_none(struct shepherd *s, int fd, bool duplicates)
 		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
 
 		/* init may be closed even to us, and reads no file of a program. */
-		if (pid > 1 && !(duplicates && (pid == s->pid || pid == getpid())))
+		if (pid > 1 && pid != getpid() && !(duplicates && pid == s->pid))
 			alone = !process_has_it(s, fd, pid) && clock_mono_ns() - begun < LOOK_NS;
 	}
 	s->files->look_ns = clock_mono_ns() + (clock_cpu_ns() - used) * LOOK_SHARE;

@@ -72,7 +72,8 @@ int wire_errno(int64_t error);
 /* A second byte follows the boot id. */
 #define LINK_KNOWS_TWINS 256U /* FILE_TWIN */
 #define LINK_KNOWS_SEEKS 512U /* SEEK_OFFER */
-#define LINK_KNOWS_ALL (2 * LINK_KNOWS_SEEKS - 1)
+#define LINK_KNOWS_POSITIONS 1024U /* FILE_POSITION */
+#define LINK_KNOWS_ALL (2 * LINK_KNOWS_POSITIONS - 1)
 
 #define PIPE_PAGE 4096U /* the unit of PIPE_ROOM */
 

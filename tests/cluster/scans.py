@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A guest goes through a file by pread(), as through a database: few trips, and no byte older than what it has learned.
+"""A guest goes through a file that it has open for writing, or a database: few trips, and no byte older than what it has learned.
 
   scans.py [CASE...]
 """
@@ -59,14 +59,46 @@ def database(y: Yard) -> None:
             assert waits < PAGES / 2 and made['pread64'] < PAGES / 20, f'{mode}: {waits} waits, {made}'
 
 
-def position(y: Yard) -> None:
-    """What answers pread() does not know the position."""
+def with_log(y: Yard) -> None:
+    """SQLite's write-ahead log comes with a shared mapping."""
+    with guest(y, 'home') as g:
+        g('globals().update(db=__import__("sqlite3").connect("db", isolation_level=None))')
+        g(f'db.executescript("pragma journal_mode = wal; create table t (a); with n (i) as (values (1) union select i + 1 from n limit {PAGES})'
+          ' insert into t select zeroblob(3000) from n; pragma wal_checkpoint") and None')
+        g.move('h1')
+        assert g('db.execute("select sum(length(a)) from t").fetchone()') == (PAGES * 3000,)
+        assert g.made_at_home()['pread64'] < PAGES / 10 and g.has_stayed(), g.made_at_home()
+
+
+def own_position(y: Yard) -> None:
+    """read() and lseek() need no trip either, between writes and in a file that it had open before its move."""
+    with guest(y, 'home') as g:
+        fill(f'{g.dir}/f')
+        fd = g('os.open("f", os.O_RDWR)')
+        for host in 'h1', 'h2':
+            g.move(host)
+            assert g(f'os.lseek({fd}, 0, 0), read_pages({fd}, {PAGES}), os.read({fd}, 1)') == (0, [], b'')
+            assert g(f'[os.lseek({fd}, -8, 1) + os.write({fd}, b"%07d\\n" % {PAGES - 1}) - os.lseek({fd}, 0, 1) for _ in range(500)]') == [0] * 500
+            made, waits = g.made_at_home(), g.waits()
+            assert made['read'] + made['lseek'] < 100 and waits < PAGES, f'{waits} waits, {made}'
+        g(f'os.lseek({fd}, 0, 0), read_pages({fd}, 100), os.write({fd}, b"x"), os.lseek({fd}, 7, 1)')
+        with open(f'/proc/{g.p.pid}/fdinfo/{fd}') as info, open(f'{g.dir}/f', 'rb') as f:
+            assert info.readline().split() == ['pos:', '409608'] and f.read().find(b'x') == 409600
+
+
+def shared_position(y: Yard) -> None:
+    """A position stays at home if a child or a second descriptor shares it, or if writes go to the file's end."""
     with guest(y) as g:
         fill(f'{g.dir}/f')
         fd = g('os.open("f", os.O_RDWR)')
-        g('[os.read(fd, 8) and os.lseek(fd, 0, 1) for fd in [os.open("/usr/bin/env", os.O_RDONLY)] for _ in range(50)]')
-        got = g(f'[(len(os.pread({fd}, 8, i * 8)), os.lseek({fd}, 0, 1), os.read({fd}, 4096)[:8]) for i in range(100) if walk_tree({fd}, 30) == []]')
-        assert got == [(8, i * 4096, page(i)[:8]) for i in range(100)]
+        g(f'read_pages({fd}, 100), globals().update(child=subprocess.Popen(["dd", "status=none", "bs=8", "conv=notrunc"], stdin=-1, stdout={fd}))')
+        assert g(f'os.lseek({fd}, 0, 0), read_pages({fd}, 100), child.communicate(b"12345678"), os.lseek({fd}, 0, 1)') == (0, [], (None, None), 409608)
+        other = g(f'os.dup({fd})')
+        assert g(f'[(len(os.pread({fd}, 8, 0)), os.lseek({other}, 0, 0), read_pages({fd}, 30), os.lseek({other}, 4096, 1), os.read({fd}, 8)) '
+                 'for _ in range(9)]') == [(8, 0, [], 31 * 4096, page(31)[:8])] * 9
+        assert g(f'walk_tree({fd}, 90), os.lseek({fd}, 0, 1), walk_tree({fd}, 90), os.read({fd}, 4096)[-8:]') == ([], 31 * 4096 + 8, [], page(32)[:8])
+        fd = g('os.open("f", os.O_RDWR | os.O_APPEND)')
+        assert g(f'read_pages({fd}, 90), numbers({fd}, 0, 10), os.lseek({fd}, 0, 1)') == ([], 10, PAGES * 4096 + 80)
 
 
 def threads(y: Yard) -> None:
@@ -76,6 +108,8 @@ def threads(y: Yard) -> None:
         assert g(f'in_threads(lambda: walk_tree({fd}, {PAGES}))') == [[]]
         assert g.made_at_home()['pread64'] < PAGES / 10, g.made_at_home()
         assert g(f'in_threads(*3 * [lambda: walk_tree({fd}, {PAGES // 4})])') == [[]] * 3
+        got = g(f'in_threads(*3 * [lambda: [int(p[:8]) for p in iter(lambda: os.read({fd}, 4096), b"")]])')
+        assert sorted(sum(got, [])) == list(range(PAGES)), 'a page was read twice, or not at all'
 
 
 def clock(y: Yard) -> None:
@@ -144,7 +178,8 @@ def moved(y: Yard) -> None:
         fill(f'{g.dir}/f')
         fd = g('os.open("f", os.O_RDWR)')
         g('int(signal.signal(signal.SIGUSR1, lambda *_: None))')
-        g.begin(f'[x for _ in iter(lambda: os.path.exists("stop"), True) for x in walk_tree({fd}, {PAGES})]')
+        g.begin(f'[x for _ in iter(lambda: os.path.exists("stop"), True) '
+                f'for x in walk_tree({fd}, {PAGES}) + (os.lseek({fd}, 0, 0) or read_pages({fd}, {PAGES}))]')
         for hosts in (['h2'], ['home', 'h1']) * (20 if FULL else 2):
             before = g.waits()
             promises.wait_until('it reads', lambda: os.kill(g.p.pid, signal.SIGUSR1) or g.waits() > before + 200, 60, y.pump)
@@ -154,7 +189,8 @@ def moved(y: Yard) -> None:
         assert g.end() == []
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (database, position, threads, clock, told_by_memory, two_guests, polling, moved)}
+CASES = {c.__name__.replace('_', '-'): c for c in (
+    database, with_log, own_position, shared_position, threads, clock, told_by_memory, two_guests, polling, moved)}
 
 
 def run(argv: list[str]) -> None:

@@ -68,6 +68,8 @@ def walk_tree(fd, pages):
     """The pages that are wrong. Now and then it looks ahead, as SQLite does for an inner page."""
     order = (k for i in range(pages) for k in ([i + 170, i] if i % 400 == 399 and i + 170 < pages else [i]))
     return [i for i in order if os.pread(fd, 4096, i * 4096) != b'%07d\\n' % i * 512]
+def read_pages(fd, pages):
+    return [i for i in range(pages) if os.read(fd, 4096) != b'%07d\\n' % i * 512]
 def in_threads(*works):
     said = []
     threads = [threading.Thread(target=lambda work=work: said.append(work())) for work in works]

@@ -206,11 +206,14 @@ static void long_scan(void)
 	int fd = some_fd(), other = below(2) ? fd : other_fd();
 	size_t n = below(2) ? PAGE : 1000 + below(9000), size = (4 + below(8)) * MOST;
 	uint64_t sum = 0, seldom = 20 + below(1000);
+	bool placed = below(2);
 
 	for (size_t at = 0; at < size; at += MOST)
 		transfer(PWRITE, fd, MOST - 1 - below(9), (off_t)at);
+	(void)noted(lseek(fd, 0, SEEK_SET));
 	for (size_t at = 0; at < size + n; at += n) {
-		long got = pread(fd, in, n, (off_t)(at + (below(seldom) ? 0 : below(size / 2))));
+		off_t from = (off_t)(at + (below(seldom) ? 0 : below(size / 2)));
+		long got = placed || from != (off_t)at ? pread(fd, in, n, from) : read(fd, in, n);
 
 		sum = sum_of(sum + (uint64_t)got, in, got);
 		if (!below(seldom))

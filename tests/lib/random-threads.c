@@ -187,6 +187,27 @@ static void temporary_file(void)
 	must(lseek(fd, 0, SEEK_CUR) == (off_t)(n * PAGE) && close(fd) == 0);
 }
 
+/* Other threads disturb what the host knows of its content and position. */
+static void update_file(void)
+{
+	int fd = openat(me->dir, "updated", O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	uint64_t n = 1 + luck(200), word, step = 1 + luck(50);
+
+	for (uint64_t i = 0; i < n; i++)
+		must(write(fd, &i, sizeof(i)) == sizeof(i));
+	for (uint64_t more = 0; more < 2; more++) {
+		must(lseek(fd, 0, SEEK_SET) == 0);
+		for (uint64_t i = 0; i < n; i++) {
+			must(read(fd, &word, sizeof(word)) == sizeof(word) && word == i + (i % step ? 0 : more));
+			if (i % step)
+				continue;
+			word++;
+			must(lseek(fd, -8, SEEK_CUR) == (off_t)i * 8 && write(fd, &word, sizeof(word)) == sizeof(word));
+		}
+	}
+	must(read(fd, &word, sizeof(word)) == 0 && close(fd) == 0);
+}
+
 /* All read through one descriptor. */
 static void read_shared(void)
 {
@@ -480,7 +501,7 @@ static action *const actions[] = {
     use_memory,  drop_memory, grow_memory,    map_pages,  load_library, write_file,    read_file,      temporary_file,
     read_shared, append,      find_marks,     list_marks, talk,         wait_a_little, signal_another, block_signals,
     fault,       set_user,    run_program,    fork_child, show_page,    use_versions,  replace_shared, change_directory,
-    read_on,     run_handler, change_handler, fork_child, run_program};
+    read_on,     run_handler, change_handler, fork_child, run_program,  update_file};
 
 static void *work(void *arg)
 {

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The position of a file that is open for writing. It is home's, and may be shared. If it is not, home tells it
+ * (FILE_POSITION), and the guest seeks and reads without a trip: Fortran opens even its input for writing.
+ * Promise: home has the position before it writes there or makes any call. Must not: take one that a call or a write
+ * of another thread may have changed since.
+ */
+#include "lent.h"
+#include "calls.h"
+#include "link.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "../base/clock.h"
+
+int seeks_offered(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_seek_offer m;
+
+	a->files->seeks = true;
+	return wire_seek_offer_decode(&m, body, n);
+}
+
+static bool has_written_since(const struct agent *a, uint64_t seq)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		const struct agent_call *c = &a->threads[i]->call;
+
+		if (c->phase == CALL_AT_HOME && c->seq == seq)
+			return a->files->wrote_ns >= c->since_ns;
+	}
+	return true;
+}
+
+int file_position(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_file_position m;
+	struct guest_file *f;
+	int r = wire_file_position_decode(&m, body, n);
+
+	f = r < 0 ? NULL : lent_by_id(a, m.file);
+	if (!f)
+		return r;
+	if (!f->written || !a->files->seeks)
+		return -EPROTO;
+	if (m.position > AT_MOST || has_written_since(a, m.seq) || lent_is_in_use(a, m.seq, f->fd, false))
+		return 0;
+	f->position = f->told = m.position;
+	f->has_position = true;
+	return 0;
+}
+
+static int send_seek(struct agent *a, const struct guest_file *f, uint64_t position)
+{
+	return wire_file_seek_encode(&(struct wire_file_seek){.file = f->id, .position = position}, link_out(a->link));
+}
+
+int positions_tell(struct agent *a, struct guest_file *f)
+{
+	if (!f->has_position || f->position == f->told)
+		return 0;
+	f->told = f->position;
+	return send_seek(a, f, f->position);
+}
+
+/* Others may share the position. So this seek goes home in its turn, as a write does. */
+static int seek_ahead(struct agent *a, struct guest_file *f, uint64_t to)
+{
+	int r = send_seek(a, f, to);
+
+	f->trial -= f->trial > 0;
+	a->files->wrote_ns = clock_mono_ns();
+	return r;
+}
+
+int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+{
+	int whence = (int)req->data.args[2], r;
+	uint64_t to = req->data.args[1];
+
+	if (!a->files->seeks || f->pipe.heard_ns || !(whence == SEEK_SET || (whence == SEEK_CUR && f->has_position)))
+		return 0;
+	r = writes_end(a);
+	to += whence == SEEK_CUR ? f->position : 0;
+	if (r < 0 || to > AT_MOST)
+		return r;
+	if (f->has_position)
+		f->position = to;
+	else if ((r = seek_ahead(a, f, to)) < 0)
+		return r;
+	r = agent_answer(a, req->id, (int64_t)to, 0);
+	writes_send_soon(a);
+	return r < 0 ? r : 1;
+}
