@@ -159,6 +159,21 @@ bool files_any_ahead(const struct shepherd *s)
 	return any;
 }
 
+/* A file may stay lent for hours before the guest writes it again. */
+int files_look_at_room(struct shepherd *s)
+{
+	struct stat st;
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < s->files->n; i++) {
+		struct shepherd_file *f = &s->files->v[i];
+
+		if (f->written && !f->recalled_ns && !may_be_ahead(s, f->own, &st))
+			r = lent_recall(s, f);
+	}
+	return r;
+}
+
 int files_recall_ahead(struct shepherd *s)
 {
 	int r = 0;

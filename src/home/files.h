@@ -18,6 +18,7 @@ bool files_is_lent(const struct shepherd *s, int fd);
 bool files_nobody_else_has(struct shepherd *s, int fd); /* no other process has the open file; false if not known */
 bool files_are_passed(const struct deputy *d); /* may its call send descriptors in a message? */
 bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by some descriptor? */
+int files_look_at_room(struct shepherd *s) _must_check_; /* now and then; recalls go with what is sent next */
 int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */
 void files_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */
 

@@ -156,6 +156,22 @@ def failed_ahead(y: Yard):
         yield g, fd
 
 
+def fills_while_idle(y: Yard) -> None:
+    """The disk fills up while the guest does not write. Its next write fails, as at home."""
+    def is_lent() -> bool:
+        with contextlib.suppress(FileNotFoundError):
+            return any(os.readlink(link) == f'{place}/f' for link in os.scandir(f'/proc/{y.helpers(g.p.pid)[0]}/fd'))
+        return True
+    with disk('tmpfs') as place, guest(y) as g:
+        fd = g(f'os.open("{place}/f", os.O_RDWR | os.O_CREAT)')
+        assert g(f'fill({fd}, {PAGE}, {9 * PAGE})') == (9 * PAGE, 0) and is_lent()
+        room = os.statvfs(place)
+        with open(f'{place}/ballast', 'wb') as f:
+            os.posix_fallocate(f.fileno(), 0, room.f_bavail * room.f_bsize)
+        promises.wait_until('home has the file back', lambda: not is_lent(), 20, y.pump)
+        assert g(f'fill({fd}, {PAGE}, {PAGE})') == (0, errno.ENOSPC)
+
+
 def late_error(y: Yard) -> None:
     """It is told once, and the write that tells it writes nothing."""
     for call in 'write({}, b"xx", 2)', 'pwrite({}, b"xx", 2, 1000)', 'fsync({})', 'close({})':
@@ -338,6 +354,7 @@ CASES = {
     'one-inode-shared': ('btrfs', one_inode_shared), 'one-inode-twin': ('btrfs', one_inode_twin),
     'twin-read': ('btrfs', twin_read), 'twin-differs': ('btrfs', twin_differs),
     'twin-in-opt': ('btrfs', twin_in_opt),
+    'fills-while-idle': ('tmpfs', fills_while_idle),
     'twin-changes': ('btrfs', functools.partial(twin_changes, 'on-host', 'at-home')),
     'twin-written': ('btrfs', functools.partial(twin_changes, 'for-both', None)),
 }
