@@ -57,7 +57,7 @@ void start_note_reads(struct tracked *t, const struct policy_io *before, const s
 	struct start *s = &t->start;
 	uint64_t least = MAX(ns / (s->loads ? LOADING_LULL_NS : LOADING_READ_NS), 1);
 
-	s->loads = now->reads >= before->reads + least && (!has_input(now) || (s->loads && !has_input(before)));
+	s->loads = now->reads >= before->reads + least && !(has_input(now) && has_input(before));
 	s->loaded_long |= s->loads && tracked_age_us(t) > LOADING_LONG_US;
 }
 

@@ -119,6 +119,8 @@ static void modules_are_many_reads_without_an_input(void **state)
 static void a_reader_of_one_file_loads_nothing(void **state)
 {
 	begins('a');
+	at_home(10, 300, true); /* that may yet be a module */
+	assert_true(start_goes_on(&run));
 	at_home(10, 300, true);
 	assert_false(start_goes_on(&run));
 	at_home(10, 30, false);
