@@ -98,7 +98,7 @@ static void guest_reads(struct agent_clock *c)
 {
 	const int64_t at[8] = {[CLOCK_REALTIME] = c->real, [CLOCK_MONOTONIC] = c->mono, [CLOCK_BOOTTIME] = c->boot};
 
-	if (!c->counter || !c->page || c->unread)
+	if (!c->counter || !c->page || (c->unread && !c->watch_tick))
 		return;
 	c->page->tick = c->tick;
 	c->page->mult = c->mult;
@@ -107,6 +107,7 @@ static void guest_reads(struct agent_clock *c)
 		c->page->at[i].nsec = (uint64_t)at[i] % NSEC_PER_SEC;
 	}
 	c->page->at[CLOCK_REALTIME_COARSE].sec = (uint64_t)c->second;
+	c->page->at[VDSO_UNTIL].sec = c->unread ? c->watch_tick : 0;
 	__atomic_store_n(&c->page->seq, ++c->seq, __ATOMIC_RELEASE);
 }
 
@@ -244,13 +245,27 @@ int64_t agent_clock_now(const struct agent *a, clockid_t id)
 void agent_clock_watch(struct agent *a)
 {
 	a->clock->unread = true;
+	a->clock->watch_tick = 0;
 	guest_asks(a->clock);
+}
+
+void agent_clock_watch_from(struct agent *a, uint64_t ns)
+{
+	struct agent_clock *c = a->clock;
+	uint64_t tick = now_tick(c), now = clock_mono_ns();
+
+	agent_clock_watch(a);
+	if (!c->counter || ns <= now)
+		return;
+	c->watch_tick = tick + (uint64_t)(((unsigned __int128)(ns - now) << 32) / c->mult);
+	guest_reads(c);
 }
 
 static void end_watch(struct agent_clock *c)
 {
 	if (!c->unread)
 		return;
+	guest_asks(c);
 	c->unread = false;
 	guest_reads(c);
 }

@@ -23,7 +23,8 @@ struct agent_clock {
 	int64_t second; /* what time(2) has last given at home */
 	struct vdso_clock *page; /* shared with the guest; never read */
 	uint64_t seq;
-	bool unread; /* since agent_clock_watch() */
+	bool unread; /* since the watch began */
+	uint64_t watch_tick; /* when it begins; 0: at once */
 };
 
 void agent_clock_init(struct agent *a);
@@ -32,6 +33,7 @@ void agent_clock_sample(struct agent *a, uint64_t mono, uint64_t real, uint64_t 
 void agent_clock_heard(struct agent *a, uint64_t mono);
 /* The guest has to ask us for its next reading. */
 void agent_clock_watch(struct agent *a);
+void agent_clock_watch_from(struct agent *a, uint64_t ns); /* only for one after that time of ours */
 /* Answers clock_gettime or gettimeofday; -ENOSYS when the clock is not ours to answer. */
 int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64_t *ret) _must_check_;
 /* Answers time(2) within the second that home has last given for it; else -ENOSYS. */

@@ -6,10 +6,12 @@
  * guest may have learned or done anything else, or a clock could show it to be older than HOLDS_NS (moment.c).
  *
  * While the guest is quick, the next part is on its way. That is of a later moment, so the guest never goes back from
- * it. A window shows a part until the agent hears anything: a call, which a clock's reading is too, or a message.
+ * it. A window shows a part until the agent hears anything: a message, a call, or a reading of a clock that
+ * would show the part to be too old.
  */
 #include "lent.h"
 #include "calls.h"
+#include "clock.h"
 #include "family.h"
 #include "link.h"
 #include "memory.h"
@@ -55,6 +57,7 @@ static void open_window(struct agent *a, const struct seccomp_notif *req, struct
 
 	if (a->threads_n > 1)
 		return;
+	agent_clock_watch_from(a, s->now.asked_ns + HOLDS_NS); /* Python reads it for each buffer */
 	s->with_position = f->has_position && f->position >= v.begin && f->position <= v.end;
 	if (!(s->with_position ? window_show(a, req, &v, f->position) : window_show_placed(a, req, &v)))
 		return;
@@ -108,7 +111,7 @@ static void note_speed(struct agent *a, uint64_t at)
 	struct scan *s = &a->files->scan;
 	uint64_t took = clock_mono_ns() - s->entered_ns;
 
-	if (!moment_is_recent(a, 3 * (int64_t)took, HOLDS_NS))
+	if (!is_recent(a, &s->now) || !moment_is_recent(a, 3 * (int64_t)took, HOLDS_NS))
 		s->quick = 0;
 	else if (at >= s->now.at + s->now.bytes && s->now.bytes > PART_MOST / 2)
 		s->quick = MIN(s->quick + 1, QUICK_MOST);

@@ -14,6 +14,7 @@
 #define SEC 32
 #define NSEC 40
 #define TOLD (SEC + 5 * 16) /* the pair of CLOCK_REALTIME_COARSE */
+#define UNTIL (SEC + 2 * 16) /* VDSO_UNTIL */
 #define CLOCK_SHIFT 4 /* bytes of one clock's pair */
 #define SECOND 1000000000
 
@@ -34,6 +35,10 @@ vdso_stub:
 	rdtsc
 	shl	$32, %rdx
 	or	%rdx, %rax
+	mov	UNTIL(%r8), %rcx
+	dec	%rcx
+	cmp	%rcx, %rax
+	ja	\slow
 	xor	%ecx, %ecx
 	sub	TICK(%r8), %rax
 	cmovc	%rcx, %rax	/* counters of two processors may differ by a hair */

@@ -25,6 +25,7 @@ struct vdso_clock {
 	struct {
 		uint64_t sec, nsec;
 	} at[8]; /* by clockid_t: REALTIME, MONOTONIC, BOOTTIME; REALTIME_COARSE has what time() last gave at home */
+#define VDSO_UNTIL 2 /* no clock's: from at[VDSO_UNTIL].sec of the counter on, the numbers do not count; 0: never */
 #define VDSO_POINTS 246 /* that the page has room for */
 	/* For the kernel to read: points in time until which threads wait (src/guest/futex_realtime.c). */
 	struct {

@@ -161,6 +161,7 @@ static void stand_still(struct vdso_clock *k)
 		k->at[i].sec = 1000 + i;
 		k->at[i].nsec = 7654321 + i;
 	}
+	k->at[VDSO_UNTIL].sec = 0;
 }
 
 static void test_stub_reads(void **state)
@@ -364,13 +365,19 @@ static void test_stub_place(void **state)
 			assert_true(walk(pid, &s, s.copy.entry[VDSO_GETRANDOM], at + 64, 8, never) > 4);
 		assert_true(fast == (result[0] == 1002 && result[1] == 7654));
 	}
-	/* Numbers that change while they are read are not used. */
+	/* Numbers whose time is over are not used. */
 	s.clock->seq = 2;
-	for (unsigned change = 1, slow = 0; change <= 30; change++) {
+	for (int over = 1; over >= 0; over--) {
+		s.clock->at[VDSO_UNTIL].sec = over ? 1 : UINT64_MAX;
+		(void)walk(pid, &s, s.copy.entry[VDSO_GETTIME], CLOCK_REALTIME, at, never);
+		assert_true(over == (result[0] != 1002));
+	}
+	/* Numbers that change while they are read are not used. */
+	for (unsigned change = 1, slow = 0; change <= 34; change++) {
 		(void)walk(pid, &s, s.copy.entry[VDSO_GETTIME], CLOCK_REALTIME, at, change);
 		slow += result[0] != 1002;
-		/* The 10th instruction reads seq for the first time, the 24th again. */
-		assert_int_equal(slow, change < 10 ? 0 : change < 24 ? change - 9 : 14);
+		/* The 10th instruction reads seq for the first time, the 28th again. */
+		assert_int_equal(slow, change < 10 ? 0 : change < 28 ? change - 9 : 18);
 	}
 	assert_int_equal(kill(pid, SIGKILL), 0);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
