@@ -11,7 +11,7 @@
  * On a loose file system the host is another client. Home flushes the file before it offers it, and asks the server
  * anew when it has it back; it offers none that the process has locked, mapped or opened twice.
  */
-#include "direct.h"
+#include "direct_table.h"
 #include "deputy.h"
 #include "files.h"
 #include "late_errors.h"
@@ -20,26 +20,19 @@
 #include "room.h"
 #include "temporary.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/kcmp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
-#include <sys/resource.h>
 #include <sys/syscall.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
 #include "../base/fault.h"
-#include "../base/file.h"
 #include "../base/sock.h"
-#include "../wire/direct.h"
 
 #define FIRST 2 /* calls by which it is looked what a descriptor stands for: one before files.c does */
 #define SELDOM 65536
@@ -48,53 +41,6 @@
 #define TEMPORARY_SMALL (4U << 20) /* so much of a temporary file is sent at once */
 #define TRIP_BYTES (32U << 10) /* and so much more for each call that it has cost, in whose time that travels */
 #define WORTH_NS (2 * NSEC_PER_MSEC) /* a file that was away so long is offered again at once */
-
-struct direct_file {
-	uint32_t id;
-	enum direct_kind kind;
-	int own; /* our descriptor of the same open file; that of a temporary one has a lease */
-	int spare; /* temporary.h */
-	int numbers[DIRECT_NUMBERS]; /* the process's */
-	size_t numbers_n;
-	int flags;
-	struct stat st;
-	bool recalled;
-	uint64_t since_ns;
-};
-
-/* What is known of a descriptor. */
-struct direct_number {
-	enum {
-		NUMBER_OLD, /* other processes may have the open file */
-		NUMBER_SINGLE, /* it was opened while the process was away, and nobody has got it since */
-		NUMBER_DOUBLED, /* likewise, but other descriptors of the process may have it */
-	} has;
-	unsigned uses, enough; /* calls at home; by so many it is looked at. 0: FIRST */
-};
-
-/* The present host, or the one that the process is to move to. */
-struct direct_host {
-	const struct link *link; /* NULL: it opens no files */
-	bool same_kernel;
-	struct {
-		unsigned refused, skip; /* so often in a row it did not find the file; so many are not offered now */
-	} disks[16]; /* by device */
-};
-
-struct direct {
-	bool allowed; /* [files] direct */
-	char loose[2049]; /* the directories that it names */
-	bool fuse_as_nfs; /* for tests on a kernel without NFS */
-	struct direct_host hosts[2];
-	struct direct_file v[DIRECT_FILES];
-	size_t n;
-	uint32_t last;
-	struct direct_number numbers[SYSC_DIRECT_FDS];
-	uint64_t spread_ns; /* when the last call began that may have given descriptors to others */
-	unsigned passed; /* writes that might have been ahead, were it not for direct files */
-	bool wants_stop; /* of a deputy, for tracee_hold_end() */
-	bool wants_turn; /* the files that are written ahead are on their way back */
-};
 
 struct direct *direct_new(void)
 {
@@ -120,7 +66,7 @@ void direct_forget(struct shepherd *s)
 	temporary_forget(s);
 }
 
-static struct direct_host *find_host(const struct shepherd *s, const struct link *link)
+struct direct_host *direct_find_host(const struct shepherd *s, const struct link *link)
 {
 	for (size_t i = 0; link && i < ARRAY_SIZE(s->direct->hosts); i++) {
 		if (s->direct->hosts[i].link == link)
@@ -131,8 +77,8 @@ static struct direct_host *find_host(const struct shepherd *s, const struct link
 
 void direct_hello(struct shepherd *s, const struct link *link, const uint8_t *boot)
 {
-	struct direct_host *hosts = s->direct->hosts, *next = &hosts[find_host(s, s->link) == hosts];
-	struct direct_host *earlier = find_host(s, link); /* a link that lay at the same address */
+	struct direct_host *hosts = s->direct->hosts, *next = &hosts[direct_find_host(s, s->link) == hosts];
+	struct direct_host *earlier = direct_find_host(s, link); /* a link that lay at the same address */
 	char ours[DIRECT_BOOT + 1];
 
 	if (earlier)
@@ -150,7 +96,7 @@ static struct direct_file *find_by_id(struct direct *all, uint32_t id)
 	return NULL;
 }
 
-static bool is_direct(const struct direct *all, int fd)
+bool direct_has_number(const struct direct *all, int fd)
 {
 	for (size_t i = 0; i < all->n; i++) {
 		for (size_t k = 0; k < all->v[i].numbers_n; k++) {
@@ -203,136 +149,6 @@ static int recall_file(struct shepherd *s, struct direct_file *f)
 	return again ? 0 : wire_direct_recall_encode(&(struct wire_direct_recall){.file = f->id}, link_out(s->link));
 }
 
-/* ---- which files ----------------------------------------------------------------------------------------------- */
-
-static bool is_named_loose(const struct direct *all, const char *path)
-{
-	size_t n;
-
-	for (const char *dir = all->loose; *dir; dir += n + !!dir[n]) {
-		n = strcspn(dir, " ");
-		if (n && strncmp(path, dir, n) == 0 && (path[n] == '/' || dir[n - 1] == '/'))
-			return true;
-	}
-	return false;
-}
-
-static bool host_may_write(const struct shepherd *s, const struct direct_file *f, uint64_t type)
-{
-	struct rlimit limit;
-
-	if (!direct_may_write(type) && !(s->direct->fuse_as_nfs && direct_kind_of(type) == DIRECT_LOOSE))
-		return false;
-	return !(f->st.st_mode & (S_ISUID | S_ISGID)) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
-	       limit.rlim_cur == RLIM_INFINITY;
-}
-
-static enum direct_kind kind_of(const struct shepherd *s, const struct direct_file *f, uint64_t type)
-{
-	enum direct_kind kind = direct_kind_of(type);
-
-	if (kind == DIRECT_NONE || ((f->flags & O_ACCMODE) != O_RDONLY && !host_may_write(s, f, type)))
-		return DIRECT_NONE;
-	if (!f->st.st_nlink)
-		return kind == DIRECT_LOCAL && (f->flags & (O_ACCMODE | O_APPEND)) == O_RDWR ? DIRECT_TEMPORARY
-											     : DIRECT_NONE;
-	if (kind == DIRECT_LOCAL)
-		return find_host(s, s->link)->same_kernel ? kind : DIRECT_NONE;
-	/* Two clients would write behind the same end. */
-	return kind == DIRECT_LOOSE && (!s->direct->loose[0] || (f->flags & O_APPEND)) ? DIRECT_NONE : kind;
-}
-
-/* Fills in all that one look at the open file tells. False: it is not for a host. */
-static bool look_at_file(struct shepherd *s, int fd, struct direct_file *f)
-{
-	_cleanup_close_ int process = pidfd_open(s->pid, 0);
-	struct statfs fs;
-
-	f->own = process < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, process, fd, 0);
-	f->flags = fcntl(f->own, F_GETFL);
-	if (f->flags < 0 || (f->flags & (O_PATH | O_DIRECT | O_ASYNC)) || fstat(f->own, &f->st) < 0 ||
-	    !S_ISREG(f->st.st_mode) || fstatfs(f->own, &fs) < 0)
-		return false;
-	f->kind = kind_of(s, f, (uint64_t)fs.f_type);
-	return f->kind != DIRECT_NONE;
-}
-
-bool direct_may_follow(struct shepherd *s, int fd)
-{
-	struct direct_file f = {.own = -1};
-	bool may = s->direct->allowed && find_host(s, s->link) && look_at_file(s, fd, &f);
-
-	cleanup_closep(&f.own);
-	return may;
-}
-
-/* The process's descriptors of the same open file. False: too many, or on a loose file system another open file. */
-static bool find_numbers(const struct shepherd *s, int fd, struct direct_file *f)
-{
-	_cleanup_closedir_ DIR *dir = NULL;
-	const struct dirent *e;
-	struct stat st;
-	char path[40];
-
-	f->numbers[f->numbers_n++] = fd;
-	if (s->direct->numbers[fd].has == NUMBER_SINGLE && f->kind != DIRECT_LOOSE)
-		return true;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", s->pid);
-	dir = opendir(path);
-	while (dir && (e = readdir(dir))) {
-		long other = strtol(e->d_name, NULL, 10), r;
-
-		if (e->d_name[0] == '.' || other == fd)
-			continue;
-		r = syscall(SYS_kcmp, s->pid, s->pid, KCMP_FILE, (unsigned long)fd, other);
-		if (r < 0 || (r == 0 && (other >= SYSC_DIRECT_FDS || f->numbers_n == DIRECT_NUMBERS)))
-			return false;
-		if (r == 0)
-			f->numbers[f->numbers_n++] = (int)other;
-		else if (f->kind == DIRECT_LOOSE && fstatat(dirfd(dir), e->d_name, &st, 0) == 0 &&
-			 st.st_ino == f->st.st_ino && st.st_dev == f->st.st_dev)
-			return false;
-	}
-	return dir;
-}
-
-/* By its number alone: Btrfs tells another device in /proc/PID/maps than to stat(). */
-static bool may_be_mapped(const struct shepherd *s, const struct stat *st)
-{
-	for (size_t i = 0; i < s->maps.files_n; i++) {
-		if (s->maps.files[i].ino == st->st_ino)
-			return true;
-	}
-	return false;
-}
-
-/* False: it has a lease, which the host's open() would break, or a lock that stands for a flush. */
-static bool read_position(const struct shepherd *s, const struct direct_file *f, uint64_t *ret)
-{
-	char path[60], text[1024];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, f->numbers[0]);
-	if (file_read_small(path, text, sizeof(text)) < 5 || strncmp(text, "pos:", 4) != 0)
-		return false;
-	*ret = strtoull(text + 4, NULL, 10);
-	return !strstr(text, "lock:") || (f->kind != DIRECT_LOOSE && fcntl(f->own, F_GETLEASE) == F_UNLCK);
-}
-
-static bool is_free(struct shepherd *s, int fd, struct direct_file *f)
-{
-	if (!find_numbers(s, fd, f))
-		return false;
-	for (size_t i = 0; i < f->numbers_n; i++) {
-		if (files_is_lent(s, f->numbers[i]) || is_direct(s->direct, f->numbers[i]))
-			return false;
-	}
-	if ((f->kind == DIRECT_LOOSE || f->kind == DIRECT_TEMPORARY) && may_be_mapped(s, &f->st))
-		return false;
-	/* Of an old temporary file another process may have a mapping and no descriptor. */
-	return s->direct->numbers[fd].has != NUMBER_OLD ||
-	       (f->kind != DIRECT_TEMPORARY && files_nobody_else_has(s, fd));
-}
-
 /* ---- offering -------------------------------------------------------------------------------------------------- */
 
 static int send_offer(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m)
@@ -381,7 +197,7 @@ static int offer_named(struct deputy *d, struct direct_file *f, struct wire_dire
 
 	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", f->own);
 	n = readlink(link, path, sizeof(path) - 1);
-	if (n <= 0 || (f->kind == DIRECT_LOOSE && (!is_named_loose(s->direct, path) || fsync(f->own) < 0)) ||
+	if (n <= 0 || (f->kind == DIRECT_LOOSE && (!direct_is_named_loose(s->direct, path) || fsync(f->own) < 0)) ||
 	    direct_id_read(&id, f->own, s->pid) < 0)
 		return 0;
 	m->id = (struct wire_bytes){(void *)&id, sizeof(id)};
@@ -427,13 +243,13 @@ static int offer_file(struct deputy *d, int fd, struct direct_file *f, unsigned 
 	unsigned *skip;
 	int r;
 
-	if (s->direct->n == DIRECT_FILES || !look_at_file(s, fd, f))
+	if (s->direct->n == DIRECT_FILES || !direct_look_at(s, fd, f))
 		return 0;
 	if (f->kind == DIRECT_TEMPORARY
 		? !trips
 		: (f->flags & O_ACCMODE) == O_RDONLY && f->st.st_size <= SMALL && trips <= FIRST)
 		return 0;
-	skip = &find_host(s, s->link)->disks[f->st.st_dev % ARRAY_SIZE(s->direct->hosts->disks)].skip;
+	skip = &direct_find_host(s, s->link)->disks[f->st.st_dev % ARRAY_SIZE(s->direct->hosts->disks)].skip;
 	if (*skip) {
 		--*skip;
 		return 0;
@@ -450,7 +266,7 @@ static int offer_file(struct deputy *d, int fd, struct direct_file *f, unsigned 
 		look_again(s->direct, fd, trips);
 		return 1;
 	}
-	if (!is_free(s, fd, f) || !read_position(s, f, &m.position))
+	if (!direct_is_free(s, fd, f) || !direct_read_position(s, f, &m.position))
 		return 0;
 	return f->kind == DIRECT_TEMPORARY ? offer_temporary(d, f, &m, trips) : offer_named(d, f, &m);
 }
@@ -475,7 +291,7 @@ static int note_use(struct deputy *d, int fd, bool writes)
 	unsigned trips = of->enough ? of->enough : FIRST;
 	int r = 0;
 
-	if (is_direct(all, fd))
+	if (direct_has_number(all, fd))
 		return 1;
 	if (++of->uses >= trips) {
 		of->uses = 0;
@@ -524,7 +340,7 @@ int direct_offer(struct deputy *d, int64_t ret)
 	const struct wire_call *m = &d->call.m;
 	struct shepherd *s = d->s;
 	struct direct *all = s->direct;
-	bool able = all->allowed && !s->shares && !shepherd_moves(s) && find_host(s, s->link), writes = false;
+	bool able = all->allowed && !s->shares && !shepherd_moves(s) && direct_find_host(s, s->link), writes = false;
 
 	if (all->wants_stop)
 		(void)hold_end(d);
@@ -562,7 +378,7 @@ int direct_offer(struct deputy *d, int64_t ret)
 	case SYS_pread64:
 		if (able && (uint32_t)m->args[0] < SYSC_DIRECT_FDS)
 			return note_use(d, (int)m->args[0], writes);
-		return is_direct(all, (int)m->args[0]) || (writes && any_may_overtake(all));
+		return direct_has_number(all, (int)m->args[0]) || (writes && any_may_overtake(all));
 	default:
 		return 0;
 	}
@@ -659,7 +475,7 @@ static int take_back_used(struct shepherd *s, struct direct_file *f, const struc
 /* A file system that the host does not have is offered less and less often. */
 static void note_answer(struct shepherd *s, const struct direct_file *f, enum direct_how how)
 {
-	struct direct_host *host = find_host(s, s->link);
+	struct direct_host *host = direct_find_host(s, s->link);
 	size_t i = f->st.st_dev % ARRAY_SIZE(host->disks);
 
 	if (!host || how == DIRECT_NOT_NOW)
