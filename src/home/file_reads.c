@@ -204,10 +204,12 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 		return 0;
 	if (type == S_IFIFO)
 		pipe_reads_add(s, fd, got);
-	r = type == S_IFREG ? writes_offer_for_scans(d, fd) : 0;
+	if (type != S_IFREG)
+		return 0;
+	r = writes_offer_for_scans(d, fd);
 	if (r != 0)
 		return r < 0 ? r : 0;
-	return type == S_IFREG ? lend_old(d, fd, single) : 0;
+	return lend_old(d, fd, single);
 }
 
 /* By the guest's own open file, so that the kernel sets the access time as it would have. */
