@@ -31,7 +31,7 @@ struct guest_file {
 		uint64_t heard_ns; /* 0: it is neither a pipe nor a terminal */
 	} pipe;
 	uint64_t position, told; /* of the descriptor; as home has it */
-	bool has_position; /* they count, although it is written: file_positions.c */
+	bool has_position; /* of a written file: these two are valid (file_positions.c) */
 	bool written; /* writes are answered, and scans; the rest is of files that are only read, but for the ring: */
 	bool begun; /* the guest has read from it */
 	bool window; /* one is open: the guest may be beyond that position */

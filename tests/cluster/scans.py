@@ -102,6 +102,7 @@ def shared_position(y: Yard) -> None:
 
 
 def threads(y: Yard) -> None:
+    """A thread needs few trips, too. Several that read at once get the right pages, and by read() each page once."""
     with guest(y) as g:
         fill(f'{g.dir}/f')
         fd = g('os.open("f", os.O_RDWR)')
@@ -113,7 +114,7 @@ def threads(y: Yard) -> None:
 
 
 def clock(y: Yard) -> None:
-    """The file always has a recent time. What the guest reads is never much older than its clock."""
+    """A counter in the file keeps rising. What the guest reads is never much older than its clock."""
     written = []
 
     def note_time() -> None:
