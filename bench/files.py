@@ -85,6 +85,16 @@ for i in range(10000):
 os.close(fd)
 print(zlib.crc32(open('records', 'rb').read()))
 '''
+ARRAYS = '''
+import os, random, zlib
+open('go').readline()
+for seed in range(4):
+    array = random.Random(seed).randbytes(64 << 20)
+    with open('array', 'w+b') as f, open(os.dup(f.fileno()), 'r+b') as same:  # as NumPy does
+        same.write(array)
+        same.seek(0)
+        print(zlib.crc32(same.read()))
+'''
 FILTERED = 'under a filter that allows all'  # at home: no direct file can be faster
 # name: (argv, goal)
 PROGRAMS = {
@@ -110,6 +120,7 @@ PROGRAMS = {
     'python3 writing a zip archive': (['python3', '-c', ARCHIVE], None),
     'python3 with a temporary file': (['python3', '-c', TEMPORARY], 1.25),
     'python3 writing records': (['python3', '-c', RECORDS], None),
+    'python3 saving and loading arrays': (['python3', '-c', ARRAYS], None),
     'python3 searching a mapped file': (['python3', '-c', MAPPED], None),
 }
 

@@ -376,6 +376,13 @@ bool file_leases_tell_all(int fd)
 					 fs.f_type == BTRFS_SUPER_MAGIC || (fs.f_type == TMPFS_MAGIC && fs.f_blocks));
 }
 
+bool file_is_in_memory(int fd)
+{
+	struct statfs fs;
+
+	return fstatfs(fd, &fs) == 0 && fs.f_type == TMPFS_MAGIC;
+}
+
 bool file_access_is_due(int64_t accessed_s, int64_t modified_s, int64_t changed_s)
 {
 	return accessed_s <= modified_s || accessed_s <= changed_s || accessed_s <= time(NULL) - 24L * 3600 + 60;

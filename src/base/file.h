@@ -70,6 +70,7 @@ int file_find_program(const char *name, char *buf, size_t cap) _must_check_;
 /* Do leases on this file's file system tell of all writers? On overlayfs a file can be mapped for writing behind one,
  * and by FUSE it can be written from behind. */
 bool file_leases_tell_all(int fd);
+bool file_is_in_memory(int fd); /* on tmpfs */
 /* relatime, mount(8): may a read in the next minute change the access time of a file that has these times? */
 bool file_access_is_due(int64_t accessed_s, int64_t modified_s, int64_t changed_s);
 

@@ -19,6 +19,7 @@
 #include "files.h"
 #include "fixed.h"
 #include "link.h"
+#include "long_calls.h"
 #include "map.h"
 #include "mappings.h"
 #include "mask.h"
@@ -194,14 +195,12 @@ uint64_t agent_stack_pointer(const struct guest_thread *g)
 	return sp;
 }
 
-int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
+int agent_note_forwarded(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
-	struct wire_call m = {
-	    .nr = (uint16_t)req->data.nr, .seq = ++a->seq, .tid = g->image->tid, .signals = g->signals_seen};
-	int r;
+	uint64_t seq = ++a->seq;
+	int r = files_settle(a, (unsigned)req->data.nr, (const uint64_t *)req->data.args);
 
-	r = files_settle(a, m.nr, (const uint64_t *)req->data.args);
 	if (r == 0)
 		r = names_settle(a, req);
 	if (r < 0)
@@ -210,11 +209,23 @@ int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 		postcopy_finish(a);
 	g->call = (struct agent_call){.phase = CALL_AT_HOME,
 				      .id = req->id,
-				      .seq = m.seq,
+				      .seq = seq,
 				      .since_ns = clock_mono_ns(),
 				      .nr = (unsigned)req->data.nr};
-	for (int i = 0; i < 6; i++)
-		m.args[i] = g->call.args[i] = req->data.args[i];
+	memcpy(g->call.args, req->data.args, sizeof(g->call.args));
+	return 0;
+}
+
+int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
+{
+	struct agent *a = g->a;
+	struct wire_call m = {.nr = (uint16_t)req->data.nr, .tid = g->image->tid, .signals = g->signals_seen};
+	int r = agent_note_forwarded(g, req);
+
+	if (r < 0)
+		return r;
+	m.seq = g->call.seq;
+	memcpy(m.args, g->call.args, sizeof(m.args));
 	if (g->reissue.place == REISSUE_AT_HOME && g->reissue.nr == g->call.nr)
 		m.reissue = 1;
 	if (req->data.nr == SYS_sigaltstack) {
@@ -345,6 +356,9 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 	case SYSC_NOSYS:
 		return agent_answer(a, req->id, -ENOSYS, 0);
 	default:
+		r = long_call(g, req);
+		if (r != 0)
+			return r < 0 ? r : 0;
 		break;
 	}
 	r = agent_bring_home(a, g, reason_of(nr), nr, sysc_name(nr));
@@ -456,7 +470,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 {
 	struct agent *a = g->a;
 	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, a};
-	int64_t ret = m->ret;
+	int64_t ret = long_call_replied(g, m->ret);
 	int r;
 
 	/* Answers that waited behind memory say nothing of what calls cost here. */

@@ -22,6 +22,8 @@ int agent_answer(struct agent *a, uint64_t id, int64_t ret, uint32_t flags) _mus
 /* The thread has stopped: it gets the answer that an older kernel may have lost. -errno */
 int agent_answer_again(struct guest_thread *g) _must_check_;
 int agent_forward(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+/* The first half of that, for who sends another message than CALL: g->call is at home. */
+int agent_note_forwarded(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
 /* The stack pointer of a thread that waits in a call; 0: not known. */
 uint64_t agent_stack_pointer(const struct guest_thread *g);
 int agent_take_back(struct guest_thread *g, uint64_t id) _must_check_; /* the call is made again elsewhere */

@@ -169,34 +169,13 @@ int file_content(struct agent *a, const uint8_t *body, size_t n)
 	return 0;
 }
 
-/* Writes n bytes to where the read's bytes from `done` on belong. */
-static int scatter_bytes(struct agent *a, const struct places *p, uint64_t done, const uint8_t *from, uint64_t n)
-{
-	int r = 0;
-
-	for (size_t i = 0; r == 0 && n; i++) {
-		uint64_t len = p->v[i].iov_len, part;
-
-		if (done >= len) {
-			done -= len;
-			continue;
-		}
-		part = len - done < n ? len - done : n;
-		r = agent_mem_write(a, (uint64_t)(uintptr_t)p->v[i].iov_base + done, from, part);
-		from += part;
-		n -= part;
-		done = 0;
-	}
-	return r;
-}
-
 /* As much of a read as is here, from *done on. */
 static int copy_content(struct agent *a, const struct content *c, const struct places *p, uint64_t from, uint64_t want,
 			uint64_t *done)
 {
 	while (*done < want && from + *done >= c->begin && from + *done < c->end) {
 		struct iovec here = content_span(c, from + *done, MIN(from + want, c->end));
-		int r = scatter_bytes(a, p, *done, here.iov_base, here.iov_len);
+		int r = places_put(a, p, *done, here.iov_base, here.iov_len);
 
 		if (r < 0)
 			return r;
@@ -290,7 +269,7 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 	static struct places p;
 	int r;
 
-	if ((int64_t)from < 0 || !lent_get_places(a, req->data.args, t->vector, &p))
+	if ((int64_t)from < 0 || !places_of(a, req->data.args, t->vector, &p))
 		return 0;
 	r = p.bytes && !f->begun ? note_begun(a, f) : 0;
 	if (r < 0)

@@ -169,22 +169,16 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	static struct places p;
 	bool follows;
 	uint8_t *to;
-	int r = 0;
+	int r;
 
-	if ((t->at && f->pipe.heard_ns) || m.at > AT_MOST || !lent_get_places(a, req->data.args, t->vector, &p) ||
-	    !p.bytes || p.bytes > WRITE_MOST)
+	if ((t->at && f->pipe.heard_ns) || m.at > AT_MOST || !places_of(a, req->data.args, t->vector, &p) || !p.bytes ||
+	    p.bytes > WRITE_MOST)
 		return 0;
 	buf_clear(&a->segments);
 	to = buf_reserve(&a->segments, p.bytes);
-	if (!to)
-		return 0;
-	m.content = (struct wire_bytes){to, (uint32_t)p.bytes};
-	for (size_t i = 0; r == 0 && i < p.n; i++) {
-		r = agent_mem_read(a, (uint64_t)(uintptr_t)p.v[i].iov_base, to, p.v[i].iov_len);
-		to += p.v[i].iov_len;
-	}
-	if (r < 0)
+	if (!to || places_get(a, &p, 0, to, p.bytes) < 0)
 		return 0; /* home knows how much of it is written */
+	m.content = (struct wire_bytes){to, (uint32_t)p.bytes};
 	r = writes_end(a);
 	follows = !t->at || m.at == f->written_to;
 	if (r < 0 || p.bytes > room_behind(f, 0) || (r = put_written(a, f, &m)) < 0)

@@ -48,8 +48,6 @@
 #include "../syscalls/question.h"
 #include "../wire/ticket.h"
 
-#define READ_MOST 0x7ffff000ULL /* read(2) */
-
 #define FILES_MOST RINGS
 #define TICKET_NS NSEC_PER_SEC
 
@@ -246,21 +244,6 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 }
 
 /* ---- calls ----------------------------------------------------------------------------------------------------- */
-
-bool lent_get_places(struct agent *a, const __u64 args[6], bool vector, struct places *p)
-{
-	p->n = vector ? args[2] : 1;
-	p->bytes = 0;
-	p->v[0] = (struct iovec){(void *)(uintptr_t)args[1], args[2]};
-	if (vector && (!p->n || p->n > IOV_MAX || agent_mem_read(a, args[1], p->v, p->n * sizeof(p->v[0])) < 0))
-		return false;
-	for (size_t i = 0; i < p->n; i++) {
-		if (p->v[i].iov_len > READ_MOST - p->bytes)
-			return false;
-		p->bytes += p->v[i].iov_len;
-	}
-	return true;
-}
 
 bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes)
 {

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What files.c, file_*.c and pipe_reads.c share: the files and pipes that home has lent. */
+/* What files.c, file_*.c, long_calls.c and pipe_reads.c share: the files and pipes that home has lent. */
 #ifndef GODWIT_GUEST_LENT_H
 #define GODWIT_GUEST_LENT_H
-
-#include <limits.h>
 
 #include "content.h"
 #include "files.h"
 #include "moment.h"
 #include "pace.h"
+#include "places.h"
 #include "twins.h"
 
 #define AT_MOST (1ULL << 40) /* home judges a place beyond: a file of ext4 may end at 2 TiB */
@@ -83,6 +82,8 @@ struct files {
 	struct guest_file *writes; /* has the window for writing; NULL: none */
 	bool placed; /* it takes pwrite(), from that file's written_to on */
 	bool seeks; /* home takes FILE_SEEK */
+	bool long_calls; /* and LONG_CALL */
+	struct long_call *long_call; /* that is under way; NULL: none */
 	struct loop_watch *look; /* closes those for reading */
 	struct pace reading, writing; /* move them, and the one for writing */
 	uint64_t direct_bytes; /* read since files_direct_bytes() */
@@ -95,13 +96,6 @@ struct files {
 	struct scan scan;
 };
 
-/* Where a read puts what it gets, or a write takes it from. */
-struct places {
-	struct iovec v[IOV_MAX];
-	size_t n;
-	uint64_t bytes;
-};
-
 struct guest_file *lent_by_fd(const struct agent *a, int fd); /* NULL: there is none */
 struct guest_file *lent_by_id(const struct agent *a, uint32_t id);
 struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written);
@@ -109,7 +103,6 @@ struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written);
 bool lent_is_in_use(const struct agent *a, uint64_t seq, int fd, bool written);
 int lent_give_back(struct agent *a, struct guest_file *f) _must_check_; /* frees it */
 bool lent_look_soon(struct agent *a); /* at leases and open windows. False: out of memory */
-bool lent_get_places(struct agent *a, const __u64 args[6], bool vector, struct places *p); /* false: home's to judge */
 bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes); /* notes a pread(): is it one of a row? */
 void lent_note_speed(struct agent *a, uint64_t bytes, uint64_t ns); /* at which the guest reads */
 bool lent_is_undisturbed(const struct agent *a,

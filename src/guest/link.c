@@ -13,6 +13,7 @@
 #include "heartbeat.h"
 #include "jobctl.h"
 #include "leave.h"
+#include "long_calls.h"
 #include "look_ahead.h"
 #include "map.h"
 #include "names.h"
@@ -177,6 +178,7 @@ static const struct message urgent[] = {
     {WIRE_LINK_LASTS, AGENT_RECEIVING, AGENT_FROZEN, .body = note_lasts},
     {WIRE_NAMES_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = names_offered},
     {WIRE_SEEK_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = seeks_offered},
+    {WIRE_LONG_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = long_offered},
     {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},
     {WIRE_KILL, AGENT_IDLE, AGENT_FROZEN, .body = guest_has_left},
 };
@@ -190,6 +192,9 @@ static const struct message ordinary[] = {
     {WIRE_FILE_AHEAD, AGENT_RUNNING, AGENT_RUNNING, .body = file_ahead},
     {WIRE_FILE_POSITION, AGENT_RUNNING, AGENT_RUNNING, .body = file_position},
     {WIRE_FILE_NEW, AGENT_RUNNING, AGENT_RUNNING, .body = file_new},
+    {WIRE_LONG_REFUSED, AGENT_RUNNING, AGENT_RUNNING, .body = long_refused},
+    {WIRE_LONG_ASK, AGENT_RUNNING, AGENT_RUNNING, .body = long_asked},
+    {WIRE_LONG_PART, AGENT_RUNNING, AGENT_RUNNING, .body = long_part},
     {WIRE_PIPE_ROOM, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_room},
     {WIRE_PIPE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_content},
     {WIRE_FILE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, .body = file_content},

@@ -99,7 +99,7 @@ void call_continue_time(const struct deputy *d, struct user_regs_struct *regs)
 		REG_ARG3(regs) = ms_left(d->timed.end_ns);
 }
 
-static int send_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, struct wire_bytes segments)
+int call_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, struct wire_bytes segments)
 {
 	struct wire_reply m = {
 	    .seq = call->seq, .tid = call->tid, .ret = ret, .home_mono_ns = clock_mono_ns(), .segments = segments};
@@ -113,17 +113,15 @@ static int send_reply(struct shepherd *s, const struct wire_call *call, int64_t 
 int call_answer(struct deputy *d, int64_t ret)
 {
 	d->call.phase = CALL_NONE;
-	return send_reply(d->s, &d->call.m, ret, (struct wire_bytes){0});
+	return call_reply(d->s, &d->call.m, ret, (struct wire_bytes){0});
 }
 
-static void count_call(struct deputy *d)
+void call_count(struct shepherd *s, const struct wire_call *m)
 {
-	struct shepherd *s = d->s;
-
 	s->calls++;
-	s->bytes_in += d->call.m.segments.len;
-	if (d->call.m.nr < ARRAY_SIZE(s->counts))
-		s->counts[d->call.m.nr].forwarded++;
+	s->bytes_in += m->segments.len;
+	if (m->nr < ARRAY_SIZE(s->counts))
+		s->counts[m->nr].forwarded++;
 	s->status_due = true;
 	heartbeat_soon(s);
 }
@@ -409,7 +407,7 @@ int call_begin(struct shepherd *s, const uint8_t *body, size_t n)
 		deputy_lost(s, "fault point shep-call");
 	if (r < 0)
 		return r;
-	count_call(d);
+	call_count(s, &m);
 	if (m.nr == SYS_rt_sigaction)
 		signals_forget_action(s, m.args[0]);
 	if (m.nr == SYS_sigaltstack)
@@ -437,7 +435,7 @@ int call_refuse(struct shepherd *s, const uint8_t *body, size_t n)
 	/* A reissued call is still the one that the kernel's code belongs to. A call of no thread is that of a young
 	 * child that has ended, whose answer the agent would not expect. */
 	if (r == 0 && threads_find(s, (pid_t)m.tid))
-		r = send_reply(s, &m, -ERESTARTNOINTR_, (struct wire_bytes){0});
+		r = call_reply(s, &m, -ERESTARTNOINTR_, (struct wire_bytes){0});
 	return r;
 }
 
@@ -549,12 +547,12 @@ int call_finish(struct deputy *d, int64_t ret)
 		ret = -ERESTARTNOINTR_;
 	ret = late_errors_result(d, ret);
 	if (s->trace)
-		shepherd_say_trace(d, ret);
+		shepherd_say_call(s, &d->call.m, d->call.begun_ns, ret, out);
 	r = files_offer(d, ret);
 	if (r == 0)
 		r = names_tell(d, ret);
 	if (r == 0)
-		r = send_reply(d->s, &d->call.m, ret, out);
+		r = call_reply(d->s, &d->call.m, ret, out);
 	if (r < 0)
 		return r;
 	d->call.phase = CALL_NONE;

@@ -223,6 +223,11 @@ bool direct_is_single(const struct shepherd *s, int fd)
 	return (unsigned)fd < SYSC_DIRECT_FDS && s->direct->numbers[fd].has == NUMBER_SINGLE;
 }
 
+bool direct_is_own(const struct shepherd *s, int fd)
+{
+	return (unsigned)fd < SYSC_DIRECT_FDS && s->direct->numbers[fd].has != NUMBER_OLD;
+}
+
 bool direct_needs_stop(const struct shepherd *s)
 {
 	return s->direct->wants_stop || s->spares;

@@ -10,6 +10,7 @@ void direct_forget(struct shepherd *s); /* in the shepherd of a child: they are 
 /* The agent at the other end of this link knows direct files, and runs on that kernel; NULL: it knows none. */
 void direct_hello(struct shepherd *s, const struct link *link, const uint8_t *boot);
 bool direct_is_single(const struct shepherd *s, int fd); /* surely no other descriptor has that open file */
+bool direct_is_own(const struct shepherd *s, int fd); /* surely no other process has */
 bool direct_needs_stop(const struct shepherd *s); /* the next call is to be injected */
 void direct_before(struct deputy *d); /* its call is about to be made */
 /* It has made the call with this result, and its REPLY is next. 1: the descriptor is not to be lent in another way. */

@@ -158,9 +158,8 @@ static void say_executed(struct shepherd *s)
 	struct deputy *d = s->threads[0];
 	struct err e = {0};
 
-	buf_clear(&d->answer);
 	if (s->trace)
-		shepherd_say_trace(d, 0);
+		shepherd_say_call(s, &d->call.m, d->call.begun_ns, 0, (struct wire_bytes){0});
 	/* As it was not answered, it has not been made for the host but has brought the process home. */
 	s->counts[d->call.m.nr].forwarded--;
 	shepherd_want_home(s, REASON_EXEC, d->call.m.nr);

@@ -14,13 +14,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
@@ -31,7 +29,7 @@
 #define ROOM_LOOK (8ULL << 20) /* bytes written between two looks */
 
 /* An ordinary file, which nothing keeps from growing. */
-static bool may_be_ahead(const struct shepherd *s, int fd, struct stat *st)
+bool writes_cannot_fail(const struct shepherd *s, int fd, struct stat *st)
 {
 	struct rlimit limit;
 	int flags = fcntl(fd, F_GETFL);
@@ -46,11 +44,10 @@ static bool may_be_ahead(const struct shepherd *s, int fd, struct stat *st)
 static bool lend_written(struct shepherd *s, int fd, struct stat *ret)
 {
 	_cleanup_close_ int own = lent_same_file(s, fd);
-	struct statfs fs;
 
-	if (own < 0 || !may_be_ahead(s, own, ret) || fstatfs(own, &fs) < 0 ||
-	    !lent_add(s, (struct shepherd_file){
-			     .fd = fd, .own = own, .written = true, .in_memory = fs.f_type == TMPFS_MAGIC}))
+	if (own < 0 || !writes_cannot_fail(s, own, ret) ||
+	    !lent_add(
+		s, (struct shepherd_file){.fd = fd, .own = own, .written = true, .in_memory = file_is_in_memory(own)}))
 		return false;
 	(void)take_fd(&own);
 	return true;
@@ -168,7 +165,7 @@ int files_look_at_room(struct shepherd *s)
 	for (size_t i = 0; r == 0 && i < s->files->n; i++) {
 		struct shepherd_file *f = &s->files->v[i];
 
-		if (f->written && !f->recalled_ns && !may_be_ahead(s, f->own, &st))
+		if (f->written && !f->recalled_ns && !writes_cannot_fail(s, f->own, &st))
 			r = lent_recall(s, f);
 	}
 	return r;
@@ -186,25 +183,29 @@ int files_recall_ahead(struct shepherd *s)
 
 /* Pages of tmpfs count against the control group of whoever makes them, for as long as the file lives. So the deputy
  * makes those that we are about to write. While it moves, or if it fails, they count against ours. */
+int writes_make_pages(struct shepherd *s, int fd, uint64_t at, uint64_t bytes)
+{
+	int64_t v;
+	int r;
+	struct deputy *d = deputy_borrow(s, &r);
+
+	if (d)
+		r = tracee_syscall(&d->t, &v, SYS_fallocate, (uint64_t)fd, FALLOC_FL_KEEP_SIZE, at, bytes, 0, 0);
+	return r < 0 || !d ? r : deputy_give_back(d);
+}
+
 static int make_pages(struct shepherd *s, const struct shepherd_file *f, const struct wire_file_write *m)
 {
 	bool appends = fcntl(f->own, F_GETFL) & O_APPEND;
-	struct deputy *d;
 	struct stat st;
 	uint64_t at;
-	int64_t v;
-	int r;
 
 	if (shepherd_moves(s) || fstat(f->own, &st) < 0)
 		return 0;
 	at = appends ? (uint64_t)st.st_size : m->placed ? m->at : (uint64_t)lseek(f->own, 0, SEEK_CUR);
 	if (at == (uint64_t)st.st_size && at % IMAGE_PAGE && at % IMAGE_PAGE + m->content.len <= IMAGE_PAGE)
 		return 0;
-	d = deputy_borrow(s, &r);
-	if (d)
-		r = tracee_syscall(&d->t, &v, SYS_fallocate, (uint64_t)f->fd, FALLOC_FL_KEEP_SIZE, at, m->content.len,
-				   0, 0);
-	return r < 0 || !d ? r : deputy_give_back(d);
+	return writes_make_pages(s, f->fd, at, m->content.len);
 }
 
 /* All of it, or an error. */

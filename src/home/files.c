@@ -270,6 +270,7 @@ void files_forget(struct shepherd *s)
 	for (size_t i = 0; i < s->files->n; i++)
 		(void)close(s->files->v[i].own); /* the lease is our maker's */
 	pipe_reads_forget(s);
+	long_call_forget(s);
 	free(s->files->v);
 	free(s->files->owed);
 	*s->files = (struct files){.kept = s->files->kept, .passed = s->files->passed};

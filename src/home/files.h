@@ -29,5 +29,8 @@ int file_served(struct shepherd *s, const uint8_t *body, size_t n) _must_check_;
 int file_closed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_CLOSED */
 int file_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_ASK */
 int file_given_back(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_BACK */
+int long_called(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LONG_CALL */
+int long_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LONG_ASK */
+int long_part(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LONG_PART */
 
 #endif

@@ -150,7 +150,8 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, e
 	if (heartbeat_say_patience(s, link, *ret) < 0 ||
 	    (*ret >= HOST_KNOWS_GUARDS && wire_link_lasts_encode(&(struct wire_link_lasts){0}, link_out(link)) < 0) ||
 	    (*ret >= HOST_KNOWS_NAMES && wire_names_offer_encode(&(struct wire_names_offer){0}, link_out(link)) < 0) ||
-	    (*ret >= HOST_KNOWS_SEEKS && wire_seek_offer_encode(&(struct wire_seek_offer){0}, link_out(link)) < 0))
+	    (*ret >= HOST_KNOWS_SEEKS && wire_seek_offer_encode(&(struct wire_seek_offer){0}, link_out(link)) < 0) ||
+	    (*ret >= HOST_KNOWS_LONG && wire_long_offer_encode(&(struct wire_long_offer){0}, link_out(link)) < 0))
 		return err_set(e, -ENOMEM, "out of memory");
 	return host_may_have(s, *ret, e);
 }

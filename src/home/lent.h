@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What files.c, file_reads.c, file_writes.c, pipe_reads.c, owed.c and sharers.c share: what is lent to the host. */
+/* What files.c, file_*.c, long_calls.c, pipe_reads.c, owed.c and sharers.c share: what is lent to the host. */
 #ifndef GODWIT_HOME_LENT_H
 #define GODWIT_HOME_LENT_H
 
@@ -52,6 +52,7 @@ struct files {
 	struct shepherd_wanted wanted[16];
 	struct pipe_writes pipes;
 	struct pipe_reads *pipe_reads; /* NULL: it reads no pipe that suits */
+	struct long_call *long_call; /* that is under way; NULL: none */
 	bool passed; /* it has sent descriptors while it was away, which may not have been received yet */
 	uint64_t look_ns; /* not before then it is looked again who has a descriptor */
 };
@@ -73,11 +74,16 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got) _must_check_; /* one 
 void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
 
 /* file_writes.c */
+bool writes_cannot_fail(const struct shepherd *s, int own, struct stat *ret); /* nor differ from the deputy's */
+int writes_make_pages(struct shepherd *s, int fd, uint64_t at, uint64_t bytes) _must_check_; /* of a file on tmpfs */
 int writes_offer(struct deputy *d, int fd) _must_check_;
 int writes_offer_for_scans(struct deputy *d,
 			   int fd) _must_check_; /* of one that is open for writing. 1: it is offered */
 int writes_tell_position(struct deputy *d) _must_check_; /* behind a call that has succeeded */
 int writes_offer_new(struct deputy *d, int fd, uint64_t flags) _must_check_; /* at its open() */
+
+/* long_calls.c */
+void long_call_forget(struct shepherd *s);
 
 /* sharers.c */
 bool sharers_none(struct shepherd *s, int fd, bool duplicates);

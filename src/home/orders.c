@@ -172,16 +172,16 @@ void shepherd_say_status(struct shepherd *s)
 	s->status_due = false;
 }
 
-void shepherd_say_trace(struct deputy *d, int64_t ret)
+void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_t begun_ns, int64_t ret,
+		       struct wire_bytes answer)
 {
-	struct shepherd *s = d->s;
 	uint64_t now = clock_mono_ns();
 	char line[1000];
-	struct wire_helper_trace m = {.time_ns = clock_real_ns(), .us = (now - d->call.begun_ns) / NSEC_PER_USEC};
+	struct wire_helper_trace m = {.time_ns = clock_real_ns(), .us = (now - begun_ns) / NSEC_PER_USEC};
 	struct buf b;
 
-	sysc_decode(d->call.m.nr, d->call.m.args, d->call.m.segments.data, d->call.m.segments.len, ret,
-		    d->answer.len ? buf_head(&d->answer) : NULL, d->answer.len, line, sizeof(line));
+	sysc_decode(call->nr, call->args, call->segments.data, call->segments.len, ret, answer.data, answer.len, line,
+		    sizeof(line));
 	m.line = wire_str(line);
 	buf_init(&b, MESSAGE_MAX);
 	if (wire_helper_trace_encode(&m, &b) == 0)

@@ -10,7 +10,7 @@
 
 /* An iovec array of the greatest length the kernel takes, and the few others that such a call has. */
 #define SEG_COUNT_MAX 1064
-#define SEG_DATA_MAX (16u << 20) /* sum of all lengths; a call with more comes home */
+#define SEG_DATA_MAX (16u << 20) /* sum of all lengths; a call with more is a long one, or comes home */
 #define SEG_ALIGN 16u
 #define SEG_HEAD 24u /* bytes of a segment's header */
 #define SEG_FIX 8u /* bytes of a fix-up */

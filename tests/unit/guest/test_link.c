@@ -17,6 +17,7 @@
 #include "../../../src/guest/jobctl.h"
 #include "../../../src/guest/leave.h"
 #include "../../../src/guest/link.h"
+#include "../../../src/guest/long_calls.h"
 #include "../../../src/guest/look_ahead.h"
 #include "../../../src/guest/map.h"
 #include "../../../src/guest/names.h"
@@ -118,6 +119,10 @@ HANDLER(pipe_room, "room")
 HANDLER(file_ahead, "ahead")
 HANDLER(file_new, "ahead")
 HANDLER(file_position, "position")
+HANDLER(long_offered, "long offered")
+HANDLER(long_refused, "long refused")
+HANDLER(long_asked, "long asked")
+HANDLER(long_part, "long part")
 HANDLER(file_content, "content")
 HANDLER(file_recalled, "recalled")
 HANDLER(direct_offered, "direct offer")

@@ -98,7 +98,8 @@ void postcopy_forget(struct shepherd *s)
 {
 }
 
-void shepherd_say_trace(struct deputy *d, int64_t ret)
+void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_t begun_ns, int64_t ret,
+		       struct wire_bytes answer)
 {
 }
 
