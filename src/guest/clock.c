@@ -3,9 +3,9 @@
  * Home's clocks, without a round trip.
  * Promise: never ahead of home's true time, and CLOCK_MONOTONIC never steps back, also across moves (design: time),
  * whether the guest reads it by the vdso or by the call. Only a home that has slept sets it back.
- * Must not: answer clocks that only home knows (CPU time of the process; the raw, TAI and
- * coarse clocks, which differ from the others by what only home's kernel knows). time(2) reads a coarse clock, so home
- * has to say once for each second that it has begun.
+ * Must not: answer clocks that only home knows (CPU time of the process; the raw, TAI and coarse clocks, which
+ * differ from the others by what only home's kernel knows). time(2) reads a coarse clock, so home has to say once for
+ * each second that it has begun. It also says how to compute the coarse monotonic clock (src/home/coarse.c).
  *
  * Where this host's kernel trusts the processor's counter, so do we: the guest computes the time from it by the numbers
  * in its stub (src/image/x86_64/clock.S), and a call is answered from the same numbers, so that the two can be mixed.
@@ -20,6 +20,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
@@ -96,7 +97,11 @@ static void guest_asks(struct agent_clock *c)
 
 static void guest_reads(struct agent_clock *c)
 {
-	const int64_t at[8] = {[CLOCK_REALTIME] = c->real, [CLOCK_MONOTONIC] = c->mono, [CLOCK_BOOTTIME] = c->boot};
+	const int64_t at[8] = {[CLOCK_REALTIME] = c->real,
+			       [CLOCK_MONOTONIC] = c->mono,
+			       [VDSO_COARSE_LEAST] = c->coarse_least,
+			       [CLOCK_MONOTONIC_COARSE] = MAX(c->mono - c->coarse_lag, 0),
+			       [CLOCK_BOOTTIME] = c->boot};
 
 	if (!c->counter || !c->page || (c->unread && !c->watch_tick))
 		return;
@@ -227,6 +232,9 @@ static int read_clock(const struct agent *a, uint64_t id, int64_t *ret)
 	case CLOCK_MONOTONIC:
 		*ret = c->mono + ns;
 		return 0;
+	case CLOCK_MONOTONIC_COARSE:
+		*ret = MAX(c->mono + ns - c->coarse_lag, c->coarse_least);
+		return c->coarse_least ? 0 : -ENOSYS;
 	case CLOCK_BOOTTIME:
 		*ret = c->boot + ns;
 		return 0;
@@ -319,6 +327,23 @@ void agent_clock_told_second(struct agent *a, int64_t second)
 	guest_asks(c);
 	c->second = second;
 	guest_reads(c);
+}
+
+int agent_clock_coarse(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct agent_clock *c = a->clock;
+	struct wire_coarse_clock m;
+	int r = wire_coarse_clock_decode(&m, body, n);
+
+	a->news--; /* the REPLY that follows tells more */
+	if (r < 0 || !c->known)
+		return r;
+	agent_clock_heard(a, m.ns); /* the fine clock is never the earlier one */
+	guest_asks(c);
+	c->coarse_least = clamp_ns(m.ns);
+	c->coarse_lag = clamp_ns(m.lag_ns);
+	guest_reads(c);
+	return 0;
 }
 
 void agent_clock_heard(struct agent *a, uint64_t mono)

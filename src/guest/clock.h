@@ -21,6 +21,7 @@ struct agent_clock {
 	uint64_t tick, mult;
 	int64_t real, mono, boot; /* home's clocks at tick */
 	int64_t second; /* what time(2) has last given at home */
+	int64_t coarse_least, coarse_lag; /* as COARSE_CLOCK has them; 0: it has not come */
 	struct vdso_clock *page; /* shared with the guest; never read */
 	uint64_t seq;
 	bool unread; /* since the watch began */
@@ -34,6 +35,7 @@ void agent_clock_heard(struct agent *a, uint64_t mono);
 /* The guest has to ask us for its next reading. */
 void agent_clock_watch(struct agent *a);
 void agent_clock_watch_from(struct agent *a, uint64_t ns); /* only for one after that time of ours */
+int agent_clock_coarse(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* COARSE_CLOCK */
 /* Answers clock_gettime or gettimeofday; -ENOSYS when the clock is not ours to answer. */
 int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64_t *ret) _must_check_;
 /* Answers time(2) within the second that home has last given for it; else -ENOSYS. */

@@ -18,6 +18,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -35,6 +37,11 @@ enum { CLOCK_PROF, CLOCK_VIRT, CLOCK_SCHED, CLOCK_FD };
 struct cpu_time {
 	struct image_cpu seen; /* of the guest's CPU time here, what b.head.used has already */
 	uint64_t looked_ns, ran_ns; /* when agent_cpu_starves() last looked, and what the guest had used by then */
+	struct { /* home's part of a clock */
+		uint64_t seq; /* of the call that has read it; 0: none has */
+		int id;
+		int64_t v[2];
+	} home;
 };
 
 struct cpu_time *agent_cpu_new(void)
@@ -241,6 +248,18 @@ static const struct image_cpu *used_by_clock(struct guest_thread *g, int id)
 	return !pid || pid == g->a->home_pid || pid == g->image->tid ? used_by_process(g->a) : NULL;
 }
 
+/* Home may answer two threads in another order than that of their readings. */
+static void note_home(struct guest_thread *g, int id, const int64_t v[2])
+{
+	struct cpu_time *t = g->a->cpu_time;
+	bool behind = v[0] != t->home.v[0] ? v[0] < t->home.v[0] : v[1] < t->home.v[1];
+
+	if (id != CLOCK_PROCESS_CPUTIME_ID || id != t->home.id || !behind)
+		memcpy(t->home.v, v, sizeof(t->home.v));
+	t->home.id = id;
+	t->home.seq = g->call.seq;
+}
+
 static int add_clock(struct guest_thread *g, int id, uint64_t at)
 {
 	const struct image_cpu *c = used_by_clock(g, id);
@@ -251,8 +270,36 @@ static int add_clock(struct guest_thread *g, int id, uint64_t at)
 		return 0;
 	if (agent_mem_read(g->a, at, v, sizeof(v)) < 0)
 		return -EFAULT;
+	if (!g->a->maker)
+		note_home(g, id, v);
 	add_ns(v, c->user + (which == CLOCK_VIRT ? 0 : c->sys), (int64_t)NSEC_PER_SEC);
 	return agent_mem_write(g->a, at, v, sizeof(v));
+}
+
+/* As user and system time together, but without a look into /proc. */
+static uint64_t all_of_process(const struct agent *a)
+{
+	const struct image_cpu *used = &a->b.head.used, *seen = &a->cpu_time->seen;
+
+	return used->user + used->sys + MAX(process_clock(a), seen->user + seen->sys) - seen->user - seen->sys;
+}
+
+/* Ruby reads the clock twice for each step of its garbage collector. */
+bool agent_cpu_clock(struct guest_thread *g, const uint64_t args[6], int64_t *ret)
+{
+	struct agent *a = g->a;
+	const struct image_cpu *c;
+	int id = (int)args[0];
+	int64_t v[2];
+
+	if (a->maker || !a->seq || a->cpu_time->home.seq != a->seq || g->call.seq != a->seq ||
+	    id != a->cpu_time->home.id || (id != CLOCK_PROCESS_CPUTIME_ID && id != CLOCK_THREAD_CPUTIME_ID))
+		return false;
+	memcpy(v, a->cpu_time->home.v, sizeof(v));
+	c = id == CLOCK_THREAD_CPUTIME_ID ? used_by_thread(g) : NULL;
+	add_ns(v, c ? c->user + c->sys : all_of_process(a), (int64_t)NSEC_PER_SEC);
+	*ret = agent_mem_write(a, args[1], v, sizeof(v)) < 0 ? -EFAULT : 0;
+	return true;
 }
 
 int agent_cpu_add(struct guest_thread *g)

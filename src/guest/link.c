@@ -6,6 +6,7 @@
 #include "link.h"
 #include "arrive.h"
 #include "calls.h"
+#include "clock.h"
 #include "direct.h"
 #include "file_pages.h"
 #include "files.h"
@@ -185,6 +186,7 @@ static const struct message urgent[] = {
 
 static const struct message ordinary[] = {
     {WIRE_REPLY, AGENT_RUNNING, AGENT_RUNNING, .body = agent_reply},
+    {WIRE_COARSE_CLOCK, AGENT_RUNNING, AGENT_RUNNING, .body = agent_clock_coarse},
     {WIRE_NAMES, AGENT_RUNNING, AGENT_RUNNING, .body = names_told},
     {WIRE_FILE_KEPT, AGENT_RUNNING, AGENT_RUNNING, .body = file_kept},
     {WIRE_FILE_DIRECT, AGENT_RUNNING, AGENT_RUNNING, .body = file_direct},

@@ -21,6 +21,7 @@
  */
 #include "calls.h"
 #include "buffers.h"
+#include "coarse.h"
 #include "deputy.h"
 #include "direct.h"
 #include "exec.h"
@@ -103,8 +104,10 @@ int call_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, st
 {
 	struct wire_reply m = {
 	    .seq = call->seq, .tid = call->tid, .ret = ret, .home_mono_ns = clock_mono_ns(), .segments = segments};
-	int r = wire_reply_encode(&m, link_out(s->link));
+	int r = coarse_tell(s, call);
 
+	if (r == 0)
+		r = wire_reply_encode(&m, link_out(s->link));
 	if (!s->children) /* their deputies want the processor */
 		loop_expect(s->loop, NEXT_CALL_NS);
 	return r < 0 ? r : shepherd_send(s);

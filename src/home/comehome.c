@@ -10,6 +10,7 @@
 #include "mappings.h"
 #include "retry.h"
 #include "calls.h"
+#include "coarse.h"
 #include "deputy.h"
 #include "files.h"
 #include "owed.h"
@@ -270,6 +271,7 @@ static int make_whole(struct shepherd *s, struct builder *b, struct err *e)
 		r = err_reason(e, REASON_PROTOCOL, -EPROTO, "the image has other threads than the process");
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = make_thread_whole(s->threads[i], b, e);
+	coarse_catch_up(s);
 	if (r == 0 && fault_point(FAULT_SHEP_REBUILT) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-rebuilt");
 	if (r < 0 && !e->code)

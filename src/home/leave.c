@@ -12,6 +12,7 @@
  */
 #include "leave.h"
 #include "alone.h"
+#include "coarse.h"
 #include "deputy.h"
 #include "direct.h"
 #include "freeze.h"
@@ -292,6 +293,7 @@ int shepherd_go(struct shepherd *s, struct link *link, struct err *e)
 	const uint8_t *body;
 	int r;
 
+	coarse_catch_up(s);
 	shepherd_clocks(&go.home_mono_ns, &go.home_real_ns, &go.home_boot_ns);
 	r = wire_go_encode(&go, link_out(link));
 	if (r == 0)

@@ -6,6 +6,7 @@
  * first byte of a peer. Must not: be started by hand.
  */
 #include "alone.h"
+#include "coarse.h"
 #include "direct.h"
 #include "files.h"
 #include "leases.h"
@@ -118,11 +119,11 @@ int shepherd_begin(struct shepherd *s)
 
 static bool make_parts(struct shepherd *s)
 {
-	return (s->alone = alone_new()) && (s->birth = calloc(1, sizeof(*s->birth))) && (s->direct = direct_new()) &&
-	       (s->ending = end_new()) && (s->files = files_new()) && (s->heartbeat = heartbeat_new()) &&
-	       (s->ignored = ignored_new()) && (s->leases = leases_new()) && (s->mailbox = mailbox_new()) &&
-	       (s->mappings = mappings_new()) && (s->maxrss = maxrss_new()) && (s->names = names_new()) &&
-	       (s->next_host = next_host_new()) && (s->orders = orders_new()) &&
+	return (s->alone = alone_new()) && (s->birth = calloc(1, sizeof(*s->birth))) && (s->coarse = coarse_new()) &&
+	       (s->direct = direct_new()) && (s->ending = end_new()) && (s->files = files_new()) &&
+	       (s->heartbeat = heartbeat_new()) && (s->ignored = ignored_new()) && (s->leases = leases_new()) &&
+	       (s->mailbox = mailbox_new()) && (s->mappings = mappings_new()) && (s->maxrss = maxrss_new()) &&
+	       (s->names = names_new()) && (s->next_host = next_host_new()) && (s->orders = orders_new()) &&
 	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
 	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) && (s->served = served_new()) &&
 	       (s->signals = signals_new()) && (s->terminal = terminal_new()) && (s->twins = twins_new(s->run_dir)) &&

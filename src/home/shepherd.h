@@ -54,6 +54,7 @@ enum host_knows {
 	HOST_KNOWS_SEEKS, /* SEEK_OFFER */
 	HOST_KNOWS_POSITIONS, /* FILE_POSITION */
 	HOST_KNOWS_LONG, /* LONG_OFFER */
+	HOST_KNOWS_COARSE, /* COARSE_CLOCK */
 	HOST_KNOWS__MAX
 };
 
@@ -108,6 +109,7 @@ struct shepherd {
 
 	struct alone *alone;
 	struct birth *birth;
+	struct coarse *coarse;
 	struct direct *direct;
 	struct ending *ending;
 	struct files *files;

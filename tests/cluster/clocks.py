@@ -8,7 +8,9 @@
 (d) a wait whose time only home knows ends in time, though the process moves all the while;
 (e) the first two once more where the processor's counter cannot be used and each reading is a call;
 (f) time() makes few trips, and is not ahead of the time that a file gets afterwards;
-(g) short sleeps of a program with threads make no trip.
+(g) short sleeps of a program with threads make no trip;
+(h) the coarse clock makes a trip only the first time. It is neither behind what home has shown before, nor ahead of what it shows afterwards;
+(i) CPU clocks make none while the deputy is idle, and agree with those that do.
 
   clocks.py [--seed N]      GODWIT_MOVES=N (150)
 """
@@ -112,6 +114,45 @@ c, other = ctypes.CDLL(None), threading.Thread(target=threading.Event().wait, da
             assert made == trips, f'{made} of 100 sleeps of {us} us go home, instead of {trips}'
 
 
+def coarse(y: Yard) -> None:
+    """(h)"""
+    text = '''
+import ctypes, os, sys, time
+c, ts = ctypes.CDLL(None), (ctypes.c_long * 2)()
+def coarse():
+    return time.clock_gettime_ns(6)
+def by_call():
+    return c.syscall(228, 6, ts) or ts[0] * 10 ** 9 + ts[1]
+def wrong(n, lag):
+    return [r for _ in range(n) for r in [(time.monotonic_ns() - lag, coarse(), by_call(), coarse(), time.monotonic_ns())] if list(r) != sorted(r)]
+'''
+    lag = round(2e9 * time.clock_getres(6))
+    with asked.Asked(y, [sys.executable, '-IS', '-c', text + asked.ANSWERS], 'home') as g:
+        for host in 'h1', 'h2':
+            g.move(host)
+            before = g.made_at_home()
+            wrong = g(f'coarse() and wrong(5000, {lag})')
+            trips = (g.made_at_home() - before)['clock_gettime']
+            assert not wrong and trips <= 1, (wrong[:3], trips)
+            readings = [(time.clock_gettime_ns(6), g('coarse()'), time.clock_gettime_ns(6), time.monotonic_ns() - lag) for _ in range(300)]
+            assert all(first <= its <= max(then, if_late) for first, its, then, if_late in readings), readings
+
+
+def cpu_clocks(y: Yard) -> None:
+    """(i)"""
+    text = '''
+import os, sys, time
+def readings(clock, n):
+    return [(i % 100 or os.getpriority(0, 0), sum(range(1000)), clock())[2] for i in range(n)]
+'''
+    with asked.Asked(y, [sys.executable, '-IS', '-c', text + asked.ANSWERS], 'h1') as g:
+        for clock in 'process_time_ns', 'thread_time_ns':
+            before = g.made_at_home()
+            seen = g(f'readings(time.{clock}, 3000)')
+            trips = (g.made_at_home() - before)['clock_gettime']
+            assert seen == sorted(seen) and seen[0] < seen[99] and trips == 30, (clock, trips)
+
+
 def places(y, want, hosts):
     """(c) hosts[i]: where it goes at boundary i."""
     p = promises.Program(['places'], boundaries=True)
@@ -183,10 +224,13 @@ def run(argv):
     waits(y)
     seconds(y)
     naps(y)
+    coarse(y)
+    cpu_clocks(y)
     promises.check_nothing_left(y)
     without_counter()
     y = promises.start_yard()
     reads(y, rng, MOVES // 5)
+    coarse(y)
     slow = kernel_entries(y)
     print(f'without the counter: {slow:.0f} waits', flush=True)
     promises.check_nothing_left(y)

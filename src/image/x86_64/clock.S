@@ -15,6 +15,8 @@
 #define NSEC 40
 #define TOLD (SEC + 5 * 16) /* the pair of CLOCK_REALTIME_COARSE */
 #define UNTIL (SEC + 2 * 16) /* VDSO_UNTIL */
+#define LEAST (SEC + 3 * 16) /* VDSO_COARSE_LEAST */
+#define COARSE 6 /* CLOCK_MONOTONIC_COARSE */
 #define CLOCK_SHIFT 4 /* bytes of one clock's pair */
 #define SECOND 1000000000
 
@@ -60,13 +62,26 @@ vdso_stub:
 .Lgettime:
 	cmp	$7, %edi
 	ja	.Lgettime_slow
-	mov	$0x83, %eax	/* REALTIME, MONOTONIC and BOOTTIME; the others only home knows */
+	mov	$0xc3, %eax	/* REALTIME, MONOTONIC, MONOTONIC_COARSE and BOOTTIME; the others only home knows */
 	bt	%edi, %eax
 	jnc	.Lgettime_slow
 	mov	%edi, %r9d
 	shl	$CLOCK_SHIFT, %r9d
 	read_clock .Lgettime_slow
-	mov	%r11, (%rsi)
+	cmp	$COARSE, %edi
+	jne	3f
+	mov	LEAST(%r8), %rcx
+	mov	LEAST+8(%r8), %rdx
+	cmp	SEQ(%r8), %r10
+	jne	.Lgettime_slow
+	test	%rcx, %rcx
+	jz	.Lgettime_slow
+	mov	%r11, %r9
+	cmp	%rdx, %rax
+	sbb	%rcx, %r9
+	cmovc	%rcx, %r11
+	cmovc	%rdx, %rax
+3:	mov	%r11, (%rsi)
 	mov	%rax, 8(%rsi)
 	xor	%eax, %eax
 	ret

@@ -24,7 +24,9 @@ struct vdso_clock {
 	uint64_t windows; /* no clock's: where the process has the table of its windows (detour.h); 0: it has none */
 	struct {
 		uint64_t sec, nsec;
-	} at[8]; /* by clockid_t: REALTIME, MONOTONIC, BOOTTIME; REALTIME_COARSE has what time() last gave at home */
+	} at[8]; /* by clockid_t: REALTIME, MONOTONIC, MONOTONIC_COARSE, BOOTTIME; REALTIME_COARSE has time()'s last at
+		    home */
+#define VDSO_COARSE_LEAST 3 /* no clock's: MONOTONIC_COARSE shows at least this; 0: only home knows that clock */
 #define VDSO_UNTIL 2 /* no clock's: from at[VDSO_UNTIL].sec of the counter on, the numbers do not count; 0: never */
 #define VDSO_POINTS 246 /* that the page has room for */
 	/* For the kernel to read: points in time until which threads wait (src/guest/futex_realtime.c). */

@@ -10,6 +10,7 @@
 
 #include "../../../src/guest/arrive.h"
 #include "../../../src/guest/calls.h"
+#include "../../../src/guest/clock.h"
 #include "../../../src/guest/direct.h"
 #include "../../../src/guest/file_pages.h"
 #include "../../../src/guest/files.h"
@@ -99,6 +100,7 @@ HANDLER(postcopy_reply, "page")
 HANDLER(twin_told, "twin")
 HANDLER(names_offered, "names offered")
 HANDLER(seeks_offered, "seeks offered")
+HANDLER(agent_clock_coarse, "coarse")
 HANDLER(names_told, "names")
 HANDLER(served_trace, "trace")
 HANDLER(signal_arrives, "signal")

@@ -372,6 +372,15 @@ static void test_stub_place(void **state)
 		(void)walk(pid, &s, s.copy.entry[VDSO_GETTIME], CLOCK_REALTIME, at, never);
 		assert_true(over == (result[0] != 1002));
 	}
+	/* The coarse clock is home's to read until it has a least value: {that, the clock, what it shows} */
+	for (const uint64_t *c = (const uint64_t[]){0, 5, 0, 4, 5, 5, 6, 5, 6, NS, 7, NS, 0, 0}; c[1]; c += 3) {
+		s.clock->at[VDSO_COARSE_LEAST].sec = c[0] ? 2 + c[0] / NS : 0;
+		s.clock->at[VDSO_COARSE_LEAST].nsec = c[0] % NS;
+		s.clock->at[CLOCK_MONOTONIC_COARSE].sec = 2;
+		s.clock->at[CLOCK_MONOTONIC_COARSE].nsec = c[1];
+		(void)walk(pid, &s, s.copy.entry[VDSO_GETTIME], CLOCK_MONOTONIC_COARSE, at, never);
+		assert_true(c[2] ? result[0] * NS + result[1] == 2 * NS + c[2] : result[0] > 3);
+	}
 	/* Numbers that change while they are read are not used. */
 	for (unsigned change = 1, slow = 0; change <= 34; change++) {
 		(void)walk(pid, &s, s.copy.entry[VDSO_GETTIME], CLOCK_REALTIME, at, change);
