@@ -24,6 +24,8 @@ static void round_(void)
 		must(syscall(SYS_sched_setattr, 0, attr, 0) == 0 && sched_getscheduler(0) == SCHED_BATCH);
 		must(syscall(SYS_sched_getattr, 0, attr, sizeof(attr), 0) == 0 && attr[1] == SCHED_BATCH);
 		must(sched_setscheduler(0, SCHED_OTHER, &one) == -1 && errno == EINVAL);
+		must(sched_setscheduler(0, SCHED_OTHER | SCHED_RESET_ON_FORK, &zero) == 0);
+		must(sched_getscheduler(0) == (SCHED_OTHER | SCHED_RESET_ON_FORK));
 		if (sched_setscheduler(0, SCHED_FIFO, &one) == 0) {
 			must(sched_getscheduler(0) == SCHED_FIFO);
 			burn_ms(1);
