@@ -95,6 +95,13 @@ for seed in range(4):
         same.seek(0)
         print(zlib.crc32(same.read()))
 '''
+LOOKUPS = '''
+import random, sqlite3
+open('go').readline()
+db, rng = sqlite3.connect('file:table.db?mode=ro', uri=True), random.Random(1)
+db.execute('begin')
+print(sum(db.execute('select b from t where rowid = ?', [rng.randrange(1, 1800000)]).fetchone()[0] for _ in range(200000)))
+'''
 FILTERED = 'under a filter that allows all'  # at home: no direct file can be faster
 # name: (argv, goal)
 PROGRAMS = {
@@ -116,6 +123,7 @@ PROGRAMS = {
     'sqlite3, insert and index': (['python3', '-c', SQLITE], 1.25),
     'sqlite3, queries': (['python3', '-c', QUERIES, 'rw'], None),
     'sqlite3, queries in read-only mode': (['python3', '-c', QUERIES, 'ro'], None),
+    'sqlite3, lookups in read-only mode': (['python3', '-c', LOOKUPS], None),
     'python3 reading a file that is open for writing': (['python3', '-c', UPDATABLE], None),
     'python3 writing a zip archive': (['python3', '-c', ARCHIVE], None),
     'python3 with a temporary file': (['python3', '-c', TEMPORARY], 1.25),

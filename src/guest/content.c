@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The part of a file that the host has: a ring that home fills at one end while the guest reads at the other.
+ * For a guest that jumps about in the file, the ring is as large as the file, and is filled from its beginning.
  * Promise: what is added never covers a byte between begin and end. Must not: know where the bytes come from.
  */
 #include "content.h"
@@ -22,6 +23,30 @@ void content_begin(struct content *c, uint64_t at)
 	c->ahead = AHEAD_FIRST;
 }
 
+void content_release(struct agent *a, const struct content *c)
+{
+	ring_release(a, c->ring, c->whole ? c->whole : RING_BYTES);
+}
+
+bool content_keep_all(struct agent *a, struct content *c, uint64_t size)
+{
+	uint8_t *ring = size <= RING_MOST ? ring_take(a, size) : NULL;
+
+	if (!ring)
+		return false;
+	content_release(a, c);
+	*c = (struct content){.ring = ring, .whole = size};
+	return true;
+}
+
+/* What is on its way holds up any other answer of home. */
+static uint64_t plan_whole(const struct content *c, uint64_t wanted)
+{
+	bool due = wanted + AHEAD_MOST / 2 > c->asked && c->asked - c->end < AHEAD_MOST / 2;
+
+	return due ? least(c->end + AHEAD_MOST, c->whole) : c->asked;
+}
+
 static uint64_t plan_until(const struct content *c, uint64_t wanted, uint64_t size)
 {
 	return least(least(wanted + c->ahead, c->begin + RING_BYTES), size);
@@ -31,6 +56,8 @@ uint64_t content_plan(struct content *c, uint64_t at, uint64_t want, uint64_t si
 {
 	uint64_t until;
 
+	if (c->whole)
+		return plan_whole(c, at + want);
 	if (at < c->begin || at > c->asked)
 		content_begin(c, at);
 	if (least(at, c->end) > c->begin + BEHIND)
@@ -49,7 +76,9 @@ uint64_t content_plan(struct content *c, uint64_t at, uint64_t want, uint64_t si
 
 struct iovec content_span(const struct content *c, uint64_t at, uint64_t until)
 {
-	return (struct iovec){c->ring + at % RING_BYTES, least(until - at, RING_BYTES - at % RING_BYTES)};
+	uint64_t place = at & ring_wrap(c->whole);
+
+	return (struct iovec){c->ring + place, least(until - at, ring_wrap(c->whole) + 1 - place)};
 }
 
 void content_add(struct content *c, uint64_t at, const uint8_t *bytes, size_t n)
@@ -64,7 +93,8 @@ void content_add(struct content *c, uint64_t at, const uint8_t *bytes, size_t n)
 
 struct window_view content_view(const struct content *c, uint64_t until, uint64_t size)
 {
-	uint64_t end = least(c->end, until);
+	uint64_t end = c->whole ? c->end : least(c->end, until);
 
-	return (struct window_view){.ring = c->ring, .begin = c->begin, .end = end, .last = end == size};
+	return (struct window_view){
+	    .ring = c->ring, .whole = c->whole, .begin = c->begin, .end = end, .last = end == size};
 }

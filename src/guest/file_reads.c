@@ -22,6 +22,7 @@
 
 #define PIECE (256U << 10) /* asked for at once */
 #define TRIP_MOST RING_BYTES /* a longer pread() comes in pieces, which home sends while the host copies */
+#define JUMP_BYTES (64U << 10) /* take as long to come as a jump back and one ahead, at 2 Gb/s */
 #define STRIDE (RING_BYTES / 4) /* so far a window is moved at a time */
 #define STRIDE_NS (100 * NSEC_PER_MSEC) /* the window of a guest that takes longer for that is not moved */
 #define VIEW_BYTES \
@@ -222,7 +223,7 @@ static bool is_near(struct guest_file *f, uint64_t from, uint64_t want, bool was
 {
 	const struct content *c = &f->content;
 
-	return was_held || (from >= c->begin && from <= c->asked && c->asked > c->begin) ||
+	return was_held || c->whole || (from >= c->begin && from <= c->asked && c->asked > c->begin) ||
 	       lent_reads_on(f, from, want);
 }
 
@@ -230,7 +231,18 @@ static bool is_near(struct guest_file *f, uint64_t from, uint64_t want, bool was
 static bool looks_ahead(const struct guest_file *f, uint64_t from, uint64_t want)
 {
 	return want <= NEAR && from > f->read_to + NEAR && from > f->content.begin && from < f->content.asked &&
-	       !lies_here(f);
+	       !lies_here(f) && !f->content.whole;
+}
+
+/* In a font, an archive or a database, it comes back to what it has read. Once that has cost as much as all of the file
+ * would, the host keeps all of it. */
+static void note_jump(struct agent *a, struct guest_file *f, uint64_t from, bool placed)
+{
+	struct content *c = &f->content;
+	bool back = placed ? from < f->read_to && (from < c->begin || from >= c->asked) : from < c->begin;
+
+	if (back && !c->whole && ++f->jumps > f->size / JUMP_BYTES && !content_keep_all(a, c, f->size))
+		f->jumps = 0;
 }
 
 static int serve_look_ahead(struct agent *a, const struct seccomp_notif *req, struct guest_file *f,
@@ -276,6 +288,8 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		return r;
 	left = f->size > from ? f->size - from : 0;
 	want = p.bytes < left ? p.bytes : left;
+	if (want && g->held.id != req->id && !any_reads(a, f, CALL_NEEDS_CONTENT))
+		note_jump(a, f, from, t->at);
 	if (t->at && g->held.id != req->id && looks_ahead(f, from, want))
 		return serve_look_ahead(a, req, f, &p, from, want);
 	/* Content is fetched for one thread at a time, and only for those that read on or read much. */

@@ -134,7 +134,7 @@ static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, s
 	int r = files_flush(a);
 
 	if (!f->content.ring)
-		f->content.ring = ring_take(a);
+		f->content.ring = ring_take(a, RING_BYTES);
 	if (r < 0 || !f->content.ring || !lent_look_soon(a))
 		return r;
 	if (s->file == f->id && lent_is_undisturbed(a, &s->moment))

@@ -118,7 +118,9 @@ static void forget_file(struct agent *a, struct guest_file *f)
 		i++;
 	a->files->v[i] = a->files->v[--a->files->n];
 	if (f->content.ring)
-		ring_release(a, f->content.ring);
+		content_release(a, &f->content);
+	if (f->content.whole > RING_BYTES) /* rings_trim() */
+		(void)lent_look_soon(a);
 	cleanup_closep(&f->direct);
 	cleanup_closep(&f->twin.fd);
 	free(f);
@@ -406,7 +408,7 @@ struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written)
 
 	if (v)
 		a->files->v = v;
-	if (f && !written && !(f->content.ring = ring_take(a)))
+	if (f && !written && !(f->content.ring = ring_take(a, RING_BYTES)))
 		free(take_ptr(f));
 	if (!f)
 		return NULL;

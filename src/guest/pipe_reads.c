@@ -84,7 +84,7 @@ int pipe_reads_end(struct agent *a)
 	r = put_taken(a, p, true);
 	loop_remove(p->pace.timer);
 	lent_note_speed(a, 0, p->pace.every_ns);
-	ring_release(a, p->content.ring);
+	content_release(a, &p->content);
 	*p = (struct pipe_loan){.reads = p->reads};
 	a->files_news = true; /* for a read that waits */
 	return r;
@@ -174,7 +174,7 @@ static int begin_loan(struct agent *a, struct pipe_loan *p, uint64_t seq)
 
 	if (p->content.ring)
 		return -EPROTO;
-	p->content.ring = fits ? ring_take(a) : NULL;
+	p->content.ring = fits ? ring_take(a, RING_BYTES) : NULL;
 	p->fd = (int)c->args[0];
 	p->seq = seq;
 	p->asks = 1;

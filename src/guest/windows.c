@@ -34,6 +34,7 @@
 #define GUEST_FD (SYSC_DIRECT_FDS + 1) /* the last that a guest may have: prepare.c */
 #define ROOM_BYTES (2ULL * WINDOW_BYTES) /* for writes: the guest fills one half while the other is sent */
 #define RINGS_AT (WINDOW_TABLE + FILE_WINDOWS * ROOM_BYTES)
+#define SINGLE_RINGS 16 /* the first ones are left for files that need one */
 #define HOLD_NS (20 * NSEC_PER_USEC) /* a thread that runs has made its call by then */
 #define SIZE (RINGS_AT + (uint64_t)RINGS * RING_BYTES)
 
@@ -90,21 +91,30 @@ static uint8_t *ring_at(const struct windows *all, unsigned i)
 	return all->memory + RINGS_AT + (uint64_t)i * RING_BYTES;
 }
 
-uint8_t *ring_take(struct agent *a)
+static uint64_t rings_for(uint64_t bytes)
 {
-	unsigned i;
-
-	if (make_memory(a) < 0 || !~a->windows->taken)
-		return NULL;
-	i = (unsigned)__builtin_ctzll(~a->windows->taken);
-	a->windows->taken |= 1ULL << i;
-	a->windows->used |= 1ULL << i;
-	return ring_at(a->windows, i);
+	return (1ULL << (bytes + RING_BYTES - 1) / RING_BYTES) - 1;
 }
 
-void ring_release(struct agent *a, const uint8_t *ring)
+uint8_t *ring_take(struct agent *a, uint64_t bytes)
 {
-	a->windows->taken &= ~(1ULL << (uint64_t)(ring - ring_at(a->windows, 0)) / RING_BYTES);
+	uint64_t rings = rings_for(bytes);
+
+	if (make_memory(a) < 0)
+		return NULL;
+	for (unsigned i = rings > 1 ? SINGLE_RINGS : 0; i < RINGS && rings << i >> i == rings; i++) {
+		if (a->windows->taken & rings << i)
+			continue;
+		a->windows->taken |= rings << i;
+		a->windows->used |= rings << i;
+		return ring_at(a->windows, i);
+	}
+	return NULL;
+}
+
+void ring_release(struct agent *a, const uint8_t *ring, uint64_t bytes)
+{
+	a->windows->taken &= ~(rings_for(bytes) << (uint64_t)(ring - ring_at(a->windows, 0)) / RING_BYTES);
 }
 
 void rings_trim(struct agent *a)
@@ -235,6 +245,7 @@ static bool show_view(struct agent *a, const struct seccomp_notif *req, const st
 				 .begin = (int64_t)v->begin,
 				 .end = (int64_t)v->end,
 				 .base = GUEST_AT + (uint64_t)(v->ring - a->windows->memory),
+				 .wrap = ring_wrap(v->whole),
 				 .nr = nr,
 				 .last = v->last,
 				 .pipe = v->pipe};
@@ -256,9 +267,12 @@ bool window_offer(struct agent *a, const struct seccomp_notif *req, size_t room,
 {
 	unsigned i = req->data.args[0] % FILE_WINDOWS;
 
-	return open_window(
-	    a, req, i,
-	    (struct window){.end = (int64_t)room, .base = GUEST_AT + room_of(i), .nr = req->data.nr, .offset = offset});
+	return open_window(a, req, i,
+			   (struct window){.end = (int64_t)room,
+					   .base = GUEST_AT + room_of(i),
+					   .nr = req->data.nr,
+					   .offset = offset,
+					   .wrap = WINDOW_BYTES * 2 - 1});
 }
 
 bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t mask)

@@ -10,18 +10,25 @@
 #define WINDOW_BYTES (512U << 10) /* of one for writing */
 #define RING_BYTES WINDOW_RING
 #define RINGS 64U
+#define RING_MOST ((uint64_t)RINGS / 2 * RING_BYTES) /* that ring_take() gives at once */
 
 /* What a window for reading shows. */
 struct window_view {
 	const uint8_t *ring;
 	uint64_t begin, end; /* in the file */
 	bool last; /* the file ends there */
+	bool whole; /* the ring has room for all of the file */
 	bool pipe; /* the guest sees no positions */
 };
 
-/* RING_BYTES of memory that windows can show. NULL: there is none. */
-uint8_t *ring_take(struct agent *a);
-void ring_release(struct agent *a, const uint8_t *ring);
+static inline uint64_t ring_wrap(bool whole)
+{
+	return (whole ? RING_MOST : RING_BYTES) - 1;
+}
+
+/* Memory that windows can show, of whole rings side by side. NULL: there is none. */
+uint8_t *ring_take(struct agent *a, uint64_t bytes);
+void ring_release(struct agent *a, const uint8_t *ring, uint64_t bytes);
 void rings_trim(struct agent *a); /* the kernel gets the pages of those that nobody has */
 
 /* The guest makes this call often. 1: it has got the memory, or could not, and makes the call again; 0: nothing was to

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A guest goes through a file that it has open for writing, or a database: few trips, and no byte older than what it has learned.
+"""A guest goes through a file that it has open for writing, or a database, or jumps about in one: few trips, and no byte older than what it has learned.
 
   scans.py [CASE...]
 """
@@ -25,9 +25,9 @@ def page(i: int) -> bytes:
     return b'%07d\n' % i * 512
 
 
-def fill(path: str) -> None:
+def fill(path: str, pages: int = PAGES) -> None:
     with open(path, 'wb') as f:
-        f.writelines(map(page, range(PAGES)))
+        f.writelines(map(page, range(pages)))
 
 
 @contextlib.contextmanager
@@ -57,6 +57,32 @@ def database(y: Yard) -> None:
             assert g(f'walk_tree({fd}, {PAGES}), os.pread({fd}, 4096, {PAGES * 4096 - 8}), os.lseek({fd}, 0, 1)') == ([], page(PAGES - 1)[:8], 0)
             waits, made = g.waits() - before, g.made_at_home()
             assert waits < PAGES / 2 and made['pread64'] < PAGES / 20, f'{mode}: {waits} waits, {made}'
+
+
+def jumps(y: Yard) -> None:
+    """A file that it only reads stays on the host once it has jumped about in it, until somebody writes it."""
+    for pages, read in (100, 'seek_and_read'), (PAGES, 'seek_and_read'), (PAGES, 'lambda fd, at: os.pread(fd, 4096, at)'):
+        with guest(y) as g:
+            fill(f'{g.dir}/f', pages)
+            fd = g('os.open("f", os.O_RDONLY)')
+            assert g(f'jump({fd}, {pages}, 2000, {read})') == []
+            before = g.waits()
+            assert g(f'jump({fd}, {pages}, 20000, {read}), os.pread({fd}, 9999, {pages * 4096 - 8})') == ([], page(pages - 1)[:8])
+            waits = g.waits() - before
+            assert waits < 1000, f'{waits} waits with {read} in {pages} pages'
+            in_place(f'{g.dir}/f', 'new')
+            assert set(g(f'jump({fd}, {pages}, 20000, {read})')) == {0}
+
+
+def jumps_in_many(y: Yard) -> None:
+    """Threads jump in more files than the host can keep. Another file is still read ahead."""
+    with guest(y) as g:
+        fill(f'{g.dir}/f')
+        fds = g('[os.open("f", os.O_RDONLY) for _ in range(9)]')
+        assert g(f'in_threads(*[lambda fd=fd: jump(fd, {PAGES}, 1500) for fd in {fds + fds[:2]}])') == [[]] * 11
+        before = g.made_at_home()
+        assert g(f'[read_pages(fd, {PAGES}) for fd in [os.open("f", os.O_RDONLY) for _ in range(7)]]') == [[]] * 7
+        assert (g.made_at_home() - before)['read'] < 100
 
 
 def with_log(y: Yard) -> None:
@@ -191,7 +217,7 @@ def moved(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    database, with_log, own_position, shared_position, threads, clock, told_by_memory, two_guests, polling, moved)}
+    database, jumps, jumps_in_many, with_log, own_position, shared_position, threads, clock, told_by_memory, two_guests, polling, moved)}
 
 
 def run(argv: list[str]) -> None:

@@ -68,6 +68,12 @@ def walk_tree(fd, pages):
     """The pages that are wrong. Now and then it looks ahead, as SQLite does for an inner page."""
     order = (k for i in range(pages) for k in ([i + 170, i] if i % 400 == 399 and i + 170 < pages else [i]))
     return [i for i in order if os.pread(fd, 4096, i * 4096) != b'%07d\\n' % i * 512]
+def jump(fd, pages, n, read=lambda fd, at: os.pread(fd, 4096, at)):
+    """The pages that are wrong, of n in no order."""
+    order = (zlib.crc32(b'%d' % i) % pages for i in range(n))
+    return [i for i in order if read(fd, i * 4096) != b'%07d\\n' % i * 512]
+def seek_and_read(fd, at):
+    return os.lseek(fd, at, 0) == at and os.read(fd, 4096)
 def read_pages(fd, pages):
     return [i for i in range(pages) if os.read(fd, 4096) != b'%07d\\n' % i * 512]
 def in_threads(*works):

@@ -610,6 +610,32 @@ static void from_pipe(void)
 	(void)close(other);
 }
 
+/* In a file that nobody else has open, and that may be larger than a ring. */
+static void jumps(void)
+{
+	size_t size = below(4) ? below(MOST) : (6 + below(12)) * MOST;
+	int fd = open("jumps", O_WRONLY | O_CREAT | O_TRUNC, 0600);
+	uint64_t sum = 0, seldom = 50 + below(2000);
+
+	for (size_t at = 0; at < size; at += MOST)
+		(void)noted(write(fd, out + below(9), size - at < MOST - 9 ? size - at : MOST - 9));
+	(void)close(fd);
+	fd = open("jumps", O_RDONLY);
+	for (size_t i = below(600); i > 0; i--) {
+		off_t at = (off_t)below(size + 99);
+		long got = below(2)                      ? pread(fd, in, some_size(), at)
+			   : lseek(fd, at, SEEK_SET) < 0 ? -1
+							 : read(fd, in, some_size());
+
+		sum = sum_of(sum + (uint64_t)got, in, got);
+		if (!below(seldom))
+			(void)noted(truncate("jumps", at));
+	}
+	(void)fprintf(said, " %lx", (unsigned long)sum);
+	(void)close(fd);
+	(void)noted(unlink("jumps"));
+}
+
 static const struct step steps[] = {
     STEP(row, 90),         STEP(once, 60),       STEP(without_buffer, 1), STEP(copy, 6),       STEP(map, 2),
     STEP(open_name, 20),   STEP(open_input, 20), STEP(open_nameless, 5),  STEP(open_again, 3), STEP(close_some, 8),
@@ -617,6 +643,7 @@ static const struct step steps[] = {
     STEP(resize, 8),       STEP(rename_some, 8), STEP(look, 12),          STEP(thread, 2),     STEP(child, 3),
     STEP(handler, 3),      STEP(program, 1),     STEP(limit, 1),          STEP(advise, 6),     STEP(copy_by_pipe, 3),
     STEP(through_pipe, 1), STEP(scan, 6),        STEP(open_and_ask, 20),  STEP(from_pipe, 2),  STEP(long_scan, 1),
+    STEP(jumps, 1),
 };
 
 static uint8_t *new_buffer(void)

@@ -13,8 +13,8 @@
 #define CARRY 1
 #define SIGN 0x80
 
-static_assert(sizeof(struct window) == 128 && offsetof(struct window, saved) == 72 &&
-		  offsetof(struct vdso_clock, windows) == 24 && WINDOW_RING == 0x200000,
+static_assert(sizeof(struct window) == 128 && offsetof(struct window, saved) == 80 &&
+		  offsetof(struct vdso_clock, windows) == 24,
 	      "as window.S has them");
 
 struct code {

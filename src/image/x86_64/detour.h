@@ -36,16 +36,16 @@
 struct window {
 	int64_t at; /* the descriptor's position; negative: closed */
 	int64_t begin, end; /* the positions that it has */
-	uint64_t
-	    base; /* a byte lies at its position modulo WINDOW_RING behind this address; in MASK_WINDOW, the mask */
+	uint64_t base; /* a byte lies so far behind this address: its position & wrap. In MASK_WINDOW, the mask */
 	int64_t nr; /* read, write, pwrite64, or pread64 for a window that knows no position */
 	int32_t fd;
 	uint16_t last; /* the file ends where the window does */
 	uint16_t pipe; /* lseek() fails, and pread() is not answered */
 	uint64_t offset; /* pwrite() is answered if it is for this place in the file, plus `at` */
+	uint64_t wrap; /* the ring's size, a power of two, less one */
 	uint32_t busy; /* a lock: only who has it uses the bytes, or opens or moves the window */
 	int64_t result; /* of the thread that has it */
-	uint64_t saved[7]; /* its registers, and what else it has to remember */
+	uint64_t saved[6]; /* its registers, and what else it has to remember */
 };
 
 extern const uint8_t window_stub[] __attribute__((visibility("hidden")));

@@ -23,11 +23,11 @@
 #define LAST 44
 #define PIPE 46
 #define OFFSET 48
-#define BUSY 56
-#define RESULT 64
-#define SAVED 72
-#define REST 96
-#define RING 0x200000 /* WINDOW_RING */
+#define WRAP 56
+#define BUSY 64
+#define RESULT 72
+#define SAVED 80
+#define REST 104
 
 #define READ_MOST 0x7ffff000 /* read(2) */
 #define SEEK_CUR 1
@@ -106,8 +106,9 @@ window_stub:
 	cmp	$READ_MOST, %rdx
 	ja	.Lundo
 1:	mov	%rdi, RESULT(%r11)
-	and	$RING-1, %ecx
-	lea	-RING(%rcx,%rdi), %rsi	/* so much of a read lies at the ring's beginning */
+	and	WRAP(%r11), %rcx
+	lea	-1(%rcx,%rdi), %rsi
+	sub	WRAP(%r11), %rsi	/* so much of a read lies at the ring's beginning */
 	mov	%rsi, REST(%r11)
 	test	%rsi, %rsi
 	jle	1f

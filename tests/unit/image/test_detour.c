@@ -129,7 +129,13 @@ static struct window *open_window(const struct call *c)
 	bool mask = c->nr == SYS_rt_sigprocmask;
 	struct window *w = &m->table[mask ? MASK_WINDOW : FD % FILE_WINDOWS];
 
-	*w = (struct window){.at = AT, .begin = BEGIN, .end = BEGIN + 8, .fd = FD, .last = c->last, .offset = OFFSET};
+	*w = (struct window){.at = AT,
+			     .begin = BEGIN,
+			     .end = BEGIN + 8,
+			     .fd = FD,
+			     .last = c->last,
+			     .offset = OFFSET,
+			     .wrap = WINDOW_RING - 1};
 	w->nr = c->nr == SYS_write || c->nr == SYS_pwrite64 ? c->nr : c->placed ? SYS_pread64 : SYS_read;
 	w->base = mask ? MASK : (uintptr_t)m->window - BEGIN;
 	memcpy(m->window, "0123456", 8);
