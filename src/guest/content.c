@@ -11,6 +11,7 @@
 #define BEHIND (64U << 10) /* that much stays of what was read: line by line, some go back to where the line ended */
 #define AHEAD_FIRST (16U << 10)
 #define AHEAD_MOST (RING_BYTES - BEHIND)
+#define BACK_MOST (RING_BYTES / 4)
 
 static uint64_t least(uint64_t a, uint64_t b)
 {
@@ -52,6 +53,17 @@ static uint64_t plan_until(const struct content *c, uint64_t wanted, uint64_t si
 	return least(least(wanted + c->ahead, c->begin + RING_BYTES), size);
 }
 
+/* It may jump again at once. One that has jumped to just before what is here goes backwards, as tac does. */
+static uint64_t plan_jump(struct content *c, uint64_t at, uint64_t want, uint64_t size)
+{
+	bool backwards = at < c->begin && c->begin - at <= BEHIND + want && want <= BACK_MOST;
+
+	c->back = backwards ? least(c->back ? c->back * 4 : AHEAD_FIRST, BACK_MOST) : 0;
+	content_begin(c, at - least(c->back, at));
+	c->calm = at + want + AHEAD_FIRST / 2;
+	return plan_until(c, at + want, size);
+}
+
 uint64_t content_plan(struct content *c, uint64_t at, uint64_t want, uint64_t size)
 {
 	uint64_t until;
@@ -59,7 +71,9 @@ uint64_t content_plan(struct content *c, uint64_t at, uint64_t want, uint64_t si
 	if (c->whole)
 		return plan_whole(c, at + want);
 	if (at < c->begin || at > c->asked)
-		content_begin(c, at);
+		return plan_jump(c, at, want, size);
+	if (at + want <= least(c->calm, c->asked))
+		return c->asked;
 	if (least(at, c->end) > c->begin + BEHIND)
 		c->begin = least(at, c->end) - BEHIND;
 	until = plan_until(c, at + want, size);

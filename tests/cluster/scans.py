@@ -74,6 +74,25 @@ def jumps(y: Yard) -> None:
             assert set(g(f'jump({fd}, {pages}, 20000, {read})')) == {0}
 
 
+def read_by_shepherd(y: Yard, pid: int) -> int:
+    with open(f'/proc/{y.helpers(pid)[0]}/io') as f:
+        return int(dict(line.split(':') for line in f)['rchar'])
+
+
+def jumps_in_large(y: Yard) -> None:
+    """In a file that the host cannot keep, a jump fetches little. A guest that goes backwards gets content ahead."""
+    with guest(y) as g:
+        fill(f'{g.dir}/f')
+        os.truncate(f'{g.dir}/f', 1 << 30)
+        fd = g('os.open("f", os.O_RDONLY)')
+        assert g(f'backwards({fd}, {PAGES})') == []
+        assert g.waits() < PAGES / 4, f'{g.waits()} waits'
+        before = read_by_shepherd(y, g.p.pid)
+        assert g(f'jump({fd}, {PAGES}, 1000, seek_and_read)') == []
+        each = (read_by_shepherd(y, g.p.pid) - before) // 1000
+        assert each < 40000, f'{each} bytes for each jump'
+
+
 def jumps_in_many(y: Yard) -> None:
     """Threads jump in more files than the host can keep. Another file is still read ahead."""
     with guest(y) as g:
@@ -217,7 +236,7 @@ def moved(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    database, jumps, jumps_in_many, with_log, own_position, shared_position, threads, clock, told_by_memory, two_guests, polling, moved)}
+    database, jumps, jumps_in_large, jumps_in_many, with_log, own_position, shared_position, threads, clock, told_by_memory, two_guests, polling, moved)}
 
 
 def run(argv: list[str]) -> None:

@@ -72,6 +72,8 @@ def jump(fd, pages, n, read=lambda fd, at: os.pread(fd, 4096, at)):
     """The pages that are wrong, of n in no order."""
     order = (zlib.crc32(b'%d' % i) % pages for i in range(n))
     return [i for i in order if read(fd, i * 4096) != b'%07d\\n' % i * 512]
+def backwards(fd, pages):
+    return [i for i in reversed(range(pages)) if seek_and_read(fd, i * 4096) != b'%07d\\n' % i * 512]
 def seek_and_read(fd, at):
     return os.lseek(fd, at, 0) == at and os.read(fd, 4096)
 def read_pages(fd, pages):
