@@ -10,6 +10,8 @@
 #define NUMBER 5 /* bytes of the mov, with which a trampoline begins */
 #define CALL_AT (NUMBER + 13) /* in a trampoline */
 #define OPERAND 3 /* in a nop */
+#define FAR_JUMP 5
+#define FUNCTION_ALIGN 16
 #define CARRY 1
 #define SIGN 0x80
 
@@ -31,6 +33,18 @@ static bool has(const struct code *c, uint64_t at, const char *bytes, size_t n)
 static bool holds_far_jump(const struct code *c, uint64_t operand)
 {
 	return has(c, operand - OPERAND, "\x0f\x1f\x84\0\0\0\0\0", 8);
+}
+
+/* The linkers of Go and LLVM fill the gap behind a function's `ret` with traps. A constant may have such bytes, too. */
+static bool ends_gap(const struct code *c, uint64_t at)
+{
+	uint64_t first = at;
+
+	if ((at + FAR_JUMP) % FUNCTION_ALIGN || !has(c, at, "\xcc\xcc\xcc\xcc\xcc", FAR_JUMP))
+		return false;
+	while (has(c, first - 1, "\xcc", 1))
+		first--;
+	return first < at && has(c, first - 1, "\xc3", 1);
 }
 
 /* So few bytes might be parts of other instructions, unless they end where padding does. */
@@ -55,7 +69,7 @@ static bool find_way(struct detour *d, const struct code *c, struct patch *from,
 
 	for (int by = INT8_MIN; by <= INT8_MAX; by++) {
 		*hop = (struct patch){.at = from->at + 2 + (uint64_t)by};
-		if (hops == 1 ? !holds_far_jump(c, hop->at)
+		if (hops == 1 ? !holds_far_jump(c, hop->at) && !ends_gap(c, hop->at)
 			      : !holds_short_jump(c, hop->at) || !find_way(d, c, hop, hops - 1))
 			continue;
 		from->n = 2;
@@ -76,7 +90,8 @@ static bool plan_hops(struct detour *d, const struct code *c)
 		if (++hops > DETOUR_HOPS)
 			return false;
 	}
-	d->hop[0].n = 5;
+	d->hop[0].n = FAR_JUMP;
+	memcpy(d->hop[0].was, c->bytes + (d->hop[0].at - c->at), FAR_JUMP);
 	put_far_jump(d->hop[0].now, d->hop[0].at, d->trampoline.at + NUMBER);
 	return true;
 }

@@ -3,12 +3,13 @@
  * Detours: a `syscall` instruction of the program is replaced by a way to the stub of the windows (window.S).
  *
  *   site        jmp hop           two bytes, as the instruction that it replaces
- *   hop         jmp trampoline    hidden in the operand of a long nop nearby, which stays a nop
+ *   hop         jmp trampoline    hidden in the operand of a long nop nearby, which stays a nop; or in a gap
+ *                                 between two functions
  *   trampoline  jmp stub          behind the end of the code, in its last page
  *               syscall           where the stub goes when it cannot answer
  *               jmp site + 2      and where it goes when it has
  *
- * Where no nop is within reach, the site is the `mov $NUMBER, %eax` before the `syscall`. Its five bytes jump to the
+ * Where neither is within reach, the site is the `mov $NUMBER, %eax` before the `syscall`. Its five bytes jump to the
  * trampoline at once, which begins with that instruction.
  *
  * Promise: every instruction of the program keeps its address and length, so a thread or a signal's frame may point

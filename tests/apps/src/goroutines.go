@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 
-// Go: goroutines and channels, a mutex, time limits and much garbage on its own scheduler, which interrupts threads by signals.
+// Go: goroutines and channels, a mutex, time limits files and much garbage on its own scheduler, which interrupts threads by signals.
 // Each round must have the same result, until the file "stop" is there.
 package main
 
 import (
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"os"
 	"runtime"
 	"sync"
@@ -20,8 +21,37 @@ type piece struct {
 	made [32]byte
 }
 
+// In calls so small and many that a host serves them from windows.
+func throughFile(h [32]byte) [32]byte {
+	const records = 2000
+	out, err := os.CreateTemp(".", "records")
+	must(err)
+	for i := 0; i < records; i++ {
+		_, err = out.Write(append(h[:], byte(i)))
+		must(err)
+	}
+	must(out.Close())
+	in, err := os.Open(out.Name())
+	must(err)
+	all := sha256.New()
+	_, err = io.CopyBuffer(all, struct{ io.Reader }{in}, make([]byte, 50))
+	must(err)
+	must(in.Close())
+	must(os.Remove(out.Name()))
+	return sha256.Sum256(all.Sum(nil))
+}
+
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
 func work(n int) [32]byte {
 	h := sha256.Sum256([]byte(fmt.Sprint(n)))
+	if n%100 == 0 {
+		h = throughFile(h)
+	}
 	words := map[string]int{}
 	for i := 0; i < 300; i++ {
 		h = sha256.Sum256(append(h[:], byte(i)))

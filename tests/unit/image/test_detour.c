@@ -244,12 +244,35 @@ static void the_number_makes_room(void **state)
 	assert_int_equal(detour_to_site(&by, by.trampoline.at + 5), by.call);
 }
 
+/* As in Go's programs, which have one site for all calls. */
+static void a_gap_makes_room(void **state)
+{
+	uint8_t *code = m->code + 1408;
+	struct detour by = {.call = (uintptr_t)code + 2, .trampoline.at = (uintptr_t)code + 100};
+	uint64_t stub = (uintptr_t)m + WINDOW_STUB_AT;
+	long (*call)(long, long, long, long) = (void *)code;
+
+	memcpy(code, "\x89\xc8\x0f\x05\xc3\x90\x48\xb8\xcd", 9); /* mov %ecx, %eax; syscall; ret; nop; movabs */
+	memset(code + 9, 0xcc, 7);
+	assert_false(detour_plan(&by, code, (uintptr_t)code, 16, stub, SYS_lseek));
+	memset(code + 5, 0xcc, 4);
+	assert_false(detour_plan(&by, code, (uintptr_t)code, 15, stub, SYS_lseek));
+	assert_true(detour_plan(&by, code, (uintptr_t)code, 16, stub, SYS_read));
+	assert_memory_equal(by.hop[0].was, code + 11, by.hop[0].n);
+	patch(&by.trampoline);
+	patch(&by.hop[0]);
+	patch(&by.site);
+	(void)open_window(&calls[0]);
+	assert_int_equal(call(FD, 1, SEEK_CUR, SYS_lseek), AT + 1);
+	assert_int_equal(call(FD, 0, 0, SYS_getppid), getppid());
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(each_call_is_answered_or_left_to_the_kernel),
 					   cmocka_unit_test(each_step_meets_each_closing),
 					   cmocka_unit_test(a_read_goes_round_the_ring),
-					   cmocka_unit_test(the_number_makes_room)};
+					   cmocka_unit_test(the_number_makes_room), cmocka_unit_test(a_gap_makes_room)};
 
 	return cmocka_run_group_tests(tests, set_up, NULL);
 }
