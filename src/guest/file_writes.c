@@ -52,7 +52,7 @@ static int put_written(struct agent *a, struct guest_file *f, const struct wire_
 {
 	int r = m->placed ? 0 : positions_tell(a, f);
 
-	if (r < 0)
+	if (r < 0 || f->device.is)
 		return r;
 	f->trial -= f->trial > 0;
 	if (m->placed)

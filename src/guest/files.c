@@ -72,10 +72,15 @@ struct guest_file *lent_by_fd(const struct agent *a, int fd)
 	return NULL;
 }
 
+static bool has_id(const struct guest_file *f)
+{
+	return !f->pipe.heard_ns && !f->device.is;
+}
+
 struct guest_file *lent_by_id(const struct agent *a, uint32_t id)
 {
 	for (size_t i = 0; i < a->files->n; i++) {
-		if (a->files->v[i]->id == id && !a->files->v[i]->pipe.heard_ns)
+		if (a->files->v[i]->id == id && has_id(a->files->v[i]))
 			return a->files->v[i];
 	}
 	return NULL;
@@ -131,7 +136,7 @@ static void forget_file(struct agent *a, struct guest_file *f)
 int lent_give_back(struct agent *a, struct guest_file *f)
 {
 	struct wire_file_back m = {.file = f->id};
-	bool lent = !f->pipe.heard_ns;
+	bool lent = has_id(f);
 	int r;
 
 	reads_end(a, f);
@@ -299,6 +304,8 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 	const struct sysc_transfer t = sysc_transfer(nr);
 	int r;
 
+	if (f->device.is)
+		return devices_serve(g, req, f, &t);
 	if (t.writes && !t.flags && f->written)
 		return writes_serve(g, req, f, &t);
 	if (t.reads && !t.flags && !f->written)
@@ -419,11 +426,15 @@ struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written)
 	return f;
 }
 
+bool lent_may_take(const struct agent *a, uint64_t seq, uint32_t fd, bool written)
+{
+	return seq >= a->files->spread && !lent_by_fd(a, (int)fd) && !lent_is_in_use(a, seq, (int)fd, written);
+}
+
 /* NULL: it was refused. */
 static struct guest_file *add_file(struct agent *a, uint64_t seq, uint32_t fd, uint32_t id, bool written, int *ret)
 {
-	bool wanted = seq >= a->files->spread && !lent_by_fd(a, (int)fd) && !lent_by_id(a, id) &&
-		      !lent_is_in_use(a, seq, (int)fd, written);
+	bool wanted = lent_may_take(a, seq, fd, written) && !lent_by_id(a, id);
 	struct guest_file *f = wanted ? lent_new(a, fd, written) : NULL;
 
 	*ret = f ? 0 : refuse_file(a, id);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What files.c, file_*.c, long_calls.c and pipe_reads.c share: the files and pipes that home has lent. */
+/* The files and pipes that home has lent: for files.c, file_*.c, devices.c, long_calls.c and pipe_reads.c. */
 #ifndef GODWIT_GUEST_LENT_H
 #define GODWIT_GUEST_LENT_H
 
@@ -12,6 +12,12 @@
 
 #define AT_MOST (1ULL << 40) /* home judges a place beyond: a file of ext4 may end at 2 TiB */
 #define NEAR (64U << 10) /* so far a pread() may lie from the end of the one before, in a row */
+
+struct guest_device {
+	bool is;
+	bool takes;
+	enum device_gives gives;
+};
 
 /* A file of home whose calls are answered here. */
 struct guest_file {
@@ -30,6 +36,7 @@ struct guest_file {
 		uint64_t most; /* room that it has had */
 		uint64_t heard_ns; /* 0: it is neither a pipe nor a terminal */
 	} pipe;
+	struct guest_device device; /* such a file is `written`, and home does not know that we have it */
 	uint64_t position, told; /* of the descriptor; as home has it */
 	bool has_position; /* of a written file: these two are valid (file_positions.c) */
 	bool written; /* writes are answered, and scans; the rest is of files that are only read, but for the ring: */
@@ -102,6 +109,7 @@ struct guest_file *lent_by_id(const struct agent *a, uint32_t id);
 struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written);
 /* Home has said something behind the call `seq`. Is one of another thread under way, which may move or close it? */
 bool lent_is_in_use(const struct agent *a, uint64_t seq, int fd, bool written);
+bool lent_may_take(const struct agent *a, uint64_t seq, uint32_t fd, bool written); /* what home offers behind that */
 int lent_give_back(struct agent *a, struct guest_file *f) _must_check_; /* frees it */
 bool lent_look_soon(struct agent *a); /* at leases and open windows. False: out of memory */
 bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes); /* notes a pread(): is it one of a row? */
@@ -121,6 +129,8 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_;
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		 const struct sysc_transfer *t);
+int devices_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
+		  const struct sysc_transfer *t);
 int writes_end(struct agent *a) _must_check_; /* as files_flush(), but nothing is sent yet */
 void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
 int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f);

@@ -204,6 +204,8 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 		return 0;
 	if (type == S_IFIFO)
 		pipe_reads_add(s, fd, got);
+	if (type == S_IFCHR)
+		return devices_offer(d, fd) < 0 ? -ENOMEM : 0;
 	if (type != S_IFREG)
 		return 0;
 	r = writes_offer_for_scans(d, fd);

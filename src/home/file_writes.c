@@ -99,9 +99,13 @@ int writes_offer(struct deputy *d, int fd)
 {
 	struct shepherd *s = d->s;
 	mode_t type;
+	int r;
 
 	if (!lent_used_often(s, fd, &type))
 		return 0;
+	r = type == S_IFCHR ? devices_offer(d, fd) : 0;
+	if (r != 0)
+		return r < 0 ? r : 0;
 	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_PIPES && s->threads_n == 1 && files_nobody_else_has(s, fd))
 		pipe_writes_add(s, &s->files->pipes, fd);
 	if (type == S_IFCHR && s->host_knows >= HOST_KNOWS_TERMINALS && s->threads_n == 1 &&

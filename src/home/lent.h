@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What files.c, file_*.c, long_calls.c, pipe_reads.c, owed.c and sharers.c share: what is lent to the host. */
+/* What is lent to the host: for files.c and the parts that are named below. */
 #ifndef GODWIT_HOME_LENT_H
 #define GODWIT_HOME_LENT_H
 
@@ -81,6 +81,9 @@ int writes_offer_for_scans(struct deputy *d,
 			   int fd) _must_check_; /* of one that is open for writing. 1: it is offered */
 int writes_tell_position(struct deputy *d) _must_check_; /* behind a call that has succeeded */
 int writes_offer_new(struct deputy *d, int fd, uint64_t flags) _must_check_; /* at its open() */
+
+/* devices.c */
+int devices_offer(struct deputy *d, int fd) _must_check_; /* 1: it is offered */
 
 /* long_calls.c */
 void long_call_forget(struct shepherd *s);

@@ -75,7 +75,10 @@ int wire_errno(int64_t error);
 #define LINK_KNOWS_POSITIONS 1024U /* FILE_POSITION */
 #define LINK_KNOWS_LONG 2048U /* LONG_OFFER */
 #define LINK_KNOWS_COARSE 4096U /* COARSE_CLOCK */
-#define LINK_KNOWS_ALL (2 * LINK_KNOWS_COARSE - 1)
+#define LINK_KNOWS_DEVICES 8192U /* FILE_DEVICE */
+#define LINK_KNOWS_ALL (2 * LINK_KNOWS_DEVICES - 1)
+
+enum device_gives { DEVICE_GIVES_NOTHING, DEVICE_GIVES_END, DEVICE_GIVES_ZEROS, DEVICE_GIVES_RANDOM };
 
 #define LONG_PART_BYTES WIRE_LONG_PART_CONTENT_MAX /* of each but the last */
 #define LONG_AHEAD (16 * LONG_PART_BYTES) /* asked for at a time: 10 Gb/s with a trip of 3 ms */

@@ -610,6 +610,21 @@ static void from_pipe(void)
 	(void)close(other);
 }
 
+/* Its number may stand for a file next. No other step may meet it: some change the attributes of what is open. */
+static void device(void)
+{
+	int fd;
+
+	drop(other_fd());
+	fd = open(below(2) ? "/dev/null" : "/dev/zero", O_RDWR);
+	for (uint64_t left = below(200); left; left--) {
+		int by = below(20) ? fd : some_fd();
+
+		transfer(by != fd ? some_transfer(by) : below(4) ? WRITE : READ, by, some_size(), some_place());
+	}
+	(void)noted(close(fd));
+}
+
 /* In a file that nobody else has open, and that may be larger than a ring. */
 static void jumps(void)
 {
@@ -643,7 +658,7 @@ static const struct step steps[] = {
     STEP(resize, 8),       STEP(rename_some, 8), STEP(look, 12),          STEP(thread, 2),     STEP(child, 3),
     STEP(handler, 3),      STEP(program, 1),     STEP(limit, 1),          STEP(advise, 6),     STEP(copy_by_pipe, 3),
     STEP(through_pipe, 1), STEP(scan, 6),        STEP(open_and_ask, 20),  STEP(from_pipe, 2),  STEP(long_scan, 1),
-    STEP(jumps, 1),
+    STEP(jumps, 1),        STEP(device, 3),
 };
 
 static uint8_t *new_buffer(void)
