@@ -6,7 +6,7 @@ programs += {'godwit-agent' : {
                     'listing.c', 'long_calls.c', 'look_ahead.c', 'main.c', 'map.c', 'mappings.c', 'mask.c', 'memory.c', 'moment.c', 'names.c', 'nice.c', 'opener.c', 'orders.c', 'pace.c', 'paths.c',
                     'pipe_reads.c', 'places.c', 'postcopy.c', 'precopy.c', 'prepare.c', 'procfs.c', 'registers.c', 'served.c', 'signals.c', 'sleeps.c',
                     'start.c', 'step.c', 'stops.c', 'threads.c', 'turns.c', 'twins.c', 'windows.c', 'young.c',
-                    'young_calls.c',
+                    'young_calls.c', 'zone.c',
                     'x86_64/action_code.S'),
   'deps' : [image_dep, syscalls_dep, link_dep, capng_dep],
   'link_args' : ['-Wl,-z,now']}} # all its functions are found once, by the zygote

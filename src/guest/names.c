@@ -22,6 +22,7 @@
 #include "moment.h"
 #include "paths.h"
 #include "threads.h"
+#include "zone.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -63,6 +64,7 @@ struct names {
 		struct sysc_question q;
 		char path[PATH_MAX];
 		struct path_end end;
+		bool zone;
 	} asked;
 	struct { /* the last one that went home */
 		uint64_t seq;
@@ -77,6 +79,7 @@ struct names {
 		size_t facts_n;
 		struct directory_news news;
 	} word;
+	struct zone zone;
 	bool spare; /* the guest could open another descriptor: else open() fails before it looks at the name */
 
 	struct habit habit;
@@ -159,10 +162,12 @@ static struct path_end find_end(struct agent *a, const struct sysc_question *q, 
 {
 	struct path_end end = {.at = PATHS_NOWHERE, .name = path, .type = DT_UNKNOWN, .vouched = true};
 
+	a->names->asked.zone = false;
 	if (!read_path(a, q->path, path)) {
 		*path = '\0';
 		return end;
 	}
+	a->names->asked.zone = zone_is_asked(q, path); /* the walk cuts it into names */
 	if (*path == '/' || (*path && q->fd == AT_FDCWD))
 		return paths_walk(a->names->paths, path);
 	if (q->fd < 0 || strchr(path, '/') || strlen(path) > NAME_MAX || names_is_dots(path))
@@ -312,6 +317,9 @@ static bool take_question(struct agent *a, const struct sysc_question *q, uint64
 	n->asked.id = id;
 	n->asked.q = *q;
 	n->asked.end = find_end(a, q, n->asked.path);
+	*ret = 0;
+	if (n->asked.zone && zone_serve(a, &n->zone, q))
+		return true;
 	note_question(a, q, end);
 	if (!serve_question(a, q, end, ret)) {
 		if (q->asks == SYSC_ASKS_OPEN)
@@ -607,6 +615,8 @@ void names_replied(struct guest_thread *g, int64_t ret, const struct buf *answer
 	q = sysc_question(g->call.nr, g->call.args);
 	told = n->word.moment.seq == g->call.seq && g->call.seq == g->a->seq;
 	news = told && !is_in_use(g, (int)ret) ? &n->word.news : &none;
+	if (ret == 0 && n->asked.zone && n->asked.id == g->call.id && g->call.seq == g->a->seq)
+		zone_note(g->a, &n->zone, answer);
 	if (q.asks == SYSC_ASKS_OPEN) {
 		directories_opened(n->directories, &q, n->wanted.up, ret, news, alone);
 		n->spare = alone && ret == -ENOENT;

@@ -282,6 +282,27 @@ def no_clock(y: Yard) -> None:
         promises.wait_until('few trips', lambda: 10 <= g.trips('ponder("a/b/none", 200)', 'readlink') < 100, 30)
 
 
+def time_zone(y: Yard) -> None:
+    """The C library asks for it again and again. The guest sees a new one after any trip, and soon without one."""
+    with scene(y, 'home') as (top, g):
+        def set_zone(name: str) -> int:
+            os.symlink(f'/a/b/{name}', f'{top}/etc/new')
+            os.rename(f'{top}/etc/new', f'{top}/etc/localtime')
+            return os.stat(f'{top}/a/b/{name}').st_ino
+        os.mkdir(f'{top}/etc')
+        set_zone('f')
+        g('os.chroot(".")')
+        g.move('h1')
+        assert g.trips('[(time.time(), os.stat("/etc/localtime")) for _ in range(1000)] and 0', 'stat', 'newfstatat') < 100
+        for name in 'gh':
+            inode = set_zone(name)
+            assert g('os.stat("/etc/localtime").st_ino, os.lstat("/etc/localtime").st_size') == (inode, 6)
+        g.begin(f'open("begun", "w").close(), next(0 for _ in iter(int, 1) if os.stat("/etc/localtime").st_ino != {inode})')
+        promises.wait_until('it has begun', lambda: os.path.exists(f'{top}/begun'), 30, y.pump)
+        set_zone('i')
+        assert g.end() == (None, 0) and g.has_stayed()
+
+
 def silent(y):
     """Nobody waits for a host that is silent, and afterwards its guest sees what has changed."""
     with scene(y, 'h1', 'home') as (top, g, twin):
@@ -420,7 +441,7 @@ def trips(y):
         promises.wait_until('all calls go home', lambda: g.trips(what, *calls) >= 150, 60)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, no_clock, silent, descriptors,
+CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, no_clock, time_zone, silent, descriptors,
                                                    beyond_tables, temporary, full_table, unread, let_go, left, trips)}
 
 
