@@ -329,9 +329,10 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 	case SYSC_FORWARD:
 		if (nr == SYS_time && agent_clock_time(a, args[0], &ret) == 0)
 			return agent_answer(a, req->id, ret, 0);
-		if (nr == SYS_clock_gettime &&
-		    (agent_clock_call(a, nr, args, &ret) == 0 || agent_cpu_clock(g, args, &ret)))
+		if (nr == SYS_clock_gettime && agent_clock_call(a, nr, args, &ret) == 0)
 			return agent_answer(a, req->id, ret, 0);
+		if (agent_cpu_repeat(g, nr, args))
+			return agent_answer(a, req->id, 0, 0);
 		if (sysc_begins_program(nr, args)) {
 			/* When it succeeds, nobody asks us any more. With several threads it is done at home. */
 			if (a->threads_n > 1)

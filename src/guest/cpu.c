@@ -37,10 +37,11 @@ enum { CLOCK_PROF, CLOCK_VIRT, CLOCK_SCHED, CLOCK_FD };
 struct cpu_time {
 	struct image_cpu seen; /* of the guest's CPU time here, what b.head.used has already */
 	uint64_t looked_ns, ran_ns; /* when agent_cpu_starves() last looked, and what the guest had used by then */
-	struct { /* home's part of a clock */
+	struct { /* home's part of a clock, or of getrusage() */
 		uint64_t seq; /* of the call that has read it; 0: none has */
 		int id;
 		int64_t v[2];
+		struct rusage usage;
 	} home;
 };
 
@@ -197,22 +198,33 @@ uint64_t agent_peak(struct agent *a)
 	return a->postcopy->missing.n && most < a->b.head.bytes ? a->b.head.bytes : most;
 }
 
+static int put_usage(struct guest_thread *g, int who, struct rusage u, uint64_t at)
+{
+	const struct image_cpu *c = who == RUSAGE_SELF ? used_by_process(g->a) : used_by_thread(g);
+	int64_t user[2] = {u.ru_utime.tv_sec, u.ru_utime.tv_usec}, sys[2] = {u.ru_stime.tv_sec, u.ru_stime.tv_usec};
+
+	add_ns(user, c->user, 1000000);
+	add_ns(sys, c->sys, 1000000);
+	u.ru_utime = (struct timeval){user[0], user[1]};
+	u.ru_stime = (struct timeval){sys[0], sys[1]};
+	u.ru_maxrss = MAX(u.ru_maxrss, (long)(agent_peak(g->a) >> 10));
+	return agent_mem_write(g->a, at, &u, sizeof(u));
+}
+
 static int add_usage(struct guest_thread *g, int who, uint64_t at)
 {
-	const struct image_cpu *c = who == RUSAGE_SELF     ? used_by_process(g->a)
-				    : who == RUSAGE_THREAD ? used_by_thread(g)
-							   : NULL;
-	int64_t v[5], most; /* the last of v: the most memory that it ever had, in KiB */
+	struct cpu_time *t = g->a->cpu_time;
+	struct rusage u;
 
-	if (!c)
+	if (who != RUSAGE_SELF && who != RUSAGE_THREAD)
 		return 0;
-	most = (int64_t)(agent_peak(g->a) >> 10);
-	if (agent_mem_read(g->a, at, v, sizeof(v)) < 0)
+	if (agent_mem_read(g->a, at, &u, sizeof(u)) < 0)
 		return -EFAULT;
-	add_ns(v, c->user, 1000000);
-	add_ns(v + 2, c->sys, 1000000);
-	v[4] = v[4] > most ? v[4] : most;
-	return agent_mem_write(g->a, at, v, sizeof(v));
+	if (!g->a->maker && g->a->threads_n == 1) { /* else another may have got a later one: note_home() */
+		t->home.seq = g->call.seq;
+		t->home.usage = u;
+	}
+	return put_usage(g, who, u, at);
 }
 
 static int add_times(struct guest_thread *g, uint64_t at)
@@ -284,22 +296,28 @@ static uint64_t all_of_process(const struct agent *a)
 	return used->user + used->sys + MAX(process_clock(a), seen->user + seen->sys) - seen->user - seen->sys;
 }
 
-/* Ruby reads the clock twice for each step of its garbage collector. */
-bool agent_cpu_clock(struct guest_thread *g, const uint64_t args[6], int64_t *ret)
+static int repeat_clock(struct guest_thread *g, int id, uint64_t at)
 {
-	struct agent *a = g->a;
-	const struct image_cpu *c;
-	int id = (int)args[0];
+	const struct image_cpu *c = id == CLOCK_THREAD_CPUTIME_ID ? used_by_thread(g) : NULL;
 	int64_t v[2];
 
-	if (a->maker || !a->seq || a->cpu_time->home.seq != a->seq || g->call.seq != a->seq ||
-	    id != a->cpu_time->home.id || (id != CLOCK_PROCESS_CPUTIME_ID && id != CLOCK_THREAD_CPUTIME_ID))
+	memcpy(v, g->a->cpu_time->home.v, sizeof(v));
+	add_ns(v, c ? c->user + c->sys : all_of_process(g->a), (int64_t)NSEC_PER_SEC);
+	return agent_mem_write(g->a, at, v, sizeof(v));
+}
+
+/* Ruby reads the clock twice for each step of its garbage collector. Fortran's cpu_time() is getrusage(). */
+bool agent_cpu_repeat(struct guest_thread *g, unsigned nr, const uint64_t args[6])
+{
+	const struct agent *a = g->a;
+	int id = (int)args[0];
+
+	if (a->maker || !a->seq || a->cpu_time->home.seq != a->seq || g->call.seq != a->seq || g->call.nr != nr ||
+	    g->call.args[0] != args[0])
 		return false;
-	memcpy(v, a->cpu_time->home.v, sizeof(v));
-	c = id == CLOCK_THREAD_CPUTIME_ID ? used_by_thread(g) : NULL;
-	add_ns(v, c ? c->user + c->sys : all_of_process(a), (int64_t)NSEC_PER_SEC);
-	*ret = agent_mem_write(a, args[1], v, sizeof(v)) < 0 ? -EFAULT : 0;
-	return true;
+	if (nr == SYS_getrusage)
+		return put_usage(g, id, a->cpu_time->home.usage, args[1]) == 0;
+	return (id == CLOCK_PROCESS_CPUTIME_ID || id == CLOCK_THREAD_CPUTIME_ID) && repeat_clock(g, id, args[1]) == 0;
 }
 
 int agent_cpu_add(struct guest_thread *g)

@@ -18,7 +18,7 @@ bool agent_cpu_starves(struct agent *a, uint64_t now_ns);
 void agent_cpu_look_anew(struct agent *a); /* as if that had been asked just now */
 /* Adds it to home's answer to the thread's call, in the guest's memory. 0 or -EFAULT. */
 int agent_cpu_add(struct guest_thread *g) _must_check_;
-/* Answers clock_gettime() if the deputy has made no call since it has read the same CPU clock. */
-bool agent_cpu_clock(struct guest_thread *g, const uint64_t args[6], int64_t *ret);
+/* Does a call that asks for CPU time, if the deputy's last one was the same. True: its result is 0. */
+bool agent_cpu_repeat(struct guest_thread *g, unsigned nr, const uint64_t args[6]);
 
 #endif

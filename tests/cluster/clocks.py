@@ -10,7 +10,7 @@
 (f) time() makes few trips, and is not ahead of the time that a file gets afterwards;
 (g) short sleeps of a program with threads make no trip;
 (h) the coarse clock makes a trip only the first time. It is neither behind what home has shown before, nor ahead of what it shows afterwards;
-(i) CPU clocks make none while the deputy is idle, and agree with those that do.
+(i) CPU clocks and getrusage() make none while the deputy is idle, and agree with those that do.
 
   clocks.py [--seed N]      GODWIT_MOVES=N (150)
 """
@@ -141,15 +141,17 @@ def wrong(n, lag):
 def cpu_clocks(y: Yard) -> None:
     """(i)"""
     text = '''
-import os, sys, time
+import os, resource, sys, time
+def usage():
+    return sum(resource.getrusage(resource.RUSAGE_SELF)[:2])
 def readings(clock, n):
     return [(i % 100 or os.getpriority(0, 0), sum(range(1000)), clock())[2] for i in range(n)]
 '''
     with asked.Asked(y, [sys.executable, '-IS', '-c', text + asked.ANSWERS], 'h1') as g:
-        for clock in 'process_time_ns', 'thread_time_ns':
+        for clock, call in ('time.process_time_ns', 'clock_gettime'), ('time.thread_time_ns', 'clock_gettime'), ('usage', 'getrusage'):
             before = g.made_at_home()
-            seen = g(f'readings(time.{clock}, 3000)')
-            trips = (g.made_at_home() - before)['clock_gettime']
+            seen = g(f'readings({clock}, 3000)')
+            trips = (g.made_at_home() - before)[call]
             assert seen == sorted(seen) and seen[0] < seen[99] and trips == 30, (clock, trips)
 
 
