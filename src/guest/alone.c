@@ -5,6 +5,9 @@
  * has seen of the guest. Must not: send what has not changed.
  *
  * The guest has them as shared memory. They are small, and so they are compared before each call with what home has.
+ *
+ * Each JVM has one with statistics (hsperfdata), which mean nothing once it has died. So that guest may also write by
+ * windows and direct files, of which we do not hear in time.
  */
 #include "alone.h"
 #include "threads.h"
@@ -17,6 +20,7 @@
 
 #define TRIES 20 /* other threads write on meanwhile */
 
+#define JAVA_MAGIC "\xca\xfe\xc0\xc0" /* PerfDataPrologue, in HotSpot's runtime/perfMemory.hpp */
 #define ALONE_PARTS 64U
 
 struct alone {
@@ -122,7 +126,7 @@ int alone_tell(struct agent *a)
 	return 1;
 }
 
-bool alone_any(const struct agent *a)
+bool alone_needs_order(const struct agent *a)
 {
-	return a->alone->n;
+	return a->alone->n > 1 || (a->alone->n && memcmp(a->alone->told, JAVA_MAGIC, strlen(JAVA_MAGIC)) != 0);
 }

@@ -11,6 +11,6 @@ int alone_begin(struct agent *a) _must_check_;
 /* Before anything is said that the guest may have done after writing there: home writes it, too. 1: it is written all
  * the time, so that there is no moment to be told of; -errno. */
 int alone_tell(struct agent *a) _must_check_;
-bool alone_any(const struct agent *a); /* does it have such a file? */
+bool alone_needs_order(const struct agent *a); /* has it such a file, which must not fall behind its writes? */
 
 #endif

@@ -151,7 +151,7 @@ int direct_offered(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0 || parse_offer(&f, &m) < 0 || direct_by_id(a->direct, m.file))
 		return -EPROTO;
 	/* What it writes by a mapping is told at each call, to keep the order. */
-	if (!a->clock->page || !agent_own_call(a) || alone_any(a) || (!a->direct && !make_direct(a)))
+	if (!a->clock->page || !agent_own_call(a) || alone_needs_order(a) || (!a->direct && !make_direct(a)))
 		return refuse_file(a, m.file, DIRECT_NEVER);
 	if (a->direct->n == DIRECT_FILES || !files_in_term(a))
 		return refuse_file(a, m.file, DIRECT_NOT_NOW);

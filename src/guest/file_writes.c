@@ -153,7 +153,7 @@ static void begin_writing(struct agent *a, const struct seccomp_notif *req, stru
 	uint64_t room = MIN(room_behind(f, 0), window_most(f));
 
 	/* What it writes by a mapping is told at each call, to keep the order. */
-	if (f->streak < 2 || !room || !windows_table(a) || alone_any(a))
+	if (f->streak < 2 || !room || !windows_table(a) || alone_needs_order(a))
 		return;
 	a->files->placed = req->data.nr == SYS_pwrite64;
 	if (pace_set(&a->files->writing, a->loop, PACE_FASTEST_NS, on_flush, a) &&

@@ -119,7 +119,7 @@ static bool word_holds(const struct agent *a)
 	int64_t there = agent_clock_now(a, CLOCK_MONOTONIC) - (int64_t)n->word.home_ns;
 
 	/* What the guest does by a mapping or a direct file needs no call. */
-	return moment_is_last(a, &n->word.moment) && !n->word.acted && !alone_any(a) && !direct_is_seen(a) &&
+	return moment_is_last(a, &n->word.moment) && !n->word.acted && !alone_needs_order(a) && !direct_is_seen(a) &&
 	       moment_is_recent(a, MAX(here, there), MOMENT_NS);
 }
 

@@ -114,6 +114,20 @@ def in_memory(y):
         os.rmdir(group)
 
 
+def java_statistics(y: Yard) -> None:
+    """Beside a mapped file, each write reaches the agent; but not beside that of a JVM. Who opens either finds all."""
+    for magic, is_quick in (b'\xca\xfe\xc0\xc0', True), (b'else', False):
+        with guest(y, 'home') as g:
+            with open(f'{g.dir}/m', 'wb') as f:
+                f.write(magic.ljust(32768, b'\0'))
+            g('globals().update(m=mmap.mmap(os.open("m", os.O_RDWR), 0))')
+            g.move('h1')
+            assert g('numbers(os.open("f", os.O_WRONLY | os.O_CREAT), 0, 10000), m.seek(9), m.write(b"news")') == (10000, None, 4)
+            assert (g.waits() < 5000) == is_quick and g.has_stayed(), f'{g.waits()} waits'
+            with open(f'{g.dir}/m', 'rb') as f:
+                assert f.read(13)[9:] == b'news'
+
+
 def limit(y):
     """The limit for the size of a file holds at its byte."""
     with guest(y, 'home') as g:
@@ -178,7 +192,7 @@ def streams(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, limit, placed, records, streams)}
+    set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, java_statistics, limit, placed, records, streams)}
 
 
 def run(argv: list[str]) -> None:
