@@ -71,6 +71,10 @@ def content(g: asked.Asked, name: str = 'f') -> bytes:
         return f.read()
 
 
+def await_home(g: asked.Asked) -> None:
+    promises.wait_until('it has come home', lambda: promises.trips(g.y, g.p), 30, g.y.pump)
+
+
 def resident(pid: int) -> int:
     with open(f'/proc/{pid}/status') as f:
         return int(dict(line.split(':', 1) for line in f)['VmHWM'].split()[0]) << 10
@@ -148,14 +152,16 @@ def refused(y: Yard) -> None:
                 if host != 'home':
                     g.move(host)
                 results.append((g(call), content(g)))
-                assert host == 'home' or not g.has_stayed(), call
+                if host != 'home':
+                    await_home(g)
         assert results[0] == results[1], (call, [(said, len(written)) for said, written in results])
 
 
 def turned_off(y: Yard) -> None:
     with guest(y) as g:
         g.lend(False)
-        assert g('os.write(new(), data)') == SIZE and content(g) == DATA and not g.has_stayed()
+        assert g('os.write(new(), data)') == SIZE and content(g) == DATA
+        await_home(g)
 
 
 def in_memory(y: Yard) -> None:
