@@ -84,6 +84,7 @@ def each_call(y: Yard) -> None:
     """Also by a second descriptor, as NumPy has one, and between writes that the host answers. No helper holds the bytes."""
     with guest(y) as g:
         fd = g('os.dup(new())')
+        before = sum(map(resident, y.helpers(g.p.pid)))
         assert g(f'[os.write({fd}, b"ab") for _ in range(9)][0], os.write({fd}, data), os.write({fd}, b"c"), tell({fd})') == (2, SIZE, 1, SIZE + 19)
         assert g(f'os.writev({fd}, [b"d", b"", data[:77777], data]), os.pwrite({fd}, data, {3 * SIZE}), tell({fd})') == (SIZE + 77778, SIZE, 2 * SIZE + 77797)
         whole = (b'ab' * 9 + DATA + b'cd' + DATA[:77777] + DATA).ljust(3 * SIZE, b'\0') + DATA
@@ -92,7 +93,8 @@ def each_call(y: Yard) -> None:
         assert g(f'os.pread({fd}, {2 * SIZE}, {3 * SIZE}) == data, len(os.read({fd}, {9 * SIZE})), os.read({fd}, {SIZE}), tell({fd})') == \
             (True, 2 * SIZE - 77797, b'', 4 * SIZE)
         assert g.has_stayed()
-        assert resident(y.helpers(g.p.pid)[0]) < SIZE
+        grown = sum(map(resident, y.helpers(g.p.pid))) - before
+        assert grown < SIZE, f'the helpers have grown by {grown} bytes'
 
 
 def own_position(y: Yard) -> None:
@@ -102,6 +104,15 @@ def own_position(y: Yard) -> None:
         assert g(f'[(os.write({fd}, b"abc"), os.lseek({fd}, -1, 1)) for _ in range(9)][0], os.write({fd}, data), tell({fd}), os.write({fd}, b"z")') == \
             ((3, 2), SIZE, SIZE + 18, 1)
         assert content(g) == b'ab' * 9 + DATA + b'z' and g.has_stayed()
+
+
+def child(y: Yard) -> None:
+    """A child that is born on the host makes such calls there, too."""
+    with guest(y) as g:
+        pid = g('os.fork() or os._exit((os.write(new(), data), os.kill(os.getpid(), signal.SIGSTOP))[0] != len(data))')
+        assert g(f'os.WIFSTOPPED(os.waitpid({pid}, os.WUNTRACED)[1])') and content(g) == DATA
+        assert y.helpers(pid)[1] and not y.ended.get(pid), y.ended.get(pid)
+        assert g(f'os.kill({pid}, signal.SIGCONT), os.waitpid({pid}, 0)[1]') == (None, 0)
 
 
 def opened_at_home(y: Yard) -> None:
@@ -203,7 +214,7 @@ def longest(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    each_call, own_position, opened_at_home, threads, streams, refused, turned_off, in_memory, moved, longest)}
+    each_call, own_position, child, opened_at_home, threads, streams, refused, turned_off, in_memory, moved, longest)}
 
 
 def run(argv: list[str]) -> None:

@@ -85,8 +85,10 @@ def jumps_in_large(y: Yard) -> None:
         fill(f'{g.dir}/f')
         os.truncate(f'{g.dir}/f', 1 << 30)
         fd = g('os.open("f", os.O_RDONLY)')
+        before = read_by_shepherd(y, g.p.pid)
         assert g(f'backwards({fd}, {PAGES})') == []
-        assert g.waits() < PAGES / 4, f'{g.waits()} waits'
+        each = (read_by_shepherd(y, g.p.pid) - before) // PAGES
+        assert g.waits() < PAGES / 4 and each < 2 * 4096, f'{g.waits()} waits, {each} bytes for each page'
         before = read_by_shepherd(y, g.p.pid)
         assert g(f'jump({fd}, {PAGES}, 1000, seek_and_read)') == []
         each = (read_by_shepherd(y, g.p.pid) - before) // 1000
@@ -100,7 +102,7 @@ def jumps_in_many(y: Yard) -> None:
         fds = g('[os.open("f", os.O_RDONLY) for _ in range(9)]')
         assert g(f'in_threads(*[lambda fd=fd: jump(fd, {PAGES}, 1500) for fd in {fds + fds[:2]}])') == [[]] * 11
         before = g.made_at_home()
-        assert g(f'[read_pages(fd, {PAGES}) for fd in [os.open("f", os.O_RDONLY) for _ in range(7)]]') == [[]] * 7
+        assert g(f'[read_pages(fd, {PAGES}) for fd in [os.open("f", os.O_RDONLY) for _ in range(13)]]') == [[]] * 13
         assert (g.made_at_home() - before)['read'] < 100
 
 
