@@ -5,8 +5,8 @@
  * than what home had at its last reply (COARSE_CLOCK).
  * Promise: it does not go back, also across moves. Must not: cost a guest anything that never reads it.
  *
- * The kernel advances it by whole ticks, at each tick. So it lags by less than two: logarithmic_accumulation() in
- * kernel/time/timekeeping.c.
+ * The kernel advances it by whole ticks, at each tick. So it lags by less than two, unless a tick is late:
+ * timekeeping_advance() in kernel/time/timekeeping.c.
  */
 #include "coarse.h"
 

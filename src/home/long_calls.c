@@ -102,19 +102,27 @@ static bool is_behind(struct shepherd *s, int fd)
 	return s->late_errors || direct_needs_stop(s) || terminal_holds_call(s);
 }
 
-static bool suits_call(struct shepherd *s, const struct long_call *c, int fd, struct stat *st)
+static bool suits_write(const struct shepherd *s, const struct long_call *c, struct stat *ret)
 {
-	int flags = fcntl(c->own, F_GETFL);
-
-	if (c->is.writes
-		? !writes_cannot_fail(s, c->own, st) || !direct_has_room(c->own, c->bytes) || (flags & O_APPEND)
-		: fstat(c->own, st) < 0 || !file_leases_tell_all(c->own) || (flags & (O_DIRECT | O_PATH)) ||
-		      (flags & O_ACCMODE) == O_WRONLY)
-		return false;
-	return S_ISREG(st->st_mode) && (c->is.at || direct_is_own(s, fd) || sharers_none(s, fd, true));
+	return writes_cannot_fail(s, c->own, ret) && direct_has_room(c->own, c->bytes) &&
+	       !(fcntl(c->own, F_GETFL) & O_APPEND);
 }
 
-/* False: it is refused. */
+static bool suits_read(const struct long_call *c, struct stat *ret)
+{
+	int flags = fcntl(c->own, F_GETFL), mode = flags & O_ACCMODE;
+
+	return (mode == O_RDONLY || mode == O_RDWR) && !(flags & (O_DIRECT | O_PATH)) && fstat(c->own, ret) == 0 &&
+	       S_ISREG(ret->st_mode) && file_leases_tell_all(c->own);
+}
+
+static bool suits_call(struct shepherd *s, const struct long_call *c, int fd, struct stat *ret)
+{
+	return (c->is.writes ? suits_write(s, c, ret) : suits_read(c, ret)) &&
+	       (c->is.at || direct_is_own(s, fd) || sharers_none(s, fd, true));
+}
+
+/* Takes its range of the file, and moves the position. False: the call is refused. */
 static bool find_place(struct long_call *c, uint64_t size)
 {
 	off_t at = c->is.at ? (off_t)c->m.args[3] : lseek(c->own, 0, SEEK_CUR);
