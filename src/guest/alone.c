@@ -6,8 +6,8 @@
  *
  * The guest has them as shared memory. They are small, and so they are compared before each call with what home has.
  *
- * Each JVM has one with statistics (hsperfdata), which mean nothing once it has died. So that guest may also write by
- * windows and direct files, of which we do not hear in time.
+ * The exception is a JVM's file of statistics (hsperfdata), which nobody needs after its death. Such a guest gets
+ * windows for writing and direct files, although their writes may reach home before the statistics do.
  */
 #include "alone.h"
 #include "threads.h"

@@ -11,7 +11,7 @@ struct content {
 	uint8_t *ring; /* RING_BYTES; a byte lies at its position in the file, modulo that */
 	uint64_t whole; /* not 0: the ring has room for so many bytes instead, and nothing leaves it */
 	uint64_t begin, end; /* what is here */
-	uint64_t asked; /* up to where more is on its way; never beyond begin + RING_BYTES */
+	uint64_t asked; /* up to where more is on its way; never more than the ring holds */
 	uint64_t ahead; /* so much more than the guest reads is fetched */
 	uint64_t calm; /* after a jump, nothing is fetched or dropped until it reads beyond this */
 	uint64_t back; /* so much before its place was fetched at the last jump */

@@ -22,7 +22,7 @@
 
 #define PIECE (256U << 10) /* asked for at once */
 #define TRIP_MOST RING_BYTES /* a longer pread() comes in pieces, which home sends while the host copies */
-#define JUMP_BYTES (64U << 10) /* take as long to come as a jump back and one ahead, at 2 Gb/s */
+#define JUMP_BYTES (64U << 10) /* at 2 Gb/s, they cost as much as two trips: a jump back, and one ahead */
 #define STRIDE (RING_BYTES / 4) /* so far a window is moved at a time */
 #define STRIDE_NS (100 * NSEC_PER_MSEC) /* the window of a guest that takes longer for that is not moved */
 #define VIEW_BYTES \

@@ -8,11 +8,10 @@
 #include "deputy.h"
 
 #include <fcntl.h>
+#include <linux/major.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-
-#define MEMORY_MAJOR 1
 
 static const struct device {
 	unsigned minor;
@@ -31,7 +30,7 @@ static const struct device *device_at(const struct shepherd *s, int fd)
 	char path[60];
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
-	if (stat(path, &st) < 0 || !S_ISCHR(st.st_mode) || major(st.st_rdev) != MEMORY_MAJOR)
+	if (stat(path, &st) < 0 || !S_ISCHR(st.st_mode) || major(st.st_rdev) != MEM_MAJOR)
 		return NULL;
 	for (size_t i = 0; i < ARRAY_SIZE(devices); i++) {
 		if (devices[i].minor == minor(st.st_rdev))

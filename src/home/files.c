@@ -96,6 +96,16 @@ int lent_same_file(const struct shepherd *s, int fd)
 	return same < 0 ? -errno : same;
 }
 
+/* By the link in /proc: to close a copy of the descriptor might flush the file. */
+mode_t lent_type(const struct shepherd *s, int fd)
+{
+	struct statx x;
+	char path[60];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
+	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE, &x) == 0 ? x.stx_mode & S_IFMT : 0;
+}
+
 /* A process comes home for unshare() and setns(), so one look is enough. */
 void lent_hide_attributes(struct shepherd *s, struct stat *st)
 {
@@ -112,19 +122,13 @@ bool files_is_lent(const struct shepherd *s, int fd)
 		if (s->files->v[i].fd == fd)
 			return true;
 	}
-	for (size_t i = 0; i < s->files->owed_n; i++) {
-		if (s->files->owed[i].fd == fd)
-			return true;
-	}
-	return false;
+	return owed_names(s, fd);
 }
 
 /* Is it worth looking at the descriptor, and what is it of? Less and less often, if nothing comes of it. */
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type)
 {
 	struct shepherd_uses *of = &s->files->uses[(unsigned)fd % ARRAY_SIZE(s->files->uses)];
-	struct stat st;
-	char path[60];
 
 	if (of->fd != fd || !of->enough)
 		*of = (struct shepherd_uses){.fd = fd, .enough = FILE_OFTEN};
@@ -134,8 +138,7 @@ bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type)
 	of->n = 0;
 	if (of->enough < SELDOM)
 		of->enough *= 2;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
-	*ret_type = stat(path, &st) == 0 ? st.st_mode & S_IFMT : 0;
+	*ret_type = lent_type(s, fd);
 	return true;
 }
 

@@ -64,6 +64,7 @@ void lent_give_up(struct shepherd_file *f);
 void lent_remove(struct shepherd *s, struct shepherd_file *f); /* gives it up; another takes its place */
 int lent_recall(struct shepherd *s, struct shepherd_file *f) _must_check_;
 int lent_same_file(const struct shepherd *s, int fd);
+mode_t lent_type(const struct shepherd *s, int fd); /* its bits of S_IFMT; 0: not known */
 void lent_hide_attributes(struct shepherd *s, struct stat *st); /* from the host, if the guest would see others */
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type);
 void lent_count_anew(struct shepherd *s, int fd); /* lent_used_often() begins at its first call again */

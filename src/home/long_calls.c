@@ -18,7 +18,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -65,17 +64,17 @@ static int finish_call(struct shepherd *s, const struct long_call *c, int64_t re
 	return call_reply(s, &m, ret, (struct wire_bytes){0});
 }
 
-/* To behind so many of the call's bytes. False: another thread has moved it. */
-static bool move_back(const struct long_call *c, uint64_t bytes)
+/* To where the call began. False: another thread has moved it. */
+static bool move_back(const struct long_call *c)
 {
-	return c->is.at || (lseek(c->own, 0, SEEK_CUR) == (off_t)(c->at + c->bytes) &&
-			    lseek(c->own, (off_t)(c->at + bytes), SEEK_SET) >= 0);
+	return c->is.at ||
+	       (lseek(c->own, 0, SEEK_CUR) == (off_t)(c->at + c->bytes) && lseek(c->own, (off_t)c->at, SEEK_SET) >= 0);
 }
 
-/* The kernel knows how far the call gets, and which signal is due. */
+/* At home, the kernel decides how far the call gets, and which signal is due. */
 static int fail_call(struct shepherd *s, const struct long_call *c, int error)
 {
-	if (move_back(c, 0))
+	if (move_back(c))
 		return refuse_call(s, c->m.seq, false);
 	return finish_call(s, c, c->done ? (int64_t)c->done : error);
 }
@@ -92,14 +91,7 @@ static int ask_ahead(struct shepherd *s, struct long_call *c)
 /* Would the deputy have something else to do first? */
 static bool is_behind(struct shepherd *s, int fd)
 {
-	const struct owed_call *owed;
-	size_t n = owed_list(s, &owed);
-
-	for (size_t i = 0; i < n; i++) {
-		if (owed[i].fd == fd)
-			return true;
-	}
-	return s->late_errors || direct_needs_stop(s) || terminal_holds_call(s);
+	return owed_names(s, fd) || s->late_errors || direct_needs_stop(s) || terminal_holds_call(s);
 }
 
 static bool suits_write(const struct shepherd *s, const struct long_call *c, struct stat *ret)
@@ -137,20 +129,10 @@ static bool find_place(struct long_call *c, uint64_t size)
 	return at >= 0;
 }
 
-/* By the link in /proc: to close a copy of another kind of file might flush it. */
-static mode_t type_of(const struct shepherd *s, int fd)
-{
-	struct statx x;
-	char path[60];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
-	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE, &x) == 0 ? x.stx_mode & S_IFMT : 0;
-}
-
 static int begin_call(struct shepherd *s, struct long_call *c)
 {
 	int fd = (int)c->m.args[0], r;
-	mode_t type = type_of(s, fd);
+	mode_t type = lent_type(s, fd);
 	struct stat st;
 
 	if (type != S_IFREG || shepherd_moves(s) || !files_are_lent(s) || is_behind(s, fd))

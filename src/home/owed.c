@@ -39,6 +39,15 @@ int owed_make(struct deputy *d)
 	return r < 0 || masked ? r : tracee_unmask(&d->t);
 }
 
+bool owed_names(const struct shepherd *s, int fd)
+{
+	for (size_t i = 0; i < s->files->owed_n; i++) {
+		if (s->files->owed[i].fd == fd)
+			return true;
+	}
+	return false;
+}
+
 size_t owed_list(const struct shepherd *s, const struct owed_call **ret)
 {
 	*ret = s->files->owed;

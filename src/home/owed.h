@@ -13,6 +13,7 @@ struct owed_call {
 };
 
 int owed_add(struct shepherd *s, struct owed_call call) _must_check_; /* -ENOMEM */
+bool owed_names(const struct shepherd *s, int fd); /* is one of them on that descriptor? */
 int owed_make(struct deputy *d) _must_check_; /* the deputy stands, and makes them all */
 int owed_make_soon(struct shepherd *s) _must_check_; /* the same, by any deputy that is not in a call */
 /* For who has them made otherwise: which they are, and that the first n of them are made. */

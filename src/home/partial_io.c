@@ -16,6 +16,7 @@
 #include "ignored_signals.h"
 
 #include <errno.h>
+#include <linux/major.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -27,7 +28,6 @@
 
 #include "../base/clock.h"
 
-#define MEMORY_MAJOR 1 /* /dev/zero and its like */
 #define LOOK_NS (100 * NSEC_PER_MSEC)
 
 static int read_memory(void *ctx, uint64_t addr, void *p, size_t n)
@@ -69,7 +69,7 @@ static bool goes_on(const struct shepherd *s, unsigned nr, const uint64_t args[6
 	if (on == SYSC_ON_SOCKET)
 		return S_ISSOCK(st.st_mode) && is_stream_socket(s, (int)args[0]);
 	if (on == SYSC_ON_SOURCE)
-		return S_ISCHR(st.st_mode) && major(st.st_rdev) == MEMORY_MAJOR;
+		return S_ISCHR(st.st_mode) && major(st.st_rdev) == MEM_MAJOR; /* /dev/zero and its like */
 	return S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode);
 }
 

@@ -45,12 +45,8 @@ static bool has_sent_unread(const struct shepherd *s, int fd)
 	_cleanup_close_ int same = -1;
 	socklen_t len = sizeof(int);
 	int domain, unread;
-	struct statx x;
-	char path[60];
 
-	/* To close a copy of another kind of file might flush it. */
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
-	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE, &x) < 0 || !S_ISSOCK(x.stx_mode))
+	if (lent_type(s, fd) != S_IFSOCK)
 		return false;
 	same = lent_same_file(s, fd);
 	return getsockopt(same, SOL_SOCKET, SO_DOMAIN, &domain, &len) == 0 && domain == AF_UNIX &&
