@@ -3,6 +3,7 @@
  * What is done next. Handlers note what they find in struct shepherd; when one has returned, shepherd_step() acts.
  * Promise: after each event of the loop all that is due is done, in this order, and nothing of it inside of a handler:
  *
+ *   STEP_END      a handler has waited for the deputy and met its end, which the kernel tells only once
  *   STEP_ORDER    godwitd has ordered a move
  *   STEP_LOOK     a deputy has stopped while we waited for it
  *   STEP_MAIL     one may have made the call that was posted to it
@@ -18,6 +19,7 @@
 #include "retry.h"
 #include "comehome.h"
 #include "deputy.h"
+#include "end.h"
 #include "link.h"
 #include "next_host.h"
 #include "orders.h"
@@ -65,6 +67,8 @@ bool shepherd_home_now(const struct shepherd *s)
 
 enum shepherd_next shepherd_next(const struct shepherd *s)
 {
+	if (s->threads_n && s->threads[0]->t.stop == TRACEE_ENDED)
+		return STEP_END;
 	if (orders_has(s, ORDER_NEW))
 		return STEP_ORDER;
 	if (s->stopped)
@@ -127,6 +131,8 @@ void shepherd_step(void *arg)
 
 	while ((next = shepherd_next(s)) != STEP_NOTHING && next != tried) {
 		switch (next) {
+		case STEP_END:
+			process_ended(s);
 		case STEP_ORDER:
 			take_order(s, ORDER_NEW);
 			break;

@@ -14,6 +14,7 @@ struct wish {
 
 enum shepherd_next {
 	STEP_NOTHING,
+	STEP_END,
 	STEP_ORDER,
 	STEP_LOOK,
 	STEP_MAIL,

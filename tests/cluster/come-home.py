@@ -113,7 +113,7 @@ def leaving(y, fault, stays):
 def unforced(y):
     """Its constants, read-only since it began, come home to a kernel that lets nobody write there."""
     want = promises.unmoved(['memory-protect'])
-    y.send(f'preload {promises.yard.BUILD}/tests/lib/no-force.so')
+    y.send(f'preload shepherd {promises.yard.BUILD}/tests/lib/no-force.so')
     p = promises.Program(['memory-protect'], keep_running=True)
     try:
         for to in ('h1', 'home', 'h2', 'home'):
@@ -123,7 +123,7 @@ def unforced(y):
         assert got == want, f'{got} instead of {want}'
     finally:
         p.close()
-        y.send('preload -')
+        y.send('preload shepherd -')
 
 
 SHARED = promises.PAUSE + '''

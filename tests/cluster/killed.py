@@ -22,18 +22,6 @@ RANDOM = ['random-io', 'random-signals']
 SOON = 20  # seconds; what waits for a word that never comes gives up after 30
 
 
-def helpers_left() -> dict[int, str]:
-    return {pid: name for pid, name in promises.parts_of_test().items() if name != 'yard'}
-
-
-def kill_at_home(p: promises.Program) -> None:
-    """It and all that it has made, in whatever session."""
-    for pid in helpers_left():
-        with contextlib.suppress(OSError), open(f'/proc/{pid}/environ', 'rb') as env, open(f'/proc/{pid}/status') as status:
-            if p.cookie.encode() in env.read() and f'NSpid:\t{pid}\n' in status.read():
-                os.kill(pid, signal.SIGKILL)
-
-
 def one(y: yard.Yard, name: str, rng: random.Random) -> None:
     argv = [f'{yard.BUILD}/tests/lib/{name}', str(rng.randrange(1 << 30)), '100000'] if name in RANDOM else [name]
     y.send(f'direct {rng.choice(("yes", "no"))}')
@@ -57,10 +45,7 @@ def one(y: yard.Yard, name: str, rng: random.Random) -> None:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
         p.finish(y.pump, SOON)
-        try:
-            promises.wait_until('all has ended', lambda: kill_at_home(p) or not helpers_left(), SOON, y.pump)
-        except AssertionError as e:
-            raise AssertionError(f'{e}{promises.standing(list(helpers_left()))}') from None
+        promises.kill_all(y, p, SOON)
     finally:
         p.close()
 

@@ -195,14 +195,14 @@ def set_clock(y, lie):
     def say(seconds):
         with open(lie, 'r+b') as f:
             f.write(int(seconds * 10 ** 9).to_bytes(8, 'little', signed=True))
-    y.send(f'preload {promises.yard.BUILD}/tests/lib/clock-lies.so')
+    y.send(f'preload shepherd {promises.yard.BUILD}/tests/lib/clock-lies.so')
     # (by how much it is set, how long the wait was to be, how long it is)
     for by, seconds, took in ((3600, 3500, 's < 20'), (-4, 3, '6.9 < s < 20'), (0.5, 3, '2.4 < s < 20')):
         say(4000)
         home, got = one_wait(y, seconds, took, lambda _, by=by: say(4000 + by))
         assert got == (0, b'False True\n'), f'{seconds} s, and the clock is set by {by}: {got}'
         assert not home, f'set by {by}, it has come home: {home}'
-    y.send('preload -')
+    y.send('preload shepherd -')
 
 
 def moved_meanwhile(y):

@@ -294,6 +294,22 @@ def lost(y, pids):
     return [f'{pid}: {how} {text}' for pid in pids for how, text in y.ended.get(pid, []) if how in ('lost', 'killed')]
 
 
+def kill_all(y: yard.Yard, p: Program, deadline: float) -> None:
+    """Kills at home the program and all that it has made, in whatever session. Their helpers and guests must end by themselves."""
+    def left() -> list[int]:
+        pids = [pid for pid, name in parts_of_test().items() if name != 'yard']
+        for pid in pids:
+            with contextlib.suppress(OSError), open(f'/proc/{pid}/environ', 'rb') as environ, open(f'/proc/{pid}/status') as status:
+                if p.cookie.encode() in environ.read() and f'NSpid:\t{pid}\n' in status.read():
+                    os.kill(pid, signal.SIGKILL)
+        return pids
+
+    try:
+        wait_until('all has ended', lambda: not left(), deadline, y.pump)
+    except AssertionError as e:
+        raise AssertionError(f'{e}{standing(left())}') from None
+
+
 def check_nothing_left(y):
     """Closes the yard; after that nothing of this test may be alive."""
     y.close()

@@ -10,7 +10,7 @@
  * failed before that -> refused PID WORD..., the words of src/wire/reasons.def
  * - trace PID on|off -> trace PID TEXT, for each call
  * - fault KIND TEXT: GODWIT_FAULT of those of the KIND (shepherd or agent) started from now on; TEXT may be "-"
- * - preload FILE: LD_PRELOAD of shepherds started from now on; "-" for none
+ * - preload KIND FILE: their LD_PRELOAD; "-" for none
  * - helpers PID -> helpers PID SHEPHERD_PID AGENT_PID (0: none)
  * - status PID -> status PID HOST CALLS BROUGHT_HOME NAME=F/H...
  * - lend PID 0|1: may its hosts answer for its files? They may
@@ -73,7 +73,8 @@ struct shepherd {
 static struct {
 	struct loop *loop;
 	const char *bin;
-	char dir[200], fault_shepherd[200], fault_agent[200], preload[200];
+	char dir[200];
+	char fault[2][200], preload[2][200]; /* of agents and of shepherds */
 	char direct[200];
 	bool no_openers;
 	uint16_t port;
@@ -127,18 +128,19 @@ static void say(const char *fmt, ...)
 }
 
 /* As the launcher does it, but with faults or a library to load, which are in the environment. */
-static pid_t spawn(const char *program, const char *fault, const char *option, uint64_t value)
+static pid_t spawn(const char *program, const char *option, uint64_t value)
 {
 	static struct zygote zygotes[2];
 	char path[300], number[24], run[] = "--run";
 	char *argv[] = {path, run, y.dir, (char *)(uintptr_t)option, number, NULL};
 	struct err e = {0};
 	bool shepherd = strcmp(program, "godwit-shepherd") == 0;
+	const char *fault = y.fault[shepherd], *preload = y.preload[shepherd];
 	pid_t pid;
 
 	(void)snprintf(path, sizeof(path), "%s/%s", y.bin, program);
 	(void)snprintf(number, sizeof(number), "%" PRIu64, value);
-	if (!fault[0] && !(shepherd && y.preload[0])) {
+	if (!fault[0] && !preload[0]) {
 		pid = spawn_by_zygote(&zygotes[shepherd], argv, NULL, &e);
 		if (pid < 0)
 			(void)fprintf(stderr, "yard: %s\n", e.text);
@@ -149,8 +151,8 @@ static pid_t spawn(const char *program, const char *fault, const char *option, u
 		return pid;
 	if (fault[0])
 		(void)setenv("GODWIT_FAULT", fault, 1);
-	if (y.preload[0] && shepherd) {
-		(void)setenv("LD_PRELOAD", y.preload, 1);
+	if (preload[0]) {
+		(void)setenv("LD_PRELOAD", preload, 1);
 #ifdef __SANITIZE_ADDRESS__ /* it ends a program whose first library is another one */
 		const char *options = getenv("ASAN_OPTIONS");
 		char more[600];
@@ -221,7 +223,7 @@ static void ensure_shepherd(pid_t pid)
 		if (y.shepherds[i].used)
 			continue;
 		y.shepherds[i] = (struct shepherd){.used = true, .pid = pid, .fd = -1};
-		y.shepherds[i].own_pid = spawn("godwit-shepherd", y.fault_shepherd, "--pid", (uint64_t)pid);
+		y.shepherds[i].own_pid = spawn("godwit-shepherd", "--pid", (uint64_t)pid);
 		if (y.shepherds[i].own_pid > 0)
 			return;
 		y.shepherds[i].used = false;
@@ -619,7 +621,7 @@ static void command_move(pid_t pid, const char *host)
 		(void)snprintf(m->host, sizeof(m->host), "%s", host);
 		for (size_t k = 0; k < sizeof(m->psk); k++)
 			m->psk[k] = (uint8_t)(random() >> 3);
-		m->agent_pid = spawn("godwit-agent", y.fault_agent, "--mig", m->id);
+		m->agent_pid = spawn("godwit-agent", "--mig", m->id);
 		if (m->agent_pid < 0)
 			failed(m, "the agent cannot be started");
 		return;
@@ -657,10 +659,9 @@ static void command(char *line)
 	} else if (sscanf(line, "openers %63s", a) == 1) {
 		y.no_openers = *a == '0';
 	} else if (sscanf(line, "fault %63s %199s", a, b) == 2) {
-		(void)snprintf(strcmp(a, "agent") == 0 ? y.fault_agent : y.fault_shepherd, sizeof(y.fault_agent), "%s",
-			       strcmp(b, "-") == 0 ? "" : b);
-	} else if (sscanf(line, "preload %199s", b) == 1) {
-		(void)snprintf(y.preload, sizeof(y.preload), "%s", strcmp(b, "-") == 0 ? "" : b);
+		(void)snprintf(y.fault[strcmp(a, "agent") != 0], sizeof(b), "%s", strcmp(b, "-") == 0 ? "" : b);
+	} else if (sscanf(line, "preload %63s %199s", a, b) == 2) {
+		(void)snprintf(y.preload[strcmp(a, "agent") != 0], sizeof(b), "%s", strcmp(b, "-") == 0 ? "" : b);
 	} else if (sscanf(line, "ahead %" SCNd64, &y.ahead_ns) == 1) {
 		say("ahead %" PRId64, y.ahead_ns);
 	} else if (sscanf(line, "helpers %d", &pid) == 1) {

@@ -10,6 +10,7 @@
 
 #include "../../../src/home/comehome.h"
 #include "../../../src/home/deputy.h"
+#include "../../../src/home/end.h"
 #include "../../../src/home/link.h"
 #include "../../../src/home/next_host.h"
 #include "../../../src/home/orders.h"
@@ -25,6 +26,7 @@ static struct {
 	unsigned messages; /* that have left the socket */
 	unsigned news; /* deputies that have stopped, and of which nobody knows */
 	bool waited; /* for one of them, which has taken the signal that told of others */
+	bool killed; /* a message finds that */
 	unsigned home_at; /* the message that wants the process home */
 	unsigned read, turn; /* so many end the turn; 0: none does */
 	bool orders[ORDER_PLACE__MAX], for_home;
@@ -49,6 +51,8 @@ void shepherd_read(struct shepherd *s)
 {
 	did("read");
 	now.messages--;
+	if (now.killed)
+		s->threads[0]->t.stop = TRACEE_ENDED;
 	if (++now.read == now.home_at)
 		shepherd_want_home(s, REASON_CALL_HOME, 1);
 }
@@ -87,6 +91,15 @@ void deputy_lost(struct shepherd *s, const char *why)
 	(void)s;
 	fail_msg("%s", why);
 	exit(1);
+}
+
+static jmp_buf at_end;
+
+void process_ended(struct shepherd *s)
+{
+	(void)s;
+	did("end");
+	longjmp(at_end, 1);
 }
 
 void deputy_read_mail(struct shepherd *s)
@@ -160,6 +173,7 @@ static struct shepherd *away(size_t threads_n)
 	static struct shepherd s;
 
 	memset(&now, 0, sizeof(now));
+	one.t.stop = TRACEE_RUNNING;
 	s = (struct shepherd){.threads = threads, .threads_n = threads_n, .link = (struct link *)&now, .host = "there"};
 	s.postcopy = &now.postcopy;
 	s.precopy = &now.precopy;
@@ -196,6 +210,18 @@ static void a_stop_is_looked_at_before_the_next_message(void **state)
 	s->stopped = &one;
 	now.messages = 2;
 	after_event(s, "look read read");
+}
+
+static void an_end_that_a_handler_has_met_is_not_forgotten(void **state)
+{
+	struct shepherd *s = away(1);
+
+	(void)state;
+	now.messages = 2;
+	now.killed = true;
+	if (!setjmp(at_end))
+		shepherd_step(s);
+	assert_string_equal(now.did, "read end");
 }
 
 static void a_stream_of_messages_pauses_for_other_events(void **state)
@@ -309,6 +335,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_call_that_is_made_is_answered_before_the_next_message),
 	    cmocka_unit_test(a_stop_is_looked_at_before_the_next_message),
+	    cmocka_unit_test(an_end_that_a_handler_has_met_is_not_forgotten),
 	    cmocka_unit_test(a_stream_of_messages_pauses_for_other_events),
 	    cmocka_unit_test(a_call_for_home_is_the_last_that_is_taken),
 	    cmocka_unit_test(who_has_lent_its_memory_waits_for_it),

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * To be preloaded into a tracer: one of its requests is followed at once by SIGKILL for the task that it names.
+ * $TMPDIR/kill-tracee-PARENT has the number of that request. The tracer adds its own pid and the one that the task
+ * knows itself by. Must not: change any request.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define ORDER_FD 200 /* a tracer may give up the right to open the file */
+
+static long left;
+
+__attribute__((constructor)) static void begin(void)
+{
+	char path[300], text[24] = "";
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "%s/kill-tracee-%d", getenv("TMPDIR") ?: "/tmp", getppid());
+	fd = open(path, O_RDWR | O_APPEND | O_CLOEXEC);
+	if (fd < 0)
+		return;
+	if (dup3(fd, ORDER_FD, O_CLOEXEC) >= 0 && read(fd, text, sizeof(text) - 1) > 0 && !strchr(text, ' '))
+		left = strtol(text, NULL, 10);
+	(void)close(fd);
+}
+
+static long inner_pid(pid_t pid)
+{
+	char line[200];
+	long inner = pid;
+	FILE *f;
+
+	(void)snprintf(line, sizeof(line), "/proc/%d/status", pid);
+	f = fopen(line, "re");
+	while (f && fgets(line, sizeof(line), f)) {
+		if (strncmp(line, "NSpid:", 6) == 0)
+			inner = strtol(strrchr(line, '\t'), NULL, 10);
+	}
+	if (f)
+		(void)fclose(f);
+	return inner;
+}
+
+/* Godwit reads no single words of a task, which the C library would pass on in another way. */
+long ptrace(int request, pid_t pid, void *addr, void *data);
+long ptrace(int request, pid_t pid, void *addr, void *data)
+{
+	long r = syscall(SYS_ptrace, request, pid, addr, data);
+	int saved = errno;
+
+	if (r == 0 && left > 0 && --left == 0) {
+		long inner = inner_pid(pid);
+
+		if (kill(pid, SIGKILL) == 0)
+			(void)dprintf(ORDER_FD, " %d %ld", getpid(), inner);
+	}
+	errno = saved;
+	return r;
+}
