@@ -106,6 +106,16 @@ class Heard(promises.Program):
         assert not promises.lost(self.y, [self.pid]), promises.lost(self.y, [self.pid])
 
 
+@contextlib.contextmanager
+def held_at(y, kind, point):
+    """That helper stands at its fault point meanwhile."""
+    def held():
+        return [helper for helper, name in promises.parts_of_test().items() if name == f'godwit-{kind}' and state(helper) == 'T']
+    helper = promises.wait_until(f'the {kind} has come to {point}', held, 60, y.pump)[0]
+    yield
+    os.kill(helper, signal.SIGCONT)
+
+
 def meet(y, way, point, stands, sent):
     p = Heard(y, stands)
     point, _, fails = point.partition('+')
@@ -122,15 +132,9 @@ def meet(y, way, point, stands, sent):
         y.send(f'fault {kind} {rules}')
         y.lines = [line for line in y.lines if not line.startswith('moved ')]
         y.send(f'move {p.pid} {way[1]}')
-        held = []
-
-        def is_held():
-            held[:] = [pid for pid, name in promises.parts_of_test().items() if name == f'godwit-{kind}' and state(pid) == 'T']
-            return held
-        promises.wait_until(f'the {kind} has come to {point}', is_held, 60, y.pump)
-        for word in sent.split():
-            os.kill(p.pid, SIGNALS[word])
-        os.kill(held[0], signal.SIGCONT)
+        with held_at(y, kind, point):
+            for word in sent.split():
+                os.kill(p.pid, SIGNALS[word])
         moved = y.wait_line(f'moved {p.pid}', 60)
         # On its way to another host, a signal that meets a call brings it home instead: docs/limits.md.
         home = way == ON and f'a signal brings process {p.pid} home' in moved
@@ -144,6 +148,37 @@ def meet(y, way, point, stands, sent):
         p.at_end()
     finally:
         y.send(f'fault {kind} -')
+        p.close()
+
+
+# Nothing else may wake the first thread's deputy: it makes no call, and has too little memory for post-copy.
+THREADS = '''
+import _thread, posix
+done = _thread.allocate_lock()
+done.acquire()
+for _ in range(3):
+    _thread.start_new_thread(lambda: posix.read(102, 1) or posix._exit(0), ())
+print('ready', flush=True)
+done.acquire()
+'''
+
+
+def within_move(y, thread):
+    """The stop begins at one step of a move and ends at another. So some threads still tell of it when it is over."""
+    p = promises.Program([sys.executable, '-IS', '-c', THREADS], keep_running=True)
+    try:
+        promises.wait_until('it is ready', p.said, 60, y.pump)
+        y.send('fault shepherd shep-frozen:hold,shep-deputy:hold')
+        y.send(f'move {p.pid} h1')
+        with held_at(y, 'shepherd', 'shep-frozen'):
+            assert promises.LIBC.tgkill(p.pid, sorted(map(int, os.listdir(f'/proc/{p.pid}/task')))[thread], signal.SIGSTOP) == 0
+        with held_at(y, 'shepherd', 'shep-deputy'):
+            os.kill(p.pid, signal.SIGCONT)
+        moved = y.wait_line(f'moved {p.pid}', 60)
+        assert moved.split()[3] == '0', f'the move: {moved}'
+        assert p.finish(y.pump, 20) == (0, b'ready\n')
+    finally:
+        y.send('fault shepherd -')
         p.close()
 
 
@@ -290,6 +325,7 @@ def run(argv):
             for stands, sent in SENT:
                 name = f'{way[0]} to {way[1]}, {point}: {"stands" if stands else "runs"}, {sent}'
                 cases.append((name, lambda a=(way, point, stands, sent): meet(y, *a)))
+    cases += [(f'thread {thread} takes a stop that ends within the move', lambda thread=thread: within_move(y, thread)) for thread in range(4)]
     cases.append(('at random moments', lambda: storm(y, rng)))
     promises.each_case(y, [c for c in cases if not names or any(n in c[0] for n in names)])
 
