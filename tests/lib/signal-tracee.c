@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * To be preloaded into a tracer: one of its requests is followed at once by SIGKILL for the task that it names.
- * $TMPDIR/kill-tracee-PARENT has the number of that request. The tracer adds its own pid and the one that the task
- * knows itself by. Must not: change any request.
+ * To be preloaded into a tracer: one of its requests is followed at once by a signal for the task's process.
+ * $TMPDIR/signal-tracee-PARENT has "REQUEST:SIGNAL", two numbers. The tracer adds its own pid and the one that the
+ * process knows itself by. Must not: change any request.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,19 +17,30 @@
 #define ORDER_FD 200 /* a tracer may give up the right to open the file */
 
 static long left;
+static int signo;
 
 __attribute__((constructor)) static void begin(void)
 {
-	char path[300], text[24] = "";
+	char path[300], text[24] = "", *end;
 	int fd;
 
-	(void)snprintf(path, sizeof(path), "%s/kill-tracee-%d", getenv("TMPDIR") ?: "/tmp", getppid());
+	(void)snprintf(path, sizeof(path), "%s/signal-tracee-%d", getenv("TMPDIR") ?: "/tmp", getppid());
 	fd = open(path, O_RDWR | O_APPEND | O_CLOEXEC);
 	if (fd < 0)
 		return;
-	if (dup3(fd, ORDER_FD, O_CLOEXEC) >= 0 && read(fd, text, sizeof(text) - 1) > 0 && !strchr(text, ' '))
-		left = strtol(text, NULL, 10);
+	if (dup3(fd, ORDER_FD, O_CLOEXEC) >= 0 && read(fd, text, sizeof(text) - 1) > 0) {
+		left = strtol(text, &end, 10);
+		signo = (int)strtol(end + 1, NULL, 10);
+	}
 	(void)close(fd);
+}
+
+/* The next agent, and the helpers of a child, have the same order. */
+static bool is_due(void)
+{
+	char text[40] = "";
+
+	return pread(ORDER_FD, text, sizeof(text) - 1, 0) > 0 && !strchr(text, ' ');
 }
 
 static long inner_pid(pid_t pid)
@@ -40,7 +52,7 @@ static long inner_pid(pid_t pid)
 	(void)snprintf(line, sizeof(line), "/proc/%d/status", pid);
 	f = fopen(line, "re");
 	while (f && fgets(line, sizeof(line), f)) {
-		if (strncmp(line, "NSpid:", 6) == 0)
+		if (strncmp(line, "NStgid:", 7) == 0)
 			inner = strtol(strrchr(line, '\t'), NULL, 10);
 	}
 	if (f)
@@ -55,10 +67,10 @@ long ptrace(int request, pid_t pid, void *addr, void *data)
 	long r = syscall(SYS_ptrace, request, pid, addr, data);
 	int saved = errno;
 
-	if (r == 0 && left > 0 && --left == 0) {
+	if (r == 0 && left > 0 && --left == 0 && is_due()) {
 		long inner = inner_pid(pid);
 
-		if (kill(pid, SIGKILL) == 0)
+		if (kill(pid, signo) == 0)
 			(void)dprintf(ORDER_FD, " %d %ld", getpid(), inner);
 	}
 	errno = saved;
