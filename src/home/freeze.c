@@ -261,6 +261,10 @@ int freeze_process(struct shepherd *s, struct err *e)
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
 		if (s->threads[i]->t.stop == TRACEE_GROUP && s->threads[0]->t.stop != TRACEE_GROUP)
 			r = err_reason(e, REASON_BUSY, -EAGAIN, "process %d is just being stopped", s->pid);
+		/* What the processor has told of it only this kernel can write into the handler's frame. */
+		else if (s->threads[i]->t.stop == TRACEE_GROUP && tracee_fault_waits(&s->threads[i]->t))
+			r = err_reason(e, REASON_BUSY, -EAGAIN, "process %d was stopped just as an instruction failed",
+				       s->pid);
 	}
 	return r;
 }

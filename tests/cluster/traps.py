@@ -5,7 +5,9 @@
 A program that finds its writes by faults stays away for thousands of them, and so does one with several threads and a timer.
 """
 import contextlib
+import errno
 import os
+import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
@@ -61,12 +63,44 @@ def stays_away(y, argv, hosts):
         p.close()
 
 
+def fault_waits(pid):
+    for tid in os.listdir(f'/proc/{pid}/task'):
+        with contextlib.suppress(OSError), open(f'/proc/{pid}/task/{tid}/status') as f:
+            if int(dict(line.split(':', 1) for line in f)['SigPnd'], 16) & (1 << signal.SIGSEGV - 1 | 1 << signal.SIGTRAP - 1):
+                return True
+    return False
+
+
+def stopped_before_handler(y):
+    """Job control has stopped a thread between its fault and the handler. Only home's kernel knows all that the frame tells."""
+    argv = ['trap-threads', '500', '900000']
+    want = promises.unmoved(argv)
+    p = promises.Program(argv, keep_running=True)
+
+    def met():
+        os.kill(p.pid, signal.SIGCONT)
+        y.pump(0.001)
+        os.kill(p.pid, signal.SIGSTOP)
+        promises.wait_until('its stop', lambda: os.waitid(os.P_PID, p.pid, os.WSTOPPED | os.WNOHANG), 60, lambda _: y.pump(0.0002))
+        return fault_waits(p.pid)
+    try:
+        promises.wait_until('a stop before a handler', met, 60, lambda _: None)
+        r, _, _, _, text = y.move(p.pid, 'h1', 60)
+        os.kill(p.pid, signal.SIGCONT)
+        got = p.finish(y.pump, 60)
+        assert got == want, f'{got} instead of {want}'
+        assert r == -errno.EAGAIN and 'an instruction' in text, f'the move: {text}'
+    finally:
+        p.close()
+
+
 def run(argv):
     y = promises.start_yard()
     promises.each_case(y, [
         ('one thread', lambda: stays_away(y, ['trap-barrier', '200'], ['h1', 'h2'])),
         # A tick of its timer that came in the midst of a move would take it home.
         ('several threads', lambda: stays_away(y, ['trap-threads', '500', '12000'], ['h1'])),
+        ('stopped before a handler', lambda: stopped_before_handler(y)),
     ])
 
 
