@@ -102,6 +102,14 @@ db, rng = sqlite3.connect('file:table.db?mode=ro', uri=True), random.Random(1)
 db.execute('begin')
 print(sum(db.execute('select b from t where rowid = ?', [rng.randrange(1, 1800000)]).fetchone()[0] for _ in range(200000)))
 '''
+LOGGING = '''
+import logging
+open('go').readline()
+logging.basicConfig(level=logging.INFO, handlers=[logging.FileHandler(name, 'w') for name in ('log', 'copy')])
+for i in range(100000):
+    logging.info('step %d', i)
+print(open('log').read() == open('copy').read())
+'''
 FILTERED = 'under a filter that allows all'  # at home: no direct file can be faster
 # name: (argv, goal)
 PROGRAMS = {
@@ -109,6 +117,7 @@ PROGRAMS = {
     'perl': (['perl', '-ne', '$n += split; END {print "$n\\n"}', 'go', 'text'], 1.1),
     'grep': (['grep', '-c', 'e.*e.*e.*z', 'go', 'text'], 1.1),
     'cut': (['cut', '-d ', '-f3', 'go', 'text'], 1.1),
+    'gawk into eight files': (['gawk', '{print > ("part" NR % 8)} END {print NR}', 'go', 'text'], None),
     'cut into a pipe': (['cut', '-d ', '-f3-6', 'go', 'text'], 1.1),
     'cut to a terminal': (['cut', '-d ', '-f3-6', 'go', 'short'], None),
     'gawk from a pipe': (['gawk', '{n += NF} END {print n}', 'go', '-'], None),
@@ -127,6 +136,7 @@ PROGRAMS = {
     'python3 reading a file that is open for writing': (['python3', '-c', UPDATABLE], None),
     'python3 writing a zip archive': (['python3', '-c', ARCHIVE], None),
     'python3 with a temporary file': (['python3', '-c', TEMPORARY], 1.25),
+    'python3 logging to two files': (['python3', '-c', LOGGING], None),
     'python3 writing records': (['python3', '-c', RECORDS], None),
     'python3 saving and loading arrays': (['python3', '-c', ARRAYS], None),
     'python3 searching a mapped file': (['python3', '-c', MAPPED], None),

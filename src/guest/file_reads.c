@@ -314,7 +314,7 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		f->read_to = from + done;
 	else
 		f->position += done;
-	if (!t->vector)
+	if (!t->vector || !t->at)
 		return reads_answer(a, req, f, from + done, (int64_t)done);
 	r = agent_answer(a, req->id, (int64_t)done, 0);
 	return r < 0 ? r : 1;

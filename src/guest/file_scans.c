@@ -204,7 +204,7 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 	uint64_t want = req->data.args[2], at;
 	int r;
 
-	if (req->data.nr == SYS_read && a->files->writes == f && (r = files_flush(a)) < 0) /* for the position */
+	if (req->data.nr == SYS_read && (r = files_flush(a)) < 0) /* for the position */
 		return r;
 	at = place_of(req, f);
 	if (f->pipe.heard_ns || a->family->held || !want || want > PART_MOST || at > AT_MOST || another_waits(a, req))

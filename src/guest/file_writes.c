@@ -7,7 +7,7 @@
  * src/home/pipe_writes.c). That holds until the guest's next call at home or its next signal, by which it may learn
  * that the reader has gone.
  *
- * Promise: writes go home in their order. Must not: have two windows open, which would lose that order.
+ * Promise: writes go home in their order. Must not: let a window take more than a pipe has room for.
  */
 #include "lent.h"
 #include "alone.h"
@@ -55,9 +55,7 @@ static int put_written(struct agent *a, struct guest_file *f, const struct wire_
 	if (r < 0 || f->device.is)
 		return r;
 	f->trial -= f->trial > 0;
-	if (m->placed)
-		f->written_to = m->at + m->content.len;
-	else if (f->has_position)
+	if (!m->placed && f->has_position)
 		f->told = f->position += m->content.len;
 	if (!f->pipe.heard_ns)
 		return wire_file_write_encode(m, link_out(a->link));
@@ -82,21 +80,41 @@ static uint64_t window_most(const struct guest_file *f)
 	return f->pipe.heard_ns ? MIN(f->pipe.most / PIPE_SHARE * PIPE_PAGE, WINDOW_BYTES) : WINDOW_BYTES;
 }
 
-static int put_window(struct agent *a, struct guest_file *f, struct wire_bytes written)
+/* Pipes have a room each, so they share no window. */
+static bool shares_window(const struct guest_file *f)
 {
-	bool placed = a->files->placed;
-	struct wire_file_write m = {
-	    .file = f->id, .placed = placed, .at = placed ? f->written_to : 0, .content = written};
+	return f->was_written && !f->pipe.heard_ns;
+}
 
-	served_window(a, placed ? SYS_pwrite64 : SYS_write, f->fd, written.len, false);
-	return written.len ? put_written(a, f, &m) : 0;
+/* `opener` has opened it. */
+static int put_window(struct agent *a, const struct guest_file *opener, struct window_writes *all)
+{
+	struct window_write w;
+	int r = 0;
+
+	while (r == 0 && window_next_write(all, &w)) {
+		struct guest_file *f = lent_by_fd(a, w.fd);
+
+		/* Only a guest that has scribbled on the window names another file or place. */
+		if (!w.content.len || !f || (!shares_window(f) && (f != opener || w.placed)) || w.at > AT_MOST)
+			continue;
+		served_window(a, w.placed ? SYS_pwrite64 : SYS_write, f->fd, w.content.len, false);
+		r = put_written(
+		    a, f,
+		    &(struct wire_file_write){.file = f->id, .placed = w.placed, .at = w.at, .content = w.content});
+	}
+	return r;
 }
 
 int writes_end(struct agent *a)
 {
 	struct guest_file *f = take_ptr(a->files->writes);
+	struct window_writes all;
 
-	return f ? put_window(a, f, window_written(a, f->fd)) : 0;
+	if (!f)
+		return 0;
+	all = window_written(a);
+	return put_window(a, f, &all);
 }
 
 int files_flush(struct agent *a)
@@ -116,17 +134,20 @@ static void on_flush(void *arg);
 static int move_window(struct agent *a, struct guest_file *f)
 {
 	struct pace *p = &a->files->writing;
-	uint64_t bytes, room;
+	struct window_writes all;
+	uint64_t filled, room;
 	int r;
 
-	if (!window_hold(a, f->fd, &bytes))
+	if (!window_hold_writes(a, &all))
 		return writes_end(a);
-	room = MIN(room_behind(f, bytes), window_most(f));
-	r = put_window(a, f, window_offer_next(a, f->fd, room));
+	room = MIN(room_behind(f, all.bytes), window_most(f));
+	window_offer_next(a, room);
+	r = put_window(a, f, &all);
 	if (r < 0)
 		return r;
-	if (!room || (!bytes && p->every_ns == WRITTEN_NS) ||
-	    !pace_set(p, a->loop, pace_next(p, bytes, window_most(f) / 2, WRITTEN_NS), on_flush, a))
+	filled = MAX(all.bytes, all.runs * (WINDOW_BYTES / WINDOW_RUNS));
+	if (!room || (!filled && p->every_ns == WRITTEN_NS) ||
+	    !pace_set(p, a->loop, pace_next(p, filled, window_most(f) / 2, WRITTEN_NS), on_flush, a))
 		return writes_end(a);
 	return 0;
 }
@@ -150,14 +171,19 @@ static void on_flush(void *arg)
 
 static void begin_writing(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
-	uint64_t room = MIN(room_behind(f, 0), window_most(f));
+	int others[FILES_MOST];
+	struct window_offer o = {
+	    .room = MIN(room_behind(f, 0), window_most(f)), .pipe = f->pipe.heard_ns, .fds = others};
 
 	/* What it writes by a mapping is told at each call, to keep the order. */
-	if (f->streak < 2 || !room || !windows_table(a) || alone_needs_order(a))
+	if (f->streak < 2 || !o.room || !windows_table(a) || alone_needs_order(a))
 		return;
-	a->files->placed = req->data.nr == SYS_pwrite64;
-	if (pace_set(&a->files->writing, a->loop, PACE_FASTEST_NS, on_flush, a) &&
-	    window_offer(a, req, room, f->written_to))
+	/* Only the agent would see that a trial has expired. */
+	for (size_t i = 0; !o.pipe && i < a->files->n; i++) {
+		if (shares_window(a->files->v[i]) && !a->files->v[i]->trial)
+			others[o.fds_n++] = a->files->v[i]->fd;
+	}
+	if (pace_set(&a->files->writing, a->loop, PACE_FASTEST_NS, on_flush, a) && window_offer(a, req, &o))
 		a->files->writes = f;
 }
 
@@ -167,7 +193,6 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	struct agent *a = g->a;
 	struct wire_file_write m = {.file = f->id, .placed = t->at, .at = t->at ? req->data.args[3] : 0};
 	static struct places p;
-	bool follows;
 	uint8_t *to;
 	int r;
 
@@ -180,12 +205,11 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 		return 0; /* home knows how much of it is written */
 	m.content = (struct wire_bytes){to, (uint32_t)p.bytes};
 	r = writes_end(a);
-	follows = !t->at || m.at == f->written_to;
 	if (r < 0 || p.bytes > room_behind(f, 0) || (r = put_written(a, f, &m)) < 0)
 		return r;
 	a->files->wrote_ns = clock_mono_ns();
-	if (follows)
-		begin_writing(a, req, f);
+	f->was_written = true;
+	begin_writing(a, req, f);
 	r = agent_answer(a, req->id, (int64_t)p.bytes, 0);
 	if (f->pipe.heard_ns && f->pipe.written * PIPE_SHARE >= f->pipe.most) /* more room comes only in return */
 		(void)agent_send(a);

@@ -16,7 +16,8 @@
  * Of a system file (FILE_TWIN) this node may have an equal one. Then the content comes from that, under home's lease.
  *
  * A guest that makes many small calls in a row gets a window (windows.c). One for reading is closed before anything
- * else is done with its descriptor. Only one is open for writing, and it is emptied before home hears anything else.
+ * else is done with its descriptor. The one for writing serves all files, and is emptied before home hears anything
+ * else.
  *
  * A host that hears nothing any more gives up by itself: home lets writers go on after FILE_TERM_NS and a bit.
  */
@@ -48,7 +49,6 @@
 #include "../syscalls/question.h"
 #include "../wire/ticket.h"
 
-#define FILES_MOST RINGS
 #define TICKET_NS NSEC_PER_SEC
 
 #define OFTEN 16 /* small calls in a row, which are worth a window */
@@ -327,6 +327,8 @@ static bool is_small(const struct seccomp_notif *req, const struct guest_file *f
 
 	if (nr == SYS_lseek || nr == SYS_ioctl)
 		return !f->written;
+	if (nr == SYS_readv || nr == SYS_writev)
+		return f->written == (nr == SYS_writev);
 	return (nr == SYS_read || nr == SYS_pread64 || (f->written && (nr == SYS_write || nr == SYS_pwrite64))) &&
 	       req->data.args[2] <= SMALL;
 }

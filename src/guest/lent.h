@@ -10,7 +10,8 @@
 #include "places.h"
 #include "twins.h"
 
-#define AT_MOST (1ULL << 40) /* home judges a place beyond: a file of ext4 may end at 2 TiB */
+#define FILES_MOST RINGS
+#define AT_MOST WINDOW_PLACE_END /* home judges a place beyond: a file of ext4 may end at 2 TiB */
 #define NEAR (64U << 10) /* so far a pread() may lie from the end of the one before, in a row */
 
 struct guest_device {
@@ -27,7 +28,7 @@ struct guest_file {
 	int flags; /* as F_GETFL gives them after the open(); 0: not known */
 	unsigned trial; /* writes that are to follow at once, or it goes back: file_opens.c */
 	unsigned streak; /* small calls in a row */
-	uint64_t read_to, written_to; /* where the last pread() and pwrite() ended */
+	uint64_t read_to; /* where the last pread() ended */
 	int row; /* preads in a row, each near the one before; negative: so many do not count */
 	unsigned jumps; /* back, to content that was not here */
 	unsigned asks; /* FILE_ASK without an answer yet, of a file that is written */
@@ -38,6 +39,7 @@ struct guest_file {
 	} pipe;
 	struct guest_device device; /* such a file is `written`, and home does not know that we have it */
 	uint64_t position, told; /* of the descriptor; as home has it */
+	bool was_written; /* a write has been answered */
 	bool has_position; /* of a written file: these two are valid (file_positions.c) */
 	bool written; /* writes are answered, and scans; the rest is of files that are only read, but for the ring: */
 	bool begun; /* the guest has read from it */
@@ -87,8 +89,7 @@ struct files {
 	struct guest_file **v;
 	size_t n;
 	struct loop_watch *timer; /* what was written is sent by then */
-	struct guest_file *writes; /* has the window for writing; NULL: none */
-	bool placed; /* it takes pwrite(), from that file's written_to on */
+	struct guest_file *writes; /* has opened the window for writing; NULL: it is closed */
 	bool seeks; /* home takes FILE_SEEK */
 	bool long_calls; /* and LONG_CALL */
 	struct long_call *long_call; /* that is under way; NULL: none */

@@ -22,6 +22,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -32,8 +33,8 @@
 #define NAME "godwit-windows"
 #define GUEST_AT 0x1fff00000000ULL /* far from where a kernel puts mappings */
 #define GUEST_FD (SYSC_DIRECT_FDS + 1) /* the last that a guest may have: prepare.c */
-#define ROOM_BYTES (2ULL * WINDOW_BYTES) /* for writes: the guest fills one half while the other is sent */
-#define RINGS_AT (WINDOW_TABLE + FILE_WINDOWS * ROOM_BYTES)
+#define ROOMS_AT WINDOW_TABLE /* two for writes: the guest fills one while the other is sent */
+#define RINGS_AT (ROOMS_AT + 2 * sizeof(struct window_room))
 #define SINGLE_RINGS 16 /* the first ones are left for files that need one */
 #define HOLD_NS (20 * NSEC_PER_USEC) /* a thread that runs has made its call by then */
 #define SIZE (RINGS_AT + (uint64_t)RINGS * RING_BYTES)
@@ -46,11 +47,6 @@ struct windows {
 	uint64_t taken, used; /* a bit for each ring; used: it has pages */
 	struct window opened[WINDOWS]; /* as we have left each */
 };
-
-static uint64_t room_of(unsigned i)
-{
-	return WINDOW_TABLE + i * ROOM_BYTES;
-}
 
 static bool has_memory_alone(const struct agent *a)
 {
@@ -210,13 +206,19 @@ static void set_window(struct agent *a, unsigned i, const struct window *to)
 	__atomic_store_n(&w->busy, 0, __ATOMIC_RELEASE);
 }
 
-static bool open_window(struct agent *a, const struct seccomp_notif *req, unsigned i, struct window to)
+/* Takes the lock of a closed window, and leads calls like this one there. */
+static bool may_open(struct agent *a, const struct seccomp_notif *req, unsigned i)
 {
 	struct window *w = windows_table(a);
 
-	if (!w || a->windows->opened[i].at >= 0 || to.end > WINDOW_END_MOST || to.at > WINDOW_END_MOST ||
-	    !has_memory_alone(a) || !detour_add(a, req->data.instruction_pointer, (uint32_t)req->data.nr) ||
-	    __atomic_exchange_n(&w[i].busy, 1, __ATOMIC_ACQUIRE))
+	return w && a->windows->opened[i].at < 0 && has_memory_alone(a) &&
+	       detour_add(a, req->data.instruction_pointer, (uint32_t)req->data.nr) &&
+	       !__atomic_exchange_n(&w[i].busy, 1, __ATOMIC_ACQUIRE);
+}
+
+static bool open_window(struct agent *a, const struct seccomp_notif *req, unsigned i, struct window to)
+{
+	if (to.end > WINDOW_END_MOST || to.at > WINDOW_END_MOST || !may_open(a, req, i))
 		return false;
 	to.fd = (int32_t)req->data.args[0];
 	set_window(a, i, &to);
@@ -226,6 +228,8 @@ static bool open_window(struct agent *a, const struct seccomp_notif *req, unsign
 /* Where the guest has come to. That is where it began, if it has scribbled on the table. */
 static int64_t believed(const struct window *was, int64_t at)
 {
+	if (was->nr == SYS_write)
+		return at < 0 || (uint32_t)at > was->end || at >> 32 > WINDOW_RUNS ? was->at : at;
 	return at < was->begin || at > was->end ? was->at : at;
 }
 
@@ -263,16 +267,21 @@ bool window_show_placed(struct agent *a, const struct seccomp_notif *req, const 
 	return show_view(a, req, v, v->begin, SYS_pread64);
 }
 
-bool window_offer(struct agent *a, const struct seccomp_notif *req, size_t room, uint64_t offset)
+bool window_offer(struct agent *a, const struct seccomp_notif *req, const struct window_offer *o)
 {
-	unsigned i = req->data.args[0] % FILE_WINDOWS;
+	const struct window w = {
+	    .end = (int64_t)o->room, .base = GUEST_AT + ROOMS_AT, .nr = SYS_write, .pipe = o->pipe};
+	struct window_table *t = (struct window_table *)windows_table(a);
 
-	return open_window(a, req, i,
-			   (struct window){.end = (int64_t)room,
-					   .base = GUEST_AT + room_of(i),
-					   .nr = req->data.nr,
-					   .offset = offset,
-					   .wrap = WINDOW_BYTES * 2 - 1});
+	if (!may_open(a, req, WRITE_WINDOW))
+		return false;
+	for (size_t i = 0; i < ARRAY_SIZE(t->writable); i++)
+		t->writable[i] = (int32_t)i + 1; /* no descriptor that is looked for there */
+	for (size_t i = 0; i < o->fds_n; i++)
+		t->writable[(uint8_t)o->fds[i]] = o->fds[i];
+	t->writable[(uint8_t)req->data.args[0]] = (int32_t)req->data.args[0];
+	set_window(a, WRITE_WINDOW, &w);
+	return true;
 }
 
 bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t mask)
@@ -280,9 +289,8 @@ bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t
 	return open_window(a, req, MASK_WINDOW, (struct window){.base = mask});
 }
 
-bool window_hold(struct agent *a, int fd, uint64_t *ret_position)
+static bool hold_window(struct agent *a, unsigned i)
 {
-	unsigned i = (unsigned)fd % FILE_WINDOWS;
 	struct window *w = &windows_table(a)[i], *was = &a->windows->opened[i];
 	uint64_t deadline = clock_mono_ns() + HOLD_NS;
 
@@ -291,7 +299,16 @@ bool window_hold(struct agent *a, int fd, uint64_t *ret_position)
 			return false;
 	}
 	was->at = believed(was, __atomic_load_n(&w->at, __ATOMIC_RELAXED));
-	*ret_position = (uint64_t)was->at;
+	return true;
+}
+
+bool window_hold(struct agent *a, int fd, uint64_t *ret_position)
+{
+	unsigned i = (unsigned)fd % FILE_WINDOWS;
+
+	if (!hold_window(a, i))
+		return false;
+	*ret_position = (uint64_t)a->windows->opened[i].at;
 	return true;
 }
 
@@ -309,24 +326,30 @@ void window_show_next(struct agent *a, int fd, const struct window_view *v)
 	set_window(a, i, &w);
 }
 
-static struct wire_bytes written_in(const struct agent *a, const struct window *w, int64_t bytes)
+static struct window_writes writes_until(const struct agent *a, int64_t at)
 {
-	return (struct wire_bytes){a->windows->memory + (w->base - GUEST_AT), (uint32_t)bytes};
+	const void *room = a->windows->memory + (a->windows->opened[WRITE_WINDOW].base - GUEST_AT);
+
+	return (struct window_writes){.room = room, .bytes = (uint32_t)at, .runs = (uint32_t)(at >> 32)};
 }
 
-struct wire_bytes window_offer_next(struct agent *a, int fd, size_t room)
+bool window_hold_writes(struct agent *a, struct window_writes *ret)
 {
-	unsigned i = (unsigned)fd % FILE_WINDOWS;
-	struct window w = a->windows->opened[i];
-	struct wire_bytes written = written_in(a, &w, w.at);
-	uint64_t first = GUEST_AT + room_of(i);
+	if (!hold_window(a, WRITE_WINDOW))
+		return false;
+	*ret = writes_until(a, a->windows->opened[WRITE_WINDOW].at);
+	return true;
+}
 
-	w.offset += (uint64_t)w.at;
+void window_offer_next(struct agent *a, size_t room)
+{
+	struct window w = a->windows->opened[WRITE_WINDOW];
+	uint64_t first = GUEST_AT + ROOMS_AT;
+
 	w.at = 0;
 	w.end = (int64_t)room;
-	w.base = w.base == first ? first + WINDOW_BYTES : first;
-	set_window(a, i, &w);
-	return written;
+	w.base = w.base == first ? first + sizeof(struct window_room) : first;
+	set_window(a, WRITE_WINDOW, &w);
 }
 
 uint64_t window_position(struct agent *a, int fd)
@@ -334,11 +357,27 @@ uint64_t window_position(struct agent *a, int fd)
 	return (uint64_t)close_window(a, (unsigned)fd % FILE_WINDOWS);
 }
 
-struct wire_bytes window_written(struct agent *a, int fd)
+struct window_writes window_written(struct agent *a)
 {
-	unsigned i = (unsigned)fd % FILE_WINDOWS;
+	return writes_until(a, close_window(a, WRITE_WINDOW));
+}
 
-	return written_in(a, &a->windows->opened[i], close_window(a, i));
+bool window_next_write(struct window_writes *w, struct window_write *ret)
+{
+	const volatile struct window_run *run = &w->room->runs[w->done_runs];
+	uint32_t start = w->done_bytes, end;
+	int64_t shift;
+
+	if (w->done_runs == w->runs)
+		return false;
+	end = ++w->done_runs == w->runs ? w->bytes : run[1].start;
+	shift = run->shift;
+	w->done_bytes = MIN(MAX(end, start), w->bytes);
+	*ret = (struct window_write){.fd = run->fd,
+				     .placed = shift != WINDOW_UNPLACED,
+				     .at = shift != WINDOW_UNPLACED ? (uint64_t)shift + start : 0,
+				     .content = {w->room->bytes + start, w->done_bytes - start}};
+	return true;
 }
 
 void window_close_mask(struct agent *a)

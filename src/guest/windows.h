@@ -7,7 +7,6 @@
 
 #include "../image/x86_64/detour.h"
 
-#define WINDOW_BYTES (512U << 10) /* of one for writing */
 #define RING_BYTES WINDOW_RING
 #define RINGS 64U
 #define RING_MOST ((uint64_t)RINGS / 2 * RING_BYTES) /* that ring_take() gives at once */
@@ -19,6 +18,28 @@ struct window_view {
 	bool last; /* the file ends there */
 	bool whole; /* the ring has room for all of the file */
 	bool pipe; /* the guest sees no positions */
+};
+
+/* What the window for writing takes. */
+struct window_offer {
+	size_t room;
+	bool pipe; /* or a terminal, which is alone */
+	const int *fds; /* besides that of the call. Of two with the same lowest bits, one is left out */
+	size_t fds_n;
+};
+
+/* What it has taken; valid until the next offer. */
+struct window_writes {
+	const struct window_room *room;
+	uint32_t bytes, runs;
+	uint32_t done_bytes, done_runs;
+};
+
+struct window_write {
+	int fd; /* as the guest says: it may not have been offered */
+	bool placed;
+	uint64_t at;
+	struct wire_bytes content;
 };
 
 static inline uint64_t ring_wrap(bool whole)
@@ -37,17 +58,20 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req) _mu
 /* Each opens the window for calls like this one. False: not now. */
 bool window_show(struct agent *a, const struct seccomp_notif *req, const struct window_view *v, uint64_t position);
 bool window_show_placed(struct agent *a, const struct seccomp_notif *req, const struct window_view *v); /* pread() */
-bool window_offer(struct agent *a, const struct seccomp_notif *req, size_t room, uint64_t offset /* of pwrite() */);
+bool window_offer(struct agent *a, const struct seccomp_notif *req, const struct window_offer *o);
 bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t mask);
-/* Keeps the guest out of an open window for a moment. False: it is in there. One of the next two must follow. */
+/* Each keeps the guest out of an open window for a moment; the function behind it must follow. False: it is in there.
+ */
 bool window_hold(struct agent *a, int fd, uint64_t *ret_position);
 void window_show_next(struct agent *a, int fd, const struct window_view *v); /* NULL: the same */
-struct wire_bytes window_offer_next(struct agent *a, int fd,
-				    size_t room); /* what was written; valid until the next offer */
+bool window_hold_writes(struct agent *a, struct window_writes *ret);
+void window_offer_next(struct agent *a, size_t room);
 /* Each closes it. */
 uint64_t window_position(struct agent *a, int fd); /* where the guest has come to */
-struct wire_bytes window_written(struct agent *a, int fd); /* valid until the next offer */
+struct window_writes window_written(struct agent *a);
 void window_close_mask(struct agent *a);
+
+bool window_next_write(struct window_writes *w, struct window_write *ret); /* false: that was all */
 
 struct window *windows_table(const struct agent *a); /* NULL: there is none */
 void windows_forget(struct agent *a); /* in the agent of a child, which has its own page of the clocks by now */

@@ -152,6 +152,31 @@ def placed(y: Yard) -> None:
         assert made['pwrite64'] < 100 and made['pread64'] < 100, made
 
 
+def in_turns(y: Yard) -> None:
+    """Writes to several descriptors seldom wait for the agent, and keep their order: two of them append to one file."""
+    with guest(y) as g:
+        fds = g('[os.open(name, os.O_WRONLY | os.O_CREAT | os.O_APPEND) for name in "aab"]')
+        before = g.waits()
+        assert g(f'numbers_in_turns({fds}, 300000)') == 2400000
+        assert g.waits() - before < 20000 and g.has_stayed(), f'it has waited {g.waits() - before} times'
+        with open(f'{g.dir}/a', 'rb') as a, open(f'{g.dir}/b', 'rb') as b:
+            assert a.read() == b''.join(b'%07d\n' % i for i in range(300000) if i % 3 < 2)
+            assert b.read() == b''.join(b'%07d\n' % i for i in range(2, 300000, 3))
+
+
+def vectors(y: Yard) -> None:
+    """readv() and writev() seldom wait for the agent: musl and C++ use them for their streams."""
+    with guest(y) as g:
+        data = b''.join(b'%07d\n' % i for i in range(400000))
+        with open(f'{g.dir}/f', 'wb') as f:
+            f.write(data)
+        before = g.waits()
+        g('copy_by_vectors(os.open("f", os.O_RDONLY), os.open("c", os.O_WRONLY | os.O_CREAT))')
+        assert g.waits() - before < 20000 and g.has_stayed(), f'it has waited {g.waits() - before} times'
+        with open(f'{g.dir}/c', 'rb') as f:
+            assert f.read() == data
+
+
 def records(y: Yard) -> None:
     """Seeks between writes take no calls at home, and the position is right for whoever shares it."""
     with guest(y) as g:
@@ -192,7 +217,8 @@ def streams(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, java_statistics, limit, placed, records, streams)}
+    set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, java_statistics, limit, placed, in_turns, vectors,
+    records, streams)}
 
 
 def run(argv: list[str]) -> None:

@@ -97,6 +97,11 @@ def mapped_and_read(fd, name, places):
                 if all(os.pread(fd, 8, 0) for _ in range(1000))]
 def place_numbers(fd, end):
     return sum(os.pwrite(fd, b'%07d\\n' % i, i * 8) for i in range(end))
+def numbers_in_turns(fds, end):
+    return sum(os.write(fds[i % len(fds)], b'%07d\\n' % i) for i in range(end))
+def copy_by_vectors(r, w):
+    a, b = bytearray(5), bytearray(11)
+    while os.readv(r, [a, b]): os.writev(w, [a, b'', b])
 def ticking(seconds, f):
     """With a signal so often, which has a handler without SA_RESTART."""
     signal.signal(signal.SIGALRM, lambda *_: None)

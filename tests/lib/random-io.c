@@ -6,6 +6,7 @@
  */
 #include <dirent.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -181,6 +182,56 @@ static void row(void)
 		transfer(what, fd, n, (off_t)(i * n));
 		if (i % every == 0)
 			transfer(between, other, n, (off_t)(i * n / 2));
+	}
+}
+
+/* Several descriptors, which may stand for one file: then their order shows. */
+static void in_turns(void)
+{
+	static const enum transfer writes[] = {WRITE, WRITE, WRITEV, PWRITE};
+	int fds[] = {some_fd(), other_fd(), other_fd()};
+	size_t most = 1 + some_size() % 3000;
+
+	for (size_t i = 0; i < COUNT(fds); i++) {
+		if (modes[fds[i]] >= WRITES)
+			continue;
+		drop(fds[i]);
+		fds[i] = open(PICK(names), O_RDWR | O_CREAT | (below(3) ? 0 : O_APPEND), 0600);
+		keep(fds[i], BOTH);
+	}
+	for (uint64_t left = below(400), seldom = 5 + below(300); left; left--) {
+		int fd = PICK(fds);
+		size_t n = below(most);
+		off_t at = (off_t)below(20 * most);
+
+		transfer(below(seldom) ? PICK(writes) : (enum transfer)below(TRANSFERS), fd, n, at);
+	}
+}
+
+/* A row of vectors, in which some are empty, too many, not the user's, or their own buffer. */
+static void vectors(void)
+{
+	static struct iovec v[IOV_MAX + 1];
+	int fd = some_fd();
+	bool reads = modes[fd] == READS;
+
+	if (reads)
+		(void)noted(lseek(fd, 0, SEEK_SET));
+	for (uint64_t left = below(100); left; left--) {
+		size_t n = below(30) ? below(5) : IOV_MAX + below(2), odd = below(40);
+		long got;
+
+		for (size_t i = 0; i < n; i++)
+			v[i] = (struct iovec){(reads ? in : out) + 40 * i, below(3) ? below(40) : 0};
+		if (odd == 0)
+			v[1] = (struct iovec){(void *)-(uintptr_t)PAGE, 0};
+		else if (odd == 1)
+			v[1].iov_len = SIZE_MAX;
+		else if (odd == 2 && reads)
+			v[0] = (struct iovec){&v[1], sizeof(*v)};
+		memset(in, 0, 200);
+		got = noted(reads ? readv(fd, v, (int)n) : writev(fd, v, (int)n));
+		note_bytes(in, got > 0 ? 200 : 0);
 	}
 }
 
@@ -552,7 +603,7 @@ static void through_pipe(void)
 	}
 	for (uint64_t left = below(200); left; left--) {
 		transfer(READ, fd, n, 0);
-		transfer(WRITE, ends[1], n, 0);
+		transfer(below(4) ? WRITE : WRITEV, ends[1], n, 0);
 	}
 	(void)close(ends[1]);
 	note_end(pid);
@@ -600,7 +651,7 @@ static void from_pipe(void)
 		(void)fcntl(ends[1], F_SETFL, O_NONBLOCK | (below(5) ? 0 : O_DIRECT));
 		transfer(WRITE, ends[1], below(30000), 0);
 		for (uint64_t left = below(60); left; left--) {
-			transfer(READ, ends[0], n, 0);
+			transfer(below(8) ? READ : READV, ends[0], n, 0);
 			if (!below(15))
 				use_pipe(ends[0], other);
 		}
@@ -658,7 +709,7 @@ static const struct step steps[] = {
     STEP(resize, 8),       STEP(rename_some, 8), STEP(look, 12),          STEP(thread, 2),     STEP(child, 3),
     STEP(handler, 3),      STEP(program, 1),     STEP(limit, 1),          STEP(advise, 6),     STEP(copy_by_pipe, 3),
     STEP(through_pipe, 1), STEP(scan, 6),        STEP(open_and_ask, 20),  STEP(from_pipe, 2),  STEP(long_scan, 1),
-    STEP(jumps, 1),        STEP(device, 3),
+    STEP(jumps, 1),        STEP(device, 3),      STEP(in_turns, 8),       STEP(vectors, 10),
 };
 
 static uint8_t *new_buffer(void)

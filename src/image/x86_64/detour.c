@@ -15,8 +15,8 @@
 #define CARRY 1
 #define SIGN 0x80
 
-static_assert(sizeof(struct window) == 128 && offsetof(struct window, saved) == 80 &&
-		  offsetof(struct vdso_clock, windows) == 24,
+static_assert(sizeof(struct window) == 128 && offsetof(struct window, saved) == 64 && WRITE_WINDOW == WINDOWS - 1 &&
+		  sizeof(struct window_table) <= WINDOW_TABLE && offsetof(struct vdso_clock, windows) == 24,
 	      "as window.S has them");
 
 struct code {

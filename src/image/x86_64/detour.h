@@ -23,30 +23,49 @@
 #include <stdint.h>
 #include <sys/user.h>
 
-#define FILE_WINDOWS 32U /* a descriptor has the one of its lowest bits */
+#define FILE_WINDOWS 32U /* for reading; a descriptor has the one of its lowest bits */
 #define MASK_WINDOW FILE_WINDOWS /* for rt_sigprocmask() that only asks */
-#define WINDOWS (FILE_WINDOWS + 1)
+#define WRITE_WINDOW (FILE_WINDOWS + 1) /* one for all descriptors, which keeps the order of their writes */
+#define WINDOWS (FILE_WINDOWS + 2)
 #define WINDOW_TABLE 8192U /* bytes for all of them, and what their address is a multiple of */
 #define WINDOW_CLOSED (INT64_MIN / 2) /* stays negative, whatever a call adds */
 #define WINDOW_END_MOST (INT64_MAX / 4)
-#define WINDOW_RING (2U << 20) /* bytes. A window for writing ends before that. */
+#define WINDOW_RING (2U << 20) /* bytes */
+#define WINDOW_BYTES (512U << 10) /* of the one for writing */
+#define WINDOW_RUNS 8192U
+#define WINDOW_UNPLACED INT64_MIN /* the shift of write() */
+#define WINDOW_PLACE_END (1ULL << 40) /* pwrite() begins before that */
 #define WINDOW_STUB_AT 0x800
 
 /* Bytes that the guest may read, or room that it may write; in memory that guest and agent share. One for reading also
  * answers pread(), lseek() and the question whether the file is a terminal. */
 struct window {
-	int64_t at; /* the descriptor's position; negative: closed */
-	int64_t begin, end; /* the positions that it has */
-	uint64_t base; /* a byte lies so far behind this address: its position & wrap. In MASK_WINDOW, the mask */
-	int64_t nr; /* read, write, pwrite64, or pread64 for a window that knows no position */
-	int32_t fd;
+	int64_t at; /* the descriptor's position; negative: closed. In WRITE_WINDOW, bytes + (runs << 32) */
+	int64_t begin, end; /* the positions that it has; the bytes that it has room for */
+	uint64_t base; /* of a ring, or of a struct window_room. In MASK_WINDOW, the mask */
+	uint64_t wrap; /* the ring's size, a power of two, less one: a byte lies at its position & wrap */
+	int32_t nr; /* read, write, or pread64 for a window that knows no position */
+	int32_t fd; /* that is read */
 	uint16_t last; /* the file ends where the window does */
-	uint16_t pipe; /* lseek() fails, and pread() is not answered */
-	uint64_t offset; /* pwrite() is answered if it is for this place in the file, plus `at` */
-	uint64_t wrap; /* the ring's size, a power of two, less one */
+	uint16_t pipe; /* lseek() fails, and pread() and pwrite() are not answered */
 	uint32_t busy; /* a lock: only who has it uses the bytes, or opens or moves the window */
 	int64_t result; /* of the thread that has it */
-	uint64_t saved[6]; /* its registers, and what else it has to remember */
+	uint64_t saved[8]; /* its registers, and what else it has to remember */
+};
+
+struct window_table {
+	struct window v[WINDOWS];
+	int32_t writable[256]; /* descriptors that WRITE_WINDOW takes, each at its lowest bits */
+};
+
+/* What the guest has written, in its order. A run is the bytes of calls that home can make as one. */
+struct window_room {
+	uint8_t bytes[WINDOW_BYTES];
+	struct window_run {
+		uint32_t start; /* in `bytes`; it ends where the next one starts */
+		int32_t fd;
+		int64_t shift; /* of pwrite(): a byte's place in the file, less that in `bytes` */
+	} runs[WINDOW_RUNS];
 };
 
 extern const uint8_t window_stub[] __attribute__((visibility("hidden")));

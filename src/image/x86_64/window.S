@@ -13,23 +13,35 @@
 
 #define WINDOWS (0x1000 - 0x800 + 24) /* vdso_clock.windows, seen from here */
 #define OF_MASK 32
+#define OF_WRITES 33
 #define SHIFT 7
 #define AT 0 /* struct window */
 #define BEGIN 8
 #define END 16
 #define BASE 24
-#define NR 32
-#define FD 40
-#define LAST 44
-#define PIPE 46
-#define OFFSET 48
-#define WRAP 56
-#define BUSY 64
-#define RESULT 72
-#define SAVED 80
-#define REST 104
+#define WRAP 32
+#define NR 40
+#define FD 44
+#define LAST 48
+#define PIPE 50
+#define BUSY 52
+#define RESULT 56
+#define SAVED 64 /* rcx, rdi, rsi, rdx: the last two are the struct iovec of a call that has none */
+#define NEXT 96 /* the struct iovec that is due, and the end of them */
+#define STOP 104
+#define FROM 112 /* `at`, or the place of a pread() */
+#define REST 120
+#define WRITABLE 128 /* struct window_table, seen from the window for writing */
+#define RUNS (512 << 10) /* struct window_room */
+#define RUNS_MOST 8192
+#define RUN_START 0 /* struct window_run */
+#define RUN_FD 4
+#define RUN_SHIFT 8
+#define RUN_SIZE 16
 
-#define READ_MOST 0x7ffff000 /* read(2) */
+#define PLACE_BITS 40 /* WINDOW_PLACE_END */
+#define BYTES_MOST 0x7ffff000 /* read(2) */
+#define IOV_MAX 1024
 #define SEEK_CUR 1
 #define TCGETS 0x5401
 
@@ -37,6 +49,41 @@
 	mov	SAVED(%r11), %rcx
 	mov	SAVED+8(%r11), %rdi
 	mov	SAVED+16(%r11), %rsi
+.endm
+
+/* Sets NEXT and STOP, and nothing is copied yet. Changes rsi and rdi. */
+.macro first_buffer vectored
+	movq	$0, RESULT(%r11)
+	mov	%rdx, SAVED+24(%r11)
+	lea	SAVED+16(%r11), %rsi
+	mov	$1, %edi
+	cmp	$\vectored, %eax
+	jne	9f
+	cmp	$IOV_MAX, %rdx
+	ja	.Lundo
+	mov	(%rsi), %rsi
+	mov	%rdx, %rdi
+9:	mov	%rsi, NEXT(%r11)
+	shl	$4, %rdi
+	add	%rsi, %rdi
+	mov	%rdi, STOP(%r11)
+.endm
+
+/* rsi and rcx get its address and length, rdi its end. The kernel refuses even an empty one that is not the user's. */
+.macro next_buffer none
+	mov	NEXT(%r11), %rsi
+	cmp	STOP(%r11), %rsi
+	je	\none
+	addq	$16, NEXT(%r11)
+	mov	8(%rsi), %rcx
+	mov	(%rsi), %rsi
+	cmp	$BYTES_MOST, %rcx
+	ja	.Lundo
+	mov	%rsi, %rdi
+	add	%rcx, %rdi
+	jc	.Lundo
+	cmp	.Luser_end(%rip), %rdi
+	ja	.Lundo
 .endm
 
 	.section .rodata
@@ -48,6 +95,13 @@ window_stub:
 	je	.Lcall
 	mov	$OF_MASK, %r11d
 	cmp	$__NR_rt_sigprocmask, %rax
+	je	1f
+	mov	$OF_WRITES, %r11d
+	cmp	$__NR_write, %rax
+	je	1f
+	cmp	$__NR_writev, %rax
+	je	1f
+	cmp	$__NR_pwrite64, %rax
 	je	1f
 	mov	%edi, %r11d
 	and	$31, %r11d
@@ -62,75 +116,136 @@ window_stub:
 	mov	%rdi, SAVED+8(%r11)
 	mov	%rsi, SAVED+16(%r11)
 .Lsaved:
-	/* Each call begins with the position in rcx, and ends with its RESULT and the position's change in rdi. */
+	/* Each call begins with `at` in rcx, and ends with its RESULT and the change of `at` in rdi. */
 	mov	AT(%r11), %rcx
 	test	%rcx, %rcx
 	js	.Lundo
 	cmp	$__NR_rt_sigprocmask, %rax
 	je	.Lmask
+	cmpl	$__NR_write, NR(%r11)
+	je	.Lwrite
 	cmp	%edi, FD(%r11)
 	jne	.Lundo
-	cmp	%rax, NR(%r11)
-	jne	1f
-	cmp	$__NR_pread64, %eax
+	cmp	$__NR_pread64, %rax
 	je	.Lplaced
-	cmp	$__NR_pwrite64, %eax
-	jne	.Lcopy
-	mov	OFFSET(%r11), %rdi
-	add	%rcx, %rdi
-	cmp	%rdi, %r10
-	je	.Lcopy
-1:	cmpq	$__NR_read, NR(%r11)
+	cmpl	$__NR_read, NR(%r11)
 	jne	.Lundo
+	cmp	$__NR_read, %rax
+	je	.Lread
+	cmp	$__NR_readv, %rax
+	je	.Lread
 	cmp	$__NR_lseek, %rax
 	je	.Lseek
 	cmp	$__NR_ioctl, %rax
 	je	.Lioctl
-	cmp	$__NR_pread64, %rax
-	jne	.Lundo
+	jmp	.Lundo
+
+.Lplaced:
 	cmpw	$0, PIPE(%r11)
 	jne	.Lundo
-.Lplaced:
 	mov	%r10, %rcx
-.Lcopy:
+.Lread:
 	cmp	BEGIN(%r11), %rcx
 	jl	.Lundo
-	mov	END(%r11), %rdi
-	sub	%rcx, %rdi
-	jl	.Lundo
-	cmp	%rdx, %rdi
-	cmova	%rdx, %rdi
+	cmp	END(%r11), %rcx
+	jg	.Lundo
+	mov	%rcx, FROM(%r11)
+	first_buffer __NR_readv
+.Lfill:
+	next_buffer .Lfilled
+	cmp	$__NR_readv, %eax	/* the kernel takes a copy of the array, so a buffer may lie over it */
+	jne	1f
+	cmp	STOP(%r11), %rsi
+	jae	1f
+	cmp	SAVED+16(%r11), %rdi
+	ja	.Lundo
+1:	mov	END(%r11), %rdi
+	sub	FROM(%r11), %rdi
+	sub	RESULT(%r11), %rdi
+	cmp	%rcx, %rdi
 	jae	1f
 	cmpw	$0, LAST(%r11)
 	je	.Lundo
-	cmp	$READ_MOST, %rdx
-	ja	.Lundo
-1:	mov	%rdi, RESULT(%r11)
-	and	WRAP(%r11), %rcx
-	lea	-1(%rcx,%rdi), %rsi
-	sub	WRAP(%r11), %rsi	/* so much of a read lies at the ring's beginning */
-	mov	%rsi, REST(%r11)
-	test	%rsi, %rsi
+	mov	%rdi, %rcx
+1:	mov	%rsi, %rdi
+	mov	FROM(%r11), %rsi
+	add	RESULT(%r11), %rsi
+	and	WRAP(%r11), %rsi
+	add	%rcx, RESULT(%r11)
+	lea	-1(%rsi,%rcx), %rcx
+	sub	WRAP(%r11), %rcx	/* so much lies at the ring's beginning */
+	mov	%rcx, REST(%r11)
 	jle	1f
-	sub	%rsi, %rdi
-1:	mov	SAVED+16(%r11), %rsi
-	add	BASE(%r11), %rcx
-	xchg	%rcx, %rdi
-	cmp	$__NR_write, %eax
-	je	1f
-	cmp	$__NR_pwrite64, %eax
-	je	1f
-	xchg	%rdi, %rsi
-1:	rep movsb
+	xor	%ecx, %ecx
+1:	add	WRAP(%r11), %rcx
+	inc	%rcx
+	sub	%rsi, %rcx
+	add	BASE(%r11), %rsi
+	rep movsb
 	mov	REST(%r11), %rcx
 	test	%rcx, %rcx
-	jle	1f
+	jle	.Lfill
 	mov	BASE(%r11), %rsi
 	rep movsb
-1:	cmp	$__NR_pread64, %eax
+	jmp	.Lfill
+.Lfilled:
+	cmp	$__NR_pread64, %eax
 	je	.Lstay
 	mov	RESULT(%r11), %rdi
 	jmp	.Ladd
+
+.Lwrite:
+	movzbl	%dil, %esi
+	cmp	%edi, WRITABLE(%r11,%rsi,4)
+	jne	.Lundo
+	mov	%rcx, FROM(%r11)	/* its halves are the bytes and the runs so far */
+	first_buffer __NR_writev
+.Lgather:
+	next_buffer .Lgathered
+	mov	FROM(%r11), %edi
+	add	RESULT(%r11), %rdi
+	add	%rcx, %rdi
+	cmp	END(%r11), %rdi
+	ja	.Lundo
+	sub	%rcx, %rdi
+	add	%rcx, RESULT(%r11)
+	add	BASE(%r11), %rdi
+	rep movsb
+	jmp	.Lgather
+.Lgathered:
+	movabs	$1 << 63, %rsi		/* WINDOW_UNPLACED */
+	cmp	$__NR_pwrite64, %eax
+	jne	1f
+	cmpw	$0, PIPE(%r11)
+	jne	.Lundo
+	mov	%r10, %rsi
+	shr	$PLACE_BITS, %rsi
+	jnz	.Lundo
+	mov	FROM(%r11), %ecx
+	mov	%r10, %rsi
+	sub	%rcx, %rsi
+1:	mov	SAVED+8(%r11), %edi
+	mov	FROM+4(%r11), %ecx
+	shl	$4, %rcx
+	add	BASE(%r11), %rcx
+	cmpl	$0, FROM+4(%r11)
+	je	1f
+	cmp	%edi, RUNS-RUN_SIZE+RUN_FD(%rcx)
+	jne	1f
+	cmp	%rsi, RUNS-RUN_SIZE+RUN_SHIFT(%rcx)
+	jne	1f
+	mov	RESULT(%r11), %rdi	/* the last run goes on */
+	jmp	.Ladd
+1:	cmpl	$RUNS_MOST, FROM+4(%r11)
+	jae	.Lundo
+	mov	%edi, RUNS+RUN_FD(%rcx)
+	mov	%rsi, RUNS+RUN_SHIFT(%rcx)
+	mov	FROM(%r11), %esi
+	mov	%esi, RUNS+RUN_START(%rcx)
+	mov	RESULT(%r11), %rdi
+	bts	$32, %rdi
+	jmp	.Ladd
+
 .Lseek:
 	cmp	$SEEK_CUR, %edx
 	ja	.Lundo
@@ -180,7 +295,10 @@ window_stub:
 	movl	$0, BUSY(%r11)
 .Lcall:
 	jmp	*%rcx
+.Luser_end:
+	.quad	0x7ffffffff000		/* TASK_SIZE_MAX with four levels of page tables */
 .Lend:
+	.org	.Lstub + 0x600		/* the assembler refuses a stub that reaches ACTION_CODE_AT */
 
 	.balign 2
 	.globl window_stub_marks

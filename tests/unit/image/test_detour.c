@@ -12,6 +12,7 @@
 #include <sys/mman.h>
 #include <sys/ptrace.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <cmocka.h>
@@ -30,8 +31,10 @@
 static struct {
 	uint8_t code[4096]; /* the program's, and at WINDOW_STUB_AT the stub */
 	struct vdso_clock clock;
-	_Alignas(WINDOW_TABLE) struct window table[WINDOWS];
+	_Alignas(WINDOW_TABLE) struct window_table table;
 	char window[8], buffer[8];
+	struct iovec vector[4];
+	struct window_room room;
 	long result;
 	char ring[WINDOW_RING];
 } * m;
@@ -55,7 +58,7 @@ static int set_up(void **state)
 	memcpy(m->code, "\x49\x89\xca\x44\x89\xc0\xcc\x0f\x05\xc3", 10);
 	memcpy(m->code + 200, "\x0f\x1f\x84", 3);
 	memcpy(m->code + WINDOW_STUB_AT, window_stub, window_stub_marks.end);
-	m->clock.windows = (uintptr_t)m->table;
+	m->clock.windows = (uintptr_t)&m->table;
 	d = (struct detour){.call = (uintptr_t)m + SITE, .trampoline.at = (uintptr_t)m + 1024};
 	assert_false(detour_plan(&d, m->code, (uintptr_t)m, 512, 0, 0));
 	memcpy(m->code + 99, "\x0f\x1f\x44", 3);
@@ -68,21 +71,29 @@ static int set_up(void **state)
 }
 
 #define BUFFER (-77) /* as an argument: its address */
+#define VECTOR (-78) /* three parts of the buffer, one of them empty; a fourth is not the user's */
 #define KERNEL (-EBADF)
+#define RUN (1L << 32)
+#define WRITTEN (RUN + 2) /* by one write() to FD, into room for 8 bytes */
 
 /* A call, and what it does if the window is open. */
 static const struct call {
 	long nr, args[4];
 	bool last;
 	long result, moved;
-	const char *buffer, *window; /* afterwards; NULL: as before */
+	const char *buffer, *room; /* afterwards; NULL: as before */
 	bool placed; /* the window knows no position */
+	bool pipe;
+	struct window_run run; /* that it adds */
 } calls[] = {
     {SYS_read, {FD, BUFFER, 4}, false, 4, 4, "2345bbb"},
     {SYS_write, {FD, BUFFER, 4}, false, 4, 4, NULL, "01bbbb6"},
+    {SYS_write, {FD + 1, BUFFER, 4}, false, 4, RUN + 4, NULL, "01bbbb6", .run = {2, FD + 1, WINDOW_UNPLACED}},
+    {SYS_writev, {FD, VECTOR, 3}, false, 3, 3, NULL, "01bbb56"},
+    {SYS_readv, {FD, VECTOR, 3}, false, 3, 3, "34bb2bb"},
     {SYS_read, {FD, BUFFER, 7}, true, 6, 6, "23456"},
     {SYS_pread64, {FD, BUFFER, 2, BEGIN}, false, 2, 0, "01bbbbb"},
-    {SYS_pwrite64, {FD, BUFFER, 4, OFFSET + AT}, false, 4, 4, NULL, "01bbbb6"},
+    {SYS_pwrite64, {FD, BUFFER, 4, OFFSET}, false, 4, RUN + 4, NULL, "01bbbb6", .run = {2, FD, OFFSET - 2}},
     {SYS_lseek, {FD, -2, SEEK_CUR}, false, BEGIN, -2},
     {SYS_lseek, {FD, BEGIN + 8, SEEK_SET}, false, BEGIN + 8, 6},
     {SYS_ioctl, {FD, TCGETS, BUFFER}, false, -ENOTTY, 0},
@@ -92,7 +103,12 @@ static const struct call {
     {SYS_write, {FD, BUFFER, 7}, false, KERNEL},
     {SYS_pread64, {FD, BUFFER, 2, BEGIN - 1}, true, KERNEL},
     {SYS_pread64, {FD, BUFFER, 2, BEGIN + 9}, true, KERNEL},
-    {SYS_pwrite64, {FD, BUFFER, 4, OFFSET + AT + 1}, false, KERNEL},
+    {SYS_pwrite64, {FD, BUFFER, 4, WINDOW_PLACE_END}, false, KERNEL, .room = "01bbbb6"},
+    {SYS_pwrite64, {FD, BUFFER, 4, OFFSET}, false, KERNEL, .room = "01bbbb6", .pipe = true},
+    {SYS_write, {FD + 256, BUFFER, 1}, false, KERNEL},
+    {SYS_writev, {FD, VECTOR, 4}, false, KERNEL, .room = "01bbb56"},
+    {SYS_writev, {FD, VECTOR, 1025}, false, KERNEL},
+    {SYS_read, {FD, -4096, 0}, false, KERNEL},
     {SYS_lseek, {FD, -3, SEEK_CUR}, true, KERNEL},
     {SYS_lseek, {FD, INT64_MAX, SEEK_CUR}, true, KERNEL},
     {SYS_lseek, {FD, 0, SEEK_END}, true, KERNEL},
@@ -106,6 +122,8 @@ static const struct call {
 
 static unsigned long argument(const struct call *c, int i)
 {
+	if (c->args[i] == VECTOR)
+		return (uintptr_t)m->vector;
 	return c->args[i] == BUFFER ? (uintptr_t)m->buffer : (unsigned long)c->args[i];
 }
 
@@ -127,17 +145,23 @@ static pid_t begin_call(const struct call *c)
 static struct window *open_window(const struct call *c)
 {
 	bool mask = c->nr == SYS_rt_sigprocmask;
-	struct window *w = &m->table[mask ? MASK_WINDOW : FD % FILE_WINDOWS];
+	bool writes = c->nr == SYS_write || c->nr == SYS_pwrite64 || c->nr == SYS_writev;
+	struct window *w = &m->table.v[mask ? MASK_WINDOW : writes ? WRITE_WINDOW : FD % FILE_WINDOWS];
 
-	*w = (struct window){.at = AT,
-			     .begin = BEGIN,
-			     .end = BEGIN + 8,
-			     .fd = FD,
-			     .last = c->last,
-			     .offset = OFFSET,
-			     .wrap = WINDOW_RING - 1};
-	w->nr = c->nr == SYS_write || c->nr == SYS_pwrite64 ? c->nr : c->placed ? SYS_pread64 : SYS_read;
+	*w = (struct window){
+	    .at = AT, .begin = BEGIN, .end = BEGIN + 8, .fd = FD, .last = c->last, .wrap = WINDOW_RING - 1};
+	w->nr = c->placed ? SYS_pread64 : SYS_read;
 	w->base = mask ? MASK : (uintptr_t)m->window - BEGIN;
+	if (writes)
+		*w = (struct window){
+		    .at = WRITTEN, .end = 8, .base = (uintptr_t)&m->room, .nr = SYS_write, .pipe = c->pipe};
+	m->table.writable[FD % 256] = FD;
+	m->table.writable[FD % 256 + 1] = FD + 1;
+	m->room.runs[0] = (struct window_run){0, FD, WINDOW_UNPLACED};
+	m->room.runs[1] = (struct window_run){0};
+	memcpy(m->vector, (struct iovec[]){{m->buffer + 4, 1}, {NULL, 0}, {m->buffer, 2}, {(void *)-4096L, 0}},
+	       sizeof(m->vector));
+	memcpy(m->room.bytes, "0123456", 8);
 	memcpy(m->window, "0123456", 8);
 	memcpy(m->buffer, "bbbbbbb", 8);
 	return w;
@@ -150,7 +174,7 @@ static bool meet(const struct call *c, int closed, int steps)
 	struct window *w = open_window(c);
 	pid_t pid = begin_call(c);
 	struct user_regs_struct regs;
-	int64_t at = 0;
+	int64_t at = 0, before = w->at;
 	bool inside;
 
 	for (int i = 0; i < steps; i++) {
@@ -160,7 +184,7 @@ static bool meet(const struct call *c, int closed, int steps)
 		assert_int_equal(waitpid(pid, NULL, 0), pid);
 	}
 	assert_int_equal(ptrace(PTRACE_GETREGS, pid, 0, &regs), 0);
-	inside = detour_leave_stub(&regs, (uintptr_t)m + WINDOW_STUB_AT, m->table) || detour_has(&d, regs.rip);
+	inside = detour_leave_stub(&regs, (uintptr_t)m + WINDOW_STUB_AT, m->table.v) || detour_has(&d, regs.rip);
 	if (inside)
 		regs.rip = detour_to_call(&d, regs.rip);
 	assert_true(regs.rdi == argument(c, 0) && regs.rsi == argument(c, 1) && regs.rdx == argument(c, 2) &&
@@ -168,7 +192,7 @@ static bool meet(const struct call *c, int closed, int steps)
 	assert_true(ptrace(PTRACE_SETREGS, pid, 0, &regs) == 0 && ptrace(PTRACE_DETACH, pid, 0, 0) == 0);
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
 	assert_true(!at || w->at < 0);
-	assert_int_equal(at ? at : w->at, AT + (m->result == KERNEL ? 0 : c->moved));
+	assert_int_equal(at ? at : w->at, before + (m->result == KERNEL ? 0 : c->moved));
 	assert_true(m->result == KERNEL || m->result == c->result);
 	return inside;
 }
@@ -176,7 +200,7 @@ static bool meet(const struct call *c, int closed, int steps)
 static void meet_each_step(const struct call *c, int closed)
 {
 	for (int steps = 1; meet(c, closed, steps); steps++)
-		assert_true(steps < 100);
+		assert_true(steps < 300);
 }
 
 static void each_call_is_answered_or_left_to_the_kernel(void **state)
@@ -185,7 +209,8 @@ static void each_call_is_answered_or_left_to_the_kernel(void **state)
 		meet_each_step(c, -1);
 		assert_int_equal(m->result, c->result);
 		assert_string_equal(m->buffer, c->buffer ? c->buffer : "bbbbbbb");
-		assert_string_equal(m->window, c->window ? c->window : "0123456");
+		assert_string_equal((char *)m->room.bytes, c->room ? c->room : "0123456");
+		assert_memory_equal(&m->room.runs[1], &c->run, sizeof(c->run));
 	}
 }
 
@@ -193,11 +218,31 @@ static void each_step_meets_each_closing(void **state)
 {
 	for (const struct call *c = calls; c < calls + sizeof(calls) / sizeof(*c); c++) {
 		/* Single steps are slow, so only whole reads and writes get the fine stride. */
-		int stride = c->nr == SYS_lseek || c->last ? 13 : 3;
+		int stride = c->nr == SYS_lseek || c->last || c->run.fd ? 29 : 7;
 
-		for (int closed = 0; c->moved && closed < 80; closed += stride)
+		for (int closed = 0; c->moved && c->args[1] != VECTOR && closed < 110; closed += stride)
 			meet_each_step(c, closed);
 	}
+}
+
+static long call_at_once(const struct call *c)
+{
+	pid_t pid = begin_call(c);
+
+	assert_true(ptrace(PTRACE_DETACH, pid, 0, 0) == 0 && waitpid(pid, NULL, 0) == pid);
+	return m->result;
+}
+
+static void the_runs_have_an_end(void **state)
+{
+	const struct call other = {SYS_write, {FD + 1, BUFFER, 1}}, same = {SYS_write, {FD, BUFFER, 1}};
+	struct window *w = open_window(&same);
+
+	w->at = WINDOW_RUNS * RUN + 2;
+	m->room.runs[WINDOW_RUNS - 1] = m->room.runs[0];
+	assert_int_equal(call_at_once(&other), KERNEL);
+	assert_int_equal(call_at_once(&same), 1);
+	assert_int_equal(w->at, WINDOW_RUNS * RUN + 3);
 }
 
 static void a_read_goes_round_the_ring(void **state)
@@ -205,16 +250,13 @@ static void a_read_goes_round_the_ring(void **state)
 	for (long before = 0; before <= 6; before++) {
 		struct window *w = open_window(&calls[0]);
 		struct call c = {SYS_read, {FD, BUFFER, 6}};
-		pid_t pid;
 
 		w->base = (uintptr_t)m->ring;
 		w->begin = w->at = LAP - before;
 		w->end = w->begin + 7;
 		for (long i = 0; i < 7; i++)
 			m->ring[(w->begin + i) % WINDOW_RING] = (char)('0' + i);
-		pid = begin_call(&c);
-		assert_true(ptrace(PTRACE_DETACH, pid, 0, 0) == 0 && waitpid(pid, NULL, 0) == pid);
-		assert_true(m->result == 6 && w->at == w->begin + 6);
+		assert_true(call_at_once(&c) == 6 && w->at == w->begin + 6);
 		assert_string_equal(m->buffer, "012345b");
 	}
 }
@@ -271,8 +313,10 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(each_call_is_answered_or_left_to_the_kernel),
 					   cmocka_unit_test(each_step_meets_each_closing),
+					   cmocka_unit_test(the_runs_have_an_end),
 					   cmocka_unit_test(a_read_goes_round_the_ring),
-					   cmocka_unit_test(the_number_makes_room), cmocka_unit_test(a_gap_makes_room)};
+					   cmocka_unit_test(the_number_makes_room),
+					   cmocka_unit_test(a_gap_makes_room)};
 
 	return cmocka_run_group_tests(tests, set_up, NULL);
 }
