@@ -492,6 +492,8 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 	/* Writing may have to fetch pages first, and they overwrite the link's buffer. */
 	buf_clear(&a->segments);
 	r = buf_append(&a->segments, m->segments.data, m->segments.len);
+	if (r == 0 && m->seq != a->seq)
+		r = files_end_pipes(a);
 	if (r == 0 && m->segments.len)
 		r = sysc_apply(buf_head(&a->segments), a->segments.len, &mem);
 	if (r == 0)

@@ -4,8 +4,8 @@
  * same way behind them, so that nobody can see that they were not done yet.
  *
  * So are writes into a pipe or a terminal, as far as home has said that it has room (PIPE_ROOM,
- * src/home/pipe_writes.c). That holds until the guest's next call at home or its next signal, by which it may learn
- * that the reader has gone.
+ * src/home/pipe_writes.c). That holds until the guest's next call at home, or its next signal or reply, by which it
+ * may learn that the reader has gone.
  *
  * Promise: writes go home in their order. Must not: let a window take more than a pipe has room for.
  */
@@ -220,6 +220,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 
 int pipe_room(struct agent *a, const uint8_t *body, size_t n)
 {
+	const struct guest_thread *caller;
 	struct wire_pipe_room m;
 	struct guest_file *f;
 	int r = wire_pipe_room_decode(&m, body, n);
@@ -227,8 +228,9 @@ int pipe_room(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0 || m.seq != a->seq)
 		return r;
 	f = lent_by_fd(a, (int)m.fd);
-	/* The first one comes before the REPLY; a later one may meet a pipe that a signal has taken away. */
-	if (!f && a->threads_n == 1 && a->threads[0]->call.phase == CALL_AT_HOME && !signals_wait(a->threads[0])) {
+	caller = lent_last_caller(a, m.seq);
+	/* The first one comes before the REPLY; a later one may meet a pipe that files_end_pipes() has taken away. */
+	if (!f && caller && !signals_wait(caller)) {
 		f = lent_new(a, m.fd, true);
 	} else if (f && !f->pipe.heard_ns) {
 		return -EPROTO;

@@ -189,13 +189,13 @@ bool lent_look_soon(struct agent *a)
 	return a->files->look;
 }
 
-int files_signalled(struct agent *a)
+int files_end_pipes(struct agent *a)
 {
 	int r = a->files ? files_flush(a) : 0;
 
 	if (r == 0 && a->files && a->files->pipe.content.ring) {
 		r = pipe_reads_end(a);
-		(void)agent_send(a); /* the handler may never make a call */
+		(void)agent_send(a); /* the guest may never make another call */
 	}
 	for (size_t i = a->files ? a->files->n : 0; r == 0 && i-- > 0;)
 		r = a->files->v[i]->pipe.heard_ns ? lent_give_back(a, a->files->v[i]) : 0;
@@ -406,6 +406,15 @@ bool lent_is_in_use(const struct agent *a, uint64_t seq, int fd, bool written)
 			return true;
 	}
 	return false;
+}
+
+const struct guest_thread *lent_last_caller(const struct agent *a, uint64_t seq)
+{
+	for (size_t i = 0; seq == a->seq && i < a->threads_n; i++) {
+		if (a->threads[i]->call.phase == CALL_AT_HOME && a->threads[i]->call.seq == seq)
+			return a->threads[i];
+	}
+	return NULL;
 }
 
 /* NULL: there is no room for it. */

@@ -17,7 +17,8 @@ void scans_close_window(struct agent *a); /* before each call, by which the gues
 /* That may tell the guest that a direct file was written, or one that it scans. */
 void files_before_message(struct agent *a);
 uint64_t files_direct_bytes(struct agent *a); /* read of direct files since this was asked last */
-int files_signalled(struct agent *a) _must_check_; /* a handler is to begin */
+/* A signal has come, or the reply to an earlier call than the last. It may tell of a pipe's other end. */
+int files_end_pipes(struct agent *a) _must_check_;
 int files_give_back(struct agent *a) _must_check_; /* all */
 int files_tell_served(struct agent *a) _must_check_; /* goes with what is sent next */
 /* Takes up what has waited: content is there, or the guest is to leave. */

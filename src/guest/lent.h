@@ -110,6 +110,8 @@ struct guest_file *lent_by_id(const struct agent *a, uint32_t id);
 struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written);
 /* Home has said something behind the call `seq`. Is one of another thread under way, which may move or close it? */
 bool lent_is_in_use(const struct agent *a, uint64_t seq, int fd, bool written);
+/* The thread whose call `seq` is at home, and the last one that has gone there; or NULL. */
+const struct guest_thread *lent_last_caller(const struct agent *a, uint64_t seq);
 bool lent_may_take(const struct agent *a, uint64_t seq, uint32_t fd, bool written); /* what home offers behind that */
 int lent_give_back(struct agent *a, struct guest_file *f) _must_check_; /* frees it */
 bool lent_look_soon(struct agent *a); /* at leases and open windows. False: out of memory */

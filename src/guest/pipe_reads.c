@@ -4,8 +4,8 @@
  * Promise: home has taken out of the pipe what the guest has read, before it makes another call of the guest. Must not:
  * answer a read that the copy does not fill. Only home knows whether that is short, waits, or finds the end.
  *
- * The loan ends with the guest's next call at home or its next signal. So whatever the guest does with the pipe in
- * another way, or has others do, needs no case of its own.
+ * The loan ends with the guest's next call at home, or its next signal or reply. So whatever the guest does with the
+ * pipe in another way, or has others do, needs no case of its own.
  */
 #include "lent.h"
 #include "calls.h"
@@ -130,7 +130,8 @@ static int wait_for_content(struct guest_thread *g, const struct seccomp_notif *
 
 static int serve_read(struct guest_thread *g, const struct seccomp_notif *req, struct pipe_loan *p)
 {
-	uint64_t to = req->data.args[1], bytes = req->data.args[2];
+	static struct places to;
+	uint64_t bytes = places_of(g->a, req->data.args, req->data.nr == SYS_readv, &to) ? to.bytes : 0;
 	int r;
 
 	if (!bytes)
@@ -143,7 +144,7 @@ static int serve_read(struct guest_thread *g, const struct seccomp_notif *req, s
 	for (uint64_t done = 0; done < bytes;) {
 		struct iovec here = content_span(&p->content, p->position + done, p->position + bytes);
 
-		if (agent_mem_write(g->a, to + done, here.iov_base, here.iov_len) < 0)
+		if (places_put(g->a, &to, done, here.iov_base, here.iov_len) < 0)
 			return 0; /* home knows what such a read gives */
 		done += here.iov_len;
 	}
@@ -159,7 +160,7 @@ int pipe_reads_call(struct guest_thread *g, const struct seccomp_notif *req)
 	if (!p->content.ring || (int)args[0] != p->fd)
 		return 0;
 	close_window(g->a, p);
-	if (req->data.nr == SYS_read)
+	if (req->data.nr == SYS_read || req->data.nr == SYS_readv)
 		return serve_read(g, req, p);
 	/* bash asks both before each line. */
 	if (req->data.nr == SYS_lseek && args[2] <= SEEK_END)
@@ -169,13 +170,12 @@ int pipe_reads_call(struct guest_thread *g, const struct seccomp_notif *req)
 
 static int begin_loan(struct agent *a, struct pipe_loan *p, uint64_t seq)
 {
-	const struct agent_call *c = &a->threads[0]->call;
-	bool fits = a->threads_n == 1 && c->phase == CALL_AT_HOME && c->seq == seq && lent_look_soon(a);
+	const struct guest_thread *caller = lent_last_caller(a, seq);
 
 	if (p->content.ring)
 		return -EPROTO;
-	p->content.ring = fits ? ring_take(a, RING_BYTES) : NULL;
-	p->fd = (int)c->args[0];
+	p->content.ring = caller && lent_look_soon(a) ? ring_take(a, RING_BYTES) : NULL;
+	p->fd = caller ? (int)caller->call.args[0] : -1;
 	p->seq = seq;
 	p->asks = 1;
 	return p->content.ring ? 0 : wire_pipe_taken_encode(&(struct wire_pipe_taken){.last = true}, link_out(a->link));

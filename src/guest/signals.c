@@ -98,7 +98,7 @@ int signal_arrives(struct agent *a, const uint8_t *body, size_t n)
 		action_forget(a, signo);
 	agent_clock_heard(a, m.home_mono_ns);
 	r = queue_signal(g, s);
-	return r < 0 ? r : files_signalled(a);
+	return r < 0 ? r : files_end_pipes(a);
 }
 
 bool signals_can_wait(const struct guest_thread *g)

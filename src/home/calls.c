@@ -37,7 +37,6 @@
 #include "maxrss.h"
 #include "names.h"
 #include "partial_io.h"
-#include "pipe_reads.h"
 #include "signals.h"
 #include "step.h"
 #include "jobctl.h"
@@ -358,7 +357,6 @@ static int dispatch_call(struct deputy *d)
 		return d->t.stop == TRACEE_RUNNING ? 0 : deputy_idle(d);
 	}
 	direct_before(d);
-	pipe_reads_before(d);
 	r = get_ready(d);
 	if (r == 0 && d->call.by_mail)
 		return call_conclude(d, call_start(d));
@@ -411,6 +409,7 @@ int call_begin(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	call_count(s, &m);
+	files_note_call(d);
 	if (m.nr == SYS_rt_sigaction)
 		signals_forget_action(s, m.args[0]);
 	if (m.nr == SYS_sigaltstack)

@@ -203,7 +203,7 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 	if ((!single && clock_mono_ns() < s->files->look_ns) || !lent_used_often(s, fd, &type))
 		return 0;
 	if (type == S_IFIFO)
-		pipe_reads_add(s, fd, got);
+		pipe_reads_add(d, fd, got);
 	if (type == S_IFCHR)
 		return devices_offer(d, fd) < 0 ? -ENOMEM : 0;
 	if (type != S_IFREG)

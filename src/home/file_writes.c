@@ -10,6 +10,7 @@
 #include "direct.h"
 #include "late_errors.h"
 #include "link.h"
+#include "pipe_ends.h"
 #include "room.h"
 
 #include <errno.h>
@@ -106,7 +107,8 @@ int writes_offer(struct deputy *d, int fd)
 	r = type == S_IFCHR ? devices_offer(d, fd) : 0;
 	if (r != 0)
 		return r < 0 ? r : 0;
-	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_PIPES && s->threads_n == 1 && files_nobody_else_has(s, fd))
+	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_PIPES && pipe_may_be_lent(d, false) &&
+	    files_nobody_else_has(s, fd))
 		pipe_writes_add(s, &s->files->pipes, fd);
 	if (type == S_IFCHR && s->host_knows >= HOST_KNOWS_TERMINALS && s->threads_n == 1 &&
 	    pipe_writes_add_terminal(s, &s->files->pipes, fd))
@@ -179,7 +181,7 @@ int files_recall_ahead(struct shepherd *s)
 {
 	int r = 0;
 
-	memset(s->files->pipes.v, 0, sizeof(s->files->pipes.v)); /* their room ends with each call */
+	s->files->pipes.recalled = true; /* their room ends with each call */
 	for (size_t i = 0; r == 0 && i < s->files->n; i++)
 		r = s->files->v[i].written && !s->files->v[i].recalled_ns ? lent_recall(s, &s->files->v[i]) : 0;
 	return r;

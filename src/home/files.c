@@ -207,6 +207,12 @@ static int offer_file(struct deputy *d, int64_t ret)
 	}
 }
 
+void files_note_call(struct deputy *d)
+{
+	pipe_writes_note(&d->s->files->pipes, &d->call.m);
+	pipe_reads_note(d);
+}
+
 int files_offer(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
@@ -218,7 +224,6 @@ int files_offer(struct deputy *d, int64_t ret)
 		direct_broken(s);
 	}
 	s->files->passed |= files_are_passed(d);
-	pipe_writes_note(s, &s->files->pipes, &d->call.m);
 	r = sets_id_bit(&d->call.m) ? files_recall_ahead(s) : recall_emptied(d);
 	if (r == 0)
 		r = direct_offer(d, ret);
@@ -227,7 +232,7 @@ int files_offer(struct deputy *d, int64_t ret)
 	r = ret < 0 || r > 0 ? 0 : offer_file(d, ret);
 	if (r >= 0 && ret >= 0)
 		r = writes_tell_position(d);
-	return r < 0 ? r : pipe_writes_tell(s, &s->files->pipes);
+	return r < 0 ? r : pipe_writes_tell(d, &s->files->pipes);
 }
 
 /* The position belongs to what is open, not to the descriptor: ours for the same has it too. */

@@ -8,6 +8,7 @@
 #define FILE_SILENT_NS (FILE_TERM_NS + 2 * NSEC_PER_SEC) /* by then a silent host has stopped using a file */
 
 struct files *files_new(void); /* NULL: out of memory */
+void files_note_call(struct deputy *d); /* it has just come */
 /* The deputy has made a call with this result, and its REPLY is next: may the host answer for the descriptor from now
  * on? */
 int files_offer(struct deputy *d, int64_t ret) _must_check_;

@@ -4,6 +4,8 @@
  * Promise: nothing here waits for the pipe. Must not: change a size that a program has chosen.
  */
 #include "pipe_ends.h"
+#include "deputy.h"
+#include "lent.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -12,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/vfs.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
@@ -77,6 +80,24 @@ bool pipe_others_have_end(const struct shepherd *s, const struct stat *pipe, mod
 			return true;
 	}
 	return !proc;
+}
+
+bool pipe_may_be_lent(const struct deputy *d, bool to_read)
+{
+	const struct shepherd *s = d->s;
+
+	if (d->call.m.seq != s->files->pipes.seq)
+		return false;
+	for (size_t i = 0; i < s->threads_n; i++) {
+		const struct deputy *other = s->threads[i];
+		const struct wire_call *m = &other->call.m;
+
+		if (other == d || (other->state != DEPUTY_BUSY && other->call.phase == CALL_NONE))
+			continue;
+		if (!sysc_waits(m->nr) || (to_read && m->nr == SYS_read && lent_type(s, (int)m->args[0]) == S_IFIFO))
+			return false;
+	}
+	return true;
 }
 
 uint32_t pipe_pages(int own)

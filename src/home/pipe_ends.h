@@ -16,6 +16,9 @@ int pipe_open_end(const struct shepherd *s, int fd, int access);
 int pipe_has_end(pid_t pid, const struct stat *pipe, mode_t end);
 /* True also if that takes too long to find out. */
 bool pipe_others_have_end(const struct shepherd *s, const struct stat *pipe, mode_t end);
+/* The reply to this thread's call is next. May a pipe be lent with it? Only if no call has come since, and the other
+ * threads are in none but waits. to_read: nor may they wait in the read() of a pipe, which might be the same. */
+bool pipe_may_be_lent(const struct deputy *d, bool to_read);
 uint32_t pipe_pages(int own); /* that it can hold; 0: not known */
 /* So many more bytes have passed, which are added to *streamed. True: the pipe was enlarged just now. */
 bool pipe_note_stream(int own, uint64_t *streamed, uint64_t bytes);

@@ -61,10 +61,14 @@ bool pipe_reads_have(const struct shepherd *s, int fd)
 	return s->files->pipe_reads && s->files->pipe_reads->fd == fd;
 }
 
-void pipe_reads_before(struct deputy *d)
+void pipe_reads_note(struct deputy *d)
 {
-	const struct pipe_reads *p = d->s->files->pipe_reads;
+	struct pipe_reads *p = d->s->files->pipe_reads;
 
+	if (p && p->loan.own >= 0 && d->s->threads_n > 1) {
+		(void)close(take_fd(&p->loan.own));
+		d->s->files->loan_crossed = true;
+	}
 	if (p &&
 	    (p->shared || p->loan.own >= 0 || sysc_leaves(d->call.m.nr, d->call.m.args, p->fd) == SYSC_LEAVES_NOTHING))
 		pipe_reads_forget(d->s);
@@ -87,11 +91,12 @@ static bool is_own_stream(struct shepherd *s, int fd, int64_t got)
 	       fstat(own, &st) == 0 && files_nobody_else_has(s, fd) && !pipe_others_have_end(s, &st, S_IRUSR);
 }
 
-void pipe_reads_add(struct shepherd *s, int fd, int64_t got)
+void pipe_reads_add(struct deputy *d, int fd, int64_t got)
 {
+	struct shepherd *s = d->s;
 	struct pipe_reads *p;
 
-	if (s->host_knows < HOST_KNOWS_CONTENT || s->threads_n > 1 || !is_own_stream(s, fd, got))
+	if (s->host_knows < HOST_KNOWS_CONTENT || !pipe_may_be_lent(d, true) || !is_own_stream(s, fd, got))
 		return;
 	lent_count_anew(s, fd); /* for when it is forgotten, as at each fork */
 	pipe_reads_forget(s);
@@ -171,18 +176,19 @@ int pipe_reads_offer(struct deputy *d, int64_t got)
 	const struct wire_call *m = &d->call.m;
 	struct shepherd *s = d->s;
 	struct pipe_reads *p = s->files->pipe_reads;
+	uint64_t asked = m->nr == SYS_read ? m->args[2] : (uint64_t)got;
 	struct wire_bytes content;
 
-	if (m->nr != SYS_read || !got || !pipe_reads_have(s, (int)m->args[0]) || s->threads_n > 1 ||
-	    s->host_knows < HOST_KNOWS_CONTENT)
+	if (!got || !pipe_reads_have(s, (int)m->args[0]) || s->files->loan_crossed ||
+	    s->host_knows < HOST_KNOWS_CONTENT || !pipe_may_be_lent(d, true))
 		return 0;
 	if (p->skip) {
 		p->skip--;
 		return 0;
 	}
-	if ((uint64_t)got < m->args[2] && p->streamed >= PIPE_STREAM_BYTES) /* it has emptied the pipe */
+	if ((uint64_t)got < asked && p->streamed >= PIPE_STREAM_BYTES) /* it has emptied the pipe */
 		return 0;
-	p->loan = (__typeof__(p->loan)){.own = pipe_open_end(s, p->fd, O_RDONLY), .seq = m->seq, .bytes = m->args[2]};
+	p->loan = (__typeof__(p->loan)){.own = pipe_open_end(s, p->fd, O_RDONLY), .seq = m->seq, .bytes = asked};
 	if (p->loan.own < 0)
 		return 0;
 	(void)pipe_note_stream(p->loan.own, &p->streamed, (uint64_t)got);
@@ -210,6 +216,10 @@ int pipe_taken(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_pipe_taken m;
 	int r = wire_pipe_taken_decode(&m, body, n);
 
+	if (r == 0 && s->files->loan_crossed && m.last && !m.bytes) {
+		s->files->loan_crossed = false;
+		return 0;
+	}
 	if (r < 0 || !p || p->loan.own < 0 || m.bytes > p->loan.sent - p->loan.taken)
 		return -EPROTO;
 	(void)pipe_note_stream(p->loan.own, &p->streamed, m.bytes);

@@ -6,10 +6,10 @@
 #include "shepherd.h"
 
 /* The guest often reads this pipe, and has just got so many bytes. It takes the place of any other, if it suits. */
-void pipe_reads_add(struct shepherd *s, int fd, int64_t got);
+void pipe_reads_add(struct deputy *d, int fd, int64_t got);
 bool pipe_reads_have(const struct shepherd *s, int fd);
-/* The deputy is about to make its call: forgets the pipe if that may close or share it. */
-void pipe_reads_before(struct deputy *d);
+/* Its call has come. Forgets the pipe if that may close or share it. */
+void pipe_reads_note(struct deputy *d);
 /* The deputy has read so many bytes, and the REPLY is next: the host may get those that follow. */
 int pipe_reads_offer(struct deputy *d, int64_t got) _must_check_;
 void pipe_reads_forget(struct shepherd *s);

@@ -13,6 +13,7 @@
  * A terminal gets room in the same way, but cannot keep that promise: terminal.c does the writing and the waiting.
  */
 #include "pipe_writes.h"
+#include "deputy.h"
 #include "link.h"
 #include "pipe_ends.h"
 #include "terminal.h"
@@ -139,13 +140,14 @@ static bool has_reader(int own)
 	return poll(&f, 1, 0) == 0;
 }
 
-void pipe_writes_note(const struct shepherd *s, struct pipe_writes *all, const struct wire_call *call)
+void pipe_writes_note(struct pipe_writes *all, const struct wire_call *call)
 {
-	/* Some calls are answered elsewhere, such as fork(); and flags can be set by a duplicate. */
-	bool unknown = call->seq != all->seq + 1 || s->threads_n > 1 ||
+	/* Calls are refused unseen during a move; and flags can be set by a duplicate. */
+	bool unknown = call->seq != all->seq + 1 || all->recalled ||
 		       (call->nr == SYS_fcntl && call->args[1] == F_SETFL);
 
 	all->seq = call->seq;
+	all->recalled = false;
 	for (struct shepherd_pipe *p = all->v; p < all->v + ARRAY_SIZE(all->v); p++) {
 		p->idle = (int)call->args[0] == p->fd ? 0 : p->idle + 1;
 		p->written = 0;
@@ -165,16 +167,17 @@ static int tell_of_pipe(struct shepherd *s, const struct pipe_writes *all, struc
 
 static int tell_of_terminal(struct shepherd *s, const struct pipe_writes *all, struct shepherd_pipe *p)
 {
-	p->pages = terminal_device(s, p->fd) == p->terminal ? TERMINAL_PAGES : 0;
+	p->pages = s->threads_n == 1 && terminal_device(s, p->fd) == p->terminal ? TERMINAL_PAGES : 0;
 	return p->pages ? tell_room(s, all, p, 0) : 0;
 }
 
-int pipe_writes_tell(struct shepherd *s, struct pipe_writes *all)
+int pipe_writes_tell(const struct deputy *d, struct pipe_writes *all)
 {
+	struct shepherd *s = d->s;
 	int r = 0;
 
 	for (struct shepherd_pipe *p = all->v; r == 0 && p < all->v + ARRAY_SIZE(all->v); p++) {
-		if (p->pages)
+		if (p->pages && !all->recalled && pipe_may_be_lent(d, false))
 			r = p->terminal ? tell_of_terminal(s, all, p) : tell_of_pipe(s, all, p);
 	}
 	return r;

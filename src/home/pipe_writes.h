@@ -16,7 +16,8 @@ struct shepherd_pipe {
 
 struct pipe_writes {
 	struct shepherd_pipe v[4];
-	uint64_t seq; /* of the last call */
+	uint64_t seq; /* of the last call that has come */
+	bool recalled; /* none gets room any more, and the next call ends them all */
 };
 
 /* The guest often writes by this descriptor, which is of a pipe and no other process's. */
@@ -24,10 +25,10 @@ void pipe_writes_add(struct shepherd *s, struct pipe_writes *all, int fd);
 /* The guest often writes by this descriptor of a device. False: its writes stay trips. */
 bool pipe_writes_add_terminal(struct shepherd *s, struct pipe_writes *all, int fd);
 bool pipe_writes_have(const struct pipe_writes *all, int fd);
-/* The deputy has made this call: forgets the pipes that it may have changed. */
-void pipe_writes_note(const struct shepherd *s, struct pipe_writes *all, const struct wire_call *call);
+/* This call has come, so the host has no room any more. Forgets the pipes that it may change. */
+void pipe_writes_note(struct pipe_writes *all, const struct wire_call *call);
 /* The REPLY is next: the host is told how much room each pipe has. */
-int pipe_writes_tell(struct shepherd *s, struct pipe_writes *all) _must_check_;
+int pipe_writes_tell(const struct deputy *d, struct pipe_writes *all) _must_check_;
 /* PIPE_WRITE. *ret_lost: the error if its bytes are lost, else 0. */
 int pipe_writes_make(struct shepherd *s, struct pipe_writes *all, const struct wire_pipe_write *m,
 		     int *ret_lost) _must_check_;

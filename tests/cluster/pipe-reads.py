@@ -21,7 +21,7 @@ import asked  # noqa: E402
 import promises  # noqa: E402
 
 GUEST = '''
-import array, os, signal, subprocess, sys, threading, zlib
+import array, os, select, signal, subprocess, sys, threading, zlib
 def take(n):
     return [int(os.read(fd, 8)) for _ in range(n)]
 def sum_all(size, crc=0):
@@ -40,6 +40,18 @@ def in_thread(n):
     got = []
     t = threading.Thread(target=lambda: got.extend(take(n))); t.start(); t.join()
     return got
+def beside(work):
+    threading.Thread(target=work, daemon=True).start()
+def trip_now_and_then():
+    while True: os.getcwd(); select.select([], [], [], 0.0003)
+def two_readers(n):
+    """The other one reads by a copy of the descriptor, and so at home."""
+    other = []
+    t = threading.Thread(target=lambda copy=os.dup(fd): other.extend(int(os.read(copy, 8)) for _ in range(n // 20))); t.start()
+    return take(n - n // 20), t.join() or other
+def take_by_vectors(n):
+    a, b = bytearray(3), bytearray(5)
+    return [os.readv(fd, [a, b]) and int(a + b) for _ in range(n)]
 heard, flag = [], array.array('b', [0])
 signal.signal(signal.SIGALRM, lambda *_: heard.append(1))
 ''' + asked.ANSWERS
@@ -118,6 +130,32 @@ def in_turns(y):
             g.until_ahead()
             g.feed(201)
             g.expect(g(f'take(100) + {way} + take(100)'), 201)
+
+
+def threads(y):
+    """Bytes come ahead while another thread waits at home. Each is read once, also beside that thread's trips and its own reads."""
+    with Fed(y) as g:
+        g('beside(lambda: select.select([], [], []))')
+        g.until_ahead()
+        g('beside(trip_now_and_then)')
+        for _ in range(20):
+            g.feed(4000)
+            g.expect(g('take(4000)'), 4000)
+            g.feed(4000)
+            one, other = g('two_readers(4000)')
+            assert one == sorted(one) and other == sorted(other)
+            g.expect(sorted(one + other), 4000)
+        assert g.has_stayed()
+
+
+def vectors(y):
+    """As musl's fread() makes them."""
+    with Fed(y) as g:
+        g.until_ahead()
+        before, waits = g.reads_at_home(), g.waits()
+        g.feed(5000)
+        g.expect(g('take_by_vectors(5000)'), 5000)
+        assert g.reads_at_home() - before < 100 and g.waits() - waits < 1000
 
 
 def told_by_signal(y):
@@ -231,7 +269,7 @@ def restless(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    ahead, room, in_turns, told_by_signal, other_readers, late_reader, packets, closed, turned_off, stream, restless)}
+    ahead, room, in_turns, threads, vectors, told_by_signal, other_readers, late_reader, packets, closed, turned_off, stream, restless)}
 
 
 def run(argv):

@@ -20,7 +20,19 @@ import promises
 from yard import Yard
 
 GUEST = '''
-import fcntl, os, signal, sys
+import fcntl, os, select, signal, sys, threading
+def beside(work):
+    threading.Thread(target=work, daemon=True).start()
+def listen(fifo, heard=threading.Semaphore(0)):
+    beside(lambda: os.read(fifo, 1) and heard.release())
+    globals().update(heard=heard)
+def trip_now_and_then():
+    while True: os.getcwd(); select.select([], [], [], 0.0003)
+def two_writers(end):
+    """The other thread's writes are too large for the room, and go by a copy of the descriptor."""
+    t = threading.Thread(target=lambda fd=os.dup(out): [os.write(fd, bytes(100000)) and select.select([], [], [], 0.01) for _ in range(50)])
+    t.start()
+    return numbers(out, 0, end), t.join()
 def relay_until_signal():
     heard, (r, w), fd = [], os.pipe(), os.open('f', os.O_RDONLY)
     signal.signal(signal.SIGUSR1, lambda *_: heard.append(1))
@@ -99,6 +111,42 @@ def broken(y: Yard) -> None:
         assert_ahead(g, 1000)
 
 
+def threads(y: Yard) -> None:
+    """Writes are answered ahead while another thread waits at home. They keep their order beside its trips and its own writes."""
+    with piped(y) as (g, pipe):
+        g('beside(lambda: select.select([], [], []))')
+        g.begin('numbers(out, 0, 50000)')
+        read_numbers(pipe, 0, 50000)
+        assert g.end() == 50000
+        assert_ahead(g, 20000)
+        g('beside(trip_now_and_then)')
+        fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 32768)  # only a write without room would enlarge this one
+        g.begin('two_writers(100000)')
+        got = bytearray()
+        for part, host in enumerate(('h2', 'home', 'h1', None), 1):
+            while len(got) < part * 1450000:
+                assert select.select([pipe], [], [], 60)[0], f'nothing comes behind {len(got)} bytes'
+                got += pipe.read(1 << 16)
+            if host:
+                promises.wait_until('it moves', lambda: y.move(g.p.pid, host)[0] == 0, 60, y.pump)
+        assert g.end() == (100000, None) and got.replace(b'\0', b'') == b''.join(b'%07d\n' % i for i in range(100000))
+        assert fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) == 32768
+
+
+def told_by_thread(y: Yard) -> None:
+    """The first write fails that follows the reply to another thread, which may tell of the reader's end."""
+    for _ in range(5):
+        with piped(y) as (g, pipe):
+            os.mkfifo(f'{g.dir}/news')
+            with open(f'{g.dir}/news', 'r+b', buffering=0) as news:
+                g('listen(os.open("news", os.O_RDONLY))')
+                g.begin('numbers(out, 0, 1000), heard.acquire(), numbers(out, 0, 100)')
+                read_numbers(pipe, 0, 1000)
+                pipe.close()
+                news.write(b'x')
+                assert g.end() == (1000, True, 0)
+
+
 def stranger(y: Yard) -> None:
     """Nothing is lost when somebody else writes into the pipe by way of /proc, and takes the room that was promised."""
     with piped(y) as (g, pipe):
@@ -172,7 +220,7 @@ def sendfile(y: Yard) -> None:
         assert g.end() is None
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (ahead, full, broken, stranger, shared, stream, of_many, sendfile)}
+CASES = {c.__name__.replace('_', '-'): c for c in (ahead, full, broken, threads, told_by_thread, stranger, shared, stream, of_many, sendfile)}
 
 
 def run(argv):
