@@ -110,6 +110,13 @@ for i in range(100000):
     logging.info('step %d', i)
 print(open('log').read() == open('copy').read())
 '''
+THREADED = '''
+import sys, threading
+threading.Thread(target=threading.Event().wait, daemon=True).start()
+open('go').readline()
+for line in sys.stdin:
+    sys.stdout.write(line.upper())
+'''
 FILTERED = 'under a filter that allows all'  # at home: no direct file can be faster
 # name: (argv, goal)
 PROGRAMS = {
@@ -122,6 +129,7 @@ PROGRAMS = {
     'cut to a terminal': (['cut', '-d ', '-f3-6', 'go', 'short'], None),
     'gawk from a pipe': (['gawk', '{n += NF} END {print n}', 'go', '-'], None),
     'cut from a pipe into a pipe': (['cut', '-d ', '-f3-6', 'go', '-'], None),
+    'python3 with a thread, from a pipe into a pipe': (['python3', '-c', THREADED], None),
     'bash: while read from a pipe': (['bash', '-c', 'read x <go; n=0; while read a b; do n=$((n + 1)); done; echo $n'], None),
     'while read': (['sh', '-c', 'read x <go; n=0; while read a b; do n=$((n + 1)); done <short; echo $n'], 1.1),
     'bash: while read': (['bash', '-c', 'read x <go; n=0; while read a b; do n=$((n + 1)); done <short; echo $n'], 1.1),

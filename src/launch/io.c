@@ -35,22 +35,15 @@ static enum kind kind_of(const char *target)
 	return KIND_OTHER;
 }
 
-/* A host reads and writes ahead in the pipes of a process with one thread. If others have the same end, the first stay
- * shows that. A pipe that is read counts as both kinds, as short messages each take a trip. */
-static unsigned bits_of(enum kind kind, mode_t mode, bool one_thread)
+/* A host reads and writes ahead in pipes. If others have the same end, the first stay shows that. A pipe that is
+ * read counts as both kinds, as short messages each take a trip. */
+static unsigned bits_of(enum kind kind, mode_t mode)
 {
 	unsigned bits = (mode & S_IRUSR ? READS : 0) | (mode & S_IWUSR ? WRITES : 0);
 
-	if (kind == KIND_PIPE && one_thread && bits != (READS | WRITES))
+	if (kind == KIND_PIPE && bits != (READS | WRITES))
 		return bits << FILES_SHIFT | (bits & READS);
 	return kind == KIND_FILE ? bits << FILES_SHIFT : bits;
-}
-
-static bool has_one_thread(int64_t pid)
-{
-	struct proc_stat st;
-
-	return proc_read_stat((pid_t)pid, &st) == 0 && st.num_threads == 1;
 }
 
 /* The mode of the link itself says for what the descriptor is open, without asking the file system of its target. */
@@ -58,7 +51,6 @@ static unsigned others_of(int64_t pid)
 {
 	_cleanup_closedir_ DIR *d = NULL;
 	unsigned left = DESCRIPTORS_MAX, others = 0;
-	bool one_thread = has_one_thread(pid);
 	const struct dirent *ent;
 	char path[40], target[64];
 	struct stat st;
@@ -77,7 +69,7 @@ static unsigned others_of(int64_t pid)
 		kind = n > 0 ? kind_of(target) : KIND_FREE;
 		if (kind == KIND_FREE || fstatat(dirfd(d), ent->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
 			continue;
-		others |= bits_of(kind, st.st_mode, one_thread);
+		others |= bits_of(kind, st.st_mode);
 	}
 	return others;
 }
