@@ -78,6 +78,7 @@ int positions_seek(struct agent *a, const struct seccomp_notif *req, struct gues
 {
 	int whence = (int)req->data.args[2], r;
 	uint64_t to = req->data.args[1];
+	bool tells = !to && whence == SEEK_CUR && a->files->writes == f; /* between writes, as the window can */
 
 	if (!a->files->seeks || f->pipe.heard_ns || !(whence == SEEK_SET || (whence == SEEK_CUR && f->has_position)))
 		return 0;
@@ -89,6 +90,8 @@ int positions_seek(struct agent *a, const struct seccomp_notif *req, struct gues
 		f->position = to;
 	else if ((r = seek_ahead(a, f, to)) < 0)
 		return r;
+	if (tells)
+		writes_begin(a, req, f);
 	r = agent_answer(a, req->id, (int64_t)to, 0);
 	writes_send_soon(a);
 	return r < 0 ? r : 1;

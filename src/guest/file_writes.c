@@ -130,6 +130,18 @@ int files_flush(struct agent *a)
 
 static void on_flush(void *arg);
 
+static int64_t position_behind(const struct guest_file *f, struct window_writes all)
+{
+	uint64_t position = f->position;
+	struct window_write w;
+
+	if (!f->has_position)
+		return WINDOW_UNPLACED;
+	while (window_next_write(&all, &w))
+		position += w.fd == f->fd && !w.placed ? w.content.len : 0;
+	return (int64_t)position;
+}
+
 /* What was written goes home. The window stays open while the guest writes on. */
 static int move_window(struct agent *a, struct guest_file *f)
 {
@@ -141,7 +153,7 @@ static int move_window(struct agent *a, struct guest_file *f)
 	if (!window_hold_writes(a, &all))
 		return writes_end(a);
 	room = MIN(room_behind(f, all.bytes), window_most(f));
-	window_offer_next(a, room);
+	window_offer_next(a, room, position_behind(f, all));
 	r = put_window(a, f, &all);
 	if (r < 0)
 		return r;
@@ -169,7 +181,7 @@ static void on_flush(void *arg)
 	(void)agent_send(a);
 }
 
-static void begin_writing(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+void writes_begin(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
 	int others[FILES_MOST];
 	struct window_offer o = {
@@ -178,6 +190,7 @@ static void begin_writing(struct agent *a, const struct seccomp_notif *req, stru
 	/* What it writes by a mapping is told at each call, to keep the order. */
 	if (f->streak < 2 || !o.room || !windows_table(a) || alone_needs_order(a))
 		return;
+	o.position = f->has_position ? (int64_t)f->position : WINDOW_UNPLACED;
 	/* Only the agent would see that a trial has expired. */
 	for (size_t i = 0; !o.pipe && i < a->files->n; i++) {
 		if (shares_window(a->files->v[i]) && !a->files->v[i]->trial)
@@ -209,7 +222,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 		return r;
 	a->files->wrote_ns = clock_mono_ns();
 	f->was_written = true;
-	begin_writing(a, req, f);
+	writes_begin(a, req, f);
 	r = agent_answer(a, req->id, (int64_t)p.bytes, 0);
 	if (f->pipe.heard_ns && f->pipe.written * PIPE_SHARE >= f->pipe.most) /* more room comes only in return */
 		(void)agent_send(a);

@@ -134,6 +134,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 		 const struct sysc_transfer *t);
 int devices_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		  const struct sysc_transfer *t);
+void writes_begin(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* opens the window */
 int writes_end(struct agent *a) _must_check_; /* as files_flush(), but nothing is sent yet */
 void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
 int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f);

@@ -269,8 +269,12 @@ bool window_show_placed(struct agent *a, const struct seccomp_notif *req, const 
 
 bool window_offer(struct agent *a, const struct seccomp_notif *req, const struct window_offer *o)
 {
-	const struct window w = {
-	    .end = (int64_t)o->room, .base = GUEST_AT + ROOMS_AT, .nr = SYS_write, .pipe = o->pipe};
+	const struct window w = {.begin = o->position,
+				 .end = (int64_t)o->room,
+				 .fd = (int32_t)req->data.args[0],
+				 .base = GUEST_AT + ROOMS_AT,
+				 .nr = SYS_write,
+				 .pipe = o->pipe};
 	struct window_table *t = (struct window_table *)windows_table(a);
 
 	if (!may_open(a, req, WRITE_WINDOW))
@@ -341,12 +345,13 @@ bool window_hold_writes(struct agent *a, struct window_writes *ret)
 	return true;
 }
 
-void window_offer_next(struct agent *a, size_t room)
+void window_offer_next(struct agent *a, size_t room, int64_t position)
 {
 	struct window w = a->windows->opened[WRITE_WINDOW];
 	uint64_t first = GUEST_AT + ROOMS_AT;
 
 	w.at = 0;
+	w.begin = position;
 	w.end = (int64_t)room;
 	w.base = w.base == first ? first + sizeof(struct window_room) : first;
 	set_window(a, WRITE_WINDOW, &w);

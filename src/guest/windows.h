@@ -23,6 +23,7 @@ struct window_view {
 /* What the window for writing takes. */
 struct window_offer {
 	size_t room;
+	int64_t position; /* of the call's descriptor, or WINDOW_UNPLACED */
 	bool pipe; /* or a terminal, which is alone */
 	const int *fds; /* besides that of the call. Of two with the same lowest bits, one is left out */
 	size_t fds_n;
@@ -65,7 +66,7 @@ bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t
 bool window_hold(struct agent *a, int fd, uint64_t *ret_position);
 void window_show_next(struct agent *a, int fd, const struct window_view *v); /* NULL: the same */
 bool window_hold_writes(struct agent *a, struct window_writes *ret);
-void window_offer_next(struct agent *a, size_t room);
+void window_offer_next(struct agent *a, size_t room, int64_t position);
 /* Each closes it. */
 uint64_t window_position(struct agent *a, int fd); /* where the guest has come to */
 struct window_writes window_written(struct agent *a);

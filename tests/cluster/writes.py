@@ -177,6 +177,16 @@ def vectors(y: Yard) -> None:
             assert f.read() == data
 
 
+def tells(y: Yard) -> None:
+    """Nor does the question for the position between writes, which archives and indexes ask for each record."""
+    with guest(y) as g:
+        fd = g('os.open("f", os.O_WRONLY | os.O_CREAT)')
+        before = g.waits()
+        assert g(f'all(os.lseek({fd}, 0, 1) == i * 8 and os.write({fd}, b"%07d\\n" % i) for i in range(300000))')
+        assert g.waits() - before < 20000 and g.has_stayed(), f'it has waited {g.waits() - before} times'
+        assert os.path.getsize(f'{g.dir}/f') == 2400000
+
+
 def records(y: Yard) -> None:
     """Seeks between writes take no calls at home, and the position is right for whoever shares it."""
     with guest(y) as g:
@@ -218,7 +228,7 @@ def streams(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, java_statistics, limit, placed, in_turns, vectors,
-    records, streams)}
+    tells, records, streams)}
 
 
 def run(argv: list[str]) -> None:

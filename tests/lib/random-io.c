@@ -191,6 +191,7 @@ static void in_turns(void)
 	static const enum transfer writes[] = {WRITE, WRITE, WRITEV, PWRITE};
 	int fds[] = {some_fd(), other_fd(), other_fd()};
 	size_t most = 1 + some_size() % 3000;
+	bool tells = below(2);
 
 	for (size_t i = 0; i < COUNT(fds); i++) {
 		if (modes[fds[i]] >= WRITES)
@@ -200,11 +201,13 @@ static void in_turns(void)
 		keep(fds[i], BOTH);
 	}
 	for (uint64_t left = below(400), seldom = 5 + below(300); left; left--) {
-		int fd = PICK(fds);
+		int fd = tells && below(9) ? fds[0] : PICK(fds);
 		size_t n = below(most);
 		off_t at = (off_t)below(20 * most);
 
 		transfer(below(seldom) ? PICK(writes) : (enum transfer)below(TRANSFERS), fd, n, at);
+		if (tells)
+			(void)noted(lseek(below(9) ? fds[0] : fd, 0, SEEK_CUR));
 	}
 }
 

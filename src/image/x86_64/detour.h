@@ -33,19 +33,20 @@
 #define WINDOW_RING (2U << 20) /* bytes */
 #define WINDOW_BYTES (512U << 10) /* of the one for writing */
 #define WINDOW_RUNS 8192U
-#define WINDOW_UNPLACED INT64_MIN /* the shift of write() */
+#define WINDOW_UNPLACED INT64_MIN /* the shift of write(); a position that is not known */
 #define WINDOW_PLACE_END (1ULL << 40) /* pwrite() begins before that */
 #define WINDOW_STUB_AT 0x800
 
 /* Bytes that the guest may read, or room that it may write; in memory that guest and agent share. One for reading also
- * answers pread(), lseek() and the question whether the file is a terminal. */
+ * answers pread(), lseek() and the question whether the file is a terminal. The one for writing tells one position. */
 struct window {
 	int64_t at; /* the descriptor's position; negative: closed. In WRITE_WINDOW, bytes + (runs << 32) */
-	int64_t begin, end; /* the positions that it has; the bytes that it has room for */
+	int64_t begin,
+	    end; /* the positions that it has. In WRITE_WINDOW, that of fd or WINDOW_UNPLACED, and its room */
 	uint64_t base; /* of a ring, or of a struct window_room. In MASK_WINDOW, the mask */
 	uint64_t wrap; /* the ring's size, a power of two, less one: a byte lies at its position & wrap */
 	int32_t nr; /* read, write, or pread64 for a window that knows no position */
-	int32_t fd; /* that is read */
+	int32_t fd;
 	uint16_t last; /* the file ends where the window does */
 	uint16_t pipe; /* lseek() fails, and pread() and pwrite() are not answered */
 	uint32_t busy; /* a lock: only who has it uses the bytes, or opens or moves the window */

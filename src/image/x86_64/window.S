@@ -103,7 +103,15 @@ window_stub:
 	je	1f
 	cmp	$__NR_pwrite64, %rax
 	je	1f
-	mov	%edi, %r11d
+	cmp	$__NR_lseek, %rax
+	jne	2f
+	mov	.Lstub+WINDOWS(%rip), %r11
+	cmpq	$0, (OF_WRITES << SHIFT) + AT(%r11)
+	js	2f
+	cmp	%edi, (OF_WRITES << SHIFT) + FD(%r11)
+	mov	$OF_WRITES, %r11d
+	je	1f
+2:	mov	%edi, %r11d
 	and	$31, %r11d
 1:	shl	$SHIFT, %r11d
 	add	.Lstub+WINDOWS(%rip), %r11
@@ -195,6 +203,8 @@ window_stub:
 	jmp	.Ladd
 
 .Lwrite:
+	cmp	$__NR_lseek, %eax
+	je	.Ltell
 	movzbl	%dil, %esi
 	cmp	%edi, WRITABLE(%r11,%rsi,4)
 	jne	.Lundo
@@ -245,6 +255,29 @@ window_stub:
 	mov	RESULT(%r11), %rdi
 	bts	$32, %rdi
 	jmp	.Ladd
+
+.Ltell:					/* the position is known while nothing else has been written */
+	test	%rsi, %rsi
+	jnz	.Lundo
+	cmp	$SEEK_CUR, %edx
+	jne	.Lundo
+	cmp	%edi, FD(%r11)
+	jne	.Lundo
+	mov	%ecx, %esi
+	add	BEGIN(%r11), %rsi
+	js	.Lundo
+	mov	%rsi, RESULT(%r11)
+	shr	$32, %rcx
+	jz	.Lstay
+	dec	%rcx
+	jnz	.Lundo
+	mov	BASE(%r11), %rcx
+	cmp	%edi, RUNS+RUN_FD(%rcx)
+	jne	.Lundo
+	movabs	$1 << 63, %rsi
+	cmp	%rsi, RUNS+RUN_SHIFT(%rcx)
+	je	.Lstay
+	jmp	.Lundo
 
 .Lseek:
 	cmp	$SEEK_CUR, %edx

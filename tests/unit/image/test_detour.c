@@ -148,6 +148,8 @@ static struct window *open_window(const struct call *c)
 	bool writes = c->nr == SYS_write || c->nr == SYS_pwrite64 || c->nr == SYS_writev;
 	struct window *w = &m->table.v[mask ? MASK_WINDOW : writes ? WRITE_WINDOW : FD % FILE_WINDOWS];
 
+	for (unsigned i = 0; i < WINDOWS; i++)
+		m->table.v[i].at = WINDOW_CLOSED;
 	*w = (struct window){
 	    .at = AT, .begin = BEGIN, .end = BEGIN + 8, .fd = FD, .last = c->last, .wrap = WINDOW_RING - 1};
 	w->nr = c->placed ? SYS_pread64 : SYS_read;
@@ -245,6 +247,29 @@ static void the_runs_have_an_end(void **state)
 	assert_int_equal(w->at, WINDOW_RUNS * RUN + 3);
 }
 
+static void the_position_is_told_behind_its_own_writes(void **state)
+{
+	const struct call tell = {SYS_lseek, {FD, 0, SEEK_CUR}}, write = {SYS_write, {FD, BUFFER, 1}};
+	struct window *w = open_window(&write);
+
+	w->fd = FD;
+	w->begin = OFFSET;
+	assert_int_equal(call_at_once(&tell), OFFSET + 2);
+	assert_int_equal(call_at_once(&(struct call){SYS_lseek, {FD, 1, SEEK_CUR}}), KERNEL);
+	assert_int_equal(call_at_once(&(struct call){SYS_lseek, {FD, 0, SEEK_END}}), KERNEL);
+	w->at += RUN;
+	assert_int_equal(call_at_once(&tell), KERNEL);
+	w->at -= RUN;
+	m->room.runs[0].shift = 0;
+	assert_int_equal(call_at_once(&tell), KERNEL);
+	m->room.runs[0] = (struct window_run){0, FD + 1, WINDOW_UNPLACED};
+	assert_int_equal(call_at_once(&tell), KERNEL);
+	w->at = 0;
+	assert_int_equal(call_at_once(&tell), OFFSET);
+	w->begin = WINDOW_UNPLACED;
+	assert_int_equal(call_at_once(&tell), KERNEL);
+}
+
 static void a_read_goes_round_the_ring(void **state)
 {
 	for (long before = 0; before <= 6; before++) {
@@ -314,6 +339,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {cmocka_unit_test(each_call_is_answered_or_left_to_the_kernel),
 					   cmocka_unit_test(each_step_meets_each_closing),
 					   cmocka_unit_test(the_runs_have_an_end),
+					   cmocka_unit_test(the_position_is_told_behind_its_own_writes),
 					   cmocka_unit_test(a_read_goes_round_the_ring),
 					   cmocka_unit_test(the_number_makes_room),
 					   cmocka_unit_test(a_gap_makes_room)};
