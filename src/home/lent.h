@@ -52,8 +52,7 @@ struct files {
 	struct shepherd_wanted wanted[16];
 	struct pipe_writes pipes;
 	struct pipe_reads *pipe_reads; /* NULL: it reads no pipe that suits */
-	bool loan_crossed; /* with a call of another thread: the host refuses it, by a PIPE_TAKEN that is still to come
-			    */
+	bool loan_crossed; /* of that pipe, with another thread's call: the host's refusal is still to come */
 	struct long_call *long_call; /* that is under way; NULL: none */
 	bool passed; /* it has sent descriptors while it was away, which may not have been received yet */
 	uint64_t look_ns; /* not before then it is looked again who has a descriptor */
