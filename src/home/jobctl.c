@@ -121,8 +121,9 @@ int jobctl_wait(struct deputy *d)
 		return d->s->head.stopped ? jobctl_tell(d->s) : 0;
 	if (d->t.group_stop && d->t.stop != TRACEE_GROUP)
 		r = ask_anew(d);
-	/* Another thread may still tell of a stop that is over. Then this one has stood, too, and must end that now. */
-	if (r == 0)
+	/* Another thread may still tell of a stop that is over. Then this one has stood, too, and must end that now.
+	 * But that the process runs is told only behind the signals that have waited. */
+	if (r == 0 && !d->s->head.stopped)
 		r = jobctl_tell(d->s);
 	if (r == 0 && !d->t.group_stop && !shepherd_moves(d->s))
 		r = take_waiting(d);
