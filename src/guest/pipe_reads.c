@@ -10,7 +10,6 @@
 #include "lent.h"
 #include "calls.h"
 #include "link.h"
-#include "memory.h"
 #include "served.h"
 
 #include <errno.h>

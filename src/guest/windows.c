@@ -207,7 +207,7 @@ static void set_window(struct agent *a, unsigned i, const struct window *to)
 }
 
 /* Takes the lock of a closed window, and leads calls like this one there. */
-static bool may_open(struct agent *a, const struct seccomp_notif *req, unsigned i)
+static bool lock_closed(struct agent *a, const struct seccomp_notif *req, unsigned i)
 {
 	struct window *w = windows_table(a);
 
@@ -218,7 +218,7 @@ static bool may_open(struct agent *a, const struct seccomp_notif *req, unsigned 
 
 static bool open_window(struct agent *a, const struct seccomp_notif *req, unsigned i, struct window to)
 {
-	if (to.end > WINDOW_END_MOST || to.at > WINDOW_END_MOST || !may_open(a, req, i))
+	if (to.end > WINDOW_END_MOST || to.at > WINDOW_END_MOST || !lock_closed(a, req, i))
 		return false;
 	to.fd = (int32_t)req->data.args[0];
 	set_window(a, i, &to);
@@ -277,7 +277,7 @@ bool window_offer(struct agent *a, const struct seccomp_notif *req, const struct
 				 .pipe = o->pipe};
 	struct window_table *t = (struct window_table *)windows_table(a);
 
-	if (!may_open(a, req, WRITE_WINDOW))
+	if (!lock_closed(a, req, WRITE_WINDOW))
 		return false;
 	for (size_t i = 0; i < ARRAY_SIZE(t->writable); i++)
 		t->writable[i] = (int32_t)i + 1; /* no descriptor that is looked for there */

@@ -61,8 +61,7 @@ bool window_show(struct agent *a, const struct seccomp_notif *req, const struct 
 bool window_show_placed(struct agent *a, const struct seccomp_notif *req, const struct window_view *v); /* pread() */
 bool window_offer(struct agent *a, const struct seccomp_notif *req, const struct window_offer *o);
 bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t mask);
-/* Each keeps the guest out of an open window for a moment; the function behind it must follow. False: it is in there.
- */
+/* A hold keeps the guest out of an open window until the function below it is called. False: it is in there. */
 bool window_hold(struct agent *a, int fd, uint64_t *ret_position);
 void window_show_next(struct agent *a, int fd, const struct window_view *v); /* NULL: the same */
 bool window_hold_writes(struct agent *a, struct window_writes *ret);

@@ -19,6 +19,10 @@ static_assert(sizeof(struct window) == 128 && offsetof(struct window, saved) == 
 		  sizeof(struct window_table) <= WINDOW_TABLE && offsetof(struct vdso_clock, windows) == 24,
 	      "as window.S has them");
 
+static_assert(WRITE_WINDOW == 33 && offsetof(struct window_room, runs) == 512 << 10 && WINDOW_RUNS == 8192 &&
+		  sizeof(struct window_run) == 16 && WINDOW_PLACE_END >> 40 == 1,
+	      "as window.S has them");
+
 struct code {
 	const uint8_t *bytes;
 	uint64_t at;
