@@ -503,12 +503,7 @@ int call_finish(struct deputy *d, int64_t ret)
 		if (r < 0)
 			return r;
 	}
-	/* Those that come to a stopped process wait for SIGCONT. */
-	if (d->t.group_stop) {
-		r = jobctl_tell(s);
-		if (r < 0)
-			return r;
-	} else if (may_let_signal_in(d, ret)) {
+	if (!d->t.group_stop && may_let_signal_in(d, ret)) {
 		d->call.phase = CALL_DONE;
 		d->call.result = ret;
 		if (shepherd_moves(s))
@@ -529,9 +524,12 @@ int call_finish(struct deputy *d, int64_t ret)
 			return call_rerun(d);
 		}
 	}
+	/* Signals that a stop has come before, maybe just now, wait for SIGCONT. So must the guest, with this answer.
+	 */
+	r = d->t.group_stop ? jobctl_tell(s) : 0;
 	buf_clear(&d->answer);
 	/* Also of an interrupted call: select() leaves there what is left of its time. */
-	if (!d->call.not_entered)
+	if (r == 0 && !d->call.not_entered)
 		r = buffers_collect(d, ret);
 	if (r == 0 && fault_point(FAULT_SHEP_REPLY) < 0)
 		deputy_lost(s, "fault point shep-reply");
@@ -558,10 +556,8 @@ int call_finish(struct deputy *d, int64_t ret)
 	if (r < 0)
 		return r;
 	d->call.phase = CALL_NONE;
-	if (d->call.by_mail && d->t.stop == TRACEE_RUNNING) {
-		jobctl_wake(d);
+	if (d->call.by_mail && d->t.stop == TRACEE_RUNNING)
 		return deputy_is_free(s);
-	}
 	d->state = DEPUTY_PARKED;
 	if (!shepherd_moves(s) && !d->park_timer)
 		d->park_timer = loop_add_timer(s->loop, clock_mono_ns() + PARK_NS, on_park_end, d);

@@ -19,6 +19,7 @@
  *   yes         yes    stopped  it is stopped; the deputy listens for SIGCONT, or stands for a step of ours
  *   no          yes    stopped  SIGCONT was seen: the thread takes the signals that have waited; then "stood" ends
  *   no          no     stopped  it waits for other threads; the last one has the host told that the process runs
+ *   yes         no     stopped  meanwhile a further stop was seen: "stood" begins again
  *
  * A signal cannot be handed over while the guest is frozen. So a SIGCONT that meets a move leaves its threads in the
  * fourth row until the move has ended, one way or the other, and every deputy becomes idle again. A guest that is built
@@ -58,27 +59,33 @@ void jobctl_begin(struct shepherd *s, bool stopped)
 }
 
 /* The stop that one thread tells of may be over, and others may have passed their SIGCONT already: then nothing else
- * would wake them to end "stood". */
-void jobctl_wake(struct deputy *d)
+ * would wake them to end "stood". Asking once is not enough, as the stop for a signal uses up an interrupt. */
+void jobctl_wake(struct shepherd *s)
 {
-	if (d->stood && d->state == DEPUTY_IDLE && d->t.stop == TRACEE_RUNNING)
-		(void)!tracee_interrupt(&d->t); /* killed: its end follows */
+	for (size_t i = 0; s->head.stopped && i < s->threads_n; i++) {
+		struct deputy *d = s->threads[i];
+
+		if (d->stood && d->state == DEPUTY_IDLE && d->t.stop == TRACEE_RUNNING && !d->t.asked)
+			(void)!tracee_interrupt(&d->t); /* killed: its end follows */
+	}
 }
 
 int jobctl_tell(struct shepherd *s)
 {
 	bool stopped = false;
 
-	for (size_t i = 0; !stopped && i < s->threads_n; i++)
-		stopped = is_stopped(s->threads[i]);
+	for (size_t i = 0; i < s->threads_n; i++) {
+		struct deputy *d = s->threads[i];
+
+		d->stood |= s->head.stopped && d->t.group_stop;
+		stopped |= is_stopped(d);
+	}
 	/* A process that is being born tells its host once it has a link, by its first way into pause(). */
 	if (s->head.stopped == stopped || !s->link || (shepherd_moves(s) && !stopped))
 		return 0;
 	if (fault_point(FAULT_SHEP_HALT) < 0)
 		deputy_lost(s, "fault point shep-halt");
 	jobctl_begin(s, stopped);
-	for (size_t i = 0; i < s->threads_n; i++)
-		jobctl_wake(s->threads[i]);
 	s->status_due = true;
 	heartbeat_soon(s);
 	return jobctl_tell_again(s);

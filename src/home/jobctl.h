@@ -15,6 +15,6 @@ int jobctl_tell_again(struct shepherd *s) _must_check_;
  * its own mask; 0: it is not, and the deputy stands. */
 int jobctl_wait(struct deputy *d) _must_check_;
 int jobctl_ended(struct deputy *d) _must_check_; /* it has waited, and stands: SIGCONT has come */
-void jobctl_wake(struct deputy *d); /* it has become idle without a stop, by which it would look at job control */
+void jobctl_wake(struct shepherd *s); /* before the loop sleeps: idle deputies that the guest waits for are stopped */
 
 #endif

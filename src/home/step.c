@@ -20,6 +20,7 @@
 #include "comehome.h"
 #include "deputy.h"
 #include "end.h"
+#include "jobctl.h"
 #include "link.h"
 #include "next_host.h"
 #include "orders.h"
@@ -164,6 +165,7 @@ void shepherd_step(void *arg)
 			break;
 		}
 	}
+	jobctl_wake(s);
 	if (s->link && link_pending(s->link))
 		loop_come_back(s->loop);
 }

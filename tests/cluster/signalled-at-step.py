@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 # check: timeout 900
-"""A process gets a signal right after one request of its tracer. Whichever that was, the signal acts as it does without a tracer, and no
-helper stays behind.
+"""A process gets a signal right after one request of its tracer, and maybe others after later ones. Whichever those were, the signals act as
+they do without a tracer, and no helper stays behind.
 
   signalled-at-step.py [--seed N] [PROGRAM...]      GODWIT_ROUNDS=N steps (3) for each signal and some programs; GODWIT_FULL=1: all programs
 """
+import contextlib
 import os
 import pathlib
 import random
@@ -24,6 +25,7 @@ ROUNDS = int(os.environ.get('GODWIT_ROUNDS', 3))
 SOME = 4  # programs of each kind
 STEPS_MOST = 1500
 STEPS_TO_LEAVE = 150  # about so many take a process away from home
+GAP_MOST = 60  # steps between two signals
 STAY = 0.05  # seconds on each node
 SOON = 20  # seconds; what waits for a word that never comes gives up after 30
 PLAIN = ('memory-', 'thread-', 'trap-', 'mutexes', 'barriers')  # they do not notice a stop, and have no handler for SIGTERM
@@ -42,14 +44,26 @@ def stops_and_goes_on(y: yard.Yard, p: promises.Program) -> None:
     assert got == want, f'{got} instead of {want}'
 
 
+def goes_on(y: yard.Yard, p: promises.Program) -> None:
+    """A tracer makes no steps with a process that stands. Only then does SIGCONT come from here: a further one could end a hang."""
+    def continue_if_stopped(_: float) -> None:
+        y.pump(0.001)
+        with contextlib.suppress(ChildProcessError):
+            if os.waitid(os.P_PID, p.pid, os.WSTOPPED | os.WNOHANG):
+                os.kill(p.pid, signal.SIGCONT)
+    got, want = p.finish(continue_if_stopped, SOON), promises.unmoved([p.name])
+    assert got == want, f'{got} instead of {want}'
+
+
 class Case(NamedTuple):
     tracer: str
-    signo: signal.Signals
+    signals: tuple[signal.Signals, ...]
     follows: Callable[[yard.Yard, promises.Program], None] | None  # for a program of PLAIN, if its first process has got the signal
 
 
-CASES = [Case('shepherd', signal.SIGKILL, None), Case('agent', signal.SIGKILL, None),
-         Case('shepherd', signal.SIGTERM, ends), Case('shepherd', signal.SIGSTOP, stops_and_goes_on)]
+CASES = [Case('shepherd', (signal.SIGKILL,), None), Case('agent', (signal.SIGKILL,), None),
+         Case('shepherd', (signal.SIGTERM,), ends), Case('shepherd', (signal.SIGSTOP,), stops_and_goes_on),
+         Case('shepherd', (signal.SIGSTOP, signal.SIGCONT) * 2, goes_on)]
 
 
 def travel(y: yard.Yard, p: promises.Program, order: pathlib.Path) -> list[int]:
@@ -71,13 +85,13 @@ def travel(y: yard.Yard, p: promises.Program, order: pathlib.Path) -> list[int]:
     return told()
 
 
-def one(y: yard.Yard, name: str, case: Case, step: int) -> bool:
+def one(y: yard.Yard, name: str, case: Case, plan: str) -> bool:
     order = pathlib.Path(tempfile.gettempdir(), f'signal-tracee-{y.p.pid}')
-    order.write_text(f'{step}:{case.signo.value}')
+    order.write_text(plan)
     p = promises.Program([name], keep_running=True)
     try:
         pids = travel(y, p, order)
-        if pids and case.signo == signal.SIGKILL:  # if an agent loses a guest that has not started, or has left, the process goes on
+        if pids and not case.follows:  # if an agent loses a guest that has not started, or has left, the process goes on
             promises.wait_until('the tracer or the process has ended', lambda: not all(map(promises.lives, pids)), SOON, y.pump)
         elif pids and case.follows and pids[1] == p.pid:
             case.follows(y, p)
@@ -95,10 +109,12 @@ def steps(y: yard.Yard, name: str, case: Case, rng: random.Random) -> int:
     y.send(f'preload {case.tracer} {yard.BUILD}/tests/lib/signal-tracee.so')
     while sent < ROUNDS and most:
         step = rng.randint(1, rng.choice((most, min(most, STEPS_TO_LEAVE))))
+        gaps = [step] + [rng.randint(1, GAP_MOST) for _ in case.signals[1:]]
+        plan = ','.join(f'{gap}:{signo.value}' for gap, signo in zip(gaps, case.signals))
         try:
-            reached = one(y, name, case, step)
+            reached = one(y, name, case, plan)
         except (AssertionError, yard.Lost) as e:
-            raise AssertionError(f'{case.signo.name} at step {step} of its {case.tracer}: {e}') from None
+            raise AssertionError(f'steps of its {case.tracer} and signals {plan}: {e}') from None
         sent += reached
         most = most if reached else step - 1
     y.send(f'preload {case.tracer} -')

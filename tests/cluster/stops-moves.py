@@ -315,6 +315,27 @@ def storm(y, rng):
             x.close()
 
 
+def raising(y, rng, moves):
+    """Its threads are between a call that lets a signal in and the handler most of the time. One stop follows hard on another."""
+    p = promises.Program(['thread-raises'], keep_running=True)
+    try:
+        y.lines.clear()
+        y.send(f'move {p.pid} h1')
+        for i in range(5 * STOPS):
+            for signo in SIGNALS.values():
+                os.kill(p.pid, signo)
+                y.pump(rng.random() ** 3 / 500)
+            if p.ended():
+                break
+            if i % (10 if moves else 100) == 0 and any(line.startswith(f'moved {p.pid} ') for line in y.lines):
+                y.lines.clear()
+                y.send(f'move {p.pid} {rng.choice(promises.HOSTS) if moves else "h1"}')
+        got, want = p.finish(y.pump, 60), promises.unmoved([p.name])
+        assert got == want, f'{got} instead of {want}'
+    finally:
+        p.close()
+
+
 def run(argv):
     rng = promises.seed_of(argv)
     names = promises.names_of(argv)
@@ -326,6 +347,7 @@ def run(argv):
                 name = f'{way[0]} to {way[1]}, {point}: {"stands" if stands else "runs"}, {sent}'
                 cases.append((name, lambda a=(way, point, stands, sent): meet(y, *a)))
     cases += [(f'thread {thread} takes a stop that ends within the move', lambda thread=thread: within_move(y, thread)) for thread in range(4)]
+    cases += [(f'threads raise signals{" and move" * moves}', lambda moves=moves: raising(y, rng, moves)) for moves in (False, True)]
     cases.append(('at random moments', lambda: storm(y, rng)))
     promises.each_case(y, [c for c in cases if not names or any(n in c[0] for n in names)])
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * To be preloaded into a tracer: one of its requests is followed at once by a signal for the task's process.
- * $TMPDIR/signal-tracee-PARENT has "REQUEST:SIGNAL", two numbers. The tracer adds its own pid and the one that the
- * process knows itself by. Must not: change any request.
+ * $TMPDIR/signal-tracee-PARENT has "REQUESTS:SIGNAL,...": how many requests come before each signal. At the first
+ * one the tracer adds its own pid and the one that the process knows itself by. Must not: change any request.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -16,29 +16,36 @@
 
 #define ORDER_FD 200 /* a tracer may give up the right to open the file */
 
+static char plan[64], *rest = plan;
 static long left;
 static int signo;
+static pid_t sender; /* the tracer that has sent the first one; not the children that it forks */
+
+static void plan_next(void)
+{
+	left = strtol(rest, &rest, 10);
+	signo = *rest == ':' ? (int)strtol(rest + 1, &rest, 10) : 0;
+	rest += *rest == ',';
+}
 
 __attribute__((constructor)) static void begin(void)
 {
-	char path[300], text[24] = "", *end;
+	char path[300];
 	int fd;
 
 	(void)snprintf(path, sizeof(path), "%s/signal-tracee-%d", getenv("TMPDIR") ?: "/tmp", getppid());
 	fd = open(path, O_RDWR | O_APPEND | O_CLOEXEC);
 	if (fd < 0)
 		return;
-	if (dup3(fd, ORDER_FD, O_CLOEXEC) >= 0 && read(fd, text, sizeof(text) - 1) > 0) {
-		left = strtol(text, &end, 10);
-		signo = (int)strtol(end + 1, NULL, 10);
-	}
+	if (dup3(fd, ORDER_FD, O_CLOEXEC) >= 0 && read(fd, plan, sizeof(plan) - 1) > 0 && !strchr(plan, ' '))
+		plan_next();
 	(void)close(fd);
 }
 
 /* The next agent, and the helpers of a child, have the same order. */
 static bool is_due(void)
 {
-	char text[40] = "";
+	char text[sizeof(plan)] = "";
 
 	return pread(ORDER_FD, text, sizeof(text) - 1, 0) > 0 && !strchr(text, ' ');
 }
@@ -60,6 +67,15 @@ static long inner_pid(pid_t pid)
 	return inner;
 }
 
+static void send_first(pid_t pid)
+{
+	long inner = inner_pid(pid);
+
+	sender = getpid();
+	if (kill(pid, signo) == 0)
+		(void)dprintf(ORDER_FD, " %d %ld", sender, inner);
+}
+
 /* Godwit reads no single words of a task, which the C library would pass on in another way. */
 long ptrace(int request, pid_t pid, void *addr, void *data);
 long ptrace(int request, pid_t pid, void *addr, void *data)
@@ -67,11 +83,12 @@ long ptrace(int request, pid_t pid, void *addr, void *data)
 	long r = syscall(SYS_ptrace, request, pid, addr, data);
 	int saved = errno;
 
-	if (r == 0 && left > 0 && --left == 0 && is_due()) {
-		long inner = inner_pid(pid);
-
-		if (kill(pid, signo) == 0)
-			(void)dprintf(ORDER_FD, " %d %ld", getpid(), inner);
+	if (r == 0 && left > 0 && --left == 0) {
+		if (sender == getpid())
+			(void)kill(pid, signo);
+		else if (is_due())
+			send_first(pid);
+		plan_next();
 	}
 	errno = saved;
 	return r;

@@ -11,6 +11,7 @@
 #include "../../../src/home/comehome.h"
 #include "../../../src/home/deputy.h"
 #include "../../../src/home/end.h"
+#include "../../../src/home/jobctl.h"
 #include "../../../src/home/link.h"
 #include "../../../src/home/next_host.h"
 #include "../../../src/home/orders.h"
@@ -72,6 +73,11 @@ int tracee_poll(struct tracee *t)
 {
 	(void)t;
 	return now.news ? (int)now.news-- : 0;
+}
+
+void jobctl_wake(struct shepherd *s)
+{
+	(void)s;
 }
 
 int young_look(struct shepherd *s)
