@@ -110,6 +110,21 @@ for i in range(100000):
     logging.info('step %d', i)
 print(open('log').read() == open('copy').read())
 '''
+CONSOLE = '''
+import logging, sys
+open('go').readline()
+logging.basicConfig(level=logging.INFO, handlers=[logging.FileHandler('log', 'w'), logging.StreamHandler(sys.stdout)])
+for i in range(100000):
+    logging.info('step %d', i)
+'''
+BOTH = '''
+import logging, os
+os.dup2(1, 2)
+open('go').readline()
+for i in range(100000):
+    logging.warning('step %d', i)
+    print(i, flush=True)
+'''
 THREADED = '''
 import sys, threading
 threading.Thread(target=threading.Event().wait, daemon=True).start()
@@ -145,6 +160,9 @@ PROGRAMS = {
     'python3 writing a zip archive': (['python3', '-c', ARCHIVE], None),
     'python3 with a temporary file': (['python3', '-c', TEMPORARY], 1.25),
     'python3 logging to two files': (['python3', '-c', LOGGING], None),
+    'python3 logging to a file and into a pipe': (['python3', '-c', CONSOLE], None),
+    'python3 logging to a file and to a terminal': (['python3', '-c', CONSOLE], None),
+    'python3 with stdout and stderr into a pipe': (['python3', '-c', BOTH], None),
     'python3 writing records': (['python3', '-c', RECORDS], None),
     'python3 saving and loading arrays': (['python3', '-c', ARRAYS], None),
     'python3 searching a mapped file': (['python3', '-c', MAPPED], None),

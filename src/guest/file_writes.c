@@ -28,6 +28,7 @@
 #define WRITE_MOST WIRE_FILE_WRITE_CONTENT_MAX /* a write is one message, as others may write behind the same end */
 #define ROOM_NS (25 * NSEC_PER_MSEC) /* so long it is believed that a pipe has a reader */
 #define PIPE_SHARE 3 /* of its room a window gets: one more is on its way, and one is being read */
+#define TURN_BYTES (16U << 10) /* so much may go elsewhere between two writes, for those to count as taking turns */
 #define WRITTEN_NS (10 * NSEC_PER_MSEC) /* so long what was written may stay in one */
 
 static void on_write_time(void *arg)
@@ -52,6 +53,7 @@ static int put_written(struct agent *a, struct guest_file *f, const struct wire_
 {
 	int r = m->placed ? 0 : positions_tell(a, f);
 
+	f->written_at = a->files->written += m->content.len;
 	if (r < 0 || f->device.is)
 		return r;
 	f->trial -= f->trial > 0;
@@ -59,35 +61,56 @@ static int put_written(struct agent *a, struct guest_file *f, const struct wire_
 		f->told = f->position += m->content.len;
 	if (!f->pipe.heard_ns)
 		return wire_file_write_encode(m, link_out(a->link));
-	f->pipe.written += pipe_pages_for(m->content.len);
+	f->pipe.written += pipe_room_for(m->content.len);
 	return wire_pipe_write_encode(&(struct wire_pipe_write){(uint32_t)f->fd, m->content}, link_out(a->link));
 }
 
-/* The most that one more write may have, behind one of so many bytes. */
-static uint64_t room_behind(const struct guest_file *f, uint64_t bytes)
+/* What is left of a pipe's room, behind writes that take so much. */
+static uint64_t room_behind(const struct guest_file *f, uint64_t taken)
 {
-	uint64_t written = f->pipe.written + (bytes ? pipe_pages_for(bytes) : 0);
+	uint64_t written = f->pipe.written + taken;
 
-	if (!f->pipe.heard_ns)
-		return WRITE_MOST;
-	if (f->pipe.until <= written || clock_mono_ns() - f->pipe.heard_ns > ROOM_NS)
-		return 0;
-	return MIN((f->pipe.until - written) * PIPE_PAGE, WRITE_MOST);
+	return f->pipe.until <= written || clock_mono_ns() - f->pipe.heard_ns > ROOM_NS ? 0 : f->pipe.until - written;
 }
 
-static uint64_t window_most(const struct guest_file *f)
+static uint64_t write_most(const struct guest_file *f)
 {
-	return f->pipe.heard_ns ? MIN(f->pipe.most / PIPE_SHARE * PIPE_PAGE, WINDOW_BYTES) : WINDOW_BYTES;
+	return f->pipe.heard_ns ? MIN(pipe_write_within(room_behind(f, 0)), WRITE_MOST) : WRITE_MOST;
 }
 
-/* Pipes have a room each, so they share no window. */
-static bool shares_window(const struct guest_file *f)
+static uint64_t room_taken(const struct guest_file *f, struct window_writes all)
 {
-	return f->was_written && !f->pipe.heard_ns;
+	struct window_write w;
+	uint64_t room = 0;
+
+	while (window_next_write(&all, &w))
+		room += w.fd == f->fd ? pipe_room_for(w.content.len) : 0;
+	return room;
 }
 
-/* `opener` has opened it. */
-static int put_window(struct agent *a, const struct guest_file *opener, struct window_writes *all)
+struct window_size {
+	uint64_t now, most;
+};
+
+/* Behind those writes. All of it may go into any one of its pipes; if it has other descriptors, in small pieces. */
+static struct window_size size_behind(const struct agent *a, struct window_writes all)
+{
+	uint64_t now = UINT64_MAX, most = UINT64_MAX;
+
+	for (size_t i = 0; i < a->files->n; i++) {
+		const struct guest_file *f = a->files->v[i];
+
+		if (!f->in_window || !f->pipe.heard_ns)
+			continue;
+		now = MIN(now, room_behind(f, room_taken(f, all)));
+		most = MIN(most, f->pipe.most / PIPE_SHARE);
+	}
+	now = a->files->mixed ? now / 2 : pipe_write_within(now);
+	most = MIN(a->files->mixed ? most / 2 : most, WINDOW_BYTES);
+	return (struct window_size){MIN(now, most), most};
+}
+
+static int put_window(struct agent *a, struct window_writes *all)
 {
 	struct window_write w;
 	int r = 0;
@@ -96,7 +119,7 @@ static int put_window(struct agent *a, const struct guest_file *opener, struct w
 		struct guest_file *f = lent_by_fd(a, w.fd);
 
 		/* Only a guest that has scribbled on the window names another file or place. */
-		if (!w.content.len || !f || (!shares_window(f) && (f != opener || w.placed)) || w.at > AT_MOST)
+		if (!w.content.len || !f || !f->in_window || (f->pipe.heard_ns && w.placed) || w.at > AT_MOST)
 			continue;
 		served_window(a, w.placed ? SYS_pwrite64 : SYS_write, f->fd, w.content.len, false);
 		r = put_written(
@@ -108,13 +131,12 @@ static int put_window(struct agent *a, const struct guest_file *opener, struct w
 
 int writes_end(struct agent *a)
 {
-	struct guest_file *f = take_ptr(a->files->writes);
 	struct window_writes all;
 
-	if (!f)
+	if (!take_ptr(a->files->writes))
 		return 0;
 	all = window_written(a);
-	return put_window(a, f, &all);
+	return put_window(a, &all);
 }
 
 int files_flush(struct agent *a)
@@ -147,19 +169,20 @@ static int move_window(struct agent *a, struct guest_file *f)
 {
 	struct pace *p = &a->files->writing;
 	struct window_writes all;
-	uint64_t filled, room;
+	struct window_size size;
+	uint64_t filled;
 	int r;
 
 	if (!window_hold_writes(a, &all))
 		return writes_end(a);
-	room = MIN(room_behind(f, all.bytes), window_most(f));
-	window_offer_next(a, room, position_behind(f, all));
-	r = put_window(a, f, &all);
+	size = size_behind(a, all);
+	window_offer_next(a, size.now, position_behind(f, all));
+	r = put_window(a, &all);
 	if (r < 0)
 		return r;
-	filled = MAX(all.bytes, all.runs * (WINDOW_BYTES / WINDOW_RUNS));
-	if (!room || (!filled && p->every_ns == WRITTEN_NS) ||
-	    !pace_set(p, a->loop, pace_next(p, filled, window_most(f) / 2, WRITTEN_NS), on_flush, a))
+	filled = MAX(all.bytes, all.runs * size.most / WINDOW_RUNS);
+	if (!size.now || (!filled && p->every_ns == WRITTEN_NS) ||
+	    !pace_set(p, a->loop, pace_next(p, filled, size.most / 2 + 1, WRITTEN_NS), on_flush, a))
 		return writes_end(a);
 	return 0;
 }
@@ -181,22 +204,42 @@ static void on_flush(void *arg)
 	(void)agent_send(a);
 }
 
+static bool takes_turns(const struct agent *a, const struct guest_file *f)
+{
+	return f->written_at && a->files->written - f->written_at < TURN_BYTES;
+}
+
+/* A pipe makes the window small, and anything beside a pipe makes it smaller. So these share it only while the guest
+ * writes them in turn. Only the agent would see that a trial has expired. */
+static void choose_members(struct agent *a, const struct guest_file *opener, struct window_offer *o, int *fds)
+{
+	bool alone = opener->pipe.heard_ns;
+
+	for (size_t i = 0; i < a->files->n; i++)
+		alone &= a->files->v[i] == opener || !takes_turns(a, a->files->v[i]);
+	for (size_t i = 0; i < a->files->n; i++) {
+		struct guest_file *f = a->files->v[i];
+		bool suits = f->pipe.heard_ns ? takes_turns(a, f) && write_most(f) : f->written_at && !f->trial;
+
+		f->in_window = f == opener || (suits && !alone);
+		o->pipe |= f->in_window && f->pipe.heard_ns;
+		if (f->in_window)
+			fds[o->fds_n++] = f->fd;
+	}
+	a->files->mixed = o->fds_n > 1;
+}
+
 void writes_begin(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
-	int others[FILES_MOST];
-	struct window_offer o = {
-	    .room = MIN(room_behind(f, 0), window_most(f)), .pipe = f->pipe.heard_ns, .fds = others};
+	int fds[FILES_MOST];
+	struct window_offer o = {.position = f->has_position ? (int64_t)f->position : WINDOW_UNPLACED, .fds = fds};
 
 	/* What it writes by a mapping is told at each call, to keep the order. */
-	if (f->streak < 2 || !o.room || !windows_table(a) || alone_needs_order(a))
+	if (f->streak < 2 || a->files->writes || !windows_table(a) || alone_needs_order(a))
 		return;
-	o.position = f->has_position ? (int64_t)f->position : WINDOW_UNPLACED;
-	/* Only the agent would see that a trial has expired. */
-	for (size_t i = 0; !o.pipe && i < a->files->n; i++) {
-		if (shares_window(a->files->v[i]) && !a->files->v[i]->trial)
-			others[o.fds_n++] = a->files->v[i]->fd;
-	}
-	if (pace_set(&a->files->writing, a->loop, PACE_FASTEST_NS, on_flush, a) && window_offer(a, req, &o))
+	choose_members(a, f, &o, fds);
+	o.room = size_behind(a, (struct window_writes){0}).now;
+	if (o.room && pace_set(&a->files->writing, a->loop, PACE_FASTEST_NS, on_flush, a) && window_offer(a, req, &o))
 		a->files->writes = f;
 }
 
@@ -218,10 +261,9 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 		return 0; /* home knows how much of it is written */
 	m.content = (struct wire_bytes){to, (uint32_t)p.bytes};
 	r = writes_end(a);
-	if (r < 0 || p.bytes > room_behind(f, 0) || (r = put_written(a, f, &m)) < 0)
+	if (r < 0 || p.bytes > write_most(f) || (r = put_written(a, f, &m)) < 0)
 		return r;
 	a->files->wrote_ns = clock_mono_ns();
-	f->was_written = true;
 	writes_begin(a, req, f);
 	r = agent_answer(a, req->id, (int64_t)p.bytes, 0);
 	if (f->pipe.heard_ns && f->pipe.written * PIPE_SHARE >= f->pipe.most) /* more room comes only in return */
@@ -229,6 +271,14 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	else
 		writes_send_soon(a);
 	return r < 0 ? r : 1;
+}
+
+int pipe_pages(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_pipe_pages m;
+
+	(void)a;
+	return wire_pipe_pages_decode(&m, body, n);
 }
 
 int pipe_room(struct agent *a, const uint8_t *body, size_t n)
@@ -251,7 +301,7 @@ int pipe_room(struct agent *a, const uint8_t *body, size_t n)
 	if (!f)
 		return 0;
 	f->pipe.until = m.until;
-	f->pipe.most = m.pages;
+	f->pipe.most = m.most;
 	f->pipe.heard_ns = clock_mono_ns();
 	return 0;
 }

@@ -33,13 +33,13 @@ struct guest_file {
 	unsigned jumps; /* back, to content that was not here */
 	unsigned asks; /* FILE_ASK without an answer yet, of a file that is written */
 	struct {
-		uint64_t written, until; /* pages, as in PIPE_ROOM */
-		uint64_t most; /* room that it has had */
+		uint64_t written, until, most; /* room, as in PIPE_ROOM */
 		uint64_t heard_ns; /* 0: it is neither a pipe nor a terminal */
 	} pipe;
 	struct guest_device device; /* such a file is `written`, and home does not know that we have it */
 	uint64_t position, told; /* of the descriptor; as home has it */
-	bool was_written; /* a write has been answered */
+	uint64_t written_at; /* files.written behind its last write; 0: none has been answered */
+	bool in_window; /* the one for writing takes it, while that is open */
 	bool has_position; /* of a written file: these two are valid (file_positions.c) */
 	bool written; /* writes are answered, and scans; the rest is of files that are only read, but for the ring: */
 	bool begun; /* the guest has read from it */
@@ -90,6 +90,8 @@ struct files {
 	size_t n;
 	struct loop_watch *timer; /* what was written is sent by then */
 	struct guest_file *writes; /* has opened the window for writing; NULL: it is closed */
+	bool mixed; /* that takes other descriptors, too */
+	uint64_t written; /* bytes of all answered writes */
 	bool seeks; /* home takes FILE_SEEK */
 	bool long_calls; /* and LONG_CALL */
 	struct long_call *long_call; /* that is under way; NULL: none */

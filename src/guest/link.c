@@ -198,6 +198,7 @@ static const struct message ordinary[] = {
     {WIRE_LONG_REFUSED, AGENT_RUNNING, AGENT_RUNNING, .body = long_refused},
     {WIRE_LONG_ASK, AGENT_RUNNING, AGENT_RUNNING, .body = long_asked},
     {WIRE_LONG_PART, AGENT_RUNNING, AGENT_RUNNING, .body = long_part},
+    {WIRE_PIPE_PAGES, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_pages},
     {WIRE_PIPE_ROOM, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_room},
     {WIRE_PIPE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_content},
     {WIRE_FILE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, .body = file_content},

@@ -106,10 +106,10 @@ int writes_offer(struct deputy *d, int fd)
 	r = type == S_IFCHR ? devices_offer(d, fd) : 0;
 	if (r != 0)
 		return r < 0 ? r : 0;
-	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_PIPES && pipe_may_be_lent(d, false) &&
+	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_ROOM && pipe_may_be_lent(d, false) &&
 	    files_nobody_else_has(s, fd))
 		pipe_writes_add(s, &s->files->pipes, fd);
-	if (type == S_IFCHR && s->host_knows >= HOST_KNOWS_TERMINALS && s->threads_n == 1 &&
+	if (type == S_IFCHR && s->host_knows >= HOST_KNOWS_ROOM && s->threads_n == 1 &&
 	    pipe_writes_add_terminal(s, &s->files->pipes, fd))
 		lent_count_anew(s, fd);
 	return type == S_IFREG && offer_ahead(d, fd) < 0 ? -ENOMEM : 0;
@@ -157,7 +157,7 @@ bool files_any_ahead(const struct shepherd *s)
 	for (size_t i = 0; i < s->files->n; i++)
 		any |= s->files->v[i].written;
 	for (size_t i = 0; i < ARRAY_SIZE(s->files->pipes.v); i++)
-		any |= s->files->pipes.v[i].pages != 0;
+		any |= s->files->pipes.v[i].state != PIPE_NONE;
 	return any;
 }
 
@@ -276,6 +276,16 @@ int file_positioned(struct shepherd *s, const uint8_t *body, size_t n)
 	if (!f || !f->written)
 		return -EPROTO;
 	return f->own < 0 || lseek(f->own, (off_t)m.position, SEEK_SET) >= 0 ? 0 : take_back(s, f, -errno);
+}
+
+void files_end_writes(struct shepherd *s)
+{
+	pipe_writes_close(s, &s->files->pipes);
+}
+
+int files_tell_room(struct shepherd *s)
+{
+	return pipe_writes_tell_more(s, &s->files->pipes);
 }
 
 int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)

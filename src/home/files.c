@@ -232,7 +232,7 @@ int files_offer(struct deputy *d, int64_t ret)
 	r = ret < 0 || r > 0 ? 0 : offer_file(d, ret);
 	if (r >= 0 && ret >= 0)
 		r = writes_tell_position(d);
-	return r < 0 ? r : pipe_writes_tell(d, &s->files->pipes);
+	return r < 0 ? r : pipe_writes_tell(d, &s->files->pipes, ret);
 }
 
 /* The position belongs to what is open, not to the descriptor: ours for the same has it too. */
@@ -277,6 +277,7 @@ void files_forget(struct shepherd *s)
 {
 	for (size_t i = 0; i < s->files->n; i++)
 		(void)close(s->files->v[i].own); /* the lease is our maker's */
+	pipe_writes_close(s, &s->files->pipes);
 	pipe_reads_forget(s);
 	long_call_forget(s);
 	free(s->files->v);

@@ -21,6 +21,8 @@ bool files_are_passed(const struct deputy *d); /* may its call send descriptors 
 bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by some descriptor? */
 int files_look_at_room(struct shepherd *s) _must_check_; /* now and then; recalls go with what is sent next */
 int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */
+void files_end_writes(struct shepherd *s); /* the host's next message is no write */
+int files_tell_room(struct shepherd *s) _must_check_; /* before the loop sleeps: of the pipes that were written */
 void files_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */
 
 int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */

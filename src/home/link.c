@@ -200,6 +200,8 @@ static const struct message {
 
 int shepherd_frame(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
 {
+	if (h->type != WIRE_PIPE_WRITE && h->type != WIRE_FILE_WRITE)
+		files_end_writes(s);
 	if (next_host_pass_on(s, h, body))
 		return 1;
 	for (size_t i = 0; i < ARRAY_SIZE(messages); i++) {

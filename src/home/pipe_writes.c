@@ -3,7 +3,7 @@
  * Writing ahead into pipes. The guest is the only writer, so the room that a pipe has stays free until it is used. The
  * host answers writes that fit (PIPE_ROOM), and all others are calls of the deputy.
  * Promise: a write that was answered never has to wait, so signals, stops and moves need not know of it. Must not: keep
- * the pipe open, as its reader waits for the end.
+ * the pipe open for longer than a row of writes, as its reader waits for the end.
  *
  * A reader that has gone meanwhile might as well have gone without reading. The host then gets no more room, and the
  * deputy's next write gets SIGPIPE or EPIPE.
@@ -24,6 +24,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -34,7 +35,7 @@
 
 #define IDLE_MOST 64 /* calls; telling the room costs each of them some 10 us */
 #define FULL_NS (4 * NSEC_PER_SEC) /* the link is taken for broken after six */
-#define TERMINAL_PAGES 16 /* so far the guest may be ahead of its terminal */
+#define TERMINAL_ROOM (64U << 10) /* so far the guest may be ahead of its terminal */
 
 /* With O_DIRECT each write is a packet: pipe(2). */
 static bool writes_packets(const struct shepherd *s, int fd)
@@ -50,7 +51,7 @@ static bool writes_packets(const struct shepherd *s, int fd)
 static struct shepherd_pipe *find_pipe(const struct pipe_writes *all, int fd)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
-		if (all->v[i].pages && all->v[i].fd == fd)
+		if (all->v[i].state != PIPE_NONE && all->v[i].fd == fd)
 			return (struct shepherd_pipe *)&all->v[i];
 	}
 	return NULL;
@@ -61,24 +62,10 @@ bool pipe_writes_have(const struct pipe_writes *all, int fd)
 	return find_pipe(all, fd);
 }
 
-static bool is_other_name(const struct shepherd *s, const struct pipe_writes *all, const struct stat *pipe)
-{
-	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
-		_cleanup_close_ int own = all->v[i].pages && !all->v[i].terminal
-					      ? pipe_open_end(s, all->v[i].fd, O_WRONLY)
-					      : -1;
-		struct stat st;
-
-		if (own >= 0 && fstat(own, &st) == 0 && st.st_ino == pipe->st_ino)
-			return true;
-	}
-	return false;
-}
-
 static struct shepherd_pipe *find_free(struct pipe_writes *all)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
-		if (!all->v[i].pages)
+		if (all->v[i].state == PIPE_NONE)
 			return &all->v[i];
 	}
 	return NULL;
@@ -91,11 +78,11 @@ bool pipe_writes_add_terminal(struct shepherd *s, struct pipe_writes *all, int f
 	unsigned device = p ? terminal_device(s, fd) : 0;
 
 	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
-		if (all->v[i].pages && all->v[i].terminal && all->v[i].terminal != device)
+		if (all->v[i].state != PIPE_NONE && all->v[i].terminal && all->v[i].terminal != device)
 			return false;
 	}
 	if (device)
-		*p = (struct shepherd_pipe){.fd = fd, .pages = TERMINAL_PAGES, .terminal = device};
+		*p = (struct shepherd_pipe){.fd = fd, .state = PIPE_TOLD, .terminal = device};
 	return device;
 }
 
@@ -109,27 +96,41 @@ void pipe_writes_add(struct shepherd *s, struct pipe_writes *all, int fd)
 		return;
 	own = pipe_open_end(s, fd, O_WRONLY);
 	/* A process that reads it itself may mean to raise a signal or an event by the write. */
-	if (own >= 0 && fstat(own, &st) == 0 && !is_other_name(s, all, &st) && !writes_packets(s, fd) &&
-	    pipe_has_end(s->pid, &st, S_IRUSR) == 0 && !pipe_others_have_end(s, &st, S_IWUSR))
-		*p = (struct shepherd_pipe){.fd = fd, .pages = pipe_pages(own)};
+	if (own >= 0 && fstat(own, &st) == 0 && !writes_packets(s, fd) && pipe_has_end(s->pid, &st, S_IRUSR) == 0 &&
+	    !pipe_others_have_end(s, &st, S_IWUSR))
+		*p = (struct shepherd_pipe){.fd = fd, .state = PIPE_TOLD, .ino = st.st_ino};
 }
 
-/* At most. A write begins a new page unless it fits into the last, so two neighbours hold more than one page's worth;
- * the first may be nearly read: fs/pipe.c. */
-static uint32_t pages_in_use(const struct shepherd_pipe *p, int own)
+/* At most, as pipe_room_for() says; the first page may be nearly read. */
+static uint64_t room_in_use(int own)
 {
 	int bytes;
 
 	if (ioctl(own, FIONREAD, &bytes) < 0)
-		return p->pages;
-	return bytes ? (uint32_t)bytes / PIPE_PAGE * 2 + 2 : 0;
+		return UINT32_MAX;
+	return bytes ? ((uint64_t)bytes / PIPE_PAGE * 2 + 2) * PIPE_PAGE : 0;
 }
 
-static int tell_room(struct shepherd *s, const struct pipe_writes *all, const struct shepherd_pipe *p, uint32_t used)
+static bool is_same_pipe(const struct shepherd_pipe *p, const struct shepherd_pipe *other)
 {
-	struct wire_pipe_room m = {.seq = all->seq, .fd = (uint32_t)p->fd, .pages = p->pages, .until = p->written};
+	return other == p || (other->state != PIPE_NONE && !p->terminal && !other->terminal && other->ino == p->ino);
+}
 
-	m.until += used < p->pages ? p->pages - used : 0;
+/* Descriptors of one pipe, as after 2>&1, share its room. What one was granted cannot be taken back. */
+static int tell_room(struct shepherd *s, struct pipe_writes *all, struct shepherd_pipe *p, uint64_t size, uint64_t used)
+{
+	struct wire_pipe_room m = {.seq = all->seq, .fd = (uint32_t)p->fd};
+	unsigned others = 0;
+
+	for (const struct shepherd_pipe *o = all->v; o < all->v + ARRAY_SIZE(all->v); o++) {
+		if (o == p || !is_same_pipe(p, o))
+			continue;
+		others++;
+		used += o->granted - MIN(o->written, o->granted);
+	}
+	m.most = (uint32_t)(size / (others + 1));
+	m.until = p->written + MIN(size - MIN(used, size), m.most);
+	p->granted = MAX(p->granted, m.until);
 	return wire_pipe_room_encode(&m, link_out(s->link));
 }
 
@@ -149,38 +150,93 @@ void pipe_writes_note(struct pipe_writes *all, const struct wire_call *call)
 	all->seq = call->seq;
 	all->recalled = false;
 	for (struct shepherd_pipe *p = all->v; p < all->v + ARRAY_SIZE(all->v); p++) {
+		if (p->state == PIPE_NONE)
+			continue;
 		p->idle = (int)call->args[0] == p->fd ? 0 : p->idle + 1;
-		p->written = 0;
-		if (p->pages &&
-		    (unknown || p->idle > IDLE_MOST || sysc_leaves(call->nr, call->args, p->fd) == SYSC_LEAVES_NOTHING))
-			p->pages = 0;
+		p->written = p->granted = 0;
+		p->state = unknown || p->idle > IDLE_MOST ||
+				   sysc_leaves(call->nr, call->args, p->fd) == SYSC_LEAVES_NOTHING
+			       ? PIPE_NONE
+			       : PIPE_TOLD;
 	}
 }
 
-static int tell_of_pipe(struct shepherd *s, const struct pipe_writes *all, struct shepherd_pipe *p)
+static void close_pipe(struct shepherd_pipe *p)
 {
-	_cleanup_close_ int own = pipe_open_end(s, p->fd, O_WRONLY);
-
-	p->pages = own >= 0 && has_reader(own) ? pipe_pages(own) : 0;
-	return p->pages ? tell_room(s, all, p, pages_in_use(p, own)) : 0;
+	if (p->state != PIPE_OPEN)
+		return;
+	(void)close(p->own);
+	p->state = PIPE_WRITTEN;
 }
 
-static int tell_of_terminal(struct shepherd *s, const struct pipe_writes *all, struct shepherd_pipe *p)
+static int open_pipe(const struct shepherd *s, struct shepherd_pipe *p)
 {
-	p->pages = s->threads_n == 1 && terminal_device(s, p->fd) == p->terminal ? TERMINAL_PAGES : 0;
-	return p->pages ? tell_room(s, all, p, 0) : 0;
+	if (p->state == PIPE_OPEN)
+		return 0;
+	p->own = pipe_open_end(s, p->fd, O_WRONLY);
+	if (p->own < 0)
+		return p->own;
+	p->used = room_in_use(p->own);
+	p->state = PIPE_OPEN;
+	return 0;
 }
 
-int pipe_writes_tell(const struct deputy *d, struct pipe_writes *all)
+void pipe_writes_close(const struct shepherd *s, struct pipe_writes *all)
 {
-	struct shepherd *s = d->s;
+	for (struct shepherd_pipe *p = all->v; p < all->v + ARRAY_SIZE(all->v); p++) {
+		close_pipe(p);
+		if (p->state == PIPE_WRITTEN && shepherd_moves(s)) /* the next host is not to hear of it */
+			p->state = PIPE_TOLD;
+	}
+}
+
+/* The room that it has while it is empty; 0: it is to get none. more: bytes that the deputy has just written. */
+static uint64_t size_now(struct shepherd *s, struct shepherd_pipe *p, uint64_t more)
+{
+	if (p->terminal)
+		return s->threads_n == 1 && terminal_device(s, p->fd) == p->terminal ? TERMINAL_ROOM : 0;
+	if (open_pipe(s, p) < 0 || !has_reader(p->own))
+		return 0;
+	(void)pipe_note_stream(p->own, &p->streamed, more);
+	return (MAX(pipe_pages(p->own), 1) - 1) * (uint64_t)PIPE_PAGE;
+}
+
+int pipe_writes_tell(const struct deputy *d, struct pipe_writes *all, int64_t ret)
+{
+	const struct wire_call *m = &d->call.m;
 	int r = 0;
 
 	for (struct shepherd_pipe *p = all->v; r == 0 && p < all->v + ARRAY_SIZE(all->v); p++) {
-		if (p->pages && !all->recalled && pipe_may_be_lent(d, false))
-			r = p->terminal ? tell_of_terminal(s, all, p) : tell_of_pipe(s, all, p);
+		bool wrote = ret > 0 && (int)m->args[0] == p->fd && sysc_transfer(m->nr).writes;
+		uint64_t size;
+
+		if (p->state == PIPE_NONE || all->recalled || !pipe_may_be_lent(d, false))
+			continue;
+		size = size_now(d->s, p, wrote ? (uint64_t)ret : 0);
+		close_pipe(p);
+		p->state = size ? PIPE_TOLD : PIPE_NONE;
+		r = size ? tell_room(d->s, all, p, size, p->used) : 0;
 	}
 	return r;
+}
+
+int pipe_writes_tell_more(struct shepherd *s, struct pipe_writes *all)
+{
+	bool any = false;
+	int r = 0;
+
+	for (struct shepherd_pipe *p = all->v; r == 0 && p < all->v + ARRAY_SIZE(all->v); p++) {
+		uint64_t size;
+
+		if (p->state == PIPE_NONE || p->state == PIPE_TOLD)
+			continue;
+		any = s->link && s->state == SHEPHERD_RUNS;
+		size = any ? size_now(s, p, 0) : 0;
+		close_pipe(p);
+		p->state = PIPE_TOLD;
+		r = any ? tell_room(s, all, p, size, p->used) : 0;
+	}
+	return r < 0 || !any ? r : shepherd_send(s);
 }
 
 /* Somebody has opened the pipe by way of /proc and written into our room, or its reader has made it smaller. */
@@ -210,40 +266,32 @@ static int write_all(int own, struct wire_bytes content)
 	return r;
 }
 
-/* Returns the pages that are in use afterwards. */
-static int write_pipe(struct shepherd *s, struct shepherd_pipe *p, struct wire_bytes content, int *ret_lost)
+/* Returns the error if the bytes are lost. */
+static int write_pipe(struct shepherd *s, struct pipe_writes *all, struct shepherd_pipe *p, struct wire_bytes content)
 {
-	_cleanup_close_ int own = pipe_open_end(s, p->fd, O_WRONLY);
-	uint32_t used = own < 0 ? 0 : pages_in_use(p, own);
-	int r = own < 0 ? own : write_all(own, content);
+	int r = open_pipe(s, p);
 
-	*ret_lost = r == -EPIPE || r == -ENOENT || r == -ESRCH ? 0 : r; /* no reader, or the process was killed */
-	if (r < 0)
-		return (int)p->pages;
-	if (pipe_note_stream(own, &p->streamed, content.len))
-		p->pages = PIPE_STREAM_BYTES / PIPE_PAGE;
-	return (int)(used + pipe_pages_for(content.len));
-}
-
-static int write_terminal(struct shepherd *s, const struct shepherd_pipe *p, struct wire_bytes content)
-{
-	int r = terminal_write(s, p->fd, content);
-
-	return r < 0 ? r : terminal_device(s, p->fd) == p->terminal ? 0 : (int)p->pages;
+	if (r == 0)
+		r = write_all(p->own, content);
+	if (r == 0)
+		(void)pipe_note_stream(p->own, &p->streamed, content.len);
+	for (struct shepherd_pipe *o = all->v; o < all->v + ARRAY_SIZE(all->v); o++)
+		o->used += !is_same_pipe(p, o) ? 0 : r < 0 ? UINT32_MAX : pipe_room_for(content.len);
+	return r == -EPIPE || r == -ENOENT || r == -ESRCH ? 0 : r; /* no reader, or the process was killed */
 }
 
 int pipe_writes_make(struct shepherd *s, struct pipe_writes *all, const struct wire_pipe_write *m, int *ret_lost)
 {
 	struct shepherd_pipe *p = find_pipe(all, (int)m->fd);
-	int used, r;
 
 	if (!p)
 		return -EPROTO;
-	used = p->terminal ? write_terminal(s, p, m->content) : write_pipe(s, p, m->content, ret_lost);
-	if (used < 0)
-		return used;
 	p->idle = 0;
-	p->written += pipe_pages_for(m->content.len);
-	r = tell_room(s, all, p, (uint32_t)used);
-	return r < 0 ? r : shepherd_send(s);
+	p->written += pipe_room_for(m->content.len);
+	if (p->state == PIPE_TOLD)
+		p->state = PIPE_WRITTEN;
+	if (p->terminal)
+		return terminal_write(s, p->fd, m->content);
+	*ret_lost = write_pipe(s, all, p, m->content);
+	return 0;
 }

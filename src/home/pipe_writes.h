@@ -3,14 +3,24 @@
 #ifndef GODWIT_HOME_PIPE_WRITES_H
 #define GODWIT_HOME_PIPE_WRITES_H
 
+#include <sys/types.h>
+
 #include "shepherd.h"
 
 struct shepherd_pipe {
 	int fd; /* the guest's */
-	uint32_t pages; /* that it holds; 0: this is none */
+	enum {
+		PIPE_NONE,
+		PIPE_TOLD, /* the host knows of its room, or will with the next REPLY */
+		PIPE_WRITTEN, /* since then */
+		PIPE_OPEN, /* and more may follow at once: `own` and `used` are valid */
+	} state;
 	unsigned terminal; /* its device; 0: it is a pipe */
-	uint64_t written; /* pages of PIPE_WRITE since the last call */
-	uint64_t streamed; /* bytes of all of them */
+	ino_t ino; /* of a pipe, which may have several descriptors */
+	int own;
+	uint64_t used; /* of its room, at most */
+	uint64_t written, granted; /* room since the last call: that PIPE_WRITE has taken, and the most that it may */
+	uint64_t streamed; /* bytes of all writes */
 	unsigned idle; /* calls since it was last written */
 };
 
@@ -27,8 +37,11 @@ bool pipe_writes_add_terminal(struct shepherd *s, struct pipe_writes *all, int f
 bool pipe_writes_have(const struct pipe_writes *all, int fd);
 /* This call has come, so the host has no room any more. Forgets the pipes that it may change. */
 void pipe_writes_note(struct pipe_writes *all, const struct wire_call *call);
-/* The REPLY is next: the host is told how much room each pipe has. */
-int pipe_writes_tell(const struct deputy *d, struct pipe_writes *all) _must_check_;
+/* The REPLY with this result is next: the host is told how much room each pipe has. */
+int pipe_writes_tell(const struct deputy *d, struct pipe_writes *all, int64_t ret) _must_check_;
+/* The same for those that it has written since, once for all its messages that have come. Closes them. */
+int pipe_writes_tell_more(struct shepherd *s, struct pipe_writes *all) _must_check_;
+void pipe_writes_close(const struct shepherd *s, struct pipe_writes *all); /* what pipe_writes_make() has left open */
 /* PIPE_WRITE. *ret_lost: the error if its bytes are lost, else 0. */
 int pipe_writes_make(struct shepherd *s, struct pipe_writes *all, const struct wire_pipe_write *m,
 		     int *ret_lost) _must_check_;

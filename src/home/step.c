@@ -20,6 +20,7 @@
 #include "comehome.h"
 #include "deputy.h"
 #include "end.h"
+#include "files.h"
 #include "jobctl.h"
 #include "link.h"
 #include "next_host.h"
@@ -166,6 +167,8 @@ void shepherd_step(void *arg)
 		}
 	}
 	jobctl_wake(s);
+	if (files_tell_room(s) < 0)
+		deputy_lost(s, "out of memory");
 	if (s->link && link_pending(s->link))
 		loop_come_back(s->loop);
 }

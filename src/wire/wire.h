@@ -64,9 +64,9 @@ int wire_errno(int64_t error);
 #define LINK_KNOWS_FILES 1U /* FILE_KEPT and YOUNG */
 #define LINK_KNOWS_DIRECT 2U /* FILE_DIRECT */
 #define LINK_KNOWS_NAMES 4U /* NAMES_OFFER */
-#define LINK_KNOWS_PIPES 8U /* PIPE_ROOM */
+#define LINK_KNOWS_PIPES 8U /* PIPE_PAGES */
 #define LINK_KNOWS_NEW 16U /* FILE_NEW */
-#define LINK_KNOWS_TERMINALS 32U /* PIPE_ROOM may be of one */
+#define LINK_KNOWS_TERMINALS 32U /* PIPE_PAGES may be of one */
 #define LINK_KNOWS_SOON 64U /* FREEZE_SOON */
 #define LINK_KNOWS_CONTENT 128U /* PIPE_CONTENT; more than 16 KiB in FILE_KEPT */
 /* A second byte follows the boot id. */
@@ -76,18 +76,31 @@ int wire_errno(int64_t error);
 #define LINK_KNOWS_LONG 2048U /* LONG_OFFER */
 #define LINK_KNOWS_COARSE 4096U /* COARSE_CLOCK */
 #define LINK_KNOWS_DEVICES 8192U /* FILE_DEVICE */
-#define LINK_KNOWS_ALL (2 * LINK_KNOWS_DEVICES - 1)
+#define LINK_KNOWS_ROOM 16384U /* PIPE_ROOM */
+#define LINK_KNOWS_ALL (2 * LINK_KNOWS_ROOM - 1)
 
 enum device_gives { DEVICE_GIVES_NOTHING, DEVICE_GIVES_END, DEVICE_GIVES_ZEROS, DEVICE_GIVES_RANDOM };
 
 #define LONG_PART_BYTES WIRE_LONG_PART_CONTENT_MAX /* of each but the last */
 #define LONG_AHEAD (16 * LONG_PART_BYTES) /* asked for at a time: 10 Gb/s with a trip of 3 ms */
 
-#define PIPE_PAGE 4096U /* the unit of PIPE_ROOM */
+#define PIPE_PAGE 4096U
 
-static inline uint32_t pipe_pages_for(uint32_t bytes)
+/* A write begins a new page of a pipe unless it fits into the last one, whose rest is then lost: fs/pipe.c. Any writes
+ * take at most the sum of this, and one more page. */
+static inline uint64_t pipe_room_for(uint64_t bytes)
 {
-	return (bytes + PIPE_PAGE - 1) / PIPE_PAGE;
+	uint64_t pages = (bytes + PIPE_PAGE - 1) / PIPE_PAGE + 1;
+
+	return 2 * bytes < pages * PIPE_PAGE ? 2 * bytes : pages * PIPE_PAGE;
+}
+
+/* The largest single write that takes no more. */
+static inline uint64_t pipe_write_within(uint64_t room)
+{
+	uint64_t pages = room / PIPE_PAGE;
+
+	return pages > 2 ? (pages - 1) * PIPE_PAGE : room / 2;
 }
 
 /* args[1] of the CALL for a new process: the host can look after it as a young one, although it has a memory of its

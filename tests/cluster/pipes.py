@@ -20,7 +20,16 @@ import promises
 from yard import Yard
 
 GUEST = '''
-import fcntl, os, select, signal, sys, threading
+import fcntl, os, random, select, signal, sys, threading
+def take_turns(fds, first, end):
+    for i in range(first, end): os.write(fds[i % len(fds)], b'%07d\\n' % i)
+def pieces(fds, n):
+    """In turn, of sizes that leave the pages of a pipe half empty; or a row of large ones by one descriptor."""
+    luck = random.Random(1)
+    while n > 0:
+        sizes = luck.choice(([2049] * 200, [1, 4096] * 100, [2049] * 20 + [20000] * 5))
+        n -= sum(os.write(fds[0 if size > 4096 else i % 2], bytes(size)) > 0 for i, size in enumerate(sizes))
+        fds.reverse()
 def beside(work):
     threading.Thread(target=work, daemon=True).start()
 def listen(fifo, heard=threading.Semaphore(0)):
@@ -147,6 +156,50 @@ def told_by_thread(y: Yard) -> None:
                 assert g.end() == (1000, True, 0)
 
 
+def two_descriptors(y: Yard) -> None:
+    """As after 2>&1. Writes by both keep their order, and most need neither home nor the agent."""
+    with piped(y) as (g, pipe):
+        before = g.waits()
+        g.begin('take_turns([out, os.dup(out)], 0, 100000)')
+        read_numbers(pipe, 0, 100000)
+        g.end()
+        assert g.waits() - before < 50000, f'it has waited {g.waits() - before} times'
+        assert_ahead(g, 20000)
+
+
+def beside_file(y: Yard) -> None:
+    """Lines go into a file and a pipe in turn. Neither is ever ahead of the other, and most need neither home nor the agent."""
+    with piped(y) as (g, pipe):
+        log = g('os.open("log", os.O_WRONLY | os.O_CREAT)')
+        before, got = g.waits(), b''
+        g.begin(f'take_turns([{log}, out], 0, 200000)')
+        while len(got) < 800000:
+            assert select.select([pipe], [], [], 60)[0], f'nothing comes behind {len(got)} bytes'
+            sizes = [os.path.getsize(f'{g.dir}/log')]
+            got += pipe.read(1 << 20)
+            sizes.append(os.path.getsize(f'{g.dir}/log'))
+            assert sizes[0] - 8 <= len(got) <= sizes[1], f'the pipe has had {len(got)} bytes, the file {sizes}'
+        g.end()
+        with open(f'{g.dir}/log', 'rb') as f:
+            assert [f.read(), got] == [b''.join(b'%07d\n' % i for i in range(first, 200000, 2)) for first in (0, 1)]
+        assert g.waits() - before < 100000, f'it has waited {g.waits() - before} times'
+
+
+def awkward(y: Yard) -> None:
+    """What was answered fits into the pipe, whatever its sizes and descriptors, and however slow the reader is."""
+    with piped(y) as (g, pipe):
+        fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 1 << 18)  # only a write without room would enlarge this one
+        g.begin('pieces([out, os.dup(out)], 30000), os.write(out, b"\\xff")')
+        luck, got, reads = random.Random(), b'', 0
+        while not got.endswith(b'\xff'):
+            assert select.select([pipe], [], [], 60)[0], 'nothing comes'
+            y.pump(0.003 * (reads % 2))
+            got, reads = pipe.read(luck.randint(1, 1 << 18)), reads + 1
+        g.end()
+        assert fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) == 1 << 18
+        assert_ahead(g, 30000)
+
+
 def stranger(y: Yard) -> None:
     """Nothing is lost when somebody else writes into the pipe by way of /proc, and takes the room that was promised."""
     with piped(y) as (g, pipe):
@@ -183,6 +236,9 @@ def stream(y: Yard) -> None:
     with piped(y) as (g, pipe):
         fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 1 << 17)
         assert size_after_stream(g, pipe) == 1 << 17
+    with piped(y) as (g, pipe):  # none of these fits
+        g.begin('[os.write(out, bytes(1 << 17)) for _ in range(20)], os.close(out)')
+        assert len(pipe.readall()) == 20 << 17 and fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) == 1 << 20
 
 
 def of_many(y: Yard) -> None:
@@ -220,7 +276,8 @@ def sendfile(y: Yard) -> None:
         assert g.end() is None
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (ahead, full, broken, threads, told_by_thread, stranger, shared, stream, of_many, sendfile)}
+CASES = {c.__name__.replace('_', '-'): c for c in (ahead, full, broken, threads, told_by_thread, two_descriptors, beside_file, awkward,
+                                                   stranger, shared, stream, of_many, sendfile)}
 
 
 def run(argv):

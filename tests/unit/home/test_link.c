@@ -93,6 +93,10 @@ int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e)
 	return 0;
 }
 
+void files_end_writes(struct shepherd *s)
+{
+}
+
 int next_host_pass_on(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
 {
 	return 0;

@@ -11,6 +11,7 @@
 #include "../../../src/home/comehome.h"
 #include "../../../src/home/deputy.h"
 #include "../../../src/home/end.h"
+#include "../../../src/home/files.h"
 #include "../../../src/home/jobctl.h"
 #include "../../../src/home/link.h"
 #include "../../../src/home/next_host.h"
@@ -78,6 +79,12 @@ int tracee_poll(struct tracee *t)
 void jobctl_wake(struct shepherd *s)
 {
 	(void)s;
+}
+
+int files_tell_room(struct shepherd *s)
+{
+	(void)s;
+	return 0;
 }
 
 int young_look(struct shepherd *s)
