@@ -142,5 +142,5 @@ bool direct_is_free(struct shepherd *s, int fd, struct direct_file *f)
 	if ((f->kind == DIRECT_LOOSE || f->kind == DIRECT_TEMPORARY) && may_be_mapped(s, &f->st))
 		return false;
 	/* Of an old temporary file another process may have a mapping and no descriptor. */
-	return direct_is_own(s, fd) || (f->kind != DIRECT_TEMPORARY && files_nobody_else_has(s, fd));
+	return direct_is_own(s, fd) || (f->kind != DIRECT_TEMPORARY && files_nobody_else_has(s, fd, NULL));
 }

@@ -106,8 +106,7 @@ int writes_offer(struct deputy *d, int fd)
 	r = type == S_IFCHR ? devices_offer(d, fd) : 0;
 	if (r != 0)
 		return r < 0 ? r : 0;
-	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_ROOM && pipe_may_be_lent(d, false) &&
-	    files_nobody_else_has(s, fd))
+	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_ROOM && pipe_may_be_lent(d, false))
 		pipe_writes_add(s, &s->files->pipes, fd);
 	if (type == S_IFCHR && s->host_knows >= HOST_KNOWS_ROOM && s->threads_n == 1 &&
 	    pipe_writes_add_terminal(s, &s->files->pipes, fd))

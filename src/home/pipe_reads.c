@@ -4,7 +4,8 @@
  * stay in the pipe until the host says that the guest has read them (PIPE_TAKEN). The loan ends before the guest's next
  * call at home.
  * Promise: whenever the deputy makes a call or the process moves, the pipe holds exactly what the guest has not read.
- * Must not: lend from a pipe that another process can read; keep it open between two loans.
+ * Must not: lend from a pipe that another process can read, unless that only waits for the guest (waiters.c); keep it
+ * open between two loans.
  *
  * tee(2) looks into a pipe, but always from its first byte. So the copy goes through a pipe of our own, from which we
  * drop what the host has already. Only references to pages move for that.
@@ -36,6 +37,7 @@ struct pipe_reads {
 	uint64_t streamed; /* bytes that the guest has read */
 	uint64_t ahead; /* so many the host should have in hand */
 	unsigned in_vain, skip; /* loans in a row of which nothing was read; reads that bring none */
+	struct waiters waiters; /* that have the pipe, too */
 	bool shared; /* another reader has turned up: this loan is the last */
 	struct {
 		int own; /* our end of the pipe; negative: there is no loan */
@@ -69,8 +71,8 @@ void pipe_reads_note(struct deputy *d)
 		(void)close(take_fd(&p->loan.own));
 		d->s->files->loan_crossed = true;
 	}
-	if (p &&
-	    (p->shared || p->loan.own >= 0 || sysc_leaves(d->call.m.nr, d->call.m.args, p->fd) == SYSC_LEAVES_NOTHING))
+	if (p && (p->shared || p->waiters.woken || p->loan.own >= 0 ||
+		  sysc_leaves(d->call.m.nr, d->call.m.args, p->fd) == SYSC_LEAVES_NOTHING))
 		pipe_reads_forget(d->s);
 }
 
@@ -82,28 +84,29 @@ static uint64_t bytes_in(int own)
 }
 
 /* A pipe that carries short messages is not worth the search for other readers. */
-static bool is_own_stream(struct shepherd *s, int fd, int64_t got)
+static bool is_own_stream(struct shepherd *s, int fd, int64_t got, struct waiters *ret)
 {
 	_cleanup_close_ int own = pipe_is_unnamed(s, fd) ? pipe_open_end(s, fd, O_RDONLY) : -1;
 	struct stat st;
 
 	return own >= 0 && (got >= PIPE_PAGE || bytes_in(own) > MIN(WORTH_READS * (uint64_t)got, PIPE_PAGE)) &&
-	       fstat(own, &st) == 0 && files_nobody_else_has(s, fd) && !pipe_others_have_end(s, &st, S_IRUSR);
+	       fstat(own, &st) == 0 && pipe_end_is_own(s, fd, &st, S_IRUSR, ret);
 }
 
 void pipe_reads_add(struct deputy *d, int fd, int64_t got)
 {
 	struct shepherd *s = d->s;
+	struct waiters waiters;
 	struct pipe_reads *p;
 
-	if (s->host_knows < HOST_KNOWS_CONTENT || !pipe_may_be_lent(d, true) || !is_own_stream(s, fd, got))
+	if (s->host_knows < HOST_KNOWS_CONTENT || !pipe_may_be_lent(d, true) || !is_own_stream(s, fd, got, &waiters))
 		return;
 	lent_count_anew(s, fd); /* for when it is forgotten, as at each fork */
 	pipe_reads_forget(s);
 	p = s->files->pipe_reads = malloc(sizeof(*p));
 	if (!p)
 		return;
-	*p = (struct pipe_reads){.fd = fd, .copy = {-1, -1}, .loan.own = -1};
+	*p = (struct pipe_reads){.fd = fd, .copy = {-1, -1}, .waiters = waiters, .loan.own = -1};
 	p->null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 	if (p->null < 0 || pipe2(p->copy, O_CLOEXEC | O_NONBLOCK) < 0)
 		pipe_reads_forget(s);
@@ -154,7 +157,8 @@ static struct wire_bytes next_content(struct shepherd *s, struct pipe_reads *p)
 	static_assert(sizeof(s->page_buffer) >= PIPE_STREAM_BYTES, "room for all that may be ahead");
 	p->ahead = MIN(MAX(MAX(p->ahead, least), p->loan.taken / 2), PIPE_STREAM_BYTES - PIPE_PAGE);
 	/* Looking costs the same for little as for much. */
-	if (has > p->ahead - p->ahead / 8 || p->shared || shepherd_moves(s) || !files_are_lent(s))
+	if (has > p->ahead - p->ahead / 8 || p->shared || shepherd_moves(s) || !files_are_lent(s) ||
+	    !waiters_sleep(&p->waiters))
 		return (struct wire_bytes){0};
 	most = p->loan.sent ? p->ahead - has : MIN(p->ahead, MAX(PIECE, least));
 	if (pipe_pages(p->copy[0]) * PIPE_PAGE < p->ahead) /* if Linux refuses that, we see less far */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Writing ahead into pipes. The guest is the only writer, so the room that a pipe has stays free until it is used. The
- * host answers writes that fit (PIPE_ROOM), and all others are calls of the deputy.
- * Promise: a write that was answered never has to wait, so signals, stops and moves need not know of it. Must not: keep
- * the pipe open for longer than a row of writes, as its reader waits for the end.
+ * Writing ahead into pipes. The guest is the only writer that is awake (waiters.c), so the room that a pipe has stays
+ * free until it is used. The host answers writes that fit (PIPE_ROOM), and all others are calls of the deputy. Promise:
+ * a write that was answered never has to wait, so signals, stops and moves need not know of it. Must not: keep the pipe
+ * open for longer than a row of writes, as its reader waits for the end.
  *
  * A reader that has gone meanwhile might as well have gone without reading. The host then gets no more room, and the
  * deputy's next write gets SIGPIPE or EPIPE.
@@ -90,6 +90,7 @@ void pipe_writes_add(struct shepherd *s, struct pipe_writes *all, int fd)
 {
 	_cleanup_close_ int own = -1;
 	struct shepherd_pipe *p = find_free(all);
+	struct waiters waiters;
 	struct stat st;
 
 	if (!p || !pipe_is_unnamed(s, fd))
@@ -97,8 +98,8 @@ void pipe_writes_add(struct shepherd *s, struct pipe_writes *all, int fd)
 	own = pipe_open_end(s, fd, O_WRONLY);
 	/* A process that reads it itself may mean to raise a signal or an event by the write. */
 	if (own >= 0 && fstat(own, &st) == 0 && !writes_packets(s, fd) && pipe_has_end(s->pid, &st, S_IRUSR) == 0 &&
-	    !pipe_others_have_end(s, &st, S_IWUSR))
-		*p = (struct shepherd_pipe){.fd = fd, .state = PIPE_TOLD, .ino = st.st_ino};
+	    pipe_end_is_own(s, fd, &st, S_IWUSR, &waiters))
+		*p = (struct shepherd_pipe){.fd = fd, .state = PIPE_TOLD, .ino = st.st_ino, .waiters = waiters};
 }
 
 /* At most, as pipe_room_for() says; the first page may be nearly read. */
@@ -195,7 +196,7 @@ static uint64_t size_now(struct shepherd *s, struct shepherd_pipe *p, uint64_t m
 {
 	if (p->terminal)
 		return s->threads_n == 1 && terminal_device(s, p->fd) == p->terminal ? TERMINAL_ROOM : 0;
-	if (open_pipe(s, p) < 0 || !has_reader(p->own))
+	if (!waiters_sleep(&p->waiters) || open_pipe(s, p) < 0 || !has_reader(p->own))
 		return 0;
 	(void)pipe_note_stream(p->own, &p->streamed, more);
 	return (MAX(pipe_pages(p->own), 1) - 1) * (uint64_t)PIPE_PAGE;

@@ -6,6 +6,7 @@
 #include <sys/types.h>
 
 #include "shepherd.h"
+#include "waiters.h"
 
 struct shepherd_pipe {
 	int fd; /* the guest's */
@@ -17,6 +18,7 @@ struct shepherd_pipe {
 	} state;
 	unsigned terminal; /* its device; 0: it is a pipe */
 	ino_t ino; /* of a pipe, which may have several descriptors */
+	struct waiters waiters; /* that have it, too */
 	int own;
 	uint64_t used; /* of its room, at most */
 	uint64_t written, granted; /* room since the last call: that PIPE_WRITE has taken, and the most that it may */
@@ -30,7 +32,7 @@ struct pipe_writes {
 	bool recalled; /* none gets room any more, and the next call ends them all */
 };
 
-/* The guest often writes by this descriptor, which is of a pipe and no other process's. */
+/* The guest often writes by this descriptor, which is of a pipe. */
 void pipe_writes_add(struct shepherd *s, struct pipe_writes *all, int fd);
 /* The guest often writes by this descriptor of a device. False: its writes stay trips. */
 bool pipe_writes_add_terminal(struct shepherd *s, struct pipe_writes *all, int fd);
