@@ -144,6 +144,7 @@ PROGRAMS = {
     'cut to a terminal': (['cut', '-d ', '-f3-6', 'go', 'short'], None),
     'gawk from a pipe': (['gawk', '{n += NF} END {print n}', 'go', '-'], None),
     'cut from a pipe into a pipe': (['cut', '-d ', '-f3-6', 'go', '-'], None),
+    'cut in a script, from its standard input': (['sh', '-c', 'read x <go; cut -d" " -f3 <text; echo done'], 1.1),
     'cut in a script, from a pipe into a pipe': (['sh', '-c', 'read x <go; cut -d" " -f3-6; echo done'], None),
     'python3 in a script, logging into a pipe': (['sh', '-c', 'read x <go; python3 -c "$0"; echo done', CONSOLE.replace("'go'", "'short'")], None),
     'python3 with a thread, from a pipe into a pipe': (['python3', '-c', THREADED], None),

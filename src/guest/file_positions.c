@@ -2,6 +2,7 @@
 /*
  * The position of a file that is open for writing. It is home's, and may be shared. If it is not, home tells it
  * (FILE_POSITION), and the guest seeks and reads without a trip: Fortran opens even its input for writing.
+ * The position of a file that is read is ours. If others share it (FILE_SHARED), home is kept up to date.
  * Promise: home has the position before it writes there or makes any call. Must not: take one that a call or a write
  * of another thread may have changed since.
  */
@@ -13,6 +14,8 @@
 #include <unistd.h>
 
 #include "../base/clock.h"
+
+#define TELL_NS (10 * NSEC_PER_MSEC)
 
 int seeks_offered(struct agent *a, const uint8_t *body, size_t n)
 {
@@ -58,10 +61,44 @@ static int send_seek(struct agent *a, const struct guest_file *f, uint64_t posit
 
 int positions_tell(struct agent *a, struct guest_file *f)
 {
-	if (!f->has_position || f->position == f->told)
+	if (f->shared)
+		reads_end(a, f);
+	if (!(f->has_position || f->shared) || f->position == f->told)
 		return 0;
 	f->told = f->position;
 	return send_seek(a, f, f->position);
+}
+
+int file_shared(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_file_shared m;
+	int r = wire_file_shared_decode(&m, body, n);
+	struct guest_file *f = r < 0 ? NULL : lent_by_id(a, m.file);
+
+	if (!f) /* it was refused */
+		return r;
+	f->shared = true;
+	return f->written || !positions_tell_soon(a) ? -EPROTO : 0;
+}
+
+/* The window closes, so the guest's next read sets the timer again. */
+static void on_tell(void *arg)
+{
+	struct agent *a = arg;
+
+	a->files->tell = NULL;
+	for (size_t i = 0; i < a->files->n; i++) {
+		if (a->files->v[i]->shared && positions_tell(a, a->files->v[i]) < 0)
+			agent_end(a, 1, "out of memory");
+	}
+	(void)agent_send(a);
+}
+
+bool positions_tell_soon(struct agent *a)
+{
+	if (!a->files->tell)
+		a->files->tell = loop_add_timer(a->loop, clock_mono_ns() + TELL_NS, on_tell, a);
+	return a->files->tell;
 }
 
 /* Others may share the position. So this seek goes home in its turn, as a write does. */

@@ -346,7 +346,7 @@ int files_call(struct guest_thread *g, const struct seccomp_notif *req)
 		a->files->served += r > 0;
 		return r;
 	}
-	if (f->written ? opens_trial_has_expired(f) : !is_leased(a, f))
+	if (f->written ? opens_trial_has_expired(f) : !is_leased(a, f) || (f->shared && !positions_tell_soon(a)))
 		return lent_give_back(a, f);
 	reads_end(a, f);
 	if (f->direct >= 0)

@@ -34,6 +34,7 @@ int file_new(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FI
 int seeks_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* SEEK_OFFER */
 int file_device(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_DEVICE */
 int file_position(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_POSITION */
+int file_shared(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_SHARED */
 int file_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_CONTENT */
 int pipe_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_CONTENT */
 int pipe_pages(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_PAGES */

@@ -42,6 +42,7 @@ struct guest_file {
 	bool in_window; /* the one for writing takes it, while that is open */
 	bool has_position; /* of a written file: these two are valid (file_positions.c) */
 	bool written; /* writes are answered, and scans; the rest is of files that are only read, but for the ring: */
+	bool shared; /* others go on at its position when the guest has ended */
 	bool begun; /* the guest has read from it */
 	bool window; /* one is open: the guest may be beyond that position */
 	uint64_t size;
@@ -95,6 +96,7 @@ struct files {
 	bool seeks; /* home takes FILE_SEEK */
 	bool long_calls; /* and LONG_CALL */
 	struct long_call *long_call; /* that is under way; NULL: none */
+	struct loop_watch *tell; /* the positions of shared files */
 	struct loop_watch *look; /* closes those for reading */
 	struct pace reading, writing; /* move them, and the one for writing */
 	uint64_t direct_bytes; /* read since files_direct_bytes() */
@@ -141,6 +143,7 @@ int writes_end(struct agent *a) _must_check_; /* as files_flush(), but nothing i
 void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
 int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f);
 int positions_tell(struct agent *a, struct guest_file *f) _must_check_; /* goes with what is sent next */
+bool positions_tell_soon(struct agent *a); /* of shared files. False: out of memory */
 int writes_put(struct agent *a) _must_check_; /* as files_flush(), but the window stays open and nothing is sent yet */
 int pipe_reads_call(struct guest_thread *g, const struct seccomp_notif *req);
 int pipe_reads_end(struct agent *a) _must_check_; /* of the loan; that goes with what is sent next */

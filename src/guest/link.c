@@ -193,6 +193,7 @@ static const struct message ordinary[] = {
     {WIRE_FILE_TWIN, AGENT_RUNNING, AGENT_RUNNING, .body = file_twin},
     {WIRE_FILE_AHEAD, AGENT_RUNNING, AGENT_RUNNING, .body = file_ahead},
     {WIRE_FILE_POSITION, AGENT_RUNNING, AGENT_RUNNING, .body = file_position},
+    {WIRE_FILE_SHARED, AGENT_RUNNING, AGENT_RUNNING, .body = file_shared},
     {WIRE_FILE_DEVICE, AGENT_RUNNING, AGENT_RUNNING, .body = file_device},
     {WIRE_FILE_NEW, AGENT_RUNNING, AGENT_RUNNING, .body = file_new},
     {WIRE_LONG_REFUSED, AGENT_RUNNING, AGENT_RUNNING, .body = long_refused},

@@ -2,8 +2,11 @@
 /*
  * Files that the guest reads on its host.
  * Promise: as long as the host reads one nobody can write it, and whoever wants to waits until the host has given it
- * back: a trip, or 12 s if the host is silent. Must not: lend a file by a descriptor that another process has too, as
+ * back: a trip, or 12 s if the host is silent. Must not: lend a file by a descriptor that another process may use, as
  * its position is with the host; or one of a file system whose leases do not tell of all writers.
+ *
+ * Processes that only wait for the guest may have the descriptor (waiters.c). They go on when it is killed, and then
+ * the host can tell nothing any more. So it keeps telling the position of such a file (FILE_SHARED).
  *
  * The kernel keeps writers waiting (a read lease, fcntl(2)) and tells us by SIGIO. It would let them go on by itself
  * after /proc/sys/fs/lease-break-time.
@@ -176,21 +179,63 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	return quiet || !noted ? send_content(s, &m, path, &st) : wire_file_kept_encode(&m, link_out(s->link));
 }
 
+/* The file that was lent last. */
+static int tell_shared(struct shepherd *s, const struct waiters *waiters, uint64_t position)
+{
+	struct shepherd_file *f = lent_by_id(s, s->files->last);
+
+	f->waiters = *waiters;
+	f->told = position;
+	return wire_file_shared_encode(&(struct wire_file_shared){.file = f->id}, link_out(s->link));
+}
+
 static int lend_old(struct deputy *d, int fd, bool single)
 {
+	struct shepherd *s = d->s;
+	struct waiters waiters = {0};
+	uint32_t last = s->files->last;
 	char path[60], text[2048];
 	unsigned long long position;
 	ssize_t n;
+	int r;
 
-	if (!single && !sharers_none(d->s, fd, false))
+	if (!single && s->host_knows >= HOST_KNOWS_ROOM)
+		waiters = waiters_find(s->pid, NULL);
+	if (!single && !sharers_none(s, fd, false, &waiters))
 		return 0;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", d->s->pid, fd);
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
 	n = file_read_small(path, text, sizeof(text));
 	/* Our open() would break a lease that the process has itself. That comes last among its locks. */
 	if (n < 0 || (size_t)n >= sizeof(text) - 1 || strstr(text, "LEASE") ||
 	    sscanf(text, "pos: %llu", &position) != 1)
 		return 0;
-	return reads_lend(d, fd, position);
+	r = reads_lend(d, fd, position);
+	return r < 0 || !waiters.n || s->files->last == last ? r : tell_shared(s, &waiters, position);
+}
+
+int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position)
+{
+	int r = lent_set_position(s, f->fd, position);
+
+	f->told = position;
+	if (r < 0 || f->recalled_ns || waiters_sleep(&f->waiters))
+		return r;
+	r = lent_recall(s, f);
+	return r < 0 ? r : shepherd_send(s);
+}
+
+int files_check_shared(struct shepherd *s)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < s->files->n; i++) {
+		struct shepherd_file *f = &s->files->v[i];
+		_cleanup_close_ int same = f->waiters.n && !f->recalled_ns ? lent_same_file(s, f->fd) : -1;
+
+		if (same >= 0 && lseek(same, 0, SEEK_CUR) != (off_t)f->told)
+			r = lent_recall(s, f);
+	}
+	return r;
 }
 
 int reads_offer_old(struct deputy *d, int fd, int64_t got)

@@ -121,7 +121,7 @@ static void look_at_sharers(struct shepherd *s, struct shepherd_file *f)
 
 	if (!single && clock_mono_ns() < s->files->look_ns)
 		return;
-	f->position = !(fcntl(f->own, F_GETFL) & O_APPEND) && (single || sharers_none(s, f->fd, false))
+	f->position = !(fcntl(f->own, F_GETFL) & O_APPEND) && (single || sharers_none(s, f->fd, false, NULL))
 			  ? POSITION_OWN
 			  : POSITION_SHARED;
 }
@@ -272,6 +272,8 @@ int file_positioned(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_file_seek m;
 	struct shepherd_file *f = wire_file_seek_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.file);
 
+	if (f && f->waiters.n)
+		return reads_position_told(s, f, m.position);
 	if (!f || !f->written)
 		return -EPROTO;
 	return f->own < 0 || lseek(f->own, (off_t)m.position, SEEK_SET) >= 0 ? 0 : take_back(s, f, -errno);

@@ -226,6 +226,8 @@ int files_offer(struct deputy *d, int64_t ret)
 	s->files->passed |= files_are_passed(d);
 	r = sets_id_bit(&d->call.m) ? files_recall_ahead(s) : recall_emptied(d);
 	if (r == 0)
+		r = files_check_shared(s);
+	if (r == 0)
 		r = direct_offer(d, ret);
 	if (r < 0 || shepherd_moves(s) || !files_are_lent(s))
 		return r < 0 ? r : 0;
@@ -236,7 +238,7 @@ int files_offer(struct deputy *d, int64_t ret)
 }
 
 /* The position belongs to what is open, not to the descriptor: ours for the same has it too. */
-static int set_position(const struct shepherd *s, int fd, uint64_t position)
+int lent_set_position(const struct shepherd *s, int fd, uint64_t position)
 {
 	_cleanup_close_ int same = lent_same_file(s, fd);
 
@@ -255,7 +257,7 @@ int file_given_back(struct shepherd *s, const uint8_t *body, size_t n)
 	if (!f)
 		return -EPROTO;
 	if (m.moved)
-		r = set_position(s, f->fd, m.position);
+		r = lent_set_position(s, f->fd, m.position);
 	lent_remove(s, f);
 	return r;
 }

@@ -18,11 +18,13 @@ int files_allow(struct shepherd *s, bool allowed) _must_check_; /* [files] lend;
 bool files_are_lent(struct shepherd *s); /* that says so, and this machine and the host can do it */
 bool files_is_lent(const struct shepherd *s, int fd);
 /* No other process has the open file, `but` those, which may be NULL. False also if that is not known. */
-bool files_nobody_else_has(struct shepherd *s, int fd, const struct waiters *but);
+bool files_nobody_else_has(struct shepherd *s, int fd, struct waiters *but);
 bool files_are_passed(const struct deputy *d); /* may its call send descriptors in a message? */
 bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by some descriptor? */
 int files_look_at_room(struct shepherd *s) _must_check_; /* now and then; recalls go with what is sent next */
 int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */
+/* Before the guest hears anything: a file whose position a waiter has moved is recalled. */
+int files_check_shared(struct shepherd *s) _must_check_;
 void files_end_writes(struct shepherd *s); /* the host's next message is no write */
 int files_tell_room(struct shepherd *s) _must_check_; /* before the loop sleeps: of the pipes that were written */
 void files_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */

@@ -28,6 +28,7 @@
 #include "jobctl.h"
 #include "calls.h"
 #include "deputy.h"
+#include "files.h"
 #include "link.h"
 #include "signals.h"
 #include "heartbeat.h"
@@ -38,8 +39,10 @@
 
 int jobctl_tell_again(struct shepherd *s)
 {
-	int r = wire_halt_encode(&(struct wire_halt){.stopped = s->head.stopped}, link_out(s->link));
+	int r = files_check_shared(s);
 
+	if (r == 0)
+		r = wire_halt_encode(&(struct wire_halt){.stopped = s->head.stopped}, link_out(s->link));
 	return r < 0 ? r : shepherd_send(s);
 }
 

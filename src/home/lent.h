@@ -21,6 +21,8 @@ struct shepherd_file {
 	int own; /* ours, with the lease; -1: given up, or a direct file. A written one's is the guest's own */
 	uint64_t recalled_ns; /* 0: it has not been */
 	uint64_t bytes; /* written since the room was looked at */
+	struct waiters waiters; /* that share the position of one that is read; then: */
+	uint64_t told; /* the position, as the host knows that we have it */
 };
 
 /* Calls that read or write by a descriptor, one after the other. */
@@ -65,6 +67,7 @@ void lent_give_up(struct shepherd_file *f);
 void lent_remove(struct shepherd *s, struct shepherd_file *f); /* gives it up; another takes its place */
 int lent_recall(struct shepherd *s, struct shepherd_file *f) _must_check_;
 int lent_same_file(const struct shepherd *s, int fd);
+int lent_set_position(const struct shepherd *s, int fd, uint64_t position) _must_check_;
 mode_t lent_type(const struct shepherd *s, int fd); /* its bits of S_IFMT; 0: not known */
 void lent_hide_attributes(struct shepherd *s, struct stat *st); /* from the host, if the guest would see others */
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type);
@@ -73,6 +76,7 @@ void lent_count_anew(struct shepherd *s, int fd); /* lent_used_often() begins at
 /* file_reads.c */
 int reads_lend(struct deputy *d, int fd, uint64_t position) _must_check_;
 int reads_offer_old(struct deputy *d, int fd, int64_t got) _must_check_; /* one that was not lent at its open() */
+int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position) _must_check_;
 void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
 
 /* file_writes.c */
@@ -91,6 +95,6 @@ int devices_offer(struct deputy *d, int fd) _must_check_; /* 1: it is offered */
 void long_call_forget(struct shepherd *s);
 
 /* sharers.c */
-bool sharers_none(struct shepherd *s, int fd, bool duplicates);
+bool sharers_none(struct shepherd *s, int fd, bool duplicates, struct waiters *but);
 
 #endif

@@ -66,7 +66,7 @@ int pipe_has_end(pid_t pid, const struct stat *pipe, mode_t end)
 }
 
 /* The guest, or another process of its user, may have opened the pipe anew, as /dev/stdout. */
-static bool others_have_end(const struct shepherd *s, const struct stat *pipe, mode_t end, const struct waiters *but)
+static bool others_have_end(const struct shepherd *s, const struct stat *pipe, mode_t end, struct waiters *but)
 {
 	_cleanup_closedir_ DIR *proc = opendir("/proc");
 	uint64_t deadline = clock_mono_ns() + LOOK_NS;
@@ -75,8 +75,8 @@ static bool others_have_end(const struct shepherd *s, const struct stat *pipe, m
 	while (proc && (e = readdir(proc))) {
 		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
 
-		if (pid > 0 && pid != s->pid && pid != getpid() && !waiters_have(but, pid) &&
-		    (pipe_has_end(pid, pipe, end) > 0 || clock_mono_ns() > deadline))
+		if (pid > 0 && pid != s->pid && pid != getpid() &&
+		    ((pipe_has_end(pid, pipe, end) > 0 && !waiters_excuse(but, pid)) || clock_mono_ns() > deadline))
 			return true;
 	}
 	return !proc;
@@ -84,7 +84,7 @@ static bool others_have_end(const struct shepherd *s, const struct stat *pipe, m
 
 bool pipe_end_is_own(struct shepherd *s, int fd, const struct stat *pipe, mode_t end, struct waiters *ret)
 {
-	*ret = waiters_find(s->pid, pipe, end);
+	*ret = waiters_find(s->pid, end == S_IWUSR ? pipe : NULL);
 	return files_nobody_else_has(s, fd, ret) && !others_have_end(s, pipe, end, ret);
 }
 

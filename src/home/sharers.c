@@ -99,7 +99,7 @@ static bool process_has_it(struct shepherd *s, int fd, pid_t pid)
 
 /* Has no other descriptor got what is open at this one? Ours may, those of `but`, and with `duplicates` the process's
  * own. False also if that takes too long to find out. */
-static bool none_but(struct shepherd *s, int fd, bool duplicates, const struct waiters *but)
+bool sharers_none(struct shepherd *s, int fd, bool duplicates, struct waiters *but)
 {
 	_cleanup_closedir_ DIR *proc = opendir("/proc");
 	uint64_t begun = clock_mono_ns(), used = clock_cpu_ns();
@@ -110,19 +110,15 @@ static bool none_but(struct shepherd *s, int fd, bool duplicates, const struct w
 		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
 
 		/* init may be closed even to us, and reads no file of a program. */
-		if (pid > 1 && pid != getpid() && !(duplicates && pid == s->pid) && !waiters_have(but, pid))
-			alone = !process_has_it(s, fd, pid) && clock_mono_ns() - begun < LOOK_NS;
+		if (pid > 1 && pid != getpid() && !(duplicates && pid == s->pid))
+			alone = (!process_has_it(s, fd, pid) || waiters_excuse(but, pid)) &&
+				clock_mono_ns() - begun < LOOK_NS;
 	}
 	s->files->look_ns = clock_mono_ns() + (clock_cpu_ns() - used) * LOOK_SHARE;
 	return alone;
 }
 
-bool sharers_none(struct shepherd *s, int fd, bool duplicates)
+bool files_nobody_else_has(struct shepherd *s, int fd, struct waiters *but)
 {
-	return none_but(s, fd, duplicates, NULL);
-}
-
-bool files_nobody_else_has(struct shepherd *s, int fd, const struct waiters *but)
-{
-	return clock_mono_ns() >= s->files->look_ns && none_but(s, fd, true, but);
+	return clock_mono_ns() >= s->files->look_ns && sharers_none(s, fd, true, but);
 }

@@ -19,6 +19,7 @@
 #include "buffers.h"
 #include "calls.h"
 #include "deputy.h"
+#include "files.h"
 #include "link.h"
 #include "mailbox.h"
 #include "step.h"
@@ -258,8 +259,10 @@ static int send_signal(struct deputy *d, const struct sigframe_signal *sig)
 				.alt_sp = sig->stack.sp,
 				.alt_size = sig->stack.size,
 				.home_mono_ns = clock_mono_ns()};
-	int r = wire_signal_encode(&m, link_out(d->s->link));
+	int r = files_check_shared(d->s);
 
+	if (r == 0)
+		r = wire_signal_encode(&m, link_out(d->s->link));
 	return r < 0 ? r : shepherd_send(d->s);
 }
 

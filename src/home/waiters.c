@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A program in a script shares its pipes with the shell, and with whatever has started that. They use none of them
- * while they wait for it. So the guest may have a pipe for itself until one of them wakes.
- * Promise: only a signal, or the stop or the end of the guest, can give a waiter something to do with the pipe; in
- * doubt a process is none. Must not: stop or trace any of them.
+ * A program in a script shares its pipes and its input with the shell, and with whatever has started that. They use
+ * none of them while they wait for it. So the guest may have one for itself until one of them wakes. Promise: only a
+ * signal, or the stop or the end of the guest, can give a waiter something to do with it; in doubt a process is none.
+ * Must not: stop or trace any of them.
  */
 #include "waiters.h"
 #include "pipe_ends.h"
@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
@@ -55,7 +56,7 @@ static uint64_t switches_of(pid_t pid)
 
 /* The end of another child would wake it. That does no harm if the child reads what the guest writes, as after
  * `exec > >(tee log)`. */
-static bool has_only_child(pid_t pid, pid_t child, const struct stat *pipe, mode_t end)
+static bool has_only_child(pid_t pid, pid_t child, const struct stat *written)
 {
 	char path[60], text[200], *at = text;
 	bool has = false;
@@ -64,33 +65,33 @@ static bool has_only_child(pid_t pid, pid_t child, const struct stat *pipe, mode
 	if (file_read_small(path, text, sizeof(text)) < 0 || strlen(text) + 1 == sizeof(text))
 		return false;
 	for (pid_t one; (one = (pid_t)strtol(at, &at, 10)) > 0;) {
-		if (one != child && (end != S_IWUSR || pipe_has_end(one, pipe, S_IRUSR) <= 0))
+		if (one != child && (!written || pipe_has_end(one, written, S_IRUSR) <= 0))
 			return false;
 		has |= one == child;
 	}
 	return has;
 }
 
-struct waiters waiters_find(pid_t pid, const struct stat *pipe, mode_t end)
+struct waiters waiters_find(pid_t pid, const struct stat *written)
 {
 	struct waiters all = {0};
 	struct proc_stat st;
 
-	for (unsigned i = 0; i < ARRAY_SIZE(all.v) && proc_read_stat(pid, &st) == 0; i++, pid = st.ppid) {
-		all.v[i] = (struct waiter){st.ppid, switches_of(st.ppid)};
-		if (!all.v[i].switches || !has_only_child(st.ppid, pid, pipe, end))
+	for (; all.found < ARRAY_SIZE(all.v) && proc_read_stat(pid, &st) == 0; all.found++, pid = st.ppid) {
+		all.v[all.found] = (struct waiter){st.ppid, switches_of(st.ppid)};
+		if (!all.v[all.found].switches || !has_only_child(st.ppid, pid, written))
 			break;
-		if (pipe_has_end(st.ppid, pipe, end) > 0)
-			all.n = i + 1;
 	}
 	return all;
 }
 
-bool waiters_have(const struct waiters *all, pid_t pid)
+bool waiters_excuse(struct waiters *all, pid_t pid)
 {
-	for (unsigned i = 0; all && i < all->n; i++) {
-		if (all->v[i].pid == pid)
-			return true;
+	for (unsigned i = 0; all && i < all->found; i++) {
+		if (all->v[i].pid != pid)
+			continue;
+		all->n = MAX(all->n, i + 1);
+		return true;
 	}
 	return false;
 }

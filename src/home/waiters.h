@@ -14,14 +14,15 @@ struct waiters {
 		pid_t pid;
 		uint64_t switches; /* of context, by the time it was found asleep */
 	} v[12];
-	unsigned n;
+	unsigned found, n; /* the first n must sleep on */
 	bool woken;
 	uint64_t looked_ns;
 };
 
-/* From the parent of `pid` up to the last one that has this end of the pipe: S_IRUSR or S_IWUSR. */
-struct waiters waiters_find(pid_t pid, const struct stat *pipe, mode_t end);
-bool waiters_have(const struct waiters *all, pid_t pid); /* `all` may be NULL */
+/* From the parent of `pid` upwards. written: the pipe that the guest is to write, or NULL. */
+struct waiters waiters_find(pid_t pid, const struct stat *written);
+/* That process has the guest's pipe or file. True: it is one of them, and must sleep on. `all` may be NULL. */
+bool waiters_excuse(struct waiters *all, pid_t pid);
 bool waiters_sleep(struct waiters *all); /* none has run since they were found, as of 10 ms ago */
 
 #endif

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A guest in a script shares its pipes with the shell. They are read and written ahead while that only waits for it, and the next
-command of the script finds them as the guest has left them.
+"""A guest in a script shares its pipes and its input file with the shell. They are read and written ahead while that only waits for it, and
+the next command of the script finds them as the guest has left them.
 
   scripts.py [CASE...]
 """
@@ -20,6 +20,8 @@ ROW = 1000
 GUEST = '''
 import os, sys
 def relay(n): return sum(os.write(1, os.read(0, 8)) for _ in range(n))
+def spin():
+    while True: pass
 ''' + asked.ANSWERS
 # Whole lines at a time, so that no read is short.
 SOURCE = f"import os\nfor i in range(0, {LINES}, 500): os.write(1, b''.join(b'%07d\\n' % k for k in range(i, i + 500)))"
@@ -31,26 +33,31 @@ class Case(NamedTuple):
     script: str  # "$@" is the guest
     reads_ahead: bool
     writes_ahead: bool
+    from_file: bool = False
 
 
 CASES = {
     'sh': Case('sh', '"$@"; cat', True, True),
     'bash': Case('bash', '"$@"; cat', True, True),
     'nested': Case('bash', f'timeout --foreground 600 "$1" -c "{RUN}" sh -c \'"$@"; :\' - "$@"; cat', True, True),
-    'waited-for': Case('sh', 'exec 3<&0; "$@" <&3 & wait; cat', True, True),
+    'waited-for': Case('sh', 'exec 3<&0; "$@" <&3 3<&- & wait; cat', True, True),
     'logged': Case('bash', 'exec > >(exec cat); "$@"; cat', False, True),
     # These shells could go on at any moment.
     'other-child': Case('sh', 'sleep 600 </dev/null >/dev/null & "$@"; kill $!; cat', False, False),
-    'no-wait': Case('sh', 'exec 3<&0; mkfifo end; "$@" <&3 4>end & read -r x <end; wait; cat', False, False),
+    'no-wait': Case('sh', 'exec 3<&0; mkfifo end; "$@" <&3 3<&- 4>end & read -r x <end; wait; cat', False, False),
+    'file': Case('sh', '"$@"; cat', True, True, True),
+    'file-no-wait': Case('sh', 'exec 3<&0; mkfifo end; "$@" <&3 3<&- 4>end & read -r x <end; wait; cat', False, False, True),
 }
-WOKEN = Case('sh', 'exec 3<&0; mkfifo end; trap : USR1; "$@" <&3 4<>end & wait; read -r x <end; wait; cat', True, True)
+WOKEN = Case('sh', 'exec 3<&0; mkfifo end; trap : USR1; "$@" <&3 3<&- 4<>end & wait; read -r x <end; wait; cat', True, True)
+TAKES_TURN = Case('sh', f'exec 3<&0; trap "head -c {8 * ROW}" USR1; "$@" <&3 3<&- & wait; wait; cat', True, True, True)
+QUIET = Case('sh', 'exec 2>/dev/null; "$@"; cat', True, True, True)
 
 
 class InScript(asked.Asked):
-    """The guest and the rest of the script copy numbers from one pipe into another."""
+    """The guest and the rest of the script copy numbers from a pipe or a file into a pipe."""
 
     def __init__(self, y: Yard, case: Case) -> None:
-        line = 'source=$1 script=$2; shift 2; "$1" -c "$source" | "$0" -c "$script" - "$@" | cat >out'
+        line = f'source=$1 script=$2; shift 2; "$1" -c "$source" {">in; <in" if case.from_file else "|"} "$0" -c "$script" - "$@" | cat >out'
         super().__init__(y, ['/bin/sh', '-c', line, case.shell, SOURCE, case.script, sys.executable, '-IS', '-c', GUEST], 'home')
         self.pid = self('os.getpid()')
         promises.wait_until('it moves', lambda: y.move(self.pid, 'h1')[0] == 0, 60, y.pump)
@@ -66,8 +73,17 @@ class InScript(asked.Asked):
         assert self(f'relay({ROW})') == 8 * ROW
         return [now - then < ROW for now, then in zip(self.calls_at_home(), before)]
 
+    def until_ahead(self) -> None:
+        promises.wait_until('both are ahead', lambda: all(self.ahead()), 60, self.y.pump)
+
+    def await_output(self, size: int) -> None:
+        promises.wait_until(f'{size} bytes have come out', lambda: os.path.getsize(f'{self.dir}/out') == size, 60, self.y.pump)
+
+    def position(self) -> int:
+        with open(f'/proc/{self.pid}/fdinfo/0') as f:
+            return int(f.readline().split()[1])
+
     def at_end(self) -> None:
-        assert self.y.helpers(self.pid)[1], 'it has come home'
         self.ask.close()
         assert self.p.finish(self.y.pump) == (0, b'')
         with open(f'{self.dir}/out', 'rb') as f:
@@ -80,20 +96,56 @@ def in_script(y: Yard, case: Case) -> None:
         promises.wait_until(f'ahead are {want}', lambda: g.ahead() == want, 60, y.pump)
         for _ in range(10):
             assert all(now <= may for now, may in zip(g.ahead(), want))
+        assert y.helpers(g.pid)[1], 'it has come home'
         g.at_end()
 
 
-def woken(y: Yard) -> None:
-    with InScript(y, WOKEN) as g:
-        promises.wait_until('both are ahead', lambda: all(g.ahead()), 60, y.pump)
+def woken(y: Yard, case: Case = WOKEN) -> None:
+    with InScript(y, case) as g:
+        g.until_ahead()
         os.kill(g('os.getppid()'), signal.SIGUSR1)
         promises.wait_until('neither is', lambda: not any(g.ahead()), 20, y.pump)
         g.at_end()
 
 
+def woken_with_file(y: Yard) -> None:
+    woken(y, WOKEN._replace(from_file=True))
+
+
+def closes(y: Yard) -> None:
+    with InScript(y, QUIET) as g:
+        g.until_ahead()
+        g(f'relay({ROW}), os.close(0)')
+        g.at_end()
+
+
+def killed(y: Yard) -> None:
+    """Home has the position of the file although the guest has made no call there."""
+    with InScript(y, QUIET) as g:
+        g.until_ahead()
+        end = g.position() + 8 * ROW
+        g.begin(f'relay({ROW}), spin()')
+        g.await_output(end)
+        promises.wait_until('home has the position', lambda: g.position() == end, 3, y.pump)
+        os.kill(g.pid, signal.SIGKILL)
+        g.at_end()
+
+
+def takes_turn(y: Yard) -> None:
+    """The shell is woken, and reads on. The guest goes on behind that."""
+    with InScript(y, TAKES_TURN) as g:
+        g.until_ahead()
+        shell, end = g('os.getppid()'), g.position() + 8 * ROW
+        os.kill(shell, signal.SIGUSR1)
+        g.await_output(end)
+        g.ahead()
+        g.at_end()
+
+
 def run(argv: list[str]) -> None:
     y = promises.start_yard()
-    cases = {name: lambda case=case: in_script(y, case) for name, case in CASES.items()} | {'woken': lambda: woken(y)}
+    cases = {name: lambda case=case: in_script(y, case) for name, case in CASES.items()}
+    cases |= {f.__name__.replace('_', '-'): lambda f=f: f(y) for f in (woken, woken_with_file, closes, killed, takes_turn)}
     promises.each_case(y, [(name, cases[name]) for name in promises.names_of(argv) or cases])
 
 
