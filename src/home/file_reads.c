@@ -200,7 +200,7 @@ static int lend_old(struct deputy *d, int fd, bool single)
 	int r;
 
 	if (!single && s->host_knows >= HOST_KNOWS_ROOM)
-		waiters = waiters_find(s->pid, NULL);
+		waiters = waiters_find(s->pid);
 	if (!single && !sharers_none(s, fd, false, &waiters))
 		return 0;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);

@@ -84,7 +84,7 @@ static bool others_have_end(const struct shepherd *s, const struct stat *pipe, m
 
 bool pipe_end_is_own(struct shepherd *s, int fd, const struct stat *pipe, mode_t end, struct waiters *ret)
 {
-	*ret = waiters_find(s->pid, end == S_IWUSR ? pipe : NULL);
+	*ret = waiters_find(s->pid);
 	return files_nobody_else_has(s, fd, ret) && !others_have_end(s, pipe, end, ret);
 }
 

@@ -6,7 +6,6 @@
  * Must not: stop or trace any of them.
  */
 #include "waiters.h"
-#include "pipe_ends.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,10 +14,12 @@
 #include <sys/param.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "../base/clock.h"
 #include "../base/file.h"
 
+#define STAGES_MOST 16
 #define LOOK_NS (10 * NSEC_PER_MSEC) /* a look takes some 30 us for each */
 
 /* The file names a call only while the task is off the processor: proc_pid_syscall(5). */
@@ -36,9 +37,9 @@ static bool is_in_wait(pid_t pid)
 	       (nr == SYS_waitid && !(fourth & WNOHANG));
 }
 
-static uint64_t number_behind(const char *status, const char *key)
+static uint64_t number_behind(const char *text, const char *key)
 {
-	const char *at = strstr(status, key);
+	const char *at = strstr(text, key);
 
 	return at ? strtoull(at + strlen(key), NULL, 10) : 0;
 }
@@ -54,32 +55,50 @@ static uint64_t switches_of(pid_t pid)
 	       number_behind(status, "\nnonvoluntary_ctxt_switches:");
 }
 
-/* The end of another child would wake it. That does no harm if the child reads what the guest writes, as after
- * `exec > >(tee log)`. */
-static bool has_only_child(pid_t pid, pid_t child, const struct stat *written)
+/* 0: it is no pipe. */
+static uint64_t pipe_at(pid_t pid, int fd)
 {
-	char path[60], text[200], *at = text;
-	bool has = false;
+	char path[40], link[40] = "";
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", pid, pid);
-	if (file_read_small(path, text, sizeof(text)) < 0 || strlen(text) + 1 == sizeof(text))
-		return false;
-	for (pid_t one; (one = (pid_t)strtol(at, &at, 10)) > 0;) {
-		if (one != child && (!written || pipe_has_end(one, written, S_IRUSR) <= 0))
-			return false;
-		has |= one == child;
-	}
-	return has;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", pid, fd);
+	return readlink(path, link, sizeof(link) - 1) > 0 && !strncmp(link, "pipe:[", 6) ? number_behind(link, "[") : 0;
 }
 
-struct waiters waiters_find(pid_t pid, const struct stat *written)
+/* The end of another child may be what it waits for. But a shell waits for all stages of a pipeline, and for its
+ * command rather than for the child of `exec > >(tee log)`. */
+static bool has_one_job(pid_t pid)
+{
+	uint64_t in[STAGES_MOST], out[STAGES_MOST];
+	char path[60], text[12 * STAGES_MOST], *at = text;
+	unsigned n = 0, fed = 0;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", pid, pid);
+	if (file_read_small(path, text, sizeof(text)) < 0)
+		return false;
+	for (pid_t child; (child = (pid_t)strtol(at, &at, 10)) > 0; n++) {
+		if (n == STAGES_MOST)
+			return false;
+		in[n] = pipe_at(child, STDIN_FILENO);
+		out[n] = pipe_at(child, STDOUT_FILENO);
+	}
+	for (unsigned i = 0; i < n; i++) {
+		bool has_writer = false;
+
+		for (unsigned k = 0; k < n; k++)
+			has_writer |= k != i && in[i] && in[i] == out[k];
+		fed += has_writer;
+	}
+	return fed + 1 == n;
+}
+
+struct waiters waiters_find(pid_t pid)
 {
 	struct waiters all = {0};
 	struct proc_stat st;
 
 	for (; all.found < ARRAY_SIZE(all.v) && proc_read_stat(pid, &st) == 0; all.found++, pid = st.ppid) {
 		all.v[all.found] = (struct waiter){st.ppid, switches_of(st.ppid)};
-		if (!all.v[all.found].switches || !has_only_child(st.ppid, pid, written))
+		if (!all.v[all.found].switches || !has_one_job(st.ppid))
 			break;
 	}
 	return all;

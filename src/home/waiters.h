@@ -5,7 +5,6 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/stat.h>
 #include <sys/types.h>
 
 /* Zeros: there are none. */
@@ -19,8 +18,7 @@ struct waiters {
 	uint64_t looked_ns;
 };
 
-/* From the parent of `pid` upwards. written: the pipe that the guest is to write, or NULL. */
-struct waiters waiters_find(pid_t pid, const struct stat *written);
+struct waiters waiters_find(pid_t pid); /* from its parent upwards */
 /* That process has the guest's pipe or file. True: it is one of them, and must sleep on. `all` may be NULL. */
 bool waiters_excuse(struct waiters *all, pid_t pid);
 bool waiters_sleep(struct waiters *all); /* none has run since they were found, as of 10 ms ago */

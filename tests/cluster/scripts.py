@@ -41,9 +41,12 @@ CASES = {
     'bash': Case('bash', '"$@"; cat', True, True),
     'nested': Case('bash', f'timeout --foreground 600 "$1" -c "{RUN}" sh -c \'"$@"; :\' - "$@"; cat', True, True),
     'waited-for': Case('sh', 'exec 3<&0; "$@" <&3 3<&- & wait; cat', True, True),
-    'logged': Case('bash', 'exec > >(exec cat); "$@"; cat', False, True),
+    'logged': Case('bash', 'exec > >(exec cat); "$@"; cat', True, True),
+    'first-stage': Case('sh', '"$@" | cat | cat; cat', True, True),
+    'last-stage': Case('bash', 'cat | { "$@"; cat; }', True, True),
     # These shells could go on at any moment.
     'other-child': Case('sh', 'sleep 600 </dev/null >/dev/null & "$@"; kill $!; cat', False, False),
+    'other-pipeline': Case('sh', 'sleep 600 | sleep 600 >/dev/null & "$@"; pkill -P $$ sleep; cat', False, False),
     'no-wait': Case('sh', 'exec 3<&0; mkfifo end; "$@" <&3 3<&- 4>end & read -r x <end; wait; cat', False, False),
     'file': Case('sh', '"$@"; cat', True, True, True),
     'file-no-wait': Case('sh', 'exec 3<&0; mkfifo end; "$@" <&3 3<&- 4>end & read -r x <end; wait; cat', False, False, True),
