@@ -144,9 +144,9 @@ PROGRAMS = {
     'cut to a terminal': (['cut', '-d ', '-f3-6', 'go', 'short'], None),
     'gawk from a pipe': (['gawk', '{n += NF} END {print n}', 'go', '-'], None),
     'cut from a pipe into a pipe': (['cut', '-d ', '-f3-6', 'go', '-'], None),
-    'cut in a script, from its standard input': (['sh', '-c', 'read x <go; cut -d" " -f3 <text; echo done'], 1.1),
-    'cut in a script, from a pipe into a pipe': (['sh', '-c', 'read x <go; cut -d" " -f3-6; echo done'], None),
-    'python3 in a script, logging into a pipe': (['sh', '-c', 'read x <go; python3 -c "$0"; echo done', CONSOLE.replace("'go'", "'short'")], None),
+    'cut in a script, from its standard input': (['sh', '-c', 'cut -d" " -f3 go - <text; echo done'], 1.1),
+    'cut in a script, from a pipe into a pipe': (['sh', '-c', 'cut -d" " -f3-6 go -; echo done'], None),
+    'python3 in a script, logging into a pipe': (['sh', '-c', 'python3 -c "$0"; echo done', CONSOLE], None),
     'python3 with a thread, from a pipe into a pipe': (['python3', '-c', THREADED], None),
     'bash: while read from a pipe': (['bash', '-c', 'read x <go; n=0; while read a b; do n=$((n + 1)); done; echo $n'], None),
     'while read': (['sh', '-c', 'read x <go; n=0; while read a b; do n=$((n + 1)); done <short; echo $n'], 1.1),
@@ -194,12 +194,14 @@ def fill(directory, mib, copies=60):
     os.mkfifo(f'{directory}/go')
 
 
-def wait_until_open(p: subprocess.Popen[bytes], path: str) -> None:
+def wait_until_open(p: subprocess.Popen[bytes], path: str) -> int:
+    """Returns who has opened it: the process, or the child of a script."""
     deadline = time.monotonic() + 60
     while p.poll() is None and time.monotonic() < deadline:
-        with contextlib.suppress(FileNotFoundError):
-            if any(os.path.samefile(link, path) for link in os.scandir(f'/proc/{p.pid}/fd')):
-                return
+        with contextlib.suppress(FileNotFoundError), open(f'/proc/{p.pid}/task/{p.pid}/children') as children:
+            for pid in [p.pid, *map(int, children.read().split())]:
+                if any(os.path.samefile(link, path) for link in os.scandir(f'/proc/{pid}/fd')):
+                    return pid
         time.sleep(0.005)
     raise measure.Failed(f'{p.args!r} does not open {path}')
 
@@ -237,9 +239,9 @@ def once(yard, directory, name, host, direct=False):
             out.close()
         ended = os.pidfd_open(p.pid)  # wait() with a time limit looks only now and then
         try:
-            wait_until_open(p, go.name)
+            pid = wait_until_open(p, go.name)
             if host:
-                error, _, _, _, text = yard.move(p.pid, host)
+                error, _, _, _, text = yard.move(pid, host)
                 if error:
                     raise measure.Failed(f'{argv[0]}: {text}')
             begun = time.monotonic()
