@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A program in a script shares its pipes and its input with the shell, and with whatever has started that. They use
- * none of them while they wait for it. So the guest may have one for itself until one of them wakes. Promise: only a
- * signal, or the stop or the end of the guest, can give a waiter something to do with it; in doubt a process is none.
+ * none of them while they wait for it. So the guest may have one for itself until one of them wakes.
+ * Promise: a shell among them goes on only for a signal, or when the guest stops or ends; in doubt a process is none.
  * Must not: stop or trace any of them.
  */
 #include "waiters.h"
@@ -20,7 +20,7 @@
 #include "../base/file.h"
 
 #define STAGES_MOST 16
-#define LOOK_NS (10 * NSEC_PER_MSEC) /* a look takes some 30 us for each */
+#define LOOK_NS (10 * NSEC_PER_MSEC) /* a look reads two files of /proc for each */
 
 /* The file names a call only while the task is off the processor: proc_pid_syscall(5). */
 static bool is_in_wait(pid_t pid)

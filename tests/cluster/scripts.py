@@ -18,7 +18,7 @@ from yard import Yard  # noqa: E402
 LINES = 900000
 ROW = 1000
 GUEST = '''
-import os, sys
+import ctypes, os, sys
 def relay(n): return sum(os.write(1, os.read(0, 8)) for _ in range(n))
 def spin():
     while True: pass
@@ -61,7 +61,7 @@ class InScript(asked.Asked):
 
     def __init__(self, y: Yard, case: Case) -> None:
         line = f'source=$1 script=$2; shift 2; "$1" -c "$source" {">in; <in" if case.from_file else "|"} "$0" -c "$script" - "$@" | cat >out'
-        super().__init__(y, ['/bin/sh', '-c', line, case.shell, SOURCE, case.script, sys.executable, '-IS', '-c', GUEST], 'home')
+        super().__init__(y, ['/bin/sh', '-c', line, case.shell, SOURCE, case.script, '/usr/bin/python3', '-IS', '-c', GUEST], 'home', user=4321)
         self.pid = self('os.getpid()')
         promises.wait_until('it moves', lambda: y.move(self.pid, 'h1')[0] == 0, 60, y.pump)
 
@@ -134,6 +134,15 @@ def killed(y: Yard) -> None:
         g.at_end()
 
 
+def crashes(y: Yard) -> None:
+    """Right after a read."""
+    for from_file in False, True:
+        with InScript(y, QUIET._replace(from_file=from_file)) as g:
+            g.until_ahead()
+            g.begin(f'relay({ROW}), ctypes.string_at(8)')
+            g.at_end()
+
+
 def takes_turn(y: Yard) -> None:
     """The shell is woken, and reads on. The guest goes on behind that."""
     with InScript(y, TAKES_TURN) as g:
@@ -148,7 +157,7 @@ def takes_turn(y: Yard) -> None:
 def run(argv: list[str]) -> None:
     y = promises.start_yard()
     cases = {name: lambda case=case: in_script(y, case) for name, case in CASES.items()}
-    cases |= {f.__name__.replace('_', '-'): lambda f=f: f(y) for f in (woken, woken_with_file, closes, killed, takes_turn)}
+    cases |= {f.__name__.replace('_', '-'): lambda f=f: f(y) for f in (woken, woken_with_file, closes, killed, crashes, takes_turn)}
     promises.each_case(y, [(name, cases[name]) for name in promises.names_of(argv) or cases])
 
 
