@@ -78,7 +78,7 @@ int file_shared(struct agent *a, const uint8_t *body, size_t n)
 	if (!f) /* it was refused */
 		return r;
 	f->shared = true;
-	return f->written || !positions_tell_soon(a) ? -EPROTO : 0;
+	return f->written ? -EPROTO : 0;
 }
 
 /* The window closes, so the guest's next read sets the timer again. */

@@ -273,7 +273,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	return r < 0 ? r : 1;
 }
 
-int pipe_pages(struct agent *a, const uint8_t *body, size_t n)
+int pipe_pages_ignored(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_pipe_pages m;
 

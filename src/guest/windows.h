@@ -25,7 +25,7 @@ struct window_offer {
 	size_t room;
 	int64_t position; /* of the call's descriptor, or WINDOW_UNPLACED */
 	bool pipe; /* one of its descriptors is of a pipe or a terminal */
-	const int *fds; /* besides that of the call. Of two with the same lowest bits, one is left out */
+	const int *fds; /* of two with the same lowest bits one is left out, but never that of the call */
 	size_t fds_n;
 };
 

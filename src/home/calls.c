@@ -524,8 +524,7 @@ int call_finish(struct deputy *d, int64_t ret)
 			return call_rerun(d);
 		}
 	}
-	/* Signals that a stop has come before, maybe just now, wait for SIGCONT. So must the guest, with this answer.
-	 */
+	/* A stop may have come just now. Signals then wait for SIGCONT, so HALT goes before the reply. */
 	r = d->t.group_stop ? jobctl_tell(s) : 0;
 	buf_clear(&d->answer);
 	/* Also of an interrupted call: select() leaves there what is left of its time. */

@@ -224,15 +224,22 @@ int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t po
 	return r < 0 ? r : shepherd_send(s);
 }
 
+/* False also if that cannot be found out. */
+static bool is_where_told(const struct shepherd *s, const struct shepherd_file *f)
+{
+	_cleanup_close_ int same = lent_same_file(s, f->fd);
+
+	return same >= 0 && lseek(same, 0, SEEK_CUR) == (off_t)f->told;
+}
+
 int files_check_shared(struct shepherd *s)
 {
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < s->files->n; i++) {
 		struct shepherd_file *f = &s->files->v[i];
-		_cleanup_close_ int same = f->waiters.n && !f->recalled_ns ? lent_same_file(s, f->fd) : -1;
 
-		if (same >= 0 && lseek(same, 0, SEEK_CUR) != (off_t)f->told)
+		if (f->waiters.n && !f->recalled_ns && !is_where_told(s, f))
 			r = lent_recall(s, f);
 	}
 	return r;

@@ -21,8 +21,8 @@ struct shepherd_file {
 	int own; /* ours, with the lease; -1: given up, or a direct file. A written one's is the guest's own */
 	uint64_t recalled_ns; /* 0: it has not been */
 	uint64_t bytes; /* written since the room was looked at */
-	struct waiters waiters; /* that share the position of one that is read; then: */
-	uint64_t told; /* the position, as the host knows that we have it */
+	struct waiters waiters; /* that share the position of one that is read */
+	uint64_t told; /* with waiters: the position that the host told last, or began at */
 };
 
 /* Calls that read or write by a descriptor, one after the other. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Writing ahead into pipes. The guest is the only writer that is awake (waiters.c), so the room that a pipe has stays
- * free until it is used. The host answers writes that fit (PIPE_ROOM), and all others are calls of the deputy. Promise:
- * a write that was answered never has to wait, so signals, stops and moves need not know of it. Must not: keep the pipe
- * open for longer than a row of writes, as its reader waits for the end.
+ * free until it is used. The host answers writes that fit (PIPE_ROOM), and all others are calls of the deputy.
+ * Promise: a write that was answered never has to wait, so signals, stops and moves need not know of it.
+ * Must not: keep the pipe open for longer than a row of writes, as its reader waits for the end.
  *
  * A reader that has gone meanwhile might as well have gone without reading. The host then gets no more room, and the
  * deputy's next write gets SIGPIPE or EPIPE.

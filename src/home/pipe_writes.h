@@ -13,8 +13,8 @@ struct shepherd_pipe {
 	enum {
 		PIPE_NONE,
 		PIPE_TOLD, /* the host knows of its room, or will with the next REPLY */
-		PIPE_WRITTEN, /* since then */
-		PIPE_OPEN, /* and more may follow at once: `own` and `used` are valid */
+		PIPE_WRITTEN, /* the host has used room, and is due to hear how much is left */
+		PIPE_OPEN, /* the same, and more may follow at once: `own` and `used` are valid */
 	} state;
 	unsigned terminal; /* its device; 0: it is a pipe */
 	ino_t ino; /* of a pipe, which may have several descriptors */
