@@ -20,6 +20,7 @@
 #include "memory.h"
 #include "served.h"
 #include "start.h"
+#include "threads.h"
 #include "twins.h"
 #include "young.h"
 #include "family.h"
@@ -210,6 +211,18 @@ static void request_for_maker(struct agent *a, uint64_t addr)
 		(void)agent_send(maker);
 }
 
+/* Several children may have the memory of a maker that has ended. The agent of each knows only its own guest's files,
+ * and ends with that. So the fault of another is made again, until that one's agent reads it. */
+static bool passes_fault(struct agent *a, const struct uffd_msg *msg)
+{
+	struct uffdio_range page = {msg->arg.pagefault.address & ~(IMAGE_PAGE - 1), IMAGE_PAGE};
+
+	if (!a->family->shares || thread_of_tid(a, msg->arg.pagefault.feat.ptid))
+		return false;
+	(void)ioctl(a->uffd, UFFDIO_WAKE, &page);
+	return true;
+}
+
 void agent_on_fault(void *arg, int fd, uint32_t events)
 {
 	struct agent *a = arg;
@@ -221,6 +234,8 @@ void agent_on_fault(void *arg, int fd, uint32_t events)
 			a->family->forked_uffd = (int)msg.arg.fork.ufd;
 		if (msg.event != UFFD_EVENT_PAGEFAULT || agent_map_pending(a, msg.arg.pagefault.address))
 			continue;
+		if (passes_fault(a, &msg))
+			return;
 		if (agent_request_pages(a, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1)) < 0)
 			(void)!agent_bring_home(a, NULL, REASON_GUEST_FAULT, 0,
 						"a page of a file could not be fetched");
@@ -233,7 +248,7 @@ static int watch_faults(struct agent *a)
 	return a->uffd < 0 || loop_add_fd(a->loop, a->uffd, EPOLLIN, agent_on_fault, a) ? 0 : -ENOMEM;
 }
 
-/* The memory is its child's alone from now on; what was asked for last, nobody may have answered. */
+/* The memory is its children's from now on; what was asked for last, nobody may have answered. */
 static void on_maker_end(void *arg, int fd, uint32_t events)
 {
 	struct agent *a = arg;

@@ -178,17 +178,13 @@ int fork_young(struct agent *a, const uint8_t *body, size_t n)
 	return 0;
 }
 
-bool fork_cancel(struct agent *a, int64_t pid)
+void fork_cancel(struct agent *a, int64_t pid)
 {
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct guest_fork *f = &a->threads[i]->fork;
 
-		if (f->active && f->young && f->pid == pid) {
-			f->gone = true;
-			return true;
-		}
+		f->gone |= f->active && f->young && f->pid == pid;
 	}
-	return false;
 }
 
 /* The kernel waits with the fork until somebody has taken its news off the descriptor. */

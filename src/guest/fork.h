@@ -16,7 +16,7 @@ struct guest_fork {
 	uint64_t actions; /* actions_mark() when home was asked */
 	pid_t pid;
 	bool young; /* at first it has none: young.c */
-	bool gone; /* and it ends at home before it was made here */
+	bool gone; /* and it has ended at home before it was made here */
 	uint64_t mask; /* its blocked signals, then */
 	uint64_t mig, link_id;
 	uint8_t psk[64];
@@ -29,7 +29,7 @@ void fork_not_made(struct guest_thread *g); /* home has not made it */
 int fork_told(struct agent *a, const uint8_t *body, size_t n); /* FORKED */
 /* Home has made the process: now the guest does the same. g may be gone afterwards. */
 int fork_made(struct guest_thread *g, pid_t pid);
-bool fork_cancel(struct agent *a, int64_t pid); /* a young one is not to be made; false: no such birth is due */
+void fork_cancel(struct agent *a, int64_t pid); /* a young one has ended at home, whose birth here may still be due */
 int fork_young(struct agent *a, const uint8_t *body, size_t n); /* YOUNG */
 /* The young process stands: it gets an agent of its own. Returns in the old one only. -errno */
 int fork_give_agent(struct guest_young *y, const struct user_regs_struct *regs);

@@ -253,8 +253,9 @@ static int seize_child(struct agent *a, struct err *e)
 /* Before Linux 6.7 nothing tells which fetched pages were written: they count as written, which only costs bytes. */
 static int uffd_api(struct agent *a, struct err *e)
 {
+	const uint64_t family = UFFD_FEATURE_EVENT_FORK | UFFD_FEATURE_THREAD_ID;
 	/* The last for root of a container, whom forks are not told of. */
-	const uint64_t features[] = {AGENT_TRACK | UFFD_FEATURE_EVENT_FORK, UFFD_FEATURE_EVENT_FORK, 0};
+	const uint64_t features[] = {AGENT_TRACK | family, family, 0};
 	size_t i = fault_point(FAULT_GUEST_TRACK) < 0;
 	int r = -1;
 

@@ -239,8 +239,7 @@ int thread_made(struct guest_thread *g, int64_t tid)
 
 	if (tid <= 1 || tid > INT32_MAX)
 		return -EPROTO;
-	/* While a child has our memory, its faults and another child's birth would come through one descriptor. */
-	if (g->a->birth || (g->fork.active && g->a->family->held)) {
+	if (g->a->birth) {
 		g->phase = THREAD_DUE;
 		g->child = (pid_t)tid;
 		return 0;

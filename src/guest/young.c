@@ -255,13 +255,8 @@ int young_wanted(struct agent *a, const uint8_t *body, size_t n)
 	struct guest_young *y;
 	int r = wire_young_wanted_decode(&m, body, n);
 
-	if (r < 0)
-		return r;
-	/* Its maker has ended at home. The birth might wait for ever for another thread's child of vfork(). */
-	if (fork_cancel(a, m.pid))
-		return say_fork_end(a, m.pid, -ESRCH);
-	y = find_at_home(a, m.pid);
-	return y ? ask_to_grow(y) : 0;
+	y = r == 0 ? find_at_home(a, m.pid) : NULL;
+	return y ? ask_to_grow(y) : r;
 }
 
 static void on_daemon_time(void *arg)
@@ -373,7 +368,7 @@ int young_gone(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
-	(void)fork_cancel(a, m.pid);
+	fork_cancel(a, m.pid);
 	y = find_at_home(a, m.pid);
 	if (!y)
 		return 0;

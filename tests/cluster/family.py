@@ -403,33 +403,16 @@ def maker_killed_in_birth(y):
         assert got == (-9, b'child\n'), got
 
 
-def maker_killed_before_birth(y):
-    """The birth on the host waits for a child of another thread, which keeps their memory."""
-    text = """
-import ctypes
-c, actions = ctypes.CDLL(None), ctypes.create_string_buffer(200)
-for name in b'begun', b'never':
-    os.mkfifo(name), c.posix_spawn_file_actions_addopen(actions, 0, name, os.O_RDONLY, 0)
-pause()
-threading.Thread(target=c.posix_spawn, args=(None, b'/bin/true', actions, None, (ctypes.c_char_p * 2)(b'true'), None)).start()
-os.open('begun', os.O_WRONLY)
-child(lambda: 0)
-"""
-    p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + text], boundaries=True)
-    try:
-        assert promises.at_pause(y, p) == p.pid and y.move(p.pid, 'h1')[0] == 0, 'it is not moved'
-        p.go(p.pid)
-        promises.wait_until('it has two children', lambda: len(p.descendants()) == 3, 60, y.pump)
-        with open(f'/proc/{p.pid}/task/{p.pid}/children') as f:
-            child = int(f.read())
-        borrower, = set(p.descendants()) - {p.pid, child}
-        promises.wait_until('the second stands', lambda: 'State:\tt' in promises.state(child), 60, y.pump)
+def maker_killed_in_failed_birth(y):
+    """The same, and the host cannot make the child. Nobody is left to make it at home."""
+    y.send('fault agent guest-fork:1:error')
+    with in_handover(y, 1, 'pause()\nend(child(lambda: say("child")))', point='shep-fork') as (p, child, own):
+        y.send('fault agent -')
         os.kill(p.pid, signal.SIGKILL)
+        os.kill(own, signal.SIGCONT)
         ends_soon(y, child)
-        assert promises.lives(borrower), 'the other child has ended, too'
-        os.kill(borrower, signal.SIGKILL)
-    finally:
-        p.close()
+        got = p.finish(y.pump)
+        assert got == (-9, b''), got
 
 
 def births_locked(y):
@@ -454,7 +437,7 @@ def run(argv):
     cases = {name: lambda name=name: one(y, name) for name in CASES}
     cases |= {'ordered-in-handover': lambda: ordered_in_handover(y), 'stopped-in-handover': lambda: stopped_in_handover(y),
               'killed-in-handover': lambda: killed_in_handover(y), 'maker-killed-in-birth': lambda: maker_killed_in_birth(y),
-              'maker-killed-before-birth': lambda: maker_killed_before_birth(y), 'births-locked': lambda: births_locked(y)}
+              'maker-killed-in-failed-birth': lambda: maker_killed_in_failed_birth(y), 'births-locked': lambda: births_locked(y)}
     promises.each_case(y, [(name, cases[name]) for name in promises.names_of(argv) or cases])
 
 
