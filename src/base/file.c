@@ -246,6 +246,22 @@ int proc_read_status_text(pid_t pid, char **ret)
 	return r == -ENOENT ? -ESRCH : r;
 }
 
+FILE *proc_open_children(pid_t pid, pid_t tid)
+{
+	char path[60];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", pid, tid);
+	return fopen(path, "re");
+}
+
+/* Only the space behind a number shows that it is whole. */
+pid_t proc_next_child(FILE *children)
+{
+	pid_t pid;
+
+	return children && fscanf(children, "%d", &pid) == 1 && getc(children) == ' ' ? pid : 0;
+}
+
 int proc_read_status(pid_t pid, const char *key, char *ret, size_t cap)
 {
 	_cleanup_free_ char *text = NULL;

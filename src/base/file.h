@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <sys/types.h>
 #include "cleanup.h"
 
@@ -49,6 +50,9 @@ int proc_read_thread_stat(pid_t pid, pid_t tid, struct proc_stat *ret) _must_che
 int proc_read_status_text(pid_t pid, char **ret) _must_check_;
 /* The value of one line of /proc/PID/status, which may be a thread's; cut to cap. -ESRCH, -ENOENT: no such line. */
 int proc_read_status(pid_t pid, const char *key, char *ret, size_t cap) _must_check_;
+/* The children of one thread, for proc_next_child(); the caller closes it. NULL: the thread is gone. */
+FILE *proc_open_children(pid_t pid, pid_t tid) _must_check_;
+pid_t proc_next_child(FILE *children); /* 0: there is no further one, or children is NULL */
 /* Calls that read and write, and their bytes, of all its threads since it began: /proc/PID/io, which the kernel shows
  * only to who might trace it. -ESRCH when gone, -EACCES. */
 struct proc_io {

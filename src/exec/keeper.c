@@ -28,7 +28,6 @@
 #include "far.h"
 #include "fresh.h"
 
-#define CHILDREN_BYTES 65536
 #define KILL_NS (5 * NSEC_PER_SEC) /* for what cannot be killed at once, or not at all */
 
 struct life {
@@ -71,15 +70,12 @@ static bool is_broker(pid_t pid)
 /* Signals each child of this process that is not in the list, nor a broker. True: there is one. */
 static bool signal_children(int signo, const pid_t *but, size_t n_but)
 {
-	char path[64], text[CHILDREN_BYTES], *p = text;
-	pid_t self = getpid(), pid;
+	_cleanup_fclose_ FILE *children = proc_open_children(getpid(), getpid());
+	pid_t pid;
 	bool some = false;
 	size_t i;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", self, self);
-	if (file_read_small(path, text, sizeof(text)) <= 0)
-		return false;
-	while ((pid = (pid_t)strtol(p, &p, 10)) > 0) {
+	while ((pid = proc_next_child(children))) {
 		for (i = 0; i < n_but && but[i] != pid; i++)
 			;
 		if (i < n_but || is_broker(pid))

@@ -42,7 +42,6 @@
 #define SA_RESTORER_ 0x04000000U
 #define KERNEL_SIGSET_BYTES 8
 #define AHEAD_MOST 8 /* signals for a thread that it has not answered by a call or a fault */
-#define CHILDREN_TEXT_MAX (1U << 20)
 #define COME_NS (2 * NSEC_PER_MSEC) /* for a signal that was seen waiting */
 /* Signals that come faster than they get to the host and back leave a program no time of its own: home they take
  * microseconds. So many within such a time, which take most of it, bring it home. */
@@ -164,14 +163,10 @@ static int reset_action(struct deputy *d, int sig, struct sigframe_action action
 
 static bool is_child_of(const struct deputy *d, pid_t child)
 {
-	_cleanup_free_ char *list = NULL;
-	char path[60], *at;
+	_cleanup_fclose_ FILE *children = proc_open_children(d->s->pid, d->t.pid);
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", d->s->pid, d->t.pid);
-	if (file_read_all(path, CHILDREN_TEXT_MAX, &list, NULL) < 0)
-		return false;
-	for (at = list; *at >= '0' && *at <= '9'; at += *at == ' ') {
-		if (strtol(at, &at, 10) == child)
+	for (pid_t pid; (pid = proc_next_child(children));) {
+		if (pid == child)
 			return true;
 	}
 	return false;

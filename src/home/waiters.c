@@ -68,14 +68,11 @@ static uint64_t pipe_at(pid_t pid, int fd)
  * command rather than for the child of `exec > >(tee log)`. */
 static bool has_one_job(pid_t pid)
 {
+	_cleanup_fclose_ FILE *children = proc_open_children(pid, pid);
 	uint64_t in[STAGES_MOST], out[STAGES_MOST];
-	char path[60], text[12 * STAGES_MOST], *at = text;
 	unsigned n = 0, fed = 0;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", pid, pid);
-	if (file_read_small(path, text, sizeof(text)) < 0)
-		return false;
-	for (pid_t child; (child = (pid_t)strtol(at, &at, 10)) > 0; n++) {
+	for (pid_t child; (child = proc_next_child(children)); n++) {
 		if (n == STAGES_MOST)
 			return false;
 		in[n] = pipe_at(child, STDIN_FILENO);

@@ -10,21 +10,19 @@
 #include "base/cleanup.h"
 #include "base/file.h"
 
-#define CHILDREN_BYTES 65536
-
 /* It runs already, and may have forked. A fork is over before the move, or its child begins in the new group. */
-static int move_with_children(const char *procs, long pid)
+static int move_with_children(const char *procs, pid_t pid)
 {
-	_cleanup_free_ char *children = NULL;
-	char text[64], *at;
+	_cleanup_fclose_ FILE *children = NULL;
+	char text[16];
 	int r;
 
-	(void)snprintf(text, sizeof(text), "%ld", pid);
+	(void)snprintf(text, sizeof(text), "%d", pid);
 	r = file_write(procs, text, strlen(text));
-	(void)snprintf(text, sizeof(text), "/proc/%ld/task/%ld/children", pid, pid);
-	if (r < 0 || file_read_all(text, CHILDREN_BYTES, &children, NULL) < 0)
+	if (r < 0)
 		return r;
-	for (at = children; (pid = strtol(at, &at, 10)) > 0;)
+	children = proc_open_children(pid, pid);
+	while ((pid = proc_next_child(children)))
 		(void)move_with_children(procs, pid); /* it may have ended */
 	return 0;
 }

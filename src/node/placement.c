@@ -45,7 +45,7 @@
 #define AGAIN_MAX 4 /* times that one is sent again; then the policy has to */
 #define EXPECTED_NS NSEC_PER_SEC /* after a move, the host counts a process whatever it does, at least so long */
 #define WATCHED_NS (NSEC_PER_SEC / 2) /* at twice that age it has been in a sample */
-#define CHILDREN_TEXT 512 /* of more children the sampler tells */
+#define CHILDREN_MOST 64 /* of more children the sampler tells */
 
 static void begin_try(void *arg);
 static void begin_children(struct tracked *t);
@@ -258,16 +258,15 @@ static void begin_afresh(struct tracked *t)
 	start_uncounted(t);
 }
 
-/* Their numbers, each with a space behind it. False: it has none. */
-static bool read_children(struct tracked *t, char text[static CHILDREN_TEXT])
+static size_t read_children(struct tracked *t, pid_t ret[static CHILDREN_MOST])
 {
-	char path[48];
-	bool any;
+	_cleanup_fclose_ FILE *children = proc_open_children(t->pid, t->pid);
+	size_t n = 0;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", t->pid, t->pid);
-	any = file_read_small(path, text, CHILDREN_TEXT) > 0;
-	t->placement.look.parent |= any;
-	return any;
+	while (n < CHILDREN_MOST && (ret[n] = proc_next_child(children)))
+		n++;
+	t->placement.look.parent |= n > 0;
+	return n;
 }
 
 enum stage { BEGIN_GOES, BEGIN_STAYS, BEGIN_LATER /* look again soon */, BEGIN_RARELY /* or a little later */ };
@@ -302,11 +301,11 @@ static enum stage stage_of_named(struct tracked *t, const struct proc_stat *st)
 {
 	struct placement_look *look = &t->placement.look;
 	unsigned tries = look->tries + 1; /* also of one that gives itself another command line all the time */
-	char text[CHILDREN_TEXT];
+	pid_t children[CHILDREN_MOST];
 
 	if (tracked_look(t, run_time(t->pid) / 1000 + t->away_cpu_us))
 		begin_afresh(t);
-	(void)read_children(t, text);
+	(void)read_children(t, children);
 	look->tries = tries;
 	if (look->tries >= UNDER_WAY_TRIES)
 		return BEGIN_GOES;
@@ -438,14 +437,12 @@ void placement_child(struct tracked *t)
 /* What it has begun, and waits for. */
 static void begin_children(struct tracked *t)
 {
-	char text[CHILDREN_TEXT], *at = text, *end;
-	struct tracked *child;
-	pid_t pid;
+	pid_t children[CHILDREN_MOST];
+	size_t n = read_children(t, children);
 
-	if (!read_children(t, text))
-		return;
-	for (; (pid = (pid_t)strtol(at, &end, 10)) > 0 && *end == ' '; at = end) {
-		child = tracked_find(t->node, pid) ? NULL : family_child(t, pid);
+	for (size_t i = 0; i < n; i++) {
+		struct tracked *child = tracked_find(t->node, children[i]) ? NULL : family_child(t, children[i]);
+
 		if (child)
 			placement_child(child);
 	}

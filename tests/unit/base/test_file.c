@@ -107,6 +107,28 @@ static void directories_are_made_with_their_parents(void **state)
 	assert_true(file_mkdir_p(at("f/g"), 0700) < 0);
 }
 
+/* So many that the kernel's list takes more than one read. */
+static void children_are_listed_whole(void **state)
+{
+	pid_t made[1500];
+	FILE *children;
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_SIZE(made); i++) {
+		made[i] = fork();
+		if (made[i] == 0)
+			_exit(0);
+	}
+	children = proc_open_children(getpid(), getpid());
+	for (size_t i = 0; i < ARRAY_SIZE(made); i++)
+		assert_int_equal(proc_next_child(children), made[i]);
+	assert_int_equal(proc_next_child(children), 0);
+	assert_int_equal(fclose(children), 0);
+	for (size_t i = 0; i < ARRAY_SIZE(made); i++)
+		assert_int_equal(waitpid(made[i], NULL, 0), made[i]);
+	assert_int_equal(proc_next_child(proc_open_children(made[0], made[0])), 0);
+}
+
 static void own_stat_is_right(void **state)
 {
 	struct proc_stat a, b;
@@ -241,6 +263,7 @@ int main(int argc, char **argv)
 	    cmocka_unit_test_setup_teardown(files_are_written_and_read_whole, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_write_that_fails_leaves_the_old_content, setup, teardown),
 	    cmocka_unit_test_setup_teardown(directories_are_made_with_their_parents, setup, teardown),
+	    cmocka_unit_test(children_are_listed_whole),
 	    cmocka_unit_test(own_stat_is_right),
 	    cmocka_unit_test(what_reads_and_writes_is_counted),
 	    cmocka_unit_test(who_wants_a_cpu_is_counted),
