@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * See state.h. The table `files` has every file; an inode's number says which one it is of which node or process, so
+ * See state.h. state_files.c has every file; an inode's number says which one it is of which node or process, so
  * that nothing needs to be remembered of what the kernel knows.
  */
 #include "state.h"
+#include "state_files.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <math.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,22 +16,10 @@
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../wire/reasons.h"
-#include "ask.h"
 
-#define ASK_SECONDS 5
-#define WHY_SECONDS 15 /* somebody may have to look at the process first */
-#define MOVE_SECONDS 70 /* the daemon itself gives up after 60 */
 #define WORD_MAX 80 /* what may be written */
 
-enum kind { ROOT, NODES, PROCESSES, SELF, NODE, PROCESS }; /* NODES, PROCESSES and SELF stand in the root */
 static const char *const tops[] = {[NODES] = "nodes", [PROCESSES] = "processes", [SELF] = "self"};
-
-/* What an inode is: file 0 is the directory of the node or process, else 1 + its row in `files`. */
-struct place {
-	enum kind kind;
-	uint32_t which; /* index in state.nodes, or pid */
-	unsigned file;
-};
 
 static fuse_ino_t ino_of(enum kind kind, uint32_t which, unsigned file)
 {
@@ -46,160 +33,11 @@ static struct place place_of(fuse_ino_t ino)
 	return (struct place){(enum kind)(ino >> 56), (uint32_t)(ino >> 8), ino & 0xff};
 }
 
-/* A file that was opened, or is about to be. */
-struct text {
-	struct state *state;
-	struct place place;
-	fuse_req_t req; /* that waits for the daemon */
-	struct fuse_file_info fi;
-	struct ask *ask;
-	struct loop_watch *interrupted;
-	size_t written; /* bytes of the request that waits */
-	uid_t uid;
-	uint64_t start;
-	struct buf content;
-};
-
-/* ---- what the files say ----------------------------------------------------------------------------------------- */
-
-static void say(struct text *t, const char *fmt, ...) _printf_(2, 3);
-static void say(struct text *t, const char *fmt, ...)
+static const struct state_file *file_of(struct place p)
 {
-	char line[ERR_TEXT_MAX + 2];
-	va_list ap;
-	int n;
+	const struct state_file *f = state_file_at(p.file);
 
-	va_start(ap, fmt);
-	n = vsnprintf(line, sizeof(line) - 1, fmt, ap);
-	va_end(ap);
-	n = n < (int)sizeof(line) - 2 ? n : (int)sizeof(line) - 2;
-	for (int i = 0; i < n; i++) /* one line, whatever others have put into a name */
-		line[i] = (unsigned char)line[i] < ' ' || line[i] == 127 ? '?' : line[i];
-	line[n] = '\n';
-	(void)!buf_append(&t->content, line, (size_t)n + 1);
-}
-
-static const char *word_in(const json_t *o, const char *name)
-{
-	const char *s = json_string_value(json_object_get(o, name));
-
-	return s ? s : "";
-}
-
-static void say_word(struct text *t, const json_t *o, const char *field)
-{
-	say(t, "%s", word_in(o, field));
-}
-
-static void say_bytes_of(struct text *t, const json_t *o, const char *field)
-{
-	say(t, "%" JSON_INTEGER_FORMAT, json_integer_value(json_object_get(o, field)));
-}
-
-static void say_rate(struct text *t, const json_t *o, const char *field)
-{
-	say(t, "%.2f", json_number_value(json_object_get(o, field)));
-}
-
-static void say_calls(struct text *t, const json_t *o, const char *field)
-{
-	json_int_t sum = 0;
-	const json_t *c;
-	size_t i;
-
-	json_array_foreach(json_object_get(o, field), i, c)
-	{
-		sum += json_integer_value(json_object_get(c, "forwarded"));
-		sum += json_integer_value(json_object_get(c, "brought_home"));
-	}
-	say(t, "%" JSON_INTEGER_FORMAT, sum);
-}
-
-static struct state_refused *refused(struct state *s, uid_t uid, pid_t pid, uint64_t start)
-{
-	for (size_t i = 0; i < STATE_REFUSED_MAX; i++) {
-		struct state_refused *r = &s->refused[i];
-
-		if (r->sentence[0] && r->uid == uid && r->pid == pid && r->start == start)
-			return r;
-	}
-	return NULL;
-}
-
-static void say_why(struct text *t, const json_t *o, const char *field)
-{
-	const struct state_refused *r = refused(t->state, t->uid, (pid_t)t->place.which, t->start);
-	const json_t *list = json_object_get(o, field), *reason;
-	size_t i;
-
-	if (r)
-		say(t, "%s", r->sentence);
-	else if (!json_array_size(list))
-		say(t, "nothing keeps it on %s", word_in(o, "node"));
-	else
-		json_array_foreach(list, i, reason) say(t, "%s", word_in(reason, "sentence"));
-}
-
-static void say_lock(struct text *t, const json_t *o, const char *field)
-{
-	const json_t *p;
-	size_t i;
-
-	json_array_foreach(json_object_get(o, field), i, p)
-	{
-		if (json_integer_value(json_object_get(p, "pid")) == t->place.which &&
-		    strcmp(word_in(p, "state"), "guest") != 0) {
-			say(t, "%d", json_is_true(json_object_get(p, "pinned")));
-			return;
-		}
-	}
-	say(t, "0");
-}
-
-/* What is written to `lock` and `goto`: the parameters of the method, NULL: that cannot be written there. */
-static json_t *want_lock(const struct text *t, const char *word)
-{
-	if (strcmp(word, "0") != 0 && strcmp(word, "1") != 0)
-		return NULL;
-	return json_pack("{s:I, s:I, s:b}", "pid", (json_int_t)t->place.which, "start", (json_int_t)t->start, "pinned",
-			 *word == '1');
-}
-
-static json_t *want_goto(const struct text *t, const char *word)
-{
-	return json_pack("{s:I, s:I, s:s}", "pid", (json_int_t)t->place.which, "start", (json_int_t)t->start, "to",
-			 word);
-}
-
-static const struct file {
-	enum kind kind;
-	const char *name;
-	mode_t mode;
-	const char *method; /* that is asked when it is opened for reading; NULL: it has nothing to read */
-	unsigned seconds;
-	void (*say)(struct text *t, const json_t *reply, const char *field);
-	const char *field;
-	const char *order; /* the method for what is written */
-	json_t *(*want)(const struct text *t, const char *word);
-	unsigned order_seconds;
-} files[] = {
-    {NODE, "state", 0444, "Nodes", ASK_SECONDS, say_word, "state"},
-    {NODE, "load", 0444, "Nodes", ASK_SECONDS, say_rate, "load"},
-    {NODE, "cpus", 0444, "Nodes", ASK_SECONDS, say_rate, "cpus"},
-    {NODE, "speed", 0444, "Nodes", ASK_SECONDS, say_bytes_of, "speed"},
-    {NODE, "memory", 0444, "Nodes", ASK_SECONDS, say_bytes_of, "memory"},
-    {NODE, "free", 0444, "Nodes", ASK_SECONDS, say_bytes_of, "free"},
-    {NODE, "guests", 0444, "Nodes", ASK_SECONDS, say_bytes_of, "guests"},
-    {PROCESS, "where", 0444, "Where", ASK_SECONDS, say_word, "node"},
-    {PROCESS, "why", 0444, "Why", WHY_SECONDS, say_why, "reasons"},
-    {PROCESS, "calls", 0444, "Why", WHY_SECONDS, say_calls, "calls"},
-    {PROCESS, "lock", 0644, "Processes", ASK_SECONDS, say_lock, "processes", "Pin", want_lock, ASK_SECONDS},
-    {PROCESS, "goto", 0200, NULL, 0, NULL, NULL, "Migrate", want_goto, MOVE_SECONDS},
-};
-
-static const struct file *file_of(struct place p)
-{
-	return p.file && p.file <= ARRAY_SIZE(files) && files[p.file - 1].kind == p.kind ? &files[p.file - 1] : NULL;
+	return f && f->kind == p.kind ? f : NULL;
 }
 
 /* ---- errors ----------------------------------------------------------------------------------------------------- */
@@ -236,7 +74,7 @@ static bool is_dir(struct place p)
 static int attributes(const struct state *s, fuse_ino_t ino, struct stat *ret)
 {
 	struct place p = place_of(ino);
-	const struct file *f = file_of(p);
+	const struct state_file *f = file_of(p);
 	struct proc_stat ps;
 	uid_t uids[4];
 	gid_t gids[4];
@@ -385,6 +223,7 @@ static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct state *s = fuse_req_userdata(req);
 	struct place p = place_of(parent);
+	const struct state_file *f;
 	struct text *t;
 	char *end;
 	long pid;
@@ -396,9 +235,9 @@ static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 			return;
 		}
 	}
-	for (unsigned i = 0; p.kind >= NODE && i < ARRAY_SIZE(files); i++) {
-		if (files[i].kind == p.kind && !strcmp(files[i].name, name)) {
-			reply_entry(req, s, ino_of(p.kind, p.which, i + 1));
+	for (unsigned i = 1; (f = state_file_at(i)); i++) {
+		if (f->kind == p.kind && !strcmp(f->name, name)) {
+			reply_entry(req, s, ino_of(p.kind, p.which, i));
 			return;
 		}
 	}
@@ -433,7 +272,7 @@ static void get_attributes(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info
 /* A shell's `>` sets the length to 0 first; nothing else of them can be set. */
 static void set_attributes(fuse_req_t req, fuse_ino_t ino, struct stat *st, int what, struct fuse_file_info *fi)
 {
-	const struct file *f = file_of(place_of(ino));
+	const struct state_file *f = file_of(place_of(ino));
 
 	if (f && f->order && !(what & ~(FUSE_SET_ATTR_SIZE | FUSE_SET_ATTR_MTIME | FUSE_SET_ATTR_MTIME_NOW)))
 		get_attributes(req, ino, fi);
@@ -510,6 +349,7 @@ static void listed(void *arg, const json_t *reply, const struct err *e)
 static void open_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct text *t = text_new(fuse_req_userdata(req), ino);
+	const struct state_file *f;
 	int error;
 
 	if (!t) {
@@ -529,9 +369,9 @@ static void open_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	}
 	for (unsigned i = NODES; t->place.kind == ROOT && i <= SELF; i++)
 		add_name(t, req, tops[i], ino_of(i, 0, 0));
-	for (unsigned i = 0; i < ARRAY_SIZE(files); i++)
-		if (files[i].kind == t->place.kind)
-			add_name(t, req, files[i].name, ino_of(t->place.kind, t->place.which, i + 1));
+	for (unsigned i = 1; (f = state_file_at(i)); i++)
+		if (f->kind == t->place.kind)
+			add_name(t, req, f->name, ino_of(t->place.kind, t->place.which, i));
 	opened_dir(t, req);
 }
 
@@ -547,7 +387,7 @@ static void told(void *arg, const json_t *reply, const struct err *e)
 {
 	struct text *t = arg;
 	fuse_req_t req = waited(t);
-	const struct file *f = file_of(t->place);
+	const struct state_file *f = file_of(t->place);
 	const json_t *o = reply && t->place.kind == NODE ? node_named(reply, t->state->nodes[t->place.which]) : reply;
 
 	if (!o) {
@@ -561,7 +401,7 @@ static void told(void *arg, const json_t *reply, const struct err *e)
 
 static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-	const struct file *f = file_of(place_of(ino));
+	const struct state_file *f = file_of(place_of(ino));
 	bool reads = (fi->flags & O_ACCMODE) != O_WRONLY, writes = (fi->flags & O_ACCMODE) != O_RDONLY;
 	json_t *params = NULL;
 	struct text *t;
@@ -581,7 +421,7 @@ static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		open_text(t, req);
 		return;
 	}
-	if (f->kind == PROCESS && f->say != say_lock)
+	if (f->by_pid)
 		params = json_pack("{s:I}", "pid", (json_int_t)t->place.which);
 	error = ask_for(t, req, f->method, params, f->seconds, told);
 	if (error) {
@@ -618,22 +458,6 @@ static void read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, str
 			     end > (size_t)off ? end - (size_t)off : 0);
 }
 
-static void remember(struct text *t, const struct err *e)
-{
-	struct state *s = t->state;
-	struct state_refused *r = refused(s, t->uid, (pid_t)t->place.which, t->start);
-
-	if (!e->code) {
-		if (r)
-			r->sentence[0] = '\0';
-		return;
-	}
-	if (!r)
-		r = &s->refused[s->next_refused++ % STATE_REFUSED_MAX];
-	*r = (struct state_refused){.uid = t->uid, .pid = (pid_t)t->place.which, .start = t->start};
-	memcpy(r->sentence, e->text, sizeof(r->sentence));
-}
-
 static void done(void *arg, const json_t *reply, const struct err *e)
 {
 	struct text *t = arg;
@@ -643,8 +467,7 @@ static void done(void *arg, const json_t *reply, const struct err *e)
 	static const struct err none;
 
 	t->written = 0;
-	if (file_of(t->place)->want == want_goto)
-		remember(t, there ? &none : e);
+	state_note_outcome(t, there ? &none : e);
 	(void)(e->code && !there ? fuse_reply_err(req, errno_of(e)) : fuse_reply_write(req, n));
 }
 
@@ -652,7 +475,7 @@ static void write_text(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t
 		       struct fuse_file_info *fi)
 {
 	struct text *t = (struct text *)(uintptr_t)fi->fh; // NOLINT(performance-no-int-to-ptr)
-	const struct file *f = file_of(t->place);
+	const struct state_file *f = file_of(t->place);
 	char word[WORD_MAX];
 	json_t *params = NULL;
 	size_t n = size;
