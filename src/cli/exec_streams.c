@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * godwit exec while the command runs: streams, signals, terminal.
- * Promise: nothing is read from a terminal before the command has begun; each signal reaches the command as it reached
- * this process, alone or with its group; the terminal is left as it was found. Must not: make a descriptor of the
- * caller non-blocking, which others may have open, too.
+ * godwit exec while the command runs: its streams, and what the broker says.
+ * Promise: nothing is read from a terminal before the command has begun. Must not: make a descriptor of the caller
+ * non-blocking, which others may have open, too.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -13,7 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -26,7 +24,7 @@
 #include "client.h"
 #include "exec.h"
 #include "exec/exec.h"
-#include "exec/input.h"
+#include "exec_carry.h"
 #include "reason.h"
 
 #define OPEN_SECONDS 10
@@ -34,42 +32,7 @@
 #define STALLED_MS 200 /* for so long a reader may hold up the end of a command that was told to end */
 #define SMALL 4096 /* what a pipe takes whole when poll(2) says that there is room */
 
-static const int caught[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM, SIGTSTP, SIGCONT, SIGWINCH};
-
-struct caught_signal {
-	int signo;
-	bool group;
-};
-
-static int signal_pipe[2] = {-1, -1};
-
-struct outlet {
-	struct buf waiting;
-	uint32_t written; /* and not told yet */
-	bool closed; /* nobody reads it here */
-	bool ended; /* nobody writes it there */
-	int error; /* errno, if it is closed for another reason than its reader's end */
-};
-
-struct carrying {
-	struct exec_session *s;
-	struct outlet out[3];
-	struct input in;
-	bool wanted; /* standard input is sent, also before the command has begun */
-	bool begun; /* the command, in this attempt */
-	bool raw;
-	bool silent; /* nothing is heard from the node, and the broker waits for it */
-	bool ended; /* the command has, and its result is known */
-	bool unsent; /* some of its own output is still to come */
-	bool over; /* nothing more comes */
-	int typed; /* the signal for which the last key stands, or 0 */
-	enum exec_result result;
-	uint64_t used;
-	uint64_t stalled_ns; /* when a reader that keeps us from ending took its last bytes; 0: none does */
-};
-
-/* ---- what the caller has
- * --------------------------------------------------------------------------------------------- */
+/* ---- what the caller has ----------------------------------------------------------------------------------------- */
 
 static bool is_null(int fd)
 {
@@ -108,153 +71,7 @@ void exec_look(struct exec_session *s, bool no_stdin, bool no_tty)
 			s->tty |= (uint8_t)(1 << i);
 }
 
-/* ---- signals
- * ---------------------------------------------------------------------------------------------------------- */
-
-static void on_signal(int signo, siginfo_t *info, void *context)
-{
-	/* What the kernel sends, the terminal has sent to the whole process group. */
-	struct caught_signal c = {.signo = signo, .group = info->si_code > 0};
-	int saved = errno;
-
-	(void)context;
-	/* So does the keeper of a client outside of the cluster. */
-	c.group |= info->si_code == SI_QUEUE && info->si_value.sival_int == EXEC_SIGNAL_GROUP;
-	(void)!write(signal_pipe[1], &c, sizeof(c));
-	errno = saved;
-}
-
-static void catch_signals(const struct exec_session *s)
-{
-	struct sigaction sa = {.sa_sigaction = on_signal, .sa_flags = SA_SIGINFO};
-
-	(void)signal(SIGPIPE, SIG_IGN);
-	for (size_t i = 0; i < ARRAY_SIZE(caught); i++)
-		if (!(s->ignored >> (caught[i] - 1) & 1))
-			(void)sigaction(caught[i], &sa, NULL);
-}
-
-static void release_signals(const struct exec_session *s)
-{
-	for (size_t i = 0; i < ARRAY_SIZE(caught); i++)
-		if (!(s->ignored >> (caught[i] - 1) & 1))
-			(void)signal(caught[i], SIG_DFL);
-	if (!(s->ignored >> (SIGPIPE - 1) & 1))
-		(void)signal(SIGPIPE, SIG_DFL);
-}
-
-/* ---- the terminal
- * ------------------------------------------------------------------------------------------------------ */
-
-static bool in_foreground(void)
-{
-	return tcgetpgrp(0) == getpgrp();
-}
-
-/* Keys go to the command's terminal as they are; that one makes lines and signals of them. */
-static void terminal_raw(struct carrying *c)
-{
-	struct termios t = c->s->termios;
-
-	if (c->raw || c->silent || !(c->s->tty & 1) || !in_foreground())
-		return;
-	cfmakeraw(&t);
-	c->raw = tcsetattr(0, TCSADRAIN, &t) == 0;
-}
-
-static void terminal_restore(struct carrying *c)
-{
-	if (c->raw)
-		(void)tcsetattr(0, TCSADRAIN, &c->s->termios);
-	c->raw = false;
-}
-
-static void say_signal(struct carrying *c, int signo, bool group)
-{
-	struct wire_exec_signal m = {.signo = signo, .group = group};
-
-	(void)!wire_exec_signal_encode(&m, &c->s->f.out);
-}
-
-static void say_winsize(struct carrying *c)
-{
-	struct wire_exec_winsize m = {.rows = 0};
-	struct winsize w;
-
-	if (!(c->s->tty & 1) || ioctl(0, TIOCGWINSZ, &w) < 0)
-		return;
-	m.rows = w.ws_row;
-	m.cols = w.ws_col;
-	(void)!wire_exec_winsize_encode(&m, &c->s->f.out);
-}
-
-static int signal_of_key(const struct carrying *c, uint8_t key)
-{
-	const struct termios *t = &c->s->termios;
-
-	if (!c->raw || !(t->c_lflag & ISIG) || key == _POSIX_VDISABLE)
-		return 0;
-	return key == t->c_cc[VINTR] ? SIGINT : key == t->c_cc[VQUIT] ? SIGQUIT : key == t->c_cc[VSUSP] ? SIGTSTP : 0;
-}
-
-/* The terminal there has made a signal of a key. This one would have sent it to our whole group: to a script, too.
- * ours: what it is to do here. */
-static void pass_on_typed(struct carrying *c, int signo, sighandler_t ours)
-{
-	struct sigaction action = {.sa_handler = ours}, old;
-
-	if (signo != c->typed || sigaction(signo, &action, &old) < 0)
-		return;
-	c->typed = 0;
-	(void)kill(0, signo);
-	(void)sigaction(signo, &old, NULL);
-}
-
-/* Once, and together with a script: its shell may continue the group at once. SIGTSTP stops no orphaned group. */
-static void stop_self(struct carrying *c)
-{
-	sigset_t set, mask;
-
-	(void)sigemptyset(&set);
-	(void)sigaddset(&set, SIGCONT);
-	(void)sigprocmask(SIG_BLOCK, &set, &mask);
-	pass_on_typed(c, SIGTSTP, SIG_DFL);
-	if (sigpending(&set) < 0 || !sigismember(&set, SIGCONT))
-		(void)raise(SIGSTOP);
-	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
-}
-
-/* The command stands still: so do we, that the shell sees it. */
-static void stop_too(struct carrying *c)
-{
-	if (frames_flush(&c->s->f) < 0)
-		return;
-	terminal_restore(c);
-	stop_self(c);
-	terminal_raw(c);
-	say_winsize(c);
-	say_signal(c, SIGCONT, true);
-}
-
-static void on_caught(struct carrying *c)
-{
-	struct caught_signal k;
-
-	while (read(signal_pipe[0], &k, sizeof(k)) == sizeof(k)) {
-		if (k.signo == SIGWINCH) {
-			say_winsize(c);
-		} else if (k.signo == SIGCONT) {
-			terminal_raw(c);
-			say_signal(c, k.signo, true);
-		} else {
-			c->s->interrupted = exec_asks_for_end(k.signo) ? k.signo : c->s->interrupted;
-			say_signal(c, k.signo, k.group);
-		}
-	}
-}
-
-/* ---- streams
- * ------------------------------------------------------------------------------------------------------------ */
+/* ---- streams ----------------------------------------------------------------------------------------------------- */
 
 static ssize_t write_some(int fd, const void *p, size_t n)
 {
@@ -293,7 +110,7 @@ static void read_input(struct carrying *c)
 		say_eof(c, 0);
 		return;
 	}
-	c->typed = signal_of_key(c, bytes[n - 1]);
+	c->typed = exec_signal_of_key(c, bytes[n - 1]);
 	m.data = (struct wire_bytes){bytes, (size_t)n};
 	(void)!wire_exec_data_encode(&m, &c->s->f.out);
 }
@@ -333,8 +150,7 @@ static void write_output(struct carrying *c, int fd)
 	(void)!wire_exec_window_encode(&m, &c->s->f.out);
 }
 
-/* ---- messages
- * ------------------------------------------------------------------------------------------------------------ */
+/* ---- messages ---------------------------------------------------------------------------------------------------- */
 
 static void over(struct carrying *c, enum exec_result result)
 {
@@ -426,12 +242,12 @@ static void begun(struct carrying *c)
 	if (c->begun)
 		return;
 	c->begun = c->s->started = true;
-	catch_signals(c->s); /* an earlier one ends this process, which ends the command */
+	exec_catch_signals(c->s); /* an earlier one ends this process, which ends the command */
 	want_input(c);
 	if (c->s->given.words)
 		input_count(&c->in);
-	terminal_raw(c);
-	say_winsize(c); /* it may have changed meanwhile */
+	exec_terminal_raw(c);
+	exec_say_winsize(c); /* it may have changed meanwhile */
 }
 
 static int on_data(struct carrying *c, const struct wire_exec_data *m)
@@ -483,8 +299,8 @@ static void on_silence(struct carrying *c, bool silent)
 	if (silent == c->silent || !c->s->started)
 		return;
 	if (silent) {
-		release_signals(c->s);
-		terminal_restore(c);
+		exec_release_signals(c->s);
+		exec_terminal_restore(c);
 	}
 	if (isatty(2))
 		(void)fprintf(stderr,
@@ -495,9 +311,9 @@ static void on_silence(struct carrying *c, bool silent)
 	c->silent = silent;
 	if (silent)
 		return;
-	catch_signals(c->s);
-	terminal_raw(c);
-	say_winsize(c);
+	exec_catch_signals(c->s);
+	exec_terminal_raw(c);
+	exec_say_winsize(c);
 }
 
 static void ended(struct carrying *c, const struct wire_exec_exit *m)
@@ -531,7 +347,7 @@ static int frame(struct carrying *c, const struct wire_header *h, const uint8_t 
 		ON(EXEC_STARTED, exec_started, begun(c))
 		ON(EXEC_ERROR, exec_error, over(c, on_error(&m, c->s, e)))
 		ON(EXEC_EXIT, exec_exit, ended(c, &m))
-		ON(EXEC_STOPPED, exec_stopped, stop_too(c))
+		ON(EXEC_STOPPED, exec_stopped, exec_stop_too(c))
 		ON(EXEC_DATA, exec_data, return on_data(c, &m))
 		ON(EXEC_WINDOW, exec_window, on_window(c, &m, e))
 		ON(EXEC_EOF, exec_eof, on_eof(c, m.fd))
@@ -572,8 +388,7 @@ static void on_broker(struct carrying *c, struct err *e)
 		lost(c, e);
 }
 
-/* ---- the loop
- * -------------------------------------------------------------------------------------------------------------- */
+/* ---- the loop ---------------------------------------------------------------------------------------------------- */
 
 enum { P_SIGNALS, P_BROKER, P_IN, P_OUT, P_ERR, P__MAX };
 
@@ -584,14 +399,14 @@ static bool has_output(const struct carrying *c)
 
 static int wanted(struct carrying *c, struct pollfd p[P__MAX])
 {
-	bool terminal = c->in.open && isatty(0), mine = !terminal || in_foreground();
+	bool terminal = c->in.open && isatty(0), mine = !terminal || exec_in_foreground();
 	int i;
 
 	if (mine)
-		terminal_raw(c);
+		exec_terminal_raw(c);
 	for (i = 0; i < P__MAX; i++)
 		p[i] = (struct pollfd){.fd = -1};
-	p[P_SIGNALS] = (struct pollfd){.fd = signal_pipe[0], .events = POLLIN};
+	p[P_SIGNALS] = (struct pollfd){.fd = exec_caught_fd(), .events = POLLIN};
 	if (!c->over)
 		p[P_BROKER] = (struct pollfd){.fd = c->s->f.fd,
 					      .events = (short)(POLLIN | (c->s->f.out.len ? POLLOUT : 0))};
@@ -628,7 +443,7 @@ static bool step(struct carrying *c, struct err *e)
 	if (r < 0)
 		return true; /* EINTR: the pipe tells */
 	if (p[P_SIGNALS].revents)
-		on_caught(c);
+		exec_pass_on_caught(c);
 	if (p[P_BROKER].revents & (POLLIN | POLLHUP | POLLERR))
 		on_broker(c, e);
 	if (p[P_IN].fd >= 0 && (p[P_IN].revents || c->in.more) && !c->over)
@@ -688,7 +503,7 @@ enum exec_result exec_carry(struct exec_session *s, struct err *e)
 	struct carrying c = {.s = s, .result = EXEC_LOST};
 	int i;
 
-	if (signal_pipe[0] < 0 && pipe2(signal_pipe, O_CLOEXEC | O_NONBLOCK) < 0) {
+	if (exec_caught_fd() < 0) {
 		(void)err_set(e, -errno, "no pipe: %s", strerror(errno));
 		return EXEC_NOT_BEGUN;
 	}
@@ -702,12 +517,12 @@ enum exec_result exec_carry(struct exec_session *s, struct err *e)
 	if (c.result == EXEC_DONE && input_end(&c.in, c.used, e) < 0)
 		c.result = EXEC_LOST;
 	input_release(&c.in);
-	terminal_restore(&c);
+	exec_terminal_restore(&c);
 	if (c.out[1].error)
 		tell_unwritten(s, c.out[1].error);
 	if (c.result == EXEC_DONE && WIFSIGNALED(s->status))
-		pass_on_typed(&c, WTERMSIG(s->status), SIG_IGN);
-	release_signals(s);
+		exec_pass_on_typed(&c, WTERMSIG(s->status), SIG_IGN);
+	exec_release_signals(s);
 	for (i = 1; i < 3; i++)
 		buf_release(&c.out[i].waiting);
 	return c.result;

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Signals and the terminal of godwit exec, while the command runs.
+ * Promise: each signal reaches the command as it reached this process, alone or with its group; the terminal is left as
+ * it was found. Must not: read or write the command's streams.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+#include "exec/exec.h"
+#include "exec_carry.h"
+
+static const int caught[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM, SIGTSTP, SIGCONT, SIGWINCH};
+
+struct caught_signal {
+	int signo;
+	bool group;
+};
+
+static int signal_pipe[2] = {-1, -1};
+
+int exec_caught_fd(void)
+{
+	return signal_pipe[0] < 0 && pipe2(signal_pipe, O_CLOEXEC | O_NONBLOCK) < 0 ? -1 : signal_pipe[0];
+}
+
+static void on_signal(int signo, siginfo_t *info, void *context)
+{
+	/* What the kernel sends, the terminal has sent to the whole process group. */
+	struct caught_signal c = {.signo = signo, .group = info->si_code > 0};
+	int saved = errno;
+
+	(void)context;
+	/* So does the keeper of a client outside of the cluster. */
+	c.group |= info->si_code == SI_QUEUE && info->si_value.sival_int == EXEC_SIGNAL_GROUP;
+	(void)!write(signal_pipe[1], &c, sizeof(c));
+	errno = saved;
+}
+
+void exec_catch_signals(const struct exec_session *s)
+{
+	struct sigaction sa = {.sa_sigaction = on_signal, .sa_flags = SA_SIGINFO};
+
+	(void)signal(SIGPIPE, SIG_IGN);
+	for (size_t i = 0; i < ARRAY_SIZE(caught); i++)
+		if (!(s->ignored >> (caught[i] - 1) & 1))
+			(void)sigaction(caught[i], &sa, NULL);
+}
+
+void exec_release_signals(const struct exec_session *s)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(caught); i++)
+		if (!(s->ignored >> (caught[i] - 1) & 1))
+			(void)signal(caught[i], SIG_DFL);
+	if (!(s->ignored >> (SIGPIPE - 1) & 1))
+		(void)signal(SIGPIPE, SIG_DFL);
+}
+
+bool exec_in_foreground(void)
+{
+	return tcgetpgrp(0) == getpgrp();
+}
+
+void exec_terminal_raw(struct carrying *c)
+{
+	struct termios t = c->s->termios;
+
+	if (c->raw || c->silent || !(c->s->tty & 1) || !exec_in_foreground())
+		return;
+	cfmakeraw(&t);
+	c->raw = tcsetattr(0, TCSADRAIN, &t) == 0;
+}
+
+void exec_terminal_restore(struct carrying *c)
+{
+	if (c->raw)
+		(void)tcsetattr(0, TCSADRAIN, &c->s->termios);
+	c->raw = false;
+}
+
+static void say_signal(struct carrying *c, int signo, bool group)
+{
+	struct wire_exec_signal m = {.signo = signo, .group = group};
+
+	(void)!wire_exec_signal_encode(&m, &c->s->f.out);
+}
+
+void exec_say_winsize(struct carrying *c)
+{
+	struct wire_exec_winsize m = {.rows = 0};
+	struct winsize w;
+
+	if (!(c->s->tty & 1) || ioctl(0, TIOCGWINSZ, &w) < 0)
+		return;
+	m.rows = w.ws_row;
+	m.cols = w.ws_col;
+	(void)!wire_exec_winsize_encode(&m, &c->s->f.out);
+}
+
+int exec_signal_of_key(const struct carrying *c, uint8_t key)
+{
+	const struct termios *t = &c->s->termios;
+
+	if (!c->raw || !(t->c_lflag & ISIG) || key == _POSIX_VDISABLE)
+		return 0;
+	return key == t->c_cc[VINTR] ? SIGINT : key == t->c_cc[VQUIT] ? SIGQUIT : key == t->c_cc[VSUSP] ? SIGTSTP : 0;
+}
+
+void exec_pass_on_typed(struct carrying *c, int signo, sighandler_t ours)
+{
+	struct sigaction action = {.sa_handler = ours}, old;
+
+	if (signo != c->typed || sigaction(signo, &action, &old) < 0)
+		return;
+	c->typed = 0;
+	(void)kill(0, signo);
+	(void)sigaction(signo, &old, NULL);
+}
+
+/* Once, and together with a script: its shell may continue the group at once. SIGTSTP stops no orphaned group. */
+static void stop_self(struct carrying *c)
+{
+	sigset_t set, mask;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGCONT);
+	(void)sigprocmask(SIG_BLOCK, &set, &mask);
+	exec_pass_on_typed(c, SIGTSTP, SIG_DFL);
+	if (sigpending(&set) < 0 || !sigismember(&set, SIGCONT))
+		(void)raise(SIGSTOP);
+	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
+}
+
+void exec_stop_too(struct carrying *c)
+{
+	if (frames_flush(&c->s->f) < 0)
+		return;
+	exec_terminal_restore(c);
+	stop_self(c);
+	exec_terminal_raw(c);
+	exec_say_winsize(c);
+	say_signal(c, SIGCONT, true);
+}
+
+void exec_pass_on_caught(struct carrying *c)
+{
+	struct caught_signal k;
+
+	while (read(signal_pipe[0], &k, sizeof(k)) == sizeof(k)) {
+		if (k.signo == SIGWINCH) {
+			exec_say_winsize(c);
+		} else if (k.signo == SIGCONT) {
+			exec_terminal_raw(c);
+			say_signal(c, k.signo, true);
+		} else {
+			c->s->interrupted = exec_asks_for_end(k.signo) ? k.signo : c->s->interrupted;
+			say_signal(c, k.signo, k.group);
+		}
+	}
+}
