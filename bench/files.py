@@ -18,6 +18,7 @@ import tempfile
 import time
 
 import measure
+from crowd import crowd
 from yard import Yard
 
 PYTHON = '''
@@ -263,9 +264,10 @@ def once(yard, directory, name, host, direct=False):
 
 def bench():
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], mib=(1024, 'size of the file for sha256sum'), dir=('', 'where the files are'),
-                          programs=('', 'names, with semicolons between; none: all'), direct=(0, '1: the host opens the files itself'))
+                          programs=('', 'names, with semicolons between; none: all'), direct=(0, '1: the host opens the files itself'),
+                          crowd=(0, 'idle processes at home, with 40 descriptors each'))
     results = measure.Results(a.out)
-    with tempfile.TemporaryDirectory(dir=a.dir or None) as directory:
+    with tempfile.TemporaryDirectory(dir=a.dir or None) as directory, crowd(a.crowd, 40):
         fill(directory, a.mib)
         yard = Yard()
         yard.send('direct yes')

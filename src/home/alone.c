@@ -11,7 +11,7 @@
  */
 #include "alone.h"
 #include "deputy.h"
-#include "files.h"
+#include "sharers.h"
 #include "step.h"
 
 #include <dirent.h>
@@ -352,7 +352,7 @@ bool alone_is_written(const struct deputy *d)
 	while (i < ARRAY_SIZE(writes) && writes[i].nr != d->call.m.nr)
 		i++;
 	if (i == ARRAY_SIZE(writes))
-		return files_are_passed(d);
+		return sharers_call_passes(d);
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", d->s->pid, (int)d->call.m.args[writes[i].fd]);
 	return stat(path, &st) == 0 && alone_has_file(d->s, &st);
 }

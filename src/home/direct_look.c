@@ -5,6 +5,7 @@
  */
 #include "direct_table.h"
 #include "files.h"
+#include "sharers.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -142,5 +143,7 @@ bool direct_is_free(struct shepherd *s, int fd, struct direct_file *f)
 	if ((f->kind == DIRECT_LOOSE || f->kind == DIRECT_TEMPORARY) && may_be_mapped(s, &f->st))
 		return false;
 	/* Of an old temporary file another process may have a mapping and no descriptor. */
-	return direct_is_own(s, fd) || (f->kind != DIRECT_TEMPORARY && files_nobody_else_has(s, fd, NULL));
+	return direct_is_own(s, fd) ||
+	       (f->kind != DIRECT_TEMPORARY &&
+		sharers_find(s, (struct sharers_question){fd, .duplicates = true}) == SHARERS_NONE);
 }

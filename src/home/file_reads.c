@@ -201,7 +201,7 @@ static int lend_old(struct deputy *d, int fd, bool single)
 
 	if (!single && s->host_knows >= HOST_KNOWS_ROOM)
 		waiters = waiters_find(s->pid);
-	if (!single && !sharers_none(s, fd, false, &waiters))
+	if (!single && sharers_find(s, (struct sharers_question){fd, .but = &waiters}) != SHARERS_NONE)
 		return 0;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
 	n = file_read_small(path, text, sizeof(text));
@@ -252,7 +252,7 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 	mode_t type;
 	int r;
 
-	if ((!single && clock_mono_ns() < s->files->look_ns) || !lent_used_often(s, fd, &type))
+	if ((!single && !sharers_may_look(s)) || !lent_used_often(s, fd, &type))
 		return 0;
 	if (type == S_IFIFO)
 		pipe_reads_add(d, fd, got);

@@ -117,13 +117,12 @@ int writes_offer(struct deputy *d, int fd)
 /* A call that may share the descriptor, or change its flags, ends the loan. So one look is enough. */
 static void look_at_sharers(struct shepherd *s, struct shepherd_file *f)
 {
-	bool single = direct_is_single(s, f->fd);
+	enum sharers_answer others = SHARERS_SOME;
 
-	if (!single && clock_mono_ns() < s->files->look_ns)
-		return;
-	f->position = !(fcntl(f->own, F_GETFL) & O_APPEND) && (single || sharers_none(s, f->fd, false, NULL))
-			  ? POSITION_OWN
-			  : POSITION_SHARED;
+	if (!(fcntl(f->own, F_GETFL) & O_APPEND))
+		others = direct_is_single(s, f->fd) ? SHARERS_NONE : sharers_find(s, (struct sharers_question){f->fd});
+	if (others != SHARERS_LATER)
+		f->position = others == SHARERS_NONE ? POSITION_OWN : POSITION_SHARED;
 }
 
 int writes_tell_position(struct deputy *d)

@@ -223,7 +223,7 @@ int files_offer(struct deputy *d, int64_t ret)
 		files_broken(s);
 		direct_broken(s);
 	}
-	s->files->passed |= files_are_passed(d);
+	sharers_note_trip(d);
 	r = sets_id_bit(&d->call.m) ? files_recall_ahead(s) : recall_emptied(d);
 	if (r == 0)
 		r = files_check_shared(s);
@@ -284,7 +284,7 @@ void files_forget(struct shepherd *s)
 	long_call_forget(s);
 	free(s->files->v);
 	free(s->files->owed);
-	*s->files = (struct files){.kept = s->files->kept, .passed = s->files->passed};
+	*s->files = (struct files){.kept = s->files->kept, .sharers.passed = s->files->sharers.passed};
 }
 
 int files_allow(struct shepherd *s, bool allowed)

@@ -4,7 +4,6 @@
 #define GODWIT_HOME_FILES_H
 
 #include "shepherd.h"
-#include "waiters.h"
 
 #define FILE_SILENT_NS (FILE_TERM_NS + 2 * NSEC_PER_SEC) /* by then a silent host has stopped using a file */
 
@@ -17,9 +16,6 @@ void files_broken(struct shepherd *s); /* SIGIO: somebody wants to write one of 
 int files_allow(struct shepherd *s, bool allowed) _must_check_; /* [files] lend; false recalls all */
 bool files_are_lent(struct shepherd *s); /* that says so, and this machine and the host can do it */
 bool files_is_lent(const struct shepherd *s, int fd);
-/* No other process has the open file, `but` those, which may be NULL. False also if that is not known. */
-bool files_nobody_else_has(struct shepherd *s, int fd, struct waiters *but);
-bool files_are_passed(const struct deputy *d); /* may its call send descriptors in a message? */
 bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by some descriptor? */
 int files_look_at_room(struct shepherd *s) _must_check_; /* now and then; recalls go with what is sent next */
 int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */

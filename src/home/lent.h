@@ -8,6 +8,7 @@
 #include "files.h"
 #include "owed.h"
 #include "pipe_writes.h"
+#include "sharers.h"
 
 /* A file whose calls the host answers. */
 struct shepherd_file {
@@ -56,8 +57,7 @@ struct files {
 	struct pipe_reads *pipe_reads; /* NULL: it reads no pipe that suits */
 	bool loan_crossed; /* of that pipe, with another thread's call: the host's refusal is still to come */
 	struct long_call *long_call; /* that is under way; NULL: none */
-	bool passed; /* it has sent descriptors while it was away, which may not have been received yet */
-	uint64_t look_ns; /* not before then it is looked again who has a descriptor */
+	struct sharers sharers;
 };
 
 /* files.c */
@@ -93,8 +93,5 @@ int devices_offer(struct deputy *d, int fd) _must_check_; /* 1: it is offered */
 
 /* long_calls.c */
 void long_call_forget(struct shepherd *s);
-
-/* sharers.c */
-bool sharers_none(struct shepherd *s, int fd, bool duplicates, struct waiters *but);
 
 #endif

@@ -111,7 +111,8 @@ static bool suits_read(const struct long_call *c, struct stat *ret)
 static bool suits_call(struct shepherd *s, const struct long_call *c, int fd, struct stat *ret)
 {
 	return (c->is.writes ? suits_write(s, c, ret) : suits_read(c, ret)) &&
-	       (c->is.at || direct_is_own(s, fd) || sharers_none(s, fd, true, NULL));
+	       (c->is.at || direct_is_own(s, fd) ||
+		sharers_find(s, (struct sharers_question){fd, .duplicates = true, .urgent = true}) == SHARERS_NONE);
 }
 
 /* Takes its range of the file, and moves the position. False: the call is refused. */

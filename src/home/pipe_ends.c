@@ -12,15 +12,14 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "../base/clock.h"
 #include "../base/file.h"
 
-#define LOOK_NS (50 * NSEC_PER_MSEC)
 #define ORDINARY_PAGES 16 /* pipe(7); another size is a program's own choice */
 #define SPARE_PIPES 16 /* of PIPE_STREAM_BYTES: a quarter of what a user may have by default */
 
@@ -43,49 +42,42 @@ int pipe_open_end(const struct shepherd *s, int fd, int access)
 }
 
 /* The mode of a link tells how its descriptor is open: proc_pid_fd(5). */
+int pipe_is_end_at(int links, const char *number, const struct stat *pipe, mode_t end)
+{
+	char link[40] = "";
+	struct stat st;
+
+	if (readlinkat(links, number, link, sizeof(link) - 1) < 0)
+		return errno == ENOENT ? 0 : -errno;
+	if (strncmp(link, "pipe:[", 6) != 0 || strtoull(link + 6, NULL, 10) != pipe->st_ino)
+		return 0;
+	return fstatat(links, number, &st, AT_SYMLINK_NOFOLLOW) < 0 || (st.st_mode & end);
+}
+
 int pipe_has_end(pid_t pid, const struct stat *pipe, mode_t end)
 {
 	_cleanup_closedir_ DIR *dir = NULL;
-	char path[40], name[40];
 	struct dirent *e;
-	struct stat st;
+	char path[40];
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
-	(void)snprintf(name, sizeof(name), "pipe:[%llu]", (unsigned long long)pipe->st_ino);
 	dir = opendir(path);
 	if (!dir)
 		return -errno;
 	while ((e = readdir(dir))) {
-		char link[40] = "";
-
-		if (readlinkat(dirfd(dir), e->d_name, link, sizeof(link) - 1) > 0 && strcmp(link, name) == 0 &&
-		    (fstatat(dirfd(dir), e->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 || (st.st_mode & end)))
+		if (pipe_is_end_at(dirfd(dir), e->d_name, pipe, end) > 0)
 			return 1;
 	}
 	return 0;
 }
 
 /* The guest, or another process of its user, may have opened the pipe anew, as /dev/stdout. */
-static bool others_have_end(const struct shepherd *s, const struct stat *pipe, mode_t end, struct waiters *but)
-{
-	_cleanup_closedir_ DIR *proc = opendir("/proc");
-	uint64_t deadline = clock_mono_ns() + LOOK_NS;
-	struct dirent *e;
-
-	while (proc && (e = readdir(proc))) {
-		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
-
-		if (pid > 0 && pid != s->pid && pid != getpid() &&
-		    ((pipe_has_end(pid, pipe, end) > 0 && !waiters_excuse(but, pid)) || clock_mono_ns() > deadline))
-			return true;
-	}
-	return !proc;
-}
-
 bool pipe_end_is_own(struct shepherd *s, int fd, const struct stat *pipe, mode_t end, struct waiters *ret)
 {
+	const struct sharers_question q = {fd, .duplicates = true, .but = ret, .pipe = pipe, .end = end};
+
 	*ret = waiters_find(s->pid);
-	return files_nobody_else_has(s, fd, ret) && !others_have_end(s, pipe, end, ret);
+	return sharers_find(s, q) == SHARERS_NONE;
 }
 
 bool pipe_may_be_lent(const struct deputy *d, bool to_read)

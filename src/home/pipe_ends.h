@@ -15,7 +15,8 @@ bool pipe_is_unnamed(const struct shepherd *s, int fd); /* anybody may open one 
 int pipe_open_end(const struct shepherd *s, int fd, int access);
 /* end: S_IRUSR or S_IWUSR. 1, 0 or -errno. */
 int pipe_has_end(pid_t pid, const struct stat *pipe, mode_t end);
-/* True: only the guest and the waiters in *ret have this end. False also if that takes too long to find out. */
+int pipe_is_end_at(int links, const char *number, const struct stat *pipe, mode_t end); /* in an open /proc/PID/fd */
+/* True: only the guest and the waiters in *ret have this end. False also if that is not known. */
 bool pipe_end_is_own(struct shepherd *s, int fd, const struct stat *pipe, mode_t end, struct waiters *ret);
 /* The reply to this thread's call is next. May a pipe be lent with it? Only if no call has come since, and the other
  * threads are in none but waits. to_read: nor may they wait in the read() of a pipe, which might be the same. */

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Has another process got a file that the guest has open, and so its position?
- * Promise: in doubt it has; looking takes a small share of the time. Must not: stop any process for it.
+ * Has another process got a file that the guest has open, and so its position? The kernel does not tell, so we look at
+ * each descriptor of the node, for some 5 us. The guest's call waits meanwhile.
+ * Promise: in doubt it has. The first search is short. The next waits until the last is paid for: by trips that have
+ * cost as much, or by fifty times its time. Must not: stop any process for it.
  */
-#include "lent.h"
+#include "sharers.h"
 #include "deputy.h"
+#include "lent.h"
+#include "pipe_ends.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -15,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -22,11 +27,15 @@
 
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../base/log.h"
 
-#define LOOK_NS (50 * NSEC_PER_MSEC) /* for looking: in so long some 5000 descriptors are seen */
-#define LOOK_SHARE 50 /* 1/50 of a processor may be spent on it */
+#define FIRST_LOOK 5000 /* descriptors; the `.` and `..` of each process count, too */
+#define WHOLE_LOOK 200000
+#define LOOK_NS (2 * NSEC_PER_SEC) /* on a busy node; the link is taken for broken after six */
+#define LOOK_SHARE 50
+#define TRIP_NS (100 * NSEC_PER_USEC)
 
-bool files_are_passed(const struct deputy *d)
+bool sharers_call_passes(const struct deputy *d)
 {
 	struct msghdr m;
 
@@ -60,7 +69,7 @@ static bool may_be_on_their_way(const struct shepherd *s)
 	struct dirent *e;
 	char path[40];
 
-	if (s->files->passed)
+	if (s->files->sharers.passed)
 		return true;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo", s->pid);
 	dir = opendir(path);
@@ -79,46 +88,122 @@ static bool is_same(const struct shepherd *s, int fd, pid_t pid, long other)
 	return r == 0 ? pid != s->pid || other != fd : r < 0 && errno != EBADF && errno != ESRCH;
 }
 
-/* Of one process. Only its own user may list its `fd`; for `fdinfo` CAP_SYS_PTRACE is enough (Linux 5.14). */
-static bool process_has_it(struct shepherd *s, int fd, pid_t pid)
+struct search {
+	const struct shepherd *s;
+	struct sharers_question q;
+	int64_t left; /* descriptors; below 0 it has given up */
+	uint64_t deadline_ns;
+};
+
+static bool goes_on(struct search *x, int64_t descriptors)
 {
-	_cleanup_closedir_ DIR *dir = NULL;
-	struct dirent *e;
+	x->left -= descriptors;
+	return x->left >= 0 && clock_mono_ns() < x->deadline_ns;
+}
+
+static DIR *open_table(pid_t pid, const char *name)
+{
 	char path[40];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo", pid);
-	dir = opendir(path);
-	if (!dir)
-		return errno != ENOENT && errno != ESRCH;
-	while ((e = readdir(dir))) {
-		if (e->d_name[0] != '.' && is_same(s, fd, pid, strtol(e->d_name, NULL, 10)))
+	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
+	return opendir(path);
+}
+
+/* Only its own user may list the `fd` of a process; for `fdinfo` CAP_SYS_PTRACE is enough (Linux 5.14). init may be
+ * closed even to us, and reads no file of a program. True also if the search gives up. */
+static bool process_has_it(struct search *x, pid_t pid)
+{
+	_cleanup_closedir_ DIR *links = x->q.pipe ? open_table(pid, "fd") : NULL;
+	_cleanup_closedir_ DIR *numbers = links || pid == 1 ? NULL : open_table(pid, "fdinfo");
+	struct dirent *e;
+
+	if (!links && !numbers)
+		return pid != 1 && errno != ENOENT && errno != ESRCH;
+	while ((e = readdir(links ? links : numbers))) {
+		int has;
+
+		if (!goes_on(x, 1))
+			return true;
+		if (e->d_name[0] == '.')
+			continue;
+		has = links ? pipe_is_end_at(dirfd(links), e->d_name, x->q.pipe, x->q.end) : -EACCES;
+		if (has < 0 ? pid != 1 && is_same(x->s, x->q.fd, pid, strtol(e->d_name, NULL, 10)) : has)
 			return true;
 	}
 	return false;
 }
 
-/* Has no other descriptor got what is open at this one? Ours may, those of `but`, and with `duplicates` the process's
- * own. False also if that takes too long to find out. */
-bool sharers_none(struct shepherd *s, int fd, bool duplicates, struct waiters *but)
+static bool is_sharer(struct search *x, pid_t pid)
 {
-	_cleanup_closedir_ DIR *proc = opendir("/proc");
-	uint64_t begun = clock_mono_ns(), used = clock_cpu_ns();
-	struct dirent *e;
-	bool alone = proc && !may_be_on_their_way(s);
-
-	while (alone && (e = readdir(proc))) {
-		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
-
-		/* init may be closed even to us, and reads no file of a program. */
-		if (pid > 1 && pid != getpid() && !(duplicates && pid == s->pid))
-			alone = (!process_has_it(s, fd, pid) || waiters_excuse(but, pid)) &&
-				clock_mono_ns() - begun < LOOK_NS;
-	}
-	s->files->look_ns = clock_mono_ns() + (clock_cpu_ns() - used) * LOOK_SHARE;
-	return alone;
+	return pid > 0 && pid != getpid() && !(x->q.duplicates && pid == x->s->pid) && process_has_it(x, pid) &&
+	       !(goes_on(x, 0) && waiters_excuse(x->q.but, pid));
 }
 
-bool files_nobody_else_has(struct shepherd *s, int fd, struct waiters *but)
+/* Where it has ended: at a sharer, or as it has given up; 0: at the end. The likeliest ones come first. */
+static pid_t search_all(struct search *x, pid_t last)
 {
-	return clock_mono_ns() >= s->files->look_ns && sharers_none(s, fd, true, but);
+	_cleanup_closedir_ DIR *proc = opendir("/proc");
+	struct proc_stat st;
+	struct dirent *e;
+
+	if (!proc || proc_read_stat(x->s->pid, &st) < 0)
+		return x->s->pid;
+	if (is_sharer(x, last))
+		return last;
+	if (is_sharer(x, st.ppid))
+		return st.ppid;
+	while ((e = readdir(proc))) {
+		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
+
+		if (is_sharer(x, pid))
+			return pid;
+	}
+	return 0;
+}
+
+bool sharers_may_look(const struct shepherd *s)
+{
+	return clock_mono_ns() >= s->files->sharers.look_ns;
+}
+
+void sharers_note_trip(struct deputy *d)
+{
+	struct sharers *all = &d->s->files->sharers;
+
+	all->look_ns -= MIN(all->look_ns, TRIP_NS * LOOK_SHARE);
+	all->passed |= sharers_call_passes(d);
+}
+
+static enum sharers_answer give_up(struct shepherd *s, bool whole)
+{
+	s->files->sharers.crowd = whole ? CROWD_TOO_LARGE : CROWD_LARGE;
+	if (!whole)
+		return SHARERS_LATER;
+	log_info("process %d: more than %d descriptors are open on this node, so its pipes and old files cost a trip "
+		 "for each call",
+		 s->pid, WHOLE_LOOK);
+	return SHARERS_SOME;
+}
+
+enum sharers_answer sharers_find(struct shepherd *s, struct sharers_question q)
+{
+	struct sharers *all = &s->files->sharers;
+	bool whole = q.urgent || all->crowd == CROWD_LARGE;
+	struct search x = {s, q, whole ? WHOLE_LOOK : FIRST_LOOK, clock_mono_ns() + LOOK_NS};
+	uint64_t used;
+	pid_t found;
+
+	if (!q.urgent && !sharers_may_look(s))
+		return SHARERS_LATER;
+	if (all->crowd == CROWD_TOO_LARGE || may_be_on_their_way(s))
+		return SHARERS_SOME;
+	used = clock_cpu_ns();
+	found = search_all(&x, all->last);
+	all->look_ns = clock_mono_ns() + (clock_cpu_ns() - used) * LOOK_SHARE;
+	if (!found)
+		return SHARERS_NONE;
+	if (!goes_on(&x, 0))
+		return x.left < 0 ? give_up(s, whole) : SHARERS_LATER;
+	all->last = found;
+	return SHARERS_SOME;
 }

@@ -8,11 +8,13 @@ the next command of the script finds them as the guest has left them.
 import os
 import signal
 import sys
+import tempfile
 from typing import NamedTuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked  # noqa: E402
 import promises  # noqa: E402
+from crowd import crowd  # noqa: E402
 from yard import Yard  # noqa: E402
 
 LINES = 900000
@@ -53,6 +55,8 @@ CASES = {
 }
 WOKEN = Case('sh', 'exec 3<&0; mkfifo end; trap : USR1; "$@" <&3 3<&- 4<>end & wait; read -r x <end; wait; cat', True, True)
 TAKES_TURN = Case('sh', f'exec 3<&0; trap "head -c {8 * ROW}" USR1; "$@" <&3 3<&- & wait; wait; cat', True, True, True)
+# The shell waits for its only child. But an orphan has the same input and output.
+ORPHAN = Case('sh', 'exec 3<&0; mkfifo end; (cat end 4<&3 &); "$@" 3<&-; : >end; cat', False, False)
 QUIET = Case('sh', 'exec 2>/dev/null; "$@"; cat', True, True, True)
 
 
@@ -93,11 +97,11 @@ class InScript(asked.Asked):
             assert f.read() == b''.join(b'%07d\n' % i for i in range(LINES))
 
 
-def in_script(y: Yard, case: Case) -> None:
+def in_script(y: Yard, case: Case, rows: int = 10) -> None:
     want = [case.reads_ahead, case.writes_ahead]
     with InScript(y, case) as g:
         promises.wait_until(f'ahead are {want}', lambda: g.ahead() == want, 60, y.pump)
-        for _ in range(10):
+        for _ in range(rows):
             assert all(now <= may for now, may in zip(g.ahead(), want))
         assert y.helpers(g.pid)[1], 'it has come home'
         g.at_end()
@@ -154,10 +158,27 @@ def takes_turn(y: Yard) -> None:
         g.at_end()
 
 
+def crowded(y: Yard) -> None:
+    """Home searches all descriptors for others who read. Those are younger than the crowd, and so come last."""
+    with crowd(40, 1000):
+        for name in 'sh', 'file':
+            in_script(y, CASES[name])
+        for from_file in False, True:
+            in_script(y, ORPHAN._replace(from_file=from_file), rows=30)
+
+
+def overcrowded(y: Yard) -> None:
+    with crowd(210, 1000), InScript(y, CASES['file']) as g, open(os.environ['YARD_LOG']) as log:
+        promises.wait_until('home gives up', lambda: any(g.ahead()) or 'descriptors are open on this node' in log.read(), 100, y.pump)
+        assert not any(g.ahead())
+        g.at_end()
+
+
 def run(argv: list[str]) -> None:
+    os.environ.setdefault('YARD_LOG', f'{tempfile.gettempdir()}/yard.log')
     y = promises.start_yard()
     cases = {name: lambda case=case: in_script(y, case) for name, case in CASES.items()}
-    cases |= {f.__name__.replace('_', '-'): lambda f=f: f(y) for f in (woken, woken_with_file, closes, killed, crashes, takes_turn)}
+    cases |= {f.__name__.replace('_', '-'): lambda f=f: f(y) for f in (woken, woken_with_file, closes, killed, crashes, takes_turn, crowded, overcrowded)}
     promises.each_case(y, [(name, cases[name]) for name in promises.names_of(argv) or cases])
 
 
