@@ -216,7 +216,7 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		s->entered_ns = clock_mono_ns();
 		if (has_bytes(&s->now, at, want))
 			return answer_from_part(a, req, f);
-		f->row = -(int)(PART_MOST / 4096); /* the file ends before, or cannot be read */
+		f->row = -(int)(PART_MOST / 4096); /* the file ends before, is changing, or cannot be read */
 		return 0;
 	}
 	if (s->file == f->id && !s->now.awaited && lent_is_undisturbed(a, &s->moment)) {

@@ -20,6 +20,7 @@
 #include "pipe_reads.h"
 #include "twins.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -279,6 +280,19 @@ static void note_reading(const struct shepherd *s, const struct shepherd_file *f
 			 s->pid, f->fd, strerror(-same));
 }
 
+/* Without a lease, a writer may change first what we have read already, and then what comes later. Bytes that are the
+ * same in a second read were all there in between. */
+static bool read_at_one_moment(struct shepherd *s, const struct shepherd_file *f, uint8_t *to,
+			       const struct wire_file_ask *m)
+{
+	static_assert(sizeof(s->page_buffer) >= WIRE_FILE_CONTENT_CONTENT_MAX, "for the second");
+
+	if (pread(f->own, to, m->bytes, (off_t)m->at) != m->bytes)
+		return false;
+	return !f->written || (pread(f->own, s->page_buffer, m->bytes, (off_t)m->at) == m->bytes &&
+			       !memcmp(to, s->page_buffer, m->bytes));
+}
+
 int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct buf *out = link_out(s->link);
@@ -310,7 +324,7 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	if (f->written && fstat(f->own, &st) == 0) /* the host does not know where such a file ends */
 		m.bytes = m.at < (uint64_t)st.st_size ? (uint32_t)MIN(m.bytes, (uint64_t)st.st_size - m.at) : 0;
 	r = wire_file_content_encode_reserve(&answer, m.bytes, out, &to);
-	if (r == 0 && pread(f->own, to, m.bytes, (off_t)m.at) != m.bytes) {
+	if (r == 0 && !read_at_one_moment(s, f, to, &m)) {
 		out->len = before;
 		r = wire_file_content_encode(&answer, out);
 	}

@@ -7,6 +7,7 @@
 import contextlib
 import os
 import signal
+import subprocess
 import sys
 import threading
 import time
@@ -176,6 +177,29 @@ def clock(y: Yard) -> None:
         assert not late, f'ns after the next write: {late}'
 
 
+COUNTER = """
+import itertools, mmap, sys
+words = memoryview(mmap.mmap(0, 0)).cast('Q')
+print(flush=True)
+for words[0] in itertools.count(1): words[int(sys.argv[1]) // 8] = words[0]
+"""
+
+
+def written_meanwhile(y: Yard) -> None:
+    """Home's read of a part takes time, in which a writer changes its beginning and then its end. A sequence lock relies on that order."""
+    far = 28 << 10
+    with guest(y) as g, open(f'{g.dir}/f', 'w+b') as f:
+        f.truncate(1 << 20)
+        with subprocess.Popen([sys.executable, '-c', COUNTER, str(far)], stdin=f, stdout=subprocess.PIPE) as writer:
+            try:
+                assert writer.stdout and writer.stdout.readline()
+                for mode in 'O_RDWR', 'O_RDONLY':
+                    wrong = g(f'behind(os.open("f", os.{mode}), {far}, 10000)')
+                    assert not wrong, f'{mode}: {wrong} times an old counter'
+            finally:
+                writer.kill()
+
+
 def told_by_memory(y: Yard) -> None:
     """A page of a mapped file is news, though the guest makes no call for it."""
     count, places = 0, 100
@@ -238,7 +262,8 @@ def moved(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    database, jumps, jumps_in_large, jumps_in_many, with_log, own_position, shared_position, threads, clock, told_by_memory, two_guests, polling, moved)}
+    database, jumps, jumps_in_large, jumps_in_many, with_log, own_position, shared_position, threads, clock, written_meanwhile, told_by_memory,
+    two_guests, polling, moved)}
 
 
 def run(argv: list[str]) -> None:
