@@ -265,10 +265,13 @@ def once(yard, directory, name, host, direct=False):
 def bench():
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], mib=(1024, 'size of the file for sha256sum'), dir=('', 'where the files are'),
                           programs=('', 'names, with semicolons between; none: all'), direct=(0, '1: the host opens the files itself'),
-                          crowd=(0, 'idle processes at home, with 40 descriptors each'))
+                          crowd=(0, 'idle processes at home, with 40 descriptors each'),
+                          leases=(1, '0: the input is open for writing elsewhere, and gets none'))
     results = measure.Results(a.out)
-    with tempfile.TemporaryDirectory(dir=a.dir or None) as directory, crowd(a.crowd, 40):
+    with tempfile.TemporaryDirectory(dir=a.dir or None) as directory, crowd(a.crowd, 40), contextlib.ExitStack() as writers:
         fill(directory, a.mib)
+        for name in () if a.leases else ('text', 'short', 'big', 'table.csv', 'table.db'):
+            writers.enter_context(open(f'{directory}/{name}', 'r+b'))
         yard = Yard()
         yard.send('direct yes')
         if not a.direct:

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A guest that goes through a file which it has open for writing, as a database or Fortran does. Such a file gets no
- * lease, so what follows the bytes that it asks for serves only the calls that come at once.
+ * A guest that goes through a file without a lease: one that somebody has open for writing, as a database or Fortran
+ * does, or one on ZFS. What follows the bytes that it asks for serves only the calls that come at once.
  * Promise: it is as if the guest had made those calls at the moment when home read. Must not: use that content once the
  * guest may have learned or done anything else, or a clock could show it to be older than HOLDS_NS (moment.c).
  *
@@ -124,7 +124,15 @@ static int wait_for_part(struct guest_thread *g, const struct seccomp_notif *req
 	return lent_wait_for(g, CALL_NEEDS_CONTENT, req, 0);
 }
 
-/* Twice as much as the guest has come through while the last answer held. */
+/* Twice as much as the guest has come through while the last answer held. A filter that has written right after its
+ * last read will do so again. */
+static uint64_t part_size(const struct scan *s, uint64_t used, uint64_t want, bool disturbed)
+{
+	if (disturbed && used == want)
+		return want;
+	return s->quick >= QUICK_AHEAD ? PART_MOST : MIN(MAX(2 * MAX(used, want), PART_LEAST), PART_MOST);
+}
+
 static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
 {
 	struct agent *a = g->a;
@@ -132,21 +140,21 @@ static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, s
 	uint64_t want = req->data.args[2], at = place_of(req, f);
 	uint64_t used = s->file == f->id && at > s->now.at ? at - s->now.at : 0;
 	int r = files_flush(a);
+	bool disturbed = s->file != f->id || !lent_is_undisturbed(a, &s->moment);
 
 	if (!f->content.ring)
 		f->content.ring = ring_take(a, RING_BYTES);
 	if (r < 0 || !f->content.ring || !lent_look_soon(a))
 		return r;
-	if (s->file == f->id && lent_is_undisturbed(a, &s->moment))
-		note_speed(a, at);
-	else
+	if (disturbed)
 		s->quick /= 2;
+	else
+		note_speed(a, at);
 	s->file = f->id;
 	s->call = req->id;
 	s->next = (struct scan_part){0};
 	s->moment = tell_news(a);
-	used = s->quick >= QUICK_AHEAD ? PART_MOST : MIN(MAX(2 * MAX(used, want), PART_LEAST), PART_MOST);
-	r = ask_for_part(a, f, &s->now, at, used, want);
+	r = ask_for_part(a, f, &s->now, at, part_size(s, used, want, disturbed), want);
 	return r < 0 ? r : wait_for_part(g, req);
 }
 

@@ -306,7 +306,7 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 
 	if (f->device.is)
 		return devices_serve(g, req, f, &t);
-	if (t.writes && !t.flags && f->written)
+	if (t.writes && !t.flags && f->written && !f->only_scanned)
 		return writes_serve(g, req, f, &t);
 	if (t.reads && !t.flags && !f->written)
 		return reads_serve(g, req, f, &t);
@@ -541,6 +541,17 @@ int file_ahead(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	(void)add_file(a, m.seq, m.fd, m.file, true, &r);
+	return r;
+}
+
+int file_scan(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_file_scan m;
+	int r = wire_file_scan_decode(&m, body, n);
+	struct guest_file *f = r < 0 ? NULL : add_file(a, m.seq, m.fd, m.file, true, &r);
+
+	if (f)
+		f->only_scanned = true;
 	return r;
 }
 

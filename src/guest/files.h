@@ -29,6 +29,7 @@ bool files_in_term(const struct agent *a); /* lately enough */
 int file_kept(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_KEPT */
 int file_direct(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_DIRECT */
 int file_twin(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_TWIN */
+int file_scan(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_SCAN */
 int file_ahead(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_AHEAD */
 int file_new(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_NEW */
 int seeks_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* SEEK_OFFER */

@@ -41,6 +41,7 @@ struct guest_file {
 	uint64_t written_at; /* files.written behind its last write; 0: none has been answered */
 	bool in_window; /* the one for writing takes it, while that is open */
 	bool has_position; /* of a written file: these two are valid (file_positions.c) */
+	bool only_scanned; /* it counts as written, but is not open for that */
 	bool written; /* writes are answered, and scans; the rest is of files that are only read, but for the ring: */
 	bool shared; /* others go on at its position when the guest has ended */
 	bool begun; /* the guest has read from it */
@@ -61,7 +62,7 @@ struct scan_part {
 	bool last; /* the file ends there */
 };
 
-/* Content of a file that is open for writing. */
+/* Content of a file without a lease. */
 struct scan {
 	uint32_t file; /* 0: none */
 	uint64_t call; /* the notification that waits for `now`; 0: none */

@@ -191,6 +191,7 @@ static const struct message ordinary[] = {
     {WIRE_FILE_KEPT, AGENT_RUNNING, AGENT_RUNNING, .body = file_kept},
     {WIRE_FILE_DIRECT, AGENT_RUNNING, AGENT_RUNNING, .body = file_direct},
     {WIRE_FILE_TWIN, AGENT_RUNNING, AGENT_RUNNING, .body = file_twin},
+    {WIRE_FILE_SCAN, AGENT_RUNNING, AGENT_RUNNING, .body = file_scan},
     {WIRE_FILE_AHEAD, AGENT_RUNNING, AGENT_RUNNING, .body = file_ahead},
     {WIRE_FILE_POSITION, AGENT_RUNNING, AGENT_RUNNING, .body = file_position},
     {WIRE_FILE_SHARED, AGENT_RUNNING, AGENT_RUNNING, .body = file_shared},

@@ -20,9 +20,9 @@
 #include "pipe_reads.h"
 #include "twins.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -80,6 +80,33 @@ static int take_lease(const struct shepherd *s, const char *path, struct stat *s
 	if (fd < 0 || !file_leases_tell_all(fd) || fcntl(fd, F_SETLEASE, F_RDLCK) < 0 || fstat(fd, st) < 0)
 		return -EBUSY;
 	return take_fd(&fd);
+}
+
+/* Our open() would break a lease that was taken by the guest's open file. That comes last among its locks. */
+static bool may_open_old(const struct shepherd *s, int fd, uint64_t *ret_position)
+{
+	char path[60], text[2048];
+	ssize_t n;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
+	n = file_read_small(path, text, sizeof(text));
+	return n >= 0 && (size_t)n < sizeof(text) - 1 && !strstr(text, "LEASE") &&
+	       sscanf(text, "pos: %" SCNu64, ret_position) == 1;
+}
+
+bool reads_could_lease(const struct shepherd *s, int fd)
+{
+	_cleanup_close_ int own = -1;
+	struct stat st;
+	uint64_t position;
+	char link[60];
+	bool quiet;
+
+	if (!may_open_old(s, fd, &position))
+		return false;
+	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
+	own = take_lease(s, link, &st, &quiet);
+	return own >= 0;
 }
 
 /* The host will say where it has read to. */
@@ -195,23 +222,19 @@ static int lend_old(struct deputy *d, int fd, bool single)
 	struct shepherd *s = d->s;
 	struct waiters waiters = {0};
 	uint32_t last = s->files->last;
-	char path[60], text[2048];
-	unsigned long long position;
-	ssize_t n;
+	enum sharers_answer others;
+	uint64_t position;
 	int r;
 
 	if (!single && s->host_knows >= HOST_KNOWS_ROOM)
 		waiters = waiters_find(s->pid);
-	if (!single && sharers_find(s, (struct sharers_question){fd, .but = &waiters}) != SHARERS_NONE)
+	others = single ? SHARERS_NONE : sharers_find(s, (struct sharers_question){fd, .but = &waiters});
+	if (others == SHARERS_LATER || !may_open_old(s, fd, &position))
 		return 0;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
-	n = file_read_small(path, text, sizeof(text));
-	/* Our open() would break a lease that the process has itself. That comes last among its locks. */
-	if (n < 0 || (size_t)n >= sizeof(text) - 1 || strstr(text, "LEASE") ||
-	    sscanf(text, "pos: %llu", &position) != 1)
-		return 0;
-	r = reads_lend(d, fd, position);
-	return r < 0 || !waiters.n || s->files->last == last ? r : tell_shared(s, &waiters, position);
+	r = others == SHARERS_NONE ? reads_lend(d, fd, position) : 0;
+	if (r == 0 && s->files->last == last)
+		return scans_offer_read(d, fd, others == SHARERS_NONE && !waiters.n);
+	return r < 0 || !waiters.n ? r : tell_shared(s, &waiters, position);
 }
 
 int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position)
@@ -261,7 +284,7 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 		return devices_offer(d, fd) < 0 ? -ENOMEM : 0;
 	if (type != S_IFREG)
 		return 0;
-	r = writes_offer_for_scans(d, fd);
+	r = scans_offer_written(d, fd);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	return lend_old(d, fd, single);
@@ -278,19 +301,6 @@ static void note_reading(const struct shepherd *s, const struct shepherd_file *f
 	else if (f->notes_reading)
 		log_some(LOG_WARN_, "process %d: the access time of the file at descriptor %d cannot be set: %s",
 			 s->pid, f->fd, strerror(-same));
-}
-
-/* Without a lease, a writer may change first what we have read already, and then what comes later. Bytes that are the
- * same in a second read were all there in between. */
-static bool read_at_one_moment(struct shepherd *s, const struct shepherd_file *f, uint8_t *to,
-			       const struct wire_file_ask *m)
-{
-	static_assert(sizeof(s->page_buffer) >= WIRE_FILE_CONTENT_CONTENT_MAX, "for the second");
-
-	if (pread(f->own, to, m->bytes, (off_t)m->at) != m->bytes)
-		return false;
-	return !f->written || (pread(f->own, s->page_buffer, m->bytes, (off_t)m->at) == m->bytes &&
-			       !memcmp(to, s->page_buffer, m->bytes));
 }
 
 int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
@@ -324,7 +334,8 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	if (f->written && fstat(f->own, &st) == 0) /* the host does not know where such a file ends */
 		m.bytes = m.at < (uint64_t)st.st_size ? (uint32_t)MIN(m.bytes, (uint64_t)st.st_size - m.at) : 0;
 	r = wire_file_content_encode_reserve(&answer, m.bytes, out, &to);
-	if (r == 0 && !read_at_one_moment(s, f, to, &m)) {
+	if (r == 0 && (pread(f->own, to, m.bytes, (off_t)m.at) != m.bytes ||
+		       (f->written && !scans_are_unchanged(s, f, m.at, (struct wire_bytes){to, m.bytes})))) {
 		out->len = before;
 		r = wire_file_content_encode(&answer, out);
 	}

@@ -77,8 +77,7 @@ int writes_offer_new(struct deputy *d, int fd, uint64_t flags)
 	return wire_file_new_encode(&m, link_out(s->link));
 }
 
-/* 1: it is offered. */
-static int offer_ahead(struct deputy *d, int fd)
+int writes_offer_ahead(struct deputy *d, int fd)
 {
 	struct wire_file_ahead m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .file = d->s->files->last + 1};
 	struct stat st;
@@ -86,13 +85,6 @@ static int offer_ahead(struct deputy *d, int fd)
 	if (!lend_written(d->s, fd, &st))
 		return 0;
 	return wire_file_ahead_encode(&m, link_out(d->s->link)) < 0 ? -ENOMEM : 1;
-}
-
-int writes_offer_for_scans(struct deputy *d, int fd)
-{
-	if (d->call.m.nr != SYS_pread64 && d->s->host_knows < HOST_KNOWS_POSITIONS)
-		return 0;
-	return direct_forbids_ahead(d->s) || direct_may_follow(d->s, fd) ? 0 : offer_ahead(d, fd);
 }
 
 int writes_offer(struct deputy *d, int fd)
@@ -111,7 +103,7 @@ int writes_offer(struct deputy *d, int fd)
 	if (type == S_IFCHR && s->host_knows >= HOST_KNOWS_ROOM && s->threads_n == 1 &&
 	    pipe_writes_add_terminal(s, &s->files->pipes, fd))
 		lent_count_anew(s, fd);
-	return type == S_IFREG && offer_ahead(d, fd) < 0 ? -ENOMEM : 0;
+	return type == S_IFREG && writes_offer_ahead(d, fd) < 0 ? -ENOMEM : 0;
 }
 
 /* A call that may share the descriptor, or change its flags, ends the loan. So one look is enough. */
@@ -159,8 +151,8 @@ bool files_any_ahead(const struct shepherd *s)
 	return any;
 }
 
-/* A file may stay lent for hours before the guest writes it again. */
-int files_look_at_room(struct shepherd *s)
+/* A file may stay lent for hours. Its disk may fill meanwhile, or its writers may close it. */
+int files_review(struct shepherd *s)
 {
 	struct stat st;
 	int r = 0;
@@ -168,8 +160,12 @@ int files_look_at_room(struct shepherd *s)
 	for (size_t i = 0; r == 0 && i < s->files->n; i++) {
 		struct shepherd_file *f = &s->files->v[i];
 
-		if (f->written && !f->recalled_ns && !writes_cannot_fail(s, f->own, &st))
-			r = lent_recall(s, f);
+		if (!f->written || f->recalled_ns ||
+		    (f->only_scanned ? !reads_could_lease(s, f->fd) : writes_cannot_fail(s, f->own, &st)))
+			continue;
+		if (f->only_scanned)
+			lent_count_anew(s, f->fd);
+		r = lent_recall(s, f);
 	}
 	return r;
 }

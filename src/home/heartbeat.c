@@ -188,7 +188,7 @@ static void send_ping(void *arg)
 	if (!s->heartbeat->search)
 		check_connections(s);
 	shepherd_clocks(&m.home_mono_ns, &m.home_real_ns, &m.home_boot_ns);
-	if (wire_link_ping_encode(&m, link_out(s->link)) < 0 || files_look_at_room(s) < 0)
+	if (wire_link_ping_encode(&m, link_out(s->link)) < 0 || files_review(s) < 0)
 		deputy_lost(s, "out of memory");
 	tell_nice(s);
 	(void)!shepherd_send(s);

@@ -14,7 +14,8 @@
 struct shepherd_file {
 	uint32_t id;
 	int fd; /* the guest's */
-	bool written; /* it is not read there, but written */
+	bool written; /* it has no lease: the host answers writes and scans */
+	bool only_scanned; /* such a one that is not open for writing */
 	bool notes_reading; /* the first read sets its access time */
 	bool twin; /* the host is to read its own file, and has not asked for ours yet */
 	bool in_memory; /* a written one is on tmpfs */
@@ -77,14 +78,19 @@ void lent_count_anew(struct shepherd *s, int fd); /* lent_used_often() begins at
 int reads_lend(struct deputy *d, int fd, uint64_t position) _must_check_;
 int reads_offer_old(struct deputy *d, int fd, int64_t got) _must_check_; /* one that was not lent at its open() */
 int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position) _must_check_;
+bool reads_could_lease(const struct shepherd *s, int fd);
 void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
+
+/* file_scans.c */
+int scans_offer_written(struct deputy *d, int fd) _must_check_; /* if it is open for writing. 1: it is offered */
+int scans_offer_read(struct deputy *d, int fd, bool own_position) _must_check_; /* one that has got no lease */
+bool scans_are_unchanged(struct shepherd *s, const struct shepherd_file *f, uint64_t at, struct wire_bytes read);
 
 /* file_writes.c */
 bool writes_cannot_fail(const struct shepherd *s, int own, struct stat *ret); /* nor differ from the deputy's */
 int writes_make_pages(struct shepherd *s, int fd, uint64_t at, uint64_t bytes) _must_check_; /* of a file on tmpfs */
 int writes_offer(struct deputy *d, int fd) _must_check_;
-int writes_offer_for_scans(struct deputy *d,
-			   int fd) _must_check_; /* of one that is open for writing. 1: it is offered */
+int writes_offer_ahead(struct deputy *d, int fd) _must_check_; /* 1: it is offered */
 int writes_tell_position(struct deputy *d) _must_check_; /* behind a call that has succeeded */
 int writes_offer_new(struct deputy *d, int fd, uint64_t flags) _must_check_; /* at its open() */
 

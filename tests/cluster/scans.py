@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A guest goes through a file that it has open for writing, or a database, or jumps about in one: few trips, and no byte older than what it has learned.
+"""A guest goes through a file that has no lease, or a database, or jumps about in one: few trips, and no byte older than what it has learned.
 
   scans.py [CASE...]
 """
 import contextlib
+import errno
+import fcntl
 import os
 import signal
 import subprocess
@@ -15,10 +17,12 @@ from collections.abc import Callable, Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import promises
+from asked import Asked
 from file_guest import FULL, guest, in_place
 from yard import Yard
 
 PAGES = 4000
+SYS_PIDFD_GETFD = 438
 HOLDS_NS = 2_300_000  # docs/limits.md
 
 
@@ -149,6 +153,72 @@ def shared_position(y: Yard) -> None:
         assert g(f'read_pages({fd}, 90), numbers({fd}, 0, 10), os.lseek({fd}, 0, 1)') == ([], 10, PAGES * 4096 + 80)
 
 
+def scanned(g: Asked, name: str) -> int:
+    """Opens the file for reading, and goes through it with few trips."""
+    fd, before = g(f'os.open("{name}", os.O_RDONLY)'), g.made_at_home()
+    assert g(f'read_pages({fd}, {PAGES}), os.read({fd}, 1), walk_tree({fd}, {PAGES}), os.lseek({fd}, 0, 1)') == ([], b'', [], PAGES * 4096)
+    made = g.made_at_home() - before
+    assert made['read'] + made['pread64'] < PAGES / 10, made
+    return int(fd)
+
+
+def has_lease(path: str) -> bool:
+    with open('/proc/locks') as f:
+        return any('LEASE' in line and f':{os.stat(path).st_ino} ' in line for line in f)
+
+
+def other_writer(y: Yard) -> None:
+    """Another process has it open for writing. When that closes it, the guest gets a lease after all."""
+    with guest(y) as g:
+        fill(f'{g.dir}/f')
+        with open(f'{g.dir}/f', 'ab', buffering=0) as f:
+            fd = scanned(g, 'f')
+            f.write(b'more')
+            assert g(f'os.read({fd}, 9)') == b'more'
+            assert g(f'[(error_of(os.write, {fd}, b"x"), error_of(os.pwrite, {fd}, b"x", 0)) for _ in range(50)]') == [(errno.EBADF,) * 2] * 50
+        promises.wait_until('it has a lease', lambda: g(f'walk_tree({fd}, 9)') or has_lease(f.name), 20, y.pump)
+
+
+def other_reader(y: Yard) -> None:
+    """A child has the same descriptor, so only pread() is fast."""
+    with guest(y) as g:
+        fill(f'{g.dir}/f')
+        fd = g('os.open("f", os.O_RDONLY)')
+        g(f'globals().update(child=subprocess.Popen(["sh", "-c", "read x; head -c 4096 <&1 >/dev/null"], stdin=-1, stdout={fd}))')
+        assert g(f'walk_tree({fd}, {PAGES}), read_pages({fd}, 100)') == ([], [])
+        assert g.made_at_home()['pread64'] < PAGES / 5, g.made_at_home()
+        assert g(f'child.communicate(), os.read({fd}, 8)') == ((None, None), page(101)[:8])
+
+
+def foreign_lease(y: Yard) -> None:
+    """Home tries for a lease at each heartbeat. That does not break one that a sharer of the descriptor has taken meanwhile."""
+    with guest(y) as g:
+        for name in 'f', 'witness':
+            fill(f'{g.dir}/{name}')
+        with open(f'{g.dir}/witness', 'ab') as witness, open(os.pidfd_open(g.p.pid)) as process:
+            with open(f'{g.dir}/f', 'ab'):
+                fd, other = scanned(g, 'f'), scanned(g, 'witness')
+                same = g.enter_context(open(promises.LIBC.syscall(SYS_PIDFD_GETFD, process.fileno(), fd, 0)))
+                fcntl.fcntl(same, fcntl.F_SETSIG, signal.SIGURG)
+            if promises.LIBC.fcntl(same.fileno(), fcntl.F_SETLEASE, fcntl.F_WRLCK) < 0:
+                print('foreign-lease is skipped: home had the file open just then')
+                return
+        promises.wait_until('home has tried', lambda: g(f'walk_tree({other}, 9)') or has_lease(witness.name), 20, y.pump)
+        assert fcntl.fcntl(same, fcntl.F_GETLEASE) == fcntl.F_WRLCK
+
+
+def overlay(y: Yard) -> None:
+    with guest(y) as g:
+        for name in 'lower', 'upper', 'work', 'both':
+            os.mkdir(f'{g.dir}/{name}')
+        fill(f'{g.dir}/lower/f')
+        subprocess.run(['mount', '-t', 'overlay', 'overlay', '-o', 'lowerdir=lower,upperdir=upper,workdir=work', 'both'], cwd=g.dir, check=True)
+        g.callback(subprocess.run, ['umount', '-l', f'{g.dir}/both'], check=True)
+        fd = scanned(g, 'both/f')
+        in_place(f'{g.dir}/both/f', 'new')
+        assert g(f'os.pread({fd}, 3, 0)') == b'new'
+
+
 def threads(y: Yard) -> None:
     """A thread needs few trips, too. Several that read at once get the right pages, and by read() each page once."""
     with guest(y) as g:
@@ -262,8 +332,8 @@ def moved(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    database, jumps, jumps_in_large, jumps_in_many, with_log, own_position, shared_position, threads, clock, written_meanwhile, told_by_memory,
-    two_guests, polling, moved)}
+    database, jumps, jumps_in_large, jumps_in_many, with_log, own_position, shared_position, other_writer, other_reader, foreign_lease, overlay,
+    threads, clock, written_meanwhile, told_by_memory, two_guests, polling, moved)}
 
 
 def run(argv: list[str]) -> None:

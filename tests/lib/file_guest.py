@@ -68,6 +68,9 @@ def walk_tree(fd, pages):
     """The pages that are wrong. Now and then it looks ahead, as SQLite does for an inner page."""
     order = (k for i in range(pages) for k in ([i + 170, i] if i % 400 == 399 and i + 170 < pages else [i]))
     return [i for i in order if os.pread(fd, 4096, i * 4096) != b'%07d\\n' % i * 512]
+def error_of(call, *arguments):
+    try: call(*arguments)
+    except OSError as e: return e.errno
 def behind(fd, far, n):
     """How often the counter at 0, which is written first, was lower than the one that it had just read at `far`."""
     seen = ([int.from_bytes(os.pread(fd, 8, at), 'little') for at in (0, far, 0)] for _ in range(n))

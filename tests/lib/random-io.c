@@ -254,10 +254,19 @@ static void scan(void)
 	}
 }
 
-/* So quickly and so far that content comes ahead of it. */
+/* For reading only; -1 if fd is closed. */
+static int open_reader(int fd)
+{
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	return open(path, O_RDONLY);
+}
+
+/* So quickly and so far that content comes ahead of it. It reads by the descriptor that writes, or by another. */
 static void long_scan(void)
 {
-	int fd = some_fd(), other = below(2) ? fd : other_fd();
+	int fd = some_fd(), other = below(2) ? fd : other_fd(), reader = below(2) ? fd : open_reader(fd);
 	size_t n = below(2) ? PAGE : 1000 + below(9000), size = (4 + below(8)) * MOST;
 	uint64_t sum = 0, seldom = 20 + below(1000);
 	bool placed = below(2);
@@ -267,13 +276,15 @@ static void long_scan(void)
 	(void)noted(lseek(fd, 0, SEEK_SET));
 	for (size_t at = 0; at < size + n; at += n) {
 		off_t from = (off_t)(at + (below(seldom) ? 0 : below(size / 2)));
-		long got = placed || from != (off_t)at ? pread(fd, in, n, from) : read(fd, in, n);
+		long got = placed || from != (off_t)at ? pread(reader, in, n, from) : read(reader, in, n);
 
 		sum = sum_of(sum + (uint64_t)got, in, got);
 		if (!below(seldom))
 			transfer(below(2) ? PWRITE : some_transfer(other), other, n, (off_t)(at + below(MOST)));
 	}
 	(void)fprintf(said, " %lx", (unsigned long)sum);
+	if (reader != fd)
+		(void)close(reader);
 	(void)noted(ftruncate(fd, some_place()));
 }
 

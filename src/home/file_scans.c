@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Files that the guest reads without a lease: the bytes that follow serve only the calls that come at once
+ * (src/guest/file_scans.c). The loan is that of a written file, whose position stays here unless we tell it.
+ * Promise: all bytes of a part were in the file at one moment. Must not: read a file whose reads have effects, as in
+ * /proc, or may wait for a server; the link would fall silent.
+ */
+#include "lent.h"
+#include "alone.h"
+#include "deputy.h"
+#include "direct.h"
+#include "link.h"
+
+#include <assert.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#define WORTH_BYTES (64 << 10)
+#define ZFS_MAGIC 0x2fc12fc1 /* ZFS_SUPER_MAGIC in include/sys/fs/zfs.h of OpenZFS */
+
+static const long local[] = {EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC,       BTRFS_SUPER_MAGIC, TMPFS_MAGIC,         ZFS_MAGIC,
+			     F2FS_SUPER_MAGIC, OVERLAYFS_SUPER_MAGIC, SQUASHFS_MAGIC,    EROFS_SUPER_MAGIC_V1};
+
+static bool is_local(int fd)
+{
+	struct statfs fs;
+
+	if (fstatfs(fd, &fs) < 0)
+		return false;
+	for (size_t i = 0; i < ARRAY_SIZE(local); i++) {
+		if (fs.f_type == local[i])
+			return true;
+	}
+	return false;
+}
+
+static bool may_scan(struct shepherd *s, int fd)
+{
+	return !direct_forbids_ahead(s) && !direct_may_follow(s, fd);
+}
+
+int scans_offer_written(struct deputy *d, int fd)
+{
+	if (d->call.m.nr != SYS_pread64 && d->s->host_knows < HOST_KNOWS_POSITIONS)
+		return 0;
+	return may_scan(d->s, fd) ? writes_offer_ahead(d, fd) : 0;
+}
+
+int scans_offer_read(struct deputy *d, int fd, bool own_position)
+{
+	struct shepherd *s = d->s;
+	struct wire_file_scan m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .file = s->files->last + 1};
+	struct shepherd_file f = {.fd = fd, .written = true, .only_scanned = true};
+	_cleanup_close_ int own = -1;
+	struct stat st;
+
+	if (s->host_knows < HOST_KNOWS_SCANS || (!own_position && d->call.m.nr != SYS_pread64) || !may_scan(s, fd))
+		return 0;
+	f.own = own = lent_same_file(s, fd);
+	f.position = own_position ? POSITION_OWN : POSITION_UNKNOWN;
+	if (own < 0 || !is_local(own) || (fcntl(own, F_GETFL) & (O_ACCMODE | O_DIRECT)) != O_RDONLY ||
+	    fstat(own, &st) < 0 || st.st_size < WORTH_BYTES || alone_has_file(s, &st) || !lent_add(s, f))
+		return 0;
+	(void)take_fd(&own);
+	return wire_file_scan_encode(&m, link_out(s->link));
+}
+
+/* A writer may change first what we have read already, and then what comes later. Bytes that are the same in a second
+ * read were all there in between. */
+bool scans_are_unchanged(struct shepherd *s, const struct shepherd_file *f, uint64_t at, struct wire_bytes read)
+{
+	static_assert(sizeof(s->page_buffer) >= WIRE_FILE_CONTENT_CONTENT_MAX, "for the second read");
+
+	return pread(f->own, s->page_buffer, read.len, (off_t)at) == read.len &&
+	       !memcmp(read.data, s->page_buffer, read.len);
+}
