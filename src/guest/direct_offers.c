@@ -23,6 +23,7 @@
 
 #include "../base/log.h"
 
+#define FIRST_PAUSE_NS (5 * NSEC_PER_SEC)
 #define SETTLED_SECONDS 60 /* the clock of a file's server may be behind ours */
 
 static int refuse_file(struct agent *a, uint32_t id, enum direct_how how)
@@ -96,6 +97,18 @@ static bool make_direct(struct agent *a)
 	return a->direct;
 }
 
+/* A file server that has just started lets opens wait. Each attempt holds the guest up, so the pauses grow. */
+static void pause_opens(struct agent *a)
+{
+	struct direct *all = a->direct;
+
+	all->pause_ns = all->pause_ns ? 2 * all->pause_ns : FIRST_PAUSE_NS;
+	all->again_ns = clock_mono_ns() + all->pause_ns;
+	(void)close(take_fd(&all->opener));
+	log_some(LOG_INFO_, "guest %d gets no new direct files for %u s: an open on this node has taken too long",
+		 a->home_pid, (unsigned)(all->pause_ns / NSEC_PER_SEC));
+}
+
 /* The file, or -errno. */
 static int open_file(struct agent *a, const struct wire_direct_offer *m)
 {
@@ -107,10 +120,11 @@ static int open_file(struct agent *a, const struct wire_direct_offer *m)
 	if (all->opener >= 0)
 		fd = opener_open(all->opener,
 				 &(struct wire_direct_open){.flags = m->flags, .id = m->id, .path = m->path});
+	if (fd == -ETIMEDOUT)
+		pause_opens(a);
 	if (fd != -ECONNRESET)
 		return fd;
-	log_some(LOG_INFO_,
-		 "guest %d gets no direct files: its user has no opener on this node, or that does not answer",
+	log_some(LOG_INFO_, "guest %d gets no direct files: its user has no opener on this node, or that has ended",
 		 a->home_pid);
 	all->no_opener = true;
 	if (all->opener >= 0)
@@ -153,7 +167,7 @@ int direct_offered(struct agent *a, const uint8_t *body, size_t n)
 	/* What it writes by a mapping is told at each call, to keep the order. */
 	if (!a->clock->page || !agent_own_call(a) || alone_needs_order(a) || (!a->direct && !make_direct(a)))
 		return refuse_file(a, m.file, DIRECT_NEVER);
-	if (a->direct->n == DIRECT_FILES || !files_in_term(a))
+	if (a->direct->n == DIRECT_FILES || !files_in_term(a) || clock_mono_ns() < a->direct->again_ns)
 		return refuse_file(a, m.file, DIRECT_NOT_NOW);
 	f.own = open_file(a, &m);
 	if (f.own < 0) {

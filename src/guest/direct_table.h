@@ -28,6 +28,7 @@ struct direct {
 	size_t n;
 	int opener; /* -1: not asked for yet */
 	bool no_opener;
+	uint64_t pause_ns, again_ns; /* the last one was too slow: for so long, and until then, no other is asked for */
 	int plug;
 	bool stale[SYSC_DIRECT_FDS];
 	size_t stale_n;

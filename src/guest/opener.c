@@ -43,9 +43,11 @@ static int ask_opener(int opener, const struct wire_direct_open *m)
 	r = wire_direct_open_encode(m, &b);
 	if (r < 0)
 		return r;
-	if (sock_send_fd(opener, buf_head(&b), b.len, -1) < 0 ||
-	    sock_wait(opener, POLLIN, clock_mono_ns() + OPEN_NS) <= 0 ||
-	    sock_recv_fd(opener, &error, sizeof(error), &fd) != sizeof(error))
+	if (sock_send_fd(opener, buf_head(&b), b.len, -1) < 0)
+		return -ECONNRESET;
+	if (sock_wait(opener, POLLIN, clock_mono_ns() + OPEN_NS) <= 0)
+		return -ETIMEDOUT;
+	if (sock_recv_fd(opener, &error, sizeof(error), &fd) != sizeof(error))
 		return -ECONNRESET;
 	return fd >= 0 ? take_fd(&fd) : wire_errno(-(int64_t)error);
 }
@@ -55,8 +57,10 @@ static int ask_opener(int opener, const struct wire_direct_open *m)
 int opener_open(int opener, const struct wire_direct_open *m)
 {
 	_cleanup_close_ int fd = ask_opener(opener, m);
+	int r = fd >= 0 && m->path.len ? ask_opener(opener, &(struct wire_direct_open){.path = wire_str("/")})
+				       : -EPROTO;
 
-	if (fd >= 0 && m->path.len && ask_opener(opener, &(struct wire_direct_open){.path = wire_str("/")}) != -EPROTO)
-		return -ECONNRESET;
+	if (r != -EPROTO)
+		return r == -ETIMEDOUT ? r : -ECONNRESET;
 	return take_fd(&fd);
 }

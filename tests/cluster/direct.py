@@ -191,6 +191,25 @@ def replaced(y):
         assert not g.on_host(fd)
 
 
+def openers() -> list[int]:
+    return [pid for pid, name in promises.parts_of_test().items() if name == 'godwit-opener']
+
+
+def slow_opener(y: Yard) -> None:
+    """An open on the host does not return. The guest goes on by way of home, and gets direct files again later."""
+    with Guest(y) as g:
+        g.write('f', b'a' * BIG)
+        assert g.on_host(g('fd = os.open("f", os.O_RDONLY);; fd'))
+        promises.wait_until('the openers of other cases have ended', lambda: len(openers()) == 1, 30, y.pump)
+        opener, = openers()
+        os.kill(opener, signal.SIGSTOP)
+        g.callback(os.kill, opener, signal.SIGKILL)
+        again = 'os.close(fd);; fd = os.open("f", os.O_RDONLY);; fd'
+        assert not g.on_host(g(again))
+        same(g('os.read(fd, 1)'), b'a')
+        promises.wait_until('it is direct again', lambda: g.on_host(g(again)), 30, y.pump)
+
+
 def rights(y):
     """The host opens only what the user may open there; and nothing where the user gets no opener."""
     with Guest(y, 'home', NOBODY) as g:
@@ -505,7 +524,7 @@ def too_large(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (native, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed,
                                                    silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, loose_input, fuse_written,
-                                                   temporary, unlinked, full_disk, too_large)}
+                                                   temporary, unlinked, full_disk, too_large, slow_opener)}
 LONG = 'silent-home', 'silent-home-awaited', 'threads', 'storm', 'too-large'
 
 
