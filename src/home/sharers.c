@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Has another process got a file that the guest has open, and so its position? The kernel does not tell, so we look at
- * each descriptor of the node, for some 5 us. The guest's call waits meanwhile.
+ * each descriptor of the node, for some 6 us. The guest's call waits meanwhile.
  * Promise: in doubt it has. The first search is short. The next waits until the last is paid for: by trips that have
  * cost as much, or by fifty times its time. Must not: stop any process for it.
  */
