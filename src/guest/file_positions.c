@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The position of a file that is open for writing. It is home's, and may be shared. If it is not, home tells it
+ * The position of a file without a lease. It is home's, and may be shared. If it is not, home tells it
  * (FILE_POSITION), and the guest seeks and reads without a trip: Fortran opens even its input for writing.
- * The position of a file that is read is ours. If others share it (FILE_SHARED), home is kept up to date.
+ * The position of a file with a lease is ours. If others share it (FILE_SHARED), home is kept up to date.
  * Promise: home has the position before it writes there or makes any call. Must not: take one that a call or a write
  * of another thread may have changed since.
  */

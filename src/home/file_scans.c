@@ -3,7 +3,7 @@
  * Files that the guest reads without a lease: the bytes that follow serve only the calls that come at once
  * (src/guest/file_scans.c). The loan is that of a written file, whose position stays here unless we tell it.
  * Promise: all bytes of a part were in the file at one moment. Must not: read a file whose reads have effects, as in
- * /proc, or may wait for a server; the link would fall silent.
+ * /proc, or one of NFS or FUSE, which may wait while the link falls silent.
  */
 #include "lent.h"
 #include "alone.h"
@@ -20,11 +20,14 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "../base/file.h"
+
 #define WORTH_BYTES (64 << 10)
 #define ZFS_MAGIC 0x2fc12fc1 /* ZFS_SUPER_MAGIC in include/sys/fs/zfs.h of OpenZFS */
 
-static const long local[] = {EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC,       BTRFS_SUPER_MAGIC, TMPFS_MAGIC,         ZFS_MAGIC,
-			     F2FS_SUPER_MAGIC, OVERLAYFS_SUPER_MAGIC, SQUASHFS_MAGIC,    EROFS_SUPER_MAGIC_V1};
+/* Besides those that have leases. */
+static const long unleased[] = {ZFS_MAGIC, F2FS_SUPER_MAGIC, OVERLAYFS_SUPER_MAGIC, SQUASHFS_MAGIC,
+				EROFS_SUPER_MAGIC_V1};
 
 static bool is_local(int fd)
 {
@@ -32,11 +35,11 @@ static bool is_local(int fd)
 
 	if (fstatfs(fd, &fs) < 0)
 		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(local); i++) {
-		if (fs.f_type == local[i])
+	for (size_t i = 0; i < ARRAY_SIZE(unleased); i++) {
+		if (fs.f_type == unleased[i])
 			return true;
 	}
-	return false;
+	return file_leases_tell_all(fd) || file_is_in_memory(fd);
 }
 
 static bool may_scan(struct shepherd *s, int fd)
