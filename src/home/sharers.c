@@ -185,6 +185,14 @@ static enum sharers_answer give_up(struct shepherd *s, bool whole)
 	return SHARERS_SOME;
 }
 
+static enum sharers_answer put_off(const struct shepherd *s)
+{
+	log_info("process %d: this node is too busy to search its descriptors, so its pipes and old files cost a trip "
+		 "for each call until the next try",
+		 s->pid);
+	return SHARERS_LATER;
+}
+
 enum sharers_answer sharers_find(struct shepherd *s, struct sharers_question q)
 {
 	struct sharers *all = &s->files->sharers;
@@ -203,7 +211,7 @@ enum sharers_answer sharers_find(struct shepherd *s, struct sharers_question q)
 	if (!found)
 		return SHARERS_NONE;
 	if (!goes_on(&x, 0))
-		return x.left < 0 ? give_up(s, whole) : SHARERS_LATER;
+		return x.left < 0 ? give_up(s, whole) : put_off(s);
 	all->last = found;
 	return SHARERS_SOME;
 }
