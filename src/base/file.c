@@ -383,13 +383,25 @@ int file_find_program(const char *name, char *buf, size_t cap)
 	return -ENOENT;
 }
 
+static bool is_plain(int fd, struct statfs *fs)
+{
+	return fstatfs(fd, fs) == 0 && (fs->f_type == EXT4_SUPER_MAGIC || fs->f_type == XFS_SUPER_MAGIC ||
+					fs->f_type == BTRFS_SUPER_MAGIC || fs->f_type == TMPFS_MAGIC);
+}
+
+bool file_system_is_plain(int fd)
+{
+	struct statfs fs;
+
+	return is_plain(fd, &fs);
+}
+
 /* The tmpfs without a size is that of memfd_create(2), whose descriptors do not count as writers. */
 bool file_leases_tell_all(int fd)
 {
 	struct statfs fs;
 
-	return fstatfs(fd, &fs) == 0 && (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
-					 fs.f_type == BTRFS_SUPER_MAGIC || (fs.f_type == TMPFS_MAGIC && fs.f_blocks));
+	return is_plain(fd, &fs) && (fs.f_type != TMPFS_MAGIC || fs.f_blocks);
 }
 
 bool file_is_in_memory(int fd)

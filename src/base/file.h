@@ -71,6 +71,8 @@ int file_self_dir(char *buf, size_t cap) _must_check_;
  * or -ENOENT. */
 int file_find_program(const char *name, char *buf, size_t cap) _must_check_;
 
+/* Ext4, XFS, Btrfs or tmpfs: only processes of this machine can open files there, and each file is one inode. */
+bool file_system_is_plain(int fd);
 /* Do leases on this file's file system tell of all writers? On overlayfs a file can be mapped for writing behind one,
  * and by FUSE it can be written from behind. */
 bool file_leases_tell_all(int fd);

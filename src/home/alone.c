@@ -18,7 +18,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <linux/magic.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,7 +27,6 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
@@ -38,7 +36,6 @@
 #include "../wire/reasons.h"
 
 #define MEMFD "/memfd:" /* what the kernel calls such memory, on a file system where nobody else can make a name */
-#define XFS_MAGIC 0x58465342
 #define FILES_MOST 256 /* Node.js has a ring for each worker thread */
 #define HELD_NS (45 * NSEC_PER_SEC) /* as for a lease, /proc/sys/fs/lease-break-time */
 
@@ -69,9 +66,6 @@ struct alone *alone_new(void)
 	return calloc(1, sizeof(struct alone));
 }
 
-/* Only processes of this machine can open files there, and each file is one inode. */
-static const long file_systems[] = {EXT4_SUPER_MAGIC, XFS_MAGIC, BTRFS_SUPER_MAGIC, TMPFS_MAGIC};
-
 /* Calls that write by a descriptor. */
 static const struct {
 	unsigned nr, fd; /* argument */
@@ -84,15 +78,9 @@ static const struct {
 
 static bool is_local(const char *path)
 {
-	struct statfs fs;
+	_cleanup_close_ int fd = open(path, O_PATH | O_CLOEXEC);
 
-	if (statfs(path, &fs) < 0)
-		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(file_systems); i++) {
-		if (fs.f_type == file_systems[i])
-			return true;
-	}
-	return false;
+	return file_system_is_plain(fd);
 }
 
 /* VMA_NAMELESS for a memfd or a ring, with VMA_FILED for a file; else 0. */

@@ -13,8 +13,11 @@
 
 #include <assert.h>
 #include <fcntl.h>
+#include <linux/fiemap.h>
+#include <linux/fs.h>
 #include <linux/magic.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
@@ -26,8 +29,14 @@
 #define ZFS_MAGIC 0x2fc12fc1 /* ZFS_SUPER_MAGIC in include/sys/fs/zfs.h of OpenZFS */
 
 /* Besides those that have leases. */
-static const long unleased[] = {ZFS_MAGIC, F2FS_SUPER_MAGIC, OVERLAYFS_SUPER_MAGIC, SQUASHFS_MAGIC,
-				EROFS_SUPER_MAGIC_V1};
+static const long unleased[] = {ZFS_MAGIC, F2FS_SUPER_MAGIC, SQUASHFS_MAGIC, EROFS_SUPER_MAGIC_V1};
+
+/* An overlay hides the type of its layers. But it passes this question on to the one that has the file's content
+ * (ovl_fiemap() in fs/overlayfs/inode.c), and NFS and FUSE do not know it. */
+static bool has_extents(int fd)
+{
+	return ioctl(fd, FS_IOC_FIEMAP, &(struct fiemap){.fm_length = 1}) == 0;
+}
 
 static bool is_local(int fd)
 {
@@ -39,7 +48,7 @@ static bool is_local(int fd)
 		if (fs.f_type == unleased[i])
 			return true;
 	}
-	return file_leases_tell_all(fd) || file_is_in_memory(fd);
+	return fs.f_type == OVERLAYFS_SUPER_MAGIC ? has_extents(fd) : file_system_is_plain(fd);
 }
 
 static bool may_scan(struct shepherd *s, int fd)

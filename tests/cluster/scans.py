@@ -8,6 +8,7 @@ import contextlib
 import errno
 import fcntl
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -207,16 +208,39 @@ def foreign_lease(y: Yard) -> None:
         assert fcntl.fcntl(same, fcntl.F_GETLEASE) == fcntl.F_WRLCK
 
 
+def mount(g: Asked, *command: str) -> None:
+    subprocess.run(command, cwd=g.dir, check=True)
+    g.callback(subprocess.run, ['umount', '-l', f'{g.dir}/{command[-1]}'], check=True)
+
+
+def make_layers(g: Asked) -> None:
+    for name in 'lower', 'upper', 'work', 'both', 'fuse':
+        os.mkdir(f'{g.dir}/{name}')
+    fill(f'{g.dir}/lower/f')
+
+
 def overlay(y: Yard) -> None:
     with guest(y) as g:
-        for name in 'lower', 'upper', 'work', 'both':
-            os.mkdir(f'{g.dir}/{name}')
-        fill(f'{g.dir}/lower/f')
-        subprocess.run(['mount', '-t', 'overlay', 'overlay', '-o', 'lowerdir=lower,upperdir=upper,workdir=work', 'both'], cwd=g.dir, check=True)
-        g.callback(subprocess.run, ['umount', '-l', f'{g.dir}/both'], check=True)
+        make_layers(g)
+        mount(g, 'mount', '-t', 'overlay', 'overlay', '-o', 'lowerdir=lower,upperdir=upper,workdir=work', 'both')
         fd = scanned(g, 'both/f')
         in_place(f'{g.dir}/both/f', 'new')
         assert g(f'os.pread({fd}, 3, 0)') == b'new'
+
+
+def overlay_on_fuse(y: Yard) -> None:
+    """The shepherd does not read a layer whose server might stall. A file of the upper layer is read ahead."""
+    if not shutil.which('bindfs') or not os.path.exists('/dev/fuse'):
+        print('overlay-on-fuse is skipped: it needs bindfs and /dev/fuse')
+        return
+    with guest(y) as g:
+        make_layers(g)
+        mount(g, 'bindfs', 'lower', 'fuse')
+        mount(g, 'mount', '-t', 'overlay', 'overlay', '-o', 'lowerdir=fuse,upperdir=upper,workdir=work', 'both')
+        assert g(f'read_pages(os.open("both/f", os.O_RDONLY), {PAGES})') == []
+        assert g.made_at_home()['read'] >= PAGES, g.made_at_home()
+        fill(f'{g.dir}/both/new')
+        scanned(g, 'both/new')
 
 
 def threads(y: Yard) -> None:
@@ -333,7 +357,7 @@ def moved(y: Yard) -> None:
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     database, jumps, jumps_in_large, jumps_in_many, with_log, own_position, shared_position, other_writer, other_reader, foreign_lease, overlay,
-    threads, clock, written_meanwhile, told_by_memory, two_guests, polling, moved)}
+    overlay_on_fuse, threads, clock, written_meanwhile, told_by_memory, two_guests, polling, moved)}
 
 
 def run(argv: list[str]) -> None:
