@@ -25,6 +25,11 @@ uint64_t clock_real_ns(void)
 	return read_ns(CLOCK_REALTIME);
 }
 
+uint64_t clock_boot_ns(void)
+{
+	return read_ns(CLOCK_BOOTTIME);
+}
+
 uint64_t clock_cpu_ns(void)
 {
 	return read_ns(CLOCK_THREAD_CPUTIME_ID);

@@ -211,6 +211,7 @@ int agent_note_forwarded(struct guest_thread *g, const struct seccomp_notif *req
 				      .id = req->id,
 				      .seq = seq,
 				      .since_ns = clock_mono_ns(),
+				      .since_boot_ns = clock_boot_ns(),
 				      .nr = (unsigned)req->data.nr};
 	memcpy(g->call.args, req->data.args, sizeof(g->call.args));
 	return 0;
@@ -483,6 +484,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 		a->answered++;
 	}
 	agent_clock_heard(a->maker ? a->maker : a, m->home_mono_ns);
+	files_answered(a->maker ? a->maker : a, g->call.since_boot_ns, m->home_mono_ns);
 	if (g->call.nr == SYS_time && ret > 0)
 		agent_clock_told_second(a->maker ? a->maker : a, ret);
 	if (image_is_restart(ret) && !a->freeze && !signals_wait(g))

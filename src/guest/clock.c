@@ -2,7 +2,8 @@
 /*
  * Home's clocks, without a round trip.
  * Promise: never ahead of home's true time, and CLOCK_MONOTONIC never steps back, also across moves (design: time),
- * whether the guest reads it by the vdso or by the call. Only a home that has slept sets it back.
+ * whether the guest reads it by the vdso or by the call. Only a home that has slept sets it back. If home's clocks have
+ * lost time otherwise, as those of a paused virtual machine do, ours crawl until they are caught up with.
  * Must not: answer clocks that only home knows (CPU time of the process; the raw, TAI and coarse clocks, which
  * differ from the others by what only home's kernel knows). time(2) reads a coarse clock, so home has to say once for
  * each second that it has begun. It also says how to compute the coarse monotonic clock (src/home/coarse.c).
@@ -35,6 +36,8 @@
 #define LATEST (1ULL << 62) /* ns */
 #define SET_NS (100 * (int64_t)NSEC_PER_MSEC) /* a wall clock that is set back by less only goes slower */
 #define SLEPT_NS ((int64_t)NSEC_PER_SEC)
+#define LEAD_NS (50 * (int64_t)NSEC_PER_MSEC) /* two samples in a row are seldom so late */
+#define CRAWL 64 /* no time must seem to take no time */
 #define TRIES 5 /* the best of them was not interrupted */
 #define EXACT (2 * SLOWER) /* the counter's speed must be known this well */
 #define RECENT_NS (500 * NSEC_PER_MSEC) /* as long as that, the last sample says better what the speed is now */
@@ -103,7 +106,7 @@ static void guest_reads(struct agent_clock *c)
 			       [CLOCK_MONOTONIC_COARSE] = MAX(c->mono - c->coarse_lag, 0),
 			       [CLOCK_BOOTTIME] = c->boot};
 
-	if (!c->counter || !c->page || (c->unread && !c->watch_tick))
+	if (!c->counter || !c->page || c->lead || (c->unread && !c->watch_tick))
 		return;
 	c->page->tick = c->tick;
 	c->page->mult = c->mult;
@@ -116,11 +119,20 @@ static void guest_reads(struct agent_clock *c)
 	__atomic_store_n(&c->page->seq, ++c->seq, __ATOMIC_RELEASE);
 }
 
+/* How far the clocks have gone by that tick. */
+static int64_t gone_by(const struct agent_clock *c, uint64_t tick, int64_t *ret_lead)
+{
+	int64_t ns = tick > c->tick ? ticks_to_ns(tick - c->tick, c->mult) : 0, held = MIN(c->lead, ns - ns / CRAWL);
+
+	*ret_lead = c->lead - held;
+	return ns - held;
+}
+
 /* Brings the three clocks to now. One ns is given back, for what rounding twice may lose. */
 static void advance_clocks(struct agent_clock *c)
 {
 	uint64_t tick = now_tick(c);
-	int64_t ns = tick > c->tick ? ticks_to_ns(tick - c->tick, c->mult) : 0;
+	int64_t ns = gone_by(c, tick, &c->lead);
 
 	c->tick = tick;
 	c->real += ns + 1;
@@ -198,6 +210,19 @@ static void take_clocks(struct agent_clock *c, int64_t mono, int64_t real, int64
 	take_if_later(&c->real, real, c->known && !set && !slept);
 }
 
+/* Else each deadline that the guest gives home would be late by the lead. If the samples were only long on their way,
+ * the clocks come to lag by that time, and the next quick word ends it. */
+static void note_lead(struct agent_clock *c, int64_t mono)
+{
+	int64_t late = c->mono - mono, both = MIN(late, c->was_late);
+	uint64_t now = clock_mono_ns();
+	bool apart = now - c->sampled_ns > RECENT_NS; /* else they may have waited in one queue */
+
+	c->lead = apart && both > LEAD_NS ? both : MIN(c->lead, late);
+	c->was_late = late;
+	c->sampled_ns = now;
+}
+
 void agent_clock_sample(struct agent *a, uint64_t mono, uint64_t real, uint64_t boot)
 {
 	struct agent_clock *c = a->clock;
@@ -212,6 +237,7 @@ void agent_clock_sample(struct agent *a, uint64_t mono, uint64_t real, uint64_t 
 	if (!c->known || c->counter != counter)
 		c->tick = now_tick(c);
 	take_clocks(c, clamp_ns(mono), clamp_ns(real), clamp_ns(boot));
+	note_lead(c, clamp_ns(mono));
 	if (!c->known && (c->why_not || !a->b.copy.stub))
 		log_info("guest %d asks for the time at each reading: %s", a->home_pid,
 			 c->why_not ? c->why_not : "home's vdso leaves no place for the stub");
@@ -222,8 +248,7 @@ void agent_clock_sample(struct agent *a, uint64_t mono, uint64_t real, uint64_t 
 static int read_clock(const struct agent *a, uint64_t id, int64_t *ret)
 {
 	const struct agent_clock *c = a->clock;
-	uint64_t tick = now_tick(c);
-	int64_t ns = tick > c->tick ? ticks_to_ns(tick - c->tick, c->mult) : 0;
+	int64_t lead, ns = gone_by(c, now_tick(c), &lead);
 
 	switch (id) {
 	case CLOCK_REALTIME:
@@ -351,7 +376,7 @@ void agent_clock_heard(struct agent *a, uint64_t mono)
 	struct agent_clock *c = a->clock;
 	int64_t now, by;
 
-	if (!c->known || read_clock(a, CLOCK_MONOTONIC, &now) < 0 || clamp_ns(mono) <= now)
+	if (!c->known || read_clock(a, CLOCK_MONOTONIC, &now) < 0 || (clamp_ns(mono) <= now && !c->lead))
 		return;
 	guest_asks(c);
 	advance_clocks(c);
@@ -361,5 +386,6 @@ void agent_clock_heard(struct agent *a, uint64_t mono)
 		c->real += by;
 		c->boot += by;
 	}
+	c->lead = MIN(c->lead, MAX(-by, 0));
 	guest_reads(c);
 }

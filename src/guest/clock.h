@@ -12,7 +12,7 @@ struct agent_moment {
 };
 
 /* The home's clocks: home = at tick + (tick now - tick) * mult. Each sample is late by the way here, so the greatest is
- * the best and none is ever ahead of home: time never steps back when the process returns. */
+ * the best and none is ahead of home: time never steps back when the process returns. */
 struct agent_clock {
 	bool known;
 	bool counter; /* ticks are the counter's, which the guest reads by itself; else ns of our own monotonic clock */
@@ -20,6 +20,9 @@ struct agent_clock {
 	struct agent_moment first, last; /* of this host */
 	uint64_t tick, mult;
 	int64_t real, mono, boot; /* home's clocks at tick */
+	int64_t lead; /* then they were so far ahead of home's, and they crawl until that is made up */
+	int64_t was_late; /* the last sample, */
+	uint64_t sampled_ns; /* which came at that time of ours */
 	int64_t second; /* what time(2) has last given at home */
 	int64_t coarse_least, coarse_lag; /* as COARSE_CLOCK has them; 0: it has not come */
 	struct vdso_clock *page; /* shared with the guest; never read */

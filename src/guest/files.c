@@ -93,26 +93,31 @@ bool files_is_kept(const struct agent *a, int fd)
 	return f && !f->written && f->direct < 0;
 }
 
-static uint64_t boot_ns(void)
-{
-	struct timespec ts;
-
-	(void)clock_gettime(CLOCK_BOOTTIME, &ts);
-	return (uint64_t)ts.tv_sec * NSEC_PER_SEC + (uint64_t)ts.tv_nsec;
-}
-
+/* Home's word may have been long on its way, so the quickest one says best what its clock shows. */
 void files_heard(struct agent *a, uint64_t home_mono_ns)
 {
-	a->files->home_until = home_mono_ns + FILE_TERM_NS;
-	a->files->until = boot_ns() + FILE_TERM_NS;
+	struct term *t = &a->files->term;
+	int64_t offset = (int64_t)(home_mono_ns - clock_boot_ns());
+
+	if (!t->until || offset > t->offset)
+		t->offset = offset;
+	t->until = home_mono_ns + FILE_TERM_NS;
 }
 
-/* By home's clock, as its word may have been long on its way; and by our own, which goes on while we are suspended. */
+/* If home's clock has stood still, as that of a paused virtual machine does, all its words seem late. Only an answer
+ * proves that they are not. */
+void files_answered(struct agent *a, uint64_t asked_boot_ns, uint64_t home_mono_ns)
+{
+	struct term *t = &a->files->term;
+	int64_t most = (int64_t)(home_mono_ns - asked_boot_ns);
+
+	if (most < t->offset)
+		t->offset = most;
+}
+
 bool files_in_term(const struct agent *a)
 {
-	int64_t home = agent_clock_now(a, CLOCK_MONOTONIC);
-
-	return home >= 0 && (uint64_t)home < a->files->home_until && boot_ns() < a->files->until;
+	return clock_boot_ns() + (uint64_t)a->files->term.offset < a->files->term.until;
 }
 
 static void forget_file(struct agent *a, struct guest_file *f)

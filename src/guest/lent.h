@@ -105,7 +105,10 @@ struct files {
 	uint64_t served; /* calls that were answered, and home was not told of */
 	bool locks; /* closing any descriptor of a file takes the process's locks from it: fcntl_locking(2) */
 	uint64_t spread; /* the last CALL that may have given descriptors to others */
-	uint64_t home_until, until; /* by home's monotonic clock; by our own since boot */
+	struct term {
+		uint64_t until; /* by home's monotonic clock; 0: nothing was heard */
+		int64_t offset; /* of that clock from ours since boot, which goes on while we are suspended */
+	} term;
 	struct pipe_loan pipe;
 	struct scan scan;
 };

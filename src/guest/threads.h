@@ -49,7 +49,7 @@ struct agent_call {
 	enum call_phase phase; /* the rest is of the last one that was at home */
 	uint64_t id; /* of the notification */
 	uint64_t seq;
-	uint64_t since_ns;
+	uint64_t since_ns, since_boot_ns;
 	unsigned nr;
 	uint64_t args[6];
 	bool met_lease; /* a file went back meanwhile, perhaps because this call has met home's lease on it */

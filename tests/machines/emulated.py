@@ -25,7 +25,7 @@ BOOT_S = 1800
 PROCESSORS = 1
 KVM = ['-accel', 'kvm', '-cpu', 'host']
 # Its clock counts instructions (8 ns each) while it computes: a machine that gets little of a busy processor is slow by ours, and not by
-# its own, so that it misses no deadline.
+# its own, so that it misses no deadline. The clocks of two such machines may drift apart by half.
 EMULATED = ['-accel', 'tcg', '-cpu', 'max', '-icount', 'shift=3,sleep=on']
 # On a busy machine, an emulated one starts in many minutes: nothing there may give up before, nor do what is not needed.
 PATIENT = ['mitigations=off', 'no_timer_check', 'rcupdate.rcu_cpu_stall_suppress=1', 'nowatchdog', 'cryptomgr.notests', 'systemd.condition-needs-update=0',

@@ -254,9 +254,59 @@ static void test_late(void **state)
 	begin(&g, NULL);
 	real = by_stub(&g, CLOCK_REALTIME);
 	mono = by_stub(&g, CLOCK_MONOTONIC);
-	sample(&g, 60 * NS);
-	assert_true(by_stub(&g, CLOCK_REALTIME) >= real);
-	assert_true(by_stub(&g, CLOCK_MONOTONIC) >= mono);
+	for (int64_t late = 60 * NS; late > 0; late -= NS) /* all that a broken link has held up */
+		sample(&g, late);
+	pass(10 * MS);
+	assert_true(by_stub(&g, CLOCK_REALTIME) >= real + 9 * MS);
+	assert_true(by_stub(&g, CLOCK_MONOTONIC) >= mono + 9 * MS);
+	end(&g);
+}
+
+static void stay_late(struct guest *g, int64_t late)
+{
+	sample(g, late);
+	pass(510 * MS);
+	sample(g, late);
+}
+
+/* All of home's clocks have stood still for a while. */
+static void test_home_was_paused(void **state)
+{
+	const int64_t pause = 200 * MS;
+	struct guest g;
+	int64_t last = 0, v, until;
+
+	(void)state;
+	begin(&g, NULL);
+	stay_late(&g, pause);
+	for (until = host(CLOCK_MONOTONIC) + pause + 10 * MS; host(CLOCK_MONOTONIC) < until; last = v) {
+		pass(MS);
+		v = by_call(&g, CLOCK_MONOTONIC);
+		assert_true(v > last);
+	}
+	sample(&g, pause);
+	assert_true(guest_reads(&g));
+	v = by_stub(&g, CLOCK_MONOTONIC);
+	assert_in_range(v, last, home(CLOCK_MONOTONIC) - pause + MS);
+	v = by_stub(&g, CLOCK_REALTIME);
+	assert_true(v <= home(CLOCK_REALTIME) - pause + MS);
+	end(&g);
+}
+
+/* It was only the link that was slow. */
+static void test_late_for_long(void **state)
+{
+	struct guest g;
+	int64_t v;
+
+	(void)state;
+	begin(&g, NULL);
+	stay_late(&g, 60 * NS);
+	assert_false(guest_reads(&g));
+	v = home(CLOCK_MONOTONIC);
+	agent_clock_heard(&g.a, (uint64_t)v);
+	pass(10 * MS);
+	assert_true(by_call(&g, CLOCK_MONOTONIC) >= v + 9 * MS);
 	end(&g);
 }
 
@@ -348,11 +398,13 @@ static void test_heard(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_counter),       cmocka_unit_test(test_without_counter),
-					   cmocka_unit_test(test_too_early),     cmocka_unit_test(test_home_is_set),
-					   cmocka_unit_test(test_astray),        cmocka_unit_test(test_heard),
-					   cmocka_unit_test(test_nonsense),      cmocka_unit_test(test_late),
-					   cmocka_unit_test(test_home_has_slept)};
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(test_counter),        cmocka_unit_test(test_without_counter),
+	    cmocka_unit_test(test_too_early),      cmocka_unit_test(test_home_is_set),
+	    cmocka_unit_test(test_astray),         cmocka_unit_test(test_heard),
+	    cmocka_unit_test(test_nonsense),       cmocka_unit_test(test_late),
+	    cmocka_unit_test(test_home_has_slept), cmocka_unit_test(test_home_was_paused),
+	    cmocka_unit_test(test_late_for_long)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
