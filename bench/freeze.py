@@ -9,6 +9,7 @@ by CRIU through a tmpfs, without a network. CRIU's freeze includes the start of 
 shepherd and agent are there before it. The totals include everything on both sides.
 Promise: a page that has changed on the way fails the bench.
 """
+import argparse
 import os
 import shutil
 import subprocess
@@ -16,6 +17,7 @@ import tempfile
 import time
 
 import measure
+import network
 from pauses import Pauses, outside
 from yard import Yard
 
@@ -157,7 +159,12 @@ def report(results, mib, ours, orderly, calm, waiting, theirs):
 
 def bench():
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], sizes=('16,256,1024', 'MiB, separated by commas'),
-                          criu=('criu', 'program to compare with'))
+                          criu=('criu', 'program to compare with'), **network.OPTIONS)
+    with network.network(a.mbit, a.us):
+        compare(a)
+
+
+def compare(a: argparse.Namespace) -> None:
     results = measure.Results(a.out)
     problem = criu_problem(a.criu)
     if problem:

@@ -1,5 +1,6 @@
 # Programs that bench/*.py drive; run-all runs everything. They are no tests: their figures depend on the machine.
 executable('bench-memory', 'bench_memory.c')
+executable('bench-cable', 'bench_cable.c')
 executable('bench-calls', 'bench_calls.c')
 executable('bench-filtered', 'bench_filtered.c')
 executable('bench-spin', 'bench_spin.c')

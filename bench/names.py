@@ -5,7 +5,6 @@
 Each program begins at home, where it waits for a line from a FIFO. In turn it is moved to a host or stays; then the line comes,
 and the time until its end counts. What it prints must be equal.
 """
-import ctypes
 import os
 import select
 import statistics
@@ -14,6 +13,7 @@ import tempfile
 import time
 
 import measure
+import network
 from yard import Yard
 
 HEADERS = '''stdio stdlib string unistd fcntl signal pthread math time errno dirent netdb locale wchar regex glob termios poll spawn pwd
@@ -39,7 +39,6 @@ MAPS = '''import ctypes, os
 c, fd = ctypes.CDLL(None), os.open('large.c', os.O_RDONLY)
 print(sum(c.mmap(None, 4096, 1, 2, fd, 0) != -1 for _ in range(int(open('go').read()))))'''
 
-CLONE_NEWNET = 0x40000000
 Program = tuple[list[str], str, float | None]  # what is run, what it is told, and the goal
 ASKED = 'with a listener that does nothing'  # at home: no agent can be faster
 
@@ -106,21 +105,11 @@ def once(yard: Yard, directory: str, program: Program, host: str | None) -> tupl
         return took, hash(out.read()), trips_of(yard, p.pid) if host else {}
 
 
-def slow_network(mbit: int) -> None:
-    """This process and its children get a loopback of their own."""
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET):
-        raise measure.Failed(f'no network namespace: {os.strerror(ctypes.get_errno())}')
-    subprocess.run('ip link set lo up mtu 1500'.split(), check=True)
-    subprocess.run(f'tc qdisc add dev lo root tbf rate {mbit}mbit burst 32k latency 200ms'.split(), check=True)
-
-
 def bench() -> None:
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], tree=('/usr/include', 'what tar, find, grep and wc go through'),
-                          programs=('', 'names, with commas between; none: all'), mbit=(0, 'the speed of the network in Mbit/s; 0: no limit'))
-    if a.mbit:
-        slow_network(a.mbit)
+                          programs=('', 'names, with commas between; none: all'), **network.OPTIONS)
     results = measure.Results(a.out)
-    with tempfile.TemporaryDirectory() as directory:
+    with tempfile.TemporaryDirectory() as directory, network.network(a.mbit, a.us):
         fill(directory)
         yard = Yard()
         try:
