@@ -28,6 +28,8 @@
 #define HOLDS_NS (2300 * NSEC_PER_USEC) /* from the question on; a later answer serves only the call that waited */
 #define QUICK_AHEAD 2 /* parts that the guest has gone through quickly, which are worth asking for the next */
 #define QUICK_MOST 8
+#define TIMED_PARTS 32 /* the clock is not watched while a part holds, so a quick guest seems to read none */
+#define SPARE 8 /* that part of the time is left for delays */
 
 void scans_close_window(struct agent *a)
 {
@@ -105,13 +107,35 @@ static int ask_for_part(struct agent *a, struct guest_file *f, struct scan_part 
 	return 0;
 }
 
+static uint64_t life_ns(const struct scan *s)
+{
+	return s->timed ? HOLDS_NS : MOMENT_UNSEEN_NS;
+}
+
+/* What a slow link brings too late, or a slow guest does not reach, only keeps the next part waiting. */
+static void note_fit(struct agent *a, uint64_t used)
+{
+	struct scan *s = &a->files->scan;
+	uint64_t bytes = s->now.bytes, life, whole_ns;
+
+	if (!moment_is_recent(a, MOMENT_UNSEEN_NS, HOLDS_NS))
+		s->timed = TIMED_PARTS;
+	else
+		s->timed -= s->timed > 0;
+	if (!used || s->now.last)
+		return;
+	life = life_ns(s) - life_ns(s) / SPARE;
+	whole_ns = s->entered_ns - s->now.asked_ns + (clock_mono_ns() - s->entered_ns) * bytes / MIN(used, bytes);
+	s->fits = MAX(bytes * life / (whole_ns + 1), bytes / 2);
+}
+
 /* A part that is asked for ahead must last while the guest reads two, and have time to spare. */
 static void note_speed(struct agent *a, uint64_t at)
 {
 	struct scan *s = &a->files->scan;
 	uint64_t took = clock_mono_ns() - s->entered_ns;
 
-	if (!is_recent(a, &s->now) || !moment_is_recent(a, 3 * (int64_t)took, HOLDS_NS))
+	if (!is_recent(a, &s->now) || 3 * took > life_ns(s))
 		s->quick = 0;
 	else if (at >= s->now.at + s->now.bytes && s->now.bytes > PART_MOST / 2)
 		s->quick = MIN(s->quick + 1, QUICK_MOST);
@@ -128,9 +152,13 @@ static int wait_for_part(struct guest_thread *g, const struct seccomp_notif *req
  * last read will do so again. */
 static uint64_t part_size(const struct scan *s, uint64_t used, uint64_t want, bool disturbed)
 {
+	uint64_t bytes = MIN(MAX(2 * MAX(used, want), PART_LEAST), PART_MOST);
+
 	if (disturbed && used == want)
 		return want;
-	return s->quick >= QUICK_AHEAD ? PART_MOST : MIN(MAX(2 * MAX(used, want), PART_LEAST), PART_MOST);
+	if (s->quick >= QUICK_AHEAD)
+		return PART_MOST;
+	return s->fits ? MAX(MIN(bytes, s->fits), want) : bytes;
 }
 
 static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
@@ -146,10 +174,12 @@ static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, s
 		f->content.ring = ring_take(a, RING_BYTES);
 	if (r < 0 || !f->content.ring || !lent_look_soon(a))
 		return r;
-	if (disturbed)
+	if (disturbed) {
 		s->quick /= 2;
-	else
+	} else {
+		note_fit(a, used);
 		note_speed(a, at);
+	}
 	s->file = f->id;
 	s->call = req->id;
 	s->next = (struct scan_part){0};

@@ -70,6 +70,8 @@ struct scan {
 	struct moment moment; /* both hold as long as it is the last */
 	uint64_t entered_ns; /* when it began to read `now` */
 	unsigned quick; /* whole parts that it has lately read in a short time */
+	unsigned timed; /* for so many parts more it is taken to read clocks */
+	uint64_t fits; /* so many bytes can come and be read while a part holds; 0: not known */
 	struct loop_watch *timer; /* closes the window; NULL: none is open */
 	struct guest_file *shown; /* by that */
 	bool with_position; /* it answers read() and lseek(), too */

@@ -101,6 +101,20 @@ def jumps_in_large(y: Yard) -> None:
         assert each < 40000, f'{each} bytes for each jump'
 
 
+def too_slow(y: Yard) -> None:
+    """What would be too old when the guest comes to it is not sent. Behind a slow link it would cost more than the trips."""
+    with guest(y) as g:
+        fill(f'{g.dir}/f')
+        fd = g('os.open("f", os.O_RDWR)')
+        before = read_by_shepherd(y, g.p.pid)
+        assert g(f'slowly({fd}, 300)') == []
+        each = (read_by_shepherd(y, g.p.pid) - before) // 300
+        assert each < 4 * 4096, f'{each} bytes for each page'  # home reads each part twice
+        before = g.waits()
+        assert g(f'walk_tree({fd}, {PAGES})') == []
+        assert g.waits() - before < PAGES / 2, f'{g.waits() - before} waits once it is quick'
+
+
 def jumps_in_many(y: Yard) -> None:
     """Threads jump in more files than the host can keep. Another file is still read ahead."""
     with guest(y) as g:
@@ -356,7 +370,7 @@ def moved(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    database, jumps, jumps_in_large, jumps_in_many, with_log, own_position, shared_position, other_writer, other_reader, foreign_lease, overlay,
+    database, jumps, jumps_in_large, too_slow, jumps_in_many, with_log, own_position, shared_position, other_writer, other_reader, foreign_lease, overlay,
     overlay_on_fuse, threads, clock, written_meanwhile, told_by_memory, two_guests, polling, moved)}
 
 

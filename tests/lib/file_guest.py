@@ -68,6 +68,11 @@ def walk_tree(fd, pages):
     """The pages that are wrong. Now and then it looks ahead, as SQLite does for an inner page."""
     order = (k for i in range(pages) for k in ([i + 170, i] if i % 400 == 399 and i + 170 < pages else [i]))
     return [i for i in order if os.pread(fd, 4096, i * 4096) != b'%07d\\n' % i * 512]
+def slowly(fd, pages):
+    """The pages that are wrong. It takes 3 ms for each."""
+    def wait(until):
+        while time.monotonic() < until: pass
+    return [i for i in range(pages) if wait(time.monotonic() + 0.003) or os.pread(fd, 4096, i * 4096) != b'%07d\\n' % i * 512]
 def error_of(call, *arguments):
     try: call(*arguments)
     except OSError as e: return e.errno
