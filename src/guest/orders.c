@@ -38,6 +38,7 @@ struct orders {
 	struct loop_watch *watch;
 	char host[65]; /* this node's name */
 	uint64_t call_us; /* what a call took that does not sleep, when the guest last made some */
+	bool wants_speed; /* an older godwitd does not know HELPER_SPEED */
 };
 
 struct orders *orders_new(void)
@@ -176,6 +177,16 @@ void agent_say_status(struct agent *a)
 	buf_release(&b);
 }
 
+void agent_say_speed(struct agent *a, uint32_t mib)
+{
+	struct buf b;
+
+	buf_init(&b, MESSAGE_MAX);
+	if (a->orders->wants_speed && wire_helper_speed_encode(&(struct wire_helper_speed){.mib = mib}, &b) == 0)
+		(void)!send_helper(a, &b);
+	buf_release(&b);
+}
+
 static int prepare_guest(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_helper_guest m;
@@ -262,6 +273,8 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		r = evict_guest(a, msg + WIRE_HEADER_SIZE, h.length);
 	} else if (r == 0 && h.type == WIRE_HELPER_NICE && a->state == AGENT_RUNNING) {
 		nice_look(a);
+	} else if (r == 0 && h.type == WIRE_HELPER_SAY_SPEED) {
+		a->orders->wants_speed = true;
 	} else if (r == 0 && h.type == WIRE_HELPER_GIVE_UP) {
 		agent_end(a, 1, "its home was removed from the cluster");
 	}

@@ -11,5 +11,6 @@ int agent_greet(struct agent *a, int helper) _must_check_; /* this is our connec
 void orders_forget(struct agent *a); /* in the agent of a child: the connection is its maker's */
 int orders_connection(const struct agent *a); /* -1 while godwitd is away */
 void agent_say_status(struct agent *a); /* the guest runs here, with what it uses */
+void agent_say_speed(struct agent *a, uint32_t mib);
 
 #endif

@@ -16,6 +16,7 @@
 #include "file_pages.h"
 #include "link.h"
 #include "memory.h"
+#include "orders.h"
 #include "threads.h"
 
 #include <errno.h>
@@ -401,6 +402,8 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 		return -EPROTO;
 	memcpy(&run, buf_head(&p->asked), sizeof(run));
 	buf_consume(&p->asked, sizeof(run));
+	if (speed_note(&p->speed, m.data.len, clock_mono_ns()))
+		agent_say_speed(a, p->speed.told_mib);
 	while (r == 0 && missing_of_home(&p->missing, m.at, m.at + m.data.len, &part)) {
 		r = agent_install(p->uffd, p->track ? UFFDIO_COPY_MODE_WP : 0, part.start,
 				  m.data.data + (part.home - m.at), part.end - part.start);

@@ -5,6 +5,7 @@
 
 #include "../image/forecast.h"
 #include "../image/missing.h"
+#include "../link/speed.h"
 #include "agent.h"
 
 /* Memory of the guest that is still at home. */
@@ -14,6 +15,7 @@ struct agent_postcopy {
 	struct missing missing;
 	struct buf asked; /* requests without an answer: struct wire_page_run each, by home's addresses */
 	struct forecast forecast; /* what the guest will want */
+	struct speed speed;
 	uint64_t next; /* address of the guest from which on to ask for the rest */
 	uint64_t waited_ns; /* when it has last waited for a page */
 	struct loop_watch *quiet; /* asks on when it has not done so for a while */

@@ -370,6 +370,7 @@ static int send_process(struct shepherd *s, struct link *link, struct err *e)
 	if (r == 0 && c.left) {
 		s->move_bytes = s->rss = s->facts.dirty_bytes;
 		s->postcopy->kept = true;
+		s->postcopy->speed = (struct speed){0};
 		s->postcopy->pagemap = take_fd(&pagemap);
 	}
 	if (e && !e->reason && (r == -ECONNRESET || r == -EPIPE))

@@ -42,6 +42,7 @@
 #define ESTIMATE_FIXED_US 5000
 
 struct orders {
+	bool wants_speed; /* an older godwitd does not know HELPER_SPEED */
 	int helper; /* connection to godwitd, -1 while it is away */
 	struct loop_watch *watch;
 	char home[65]; /* this node's name */
@@ -170,6 +171,16 @@ void shepherd_say_status(struct shepherd *s)
 		(void)!shepherd_say(s, &b);
 	buf_release(&b);
 	s->status_due = false;
+}
+
+void shepherd_say_speed(struct shepherd *s, uint32_t mib)
+{
+	struct buf b;
+
+	buf_init(&b, MESSAGE_MAX);
+	if (s->orders->wants_speed && wire_helper_speed_encode(&(struct wire_helper_speed){.mib = mib}, &b) == 0)
+		(void)!shepherd_say(s, &b);
+	buf_release(&b);
 }
 
 void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_t begun_ns, int64_t ret,
@@ -351,6 +362,12 @@ static int note_move(struct shepherd *s, const uint8_t *body, size_t n)
 	return r < 0 ? r : buf_append(&s->orders->waiting[ORDER_NEW], body, n);
 }
 
+static int want_speed(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	s->orders->wants_speed = true;
+	return 0;
+}
+
 static int set_trace(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_helper_trace_on m;
@@ -403,6 +420,7 @@ static const struct order {
     {WIRE_HELPER_MOVE, note_move},
     {WIRE_HELPER_TRACE_ON, set_trace},
     {WIRE_HELPER_SAY_SERVED, served_wanted},
+    {WIRE_HELPER_SAY_SPEED, want_speed},
     {WIRE_HELPER_TREAT, heartbeat_set_treat},
     {WIRE_HELPER_TELL, tell_sentence},
     {WIRE_HELPER_GIVE_UP, give_up_host},

@@ -21,6 +21,7 @@
 #include "exec.h"
 #include "link.h"
 #include "mappings.h"
+#include "orders.h"
 #include "precopy.h"
 
 #include <errno.h>
@@ -198,6 +199,7 @@ int postcopy_give(struct shepherd *s, const uint8_t *body, size_t n)
 	struct capture c = {.t = main_tracee(s), .maps = &s->maps, .pagemap_fd = s->postcopy->pagemap};
 	struct wire_postcopy_request m;
 	int r = wire_postcopy_request_decode(&m, body, n);
+	size_t before;
 
 	if (r == 0 && s->postcopy->from) {
 		ask_host(s, &m);
@@ -207,9 +209,12 @@ int postcopy_give(struct shepherd *s, const uint8_t *body, size_t n)
 		return -EPROTO;
 	if (is_gone(s, m.addr))
 		return give_nothing(s, &m);
+	before = link_out(s->link)->len;
 	r = capture_give(&c, &m, s->page_buffer, sizeof(s->page_buffer), s->link);
 	if (r == -EFAULT)
 		deputy_lost_for(s, REASON_INTERNAL, "a page of its memory cannot be read at home");
+	if (r == 0 && speed_note(&s->postcopy->speed, link_out(s->link)->len - before, clock_mono_ns()))
+		shepherd_say_speed(s, s->postcopy->speed.told_mib);
 	return r < 0 ? r : shepherd_send(s);
 }
 

@@ -5,6 +5,8 @@
 
 #include "shepherd.h"
 
+#include "../link/speed.h"
+
 struct postcopy {
 	bool wanted; /* in the move that has begun */
 	bool kept; /* the deputy has memory that the guest does not have yet */
@@ -19,6 +21,7 @@ struct postcopy {
 	struct link *from; /* to an earlier host that has such memory; NULL: none */
 	struct loop_watch *from_watch;
 	unsigned asked; /* requests to that host without an answer */
+	struct speed speed; /* of what the deputy has kept */
 };
 
 /* An image for another host is taken home after all: notes what IMAGE_LATER says, and has all of it, when the deputy

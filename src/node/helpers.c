@@ -255,6 +255,7 @@ static void greet_shepherd(struct helper *h)
 	t->shepherd = h;
 	direct_tell(h);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_served, &(struct wire_helper_say_served){0}), -1);
+	(void)!helper_send(h, NODE_FRAME(n, helper_say_speed, &(struct wire_helper_say_speed){0}), -1);
 	if (h->state == HELPER_AWAY) {
 		(void)snprintf(t->host, sizeof(t->host), "%s", h->host);
 		if (!h->forked)
@@ -426,6 +427,22 @@ static void on_ended(struct helper *h, const struct wire_helper_ended *m)
 	}
 }
 
+static void on_speed(struct helper *h, const struct wire_helper_speed *m)
+{
+	struct policy_event ev = {.type = POLICY_EV_SPEED, .now_ns = clock_mono_ns(), .speed.mib = m->mib};
+	const struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
+
+	(void)snprintf(ev.speed.name, sizeof(ev.speed.name), "%s",
+		       h->kind == HELPER_AGENT ? h->home
+		       : t                     ? t->host
+					       : "");
+	if (!ev.speed.name[0] || policy_event(h->node, &ev, NULL) < 0)
+		return;
+	if (m->mib < policy_params(h->node->policy)->bandwidth_mib / 2)
+		log_info("memory travels between here and %s at only %u MiB/s, so large processes move later",
+			 ev.speed.name, m->mib);
+}
+
 static int on_forked(struct helper *maker, const struct wire_helper_forked *m, int fd);
 
 /* Decodes a message and hands it on. An error ends the connection; -ESRCH: its process has gone, which is logged. */
@@ -441,6 +458,7 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		struct wire_helper_served_call served_call;
 		struct wire_helper_forked forked;
 		struct wire_helper_opener opener;
+		struct wire_helper_speed speed;
 	} m;
 
 	if (type == WIRE_HELPER_HELLO)
@@ -465,6 +483,8 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		on_served(h, &m.served);
 	else if (type == WIRE_HELPER_SERVED_CALL && wire_helper_served_call_decode(&m.served_call, body, len) == 0)
 		on_served_call(h, &m.served_call);
+	else if (type == WIRE_HELPER_SPEED && wire_helper_speed_decode(&m.speed, body, len) == 0)
+		on_speed(h, &m.speed);
 	else if (type == WIRE_HELPER_OPENER && h->kind == HELPER_AGENT && fd >= 0 &&
 		 wire_helper_opener_decode(&m.opener, body, len) == 0)
 		direct_start_opener(h, &m.opener, fd);

@@ -163,6 +163,7 @@ static void order_agent(struct offer *o, struct helper *h)
 	h->pid = o->pid;
 	h->chosen = o->automatic;
 	enter_state(o, OFFER_PREPARE);
+	(void)!helper_send(h, NODE_FRAME(n, helper_say_speed, &(struct wire_helper_say_speed){0}), -1);
 	if (helper_send(h, NODE_FRAME(n, helper_guest, &g), -1) < 0)
 		drop_offer(o, REASON_INTERNAL, "the agent takes no order");
 	else if (fault_point(FAULT_AGENT_ORDERED) < 0)

@@ -227,20 +227,20 @@ static void expel_one(struct policy *p, struct proc *pr, struct policy_actions *
 }
 
 /* What its user says needs no reason; time that is lost by calls must be worth the move. */
-static bool recall_pays(const struct policy *p, const struct proc *pr)
+static bool recall_pays(const struct policy *p, const struct proc *pr, const struct hot *home)
 {
 	if (pr->last.flags & POLICY_PROC_IO)
 		return true;
 	return proc_call_bound(p, pr, NULL, NULL) &&
-	       pr->last.cpu_age_us * calls_slow(p, pr) / 1000 > move_cost_us(p, pr);
+	       pr->last.cpu_age_us * calls_slow(p, pr) / 1000 > move_cost_us(p, pr, home);
 }
 
 /* It gets hardly anything done here, and others may wait for it, as for tar in a pipeline. While its memory still
  * follows, its calls are slow for that reason. */
-static bool is_urgent(const struct policy *p, const struct proc *pr)
+static bool is_urgent(const struct policy *p, const struct proc *pr, const struct hot *home)
 {
 	return pr->swamped && pr->last.flags & POLICY_PROC_CHOSEN &&
-	       p->now >= pr->last.arrived_ns + 2 * move_cost_us(p, pr) * 1000;
+	       p->now >= pr->last.arrived_ns + 2 * move_cost_us(p, pr, home) * 1000;
 }
 
 /* Guests whose place is at home go there, whatever the loads, when there is room. */
@@ -248,20 +248,21 @@ static void recall(struct policy *p, struct policy_actions *ret)
 {
 	const uint64_t skip = PLACE_IS_HOME | 1ULL << POLICY_WHY_YOUNG | 1ULL << POLICY_WHY_IDLE;
 	struct verdict v = {0};
-	uint32_t i, home;
+	uint32_t i;
 
 	if (!p->self.guests)
 		return;
 	for (i = 0; i < p->procs.high && p->n_moves < p->par.max_moves; i++) {
 		struct proc *pr = &p->proc[i];
+		uint32_t home = pr->used ? proc_home_slot(p, pr) : NONE;
+		uint64_t early;
 		int64_t value, threshold;
 
-		if (!pr->used || !pr->home_hash || !recall_pays(p, pr) ||
-		    proc_check(p, pr, skip | (is_urgent(p, pr) ? 1ULL << POLICY_WHY_RESIDENCE : 0), NULL, NULL) !=
-			POLICY_WHY_NONE)
+		if (home == NONE || !recall_pays(p, pr, &p->hot[home]))
 			continue;
-		home = proc_home_slot(p, pr);
-		if (home != NONE && node_check(p, &p->hot[home], pr->last.rss, &value, &threshold) == POLICY_WHY_NONE)
+		early = is_urgent(p, pr, &p->hot[home]) ? 1ULL << POLICY_WHY_RESIDENCE : 0;
+		if (proc_check(p, pr, skip | early, NULL, NULL) == POLICY_WHY_NONE &&
+		    node_check(p, &p->hot[home], pr->last.rss, &value, &threshold) == POLICY_WHY_NONE)
 			(void)order(p, pr, home, true, POLICY_GO_HOME, &v, ret);
 	}
 }
@@ -513,15 +514,17 @@ bool policy_drawn(const struct policy *p, const char *at, const char *to, const 
 	bool home = node_is_self(p, at);
 	uint32_t from = home ? NONE : node_find(p, at), slot = node_find(p, to);
 	uint64_t trips_us = r->trips * p->par.call_us, here_us, there_us;
+	const struct hot *link = home && slot != NONE ? &p->hot[slot] : NULL;
 	int64_t v, t;
 
 	if (slot == NONE || (!home && from == NONE) || (p->self.state & (POLICY_STAY | POLICY_LEAVING)) ||
 	    node_check(p, &p->hot[slot], r->rss, &v, &t) != POLICY_WHY_NONE)
 		return false;
-	here_us = r->cpu_us * slow_on(p, home ? NULL : &p->hot[from], true, 0) / 1000 + travel_us(p, r->bytes) +
+	here_us = r->cpu_us * slow_on(p, home ? NULL : &p->hot[from], true, 0) / 1000 + travel_us(p, link, r->bytes) +
 		  (home ? 0 : trips_us);
-	there_us = r->cpu_us * slow_on(p, &p->hot[slot], false, 1000) / 1000 + travel_us(p, r->other_bytes) + trips_us;
+	there_us = r->cpu_us * slow_on(p, &p->hot[slot], false, 1000) / 1000 + travel_us(p, link, r->other_bytes) +
+		   trips_us;
 	return there_us * (100 + p->par.min_gain_percent) / 100 + p->par.move_fixed_ms * 1000ULL +
-		   travel_us(p, r->rss) <
+		   travel_us(p, link, r->rss) <
 	       here_us;
 }

@@ -20,6 +20,7 @@
 #define BYTES_MAX (1ULL << 50)
 #define PAST_MAX 256 /* processes whose departure is remembered */
 #define PAST_NS (300000 * MS) /* for so long */
+#define LINK_KNOWN_S 900 /* a link that is too slow for any move would never be measured again */
 #define ASKED_MAX 64
 #define HINTS_MAX 16
 #define DOUBTFUL 3 /* unanswered questions after which a node is suspect whatever its age, and accused */
@@ -54,6 +55,8 @@ struct hot {
 	uint32_t state, cpus_milli, speed;
 	uint8_t n_out; /* records of policy.out[] that name the slot */
 	uint8_t backoff_level;
+	uint16_t link_mib; /* per second, as measured; it counts */
+	uint32_t link_until_s; /* until then */
 } __attribute__((aligned(64)));
 
 _Static_assert(sizeof(struct pulse) == 16, "four of them are a cache line");
@@ -225,6 +228,7 @@ uint32_t node_find(const struct policy *p, const char *name);
 bool node_is_self(const struct policy *p, const char *name); /* "" too */
 int node_entry(struct policy *p, const struct policy_node *e, bool direct);
 int node_failed(struct policy *p, const char *name, bool left, struct policy_actions *ret);
+int node_speed(struct policy *p, const char *name, uint32_t mib);
 void node_backoff(struct policy *p, uint32_t slot);
 void node_facts(struct policy *p, uint32_t slot); /* computes the hot part from the entry */
 /* One process less than its entry says, until the next entry comes. */
@@ -298,8 +302,8 @@ void survey(struct policy *p, uint64_t bytes);
 bool survey_usable(struct policy *p, struct look *l);
 void judge(const struct policy *p, const struct here *here, const struct proc *pr, const struct hot *h, bool to_home,
 	   struct verdict *ret);
-uint64_t move_cost_us(const struct policy *p, const struct proc *pr); /* time that it loses by a move */
-uint64_t travel_us(const struct policy *p, uint64_t bytes); /* from one node to another */
+uint64_t move_cost_us(const struct policy *p, const struct proc *pr, const struct hot *to); /* time that it loses */
+uint64_t travel_us(const struct policy *p, const struct hot *h, uint64_t bytes); /* to or from that node; NULL: any */
 void judge_return(const struct policy *p, const struct here *here, const struct proc *pr, const struct hot *h,
 		  struct verdict *ret); /* a guest goes home though this node is not too loaded */
 /* No verdict on the process has a greater score, wherever it goes. */

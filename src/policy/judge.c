@@ -147,14 +147,17 @@ int64_t judge_most(const struct policy *p, const struct here *here, const struct
 	return score(pr, (int64_t)(age_counted(p, pr) * slow_now(p, here, pr) / 1000));
 }
 
-uint64_t travel_us(const struct policy *p, uint64_t bytes)
+/* What is measured errs on the fast side, so it may only lower the rate. */
+uint64_t travel_us(const struct policy *p, const struct hot *h, uint64_t bytes)
 {
-	return (bytes >> 10) * 1000 / p->par.bandwidth_mib * 1000 / 1024;
+	bool slower = h && p->now / (1000 * MS) < h->link_until_s && h->link_mib < p->par.bandwidth_mib;
+
+	return (bytes >> 10) * 1000 / (slower ? h->link_mib : p->par.bandwidth_mib) * 1000 / 1024;
 }
 
-uint64_t move_cost_us(const struct policy *p, const struct proc *pr)
+uint64_t move_cost_us(const struct policy *p, const struct proc *pr, const struct hot *to)
 {
-	return p->par.move_fixed_ms * 1000ULL + travel_us(p, pr->last.rss);
+	return p->par.move_fixed_ms * 1000ULL + travel_us(p, to, pr->last.rss);
 }
 
 /* Gain and cost. Reference: Harchol-Balter and Downey 1997, "migrate if age > cost / (n - m)": the CPU time still to
@@ -162,7 +165,7 @@ uint64_t move_cost_us(const struct policy *p, const struct proc *pr)
 static void judge_gain(const struct policy *p, const struct here *here, const struct proc *pr, const struct hot *h,
 		       bool to_home, struct verdict *ret)
 {
-	uint64_t age = age_counted(p, pr), cost = move_cost_us(p, pr);
+	uint64_t age = age_counted(p, pr), cost = move_cost_us(p, pr, h);
 
 	ret->slow_here = slow_now(p, here, pr);
 	ret->slow_there = slow_there(h, pr->last.demand_milli) + (to_home ? 0 : calls_slow(p, pr));
@@ -260,7 +263,8 @@ enum policy_why gate_check(const struct policy *p, const struct here *here, int6
 		return say(POLICY_WHY_INTERVAL, (int64_t)(since / MS), p->par.min_interval_ms, value, threshold);
 	if (p->n_moves >= moves_allowed(p, here))
 		return say(POLICY_WHY_MOVES, p->n_moves, moves_allowed(p, here), value, threshold);
-	if (travel_us(p, p->mem_held) > LINK_BUSY_US) /* a move whose memory still follows takes all of the link */
+	if (travel_us(p, NULL, p->mem_held) >
+	    LINK_BUSY_US) /* a move whose memory still follows takes all of the link */
 		return say(POLICY_WHY_MOVES, p->n_moves + 1, 1, value, threshold);
 	return POLICY_WHY_NONE;
 }

@@ -242,6 +242,17 @@ int node_entry(struct policy *p, const struct policy_node *e, bool direct)
 	return 0;
 }
 
+int node_speed(struct policy *p, const char *name, uint32_t mib)
+{
+	uint32_t slot = node_find(p, name);
+
+	if (slot == NONE)
+		return -ENOENT;
+	p->hot[slot].link_mib = mib < UINT16_MAX ? (uint16_t)mib : UINT16_MAX;
+	p->hot[slot].link_until_s = (uint32_t)(p->now / (1000 * MS)) + LINK_KNOWN_S;
+	return 0;
+}
+
 int node_failed(struct policy *p, const char *name, bool left, struct policy_actions *ret)
 {
 	uint32_t slot = node_find(p, name);

@@ -264,6 +264,10 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 	case POLICY_EV_HELD:
 		p->mem_held_next = ev->held < p->self.mem_total ? ev->held : p->self.mem_total;
 		return 0;
+	case POLICY_EV_SPEED:
+		if (!name_ok(ev->speed.name, sizeof(ev->speed.name)) || !ev->speed.mib)
+			return -EINVAL;
+		return node_speed(p, ev->speed.name, ev->speed.mib);
 	case POLICY_EV_LEAVE:
 		return leave(p);
 	default:

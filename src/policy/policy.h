@@ -140,6 +140,7 @@ enum policy_event_type {
 	POLICY_EV_LEAVE, /* this node leaves: guests are expelled; bringing its own home is the daemon's work */
 	POLICY_EV_PLACED, /* placed: something that was given a place has come there, or one of ours has ended */
 	POLICY_EV_HELD, /* held: before a sample, if there is any such memory */
+	POLICY_EV_SPEED, /* speed: of memory on its way between this node and another */
 	POLICY_EV__MAX
 };
 
@@ -232,6 +233,10 @@ struct policy_event {
 			bool ended; /* else it has come there */
 			uint32_t sampled_milli; /* what the last sample of this node has of it */
 		} placed;
+		struct {
+			char name[POLICY_NAME_MAX + 1];
+			uint32_t mib; /* per second */
+		} speed;
 		uint64_t held; /* bytes of processes that have left, which are freed when they have followed them */
 	};
 };

@@ -252,6 +252,10 @@ static void over_event(struct tape *t, struct policy_event *ev)
 		flag(t, &ev->placed.ended);
 		NUMBER(t, ev->placed.sampled_milli);
 		break;
+	case POLICY_EV_SPEED:
+		text(t, ev->speed.name, sizeof(ev->speed.name));
+		NUMBER(t, ev->speed.mib);
+		break;
 	case POLICY_EV_HELD:
 		NUMBER(t, ev->held);
 		break;

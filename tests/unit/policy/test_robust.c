@@ -174,6 +174,10 @@ static void random_event(struct policy_event *ev)
 		ev->placed.ended = rnd() % 2;
 		ev->placed.sampled_milli = (uint32_t)number();
 		break;
+	case POLICY_EV_SPEED:
+		name(ev->speed.name);
+		ev->speed.mib = (uint32_t)number();
+		break;
 	case POLICY_EV_HELD:
 		ev->held = number();
 		break;

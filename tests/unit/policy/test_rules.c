@@ -125,6 +125,24 @@ static void a_move_that_costs_more_than_it_saves_is_not_made(void **state)
 	cluster_free(c);
 }
 
+static void a_slow_link_makes_a_move_dear_for_a_while(void **state)
+{
+	struct cluster *c = cluster_pair();
+	unsigned a = cluster_proc(c, 0), b = cluster_proc(c, 0);
+
+	c->proc[a].flags = c->proc[b].flags = 0;
+	c->proc[b].rss = 1 * GIB;
+	cluster_run(c, 3000);
+	cluster_event(c, 0, &(struct policy_event){.type = POLICY_EV_SPEED, .speed = {"n1", 1}});
+	c->proc[b].flags = POLICY_PROC_FAMILY;
+	cluster_run(c, 890000);
+	assert_true(has_reason(c, b, POLICY_WHY_COST, "n1"));
+	assert_int_equal(cluster_moves(c), 0);
+	cluster_run(c, 30000);
+	assert_int_equal(c->proc[b].node, 1);
+	cluster_free(c);
+}
+
 static void forwarded_calls_keep_a_process_home(void **state)
 {
 	struct cluster *c = cluster_pair();
@@ -653,6 +671,7 @@ int main(void)
 	    cmocka_unit_test(one_that_is_starting_goes_right_after),
 	    cmocka_unit_test(the_older_process_goes),
 	    cmocka_unit_test(a_move_that_costs_more_than_it_saves_is_not_made),
+	    cmocka_unit_test(a_slow_link_makes_a_move_dear_for_a_while),
 	    cmocka_unit_test(forwarded_calls_keep_a_process_home),
 	    cmocka_unit_test(a_process_is_treated_as_its_user_says),
 	    cmocka_unit_test(a_calling_guest_returns_when_home_is_free),
