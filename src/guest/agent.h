@@ -77,7 +77,7 @@ struct agent {
 	struct capture_ahead precopy; /* what home has of the guest's memory */
 
 	struct link *link;
-	uint64_t link_heard_ns;
+	uint64_t link_heard_ns, link_heard_bytes;
 	bool lasts; /* home knows how to go on by another connection */
 	bool relaxed; /* prompt_hurry() */
 	uint64_t news; /* messages of home by which the guest may have learned anything: moment.h */

@@ -37,6 +37,7 @@
 #define SET_NS (100 * (int64_t)NSEC_PER_MSEC) /* a wall clock that is set back by less only goes slower */
 #define SLEPT_NS ((int64_t)NSEC_PER_SEC)
 #define LEAD_NS (50 * (int64_t)NSEC_PER_MSEC) /* two samples in a row are seldom so late */
+#define QUEUE_BYTES (64 << 10) /* behind so many a sample is that late at 10 Mbit/s */
 #define CRAWL 64 /* no time must seem to take no time */
 #define TRIES 5 /* the best of them was not interrupted */
 #define EXACT (2 * SLOWER) /* the counter's speed must be known this well */
@@ -212,15 +213,16 @@ static void take_clocks(struct agent_clock *c, int64_t mono, int64_t real, int64
 
 /* Else each deadline that the guest gives home would be late by the lead. If the samples were only long on their way,
  * the clocks come to lag by that time, and the next quick word ends it. */
-static void note_lead(struct agent_clock *c, int64_t mono)
+static void note_lead(struct agent_clock *c, int64_t mono, uint64_t bytes)
 {
 	int64_t late = c->mono - mono, both = MIN(late, c->was_late);
 	uint64_t now = clock_mono_ns();
 	bool apart = now - c->sampled_ns > RECENT_NS; /* else they may have waited in one queue */
 
-	c->lead = apart && both > LEAD_NS ? both : MIN(c->lead, late);
+	c->lead = apart && bytes - c->sampled_bytes < QUEUE_BYTES && both > LEAD_NS ? both : MIN(c->lead, late);
 	c->was_late = late;
 	c->sampled_ns = now;
+	c->sampled_bytes = bytes;
 }
 
 void agent_clock_sample(struct agent *a, uint64_t mono, uint64_t real, uint64_t boot)
@@ -237,7 +239,7 @@ void agent_clock_sample(struct agent *a, uint64_t mono, uint64_t real, uint64_t 
 	if (!c->known || c->counter != counter)
 		c->tick = now_tick(c);
 	take_clocks(c, clamp_ns(mono), clamp_ns(real), clamp_ns(boot));
-	note_lead(c, clamp_ns(mono));
+	note_lead(c, clamp_ns(mono), a->link_heard_bytes);
 	if (!c->known && (c->why_not || !a->b.copy.stub))
 		log_info("guest %d asks for the time at each reading: %s", a->home_pid,
 			 c->why_not ? c->why_not : "home's vdso leaves no place for the stub");
@@ -376,7 +378,10 @@ void agent_clock_heard(struct agent *a, uint64_t mono)
 	struct agent_clock *c = a->clock;
 	int64_t now, by;
 
-	if (!c->known || read_clock(a, CLOCK_MONOTONIC, &now) < 0 || (clamp_ns(mono) <= now && !c->lead))
+	if (!c->known || read_clock(a, CLOCK_MONOTONIC, &now) < 0)
+		return;
+	c->was_late = MIN(c->was_late, MAX(now - clamp_ns(mono), 0));
+	if (clamp_ns(mono) <= now && !c->lead)
 		return;
 	guest_asks(c);
 	advance_clocks(c);

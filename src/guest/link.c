@@ -313,8 +313,10 @@ static int receive_message(struct agent *a, uint64_t deadline_ns, struct wire_he
 	while (waits_on(a, r, end, deadline_ns));
 	if (r < 0)
 		agent_end(a, 1, "the link to %s was lost: %s", a->home, e.code ? e.text : strerror(-r));
-	if (r > 0)
-		a->link_heard_ns = clock_mono_ns();
+	if (r == 0)
+		return 0;
+	a->link_heard_ns = clock_mono_ns();
+	a->link_heard_bytes += h->length;
 	return r;
 }
 

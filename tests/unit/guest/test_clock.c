@@ -293,6 +293,24 @@ static void test_home_was_paused(void **state)
 	end(&g);
 }
 
+static void test_late_for_a_reason(void **state)
+{
+	struct guest g;
+
+	(void)state;
+	begin(&g, NULL);
+	sample(&g, NS);
+	pass(510 * MS);
+	g.a.link_heard_bytes += 1 << 20;
+	sample(&g, NS);
+	assert_true(guest_reads(&g));
+	pass(510 * MS);
+	agent_clock_heard(&g.a, (uint64_t)(home(CLOCK_MONOTONIC) - MS));
+	sample(&g, NS);
+	assert_true(guest_reads(&g));
+	end(&g);
+}
+
 /* It was only the link that was slow. */
 static void test_late_for_long(void **state)
 {
@@ -404,7 +422,7 @@ int main(void)
 	    cmocka_unit_test(test_astray),         cmocka_unit_test(test_heard),
 	    cmocka_unit_test(test_nonsense),       cmocka_unit_test(test_late),
 	    cmocka_unit_test(test_home_has_slept), cmocka_unit_test(test_home_was_paused),
-	    cmocka_unit_test(test_late_for_long)};
+	    cmocka_unit_test(test_late_for_long),  cmocka_unit_test(test_late_for_a_reason)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
