@@ -211,8 +211,8 @@ static void take_clocks(struct agent_clock *c, int64_t mono, int64_t real, int64
 	take_if_later(&c->real, real, c->known && !set && !slept);
 }
 
-/* Else each deadline that the guest gives home would be late by the lead. If the samples were only long on their way,
- * the clocks come to lag by that time, and the next quick word ends it. */
+/* Two late samples on a quiet link say that our clocks lead. Each deadline that the guest gives home would be late by
+ * that much. If the samples were only long on their way, the clocks come to lag until the next quick message. */
 static void note_lead(struct agent_clock *c, int64_t mono, uint64_t bytes)
 {
 	int64_t late = c->mono - mono, both = MIN(late, c->was_late);

@@ -21,8 +21,8 @@ struct agent_clock {
 	uint64_t tick, mult;
 	int64_t real, mono, boot; /* home's clocks at tick */
 	int64_t lead; /* then they were so far ahead of home's, and they crawl until that is made up */
-	int64_t was_late; /* the quickest word from the last sample on */
-	uint64_t sampled_ns, sampled_bytes; /* when that came, by our clock and by what the link had brought */
+	int64_t was_late; /* how late the last sample seemed, or a quicker message after it */
+	uint64_t sampled_ns, sampled_bytes; /* at that sample: our clock, and what the link had brought */
 	int64_t second; /* what time(2) has last given at home */
 	int64_t coarse_least, coarse_lag; /* as COARSE_CLOCK has them; 0: it has not come */
 	struct vdso_clock *page; /* shared with the guest; never read */

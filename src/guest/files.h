@@ -24,8 +24,9 @@ int files_tell_served(struct agent *a) _must_check_; /* goes with what is sent n
 /* Takes up what has waited: content is there, or the guest is to leave. */
 void files_go_on(struct agent *a);
 void files_heard(struct agent *a, uint64_t home_mono_ns); /* home said then that it is there */
-void files_answered(struct agent *a, uint64_t asked_boot_ns, uint64_t home_mono_ns); /* a call */
 bool files_in_term(const struct agent *a); /* lately enough */
+/* A call went home at that time of ours, and was answered at that time of home's. */
+void files_answered(struct agent *a, uint64_t asked_boot_ns, uint64_t home_mono_ns);
 
 int file_kept(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_KEPT */
 int file_direct(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_DIRECT */

@@ -51,19 +51,11 @@ struct heartbeat *heartbeat_new(void)
 	return calloc(1, sizeof(struct heartbeat));
 }
 
-static uint64_t read_clock(clockid_t id)
-{
-	struct timespec ts;
-
-	(void)clock_gettime(id, &ts);
-	return (uint64_t)ts.tv_sec * NSEC_PER_SEC + (uint64_t)ts.tv_nsec;
-}
-
 void shepherd_clocks(uint64_t *mono, uint64_t *real, uint64_t *boot)
 {
-	*mono = read_clock(CLOCK_MONOTONIC);
-	*real = read_clock(CLOCK_REALTIME);
-	*boot = read_clock(CLOCK_BOOTTIME);
+	*mono = clock_mono_ns();
+	*real = clock_real_ns();
+	*boot = clock_boot_ns();
 }
 
 /* Both ends wait for the same time. */

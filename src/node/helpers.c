@@ -432,10 +432,8 @@ static void on_speed(struct helper *h, const struct wire_helper_speed *m)
 	struct policy_event ev = {.type = POLICY_EV_SPEED, .now_ns = clock_mono_ns(), .speed.mib = m->mib};
 	const struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
 
-	(void)snprintf(ev.speed.name, sizeof(ev.speed.name), "%s",
-		       h->kind == HELPER_AGENT ? h->home
-		       : t                     ? t->host
-					       : "");
+	if (t || h->kind == HELPER_AGENT)
+		(void)snprintf(ev.speed.name, sizeof(ev.speed.name), "%s", t ? t->host : h->home);
 	if (!ev.speed.name[0] || policy_event(h->node, &ev, NULL) < 0)
 		return;
 	if (m->mib < policy_params(h->node->policy)->bandwidth_mib / 2)
