@@ -25,6 +25,7 @@ if get_option('fuzz')
 endif
 
 openssl_dep = dependency('openssl', version : '>=3.0')
+zstd_dep = dependency('libzstd')
 jansson_dep = dependency('jansson')
 capng_dep = dependency('libcap-ng')
 inih_dep = dependency('inih')

@@ -5,7 +5,7 @@
  *
  *   bench-cable MBIT US     MBIT in each direction, 0: no limit; a round trip takes US more
  *
- * The order of a packet's two ports is its direction. Nothing is lost.
+ * One direction leads to the ports that listen, the other from them: for links, from home and to home. Nothing is lost.
  */
 #include <fcntl.h>
 #include <linux/if.h>
@@ -13,10 +13,10 @@
 #include <linux/virtio_net.h>
 #include <poll.h>
 #include <sched.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <time.h>
 #include <unistd.h>
@@ -24,6 +24,9 @@
 #define HEAD sizeof(struct virtio_net_hdr)
 #define PACKET_MAX (HEAD + 65536) /* TCP's segments stay together, or copying them would take a processor */
 #define PORTS (HEAD + 20) /* IPv4 without options */
+#define FLAGS (PORTS + 13)
+#define SYN 2
+#define ACK 16
 #define FRAMING 1.06 /* a frame of Ethernet with 1448 bytes of TCP takes 1538 */
 #define SECOND 1000000000
 
@@ -67,6 +70,19 @@ static int make_device(void)
 	return fd;
 }
 
+static struct direction *direction_of(const struct packet *p)
+{
+	static bool listens[UINT16_MAX + 1];
+	const uint8_t *ports = p->bytes + PORTS;
+	unsigned from = ports[0] << 8 | ports[1], to = ports[2] << 8 | ports[3];
+
+	if ((p->bytes[FLAGS] & (SYN | ACK)) == SYN) {
+		listens[from] = false;
+		listens[to] = true;
+	}
+	return &directions[listens[to]];
+}
+
 static void take_packet(int device)
 {
 	struct packet *p = spare ? spare : calloc(1, sizeof(*p));
@@ -77,7 +93,7 @@ static void take_packet(int device)
 	if (n < 0)
 		fail("read");
 	spare = p->next;
-	d = &directions[memcmp(p->bytes + PORTS, p->bytes + PORTS + 2, 2) < 0];
+	d = direction_of(p);
 	d->free_ns = (d->free_ns > now ? d->free_ns : now) + (uint64_t)((double)n * byte_ns);
 	p->due_ns = d->free_ns + way_ns;
 	p->n = (size_t)n;

@@ -3,6 +3,7 @@
 import contextlib
 import ctypes
 import os
+import select
 import subprocess
 from collections.abc import Iterator
 
@@ -26,11 +27,15 @@ def network(mbit: int, us: int) -> Iterator[None]:
         return
     if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET):
         raise measure.Failed(f'no network namespace: {os.strerror(ctypes.get_errno())}')
-    with subprocess.Popen([measure.program('bench-cable'), str(mbit), str(us)], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as cable:
-        if not cable.stdout or not cable.stdout.readline():
+    cable = subprocess.Popen([measure.program('bench-cable'), str(mbit), str(us)], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    try:
+        if not cable.stdout or not select.select([cable.stdout], [], [], 60)[0] or not cable.stdout.readline():
             raise measure.Failed('there is no cable')
         for name, value in ('cable/route_localnet', 1), ('cable/accept_local', 1), ('cable/rp_filter', 0), ('all/rp_filter', 0):
             with open(f'/proc/sys/net/ipv4/conf/{name}', 'w') as f:
                 f.write(str(value))
         subprocess.run(['ip', '-batch', '-'], input=ROUTES, text=True, check=True)
         yield
+    finally:
+        cable.kill()
+        cable.communicate(timeout=60)

@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -29,21 +30,27 @@
 #define ENV_MAX 8
 
 /* Only what a program of Godwit looks at. */
-static void clean_environment(char *env[static ENV_MAX], char *text, size_t cap)
+static void clean_environment(char *env[static ENV_MAX], char *text, size_t cap, const char *control)
 {
+	const char *slash = strrchr(control, '/');
+	static char run[PATH_MAX];
 	static const char *const names[] = {"PATH", "GODWIT_LOG", "ASAN_OPTIONS", "UBSAN_OPTIONS"};
 	size_t n = env_pick(env, text, cap, names, ARRAY_SIZE(names));
 
+	if (slash) {
+		(void)snprintf(run, sizeof(run), "GODWIT_RUN=%.*s", (int)(slash - control), control);
+		env[n++] = run;
+	}
 	env[n] = NULL;
 }
 
-_Noreturn static void become_broker(const char *path, int listening)
+_Noreturn static void become_broker(const char *path, const char *control, int listening)
 {
 	char *env[ENV_MAX], text[4096], name[] = "godwit-execd", *argv[] = {name, NULL};
 	sigset_t none;
 	int fd, i;
 
-	clean_environment(env, text, sizeof(text));
+	clean_environment(env, text, sizeof(text), control);
 	(void)setsid();
 	for (i = 1; i < NSIG; i++)
 		(void)signal(i, SIG_DFL);
@@ -64,7 +71,7 @@ _Noreturn static void become_broker(const char *path, int listening)
 }
 
 /* It is not our child, lest the command that may take our place had one that it does not know. */
-static int start_broker(int listening, struct err *e)
+static int start_broker(const char *control, int listening, struct err *e)
 {
 	char path[512];
 	pid_t pid;
@@ -75,7 +82,7 @@ static int start_broker(int listening, struct err *e)
 	if (pid == 0) {
 		pid = fork();
 		if (pid == 0)
-			become_broker(path, listening);
+			become_broker(path, control, listening);
 		_exit(pid < 0);
 	}
 	if (pid < 0)
@@ -100,7 +107,7 @@ static int find_broker(const char *control, unsigned number, uint64_t patience_n
 			return err_set(e, fd, "the broker cannot be reached: %s", strerror(-fd));
 		listening = fd == -EAGAIN ? -EADDRINUSE : broker_listen(control, number);
 		if (listening >= 0) {
-			r = start_broker(listening, e);
+			r = start_broker(control, listening, e);
 			(void)close(listening);
 			if (r < 0)
 				return r;
@@ -114,14 +121,14 @@ static int find_broker(const char *control, unsigned number, uint64_t patience_n
 }
 
 /* For this command alone. */
-static int own_broker(struct err *e)
+static int own_broker(const char *control, struct err *e)
 {
 	_cleanup_close_ int listening = broker_listen(NULL, 0);
 	_cleanup_close_ int fd = listening < 0 ? listening : broker_connect_to(listening);
 
 	if (fd < 0)
 		return err_set(e, fd, "the broker cannot be started: %s", strerror(-fd));
-	return start_broker(listening, e) < 0 ? e->code : take_fd(&fd);
+	return start_broker(control, listening, e) < 0 ? e->code : take_fd(&fd);
 }
 
 int exec_broker(const char *control, struct err *e)
@@ -134,5 +141,5 @@ int exec_broker(const char *control, struct err *e)
 		if (fd == -EAGAIN)
 			patience_ns = NEXT_NS;
 	}
-	return fd == -EPERM || fd == -EAGAIN ? own_broker(e) : fd;
+	return fd == -EPERM || fd == -EAGAIN ? own_broker(control, e) : fd;
 }

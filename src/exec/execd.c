@@ -74,6 +74,7 @@ struct client {
 
 struct broker {
 	struct loop *loop;
+	const char *run; /* the directory of godwitd */
 	struct client *clients;
 	struct line *lines;
 	struct loop_watch *idle, *listening;
@@ -605,7 +606,8 @@ static int on_link(struct client *c, const struct wire_header *h, const uint8_t 
 	l->asked = NULL;
 	l->state = LINE_OPENING;
 	loop_remove(take_ptr(l->deadline));
-	const struct dial_to to = {l->node, address, m.port, m.link_id, m.psk, clock_mono_ns() + OPEN_NS};
+	const struct dial_to to = {l->node,       address, m.port, m.link_id, m.psk, clock_mono_ns() + OPEN_NS,
+				   l->broker->run};
 
 	l->dial = dial_new(l->broker->loop, &to, dialled, l, &e);
 	if (!l->dial)
@@ -641,7 +643,7 @@ static int begin(struct broker *b)
 
 int main(int argc, char **argv)
 {
-	struct broker b = {.last_id = 0};
+	struct broker b = {.run = getenv("GODWIT_RUN") ?: "/run/godwit"};
 	socklen_t len = sizeof(int);
 	int listening = 0, r = 0;
 

@@ -370,6 +370,7 @@ static int open_link(struct executor *x, struct err *e)
 	explicit_bzero(key, sizeof(key));
 	if (r < 0)
 		return r;
+	link_offer_compression(x->link, x->run);
 	link_set_accept(x->link, WIRE_FROM_CALLER);
 	return link_handshake_wait(x->link, clock_mono_ns() + HANDSHAKE_NS, e);
 }

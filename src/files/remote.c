@@ -255,6 +255,7 @@ static void told(void *arg, const json_t *reply, const struct err *e)
 		return;
 	}
 	const struct dial_to to = {
+	    .run_dir = r->all->run,
 	    .node = r->node,
 	    .address = address,
 	    .port = port,

@@ -367,6 +367,7 @@ int agent_link_start(struct agent *a, int fd, struct err *e)
 		(void)close(fd);
 		return r;
 	}
+	link_offer_compression(a->link, a->run_dir);
 	r = link_handshake_wait(a->link, clock_mono_ns() + HANDSHAKE_NS, e);
 	if (r < 0)
 		return r;

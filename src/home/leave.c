@@ -181,6 +181,7 @@ int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order,
 	if (r < 0)
 		return r;
 	(void)take_fd(&fd);
+	link_offer_compression(link, s->run_dir);
 	link_set_accept(link, WIRE_FROM_AGENT);
 	link_be_patient(link, LINK_PATIENCE_NS);
 	r = link_handshake_wait(link, deadline, e);

@@ -27,11 +27,9 @@
 #include <string.h>
 #include <unistd.h>
 #include <linux/filter.h>
-#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/eventfd.h>
-#include <sys/ioctl.h>
 #include <sys/param.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
@@ -80,14 +78,6 @@ struct again {
 
 /* ---- what has been sent ------------------------------------------------------------------------------------------ */
 
-/* Bytes that the other machine has not acknowledged. */
-static uint64_t on_its_way(const struct link *l)
-{
-	int n;
-
-	return ioctl(l->socket.fd, SIOCOUTQ, &n) < 0 || n < 0 ? l->socket.sent : (uint64_t)n;
-}
-
 /* How much of the stream's end the other one may lack. A record is longer than what it carries, and is of use only when
  * it is whole. */
 static uint64_t unconfirmed(const struct link *l)
@@ -96,7 +86,7 @@ static uint64_t unconfirmed(const struct link *l)
 
 	if (l->again->unheard || l->state != LINK_OPEN)
 		return UINT64_MAX;
-	left = on_its_way(l) + l->socket.gathered.len;
+	left = link_unacknowledged(l) + l->socket.gathered.len;
 	return left ? left + SSL3_RT_MAX_PLAIN_LENGTH : 0;
 }
 
@@ -385,12 +375,11 @@ static int go_on(struct link *l, uint64_t has)
 		return err_set(&l->error, -ECONNRESET, "the connection failed, and what was on its way is lost");
 	keep_only(&g->kept, l->sent - has);
 	g->kept.max = 0;
-	if (buf_append(&g->kept, buf_head(&l->out), l->out.len) < 0 ||
+	if (buf_append(&g->kept, buf_head(&l->first), l->first.len) < 0 ||
 	    buf_append(&g->late, buf_head(&fresh->in) + fresh->given, more) < 0)
 		return err_set(&l->error, -ENOMEM, "out of memory");
-	buf_release(&l->out);
-	l->out = g->kept;
-	l->out.max = LINK_OUT_MAX + KEPT_MAX;
+	buf_release(&l->first);
+	l->first = g->kept;
 	buf_init(&g->kept, KEPT_MAX);
 	l->received += more;
 	l->sent = has;
@@ -506,7 +495,7 @@ static bool is_gone(struct link *l)
 static bool is_silent(struct link *l, uint64_t now)
 {
 	struct again *g = l->again;
-	uint64_t life = l->received + l->socket.sent - on_its_way(l);
+	uint64_t life = l->received + l->socket.sent - link_unacknowledged(l);
 
 	if (life != g->life || !g->life_ns) {
 		g->life = life;

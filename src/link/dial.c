@@ -18,6 +18,7 @@ struct dial {
 	int fd; /* until the link has it */
 	struct link *link;
 	char node[LINK_NAME_MAX + 1];
+	const char *run_dir;
 	uint64_t link_id;
 	uint8_t psk[LINK_PSK_MAX];
 	size_t psk_len;
@@ -72,9 +73,11 @@ static int begin_tls(struct dial *d, struct err *e)
 		return err_set(e, -ECONNRESET, "the connection to %s broke at once", d->node);
 	(void)snprintf(identity, sizeof(identity), "%016" PRIx64, d->link_id);
 	r = link_new_psk(&d->link, d->fd, false, identity, d->psk, d->psk_len, e);
-	if (r == 0)
-		d->fd = -1;
-	return r;
+	if (r < 0)
+		return r;
+	d->fd = -1;
+	link_offer_compression(d->link, d->run_dir);
+	return 0;
 }
 
 static int shake_hands(struct dial *d, struct err *e)
@@ -115,7 +118,8 @@ struct dial *dial_new(struct loop *loop, const struct dial_to *to, dial_fn fn, v
 		(void)err_set(e, -ENOMEM, "out of memory");
 		return NULL;
 	}
-	*d = (struct dial){.link_id = to->link_id, .psk_len = to->psk.len, .fn = fn, .arg = arg};
+	*d = (struct dial){
+	    .run_dir = to->run_dir, .link_id = to->link_id, .psk_len = to->psk.len, .fn = fn, .arg = arg};
 	memcpy(d->psk, to->psk.data, to->psk.len);
 	(void)snprintf(d->node, sizeof(d->node), "%s", to->node);
 	d->fd = sock_start_tcp(to->address, to->port, e);

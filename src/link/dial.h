@@ -19,6 +19,7 @@ struct dial_to {
 	uint64_t link_id;
 	struct wire_bytes psk;
 	uint64_t deadline_ns;
+	const char *run_dir; /* of this node; must outlive the dial */
 };
 
 /* l is the caller's, with its handshake done; or NULL, and e says why. The dial is gone by then. */

@@ -6,10 +6,22 @@
 #include <openssl/ssl.h>
 #include "link.h"
 #include "socket_bio.h"
+#include "worth.h"
 
 #define LINK_IDENTITY_MAX 128
 
 struct again; /* again.c */
+
+struct compression {
+	struct worth worth;
+	struct ZSTD_CCtx_s *compressor; /* NULL while it is not in use */
+	struct ZSTD_DCtx_s *expander;
+	size_t left; /* bytes at the head of `out`: the rest of the frame that goes in parts */
+	struct buf frame; /* the one that is being put together */
+	bool given; /* it is whole, and the last link_recv() gave it out */
+	bool used; /* since the last look */
+	uint64_t used_ns;
+};
 
 enum link_state { /* of the connection, where the link may outlive it */
 		  LINK_OPEN,
@@ -23,15 +35,18 @@ struct link {
 	bool ready, failed;
 	enum link_state state;
 	bool want_out; /* the last operation waits for room in the socket */
-	size_t writing; /* bytes at the head of `out` whose record is under way */
+	size_t writing; /* bytes at the head of `first`, or else of `out`, whose record is under way */
 	bool drained; /* the last link_recv() found the socket empty */
 	unsigned accept;
 	struct buf in, out;
+	struct buf first; /* goes before `out`, and as it is: a compressed part, or what a connection has lost */
+	size_t plain; /* bytes at the head of `out` that go as they are */
+	struct compression *compression; /* NULL: the ends have not agreed on it */
 	size_t given; /* bytes at the head of `in` that the last link_recv() gave out */
 	struct wire_header head; /* of the frame at the head of `in` */
 	bool head_known;
 	uint64_t sent, received, records, rekey;
-	bool resends; /* by a new connection: `out` has what its callers take for sent */
+	bool resends; /* by a new connection: `first` has what its callers take for sent */
 	uint64_t heard, heard_ns; /* link_look(): `received` then, and since when it is that */
 	uint64_t patience_ns;
 	unsigned again_ms; /* between two attempts of the kernel; 0: as it likes */
@@ -44,7 +59,18 @@ struct link {
 	struct again *again; /* NULL: it ends with its connection */
 };
 
+uint64_t link_unacknowledged(const struct link *l); /* bytes that the other machine has yet to confirm */
 void link_release(struct link *l); /* link_free() of one without `again`; without a goodbye where it is not ready */
+
+/* ---- compress.c; errors are in l->error -------------------------------------------------------------------------- */
+
+int compress_accept(SSL *ssl, const uint8_t **ret, uint8_t *ret_len, const uint8_t *offer, unsigned len, void *arg);
+void compress_settle(struct link *l); /* after the handshake */
+/* Decides how the head of `out` goes: sets `plain`, or moves a part to `first`. Both are empty. */
+int compress_next(struct link *l) _must_check_;
+int compress_take_part(struct link *l, const uint8_t *body, size_t len) _must_check_; /* adds to `frame` */
+void compress_look(struct link *l, uint64_t now_ns); /* frees what is not in use */
+void compress_free(struct link *l);
 
 /* ---- again.c; the link has `again` ---------------------------------------------------------------------------- */
 

@@ -6,9 +6,11 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <string.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/param.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
@@ -186,6 +188,8 @@ bool link_look(struct link *l)
 	struct tcp_info info = {.tcpi_unacked = 1};
 	socklen_t len = sizeof(info);
 
+	if (l->compression)
+		compress_look(l, now);
 	if (l->again && again_step(l))
 		return true;
 	if (!l->again_ms || l->state != LINK_OPEN)
@@ -242,8 +246,8 @@ static SSL_CTX *psk_ctx(void)
 {
 	static SSL_CTX *ctx;
 
-	if (!ctx)
-		ctx = tls_ctx_new();
+	if (!ctx && (ctx = tls_ctx_new()))
+		SSL_CTX_set_alpn_select_cb(ctx, compress_accept, NULL);
 	return ctx;
 }
 
@@ -306,6 +310,8 @@ void link_release(struct link *l)
 	(void)close(l->socket.fd);
 	buf_release(&l->in);
 	buf_release(&l->out);
+	buf_release(&l->first);
+	compress_free(l);
 	socket_bio_release(&l->socket);
 	OPENSSL_cleanse(l->psk, sizeof(l->psk));
 	free(l);
@@ -354,6 +360,7 @@ int link_handshake(struct link *l, struct err *e)
 	l->want_out = false;
 	if (check_peer(l) < 0)
 		return fail(l, e);
+	compress_settle(l);
 	l->ready = true;
 	return 0;
 }
@@ -412,7 +419,11 @@ int link_handshake_wait(struct link *l, uint64_t deadline_ns, struct err *e)
 static int discard_out(struct link *l)
 {
 	l->want_out = false;
+	buf_clear(&l->first);
 	buf_clear(&l->out);
+	l->plain = 0;
+	if (l->compression)
+		l->compression->left = 0;
 	return 0;
 }
 
@@ -421,16 +432,29 @@ static int not_ready(struct link *l, struct err *e)
 	return l->failed ? fail(l, e) : err_set(e, -ENOTCONN, "the link has not finished its handshake");
 }
 
-static int send_out(struct link *l, struct err *e)
+uint64_t link_unacknowledged(const struct link *l)
 {
-	while (l->out.len) {
-		size_t n;
-		int r;
+	int n;
 
-		if (l->state == LINK_CUT) /* as much may wait as a socket would take */
-			return l->out.len > CUT_OUT_MAX ? -EAGAIN : 0;
-		if (l->state == LINK_OVER || (l->socket.cut && !l->again))
-			return discard_out(l);
+	return ioctl(l->socket.fd, SIOCOUTQ, &n) < 0 || n < 0 ? l->socket.sent : (uint64_t)n;
+}
+
+static size_t unsent(const struct link *l)
+{
+	return l->first.len + l->out.len;
+}
+
+static bool can_send(const struct link *l)
+{
+	return l->state == LINK_OPEN && (!l->socket.cut || l->again);
+}
+
+/* Sends n bytes from the head of `from`, or fewer if the connection fails. */
+static int send_records(struct link *l, struct buf *from, size_t n, struct err *e)
+{
+	while (n) {
+		size_t done;
+		int r;
 
 		/* Never in the middle of a record: OpenSSL finishes that one first. */
 		if (!l->writing && l->records >= l->rekey) {
@@ -441,41 +465,69 @@ static int send_out(struct link *l, struct err *e)
 		/* Given more, OpenSSL would finish a record that had to wait and begin the next in one call. Then we
 		 * would know neither which record is the last, nor how much the other end may have. */
 		if (!l->writing)
-			l->writing = MIN(l->out.len, SSL3_RT_MAX_PLAIN_LENGTH);
+			l->writing = MIN(n, SSL3_RT_MAX_PLAIN_LENGTH);
 		forget_errors();
-		l->socket.more = l->out.len > l->writing;
-		r = SSL_write_ex(l->ssl, buf_head(&l->out), l->writing, &n);
+		l->socket.more = n > l->writing;
+		r = SSL_write_ex(l->ssl, buf_head(from), l->writing, &done);
 		l->socket.more = false;
 		if (r != 1) {
-			if (l->socket.cut && !l->again)
-				continue;
-			r = ssl_result(l, r, "sending", e);
-			if (l->state != LINK_OPEN)
-				continue;
-			return r;
+			r = can_send(l) ? ssl_result(l, r, "sending", e) : 0;
+			return can_send(l) ? r : 0;
 		}
 		l->writing = 0;
 		l->want_out = false;
 		l->records++;
-		l->sent += n;
-		buf_consume(&l->out, n);
+		l->sent += done;
+		buf_consume(from, done);
+		n -= done;
 	}
-	l->resends = false;
 	return 0;
+}
+
+static int send_and_keep(struct link *l, struct buf *from, size_t n, struct err *e)
+{
+	const uint8_t *head = buf_head(from); /* what is consumed stays in its place */
+	uint64_t before = l->sent;
+	int r = send_records(l, from, n, e);
+
+	if (l->again && l->sent > before)
+		again_keep(l, head, l->sent - before);
+	return r;
+}
+
+static int send_next(struct link *l, struct err *e)
+{
+	size_t before = l->out.len;
+	int r;
+
+	if (l->first.len)
+		return send_and_keep(l, &l->first, l->first.len, e);
+	if (!l->compression)
+		return send_and_keep(l, &l->out, l->out.len, e);
+	if (!l->plain)
+		return compress_next(l) < 0 ? fail(l, e) : 0;
+	r = send_and_keep(l, &l->out, l->plain, e);
+	l->plain -= before - l->out.len;
+	return r;
 }
 
 int link_flush(struct link *l, struct err *e)
 {
-	const uint8_t *first = buf_head(&l->out); /* what is consumed stays in its place */
-	uint64_t before = l->sent;
-	int r;
-
 	if (l->failed || !l->ready)
 		return not_ready(l, e);
-	r = send_out(l, e);
-	if (l->again && l->sent > before)
-		again_keep(l, first, l->sent - before);
-	return r;
+	while (unsent(l)) {
+		int r;
+
+		if (l->state == LINK_CUT) /* as much may wait as a socket would take */
+			return unsent(l) > CUT_OUT_MAX ? -EAGAIN : 0;
+		if (!can_send(l))
+			return discard_out(l);
+		r = send_next(l, e);
+		if (r < 0)
+			return r;
+	}
+	l->resends = false;
+	return 0;
 }
 
 int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e)
@@ -496,6 +548,19 @@ int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e)
 
 /* ---- receiving ------------------------------------------------------------------------------------------- */
 
+static int read_header(struct link *l, const uint8_t *p, struct wire_header *ret, bool may_be_part, struct err *e)
+{
+	if (wire_header_decode(p, ret) < 0) {
+		err_set(&l->error, -EPROTO, "receiving: what came is no message");
+		return fail(l, e);
+	}
+	if (ret->type == WIRE_LINK_PART ? !may_be_part : !(wire_type_from(ret->type) & l->accept)) {
+		err_set(&l->error, -EPROTO, "receiving: the other end may not send %s", wire_type_name(ret->type));
+		return fail(l, e);
+	}
+	return 0;
+}
+
 /* Looks at the head of `in`: 1 a whole frame, 0 *ret_missing bytes are missing at least, or an error. */
 static int look(struct link *l, size_t *ret_missing, struct err *e)
 {
@@ -505,23 +570,64 @@ static int look(struct link *l, size_t *ret_missing, struct err *e)
 		*ret_missing = WIRE_HEADER_SIZE - l->in.len;
 		return 0;
 	}
-	if (!l->head_known) {
-		if (wire_header_decode(buf_head(&l->in), &l->head) < 0) {
-			err_set(&l->error, -EPROTO, "receiving: what came is no message");
-			return fail(l, e);
-		}
-		if (!(wire_type_from(l->head.type) & l->accept)) {
-			err_set(&l->error, -EPROTO, "receiving: the other end may not send %s",
-				wire_type_name(l->head.type));
-			return fail(l, e);
-		}
-		l->head_known = true;
-	}
+	if (!l->head_known && read_header(l, buf_head(&l->in), &l->head, l->compression, e) < 0)
+		return l->error.code;
+	l->head_known = true;
 	total = WIRE_HEADER_SIZE + (size_t)l->head.length;
 	if (l->in.len >= total)
 		return 1;
 	*ret_missing = total - l->in.len;
 	return 0;
+}
+
+static bool awaits_part(const struct link *l)
+{
+	return l->compression && l->compression->frame.len;
+}
+
+static int misfit(struct link *l, struct err *e)
+{
+	err_set(&l->error, -EPROTO, "receiving: the parts of a message do not add up");
+	return fail(l, e);
+}
+
+/* The frame at the head of `in` is whole. 1: it is a message, or the last part of one; 0: more parts are to come. */
+static int take_frame(struct link *l, struct wire_header *h, const uint8_t **body, struct err *e)
+{
+	const uint8_t *p = buf_head(&l->in) + WIRE_HEADER_SIZE;
+	struct buf *frame;
+
+	l->given = WIRE_HEADER_SIZE + (size_t)l->head.length;
+	if (l->head.type != WIRE_LINK_PART) {
+		*h = l->head;
+		*body = p;
+		return awaits_part(l) ? misfit(l, e) : 1;
+	}
+	frame = &l->compression->frame;
+	if (compress_take_part(l, p, l->head.length) < 0)
+		return fail(l, e);
+	if (frame->len < WIRE_HEADER_SIZE)
+		return misfit(l, e);
+	if (read_header(l, buf_head(frame), h, false, e) < 0)
+		return l->error.code;
+	if (frame->len - WIRE_HEADER_SIZE != h->length)
+		return frame->len - WIRE_HEADER_SIZE < h->length ? 0 : misfit(l, e);
+	*body = buf_head(frame) + WIRE_HEADER_SIZE;
+	l->compression->given = true;
+	return 1;
+}
+
+static void drop_given(struct link *l)
+{
+	if (!l->given)
+		return;
+	buf_consume(&l->in, l->given);
+	l->given = 0;
+	l->head_known = false;
+	if (l->compression && l->compression->given) {
+		buf_clear(&l->compression->frame);
+		l->compression->given = false;
+	}
 }
 
 /* Brings at least one byte into `in`: 1, -EAGAIN, or an error. Decrypts where the frame will be handed out. */
@@ -552,7 +658,7 @@ static int read_more(struct link *l, size_t missing, struct err *e)
 		return 1;
 	}
 	r = ssl_result(l, r, "receiving", e);
-	if (r == -EPIPE && l->in.len) {
+	if (r == -EPIPE && (l->in.len || awaits_part(l))) {
 		err_set(&l->error, -ECONNRESET, "receiving: the connection ended in the middle of a message");
 		return fail(l, e);
 	}
@@ -563,11 +669,7 @@ int link_recv(struct link *l, struct wire_header *h, const uint8_t **body, struc
 {
 	if (l->failed || !l->ready)
 		return not_ready(l, e);
-	if (l->given) {
-		buf_consume(&l->in, l->given);
-		l->given = 0;
-		l->head_known = false;
-	}
+	drop_given(l);
 	l->drained = false;
 	if (!l->in.len && l->in.cap > KEEP_BUFFER)
 		buf_release(&l->in);
@@ -576,10 +678,11 @@ int link_recv(struct link *l, struct wire_header *h, const uint8_t **body, struc
 		int r = look(l, &missing, e);
 
 		if (r > 0) {
-			*h = l->head;
-			*body = buf_head(&l->in) + WIRE_HEADER_SIZE;
-			l->given = WIRE_HEADER_SIZE + (size_t)l->head.length;
-			return 1;
+			r = take_frame(l, h, body, e);
+			if (r)
+				return r;
+			drop_given(l);
+			continue;
 		}
 		if (r == 0)
 			r = read_more(l, missing, e);
@@ -624,7 +727,7 @@ uint32_t link_events(const struct link *l)
 {
 	if (!l->ready)
 		return l->want_out ? EPOLLOUT : EPOLLIN;
-	return EPOLLIN | (l->want_out || l->out.len ? EPOLLOUT : 0);
+	return EPOLLIN | (l->want_out || unsent(l) ? EPOLLOUT : 0);
 }
 
 int link_fd(const struct link *l)

@@ -27,6 +27,7 @@
 #define LINK_PSK_MIN 16
 #define LINK_PSK_MAX 64
 #define LINK_PSK_SIZE 32 /* what to use for new keys */
+#define LINK_COMPRESS_FILE "compress" /* in godwitd's run directory; empty: no */
 #define LINK_OUT_MAX (64U << 20) /* bytes that may wait in link_out(); then wire_*_encode() says -ENOBUFS */
 
 struct link;
@@ -51,6 +52,10 @@ void link_identity_free(struct link_identity *id); /* NULL is legal; links made 
 int link_new_psk(struct link **ret, int fd, bool server, const char *identity, const uint8_t *psk, size_t psk_len,
 		 struct err *e) _must_check_;
 int link_new_cert(struct link **ret, int fd, bool server, const struct link_identity *id, struct err *e) _must_check_;
+
+/* Before the handshake, with a psk. If both ends call this and LINK_COMPRESS_FILE allows it, each compresses large
+ * frames while the network is too slow for them. */
+void link_offer_compression(struct link *l, const char *run_dir);
 
 /* Has the kernel keep the connection for longer than that although nothing arrives, and send again within a second when
  * the network is back; before Linux 6.15 that may take as long as it was away, but two minutes at most. tcp(7). */
@@ -132,7 +137,7 @@ bool link_pending(const struct link *l);
  * so this must be called before the first link_recv(). */
 void link_set_accept(struct link *l, unsigned from);
 
-/* Bytes of frames, headers included, since the beginning. */
+/* Bytes of frames as they travel, headers included, since the beginning. */
 uint64_t link_bytes_sent(const struct link *l);
 uint64_t link_bytes_received(const struct link *l);
 

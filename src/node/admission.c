@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/prompt.h"
 #include "admission.h"
+#include "compress.h"
 #include "config.h"
 #include "exec.h"
 #include "helpers.h"
@@ -211,6 +212,7 @@ int admission_reload(struct node *n, struct err *e)
 	sampler_limits(&n->sampler, n->cfg.cpus_milli ? n->cfg.cpus_milli : s.node_cpus,
 		       n->cfg.memory ? n->cfg.memory : s.node_memory, s.guests_keep_cpus, s.guests_keep_memory);
 	policy_reconfigure(n);
+	compress_tell(n);
 	n->owner->look_ns = 0;
 	admission_second(n);
 	log_info("the configuration was read again: %s and %u more", n->cfg.file, files ? files - 1 : 0);

@@ -29,6 +29,7 @@
 #include "admission.h"
 #include "clients.h"
 #include "cluster.h"
+#include "compress.h"
 #include "config.h"
 #include "drain.h"
 #include "evict.h"
@@ -260,7 +261,7 @@ static bool make_parts(struct node *n)
 		    (n->suspend = suspend_new());
 
 	if (made)
-		n->helper_fd = n->listen_fd = n->room->usage_fd = n->exec->fd = -1;
+		n->helper_fd = n->compress_fd = n->listen_fd = n->room->usage_fd = n->exec->fd = -1;
 	buf_init(&n->frame, 0);
 	return made;
 }
@@ -281,6 +282,8 @@ static int open_sockets(struct node *n, struct err *e)
 	if (n->helper_fd < 0)
 		return n->helper_fd;
 	r = admission_open(n, e);
+	if (r == 0)
+		r = compress_open(n, e);
 	return r < 0 ? r : exec_open_socket(n, e);
 }
 
@@ -399,6 +402,7 @@ static void stop_daemon(struct node *n)
 	loop_free(n->loop);
 	if (n->helper_fd >= 0)
 		(void)close(n->helper_fd);
+	cleanup_closep(&n->compress_fd);
 	admission_close(n);
 	if (n->exec->fd >= 0)
 		(void)close(n->exec->fd);

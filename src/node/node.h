@@ -57,6 +57,7 @@ struct node {
 	struct helper *helpers;
 	struct loop_watch *helper_watch;
 	int helper_fd;
+	int compress_fd; /* compress.c */
 	struct peer *peers;
 	unsigned n_peers;
 	struct absent *absent;

@@ -15,6 +15,7 @@
  * - status PID -> status PID HOST CALLS BROUGHT_HOME NAME=F/H...
  * - lend PID 0|1: may its hosts answer for its files? They may
  * - direct no|yes|DIRECTORY...: [files] direct of all shepherds; at first YARD_DIRECT, or no
+ * - compress 0|1: may new links compress? They may
  * - openers 0|1: do agents get openers? They do
  * - ahead NS: what home's monotonic clock is said to be ahead of the host's; nothing is right
  * - at any time -> ended PID HOW TEXT: a shepherd has ended
@@ -37,6 +38,7 @@
 #include "../../src/base/loop.h"
 #include "../../src/base/sock.h"
 #include "../../src/launch/spawn.h"
+#include "../../src/link/link.h"
 #include "../../src/syscalls/syscalls.h"
 #include "../../src/wire/reasons.h"
 #include "../../src/wire/wire.h"
@@ -629,6 +631,17 @@ static void command_move(pid_t pid, const char *host)
 	say("moved %d %s %d 0 0 0 the yard is full", pid, host, -ENOSPC);
 }
 
+static void set_compress(bool yes)
+{
+	char path[300];
+
+	(void)snprintf(path, sizeof(path), "%s/" LINK_COMPRESS_FILE, y.dir);
+	if (!yes)
+		(void)unlink(path);
+	else if (file_write_until_boot(path, "yes\n", 4, 0644) < 0)
+		perror(path);
+}
+
 static void command(char *line)
 {
 	char a[64] = "", b[200] = "";
@@ -656,6 +669,8 @@ static void command(char *line)
 			if (y.shepherds[i].used && y.shepherds[i].hello)
 				tell_direct(y.shepherds[i].fd);
 		}
+	} else if (sscanf(line, "compress %63s", a) == 1) {
+		set_compress(*a != '0');
 	} else if (sscanf(line, "openers %63s", a) == 1) {
 		y.no_openers = *a == '0';
 	} else if (sscanf(line, "fault %63s %199s", a, b) == 2) {
@@ -738,6 +753,7 @@ int main(int argc, char **argv)
 	srandom((unsigned)clock_real_ns());
 	if (file_mkdir_p(y.dir, 0755) < 0 || loop_new(&y.loop) < 0)
 		return 1;
+	set_compress(true);
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", y.dir);
 	helper = sock_listen_unix(path, SOCK_SEQPACKET, 0666, &e);
 	y.listen_tcp = sock_listen_tcp("127.0.0.1", 0, &e);
@@ -759,6 +775,7 @@ int main(int argc, char **argv)
 	(void)unlink(path);
 	(void)snprintf(path, sizeof(path), "%s/digests", y.dir); /* src/image/twin.c */
 	(void)unlink(path);
+	set_compress(false);
 	(void)rmdir(y.dir);
 	return 0;
 }

@@ -293,6 +293,7 @@ UNUSED(int, link_last, struct link *l, const struct link_way *way, struct err *e
 	{                      \
 	}
 NOTHING(link_set_accept, struct link *l, unsigned from)
+NOTHING(link_offer_compression, struct link *l, const char *run_dir)
 NOTHING(link_forget, struct link *l)
 NOTHING(heartbeat_begin, A)
 NOTHING(turns_go_on, A)

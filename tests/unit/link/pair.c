@@ -2,7 +2,12 @@
 /* Two ends of a link in one process; see pair.h. */
 #include "pair.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
+
+#include "../../../src/base/file.h"
+#include "../../../src/link/inner.h"
 
 const uint8_t test_psk[LINK_PSK_SIZE] = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10};
 
@@ -63,6 +68,23 @@ void pair_close(struct pair *p)
 	link_free(p->client);
 	link_free(p->server);
 	*p = (struct pair){0};
+}
+
+void offer_compression(struct link *l, bool yes)
+{
+	char dir[] = "/tmp/compress-XXXXXX", path[sizeof(dir) + sizeof(LINK_COMPRESS_FILE)];
+
+	assert_non_null(mkdtemp(dir));
+	(void)snprintf(path, sizeof(path), "%s/" LINK_COMPRESS_FILE, dir);
+	assert_int_equal(file_write_until_boot(path, "yes\n", yes ? 4 : 0, 0644), 0);
+	link_offer_compression(l, dir);
+	assert_int_equal(unlink(path) | rmdir(dir), 0);
+}
+
+void seem_slow(struct link *l)
+{
+	if (l->compression)
+		l->compression->worth = (struct worth){.rate = 1000, .sampled_ns = INT64_MAX};
 }
 
 struct link_identity *make_identity(const struct keys_pair *ca, const char *name)

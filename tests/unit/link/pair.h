@@ -39,6 +39,10 @@ void pair_handshake(struct pair *p);
 void pair_open(struct pair *p);
 void pair_close(struct pair *p);
 
+/* link_offer_compression() on a node whose setting is that. */
+void offer_compression(struct link *l, bool yes);
+void seem_slow(struct link *l); /* its network, for good: all is worth compressing */
+
 /* A new node of the cluster; for link_identity_free(). */
 struct link_identity *make_identity(const struct keys_pair *ca, const char *name);
 

@@ -14,7 +14,7 @@
 
 #define CUTS 40
 #define SOCKET_ROOM 40000
-#define ROOM_MAX 60000 /* the largest message, which takes several records */
+#define ROOM_MAX 150000 /* the largest message, which takes several records, or several parts */
 
 /* What both daemons do for the two ends: one asks where the other is, and that one gets the connection. */
 struct yard {
@@ -117,7 +117,7 @@ static void yard_step(struct yard *y)
 	(void)close(fd);
 }
 
-static void begin(struct yard *y, struct end ends[2])
+static void begin(struct yard *y, struct end ends[2], bool compress)
 {
 	struct err e = {0};
 	int client, server;
@@ -129,6 +129,8 @@ static void begin(struct yard *y, struct end ends[2])
 	memset(ends, 0, 2 * sizeof(*ends));
 	assert_int_equal(link_new_psk(&ends[0].link, client, false, "0000000000000017", test_psk, 32, &e), 0);
 	assert_int_equal(link_new_psk(&ends[1].link, server, true, "0000000000000017", test_psk, 32, &e), 0);
+	for (int i = 0; i < 2; i++)
+		offer_compression(ends[i].link, compress);
 	for (int i = 0; i < 10000 && (link_handshake(ends[0].link, &e) | link_handshake(ends[1].link, &e)); i++)
 		;
 	for (int i = 0; i < 2; i++) {
@@ -139,7 +141,10 @@ static void begin(struct yard *y, struct end ends[2])
 		link_be_patient(ends[i].link, TEST_NS);
 		if (link_last(ends[i].link, &way, &e) < 0)
 			fail_msg("%s", e.text);
-		ends[i].body = calloc(1, ROOM_MAX);
+		seem_slow(ends[i].link);
+		ends[i].body = malloc(ROOM_MAX);
+		for (uint32_t k = 0, x = 1; k < ROOM_MAX; k++, x = x * 69069 + 1)
+			ends[i].body[k] = (uint8_t)(x >> 28);
 	}
 }
 
@@ -152,9 +157,9 @@ static void finish(struct yard *y, struct end ends[2])
 	yard_close(y);
 }
 
-static void say(struct end *e)
+static void say(struct end *e, size_t most)
 {
-	size_t n = sizeof(uint64_t) + (random() % 4 ? 0 : (size_t)random() % (ROOM_MAX - sizeof(uint64_t)));
+	size_t n = sizeof(uint64_t) + (random() % 4 ? 0 : (size_t)random() % (most - sizeof(uint64_t)));
 	struct wire_page_reply m = {.addr = e->sent++, .data = {e->body, n}};
 
 	assert_int_equal(wire_page_reply_encode(&m, link_out(e->link)), 0);
@@ -172,6 +177,7 @@ static void hear(struct end *e)
 		assert_int_equal(h.type, WIRE_PAGE_REPLY);
 		assert_int_equal(wire_page_reply_decode(&m, body, h.length), 0);
 		assert_int_equal(m.addr, e->got++);
+		assert_int_equal(memcmp(m.data.data, e->body, m.data.len), 0);
 	}
 	if (r < 0)
 		fail_msg("after %llu messages: %s", (unsigned long long)e->got, err.text);
@@ -190,7 +196,7 @@ static void step(struct yard *y, struct end *e)
 	yard_step(y);
 }
 
-static void each_message_once(void **state)
+static void cut_often(bool compress)
 {
 	uint64_t deadline = clock_mono_ns() + 2 * TEST_NS;
 	unsigned seed = getenv("GODWIT_SEED") ? (unsigned)atoi(getenv("GODWIT_SEED")) : (unsigned)clock_mono_ns(),
@@ -200,13 +206,13 @@ static void each_message_once(void **state)
 
 	print_message("GODWIT_SEED=%u\n", seed);
 	srandom(seed);
-	begin(&y, ends);
+	begin(&y, ends, compress);
 	while (cuts < CUTS || ends[0].got < ends[1].sent || ends[1].got < ends[0].sent) {
 		bool calm = !link_searches(ends[0].link) && !link_searches(ends[1].link);
 
 		for (int i = 0; i < 2; i++) {
 			for (long n = cuts < CUTS ? random() % 8 : 0; n && link_out(ends[i].link)->len < 1U << 20; n--)
-				say(&ends[i]);
+				say(&ends[i], ROOM_MAX);
 			step(&y, &ends[i]);
 		}
 		if (cuts < CUTS && calm && random() % 50 == 0) {
@@ -222,6 +228,16 @@ static void each_message_once(void **state)
 	finish(&y, ends);
 }
 
+static void each_message_once(void **state)
+{
+	cut_often(false);
+}
+
+static void each_compressed_message_once(void **state)
+{
+	cut_often(true);
+}
+
 /* The end that is left finds out by the other's node, and not before it has read what came. */
 static void other_end_is_no_more(void **state)
 {
@@ -233,8 +249,8 @@ static void other_end_is_no_more(void **state)
 	struct yard y;
 	int r, got = 0;
 
-	begin(&y, ends);
-	say(&ends[1]);
+	begin(&y, ends, false);
+	say(&ends[1], SOCKET_ROOM);
 	assert_int_equal(link_flush(ends[1].link, NULL), 0);
 	again_cut(ends[1].link);
 	link_free(take_ptr(ends[1].link));
@@ -260,8 +276,8 @@ static void closed_in_order(void **state)
 	struct err e = {0};
 	struct yard y;
 
-	begin(&y, ends);
-	say(&ends[1]);
+	begin(&y, ends, false);
+	say(&ends[1], SOCKET_ROOM);
 	assert_int_equal(link_flush(ends[1].link, NULL), 0);
 	link_free(take_ptr(ends[1].link));
 	assert_int_equal(link_recv_wait(ends[0].link, clock_mono_ns() + TEST_NS, &h, &body, &e), 1);
@@ -273,6 +289,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(each_message_once),
+	    cmocka_unit_test(each_compressed_message_once),
 	    cmocka_unit_test(other_end_is_no_more),
 	    cmocka_unit_test(closed_in_order),
 	};
