@@ -34,9 +34,11 @@
 #include "../image/capture.h"
 #include "../image/layout.h"
 
-#define AT_ONCE 32 /* pages of a request for what comes next; a call of the guest may have to wait for such answers */
+#define AT_ONCE                                                                                              \
+	(32 * IMAGE_PAGE) /* of a request for what comes next; a call of the guest may wait for such answers \
+			   */
 #define IDLE_SECONDS 2
-#define UNDER_WAY 2 /* requests, so that home always has one */
+#define UNDER_WAY 2 /* requests at least, so that home always has one */
 #define QUIET_NS NSEC_PER_MSEC /* without a wait for a page, before others come that nobody has asked for */
 #define CHANGE_NS (20 * NSEC_PER_USEC)
 #define RELEASE_BYTES (64ULL << 20) /* at a time */
@@ -115,16 +117,19 @@ static size_t requests_open(const struct agent_postcopy *p)
 	return p->asked.len / sizeof(struct wire_page_run);
 }
 
-static bool is_asked(const struct agent_postcopy *p, uint64_t home)
+/* So many bytes from the guest's address `at` on, which is of this part, has an open request asked for. */
+static uint64_t bytes_asked(const struct agent_postcopy *p, const struct missing_part *part, uint64_t at)
 {
-	for (size_t i = 0; i < requests_open(p); i++) {
+	uint64_t home = part->home + (at - part->start);
+
+	for (size_t i = requests_open(p); i-- > 0;) {
 		struct wire_page_run run;
 
 		memcpy(&run, buf_head(&p->asked) + i * sizeof(run), sizeof(run));
 		if (run.addr <= home && home < run.addr + run.pages * IMAGE_PAGE)
-			return true;
+			return MIN(run.addr + run.pages * IMAGE_PAGE - home, part->end - at);
 	}
-	return false;
+	return 0;
 }
 
 /* The guest waits for this page: it gets the block that the page is in. */
@@ -133,7 +138,7 @@ static void ask_for(struct agent *a, const struct missing_part *part, uint64_t p
 	struct agent_postcopy *p = a->postcopy;
 	uint64_t start = page / FORECAST_BLOCK * FORECAST_BLOCK, end = start + FORECAST_BLOCK;
 
-	if (!is_asked(p, part->home + (page - part->start)))
+	if (!bytes_asked(p, part, page))
 		request_range(a, part, start > part->start ? start : part->start, end < part->end ? end : part->end);
 	forecast_note(&p->forecast, page);
 	p->waited_ns = clock_mono_ns();
@@ -217,11 +222,24 @@ static bool holds_back(struct agent *a)
 
 	if (p->quiet)
 		return true;
-	if (p->forecast.step || now >= until)
-		until = agent_cpu_starves(a, now) ? now + QUIET_NS : 0;
+	p->starves = false;
+	if (p->forecast.step || now >= until) {
+		p->starves = agent_cpu_starves(a, now);
+		until = p->starves ? now + QUIET_NS : 0;
+	}
 	if (until)
 		p->quiet = loop_add_timer(a->loop, until, on_quiet, a);
 	return p->quiet;
+}
+
+/* So many bytes the next request may have; 0: enough are open. What only fills a long round trip is not held back. */
+static uint64_t room_to_ask(struct agent *a, bool all)
+{
+	const struct agent_postcopy *p = a->postcopy;
+
+	if (all || !holds_back(a))
+		return requests_open(p) < UNDER_WAY + p->depth.bytes / AT_ONCE ? AT_ONCE : 0;
+	return !p->starves && requests_open(p) < p->depth.bytes / FORECAST_BLOCK ? FORECAST_BLOCK : 0;
 }
 
 /* What the guest will want soon. */
@@ -237,7 +255,7 @@ static bool ask_foreseen(struct agent *a)
 		if (!part || part->start >= end)
 			continue;
 		at = at > part->start ? at : part->start;
-		if (is_asked(p, part->home + (at - part->start)))
+		if (bytes_asked(p, part, at))
 			continue;
 		request_range(a, part, at, end < part->end ? end : part->end);
 		return true;
@@ -245,22 +263,38 @@ static bool ask_foreseen(struct agent *a)
 	return false;
 }
 
+/* Moves `next` up to a page that is missing and not asked for. */
+static const struct missing_part *next_unasked(struct agent_postcopy *p)
+{
+	const struct missing_part *part;
+
+	while ((part = missing_from(&p->missing, p->next))) {
+		uint64_t asked;
+
+		p->next = MAX(p->next, part->start);
+		asked = bytes_asked(p, part, p->next);
+		if (!asked)
+			break;
+		p->next += asked;
+	}
+	return part;
+}
+
 /* Pages between others may be left when the end is reached; or all of them are under way. */
-static bool ask_next(struct agent *a)
+static bool ask_next(struct agent *a, uint64_t bytes)
 {
 	struct agent_postcopy *p = a->postcopy;
-	const struct missing_part *part = missing_from(&p->missing, p->next);
-	uint64_t start, pages;
+	const struct missing_part *part = next_unasked(p);
+	uint64_t start;
 
-	if (!part && requests_open(p))
-		return false;
 	if (!part) {
 		p->next = 0;
-		part = missing_from(&p->missing, 0);
+		part = next_unasked(p);
 	}
-	start = part->start > p->next ? part->start : p->next;
-	pages = (part->end - start) / IMAGE_PAGE;
-	p->next = start + (pages < AT_ONCE ? pages : AT_ONCE) * IMAGE_PAGE;
+	if (!part)
+		return false;
+	start = p->next;
+	p->next = MIN(start + bytes, part->end);
 	request_range(a, part, start, p->next);
 	return true;
 }
@@ -269,14 +303,15 @@ static bool ask_next(struct agent *a)
 static void ask_on(struct agent *a, bool all)
 {
 	struct agent_postcopy *p = a->postcopy;
+	uint64_t room;
 
 	/* Home has the image, and may be about to have the process. */
 	if (a->state == AGENT_FROZEN || (p->leaves && !all))
 		return;
 	if (!p->missing.n && !requests_open(p))
 		(all ? end_postcopy : release_some)(a);
-	while (p->missing.n && !p->idle && requests_open(p) < UNDER_WAY && !begins_program(a) &&
-	       (all || !holds_back(a)) && (ask_foreseen(a) || ask_next(a)))
+	while (p->missing.n && !p->idle && !begins_program(a) && (room = room_to_ask(a, all)) &&
+	       (ask_foreseen(a) || ask_next(a, room)))
 		;
 }
 
@@ -394,7 +429,7 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 	struct wire_postcopy_reply m;
 	struct wire_page_run run;
 	struct missing_part part;
-	uint64_t until = clock_mono_ns() + AGENT_SHORT_NS;
+	uint64_t until = clock_mono_ns() + AGENT_SHORT_NS, useful = 0;
 	int r = wire_postcopy_reply_decode(&m, body, n);
 
 	if (r < 0 || !requests_open(p) || ((m.addr | m.at | m.end | m.data.len) & (IMAGE_PAGE - 1)) || m.at < m.addr ||
@@ -408,6 +443,7 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 		r = agent_install(p->uffd, p->track ? UFFDIO_COPY_MODE_WP : 0, part.start,
 				  m.data.data + (part.home - m.at), part.end - part.start);
 		if (r == 0) {
+			useful += part.end - part.start;
 			r = missing_cut(&p->missing, part.start, part.end);
 		} else if ((r == -EAGAIN || r == -ENOMEM) && clock_mono_ns() < until) {
 			await_change(a); /* the part may lie elsewhere then */
@@ -416,6 +452,7 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 			r = 0;
 		}
 	}
+	depth_note(&p->depth, a->link, useful, clock_mono_ns());
 	/* The rest is zero: who waits for it asks again, and gets that. */
 	while (r == 0 && missing_of_home(&p->missing, m.addr, m.end, &part)) {
 		r = missing_cut(&p->missing, part.start, part.end);

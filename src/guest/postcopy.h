@@ -5,6 +5,7 @@
 
 #include "../image/forecast.h"
 #include "../image/missing.h"
+#include "../link/depth.h"
 #include "../link/speed.h"
 #include "agent.h"
 
@@ -16,9 +17,11 @@ struct agent_postcopy {
 	struct buf asked; /* requests without an answer: struct wire_page_run each, by home's addresses */
 	struct forecast forecast; /* what the guest will want */
 	struct speed speed;
+	struct depth depth;
 	uint64_t next; /* address of the guest from which on to ask for the rest */
 	uint64_t waited_ns; /* when it has last waited for a page */
 	struct loop_watch *quiet; /* asks on when it has not done so for a while */
+	bool starves; /* then: it is the guest's turn to have the processor */
 	uint64_t released; /* all has come, and memory below this address is the kernel's alone again; or 0 */
 	bool remaps; /* the guest has called mremap(2) meanwhile */
 	bool moved; /* some of it is not where home has it */

@@ -31,13 +31,14 @@
 /* So long it waits for a deputy: a call that writes to a disk or a pipe may last, and is not interrupted for this. */
 #define ROOM_NS NSEC_PER_SEC
 #define TRIES 20 /* several calls may be using that memory, in turn */
-#define UNDER_WAY 2 /* requests, so that the host always has one */
+#define UNDER_WAY 2 /* requests at least, so that the host always has one */
 
 static void request_pages(struct shepherd *s)
 {
-	s->precopy->asked++;
-	if (wire_precopy_next_encode(&(struct wire_precopy_next){0}, link_out(s->link)) < 0)
-		deputy_lost(s, "out of memory");
+	for (; s->precopy->asked < UNDER_WAY + s->precopy->depth.bytes / CAPTURE_BATCH; s->precopy->asked++) {
+		if (wire_precopy_next_encode(&(struct wire_precopy_next){0}, link_out(s->link)) < 0)
+			deputy_lost(s, "out of memory");
+	}
 	(void)!shepherd_send(s);
 }
 
@@ -243,8 +244,7 @@ void precopy_make_room(struct shepherd *s)
 	}
 	end_wait(s, PRECOPY_COMES);
 	s->precopy->kept = true;
-	for (int i = 0; i < UNDER_WAY; i++)
-		request_pages(s);
+	request_pages(s);
 }
 
 /* The deputy has the places, and most of what belongs there. Not if the guest has moved it: then the order waits until
@@ -254,7 +254,7 @@ static void come_to_own(struct shepherd *s, bool can)
 	s->precopy->state = can ? PRECOPY_COMES : PRECOPY_NONE;
 	s->precopy->kept = can;
 	s->postcopy->changed |= !can;
-	for (int i = 0; can && !shepherd_moves(s) && i < UNDER_WAY; i++)
+	if (can && !shepherd_moves(s))
 		request_pages(s);
 }
 
@@ -309,6 +309,7 @@ int precopy_pages(struct shepherd *s, const uint8_t *body, size_t n)
 		s->postcopy->changed = s->postcopy->kept; /* and all the rest */
 	}
 	s->precopy->bytes += m.data.len;
+	depth_note(&s->precopy->depth, s->link, m.pages * IMAGE_PAGE, clock_mono_ns());
 	return s->precopy->kept || !shepherd_moves(s) ? 0 : -EIO; /* the image that is on its way relies on it */
 }
 

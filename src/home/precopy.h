@@ -5,6 +5,8 @@
 
 #include "shepherd.h"
 
+#include "../link/depth.h"
+
 enum precopy_state {
 	PRECOPY_NONE,
 	PRECOPY_ASKED, /* the host was told */
@@ -22,6 +24,7 @@ struct precopy {
 	struct image_maps room; /* where the pages go */
 	struct image_maps files; /* that the guest has mapped while there was no room yet */
 	unsigned asked; /* requests without an answer */
+	struct depth depth;
 	unsigned tries; /* to make that room */
 	uint64_t bytes; /* that have come */
 };

@@ -19,6 +19,7 @@
 #include "../base/clock.h"
 #include "../base/sock.h"
 #include "inner.h"
+#include "path.h"
 #include "tls.h"
 
 #define READ_CHUNK (16U << 10) /* one TLS record: what one SSL_read() can give at most */
@@ -753,6 +754,11 @@ const uint8_t *link_peer_key(const struct link *l)
 void link_set_accept(struct link *l, unsigned from)
 {
 	l->accept = from;
+}
+
+uint64_t link_trip_ns(const struct link *l)
+{
+	return path_of(l->socket.fd).trip_ns;
 }
 
 uint64_t link_bytes_sent(const struct link *l)

@@ -137,6 +137,8 @@ bool link_pending(const struct link *l);
  * so this must be called before the first link_recv(). */
 void link_set_accept(struct link *l, unsigned from);
 
+uint64_t link_trip_ns(const struct link *l); /* the shortest round trip of the last minutes; 0: not known */
+
 /* Bytes of frames as they travel, headers included, since the beginning. */
 uint64_t link_bytes_sent(const struct link *l);
 uint64_t link_bytes_received(const struct link *l);

@@ -9,7 +9,7 @@
 
 #include "../base/clock.h"
 
-#define STRETCH_BYTES (1U << 20) /* four times what is under way */
+#define STRETCH_BYTES (1U << 20) /* four times what is under way on a short link */
 #define STRETCHES_LEAST 3
 #define FULL_BYTES (32U << 10) /* a shorter answer says more of gaps in the memory than of the link */
 #define NEWS_PART 8

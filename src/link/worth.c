@@ -1,18 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * See worth.h. The network's speed is TCP's delivery rate, which leaves out the times in which the sender has nothing
- * to send: net/ipv4/tcp_rate.c, from Linux 4.9 on.
- */
+/* See worth.h. */
 #include "worth.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <linux/tcp.h>
-#include <netinet/in.h>
 #include <sys/param.h>
-#include <sys/socket.h>
 
 #include "../base/clock.h"
+#include "path.h"
 
 #define SAMPLE_NS NSEC_PER_MSEC
 #define SAMPLES_LEAST 3
@@ -44,14 +39,13 @@ void worth_sample(struct worth *w, uint64_t rate, uint64_t trip_ns)
 void worth_look(struct worth *w, int fd)
 {
 	uint64_t now = clock_mono_ns();
-	struct tcp_info info = {0};
-	socklen_t len = sizeof(info);
+	struct path path;
 
 	if (now < w->sampled_ns + SAMPLE_NS)
 		return;
 	w->sampled_ns = now;
-	if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0)
-		worth_sample(w, info.tcpi_delivery_rate, info.tcpi_min_rtt * NSEC_PER_USEC);
+	path = path_of(fd);
+	worth_sample(w, path.rate, path.trip_ns);
 }
 
 bool worth_is_slow(const struct worth *w)
