@@ -120,6 +120,17 @@ bool files_in_term(const struct agent *a)
 	return clock_boot_ns() + (uint64_t)a->files->term.offset < a->files->term.until;
 }
 
+void files_log_term(struct agent *a)
+{
+	struct term *t = &a->files->term;
+	bool over = t->until && !files_in_term(a);
+
+	if (over && !t->logged)
+		log_info("guest %d uses none of its files here: %s has been silent or late for %u s", a->home_pid,
+			 a->home, (unsigned)(FILE_TERM_NS / NSEC_PER_SEC));
+	t->logged = over;
+}
+
 static void forget_file(struct agent *a, struct guest_file *f)
 {
 	size_t i = 0;

@@ -25,6 +25,7 @@ int files_tell_served(struct agent *a) _must_check_; /* goes with what is sent n
 void files_go_on(struct agent *a);
 void files_heard(struct agent *a, uint64_t home_mono_ns); /* home said then that it is there */
 bool files_in_term(const struct agent *a); /* lately enough */
+void files_log_term(struct agent *a); /* once, when it is over */
 /* A call went home at that time of ours, and was answered at that time of home's. */
 void files_answered(struct agent *a, uint64_t asked_boot_ns, uint64_t home_mono_ns);
 

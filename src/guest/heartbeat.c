@@ -134,6 +134,8 @@ static void on_silence(void *arg)
 
 	if (now > next) /* it sends LINK_PING every few seconds */
 		agent_end(a, 1, "nothing was heard from %s for %s", a->home, clock_words(words, patience));
+	if (a->state == AGENT_RUNNING)
+		files_log_term(a);
 	(void)link_look(a->link); /* what comes of it is found by agent_next() */
 	look = now + (link_searches(a->link) ? link_search_ns(a->link) : LOOK_NS);
 	a->heartbeat->silence = loop_add_timer(a->loop,

@@ -110,6 +110,7 @@ struct files {
 	struct term {
 		uint64_t until; /* by home's monotonic clock; 0: nothing was heard */
 		int64_t offset; /* of that clock from ours since boot, which goes on while we are suspended */
+		bool logged; /* that it is over */
 	} term;
 	struct pipe_loan pipe;
 	struct scan scan;
