@@ -32,6 +32,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/param.h>
 
 #include "../base/clock.h"
@@ -39,7 +40,9 @@
 #include "../image/pages.h"
 #include "../wire/reasons.h"
 
-#define FIRST (8 * IMAGE_PAGE) /* bytes that a fault asks for, at least */
+#define BLOCK (16 * IMAGE_PAGE) /* around a fault, as the kernel maps them */
+#define BLOCK_OF_DATA (8 * IMAGE_PAGE) /* in a range above DATA_BYTES, where each may be touched only once */
+#define DATA_BYTES (16U << 20)
 #define PIECE (64 * IMAGE_PAGE) /* of one request */
 #define AHEAD_MOST (4U << 20) /* for all scans: the answer to a call waits behind them, 35 ms at 1 Gbit/s */
 #define SCANS 8
@@ -152,11 +155,28 @@ static struct page_scan *scan_of(struct file_pages *p, uint64_t addr, bool await
 	return oldest;
 }
 
+/* Blocks count from the beginning of the range, so that no page comes twice. */
+static struct uffdio_range block_of(const struct image_vma *v, uint64_t addr)
+{
+	uint64_t size = v->end - v->start > DATA_BYTES && !(v->prot & PROT_EXEC) ? BLOCK_OF_DATA : BLOCK;
+	uint64_t start = addr - (addr - v->start) % size;
+
+	return (struct uffdio_range){start, MIN(size, v->end - start)};
+}
+
+static bool may_come_ahead(struct agent *a, uint64_t addr)
+{
+	return a->file_pages->asked_n < AHEAD_MOST / PIECE && !file_page_is_awaited(a, addr) &&
+	       !agent_map_pending(a, addr) && pages_present(a->pagemap, addr) == 0;
+}
+
 /* Asks for the page, unless it is on its way, and for what the guest is likely to touch next. */
 static int ask_along(struct agent *a, const struct image_vma *v, uint64_t addr)
 {
 	struct page_scan *s = scan_of(a->file_pages, addr, file_page_is_awaited(a, addr));
-	uint64_t until = MIN(v->end, addr + MIN(addr - s->start + FIRST, AHEAD_MOST));
+	struct uffdio_range block = block_of(v, addr);
+	uint64_t passed = (addr - s->start) / block.len * block.len;
+	uint64_t until = MIN(v->end, block.start + MIN(passed + block.len, AHEAD_MOST));
 	int r = 0;
 
 	s->used = ++a->file_pages->faults;
@@ -164,14 +184,14 @@ static int ask_along(struct agent *a, const struct image_vma *v, uint64_t addr)
 		uint64_t end = MIN(until, s->end + PIECE);
 		bool ahead = s->end != addr;
 
-		if (file_page_is_awaited(a, s->end) || (ahead && a->file_pages->asked_n >= AHEAD_MOST / PIECE))
-			break;
-		if (ahead && ((end - s->end < PIECE && end < v->end) || agent_map_pending(a, s->end) ||
-			      pages_present(a->pagemap, s->end) != 0))
+		if (ahead ? (end - s->end < PIECE && end < v->end) || !may_come_ahead(a, s->end)
+			  : file_page_is_awaited(a, addr))
 			break;
 		r = ask_home(a, s->end, end, ahead);
 		s->end = end;
 	}
+	if (r == 0 && block.start < addr && may_come_ahead(a, block.start))
+		r = ask_home(a, block.start, addr, true);
 	return r;
 }
 
@@ -205,9 +225,12 @@ static void request_for_maker(struct agent *a, uint64_t addr)
 {
 	struct agent *maker = a->maker;
 	const struct image_vma *v;
+	struct uffdio_range block;
 
-	if (owner_of(a) == a && maker && pages_present(maker->pagemap, addr) == 0 && fill_here(maker, addr, &v) == 0 &&
-	    ask_home(maker, addr, MIN(v->end, addr + FIRST), true) == 0)
+	if (owner_of(a) != a || !maker || pages_present(maker->pagemap, addr) != 0 || fill_here(maker, addr, &v) != 0)
+		return;
+	block = block_of(v, addr);
+	if (ask_home(maker, block.start, block.start + block.len, true) == 0)
 		(void)agent_send(maker);
 }
 

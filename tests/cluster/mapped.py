@@ -264,6 +264,17 @@ def ahead(y: Yard) -> None:
         assert g.has_stayed()
 
 
+def around(y: Yard) -> None:
+    """A fault brings the pages before it, too."""
+    with asked.Asked(y, [sys.executable, '-IS', '-c', 'import sys\n' + PRELUDE + asked.ANSWERS], 'h1') as g:
+        g('globals().update(p=mapped(numbered("a", 3200), 3200))')
+        before = g.waits()
+        assert g('look(p, reversed(range(3200)), 8)') == b' '.join(b'a%07d' % i for i in reversed(range(3200)))
+        waits = g.waits() - before
+        assert waits < 3200 / 4, f'it has waited {waits} times'
+        assert g.has_stayed()
+
+
 def many(y: Yard) -> None:
     """Neither node reads all mappings for each new one. What the guest has unmapped does not pile up in the deputy."""
     def read_by_helpers() -> list[int]:
@@ -330,7 +341,7 @@ def host_is_silent(y):
 
 def run(argv):
     y = promises.start_yard()
-    more = {'ahead': ahead, 'many': many, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user}
+    more = {'ahead': ahead, 'around': around, 'many': many, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user}
     names = promises.names_of(argv) or [n for n in [*CASES, *more] if n != 'host-is-silent' or os.environ.get('GODWIT_FULL') == '1']
     promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else more[name](y)) for name in names])
 
