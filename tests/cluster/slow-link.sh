@@ -1,12 +1,12 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Both daemons learn from a move that their link is slow. tests/unit/policy/test_rules.c has what follows from that.
+# Both daemons learn from a move that their link is slow. The balancer then keeps large processes at home, and moves small ones.
 set -u
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh" slow-link.sh
 
-up 2
+up 2 --cpus-per-node 0.5
 expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'
 on n1 tc qdisc add dev eth0 root tbf rate 50mbit burst 32k latency 20ms || bad "the network is not slowed"
 start job n1 -u games "$python" -IS -uc 'import os, signal; memory = os.urandom(16 << 20); print("ready"); signal.pause()'
@@ -15,4 +15,19 @@ on n1 godwit migrate "$pid" n2 || bad "it does not move"
 logs "home has measured" n1 'here and n2 at only [1-9] MiB/s'
 logs "and so has the host" n2 'here and n1 at only [1-9] MiB/s'
 on n1 kill "$pid"
+
+spins='import sys
+memory = b"x" * (int(sys.argv[1]) << 20)
+while True: pass'
+large=()
+for name in first second; do
+	start $name n1 -u games godwit run --home "$python" -IS -c "$spins" 400
+	large+=("$pid")
+done
+expect_soon "400 MiB would cost more than half a minute" n1 Why "{\"pid\":$pid}" \
+	'any(float(x["sentence"].split()[4]) > 30 for x in r["reasons"] if "n2: moving costs it" in x["sentence"] and " s, " in x["sentence"])'
+start small n1 -u games godwit run --home "$python" -IS -c "$spins" 0
+expect_soon "a younger process that is small moves" n1 Where "{\"pid\":$pid}" 'r["node"] == "n2"'
+is "the large ones are at home" "n1 n1" "$(place n1 "${large[0]}") $(place n1 "${large[1]}")"
+on n1 kill "$pid" "${large[@]}"
 result
