@@ -3,7 +3,7 @@
  * From one host to another: the image of the first is passed on to the second.
  * Promise: the first host keeps the guest until the second runs it. Must not: look into the pages.
  *
- * The way by home takes about twice as long as a move from home. In return the first agent knows nothing of the
+ * The way by home costs a second link and home's CPU time. In return the first agent knows nothing of the
  * second. The daemon first orders the guest to where it is: that order is answered when all its memory is there.
  */
 #include "relay.h"
@@ -32,15 +32,19 @@
 #include "../wire/reasons.h"
 
 #define STALL_NS (30 * NSEC_PER_SEC)
-#define BATCH ((size_t)2 << 20)
+#define PIECE (64U << 10) /* goes on at once, so that both links carry the image at the same time */
+#define WAITS_MOST (2U << 20) /* bytes, for a second link that is slower */
 
 static int pass_on(struct link *to, const struct wire_header *h, const uint8_t *body, struct err *e)
 {
 	int r = wire_pass_on(h, body, link_out(to));
 
-	if (r == 0 && link_out(to)->len > BATCH)
-		r = link_flush_wait(to, clock_mono_ns() + STALL_NS, e);
-	return r;
+	if (r < 0 || link_out(to)->len < PIECE)
+		return r;
+	if (link_out(to)->len > WAITS_MOST)
+		return link_flush_wait(to, clock_mono_ns() + STALL_NS, e);
+	r = link_flush(to, e);
+	return r == -EAGAIN ? 0 : r;
 }
 
 static void next_part(struct shepherd *s, struct wire_header *h, const uint8_t **body)
