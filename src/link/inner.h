@@ -59,6 +59,11 @@ struct link {
 	struct again *again; /* NULL: it ends with its connection */
 };
 
+int link_fail(struct link *l, struct err *e); /* ends it with l->error, and returns that */
+int link_not_ready(struct link *l, struct err *e); /* the error of one that has ended, or has not shaken hands */
+void link_forget_errors(void); /* of OpenSSL, before each of its calls */
+int link_ssl_result(struct link *l, int r, const char *what, struct err *e);
+int link_wait_ready(struct link *l, short events, uint64_t deadline_ns, const char *what, struct err *e);
 uint64_t link_unacknowledged(const struct link *l); /* bytes that the other machine has yet to confirm */
 void link_release(struct link *l); /* link_free() of one without `again`; without a goodbye where it is not ready */
 
