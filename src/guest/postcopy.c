@@ -38,7 +38,7 @@
 	(32 * IMAGE_PAGE) /* of a request for what comes next; a call of the guest may wait for such answers \
 			   */
 #define IDLE_SECONDS 2
-#define UNDER_WAY 2 /* requests at least, so that home always has one */
+#define UNDER_WAY (2 * AT_ONCE) /* at least, so that home always has a request */
 #define QUIET_NS NSEC_PER_MSEC /* without a wait for a page, before others come that nobody has asked for */
 #define CHANGE_NS (20 * NSEC_PER_USEC)
 #define RELEASE_BYTES (64ULL << 20) /* at a time */
@@ -117,15 +117,22 @@ static size_t requests_open(const struct agent_postcopy *p)
 	return p->asked.len / sizeof(struct wire_page_run);
 }
 
+static struct wire_page_run request_at(const struct agent_postcopy *p, size_t i)
+{
+	struct wire_page_run run;
+
+	memcpy(&run, buf_head(&p->asked) + i * sizeof(run), sizeof(run));
+	return run;
+}
+
 /* So many bytes from the guest's address `at` on, which is of this part, has an open request asked for. */
 static uint64_t bytes_asked(const struct agent_postcopy *p, const struct missing_part *part, uint64_t at)
 {
 	uint64_t home = part->home + (at - part->start);
 
 	for (size_t i = requests_open(p); i-- > 0;) {
-		struct wire_page_run run;
+		struct wire_page_run run = request_at(p, i);
 
-		memcpy(&run, buf_head(&p->asked) + i * sizeof(run), sizeof(run));
 		if (run.addr <= home && home < run.addr + run.pages * IMAGE_PAGE)
 			return MIN(run.addr + run.pages * IMAGE_PAGE - home, part->end - at);
 	}
@@ -232,14 +239,27 @@ static bool holds_back(struct agent *a)
 	return p->quiet;
 }
 
+/* A short request counts as a block. */
+static uint64_t bytes_open(const struct agent_postcopy *p)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < requests_open(p); i++)
+		sum += MAX(request_at(p, i).pages * IMAGE_PAGE, FORECAST_BLOCK);
+	return sum;
+}
+
 /* So many bytes the next request may have; 0: enough are open. What only fills a long round trip is not held back. */
 static uint64_t room_to_ask(struct agent *a, bool all)
 {
 	const struct agent_postcopy *p = a->postcopy;
+	uint64_t open = bytes_open(p), most = UNDER_WAY + p->depth.bytes;
 
-	if (all || !holds_back(a))
-		return requests_open(p) < UNDER_WAY + p->depth.bytes / AT_ONCE ? AT_ONCE : 0;
-	return !p->starves && requests_open(p) < p->depth.bytes / FORECAST_BLOCK ? FORECAST_BLOCK : 0;
+	if (open + FORECAST_BLOCK > most)
+		return 0;
+	if (!all && holds_back(a))
+		most = p->starves ? 0 : p->depth.bytes;
+	return open + AT_ONCE <= most ? AT_ONCE : open + FORECAST_BLOCK <= most ? FORECAST_BLOCK : 0;
 }
 
 /* What the guest will want soon. */
@@ -435,7 +455,7 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0 || !requests_open(p) || ((m.addr | m.at | m.end | m.data.len) & (IMAGE_PAGE - 1)) || m.at < m.addr ||
 	    m.end > IMAGE_TASK_END || m.at + m.data.len > m.end || m.end <= m.addr)
 		return -EPROTO;
-	memcpy(&run, buf_head(&p->asked), sizeof(run));
+	run = request_at(p, 0);
 	buf_consume(&p->asked, sizeof(run));
 	if (speed_note(&p->speed, m.data.len, clock_mono_ns()))
 		agent_say_speed(a, p->speed.told_mib);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Which memory a process will touch next, by the places where it has had to wait for some.
- * Promise: pure data. A process that goes up, down or by steps of one length is foreseen from its third wait on; one
- * that touches its memory at random is known as such. Must not: know of a task or the link.
+ * Promise: pure data. A process that goes up, down or by steps of one length is foreseen from its third wait on, and
+ * so is one that goes up through several arrays at once, or with small gaps. One that touches its memory at random is
+ * known as such. Must not: know of a task or the link.
  */
 #ifndef GODWIT_IMAGE_FORECAST_H
 #define GODWIT_IMAGE_FORECAST_H
@@ -12,7 +13,13 @@
 
 #define FORECAST_BLOCK (16 * 4096ULL) /* bytes, and where they begin: what is got at once for who waits */
 
+#define FORECAST_STREAMS 6
+
 struct forecast {
+	struct forecast_stream { /* waits that go up; the latest comes first */
+		int64_t last;
+		unsigned waits;
+	} streams[FORECAST_STREAMS];
 	int64_t last; /* the block of the last wait */
 	int64_t before; /* how far that was from the one before */
 	int64_t step; /* how it goes on; 0: nobody knows */

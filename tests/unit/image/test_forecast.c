@@ -46,6 +46,33 @@ static void test_steps(void **state)
 	goes(-20);
 }
 
+/* As c[i] = a[i] + b[i] does. */
+static void test_arrays(void **state)
+{
+	struct forecast f = {0};
+
+	for (uint64_t i = 0; i < 100; i++) {
+		for (uint64_t array = 1; array <= 4; array++) {
+			uint64_t at = (array * array * 1000 + i) * BLOCK;
+
+			forecast_note(&f, at);
+			assert_int_equal(next(&f), i < 2 ? 0 : at + BLOCK);
+		}
+	}
+}
+
+/* As an interpreter goes through the objects of a list. */
+static void test_gaps(void **state)
+{
+	static const uint64_t blocks[] = {1000, 1002, 1003, 1008, 1009, 1020};
+	struct forecast f = {0};
+
+	for (size_t i = 0; i < sizeof(blocks) / sizeof(*blocks); i++) {
+		forecast_note(&f, blocks[i] * BLOCK);
+		assert_int_equal(next(&f), i < 2 ? 0 : (blocks[i] + 1) * BLOCK);
+	}
+}
+
 static void test_random(void **state)
 {
 	struct forecast f = {0};
@@ -79,9 +106,8 @@ static void test_end(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_steps),
-	    cmocka_unit_test(test_random),
-	    cmocka_unit_test(test_end),
+	    cmocka_unit_test(test_steps),  cmocka_unit_test(test_arrays), cmocka_unit_test(test_gaps),
+	    cmocka_unit_test(test_random), cmocka_unit_test(test_end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
