@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Pre-copy: the process is to come home, and most of its memory travels before the guest stands still.
- * Promise: home asks for each piece, so that calls of the guest never wait for more than one. While memory is still to
- * come here (postcopy.c), home has that, and gets only what the guest has written. Must not: keep home waiting.
+ * Promise: home asks for each piece, so that calls of the guest wait only for those under way. While memory is still
+ * to come here (postcopy.c), home has that, and gets only what the guest has written. Must not: keep home waiting.
  *
  * A guest that rewrites its memory as fast as that travels would stand still for all of it in the end. Instead it
  * stands for a moment again and again, until it has written only a quarter of what was sent: so each round is shorter.
