@@ -126,7 +126,7 @@ void files_log_term(struct agent *a)
 	bool over = t->until && !files_in_term(a);
 
 	if (over && !t->logged)
-		log_info("guest %d uses none of its files here: %s has been silent or late for %u s", a->home_pid,
+		log_info("guest %d uses no lent or direct file: %s has been silent or late for %u s", a->home_pid,
 			 a->home, (unsigned)(FILE_TERM_NS / NSEC_PER_SEC));
 	t->logged = over;
 }

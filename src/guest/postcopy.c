@@ -34,9 +34,7 @@
 #include "../image/capture.h"
 #include "../image/layout.h"
 
-#define AT_ONCE                                                                                              \
-	(32 * IMAGE_PAGE) /* of a request for what comes next; a call of the guest may wait for such answers \
-			   */
+#define AT_ONCE (32 * IMAGE_PAGE) /* of a request for what comes next; a call of the guest may wait behind it */
 #define IDLE_SECONDS 2
 #define UNDER_WAY (2 * AT_ONCE) /* at least, so that home always has a request */
 #define QUIET_NS NSEC_PER_MSEC /* without a wait for a page, before others come that nobody has asked for */

@@ -4,7 +4,7 @@
  * Promise: the other end hands out the same frames in the same order. Must not: compress two frames together, as the
  * length would then tell what they have in common.
  *
- * Level 1, because LZ4 and the negative levels shrink text and tables by a fifth, and this by half.
+ * Level 1, because LZ4 and the negative levels save a fifth of the text and tables of bench/files.py, and this half.
  */
 #include "inner.h"
 

@@ -84,7 +84,7 @@ def run(argv: list[str]) -> None:
     assert host_answers(y, 0)
     assert not host_answers(y, TERM_S + 0.5)
     with open(os.environ['YARD_LOG']) as log:
-        assert log.read().count('uses none of its files') == 1
+        assert log.read().count('uses no lent or direct file') == 1
     promises.check_nothing_left(y)
 
 
