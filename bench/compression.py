@@ -6,6 +6,7 @@ Programs of files.py run on a host. A Python with large dictionaries moves from 
 time it then reads all its memory.
 """
 import argparse
+import select
 import subprocess
 import tempfile
 import time
@@ -31,6 +32,8 @@ def tour(yard: Yard) -> list[float]:
         def add() -> bytes:
             assert p.stdin and p.stdout
             p.stdin.write(b'\n')
+            if not select.select([p.stdout], [], [], 600)[0]:
+                raise measure.Failed('python3 has no sum after ten minutes')
             return p.stdout.readline()
         try:
             right = add()

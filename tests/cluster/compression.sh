@@ -50,6 +50,8 @@ travels "memory that comes home" compressed n2 move home
 travels "a command's output" compressed n2 prints_text godwit exec --node n2 cat "$work/text"
 if [ -e /dev/fuse ]; then
 	travels "a file of /mfs" compressed n2 prints_text cat "/run/mfs/n2$work/text"
+else
+	echo "a file of /mfs is skipped: there is no /dev/fuse"
 fi
 
 configure n2 no

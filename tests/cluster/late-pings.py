@@ -6,15 +6,13 @@ They wait in the socket of an agent that is stopped. Home is silent afterwards, 
 """
 import contextlib
 import os
-import signal
 import sys
 import tempfile
-import time
-from collections.abc import Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked
 import promises
+from standstill import let_pass, stopped
 from yard import Yard
 
 TERM_S = 10  # FILE_TERM_NS
@@ -31,21 +29,6 @@ def read_when_told():
     state.value = {DONE}
     return content
 ''' + asked.ANSWERS
-
-
-@contextlib.contextmanager
-def stopped(y: Yard, pid: int) -> Iterator[None]:
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        promises.wait_until('it is stopped', lambda: '(stopped)' in promises.state(pid), 60, y.pump)
-        yield
-    finally:
-        os.kill(pid, signal.SIGCONT)
-
-
-def let_pass(y: Yard, seconds: float) -> None:
-    until = time.monotonic() + seconds
-    promises.wait_until('the time is over', lambda: time.monotonic() > until, 60, y.pump)
 
 
 def unread(pid: int) -> int:

@@ -5,7 +5,6 @@
 Afterwards files are lent again, and home's clock catches up with the guest's, which never steps back.
 """
 import os
-import signal
 import sys
 import tempfile
 import time
@@ -14,6 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../
 import promises
 from asked import Asked
 from file_guest import guest, in_place
+from standstill import let_pass, stopped
 from yard import Yard
 
 CLOCKS = time.CLOCK_REALTIME, time.CLOCK_MONOTONIC, time.CLOCK_BOOTTIME
@@ -22,15 +22,9 @@ PAGES = 2000
 
 
 def pause(y: Yard, g: Asked, lie: int) -> None:
-    shepherd = y.helpers(g.p.pid)[0]
-    os.kill(shepherd, signal.SIGSTOP)
-    try:
-        promises.wait_until('it is stopped', lambda: '(stopped)' in promises.state(shepherd), 60, y.pump)
-        begun = time.monotonic()
-        promises.wait_until('the pause is over', lambda: time.monotonic() > begun + PAUSE_S, 60, y.pump)
+    with stopped(y, y.helpers(g.p.pid)[0]):
+        let_pass(y, PAUSE_S)
         os.pwrite(lie, (-PAUSE_S * 10 ** 9).to_bytes(8, 'little', signed=True), 0)
-    finally:
-        os.kill(shepherd, signal.SIGCONT)
 
 
 def check_files(g: Asked) -> None:
