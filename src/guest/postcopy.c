@@ -35,7 +35,7 @@
 #include "../image/layout.h"
 
 #define AT_ONCE (32 * IMAGE_PAGE) /* of a request for what comes next; a call of the guest may wait behind it */
-#define IDLE_SECONDS 2
+#define IDLE_NS (2 * NSEC_PER_SEC)
 #define UNDER_WAY (2 * AT_ONCE) /* at least, so that home always has a request */
 #define QUIET_NS NSEC_PER_MSEC /* without a wait for a page, before others come that nobody has asked for */
 #define CHANGE_NS (20 * NSEC_PER_USEC)
@@ -338,6 +338,7 @@ static void on_quiet(void *arg)
 	struct agent *a = arg;
 
 	a->postcopy->quiet = NULL;
+	a->postcopy->idle = false;
 	/* Others may take its time, not we: so after each pause some comes, whatever the guest has had meanwhile. */
 	agent_cpu_look_anew(a);
 	ask_on(a, false);
@@ -428,17 +429,16 @@ void postcopy_begin(struct agent *a)
 	a->postcopy->watch = loop_add_fd(a->loop, a->postcopy->uffd, EPOLLIN, on_news, a);
 	if (!a->postcopy->watch)
 		out_of_memory(a);
-	a->postcopy->idle = fault_point(FAULT_GUEST_POSTCOPY) < 0 ? IDLE_SECONDS : 0;
+	if (fault_point(FAULT_GUEST_POSTCOPY) < 0)
+		a->postcopy->quiet = loop_add_timer(a->loop, clock_mono_ns() + IDLE_NS, on_quiet, a);
+	a->postcopy->idle = a->postcopy->quiet;
 	ask_on(a, false);
 }
 
 void postcopy_go_on(struct agent *a)
 {
-	if (!a->postcopy->watch)
-		return;
-	if (a->postcopy->idle)
-		a->postcopy->idle--;
-	ask_on(a, false);
+	if (a->postcopy->watch)
+		ask_on(a, false);
 }
 
 int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
@@ -494,7 +494,7 @@ static void wait_for_some(struct agent *a)
 
 void postcopy_finish(struct agent *a)
 {
-	a->postcopy->idle = 0;
+	a->postcopy->idle = false;
 	while (a->postcopy->watch)
 		wait_for_some(a);
 }

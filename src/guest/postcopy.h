@@ -27,7 +27,7 @@ struct agent_postcopy {
 	bool moved; /* some of it is not where home has it */
 	bool track; /* the kernel tells what was written since it came */
 	bool leaves; /* the guest is about to go home, where the rest is: only what it waits for comes */
-	unsigned idle; /* a fault point: only what is needed is asked for, so many seconds */
+	bool idle; /* a fault point: until `quiet`, only what is needed is asked for */
 	/* Of the guest that stands still here, when another host has its image but not all memory. */
 	struct image_maps left;
 };
