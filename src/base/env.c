@@ -5,6 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+const char *env_run_dir(void)
+{
+	const char *dir = getenv("GODWIT_RUN");
+
+	return dir && *dir ? dir : RUN_DIR;
+}
+
 size_t env_pick(char *env[], char *text, size_t cap, const char *const names[], size_t n_names)
 {
 	size_t n = 0;

@@ -7,6 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 #include "base/clock.h"
+#include "base/env.h"
 #include "base/sock.h"
 #include "client.h"
 #include "reason.h"
@@ -18,7 +19,6 @@
 
 int client_path(const char *at, char *buf, size_t cap, struct err *e)
 {
-	const char *run = getenv("GODWIT_RUN");
 	int n;
 
 	if (!at || !*at)
@@ -28,7 +28,7 @@ int client_path(const char *at, char *buf, size_t cap, struct err *e)
 	if (at && *at)
 		n = snprintf(buf, cap, "%s", at);
 	else
-		n = snprintf(buf, cap, "%s/control.sock", run && *run ? run : "/run/godwit");
+		n = snprintf(buf, cap, "%s/control.sock", env_run_dir());
 	/* one more than the kernel's structure has room for would be cut by the caller of connect() */
 	if (n < 0 || (size_t)n >= cap || (size_t)n >= sizeof(((struct sockaddr_un *)0)->sun_path))
 		return err_reason(e, CLI_REASON_NO_DAEMON, -ENOENT,

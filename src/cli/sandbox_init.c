@@ -19,6 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "base/clock.h"
+#include "base/env.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "cli.h"
@@ -104,7 +105,7 @@ static int make_tree(int state_fd, struct err *e)
 	if (r < 0)
 		return r;
 	(void)umask(0);
-	if (mkdir(SANDBOX_STATE_DIR, 0755) < 0 || mkdir("/run/godwit", 0755) < 0 || mkdir("/run/lock", 01777) < 0)
+	if (mkdir(SANDBOX_STATE_DIR, 0755) < 0 || mkdir(RUN_DIR, 0755) < 0 || mkdir("/run/lock", 01777) < 0)
 		return err_set(e, -errno, "cannot make directories in /run: %s", strerror(errno));
 	(void)umask(022);
 	(void)snprintf(source, sizeof(source), "/proc/self/fd/%d", state_fd);

@@ -23,6 +23,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "../base/clock.h"
+#include "../base/env.h"
 #include "../base/log.h"
 #include "../base/loop.h"
 #include "../base/sock.h"
@@ -643,7 +644,7 @@ static int begin(struct broker *b)
 
 int main(int argc, char **argv)
 {
-	struct broker b = {.run = getenv("GODWIT_RUN") ?: "/run/godwit"};
+	struct broker b = {.run = env_run_dir()};
 	socklen_t len = sizeof(int);
 	int listening = 0, r = 0;
 

@@ -30,6 +30,7 @@
 #include <sys/prctl.h>
 
 #include "../base/clock.h"
+#include "../base/env.h"
 #include "../base/log.h"
 #include "../base/prompt.h"
 #include "../base/zygote.h"
@@ -100,13 +101,8 @@ int main(int argc, char **argv)
 {
 	static const struct option options[] = {
 	    {"run", required_argument, NULL, 'r'}, {"mig", required_argument, NULL, 'm'}, {0}};
-	static struct agent a = {.memfd = -1,
-				 .uffd = -1,
-				 .notify = -1,
-				 .pagemap = -1,
-				 .maps_fd = -1,
-				 .last_pid = -1,
-				 .run_dir = "/run/godwit"};
+	static struct agent a = {
+	    .memfd = -1, .uffd = -1, .notify = -1, .pagemap = -1, .maps_fd = -1, .last_pid = -1, .run_dir = RUN_DIR};
 	int opt;
 
 	zygote_begin(&argc, &argv, link_warm);

@@ -41,6 +41,7 @@
 #include <unistd.h>
 
 #include "../base/clock.h"
+#include "../base/env.h"
 #include "../base/file.h"
 #include "../base/log.h"
 #include "../base/prompt.h"
@@ -149,7 +150,7 @@ int main(int argc, char **argv)
 {
 	static const struct option options[] = {
 	    {"run", required_argument, NULL, 'r'}, {"pid", required_argument, NULL, 'p'}, {0}};
-	static struct shepherd s = {.run_dir = "/run/godwit"};
+	static struct shepherd s = {.run_dir = RUN_DIR};
 	struct proc_stat st;
 	int opt, r;
 

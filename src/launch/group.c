@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/env.h"
 #include "base/file.h"
 #include "base/units.h"
 
@@ -104,7 +105,7 @@ int group_find(struct group *g, const char *controller, const char *name, const 
 
 	g->dir[0] = '\0';
 	/* One launcher must not remove the empty group into which another is about to put a helper. */
-	if (strcmp(run, "/run/godwit") != 0 && stat(run, &st) == 0)
+	if (strcmp(run, RUN_DIR) != 0 && stat(run, &st) == 0)
 		(void)snprintf(tag, sizeof(tag), "-%llx", (unsigned long long)st.st_ino);
 	if (file_read_all("/proc/self/mounts", TEXT_MAX, &mounts, NULL) < 0 ||
 	    file_read_all("/proc/self/cgroup", TEXT_MAX, &cgroup, NULL) < 0)

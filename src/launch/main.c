@@ -13,6 +13,7 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "base/env.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/prompt.h"
@@ -212,7 +213,7 @@ static void launcher_free(struct launcher *l)
 static const char help[] =
     "usage: godwit-launcher [--run DIR] [--user USER] [--exec nobody|users|all] [--tree DIR]\n"
     "Starts the helpers of Godwit for godwitd; runs as root, in the foreground.\n"
-    "  --run DIR    sockets (/run/godwit, or GODWIT_RUN)\n"
+    "  --run DIR    sockets (" RUN_DIR ", or GODWIT_RUN)\n"
     "  --user USER  the user as whom godwitd runs (godwit, else nobody)\n"
     "  --exec WHO   whose commands (godwit exec) other nodes may have executed here:\n"
     "               nobody's, those of users but root (the default), or all\n"
@@ -222,7 +223,7 @@ static const char help[] =
 int main(int argc, char **argv)
 {
 	struct launcher l = {.fd = -1, .patience.fd = -1, .who = EXEC_USERS};
-	const char *user = NULL, *dir = getenv("GODWIT_RUN");
+	const char *user = NULL, *dir = NULL;
 	struct err e = {0};
 	int i, r;
 
@@ -245,7 +246,7 @@ int main(int argc, char **argv)
 			return 2;
 		}
 	}
-	dir = dir && *dir ? dir : "/run/godwit";
+	dir = dir && *dir ? dir : env_run_dir();
 	if (strlen(dir) >= sizeof(l.run)) {
 		log_error("the name of the directory is too long");
 		return 2;

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "base/env.h"
 #include "base/log.h"
 #include "config.h"
 #include "node.h"
@@ -104,7 +105,7 @@ static const char help[] =
     "usage: godwitd [options]\n"
     "The daemon of one node of a Godwit cluster; runs in the foreground.\n"
     "  --state DIR           keys and settings (/var/lib/godwit)\n"
-    "  --run DIR             sockets (/run/godwit, or GODWIT_RUN)\n"
+    "  --run DIR             sockets (" RUN_DIR ", or GODWIT_RUN)\n"
     "  --name NAME           the node's name (the host's)\n"
     "  --listen ADDR[:PORT]  where other nodes connect (all addresses, port 7117)\n"
     "  --advertise ADDR      the address that other nodes are told\n"
@@ -178,12 +179,11 @@ enum config_result config_parse(struct node_config *c, int argc, char **argv, st
 						{"version", no_argument, NULL, 'V'},
 						{"help", no_argument, NULL, 'h'},
 						{NULL, 0, NULL, 0}};
-	const char *run = getenv("GODWIT_RUN"), *file = getenv("GODWIT_CONFIG");
+	const char *file = getenv("GODWIT_CONFIG");
 	int opt, index = 0;
 
-	*c = (struct node_config){
-	    .state_dir = "/var/lib/godwit", .run_dir = "/run/godwit", .file = SETTINGS_FILE, .ready_fd = -1};
-	if (run && *run && copy_option(c->run_dir, sizeof(c->run_dir) - 32, run) < 0) {
+	*c = (struct node_config){.state_dir = "/var/lib/godwit", .file = SETTINGS_FILE, .ready_fd = -1};
+	if (copy_option(c->run_dir, sizeof(c->run_dir) - 32, env_run_dir()) < 0) {
 		(void)err_set(e, -EINVAL, "GODWIT_RUN is too long");
 		return CONFIG_WRONG;
 	}
