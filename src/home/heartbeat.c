@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "../base/clock.h"
+#include "../base/log.h"
 
 #define BEAT_NS NSEC_PER_SEC
 #define FIRST_BEAT_NS (300 * NSEC_PER_MSEC) /* both daemons learn soon what its calls cost */
@@ -38,6 +39,7 @@ struct heartbeat {
 	struct loop_watch *timer, *clock;
 	struct loop_watch *search; /* while a link has no connection that works; else NULL */
 	int clock_fd; /* tells when somebody sets the wall clock; open as long as it is watched */
+	bool compresses; /* the link, as logged */
 	bool told_news; /* to the daemon, after the last answer */
 	uint64_t ping_id, sent_ns, calls; /* of the last one; when it went, and the number of calls by then */
 	unsigned calm; /* that many of them in a row changed nothing for the guest */
@@ -136,6 +138,16 @@ static void tell_nice(struct shepherd *s)
 	}
 }
 
+/* It explains why a helper needs more CPU time than on a fast network. */
+static void log_compression(struct shepherd *s)
+{
+	bool compresses = link_has_compressed(s->link);
+
+	if (compresses && !s->heartbeat->compresses)
+		log_info("the link of process %d to %s compresses, as the network is slow", s->pid, s->host);
+	s->heartbeat->compresses = compresses;
+}
+
 static void send_ping(void *arg);
 
 static void beat_after(struct shepherd *s, uint64_t ns)
@@ -183,6 +195,7 @@ static void send_ping(void *arg)
 	if (wire_link_ping_encode(&m, link_out(s->link)) < 0 || files_review(s) < 0)
 		deputy_lost(s, "out of memory");
 	tell_nice(s);
+	log_compression(s);
 	(void)!shepherd_send(s);
 	if (owed_make_soon(s) < 0)
 		deputy_lost(s, "the deputy cannot close a file");

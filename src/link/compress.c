@@ -63,6 +63,11 @@ void compress_settle(struct link *l)
 		compress_free(l);
 }
 
+bool link_has_compressed(const struct link *l)
+{
+	return l->compression && l->compression->shrunk;
+}
+
 /* ---- sending ----------------------------------------------------------------------------------------------------- */
 
 /* Of the frame that begins so far into `out`. */
@@ -104,6 +109,7 @@ static int next_part(struct link *l)
 		return err_set(&l->error, -ENOMEM, "sending: out of memory");
 	buf_consume(&l->out, n);
 	c->left -= n;
+	c->shrunk |= m.zstd;
 	c->used = true;
 	return 0;
 }
@@ -146,6 +152,7 @@ int compress_take_part(struct link *l, const uint8_t *body, size_t len)
 	else if (ZSTD_isError(n = ZSTD_decompressDCtx(c->expander, to, PART, m.data.data, n)) || !n)
 		return err_set(&l->error, -EPROTO, "receiving: what came cannot be decompressed");
 	buf_commit(&c->frame, n);
+	c->shrunk |= m.zstd;
 	c->used = true;
 	return 0;
 }

@@ -19,6 +19,7 @@ struct compression {
 	size_t left; /* bytes at the head of `out`: the rest of the frame that goes in parts */
 	struct buf frame; /* the one that is being put together */
 	bool given; /* it is whole, and the last link_recv() gave it out */
+	bool shrunk; /* a part has been compressed, by either end */
 	bool used; /* since the last look */
 	uint64_t used_ns;
 };

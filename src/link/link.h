@@ -54,8 +54,9 @@ int link_new_psk(struct link **ret, int fd, bool server, const char *identity, c
 int link_new_cert(struct link **ret, int fd, bool server, const struct link_identity *id, struct err *e) _must_check_;
 
 /* Before the handshake, with a psk. If both ends call this and LINK_COMPRESS_FILE allows it, each compresses large
- * frames while the network is too slow for them. */
+ * frames while the network is too slow for them. A file that cannot be looked at allows nothing. */
 void link_offer_compression(struct link *l, const char *run_dir);
+bool link_has_compressed(const struct link *l); /* anything yet, in either direction? */
 
 /* Has the kernel keep the connection for longer than that although nothing arrives, and send again within a second when
  * the network is back; before Linux 6.15 that may take as long as it was away, but two minutes at most. tcp(7). */

@@ -46,6 +46,7 @@ done
 start job n1 -u games "$python" -IS -c "$job" "$work/text"
 wait_for "it has its memory" 60 has_lines 1
 travels "memory that leaves" compressed n1 move n2
+logs "home's log says so" n1 "link of process $pid to n2 compresses"
 travels "memory that comes home" compressed n2 move home
 travels "a command's output" compressed n2 prints_text godwit exec --node n2 cat "$work/text"
 if [ -e /dev/fuse ]; then

@@ -70,6 +70,7 @@ static void only_if_both_agree(void **state)
 		put(link_out(p.client), text, MOST);
 		expect(&p, text, MOST);
 		assert_int_equal(link_bytes_sent(p.client) < MOST / 2, who == 3);
+		assert_int_equal(link_has_compressed(p.client) + link_has_compressed(p.server), who == 3 ? 2 : 0);
 		pair_close(&p);
 	}
 }
