@@ -12,6 +12,7 @@ fuzz_targets = {
   'control' : {'deps' : [node_dep]},
   'executor' : {'deps' : [exec_dep, link_dep], 'objects' : built['godwit-executor'].extract_objects(executor_commands)},
   'image' : {'deps' : [image_dep, declare_dependency(link_args : dummy_task)]},
+  'link' : {'deps' : [link_dep, openssl_dep]},
   'make' : {'deps' : [exec_dep]},
   'node' : {'deps' : [node_dep, samples_dep]},
   'texts' : {'deps' : [node_dep, image_dep, sim_dep], 'objects' : built['godwit-client'].extract_objects(client_key)},
