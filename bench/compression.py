@@ -3,9 +3,11 @@
 """What compression gains on a slow network: the same work with it and without, in turn.
 
 Programs of files.py run on a host. A Python with large dictionaries moves from home to a host, to another, and home; each
-time it then reads all its memory.
+time it then reads all its memory. The libraries alone show what compressing the programs' input costs and saves.
 """
 import argparse
+import ctypes
+import os
 import select
 import subprocess
 import tempfile
@@ -22,6 +24,7 @@ d = {str(i): [i, float(i), f'x{i}'] for i in range(700000)}
 for line in sys.stdin:
     print(sum(len(k) + v[0] + int(v[1]) + len(v[2]) for k, v in d.items()), flush=True)
 '''
+PART = 1 << 16
 WAYS = {'n2': 'home -> host', 'n3': 'host -> host', 'home': 'host -> home'}
 
 
@@ -53,8 +56,28 @@ def report(results: measure.Results, name: str, without: list[float], with_it: l
     results.row(f'{name}, without', without, 's')
 
 
+def libraries(results: measure.Results, rounds: int, path: str) -> None:
+    """On the first 16 MiB of the file, in parts as a link has them."""
+    zstd, lz4, size = ctypes.CDLL('libzstd.so.1'), ctypes.CDLL('liblz4.so.1'), ctypes.c_size_t
+    out = ctypes.create_string_buffer(2 * PART)
+    with open(path, 'rb') as f:
+        parts = [part for _ in range(256) if (part := f.read(PART))]
+    total = sum(map(len, parts))
+    for name, shrink in (('Zstandard', lambda p: zstd.ZSTD_compress(out, size(len(out)), p, size(len(p)), 1)),
+                         ('LZ4', lambda p: lz4.LZ4_compress_default(p, out, len(p), len(out)))):
+        times = []
+        for _ in range(rounds):
+            begun = time.process_time()
+            left = sum(map(shrink, parts))
+            times.append((time.process_time() - begun) * 1000 / (total / (1 << 20)))
+        results.row(f'{name} on {os.path.basename(path)}: CPU time per MiB', times, 'ms')
+        results.row(f'{name} on {os.path.basename(path)}: what is left', [left / total])
+
+
 def compare(a: argparse.Namespace, yard: Yard, directory: str) -> None:
     results = measure.Results(a.out)
+    for name in 'text', 'table.csv':
+        libraries(results, a.rounds, f'{directory}/{name}')
     tours: tuple[list[list[float]], ...] = [], []
     for _, on in measure.turns(a.rounds, [0, 1]):
         yard.send(f'compress {on}')
