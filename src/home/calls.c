@@ -115,6 +115,7 @@ int call_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, st
 int call_answer(struct deputy *d, int64_t ret)
 {
 	d->call.phase = CALL_NONE;
+	signals_note_answer(d, ret);
 	return call_reply(d->s, &d->call.m, ret, (struct wire_bytes){0});
 }
 
@@ -268,7 +269,7 @@ int call_interrupted(struct deputy *d)
 {
 	/* It was there before the deputy had entered the call, and after the guest had: see call_stand(). */
 	if (!d->call.not_entered || d->call.result != -ERESTARTNOINTR_ ||
-	    !sysc_cut_by_signal(d->call.m.nr, d->call.m.args))
+	    !sysc_may_precede_handler(d->call.m.nr, d->call.m.args))
 		return call_finish(d, d->call.result);
 	d->call.cut = true;
 	d->call.not_entered = false;
@@ -300,8 +301,9 @@ int call_stand(struct deputy *d)
 	}
 	/* The guest had made this call before it had the signal. At home there is next to no time between the two; here
 	 * there is what it takes to bring megabytes over, and whoever has set an alarm for a call that sleeps is
-	 * interrupted in it. So it is begun, and does what it can without sleeping. */
-	d->call.cut = sysc_cut_by_signal(d->call.m.nr, d->call.m.args);
+	 * interrupted in it. So it is begun, and does what it can without sleeping. Nor would a thread ever get past a
+	 * call while it gets a signal behind each handler, as Go sends them until the thread has gone on. */
+	d->call.cut = sysc_may_precede_handler(d->call.m.nr, d->call.m.args);
 	if (d->call.cut)
 		return 0;
 	r = call_answer(d, -ERESTARTNOINTR_);
@@ -547,6 +549,7 @@ int call_finish(struct deputy *d, int64_t ret)
 	ret = late_errors_result(d, ret);
 	if (s->trace)
 		shepherd_say_call(s, &d->call.m, d->call.begun_ns, ret, out);
+	signals_note_answer(d, ret);
 	r = files_offer(d, ret);
 	if (r == 0)
 		r = names_tell(d, ret);

@@ -13,7 +13,8 @@
  *
  * The deputy's kernel keeps actions, masks, queues and timers, and alone decides on delivery. The host's kernel
  * delivers nothing, or both would have to agree at each moment of a move. Each CALL says how many SIGNALs its thread
- * has had; one that was made before a signal is refused, and made again after the handler.
+ * has had. One that was made before a signal is made as if the signal had come during it. If that would show, it is
+ * refused, and made again after the handler.
  */
 #include "signals.h"
 #include "buffers.h"
@@ -30,6 +31,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -46,7 +48,8 @@
 /* Signals that come faster than they get to the host and back leave a program no time of its own: home they take
  * microseconds. So many within such a time, which take most of it, bring it home. */
 #define MANY_SIGNALS 50
-#define MANY_WITHIN_NS (500 * NSEC_PER_MSEC)
+#define MANY_WITHIN_NS (500 * NSEC_PER_MSEC) /* or twice as many round trips */
+#define REFUSALS_MOST 8 /* of one call, which meets another signal each time; then it is made at home */
 
 struct signals {
 	struct shepherd_action actions[_NSIG];
@@ -58,6 +61,10 @@ struct deputy_signals {
 		uint64_t since_ns, given_ns, sum_ns;
 		unsigned n;
 	} handling;
+	struct {
+		uint64_t args[6];
+		unsigned nr, times;
+	} refused;
 	bool knows_stack;
 	struct sigframe_stack stack; /* its alternate one */
 	uint64_t mask_before; /* the thread's own, before the handler that was begun last */
@@ -404,12 +411,30 @@ static void check_flood(struct deputy *d)
 	d->signals->handling.n++;
 	d->signals->handling.sum_ns += now - d->signals->handling.given_ns;
 	d->signals->handling.given_ns = 0;
-	if (since < MANY_WITHIN_NS)
+	if (since < MAX(MANY_WITHIN_NS, link_trip_ns(d->s->link) * 2 * MANY_SIGNALS))
 		return;
 	if (d->signals->handling.n >= MANY_SIGNALS && d->signals->handling.sum_ns >= since / 10 * 7)
 		shepherd_want_home(d->s, REASON_SIGNAL, 0);
 	d->signals->handling.since_ns = now;
 	d->signals->handling.sum_ns = d->signals->handling.n = 0;
+}
+
+/* Calls of the handler come in between. */
+void signals_note_answer(struct deputy *d, int64_t ret)
+{
+	const struct wire_call *m = &d->call.m;
+	struct deputy_signals *own = d->signals;
+	bool refused = ret == -ERESTARTNOINTR_ && d->signals_given != m->signals;
+	bool same = own->refused.nr == m->nr && !memcmp(own->refused.args, m->args, sizeof(m->args));
+
+	if (refused != same)
+		own->refused.times = 0;
+	if (!refused)
+		return;
+	own->refused.nr = m->nr;
+	memcpy(own->refused.args, m->args, sizeof(m->args));
+	if (++own->refused.times >= REFUSALS_MOST)
+		shepherd_want_home(d->s, REASON_SIGNAL, 0);
 }
 
 int signals_return(struct deputy *d)

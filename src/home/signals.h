@@ -44,6 +44,8 @@ int signals_hold(struct deputy *d) _must_check_;
 int signals_begin_at_home(struct deputy *d, struct user_regs_struct *regs) _must_check_;
 /* The deputy stands: takes the signals that wait for it, all that can be handed over. Then it stands again. */
 int signals_let_in(struct deputy *d) _must_check_;
+/* Its call gets this answer. A call that signals keep from being made brings the process home. */
+void signals_note_answer(struct deputy *d, int64_t ret);
 int signals_return(struct deputy *d) _must_check_; /* its CALL is rt_sigreturn() */
 int signals_failed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SIGNAL_FAILED */
 void signals_forget_stack(struct deputy *d); /* it calls sigaltstack(2) */

@@ -23,7 +23,7 @@ NESTED = {"iovin": "IOV_IN", "iovout": "IOV_OUT", "msgin": "MSG_IN", "msgout": "
 WITH_LENGTH = {"iovin", "iovout", "mmsgin", "fdset", "caps"}
 SHOWS = ["none", "bytes", "ints", "time"]
 RULES = {"always": "ALWAYS", "ok": "OK", "pos": "POS", "intr": "INTR", "ret": "RET", "soft": "ALWAYS"}
-FLAGS = {"block", "range", "counted", "reads", "writes", "waits", "spreads", "early", "fixed", "unfixes", "alters"}
+FLAGS = {"block", "range", "counted", "reads", "writes", "waits", "spreads", "early", "fixed", "unfixes", "alters", "signals"}
 NAME = r"[a-z_][a-z0-9_]*"
 
 

@@ -133,6 +133,14 @@ bool sysc_cut_by_signal(unsigned nr, const uint64_t args[6])
 	       (!row->detail->own_mask || !args[row->detail->own_mask - 1]);
 }
 
+bool sysc_may_precede_handler(unsigned nr, const uint64_t args[6])
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	return sysc_cut_by_signal(nr, args) ||
+	       (row && row->cls == SYSC_FORWARD && row->restart == SYSC_RESTART_NONE && !row->detail->signals);
+}
+
 bool sysc_begins_program(unsigned nr, const uint64_t args[6])
 {
 	return nr == SYS_execve || (nr == SYS_execveat && !(args[4] & EXECVE_CHECK));

@@ -205,5 +205,8 @@ unsigned sysc_nargs(unsigned nr);
  * outside of it. One with a mask of its own (argument sigmask) may wait for just the signals that are blocked outside.
  */
 bool sysc_cut_by_signal(unsigned nr, const uint64_t args[6]);
+/* May home make the call although it has begun a handler for the thread? It must then look as if the signal had come
+ * during the call. */
+bool sysc_may_precede_handler(unsigned nr, const uint64_t args[6]);
 
 #endif

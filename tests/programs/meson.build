@@ -33,7 +33,7 @@ foreach p : [
   'robust', 'segments', 'shifts', 'signal-alternate-stack', 'signal-asked', 'signal-child', 'signal-deadly-faults',
   'signal-deferred', 'signal-ends-in-handler', 'signal-fault-address', 'signal-faults', 'signal-first', 'signal-flood', 'signal-fork-in-handler',
   'signal-frame', 'signal-group', 'signal-ignored', 'signal-in-clock', 'signal-info', 'signal-io', 'signal-jump',
-  'signal-mask-inherited', 'signal-nested', 'signal-no-stack', 'signal-no-stack-ends', 'signal-nodefer', 'signal-pending', 'signal-queued', 'signal-red-zone',
+  'signal-mask-inherited', 'signal-nested', 'signal-no-stack', 'signal-no-stack-ends', 'signal-nodefer', 'signal-pending', 'signal-pestered', 'signal-queued', 'signal-red-zone',
   'signal-registers', 'signal-reset', 'signal-restarts', 'signal-self', 'signal-stop', 'signal-stop-calls', 'signal-stop-undone',
   'signal-stop-order', 'signal-stopped-by-child',
   'signal-suspend', 'signal-ticks', 'signal-vectors', 'signal-waited', 'simd', 'sleeper', 'socket-abstract',

@@ -171,7 +171,10 @@ static void permissions(void **state)
 	args[5] = 0;
 	assert_true(sysc_cut_by_signal(SYS_pselect6, args)); /* glibc's select() */
 	args[5] = 0x1000;
-	assert_false(sysc_cut_by_signal(SYS_pselect6, args));
+	assert_false(sysc_cut_by_signal(SYS_pselect6, args) || sysc_may_precede_handler(SYS_pselect6, args));
+	assert_true(sysc_may_precede_handler(SYS_read, args) && sysc_may_precede_handler(SYS_epoll_ctl, args));
+	assert_false(sysc_may_precede_handler(SYS_execve, args) || sysc_may_precede_handler(SYS_clone, args) ||
+		     sysc_may_precede_handler(SYS_rt_sigprocmask, args) || sysc_may_precede_handler(SYS_exit, args));
 }
 
 /* A string up to the last byte of memory is read; one that goes on is not. */
