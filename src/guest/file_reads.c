@@ -22,7 +22,7 @@
 
 #define PIECE (256U << 10) /* asked for at once */
 #define TRIP_MOST RING_BYTES /* a longer pread() comes in pieces, which home sends while the host copies */
-#define JUMP_BYTES (64U << 10) /* at 2 Gb/s, they cost as much as two trips: a jump back, and one ahead */
+#define JUMP_BYTES (32U << 10) /* at 2 Gb/s, they cost as much as a trip */
 #define STRIDE (RING_BYTES / 4) /* so far a window is moved at a time */
 #define STRIDE_NS (100 * NSEC_PER_MSEC) /* the window of a guest that takes longer for that is not moved */
 #define VIEW_BYTES \
@@ -234,14 +234,15 @@ static bool looks_ahead(const struct guest_file *f, uint64_t from, uint64_t want
 	       !lies_here(f) && !f->content.whole;
 }
 
-/* In a font, an archive or a database, it comes back to what it has read. Once that has cost as much as all of the file
- * would, the host keeps all of it. */
+/* In a font, an archive or a database, it comes back to what it has read. For each column of an array it jumps ahead
+ * many times, and back once. Once all that has cost as much as the whole file would, the host keeps all of it. */
 static void note_jump(struct agent *a, struct guest_file *f, uint64_t from, bool placed)
 {
 	struct content *c = &f->content;
 	bool back = placed ? from < f->read_to && (from < c->begin || from >= c->asked) : from < c->begin;
 
-	if (back && !c->whole && ++f->jumps > f->size / JUMP_BYTES && !content_keep_all(a, c, f->size))
+	f->jumps += back || from > c->asked;
+	if (back && !c->whole && f->jumps > f->size / JUMP_BYTES && !content_keep_all(a, c, f->size))
 		f->jumps = 0;
 }
 

@@ -30,7 +30,7 @@ struct guest_file {
 	unsigned streak; /* small calls in a row */
 	uint64_t read_to; /* where the last pread() ended */
 	int row; /* preads in a row, each near the one before; negative: so many do not count */
-	unsigned jumps; /* back, to content that was not here */
+	unsigned jumps; /* to content that was not here */
 	unsigned asks; /* FILE_ASK without an answer yet, of a file that is written */
 	struct {
 		uint64_t written, until, most; /* room, as in PIPE_ROOM */

@@ -85,6 +85,24 @@ def read_by_shepherd(y: Yard, pid: int) -> int:
         return int(dict(line.split(':') for line in f)['rchar'])
 
 
+def columns(y: Yard) -> None:
+    """As HDF5 reads an array by columns: ahead in long steps, and back once. One column alone fetches little."""
+    rows, width = 50, PAGES // 50
+    with guest(y) as g:
+        fill(f'{g.dir}/f')
+        fd = g('os.open("f", os.O_RDONLY)')
+
+        def read(wanted: range) -> None:
+            places = [row * width + column for column in wanted for row in range(rows)]
+            assert g(f'[int(os.pread({fd}, 4096, (row * {width} + c) * 4096)[:7]) for c in {wanted} for row in range({rows})]') == places
+        before = read_by_shepherd(y, g.p.pid)
+        read(range(1))
+        assert read_by_shepherd(y, g.p.pid) - before < PAGES * 4096 / 10
+        read(range(1, width))
+        made = g.made_at_home()
+        assert made['pread64'] < PAGES / 4, made
+
+
 def jumps_in_large(y: Yard) -> None:
     """In a file that the host cannot keep, a jump fetches little. A guest that goes backwards gets content ahead."""
     with guest(y) as g:
@@ -370,7 +388,8 @@ def moved(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    database, jumps, jumps_in_large, too_slow, jumps_in_many, with_log, own_position, shared_position, other_writer, other_reader, foreign_lease, overlay,
+    database, jumps, columns, jumps_in_large, too_slow, jumps_in_many, with_log, own_position, shared_position, other_writer, other_reader,
+    foreign_lease, overlay,
     overlay_on_fuse, threads, clock, written_meanwhile, told_by_memory, two_guests, polling, moved)}
 
 
