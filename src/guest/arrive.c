@@ -30,8 +30,9 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 		struct cpu_layout here;
 		uint8_t knows;
 		char boot[DIRECT_BOOT]; /* says that we know of direct files */
-		uint8_t knows_more;
-	} us = {.knows = LINK_KNOWS_ALL & UINT8_MAX, .knows_more = LINK_KNOWS_ALL >> CHAR_BIT};
+		uint8_t knows_more[2];
+	} us = {.knows = LINK_KNOWS_ALL & UINT8_MAX,
+		.knows_more = {LINK_KNOWS_ALL >> CHAR_BIT & UINT8_MAX, LINK_KNOWS_ALL >> 2 * CHAR_BIT}};
 	char boot[DIRECT_BOOT + 1];
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL,
 				       .mig = a->mig,

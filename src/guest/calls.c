@@ -13,6 +13,7 @@
 #include "calls.h"
 #include "actions.h"
 #include "alone.h"
+#include "barriers.h"
 #include "clock.h"
 #include "cpu.h"
 #include "direct.h"
@@ -332,6 +333,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 			return agent_answer(a, req->id, ret, 0);
 		if (nr == SYS_clock_gettime && agent_clock_call(a, nr, args, &ret) == 0)
 			return agent_answer(a, req->id, ret, 0);
+		if (nr == SYS_membarrier)
+			return barriers_call(g, req);
 		if (agent_cpu_repeat(g, nr, args))
 			return agent_answer(a, req->id, 0, 0);
 		if (sysc_begins_program(nr, args)) {
@@ -534,7 +537,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 	if (g->call.nr == SYS_mmap)
 		return agent_map_end(g, ret);
 	precopy_replied(g);
-	return agent_answer(a, g->call.id, ret, 0);
+	return g->call.nr == SYS_membarrier ? barriers_replied(g, ret) : agent_answer(a, g->call.id, ret, 0);
 }
 
 int agent_reply(struct agent *a, const uint8_t *body, size_t n)

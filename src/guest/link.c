@@ -5,6 +5,7 @@
  */
 #include "link.h"
 #include "arrive.h"
+#include "barriers.h"
 #include "calls.h"
 #include "clock.h"
 #include "direct.h"
@@ -180,6 +181,7 @@ static const struct message urgent[] = {
     {WIRE_NAMES_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = names_offered},
     {WIRE_SEEK_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = seeks_offered},
     {WIRE_LONG_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = long_offered},
+    {WIRE_BARRIER_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = barriers_offered},
     {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},
     {WIRE_KILL, AGENT_IDLE, AGENT_FROZEN, .body = guest_has_left},
 };

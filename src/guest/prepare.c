@@ -6,6 +6,7 @@
  * peer.
  */
 #include "prepare.h"
+#include "barriers.h"
 #include "clock.h"
 #include "threads.h"
 #include "futex_timeout.h"
@@ -112,6 +113,7 @@ static int fence_child(int sock, uid_t uid)
 		r = send_uffd(sock);
 	if (r < 0)
 		return r;
+	barriers_register();
 	(void)signal(SIGCHLD, SIG_IGN); /* home's parents wait for home's children; here nobody does */
 	(void)setsid(); /* not of the agent's session, which is scheduled promptly */
 	/* When memory runs out all the same, the kernel is to take guests before anything of the machine's own. */

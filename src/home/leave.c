@@ -108,11 +108,12 @@ static unsigned byte_at(struct wire_bytes b, size_t at)
 	return at < b.len ? b.data[at] : 0;
 }
 
-/* An agent says it by the length of its xlayout, and by two bytes behind that: LINK_KNOWS_*, in the same order. */
+/* An agent says it by the length of its xlayout, and by three bytes behind that: LINK_KNOWS_*, in the same order. */
 static enum host_knows knowledge_of(const struct wire_link_hello *m)
 {
 	size_t first = sizeof(struct cpu_layout), second = first + 1 + DIRECT_BOOT;
-	unsigned bits = byte_at(m->xlayout, first) | byte_at(m->xlayout, second) << CHAR_BIT;
+	unsigned bits = byte_at(m->xlayout, first) | byte_at(m->xlayout, second) << CHAR_BIT |
+			byte_at(m->xlayout, second + 1) << 2 * CHAR_BIT;
 	enum host_knows knows = HOST_KNOWS_GUARDS;
 
 	for (; knows + 1 < HOST_KNOWS__MAX && (bits & 1); bits >>= 1)
@@ -152,6 +153,8 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, e
 	    (*ret >= HOST_KNOWS_GUARDS && wire_link_lasts_encode(&(struct wire_link_lasts){0}, link_out(link)) < 0) ||
 	    (*ret >= HOST_KNOWS_NAMES && wire_names_offer_encode(&(struct wire_names_offer){0}, link_out(link)) < 0) ||
 	    (*ret >= HOST_KNOWS_SEEKS && wire_seek_offer_encode(&(struct wire_seek_offer){0}, link_out(link)) < 0) ||
+	    (*ret >= HOST_KNOWS_BARRIERS &&
+	     wire_barrier_offer_encode(&(struct wire_barrier_offer){0}, link_out(link)) < 0) ||
 	    (*ret >= HOST_KNOWS_LONG && wire_long_offer_encode(&(struct wire_long_offer){0}, link_out(link)) < 0))
 		return err_set(e, -ENOMEM, "out of memory");
 	return host_may_have(s, *ret, e);

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "../../../src/guest/arrive.h"
+#include "../../../src/guest/barriers.h"
 #include "../../../src/guest/calls.h"
 #include "../../../src/guest/clock.h"
 #include "../../../src/guest/direct.h"
@@ -125,6 +126,7 @@ HANDLER(file_scan, "scan")
 HANDLER(file_new, "ahead")
 HANDLER(file_position, "position")
 HANDLER(long_offered, "long offered")
+HANDLER(barriers_offered, "barriers offered")
 HANDLER(long_refused, "long refused")
 HANDLER(long_asked, "long asked")
 HANDLER(long_part, "long part")

@@ -107,7 +107,8 @@ static void classes(void **state)
 	assert_int_equal(CLASS_OF(g, SYS_create_module, 0), SYSC_NOSYS);
 	assert_int_equal(CLASS_OF(g, 400, 0), SYSC_HOME);
 	assert_int_equal(CLASS_OF(g, 0xffffffff, 0), SYSC_HOME);
-	assert_int_equal(CLASS_OF(g, SYS_membarrier, 8, 0), SYSC_HOME);
+	assert_int_equal(CLASS_OF(g, SYS_membarrier, 8, 0), SYSC_FORWARD);
+	assert_int_equal(CLASS_OF(g, SYS_membarrier, 32, 0), SYSC_HOME);
 	/* FUTEX_WAIT has a duration, FUTEX_WAIT_BITSET a point in time, which means home's clock. */
 	assert_int_equal(CLASS_OF(g, SYS_futex, p, 128, 1, p), SYSC_NATIVE);
 	assert_int_equal(CLASS_OF(g, SYS_futex, p, 128 | 9, 1, 0), SYSC_NATIVE);
