@@ -15,6 +15,7 @@
 #include "alone.h"
 #include "calls.h"
 #include "clock.h"
+#include "cpu_list.h"
 #include "direct.h"
 #include "directories.h"
 #include "files.h"
@@ -64,7 +65,7 @@ struct names {
 		struct sysc_question q;
 		char path[PATH_MAX];
 		struct path_end end;
-		bool zone;
+		bool zone, cpu_list;
 	} asked;
 	struct { /* the last one that went home */
 		uint64_t seq;
@@ -80,6 +81,7 @@ struct names {
 		struct directory_news news;
 	} word;
 	struct zone zone;
+	struct cpu_list cpu_list;
 	bool spare; /* the guest could open another descriptor: else open() fails before it looks at the name */
 
 	struct habit habit;
@@ -162,12 +164,13 @@ static struct path_end find_end(struct agent *a, const struct sysc_question *q, 
 {
 	struct path_end end = {.at = PATHS_NOWHERE, .name = path, .type = DT_UNKNOWN, .vouched = true};
 
-	a->names->asked.zone = false;
+	a->names->asked.zone = a->names->asked.cpu_list = false;
 	if (!read_path(a, q->path, path)) {
 		*path = '\0';
 		return end;
 	}
 	a->names->asked.zone = zone_is_asked(q, path); /* the walk cuts it into names */
+	a->names->asked.cpu_list = cpu_list_is_opened(q, path);
 	if (*path == '/' || (*path && q->fd == AT_FDCWD))
 		return paths_walk(a->names->paths, path);
 	if (q->fd < 0 || strchr(path, '/') || strlen(path) > NAME_MAX || names_is_dots(path))
@@ -309,14 +312,29 @@ static bool serve_question(struct agent *a, const struct sysc_question *q, const
 	return is_stat(q) && end->at != PATHS_NOWHERE && serve_stat(a, q, end);
 }
 
-static bool take_question(struct agent *a, const struct sysc_question *q, uint64_t id, int64_t *ret)
+/* The directories lose track of numbers by it. */
+static bool serve_cpu_list(struct agent *a, const struct seccomp_notif *req, bool opens, int64_t *ret)
+{
+	struct names *n = a->names;
+
+	if (!cpu_list_serve(a, &n->cpu_list, req, opens, ret))
+		return false;
+	directories_missed(n->directories);
+	directories_opening(n->directories);
+	n->spare = false;
+	return true;
+}
+
+static bool take_question(struct agent *a, const struct sysc_question *q, const struct seccomp_notif *req, int64_t *ret)
 {
 	struct names *n = a->names;
 	const struct path_end *end = &n->asked.end;
 
-	n->asked.id = id;
+	n->asked.id = req->id;
 	n->asked.q = *q;
 	n->asked.end = find_end(a, q, n->asked.path);
+	if (serve_cpu_list(a, req, n->asked.cpu_list, ret))
+		return true;
 	*ret = 0;
 	if (n->asked.zone && zone_serve(a, &n->zone, q))
 		return true;
@@ -396,7 +414,8 @@ int names_call(struct guest_thread *g, const struct seccomp_notif *req)
 	    req->data.nr == SYS_time)
 		return 0;
 	q = sysc_question((unsigned)req->data.nr, args);
-	done = q.asks ? take_question(a, &q, req->id, &ret) : take_other_call(a, (unsigned)req->data.nr, args, &ret);
+	done = q.asks ? take_question(a, &q, req, &ret)
+		      : serve_cpu_list(a, req, false, &ret) || take_other_call(a, (unsigned)req->data.nr, args, &ret);
 	/* Who hears from the guest by a write, which may need no call, finds closed what it has closed. */
 	if (a->names->word.acted && (done || sysc_counted((unsigned)req->data.nr)))
 		r = names_flush(a);
@@ -414,6 +433,7 @@ void names_missed(struct agent *a)
 		return;
 	n->word.acted = true;
 	directories_missed(n->directories);
+	cpu_list_missed(&n->cpu_list);
 }
 
 /* ---- what goes home -------------------------------------------------------------------------------------------- */
@@ -531,6 +551,8 @@ int names_settle(struct agent *a, const struct seccomp_notif *req)
 	n->word.acted = false;
 	directories_expire(n->directories);
 	r = directories_tell(n->directories, false, link_out(a->link));
+	if (r == 0)
+		r = cpu_list_settle(&n->cpu_list, false, link_out(a->link));
 	if (r < 0)
 		return r;
 	if (req->data.nr == SYS_exit_group ||
@@ -541,7 +563,10 @@ int names_settle(struct agent *a, const struct seccomp_notif *req)
 
 int names_flush(struct agent *a)
 {
-	return names_of(a) ? directories_tell(a->names->directories, true, link_out(a->link)) : 0;
+	struct names *n = names_of(a);
+	int r = n ? directories_tell(n->directories, true, link_out(a->link)) : 0;
+
+	return r < 0 || !n ? r : cpu_list_settle(&n->cpu_list, true, link_out(a->link));
 }
 
 int names_give_back(struct agent *a)
@@ -617,6 +642,7 @@ void names_replied(struct guest_thread *g, int64_t ret, const struct buf *answer
 	news = told && !is_in_use(g, (int)ret) ? &n->word.news : &none;
 	if (ret == 0 && n->asked.zone && n->asked.id == g->call.id && g->call.seq == g->a->seq)
 		zone_note(g->a, &n->zone, answer);
+	cpu_list_replied(g, &n->cpu_list, ret, answer);
 	if (q.asks == SYSC_ASKS_OPEN) {
 		directories_opened(n->directories, &q, n->wanted.up, ret, news, alone);
 		n->spare = alone && ret == -ENOENT;

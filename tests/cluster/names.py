@@ -85,6 +85,23 @@ def juggle(seed, steps):
         else: got = in_child(fd) if not pick(4) else 0
         said.append((what, fd, got))
     return said
+def count_processors(seed, steps):
+    """As the C library does, with other things now and then in between."""
+    pick, said = lambda n, r=_random.Random(seed): int(r.random() * n), []
+    def other(fd):
+        what = pick(60)
+        if what < 3 and len(mine) < 9:
+            mine.append(raw(32, (fd, *mine)[pick(len(mine) + 1)]) if what == 0 else os.open(('a', 'a/f')[what - 1], os.O_RDONLY))
+            mine[-1] < 0 and mine.pop()
+        elif what < 6 and mine: os.close(mine.pop(pick(len(mine))))
+        elif what == 6: return tried(os.read, fd, 1)
+        elif what == 7: return tried(os.lseek, fd, 0, 1), raw(72, fd, 1)
+        elif what == 8: return tried(os.read, fd, 99)
+        return mine[:]
+    for _ in range(steps):
+        fd = os.open('/sys/devices/system/cpu/online', os.O_RDONLY)
+        said.append((fd, other(fd), pick(9) and os.read(fd, 1024), other(fd), os.close(fd), other(fd)))
+    return said
 def watch(path, rounds):
     """(clock, the times of all entries in their order); every other round it first only computes for a while."""
     seen, fd = [], os.open(path, os.O_RDONLY | os.O_DIRECTORY)
@@ -303,6 +320,37 @@ def time_zone(y: Yard) -> None:
         assert g.end() == (None, 0) and g.has_stayed()
 
 
+def processors(y: Yard) -> None:
+    """Numbers and positions are those of home, although the deputy keeps the list of processors open."""
+    seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
+    print(f'seed {seed}')
+    with scene(y, 'h1', 'home') as (_, g, twin):
+        for i in range(4):
+            what = f'count_processors({seed + i}, 500)'
+            same(what, g(what), twin(what))
+            assert g.trips('[os.cpu_count() for _ in range(1000)] and 0', 'openat', 'read', 'close') < 100
+            for who in (g, twin) if i == 1 else ():
+                who('_thread.start_new_thread(time.sleep, (3600,)) and 0')
+
+
+def new_processor(y: Yard) -> None:
+    """A guest that does nothing but count them is moved in the middle of that, and sees a new one."""
+    with scene(y, 'home') as (top, g):
+        os.makedirs(f'{top}/sys/devices/system/cpu')
+        with open(f'{top}/sys/devices/system/cpu/online', 'wb', buffering=0) as online:  # so that it gets no lease
+            online.write(b'0-6\n')
+            was = g('os.chroot("."), os.cpu_count(), os.close(fd := os.dup(0)), fd')
+            assert was[1] == 7
+            g.begin('open("begun", "w").close(), next(n for n in iter(os.cpu_count, 0) if n != 7), os.close(fd := os.dup(0)), fd')
+            promises.wait_until('it has begun', lambda: os.path.exists(f'{top}/begun'), 30, y.pump)
+            for host in ('h1', 'h2', 'home') * 5 + ('h1',):
+                g.move(host)
+            before = g.waits()
+            promises.wait_until('it counts there', lambda: g.waits() > before + 1000, 30, y.pump)
+            os.pwrite(online.fileno(), b'7', 2)
+            assert g.end() == (None, 8, *was[2:])
+
+
 def silent(y):
     """Nobody waits for a host that is silent, and afterwards its guest sees what has changed."""
     with scene(y, 'h1', 'home') as (top, g, twin):
@@ -441,8 +489,8 @@ def trips(y):
         promises.wait_until('all calls go home', lambda: g.trips(what, *calls) >= 150, 60)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, no_clock, time_zone, silent, descriptors,
-                                                   beyond_tables, temporary, full_table, unread, let_go, left, trips)}
+CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, no_clock, time_zone, processors,
+                                                   new_processor, silent, descriptors, beyond_tables, temporary, full_table, unread, let_go, left, trips)}
 
 
 def run(argv):
