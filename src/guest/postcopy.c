@@ -14,6 +14,7 @@
 #include "postcopy.h"
 #include "cpu.h"
 #include "file_pages.h"
+#include "huge_pages.h"
 #include "link.h"
 #include "memory.h"
 #include "orders.h"
@@ -173,6 +174,7 @@ static void end_postcopy(struct agent *a)
 	if (wire_postcopy_done_encode(&(struct wire_postcopy_done){0}, link_out(a->link)) < 0)
 		out_of_memory(a);
 	(void)agent_send(a);
+	huge_pages_begin(a);
 }
 
 static void on_quiet(void *arg);

@@ -397,6 +397,8 @@ int builder_make_room(struct builder *b, const struct image_vma *v, struct err *
 		r = builder_call(b, e, "unmapping", SYS_munmap, v->start, v->end - v->start, 0, 0, 0, 0);
 	if (r == 0)
 		r = map_anonymous(b, v, v->start, v->end, e);
+	if (r == 0) /* the image says so, too, but the pages come first */
+		r = advise(b, &(struct image_vma){.flags = v->flags & VMA_HUGEPAGE}, NULL, v->start, v->end, e);
 	return r < 0 ? r : builder_run(b, e);
 }
 

@@ -32,6 +32,7 @@ struct page_region_ {
 #define PM_PRESENT (1ULL << 63)
 #define PM_SWAPPED (1ULL << 62)
 #define PM_FILE (1ULL << 61)
+#define PM_EXCLUSIVE (1ULL << 56)
 
 #define REGIONS 512
 #define AT_ONCE 65536 /* pages that are looked at by one call of pages_next(), where that needs reading */
@@ -274,4 +275,19 @@ int pages_present(int pagemap_fd, uint64_t addr)
 int pages_resident(int pagemap_fd, uint64_t addr)
 {
 	return entry_has(pagemap_fd, addr, PM_PRESENT);
+}
+
+unsigned pages_own(int pagemap_fd, uint64_t addr)
+{
+	uint64_t entries[PAGES_HUGE];
+	unsigned n = 0;
+
+	if (pread(pagemap_fd, entries, sizeof(entries), (off_t)(addr / IMAGE_PAGE * 8)) != sizeof(entries))
+		return 0;
+	for (size_t i = 0; i < PAGES_HUGE; i++) {
+		if (entries[i] & PM_SWAPPED)
+			return 0;
+		n += (entries[i] & (PM_PRESENT | PM_FILE | PM_EXCLUSIVE)) == (PM_PRESENT | PM_EXCLUSIVE);
+	}
+	return n;
 }

@@ -50,4 +50,11 @@ int pages_swapped(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, voi
 int pages_present(int pagemap_fd, uint64_t addr) _must_check_;
 int pages_resident(int pagemap_fd, uint64_t addr) _must_check_; /* the same: in memory */
 
+#define PAGES_HUGE 512 /* in a transparent huge page */
+#define PAGES_HUGE_BYTES (PAGES_HUGE * IMAGE_PAGE)
+#define PAGES_NEARLY_FULL (PAGES_HUGE - PAGES_HUGE / 8) /* pages of zeros do not travel */
+/* How many of those from addr on are in memory, of no file, and in no other process. 0 if one is swapped out or a
+ * guard, or if that cannot be read. */
+unsigned pages_own(int pagemap_fd, uint64_t addr);
+
 #endif

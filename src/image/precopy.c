@@ -12,11 +12,13 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 
 #include "pages.h"
 #include "send.h"
 
 #define VMAS_MAX 512 /* of PRECOPY_VMAS; the others travel at the end */
+#define SAMPLES 16 /* of the blocks of a mapping */
 #define ROUNDS_FREE 4 /* then the source is slowed down */
 #define ROUNDS_IN_VAIN 3 /* of those: a busy host may fail to hold the source once, and that spoils a round */
 #define ROUNDS_MAX 12
@@ -26,8 +28,49 @@
 #define LESS_PERCENT \
 	70 /* where more than that has changed again while it was sent, another such round is not worth it */
 
+/* Mappings from number i on that lie side by side and agree in the flags `same`, as one. Returns how many. */
+static size_t join_mappings(const struct image_maps *maps, size_t i, uint32_t same, struct image_vma *ret)
+{
+	size_t n = maps_side_by_side(maps, i, same);
+
+	*ret = maps->v[i];
+	if (n > 1) {
+		ret->end = maps->v[i + n - 1].end;
+		ret->prot = PROT_READ | PROT_WRITE;
+		ret->flags &= same | VMA_UFFD;
+	}
+	return n;
+}
+
+/* The target gives huge pages only where it knows beforehand that they are wanted. That takes places in the list. */
+static uint32_t huge_if_few(const struct image_maps *maps)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < maps->n; i++)
+		n += !!(maps->v[i].flags & VMA_HUGEPAGE);
+	return n <= VMAS_MAX / 4 ? VMA_HUGEPAGE : 0;
+}
+
+/* Of a huge page with few that come, the target would have to drop the rest while the process stands still. */
+static bool is_dense(const struct capture *c, const struct image_vma *v)
+{
+	uint64_t first = howmany(v->start, PAGES_HUGE_BYTES), end = v->end / PAGES_HUGE_BYTES;
+	unsigned full = 0, sparse = 0;
+
+	for (uint64_t block = first; block < end; block += howmany(end - first, SAMPLES)) {
+		unsigned pages = pages_own(c->pagemap_fd, block * PAGES_HUGE_BYTES);
+
+		full += pages >= PAGES_NEARLY_FULL;
+		sparse += pages && pages < PAGES_NEARLY_FULL;
+	}
+	return full && sparse <= 1;
+}
+
 int capture_choose(struct capture *c, struct capture_ahead *ahead, int uffd, struct link *link)
 {
+	const uint32_t same = VMA_GROWSDOWN | VMA_NORESERVE | (uffd < 0 ? VMA_UFFD : 0);
+	const uint32_t told = same | (uffd < 0 ? 0 : huge_if_few(c->maps));
 	struct wire_vma chosen[VMAS_MAX];
 	struct wire_precopy_vmas m = {.vmas = {.items = chosen}};
 	int r = 0;
@@ -35,23 +78,23 @@ int capture_choose(struct capture *c, struct capture_ahead *ahead, int uffd, str
 	maps_release(&ahead->maps);
 	memset(ahead, 0, sizeof(*ahead));
 	for (size_t i = 0, n; r == 0 && c->track && i < c->maps->n && m.vmas.count < VMAS_MAX; i += n ? n : 1) {
-		struct image_vma v = c->maps->v[i];
 		struct uffdio_register reg = {.mode = UFFDIO_REGISTER_MODE_WP};
+		struct image_vma v;
 
-		n = maps_side_by_side(c->maps, i, VMA_GROWSDOWN | VMA_NORESERVE | (uffd < 0 ? VMA_UFFD : 0));
-		if (n > 1) {
-			v.end = c->maps->v[i + n - 1].end;
-			v.prot = PROT_READ | PROT_WRITE;
-			v.flags &= VMA_GROWSDOWN | VMA_NORESERVE | VMA_UFFD;
-		}
+		n = join_mappings(c->maps, i, same, &v);
 		reg.range = (struct uffdio_range){v.start, v.end - v.start};
 		if (!n || (v.flags & (VMA_SHARED | VMA_GROWSDOWN)) ||
 		    (uffd < 0 ? !(v.flags & VMA_UFFD)
 			      : !send_is_big(c, v.start, v.end) || ioctl(uffd, UFFDIO_REGISTER, &reg) < 0))
 			continue;
-		chosen[m.vmas.count++] = (struct wire_vma){
-		    .start = v.start, .end = v.end, .prot = v.prot, .flags = v.flags & 0xffff};
-		r = maps_append(&ahead->maps, &v);
+		for (size_t k = i; r == 0 && k < i + n && m.vmas.count < VMAS_MAX;) {
+			k += join_mappings(c->maps, k, told, &v);
+			if ((v.flags & VMA_HUGEPAGE) && !is_dense(c, &v))
+				v.flags &= ~(uint32_t)VMA_HUGEPAGE;
+			chosen[m.vmas.count++] = (struct wire_vma){
+			    .start = v.start, .end = v.end, .prot = v.prot, .flags = v.flags & 0xffff};
+			r = maps_append(&ahead->maps, &v);
+		}
 	}
 	ahead->round = ahead->held = uffd < 0;
 	return r < 0 ? r : wire_precopy_vmas_encode(&m, link_out(link));
