@@ -44,12 +44,21 @@ def stops_and_goes_on(y: yard.Yard, p: promises.Program) -> None:
     assert got == want, f'{got} instead of {want}'
 
 
+def stops_but_for_vfork(pid: int) -> bool:
+    """At home, a thread in vfork() keeps the stop from being reported. Its child may wait for one that has stopped."""
+    with contextlib.suppress(OSError):
+        states = [promises.state(tid) for tid in os.listdir(f'/proc/{pid}/task')]
+        others = [s for s in states if 'State:\tT' not in s]
+        return 0 < len(others) < len(states) and all('State:\tD' in s and s.endswith('kernel_clone') for s in others)
+    return False
+
+
 def goes_on(y: yard.Yard, p: promises.Program) -> None:
     """A tracer makes no steps with a process that stands. Only then does SIGCONT come from here: a further one could end a hang."""
     def continue_if_stopped(_: float) -> None:
         y.pump(0.001)
         with contextlib.suppress(ChildProcessError):
-            if os.waitid(os.P_PID, p.pid, os.WSTOPPED | os.WNOHANG):
+            if os.waitid(os.P_PID, p.pid, os.WSTOPPED | os.WNOHANG) or stops_but_for_vfork(p.pid):
                 os.kill(p.pid, signal.SIGCONT)
     got, want = p.finish(continue_if_stopped, SOON), promises.unmoved([p.name])
     assert got == want, f'{got} instead of {want}'
