@@ -76,6 +76,7 @@ int cpu_fault_arrives(struct shepherd *s, const uint8_t *body, size_t n)
 		return 0;
 	r = deputy_stop(d);
 	/* One that came before it: the instruction is made again after that handler. */
+	signals_note_fault(d, &info, m.signals != d->signals_given);
 	if (r == 0 && m.signals == d->signals_given && !d->signal)
 		r = deliver_fault(d, &info);
 	if (r == 0)

@@ -31,7 +31,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -48,12 +47,18 @@
 /* Signals that come faster than they get to the host and back leave a program no time of its own: home they take
  * microseconds. So many within such a time, which take most of it, bring it home. */
 #define MANY_SIGNALS 50
-#define MANY_WITHIN_NS (500 * NSEC_PER_MSEC) /* or twice as many round trips */
-#define REFUSALS_MOST 8 /* of one call, which meets another signal each time; then it is made at home */
+#define MANY_LEAST_NS (500 * NSEC_PER_MSEC)
+#define MANY_MOST_NS (10 * NSEC_PER_SEC) /* on a slow network, or a busy machine */
+#define REFUSALS_MOST 8 /* of one call or fault, which meets another signal each time; then it is made at home */
 
 struct signals {
 	struct shepherd_action actions[_NSIG];
 	siginfo_t passed_on[_NSIG];
+};
+
+struct attempt {
+	int64_t nr; /* of a call; or minus the signal of a fault */
+	uint64_t args[6];
 };
 
 struct deputy_signals {
@@ -61,10 +66,8 @@ struct deputy_signals {
 		uint64_t since_ns, given_ns, sum_ns;
 		unsigned n;
 	} handling;
-	struct {
-		uint64_t args[6];
-		unsigned nr, times;
-	} refused;
+	struct attempt refused; /* last, */
+	unsigned refusals; /* and so often since it succeeded */
 	bool knows_stack;
 	struct sigframe_stack stack; /* its alternate one */
 	uint64_t mask_before; /* the thread's own, before the handler that was begun last */
@@ -405,36 +408,49 @@ int signals_let_in(struct deputy *d)
 static void check_flood(struct deputy *d)
 {
 	uint64_t now = clock_mono_ns(), since = now - d->signals->handling.since_ns;
+	bool most, many;
 
 	if (!d->signals->handling.given_ns) /* of a handler that began elsewhere */
 		return;
 	d->signals->handling.n++;
 	d->signals->handling.sum_ns += now - d->signals->handling.given_ns;
 	d->signals->handling.given_ns = 0;
-	if (since < MAX(MANY_WITHIN_NS, link_trip_ns(d->s->link) * 2 * MANY_SIGNALS))
+	most = d->signals->handling.sum_ns >= since / 10 * 7;
+	many = d->signals->handling.n >= MANY_SIGNALS;
+	if (since < (most && !many ? MANY_MOST_NS : MANY_LEAST_NS))
 		return;
-	if (d->signals->handling.n >= MANY_SIGNALS && d->signals->handling.sum_ns >= since / 10 * 7)
+	if (most && many)
 		shepherd_want_home(d->s, REASON_SIGNAL, 0);
 	d->signals->handling.since_ns = now;
 	d->signals->handling.sum_ns = d->signals->handling.n = 0;
 }
 
 /* Calls of the handler come in between. */
-void signals_note_answer(struct deputy *d, int64_t ret)
+static void note_attempt(struct deputy *d, struct attempt attempt, bool refused)
 {
-	const struct wire_call *m = &d->call.m;
 	struct deputy_signals *own = d->signals;
-	bool refused = ret == -ERESTARTNOINTR_ && d->signals_given != m->signals;
-	bool same = own->refused.nr == m->nr && !memcmp(own->refused.args, m->args, sizeof(m->args));
+	bool same = memcmp(&own->refused, &attempt, sizeof(attempt)) == 0;
 
 	if (refused != same)
-		own->refused.times = 0;
+		own->refusals = 0;
 	if (!refused)
 		return;
-	own->refused.nr = m->nr;
-	memcpy(own->refused.args, m->args, sizeof(m->args));
-	if (++own->refused.times >= REFUSALS_MOST)
+	own->refused = attempt;
+	if (++own->refusals >= REFUSALS_MOST)
 		shepherd_want_home(d->s, REASON_SIGNAL, 0);
+}
+
+void signals_note_answer(struct deputy *d, int64_t ret)
+{
+	struct attempt call = {.nr = d->call.m.nr};
+
+	memcpy(call.args, d->call.m.args, sizeof(call.args));
+	note_attempt(d, call, ret == -ERESTARTNOINTR_ && d->signals_given != d->call.m.signals);
+}
+
+void signals_note_fault(struct deputy *d, const siginfo_t *info, bool refused)
+{
+	note_attempt(d, (struct attempt){-info->si_signo, {(uintptr_t)info->si_addr}}, refused);
 }
 
 int signals_return(struct deputy *d)

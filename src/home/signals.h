@@ -46,6 +46,7 @@ int signals_begin_at_home(struct deputy *d, struct user_regs_struct *regs) _must
 int signals_let_in(struct deputy *d) _must_check_;
 /* Its call gets this answer. A call that signals keep from being made brings the process home. */
 void signals_note_answer(struct deputy *d, int64_t ret);
+void signals_note_fault(struct deputy *d, const siginfo_t *info, bool refused); /* the same for an instruction */
 int signals_return(struct deputy *d) _must_check_; /* its CALL is rt_sigreturn() */
 int signals_failed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SIGNAL_FAILED */
 void signals_forget_stack(struct deputy *d); /* it calls sigaltstack(2) */
