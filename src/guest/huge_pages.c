@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A userfaultfd puts small pages only, and khugepaged joins 100 MB of them in a minute. So we have the kernel join
- * them, a block at a time, where this machine would have given the guest huge pages: MADV_COLLAPSE in madvise(2),
- * Linux 6.1. Promise: the guest's memory grows by a seventh at most, and what it shares with a child stays shared. Must
- * not: touch a file's range, whose missing pages would become zeros; go on while the guest leaves.
+ * them, a block at a time, where this machine would have given the guest huge pages (MADV_COLLAPSE, Linux 6.1).
+ * Promise: the guest's memory grows by a seventh at most, and what it shares with a child stays shared.
+ * Must not: touch a file's range, whose missing pages would become zeros; go on while the guest leaves.
  */
 #include "huge_pages.h"
 #include "threads.h"
