@@ -50,7 +50,8 @@ def in_faults(y: Yard) -> None:
     argv = ['trap-threads', '12', str(TRIP_US * 7 // 4)]
     want = promises.unmoved(argv)
     with contextlib.closing(promises.Program(argv, keep_running=True)) as p:
-        assert y.move(p.pid, 'h1')[0] == 0, 'it does not go to h1'
+        r, _, _, _, why = y.move(p.pid, 'h1')
+        assert r == 0, f'it does not go to h1: {r} {why}'
         promises.wait_until('it has come home', lambda: y.ended.get(p.pid), 30, y.pump)
         got = p.finish(y.pump, 30)
         assert got == want, f'{got} instead of {want}'
