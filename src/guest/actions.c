@@ -5,7 +5,7 @@
  * a change goes home, unless it changes nothing. Must not: be the truth; home's kernel is.
  *
  * Only the process's own calls change an action, and the kernel when it begins a handler with SA_RESETHAND, of which
- * SIGNAL tells.
+ * SIGNAL tells. With one answer home may tell the others (ACTIONS).
  */
 #include "actions.h"
 #include "calls.h"
@@ -204,6 +204,27 @@ void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answe
 	known->known &= known->change == g->action_change; /* a handler with SA_RESETHAND may have begun meanwhile */
 	if (g->sets) /* a child that another thread has made meanwhile may have the old action, and must not teach it */
 		known->change = ++changes;
+}
+
+int actions_told(struct agent *a, const uint8_t *body, size_t n)
+{
+	const struct agent_call *c = &a->threads[0]->call;
+	struct wire_signal_action one;
+	struct wire_actions m;
+	int r = wire_actions_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	if (c->phase != CALL_AT_HOME || c->seq != m.seq || c->nr != SYS_rt_sigaction)
+		return -EPROTO;
+	while (wire_signal_action_next(&m.actions, &one)) {
+		if (one.signo < 1 || one.signo > SIGRTMAX)
+			return -EPROTO;
+		a->actions->of[one.signo].action = (struct sigframe_action){one.handler, one.flags, one.restorer,
+									    one.mask};
+		a->actions->of[one.signo].known = true;
+	}
+	return 0;
 }
 
 void action_forget(struct agent *a, uint64_t sig)

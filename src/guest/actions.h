@@ -25,6 +25,7 @@ int action_call(struct guest_thread *g, const struct seccomp_notif *req) _must_c
 int action_change(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
 /* Home's answer to it. */
 void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answer);
+int actions_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* ACTIONS */
 void action_forget(struct agent *a, uint64_t sig); /* home's kernel has changed it */
 /* A process knows what the other has learned, if neither has changed it since one has made the other. */
 void action_teach(struct agent *to, const struct agent *from, uint64_t sig);

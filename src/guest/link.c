@@ -4,6 +4,7 @@
  * Promise: when the link is lost, so is the guest, at once. Must not: let a frame that comes in the wrong state pass.
  */
 #include "link.h"
+#include "actions.h"
 #include "arrive.h"
 #include "barriers.h"
 #include "calls.h"
@@ -188,6 +189,7 @@ static const struct message urgent[] = {
 
 static const struct message ordinary[] = {
     {WIRE_REPLY, AGENT_RUNNING, AGENT_RUNNING, .body = agent_reply},
+    {WIRE_ACTIONS, AGENT_RUNNING, AGENT_RUNNING, .body = actions_told},
     {WIRE_COARSE_CLOCK, AGENT_RUNNING, AGENT_RUNNING, .body = agent_clock_coarse},
     {WIRE_NAMES, AGENT_RUNNING, AGENT_RUNNING, .body = names_told},
     {WIRE_FILE_KEPT, AGENT_RUNNING, AGENT_RUNNING, .body = file_kept},

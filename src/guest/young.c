@@ -196,7 +196,7 @@ static void fail_agent(struct agent *a, int r)
 
 static int ask_to_grow(struct guest_young *y)
 {
-	struct wire_young_action owed[_NSIG];
+	struct wire_signal_action owed[_NSIG];
 	struct wire_young_grows m = {.pid = y->fork.pid, .actions = {.items = owed}};
 	int r;
 
@@ -208,8 +208,8 @@ static int ask_to_grow(struct guest_young *y)
 		const struct sigframe_action *x = action_of(y->a, sig);
 
 		if (y->owed >> (sig - 1) & 1)
-			owed[m.actions.count++] = (struct wire_young_action){sig, x->handler, x->flags, x->restorer,
-									     x->mask};
+			owed[m.actions.count++] = (struct wire_signal_action){sig, x->handler, x->flags, x->restorer,
+									      x->mask};
 	}
 	r = young_settle_mask(y);
 	if (r == 0)

@@ -20,6 +20,7 @@
  * close_range() or dup2(), and each signal is seen before it acts.
  */
 #include "deputy.h"
+#include "actions.h"
 #include "buffers.h"
 #include "calls.h"
 #include "exec.h"
@@ -496,8 +497,10 @@ static bool at_mailbox(struct deputy *d)
 void deputy_read_mail(struct shepherd *s)
 {
 	struct deputy *d = mailbox_take(s);
-	int r = d ? call_finish(d, d->call.result) : 0;
+	int r = d ? actions_tell(d) : 0;
 
+	if (d && r == 0)
+		r = call_finish(d, d->call.result);
 	s->mail = d && s->threads_n > 1;
 	if (r < 0 && r != -ESRCH)
 		deputy_lost(s, "the result cannot be sent");

@@ -14,9 +14,11 @@
  * the deputy may not send us a signal.
  */
 #include "mailbox.h"
+#include "actions.h"
 #include "owed.h"
 #include "ignored_signals.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -37,6 +39,8 @@
 #define CLOSES_MAX (MAILBOX_ROWS - 4) /* the other rows: block, the call, unblock, the end */
 #define KERNEL_SIGSET_BYTES 8
 
+static_assert(sizeof(struct mailbox_slot) <= IMAGE_PAGE, "its room follows");
+
 enum { OWN_BLOCKED, OWN_MASK }; /* of mailbox_slot.own: what the call blocks besides, and the mask without that */
 
 /* A slot, and what we know of it. */
@@ -45,6 +49,7 @@ struct mailbox_place {
 	enum { BELL_UNTRIED, BELL_RINGS, BELL_MUTE } bell; /* may the deputy send us a signal? */
 	uint64_t stops; /* of the deputy, when it was sent there; 0: it has left */
 	unsigned closes, call; /* of what is posted: so many rows close descriptors; the row of the call */
+	unsigned questions; /* and so many follow it: actions.c */
 };
 
 struct mailbox {
@@ -152,7 +157,7 @@ bool mailbox_suits(struct deputy *d)
 	if (v != POSTS || m->refused || d->part.bytes || (d->place && d->place->bell == BELL_MUTE))
 		return false;
 	if (m->calls < WORTH_IT) {
-		m->calls++;
+		m->calls += actions_are_wanted(d) ? WORTH_IT / 2 : 1; /* such a question seldom comes alone */
 		return false;
 	}
 	/* No call of another thread may overtake a close(). */
@@ -304,6 +309,8 @@ static void write_rows(struct deputy *d)
 	if (d->call.blocks)
 		slot->rows[n++] = (struct mailbox_row){
 		    .nr = SYS_rt_sigprocmask, .args = {SIG_SETMASK, own_address(d, OWN_MASK), 0, KERNEL_SIGSET_BYTES}};
+	for (d->place->questions = 0; actions_are_wanted(d) && n < MAILBOX_ROWS - 1;)
+		slot->rows[n++] = actions_question(d, d->place->questions++);
 	slot->rows[n].nr = MAILBOX_END;
 	__atomic_store_n(&slot->state, MAILBOX_POSTED, __ATOMIC_RELEASE);
 }
@@ -377,6 +384,16 @@ struct deputy *mailbox_take(struct shepherd *s)
 		return d;
 	}
 	return NULL;
+}
+
+unsigned mailbox_answered(const struct deputy *d)
+{
+	volatile struct mailbox_row *rows = slot_of(d)->rows + d->place->call + 1;
+	unsigned n = 0;
+
+	while (n < d->place->questions && rows[n].result == 0)
+		n++;
+	return n;
 }
 
 bool mailbox_ignores(struct deputy *d)

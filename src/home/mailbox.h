@@ -31,6 +31,7 @@ int mailbox_send_there(struct deputy *d) _must_check_;
 void mailbox_goes_on(struct deputy *d); /* it is resumed as it was stopped, so perhaps there */
 /* A deputy that has made its call, with d->call.result. It runs on, and is idle. NULL: none has. */
 struct deputy *mailbox_take(struct shepherd *s);
+unsigned mailbox_answered(const struct deputy *d); /* of the questions behind that call, up to the first that failed */
 
 /* It has stopped while its call was posted. True: for a signal that changes nothing, and it goes on. */
 bool mailbox_ignores(struct deputy *d);

@@ -433,7 +433,7 @@ static int grow_soon(struct shepherd *s, struct shepherd_child *c)
 int young_grows(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_young_grows m;
-	struct wire_young_action one;
+	struct wire_signal_action one;
 	struct shepherd_child *c;
 	int r = wire_young_grows_decode(&m, body, n);
 
@@ -446,7 +446,7 @@ int young_grows(struct shepherd *s, const uint8_t *body, size_t n)
 		c->owed = calloc(SIGRTMAX + 1, sizeof(*c->owed));
 	if (m.actions.count && !c->owed)
 		return -ENOMEM;
-	while (wire_young_action_next(&m.actions, &one)) {
+	while (wire_signal_action_next(&m.actions, &one)) {
 		if (one.signo < 1 || one.signo > SIGRTMAX)
 			return -EPROTO;
 		c->owed[one.signo] = (struct shepherd_action){true, {one.handler, one.flags, one.restorer, one.mask}};

@@ -5,7 +5,7 @@
 
 #include "../../image/x86_64/regs.h"
 
-#define MAILBOX_ROWS 16
+#define MAILBOX_ROWS 63 /* a slot fills a page */
 #define MAILBOX_POSTED 1 /* of `state`; 0: all calls are made */
 #define MAILBOX_END (-1) /* in the place of a row's number: there are no more */
 #define MAILBOX_MADE (-2) /* the same: its result is there */

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "../../../src/guest/actions.h"
 #include "../../../src/guest/arrive.h"
 #include "../../../src/guest/barriers.h"
 #include "../../../src/guest/calls.h"
@@ -127,6 +128,7 @@ HANDLER(file_new, "ahead")
 HANDLER(file_position, "position")
 HANDLER(long_offered, "long offered")
 HANDLER(barriers_offered, "barriers offered")
+HANDLER(actions_told, "actions")
 HANDLER(long_refused, "long refused")
 HANDLER(long_asked, "long asked")
 HANDLER(long_part, "long part")

@@ -48,6 +48,16 @@ void owed_paid(struct shepherd *s, size_t n)
 	assert_int_equal(n, 0);
 }
 
+bool actions_are_wanted(const struct deputy *d)
+{
+	return d->call.nr == SYS_rt_sigaction;
+}
+
+struct mailbox_row actions_question(const struct deputy *d, unsigned i)
+{
+	return (struct mailbox_row){.nr = SYS_rt_sigaction};
+}
+
 /* Rows: block, the call, unblock. So many are marked as made; the deputy stands `at` bytes behind their instruction. */
 static struct deputy *stopped(unsigned made, int at, int64_t rax)
 {
@@ -114,11 +124,29 @@ static void an_interrupted_call_has_its_restart_code(void **state)
 	}
 }
 
+static void a_stop_among_the_questions_is_behind_the_call(void **state)
+{
+	for (unsigned made = 1; made < MAILBOX_ROWS; made++) {
+		struct deputy *d = stopped(0, 0, SYS_rt_sigaction);
+
+		d->call.nr = SYS_rt_sigaction;
+		d->call.blocks = 0;
+		write_rows(d);
+		assert_int_equal(slot_of(d)->rows[MAILBOX_ROWS - 1].nr, MAILBOX_END);
+		for (unsigned i = 0; i < made; i++)
+			slot_of(d)->rows[i] = (struct mailbox_row){.nr = MAILBOX_MADE, .result = i ? 0 : -EFAULT};
+		now.rbx += made * sizeof(struct mailbox_row);
+		assert_int_equal(mailbox_withdraw(d), MAILBOX_BEHIND);
+		assert_int_equal(d->call.result, -EFAULT);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_call_is_made_once),
 	    cmocka_unit_test(an_interrupted_call_has_its_restart_code),
+	    cmocka_unit_test(a_stop_among_the_questions_is_behind_the_call),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
