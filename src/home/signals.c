@@ -497,7 +497,7 @@ static bool has_signal(uint64_t mask, int sig)
 enum verdict { IGNORED, FATAL, STOPS, HANDLED, MATTERS };
 
 /* What the kernel does with the signal: signal(7). */
-static enum verdict disposition_of(const struct inspect *facts, int sig)
+static enum verdict disposition_of(const struct deputy *d, const struct inspect *facts, int sig)
 {
 	if (has_signal(facts->sig_caught, sig))
 		return HANDLED;
@@ -525,7 +525,7 @@ static enum verdict disposition_of(const struct inspect *facts, int sig)
 	case SIGXFSZ:
 	case SIGSYS:
 		/* A core file needs the memory. */
-		return facts->limit_core ? MATTERS : FATAL;
+		return inspect_dumps_core(d->s->pid) ? MATTERS : FATAL;
 	default:
 		return FATAL;
 	}
@@ -539,36 +539,36 @@ static enum verdict judge_signal(struct deputy *d, int sig)
 		return IGNORED;
 	if (inspect_signals(d->t.pid, &d->s->facts) < 0)
 		return MATTERS;
-	return disposition_of(&d->s->facts, sig);
+	return disposition_of(d, &d->s->facts, sig);
 }
 
 /* Of the signals that the thread would take now the kernel gives the lowest first. Is that one fatal? The thread's own
  * mask counts, not that for our calls. */
 bool signals_fatal_waits(const struct deputy *d)
 {
-	struct inspect now = {.limit_core = d->s->facts.limit_core};
+	struct inspect now;
 	int sig = tracee_stands_before(&d->t);
 
 	if (inspect_signals(d->t.pid, &now) < 0)
 		return false;
-	if (sig && disposition_of(&now, sig) != IGNORED)
-		return disposition_of(&now, sig) == FATAL;
+	if (sig && disposition_of(d, &now, sig) != IGNORED)
+		return disposition_of(d, &now, sig) == FATAL;
 	now.sig_waiting &= ~(d->t.masked ? d->t.saved_mask : now.sig_blocked);
 	for (sig = 1; sig < _NSIG; sig++)
-		if (has_signal(now.sig_waiting, sig) && disposition_of(&now, sig) != IGNORED)
-			return disposition_of(&now, sig) == FATAL;
+		if (has_signal(now.sig_waiting, sig) && disposition_of(d, &now, sig) != IGNORED)
+			return disposition_of(d, &now, sig) == FATAL;
 	return false;
 }
 
 int signals_fatal_behind_pile(const struct deputy *d)
 {
-	struct inspect now = {.limit_core = d->s->facts.limit_core};
+	struct inspect now;
 
 	if (!d->signal || !piles_up(d) || inspect_signals(d->t.pid, &now) < 0)
 		return 0;
 	now.sig_waiting &= ~(d->t.masked ? d->t.saved_mask : now.sig_blocked);
 	for (int sig = 1; sig < _NSIG; sig++)
-		if (has_signal(now.sig_waiting, sig) && disposition_of(&now, sig) == FATAL)
+		if (has_signal(now.sig_waiting, sig) && disposition_of(d, &now, sig) == FATAL)
 			return sig;
 	return 0;
 }

@@ -23,6 +23,7 @@
 #define PF_KTHREAD_ 0x00200000 /* linux/sched.h */
 #define PF_EXITING_ 0x00000004
 #define PF_IO_WORKER_ 0x00000010
+#define LIMITS_TEXT 4096 /* bytes of /proc/PID/limits */
 
 static void add(struct inspect *x, enum reason reason, const char *fmt, ...) _printf_(3, 4);
 static void add(struct inspect *x, enum reason reason, const char *fmt, ...)
@@ -474,32 +475,44 @@ static void check_timers(struct inspect *x, pid_t pid)
 	}
 }
 
-static void take_limits(struct inspect *x, pid_t pid)
+static void read_limits(pid_t pid, char text[static LIMITS_TEXT])
 {
-	static const struct {
-		const char *name;
-		size_t at;
-	} limits[] = {
-	    {"Max address space", offsetof(struct inspect, limit_as)},
-	    {"Max data size", offsetof(struct inspect, limit_data)},
-	    {"Max stack size", offsetof(struct inspect, limit_stack)},
-	    {"Max core file size", offsetof(struct inspect, limit_core)},
-	};
-	char path[40], text[4096];
+	char path[40];
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/limits", pid);
-	if (file_read_small(path, text, sizeof(text)) < 0)
+	if (file_read_small(path, text, LIMITS_TEXT) < 0)
 		text[0] = '\0';
-	for (size_t i = 0; i < ARRAY_SIZE(limits); i++) {
-		uint64_t *v = (uint64_t *)((char *)x + limits[i].at);
-		const char *p = strstr(text, limits[i].name);
+}
 
-		*v = ~0ULL;
-		if (p)
-			p += strlen(limits[i].name);
-		if (p && p[strspn(p, " ")] != 'u')
-			*v = strtoull(p, NULL, 10);
-	}
+/* The soft one; ~0: there is none. */
+static uint64_t limit_of(const char *text, const char *name)
+{
+	const char *p = strstr(text, name);
+
+	if (p)
+		p += strlen(name);
+	return p && p[strspn(p, " ")] != 'u' ? strtoull(p, NULL, 10) : ~0ULL;
+}
+
+static void take_limits(struct inspect *x, pid_t pid)
+{
+	char text[LIMITS_TEXT];
+
+	read_limits(pid, text);
+	x->limit_as = limit_of(text, "Max address space");
+	x->limit_data = limit_of(text, "Max data size");
+	x->limit_stack = limit_of(text, "Max stack size");
+}
+
+/* A program or a socket that collects cores gets them whatever the limit is: core(5), and fs/coredump.c. */
+bool inspect_dumps_core(pid_t pid)
+{
+	char text[LIMITS_TEXT], pattern[2];
+
+	read_limits(pid, text);
+	return limit_of(text, "Max core file size") ||
+	       file_read_small("/proc/sys/kernel/core_pattern", pattern, sizeof(pattern)) < 0 || pattern[0] == '|' ||
+	       pattern[0] == '@';
 }
 
 static int count_pages(void *ctx, uint64_t addr, uint64_t pages)

@@ -29,7 +29,7 @@ struct inspect {
 	pid_t inner_pid; /* the pid that the process sees itself */
 	size_t threads;
 	uint64_t sig_blocked, sig_ignored, sig_caught, sig_waiting; /* bit n-1 is signal n; waiting: blocked or not */
-	uint64_t limit_as, limit_data, limit_stack, limit_core; /* bytes, RLIM_INFINITY as ~0 */
+	uint64_t limit_as, limit_data, limit_stack; /* bytes, RLIM_INFINITY as ~0 */
 	uint64_t personality;
 	struct image_mm mm; /* brk is only known to the page here: start of the heap's mapping end */
 	uint64_t dirty_bytes; /* estimate of what a move sends */
@@ -61,6 +61,7 @@ int inspect_read_view(const struct view *v, bool traced, struct buf *out) _must_
 
 /* Does a signal wait to be delivered to the process? sig 0: any that it does not block. False when it is gone. */
 bool inspect_pending(pid_t pid, int sig);
+bool inspect_dumps_core(pid_t pid); /* it may, if a signal such as SIGABRT ends it now */
 bool inspect_ends(pid_t pid); /* it has been killed, exits, or has ended */
 
 /* Lists the threads of a process, the main one first. *ret is to be freed. Their number, or -ESRCH, -ENOMEM. */
