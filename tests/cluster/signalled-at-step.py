@@ -38,7 +38,7 @@ def ends(y: yard.Yard, p: promises.Program) -> None:
 
 def stops_and_goes_on(y: yard.Yard, p: promises.Program) -> None:
     """SIGCONT comes as soon as it can, which is often within the same move."""
-    promises.wait_until('its stop', lambda: os.waitid(os.P_PID, p.pid, os.WSTOPPED | os.WNOHANG), SOON, lambda _: y.pump(0.0002))
+    promises.wait_until('its stop', lambda: has_stopped(p.pid), SOON, lambda _: y.pump(0.0002))
     os.kill(p.pid, signal.SIGCONT)
     got, want = p.finish(y.pump, SOON), promises.unmoved([p.name])
     assert got == want, f'{got} instead of {want}'
@@ -53,12 +53,16 @@ def stops_but_for_vfork(pid: int) -> bool:
     return False
 
 
+def has_stopped(pid: int) -> bool:
+    return bool(os.waitid(os.P_PID, pid, os.WSTOPPED | os.WNOHANG)) or stops_but_for_vfork(pid)
+
+
 def goes_on(y: yard.Yard, p: promises.Program) -> None:
     """A tracer makes no steps with a process that stands. Only then does SIGCONT come from here: a further one could end a hang."""
     def continue_if_stopped(_: float) -> None:
         y.pump(0.001)
         with contextlib.suppress(ChildProcessError):
-            if os.waitid(os.P_PID, p.pid, os.WSTOPPED | os.WNOHANG) or stops_but_for_vfork(p.pid):
+            if has_stopped(p.pid):
                 os.kill(p.pid, signal.SIGCONT)
     got, want = p.finish(continue_if_stopped, SOON), promises.unmoved([p.name])
     assert got == want, f'{got} instead of {want}'
