@@ -63,13 +63,30 @@
 #define HERE \
 	((uint64_t)(CLONE_SETTLS | CLONE_PARENT_SETTID | CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID | CLONE_DETACHED))
 
+static bool pidfds; /* home makes them */
+
+int fork_pidfds_offered(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_pidfd_offer m;
+
+	pidfds = true;
+	return wire_pidfd_offer_decode(&m, body, n);
+}
+
+/* Home's kernel knows what becomes of the other cases: most fail. */
+static bool may_have_pidfd(struct agent *a, const struct guest_fork *f)
+{
+	return pidfds && !(f->flags & (CLONE_PARENT_SETTID | CLONE_DETACHED | CLONE_FILES)) &&
+	       agent_mem_writable(a, f->pidfd_at, sizeof(f->pidfd));
+}
+
 /* What the guest asks for; false: not a process that we can make here. */
 static bool parse_clone(struct guest_thread *g, const struct seccomp_notif *req, struct guest_fork *f)
 {
 	const uint64_t *v = (const uint64_t *)req->data.args;
 	struct clone_args c = {0};
 
-	*f = (struct guest_fork){.signal = SIGCHLD};
+	*f = (struct guest_fork){.signal = SIGCHLD, .pidfd = -1};
 	switch (req->data.nr) {
 	case SYS_fork:
 		break;
@@ -80,7 +97,7 @@ static bool parse_clone(struct guest_thread *g, const struct seccomp_notif *req,
 		f->flags = v[0] & UINT32_MAX & ~(uint64_t)CSIGNAL;
 		f->signal = v[0] & CSIGNAL;
 		f->stack = v[1];
-		f->parent_tid = v[2];
+		f->parent_tid = f->pidfd_at = v[2];
 		f->child_tid = v[3];
 		f->tls = v[4];
 		break;
@@ -93,11 +110,14 @@ static bool parse_clone(struct guest_thread *g, const struct seccomp_notif *req,
 		f->signal = (unsigned)c.exit_signal;
 		f->stack = c.stack + c.stack_size;
 		f->parent_tid = c.parent_tid;
+		f->pidfd_at = c.pidfd;
 		f->child_tid = c.child_tid;
 		f->tls = c.tls;
 		break;
 	}
-	return !(f->flags & ~(PARTED | LOANED | HERE | (g->a->b.home_clears ? CLEARED : 0))) &&
+	if ((f->flags & CLONE_PIDFD) && !may_have_pidfd(g->a, f))
+		return false;
+	return !(f->flags & ~(PARTED | LOANED | HERE | CLONE_PIDFD | (g->a->b.home_clears ? CLEARED : 0))) &&
 	       (!(f->flags & LOANED) || (f->flags & LOANED) == LOANED) && f->signal <= (unsigned)SIGRTMAX;
 }
 
@@ -122,7 +142,7 @@ int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 		return 0;
 	call.data.nr = SYS_clone;
 	memset(call.data.args, 0, sizeof(call.data.args));
-	call.data.args[0] = (f.flags & (PARTED | CLEARED | CLONE_VFORK)) | f.signal;
+	call.data.args[0] = (f.flags & (PARTED | CLEARED | CLONE_VFORK | CLONE_PIDFD)) | f.signal;
 	call.data.args[1] = FORK_MAY_BE_YOUNG;
 	buf_clear(&a->segments);
 	r = agent_forward(g, &call);
@@ -139,6 +159,11 @@ void fork_not_made(struct guest_thread *g)
 	g->fork.active = false;
 }
 
+static bool awaits_child(const struct guest_thread *g, uint64_t seq)
+{
+	return g && g->call.phase == CALL_AT_HOME && g->call.seq == seq && g->fork.active;
+}
+
 int fork_told(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct guest_thread *g;
@@ -148,8 +173,7 @@ int fork_told(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	g = thread_of_tid(a, m.tid);
-	if (!g || g->call.phase != CALL_AT_HOME || g->call.seq != m.seq || !g->fork.active ||
-	    m.psk.len > sizeof(g->fork.psk) || m.pid <= 1 || m.pid > INT32_MAX)
+	if (!awaits_child(g, m.seq) || m.psk.len > sizeof(g->fork.psk) || m.pid <= 1 || m.pid > INT32_MAX)
 		return -EPROTO;
 	g->fork.young = false;
 	g->fork.pid = (pid_t)m.pid;
@@ -169,12 +193,26 @@ int fork_young(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	g = thread_of_tid(a, m.tid);
-	if (!g || g->call.phase != CALL_AT_HOME || g->call.seq != m.seq || !g->fork.active || m.pid <= 1 ||
-	    m.pid > INT32_MAX)
+	if (!awaits_child(g, m.seq) || m.pid <= 1 || m.pid > INT32_MAX)
 		return -EPROTO;
 	g->fork.young = true;
 	g->fork.pid = (pid_t)m.pid;
 	g->fork.mask = m.mask;
+	return 0;
+}
+
+int fork_pidfd_told(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct guest_thread *g;
+	struct wire_fork_pidfd m;
+	int r = wire_fork_pidfd_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	g = thread_of_tid(a, m.tid);
+	if (!awaits_child(g, m.seq) || m.fd > INT32_MAX)
+		return -EPROTO;
+	g->fork.pidfd = (int)m.fd;
 	return 0;
 }
 
@@ -494,6 +532,8 @@ static void tell_maker(struct agent *a, const struct guest_fork *f)
 {
 	if (f->flags & CLONE_PARENT_SETTID)
 		(void)!agent_mem_write(a, f->parent_tid, &f->pid, sizeof(f->pid));
+	if (f->flags & CLONE_PIDFD)
+		(void)!agent_mem_write(a, f->pidfd_at, &f->pidfd, sizeof(f->pidfd));
 }
 
 static int make_child(struct guest_thread *g, const struct guest_fork *f, const struct user_regs_struct *regs)

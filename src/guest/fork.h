@@ -10,11 +10,12 @@ struct guest_young;
 /* A process that a thread is about to make. */
 struct guest_fork {
 	bool active;
-	uint64_t flags, stack, parent_tid, child_tid, tls; /* clone(2) */
+	uint64_t flags, stack, parent_tid, child_tid, tls, pidfd_at; /* clone(2) */
 	unsigned signal; /* at its end, at home */
 	int slot; /* of its agent; given back if there will be none */
 	uint64_t actions; /* actions_mark() when home was asked */
 	pid_t pid;
+	int pidfd; /* as home has told it */
 	bool young; /* at first it has none: young.c */
 	bool gone; /* and it has ended at home before it was made here */
 	uint64_t mask; /* its blocked signals, then */
@@ -31,6 +32,8 @@ int fork_told(struct agent *a, const uint8_t *body, size_t n); /* FORKED */
 int fork_made(struct guest_thread *g, pid_t pid);
 void fork_cancel(struct agent *a, int64_t pid); /* a young one has ended at home, whose birth here may still be due */
 int fork_young(struct agent *a, const uint8_t *body, size_t n); /* YOUNG */
+int fork_pidfds_offered(struct agent *a, const uint8_t *body, size_t n); /* PIDFD_OFFER */
+int fork_pidfd_told(struct agent *a, const uint8_t *body, size_t n); /* FORK_PIDFD */
 /* The young process stands: it gets an agent of its own. Returns in the old one only. -errno */
 int fork_give_agent(struct guest_young *y, const struct user_regs_struct *regs);
 

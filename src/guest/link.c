@@ -183,6 +183,7 @@ static const struct message urgent[] = {
     {WIRE_SEEK_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = seeks_offered},
     {WIRE_LONG_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = long_offered},
     {WIRE_BARRIER_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = barriers_offered},
+    {WIRE_PIDFD_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = fork_pidfds_offered},
     {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},
     {WIRE_KILL, AGENT_IDLE, AGENT_FROZEN, .body = guest_has_left},
 };
@@ -216,6 +217,7 @@ static const struct message ordinary[] = {
     {WIRE_HALT, AGENT_READY, AGENT_FROZEN, .body = jobctl_halt},
     {WIRE_MAPPED, AGENT_RUNNING, AGENT_RUNNING, .body = agent_mapped},
     {WIRE_FORKED, AGENT_RUNNING, AGENT_RUNNING, .body = fork_told},
+    {WIRE_FORK_PIDFD, AGENT_RUNNING, AGENT_RUNNING, .body = fork_pidfd_told},
     {WIRE_YOUNG, AGENT_RUNNING, AGENT_RUNNING, .body = fork_young},
     {WIRE_YOUNG_WANTED, AGENT_RUNNING, AGENT_RUNNING, .body = young_wanted},
     {WIRE_YOUNG_GROWN, AGENT_RUNNING, AGENT_RUNNING, .body = young_grown},

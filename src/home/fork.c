@@ -56,7 +56,8 @@
 #define STEP_NS (30 * NSEC_PER_SEC) /* a process that has just been made must come to run, where many do */
 #define LINK_NS (30 * NSEC_PER_SEC)
 #define AGAIN_MS 5 /* its agent's greeting may still be on its way to the host's daemon */
-#define FORK_FLAGS ((uint64_t)(CLONE_FS | CLONE_FILES | CLONE_SYSVSEM | CLONE_IO | CLONE_CLEAR_SIGHAND | CSIGNAL))
+#define FORK_FLAGS \
+	((uint64_t)(CLONE_FS | CLONE_FILES | CLONE_SYSVSEM | CLONE_IO | CLONE_CLEAR_SIGHAND | CLONE_PIDFD | CSIGNAL))
 
 bool fork_permitted(uint64_t flags)
 {
@@ -284,20 +285,33 @@ static int say_forked(struct deputy *d, pid_t pid)
 	return r < 0 ? r : shepherd_send(s);
 }
 
-/* Only clone3(2) makes a process without handlers. */
-static int make_process(struct deputy *d, uint64_t flags, int64_t *pid)
+static int say_pidfd(struct deputy *d, int fd)
+{
+	struct wire_fork_pidfd m = {.seq = d->call.m.seq, .tid = d->t.pid, .fd = (uint32_t)fd};
+
+	return fd < 0 ? 0 : wire_fork_pidfd_encode(&m, link_out(d->s->link));
+}
+
+/* Only clone3(2) makes a process without handlers. *pidfd is only set with CLONE_PIDFD. */
+static int make_process(struct deputy *d, uint64_t flags, int64_t *pid, int *pidfd)
 {
 	struct clone_args args = {.flags = flags & ~(uint64_t)CSIGNAL, .exit_signal = flags & CSIGNAL};
 	uint64_t at = 0;
-	int r = flags & CLONE_CLEAR_SIGHAND ? buffers_aside(d, &at) : 0;
+	int r = flags & (CLONE_CLEAR_SIGHAND | CLONE_PIDFD) ? buffers_aside(d, &at) : 0;
 
+	if (flags & CLONE_PIDFD)
+		args.pidfd = at + sizeof(args);
 	if (r == 0)
 		r = tracee_mask_all(&d->t);
-	if (r == 0 && !at)
-		return tracee_fork(&d->t, pid, flags);
-	if (r == 0)
+	if (r == 0 && (flags & CLONE_CLEAR_SIGHAND))
 		r = tracee_write(&d->t, at, &args, sizeof(args));
-	return r < 0 ? r : tracee_fork_as(&d->t, pid, at, sizeof(args));
+	if (r == 0)
+		r = flags & CLONE_CLEAR_SIGHAND ? tracee_fork_as(&d->t, pid, at, sizeof(args))
+						: tracee_fork(&d->t, pid, flags, args.pidfd);
+	/* That fails only if the maker has just been killed, and its child is to live all the same. */
+	if (r == 0 && *pid > 0 && args.pidfd)
+		(void)!tracee_read(&d->t, args.pidfd, pidfd, sizeof(*pidfd));
+	return r;
 }
 
 /* The new task is traced by us, and is to sleep. -ESRCH: somebody has killed it already. */
@@ -366,6 +380,8 @@ static int take_back(struct deputy *d, const struct shepherd_child *c)
 		r = tracee_mask_all(&d->t);
 	if (r == 0)
 		r = tracee_syscall(&d->t, &v, SYS_wait4, (uint64_t)c->pid, 0, 0x40000000 /* __WALL */, 0, 0, 0);
+	if (r == 0 && c->pidfd >= 0)
+		r = tracee_syscall(&d->t, &v, SYS_close, (uint64_t)c->pidfd, 0, 0, 0, 0, 0);
 	if (r == 0 && tell)
 		r = tracee_write(&d->t, at, &set, sizeof(set));
 	if (r == 0 && tell)
@@ -394,14 +410,14 @@ int fork_process(struct deputy *d)
 	bool told = tracee_signal_waits(&d->t) && inspect_pending(d->t.pid, (int)(flags & CSIGNAL));
 	struct tracee child;
 	int64_t pid = 0;
-	int idle, r;
+	int pidfd = -1, idle, r;
 
 	if (orders_connection(s) < 0 || !s->address[0])
 		return call_take_home(d, REASON_FORK);
 	c = calloc(1, sizeof(*c));
 	if (!c)
 		return -ENOMEM;
-	r = make_process(d, flags & FORK_FLAGS, &pid);
+	r = make_process(d, flags & FORK_FLAGS, &pid, &pidfd);
 	if (r < 0 || pid < 0) {
 		free(c);
 		if (r == 0)
@@ -413,6 +429,7 @@ int fork_process(struct deputy *d)
 				     .pid = (pid_t)pid,
 				     .maker = d->t.pid,
 				     .fd = -1,
+				     .pidfd = pidfd,
 				     .signal = (int)(flags & CSIGNAL),
 				     .shares = flags & CLONE_VFORK,
 				     .keeps = flags & CLONE_VFORK};
@@ -432,7 +449,10 @@ int fork_process(struct deputy *d)
 	}
 	tracee_release(&child);
 	idle = deputy_idle(d);
-	r = call_answer(d, pid); /* also if the maker has just been killed: its child waits to be made on the host */
+	r = say_pidfd(d, pidfd);
+	if (r == 0)
+		r = call_answer(
+		    d, pid); /* also if the maker has just been killed: its child waits to be made on the host */
 	return idle < 0 ? idle : r;
 }
 

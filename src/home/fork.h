@@ -19,6 +19,7 @@ struct shepherd_child {
 	struct shepherd_child *next;
 	pid_t pid, maker; /* maker: the thread */
 	int fd; /* to its shepherd, which waits for a word; -1: it has it, or there is none */
+	int pidfd; /* that its maker has got with it; -1: none */
 	int signal; /* at its end */
 	bool told; /* such a signal waits for the maker already */
 	bool shares;

@@ -492,20 +492,20 @@ int tracee_syscall(struct tracee *t, int64_t *ret, unsigned nr, uint64_t a0, uin
 	return r;
 }
 
-static int make_process(struct tracee *t, int64_t *ret, uint64_t nr, uint64_t a0, uint64_t a1)
+static int make_process(struct tracee *t, int64_t *ret, uint64_t nr, uint64_t a0, uint64_t a1, uint64_t a2)
 {
 	int r = set_options(t, PTRACE_O_TRACEFORK);
 
 	t->child = 0;
 	if (r == 0)
-		r = tracee_syscall(t, ret, nr, a0, a1, 0, 0, 0, 0);
+		r = tracee_syscall(t, ret, nr, a0, a1, a2, 0, 0, 0);
 	/* What the child has of it goes when it gets another tracer. */
 	return r < 0 ? r : set_options(t, 0);
 }
 
-int tracee_fork(struct tracee *t, int64_t *ret, uint64_t flags)
+int tracee_fork(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t pidfd)
 {
-	return make_process(t, ret, SYS_clone, flags, 0);
+	return make_process(t, ret, SYS_clone, flags, 0, pidfd);
 }
 
 /* A call that fails returns to a stack that is none. */
@@ -565,7 +565,7 @@ int tracee_end_call(struct tracee *t, int64_t *ret)
 
 int tracee_fork_as(struct tracee *t, int64_t *ret, uint64_t args, uint64_t size)
 {
-	return make_process(t, ret, SYS_clone3, args, size);
+	return make_process(t, ret, SYS_clone3, args, size, 0);
 }
 
 int tracee_settle(struct tracee *t, const struct user_regs_struct *regs, uint64_t deadline_ns)

@@ -138,9 +138,9 @@ int tracee_syscall(struct tracee *t, int64_t *ret, unsigned nr, uint64_t a0, uin
  * syscall_ip. The caller sets the registers again then. */
 int tracee_begin_syscall(struct tracee *t, unsigned nr, const uint64_t args[6], uint64_t deadline_ns) _must_check_;
 
-/* The same as tracee_syscall() for clone(flags, 0, 0, 0, 0), whose child is traced from its birth: its
+/* The same as tracee_syscall() for clone(flags, 0, pidfd, 0, 0), whose child is traced from its birth: its
  * pid here is in t->child, its first stop comes by tracee_wait(). *ret is the call's result. */
-int tracee_fork(struct tracee *t, int64_t *ret, uint64_t flags) _must_check_;
+int tracee_fork(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t pidfd) _must_check_;
 /* clone(flags, 0, 0, child_tid, 0, word) with one stop instead of three, where a `ret` follows the instruction at
  * syscall_ip and a SIGSEGV does no harm: in a guest. *ret is an error, or 0: the task is still in the call,
  * TRACEE_CLONE. It may be given registers and resumed, and has the call's result then; for anything else,

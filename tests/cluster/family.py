@@ -34,6 +34,13 @@ def child(f, *a):
 def end(pid): return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
 def say(*a): print(*a, flush=True)
 '''
+WITH_PIDFD = '''
+libc, fd, lowest = ctypes.CDLL(None), ctypes.c_int(-1), os.dup(1)
+os.close(lowest)
+pause()
+if libc.syscall(56, 0x1000 | signal.SIGCHLD, None, ctypes.byref(fd), None, None) == 0: os._exit(7)
+say(fd.value == lowest, os.waitid(os.P_PIDFD, fd.value, os.WEXITED).si_status, len(heard))
+'''
 
 # name: (trips home, fault of shepherd or agent, how it ends, what it says with the fault, moves at the pauses after the first, text)
 CASES = {
@@ -271,6 +278,10 @@ m = mmap.mmap(os.open(sys.executable, os.O_RDONLY), 4096, mmap.MAP_PRIVATE, mmap
 say(end(child(lambda: 7)))
 '''),
     'home-cannot': (1, 'shepherd shep-fork:1:error', 0, '7 [1] ECHILD\n7 2\n', [], None),
+    'pidfd': (0, None, 0, None, [], WITH_PIDFD),
+    'pidfd-host-cannot': (1, 'agent guest-fork:1:error', 0, 'True 7 1\n', [], WITH_PIDFD),
+    'pidfd-home-cannot': (1, 'shepherd shep-fork:1:error', 0, 'True 7 1\n', [], WITH_PIDFD),
+    'pidfd-old-host': (1, 'agent guest-guards:1:error', 0, 'True 7 1\n', [], WITH_PIDFD),
     'birth-fails': (0, 'shepherd shep-birth:1:error', 0, '-9 [1] ECHILD\n-9 2\n', [], None),
     'birth-killed': (0, 'shepherd shep-birth:1:kill', 0, '-9 [1] ECHILD\n-9 2\n', [], None),
     'host-killed': (0, 'agent guest-fork:1:kill', -9, '', [], None),
