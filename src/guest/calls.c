@@ -12,6 +12,7 @@
  */
 #include "calls.h"
 #include "actions.h"
+#include "allocations.h"
 #include "alone.h"
 #include "barriers.h"
 #include "clock.h"
@@ -277,7 +278,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 {
 	struct agent *a = g->a;
 	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, a, agent_mem_writable};
-	unsigned nr = (unsigned)req->data.nr;
+	unsigned nr = (unsigned)req->data.nr, reason = reason_of(nr);
 	uint64_t args[6];
 	int64_t ret;
 	int r;
@@ -358,7 +359,9 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = agent_tell_used(a, 0); /* for the last time */
 		return r < 0 ? r : agent_forward(g, req);
 	case SYSC_NATIVE:
-		if (prepare_native(a, nr, args))
+		if (!allocation_fits(nr, args))
+			reason = REASON_HOST_MEMORY;
+		else if (prepare_native(a, nr, args))
 			return agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
 		break;
 	case SYSC_NOSYS:
@@ -369,7 +372,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 			return r < 0 ? r : 0;
 		break;
 	}
-	r = agent_bring_home(a, g, reason_of(nr), nr, sysc_name(nr));
+	r = agent_bring_home(a, g, reason, nr, sysc_name(nr));
 	return r < 0 ? r : agent_take_back(g, req->id);
 }
 

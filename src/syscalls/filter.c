@@ -39,7 +39,7 @@ struct program {
 
 static bool is_tested(const struct sysc_row *row, const struct program *p)
 {
-	return row->cls == SYSC_NATIVE_IF || row->nr == SYS_clone || row->nr == SYS_close ||
+	return row->cls == SYSC_NATIVE_IF || row->nr == SYS_clone || row->nr == SYS_close || row->detail->allocates ||
 	       (row->detail->range && p->nkept);
 }
 
@@ -191,6 +191,26 @@ static int emit_ask(struct program *p, bool with_word)
 	return r < 0 ? r : emit(p, BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF, 0, 0);
 }
 
+/* Goes on unless the length is large. */
+static int emit_large(struct program *p)
+{
+	int r = emit(p, BPF_LD | BPF_W | BPF_ABS, LENGTH + HIGH, 0, 0);
+	unsigned test;
+
+	if (r == 0)
+		r = emit(p, BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 2);
+	if (r == 0)
+		r = emit(p, BPF_LD | BPF_W | BPF_ABS, LENGTH + LOW, 0, 0);
+	test = p->n;
+	if (r == 0)
+		r = emit(p, BPF_JMP | BPF_JGE | BPF_K, SYSC_LARGE_BYTES, 0, 0);
+	if (r == 0)
+		r = emit_ask(p, false);
+	if (r == 0)
+		p->code[test].jf = (uint8_t)(p->n - test - 1);
+	return r;
+}
+
 static int emit_case(struct program *p, const struct sysc_case *c)
 {
 	/* The low half of a 64-bit argument of struct seccomp_data. */
@@ -224,7 +244,7 @@ static unsigned cases_to_test(const struct sysc_detail *d)
 static int emit_row(struct program *p, const struct sysc_row *row)
 {
 	const struct sysc_detail *d = row->detail;
-	int r = 0;
+	int r = d->allocates ? emit_large(p) : 0;
 
 	for (unsigned i = 0; d->range && r == 0 && i < p->nkept; i++)
 		r = emit_range(p, &p->kept[i]);

@@ -23,7 +23,7 @@ NESTED = {"iovin": "IOV_IN", "iovout": "IOV_OUT", "msgin": "MSG_IN", "msgout": "
 WITH_LENGTH = {"iovin", "iovout", "mmsgin", "fdset", "caps"}
 SHOWS = ["none", "bytes", "ints", "time"]
 RULES = {"always": "ALWAYS", "ok": "OK", "pos": "POS", "intr": "INTR", "ret": "RET", "soft": "ALWAYS"}
-FLAGS = {"block", "range", "counted", "reads", "writes", "waits", "spreads", "early", "fixed", "unfixes", "alters", "signals"}
+FLAGS = {"block", "range", "allocates", "counted", "reads", "writes", "waits", "spreads", "early", "fixed", "unfixes", "alters", "signals"}
 NAME = r"[a-z_][a-z0-9_]*"
 
 
@@ -272,7 +272,8 @@ def describe(row):
     if row.otherwise and row.otherwise != row.cls:
         text += f"; else {WORDS[row.otherwise]}"
     if "range" in row.flags:
-        text += "; of the vdso: brings the process home"
+        also = ", or of more memory than the host grants" if "allocates" in row.flags else ""
+        text += f"; of the vdso{also}: brings the process home"
     return text
 
 

@@ -79,6 +79,13 @@ struct sysc_transfer sysc_transfer(unsigned nr)
 				      .flags = d->nargs > 5};
 }
 
+bool sysc_allocates(unsigned nr)
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	return row && row->detail->allocates;
+}
+
 bool sysc_counted(unsigned nr)
 {
 	const struct sysc_row *row = sysc_row(nr);

@@ -106,6 +106,9 @@ struct sysc_range {
 };
 /* Does the call change mappings there? */
 bool sysc_touches(unsigned nr, const uint64_t args[6], const struct sysc_range *r);
+/* From this length on, the filter leaves a call with the flag `allocates` to the agent. Every host has more memory. */
+#define SYSC_LARGE_BYTES (128U << 20)
+bool sysc_allocates(unsigned nr);
 
 /* On its host a guest has direct files below this descriptor, and its two files of memory from there on. */
 #define SYSC_DIRECT_FDS 1022

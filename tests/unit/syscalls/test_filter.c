@@ -151,7 +151,8 @@ static void every_number(void **state)
 		const struct sysc_row *row = sysc_row((unsigned)nr);
 		bool args;
 		uint32_t got = action(nr, UINT64_MAX - 1, &args);
-		uint32_t want = row && row->cls == SYSC_NATIVE ? SECCOMP_RET_ALLOW : SECCOMP_RET_USER_NOTIF;
+		uint32_t want = row && row->cls == SYSC_NATIVE && !row->detail->allocates ? SECCOMP_RET_ALLOW
+											  : SECCOMP_RET_USER_NOTIF;
 
 		if (got != want)
 			fail_msg("%s: action %#x instead of %#x", sysc_name((unsigned)nr), got, want);
@@ -167,7 +168,8 @@ static void every_number(void **state)
 	assert_int_equal(action(INT_MIN, 0, NULL), SECCOMP_RET_ERRNO | ENOSYS);
 }
 
-/* For each native_if row, what the filter lets pass is exactly what the table calls native. */
+/* For each native_if row, what the filter lets pass is exactly what the table calls native, but for large allocations.
+ */
 static void argument_tests(void **state)
 {
 	static const uint64_t values[] = {0,       1,      2,      0x22, 0x12,     0x32,       0x4022,
@@ -184,7 +186,8 @@ static void argument_tests(void **state)
 		for (unsigned i = 0; i < ARRAY_SIZE(values); i++) {
 			const uint64_t v = values[i], args[6] = {v, v, v, v, v, v};
 			const struct sysc_case *c;
-			bool native = sysc_decide(row, args, &c) == SYSC_NATIVE;
+			bool native = sysc_decide(row, args, &c) == SYSC_NATIVE &&
+				      !(sysc_allocates(nr) && v >= SYSC_LARGE_BYTES);
 
 			if ((action((int)nr, v, NULL) == SECCOMP_RET_ALLOW) != native)
 				fail_msg("%s with %#llx", row->name, (unsigned long long)v);
@@ -248,7 +251,9 @@ static void kept_range(void **state)
 						      (addr > r->start || (unsigned __int128)addr + len > r->start));
 			for (unsigned c = 0; c < ARRAY_SIZE(calls); c++) {
 				bool asked = is_asked(f, n, calls[c], addr, len);
-				bool easy = len < 1ULL << 32 && addr >> 32 == (addr + len) >> 32;
+				bool easy = len <
+						(sysc_allocates((unsigned)calls[c]) ? SYSC_LARGE_BYTES : 1ULL << 32) &&
+					    addr >> 32 == (addr + len) >> 32;
 
 				if (touches ? !asked : asked && easy)
 					fail_msg("%s(%#" PRIx64 ", %#" PRIx64 ")", sysc_name((unsigned)calls[c]), addr,
@@ -272,6 +277,18 @@ static void kept_range(void **state)
 	assert_true(is_asked(all, count, SYS_munmap, 0x7ffd00004000, 0x1000));
 	assert_false(is_asked(all, count, SYS_munmap, 0x10000, 0x1000));
 	free(all);
+}
+
+static void large_allocations(void **state)
+{
+	static const int calls[] = {SYS_mmap, SYS_mprotect};
+
+	(void)state;
+	for (unsigned i = 0; i < ARRAY_SIZE(calls); i++) {
+		assert_false(is_asked(filter, filter_len, calls[i], 0x7fff00000000, SYSC_LARGE_BYTES - 1));
+		assert_true(is_asked(filter, filter_len, calls[i], 0x7fff00000000, SYSC_LARGE_BYTES));
+		assert_true(is_asked(filter, filter_len, calls[i], 0x7fff00000000, 1ULL << 32));
+	}
 }
 
 /* At the agent's own instruction, and nowhere near it, native_if rows pass; others are asked there too. */
@@ -444,9 +461,11 @@ static void under_the_kernel(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(every_number),        cmocka_unit_test(argument_tests),     cmocka_unit_test(kept_range),
-	    cmocka_unit_test(own_instruction),     cmocka_unit_test(direct_instruction), cmocka_unit_test(own_word),
-	    cmocka_unit_test(other_architectures), cmocka_unit_test(under_the_kernel),
+	    cmocka_unit_test(every_number),     cmocka_unit_test(argument_tests),
+	    cmocka_unit_test(kept_range),       cmocka_unit_test(large_allocations),
+	    cmocka_unit_test(own_instruction),  cmocka_unit_test(direct_instruction),
+	    cmocka_unit_test(own_word),         cmocka_unit_test(other_architectures),
+	    cmocka_unit_test(under_the_kernel),
 	};
 
 	return cmocka_run_group_tests(tests, make_filter, free_filter);

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A kernel refuses an allocation that is larger than its machine's memory and swap, even if none of it is ever touched.
+ * With vm.overcommit_memory=2 it refuses sooner: mm/util.c, __vm_enough_memory(). Home may well grant it.
+ * Promise: a large allocation does not fail for the size of the host. Must not: touch memory.
+ *
+ * The agent asks the kernel by making the same allocation itself.
+ */
+#include "allocations.h"
+
+#include <sys/mman.h>
+#include <sys/syscall.h>
+
+#include "../syscalls/syscalls.h"
+
+/* At most. mprotect(2) and mremap(2) need less if the mapping has MAP_NORESERVE, or is counted already. */
+static uint64_t bytes_of(unsigned nr, const uint64_t args[6])
+{
+	if (nr == SYS_mremap)
+		return args[2] > args[1] ? args[2] - args[1] : 0;
+	return sysc_allocates(nr) && (args[2] & PROT_WRITE) ? args[1] : 0;
+}
+
+bool allocation_fits(unsigned nr, const uint64_t args[6])
+{
+	int uncounted = nr == SYS_mmap ? (int)args[3] & MAP_NORESERVE : 0;
+	uint64_t bytes = bytes_of(nr, args);
+	void *p;
+
+	if (bytes < SYSC_LARGE_BYTES)
+		return true;
+	p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | uncounted, -1, 0);
+	if (p == MAP_FAILED)
+		return false;
+	(void)munmap(p, bytes);
+	return true;
+}

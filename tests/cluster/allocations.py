@@ -1,0 +1,80 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A large allocation that the host refuses is made at home; any other is made on the host.
+
+Home and host have one kernel here. A limit on the agent's address space stands for a small host.
+
+  allocations.py [CASE...]
+"""
+import os
+import resource
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked
+import promises
+from yard import Yard
+
+LARGE, HUGE = 128 << 20, 1 << 44
+GUEST = '''
+import ctypes, os, sys
+libc = ctypes.CDLL(None, use_errno=True)
+libc.syscall.restype = ctypes.c_long
+def call(*args): return libc.syscall(*map(ctypes.c_long, args))
+def reserve(size, prot=0, flags=0): return call(9, 0, size, prot, 0x22 | flags, -1, 0)
+def mmap(size): return reserve(size, 3) > 0
+def mprotect(size): return call(10, reserve(size), size, 3) == 0
+def mremap(size): return call(25, reserve(4096, 3), 4096, 4096 + size, 1) > 0
+''' + asked.ANSWERS
+CALLS = 'mmap', 'mprotect', 'mremap'
+NORESERVE = 0x4000
+
+
+def guest(y: Yard, host: str) -> asked.Asked:
+    return asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], host)
+
+
+def has_come_home(y: Yard, g: asked.Asked, call: str) -> None:
+    promises.wait_until('it has come home', lambda: promises.trips(y, g.p), 30, y.pump)
+    assert y.ended[g.p.pid][-1][1].endswith(f'its host ran short of memory: {call}'), y.ended[g.p.pid]
+
+
+def granted(y: Yard) -> None:
+    with guest(y, 'h1') as g:
+        assert all(g(f'{call}({LARGE})') for call in CALLS) and g(f'reserve({HUGE}) > 0') and g.has_stayed()
+
+
+def small_host(y: Yard) -> None:
+    for call in CALLS:
+        with guest(y, 'h1') as g:
+            agent = y.helpers(g.p.pid)[1]
+            with open(f'/proc/{agent}/statm') as f:
+                size = int(f.read().split()[0]) * resource.getpagesize()
+            resource.prlimit(agent, resource.RLIMIT_AS, (size + LARGE // 2, resource.RLIM_INFINITY))
+            assert g(f'{call}({LARGE // 2})') and g.has_stayed()
+            assert g(f'{call}({LARGE})')
+            has_come_home(y, g, call)
+
+
+def beyond_the_machine(y: Yard) -> None:
+    """What the kernel grants depends on vm.overcommit_memory."""
+    for call, what in [(call, f'{call}({HUGE})') for call in CALLS] + [('mmap', f'reserve({HUGE}, 3, {NORESERVE}) > 0')]:
+        with guest(y, 'home') as g:
+            want = g(what)
+        with guest(y, 'h1') as g:
+            assert g(what) == want
+            if want:
+                assert g.has_stayed()
+            else:
+                has_come_home(y, g, call)
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (granted, small_host, beyond_the_machine)}
+
+
+def run(argv: list[str]) -> None:
+    y = promises.start_yard()
+    promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in promises.names_of(argv) or CASES])
+
+
+promises.main(run)
