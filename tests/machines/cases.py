@@ -289,6 +289,54 @@ def outgrown(at: Nodes) -> str:
     return 'it had 200 MiB in the end, its host 160 MiB for guests, and none was killed'
 
 
+def waiting_perl(home: Machine, host: Machine, before: str, after: str) -> Job:
+    """Runs `before` at home, and `after` on the host once there is a file "go"."""
+    job = Job(home, f"perl -e '$| = 1; {before}; print qq(ready\\n); select undef, undef, undef, 0.1 until -e q(go); {after}'")
+    home.wait('the job is ready', lambda: job.file('out') != '')
+    job.to(host.name)
+    home.run('touch', f'{job.folder}/go', user='alice')
+    return job
+
+
+def small_host(at: Nodes) -> str:
+    """A guest gets an allocation that only its home has the memory and swap for."""
+    home, host = at['d12'], at['d13']
+    allocate = 'print syscall(9, 0, 1500 << 20, 3, 0x22, -1, 0) > 0 ? qq(granted\\n) : qq($!\\n)'
+    if 'granted' in host.run('perl', '-e', allocate):
+        raise Failed('the host is not small')
+    home.run('fallocate -l 1G /swap && chmod 600 /swap && mkswap /swap && swapon /swap')
+    try:
+        job = waiting_perl(home, host, '', allocate)
+        job.ended()
+    finally:
+        home.run('swapoff /swap; rm /swap')
+    if job.file('out') != 'ready\ngranted\n':
+        raise job.trouble('the guest did not get its memory')
+    return '1500 MiB, of a guest on a host with 1 GiB'
+
+
+def cores(at: Nodes) -> str:
+    """Where a program collects cores, that of home gets a guest's memory, and that of its host does not."""
+    home, host = at['d12'], at['d13']
+    was = {m: m.run('sysctl kernel.core_pattern fs.suid_dumpable') for m in (home, host)}
+    # mov eax, 20; int 0x80; ret. The host's kernel ends a guest for such a call, by SIGSYS.
+    old_call = ('$p = syscall(9, 0, 4096, 7, 0x22, -1, 0); pipe R, W; syswrite W, pack(q(H*), q(b814000000cd80c3)); syscall(0, fileno R, $p, 8); '
+                'require DynaLoader; DynaLoader::dl_install_xsub(q(main::old), $p)')
+    try:
+        for m in was:
+            m.run('sysctl', 'kernel.core_pattern=|/usr/bin/dd of=/tmp/core', 'fs.suid_dumpable=2')
+        for before, after in (old_call, 'old()'), ('', '$mark = q(mark) . ($n + 42); kill ABRT => $$'):
+            job = waiting_perl(home, host, before, after)
+            home.wait('the job ends', lambda job=job: job.file('status') != '')  # type: ignore[misc]
+        home.wait("the core has the guest's memory", lambda: home.ask('grep -q mark42 /tmp/core').returncode == 0)
+        if host.ask('test -e /tmp/core').returncode == 0:
+            raise Failed('the host has dumped the core of a guest')
+    finally:
+        for m, settings in was.items():
+            m.run('rm -f /tmp/core; sysctl -p -', stdin=settings)
+    return 'home has the core of a guest that aborted'
+
+
 def commands(at: Nodes) -> str:
     """Commands by `godwit exec` have the rights that they have after a login, and users get the same, also after daemon-reload."""
     here, there = at['d12'], at['d13']
@@ -441,6 +489,7 @@ Case = tuple[str, Callable[[Nodes], str | None], int]
 # Name, function, seconds. Debian 12 and 13 together; then two machines with Debian 13.
 FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('runtime', runtime, 1200),
                      ('direct-nfs', direct_on_nfs, 2400), ('limits', limits, 600),
-                     ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('exec', commands, 900),
+                     ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('small-host', small_host, 600), ('cores', cores, 600),
+                     ('exec', commands, 900),
                      ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('sandbox', sandbox, 600)]
 SECOND: list[Case] = [('make', build, 1800), ('demo', demo, 6000)]
