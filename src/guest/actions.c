@@ -17,8 +17,6 @@
 #include <string.h>
 #include <sys/syscall.h>
 
-#define KERNEL_SIGSET_BYTES 8
-
 /* What home has last said that the guest does at a signal. */
 struct guest_action {
 	bool known;

@@ -27,7 +27,6 @@
 
 #define PROBE SIGURG
 #define SA_RESTORER_ 0x04000000U
-#define KERNEL_SIGSET_BYTES 8
 #define ACTION_AT 1024 /* in the builder's data, behind what else is there */
 
 int cpu_fault_prepare(struct agent *a, struct err *e)

@@ -14,8 +14,6 @@
 #include <signal.h>
 #include <sys/syscall.h>
 
-#define KERNEL_SIGSET_BYTES 8
-
 /* Notes which bits the call keeps, and which it adds. False: home knows what becomes of such a call. */
 static bool note_change(struct guest_thread *g, const __u64 *args)
 {

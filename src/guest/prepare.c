@@ -133,7 +133,7 @@ static int fence_child(int sock, uid_t uid)
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || setgroups(0, NULL) < 0 || setresgid(uid, uid, uid) < 0 ||
 	    setresuid(uid, uid, uid) < 0)
 		return -errno;
-	/* A change of ids resets both. A collector of cores ignores the limit, but not this. */
+	/* Only now, as a change of ids resets both. A collector of cores would ignore RLIMIT_CORE. */
 	if (prctl(PR_SET_DUMPABLE, 0) < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
 		return -errno;
 	return 0;

@@ -15,7 +15,6 @@
 #include "../image/x86_64/sigframe.h"
 
 #define SIGNALS 64
-#define KERNEL_SIGSET_BYTES 8
 
 bool actions_are_wanted(const struct deputy *d)
 {
@@ -25,7 +24,7 @@ bool actions_are_wanted(const struct deputy *d)
 	       d->s->host_knows >= HOST_KNOWS_ACTIONS;
 }
 
-/* The first follows the last. */
+/* Those above the call's own signal; 1 follows 64. */
 static uint32_t signal_of(const struct deputy *d, unsigned i)
 {
 	return (uint32_t)((d->call.m.args[0] + i) % SIGNALS) + 1;

@@ -450,9 +450,8 @@ int fork_process(struct deputy *d)
 	tracee_release(&child);
 	idle = deputy_idle(d);
 	r = say_pidfd(d, pidfd);
-	if (r == 0)
-		r = call_answer(
-		    d, pid); /* also if the maker has just been killed: its child waits to be made on the host */
+	if (r == 0) /* also if the maker has just been killed: its child waits to be made on the host */
+		r = call_answer(d, pid);
 	return idle < 0 ? idle : r;
 }
 

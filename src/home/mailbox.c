@@ -37,7 +37,6 @@
 #define SLOT_SIZE (IMAGE_PAGE + MAILBOX_ROOM)
 #define SIZE (IMAGE_PAGE + SLOTS * SLOT_SIZE) /* the code is first */
 #define CLOSES_MAX (MAILBOX_ROWS - 4) /* the other rows: block, the call, unblock, the end */
-#define KERNEL_SIGSET_BYTES 8
 
 static_assert(sizeof(struct mailbox_slot) <= IMAGE_PAGE, "its room follows");
 

@@ -41,7 +41,6 @@
 #include "../wire/reasons.h"
 
 #define SA_RESTORER_ 0x04000000U
-#define KERNEL_SIGSET_BYTES 8
 #define AHEAD_MOST 8 /* signals for a thread that it has not answered by a call or a fault */
 #define COME_NS (2 * NSEC_PER_MSEC) /* for a signal that was seen waiting */
 /* Signals that come faster than they get to the host and back leave a program no time of its own: home they take

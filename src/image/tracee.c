@@ -18,7 +18,6 @@
 #include "image.h"
 
 #define TRACEE_OPTIONS (PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE)
-#define KERNEL_SIGSET_BYTES 8
 #define LOOK_NS (5 * (long)NSEC_PER_MSEC)
 #define END_LOOK_NS (50 * NSEC_PER_MSEC)
 #define LOOK_OFTEN_NS (100 * (long)NSEC_PER_USEC)

@@ -19,6 +19,7 @@
 #include "x86_64/regs.h"
 
 #define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1))) /* in a signal mask of the kernel */
+#define KERNEL_SIGSET_BYTES 8
 
 enum tracee_stop {
 	TRACEE_RUNNING,
