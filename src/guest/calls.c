@@ -44,6 +44,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <linux/audit.h>
 #include <linux/futex.h>
 #include <linux/seccomp.h>
 #include <poll.h>
@@ -417,6 +418,21 @@ static bool read_goes_first(struct guest_thread *g)
 	return false;
 }
 
+bool agent_is_compat(const struct seccomp_notif *req)
+{
+	return req->data.arch != AUDIT_ARCH_X86_64;
+}
+
+/* Only home makes it. */
+static void take_compat_call(struct guest_thread *g, const struct seccomp_notif *req)
+{
+	g->call.phase = CALL_NONE;
+	g->reissue.place = REISSUE_NONE;
+	g->settled = 0;
+	if (agent_bring_home(g->a, g, REASON_COMPAT, 0, "a 32-bit call") < 0 || agent_take_back(g, req->id) < 0)
+		agent_end(g->a, 1, "a 32-bit call cannot be sent home");
+}
+
 void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 {
 	struct guest_thread *g = thread_find(a, (pid_t)req->pid);
@@ -431,6 +447,10 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 	}
 	g->answer.id = req->id;
 	scans_close_window(a);
+	if (agent_is_compat(req)) {
+		take_compat_call(g, req);
+		return;
+	}
 	if (g->phase == THREAD_LEAVES) { /* makes exit(2) again, whose answer was lost; home has done it */
 		if (agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE) < 0)
 			agent_end(a, 1, "a thread of guest %d cannot end", a->home_pid);

@@ -12,6 +12,8 @@ void agent_take_held(struct guest_thread *g); /* the same of the one that it hol
 int agent_take_out(struct guest_thread *g, uint64_t id) _must_check_;
 /* The restart code of a wait that the kernel here was about to begin; 0: another call, which is simply made again. */
 int64_t agent_code_of_wait(const struct seccomp_notif *req);
+/* A call by `int 0x80`: its number and its arguments are not those of our table. */
+bool agent_is_compat(const struct seccomp_notif *req);
 void agent_note_lease(struct agent *a); /* a file goes back, on which home has had one */
 int agent_replied(struct guest_thread *g, const struct wire_reply *m) _must_check_; /* to the call that it waits in */
 int agent_reply(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* REPLY */

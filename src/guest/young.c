@@ -423,7 +423,7 @@ static int dispatch_call(struct guest_young *y, const struct seccomp_notif *req)
 		y->phase = YOUNG_STANDS;
 		return r;
 	}
-	r = y->phase == YOUNG_GROWS ? 0 : young_serve(y, req);
+	r = y->phase == YOUNG_GROWS || agent_is_compat(req) ? 0 : young_serve(y, req);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	y->held = req->id;

@@ -319,9 +319,11 @@ static int look_again(struct deputy *d, struct user_regs_struct *ret)
 	int r = tracee_get_regs(&d->t, &d->image->regs);
 
 	d->s->head.stopped = d->t.stop == TRACEE_GROUP;
-	partial_freeze(d);
-	if (!d->s->head.stopped)
-		mend_interrupted(&d->image->regs);
+	if (!tracee_is_compat(&d->t, &d->image->regs)) {
+		partial_freeze(d);
+		if (!d->s->head.stopped)
+			mend_interrupted(&d->image->regs);
+	}
 	*ret = d->image->regs;
 	return r;
 }
@@ -443,10 +445,10 @@ static int take_thread(struct deputy *d, struct err *e)
 	if (r < 0)
 		return r;
 	d->image_taken = true;
-	partial_freeze(d);
 	d->t.syscall_ip = main_tracee(s)->syscall_ip;
-	if (!regs_are_64bit(&d->image->regs))
+	if (tracee_is_compat(&d->t, &d->image->regs))
 		return err_reason(e, REASON_COMPAT, -EBUSY, "process %d runs 32-bit code", s->pid);
+	partial_freeze(d);
 	if (s->threads_n > 1 && may_wait_for_futex(&d->image->regs))
 		return err_reason(e, REASON_BUSY, -EAGAIN,
 				  "thread %d of process %d waits with a time limit, and was interrupted before",

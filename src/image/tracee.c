@@ -5,6 +5,7 @@
 #include <elf.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/audit.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ptrace.h>
@@ -307,6 +308,16 @@ int tracee_get_regs(struct tracee *t, struct user_regs_struct *ret)
 int tracee_set_regs(struct tracee *t, const struct user_regs_struct *regs)
 {
 	return request(PTRACE_SETREGS, t, 0, (uintptr_t)regs);
+}
+
+bool tracee_is_compat(struct tracee *t, const struct user_regs_struct *regs)
+{
+	struct __ptrace_syscall_info info = {.arch = AUDIT_ARCH_X86_64};
+
+	/* The kernel knows until the task returns to user mode: TS_COMPAT in arch/x86/include/asm/syscall.h. */
+	if ((int64_t)REG_CALL(regs) >= 0)
+		(void)!request(PTRACE_GET_SYSCALL_INFO, t, sizeof(info), (uintptr_t)&info);
+	return !regs_are_64bit(regs) || info.arch != AUDIT_ARCH_X86_64;
 }
 
 int tracee_mask_all(struct tracee *t)

@@ -111,6 +111,10 @@ int tracee_begin_handler(struct tracee *t, int sig, uint64_t deadline_ns) _must_
 int tracee_get_regs(struct tracee *t, struct user_regs_struct *ret) _must_check_;
 int tracee_set_regs(struct tracee *t, const struct user_regs_struct *regs) _must_check_;
 
+/* Does it run 32-bit code, or stand in or at the end of a call by `int 0x80`? REG_CALL is then a number of another
+ * table. */
+bool tracee_is_compat(struct tracee *t, const struct user_regs_struct *regs);
+
 /* Blocks every signal in the task, so that injected calls cannot be interrupted; and undoes it. */
 int tracee_mask_all(struct tracee *t) _must_check_;
 int tracee_unmask(struct tracee *t) _must_check_;

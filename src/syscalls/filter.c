@@ -318,7 +318,7 @@ static int make_program(struct program *p)
 	if (r == 0)
 		r = emit(p, BPF_JMP | BPF_JEQ | BPF_K, AUDIT_ARCH_X86_64, 1, 0);
 	if (r == 0)
-		r = emit(p, BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS, 0, 0);
+		r = emit(p, BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF, 0, 0); /* `int 0x80` */
 	if (r == 0)
 		r = emit(p, BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr), 0, 0);
 	if (r == 0 && p->direct_ip)

@@ -289,9 +289,9 @@ def outgrown(at: Nodes) -> str:
     return 'it had 200 MiB in the end, its host 160 MiB for guests, and none was killed'
 
 
-def waiting_perl(home: Machine, host: Machine, before: str, after: str) -> Job:
-    """Runs `before` at home, and `after` on the host once there is a file "go"."""
-    job = Job(home, f"perl -e '$| = 1; {before}; print qq(ready\\n); select undef, undef, undef, 0.1 until -e q(go); {after}'")
+def waiting_perl(home: Machine, host: Machine, code: str) -> Job:
+    """Runs the code on the host."""
+    job = Job(home, f"perl -e '$| = 1; print qq(ready\\n); select undef, undef, undef, 0.1 until -e q(go); {code}'")
     home.wait('the job is ready', lambda: job.file('out') != '')
     job.to(host.name)
     home.run('touch', f'{job.folder}/go', user='alice')
@@ -306,7 +306,7 @@ def small_host(at: Nodes) -> str:
         raise Failed('the host is not small')
     home.run('fallocate -l 1G /swap && chmod 600 /swap && mkswap /swap && swapon /swap')
     try:
-        job = waiting_perl(home, host, '', allocate)
+        job = waiting_perl(home, host, allocate)
         job.ended()
     finally:
         home.run('swapoff /swap; rm /swap')
@@ -319,15 +319,11 @@ def cores(at: Nodes) -> str:
     """Where a program collects cores, that of home gets a guest's memory, and that of its host does not."""
     home, host = at['d12'], at['d13']
     was = {m: m.run('sysctl kernel.core_pattern fs.suid_dumpable') for m in (home, host)}
-    # mov eax, 20; int 0x80; ret. The host's kernel ends a guest for such a call, by SIGSYS.
-    old_call = ('$p = syscall(9, 0, 4096, 7, 0x22, -1, 0); pipe R, W; syswrite W, pack(q(H*), q(b814000000cd80c3)); syscall(0, fileno R, $p, 8); '
-                'require DynaLoader; DynaLoader::dl_install_xsub(q(main::old), $p)')
     try:
         for m in was:
             m.run('sysctl', 'kernel.core_pattern=|/usr/bin/dd of=/tmp/core', 'fs.suid_dumpable=2')
-        for before, after in (old_call, 'old()'), ('', '$mark = q(mark) . ($n + 42); kill ABRT => $$'):
-            job = waiting_perl(home, host, before, after)
-            home.wait('the job ends', lambda job=job: job.file('status') != '')  # type: ignore[misc]
+        job = waiting_perl(home, host, '$mark = q(mark) . ($n + 42); kill ABRT => $$')
+        home.wait('the job ends', lambda: job.file('status') != '')
         home.wait("the core has the guest's memory", lambda: home.ask('grep -q mark42 /tmp/core').returncode == 0)
         if host.ask('test -e /tmp/core').returncode == 0:
             raise Failed('the host has dumped the core of a guest')

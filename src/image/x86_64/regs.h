@@ -31,12 +31,14 @@
 #define SYSCALL_SIZE 2 /* of its instruction, behind which it returns */
 #define SYSCALL_CODE "\x0f\x05"
 #define UNDEFINED_CODE "\x0f\x0b" /* an instruction that always fails */
+#define REG_CS_64BIT 0x33 /* the code segment; a 64-bit program may also jump into that of 32-bit code */
 #define REG_FLAG_STEP 0x100ULL /* of REG_FLAGS: a trap after each instruction */
 
 /* The task is to make this call by the instruction at ip. */
 static inline void regs_set_call(struct user_regs_struct *r, uint64_t ip, unsigned nr, const uint64_t args[6])
 {
 	r->rip = ip;
+	r->cs = REG_CS_64BIT;
 	r->rax = nr;
 	r->orig_rax = REG_NO_CALL;
 	r->rdi = args[0];
@@ -62,7 +64,7 @@ static inline void regs_keep_segments(struct user_regs_struct *r, const struct u
 
 static inline int regs_are_64bit(const struct user_regs_struct *r)
 {
-	return r->cs == 0x33;
+	return r->cs == REG_CS_64BIT;
 }
 
 #endif

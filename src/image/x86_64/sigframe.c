@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "../image.h"
+#include "regs.h"
 
 #define RED_ZONE 128
 #define XSAVE_LEGACY 512 /* the area of FXSAVE */
@@ -22,7 +23,6 @@
 #define UC_FLAGS 7 /* XSTATE, SIGCONTEXT_SS, STRICT_RESTORE_SS: asm/ucontext.h */
 #define FCW_INIT 0x37f
 #define MXCSR_INIT 0x1f80
-#define USER_CS 0x33
 /* AC, OF, DF, TF, SF, ZF, AF, PF, CF and RF: what a program may change by its frame. */
 #define FLAGS_OWN 0x50dd5ULL
 #define FLAGS_HANDLER_LOSES 0x10500ULL /* RF, DF, TF */
@@ -200,6 +200,7 @@ int sigframe_push(struct sigframe_context *c, const struct sigframe_signal *sig,
 	r->rsi = sp + offsetof(struct frame, info);
 	r->rdx = sp + offsetof(struct frame, uc_flags);
 	r->rip = sig->action.handler;
+	r->cs = REG_CS_64BIT;
 	r->rsp = sp;
 	r->eflags &= ~FLAGS_HANDLER_LOSES;
 	r->orig_rax = ~0ULL;
@@ -247,7 +248,7 @@ int sigframe_pop(struct sigframe_context *c, uint64_t sp, uint64_t *mask, struct
 
 	if (r < 0)
 		return -EFAULT;
-	if (f.mc.cs != USER_CS)
+	if (f.mc.cs != REG_CS_64BIT)
 		return -ENOTSUP;
 	r = pop_xstate(c, f.mc.fpstate, mem);
 	if (r < 0)

@@ -336,7 +336,7 @@ static void other_architectures(void **state)
 	bool args;
 
 	(void)state;
-	assert_int_equal(interpret(filter, filter_len, &d, &args), SECCOMP_RET_KILL_PROCESS);
+	assert_int_equal(interpret(filter, filter_len, &d, &args), SECCOMP_RET_USER_NOTIF);
 }
 
 #define NOT_YET (-1)
