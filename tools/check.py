@@ -668,10 +668,11 @@ def main():
         if run.compile(build, 'gcc'):
             tests = gather(run, kind)
             wanted = chosen(tests, words)
+            unknown = [w for w in words if not chosen(tests, [w]) and not any(w in b for b in run.built)]
             if only_list:
                 print('\n'.join(t.name for t in wanted))
-            elif not wanted and not any(w in b for w in words for b in run.built):
-                run.tell('FAIL', Test('selection', [], 0), 0, f'no test is called {" or ".join(words)}; see ./check --list')
+            elif unknown:
+                run.tell('FAIL', Test('selection', [], 0), 0, f'no test is called {" or ".join(unknown)}; see ./check --list')
             else:
                 run.all(wanted if times == 1 else repeated(wanted, times))
     except (OSError, subprocess.SubprocessError, ValueError, KeyError) as e:
