@@ -2,7 +2,8 @@
 /*
  * A kernel refuses an allocation that is larger than its machine's memory and swap, even if none of it is ever touched.
  * With vm.overcommit_memory=2 it refuses sooner: mm/util.c, __vm_enough_memory(). Home may well grant it.
- * Promise: a large allocation does not fail for the size of the host. Must not: touch memory.
+ * Promise: a large allocation does not fail for the size of the host, unless the guest cannot go home either. Must not:
+ * touch memory.
  *
  * The agent asks the kernel by making the same allocation itself.
  */
@@ -13,6 +14,8 @@
 
 #include "../syscalls/syscalls.h"
 
+#define TRIES_MAX 8 /* to go home; with home's pauses some ten seconds */
+
 /* At most. mprotect(2) and mremap(2) need less if the mapping has MAP_NORESERVE, or is counted already. */
 static uint64_t bytes_of(unsigned nr, const uint64_t args[6])
 {
@@ -21,7 +24,7 @@ static uint64_t bytes_of(unsigned nr, const uint64_t args[6])
 	return sysc_allocates(nr) && (args[2] & PROT_WRITE) ? args[1] : 0;
 }
 
-bool allocation_fits(unsigned nr, const uint64_t args[6])
+static bool allocation_fits(unsigned nr, const uint64_t args[6])
 {
 	int uncounted = nr == SYS_mmap ? (int)args[3] & MAP_NORESERVE : 0;
 	uint64_t bytes = bytes_of(nr, args);
@@ -34,4 +37,14 @@ bool allocation_fits(unsigned nr, const uint64_t args[6])
 		return false;
 	(void)munmap(p, bytes);
 	return true;
+}
+
+bool allocation_needs_home(struct agent *a, unsigned nr, const uint64_t args[6])
+{
+	if (allocation_fits(nr, args))
+		return false;
+	if (a->allocation_tries++ < TRIES_MAX)
+		return true;
+	a->allocation_tries = 0;
+	return false;
 }

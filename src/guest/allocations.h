@@ -3,10 +3,9 @@
 #ifndef GODWIT_GUEST_ALLOCATIONS_H
 #define GODWIT_GUEST_ALLOCATIONS_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "agent.h"
 
-/* Of a call that the host's kernel would make. True also for one that allocates little or nothing. */
-bool allocation_fits(unsigned nr, const uint64_t args[6]);
+/* Of a call that the host's kernel would make. Each true counts as a try to go home. */
+bool allocation_needs_home(struct agent *a, unsigned nr, const uint64_t args[6]);
 
 #endif

@@ -38,10 +38,14 @@ static void on_pause_end(void *arg)
 	s->retry->timer = NULL; /* home is possible again: step.c */
 }
 
-/* A guest whose host or home wants it away can go on as well; one that needs home itself cannot. */
+/* A guest whose host or home wants it away can go on as well; one that needs home itself cannot. A host that remains
+ * short of memory asks again, and its kernel has the last word. */
 static bool can_stay(const struct shepherd *s)
 {
-	return !threads_signal_held(s) && (s->wish->reason == REASON_EVICTED || s->wish->reason == REASON_LEAVING);
+	unsigned reason = s->wish->reason;
+
+	return !threads_signal_held(s) &&
+	       (reason == REASON_EVICTED || reason == REASON_LEAVING || reason == REASON_HOST_MEMORY);
 }
 
 static void give_up(struct shepherd *s, const struct err *why)

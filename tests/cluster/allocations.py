@@ -44,13 +44,33 @@ def granted(y: Yard) -> None:
         assert all(g(f'{call}({LARGE})') for call in CALLS) and g(f'reserve({HUGE}) > 0') and g.has_stayed()
 
 
+def on_a_small_host(y: Yard, faults: str = '-') -> asked.Asked:
+    y.send(f'fault shepherd {faults}')
+    g = guest(y, 'h1')
+    y.send('fault shepherd -')
+    agent = y.helpers(g.p.pid)[1]
+    with open(f'/proc/{agent}/statm') as f:
+        size = int(f.read().split()[0]) * resource.getpagesize()
+    resource.prlimit(agent, resource.RLIMIT_AS, (size + LARGE // 2, resource.RLIM_INFINITY))
+    return g
+
+
+def home_gives_up(y: Yard) -> None:
+    """The guest is not ended for a host's want of memory."""
+    with on_a_small_host(y, 'shep-rebuilt:1,shep-again:1') as g:
+        assert g(f'mmap({LARGE})')
+        has_come_home(y, g, 'mmap')
+
+
+def no_way_home(y: Yard) -> None:
+    """The host's kernel decides. It does not know of the limit, and grants it."""
+    with on_a_small_host(y, ','.join(f'shep-rebuilt:{i + 1}' for i in range(12))) as g:
+        assert g(f'mmap({LARGE})') and g.has_stayed()
+
+
 def small_host(y: Yard) -> None:
     for call in CALLS:
-        with guest(y, 'h1') as g:
-            agent = y.helpers(g.p.pid)[1]
-            with open(f'/proc/{agent}/statm') as f:
-                size = int(f.read().split()[0]) * resource.getpagesize()
-            resource.prlimit(agent, resource.RLIMIT_AS, (size + LARGE // 2, resource.RLIM_INFINITY))
+        with on_a_small_host(y) as g:
             assert g(f'{call}({LARGE // 2})') and g.has_stayed()
             assert g(f'{call}({LARGE})')
             has_come_home(y, g, call)
@@ -69,7 +89,7 @@ def beyond_the_machine(y: Yard) -> None:
                 has_come_home(y, g, call)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (granted, small_host, beyond_the_machine)}
+CASES = {c.__name__.replace('_', '-'): c for c in (granted, small_host, home_gives_up, no_way_home, beyond_the_machine)}
 
 
 def run(argv: list[str]) -> None:
