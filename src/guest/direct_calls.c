@@ -15,7 +15,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/ioctl.h>
 #include <sys/syscall.h>
 
 #include "../syscalls/question.h"
@@ -27,7 +26,7 @@ static const unsigned asked_calls[] = {SYS_preadv, SYS_fsync, SYS_fdatasync, SYS
 
 static bool is_of_stub(unsigned nr, const uint64_t args[6])
 {
-	return (nr < 32 && (SYSC_DIRECT_CALLS >> nr & 1)) || (nr == SYS_ioctl && (uint32_t)args[1] == TCGETS);
+	return (nr < 32 && (SYSC_DIRECT_CALLS >> nr & 1)) || sysc_asks_terminal(nr, args);
 }
 
 static bool is_asked(const struct direct_file *f, unsigned nr)
@@ -124,8 +123,6 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 			f->state = FILE_IS_DUE;
 		return r;
 	}
-	if (sysc_asks_terminal(nr, args))
-		return answer_call(a, req->id, -ENOTTY, 0);
 	if (nr == SYS_fcntl && args[1] == F_GETFL)
 		return answer_call(a, req->id, f->flags, 0);
 	if (is_asked(f, nr))

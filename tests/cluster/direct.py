@@ -104,7 +104,9 @@ def native(y):
         assert g.waits() - before < 500, f'it has waited {g.waits() - before} times'
         same(g.read('out'), lines(5006)[48:])
         before = g.made_at_home()
-        same(g('[say_of(fcntl.ioctl, 3, 0x802c542a, bytes(64)) for _ in range(9)]'), [-25] * 9)  # TCGETS2
+        waits = g.waits()
+        same(g('{say_of(fcntl.ioctl, 3, 0x802c542a, bytes(64)) for _ in range(2000)}'), {-25})  # TCGETS2
+        assert g.waits() - waits < 500, f'it has waited {g.waits() - waits} times'
         same((g.made_at_home() - before)['ioctl'], 0, 'trips for isatty() of a new C library')
         same(g('say_of(os.write, 3, b"x"), say_of(os.lseek, 3, -1, 0), os.close(out), say_of(os.write, out, b"x"), say_of(os.isatty, out)'), (-9, -22, None, -9, False))
         same(g('fcntl.fcntl(3, fcntl.F_GETFL) & 0o3003, fcntl.fcntl(3, fcntl.F_SETFL, os.O_APPEND), fcntl.fcntl(3, fcntl.F_GETFL) & 0o3003'), (0, 0, os.O_APPEND))

@@ -236,7 +236,8 @@ def lines(y):
         g('globals().update(c=ctypes.CDLL(None), m=ctypes.c_uint64(), ask_mask=lambda: c.sigprocmask(0, None, ctypes.byref(m)) or m.value)')
         before = g.waits()
         line = 'int(os.read(fd, 4096)[:9]), os.lseek(fd, i * 10 + 1000, 0), os.isatty(fd), ask_mask(), int(os.pread(fd, 9, i * 10))'
-        assert g(f'[i for i in range(0, 300000, 100) if ({line}) != (i, i * 10 + 1000, False, 0, i)]') == []
+        line += ', c.ioctl(fd, ctypes.c_ulong(0x802c542a), ctypes.create_string_buffer(64))'  # TCGETS2
+        assert g(f'[i for i in range(0, 300000, 100) if ({line}) != (i, i * 10 + 1000, False, 0, i, -1)]') == []
         assert g.waits() - before < 1000, f'it has waited {g.waits() - before} times'
         assert g('ask_mask(), signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP]), ask_mask(), ask_mask(), ask_mask()') == (0, set(), 1, 1, 1)
 

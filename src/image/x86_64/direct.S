@@ -17,6 +17,7 @@
 #define FDS 1022 /* SYSC_DIRECT_FDS */
 #define CALLS 0x1e0103 /* SYSC_DIRECT_CALLS */
 #define TCGETS 0x5401
+#define TCGETS2 0x802c542a /* isatty() of glibc 2.42 */
 #define SEEK_CUR 1
 
 	.section .rodata
@@ -35,6 +36,8 @@ direct_stub:
 	jc	1f
 	cmp	$__NR_ioctl, %eax
 	jne	.Lon
+	cmp	$TCGETS2, %esi
+	je	1f
 	cmp	$TCGETS, %esi
 	jne	.Lon
 1:	mov	%rax, SAVED(%rsp)

@@ -44,6 +44,7 @@
 #define IOV_MAX 1024
 #define SEEK_CUR 1
 #define TCGETS 0x5401
+#define TCGETS2 0x802c542a /* isatty() of glibc 2.42 */
 
 .macro restore
 	mov	SAVED(%r11), %rcx
@@ -297,9 +298,11 @@ window_stub:
 	sub	%rcx, %rdi
 	jmp	.Ladd
 .Lioctl:
+	cmp	$TCGETS2, %esi
+	je	1f
 	cmp	$TCGETS, %esi
 	jne	.Lundo
-	movq	$-ENOTTY, RESULT(%r11)
+1:	movq	$-ENOTTY, RESULT(%r11)
 	jmp	.Lstay
 .Lmask:
 	test	%rsi, %rsi

@@ -97,6 +97,7 @@ static const struct call {
     {SYS_lseek, {FD, -2, SEEK_CUR}, false, BEGIN, -2},
     {SYS_lseek, {FD, BEGIN + 8, SEEK_SET}, false, BEGIN + 8, 6},
     {SYS_ioctl, {FD, TCGETS, BUFFER}, false, -ENOTTY, 0},
+    {SYS_ioctl, {FD, 0x802c542a /* TCGETS2 */, BUFFER}, false, -ENOTTY, 0},
     {SYS_rt_sigprocmask, {SIG_BLOCK, 0, BUFFER, 8}, false, 0, 0, "mmmmmmm"},
     {SYS_read, {FD, BUFFER, 7}, false, KERNEL},
     {SYS_read, {FD + FILE_WINDOWS, BUFFER, 1}, false, KERNEL},
