@@ -14,6 +14,7 @@
 
 #include "../syscalls/syscalls.h"
 
+#define MAP_DROPPABLE_ 0x08
 #define TRIES_MAX 8 /* to go home; with home's pauses some ten seconds */
 
 /* At most. mprotect(2) and mremap(2) need less if the mapping has MAP_NORESERVE, or is counted already. */
@@ -24,19 +25,32 @@ static uint64_t bytes_of(unsigned nr, const uint64_t args[6])
 	return sysc_allocates(nr) && (args[2] & PROT_WRITE) ? args[1] : 0;
 }
 
-static bool allocation_fits(unsigned nr, const uint64_t args[6])
+static bool is_granted(uint64_t bytes, int flags)
 {
-	int uncounted = nr == SYS_mmap ? (int)args[3] & MAP_NORESERVE : 0;
-	uint64_t bytes = bytes_of(nr, args);
-	void *p;
+	void *p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_ANONYMOUS | flags, -1, 0);
 
-	if (bytes < SYSC_LARGE_BYTES)
-		return true;
-	p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | uncounted, -1, 0);
 	if (p == MAP_FAILED)
 		return false;
 	(void)munmap(p, bytes);
 	return true;
+}
+
+static bool allocation_fits(unsigned nr, const uint64_t args[6])
+{
+	bool uncounted = allocation_is_droppable(nr, args) || (nr == SYS_mmap && (args[3] & MAP_NORESERVE));
+	uint64_t bytes = bytes_of(nr, args);
+
+	return bytes < SYSC_LARGE_BYTES || is_granted(bytes, MAP_PRIVATE | (uncounted ? MAP_NORESERVE : 0));
+}
+
+bool allocation_is_droppable(unsigned nr, const uint64_t args[6])
+{
+	return nr == SYS_mmap && (args[3] & MAP_TYPE) == MAP_DROPPABLE_;
+}
+
+bool allocation_is_known(unsigned nr, const uint64_t args[6])
+{
+	return !allocation_is_droppable(nr, args) || is_granted(1, MAP_DROPPABLE_);
 }
 
 bool allocation_needs_home(struct agent *a, unsigned nr, const uint64_t args[6])

@@ -8,4 +8,10 @@
 /* Of a call that the host's kernel would make. Each true counts as a try to go home. */
 bool allocation_needs_home(struct agent *a, unsigned nr, const uint64_t args[6]);
 
+/* MAP_DROPPABLE, in which glibc 2.41 and Go 1.24 keep the state of getrandom(). A move makes ordinary memory of it,
+ * which a child still finds empty. */
+bool allocation_is_droppable(unsigned nr, const uint64_t args[6]);
+/* False for that kind on Linux before 6.11. */
+bool allocation_is_known(unsigned nr, const uint64_t args[6]);
+
 #endif

@@ -264,7 +264,9 @@ static bool prepare_native(struct agent *a, unsigned nr, const uint64_t args[6])
 	if ((nr == SYS_mremap || guards) && (agent_in_file_range(a, args[0], args[1]) ||
 					     agent_has_nameless(a, args[0], args[0] + (args[1] ? args[1] : 1))))
 		return false;
-	if (nr == SYS_madvise)
+	if (!allocation_is_known(nr, args))
+		return false;
+	if (nr == SYS_madvise || allocation_is_droppable(nr, args))
 		mappings_note_advice(a);
 	if (guards) /* what comes later would take the guard's place */
 		postcopy_finish(a);

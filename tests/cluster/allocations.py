@@ -25,6 +25,12 @@ def reserve(size, prot=0, flags=0): return call(9, 0, size, prot, 0x22 | flags, 
 def mmap(size): return reserve(size, 3) > 0
 def mprotect(size): return call(10, reserve(size), size, 3) == 0
 def mremap(size): return call(25, reserve(4096, 3), 4096, 4096 + size, 1) > 0
+def droppable():
+    at = call(9, 0, 4096, 3, 0x28, -1, 0)
+    return at > 0 and ctypes.memset(at, 7, 1) and at
+def in_a_child(at):
+    if pid := os.fork(): return os.waitpid(pid, 0)[1] >> 8
+    os._exit(ctypes.string_at(at, 1)[0])
 ''' + asked.ANSWERS
 CALLS = 'mmap', 'mprotect', 'mremap'
 NORESERVE = 0x4000
@@ -89,7 +95,21 @@ def beyond_the_machine(y: Yard) -> None:
                 has_come_home(y, g, call)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (granted, small_host, home_gives_up, no_way_home, beyond_the_machine)}
+def droppable(y: Yard) -> None:
+    """Where the state of getrandom() lies. A child must not inherit it."""
+    with guest(y, 'h1') as g:
+        at = g('droppable()')
+        if not at:
+            print('not tried, as this kernel has no MAP_DROPPABLE:')
+            return
+        assert g.has_stayed()
+        for host in 'h2', 'h1', 'home', 'h1':
+            assert g(f'in_a_child({at})') == 0
+            g.move(host)
+        assert g(f'ctypes.string_at({at}, 1), in_a_child({at})') == (b'\7', 0)
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (granted, small_host, home_gives_up, no_way_home, beyond_the_machine, droppable)}
 
 
 def run(argv: list[str]) -> None:
