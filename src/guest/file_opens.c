@@ -9,6 +9,7 @@
  */
 #include "lent.h"
 #include "calls.h"
+#include "link.h"
 #include "memory.h"
 #include "threads.h"
 
@@ -18,6 +19,7 @@
 
 #include "../base/clock.h"
 #include "../syscalls/question.h"
+#include "../wire/names.h"
 
 #define TRIAL_NS (25 * NSEC_PER_MSEC)
 /* Flags of open() that the file keeps, and those that it does not: do_dentry_open() in fs/open.c. */
@@ -34,6 +36,7 @@ void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq)
 		if (c->phase != CALL_AT_HOME || c->seq != seq || !sysc_opens(c->nr, c->args, &flags))
 			continue;
 		f->touched = false;
+		f->cloexec = flags & O_CLOEXEC;
 		if (!(flags & ~(uint64_t)(FLAGS_KEPT | FLAGS_SPENT)))
 			f->flags = (int)(flags & FLAGS_KEPT) | LARGE_FILE; /* the kernel adds that to each */
 	}
@@ -79,6 +82,41 @@ static int serve_attributes(struct agent *a, const struct seccomp_notif *req, st
 	return answer_call(a, req, 0);
 }
 
+int opens_cloexec_offered(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_cloexec_offer m;
+
+	a->files->cloexec = true;
+	return wire_cloexec_offer_decode(&m, body, n);
+}
+
+/* As gawk, Tcl and binutils do after each open(). Home sets the flag before the next call, so before any execve(). */
+static int set_cloexec(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+{
+	struct wire_names_deed deed = {NAMES_CLOEXEC, (uint32_t)f->fd};
+	struct wire_names_done m = {.deeds = {.items = &deed, .count = 1}};
+	int r = f->cloexec ? 0 : wire_names_done_encode(&m, link_out(a->link));
+
+	f->cloexec = true;
+	return r < 0 ? r : answer_call(a, req, 0);
+}
+
+static int serve_flags(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+{
+	if (!f->flags || f->touched) /* F_SETFL takes the file home, but ioctl(FIONBIO) and F_SETFD may not */
+		return 0;
+	switch (req->data.args[1]) {
+	case F_GETFL:
+		return answer_call(a, req, f->flags);
+	case F_GETFD:
+		return answer_call(a, req, f->cloexec ? FD_CLOEXEC : 0);
+	case F_SETFD:
+		return req->data.args[2] == FD_CLOEXEC && a->files->cloexec && !f->written ? set_cloexec(a, req, f) : 0;
+	default:
+		return 0;
+	}
+}
+
 int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
 	const __u64 *args = req->data.args;
@@ -93,8 +131,8 @@ int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_f
 		    f->pipe.heard_ns) /* that may be a terminal */
 			return 0;
 		return f->written ? answer_call(a, req, -ENOTTY) : reads_answer(a, req, f, f->position, -ENOTTY);
-	case SYS_fcntl: /* F_SETFL takes the file home, but ioctl(FIONBIO) may not */
-		return args[1] == F_GETFL && f->flags && !f->touched ? answer_call(a, req, f->flags) : 0;
+	case SYS_fcntl:
+		return serve_flags(a, req, f);
 	case SYS_lseek:
 		return !args[1] && args[2] == SEEK_CUR && f->trial == FILE_OFTEN ? answer_call(a, req, 0) : 0;
 	case SYS_fadvise64: /* content comes ahead anyway */

@@ -36,6 +36,7 @@ int file_scan(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* F
 int file_ahead(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_AHEAD */
 int file_new(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_NEW */
 int seeks_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* SEEK_OFFER */
+int opens_cloexec_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* CLOEXEC_OFFER */
 int file_device(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_DEVICE */
 int file_position(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_POSITION */
 int file_shared(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_SHARED */

@@ -26,6 +26,7 @@ struct guest_file {
 	uint32_t id; /* home's number for it */
 	bool touched; /* home has made calls by the descriptor, which may have locked the file or moved a written one */
 	int flags; /* as F_GETFL gives them after the open(); 0: not known */
+	bool cloexec; /* of the descriptor; known like those flags */
 	unsigned trial; /* writes that are to follow at once, or it goes back: file_opens.c */
 	unsigned streak; /* small calls in a row */
 	uint64_t read_to; /* where the last pread() ended */
@@ -98,6 +99,7 @@ struct files {
 	uint64_t written; /* bytes of all answered writes */
 	bool seeks; /* home takes FILE_SEEK */
 	bool long_calls; /* and LONG_CALL */
+	bool cloexec; /* and NAMES_CLOEXEC */
 	struct long_call *long_call; /* that is under way; NULL: none */
 	struct loop_watch *tell; /* the positions of shared files */
 	struct loop_watch *look; /* closes those for reading */

@@ -184,6 +184,7 @@ static const struct message urgent[] = {
     {WIRE_LONG_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = long_offered},
     {WIRE_BARRIER_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = barriers_offered},
     {WIRE_PIDFD_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = fork_pidfds_offered},
+    {WIRE_CLOEXEC_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = opens_cloexec_offered},
     {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},
     {WIRE_KILL, AGENT_IDLE, AGENT_FROZEN, .body = guest_has_left},
 };

@@ -378,6 +378,7 @@ int names_done(struct shepherd *s, const uint8_t *body, size_t n)
 	    [NAMES_DUP] = {.nr = SYS_fcntl, .more = {F_DUPFD}},
 	    [NAMES_DUP_CLOEXEC] = {.nr = SYS_fcntl, .more = {F_DUPFD_CLOEXEC}},
 	    [NAMES_REWIND] = {.nr = SYS_lseek, .more = {0, SEEK_SET}},
+	    [NAMES_CLOEXEC] = {.nr = SYS_fcntl, .more = {F_SETFD, FD_CLOEXEC}},
 	};
 	struct wire_names_deed deed;
 	struct wire_names_done m;
@@ -390,7 +391,7 @@ int names_done(struct shepherd *s, const uint8_t *body, size_t n)
 			return -EPROTO;
 		call = calls[deed.what];
 		call.fd = (int)deed.fd;
-		if (call.nr == SYS_fcntl)
+		if (deed.what == NAMES_DUP || deed.what == NAMES_DUP_CLOEXEC)
 			call.more[1] = deed.to;
 		r = owed_add(s, call);
 	}

@@ -37,7 +37,7 @@ static inline unsigned names_slot(int32_t at)
 	return (unsigned)(-1 - at);
 }
 
-enum names_deed { NAMES_CLOSE = 1, NAMES_DUP, NAMES_DUP_CLOEXEC, NAMES_REWIND, NAMES_DEED__MAX };
+enum names_deed { NAMES_CLOSE = 1, NAMES_DUP, NAMES_DUP_CLOEXEC, NAMES_REWIND, NAMES_CLOEXEC, NAMES_DEED__MAX };
 
 /* What programs tell apart when they go through a directory; "." and ".." are of no kind. */
 enum names_kind { NAMES_DIRECTORIES = 1, NAMES_FILES = 2, NAMES_OTHERS = 4 };

@@ -195,6 +195,29 @@ def small_files(y: Yard) -> None:
                 assert f.read() == str(i)
 
 
+def close_on_exec(y: Yard) -> None:
+    """The host sets the flag without a trip. Home has it when it matters."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'text')
+        g('globals().update(c=ctypes.CDLL(None))')
+        marked = 'c.fcntl(fd, fcntl.F_GETFD), c.fcntl(fd, fcntl.F_SETFD, 1), c.fcntl(fd, fcntl.F_GETFD)'
+        before = g.made_at_home()
+        assert g(f'{{({marked}, os.read(fd, 9), os.close(fd)) for _ in range(100) for fd in [c.open(b"f", 0)]}}') == {(0, 0, 1, b'text', None)}
+        more = g.made_at_home() - before
+        assert more['fcntl'] + more['close'] == 0, more
+        for then, flag in [('0', 1), ('c.fcntl(fd, fcntl.F_SETFD, 0)', 0), ('c.ioctl(fd, 0x5450)', 0)]:  # FIONCLEX
+            for host in '', 'h2', 'home':
+                g('globals().update(fd=c.open(b"f", 0))')
+                assert g(f'{marked}, {then}') == (0, 0, 1, 0)
+                if host:
+                    g.move(host)
+                assert g('c.fcntl(fd, fcntl.F_GETFD), os.system(f"test -e /proc/self/fd/{fd}") >> 8') == (flag, flag), (then, host)
+                if host:
+                    g.move('h1')
+        inherited = 'os.system(f"test -e /proc/self/fd/{fd}") >> 8'
+        assert g(f'[({marked}, {inherited}) for fd in [c.open(b"f", 0)]]') == [(0, 0, 1, 1)]
+
+
 def other_owners(y: Yard) -> None:
     """In a user namespace, a file that was just opened has the owner that the process sees at home."""
     with guest(y, 'home') as g:
@@ -563,7 +586,7 @@ def own_lease(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    changes, two_flags, two_hosts, own_writes, positions, trips, large_preads, first_bytes, small_files, other_owners, windows, lines, ring, window_faults,
+    changes, two_flags, two_hosts, own_writes, positions, trips, large_preads, first_bytes, small_files, close_on_exec, other_owners, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, memfd,
     own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
