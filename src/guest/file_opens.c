@@ -15,6 +15,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
@@ -73,11 +74,39 @@ static bool names_nothing(struct agent *a, uint64_t path)
 }
 
 /* Others may change the attributes, in spite of a lease. Without a mode they are not as the guest would see them. */
+static bool attributes_hold(const struct agent *a, const struct guest_file *f)
+{
+	return ((const struct stat *)f->attributes)->st_mode && lent_is_undisturbed(a, &f->moment) &&
+	       moment_is_recent(a, (int64_t)(clock_mono_ns() - f->moment.ns), MOMENT_NS);
+}
+
 static int serve_attributes(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t to)
 {
-	if (!((const struct stat *)f->attributes)->st_mode || !lent_is_undisturbed(a, &f->moment) ||
-	    !moment_is_recent(a, (int64_t)(clock_mono_ns() - f->moment.ns), MOMENT_NS) ||
-	    agent_mem_write(a, to, f->attributes, sizeof(f->attributes)) < 0)
+	if (!attributes_hold(a, f) || agent_mem_write(a, to, f->attributes, sizeof(f->attributes)) < 0)
+		return 0;
+	return answer_call(a, req, 0);
+}
+
+int file_statx(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_file_statx m;
+
+	if (wire_file_statx_decode(&m, body, n) < 0 || m.attributes.len != sizeof(a->files->statx.attributes))
+		return -EPROTO;
+	a->files->statx.file = m.file;
+	a->files->statx.mask = m.mask;
+	memcpy(a->files->statx.attributes, m.attributes.data, m.attributes.len);
+	return 0;
+}
+
+static int serve_statx(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+{
+	const __u64 *args = req->data.args;
+	const struct files *all = a->files;
+
+	if (!all->statx.mask || all->statx.file != f->id || all->statx.mask != (uint32_t)args[3] ||
+	    (uint32_t)args[2] != AT_EMPTY_PATH || !names_nothing(a, args[1]) || !attributes_hold(a, f) ||
+	    agent_mem_write(a, args[4], all->statx.attributes, sizeof(all->statx.attributes)) < 0)
 		return 0;
 	return answer_call(a, req, 0);
 }
@@ -126,6 +155,8 @@ int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_f
 		return serve_attributes(a, req, f, args[1]);
 	case SYS_newfstatat:
 		return args[3] == AT_EMPTY_PATH && names_nothing(a, args[1]) ? serve_attributes(a, req, f, args[2]) : 0;
+	case SYS_statx:
+		return serve_statx(a, req, f);
 	case SYS_ioctl:
 		if (!sysc_asks_terminal(SYS_ioctl, (const uint64_t *)args) ||
 		    f->pipe.heard_ns) /* that may be a terminal */

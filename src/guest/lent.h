@@ -100,6 +100,10 @@ struct files {
 	bool seeks; /* home takes FILE_SEEK */
 	bool long_calls; /* and LONG_CALL */
 	bool cloexec; /* and NAMES_CLOEXEC */
+	struct {
+		uint32_t file, mask;
+		uint8_t attributes[WIRE_FILE_STATX_ATTRIBUTES_MAX];
+	} statx; /* the last FILE_STATX */
 	struct long_call *long_call; /* that is under way; NULL: none */
 	struct loop_watch *tell; /* the positions of shared files */
 	struct loop_watch *look; /* closes those for reading */

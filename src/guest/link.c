@@ -196,6 +196,7 @@ static const struct message ordinary[] = {
     {WIRE_NAMES, AGENT_RUNNING, AGENT_RUNNING, .body = names_told},
     {WIRE_FILE_KEPT, AGENT_RUNNING, AGENT_RUNNING, .body = file_kept},
     {WIRE_FILE_DIRECT, AGENT_RUNNING, AGENT_RUNNING, .body = file_direct},
+    {WIRE_FILE_STATX, AGENT_RUNNING, AGENT_RUNNING, .body = file_statx},
     {WIRE_FILE_TWIN, AGENT_RUNNING, AGENT_RUNNING, .body = file_twin},
     {WIRE_FILE_SCAN, AGENT_RUNNING, AGENT_RUNNING, .body = file_scan},
     {WIRE_FILE_AHEAD, AGENT_RUNNING, AGENT_RUNNING, .body = file_ahead},

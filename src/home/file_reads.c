@@ -173,6 +173,17 @@ static int send_content(struct shepherd *s, struct wire_file_kept *m, const char
 	return wire_file_kept_encode(m, link_out(s->link));
 }
 
+/* Rust and libuv ask by statx(2) where others use fstat(2). */
+static int tell_statx(struct shepherd *s, uint32_t file, int own)
+{
+	struct statx x;
+	struct wire_file_statx m = {.file = file, .mask = s->files->statx_mask, .attributes = {(void *)&x, sizeof(x)}};
+
+	if (!m.mask || s->host_knows < HOST_KNOWS_STATX || statx(own, "", AT_EMPTY_PATH, m.mask, &x) < 0)
+		return 0;
+	return wire_file_statx_encode(&m, link_out(s->link));
+}
+
 int reads_lend(struct deputy *d, int fd, uint64_t position)
 {
 	struct shepherd *s = d->s;
@@ -203,6 +214,8 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	m.file = s->files->last;
 	shown = st;
 	lent_hide_attributes(s, &shown);
+	if (shown.st_mode && tell_statx(s, m.file, own) < 0)
+		return -ENOMEM;
 	m.attributes = (struct wire_bytes){(void *)&shown, sizeof(shown)};
 	return quiet || !noted ? send_content(s, &m, path, &st) : wire_file_kept_encode(&m, link_out(s->link));
 }

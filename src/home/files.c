@@ -202,6 +202,10 @@ static int offer_file(struct deputy *d, int64_t ret)
 	case SYS_writev:
 	case SYS_pwrite64:
 		return writes_offer(d, (int)args[0]);
+	case SYS_statx:
+		if ((uint32_t)args[2] == AT_EMPTY_PATH && files_is_lent(d->s, (int)args[0]))
+			d->s->files->statx_mask = (uint32_t)args[3];
+		return 0;
 	default:
 		return sysc_opens(d->call.m.nr, args, &flags) ? offer_new(d, (int)ret, flags) : 0;
 	}

@@ -51,6 +51,7 @@ struct files {
 	size_t owed_n;
 	uint32_t last;
 	uint32_t first_bytes; /* of a file, which the guest is likely to read */
+	uint32_t statx_mask; /* with which it last asked about a lent file; 0: it does not */
 	struct loop_watch *late;
 	struct shepherd_uses uses[16];
 	struct shepherd_wanted wanted[16];

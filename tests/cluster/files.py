@@ -195,6 +195,29 @@ def small_files(y: Yard) -> None:
                 assert f.read() == str(i)
 
 
+def statx(y: Yard) -> None:
+    """What Rust and libuv ask instead of fstat() has home's answer, mostly without a trip."""
+    with guest(y, 'home') as g:
+        for i in range(100):
+            anew(f'{g.dir}/{i}', 'x' * (i + 1))
+        g('globals().update(c=ctypes.CDLL(None), b=ctypes.create_string_buffer(256))')
+        g('globals().update(ask=lambda fd, mask: (c.statx(fd, b"", 0x1000, mask, b), b.raw))')  # AT_EMPTY_PATH
+        each = '[(ask(fd, {}), os.close(fd)) for i in range(100) for fd in [os.open(str(i), os.O_RDONLY)]]'
+        two = '[(ask(fd, 0xfff), ask(other, 0xfff), os.close(fd), os.close(other)) for fd, other in [(os.open("1", 0), os.open("2", 0))]]'
+        questions = [each.format(0xfff), two, each.format('0xfff if i % 3 else 0x4001')]
+        want = [g(q) for q in questions]
+        g.move('h1')
+        assert [g(q) for q in questions] == want
+
+        def trips_for_all() -> int:
+            before = g.made_at_home()
+            assert g(questions[0]) == want[0]
+            return (g.made_at_home() - before)['statx']
+        promises.wait_until('few statx() go home', lambda: trips_for_all() < 50, 30, y.pump)
+        mode = 'ask(fd, 0xfff)[1][28]'
+        assert g(f'[({mode}, os.chmod("1", 0o600), {mode}) for fd in [os.open("1", 0)]]') == [(0o244, None, 0o200)]
+
+
 def close_on_exec(y: Yard) -> None:
     """The host sets the flag without a trip. Home has it when it matters."""
     with guest(y) as g:
@@ -586,7 +609,8 @@ def own_lease(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    changes, two_flags, two_hosts, own_writes, positions, trips, large_preads, first_bytes, small_files, close_on_exec, other_owners, windows, lines, ring, window_faults,
+    changes, two_flags, two_hosts, own_writes, positions, trips, large_preads, first_bytes, small_files, statx, close_on_exec, other_owners,
+    windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, memfd,
     own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
