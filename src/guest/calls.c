@@ -425,14 +425,18 @@ bool agent_is_compat(const struct seccomp_notif *req)
 	return req->data.arch != AUDIT_ARCH_X86_64;
 }
 
-/* Only home makes it. */
-static void take_compat_call(struct guest_thread *g, const struct seccomp_notif *req)
+/* Only home makes it. A negative number could not be made again there: make_ranges() in filter.c. */
+static int take_compat_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
+	int r;
+
 	g->call.phase = CALL_NONE;
 	g->reissue.place = REISSUE_NONE;
 	g->settled = 0;
-	if (agent_bring_home(g->a, g, REASON_COMPAT, 0, "a 32-bit call") < 0 || agent_take_back(g, req->id) < 0)
-		agent_end(g->a, 1, "a 32-bit call cannot be sent home");
+	if (req->data.nr < 0)
+		return agent_answer(g->a, req->id, -ENOSYS, 0);
+	r = agent_bring_home(g->a, g, REASON_COMPAT, 0, "a 32-bit call");
+	return r < 0 ? r : agent_take_back(g, req->id);
 }
 
 void agent_take_call(struct agent *a, const struct seccomp_notif *req)
@@ -450,7 +454,8 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 	g->answer.id = req->id;
 	scans_close_window(a);
 	if (agent_is_compat(req)) {
-		take_compat_call(g, req);
+		if (take_compat_call(g, req) < 0)
+			agent_end(a, 1, "a 32-bit call cannot be served");
 		return;
 	}
 	if (g->phase == THREAD_LEAVES) { /* makes exit(2) again, whose answer was lost; home has done it */

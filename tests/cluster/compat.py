@@ -59,6 +59,7 @@ def guest(y: Yard, host: str) -> asked.Asked:
 
 def call(y: Yard) -> None:
     with guest(y, 'h1') as g:
+        assert g('old(-1, 0, 0, 0)') == -errno.ENOSYS
         assert g(f'old({GETPID}, 0, 0, 0)') == g.p.pid
         promises.wait_until('it has come home', lambda: promises.trips(y, g.p), 30, y.pump)
         assert y.ended[g.p.pid][-1][1].endswith('it runs 32-bit code'), y.ended[g.p.pid]
