@@ -369,12 +369,13 @@ struct window_writes window_written(struct agent *a)
 
 bool window_next_write(struct window_writes *w, struct window_write *ret)
 {
-	const volatile struct window_run *run = &w->room->runs[w->done_runs];
+	const volatile struct window_run *run;
 	uint32_t start = w->done_bytes, end;
 	int64_t shift;
 
-	if (w->done_runs == w->runs)
+	if (w->done_runs == w->runs) /* also without a room */
 		return false;
+	run = &w->room->runs[w->done_runs];
 	end = ++w->done_runs == w->runs ? w->bytes : run[1].start;
 	shift = run->shift;
 	w->done_bytes = MIN(MAX(end, start), w->bytes);
