@@ -94,6 +94,10 @@ def each_call(y: Yard) -> None:
             (True, 2 * SIZE - 77797, b'', 4 * SIZE)
         assert g.has_stayed()
         grown = sum(map(resident, y.helpers(g.p.pid))) - before
+        with open(f'/proc/{y.helpers(g.p.pid)[0]}/maps') as f:
+            if 'libasan' in f.read():
+                print('the growth of the helpers is not judged: a sanitizer keeps what they have freed')
+                return
         assert grown < SIZE, f'the helpers have grown by {grown} bytes'
 
 

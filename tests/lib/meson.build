@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 yard = executable('yard', 'yard.c', dependencies : [base_dep, wire_dep, syscalls_dep, launch_dep])
 watcher = executable('watcher', 'watcher.c')
-foreach name : ['random-io', 'random-signals']
-  executable(name, name + '.c', link_args : '-pthread')
-endforeach
-# They cause faults, and have stacks that a sanitizer does not know.
-foreach name : ['random-births', 'random-threads']
+executable('random-signals', 'random-signals.c', link_args : '-pthread')
+# They pass bad addresses, cause faults, or have stacks that a sanitizer does not know.
+foreach name : ['random-births', 'random-io', 'random-threads']
   executable(name, name + '.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
 endforeach
 shared_module('clock-lies', 'clock-lies.c', name_prefix : '', override_options : ['b_sanitize=none'])
