@@ -63,6 +63,7 @@ struct attempt {
 struct deputy_signals {
 	struct { /* time that its handlers took away, since a moment */
 		uint64_t since_ns, given_ns, sum_ns;
+		uint64_t returned_ns; /* of a return that is not answered yet; else 0 */
 		unsigned n;
 	} handling;
 	struct attempt refused; /* last, */
@@ -333,7 +334,9 @@ int signals_hand_over(struct deputy *d)
 		return -EIO;
 	r = send_signal(d, &sig);
 	d->signals_given++;
-	d->signals->handling.given_ns = clock_mono_ns();
+	/* What a return lets in leaves the thread no time in between, however long we take. */
+	d->signals->handling.given_ns = d->signals->handling.returned_ns ? d->signals->handling.returned_ns
+									 : clock_mono_ns();
 	return r < 0 ? r : tracee_unmask(&d->t);
 }
 
@@ -443,6 +446,7 @@ void signals_note_answer(struct deputy *d, int64_t ret)
 {
 	struct attempt call = {.nr = d->call.m.nr};
 
+	d->signals->handling.returned_ns = 0;
 	memcpy(call.args, d->call.m.args, sizeof(call.args));
 	note_attempt(d, call, ret == -ERESTARTNOINTR_ && d->signals_given != d->call.m.signals);
 }
@@ -454,9 +458,11 @@ void signals_note_fault(struct deputy *d, const siginfo_t *info, bool refused)
 
 int signals_return(struct deputy *d)
 {
-	int r = tracee_mask_all(&d->t);
+	int r;
 
 	check_flood(d);
+	d->signals->handling.returned_ns = clock_mono_ns();
+	r = tracee_mask_all(&d->t);
 	if (r == 0)
 		d->t.saved_mask = d->call.m.args[0] & ~NEVER_BLOCKED;
 	d->state = DEPUTY_BUSY;
