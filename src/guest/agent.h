@@ -89,7 +89,6 @@ struct agent {
 	/* What handlers have noted for agent_step() */
 	uint16_t freeze; /* home waits for the image, or soon will: FREEZE, or one of its like; 0: it does not */
 	bool home_asked; /* BRING_HOME was sent */
-	uint8_t allocation_tries; /* allocations.c */
 	bool stops; /* a thread stands that is yet to be looked at: agent_note_stop() */
 	bool births; /* a birth or a mapping is over: who waits for its turn may be next */
 	bool files_news; /* who waits for the content of a file may go on */

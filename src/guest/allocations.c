@@ -53,12 +53,14 @@ bool allocation_is_known(unsigned nr, const uint64_t args[6])
 	return !allocation_is_droppable(nr, args) || is_granted(1, MAP_DROPPABLE_);
 }
 
-bool allocation_needs_home(struct agent *a, unsigned nr, const uint64_t args[6])
+bool allocation_needs_home(unsigned nr, const uint64_t args[6])
 {
+	static unsigned tries;
+
 	if (allocation_fits(nr, args))
 		return false;
-	if (a->allocation_tries++ < TRIES_MAX)
+	if (tries++ < TRIES_MAX)
 		return true;
-	a->allocation_tries = 0;
+	tries = 0;
 	return false;
 }

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Whether this host's kernel grants a large allocation. */
+/* Whether this host's kernel grants an allocation that is large, or of a new kind. */
 #ifndef GODWIT_GUEST_ALLOCATIONS_H
 #define GODWIT_GUEST_ALLOCATIONS_H
 
-#include "agent.h"
+#include <stdbool.h>
+#include <stdint.h>
 
 /* Of a call that the host's kernel would make. Each true counts as a try to go home. */
-bool allocation_needs_home(struct agent *a, unsigned nr, const uint64_t args[6]);
+bool allocation_needs_home(unsigned nr, const uint64_t args[6]);
 
 /* MAP_DROPPABLE, in which glibc 2.41 and Go 1.24 keep the state of getrandom(). A move makes ordinary memory of it,
  * which a child still finds empty. */

@@ -362,7 +362,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = agent_tell_used(a, 0); /* for the last time */
 		return r < 0 ? r : agent_forward(g, req);
 	case SYSC_NATIVE:
-		if (allocation_needs_home(a, nr, args))
+		if (allocation_needs_home(nr, args))
 			reason = REASON_HOST_MEMORY;
 		else if (prepare_native(a, nr, args))
 			return agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
