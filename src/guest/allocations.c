@@ -5,7 +5,7 @@
  * Promise: a large allocation does not fail for the size of the host, unless the guest cannot go home either. Must not:
  * touch memory.
  *
- * The agent asks the kernel by making the same allocation itself.
+ * The agent asks the kernel by making the same allocation itself. So it learns of MAP_DROPPABLE, too.
  */
 #include "allocations.h"
 

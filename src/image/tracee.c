@@ -314,7 +314,8 @@ bool tracee_is_compat(struct tracee *t, const struct user_regs_struct *regs)
 {
 	struct __ptrace_syscall_info info = {.arch = AUDIT_ARCH_X86_64};
 
-	/* The kernel knows until the task returns to user mode: TS_COMPAT in arch/x86/include/asm/syscall.h. */
+	/* The kernel knows until the task returns to user mode: TS_COMPAT in arch/x86/include/asm/syscall.h. The
+	 * request fails only for a task that was killed, as the caller's next one will. */
 	if ((int64_t)REG_CALL(regs) >= 0)
 		(void)!request(PTRACE_GET_SYSCALL_INFO, t, sizeof(info), (uintptr_t)&info);
 	return !regs_are_64bit(regs) || info.arch != AUDIT_ARCH_X86_64;

@@ -109,7 +109,21 @@ def droppable(y: Yard) -> None:
         assert g(f'ctypes.string_at({at}, 1), in_a_child({at})') == (b'\7', 0)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (granted, small_host, home_gives_up, no_way_home, beyond_the_machine, droppable)}
+def old_host(y: Yard) -> None:
+    """Its kernel has no MAP_DROPPABLE."""
+    y.send(f'preload agent {promises.yard.BUILD}/tests/lib/no-droppable.so')
+    try:
+        with guest(y, 'home') as g:
+            want = g('bool(droppable())')
+            g.move('h1')
+            assert g('bool(droppable())') == want
+            promises.wait_until('it has come home', lambda: promises.trips(y, g.p), 30, y.pump)
+            assert y.ended[g.p.pid][-1][1].endswith('done at home: mmap'), y.ended[g.p.pid]
+    finally:
+        y.send('preload agent -')
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (granted, small_host, home_gives_up, no_way_home, beyond_the_machine, droppable, old_host)}
 
 
 def run(argv: list[str]) -> None:

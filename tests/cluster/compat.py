@@ -16,7 +16,7 @@ import promises
 from yard import Yard
 
 READ, WRITE, GETPID = 3, 4, 20  # 64-bit code means close, stat and writev by these
-PRELUDE = '''
+GUEST = '''
 import ctypes, os, signal, struct, sys, threading
 libc = ctypes.CDLL(None)
 libc.syscall.restype = ctypes.c_long
@@ -34,9 +34,7 @@ jump = code(64, f'4989e0 6a23 68{address(128)} 48cb'); code(192, '4c89c4 c3')
 # 64-bit code takes that `inc` for a prefix, and returns 0.
 code(128, f'bc{address(4096)} 36c705{address(2048)}01000000 36833d{address(2052)}00 74f6 31c0 40 90 ea{address(192)}3300')
 # A handler: mov rax, 1 << 32; shr rax, 32; mov words[1], eax; ret
-handler = code(256, f'48b80000000001000000 48c1e820 890425{address(2052)} c3')
-'''
-STACK = '''
+code(256, f'48b80000000001000000 48c1e820 890425{address(2052)} c3')
 stack = ctypes.create_string_buffer(1 << 16)
 libc.sigaltstack(struct.pack('QQQ', ctypes.addressof(stack), 0, len(stack)), None)
 libc.sigaction(signal.SIGUSR1, struct.pack('Q128xQQ', low + 256, 0x08000000, 0), None)  # SA_ONSTACK
@@ -54,15 +52,19 @@ def in_a_child():
 
 
 def guest(y: Yard, host: str) -> asked.Asked:
-    return asked.Asked(y, [sys.executable, '-IS', '-c', PRELUDE + STACK + asked.ANSWERS], host)
+    return asked.Asked(y, [sys.executable, '-IS', '-c', GUEST + asked.ANSWERS], host)
+
+
+def has_come_home(y: Yard, g: asked.Asked, why: str) -> None:
+    promises.wait_until('it has come home', lambda: promises.trips(y, g.p), 30, y.pump)
+    assert y.ended[g.p.pid][-1][1].endswith(why), y.ended[g.p.pid]
 
 
 def call(y: Yard) -> None:
     with guest(y, 'h1') as g:
         assert g('old(-1, 0, 0, 0)') == -errno.ENOSYS
         assert g(f'old({GETPID}, 0, 0, 0)') == g.p.pid
-        promises.wait_until('it has come home', lambda: promises.trips(y, g.p), 30, y.pump)
-        assert y.ended[g.p.pid][-1][1].endswith('it runs 32-bit code'), y.ended[g.p.pid]
+        has_come_home(y, g, 'it runs 32-bit code')
         assert y.move(g.p.pid, 'h1')[0] == 0
         assert g(f'old({WRITE}, w, data, 5), len(os.read(r, 9))') == (5, 5)
 
@@ -99,18 +101,20 @@ def calls_all_the_time(y: Yard) -> None:
 def code_comes_home(y: Yard) -> None:
     with guest(y, 'h1') as g:
         assert g('in_32_bit_code(lambda: (old(20, 0, 0, 0), words.__setitem__(1, 1)))') == 1
+        has_come_home(y, g, 'it runs 32-bit code')
 
 
 def code_gets_a_signal(y: Yard) -> None:
     with guest(y, 'h1') as g:
         assert g('in_32_bit_code(lambda: signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)), words[1]') == (1, 1)
+        has_come_home(y, g, 'rt_sigreturn')  # so the handler has run on the host
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (call, call_of_a_child, waits, calls_all_the_time, code_comes_home, code_gets_a_signal)}
 
 
 def run(argv: list[str]) -> None:
-    if subprocess.run([sys.executable, '-IS', '-c', f'{PRELUDE}old({GETPID}, 0, 0, 0)'], check=False).returncode == -signal.SIGSEGV:
+    if subprocess.run([sys.executable, '-IS', '-c', f'{GUEST}old({GETPID}, 0, 0, 0)'], check=False).returncode == -signal.SIGSEGV:
         print('this kernel takes no 32-bit calls')
         sys.exit(77)
     y = promises.start_yard()
