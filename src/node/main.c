@@ -127,6 +127,19 @@ int node_enter_new(struct node *n, struct err *e)
 
 /* ---- once a second ---------------------------------------------------------------------------------------------- */
 
+static void measure_speed_again(struct node *n)
+{
+	uint32_t speed = speed_measure(SPEED_RUNS_LATER);
+	struct err e = {0};
+
+	if (speed <= n->speed)
+		return;
+	n->speed = speed;
+	policy_reconfigure(n);
+	if (state_save(n, &e) < 0)
+		log_warn("%s", e.text);
+}
+
 static void on_second(void *arg)
 {
 	struct node *n = arg;
@@ -139,6 +152,8 @@ static void on_second(void *arg)
 		log_debug("/proc cannot be read");
 	if (n->sampler.cpus_milli != cpus || n->sampler.mem_total != memory)
 		policy_reconfigure(n);
+	if (speed_is_due(now - dt - n->started_ns, now - n->started_ns))
+		measure_speed_again(n);
 	address_second(n);
 	families_step(n);
 	lives_second(n);
@@ -337,7 +352,7 @@ static int start_daemon(struct node *n, struct err *e)
 	clients_load(n);
 	drain_load(n);
 	if (!n->speed) {
-		n->speed = speed_measure();
+		n->speed = speed_measure(SPEED_RUNS_FIRST);
 		if (state_save(n, e) < 0)
 			return e->code;
 	}

@@ -37,13 +37,18 @@ static void text_copy(char *dst, size_t cap, const char *src)
 	(void)snprintf(dst, cap, "%s", src);
 }
 
+static uint32_t own_speed(const struct node *n)
+{
+	return n->settings.node_speed ? n->settings.node_speed : n->speed ? n->speed : POLICY_SPEED_STANDARD;
+}
+
 static void config_fill(const struct node *n, struct policy_config *c)
 {
 	*c = (struct policy_config){.port = n->port,
 				    .incarnation = n->incarnation,
 				    .seed = random_id(),
 				    .cpus_milli = n->sampler.cpus_milli ? n->sampler.cpus_milli : 1000,
-				    .speed = n->speed ? n->speed : POLICY_SPEED_STANDARD,
+				    .speed = own_speed(n),
 				    .mem_total = n->sampler.mem_total,
 				    .mem_free = n->sampler.mem_free};
 	c->params = n->settings.policy;

@@ -1,22 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * How fast one CPU of this node is, in the unit of the policy: 10000 is the standard machine.
- * Promise: CPU time is measured, not the clock on the wall, and the best of several runs counts, so that neither a
- * quota nor other programs change the result; it is rounded, so that nodes of one model say the same. Must not: take
- * longer than a tenth of a second on any machine that is in use.
+ * Promise: the best run that this machine has ever made counts; it is rounded, so that nodes of one model say the same.
+ * Must not: take longer than a tenth of a second at first, or a few ms later.
+ *
+ * A run can only seem too slow: a busy neighbour shares the core, the clock rate is low, or the core is a small one. So
+ * the daemon measures again, ever more rarely. It uses the wall clock, since a virtual machine may take stolen time off
+ * the CPU time of the wrong run. Runs are short enough for most to end before another program gets the CPU.
  *
  * The work is what ordinary programs do most: integer arithmetic that depends on what came before, branches that are
  * guessed well and badly, and loads that hit the first level of the cache.
  */
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
+#include <sys/param.h>
+#include "base/clock.h"
 #include "base/file.h"
 #include "node.h"
 #include "speed.h"
 
-#define RUNS 5
-#define ITERATIONS 1000000U /* of a run: some milliseconds */
+#define PAUSE_MOST_S 3600
+#define ITERATIONS 100000U /* of a run: about 0.4 ms */
 #define STANDARD_PER_SECOND                                                                      \
 	256000000ULL /* iterations that the standard machine, a server of 2023, does in a second \
 		      */
@@ -25,18 +29,10 @@
 #define SPEED_GREATEST 1000000
 #define TABLE 1024 /* words: 8 KiB */
 
-static uint64_t cpu_time_ns(void)
-{
-	struct timespec ts = {0};
-
-	(void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &ts);
-	return (uint64_t)ts.tv_sec * NSEC_PER_SEC + (uint64_t)ts.tv_nsec;
-}
-
 /* The result depends on every step, so that no compiler leaves one out. */
-static uint64_t run_workload(uint64_t *table, uint32_t iterations)
+static uint64_t run_workload(uint64_t *table, uint64_t x, uint32_t iterations)
 {
-	uint64_t x = 88172645463325252ULL, sum = 0;
+	uint64_t sum = 0;
 	uint32_t i;
 
 	for (i = 0; i < iterations; i++) {
@@ -61,7 +57,7 @@ uint32_t speed_of(uint64_t iterations, uint64_t ns)
 	return v < SPEED_LEAST ? SPEED_LEAST : v > SPEED_GREATEST ? SPEED_GREATEST : (uint32_t)v;
 }
 
-uint32_t speed_measure(void)
+uint32_t speed_measure(unsigned runs)
 {
 	uint64_t table[TABLE], best = UINT64_MAX, begin, took;
 	volatile uint64_t sink = 0;
@@ -69,15 +65,24 @@ uint32_t speed_measure(void)
 
 	for (i = 0; i < TABLE; i++)
 		table[i] = i * 2654435761U;
-	for (i = 0; i < RUNS; i++) {
-		begin = cpu_time_ns();
-		sink += run_workload(table, ITERATIONS);
-		took = cpu_time_ns() - begin;
+	for (i = 0; i < runs; i++) {
+		begin = clock_mono_ns();
+		sink += run_workload(table, begin | 1, ITERATIONS); /* branches that no processor has learnt */
+		took = clock_mono_ns() - begin;
 		if (took < best)
 			best = took;
 	}
 	(void)sink; /* it is written so that the work is done */
 	return speed_of(ITERATIONS, best);
+}
+
+bool speed_is_due(uint64_t before_ns, uint64_t now_ns)
+{
+	uint64_t before = before_ns / NSEC_PER_SEC, now = now_ns / NSEC_PER_SEC, next = 1;
+
+	while (next <= before)
+		next *= 2;
+	return now >= MIN(next, (before / PAUSE_MOST_S + 1) * PAUSE_MOST_S);
 }
 
 void speed_cpu_model(char *buf, size_t cap)

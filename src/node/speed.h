@@ -3,12 +3,18 @@
 #ifndef GODWIT_NODE_SPEED_H
 #define GODWIT_NODE_SPEED_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-/* How fast one CPU of this machine is; takes less than 0.1 s. Also says of which model it is ("" when not known). */
-uint32_t speed_measure(void);
-void speed_cpu_model(char *buf, size_t cap);
-uint32_t speed_of(uint64_t iterations, uint64_t ns); /* the figure for so much work in so much CPU time, rounded */
+#define SPEED_RUNS_FIRST 50
+#define SPEED_RUNS_LATER 4
+
+/* How fast one CPU of this machine is, by the best of so many runs. */
+uint32_t speed_measure(unsigned runs);
+/* Whether a daemon measures again between these two ages. */
+bool speed_is_due(uint64_t before_ns, uint64_t now_ns);
+void speed_cpu_model(char *buf, size_t cap); /* "" when not known */
+uint32_t speed_of(uint64_t iterations, uint64_t ns); /* the figure for so much work in so much time, rounded */
 
 #endif

@@ -69,7 +69,7 @@ static json_t *model_text(void)
 	return json_text(model);
 }
 
-/* A speed that was measured once stays, so that a restart under load changes nothing; another processor is another
+/* The best speed that was measured stays, so that a restart under load changes nothing; another processor is another
  * machine. */
 static void load_speed(struct node *n, const json_t *doc)
 {

@@ -93,6 +93,11 @@ migrate b 'p["reason"] == "full"'
 configure b ''
 call b Status '{}' --until "r['cpus'] == $cpus and r['free'] > 0"
 
+configure b '[node]\nspeed = 300\n'
+call a Nodes '{}' --until 'any(x["name"] == "b" and x["speed"] == 300 for x in r["nodes"])'
+configure b ''
+call a Nodes '{}' --until 'any(x["name"] == "b" and x["speed"] != 300 for x in r["nodes"])'
+
 echo "5. the owner comes back"
 : >"$tmp/tty1"
 touch -a -d '1 hour ago' "$tmp/tty1"
@@ -149,6 +154,21 @@ call a Where "{\"pid\":$other}" 'r["node"] == "a"' # its client did not wait
 # Those that have ended before they could go are in nobody's way: 20 took 5 s.
 # shellcheck disable=SC2016 # expanded there
 GODWIT_RUN=$tmp/a/run timeout 2.5 sh -c 'for i in $(seq 20); do "$0" run --node b true || exit 1; done' "$bin/godwit" || die "short commands wait for others that have ended"
+
+echo "8. a speed that was measured too low is raised, and a higher one stays"
+start_with_speed()
+{
+	mkdir -p "$tmp/$1/state"
+	python3 -c 'import json, sys; print(json.dumps({"speed": int(sys.argv[1]), "cpu_model": json.load(sys.stdin)["cpu_model"]}))' \
+		"$3" <"$tmp/a/state/node.json" >"$tmp/$1/state/node.json"
+	start "$1" "$2"
+	call "$1" Init
+}
+start_with_speed c 3 900000
+start_with_speed d 4 1
+call d Nodes '{}' --until 'r["nodes"][0]["speed"] >= 250'
+! grep -q '"speed": *1\b' "$tmp/d/state/node.json" || die "the higher speed is not stored"
+call c Nodes '{}' 'r["nodes"][0]["speed"] == 900000'
 
 # The helpers that only play end with a daemon whose process is no more.
 kill "$pid" "$other" "$busy" "$turn"
