@@ -17,6 +17,7 @@
 #include "postcopy.h"
 #include "served.h"
 #include "threads.h"
+#include "unmapped.h"
 
 #include <errno.h>
 
@@ -85,8 +86,11 @@ int agent_tell_used(struct agent *a, uint64_t id)
 	int r = agent_tell_peak(a);
 
 	m.cpu_sys_us = a->b.head.used.sys / NSEC_PER_USEC;
-	if (proc_read_stat(main_tracee(a)->pid, &st) == 0)
+	if (proc_read_stat(main_tracee(a)->pid, &st) == 0) {
 		m.rss = (uint64_t)st.rss_pages * IMAGE_PAGE;
+		if (id) /* else it is about to end */
+			unmapped_note_size(a, st.vsize);
+	}
 	return r < 0 ? r : wire_link_pong_encode(&m, link_out(a->link));
 }
 

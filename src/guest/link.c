@@ -29,6 +29,7 @@
 #include "twins.h"
 #include "young.h"
 #include "stops.h"
+#include "unmapped.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -185,6 +186,7 @@ static const struct message urgent[] = {
     {WIRE_BARRIER_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = barriers_offered},
     {WIRE_PIDFD_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = fork_pidfds_offered},
     {WIRE_CLOEXEC_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = opens_cloexec_offered},
+    {WIRE_UNMAPPED_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = unmapped_offered},
     {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},
     {WIRE_KILL, AGENT_IDLE, AGENT_FROZEN, .body = guest_has_left},
 };
@@ -225,6 +227,7 @@ static const struct message ordinary[] = {
     {WIRE_YOUNG_GROWN, AGENT_RUNNING, AGENT_RUNNING, .body = young_grown},
     {WIRE_YOUNG_GONE, AGENT_RUNNING, AGENT_RUNNING, .body = young_gone},
     {WIRE_NICE, AGENT_RUNNING, AGENT_FROZEN, .body = nice_told},
+    {WIRE_UNMAPPED_ASK, AGENT_RECEIVING, AGENT_FROZEN, .body = unmapped_asked},
     {WIRE_VIEW_ASK, AGENT_RUNNING, AGENT_FROZEN, .body = procfs_asked},
     {WIRE_LINK_HELLO, AGENT_PREPARED, AGENT_PREPARED, .body = arrive_hello},
     {WIRE_IMAGE_AHEAD, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},

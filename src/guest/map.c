@@ -5,9 +5,9 @@
  * home's kernel; and wherever the guest has a file's range, the deputy has the same file at the same place. Whatever
  * cannot be done so, the guest does at home. Must not: let a page of the range be touched before its faults come to us.
  *
- * The deputy may have files where the guest has something else: only ranges of the guest are ever asked for, and home
- * takes the rest away when the process comes back. So what the guest unmaps or covers by itself need not be told, and a
- * mapping that only home has made is no harm.
+ * The deputy may have files where the guest has something else: only ranges of the guest are ever asked for. So what
+ * the guest unmaps or covers by itself can be told later (unmapped.c), and a mapping that only home has made is no
+ * harm.
  */
 #include "map.h"
 #include "calls.h"
@@ -19,6 +19,7 @@
 #include "twins.h"
 #include "family.h"
 #include "stops.h"
+#include "unmapped.h"
 
 #include <errno.h>
 #include <linux/userfaultfd.h>
@@ -35,7 +36,6 @@
 #define STACK_ROOM ((uint64_t)128 << 20) /* at least; arch/x86/mm/mmap.c */
 #define STACK_ROOM_MAX ((uint64_t)16 << 30)
 #define SPREAD ((uint64_t)2 << 40) /* more than mappings begin apart from each other by chance */
-#define FILES_MAX (1U << 18) /* numbers of files in an image */
 #define ROOM_STEPS 16 /* a search nearby passes so many mappings; a full list allows one such search per so many */
 #define MAP_FIXED_NOREPLACE_ 0x100000U
 /* Home must have no memory by them; the guest gets its pages when it touches them. */
@@ -93,7 +93,7 @@ static bool hint_fits(const struct image_maps *m, uint64_t hint, uint64_t len)
 
 /* Room at the last address that was chosen, or a little below. To read all mappings each time would take a program with
  * hundreds of libraries longer than all else. Now and then they are read all the same, so that places further up are
- * used again: the deputy keeps what the guest has unmapped until it is covered. 0: none was found. */
+ * used again: the deputy keeps what the guest has unmapped for a while, unless it is covered. 0: none was found. */
 static uint64_t room_nearby(struct agent *a, uint64_t len)
 {
 	uint64_t end = nearby.below;
@@ -192,7 +192,7 @@ int agent_mapped(struct agent *a, const uint8_t *body, size_t n)
 		return r;
 	g = thread_of_tid(a, m.tid);
 	if (!g || g->call.phase != CALL_AT_HOME || g->call.seq != m.seq || g->call.nr != SYS_mmap || !m.file ||
-	    m.file >= FILES_MAX)
+	    m.file >> BUILD_FILE_BITS)
 		return -EPROTO;
 	g->call.file = m.file;
 	twins_forget(a, m.file);
@@ -286,6 +286,7 @@ int agent_map_end(struct guest_thread *g, int64_t ret)
 	if (ret >= 0 && ((uint64_t)ret != g->call.args[0] || !g->call.file))
 		return -EPROTO;
 	mappings_note_file(a);
+	unmapped_note_file(a);
 	r = ret < 0 ? agent_answer(a, g->call.id, ret, 0) : map_here(g);
 	/* Faults that came meanwhile come again. */
 	(void)ioctl(a->uffd, UFFDIO_WAKE, &range);

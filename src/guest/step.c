@@ -9,6 +9,7 @@
  *   STEP_BIRTH  a thread, a process or a mapping may be made that had to wait for another
  *   STEP_NEWS   a thread may have stopped while another was waited for
  *   STEP_FILES  who waits for a file's content may go on
+ *   STEP_MAPS   home is to hear which files the guest has unmapped
  *   STEP_LATER  a message came while a page was waited for
  *   STEP_READ   the next message has left the socket already; a stream of them pauses for other events
  *
@@ -23,6 +24,7 @@
 #include "turns.h"
 #include "young.h"
 #include "stops.h"
+#include "unmapped.h"
 
 /* While a deputy has a call, the stop follows the answer: a killable wait cannot be interrupted. */
 static bool all_stand(const struct agent *a)
@@ -51,6 +53,8 @@ enum agent_next agent_next(const struct agent *a)
 		return STEP_NEWS;
 	if (a->files_news)
 		return STEP_FILES;
+	if (unmapped_is_due())
+		return STEP_MAPS;
 	if (a->later.len)
 		return STEP_LATER;
 	if (a->link && link_pending(a->link) && !loop_turn_is_over(a->loop))
@@ -89,6 +93,10 @@ void agent_step(void *arg)
 			if (direct_go_on(a) < 0)
 				agent_end(a, 1, "a file cannot be given back");
 			files_go_on(a);
+			break;
+		case STEP_MAPS:
+			if (unmapped_tell(a) < 0)
+				agent_end(a, 1, "out of memory");
 			break;
 		case STEP_LATER:
 			agent_read_later(a);

@@ -13,6 +13,7 @@ enum agent_next {
 	STEP_BIRTH,
 	STEP_NEWS,
 	STEP_FILES,
+	STEP_MAPS,
 	STEP_LATER,
 	STEP_READ
 };

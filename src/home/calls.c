@@ -10,6 +10,7 @@
  *    v |                          made again
  *   WAITS  the process is stopped, has to make the call at home, or is ahead of its terminal: terminal.c
  *   ASKS   a file of /proc tells of the process: procfs.c
+ *   ASKS_MAPS  it concerns a file that the guest may have unmapped: unmapped.c
  *
  * Most calls of a busy guest are POSTED instead of MADE, and need no stop: mailbox.c.
  *
@@ -47,6 +48,7 @@
 #include "procfs.h"
 #include "young.h"
 #include "heartbeat.h"
+#include "unmapped.h"
 
 #include <errno.h>
 #include <string.h>
@@ -224,7 +226,7 @@ int call_start(struct deputy *d)
 	if (r < 0)
 		return r;
 	if (map_is_cut(d) || map_outlives_close(d))
-		return call_take_home(d, REASON_CALL_HOME);
+		return unmapped_ask_for_call(d);
 	if (!partial_take_up(d))
 		return call_finish(d, (int64_t)d->call.sum);
 	late_errors_before(d);
@@ -331,7 +333,8 @@ static bool needs_peak(const struct deputy *d)
 /* As call_stand(); but a deputy that waits at its mailbox for such a call runs on. */
 static int get_ready(struct deputy *d)
 {
-	bool may = mailbox_suits(d) && !direct_needs_stop(d->s) && buffers_have_room(d) && !procfs_concerns(d);
+	bool may = mailbox_suits(d) && !direct_needs_stop(d->s) && !unmapped_needs_stop(d->s) && buffers_have_room(d) &&
+		   !procfs_concerns(d);
 	int r;
 
 	d->call.by_mail = may && mailbox_attended(d);
@@ -364,6 +367,8 @@ static int dispatch_call(struct deputy *d)
 		return call_conclude(d, call_start(d));
 	if (r == 0)
 		r = owed_make(d);
+	if (r == 0)
+		r = unmapped_drop(d);
 	if (r == 0)
 		r = temporary_replace(d);
 	if (r == 0 && needs_peak(d))
@@ -402,6 +407,7 @@ int call_begin(struct shepherd *s, const uint8_t *body, size_t n)
 	r = m.segments.len ? buf_append(&d->segments, m.segments.data, m.segments.len) : 0;
 	m.segments.data = buf_head(&d->segments);
 	d->call.m = m;
+	d->call.question = 0;
 	d->signals_answered = m.signals;
 	partial_forget(d);
 	if (r == 0)

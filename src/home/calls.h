@@ -33,7 +33,7 @@ void call_continue_time(const struct deputy *d, struct user_regs_struct *regs);
 
 static inline bool call_waits(const struct deputy *d)
 {
-	return d->call.phase == CALL_WAITS || d->call.phase == CALL_ASKS;
+	return d->call.phase == CALL_WAITS || d->call.phase == CALL_ASKS || d->call.phase == CALL_ASKS_MAPS;
 }
 
 #endif

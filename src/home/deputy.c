@@ -34,6 +34,7 @@
 #include "signals.h"
 #include "jobctl.h"
 #include "threads.h"
+#include "unmapped.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -241,6 +242,8 @@ int deputy_is_free(struct shepherd *s)
 
 	precopy_make_room(s);
 	r = postcopy_drop(s);
+	if (r == 0)
+		r = unmapped_drop_soon(s);
 	return r < 0 ? r : maxrss_count_soon(s);
 }
 

@@ -23,6 +23,7 @@ enum call_phase {
 	CALL_NONE, /* it is answered, or was not looked at yet */
 	CALL_WAITS, /* not begun: for SIGCONT, or until FREEZE is on its way */
 	CALL_ASKS, /* not begun: for the host's answer, procfs.c */
+	CALL_ASKS_MAPS, /* the same: unmapped.c */
 	CALL_POSTED, /* the deputy has it in its mailbox, and is about to make it or in it: mailbox.c */
 	CALL_MADE, /* it was injected, and the deputy is in it */
 	CALL_DONE, /* the kernel has answered it with `result`, which may be a restart code */
@@ -67,6 +68,7 @@ struct deputy {
 		uint64_t had; /* bytes that were done before it came */
 		uint64_t sum, piece; /* if it is made in pieces: bytes done by now; of this piece */
 		uint64_t begun_ns;
+		uint64_t question; /* UNMAPPED_ASK for its sake; 0: none */
 		enum call_phase phase;
 		/* How it is made; settled before it is entered: */
 		bool by_mail; /* it is posted, not injected; the deputy need not stand before or after it */

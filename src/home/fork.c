@@ -32,6 +32,7 @@
 #include "maxrss.h"
 #include "names.h"
 #include "next_host.h"
+#include "unmapped.h"
 
 #include <errno.h>
 #include <linux/sched.h>
@@ -194,6 +195,7 @@ static void forget_maker(struct shepherd *s)
 	terminal_forget(s);
 	direct_forget(s);
 	names_forget(s);
+	unmapped_forget_maker(s);
 	s->postcopy->dropped.pause = NULL;
 	s->postcopy->drop |= s->precopy->kept;
 	precopy_forget(s);

@@ -20,6 +20,7 @@
 #include "postcopy.h"
 #include "precopy.h"
 #include "step.h"
+#include "unmapped.h"
 
 #include <stdio.h>
 #include <sys/resource.h>
@@ -197,7 +198,7 @@ static void send_ping(void *arg)
 	tell_nice(s);
 	log_compression(s);
 	(void)!shepherd_send(s);
-	if (owed_make_soon(s) < 0)
+	if (owed_make_soon(s) < 0 || unmapped_drop_soon(s) < 0)
 		deputy_lost(s, "the deputy cannot close a file");
 	prompt_hurry(&s->relaxed, shepherd_moves(s) || postcopy_under_way(s) || s->precopy->state != PRECOPY_NONE ||
 				      next_host_order(s));

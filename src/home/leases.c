@@ -26,11 +26,14 @@
 #include "../base/log.h"
 #include "../wire/reasons.h"
 
+#define FILE_SEVERAL UINT32_MAX /* it has been mapped by ways that give it different numbers */
+
 /* A file that nobody can write as long as the descriptor is open. */
 struct shepherd_lease {
 	int fd;
 	dev_t dev;
 	ino_t ino;
+	uint32_t file; /* in s->maps; 0: it has not been mapped */
 };
 
 struct leases {
@@ -89,16 +92,29 @@ static bool gives_none(int fd, int error)
 	       (error == -EAGAIN && fstatfs(fd, &fs) == 0 && fs.f_type == NFS_SUPER_MAGIC);
 }
 
-bool leases_has(const struct shepherd *s, const struct stat *st)
+static size_t find_lease(const struct shepherd *s, const struct stat *st)
 {
 	for (size_t i = 0; i < s->leases->n; i++) {
 		if (s->leases->v[i].dev == st->st_dev && s->leases->v[i].ino == st->st_ino)
-			return true;
+			return i;
 	}
-	return false;
+	return LEASE_NONE;
 }
 
-int leases_take(struct shepherd *s, const char *path)
+bool leases_has(const struct shepherd *s, const struct stat *st)
+{
+	return find_lease(s, st) != LEASE_NONE;
+}
+
+void leases_note_file(struct shepherd *s, size_t lease, uint32_t file)
+{
+	struct shepherd_lease *l = lease == LEASE_NONE ? NULL : &s->leases->v[lease];
+
+	if (l)
+		l->file = l->file && l->file != file ? FILE_SEVERAL : file;
+}
+
+int leases_take(struct shepherd *s, const char *path, size_t *ret)
 {
 	_cleanup_close_ int fd = -1;
 	struct shepherd_lease *v;
@@ -106,6 +122,7 @@ int leases_take(struct shepherd *s, const char *path)
 	struct stat st;
 	int r;
 
+	*ret = LEASE_NONE;
 	(void)name_of(path, name, sizeof(name));
 	for (size_t i = 0; i < ARRAY_SIZE(may_be_old); i++) {
 		if (strncmp(name, may_be_old[i], strlen(may_be_old[i])) == 0)
@@ -116,7 +133,8 @@ int leases_take(struct shepherd *s, const char *path)
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return -errno;
-	if (leases_has(s, &st))
+	*ret = find_lease(s, &st);
+	if (*ret != LEASE_NONE)
 		return 0;
 	if (is_memory(&st))
 		return -EBUSY;
@@ -128,6 +146,7 @@ int leases_take(struct shepherd *s, const char *path)
 	if (!v)
 		return -ENOMEM;
 	s->leases->v = v;
+	*ret = s->leases->n;
 	v[s->leases->n++] = (struct shepherd_lease){.fd = take_fd(&fd), .dev = st.st_dev, .ino = st.st_ino};
 	return 0;
 }
@@ -137,12 +156,14 @@ int leases_take_all(struct shepherd *s, struct err *e)
 	for (size_t i = 0; i < s->maps.n; i++) {
 		const struct image_vma *v = &s->maps.v[i];
 		char path[80], name[ERR_TEXT_MAX / 2];
+		size_t lease;
 		int r;
 
 		if (!(v->flags & VMA_SHARED) || !v->file || (v->flags & (VMA_VDSO | VMA_VVAR | VMA_NAMELESS)))
 			continue;
 		(void)snprintf(path, sizeof(path), "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, s->pid, v->start, v->end);
-		r = leases_take(s, path);
+		r = leases_take(s, path, &lease);
+		leases_note_file(s, lease, v->file);
 		if (r == -ENOENT) /* it has changed; there is another look when it stands */
 			continue;
 		if (r < 0)
@@ -160,6 +181,26 @@ void leases_drop(struct shepherd *s)
 {
 	while (s->leases->n)
 		(void)close(s->leases->v[--s->leases->n].fd);
+}
+
+void leases_drop_unmapped(struct shepherd *s)
+{
+	_cleanup_free_ bool *mapped = s->leases->n ? calloc(s->maps.files_n + 1, sizeof(*mapped)) : NULL;
+	size_t n = 0;
+
+	if (!mapped)
+		return;
+	for (size_t i = 0; i < s->maps.n; i++)
+		mapped[s->maps.v[i].file] |= s->maps.v[i].file && (s->maps.v[i].flags & VMA_SHARED);
+	for (size_t i = 0; i < s->leases->n; i++) {
+		const struct shepherd_lease *l = &s->leases->v[i];
+
+		if (l->file > s->maps.files_n || mapped[l->file])
+			s->leases->v[n++] = *l;
+		else
+			(void)close(l->fd);
+	}
+	s->leases->n = n;
 }
 
 /* The signal for a lease goes to who has taken it. */

@@ -5,13 +5,18 @@
 
 #include "shepherd.h"
 
+#define LEASE_NONE SIZE_MAX
+
 struct leases *leases_new(void); /* NULL: out of memory */
-int leases_take(struct shepherd *s, const char *path) _must_check_; /* -EAGAIN, -EBUSY: somebody may write it */
+/* -EAGAIN, -EBUSY: somebody may write it. *ret is for leases_note_file(), once the file has its number in s->maps. */
+int leases_take(struct shepherd *s, const char *path, size_t *ret) _must_check_;
+void leases_note_file(struct shepherd *s, size_t lease, uint32_t file);
 int leases_take_all(struct shepherd *s, struct err *e) _must_check_; /* that s->maps has */
 bool leases_has(const struct shepherd *s, const struct stat *st);
 void leases_drop(struct shepherd *s); /* the process is home */
+void leases_drop_unmapped(struct shepherd *s); /* those of files that s->maps no longer has shared */
 int leases_inherit(struct shepherd *s) _must_check_; /* we are the shepherd of a child now */
 bool leases_any_broken(const struct shepherd *s); /* somebody has tried to open one for writing */
-void leases_broken(struct shepherd *s); /* SIGIO */
+void leases_broken(struct shepherd *s); /* if one is, the process comes home */
 
 #endif

@@ -158,6 +158,8 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, e
 	    (*ret >= HOST_KNOWS_PIDFDS && wire_pidfd_offer_encode(&(struct wire_pidfd_offer){0}, link_out(link)) < 0) ||
 	    (*ret >= HOST_KNOWS_CLOEXEC &&
 	     wire_cloexec_offer_encode(&(struct wire_cloexec_offer){0}, link_out(link)) < 0) ||
+	    (*ret >= HOST_KNOWS_UNMAPPED &&
+	     wire_unmapped_offer_encode(&(struct wire_unmapped_offer){0}, link_out(link)) < 0) ||
 	    (*ret >= HOST_KNOWS_LONG && wire_long_offer_encode(&(struct wire_long_offer){0}, link_out(link)) < 0))
 		return err_set(e, -ENOMEM, "out of memory");
 	return host_may_have(s, *ret, e);

@@ -27,6 +27,7 @@
 #include "young.h"
 #include "file_pages.h"
 #include "heartbeat.h"
+#include "unmapped.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -184,6 +185,7 @@ static const struct message {
     {WIRE_YOUNG_PEAK, RUNS | MOVES | ENDS, child_peak},
     {WIRE_YOUNG_GROWS, RUNS | MOVES | ENDS, child_grows},
     {WIRE_YOUNG_GONE, RUNS | MOVES | ENDS, young_gone},
+    {WIRE_UNMAPPED, RUNS | MOVES, unmapped_told},
     {WIRE_VIEW_TELL, RUNS | MOVES, procfs_told},
     {WIRE_SIGNAL_FAILED, RUNS | MOVES, signals_failed},
     {WIRE_GUEST_FAULT, RUNS | MOVES, cpu_fault_arrives},

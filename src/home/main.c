@@ -29,6 +29,7 @@
 #include "maxrss.h"
 #include "names.h"
 #include "next_host.h"
+#include "unmapped.h"
 
 #include <cap-ng.h>
 #include <errno.h>
@@ -87,7 +88,7 @@ static void on_signal(void *arg, int signo)
 	else if (signo == MAILBOX_SIGNAL)
 		s->mail = true;
 	else if (signo == SIGIO) {
-		leases_broken(s);
+		unmapped_ask_for_lease(s);
 		files_broken(s);
 		direct_broken(s);
 	} else if (s->host[0])
@@ -128,7 +129,7 @@ static bool make_parts(struct shepherd *s)
 	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
 	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) && (s->served = served_new()) &&
 	       (s->signals = signals_new()) && (s->terminal = terminal_new()) && (s->twins = twins_new(s->run_dir)) &&
-	       (s->wish = calloc(1, sizeof(*s->wish)));
+	       (s->unmapped = unmapped_new()) && (s->wish = calloc(1, sizeof(*s->wish)));
 }
 
 static jmp_buf outermost;

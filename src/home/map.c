@@ -12,6 +12,8 @@
 #include "mailbox.h"
 #include "mappings.h"
 #include "precopy.h"
+#include "unmapped.h"
+#include "buffers.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,6 +31,8 @@
 
 #define HUGE_BLOCK (2U << 20)
 #define NONE (-1)
+#define FILES_MOST \
+	((1U << BUILD_FILE_BITS) - 64) /* in one stay; some numbers are for what the deputy maps for itself */
 
 /* Calls that make a file shorter. */
 static const struct {
@@ -67,7 +71,7 @@ static bool opened_read_only(const struct shepherd *s, int fd)
 
 /* A regular file whose pages are ordinary ones. What is shared must be such that nobody can write through the mapping:
  * the guest's is a private one. The file's server, if it has one, is not asked. */
-static bool can_be_lent(struct shepherd *s, const uint64_t args[6])
+static bool can_be_lent(struct shepherd *s, const uint64_t args[6], size_t *ret_lease)
 {
 	bool shared = (args[3] & MAP_TYPE) != MAP_PRIVATE;
 	struct statx st;
@@ -78,16 +82,16 @@ static bool can_be_lent(struct shepherd *s, const uint64_t args[6])
 		return errno == ENOENT; /* the kernel will say EBADF */
 	/* hugetlbfs tells the size of its pages here, and wants addresses to match. */
 	return S_ISREG(st.stx_mode) && st.stx_blksize < HUGE_BLOCK &&
-	       (!shared || (opened_read_only(s, (int)args[4]) && leases_take(s, path) == 0));
+	       (!shared || (opened_read_only(s, (int)args[4]) && leases_take(s, path, ret_lease) == 0));
 }
 
 /* Does the deputy need what lies there? */
 static bool in_the_way(const struct shepherd *s, uint64_t start, uint64_t end)
 {
-	for (size_t i = 0; i < s->maps.n; i++) {
-		const struct image_vma *v = &s->maps.v[i];
+	const struct image_maps *m = &s->maps;
 
-		if ((v->flags & (VMA_VDSO | VMA_VVAR)) && ranges_overlap(start, end, v->start, v->end - v->start))
+	for (size_t i = maps_above(m->v, m->n, sizeof(*m->v), start); i < m->n && m->v[i].start < end; i++) {
+		if (m->v[i].flags & (VMA_VDSO | VMA_VVAR))
 			return true;
 	}
 	for (size_t i = 0; i < s->threads_n; i++) {
@@ -98,6 +102,22 @@ static bool in_the_way(const struct shepherd *s, uint64_t start, uint64_t end)
 			return true;
 	}
 	return mailbox_size(s) && ranges_overlap(start, end, MAILBOX_AT, mailbox_size(s));
+}
+
+bool map_is_needed(const struct shepherd *s, uint64_t start, uint64_t end)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		const struct deputy *d = s->threads[i];
+		uint64_t from, to;
+
+		if (buffers_in_place(d, &from, &to) && ranges_overlap(start, end, from, to - from))
+			return true;
+		for (size_t k = 0; d->restart.live && k < ARRAY_SIZE(d->restart.args); k++) {
+			if (ranges_overlap(start, end, d->restart.args[k], 1))
+				return true;
+		}
+	}
+	return in_the_way(s, start, end);
 }
 
 /* The next call that needs scratch memory gets it somewhere else. */
@@ -111,7 +131,7 @@ static void forget_scratch(struct shepherd *s, uint64_t start, uint64_t end)
 	}
 }
 
-static int send_mapped(struct deputy *d)
+static int send_mapped(struct deputy *d, size_t lease)
 {
 	struct shepherd *s = d->s;
 	struct wire_mapped m = {.seq = d->call.m.seq, .tid = d->call.m.tid};
@@ -122,6 +142,7 @@ static int send_mapped(struct deputy *d)
 		return r;
 	v = maps_find(&s->maps, d->call.m.args[0]);
 	m.file = v ? v->file : 0;
+	leases_note_file(s, lease, m.file);
 	return m.file ? wire_mapped_encode(&m, link_out(s->link)) : -EPROTO;
 }
 
@@ -236,14 +257,16 @@ int deputy_map(struct deputy *d)
 {
 	struct shepherd *s = d->s;
 	const uint64_t *a = d->call.m.args;
+	size_t lease = LEASE_NONE;
 	int64_t ret = 0;
 	int r;
 
 	if (!well_formed(&d->call.m))
 		return -EPROTO;
 	d->call.begun_ns = clock_mono_ns();
-	if (!can_be_lent(s, a) || in_the_way(s, a[0], a[0] + a[1]))
+	if (s->maps.files_n >= FILES_MOST || !can_be_lent(s, a, &lease) || in_the_way(s, a[0], a[0] + a[1]))
 		return call_take_home(d, REASON_CALL_HOME);
+	unmapped_forget(s);
 	mappings_forget(s); /* the mapping may replace its like, which has other flags */
 	r = tracee_mask_all(&d->t);
 	if (r == 0)
@@ -259,7 +282,7 @@ int deputy_map(struct deputy *d)
 		forget_scratch(s, a[0], a[0] + a[1]);
 		r = precopy_mapped(s, &(struct image_vma){.start = a[0], .end = a[0] + a[1]});
 		if (r == 0)
-			r = send_mapped(d);
+			r = send_mapped(d, lease);
 	}
 	return r < 0 ? r : call_finish(d, ret);
 }

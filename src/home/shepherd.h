@@ -63,6 +63,7 @@ enum host_knows {
 	HOST_KNOWS_PIDFDS, /* PIDFD_OFFER */
 	HOST_KNOWS_CLOEXEC, /* CLOEXEC_OFFER */
 	HOST_KNOWS_STATX, /* FILE_STATX */
+	HOST_KNOWS_UNMAPPED, /* UNMAPPED_OFFER */
 	HOST_KNOWS__MAX
 };
 
@@ -85,7 +86,7 @@ struct shepherd {
 	bool mail; /* a deputy may have made the call that was posted to it */
 	struct inspect facts;
 	bool guarded; /* it had guarded pages when it left: src/image/guards.h */
-	/* At the last departure, or when the guest last mapped a file. Numbers of files hold for life. */
+	/* At the last departure, or when the deputy last mapped or unmapped a file. Numbers of files hold for life. */
 	struct image_maps maps;
 	struct image_head head; /* at the last departure; `stopped`: as the host was told last */
 
@@ -140,6 +141,7 @@ struct shepherd {
 	struct spare *spares;
 	struct terminal *terminal;
 	struct twins *twins;
+	struct unmapped *unmapped;
 	struct wish *wish; /* to come home: step.h */
 };
 

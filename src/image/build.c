@@ -25,7 +25,6 @@
 
 #define OPEN_MOST (128ULL << 20)
 #define VDSO_MAX ((size_t)1 << 20)
-#define FILE_BITS 18 /* of the number of a file */
 #define RSEQ_SIZE 32 /* of struct rseq when it was new; kernel/rseq.c, ORIG_RSEQ_SIZE */
 
 int builder_init_fresh(struct builder *b, struct tracee *t, int memfd, int uffd, bool track)
@@ -394,11 +393,12 @@ static int take_vmas(struct builder *b, const uint8_t *body, size_t n, struct er
 	while (wire_vma_next(&m.vmas, &v)) {
 		bool nameless = v.flags & VMA_NAMELESS;
 		uint64_t file = nameless ? v.offset >> BUILD_FILE_SHIFT
-					 : v.file | v.offset >> BUILD_FILE_SHIFT << FILE_BITS;
+					 : v.file | v.offset >> BUILD_FILE_SHIFT << BUILD_FILE_BITS;
 
 		if ((v.start | v.end | v.offset) & (IMAGE_PAGE - 1) || v.start >= v.end || v.end > IMAGE_TASK_END ||
 		    (b->target.n && b->target.v[b->target.n - 1].end > v.start) ||
-		    (v.flags & ~(0xffffU | VMA_TRAVELS)) || file >> FILE_BITS || (v.prot & ~7U) || (nameless && v.file))
+		    (v.flags & ~(0xffffU | VMA_TRAVELS)) || file >> BUILD_FILE_BITS || (v.prot & ~7U) ||
+		    (nameless && v.file))
 			return err_set(e, -EPROTO, "a mapping of the image is malformed");
 		if (v.flags & VMA_VDSO)
 			b->home_clears = v.flags & VMA_CLEARS;

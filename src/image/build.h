@@ -64,6 +64,7 @@ int image_thread_decode(struct image_thread *ret, const uint8_t *body, size_t n)
 /* Offsets in the memfd of a guest: the file's number above, the place in the file below. There is no file 0: the first
  * VDSO_STUB_SIZE bytes are the stub, and what stands in for home's vvar lies before the first file. */
 #define BUILD_FILE_SHIFT 44
+#define BUILD_FILE_BITS 18 /* of the number of a file */
 
 #define BUILD_CALL_WORDS 7 /* number and arguments; the number becomes the result */
 

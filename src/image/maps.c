@@ -251,6 +251,16 @@ int maps_replace(struct image_maps *m, const struct image_vma *v)
 	return 0;
 }
 
+int maps_remove(struct image_maps *m, uint64_t start, uint64_t end)
+{
+	int r = maps_replace(m, &(struct image_vma){.start = start, .end = end});
+	size_t i = maps_above(m->v, m->n, sizeof(*m->v), start);
+
+	if (r == 0)
+		memmove(m->v + i, m->v + i + 1, (--m->n - i) * sizeof(*m->v));
+	return r;
+}
+
 static uint32_t flag_of(const char *two)
 {
 	static const struct {

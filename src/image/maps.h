@@ -51,6 +51,7 @@ size_t maps_side_by_side(const struct image_maps *m, size_t i, uint32_t same);
 size_t maps_without_gap(const struct image_maps *m, size_t i);
 /* Puts *v into the list, in place of all or the parts of what lies there. -ENOMEM: unchanged. */
 int maps_replace(struct image_maps *m, const struct image_vma *v) _must_check_;
+int maps_remove(struct image_maps *m, uint64_t start, uint64_t end) _must_check_; /* the same, with nothing instead */
 /* Nothing of the list lies in [start,end). */
 bool maps_free(const struct image_maps *m, uint64_t start, uint64_t end);
 /* The number for a file, made if new; 0 when out of memory. */

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# check: timeout 900
 """Files that are mapped away from home: what is done on the host stays there, what cannot be done there comes home.
 
 Each case runs unmoved, and again so that it is on h1 from its first pause on and at home from its second (if it has one).
 Both say the same; and it has come home by itself as often as the case says.
 
-  mapped.py [CASE...]      GODWIT_FULL=1: also host-is-silent, which takes 45 s
+  mapped.py [CASE...]      GODWIT_FULL=1: also host-is-silent and countless, which take minutes
 """
 import contextlib
 import os
@@ -109,7 +110,16 @@ pause()
 print(look(p, [0, 1]))
 '''),
     # The deputy's mapping would keep the lock, and the file busy.
-    'flock': (1, None, '''
+    'flock-outlasts-close': (1, None, '''
+import fcntl
+pause()
+for i in range(2):
+    locked = os.open('f', os.O_RDONLY)
+    fcntl.flock(locked, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    p = mapped(locked, 4)
+    print(os.close(locked), c.munmap(p, 4 * PAGE, 0))
+'''),
+    'flock': (0, None, '''
 import fcntl
 pause()
 for i in range(2):
@@ -117,12 +127,34 @@ for i in range(2):
     fcntl.flock(locked, fcntl.LOCK_EX | fcntl.LOCK_NB)
     print(c.munmap(mapped(locked, 4), 4 * PAGE, 0), os.close(locked))
 '''),
-    'executed': (1, None, '''
+    'executed': (0, None, '''
 with open('/bin/true', 'rb') as f: text = f.read()
 pause()
 program = os.open('program', os.O_RDWR | os.O_CREAT, 0o755)
 print(os.write(program, text) == len(text), c.munmap(mapped(program, 4), 4 * PAGE, 0), os.close(program))
 print(os.waitpid(os.posix_spawn('program', ['program'], {}), 0)[1])
+'''),
+    # What it has unmapped, it may write and shorten. What it has kept stays right.
+    'rewritten': (0, None, '''
+p = mapped(numbered('a', 8), 8, R, SHARED)
+kept = mapped(fd, 16)
+pause()
+print(look(p, [0, 7], 8), c.munmap(p, 8 * PAGE, 0), c.munmap(kept + 2 * PAGE, 3 * PAGE, 0), c.munmap(kept + 8 * PAGE, 8 * PAGE, 0))
+def rewrite(name):
+    for i in range(30):
+        p = mapped(numbered(name, 9 + i % 3), 9, R, (SHARED, PRIVATE)[i % 2])
+        assert look(p, [i % 9], 8) == b'%s%07d' % (name.encode(), i % 9) and c.munmap(p, 9 * PAGE, 0) == 0
+rewrite('a')
+threads = [threading.Thread(target=rewrite, args=name) for name in 'bcde']
+print([t.start() for t in threads], [t.join() for t in threads])
+print(os.truncate('f', 8 * PAGE), look(kept, [0, 1, 5]))
+pause()
+print(look(kept, [0, 1, 5, 6, 7]))
+'''),
+    'rewritten-half-unmapped': (1, None, '''
+pause()
+p = mapped(fd, 16, R, SHARED)
+print(look(p, [0]), c.munmap(p + PAGE, 15 * PAGE, 0), os.write(os.open('f', os.O_WRONLY), b'new'), look(p, [0], 4))
 '''),
     'advice': (0, None, '''
 p = mapped(fd, 4)
@@ -299,6 +331,56 @@ def many(y: Yard) -> None:
         assert g.has_stayed()
 
 
+def held_by(pid: int, name: str) -> int:
+    """Mappings and descriptors of files whose path contains the name."""
+    def target(fd: str) -> str:
+        with contextlib.suppress(FileNotFoundError):
+            return os.readlink(f'/proc/{pid}/fd/{fd}')
+        return ''
+    with open(f'/proc/{pid}/maps') as f:
+        return sum(name in line for line in [*f, *map(target, os.listdir(f'/proc/{pid}/fd'))])
+
+
+def let_go(y: Yard) -> None:
+    """Deleted files that the guest has unmapped lose their space, also while it only waits; and they do not pile up."""
+    once = "(n := numbered(name, 4), os.unlink(name), p := mapped(n, 4, R, SHARED), look(p, [1]), os.close(n), p)[-1]"
+    with asked.Asked(y, [sys.executable, '-IS', '-c', 'import sys\n' + PRELUDE + asked.ANSWERS], 'h1') as g:
+        def held() -> int:
+            return sum(held_by(pid, '/gone') for pid in (g.p.pid, y.helpers(g.p.pid)[0]))
+        g(f'globals().update(once=lambda name: {once})')
+        g('globals().update(p=once("gone"))')
+        assert held() == 2, f'the deputy and its shepherd hold the file {held()} times'
+        g('c.munmap(p, 4 * PAGE, 0)')
+        promises.wait_until('the file is let go', lambda: not held(), 30, y.pump)
+        g('[c.munmap(once(f"gone{i}"), 4 * PAGE, 0) for i in range(4000)] and 0')
+        assert held() < 2000, f'{held()} of 4000 files are still in use'
+        assert g.has_stayed()
+
+
+def others_write(y: Yard) -> None:
+    """Who writes a file brings home only a guest that still maps it."""
+    with asked.Asked(y, [sys.executable, '-IS', '-c', 'import sys\n' + PRELUDE + asked.ANSWERS], 'h1') as g:
+        def write(text: bytes) -> None:
+            with open(f'{g.p.dir}/f', 'r+b') as f:
+                f.write(text)
+        for i in range(5):
+            assert g('(p := mapped(fd, 4, R, SHARED), look(p, [0]), c.munmap(p, 4 * PAGE, 0))[1]') == (b'%02d' % (i - 1) if i else b'aa')
+            write(b'%02d' % i)
+        assert g.has_stayed()
+        assert g('globals().update(p=mapped(fd, 4, R, SHARED)) or look(p, [0])') == b'04'
+        write(b'no')
+        assert g('look(p, [0])') == b'no'
+
+
+def countless(y: Yard) -> None:
+    """A guest comes home once it has mapped as many files as an image has numbers for. Each memfd is another file."""
+    some = 'sum(os.fchmod(m := os.memfd_create("m"), 0o600) or c.munmap(mapped(m, 1), PAGE, 0) or os.close(m) or 1 for _ in range(1000))'
+    with asked.Asked(y, [sys.executable, '-IS', '-c', 'import sys\n' + PRELUDE + asked.ANSWERS], 'h1') as g:
+        assert sum(g(some) for _ in range(261)) == 261000 and g.has_stayed()
+        assert sum(g(some) for _ in range(2)) == 2000
+        promises.wait_until('it comes home', lambda: promises.trips(y, g.p) == 1, 60, y.pump)
+
+
 def counting(y):
     """A program that counts on h1."""
     p = promises.Program([sys.executable, '-IS', '-c', PRELUDE + COUNTS])
@@ -341,8 +423,9 @@ def host_is_silent(y):
 
 def run(argv):
     y = promises.start_yard()
-    more = {'ahead': ahead, 'around': around, 'many': many, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user}
-    names = promises.names_of(argv) or [n for n in [*CASES, *more] if n != 'host-is-silent' or os.environ.get('GODWIT_FULL') == '1']
+    more = {'ahead': ahead, 'around': around, 'many': many, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user,
+            'let-go': let_go, 'others-write': others_write, 'countless': countless}
+    names = promises.names_of(argv) or [n for n in [*CASES, *more] if n not in ('host-is-silent', 'countless') or os.environ.get('GODWIT_FULL') == '1']
     promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else more[name](y)) for name in names])
 
 

@@ -31,6 +31,7 @@
 #include "../../../src/guest/served.h"
 #include "../../../src/guest/signals.h"
 #include "../../../src/guest/twins.h"
+#include "../../../src/guest/unmapped.h"
 #include "../../../src/guest/step.h"
 #include "../../../src/guest/stops.h"
 #include "../../../src/guest/threads.h"
@@ -116,6 +117,19 @@ HANDLER(young_grown, "grown")
 HANDLER(young_gone, "gone")
 HANDLER(nice_told, "nice")
 HANDLER(procfs_asked, "view")
+HANDLER(unmapped_offered, "unmapped offered")
+HANDLER(unmapped_asked, "unmapped asked")
+
+bool unmapped_is_due(void)
+{
+	return false;
+}
+
+int unmapped_tell(struct agent *unused)
+{
+	return 0;
+}
+
 HANDLER(file_kept, "file")
 HANDLER(file_direct, "file")
 HANDLER(file_twin, "file")

@@ -33,6 +33,7 @@
 #include "../../../src/home/served.h"
 #include "../../../src/home/signals.h"
 #include "../../../src/home/twins.h"
+#include "../../../src/home/unmapped.h"
 #include "../../../src/home/step.h"
 #include "../../../src/home/threads.h"
 #include "../../../src/home/young.h"
@@ -130,6 +131,7 @@ HANDLER(young_grows, "young grows")
 HANDLER(young_peak, "young peak")
 HANDLER(young_gone, "young gone")
 HANDLER(procfs_told, "view")
+HANDLER(unmapped_told, "unmapped")
 HANDLER(file_asked, "file asked")
 HANDLER(pipe_taken, "pipe taken")
 HANDLER(pipe_written, "pipe written")
@@ -346,11 +348,12 @@ static void only_a_deputy_in_a_call_is_settled_for_a_move(void **state)
 
 static void a_call_that_is_not_begun_is_given_back_for_a_move(void **state)
 {
-	static const bool given[] = {[CALL_NONE] = false,   [CALL_WAITS] = true, [CALL_ASKS] = true,
-				     [CALL_POSTED] = false, [CALL_MADE] = false, [CALL_DONE] = false};
+	static const bool given[] = {
+	    [CALL_NONE] = false,   [CALL_WAITS] = true, [CALL_ASKS] = true, [CALL_ASKS_MAPS] = true,
+	    [CALL_POSTED] = false, [CALL_MADE] = false, [CALL_DONE] = false};
 
 	(void)state;
-	static_assert(CALL_PHASE__MAX == 6, "a new phase needs its row");
+	static_assert(CALL_PHASE__MAX == 7, "a new phase needs its row");
 	for (unsigned i = 0; i < CALL_PHASE__MAX; i++) {
 		one.call.phase = i;
 		assert_int_equal(call_waits(&one), given[i]);
