@@ -326,9 +326,11 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 	case SYSC_AGENT:
 		if (agent_clock_call(a, nr, args, &ret) == 0)
 			return agent_answer(a, req->id, ret, 0);
-		if (futex_timeout_native(g, nr, args))
+		r = futex_realtime_pays(g, nr, args) ? futex_realtime_begin(g, req) : 0;
+		if (r == 0 && futex_timeout_native(g, nr, args))
 			return agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
-		r = futex_realtime_begin(g, req);
+		if (r == 0)
+			r = futex_realtime_begin(g, req);
 		if (r != 0)
 			return r < 0 ? r : 0;
 		break;

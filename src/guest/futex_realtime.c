@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Waits for a futex until a point in time that the kernel here cannot take as it is: of home's CLOCK_REALTIME, which no
- * namespace has, or of CLOCK_MONOTONIC when the namespace is not right any more.
+ * namespace has, or of CLOCK_MONOTONIC when the namespace is not right any more, or too late for a brief wait.
  * Promise: such a wait never ends before the clock that the guest reads has come to that point; it ends late by some
  * ms, or by the second in which home tells the time again when that clock was set. Whatever becomes of it, the thread
  * stands afterwards as if it had made the call that it made. Must not: write into the guest's memory.
@@ -39,6 +39,9 @@
 #define SLOWER 8192
 #define SPARE ((int64_t)(50 * NSEC_PER_USEC))
 #define ASTRAY ((int64_t)(4 * NSEC_PER_MSEC))
+#define BRIEF ((int64_t)(3 * NSEC_PER_MSEC)) /* less than the namespace is late */
+#define BRIEF_WAKES 16 /* in a row cost about half as much here as one timeout does in the namespace */
+#define BRIEF_THREADS 4 /* at a time; the stops of more would keep the agent from other calls */
 #define FARTHEST (INT64_MAX / 2)
 
 /* The argument that points to the point in time. */
@@ -146,6 +149,33 @@ static int make_call(struct guest_thread *g, const struct guest_until *u, unsign
 	return 0;
 }
 
+static unsigned count_monotonic(const struct agent *a)
+{
+	unsigned n = 0;
+
+	for (size_t i = 0; i < a->threads_n; i++)
+		n += a->threads[i]->until.active && a->threads[i]->until.clock == CLOCK_MONOTONIC;
+	return n;
+}
+
+/* Our way costs 0.1 ms also if the thread is woken, and we do not see how a wait in the namespace ends. But one that
+ * has timed out there has taken long. */
+bool futex_realtime_pays(struct guest_thread *g, unsigned nr, const uint64_t args[6])
+{
+	uint64_t now = clock_mono_ns(), last = g->brief.last_ns;
+	int64_t at;
+
+	if (futex_realtime_clock(nr, args) != CLOCK_MONOTONIC)
+		return false;
+	g->brief.last_ns = now;
+	if (g->brief.exact)
+		g->brief.exact--;
+	else if (now - last < BRIEF)
+		return false;
+	return read_point(g->a, args[timeout_arg(nr)], &at) && at < agent_clock_now(g->a, CLOCK_MONOTONIC) + BRIEF &&
+	       count_monotonic(g->a) < BRIEF_THREADS;
+}
+
 int futex_realtime_begin(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	unsigned nr = (unsigned)req->data.nr, arg = timeout_arg(nr);
@@ -203,6 +233,8 @@ int futex_realtime_stopped(struct guest_thread *g)
 		bool early = result == -ETIMEDOUT && agent_clock_now(g->a, g->until.clock) < g->until.at;
 
 		REG_RESULT(&regs) = (uint64_t)result;
+		if (result == -ETIMEDOUT && g->until.clock == CLOCK_MONOTONIC)
+			g->brief.exact = BRIEF_WAKES;
 		if (early) {
 			REG_NEXT(&regs) = REG_CALL(&regs);
 			REG_IP(&regs) -= SYSCALL_SIZE;

@@ -112,6 +112,10 @@ struct guest_thread {
 	int lifeline; /* of the agent of a child that has our memory */
 	struct loop_watch *lifeline_watch;
 	struct guest_until until;
+	struct { /* its waits by CLOCK_MONOTONIC: futex_realtime_pays() */
+		uint64_t last_ns; /* when the last one began */
+		unsigned exact; /* so many more are to end on time, as one has timed out */
+	} brief;
 	struct guest_signal *signals; /* in the order in which they came; owned */
 	uint64_t signals_seen;
 	struct sigframe_context *returns; /* what rt_sigreturn() brings back; owned. NULL: does not return */

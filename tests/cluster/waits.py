@@ -8,7 +8,8 @@
 (d) and where the host's namespace is ahead of home's clock, or far behind it;
 (e) a process whose waits were interrupted at home, by a stop or on the way, does not lose the wakes of its own threads;
 (f) a wait until a point of CLOCK_REALTIME ends by home's clock, also when that is set in the midst of it;
-(g) so it does when the process is moved, or stopped and continued, while it waits.
+(g) so it does when the process is moved, or stopped and continued, while it waits;
+(h) brief waits do not take as long as the namespace is late.
 """
 import errno
 import os
@@ -36,6 +37,18 @@ pause()
 for x in t: x.start()
 for x in t: x.join()
 print(len(early), sum(early), flush=True)
+os.read(102, 1)
+'''
+# A busy machine delays most, but not all.
+BRIEF = '''
+import os, threading, time
+def took(lock):
+    begun = time.monotonic()
+    return lock.acquire(timeout=0.0002) or time.monotonic() - begun
+lock = threading.Lock()
+lock.acquire()
+pause()
+print(0.0002 <= min(took(lock) for i in range(200)) < 0.001, flush=True)
 os.read(102, 1)
 '''
 
@@ -246,6 +259,7 @@ def run(argv):
         promises.check_nothing_left(y)
         return
     one_stays('python3', lambda: python(y, QUEUES, b'160 0\n'))
+    one_stays('brief', lambda: python(y, BRIEF, b'True\n'))
     one_stays('dates', lambda: python(y, MANY, b'160 True False False\n'))
     inside = subprocess.run(['unshare', '--time', '--monotonic', '100000', '--fork', sys.executable, __file__, '--inside'],
                             stdout=subprocess.PIPE, timeout=120, check=False)
