@@ -29,6 +29,7 @@
 #include "names.h"
 #include "postcopy.h"
 #include "precopy.h"
+#include "raw_clock.h"
 #include "served.h"
 #include "signals.h"
 #include "sleeps.h"
@@ -341,7 +342,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 			return agent_answer(a, req->id, ret, 0);
 		if (nr == SYS_membarrier)
 			return barriers_call(g, req);
-		if (agent_cpu_repeat(g, nr, args))
+		if (agent_cpu_repeat(g, nr, args) || raw_clock_repeat(g, nr, args))
 			return agent_answer(a, req->id, 0, 0);
 		if (sysc_begins_program(nr, args)) {
 			/* When it succeeds, nobody asks us any more. With several threads it is done at home. */
@@ -537,6 +538,8 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 		action_replied(g, ret, &a->segments);
 	if (r == 0 && ret >= 0)
 		r = agent_cpu_add(g);
+	if (r == 0 && ret >= 0)
+		r = raw_clock_replied(g);
 	mask_replied(g, m->ret);
 	fixed_replied(g, r < 0 ? r : ret, &a->segments);
 	names_replied(g, r < 0 ? r : ret, &a->segments);

@@ -296,8 +296,10 @@ void agent_clock_watch_from(struct agent *a, uint64_t ns)
 	guest_reads(c);
 }
 
-static void end_watch(struct agent_clock *c)
+void agent_clock_note_read(struct agent *a)
 {
+	struct agent_clock *c = a->clock;
+
 	if (!c->unread)
 		return;
 	guest_asks(c);
@@ -314,7 +316,7 @@ int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64
 
 	if (r < 0)
 		return r;
-	end_watch(a->clock);
+	agent_clock_note_read(a);
 	pair[0] = v / (int64_t)NSEC_PER_SEC;
 	pair[1] = v % (int64_t)NSEC_PER_SEC;
 	*ret = 0;
@@ -341,7 +343,7 @@ int agent_clock_time(struct agent *a, uint64_t at, int64_t *ret)
 	*ret = now / (int64_t)NSEC_PER_SEC;
 	if (now < 0 || *ret != a->clock->second || (at && agent_mem_write(a, at, ret, sizeof(*ret)) < 0))
 		return -ENOSYS;
-	end_watch(a->clock);
+	agent_clock_note_read(a);
 	return 0;
 }
 

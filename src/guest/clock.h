@@ -38,6 +38,7 @@ void agent_clock_heard(struct agent *a, uint64_t mono);
 /* The guest has to ask us for its next reading. */
 void agent_clock_watch(struct agent *a);
 void agent_clock_watch_from(struct agent *a, uint64_t ns); /* only for one after that time of ours */
+void agent_clock_note_read(struct agent *a); /* it has read one, which ends the watch */
 int agent_clock_coarse(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* COARSE_CLOCK */
 /* Answers clock_gettime or gettimeofday; -ENOSYS when the clock is not ours to answer. */
 int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64_t *ret) _must_check_;

@@ -136,7 +136,9 @@ static enum verdict judge_call(const struct wire_call *m)
 		if (exceptions[i].nr == m->nr)
 			return exceptions[i].verdict;
 	}
-	if (!row || row->cls != SYSC_FORWARD || m->reissue || sysc_begins_program(m->nr, m->args))
+	/* The agent answers most clocks; the others are ordinary calls. */
+	if (!row || (row->cls != SYSC_FORWARD && m->nr != SYS_clock_gettime) || m->reissue ||
+	    sysc_begins_program(m->nr, m->args))
 		return INJECTS;
 	/* A mask of the call's own is in force only until the deputy's next instruction. */
 	return sysc_may_block(m->nr) && row->restart != SYSC_RESTART_NONE && !sysc_cut_by_signal(m->nr, m->args)

@@ -10,7 +10,8 @@
 (f) time() makes few trips, and is not ahead of the time that a file gets afterwards;
 (g) short sleeps of a program with threads make no trip;
 (h) the coarse clock makes a trip only the first time. It is neither behind what home has shown before, nor ahead of what it shows afterwards;
-(i) CPU clocks and getrusage() make none while the deputy is idle, and agree with those that do.
+(i) CPU clocks and getrusage() make none while the deputy is idle, and agree with those that do;
+(j) the raw clock makes few, goes back for no thread, and lies between the readings of a process at home.
 
   clocks.py [--seed N]      GODWIT_MOVES=N (150)
 """
@@ -138,6 +139,38 @@ def wrong(n, lag):
             assert all(first <= its <= max(then, if_late) for first, its, then, if_late in readings), readings
 
 
+def raw(y: Yard) -> None:
+    """(j)"""
+    text = '''
+import os, sys, threading, time
+lock, seen = threading.Lock(), [0]
+def raw():
+    return time.clock_gettime_ns(4)
+def goes_back(n):
+    back = 0
+    for _ in range(n):
+        before, now = seen[0], raw()
+        back += now < before
+        with lock: seen[0] = max(seen[0], now)
+    return back
+def in_threads(n):
+    back = []
+    threads = [threading.Thread(target=lambda: back.append(goes_back(n))) for _ in range(3)]
+    [t.start() for t in threads], [t.join() for t in threads]
+    return back
+'''
+    with asked.Asked(y, [sys.executable, '-IS', '-c', text + asked.ANSWERS], 'home') as g:
+        for host in 'h1', 'h2':
+            g.move(host)
+            before = g.made_at_home()
+            assert g('goes_back(5000)') == 0
+            trips = (g.made_at_home() - before)['clock_gettime']
+            assert trips < 2500, f'{trips} trips for 5000 readings'
+            assert g('in_threads(3000)') == [0, 0, 0]
+            readings = [(time.clock_gettime_ns(4), *g('[raw() for _ in range(20)]'), time.clock_gettime_ns(4)) for _ in range(300)]
+            assert all(list(r) == sorted(r) for r in readings), [r for r in readings if list(r) != sorted(r)][:3]
+
+
 def cpu_clocks(y: Yard) -> None:
     """(i)"""
     text = '''
@@ -228,6 +261,7 @@ def run(argv):
     naps(y)
     coarse(y)
     cpu_clocks(y)
+    raw(y)
     promises.check_nothing_left(y)
     without_counter()
     y = promises.start_yard()
