@@ -21,10 +21,13 @@
 #include "../base/clock.h"
 #include "../wire/reasons.h"
 
+#define SLICE_NS (10 * NSEC_PER_MSEC) /* for some 100 ranges; the guest gets no answer meanwhile */
+#define PAUSE_NS (40 * NSEC_PER_MSEC)
 #define WRITER_NS (250 * NSEC_PER_MSEC) /* then the process comes home without the host's answer */
 
 struct unmapped {
 	struct image_maps gaps; /* without files on the host; none: the deputy has none there either */
+	struct loop_watch *pause; /* between two slices of that work */
 	uint64_t question; /* the last one */
 	uint64_t writers_question; /* its answer decides about a broken lease; 0: none */
 	struct loop_watch *writer; /* ends the wait for that */
@@ -38,12 +41,13 @@ struct unmapped *unmapped_new(void)
 void unmapped_forget(struct shepherd *s)
 {
 	maps_release(&s->unmapped->gaps);
+	loop_remove(take_ptr(s->unmapped->pause));
 }
 
 /* The numbers go on, as the child's agent has that of our last question. */
 void unmapped_forget_maker(struct shepherd *s)
 {
-	unmapped_forget(s);
+	maps_release(&s->unmapped->gaps); /* the timers were the old loop's */
 	*s->unmapped = (struct unmapped){.question = s->unmapped->question};
 }
 
@@ -56,7 +60,7 @@ static bool may_drop(const struct shepherd *s)
 
 bool unmapped_needs_stop(const struct shepherd *s)
 {
-	return s->unmapped->gaps.n && may_drop(s);
+	return s->unmapped->gaps.n && !s->unmapped->pause && may_drop(s);
 }
 
 static bool is_plain_file(const struct image_vma *v)
@@ -97,24 +101,36 @@ static void end_writers_wait(struct shepherd *s)
 /* Also of files that the deputy has covered with others. */
 static void drop_leases(struct shepherd *s)
 {
-	unmapped_forget(s);
+	if (!s->unmapped->pause)
+		unmapped_forget(s);
 	leases_drop_unmapped(s);
 	if (s->unmapped->writer && !s->unmapped->writers_question)
 		end_writers_wait(s);
 }
 
+static void on_pause_end(void *arg)
+{
+	struct shepherd *s = arg;
+
+	s->unmapped->pause = NULL;
+	if (unmapped_drop_soon(s) < 0)
+		deputy_lost(s, "the deputy cannot unmap a file");
+}
+
 int unmapped_drop(struct deputy *d)
 {
 	struct shepherd *s = d->s;
+	uint64_t until = clock_mono_ns() + SLICE_NS;
 	struct image_vma v = {0};
-	bool masked = d->t.masked;
+	bool masked = d->t.masked, more = true;
+	unsigned n = 0;
 	int r = 0;
 
 	if (!unmapped_needs_stop(s))
 		return 0;
 	if (!masked)
 		r = tracee_mask_all(&d->t);
-	while (r == 0 && find_stale(s, v.end, &v)) {
+	while (r == 0 && (more = find_stale(s, v.end, &v)) && (!n++ || clock_mono_ns() < until)) {
 		int64_t ret;
 
 		r = tracee_syscall(&d->t, &ret, SYS_munmap, v.start, v.end - v.start, 0, 0, 0, 0);
@@ -125,6 +141,8 @@ int unmapped_drop(struct deputy *d)
 		process_ended(s);
 	if (r < 0)
 		return r;
+	if (more)
+		s->unmapped->pause = loop_add_timer(s->loop, clock_mono_ns() + PAUSE_NS, on_pause_end, s);
 	drop_leases(s);
 	return masked ? 0 : tracee_unmask(&d->t);
 }

@@ -328,6 +328,8 @@ def many(y: Yard) -> None:
             assert max(reads) < 700 * 15, f'shepherd and agent read {reads} times for 700 mappings'
         g('[(held.append(mapped(fd, 1)), c.munmap(held.pop(-2), PAGE, 0)) for _ in range(2000)] and 0')
         assert in_deputy() < 3100, f'the deputy has {in_deputy()} mappings for 2700'
+        g('[c.munmap(p, PAGE, 0) for p in held[::2]] and 0')
+        promises.wait_until('the deputy unmaps them, too', lambda: in_deputy() < 1400, 60, y.pump)
         assert g.has_stayed()
 
 
