@@ -10,7 +10,7 @@
 #include "places.h"
 #include "twins.h"
 
-#define FILES_MOST RINGS
+#define FILES_MOST 512 /* each takes a descriptor of the shepherd; one that is read needs a ring besides */
 #define AT_MOST WINDOW_PLACE_END /* home judges a place beyond: a file of ext4 may end at 2 TiB */
 #define NEAR (64U << 10) /* so far a pread() may lie from the end of the one before, in a row */
 

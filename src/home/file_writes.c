@@ -26,7 +26,7 @@
 #include "../base/log.h"
 #include "../wire/direct.h"
 
-#define ROOM_LOOK (8ULL << 20) /* bytes written between two looks */
+#define ROOM_LOOK (8ULL << 20) /* bytes written between two looks, to all files together */
 
 /* An ordinary file, which nothing keeps from growing. */
 bool writes_cannot_fail(const struct shepherd *s, int fd, struct stat *st)
@@ -256,7 +256,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	f->bytes += m.content.len;
 	if (r < 0)
 		return take_back(s, f, r);
-	if (f->bytes < ROOM_LOOK)
+	if (f->bytes < ROOM_LOOK / s->files->n)
 		return 0;
 	f->bytes = 0;
 	return direct_has_room(f->own, 0) ? 0 : take_back(s, f, 0);

@@ -16,6 +16,8 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
 #include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -25,6 +27,7 @@
 #include "../base/file.h"
 
 #define KERNEL_LEAST 20 /* seconds */
+#define USES_MOST 4096U /* descriptors that may be used in turn, and still be counted */
 #define SELDOM 4096
 #define SERVED_PER_TRIP 8 /* 12 us, and 100 */
 
@@ -125,11 +128,29 @@ bool files_is_lent(const struct shepherd *s, int fd)
 	return owed_names(s, fd);
 }
 
+/* NULL: out of memory. */
+static struct shepherd_uses *uses_of(struct files *all, int fd)
+{
+	size_t i = (unsigned)fd % USES_MOST, n = MIN(2 * i + 16, USES_MOST);
+	struct shepherd_uses *v = i < all->uses_n ? all->uses : reallocarray(all->uses, n, sizeof(*v));
+
+	if (!v)
+		return NULL;
+	if (i >= all->uses_n) {
+		memset(v + all->uses_n, 0, (n - all->uses_n) * sizeof(*v));
+		all->uses = v;
+		all->uses_n = n;
+	}
+	return &v[i];
+}
+
 /* Is it worth looking at the descriptor, and what is it of? Less and less often, if nothing comes of it. */
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type)
 {
-	struct shepherd_uses *of = &s->files->uses[(unsigned)fd % ARRAY_SIZE(s->files->uses)];
+	struct shepherd_uses *of = uses_of(s->files, fd);
 
+	if (!of)
+		return false;
 	if (of->fd != fd || !of->enough)
 		*of = (struct shepherd_uses){.fd = fd, .enough = FILE_OFTEN};
 	if (files_is_lent(s, fd) || pipe_writes_have(&s->files->pipes, fd) || pipe_reads_have(s, fd) ||
@@ -144,7 +165,10 @@ bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type)
 
 void lent_count_anew(struct shepherd *s, int fd)
 {
-	s->files->uses[(unsigned)fd % ARRAY_SIZE(s->files->uses)].enough = 0;
+	struct shepherd_uses *of = uses_of(s->files, fd);
+
+	if (of)
+		of->enough = 0;
 }
 
 int lent_recall(struct shepherd *s, struct shepherd_file *f)
@@ -288,6 +312,7 @@ void files_forget(struct shepherd *s)
 	long_call_forget(s);
 	free(s->files->v);
 	free(s->files->owed);
+	free(s->files->uses);
 	*s->files = (struct files){.kept = s->files->kept, .sharers.passed = s->files->sharers.passed};
 }
 

@@ -53,7 +53,8 @@ struct files {
 	uint32_t first_bytes; /* of a file, which the guest is likely to read */
 	uint32_t statx_mask; /* with which it last asked about a lent file; 0: it does not */
 	struct loop_watch *late;
-	struct shepherd_uses uses[16];
+	struct shepherd_uses *uses; /* by the lowest bits of the descriptor */
+	size_t uses_n;
 	struct shepherd_wanted wanted[16];
 	struct pipe_writes pipes;
 	struct pipe_reads *pipe_reads; /* NULL: it reads no pipe that suits */

@@ -164,6 +164,22 @@ def in_turns(y: Yard) -> None:
             assert b.read() == b''.join(b'%07d\n' % i for i in range(2, 300000, 3))
 
 
+def fan_out(y: Yard) -> None:
+    """Hundreds of files that are written in turn need no trips. More than a host takes are right all the same."""
+    def write(files: int) -> None:
+        g(f'[os.write(fd, b"%d %d\\n" % (k, i)) for i in range(100) for k, fd in enumerate(parts[:{files}])] and 0')
+    with guest(y) as g:
+        g('globals().update(parts=[os.open(f"part{k}", os.O_WRONLY | os.O_CREAT) for k in range(600)])')
+        write(300)
+        assert g.made_at_home()['write'] < 3000, g.made_at_home()
+        write(600)
+        g.move('h2')
+        write(600)
+        for k in range(600):
+            with open(f'{g.dir}/part{k}') as f:
+                assert f.read() == ''.join(f'{k} {i}\n' for i in range(100)) * (3 if k < 300 else 2), f'part{k} is wrong'
+
+
 def vectors(y: Yard) -> None:
     """readv() and writev() seldom wait for the agent: musl and C++ use them for their streams."""
     with guest(y) as g:
@@ -228,7 +244,7 @@ def streams(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, java_statistics, limit, placed, in_turns, vectors,
-    tells, records, streams)}
+    fan_out, tells, records, streams)}
 
 
 def run(argv: list[str]) -> None:
