@@ -45,7 +45,7 @@
 #define DATA_BYTES (16U << 20)
 #define PIECE (64 * IMAGE_PAGE) /* of one request */
 #define AHEAD_MOST (4U << 20) /* for all scans: the answer to a call waits behind them, 35 ms at 1 Gbit/s */
-#define SCANS 8
+#define SCANS 128 /* at a time: columns of a table, or threads */
 #define START_BYTES (64U << 20) /* to wait for these is the price of a move; for more, that of staying */
 
 /* A request for pages that has no answer yet. */

@@ -307,6 +307,16 @@ def around(y: Yard) -> None:
         assert g.has_stayed()
 
 
+def columns(y: Yard) -> None:
+    """Pages come ahead for each of twenty ranges that the guest goes through side by side."""
+    with asked.Asked(y, [sys.executable, '-IS', '-c', 'import sys\n' + PRELUDE + asked.ANSWERS], 'h1') as g:
+        g('globals().update(p=mapped(numbered("a", 20000), 20000))')
+        before, pages = g.waits(), '[k * 1000 + i for i in range(1000) for k in range(20)]'
+        assert g(f'look(p, {pages}, 8)') == b' '.join(b'a%07d' % (k * 1000 + i) for i in range(1000) for k in range(20))
+        waits = g.waits() - before
+        assert waits < 20000 / 16, f'it has waited {waits} times'
+
+
 def many(y: Yard) -> None:
     """Neither node reads all mappings for each new one. What the guest has unmapped does not pile up in the deputy."""
     def read_by_helpers() -> list[int]:
@@ -426,7 +436,7 @@ def host_is_silent(y):
 def run(argv):
     y = promises.start_yard()
     more = {'ahead': ahead, 'around': around, 'many': many, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user,
-            'let-go': let_go, 'others-write': others_write, 'countless': countless}
+            'columns': columns, 'let-go': let_go, 'others-write': others_write, 'countless': countless}
     names = promises.names_of(argv) or [n for n in [*CASES, *more] if n not in ('host-is-silent', 'countless') or os.environ.get('GODWIT_FULL') == '1']
     promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else more[name](y)) for name in names])
 
