@@ -207,7 +207,7 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	if (own < 0)
 		return 0;
 	noted = look_notes_reading(own, false, file_access_is_due(st.st_atime, st.st_mtime, st.st_ctime));
-	if (!lent_add(s, (struct shepherd_file){.fd = fd, .own = own, .notes_reading = noted})) {
+	if (!lent_add(s, (struct shepherd_file){.fd = fd, .own = own, .notes_reading = noted, .begun_at = position})) {
 		(void)close(own);
 		return 0;
 	}

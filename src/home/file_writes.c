@@ -254,6 +254,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 		return r;
 	r = write_all(f->own, &m);
 	f->bytes += m.content.len;
+	lent_note_used(s, f, m.content.len);
 	if (r < 0)
 		return take_back(s, f, r);
 	if (f->bytes < ROOM_LOOK / s->files->n)

@@ -28,6 +28,7 @@
 
 #define KERNEL_LEAST 20 /* seconds */
 #define USES_MOST 4096U /* descriptors that may be used in turn, and still be counted */
+#define PAID_CALLS 16 /* that the host answers, for what it takes to lend a file and get it back */
 #define SELDOM 4096
 #define SERVED_PER_TRIP 8 /* 12 us, and 100 */
 
@@ -171,6 +172,14 @@ void lent_count_anew(struct shepherd *s, int fd)
 		of->enough = 0;
 }
 
+/* Each fork takes the files back. Those whose loan has paid are lent again as quickly as at first. */
+void lent_note_used(struct shepherd *s, struct shepherd_file *f, uint64_t bytes)
+{
+	if (f->unpaid && f->unpaid <= bytes)
+		lent_count_anew(s, f->fd);
+	f->unpaid -= MIN(f->unpaid, bytes);
+}
+
 int lent_recall(struct shepherd *s, struct shepherd_file *f)
 {
 	f->recalled_ns = clock_mono_ns();
@@ -244,6 +253,7 @@ void files_note_call(struct deputy *d)
 int files_offer(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
+	uint32_t last = s->files->last;
 	int r;
 
 	/* If it has met a lease of ours, the host hears of that before the reply, and makes the call again. */
@@ -260,6 +270,8 @@ int files_offer(struct deputy *d, int64_t ret)
 	if (r < 0 || shepherd_moves(s) || !files_are_lent(s))
 		return r < 0 ? r : 0;
 	r = ret < 0 || r > 0 ? 0 : offer_file(d, ret);
+	if (s->files->last != last && !sysc_has_path(d->call.m.nr))
+		s->files->v[s->files->n - 1].unpaid = PAID_CALLS * (uint64_t)MAX(ret, 1);
 	if (r >= 0 && ret >= 0)
 		r = writes_tell_position(d);
 	return r < 0 ? r : pipe_writes_tell(d, &s->files->pipes, ret);
@@ -286,6 +298,8 @@ int file_given_back(struct shepherd *s, const uint8_t *body, size_t n)
 		return -EPROTO;
 	if (m.moved)
 		r = lent_set_position(s, f->fd, m.position);
+	if (m.moved && !f->written && m.position > f->begun_at)
+		lent_note_used(s, f, m.position - f->begun_at);
 	lent_remove(s, f);
 	return r;
 }

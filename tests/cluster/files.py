@@ -136,6 +136,19 @@ def trips(y):
         promises.wait_until('few fstat() go home', lambda: all(stats_at_home() < 60 for _ in range(3)), 30, y.pump)
 
 
+def between_children(y: Yard) -> None:
+    """Files that each fork takes back are lent again just as quickly, as long as the guest gains by that."""
+    with guest(y) as g:
+        content = random.randbytes(40 * 300 * 50).hex()
+        anew(f'{g.dir}/f', content)
+        g('globals().update(fd=os.open("f", os.O_RDONLY), out=os.open("copy", os.O_WRONLY | os.O_CREAT))')
+        g('[(os.waitpid(os.fork() or os._exit(0), 0), [os.write(out, os.read(fd, 100)) for _ in range(300)]) for _ in range(40)] and 0')
+        made = g.made_at_home()
+        assert made['write'] < 1000 and made['read'] < 6000, made
+        with open(f'{g.dir}/copy') as f:
+            assert f.read() == content
+
+
 def large_preads(y: Yard) -> None:
     """A pread() that no trip could carry keeps the guest on its host, also while another thread makes one."""
     with guest(y) as g:
@@ -609,8 +622,8 @@ def own_lease(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    changes, two_flags, two_hosts, own_writes, positions, trips, large_preads, first_bytes, small_files, statx, close_on_exec, other_owners,
-    windows, lines, ring, window_faults,
+    changes, two_flags, two_hosts, own_writes, positions, trips, between_children, large_preads, first_bytes, small_files, statx, close_on_exec,
+    other_owners, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, memfd,
     own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
