@@ -46,9 +46,10 @@ static const struct symbol oflags[] = {
 };
 static const struct symbol prots[] = {S(PROT_READ), S(PROT_WRITE), S(PROT_EXEC)};
 static const struct symbol mapflags[] = {
-    S(MAP_SHARED_VALIDATE), S(MAP_SHARED),    S(MAP_PRIVATE),         S(MAP_FIXED),     S(MAP_ANONYMOUS),
-    S(MAP_GROWSDOWN),       S(MAP_DENYWRITE), S(MAP_LOCKED),          S(MAP_NORESERVE), S(MAP_POPULATE),
-    S(MAP_STACK),           S(MAP_HUGETLB),   S(MAP_FIXED_NOREPLACE),
+    S(MAP_SHARED_VALIDATE), S(MAP_SHARED),           S(MAP_PRIVATE),   S(MAP_FIXED),
+    S(MAP_ANONYMOUS),       S(MAP_GROWSDOWN),        S(MAP_DENYWRITE), S(MAP_LOCKED),
+    S(MAP_NORESERVE),       S(MAP_POPULATE),         S(MAP_STACK),     S(MAP_HUGETLB),
+    S(MAP_FIXED_NOREPLACE), {0x08, "MAP_DROPPABLE"},
 };
 /* 0x200 means AT_EACCESS in some calls and AT_REMOVEDIR in others. */
 static const struct symbol atflags[] = {
