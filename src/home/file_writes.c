@@ -254,7 +254,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 		return r;
 	r = write_all(f->own, &m);
 	f->bytes += m.content.len;
-	lent_note_used(s, f, m.content.len);
+	lent_note_used(s, f->fd, m.content.len);
 	if (r < 0)
 		return take_back(s, f, r);
 	if (f->bytes < ROOM_LOOK / s->files->n)
@@ -294,6 +294,8 @@ int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)
 		return r;
 	s->bytes_in += m.content.len;
 	r = pipe_writes_make(s, &s->files->pipes, &m, &lost);
+	if (r == 0)
+		lent_note_used(s, (int)m.fd, m.content.len);
 	if (lost)
 		late_errors_note(s, (int)m.fd, lost);
 	return r;

@@ -172,12 +172,25 @@ void lent_count_anew(struct shepherd *s, int fd)
 		of->enough = 0;
 }
 
-/* Each fork takes the files back. Those whose loan has paid are lent again as quickly as at first. */
-void lent_note_used(struct shepherd *s, struct shepherd_file *f, uint64_t bytes)
+/* A call that reads or writes so much has made a trip. */
+static void note_transfer(struct shepherd *s, int fd, uint64_t bytes)
 {
-	if (f->unpaid && f->unpaid <= bytes)
-		lent_count_anew(s, f->fd);
-	f->unpaid -= MIN(f->unpaid, bytes);
+	struct shepherd_uses *of = uses_of(s->files, fd);
+
+	if (of)
+		of->unpaid = PAID_CALLS * MAX(bytes, 1);
+}
+
+/* Each fork ends all loans. One that has paid is made again as quickly as at first. */
+void lent_note_used(struct shepherd *s, int fd, uint64_t bytes)
+{
+	struct shepherd_uses *of = uses_of(s->files, fd);
+
+	if (!of)
+		return;
+	of->unpaid -= MIN(of->unpaid, bytes);
+	if (!of->unpaid)
+		of->enough = 0;
 }
 
 int lent_recall(struct shepherd *s, struct shepherd_file *f)
@@ -230,11 +243,14 @@ static int offer_file(struct deputy *d, int64_t ret)
 	case SYS_readv:
 	case SYS_pread64:
 		r = reads_offer_old(d, (int)args[0], ret);
+		note_transfer(d->s, (int)args[0], (uint64_t)ret);
 		return r < 0 ? r : pipe_reads_offer(d, ret);
 	case SYS_write:
 	case SYS_writev:
 	case SYS_pwrite64:
-		return writes_offer(d, (int)args[0]);
+		r = writes_offer(d, (int)args[0]);
+		note_transfer(d->s, (int)args[0], (uint64_t)ret);
+		return r;
 	case SYS_statx:
 		if ((uint32_t)args[2] == AT_EMPTY_PATH && files_is_lent(d->s, (int)args[0]))
 			d->s->files->statx_mask = (uint32_t)args[3];
@@ -253,7 +269,6 @@ void files_note_call(struct deputy *d)
 int files_offer(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
-	uint32_t last = s->files->last;
 	int r;
 
 	/* If it has met a lease of ours, the host hears of that before the reply, and makes the call again. */
@@ -270,8 +285,6 @@ int files_offer(struct deputy *d, int64_t ret)
 	if (r < 0 || shepherd_moves(s) || !files_are_lent(s))
 		return r < 0 ? r : 0;
 	r = ret < 0 || r > 0 ? 0 : offer_file(d, ret);
-	if (s->files->last != last && !sysc_has_path(d->call.m.nr))
-		s->files->v[s->files->n - 1].unpaid = PAID_CALLS * (uint64_t)MAX(ret, 1);
 	if (r >= 0 && ret >= 0)
 		r = writes_tell_position(d);
 	return r < 0 ? r : pipe_writes_tell(d, &s->files->pipes, ret);
@@ -299,7 +312,7 @@ int file_given_back(struct shepherd *s, const uint8_t *body, size_t n)
 	if (m.moved)
 		r = lent_set_position(s, f->fd, m.position);
 	if (m.moved && !f->written && m.position > f->begun_at)
-		lent_note_used(s, f, m.position - f->begun_at);
+		lent_note_used(s, f->fd, m.position - f->begun_at);
 	lent_remove(s, f);
 	return r;
 }

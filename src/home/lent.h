@@ -23,8 +23,6 @@ struct shepherd_file {
 	int own; /* ours, with the lease; -1: given up, or a direct file. A written one's is the guest's own */
 	uint64_t recalled_ns; /* 0: it has not been */
 	uint64_t bytes; /* written since the room was looked at */
-	uint64_t unpaid; /* bytes that the host has yet to read or write for the loan to be worth it; 0: it is, or it
-			    came free */
 	uint64_t begun_at; /* the position of one that is read, when it was lent */
 	struct waiters waiters; /* that share the position of one that is read */
 	uint64_t told; /* with waiters: the position that the host told last, or began at */
@@ -34,6 +32,7 @@ struct shepherd_file {
 struct shepherd_uses {
 	int fd;
 	unsigned n, enough; /* by which it is looked what it stands for; 0: as at first */
+	uint64_t unpaid; /* bytes that the host has yet to read or write by it, for a loan to be worth it */
 };
 
 /* A file that somebody has wanted to write while it was lent. */
@@ -78,7 +77,7 @@ mode_t lent_type(const struct shepherd *s, int fd); /* its bits of S_IFMT; 0: no
 void lent_hide_attributes(struct shepherd *s, struct stat *st); /* from the host, if the guest would see others */
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type);
 void lent_count_anew(struct shepherd *s, int fd); /* lent_used_often() begins at its first call again */
-void lent_note_used(struct shepherd *s, struct shepherd_file *f, uint64_t bytes); /* on the host */
+void lent_note_used(struct shepherd *s, int fd, uint64_t bytes); /* on the host */
 
 /* file_reads.c */
 int reads_lend(struct deputy *d, int fd, uint64_t position) _must_check_;

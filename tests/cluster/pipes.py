@@ -98,6 +98,16 @@ def assert_ahead(g, writes):
     assert made < writes // 2, f'of {writes} writes, {made} were not answered ahead'
 
 
+def between_children(y: Yard) -> None:
+    """Each fork ends the loan of a pipe. The next one does not take longer each time."""
+    with piped(y) as (g, pipe):
+        for i in range(0, 60000, 2000):
+            g(f'os.waitpid(os.fork() or os._exit(0), 0), numbers(out, {i}, {i + 2000})')
+            read_numbers(pipe, i, i + 2000)
+        made = g.made_at_home()
+        assert made['write'] < 20000, made
+
+
 def full(y: Yard) -> None:
     """It waits in the write that finds the pipe full, and can be moved then. The pipe keeps its size."""
     with piped(y) as (g, pipe):
@@ -276,8 +286,8 @@ def sendfile(y: Yard) -> None:
         assert g.end() is None
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (ahead, full, broken, threads, told_by_thread, two_descriptors, beside_file, awkward,
-                                                   stranger, shared, stream, of_many, sendfile)}
+CASES = {c.__name__.replace('_', '-'): c for c in (ahead, between_children, full, broken, threads, told_by_thread, two_descriptors,
+                                                   beside_file, awkward, stranger, shared, stream, of_many, sendfile)}
 
 
 def run(argv):
