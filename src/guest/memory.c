@@ -53,7 +53,8 @@ bool agent_has_page(struct agent *a, uint64_t addr)
 	return pages_resident(a->pagemap, addr) == 1 || tracee_read_present(main_tracee(a), addr, &byte, 1) == 0;
 }
 
-int agent_refresh_maps(struct agent *a)
+/* What came from files, and what of it is left. */
+static int refresh_maps(struct agent *a)
 {
 	struct image_maps now;
 	int r;
@@ -72,7 +73,7 @@ int agent_refresh_maps(struct agent *a)
 
 int agent_check_file_ranges(struct agent *a)
 {
-	return a->files_covered ? agent_refresh_maps(a) : 0;
+	return a->files_covered ? refresh_maps(a) : 0;
 }
 
 /* An earlier request that includes the page may not bring it. Then it gets one of its own. */
@@ -98,7 +99,7 @@ static int fetch_page(struct agent *a, uint64_t addr)
 	if (r < 0 || agent_has_page(a, addr))
 		return r < 0 ? r : 0;
 	/* Beyond the end of its file, where the kernel would say the same; or there is something else by now. */
-	r = agent_refresh_maps(a);
+	r = refresh_maps(a);
 	v = maps_find(&a->b.target, addr);
 	return r < 0 ? r : v && v->file ? -EFAULT : 0;
 }
@@ -107,7 +108,7 @@ static int make_present(struct agent *a, uint64_t addr, size_t n)
 {
 	if (!n || addr + n < addr || addr + n > IMAGE_TASK_END)
 		return n ? -EFAULT : 0;
-	if (a->files_covered && agent_in_file_range(a, addr, n) && agent_refresh_maps(a) < 0)
+	if (a->files_covered && agent_in_file_range(a, addr, n) && refresh_maps(a) < 0)
 		return -EFAULT;
 	postcopy_present(a, addr, n);
 	if (!agent_in_file_range(a, addr, n))
@@ -139,7 +140,7 @@ static bool allows_access(struct agent *a, uint64_t addr, size_t n, uint32_t pro
 {
 	const struct image_vma *v;
 
-	if (agent_refresh_maps(a) < 0)
+	if (refresh_maps(a) < 0)
 		return false;
 	for (uint64_t at = addr; at < addr + n; at = v->end) {
 		v = mapping_for(&a->b.target, at);

@@ -17,7 +17,6 @@ bool agent_has_page(struct agent *a, uint64_t addr); /* can it be accessed witho
 /* Before pages of a file are put anywhere. The kernel refuses them where the guest has unmapped the file, unless memory
  * lies there by now that a userfaultfd watches, as for pre-copy and post-copy. */
 int agent_check_file_ranges(struct agent *a) _must_check_;
-int agent_refresh_maps(struct agent *a) _must_check_; /* what came from files, and what of it is left */
 /* Has the guest shared memory without a file in [start,end)? Home has its place, and no other process has it. */
 bool agent_has_nameless(const struct agent *a, uint64_t start, uint64_t end);
 

@@ -8,7 +8,7 @@
 #include "unmapped.h"
 #include "family.h"
 #include "link.h"
-#include "memory.h"
+#include "mappings.h"
 #include "threads.h"
 
 #include <errno.h>
@@ -82,10 +82,11 @@ bool unmapped_is_due(void)
 /* All that the deputy has to keep. */
 static int list_needed(struct agent *a, struct image_maps *ret)
 {
-	int r = agent_refresh_maps(a);
+	_cleanup_(maps_release) struct image_maps now = {0};
+	int r = mappings_read(a, &now);
 
-	for (size_t i = 0; r == 0 && i < a->b.target.n; i++) {
-		const struct image_vma *v = &a->b.target.v[i];
+	for (size_t i = 0; r == 0 && i < now.n; i++) {
+		const struct image_vma *v = &now.v[i];
 
 		if (v->file || (v->flags & (VMA_NAMELESS | VMA_VDSO | VMA_VVAR)))
 			r = maps_append(ret, v);
@@ -97,6 +98,39 @@ static int list_needed(struct agent *a, struct image_maps *ret)
 			r = maps_replace(ret, &(struct image_vma){.start = c->args[0], .end = c->args[0] + c->args[1]});
 	}
 	return r;
+}
+
+static int append_needed(struct image_maps *to, const struct image_vma *v, const struct image_maps *needed)
+{
+	size_t i = maps_above(needed->v, needed->n, sizeof(*needed->v), v->start);
+	int r = 0;
+
+	for (; r == 0 && i < needed->n && needed->v[i].start < v->end; i++) {
+		struct image_vma part = *v;
+
+		part.start = MAX(v->start, needed->v[i].start);
+		part.end = MIN(v->end, needed->v[i].end);
+		part.offset += part.start - v->start;
+		r = maps_append(to, &part);
+	}
+	return r;
+}
+
+/* The rest of our own list stays as it came, with the flags that a reading would not have. */
+static int forget_unmapped(struct agent *a, const struct image_maps *needed)
+{
+	_cleanup_(maps_release) struct image_maps left = {0};
+	struct image_maps *known = &a->b.target;
+	int r = 0;
+
+	for (const struct image_vma *v = known->v; r == 0 && v < known->v + known->n; v++)
+		r = v->file ? append_needed(&left, v, needed) : maps_append(&left, v);
+	if (r < 0)
+		return r;
+	maps_release(known);
+	*known = left;
+	maps_init(&left);
+	return 0;
 }
 
 /* ret has room for one more than `needed` has. */
@@ -127,7 +161,7 @@ int unmapped_tell(struct agent *a)
 	unmapped.looked_ns = clock_mono_ns();
 	if (a->state != AGENT_RUNNING || a->freeze) /* the move ends home's wait, and nothing may cross the image */
 		return 0;
-	if (!a->family->shares && list_needed(a, &needed) == 0 && needed.n)
+	if (!a->family->shares && list_needed(a, &needed) == 0 && needed.n && forget_unmapped(a, &needed) == 0)
 		gaps = calloc(needed.n + 1, sizeof(*gaps));
 	if (gaps)
 		m.runs = (struct wire_list){.items = gaps, .count = list_gaps(&needed, gaps)};
