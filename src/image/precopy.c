@@ -14,6 +14,7 @@
 #include <sys/mman.h>
 #include <sys/param.h>
 
+#include "maps.h"
 #include "pages.h"
 #include "send.h"
 
@@ -67,10 +68,74 @@ static bool is_dense(const struct capture *c, const struct image_vma *v)
 	return full && sparse <= 1;
 }
 
+/* The mappings as they are now. The source runs, and the list that it was chosen by is some ms old. */
+struct present {
+	pid_t pid;
+	int query; /* Linux before 6.11 has no answer there */
+	struct image_maps all; /* then they are read once */
+};
+
+static void present_release(struct present *p)
+{
+	cleanup_closep(&p->query);
+	maps_release(&p->all);
+}
+
+/* False: no private memory is at that address. */
+static bool memory_at(struct present *p, uint64_t addr, struct image_vma *ret)
+{
+	int r = p->all.n ? -ENOTTY : maps_query(p->query, addr, &p->all, ret);
+	const struct image_vma *v = r == 0 ? ret : NULL;
+
+	if (r == -ENOTTY && (p->all.n || maps_read(&p->all, p->pid, false, NULL) == 0))
+		v = maps_find(&p->all, addr);
+	if (v)
+		*ret = *v;
+	return v && v->start <= addr && !v->file && !(v->flags & VMA_SHARED);
+}
+
+/* To register a part of a mapping splits it, and mremap(2) then refuses the whole. So the range is widened. */
+static int track_range(struct present *p, int uffd, uint64_t start, uint64_t end)
+{
+	struct uffdio_register reg = {.mode = UFFDIO_REGISTER_MODE_WP};
+	struct image_vma v;
+
+	start = memory_at(p, start, &v) ? v.start : start;
+	end = memory_at(p, end - 1, &v) ? v.end : end;
+	reg.range = (struct uffdio_range){start, end - start};
+	return ioctl(uffd, UFFDIO_REGISTER, &reg) < 0 ? -errno : 0;
+}
+
+/* Registers the neighbour of the mapping at addr, on one side, unless that was there before. */
+static void track_neighbour(struct present *p, const struct image_maps *before, int uffd, uint64_t addr, bool above)
+{
+	const struct image_vma *old;
+	struct image_vma v;
+
+	if (!memory_at(p, addr, &v) || !memory_at(p, above ? v.end : v.start - 1, &v))
+		return;
+	old = maps_find(before, v.start);
+	if (!old || old->start != v.start || old->end != v.end)
+		(void)track_range(p, uffd, v.start, v.end);
+}
+
+/* A call that was under way may have grown a mapping just before we registered it. Its parts become one again if both
+ * are registered, and the next mremap(2) waits for our caller. */
+static void mend_splits(const struct capture *c, const struct image_maps *chosen, int uffd)
+{
+	_cleanup_(present_release) struct present now = {.pid = c->t->pid, .query = maps_query_open(c->t->pid)};
+
+	for (const struct image_vma *v = chosen->v; v < chosen->v + chosen->n; v++) {
+		track_neighbour(&now, c->maps, uffd, v->start, false);
+		track_neighbour(&now, c->maps, uffd, v->end - 1, true);
+	}
+}
+
 int capture_choose(struct capture *c, struct capture_ahead *ahead, int uffd, struct link *link)
 {
 	const uint32_t same = VMA_GROWSDOWN | VMA_NORESERVE | (uffd < 0 ? VMA_UFFD : 0);
 	const uint32_t told = same | (uffd < 0 ? 0 : huge_if_few(c->maps));
+	_cleanup_(present_release) struct present now = {.pid = c->t->pid, .query = maps_query_open(c->t->pid)};
 	struct wire_vma chosen[VMAS_MAX];
 	struct wire_precopy_vmas m = {.vmas = {.items = chosen}};
 	int r = 0;
@@ -78,14 +143,12 @@ int capture_choose(struct capture *c, struct capture_ahead *ahead, int uffd, str
 	maps_release(&ahead->maps);
 	memset(ahead, 0, sizeof(*ahead));
 	for (size_t i = 0, n; r == 0 && c->track && i < c->maps->n && m.vmas.count < VMAS_MAX; i += n ? n : 1) {
-		struct uffdio_register reg = {.mode = UFFDIO_REGISTER_MODE_WP};
 		struct image_vma v;
 
 		n = join_mappings(c->maps, i, same, &v);
-		reg.range = (struct uffdio_range){v.start, v.end - v.start};
 		if (!n || (v.flags & (VMA_SHARED | VMA_GROWSDOWN)) ||
 		    (uffd < 0 ? !(v.flags & VMA_UFFD)
-			      : !send_is_big(c, v.start, v.end) || ioctl(uffd, UFFDIO_REGISTER, &reg) < 0))
+			      : !send_is_big(c, v.start, v.end) || track_range(&now, uffd, v.start, v.end) < 0))
 			continue;
 		for (size_t k = i; r == 0 && k < i + n && m.vmas.count < VMAS_MAX;) {
 			k += join_mappings(c->maps, k, told, &v);
@@ -96,6 +159,8 @@ int capture_choose(struct capture *c, struct capture_ahead *ahead, int uffd, str
 			r = maps_append(&ahead->maps, &v);
 		}
 	}
+	if (uffd >= 0)
+		mend_splits(c, &ahead->maps, uffd);
 	ahead->round = ahead->held = uffd < 0;
 	return r < 0 ? r : wire_precopy_vmas_encode(&m, link_out(link));
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A large allocation that the host refuses is made at home; any other is made on the host.
+"""A large allocation that the host refuses is made at home; any other is made on the host, also during a move.
 
 Home and host have one kernel here. A limit on the agent's address space stands for a small host.
 
@@ -123,7 +123,33 @@ def old_host(y: Yard) -> None:
         y.send('preload agent -')
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (granted, small_host, home_gives_up, no_way_home, beyond_the_machine, droppable, old_host)}
+GROWER = '''
+import threading
+many = reserve(4000 << 12, 3)
+for i in range(0, 4000, 2): call(10, many + (i << 12), 4096, 1)
+area, size, state = reserve(1 << 36), 8 << 20, {'grown': 0}
+call(11, area + size, (1 << 36) - size), call(10, area, size, 3), ctypes.memset(area, 1, size)
+def grow(size):
+    while call(25, area, size, size + 4096, 0) == area:
+        size += 4096
+        state['grown'] += bool(sum(range(5000)))
+    state['error'] = os.strerror(ctypes.get_errno())
+threading.Thread(target=grow, args=[size], daemon=True).start()
+'''
+
+
+def grows_on_its_way(y: Yard) -> None:
+    """A mapping that grows while its host reads the thousands above it stays one, which mremap() needs."""
+    with asked.Asked(y, [sys.executable, '-IS', '-c', GUEST.replace(asked.ANSWERS, GROWER + asked.ANSWERS)], 'home') as g:
+        for host in ('h1', 'home') * 6:
+            g.move(host)
+            before = g('state')['grown']
+            promises.wait_until('it grows', lambda before=before: (s := g('state'))['grown'] > before + 1000 or 'error' in s, 60, y.pump)
+            assert 'error' not in g('state'), g('state')
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (granted, small_host, home_gives_up, no_way_home, beyond_the_machine, droppable, old_host,
+                                                   grows_on_its_way)}
 
 
 def run(argv: list[str]) -> None:
