@@ -19,6 +19,7 @@
 #include "guards.h"
 #include "layout.h"
 #include "pages.h"
+#include "rejoin.h"
 #include "x86_64/vdso.h"
 
 #define MAPPINGS_ALWAYS 65530 /* the kernel's own limit, which many raise */
@@ -424,6 +425,16 @@ static int take_thread(struct builder *b, const uint8_t *body, size_t n, struct 
 	return 0;
 }
 
+static int lay_out(struct builder *b, struct err *e)
+{
+	int r = layout_make(b, e);
+
+	if (r < 0 || !b->room)
+		return r;
+	r = open_pagemap(b, e);
+	return r < 0 ? r : rejoin_all(b, e);
+}
+
 static int take_frame(struct builder *b, const struct wire_header *h, const uint8_t *body, struct err *e)
 {
 	int r;
@@ -455,7 +466,7 @@ static int take_frame(struct builder *b, const struct wire_header *h, const uint
 		b->complete = h->type == WIRE_IMAGE_END;
 		if (!b->threads.n)
 			return err_set(e, -EPROTO, "the image has no thread");
-		r = b->laid_out ? 0 : layout_make(b, e);
+		r = b->laid_out ? 0 : lay_out(b, e);
 		if (r == 0 && h->type == WIRE_IMAGE_PAGES)
 			r = take_pages(b, body, h->length, e);
 		else if (r == 0 && h->type == WIRE_IMAGE_KEPT)

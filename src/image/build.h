@@ -86,6 +86,7 @@ struct builder {
 	const struct image_maps *room; /* where it has memory that was sent ahead (pre-copy), or that the process has
 					  left; NULL: nowhere */
 	bool holds; /* the latter: some of that is nowhere else */
+	bool ruined; /* an error has cost some of those pages */
 	struct missing named; /* pages that the image has named; all others of what was sent ahead are zero */
 	struct missing kept; /* those of them that it has not brought */
 	struct missing held; /* pages that its host never had; they are right, too */

@@ -227,6 +227,13 @@ static int map_anonymous(struct builder *b, const struct image_vma *t, uint64_t 
 	return r < 0 ? r : builder_call(b, e, "mapping memory", SYS_mmap, start, end - start, t->prot, flags, ~0ULL, 0);
 }
 
+int layout_map_memory(struct builder *b, const struct image_vma *t, uint64_t start, uint64_t end, struct err *e)
+{
+	int r = map_anonymous(b, t, start, end, e);
+
+	return r < 0 ? r : advise(b, t, NULL, start, end, e);
+}
+
 /* Mapping number i of the target and all others of the same memory, when it is the first of them. Where there are
  * several, all of it is mapped at some other place for a moment: of 0 bytes, mremap(2) makes a second mapping. */
 static int map_alone(struct builder *b, size_t i, struct err *e)

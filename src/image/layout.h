@@ -19,6 +19,9 @@ int layout_ahead(struct builder *b, const uint8_t *body, size_t n, struct err *e
 
 /* Fresh: undoes what layout_make() has done against huge pages. The call waits for builder_run(). */
 int layout_allow_huge_pages(struct builder *b, struct err *e) _must_check_;
+/* Makes a part of t, which is of no file. The calls wait for builder_run(). */
+int layout_map_memory(struct builder *b, const struct image_vma *t, uint64_t start, uint64_t end,
+		      struct err *e) _must_check_;
 /* The next mappings from addr on that have memory, private and not of a file, with nothing between them. */
 bool layout_next_memory(const struct builder *b, uint64_t addr, uint64_t *ret_start, uint64_t *ret_end);
 

@@ -458,6 +458,37 @@ int maps_query(int fd, uint64_t addr, struct image_maps *files, struct image_vma
 	return ret->file ? 0 : -ENOMEM;
 }
 
+struct maps_probe maps_probe_open(pid_t pid)
+{
+	return (struct maps_probe){.pid = pid, .query = maps_query_open(pid)};
+}
+
+int maps_probe_at(struct maps_probe *p, uint64_t addr, struct image_vma *ret)
+{
+	int r = p->query < 0 ? p->query : p->all.n ? -ENOTTY : maps_query(p->query, addr, &p->all, ret);
+	const struct image_vma *v;
+
+	if (r != -ENOTTY)
+		return r == 0 && ret->start > addr ? -ENOENT : r;
+	r = p->all.n ? 0 : maps_read(&p->all, p->pid, false, NULL);
+	v = r == 0 ? maps_find(&p->all, addr) : NULL;
+	if (!v)
+		return r < 0 ? r : -ENOENT;
+	*ret = *v;
+	return 0;
+}
+
+void maps_probe_anew(struct maps_probe *p)
+{
+	p->all.n = 0;
+}
+
+void maps_probe_close(struct maps_probe *p)
+{
+	cleanup_closep(&p->query);
+	maps_release(&p->all);
+}
+
 int maps_read_one(struct image_maps *m, pid_t pid, uint64_t addr)
 {
 	_cleanup_close_ int fd = maps_query_open(pid);

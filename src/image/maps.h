@@ -29,6 +29,16 @@ void maps_close(struct maps_reader *from);
  * gets a number in `files`, or none if that is NULL. -ENOENT: there is no mapping; -ENOTTY: Linux before 6.11. */
 int maps_query_open(pid_t pid) _must_check_; /* the descriptor for that, or -errno */
 int maps_query(int fd, uint64_t addr, struct image_maps *files, struct image_vma *ret) _must_check_;
+/* For a few such questions on any kernel: before Linux 6.11, the list is read at the first one. */
+struct maps_probe {
+	pid_t pid;
+	int query;
+	struct image_maps all;
+};
+struct maps_probe maps_probe_open(pid_t pid); /* an error shows at the first question */
+int maps_probe_at(struct maps_probe *p, uint64_t addr, struct image_vma *ret) _must_check_; /* -ENOENT: none holds it */
+void maps_probe_anew(struct maps_probe *p); /* the mappings have changed */
+void maps_probe_close(struct maps_probe *p);
 /* Brings m up to date after the process has mapped a file at addr and changed no other file's range. */
 int maps_read_one(struct image_maps *m, pid_t pid, uint64_t addr) _must_check_;
 /* Parses one text of either file; for tests and fuzzing. -EPROTO when it is not in the format of proc(5). */

@@ -68,34 +68,15 @@ static bool is_dense(const struct capture *c, const struct image_vma *v)
 	return full && sparse <= 1;
 }
 
-/* The mappings as they are now. The source runs, and the list that it was chosen by is some ms old. */
-struct present {
-	pid_t pid;
-	int query; /* Linux before 6.11 has no answer there */
-	struct image_maps all; /* then they are read once */
-};
-
-static void present_release(struct present *p)
-{
-	cleanup_closep(&p->query);
-	maps_release(&p->all);
-}
-
 /* False: no private memory is at that address. */
-static bool memory_at(struct present *p, uint64_t addr, struct image_vma *ret)
+static bool memory_at(struct maps_probe *p, uint64_t addr, struct image_vma *ret)
 {
-	int r = p->all.n ? -ENOTTY : maps_query(p->query, addr, &p->all, ret);
-	const struct image_vma *v = r == 0 ? ret : NULL;
-
-	if (r == -ENOTTY && (p->all.n || maps_read(&p->all, p->pid, false, NULL) == 0))
-		v = maps_find(&p->all, addr);
-	if (v)
-		*ret = *v;
-	return v && v->start <= addr && !v->file && !(v->flags & VMA_SHARED);
+	return maps_probe_at(p, addr, ret) == 0 && !ret->file && !(ret->flags & VMA_SHARED);
 }
 
-/* To register a part of a mapping splits it, and mremap(2) then refuses the whole. So the range is widened. */
-static int track_range(struct present *p, int uffd, uint64_t start, uint64_t end)
+/* To register a part of a mapping splits it, and mremap(2) then refuses the whole. The source runs, and the list that
+ * the range is from is some ms old. So it is widened. */
+static int track_range(struct maps_probe *p, int uffd, uint64_t start, uint64_t end)
 {
 	struct uffdio_register reg = {.mode = UFFDIO_REGISTER_MODE_WP};
 	struct image_vma v;
@@ -107,7 +88,7 @@ static int track_range(struct present *p, int uffd, uint64_t start, uint64_t end
 }
 
 /* Registers the neighbour of the mapping at addr, on one side, unless that was there before. */
-static void track_neighbour(struct present *p, const struct image_maps *before, int uffd, uint64_t addr, bool above)
+static void track_neighbour(struct maps_probe *p, const struct image_maps *before, int uffd, uint64_t addr, bool above)
 {
 	const struct image_vma *old;
 	struct image_vma v;
@@ -123,7 +104,7 @@ static void track_neighbour(struct present *p, const struct image_maps *before, 
  * are registered, and the next mremap(2) waits for our caller. */
 static void mend_splits(const struct capture *c, const struct image_maps *chosen, int uffd)
 {
-	_cleanup_(present_release) struct present now = {.pid = c->t->pid, .query = maps_query_open(c->t->pid)};
+	_cleanup_(maps_probe_close) struct maps_probe now = maps_probe_open(c->t->pid);
 
 	for (const struct image_vma *v = chosen->v; v < chosen->v + chosen->n; v++) {
 		track_neighbour(&now, c->maps, uffd, v->start, false);
@@ -135,7 +116,7 @@ int capture_choose(struct capture *c, struct capture_ahead *ahead, int uffd, str
 {
 	const uint32_t same = VMA_GROWSDOWN | VMA_NORESERVE | (uffd < 0 ? VMA_UFFD : 0);
 	const uint32_t told = same | (uffd < 0 ? 0 : huge_if_few(c->maps));
-	_cleanup_(present_release) struct present now = {.pid = c->t->pid, .query = maps_query_open(c->t->pid)};
+	_cleanup_(maps_probe_close) struct maps_probe now = maps_probe_open(c->t->pid);
 	struct wire_vma chosen[VMAS_MAX];
 	struct wire_precopy_vmas m = {.vmas = {.items = chosen}};
 	int r = 0;

@@ -501,6 +501,29 @@ print(all_of(q, 100), all_of(big))
     return [], ''
 
 
+def grown_over_another(y: Yard, _: str) -> tuple[list[str], str]:
+    """Mappings grow over the places of a larger and of a smaller one, while home has all their pages. There each is one again."""
+    at_home = '''
+pairs = [(new(5002) + PAGE, low, 4999 - low) for low in (1500, 3500)]
+for base, low, high in pairs:  # each is made apart from all others, or the kernel would merge them again by itself
+    c.munmap(base - PAGE, 5002 * PAGE, 0), put(new(low, base), 1, low), put(new(high, base + (low + 1) * PAGE), 9, high)
+'''
+    text = '''
+for base, low, high in pairs:
+    print(c.munmap(base + (low + 1) * PAGE, high * PAGE, 0), c.mremap(base, low * PAGE, 5000 * PAGE, 0, None) == base)
+    put(base + 4000 * PAGE, 7, 9)
+os.mkdir('grown')
+while waits('home'): pass
+for base, _, _ in pairs: print(all_of(base, 5000), c.mremap(base, 5000 * PAGE, 5001 * PAGE, 1, None) != 2 ** 64 - 1)
+'''
+    with without_its_memory(y, text, at_home) as p:
+        promises.wait_until('they have grown', lambda: os.path.isdir(f'{p.dir}/grown'), 30, y.pump)
+        r, _, _, _, why = y.move(p.pid, 'home')
+        assert r == 0, f'it does not come home: {why}'
+        os.mkdir(f'{p.dir}/home')
+    return [], ''
+
+
 def released_in_parts(y: Yard, _: str) -> tuple[list[str], str]:
     """When all has come, big mappings stop being watched part by part. They end up whole, and a file in one of them is still served."""
     text = '''
@@ -699,7 +722,7 @@ def run(argv):
                 'called-early': lambda y, _: coming(y, 'running', True), 'drops-early': lambda y, _: coming(y, 'drops', True),
                 'moved-while-coming': moved_while_coming, 'released-in-parts': released_in_parts, **dict.fromkeys(HALF_DROPPED, half_dropped),
                 'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered, 'crosses-order': crosses_order,
-                'maps-before-room': maps_before_room}
+                'maps-before-room': maps_before_room, 'grown-over-another': grown_over_another}
     names = promises.names_of(argv) or [*journeys, *CASES]
     bad = promises.in_parallel(names, lambda y, name: journeys.get(name, one)(y, name))
     assert not bad, f'{len(bad)} of {len(names)} are wrong'

@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Mappings of the image that a deputy has in several parts. */
+#ifndef GODWIT_IMAGE_REJOIN_H
+#define GODWIT_IMAGE_REJOIN_H
+
+#include "build.h"
+
+/* After layout_make(), with b->pagemap open. After an error, b->ruined says whether pages are gone. */
+int rejoin_all(struct builder *b, struct err *e) _must_check_;
+
+#endif
