@@ -24,7 +24,6 @@
 
 #define MAPPINGS_ALWAYS 65530 /* the kernel's own limit, which many raise */
 
-#define OPEN_MOST (128ULL << 20)
 #define VDSO_MAX ((size_t)1 << 20)
 #define RSEQ_SIZE 32 /* of struct rseq when it was new; kernel/rseq.c, ORIG_RSEQ_SIZE */
 
@@ -123,7 +122,7 @@ static bool shared_here(const struct builder *b, const struct image_vma *v, uint
 static int write_pages(struct builder *b, const struct image_vma *v, uint64_t addr, const uint8_t *data, size_t n,
 		       struct err *e)
 {
-	bool whole = !v->file && v->end - v->start <= OPEN_MOST;
+	bool whole = !v->file && v->end - v->start <= BUILD_OPEN_MOST;
 	uint64_t start = whole ? v->start : addr, size = whole ? v->end - v->start : n;
 	int r = tracee_write(b->t, addr, data, n), closed;
 

@@ -66,6 +66,7 @@ int image_thread_decode(struct image_thread *ret, const uint8_t *body, size_t n)
 #define BUILD_FILE_SHIFT 44
 #define BUILD_FILE_BITS 18 /* of the number of a file */
 
+#define BUILD_OPEN_MOST (128ULL << 20) /* of a mapping that is made writable for a moment */
 #define BUILD_CALL_WORDS 7 /* number and arguments; the number becomes the result */
 
 struct builder {

@@ -112,7 +112,8 @@ static int part_at(struct maps_probe *now, const struct image_vma *t, uint64_t a
 	return r;
 }
 
-static int rejoin_one(struct builder *b, struct maps_probe *now, const struct image_vma *t, struct err *e)
+/* t may be read and written. */
+static int rejoin_parts(struct builder *b, struct maps_probe *now, const struct image_vma *t, struct err *e)
 {
 	struct image_vma part = {.end = t->start}, largest = {0};
 	int r = 0;
@@ -121,30 +122,48 @@ static int rejoin_one(struct builder *b, struct maps_probe *now, const struct im
 		r = part_at(now, t, part.end, &part);
 		largest = part.end - part.start > largest.end - largest.start ? part : largest;
 	}
-	if (r < 0 || (largest.start == t->start && largest.end == t->end))
-		return r;
-	if (largest.start > t->start)
+	if (r == 0 && largest.start > t->start)
 		r = rejoin_below(b, t, largest.start, largest.end, e);
 	maps_probe_anew(now);
 	if (r == 0)
 		r = part_at(now, t, t->start, &part);
-	while (r == 0 && part.end < t->end) {
-		r = make_anew(b, t, part.end, MIN(part.end + STEP, t->end), extend_upwards, e);
-		part.end += STEP;
-	}
-	maps_probe_anew(now);
+	for (uint64_t at = part.end; r == 0 && at < t->end; at += STEP)
+		r = make_anew(b, t, at, MIN(at + STEP, t->end), extend_upwards, e);
 	return r;
 }
 
-/* Nobody remaps a stack or the heap. Memory that may not be written, we may be unable to copy. */
+static int protect(struct builder *b, struct maps_probe *now, const struct image_vma *t, struct err *e)
+{
+	int r = builder_call(b, e, "changing protection", SYS_mprotect, t->start, t->end - t->start, t->prot, 0, 0, 0);
+
+	maps_probe_anew(now);
+	return r < 0 ? r : builder_run(b, e);
+}
+
+static int rejoin_one(struct builder *b, struct maps_probe *now, const struct image_vma *t, struct err *e)
+{
+	struct image_vma open = *t, first = {0};
+	int r = part_at(now, t, t->start, &first);
+
+	if (r < 0 || first.end == t->end)
+		return r;
+	open.prot = PROT_READ | PROT_WRITE;
+	r = protect(b, now, &open, e);
+	if (r == 0)
+		r = rejoin_parts(b, now, &open, e);
+	return r < 0 ? r : protect(b, now, t, e);
+}
+
+/* Nobody remaps a stack or the heap. To open a large reservation might take more memory than there is. */
 static bool may_be_in_parts(const struct builder *b, const struct image_vma *t)
 {
 	const struct image_vma *had = maps_find(&b->current, t->start);
 	const uint32_t other = VMA_SHARED | VMA_NAMELESS | VMA_GROWSDOWN | VMA_LOCKED | VMA_VDSO | VMA_VVAR;
 	uint64_t brk = b->head.mm.brk;
 
-	return !t->file && !(t->flags & other) && (t->prot & PROT_WRITE) && (!had || had->end < t->end) &&
-	       !(t->start < brk && brk <= t->end) && !maps_free(b->room, t->start, t->end);
+	return !t->file && !(t->flags & other) && ((t->prot & PROT_WRITE) || t->end - t->start <= BUILD_OPEN_MOST) &&
+	       (!had || had->end < t->end) && !(t->start < brk && brk <= t->end) &&
+	       !maps_free(b->room, t->start, t->end);
 }
 
 int rejoin_all(struct builder *b, struct err *e)

@@ -504,7 +504,7 @@ print(all_of(q, 100), all_of(big))
 def grown_over_another(y: Yard, _: str) -> tuple[list[str], str]:
     """Mappings grow over the places of a larger and of a smaller one, while home has all their pages. There each is one again."""
     at_home = '''
-pairs = [(new(5002) + PAGE, low, 4999 - low) for low in (1500, 3500)]
+pairs = [(new(5002) + PAGE, low, 4999 - low) for low in (1500, 3500, 2000)]
 for base, low, high in pairs:  # each is made apart from all others, or the kernel would merge them again by itself
     c.munmap(base - PAGE, 5002 * PAGE, 0), put(new(low, base), 1, low), put(new(high, base + (low + 1) * PAGE), 9, high)
 '''
@@ -512,8 +512,10 @@ for base, low, high in pairs:  # each is made apart from all others, or the kern
 for base, low, high in pairs:
     print(c.munmap(base + (low + 1) * PAGE, high * PAGE, 0), c.mremap(base, low * PAGE, 5000 * PAGE, 0, None) == base)
     put(base + 4000 * PAGE, 7, 9)
+c.mprotect(base, 5000 * PAGE, 0)
 os.mkdir('grown')
 while waits('home'): pass
+c.mprotect(base, 5000 * PAGE, RW)
 for base, _, _ in pairs: print(all_of(base, 5000), c.mremap(base, 5000 * PAGE, 5001 * PAGE, 1, None) != 2 ** 64 - 1)
 '''
     with without_its_memory(y, text, at_home) as p:
