@@ -27,7 +27,7 @@ AT_ONCE = int(os.environ.get('GODWIT_MOVE_AT_ONCE', '6'))
 # Without children: a cookie is in one process then. Not execs: it throws its memory away all the time.
 ALONE = ['cpu', 'memory', 'memory-big', 'files', 'timers', 'events', 'tls', 'clock', 'simd', 'x87', 'masks', 'jumps', 'segments',
          'interrupted', 'static', 'stack', 'ticks', 'steady', 'identity', 'altstack', 'sleeper',
-         'places', 'reader', 'threads', 'mutexes', 'barriers', 'robust', 'cancel', 'thread-pipes', 'thread-ids',
+         'memory-resized', 'places', 'reader', 'threads', 'mutexes', 'barriers', 'robust', 'cancel', 'thread-pipes', 'thread-ids',
          'thread-timeouts', 'thread-signals']
 # With children, which have no cookie.
 MAKERS = ['forks', 'jobs', 'pipes', 'queue', 'pipe-chain', 'process-clone', 'process-death-signal', 'process-exit-codes', 'process-fork',

@@ -20,7 +20,7 @@ foreach p : [
   'loads', 'main-leaves', 'mapped', 'mapped-ends', 'mapped-signals', 'masks', 'memory', 'memory-alone', 'memory-anonymous',
   'memory-big', 'memory-brk', 'memory-code', 'memory-file-alone', 'memory-file-private', 'memory-file-read', 'memory-file-shared',
   'memory-file-synced', 'memory-fixed', 'memory-given-back', 'memory-guarded', 'memory-guards', 'memory-heap', 'memory-limited', 'memory-locked',
-  'memory-named', 'memory-news', 'memory-own', 'memory-protect', 'memory-random', 'memory-remap', 'memory-sparse', 'memory-unmapped', 'mutexes', 'pipe-broken',
+  'memory-named', 'memory-news', 'memory-own', 'memory-protect', 'memory-random', 'memory-remap', 'memory-resized', 'memory-sparse', 'memory-unmapped', 'mutexes', 'pipe-broken',
   'pipe-chain', 'pipe-ends', 'pipe-named', 'pipe-nonblocking', 'pipe-packets', 'pipe-read-waits', 'pipe-size',
   'pipe-tee', 'pipe-vmsplice', 'pipe-write-waits', 'pipes', 'places', 'proc-arguments', 'proc-links', 'proc-maps',
   'proc-status', 'proc-tasks', 'proc-threads', 'process-clone', 'process-death-signal', 'process-environment',
