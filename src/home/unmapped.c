@@ -22,8 +22,9 @@
 #include "../wire/reasons.h"
 
 #define SLICE_NS (10 * NSEC_PER_MSEC) /* for some 100 ranges; the guest gets no answer meanwhile */
+#define SLICE_LEAST 16 /* ranges, however busy the machine is */
 #define PAUSE_NS (40 * NSEC_PER_MSEC)
-#define WRITER_NS (250 * NSEC_PER_MSEC) /* then the process comes home without the host's answer */
+#define WRITER_NS NSEC_PER_SEC /* then the process comes home without the host's answer */
 
 struct unmapped {
 	struct image_maps gaps; /* without files on the host; none: the deputy has none there either */
@@ -130,7 +131,7 @@ int unmapped_drop(struct deputy *d)
 		return 0;
 	if (!masked)
 		r = tracee_mask_all(&d->t);
-	while (r == 0 && (more = find_stale(s, v.end, &v)) && (!n++ || clock_mono_ns() < until)) {
+	while (r == 0 && (more = find_stale(s, v.end, &v)) && (n++ < SLICE_LEAST || clock_mono_ns() < until)) {
 		int64_t ret;
 
 		r = tracee_syscall(&d->t, &ret, SYS_munmap, v.start, v.end - v.start, 0, 0, 0, 0);
