@@ -30,6 +30,11 @@ uint64_t clock_boot_ns(void)
 	return read_ns(CLOCK_BOOTTIME);
 }
 
+uint64_t clock_raw_ns(void)
+{
+	return read_ns(CLOCK_MONOTONIC_RAW);
+}
+
 uint64_t clock_cpu_ns(void)
 {
 	return read_ns(CLOCK_THREAD_CPUTIME_ID);

@@ -15,6 +15,7 @@
 uint64_t clock_mono_ns(void); /* CLOCK_MONOTONIC */
 uint64_t clock_real_ns(void); /* CLOCK_REALTIME */
 uint64_t clock_boot_ns(void); /* CLOCK_BOOTTIME */
+uint64_t clock_raw_ns(void); /* CLOCK_MONOTONIC_RAW */
 uint64_t clock_cpu_ns(void); /* CLOCK_THREAD_CPUTIME_ID */
 
 /* Milliseconds from now to the deadline (CLOCK_MONOTONIC ns), rounded up, 0 when past; fits poll(). */

@@ -32,14 +32,6 @@ static bool reads_raw(const struct agent *a, unsigned nr, const uint64_t args[6]
 	return !a->maker && nr == SYS_clock_gettime && (clockid_t)args[0] == CLOCK_MONOTONIC_RAW;
 }
 
-static uint64_t here_ns(void)
-{
-	struct timespec ts = {0};
-
-	(void)clock_gettime(CLOCK_MONOTONIC_RAW, &ts);
-	return (uint64_t)ts.tv_sec * NSEC_PER_SEC + (uint64_t)ts.tv_nsec;
-}
-
 static int give_reading(struct agent *a, uint64_t at, uint64_t ns)
 {
 	uint64_t pair[2];
@@ -57,7 +49,7 @@ bool raw_clock_repeat(struct guest_thread *g, unsigned nr, const uint64_t args[6
 
 	if (!reads_raw(a, nr, args))
 		return false;
-	passed = here_ns() - raw.here_ns;
+	passed = clock_raw_ns() - raw.here_ns;
 	if (raw.pid == a->home_pid && raw.here_ns && raw.news == a->news && passed < HOLDS_NS) {
 		agent_clock_note_read(a);
 		return give_reading(a, args[1], raw.home_ns + passed - passed / SLOWER) == 0;
@@ -81,7 +73,7 @@ int raw_clock_replied(struct guest_thread *g)
 	/* Nothing else has come since this call, the last one, was sent. */
 	if (g->call.seq == a->seq && raw.news + 1 == a->news) {
 		raw.home_ns = ns;
-		raw.here_ns = here_ns();
+		raw.here_ns = clock_raw_ns();
 		raw.news = a->news;
 	}
 	return give_reading(a, g->call.args[1], ns);

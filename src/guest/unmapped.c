@@ -25,10 +25,8 @@ static struct {
 	enum { LOOKS_NEVER, LOOKS_LATER, LOOKS_NOW } state;
 	uint64_t question; /* the last one of home */
 	uint64_t looked_ns;
-	/* Whose mappings were of which size before that look; no pid: they have changed. A child's agent inherits it.
-	 */
-	pid_t pid;
-	uint64_t bytes;
+	uint64_t bytes; /* the size of all mappings before that look */
+	pid_t pid; /* whose they were, as a child's agent inherits this; 0: a file has been mapped since */
 } unmapped;
 
 int unmapped_offered(struct agent *a, const uint8_t *body, size_t n)

@@ -199,7 +199,7 @@ static void send_ping(void *arg)
 	log_compression(s);
 	(void)!shepherd_send(s);
 	if (owed_make_soon(s) < 0 || unmapped_drop_soon(s) < 0)
-		deputy_lost(s, "the deputy cannot close a file");
+		deputy_lost(s, "the deputy cannot close or unmap a file");
 	prompt_hurry(&s->relaxed, shepherd_moves(s) || postcopy_under_way(s) || s->precopy->state != PRECOPY_NONE ||
 				      next_host_order(s));
 	beat_after(s, m.id == 1 ? FIRST_BEAT_NS : s->heartbeat->calm > CALM_AFTER ? CALM_NS : BEAT_NS);

@@ -246,14 +246,11 @@ int capture_ahead(struct capture *c, struct capture_ahead *a, struct link *link,
 int capture_ahead_without(struct capture_ahead *a, uint64_t start, uint64_t end)
 {
 	struct image_maps *m = &a->maps;
-	size_t i;
 
 	if (maps_free(m, start, end))
 		return 0;
-	if (maps_replace(m, &(struct image_vma){.start = start, .end = end}) < 0)
+	if (maps_remove(m, start, end) < 0)
 		return -ENOMEM;
-	i = maps_above(m->v, m->n, sizeof(*m->v), start);
-	memmove(m->v + i, m->v + i + 1, (--m->n - i) * sizeof(*m->v));
 	a->i = maps_above(m->v, m->n, sizeof(*m->v), a->at);
 	return 0;
 }
