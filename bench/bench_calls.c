@@ -34,6 +34,7 @@
 #define BYTES_MAX (1U << 20)
 #define FILE_BYTES (16U << 20)
 #define LINE_BYTES 80
+#define BRIEF_NS 50000
 #define COUNT_MAX (1UL << 40)
 
 struct calls {
@@ -164,6 +165,23 @@ static bool do_until_monotonic(struct calls *c, uint64_t n)
 	return wait_until(0, n);
 }
 
+/* As pthread_cond_timedwait() does with CLOCK_MONOTONIC. */
+static bool do_brief_wait(struct calls *c, uint64_t n)
+{
+	static uint32_t word;
+	bool ok = true;
+
+	while (n--) {
+		uint64_t ns = now_ns() + BRIEF_NS;
+		const struct timespec until = {(time_t)(ns / 1000000000U), (long)(ns % 1000000000U)};
+
+		ok &= syscall(SYS_futex, &word, FUTEX_WAIT_BITSET | FUTEX_PRIVATE_FLAG, 0, &until, NULL,
+			      FUTEX_BITSET_MATCH_ANY) < 0 &&
+		      errno == ETIMEDOUT;
+	}
+	return ok;
+}
+
 static bool do_mprotect(struct calls *c, uint64_t n)
 {
 	static _Alignas(4096) char own[4096];
@@ -192,6 +210,16 @@ static bool do_clock(struct calls *c, uint64_t n)
 
 	while (n--)
 		ok &= clock_gettime(CLOCK_MONOTONIC, &t) == 0;
+	return ok;
+}
+
+static bool do_raw_clock(struct calls *c, uint64_t n)
+{
+	struct timespec t;
+	bool ok = true;
+
+	while (n--)
+		ok &= clock_gettime(CLOCK_MONOTONIC_RAW, &t) == 0;
 	return ok;
 }
 
@@ -275,6 +303,26 @@ static bool do_signal(struct calls *c, uint64_t n)
 	return ok && handled == before + made;
 }
 
+/* Two calls each, as zsh and gnuplot make them. */
+static bool do_mask(struct calls *c, uint64_t n)
+{
+	sigset_t set, old;
+	bool ok = sigemptyset(&set) == 0 && sigaddset(&set, SIGCHLD) == 0;
+
+	while (n--)
+		ok &= sigprocmask(SIG_BLOCK, &set, &old) == 0 && sigprocmask(SIG_SETMASK, &old, NULL) == 0;
+	return ok;
+}
+
+static bool do_action(struct calls *c, uint64_t n)
+{
+	bool ok = true;
+
+	while (n--)
+		ok &= signal(SIGFPE, count_signal) == SIG_DFL && signal(SIGFPE, SIG_DFL) == count_signal;
+	return ok;
+}
+
 static char *page;
 
 /* As a garbage collector's write barrier does. */
@@ -343,6 +391,10 @@ static const struct {
     {"read", do_read},
     {"write", do_write},
     {"signal", do_signal},
+    {"mask", do_mask},
+    {"action", do_action},
+    {"raw-clock", do_raw_clock},
+    {"brief", do_brief_wait},
     {"fault", do_fault},
     {"stat", do_view},
     {"maps", do_maps},

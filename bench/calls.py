@@ -8,10 +8,10 @@ forwarded  getppid on the host against bench-echo, which sends the frames of the
            one processor and deputy and shepherd on the other, once with all of them on one. Calls that do
            more are measured beside it, for information.
 files      MiB/s of reading and writing through the deputy and at home; for information
-waits      a futex wait until a point of CLOCK_REALTIME and of CLOCK_MONOTONIC that has passed; mprotect; for information
+waits      a futex wait until a point of CLOCK_REALTIME and of CLOCK_MONOTONIC that has passed, a brief one; the raw clock; mprotect; for information
 births     processes that are made and awaited, on the host and at home in turn. The guest has one processor, and its agent
            the other, with home. Once more with the agent beside the guest, as Linux places them when nobody pins them.
-events     signals and faults that have a handler, files of /proc/self, on the host and at home in turn; for information
+events     signals and faults that have a handler, changes of mask and handler, files of /proc/self, on the host and at home in turn; for information
 """
 import os
 import subprocess
@@ -183,12 +183,14 @@ def births(caller, results, a):
 def events(caller, results, a):
     compared(caller, results, a,
              {'signal': 'a signal to oneself, with a handler', 'fault': 'a fault whose handler opens the page, closed again',
+              'mask': 'blocking and unblocking a signal', 'action': 'setting and resetting a handler',
               'plain': '/proc/uptime opened, read, closed', 'stat': '/proc/self/stat opened, read, closed',
               'maps': '/proc/self/maps opened, read, closed'}, 1e3, 'us')
 
 
 def waits(caller, results, a):
     compared(caller, results, a, {'until': 'wait until a time of day that has passed', 'until-monotonic': 'the same by CLOCK_MONOTONIC',
+                                  'brief': 'a wait of 50 us by CLOCK_MONOTONIC', 'raw-clock': 'reading CLOCK_MONOTONIC_RAW',
                                   'mprotect': 'mprotect of a page that is so already'}, 1e3, 'us')
 
 

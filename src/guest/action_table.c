@@ -15,7 +15,6 @@
 #include "x86_64/action_code.h"
 
 #include <assert.h>
-#include <unistd.h>
 
 #define WORTH_IT 4 /* questions of one child, for a first detour: that needs a look at the mappings */
 
@@ -26,8 +25,7 @@ static_assert(sizeof(struct action_entry) == 64 && offsetof(struct action_table,
 static bool lead_there(struct guest_young *y, const struct seccomp_notif *req)
 {
 	struct agent *a = y->a->maker;
-	bool led = pwrite(a->memfd, action_code, action_code_marks.end, ACTION_CODE_AT) == action_code_marks.end &&
-		   detour_add(a, req->data.instruction_pointer, SYS_rt_sigaction);
+	bool led = detour_add(a, req->data.instruction_pointer, SYS_rt_sigaction);
 
 	y->a->detours = a->detours;
 	return led;

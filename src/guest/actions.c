@@ -2,7 +2,7 @@
 /*
  * rt_sigaction(2) on the host: posix_spawn(3), shells and interpreters ask for all signals, again and again.
  * Promise: a question is answered here only when home has said the answer before and nothing can have changed it since;
- * a change goes home, unless it changes nothing. Must not: be the truth; home's kernel is.
+ * a change goes home, unless it changes nothing or signal_loan.c answers it. Must not: be the truth; home's kernel is.
  *
  * Only the process's own calls change an action, and the kernel when it begins a handler with SA_RESETHAND, of which
  * SIGNAL tells. With one answer home may tell the others (ACTIONS).
@@ -102,7 +102,7 @@ static bool is_fixed(uint64_t sig)
 	return sig == SIGKILL || sig == SIGSTOP;
 }
 
-static bool can_wait(const struct agent *a, unsigned sig, const struct sigframe_action *x)
+bool action_can_wait(const struct agent *a, unsigned sig, const struct sigframe_action *x)
 {
 	return !is_fixed(sig) && action_is_known(a, sig) && is_ignore(x) == is_ignore(action_of(a, sig)) &&
 	       !(x->flags & ~ACTION_FLAGS_KEPT);
@@ -110,14 +110,19 @@ static bool can_wait(const struct agent *a, unsigned sig, const struct sigframe_
 
 bool action_may_reset(const struct agent *a, unsigned sig)
 {
-	return can_wait(a, sig, &(struct sigframe_action){0});
+	return action_can_wait(a, sig, &(struct sigframe_action){0});
+}
+
+bool action_may_be_lent(const struct agent *a, unsigned sig)
+{
+	return action_may_reset(a, sig) && !may_discard((int)sig, &(struct sigframe_action){0});
 }
 
 bool action_note(struct agent *a, unsigned sig, const struct sigframe_action *action)
 {
 	struct guest_action *known = &a->actions->of[sig];
 
-	if (!can_wait(a, sig, action))
+	if (!action_can_wait(a, sig, action))
 		return false;
 	known->action = *action;
 	known->action.mask &= ~NEVER_BLOCKED;
@@ -140,7 +145,8 @@ int action_change(struct guest_thread *g, const struct seccomp_notif *req)
 		r = agent_answer(a, req->id, -EINVAL, 0);
 		return r < 0 ? r : 2;
 	}
-	if (!can_wait(a, sig, &new) || (args[2] && agent_mem_write(a, args[2], action_of(a, sig), sizeof(new)) < 0))
+	if (!action_can_wait(a, sig, &new) ||
+	    (args[2] && agent_mem_write(a, args[2], action_of(a, sig), sizeof(new)) < 0))
 		return 0;
 	(void)action_note(a, sig, &new);
 	r = agent_answer(a, req->id, 0, 0);

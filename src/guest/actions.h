@@ -14,10 +14,12 @@
 struct actions *actions_new(const struct actions *of);
 const struct sigframe_action *action_of(const struct agent *a, unsigned sig); /* as it was set last */
 bool action_is_known(const struct agent *a, unsigned sig);
-/* Of a young process: it has this action from now on, if that makes no difference to home yet; would SIG_DFL make none?
- */
+/* Does this action make no difference to a deputy that blocks the signal? */
+bool action_can_wait(const struct agent *a, unsigned sig, const struct sigframe_action *x);
+bool action_may_reset(const struct agent *a, unsigned sig); /* does SIG_DFL make none? */
+bool action_may_be_lent(const struct agent *a, unsigned sig); /* and does that not ignore the signal either? */
+/* The process has this action from now on, if it can wait. */
 bool action_note(struct agent *a, unsigned sig, const struct sigframe_action *action);
-bool action_may_reset(const struct agent *a, unsigned sig);
 /* rt_sigaction(2). 1: is answered, or on its way to home; 0: another call. */
 int action_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
 /* The same for a young process, if it makes no difference to home yet. 1: is answered, and home will have to know;

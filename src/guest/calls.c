@@ -31,6 +31,7 @@
 #include "precopy.h"
 #include "raw_clock.h"
 #include "served.h"
+#include "signal_loan.h"
 #include "signals.h"
 #include "sleeps.h"
 #include "threads.h"
@@ -207,6 +208,8 @@ int agent_note_forwarded(struct guest_thread *g, const struct seccomp_notif *req
 
 	if (r == 0)
 		r = names_settle(a, req);
+	if (r == 0)
+		r = signal_loan_end(a);
 	if (r < 0)
 		return r;
 	if (a->postcopy->moved) /* the deputy uses some of the guest's addresses for its calls */
@@ -311,6 +314,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		names_missed(a);
 	if (r == 0)
 		r = nr == SYS_rt_sigreturn ? signal_return(g, req) : thread_call(g, req);
+	if (r == 0)
+		r = signal_loan_call(g, req);
 	if (r == 0)
 		r = action_call(g, req);
 	if (r == 0)

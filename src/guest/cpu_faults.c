@@ -14,6 +14,7 @@
 #include "cpu_faults.h"
 #include "link.h"
 #include "memory.h"
+#include "signal_loan.h"
 #include "threads.h"
 #include "family.h"
 
@@ -139,8 +140,10 @@ static int say_fault(struct guest_thread *g)
 	struct wire_guest_fault m = {.tid = g->image->tid,
 				     .signals = g->signals_seen,
 				     .info = {(const uint8_t *)&g->trap.info, sizeof(g->trap.info)}};
-	int r = wire_guest_fault_encode(&m, link_out(g->a->link));
+	int r = signal_loan_end(g->a);
 
+	if (r == 0)
+		r = wire_guest_fault_encode(&m, link_out(g->a->link));
 	return r < 0 ? r : agent_send(g->a);
 }
 

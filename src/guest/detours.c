@@ -37,7 +37,8 @@ static uint64_t stub_of(const struct agent *a)
 static bool write_stubs(const struct agent *a)
 {
 	return pwrite(a->memfd, direct_stub, direct_stub_marks.end, DIRECT_STUB_AT) == direct_stub_marks.end &&
-	       pwrite(a->memfd, window_stub, window_stub_marks.end, WINDOW_STUB_AT) == window_stub_marks.end;
+	       pwrite(a->memfd, window_stub, window_stub_marks.end, WINDOW_STUB_AT) == window_stub_marks.end &&
+	       pwrite(a->memfd, action_code, action_code_marks.end, ACTION_CODE_AT) == action_code_marks.end;
 }
 
 /* False: it is in neither. */
@@ -121,7 +122,8 @@ static bool plan_in(struct agent *a, const struct image_maps *m, struct detour *
 	return from < to && is_behind_code(a, m, v, t->at) &&
 	       agent_mem_read(a, t->at, t->was, DETOUR_TRAMPOLINE) == 0 &&
 	       agent_mem_read(a, from, code, to - from) == 0 &&
-	       detour_plan(d, code, from, to - from, nr == SYS_rt_sigaction ? actions_of(a) : stub_of(a), nr);
+	       detour_plan(d, code, from, to - from,
+			   nr == SYS_rt_sigaction && a->b.copy.scratch ? actions_of(a) : stub_of(a), nr);
 }
 
 static bool plan_detour(struct agent *a, struct detour *d, uint32_t nr)

@@ -10,6 +10,7 @@
 #include "memory.h"
 #include "names.h"
 #include "served.h"
+#include "signal_loan.h"
 
 #include <errno.h>
 #include <string.h>
@@ -160,8 +161,8 @@ int file_content(struct agent *a, const uint8_t *body, size_t n)
 	f = lent_by_id(a, m.file);
 	if (!f) /* given back meanwhile */
 		return 0;
-	if (f->written)
-		return scans_content(a, f, m.content);
+	if (f->written) /* such bytes may tell the guest that a signal was sent */
+		return signal_loan_end_now(a) < 0 ? -ENOMEM : scans_content(a, f, m.content);
 	if (!m.content.len) /* home will say what is wrong */
 		return lent_give_back(a, f);
 	a->news--; /* nobody has changed these bytes since the file was lent */

@@ -245,7 +245,6 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 
 	if (!a->files)
 		return 0;
-	window_close_mask(a);
 	r = files_flush(a);
 	if (r == 0)
 		r = pipe_reads_end(a);

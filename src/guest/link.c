@@ -25,6 +25,7 @@
 #include "precopy.h"
 #include "procfs.h"
 #include "served.h"
+#include "signal_loan.h"
 #include "signals.h"
 #include "twins.h"
 #include "young.h"
@@ -142,8 +143,10 @@ static int send_precopy(struct agent *a, const uint8_t *body, size_t n)
 
 static int freeze_guest(struct agent *a, const struct wire_header *h, const uint8_t *body)
 {
-	int r = look_ahead_finish(a);
+	int r = signal_loan_end_now(a);
 
+	if (r == 0)
+		r = look_ahead_finish(a);
 	if (r < 0)
 		return r;
 	if (fault_point(FAULT_GUEST_FREEZE) < 0)
@@ -194,6 +197,7 @@ static const struct message urgent[] = {
 static const struct message ordinary[] = {
     {WIRE_REPLY, AGENT_RUNNING, AGENT_RUNNING, .body = agent_reply},
     {WIRE_ACTIONS, AGENT_RUNNING, AGENT_RUNNING, .body = actions_told},
+    {WIRE_SIGNALS_LENT, AGENT_RUNNING, AGENT_RUNNING, .body = signal_loan_begin},
     {WIRE_COARSE_CLOCK, AGENT_RUNNING, AGENT_RUNNING, .body = agent_clock_coarse},
     {WIRE_NAMES, AGENT_RUNNING, AGENT_RUNNING, .body = names_told},
     {WIRE_FILE_KEPT, AGENT_RUNNING, AGENT_RUNNING, .body = file_kept},

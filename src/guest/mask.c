@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Shells ask for their signal mask before each line that they read, and libraries block what is blocked already.
- * Promise: a call is answered here only when it changes nothing, home has said the mask before, and nothing can have
- * changed it since. Must not: answer a change. What it lets in comes before it returns, and what it keeps out may be on
- * its way here.
+ * Promise: a call is answered here only when home has said the mask before, and nothing can have changed it since. Must
+ * not: answer a change, unless home has lent those signals (signal_loan.c). What it lets in comes before it returns,
+ * and what it keeps out may be on its way here.
  */
 #include "mask.h"
 #include "calls.h"
 #include "memory.h"
+#include "signal_loan.h"
 #include "threads.h"
 #include "windows.h"
 
@@ -44,7 +45,7 @@ int mask_call(struct guest_thread *g, const struct seccomp_notif *req)
 		g->mask.state = MASK_UNKNOWN;
 		return 0;
 	}
-	if (g->mask.state != MASK_KNOWN || mask_after(g) != mask) {
+	if (g->mask.state != MASK_KNOWN || ((mask_after(g) ^ mask) & ~g->loan.signals)) {
 		g->mask.state = g->mask.state == MASK_KNOWN || !g->mask.keeps ? MASK_SET
 				: args[2]                                     ? MASK_ASKED
 									      : MASK_UNKNOWN;
@@ -56,8 +57,9 @@ int mask_call(struct guest_thread *g, const struct seccomp_notif *req)
 		return r;
 	if (args[2] && agent_mem_write(g->a, args[2], &mask, sizeof(mask)) < 0)
 		return 0;
-	if (!args[1] && g->a->threads_n == 1 && !g->a->maker)
-		(void)window_show_mask(g->a, req, mask);
+	g->mask.set = mask_after(g);
+	g->loan.changes += g->mask.set != mask;
+	signal_loan_show(g, req);
 	r = agent_answer(g->a, req->id, 0, 0);
 	return r < 0 ? r : 1;
 }
@@ -77,5 +79,5 @@ void mask_replied(struct guest_thread *g, int64_t ret)
 void mask_forget(struct guest_thread *g)
 {
 	g->mask.state = MASK_UNKNOWN;
-	window_close_mask(g->a);
+	(void)window_close_signals(g->a, &(struct signals_view){0});
 }

@@ -79,6 +79,21 @@ struct guest_until {
 	unsigned point; /* in the page of the clocks */
 };
 
+/* mask.c */
+struct guest_mask {
+	enum { MASK_UNKNOWN, MASK_ASKED, MASK_SET, MASK_KNOWN } state; /* the middle two: when home has answered */
+	uint64_t set;
+	uint64_t keeps, adds; /* bits, by its last rt_sigprocmask() */
+};
+
+/* signal_loan.c */
+struct guest_loan {
+	uint64_t signals; /* as in a mask; 0: there is no loan */
+	uint32_t actions; /* bit n: home lacks that of signal n */
+	uint32_t changes;
+	struct loop_watch *timer;
+};
+
 /* One thread of the guest. */
 struct guest_thread {
 	struct agent *a;
@@ -121,16 +136,8 @@ struct guest_thread {
 	struct sigframe_context *returns; /* what rt_sigreturn() brings back; owned. NULL: does not return */
 	enum signal_phase signal;
 	struct guest_trap trap;
-	struct { /* mask.c */
-		enum {
-			MASK_UNKNOWN,
-			MASK_ASKED,
-			MASK_SET,
-			MASK_KNOWN
-		} state; /* the middle two: when home has answered */
-		uint64_t set;
-		uint64_t keeps, adds; /* bits, by its last rt_sigprocmask() */
-	} mask;
+	struct guest_mask mask;
+	struct guest_loan loan; /* only the first thread has one */
 	struct fixed_answers fixed;
 	int64_t settled; /* restart code of the call that the freeze cut off; 0 = none */
 	struct { /* the call that it makes again because a move interrupted it */

@@ -288,9 +288,22 @@ bool window_offer(struct agent *a, const struct seccomp_notif *req, const struct
 	return true;
 }
 
-bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t mask)
+bool window_show_signals(struct agent *a, const struct seccomp_notif *req, const struct signals_view *v)
 {
-	return open_window(a, req, MASK_WINDOW, (struct window){.base = mask});
+	struct window_signals *to;
+
+	if (!lock_closed(a, req, SIGNAL_WINDOW))
+		return false;
+	to = &((struct window_table *)windows_table(a))->signals;
+	to->fixed = ~v->lent;
+	to->refused_flags = v->refused_flags;
+	to->settable = v->settable;
+	to->changes = 0;
+	to->of[0][0].mask = v->mask;
+	for (unsigned sig = 1; v->settable && sig < WINDOW_SIGNALS; sig++)
+		to->of[sig][0] = v->actions[sig];
+	set_window(a, SIGNAL_WINDOW, &(struct window){.end = UINT32_MAX});
+	return true;
 }
 
 static bool hold_window(struct agent *a, unsigned i)
@@ -386,10 +399,20 @@ bool window_next_write(struct window_writes *w, struct window_write *ret)
 	return true;
 }
 
-void window_close_mask(struct agent *a)
+bool window_close_signals(struct agent *a, struct signals_view *ret)
 {
-	if (windows_table(a))
-		(void)close_window(a, MASK_WINDOW);
+	const struct window_table *t = (struct window_table *)windows_table(a);
+	int64_t halves;
+
+	if (!t || a->windows->opened[SIGNAL_WINDOW].at < 0)
+		return false;
+	halves = close_window(a, SIGNAL_WINDOW);
+	ret->mask = t->signals.of[0][halves & 1].mask;
+	ret->settable = t->signals.settable;
+	ret->changes = t->signals.changes;
+	for (unsigned sig = 1; ret->settable && sig < WINDOW_SIGNALS; sig++)
+		ret->actions[sig] = t->signals.of[sig][halves >> sig & 1];
+	return true;
 }
 
 void windows_forget(struct agent *a)

@@ -29,6 +29,16 @@ struct window_offer {
 	size_t fds_n;
 };
 
+/* What the window for signals shows, and what the guest has made of it. */
+struct signals_view {
+	uint64_t mask;
+	uint64_t lent; /* so much of the mask may change */
+	uint64_t refused_flags; /* the agent is asked about an action that has one of them */
+	uint32_t settable; /* bit n: the action of signal n may change */
+	uint32_t changes;
+	struct sigframe_action actions[WINDOW_SIGNALS]; /* by signal; only those count that are settable */
+};
+
 /* What it has taken; valid until the next offer. */
 struct window_writes {
 	const struct window_room *room;
@@ -60,7 +70,7 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req) _mu
 bool window_show(struct agent *a, const struct seccomp_notif *req, const struct window_view *v, uint64_t position);
 bool window_show_placed(struct agent *a, const struct seccomp_notif *req, const struct window_view *v); /* pread() */
 bool window_offer(struct agent *a, const struct seccomp_notif *req, const struct window_offer *o);
-bool window_show_mask(struct agent *a, const struct seccomp_notif *req, uint64_t mask);
+bool window_show_signals(struct agent *a, const struct seccomp_notif *req, const struct signals_view *v);
 /* A hold keeps the guest out of an open window until the function below it is called. False: it is in there. */
 bool window_hold(struct agent *a, int fd, uint64_t *ret_position);
 void window_show_next(struct agent *a, int fd, const struct window_view *v); /* NULL: the same */
@@ -69,7 +79,7 @@ void window_offer_next(struct agent *a, size_t room, int64_t position);
 /* Each closes it. */
 uint64_t window_position(struct agent *a, int fd); /* where the guest has come to */
 struct window_writes window_written(struct agent *a);
-void window_close_mask(struct agent *a);
+bool window_close_signals(struct agent *a, struct signals_view *ret); /* false: it was not open */
 
 bool window_next_write(struct window_writes *w, struct window_write *ret); /* false: that was all */
 

@@ -38,6 +38,7 @@
 #include "maxrss.h"
 #include "names.h"
 #include "partial_io.h"
+#include "signal_loan.h"
 #include "signals.h"
 #include "step.h"
 #include "jobctl.h"
@@ -334,7 +335,7 @@ static bool needs_peak(const struct deputy *d)
 static int get_ready(struct deputy *d)
 {
 	bool may = mailbox_suits(d) && !direct_needs_stop(d->s) && !unmapped_needs_stop(d->s) && buffers_have_room(d) &&
-		   !procfs_concerns(d);
+		   !procfs_concerns(d) && !signal_loan_is_due(d);
 	int r;
 
 	d->call.by_mail = may && mailbox_attended(d);
@@ -559,6 +560,8 @@ int call_finish(struct deputy *d, int64_t ret)
 	r = files_offer(d, ret);
 	if (r == 0)
 		r = names_tell(d, ret);
+	if (r == 0)
+		r = signal_loan_offer(d, ret);
 	if (r == 0)
 		r = call_reply(d->s, &d->call.m, ret, out);
 	if (r < 0)

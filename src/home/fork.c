@@ -23,6 +23,7 @@
 #include "orders.h"
 #include "precopy.h"
 #include "step.h"
+#include "signal_loan.h"
 #include "terminal.h"
 #include "threads.h"
 #include "young.h"
@@ -195,6 +196,7 @@ static void forget_maker(struct shepherd *s)
 	terminal_forget(s);
 	direct_forget(s);
 	names_forget(s);
+	signal_loan_forget(s);
 	unmapped_forget_maker(s);
 	s->postcopy->dropped.pause = NULL;
 	s->postcopy->drop |= s->precopy->kept;

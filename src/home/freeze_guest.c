@@ -11,6 +11,7 @@
 #include "link.h"
 #include "partial_io.h"
 #include "postcopy.h"
+#include "signal_loan.h"
 
 #include <errno.h>
 #include <string.h>
@@ -51,6 +52,19 @@ static bool any_busy(const struct shepherd *s)
 	return false;
 }
 
+/* No step of the move is to meet a deputy that lacks the guest's mask or actions. */
+static void await_signals(struct shepherd *s)
+{
+	while (signal_loan_is_out(s)) {
+		struct wire_header h;
+		const uint8_t *body;
+
+		shepherd_recv_from(s, s->link, &h, &body);
+		if (shepherd_frame(s, &h, body) <= 0)
+			shepherd_refuse(s, &h);
+	}
+}
+
 int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e)
 {
 	int r;
@@ -65,6 +79,7 @@ int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e)
 	(void)!shepherd_send(s);
 	if (fault_point(FAULT_SHEP_FREEZE_SENT) < 0)
 		deputy_lost(s, "fault point shep-freeze-sent");
+	await_signals(s);
 	if (fault_point(FAULT_SHEP_SETTLE) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-settle");
 	/* Calls that are still on their way are answered by call_refuse(). */

@@ -18,6 +18,7 @@
 #include "postcopy.h"
 #include "precopy.h"
 #include "served.h"
+#include "signal_loan.h"
 #include "signals.h"
 #include "twins.h"
 #include "step.h"
@@ -187,6 +188,7 @@ static const struct message {
     {WIRE_YOUNG_GONE, RUNS | MOVES | ENDS, young_gone},
     {WIRE_UNMAPPED, RUNS | MOVES, unmapped_told},
     {WIRE_VIEW_TELL, RUNS | MOVES, procfs_told},
+    {WIRE_SIGNALS_BACK, RUNS | MOVES, signal_loan_given_back},
     {WIRE_SIGNAL_FAILED, RUNS | MOVES, signals_failed},
     {WIRE_GUEST_FAULT, RUNS | MOVES, cpu_fault_arrives},
     {WIRE_GUEST_DIED, RUNS | MOVES, guest_died},

@@ -23,6 +23,7 @@
 #include "precopy.h"
 #include "retry.h"
 #include "served.h"
+#include "signal_loan.h"
 #include "signals.h"
 #include "terminal.h"
 #include "twins.h"
@@ -128,8 +129,9 @@ static bool make_parts(struct shepherd *s)
 	       (s->names = names_new()) && (s->next_host = next_host_new()) && (s->orders = orders_new()) &&
 	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
 	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) && (s->served = served_new()) &&
-	       (s->signals = signals_new()) && (s->terminal = terminal_new()) && (s->twins = twins_new(s->run_dir)) &&
-	       (s->unmapped = unmapped_new()) && (s->wish = calloc(1, sizeof(*s->wish)));
+	       (s->signal_loan = signal_loan_new()) && (s->signals = signals_new()) && (s->terminal = terminal_new()) &&
+	       (s->twins = twins_new(s->run_dir)) && (s->unmapped = unmapped_new()) &&
+	       (s->wish = calloc(1, sizeof(*s->wish)));
 }
 
 static jmp_buf outermost;

@@ -64,6 +64,7 @@ enum host_knows {
 	HOST_KNOWS_CLOEXEC, /* CLOEXEC_OFFER */
 	HOST_KNOWS_STATX, /* FILE_STATX */
 	HOST_KNOWS_UNMAPPED, /* UNMAPPED_OFFER */
+	HOST_KNOWS_SIGNALS, /* SIGNALS_LENT */
 	HOST_KNOWS__MAX
 };
 
@@ -137,6 +138,7 @@ struct shepherd {
 	struct procfs *procfs;
 	struct retry *retry;
 	struct served *served;
+	struct signal_loan *signal_loan;
 	struct signals *signals;
 	struct spare *spares;
 	struct terminal *terminal;

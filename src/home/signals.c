@@ -95,8 +95,7 @@ void signals_do_not_count(struct deputy *d)
 	d->signals->handling.given_ns = 0;
 }
 
-/* The deputy answers a question of one call with a struct of so many bytes. */
-static int ask_deputy(struct deputy *d, unsigned nr, uint64_t a0, void *answer, size_t n)
+int signals_ask_deputy(struct deputy *d, unsigned nr, uint64_t a0, void *answer, size_t n)
 {
 	bool action = nr == SYS_rt_sigaction;
 	uint64_t at;
@@ -117,8 +116,9 @@ static int ask_deputy(struct deputy *d, unsigned nr, uint64_t a0, void *answer, 
 static int action_of(struct deputy *d, int sig, struct sigframe_action *ret)
 {
 	struct shepherd_action *known = &d->s->signals->actions[sig];
-	int r = known->known ? 0
-			     : ask_deputy(d, SYS_rt_sigaction, (uint64_t)sig, &known->action, sizeof(known->action));
+	int r = known->known
+		    ? 0
+		    : signals_ask_deputy(d, SYS_rt_sigaction, (uint64_t)sig, &known->action, sizeof(known->action));
 
 	known->known = r == 0;
 	*ret = known->action;
@@ -129,7 +129,7 @@ static int action_of(struct deputy *d, int sig, struct sigframe_action *ret)
 static int stack_of(struct deputy *d, struct sigframe_stack *ret)
 {
 	struct deputy_signals *own = d->signals;
-	int r = own->knows_stack ? 0 : ask_deputy(d, SYS_sigaltstack, 0, &own->stack, sizeof(own->stack));
+	int r = own->knows_stack ? 0 : signals_ask_deputy(d, SYS_sigaltstack, 0, &own->stack, sizeof(own->stack));
 
 	own->knows_stack = r == 0;
 	*ret = own->stack;
@@ -155,20 +155,25 @@ void signals_forget_actions(struct shepherd *s)
 		signals_forget_action(s, sig);
 }
 
-/* SA_RESETHAND: the kernel clears the handler, and leaves flags and mask. */
-static int reset_action(struct deputy *d, int sig, struct sigframe_action action)
+int signals_set_action(struct deputy *d, int sig, struct sigframe_action action)
 {
 	uint64_t at;
 	int64_t v = 0;
 	int r = buffers_aside(d, &at);
 
-	action.handler = 0;
 	if (r == 0)
 		r = tracee_write(&d->t, at, &action, sizeof(action));
 	if (r == 0)
 		r = tracee_syscall(&d->t, &v, SYS_rt_sigaction, (uint64_t)sig, at, 0, KERNEL_SIGSET_BYTES, 0, 0);
 	signals_forget_action(d->s, (uint64_t)sig);
 	return r < 0 ? r : (int)v;
+}
+
+/* SA_RESETHAND: the kernel clears the handler, and leaves flags and mask. */
+static int reset_action(struct deputy *d, int sig, struct sigframe_action action)
+{
+	action.handler = 0;
+	return signals_set_action(d, sig, action);
 }
 
 static bool is_child_of(const struct deputy *d, pid_t child)

@@ -49,6 +49,9 @@ void signals_note_answer(struct deputy *d, int64_t ret);
 void signals_note_fault(struct deputy *d, const siginfo_t *info, bool refused); /* the same for an instruction */
 int signals_return(struct deputy *d) _must_check_; /* its CALL is rt_sigreturn() */
 int signals_failed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SIGNAL_FAILED */
+/* The deputy stands, and answers a question of one call with a struct of so many bytes. It stays masked. */
+int signals_ask_deputy(struct deputy *d, unsigned nr, uint64_t a0, void *answer, size_t n) _must_check_;
+int signals_set_action(struct deputy *d, int sig, struct sigframe_action action) _must_check_; /* it stands, masked */
 void signals_forget_stack(struct deputy *d); /* it calls sigaltstack(2) */
 void signals_forget_action(struct shepherd *s, uint64_t sig);
 void signals_forget_actions(struct shepherd *s);

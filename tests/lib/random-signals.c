@@ -5,6 +5,7 @@
  * Must not: use a signal whose default action ends or stops it, unless that is meant.
  */
 #include <grp.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
 #include <setjmp.h>
@@ -18,6 +19,7 @@
 #include "random-steps.h"
 
 #define REALTIME 40
+#define UNKNOWN_FLAG 0x400 /* SA_UNSUPPORTED, which the kernel clears */
 #define DEEPEST 3 /* handlers within handlers */
 
 static const int signals[] = {SIGUSR1, SIGUSR2, SIGPIPE, SIGURG, SIGWINCH, SIGALRM, REALTIME, REALTIME + 1};
@@ -135,6 +137,39 @@ static void ask_often(void)
 {
 	for (uint64_t left = below(30); left; left--)
 		ask_mask();
+}
+
+/* By the kernel's own structs, which may overlap or be missing. Nothing is sent meanwhile, so SIG_DFL does no harm. */
+static void change_once(void)
+{
+	static const int some[] = {SIGFPE, SIGFPE, SIGXFSZ, SIGSYS, SIGHUP, SIGTTIN, SIGKILL, 0, REALTIME + 2};
+	static const uint64_t flags[] = {0, SA_RESTART, SA_ONSTACK | SA_NODEFER, SA_RESETHAND};
+	uint64_t v[8] = {below(4) * 4096, PICK(flags), below(2), below(UINT64_MAX)};
+	bool odd = below(200) == 0, action = below(2);
+	void *new = below(10) ? v : NULL, *old = odd ? (char *)v + below(33) : below(3) ? (char *)(v + 4) : NULL;
+	sigset_t set = some_set();
+
+	if (!action)
+		memcpy(v, &set, sizeof(*v));
+	if (odd && action)
+		v[below(2)] = below(2) ? (uintptr_t)SIG_IGN : UNKNOWN_FLAG;
+	if (!action && below(2))
+		v[0] |= 1 << (SIGKILL - 1);
+	if (odd && below(4) == 0)
+		*(below(2) ? &new : &old) = (void *)8;
+	(void)fprintf(said, "\n  %s%s:", action ? "action" : "mask", odd ? ", odd" : "");
+	(void)noted(syscall(action ? SYS_rt_sigaction : SYS_rt_sigprocmask,
+			    action ? some[below(odd ? COUNT(some) : 5)] : (int)below(odd ? 4 : 3), new, old,
+			    odd && below(4) == 0 ? 16 : 8));
+	for (size_t i = 0; i < COUNT(v); i++)
+		(void)fprintf(said, " %" PRIx64, v[i]);
+}
+
+/* So often that home lends the signals. */
+static void change_often(void)
+{
+	for (uint64_t left = below(600); left; left--)
+		change_once();
 }
 
 static void wait_with_mask(void)
@@ -274,7 +309,7 @@ static void program(void)
 static const struct step steps[] = {
     STEP(set_action, 40),  STEP(set_stack, 8),  STEP(set_mask, 60),    STEP(ask_often, 10), STEP(wait_with_mask, 15),
     STEP(send_signal, 90), STEP(break_pipe, 4), STEP(take_signal, 15), STEP(fault, 4),      STEP(ask_ids, 15),
-    STEP(set_ids, 4),      STEP(thread, 2),     STEP(child, 8),        STEP(program, 3),
+    STEP(set_ids, 4),      STEP(thread, 2),     STEP(child, 8),        STEP(program, 3),    STEP(change_often, 10),
 };
 
 /* First it tells what it has inherited. */

@@ -2,14 +2,15 @@
 /*
  * rt_sigaction() of a guest by a table, without the kernel: what a detour jumps to; see action_code.h. Registers are
  * those of the `syscall` instruction. rcx has the address of one that makes the call after all; behind that, the
- * program goes on.
+ * program goes on. What the table does not answer goes on to the stub of direct files, and so to the windows.
  * Promise: only rax and r11 are changed, and a change counts by one store. Must not: use the stack.
  *
  * This is data of the agent, copied to ACTION_CODE_AT in the first page of the clocks' stub.
  */
 #include <asm/unistd.h>
 
-#define TABLE (0x2000 - 0xe00) /* the scratch pages behind the stub, seen from here */
+#define TABLE (0x2000 - 0xe80) /* the scratch pages behind the stub, seen from here */
+#define DIRECT_STUB (0x600 - 0xe80)
 #define OPEN 0 /* struct action_table */
 #define REFUSED 8
 #define IS_OPEN 0x6e6f697463616477
@@ -85,8 +86,9 @@ action_code:
 .Lcall:
 	mov	$__NR_rt_sigaction, %eax
 .Lother:
-	jmp	*%rcx
+	jmp	.Lcode+DIRECT_STUB
 .Lend:
+	.org	.Lcode + 0x180		/* the assembler refuses code that reaches the next page */
 
 	.balign 8
 	.globl action_code_marks

@@ -23,8 +23,10 @@
 #include <stdint.h>
 #include <sys/user.h>
 
+#include "sigframe.h"
+
 #define FILE_WINDOWS 32U /* for reading; a descriptor has the one of its lowest bits */
-#define MASK_WINDOW FILE_WINDOWS /* for rt_sigprocmask() that only asks */
+#define SIGNAL_WINDOW FILE_WINDOWS /* for rt_sigprocmask() and rt_sigaction() */
 #define WRITE_WINDOW (FILE_WINDOWS + 1) /* one for all descriptors, which keeps the order of their writes */
 #define WINDOWS (FILE_WINDOWS + 2)
 #define WINDOW_TABLE 8192U /* bytes for all of them, and what their address is a multiple of */
@@ -35,6 +37,7 @@
 #define WINDOW_RUNS 8192U
 #define WINDOW_UNPLACED INT64_MIN /* the shift of write(); a position that is not known */
 #define WINDOW_PLACE_END (1ULL << 40) /* pwrite() begins before that */
+#define WINDOW_SIGNALS 32 /* the action of a signal below that may be set */
 #define WINDOW_STUB_AT 0x800
 
 /* Bytes that the guest may read, or room that it may write; in memory that guest and agent share. One for reading also
@@ -43,7 +46,7 @@ struct window {
 	int64_t at; /* the descriptor's position; negative: closed. In WRITE_WINDOW, bytes + (runs << 32) */
 	int64_t begin,
 	    end; /* the positions that it has. In WRITE_WINDOW, that of fd or WINDOW_UNPLACED, and its room */
-	uint64_t base; /* of a ring, or of a struct window_room. In MASK_WINDOW, the mask */
+	uint64_t base; /* of a ring, or of a struct window_room */
 	uint64_t wrap; /* the ring's size, a power of two, less one: a byte lies at its position & wrap */
 	int32_t nr; /* read, write, or pread64 for a window that knows no position */
 	int32_t fd;
@@ -54,9 +57,19 @@ struct window {
 	uint64_t saved[8]; /* its registers, and what else it has to remember */
 };
 
+/* Of SIGNAL_WINDOW. Bit n of its `at` says which half of of[n] counts; a change fills the other one. */
+struct window_signals {
+	uint64_t fixed; /* bits of the mask that may not change */
+	uint64_t refused_flags;
+	uint32_t settable; /* bit n: the action of signal n may change */
+	uint32_t changes;
+	_Alignas(64) struct sigframe_action of[WINDOW_SIGNALS][2]; /* the `mask` of the first is the thread's */
+};
+
 struct window_table {
 	struct window v[WINDOWS];
 	int32_t writable[256]; /* descriptors that WRITE_WINDOW takes, each at its lowest bits */
+	struct window_signals signals;
 };
 
 /* What the guest has written, in its order. A run is the bytes of calls that home can make as one. */

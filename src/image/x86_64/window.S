@@ -12,7 +12,7 @@
 #include <asm/unistd.h>
 
 #define WINDOWS (0x1000 - 0x800 + 24) /* vdso_clock.windows, seen from here */
-#define OF_MASK 32
+#define OF_SIGNALS 32
 #define OF_WRITES 33
 #define SHIFT 7
 #define AT 0 /* struct window */
@@ -32,6 +32,14 @@
 #define FROM 112 /* `at`, or the place of a pread() */
 #define REST 120
 #define WRITABLE 128 /* struct window_table, seen from the window for writing */
+#define FIXED 1280 /* struct window_signals, seen from its window */
+#define REFUSED (FIXED + 8)
+#define SETTABLE (FIXED + 16)
+#define CHANGES (FIXED + 20)
+#define ACTIONS (FIXED + 64)
+#define ACTION_SIZE 32 /* struct sigframe_action */
+#define ACTION_FLAGS 8
+#define ACTION_MASK 24
 #define RUNS (512 << 10) /* struct window_room */
 #define RUNS_MOST 8192
 #define RUN_START 0 /* struct window_run */
@@ -43,6 +51,10 @@
 #define BYTES_MOST 0x7ffff000 /* read(2) */
 #define IOV_MAX 1024
 #define SEEK_CUR 1
+#define SIG_UNBLOCK 1
+#define SIG_SETMASK 2
+#define SIG_IGN 1
+#define NEVER_BLOCKED 0x40100 /* SIGKILL and SIGSTOP */
 #define TCGETS 0x5401
 #define TCGETS2 0x802c542a /* isatty() of glibc 2.42 */
 
@@ -87,6 +99,36 @@
 	ja	.Lundo
 .endm
 
+/* For entry edi of struct window_signals: FROM and rdi get the half that counts, and REST the change of `at` that makes
+ * the other one count. Sets ZF if the call only asks. The old value is written before the call counts, so it must not
+ * cover the new one, which has so many bytes. */
+.macro present_half bytes
+	cmp	$8, %r10
+	jne	.Lundo
+	mov	%rcx, REST(%r11)
+	btc	%edi, REST(%r11)
+	adc	%edi, %edi
+	sub	%rcx, REST(%r11)
+	shl	$5, %edi
+	lea	ACTIONS(%r11,%rdi), %rdi
+	mov	%rdi, FROM(%r11)
+	test	%rsi, %rsi
+	jz	9f
+	lea	\bytes-1(%rsi), %rcx
+	sub	%rdx, %rcx
+	cmp	$2 * \bytes - 2, %rcx
+	jbe	.Lundo
+9:
+.endm
+
+/* Changes rcx. */
+.macro copy_action from, to
+.irp at, 0, 8, 16, 24
+	mov	\at(\from), %rcx
+	mov	%rcx, \at(\to)
+.endr
+.endm
+
 	.section .rodata
 	.globl window_stub
 	.hidden window_stub
@@ -94,8 +136,10 @@ window_stub:
 .Lstub:
 	cmpq	$0, .Lstub+WINDOWS(%rip)
 	je	.Lcall
-	mov	$OF_MASK, %r11d
+	mov	$OF_SIGNALS, %r11d
 	cmp	$__NR_rt_sigprocmask, %rax
+	je	1f
+	cmp	$__NR_rt_sigaction, %rax
 	je	1f
 	mov	$OF_WRITES, %r11d
 	cmp	$__NR_write, %rax
@@ -131,6 +175,8 @@ window_stub:
 	js	.Lundo
 	cmp	$__NR_rt_sigprocmask, %rax
 	je	.Lmask
+	cmp	$__NR_rt_sigaction, %rax
+	je	.Laction
 	cmpl	$__NR_write, NR(%r11)
 	je	.Lwrite
 	cmp	%edi, FD(%r11)
@@ -304,16 +350,64 @@ window_stub:
 	jne	.Lundo
 1:	movq	$-ENOTTY, RESULT(%r11)
 	jmp	.Lstay
-.Lmask:
-	test	%rsi, %rsi
+
+.Laction:
+	cmp	$31, %rdi
+	ja	.Lundo
+	bt	%edi, SETTABLE(%r11)
+	jnc	.Lundo
+	present_half ACTION_SIZE
+	jz	.Lsay_action
+	cmpq	$SIG_IGN, (%rsi)
+	je	.Lundo
+	mov	ACTION_FLAGS(%rsi), %rcx
+	test	%rcx, REFUSED(%r11)
 	jnz	.Lundo
+	xor	$ACTION_SIZE, %rdi
+	copy_action %rsi, %rdi
+	andq	$~NEVER_BLOCKED, ACTION_MASK(%rdi)
+.Lsay_action:
 	test	%rdx, %rdx
-	jz	.Lundo
-	cmp	$8, %r10
-	jne	.Lundo
-	mov	BASE(%r11), %rcx
-	mov	%rcx, (%rdx)
+	jz	.Lturn
+	mov	FROM(%r11), %rsi
+	copy_action %rsi, %rdx
+	jmp	.Lturn
+
+.Lmask:
+	xor	%edi, %edi
+	present_half 8
+	jz	.Lsay_mask
+	mov	(%rsi), %rsi
+	andq	$~NEVER_BLOCKED, %rsi
+	mov	ACTION_MASK(%rdi), %rcx
+	cmpl	$SIG_SETMASK, SAVED+8(%r11)
+	ja	.Lundo
+	je	2f
+	cmpl	$SIG_UNBLOCK, SAVED+8(%r11)
+	je	1f
+	or	%rcx, %rsi
+	jmp	2f
+1:	not	%rsi
+	and	%rcx, %rsi
+2:	xor	%rsi, %rcx
+	test	%rcx, FIXED(%r11)
+	jnz	.Lundo
+	xor	$ACTION_SIZE, %rdi
+	mov	%rsi, ACTION_MASK(%rdi)
+.Lsay_mask:
+	test	%rdx, %rdx
+	jz	.Lturn
+	mov	FROM(%r11), %rsi
+	mov	ACTION_MASK(%rsi), %rsi
+	mov	%rsi, (%rdx)
+.Lturn:
 	movq	$0, RESULT(%r11)
+	cmpq	$0, SAVED+16(%r11)
+	je	.Lstay
+	incl	CHANGES(%r11)
+	mov	REST(%r11), %rdi
+	jmp	.Ladd
+
 .Lstay:
 	xor	%edi, %edi
 .Ladd:
@@ -334,7 +428,7 @@ window_stub:
 .Luser_end:
 	.quad	0x7ffffffff000		/* TASK_SIZE_MAX with four levels of page tables */
 .Lend:
-	.org	.Lstub + 0x600		/* the assembler refuses a stub that reaches ACTION_CODE_AT */
+	.org	.Lstub + 0x680		/* the assembler refuses a stub that reaches ACTION_CODE_AT */
 
 	.balign 2
 	.globl window_stub_marks

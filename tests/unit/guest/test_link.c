@@ -31,6 +31,7 @@
 #include "../../../src/guest/served.h"
 #include "../../../src/guest/signals.h"
 #include "../../../src/guest/twins.h"
+#include "../../../src/guest/signal_loan.h"
 #include "../../../src/guest/unmapped.h"
 #include "../../../src/guest/step.h"
 #include "../../../src/guest/stops.h"
@@ -119,6 +120,12 @@ HANDLER(nice_told, "nice")
 HANDLER(procfs_asked, "view")
 HANDLER(unmapped_offered, "unmapped offered")
 HANDLER(unmapped_asked, "unmapped asked")
+HANDLER(signal_loan_begin, "signals lent")
+
+int signal_loan_end_now(struct agent *unused)
+{
+	return 0;
+}
 
 bool unmapped_is_due(void)
 {

@@ -33,6 +33,7 @@
 #include "../../../src/home/served.h"
 #include "../../../src/home/signals.h"
 #include "../../../src/home/twins.h"
+#include "../../../src/home/signal_loan.h"
 #include "../../../src/home/unmapped.h"
 #include "../../../src/home/step.h"
 #include "../../../src/home/threads.h"
@@ -132,6 +133,12 @@ HANDLER(young_peak, "young peak")
 HANDLER(young_gone, "young gone")
 HANDLER(procfs_told, "view")
 HANDLER(unmapped_told, "unmapped")
+HANDLER(signal_loan_given_back, "signals back")
+
+bool signal_loan_is_out(const struct shepherd *unused)
+{
+	return false;
+}
 HANDLER(file_asked, "file asked")
 HANDLER(pipe_taken, "pipe taken")
 HANDLER(pipe_written, "pipe written")

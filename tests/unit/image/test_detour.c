@@ -2,6 +2,9 @@
 /* A real call by a detour is stopped behind each of its instructions: it is done once, by the window or by the kernel.
  */
 #include <errno.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -10,6 +13,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/ptrace.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -27,6 +31,9 @@
 #define OFFSET 50000
 #define LAP (3L * WINDOW_RING) /* a position at the ring's beginning */
 #define MASK 0x6d6d6d6d6d6d6d
+#define LENT 0x12 /* of the mask */
+#define HALVES (1L << 31)
+#define REFUSED 0x400 /* flags */
 
 static struct {
 	uint8_t code[4096]; /* the program's, and at WINDOW_STUB_AT the stub */
@@ -34,6 +41,7 @@ static struct {
 	_Alignas(WINDOW_TABLE) struct window_table table;
 	char window[8], buffer[8];
 	struct iovec vector[4];
+	struct sigframe_action given[2]; /* the first word is a set of signals, too */
 	struct window_room room;
 	long result;
 	char ring[WINDOW_RING];
@@ -47,12 +55,23 @@ static void patch(const struct patch *p)
 		memcpy((void *)p->at, p->now, p->n);
 }
 
+/* A single step that wakes another processor takes four times as long. */
+static void stay_on_processor(void)
+{
+	cpu_set_t here;
+
+	CPU_ZERO(&here);
+	CPU_SET(sched_getcpu(), &here);
+	(void)sched_setaffinity(0, sizeof(here), &here);
+}
+
 /* The long nop is too far away for one jump. */
 static int set_up(void **state)
 {
 	void *p = mmap(NULL, 2 * sizeof(*m), PROT_READ | PROT_WRITE | PROT_EXEC, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
 	assert_true(p != MAP_FAILED);
+	stay_on_processor();
 	m = (void *)(((uintptr_t)p + WINDOW_TABLE) & ~(uintptr_t)(WINDOW_TABLE - 1));
 	/* mov %rcx, %r10; mov %r8d, %eax; int3; syscall; ret */
 	memcpy(m->code, "\x49\x89\xca\x44\x89\xc0\xcc\x0f\x05\xc3", 10);
@@ -72,6 +91,7 @@ static int set_up(void **state)
 
 #define BUFFER (-77) /* as an argument: its address */
 #define VECTOR (-78) /* three parts of the buffer, one of them empty; a fourth is not the user's */
+#define GIVEN (-79) /* m->given; one less for each further word */
 #define KERNEL (-EBADF)
 #define RUN (1L << 32)
 #define WRITTEN (RUN + 2) /* by one write() to FD, into room for 8 bytes */
@@ -99,6 +119,17 @@ static const struct call {
     {SYS_ioctl, {FD, TCGETS, BUFFER}, false, -ENOTTY, 0},
     {SYS_ioctl, {FD, 0x802c542a /* TCGETS2 */, BUFFER}, false, -ENOTTY, 0},
     {SYS_rt_sigprocmask, {SIG_BLOCK, 0, BUFFER, 8}, false, 0, 0, "mmmmmmm"},
+    {SYS_rt_sigprocmask, {SIG_BLOCK, GIVEN, BUFFER, 8}, false, 0, 1, "mmmmmmm"},
+    {SYS_rt_sigaction, {SIGFPE, GIVEN, GIVEN - 4, 8}, false, 0, 1 << SIGFPE},
+    {SYS_rt_sigprocmask, {SIG_SETMASK, GIVEN, 0, 8}, false, KERNEL},
+    {SYS_rt_sigprocmask, {SIG_SETMASK + 1, GIVEN, 0, 8}, false, KERNEL},
+    {SYS_rt_sigprocmask, {SIG_BLOCK, GIVEN, GIVEN, 8}, false, KERNEL},
+    {SYS_rt_sigprocmask, {SIG_BLOCK, GIVEN, 0, 16}, false, KERNEL},
+    {SYS_rt_sigaction, {SIGFPE, GIVEN, GIVEN - 3, 8}, false, KERNEL},
+    {SYS_rt_sigaction, {SIGFPE + 32, GIVEN, 0, 8}, false, KERNEL},
+    {SYS_rt_sigaction, {SIGILL, GIVEN, 0, 8}, false, KERNEL},
+    {SYS_rt_sigaction, {SIGFPE, GIVEN - 1, 0, 8}, false, KERNEL}, /* SIG_IGN */
+    {SYS_rt_sigaction, {SIGFPE, GIVEN - 2, 0, 8}, false, KERNEL}, /* REFUSED */
     {SYS_read, {FD, BUFFER, 7}, false, KERNEL},
     {SYS_read, {FD + FILE_WINDOWS, BUFFER, 1}, false, KERNEL},
     {SYS_write, {FD, BUFFER, 7}, false, KERNEL},
@@ -125,7 +156,27 @@ static unsigned long argument(const struct call *c, int i)
 {
 	if (c->args[i] == VECTOR)
 		return (uintptr_t)m->vector;
+	if (c->args[i] <= GIVEN && c->args[i] >= GIVEN - 4)
+		return (uintptr_t)m->given + (GIVEN - c->args[i]) * sizeof(uint64_t);
 	return c->args[i] == BUFFER ? (uintptr_t)m->buffer : (unsigned long)c->args[i];
+}
+
+static bool is_about_signals(const struct call *c)
+{
+	return c->nr == SYS_rt_sigprocmask || c->nr == SYS_rt_sigaction;
+}
+
+/* As the kernel does for FD. */
+static void refuse(long nr)
+{
+	struct sock_filter rules[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+				      BPF_JUMP(BPF_JMP | BPF_JEQ, nr, 0, 1),
+				      BPF_STMT(BPF_RET, SECCOMP_RET_ERRNO | EBADF),
+				      BPF_STMT(BPF_RET, SECCOMP_RET_ALLOW)};
+
+	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
+	    prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){4, rules}) < 0)
+		_exit(1);
 }
 
 /* Stands at the site. */
@@ -134,6 +185,8 @@ static pid_t begin_call(const struct call *c)
 	pid_t pid = fork();
 
 	if (pid == 0) {
+		if (is_about_signals(c))
+			refuse(c->nr);
 		(void)ptrace(PTRACE_TRACEME, 0, 0, 0);
 		m->result = ((long (*)(unsigned long, unsigned long, unsigned long, unsigned long, long))(void *)m)(
 		    argument(c, 0), argument(c, 1), argument(c, 2), argument(c, 3), c->nr);
@@ -145,16 +198,20 @@ static pid_t begin_call(const struct call *c)
 
 static struct window *open_window(const struct call *c)
 {
-	bool mask = c->nr == SYS_rt_sigprocmask;
+	bool signals = is_about_signals(c);
 	bool writes = c->nr == SYS_write || c->nr == SYS_pwrite64 || c->nr == SYS_writev;
-	struct window *w = &m->table.v[mask ? MASK_WINDOW : writes ? WRITE_WINDOW : FD % FILE_WINDOWS];
+	struct window *w = &m->table.v[signals ? SIGNAL_WINDOW : writes ? WRITE_WINDOW : FD % FILE_WINDOWS];
 
 	for (unsigned i = 0; i < WINDOWS; i++)
 		m->table.v[i].at = WINDOW_CLOSED;
 	*w = (struct window){
 	    .at = AT, .begin = BEGIN, .end = BEGIN + 8, .fd = FD, .last = c->last, .wrap = WINDOW_RING - 1};
 	w->nr = c->placed ? SYS_pread64 : SYS_read;
-	w->base = mask ? MASK : (uintptr_t)m->window - BEGIN;
+	w->base = (uintptr_t)m->window - BEGIN;
+	if (signals)
+		w->at = HALVES;
+	m->table.signals = (struct window_signals){~LENT, REFUSED, 1 << SIGFPE, .of[0][0].mask = MASK};
+	m->given[0] = (struct sigframe_action){LENT, (uintptr_t)SIG_IGN, 0, ~0ULL};
 	if (writes)
 		*w = (struct window){
 		    .at = WRITTEN, .end = 8, .base = (uintptr_t)&m->room, .nr = SYS_write, .pipe = c->pipe};
@@ -221,7 +278,7 @@ static void each_step_meets_each_closing(void **state)
 {
 	for (const struct call *c = calls; c < calls + sizeof(calls) / sizeof(*c); c++) {
 		/* Single steps are slow, so only whole reads and writes get the fine stride. */
-		int stride = c->nr == SYS_lseek || c->last || c->run.fd ? 29 : 7;
+		int stride = c->nr == SYS_lseek || c->last || c->run.fd || is_about_signals(c) ? 29 : 7;
 
 		for (int closed = 0; c->moved && c->args[1] != VECTOR && closed < 110; closed += stride)
 			meet_each_step(c, closed);
@@ -287,6 +344,25 @@ static void a_read_goes_round_the_ring(void **state)
 	}
 }
 
+static void changes_of_signals_add_up(void **state)
+{
+	const struct call block = {SYS_rt_sigprocmask, {SIG_BLOCK, GIVEN, GIVEN - 4, 8}};
+	const struct call unblock = {SYS_rt_sigprocmask, {SIG_UNBLOCK, GIVEN, GIVEN - 4, 8}};
+	const struct call set = {SYS_rt_sigaction, {SIGFPE, GIVEN, GIVEN - 4, 8}};
+	const struct window_signals *now = &m->table.signals;
+	const struct window *w = open_window(&block);
+
+	assert_true(call_at_once(&block) == 0 && m->given[1].handler == MASK);
+	assert_true(call_at_once(&set) == 0 && m->given[1].handler == 0);
+	assert_true(call_at_once(&unblock) == 0 && m->given[1].handler == (MASK | LENT));
+	assert_true(w->at == HALVES + (1 << SIGFPE) && now->of[0][0].mask == MASK);
+	m->given[0].handler = 0;
+	assert_int_equal(call_at_once(&set), 0);
+	assert_true(m->given[1].handler == LENT && m->given[1].flags == 1 &&
+		    ~m->given[1].mask == (1 << (SIGKILL - 1) | 1 << (SIGSTOP - 1)));
+	assert_true(w->at == HALVES && now->of[SIGFPE][0].handler == 0 && now->changes == 4);
+}
+
 /* Without a nop, the way begins at the instruction that sets the number; but not at what only looks like it. */
 static void the_number_makes_room(void **state)
 {
@@ -342,6 +418,7 @@ int main(void)
 					   cmocka_unit_test(the_runs_have_an_end),
 					   cmocka_unit_test(the_position_is_told_behind_its_own_writes),
 					   cmocka_unit_test(a_read_goes_round_the_ring),
+					   cmocka_unit_test(changes_of_signals_add_up),
 					   cmocka_unit_test(the_number_makes_room),
 					   cmocka_unit_test(a_gap_makes_room)};
 

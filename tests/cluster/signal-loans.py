@@ -1,0 +1,223 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A guest that changes its signal mask or its handlers all the time makes few trips, and loses no signal.
+
+  signal-loans.py [CASE...]
+"""
+import contextlib
+import os
+import signal
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked
+import promises
+from yard import Yard
+
+TURNS = 2000  # of two changes
+ROUNDS = 6
+TOLD_BYTES = 1 << 20
+GUEST = '''
+import ctypes, os, signal, sys, threading, time
+from signal import SIGALRM, SIGCHLD, SIGFPE, SIGUSR1, SIGUSR2, SIG_BLOCK, SIG_UNBLOCK, SIG_DFL, SIG_IGN, pthread_sigmask as mask
+seen = []
+def note(sig, _):
+    seen.append(sig)
+for sig in SIGALRM, SIGUSR1, SIGUSR2:
+    signal.signal(sig, note)
+def masks(turns, sig=SIGUSR1):
+    for _ in range(turns):
+        mask(SIG_BLOCK, [sig]), mask(SIG_UNBLOCK, [sig])
+def actions(turns, sig=SIGFPE, other=SIG_DFL):
+    for _ in range(turns):
+        signal.signal(sig, note), signal.signal(sig, other)
+def change_and_compute(turns):
+    for _ in range(turns):
+        masks(1), actions(1)
+    signal.signal(SIGFPE, note), mask(SIG_BLOCK, [SIGUSR1]), signal.signal(SIGALRM, SIG_DFL)
+    while not seen:
+        pass
+def change_until_signal():
+    while not seen:
+        masks(1), actions(1)
+def arm_posix_timer():
+    libc, timer = ctypes.CDLL(None), ctypes.c_void_p()
+    assert libc.timer_create(time.CLOCK_MONOTONIC, None, ctypes.byref(timer)) == 0
+def signal_is_late(fd, size):
+    mask(SIG_BLOCK, [SIGUSR2]), signal.signal(SIGALRM, SIG_DFL)
+    at = 0
+    while os.pread(fd, 64, at)[:1] != b'!':
+        masks(2)
+        at = (at + 64) % size
+    mask(SIG_UNBLOCK, [SIGUSR2])
+    return not seen
+def alarm_is_late():
+    signal.setitimer(signal.ITIMER_REAL, 0.002)
+    mask(SIG_BLOCK, [SIGALRM])
+    end = time.monotonic() + 0.004
+    while time.monotonic() < end:
+        pass
+    mask(SIG_UNBLOCK, [SIGALRM])
+    return not seen
+''' + asked.ANSWERS
+
+
+def guest(y: Yard, host: str = 'h1') -> asked.Asked:
+    return asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], host)
+
+
+def trips_of(g: asked.Asked, what: str) -> int:
+    before = g.made_at_home()
+    g(what)
+    made = g.made_at_home() - before
+    return made['rt_sigprocmask'] + made['rt_sigaction']
+
+
+def shown(g: asked.Asked, field: str) -> set[int]:
+    """By home's kernel."""
+    with open(f'/proc/{g.p.pid}/status') as f:
+        bits = int(dict(line.split(':', 1) for line in f)[field], 16)
+    return {sig for sig in range(1, 65) if bits >> (sig - 1) & 1}
+
+
+def lent(g: asked.Asked) -> None:
+    """The guest blocks neither of the two. Home blocks both for a step of its own."""
+    promises.wait_until('home has lent its signals', lambda: shown(g, 'SigBlk') & {signal.SIGUSR2, signal.SIGTERM} == {signal.SIGUSR2}, 60, g.y.pump)
+
+
+def few_trips(y: Yard) -> None:
+    for what in 'masks', 'actions':
+        with guest(y) as g:
+            g(f'{what}({TURNS})')
+            waits = g.waits()
+            trips = trips_of(g, f'{what}({10 * TURNS})')
+            assert trips < TURNS and g.waits() - waits < 2 * TURNS, f'{what}: {trips} trips, {g.waits() - waits} waits'
+            assert g.has_stayed()
+
+
+def home_gets_the_outcome(y: Yard) -> None:
+    """Although the guest makes no further call."""
+    with guest(y) as g:
+        assert signal.SIGALRM in shown(g, 'SigCgt')
+        g.begin(f'change_and_compute({TURNS})')
+        promises.wait_until('home knows', lambda: signal.SIGALRM not in shown(g, 'SigCgt'), 60, y.pump)
+        os.kill(g.p.pid, signal.SIGUSR2)
+        g.end()
+        os.kill(g.p.pid, signal.SIGUSR1)
+        os.kill(g.p.pid, signal.SIGFPE)
+        assert g('seen') == [signal.SIGUSR2, signal.SIGFPE] and g.has_stayed()
+
+
+def waiting_signal(y: Yard) -> None:
+    """It comes before the call returns that lets it in."""
+    with guest(y) as g:
+        g('len(mask(SIG_BLOCK, [SIGUSR2])), signal.raise_signal(SIGUSR2)')
+        assert g(f'masks({TURNS}), len(mask(SIG_UNBLOCK, [SIGUSR2])), seen[:]')[2] == [signal.SIGUSR2]
+
+
+def own_alarm(y: Yard) -> None:
+    with guest(y) as g:
+        for _ in range(5):
+            assert not g(f'seen.clear(), masks({TURNS}, SIGALRM), alarm_is_late()')[2]
+
+
+def told_by_a_file(y: Yard) -> None:
+    """One that has no lease, and that the guest reads without a call at home."""
+    with guest(y) as g, open(f'{g.dir}/told', 'w+b', buffering=0) as told:
+        fd = g("os.open('told', os.O_RDONLY)")
+        for _ in range(20):
+            os.pwrite(told.fileno(), bytes(TOLD_BYTES), 0)
+            g('seen.clear(), bool(signal.signal(SIGALRM, note))')
+            g.begin(f'signal_is_late({fd}, {TOLD_BYTES})')
+            promises.wait_until('it blocks the signal', lambda: signal.SIGALRM not in shown(g, 'SigCgt'), 60, y.pump)
+            os.kill(g.p.pid, signal.SIGUSR2)
+            os.pwrite(told.fileno(), b'!' * TOLD_BYTES, 0)
+            assert not g.end()
+
+
+def direct_file(y: Yard) -> None:
+    y.send('direct yes')
+    try:
+        with guest(y) as g:
+            g("[os.write(fd, b'x') for fd in [os.open('direct', os.O_RDWR | os.O_CREAT)] * 100]")
+            assert trips_of(g, 'masks(200)') >= 400
+    finally:
+        y.send('direct no')
+
+
+def at_home_only(y: Yard) -> None:
+    """Each of these changes is a trip."""
+    for first, what in (('0', 'actions({}, SIGUSR1, SIG_IGN)'), ('0', 'actions({}, SIGCHLD)'), ('arm_posix_timer()', 'masks({})'),
+                        ('threading.Thread(target=threading.Event().wait, daemon=True).start()', 'masks({})')):
+        with guest(y) as g:
+            g(first)
+            assert trips_of(g, what.format(200)) >= 400, f'{first}; {what}'
+
+
+def switched_off(y: Yard) -> None:
+    with guest(y) as g:
+        g.lend(False)
+        assert trips_of(g, 'masks(200)') >= 400
+
+
+def older_host(y: Yard) -> None:
+    with guest(y, 'home') as g:
+        y.send('fault agent guest-guards:1')
+        g.move('h1')
+        y.send('fault agent -')
+        assert trips_of(g, 'masks(200)') >= 400
+
+
+def stopped_and_moved(y: Yard) -> None:
+    with guest(y) as g:
+        g.begin('change_until_signal()')
+        for host in 'h2', 'h1', 'home', 'h2':
+            os.kill(g.p.pid, signal.SIGSTOP)
+            os.waitid(os.P_PID, g.p.pid, os.WSTOPPED)
+            os.kill(g.p.pid, signal.SIGCONT)
+            g.move(host)
+            if host != 'home':
+                lent(g)
+        os.kill(g.p.pid, signal.SIGUSR2)
+        g.end()
+        assert g('seen, mask(SIG_BLOCK, [])') == ([signal.SIGUSR2], set())
+
+
+def signals_and_faults(y: Yard) -> None:
+    """The program stays away for several rounds."""
+    want = promises.unmoved(['signal-changed-often'])
+    with contextlib.closing(promises.Program(['signal-changed-often'], keep_running=True)) as p:
+        def has_made_rounds() -> bool:
+            children.update(p.descendants()[1:])
+            return len(children) > ROUNDS or p.ended()
+        children: set[int] = set()
+        promises.wait_until('it is on a host', lambda: y.move(p.pid, 'h1')[0] == 0, 60, y.pump)
+        promises.wait_until('it has made its rounds', has_made_rounds, 60, y.pump)
+        assert not promises.trips(y, p) and p.finish(y.pump) == want
+
+
+def silent_host(y: Yard) -> None:
+    """A signal that the guest has no use for ends it at once."""
+    with guest(y) as g:
+        g.begin('change_until_signal()')
+        lent(g)
+        agent = y.helpers(g.p.pid)[1]
+        os.kill(agent, signal.SIGSTOP)
+        try:
+            os.kill(g.p.pid, signal.SIGTERM)
+            promises.wait_until('it has ended', lambda: os.waitid(os.P_PID, g.p.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT), 30, y.pump)
+        finally:
+            os.kill(agent, signal.SIGCONT)
+        assert g.p.finish(y.pump)[0] == -signal.SIGTERM
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (few_trips, home_gets_the_outcome, waiting_signal, own_alarm, told_by_a_file, direct_file,
+                                                   at_home_only, switched_off, older_host, stopped_and_moved, signals_and_faults, silent_host)}
+
+
+def run(argv: list[str]) -> None:
+    y = promises.start_yard()
+    promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in promises.names_of(argv) or CASES])
+
+
+promises.main(run)
