@@ -3,7 +3,7 @@
 # check: timeout 1200
 """Shells: scripts whose output must be that of a run that was not moved, and bash and vim at a terminal, whose screen must be.
 
-  shells.py [--seed N] [NAME...]      a script of tests/apps/src without .sh, or: terminal terminal-server
+  shells.py [--seed N] [NAME...]      a script of tests/apps/src without its ending, or: terminal terminal-server
 
 bash and every process below it are moved at random. At the terminal (tmux, on a socket of its own) the keys are typed while they
 are moved, and after each step the screen must become the one of the session that was not; in terminal-server tmux is moved, too.
@@ -21,9 +21,10 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../
 import apps
 import promises
 
-SCRIPTS = {'pipes': 30, 'traps': 40, 'jobs': 10, 'subshells': 20, 'heredocs': 8, 'coprocs': 250}  # name -> rounds: a second or so
+SCRIPTS = {'pipes': 30, 'traps': 40, 'jobs': 10, 'subshells': 20, 'heredocs': 8, 'coprocs': 250, 'zsh-loops': 15}  # name -> rounds: a second or so
 TERMINALS = ['terminal', 'terminal-server']
 NEEDED = {n: [('bash', 'bash'), ('awk', 'gawk')] for n in SCRIPTS}
+NEEDED['zsh-loops'] = [('zsh', 'zsh')]
 NEEDED.update({n: [('bash', 'bash'), ('tmux', 'tmux'), ('vim.tiny', 'vim-tiny')] for n in TERMINALS})
 MOVES = 60 if apps.FULL else 25  # of each
 TIMES = 40       # a script is run again until it has had them
@@ -32,7 +33,8 @@ STEP_DEADLINE = 60
 
 
 def script(y, name, rng):
-    command = ['/bin/bash', f'{apps.SOURCES}/{name}.sh', str(SCRIPTS[name])]
+    shell = ['/bin/zsh', '-f', f'{apps.SOURCES}/{name}.zsh'] if name.startswith('zsh') else ['/bin/bash', f'{apps.SOURCES}/{name}.sh']
+    command = [*shell, str(SCRIPTS[name])]
     want = promises.unmoved(command)
     assert not re.search(rb'^(not:|job .* is not|no answer)', want[1], re.M), f'{name} fails without being moved: {want}'
     moves, herd = 0, None
