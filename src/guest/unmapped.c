@@ -16,8 +16,8 @@
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
+#include "../base/log.h"
 
-#define UNMAPPED_RUNS 32768 /* as in the message */
 #define PAUSE_NS (500 * NSEC_PER_USEC) /* between two looks, for each mapping */
 #define PAUSE_LEAST_NS (50 * NSEC_PER_MSEC)
 
@@ -137,7 +137,7 @@ static uint32_t list_gaps(const struct image_maps *needed, struct wire_page_run 
 	uint64_t at = 0;
 	uint32_t n = 0;
 
-	for (size_t i = 0; i <= needed->n && n < UNMAPPED_RUNS; i++) {
+	for (size_t i = 0; i <= needed->n && n < WIRE_UNMAPPED_RUNS_MAX; i++) {
 		uint64_t end = i < needed->n ? needed->v[i].start : IMAGE_TASK_END;
 
 		if (at < end)
@@ -163,6 +163,10 @@ int unmapped_tell(struct agent *a)
 		gaps = calloc(needed.n + 1, sizeof(*gaps));
 	if (gaps)
 		m.runs = (struct wire_list){.items = gaps, .count = list_gaps(&needed, gaps)};
+	else if (!a->family->shares)
+		log_some(LOG_WARN_,
+			 "guest %d: its mappings cannot be listed, so home keeps the files that it has unmapped",
+			 a->home_pid);
 	r = wire_unmapped_encode(&m, link_out(a->link));
 	return r < 0 ? r : agent_send(a);
 }

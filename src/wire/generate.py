@@ -173,7 +173,7 @@ def header(structs, messages):
     text += "#ifndef GODWIT_WIRE_WIRE_GEN_H\n#define GODWIT_WIRE_WIRE_GEN_H\n\n"
     text += "enum wire_type {\n" + "".join(f"\t{m.constant} = {m.number},\n" for m in messages) + "};\n\n"
     text += f"#define WIRE_UNIX_MAX {8 + unix} /* longest frame on the Unix sockets, with its header */\n\n"
-    text += "".join(f"#define {m.constant}_{f.name.upper()}_MAX {f.max}U\n" for m in messages for f in m.fields if f.kind == "bytes") + "\n"
+    text += "".join(f"#define {m.constant}_{f.name.upper()}_MAX {f.max}U\n" for m in messages for f in m.fields if f.kind in ("bytes", "list")) + "\n"
     for g in structs:
         text += struct_of(g) + f"bool wire_{g.name}_next(struct wire_list *cursor, struct wire_{g.name} *ret);\n\n"
     for g in messages:
