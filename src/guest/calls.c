@@ -20,6 +20,7 @@
 #include "direct.h"
 #include "files.h"
 #include "fixed.h"
+#include "isatty.h"
 #include "link.h"
 #include "long_calls.h"
 #include "map.h"
@@ -306,6 +307,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = agent_bring_home(a, g, REASON_SHARED_MEMORY, 0, "it writes a mapped file all the time");
 		return r < 0 ? r : agent_take_back(g, req->id);
 	}
+	isatty_note_call(a, nr, args);
 	if (r == 0)
 		r = direct_call(g, req);
 	if (r == 0)
@@ -324,6 +326,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = fixed_call(g, req);
 	if (r == 0)
 		r = files_call(g, req);
+	if (r == 0)
+		r = isatty_call(g, req);
 	if (r == 0)
 		r = sleep_call(g, req);
 	if (r != 0)
@@ -546,6 +550,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 	if (r == 0 && ret >= 0)
 		r = raw_clock_replied(g);
 	mask_replied(g, m->ret);
+	isatty_replied(g, ret);
 	fixed_replied(g, r < 0 ? r : ret, &a->segments);
 	names_replied(g, r < 0 ? r : ret, &a->segments);
 	if (r == -EFAULT)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The files and pipes that home has lent: for files.c, file_*.c, devices.c, long_calls.c and pipe_reads.c. */
+/* The files and pipes that home has lent: for files.c, file_*.c, devices.c, isatty.c, long_calls.c and pipe_reads.c. */
 #ifndef GODWIT_GUEST_LENT_H
 #define GODWIT_GUEST_LENT_H
 
@@ -111,6 +111,7 @@ struct files {
 	uint64_t direct_bytes; /* read since files_direct_bytes() */
 	uint64_t wrote_ns; /* when the agent last answered a write */
 	uint64_t served; /* calls that were answered, and home was not told of */
+	unsigned no_terminals; /* isatty.c: a bit for each descriptor */
 	bool locks; /* closing any descriptor of a file takes the process's locks from it: fcntl_locking(2) */
 	uint64_t spread; /* the last CALL that may have given descriptors to others */
 	struct term {

@@ -5,6 +5,7 @@
   pipes.py [CASE...]
 """
 import contextlib
+import errno
 import fcntl
 import os
 import random
@@ -20,7 +21,10 @@ import promises
 from yard import Yard
 
 GUEST = '''
-import fcntl, os, random, select, signal, sys, threading
+import fcntl, os, random, select, signal, sys, termios, threading
+def error_of(call, fd):
+    try: call(fd)
+    except termios.error as e: return e.args[0]
 def take_turns(fds, first, end):
     for i in range(first, end): os.write(fds[i % len(fds)], b'%07d\\n' % i)
 def pieces(fds, n):
@@ -106,6 +110,17 @@ def between_children(y: Yard) -> None:
             read_numbers(pipe, i, i + 2000)
         made = g.made_at_home()
         assert made['write'] < 20000, made
+
+
+def asks_for_terminal(y: Yard) -> None:
+    """Before each line, as click does. The answer ends with the descriptor."""
+    with piped(y) as (g, pipe):
+        assert not g('os.dup2(out, 1) and any(os.isatty(1) or not numbers(1, i, i + 1) for i in range(5000))')
+        read_numbers(pipe, 0, 5000)
+        assert g.made_at_home()['ioctl'] == 1
+        assert_ahead(g, 5000)
+        assert g('[os.isatty(1), os.dup2(os.openpty()[1], 1), os.isatty(1), os.dup2(out, 1), os.isatty(1)]') == [False, 1, True, 1, False]
+        assert g('os.closerange(1, 2), error_of(termios.tcgetattr, 1)')[1] == errno.EBADF
 
 
 def full(y: Yard) -> None:
@@ -286,7 +301,7 @@ def sendfile(y: Yard) -> None:
         assert g.end() is None
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (ahead, between_children, full, broken, threads, told_by_thread, two_descriptors,
+CASES = {c.__name__.replace('_', '-'): c for c in (ahead, between_children, asks_for_terminal, full, broken, threads, told_by_thread, two_descriptors,
                                                    beside_file, awkward, stranger, shared, stream, of_many, sendfile)}
 
 
