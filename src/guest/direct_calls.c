@@ -21,21 +21,23 @@
 
 #define FICLONERANGE_ 0x4020940d /* names its source in memory */
 
-/* Calls on a direct file that the host's kernel makes, besides SYSC_DIRECT_CALLS. None of them needs room. */
-static const unsigned asked_calls[] = {SYS_preadv, SYS_fsync, SYS_fdatasync, SYS_fadvise64};
+/* Calls on a direct file that the host's kernel makes, besides those that read and write. */
+static const unsigned asked_calls[] = {SYS_fsync, SYS_fdatasync, SYS_fadvise64};
 
 static bool is_of_stub(unsigned nr, const uint64_t args[6])
 {
 	return (nr < 32 && (SYSC_DIRECT_CALLS >> nr & 1)) || sysc_asks_terminal(nr, args);
 }
 
-static bool is_asked(const struct direct_file *f, unsigned nr)
+static bool is_asked(const struct direct_file *f, unsigned nr, const uint64_t args[6])
 {
+	const struct sysc_transfer t = sysc_transfer_made(nr, args);
+
 	for (size_t i = 0; i < ARRAY_SIZE(asked_calls); i++) {
 		if (asked_calls[i] == nr)
 			return true;
 	}
-	return nr == SYS_pwritev && f->kind != DIRECT_TEMPORARY;
+	return !t.flags && (t.reads || (t.writes && f->kind != DIRECT_TEMPORARY)); /* that may lack room */
 }
 
 static bool is_of_descriptor(unsigned nr, const uint64_t args[6])
@@ -125,7 +127,7 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 	}
 	if (nr == SYS_fcntl && args[1] == F_GETFL)
 		return answer_call(a, req->id, f->flags, 0);
-	if (is_asked(f, nr))
+	if (is_asked(f, nr, args))
 		return answer_call(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
 	/* A network file system may wait with the attributes for another thread, which waits for a page. */
 	to = f->kind == DIRECT_TEMPORARY || a->threads_n == 1 ? attributes_at(a, nr, args) : 0;

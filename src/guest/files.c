@@ -316,7 +316,7 @@ static int serve_close(struct guest_thread *g, const struct seccomp_notif *req, 
 static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
 {
 	unsigned nr = (unsigned)req->data.nr;
-	const struct sysc_transfer t = sysc_transfer(nr);
+	const struct sysc_transfer t = sysc_transfer_made(nr, (const uint64_t *)req->data.args);
 	int r;
 
 	if (f->device.is)

@@ -345,12 +345,18 @@ int direct_offer(struct deputy *d, int64_t ret)
 	const struct wire_call *m = &d->call.m;
 	struct shepherd *s = d->s;
 	struct direct *all = s->direct;
-	bool able = all->allowed && !s->shares && !shepherd_moves(s) && direct_find_host(s, s->link), writes = false;
+	bool able = all->allowed && !s->shares && !shepherd_moves(s) && direct_find_host(s, s->link);
+	const struct sysc_transfer t = sysc_transfer_made(m->nr, m->args);
 
 	if (all->wants_stop)
 		(void)hold_end(d);
 	if (ret < 0)
 		return 0;
+	if ((t.reads || t.writes) && !t.flags) {
+		if (able && (uint32_t)m->args[0] < SYSC_DIRECT_FDS)
+			return note_use(d, (int)m->args[0], t.writes);
+		return direct_has_number(all, (int)m->args[0]) || (t.writes && any_may_overtake(all));
+	}
 	switch (m->nr) {
 	case SYS_open:
 	case SYS_openat:
@@ -373,17 +379,6 @@ int direct_offer(struct deputy *d, int64_t ret)
 	case SYS_recvmsg:
 		note_shared(all);
 		return 0;
-	case SYS_write:
-	case SYS_writev:
-	case SYS_pwrite64:
-		writes = true;
-		__attribute__((fallthrough));
-	case SYS_read:
-	case SYS_readv:
-	case SYS_pread64:
-		if (able && (uint32_t)m->args[0] < SYSC_DIRECT_FDS)
-			return note_use(d, (int)m->args[0], writes);
-		return direct_has_number(all, (int)m->args[0]) || (writes && any_may_overtake(all));
 	default:
 		return 0;
 	}

@@ -232,32 +232,26 @@ static int offer_new(struct deputy *d, int fd, uint64_t flags)
 	return flags & (O_PATH | O_DIRECT | O_DIRECTORY) ? 0 : reads_lend(d, fd, 0);
 }
 
+static int offer_used(struct deputy *d, bool writes, int64_t ret)
+{
+	const struct wire_call *m = &d->call.m;
+	int r = writes ? writes_offer(d, (int)m->args[0]) : reads_offer_old(d, (int)m->args[0], ret);
+
+	note_transfer(d->s, (int)m->args[0], (uint64_t)ret);
+	return r < 0 || (m->nr != SYS_read && m->nr != SYS_readv) ? r : pipe_reads_offer(d, ret);
+}
+
 static int offer_file(struct deputy *d, int64_t ret)
 {
 	const uint64_t *args = d->call.m.args;
+	const struct sysc_transfer t = sysc_transfer_made(d->call.m.nr, args);
 	uint64_t flags;
-	int r;
 
-	switch (d->call.m.nr) {
-	case SYS_read:
-	case SYS_readv:
-	case SYS_pread64:
-		r = reads_offer_old(d, (int)args[0], ret);
-		note_transfer(d->s, (int)args[0], (uint64_t)ret);
-		return r < 0 ? r : pipe_reads_offer(d, ret);
-	case SYS_write:
-	case SYS_writev:
-	case SYS_pwrite64:
-		r = writes_offer(d, (int)args[0]);
-		note_transfer(d->s, (int)args[0], (uint64_t)ret);
-		return r;
-	case SYS_statx:
-		if ((uint32_t)args[2] == AT_EMPTY_PATH && files_is_lent(d->s, (int)args[0]))
-			d->s->files->statx_mask = (uint32_t)args[3];
-		return 0;
-	default:
-		return sysc_opens(d->call.m.nr, args, &flags) ? offer_new(d, (int)ret, flags) : 0;
-	}
+	if ((t.reads || t.writes) && !t.flags)
+		return offer_used(d, t.writes, ret);
+	if (d->call.m.nr == SYS_statx && (uint32_t)args[2] == AT_EMPTY_PATH && files_is_lent(d->s, (int)args[0]))
+		d->s->files->statx_mask = (uint32_t)args[3];
+	return sysc_opens(d->call.m.nr, args, &flags) ? offer_new(d, (int)ret, flags) : 0;
 }
 
 void files_note_call(struct deputy *d)

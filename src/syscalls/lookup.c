@@ -79,6 +79,17 @@ struct sysc_transfer sysc_transfer(unsigned nr)
 				      .flags = d->nargs > 5};
 }
 
+struct sysc_transfer sysc_transfer_made(unsigned nr, const uint64_t args[6])
+{
+	struct sysc_transfer t = sysc_transfer(nr);
+
+	if (t.flags) {
+		t.at = (int64_t)args[3] != -1;
+		t.flags = (uint32_t)args[5] != 0;
+	}
+	return t;
+}
+
 bool sysc_allocates(unsigned nr)
 {
 	const struct sysc_row *row = sysc_row(nr);
@@ -249,7 +260,7 @@ enum sysc_leaves sysc_leaves(unsigned nr, const uint64_t args[6], int fd)
 			continue;
 		if (show == SHOW_FD)
 			return SYSC_LEAVES_NOTHING;
-		if (show == SHOW_MOVED)
+		if (show == SHOW_MOVED && !sysc_transfer_made(nr, args).at)
 			leaves = SYSC_LEAVES_OPEN;
 		if (show == SHOW_LOCKED)
 			leaves = SYSC_LEAVES_POSITION;

@@ -191,6 +191,8 @@ struct sysc_transfer {
 	bool flags; /* args[5] has those of preadv2(2), and the position may be -1 */
 };
 struct sysc_transfer sysc_transfer(unsigned nr);
+/* The same for one call: preadv2(2) and pwritev2(2) have `at` and `flags` only if it gives them. */
+struct sysc_transfer sysc_transfer_made(unsigned nr, const uint64_t args[6]);
 
 /* True when the call does nothing but to wait, until it is done at once: interrupted and made again with the time that
  * is left it is the same call for whoever made it. */

@@ -242,9 +242,24 @@ def streams(y):
             assert f.read() == data, 'moved meanwhile, it makes no copy'
 
 
+def vectors_with_flags(y: Yard) -> None:
+    """Python's preadv() and pwritev() are preadv2() and pwritev2(), whether or not it has flags to give."""
+    with guest(y, host='home') as g:
+        w = g('os.open("f", os.O_WRONLY | os.O_CREAT)')
+        g.move('h1')
+        g(f'sum(os.pwritev({w}, [b"%07d" % i, b"\\n"], 8 * i if i % 2 else -1) + os.lseek({w}, 8 * i + 8, 0) for i in range(5000))')
+        g(f'os.pwritev({w}, [b"end"], 0, os.RWF_APPEND), os.close({w})')
+        data = b''.join(b'%07d\n' % i for i in range(5000)) + b'end'
+        r = g('os.open("f", os.O_RDONLY)')
+        for place in '8 * i', '-1':
+            assert g(f'b"".join(b[:os.preadv({r}, [b], {place})] for i in range(5001) for b in [bytearray(8)])') == data
+        made = g.made_at_home()
+        assert 0 < made['pwritev2'] < 100 and made['preadv2'] < 100, made
+
+
 CASES = {c.__name__.replace('_', '-'): c for c in (
     set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, java_statistics, limit, placed, in_turns, vectors,
-    fan_out, tells, records, streams)}
+    vectors_with_flags, fan_out, tells, records, streams)}
 
 
 def run(argv: list[str]) -> None:

@@ -131,7 +131,8 @@ static void transfer(enum transfer what, int fd, size_t n, off_t at)
 		(void)noted(writev(fd, from_parts, 2));
 		break;
 	case PWRITEV:
-		(void)noted(pwritev(fd, from_parts, 2, at));
+		(void)noted(below(2) ? pwritev(fd, from_parts, 2, at)
+				     : pwritev2(fd, from_parts, 2, below(2) ? at : -1, 0));
 		break;
 	case APPEND:
 		(void)noted(pwritev2(fd, from_parts, 2, -1, RWF_APPEND));
