@@ -190,6 +190,27 @@ def runtime(at: Nodes) -> str:
     return '; '.join(said)
 
 
+def masks(at: Nodes) -> str:
+    """A guest changes its mask and a handler all the time. Few of these calls go home, and it gets its signal."""
+    said = []
+    for home, host in (at['d12'], at['d13']), (at['d13'], at['d12']):
+        home.run('cat >masks.py', stdin=(images.TOP / 'tests/machines/masks.py').read_bytes(), user='alice')
+        job = Job(home, 'python3 ../masks.py')
+        job.next()
+        job.to(host.name)
+        job.is_on(host)
+        home.run('kill', '-USR1', job.pid, user='alice')
+        job.next()
+        changes = 4 * int(job.file('out').split()[-1])
+        calls = json.loads(home.run('godwit', 'why', '--json', job.pid, user='alice'))['calls']
+        trips = sum(c['forwarded'] for c in calls if c['call'] in ('rt_sigprocmask', 'rt_sigaction'))
+        if not 0 < trips < changes // 10 or job.where() != host.name:
+            raise job.trouble(f'{trips} of {changes} changes went home')
+        job.end()
+        said.append(f'{trips} of {changes}')
+    return f'{" and ".join(said)} changes went home'
+
+
 def scribble(home: Machine, host: Machine, server: Machine) -> int:
     """How many of its reads and writes were direct."""
     job = Job(home, f'python3 -IS /data/scribble.py /data/file {ROUNDS}')
@@ -484,7 +505,7 @@ def demo(at: Nodes) -> str:
 Case = tuple[str, Callable[[Nodes], str | None], int]
 # Name, function, seconds. Debian 12 and 13 together; then two machines with Debian 13.
 FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('runtime', runtime, 1200),
-                     ('direct-nfs', direct_on_nfs, 2400), ('limits', limits, 600),
+                     ('masks', masks, 900), ('direct-nfs', direct_on_nfs, 2400), ('limits', limits, 600),
                      ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('small-host', small_host, 600), ('cores', cores, 600),
                      ('exec', commands, 900),
                      ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('sandbox', sandbox, 600)]
