@@ -88,6 +88,7 @@ void builder_release(struct builder *b)
 	missing_release(&b->named);
 	missing_release(&b->kept);
 	missing_release(&b->held);
+	missing_release(&b->renewed);
 	if (b->pagemap > 0)
 		(void)close(b->pagemap);
 	b->pagemap = 0;
@@ -276,7 +277,7 @@ static int take_kept(struct builder *b, const uint8_t *body, size_t n, struct er
 
 static int check_kept(const struct builder *b, const struct missing_part *kept, struct err *e)
 {
-	uint64_t at, pages = 1;
+	uint64_t at, pages = 1, unused;
 	int r = 0;
 
 	for (uint64_t next = kept->start; r == 0 && pages && next < kept->end; next = at + pages * IMAGE_PAGE) {
@@ -285,7 +286,7 @@ static int check_kept(const struct builder *b, const struct missing_part *kept, 
 			continue;
 		/* A page that was never written travels with its neighbours, and here is the kernel's page of zeros. */
 		at = next;
-		pages = b->holds && pages_present(b->pagemap, next) == 1;
+		pages = b->holds && (pages_present(b->pagemap, next) == 1 || missing_at(&b->renewed, next, &unused));
 	}
 	if (r < 0 || !pages)
 		return err_set(e, r < 0 ? r : -ENODATA, "of the pages at %#" PRIx64 " not all have been kept",

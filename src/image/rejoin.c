@@ -77,6 +77,8 @@ static int make_anew(struct builder *b, const struct image_vma *t, uint64_t star
 	struct saved saved = {.b = b, .start = start, .bytes = bytes};
 	int r = bytes ? pages_each(b->pagemap, start, end, save_run, &saved) : -ENOMEM;
 
+	if (r == 0)
+		r = missing_add(&b->renewed, start, end, start);
 	if (r < 0)
 		return r;
 	r = builder_call(b, e, "unmapping", SYS_munmap, start, end - start, 0, 0, 0, 0);

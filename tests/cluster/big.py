@@ -507,11 +507,12 @@ def grown_over_another(y: Yard, _: str) -> tuple[list[str], str]:
 pairs = [(new(5002) + PAGE, low, 4999 - low) for low in (1500, 3500, 2000)]
 for base, low, high in pairs:  # each is made apart from all others, or the kernel would merge them again by itself
     c.munmap(base - PAGE, 5002 * PAGE, 0), put(new(low, base), 1, low), put(new(high, base + (low + 1) * PAGE), 9, high)
+    c.madvise(base + 101 * PAGE, PAGE, 4), c.madvise(base + 117 * PAGE, PAGE, 4)  # these travel with their neighbours, as zeros
 '''
     text = '''
 for base, low, high in pairs:
     print(c.munmap(base + (low + 1) * PAGE, high * PAGE, 0), c.mremap(base, low * PAGE, 5000 * PAGE, 0, None) == base)
-    put(base + 4000 * PAGE, 7, 9)
+    put(base + 4000 * PAGE, 7, 9), print([number(base + i * PAGE) for i in range(90, 130)])
 c.mprotect(base, 5000 * PAGE, 0)
 os.mkdir('grown')
 while waits('home'): pass
