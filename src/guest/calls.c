@@ -276,7 +276,7 @@ static bool prepare_native(struct agent *a, unsigned nr, const uint64_t args[6])
 	if (guards) /* what comes later would take the guard's place */
 		postcopy_finish(a);
 	if (nr == SYS_mremap) {
-		postcopy_before_remap(a, args[0], args[1]);
+		postcopy_before_remap(a, args[0], args[1], args[2]);
 		a->files_covered |= a->postcopy->watch || a->precopy.maps.n;
 	}
 	return true;

@@ -76,6 +76,8 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 		r = detours_remove(a);
 	if (r == 0)
 		r = mappings_read_frozen(a, &m, e);
+	if (r == 0 && held)
+		postcopy_mark_intact(a, &m);
 	if (r == 0 && !t->syscall_ip)
 		r = tracee_find_syscall(t, h->vdso_start, h->vdso_end);
 	if (r == 0)

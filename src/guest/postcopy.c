@@ -168,7 +168,8 @@ static void end_postcopy(struct agent *a)
 	buf_release(&a->postcopy->asked);
 	(void)close(a->postcopy->uffd);
 	a->postcopy->uffd = -1;
-	a->postcopy->moved = a->postcopy->remaps = false;
+	a->postcopy->moved = false;
+	missing_release(&a->postcopy->remapped);
 	a->postcopy->released = 0;
 	missing_release(&a->postcopy->missing);
 	if (wire_postcopy_done_encode(&(struct wire_postcopy_done){0}, link_out(a->link)) < 0)
@@ -202,7 +203,7 @@ static void release_some(struct agent *a)
 {
 	struct agent_postcopy *p = a->postcopy;
 	uint64_t until = clock_mono_ns() + RELEASE_NS;
-	bool more = p->track && !p->remaps && !p->moved;
+	bool more = p->track && !p->remapped.n && !p->moved;
 
 	if (more && p->quiet)
 		return;
@@ -502,10 +503,14 @@ void postcopy_finish(struct agent *a)
 }
 
 /* The kernel tells of a move when it is done, so the news of two threads may come in the wrong order. */
-void postcopy_before_remap(struct agent *a, uint64_t addr, uint64_t n)
+void postcopy_before_remap(struct agent *a, uint64_t addr, uint64_t n, uint64_t new_n)
 {
+	uint64_t start = MIN(addr & ~(IMAGE_PAGE - 1), IMAGE_TASK_END), bytes = MIN(MAX(n, new_n), IMAGE_TASK_END);
+
 	postcopy_finish_release(a);
-	a->postcopy->remaps = a->postcopy->watch;
+	if (a->postcopy->watch &&
+	    missing_add(&a->postcopy->remapped, start, start + roundup(MAX(bytes, 1), IMAGE_PAGE), start) < 0)
+		out_of_memory(a);
 	while (a->threads_n > 1 && postcopy_absent(a, addr, n)) {
 		const struct missing_part *part = missing_from(&a->postcopy->missing, addr);
 
@@ -556,6 +561,17 @@ bool postcopy_hold(struct agent *a)
 			postcopy_present(a, section, CPU_RSEQ_SECTION);
 	}
 	return a->postcopy->watch;
+}
+
+/* A new mapping is not watched, and so does not merge with those that came. */
+void postcopy_mark_intact(const struct agent *a, struct image_maps *m)
+{
+	for (struct image_vma *v = m->v; v < m->v + m->n; v++) {
+		const struct missing_part *remapped = missing_from(&a->postcopy->remapped, v->start);
+
+		if (!v->file && (v->flags & VMA_UFFD) && !(remapped && remapped->start < v->end))
+			v->flags |= VMA_INTACT;
+	}
 }
 
 int postcopy_give(struct agent *a, const uint8_t *body, size_t n)

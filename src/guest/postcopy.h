@@ -23,7 +23,7 @@ struct agent_postcopy {
 	struct loop_watch *quiet; /* asks on when it has not done so for a while */
 	bool starves; /* then: it is the guest's turn to have the processor */
 	uint64_t released; /* all has come, and memory below this address is the kernel's alone again; or 0 */
-	bool remaps; /* the guest has called mremap(2) meanwhile */
+	struct missing remapped; /* what the guest may have got by mremap(2) meanwhile, at the old address */
 	bool moved; /* some of it is not where home has it */
 	bool track; /* the kernel tells what was written since it came */
 	bool leaves; /* the guest is about to go home, where the rest is: only what it waits for comes */
@@ -45,10 +45,11 @@ void postcopy_finish_release(struct agent *a);
 /* Can home do without what is missing here, and what was not written? Then the memory that an image is made from is
  * here when this returns. False: all has to be here. */
 bool postcopy_hold(struct agent *a);
+void postcopy_mark_intact(const struct agent *a, struct image_maps *m); /* for the image that follows */
 /* The same for one range, so that we can access it. */
 void postcopy_present(struct agent *a, uint64_t addr, uint64_t n);
 /* The guest is about to move the range by mremap(2). With several threads, all of it is here when this returns. */
-void postcopy_before_remap(struct agent *a, uint64_t addr, uint64_t n);
+void postcopy_before_remap(struct agent *a, uint64_t addr, uint64_t n, uint64_t new_n);
 /* For tracee.meanwhile: a call of ours that unmaps such memory returns only when its news has been taken. */
 void postcopy_meanwhile(void *agent);
 /* POSTCOPY_REQUEST: the guest has gone on to another host, which asks for what was left here. */

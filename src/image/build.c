@@ -88,7 +88,6 @@ void builder_release(struct builder *b)
 	missing_release(&b->named);
 	missing_release(&b->kept);
 	missing_release(&b->held);
-	missing_release(&b->renewed);
 	if (b->pagemap > 0)
 		(void)close(b->pagemap);
 	b->pagemap = 0;
@@ -277,7 +276,7 @@ static int take_kept(struct builder *b, const uint8_t *body, size_t n, struct er
 
 static int check_kept(const struct builder *b, const struct missing_part *kept, struct err *e)
 {
-	uint64_t at, pages = 1, unused;
+	uint64_t at, pages = 1;
 	int r = 0;
 
 	for (uint64_t next = kept->start; r == 0 && pages && next < kept->end; next = at + pages * IMAGE_PAGE) {
@@ -286,7 +285,7 @@ static int check_kept(const struct builder *b, const struct missing_part *kept, 
 			continue;
 		/* A page that was never written travels with its neighbours, and here is the kernel's page of zeros. */
 		at = next;
-		pages = b->holds && (pages_present(b->pagemap, next) == 1 || missing_at(&b->renewed, next, &unused));
+		pages = b->holds && pages_present(b->pagemap, next) == 1;
 	}
 	if (r < 0 || !pages)
 		return err_set(e, r < 0 ? r : -ENODATA, "of the pages at %#" PRIx64 " not all have been kept",
@@ -425,14 +424,12 @@ static int take_thread(struct builder *b, const uint8_t *body, size_t n, struct 
 	return 0;
 }
 
-static int lay_out(struct builder *b, struct err *e)
+/* All pages are there. Old ones go first, so that joining does not copy them. */
+static int complete_deputy(struct builder *b, struct err *e)
 {
-	int r = layout_make(b, e);
+	int r = drop_old(b, e);
 
-	if (r < 0 || !b->room)
-		return r;
-	r = open_pagemap(b, e);
-	return r < 0 ? r : rejoin_all(b, e);
+	return r < 0 || !b->room ? r : rejoin_all(b, e);
 }
 
 static int take_frame(struct builder *b, const struct wire_header *h, const uint8_t *body, struct err *e)
@@ -466,7 +463,7 @@ static int take_frame(struct builder *b, const struct wire_header *h, const uint
 		b->complete = h->type == WIRE_IMAGE_END;
 		if (!b->threads.n)
 			return err_set(e, -EPROTO, "the image has no thread");
-		r = b->laid_out ? 0 : lay_out(b, e);
+		r = b->laid_out ? 0 : layout_make(b, e);
 		if (r == 0 && h->type == WIRE_IMAGE_PAGES)
 			r = take_pages(b, body, h->length, e);
 		else if (r == 0 && h->type == WIRE_IMAGE_KEPT)
@@ -474,7 +471,7 @@ static int take_frame(struct builder *b, const struct wire_header *h, const uint
 		else if (r == 0 && h->type == WIRE_IMAGE_HELD)
 			r = take_held(b, body, h->length, e);
 		else if (r == 0 && !b->fresh)
-			r = drop_old(b, e);
+			r = complete_deputy(b, e);
 		if (r == 0 && b->complete)
 			r = guards_make(b, e);
 		return r < 0 ? r : h->type == WIRE_IMAGE_END;

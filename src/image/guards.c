@@ -133,6 +133,8 @@ uint64_t guards_encode(const struct image_maps *guards, const struct image_vma *
 	if (guards_part(guards, at, v->end, &ret->end)) {
 		ret->flags |= VMA_GUARD | v->prot << PROT_SHIFT;
 		ret->prot = PROT_NONE;
+	} else {
+		ret->flags |= v->flags & VMA_INTACT;
 	}
 	return ret->end;
 }
@@ -159,6 +161,8 @@ int guards_decode(struct image_maps *maps, struct image_maps *guards, const stru
 			return r;
 		x.prot = (v->flags >> PROT_SHIFT) & (PROT_READ | PROT_WRITE | PROT_EXEC);
 		beside = true;
+	} else {
+		x.flags |= v->flags & VMA_INTACT;
 	}
 	if (!beside || !before || !continues(before, &x))
 		return maps_append(maps, &x);

@@ -77,8 +77,6 @@ static int make_anew(struct builder *b, const struct image_vma *t, uint64_t star
 	struct saved saved = {.b = b, .start = start, .bytes = bytes};
 	int r = bytes ? pages_each(b->pagemap, start, end, save_run, &saved) : -ENOMEM;
 
-	if (r == 0)
-		r = missing_add(&b->renewed, start, end, start);
 	if (r < 0)
 		return r;
 	r = builder_call(b, e, "unmapping", SYS_munmap, start, end - start, 0, 0, 0, 0);
@@ -156,11 +154,13 @@ static int rejoin_one(struct builder *b, struct maps_probe *now, const struct im
 	return r < 0 ? r : protect(b, now, t, e);
 }
 
-/* Nobody remaps a stack or the heap. To open a large reservation might take more memory than there is. */
+/* Nobody remaps a stack or the heap. To open a large reservation might take more memory than there is. The parts of an
+ * intact one were apart before the process left, and only the host's kernel has merged them. */
 static bool may_be_in_parts(const struct builder *b, const struct image_vma *t)
 {
 	const struct image_vma *had = maps_find(&b->current, t->start);
-	const uint32_t other = VMA_SHARED | VMA_NAMELESS | VMA_GROWSDOWN | VMA_LOCKED | VMA_VDSO | VMA_VVAR;
+	const uint32_t other = VMA_SHARED | VMA_NAMELESS | VMA_GROWSDOWN | VMA_LOCKED | VMA_VDSO | VMA_VVAR |
+			       VMA_INTACT;
 	uint64_t brk = b->head.mm.brk;
 
 	return !t->file && !(t->flags & other) && ((t->prot & PROT_WRITE) || t->end - t->start <= BUILD_OPEN_MOST) &&

@@ -527,6 +527,22 @@ for base, _, _ in pairs: print(all_of(base, 5000), c.mremap(base, 5000 * PAGE, 5
     return [], ''
 
 
+def side_by_side(y: Yard, _: str) -> tuple[list[str], str]:
+    """realloc() has put one mapping beside another, and only the host merges them. Home copies neither to join them."""
+    at_home = '''
+base, other = new(4002) + PAGE, new(2002) + PAGE
+put(base, 1, 2000), put(other, 9, 2000), c.mremap(other, 2000 * PAGE, 2000 * PAGE, 3, base + 2000 * PAGE)
+with open('border', 'w') as f: f.write('-%x ' % (base + 2000 * PAGE))
+'''
+    with without_its_memory(y, "while waits('home'): pass\nprint(all_of(base, 4000))\n", at_home) as p, open(f'{p.dir}/border') as f:
+        r, _, _, _, why = y.move(p.pid, 'home')
+        assert r == 0, f'it does not come home: {why}'
+        with open(f'/proc/{p.pid}/maps') as maps:
+            assert f.read() in maps.read(), 'they were joined'
+        os.mkdir(f'{p.dir}/home')
+    return [], ''
+
+
 def released_in_parts(y: Yard, _: str) -> tuple[list[str], str]:
     """When all has come, big mappings stop being watched part by part. They end up whole, and a file in one of them is still served."""
     text = '''
@@ -725,7 +741,7 @@ def run(argv):
                 'called-early': lambda y, _: coming(y, 'running', True), 'drops-early': lambda y, _: coming(y, 'drops', True),
                 'moved-while-coming': moved_while_coming, 'released-in-parts': released_in_parts, **dict.fromkeys(HALF_DROPPED, half_dropped),
                 'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered, 'crosses-order': crosses_order,
-                'maps-before-room': maps_before_room, 'grown-over-another': grown_over_another}
+                'maps-before-room': maps_before_room, 'grown-over-another': grown_over_another, 'side-by-side': side_by_side}
     names = promises.names_of(argv) or [*journeys, *CASES]
     bad = promises.in_parallel(names, lambda y, name: journeys.get(name, one)(y, name))
     assert not bad, f'{len(bad)} of {len(names)} are wrong'
