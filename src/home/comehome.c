@@ -405,6 +405,9 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 			 (double)s->precopy->bytes / 1e6, (double)b->bytes / 1e6);
 	if (s->postcopy->held)
 		log_info("process %d: home still had its memory, but for %.1f MB", s->pid, (double)b->bytes / 1e6);
+	if (b->rejoined)
+		log_info("process %d: %.1f MB were copied in the freeze, to join its mappings", s->pid,
+			 (double)b->rejoined / 1e6);
 	s->cpu_us = (b->head.used.user + b->head.used.sys) / NSEC_PER_USEC;
 	s->cpu_sys_us = b->head.used.sys / NSEC_PER_USEC;
 	e.code = 0;

@@ -87,6 +87,7 @@ struct builder {
 	const struct image_maps *room; /* where it has memory that was sent ahead (pre-copy), or that the process has
 					  left; NULL: nowhere */
 	bool holds; /* the latter: some of that is nowhere else */
+	uint64_t rejoined; /* bytes that rejoin.c has copied */
 	bool ruined; /* an error has cost some of those pages */
 	struct missing named; /* pages that the image has named; all others of what was sent ahead are zero */
 	struct missing kept; /* those of them that it has not brought */

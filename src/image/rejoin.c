@@ -33,6 +33,7 @@ static int save_run(void *ctx, uint64_t at, uint64_t pages)
 	struct saved *s = ctx;
 
 	memset(s->has + (at - s->start) / IMAGE_PAGE, true, pages);
+	s->b->rejoined += pages * IMAGE_PAGE;
 	return tracee_read(s->b->t, at, s->bytes + (at - s->start), pages * IMAGE_PAGE);
 }
 

@@ -524,22 +524,36 @@ for base, _, _ in pairs: print(all_of(base, 5000), c.mremap(base, 5000 * PAGE, 5
         r, _, _, _, why = y.move(p.pid, 'home')
         assert r == 0, f'it does not come home: {why}'
         os.mkdir(f'{p.dir}/home')
+    assert copied_mb(p.pid) > 2, 'the log does not tell of it'
     return [], ''
 
 
-def side_by_side(y: Yard, _: str) -> tuple[list[str], str]:
-    """realloc() has put one mapping beside another, and only the host merges them. Home copies neither to join them."""
-    at_home = '''
+# At home, and then on the host. Its kernel makes one mapping of what the deputy has as two.
+MERGED = {'side-by-side': ('''
 base, other = new(4002) + PAGE, new(2002) + PAGE
-put(base, 1, 2000), put(other, 9, 2000), c.mremap(other, 2000 * PAGE, 2000 * PAGE, 3, base + 2000 * PAGE)
-with open('border', 'w') as f: f.write('-%x ' % (base + 2000 * PAGE))
-'''
-    with without_its_memory(y, "while waits('home'): pass\nprint(all_of(base, 4000))\n", at_home) as p, open(f'{p.dir}/border') as f:
-        r, _, _, _, why = y.move(p.pid, 'home')
-        assert r == 0, f'it does not come home: {why}'
-        with open(f'/proc/{p.pid}/maps') as maps:
-            assert f.read() in maps.read(), 'they were joined'
-        os.mkdir(f'{p.dir}/home')
+put(base, 1, 2000), put(other, 9, 2000), c.mremap(other, 2000 * PAGE, 2000 * PAGE, 3, base + 2000 * PAGE)  # as realloc() does
+''', ''), 'reservation-opened': ('''
+base = c.mmap(None, 4 << 30, 0, PRIVATE | ANON, -1, 0)
+c.mprotect(base, 2000 * PAGE, RW), put(base, 1, 2000)
+''', 'c.mprotect(base + 2000 * PAGE, 2000 * PAGE, RW), put(base + 2000 * PAGE, 9, 2000)\n')}
+
+
+def copied_mb(pid: int) -> float:
+    with open(os.environ['YARD_LOG']) as f:
+        return sum(map(float, re.findall(rf'process {pid}: ([\d.]+) MB were copied in the freeze', f.read())))
+
+
+def merged(y: Yard, name: str) -> tuple[list[str], str]:
+    """Home copies neither part to join them, whether or not it still has the memory."""
+    at_home, away = MERGED[name]
+    for early in True, False:
+        with without_its_memory(y, away + "os.mkdir('merged')\nwhile waits('home'): pass\nprint(all_of(base, 4000))\n", at_home) as p:
+            promises.wait_until('they are merged', lambda: os.path.isdir(f'{p.dir}/merged'), 30, y.pump)
+            promises.wait_until('home has its memory free', lambda: early or resident(p.pid) < 5e6, 30, y.pump)
+            r, _, _, _, why = y.move(p.pid, 'home')
+            assert r == 0, f'it does not come home: {why}'
+            os.mkdir(f'{p.dir}/home')
+        assert copied_mb(p.pid) < 2, f'{copied_mb(p.pid)} MB were copied'
     return [], ''
 
 
@@ -741,7 +755,7 @@ def run(argv):
                 'called-early': lambda y, _: coming(y, 'running', True), 'drops-early': lambda y, _: coming(y, 'drops', True),
                 'moved-while-coming': moved_while_coming, 'released-in-parts': released_in_parts, **dict.fromkeys(HALF_DROPPED, half_dropped),
                 'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered, 'crosses-order': crosses_order,
-                'maps-before-room': maps_before_room, 'grown-over-another': grown_over_another, 'side-by-side': side_by_side}
+                'maps-before-room': maps_before_room, 'grown-over-another': grown_over_another, **dict.fromkeys(MERGED, merged)}
     names = promises.names_of(argv) or [*journeys, *CASES]
     bad = promises.in_parallel(names, lambda y, name: journeys.get(name, one)(y, name))
     assert not bad, f'{len(bad)} of {len(names)} are wrong'
