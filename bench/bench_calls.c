@@ -203,24 +203,24 @@ static bool do_brk(struct calls *c, uint64_t n)
 	return ok;
 }
 
-static bool do_clock(struct calls *c, uint64_t n)
+static bool read_clock(clockid_t clock, uint64_t n)
 {
 	struct timespec t;
 	bool ok = true;
 
 	while (n--)
-		ok &= clock_gettime(CLOCK_MONOTONIC, &t) == 0;
+		ok &= clock_gettime(clock, &t) == 0;
 	return ok;
+}
+
+static bool do_clock(struct calls *c, uint64_t n)
+{
+	return read_clock(CLOCK_MONOTONIC, n);
 }
 
 static bool do_raw_clock(struct calls *c, uint64_t n)
 {
-	struct timespec t;
-	bool ok = true;
-
-	while (n--)
-		ok &= clock_gettime(CLOCK_MONOTONIC_RAW, &t) == 0;
-	return ok;
+	return read_clock(CLOCK_MONOTONIC_RAW, n);
 }
 
 static bool do_time(struct calls *c, uint64_t n)

@@ -5,7 +5,7 @@
 
 #include "agent.h"
 
-/* 1: rt_sigprocmask(2) that changes nothing is answered; 0: it is home's. */
+/* 1: rt_sigprocmask(2) that changes nothing, or only lent signals, is answered; 0: it is home's. */
 int mask_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
 /* Home has answered the call that the thread is in, and the guest has all of it but the result. */
 void mask_replied(struct guest_thread *g, int64_t ret);

@@ -45,9 +45,10 @@ void postcopy_finish_release(struct agent *a);
 /* Can home do without what is missing here, and what was not written? Then the memory that an image is made from is
  * here when this returns. False: all has to be here. */
 bool postcopy_hold(struct agent *a);
-void postcopy_mark_intact(const struct agent *a, struct image_maps *m); /* for the image that follows */
 /* The same for one range, so that we can access it. */
 void postcopy_present(struct agent *a, uint64_t addr, uint64_t n);
+/* After postcopy_hold(): sets VMA_INTACT for the image. */
+void postcopy_mark_intact(const struct agent *a, struct image_maps *m);
 /* The guest is about to move the range by mremap(2). With several threads, all of it is here when this returns. */
 void postcopy_before_remap(struct agent *a, uint64_t addr, uint64_t n, uint64_t new_n);
 /* For tracee.meanwhile: a call of ours that unmaps such memory returns only when its news has been taken. */

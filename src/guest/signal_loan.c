@@ -47,11 +47,11 @@ void signal_loan_show(struct guest_thread *g, const struct seccomp_notif *req)
 	(void)window_show_signals(g->a, req, &v);
 }
 
-static void close_window(struct guest_thread *g)
+static void take_window(struct guest_thread *g)
 {
 	struct signals_view v;
 
-	if (!window_close_signals(g->a, &v) || !g->loan.signals)
+	if (!window_close_signals(g->a, &v))
 		return;
 	g->mask.set ^= (g->mask.set ^ v.mask) & g->loan.signals;
 	g->loan.changes += v.changes;
@@ -62,17 +62,13 @@ static void close_window(struct guest_thread *g)
 	}
 }
 
-int signal_loan_end(struct agent *a)
+static int give_back(struct guest_thread *g)
 {
 	struct wire_signal_action all[WINDOW_SIGNALS];
 	struct wire_signals_back m = {.actions = {.items = all}};
-	struct guest_thread *g = a->threads[0];
+	struct agent *a = g->a;
 
-	if (a->maker)
-		return 0;
-	close_window(g);
-	if (!g->loan.signals)
-		return 0;
+	take_window(g);
 	for (unsigned sig = 1; sig < WINDOW_SIGNALS; sig++) {
 		const struct sigframe_action *x = action_of(a, sig);
 
@@ -85,6 +81,16 @@ int signal_loan_end(struct agent *a)
 	loop_remove(g->loan.timer);
 	g->loan = (struct guest_loan){0};
 	return wire_signals_back_encode(&m, link_out(a->link));
+}
+
+int signal_loan_end(struct agent *a)
+{
+	if (a->maker)
+		return 0;
+	if (a->threads[0]->loan.signals)
+		return give_back(a->threads[0]);
+	(void)window_close_signals(a, NULL);
+	return 0;
 }
 
 int signal_loan_end_now(struct agent *a)
@@ -147,6 +153,6 @@ int signal_loan_call(struct guest_thread *g, const struct seccomp_notif *req)
 	r = windows_prepare(g, req);
 	if (r != 0)
 		return r;
-	close_window(g);
+	take_window(g);
 	return req->data.nr == SYS_rt_sigaction ? change_action(g, req) : 0;
 }

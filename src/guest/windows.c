@@ -3,6 +3,7 @@
  * Windows: a call that the agent answers costs two switches between processes, which is far more than a small read()
  * at home. So the agent keeps what comes next of a file in a ring of memory that it shares with the guest, and a stub
  * in the guest copies from there (detours.c). Writes go the other way. files.c says when a window may be open.
+ * One more window has the signal mask and the actions that the guest may change (signal_loan.c).
  * While a guest reads or writes on, the agent moves the window, so that the guest need not wait for it.
  * Promise: closing one is a single atomic step and waits for no thread: each call is before it, whole, or goes to the
  * agent.
@@ -407,6 +408,8 @@ bool window_close_signals(struct agent *a, struct signals_view *ret)
 	if (!t || a->windows->opened[SIGNAL_WINDOW].at < 0)
 		return false;
 	halves = close_window(a, SIGNAL_WINDOW);
+	if (!ret)
+		return true;
 	ret->mask = t->signals.of[0][halves & 1].mask;
 	ret->settable = t->signals.settable;
 	ret->changes = t->signals.changes;

@@ -79,7 +79,7 @@ void window_offer_next(struct agent *a, size_t room, int64_t position);
 /* Each closes it. */
 uint64_t window_position(struct agent *a, int fd); /* where the guest has come to */
 struct window_writes window_written(struct agent *a);
-bool window_close_signals(struct agent *a, struct signals_view *ret); /* false: it was not open */
+bool window_close_signals(struct agent *a, struct signals_view *ret); /* ret may be NULL. False: it was not open */
 
 bool window_next_write(struct window_writes *w, struct window_write *ret); /* false: that was all */
 

@@ -5,7 +5,8 @@
 
 #include "build.h"
 
-/* After layout_make(), with b->pagemap open. After an error, b->ruined says whether pages are gone. */
+/* When the deputy has the pages of the image, with b->pagemap open. After an error, b->ruined says whether pages are
+ * gone. */
 int rejoin_all(struct builder *b, struct err *e) _must_check_;
 
 #endif
