@@ -31,6 +31,7 @@
 #include "postcopy.h"
 #include "precopy.h"
 #include "raw_clock.h"
+#include "semaphores.h"
 #include "served.h"
 #include "signal_loan.h"
 #include "signals.h"
@@ -251,11 +252,21 @@ int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 
 static bool touches_kept(const struct agent *a, unsigned nr, const uint64_t args[6])
 {
-	bool any = false;
+	bool any = semaphores_are_remapped(a, nr, args);
 
 	for (unsigned i = 0; i < a->kept_n; i++)
 		any |= sysc_touches(nr, args, &a->kept[i]);
 	return any;
+}
+
+/* Where the call is made. If that is at home, a->segments has its buffers. */
+static enum sysc_class place_call(struct agent *a, unsigned nr, const uint64_t args[6], const struct sysc_memory *mem)
+{
+	if (touches_kept(a, nr, args))
+		return SYSC_HOME;
+	if (nr == SYS_futex && semaphores_have(a, args[0]))
+		return sysc_request_semaphore(nr, args, mem, &a->segments);
+	return sysc_request(nr, args, mem, &a->segments);
 }
 
 /* A call that the host's kernel makes once we know of it. False: only home can make it. */
@@ -279,6 +290,7 @@ static bool prepare_native(struct agent *a, unsigned nr, const uint64_t args[6])
 		postcopy_before_remap(a, args[0], args[1], args[2]);
 		a->files_covered |= a->postcopy->watch || a->precopy.maps.n;
 	}
+	semaphores_note_call(a, nr, args);
 	return true;
 }
 
@@ -332,7 +344,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = sleep_call(g, req);
 	if (r != 0)
 		return r < 0 ? r : 0;
-	switch (touches_kept(a, nr, args) ? SYSC_HOME : sysc_request(nr, args, &mem, &a->segments)) {
+	switch (place_call(a, nr, args, &mem)) {
 	case SYSC_AGENT:
 		if (agent_clock_call(a, nr, args, &ret) == 0)
 			return agent_answer(a, req->id, ret, 0);

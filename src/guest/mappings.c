@@ -10,6 +10,7 @@
  * The exception is the state of getrandom(), which nearly every program of a recent C library has, and never unmaps.
  */
 #include "mappings.h"
+#include "semaphores.h"
 #include "threads.h"
 #include "windows.h"
 
@@ -77,6 +78,7 @@ static int translate_mappings(struct agent *a, struct image_maps *m, struct err 
 			   m->files[v->file - 1].ino == a->memfd_ino) {
 			v->file = (uint32_t)(offset >> BUILD_FILE_SHIFT);
 			v->offset = offset & ((1ULL << BUILD_FILE_SHIFT) - 1);
+			v->flags |= semaphores_have(a, v->start) ? VMA_SEMAPHORE : 0;
 			if (!v->file)
 				*v = (struct image_vma){v->start, v->end, 0, PROT_READ, VMA_VVAR, 0};
 		} else if (v->flags & VMA_NAMELESS) {

@@ -63,7 +63,7 @@ static int queue_signal(struct guest_thread *g, struct guest_signal *s)
 	/* In a call that home has, the stop follows the answer. */
 	if (g->t.stop == TRACEE_RUNNING)
 		return tracee_interrupt(&g->t);
-	if (g->phase == THREAD_LENDS)
+	if (thread_is_held(g))
 		return 0;
 	if (g->phase == THREAD_STACKLESS)
 		g->phase = THREAD_GOES;

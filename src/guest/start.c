@@ -9,6 +9,7 @@
 #include "calls.h"
 #include "nice.h"
 #include "postcopy.h"
+#include "semaphores.h"
 #include "threads.h"
 #include "cpu_faults.h"
 #include "family.h"
@@ -20,6 +21,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 
@@ -79,12 +81,32 @@ static void keep_vdso(struct agent *a)
 	}
 }
 
+/* Each range makes the filter longer, so all but the vdso share one. */
+static int make_filter(struct agent *a, struct sock_filter **ret, unsigned *ret_count)
+{
+	uint64_t own = vdso_stub_call(&a->b.copy);
+	struct sysc_range kept[2] = {a->kept[0], a->kept[1]};
+	struct sysc_fence f = {.own_ip = own ? own + SYSCALL_SIZE : 0, /* a call returns behind its instruction */
+			       .own_word = a->family->word,
+			       .direct_ip = own ? a->b.copy.stub + DIRECT_STUB_AT + direct_stub_marks.made : 0,
+			       .kept = kept,
+			       .nkept = a->kept_n,
+			       .semaphores = semaphores_span(a)};
+
+	if (f.semaphores.end && f.nkept == 1)
+		kept[f.nkept++] = f.semaphores;
+	else if (f.semaphores.end)
+		kept[1] = (struct sysc_range){MIN(kept[1].start, f.semaphores.start),
+					      MAX(kept[1].end, f.semaphores.end)};
+	return sysc_filter(&f, ret, ret_count);
+}
+
 /* Installs the filter that the system-call table makes, and takes its listener out of the guest. */
 static int install_filter(struct agent *a, struct err *e)
 {
 	_cleanup_free_ struct sock_filter *filter = NULL;
 	_cleanup_close_ int pidfd = -1;
-	uint64_t at = a->b.stub + 0x1000, flags = FD_SYNC_WAKE_UP_, own = vdso_stub_call(&a->b.copy);
+	uint64_t at = a->b.stub + 0x1000, flags = FD_SYNC_WAKE_UP_;
 	struct sock_fprog prog;
 	unsigned count;
 	int64_t fd;
@@ -94,9 +116,7 @@ static int install_filter(struct agent *a, struct err *e)
 	r = alone_begin(a);
 	if (r < 0)
 		return err_set(e, r, "the files that it has mapped cannot be looked at: %s", strerror(-r));
-	r = sysc_filter(own ? own + 2 : 0, a->family->word,
-			own ? a->b.copy.stub + DIRECT_STUB_AT + direct_stub_marks.made : 0, a->kept, a->kept_n, &filter,
-			&count); /* a call returns behind its instruction */
+	r = make_filter(a, &filter, &count);
 	if (r < 0 || 0x1000 + sizeof(prog) + count * sizeof(*filter) > a->b.stub_size)
 		return err_set(e, r < 0 ? r : -E2BIG, "the system-call filter cannot be made");
 	prog = (struct sock_fprog){.len = (unsigned short)count, .filter = (void *)(at + sizeof(prog))};

@@ -33,7 +33,7 @@ static bool all_stand(const struct agent *a)
 		const struct guest_thread *g = a->threads[i];
 
 		if (g->t.stop == TRACEE_RUNNING || g->call.phase == CALL_AT_HOME || g->phase == THREAD_DUE ||
-		    g->phase == THREAD_MAKES || g->phase == THREAD_LEAVES)
+		    g->phase == THREAD_MAKES || g->phase == THREAD_LEAVES || g->phase == THREAD_ACCESSES)
 			return false;
 	}
 	return true;

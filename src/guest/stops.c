@@ -17,6 +17,7 @@
 #include "nice.h"
 #include "postcopy.h"
 #include "precopy.h"
+#include "semaphores.h"
 #include "signals.h"
 #include "sleeps.h"
 #include "start.h"
@@ -33,7 +34,7 @@
 
 static bool may_go(const struct guest_thread *g)
 {
-	return g->phase != THREAD_STACKLESS && g->phase != THREAD_LENDS;
+	return g->phase != THREAD_STACKLESS && !thread_is_held(g);
 }
 
 /* It goes on from its registers: the kernel here makes an interrupted call again. */
@@ -109,8 +110,8 @@ static void handle_stop(struct guest_thread *g)
 {
 	struct agent *a = g->a;
 
-	if (g->phase == THREAD_LENDS)
-		return; /* as if it still were in vfork() */
+	if (thread_is_held(g))
+		return;
 	/* Asked to stop just then: the fault is told first, while the registers are still those of its instruction. Nor
 	 * does one stand that was about to end. */
 	if (g->phase == THREAD_LEAVES || (g->t.stop == TRACEE_EVENT && tracee_fault_waits(&g->t))) {
@@ -125,6 +126,14 @@ static void handle_stop(struct guest_thread *g)
 	agent_stands(g);
 }
 
+/* 1: home's word is awaited. */
+static int ask_about_fault(struct guest_thread *g)
+{
+	int r = g->phase == THREAD_ACCESSES ? 1 : semaphore_fault(g);
+
+	return r != 0 ? r : cpu_fault_ask(g);
+}
+
 void agent_stands(struct guest_thread *g)
 {
 	struct agent *a = g->a;
@@ -133,7 +142,7 @@ void agent_stands(struct guest_thread *g)
 
 	g->paced = false;
 	if (!a->freeze && !a->b.head.stopped && (g->t.stop == TRACEE_SIGNAL || g->t.stop == TRACEE_STEP))
-		asked = cpu_fault_ask(g);
+		asked = ask_about_fault(g);
 	if (asked < 0)
 		agent_end(a, 1, "guest %d cannot be asked why it has failed: %s", a->home_pid, strerror(-asked));
 	if (g->t.stop == TRACEE_ENDED) {

@@ -10,6 +10,7 @@
  *   GOES --> DUE, while another makes one --> MAKES --> GOES, and the new thread is there
  *                                         `-> LENDS --> GOES, if it is a process that has our memory for a while
  *   GOES --> LEAVES --> it has ended
+ *   GOES --> ACCESSES --> GOES, with home's answer
  *   GOES --> STACKLESS --> GOES, with another signal, or home
  */
 #include "threads.h"

@@ -7,12 +7,15 @@
 #include "fixed.h"
 #include "fork.h"
 
+#include "../image/x86_64/access.h"
+
 /* What a thread is at, besides its calls: threads.c */
 enum thread_phase {
 	THREAD_GOES, /* nothing: it runs, or stands for a moment */
 	THREAD_DUE, /* home has made the thread or process `child`; it waits for its turn to do so here */
 	THREAD_MAKES, /* it is about to make the thread `child`, which home has already */
 	THREAD_LENDS, /* its own child has our memory, in vfork(): it stands until then */
+	THREAD_ACCESSES, /* home makes one of its instructions, and it stands until then: semaphores.c */
 	THREAD_STACKLESS, /* a handler could not begin: it stands, and home decides */
 	THREAD_LEAVES, /* home's thread has ended, and this one is about to */
 	THREAD_PHASE__MAX
@@ -136,6 +139,8 @@ struct guest_thread {
 	struct sigframe_context *returns; /* what rt_sigreturn() brings back; owned. NULL: does not return */
 	enum signal_phase signal;
 	struct guest_trap trap;
+	struct access access; /* its last to a semaphore */
+	unsigned swaps_lost; /* of those, in a row */
 	struct guest_mask mask;
 	struct guest_loan loan; /* only the first thread has one */
 	struct fixed_answers fixed;
@@ -148,6 +153,12 @@ struct guest_thread {
 		uint64_t ip;
 	} reissue;
 };
+
+/* It stands, and neither goes on nor begins a handler until its phase is over. */
+static inline bool thread_is_held(const struct guest_thread *g)
+{
+	return g->phase == THREAD_LENDS || g->phase == THREAD_ACCESSES;
+}
 
 static inline struct tracee *main_tracee(struct agent *a)
 {

@@ -151,7 +151,7 @@ static void choose_files(struct shepherd *s)
 		char path[80];
 		uint32_t kind;
 
-		if (!(v->flags & VMA_SHARED) || (v->flags & (VMA_NAMELESS | VMA_VVAR)) || !v->file ||
+		if (!(v->flags & VMA_SHARED) || (v->flags & (VMA_NAMELESS | VMA_VVAR | VMA_SEMAPHORE)) || !v->file ||
 		    (first ? f || !(v->prot & PROT_WRITE) : !f))
 			continue;
 		if (first && s->alone->n == FILES_MOST) {

@@ -38,6 +38,7 @@
 #include "maxrss.h"
 #include "names.h"
 #include "partial_io.h"
+#include "semaphores.h"
 #include "signal_loan.h"
 #include "signals.h"
 #include "step.h"
@@ -102,6 +103,13 @@ void call_continue_time(const struct deputy *d, struct user_regs_struct *regs)
 		REG_ARG3(regs) = ms_left(d->timed.end_ns);
 }
 
+int call_send_answer(struct shepherd *s)
+{
+	if (!s->children) /* their deputies want the processor */
+		loop_expect(s->loop, NEXT_CALL_NS);
+	return shepherd_send(s);
+}
+
 int call_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, struct wire_bytes segments)
 {
 	struct wire_reply m = {
@@ -110,9 +118,7 @@ int call_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, st
 
 	if (r == 0)
 		r = wire_reply_encode(&m, link_out(s->link));
-	if (!s->children) /* their deputies want the processor */
-		loop_expect(s->loop, NEXT_CALL_NS);
-	return r < 0 ? r : shepherd_send(s);
+	return r < 0 ? r : call_send_answer(s);
 }
 
 int call_answer(struct deputy *d, int64_t ret)
@@ -161,7 +167,8 @@ static int check_permitted(struct deputy *d)
 	/* The kernel would end the other threads, and the main one could change under our hands. */
 	if (sysc_begins_program(m->nr, m->args) && d->s->threads_n > 1)
 		return -EPERM;
-	r = sysc_permitted(m->nr, m->args);
+	r = sysc_suits_semaphore(m->nr, m->args) && semaphores_have(d->s, m->args[0]) ? 0
+										      : sysc_permitted(m->nr, m->args);
 	return r < 0 ? r : sysc_covered(m->nr, m->args, m->segments.data, m->segments.len);
 }
 

@@ -19,6 +19,7 @@ int call_finish(struct deputy *d, int64_t ret) _must_check_;
 /* What the kernel has answered to the call that a signal came into. */
 int call_note_result(struct deputy *d) _must_check_;
 int call_answer(struct deputy *d, int64_t ret) _must_check_; /* a REPLY without memory */
+int call_send_answer(struct shepherd *s) _must_check_; /* that is encoded; the next question may follow at once */
 int call_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, struct wire_bytes segments) _must_check_;
 void call_count(struct shepherd *s, const struct wire_call *m); /* as a trip */
 int call_interrupted(struct deputy *d) _must_check_; /* the guest has the signal that the deputy stood before in it */

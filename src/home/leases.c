@@ -159,7 +159,8 @@ int leases_take_all(struct shepherd *s, struct err *e)
 		size_t lease;
 		int r;
 
-		if (!(v->flags & VMA_SHARED) || !v->file || (v->flags & (VMA_VDSO | VMA_VVAR | VMA_NAMELESS)))
+		if (!(v->flags & VMA_SHARED) || !v->file ||
+		    (v->flags & (VMA_VDSO | VMA_VVAR | VMA_NAMELESS | VMA_SEMAPHORE)))
 			continue;
 		(void)snprintf(path, sizeof(path), "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, s->pid, v->start, v->end);
 		r = leases_take(s, path, &lease);

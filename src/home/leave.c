@@ -24,6 +24,7 @@
 #include "postcopy.h"
 #include "procfs.h"
 #include "heartbeat.h"
+#include "semaphores.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -89,13 +90,16 @@ static bool has_mapping(const struct shepherd *s, uint32_t flag)
  * xlayout. */
 static int host_may_have(const struct shepherd *s, enum host_knows knows, struct err *e)
 {
-	const char *what = s->guarded                     ? "guards pages by MADV_GUARD_INSTALL"
-			   : has_mapping(s, VMA_LOCKED)   ? "has locked memory"
-			   : has_mapping(s, VMA_NAMELESS) ? "has shared memory"
-							  : NULL;
+	const char *what = knows >= HOST_KNOWS_SEMAPHORES  ? NULL
+			   : has_mapping(s, VMA_SEMAPHORE) ? "has a named semaphore"
+			   : knows >= HOST_KNOWS_GUARDS    ? NULL
+			   : s->guarded                    ? "guards pages by MADV_GUARD_INSTALL"
+			   : has_mapping(s, VMA_LOCKED)    ? "has locked memory"
+			   : has_mapping(s, VMA_NAMELESS)  ? "has shared memory"
+							   : NULL;
 
 	/* A child that was made there has only what its maker has. */
-	if (knows >= HOST_KNOWS_GUARDS || !what || (s->threads_n && s->threads[0]->unborn))
+	if (!what || (s->threads_n && s->threads[0]->unborn))
 		return 0;
 	return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT,
 			  "process %d %s, which the version of Godwit there does not know", s->pid, what);
@@ -215,6 +219,13 @@ static int refuse_if_confined(struct shepherd *s, struct err *e)
 	return e->code;
 }
 
+static int take_shared_files(struct shepherd *s, struct err *e)
+{
+	int r = leases_take_all(s, e);
+
+	return r < 0 ? r : semaphores_take_all(s, e);
+}
+
 /* The frozen process may differ from the one that was inspected while it ran: what it has opened or set since confines
  * it as well. */
 static int inspect_frozen(struct shepherd *s, struct err *e)
@@ -231,7 +242,7 @@ static int inspect_frozen(struct shepherd *s, struct err *e)
 		return r;
 	r = same ? inspect_again(s->pid, &s->facts, &s->maps, e) : inspect_process(s->pid, &s->facts, &s->maps, e);
 	if (r == 0 && !same)
-		r = leases_take_all(s, e);
+		r = take_shared_files(s, e);
 	if (r == 0 && same && !alone_with_memory(s->pid, &s->maps, &s->facts.shares_with))
 		return err_reason(e, REASON_SHARED_MEMORY, -EBUSY,
 				  "process %d (%s) stays home: it has forked, and shares memory with its child", s->pid,
@@ -490,7 +501,7 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 		return r;
 	s->postcopy->wanted = s->facts.dirty_bytes >= CAPTURE_BIG_BYTES;
 	s->guarded = false;
-	r = leases_take_all(s, e);
+	r = take_shared_files(s, e);
 	if (r == 0)
 		r = shepherd_open_link(s, order, &link, &s->host_knows, e);
 	if (r == 0 && fault_point(FAULT_SHEP_CONNECTED) < 0)

@@ -17,6 +17,7 @@
 #include "pipe_reads.h"
 #include "postcopy.h"
 #include "precopy.h"
+#include "semaphores.h"
 #include "served.h"
 #include "signal_loan.h"
 #include "signals.h"
@@ -188,6 +189,7 @@ static const struct message {
     {WIRE_YOUNG_GONE, RUNS | MOVES | ENDS, young_gone},
     {WIRE_UNMAPPED, RUNS | MOVES, unmapped_told},
     {WIRE_VIEW_TELL, RUNS | MOVES, procfs_told},
+    {WIRE_SEMAPHORE_ACCESS, RUNS | MOVES, semaphore_access},
     {WIRE_SIGNALS_BACK, RUNS | MOVES, signal_loan_given_back},
     {WIRE_SIGNAL_FAILED, RUNS | MOVES, signals_failed},
     {WIRE_GUEST_FAULT, RUNS | MOVES, cpu_fault_arrives},

@@ -22,6 +22,7 @@
 #include "postcopy.h"
 #include "precopy.h"
 #include "retry.h"
+#include "semaphores.h"
 #include "served.h"
 #include "signal_loan.h"
 #include "signals.h"
@@ -128,7 +129,8 @@ static bool make_parts(struct shepherd *s)
 	       (s->mailbox = mailbox_new()) && (s->mappings = mappings_new()) && (s->maxrss = maxrss_new()) &&
 	       (s->names = names_new()) && (s->next_host = next_host_new()) && (s->orders = orders_new()) &&
 	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
-	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) && (s->served = served_new()) &&
+	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) &&
+	       (s->semaphores = semaphores_new()) && (s->served = served_new()) &&
 	       (s->signal_loan = signal_loan_new()) && (s->signals = signals_new()) && (s->terminal = terminal_new()) &&
 	       (s->twins = twins_new(s->run_dir)) && (s->unmapped = unmapped_new()) &&
 	       (s->wish = calloc(1, sizeof(*s->wish)));

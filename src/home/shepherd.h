@@ -65,6 +65,7 @@ enum host_knows {
 	HOST_KNOWS_STATX, /* FILE_STATX */
 	HOST_KNOWS_UNMAPPED, /* UNMAPPED_OFFER */
 	HOST_KNOWS_SIGNALS, /* SIGNALS_LENT */
+	HOST_KNOWS_SEMAPHORES, /* VMA_SEMAPHORE */
 	HOST_KNOWS__MAX
 };
 
@@ -137,6 +138,7 @@ struct shepherd {
 	struct precopy *precopy;
 	struct procfs *procfs;
 	struct retry *retry;
+	struct semaphores *semaphores;
 	struct served *served;
 	struct signal_loan *signal_loan;
 	struct signals *signals;

@@ -53,8 +53,10 @@ enum vma_flag {
 	VMA_NAMELESS = 1 << 23, /* shared, without a file that has a name: alone.h */
 	VMA_FILED = 1 << 24, /* is treated so, but is a file, which keeps what is in it */
 	VMA_RING = 1 << 25, /* of io_uring(7); only at home, where it may be treated so, too: io_uring.h */
+	VMA_SEMAPHORE = 1 << 26, /* of sem_open(3). It stays at home, and is PROT_NONE in an image and on a host */
 };
-#define VMA_TRAVELS (0x07ffU | VMA_LOCKED | VMA_NAMELESS | VMA_FILED) /* flags of a mapping in an image */
+/* Flags of a mapping in an image. */
+#define VMA_TRAVELS (0x07ffU | VMA_LOCKED | VMA_NAMELESS | VMA_FILED | VMA_SEMAPHORE)
 #define IMAGE_LOCKED_MAX (64ULL << 10) /* bytes of locked memory that travel: what secrets are kept in */
 /* Flags that a rebuilt mapping gets by madvise(2). */
 #define VMA_ADVICE (VMA_DONTFORK | VMA_WIPEONFORK | VMA_DONTDUMP | VMA_HUGEPAGE | VMA_NOHUGEPAGE | VMA_MERGEABLE)

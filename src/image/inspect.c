@@ -215,8 +215,9 @@ static void check_maps(struct inspect *x, const struct image_maps *m, bool alone
 
 		if (v->flags & (VMA_VDSO | VMA_VVAR))
 			continue;
-		if (alone && (v->flags & VMA_NAMELESS))
-			; /* it is shared with nobody */
+		if ((alone && (v->flags & VMA_NAMELESS)) ||
+		    (v->flags & (VMA_SEMAPHORE | VMA_DONTFORK)) == VMA_SEMAPHORE)
+			; /* it is shared with nobody, or stays at home */
 		else if ((v->flags & VMA_SHARED) && (v->flags & VMA_MAYWRITE))
 			add(x, REASON_SHARED_MEMORY, "it maps %" PRIu64 " KiB of shared writable memory at %#" PRIx64,
 			    (v->end - v->start) >> 10, v->start);

@@ -13,6 +13,7 @@
 #include "../base/file.h"
 #include "io_uring.h"
 
+#define SEMAPHORES "/dev/shm/sem." /* where glibc keeps named ones: sem_overview(7) */
 #define TEXT_AT_ONCE ((size_t)64 << 10) /* many lines: with flags, the whole text has 700 bytes for each mapping */
 #define LOWEST 0x10000ULL /* no mapping is put below: vm.mmap_min_addr */
 
@@ -299,6 +300,11 @@ bool maps_is_nameless(const char *name)
 	return strcmp(name, "/dev/zero (deleted)") == 0 || strncmp(name, "[anon_shmem:", 12) == 0;
 }
 
+bool maps_is_semaphore(const char *name, const char *perms)
+{
+	return strncmp(name, SEMAPHORES, strlen(SEMAPHORES)) == 0 && strncmp(perms, "rw-s", 4) == 0;
+}
+
 /* A number and the character behind it; NULL: something else stands there. sscanf() takes five times as long, and a
  * process may stand still meanwhile. */
 static const char *parse_number(const char *p, unsigned base, char behind, uint64_t *ret)
@@ -354,6 +360,8 @@ static int parse_vma(struct image_maps *m, const char *line)
 		v.flags |= VMA_VVAR;
 	} else if ((v.flags & VMA_SHARED) && maps_is_nameless(name)) {
 		v.flags |= VMA_NAMELESS;
+	} else if (ino && !v.offset && v.end - v.start == IMAGE_PAGE && maps_is_semaphore(name, perms)) {
+		v.flags |= VMA_SEMAPHORE;
 	} else if (ino && strcmp(name, URING_NAME) == 0) {
 		v.flags |= VMA_RING;
 	} else if (strncmp(name, "[stack]", 7) == 0) {

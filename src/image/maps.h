@@ -46,6 +46,7 @@ int maps_parse(struct image_maps *m, char *text) _must_check_;
 
 /* Is that the name of shared memory without a file? What it is called in /proc/PID/maps is up to its owner, too. */
 bool maps_is_nameless(const char *name);
+bool maps_is_semaphore(const char *name, const char *perms); /* by these columns of the list */
 
 int maps_append(struct image_maps *m, const struct image_vma *v) _must_check_;
 int maps_copy(struct image_maps *to, const struct image_maps *from) _must_check_; /* -ENOMEM leaves it empty */

@@ -220,7 +220,9 @@ int sysc_covered(unsigned nr, const uint64_t args[6], const uint8_t *segments, s
 		return -EPROTO;
 	if (!row || !all_reached(&l))
 		return -EPERM;
-	(void)sysc_decide(row, args, &which);
+	which = sysc_semaphore_case(row, args);
+	if (!which)
+		(void)sysc_decide(row, args, &which);
 	for (unsigned i = 0; i < l.n; i++) {
 		if (l.seg[i].arg < 6)
 			c.of_arg[l.seg[i].arg] = &l.seg[i];

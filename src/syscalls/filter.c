@@ -32,15 +32,13 @@ struct program {
 	unsigned nranges;
 	struct sock_filter code[CODE_MAX];
 	unsigned n;
-	uint64_t own_ip, own_word, direct_ip;
-	const struct sysc_range *kept;
-	unsigned nkept;
+	struct sysc_fence f;
 };
 
 static bool is_tested(const struct sysc_row *row, const struct program *p)
 {
 	return row->cls == SYSC_NATIVE_IF || row->nr == SYS_clone || row->nr == SYS_close || row->detail->allocates ||
-	       (row->detail->range && p->nkept);
+	       (row->detail->range && p->f.nkept);
 }
 
 static int emit(struct program *p, uint16_t code, uint32_t k, uint8_t jt, uint8_t jf)
@@ -103,11 +101,11 @@ static int emit_own(struct program *p, bool with_word)
 {
 	int r;
 
-	if (!p->own_ip)
+	if (!p->f.own_ip)
 		return 0;
-	r = emit_equals(p, offsetof(struct seccomp_data, instruction_pointer), p->own_ip, with_word ? 5 : 1);
+	r = emit_equals(p, offsetof(struct seccomp_data, instruction_pointer), p->f.own_ip, with_word ? 5 : 1);
 	if (r == 0 && with_word)
-		r = emit_equals(p, offsetof(struct seccomp_data, args[5]), p->own_word, 1);
+		r = emit_equals(p, offsetof(struct seccomp_data, args[5]), p->f.own_word, 1);
 	return r < 0 ? r : emit(p, BPF_RET | BPF_K, SECCOMP_RET_ALLOW, 0, 0);
 }
 
@@ -246,8 +244,10 @@ static int emit_row(struct program *p, const struct sysc_row *row)
 	const struct sysc_detail *d = row->detail;
 	int r = d->allocates ? emit_large(p) : 0;
 
-	for (unsigned i = 0; d->range && r == 0 && i < p->nkept; i++)
-		r = emit_range(p, &p->kept[i]);
+	for (unsigned i = 0; d->range && r == 0 && i < p->f.nkept; i++)
+		r = emit_range(p, &p->f.kept[i]);
+	if (r == 0 && row->nr == SYS_futex && p->f.semaphores.end) /* its operation passes for a length */
+		r = emit_range(p, &p->f.semaphores);
 	if (r == 0 && row->cls == SYSC_NATIVE)
 		return emit(p, BPF_RET | BPF_K, SECCOMP_RET_ALLOW, 0, 0);
 	for (unsigned i = 0; r == 0 && i < cases_to_test(d); i++)
@@ -299,7 +299,7 @@ static int emit_direct(struct program *p)
 		r = emit(p, BPF_JMP | BPF_JEQ | BPF_K, nr, left, left ? 0 : tests);
 	}
 	if (r == 0)
-		r = emit_equals(p, offsetof(struct seccomp_data, instruction_pointer), p->direct_ip, 3);
+		r = emit_equals(p, offsetof(struct seccomp_data, instruction_pointer), p->f.direct_ip, 3);
 	if (r == 0)
 		r = emit(p, BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[0]), 0, 0);
 	if (r == 0)
@@ -321,16 +321,14 @@ static int make_program(struct program *p)
 		r = emit(p, BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF, 0, 0); /* `int 0x80` */
 	if (r == 0)
 		r = emit(p, BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr), 0, 0);
-	if (r == 0 && p->direct_ip)
+	if (r == 0 && p->f.direct_ip)
 		r = emit_direct(p);
 	return r < 0 ? r : emit_tree(p, 0, p->nranges);
 }
 
-int sysc_filter(uint64_t own_ip, uint64_t own_word, uint64_t direct_ip, const struct sysc_range *kept, unsigned nkept,
-		struct sock_filter **ret, unsigned *ret_count)
+int sysc_filter(const struct sysc_fence *fence, struct sock_filter **ret, unsigned *ret_count)
 {
-	struct program p = {
-	    .own_ip = own_ip, .own_word = own_word, .direct_ip = direct_ip, .kept = kept, .nkept = nkept};
+	struct program p = {.f = *fence};
 	struct sock_filter *code;
 	int r = make_program(&p);
 

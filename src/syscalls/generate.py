@@ -11,6 +11,7 @@ import re
 import sys
 
 RANGES = [(0, 336), (424, 469)]
+CASE_CLASSES = ["ask", "semaphore"]
 CLASSES = ["native", "native_if", "forward", "agent", "exit", "home", "nosys"]
 RESTARTS = {"-": "NONE", "E": "NEVER", "S": "SYS", "H": "NOHAND", "B": "BLOCK"}
 RESTART_WORDS = {"-": "", "E": "`EINTR`", "S": "restarts", "H": "unless handled", "B": "restart block"}
@@ -136,7 +137,7 @@ class Case:
             raise Bad("more than three conditions")
         self.symbol = words.pop(0) if words and re.fullmatch(r"[A-Z][A-Z0-9_]*", words[0]) else ""
         self.cls = words.pop(0) if words else ""
-        if self.cls not in CLASSES + ["ask"] or self.cls == "native_if":
+        if self.cls not in CLASSES + CASE_CLASSES or self.cls == "native_if":
             raise Bad(f"unknown class '{self.cls}'")
         if self.cls == "native" and (len(self.conds) != 1 or self.conds[0][1] or row.cls != "native_if"):
             raise Bad("the filter tests one 32-bit condition of a native_if row")
@@ -230,7 +231,7 @@ def emit_cases(row, out):
             out.append(f"static const struct sysc_arg arg_{row.nr}_{k}_{i} = {a.emit()};")
     out.append(f"static const struct sysc_case cases_{row.nr}[] = {{")
     for k, case in enumerate(row.cases):
-        cls = "CASE_ASK" if case.cls == "ask" else f"SYSC_{case.cls.upper()}"
+        cls = ("CASE_" if case.cls in CASE_CLASSES else "SYSC_") + case.cls.upper()
         conds = ", ".join(f"{{{a}, {w}, {m:#x}, {v:#x}}}" for a, w, m, v, _ in case.conds)
         over = ", ".join(f"[{i}] = &arg_{row.nr}_{k}_{i}" for i in sorted(case.over))
         out.append(f'\t{{"{case.symbol}", {cls}, {len(case.conds)}, {{{conds}}}, {{{over}}}}},')
@@ -258,7 +259,8 @@ def emit_c(rows):
 
 WORDS = {"native": "on the host", "native_if": "on the host if", "forward": "at home, by the deputy",
          "agent": "by the agent", "exit": "ends the process", "home": "brings the process home",
-         "nosys": "does not exist (`ENOSYS`)", "ask": "on the host, after the agent was asked"}
+         "nosys": "does not exist (`ENOSYS`)", "ask": "on the host, after the agent was asked",
+         "semaphore": "at home, by the deputy, if `uaddr` lies in a named semaphore; this goes before the rows above"}
 
 
 # A case of a native_if row: the host's kernel would take its own clock.

@@ -195,12 +195,28 @@ unsigned sysc_decide(const struct sysc_row *row, const uint64_t args[6], const s
 
 	*ret_case = NULL;
 	for (unsigned i = 0; i < d->ncases; i++) {
-		if (case_holds(&d->cases[i], args)) {
+		if (d->cases[i].cls != CASE_SEMAPHORE && case_holds(&d->cases[i], args)) {
 			*ret_case = &d->cases[i];
 			return d->cases[i].cls;
 		}
 	}
 	return d->otherwise;
+}
+
+const struct sysc_case *sysc_semaphore_case(const struct sysc_row *row, const uint64_t args[6])
+{
+	for (unsigned i = 0; row && i < row->detail->ncases; i++) {
+		const struct sysc_case *c = &row->detail->cases[i];
+
+		if (c->cls == CASE_SEMAPHORE && case_holds(c, args))
+			return c;
+	}
+	return NULL;
+}
+
+bool sysc_suits_semaphore(unsigned nr, const uint64_t args[6])
+{
+	return sysc_semaphore_case(sysc_row(nr), args);
 }
 
 const struct sysc_arg *sysc_arg_of(const struct sysc_row *row, const struct sysc_case *c, unsigned i)

@@ -491,21 +491,12 @@ static int build(struct builder *b, const struct sysc_row *row, const struct sys
 	return r < 0 ? r : 0;
 }
 
-enum sysc_class sysc_request(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem, struct buf *out)
+static enum sysc_class forward(const struct sysc_row *row, const struct sysc_case *c, const uint64_t args[6],
+			       const struct sysc_memory *mem, struct buf *out)
 {
-	const struct sysc_row *row = sysc_row(nr);
-	const struct sysc_case *c;
 	SEG_UNINITIALIZED struct builder b;
-	unsigned cls;
 	int r;
 
-	if (!row)
-		return SYSC_HOME;
-	cls = sysc_decide(row, args, &c);
-	if (cls == CASE_ASK)
-		return SYSC_NATIVE;
-	if (cls != SYSC_FORWARD)
-		return cls;
 	b.args = args;
 	b.mem = mem;
 	b.sum = 0;
@@ -518,4 +509,26 @@ enum sysc_class sysc_request(unsigned nr, const uint64_t args[6], const struct s
 	r = build(&b, row, c, out);
 	buf_release(&b.strings);
 	return r < 0 ? SYSC_HOME : SYSC_FORWARD;
+}
+
+enum sysc_class sysc_request(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem, struct buf *out)
+{
+	const struct sysc_row *row = sysc_row(nr);
+	const struct sysc_case *c;
+	unsigned cls;
+
+	if (!row)
+		return SYSC_HOME;
+	cls = sysc_decide(row, args, &c);
+	if (cls == CASE_ASK)
+		return SYSC_NATIVE;
+	return cls == SYSC_FORWARD ? forward(row, c, args, mem, out) : cls;
+}
+
+enum sysc_class sysc_request_semaphore(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem,
+				       struct buf *out)
+{
+	const struct sysc_case *c = sysc_semaphore_case(sysc_row(nr), args);
+
+	return c ? forward(sysc_row(nr), c, args, mem, out) : SYSC_HOME;
 }

@@ -70,6 +70,10 @@ struct sysc_memory {
  * segments appended to *out, or SYSC_HOME (also when an argument cannot be read: home will say -EFAULT itself),
  * SYSC_AGENT, SYSC_EXIT, SYSC_NOSYS, or SYSC_NATIVE (let the kernel of the host run it: seccomp CONTINUE). */
 enum sysc_class sysc_request(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem, struct buf *out);
+/* The same for a call whose first argument points to a named semaphore: SYSC_FORWARD or SYSC_HOME. */
+enum sysc_class sysc_request_semaphore(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem,
+				       struct buf *out);
+bool sysc_suits_semaphore(unsigned nr, const uint64_t args[6]); /* is such a call forwarded, and so permitted? */
 
 /* Shepherd: bytes of scratch memory that these segments need; -EPROTO when they are malformed. */
 ssize_t sysc_scratch_size(const uint8_t *segments, size_t n);
@@ -120,15 +124,23 @@ bool sysc_has_path(unsigned nr);
 bool sysc_opens(unsigned nr, const uint64_t args[6], uint64_t *ret_flags); /* a path, with flags that are an argument */
 bool sysc_sets_mode(unsigned nr, const uint64_t args[6], uint64_t *ret_mode); /* as chmod() and mkdir() do; no open() */
 
+/* What makes the filter of one guest differ from another's. */
+struct sysc_fence {
+	/* The agent has calls of native_if rows, those that change mappings, and close() made so that they return here.
+	 * They are allowed whatever their arguments; so is clone() if own_word is its sixth. 0: there is no such place.
+	 */
+	uint64_t own_ip, own_word;
+	uint64_t direct_ip; /* SYSC_DIRECT_CALLS on descriptors below SYSC_DIRECT_FDS may return here; 0: nowhere */
+	/* Calls that would change mappings in one of these are asked; so are, now and then, some near them. */
+	const struct sysc_range *kept;
+	unsigned nkept;
+	struct sysc_range semaphores; /* the same for futex(2) with its word in there; it may be empty */
+};
+
 /* The guests' filter: struct sock_filter instructions, allocated, owned by the caller; *ret_count of them.
- * Everything not native is SECCOMP_RET_USER_NOTIF; another architecture is killed. Calls that would change mappings in
- * one of the ranges `kept` are asked; so are, now and then, some that change others near it. Calls of native_if rows,
- * and of those that change mappings, which return to own_ip are allowed whatever their arguments: the agent makes them
- * there; 0: there is no such place. So is close(), and clone() if own_word is its sixth argument. So are
- * SYSC_DIRECT_CALLS on descriptors below SYSC_DIRECT_FDS which return to direct_ip, unless that is 0. 0 or -errno. */
+ * Everything not native is SECCOMP_RET_USER_NOTIF. 0 or -errno. */
 struct sock_filter;
-int sysc_filter(uint64_t own_ip, uint64_t own_word, uint64_t direct_ip, const struct sysc_range *kept, unsigned nkept,
-		struct sock_filter **ret, unsigned *ret_count);
+int sysc_filter(const struct sysc_fence *fence, struct sock_filter **ret, unsigned *ret_count);
 
 /* Does the call, when it succeeds, put another program in the place of the one that makes it? */
 bool sysc_begins_program(unsigned nr, const uint64_t args[6]);

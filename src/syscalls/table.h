@@ -94,6 +94,7 @@ struct sysc_arg {
 
 /* What to do with a call in a case: a class of syscalls.h, or native after the agent was asked. */
 #define CASE_ASK SYSC_CLASS__MAX
+#define CASE_SEMAPHORE (CASE_ASK + 1) /* forwarded, and holds only if the first argument points to a named one */
 
 struct sysc_cond {
 	uint8_t arg;
@@ -127,6 +128,7 @@ extern const unsigned sysc_row_count;
 /* The class that holds for these arguments (memory not looked at) and, in *ret_case, the case or NULL. Returns an
  * enum sysc_class or CASE_ASK. */
 unsigned sysc_decide(const struct sysc_row *row, const uint64_t args[6], const struct sysc_case **ret_case);
+const struct sysc_case *sysc_semaphore_case(const struct sysc_row *row, const uint64_t args[6]); /* or NULL */
 
 /* Argument i of the call under the given case (may be NULL); i < nargs. */
 const struct sysc_arg *sysc_arg_of(const struct sysc_row *row, const struct sysc_case *c, unsigned i);

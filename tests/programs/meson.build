@@ -16,7 +16,7 @@ foreach p : [
   'file-systems', 'file-times', 'file-umask', 'file-vectors', 'files', 'forks', 'futex-bits', 'futex-newer',
   'futex-waits', 'heard', 'id-affinity', 'id-capabilities', 'id-groups', 'id-host', 'id-limits', 'id-name',
   'id-personality', 'id-policy', 'id-process', 'id-process-control', 'id-random', 'id-scheduler', 'id-users',
-  'identity', 'interrupted', 'ipc-messages', 'ipc-queues', 'ipc-semaphores', 'ipc-shared-memory', 'jobs', 'jumps',
+  'identity', 'interrupted', 'ipc-messages', 'ipc-named-semaphores', 'ipc-queues', 'ipc-semaphores', 'ipc-shared-memory', 'jobs', 'jumps',
   'loads', 'main-leaves', 'mapped', 'mapped-ends', 'mapped-signals', 'masks', 'memory', 'memory-alone', 'memory-anonymous',
   'memory-big', 'memory-brk', 'memory-code', 'memory-file-alone', 'memory-file-private', 'memory-file-read', 'memory-file-shared',
   'memory-file-synced', 'memory-fixed', 'memory-given-back', 'memory-guarded', 'memory-guards', 'memory-heap', 'memory-limited', 'memory-locked',

@@ -28,6 +28,7 @@
 #include "../../../src/guest/postcopy.h"
 #include "../../../src/guest/precopy.h"
 #include "../../../src/guest/procfs.h"
+#include "../../../src/guest/semaphores.h"
 #include "../../../src/guest/served.h"
 #include "../../../src/guest/signals.h"
 #include "../../../src/guest/twins.h"
@@ -120,6 +121,7 @@ HANDLER(nice_told, "nice")
 HANDLER(procfs_asked, "view")
 HANDLER(unmapped_offered, "unmapped offered")
 HANDLER(unmapped_asked, "unmapped asked")
+HANDLER(semaphore_accessed, "semaphore")
 HANDLER(signal_loan_begin, "signals lent")
 
 int signal_loan_end_now(struct agent *unused)
@@ -484,11 +486,12 @@ static void only_a_guest_that_runs_is_given_a_reply(void **state)
 static void the_image_waits_for_threads_that_begin_or_end(void **state)
 {
 	static const enum agent_next next[] = {
-	    [THREAD_GOES] = STEP_IMAGE,  [THREAD_DUE] = STEP_NOTHING,     [THREAD_MAKES] = STEP_NOTHING,
-	    [THREAD_LENDS] = STEP_IMAGE, [THREAD_STACKLESS] = STEP_IMAGE, [THREAD_LEAVES] = STEP_NOTHING};
+	    [THREAD_GOES] = STEP_IMAGE,      [THREAD_DUE] = STEP_NOTHING,     [THREAD_MAKES] = STEP_NOTHING,
+	    [THREAD_LENDS] = STEP_IMAGE,     [THREAD_STACKLESS] = STEP_IMAGE, [THREAD_LEAVES] = STEP_NOTHING,
+	    [THREAD_ACCESSES] = STEP_NOTHING};
 
 	(void)state;
-	static_assert(THREAD_PHASE__MAX == 6, "a new phase needs its row");
+	static_assert(THREAD_PHASE__MAX == 7, "a new phase needs its row");
 	for (unsigned i = 0; i < THREAD_PHASE__MAX; i++) {
 		struct agent *a = running();
 

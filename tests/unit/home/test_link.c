@@ -30,6 +30,7 @@
 #include "../../../src/home/postcopy.h"
 #include "../../../src/home/precopy.h"
 #include "../../../src/home/procfs.h"
+#include "../../../src/home/semaphores.h"
 #include "../../../src/home/served.h"
 #include "../../../src/home/signals.h"
 #include "../../../src/home/twins.h"
@@ -133,6 +134,7 @@ HANDLER(young_peak, "young peak")
 HANDLER(young_gone, "young gone")
 HANDLER(procfs_told, "view")
 HANDLER(unmapped_told, "unmapped")
+HANDLER(semaphore_access, "semaphore")
 HANDLER(signal_loan_given_back, "signals back")
 
 bool signal_loan_is_out(const struct shepherd *unused)

@@ -30,6 +30,8 @@
 
 /* The instructions that the generator uses; anything else fails the test, and so does a constant action that depends
  * on more than number and architecture. */
+#define FENCE(kept, n) (&(struct sysc_fence){OWN_IP, OWN_WORD, DIRECT_IP, kept, n})
+
 static uint32_t interpret(const struct sock_filter *f, unsigned n, const struct seccomp_data *d, bool *ret_args)
 {
 	uint32_t a = 0, x = 0;
@@ -93,7 +95,7 @@ static unsigned filter_len;
 static int make_filter(void **state)
 {
 	(void)state;
-	return sysc_filter(OWN_IP, OWN_WORD, DIRECT_IP, &kept, 1, &filter, &filter_len);
+	return sysc_filter(FENCE(&kept, 1), &filter, &filter_len);
 }
 
 static int free_filter(void **state)
@@ -240,7 +242,7 @@ static void kept_range(void **state)
 		struct sock_filter *f;
 		unsigned n;
 
-		assert_int_equal(sysc_filter(OWN_IP, OWN_WORD, DIRECT_IP, r, 1, &f, &n), 0);
+		assert_int_equal(sysc_filter(FENCE(r, 1), &f, &n), 0);
 		for (unsigned k = 0; k < 4 * ARRAY_SIZE(nears) * ARRAY_SIZE(lengths); k++) {
 			uint64_t near = (uint64_t)nears[k / 4 % ARRAY_SIZE(nears)],
 				 len = lengths[k / 4 / ARRAY_SIZE(nears)];
@@ -268,15 +270,37 @@ static void kept_range(void **state)
 	/* Far away, and where nothing is kept. */
 	assert_false(is_asked(filter, filter_len, SYS_munmap, 0x7f1200000000, 0xfffff000));
 	assert_false(is_asked(filter, filter_len, SYS_mmap, 0, 0x10000));
-	assert_int_equal(sysc_filter(OWN_IP, OWN_WORD, DIRECT_IP, NULL, 0, &all, &count), 0);
+	assert_int_equal(sysc_filter(FENCE(NULL, 0), &all, &count), 0);
 	assert_false(is_asked(all, count, SYS_munmap, kept.start, 0x1000));
 	free(all);
 	/* Two of them. */
-	assert_int_equal(sysc_filter(OWN_IP, OWN_WORD, DIRECT_IP, two, ARRAY_SIZE(two), &all, &count), 0);
+	assert_int_equal(sysc_filter(FENCE(two, ARRAY_SIZE(two)), &all, &count), 0);
 	assert_true(is_asked(all, count, SYS_munmap, 0x3000, 0x1000));
 	assert_true(is_asked(all, count, SYS_munmap, 0x7ffd00004000, 0x1000));
 	assert_false(is_asked(all, count, SYS_munmap, 0x10000, 0x1000));
 	free(all);
+}
+
+/* With as many ranges as a guest can have. */
+static void semaphores(void **state)
+{
+	const struct sysc_range two[] = {kept, {0x7f0000001000, 0x7f0000009000}};
+	const struct sysc_fence fence = {OWN_IP, OWN_WORD, DIRECT_IP, two, 2, {0x7f0000003000, 0x7f0000005000}};
+	const uint64_t wake = 1, requeue = 3, at = fence.semaphores.start;
+	struct sock_filter *f;
+	unsigned n;
+
+	assert_int_equal(sysc_filter(&fence, &f, &n), 0);
+	assert_true(is_asked(f, n, SYS_futex, at, wake) &&
+		    is_asked(f, n, SYS_futex, fence.semaphores.end - 4, requeue));
+	assert_false(is_asked(f, n, SYS_futex, at - 0x1000, wake) || is_asked(f, n, SYS_futex, at + 0x2000, wake));
+	assert_false(is_asked(filter, filter_len, SYS_futex, at, wake));
+	free(f);
+	/* The table alone permits no host such a call. */
+	assert_int_equal(sysc_permitted(SYS_futex, (uint64_t[6]){at, wake}), -EPERM);
+	assert_true(sysc_suits_semaphore(SYS_futex, (uint64_t[6]){at, wake}));
+	assert_false(sysc_suits_semaphore(SYS_futex, (uint64_t[6]){at, requeue}));
+	assert_int_equal(sysc_covered(SYS_futex, (uint64_t[6]){at, 9, 0, at}, NULL, 0), -EPERM);
 }
 
 static void large_allocations(void **state)
@@ -461,11 +485,11 @@ static void under_the_kernel(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(every_number),     cmocka_unit_test(argument_tests),
-	    cmocka_unit_test(kept_range),       cmocka_unit_test(large_allocations),
-	    cmocka_unit_test(own_instruction),  cmocka_unit_test(direct_instruction),
-	    cmocka_unit_test(own_word),         cmocka_unit_test(other_architectures),
-	    cmocka_unit_test(under_the_kernel),
+	    cmocka_unit_test(every_number),        cmocka_unit_test(argument_tests),
+	    cmocka_unit_test(kept_range),          cmocka_unit_test(large_allocations),
+	    cmocka_unit_test(semaphores),          cmocka_unit_test(own_instruction),
+	    cmocka_unit_test(direct_instruction),  cmocka_unit_test(own_word),
+	    cmocka_unit_test(other_architectures), cmocka_unit_test(under_the_kernel),
 	};
 
 	return cmocka_run_group_tests(tests, make_filter, free_filter);

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Instructions that are made elsewhere: the assembler gives their bytes, and the processor their results. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "../../../src/base/cleanup.h"
+#include "../../../src/image/x86_64/access.h"
+#include "../../../src/image/x86_64/regs.h"
+
+#define STATUS 0x8d5ULL /* the flags that arithmetic sets */
+
+/* The first byte is its length. */
+#define CODE(text)                                                                                        \
+	({                                                                                                \
+		const uint8_t *p_;                                                                        \
+		__asm__(".pushsection .rodata\n0: .byte 2f - 1f\n1: " text "\n2: .skip 16\n.popsection\n" \
+			"lea 0b(%%rip), %0"                                                               \
+			: "=r"(p_));                                                                      \
+		p_;                                                                                       \
+	})
+
+static const struct user_regs_struct some = {.rax = 0x1100000001,
+					     .rbx = 0x2000,
+					     .rcx = 0x1300000003,
+					     .rbp = 0x4000,
+					     .rsp = 0x5000,
+					     .rdi = 0x6000,
+					     .r8 = 0x1700000007,
+					     .r12 = 0x8000,
+					     .r13 = 0x9000,
+					     .r15 = 0x1a0000000a,
+					     .cs = REG_CS_64BIT};
+
+static void decodes(void **state)
+{
+	const struct {
+		const uint8_t *code;
+		struct access x;
+	} rows[] = {
+	    {CODE("mov (%%rdi), %%rax"), {ACCESS_LOAD, 0x6000, 8, some.rax, .target = 0}},
+	    {CODE("mov 8(%%rbx), %%r8d"), {ACCESS_LOAD, 0x2008, 4, 7, .target = 8}},
+	    {CODE("mov (%%rbp), %%rcx"), {ACCESS_LOAD, 0x4000, 8, some.rcx, .target = 1}},
+	    {CODE("mov -8(%%r13), %%ecx"), {ACCESS_LOAD, 0x8ff8, 4, 3, .target = 1}},
+	    {CODE("lock add %%r15, (%%r12)"), {ACCESS_ADD, 0x8000, 8, some.r15, .target = -1}},
+	    {CODE("lock xadd %%r15, -4096(%%rsp)"), {ACCESS_ADD, 0x4000, 8, some.r15, .target = 15}},
+	    {CODE("lock cmpxchg %%ecx, 256(%%r12)"), {ACCESS_SWAP, 0x8100, 4, 3, .target = -1}},
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct access x;
+
+		assert_true(access_decode(rows[i].code + 1, &some, &x));
+		assert_int_equal(x.length, rows[i].code[0]);
+		assert_int_equal(x.op, rows[i].x.op);
+		assert_int_equal(x.addr, rows[i].x.addr);
+		assert_int_equal(x.bytes, rows[i].x.bytes);
+		assert_int_equal(x.operand, rows[i].x.operand);
+		assert_int_equal(x.expected, x.bytes == 8 ? some.rax : 1);
+		assert_int_equal(x.target, rows[i].x.target);
+	}
+}
+
+static void refuses(void **state)
+{
+	const uint8_t *others[] = {
+	    CODE("mov %%rax, (%%rdi)"),       CODE("mov (%%rdi), %%ax"),        CODE("mov (%%rdi), %%al"),
+	    CODE("mov (%%edi), %%rax"),       CODE("mov %%fs:(%%rdi), %%rax"),  CODE("mov 8(%%rip), %%rax"),
+	    CODE("mov (%%rdi,%%rcx), %%rax"), CODE("mov (%%rsp,%%r12), %%rax"), CODE("%{load%} mov %%rdi, %%rax"),
+	    CODE("add %%rax, (%%rdi)"),       CODE("lock cmpxchg16b (%%rdi)"),  CODE("movups (%%rdi), %%xmm0")};
+	struct user_regs_struct steps = some;
+	struct access x;
+
+	for (size_t i = 0; i < ARRAY_SIZE(others); i++)
+		assert_false(access_decode(others[i] + 1, &some, &x));
+	REG_FLAGS(&steps) |= REG_FLAG_STEP;
+	assert_false(access_decode(CODE("mov (%%rdi), %%rax") + 1, &steps, &x));
+}
+
+/* Makes the instruction here, with the word at rdi, and compares. */
+#define COMPARE(text, size, word, a, c)                                                                        \
+	do {                                                                                                   \
+		struct user_regs_struct regs = {.rax = (a), .rcx = (c), .eflags = STATUS, .cs = REG_CS_64BIT}; \
+		uint64_t memory = (word), rax = (a), rcx = (c), flags = STATUS;                                \
+		struct access x;                                                                               \
+                                                                                                               \
+		__asm__ volatile("lea -128(%%rsp), %%rsp; push %2; popf; " text                                \
+				 "; pushf; pop %2; lea 128(%%rsp), %%rsp"                                      \
+				 : "+a"(rax), "+c"(rcx), "+d"(flags)                                           \
+				 : "D"(&memory)                                                                \
+				 : "memory", "cc");                                                            \
+		assert_true(access_decode(CODE(text) + 1, &regs, &x));                                         \
+		access_complete(&x, (size) == 4 ? (uint32_t)(word) : (word), &regs);                           \
+		assert_true(regs.rax == rax && regs.rcx == rcx && regs.rip == x.length);                       \
+		assert_int_equal(regs.eflags, flags &STATUS);                                                  \
+	} while (0)
+
+static void completes_as_the_processor(void **state)
+{
+	static const uint64_t v[] = {0,          1,          0xf,        0x18,        0x7fffffff,
+				     0x80000000, 0xffffffff, 1ULL << 32, 0x100000001, -(1ULL << 32),
+				     INT64_MAX,  1ULL << 63, UINT64_MAX};
+	const size_t n = ARRAY_SIZE(v);
+
+	for (size_t i = 0; i < n * n * n; i++) {
+		uint64_t word = v[i % n], a = v[i / n % n], c = v[i / n / n];
+
+		COMPARE("mov (%%rdi), %%rcx", 8, word, a, c);
+		COMPARE("mov (%%rdi), %%ecx", 4, word, a, c);
+		COMPARE("lock add %%rcx, (%%rdi)", 8, word, a, c);
+		COMPARE("lock add %%ecx, (%%rdi)", 4, word, a, c);
+		COMPARE("lock xadd %%rcx, (%%rdi)", 8, word, a, c);
+		COMPARE("lock xadd %%ecx, (%%rdi)", 4, word, a, c);
+		COMPARE("lock cmpxchg %%rcx, (%%rdi)", 8, word, a, c);
+		COMPARE("lock cmpxchg %%ecx, (%%rdi)", 4, word, a, c);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(decodes), cmocka_unit_test(refuses),
+					   cmocka_unit_test(completes_as_the_processor)};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
