@@ -422,13 +422,15 @@ void agent_on_notify(void *arg, int fd, uint32_t events)
 		agent_take_call(a, &req);
 }
 
-/* A wait that the kernel here was about to begin: a handler that runs before it is made again ends it, as if it had
- * begun. */
+/* A handler that runs before the wait is made again meets it as if it had begun. SA_RESTART holds only for one without
+ * a timeout: futex_wait() in kernel/futex/waitwake.c. */
 int64_t agent_code_of_wait(const struct seccomp_notif *req)
 {
 	uint64_t op = req->data.args[1] & ~(uint64_t)(FUTEX_PRIVATE_FLAG | FUTEX_CLOCK_REALTIME);
 
-	return req->data.nr == SYS_futex && (op == FUTEX_WAIT || op == FUTEX_WAIT_BITSET) ? -ERESTARTNOHAND_ : 0;
+	if (req->data.nr != SYS_futex || (op != FUTEX_WAIT && op != FUTEX_WAIT_BITSET))
+		return 0;
+	return req->data.args[3] ? -ERESTARTNOHAND_ : -ERESTARTSYS_;
 }
 
 /* A signal waits for a read that has begun, as it does in Linux: a long one would begin anew for ever. If the signal

@@ -8,6 +8,7 @@ import contextlib
 import errno
 import os
 import random
+import select
 import signal
 import sys
 import tempfile
@@ -16,6 +17,7 @@ from typing import Iterator
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked
 import promises
+import standstill
 from yard import Yard
 
 ROUNDS = int(os.environ.get('GODWIT_ROUNDS', '1'))
@@ -40,6 +42,9 @@ def post_until_signal():
     while not ended:
         n += post(a) == 0
     return n
+def compute_and_wait():
+    post(b), sum(range(1000000))
+    return libc.syscall(202, a, 9, 0, None, None, -1)  # FUTEX_WAIT_BITSET
 def in_threads(f):
     results = []
     others = [threading.Thread(target=lambda: results.append(f())) for _ in range(2)]
@@ -129,6 +134,23 @@ def moved_while_it_waits(y: Yard) -> None:
                 g.move(host)
             assert home('post(a)') == 0 and g.end() == 0 and home('waiters(a), value(a)') == (0, 0)
             g.move('home')
+
+
+def restarted(y: Yard) -> None:
+    """The agent hears of a signal with SA_RESTART and of the wait at the same time."""
+    with sharers(y, 'h1', 'home') as (g, home):
+        g('signal.siginterrupt(signal.SIGUSR2, False), value(a)')
+        guest, agent = promises.guest_of(y, g.p.pid), y.helpers(g.p.pid)[1]
+        for task in guest, agent:
+            os.sched_setaffinity(task, [min(os.sched_getaffinity(0))])
+        for _ in range(10):
+            g.begin('compute_and_wait()')
+            home('wait(b)')
+            with standstill.stopped(y, agent):
+                os.kill(g.p.pid, signal.SIGUSR2)
+                promises.wait_until('it needs its agent', lambda: '(running)' not in promises.state(guest), 60, y.pump)
+            promises.wait_until('it answers', lambda: select.select([g.say], [], [], 0.01)[0], 60, lambda _: home('libc.syscall(202, a, 1, 1)'))
+            assert g.end() == 0
 
 
 def counted_once(y: Yard) -> None:
@@ -272,7 +294,7 @@ def pools(y: Yard) -> None:
         pool(y, [sys.executable, '-IS', script, *kind])
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (waits_and_wakes, moved_while_it_waits, counted_once, writes_come_first, reads_come_later,
+CASES = {c.__name__.replace('_', '-'): c for c in (waits_and_wakes, moved_while_it_waits, restarted, counted_once, writes_come_first, reads_come_later,
                                                    own_mappings, closed, beside_a_mapped_file, needs_home, outrun, emptied, refused, pools)}
 
 
