@@ -117,6 +117,7 @@ struct agent {
 	struct nice *nice;
 	struct orders *orders;
 	struct agent_postcopy *postcopy;
+	struct semaphores *semaphores;
 	struct served *served;
 	struct twins *twins;
 	struct agent_waits *waits;

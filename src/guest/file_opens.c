@@ -76,7 +76,7 @@ static bool names_nothing(struct agent *a, uint64_t path)
 /* Others may change the attributes, in spite of a lease. Without a mode they are not as the guest would see them. */
 static bool attributes_hold(const struct agent *a, const struct guest_file *f)
 {
-	return ((const struct stat *)f->attributes)->st_mode && lent_is_undisturbed(a, &f->moment) &&
+	return ((const struct stat *)f->attributes)->st_mode && files_are_undisturbed(a, &f->moment) &&
 	       moment_is_recent(a, (int64_t)(clock_mono_ns() - f->moment.ns), MOMENT_NS);
 }
 

@@ -168,7 +168,7 @@ static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, s
 	uint64_t want = req->data.args[2], at = place_of(req, f);
 	uint64_t used = s->file == f->id && at > s->now.at ? at - s->now.at : 0;
 	int r = files_flush(a);
-	bool disturbed = s->file != f->id || !lent_is_undisturbed(a, &s->moment);
+	bool disturbed = s->file != f->id || !files_are_undisturbed(a, &s->moment);
 
 	if (!f->content.ring)
 		f->content.ring = ring_take(a, RING_BYTES);
@@ -192,7 +192,7 @@ static int answer_from_part(struct agent *a, const struct seccomp_notif *req, st
 {
 	struct scan *s = &a->files->scan;
 	uint64_t want = req->data.args[2], at = place_of(req, f);
-	bool holds = lent_is_undisturbed(a, &s->moment) && is_recent(a, &s->now);
+	bool holds = files_are_undisturbed(a, &s->moment) && is_recent(a, &s->now);
 	struct moment m = tell_news(a);
 	int r = 0;
 
@@ -207,7 +207,7 @@ static int answer_from_part(struct agent *a, const struct seccomp_notif *req, st
 	}
 	if (req->data.nr == SYS_read)
 		f->position += want;
-	holds = holds && lent_is_undisturbed(a, &s->moment); /* a page of the buffer may have been fetched */
+	holds = holds && files_are_undisturbed(a, &s->moment); /* a page of the buffer may have been fetched */
 	if (holds)
 		open_window(a, req, f);
 	r = agent_answer(a, req->id, (int64_t)want, 0);
@@ -257,7 +257,7 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		f->row = -(int)(PART_MOST / 4096); /* the file ends before, is changing, or cannot be read */
 		return 0;
 	}
-	if (s->file == f->id && !s->now.awaited && lent_is_undisturbed(a, &s->moment)) {
+	if (s->file == f->id && !s->now.awaited && files_are_undisturbed(a, &s->moment)) {
 		if (has_bytes(&s->next, at, want) && is_recent(a, &s->next)) {
 			if (s->next.awaited)
 				return wait_for_part(g, req);

@@ -282,7 +282,7 @@ void lent_note_speed(struct agent *a, uint64_t bytes, uint64_t ns)
 	loop_wake_near(a->loop, bytes * STREAM_NS_PER_BYTE > ns ? -1 : a->notify);
 }
 
-bool lent_is_undisturbed(const struct agent *a, const struct moment *m)
+bool files_are_undisturbed(const struct agent *a, const struct moment *m)
 {
 	return !direct_is_seen(a) && !a->files->writes && a->files->wrote_ns < m->ns && moment_is_last(a, m);
 }

@@ -3,7 +3,7 @@
 #ifndef GODWIT_GUEST_FILES_H
 #define GODWIT_GUEST_FILES_H
 
-#include "agent.h"
+#include "moment.h"
 
 struct files *files_new(void); /* NULL: out of memory */
 /* 1: the call is answered, or waits for content; 0: it is home's. */
@@ -16,6 +16,7 @@ int files_flush(struct agent *a) _must_check_;
 void scans_close_window(struct agent *a); /* before each call, by which the guest may learn or do something */
 /* That may tell the guest that a direct file was written, or one that it scans. */
 void files_before_message(struct agent *a);
+bool files_are_undisturbed(const struct agent *a, const struct moment *m); /* nothing was said or written since */
 uint64_t files_direct_bytes(struct agent *a); /* read of direct files since this was asked last */
 /* A signal has come, or the reply to an earlier call than the last. It may tell of a pipe's other end. */
 int files_end_pipes(struct agent *a) _must_check_;

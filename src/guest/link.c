@@ -198,6 +198,7 @@ static const struct message urgent[] = {
 static const struct message ordinary[] = {
     {WIRE_REPLY, AGENT_RUNNING, AGENT_RUNNING, .body = agent_reply},
     {WIRE_SEMAPHORE_ACCESSED, AGENT_RUNNING, AGENT_RUNNING, .body = semaphore_accessed},
+    {WIRE_SEMAPHORE_WORDS, AGENT_RUNNING, AGENT_RUNNING, .body = semaphore_words},
     {WIRE_ACTIONS, AGENT_RUNNING, AGENT_RUNNING, .body = actions_told},
     {WIRE_SIGNALS_LENT, AGENT_RUNNING, AGENT_RUNNING, .body = signal_loan_begin},
     {WIRE_COARSE_CLOCK, AGENT_RUNNING, AGENT_RUNNING, .body = agent_clock_coarse},

@@ -18,6 +18,7 @@
 #include "nice.h"
 #include "orders.h"
 #include "postcopy.h"
+#include "semaphores.h"
 #include "served.h"
 #include "step.h"
 #include "stops.h"
@@ -80,8 +81,8 @@ static bool make_parts(struct agent *a)
 	       (a->family = calloc(1, sizeof(*a->family))) && (a->file_pages = file_pages_new()) &&
 	       (a->files = files_new()) && (a->heartbeat = heartbeat_new()) && (a->link_end = agent_link_new()) &&
 	       (a->look_ahead = look_ahead_new()) && (a->mappings = mappings_new()) && (a->nice = nice_new()) &&
-	       (a->orders = orders_new()) && (a->served = served_new()) && (a->twins = twins_new()) &&
-	       (a->waits = calloc(1, sizeof(*a->waits)));
+	       (a->orders = orders_new()) && (a->semaphores = semaphores_new()) && (a->served = served_new()) &&
+	       (a->twins = twins_new()) && (a->waits = calloc(1, sizeof(*a->waits)));
 }
 
 static jmp_buf outermost;

@@ -140,6 +140,7 @@ struct guest_thread {
 	enum signal_phase signal;
 	struct guest_trap trap;
 	struct access access; /* its last to a semaphore */
+	uint64_t access_ns; /* when home was last asked for one */
 	unsigned swaps_lost; /* of those, in a row */
 	struct guest_mask mask;
 	struct guest_loan loan; /* only the first thread has one */

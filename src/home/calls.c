@@ -117,6 +117,8 @@ int call_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, st
 	int r = coarse_tell(s, call);
 
 	if (r == 0)
+		r = semaphores_tell(s, call->tid);
+	if (r == 0)
 		r = wire_reply_encode(&m, link_out(s->link));
 	return r < 0 ? r : call_send_answer(s);
 }

@@ -7,6 +7,7 @@
  */
 #include "semaphores.h"
 #include "calls.h"
+#include "files.h"
 #include "link.h"
 #include "step.h"
 #include "threads.h"
@@ -24,6 +25,8 @@
 #include "../image/x86_64/access.h"
 #include "../wire/reasons.h"
 
+#define ANSWERS 8 /* calls between two uses, as for a message under a lock */
+
 struct semaphore {
 	uint64_t start, end; /* in the process */
 	uint32_t file; /* in s->maps */
@@ -33,6 +36,9 @@ struct semaphore {
 struct semaphores {
 	struct semaphore *v; /* ascending */
 	size_t n;
+	uint64_t used[WIRE_SEMAPHORE_WORDS_SEMAPHORES_MAX]; /* the addresses of those that the guest has used last */
+	size_t used_n; /* ever; the oldest is replaced */
+	unsigned answers; /* so many more bring their words */
 };
 
 struct semaphores *semaphores_new(void)
@@ -125,13 +131,48 @@ int semaphores_take_all(struct shepherd *s, struct err *e)
 	     ? __sync_fetch_and_add((type *)(word), (type)(m)->operand)             \
 	     : __sync_val_compare_and_swap((type *)(word), (type)(m)->expected, (type)(m)->operand))
 
-/* If somebody has emptied the file, the process is to get its SIGBUS at home. */
+/* Somebody may have emptied the file. */
+static bool is_there(const struct semaphore *x)
+{
+	return madvise(x->ours, IMAGE_PAGE, MADV_POPULATE_WRITE) == 0;
+}
+
 static bool may_access(struct shepherd *s, const struct semaphore *x)
 {
-	if (madvise(x->ours, IMAGE_PAGE, MADV_POPULATE_WRITE) == 0)
+	if (is_there(x))
 		return !s->head.stopped;
-	shepherd_want_home(s, REASON_GUEST_FAULT, 0);
+	shepherd_want_home(s, REASON_GUEST_FAULT, 0); /* for its SIGBUS */
 	return false;
+}
+
+static void note_use(struct semaphores *all, const struct semaphore *x)
+{
+	size_t i = 0;
+
+	while (i < ARRAY_SIZE(all->used) && all->used[i] != x->start)
+		i++;
+	if (i == ARRAY_SIZE(all->used))
+		all->used[all->used_n++ % ARRAY_SIZE(all->used)] = x->start;
+	all->answers = ANSWERS;
+}
+
+int semaphores_tell(struct shepherd *s, int64_t tid)
+{
+	struct semaphores *all = s->semaphores;
+	struct wire_semaphore_word v[ARRAY_SIZE(all->used)];
+	struct wire_semaphore_words m = {.tid = tid, .semaphores = {.items = v}};
+
+	if (!all->answers || s->state != SHEPHERD_RUNS || !threads_find(s, (pid_t)tid) || !files_are_lent(s))
+		return 0;
+	all->answers--;
+	for (size_t i = 0; i < ARRAY_SIZE(all->used); i++) {
+		const struct semaphore *x = find_semaphore(all, all->used[i]);
+		const volatile uint64_t *word = x && is_there(x) ? (const void *)x->ours : NULL;
+
+		if (word)
+			v[m.semaphores.count++] = (struct wire_semaphore_word){x->start, word[0], word[1]};
+	}
+	return wire_semaphore_words_encode(&m, link_out(s->link));
 }
 
 int semaphore_access(struct shepherd *s, const uint8_t *body, size_t n)
@@ -156,6 +197,9 @@ int semaphore_access(struct shepherd *s, const uint8_t *body, size_t n)
 		answer.old = m.bytes == 4 ? ACCESS(uint32_t, word, &m) : ACCESS(uint64_t, word, &m);
 	}
 	answer.home_mono_ns = clock_mono_ns();
-	r = wire_semaphore_accessed_encode(&answer, link_out(s->link));
+	note_use(s->semaphores, x);
+	r = semaphores_tell(s, m.tid);
+	if (r == 0)
+		r = wire_semaphore_accessed_encode(&answer, link_out(s->link));
 	return r < 0 ? r : call_send_answer(s);
 }

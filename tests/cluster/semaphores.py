@@ -21,8 +21,9 @@ import standstill
 from yard import Yard
 
 ROUNDS = int(os.environ.get('GODWIT_ROUNDS', '1'))
+TURNS = 300
 GUEST = '''
-import ctypes, mmap, os, signal, sys, threading, time
+import ctypes, fcntl, mmap, os, signal, sys, termios, threading, time
 libc = ctypes.CDLL(None, use_errno=True)
 libc.sem_open.restype = ctypes.c_void_p
 sems = [ctypes.c_void_p(libc.sem_open(f'/{sys.argv[1]}-{i}'.encode(), os.O_CREAT, 0o600, 0)) for i in range(2)]
@@ -37,11 +38,20 @@ def value(s):
     return v.value
 def waiters(s):
     return ctypes.c_uint64.from_address(s.value).value >> 32
+def take(s):
+    "Its poster wakes nobody, and so makes no call."
+    while libc.sem_trywait(s):
+        os.sched_yield()
+    return 0
 def post_until_signal():
     n = 0
     while not ended:
         n += post(a) == 0
     return n
+def compute_until_signal():
+    while not ended:
+        pass
+    ended.clear()
 def compute_and_wait():
     post(b), sum(range(1000000))
     return libc.syscall(202, a, 9, 0, None, None, -1)  # FUTEX_WAIT_BITSET
@@ -60,7 +70,7 @@ def read_turns(fd, turns):
     os.set_blocking(fd, False)
     late = 0
     for i in range(turns):
-        wait(a)
+        take(a)
         try: late += os.read(fd, 1000) != b'%07d\\n' % i * 20
         except BlockingIOError: late += 1
         post(b)
@@ -167,10 +177,39 @@ def counted_once(y: Yard) -> None:
                     continue
                 os.kill(g.p.pid, signal.SIGSTOP)
                 os.waitid(os.P_PID, g.p.pid, os.WSTOPPED)
-                assert len({home('value(a)') for _ in range(5)}) == 1, 'it posts while it is stopped'
                 os.kill(g.p.pid, signal.SIGCONT)
             os.kill(g.p.pid, signal.SIGUSR1)
             assert g.end() == home('value(a)')
+
+
+def stopped(y: Yard) -> None:
+    """The host hears of the stop only after it has asked home to post."""
+    with sharers(y, 'h1', 'home') as (g, home):
+        g.begin('in_threads(post_until_signal)')
+        for host in ['h2', 'h1'] * 8:
+            before = home('value(a)')
+            promises.wait_until('it goes on', lambda: home('value(a)') > before + 10, 60, lambda _: y.pump(0.001))
+            with standstill.stopped(y, y.helpers(g.p.pid)[1]):
+                os.kill(g.p.pid, signal.SIGSTOP)
+                os.waitid(os.P_PID, g.p.pid, os.WSTOPPED)
+                before = home('value(a)')
+            g.move(host)
+            assert home('value(a)') == before
+            os.kill(g.p.pid, signal.SIGCONT)
+
+
+def pipe_is_emptied_first(y: Yard) -> None:
+    with sharers(y, 'home', 'home') as (g, home):
+        r, w = g('os.pipe()')
+        out = home(f'os.open("/proc/{g.p.pid}/fd/{w}", os.O_WRONLY)')
+        g(f'os.write({w}, bytes(60000)), os.close({w})')
+        g.move('h1')
+        for left in range(54000, 0, -6000):
+            g.begin(f'[os.read({r}, 10) for _ in range(600)] and post(a), compute_until_signal()')
+            assert home(f'take(a), fcntl.ioctl({out}, termios.FIONREAD, bytes(4))') == (0, left.to_bytes(4, 'little'))
+            os.kill(g.p.pid, signal.SIGUSR1)
+            g.end()
+        assert g.made_at_home()['read'] < 2700, 'nothing was read ahead'
 
 
 def writes_come_first(y: Yard) -> None:
@@ -197,6 +236,24 @@ def reads_come_later(y: Yard) -> None:
         assert g.made_at_home()['pread64'] < 10 * 300, 'nothing was read ahead'
 
 
+def trips_of(g: asked.Asked, what: str) -> float:
+    """For one of many turns."""
+    before = g.made_at_home()['futex']
+    g(f'[0 for _ in range({TURNS}) if ({what}) is None]')
+    return (g.made_at_home()['futex'] - before) / TURNS
+
+
+def loads_without_trips(y: Yard) -> None:
+    with sharers(y, 'h1') as (g,):
+        fd = g('os.open("file", os.O_WRONLY | os.O_CREAT)')
+        promises.wait_until('loads are answered on the host', lambda: trips_of(g, 'post(a), wait(a)') < 4)
+        assert trips_of(g, f'os.write({fd}, b"x"), value(a)') >= 0.99, 'a value is older than its write'
+        assert trips_of(g, 'value(a), value(b)') >= 0.99, 'values of two moments are mixed'
+        assert trips_of(g, 'sum(range(200000)), value(a)') >= 0.99, 'a value is old'
+        g.lend(False)
+        assert trips_of(g, 'post(a), wait(a)') == 5
+
+
 def own_mappings(y: Yard) -> None:
     with sharers(y, 'home') as (g,):
         what = '[line for line in open("/proc/self/maps") if "/sem." in line]'
@@ -220,18 +277,21 @@ def beside_a_mapped_file(y: Yard) -> None:
     with sharers(y, 'home', 'home') as (g, home):
         g('(f := os.open("file", os.O_RDWR | os.O_CREAT)), os.ftruncate(f, 4096), (m := mmap.mmap(f, 4096)) and 0')
         g.move('h1')
-        g.begin('m.write(b"news"), post(a), wait(b), libc.sem_close(a)')
-        home('wait(a)')
-        with open(f'/proc/{g.p.pid}/maps') as maps, open(f'/proc/{g.p.pid}/mem', 'rb', buffering=0) as memory:
-            at = next(int(line.partition('-')[0], 16) for line in maps if line.endswith('/file\n'))
-            assert os.pread(memory.fileno(), 4, at) == b'news'
-        home('post(b)')
-        assert g.end() == (4, 0, 0, 0) and g.has_stayed()
+        at = g('ctypes.addressof(ctypes.c_char.from_buffer(m))')
+        with open(f'/proc/{g.p.pid}/mem', 'rb', buffering=0) as memory:
+            for turn in range(10):
+                g.begin('m.write(b"news"), post(a), compute_until_signal()')
+                home('take(a)')
+                assert os.pread(memory.fileno(), 4, at + 4 * turn) == b'news'
+                os.kill(g.p.pid, signal.SIGUSR1)
+                g.end()
+        assert g('libc.sem_close(a)') == 0 and g.has_stayed()
 
 
 def needs_home(y: Yard) -> None:
     for what, want in (('libc.sem_init(a, 1, 7), value(a)', (0, 7)), ('libc.mprotect(a, 4096, 1), value(a)', (0, 0)),
-                       ('libc.syscall(202, a, 3, 1, 1, b)', 0), ('libc.write(os.open("file", os.O_WRONLY | os.O_CREAT), a, 32)', 32)):
+                       ('libc.syscall(202, a, 3, 1, 1, b)', 0), ('{libc.pthread_spin_trylock(a) for _ in range(100)}', {errno.EBUSY}),
+                       ('libc.write(os.open("file", os.O_WRONLY | os.O_CREAT), a, 32)', 32)):
         with sharers(y, 'h1') as (g,):
             assert g(what) == want
             came_home(g)
@@ -294,8 +354,9 @@ def pools(y: Yard) -> None:
         pool(y, [sys.executable, '-IS', script, *kind])
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (waits_and_wakes, moved_while_it_waits, restarted, counted_once, writes_come_first, reads_come_later,
-                                                   own_mappings, closed, beside_a_mapped_file, needs_home, outrun, emptied, refused, pools)}
+CASES = {c.__name__.replace('_', '-'): c for c in (
+    waits_and_wakes, moved_while_it_waits, restarted, counted_once, stopped, pipe_is_emptied_first, writes_come_first, reads_come_later,
+    loads_without_trips, own_mappings, closed, beside_a_mapped_file, needs_home, outrun, emptied, refused, pools)}
 
 
 def run(argv: list[str]) -> None:

@@ -122,6 +122,7 @@ HANDLER(procfs_asked, "view")
 HANDLER(unmapped_offered, "unmapped offered")
 HANDLER(unmapped_asked, "unmapped asked")
 HANDLER(semaphore_accessed, "semaphore")
+HANDLER(semaphore_words, "words")
 HANDLER(signal_loan_begin, "signals lent")
 
 int signal_loan_end_now(struct agent *unused)
