@@ -30,6 +30,7 @@
 #include "signals.h"
 #include "twins.h"
 #include "young.h"
+#include "young_calls.h"
 #include "stops.h"
 #include "unmapped.h"
 
@@ -189,6 +190,7 @@ static const struct message urgent[] = {
     {WIRE_LONG_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = long_offered},
     {WIRE_BARRIER_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = barriers_offered},
     {WIRE_PIDFD_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = fork_pidfds_offered},
+    {WIRE_LISTING_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = young_listings_offered},
     {WIRE_CLOEXEC_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = opens_cloexec_offered},
     {WIRE_UNMAPPED_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = unmapped_offered},
     {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},

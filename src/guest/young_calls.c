@@ -20,6 +20,16 @@
 #include <signal.h>
 #include <sys/syscall.h>
 
+static bool listings; /* home makes them for a young process, which may close all that /proc/self/fd shows */
+
+int young_listings_offered(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_listing_offer m;
+
+	listings = true;
+	return wire_listing_offer_decode(&m, body, n);
+}
+
 int young_settle_mask(const struct guest_young *y)
 {
 	struct wire_young_mask m = {.pid = y->fork.pid, .mask = y->mask};
@@ -82,10 +92,11 @@ static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
 	const uint64_t *args = (const uint64_t *)req->data.args;
 	unsigned nr = (unsigned)req->data.nr;
 	bool begins = sysc_begins_program(nr, args);
+	bool early = sysc_is_early(nr, args) && (nr != SYS_getdents64 || listings);
 	int r;
 
 	buf_clear(&y->a->segments);
-	if ((!begins && !sysc_is_early(nr, args)) || sysc_request(nr, args, &mem, &y->a->segments) != SYSC_FORWARD)
+	if ((!begins && !early) || sysc_request(nr, args, &mem, &y->a->segments) != SYSC_FORWARD)
 		return 0;
 	r = begins ? young_settle_mask(y) : 0;
 	if (r == 0 && begins)

@@ -8,5 +8,6 @@
 /* 1: the call is answered, or on its way home; 0: it needs an agent; -errno. */
 int young_serve(struct guest_young *y, const struct seccomp_notif *req) _must_check_;
 int young_settle_mask(const struct guest_young *y) _must_check_; /* YOUNG_MASK; goes with what is sent next */
+int young_listings_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LISTING_OFFER */
 
 #endif

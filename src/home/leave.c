@@ -125,6 +125,26 @@ static enum host_knows knowledge_of(const struct wire_link_hello *m)
 	return m->xlayout.len ? knows : HOST_KNOWS_BASICS;
 }
 
+/* What we understand, as far as the host would use it. These messages have no body. */
+static int send_offers(struct link *link, enum host_knows knows)
+{
+	static const struct {
+		enum host_knows from;
+		enum wire_type type;
+	} offers[] = {
+	    {HOST_KNOWS_GUARDS, WIRE_LINK_LASTS},        {HOST_KNOWS_NAMES, WIRE_NAMES_OFFER},
+	    {HOST_KNOWS_SEEKS, WIRE_SEEK_OFFER},         {HOST_KNOWS_LONG, WIRE_LONG_OFFER},
+	    {HOST_KNOWS_BARRIERS, WIRE_BARRIER_OFFER},   {HOST_KNOWS_PIDFDS, WIRE_PIDFD_OFFER},
+	    {HOST_KNOWS_CLOEXEC, WIRE_CLOEXEC_OFFER},    {HOST_KNOWS_UNMAPPED, WIRE_UNMAPPED_OFFER},
+	    {HOST_KNOWS_SEMAPHORES, WIRE_LISTING_OFFER},
+	};
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(offers) && offers[i].from <= knows; i++)
+		r = wire_pass_on(&(struct wire_header){.type = (uint16_t)offers[i].type}, NULL, link_out(link));
+	return r;
+}
+
 static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, enum host_knows *ret, struct err *e)
 {
 	struct cpu_layout here;
@@ -153,18 +173,7 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, e
 	direct_hello(s, link,
 		     theirs.xlayout.len >= sizeof(here) + 1 + DIRECT_BOOT ? theirs.xlayout.data + sizeof(here) + 1
 									  : NULL);
-	if (heartbeat_say_patience(s, link, *ret) < 0 ||
-	    (*ret >= HOST_KNOWS_GUARDS && wire_link_lasts_encode(&(struct wire_link_lasts){0}, link_out(link)) < 0) ||
-	    (*ret >= HOST_KNOWS_NAMES && wire_names_offer_encode(&(struct wire_names_offer){0}, link_out(link)) < 0) ||
-	    (*ret >= HOST_KNOWS_SEEKS && wire_seek_offer_encode(&(struct wire_seek_offer){0}, link_out(link)) < 0) ||
-	    (*ret >= HOST_KNOWS_BARRIERS &&
-	     wire_barrier_offer_encode(&(struct wire_barrier_offer){0}, link_out(link)) < 0) ||
-	    (*ret >= HOST_KNOWS_PIDFDS && wire_pidfd_offer_encode(&(struct wire_pidfd_offer){0}, link_out(link)) < 0) ||
-	    (*ret >= HOST_KNOWS_CLOEXEC &&
-	     wire_cloexec_offer_encode(&(struct wire_cloexec_offer){0}, link_out(link)) < 0) ||
-	    (*ret >= HOST_KNOWS_UNMAPPED &&
-	     wire_unmapped_offer_encode(&(struct wire_unmapped_offer){0}, link_out(link)) < 0) ||
-	    (*ret >= HOST_KNOWS_LONG && wire_long_offer_encode(&(struct wire_long_offer){0}, link_out(link)) < 0))
+	if (heartbeat_say_patience(s, link, *ret) < 0 || send_offers(link, *ret) < 0)
 		return err_set(e, -ENOMEM, "out of memory");
 	return host_may_have(s, *ret, e);
 }

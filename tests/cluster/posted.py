@@ -128,6 +128,13 @@ for i in range({CHILDREN} + 1):
     if os.fork() == 0: os._exit(os.read(fd, 5)[-1] if i == {CHILDREN} else 0)
     print(os.wait()[1])
 '''
+# Python closes a child's descriptors in this way if it was built for an old C library, as that of conda is.
+LISTS_DESCRIPTORS = f'''
+pause()
+for i in range({CHILDREN}):
+    if os.fork() == 0: os._exit(len(os.listdir("/proc/self/fd")) - len(os.listdir("/proc/%d/fd" % os.getppid())))
+    print(os.wait()[1])
+'''
 
 
 def python(text):
@@ -176,10 +183,10 @@ def spawns(y):
     assert slept < CHILDREN * 70, f'the agent has slept {slept} times for {CHILDREN} children'
 
 
-def forks_with_window(y):
+def stay_young(y: Yard, text: str) -> None:
     """On a busy machine some grow old enough for helpers of their own."""
     y.ended.clear()
-    promises.there_and_back(y, python(FORKS_WITH_WINDOW), 0)
+    promises.there_and_back(y, python(text), 0)
     assert len(y.ended) < CHILDREN, f'nearly all children have had a shepherd: {y.ended}'
 
 
@@ -222,7 +229,8 @@ def run(argv):
         ('posix_spawn', lambda: spawns(y)),
         ('killed with threads', lambda: killed_with_threads(y)),
         ('a call ends with all other threads', lambda: promises.there_and_back(y, python(THREADS_END), 0)),
-        ('children of who has a window', lambda: forks_with_window(y)),
+        ('children of who has a window', lambda: stay_young(y, FORKS_WITH_WINDOW)),
+        ('children that list their descriptors', lambda: stay_young(y, LISTS_DESCRIPTORS)),
         ('a child that ends after an answer', lambda: promises.there_and_back(y, python(ENDS_AFTER_ANSWER), 0)),
     ])
 

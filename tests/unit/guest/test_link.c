@@ -39,6 +39,7 @@
 #include "../../../src/guest/threads.h"
 #include "../../../src/guest/turns.h"
 #include "../../../src/guest/young.h"
+#include "../../../src/guest/young_calls.h"
 
 static struct {
 	char did[400], end[400];
@@ -155,6 +156,7 @@ HANDLER(file_position, "position")
 HANDLER(long_offered, "long offered")
 HANDLER(barriers_offered, "barriers offered")
 HANDLER(actions_told, "actions")
+HANDLER(young_listings_offered, "listings offered")
 HANDLER(fork_pidfds_offered, "pidfds offered")
 HANDLER(fork_pidfd_told, "pidfd")
 HANDLER(long_refused, "long refused")
