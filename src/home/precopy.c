@@ -26,6 +26,7 @@
 
 #include "../base/clock.h"
 #include "../base/log.h"
+#include "../image/precopy_room.h"
 #include "../wire/reasons.h"
 
 /* So long it waits for a deputy: a call that writes to a disk or a pipe may last, and is not interrupted for this. */
@@ -115,7 +116,7 @@ static int replace_mapping(struct shepherd *s, struct deputy *d, struct builder 
 
 	if (other)
 		return deputy_ask_aside(other) < 0 ? -EIO : -EBUSY;
-	return builder_make_room(b, v, e);
+	return precopy_room_make(b, v, e);
 }
 
 /* The host may have listed its memory before it had the REPLY. Unless it is of 0.1.0, it sends nothing ahead there. */

@@ -111,9 +111,6 @@ int builder_init_fresh(struct builder *b, struct tracee *t, int memfd, int uffd,
 int builder_init_deputy(struct builder *b, struct tracee *t, const struct image_maps *files) _must_check_;
 /* The deputy's mappings with their flags, which the builder would otherwise read itself. They must not change later. */
 int builder_set_current(struct builder *b, const struct image_maps *maps, struct err *e) _must_check_;
-/* While the process is away: the deputy gets new, empty memory in this place. 1: it keeps what it has there. -EEXIST:
- * it has something else there. */
-int builder_make_room(struct builder *b, const struct image_vma *v, struct err *e) _must_check_;
 void builder_release(struct builder *b);
 
 /* Takes one IMAGE_* frame. 0: more to come, 1: the image is complete and built, but for the registers. A fresh task may

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
-#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -21,7 +20,6 @@
 #define AHEAD_NS (10 * NSEC_PER_SEC) /* for having memory ready */
 #define AT_ONCE (128ULL << 20) /* bytes of memory that one call maps */
 #define AHEAD_STEP (64ULL << 20) /* bytes had by one batch */
-#define FEW_CHANGES 1024 /* of protection or advice, from one mapping to the next */
 #define POPULATE_WRITE_ 23 /* MADV_POPULATE_WRITE, 5.14 */
 
 /* Has the process put a mapping t of its own where home's vvar c was? */
@@ -366,94 +364,6 @@ static int create_piece(struct builder *b, const struct image_vma *t, const stru
 	else
 		r = t->file ? map_file(b, t, start, end, e) : map_anonymous(b, t, start, end, e);
 	return r < 0 || !(t->flags & VMA_ADVICE) ? r : advise(b, t, NULL, start, end, e);
-}
-
-/* How many mappings the deputy has kept of which v is the sum, from *ret on; 0: it has no such ones. They are written
- * whatever their protection is, unless a kernel forbids that (proc_mem.force_override). */
-static size_t kept_parts(struct builder *b, const struct image_vma *v, const struct image_vma **ret)
-{
-	const uint32_t same = VMA_GROWSDOWN | VMA_NORESERVE;
-	size_t first = maps_above(b->current.v, b->current.n, sizeof(*v), v->start);
-	size_t n = b->keeps ? maps_side_by_side(&b->current, first, same) : 0, i = 0;
-	const struct image_vma *c = *ret = &b->current.v[first];
-	bool forced = false;
-
-	if (!n || c->start > v->start || c->end >= v->end || c[n - 1].end < v->end || ((c->flags ^ v->flags) & same))
-		return 0;
-	for (; i < n && c[i].start < v->end; i++) {
-		if (c[i].flags & VMA_LOCKED)
-			return 0;
-		if (!forced && !(c[i].prot & PROT_WRITE) && tracee_write(b->t, c[i].start, "", 1) < 0)
-			return 0;
-		forced |= !(c[i].prot & PROT_WRITE);
-	}
-	return i;
-}
-
-static size_t count_changes(const struct image_vma *c, size_t n)
-{
-	size_t changes = 0;
-
-	for (size_t i = 1; i < n; i++)
-		changes += c[i].prot != c[i - 1].prot || ((c[i].flags ^ c[i - 1].flags) & VMA_ADVICE);
-	return changes;
-}
-
-static bool are_writable(const struct image_vma *c, size_t n)
-{
-	while (n && (c[n - 1].prot & PROT_WRITE))
-		n--;
-	return !n;
-}
-
-/* v with the protections of these parts, as what was only reserved must not count as committed. They are cut from one
- * mapping that has had a page, so the kernel can merge them again (anon_vma: mm/vma.c). */
-static int map_in_parts(struct builder *b, const struct image_vma *v, const struct image_vma *c, size_t n,
-			struct err *e)
-{
-	struct image_vma closed = *v;
-	int r;
-
-	closed.prot = PROT_NONE;
-	r = map_anonymous(b, &closed, v->start, v->end, e);
-	if (r == 0)
-		r = builder_run(b, e);
-	if (r == 0)
-		r = tracee_write(b->t, v->start, "", 1);
-	for (uint64_t i = 0, at = v->start; r == 0 && i < n; i++) {
-		uint64_t end = MIN(c[i].end, v->end);
-
-		if (i + 1 < n && c[i + 1].prot == c[i].prot)
-			continue;
-		r = builder_call(b, e, "changing protection", SYS_mprotect, at, end - at, c[i].prot, 0, 0, 0);
-		at = end;
-	}
-	return r;
-}
-
-/* New, because old mappings do not become one with what lies beside them, and mremap(2) takes one at a time: rejoin.c
- * would copy their pages in the freeze. But to make very many anew would take long, too. */
-int builder_make_room(struct builder *b, const struct image_vma *v, struct err *e)
-{
-	int r = b->current.n ? 0 : maps_read(&b->current, b->t->pid, true, e);
-	const struct image_vma *parts = NULL;
-	size_t n = r == 0 ? kept_parts(b, v, &parts) : 0;
-
-	if (count_changes(parts, n) > FEW_CHANGES)
-		return 1;
-	for (size_t i = 0; r == 0 && i < b->current.n; i++) {
-		const struct image_vma *c = &b->current.v[i];
-
-		if (c->start < v->end && v->start < c->end && (c->file || (c->flags & (VMA_VDSO | VMA_VVAR))))
-			return err_set(e, -EEXIST, "the deputy has something else at %#" PRIx64, c->start);
-	}
-	if (r == 0)
-		r = builder_call(b, e, "unmapping", SYS_munmap, v->start, v->end - v->start, 0, 0, 0, 0);
-	if (r == 0)
-		r = are_writable(parts, n) ? map_anonymous(b, v, v->start, v->end, e) : map_in_parts(b, v, parts, n, e);
-	if (r == 0) /* the image says so, too, but the pages come first */
-		r = advise(b, &(struct image_vma){.flags = v->flags & VMA_HUGEPAGE}, NULL, v->start, v->end, e);
-	return r < 0 ? r : builder_run(b, e);
 }
 
 /* Moves the stub to where the image has nothing and unmaps all the rest of the task. */
