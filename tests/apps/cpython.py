@@ -29,7 +29,7 @@ LEAST = 2        # moves of each module
 MEAN = 8         # moves of all modules together, divided by their number
 BUDGET = 600     # seconds for one run of a module
 MODULES = '''
-test_array test_asyncore test_atexit test_binascii test_builtin test_bytes test_bz2 test_cmd_line test_codecs test_contextlib
+test_array test_asyncore test_atexit test_binascii test_builtin test_bytes test_bz2 test_cmd_line test_codecs test_concurrent_futures test_contextlib
 test_coroutines test_csv test_ctypes test_datetime test_dbm_dumb test_decimal test_deque test_dict test_eintr test_epoll
 test_exceptions test_faulthandler test_fcntl test_file test_file_eintr test_fileinput test_fileio test_float test_fork1 test_ftplib
 test_gc test_generators test_getpass test_glob test_grp test_gzip test_hashlib test_heapq test_httpservers test_io

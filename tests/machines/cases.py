@@ -211,6 +211,22 @@ def masks(at: Nodes) -> str:
     return f'{" and ".join(said)} changes went home'
 
 
+def pool(at: Nodes) -> None:
+    """The workers of a Python pool use its semaphores from another machine."""
+    for home, host in (at['d12'], at['d13']), (at['d13'], at['d12']):
+        home.run('cat >pool.py', stdin=(images.TOP / 'tests/machines/pool.py').read_bytes(), user='alice')
+        job = Job(home, 'python3 ../pool.py')
+        job.next()
+        workers = job.file('out').split()[1:]
+        for pid in workers:
+            home.run('godwit', 'migrate', pid, host.name, user='alice')
+        job.next()
+        places = [home.run('godwit', 'where', pid, user='alice').strip() for pid in workers]
+        if places != [host.name] * 2 or int(job.file('out').split()[-1]) != sum(n * n for n in range(300)):
+            raise job.trouble(f'the workers are on {places}')
+        job.end()
+
+
 def scribble(home: Machine, host: Machine, server: Machine) -> int:
     """How many of its reads and writes were direct."""
     job = Job(home, f'python3 -IS /data/scribble.py /data/file {ROUNDS}')
@@ -505,7 +521,7 @@ def demo(at: Nodes) -> str:
 Case = tuple[str, Callable[[Nodes], str | None], int]
 # Name, function, seconds. Debian 12 and 13 together; then two machines with Debian 13.
 FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('runtime', runtime, 1200),
-                     ('masks', masks, 900), ('direct-nfs', direct_on_nfs, 2400), ('limits', limits, 600),
+                     ('masks', masks, 900), ('pool', pool, 900), ('direct-nfs', direct_on_nfs, 2400), ('limits', limits, 600),
                      ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('small-host', small_host, 600), ('cores', cores, 600),
                      ('exec', commands, 900),
                      ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('sandbox', sandbox, 600)]
