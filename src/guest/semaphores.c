@@ -81,8 +81,10 @@ bool semaphores_are_remapped(const struct agent *a, unsigned nr, const uint64_t 
 
 void semaphores_note_call(struct agent *a, unsigned nr, const uint64_t args[6])
 {
-	if (closes_one(a, nr, args) && maps_remove(&a->b.target, args[0], args[0] + IMAGE_PAGE) < 0)
-		agent_end(a, 1, "out of memory");
+	struct image_maps *m = &a->b.target;
+
+	if (closes_one(a, nr, args)) /* it stays listed for a while, as any file that is unmapped */
+		m->v[maps_above(m->v, m->n, sizeof(*m->v), args[0])].flags &= ~(uint32_t)VMA_SEMAPHORE;
 }
 
 /* As before a call. 1: only home can keep the order. */
