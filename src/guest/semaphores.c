@@ -15,6 +15,7 @@
 #include "memory.h"
 #include "moment.h"
 #include "names.h"
+#include "served.h"
 #include "signal_loan.h"
 #include "stops.h"
 #include "threads.h"
@@ -28,6 +29,7 @@
 #include "../wire/reasons.h"
 
 #define LOST_MOST 64 /* swaps in a row; processes at home are quicker, and might win for ever */
+#define STOP_NS (25 * NSEC_PER_USEC) /* for the fault and the switches, which no clock of ours sees */
 #define NEXT_NS (100 * NSEC_PER_USEC) /* an access seldom comes alone */
 #define ANSWER_NS (400 * NSEC_PER_USEC) /* a trip over a local network */
 
@@ -145,6 +147,7 @@ static void go_on(struct guest_thread *g)
 	g->phase = THREAD_GOES;
 	g->t.stop = TRACEE_EVENT;
 	agent_note_stop(g);
+	served_waited(g->a, STOP_NS);
 	loop_expect(g->a->loop, NEXT_NS);
 }
 
@@ -221,6 +224,7 @@ int semaphore_accessed(struct agent *a, const uint8_t *body, size_t n)
 		return -EPROTO;
 	loop_arrived(a->loop, 0);
 	agent_clock_heard(a, m.home_mono_ns);
+	served_trip(a, clock_mono_ns() - g->access_ns);
 	if (m.made && g->access.op == ACCESS_SWAP)
 		g->swaps_lost = access_has_failed(&g->access, m.old) ? g->swaps_lost + 1 : 0;
 	go_on(g);

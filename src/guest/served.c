@@ -7,6 +7,7 @@
 #include "served.h"
 #include "link.h"
 #include "memory.h"
+#include "postcopy.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -80,6 +81,13 @@ void served_waited(struct agent *a, uint64_t ns)
 {
 	a->served->cost_ns += ns;
 	a->served->news = true;
+}
+
+void served_trip(struct agent *a, uint64_t ns)
+{
+	bool counts = ns > TRIP_US * NSEC_PER_USEC && !a->postcopy->watch; /* else it has waited behind memory */
+
+	served_waited(a, counts ? ns : TRIP_US * NSEC_PER_USEC);
 }
 
 static void on_send(void *arg)

@@ -16,6 +16,7 @@ int served_end(struct guest_thread *g) _must_check_;
 /* The guest has read or written so much by a window, in calls that nobody has seen. */
 void served_window(struct agent *a, unsigned nr, int fd, uint64_t bytes, bool direct);
 void served_waited(struct agent *a, uint64_t ns); /* the guest's calls had to wait so long for the network */
+void served_trip(struct agent *a, uint64_t ns); /* one that is no CALL has taken so long */
 
 int served_tell(struct agent *a) _must_check_; /* SERVED, if there is anything new */
 /* As how many forwarded calls of call_us all that counts, since the guest came. */

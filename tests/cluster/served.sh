@@ -61,6 +61,22 @@ direct yes
 reads direct "c['direct'] > 200" '  read(\.\.\.) = [0-9]* in [0-9]* calls  direct$'
 direct no
 
+echo "# a guest that makes no call, but uses a semaphore all the time"
+start locks n1 godwit run "$python" -IS -c 'import multiprocessing, signal, sys
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+lock = multiprocessing.get_context("fork").Lock()
+open(sys.argv[1] + "/begun", "w").close()
+while True:
+    with lock: pass' "$work/locks"
+: >"$work/locks.want"
+wait_for "it has its lock" 30 test -e "$work/locks/begun"
+on n1 godwit migrate "$pid" n2 >/dev/null
+# shellcheck disable=SC2329 # called by wait_for
+is_back() { on n1 godwit log | grep -q " $pid .*came home n2 -> n1: it is faster there"; }
+wait_for "its host sends it home" 60 is_back
+on n1 kill "$pid"
+ended locks
+
 echo "# pages of system files"
 cat >"$work/maps.py" <<'END'
 import hashlib, mmap, os, sys
