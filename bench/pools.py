@@ -25,7 +25,7 @@ TRIAL = 'import timeit; print(min(timeit.repeat("sum(i * i % 7 for i in range(10
 
 
 def bench() -> None:
-    a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], seconds=(20, 'of CPU time for all tasks'), tasks=('100,10,1,0.1', 'ms of one task'),
+    a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], seconds=(20, 'of CPU time for all tasks'), tasks=('100,10,3,1,0.5,0.1', 'ms of one task'),
                           kinds=('fork', 'or spawn'))
     results = measure.Results(a.out)
     with tempfile.TemporaryDirectory() as work, measure.Sandbox(2, 1) as two, measure.Sandbox(1, 2) as one:

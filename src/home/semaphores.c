@@ -134,7 +134,7 @@ int semaphores_take_all(struct shepherd *s, struct err *e)
 /* Somebody may have emptied the file. */
 static bool is_there(const struct semaphore *x)
 {
-	return madvise(x->ours, IMAGE_PAGE, MADV_POPULATE_WRITE) == 0;
+	return madvise(x->ours, IMAGE_PAGE, MADV_POPULATE_READ) == 0;
 }
 
 static bool may_access(struct shepherd *s, const struct semaphore *x)
