@@ -191,7 +191,7 @@ static int clear_piece(struct builder *b, const struct image_vma *c, const struc
 		return r;
 	}
 	r = flush_unmap(b, e);
-	if (r < 0 || c->flags & (VMA_VDSO | VMA_VVAR | VMA_SEMAPHORE))
+	if (r < 0 || !t || c->flags & (VMA_VDSO | VMA_VVAR | VMA_SEMAPHORE))
 		return r;
 	/* What is shared here, and private on a host, was made writable there. */
 	if ((c->flags & VMA_SHARED) && !(t->flags & VMA_NAMELESS))

@@ -23,8 +23,8 @@ RELEASES = ['trixie', 'sid']
 PACKAGES = ['libc6', 'libgcc-s1'] # the second for pthread_cancel()
 PATIENCE = 60 # seconds for what is to be fetched
 TOP = f'{yard.BUILD}/tests/libcs'
-SOME = ['cancel', 'execs', 'file-small-calls', 'forks', 'id-random', 'memory-guarded', 'process-spawn', 'process-vfork', 'signal-frame', 'signal-restarts',
-        'thread-forks', 'threads', 'timers']
+SOME = ['cancel', 'execs', 'file-small-calls', 'forks', 'id-random', 'ipc-named-semaphores', 'memory-guarded', 'process-spawn', 'process-vfork',
+        'signal-frame', 'signal-restarts', 'thread-forks', 'threads', 'timers']
 # What a newer library does otherwise, or did when it was new: threads and their guarded stacks, random numbers, spawned processes.
 OFTEN = ['cancel', 'id-random', 'memory-guarded', 'memory-guards', 'mutexes', 'proc-maps', 'process-spawn', 'signal-frame', 'thread-ids', 'thread-stacks',
          'threads', 'timers']

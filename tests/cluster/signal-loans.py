@@ -12,6 +12,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked
 import promises
+import standstill
 from yard import Yard
 
 TURNS = 2000  # of two changes
@@ -80,9 +81,13 @@ def shown(g: asked.Asked, field: str) -> set[int]:
     return {sig for sig in range(1, 65) if bits >> (sig - 1) & 1}
 
 
-def lent(g: asked.Asked) -> None:
+def is_lent(g: asked.Asked) -> bool:
     """The guest blocks neither of the two. Home blocks both for a step of its own."""
-    promises.wait_until('home has lent its signals', lambda: shown(g, 'SigBlk') & {signal.SIGUSR2, signal.SIGTERM} == {signal.SIGUSR2}, 60, g.y.pump)
+    return shown(g, 'SigBlk') & {signal.SIGUSR2, signal.SIGTERM} == {signal.SIGUSR2}
+
+
+def lent(g: asked.Asked) -> None:
+    promises.wait_until('home has lent its signals', lambda: is_lent(g), 60, g.y.pump)
 
 
 def few_trips(y: Yard) -> None:
@@ -200,14 +205,16 @@ def silent_host(y: Yard) -> None:
     """A signal that the guest has no use for ends it at once."""
     with guest(y) as g:
         g.begin('change_until_signal()')
-        lent(g)
-        agent = y.helpers(g.p.pid)[1]
-        os.kill(agent, signal.SIGSTOP)
-        try:
-            os.kill(g.p.pid, signal.SIGTERM)
-            promises.wait_until('it has ended', lambda: os.waitid(os.P_PID, g.p.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT), 30, y.pump)
-        finally:
-            os.kill(agent, signal.SIGCONT)
+
+        def ends_during_a_loan() -> bool:
+            lent(g)
+            with standstill.stopped(y, y.helpers(g.p.pid)[1]):
+                if not is_lent(g):
+                    return False
+                os.kill(g.p.pid, signal.SIGTERM)
+                return bool(promises.wait_until('it has ended', lambda: os.waitid(os.P_PID, g.p.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT), 30, y.pump))
+
+        promises.wait_until('the agent is stopped during a loan', ends_during_a_loan)
         assert g.p.finish(y.pump)[0] == -signal.SIGTERM
 
 

@@ -5,6 +5,8 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "../../../src/base/cleanup.h"
 #include "../../../src/image/x86_64/access.h"
@@ -65,11 +67,13 @@ static void decodes(void **state)
 
 static void refuses(void **state)
 {
-	const uint8_t *others[] = {
-	    CODE("mov %%rax, (%%rdi)"),       CODE("mov (%%rdi), %%ax"),        CODE("mov (%%rdi), %%al"),
-	    CODE("mov (%%edi), %%rax"),       CODE("mov %%fs:(%%rdi), %%rax"),  CODE("mov 8(%%rip), %%rax"),
-	    CODE("mov (%%rdi,%%rcx), %%rax"), CODE("mov (%%rsp,%%r12), %%rax"), CODE("%{load%} mov %%rdi, %%rax"),
-	    CODE("add %%rax, (%%rdi)"),       CODE("lock cmpxchg16b (%%rdi)"),  CODE("movups (%%rdi), %%xmm0")};
+	const uint8_t *others[] = {CODE("mov %%rax, (%%rdi)"),       CODE("mov (%%rdi), %%ax"),
+				   CODE("mov (%%rdi), %%al"),        CODE("mov (%%edi), %%rax"),
+				   CODE("mov %%fs:(%%rdi), %%rax"),  CODE("mov 8(%%rip), %%rax"),
+				   CODE("mov (%%rdi,%%rcx), %%rax"), CODE("mov (%%rsp,%%r12), %%rax"),
+				   CODE(".byte 0x48, 0x8b, 0xc7"), /* mov %rdi, %rax */
+				   CODE("add %%rax, (%%rdi)"),       CODE("lock cmpxchg16b (%%rdi)"),
+				   CODE("movups (%%rdi), %%xmm0")};
 	struct user_regs_struct steps = some;
 	struct access x;
 
@@ -103,7 +107,12 @@ static void completes_as_the_processor(void **state)
 				     0x80000000, 0xffffffff, 1ULL << 32, 0x100000001, -(1ULL << 32),
 				     INT64_MAX,  1ULL << 63, UINT64_MAX};
 	const size_t n = ARRAY_SIZE(v);
+	const char *preload = getenv("LD_PRELOAD");
 
+	if (preload && strstr(preload, "vgpreload")) {
+		print_message("valgrind makes these instructions itself, and leaves other registers\n");
+		skip();
+	}
 	for (size_t i = 0; i < n * n * n; i++) {
 		uint64_t word = v[i % n], a = v[i / n % n], c = v[i / n / n];
 
