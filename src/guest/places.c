@@ -10,6 +10,14 @@
 
 #define TRANSFER_MOST 0x7ffff000ULL /* read(2), write(2) */
 
+/* The kernel reads the vector once. We read it anew when the call has waited, and may have filled a buffer by then. */
+static bool covers_vector(const struct iovec *v, const __u64 args[6])
+{
+	uint64_t at = (uintptr_t)v->iov_base;
+
+	return v->iov_len && at < args[1] + args[2] * sizeof(*v) && args[1] < at + v->iov_len;
+}
+
 bool places_of(struct agent *a, const __u64 args[6], bool vector, struct places *ret)
 {
 	ret->n = vector ? args[2] : 1;
@@ -18,7 +26,8 @@ bool places_of(struct agent *a, const __u64 args[6], bool vector, struct places 
 	if (vector && (!ret->n || ret->n > IOV_MAX || agent_mem_read(a, args[1], ret->v, ret->n * sizeof(*ret->v)) < 0))
 		return false;
 	for (struct iovec *v = ret->v; v < ret->v + ret->n; v++) {
-		if (v->iov_len > IMAGE_TASK_END || (uintptr_t)v->iov_base > IMAGE_TASK_END - v->iov_len)
+		if (v->iov_len > IMAGE_TASK_END || (uintptr_t)v->iov_base > IMAGE_TASK_END - v->iov_len ||
+		    (vector && covers_vector(v, args)))
 			return false;
 		v->iov_len = MIN(v->iov_len, TRANSFER_MOST - ret->bytes);
 		ret->bytes += v->iov_len;

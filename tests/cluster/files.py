@@ -545,6 +545,17 @@ def long_read(y: Yard) -> None:
         promises.wait_until('it has come home', lambda: promises.trips(y, g.p), 30, y.pump)
 
 
+def over_its_vector(y: Yard) -> None:
+    """The first buffer of a readv() is its second entry. The host has that many bytes, and has to wait for the rest."""
+    with guest(y) as g:
+        with open(f'{g.dir}/f', 'wb') as f:
+            f.write(b'\xff' * (4 << 20))
+        fd = g('os.open("f", os.O_RDONLY)')
+        g('globals().update(rest=ctypes.create_string_buffer(1 << 20), v=(ctypes.c_size_t * 4)())')
+        g('v.__init__(ctypes.addressof(v) + 16, 16, ctypes.addressof(rest), len(rest))')
+        assert g(f'os.read({fd}, 1), ctypes.CDLL(None).readv({fd}, v, 2), v[3], rest.raw.count(255)') == (b'\xff', 16 + (1 << 20), 2 ** 64 - 1, 1 << 20)
+
+
 def memfd(y: Yard) -> None:
     """Linux grants a lease for a memfd, but does not count its descriptor as a writer."""
     with guest(y) as g:
@@ -624,7 +635,7 @@ def own_lease(y):
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, between_children, large_preads, first_bytes, small_files, statx, close_on_exec,
     other_owners, windows, lines, ring, window_faults,
-    not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, memfd,
+    not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, over_its_vector, memfd,
     own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 
