@@ -31,6 +31,7 @@
 /* For a step of a guest that runs. It may starve on a busy host, and would be lost: so it is waited for as a network
  * is. */
 #define AGENT_STEP_NS LINK_PATIENCE_NS
+#define AGENT_REPLY_NS (400 * NSEC_PER_USEC) /* a trip over a local network, if home answers at once */
 
 /* Decides what home may send: link.c
  *

@@ -67,7 +67,6 @@
 #define STACK_POINTER_NS NSEC_PER_SEC
 #define STACK_POINTER_TRIES 20 /* without a pause */
 #define RECALL_NS (250 * NSEC_PER_MSEC) /* in which a lent file is back, on a busy machine */
-#define REPLY_NS (400 * NSEC_PER_USEC) /* a trip over a local network, for a call that does not sleep */
 #define POLL_MAX 4096 /* descriptors; more is an address or flags of another call */
 
 /* The thread that has made the call, if it is to stop as soon as it has the answer. */
@@ -245,7 +244,7 @@ int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 	m.segments = (struct wire_bytes){a->segments.len ? buf_head(&a->segments) : NULL, a->segments.len};
 	/* Around a birth, the child or its maker wants the processor that we would wait on. */
 	if (!a->maker && !a->young && m.nr != SYS_clone)
-		loop_expect(a->loop, REPLY_NS);
+		loop_expect(a->loop, AGENT_REPLY_NS);
 	r = wire_call_encode(&m, link_out(a->link));
 	return r < 0 ? r : agent_send(a);
 }

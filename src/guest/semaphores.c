@@ -31,7 +31,6 @@
 #define LOST_MOST 64 /* swaps in a row; processes at home are quicker, and might win for ever */
 #define STOP_NS (25 * NSEC_PER_USEC) /* for the fault and the switches, which no clock of ours sees */
 #define NEXT_NS (100 * NSEC_PER_USEC) /* an access seldom comes alone */
-#define ANSWER_NS (400 * NSEC_PER_USEC) /* a trip over a local network */
 
 struct semaphores {
 	struct wire_semaphore_word v[WIRE_SEMAPHORE_WORDS_SEMAPHORES_MAX];
@@ -115,7 +114,7 @@ static int ask_home(struct guest_thread *g)
 
 	g->phase = THREAD_ACCESSES;
 	g->access_ns = clock_mono_ns();
-	loop_expect(a->loop, ANSWER_NS);
+	loop_expect(a->loop, AGENT_REPLY_NS);
 	return r < 0 ? r : agent_send(a);
 }
 

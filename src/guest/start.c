@@ -196,8 +196,8 @@ static int run_thread(struct guest_thread *g)
 		g->signal = SIGNAL_NONE;
 	/* In the middle of a call: it is made again, and the deputy knows what the first time left behind. */
 	if ((int64_t)REG_CALL(&regs) >= 0 && image_is_restart((int64_t)REG_RESULT(&regs))) {
-		/* What this host's kernel makes is simply made anew, wherever: a futex must not be waited for by the
-		 * deputy, whom nobody wakes. */
+		/* What this host's kernel may make is simply made anew, wherever: the deputy must not take up a wait
+		 * for a futex of the guest's own memory, as nobody would wake it. */
 		g->reissue.code = (int64_t)REG_RESULT(&regs);
 		if (sysc_made_by_host((unsigned)REG_CALL(&regs))) {
 			g->reissue.place = REISSUE_HERE;

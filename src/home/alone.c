@@ -17,7 +17,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -148,7 +147,7 @@ static void choose_files(struct shepherd *s)
 		const struct image_vma *v = &m->v[first ? i : i - m->n];
 		struct shepherd_alone_file *f = v->file ? find_file(s, v->file) : NULL;
 		struct statx st;
-		char path[80];
+		char path[MAPS_LINK_SIZE];
 		uint32_t kind;
 
 		if (!(v->flags & VMA_SHARED) || (v->flags & (VMA_NAMELESS | VMA_VVAR | VMA_SEMAPHORE)) || !v->file ||
@@ -158,7 +157,7 @@ static void choose_files(struct shepherd *s)
 			s->alone->exceeds = TOO_MANY;
 			continue;
 		}
-		(void)snprintf(path, sizeof(path), "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, s->pid, v->start, v->end);
+		maps_link(path, s->pid, v);
 		kind = kind_of(m, v, path, &st);
 		bytes += !first && (kind & VMA_FILED) ? v->end - v->start : 0;
 		if (bytes > ALONE_FILED_MAX || ((kind & VMA_FILED) && v->end - v->start > ALONE_FILED_MAX)) {

@@ -13,7 +13,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <linux/magic.h>
 #include <stdio.h>
@@ -155,14 +154,14 @@ int leases_take_all(struct shepherd *s, struct err *e)
 {
 	for (size_t i = 0; i < s->maps.n; i++) {
 		const struct image_vma *v = &s->maps.v[i];
-		char path[80], name[ERR_TEXT_MAX / 2];
+		char path[MAPS_LINK_SIZE], name[ERR_TEXT_MAX / 2];
 		size_t lease;
 		int r;
 
 		if (!(v->flags & VMA_SHARED) || !v->file ||
 		    (v->flags & (VMA_VDSO | VMA_VVAR | VMA_NAMELESS | VMA_SEMAPHORE)))
 			continue;
-		(void)snprintf(path, sizeof(path), "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, s->pid, v->start, v->end);
+		maps_link(path, s->pid, v);
 		r = leases_take(s, path, &lease);
 		leases_note_file(s, lease, v->file);
 		if (r == -ENOENT) /* it has changed; there is another look when it stands */

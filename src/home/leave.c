@@ -88,15 +88,22 @@ static bool has_mapping(const struct shepherd *s, uint32_t flag)
 /* Version 0.1.0 would map guarded pages as ones that nobody may touch, but lose the process when a thread begins with a
  * guard; and it would take the marks of locked and of shared memory for a fault of the image. Its LINK_HELLO has no
  * xlayout. */
+static const char *unknown_to_host(const struct shepherd *s, enum host_knows knows)
+{
+	if (knows < HOST_KNOWS_SEMAPHORES && has_mapping(s, VMA_SEMAPHORE))
+		return "has a named semaphore";
+	if (knows >= HOST_KNOWS_GUARDS)
+		return NULL;
+	if (s->guarded)
+		return "guards pages by MADV_GUARD_INSTALL";
+	if (has_mapping(s, VMA_LOCKED))
+		return "has locked memory";
+	return has_mapping(s, VMA_NAMELESS) ? "has shared memory" : NULL;
+}
+
 static int host_may_have(const struct shepherd *s, enum host_knows knows, struct err *e)
 {
-	const char *what = knows >= HOST_KNOWS_SEMAPHORES  ? NULL
-			   : has_mapping(s, VMA_SEMAPHORE) ? "has a named semaphore"
-			   : knows >= HOST_KNOWS_GUARDS    ? NULL
-			   : s->guarded                    ? "guards pages by MADV_GUARD_INSTALL"
-			   : has_mapping(s, VMA_LOCKED)    ? "has locked memory"
-			   : has_mapping(s, VMA_NAMELESS)  ? "has shared memory"
-							   : NULL;
+	const char *what = unknown_to_host(s, knows);
 
 	/* A child that was made there has only what its maker has. */
 	if (!what || (s->threads_n && s->threads[0]->unborn))

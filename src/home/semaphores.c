@@ -16,7 +16,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <semaphore.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -59,25 +58,25 @@ bool semaphores_have(const struct shepherd *s, uint64_t addr)
 }
 
 /* A larger file only has the name of one. It may hold a robust mutex, which nobody would release for a dead guest. */
-static int map_semaphore(const struct shepherd *s, struct semaphore *x)
+static int map_semaphore(const struct shepherd *s, const struct image_vma *v, uint8_t **ret)
 {
 	_cleanup_close_ int fd = -1;
 	struct stat st;
-	char path[80];
+	char path[MAPS_LINK_SIZE];
 	void *p;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, s->pid, x->start, x->end);
+	maps_link(path, s->pid, v);
 	fd = open(path, O_RDWR | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return -errno;
-	if (st.st_ino != s->maps.files[x->file - 1].ino)
+	if (st.st_ino != s->maps.files[v->file - 1].ino)
 		return -ENOENT;
 	if (st.st_size != sizeof(sem_t))
 		return -EINVAL;
 	p = mmap(NULL, IMAGE_PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	if (p == MAP_FAILED)
 		return -errno;
-	x->ours = p;
+	*ret = p;
 	return 0;
 }
 
@@ -90,7 +89,7 @@ static int add_semaphore(struct shepherd *s, struct semaphores *to, const struct
 	if (had && had->file == v->file)
 		x.ours = take_ptr(had->ours);
 	else
-		r = map_semaphore(s, &x);
+		r = map_semaphore(s, v, &x.ours);
 	if (r == 0) {
 		to->v[to->n++] = x;
 		return 0;

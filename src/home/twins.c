@@ -9,7 +9,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +18,6 @@
 
 #include "../image/twin.h"
 
-#define LINK_SIZE 80
 #define SKIP 16 /* files that are not offered after a miss, which costs a trip */
 
 struct twins {
@@ -36,18 +34,13 @@ struct twins *twins_new(const char *run_dir)
 	return t;
 }
 
-static void link_of(const struct shepherd *s, const struct image_vma *v, char link[static LINK_SIZE])
-{
-	(void)snprintf(link, LINK_SIZE, "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, s->pid, v->start, v->end);
-}
-
 /* Its name is in path then. */
 static int open_mapped(const struct shepherd *s, const struct image_vma *v, char path[static PATH_MAX])
 {
-	char link[LINK_SIZE];
+	char link[MAPS_LINK_SIZE];
 	ssize_t n;
 
-	link_of(s, v, link);
+	maps_link(link, s->pid, v);
 	n = readlink(link, path, PATH_MAX - 1);
 	path[n < 0 ? 0 : n] = '\0';
 	return twin_name(path) ? open(link, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
@@ -62,12 +55,12 @@ static bool is_only_file(const struct shepherd *s, uint32_t file, const struct s
 	if (((uint64_t)major(st->st_dev) << 32 | minor(st->st_dev)) == s->maps.files[file - 1].dev)
 		return true;
 	for (size_t i = 0; i < s->maps.n; i++) {
-		char link[LINK_SIZE];
+		char link[MAPS_LINK_SIZE];
 		struct stat other;
 
 		if (s->maps.v[i].file != file)
 			continue;
-		link_of(s, &s->maps.v[i], link);
+		maps_link(link, s->pid, &s->maps.v[i]);
 		if (stat(link, &other) < 0 || other.st_dev != st->st_dev)
 			return false;
 	}

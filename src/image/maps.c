@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -293,6 +294,11 @@ static void parse_flags(struct image_vma *v, const char *p)
 	/* The vvar pages are pfn mappings of the kernel, not a device. */
 	if (v->flags & (VMA_VVAR | VMA_VDSO))
 		v->flags &= ~(uint32_t)(VMA_DEVICE | VMA_DONTDUMP | VMA_DONTFORK | VMA_SEALED);
+}
+
+void maps_link(char ret[static MAPS_LINK_SIZE], pid_t pid, const struct image_vma *v)
+{
+	(void)snprintf(ret, MAPS_LINK_SIZE, "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, pid, v->start, v->end);
 }
 
 bool maps_is_nameless(const char *name)

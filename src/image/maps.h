@@ -44,6 +44,9 @@ int maps_read_one(struct image_maps *m, pid_t pid, uint64_t addr) _must_check_;
 /* Parses one text of either file; for tests and fuzzing. -EPROTO when it is not in the format of proc(5). */
 int maps_parse(struct image_maps *m, char *text) _must_check_;
 
+#define MAPS_LINK_SIZE 80
+void maps_link(char ret[static MAPS_LINK_SIZE], pid_t pid, const struct image_vma *v); /* in /proc, to its file */
+
 /* Is that the name of shared memory without a file? What it is called in /proc/PID/maps is up to its owner, too. */
 bool maps_is_nameless(const char *name);
 bool maps_is_semaphore(const char *name, const char *perms); /* by these columns of the list */

@@ -298,7 +298,7 @@ def needs_home(y: Yard) -> None:
 
 
 def outrun(y: Yard) -> None:
-    """It gets on, although a process at home changes the value within each of its trips."""
+    """No post is lost while a process at home posts all the time."""
     with sharers(y, 'h1', 'home') as (g, home):
         home.begin('post_until_signal()')
         promises.wait_until('it has begun', lambda: g('value(a)'), 60, y.pump)
