@@ -285,17 +285,25 @@ static void prepared(const uint8_t *body, size_t n)
 	try_go(m);
 }
 
-/* A process that was forked away from home has its first shepherd. */
-static void add_shepherd(int fd, pid_t pid)
+/* Whom the connection belongs to. An order for a young child starts a shepherd, and its maker's may fork another. As in
+ * godwitd, the first to greet counts: NULL for the other, which ends or comes again. */
+static struct shepherd *greeting_shepherd(int fd, pid_t pid)
 {
-	const struct forked *f = forked_of(fd);
+	struct shepherd *s = shepherd_of(pid);
+	socklen_t len = sizeof(struct ucred);
+	struct ucred peer = {0};
 
-	for (size_t i = 0; f && !shepherd_of(pid) && i < SLOTS; i++) {
-		if (y.shepherds[i].used)
-			continue;
-		y.shepherds[i] = (struct shepherd){.used = true, .pid = pid, .own_pid = f->helper, .fd = fd};
-		return;
-	}
+	if (s && s->hello)
+		return NULL;
+	for (size_t i = 0; !s && i < SLOTS; i++)
+		s = y.shepherds[i].used ? NULL : &y.shepherds[i];
+	if (forked_of(fd))
+		peer.pid = forked_of(fd)->helper;
+	else
+		(void)getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len);
+	if (s)
+		*s = (struct shepherd){.used = true, .hello = true, .pid = pid, .own_pid = peer.pid, .fd = fd};
+	return s;
 }
 
 static void tell_direct(int fd)
@@ -345,15 +353,12 @@ static void hello(int fd, const uint8_t *body, size_t n)
 		}
 		return;
 	}
-	add_shepherd(fd, (pid_t)h.pid);
+	if (!greeting_shepherd(fd, (pid_t)h.pid)) {
+		(void)shutdown(fd, SHUT_RDWR);
+		return;
+	}
 	if (y.direct[0])
 		tell_direct(fd);
-	for (size_t i = 0; i < SLOTS; i++) {
-		if (y.shepherds[i].used && y.shepherds[i].pid == h.pid) {
-			y.shepherds[i].fd = fd;
-			y.shepherds[i].hello = true;
-		}
-	}
 	for (size_t i = 0; i < SLOTS; i++) {
 		if (y.moves[i].used && y.moves[i].pid == h.pid)
 			try_go(&y.moves[i]);
