@@ -58,6 +58,16 @@ static void print_usage(const json_t *usage)
 	(void)printf("\n");
 }
 
+static void print_last_home(const json_t *reply)
+{
+	const char *reason = out_str(reply, "last_home_reason"), *call = out_str(reply, "last_home_call");
+
+	if (strcmp(call, "-") != 0)
+		(void)printf("It came home last because of: %s (%s)\n", reason, call);
+	else if (*reason && strcmp(reason, "-") != 0)
+		(void)printf("It came home last because of: %s\n", reason);
+}
+
 /* What became of a process that is not there any more. False: nobody knows of one. */
 static bool why_ended(struct cli *cx, int64_t pid)
 {
@@ -126,8 +136,7 @@ int verb_why(struct cli *cx)
 
 		(void)printf("  %-14s %s\n", out_str(reason, "reason"), sentence);
 	}
-	if (strcmp(out_str(reply, "last_home_reason"), "-") != 0 && *out_str(reply, "last_home_reason"))
-		(void)printf("It came home last because of: %s\n", out_str(reply, "last_home_reason"));
+	print_last_home(reply);
 	print_usage(json_object_get(reply, "usage"));
 	print_calls(json_object_get(reply, "calls"));
 	return CLI_OK;

@@ -363,6 +363,8 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 	metrics_calls(h);
 	if (t && m->last_home_reason)
 		t->last_home_reason = m->last_home_reason;
+	if (t && m->last_home_reason == REASON_CALL_HOME)
+		call_counts_note_home(t, h);
 	if (t) {
 		/* No sample follows the last figures of a process that ends. */
 		t->looked_us += m->cpu_us > t->away_cpu_us ? m->cpu_us - t->away_cpu_us : 0;

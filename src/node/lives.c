@@ -400,11 +400,15 @@ void lives_placed(struct tracked *t, unsigned reason, const char *why, uint64_t 
 {
 	const char *to = tracked_place(t->node, t);
 	struct life *l = life_of(t, "");
-	char from[NODE_NAME_MAX + 1];
+	char from[NODE_NAME_MAX + 1], by_call[ERR_TEXT_MAX];
 	json_t *event;
 
 	if (!l || !strcmp(l->place, to))
 		return;
+	if (reason == REASON_CALL_HOME && t->call_counts.last_home[0]) {
+		(void)snprintf(by_call, sizeof(by_call), "%s: %s", reason_sentence(reason), t->call_counts.last_home);
+		why = by_call;
+	}
 	account_usage(l);
 	memcpy(from, l->place, sizeof(from));
 	(void)snprintf(l->place, sizeof(l->place), "%s", to);

@@ -20,11 +20,19 @@
 #include "processes.h"
 #include "reach.h"
 #include "there.h"
-#include "syscalls/syscalls.h"
+#include "base/file.h"
 
 #define WHY_MAX 64 /* reasons of the policy that are shown */
-#define CALLS_MAX 32 /* calls that are shown */
 #define TELL_NS (3 * NSEC_PER_SEC) /* a client that wants to know hears so often what a long move waits for */
+
+/* The record learns of a new program only with the next sample. */
+static void present_comm(const struct tracked *t, char ret[static 16])
+{
+	struct proc_stat st;
+	bool same = proc_read_stat(t->pid, &st) >= 0 && st.start_time == t->start_time;
+
+	(void)snprintf(ret, 16, "%.15s", same ? st.comm : t->comm);
+}
 
 /* ---- Migrate ------------------------------------------------------------------------------------------------ */
 
@@ -149,7 +157,7 @@ void method_migrate(struct request *req)
 		return;
 	}
 	*m = (struct migrate){.node = n, .req = req, .pid = t->pid, .dry_run = dry_run};
-	(void)snprintf(m->comm, sizeof(m->comm), "%s", t->comm);
+	present_comm(t, m->comm);
 	(void)snprintf(m->from, sizeof(m->from), "%s", tracked_place(n, t));
 	req->gone = migrate_gone;
 	req->gone_arg = m;
@@ -176,55 +184,6 @@ static void why_gone(struct request *req, void *arg)
 	req_reply(req, NULL);
 }
 
-struct call_count {
-	unsigned nr;
-	uint64_t forwarded, brought_home, kept, direct, bytes;
-};
-
-/* A trip home costs about a thousand times what a forwarded call does, and that eight times what a host's answer does.
- */
-static uint64_t weight_of(const struct call_count *c)
-{
-	return 8 * (c->forwarded + 1000 * c->brought_home) + c->kept + c->direct + (c->bytes != 0);
-}
-
-static int compare_count(const void *a, const void *b)
-{
-	uint64_t x = weight_of(a), y = weight_of(b);
-
-	return (x < y) - (x > y);
-}
-
-static json_t *calls_json(const struct helper *h)
-{
-	struct call_count all[SERVED_CALLS] = {0};
-	json_t *list = json_array();
-
-	if (!h)
-		return list;
-	for (size_t i = 0; i < h->n_counts; i++) {
-		const struct helper_count *c = &h->counts[i];
-
-		if (c->nr < SERVED_CALLS)
-			all[c->nr] = (struct call_count){c->nr, c->forwarded, c->brought_home};
-	}
-	for (size_t i = 0; i < h->n_served; i++) {
-		const struct wire_served_count *c = &h->served[i];
-
-		if (c->nr < SERVED_CALLS)
-			all[c->nr] = (struct call_count){
-			    c->nr, all[c->nr].forwarded, all[c->nr].brought_home, c->kept, c->direct, c->bytes};
-	}
-	qsort(all, SERVED_CALLS, sizeof(*all), compare_count);
-	for (const struct call_count *c = all; c < all + CALLS_MAX && weight_of(c); c++)
-		(void)json_array_append_new(list, json_pack("{s:s, s:I, s:I, s:I, s:I, s:I}", "call", sysc_name(c->nr),
-							    "forwarded", (json_int_t)c->forwarded, "brought_home",
-							    (json_int_t)c->brought_home, "kept", (json_int_t)c->kept,
-							    "direct", (json_int_t)c->direct, "uncounted_bytes",
-							    (json_int_t)c->bytes));
-	return list;
-}
-
 /* What the policy has against moving it by itself from here. */
 static void why_policy(const struct node *n, const struct policy_id *id, json_t *list)
 {
@@ -248,7 +207,8 @@ static void why_policy(const struct node *n, const struct policy_id *id, json_t 
 
 static void why_answer(struct node *n, struct request *req, struct tracked *t, json_t *reasons)
 {
-	char text[ERR_TEXT_MAX];
+	const char *call = t->last_home_reason == REASON_CALL_HOME ? t->call_counts.last_home : "";
+	char text[ERR_TEXT_MAX], comm[16];
 	struct policy_id id;
 	bool movable = true;
 	const json_t *one;
@@ -268,14 +228,15 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	policy_process_id(n, t, &id);
 	if (!t->host[0]) /* else its host decides */
 		why_policy(n, &id, reasons);
-	req_reply(req, json_pack("{s:i, s:o, s:s, s:s, s:s, s:b, s:o, s:s, s:o, s:o}", "pid", t->pid, "comm",
-				 json_text(t->comm), "home", n->name, "node", tracked_place(n, t), "state",
+	present_comm(t, comm);
+	req_reply(req, json_pack("{s:i, s:o, s:s, s:s, s:s, s:b, s:o, s:s, s:s*, s:o, s:o}", "pid", t->pid, "comm",
+				 json_text(comm), "home", n->name, "node", tracked_place(n, t), "state",
 				 t->move      ? "moving"
 				 : t->host[0] ? "away"
 					      : "home",
 				 "movable", movable, "reasons", reasons, "last_home_reason",
-				 reason_word(t->last_home_reason), "calls", calls_json(t->shepherd), "usage",
-				 method_usage(n, t)));
+				 reason_word(t->last_home_reason), "last_home_call", *call ? call : NULL, "calls",
+				 call_counts_json(t), "usage", method_usage(n, t)));
 }
 
 /* A shepherd has looked at it: its refusals are the facts of the process. */

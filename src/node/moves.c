@@ -606,6 +606,7 @@ void moves_helper_lost(struct helper *h)
 		return;
 	away = t->host[0] && !let_go;
 	placement_ends_away(t);
+	call_counts_keep(t);
 	t->shepherd = NULL;
 	if (let_go)
 		moves_place(t, wire_str(""), t->last_home_reason);

@@ -97,6 +97,7 @@ static void tracked_free(struct tracked *t)
 	if (t->family)
 		remember_habit(t);
 	free(t->say);
+	free(t->call_counts.v);
 	if (t->shepherd) { /* it says HELPER_ENDED by itself */
 		t->shepherd->gone = t->pid;
 		t->shepherd->pid = 0;

@@ -12,6 +12,7 @@
 #include "call_rate.h"
 #include "config.h"
 #include "habits.h"
+#include "call_counts.h"
 #include "job.h"
 #include "locality.h"
 #include "placement.h"
@@ -45,6 +46,7 @@ struct tracked {
 	uint64_t not_before_ns;
 	unsigned confined; /* reason that a shepherd gave, 0: none known */
 	unsigned last_home_reason;
+	struct call_counts call_counts;
 	unsigned stuck; /* why it could not be brought home when that was tried last, 0: it was not */
 	struct usage usage; /* lately; since the last exec that was seen */
 	/* calls for a second of CPU time */
