@@ -36,7 +36,7 @@
 #include "../base/clock.h"
 
 #define PATH_PIECE 256U
-#define FAVOURITES 8
+#define FAVOURITES (NAMES_LEARN_MOST + 4) /* realpath() asks about each directory of a path */
 #define RECENT 16U /* so many calls at home a favourite may go unasked, and so many names without a second stat */
 #define LEVELS 4 /* of directories above, in which the guest may go on */
 

@@ -489,8 +489,21 @@ def trips(y):
         promises.wait_until('all calls go home', lambda: g.trips(what, *calls) >= 150, 60)
 
 
+def deep_path(y: Yard) -> None:
+    """realpath() asks about each directory of a path in turn. Most answers come from the host, and it misses no new link."""
+    with scene(y, 'h1') as (top, g):
+        deep = top + '/d' * (14 - top.count('/'))
+        os.makedirs(deep)
+        what = f'[os.path.realpath("{deep}") for _ in range(20)][-1]'
+        promises.wait_until('few trips', lambda: g.trips(what, 'newfstatat') < 20 * 14 // 4, 30)
+        os.rename(f'{top}/d/d', f'{top}/d/e')
+        os.symlink('e', f'{top}/d/d')
+        same('the path', [g(what)], [os.path.realpath(deep)])
+
+
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, no_clock, time_zone, processors,
-                                                   new_processor, silent, descriptors, beyond_tables, temporary, full_table, unread, let_go, left, trips)}
+                                                   new_processor, silent, descriptors, beyond_tables, temporary, full_table, unread, let_go, left, trips,
+                                                   deep_path)}
 
 
 def run(argv):
