@@ -41,6 +41,7 @@ struct proc_stat {
 	uint64_t arg_start, arg_end, env_start, env_end;
 };
 int proc_open(pid_t pid, const char *name) _must_check_; /* /proc/PID/NAME for reading: a descriptor, or -errno */
+int proc_copy_fd(pid_t pid, int fd) _must_check_; /* our descriptor for the same open file as its fd, or -errno */
 /* -ESRCH when gone, -EINVAL when unreadable. */
 int proc_read_stat(pid_t pid, struct proc_stat *ret) _must_check_;
 /* The same of one thread: utime and stime are its own. */

@@ -13,6 +13,8 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "../base/file.h"
+
 static const struct device {
 	unsigned minor;
 	enum device_gives gives;
@@ -43,7 +45,7 @@ int devices_offer(struct deputy *d, int fd)
 {
 	struct shepherd *s = d->s;
 	const struct device *device = s->host_knows >= HOST_KNOWS_DEVICES ? device_at(s, fd) : NULL;
-	_cleanup_close_ int same = device ? lent_same_file(s, fd) : -1;
+	_cleanup_close_ int same = device ? proc_copy_fd(s->pid, fd) : -1;
 	int mode = same < 0 ? O_ACCMODE : fcntl(same, F_GETFL) & O_ACCMODE, r;
 	struct wire_file_device m = {.seq = d->call.m.seq, .fd = (uint32_t)fd};
 

@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
@@ -60,10 +59,9 @@ static enum direct_kind kind_of(const struct shepherd *s, const struct direct_fi
 
 bool direct_look_at(struct shepherd *s, int fd, struct direct_file *f)
 {
-	_cleanup_close_ int process = pidfd_open(s->pid, 0);
 	struct statfs fs;
 
-	f->own = process < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, process, fd, 0);
+	f->own = proc_copy_fd(s->pid, fd);
 	f->flags = fcntl(f->own, F_GETFL);
 	if (f->flags < 0 || (f->flags & (O_PATH | O_DIRECT | O_ASYNC)) || fstat(f->own, &f->st) < 0 ||
 	    !S_ISREG(f->st.st_mode) || fstatfs(f->own, &fs) < 0)

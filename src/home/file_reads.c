@@ -112,7 +112,7 @@ bool reads_could_lease(const struct shepherd *s, int fd)
 /* The host will say where it has read to. */
 static bool can_set_position(const struct shepherd *s, int fd)
 {
-	_cleanup_close_ int same = lent_same_file(s, fd);
+	_cleanup_close_ int same = proc_copy_fd(s->pid, fd);
 
 	return same >= 0;
 }
@@ -129,7 +129,7 @@ static bool seems_on_host(const struct shepherd *s, const char *path)
 /* The lease is the executor's on the host, and the agent looks at it itself. */
 static int lend_direct(struct shepherd *s, const struct wire_file_kept *like)
 {
-	_cleanup_close_ int same = lent_same_file(s, (int)like->fd);
+	_cleanup_close_ int same = proc_copy_fd(s->pid, (int)like->fd);
 	struct wire_file_direct m = {.seq = like->seq, .fd = like->fd, .position = like->position};
 	struct ticket ticket;
 	struct stat st;
@@ -264,7 +264,7 @@ int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t po
 /* False also if that cannot be found out. */
 static bool is_where_told(const struct shepherd *s, const struct shepherd_file *f)
 {
-	_cleanup_close_ int same = lent_same_file(s, f->fd);
+	_cleanup_close_ int same = proc_copy_fd(s->pid, f->fd);
 
 	return same >= 0 && lseek(same, 0, SEEK_CUR) == (off_t)f->told;
 }
@@ -306,7 +306,7 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 /* By the guest's own open file, so that the kernel sets the access time as it would have. */
 static void note_reading(const struct shepherd *s, const struct shepherd_file *f)
 {
-	_cleanup_close_ int same = f->notes_reading ? lent_same_file(s, f->fd) : -1;
+	_cleanup_close_ int same = f->notes_reading ? proc_copy_fd(s->pid, f->fd) : -1;
 	char byte;
 
 	if (same >= 0)

@@ -73,7 +73,7 @@ int scans_offer_read(struct deputy *d, int fd, bool own_position)
 
 	if (s->host_knows < HOST_KNOWS_SCANS || (!own_position && d->call.m.nr != SYS_pread64) || !may_scan(s, fd))
 		return 0;
-	f.own = own = lent_same_file(s, fd);
+	f.own = own = proc_copy_fd(s->pid, fd);
 	f.position = own_position ? POSITION_OWN : POSITION_UNKNOWN;
 	if (own < 0 || !is_local(own) || (fcntl(own, F_GETFL) & (O_ACCMODE | O_DIRECT)) != O_RDONLY ||
 	    fstat(own, &st) < 0 || st.st_size < WORTH_BYTES || alone_has_file(s, &st) || !lent_add(s, f))

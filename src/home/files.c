@@ -18,7 +18,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -89,15 +88,6 @@ bool lent_add(struct shepherd *s, struct shepherd_file f)
 	f.id = ++s->files->last;
 	v[s->files->n++] = f;
 	return true;
-}
-
-/* What the descriptor of the process stands for. */
-int lent_same_file(const struct shepherd *s, int fd)
-{
-	_cleanup_close_ int process = pidfd_open(s->pid, 0);
-	int same = process < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, process, fd, 0);
-
-	return same < 0 ? -errno : same;
 }
 
 /* By the link in /proc: to close a copy of the descriptor might flush the file. */
@@ -287,7 +277,7 @@ int files_offer(struct deputy *d, int64_t ret)
 /* The position belongs to what is open, not to the descriptor: ours for the same has it too. */
 int lent_set_position(const struct shepherd *s, int fd, uint64_t position)
 {
-	_cleanup_close_ int same = lent_same_file(s, fd);
+	_cleanup_close_ int same = proc_copy_fd(s->pid, fd);
 
 	if (same < 0)
 		return same;

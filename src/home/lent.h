@@ -71,7 +71,6 @@ bool lent_add(struct shepherd *s, struct shepherd_file f); /* its id is s->files
 void lent_give_up(struct shepherd_file *f);
 void lent_remove(struct shepherd *s, struct shepherd_file *f); /* gives it up; another takes its place */
 int lent_recall(struct shepherd *s, struct shepherd_file *f) _must_check_;
-int lent_same_file(const struct shepherd *s, int fd);
 int lent_set_position(const struct shepherd *s, int fd, uint64_t position) _must_check_;
 mode_t lent_type(const struct shepherd *s, int fd); /* its bits of S_IFMT; 0: not known */
 void lent_hide_attributes(struct shepherd *s, struct stat *st); /* from the host, if the guest would see others */

@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #include "../base/clock.h"
+#include "../base/file.h"
 
 #define LOOK_NS (100 * NSEC_PER_MSEC)
 
@@ -44,11 +45,10 @@ static int next_piece(struct deputy *d, unsigned nr, const uint64_t args[6], uin
 
 static bool is_stream_socket(const struct shepherd *s, int fd)
 {
-	_cleanup_close_ int process = (int)syscall(SYS_pidfd_open, s->pid, 0), copy = -1;
+	_cleanup_close_ int copy = proc_copy_fd(s->pid, fd);
 	int type = 0;
 	socklen_t n = sizeof(type);
 
-	copy = process < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, process, fd, 0);
 	return copy >= 0 && getsockopt(copy, SOL_SOCKET, SO_TYPE, &type, &n) == 0 && type == SOCK_STREAM;
 }
 

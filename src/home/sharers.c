@@ -57,7 +57,7 @@ static bool has_sent_unread(const struct shepherd *s, int fd)
 
 	if (lent_type(s, fd) != S_IFSOCK)
 		return false;
-	same = lent_same_file(s, fd);
+	same = proc_copy_fd(s->pid, fd);
 	return getsockopt(same, SOL_SOCKET, SO_DOMAIN, &domain, &len) == 0 && domain == AF_UNIX &&
 	       ioctl(same, SIOCOUTQ, &unread) == 0 && unread > 0;
 }

@@ -11,7 +11,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
@@ -19,9 +18,8 @@
 
 void tell_owner(pid_t pid, const char *fmt, ...)
 {
-	_cleanup_close_ int process = (int)syscall(SYS_pidfd_open, pid, 0);
 	/* The descriptor itself: who has become another user may not open the terminal again. */
-	_cleanup_close_ int fd = process < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, process, STDERR_FILENO, 0);
+	_cleanup_close_ int fd = proc_copy_fd(pid, STDERR_FILENO);
 	struct pollfd room = {.fd = fd, .events = POLLOUT};
 	char text[600] = "\r\ngodwit: ";
 	size_t n = strlen(text), begin = n;

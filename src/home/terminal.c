@@ -94,7 +94,7 @@ unsigned terminal_device(const struct shepherd *s, int fd)
 
 	if (s->terminal->backlog.len || clock_mono_ns() < s->terminal->again_ns)
 		return 0;
-	same = lent_same_file(s, fd);
+	same = proc_copy_fd(s->pid, fd);
 	/* Only a terminal's driver is asked anything. With TOSTOP, a write may stop the process. */
 	if (same < 0 || fstat(same, &st) < 0 || !S_ISCHR(st.st_mode) || st.st_rdev == PTY_MASTER ||
 	    (major(st.st_rdev) != TTYAUX_MAJOR && !is_screen((unsigned)st.st_rdev)) || tcgetattr(same, &mode) < 0 ||
@@ -197,7 +197,7 @@ int terminal_write(struct shepherd *s, int fd, struct wire_bytes content)
 
 	if (!content.len)
 		return -EPROTO;
-	if (first && (t->fd = lent_same_file(s, fd)) < 0) {
+	if (first && (t->fd = proc_copy_fd(s->pid, fd)) < 0) {
 		if (!deputy_ends(s))
 			late_errors_note(s, fd, -EIO);
 		return 0;
