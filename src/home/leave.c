@@ -514,7 +514,7 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 	if (r == 0)
 		r = refuse_if_confined(s, e);
 	if (r < 0 || order->dry_run)
-		return r;
+		return r < 0 ? r : semaphores_take_all(s, e); /* unlike a lease, that holds up nobody */
 	s->postcopy->wanted = s->facts.dirty_bytes >= CAPTURE_BIG_BYTES;
 	s->guarded = false;
 	r = take_shared_files(s, e);
