@@ -14,6 +14,7 @@
 #include "names.h"
 #include "postcopy.h"
 #include "registers.h"
+#include "served.h"
 #include "stops.h"
 #include "threads.h"
 
@@ -114,6 +115,8 @@ void agent_give_image(struct agent *a)
 		r = files_give_back(a);
 	if (r == 0)
 		r = agent_tell_peak(a);
+	if (r == 0)
+		r = served_tell(a);
 	if (r == 0) /* another host would not know what home has missed */
 		r = alone_tell(a);
 	if (r == 0)

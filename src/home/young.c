@@ -392,6 +392,7 @@ int young_call(struct shepherd *s, const struct wire_call *m)
 	if (r < 0)
 		return r;
 	s->calls++;
+	s->status_due = true;
 	/* At home a signal that waits may act before the next call. */
 	if (tracee_signal_waits(&d->t))
 		return grow_before_call(s, c);

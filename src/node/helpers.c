@@ -361,8 +361,7 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 	}
 	take_counts(h, m->counts);
 	metrics_calls(h);
-	if (t && m->last_home_reason)
-		t->last_home_reason = m->last_home_reason;
+	h->home_reason = m->last_home_reason;
 	if (t && m->last_home_reason == REASON_CALL_HOME)
 		call_counts_note_home(t, h);
 	if (t) {
@@ -381,8 +380,8 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 		offers_helper_status(h);
 		if (came && h->arrived_ns)
 			roster_note(h); /* now with its guest's names */
-	} else if (t && !t->move) {
-		moves_place(t, m->state == HELPER_AWAY ? m->host : wire_str(""), t->last_home_reason);
+	} else if (t && !t->move && m->state == HELPER_AWAY) { /* why it is at home, HELPER_ENDED says next */
+		moves_place(t, m->host, REASON_NONE);
 		if (t->host[0])
 			job_limits_look(t);
 	}
@@ -420,8 +419,7 @@ static void on_ended(struct helper *h, const struct wire_helper_ended *m)
 	else if (h->kind == HELPER_SHEPHERD && m->process == HELPER_END_DONE)
 		lives_exited(h->node, pid);
 	if (t && m->process == HELPER_END_HOME) {
-		if (m->reason)
-			t->last_home_reason = m->reason;
+		h->home_reason = m->reason;
 		if (m->reason == REASON_EXEC)
 			tracked_other_program(t);
 		if (!t->move)

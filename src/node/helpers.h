@@ -68,6 +68,7 @@ struct helper {
 		     */
 	bool reset; /* one ECONNRESET has been passed over */
 	bool stopped; /* by job control */
+	unsigned home_reason; /* a shepherd's: why its process comes home, or stays there; 0: it has not said */
 	unsigned fate; /* what it has said of its process at its own end, HELPER_END_*; 0: nothing yet */
 	uint8_t treat; /* enum process_treat: a guest's; of a shepherd what it was told, TREAT__MAX before that */
 	bool lends; /* a shepherd: hosts answer for files */

@@ -44,6 +44,7 @@ struct migrate {
 	char comm[16];
 	char from[NODE_NAME_MAX + 1];
 	bool dry_run;
+	struct err obstacle; /* of a dry run: what no shepherd would tell */
 };
 
 static void migrate_gone(struct request *req, void *arg)
@@ -102,6 +103,8 @@ static void migrate_done(struct node *n, void *arg, const struct move_result *r)
 	json_t *list = refusals_of(r);
 	const struct tracked *t = tracked_find(n, m->pid);
 
+	if (m->obstacle.code && m->obstacle.reason != r->err.reason)
+		(void)json_array_append_new(list, json_refusal(m->obstacle.reason, m->obstacle.text));
 	req_reply(m->req,
 		  json_pack("{s:i, s:o, s:s, s:s, s:b, s:I, s:I, s:I, s:o, s:f}", "pid", m->pid, "comm",
 			    json_text(m->comm), "from", m->from, "where", r->where[0] ? r->where : m->from, "possible",
@@ -131,6 +134,16 @@ static int migrate_target(struct node *n, const struct tracked *t, const char *t
 	return 0;
 }
 
+static void find_obstacle(const struct node *n, const struct tracked *t, const char *to, struct err *ret)
+{
+	char text[ERR_TEXT_MAX];
+
+	if (reach_host(n, t, text, sizeof(text)) == HOST_SILENT)
+		(void)err_reason(ret, REASON_NODE_UNREACHABLE, -EHOSTUNREACH, "%s", text);
+	else if (!strcmp(to, tracked_place(n, t)))
+		(void)err_reason(ret, REASON_ALREADY_THERE, -EALREADY, "process %d is on %s already", t->pid, to);
+}
+
 void method_migrate(struct request *req)
 {
 	struct node *n = req->data;
@@ -151,12 +164,16 @@ void method_migrate(struct request *req)
 	if (!t)
 		return;
 	m = calloc(1, sizeof(*m));
-	if (!m || migrate_target(n, t, where, to, &e) < 0) {
+	if (!m || (migrate_target(n, t, where, to, &e) < 0 && !dry_run)) {
 		free(m);
 		req_refuse_err(req, &e);
 		return;
 	}
-	*m = (struct migrate){.node = n, .req = req, .pid = t->pid, .dry_run = dry_run};
+	*m = (struct migrate){.node = n, .req = req, .pid = t->pid, .dry_run = dry_run, .obstacle = e};
+	if (e.code) /* no node is better; the process itself is looked at all the same */
+		(void)snprintf(to, sizeof(to), "%s", tracked_place(n, t));
+	else if (dry_run)
+		find_obstacle(n, t, to, &m->obstacle);
 	present_comm(t, m->comm);
 	(void)snprintf(m->from, sizeof(m->from), "%s", tracked_place(n, t));
 	req->gone = migrate_gone;
@@ -322,8 +339,10 @@ void method_why(struct request *req)
 	}
 	json_t *reasons = json_array();
 
-	if (t->confined)
-		(void)json_array_append_new(reasons, json_refusal(t->confined, NULL));
+	if (reason_kind(e.reason) == REASON_KIND_confine)
+		(void)json_array_append_new(reasons, json_refusal(e.reason, e.text));
+	else if (tracked_confined(t))
+		(void)json_array_append_new(reasons, json_refusal(tracked_confined(t), NULL));
 	why_answer(n, req, t, reasons);
 }
 

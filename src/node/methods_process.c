@@ -23,6 +23,7 @@
 #include "usage.h"
 
 #define COMMAND_MAX 256
+#define RATES_NS (5 * NSEC_PER_SEC) /* a shepherd reports within four seconds, unless nothing changes */
 #define NAMES_NS (10 * NSEC_PER_SEC) /* for which the name of a user is believed */
 
 /* argv with spaces between, or [comm] for one that has none. */
@@ -80,8 +81,8 @@ static unsigned reason_of(const struct node *n, const struct tracked *t)
 		return REASON_PINNED;
 	if (t->treat == TREAT_IO)
 		return REASON_IO_BOUND;
-	if (t->confined)
-		return t->confined;
+	if (tracked_confined(t))
+		return tracked_confined(t);
 	if (t->host[0])
 		return REASON_NONE;
 	if (admission_keeps(n, t->comm))
@@ -116,7 +117,7 @@ json_t *method_tracked(const struct node *n, struct tracked *t)
 	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
 	const struct helper *h = t->shepherd;
 	unsigned reason = reason_of(n, t);
-	bool away = t->host[0];
+	bool away = t->host[0], works = away && h && clock_mono_ns() < h->figures_ns + RATES_NS;
 	char comm[sizeof(t->comm)], why[ERR_TEXT_MAX];
 	struct proc_stat st;
 	json_t *row;
@@ -130,17 +131,17 @@ json_t *method_tracked(const struct node *n, struct tracked *t)
 	    t->pid, "uid", (json_int_t)t->ruid, "user", user_of(t->ruid), "home", n->name, "node", tracked_place(n, t),
 	    "state", state_of(t, p), "family", t->family, "pinned", t->treat == TREAT_ALONE, "treat",
 	    treat_word(t->treat), "cpu",
-	    (away && h ? h->cpu_milli
-	     : p       ? p->cpu_milli
-		       : 0) /
+	    (works        ? h->cpu_milli
+	     : p && !away ? p->cpu_milli
+			  : 0) /
 		1000.0,
 	    "cpu_us", (json_int_t)(p ? p->cpu_us : 0) + (json_int_t)t->away_cpu_us, "memory",
 	    (json_int_t)(away && h ? h->rss
 			 : p       ? p->rss
 				   : 0),
-	    "moves", (int)t->moves, "calls_per_s", (double)(away && h ? h->calls_per_s : 0), "reason",
-	    reason_word(reason), "why", json_text(why), "comm", json_text(comm), "command", command_of(t->pid, comm),
-	    "usage", method_usage(n, t));
+	    "moves", (int)t->moves, "calls_per_s", (double)(works ? h->calls_per_s : 0), "reason", reason_word(reason),
+	    "why", json_text(why), "comm", json_text(comm), "command", command_of(t->pid, comm), "usage",
+	    method_usage(n, t));
 	there_tracked(n, t, row);
 	return row;
 }
@@ -175,10 +176,13 @@ static void list_others(struct node *n, json_t *list)
 
 	for (i = 0; i < n->sampler.n_procs; i++) {
 		p = &n->sampler.procs[i];
-		if (p->kernel || p->godwit || p->pid == 1 || p->state == 'Z' || tracked_find(n, p->pid))
+		if (p->kernel || sample_is_unmovable(p->comm) || p->pid == 1 || p->state == 'Z' ||
+		    tracked_find(n, p->pid))
 			continue;
 		if (p->uid == (uid_t)-1 && proc_read_uids(p->pid, uids, gids) == 0)
 			p->uid = uids[0];
+		if (p->uid == (uid_t)-1) /* it has ended since the sample */
+			continue;
 		t = (struct tracked){.pid = p->pid, .ruid = p->uid};
 		(void)snprintf(t.comm, sizeof(t.comm), "%s", p->comm);
 		(void)json_array_append_new(list, method_tracked(n, &t));

@@ -61,14 +61,15 @@ void metrics_calls(struct helper *h)
 static void count_process(struct node *n, struct tracked *t, void *arg)
 {
 	struct tally *a = arg;
+	unsigned confined = tracked_confined(t);
 	size_t i;
 
 	if (!t->family && !t->host[0])
 		return;
 	*(t->host[0] ? &a->away : &a->home) += 1;
-	if (!t->confined)
+	if (!confined)
 		return;
-	for (i = 0; i < ARRAY_SIZE(confining) && confining[i] != t->confined; i++)
+	for (i = 0; i < ARRAY_SIZE(confining) && confining[i] != confined; i++)
 		;
 	a->confined[i]++;
 }
@@ -176,7 +177,7 @@ static void write_cluster(const struct node *n, FILE *f)
 	write_head(f, "link_rtt_seconds", "gauge",
 		   "Time to another node and back, the median of all that are connected.");
 	/* NOLINTNEXTLINE(bugprone-integer-division): that of an index */
-	(void)fprintf(f, "godwit_link_rtt_seconds %g\n", k ? (double)rtt[k / 2] / 1e9 : 0);
+	(void)fprintf(f, "godwit_link_rtt_seconds %g\n", k ? (double)(rtt[(k - 1) / 2] + rtt[k / 2]) / 2e9 : 0);
 	free(rtt);
 }
 

@@ -67,7 +67,6 @@ void move_request_came(struct node *n, struct peer *p, const struct wire_peer_mo
 	if (a && t && !e.code) {
 		*a = (struct asked){.node = n, .id = w->id};
 		(void)snprintf(a->peer, sizeof(a->peer), "%s", p->name);
-		t->last_home_reason = w->reason;
 		if (move_start(n, t, to, false, w->reason == REASON_BALANCED ? MOVE_BALANCE : MOVE_MUST, asked_done, a,
 			       &e))
 			return;

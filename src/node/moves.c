@@ -93,8 +93,17 @@ unsigned moves_leaving(const struct node *n)
 	return count;
 }
 
+/* host: "" for home. */
+static void set_place(struct tracked *t, const char *host)
+{
+	placement_leaves(t);
+	(void)snprintf(t->host, sizeof(t->host), "%s", host);
+	t->arrived_ns = clock_mono_ns();
+	t->node->families_dirty = true;
+}
+
 /* Notes where the process is, whoever said so. True: it was elsewhere before. */
-static bool note_place(struct tracked *t, struct wire_bytes host)
+static bool note_place(struct tracked *t, struct wire_bytes host, unsigned reason, const char *why, uint64_t freeze_us)
 {
 	char name[NODE_NAME_MAX + 1];
 
@@ -103,17 +112,18 @@ static bool note_place(struct tracked *t, struct wire_bytes host)
 		name[0] = '\0';
 	if (!strcmp(t->host, name))
 		return false;
-	placement_leaves(t);
-	(void)snprintf(t->host, sizeof(t->host), "%s", name);
-	t->arrived_ns = clock_mono_ns();
-	t->node->families_dirty = true;
+	lives_known(t); /* a child that was born on a host has no record until it moves */
+	set_place(t, name);
+	t->moves++;
+	if (!name[0])
+		t->last_home_reason = reason;
+	lives_placed(t, reason, why, freeze_us);
 	return true;
 }
 
 void moves_place(struct tracked *t, struct wire_bytes host, unsigned reason)
 {
-	if (note_place(t, host))
-		lives_placed(t, reason, NULL, 0);
+	(void)note_place(t, host, reason, NULL, 0);
 }
 
 /* Why it was to move, as its owner reads it. */
@@ -144,6 +154,22 @@ static void log_move(const struct move *m, const struct move_result *r)
 
 /* ---- the end -------------------------------------------------------------------------------------------------- */
 
+/* 0: the process itself has nothing against a move, as far as this one has shown. */
+static unsigned confining_reason(const struct move_result *r)
+{
+	const json_t *one;
+	size_t i;
+
+	json_array_foreach(r->refusals, i, one)
+	{
+		unsigned reason = (unsigned)json_get_int(one, "number", 0);
+
+		if (reason_kind(reason) == REASON_KIND_confine)
+			return reason;
+	}
+	return reason_kind(r->err.reason) == REASON_KIND_confine ? r->err.reason : 0;
+}
+
 /* Ends the move and tells the requester. r->where is filled in here. */
 static void finish_move(struct move *m, struct move_result *r)
 {
@@ -157,14 +183,14 @@ static void finish_move(struct move *m, struct move_result *r)
 		(void)snprintf(r->where, sizeof(r->where), "%s", m->t ? tracked_place(n, m->t) : m->from);
 	r->refusals = m->refusals ? json_incref(m->refusals) : NULL;
 	log_move(m, r);
+	if (m->t && !m->t->host[0])
+		tracked_note_confined(m->t, confining_reason(r));
 	move_count_end(m, !r->err.code, r->target_fault, r->err.reason);
 	if (r->err.code && !m->settled && !m->dry_run)
 		move_cancel_offer(m);
 	if (!m->dry_run) {
 		n->n_moves += !r->err.code;
 		n->n_failed_moves += !!r->err.code;
-		if (m->t && !r->err.code)
-			m->t->moves++;
 		if (!r->err.code)
 			metrics_moved(n, r);
 		if (m->t && r->err.code)
@@ -316,14 +342,12 @@ static bool fail_moved(struct move *m, const struct wire_helper_moved *w, struct
 static void note_moved(struct tracked *t, const struct wire_helper_moved *w, const struct move *m)
 {
 	bool ordered = m && !w->error;
+	unsigned reason = ordered ? causes[m->cause].reason : t->shepherd->home_reason ?: w->reason;
 
 	if (ordered)
 		t->placement.last_move = m->cause == MOVE_PLACED || m->cause == MOVE_WISHED;
-	if (note_place(t, w->host)) {
-		t->balanced = ordered && causes[m->cause].reason == REASON_BALANCED;
-		lives_placed(t, ordered ? causes[m->cause].reason : w->reason, ordered ? causes[m->cause].why : NULL,
-			     w->freeze_us);
-	}
+	if (note_place(t, w->host, reason, ordered ? causes[m->cause].why : NULL, w->freeze_us))
+		t->balanced = ordered && reason == REASON_BALANCED;
 	members_check_process(t);
 }
 
@@ -482,9 +506,15 @@ static int refuse_at_once(struct node *n, const struct tracked *t, const char *t
 {
 	const struct sample_proc *s = sampler_find(&n->sampler, t->pid);
 	struct policy_node_view v;
+	struct proc_stat st;
 
-	if (t->pid == 1 || sample_is_godwit(t->comm))
+	if (t->pid == 1 || sample_is_unmovable(t->comm))
 		return err_reason(e, REASON_INIT, -EPERM, "process %d is init or a part of Godwit", t->pid);
+	if (!t->shepherd && proc_read_stat(t->pid, &st) == 0 && st.state == 'Z')
+		return st.num_threads > 1
+			   ? err_reason(e, REASON_THREADS, -EBUSY,
+					"the main thread of process %d has ended, but others go on", t->pid)
+			   : err_reason(e, REASON_ZOMBIE, -ESRCH, "process %d has already ended", t->pid);
 	if (s && s->kernel)
 		return err_reason(e, REASON_KERNEL_THREAD, -EPERM, "process %d is a kernel thread", t->pid);
 	if (t->move)
@@ -609,13 +639,14 @@ void moves_helper_lost(struct helper *h)
 	call_counts_keep(t);
 	t->shepherd = NULL;
 	if (let_go)
-		moves_place(t, wire_str(""), t->last_home_reason);
+		moves_place(t, wire_str(""), h->home_reason);
 	else if (away && !h->fate)
 		lives_lost(h->node, t->pid, REASON_INTERNAL, "the process that looks after it here was ended");
-	(void)note_place(t, wire_str(""));
-	if (let_go && t->last_home_reason == REASON_EXEC)
+	if (t->host[0])
+		set_place(t, "");
+	if (let_go && h->home_reason == REASON_EXEC)
 		placement_again(t);
-	if (let_go && t->last_home_reason == REASON_CALL_HOME)
+	if (let_go && h->home_reason == REASON_CALL_HOME)
 		placement_after_call(t);
 	say_ask(t);
 	if (!t->move || !is_ordered(t->move))

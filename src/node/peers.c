@@ -36,6 +36,7 @@
 #define PEERS_MAX 4096
 #define WAITING_MAX (1U << 20) /* bytes of messages that wait for a connection */
 #define PING_EVERY_NS (5 * NSEC_PER_SEC)
+#define RTT_EVERY_NS (60 * NSEC_PER_SEC) /* a node that is heard is pinged only for the time that it takes */
 #define SILENT_NS (12 * NSEC_PER_SEC)
 #define MOVED_NS (3 * NSEC_PER_SEC)
 #define BACKOFF_NS (NSEC_PER_SEC / 2)
@@ -504,7 +505,8 @@ static bool is_silent(const struct peer *p, uint64_t now)
 
 static bool is_to_be_pinged(const struct peer *p, uint64_t now)
 {
-	return !p->ping_id && (now > p->heard_ns + PING_EVERY_NS || p->moved_ns > p->heard_ns);
+	return !p->ping_id && (now > p->heard_ns + PING_EVERY_NS || p->moved_ns > p->heard_ns || !p->ping_ns ||
+			       now > p->ping_ns + RTT_EVERY_NS);
 }
 
 void peers_step(struct node *n)

@@ -25,6 +25,9 @@
 #include "policy.h"
 #include "usage.h"
 
+#define SEEN_NS                                                                                               \
+	(10 * NSEC_PER_SEC) /* for which it is shown what confines a process, unless the balancer looks again \
+			     */
 #define SAVE_EVERY_NS (5 * NSEC_PER_SEC)
 
 struct processes {
@@ -271,6 +274,17 @@ uint64_t tracked_expected_us(const struct tracked *t)
 	uint64_t took = habits_expect(t->node->habits, &t->program), age = tracked_age_us(t);
 
 	return took > 2 * age ? took - age : age;
+}
+
+void tracked_note_confined(struct tracked *t, unsigned reason)
+{
+	t->seen_confined = reason;
+	t->seen_ns = clock_mono_ns();
+}
+
+unsigned tracked_confined(const struct tracked *t)
+{
+	return t->seen_confined && (t->confined || clock_mono_ns() < t->seen_ns + SEEN_NS) ? t->seen_confined : 0;
 }
 
 void tracked_other_program(struct tracked *t)

@@ -44,7 +44,9 @@ struct tracked {
 	/* automatic moves that fail wait longer and longer */
 	unsigned failures;
 	uint64_t not_before_ns;
-	unsigned confined; /* reason that a shepherd gave, 0: none known */
+	unsigned confined; /* reason that a shepherd gave to the balancer, which waits until not_before_ns; 0: none */
+	unsigned seen_confined; /* the same at the last look, whoever has asked for that; as of: */
+	uint64_t seen_ns;
 	unsigned last_home_reason;
 	struct call_counts call_counts;
 	unsigned stuck; /* why it could not be brought home when that was tried last, 0: it was not */
@@ -92,6 +94,8 @@ bool tracked_known(const struct tracked *t); /* is it remembered what its progra
 /* CPU time that it is expected to need yet: what its program took before says more than its age, as long as it is
  * young. */
 uint64_t tracked_expected_us(const struct tracked *t);
+void tracked_note_confined(struct tracked *t, unsigned reason); /* what a move or a dry run has found; 0: nothing */
+unsigned tracked_confined(const struct tracked *t); /* the reason to show; 0: none was found lately */
 const char *treat_word(enum process_treat treat);
 int treat_find(const char *word, enum process_treat *ret) _must_check_; /* -ENOENT */
 /* How its host is to treat it: one that moves by hand only is left alone. */

@@ -426,6 +426,11 @@ bool sample_is_godwit(const char *comm)
 	return false;
 }
 
+bool sample_is_unmovable(const char *comm)
+{
+	return sample_is_godwit(comm) || !strncmp(comm, "godwit-", strlen("godwit-"));
+}
+
 /* Reads stat and takes over what changes. -ESRCH when the process has gone. */
 static int refresh_stat(const struct sampler *s, struct sample_proc *p)
 {

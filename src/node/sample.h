@@ -87,7 +87,8 @@ void sampler_guests(struct sampler *s, const char *dir, uint64_t used);
 /* Only looks how much memory is free now. */
 void sampler_memory(struct sampler *s);
 /* The process of that pid in the last sample, NULL: none. Valid until the next step. */
-bool sample_is_godwit(const char *comm); /* the name of one of our programs */
+bool sample_is_godwit(const char *comm); /* the name of the daemon or one of the helpers for moves */
+bool sample_is_unmovable(const char *comm); /* that, or of any other part of Godwit: the launcher refuses them */
 struct sample_proc *sampler_find(const struct sampler *s, pid_t pid);
 
 /* The parsers, apart so that they can be tested with any text. */

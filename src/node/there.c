@@ -173,8 +173,8 @@ static unsigned why_home(const struct node *n, const struct tracked *t, char *bu
 
 	if (t->treat == TREAT_IO)
 		return REASON_IO_BOUND;
-	if (t->confined)
-		return t->confined;
+	if (tracked_confined(t))
+		return tracked_confined(t);
 	if (admission_keeps(n, t->comm))
 		return REASON_PROGRAM;
 	if (!t->family)

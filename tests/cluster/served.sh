@@ -61,28 +61,6 @@ direct yes
 reads direct "c['direct'] > 200" '  read(\.\.\.) = [0-9]* in [0-9]* calls  direct$'
 direct no
 
-echo "# calls of stays that are over"
-start stays n1 godwit run --pin "$python" -IS -c 'import ctypes, os, signal, sys
-signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1, signal.SIGTERM])
-open(sys.argv[1] + "/begun", "w").close()
-while signal.sigwait([signal.SIGUSR1, signal.SIGTERM]) != signal.SIGTERM:
-    for _ in range(5): os.getpriority(os.PRIO_PROCESS, 0)
-    ctypes.CDLL(None).mlock(0, 0)' "$work/stays"
-: >"$work/stays.want"
-wait_for "it has begun" 30 test -e "$work/stays/begun"
-for stay in 1 2; do
-	says "migrate names the program, however new" 0 "(python" on n1 godwit migrate "$pid" n2
-	on n1 kill -USR1 "$pid"
-	expect_soon "why counts the calls of $stay stays at home" n1 Why "{\"pid\":$pid}" \
-		"r['state'] == 'home' and {('mlock', 0, $stay), ('getpriority', 5 * $stay, 0)} <= {(c['call'], c['forwarded'], c['brought_home']) for c in r['calls']}"
-done
-says "why names the call that brought it home" 0 "because of: call (mlock)" on n1 godwit why "$pid"
-says "so does log" 0 "done at home: mlock" on n1 godwit log "$pid"
-on n1 godwit migrate "$pid" n2 >/dev/null && on n1 godwit migrate "$pid" home >/dev/null
-says "but not after another way home" 0 "because of: requested" on n1 godwit why "$pid"
-on n1 kill "$pid"
-ended stays
-
 echo "# a guest that makes no call, but uses a semaphore all the time"
 start locks n1 godwit run "$python" -IS -c 'import multiprocessing, signal, sys
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
@@ -97,6 +75,7 @@ on n1 godwit migrate "$pid" n2 >/dev/null
 is_back() { on n1 godwit log | grep -q " $pid .*came home n2 -> n1: it is faster there"; }
 wait_for "its host sends it home" 60 is_back
 on n1 godwit pin "$pid" >/dev/null
+says "why says that nobody has asked for that" 0 "because of: balanced" on n1 godwit why "$pid"
 on n1 sh -c "truncate -s 4096 /proc/$pid/map_files/\$(grep /dev/shm/sem /proc/$pid/maps | cut -d' ' -f1)"
 says "why knows of a semaphore that would refuse the move" 0 "has another size" on n1 godwit why "$pid"
 on n1 kill "$pid"

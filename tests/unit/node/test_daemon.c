@@ -124,7 +124,7 @@ static void a_process_ends_while_it_is_moved(void **state)
 	assert_non_null(strstr(answer(fd), "no-process"));
 	rounds(4);
 	daemon_second();
-	assert_non_null(strstr(answer(fd), "no-process"));
+	assert_non_null(strstr(answer(fd), "zombie"));
 	assert_null(me.moves);
 	(void)close(fd);
 	rounds(2);
