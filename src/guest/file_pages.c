@@ -15,6 +15,7 @@
  */
 #include "file_pages.h"
 #include "calls.h"
+#include "files.h"
 #include "link.h"
 #include "map.h"
 #include "memory.h"
@@ -87,7 +88,7 @@ static struct agent *owner_of(struct agent *a)
 	return a->maker && a->uffd == a->maker->uffd ? a->maker : a;
 }
 
-/* Answers come in the order of the requests. */
+/* Answers come in the order of the requests. The guest may have just written the file, which a first touch shows. */
 static int ask_home(struct agent *a, uint64_t start, uint64_t end, bool ahead)
 {
 	struct wire_page_request m = {.addr = start, .pages = (uint32_t)((end - start) / IMAGE_PAGE)};
@@ -103,7 +104,9 @@ static int ask_home(struct agent *a, uint64_t start, uint64_t end, bool ahead)
 		p->asked = v;
 		p->asked_room = room;
 	}
-	r = wire_page_request_encode(&m, link_out(a->link));
+	r = a->files ? files_flush(a) : 0;
+	if (r == 0)
+		r = wire_page_request_encode(&m, link_out(a->link));
 	if (r == 0)
 		p->asked[p->asked_n++] = (struct agent_asked){owner_of(a), start, end, ahead, 0};
 	return r;
