@@ -10,6 +10,7 @@
 #include "direct.h"
 #include "late_errors.h"
 #include "link.h"
+#include "owed.h"
 #include "pipe_ends.h"
 #include "room.h"
 
@@ -237,13 +238,22 @@ static int take_back(struct shepherd *s, struct shepherd_file *f, int error)
 	return r < 0 ? r : shepherd_send(s);
 }
 
+/* Who hears from the guest by a write is to find closed what it has closed. If more has come, that is most likely a
+ * call, with which the deputy does it anyway, and at less cost. */
+static int close_first(struct shepherd *s)
+{
+	return link_pending(s->link) ? 0 : owed_make_soon(s);
+}
+
 int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_file_write m;
 	struct shepherd_file *f;
-	int r = wire_file_write_decode(&m, body, n);
+	int r = close_first(s);
 
-	f = r < 0 ? NULL : lent_by_id(s, m.file);
+	if (r < 0)
+		return r;
+	f = wire_file_write_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.file);
 	if (!f || !f->written)
 		return -EPROTO;
 	s->bytes_in += m.content.len;
@@ -290,6 +300,8 @@ int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_pipe_write m;
 	int r = wire_pipe_write_decode(&m, body, n), lost = 0;
 
+	if (r == 0)
+		r = close_first(s);
 	if (r < 0)
 		return r;
 	s->bytes_in += m.content.len;

@@ -14,6 +14,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -206,11 +207,16 @@ static int recall_emptied(struct deputy *d)
 	return r;
 }
 
-/* A write of ours would clear such a bit where one of root's keeps it: setattr_should_drop_suidgid() in fs/attr.c. */
-static bool sets_id_bit(const struct wire_call *m)
+/* May writes end otherwise afterwards, by whichever descriptor or name the call was made? A write of ours would clear
+ * a set-ID bit where one of root's keeps it: setattr_should_drop_suidgid() in fs/attr.c. */
+static bool changes_writes(const struct wire_call *m)
 {
 	uint64_t mode;
 
+	if (m->nr == SYS_fcntl)
+		return (uint32_t)m->args[1] == F_SETFL && (m->args[2] & O_DIRECT);
+	if (m->nr == SYS_ioctl)
+		return (uint32_t)m->args[1] == FS_IOC_SETFLAGS;
 	return sysc_sets_mode(m->nr, m->args, &mode) && (mode & (S_ISUID | S_ISGID));
 }
 
@@ -261,7 +267,7 @@ int files_offer(struct deputy *d, int64_t ret)
 		direct_broken(s);
 	}
 	sharers_note_trip(d);
-	r = sets_id_bit(&d->call.m) ? files_recall_ahead(s) : recall_emptied(d);
+	r = changes_writes(&d->call.m) ? files_recall_ahead(s) : recall_emptied(d);
 	if (r == 0)
 		r = files_check_shared(s);
 	if (r == 0)

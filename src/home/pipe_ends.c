@@ -20,7 +20,7 @@
 
 #include "../base/file.h"
 
-#define ORDINARY_PAGES 16 /* pipe(7); another size is a program's own choice */
+#define ORDINARY_PAGES 16 /* pipe(7) */
 #define SPARE_PIPES 16 /* of PIPE_STREAM_BYTES: a quarter of what a user may have by default */
 
 bool pipe_is_unnamed(const struct shepherd *s, int fd)
@@ -123,11 +123,27 @@ static bool user_has_spare_pages(void)
 	return has;
 }
 
+static bool has_no_chosen_size(int own)
+{
+	uint32_t pages = pipe_pages(own);
+
+	return pages == ORDINARY_PAGES || pages == 2 * ORDINARY_PAGES;
+}
+
 bool pipe_note_stream(int own, uint64_t *streamed, uint64_t bytes)
 {
 	bool begins = *streamed < PIPE_STREAM_BYTES && *streamed + bytes >= PIPE_STREAM_BYTES;
 
 	*streamed += bytes;
-	return begins && pipe_pages(own) == ORDINARY_PAGES && user_has_spare_pages() &&
+	return begins && has_no_chosen_size(own) && user_has_spare_pages() &&
 	       fcntl(own, F_SETPIPE_SZ, PIPE_STREAM_BYTES) > 0;
+}
+
+/* Many small writes that come as one may begin a new page, where each by itself would have filled the last. The pipe
+ * then holds less than at home, and a parent that reads only once its child has ended would wait for ever. To split
+ * them would show the reader a part of a write. Any two pages in a row hold more than one full page does. */
+void pipe_note_backlog(int own, uint64_t room_used)
+{
+	if (room_used >= ORDINARY_PAGES / 2 * PIPE_PAGE && pipe_pages(own) == ORDINARY_PAGES)
+		(void)fcntl(own, F_SETPIPE_SZ, 2 * ORDINARY_PAGES * PIPE_PAGE);
 }

@@ -24,5 +24,7 @@ bool pipe_may_be_lent(const struct deputy *d, bool to_read);
 uint32_t pipe_pages(int own); /* that it can hold; 0: not known */
 /* So many more bytes have passed, which are added to *streamed. True: the pipe was enlarged just now. */
 bool pipe_note_stream(int own, uint64_t *streamed, uint64_t bytes);
+/* Writes were made ahead behind unread bytes; all take at most this much room. Doubles a pipe that begins to fill. */
+void pipe_note_backlog(int own, uint64_t room_used);
 
 #endif

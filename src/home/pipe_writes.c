@@ -9,6 +9,7 @@
  * deputy's next write gets SIGPIPE or EPIPE.
  *
  * An ordinary pipe holds less than a program writes during a trip. So one that carries a stream is enlarged.
+ * One whose reader lags is doubled, as writes that come together may leave pages half empty.
  *
  * A terminal gets room in the same way, but cannot keep that promise: terminal.c does the writing and the waiting.
  */
@@ -271,6 +272,7 @@ static int write_all(int own, struct wire_bytes content)
 static int write_pipe(struct shepherd *s, struct pipe_writes *all, struct shepherd_pipe *p, struct wire_bytes content)
 {
 	int r = open_pipe(s, p);
+	bool waited = p->used; /* other bytes did, for the reader */
 
 	if (r == 0)
 		r = write_all(p->own, content);
@@ -278,6 +280,8 @@ static int write_pipe(struct shepherd *s, struct pipe_writes *all, struct shephe
 		(void)pipe_note_stream(p->own, &p->streamed, content.len);
 	for (struct shepherd_pipe *o = all->v; o < all->v + ARRAY_SIZE(all->v); o++)
 		o->used += !is_same_pipe(p, o) ? 0 : r < 0 ? UINT32_MAX : pipe_room_for(content.len);
+	if (r == 0 && waited)
+		pipe_note_backlog(p->own, p->used);
 	return r == -EPIPE || r == -ENOENT || r == -ESRCH ? 0 : r; /* no reader, or the process was killed */
 }
 

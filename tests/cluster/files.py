@@ -417,6 +417,21 @@ def accessed(y):
         assert seen['h1'] == seen['home'], seen
 
 
+def closed_first(y: Yard) -> None:
+    """Who hears from the guest by a write finds closed what it has closed, although it makes no further call."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'x')
+        anew(f'{g.dir}/log', '')
+        g('globals().update(log=os.open("log", os.O_WRONLY), signal=__import__("signal"), heard=[]), numbers(log, 0, 20)')
+        g('signal.signal(signal.SIGUSR1, lambda *_: heard.append(1)).value')
+        g.begin('numbers(log, 0, 20), os.close(os.open("f", os.O_RDONLY)), os.write(log, b"!"), any(heard for _ in iter(int, 1))')
+        promises.wait_until('it has written', lambda: os.path.getsize(f'{g.dir}/log') == 321, 30, y.pump)
+        held = [os.readlink(f'/proc/{g.p.pid}/fd/{fd}') for fd in os.listdir(f'/proc/{g.p.pid}/fd')]
+        os.kill(g.p.pid, signal.SIGUSR1)
+        g.end()
+        assert f'{g.dir}/f' not in held
+
+
 def in_vain(y):
     """A host that is silent keeps a writer waiting for some seconds, and reads nothing old afterwards."""
     with guest(y) as g:
@@ -636,7 +651,7 @@ CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, between_children, large_preads, first_bytes, small_files, statx, close_on_exec,
     other_owners, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, over_its_vector, memfd,
-    own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, in_vain, stopped_shepherd)}
+    own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, closed_first, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 
 

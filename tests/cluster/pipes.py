@@ -124,7 +124,7 @@ def asks_for_terminal(y: Yard) -> None:
 
 
 def full(y: Yard) -> None:
-    """It waits in the write that finds the pipe full, and can be moved then. The pipe keeps its size."""
+    """It waits in the write that finds the pipe full, and can be moved then. The pipe is doubled only once."""
     with piped(y) as (g, pipe):
         g.begin('numbers(out, 0, 100000)')
         for i, host in enumerate(('h2', 'home', 'h1', 'h2')):
@@ -132,7 +132,7 @@ def full(y: Yard) -> None:
             g.move(host)
             read_numbers(pipe, i * 20000, i * 20000 + 20000)
         read_numbers(pipe, 80000, 100000)
-        assert g.end() == 100000 and fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) == 65536
+        assert g.end() == 100000 and fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) == 1 << 17
         assert_ahead(g, 20000)
 
 
@@ -259,8 +259,8 @@ def stream(y: Yard) -> None:
     with piped(y) as (g, pipe):
         assert size_after_stream(g, pipe) == 1 << 20
     with piped(y) as (g, pipe):
-        fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 1 << 17)
-        assert size_after_stream(g, pipe) == 1 << 17
+        fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 1 << 18)
+        assert size_after_stream(g, pipe) == 1 << 18
     with piped(y) as (g, pipe):  # none of these fits
         g.begin('[os.write(out, bytes(1 << 17)) for _ in range(20)], os.close(out)')
         assert len(pipe.readall()) == 20 << 17 and fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) == 1 << 20
@@ -273,7 +273,7 @@ def of_many(y: Yard) -> None:
             return print('not tried, as this machine has another limit:')
     with piped(y, user=random.randrange(60000, 64000)) as (g, pipe):
         g(f'[fcntl.fcntl(os.pipe()[0], fcntl.F_SETPIPE_SZ, 1 << 20) for _ in range({most - 10})]')
-        assert size_after_stream(g, pipe) == 65536
+        assert size_after_stream(g, pipe) <= 1 << 17
         assert g.made_at_home()['write'] < 30000, 'it is not written ahead at all'
 
 
@@ -301,8 +301,16 @@ def sendfile(y: Yard) -> None:
         assert g.end() is None
 
 
+def read_last(y: Yard) -> None:
+    """What fits into the pipe at home fits here, so a parent may read only when its child is done."""
+    for size, count in (1, 65536), (100, 640), (512, 128), (1000, 64), (2048, 32):
+        with piped(y) as (g, pipe):
+            g('os.set_blocking(out, False)')
+            assert g(f'sum(os.write(out, bytes({size})) for _ in range({count}))') == size * count == in_pipe(pipe)
+
+
 CASES = {c.__name__.replace('_', '-'): c for c in (ahead, between_children, asks_for_terminal, full, broken, threads, told_by_thread, two_descriptors,
-                                                   beside_file, awkward, stranger, shared, stream, of_many, sendfile)}
+                                                   beside_file, awkward, stranger, shared, stream, of_many, sendfile, read_last)}
 
 
 def run(argv):

@@ -23,6 +23,24 @@ def set_user_id(y: Yard) -> None:
             assert os.stat(f'{g.dir}/f{n}').st_mode & 0o7777 == 0o4700, f'after {n} writes'
 
 
+def by_a_copy(y: Yard) -> None:
+    """O_DIRECT holds for the next write, also if a copy of the descriptor has set it."""
+    with guest(y) as g:
+        g('globals().update(fd=os.open("f", os.O_WRONLY | os.O_CREAT), fcntl=__import__("fcntl"))')
+        g('globals().update(copy=os.dup(fd)), numbers(fd, 0, 1001)')
+        said = g('numbers(fd, 0, 100), fcntl.fcntl(copy, fcntl.F_SETFL, os.O_DIRECT), __import__("ctypes").CDLL(None).write(fd, b"x", 1)')
+        assert os.path.getsize(f'{g.dir}/f') == 8808 + max(said[2], 0), said
+
+
+def first_touch(y: Yard) -> None:
+    """The first touch of a private mapping shows what the guest has just written into the file."""
+    with guest(y) as g:
+        g('globals().update(fd=os.open("f", os.O_RDWR | os.O_CREAT), mmap=__import__("mmap")), os.ftruncate(fd, 100 << 20)')
+        g('globals().update(m=mmap.mmap(fd, 0, mmap.MAP_PRIVATE, mmap.PROT_READ))')
+        seen = g('[([os.pwrite(fd, b"%02d" % i, at) for i in range(100)], m[at:at + 2])[1] for at in range(0, 100 << 20, 10 << 20)]')
+        assert seen == [b'99'] * 10, seen
+
+
 def written(y):
     """What it has written is there when it says so, also while it moves; and it takes few calls at home."""
     with guest(y) as g:
@@ -258,7 +276,7 @@ def vectors_with_flags(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    set_user_id, written, numbered_log, handler_writes, other_thread, times, in_memory, java_statistics, limit, placed, in_turns, vectors,
+    set_user_id, by_a_copy, first_touch, written, numbered_log, handler_writes, other_thread, times, in_memory, java_statistics, limit, placed, in_turns, vectors,
     vectors_with_flags, fan_out, tells, records, streams)}
 
 
