@@ -198,14 +198,15 @@ static bool matches(const struct build *b, const char *option, const char *comma
 	return false;
 }
 
-static bool stays(struct build *b, const struct make_note *m)
+/* By its text. It may still have to stay for its input, which says nothing about the next one. */
+static bool may_leave(struct build *b, const struct make_note *m)
 {
 	if (matches(b, "--local", m->text))
-		return true;
+		return false;
 	if (m->stays == MAKE_LEAVES || (m->stays == MAKE_STAYS && matches(b, "--remote", m->text)))
-		return m->here;
+		return true;
 	make_stays_add(&b->stays, m);
-	return true;
+	return false;
 }
 
 /* The last of the list; fd is its own from then on. NULL: out of memory. */
@@ -265,8 +266,8 @@ static void job_event(void *arg, int fd, uint32_t events)
 		return;
 	if (r == 1 && m.kind == MAKE_BEGIN && j->state == JOB_NEW) {
 		(void)snprintf(j->command, sizeof(j->command), "%s", m.text);
-		j->here = stays(b, &m);
-		b->spreads = !j->here;
+		b->spreads = may_leave(b, &m);
+		j->here = !b->spreads || m.here;
 		j->state = JOB_WAITING;
 	} else if (r == 1 && m.kind == MAKE_HERE && j->state == JOB_NEW) {
 		begun_here(b, &m);

@@ -245,6 +245,9 @@ printf 'one\ntwo\n' | g godwit make --quiet -j1 -f stdin.mk
 is "or a pipe" "a one/b two/" "$(cat a.out b.out | tr '\n' /)"
 printf 'one\ntwo\n' | g godwit make --quiet --no-stdin -j1 -f stdin.mk 2>/dev/null
 is "or have none" "a /" "$(cat a.out | tr '\n' /)"
+printf 'all: a b c d\na b c d:\n\t@uname -n; sleep 0.5\n' >piped.mk
+echo | g godwit make --quiet --remote 'uname*' -f piped.mk >"$work/out"
+elsewhere "the recipe that has the pipe keeps no other here" "$work/out"
 says "no such makefile" 2 "No targets specified" gm -C /
 says "an option of godwit behind one of make" 125 "--report has to stand before" gm -k --report=page.html
 says "an unknown tool" 127 "cannot execute \"no-such-tool\"" g env PATH="$bin:/usr/bin:/bin" godwit make --tool no-such-tool
