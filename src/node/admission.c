@@ -74,13 +74,12 @@ void admission_tell(struct node *n)
 		n->kept = kept;
 		tell_policy(n, kept ? POLICY_ADMIN_STAY : POLICY_ADMIN_NOSTAY);
 	}
+	exec_close(n);
 	if (closed == n->closed)
 		return;
 	n->closed = closed;
 	n->expelling &= closed;
 	tell_policy(n, closed ? POLICY_ADMIN_BLOCK : POLICY_ADMIN_UNBLOCK);
-	if (closed)
-		exec_close(n);
 }
 
 void admission_expel(struct node *n)

@@ -62,7 +62,7 @@ struct exec_session {
 	uid_t uid;
 	uint64_t id, ask, link_id; /* ask: the id of PEER_EXEC_OPEN */
 	uint64_t client; /* of a client outside of the cluster; 0: of a broker on the node `peer` */
-	char peer[NODE_NAME_MAX + 1];
+	char peer[NODE_NAME_MAX + 1], user[65];
 	uint8_t psk[LINK_PSK_SIZE];
 };
 
@@ -247,6 +247,7 @@ static void session_start(struct node *n, const char *peer, uint64_t client, con
 				   .client = client,
 				   .link_id = random_id()};
 	(void)snprintf(s->peer, sizeof(s->peer), "%s", peer);
+	(void)snprintf(s->user, sizeof(s->user), "%s", user);
 	random_bytes(s->psk, sizeof(s->psk));
 	n->exec->sessions = s;
 	n->exec->n_sessions++;
@@ -413,8 +414,11 @@ void exec_close(struct node *n)
 	struct exec_session *s, *next;
 
 	for (s = n->exec->sessions; s; s = next) {
+		struct err e = {0};
+
 		next = s->next;
-		if (s->client && !n->leaving) /* a client's is not about guests */
+		/* A client's is not about guests. */
+		if (!n->leaving && (s->client || admission_check(n, s->peer, s->user, &e) == 0))
 			continue;
 		if (s->state < SESSION_RUN) {
 			session_free(s);

@@ -356,6 +356,13 @@ says "the daemon's user" 125 "is that of the node's daemon" on -u nobody n1 godw
 on n2 godwit node block >/dev/null
 says "a blocked node" 125 "takes no guests" x true
 on n2 godwit node unblock >/dev/null
+users() { on n2 sh -c "printf '[guests]\nusers = $1\n' >/run/godwit-state/godwit.conf; godwit node reload" >/dev/null; }
+wait_for "a link is open" 20 x true
+users '* !games'
+# shellcheck disable=SC2329 # called by wait_for
+is_refused() { x true 2>&1 | grep -q "takes no guests of user games"; }
+wait_for "a user who is excluded gets no more commands by it" 20 is_refused
+users '*'
 there "it takes commands again" n2 uname -n
 mkdir "$work/shared/small"
 on n2 mount -t tmpfs -o size=64k,mode=777 none "$work/shared/small"
