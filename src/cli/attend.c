@@ -42,7 +42,9 @@ int attend(pid_t child, bool addressed, int *ret_status)
 	passed_on(&set);
 	fd = signalfd(-1, &set, SFD_CLOEXEC);
 	for (;;) {
-		while ((got = waitpid(child, ret_status, WNOHANG | WUNTRACED)) == child) {
+		while ((got = waitpid(-1, ret_status, WNOHANG | WUNTRACED)) > 0) {
+			if (got != child)
+				continue;
 			if (!WIFSTOPPED(*ret_status))
 				return 0;
 			if (addressed && WSTOPSIG(*ret_status) == SIGSTOP)

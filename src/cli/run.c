@@ -7,19 +7,16 @@
  */
 #include <errno.h>
 #include <string.h>
-#include <sys/wait.h>
 #include "base/clock.h"
-#include "attend.h"
 #include "cli.h"
 #include "client.h"
-#include "events.h"
 #include "out.h"
 #include "reason.h"
+#include "retry.h"
 #include "wire/wire.h"
 
 #define REGISTER_SECONDS 5
 #define RETRY_MAX 1000
-#define WORD_NS (3 * NSEC_PER_SEC) /* from the end of the command until the daemon has said how it came */
 #define TURN_NS (90 * NSEC_PER_SEC) /* longer than a daemon lets anybody wait; for one that forgets since when */
 
 /* As it was typed, for the history; bytes that are no UTF-8 become '?'. */
@@ -100,100 +97,6 @@ static int begin(struct cli *cx)
 	return cli_exec(cx->argv);
 }
 
-/* ---- --retry -------------------------------------------------------------------------------------------------- */
-
-/* Looks through events: 1: one of the family was lost with its host, *ret; 0: the command itself has ended otherwise;
- * -1: that is not known yet. */
-static int look(const json_t *events, pid_t pid, json_t **ret)
-{
-	const json_t *e;
-	int known = -1;
-	size_t i;
-
-	json_array_foreach(events, i, e)
-	{
-		const char *what = out_str(e, "event");
-
-		if (!strcmp(what, "lost") && (pid_t)out_num(e, "family") == pid) {
-			*ret = json_incref((json_t *)e);
-			return 1;
-		}
-		if (!strcmp(what, "ended") && (pid_t)out_num(e, "pid") == pid)
-			known = 0;
-	}
-	return known;
-}
-
-/* Was the command, or one that it has started, lost with its host since then? The daemon hears of it a moment after its
- * parent. Its event, or NULL. */
-static json_t *lost_since(struct cli *cx, pid_t pid, uint64_t since_us)
-{
-	_cleanup_(client_close) struct client c = CLIENT_INIT;
-	uint64_t deadline = clock_mono_ns() + WORD_NS;
-	struct err e = {0};
-	json_t *lost = NULL;
-	int known = -1;
-
-	if (client_open(&c, cx->at, &e) < 0 ||
-	    client_send(&c, "History", json_pack("{s:I, s:b}", "since_us", (json_int_t)since_us, "ended", 1), true,
-			&e) < 0)
-		return NULL;
-	while (known < 0) {
-		_cleanup_json_ json_t *reply = NULL;
-
-		if (client_receive(&c, deadline, &reply, NULL, &e) < 0)
-			return NULL;
-		known = look(json_object_get(reply, "events"), pid, &lost);
-	}
-	return lost;
-}
-
-/* One try as a child: its status of wait(2), or -errno with e. */
-static int try_once(struct cli *cx, pid_t *ret_pid, int *ret_status, struct err *e)
-{
-	sigset_t old;
-	int r;
-
-	attend_begin(&old);
-	(void)fflush(NULL);
-	*ret_pid = fork();
-	if (*ret_pid == 0) {
-		(void)sigprocmask(SIG_SETMASK, &old, NULL);
-		_exit(begin(cx));
-	}
-	r = *ret_pid < 0 ? -errno : attend(*ret_pid, true, ret_status);
-	(void)sigprocmask(SIG_SETMASK, &old, NULL);
-	return r < 0 ? err_set(e, r, "the command cannot be begun: %s", strerror(-r)) : 0;
-}
-
-static int begin_until_done(struct cli *cx, unsigned again)
-{
-	struct err e = {0};
-
-	for (unsigned n = 1;; n++) {
-		uint64_t since_us = clock_real_ns() / NSEC_PER_USEC;
-		_cleanup_free_ char *host = NULL, *why = NULL;
-		_cleanup_json_ json_t *lost = NULL;
-		char program[64];
-		int status = 0;
-		pid_t pid;
-
-		if (try_once(cx, &pid, &status, &e) < 0) {
-			(void)cli_fail(&e);
-			return CLI_SELF;
-		}
-		if (status && n <= again)
-			lost = lost_since(cx, pid, since_us);
-		if (!lost)
-			return cli_end_as(status);
-		host = out_safe(out_str(lost, "node"));
-		why = out_safe(out_str(lost, "why"));
-		(void)fprintf(stderr, "godwit: %s was lost with %s: %s; it begins again (%u of %u)\n",
-			      event_program(program, sizeof(program), lost), host ? host : "its host", why ? why : "?",
-			      n, again);
-	}
-}
-
 int verb_run(struct cli *cx)
 {
 	struct err e = {0};
@@ -204,5 +107,5 @@ int verb_run(struct cli *cx)
 		(void)cli_fail(&e);
 		return CLI_SELF;
 	}
-	return again >= 1 ? begin_until_done(cx, (unsigned)again) : begin(cx);
+	return again >= 1 ? retry_until_done(cx, (unsigned)again, begin) : begin(cx);
 }

@@ -125,7 +125,11 @@ const struct cli_verb cli_verbs[] = {
 			"runs here, and godwit says so once.\n\n"
 			"When a host fails, the programs that it had are lost: a line on the terminal says so. With --retry the command is then begun "
 			"again from its start, in the same directory and with what is left of its input, at most N times; one that fails by itself is "
-			"not. godwit then stays, as the parent of the command; the exit code is that of the last try.",
+			"not. The same holds if the command fails because one of its children was lost. What is left of a try is killed before the next. "
+			"godwit stays, as the parent of the command, and passes signals on; the command gets one twice that is sent to its whole "
+			"process group. The exit code is that of the last try.\n\n"
+			"Only the command itself goes to the node of --node, so put a wrapper first: timeout 1h godwit run --node n2 ./simulate. A godwit run "
+			"within the command begins a family of its own, which no option of the outer one covers.",
 		.options = OPTIONS({'n', "node", "NODE", "start, and move to that node as soon as it runs"},
 			{0, "home", NULL, "start at home, whatever the load; it may be moved later"},
 			{0, "pin", NULL, "never move it or its children automatically"},

@@ -253,6 +253,7 @@ static void greet_shepherd(struct helper *h)
 		return;
 	}
 	t->shepherd = h;
+	family_find(t);
 	direct_tell(h);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_served, &(struct wire_helper_say_served){0}), -1);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_speed, &(struct wire_helper_say_speed){0}), -1);

@@ -22,6 +22,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "config.h"
+#include "helpers.h"
 #include "hook.h"
 #include "json.h"
 #include "node.h"
@@ -245,6 +246,30 @@ static bool is_away(const struct life *l)
 	return strcmp(l->place, l->node->name) != 0;
 }
 
+struct untold {
+	pid_t family;
+	bool any;
+};
+
+static void look_for_untold(struct node *n, struct tracked *t, void *arg)
+{
+	struct untold *u = arg;
+
+	u->any |= t->family == u->family && t->host[0] && t->shepherd && !t->shepherd->fate &&
+		  !is_running(t->pid, t->start_time);
+}
+
+/* Has it ended on a host, or one of its family, and the shepherd has yet to say whether that was lost? `godwit run
+ * --retry` takes the end of a root for the last word. */
+static bool awaits_word(const struct life *l)
+{
+	struct untold u = {.family = l->pid};
+
+	if (l->family == l->pid)
+		tracked_each(l->node, look_for_untold, &u);
+	return u.any || (is_away(l) && !l->told);
+}
+
 /* EPOLLIN: it has ended; EPOLLHUP, since Linux 6.15: and its parent knows. Whether the host of one that was away was
  * lost, its shepherd says. */
 static void pidfd_event(void *arg, int fd, uint32_t events)
@@ -255,29 +280,9 @@ static void pidfd_event(void *arg, int fd, uint32_t events)
 		end_begins(l);
 	if (!(events & EPOLLHUP))
 		(void)!loop_set_events(l->watch, 0);
-	else if (is_away(l) && !l->told)
+	else if (awaits_word(l))
 		loop_remove(take_ptr(l->watch)); /* it would tell the same again and again */
 	else
-		note_ended(l);
-}
-
-void lives_lost(struct node *n, pid_t pid, unsigned reason, const char *why)
-{
-	struct life *l = find_life(n, pid);
-
-	if (l)
-		finish_life(l, "lost", l->ended_us ? l->ended_us : now_us(), -1, reason, why);
-}
-
-void lives_exited(struct node *n, pid_t pid)
-{
-	struct life *l = find_life(n, pid);
-
-	if (!l)
-		return;
-	l->told = true;
-	account_usage(l);
-	if (l->ended_us && !l->watch)
 		note_ended(l);
 }
 
@@ -344,6 +349,27 @@ static struct life *life_new(struct node *n, pid_t pid, uint64_t start, uid_t ui
 	return l;
 }
 
+static struct life *life_begin(const struct tracked *t, const char *command)
+{
+	struct life *l = life_new(t->node, t->pid, t->start_time, t->ruid);
+
+	if (!l)
+		return NULL;
+	l->family = t->family;
+	l->called = *command;
+	l->command = *command ? strndup(command, COMMAND_MAX) : strdup(t->comm);
+	if (l->user && l->command && l->used)
+		return l;
+	life_free(l);
+	return NULL;
+}
+
+static void set_host(struct life *l, const char *host)
+{
+	(void)snprintf(l->place, sizeof(l->place), "%s", host);
+	memcpy(l->host, l->place, sizeof(l->host));
+}
+
 /* Its record, made when there is none. NULL: no history, or no memory. */
 static struct life *life_of(struct tracked *t, const char *command)
 {
@@ -358,16 +384,7 @@ static struct life *life_of(struct tracked *t, const char *command)
 	if (l)
 		note_ended(l); /* its number is used again */
 	/* What is told of one that has ended, its last event has said. */
-	l = is_running(t->pid, t->start_time) ? life_new(t->node, t->pid, t->start_time, t->ruid) : NULL;
-	if (!l)
-		return NULL;
-	l->family = t->family;
-	l->called = *command;
-	l->command = *command ? strndup(command, COMMAND_MAX) : strdup(t->comm);
-	if (l->user && l->command && l->used)
-		return l;
-	life_free(l);
-	return NULL;
+	return is_running(t->pid, t->start_time) ? life_begin(t, command) : NULL;
 }
 
 void lives_begun(struct tracked *t, const char *command)
@@ -390,10 +407,8 @@ void lives_known(struct tracked *t)
 {
 	struct life *l = find_life(t->node, t->pid) ? NULL : life_of(t, "");
 
-	if (!l || !t->host[0])
-		return;
-	(void)snprintf(l->place, sizeof(l->place), "%s", t->host);
-	memcpy(l->host, l->place, sizeof(l->host));
+	if (l && t->host[0])
+		set_host(l, t->host);
 }
 
 void lives_placed(struct tracked *t, unsigned reason, const char *why, uint64_t freeze_us)
@@ -420,6 +435,42 @@ void lives_placed(struct tracked *t, unsigned reason, const char *why, uint64_t 
 	(void)json_object_set_new(event, "from", json_string(from));
 	(void)json_object_set_new(event, "freeze_us", json_integer((json_int_t)freeze_us));
 	note_event(l, event);
+}
+
+/* The shepherd of the process has had its last word, for which its own end or that of its root may have waited. */
+static void note_awaited(struct node *n, pid_t pid)
+{
+	struct life *l = find_life(n, pid);
+
+	if (l && l->ended_us && l->fd >= 0 && !l->watch && !awaits_word(l))
+		note_ended(l);
+}
+
+void lives_lost(struct node *n, pid_t pid, unsigned reason, const char *why)
+{
+	struct tracked *t = tracked_find(n, pid);
+	struct life *l = find_life(n, pid);
+
+	if (!l && t && t->host[0] && n->lives && (l = life_begin(t, ""))) /* it was born there */
+		set_host(l, t->host);
+	if (l)
+		finish_life(l, "lost", l->ended_us ? l->ended_us : now_us(), -1, reason, why);
+	if (t)
+		note_awaited(n, t->family);
+}
+
+void lives_exited(struct node *n, pid_t pid)
+{
+	const struct tracked *t = tracked_find(n, pid);
+	struct life *l = find_life(n, pid);
+
+	if (l) {
+		l->told = true;
+		account_usage(l);
+	}
+	note_awaited(n, pid);
+	if (t)
+		note_awaited(n, t->family);
 }
 
 /* The same refusal again and again is one. */

@@ -287,6 +287,7 @@ static void set_treat(struct request *req, pid_t pid, enum process_treat treat, 
 
 	if (!t)
 		return;
+	family_find(t); /* or it would inherit its parent's treatment afterwards */
 	if (!only_unpin || t->treat == TREAT_ALONE)
 		t->treat = treat;
 	n->families_dirty |= t->family != 0;

@@ -25,6 +25,7 @@
 #include "policy.h"
 #include "usage.h"
 
+#define ANCESTORS_MOST 32 /* that were all born since the last sample */
 #define SEEN_NS                                                                                               \
 	(10 * NSEC_PER_SEC) /* for which it is shown what confines a process, unless the balancer looks again \
 			     */
@@ -198,6 +199,23 @@ static void join_family(struct tracked *t, const struct tracked *above)
 	t->treat = above->treat;
 	t->patience = above->patience;
 	t->node->families_dirty = true;
+}
+
+void family_find(struct tracked *t)
+{
+	const struct tracked *above = NULL;
+	struct proc_stat st;
+	int depth = 0;
+
+	if (t->family || proc_read_stat(t->pid, &st) < 0)
+		return;
+	while (!(above && above->family) && st.ppid > 1 && depth++ < ANCESTORS_MOST &&
+	       proc_read_stat(st.ppid, &st) == 0) {
+		above = tracked_find(t->node, st.pid);
+		above = above && above->start_time == st.start_time ? above : NULL;
+	}
+	if (above && above->family && !sample_is_godwit(t->comm))
+		join_family(t, above);
 }
 
 struct tracked *family_child(struct tracked *above, pid_t pid)

@@ -86,6 +86,8 @@ struct tracked *tracked_get(struct node *n, pid_t pid, struct err *e);
 void tracked_each(struct node *n, void (*fn)(struct node *n, struct tracked *t, void *arg), void *arg);
 void families_step(struct node *n); /* after each sample: descendants, ended processes, events for the policy */
 void families_register(struct tracked *t, enum process_treat treat); /* it becomes the root of a family */
+void family_find(
+    struct tracked *t); /* it joins that of an ancestor now, if it has none, instead of at the next sample */
 struct tracked *family_child(struct tracked *above, pid_t pid); /* joins the family; NULL: it has ended, or no memory */
 /* It has used so much CPU time, on all nodes. True: it executes another program than when that was asked last; what the
  * old one took is remembered. */

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See retry.h. */
+#include "retry.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include "base/clock.h"
+#include "base/file.h"
+#include "attend.h"
+#include "cli.h"
+#include "client.h"
+#include "events.h"
+#include "out.h"
+
+#define WORD_NS (3 * NSEC_PER_SEC) /* from the end of the command until the daemon has said how it came */
+#define END_NS (20 * NSEC_PER_SEC) /* for a process that is killed; one with a silent host may take twelve seconds */
+#define END_LOOK_MS 10
+#define OTHERS_MOST 64
+
+/* Children that this process had before it became godwit, as after `> >(tee log)`. */
+struct others {
+	pid_t v[OTHERS_MOST];
+	size_t n;
+};
+
+/* Looks through events: 1: one of the family was lost with its host, *ret; 0: the command itself has ended otherwise;
+ * -1: that is not known yet. */
+static int look(const json_t *events, pid_t pid, json_t **ret)
+{
+	const json_t *e;
+	int known = -1;
+	size_t i;
+
+	json_array_foreach(events, i, e)
+	{
+		const char *what = out_str(e, "event");
+
+		if (!strcmp(what, "lost") && (pid_t)out_num(e, "family") == pid) {
+			*ret = json_incref((json_t *)e);
+			return 1;
+		}
+		if (!strcmp(what, "ended") && (pid_t)out_num(e, "pid") == pid)
+			known = 0;
+	}
+	return known;
+}
+
+/* Was the command, or one that it has started, lost with its host since then? The daemon hears of it a moment after its
+ * parent. Its event, or NULL. */
+static json_t *lost_since(struct cli *cx, pid_t pid, uint64_t since_us)
+{
+	_cleanup_(client_close) struct client c = CLIENT_INIT;
+	uint64_t deadline = clock_mono_ns() + WORD_NS;
+	struct err e = {0};
+	json_t *lost = NULL;
+	int known = -1;
+
+	if (client_open(&c, cx->at, &e) < 0 ||
+	    client_send(&c, "History", json_pack("{s:I, s:b}", "since_us", (json_int_t)since_us, "ended", 1), true,
+			&e) < 0)
+		return NULL;
+	while (known < 0) {
+		_cleanup_json_ json_t *reply = NULL;
+
+		if (client_receive(&c, deadline, &reply, NULL, &e) < 0) {
+			(void)fprintf(stderr, "godwit: the command does not begin again, as the node's history does "
+					      "not say how it has ended; see [history] size\n");
+			return NULL;
+		}
+		known = look(json_object_get(reply, "events"), pid, &lost);
+	}
+	return lost;
+}
+
+static int find_others(struct others *ret, struct err *e)
+{
+	_cleanup_fclose_ FILE *children = proc_open_children(getpid(), getpid());
+	pid_t pid;
+
+	for (ret->n = 0; (pid = proc_next_child(children)); ret->v[ret->n++] = pid) {
+		if (ret->n == OTHERS_MOST)
+			return err_set(e, -E2BIG,
+				       "run: --retry cannot take the place of a process with more than %d children; "
+				       "leave out `exec`",
+				       OTHERS_MOST);
+	}
+	return 0;
+}
+
+static bool is_other(const struct others *others, pid_t pid)
+{
+	size_t i = 0;
+
+	while (i < others->n && others->v[i] != pid)
+		i++;
+	return i < others->n;
+}
+
+/* Kills what is left of a try. We are the subreaper, so each orphan becomes our child. Returns one that stays, or 0. */
+static pid_t end_rest(const struct others *others)
+{
+	uint64_t deadline = clock_mono_ns() + END_NS;
+
+	for (;;) {
+		_cleanup_fclose_ FILE *children = proc_open_children(getpid(), getpid());
+		pid_t pid, last = 0;
+
+		while ((pid = proc_next_child(children))) {
+			if (is_other(others, pid))
+				continue;
+			if (waitpid(pid, NULL, WNOHANG | __WALL) == 0)
+				(void)kill(pid, SIGKILL);
+			last = pid;
+		}
+		if (!last || clock_mono_ns() > deadline)
+			return last;
+		(void)poll(NULL, 0, END_LOOK_MS);
+	}
+}
+
+/* One try as a child: its status of wait(2), or -errno with e. */
+static int try_once(struct cli *cx, int (*begin)(struct cli *cx), pid_t *ret_pid, int *ret_status, struct err *e)
+{
+	sighandler_t callers = signal(SIGCHLD, SIG_DFL); /* if it is ignored, nobody learns how a child has ended */
+	sigset_t old;
+	int r;
+
+	attend_begin(&old);
+	(void)fflush(NULL);
+	*ret_pid = fork();
+	if (*ret_pid == 0) {
+		(void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the one signal that cannot be passed on */
+		(void)signal(SIGCHLD, callers);
+		(void)sigprocmask(SIG_SETMASK, &old, NULL);
+		_exit(begin(cx));
+	}
+	r = *ret_pid < 0 ? -errno : attend(*ret_pid, true, ret_status);
+	(void)signal(SIGCHLD, callers);
+	(void)sigprocmask(SIG_SETMASK, &old, NULL);
+	return r < 0 ? err_set(e, r, "the command cannot be begun: %s", strerror(-r)) : 0;
+}
+
+/* stays: a process of the last try that does not end, or 0. */
+static void tell_loss(const json_t *lost, pid_t stays, unsigned n, unsigned again)
+{
+	_cleanup_free_ char *host = out_safe(out_str(lost, "node")), *why = out_safe(out_str(lost, "why"));
+	char program[64], then[100];
+
+	if (stays)
+		(void)snprintf(then, sizeof(then), "it does not begin again, as its process %d cannot be ended", stays);
+	else
+		(void)snprintf(then, sizeof(then), "it begins again (%u of %u)", n, again);
+	(void)fprintf(stderr, "godwit: %s was lost with %s: %s; %s\n", event_program(program, sizeof(program), lost),
+		      host ? host : "its host", why ? why : "?", then);
+}
+
+int retry_until_done(struct cli *cx, unsigned again, int (*begin)(struct cli *cx))
+{
+	struct others others;
+	struct err e = {0};
+	int r = find_others(&others, &e);
+
+	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
+	for (unsigned n = 1; r == 0; n++) {
+		uint64_t since_us = clock_real_ns() / NSEC_PER_USEC;
+		_cleanup_json_ json_t *lost = NULL;
+		int status = 0;
+		pid_t pid, stays;
+
+		r = try_once(cx, begin, &pid, &status, &e);
+		if (r < 0)
+			break;
+		if (status && n <= again)
+			lost = lost_since(cx, pid, since_us);
+		if (!lost)
+			return cli_end_as(status);
+		stays = end_rest(&others);
+		tell_loss(lost, stays, n, again);
+		if (stays)
+			return cli_end_as(status);
+	}
+	(void)cli_fail(&e);
+	return CLI_SELF;
+}
