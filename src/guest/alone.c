@@ -10,11 +10,14 @@
  * windows for writing and direct files, although their writes may reach home before the statistics do.
  */
 #include "alone.h"
+#include "memory.h"
 #include "threads.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "../image/alone.h"
 
@@ -27,6 +30,7 @@ struct alone {
 	struct sysc_range parts[ALONE_PARTS];
 	size_t n, bytes;
 	uint8_t *told, *now, *again; /* what is in them: as home has it; while it is looked at */
+	bool unlocked; /* no thread was found with a robust mutex in `told` */
 };
 
 struct alone *alone_new(void)
@@ -105,12 +109,29 @@ static int send_changed(struct agent *a)
 	return wire_file_mapped_encode(&m, link_out(a->link));
 }
 
+/* Home's file must not show it as held, in case the guest ends here. One that leaves has no choice. */
+static bool holds_lock(struct agent *a)
+{
+	for (size_t i = 0; !a->freeze && alone_needs_order(a) && i < a->threads_n; i++) {
+		void *list = NULL;
+		size_t len;
+
+		if (syscall(SYS_get_robust_list, a->threads[i]->t.pid, &list, &len) == 0 &&
+		    alone_holds_lock(&a->b.target, (uintptr_t)list, agent_mem_read, a))
+			return true;
+	}
+	a->alone->unlocked = !a->freeze;
+	return false;
+}
+
 int alone_tell(struct agent *a)
 {
 	int r = a->alone->n ? read_mapped_files(a, a->alone->now) : 0;
 
-	if (r < 0 || !a->alone->n || !memcmp(a->alone->now, a->alone->told, a->alone->bytes))
+	if (r < 0 || !a->alone->n)
 		return r;
+	if (!memcmp(a->alone->now, a->alone->told, a->alone->bytes))
+		return !a->alone->unlocked && holds_lock(a);
 	/* It may have been read while a thread wrote: what is the same twice has been so at one moment. */
 	for (int i = 0; i < TRIES; i++) {
 		uint8_t *older = a->alone->now;
@@ -119,7 +140,7 @@ int alone_tell(struct agent *a)
 		if (r < 0)
 			return r;
 		if (!memcmp(a->alone->now, a->alone->again, a->alone->bytes))
-			return send_changed(a);
+			return holds_lock(a) ? 1 : send_changed(a);
 		a->alone->now = a->alone->again;
 		a->alone->again = older;
 	}

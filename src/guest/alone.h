@@ -9,7 +9,7 @@ struct alone *alone_new(void); /* NULL: out of memory */
 /* The guest has come and does not run yet: where are such files? Their mappings are changed at home only. */
 int alone_begin(struct agent *a) _must_check_;
 /* Before anything is said that the guest may have done after writing there: home writes it, too. 1: it is written all
- * the time, so that there is no moment to be told of; -errno. */
+ * the time, so that there is no moment to be told of, or a thread holds a robust mutex there; -errno. */
 int alone_tell(struct agent *a) _must_check_;
 bool alone_needs_order(const struct agent *a); /* has it such a file, which must not fall behind its writes? */
 

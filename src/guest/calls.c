@@ -275,9 +275,10 @@ static bool prepare_native(struct agent *a, unsigned nr, const uint64_t args[6])
 
 	/* Files' ranges must keep their addresses: the deputy knows them by those. And what the kernel notes of their
 	 * pages for us keeps it from guarding them. So must shared memory, which mremap(2) can also map a second time.
-	 */
-	if ((nr == SYS_mremap || guards) && (agent_in_file_range(a, args[0], args[1]) ||
-					     agent_has_nameless(a, args[0], args[0] + (args[1] ? args[1] : 1))))
+	 * Whether locked memory may grow is for home to say. */
+	if ((nr == SYS_mremap || guards) &&
+	    (agent_in_file_range(a, args[0], args[1]) ||
+	     agent_has_kind(a, VMA_NAMELESS | VMA_LOCKED, args[0], args[0] + (args[1] ? args[1] : 1))))
 		return false;
 	if (!allocation_is_known(nr, args))
 		return false;
@@ -315,7 +316,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		return agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
 	r = alone_tell(a);
 	if (r > 0) {
-		r = agent_bring_home(a, g, REASON_SHARED_MEMORY, 0, "it writes a mapped file all the time");
+		r = agent_bring_home(a, g, REASON_SHARED_MEMORY, 0,
+				     "it keeps writing a mapped file, or holds a robust mutex there");
 		return r < 0 ? r : agent_take_back(g, req->id);
 	}
 	isatty_note_call(a, nr, args);

@@ -131,7 +131,7 @@ int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 	if (a->last_pid < 0 || orders_connection(a) < 0 || a->family->shares || !agent_own_call(a) ||
 	    !parse_clone(g, req, &f) || !a->family->forks || family_make_routes(a) < 0)
 		return 0;
-	if (agent_has_nameless(a, 0, IMAGE_TASK_END)) /* two would have it then, and each may go elsewhere */
+	if (agent_has_kind(a, VMA_NAMELESS, 0, IMAGE_TASK_END)) /* two would have it then, and each may go elsewhere */
 		return 0;
 	r = turn_wait(g, req);
 	if (r != 0)

@@ -33,13 +33,13 @@ bool agent_in_file_range(const struct agent *a, uint64_t addr, uint64_t len)
 	return false;
 }
 
-bool agent_has_nameless(const struct agent *a, uint64_t start, uint64_t end)
+bool agent_has_kind(const struct agent *a, uint32_t flags, uint64_t start, uint64_t end)
 {
 	/* What the guest has unmapped since may still be listed; new there can be none. */
 	for (size_t i = 0; i < a->b.target.n; i++) {
 		const struct image_vma *v = &a->b.target.v[i];
 
-		if ((v->flags & VMA_NAMELESS) && v->start < end && start < v->end)
+		if ((v->flags & flags) && v->start < end && start < v->end)
 			return true;
 	}
 	return false;

@@ -17,7 +17,8 @@ bool agent_has_page(struct agent *a, uint64_t addr); /* can it be accessed witho
 /* Before pages of a file are put anywhere. The kernel refuses them where the guest has unmapped the file, unless memory
  * lies there by now that a userfaultfd watches, as for pre-copy and post-copy. */
 int agent_check_file_ranges(struct agent *a) _must_check_;
-/* Has the guest shared memory without a file in [start,end)? Home has its place, and no other process has it. */
-bool agent_has_nameless(const struct agent *a, uint64_t start, uint64_t end);
+/* Has the guest memory with one of these flags in [start,end)? For kinds that only home makes: VMA_NAMELESS and
+ * VMA_LOCKED. */
+bool agent_has_kind(const struct agent *a, uint32_t flags, uint64_t start, uint64_t end);
 
 #endif

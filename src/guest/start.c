@@ -39,6 +39,11 @@ static int inject_call(struct agent *a, int64_t *ret, unsigned nr, uint64_t a0, 
 	return r < 0 ? r : *ret < 0 && *ret > -4096 ? (int)*ret : 0;
 }
 
+static uint64_t less_reserve(uint64_t limit)
+{
+	return limit == RLIM_INFINITY ? limit : limit - MIN(limit, IMAGE_LIMIT_RESERVE);
+}
+
 /* The limits of the home hold for the guest's native calls: mmap, brk, growth of the stack. */
 static int set_limits(struct agent *a, struct err *e)
 {
@@ -47,8 +52,8 @@ static int set_limits(struct agent *a, struct err *e)
 		uint64_t value;
 	} limits[] = {
 	    {RLIMIT_STACK, a->b.head.limit_stack},
-	    {RLIMIT_DATA, a->b.head.limit_data},
-	    {RLIMIT_AS, a->b.head.limit_as},
+	    {RLIMIT_DATA, less_reserve(a->b.head.limit_data)},
+	    {RLIMIT_AS, less_reserve(a->b.head.limit_as)},
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(limits); i++) {

@@ -17,6 +17,7 @@
 #include <linux/prctl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
@@ -26,8 +27,10 @@
 #include "../base/fault.h"
 #include "../base/file.h"
 #include "../base/log.h"
+#include "../image/alone.h"
 #include "../wire/reasons.h"
 
+#define GET_MDWE_ 66 /* PR_GET_MDWE, Linux 6.3 */
 #define FREEZE_NS (500 * NSEC_PER_MSEC)
 #define HURRY_NS (2 * NSEC_PER_MSEC)
 /* Once registers of ours are in place, giving up is worse than waiting: a busy machine may take this long. */
@@ -411,6 +414,51 @@ static int ask_process(struct shepherd *s, struct err *e)
 	return r;
 }
 
+/* After mlockall(MCL_FUTURE), which shows nowhere else, each new mapping is locked: then it cannot be emptied. */
+static int ask_about_locking(struct shepherd *s, struct err *e)
+{
+	struct tracee *t = main_tracee(s);
+	int64_t at = 0, v = 0, ignored;
+	int r = tracee_syscall(t, &at, SYS_mmap, 0, IMAGE_PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, ~0ULL, 0);
+
+	if (r == 0 && at > 0)
+		r = tracee_syscall(t, &v, SYS_madvise, (uint64_t)at, IMAGE_PAGE, MADV_DONTNEED, 0, 0, 0);
+	if (r == 0 && at > 0)
+		r = tracee_syscall(t, &ignored, SYS_munmap, (uint64_t)at, IMAGE_PAGE, 0, 0, 0, 0);
+	if (r < 0 || (at != -EAGAIN && v != -EINVAL))
+		return r;
+	return err_reason(e, REASON_LOCKED, -EBUSY, "process %d (%s) stays home: it locks all new memory (MCL_FUTURE)",
+			  s->pid, s->facts.comm);
+}
+
+static int ask_about_executing(struct shepherd *s, struct err *e)
+{
+	int64_t v = 0;
+	int r = tracee_syscall(main_tracee(s), &v, SYS_prctl, GET_MDWE_, 0, 0, 0, 0, 0);
+
+	if (r < 0 || v <= 0)
+		return r;
+	return err_reason(e, REASON_SETTING, -EBUSY,
+			  "process %d (%s) stays home: it may not make memory executable (PR_SET_MDWE)", s->pid,
+			  s->facts.comm);
+}
+
+static int read_process(void *ctx, uint64_t addr, void *p, size_t n)
+{
+	return tracee_read(ctx, addr, p, n);
+}
+
+static int look_for_locks(struct shepherd *s, struct err *e)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		if (alone_holds_lock(&s->maps, s->threads[i]->image->robust_ptr, read_process, main_tracee(s)))
+			return err_reason(e, REASON_SHARED_MEMORY, -EBUSY,
+					  "process %d (%s) stays home: it holds a robust mutex in a mapped file",
+					  s->pid, s->facts.comm);
+	}
+	return 0;
+}
+
 /* Where the kernel tells the others that a thread has ended. The main thread's end is the process's. */
 static int ask_tid_address(struct deputy *d, struct err *e)
 {
@@ -490,6 +538,12 @@ int freeze_take(struct shepherd *s, struct err *e)
 	r = tracee_syscall(t, &brk, SYS_brk, 0, 0, 0, 0, 0, 0);
 	if (r == 0)
 		asked = ask_process(s, e);
+	if (r == 0 && asked == 0)
+		asked = ask_about_locking(s, e);
+	if (r == 0 && asked == 0)
+		asked = ask_about_executing(s, e);
+	if (r == 0 && asked == 0)
+		asked = look_for_locks(s, e);
 	for (size_t i = 1; r == 0 && asked == 0 && i < s->threads_n; i++)
 		asked = ask_tid_address(s->threads[i], e);
 	if (r == 0 && fault_point(FAULT_SHEP_ASKED) < 0)

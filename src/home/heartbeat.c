@@ -112,8 +112,8 @@ int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
 		s->cpu_sys_us = m.cpu_sys_us < m.cpu_us ? m.cpu_sys_us : m.cpu_us;
 		s->rss = m.rss;
 		s->status_due = true;
-		limit_look(s);
 	}
+	limit_look(s);
 	tell_daemon(s);
 	if (r < 0 || !m.id) /* no answer of a LINK_PING: the call that follows has the peak counted */
 		return r;

@@ -2,14 +2,16 @@
 /* See limit.h, and kernel/time/posix-cpu-timers.c, check_process_timers(): SIGXCPU at the soft limit and then each
  * second, for which the kernel raises it, and SIGKILL at the hard one. */
 #include "limit.h"
+#include "step.h"
 
 #include <signal.h>
 #include <sys/resource.h>
 
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../wire/reasons.h"
 
-void limit_look(const struct shepherd *s)
+static void look_at_cpu(const struct shepherd *s)
 {
 	struct proc_stat st;
 	struct rlimit l;
@@ -25,4 +27,26 @@ void limit_look(const struct shepherd *s)
 		if (prlimit(s->pid, RLIMIT_CPU, &l, NULL) == 0)
 			(void)kill(s->pid, SIGXCPU);
 	}
+}
+
+/* True: another process has changed it. */
+static bool has_changed(const struct shepherd *s, __rlimit_resource_t which, uint64_t *known)
+{
+	struct rlimit l;
+
+	if (prlimit(s->pid, which, NULL, &l) < 0 || l.rlim_cur == *known)
+		return false;
+	*known = l.rlim_cur;
+	return true;
+}
+
+void limit_look(struct shepherd *s)
+{
+	/* A host gets these only with an image. */
+	int changes = has_changed(s, RLIMIT_AS, &s->head.limit_as) + has_changed(s, RLIMIT_DATA, &s->head.limit_data) +
+		      has_changed(s, RLIMIT_STACK, &s->head.limit_stack);
+
+	look_at_cpu(s);
+	if (changes)
+		shepherd_want_home_now(s, REASON_LIMIT);
 }

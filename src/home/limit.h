@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The limit of the process's CPU time, which home's kernel cannot see being used up. */
+/* Limits of the process that home's kernel cannot apply while it is away: on CPU time and on memory. */
 #ifndef GODWIT_HOME_LIMIT_H
 #define GODWIT_HOME_LIMIT_H
 
 #include "shepherd.h"
 
-/* The host has told how much the guest has used: does what the kernel does at the limit. */
-void limit_look(const struct shepherd *s);
+/* The host has told how much the guest has used: does what the kernel does at the limit on CPU time, and wants the
+ * guest home if another process has changed one on memory. */
+void limit_look(struct shepherd *s);
 
 #endif

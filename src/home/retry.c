@@ -44,8 +44,8 @@ static bool can_stay(const struct shepherd *s)
 {
 	unsigned reason = s->wish->reason;
 
-	return !threads_signal_held(s) &&
-	       (reason == REASON_EVICTED || reason == REASON_LEAVING || reason == REASON_HOST_MEMORY);
+	return !threads_signal_held(s) && (reason == REASON_EVICTED || reason == REASON_LEAVING ||
+					   reason == REASON_HOST_MEMORY || reason == REASON_LIMIT);
 }
 
 static void give_up(struct shepherd *s, const struct err *why)

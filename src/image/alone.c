@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <linux/futex.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -169,4 +170,26 @@ bool alone_with_memory(pid_t pid, const struct image_maps *m, pid_t *ret_other)
 		}
 	}
 	return alone;
+}
+
+bool alone_holds_lock(const struct image_maps *m, uint64_t list,
+		      int (*read)(void *ctx, uint64_t addr, void *p, size_t n), void *ctx)
+{
+	uint64_t at = list;
+	bool any = false;
+
+	for (size_t i = 0; i < m->n; i++)
+		any |= (m->v[i].flags & VMA_FILED) != 0;
+	/* Each entry lies in its mutex and begins with the address of the next; bit 0 marks a PI mutex. */
+	for (int n = 0; any && at && n < ROBUST_LIST_LIMIT && read(ctx, at, &at, sizeof(at)) == 0; n++) {
+		const struct image_vma *v;
+
+		at &= ~1ULL;
+		if (at == list)
+			return false;
+		v = maps_find(m, at);
+		if (v && (v->flags & VMA_FILED))
+			return true;
+	}
+	return false;
 }

@@ -33,5 +33,9 @@ bool alone_has(const struct image_maps *m, size_t i, uint64_t place);
 /* The first part of [at, end of mapping number i) that a mapping before it has, too, or that none has: it goes up to
  * *ret_end. True: one has it. */
 bool alone_part(const struct image_maps *m, size_t i, uint64_t at, uint64_t *ret_end);
+/* Does the thread with this robust list hold a mutex in such a file? At its end only a kernel that has the list would
+ * release it, and home's has not while it is away: get_robust_list(2). */
+bool alone_holds_lock(const struct image_maps *m, uint64_t list,
+		      int (*read)(void *ctx, uint64_t addr, void *p, size_t n), void *ctx);
 
 #endif

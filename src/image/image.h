@@ -57,6 +57,7 @@ enum vma_flag {
 };
 /* Flags of a mapping in an image. */
 #define VMA_TRAVELS (0x07ffU | VMA_LOCKED | VMA_NAMELESS | VMA_FILED | VMA_SEMAPHORE)
+#define IMAGE_LIMIT_RESERVE (2 * IMAGE_PAGE) /* of RLIMIT_AS and RLIMIT_DATA, which a guest leaves for coming home */
 #define IMAGE_LOCKED_MAX (64ULL << 10) /* bytes of locked memory that travel: what secrets are kept in */
 /* Flags that a rebuilt mapping gets by madvise(2). */
 #define VMA_ADVICE (VMA_DONTFORK | VMA_WIPEONFORK | VMA_DONTDUMP | VMA_HUGEPAGE | VMA_NOHUGEPAGE | VMA_MERGEABLE)

@@ -230,6 +230,9 @@ static void check_maps(struct inspect *x, const struct image_maps *m, bool alone
 		if (v->start <= x->mm.start_brk && x->mm.start_brk <= v->end && !v->file)
 			x->mm.brk = v->end;
 	}
+	if (locked > x->limit_locked)
+		add(x, REASON_LOCKED,
+		    "it has locked more memory than its RLIMIT_MEMLOCK allows, and could not come back");
 	if (!has_vdso(m))
 		add(x, REASON_NO_VDSO, "it has no vdso, or has changed it");
 }
@@ -495,7 +498,14 @@ static uint64_t limit_of(const char *text, const char *name)
 	return p && p[strspn(p, " ")] != 'u' ? strtoull(p, NULL, 10) : ~0ULL;
 }
 
-static void take_limits(struct inspect *x, pid_t pid)
+static void check_limit(struct inspect *x, const char *name, uint64_t limit, uint64_t used_kib)
+{
+	if ((used_kib << 10) + IMAGE_LIMIT_RESERVE > limit)
+		add(x, REASON_LIMIT, "it has reached its %s of %" PRIu64 " KiB, and could not come back", name,
+		    limit >> 10);
+}
+
+static void take_limits(struct inspect *x, pid_t pid, const char *status)
 {
 	char text[LIMITS_TEXT];
 
@@ -503,6 +513,9 @@ static void take_limits(struct inspect *x, pid_t pid)
 	x->limit_as = limit_of(text, "Max address space");
 	x->limit_data = limit_of(text, "Max data size");
 	x->limit_stack = limit_of(text, "Max stack size");
+	x->limit_locked = limit_of(text, "Max locked memory");
+	check_limit(x, "RLIMIT_AS", x->limit_as, number(status, "VmSize", 10));
+	check_limit(x, "RLIMIT_DATA", x->limit_data, number(status, "VmData", 10));
 }
 
 /* A program or a socket that collects cores gets them whatever the limit is: core(5), and fs/coredump.c. */
@@ -555,7 +568,7 @@ static int check_task(struct inspect *x, pid_t pid, pid_t *ret_ppid, struct err 
 	check_stat(x, &st);
 	check_status(x, text, pid);
 	check_clocks(x, pid);
-	take_limits(x, pid);
+	take_limits(x, pid, text);
 	*ret_ppid = st.ppid;
 	return x->state != 'Z' && x->state != 'X' && !(st.flags & PF_KTHREAD_);
 }

@@ -29,7 +29,7 @@ struct inspect {
 	pid_t inner_pid; /* the pid that the process sees itself */
 	size_t threads;
 	uint64_t sig_blocked, sig_ignored, sig_caught, sig_waiting; /* bit n-1 is signal n; waiting: blocked or not */
-	uint64_t limit_as, limit_data, limit_stack; /* bytes, RLIM_INFINITY as ~0 */
+	uint64_t limit_as, limit_data, limit_stack, limit_locked; /* bytes, RLIM_INFINITY as ~0 */
 	uint64_t personality;
 	struct image_mm mm; /* brk is only known to the page here: start of the heap's mapping end */
 	uint64_t dirty_bytes; /* estimate of what a move sends */

@@ -533,11 +533,21 @@ int layout_allow_huge_pages(struct builder *b, struct err *e)
 			    (unsigned)inherited & ~1U, 0, 0, 0);
 }
 
+/* Else the stub, which is mapped first, might leave no room for the process's own memory. */
+static bool limits_allow_stub(const struct builder *b)
+{
+	uint64_t bytes = BATCH_STUB_SIZE + IMAGE_LIMIT_RESERVE;
+
+	for (size_t i = 0; i < b->target.n; i++)
+		bytes += b->target.v[i].end - b->target.v[i].start;
+	return bytes <= b->head.limit_as && bytes <= b->head.limit_data;
+}
+
 static int make_in_deputy(struct builder *b, struct err *e)
 {
 	int r = b->current.n ? 0 : maps_read(&b->current, b->t->pid, true, e);
 
-	b->stub = maps_find_gap(&b->target, &b->current, 0x10000, BATCH_STUB_SIZE);
+	b->stub = limits_allow_stub(b) ? maps_find_gap(&b->target, &b->current, 0x10000, BATCH_STUB_SIZE) : 0;
 	if (r == 0 && b->holds)
 		r = for_pieces(b, &b->current, &b->target, check_piece, e);
 	if (r == 0)

@@ -17,7 +17,7 @@ from yard import Yard
 
 LARGE, HUGE = 128 << 20, 1 << 44
 GUEST = '''
-import ctypes, os, sys
+import ctypes, os, resource, sys
 libc = ctypes.CDLL(None, use_errno=True)
 libc.syscall.restype = ctypes.c_long
 def call(*args): return libc.syscall(*map(ctypes.c_long, args))
@@ -28,6 +28,11 @@ def mremap(size): return call(25, reserve(4096, 3), 4096, 4096 + size, 1) > 0
 def droppable():
     at = call(9, 0, 4096, 3, 0x28, -1, 0)
     return at > 0 and ctypes.memset(at, 7, 1) and at
+def exhaust(which, field):
+    """Makes a call at home while not one page is left."""
+    used = int(open('/proc/self/status').read().partition(field)[2].split()[0]) << 10
+    resource.setrlimit(which, (used + (8 << 20),) * 2)
+    return lambda: (any(reserve(4096, 3 + 4 * (i % 2)) < 0 for i in range(5000)), call(26, 0, 0, 0))
 def in_a_child(at):
     if pid := os.fork(): return os.waitpid(pid, 0)[1] >> 8
     os._exit(ctypes.string_at(at, 1)[0])
@@ -148,8 +153,26 @@ def grows_on_its_way(y: Yard) -> None:
             assert 'error' not in g('state'), g('state')
 
 
+def at_its_limit(y: Yard) -> None:
+    """A guest that has used up a limit on its memory still comes home."""
+    for which, field in (resource.RLIMIT_AS, 'VmSize:'), (resource.RLIMIT_DATA, 'VmData:'):
+        with guest(y, 'home') as g:
+            g(f'globals().update(fill=exhaust({which}, "{field}"))')
+            g.move('h1')
+            assert g('fill()') == (True, 0)
+            promises.wait_until('it has come home', lambda: promises.trips(y, g.p), 30, y.pump)
+
+
+def limit_from_outside(y: Yard) -> None:
+    """What another process sets by prlimit holds soon."""
+    with guest(y, 'h1') as g:
+        resource.prlimit(g.p.pid, resource.RLIMIT_AS, (1 << 32, resource.RLIM_INFINITY))
+        promises.wait_until('it has come home', lambda: promises.trips(y, g.p), 30, y.pump)
+        assert g(f'reserve({1 << 33})') < 0
+
+
 CASES = {c.__name__.replace('_', '-'): c for c in (granted, small_host, home_gives_up, no_way_home, beyond_the_machine, droppable, old_host,
-                                                   grows_on_its_way)}
+                                                   grows_on_its_way, at_its_limit, limit_from_outside)}
 
 
 def run(argv: list[str]) -> None:

@@ -146,6 +146,14 @@ def leave():
     os.kill(held[0], signal.SIGKILL)
     os.waitpid(held.pop(), 0)
 ''',
+    ('shared-memory', 'robust mutex'): '''
+fd, kind = os.open('f', os.O_RDWR | os.O_CREAT), ctypes.byref(ctypes.c_int())
+os.ftruncate(fd, PAGE)
+mutex = ctypes.c_void_p(mapped(PAGE, RW, SHARED, fd))
+assert c.pthread_mutexattr_setrobust(kind, 1) == c.pthread_mutexattr_setpshared(kind, 1) == c.pthread_mutex_init(mutex, kind) == 0
+def enter(): assert c.pthread_mutex_lock(mutex) == 0
+def leave(): assert c.pthread_mutex_unlock(mutex) == 0
+''',
     ('shared-memory', 'asynchronous'): '''
 def enter():
     held.append(ctypes.c_ulong())
@@ -169,6 +177,24 @@ def leave(): c.munmap(held.pop(), 2 << 20)
 p = mapped(20 * PAGE, RW, PRIVATE | ANON)
 def enter(): assert c.mlock(p, 17 * PAGE) == 0
 def leave(): assert c.munlock(p, 17 * PAGE) == 0
+''',
+    ('locked', 'from now on'): '''
+def enter(): assert c.mlockall(2) == 0 # MCL_FUTURE
+def leave(): assert c.munlockall() == 0
+''',
+    ('locked', 'beyond its limit'): '''
+p, before = mapped(PAGE, RW, PRIVATE | ANON), resource.getrlimit(resource.RLIMIT_MEMLOCK)
+def enter():
+    assert c.mlock(p, PAGE) == 0
+    resource.setrlimit(resource.RLIMIT_MEMLOCK, (0, before[1]))
+def leave(): resource.setrlimit(resource.RLIMIT_MEMLOCK, before)
+''',
+    ('limit', ''): '''
+def enter(): resource.setrlimit(resource.RLIMIT_DATA, (PAGE, -1))
+def leave(): resource.setrlimit(resource.RLIMIT_DATA, (-1, -1))
+''',
+    ('setting', 'no new code'): '''
+def enter(): assert c.prctl(65, 1, 0, 0, 0) == 0 # PR_SET_MDWE
 ''',
     ('sealed', ''): '''
 p = mapped(4 * PAGE, RW, PRIVATE | ANON)
