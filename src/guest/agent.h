@@ -70,6 +70,8 @@ struct agent {
 	uint64_t memfd_dev, memfd_ino;
 	bool track; /* the kernel notes which pages are written */
 	struct builder b; /* its target: what comes from files, or did before the guest covered it */
+	uint64_t *poisoned; /* pages: absent_pages.h */
+	size_t poisoned_n;
 	bool files_covered; /* by memory that a userfaultfd watches, perhaps: agent_check_file_ranges() */
 	uint8_t *batch; /* for the image; allocated early, as a host that sends a guest home may have no memory left */
 	struct cpu_layout home_cpu; /* the layout of frames */

@@ -14,6 +14,7 @@
  * the guest computes. We hear of its progress only by a fault, at which it waits for one piece.
  */
 #include "file_pages.h"
+#include "absent_pages.h"
 #include "calls.h"
 #include "files.h"
 #include "link.h"
@@ -78,7 +79,7 @@ struct file_pages *file_pages_new(void)
 
 void file_pages_forget_maker(struct agent *a)
 {
-	a->file_pages->asked_n = 0;
+	a->file_pages->asked_n = a->poisoned_n = 0;
 	twins_forget_maker(a);
 }
 
@@ -262,6 +263,7 @@ void agent_on_fault(void *arg, int fd, uint32_t events)
 			continue;
 		if (passes_fault(a, &msg))
 			return;
+		absent_note_fault(a, msg.arg.pagefault.feat.ptid, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1));
 		if (agent_request_pages(a, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1)) < 0)
 			(void)!agent_bring_home(a, NULL, REASON_GUEST_FAULT, 0,
 						"a page of a file could not be fetched");
@@ -393,6 +395,7 @@ int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)
 		return 0;
 	if (!asked.ahead && (m.error || !m.data.len)) {
 		/* Beyond the end of the file: at home the same instruction raises the same SIGBUS. */
+		absent_fail_calls(a, asked.start);
 		return agent_bring_home(a, NULL, REASON_GUEST_FAULT, 0,
 					"it touched a page that its file does not have");
 	}

@@ -4,6 +4,7 @@
  * Promise: an image is only given while home waits for it. Must not: end the guest; KILL does, or the end of the agent.
  */
 #include "leave.h"
+#include "absent_pages.h"
 #include "alone.h"
 #include "cpu.h"
 #include "detours.h"
@@ -73,6 +74,8 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 	r = capture_threads(a, e);
 	if (r == 0)
 		r = direct_close_stale(a);
+	if (r == 0)
+		r = absent_clear(a);
 	if (r == 0)
 		r = detours_remove(a);
 	if (r == 0)

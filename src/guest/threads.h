@@ -142,6 +142,7 @@ struct guest_thread {
 	struct access access; /* its last to a semaphore */
 	uint64_t access_ns; /* when home was last asked for one */
 	unsigned swaps_lost; /* of those, in a row */
+	uint64_t fault_page; /* of a file, for which it has waited last */
 	struct guest_mask mask;
 	struct guest_loan loan; /* only the first thread has one */
 	struct fixed_answers fixed;

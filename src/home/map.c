@@ -230,7 +230,9 @@ bool map_is_cut(const struct deputy *d)
 		return true;
 	if (cuts[i].flags != NONE && !(args[cuts[i].flags] & O_TRUNC))
 		return false;
-	length = cuts[i].length == NONE ? 0 : (args[cuts[i].length] + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
+	length = cuts[i].length == NONE ? 0 : args[cuts[i].length];
+	if (length >= (uint64_t)st.st_size) /* else the rest of its last page becomes zeros */
+		length = (length + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
 	return maps_beyond(&d->s->maps, st.st_ino, length);
 }
 

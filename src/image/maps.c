@@ -242,7 +242,7 @@ int maps_replace(struct image_maps *m, const struct image_vma *v)
 	parts[n++] = *v;
 	if (first < end && m->v[end - 1].end > v->end) {
 		parts[n] = m->v[end - 1];
-		parts[n].offset += parts[n].file ? v->end - parts[n].start : 0;
+		parts[n].offset += parts[n].file || (parts[n].flags & VMA_NAMELESS) ? v->end - parts[n].start : 0;
 		parts[n++].start = v->end;
 	}
 	if (make_room(m) < 0)

@@ -119,6 +119,27 @@ for i in range(2):
     p = mapped(locked, 4)
     print(os.close(locked), c.munmap(p, 4 * PAGE, 0))
 '''),
+    # The rest of the shared memory keeps its place in it.
+    'in-shared-memory': (1, None, '''
+p = mapped(-1, 3, RW, SHARED | ANON)
+for i in range(3): ctypes.memset(p + i * PAGE, 65 + i, 2)
+pause()
+print(mapped(fd, 1, at=p + PAGE, flags=PRIVATE | FIXED) == p + PAGE, look(p, range(3)), c.mlock(0, 0), look(p, range(3)))
+'''),
+    'cut-within-a-page': (1, None, '''
+short = os.open('short', os.O_RDWR | os.O_CREAT)
+os.write(short, b'x' * 100)
+pause()
+p = mapped(short, 1)
+print(look(p + 70, [0]), os.ftruncate(short, 50), look(p + 70, [0]))
+'''),
+    'call-beyond-the-end': (1, None, '''
+pause()
+p = mapped(fd, 20)
+print(c.syscall(202, ctypes.c_void_p(p + 17 * PAGE), 128, 1, None, None, 0), ctypes.get_errno(), look(p, [15])) # FUTEX_WAIT
+os.pwrite(os.open('f', os.O_WRONLY), b'now', 17 * PAGE)
+print(look(p, [17]))
+'''),
     'flock': (0, None, '''
 import fcntl
 pause()
@@ -438,6 +459,9 @@ def run(argv):
     more = {'ahead': ahead, 'around': around, 'many': many, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user,
             'columns': columns, 'let-go': let_go, 'others-write': others_write, 'countless': countless}
     names = promises.names_of(argv) or [n for n in [*CASES, *more] if n not in ('host-is-silent', 'countless') or os.environ.get('GODWIT_FULL') == '1']
+    if tuple(map(int, os.uname().release.split('.')[:2])) < (6, 6) and 'call-beyond-the-end' in names:
+        names.remove('call-beyond-the-end')
+        print('call-beyond-the-end is not tried, as it needs Linux 6.6')
     promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else more[name](y)) for name in names])
 
 
