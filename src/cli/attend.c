@@ -7,6 +7,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+static bool told_to_end;
+
 static void passed_on(sigset_t *ret)
 {
 	static const int caught[] = {SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH};
@@ -30,6 +32,20 @@ static void forward(pid_t child, const struct signalfd_siginfo *info)
 {
 	if (info->ssi_code <= 0)
 		(void)kill(child, (int)info->ssi_signo);
+}
+
+/* One that is ignored, as under nohup, is queued all the same while it is blocked. */
+static void note_signal(int sig)
+{
+	struct sigaction action;
+
+	if (sig == SIGINT || sig == SIGQUIT || sig == SIGTERM || sig == SIGHUP)
+		told_to_end |= sigaction(sig, NULL, &action) == 0 && action.sa_handler != SIG_IGN;
+}
+
+bool attend_was_told_to_end(void)
+{
+	return told_to_end;
 }
 
 int attend(pid_t child, bool addressed, int *ret_status)
@@ -60,6 +76,7 @@ int attend(pid_t child, bool addressed, int *ret_status)
 			if (errno != EINTR)
 				return -errno;
 		} else if (info.ssi_signo != SIGCHLD) {
+			note_signal((int)info.ssi_signo);
 			forward(child, &info);
 		}
 	}

@@ -3,6 +3,7 @@
 #include "retry.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -121,23 +122,39 @@ static pid_t end_rest(const struct others *others)
 	}
 }
 
-/* One try as a child: its status of wait(2), or -errno with e. */
-static int try_once(struct cli *cx, int (*begin)(struct cli *cx), pid_t *ret_pid, int *ret_status, struct err *e)
-{
-	sighandler_t callers = signal(SIGCHLD, SIG_DFL); /* if it is ignored, nobody learns how a child has ended */
-	sigset_t old;
-	int r;
+struct
+try {
+	pid_t pid;
+	int status; /* of wait(2) */
+	bool begun; /* the command was executed */
+};
 
+/* One try as a child. -errno with e. */
+static int try_once(struct cli *cx, int (*begin)(struct cli *cx), struct try *ret, struct err *e)
+{
+	sighandler_t callers;
+	int failure[2], r;
+	sigset_t old;
+	char byte = 0;
+
+	if (pipe2(failure, O_CLOEXEC | O_NONBLOCK) < 0)
+		return err_set(e, -errno, "the command cannot be begun: %s", strerror(errno));
+	callers = signal(SIGCHLD, SIG_DFL); /* if it is ignored, nobody learns how a child has ended */
 	attend_begin(&old);
 	(void)fflush(NULL);
-	*ret_pid = fork();
-	if (*ret_pid == 0) {
+	ret->pid = fork();
+	if (ret->pid == 0) {
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the one signal that cannot be passed on */
 		(void)signal(SIGCHLD, callers);
 		(void)sigprocmask(SIG_SETMASK, &old, NULL);
-		_exit(begin(cx));
+		r = begin(cx);
+		(void)!write(failure[1], &byte, 1);
+		_exit(r);
 	}
-	r = *ret_pid < 0 ? -errno : attend(*ret_pid, true, ret_status);
+	r = ret->pid < 0 ? -errno : attend(ret->pid, true, &ret->status);
+	ret->begun = read(failure[0], &byte, 1) != 1;
+	(void)close(failure[0]);
+	(void)close(failure[1]);
 	(void)signal(SIGCHLD, callers);
 	(void)sigprocmask(SIG_SETMASK, &old, NULL);
 	return r < 0 ? err_set(e, r, "the command cannot be begun: %s", strerror(-r)) : 0;
@@ -167,20 +184,20 @@ int retry_until_done(struct cli *cx, unsigned again, int (*begin)(struct cli *cx
 	for (unsigned n = 1; r == 0; n++) {
 		uint64_t since_us = clock_real_ns() / NSEC_PER_USEC;
 		_cleanup_json_ json_t *lost = NULL;
-		int status = 0;
-		pid_t pid, stays;
+		struct try t = {0};
+		pid_t stays;
 
-		r = try_once(cx, begin, &pid, &status, &e);
+		r = try_once(cx, begin, &t, &e);
 		if (r < 0)
 			break;
-		if (status && n <= again)
-			lost = lost_since(cx, pid, since_us);
+		if (t.status && t.begun && n <= again && !attend_was_told_to_end())
+			lost = lost_since(cx, t.pid, since_us);
 		if (!lost)
-			return cli_end_as(status);
+			return cli_end_as(t.status);
 		stays = end_rest(&others);
 		tell_loss(lost, stays, n, again);
 		if (stays)
-			return cli_end_as(status);
+			return cli_end_as(t.status);
 	}
 	(void)cli_fail(&e);
 	return CLI_SELF;

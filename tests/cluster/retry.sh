@@ -24,7 +24,12 @@ wait_for "the command runs" 20 on n1 pgrep -fx 'sleep 1001'
 on n1 kill -KILL "$pid"
 wait_for "SIGKILL ends it with godwit" 20 on n1 sh -c '! pgrep -fx "sleep 1001"'
 
+says "a command that was not begun" 125 "no node named n9" on n1 timeout 2 godwit run --retry 1 --node n9 true
+
 echo "# a host is lost"
+start told n1 godwit run --home --retry 1 sh -c "$again"'; sleep 1000 & until godwit migrate $! n2 >/dev/null; do :; done
+	: >"$0/there"; wait $!; : >"$0/survived"; exec sleep 1000' "$work/told"
+told=$pid
 names=()
 for i in $(seq $AT_ONCE); do
 	retried "child$i" 'sleep 1000 & until godwit migrate $! n2 >/dev/null; do :; done; : >"$0/there"; wait $!'
@@ -44,9 +49,13 @@ start wrapper n1 bash -c 'sleep 1002 & exec "$@"' bash godwit run --home --retry
 	(sleep 1003 &); setsid sleep 1003 & until godwit migrate $$ n2 >/dev/null; do :; done; : >"$0/there"; wait' "$work/wrapper"
 printf '0\n1\n' >"$work/wrapper.want"
 names+=(born wrapper)
-for name in "${names[@]}"; do wait_quietly 60 test -e "$work/$name/there" || bad "$name does not get to n2"; done
+for name in told "${names[@]}"; do wait_quietly 60 test -e "$work/$name/there" || bad "$name does not get to n2"; done
 godwit sandbox kill n2 all
 for name in "${names[@]}"; do ended "$name"; done
+wait_for "a script goes on without its child" 60 test -e "$work/told/survived"
+on n1 kill "$told"
+wait_quietly 60 test -s "$work/told/status"
+is "it does not begin again after SIGTERM" "143 " "$(cat "$work/told/status") $(cat "$work/told/out")"
 
 echo "# without a history"
 on n1 sh -c "printf '[history]\nsize = 0\n' >/run/godwit-state/godwit.conf; godwit node reload" >/dev/null
