@@ -392,6 +392,7 @@ void families_register(struct tracked *t, enum process_treat treat)
 	if (p && p->start_time == t->start_time)
 		p->family = t->pid;
 	t->node->families_dirty = true;
+	t->node->processes->saved_ns = 0; /* with the next sample: no parent would tell of a root */
 }
 
 /* ---- what a restart must not forget ---------------------------------------------------------------------------- */
@@ -411,7 +412,7 @@ static void boot_id(char *buf, size_t cap)
 
 static void save_one(struct node *n, struct tracked *t, void *arg)
 {
-	if (t->family)
+	if (t->family || t->treat != TREAT_AUTO)
 		(void)json_array_append_new(arg, json_pack("{s:i, s:I, s:i, s:s, s:i}", "pid", t->pid, "start",
 							   (json_int_t)t->start_time, "family", t->family, "treat",
 							   treat_word(t->treat), "patience", (int)t->patience));

@@ -118,6 +118,18 @@ silent() {
 	stop calls
 }
 
+restart() {
+	up 2
+	start plain n1 sleep 1000
+	on n1 godwit pin "$pid"
+	daemon=$(call n1 Status '{}' --print pid)
+	godwit sandbox kill n1 daemon
+	expect_soon "another daemon runs" n1 Status '{}' "r['pid'] != $daemon"
+	expect "it knows of a pin that was given a moment ago" n1 Processes "{}" "$(row "$pid")['pinned']"
+	on n1 kill "$pid"
+}
+
+aside restart
 aside silent
 aside confined
 aside children
