@@ -125,7 +125,7 @@ const struct cli_verb cli_verbs[] = {
 			"runs here, and godwit says so once.\n\n"
 			"When a host fails, the programs that it had are lost: a line on the terminal says so. With --retry the command is then begun "
 			"again from its start, in the same directory and with what is left of its input, at most N times; one that fails by itself is "
-			"not. The same holds if the command fails because one of its children was lost. What is left of a try is killed before the next. "
+			"not, nor one that was told to end. A command also begins again if it fails after one of its children was lost. What is left of a try is killed before the next. "
 			"godwit stays, as the parent of the command, and passes signals on; the command gets one twice that is sent to its whole "
 			"process group. The exit code is that of the last try.\n\n"
 			"Only the command itself goes to the node of --node, so put a wrapper first: timeout 1h godwit run --node n2 ./simulate. A godwit run "
@@ -309,7 +309,7 @@ const struct cli_verb cli_verbs[] = {
 			"expel: block, and send home the guests that are here. drain: take the node out of service: guests leave, its own processes "
 			"come home, none goes or comes. undrain, unblock or the machine's next start end that. sleep, wake: the same around a suspension; "
 			"systemd and NetworkManager give these orders by themselves. reload: the node's configuration file is read "
-			"again. Only root may; all settings survive a restart of godwitd. Without NODE, "
+			"again. Only root may; all settings but sleep survive a restart of godwitd. Without NODE, "
 			"this node is meant; another node of the cluster is told by this node's daemon.\n\n"
 			"address: where the others reach this node; with ADDRESS it is changed. Without one, or after auto, the node follows the addresses "
 			"that the machine gets. meet: when all nodes have got other addresses while they were apart, say where any other one is now.\n\n"
@@ -338,7 +338,7 @@ const struct cli_verb cli_verbs[] = {
 		.name = "init", .group = "Membership", .args = "", .summary = "make this node the first one of a new cluster",
 		.text = "Makes the keys of the cluster and of this node. Then make a token for the further nodes with godwit token. When the machine gets another "
 			"address later, the others hear of it by themselves.",
-		.options = OPTIONS({0, "name", "NAME", "how the node is called (default: the host name)"},
+		.options = OPTIONS({0, "name", "NAME", "how the node is called: letters, digits and ._-, but not home or best (default: the host name)"},
 			{0, "address", "ADDRESS", "where the others reach it: an address or a name (default: the machine's first address)"},
 			{0, "port", "PORT", "TCP port (default: 7117)"}, OPT_JSON),
 		.examples = EXAMPLES({"sudo godwit init", "a cluster of one"}),
@@ -347,14 +347,14 @@ const struct cli_verb cli_verbs[] = {
 		.name = "token", .args = "", .summary = "make a token with which other nodes may join",
 		.text = "Prints one line. It serves one node, once, within three hours, unless the options say otherwise. It is a secret: who holds it can become a node.",
 		.options = OPTIONS({0, "uses", "N", "it serves so many nodes (default: 1)"},
-			{0, "for", "TIME", "it serves for so long, as 30m or 2d (default: 3h)"}, OPT_JSON),
+			{0, "for", "TIME", "it serves for so long, as 30m or 2d (default: 3h; at most 30d)"}, OPT_JSON),
 		.examples = EXAMPLES({"sudo godwit token | ssh root@other godwit join -", "without showing it to anybody"},
 			{"sudo godwit token --uses 4 --for 2h", "the same line for four machines"}),
 		.run = verb_token,
 	}, {
 		.name = "join", .args = "TOKEN|-", .summary = "join the cluster that made the token",
 		.text = "- reads the token from standard input, where other users of the machine cannot see it.",
-		.options = OPTIONS({0, "name", "NAME", "how this node is called (default: the host name)"},
+		.options = OPTIONS({0, "name", "NAME", "how this node is called, as for init (default: the host name)"},
 			{0, "address", "ADDRESS", "where the others reach it: an address or a name (default: that by which it reaches the cluster)"},
 			{0, "port", "PORT", "TCP port (default: 7117)"}, OPT_JSON),
 		.examples = EXAMPLES({"sudo godwit join - < token", "become a node of it"}),

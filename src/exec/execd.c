@@ -28,6 +28,7 @@
 #include "../base/loop.h"
 #include "../base/sock.h"
 #include "../link/dial.h"
+#include "../link/removed.h"
 #include "../wire/reasons.h"
 #include "exec.h"
 #include "frames.h"
@@ -56,6 +57,7 @@ struct line {
 	struct link *link;
 	struct dial *dial; /* while it is OPENING */
 	uint64_t heard_ns, said_ns;
+	uint64_t removed_mark;
 	unsigned running;
 };
 
@@ -86,6 +88,7 @@ struct broker {
 static void line_serve(struct line *l);
 static void line_watch(struct line *l);
 static void client_watch(struct client *c);
+static bool line_fails_if_removed(struct line *l);
 
 /* ---- callers ---------------------------------------------------------------------------------------------------- */
 
@@ -189,7 +192,7 @@ static struct line *line_for(struct broker *b, const char *node, bool patient)
 	l = calloc(1, sizeof(*l));
 	if (!l)
 		return NULL;
-	*l = (struct line){.next = b->lines, .broker = b, .patient = patient};
+	*l = (struct line){.next = b->lines, .broker = b, .patient = patient, .removed_mark = removed_mark(b->run)};
 	(void)snprintf(l->node, sizeof(l->node), "%s", node);
 	b->lines = l;
 	return l;
@@ -205,6 +208,11 @@ static int on_start(struct client *c, const struct wire_header *h, const uint8_t
 		return -EPROTO;
 	if (buf_append(&c->start, body - WIRE_HEADER_SIZE, WIRE_HEADER_SIZE + (size_t)h->length) < 0)
 		return -ENOMEM;
+	for (struct line *l = c->broker->lines, *next; l; l = next) {
+		next = l->next;
+		if (!strcmp(l->node, node))
+			(void)line_fails_if_removed(l);
+	}
 	c->line = line_for(c->broker, node, m.patient);
 	if (!c->line)
 		return -ENOMEM;
@@ -325,6 +333,18 @@ static void line_fail(struct line *l, const struct err *e)
 			client_fail(c, EXEC_ERROR_NODE, e);
 	}
 	line_free(l); /* its callers may be on the stack: those that are lost are swept by the event */
+}
+
+/* True: it is gone. */
+static bool line_fails_if_removed(struct line *l)
+{
+	struct err e = {0};
+
+	if (l->state != LINE_OPEN || !removed_since(l->broker->run, l->node, l->removed_mark))
+		return false;
+	(void)err_reason(&e, REASON_NODE_KEY, -EKEYREJECTED, "%s was removed from the cluster", l->node);
+	line_fail(l, &e);
+	return true;
 }
 
 static void line_late(void *arg)
@@ -548,6 +568,10 @@ static void pulse(void *arg)
 	struct err e = {0};
 
 	l->pulse = loop_add_timer(b->loop, now + EXEC_PING_NS, pulse, l);
+	if (line_fails_if_removed(l)) {
+		clients_sweep(b);
+		return;
+	}
 	link_look(l->link);
 	if (l->patient && !l->silent && link_is_silent(link_fd(l->link), l->heard_ns, EXEC_SILENT_NS))
 		line_silent(l, true);

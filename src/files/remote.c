@@ -4,6 +4,7 @@
  * meanwhile waits in `held`.
  */
 #include "remote.h"
+#include "../link/removed.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -197,6 +198,8 @@ static void pulse(void *arg)
 	if (r->state == REMOTE_OPEN && now > r->heard_ns + FILES_SILENT_NS &&
 	    sock_wait(link_fd(r->link), POLLIN, now) <= 0)
 		lost(r, EIO, "it has fallen silent");
+	if (r->state == REMOTE_OPEN && removed_since(r->all->run, r->node, r->removed_mark))
+		lost(r, EIO, "it was removed from the cluster");
 	if (r->state == REMOTE_OPEN && !r->n_files && !r->n_calls && (r->going || now > r->used_ns + IDLE_NS)) {
 		r->going = true; /* whoever asks next gets a new one */
 		lost(r, EIO, "it is not needed");
@@ -285,7 +288,7 @@ struct remote *remote_get(struct remotes *all, const char *node, uid_t uid)
 	r = calloc(1, sizeof(*r));
 	if (!r)
 		return NULL;
-	*r = (struct remote){.next = all->list, .all = all, .uid = uid};
+	*r = (struct remote){.next = all->list, .all = all, .uid = uid, .removed_mark = removed_mark(all->run)};
 	(void)snprintf(r->node, sizeof(r->node), "%s", node);
 	buf_init(&r->held, 0);
 	buf_init(&r->unhurried, 0);

@@ -44,6 +44,7 @@ struct remote {
 	struct link *link;
 	struct dial *dial;
 	uint64_t heard_ns, said_ns, used_ns;
+	uint64_t removed_mark;
 	uint64_t asked_ns; /* the question whose answer is being handled */
 	struct buf held; /* questions that are not sent yet */
 	struct buf unhurried; /* questions that go with the next one, or soon */

@@ -15,6 +15,7 @@
  * them, and one that was restarted begins anew.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <pwd.h>
 #include <signal.h>
@@ -23,10 +24,12 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/sock.h"
+#include "link/removed.h"
 #include "admission.h"
 #include "clients.h"
 #include "config.h"
@@ -273,11 +276,24 @@ void exec_open_client(struct node *n, uint64_t client, const char *user, uid_t u
 	session_start(n, "", client, user, uid, id);
 }
 
+int exec_open_removed(struct node *n, struct err *e)
+{
+	char path[300];
+
+	(void)snprintf(path, sizeof(path), "%s/" REMOVED_FILE, n->cfg.run_dir);
+	n->removed_fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
+	if (n->removed_fd < 0 || fchmod(n->removed_fd, 0644) < 0)
+		return err_set(e, -errno, "%s cannot be made: %s", path, strerror(errno));
+	return 0;
+}
+
 void exec_end_node(struct node *n, const char *name)
 {
 	struct exec_session *s, *next;
 	struct err e = {0};
 
+	if (dprintf(n->removed_fd, "%s\n", name) < 0)
+		log_warn("links that users have to %s stay open: %s", name, strerror(errno));
 	(void)err_reason(&e, REASON_NODE_KEY, -EPERM, "%s was removed from the cluster", name);
 	for (s = n->exec->sessions; s; s = next) {
 		next = s->next;
@@ -409,16 +425,24 @@ int exec_open_socket(struct node *n, struct err *e)
 	return n->exec->watch ? 0 : err_set(e, -ENOMEM, "out of memory");
 }
 
+static bool is_admitted(const struct exec_session *s)
+{
+	const struct node *n = s->node;
+	const struct peer *home = peer_find(n, s->peer);
+	struct err e = {0};
+
+	if (n->leaving || s->client) /* a client's is not about guests */
+		return !n->leaving;
+	return !(home && home->left) && admission_check(n, s->peer, s->user, &e) == 0;
+}
+
 void exec_close(struct node *n)
 {
 	struct exec_session *s, *next;
 
 	for (s = n->exec->sessions; s; s = next) {
-		struct err e = {0};
-
 		next = s->next;
-		/* A client's is not about guests. */
-		if (!n->leaving && (s->client || admission_check(n, s->peer, s->user, &e) == 0))
+		if (is_admitted(s))
 			continue;
 		if (s->state < SESSION_RUN) {
 			session_free(s);

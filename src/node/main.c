@@ -276,7 +276,7 @@ static bool make_parts(struct node *n)
 		    (n->suspend = suspend_new());
 
 	if (made)
-		n->helper_fd = n->compress_fd = n->listen_fd = n->room->usage_fd = n->exec->fd = -1;
+		n->helper_fd = n->compress_fd = n->removed_fd = n->listen_fd = n->room->usage_fd = n->exec->fd = -1;
 	buf_init(&n->frame, 0);
 	return made;
 }
@@ -299,6 +299,8 @@ static int open_sockets(struct node *n, struct err *e)
 	r = admission_open(n, e);
 	if (r == 0)
 		r = compress_open(n, e);
+	if (r == 0)
+		r = exec_open_removed(n, e);
 	return r < 0 ? r : exec_open_socket(n, e);
 }
 
@@ -418,6 +420,7 @@ static void stop_daemon(struct node *n)
 	if (n->helper_fd >= 0)
 		(void)close(n->helper_fd);
 	cleanup_closep(&n->compress_fd);
+	cleanup_closep(&n->removed_fd);
 	admission_close(n);
 	if (n->exec->fd >= 0)
 		(void)close(n->exec->fd);

@@ -58,6 +58,7 @@ struct node {
 	struct loop_watch *helper_watch;
 	int helper_fd;
 	int compress_fd; /* compress.c */
+	int removed_fd; /* exec.c */
 	struct peer *peers;
 	unsigned n_peers;
 	struct absent *absent;

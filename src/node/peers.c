@@ -336,6 +336,7 @@ static void on_leave(struct peer *p, const uint8_t *key)
 
 	log_info("node %s leaves the cluster", p->name);
 	p->left = true;
+	exec_close(p->node);
 	members_note(p->node, p->name, key, MEMBER_LEFT);
 	(void)snprintf(ev.peer.name, sizeof(ev.peer.name), "%s", p->name);
 	(void)policy_event(p->node, &ev, NULL);
@@ -505,7 +506,7 @@ static bool is_silent(const struct peer *p, uint64_t now)
 
 static bool is_to_be_pinged(const struct peer *p, uint64_t now)
 {
-	return !p->ping_id && (now > p->heard_ns + PING_EVERY_NS || p->moved_ns > p->heard_ns || !p->ping_ns ||
+	return !p->ping_id && (now > p->heard_ns + PING_EVERY_NS || p->moved_ns > p->heard_ns || !p->rtt_ns ||
 			       now > p->ping_ns + RTT_EVERY_NS);
 }
 
