@@ -20,6 +20,7 @@ static void round_(void)
 	must(madvise(p, 4096, MADV_DONTNEED) == -1);
 	say_result("locked memory is not given back", -1);
 	say_result("unlocked", munlock(p, 4 * 4096));
+	say_result("none yet", munlockall()); /* after mlockall() it stays at home */
 	say_result("all", mlockall(MCL_FUTURE));
 	say_result("none", munlockall());
 	say_result("nothing there", mlock((void *)4096, 4096));
