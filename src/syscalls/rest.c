@@ -15,7 +15,7 @@
 
 #define IOV_SIZE 16
 /* Offsets in struct msghdr of x86-64. */
-enum { MSG_IOV = 16, MSG_IOVLEN = 24 };
+enum { MSG_IOV = 16, MSG_IOVLEN = 24, MSG_CONTROL = 32 };
 #define NONE (-1)
 
 enum what { BYTES, VECTOR, MESSAGE, COPY }; /* what buf points to; COPY: the kernel moves on by itself */
@@ -110,7 +110,7 @@ int sysc_rest(unsigned nr, const uint64_t args[6], uint64_t done, const struct s
 {
 	const struct row *row = find(nr, args);
 	uint64_t at = 0, len = 0, flags;
-	uint8_t h[MSG_IOVLEN + 8];
+	uint8_t h[MSG_CONTROL + 8];
 	int r = 1;
 
 	if (!row)
@@ -121,6 +121,9 @@ int sysc_rest(unsigned nr, const uint64_t args[6], uint64_t done, const struct s
 		break;
 	case MESSAGE:
 		r = mem->read(mem->ctx, args[row->buf], h, sizeof(h));
+		/* The rest would drop descriptors that come with it. A short count leaves them for the next call. */
+		if (r == 0 && nr == SYS_recvmsg && seg_get64(h + MSG_CONTROL))
+			return 0;
 		if (r == 0)
 			r = find_buffer(mem, seg_get64(h + MSG_IOV), seg_get64(h + MSG_IOVLEN), done, &at, &len);
 		break;
@@ -133,6 +136,8 @@ int sysc_rest(unsigned nr, const uint64_t args[6], uint64_t done, const struct s
 	if (r <= 0)
 		return r;
 	flags = row->flags == NONE ? 0 : args[row->flags] | row->more;
+	if (row->piece == SYS_sendto)
+		flags &= ~(uint64_t)MSG_FASTOPEN; /* it is connected by now */
 	*ret = (struct sysc_piece){.nr = row->piece, .len = len};
 	if (row->what == COPY) {
 		memcpy(ret->args, args, sizeof(ret->args));

@@ -11,6 +11,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import promises
+from yard import Yard
 
 WAY = ('h1', 'h2', 'home')
 PIECE = 3 << 19
@@ -37,6 +38,21 @@ print(eval(call), flush=True)
 os.close(ours)
 os._exit(os.waitpid(pid, 0)[1] != 0)
 '''
+PASSES = '''
+import fcntl, socket, termios
+theirs, ours = socket.socketpair()
+if not os.fork():
+    theirs.send(b'hello')
+    while any(fcntl.ioctl(ours, termios.FIONREAD, bytes(4))): os.sched_yield()
+    pause()
+    os._exit(socket.send_fds(theirs, [b'world'], [0]) != 5)
+got = fds = 0
+while got < 10:
+    data, control, _, _ = ours.recvmsg(10 - got, 64, socket.MSG_WAITALL)
+    got, fds = got + len(data), fds + len(control)
+print(got, fds, flush=True)
+os._exit(os.wait()[1])
+'''
 # name: (what lies between the two, the call, whether it receives)
 CASES = {
     'write': ('pipe', 'os.write(ours, data)', ''),
@@ -62,9 +78,22 @@ def one(y, name):
         p.close()
 
 
+def descriptor(y: Yard) -> None:
+    """A descriptor that comes with the second part of a message is not dropped."""
+    p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + PASSES], boundaries=True)
+    try:
+        child = promises.at_pause(y, p)
+        assert child and y.move(p.pid, 'h1')[0] == 0
+        p.go(child)
+        assert p.finish(y.pump) == (0, b'10 1\n')
+    finally:
+        p.close()
+
+
 def run(argv):
     y = promises.start_yard()
-    promises.each_case(y, [(name, lambda name=name: one(y, name)) for name in promises.names_of(argv) or CASES])
+    names = promises.names_of(argv) or [*CASES, 'descriptor']
+    promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else descriptor(y)) for name in names])
 
 
 promises.main(run)
