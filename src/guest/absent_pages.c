@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See absent_pages.h. */
 #include "absent_pages.h"
+#include "memory.h"
 #include "start.h"
 #include "threads.h"
 
@@ -8,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
-#include <sys/mman.h>
 #include <sys/syscall.h>
 
 #include "../base/file.h"
@@ -46,12 +46,21 @@ void absent_fail_calls(struct agent *a, uint64_t page)
 
 	for (size_t i = 0; i < a->threads_n; i++)
 		any |= a->threads[i]->fault_page == page && is_in_call(a->threads[i]);
-	v = any && !a->maker ? reallocarray(a->poisoned, a->poisoned_n + 1, sizeof(*v)) : NULL;
+	v = any ? reallocarray(a->poisoned, a->poisoned_n + 1, sizeof(*v)) : NULL;
 	if (!v)
 		return;
 	a->poisoned = v;
 	if (ioctl(a->uffd, POISON_, &p) == 0)
 		v[a->poisoned_n++] = page;
+}
+
+/* The guest has run on, and may have put other memory there, which we could read. */
+static bool is_still_poisoned(struct agent *a, uint64_t page)
+{
+	uint8_t byte;
+
+	return agent_check_file_ranges(a) == 0 && agent_in_file_range(a, page, 1) &&
+	       tracee_read_present(main_tracee(a), page, &byte, 1) < 0;
 }
 
 int absent_clear(struct agent *a)
@@ -62,9 +71,12 @@ int absent_clear(struct agent *a)
 	int r = 0;
 
 	t->syscall_ip = agent_own_call(a);
-	while (r == 0 && a->poisoned_n)
-		r = tracee_syscall(t, &v, SYS_madvise, a->poisoned[--a->poisoned_n], IMAGE_PAGE, MADV_DONTNEED, 0, 0,
-				   0);
+	while (r == 0 && a->poisoned_n) {
+		uint64_t page = a->poisoned[--a->poisoned_n];
+
+		if (is_still_poisoned(a, page))
+			r = tracee_syscall(t, &v, SYS_madvise, page, IMAGE_PAGE, DONTNEED_LOCKED, 0, 0, 0);
+	}
 	t->syscall_ip = ip;
 	return r;
 }

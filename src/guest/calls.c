@@ -56,6 +56,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
@@ -272,13 +273,16 @@ static enum sysc_class place_call(struct agent *a, unsigned nr, const uint64_t a
 static bool prepare_native(struct agent *a, unsigned nr, const uint64_t args[6])
 {
 	bool guards = nr == SYS_madvise && guards_is_advice(args[2]);
+	uint64_t bytes = args[1] ? args[1] : 1; /* of 0 bytes, mremap(2) makes a second mapping */
 
 	/* Files' ranges must keep their addresses: the deputy knows them by those. And what the kernel notes of their
 	 * pages for us keeps it from guarding them. So must shared memory, which mremap(2) can also map a second time.
 	 * Whether locked memory may grow is for home to say. */
-	if ((nr == SYS_mremap || guards) &&
-	    (agent_in_file_range(a, args[0], args[1]) ||
-	     agent_has_kind(a, VMA_NAMELESS | VMA_LOCKED, args[0], args[0] + (args[1] ? args[1] : 1))))
+	if ((nr == SYS_mremap || guards) && (agent_in_file_range(a, args[0], bytes) ||
+					     agent_has_kind(a, VMA_NAMELESS | VMA_LOCKED, args[0], args[0] + bytes)))
+		return false;
+	/* Else the deputy's child would lack the file. */
+	if (nr == SYS_madvise && args[2] == MADV_DOFORK && agent_in_file_range(a, args[0], bytes))
 		return false;
 	if (!allocation_is_known(nr, args))
 		return false;

@@ -79,7 +79,7 @@ struct file_pages *file_pages_new(void)
 
 void file_pages_forget_maker(struct agent *a)
 {
-	a->file_pages->asked_n = a->poisoned_n = 0;
+	a->file_pages->asked_n = 0;
 	twins_forget_maker(a);
 }
 

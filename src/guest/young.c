@@ -84,6 +84,7 @@ static void free_young(struct guest_young *y)
 		thread_remove(c->threads[0]);
 	free(c->threads);
 	free(c->actions);
+	free(c->poisoned);
 	maps_release(&c->b.target);
 	buf_release(&c->segments);
 	buf_release(&c->later);
@@ -354,6 +355,8 @@ void young_inherit(struct agent *a, struct guest_young *y)
 	maps_init(&y->a->b.target);
 	free(a->actions);
 	a->actions = take_ptr(y->a->actions);
+	a->poisoned = take_ptr(y->a->poisoned);
+	a->poisoned_n = y->a->poisoned_n;
 	a->young = NULL;
 }
 
@@ -496,6 +499,8 @@ static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, con
 	c->freeze = 0;
 	c->stops = c->births = c->home_asked = false;
 	c->files = NULL;
+	c->poisoned = NULL;
+	c->poisoned_n = 0;
 	maps_init(&c->b.target);
 	buf_init(&c->segments, 0);
 	buf_init(&c->later, 0);

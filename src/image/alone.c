@@ -56,7 +56,7 @@ bool alone_part(const struct image_maps *m, size_t i, uint64_t at, uint64_t *ret
 	return false;
 }
 
-/* Somebody may have made a file of such a name. */
+/* Somebody may have made a file of such a name. Home empties the memory by way of each mapping when it comes back. */
 static bool can_be_rebuilt(const struct image_maps *m)
 {
 	uint64_t bytes = 0, dev = 0;
@@ -70,6 +70,7 @@ static bool can_be_rebuilt(const struct image_maps *m)
 			continue;
 		bytes += v->end - v->start;
 		if (bytes > ALONE_MAX || (v->flags & VMA_LOCKED) || !v->file ||
+		    !(v->flags & (VMA_MAYWRITE | VMA_FILED)) || (v->offset + (v->end - v->start)) >> BUILD_FILE_SHIFT ||
 		    (!(v->flags & (VMA_FILED | VMA_RING)) && m->files[v->file - 1].dev != dev))
 			return false;
 	}

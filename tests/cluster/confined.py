@@ -146,6 +146,15 @@ def leave():
     os.kill(held[0], signal.SIGKILL)
     os.waitpid(held.pop(), 0)
 ''',
+    ('shared-memory', 'second mapping only to read'): '''
+def enter():
+    fd = os.memfd_create('twice')
+    os.ftruncate(fd, PAGE)
+    again = os.open(f'/proc/self/fd/{fd}', os.O_RDONLY)
+    held.extend([mapped(PAGE, RW, SHARED, fd), mapped(PAGE, R, SHARED, again)])
+    os.close(fd), os.close(again)
+def leave(): c.munmap(held.pop(), PAGE)
+''',
     ('shared-memory', 'robust mutex'): '''
 fd, kind = os.open('f', os.O_RDWR | os.O_CREAT), ctypes.byref(ctypes.c_int())
 os.ftruncate(fd, PAGE)

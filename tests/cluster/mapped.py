@@ -140,6 +140,33 @@ print(c.syscall(202, ctypes.c_void_p(p + 17 * PAGE), 128, 1, None, None, 0), cty
 os.pwrite(os.open('f', os.O_WRONLY), b'now', 17 * PAGE)
 print(look(p, [17]))
 '''),
+    'call-beyond-the-end-covered': (1, None, '''
+p = mapped(fd, 20)
+look(p, [0])
+def fail_and_cover():
+    failed = c.syscall(202, ctypes.c_void_p(p + 17 * PAGE), 128, 1, None, None, 0)
+    ctypes.memset(mapped(-1, 20, RW, PRIVATE | ANON | FIXED, p) + 17 * PAGE, 42, 2)
+    return failed
+pause()
+print(fail_and_cover(), os.getsid(0) > 0, look(p, [17]))
+'''),
+    'call-beyond-the-end-in-a-child': (0, None, '''
+p = mapped(fd, 20)
+pause()
+print(os.waitpid(os.fork() or os._exit(c.syscall(202, ctypes.c_void_p(p + 17 * PAGE), 128, 1, None, None, 0) and ctypes.get_errno()), 0)[1])
+'''),
+    'forked-again': (1, None, '''
+p = mapped(fd, 4)
+c.madvise(p, 4 * PAGE, 10) # MADV_DONTFORK
+pause()
+print(c.madvise(p, 4 * PAGE, 11), os.waitpid(os.fork() or os._exit(c.mlock(0, 0) + look(p, [1])[0]), 0)[1])
+'''),
+    'mapped-twice': (1, None, '''
+p = mapped(fd, 4, flags=SHARED)
+c.mremap.restype = ctypes.c_void_p
+pause()
+print(look(c.mremap(ctypes.c_void_p(p), ctypes.c_size_t(0), ctypes.c_size_t(4 * PAGE), 1), [2]))
+'''),
     'flock': (0, None, '''
 import fcntl
 pause()
@@ -459,9 +486,9 @@ def run(argv):
     more = {'ahead': ahead, 'around': around, 'many': many, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user,
             'columns': columns, 'let-go': let_go, 'others-write': others_write, 'countless': countless}
     names = promises.names_of(argv) or [n for n in [*CASES, *more] if n not in ('host-is-silent', 'countless') or os.environ.get('GODWIT_FULL') == '1']
-    if tuple(map(int, os.uname().release.split('.')[:2])) < (6, 6) and 'call-beyond-the-end' in names:
-        names.remove('call-beyond-the-end')
-        print('call-beyond-the-end is not tried, as it needs Linux 6.6')
+    if tuple(map(int, os.uname().release.split('.')[:2])) < (6, 6):
+        names = [name for name in names if not name.startswith('call-beyond-the-end')]
+        print('calls beyond the end of a file are not tried, as they need Linux 6.6')
     promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else more[name](y)) for name in names])
 
 
