@@ -6,6 +6,7 @@
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "exec/exec.h"
 
 static bool told_to_end;
 
@@ -39,7 +40,7 @@ static void note_signal(int sig)
 {
 	struct sigaction action;
 
-	if (sig == SIGINT || sig == SIGQUIT || sig == SIGTERM || sig == SIGHUP)
+	if (exec_asks_for_end(sig))
 		told_to_end |= sigaction(sig, NULL, &action) == 0 && action.sa_handler != SIG_IGN;
 }
 

@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include "base/clock.h"
 #include "base/file.h"
+#include "exec/broker.h"
 #include "attend.h"
 #include "cli.h"
 #include "client.h"
@@ -19,13 +20,6 @@
 #define WORD_NS (3 * NSEC_PER_SEC) /* from the end of the command until the daemon has said how it came */
 #define END_NS (20 * NSEC_PER_SEC) /* for a process that is killed; one with a silent host may take twelve seconds */
 #define END_LOOK_MS 10
-#define OTHERS_MOST 64
-
-/* Children that this process had before it became godwit, as after `> >(tee log)`. */
-struct others {
-	pid_t v[OTHERS_MOST];
-	size_t n;
-};
 
 /* Looks through events: 1: one of the family was lost with its host, *ret; 0: the command itself has ended otherwise;
  * -1: that is not known yet. */
@@ -76,32 +70,8 @@ static json_t *lost_since(struct cli *cx, pid_t pid, uint64_t since_us)
 	return lost;
 }
 
-static int find_others(struct others *ret, struct err *e)
-{
-	_cleanup_fclose_ FILE *children = proc_open_children(getpid(), getpid());
-	pid_t pid;
-
-	for (ret->n = 0; (pid = proc_next_child(children)); ret->v[ret->n++] = pid) {
-		if (ret->n == OTHERS_MOST)
-			return err_set(e, -E2BIG,
-				       "run: --retry cannot take the place of a process with more than %d children; "
-				       "leave out `exec`",
-				       OTHERS_MOST);
-	}
-	return 0;
-}
-
-static bool is_other(const struct others *others, pid_t pid)
-{
-	size_t i = 0;
-
-	while (i < others->n && others->v[i] != pid)
-		i++;
-	return i < others->n;
-}
-
 /* Kills what is left of a try. We are the subreaper, so each orphan becomes our child. Returns one that stays, or 0. */
-static pid_t end_rest(const struct others *others)
+static pid_t end_rest(void)
 {
 	uint64_t deadline = clock_mono_ns() + END_NS;
 
@@ -110,7 +80,7 @@ static pid_t end_rest(const struct others *others)
 		pid_t pid, last = 0;
 
 		while ((pid = proc_next_child(children))) {
-			if (is_other(others, pid))
+			if (exec_is_broker(pid))
 				continue;
 			if (waitpid(pid, NULL, WNOHANG | __WALL) == 0)
 				(void)kill(pid, SIGKILL);
@@ -129,76 +99,117 @@ try {
 	bool begun; /* the command was executed */
 };
 
+/* As fork(2), but with -errno, and the parent returns only when the child has ended. addressed: attend.h. */
+static pid_t fork_attended(int *ret_status, bool addressed)
+{
+	sighandler_t callers = signal(SIGCHLD, SIG_DFL); /* if it is ignored, nobody learns how a child has ended */
+	sigset_t old;
+	pid_t pid;
+	int r;
+
+	attend_begin(&old);
+	(void)fflush(NULL);
+	pid = fork();
+	if (pid == 0)
+		(void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the one signal that cannot be passed on */
+	r = pid < 0 ? -errno : pid > 0 ? attend(pid, addressed, ret_status) : 0;
+	(void)signal(SIGCHLD, callers);
+	(void)sigprocmask(SIG_SETMASK, &old, NULL);
+	return r < 0 ? r : pid;
+}
+
 /* One try as a child. -errno with e. */
 static int try_once(struct cli *cx, int (*begin)(struct cli *cx), struct try *ret, struct err *e)
 {
-	sighandler_t callers;
-	int failure[2], r;
-	sigset_t old;
+	int failure[2];
 	char byte = 0;
 
 	if (pipe2(failure, O_CLOEXEC | O_NONBLOCK) < 0)
 		return err_set(e, -errno, "the command cannot be begun: %s", strerror(errno));
-	callers = signal(SIGCHLD, SIG_DFL); /* if it is ignored, nobody learns how a child has ended */
-	attend_begin(&old);
-	(void)fflush(NULL);
-	ret->pid = fork();
+	ret->pid = fork_attended(&ret->status, true);
 	if (ret->pid == 0) {
-		(void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the one signal that cannot be passed on */
-		(void)signal(SIGCHLD, callers);
-		(void)sigprocmask(SIG_SETMASK, &old, NULL);
-		r = begin(cx);
+		int code = begin(cx);
+
 		(void)!write(failure[1], &byte, 1);
-		_exit(r);
+		_exit(code);
 	}
-	r = ret->pid < 0 ? -errno : attend(ret->pid, true, &ret->status);
 	ret->begun = read(failure[0], &byte, 1) != 1;
 	(void)close(failure[0]);
 	(void)close(failure[1]);
-	(void)signal(SIGCHLD, callers);
-	(void)sigprocmask(SIG_SETMASK, &old, NULL);
-	return r < 0 ? err_set(e, r, "the command cannot be begun: %s", strerror(-r)) : 0;
+	return ret->pid < 0 ? err_set(e, ret->pid, "the command cannot be begun: %s", strerror(-ret->pid)) : 0;
 }
 
-/* stays: a process of the last try that does not end, or 0. */
-static void tell_loss(const json_t *lost, pid_t stays, unsigned n, unsigned again)
+static void tell_loss(const json_t *lost, const char *then)
 {
 	_cleanup_free_ char *host = out_safe(out_str(lost, "node")), *why = out_safe(out_str(lost, "why"));
-	char program[64], then[100];
+	char program[64];
 
-	if (stays)
-		(void)snprintf(then, sizeof(then), "it does not begin again, as its process %d cannot be ended", stays);
-	else
-		(void)snprintf(then, sizeof(then), "it begins again (%u of %u)", n, again);
 	(void)fprintf(stderr, "godwit: %s was lost with %s: %s; %s\n", event_program(program, sizeof(program), lost),
 		      host ? host : "its host", why ? why : "?", then);
 }
 
-int retry_until_done(struct cli *cx, unsigned again, int (*begin)(struct cli *cx))
+/* Try number n has ended by a loss. Says what follows. */
+static bool prepare_next(const json_t *lost, unsigned n, unsigned again)
 {
-	struct others others;
+	pid_t stays = attend_was_told_to_end() ? 0 : end_rest();
+	char then[100];
+
+	if (attend_was_told_to_end())
+		(void)snprintf(then, sizeof(then), "it does not begin again, as a signal has told it to end");
+	else if (stays)
+		(void)snprintf(then, sizeof(then), "it does not begin again, as its process %d cannot be ended", stays);
+	else
+		(void)snprintf(then, sizeof(then), "it begins again (%u of %u)", n, again);
+	tell_loss(lost, then);
+	return !attend_was_told_to_end() && !stays;
+}
+
+/* After Ctrl-C nobody is to wait for the daemon, unless the command has ended as a lost one does. */
+static bool may_be_lost(const struct try *t)
+{
+	bool killed = WIFSIGNALED(t->status) ? WTERMSIG(t->status) == SIGKILL : WEXITSTATUS(t->status) == 128 + SIGKILL;
+
+	return t->status && t->begun && (killed || !attend_was_told_to_end());
+}
+
+static int try_in_turn(struct cli *cx, unsigned again, int (*begin)(struct cli *cx))
+{
 	struct err e = {0};
-	int r = find_others(&others, &e);
 
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
-	for (unsigned n = 1; r == 0; n++) {
+	for (unsigned n = 1;; n++) {
 		uint64_t since_us = clock_real_ns() / NSEC_PER_USEC;
 		_cleanup_json_ json_t *lost = NULL;
 		struct try t = {0};
-		pid_t stays;
 
-		r = try_once(cx, begin, &t, &e);
-		if (r < 0)
-			break;
-		if (t.status && t.begun && n <= again && !attend_was_told_to_end())
+		if (try_once(cx, begin, &t, &e) < 0) {
+			(void)cli_fail(&e);
+			return CLI_SELF;
+		}
+		if (n <= again && may_be_lost(&t))
 			lost = lost_since(cx, t.pid, since_us);
-		if (!lost)
-			return cli_end_as(t.status);
-		stays = end_rest(&others);
-		tell_loss(lost, stays, n, again);
-		if (stays)
+		if (!lost || !prepare_next(lost, n, again))
 			return cli_end_as(t.status);
 	}
+}
+
+/* This process may have had children before it became godwit, as after `> >(tee log)`. Neither they nor their orphans
+ * belong to a try, so then a child of ours makes the tries. */
+int retry_until_done(struct cli *cx, unsigned again, int (*begin)(struct cli *cx))
+{
+	siginfo_t info;
+	struct err e = {0};
+	int status = 0;
+	pid_t pid;
+
+	if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT | __WALL) < 0)
+		return try_in_turn(cx, again, begin);
+	pid = fork_attended(&status, false);
+	if (pid == 0)
+		_exit(try_in_turn(cx, again, begin));
+	if (pid > 0)
+		return cli_end_as(status);
+	(void)err_set(&e, pid, "the command cannot be begun: %s", strerror(-pid));
 	(void)cli_fail(&e);
 	return CLI_SELF;
 }

@@ -125,7 +125,7 @@ const struct cli_verb cli_verbs[] = {
 			"runs here, and godwit says so once.\n\n"
 			"When a host fails, the programs that it had are lost: a line on the terminal says so. With --retry the command is then begun "
 			"again from its start, in the same directory and with what is left of its input, at most N times; one that fails by itself is "
-			"not, nor one that was told to end. A command also begins again if it fails after one of its children was lost. What is left of a try is killed before the next. "
+			"not, nor one for which godwit has got SIGINT, SIGQUIT, SIGTERM or SIGHUP. A command also begins again if it fails after one of its children was lost. What is left of a try is killed before the next. "
 			"godwit stays, as the parent of the command, and passes signals on; the command gets one twice that is sent to its whole "
 			"process group. The exit code is that of the last try.\n\n"
 			"Only the command itself goes to the node of --node, so put a wrapper first: timeout 1h godwit run --node n2 ./simulate. A godwit run "

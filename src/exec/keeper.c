@@ -23,6 +23,7 @@
 #include "../wire/reasons.h"
 #include "../wire/wire.h"
 #include "anywhere.h"
+#include "broker.h"
 #include "descriptors.h"
 #include "exec.h"
 #include "far.h"
@@ -52,21 +53,6 @@ struct life {
 
 /* ---- ending what there is --------------------------------------------------------------------------------------- */
 
-/* The broker of a godwit exec in a command serves others, too, and ends by itself when nobody needs it. */
-static bool is_broker(pid_t pid)
-{
-	char link[64], exe[512] = "", own[512] = "";
-	ssize_t n;
-
-	(void)snprintf(link, sizeof(link), "/proc/%d/exe", pid);
-	n = readlink(link, exe, sizeof(exe) - 1);
-	if (n <= 0 || file_self_dir(own, sizeof(own) - sizeof("/godwit-execd")) < 0)
-		return false;
-	exe[n] = '\0';
-	(void)snprintf(own + strlen(own), sizeof(own) - strlen(own), "/godwit-execd");
-	return !strcmp(exe, own);
-}
-
 /* Signals each child of this process that is not in the list, nor a broker. True: there is one. */
 static bool signal_children(int signo, const pid_t *but, size_t n_but)
 {
@@ -78,7 +64,7 @@ static bool signal_children(int signo, const pid_t *but, size_t n_but)
 	while ((pid = proc_next_child(children))) {
 		for (i = 0; i < n_but && but[i] != pid; i++)
 			;
-		if (i < n_but || is_broker(pid))
+		if (i < n_but || exec_is_broker(pid))
 			continue;
 		some = true;
 		(void)kill(pid, signo);

@@ -44,10 +44,11 @@ signal.sigwait([signal.SIGUSR1])
 move(os.getpid(), \"home\")
 open(sys.argv[1] + \"/there\", \"w\").close()
 sys.exit(os.waitpid(child, 0)[1])' \"\$0\""
-start wrapper n1 bash -c 'sleep 1002 & exec "$@"' bash godwit run --home --retry 1 sh -c 'mkdir "$0/tried" 2>/dev/null ||
-	{ pgrep -cfx "sleep 1003"; pgrep -cfx "sleep 1002"; pkill -fx "sleep 1002"; exit; }
+start wrapper n1 bash -c '(until [ -e "$0/tried" ]; do :; done; sleep 1002 &) & exec "$@"' "$work/wrapper" godwit run --home --retry 1 sh -c 'mkdir "$0/tried" 2>/dev/null ||
+	{ pgrep -cfx "sleep 1003"; pgrep -cfx "sleep 1002"; pkill -fx "sleep 1002"; pgrep -cx godwit-execd; exit; }
+	godwit exec --dir / --node n2 true; until pgrep -fx "sleep 1002" >/dev/null; do :; done
 	(sleep 1003 &); setsid sleep 1003 & until godwit migrate $$ n2 >/dev/null; do :; done; : >"$0/there"; wait' "$work/wrapper"
-printf '0\n1\n' >"$work/wrapper.want"
+printf '0\n1\n1\n' >"$work/wrapper.want"
 names+=(born wrapper)
 for name in told "${names[@]}"; do wait_quietly 60 test -e "$work/$name/there" || bad "$name does not get to n2"; done
 godwit sandbox kill n2 all
