@@ -134,20 +134,10 @@ static int migrate_target(struct node *n, const struct tracked *t, const char *t
 	return 0;
 }
 
-static void find_obstacle(const struct node *n, const struct tracked *t, const char *to, struct err *ret)
-{
-	char text[ERR_TEXT_MAX];
-
-	if (reach_host(n, t, text, sizeof(text)) == HOST_SILENT)
-		(void)err_reason(ret, REASON_NODE_UNREACHABLE, -EHOSTUNREACH, "%s", text);
-	else if (!strcmp(to, tracked_place(n, t)))
-		(void)err_reason(ret, REASON_ALREADY_THERE, -EALREADY, "process %d is on %s already", t->pid, to);
-}
-
 void method_migrate(struct request *req)
 {
 	struct node *n = req->data;
-	char to[NODE_NAME_MAX + 1];
+	char to[NODE_NAME_MAX + 1], text[ERR_TEXT_MAX];
 	const char *where = NULL;
 	bool dry_run = false;
 	struct err e = {0};
@@ -164,16 +154,16 @@ void method_migrate(struct request *req)
 	if (!t)
 		return;
 	m = calloc(1, sizeof(*m));
-	if (!m || (migrate_target(n, t, where, to, &e) < 0 && !dry_run)) {
+	if (!m || (migrate_target(n, t, where, to, &e) < 0 && (!dry_run || t->host[0]))) {
 		free(m);
 		req_refuse_err(req, &e);
 		return;
 	}
 	*m = (struct migrate){.node = n, .req = req, .pid = t->pid, .dry_run = dry_run, .obstacle = e};
 	if (e.code) /* no node is better; the process itself is looked at all the same */
-		(void)snprintf(to, sizeof(to), "%s", tracked_place(n, t));
-	else if (dry_run)
-		find_obstacle(n, t, to, &m->obstacle);
+		(void)snprintf(to, sizeof(to), "%s", n->name);
+	else if (dry_run && reach_host(n, t, text, sizeof(text)) == HOST_SILENT)
+		(void)err_reason(&m->obstacle, REASON_NODE_UNREACHABLE, -EHOSTUNREACH, "%s", text);
 	present_comm(t, m->comm);
 	(void)snprintf(m->from, sizeof(m->from), "%s", tracked_place(n, t));
 	req->gone = migrate_gone;

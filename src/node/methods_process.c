@@ -290,8 +290,7 @@ static void set_treat(struct request *req, pid_t pid, enum process_treat treat, 
 	family_find(t); /* or it would inherit its parent's treatment afterwards */
 	if (!only_unpin || t->treat == TREAT_ALONE)
 		t->treat = treat;
-	n->families_dirty = true;
-	families_save_now(n);
+	families_save_soon(n);
 	req_reply(req, NULL);
 }
 

@@ -183,7 +183,7 @@ static void finish_move(struct move *m, struct move_result *r)
 		(void)snprintf(r->where, sizeof(r->where), "%s", m->t ? tracked_place(n, m->t) : m->from);
 	r->refusals = m->refusals ? json_incref(m->refusals) : NULL;
 	log_move(m, r);
-	if (m->t && !m->t->host[0])
+	if (m->t && (!m->dry_run || confining_reason(r))) /* a dry run misses what only a frozen process shows */
 		tracked_note_confined(m->t, confining_reason(r));
 	move_count_end(m, !r->err.code, r->target_fault, r->err.reason);
 	if (r->err.code && !m->settled && !m->dry_run)
@@ -508,7 +508,7 @@ static int refuse_at_once(struct node *n, const struct tracked *t, const char *t
 	struct policy_node_view v;
 	struct proc_stat st;
 
-	if (t->pid == 1 || sample_is_unmovable(t->comm))
+	if (t->pid == 1 || (!t->host[0] && sample_is_unmovable(t->comm)))
 		return err_reason(e, REASON_INIT, -EPERM, "process %d is init or a part of Godwit", t->pid);
 	if (!t->shepherd && proc_read_stat(t->pid, &st) == 0 && st.state == 'Z')
 		return st.num_threads > 1

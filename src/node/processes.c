@@ -391,8 +391,7 @@ void families_register(struct tracked *t, enum process_treat treat)
 	t->treat = treat;
 	if (p && p->start_time == t->start_time)
 		p->family = t->pid;
-	t->node->families_dirty = true;
-	t->node->processes->saved_ns = 0; /* with the next sample: no parent would tell of a root */
+	families_save_soon(t->node);
 }
 
 /* ---- what a restart must not forget ---------------------------------------------------------------------------- */
@@ -486,6 +485,12 @@ static void free_one(struct node *n, struct tracked *t, void *arg)
 void families_free(struct node *n)
 {
 	tracked_each(n, free_one, NULL);
+}
+
+void families_save_soon(struct node *n)
+{
+	n->families_dirty = true;
+	n->processes->saved_ns = 0;
 }
 
 void families_save_now(struct node *n)

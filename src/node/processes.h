@@ -105,6 +105,7 @@ enum process_treat tracked_treat(const struct tracked *t);
 void tracked_other_program(struct tracked *t); /* it has executed one: nothing is known of that yet */
 void families_load(struct node *n); /* after a restart */
 void families_save(struct node *n); /* when dirty */
+void families_save_soon(struct node *n); /* with the next sample: for a root or a pin, of which no parent would tell */
 void families_save_now(struct node *n); /* however lately that was done */
 void families_free(struct node *n);
 const char *tracked_place(const struct node *n, const struct tracked *t); /* node name where it computes */

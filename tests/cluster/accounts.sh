@@ -50,11 +50,16 @@ if turn < 3: libc.mlock(0, 0)' --pin
 	says "why names the call that brought it home" 0 "because of: call (mlock)" on n1 godwit why "$pid"
 	says "so does log" 0 "done at home: mlock" on n1 godwit log "$pid"
 	expect "ps counts these moves too" n1 Processes "{}" "$(row "$pid")['moves'] == 4"
-	says "a dry run knows that it is at home" 3 "is on n1 already" on n1 godwit migrate --dry-run "$pid" home
 	migrate "$pid" n2
 	migrate "$pid" home
 	says "why tells the last way home" 0 "because of: requested" on n1 godwit why "$pid"
 	stop stays
+	obeys named 'libc.prctl(15, b"godwit-mine")' --pin
+	migrate "$pid" n2
+	turn named
+	expect_soon "a guest has had a name like ours for a sample" n1 Processes "{}" "$(row "$pid")['there_s'] >= 2"
+	migrate "$pid" home
+	stop named
 	wait_for "the time to the other node is known" 30 on n1 sh -c 'godwit metrics | grep "^godwit_link_rtt_seconds .*[1-9]"'
 }
 
@@ -122,10 +127,11 @@ restart() {
 	up 2
 	start plain n1 sleep 1000
 	on n1 godwit pin "$pid"
+	wait_for "a pin is saved" 20 on n1 grep -q "\"pid\":$pid," /run/godwit-state/families.json
 	daemon=$(call n1 Status '{}' --print pid)
 	godwit sandbox kill n1 daemon
 	expect_soon "another daemon runs" n1 Status '{}' "r['pid'] != $daemon"
-	expect "it knows of a pin that was given a moment ago" n1 Processes "{}" "$(row "$pid")['pinned']"
+	expect "it knows of the pin, although the process has no family" n1 Processes "{}" "$(row "$pid")['pinned']"
 	on n1 kill "$pid"
 }
 
