@@ -374,7 +374,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 			/* When it succeeds, nobody asks us any more. With several threads it is done at home. */
 			if (a->threads_n > 1)
 				break;
-			r = served_tell(a);
+			r = served_tell_counts(a);
 			if (r == 0)
 				r = agent_tell_used(a, 0);
 			return r < 0 ? r : agent_forward(g, req);

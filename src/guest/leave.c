@@ -119,7 +119,7 @@ void agent_give_image(struct agent *a)
 	if (r == 0)
 		r = agent_tell_peak(a);
 	if (r == 0)
-		r = served_tell(a);
+		r = served_tell_counts(a);
 	if (r == 0) /* another host would not know what home has missed */
 		r = alone_tell(a);
 	if (r == 0)

@@ -207,16 +207,12 @@ static void count_direct(struct agent *a)
 	was->written_bytes = now.written_bytes;
 }
 
-int served_tell(struct agent *a)
+static int send_counts(struct agent *a, uint64_t cost_ns)
 {
 	struct served *s = a->served;
-	struct wire_served m = {.cost_us = (s->cost_ns - s->told_ns + a->answered_ns) / NSEC_PER_USEC,
-				.counts = {.items = s->counts}};
+	struct wire_served m = {.cost_us = cost_ns / NSEC_PER_USEC, .counts = {.items = s->counts}};
 	int r;
 
-	count_direct(a);
-	if (!a->lasts || (!s->news && !a->answered_ns)) /* who knows the one knows the other */
-		return 0;
 	for (uint16_t nr = 0; nr < SERVED_CALLS; nr++) {
 		struct wire_served_count c = s->counts[nr];
 
@@ -226,9 +222,26 @@ int served_tell(struct agent *a)
 	}
 	r = wire_served_encode(&m, link_out(a->link));
 	memset(s->counts, 0, sizeof(s->counts));
+	return r;
+}
+
+int served_tell(struct agent *a)
+{
+	struct served *s = a->served;
+	uint64_t cost_ns = s->cost_ns - s->told_ns + a->answered_ns;
+
+	count_direct(a);
+	if (!a->lasts || (!s->news && !a->answered_ns)) /* who knows the one knows the other */
+		return 0;
 	s->told_ns = s->cost_ns;
 	s->news = false;
-	return r;
+	return send_counts(a, cost_ns);
+}
+
+int served_tell_counts(struct agent *a)
+{
+	count_direct(a);
+	return a->lasts && a->served->news ? send_counts(a, 0) : 0;
 }
 
 uint64_t served_as_calls(struct agent *a, uint64_t call_us)

@@ -19,6 +19,7 @@ void served_waited(struct agent *a, uint64_t ns); /* the guest's calls had to wa
 void served_trip(struct agent *a, uint64_t ns); /* one that is no CALL has taken so long */
 
 int served_tell(struct agent *a) _must_check_; /* SERVED, if there is anything new */
+int served_tell_counts(struct agent *a) _must_check_; /* as the guest may leave; without the cost, which pings count */
 /* As how many forwarded calls of call_us all that counts, since the guest came. */
 uint64_t served_as_calls(struct agent *a, uint64_t call_us);
 int served_trace(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* SERVED_TRACE */
