@@ -43,8 +43,8 @@ static int look(const json_t *events, pid_t pid, json_t **ret)
 	return known;
 }
 
-/* Was the command, or one that it has started, lost with its host since then? The daemon hears of it a moment after its
- * parent. Its event, or NULL. */
+/* The event of a loss in the command's family from since_us on, or NULL. Waits, as the daemon hears of an end a moment
+ * later than the parent does. */
 static json_t *lost_since(struct cli *cx, pid_t pid, uint64_t since_us)
 {
 	_cleanup_(client_close) struct client c = CLIENT_INIT;
@@ -92,8 +92,7 @@ static pid_t end_rest(void)
 	}
 }
 
-struct
-try {
+struct attempt {
 	pid_t pid;
 	int status; /* of wait(2) */
 	bool begun; /* the command was executed */
@@ -119,7 +118,7 @@ static pid_t fork_attended(int *ret_status, bool addressed)
 }
 
 /* One try as a child. -errno with e. */
-static int try_once(struct cli *cx, int (*begin)(struct cli *cx), struct try *ret, struct err *e)
+static int try_once(struct cli *cx, int (*begin)(struct cli *cx), struct attempt *ret, struct err *e)
 {
 	int failure[2];
 	char byte = 0;
@@ -165,7 +164,7 @@ static bool prepare_next(const json_t *lost, unsigned n, unsigned again)
 }
 
 /* After Ctrl-C nobody is to wait for the daemon, unless the command has ended as a lost one does. */
-static bool may_be_lost(const struct try *t)
+static bool may_be_lost(const struct attempt *t)
 {
 	bool killed = WIFSIGNALED(t->status) ? WTERMSIG(t->status) == SIGKILL : WEXITSTATUS(t->status) == 128 + SIGKILL;
 
@@ -180,7 +179,7 @@ static int try_in_turn(struct cli *cx, unsigned again, int (*begin)(struct cli *
 	for (unsigned n = 1;; n++) {
 		uint64_t since_us = clock_real_ns() / NSEC_PER_USEC;
 		_cleanup_json_ json_t *lost = NULL;
-		struct try t = {0};
+		struct attempt t = {0};
 
 		if (try_once(cx, begin, &t, &e) < 0) {
 			(void)cli_fail(&e);

@@ -513,8 +513,10 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 
 	if (r == 0)
 		r = refuse_if_confined(s, e);
-	if (r < 0 || order->dry_run)
-		return r < 0 ? r : semaphores_take_all(s, e); /* unlike a lease, that holds up nobody */
+	if (r < 0)
+		return r;
+	if (order->dry_run)
+		return semaphores_take_all(s, e); /* unlike a lease, that holds up nobody */
 	s->postcopy->wanted = s->facts.dirty_bytes >= CAPTURE_BIG_BYTES;
 	s->guarded = false;
 	r = take_shared_files(s, e);

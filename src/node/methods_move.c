@@ -20,19 +20,9 @@
 #include "processes.h"
 #include "reach.h"
 #include "there.h"
-#include "base/file.h"
 
 #define WHY_MAX 64 /* reasons of the policy that are shown */
 #define TELL_NS (3 * NSEC_PER_SEC) /* a client that wants to know hears so often what a long move waits for */
-
-/* The record learns of a new program only with the next sample. */
-static void present_comm(const struct tracked *t, char ret[static 16])
-{
-	struct proc_stat st;
-	bool same = proc_read_stat(t->pid, &st) >= 0 && st.start_time == t->start_time;
-
-	(void)snprintf(ret, 16, "%.15s", same ? st.comm : t->comm);
-}
 
 /* ---- Migrate ------------------------------------------------------------------------------------------------ */
 
@@ -164,7 +154,7 @@ void method_migrate(struct request *req)
 		(void)snprintf(to, sizeof(to), "%s", n->name);
 	else if (dry_run && reach_host(n, t, text, sizeof(text)) == HOST_SILENT)
 		(void)err_reason(&m->obstacle, REASON_NODE_UNREACHABLE, -EHOSTUNREACH, "%s", text);
-	present_comm(t, m->comm);
+	tracked_comm(t, m->comm);
 	(void)snprintf(m->from, sizeof(m->from), "%s", tracked_place(n, t));
 	req->gone = migrate_gone;
 	req->gone_arg = m;
@@ -235,7 +225,7 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	policy_process_id(n, t, &id);
 	if (!t->host[0]) /* else its host decides */
 		why_policy(n, &id, reasons);
-	present_comm(t, comm);
+	tracked_comm(t, comm);
 	req_reply(req, json_pack("{s:i, s:o, s:s, s:s, s:s, s:b, s:o, s:s, s:s*, s:o, s:o}", "pid", t->pid, "comm",
 				 json_text(comm), "home", n->name, "node", tracked_place(n, t), "state",
 				 t->move      ? "moving"

@@ -119,13 +119,11 @@ json_t *method_tracked(const struct node *n, struct tracked *t)
 	unsigned reason = reason_of(n, t);
 	bool away = t->host[0], works = away && h && clock_mono_ns() < h->figures_ns + RATES_NS;
 	char comm[sizeof(t->comm)], why[ERR_TEXT_MAX];
-	struct proc_stat st;
 	json_t *row;
 
 	if (reach_host(n, t, why, sizeof(why)) == HOST_ANSWERS)
 		(void)snprintf(why, sizeof(why), "%s", reason ? reason_sentence(reason) : "");
-	/* As it is now: since the last sample it may have executed something. */
-	(void)snprintf(comm, sizeof(comm), "%.15s", proc_read_stat(t->pid, &st) == 0 ? st.comm : t->comm);
+	tracked_comm(t, comm);
 	row = json_pack(
 	    "{s:i, s:I, s:o, s:s, s:s, s:s, s:i, s:b, s:s, s:f, s:I, s:I, s:i, s:f, s:s, s:o, s:o, s:o, s:o}", "pid",
 	    t->pid, "uid", (json_int_t)t->ruid, "user", user_of(t->ruid), "home", n->name, "node", tracked_place(n, t),

@@ -541,7 +541,6 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 			move_fn fn, void *arg, struct err *e)
 {
 	bool home = !*to || !strcmp(to, n->name), look = dry_run && home && !t->host[0];
-	struct proc_stat st;
 	struct err unused;
 	struct peer *p = NULL;
 	bool ended = false;
@@ -574,8 +573,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 			   .look = look,
 			   .dry_run = dry_run,
 			   .cause = cause};
-	/* It may have executed another program since the last sample. */
-	(void)snprintf(m->comm, sizeof(m->comm), "%.15s", proc_read_stat(t->pid, &st) == 0 ? st.comm : t->comm);
+	tracked_comm(t, m->comm);
 	(void)snprintf(m->from, sizeof(m->from), "%s", tracked_place(n, t));
 	(void)snprintf(m->to, sizeof(m->to), "%s", to);
 	n->moves = m;

@@ -294,6 +294,13 @@ uint64_t tracked_expected_us(const struct tracked *t)
 	return took > 2 * age ? took - age : age;
 }
 
+void tracked_comm(const struct tracked *t, char ret[static 16])
+{
+	struct proc_stat st;
+
+	(void)snprintf(ret, 16, "%.15s", proc_read_stat(t->pid, &st) == 0 ? st.comm : t->comm);
+}
+
 void tracked_note_confined(struct tracked *t, unsigned reason)
 {
 	t->seen_confined = reason;

@@ -96,6 +96,7 @@ bool tracked_known(const struct tracked *t); /* is it remembered what its progra
 /* CPU time that it is expected to need yet: what its program took before says more than its age, as long as it is
  * young. */
 uint64_t tracked_expected_us(const struct tracked *t);
+void tracked_comm(const struct tracked *t, char ret[static 16]); /* as it is now; t->comm is that of the last sample */
 void tracked_note_confined(struct tracked *t, unsigned reason); /* what a move or a dry run has found; 0: nothing */
 unsigned tracked_confined(const struct tracked *t); /* the reason to show; 0: none was found lately */
 const char *treat_word(enum process_treat treat);
