@@ -26,6 +26,7 @@ struct carrying {
 	bool ended; /* the command has, and its result is known */
 	bool unsent; /* some of its own output is still to come */
 	bool over; /* nothing more comes */
+	int unread; /* errno, if standard input has ended by an error */
 	int typed; /* the signal for which the last key stands, or 0 */
 	enum exec_result result;
 	uint64_t used;

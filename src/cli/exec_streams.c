@@ -105,6 +105,8 @@ static void read_input(struct carrying *c)
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
+	if (n < 0 && !(c->s->tty & 1))
+		c->unread = errno;
 	if (n <= 0) {
 		c->in.open = false;
 		say_eof(c, 0);
@@ -498,6 +500,14 @@ static void tell_unwritten(struct exec_session *s, int error)
 		s->status = W_EXITCODE(CLI_SELF, 0);
 }
 
+/* The command has seen the end of its input. One that has taken a part for the whole must not pass for a success. */
+static void tell_unread(const struct carrying *c)
+{
+	(void)fprintf(stderr, "godwit: the input of the command cannot be read: %s\n", strerror(c->unread));
+	if (!c->s->status && c->in.sent)
+		c->s->status = W_EXITCODE(CLI_SELF, 0);
+}
+
 enum exec_result exec_carry(struct exec_session *s, struct err *e)
 {
 	struct carrying c = {.s = s, .result = EXEC_LOST};
@@ -518,6 +528,8 @@ enum exec_result exec_carry(struct exec_session *s, struct err *e)
 		c.result = EXEC_LOST;
 	input_release(&c.in);
 	exec_terminal_restore(&c);
+	if (c.unread && c.result == EXEC_DONE && c.used >= c.in.sent)
+		tell_unread(&c);
 	if (c.out[1].error)
 		tell_unwritten(s, c.out[1].error);
 	if (c.result == EXEC_DONE && WIFSIGNALED(s->status))
