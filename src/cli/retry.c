@@ -55,8 +55,10 @@ static json_t *lost_since(struct cli *cx, pid_t pid, uint64_t since_us)
 
 	if (client_open(&c, cx->at, &e) < 0 ||
 	    client_send(&c, "History", json_pack("{s:I, s:b}", "since_us", (json_int_t)since_us, "ended", 1), true,
-			&e) < 0)
+			&e) < 0) {
+		(void)fprintf(stderr, "godwit: the command does not begin again: %s\n", e.text);
 		return NULL;
+	}
 	while (known < 0) {
 		_cleanup_json_ json_t *reply = NULL;
 

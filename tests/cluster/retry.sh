@@ -58,6 +58,9 @@ on n1 kill "$told"
 wait_quietly 60 test -s "$work/told/status"
 is "it does not begin again after SIGTERM" "143 " "$(cat "$work/told/status") $(cat "$work/told/out")"
 
+echo "# without a daemon"
+says "it says why it does not try again" 1 "does not begin again" godwit --at "$work/nobody.sock" run --retry 1 false
+
 echo "# without a history"
 on n1 sh -c "printf '[history]\nsize = 0\n' >/run/godwit-state/godwit.conf; godwit node reload" >/dev/null
 wait_for "it says that it cannot know" 30 on n1 sh -c 'godwit run --retry 1 false 2>&1 | grep -F "see [history] size"'
