@@ -459,6 +459,19 @@ static int look_for_locks(struct shepherd *s, struct err *e)
 	return 0;
 }
 
+/* It would trap our questions, too. */
+static int look_for_dispatch(struct shepherd *s, struct err *e)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		if (tracee_dispatches_calls(&s->threads[i]->t))
+			return err_reason(e, REASON_SETTING, -EBUSY,
+					  "process %d (%s) stays home: it traps its own system calls "
+					  "(PR_SET_SYSCALL_USER_DISPATCH)",
+					  s->pid, s->facts.comm);
+	}
+	return 0;
+}
+
 /* Where the kernel tells the others that a thread has ended. The main thread's end is the process's. */
 static int ask_tid_address(struct deputy *d, struct err *e)
 {
@@ -526,6 +539,9 @@ int freeze_take(struct shepherd *s, struct err *e)
 	int asked = 0, r;
 
 	jobctl_begin(s, t->stop == TRACEE_GROUP);
+	r = look_for_dispatch(s, e);
+	if (r < 0)
+		return r;
 	r = tracee_find_syscall(t, s->maps.vdso_start, s->maps.vdso_end);
 	if (r == 0)
 		r = set_exitkill(s);

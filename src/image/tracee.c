@@ -19,6 +19,7 @@
 #include "image.h"
 
 #define TRACEE_OPTIONS (PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE)
+#define GET_SYSCALL_USER_DISPATCH_CONFIG_ 0x4211 /* linux/ptrace.h */
 #define LOOK_NS (5 * (long)NSEC_PER_MSEC)
 #define END_LOOK_NS (50 * NSEC_PER_MSEC)
 #define LOOK_OFTEN_NS (100 * (long)NSEC_PER_USEC)
@@ -372,6 +373,15 @@ int tracee_mask_more(struct tracee *t, uint64_t set)
 	if (r == 0)
 		t->more = set & ~t->without;
 	return r;
+}
+
+bool tracee_dispatches_calls(const struct tracee *t)
+{
+	struct {
+		uint64_t mode, selector, offset, len;
+	} config = {0}; /* struct ptrace_sud_config */
+
+	return request(GET_SYSCALL_USER_DISPATCH_CONFIG_, t, sizeof(config), (uintptr_t)&config) == 0 && config.mode;
 }
 
 bool tracee_signal_waits(const struct tracee *t)

@@ -122,6 +122,8 @@ int tracee_set_mask(struct tracee *t, uint64_t mask) _must_check_; /* its own, w
 /* The task stands at the entry of a call, or before it, with its own mask: blocks these as well until its next stop but
  * that at an entry. */
 int tracee_mask_more(struct tracee *t, uint64_t set) _must_check_;
+/* Has the stopped task called prctl(PR_SET_SYSCALL_USER_DISPATCH)? Linux before 6.4 does not say. */
+bool tracee_dispatches_calls(const struct tracee *t);
 /* Does a signal wait for the stopped task, blocked or not? Two short calls, where inspect_pending() reads a file. */
 bool tracee_signal_waits(const struct tracee *t);
 /* Those that wait for its process and may have been for its whole group, from kill(2) or a terminal: bit N-1. */

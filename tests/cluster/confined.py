@@ -205,6 +205,11 @@ def leave(): resource.setrlimit(resource.RLIMIT_DATA, (-1, -1))
     ('setting', 'no new code'): '''
 def enter(): assert c.prctl(65, 1, 0, 0, 0) == 0 # PR_SET_MDWE
 ''',
+    ('setting', 'traps its calls'): '''
+selector = ctypes.c_char()
+def enter(): assert c.prctl(59, 1, 0, 0, ctypes.byref(selector)) == 0 # PR_SET_SYSCALL_USER_DISPATCH
+def leave(): assert c.prctl(59, 0, 0, 0, 0) == 0
+''',
     ('sealed', ''): '''
 p = mapped(4 * PAGE, RW, PRIVATE | ANON)
 def enter(): call(462, ctypes.c_void_p(p), ctypes.c_long(PAGE), 0) # mseal
