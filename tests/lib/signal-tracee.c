@@ -20,6 +20,7 @@ static char plan[64], *rest = plan;
 static long left;
 static int signo;
 static pid_t sender; /* the tracer that has sent the first one; not the children that it forks */
+static long receiver; /* of the first one, and so of all: nobody would continue a young child that was stopped */
 
 static void plan_next(void)
 {
@@ -69,11 +70,10 @@ static long inner_pid(pid_t pid)
 
 static void send_first(pid_t pid)
 {
-	long inner = inner_pid(pid);
-
 	sender = getpid();
+	receiver = inner_pid(pid);
 	if (kill(pid, signo) == 0)
-		(void)dprintf(ORDER_FD, " %d %ld", sender, inner);
+		(void)dprintf(ORDER_FD, " %d %ld", sender, receiver);
 }
 
 /* Godwit reads no single words of a task, which the C library would pass on in another way. */
@@ -83,7 +83,7 @@ long ptrace(int request, pid_t pid, void *addr, void *data)
 	long r = syscall(SYS_ptrace, request, pid, addr, data);
 	int saved = errno;
 
-	if (r == 0 && left > 0 && --left == 0) {
+	if (r == 0 && left > 0 && (sender != getpid() || inner_pid(pid) == receiver) && --left == 0) {
 		if (sender == getpid())
 			(void)kill(pid, signo);
 		else if (is_due())
