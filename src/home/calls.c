@@ -341,10 +341,10 @@ static bool needs_peak(const struct deputy *d)
 }
 
 /* As call_stand(); but a deputy that waits at its mailbox for such a call runs on. */
-static int get_ready(struct deputy *d)
+static int get_ready(struct deputy *d, bool needs_stop)
 {
-	bool may = mailbox_suits(d) && !direct_needs_stop(d->s) && !unmapped_needs_stop(d->s) && buffers_have_room(d) &&
-		   !procfs_concerns(d) && !signal_loan_is_due(d);
+	bool may = mailbox_suits(d) && !needs_stop && !direct_needs_stop(d->s) && !unmapped_needs_stop(d->s) &&
+		   buffers_have_room(d) && !procfs_concerns(d) && !signal_loan_is_due(d);
 	int r;
 
 	d->call.by_mail = may && mailbox_attended(d);
@@ -362,6 +362,7 @@ static int dispatch_call(struct deputy *d)
 {
 	const struct wire_call *m = &d->call.m;
 	struct shepherd *s = d->s;
+	bool stale;
 	int r;
 
 	d->call.cut = false;
@@ -372,7 +373,8 @@ static int dispatch_call(struct deputy *d)
 		return d->t.stop == TRACEE_RUNNING ? 0 : deputy_idle(d);
 	}
 	direct_before(d);
-	r = get_ready(d);
+	stale = ignored_will_change(d);
+	r = get_ready(d, stale);
 	if (r == 0 && d->call.by_mail)
 		return call_conclude(d, call_start(d));
 	if (r == 0)
@@ -381,6 +383,8 @@ static int dispatch_call(struct deputy *d)
 		r = unmapped_drop(d);
 	if (r == 0)
 		r = temporary_replace(d);
+	if (r == 0 && stale)
+		r = ignored_drop(d);
 	if (r == 0 && needs_peak(d))
 		r = maxrss_count(d);
 	if (r == 0 && m->nr == SYS_clone)
@@ -525,7 +529,7 @@ int call_finish(struct deputy *d, int64_t ret)
 		d->call.phase = CALL_DONE;
 		d->call.result = ret;
 		if (shepherd_moves(s))
-			s->lets_signal_in |= inspect_pending(d->t.pid, 0);
+			s->lets_signal_in |= ignored_waiting(d) < 0;
 		else
 			r = signals_let_in(d);
 		if (r < 0)

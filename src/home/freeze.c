@@ -7,6 +7,7 @@
  */
 #include "freeze.h"
 #include "deputy.h"
+#include "ignored_signals.h"
 #include "others.h"
 #include "partial_io.h"
 #include "jobctl.h"
@@ -196,8 +197,10 @@ static int stop_thread(struct deputy *d, uint64_t deadline, struct err *e)
 					  "process %d does not stop: it waits in the kernel", s->pid);
 		if (d->t.stop == TRACEE_ENDED)
 			return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has just ended", s->pid);
-		/* A signal under way goes first. */
-		if (d->t.stop == TRACEE_GROUP || !tracee_signal_waits(&d->t) || !inspect_pending(d->t.pid, 0))
+		/* A signal under way goes first. For one that is ignored, the call that we have interrupted must not
+		 * end. */
+		ignored_forget(s);
+		if (d->t.stop == TRACEE_GROUP || !tracee_signal_waits(&d->t) || ignored_waiting(d) >= 0)
 			break;
 		/* Interrupted anew at once it would stop again before the signal: kernel/signal.c, get_signal(). */
 		r = tracee_resume(&d->t, TRACEE_CONT, 0);

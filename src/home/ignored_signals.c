@@ -2,12 +2,14 @@
 /*
  * Signals that the process ignores: the kernel does not even wake it for them, unless it is traced.
  * Promise: none of them ends or shortens a call of a deputy, or of a thread that is traced at home. Must not: keep one
- * from a handler that another thread has set meanwhile.
+ * from a handler that another thread has set meanwhile, or keep one for it that had come before.
  *
  * They are blocked for as long as the call lasts. SIGCONT is not: it does something also when it is ignored.
  */
 #include "ignored_signals.h"
 #include "deputy.h"
+#include "mailbox.h"
+#include "signals.h"
 
 #include <errno.h>
 #include <sys/syscall.h>
@@ -103,6 +105,8 @@ int ignored_waiting(struct deputy *d)
 /* Its last call, or that of another thread, may have changed an action without our having heard of it yet. */
 bool ignored_surely(struct deputy *d, int sig)
 {
+	if (d->t.stop == TRACEE_SIGNAL && d->ignored_stop == d->t.stops)
+		return true;
 	return d->s->threads_n == 1 && d->call.m.nr != SYS_rt_sigaction && load_ignored_set(d->s, d->t.pid) == 0 &&
 	       (d->s->ignored->set & BIT(sig));
 }
@@ -113,6 +117,50 @@ bool ignored_came(struct deputy *d, int sig)
 
 	return load_ignored_set(d->s, d->t.pid) == 0 && inspect_signals(d->t.pid, &now) == 0 &&
 	       (d->s->ignored->set & ~now.sig_blocked & BIT(sig));
+}
+
+/* Does the signal wait for the thread only because that is traced? */
+static bool holds_back(const struct deputy *d, uint64_t bit)
+{
+	uint64_t besides = d->t.more | mailbox_blocks(d);
+	bool wants = d->state == DEPUTY_BUSY && d->call.m.nr == SYS_rt_sigtimedwait && !(besides & bit);
+	struct inspect now;
+
+	return !wants && inspect_signals(d->t.pid, &now) == 0 &&
+	       (now.sig_waiting & bit & ~(d->t.masked ? d->t.saved_mask : now.sig_blocked & ~besides));
+}
+
+/* A thread may have taken the signal, and we have not heard of it yet. Ask only after none is left to take. */
+static void note_taken(struct shepherd *s, int sig)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		if (tracee_stands_before(&s->threads[i]->t) == sig)
+			s->threads[i]->ignored_stop = s->threads[i]->t.stops + 1;
+	}
+}
+
+bool ignored_will_change(struct deputy *by)
+{
+	struct shepherd *s = by->s;
+	uint64_t sig = by->call.m.args[0];
+
+	if (s->threads_n == 1 || by->call.m.nr != SYS_rt_sigaction || !by->call.m.args[1] || !sig || sig >= _NSIG ||
+	    load_ignored_set(s, by->t.pid) < 0 || !(s->ignored->set & BIT(sig)))
+		return false;
+	for (size_t i = 0; i < s->threads_n; i++) {
+		if (s->threads[i] != by && holds_back(s->threads[i], BIT(sig)))
+			return true;
+	}
+	note_taken(s, (int)sig);
+	return false;
+}
+
+int ignored_drop(struct deputy *by)
+{
+	int sig = (int)by->call.m.args[0], r = signals_repeat_action(by, sig);
+
+	note_taken(by->s, sig);
+	return r;
 }
 
 int ignored_changed(struct deputy *by)

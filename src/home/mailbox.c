@@ -300,6 +300,7 @@ static void write_rows(struct deputy *d)
 		slot->rows[n] = (struct mailbox_row){.nr = owed[n].nr,
 						     .args = {(uint64_t)owed[n].fd, owed[n].more[0], owed[n].more[1]}};
 	slot->own[OWN_BLOCKED] = d->call.blocks;
+	slot->own[OWN_MASK] = ~0ULL; /* until it has blocked them: mailbox_blocks() */
 	if (d->call.blocks)
 		slot->rows[n++] = (struct mailbox_row){
 		    .nr = SYS_rt_sigprocmask,
@@ -359,6 +360,11 @@ int mailbox_post(struct deputy *d)
 	if (!waits_there(d))
 		return send_there(d);
 	return syscall(SYS_futex, &slot_of(d)->state, FUTEX_WAKE, 1, NULL, NULL, 0) < 0 ? -errno : 0;
+}
+
+uint64_t mailbox_blocks(const struct deputy *d)
+{
+	return d->call.phase == CALL_POSTED ? d->call.blocks & ~slot_of(d)->own[OWN_MASK] : 0;
 }
 
 /* So many rows are made, and no more will be. */

@@ -29,6 +29,7 @@ int mailbox_post(struct deputy *d) _must_check_;
 /* The deputy stands, and has no call: it is to sleep at its mailbox. 1; 0: it has no place there. */
 int mailbox_send_there(struct deputy *d) _must_check_;
 void mailbox_goes_on(struct deputy *d); /* it is resumed as it was stopped, so perhaps there */
+uint64_t mailbox_blocks(const struct deputy *d); /* signals that only its posted call keeps blocked just now */
 /* A deputy that has made its call, with d->call.result. It runs on, and is idle. NULL: none has. */
 struct deputy *mailbox_take(struct shepherd *s);
 unsigned mailbox_answered(const struct deputy *d); /* of the questions behind that call, up to the first that failed */

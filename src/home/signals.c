@@ -169,6 +169,16 @@ int signals_set_action(struct deputy *d, int sig, struct sigframe_action action)
 	return r < 0 ? r : (int)v;
 }
 
+int signals_repeat_action(struct deputy *d, int sig)
+{
+	struct sigframe_action action = {0};
+	int r = tracee_mask_all(&d->t);
+
+	if (r == 0)
+		r = action_of(d, sig, &action);
+	return r < 0 || action.handler > 1 ? r : signals_set_action(d, sig, action);
+}
+
 /* SA_RESETHAND: the kernel clears the handler, and leaves flags and mask. */
 static int reset_action(struct deputy *d, int sig, struct sigframe_action action)
 {
@@ -196,6 +206,8 @@ static bool is_for_first(const struct deputy *d)
 	switch (info->si_signo) {
 	case SIGPIPE: /* whoever has written gets these */
 	case SIGXFSZ:
+	case SIGIO: /* a file may have one thread for its owner: F_OWNER_TID */
+	case SIGURG:
 	case SIGSEGV:
 	case SIGBUS:
 	case SIGILL:
@@ -600,8 +612,9 @@ enum arrival signals_arrived(struct deputy *d)
 			d->call.met |= CALL_MET_IGNORED;
 		d->signals_ignored += ignored;
 		mailbox_goes_on(d);
+		/* We drop what is ignored. By the time the kernel looked, another thread might have set a handler. */
 		r = tracee_resume(&d->t, d->state == DEPUTY_BUSY ? TRACEE_TO_SYSCALL : TRACEE_CONT,
-				  passed_on ? 0 : d->t.sig);
+				  passed_on || v == IGNORED ? 0 : d->t.sig);
 	} else {
 		siginfo_t info = d->t.info;
 		bool give = v == HANDLED && signals_may_hand_over(d) && !piles_up(d), framed = false;

@@ -52,6 +52,8 @@ int signals_failed(struct shepherd *s, const uint8_t *body, size_t n) _must_chec
 /* The deputy stands, and answers a question of one call with a struct of so many bytes. It stays masked. */
 int signals_ask_deputy(struct deputy *d, unsigned nr, uint64_t a0, void *answer, size_t n) _must_check_;
 int signals_set_action(struct deputy *d, int sig, struct sigframe_action action) _must_check_; /* it stands, masked */
+/* It stands. Sets the action again that the signal has: the kernel then drops those that wait, if it is ignored. */
+int signals_repeat_action(struct deputy *d, int sig) _must_check_;
 void signals_forget_stack(struct deputy *d); /* it calls sigaltstack(2) */
 void signals_forget_action(struct shepherd *s, uint64_t sig);
 void signals_forget_actions(struct shepherd *s);

@@ -8,6 +8,7 @@ handlers that begin on one node and return on another.
 import contextlib
 import os
 import signal
+import subprocess
 import sys
 import time
 
@@ -369,6 +370,35 @@ def piled_up(y, terminated):
         p.close()
 
 
+def ignored(y):
+    """They neither stop a move nor end a call that the kernel never restarts."""
+    text = """
+import ctypes, select, signal
+r, w = os.pipe()
+os.set_blocking(w, False)
+signal.signal(signal.SIGUSR1, lambda *_: None)
+signal.set_wakeup_fd(w)
+waits = select.epoll()
+waits.register(r, select.EPOLLIN)
+pause()
+ctypes.CDLL(None).epoll_wait(waits.fileno(), ctypes.create_string_buffer(16), 1, -1)
+print('woken by', len(waits.poll(0)))
+"""
+    with contextlib.closing(promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + text], boundaries=True)) as p:
+        assert promises.at_pause(y, p), f'it does not begin: {p.finish(y.pump)}'
+        p.go(p.pid)
+        sends = f'import os, time\nwhile True: os.kill({p.pid}, {signal.SIGWINCH}); time.sleep(0.001)'
+        with subprocess.Popen([sys.executable, '-IS', '-c', sends]) as sender:
+            try:
+                for host in ['h1', 'h2', 'home'] * ROUNDS:
+                    move(y, p, host)
+            finally:
+                sender.kill()
+        os.kill(p.pid, signal.SIGUSR1)
+        got = p.finish(y.pump)
+        assert got == (0, b'woken by 1\n'), got
+
+
 def run(argv):
     rng = promises.seed_of(argv)
     y = promises.start_yard()
@@ -387,6 +417,8 @@ def run(argv):
         ('after its deputy was frozen', lambda: starved(y)),
         ('many while the host is silent', lambda: piled_up(y, False)),
         ('and one that ends it while the host is silent', lambda: piled_up(y, True)),
+        ('that are ignored, while it is moved', lambda: ignored(y)),
+        ('that are ignored, and then handled', lambda: promises.there_and_back(y, ['signal-ignored-then', 'insists'], 0)),
         ('a timer', lambda: timer(y, 'ticks')),
         ('a timer, on an older kernel', lambda: lost_answers(y, 'ticks')),
     ]
