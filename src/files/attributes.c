@@ -41,6 +41,7 @@ void tree_stat(const struct inode *i, const struct wire_file_entry *e, struct st
 
 void tree_changed_name(struct tree *t, const struct inode *parent, const char *name)
 {
+	t->named_ns = clock_mono_ns();
 	told_drop(t->told, parent, name);
 	told_drop(t->told, parent->parent, parent->name);
 }
@@ -56,6 +57,18 @@ void tree_doubt(struct tree *t, const struct inode *i)
 	(void)fuse_lowlevel_notify_inval_inode(t->mount.session, (uintptr_t)i, -1, 0); /* waits for no page */
 }
 
+/* After each doubt the kernel discards the answers that are under way, and their askers go on with the old size. So
+ * there is one doubt for each change, however many learn of it. */
+void tree_is_now(struct tree *t, const struct remote *r, struct inode *i, const struct wire_file_entry *e)
+{
+	if (i->lent_anew || (i->lent_ctime_ns && (i->lent_size != e->size || i->lent_ctime_ns != e->ctime_ns))) {
+		tree_doubt(t, i);
+		(void)tree_lend(i, e);
+	}
+	i->lent_anew = false;
+	told_keep(t->told, r, i->parent, i->name, e, TOLD_NS);
+}
+
 /* So many seconds the kernel may believe these attributes: one cp asks five times. Not those of a directory, which
  * every user could see then, as its name is kept. */
 double tree_lend(struct inode *i, const struct wire_file_entry *e)
@@ -64,6 +77,12 @@ double tree_lend(struct inode *i, const struct wire_file_entry *e)
 	i->lent_size = e->size;
 	i->lent_ctime_ns = e->ctime_ns;
 	return S_ISREG(e->mode) ? (double)TOLD_NS / NSEC_PER_SEC : 0;
+}
+
+void tree_apply_umask(fuse_req_t req, struct wire_files_ask *m)
+{
+	m->uid = m->mode & fuse_req_ctx(req)->umask & 0777;
+	m->mode &= ~m->uid;
 }
 
 /* A question about the file itself, by an open one or its path. */
@@ -80,6 +99,7 @@ static void ask_about(fuse_req_t req, fuse_ino_t ino, struct file *f, struct wir
 	if (f) /* its number means it only on the link by which it was opened */
 		c->remote = f->remote;
 	error = call_names(c, f, path, m);
+	m->owner = m->what == FILES_CHANGE ? inode_identity(c->inode) : 0;
 	if (error)
 		call_fail(c, error);
 	else
@@ -98,6 +118,7 @@ static void ask_by_path(fuse_req_t req, fuse_ino_t ino, struct wire_files_ask *m
 	c->size = m->size;
 	error = inode_path(c->inode, NULL, path);
 	m->path = wire_str(path);
+	m->owner = inode_identity(c->inode);
 	if (error)
 		call_fail(c, error);
 	else
@@ -315,6 +336,11 @@ static void remove_xattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 {
 	struct wire_files_ask m = {.what = FILES_UNSET, .other = wire_str(name)};
 
+	if (ino == FUSE_ROOT_ID && !strcmp(name, FILES_TOLD_XATTR)) {
+		remotes_doubt(&((struct tree *)fuse_req_userdata(req))->remotes, fuse_req_ctx(req)->uid);
+		(void)fuse_reply_err(req, 0);
+		return;
+	}
 	if (tree_inode(ino))
 		tree_changed(fuse_req_userdata(req), tree_inode(ino));
 	ask_by_path(req, ino, &m, call_done);

@@ -156,10 +156,7 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 	struct file *f = c->file;
 
 	file_opened(f, i);
-	if (i->lent_anew || (i->lent_ctime_ns && (i->lent_size != e->size || i->lent_ctime_ns != e->ctime_ns)))
-		tree_doubt(c->tree, i);
-	i->lent_anew = false;
-	told_keep(c->tree->told, c->remote, i->parent, i->name, e, TOLD_NS);
+	tree_is_now(c->tree, c->remote, i, e);
 	f->kept = f->cached = a->kept & FILES_KEPT;
 	f->is_short = a->kept & FILES_SHORT;
 	f->tickets = a->kept & FILES_TICKETS;
@@ -258,6 +255,7 @@ static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (error == ESTALE && (m.to = open_without_name(c)))
 		error = 0;
 	m.path = wire_str(m.to ? "" : path);
+	m.owner = m.to || error ? 0 : inode_identity(c->inode->parent);
 	ask_open(c, &m, error, opened);
 }
 
@@ -297,6 +295,8 @@ static void create_file(fuse_req_t req, fuse_ino_t parent, const char *name, mod
 		return;
 	c->parent = take_ptr(c->inode);
 	m.flags |= O_CREAT;
+	m.owner = inode_identity(c->parent);
+	tree_apply_umask(req, &m);
 	error = strlen(name) > NAME_MAX ? ENAMETOOLONG : inode_path(c->parent, name, path);
 	if (!error)
 		memcpy(c->name, name, strlen(name) + 1);
@@ -465,8 +465,11 @@ static void write_file(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t
 		       struct fuse_file_info *fi)
 {
 	struct file *f = file_of(fi);
-	struct wire_files_ask m = {
-	    .what = FILES_WRITE, .file = f->number, .at = (uint64_t)off, .data = {(const uint8_t *)bytes, size}};
+	struct wire_files_ask m = {.what = FILES_WRITE,
+				   .file = f->number,
+				   .flags = fi->flags & O_APPEND ? FILES_AT_END : FILES_IN_PLACE,
+				   .at = (uint64_t)off,
+				   .data = {(const uint8_t *)bytes, size}};
 	struct ahead *w = NULL;
 	struct call *c;
 	int error = f->error;
@@ -504,6 +507,14 @@ static void write_file(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t
 static void settled(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
+
+	call_fail(c, c->file->error ? c->file->error : a->error);
+}
+
+/* A close() keeps the error, as it may be that of a child which has only inherited the file. */
+static void synced(void *arg, const struct wire_files_answer *a)
+{
+	struct call *c = arg;
 	int error = c->file->error;
 
 	c->file->error = 0;
@@ -532,7 +543,7 @@ static void sync_file(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse
 	struct call *c = file_call(req, fi);
 
 	if (c)
-		call_ask(c, &m, settled);
+		call_ask(c, &m, synced);
 }
 
 static void allocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t off, off_t len, struct fuse_file_info *fi)

@@ -9,7 +9,13 @@
 #include "../base/clock.h"
 
 /* path: from the root, its last part is not followed; where a file is open, `file` counts instead. An answer to what
- * makes or changes a file has its entry. */
+ * makes, changes or locks a file has its entry.
+ *
+ * A question that goes by path may say what the caller takes that to lead to: -ESTALE if it does not. owner is the
+ * files_identity() of the file for CHANGE, MAY, SET, UNSET and LIST, and of its directory for LOOK, MAKE, REMOVE,
+ * RENAME and OPEN. size is that of the directory of `other`, for RENAME and LINK. 0: any. Version 0.1.0 ignores both.
+ *
+ * For MAKE and OPEN, uid has the bits that the caller's umask has taken from mode: a default ACL overrides it. */
 enum files_what {
 	FILES_LOOK = 1, /* the entry of path */
 	FILES_CHANGE, /* flags: enum files_change; mode, uid, gid, size, atime_ns, mtime_ns */
@@ -22,7 +28,7 @@ enum files_what {
 		       small file that may be kept */
 	FILES_CLOSE, /* nothing is answered */
 	FILES_READ, /* size bytes from at; fewer: the end */
-	FILES_WRITE, /* data to at */
+	FILES_WRITE, /* data to at; flags: enum files_place */
 	FILES_SYNC, /* flags 1: as fdatasync(2) */
 	FILES_LIST, /* entries behind at of the directory that is open as `file`, or is to be; value 1: there are no
 		       more */
@@ -45,6 +51,7 @@ enum files_what {
 };
 
 enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8, FILES_ATIME = 16, FILES_MTIME = 32 };
+enum files_place { FILES_AS_OPENED, FILES_IN_PLACE, FILES_AT_END }; /* fcntl(2) can change O_APPEND */
 #define FILES_NOW INT64_MIN /* as atime_ns and mtime_ns: the time there */
 
 /* FILES_ANSWER.kept, after opening and writing */
@@ -54,6 +61,9 @@ enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8
 #define FILES_TICKETS 8 /* FILES_TICKET may be asked */
 #define FILES_CLAIMED 16 /* an index of wal.h that only this link uses: it may be mapped */
 #define FILES_BARRED 32 /* one that others use: it must not be locked */
+
+/* Who removes this attribute of the tree's root hears nothing afterwards that was told before: told.h. */
+#define FILES_TOLD_XATTR "user.godwit.told"
 
 #define FILES_ROOM (256U << 20) /* below that it is; 64 times what may be on the way */
 #define FILES_AHEAD (4U << 20) /* bytes that are written before the answer has come */
@@ -77,6 +87,11 @@ static inline uint64_t files_hash(uint64_t seed, const char *text) /* FNV-1a */
 static inline uint64_t files_ino(const char *node, uint64_t dev, uint64_t ino)
 {
 	return files_hash(dev, node) * 0x9e3779b97f4a7c15ULL + ino;
+}
+
+static inline uint64_t files_identity(uint64_t dev, uint64_t ino, uint64_t born_ns)
+{
+	return ((dev * 0x9e3779b97f4a7c15ULL + ino) * 0x9e3779b97f4a7c15ULL + born_ns) * 2 + 1;
 }
 
 /* A time as it travels. Those before 1677 and after 2262 become the nearest that can. */

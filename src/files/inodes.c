@@ -93,6 +93,11 @@ void inode_loose(struct inodes *all, struct inode *i)
 	}
 }
 
+uint64_t inode_identity(const struct inode *i)
+{
+	return i->top ? 0 : files_identity(i->dev, i->ino, i->born_ns);
+}
+
 bool inode_is(const struct inode *i, const struct wire_file_entry *e)
 {
 	return i->dev == e->dev && i->ino == e->ino && i->born_ns == e->born_ns;

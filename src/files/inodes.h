@@ -25,6 +25,7 @@ struct inode {
 	uint64_t dev, ino, born_ns; /* of the file there */
 	uint64_t serial; /* no other one has had it */
 	uint64_t lookups; /* of the kernel */
+	uint64_t looked_ns; /* the last of them */
 	uint32_t children; /* that have it as parent */
 	bool top; /* the root of a node */
 	bool was_open;
@@ -63,6 +64,7 @@ int inode_rename(struct inodes *all, struct inode *parent, const char *name, str
 /* Its path on its node, with name behind it unless that is NULL. 0, ENAMETOOLONG, or ESTALE: it has lost its name. */
 int inode_path(const struct inode *i, const char *name, char ret[static PATH_MAX + 1]) _must_check_;
 
+uint64_t inode_identity(const struct inode *i); /* for a question by its path: files.h */
 bool inode_is(const struct inode *i, const struct wire_file_entry *e);
 
 #endif

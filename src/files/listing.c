@@ -21,6 +21,8 @@ static int take_list(struct tree *t, struct file *f, const struct inode *dir, co
 	f->entries = (struct wire_list){
 	    .count = a->entries.count, .data = buf_head(&f->content), .len = a->entries.len};
 	f->end = a->value;
+	f->listed_ns = f->remote->asked_ns;
+	f->came_ns = clock_mono_ns();
 	return 0;
 }
 
@@ -55,6 +57,7 @@ void listing_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (!c)
 		return;
 	m.flags = 0;
+	m.owner = inode_identity(c->inode);
 	error = inode_path(c->inode, NULL, path);
 	m.path = wire_str(path);
 	ask_open(c, &m, error, dir_opened);
@@ -96,6 +99,12 @@ static void listed(void *arg, const struct wire_files_answer *a)
 		give_entries(c);
 }
 
+/* Who reads from the start, as after rewinddir(3), sees the directory as it is then, not as it was opened. */
+static bool is_old(const struct tree *t, const struct file *f)
+{
+	return t->named_ns >= f->listed_ns || clock_mono_ns() > f->came_ns + TOLD_NS;
+}
+
 void listing_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
 	struct file *f = file_of(fi);
@@ -105,7 +114,7 @@ void listing_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct
 	if (!c)
 		return;
 	c->size = size;
-	if (m.at == f->at && (f->entries.count || f->end)) {
+	if (m.at == f->at && (f->entries.count || f->end) && (off || !is_old(c->tree, f))) {
 		give_entries(c);
 		return;
 	}

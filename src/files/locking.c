@@ -40,13 +40,30 @@ static void grant(void *arg)
 	call_fail(arg, 0);
 }
 
+static bool unlocks(const struct wire_files_ask *m)
+{
+	return m->what == FILES_LOCK ? m->mode == F_UNLCK : m->flags & LOCK_UN;
+}
+
+/* Who had the lock may have written. */
+static void catch_up(struct call *c, const struct wire_files_answer *a)
+{
+	struct wire_file_entry e;
+
+	if (tree_entry(a, &e))
+		tree_is_now(c->tree, c->remote, c->inode, &e);
+	else /* a node of version 0.1.0 */
+		tree_doubt(c->tree, c->inode);
+}
+
 static void lock_told(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
 
 	if (a->error != -EAGAIN || !c->size) {
 		fuse_req_interrupt_func(c->req, NULL, NULL);
-		tree_doubt(c->tree, c->inode); /* who had the lock may have written */
+		if (!a->error && !unlocks(&c->lock))
+			catch_up(c, a);
 		if (a->error)
 			call_fail(c, a->error);
 		else /* and pages from before that may be waiting to be dropped */
@@ -105,8 +122,7 @@ static void lock_tested(void *arg, const struct wire_files_answer *a)
 	const struct flock l = {.l_type = (short)v[0],
 				.l_whence = SEEK_SET,
 				.l_start = (off_t)v[1],
-				.l_len = (off_t)v[2],
-				.l_pid = (pid_t)v[3]};
+				.l_len = (off_t)v[2]}; /* here the holder's pid would be another process's */
 
 	(void)fuse_reply_lock(c->req, &l);
 	call_free(c);

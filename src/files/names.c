@@ -9,9 +9,10 @@
 #include "tree.h"
 
 /* So long the kernel believes that a name is a directory. What is asked for in it is asked for by its whole path, so
- * that another directory of that name is found, and each user's rights count. But it does not ask before it refuses to
- * write to one. */
+ * that each user's rights count; if that leads to another directory, ESTALE has the kernel look again. But it does not
+ * ask before it refuses to write to one. */
 #define DIR_SECONDS 0.25
+#define BY_PATH_NS (500 * NSEC_PER_MSEC) /* that, and the time that a walk along a path may take */
 
 /* For a request about a name in a directory. */
 static struct call *name_call(fuse_req_t req, fuse_ino_t parent, const char *name, char path[static PATH_MAX + 1])
@@ -31,6 +32,12 @@ static struct call *name_call(fuse_req_t req, fuse_ino_t parent, const char *nam
 	return c;
 }
 
+static void ask_in_directory(struct call *c, struct wire_files_ask *m, remote_fn fn)
+{
+	m->owner = inode_identity(c->parent);
+	call_ask(c, m, fn);
+}
+
 static void give_entry(struct call *c, const struct wire_file_entry *e)
 {
 	struct inode *i = inode_look(&c->tree->inodes, c->parent, c->name, e);
@@ -42,6 +49,7 @@ static void give_entry(struct call *c, const struct wire_file_entry *e)
 	}
 	tree_stat(i, e, &p.attr);
 	p.attr_timeout = tree_lend(i, e);
+	i->looked_ns = clock_mono_ns();
 	if (fuse_reply_entry(c->req, &p) == -ENOENT)
 		inode_forget(&c->tree->inodes, i, 1); /* who asked was interrupted */
 	call_free(c);
@@ -75,6 +83,8 @@ static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	if (!c)
 		return;
 	m.path = wire_str(path);
+	/* mkdir(2) and its like do not look again after ESTALE from here, although their path may be right. */
+	m.owner = clock_mono_ns() > c->parent->looked_ns + BY_PATH_NS ? inode_identity(c->parent) : 0;
 	/* The kernel would follow an old link to an old file, and open that. */
 	if (told_find(c->tree->told, c->remote, c->parent, name, &e) && !S_ISLNK(e.mode))
 		give_entry(c, &e);
@@ -111,7 +121,8 @@ static void make(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mod
 	if (!c)
 		return;
 	tree_changed_name(c->tree, c->parent, name);
-	call_ask(c, &m, reply_entry);
+	tree_apply_umask(req, &m);
+	ask_in_directory(c, &m, reply_entry);
 }
 
 static void make_node(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev)
@@ -148,7 +159,7 @@ static void remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, int
 	if (!c)
 		return;
 	tree_changed_name(c->tree, c->parent, name);
-	call_ask(c, &m, removed);
+	ask_in_directory(c, &m, removed);
 }
 
 static void unlink_name(fuse_req_t req, fuse_ino_t parent, const char *name)
@@ -197,7 +208,8 @@ static void rename_name(fuse_req_t req, fuse_ino_t parent, const char *name, fus
 	tree_changed_name(c->tree, to, new_name);
 	m.path = wire_str(path);
 	m.other = wire_str(other);
-	call_ask(c, &m, renamed);
+	m.size = inode_identity(to);
+	ask_in_directory(c, &m, renamed);
 }
 
 static void link_name(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, const char *new_name)
@@ -219,6 +231,7 @@ static void link_name(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, con
 	m.other = wire_str(other);
 	tree_changed_name(c->tree, c->parent, new_name);
 	tree_doubt(c->tree, i);
+	m.size = inode_identity(c->parent);
 	call_ask(c, &m, reply_entry);
 }
 

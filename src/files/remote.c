@@ -301,6 +301,13 @@ struct remote *remote_get(struct remotes *all, const char *node, uid_t uid)
 	return r;
 }
 
+void remotes_doubt(struct remotes *all, uid_t uid)
+{
+	for (struct remote *r = all->list; r; r = r->next)
+		if (r->uid == uid)
+			r->doubted_ns = clock_mono_ns();
+}
+
 /* ---- questions -------------------------------------------------------------------------------------------------- */
 
 static uint32_t call_new(struct remote *r, remote_fn fn, void *arg)

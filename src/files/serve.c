@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include "../base/clock.h"
 
@@ -38,29 +37,32 @@ static int on_dropped(struct serve *s, struct asked *q)
 	return SILENT;
 }
 
+enum { ITSELF = 1, DIRECTORY = 2, OTHER_DIRECTORY = 4 };
+
 static const struct {
 	serve_fn *fn;
 	bool file; /* must be open */
+	unsigned names; /* what the caller says that its paths lead to: files.h */
 } known[FILES__MAX] = {
-    [FILES_LOOK] = {serve_look},
-    [FILES_CHANGE] = {serve_change},
+    [FILES_LOOK] = {serve_look, .names = DIRECTORY},
+    [FILES_CHANGE] = {serve_change, .names = ITSELF},
     [FILES_TEXT] = {serve_text},
-    [FILES_MAKE] = {serve_make},
-    [FILES_REMOVE] = {serve_remove},
-    [FILES_RENAME] = {serve_rename},
-    [FILES_LINK] = {serve_link},
-    [FILES_OPEN] = {serve_open},
+    [FILES_MAKE] = {serve_make, .names = DIRECTORY},
+    [FILES_REMOVE] = {serve_remove, .names = DIRECTORY},
+    [FILES_RENAME] = {serve_rename, .names = DIRECTORY | OTHER_DIRECTORY},
+    [FILES_LINK] = {serve_link, .names = OTHER_DIRECTORY},
+    [FILES_OPEN] = {serve_open, .names = DIRECTORY},
     [FILES_CLOSE] = {serve_close, true},
     [FILES_READ] = {serve_read, true},
     [FILES_WRITE] = {serve_write, true},
     [FILES_SYNC] = {serve_sync, true},
-    [FILES_LIST] = {serve_list},
+    [FILES_LIST] = {serve_list, .names = ITSELF},
     [FILES_SPACE] = {serve_space},
-    [FILES_MAY] = {serve_may},
+    [FILES_MAY] = {serve_may, .names = ITSELF},
     [FILES_GET] = {serve_get},
     [FILES_GET_ALL] = {serve_get_all},
-    [FILES_SET] = {serve_set},
-    [FILES_UNSET] = {serve_unset},
+    [FILES_SET] = {serve_set, .names = ITSELF},
+    [FILES_UNSET] = {serve_unset, .names = ITSELF},
     [FILES_LOCK] = {serve_lock, true},
     [FILES_LOCK_TEST] = {serve_lock_test, true},
     [FILES_UNLOCK] = {serve_unlock, true},
@@ -71,6 +73,14 @@ static const struct {
     [FILES_DROPPED] = {on_dropped, true},
     [FILES_TICKET] = {serve_ticket, true},
 };
+
+static bool is_stale(const struct asked *q)
+{
+	unsigned names = q->f ? 0 : known[q->m->what].names;
+
+	return (names & (ITSELF | DIRECTORY) && serving_leads_elsewhere(q->path, names & DIRECTORY, q->m->owner)) ||
+	       (names & OTHER_DIRECTORY && serving_leads_elsewhere(q->other, true, q->m->size));
+}
 
 /* 0, LATER, or -EPROTO. */
 static int answer(struct serve *s, const struct wire_files_ask *m)
@@ -83,7 +93,7 @@ static int answer(struct serve *s, const struct wire_files_ask *m)
 	    wire_str_copy(q.other, sizeof(q.other), m->other) < 0)
 		return -EPROTO;
 	/* One that could not be opened may be closed: the caller did not wait for the answer. */
-	r = known[m->what].file && !q.f ? -EBADF : known[m->what].fn(s, &q);
+	r = known[m->what].file && !q.f ? -EBADF : is_stale(&q) ? -ESTALE : known[m->what].fn(s, &q);
 	if (r == SILENT || (r == -EBADF && (m->what == FILES_CLOSE || m->what == FILES_DROPPED)))
 		return 0;
 	if (r == LATER || r == -EPROTO)
@@ -162,7 +172,6 @@ int serve_new(struct serve **ret, struct loop *loop, struct buf *out, void (*sai
 		return -errno;
 	}
 	s->synced_watch = loop_add_fd(loop, s->synced[0], EPOLLIN, serving_synced, s);
-	(void)umask(0); /* the caller's has counted already */
 	*ret = s;
 	return 0;
 }

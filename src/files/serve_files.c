@@ -92,10 +92,11 @@ int serve_open(struct serve *s, struct asked *q)
 	like = serving_file_at(s, (uint32_t)q->m->to);
 	if (like)
 		(void)snprintf(q->path, sizeof(q->path), "/proc/self/fd/%d", like->fd);
-	fd = open(q->path, flags | (like ? 0 : O_NOFOLLOW) | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, q->m->mode & 07777);
+	fd = open(q->path, flags | (like ? 0 : O_NOFOLLOW) | O_NONBLOCK | O_NOCTTY | O_CLOEXEC,
+		  flags & O_CREAT ? serving_take_umask(q) & 07777 : 0);
 	if (fd < 0)
 		return errno == EWOULDBLOCK ? LATER : -errno;
-	*f = (struct opened){.fd = fd, .kept = may_be_kept(fd, flags)};
+	*f = (struct opened){.fd = fd, .appends = flags & O_APPEND, .kept = may_be_kept(fd, flags)};
 	q->f = f;
 	r = serving_add_entry(s, q, NULL);
 	if (r == 0 && !S_ISREG(e->mode))
@@ -156,11 +157,24 @@ int serve_read(struct serve *s, struct asked *q)
 	return wire_files_answer_encode_reserve(q->a, n > 0 ? (size_t)n : 0, s->out, &to) < 0 ? -ENOMEM : SILENT;
 }
 
+static int set_place(struct opened *f, enum files_place place)
+{
+	if (place == FILES_AS_OPENED || f->appends == (place == FILES_AT_END))
+		return 0;
+	if (fcntl(f->fd, F_SETFL, fcntl(f->fd, F_GETFL) ^ O_APPEND) < 0)
+		return -errno;
+	f->appends = !f->appends;
+	return 0;
+}
+
 int serve_write(struct serve *s, struct asked *q)
 {
 	const struct wire_bytes *d = &q->m->data;
 	size_t done = 0;
+	int r = set_place(q->f, q->m->flags);
 
+	if (r < 0)
+		return r;
 	q->a->kept = is_short(q->f->fd);
 
 	while (done < d->len) {
@@ -274,12 +288,19 @@ static struct flock lock_of(const struct asked *q)
 			      .l_len = (off_t)q->m->size};
 }
 
+/* The lock is held, whatever becomes of this. */
+static int granted(struct serve *s, struct asked *q)
+{
+	(void)serving_add_entry(s, q, NULL);
+	return 0;
+}
+
 int serve_lock(struct serve *s, struct asked *q)
 {
 	struct flock l = lock_of(q);
 	int fd = locks_of(&s->lockers, q->m->owner, q->f->fd);
 
-	return fd < 0 ? fd : fcntl(fd, F_OFD_SETLK, &l) < 0 ? -errno : 0;
+	return fd < 0 ? fd : fcntl(fd, F_OFD_SETLK, &l) < 0 ? -errno : granted(s, q);
 }
 
 int serve_lock_test(struct serve *s, struct asked *q)
@@ -306,7 +327,7 @@ int serve_unlock(struct serve *s, struct asked *q)
 
 int serve_lock_all(struct serve *s, struct asked *q)
 {
-	return flock(q->f->fd, (int)q->m->flags | LOCK_NB) < 0 ? -errno : 0;
+	return flock(q->f->fd, (int)q->m->flags | LOCK_NB) < 0 ? -errno : granted(s, q);
 }
 
 /* ---- what others keep ------------------------------------------------------------------------------------------- */

@@ -57,6 +57,19 @@ static int look(int dir, const char *path, int flags, struct wire_file_entry *re
 	return 0;
 }
 
+bool serving_leads_elsewhere(const char *path, bool directory, uint64_t identity)
+{
+	const char *end = directory ? strrchr(path, '/') : strchr(path, '\0');
+	struct wire_file_entry e = {0};
+	char part[PATH_MAX + 1];
+
+	if (!identity || !end || end == path)
+		return false;
+	(void)snprintf(part, sizeof(part), "%.*s", (int)(end - path), path);
+	return look(AT_FDCWD, part, 0, &e) == 0 &&
+	       files_identity(e.dev, e.ino, e.born_ns) != identity; /* the question itself finds any error */
+}
+
 /* Of a path, or an open file. */
 static uint8_t is_plain(int fd, const char *path)
 {
@@ -132,16 +145,23 @@ int serve_text(struct serve *s, struct asked *q)
 	return n < 0 ? -errno : 0;
 }
 
+mode_t serving_take_umask(const struct asked *q)
+{
+	(void)umask(q->m->uid & 0777);
+	return q->m->mode | (q->m->uid & 0777);
+}
+
 int serve_make(struct serve *s, struct asked *q)
 {
+	mode_t mode = serving_take_umask(q);
 	int r;
 
 	if (S_ISDIR(q->m->mode))
-		r = mkdir(q->path, q->m->mode & 07777);
+		r = mkdir(q->path, mode & 07777);
 	else if (S_ISLNK(q->m->mode))
 		r = symlink(q->other, q->path);
 	else
-		r = mknod(q->path, q->m->mode, (dev_t)q->m->at);
+		r = mknod(q->path, mode, (dev_t)q->m->at);
 	return r < 0 ? -errno : serving_add_entry(s, q, q->path);
 }
 

@@ -19,6 +19,7 @@ struct opened {
 	int fd; /* -1: this number is free */
 	DIR *dir; /* has the fd */
 	uint64_t dir_at;
+	bool appends;
 	bool kept; /* a lease: the other node may have its content */
 	bool wanted; /* it was told to give that up */
 	struct wal_claim *claim;
@@ -57,6 +58,8 @@ typedef int serve_fn(struct serve *s, struct asked *q);
 serve_fn serve_look, serve_change, serve_text, serve_make, serve_remove, serve_rename, serve_link, serve_may,
     serve_space, serve_get, serve_get_all, serve_set, serve_unset, serve_list;
 int serving_add_entry(struct serve *s, struct asked *q, const char *path); /* that of the file, to the answer */
+bool serving_leads_elsewhere(const char *path, bool directory, uint64_t identity); /* or its directory: files.h */
+mode_t serving_take_umask(const struct asked *q); /* the caller's becomes ours; returns the mode without it */
 int serving_give_data(const struct serve *s, struct asked *q, ssize_t n); /* so many bytes of s->data, or errno */
 
 /* serve_files.c */

@@ -14,7 +14,7 @@ struct told {
 	struct {
 		uint64_t parent; /* its serial number */
 		const struct remote *remote;
-		uint64_t until_ns, dropped_ns;
+		uint64_t asked_ns, until_ns, dropped_ns;
 		char name[NAME];
 		struct wire_file_entry e;
 	} places[PLACES];
@@ -45,6 +45,7 @@ void told_keep(struct told *t, const struct remote *r, const struct inode *paren
 		return;
 	t->places[i].parent = parent->serial;
 	t->places[i].remote = r;
+	t->places[i].asked_ns = r->asked_ns;
 	t->places[i].until_ns = clock_mono_ns() + ns;
 	memcpy(t->places[i].name, name, n);
 	t->places[i].e = *e;
@@ -60,7 +61,7 @@ bool told_find(const struct told *t, const struct remote *r, const struct inode 
 		return false;
 	i = place(parent, name);
 	if (t->places[i].parent != parent->serial || t->places[i].remote != r || strcmp(t->places[i].name, name) != 0 ||
-	    clock_mono_ns() > t->places[i].until_ns)
+	    clock_mono_ns() > t->places[i].until_ns || t->places[i].asked_ns < r->doubted_ns)
 		return false;
 	*ret = t->places[i].e;
 	return true;

@@ -39,7 +39,7 @@ static void init(void *arg, struct fuse_conn_info *conn)
 	t->stores = conn->proto_minor >= 41;
 	/* Whether what is kept is right, leases tell, not times. */
 	conn->want &= ~(unsigned)(FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_READDIRPLUS);
-	conn->want |= conn->capable & FUSE_CAP_CACHE_SYMLINKS;
+	conn->want |= conn->capable & (FUSE_CAP_CACHE_SYMLINKS | FUSE_CAP_DONT_MASK);
 	conn->max_write = conn->max_readahead = FILES_DATA_MAX;
 	conn->max_background = 64;
 	conn->congestion_threshold = 48;

@@ -36,6 +36,7 @@ struct tree {
 	struct tree_node **nodes;
 	size_t n_nodes;
 	uint64_t nodes_ns; /* when they were asked for */
+	uint64_t named_ns; /* when a request of this node last changed a name */
 	bool stores; /* the kernel may be given content that it has not asked for */
 	uint32_t heres; /* how often "here" was looked up */
 };
@@ -60,6 +61,7 @@ struct file {
 	struct wire_list entries; /* those that were not given out yet */
 	uint64_t at; /* behind the last one that was */
 	bool end;
+	uint64_t listed_ns, came_ns; /* when the entries were asked for, and when they came */
 };
 
 /* A request of the kernel that waits for another node. */
@@ -105,11 +107,14 @@ void attributes_ops(struct fuse_lowlevel_ops *ops);
 bool tree_entry(const struct wire_files_answer *a, struct wire_file_entry *ret);
 void tree_stat(const struct inode *i, const struct wire_file_entry *e, struct stat *ret);
 double tree_lend(struct inode *i, const struct wire_file_entry *e); /* seconds for which the kernel may keep e */
+void tree_apply_umask(fuse_req_t req, struct wire_files_ask *m); /* to the mode of what m makes */
 void tree_reply_attributes(void *arg, const struct wire_files_answer *a);
 
 /* A request may have changed the file, or what the directory has. */
 void tree_changed(struct tree *t, const struct inode *i);
 void tree_doubt(struct tree *t, const struct inode *i); /* and the kernel cannot know that: it is to ask again */
+/* While r's answer is handled: these are the file's attributes, and the kernel is to believe no older ones. */
+void tree_is_now(struct tree *t, const struct remote *r, struct inode *i, const struct wire_file_entry *e);
 void tree_changed_name(struct tree *t, const struct inode *parent, const char *name);
 
 /* data.c: what is done with open files */

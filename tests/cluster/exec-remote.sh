@@ -329,6 +329,8 @@ says "a directory that is not there" 125 "n2: the directory /run/only-here canno
 has "and what helps" "--dir DIR" "$(cat "$work/said")"
 on n1 sh -c 'echo of n1 >/run/only-here/file; echo of n1 >/run/both/file; chmod 666 /run/only-here/file'
 is "one that it may use from here" "/run/both of n1" "$(g sh -c 'cd /run/both && godwit exec --node n2 --own-dir sh -c "pwd; cat file"' 2>&1 | tr '\n' ' ' | sed 's/ $//')"
+is "each command sees it as it is by then" "" "$(g sh -c 'cd /run/both && for i in 1 2 3; do
+	touch gone && godwit exec --node n2 --own-dir ls >/dev/null && rm gone && godwit exec --node n2 --own-dir mkdir gone && rmdir gone; done' 2>&1)"
 is "which nothing else there sees" "" "$(on n2 ls /run/both)"
 says "but not one that others here do not see either" 125 "that only this process has" on n1 unshare -m sh -c 'mount -t tmpfs none /run/both && cd /run/both && godwit exec --node n2 --own-dir ls'
 says "nor where it has no place" 125 "n2: /run/only-here has no place there: No such file" g sh -c 'cd /run/only-here && godwit exec --node n2 --own-dir cat file'

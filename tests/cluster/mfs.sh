@@ -97,6 +97,9 @@ is "git, make, an editor's save, sqlite3" "$(g sh -c "$programs" sh "$PWD/near" 
 
 odd() { g timeout 20 "$python" - "$1" <"$here/../lib/mfs_locks.py" 2>&1; }
 is "locks, files without a name, links, times" "$(odd "$PWD/near" && echo well)" "$(odd "$far/remote"; echo well)"
+g mkdir others.near others.far
+others() { g timeout 120 "$python" - "$1/$2" "$PWD/$2" <"$here/../lib/mfs_others.py" 2>&1; }
+is "files that others change too" "$(others "$PWD" others.near && echo well)" "$(others "$far" others.far; echo well)"
 is "the mode of an open file whose name another one has taken" "600 644" "$(g "$python" -c 'import os, sys
 fd = os.open(sys.argv[1] + "/log", os.O_WRONLY | os.O_CREAT, 0o600)
 os.rename("log", "log.1")
