@@ -105,7 +105,7 @@ int admission_check(const struct node *n, const char *home, const char *user, st
 
 bool admission_keeps(const struct node *n, const char *comm)
 {
-	return settings_match(&n->settings.programs_stay, comm);
+	return settings_match_program(&n->settings.programs_stay, comm);
 }
 
 /* ---- the owner's presence -------------------------------------------------------------------------------------- */

@@ -217,10 +217,14 @@ enum config_result config_parse(struct node_config *c, int argc, char **argv, st
 	return CONFIG_RUN;
 }
 
-static void log_mistake(void *arg, const char *file, unsigned line, const char *sentence)
+static void log_mistake(void *arg, const char *file, unsigned line, const char *sentence, bool warning)
 {
 	struct err *first = arg;
 
+	if (warning) {
+		log_warn("%s:%u: %s", file, line, sentence);
+		return;
+	}
 	if (line)
 		log_error("%s:%u: %s", file, line, sentence);
 	else

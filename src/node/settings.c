@@ -19,6 +19,7 @@
 #include "settings.h"
 
 #define FILE_MAX_ (1U << 20) /* bytes */
+#define COMM_BYTES 15
 #define LINE_MAX_ 199 /* what libinih takes as Debian builds it; longer lists go on in indented lines */
 
 enum when { LIVE, START };
@@ -142,9 +143,8 @@ static int parse_SWITCH(const char *text, void *field, char *why, size_t cap)
 	return complain_kind(why, cap, "is neither yes nor no");
 }
 
-static int parse_WORDS(const char *text, void *field, char *why, size_t cap)
+static int add_words(const char *text, struct settings_words *list, char *why, size_t cap)
 {
-	struct settings_words *list = field;
 	size_t n = strlen(list->text), k;
 
 	for (; *text; text += k) {
@@ -161,6 +161,25 @@ static int parse_WORDS(const char *text, void *field, char *why, size_t cap)
 	return 0;
 }
 
+/* People also part patterns by commas, and set a ! apart. Taken as they stand, such patterns would exclude nothing. */
+static int parse_WORDS(const char *text, void *field, char *why, size_t cap)
+{
+	char plain[SETTINGS_WORDS_MAX];
+	bool in_brackets = false;
+	size_t n = 0;
+
+	for (; *text && n + 1 < sizeof(plain); text++) {
+		bool alone = *text == '!' && (!n || isblank((unsigned char)plain[n - 1]));
+
+		in_brackets = *text == '[' || (in_brackets && *text != ']');
+		plain[n] = *text == ',' && !in_brackets && (!n || plain[n - 1] != '\\') ? ' ' : *text;
+		n++;
+		text += alone ? strspn(text + 1, " \t") : 0;
+	}
+	plain[n] = '\0';
+	return add_words(plain, field, why, cap);
+}
+
 static int parse_SHARED(const char *text, void *field, char *why, size_t cap)
 {
 	struct settings_words list = {""};
@@ -170,7 +189,7 @@ static int parse_SHARED(const char *text, void *field, char *why, size_t cap)
 		text = on ? "yes" : "no";
 	else if (*text != '/')
 		return complain_kind(why, cap, "is neither yes, no nor a list of absolute paths");
-	if (parse_WORDS(text, &list, why, cap) < 0 || strlen(list.text) > SETTINGS_WORDS_MAX / 2)
+	if (add_words(text, &list, why, cap) < 0 || strlen(list.text) > SETTINGS_WORDS_MAX / 2)
 		return complain_kind(why, cap, "makes the list too long");
 	for (const char *blank = list.text; (blank = strchr(blank, ' ')); blank++)
 		if (blank[1] != '/')
@@ -290,11 +309,11 @@ static void *field_of(const struct setting *t, struct settings *s)
 	return (char *)s + t->offset;
 }
 
-/* "keep-cpus" in the file is keep_cpus here. */
+/* "keep-cpus" in the file is keep_cpus here; people write both. */
 static bool same_name(const char *in_file, const char *name)
 {
 	for (; *in_file && *name; in_file++, name++)
-		if (tolower((unsigned char)*in_file) != (*name == '_' ? '-' : *name))
+		if ((*in_file == '-' ? '_' : tolower((unsigned char)*in_file)) != *name)
 			return false;
 	return !*in_file && !*name;
 }
@@ -333,7 +352,13 @@ _printf_(2, 3) static void mistake(struct reading *r, const char *fmt, ...)
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	r->mistakes++;
-	r->complain(r->arg, r->path, r->line, text);
+	r->complain(r->arg, r->path, r->line, text, false);
+}
+
+/* Released versions took such a line without a word, so it must not keep a daemon from starting. */
+static void warn(const struct reading *r, const char *sentence)
+{
+	r->complain(r->arg, r->path, r->line, sentence, true);
 }
 
 /* All such lines of a file are told of, not only the first: the parser would. */
@@ -424,7 +449,7 @@ static char *next_line(char *buf, int cap, void *stream)
 	while (n && (r->rest[n - 1] == ' ' || r->rest[n - 1] == '\t'))
 		n--;
 	if (n > LINE_MAX_ || (int)n > cap - 2) {
-		mistake(r, "the line is longer than %d characters; a list may go on in indented lines", LINE_MAX_);
+		mistake(r, "the line is longer than %d characters; a list may go on in indented lines", LINE_MAX_ - 1);
 		n = 0;
 	}
 	(void)snprintf(buf, (size_t)cap, "%.*s\n", (int)n, r->rest);
@@ -433,6 +458,8 @@ static char *next_line(char *buf, int cap, void *stream)
 		mistake(r, "the line is neither [section] nor NAME = VALUE");
 		(void)snprintf(buf, (size_t)cap, "\n");
 	}
+	if (*buf == '[' && strchr(buf, ']')[1] != '\n')
+		warn(r, "what follows the section's name is ignored; give it a line of its own");
 	return buf;
 }
 
@@ -443,6 +470,8 @@ static void take_param(struct reading *r, const char *name, const char *value)
 	size_t i;
 	int k;
 
+	if (r->go_on)
+		warn(r, "the line is indented, so it replaces the value in the line above");
 	param_name(own, sizeof(own), name, strlen(name));
 	k = policy_param_set(&r->to->policy, own, value);
 	if (k == -ENOENT) {
@@ -470,9 +499,16 @@ static void take_setting(struct reading *r, size_t i, const char *value)
 	}
 	if (!r->seen[i] && t->parse == parse_WORDS)
 		memset(field_of(t, r->to), 0, t->size); /* a list of another file, or the default, is replaced */
+	if (r->go_on && strchr(value, '='))
+		warn(r, "the line is indented and names no setting, so its words go into the list above");
 	r->seen[i] = true;
 	if (t->parse(value, field_of(t, r->to), why, sizeof(why)) < 0)
 		mistake(r, "\"%.60s\" %s", value, why);
+}
+
+static bool is_curly_quote(const char *s) /* U+2018 to U+201F */
+{
+	return !strncmp(s, "\xe2\x80", 2) && ((unsigned char)s[2] & 0xf8) == 0x98;
 }
 
 /* In buf, without the quotes around the whole or, in a list, around each word. */
@@ -487,6 +523,8 @@ static const char *strip_quotes(const char *value, char *buf, size_t cap)
 		if ((quote == '"' || quote == '\'') && strchr(value + 1, quote)) {
 			k = strcspn(value + 1, (char[]){quote, '\0'}) + 2;
 			n += (size_t)snprintf(buf + n, cap - n, "%.*s", (int)k - 2, value + 1);
+		} else if (is_curly_quote(value)) {
+			k = 3;
 		} else {
 			buf[n++] = *value;
 		}
@@ -672,7 +710,24 @@ void settings_late(const struct settings *a, const struct settings *b, void (*fn
 
 /* ---- lists ------------------------------------------------------------------------------------------------------ */
 
-bool settings_match(const struct settings_words *words, const char *word)
+static bool fits(const char *pattern, const char *word)
+{
+	return fnmatch(pattern, word, 0) == 0;
+}
+
+/* The kernel keeps neither a program's directory, nor more of its name than so many bytes. */
+static bool fits_program(const char *pattern, const char *comm)
+{
+	const char *slash = strrchr(pattern, '/'), *name = slash ? slash + 1 : pattern;
+
+	if (fits(pattern, comm))
+		return true;
+	if (strlen(comm) == COMM_BYTES && !strncmp(name, comm, COMM_BYTES))
+		return true;
+	return !strcmp(name, comm);
+}
+
+static bool match(const struct settings_words *words, const char *word, bool (*fit)(const char *, const char *))
 {
 	char pattern[256];
 	const char *p;
@@ -686,10 +741,20 @@ bool settings_match(const struct settings_words *words, const char *word)
 		memcpy(pattern, p, n);
 		pattern[n] = '\0';
 		if (*pattern == '!')
-			out |= fnmatch(pattern + 1, word, 0) == 0;
+			out |= fit(pattern + 1, word);
 		else
-			in |= fnmatch(pattern, word, 0) == 0;
+			in |= fit(pattern, word);
 		positive |= *pattern != '!';
 	}
 	return !out && (in || (!positive && *words->text));
+}
+
+bool settings_match(const struct settings_words *words, const char *word)
+{
+	return match(words, word, fits);
+}
+
+bool settings_match_program(const struct settings_words *words, const char *comm)
+{
+	return match(words, comm, fits_program);
 }

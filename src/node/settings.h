@@ -50,8 +50,8 @@ struct settings { /* field section_name; holds no pointer */
 	struct policy_params policy;
 };
 
-/* A mistake. line 0: the file as a whole. */
-typedef void (*settings_complain)(void *arg, const char *file, unsigned line, const char *sentence);
+/* A mistake, or a warning, which does not count as one. line 0: the file as a whole. */
+typedef void (*settings_complain)(void *arg, const char *file, unsigned line, const char *sentence, bool warning);
 
 void settings_init(struct settings *ret); /* the defaults */
 
@@ -68,6 +68,8 @@ void settings_show(const struct settings *s, FILE *out);
 
 /* Is the word in the list? Words are patterns of fnmatch(3). A list with nothing but !PATTERNs takes all others. */
 bool settings_match(const struct settings_words *words, const char *word);
+/* The same for a process's name, which a program's whole name or path matches, too. */
+bool settings_match_program(const struct settings_words *words, const char *comm);
 
 /* Calls fn for each setting that differs and counts only when the daemon starts, as "[node] name". */
 void settings_late(const struct settings *a, const struct settings *b, void (*fn)(void *arg, const char *name),

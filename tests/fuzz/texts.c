@@ -20,7 +20,7 @@
 #include "node/token_text.h"
 #include "sim/sim.h"
 
-static void note(void *arg, const char *file, unsigned line, const char *sentence)
+static void note(void *arg, const char *file, unsigned line, const char *sentence, bool warning)
 {
 	if (!*sentence)
 		abort();

@@ -21,7 +21,7 @@ struct told {
 	char text[64][300];
 };
 
-static void note(void *arg, const char *file, unsigned line, const char *sentence)
+static void note(void *arg, const char *file, unsigned line, const char *sentence, bool warning)
 {
 	struct told *t = arg;
 
@@ -44,6 +44,37 @@ static unsigned load(const char *text, struct settings *s, struct told *t)
 	write_at(path, text, strlen(text));
 	*t = (struct told){0};
 	return settings_load(path, true, s, NULL, note, t);
+}
+
+static void lists_as_people_write_them(void **state)
+{
+	static const char *const lists[] = {"* !root, !anna", "*,!root,!anna", "* ! root ! anna",
+					    "* \xe2\x80\x9c!root\xe2\x80\x9d !anna", "* !r[o,]ot,\n  !anna"};
+	struct settings s;
+	struct told t;
+	char text[200];
+
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+		(void)snprintf(text, sizeof(text), "[guests]\nusers = %s\n  keep_memory = 2G\n", lists[i]);
+		assert_int_equal(load(text, &s, &t) + t.n, 0);
+		assert_false(settings_match(&s.guests_users, "root") || settings_match(&s.guests_users, "anna"));
+		assert_true(settings_match(&s.guests_users, "bob"));
+		assert_int_equal(s.guests_keep_memory, 2ULL << 30);
+	}
+	assert_int_equal(load("[programs]\nstay = my-long-simulation /usr/bin/make /opt/*\n", &s, &t), 0);
+	assert_true(settings_match_program(&s.programs_stay, "my-long-simulat"));
+	assert_true(settings_match_program(&s.programs_stay, "make"));
+	assert_false(settings_match_program(&s.programs_stay, "my-long"));
+}
+
+static void doubtful_lines_are_warned_of(void **state)
+{
+	struct settings s;
+	struct told t;
+
+	assert_int_equal(load("[guests] take = no\nusers = anna\n  tak = no\n[policy]\nwindow = 8\n  7\n", &s, &t), 0);
+	assert_int_equal(t.n, 3);
+	assert_true(t.line[0] == 1 && t.line[1] == 3 && t.line[2] == 6);
 }
 
 static void defaults_are_right(void **state)
@@ -342,6 +373,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(defaults_are_right),
+	    cmocka_unit_test(lists_as_people_write_them),
+	    cmocka_unit_test(doubtful_lines_are_warned_of),
 	    cmocka_unit_test(what_is_said_counts),
 	    cmocka_unit_test(lists_match),
 	    cmocka_unit_test(mistakes_are_told),
