@@ -23,13 +23,19 @@
 #define CPU_MODEL_MAX 96
 #define FILE_MAX (4U << 20)
 
-static json_t *load_json(const struct node *n, const char *name)
+static json_t *load_json(const struct node *n, const char *name, const char *loss)
 {
 	_cleanup_free_ char *text = NULL;
 	char path[300];
+	json_t *doc;
+	int r;
 
 	(void)snprintf(path, sizeof(path), "%s/%s", n->cfg.state_dir, name);
-	return file_read_all(path, FILE_MAX, &text, NULL) < 0 ? NULL : json_loads(text, 0, NULL);
+	r = file_read_all(path, FILE_MAX, &text, NULL);
+	doc = r < 0 ? NULL : json_loads(text, 0, NULL);
+	if (r == 0 && !doc)
+		log_warn("%s is damaged, so %s", path, loss);
+	return doc;
 }
 
 static int save_json(const struct node *n, const char *name, json_t *doc)
@@ -130,7 +136,9 @@ int state_load(struct node *n, struct err *e)
 		return r;
 	e->code = 0;
 	state_forget(n);
-	doc = load_json(n, "node.json");
+	doc = load_json(
+	    n, "node.json",
+	    "the node forgets its port, its address, and whether it was blocked or told to keep its processes");
 	if (doc) {
 		if (n->keys)
 			load_place(n, doc);
@@ -203,7 +211,7 @@ static uint16_t read_node(json_t *v, char name[static NODE_NAME_MAX + 1], char a
 /* Nodes of the last run: each is greeted, and what it answers makes it known to the policy. */
 void state_load_peers(struct node *n)
 {
-	json_t *doc = load_json(n, "peers.json"), *v;
+	json_t *doc = load_json(n, "peers.json", "the node waits until another one finds it"), *v;
 	char name[NODE_NAME_MAX + 1], address[NODE_NAME_MAX + 1];
 	struct peer *p;
 	uint16_t port;
