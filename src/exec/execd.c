@@ -119,8 +119,8 @@ static void client_leave_line(struct client *c, bool cancel)
 		l->asked = NULL;
 	if (c->state == CLIENT_RUNNING) {
 		l->running--;
-		if (cancel && l->state == LINE_OPEN)
-			(void)!wire_exec_cancel_encode(&m, link_out(l->link));
+		if (cancel && l->state == LINE_OPEN && wire_exec_cancel_encode(&m, link_out(l->link)) == 0)
+			(void)!loop_set_events(l->watch, EPOLLIN | EPOLLOUT); /* nothing else may be sent for seconds */
 	}
 	c->state = CLIENT_DONE;
 	line_serve(l);
