@@ -235,26 +235,37 @@ int sim_replay_file(const char *path, struct sim_replay *ret, struct err *e)
 	return sim_replay((const uint8_t *)bytes, n, ret, e) < 0 ? err_prefix(e, "%.100s", path) : 0;
 }
 
+static int write_recording(const char *to, const char *records, size_t n, struct err *e)
+{
+	uint8_t head[POLICY_RECORD_HEAD];
+	FILE *f = fopen(to, "we");
+	bool whole;
+
+	if (!f)
+		return err_set(e, -EIO, "%.200s cannot be written: %s", to, strerror(errno));
+	policy_record_head(head);
+	whole = fwrite(head, 1, sizeof(head), f) == sizeof(head) && fwrite(records, 1, n, f) == n;
+	if (fclose(f) != 0 || !whole)
+		return err_set(e, -EIO, "%.200s could not be written: %s", to, strerror(errno));
+	return 0;
+}
+
+/* In memory first, as `to` may be the only copy. */
 int sim_rewrite_file(const char *path, const char *to, struct err *e)
 {
-	_cleanup_free_ char *bytes = NULL;
-	uint8_t head[POLICY_RECORD_HEAD];
+	_cleanup_free_ char *bytes = NULL, *records = NULL;
 	struct sim_replay done;
-	size_t n;
+	size_t n, length = 0;
 	FILE *f;
 	int r;
 
 	if (read_recording(path, &bytes, &n, e) < 0)
 		return e->code;
-	f = fopen(to, "we");
+	f = open_memstream(&records, &length);
 	if (!f)
-		return err_set(e, -EIO, "%.200s cannot be written: %s", to, strerror(errno));
-	policy_record_head(head);
-	(void)fwrite(head, 1, sizeof(head), f);
+		return err_set(e, -ENOMEM, "out of memory");
 	r = replay((const uint8_t *)bytes, n, f, &done, e);
-	if (r < 0)
-		(void)err_prefix(e, "%.100s", path);
 	if (fclose(f) != 0 && r == 0)
-		r = err_set(e, -EIO, "%.200s could not be written: %s", to, strerror(errno));
-	return r;
+		r = err_set(e, -ENOMEM, "out of memory");
+	return r < 0 ? err_prefix(e, "%.100s", path) : write_recording(to, records, length, e);
 }
