@@ -10,12 +10,17 @@
 /* The daemon takes up to 10 s for it. */
 #define JOIN_SECONDS 15
 
+/* The first line with text. A token is ASCII, so other bytes are those of a byte-order mark or of UTF-16. */
 static int read_token(char *buf, size_t cap, struct err *e)
 {
-	if (!fgets(buf, (int)cap, stdin) || !*buf || *buf == '\n')
-		return err_set(e, -EINVAL, "join: there is no token on standard input");
-	buf[strcspn(buf, "\r\n")] = '\0';
-	return 0;
+	size_t n = 0;
+	int c;
+
+	while (n + 1 < cap && (c = getchar()) != EOF && !(n && (c == '\n' || c == '\r')))
+		if (c > 0 && c < 0x80 && (n || c > ' '))
+			buf[n++] = (char)c;
+	buf[n] = '\0';
+	return n ? 0 : err_set(e, -EINVAL, "join: there is no token on standard input");
 }
 
 int verb_join(struct cli *cx)

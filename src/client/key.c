@@ -38,6 +38,13 @@ static size_t word(const char **p, const char **ret)
 	return n;
 }
 
+static const char *skip_comments(const char *text)
+{
+	for (text += strspn(text, BLANKS); *text == '#'; text += strspn(text, BLANKS))
+		text += strcspn(text, "\n");
+	return text;
+}
+
 static int parse(const char *p, struct key *ret)
 {
 	const char *w;
@@ -62,7 +69,17 @@ static int parse(const char *p, struct key *ret)
 	n = word(&p, &w);
 	if (from_hex(w, n, ret->secret, sizeof(ret->secret)) < 0 || !ret->id)
 		return -EINVAL;
-	return p[strspn(p, BLANKS)] ? -EINVAL : 0;
+	return *skip_comments(p) ? -EINVAL : 0;
+}
+
+void key_make_ascii(char *text, size_t n)
+{
+	char *to = text;
+
+	for (size_t i = 0; i < n; i++)
+		if (text[i])
+			*to++ = text[i] & 0x80 ? ' ' : text[i];
+	*to = '\0';
 }
 
 int key_parse(const char *text, struct key *ret, struct err *e)
@@ -71,12 +88,7 @@ int key_parse(const char *text, struct key *ret, struct err *e)
 	struct key k = {.id = 0};
 	size_t n;
 
-	for (;;) {
-		text += strspn(text, BLANKS);
-		if (*text != '#')
-			break;
-		text += strcspn(text, "\n");
-	}
+	text = skip_comments(text);
 	n = strcspn(text, BLANKS);
 	if (strncmp(text, family, sizeof(family) - 1) != 0)
 		return err_set(e, -EINVAL, "this is no key of godwit client add: it does not begin with %s", first);

@@ -39,6 +39,24 @@ static int append(struct buf *b, const char *text)
 	return buf_append(b, text, strlen(text) + 1);
 }
 
+/* A later NAME=VALUE replaces an earlier one. */
+static int set_variable(struct buf *env, const char *text)
+{
+	size_t name = strcspn(text, "=") + 1;
+
+	for (size_t at = 0, n; at < env->len; at += n) {
+		char *old = (char *)buf_head(env) + at;
+
+		n = strlen(old) + 1;
+		if (strncmp(old, text, name) == 0) {
+			env->len -= n;
+			memmove(old, old + n, env->len - at);
+			break;
+		}
+	}
+	return append(env, text);
+}
+
 /* The value of argv[*i] if that is the option `name`: --name VALUE or --name=VALUE; NULL: it is another. */
 static const char *value(char **argv, int argc, int *i, const char *name)
 {
@@ -70,7 +88,7 @@ static int option(struct options *p, char **argv, int argc, int *i, struct err *
 	else if ((v = value(argv, argc, i, "--env"))) {
 		if (!strchr(v, '=') || *v == '=')
 			return err_set(e, -EINVAL, "--env needs NAME=VALUE");
-		if (append(&o->env, v) < 0)
+		if (set_variable(&o->env, v) < 0)
 			return err_set(e, -ENOMEM, "out of memory");
 	} else
 		return err_set(e, -EINVAL, "%.60s is no option, or lacks its value; --help shows them", name);
@@ -83,6 +101,9 @@ static int parse(struct options *p, int argc, char **argv, struct err *e)
 	char text[256];
 	int i;
 
+	if (term && (size_t)snprintf(text, sizeof(text), "TERM=%s", term) < sizeof(text) &&
+	    append(&p->orders.env, text) < 0)
+		return err_set(e, -ENOMEM, "out of memory");
 	for (i = 1; i < argc && argv[i][0] == '-' && strcmp(argv[i], "--") != 0; i++)
 		if (option(p, argv, argc, &i, e) < 0)
 			return e->code;
@@ -94,8 +115,6 @@ static int parse(struct options *p, int argc, char **argv, struct err *e)
 	for (; i < argc; i++)
 		if (append(&p->orders.argv, argv[i]) < 0)
 			return err_set(e, -ENOMEM, "out of memory");
-	if (term && (size_t)snprintf(text, sizeof(text), "TERM=%s", term) < sizeof(text))
-		return append(&p->orders.env, text) < 0 ? err_set(e, -ENOMEM, "out of memory") : 0;
 	return 0;
 }
 
@@ -110,8 +129,10 @@ static int read_key(struct options *p, struct err *e)
 	if (!path)
 		return err_set(e, -ENOENT, "where is the key? Say it by --config");
 	r = sys_read_secret(path, text, sizeof(text), e);
-	if (r == 0 && key_parse(text, &p->orders.key, e) < 0)
-		r = err_prefix(e, "%.200s", path);
+	if (r < 0)
+		return r;
+	key_make_ascii(text, (size_t)r);
+	r = key_parse(text, &p->orders.key, e) < 0 ? err_prefix(e, "%.200s", path) : 0;
 	memset(text, 0, sizeof(text));
 	return r;
 }

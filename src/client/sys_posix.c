@@ -84,8 +84,7 @@ int sys_read_secret(const char *path, char *buf, size_t cap, struct err *e)
 	n = read(fd, buf, cap - 1);
 	if (n < 0)
 		return err_set(e, -errno, "%s cannot be read: %s", path, strerror(errno));
-	buf[n] = '\0';
-	return 0;
+	return (int)n;
 }
 
 int sys_key_path(char *buf, size_t cap)

@@ -100,8 +100,7 @@ int sys_read_secret(const char *path, char *buf, size_t cap, struct err *e)
 		return err_set(e, -errno, "%s cannot be read: %s", path, strerror(errno));
 	n = fread(buf, 1, cap - 1, f);
 	(void)fclose(f);
-	buf[n] = '\0';
-	return 0;
+	return (int)n;
 }
 
 int sys_key_path(char *buf, size_t cap)

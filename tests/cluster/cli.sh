@@ -107,6 +107,7 @@ is "token" gw1.fake "$(godwit token 2>/dev/null)"
 code 0 godwit init --name n1 --address 127.0.0.1 --port 7117
 code 2 godwit init --port 70000
 is "join reads a token" 0 "$(echo gw1.fake | godwit join - > "$work/out"; echo $?)"
+is "also as Windows saves it" 0 "$(printf '\r\ngw1.fake\r\n' | iconv -t UTF-16 | godwit join - > "$work/out"; echo $?)"
 code 2 godwit join - # nothing on stdin
 code 0 godwit leave
 
