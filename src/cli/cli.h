@@ -75,7 +75,7 @@ int cli_main(int argc, char **argv);
 const char *cli_value(const struct cli *cx, const char *name);
 bool cli_given(const struct cli *cx, const char *name);
 const struct cli_verb *cli_find(const struct cli_verb *list, const char *name);
-/* Says that the word is no verb, and what may have been meant; list may be NULL. Always -EINVAL. */
+/* Says that the word is no verb, and what may have been meant. Always -EINVAL. */
 int cli_unknown_verb(const struct cli_verb *list, const char *word, struct err *e);
 /* The name in the list that is at most two slips away from the word, or NULL. */
 const char *cli_nearest(const struct cli_verb *list, const char *word);

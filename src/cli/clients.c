@@ -53,7 +53,6 @@ static int add(struct cli *cx, struct err *e)
 static int list(struct cli *cx, struct err *e)
 {
 	_cleanup_json_ json_t *reply = NULL;
-	const json_t *c;
 	char until[32];
 	size_t i;
 
@@ -65,13 +64,15 @@ static int list(struct cli *cx, struct err *e)
 	}
 	(void)printf("%-16s  %-16s  %-16s  %s\n", "CLIENT", "USER", "UNTIL", "NAME");
 	for (i = 0; i < json_array_size(json_object_get(reply, "clients")); i++) {
-		c = json_array_get(json_object_get(reply, "clients"), i);
+		const json_t *c = json_array_get(json_object_get(reply, "clients"), i);
+		_cleanup_free_ char *name = out_safe(out_str(c, "name"));
+
 		day(until, sizeof(until), out_num(c, "expires"));
 		(void)printf("%-16s  %-16s  %-16s  %s\n", out_str(c, "id"), out_str(c, "user"),
 			     out_num(c, "revoked") > 0 ? "revoked"
 			     : !*until                 ? "-"
 						       : until,
-			     out_str(c, "name"));
+			     name ? name : "?");
 	}
 	return 0;
 }

@@ -119,9 +119,9 @@ int verb_help(struct cli *cx)
 		cli_help_overview(stdout);
 		return CLI_OK;
 	}
-	for (int i = 0; i < cx->argc; i++) {
+	for (int i = 0; list && i < cx->argc; i++) { /* further words are arguments, which the verb's help explains */
 		parent = v;
-		v = list ? cli_find(list, cx->argv[i]) : NULL;
+		v = cli_find(list, cx->argv[i]);
 		if (!v) {
 			(void)cli_unknown_verb(list, cx->argv[i], &e);
 			return cli_fail(&e);

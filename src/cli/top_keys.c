@@ -154,14 +154,21 @@ static void key_list(struct live *l, int key)
 	}
 }
 
+static void drop_last_character(char *text, size_t n)
+{
+	while (n && ((unsigned char)text[--n] & 0xc0) == 0x80)
+		;
+	text[n] = '\0';
+}
+
 static void key_filter(struct live *l, int key)
 {
 	size_t n = strlen(l->t.filter);
 
 	if (key == 27)
 		l->t.filter[0] = '\0';
-	else if ((key == KEY_BACKSPACE || key == 127 || key == 8) && n)
-		l->t.filter[n - 1] = '\0';
+	else if (key == KEY_BACKSPACE || key == 127 || key == 8)
+		drop_last_character(l->t.filter, n);
 	else if (key >= ' ' && key < 256 && key != 127 && n + 1 < sizeof(l->t.filter))
 		(void)snprintf(l->t.filter + n, 2, "%c", key);
 	if (key == 27 || key == '\n' || key == KEY_ENTER)

@@ -39,7 +39,7 @@ static bool same(const char *a, const char *b, size_t n)
 static bool has_cookie(const struct web_secrets *s, const char *head)
 {
 	static const char name[] = "godwit=";
-	char all[2048];
+	char all[WEB_HEAD_MAX];
 
 	if (field(head, "Cookie", all, sizeof(all)) != 1)
 		return false;

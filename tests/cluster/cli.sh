@@ -154,6 +154,7 @@ code 0 godwit --help
 code 0 godwit migrate --help
 has "help leads with an example" "$ godwit migrate 4711 n2" "$(cat "$work/out")"
 code 0 godwit help sandbox net
+code 0 godwit help client add
 code 2 godwit help migrat
 has "typo" 'did you mean "migrate"?' "$(cat "$work/err")"
 code 2 godwit nodse
