@@ -100,6 +100,17 @@ int buffers_aside(struct deputy *d, uint64_t *ret)
 	return r;
 }
 
+/* The guest may have unmapped it, and have other memory there now. */
+static bool is_shared(const struct image_maps *maps, uint64_t start, uint64_t end)
+{
+	for (size_t i = maps_above(maps->v, maps->n, sizeof(*maps->v), start); i < maps->n && maps->v[i].start < end;
+	     i++) {
+		if (maps->v[i].flags & VMA_SHARED)
+			return true;
+	}
+	return false;
+}
+
 /* False: the deputy may not write there. Its mappings are those that the process had when it left. */
 static bool place_at_home(struct deputy *d, const struct kept_pointer *p)
 {
@@ -108,7 +119,7 @@ static bool place_at_home(struct deputy *d, const struct kept_pointer *p)
 
 	if (!guest || d->call.args[p->arg] == guest || !len)
 		return true;
-	if (guest - MAILBOX_AT < mailbox_size(d->s))
+	if (guest - MAILBOX_AT < mailbox_size(d->s) || is_shared(&d->s->maps, guest, guest + len))
 		return false;
 	if (p->in ? at > d->image_size || len > d->image_size - at : tracee_read_allowed(&d->t, guest, old, len) < 0)
 		return false;

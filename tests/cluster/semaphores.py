@@ -38,6 +38,11 @@ def value(s):
     return v.value
 def waiters(s):
     return ctypes.c_uint64.from_address(s.value).value >> 32
+def poll_in_place_of(s):
+    libc.sem_close(s)
+    libc.mmap(s, ctypes.c_size_t(4096), 3, 0x100022, -1, ctypes.c_long(0))  # private, anonymous, MAP_FIXED_NOREPLACE
+    (ctypes.c_int * 2).from_address(s.value)[:] = -1, 1
+    return libc.poll(s, 1, 1)
 def take(s):
     "Its poster wakes nobody, and so makes no call."
     while libc.sem_trywait(s):
@@ -272,6 +277,12 @@ def closed(y: Yard) -> None:
         assert g('"/sem." in open("/proc/self/maps").read()') is False
 
 
+def polled_in_its_place(y: Yard) -> None:
+    with sharers(y, 'h1', 'home') as (g, other):
+        assert g('poll_in_place_of(a)') == 0 and g.has_stayed()
+        assert other('value(a), waiters(a)') == (0, 0)
+
+
 def beside_a_mapped_file(y: Yard) -> None:
     """What it has written there is at home before a post."""
     with sharers(y, 'home', 'home') as (g, home):
@@ -356,7 +367,8 @@ def pools(y: Yard) -> None:
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     waits_and_wakes, moved_while_it_waits, restarted, counted_once, stopped, pipe_is_emptied_first, writes_come_first, reads_come_later,
-    loads_without_trips, own_mappings, closed, beside_a_mapped_file, needs_home, outrun, emptied, refused, pools)}
+    loads_without_trips, own_mappings, closed, polled_in_its_place, beside_a_mapped_file, needs_home, outrun, emptied,
+    refused, pools)}
 
 
 def run(argv: list[str]) -> None:
