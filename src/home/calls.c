@@ -162,7 +162,7 @@ static int check_permitted(struct deputy *d)
 
 	if (m->nr == SYS_clone)
 		return makes_thread(m) || fork_permitted(m->args[0]) ? 0 : -EPERM;
-	if (m->nr == SYS_rt_sigreturn)
+	if (m->nr == SYS_rt_sigreturn || sysc_is_exception(m->nr, m->args)) /* the deputy makes neither */
 		return 0;
 	if (m->nr == SYS_restart_syscall)
 		return m->reissue && d->restart.live && d->restart.nr == m->nr ? 0 : -EPERM;
@@ -368,6 +368,8 @@ static int dispatch_call(struct deputy *d)
 	d->call.cut = false;
 	if (m->nr == SYS_exit && s->threads_n > 1 && d == s->threads[0])
 		return -EPROTO;
+	if (sysc_is_exception(m->nr, m->args))
+		return call_take_home(d, REASON_CALL_HOME);
 	if (terminal_holds_call(s)) {
 		d->call.phase = CALL_WAITS;
 		return d->t.stop == TRACEE_RUNNING ? 0 : deputy_idle(d);

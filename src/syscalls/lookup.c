@@ -259,6 +259,14 @@ int sysc_permitted(unsigned nr, const uint64_t args[6])
 	return cls == SYSC_FORWARD || cls == SYSC_EXIT ? 0 : -EPERM;
 }
 
+bool sysc_is_exception(unsigned nr, const uint64_t args[6])
+{
+	const struct sysc_row *row = sysc_row(nr);
+	const struct sysc_case *c;
+
+	return row && row->cls == SYSC_FORWARD && sysc_decide(row, args, &c) == SYSC_HOME;
+}
+
 enum sysc_leaves sysc_leaves(unsigned nr, const uint64_t args[6], int fd)
 {
 	const struct sysc_row *row = sysc_row(nr);

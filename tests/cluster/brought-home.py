@@ -107,6 +107,15 @@ import socket
 a, b = socket.socketpair()
 say(a.send(b'x', 0x4000000), b.recv(1)) # MSG_ZEROCOPY
 '''),
+    'sources-of-a-group': ('call', '''
+s, group = socket.socket(type=socket.SOCK_DGRAM), bytes([232, 1, 1, 1, 127, 0, 0, 1])
+s.setsockopt(0, 39, group + bytes([127, 0, 0, 2])) # IP_ADD_SOURCE_MEMBERSHIP
+got, n = ctypes.create_string_buffer(group + struct.pack('II', 0, 3), 64), ctypes.c_int(16)
+say(call(55, s.fileno(), 0, 41, got, ctypes.byref(n)), n.value, got.raw) # IP_MSFILTER
+'''),
+    'descriptors-of-its-own': ('call', '''
+say(call(436, 900, 900, 2)) # close_range(CLOSE_RANGE_UNSHARE)
+'''),
     'a-little-locked-memory': ('call', '''
 p = c.mmap(None, 4 * PAGE, 3, 0x22, -1, 0)
 say(call(149, p, 4 * PAGE)) # mlock; and with that it goes on
