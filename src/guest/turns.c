@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A file is mapped, and a process is made, at home first and here later. So threads take turns at the two.
+ * A file is mapped, and a process is made, at home first and here later. So threads take turns at the two, and at
+ * mapping files at the same place.
  * Promise: wherever a child has a file's range, its deputy has the same file; and so has its maker's deputy as long as
  * the child is young, as its pages come from there. Must not: let a call of one kind wait for later ones of the other.
  */
@@ -9,11 +10,22 @@
 #include "threads.h"
 #include "young.h"
 
+#include <sys/mman.h>
 #include <sys/syscall.h>
 
 static bool is_mapping(const struct seccomp_notif *req)
 {
 	return req->data.nr == SYS_mmap;
+}
+
+/* The place that we have chosen for the other's file is free here until home has answered, so anonymous memory may get
+ * it, and be covered by a file in turn. Home keeps no order among the calls of a process that is stopped. */
+static bool covers(const struct seccomp_notif *req, const struct agent_call *other)
+{
+	const __u64 *args = req->data.args;
+
+	return other->phase == CALL_AT_HOME && other->nr == SYS_mmap && (args[3] & MAP_FIXED) &&
+	       args[0] < other->args[0] + other->args[1] && other->args[0] < args[0] + args[1];
 }
 
 /* The kernel counts the ids of notifications up: seccomp_next_notify_id() in kernel/seccomp.c. */
@@ -22,7 +34,7 @@ static bool goes_first(const struct guest_thread *other, const struct seccomp_no
 	if (other->call.phase == CALL_PUT_OFF)
 		return is_mapping(&other->held) != is_mapping(req) && (int64_t)(other->held.id - req->id) < 0;
 	if (is_mapping(req))
-		return other->fork.active;
+		return other->fork.active || covers(req, &other->call);
 	return other->call.phase == CALL_AT_HOME && other->call.nr == SYS_mmap;
 }
 

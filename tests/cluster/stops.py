@@ -151,6 +151,21 @@ def quick(y, *argv):
         j.close()
 
 
+def reordered(y):
+    """Calls that have waited for SIGCONT are made in any order."""
+    argv = ['thread-mapped', 'blindly']
+    want = promises.unmoved(argv)
+    j = Job(y, argv)
+    try:
+        for _ in range(6 * ROUNDS):
+            for sig in signal.SIGSTOP, signal.SIGCONT:
+                os.kill(j.pid, sig)
+                y.pump(0.002)
+        j.at_end(want)
+    finally:
+        j.close()
+
+
 def undone(y, name):
     """SIGCONT follows SIGSTOP within microseconds, while the deputy makes calls of the shepherd's own: no stop comes after it."""
     want = promises.unmoved([name])
@@ -295,6 +310,7 @@ def run(argv):
         ('in quick sequence, with threads', lambda: quick(y, 'threads')),
         ('in quick sequence, while instructions fail', lambda: quick(y, 'trap-barrier')),
         ('in quick sequence, while those of threads fail', lambda: quick(y, 'trap-threads', '40', '12000')),
+        ('in quick sequence, while threads map files', lambda: reordered(y)),
         ('undone at once', lambda: undone(y, 'threads')),
         ('moved while it is stopped', lambda: moved(y, 'cpu')),
         ('moved while it is stopped, with threads', lambda: moved(y, 'threads')),

@@ -21,6 +21,7 @@
 static int files[FILES];
 static unsigned char *stage; /* covered by one file after the other */
 static _Atomic bool over;
+static bool looks; /* not with an argument: a look at the stage just as it is covered may bring the process home */
 
 static uint64_t word(unsigned which, uint64_t page)
 {
@@ -48,9 +49,12 @@ static void *mapper(void *arg)
 
 	for (int i = 0; i < TURNS; i++) {
 		size_t from = xorshift(&s) % PAGES, n = xorshift(&s) % (PAGES - from) + 1;
-		unsigned char *p = mmap(NULL, n * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE, files[which],
-					(off_t)(from * PAGE));
+		/* Some cover a range that they have reserved, as the dynamic linker does. */
+		unsigned char *p = which & 1 ? mmap(NULL, n * PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)
+					     : NULL;
 
+		p = mmap(p, n * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | (p ? MAP_FIXED : 0), files[which],
+			 (off_t)(from * PAGE));
 		must(p != MAP_FAILED);
 		for (size_t k = 0; k < n; k++)
 			must(*(uint64_t *)(void *)(p + k * PAGE) == word(which, from + k));
@@ -82,7 +86,7 @@ static void *taker(void *arg)
 static void *looker(void *arg)
 {
 	(void)arg;
-	while (!over) {
+	while (looks && !over) {
 		for (uint64_t i = 0; i < PAGES; i++) {
 			uint64_t w = *(volatile uint64_t *)(void *)(stage + i * PAGE);
 
@@ -118,7 +122,9 @@ static void round_(void)
 	say("all found");
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
+	(void)argv;
+	looks = argc == 1;
 	return promise_run(round_);
 }
