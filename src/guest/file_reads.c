@@ -326,6 +326,8 @@ int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct g
 {
 	int64_t to = (int64_t)req->data.args[1], base;
 
+	if (any_reads(g->a, f, CALL_NEEDS_CONTENT)) /* the rest of that read comes from the same position */
+		return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
 	switch ((int)req->data.args[2]) {
 	case SEEK_SET:
 		base = 0;

@@ -647,9 +647,13 @@ def own_lease(y):
             == (0, [b'x', b't', b''], fcntl.F_WRLCK)
 
 
+def torn_reads(y):
+    promises.there_and_back(y, ['thread-seeks'], 0)
+
+
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, between_children, large_preads, first_bytes, small_files, statx, close_on_exec,
-    other_owners, windows, lines, ring, window_faults,
+    other_owners, torn_reads, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, over_its_vector, memfd,
     own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, closed_first, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',

@@ -43,7 +43,7 @@ foreach p : [
   'socket-timeouts', 'socket-truncated', 'socket-udp', 'socket-urgent', 'socket-v6', 'socket-waitall', 'sockets',
   'stack', 'steady', 'terminal-hangup', 'terminal-jobs', 'terminal-lines', 'terminal-settings', 'terminal-size',
   'thread-ends', 'thread-forks', 'thread-ids', 'thread-mapped', 'thread-memory-order', 'thread-naps', 'thread-pipes',
-  'thread-raises', 'thread-robust-list', 'thread-signals', 'thread-spawns', 'thread-stacks',
+  'thread-raises', 'thread-robust-list', 'thread-seeks', 'thread-signals', 'thread-spawns', 'thread-stacks',
   'thread-tid-address', 'thread-timeouts', 'threads', 'ticks', 'time-absolute', 'time-alarm',
   'time-clocks', 'time-sleep', 'time-timers', 'time-usage', 'timers', 'tls', 'trap-barrier', 'trap-frames',
   'trap-nested', 'trap-threads', 'wait-epoll-edge', 'wait-epoll-level',
