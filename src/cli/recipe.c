@@ -158,6 +158,23 @@ static bool failed_far(int status)
 	return status && signo != SIGINT && signo != SIGTERM && signo != SIGHUP && signo != SIGQUIT && signo != SIGPIPE;
 }
 
+/* make removes a target as soon as it is interrupted, and only once. The other node may have made it anew after that.
+ */
+static void outdate_outputs(const struct recipe *r)
+{
+	static const struct timespec long_ago[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = 1}};
+	char list[MAKE_PROGRAMS], *rest = list;
+	struct stat st;
+
+	(void)memcpy(list, r->rule.outputs, sizeof(list));
+	while (*rest) {
+		const char *path = strsep(&rest, "\n");
+
+		if (stat(path, &st) == 0 && S_ISREG(st.st_mode))
+			(void)utimensat(AT_FDCWD, path, long_ago, 0);
+	}
+}
+
 /* The exit code of the command, or -1: it is to be placed again, here if *here. */
 static int run_there(struct recipe *r, bool *here)
 {
@@ -202,6 +219,8 @@ static int run_there(struct recipe *r, bool *here)
 	}
 	if (s.interrupted) { /* whatever came of it, it is not to run again */
 		s.status = result == EXEC_DONE ? s.status : s.interrupted;
+		if (s.status)
+			outdate_outputs(r);
 		tell(r, MAKE_END, s.status, &s.usage, "");
 		return cli_end_as(s.status);
 	}

@@ -263,10 +263,14 @@ bool recipe_failed_there(const struct recipe *r, int status, const char *said, c
 		return true;
 	}
 	for (i = 0; i < ARRAY_SIZE(dirs) && (line = strsep(&rest, "\n")); i++) {
-		if (sscanf(line, "%llu %llu", &blocks, &inodes) != 2)
-			continue;
-		if (is_full(dirs[i], blocks, inodes, why, cap))
+		bool there = sscanf(line, "%llu %llu", &blocks, &inodes) == 2;
+
+		if (there && is_full(dirs[i], blocks, inodes, why, cap))
 			return true;
+		if (!there && access(dirs[i], F_OK) == 0) {
+			(void)snprintf(why, cap, "%.300s is not there", dirs[i]);
+			return true;
+		}
 	}
 	while ((line = strsep(&rest, "\n")) && *line) {
 		i = (unsigned)strtoul(line, NULL, 10);

@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "exec/far.h"
+#include "exec/make_system.h"
 #include "recipe.h"
 
 static bool is_under(const char *path, const char *dir)
@@ -22,14 +23,21 @@ static bool is_under(const char *path, const char *dir)
 	return n && !strncmp(path, dir, n) && (path[n] == '/' || !path[n]);
 }
 
+/* A script, and its $0 and $1. */
+struct check {
+	const char *script, *path, *wanted;
+};
+
+static const struct check nothing_else = {":", "", ""};
+
 /* Begins a command there in the directory, which succeeds only if that is the same, or can be had from here (far), and
- * the program, too, if it is named. why, if not NULL: what keeps it from beginning. */
-static bool is_same_there(const struct recipe *r, const char *dir, const char *far, const char *program,
-			  const char *sum, char *why, size_t cap)
+ * the check holds. why, if not NULL: what keeps it from beginning. */
+static bool is_same_there(const struct recipe *r, const char *dir, const char *far, struct check check, char *why,
+			  size_t cap)
 {
-	static char shell[] = "sh", option[] = "-c", script[] = "test -z \"$0\" || test \"$(cksum <\"$0\")\" = \"$1\"";
-	char *argv[] = {shell, option, script, (char *)(uintptr_t)program, (char *)(uintptr_t)sum, NULL};
-	struct exec_session s = {.at = r->at, .node = r->node, .argv = argv, .env = environ, .far = far};
+	const char *argv[] = {"sh", "-c", check.script, check.path, check.wanted, NULL};
+	struct exec_session s = {
+	    .at = r->at, .node = r->node, .argv = (char **)(uintptr_t)argv, .env = environ, .far = far};
 	int pipes[2], null, status = -1;
 	struct err e = {0};
 	ssize_t n;
@@ -65,7 +73,8 @@ static void climb(const struct recipe *r, char *dir)
 
 	while (stat(dir, &st) == 0 && (slash = strrchr(dir, '/')) != dir && slash) {
 		(void)snprintf(up, sizeof(up), "%.*s", (int)(slash - dir), dir);
-		if (stat(up, &above) < 0 || above.st_dev != st.st_dev || !is_same_there(r, up, NULL, "", "", NULL, 0))
+		if (stat(up, &above) < 0 || above.st_dev != st.st_dev ||
+		    !is_same_there(r, up, NULL, nothing_else, NULL, 0))
 			return;
 		*slash = '\0';
 	}
@@ -101,11 +110,11 @@ static bool has_directory(struct recipe *r, char *why, size_t cap)
 	if (is_under(r->rule.top, k->shared))
 		return true;
 	(void)snprintf(dir, sizeof(dir), "%s", r->rule.top);
-	k->far = !is_same_there(r, dir, NULL, "", "", NULL, 0);
+	k->far = !is_same_there(r, dir, NULL, nothing_else, NULL, 0);
 	if (!k->far) {
 		climb(r, dir);
 	} else if (far_top(dir, far) < 0 || strlen(far) >= sizeof(k->shared) ||
-		   !is_same_there(r, dir, far, "", "", reason, sizeof(reason))) {
+		   !is_same_there(r, dir, far, nothing_else, reason, sizeof(reason))) {
 		(void)snprintf(why, cap, "%.200s is not the same directory there, and cannot be used from here: %s",
 			       dir, reason);
 		return false;
@@ -117,36 +126,57 @@ static bool has_directory(struct recipe *r, char *why, size_t cap)
 	return true;
 }
 
+/* As the recipe would see it. */
+static bool holds_there(const struct recipe *r, struct check check, const char *otherwise, char *why, size_t cap)
+{
+	char reason[300] = "";
+
+	if (is_same_there(r, r->rule.top, r->known.far ? r->known.shared : NULL, check, reason, sizeof(reason)))
+		return true;
+	if (*reason)
+		(void)snprintf(why, cap, "%s", reason);
+	else
+		(void)snprintf(why, cap, "%.300s %s", check.path, otherwise);
+	return false;
+}
+
 static bool has_program(struct recipe *r, const char *program, char *why, size_t cap)
 {
-	char sum[64], reason[300] = "";
+	char sum[64];
+	const struct check check = {"test \"$(cksum <\"$0\")\" = \"$1\"", program, sum};
 
 	if (make_programs_have(r->known.programs, program))
 		return true;
 	sum_of(program, sum, sizeof(sum));
-	if (!is_same_there(r, r->rule.top, r->known.far ? r->known.shared : NULL, program, sum, reason,
-			   sizeof(reason))) {
-		(void)snprintf(why, cap, *reason ? "%.300s" : "%.300s is another one there",
-			       *reason ? reason : program);
+	if (!holds_there(r, check, "is another one there", why, cap))
 		return false;
-	}
 	if (make_programs_add(r->known.programs, program))
 		tell_known(r);
 	return true;
+}
+
+static bool has_link(const struct recipe *r, const char *link, char *why, size_t cap)
+{
+	char to[PATH_MAX] = "";
+	const struct check check = {"test \"$(readlink \"$0\")\" = \"$1\"", link, to};
+
+	(void)!readlink(link, to, sizeof(to) - 1);
+	return holds_there(r, check, "is not the same symbolic link there; make it there, or build by the real path",
+			   why, cap);
 }
 
 /* Nodes that have their system from one place need not look into it. */
 static bool has_system(struct recipe *r, const char *entry, char *why, size_t cap)
 {
 	static const char usr[] = "/usr";
-	bool in_usr = !entry[1] || is_under(entry + 1, usr);
+	bool link = *entry == *SYSTEM_LINK, in_usr = !link && (!entry[1] || is_under(entry + 1, usr));
 	char *known = r->known.system;
 
 	if (make_programs_have(known, entry) || (in_usr && make_programs_have(known, usr)))
 		return true;
-	if (in_usr && is_same_there(r, usr, NULL, "", "", NULL, 0))
+	if (in_usr && is_same_there(r, usr, NULL, nothing_else, NULL, 0))
 		entry = usr;
-	else if (!recipe_same_system(r, entry, why, cap))
+	else if (!(link ? has_link(r, entry + 1, why, cap) : recipe_same_system(r, entry, why, cap)))
 		return false;
 	if (make_programs_add(known, entry))
 		tell_known(r);

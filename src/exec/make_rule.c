@@ -188,7 +188,7 @@ static bool assignment(struct script *s, struct word *w, bool *ret)
 
 	if (!n || w->text[n] != '=' || s->l->tool.kind != TOOL_NONE)
 		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(harmless); i++)
+	for (size_t i = 0; i < ARRAY_SIZE(harmless) && strncmp(w->text, "CCACHE_PREFIX", 13) != 0; i++)
 		if (!strncmp(w->text, harmless[i], strlen(harmless[i]))) {
 			*ret = true;
 			return true;
@@ -224,7 +224,7 @@ static bool redirection(struct script *s, int fd)
 	}
 	s->p += *s->p == '|';
 	s->p += strspn(s->p, " \t");
-	return word(s, &w) && w.n && make_tool_path(s->l, w.text, output);
+	return word(s, &w) && w.n && (output ? make_tool_output(s->l, w.text) : make_tool_path(s->l, w.text, false));
 }
 
 static bool is_keyword(const struct make_look *l, const struct word *w)
@@ -376,7 +376,7 @@ void make_rule(struct make_rule *ret, const char *file, char *const *argv, char 
 	bool ok;
 
 	ret->why = NULL;
-	ret->what[0] = ret->programs[0] = ret->system[0] = '\0';
+	ret->what[0] = ret->programs[0] = ret->system[0] = ret->outputs[0] = '\0';
 	if (!getcwd(l.dir, sizeof(l.dir)) || l.dir[0] != '/' || stat(".", &st) < 0) {
 		(void)make_here(&l, "has no directory", argv[0]);
 		return;

@@ -19,6 +19,7 @@ struct make_rule {
 	char top[PATH_MAX]; /* the directory that holds all its files */
 	char programs[MAKE_PROGRAMS]; /* its compilers and the like, which have to be the same on the node */
 	char system[MAKE_PROGRAMS]; /* likewise, what it may read of the system: make_system.h */
+	char outputs[MAKE_PROGRAMS]; /* files behind > and -o, as many as fit */
 };
 
 /* Such a list has a newline behind each path. make_programs_add() is false when the path does not fit. */
@@ -70,6 +71,7 @@ bool make_tool_word(struct make_look *l, const char *word);
 bool make_tool_end(struct make_look *l);
 /* May the file be there, and be read (or written)? */
 bool make_tool_path(struct make_look *l, const char *path, bool written);
+bool make_tool_output(struct make_look *l, const char *path); /* the same for one that is surely written anew */
 /* Text of the script that becomes a part of words: a name of a file, never an option or several words. */
 bool make_tool_piece(struct make_look *l, const char *text);
 

@@ -8,9 +8,12 @@
 
 #define SYSTEM_TREE "T" /* the file, or all files below the directory */
 #define SYSTEM_LIBRARIES "L" /* the libraries and objects in the directory */
+#define SYSTEM_LINK "K" /* the target of the symbolic link, wherever that lies */
 
-/* In the order in which they are searched. The trees have the compilers' own programs, too. */
-#define SYSTEM_TREES "/usr/local/include", "/usr/include", "/usr/lib/gcc", "/usr/libexec/gcc", "/usr/lib/clang"
+/* In the order in which they are searched. The trees have the compilers' own programs, too, and the assembler
+ * stands for all of binutils. */
+#define SYSTEM_TREES \
+	"/usr/local/include", "/usr/include", "/usr/lib/gcc", "/usr/libexec/gcc", "/usr/lib/clang", "/usr/bin/as"
 #define SYSTEM_LIBRARY_DIRS "/usr/local/lib64", "/usr/local/lib", "/usr/lib/x86_64-linux-gnu", "/usr/lib64", "/usr/lib"
 
 #endif

@@ -11,6 +11,7 @@
 #include "make_rule.h"
 #include "make_system.h"
 
+#define LINKS_MOST 40 /* on one path, as in the kernel */
 #define OUTSIDE "has files that the nodes do not share"
 #define UNKNOWN "may do more than read and write shared files"
 
@@ -48,14 +49,15 @@ static const struct {
 };
 
 /* What becomes of an option's value, which follows it, or is its rest: a file that is 'w'ritten or 'r'ead, or 't'ext.
- * 'L': a directory of libraries. 'l': it is a word for the linker. '!': with it the recipe runs here. */
+ * 'o': the output, which is written. 'L': a directory of libraries. 'l': it is a word for the linker. '!': with it the
+ * recipe runs here. */
 struct option {
 	const char *name;
 	char value;
 };
 
 static const struct option of_compilers[] = {
-    {"-o", 'w'},
+    {"-o", 'o'},
     {"--output", 'w'},
     {"-MF", 'w'},
     {"-MJ", 'w'},
@@ -89,6 +91,7 @@ static const struct option of_compilers[] = {
     {"-version-number", 't'},
     {"-release", 't'},
     {"-fplugin", '!'},
+    {"-fpass-plugin", '!'},
     {"-wrapper", '!'},
     {"-specs", '!'},
     {"--specs", '!'},
@@ -116,7 +119,7 @@ static const struct option of_compilers[] = {
 };
 
 static const struct option of_linkers[] = {
-    {"-o", 'w'},
+    {"-o", 'o'},
     {"--output", 'w'},
     {"--out-implib", 'w'},
     {"-Map", 'w'},
@@ -253,6 +256,45 @@ static bool reads_named(struct make_look *l, const char *path, char *real, char 
 	return is_searched(real) || reads_system(l, library || value == 'L' ? SYSTEM_LIBRARIES : SYSTEM_TREE, real);
 }
 
+/* Replaces the first symbolic link on the path by its target. False: there is none. */
+static bool follow_link(char path[PATH_MAX], char link[PATH_MAX])
+{
+	char part[PATH_MAX], to[PATH_MAX];
+
+	for (size_t at = 0, n; path[at]; at += n) {
+		ssize_t len;
+
+		n = 1 + strcspn(path + at + 1, "/");
+		(void)snprintf(part, sizeof(part), "%.*s", (int)(at + n), path);
+		len = readlink(part, to, sizeof(to) - 1);
+		if (len < 0)
+			continue;
+		part[at + 1] = to[len] = '\0';
+		if (!realpath(part, link))
+			return false;
+		len = link[1] ? (ssize_t)strlen(link) : 0;
+		(void)snprintf(link + len, PATH_MAX - (size_t)len, "%.*s", (int)n, path + at);
+		(void)snprintf(part, sizeof(part), "%.*s/%s%s", *to == '/' ? 0 : (int)at, path, to, path + at + n);
+		(void)snprintf(path, PATH_MAX, "%s", part);
+		return true;
+	}
+	return false;
+}
+
+/* The node gets the word as it stands. So it needs each link on the way that it does not see among the shared files. */
+static bool passes_links(struct make_look *l, const char *word, const char *real)
+{
+	char path[PATH_MAX], link[PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s%s%s", *word == '/' ? "" : l->dir, *word == '/' ? "" : "/", word);
+	for (int i = 0; i < LINKS_MOST && strcmp(path, real) != 0 && follow_link(path, link); i++) {
+		if (!is_under(link, l->rule->top) && !(is_system(link) && is_system(real)) &&
+		    !reads_system(l, SYSTEM_LINK, link))
+			return false;
+	}
+	return true;
+}
+
 static bool use_path(struct make_look *l, const char *path, char value)
 {
 	char real[PATH_MAX];
@@ -265,12 +307,23 @@ static bool use_path(struct make_look *l, const char *path, char value)
 		return make_here(l, "needs a descriptor of make, or this machine's /proc", path);
 	if (!resolve(l, path, real, &st))
 		return make_here(l, OUTSIDE, path);
+	if (!passes_links(l, path, real))
+		return false;
 	if (!is_under(real, l->rule->top) && is_system(real))
 		return value == 'w' ? make_here(l, "writes to the system", path) : reads_named(l, path, real, value);
 	if (st.st_dev != l->dev || !(S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
 		return make_here(l, OUTSIDE, path);
 	widen(l->rule->top, real, S_ISDIR(st.st_mode));
 	return l->rule->top[1] || make_here(l, OUTSIDE, path); /* all of "/" is shared by none */
+}
+
+bool make_tool_output(struct make_look *l, const char *path)
+{
+	char full[PATH_MAX];
+
+	if (snprintf(full, sizeof(full), "%s/%s", *path == '/' ? "" : l->dir, path) < (int)sizeof(full))
+		(void)make_programs_add(l->rule->outputs, full);
+	return use_path(l, path, 'w');
 }
 
 bool make_tool_path(struct make_look *l, const char *path, bool written)
@@ -431,7 +484,7 @@ static bool use(struct make_look *l, char value, const char *word)
 {
 	if (value == 't' || !*word)
 		return true;
-	return use_path(l, word, value);
+	return value == 'o' ? make_tool_output(l, word) : use_path(l, word, value);
 }
 
 /* An option of the table, whose value is its rest or the next word. What is not in the table may have a value, too:

@@ -171,7 +171,23 @@ on n2 rm /usr/include/version.h
 on n3 rm /usr/include/version.h /usr/local/include/version.h
 has "a header that only this node has" "/usr/include/version.h is not there" "$(spread >/dev/null; cat "$work/err")"
 is "fails no build" 6 "$(find . -name 'f?.o' | wc -l)"
+for node in n2 n3; do on $node sh -c 'echo >>/usr/bin/as'; done
+has "another assembler" "/usr/bin/as is not the same there" "$(spread >/dev/null; cat "$work/err")"
 for node in n1 n2 n3; do on $node umount -l /usr; done
+
+echo "# a link that leads elsewhere on the others"
+project linked <<'END'
+all: $(foreach i,1 2 3 4 5 6,f$i.o)
+f%.o:
+	$(CC) -E -P /run/project/f.c >$@
+END
+mkdir old && echo old >old/f.c && echo new >f.c
+on n1 ln -s "$PWD" /run/project
+for node in n2 n3; do on $node ln -s "$PWD/old" /run/project; done
+is "keeps recipes here" "0 new" "$(spread) $(sort -u f?.o)"
+has "and is named" "/run/project is not the same symbolic link there" "$(cat "$work/err")"
+for node in n2 n3; do on $node ln -sfn "$PWD" /run/project; done
+has "the same one does not" " recipes " "$(spread >/dev/null; grep "^  n[23]" "$work/err")"
 
 echo "# what recipes mean stays"
 project words <<'END'
@@ -626,6 +642,21 @@ wait_for "recipes run at a terminal" 30 some 4321
 : >../hang-up
 wait_for "none does when that has gone" 30 none 4321
 is "nothing was made" Makefile "$(ls)"
+
+# cpp waits for its input. The trap stands for a shell that gets the signal only after it has made the target.
+project outdated <<'END'
+all: $(foreach i,1 2 3,t$i)
+t%:
+	@trap 'while test -e $@; do :; done; : >$@; exit 1' INT; cpp -P waits.c >$@
+END
+mkfifo -m 666 input
+echo '#include "input"' >waits.c
+start outdated n1 -u games env --default-signal=INT,QUIT setsid godwit make --quiet --no-stdin -C "$PWD"
+wait_for "recipes have begun to write" 30 test -e t1 -a -e t2 -a -e t3
+on n1 kill -INT -- "-$pid"
+released() { : <>input && test -s "$work/outdated/status"; }
+wait_for "make has ended" 30 released
+has "what another node has made after that is out of date" ./t "$(find . -name 't?' ! -newermt 1971-01-01)"
 
 project interrupted <<'END'
 all: $(foreach i,1 2 3,t$i)
