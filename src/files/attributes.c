@@ -59,14 +59,13 @@ void tree_doubt(struct tree *t, const struct inode *i)
 
 /* After each doubt the kernel discards the answers that are under way, and their askers go on with the old size. So
  * there is one doubt for each change, however many learn of it. */
-void tree_is_now(struct tree *t, const struct remote *r, struct inode *i, const struct wire_file_entry *e)
+void tree_is_now(struct tree *t, struct inode *i, const struct wire_file_entry *e)
 {
 	if (i->lent_anew || (i->lent_ctime_ns && (i->lent_size != e->size || i->lent_ctime_ns != e->ctime_ns))) {
 		tree_doubt(t, i);
 		(void)tree_lend(i, e);
 	}
 	i->lent_anew = false;
-	told_keep(t->told, r, i->parent, i->name, e, TOLD_NS);
 }
 
 /* So many seconds the kernel may believe these attributes: one cp asks five times. Not those of a directory, which
@@ -162,7 +161,9 @@ void tree_reply_attributes(void *arg, const struct wire_files_answer *a)
 		call_fail(c, a->error == -ENOENT ? ESTALE : a->error ? a->error : EIO);
 		return;
 	}
-	told_keep(c->tree->told, c->remote, c->inode->parent, c->inode->name, &e, TOLD_NS);
+	/* The answer may be an open file's. Who has locked that asks next whether it still has its name. */
+	if (!c->inode->locked)
+		told_keep(c->tree->told, c->remote, c->inode->parent, c->inode->name, &e, TOLD_NS);
 	if (!inode_is(c->inode, &e) && !c->inode->top) {
 		call_fail(c, ESTALE); /* the name leads to another file now */
 		return;

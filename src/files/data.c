@@ -156,7 +156,8 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 	struct file *f = c->file;
 
 	file_opened(f, i);
-	tree_is_now(c->tree, c->remote, i, e);
+	tree_is_now(c->tree, i, e);
+	told_keep(c->tree->told, c->remote, i->parent, i->name, e, TOLD_NS);
 	f->kept = f->cached = a->kept & FILES_KEPT;
 	f->is_short = a->kept & FILES_SHORT;
 	f->tickets = a->kept & FILES_TICKETS;
@@ -255,7 +256,7 @@ static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (error == ESTALE && (m.to = open_without_name(c)))
 		error = 0;
 	m.path = wire_str(m.to ? "" : path);
-	m.owner = m.to || error ? 0 : inode_identity(c->inode->parent);
+	m.owner = m.to || error ? 0 : inode_identity_as_parent(c->inode->parent);
 	ask_open(c, &m, error, opened);
 }
 
@@ -295,7 +296,7 @@ static void create_file(fuse_req_t req, fuse_ino_t parent, const char *name, mod
 		return;
 	c->parent = take_ptr(c->inode);
 	m.flags |= O_CREAT;
-	m.owner = inode_identity(c->parent);
+	m.owner = inode_identity_as_parent(c->parent);
 	tree_apply_umask(req, &m);
 	error = strlen(name) > NAME_MAX ? ENAMETOOLONG : inode_path(c->parent, name, path);
 	if (!error)

@@ -7,6 +7,8 @@
 #include <string.h>
 #include "files.h"
 
+#define BY_PATH_NS (500 * NSEC_PER_MSEC) /* DIR_SECONDS of names.c, and the time from a path to its use */
+
 static size_t slot(const struct inodes *all, const struct inode *parent, const char *name)
 {
 	uint64_t h = files_hash((uintptr_t)parent, name);
@@ -95,7 +97,13 @@ void inode_loose(struct inodes *all, struct inode *i)
 
 uint64_t inode_identity(const struct inode *i)
 {
-	return i->top ? 0 : files_identity(i->dev, i->ino, i->born_ns);
+	return i->top ? 0 : files_identity(i->dev, i->ino);
+}
+
+/* mkdir(2) does not look again after ESTALE from a lookup, and cp(1) goes on from a descriptor of O_PATH. */
+uint64_t inode_identity_as_parent(const struct inode *dir)
+{
+	return clock_mono_ns() > dir->looked_ns + BY_PATH_NS ? inode_identity(dir) : 0;
 }
 
 bool inode_is(const struct inode *i, const struct wire_file_entry *e)

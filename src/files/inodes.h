@@ -65,6 +65,8 @@ int inode_rename(struct inodes *all, struct inode *parent, const char *name, str
 int inode_path(const struct inode *i, const char *name, char ret[static PATH_MAX + 1]) _must_check_;
 
 uint64_t inode_identity(const struct inode *i); /* for a question by its path: files.h */
+/* The same for a question about a name in it. 0 while the kernel may have come here by a path that is right. */
+uint64_t inode_identity_as_parent(const struct inode *dir);
 bool inode_is(const struct inode *i, const struct wire_file_entry *e);
 
 #endif

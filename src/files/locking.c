@@ -45,13 +45,14 @@ static bool unlocks(const struct wire_files_ask *m)
 	return m->what == FILES_LOCK ? m->mode == F_UNLCK : m->flags & LOCK_UN;
 }
 
-/* Who had the lock may have written. */
+/* Who had the lock may have written, or removed the file. */
 static void catch_up(struct call *c, const struct wire_files_answer *a)
 {
 	struct wire_file_entry e;
 
+	tree_changed(c->tree, c->inode);
 	if (tree_entry(a, &e))
-		tree_is_now(c->tree, c->remote, c->inode, &e);
+		tree_is_now(c->tree, c->inode, &e);
 	else /* a node of version 0.1.0 */
 		tree_doubt(c->tree, c->inode);
 }

@@ -12,7 +12,6 @@
  * that each user's rights count; if that leads to another directory, ESTALE has the kernel look again. But it does not
  * ask before it refuses to write to one. */
 #define DIR_SECONDS 0.25
-#define BY_PATH_NS (500 * NSEC_PER_MSEC) /* that, and the time that a walk along a path may take */
 
 /* For a request about a name in a directory. */
 static struct call *name_call(fuse_req_t req, fuse_ino_t parent, const char *name, char path[static PATH_MAX + 1])
@@ -34,7 +33,7 @@ static struct call *name_call(fuse_req_t req, fuse_ino_t parent, const char *nam
 
 static void ask_in_directory(struct call *c, struct wire_files_ask *m, remote_fn fn)
 {
-	m->owner = inode_identity(c->parent);
+	m->owner = inode_identity_as_parent(c->parent);
 	call_ask(c, m, fn);
 }
 
@@ -83,13 +82,11 @@ static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	if (!c)
 		return;
 	m.path = wire_str(path);
-	/* mkdir(2) and its like do not look again after ESTALE from here, although their path may be right. */
-	m.owner = clock_mono_ns() > c->parent->looked_ns + BY_PATH_NS ? inode_identity(c->parent) : 0;
 	/* The kernel would follow an old link to an old file, and open that. */
 	if (told_find(c->tree->told, c->remote, c->parent, name, &e) && !S_ISLNK(e.mode))
 		give_entry(c, &e);
 	else
-		call_ask(c, &m, reply_entry);
+		ask_in_directory(c, &m, reply_entry);
 }
 
 static void forget(fuse_req_t req, fuse_ino_t ino, uint64_t lookups)
@@ -208,7 +205,7 @@ static void rename_name(fuse_req_t req, fuse_ino_t parent, const char *name, fus
 	tree_changed_name(c->tree, to, new_name);
 	m.path = wire_str(path);
 	m.other = wire_str(other);
-	m.size = inode_identity(to);
+	m.size = inode_identity_as_parent(to);
 	ask_in_directory(c, &m, renamed);
 }
 
@@ -231,7 +228,7 @@ static void link_name(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, con
 	m.other = wire_str(other);
 	tree_changed_name(c->tree, c->parent, new_name);
 	tree_doubt(c->tree, i);
-	m.size = inode_identity(c->parent);
+	m.size = inode_identity_as_parent(c->parent);
 	call_ask(c, &m, reply_entry);
 }
 

@@ -67,7 +67,7 @@ bool serving_leads_elsewhere(const char *path, bool directory, uint64_t identity
 		return false;
 	(void)snprintf(part, sizeof(part), "%.*s", (int)(end - path), path);
 	return look(AT_FDCWD, part, 0, &e) == 0 &&
-	       files_identity(e.dev, e.ino, e.born_ns) != identity; /* the question itself finds any error */
+	       files_identity(e.dev, e.ino) != identity; /* the question itself finds any error */
 }
 
 /* Of a path, or an open file. */

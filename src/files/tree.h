@@ -113,8 +113,8 @@ void tree_reply_attributes(void *arg, const struct wire_files_answer *a);
 /* A request may have changed the file, or what the directory has. */
 void tree_changed(struct tree *t, const struct inode *i);
 void tree_doubt(struct tree *t, const struct inode *i); /* and the kernel cannot know that: it is to ask again */
-/* While r's answer is handled: these are the file's attributes, and the kernel is to believe no older ones. */
-void tree_is_now(struct tree *t, const struct remote *r, struct inode *i, const struct wire_file_entry *e);
+/* These are the file's attributes, and the kernel is to believe no older ones. */
+void tree_is_now(struct tree *t, struct inode *i, const struct wire_file_entry *e);
 void tree_changed_name(struct tree *t, const struct inode *parent, const char *name);
 
 /* data.c: what is done with open files */

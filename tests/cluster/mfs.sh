@@ -84,6 +84,8 @@ is "a change through a mapping on tmpfs" "a b" "$(for _ in 1 2; do
 	g cat /run/mfs/n2/run/many/mapped
 	on n2 "$python" -c 'import mmap, os; m = mmap.mmap(os.open("/run/many/mapped", os.O_RDWR), 0); m[0] += 1'
 done | xargs)"
+on n2 sh -c 'cd /run && mkdir -p lower/d up work layers && touch lower/d/a lower/d/b && chmod 777 lower/d && mount -t overlay -o lowerdir=lower,upperdir=up,workdir=work layers layers'
+is "a directory that overlayfs copies up" "" "$(g sh -c 'cd /run/mfs/n2/run/layers/d && rm a && timeout 0.6 tail -f /dev/null; rm b' 2>&1)"
 says "a full disk" 1 "No space left" g dd if=/dev/zero of=/run/mfs/n2/run/many/f bs=64k count=32
 has "has what was said to be written" "$(on n2 stat -c %s /run/many/f) bytes" "$(cat "$work/said")"
 

@@ -10,6 +10,7 @@ import pathlib
 import struct
 import subprocess
 import sys
+import time
 
 os.chdir(sys.argv[1])
 near = pathlib.Path(sys.argv[2])
@@ -36,6 +37,9 @@ def replaced_directory():
     (near / 'out').rename(near / 'old')
     (near / 'out').mkdir()
     (near / 'out/new').touch()
+    until = time.monotonic() + 0.6  # so long a name may have come by the path: docs/files.md
+    while time.monotonic() < until:
+        os.sched_yield()
     for step in (lambda: os.unlink('new', dir_fd=out), lambda: os.mkdir('made', dir_fd=out),
                  lambda: os.open('created', os.O_CREAT, dir_fd=out), lambda: os.rename('appended', 'moved', dst_dir_fd=out)):
         with contextlib.suppress(OSError):
@@ -45,7 +49,23 @@ def replaced_directory():
     (near / 'out').rename(near / 'older')
     (near / 'out').mkdir()
     subprocess.run(['touch', 'entered'], cwd='out')
+    names += os.listdir(near / 'out')
+    (near / 'out').rename(near / 'oldest')
+    (near / 'out').mkdir()
+    subprocess.run(['cp', '/etc/passwd', 'out/'])
     return names + os.listdir(near / 'out')
+
+
+def removed_lock():
+    """Who gets a lock checks whether its file is still the one of that name."""
+    waiters = [os.open('lock', os.O_RDWR | os.O_CREAT) for _ in range(3)]
+    (near / 'lock').unlink()
+    found = []
+    for fd in waiters:
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        found.append((os.fstat(fd).st_nlink, os.path.exists('lock')))
+        os.close(fd)
+    return found
 
 
 def listed_late():
@@ -101,5 +121,5 @@ def size_under_lock():
     return (near / 'records').stat().st_size
 
 
-for case in appends, replaced_directory, listed_late, modes, late_error, size_under_lock:
+for case in appends, replaced_directory, removed_lock, listed_late, modes, late_error, size_under_lock:
     print(case.__name__, case())
