@@ -31,6 +31,7 @@
 #include "recipe.h"
 
 #define ATTEMPTS 3 /* on other nodes */
+#define OUTPUTS_MAX 16
 #define PLACE_SECONDS 5
 /* From the loss of a link to when the executor must have noticed, too, and have ended the command. */
 #define LOST_NS (EXEC_SILENT_NS + EXEC_GRACE_NS + NSEC_PER_SEC)
@@ -158,20 +159,42 @@ static bool failed_far(int status)
 	return status && signo != SIGINT && signo != SIGTERM && signo != SIGHUP && signo != SIGQUIT && signo != SIGPIPE;
 }
 
-/* make removes a target as soon as it is interrupted, and only once. The other node may have made it anew after that.
- */
-static void outdate_outputs(const struct recipe *r)
+/* The regular files among a recipe's outputs, with their times; zero: there is none. */
+struct outputs {
+	char list[MAKE_PROGRAMS];
+	const char *path[OUTPUTS_MAX];
+	struct timespec written[OUTPUTS_MAX];
+	size_t n;
+};
+
+static struct timespec written_at(const char *path)
 {
-	static const struct timespec long_ago[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = 1}};
-	char list[MAKE_PROGRAMS], *rest = list;
 	struct stat st;
 
-	(void)memcpy(list, r->rule.outputs, sizeof(list));
-	while (*rest) {
-		const char *path = strsep(&rest, "\n");
+	return stat(path, &st) == 0 && S_ISREG(st.st_mode) ? st.st_mtim : (struct timespec){0};
+}
 
-		if (stat(path, &st) == 0 && S_ISREG(st.st_mode))
-			(void)utimensat(AT_FDCWD, path, long_ago, 0);
+static void look_at_outputs(const struct recipe *r, struct outputs *ret)
+{
+	char *rest = memcpy(ret->list, r->rule.outputs, sizeof(ret->list));
+
+	for (ret->n = 0; *rest && ret->n < OUTPUTS_MAX; ret->n++) {
+		ret->path[ret->n] = strsep(&rest, "\n");
+		ret->written[ret->n] = written_at(ret->path[ret->n]);
+	}
+}
+
+/* make removes a target as soon as it is interrupted, and only once. The other node may have made it anew after that.
+ */
+static void outdate_outputs(const struct outputs *before)
+{
+	static const struct timespec long_ago[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = 1}};
+
+	for (size_t i = 0; i < before->n; i++) {
+		struct timespec now = written_at(before->path[i]), then = before->written[i];
+
+		if (now.tv_sec && (now.tv_sec != then.tv_sec || now.tv_nsec != then.tv_nsec))
+			(void)utimensat(AT_FDCWD, before->path[i], long_ago, 0);
 	}
 }
 
@@ -189,6 +212,7 @@ static int run_there(struct recipe *r, bool *here)
 				 .tail = &said};
 	struct make_note busy = {.kind = MAKE_BUSY};
 	struct recipe_held held;
+	struct outputs outputs;
 	enum exec_result result;
 	struct err e = {0};
 	bool again = false;
@@ -211,6 +235,7 @@ static int run_there(struct recipe *r, bool *here)
 	s.far = r->known.far ? r->known.shared : NULL;
 	if (r->known.far)
 		recipe_hold(&held);
+	look_at_outputs(r, &outputs);
 	result = exec_attempt(&s, &e);
 	if (r->known.far) {
 		again = !s.interrupted && (result != EXEC_DONE || failed_far(s.status));
@@ -220,7 +245,7 @@ static int run_there(struct recipe *r, bool *here)
 	if (s.interrupted) { /* whatever came of it, it is not to run again */
 		s.status = result == EXEC_DONE ? s.status : s.interrupted;
 		if (s.status)
-			outdate_outputs(r);
+			outdate_outputs(&outputs);
 		tell(r, MAKE_END, s.status, &s.usage, "");
 		return cli_end_as(s.status);
 	}

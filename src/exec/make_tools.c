@@ -209,14 +209,10 @@ static bool resolve(const struct make_look *l, const char *path, char real[PATH_
 }
 
 /* The directory that has all files of the recipe becomes one that has this, too. */
-static void widen(char *top, char *real, bool is_dir)
+static void widen(char *top, const char *real)
 {
-	char *slash = is_dir ? NULL : strrchr(real, '/');
-
-	if (slash)
-		slash[slash == real] = '\0';
 	while (!is_under(real, top)) {
-		slash = strrchr(top, '/');
+		char *slash = strrchr(top, '/');
 		slash[slash == top] = '\0';
 	}
 }
@@ -307,14 +303,14 @@ static bool use_path(struct make_look *l, const char *path, char value)
 		return make_here(l, "needs a descriptor of make, or this machine's /proc", path);
 	if (!resolve(l, path, real, &st))
 		return make_here(l, OUTSIDE, path);
-	if (!passes_links(l, path, real))
-		return false;
 	if (!is_under(real, l->rule->top) && is_system(real))
-		return value == 'w' ? make_here(l, "writes to the system", path) : reads_named(l, path, real, value);
+		return value == 'w' ? make_here(l, "writes to the system", path)
+				    : passes_links(l, path, real) && reads_named(l, path, real, value);
 	if (st.st_dev != l->dev || !(S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
 		return make_here(l, OUTSIDE, path);
-	widen(l->rule->top, real, S_ISDIR(st.st_mode));
-	return l->rule->top[1] || make_here(l, OUTSIDE, path); /* all of "/" is shared by none */
+	widen(l->rule->top, real);
+	/* All of "/" is shared by none. */
+	return l->rule->top[1] ? passes_links(l, path, real) : make_here(l, OUTSIDE, path);
 }
 
 bool make_tool_output(struct make_look *l, const char *path)
