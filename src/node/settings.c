@@ -161,23 +161,49 @@ static int add_words(const char *text, struct settings_words *list, char *why, s
 	return 0;
 }
 
-/* People also part patterns by commas, and set a ! apart. Taken as they stand, such patterns would exclude nothing. */
-static int parse_WORDS(const char *text, void *field, char *why, size_t cap)
+static bool is_curly_quote(const char *s) /* U+2018 to U+201F */
 {
-	char plain[SETTINGS_WORDS_MAX];
+	return !strncmp(s, "\xe2\x80", 2) && ((unsigned char)s[2] & 0xf8) == 0x98;
+}
+
+/* Copies one pattern, and returns its end: a blank, or a comma outside of brackets. */
+static const char *copy_pattern(const char *text, char *to, size_t cap)
+{
 	bool in_brackets = false;
 	size_t n = 0;
 
-	for (; *text && n + 1 < sizeof(plain); text++) {
-		bool alone = *text == '!' && (!n || isblank((unsigned char)plain[n - 1]));
+	for (; *text && !isblank((unsigned char)*text); text += is_curly_quote(text) ? 3 : 1) {
+		char last = n ? to[n - 1] : '\0';
 
-		in_brackets = *text == '[' || (in_brackets && *text != ']');
-		plain[n] = *text == ',' && !in_brackets && (!n || plain[n - 1] != '\\') ? ' ' : *text;
-		n++;
-		text += alone ? strspn(text + 1, " \t") : 0;
+		if (*text == ',' && !in_brackets && last != '\\')
+			break;
+		in_brackets = *text == '[' || (in_brackets && (*text != ']' || last == ':'));
+		if (n + 1 < cap && !is_curly_quote(text))
+			to[n++] = *text;
 	}
-	plain[n] = '\0';
-	return add_words(plain, field, why, cap);
+	to[n] = '\0';
+	return text;
+}
+
+/* People also write "a, b", "! a" and "!a,b". Taken as they stand, such patterns would match nothing. */
+static int parse_WORDS(const char *text, void *field, char *why, size_t cap)
+{
+	char word[1 + LINE_MAX_ + 1] = "!", *pattern = word + 1;
+	bool excludes = false;
+	int r = 0;
+
+	while (r == 0 && *(text += strspn(text, " \t,"))) {
+		const char *bare;
+
+		text = copy_pattern(text, pattern, sizeof(word) - 1);
+		bare = pattern + (*pattern == '!');
+		excludes |= bare != pattern;
+		if (!*bare)
+			continue;
+		r = add_words(excludes && bare == pattern ? word : pattern, field, why, cap);
+		excludes &= *text == ',' && !isblank((unsigned char)text[1]);
+	}
+	return r;
 }
 
 static int parse_SHARED(const char *text, void *field, char *why, size_t cap)
@@ -506,11 +532,6 @@ static void take_setting(struct reading *r, size_t i, const char *value)
 		mistake(r, "\"%.60s\" %s", value, why);
 }
 
-static bool is_curly_quote(const char *s) /* U+2018 to U+201F */
-{
-	return !strncmp(s, "\xe2\x80", 2) && ((unsigned char)s[2] & 0xf8) == 0x98;
-}
-
 /* In buf, without the quotes around the whole or, in a list, around each word. */
 static const char *strip_quotes(const char *value, char *buf, size_t cap)
 {
@@ -523,8 +544,6 @@ static const char *strip_quotes(const char *value, char *buf, size_t cap)
 		if ((quote == '"' || quote == '\'') && strchr(value + 1, quote)) {
 			k = strcspn(value + 1, (char[]){quote, '\0'}) + 2;
 			n += (size_t)snprintf(buf + n, cap - n, "%.*s", (int)k - 2, value + 1);
-		} else if (is_curly_quote(value)) {
-			k = 3;
 		} else {
 			buf[n++] = *value;
 		}

@@ -48,8 +48,13 @@ static unsigned load(const char *text, struct settings *s, struct told *t)
 
 static void lists_as_people_write_them(void **state)
 {
-	static const char *const lists[] = {"* !root, !anna", "*,!root,!anna", "* ! root ! anna",
-					    "* \xe2\x80\x9c!root\xe2\x80\x9d !anna", "* !r[o,]ot,\n  !anna"};
+	static const char *const lists[] = {"* !root, !anna",
+					    "*,!root,!anna",
+					    "* ! root ! anna",
+					    "!root,anna",
+					    "!r[[:alpha:],]ot !anna bob",
+					    "* \xe2\x80\x9c!root\xe2\x80\x9d !anna",
+					    "* !r[o,]ot,\n  !anna"};
 	struct settings s;
 	struct told t;
 	char text[200];
