@@ -322,11 +322,25 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 	return r < 0 ? r : 1;
 }
 
+/* The rest of such a read comes from the same position. */
+static bool is_half_read(const struct agent *a, const struct guest_file *f)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		const struct guest_thread *g = a->threads[i];
+		const uint64_t *args = (const uint64_t *)g->held.data.args;
+
+		if (g->call.phase == CALL_NEEDS_CONTENT && (int)args[0] == f->fd &&
+		    !sysc_transfer_made((unsigned)g->held.data.nr, args).at)
+			return true;
+	}
+	return false;
+}
+
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
 {
 	int64_t to = (int64_t)req->data.args[1], base;
 
-	if (any_reads(g->a, f, CALL_NEEDS_CONTENT)) /* the rest of that read comes from the same position */
+	if (is_half_read(g->a, f))
 		return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
 	switch ((int)req->data.args[2]) {
 	case SEEK_SET:
