@@ -30,6 +30,14 @@ static bool still_inside(const struct guest_thread *g, const struct user_regs_st
 		REG_ARG3(regs) == g->reissue.args[2]);
 }
 
+/* Any other call has a restart code only because it was interrupted on its way to us. */
+static bool waits_here(const struct user_regs_struct *regs)
+{
+	const uint64_t args[6] = REG_ARGS(regs);
+
+	return (int64_t)REG_CALL(regs) >= 0 && sysc_waits_on_host((unsigned)REG_CALL(regs), args);
+}
+
 /* What the kernel would have done with the interrupted call, as home must see it. */
 static void settle_registers(struct guest_thread *g, struct user_regs_struct *regs)
 {
@@ -46,9 +54,8 @@ static void settle_registers(struct guest_thread *g, struct user_regs_struct *re
 	if (g->settled || g->reissue.place == REISSUE_AT_HOME)
 		REG_RESULT(regs) = (uint64_t)(g->settled ? g->settled : g->reissue.code);
 	else
-		REG_RESULT(regs) = (uint64_t)(sysc_waits_on_host((unsigned)REG_CALL(regs))
-						  ? agent_native_code((int64_t)REG_RESULT(regs))
-						  : -ERESTARTNOINTR_);
+		REG_RESULT(regs) = (uint64_t)(waits_here(regs) ? agent_native_code((int64_t)REG_RESULT(regs))
+							       : -ERESTARTNOINTR_);
 }
 
 /* Where a register points to that is ours: the stub or a patched entry. */
@@ -123,7 +130,7 @@ int agent_interrupted(struct guest_thread *g, struct user_regs_struct *ret, int6
 		r = cpu_rseq_abort(&g->t, &rseq, ret);
 	if (r < 0)
 		return r;
-	host = (int64_t)REG_CALL(ret) >= 0 && sysc_waits_on_host((unsigned)REG_CALL(ret));
+	host = waits_here(ret);
 	native = (int64_t)REG_RESULT(ret);
 	r = registers_for_home(g, ret);
 	*code = (int64_t)REG_CALL(ret) >= 0 && image_is_restart((int64_t)REG_RESULT(ret)) ? (int64_t)REG_RESULT(ret)

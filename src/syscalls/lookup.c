@@ -5,6 +5,7 @@
  * the guest's memory.
  */
 #include <errno.h>
+#include <linux/futex.h>
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
@@ -53,8 +54,12 @@ bool sysc_made_by_host(unsigned nr)
 	return row && (row->cls == SYSC_NATIVE || row->cls == SYSC_NATIVE_IF);
 }
 
-bool sysc_waits_on_host(unsigned nr)
+bool sysc_waits_on_host(unsigned nr, const uint64_t args[6])
 {
+	int op = (int)args[1] & FUTEX_CMD_MASK;
+
+	if (nr == SYS_futex && op != FUTEX_WAIT && op != FUTEX_WAIT_BITSET) /* futex(2): no other gives EINTR */
+		return false;
 	return sysc_made_by_host(nr) && sysc_may_block(nr);
 }
 

@@ -153,7 +153,7 @@ bool sysc_aborts(unsigned nr, const uint64_t args[6]);
 bool sysc_made_by_host(unsigned nr);
 /* True of those among them that a signal may end. The rest are made again after its handler, whatever code the kernel
  * gives to a thread that was still waiting for the agent's leave. */
-bool sysc_waits_on_host(unsigned nr);
+bool sysc_waits_on_host(unsigned nr, const uint64_t args[6]);
 
 /* True when the call may sleep for as long as it likes (a read from a terminal); the agent then expects no
  * answer within the link's deadline. */

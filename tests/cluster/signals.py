@@ -419,6 +419,7 @@ def run(argv):
         ('and one that ends it while the host is silent', lambda: piled_up(y, True)),
         ('that are ignored, while it is moved', lambda: ignored(y)),
         ('that are ignored, and then handled', lambda: promises.there_and_back(y, ['signal-ignored-then', 'insists'], 0)),
+        ('while threads take turns at a mutex', lambda: promises.there_and_back(y, ['signal-futexes', '45'], 0)),
         ('a timer', lambda: timer(y, 'ticks')),
         ('a timer, on an older kernel', lambda: lost_answers(y, 'ticks')),
     ]
