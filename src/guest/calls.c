@@ -326,6 +326,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 	}
 	isatty_note_call(a, nr, args);
 	if (r == 0)
+		r = long_call_holds(g, req);
+	if (r == 0)
 		r = direct_call(g, req);
 	if (r == 0)
 		r = names_call(g, req);
@@ -519,8 +521,11 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 void agent_take_held(struct guest_thread *g)
 {
 	struct seccomp_notif req = g->held;
+	bool had_turn = g->call.phase == CALL_NEEDS_CONTENT;
 
 	agent_take_call(g->a, &req);
+	/* However it has ended, another thread may wait behind it. */
+	g->a->files_news |= had_turn && g->call.phase != CALL_NEEDS_CONTENT && g->a->threads_n > 1;
 }
 
 void agent_note_lease(struct agent *a)

@@ -195,12 +195,27 @@ static bool any_reads(const struct agent *a, const struct guest_file *f, enum ca
 	return false;
 }
 
+/* The rest of such a read comes from the same position. */
+static bool is_half_read(const struct agent *a, const struct guest_file *f)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		const struct guest_thread *g = a->threads[i];
+		const uint64_t *args = (const uint64_t *)g->held.data.args;
+
+		if (g->call.phase == CALL_NEEDS_CONTENT && (int)args[0] == f->fd &&
+		    !sysc_transfer_made((unsigned)g->held.data.nr, args).at)
+			return true;
+	}
+	return false;
+}
+
 /* Calls that follow the one that is about to be answered find what lies around `at`. */
 static void begin_reading(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at)
 {
 	const struct window_view v = content_view(&f->content, at + VIEW_BYTES, f->size);
 
-	if (f->streak < 2 || !f->begun || !windows_table(a) || !content_reaches(&f->content, at) || !lent_look_soon(a))
+	if (f->streak < 2 || !f->begun || is_half_read(a, f) || !windows_table(a) ||
+	    !content_reaches(&f->content, at) || !lent_look_soon(a))
 		return;
 	f->window = window_show(a, req, &v, f->position);
 	if (f->window && req->data.nr == SYS_pread64) /* if it reads on, we hear of it next there */
@@ -311,7 +326,6 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 	} while (done < want && lies_here(f));
 	if (done < want)
 		return lent_wait_for(g, CALL_NEEDS_CONTENT, req, done);
-	a->files_news |= any_reads(a, f, CALL_NEEDS_TURN);
 	if (t->at)
 		f->read_to = from + done;
 	else
@@ -320,20 +334,6 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		return reads_answer(a, req, f, from + done, (int64_t)done);
 	r = agent_answer(a, req->id, (int64_t)done, 0);
 	return r < 0 ? r : 1;
-}
-
-/* The rest of such a read comes from the same position. */
-static bool is_half_read(const struct agent *a, const struct guest_file *f)
-{
-	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct guest_thread *g = a->threads[i];
-		const uint64_t *args = (const uint64_t *)g->held.data.args;
-
-		if (g->call.phase == CALL_NEEDS_CONTENT && (int)args[0] == f->fd &&
-		    !sysc_transfer_made((unsigned)g->held.data.nr, args).at)
-			return true;
-	}
-	return false;
 }
 
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)

@@ -252,6 +252,8 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 			return wait_for_part(g, req);
 		s->call = 0;
 		s->entered_ns = clock_mono_ns();
+		if (at != s->now.at) /* another thread has moved the position, and may have written there */
+			return 0;
 		if (has_bytes(&s->now, at, want))
 			return answer_from_part(a, req, f);
 		f->row = -(int)(PART_MOST / 4096); /* the file ends before, is changing, or cannot be read */

@@ -25,6 +25,7 @@
 struct long_call {
 	uint64_t seq;
 	int64_t tid;
+	int fd;
 	bool writes;
 	bool failed; /* another thread has taken the buffer of a read away */
 	uint64_t done, asked; /* bytes */
@@ -91,9 +92,19 @@ int long_call(struct guest_thread *g, const struct seccomp_notif *req)
 	if (!c || !places_of(a, req->data.args, t.vector, &c->places) || c->places.bytes <= LONG_LEAST ||
 	    (t.reads && !places_are_writable(a, &c->places)))
 		return 0;
+	c->fd = (int)req->data.args[0];
 	c->writes = t.writes;
 	a->files->long_call = take_ptr(c);
 	return begin_call(g, req, a->files->long_call);
+}
+
+int long_call_holds(struct guest_thread *g, const struct seccomp_notif *req)
+{
+	const struct long_call *c = g->a->files ? g->a->files->long_call : NULL;
+
+	if (!c || !c->writes || !sysc_transfer((unsigned)req->data.nr).writes || (int)req->data.args[0] != c->fd)
+		return 0;
+	return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
 }
 
 /* NULL: it is over. */

@@ -5,7 +5,7 @@
  * Promise: the call does all that the kernel would have done, or is refused, and the process makes it at home. Must
  * not: make one by a position that another process shares, or that appends, as those rely on one whole call.
  *
- * The position moves to the call's end at once, so that other threads read and write behind it. It moves back if the
+ * The position moves to the call's end at once, so that other threads read behind it. It moves back if the
  * call ends early.
  */
 #include "lent.h"

@@ -43,6 +43,11 @@ def in_threads(*works):
     threads = [threading.Thread(target=work) for work in works]
     for t in threads: t.start()
     for t in threads: t.join()
+def write_behind(fd):
+    """As soon as a long write has begun. Is all of that in the file then?"""
+    while not os.fstat(fd).st_size: pass
+    os.write(fd, b'x')
+    return os.pread(fd, 99, len(data) - 99) == data[-99:]
 def drain(read):
     """With room for more than a call can carry."""
     room, got = bytearray(100 << 20), []
@@ -137,6 +142,8 @@ def threads(y: Yard) -> None:
         g(f'in_threads(*[lambda: os.write({fd}, data)] * 3, lambda: [os.write({fd}, b"x" * 99) for _ in range(3000)])')
         others = content(g).split(DATA)
         assert len(others) == 4 and b''.join(others) == b'x' * 99 * 3000 and g.has_stayed(), list(map(len, others))
+        fd = g('new("g")')
+        assert g(f'threading.Thread(target=os.write, args=({fd}, data)).start() or write_behind({fd})'), 'there is a hole'
 
 
 def streams(y: Yard) -> None:

@@ -28,21 +28,37 @@ static void *seeks(void *arg)
 	return arg;
 }
 
-static void round_(void)
+/* On a host, such a question opens a window for the read that follows. */
+static void *asks(void *arg)
+{
+	uint32_t few[16];
+
+	while (!done)
+		must(!isatty(fd) && read(fd, few, sizeof(few)) >= 0);
+	return arg;
+}
+
+static void read_beside(void *(*other)(void *), size_t bytes)
 {
 	unsigned torn = 0;
 	pthread_t seeker;
 
 	done = false;
-	must((fd = open("counted", O_RDONLY)) >= 0 && pthread_create(&seeker, NULL, seeks, NULL) == 0);
+	must((fd = open("counted", O_RDONLY)) >= 0 && pthread_create(&seeker, NULL, other, NULL) == 0);
 	for (int i = 0; i < READS; i++) {
-		ssize_t n = read(fd, piece, sizeof(piece)) / (ssize_t)sizeof(*piece);
+		ssize_t n = read(fd, piece, bytes) / (ssize_t)sizeof(*piece);
 
 		torn += n > 0 && piece[n - 1] != piece[0] + (uint32_t)n - 1;
 	}
 	done = true;
 	must(pthread_join(seeker, NULL) == 0 && close(fd) == 0);
 	say("%u reads are torn", torn);
+}
+
+static void round_(void)
+{
+	read_beside(seeks, sizeof(piece));
+	read_beside(asks, sizeof(piece) / 10 & ~(sizeof(*piece) - 1));
 }
 
 int main(void)
