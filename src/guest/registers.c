@@ -38,6 +38,15 @@ static bool waits_here(const struct user_regs_struct *regs)
 	return (int64_t)REG_CALL(regs) >= 0 && sysc_waits_on_host((unsigned)REG_CALL(regs), args);
 }
 
+/* By our interrupt, in a call that the host's kernel makes. */
+static bool is_cut_short(const struct user_regs_struct *regs)
+{
+	const uint64_t args[6] = REG_ARGS(regs);
+	unsigned nr = (unsigned)REG_CALL(regs);
+
+	return sysc_made_by_host(nr) && sysc_begins_anew(nr, args, (int64_t)REG_RESULT(regs));
+}
+
 /* What the kernel would have done with the interrupted call, as home must see it. */
 static void settle_registers(struct guest_thread *g, struct user_regs_struct *regs)
 {
@@ -46,6 +55,10 @@ static void settle_registers(struct guest_thread *g, struct user_regs_struct *re
 		REG_IP(regs) += SYSCALL_SIZE;
 		REG_CALL(regs) = g->reissue.nr;
 		REG_RESULT(regs) = (uint64_t)g->reissue.code;
+		return;
+	}
+	if (g->a->freeze && is_cut_short(regs)) {
+		REG_RESULT(regs) = (uint64_t)-ERESTARTNOINTR_;
 		return;
 	}
 	if ((int64_t)REG_CALL(regs) < 0 || !image_is_restart((int64_t)REG_RESULT(regs)))

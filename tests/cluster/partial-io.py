@@ -6,7 +6,9 @@ A child at home is the other end. It passes more than a pipe or socket holds bef
 
   partial-io.py [CASE...]
 """
+import contextlib
 import os
+import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
@@ -90,10 +92,33 @@ def descriptor(y: Yard) -> None:
         p.close()
 
 
+def random_bytes(y):
+    """The host's kernel makes that call, and ends it at any interrupt."""
+    text = """
+import signal
+short = []
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+pause()
+while not signal.sigpending():
+    short += {len(os.getrandom(8 << 20))} - {8 << 20}
+print(short)
+"""
+    with contextlib.closing(promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + text], boundaries=True)) as p:
+        assert promises.at_pause(y, p), f'it does not begin: {p.finish(y.pump)}'
+        p.go(p.pid)
+        for host in ['h1', 'h2'] * 8:
+            assert y.move(p.pid, host)[0] == 0, f'it is not moved to {host}'
+            y.pump(0.02)
+        os.kill(p.pid, signal.SIGUSR1)
+        got = p.finish(y.pump)
+        assert got == (0, b'[]\n'), got
+
+
 def run(argv):
     y = promises.start_yard()
-    names = promises.names_of(argv) or [*CASES, 'descriptor']
-    promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else descriptor(y)) for name in names])
+    others = {'descriptor': descriptor, 'random-bytes': random_bytes}
+    names = promises.names_of(argv) or [*CASES, *others]
+    promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else others[name](y)) for name in names])
 
 
 promises.main(run)
