@@ -64,7 +64,6 @@ int main(int argc, char **argv)
 {
 	(void)argv;
 	insists = argc > 1;
-	if (insists)
-		boundary();
+	boundary();
 	return promise_run(round_);
 }
