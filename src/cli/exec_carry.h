@@ -30,12 +30,16 @@ struct carrying {
 	int typed; /* the signal for which the last key stands, or 0 */
 	enum exec_result result;
 	uint64_t used;
+	uint64_t deferred_ns; /* until when signals wait for the start; 0: they do not */
+	sigset_t mask; /* without them */
 	uint64_t stalled_ns; /* when a reader that keeps us from ending took its last bytes; 0: none does */
 };
 
 /* exec_signals.c */
 int exec_caught_fd(void); /* -1 and errno: it cannot be made */
 void exec_catch_signals(const struct exec_session *s); /* but not those that the caller ignores */
+void exec_defer_signals(struct carrying *c); /* exec_session.defers */
+void exec_admit_signals(struct carrying *c); /* ends that, if it lasts */
 void exec_release_signals(const struct exec_session *s);
 bool exec_in_foreground(void); /* of the terminal at standard input */
 /* Keys go to the command's terminal as they are; that one makes lines and signals of them. */

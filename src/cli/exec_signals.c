@@ -8,8 +8,11 @@
 #include <fcntl.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+#include "base/clock.h"
 #include "exec/exec.h"
 #include "exec_carry.h"
+
+#define DEFER_NS (2 * NSEC_PER_SEC)
 
 static const int caught[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM, SIGTSTP, SIGCONT, SIGWINCH};
 
@@ -55,6 +58,25 @@ void exec_release_signals(const struct exec_session *s)
 			(void)signal(caught[i], SIG_DFL);
 	if (!(s->ignored >> (SIGPIPE - 1) & 1))
 		(void)signal(SIGPIPE, SIG_DFL);
+}
+
+void exec_defer_signals(struct carrying *c)
+{
+	sigset_t set;
+
+	(void)sigemptyset(&set);
+	for (size_t i = 0; i < ARRAY_SIZE(caught); i++)
+		if (exec_asks_for_end(caught[i]))
+			(void)sigaddset(&set, caught[i]);
+	(void)sigprocmask(SIG_BLOCK, &set, &c->mask);
+	c->deferred_ns = clock_mono_ns() + DEFER_NS;
+}
+
+void exec_admit_signals(struct carrying *c)
+{
+	if (c->deferred_ns)
+		(void)sigprocmask(SIG_SETMASK, &c->mask, NULL);
+	c->deferred_ns = 0;
 }
 
 bool exec_in_foreground(void)

@@ -245,6 +245,7 @@ static void begun(struct carrying *c)
 		return;
 	c->begun = c->s->started = true;
 	exec_catch_signals(c->s); /* an earlier one ends this process, which ends the command */
+	exec_admit_signals(c);
 	want_input(c);
 	if (c->s->given.words)
 		input_count(&c->in);
@@ -419,7 +420,9 @@ static int wanted(struct carrying *c, struct pollfd p[P__MAX])
 			p[P_IN + i] = (struct pollfd){.fd = i, .events = POLLOUT};
 	if (p[P_IN].fd >= 0 && c->in.more)
 		return 0;
-	return mine ? -1 : BACKGROUND_MS;
+	if (c->deferred_ns && clock_ms_until(c->deferred_ns) == 0)
+		exec_admit_signals(c);
+	return mine && !c->deferred_ns ? -1 : BACKGROUND_MS;
 }
 
 /* False: the command has ended as it was told, and only a reader that does not read keeps us. */
@@ -520,8 +523,11 @@ enum exec_result exec_carry(struct exec_session *s, struct err *e)
 	for (i = 1; i < 3; i++)
 		buf_init(&c.out[i].waiting, 0);
 	input_init(&c.in, s->open & ~s->null & 1);
+	if (s->defers)
+		exec_defer_signals(&c);
 	while ((!(c.over || (c.ended && !c.unsent)) || has_output(&c)) && step(&c, e))
 		;
+	exec_admit_signals(&c);
 	if (!c.over || has_output(&c))
 		leave_behind(&c, e);
 	if (c.result == EXEC_DONE && input_end(&c.in, c.used, e) < 0)

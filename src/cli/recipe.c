@@ -209,6 +209,7 @@ static int run_there(struct recipe *r, bool *here)
 				 .env = env ? env : environ,
 				 .sync = r->sync,
 				 .most = r->most,
+				 .defers = *r->rule.outputs,
 				 .tail = &said};
 	struct make_note busy = {.kind = MAKE_BUSY};
 	struct recipe_held held;

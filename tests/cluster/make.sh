@@ -647,7 +647,7 @@ is "nothing was made" Makefile "$(ls)"
 project outdated <<'END'
 all: $(foreach i,1 2 3,t$i)
 t%:
-	@trap 'while test -e $@; do :; done; : >$@; exit 1' INT; test -e kept || echo >kept; cpp -P waits.c >$@
+	@trap : INT; test -e kept || echo >kept; cpp -P waits.c >$@; : >$@; false
 END
 mkfifo -m 666 input
 touch kept && chmod 666 kept && chown games kept
@@ -655,6 +655,8 @@ echo '#include "input"' >waits.c
 start outdated n1 -u games env --default-signal=INT,QUIT setsid godwit make --quiet --no-stdin -C "$PWD"
 wait_for "recipes have begun to write" 30 test -e t1 -a -e t2 -a -e t3
 on n1 kill -INT -- "-$pid"
+removed() { [ "$(grep -c Deleting "$work/outdated/err")" = 3 ]; }
+wait_for "make has removed the targets" 30 removed
 released() { : <>input && test -s "$work/outdated/status"; }
 wait_for "make has ended" 30 released
 has "what another node has made after that is out of date" ./t "$(find . -name 't?' ! -newermt 1971-01-01)"
