@@ -504,7 +504,8 @@ static void write_file(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t
 	(void)fuse_reply_write(req, size);
 }
 
-/* Behind all that was written, so that its errors are known. */
+/* Behind all that was written, so that its errors are known. An error stays: this close() may be that of a child which
+ * has only inherited the file. */
 static void settled(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
@@ -512,7 +513,7 @@ static void settled(void *arg, const struct wire_files_answer *a)
 	call_fail(c, c->file->error ? c->file->error : a->error);
 }
 
-/* A close() keeps the error, as it may be that of a child which has only inherited the file. */
+/* The same for fsync(), which reports an error once. */
 static void synced(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;

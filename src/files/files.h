@@ -92,7 +92,7 @@ static inline uint64_t files_ino(const char *node, uint64_t dev, uint64_t ino)
 /* Without the time of birth, which overlayfs changes at the first write. Never 0. */
 static inline uint64_t files_identity(uint64_t dev, uint64_t ino)
 {
-	return (dev * 0x9e3779b97f4a7c15ULL + ino) * 2 + 1;
+	return files_ino("", dev, ino) * 2 + 1;
 }
 
 /* A time as it travels. Those before 1677 and after 2262 become the nearest that can. */

@@ -7,7 +7,7 @@
 #include <string.h>
 #include "files.h"
 
-#define BY_PATH_NS (500 * NSEC_PER_MSEC) /* DIR_SECONDS of names.c, and the time from a path to its use */
+#define BY_PATH_NS ((uint64_t)(2 * DIR_SECONDS * NSEC_PER_SEC)) /* as long again from a path to its use */
 
 static size_t slot(const struct inodes *all, const struct inode *parent, const char *name)
 {

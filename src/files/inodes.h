@@ -15,6 +15,11 @@
 #include "../base/cleanup.h"
 #include "../wire/wire.h"
 
+/* So long the kernel believes that a name is a directory. What is asked for in it is asked for by its whole path, so
+ * that each user's rights count; if that leads to another directory, ESTALE has the kernel look again. But it does not
+ * ask before it refuses to write to one. */
+#define DIR_SECONDS 0.25
+
 struct file;
 
 struct inode {

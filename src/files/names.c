@@ -8,11 +8,6 @@
 #include "files.h"
 #include "tree.h"
 
-/* So long the kernel believes that a name is a directory. What is asked for in it is asked for by its whole path, so
- * that each user's rights count; if that leads to another directory, ESTALE has the kernel look again. But it does not
- * ask before it refuses to write to one. */
-#define DIR_SECONDS 0.25
-
 /* For a request about a name in a directory. */
 static struct call *name_call(fuse_req_t req, fuse_ino_t parent, const char *name, char path[static PATH_MAX + 1])
 {

@@ -375,7 +375,7 @@ static int dispatch_call(struct deputy *d)
 		return d->t.stop == TRACEE_RUNNING ? 0 : deputy_idle(d);
 	}
 	direct_before(d);
-	stale = ignored_will_change(d);
+	stale = ignored_needs_drop(d);
 	r = get_ready(d, stale);
 	if (r == 0 && d->call.by_mail)
 		return call_conclude(d, call_start(d));

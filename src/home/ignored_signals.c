@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Signals that the process ignores: the kernel does not even wake it for them, unless it is traced.
- * Promise: none of them ends or shortens a call of a deputy, or of a thread that is traced at home. Must not: keep one
- * from a handler that another thread has set meanwhile, or keep one for it that had come before.
+ * Promise: none of them ends or shortens a call of a deputy, or of a thread that is traced at home. A handler that
+ * another thread sets meanwhile gets those that come after it, and no others.
  *
  * They are blocked for as long as the call lasts. SIGCONT is not: it does something also when it is ignored.
  */
@@ -139,7 +139,7 @@ static void note_taken(struct shepherd *s, int sig)
 	}
 }
 
-bool ignored_will_change(struct deputy *by)
+bool ignored_needs_drop(struct deputy *by)
 {
 	struct shepherd *s = by->s;
 	uint64_t sig = by->call.m.args[0];

@@ -16,7 +16,7 @@ int ignored_waiting(struct deputy *d);
 bool ignored_surely(struct deputy *d, int sig); /* it is such a one; false also where that is not known at once */
 bool ignored_came(struct deputy *d, int sig); /* it has waited for this one, and got it only because it is traced */
 /* Before each call. True: it changes the action of such a signal, and one waits that the kernel would have dropped. */
-bool ignored_will_change(struct deputy *by);
+bool ignored_needs_drop(struct deputy *by);
 int ignored_drop(struct deputy *by) _must_check_; /* after that, once it stands */
 int ignored_changed(struct deputy *by) _must_check_; /* its rt_sigaction() has been made */
 
