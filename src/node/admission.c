@@ -96,16 +96,16 @@ int admission_check(const struct node *n, const char *home, const char *user, st
 
 	if (closed)
 		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s %s", n->name, closed);
-	if (!settings_match(&n->settings.guests_nodes, home))
+	if (!words_match(&n->settings.guests_nodes, home))
 		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s takes no guests from %s", n->name, home);
-	if (!settings_match(&n->settings.guests_users, user))
+	if (!words_match(&n->settings.guests_users, user))
 		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s takes no guests of user %s", n->name, user);
 	return 0;
 }
 
 bool admission_keeps(const struct node *n, const char *comm)
 {
-	return settings_match_program(&n->settings.programs_stay, comm);
+	return words_match_program(&n->settings.programs_stay, comm);
 }
 
 /* ---- the owner's presence -------------------------------------------------------------------------------------- */
@@ -129,7 +129,7 @@ static bool used_lately(const char *pattern, time_t since)
 
 static bool is_here(const struct settings *s)
 {
-	char list[SETTINGS_WORDS_MAX], *word, *save = NULL;
+	char list[WORDS_MAX], *word, *save = NULL;
 	time_t since = (time_t)(clock_real_ns() / NSEC_PER_SEC) - (time_t)s->owner_idle;
 	bool here = false;
 

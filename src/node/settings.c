@@ -5,7 +5,6 @@
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
-#include <fnmatch.h>
 #include <ini.h>
 #include <limits.h>
 #include <stdarg.h>
@@ -19,7 +18,6 @@
 #include "settings.h"
 
 #define FILE_MAX_ (1U << 20) /* bytes */
-#define COMM_BYTES 15
 #define LINE_MAX_ 199 /* what libinih takes as Debian builds it; longer lists go on in indented lines */
 
 enum when { LIVE, START };
@@ -143,84 +141,26 @@ static int parse_SWITCH(const char *text, void *field, char *why, size_t cap)
 	return complain_kind(why, cap, "is neither yes nor no");
 }
 
-static int add_words(const char *text, struct settings_words *list, char *why, size_t cap)
-{
-	size_t n = strlen(list->text), k;
-
-	for (; *text; text += k) {
-		text += strspn(text, " \t");
-		k = strcspn(text, " \t");
-		if (n + k + 2 > sizeof(list->text))
-			return complain_kind(why, cap, "makes the list too long");
-		if (k && n)
-			list->text[n++] = ' ';
-		memcpy(list->text + n, text, k);
-		n += k;
-		list->text[n] = '\0';
-	}
-	return 0;
-}
-
-static bool is_curly_quote(const char *s) /* U+2018 to U+201F */
-{
-	return !strncmp(s, "\xe2\x80", 2) && ((unsigned char)s[2] & 0xf8) == 0x98;
-}
-
-/* Copies one pattern, and returns its end: a blank, or a comma outside of brackets. */
-static const char *copy_pattern(const char *text, char *to, size_t cap)
-{
-	bool in_brackets = false;
-	size_t n = 0;
-
-	for (; *text && !isblank((unsigned char)*text); text += is_curly_quote(text) ? 3 : 1) {
-		char last = n ? to[n - 1] : '\0';
-
-		if (*text == ',' && !in_brackets && last != '\\')
-			break;
-		in_brackets = *text == '[' || (in_brackets && (*text != ']' || last == ':'));
-		if (n + 1 < cap && !is_curly_quote(text))
-			to[n++] = *text;
-	}
-	to[n] = '\0';
-	return text;
-}
-
-/* People also write "a, b", "! a" and "!a,b". Taken as they stand, such patterns would match nothing. */
 static int parse_WORDS(const char *text, void *field, char *why, size_t cap)
 {
-	char word[1 + LINE_MAX_ + 1] = "!", *pattern = word + 1;
-	bool excludes = false;
-	int r = 0;
-
-	while (r == 0 && *(text += strspn(text, " \t,"))) {
-		const char *bare;
-
-		text = copy_pattern(text, pattern, sizeof(word) - 1);
-		bare = pattern + (*pattern == '!');
-		excludes |= bare != pattern;
-		if (!*bare)
-			continue;
-		r = add_words(excludes && bare == pattern ? word : pattern, field, why, cap);
-		excludes &= *text == ',' && !isblank((unsigned char)text[1]);
-	}
-	return r;
+	return words_add_patterns(field, text) < 0 ? complain_kind(why, cap, "makes the list too long") : 0;
 }
 
 static int parse_SHARED(const char *text, void *field, char *why, size_t cap)
 {
-	struct settings_words list = {""};
+	struct words list = {""};
 	bool on;
 
 	if (parse_SWITCH(text, &on, why, cap) == 0)
 		text = on ? "yes" : "no";
 	else if (*text != '/')
 		return complain_kind(why, cap, "is neither yes, no nor a list of absolute paths");
-	if (add_words(text, &list, why, cap) < 0 || strlen(list.text) > SETTINGS_WORDS_MAX / 2)
+	if (words_add(&list, text) < 0 || strlen(list.text) > WORDS_MAX / 2)
 		return complain_kind(why, cap, "makes the list too long");
 	for (const char *blank = list.text; (blank = strchr(blank, ' ')); blank++)
 		if (blank[1] != '/')
 			return complain_kind(why, cap, "has a path that is not absolute");
-	*(struct settings_words *)field = list;
+	*(struct words *)field = list;
 	return 0;
 }
 
@@ -291,7 +231,7 @@ static void print_SWITCH(const void *field, char *buf, size_t cap)
 
 static void print_WORDS(const void *field, char *buf, size_t cap)
 {
-	(void)snprintf(buf, cap, "%s", ((const struct settings_words *)field)->text);
+	(void)snprintf(buf, cap, "%s", ((const struct words *)field)->text);
 }
 
 #define print_SHARED print_WORDS
@@ -672,7 +612,7 @@ static void show_value(FILE *out, const char *value)
 
 static void show_section(const struct settings *s, const char *section, FILE *out)
 {
-	char value[SETTINGS_WORDS_MAX];
+	char value[WORDS_MAX];
 	size_t i;
 
 	for (i = 0; i < ARRAY_SIZE(table); i++) {
@@ -725,55 +665,4 @@ void settings_late(const struct settings *a, const struct settings *b, void (*fn
 			(void)snprintf(name, sizeof(name), "[%s] %s", table[i].section, table[i].name);
 			fn(arg, name);
 		}
-}
-
-/* ---- lists ------------------------------------------------------------------------------------------------------ */
-
-static bool fits(const char *pattern, const char *word)
-{
-	return fnmatch(pattern, word, 0) == 0;
-}
-
-/* The kernel keeps neither a program's directory, nor more of its name than so many bytes. */
-static bool fits_program(const char *pattern, const char *comm)
-{
-	const char *slash = strrchr(pattern, '/'), *name = slash ? slash + 1 : pattern;
-
-	if (fits(pattern, comm))
-		return true;
-	if (strlen(comm) == COMM_BYTES && !strncmp(name, comm, COMM_BYTES))
-		return true;
-	return !strcmp(name, comm);
-}
-
-static bool match(const struct settings_words *words, const char *word, bool (*fit)(const char *, const char *))
-{
-	char pattern[256];
-	const char *p;
-	bool in = false, positive = false, out = false;
-	size_t n;
-
-	for (p = words->text; *p; p += n + (p[n] == ' ')) {
-		n = strcspn(p, " ");
-		if (n >= sizeof(pattern))
-			continue;
-		memcpy(pattern, p, n);
-		pattern[n] = '\0';
-		if (*pattern == '!')
-			out |= fit(pattern + 1, word);
-		else
-			in |= fit(pattern, word);
-		positive |= *pattern != '!';
-	}
-	return !out && (in || (!positive && *words->text));
-}
-
-bool settings_match(const struct settings_words *words, const char *word)
-{
-	return match(words, word, fits);
-}
-
-bool settings_match_program(const struct settings_words *words, const char *comm)
-{
-	return match(words, comm, fits_program);
 }

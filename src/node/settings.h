@@ -12,16 +12,12 @@
 #include <stdio.h>
 #include "base/cleanup.h"
 #include "policy/policy.h"
+#include "words.h"
 
 #define SETTINGS_FILE "/etc/godwit/godwit.conf" /* and SETTINGS_FILE.d/NAME.conf, in the order of their names */
-#define SETTINGS_WORDS_MAX 4096 /* bytes of a list */
 #define SETTINGS_TEXT_MAX 80
 
 enum owner_then { OWNER_NOTHING, OWNER_YIELD, OWNER_BLOCK, OWNER_EXPEL };
-
-struct settings_words {
-	char text[SETTINGS_WORDS_MAX]; /* one blank between two words */
-};
 
 #define SETTINGS_NAME struct settings_text
 #define SETTINGS_ADDRESS struct settings_text
@@ -33,8 +29,8 @@ struct settings_words {
 #define SETTINGS_PATIENCE uint32_t /* seconds */
 #define SETTINGS_PROGRAM struct settings_text
 #define SETTINGS_SWITCH bool
-#define SETTINGS_WORDS struct settings_words
-#define SETTINGS_SHARED struct settings_words /* "yes", "no", or absolute paths */
+#define SETTINGS_WORDS struct words
+#define SETTINGS_SHARED struct words /* "yes", "no", or absolute paths */
 #define SETTINGS_OWNER enum owner_then
 
 struct settings_text {
@@ -65,11 +61,6 @@ unsigned settings_load(const char *path, bool needed, struct settings *ret, unsi
 
 /* Writes s as a file that says the same, each setting with what it means; one that has its default is a comment. */
 void settings_show(const struct settings *s, FILE *out);
-
-/* Is the word in the list? Words are patterns of fnmatch(3). A list with nothing but !PATTERNs takes all others. */
-bool settings_match(const struct settings_words *words, const char *word);
-/* The same for a process's name, which a program's whole name or path matches, too. */
-bool settings_match_program(const struct settings_words *words, const char *comm);
 
 /* Calls fn for each setting that differs and counts only when the daemon starts, as "[node] name". */
 void settings_late(const struct settings *a, const struct settings *b, void (*fn)(void *arg, const char *name),

@@ -62,14 +62,14 @@ static void lists_as_people_write_them(void **state)
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
 		(void)snprintf(text, sizeof(text), "[guests]\nusers = %s\n  keep_memory = 2G\n", lists[i]);
 		assert_int_equal(load(text, &s, &t) + t.n, 0);
-		assert_false(settings_match(&s.guests_users, "root") || settings_match(&s.guests_users, "anna"));
-		assert_true(settings_match(&s.guests_users, "bob"));
+		assert_false(words_match(&s.guests_users, "root") || words_match(&s.guests_users, "anna"));
+		assert_true(words_match(&s.guests_users, "bob"));
 		assert_int_equal(s.guests_keep_memory, 2ULL << 30);
 	}
 	assert_int_equal(load("[programs]\nstay = my-long-simulation /usr/bin/make /opt/*\n", &s, &t), 0);
-	assert_true(settings_match_program(&s.programs_stay, "my-long-simulat"));
-	assert_true(settings_match_program(&s.programs_stay, "make"));
-	assert_false(settings_match_program(&s.programs_stay, "my-long"));
+	assert_true(words_match_program(&s.programs_stay, "my-long-simulat"));
+	assert_true(words_match_program(&s.programs_stay, "make"));
+	assert_false(words_match_program(&s.programs_stay, "my-long"));
 }
 
 static void doubtful_lines_are_warned_of(void **state)
@@ -92,8 +92,8 @@ static void defaults_are_right(void **state)
 	assert_int_equal(load("", &u, &t), 0);
 	assert_memory_equal(&s, &u, sizeof(s));
 	assert_true(s.guests_take);
-	assert_true(settings_match(&s.guests_users, "anybody"));
-	assert_false(settings_match(&s.programs_stay, "anything"));
+	assert_true(words_match(&s.guests_users, "anybody"));
+	assert_false(words_match(&s.programs_stay, "anything"));
 }
 
 static void what_is_said_counts(void **state)
@@ -130,12 +130,12 @@ static void lists_match(void **state)
 	    {"* !root", "root", false}, {"!root", "joe", true}, {"!root", "root", false}, {"!r* root", "root", false},
 	    {"ann joe", "joe", true},   {"ann", "joe", false},  {"[a-j]*", "joe", true},  {"jo", "joe", false},
 	};
-	struct settings_words list;
+	struct words list;
 	size_t i;
 
 	for (i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		(void)snprintf(list.text, sizeof(list.text), "%s", cases[i].list);
-		assert_int_equal(settings_match(&list, cases[i].word), cases[i].in);
+		assert_int_equal(words_match(&list, cases[i].word), cases[i].in);
 	}
 }
 

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A list in the configuration file: paths, or patterns for users, nodes and programs. */
+#ifndef GODWIT_NODE_WORDS_H
+#define GODWIT_NODE_WORDS_H
+
+#include <stdbool.h>
+#include "base/cleanup.h"
+
+#define WORDS_MAX 4096 /* bytes of a list */
+
+struct words {
+	char text[WORDS_MAX]; /* one blank between two words */
+};
+
+/* Each returns 0, or -E2BIG. Blanks separate words; commas also separate patterns. */
+int words_add(struct words *list, const char *text) _must_check_;
+int words_add_patterns(struct words *list, const char *text) _must_check_;
+
+/* Is the word in the list? Words are patterns of fnmatch(3). A list with nothing but !PATTERNs takes all others. */
+bool words_match(const struct words *words, const char *word);
+/* The same for a process's name, which a program's whole name or path matches, too. */
+bool words_match_program(const struct words *words, const char *comm);
+
+#endif
