@@ -32,6 +32,8 @@ struct session {
 	uint64_t in_credit, said_ms, heard_ms;
 	int status;
 	int unwritten; /* errno of standard output */
+	int unread; /* errno of standard input */
+	uint64_t in_sent, in_used; /* bytes of it, and how many of them the command has read */
 };
 
 /* ---- the daemon ------------------------------------------------------------------------------------------------- */
@@ -160,15 +162,18 @@ static void read_input(struct session *s)
 	struct wire_exec_data m = {.id = ID};
 	long n = sys_read(bytes, s->in_credit < sizeof(bytes) ? (size_t)s->in_credit : sizeof(bytes));
 
-	if (n < 0)
+	if (n == -1)
 		return;
-	if (n == 0) {
+	if (n < 0 && !(s->tty & 1))
+		s->unread = errno;
+	if (n <= 0) {
 		s->in_open = false;
 		say_eof(s, 0);
 		return;
 	}
 	m.data = (struct wire_bytes){bytes, (size_t)n};
 	s->in_credit -= (uint64_t)n;
+	s->in_sent += (uint64_t)n;
 	(void)!wire_exec_data_encode(&m, &s->tls.out);
 }
 
@@ -245,6 +250,7 @@ static void stop_too(struct session *s)
 static void command_ended(struct session *s, const struct wire_exec_exit *m)
 {
 	s->status = m->status;
+	s->in_used = m->used;
 	s->ended = true;
 	s->in_open = false;
 	s->over = !m->more || (s->interrupted && s->interrupted == (m->status & 0x7f));
@@ -366,6 +372,13 @@ static int describe(struct session *s, struct err *e)
 	return r < 0 ? err_set(e, r, "the command is too long") : 0;
 }
 
+/* The command has seen the end of its input. One that has taken a part for the whole must not pass for a success. */
+static int tell_unread(const struct session *s, struct err *e)
+{
+	(void)err_set(e, -ECANCELED, "the input of the command cannot be read: %s", strerror(s->unread));
+	return !s->status && s->in_sent ? -ECANCELED : SESSION_WARNS;
+}
+
 static int carry(struct session *s, struct err *e)
 {
 	uint64_t begin = sys_ms();
@@ -390,10 +403,12 @@ static int carry(struct session *s, struct err *e)
 	if (s->unwritten)
 		return err_set(e, -ECANCELED, "the output of the command cannot be written: %s",
 			       strerror(s->unwritten));
+	if (r == 0 && s->unread && s->in_used >= s->in_sent)
+		return tell_unread(s, e);
 	if (!s->cut)
 		return r;
 	(void)err_prefix(e, "the command has ended, but output of its background processes may be missing");
-	return SESSION_CUT;
+	return SESSION_WARNS;
 }
 
 int session_run(const struct session_orders *o, int *ret_status, struct err *e)

@@ -19,10 +19,10 @@ struct session_orders {
 	bool no_stdin, no_tty;
 };
 
-#define SESSION_CUT 1
+#define SESSION_WARNS 1
 
-/* 0 and *ret_status, a status of wait(2); SESSION_CUT: the same, and e tells of output that may be missing; -ECANCELED
- * with e: the command has ended otherwise than by itself; else -errno with e: it was not begun. */
+/* 0 and *ret_status, a status of wait(2); SESSION_WARNS: the same, and e tells of input or output that is missing;
+ * -ECANCELED with e: the command has ended otherwise than by itself; else -errno with e: it was not begun. */
 int session_run(const struct session_orders *o, int *ret_status, struct err *e) _must_check_;
 
 #endif

@@ -172,7 +172,7 @@ long sys_read(void *p, size_t n)
 
 	if (r < 0 && (errno == EINTR || errno == EAGAIN))
 		return -1;
-	return r < 0 ? 0 : (long)r;
+	return r < 0 ? -2 : (long)r;
 }
 
 /* A descriptor that others have open, too, is not made non-blocking. */

@@ -19,7 +19,7 @@
 /* One standard stream and its thread. */
 struct stream {
 	HANDLE handle, order, done; /* order: the thread may begin a piece; done: it has finished it */
-	bool busy, begun, ended;
+	bool busy, begun, ended, failed;
 	char bytes[PIECE];
 	DWORD n, taken;
 };
@@ -40,8 +40,10 @@ static DWORD WINAPI serve(void *arg)
 	for (;;) {
 		(void)WaitForSingleObject(s->order, INFINITE);
 		if (input) {
-			if (!ReadFile(s->handle, s->bytes, PIECE, &s->n, NULL))
+			if (!ReadFile(s->handle, s->bytes, PIECE, &s->n, NULL)) {
+				s->failed = GetLastError() != ERROR_BROKEN_PIPE && GetLastError() != ERROR_HANDLE_EOF;
 				s->n = 0;
+			}
 		} else {
 			DWORD at = 0, k;
 
@@ -207,6 +209,10 @@ long sys_read(void *p, size_t n)
 		return 0;
 	if (!is_done(s))
 		return -1;
+	if (s->failed) {
+		errno = EIO;
+		return -2;
+	}
 	k = s->n - s->taken < n ? s->n - s->taken : n;
 	memcpy(p, s->bytes + s->taken, k);
 	s->taken += (DWORD)k;

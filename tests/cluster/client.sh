@@ -10,6 +10,7 @@ set -u
 
 mkdir "$work/shared" && chmod 777 "$work/shared"
 key=$work/key
+reset_input=$(realpath "$(dirname "$0")/../lib/reset_input.py")
 # c ARGUMENT...: the client, on n1's network, in a directory and with variables that the cluster does not know
 c() { (cd / && timeout 60 godwit sandbox on n1 env -i PATH="$PATH" LANG=C "$bin/godwit-client" --config "$key" --dir "$work/shared" "$@"); }
 # code NAME WANTED ARGUMENT...: its exit code
@@ -101,6 +102,9 @@ cd / || exit 1
 head -c 67108864 /dev/urandom >"$work/big"
 c cat <"$work/big" >"$work/big.out"
 is "64 MB there and back" "$(sha256sum <"$work/big")" "$(sha256sum <"$work/big.out")"
+has "input that breaks off" "cannot be read: Connection reset by peer 125" \
+	"$({ godwit sandbox on n1 python3 "$reset_input" godwit-client --config "$key" --dir "$work/shared" wc -c >/dev/null; echo $?; } 2>&1 | xargs)"
+has "a directory as input" "cannot be read: Is a directory 0" "$({ c wc -c </ >/dev/null; echo $?; } 2>&1 | xargs)"
 has "output that cannot be written" "cannot be written: No space left on device 125" "$({ c echo x >/dev/full; echo $?; } 2>&1 | xargs)"
 is "from a command that nobody reads" 5 "$(c yes 2>/dev/null | head -n 5 | wc -l)"
 for i in 1 2 3 4 5 6; do c sh -c "echo $i" >"$work/many.$i" & done

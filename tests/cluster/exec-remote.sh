@@ -10,6 +10,7 @@ set -u
 
 fault() { printf '%s' "$1" >"$work/faults.new" && mv "$work/faults.new" "$work/faults"; }
 full=${GODWIT_FULL:-}
+reset_input=$(realpath "$(dirname "$0")/../lib/reset_input.py")
 # g COMMAND...: as an ordinary user on n1; x: the command there on n2
 g() { timeout 120 godwit sandbox on -u games n1 "$@"; }
 x() { g godwit exec --node n2 "$@"; }
@@ -188,16 +189,7 @@ says "here it can have them" 0 "x" g bash -c 'godwit exec --node n2 --or-local c
 is "a reader that goes ends the command as it would here" "y 141" "$(g bash -c 'godwit exec --node n2 yes | head -n 1; echo ${PIPESTATUS[0]}' | tr '\n' ' ' | sed 's/ $//')"
 says "output that cannot be written" 125 "cannot be written: No space left on device" g sh -c 'godwit exec --node n2 echo x >/dev/full'
 says "also much of it" 125 "cannot be written: No space left on device" g sh -c 'godwit exec --node n2 yes >/dev/full'
-cat >resets <<'END'
-import os, socket, sys
-ours, theirs = socket.socketpair()
-ours.send(b'part')
-theirs.send(b'never read')
-ours.close()
-os.dup2(theirs.fileno(), 0)
-theirs.close()
-os.execvp(sys.argv[1], sys.argv[1:])
-END
+cp "$reset_input" resets # the user may not see the tests
 says "input that breaks off" 125 "cannot be read: Connection reset by peer" g python3 resets godwit exec --node n2 wc -c
 says "a directory as input" 0 "cannot be read: Is a directory" g sh -c 'godwit exec --node n2 wc -c </'
 is "messages that cannot be written" end "$(g sh -c 'godwit exec --node n2 sh -c "seq 500000 >&2 && echo end" 2>/dev/full')"

@@ -130,7 +130,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	buf_init(&o.argv, 0);
 	must(buf_append(&o.argv, "true", sizeof("true")) == 0);
 	r = session_run(&o, &status, &e);
-	must(r == 0 || ((r < 0 || r == SESSION_CUT) && e.text[0]));
+	must(r == 0 || ((r < 0 || r == SESSION_WARNS) && e.text[0]));
 	must(!world.raw);
 	buf_release(&o.argv);
 	input_release(&world.in);
