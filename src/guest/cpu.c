@@ -74,8 +74,7 @@ static void account_time(struct image_cpu *total, struct image_cpu *seen, uint64
 	total->user += more - more_sys;
 }
 
-/* ns; 0: it has ended */
-static uint64_t process_clock(const struct agent *a)
+uint64_t agent_cpu_clock(const struct agent *a)
 {
 	struct timespec ts;
 
@@ -86,7 +85,7 @@ static uint64_t process_clock(const struct agent *a)
 
 static void count_process(struct agent *a, struct image_cpu *total)
 {
-	uint64_t all = process_clock(a);
+	uint64_t all = agent_cpu_clock(a);
 	struct proc_stat st;
 
 	if (all && proc_read_stat(main_tracee(a)->pid, &st) == 0)
@@ -113,7 +112,7 @@ bool agent_cpu_starves(struct agent *a, uint64_t now_ns)
 
 	if (passed < STARVES_NS)
 		return false;
-	ran = process_clock(a) - a->cpu_time->ran_ns;
+	ran = agent_cpu_clock(a) - a->cpu_time->ran_ns;
 	a->cpu_time->looked_ns = now_ns;
 	a->cpu_time->ran_ns += ran;
 	return ran < passed / 2 && wants_to_run(a);
@@ -293,7 +292,7 @@ static uint64_t all_of_process(const struct agent *a)
 {
 	const struct image_cpu *used = &a->b.head.used, *seen = &a->cpu_time->seen;
 
-	return used->user + used->sys + MAX(process_clock(a), seen->user + seen->sys) - seen->user - seen->sys;
+	return used->user + used->sys + MAX(agent_cpu_clock(a), seen->user + seen->sys) - seen->user - seen->sys;
 }
 
 static int repeat_clock(struct guest_thread *g, int id, uint64_t at)

@@ -9,6 +9,7 @@ struct cpu_time *agent_cpu_new(void); /* NULL: out of memory */
 void agent_cpu_forget(struct agent *a); /* in the agent of a child: it has used nothing */
 void agent_cpu_begin(struct agent *a); /* the guest is about to run */
 uint64_t agent_peak(struct agent *a); /* the most memory that the guest ever had here, in bytes */
+uint64_t agent_cpu_clock(const struct agent *a); /* ns that the guest has used here; 0: it has ended */
 uint64_t agent_cpu_us(struct agent *a); /* used on hosts so far */
 void agent_cpu_note(struct agent *a); /* brings the image's figures to now; the guest stands */
 struct image_cpu agent_cpu_used(struct agent *a, struct guest_thread *g); /* NULL: by all its threads */

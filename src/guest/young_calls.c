@@ -5,7 +5,8 @@
  *
  * Home blocks all its signals. So its mask is kept here, and so is what it says to do at signals, as long as that makes
  * no difference to a program that it executes: execve(2) keeps only which of them are ignored. Both go home before
- * anything else could tell.
+ * anything else could tell. A signal that waits at home meets only the outcome, as if the process had not run until
+ * then. So that holds only while it has hardly run.
  */
 #include "young_calls.h"
 #include "action_table.h"
@@ -19,6 +20,10 @@
 #include <linux/sched.h>
 #include <signal.h>
 #include <sys/syscall.h>
+
+#include "../base/clock.h"
+
+#define HARDLY_NS (5 * NSEC_PER_MSEC) /* of processor time */
 
 static bool listings; /* home makes them for a young process, which may close all that /proc/self/fd shows */
 
@@ -115,6 +120,11 @@ static bool changes_owed(const struct guest_young *y, const struct seccomp_notif
 	       (y->owed >> (args[0] - 1) & 1);
 }
 
+static bool changes_signals(const struct seccomp_notif *req)
+{
+	return (req->data.nr == SYS_rt_sigprocmask || req->data.nr == SYS_rt_sigaction) && req->data.args[1];
+}
+
 int young_serve(struct guest_young *y, const struct seccomp_notif *req)
 {
 	const struct sysc_row *row = sysc_row((unsigned)req->data.nr);
@@ -122,6 +132,8 @@ int young_serve(struct guest_young *y, const struct seccomp_notif *req)
 
 	if (row && row->cls == SYSC_EXIT)
 		return forward_exit(y, req);
+	if (changes_signals(req) && agent_cpu_clock(y->a) > HARDLY_NS)
+		return 0;
 	if (req->data.nr == SYS_rt_sigprocmask)
 		r = change_mask(y, req);
 	if (req->data.nr == SYS_rt_sigaction && !req->data.args[1] && req->data.args[0] - 1 < (uint64_t)SIGRTMAX &&

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Promise: A child that has only just been made gets its signals before it exits, can be killed in the midst of its
- * calls, and has signal actions of its own.
- * Proves: kill wait4 rt_sigaction
+ * Promise: A child that has only just been made gets its signals before it exits or changes their state, can be killed
+ * in the midst of its calls, and has signal actions of its own. Proves: kill wait4 rt_sigaction
  */
 #include <signal.h>
 #include <sys/wait.h>
@@ -21,7 +20,14 @@ static int end_of(pid_t pid)
 	return status;
 }
 
-static void signal_before_exit(int sig, int status)
+/* More than 5 ms of processor time, also on a busy machine. To ask for that time would end a child's youth. */
+static void work(void)
+{
+	for (volatile unsigned i = 0, x = 1; i < 10000000; i++)
+		x = x * x + i;
+}
+
+static void signal_before_exit(int sig, int status, void (*then)(void))
 {
 	uint64_t begun = now_ns();
 	pid_t pid = fork();
@@ -29,11 +35,27 @@ static void signal_before_exit(int sig, int status)
 
 	if (pid == 0) {
 		burn_ms(COMPUTES_MS);
+		if (then) {
+			work();
+			then();
+		}
 		_exit(0);
 	}
 	must(pid > 0 && kill(pid, sig) == 0);
 	in_time = now_ns() - begun < COMPUTES_MS * 1000000ULL;
 	must(end_of(pid) == status || !in_time);
+}
+
+static void block_all(void)
+{
+	sigset_t all;
+
+	must(sigfillset(&all) == 0 && sigprocmask(SIG_BLOCK, &all, NULL) == 0);
+}
+
+static void drop_handler(void)
+{
+	must(signal(SIGUSR1, SIG_DFL) != SIG_ERR);
 }
 
 static void killed_in_calls(void)
@@ -68,8 +90,12 @@ static void own_actions(void)
 static void round_(void)
 {
 	boundary();
-	signal_before_exit(SIGTERM, SIGTERM);
-	signal_before_exit(SIGWINCH, 0);
+	signal_before_exit(SIGTERM, SIGTERM, NULL);
+	signal_before_exit(SIGWINCH, 0, NULL);
+	signal_before_exit(SIGTERM, SIGTERM, block_all);
+	must(signal(SIGUSR1, on_signal) == SIG_DFL);
+	signal_before_exit(SIGUSR1, 0, drop_handler);
+	drop_handler();
 	for (int i = 0; i < 10; i++)
 		killed_in_calls();
 	own_actions();
