@@ -57,12 +57,12 @@ static bool well_formed(const struct wire_call *m)
 	       args[1] <= IMAGE_TASK_END && args[0] <= IMAGE_TASK_END - args[1] && (args[3] & MAP_FIXED);
 }
 
-static bool opened_read_only(const struct shepherd *s, int fd)
+static bool opened_read_only(pid_t pid, int fd)
 {
 	char path[60], text[512];
 	const char *flags;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", pid, fd);
 	if (file_read_small(path, text, sizeof(text)) < 0)
 		return false;
 	flags = strstr(text, "flags:");
@@ -82,7 +82,7 @@ static bool can_be_lent(struct shepherd *s, const uint64_t args[6], size_t *ret_
 		return errno == ENOENT; /* the kernel will say EBADF */
 	/* hugetlbfs tells the size of its pages here, and wants addresses to match. */
 	return S_ISREG(st.stx_mode) && st.stx_blksize < HUGE_BLOCK &&
-	       (!shared || (opened_read_only(s, (int)args[4]) && leases_take(s, path, ret_lease) == 0));
+	       (!shared || (opened_read_only(s->pid, (int)args[4]) && leases_take(s, path, ret_lease) == 0));
 }
 
 /* Does the deputy need what lies there? */
@@ -154,7 +154,7 @@ static const struct {
     {"/dev/stdin", "fd/0"}, {"/dev/stdout", "fd/1"},    {"/dev/stderr", "fd/2"},
 };
 
-static void absolute_path(const struct shepherd *s, const char *name, char *ret, size_t cap)
+static void absolute_path(pid_t pid, const char *name, char *ret, size_t cap)
 {
 	const char *there = "root";
 
@@ -165,7 +165,7 @@ static void absolute_path(const struct shepherd *s, const char *name, char *ret,
 			break;
 		}
 	}
-	(void)snprintf(ret, cap, "/proc/%d/%s%s", s->pid, there, name);
+	(void)snprintf(ret, cap, "/proc/%d/%s%s", pid, there, name);
 }
 
 /* What the call in row i is about, as the process sees it. */
@@ -179,11 +179,11 @@ static int find_file(const struct deputy *d, size_t i, struct stat *ret)
 	if (cuts[i].name != NONE)
 		name = (const char *)d->local + (d->call.args[cuts[i].name] - d->call.base);
 	if (*name == '/')
-		absolute_path(d->s, name, path, sizeof(path));
+		absolute_path(d->t.pid, name, path, sizeof(path));
 	else if (fd == AT_FDCWD)
-		(void)snprintf(path, sizeof(path), "/proc/%d/cwd/%s", d->s->pid, name);
+		(void)snprintf(path, sizeof(path), "/proc/%d/cwd/%s", d->t.pid, name);
 	else
-		(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d%s%s", d->s->pid, fd, *name ? "/" : "", name);
+		(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d%s%s", d->t.pid, fd, *name ? "/" : "", name);
 	return stat(path, ret);
 }
 
@@ -230,6 +230,8 @@ bool map_is_cut(const struct deputy *d)
 		return true;
 	if (cuts[i].flags != NONE && !(args[cuts[i].flags] & O_TRUNC))
 		return false;
+	if (d->s->shares) /* its maker would keep the pages all the same */
+		return false;
 	length = cuts[i].length == NONE ? 0 : args[cuts[i].length];
 	if (length >= (uint64_t)st.st_size) /* else the rest of its last page becomes zeros */
 		length = (length + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
@@ -243,15 +245,15 @@ bool map_outlives_close(const struct deputy *d)
 	char path[60], text[1024];
 	struct statx st;
 
-	if (d->call.m.nr != SYS_close)
+	if (d->call.m.nr != SYS_close || s->shares) /* the mappings of such a deputy end with its execve() */
 		return false;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", d->t.pid, fd);
 	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_MODE | STATX_INO, &st) < 0 ||
 	    !S_ISREG(st.stx_mode) || !maps_beyond(&s->maps, st.stx_ino, 0))
 		return false;
-	if ((st.stx_mode & (S_IXUSR | S_IXGRP | S_IXOTH)) && !opened_read_only(s, fd))
+	if ((st.stx_mode & (S_IXUSR | S_IXGRP | S_IXOTH)) && !opened_read_only(d->t.pid, fd))
 		return true;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", d->t.pid, fd);
 	return file_read_small(path, text, sizeof(text)) < 0 || strstr(text, " FLOCK ") || strstr(text, " OFDLCK ");
 }
 

@@ -18,6 +18,7 @@
 #include "buffers.h"
 #include "deputy.h"
 #include "link.h"
+#include "map.h"
 #include "step.h"
 #include "maxrss.h"
 #include "orders.h"
@@ -329,7 +330,7 @@ static int inject_call(struct shepherd *s, struct shepherd_child *c)
 	pid_t pid = c->pid;
 	int r = buffers_place(d);
 
-	if (r == -ENOMEM)
+	if (r == -ENOMEM || (r == 0 && !c->shares && (map_is_cut(d) || map_outlives_close(d))))
 		return grow_before_call(s, c);
 	regs_set_call(&regs, d->t.syscall_ip, d->call.m.nr, d->call.args);
 	if (r == 0)

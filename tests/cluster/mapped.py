@@ -119,6 +119,25 @@ for i in range(2):
     p = mapped(locked, 4)
     print(os.close(locked), c.munmap(p, 4 * PAGE, 0))
 '''),
+    # The same in a child that has only just been made, and then one that empties a mapped file.
+    'young-closes': (1, None, '''
+import fcntl
+locked, (hears, says), (waits, wakes) = os.open('f', os.O_RDONLY), os.pipe(), os.pipe()
+fcntl.flock(locked, fcntl.LOCK_EX)
+p = mapped(locked, 4)
+pause()
+if c.fork(0, 0) == 0: os.close(locked), c.munmap(p, 4 * PAGE, 0), os.write(says, b'x'), os.read(waits, 1), os._exit(0)
+c.munmap(p, 4 * PAGE, 0), os.close(locked), os.read(hears, 1)
+try: print(fcntl.flock(os.open('f', os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB))
+finally: os.write(wakes, b'x'), os.wait()
+'''),
+    'young-empties': (0, None, '''
+p = mapped(fd, 4)
+pause()
+print(look(p, [0]), flush=True)
+if c.fork(0, 0) == 0: os.write(os.open('f', os.O_WRONLY | os.O_TRUNC), b'new'), os._exit(ctypes.string_at(p, 1)[0])
+print(os.wait()[1])
+'''),
     # The rest of the shared memory keeps its place in it.
     'in-shared-memory': (1, None, '''
 p = mapped(-1, 3, RW, SHARED | ANON)
