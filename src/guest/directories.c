@@ -6,7 +6,7 @@
  * guest came, or that any other call has had in hand.
  *
  * The lowest free number is known from home's own answers: all below a new descriptor are taken, and one that was
- * closed is free. Any call that might make or close others ends that knowledge.
+ * closed is free, unless it may lie beyond RLIMIT_NOFILE. Any call that might make or close others ends that knowledge.
  */
 #include "directories.h"
 
@@ -35,6 +35,7 @@ struct directories {
 	bool cloexec[DESCRIPTORS];
 	unsigned end; /* above all descriptors that `of` has had */
 	uint64_t taken, free; /* numbers that are known to be */
+	int64_t allowed; /* so many numbers lie below the limit at least */
 	uint64_t free_before; /* the call that is at home, which takes one number at most */
 	struct wire_names_deed deeds[NAMES_DEEDS_MOST];
 	uint32_t deeds_n;
@@ -64,6 +65,11 @@ static int descriptor_of(const struct directories *t, const struct directory *d)
 static uint64_t number_bit(int64_t fd)
 {
 	return fd >= 0 && fd < NUMBERS ? 1ULL << fd : 0;
+}
+
+bool directories_is_allowed(const struct directories *t, int fd)
+{
+	return fd < t->allowed;
 }
 
 static void drop_descriptor(struct directories *t, int fd)
@@ -126,7 +132,7 @@ static void close_descriptor(struct directories *t, int fd)
 
 	drop_descriptor(t, fd);
 	t->taken &= ~number_bit(fd);
-	t->free |= number_bit(fd);
+	t->free |= directories_is_allowed(t, fd) ? number_bit(fd) : 0;
 	while (i-- > 0 && t->deeds[i].fd != (uint32_t)fd) {
 		if ((t->deeds[i].what != NAMES_DUP && t->deeds[i].what != NAMES_DUP_CLOEXEC) ||
 		    t->deeds[i].to != (uint32_t)fd)
@@ -258,6 +264,8 @@ static void note_number(struct directories *t, int64_t least, int64_t ret, bool 
 {
 	t->free = alone ? t->free_before & ~number_bit(ret) : 0;
 	t->free_before = 0;
+	if (alone && ret >= t->allowed)
+		t->allowed = ret + 1;
 	for (int64_t fd = least; fd <= ret && fd < NUMBERS; fd++)
 		t->taken |= number_bit(fd);
 	if (!alone)
@@ -330,8 +338,10 @@ void directories_replied(struct directories *t, unsigned nr, const uint64_t args
 	bool cloexec;
 	int64_t least = copies_from(nr, args, &cloexec);
 
-	if (nr == SYS_close && ret == 0 && alone)
+	if (nr == SYS_close && ret == 0 && alone && directories_is_allowed(t, (int)args[0]))
 		t->free |= number_bit((int)args[0]);
+	if (nr == SYS_setrlimit || (nr == SYS_prlimit64 && args[2]))
+		t->allowed = 0;
 	if (nr == SYS_read || nr == SYS_readv || nr == SYS_preadv2) /* each event of fanotify(7) brings a descriptor */
 		t->free = 0;
 	if (least < 0)

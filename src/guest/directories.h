@@ -23,6 +23,7 @@ bool directories_call(struct directories *t, unsigned nr, const uint64_t args[6]
 const struct buf *directories_entries(struct directories *t, const struct sysc_question *q);
 void directories_read(struct directories *t, int fd); /* the guest has got those */
 bool directories_are_read(const struct directories *t); /* the guest tends to read those that it opens */
+bool directories_is_allowed(const struct directories *t, int fd); /* the number is known to lie below the limit */
 void directories_opening(struct directories *t); /* an open() is somebody else's */
 void directories_missed(struct directories *t); /* another descriptor may have been closed */
 

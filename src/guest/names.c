@@ -382,13 +382,18 @@ static bool has_no_effect(const struct agent *a, unsigned nr, const uint64_t arg
 	return false;
 }
 
+static bool frees_number(const struct names *n, unsigned nr, const uint64_t args[6])
+{
+	return nr == SYS_close && directories_is_allowed(n->directories, (int)args[0]);
+}
+
 static bool take_other_call(struct agent *a, unsigned nr, const uint64_t args[6], int64_t *ret)
 {
 	struct names *n = a->names;
 	bool alone = a->threads_n == 1;
 
 	if (directories_call(n->directories, nr, args, alone, ret)) {
-		n->spare = alone && nr == SYS_close;
+		n->spare = alone && frees_number(n, nr, args);
 		return true;
 	}
 	if (!has_no_effect(a, nr, args)) {
@@ -396,7 +401,7 @@ static bool take_other_call(struct agent *a, unsigned nr, const uint64_t args[6]
 		n->spare = false;
 	} else if (nr == SYS_close) {
 		forget_facts(n, (int)args[0]);
-		n->spare = alone;
+		n->spare = alone && frees_number(n, nr, args);
 	}
 	return false;
 }
@@ -652,7 +657,7 @@ void names_replied(struct guest_thread *g, int64_t ret, const struct buf *answer
 		directories_listed(n->directories, q.fd, entries, len, news->ended);
 	} else if (!q.asks) {
 		directories_replied(n->directories, g->call.nr, g->call.args, ret, alone);
-		n->spare = alone && g->call.nr == SYS_close && ret == 0;
+		n->spare = alone && ret == 0 && frees_number(n, g->call.nr, g->call.args);
 	}
 	for (size_t i = 0; told && i < n->word.facts_n; i++)
 		n->word.facts[i].key = key_of(n, n->word.facts[i].at);
