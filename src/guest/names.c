@@ -560,7 +560,7 @@ int names_settle(struct agent *a, const struct seccomp_notif *req)
 		r = cpu_list_settle(&n->cpu_list, false, link_out(a->link));
 	if (r < 0)
 		return r;
-	if (req->data.nr == SYS_exit_group ||
+	if (req->data.nr == SYS_exit_group || (req->data.nr == SYS_exit && a->threads_n == 1) ||
 	    sysc_begins_program((unsigned)req->data.nr, (const uint64_t *)req->data.args))
 		return let_go(a);
 	return n->asked.q.asks && n->asked.id == req->id ? send_want(a) : 0;

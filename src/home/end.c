@@ -17,6 +17,7 @@
 #include "exec.h"
 #include "fork.h"
 #include "link.h"
+#include "names.h"
 #include "orders.h"
 #include "postcopy.h"
 #include "step.h"
@@ -171,6 +172,7 @@ void end_run(struct shepherd *s)
 {
 	struct ending *e = s->ending;
 
+	names_let_go(s->names); /* who learns of the end may unmount its working directory next */
 	if (e->fate == FATE_LOST) {
 		e->fate = FATE_KILL;
 		if (!deputy_ends(s))

@@ -79,7 +79,7 @@ struct names *names_new(void)
 
 /* ---- whose eyes? ----------------------------------------------------------------------------------------------- */
 
-static void close_eyes(struct names *n)
+void names_let_go(struct names *n)
 {
 	struct eyes *e = take_ptr(n->eyes);
 
@@ -93,7 +93,7 @@ static void close_eyes(struct names *n)
 
 void names_forget(struct shepherd *s)
 {
-	close_eyes(s->names);
+	names_let_go(s->names);
 	buf_clear(&s->names->want);
 	s->names->idle = NULL;
 }
@@ -151,7 +151,7 @@ static void on_idle(void *arg)
 	n->idle = n->asked ? loop_add_timer(s->loop, clock_mono_ns() + IDLE_NS, on_idle, s) : NULL;
 	n->asked = false;
 	if (!n->idle)
-		close_eyes(n);
+		names_let_go(n);
 }
 
 /* A process that is being born has a copy of what we hold, and one of vfork() can tell the guest news by memory. */
@@ -333,6 +333,11 @@ static int take_sight(struct sight *v, const struct deputy *d, int64_t ret)
 	return 1;
 }
 
+static bool removes_directory(const struct wire_call *m)
+{
+	return m->nr == SYS_rmdir || (m->nr == SYS_unlinkat && (m->args[2] & AT_REMOVEDIR));
+}
+
 int names_tell(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
@@ -341,7 +346,9 @@ int names_tell(struct deputy *d, int64_t ret)
 	int r;
 
 	if (sysc_alters(d->call.m.nr))
-		close_eyes(n);
+		names_let_go(n);
+	if (n->eyes && n->eyes->paths && ret == 0 && removes_directory(&d->call.m))
+		paths_close_removed(n->eyes->paths);
 	if (!n->want.len || wire_names_want_decode(&v.want, buf_head(&n->want), n->want.len) < 0 ||
 	    v.want.seq != d->call.m.seq)
 		return 0;
@@ -364,7 +371,7 @@ int names_wanted(struct shepherd *s, const uint8_t *body, size_t n)
 
 	buf_clear(&s->names->want);
 	if (r == 0 && !m.seq)
-		close_eyes(s->names);
+		names_let_go(s->names);
 	return r < 0 || !m.seq ? r : buf_append(&s->names->want, body, n);
 }
 

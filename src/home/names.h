@@ -7,6 +7,7 @@
 
 struct names *names_new(void); /* NULL: out of memory */
 void names_forget(struct shepherd *s); /* in the shepherd of a child: all is its maker's */
+void names_let_go(struct names *n); /* of all directories, which keep their file system busy */
 /* The deputy has made a call with this result, and its REPLY is next. */
 int names_tell(struct deputy *d, int64_t ret) _must_check_;
 

@@ -64,6 +64,17 @@ static void close_directories(struct paths *p, uint64_t set)
 	p->listed &= ~set;
 }
 
+void paths_close_removed(struct paths *p)
+{
+	for (uint64_t left = p->open; left; left &= left - 1) {
+		unsigned slot = (unsigned)__builtin_ctzll(left);
+		struct stat st;
+
+		if (fstat(p->v[slot].fd, &st) < 0 || !st.st_nlink)
+			close_directories(p, names_bit(slot));
+	}
+}
+
 void paths_free(struct paths *p)
 {
 	if (!p)

@@ -423,6 +423,29 @@ def full_table(y):
         assert got[0] == (True, -2) and got[-1] == (False, -24) and (True, -24) in got and (False, -2) not in got, got
 
 
+def above_limit(y: Yard) -> None:
+    """Who closes a descriptor beyond its limit has no number free by that."""
+    with scene(y, 'home') as (_, g):
+        g('[os.dup2(0, fd) for fd in range(20, 40)], resource.setrlimit(resource.RLIMIT_NOFILE, (20, 20))')
+        g.move('h1')
+        warm(g, NAMES[:1])
+        g('[tried(os.dup, 0) for _ in range(20)], os.close(19), os.open("a", os.O_DIRECTORY)')
+        got = g('[(os.close(fd), raw(32, 19)) for fd in range(20, 30)]')
+        got += g('[(tried(os.readlink, "a/b/none"), os.close(fd), tried(os.readlink, "a/b/none"), tried(opens, "a/b/none"))[1::2] for fd in range(30, 40)]')
+        same('with a full table', got, [(None, -24)] * 20)
+
+
+def removed(y: Yard) -> None:
+    """A directory that it has looked into ends when it removes it."""
+    with scene(y, 'h1') as (top, g):
+        os.mkdir(f'{top}/x')
+        warm(g, ['x/f'])
+        watch = g('libc.inotify_init1(os.O_NONBLOCK)')
+        g(f'libc.inotify_add_watch({watch}, b"x", 0x400)')  # IN_DELETE_SELF
+        warm(g, ['x/f'])
+        assert g(f'os.rmdir("x") or raw(0, {watch}, room, 100)') > 0
+
+
 def unread(y):
     """A directory was read last when the guest has read it, and not when it has opened it or looked for names in it."""
     with scene(y, 'h1') as (top, g):
@@ -453,7 +476,7 @@ def let_go(y):
 
 def left(y):
     """Its working directory can be unmounted as soon as it has changed it, or has ended."""
-    for what in 'os.chdir("/")', 'os._exit(0)':
+    for what in 'os.chdir("/")', 'os._exit(0)', 'raw(60, 0)':
         with scene(y, 'h1') as (top, g):
             subprocess.run(['mount', '-t', 'tmpfs', 'none', f'{top}/a'], check=True)
             try:
@@ -502,8 +525,8 @@ def deep_path(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, no_clock, time_zone, processors,
-                                                   new_processor, silent, descriptors, beyond_tables, temporary, full_table, unread, let_go, left, trips,
-                                                   deep_path)}
+                                                   new_processor, silent, descriptors, beyond_tables, temporary, full_table, above_limit, removed, unread,
+                                                   let_go, left, trips, deep_path)}
 
 
 def run(argv):

@@ -18,6 +18,7 @@
 #include "../../../src/home/exec.h"
 #include "../../../src/home/fork.h"
 #include "../../../src/home/link.h"
+#include "../../../src/home/names.h"
 #include "../../../src/home/orders.h"
 #include "../../../src/home/postcopy.h"
 #include "../../../src/home/step.h"
@@ -91,6 +92,10 @@ void direct_await_end(struct shepherd *s)
 }
 
 void fork_end_unlinked(struct shepherd *s)
+{
+}
+
+void names_let_go(struct names *n)
 {
 }
 
