@@ -28,6 +28,7 @@ int sock_start_tcp(const char *host, uint16_t port, struct err *e) _must_check_;
 /* The same without waiting: found is what getaddrinfo(3) has made of host and port. */
 struct addrinfo;
 int sock_start_found(const struct addrinfo *found, const char *host, uint16_t port, struct err *e) _must_check_;
+void sock_take_nothing(int fd); /* TCP drops what comes from now on, and acknowledges none of it */
 
 /* One message (SEQPACKET) or bytes (STREAM), with at most one fd (-1: none). Bytes sent or -errno: -EAGAIN when the
  * other end has not read for long. It does not wait for that, or a daemon that hangs would hold up every process. */

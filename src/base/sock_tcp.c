@@ -3,6 +3,7 @@
 #include "sock.h"
 
 #include <errno.h>
+#include <linux/filter.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -120,4 +121,18 @@ int sock_connect_tcp(const char *host, uint16_t port, uint64_t deadline_ns, stru
 	if (r < 0)
 		return err_set(e, r, "%s port %u cannot be reached: %s", host, port, strerror(-r));
 	return take_fd(&fd);
+}
+
+/* Newer kernels want CAP_NET_ADMIN for a filter on TCP. The least hop count that anybody may set stops all but a
+ * neighbour that sends with 255. */
+void sock_take_nothing(int fd)
+{
+	static struct sock_filter nothing = BPF_STMT(BPF_RET | BPF_K, 0);
+	static const struct sock_fprog filter = {.len = 1, .filter = &nothing};
+	static const int hops = 255;
+
+	if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)) == 0)
+		return;
+	(void)setsockopt(fd, IPPROTO_IP, IP_MINTTL, &hops, sizeof(hops));
+	(void)setsockopt(fd, IPPROTO_IPV6, IPV6_MINHOPCOUNT, &hops, sizeof(hops));
 }

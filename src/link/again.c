@@ -26,7 +26,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include <linux/filter.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/eventfd.h>
@@ -183,13 +182,11 @@ static void reset_at_close(int fd)
  * which nothing happens. */
 void again_cut(struct link *l)
 {
-	static struct sock_filter nothing = BPF_STMT(BPF_RET | BPF_K, 0);
-	static const struct sock_fprog filter = {.len = 1, .filter = &nothing};
 	int fd = l->socket.fd, quiet;
 
 	if (l->state != LINK_OPEN)
 		return;
-	(void)setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter));
+	sock_take_nothing(fd);
 	l->state = drain(l) ? LINK_OVER : LINK_CUT;
 	reset_at_close(fd);
 	quiet = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

@@ -178,6 +178,23 @@ static void tcp_connects(void **state)
 	assert_true(sock_wait(s, POLLIN, soon()) & POLLIN);
 }
 
+/* As a user without capabilities, which a shepherd is. On loopback a write is delivered before it returns. */
+static void tcp_takes_nothing(void **state)
+{
+	struct err e = {0};
+	uint16_t port;
+	_cleanup_close_ int l = listen_any(&port), c = sock_connect_tcp("127.0.0.1", port, soon(), &e), s = -1;
+	uid_t user = geteuid();
+
+	assert_true(c >= 0 && sock_wait(l, POLLIN, soon()) > 0);
+	s = accept4(l, NULL, NULL, SOCK_CLOEXEC);
+	assert_int_equal(seteuid(user ? user : 65534), 0);
+	sock_take_nothing(s);
+	assert_int_equal(seteuid(user), 0);
+	assert_int_equal(write(c, "x", 1), 1);
+	assert_int_equal(sock_wait(s, POLLIN, 0), -ETIMEDOUT);
+}
+
 static void failures_have_a_sentence(void **state)
 {
 	struct err e = {0};
@@ -244,6 +261,7 @@ int main(void)
 	    cmocka_unit_test(descriptors_travel),
 	    cmocka_unit_test(who_does_not_read_holds_nobody_up),
 	    cmocka_unit_test(tcp_connects),
+	    cmocka_unit_test(tcp_takes_nothing),
 	    cmocka_unit_test(failures_have_a_sentence),
 	    cmocka_unit_test(waiting_ends_at_the_deadline),
 	    cmocka_unit_test(systemd_is_told),
