@@ -88,6 +88,8 @@ int link_ssl_result(struct link *l, int r, const char *what, struct err *e)
 		err_set(&l->error, -EPIPE, "%s: the other end closed the connection", what);
 		break;
 	default:
+		if (l->socket.ended && l->socket.reset) /* the kernel has told an earlier call */
+			l->socket.error = ECONNRESET;
 		if (l->socket.error) {
 			socket_error(l, what);
 			return broken(l, e);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
+#include <linux/tcp.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 
@@ -22,7 +23,8 @@ struct yard {
 	int helpers, port_fd; /* listening */
 	uint16_t port;
 	int asks[2]; /* [1]: of the guest's end */
-	bool refuses;
+	bool refuses, keeps;
+	int kept; /* with `keeps`: a copy of the guest's end of the last connection */
 };
 
 struct end {
@@ -43,7 +45,7 @@ static void yard_open(struct yard *y)
 	socklen_t len = sizeof(sa);
 	struct err e;
 
-	*y = (struct yard){.asks = {-1, -1}};
+	*y = (struct yard){.asks = {-1, -1}, .kept = -1};
 	(void)snprintf(y->dir, sizeof(y->dir), "/tmp/again-XXXXXX");
 	assert_non_null(mkdtemp(y->dir));
 	(void)snprintf(y->path, sizeof(y->path), "%s/helper.sock", y->dir);
@@ -114,7 +116,10 @@ static void yard_step(struct yard *y)
 	assert_int_equal(wire_helper_link_encode(&m, &b), 0);
 	(void)!sock_send_fd(y->asks[1], buf_head(&b), b.len, fd);
 	buf_release(&b);
-	(void)close(fd);
+	if (y->keeps)
+		y->kept = fd;
+	else
+		(void)close(fd);
 }
 
 static void begin(struct yard *y, struct end ends[2], bool compress)
@@ -238,6 +243,53 @@ static void each_compressed_message_once(void **state)
 	cut_often(true);
 }
 
+static uint64_t bytes_sent(int fd)
+{
+	struct tcp_info info = {0};
+	socklen_t len = sizeof(info);
+
+	(void)getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len);
+	return info.tcpi_bytes_sent;
+}
+
+/* The guest's end has said LINK_AGAIN and closed its old connection. Then the new one is reset, and home's answer is
+ * the call to which the kernel says so. */
+static void reset_before_the_answer(void **state)
+{
+	uint64_t deadline = clock_mono_ns() + TEST_NS;
+	const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
+	struct end ends[2];
+	struct yard y;
+
+	begin(&y, ends, false);
+	y.keeps = true;
+	again_cut(ends[0].link);
+	hear(&ends[1]);
+	for (int sent = 0; sent < 2;) { /* its part of the handshake, and LINK_AGAIN */
+		uint64_t before;
+
+		(void)link_look(ends[0].link);
+		yard_step(&y);
+		before = bytes_sent(y.kept);
+		(void)link_look(ends[1].link);
+		sent += bytes_sent(y.kept) > before;
+		assert_true(clock_mono_ns() < deadline);
+	}
+	assert_int_equal(connect(y.kept, &nowhere, sizeof(nowhere)), 0);
+	(void)close(y.kept);
+	y.keeps = false;
+	(void)link_look(ends[0].link);
+	assert_int_equal(ends[0].anew, 1);
+	hear(&ends[0]);
+	say(&ends[0], SOCKET_ROOM);
+	while (!ends[1].got) {
+		step(&y, &ends[0]);
+		step(&y, &ends[1]);
+		assert_true(clock_mono_ns() < deadline);
+	}
+	finish(&y, ends);
+}
+
 /* The end that is left finds out by the other's node, and not before it has read what came. */
 static void other_end_is_no_more(void **state)
 {
@@ -288,9 +340,8 @@ static void closed_in_order(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(each_message_once),
-	    cmocka_unit_test(each_compressed_message_once),
-	    cmocka_unit_test(other_end_is_no_more),
+	    cmocka_unit_test(each_message_once),       cmocka_unit_test(each_compressed_message_once),
+	    cmocka_unit_test(reset_before_the_answer), cmocka_unit_test(other_end_is_no_more),
 	    cmocka_unit_test(closed_in_order),
 	};
 
