@@ -23,6 +23,7 @@
 #include "unmapped.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/timerfd.h>
 #include <time.h>
@@ -163,15 +164,15 @@ static void beat_after(struct shepherd *s, uint64_t ns)
 static void check_connections(void *arg)
 {
 	struct shepherd *s = arg;
-	bool on;
+	uint64_t ns;
 
 	s->heartbeat->search = NULL;
 	(void)link_look(s->link); /* what comes of it is found by shepherd_next() */
-	on = link_searches(s->link);
-	on |= postcopy_look(s);
-	if (on)
-		s->heartbeat->search = loop_add_timer(s->loop, clock_mono_ns() + link_search_ns(s->link),
-						      check_connections, s);
+	ns = postcopy_look(s) ? link_search_ns(s->postcopy->from) : UINT64_MAX;
+	if (link_searches(s->link))
+		ns = MIN(ns, link_search_ns(s->link));
+	if (ns != UINT64_MAX)
+		s->heartbeat->search = loop_add_timer(s->loop, clock_mono_ns() + ns, check_connections, s);
 }
 
 /* A home may have thousands of guests elsewhere, most of which only compute. */
