@@ -57,7 +57,7 @@ static void be_patient(struct shepherd *s, const struct link *link, int r, uint6
 	    !deputy_obeys_end(s))
 		return;
 	if (link == s->postcopy->from)
-		postcopy_lost(s);
+		postcopy_lost(s, e->text);
 	if (r == -ETIMEDOUT)
 		heartbeat_give_up(s);
 	lose_link(s, e);

@@ -238,9 +238,13 @@ static void target_lost(const struct shepherd *s, const struct wire_helper_move 
 	bool broken = (!e->reason || e->reason == REASON_INTERNAL) && (e->code == -ECONNRESET || e->code == -EPIPE);
 	char to[65];
 
+	(void)!wire_str_copy(to, sizeof(to), m->host);
+	if (!e->reason && e->code == -ETIMEDOUT) {
+		e->reason = REASON_TIMEOUT;
+		(void)err_prefix(e, "the move to %s has stalled; process %d stays where it is", to, s->pid);
+	}
 	if (e->reason != REASON_LINK_LOST && !broken)
 		return;
-	(void)!wire_str_copy(to, sizeof(to), m->host);
 	e->reason = REASON_NODE_UNREACHABLE;
 	/* What the link said is not what its user wants to know first. */
 	(void)err_prefix(e, "%s was lost on the way; process %d goes on %s%s", to, s->pid,

@@ -25,6 +25,7 @@
 #include "precopy.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
@@ -39,9 +40,13 @@
 
 /* ---- from another host ----------------------------------------------------------------------------------------- */
 
-void postcopy_lost(struct shepherd *s)
+void postcopy_lost(struct shepherd *s, const char *why)
 {
-	deputy_lost(s, "the node that it has left still had some of its memory, and was lost");
+	char text[ERR_TEXT_MAX];
+
+	(void)snprintf(text, sizeof(text), "the node that it has left still had some of its memory, and was lost (%s)",
+		       why);
+	deputy_lost(s, text);
 }
 
 /* Passes on what the other host has sent, which is nothing but answers. 0: there is no more at the moment. */
@@ -58,7 +63,7 @@ static int pass_reply(struct shepherd *s, bool wait)
 	else
 		r = link_recv(from, &h, &body, &e);
 	if (r < 0 || (r > 0 && (h.type != WIRE_POSTCOPY_REPLY || !s->postcopy->asked)))
-		postcopy_lost(s);
+		postcopy_lost(s, r < 0 ? e.text : "it has sent what nobody asked for");
 	if (r == 0)
 		return 0;
 	s->postcopy->asked--;

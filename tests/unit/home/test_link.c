@@ -244,7 +244,7 @@ void heartbeat_give_up(struct shepherd *s)
 	deputy_lost(s, "");
 }
 
-void postcopy_lost(struct shepherd *s)
+void postcopy_lost(struct shepherd *s, const char *why)
 {
 	deputy_lost(s, "");
 }
