@@ -3,12 +3,15 @@
 #include "prompt.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdint.h>
 #include <stddef.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "cleanup.h"
 #include "file.h"
 
 #define PROMPT_NICE (-15)
@@ -37,10 +40,35 @@ static int set(pid_t pid, int nice_value, uint64_t slice, uint64_t flags)
 	return syscall(SYS_sched_setattr, pid, &attr, 0) < 0 ? -errno : 0;
 }
 
-/* With autogroups, sched(7), only the weight of the session's group counts; our own session is ours alone. */
+static int session = -1;
+
+void prompt_keep_session(void)
+{
+	session = open("/proc/self/autogroup", O_WRONLY | O_CLOEXEC);
+}
+
+/* With autogroups, sched(7), only the weight of the session's group counts. Our session has none but the helpers of one
+ * family. */
+static int weigh_session(const char *nice_value)
+{
+	size_t n = strlen(nice_value);
+
+	if (session < 0)
+		return file_write("/proc/self/autogroup", nice_value, n);
+	return write(session, nice_value, n) < 0 ? -errno : 0;
+}
+
 static void raise_session(void)
 {
-	(void)!file_write("/proc/self/autogroup", "-15", 3);
+	(void)weigh_session("-15");
+}
+
+void prompt_forked(bool *relaxed)
+{
+	if (session >= 0)
+		(void)close(take_fd(&session));
+	(void)set(0, 0, PROMPT_SLICE_NS, RESET_ON_FORK);
+	*relaxed = true;
 }
 
 void prompt_hurry(bool *relaxed, bool urgent)
@@ -54,7 +82,7 @@ void prompt_hurry(bool *relaxed, bool urgent)
 	}
 	(void)set(0, 0, PROMPT_SLICE_NS, RESET_ON_FORK);
 	/* Sessions may be changed ten times a second in all: kernel/sched/autogroup.c. Then it is tried again. */
-	*relaxed = file_write("/proc/self/autogroup", "0", 1) != -EAGAIN;
+	*relaxed = weigh_session("0") != -EAGAIN;
 }
 
 void prompt_raise(pid_t pid, struct prompt_saved *saved)

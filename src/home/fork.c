@@ -248,6 +248,7 @@ static void become_child_shepherd(struct shepherd *s, const struct place *at, bo
 	int r;
 
 	forget_maker(s);
+	prompt_forked(&s->relaxed);
 	s->shares = shares;
 	s->birth->word = fd;
 	r = loop_new(&s->loop);

@@ -185,6 +185,7 @@ int main(int argc, char **argv)
 		log_error("the shepherd cannot start");
 		return 1;
 	}
+	prompt_keep_session();
 	prompt_raise(0, NULL);
 	/* helper.sock is root's and the daemon's: connect before the privilege goes. */
 	shepherd_connect_helper(&s);

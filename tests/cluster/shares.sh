@@ -133,10 +133,13 @@ going=$!
 : >"$work/tty"
 on n2 sh -c 'echo "[owner]
 terminals = $1/tty" >/run/godwit-state/godwit.conf; godwit node stay; godwit node reload' sh "$work" >/dev/null || bad "n2 does not take its configuration"
-start guest n1 godwit run --node n2 "$loop" -c 'while :; do :; done'
+start guest n1 -u games godwit run --node n2 "$loop" -c 'while :; do :; done'
 wait_for "a guest computes on n2" 60 more_than guests 20
 start local n2 "$loop" -c 'while :; do :; done'
 wait_for "so does a program that was started there" 60 more_than root 20
+# shellcheck disable=SC2016 # expanded in the node
+relaxed() { on n1 sh -c 'grep -q "nice 0" "/proc/$(pgrep -u games -f godwit-shepherd)/autogroup"'; }
+[ ! -e /proc/self/autogroup ] || wait_for "a user's shepherd has the weight of others after the move" 30 relaxed
 # ratio: how many tenths of what the guest gets the other one gets in some seconds
 ratio() {
 	local guest own
