@@ -181,6 +181,9 @@ say(call(28, lo - PAGE, PAGE, 4))
     'cmp-requeue-pi': ('call', '''
 say(call(202, ctypes.byref(word), 12, 1, 0, ctypes.byref(ctypes.c_uint(0)), 0))
 '''),
+    'wake-with-a-new-flag': ('call', '''
+say(futex(1 | 0x200, 1, None, ctypes.byref(ctypes.c_ulong(0)))) # FUTEX_WAKE | FUTEX_ROBUST_UNLOCK
+'''),
     'requeue-pi': ('call', '''
 say(futex(11, 0, at(10 ** 7, time.CLOCK_MONOTONIC), ctypes.byref(ctypes.c_uint(0)))) # FUTEX_WAIT_REQUEUE_PI
 '''),
