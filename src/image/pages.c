@@ -277,6 +277,25 @@ int pages_resident(int pagemap_fd, uint64_t addr)
 	return entry_has(pagemap_fd, addr, PM_PRESENT);
 }
 
+bool pages_any_shared(int pagemap_fd, uint64_t addr, uint64_t pages)
+{
+	uint64_t entries[PAGES_HUGE];
+
+	while (pages) {
+		size_t want = pages < ARRAY_SIZE(entries) ? pages : ARRAY_SIZE(entries);
+
+		if (pread(pagemap_fd, entries, want * 8, (off_t)(addr / IMAGE_PAGE * 8)) != (ssize_t)want * 8)
+			return false;
+		for (size_t i = 0; i < want; i++) {
+			if ((entries[i] & (PM_PRESENT | PM_FILE | PM_EXCLUSIVE)) == PM_PRESENT)
+				return true;
+		}
+		addr += want * IMAGE_PAGE;
+		pages -= want;
+	}
+	return false;
+}
+
 unsigned pages_own(int pagemap_fd, uint64_t addr)
 {
 	uint64_t entries[PAGES_HUGE];

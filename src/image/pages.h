@@ -49,6 +49,8 @@ int pages_swapped(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, voi
  * leaves a marker, which looks swapped out. */
 int pages_present(int pagemap_fd, uint64_t addr) _must_check_;
 int pages_resident(int pagemap_fd, uint64_t addr) _must_check_; /* the same: in memory */
+/* Is one of them of no file, and in another process too, as after fork()? */
+bool pages_any_shared(int pagemap_fd, uint64_t addr, uint64_t pages);
 
 #define PAGES_HUGE 512 /* in a transparent huge page */
 #define PAGES_HUGE_BYTES (PAGES_HUGE * IMAGE_PAGE)

@@ -188,9 +188,9 @@ int capture_give(struct capture *c, const struct wire_postcopy_request *m, uint8
 	if (r == 0 && run) {
 		/* What lies between pages is zero, and cheaper sent than said; unless there is a guard. */
 		pages = (end - at) / IMAGE_PAGE < wanted ? (end - at) / IMAGE_PAGE : wanted;
-		if (tracee_read(c->t, at, buffer, pages * IMAGE_PAGE) < 0) {
+		if (send_read(c, at, buffer, pages) < 0) {
 			pages = run;
-			r = tracee_read(c->t, at, buffer, pages * IMAGE_PAGE);
+			r = send_read(c, at, buffer, pages);
 		}
 		/* Linux 6.13 and 6.14 count the guard itself; nobody waits for it. */
 		if (r < 0 && guards_hidden(c->pagemap_fd))

@@ -20,6 +20,16 @@ int send_flush(const struct capture *c, struct link *link, bool all, struct err 
 	return link_flush_wait(link, clock_mono_ns() + (c->patience_ns ? c->patience_ns : STALL_NS), e);
 }
 
+/* process_vm_readv() pins pages, and the kernel first copies those that a fork() has left shared: gup_must_unshare() in
+ * mm/internal.h. A node would need the whole size of a process anew to get rid of it. */
+int send_read(const struct capture *c, uint64_t addr, uint8_t *to, uint64_t pages)
+{
+	if (pages_any_shared(c->pagemap_fd, addr, pages) &&
+	    tracee_read_present(c->t, addr, to, pages * IMAGE_PAGE) == 0)
+		return 0;
+	return tracee_read(c->t, addr, to, pages * IMAGE_PAGE);
+}
+
 static int send_run(struct sender *s, uint64_t addr, uint32_t pages, bool zero, const uint8_t *data)
 {
 	struct wire_bytes bytes = {data, zero ? 0 : pages * IMAGE_PAGE};
@@ -82,7 +92,8 @@ int send_pages(void *ctx, uint64_t addr, uint64_t pages)
 			continue;
 		}
 		/* If the guest has just dropped such a page, we would wait for ourselves to give it. */
-		r = (s->tracked ? tracee_read_present : tracee_read)(s->c->t, addr, s->batch, n * IMAGE_PAGE);
+		r = s->tracked ? tracee_read_present(s->c->t, addr, s->batch, n * IMAGE_PAGE)
+			       : send_read(s->c, addr, s->batch, n);
 		if (r == 0 && s->tracked && pages_sort(s->c->pagemap_fd, addr, until, pass, NULL) < 0)
 			r = -EFAULT;
 		if (r < 0)

@@ -21,6 +21,8 @@ struct sender {
 	uint8_t *batch; /* CAPTURE_BATCH bytes */
 };
 
+/* As tracee_read(), for pages that are to travel. */
+int send_read(const struct capture *c, uint64_t addr, uint8_t *to, uint64_t pages) _must_check_;
 /* ctx: the sender; a pages_fn. */
 int send_pages(void *ctx, uint64_t addr, uint64_t pages) _must_check_;
 /* Waits until the link has taken what is queued: all of it, or enough that memory does not grow. */

@@ -577,6 +577,30 @@ print(number(c.mremap(wide, 40000 * PAGE, 50000 * PAGE, 1, None) + 1000 * PAGE))
     return [], ''
 
 
+def stays_shared(y: Yard, _: str) -> tuple[list[str], str]:
+    """A process leaves pages that it shares with its child. The node does not copy them, which would count as faults of the reader."""
+    text = '''
+waits, wakes = os.pipe()
+if not os.fork(): os._exit(os.close(wakes) or len(os.read(waits, 1)))
+pause()
+print(all_of(big), os.close(wakes), os.wait()[1])
+'''
+    argv = [sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + text]
+    want = promises.unmoved(argv)
+    with contextlib.closing(promises.Program(argv, boundaries=True)) as p:
+        assert promises.at_pause(y, p), 'it has ended'
+        r, _, _, _, why = y.move(p.pid, 'h1')
+        assert r == 0, f'it does not go to h1: {why}'
+        promises.wait_until('its memory has come', lambda: resident(promises.guest_of(y, p.pid)) > 7000 * 4096, 30, y.pump)
+        with open(f'/proc/{y.helpers(p.pid)[0]}/stat') as f:
+            faults = int(f.read().rpartition(')')[2].split()[7])
+        assert faults < 3500, f'{faults} pages were copied'
+        p.go(p.pid)
+        got = p.finish(y.pump)
+        assert got == want, f'{got} instead of {want}'
+    return [], ''
+
+
 HALF_DROPPED = {'half-dropped-home': 'home', 'half-dropped-on': 'h2', 'half-dropped-forks': 'os.waitpid(os.fork() or os._exit(0), 0)',
                 'half-dropped-needs-home': 'c.msync(at(0), PAGE, 4)'}
 
@@ -755,7 +779,8 @@ def run(argv):
                 'called-early': lambda y, _: coming(y, 'running', True), 'drops-early': lambda y, _: coming(y, 'drops', True),
                 'moved-while-coming': moved_while_coming, 'released-in-parts': released_in_parts, **dict.fromkeys(HALF_DROPPED, half_dropped),
                 'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered, 'crosses-order': crosses_order,
-                'maps-before-room': maps_before_room, 'grown-over-another': grown_over_another, **dict.fromkeys(MERGED, merged)}
+                'maps-before-room': maps_before_room, 'grown-over-another': grown_over_another, 'stays-shared': stays_shared,
+                **dict.fromkeys(MERGED, merged)}
     names = promises.names_of(argv) or [*journeys, *CASES]
     bad = promises.in_parallel(names, lambda y, name: journeys.get(name, one)(y, name))
     assert not bad, f'{len(bad)} of {len(names)} are wrong'
