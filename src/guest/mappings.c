@@ -10,11 +10,13 @@
  * The exception is the state of getrandom(), which nearly every program of a recent C library has, and never unmaps.
  */
 #include "mappings.h"
+#include "memory.h"
 #include "semaphores.h"
 #include "threads.h"
 #include "windows.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 
@@ -169,6 +171,19 @@ static bool are_same(const struct image_maps *a, const struct image_maps *b)
 	return a->n == b->n;
 }
 
+/* A guest that is sent home for lack of memory leaves us none either, until godwitd raises the bound. */
+static int read_patiently(struct agent *a, struct image_maps *m, struct err *e)
+{
+	uint64_t until = clock_mono_ns() + AGENT_SHORT_NS;
+	int r;
+
+	while ((r = read_mappings(a, m, true, e)) == -ENOMEM && clock_mono_ns() < until) {
+		*e = (struct err){0};
+		(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
+	}
+	return r;
+}
+
 int mappings_read_frozen(struct agent *a, struct image_maps *m, struct err *e)
 {
 	_cleanup_(maps_release) struct image_maps ahead = a->mappings->ahead;
@@ -178,7 +193,7 @@ int mappings_read_frozen(struct agent *a, struct image_maps *m, struct err *e)
 	maps_init(&a->mappings->ahead);
 	if (!recent || !ahead.n || a->mappings->advised || has_binding_flags(&ahead) || mappings_read(a, m) < 0 ||
 	    !are_same(m, &ahead))
-		return read_mappings(a, m, true, e);
+		return read_patiently(a, m, e);
 	for (size_t i = 0; i < m->n; i++)
 		m->v[i].flags = ahead.v[i].flags;
 	return 0;

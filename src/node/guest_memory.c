@@ -74,12 +74,17 @@ static bool room_open(struct node *n, const char *mount, const char *path, size_
 	return r->usage_fd >= 0;
 }
 
+static void check_memory(void *arg);
+
 void guest_memory_agent(struct helper *h)
 {
 	static const char unified[] = "/sys/fs/cgroup/unified";
 	char path[40], text[4096];
 	const char *line, *at;
 
+	if (!h->node->room->look && h->node->sampler.mem_total) /* its guest may grow before the next sample */
+		h->node->room->look = loop_add_timer(h->node->loop, clock_mono_ns() + LOOK_MIN_NS, check_memory,
+						     h->node);
 	(void)snprintf(path, sizeof(path), "/proc/%d/cgroup", h->os_pid);
 	if (h->node->room->dir[0] || file_read_small(path, text, sizeof(text)) <= 0)
 		return;
@@ -106,18 +111,27 @@ void guest_memory_close(struct node *n)
 	n->sampler.beside = 0;
 }
 
+/* Not by the last sample, which lacks a guest that has just come. 0: there is none. */
+static pid_t find_guest(const struct helper *h, struct proc_stat *ret)
+{
+	_cleanup_fclose_ FILE *children = h->guest ? NULL : proc_open_children(h->os_pid, h->os_pid);
+
+	if (h->guest)
+		return proc_read_stat(h->guest, ret) == 0 ? h->guest : 0;
+	for (pid_t pid; (pid = proc_next_child(children));)
+		if (proc_read_stat(pid, ret) == 0 && !sample_is_godwit(ret->comm))
+			return pid;
+	return 0;
+}
+
 /* What a guest has in memory now; what its agent said a moment ago if that cannot be had. */
 static uint64_t guest_memory(const struct helper *h)
 {
-	const struct sampler *s = &h->node->sampler;
 	struct proc_stat st;
-	size_t i;
 
-	for (i = 0; i < s->n_procs; i++)
-		if ((h->guest ? s->procs[i].pid == h->guest : s->procs[i].ppid == h->os_pid) && !s->procs[i].godwit &&
-		    proc_read_stat(s->procs[i].pid, &st) == 0)
-			return st.rss_pages > 0 ? (uint64_t)(st.rss_pages * s->page_size) : 0;
-	return h->rss;
+	if (!find_guest(h, &st))
+		return h->rss;
+	return st.rss_pages > 0 ? (uint64_t)(st.rss_pages * h->node->sampler.page_size) : 0;
 }
 
 /* The page cache of direct files counts as free memory already. */
@@ -257,23 +271,17 @@ static bool at_bound(const struct node *n)
 /* Is one of its threads asleep where only the kernel wakes it? */
 static bool waits_for_memory(const struct helper *h)
 {
-	const struct sampler *s = &h->node->sampler;
+	_cleanup_closedir_ DIR *d = NULL;
 	struct proc_stat st;
 	struct dirent *ent;
 	char path[40];
-	size_t i;
+	pid_t pid = find_guest(h, &st);
 
-	for (i = 0; i < s->n_procs; i++) {
-		_cleanup_closedir_ DIR *d = NULL;
-
-		if (s->procs[i].godwit || (h->guest ? s->procs[i].pid != h->guest : s->procs[i].ppid != h->os_pid))
-			continue;
-		(void)snprintf(path, sizeof(path), "/proc/%d/task", s->procs[i].pid);
-		d = opendir(path);
-		while (d && (ent = readdir(d)))
-			if (atoi(ent->d_name) > 0 && proc_read_stat(atoi(ent->d_name), &st) == 0 && st.state == 'D')
-				return true;
-	}
+	(void)snprintf(path, sizeof(path), "/proc/%d/task", pid);
+	d = pid ? opendir(path) : NULL;
+	while (d && (ent = readdir(d)))
+		if (atoi(ent->d_name) > 0 && proc_read_stat(atoi(ent->d_name), &st) == 0 && st.state == 'D')
+			return true;
 	return false;
 }
 

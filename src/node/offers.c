@@ -397,6 +397,7 @@ void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *
 	random_bytes(o->psk, sizeof(o->psk));
 	n->offers = o;
 	enter_state(o, OFFER_LAUNCH);
+	sampler_memory(&n->sampler); /* what guests have taken since the last sample would count twice in the bound */
 	if (fault_point(FAULT_AGENT_LAUNCH) < 0)
 		(void)err_reason(&e, REASON_FAULT, -EIO, "fault point agent-launch");
 	else
