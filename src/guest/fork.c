@@ -472,6 +472,17 @@ static void on_released(void *arg, int fd, uint32_t events)
 	agent_note_stop(g);
 }
 
+/* A child that has run cannot be taken back, and the host may have no pid free just now. */
+static int fork_patiently(struct tracee *child, struct handover *h, struct err *e)
+{
+	uint64_t until = clock_mono_ns() + AGENT_SHORT_NS;
+	int r;
+
+	while ((r = handover_fork(child, h, e)) == -EAGAIN && clock_mono_ns() < until)
+		(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
+	return r;
+}
+
 /* The child gets an agent of its own. g: its maker, which waits for it if they share their memory. y: or NULL. Returns
  * in the old one only. */
 static int give_agent(struct agent *a, struct guest_thread *g, const struct guest_fork *f, struct tracee *child,
@@ -489,7 +500,7 @@ static int give_agent(struct agent *a, struct guest_thread *g, const struct gues
 		held = pair[1];
 	}
 	family_grow(a);
-	r = handover_fork(child, &h, &e);
+	r = y ? fork_patiently(child, &h, &e) : handover_fork(child, &h, &e);
 	if (r < 0) {
 		log_warn("%s", e.text);
 		return r;

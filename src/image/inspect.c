@@ -683,7 +683,11 @@ bool inspect_pending(pid_t pid, int sig)
 bool inspect_ends(pid_t pid)
 {
 	struct proc_stat st;
+	int r;
 
 	/* In this order: the kernel takes the signal first, and sets the flag a moment later. */
-	return inspect_pending(pid, SIGKILL) || is_ending(pid, &st);
+	if (inspect_pending(pid, SIGKILL))
+		return true;
+	r = proc_read_stat(pid, &st);
+	return r < 0 ? r != -EMFILE && r != -ENFILE && r != -ENOMEM : st.flags & PF_EXITING_;
 }

@@ -58,6 +58,7 @@ struct again {
 	char node[LINK_NAME_MAX + 1];
 	uint8_t secret[LINK_PSK_SIZE];
 
+	int quiet; /* takes the place of a connection that fails; made ahead, when descriptors may be had. -1: none */
 	struct buf kept; /* the end of the stream, up to link.sent */
 	bool unheard; /* nothing has come by this connection yet: what it takes may be lost */
 	struct buf late; /* came by an earlier connection, and was not handed out yet */
@@ -178,6 +179,11 @@ static void reset_at_close(int fd)
 	(void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &hard, sizeof(hard));
 }
 
+static int make_quiet(void)
+{
+	return eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+}
+
 /* From now on the kernel acknowledges nothing that would never be read. The number of the descriptor stays, for one in
  * which nothing happens. */
 void again_cut(struct link *l)
@@ -189,10 +195,10 @@ void again_cut(struct link *l)
 	sock_take_nothing(fd);
 	l->state = drain(l) ? LINK_OVER : LINK_CUT;
 	reset_at_close(fd);
-	quiet = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	quiet = l->again->quiet >= 0 ? take_fd(&l->again->quiet) : make_quiet();
 	if (quiet < 0 || dup3(quiet, fd, O_CLOEXEC) < 0) {
 		l->state = LINK_OVER;
-		(void)err_set(&l->error, -EMFILE, "too many open files");
+		(void)err_set(&l->error, -errno, "no other connection can be made: %s", strerror(errno));
 	}
 	if (quiet >= 0)
 		(void)close(quiet);
@@ -393,6 +399,7 @@ static int go_on(struct link *l, uint64_t has)
 	(void)dup3(fresh->socket.fd, fd, O_CLOEXEC);
 	fresh->ready = false;
 	link_release(take_ptr(g->fresh));
+	g->quiet = make_quiet();
 
 	l->records = 0;
 	l->drained = false;
@@ -568,6 +575,7 @@ int link_last(struct link *l, const struct link_way *way, struct err *e)
 	(void)snprintf(g->node, sizeof(g->node), "%s", way->node);
 	g->way.node = g->node;
 	g->daemon = g->dial = -1;
+	g->quiet = make_quiet();
 	buf_init(&g->kept, KEPT_MAX);
 	buf_init(&g->late, 0);
 	l->again = g;
@@ -579,6 +587,7 @@ void again_free(struct link *l)
 	struct again *g = take_ptr(l->again);
 
 	search_ends(g);
+	cleanup_closep(&g->quiet);
 	buf_release(&g->kept);
 	buf_release(&g->late);
 	OPENSSL_cleanse(g->secret, sizeof(g->secret));

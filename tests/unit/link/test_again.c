@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 
 #include "../../../src/base/sock.h"
@@ -290,6 +291,22 @@ static void reset_before_the_answer(void **state)
 	finish(&y, ends);
 }
 
+static void cut_without_descriptors(void **state)
+{
+	struct rlimit files;
+	struct end ends[2];
+	struct yard y;
+
+	begin(&y, ends, false);
+	assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){(rlim_t)link_fd(ends[1].link) + 1, files.rlim_max}),
+			 0);
+	again_cut(ends[1].link);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
+	assert_int_equal(ends[1].link->state, LINK_CUT);
+	finish(&y, ends);
+}
+
 /* The end that is left finds out by the other's node, and not before it has read what came. */
 static void other_end_is_no_more(void **state)
 {
@@ -341,8 +358,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(each_message_once),       cmocka_unit_test(each_compressed_message_once),
-	    cmocka_unit_test(reset_before_the_answer), cmocka_unit_test(other_end_is_no_more),
-	    cmocka_unit_test(closed_in_order),
+	    cmocka_unit_test(reset_before_the_answer), cmocka_unit_test(cut_without_descriptors),
+	    cmocka_unit_test(other_end_is_no_more),    cmocka_unit_test(closed_in_order),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
