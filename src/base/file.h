@@ -27,6 +27,8 @@ int file_write_until_boot(const char *path, const void *p, size_t n, unsigned mo
 int file_mkdir_p(const char *path, unsigned mode) _must_check_;
 
 /* Fields of /proc/PID/stat that we use; times in clock ticks. proc(5). */
+#define PROC_FORKED 0x40U /* of the flags: it has executed no program since its fork(); PF_FORKNOEXEC */
+
 struct proc_stat {
 	pid_t pid, ppid, pgrp, session, tpgid;
 	char comm[64];

@@ -16,7 +16,6 @@
 #include "../base/file.h"
 
 #define TEXT_MAX ((size_t)256 << 20)
-#define FORKNOEXEC 0x40U /* PF_FORKNOEXEC of the flags in /proc/PID/stat, linux/sched.h */
 #define KTHREAD 0x200000U /* PF_KTHREAD */
 
 bool alone_find_device(uint64_t *ret)
@@ -161,7 +160,7 @@ bool alone_with_memory(pid_t pid, const struct image_maps *m, pid_t *ret_other)
 
 		/* Two processes have such memory in common by fork(), and until one of them executes a program. */
 		if (other <= 0 || other == pid || proc_read_stat(other, &st) < 0 || (st.flags & KTHREAD) ||
-		    !((own.flags | st.flags) & FORKNOEXEC))
+		    !((own.flags | st.flags) & PROC_FORKED))
 			continue;
 		has = has_some(other, m);
 		alone &= has == 0;

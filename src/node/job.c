@@ -94,7 +94,8 @@ static void read_cpu_limit(struct job *j, const char *dir, bool v1)
 
 static void read_memory_limit(struct job *j, const char *dir, bool v1)
 {
-	uint64_t most = sample_group_memory(dir, v1), used = most == UINT64_MAX ? 0 : sample_group_used(dir, v1);
+	uint64_t most = sample_group_memory(dir, v1);
+	uint64_t used = most == UINT64_MAX ? 0 : sample_without_cache(dir, v1, sample_group_used(dir, v1));
 	uint64_t left = most > used ? most - used : 0;
 
 	if (left >= j->memory)

@@ -16,6 +16,7 @@
 #include "moves.h"
 #include "node.h"
 #include "peers.h"
+#include "shared_pages.h"
 
 #define AGAIN_NS (10 * NSEC_PER_SEC)
 #define LOOK_NS (4 * NSEC_PER_SEC)
@@ -117,7 +118,8 @@ static void share_out(struct node *node, struct tracked **v, size_t n)
 
 /* ---- memory ------------------------------------------------------------------------------------------------------ */
 
-/* Until its memory has followed it, the deputy has that too, and the job's group counts it. */
+/* Until its memory has followed it, the deputy has that too, and the job's group counts it. What it would share with
+ * its parent counts only there: to bring it home for that would make it real. */
 static uint64_t only_away(const struct tracked *t)
 {
 	uint64_t all = t->shepherd->rss, here = 0;
@@ -125,6 +127,7 @@ static uint64_t only_away(const struct tracked *t)
 
 	if (proc_read_stat(t->pid, &st) == 0 && st.rss_pages > 0)
 		here = (uint64_t)st.rss_pages * (uint64_t)t->node->sampler.page_size;
+	here += shared_pages_with_parent(t);
 	return all > here ? all - here : 0;
 }
 

@@ -34,6 +34,7 @@
 #include "peers.h"
 #include "placement.h"
 #include "processes.h"
+#include "shared_pages.h"
 #include "random.h"
 #include "reach.h"
 #include "say.h"
@@ -135,7 +136,7 @@ static const struct {
     [MOVE_WISHED] = {REASON_REQUESTED, "its user has named that node"},
     [MOVE_PLACED] = {REASON_BALANCED, "the best node for a new program"},
     [MOVE_BALANCE] = {REASON_BALANCED, "it is faster there"},
-    [MOVE_MUST] = {REASON_EVICTED, "its host was drained or needed the room"},
+    [MOVE_MUST] = {REASON_EVICTED, "a node was drained or needed the room"},
     [MOVE_DATA] = {REASON_DATA, "most of what it reads lies there"},
     [MOVE_GREW] = {REASON_JOB_MEMORY, "its job has more memory than it may have"},
 };
@@ -549,6 +550,9 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	e = e ? e : &unused;
 	to = home ? n->name : to;
 	if (refuse_at_once(n, t, to, look, dry_run, e) < 0)
+		return NULL;
+	if (!home && !t->host[0] && cause != MOVE_BY_HAND && cause != MOVE_WISHED &&
+	    shared_pages_allow(t, cause == MOVE_MUST, e) < 0)
 		return NULL;
 	if (!home) {
 		p = move_connect(n, to, e);

@@ -74,6 +74,15 @@ while True:
     has.append(b"x" * (1 << 20))
     time.sleep(0.05 if len(has) > 20 else 0)'
 
+pool='import os, time
+open("/proc/self/comm", "w").write("loop")
+data = b"x" * (60 << 20)
+for _ in range(3):
+    if not os.fork():
+        while True: pass
+print("forked", flush=True)
+time.sleep(1000)'
+
 limits() {
 	nodes 3
 	for i in 1 2; do
@@ -108,6 +117,18 @@ limits() {
 	says "a job that may have 64 MiB leaves" 0 "n1 -> n2" on n1 godwit migrate "$pid" n2
 	logs "it comes home when it has more" n1 "process $pid .* comes home: with its .* MiB, its job has more memory than it may"
 	wait_for "where its limit holds" 60 test -s "$work/big/status"
+	in_job pool memory memory.limit_in_bytes 128M memory.max 128M setsid godwit run --home "$python" -IS -c "$pool"
+	wait_for "three workers share 60 MiB of the 128 that their job may have" 60 grep -q forked "$work/pool/out"
+	wait_for "the balancer leaves them at home" 60 on n1 sh -c 'for p in $(pgrep -P $1); do godwit why $p; done | grep -q "no room for a copy"' sh "$pid"
+	workers=$(on n1 pgrep -P "$pid")
+	for worker in $workers; do
+		says "but not their user" 0 "n1 -> n2" on n1 godwit migrate "$worker" n2
+		on n1 godwit pin "$worker" >/dev/null
+	done
+	wait_for "they compute there, until their job has been looked at again" 60 more_than guests 500
+	is "and what they would share does not count against the limit" "n2 n2 n2" "$(for worker in $workers; do place n1 "$worker"; done | xargs)"
+	on n1 pkill -g "$pid"
+	wait_quietly 60 test -s "$work/pool/status" || bad "the pool does not end"
 }
 aside limits
 
