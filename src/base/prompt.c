@@ -47,8 +47,7 @@ void prompt_keep_session(void)
 	session = open("/proc/self/autogroup", O_WRONLY | O_CLOEXEC);
 }
 
-/* With autogroups, sched(7), only the weight of the session's group counts. Our session has none but the helpers of one
- * family. */
+/* With autogroups, sched(7), only the weight of the session's group counts; our own session is ours alone. */
 static int weigh_session(const char *nice_value)
 {
 	size_t n = strlen(nice_value);
@@ -67,6 +66,7 @@ void prompt_forked(bool *relaxed)
 {
 	if (session >= 0)
 		(void)close(take_fd(&session));
+	(void)setsid(); /* its maker may end before it has given up the weight of its own */
 	(void)set(0, 0, PROMPT_SLICE_NS, RESET_ON_FORK);
 	*relaxed = true;
 }

@@ -35,7 +35,7 @@ void prompt_restore(pid_t pid, struct prompt_saved *saved);
 void prompt_hurry(bool *relaxed, bool urgent);
 /* Before a helper gives up root's user: /proc/self/autogroup stays root's, as the helper is not dumpable. */
 void prompt_keep_session(void);
-/* In a helper that another has forked, which has lost the short slice by that. */
+/* In a helper that another has forked, which has lost the short slice by that. It gets a session of its own. */
 void prompt_forked(bool *relaxed);
 /* The caller, and what it forks: for who only makes helpers, which must not wait for their first time slice. */
 void prompt_raise_heirs(void);
