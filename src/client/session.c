@@ -164,7 +164,7 @@ static void read_input(struct session *s)
 
 	if (n == -1)
 		return;
-	if (n < 0 && !(s->tty & 1))
+	if (n < 0 && !(s->tty & 1) && errno != EBADF) /* nohup leaves it open for writing only */
 		s->unread = errno;
 	if (n <= 0) {
 		s->in_open = false;
@@ -404,8 +404,8 @@ static int carry(struct session *s, struct err *e)
 		return err_set(e, -ECANCELED, "the output of the command cannot be written: %s",
 			       strerror(s->unwritten));
 	if (r == 0 && s->unread && s->in_used >= s->in_sent)
-		return tell_unread(s, e);
-	if (!s->cut)
+		r = tell_unread(s, e);
+	if (r < 0 || !s->cut)
 		return r;
 	(void)err_prefix(e, "the command has ended, but output of its background processes may be missing");
 	return SESSION_WARNS;

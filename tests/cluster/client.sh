@@ -104,6 +104,7 @@ c cat <"$work/big" >"$work/big.out"
 is "64 MB there and back" "$(sha256sum <"$work/big")" "$(sha256sum <"$work/big.out")"
 has "input that breaks off" "cannot be read: Connection reset by peer 125" \
 	"$({ godwit sandbox on n1 python3 "$reset_input" godwit-client --config "$key" --dir "$work/shared" wc -c >/dev/null; echo $?; } 2>&1 | xargs)"
+is "an input as nohup leaves it" hi "$(c echo hi 0>/dev/null 2>&1)"
 has "a directory as input" "cannot be read: Is a directory 0" "$({ c wc -c </ >/dev/null; echo $?; } 2>&1 | xargs)"
 has "output that cannot be written" "cannot be written: No space left on device 125" "$({ c echo x >/dev/full; echo $?; } 2>&1 | xargs)"
 is "from a command that nobody reads" 5 "$(c yes 2>/dev/null | head -n 5 | wc -l)"
