@@ -20,10 +20,12 @@
 #include "files.h"
 #include "link.h"
 #include "start.h"
+#include "memory.h"
 #include "threads.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -129,17 +131,41 @@ void direct_remove(struct agent *a, struct direct_file *f)
 	direct_set_gate(a);
 }
 
+/* At the bound of the guests' memory a call fails that needs a page, until godwitd has raised it. True: try again. */
+static bool was_short(ssize_t r, uint64_t *until)
+{
+	if (r != -ENOMEM && r != -EFAULT)
+		return false;
+	if (!*until)
+		*until = clock_mono_ns() + AGENT_SHORT_NS;
+	return clock_mono_ns() < *until && poll(NULL, 0, AGENT_SHORT_LOOK_MS) <= 0;
+}
+
+static ssize_t read_piece(int fd, void *to, size_t size, off_t at)
+{
+	uint64_t until = 0;
+	ssize_t n;
+
+	while ((n = pread(fd, to, size, at)) < 0 && was_short(-errno, &until))
+		;
+	return n;
+}
+
 /* lseek() would wait for a thread that reads into a page which has not come yet. */
 static int read_position(const struct agent *a, int fd, uint64_t *ret)
 {
 	char path[40], text[512];
 	off_t at = a->threads_n == 1 ? lseek(fd, 0, SEEK_CUR) : -1;
+	uint64_t until = 0;
+	ssize_t n;
 
 	*ret = (uint64_t)at;
 	if (at >= 0)
 		return 0;
 	(void)snprintf(path, sizeof(path), "/proc/self/fdinfo/%d", fd);
-	if (file_read_small(path, text, sizeof(text)) < 5 || strncmp(text, "pos:", 4) != 0)
+	while (was_short(n = file_read_small(path, text, sizeof(text)), &until))
+		;
+	if (n < 5 || strncmp(text, "pos:", 4) != 0)
 		return -EIO;
 	*ret = strtoull(text + 4, NULL, 10);
 	return 0;
@@ -172,8 +198,8 @@ static int send_content(struct agent *a, const struct direct_file *f)
 		off_t end = lseek(f->own, at, SEEK_HOLE);
 
 		while (at < end) {
-			ssize_t n = pread(f->own, piece, end - at < DIRECT_PIECE ? (size_t)(end - at) : DIRECT_PIECE,
-					  at);
+			ssize_t n = read_piece(f->own, piece,
+					       end - at < DIRECT_PIECE ? (size_t)(end - at) : DIRECT_PIECE, at);
 			struct wire_direct_content m = {
 			    .file = f->id, .at = (uint64_t)at, .content = {piece, (uint32_t)n}};
 			int r = n > 0 ? wire_direct_content_encode(&m, link_out(a->link)) : -EIO;
