@@ -198,7 +198,7 @@ int detours_stopped(struct guest_thread *g)
 	struct user_regs_struct regs;
 	struct agent *a = g->a;
 
-	direct_stopped(g);
+	direct_stopped(a);
 	/* With a fault that is still to be told it stops once more, in the same place. */
 	if (!a->detours || (!failed && (g->t.stop != TRACEE_EVENT || tracee_fault_waits(&g->t))) ||
 	    tracee_get_regs(&g->t, &regs) < 0)

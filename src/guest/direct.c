@@ -82,11 +82,8 @@ bool direct_is_seen(const struct agent *a)
 void direct_set_gate(struct agent *a)
 {
 	const struct direct *all = a->direct;
-	bool open = all->n && !all->stale_n && !all->closing;
 
-	for (size_t i = 0; !open && i < a->threads_n; i++)
-		a->threads[i]->missed_stub = true;
-	__atomic_store_n(&a->clock->page->direct, open, __ATOMIC_SEQ_CST);
+	__atomic_store_n(&a->clock->page->direct, all->n && !all->stale_n && !all->closing, __ATOMIC_SEQ_CST);
 }
 
 /* A thread waits in the call `id`. */
@@ -305,11 +302,8 @@ void direct_make_due(struct agent *a, struct direct_file *f)
 	a->files_news = true;
 }
 
-void direct_stopped(struct guest_thread *g)
+void direct_stopped(struct agent *a)
 {
-	struct agent *a = g->a;
-
-	g->missed_stub = true;
 	a->files_news |= a->direct && a->direct->closing;
 }
 

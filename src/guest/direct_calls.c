@@ -109,15 +109,7 @@ static int serve_transfer(struct agent *a, const struct seccomp_notif *req, cons
 		   : 0;
 }
 
-/* While the gate is open, a call that comes from a detour has failed in the stub. In doubt a temporary file stays, as
- * all its content would travel. */
-static bool has_failed(const struct guest_thread *g, const struct seccomp_notif *req, const struct direct_file *f)
-{
-	return detour_returns_to(g->a, req->data.instruction_pointer) &&
-	       !(g->missed_stub && f->kind == DIRECT_TEMPORARY);
-}
-
-/* 1: it is answered. came_open: the gate was open. */
+/* 1: it is answered. came_open: the gate was open, so a call that comes from a detour has failed in the stub. */
 static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, struct direct_file *f, bool came_open)
 {
 	const uint64_t *args = (const uint64_t *)req->data.args;
@@ -128,8 +120,7 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 	int r;
 
 	if (is_of_stub(nr, args)) {
-		r = came_open && has_failed(g, req, f) ? 0 : serve_transfer(a, req, f);
-		g->missed_stub = !a->clock->page->direct;
+		r = came_open && detour_returns_to(a, req->data.instruction_pointer) ? 0 : serve_transfer(a, req, f);
 		if (r == 0)
 			f->state = FILE_IS_DUE;
 		return r;

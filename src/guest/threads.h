@@ -105,7 +105,6 @@ struct guest_thread {
 	struct agent_call call;
 	struct seccomp_notif held; /* the call that is held */
 	uint64_t held_done; /* bytes of it that the guest has */
-	bool missed_stub; /* a stop or a closed gate may have led its next call past the stub of direct files */
 	struct {
 		uint64_t id; /* of the notification of its last call */
 		bool kept; /* the answer, until the thread has stopped behind the call */

@@ -82,7 +82,8 @@ static void add_copy(struct node *n, struct tracked *t, void *arg)
 static int refuse(struct err *e, const struct tracked *t, uint64_t bytes, const char *who, uint64_t room)
 {
 	return err_reason(e, REASON_SHARED_PAGES, -EBUSY,
-			  "process %d would come back with a copy of up to %llu MiB that it shares now, and %s has room for %llu MiB of such copies",
+			  "process %d would come back with a copy of up to %llu MiB that it shares now, and %s has "
+			  "room for %llu MiB of such copies",
 			  t->pid, (unsigned long long)bytes >> 20, who, (unsigned long long)room >> 20);
 }
 

@@ -473,21 +473,11 @@ def temporary(y):
         same(g.read('out'), want[1000:].ljust((1 << 24) - 1000, b'\0') + b'end', 'exec')
 
 
-def temporary_stays(y: Yard) -> None:
-    """It does not travel home as another thread closes others, and keeps the room that is reserved for it."""
+def reserved(y: Yard) -> None:
+    """A temporary file that comes home keeps the room that is reserved for it."""
     with Guest(y) as g:
-        g('import ctypes;; done, go = [], threading.Event();; '
-          't = threading.Thread(target=lambda: go.wait() and [os.pread(fd, 1, 0) for _ in iter(lambda: len(done), 1)]);; t.start()')
-        fd = g('fd = temporary(300);; fd')
-
-        def read_on_host() -> bool:
-            return bool(g('[os.pread(fd, 1, 0) for _ in range(2000)] and 1') and g.on_host(fd))
-        promises.wait_until('it is on the host', read_on_host, 60)
-        before = g.made_at_home()
-        g('go.set();; [os.close(temporary(20)) for _ in range(500)] and 0')
-        same((g.made_at_home() - before)['pread64'], 0, 'reads at home')
-        g('done.append(1);; t.join();; ctypes.CDLL(None).fallocate(fd, 1, ctypes.c_long(0), ctypes.c_long(1 << 20))')
-        promises.wait_until('it is there again', read_on_host, 60)
+        fd = g('import ctypes;; fd = temporary(300);; ctypes.CDLL(None).fallocate(fd, 1, ctypes.c_long(0), ctypes.c_long(1 << 20));; fd')
+        promises.wait_until('it is on the host', lambda: g('[os.pread(fd, 1, 0) for _ in range(2000)] and 1') and g.on_host(fd), 60)
         g.move('home')
         assert g('os.fstat(fd).st_blocks') >= 2048
 
@@ -545,7 +535,7 @@ def too_large(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (native, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed,
                                                    silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, loose_input, fuse_written,
-                                                   temporary, temporary_stays, unlinked, full_disk, too_large, slow_opener)}
+                                                   temporary, reserved, unlinked, full_disk, too_large, slow_opener)}
 LONG = 'silent-home', 'silent-home-awaited', 'threads', 'storm', 'too-large'
 
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Promise: A child that has only just been made gets its signals before it exits or changes their state, can be killed
- * in the midst of its calls, and has signal actions of its own. Proves: kill wait4 rt_sigaction
+ * Promise: A child that has only just been made gets its signals before it exits or changes their state. It can be
+ * killed in the midst of its calls, and has signal actions of its own.
+ * Proves: kill wait4 rt_sigaction
  */
 #include <signal.h>
 #include <sys/wait.h>
