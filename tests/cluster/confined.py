@@ -331,6 +331,7 @@ OTHERS = {'zombie', '32-bit', 'device'}
 ELSEWHERE = {
     'pinned': 'mfs.sh', 'init': 'moves.sh', 'kernel': 'the unit test of the launcher', 'aio': 'shows as shared-memory',
     'vfork': 'the program process-vfork', 'disk-wait': 'the parent in the program process-vfork', 'shadow-stack': 'needs a CPU that has them',
+    'shared-pages': 'shares.sh',
 }
 # pause() for ever in 32-bit code: mov eax, 29; int 0x80; jmp back.
 CODE = bytes.fromhex('b81d000000cd80ebf7')
