@@ -26,9 +26,9 @@ int file_write_atomic(const char *path, const void *p, size_t n, unsigned mode) 
 int file_write_until_boot(const char *path, const void *p, size_t n, unsigned mode) _must_check_;
 int file_mkdir_p(const char *path, unsigned mode) _must_check_;
 
-/* Fields of /proc/PID/stat that we use; times in clock ticks. proc(5). */
-#define PROC_FORKED 0x40U /* of the flags: it has executed no program since its fork(); PF_FORKNOEXEC */
+#define PROC_FORKED 0x40U /* in proc_stat.flags: no execve() since its fork(); PF_FORKNOEXEC */
 
+/* Fields of /proc/PID/stat that we use; times in clock ticks. proc(5). */
 struct proc_stat {
 	pid_t pid, ppid, pgrp, session, tpgid;
 	char comm[64];

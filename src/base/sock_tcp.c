@@ -123,7 +123,7 @@ int sock_connect_tcp(const char *host, uint16_t port, uint64_t deadline_ns, stru
 	return take_fd(&fd);
 }
 
-/* Newer kernels want CAP_NET_ADMIN for a filter on TCP. The least hop count that anybody may set stops all but a
+/* Newer kernels want CAP_NET_ADMIN for a filter on TCP. Anybody may set a minimum TTL, which stops all but a
  * neighbour that sends with 255. */
 void sock_take_nothing(int fd)
 {

@@ -25,7 +25,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -131,11 +130,7 @@ void direct_remove(struct agent *a, struct direct_file *f)
 /* At the bound of the guests' memory a call fails that needs a page, until godwitd has raised it. True: try again. */
 static bool was_short(ssize_t r, uint64_t *until)
 {
-	if (r != -ENOMEM && r != -EFAULT)
-		return false;
-	if (!*until)
-		*until = clock_mono_ns() + AGENT_SHORT_NS;
-	return clock_mono_ns() < *until && poll(NULL, 0, AGENT_SHORT_LOOK_MS) <= 0;
+	return (r == -ENOMEM || r == -EFAULT) && agent_bear_shortage(until);
 }
 
 static ssize_t read_piece(int fd, void *to, size_t size, off_t at)

@@ -35,8 +35,8 @@ struct directories {
 	bool cloexec[DESCRIPTORS];
 	unsigned end; /* above all descriptors that `of` has had */
 	uint64_t taken, free; /* numbers that are known to be */
-	int64_t allowed; /* so many numbers lie below the limit at least */
 	uint64_t free_before; /* the call that is at home, which takes one number at most */
+	int64_t allowed; /* so many numbers lie below the limit at least */
 	struct wire_names_deed deeds[NAMES_DEEDS_MOST];
 	uint32_t deeds_n;
 	struct directory *ahead; /* home has read all of it, the guest nothing; a deed is kept free for that */

@@ -475,11 +475,11 @@ static void on_released(void *arg, int fd, uint32_t events)
 /* A child that has run cannot be taken back, and the host may have no pid free just now. */
 static int fork_patiently(struct tracee *child, struct handover *h, struct err *e)
 {
-	uint64_t until = clock_mono_ns() + AGENT_SHORT_NS;
+	uint64_t until = 0;
 	int r;
 
-	while ((r = handover_fork(child, h, e)) == -EAGAIN && clock_mono_ns() < until)
-		(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
+	while ((r = handover_fork(child, h, e)) == -EAGAIN && agent_bear_shortage(&until))
+		;
 	return r;
 }
 

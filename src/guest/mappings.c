@@ -16,7 +16,6 @@
 #include "windows.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 
@@ -174,13 +173,11 @@ static bool are_same(const struct image_maps *a, const struct image_maps *b)
 /* A guest that is sent home for lack of memory leaves us none either, until godwitd raises the bound. */
 static int read_patiently(struct agent *a, struct image_maps *m, struct err *e)
 {
-	uint64_t until = clock_mono_ns() + AGENT_SHORT_NS;
+	uint64_t until = 0;
 	int r;
 
-	while ((r = read_mappings(a, m, true, e)) == -ENOMEM && clock_mono_ns() < until) {
+	while ((r = read_mappings(a, m, true, e)) == -ENOMEM && agent_bear_shortage(&until))
 		*e = (struct err){0};
-		(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
-	}
 	return r;
 }
 

@@ -208,6 +208,18 @@ int agent_mem_read(void *ctx, uint64_t addr, void *p, size_t n)
 
 /* Where guests have all the memory that they may have, a page for this is refused; godwitd sends guests home then and
  * raises the limit by what that takes (src/node/guest_memory.c). */
+bool agent_bear_shortage(uint64_t *until)
+{
+	uint64_t now = clock_mono_ns();
+
+	if (!*until)
+		*until = now + AGENT_SHORT_NS;
+	if (now >= *until)
+		return false;
+	(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
+	return true;
+}
+
 int agent_mem_write(void *ctx, uint64_t addr, const void *p, size_t n)
 {
 	struct agent *a = ctx;

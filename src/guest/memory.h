@@ -11,6 +11,7 @@ bool agent_mem_writable(void *ctx, uint64_t addr, size_t n);
 /* For so long a page is waited for that the host has not at the moment. */
 #define AGENT_SHORT_NS (4 * NSEC_PER_SEC)
 #define AGENT_SHORT_LOOK_MS 5
+bool agent_bear_shortage(uint64_t *until); /* waits a moment. False: that time is up. *until is 0 at first */
 bool agent_in_file_range(const struct agent *a, uint64_t addr, uint64_t len);
 int agent_query_mapping(struct agent *a, uint64_t addr, struct image_vma *ret) _must_check_; /* as maps_query() */
 bool agent_has_page(struct agent *a, uint64_t addr); /* can it be accessed without waiting for us? */

@@ -5,8 +5,8 @@
  *
  * Home blocks all its signals. So its mask is kept here, and so is what it says to do at signals, as long as that makes
  * no difference to a program that it executes: execve(2) keeps only which of them are ignored. Both go home before
- * anything else could tell. A signal that waits at home meets only the outcome, as if the process had not run until
- * then. So that holds only while it has hardly run.
+ * anything else could tell. A signal that waits at home misses the states in between. So a process that has computed
+ * for more than HARDLY_NS gets its own agent before it changes either.
  */
 #include "young_calls.h"
 #include "action_table.h"

@@ -92,8 +92,8 @@ int temporary_put(int fd, int *spare, struct wire_bytes content, uint64_t at)
 int temporary_finish(int fd, int *spare, const struct stat *st)
 {
 	struct stat now;
-	bool fits = fstat(fd, &now) == 0 &&
-		    now.st_size == st->st_size; /* ftruncate() frees what fallocate() has reserved */
+	/* ftruncate() would free what fallocate() has reserved. */
+	bool fits = fstat(fd, &now) == 0 && now.st_size == st->st_size;
 	int r = *spare < 0 && !fits && ftruncate(fd, st->st_size) < 0 ? make_spare(fd, spare, -errno) : 0;
 
 	if (r == 0 && *spare >= 0 && ftruncate(*spare, st->st_size) < 0)

@@ -53,7 +53,7 @@ static uint64_t shared_by(const struct tracked *t)
 	struct proc_stat st, child;
 	uint64_t most;
 
-	if (move_memory_bytes(t) < FEW || proc_read_stat(t->pid, &st) < 0)
+	if (proc_read_stat(t->pid, &st) < 0 || size_of(t->node, &st) < FEW)
 		return 0;
 	most = shared_pages_with_parent(t);
 	children = proc_open_children(t->pid, t->pid);
