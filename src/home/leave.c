@@ -316,6 +316,7 @@ int shepherd_start_guest(struct shepherd *s, struct link *link, struct err *e)
 {
 	int r = await_built(link, WIRE_IMAGE_READY, e);
 
+	link_be_impatient(link, false);
 	if (r == 0 && fault_point(FAULT_SHEP_READY) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-ready");
 	return r < 0 ? r : shepherd_go(s, link, e);
@@ -530,6 +531,7 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-ahead");
 	if (r < 0)
 		return r;
+	link_be_impatient(link, true); /* a target that falls silent must not hold a frozen process */
 	r = freeze_process(s, e);
 	if (r == 0)
 		r = leave_frozen(s, link, e);

@@ -125,6 +125,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 		shepherd_take_home(s, REASON_SIGNAL);
 		return r;
 	}
+	link_be_impatient(to, true); /* a target that falls silent must not hold a frozen guest */
 	r = relay_image(s, to, &left, e);
 	if (r == 0)
 		r = shepherd_start_guest(s, to, e);

@@ -26,6 +26,7 @@
 #define UNSENT_MAX (512 << 10)
 #define REKEY_RECORDS (1ULL << 23) /* AES-GCM: at most 2^24.5 records under one key, RFC 8446 5.5 */
 
+#define IMPATIENT_MS 6000
 #define SILENT_NS (5 * NSEC_PER_SEC) /* then a link that waits for the network is looked at */
 #define AGAIN_MS 1000
 #define SELDOM_MS 120000 /* the most that Linux takes */
@@ -178,6 +179,22 @@ void link_be_patient(struct link *l, uint64_t ns)
 	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &off, sizeof(off));
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &longer_ms, sizeof(longer_ms));
 	try_again_after(l, AGAIN_MS);
+}
+
+void link_be_impatient(struct link *l, bool on)
+{
+	static const int one = 1, ms = IMPATIENT_MS;
+	int fd = l->socket.fd;
+
+	if (!on) {
+		link_be_patient(l, l->patience_ns);
+		return;
+	}
+	/* Keepalives ask while nothing is on its way. TCP_USER_TIMEOUT takes the place of their count: tcp(7). */
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &one, sizeof(one));
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &one, sizeof(one));
+	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
 }
 
 /* A machine that has lost its address, which NetworkManager takes away with the carrier, can send nothing, so that

@@ -61,6 +61,9 @@ bool link_has_compressed(const struct link *l); /* anything yet, in either direc
 /* Has the kernel keep the connection for longer than that although nothing arrives, and send again within a second when
  * the network is back; before Linux 6.15 that may take as long as it was away, but two minutes at most. tcp(7). */
 void link_be_patient(struct link *l, uint64_t ns);
+/* While on, the link ends with -ETIMEDOUT if the other machine acknowledges nothing for six seconds, or has no room for
+ * what waits. Off restores what link_be_patient() has set. For a link whose end loses nothing. */
+void link_be_impatient(struct link *l, bool on);
 /* Has it last that long also when the machine's own address is gone, for a quarter of an hour at most. To be called
  * every ten seconds or more often, after link_search_ns() while link_searches(), unless one of the functions that wait
  * is. True: the link goes on by another connection, or has ended. */

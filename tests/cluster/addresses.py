@@ -443,6 +443,24 @@ def orphan(home, host):
     home.nft('delete table inet o\n')
 
 
+def falls_silent(home, host, target):
+    print('a target that falls silent in the freeze holds the process for seconds only')
+    program = 'open my $f, "<", "/dev/urandom"; read $f, $m, 1e6; $| = 1; print "ready\\n"; print while <STDIN>'
+    with subprocess.Popen(['perl', '-e', program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1) as p:
+        p.stdout.readline()
+        for node in home, host:
+            until(f'it is on {node.name}', lambda: node is home or goes(home, p.pid, node.name))
+            # Only the image comes in packets that large.
+            target.nft('table inet s { set cut { type inet_service; flags dynamic; }; chain c { type filter hook input priority 0;\n'
+                       'tcp dport 7117 meta length > 10000 add @cut { tcp sport }; tcp sport @cut drop; }; }\n')
+            begun = time.monotonic()
+            said = home.call('Migrate', pid=p.pid, to=target.name)
+            assert said.get('reason') == 'timeout' and time.monotonic() - begun < 25, (said, time.monotonic() - begun)
+            print('still there', file=p.stdin)
+            assert p.stdout.readline() == 'still there\n'
+            target.nft('delete table inet s\n')
+
+
 def by_name(m3, m4):
     print('a node that has moved while nobody could hear of it is found by its name')
     m4.nft('table inet t { chain c { type filter hook input priority 0; tcp dport 7117 ct state new drop; }; }\n')
@@ -472,6 +490,15 @@ def more(node):
     removed(m3, m4, node('m5', 'fd78::5/64'))
 
 
+def silent(node):
+    m11, m12, m13 = (node(f'm{i}', f'10.80.0.{i}/24') for i in range(11, 14))
+    says(m11.godwit('init'), 0)
+    for m in m12, m13:
+        join(m, m11)
+    until('all see each other', lambda: all(m11.sees(m.name).get('reachable') for m in (m12, m13)))
+    falls_silent(m11, m12, m13)
+
+
 def apart(node):
     m7, m8, m9, m10 = (node(f'm{i}', f'10.79.0.{i}/24') for i in range(7, 11))
     long_apart(m7, m8)
@@ -499,7 +526,7 @@ def main():
         try:
             # Clusters that know nothing of each other, at once: most of the time they wait.
             with concurrent.futures.ThreadPoolExecutor() as pool:
-                for part in [pool.submit(cluster, node) for cluster in (four, more, apart)]:
+                for part in [pool.submit(cluster, node) for cluster in (four, more, silent, apart)]:
                     part.result()
         except BaseException:
             for n in nodes:
