@@ -5,10 +5,24 @@
  */
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "promise.h"
+
+static void on_alarm(int sig)
+{
+}
+
+/* The kill may come before the child waits. So it first waits until its own timer has ended a pause(). */
+static void pause_once(void)
+{
+	static const struct itimerval often = {{0, 2000}, {0, 2000}}, never;
+
+	must(signal(SIGALRM, on_alarm) != SIG_ERR && setitimer(ITIMER_REAL, &often, NULL) == 0);
+	must(pause() < 0 && setitimer(ITIMER_REAL, &never, NULL) == 0);
+}
 
 static void round_(void)
 {
@@ -22,8 +36,8 @@ static void round_(void)
 		if (pid == 0) {
 			uint64_t s = 3;
 
-			if (i == 0) /* a young child's first wait is slow to begin, and the signal would come first */
-				must(usleep(1) == 0);
+			if (i == 0)
+				pause_once();
 			must(write(p[1], "r", 1) == 1);
 			if (i == 0)
 				(void)pause();
