@@ -652,13 +652,14 @@ END
 mkfifo -m 666 input
 touch kept && chmod 666 kept && chown games kept
 echo '#include "input"' >waits.c
-start outdated n1 -u games env --default-signal=INT,QUIT setsid godwit make --quiet --no-stdin -C "$PWD"
+start outdated n1 -u games env --default-signal=INT,QUIT setsid godwit make --no-stdin -C "$PWD"
 wait_for "recipes have begun to write" 30 test -e t1 -a -e t2 -a -e t3
 on n1 kill -INT -- "-$pid"
 removed() { [ "$(grep -c Deleting "$work/outdated/err")" = 3 ]; }
 wait_for "make has removed the targets" 30 removed
 released() { : <>input && test -s "$work/outdated/status"; }
 wait_for "make has ended" 30 released
+cat "$work/outdated/err" && ls -l --full-time # for whoever reads a failure: where each ran, and what is left
 has "what another node has made after that is out of date" ./t "$(find . -name 't?' ! -newermt 1971-01-01)"
 is "but nothing that it has not written" kept "$(find kept -newermt 1971-01-01)"
 
