@@ -91,6 +91,14 @@ static bool gives_none(int fd, int error)
 	       (error == -EAGAIN && fstatfs(fd, &fs) == 0 && fs.f_type == NFS_SUPER_MAGIC);
 }
 
+/* It gives a lease although the file is mapped for writing, once the writer has closed its descriptor. */
+static bool is_on_overlay(int fd)
+{
+	struct statfs fs;
+
+	return fstatfs(fd, &fs) == 0 && fs.f_type == OVERLAYFS_SUPER_MAGIC;
+}
+
 static size_t find_lease(const struct shepherd *s, const struct stat *st)
 {
 	for (size_t i = 0; i < s->leases->n; i++) {
@@ -137,6 +145,8 @@ int leases_take(struct shepherd *s, const char *path, size_t *ret)
 		return 0;
 	if (is_memory(&st))
 		return -EBUSY;
+	if (!is_systems(&st) && is_on_overlay(fd))
+		return -EOPNOTSUPP;
 	if (fcntl(fd, F_SETLEASE, F_RDLCK) < 0) {
 		r = -errno;
 		return is_systems(&st) && gives_none(fd, r) ? 0 : r;
