@@ -3,6 +3,7 @@
 #include "build.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <linux/prctl.h>
 #include <linux/userfaultfd.h>
@@ -10,6 +11,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -154,18 +156,43 @@ static int write_changed(struct builder *b, const struct image_vma *v, uint64_t 
 	return r;
 }
 
+/* Up to which address the file reaches that the task maps at addr. 0: that cannot be found out. */
+static uint64_t end_of_file(const struct builder *b, uint64_t addr)
+{
+	const struct image_vma *v;
+	char link[MAPS_LINK_SIZE];
+	struct image_maps now;
+	uint64_t end = 0;
+	struct statx x;
+
+	maps_init(&now);
+	v = maps_read(&now, b->t->pid, false, NULL) == 0 ? maps_find(&now, addr) : NULL;
+	if (v)
+		maps_link(link, b->t->pid, v);
+	if (v && statx(AT_FDCWD, link, AT_STATX_DONT_SYNC, STATX_SIZE, &x) == 0 && x.stx_size > v->offset)
+		end = v->start + (x.stx_size - v->offset);
+	maps_release(&now);
+	return end;
+}
+
 /* Into a mapping of a file at home. When the file got shorter, the kernel has taken away what lay beyond its end there,
- * also what the process had written: such a page can neither be written nor read. */
+ * also what the process had written: such a page can neither be written nor read. Nor can one that the file system
+ * fails to bring, but that one is still the process's. */
 static int write_to_file(struct builder *b, const struct image_vma *v, uint64_t addr, const uint8_t *data, size_t n,
 			 struct err *e)
 {
 	int r = write_pages(b, v, addr, data, n, e);
+	uint64_t end = r < 0 ? end_of_file(b, addr) : 0;
 	uint8_t byte;
 
 	for (size_t i = 0; r < 0 && i < n; i += IMAGE_PAGE) {
-		if (write_pages(b, v, addr + i, data + i, IMAGE_PAGE, e) < 0 &&
-		    tracee_read(b->t, addr + i, &byte, 1) == 0)
+		if (write_pages(b, v, addr + i, data + i, IMAGE_PAGE, e) == 0)
+			continue;
+		if (tracee_read(b->t, addr + i, &byte, 1) == 0)
 			return r;
+		if (addr + i < end)
+			return err_set(e, -EIO, "the file that the process maps at %#" PRIx64 " cannot be read",
+				       addr + i);
 	}
 	return 0;
 }
