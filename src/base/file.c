@@ -221,6 +221,39 @@ int proc_open(pid_t pid, const char *name)
 	return fd < 0 ? -errno : fd;
 }
 
+/* They stand behind the dash: proc_pid_mountinfo(5). */
+int proc_mount_source(pid_t pid, uint64_t mount, char *ret, size_t cap)
+{
+	_cleanup_fclose_ FILE *f = NULL;
+	_cleanup_free_ char *line = NULL;
+	size_t line_cap = 0;
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/mountinfo", pid);
+	f = fopen(path, "re");
+	while (f && getline(&line, &line_cap, f) > 0) {
+		const char *from = strstr(line, " - "), *to = strrchr(line, ' ');
+
+		if (strtoull(line, NULL, 10) != mount || !from || to < from + 3)
+			continue;
+		(void)snprintf(ret, cap, "%.*s", (int)(to - from - 3), from + 3);
+		return 0;
+	}
+	return -ENOENT;
+}
+
+bool proc_fd_is_read_only(pid_t pid, int fd)
+{
+	char path[60], text[512];
+	const char *flags;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", pid, fd);
+	if (file_read_small(path, text, sizeof(text)) < 0)
+		return false;
+	flags = strstr(text, "flags:");
+	return flags && (strtoul(flags + 6, NULL, 8) & O_ACCMODE) == O_RDONLY;
+}
+
 int proc_copy_fd(pid_t pid, int fd)
 {
 	_cleanup_close_ int process = (int)syscall(SYS_pidfd_open, pid, 0);
@@ -392,10 +425,14 @@ int file_find_program(const char *name, char *buf, size_t cap)
 	return -ENOENT;
 }
 
+bool file_system_type_is_plain(uint32_t type)
+{
+	return type == EXT4_SUPER_MAGIC || type == XFS_SUPER_MAGIC || type == BTRFS_SUPER_MAGIC || type == TMPFS_MAGIC;
+}
+
 static bool is_plain(int fd, struct statfs *fs)
 {
-	return fstatfs(fd, fs) == 0 && (fs->f_type == EXT4_SUPER_MAGIC || fs->f_type == XFS_SUPER_MAGIC ||
-					fs->f_type == BTRFS_SUPER_MAGIC || fs->f_type == TMPFS_MAGIC);
+	return fstatfs(fd, fs) == 0 && file_system_type_is_plain((uint32_t)fs->f_type);
 }
 
 bool file_system_is_plain(int fd)

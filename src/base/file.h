@@ -43,7 +43,11 @@ struct proc_stat {
 	uint64_t arg_start, arg_end, env_start, env_end;
 };
 int proc_open(pid_t pid, const char *name) _must_check_; /* /proc/PID/NAME for reading: a descriptor, or -errno */
-int proc_copy_fd(pid_t pid, int fd) _must_check_; /* our descriptor for the same open file as its fd, or -errno */
+/* "TYPE SOURCE" of the mount with that id, as the process sees it; cut to fit. 0, or -ENOENT. */
+int proc_mount_source(pid_t pid, uint64_t mount, char *ret, size_t cap) _must_check_;
+bool proc_fd_is_read_only(pid_t pid, int fd); /* false also if that cannot be found out */
+/* Our descriptor for the same open file as its fd, or -errno. To close it flushes a file of FUSE or NFS. */
+int proc_copy_fd(pid_t pid, int fd) _must_check_;
 /* -ESRCH when gone, -EINVAL when unreadable. */
 int proc_read_stat(pid_t pid, struct proc_stat *ret) _must_check_;
 /* The same of one thread: utime and stime are its own. */
@@ -76,6 +80,7 @@ int file_find_program(const char *name, char *buf, size_t cap) _must_check_;
 
 /* Ext4, XFS, Btrfs or tmpfs: only processes of this machine can open files there, and each file is one inode. */
 bool file_system_is_plain(int fd);
+bool file_system_type_is_plain(uint32_t type); /* by its f_type of statfs(2) */
 /* Do leases on this file's file system tell of all writers? On overlayfs a file can be mapped for writing behind one,
  * and by FUSE it can be written from behind. */
 bool file_leases_tell_all(int fd);

@@ -32,11 +32,27 @@ bool direct_is_named_loose(const struct direct *all, const char *path)
 	return false;
 }
 
+static bool hosts_write_there(const struct shepherd *s, uint64_t type)
+{
+	return direct_may_write(type) || (s->direct->fuse_as_nfs && direct_kind_of(type) == DIRECT_LOOSE);
+}
+
+/* Only then do we take a copy of the descriptor: file_systems.c. */
+static bool file_system_suits(const struct shepherd *s, int fd)
+{
+	uint32_t type = files_system_of(s, fd);
+	enum direct_kind kind = direct_kind_of(type);
+
+	if (kind != DIRECT_LOOSE)
+		return kind != DIRECT_NONE;
+	return s->direct->loose[0] && (hosts_write_there(s, type) || proc_fd_is_read_only(s->pid, fd));
+}
+
 static bool host_may_write(const struct shepherd *s, const struct direct_file *f, uint64_t type)
 {
 	struct rlimit limit;
 
-	if (!direct_may_write(type) && !(s->direct->fuse_as_nfs && direct_kind_of(type) == DIRECT_LOOSE))
+	if (!hosts_write_there(s, type))
 		return false;
 	return !(f->st.st_mode & (S_ISUID | S_ISGID)) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
 	       limit.rlim_cur == RLIM_INFINITY;
@@ -61,6 +77,8 @@ bool direct_look_at(struct shepherd *s, int fd, struct direct_file *f)
 {
 	struct statfs fs;
 
+	if (!file_system_suits(s, fd))
+		return false;
 	f->own = proc_copy_fd(s->pid, fd);
 	f->flags = fcntl(f->own, F_GETFL);
 	if (f->flags < 0 || (f->flags & (O_PATH | O_DIRECT | O_ASYNC)) || fstat(f->own, &f->st) < 0 ||

@@ -102,7 +102,7 @@ bool reads_could_lease(const struct shepherd *s, int fd)
 	char link[60];
 	bool quiet;
 
-	if (!may_open_old(s, fd, &position))
+	if (!lent_is_plain(s, fd) || !may_open_old(s, fd, &position))
 		return false;
 	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
 	own = take_lease(s, link, &st, &quiet);
@@ -194,15 +194,17 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	ssize_t n;
 	int own;
 
-	if (!s->files->last && !can_set_position(s, fd)) {
-		s->files->able = FILES_UNABLE;
-		return 0;
-	}
 	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
 	n = readlink(link, path, sizeof(path) - 1);
 	path[n < 0 ? 0 : n] = '\0';
 	if (seems_on_host(s, path))
 		return lend_direct(s, &m);
+	if (!lent_is_plain(s, fd))
+		return 0;
+	if (!s->files->last && !can_set_position(s, fd)) {
+		s->files->able = FILES_UNABLE;
+		return 0;
+	}
 	own = take_lease(s, link, &st, &quiet);
 	if (own < 0)
 		return 0;

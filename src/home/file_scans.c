@@ -29,7 +29,7 @@
 #define ZFS_MAGIC 0x2fc12fc1 /* ZFS_SUPER_MAGIC in include/sys/fs/zfs.h of OpenZFS */
 
 /* Besides those that have leases. */
-static const long unleased[] = {ZFS_MAGIC, F2FS_SUPER_MAGIC, SQUASHFS_MAGIC, EROFS_SUPER_MAGIC_V1};
+static const uint32_t unleased[] = {ZFS_MAGIC, F2FS_SUPER_MAGIC, SQUASHFS_MAGIC, EROFS_SUPER_MAGIC_V1};
 
 /* An overlay hides the type of its layers. But it passes this question on to the one that has the file's content
  * (ovl_fiemap() in fs/overlayfs/inode.c), and NFS and FUSE do not know it. */
@@ -38,17 +38,21 @@ static bool has_extents(int fd)
 	return ioctl(fd, FS_IOC_FIEMAP, &(struct fiemap){.fm_length = 1}) == 0;
 }
 
+static bool may_be_local(uint32_t type)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(unleased); i++) {
+		if (type == unleased[i])
+			return true;
+	}
+	return type == OVERLAYFS_SUPER_MAGIC || file_system_type_is_plain(type);
+}
+
 static bool is_local(int fd)
 {
 	struct statfs fs;
 
-	if (fstatfs(fd, &fs) < 0)
-		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(unleased); i++) {
-		if (fs.f_type == unleased[i])
-			return true;
-	}
-	return fs.f_type == OVERLAYFS_SUPER_MAGIC ? has_extents(fd) : file_system_is_plain(fd);
+	return fstatfs(fd, &fs) == 0 && may_be_local((uint32_t)fs.f_type) &&
+	       (fs.f_type != OVERLAYFS_SUPER_MAGIC || has_extents(fd));
 }
 
 static bool may_scan(struct shepherd *s, int fd)
@@ -71,7 +75,8 @@ int scans_offer_read(struct deputy *d, int fd, bool own_position)
 	_cleanup_close_ int own = -1;
 	struct stat st;
 
-	if (s->host_knows < HOST_KNOWS_SCANS || (!own_position && d->call.m.nr != SYS_pread64) || !may_scan(s, fd))
+	if (s->host_knows < HOST_KNOWS_SCANS || (!own_position && d->call.m.nr != SYS_pread64) ||
+	    !may_be_local(files_system_of(s, fd)) || !may_scan(s, fd))
 		return 0;
 	f.own = own = proc_copy_fd(s->pid, fd);
 	f.position = own_position ? POSITION_OWN : POSITION_UNKNOWN;

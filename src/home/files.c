@@ -101,6 +101,16 @@ mode_t lent_type(const struct shepherd *s, int fd)
 	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE, &x) == 0 ? x.stx_mode & S_IFMT : 0;
 }
 
+uint32_t files_system_of(const struct shepherd *s, int fd)
+{
+	return file_systems_type(&s->files->file_systems, s->pid, fd);
+}
+
+bool lent_is_plain(const struct shepherd *s, int fd)
+{
+	return file_system_type_is_plain(files_system_of(s, fd));
+}
+
 /* A process comes home for unshare() and setns(), so one look is enough. */
 void lent_hide_attributes(struct shepherd *s, struct stat *st)
 {

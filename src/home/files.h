@@ -17,6 +17,7 @@ int files_allow(struct shepherd *s, bool allowed) _must_check_; /* [files] lend;
 bool files_are_lent(struct shepherd *s); /* that says so, and this machine and the host can do it */
 bool files_is_lent(const struct shepherd *s, int fd);
 bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by some descriptor? */
+uint32_t files_system_of(const struct shepherd *s, int fd); /* as file_systems_type() */
 int files_review(struct shepherd *s) _must_check_; /* now and then; recalls go with what is sent next */
 int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */
 /* Before the guest hears anything: a file whose position a waiter has moved is recalled. */

@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 
+#include "file_systems.h"
 #include "files.h"
 #include "owed.h"
 #include "pipe_writes.h"
@@ -63,6 +64,7 @@ struct files {
 	bool loan_crossed; /* of that pipe, with another thread's call: the host's refusal is still to come */
 	struct long_call *long_call; /* that is under way; NULL: none */
 	struct sharers sharers;
+	struct file_systems file_systems;
 };
 
 /* files.c */
@@ -73,6 +75,7 @@ void lent_remove(struct shepherd *s, struct shepherd_file *f); /* gives it up; a
 int lent_recall(struct shepherd *s, struct shepherd_file *f) _must_check_;
 int lent_set_position(const struct shepherd *s, int fd, uint64_t position) _must_check_;
 mode_t lent_type(const struct shepherd *s, int fd); /* its bits of S_IFMT; 0: not known */
+bool lent_is_plain(const struct shepherd *s, int fd); /* as file_system_is_plain(), without touching the file */
 void lent_hide_attributes(struct shepherd *s, struct stat *st); /* from the host, if the guest would see others */
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type);
 void lent_count_anew(struct shepherd *s, int fd); /* lent_used_often() begins at its first call again */

@@ -138,7 +138,7 @@ static int begin_call(struct shepherd *s, struct long_call *c)
 
 	if (type != S_IFREG || shepherd_moves(s) || !files_are_lent(s) || is_behind(s, fd))
 		return refuse_call(s, c->m.seq, type == S_IFIFO || type == S_IFSOCK);
-	c->own = proc_copy_fd(s->pid, fd);
+	c->own = lent_is_plain(s, fd) ? proc_copy_fd(s->pid, fd) : -1;
 	if (c->own < 0 || !suits_call(s, c, fd, &st) || !find_place(c, (uint64_t)st.st_size))
 		return refuse_call(s, c->m.seq, false);
 	if (c->is.reads)

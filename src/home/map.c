@@ -57,18 +57,6 @@ static bool well_formed(const struct wire_call *m)
 	       args[1] <= IMAGE_TASK_END && args[0] <= IMAGE_TASK_END - args[1] && (args[3] & MAP_FIXED);
 }
 
-static bool opened_read_only(pid_t pid, int fd)
-{
-	char path[60], text[512];
-	const char *flags;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", pid, fd);
-	if (file_read_small(path, text, sizeof(text)) < 0)
-		return false;
-	flags = strstr(text, "flags:");
-	return flags && (strtoul(flags + 6, NULL, 8) & O_ACCMODE) == O_RDONLY;
-}
-
 /* A regular file whose pages are ordinary ones. What is shared must be such that nobody can write through the mapping:
  * the guest's is a private one. The file's server, if it has one, is not asked. */
 static bool can_be_lent(struct shepherd *s, const uint64_t args[6], size_t *ret_lease)
@@ -82,7 +70,7 @@ static bool can_be_lent(struct shepherd *s, const uint64_t args[6], size_t *ret_
 		return errno == ENOENT; /* the kernel will say EBADF */
 	/* hugetlbfs tells the size of its pages here, and wants addresses to match. */
 	return S_ISREG(st.stx_mode) && st.stx_blksize < HUGE_BLOCK &&
-	       (!shared || (opened_read_only(s->pid, (int)args[4]) && leases_take(s, path, ret_lease) == 0));
+	       (!shared || (proc_fd_is_read_only(s->pid, (int)args[4]) && leases_take(s, path, ret_lease) == 0));
 }
 
 /* Does the deputy need what lies there? */
@@ -251,7 +239,7 @@ bool map_outlives_close(const struct deputy *d)
 	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_MODE | STATX_INO, &st) < 0 ||
 	    !S_ISREG(st.stx_mode) || !maps_beyond(&s->maps, st.stx_ino, 0))
 		return false;
-	if ((st.stx_mode & (S_IXUSR | S_IXGRP | S_IXOTH)) && !opened_read_only(d->t.pid, fd))
+	if ((st.stx_mode & (S_IXUSR | S_IXGRP | S_IXOTH)) && !proc_fd_is_read_only(d->t.pid, fd))
 		return true;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", d->t.pid, fd);
 	return file_read_small(path, text, sizeof(text)) < 0 || strstr(text, " FLOCK ") || strstr(text, " OFDLCK ");

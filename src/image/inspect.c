@@ -422,12 +422,17 @@ int inspect_view(pid_t pid, int fd, struct view *ret)
 	return 0;
 }
 
-/* Descriptors whose working is tied to the memory or the CPU of the process. */
+/* Descriptors whose working is tied to the memory or the CPU of the process. A server of FUSE would wait for its
+ * shepherd, which may be waiting for that file system. */
 static int check_descriptors(struct inspect *x, pid_t pid)
 {
-	static const char *const bad[] = {
-	    URING_NAME,          "anon_inode:[userfaultfd]", "anon_inode:[perf_event]", "anon_inode:bpf-prog",
-	    "anon_inode:kvm-vm", "anon_inode:seccomp notify"};
+	static const char *const bad[] = {URING_NAME,
+					  "anon_inode:[userfaultfd]",
+					  "anon_inode:[perf_event]",
+					  "anon_inode:bpf-prog",
+					  "anon_inode:kvm-vm",
+					  "anon_inode:seccomp notify",
+					  "/dev/fuse"};
 	_cleanup_closedir_ DIR *dir = NULL;
 	char path[300], target[64];
 	struct view v;

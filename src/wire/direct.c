@@ -67,27 +67,6 @@ int direct_boot(char ret[DIRECT_BOOT + 1])
 	return 0;
 }
 
-/* Type and source, which stand behind the dash: proc_pid_mountinfo(5). */
-static int read_source(struct direct_id *id, pid_t pid, uint64_t mount)
-{
-	_cleanup_fclose_ FILE *f = NULL;
-	_cleanup_free_ char *line = NULL;
-	char path[40];
-	size_t cap = 0;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/mountinfo", pid);
-	f = fopen(path, "re");
-	while (f && getline(&line, &cap, f) > 0) {
-		const char *from = strstr(line, " - "), *to = strrchr(line, ' ');
-
-		if (strtoull(line, NULL, 10) != mount || !from || to < from + 3)
-			continue;
-		(void)snprintf(id->source, sizeof(id->source), "%.*s", (int)(to - from - 3), from + 3);
-		return 0;
-	}
-	return -ENOENT;
-}
-
 int direct_id_read(struct direct_id *ret, int fd, pid_t pid)
 {
 	struct statfs fs;
@@ -108,8 +87,9 @@ int direct_id_read(struct direct_id *ret, int fd, pid_t pid)
 		ret->born[0] = x.stx_btime.tv_sec;
 		ret->born[1] = x.stx_btime.tv_nsec;
 	}
-	return direct_kind_of(ret->type) == DIRECT_LOCAL ? direct_boot(ret->source)
-							 : read_source(ret, pid, x.stx_mnt_id);
+	return direct_kind_of(ret->type) == DIRECT_LOCAL
+		   ? direct_boot(ret->source)
+		   : proc_mount_source(pid, x.stx_mnt_id, ret->source, sizeof(ret->source));
 }
 
 bool direct_id_same(const struct direct_id *a, const struct direct_id *b)

@@ -226,6 +226,7 @@ def leave(): os.close(held.pop())
     ('descriptor', 'io_uring'): HOLDS % '425, 4, ctypes.create_string_buffer(120)',
     ('descriptor', 'userfaultfd'): HOLDS % '323, 0o2000001',
     ('descriptor', 'perf_event'): HOLDS % '298, ctypes.create_string_buffer(struct.pack("IIQQQQQ", 1, 112, 0, 0, 0, 0, 0), 112), 0, -1, -1, 0',
+    ('descriptor', 'fuse', STAYS): HOLDS % '2, b"/dev/fuse", os.O_RDWR',
     ('descriptor', 'memory'): '''
 def enter(): held.append(os.open('/proc/self/pagemap', os.O_RDONLY))
 def leave(): os.close(held.pop())
