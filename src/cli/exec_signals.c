@@ -175,8 +175,10 @@ void exec_pass_on_caught(struct carrying *c)
 		} else if (k.signo == SIGCONT) {
 			exec_terminal_raw(c);
 			say_signal(c, k.signo, true);
+		} else if (exec_asks_for_end(k.signo)) {
+			c->s->interrupted = k.signo;
+			say_signal(c, k.signo, k.group || c->s->ends_whole);
 		} else {
-			c->s->interrupted = exec_asks_for_end(k.signo) ? k.signo : c->s->interrupted;
 			say_signal(c, k.signo, k.group);
 		}
 	}

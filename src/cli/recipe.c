@@ -210,6 +210,7 @@ static int run_there(struct recipe *r, bool *here)
 				 .sync = r->sync,
 				 .most = r->most,
 				 .defers = *r->rule.outputs,
+				 .ends_whole = true, /* ninja and timeout signal a group, which we cannot see */
 				 .tail = &said};
 	struct make_note busy = {.kind = MAKE_BUSY};
 	struct recipe_held held;

@@ -644,10 +644,11 @@ wait_for "none does when that has gone" 30 none 4321
 is "nothing was made" Makefile "$(ls)"
 
 # cpp waits for its input. The trap stands for a shell that gets the signal only after it has made the target.
+# The signal ends the first cpp. The second holds the shell until make has removed the target.
 project outdated <<'END'
 all: $(foreach i,1 2 3,t$i)
 t%:
-	@trap : INT; test -e kept || echo >kept; cpp -P waits.c >$@; : >$@; false
+	@trap : INT; test -e kept || echo >kept; cpp -P waits.c >$@; cpp -P waits.c >$@; : >$@; false
 END
 mkfifo -m 666 input
 touch kept && chmod 666 kept && chown games kept
@@ -662,6 +663,14 @@ wait_for "make has ended" 30 released
 cat "$work/outdated/err" && ls -l --full-time # for whoever reads a failure: where each ran, and what is left
 has "what another node has made after that is out of date" ./t "$(find . -name 't?' ! -newermt 1971-01-01)"
 is "but nothing that it has not written" kept "$(find kept -newermt 1971-01-01)"
+
+project whole </dev/null
+printf 'rule r\n  command = sleep 4324; : >$out\nbuild a: r\nbuild b: r\nbuild c: r\n' >build.ninja
+start whole n1 -u games godwit make --quiet --remote '*' --tool ninja -C "$PWD"
+all_sleep() { [ "$(sleepers 4324)" = 3 ]; }
+wait_for "ninja's commands have children" 30 all_sleep
+on n1 kill -TERM "$pid"
+wait_for "which end with them" 20 none 4324
 
 project interrupted <<'END'
 all: $(foreach i,1 2 3,t$i)
