@@ -87,6 +87,7 @@ struct make_jobs {
 	int fd; /* ours; -1: make or ninja has its own -j */
 	int pipe[2]; /* those of the makes, which know it by these numbers; -1: they know it by its name */
 	char path[256];
+	bool unnamed; /* the user has asked for such a pipe */
 	unsigned tokens; /* that there are, in the pipe or taken */
 };
 

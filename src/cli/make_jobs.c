@@ -103,7 +103,7 @@ bool make_jobs_open(struct make_jobs *j, const char *tool, bool is_make, unsigne
 	char auth[300] = "";
 
 	if (kind == NONE ||
-	    (kind == NAMED ? open_named(j, auth, sizeof(auth)) : open_pipe(j, auth, sizeof(auth))) < 0) {
+	    (kind == NAMED && !j->unnamed ? open_named(j, auth, sizeof(auth)) : open_pipe(j, auth, sizeof(auth))) < 0) {
 		make_jobs_close(j);
 		return false;
 	}

@@ -20,7 +20,7 @@ static int take_jobs(char **argv)
 	int most = 0, n;
 
 	while (*argv && strcmp(*argv, "--") != 0) {
-		bool is_long = !strncmp(*argv, "--jobs", 6);
+		bool is_long = !strcmp(*argv, "--jobs") || !strncmp(*argv, "--jobs=", 7);
 		char *value = *argv + (is_long ? 6 + ((*argv)[6] == '=') : 2);
 		size_t k;
 
@@ -40,6 +40,15 @@ static int take_jobs(char **argv)
 		argv += 1 + (k && (*argv)[k] && !(*argv)[k + 1] && (*argv)[k] != 'O' && argv[1]);
 	}
 	return most;
+}
+
+static bool asks_for_pipe(char *const *argv)
+{
+	for (; *argv && strcmp(*argv, "--") != 0; argv++) {
+		if (!strcmp(*argv, "--jobserver-style=pipe"))
+			return true;
+	}
+	return false;
 }
 
 /* As many as could run anywhere, for a tool that has to be told so: then the coordinator lets no more begin than there
@@ -77,6 +86,7 @@ char **make_tool_argv(struct build *b, const char *tool)
 	memcpy(argv + 1, b->cx->argv, (size_t)b->cx->argc * sizeof(*argv));
 	most = has ? -1 : take_jobs(argv + 1);
 	b->most = most > 0 ? (unsigned)most : 0;
+	b->tokens.unnamed = asks_for_pipe(argv + 1);
 	if (most >= 0 &&
 	    make_jobs_open(&b->tokens, tool, is_make, most ? b->most : make_cpus_here(b), words, sizeof(words))) {
 		add_words(is_make ? "GNUMAKEFLAGS" : "MAKEFLAGS", words);

@@ -442,9 +442,13 @@ static bool is_true_program(struct make_look *l, const char *word)
 	char real[PATH_MAX], head[4] = "";
 	_cleanup_close_ int fd = -1;
 
-	if (!find_program(l, word, real) || !is_system(real) || !kind_of(base_of(real)) ||
-	    (fd = open(real, O_RDONLY | O_CLOEXEC)) < 0 || read(fd, head, sizeof(head)) != sizeof(head) ||
-	    memcmp(head, "\177ELF", sizeof(head)) != 0 || !make_programs_add(l->rule->programs, real))
+	if (!find_program(l, word, real))
+		return make_here(l, UNKNOWN, word);
+	if (!is_system(real))
+		return make_here(l, "runs a program that is not installed in /usr or /opt", word);
+	if (!kind_of(base_of(real)) || (fd = open(real, O_RDONLY | O_CLOEXEC)) < 0 ||
+	    read(fd, head, sizeof(head)) != sizeof(head) || memcmp(head, "\177ELF", sizeof(head)) != 0 ||
+	    !make_programs_add(l->rule->programs, real))
 		return make_here(l, UNKNOWN, word);
 	return true;
 }

@@ -8,8 +8,8 @@
  * (MAKE_DIRECT). So it does with a recipe that runs alone and would be placed here.
  *
  * GODWIT_MAKE is "SOCKET PROGRAM": the coordinator's name, and the path of godwit. No recipes are: what $(shell) runs,
- * which has make's own MAKELEVEL and not the next one; and make or ninja themselves, whose recipes are placed each by
- * itself. make hands its jobserver only to those that it holds for a make, so an inheritable one tells them.
+ * whose output make reads from a pipe; and make or ninja themselves, whose recipes are placed each by itself.
+ * make hands its jobserver only to those that it holds for a make, so an inheritable one tells them.
  *
  * With --sync, what make asks of a file is asked of the server (fresh.h): by that it decides what is to be made.
  */
@@ -39,6 +39,7 @@ typedef int spawn_fn(pid_t *, const char *, const posix_spawn_file_actions_t *, 
 		     char *const *, char *const *);
 
 static spawn_fn *real_spawn, *real_spawnp;
+static int (*real_adddup2)(posix_spawn_file_actions_t *, int, int);
 static int (*real_execve)(const char *, char *const *, char *const *);
 static int (*real_execv)(const char *, char *const *);
 static int (*real_execvp)(const char *, char *const *);
@@ -47,6 +48,8 @@ static char coordinator[128], program[1024]; /* "" : we do nothing */
 static bool is_make, synced, direct, older;
 static int own_level, line = -1; /* line: to the coordinator, for what make starts here itself */
 static pid_t own_pid;
+static ino_t own_output; /* the pipe that is make's standard output; 0: it is none */
+static bool next_is_read; /* the file actions of the next posix_spawn() give it another pipe for that */
 extern char **environ;
 
 /* A function pointer from dlsym(3), in the way that POSIX wants it. */
@@ -77,6 +80,22 @@ static bool is_tool(const char *word, size_t n)
 	return false;
 }
 
+/* 0: it is none. */
+static ino_t pipe_of(int fd)
+{
+	struct stat st;
+
+	return fstat(fd, &st) == 0 && S_ISFIFO(st.st_mode) ? st.st_ino : 0;
+}
+
+/* Does make read what is written there? What -O holds back goes to a file. */
+static bool is_read_by_make(int fd)
+{
+	ino_t ino = pipe_of(fd);
+
+	return ino && ino != own_output;
+}
+
 __attribute__((constructor)) static void begin(void)
 {
 	const char *name = program_invocation_short_name, *said = getenv("GODWIT_MAKE"), *level = getenv("MAKELEVEL"),
@@ -84,6 +103,7 @@ __attribute__((constructor)) static void begin(void)
 
 	find(&real_spawn, "posix_spawn");
 	find(&real_spawnp, "posix_spawnp");
+	find(&real_adddup2, "posix_spawn_file_actions_adddup2");
 	find(&real_execve, "execve");
 	find(&real_execv, "execv");
 	find(&real_execvp, "execvp");
@@ -93,6 +113,7 @@ __attribute__((constructor)) static void begin(void)
 	is_make = strstr(name, "make") != NULL;
 	own_level = level ? atoi(level) : 0;
 	own_pid = getpid();
+	own_output = pipe_of(STDOUT_FILENO);
 	memcpy(coordinator, said, (size_t)(space - said));
 	synced = make_is(coordinator, MAKE_SYNCED);
 	direct = make_is(coordinator, MAKE_DIRECT);
@@ -168,13 +189,19 @@ enum kind {
 	RECIPE,
 };
 
-static enum kind kind_of(const char *file, char *const *argv, char *const *env)
+/* Before version 4.4, make also gives it its own MAKELEVEL, and not the next one. */
+static bool is_for_shell_function(char *const *env)
 {
 	const char *level = value_of(env, "MAKELEVEL");
 
+	return !level || atoi(level) != own_level + 1 || next_is_read || is_read_by_make(STDOUT_FILENO);
+}
+
+static enum kind kind_of(const char *file, char *const *argv, char *const *env)
+{
 	if (!*coordinator || !file || !argv || !argv[0] || !env || (is_make && has_jobserver(env)) || names_tool(argv))
 		return KEPT;
-	if ((is_make && (!level || atoi(level) != own_level + 1)) || !is_executable(file))
+	if ((is_make && is_for_shell_function(env)) || !is_executable(file))
 		return LOCAL;
 	return RECIPE;
 }
@@ -328,6 +355,7 @@ static int spawn(spawn_fn *real, pid_t *pid, const char *file, const posix_spawn
 	struct make_note m;
 	int r;
 
+	next_is_read = false;
 	if (kind == KEPT && !older)
 		return real(pid, file, actions, attr, argv, env);
 	variables = alloca(env_size(env));
@@ -345,6 +373,13 @@ static int spawn(spawn_fn *real, pid_t *pid, const char *file, const posix_spawn
 			return 0;
 	}
 	return real(pid, file, actions, attr, argv, variables); /* also what our words have made too long */
+}
+
+PUBLIC int posix_spawn_file_actions_adddup2(posix_spawn_file_actions_t *actions, int fd, int to)
+{
+	if (is_make && to == STDOUT_FILENO)
+		next_is_read = is_read_by_make(fd);
+	return real_adddup2(actions, fd, to);
 }
 
 PUBLIC int posix_spawn(pid_t *pid, const char *file, const posix_spawn_file_actions_t *actions,

@@ -380,6 +380,39 @@ printf '#!/bin/sh\necho "$GNUMAKEFLAGS"\n' >tool/make
 chmod -R 777 tool
 is "is told to show its jobserver" "-s --jobserver-style=pipe" "$(g env GNUMAKEFLAGS=-s godwit make --quiet --tool "$PWD/tool/make" </dev/null)"
 is "of which recipes see nothing" 0 "$(gm -k 2>/dev/null)"
+# As make 4.4 starts what $(shell) runs: with the next MAKELEVEL, by posix_spawn() or by execv(). Three at once, so that some would leave.
+cat >tool/gmake.c <<'END'
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+extern char **environ;
+int main(int argc, char **argv)
+{
+	char *shell[] = {"/bin/sh", "-c", "uname -n; sleep 1", NULL};
+	posix_spawn_file_actions_t actions;
+	int p[2];
+	if (argc > 1 && argv[1][2] == 'v')
+		return printf("GNU Make 4.4.1\n") < 0;
+	if (argc > 1)
+		return printf("%s\n", getenv("GNUMAKEFLAGS")) < 0;
+	setenv("MAKELEVEL", "1", 1);
+	pipe(p);
+	for (int i = 0; i < 3; i++) {
+		posix_spawn_file_actions_init(&actions);
+		posix_spawn_file_actions_adddup2(&actions, p[1], 1);
+		posix_spawn(&(pid_t){0}, *shell, &actions, NULL, shell, environ);
+		if (fork() == 0)
+			return dup2(p[1], 1), execv(*shell, shell);
+	}
+	close(p[1]);
+	for (char c; read(p[0], &c, 1) == 1;)
+		putchar(c);
+}
+END
+gcc -o tool/gmake tool/gmake.c
+is 'what $(shell) runs stays here' "n1 n1 n1 n1 n1 n1" "$(gm --tool "$PWD/tool/gmake" | xargs)"
+is "who asks for an unnamed pipe gets one, with -j" 1 "$(gm --tool "$PWD/tool/gmake" --jobserver-style=pipe | grep -c -e '-j1 --jobserver-auth=[0-9]*,')"
 printf 'rule r\n  command = echo $$(uname -n) $$MFLAGS >$out\nbuild a: r\nbuild b: r\nbuild c: r\n' >build.ninja
 g env MFLAGS='-j2 --jobserver-auth=fifo:/run/jobs -k' godwit make --quiet --remote '*' --tool ninja >/dev/null
 is "a make on another node is not sent to a named pipe of this one" "-j2 -k" "$(sed -n 's/^n[23] //p' a b c | sort -u)"
