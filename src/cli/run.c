@@ -107,5 +107,8 @@ int verb_run(struct cli *cx)
 		(void)cli_fail(&e);
 		return CLI_SELF;
 	}
+	if ((again >= 1 || cli_given(cx, "patience")) &&
+	    client_needs_newer(cx->at, again >= 1 ? "retry" : "patience", &e) < 0)
+		(void)fprintf(stderr, "godwit: %s; the program runs without that\n", e.text);
 	return again >= 1 ? retry_until_done(cx, (unsigned)again, begin) : begin(cx);
 }

@@ -19,6 +19,8 @@ int verb_token(struct cli *cx)
 	if ((cli_given(cx, "uses") && cli_number(cli_value(cx, "uses"), "uses", 1, 1000, &uses, &e) < 0) ||
 	    (cli_given(cx, "for") && cli_seconds(cli_value(cx, "for"), &seconds, &e) < 0))
 		return cli_fail(&e);
+	if ((uses > 1 || seconds) && client_needs_newer(cx->at, seconds ? "for" : "uses", &e) < 0)
+		return cli_fail(&e);
 	params = json_pack("{s:I}", "uses", (json_int_t)uses);
 	if (seconds)
 		(void)json_object_set_new(params, "seconds", json_integer((json_int_t)seconds));
