@@ -395,6 +395,9 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = agent_tell_used(a, 0); /* for the last time */
 		return r < 0 ? r : agent_forward(g, req);
 	case SYSC_NATIVE:
+		/* A home of version 0.1.0 could never remove the guard. So answers a kernel that has none. */
+		if (nr == SYS_madvise && guards_are_made_by(args[2]) && !a->lasts)
+			return agent_answer(a, req->id, -EINVAL, 0);
 		if (allocation_needs_home(nr, args))
 			reason = REASON_HOST_MEMORY;
 		else if (prepare_native(a, nr, args))

@@ -95,10 +95,16 @@ static const char *unknown_to_host(const struct shepherd *s, enum host_knows kno
 	if (knows >= HOST_KNOWS_GUARDS)
 		return NULL;
 	if (s->guarded)
-		return "guards pages by MADV_GUARD_INSTALL";
+		return GUARDS_WORDS;
 	if (has_mapping(s, VMA_LOCKED))
 		return "has locked memory";
 	return has_mapping(s, VMA_NAMELESS) ? "has shared memory" : NULL;
+}
+
+int shepherd_refuse_version(const struct shepherd *s, const char *what, struct err *e)
+{
+	return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT,
+			  "process %d %s, which the version of Godwit there does not know", s->pid, what);
 }
 
 static int host_may_have(const struct shepherd *s, enum host_knows knows, struct err *e)
@@ -108,8 +114,7 @@ static int host_may_have(const struct shepherd *s, enum host_knows knows, struct
 	/* A child that was made there has only what its maker has. */
 	if (!what || (s->threads_n && s->threads[0]->unborn))
 		return 0;
-	return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT,
-			  "process %d %s, which the version of Godwit there does not know", s->pid, what);
+	return shepherd_refuse_version(s, what, e);
 }
 
 static_assert(LINK_KNOWS_ALL + 1 == 1U << (HOST_KNOWS__MAX - HOST_KNOWS_FILES), "one bit for each");

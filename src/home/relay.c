@@ -29,6 +29,7 @@
 
 #include "../base/clock.h"
 #include "../base/fault.h"
+#include "../image/guards.h"
 #include "../wire/reasons.h"
 
 #define STALL_NS (30 * NSEC_PER_SEC)
@@ -60,7 +61,7 @@ static void next_part(struct shepherd *s, struct wire_header *h, const uint8_t *
 }
 
 /* Reads the image to its end even when the second link fails: the first must stay usable. */
-static int relay_image(struct shepherd *s, struct link *to, bool *ret_left, struct err *e)
+static int relay_image(struct shepherd *s, struct link *to, enum host_knows knows, bool *ret_left, struct err *e)
 {
 	struct capture c = {.t = main_tracee(s), .maps = &s->maps};
 	struct wire_header h;
@@ -71,6 +72,10 @@ static int relay_image(struct shepherd *s, struct link *to, bool *ret_left, stru
 		next_part(s, &h, &body);
 		s->move_bytes += h.length;
 		*ret_left |= h.type == WIRE_IMAGE_LATER;
+		/* The guest may have made them on its present host. */
+		if (result == 0 && knows < HOST_KNOWS_GUARDS && h.type == WIRE_IMAGE_VMAS &&
+		    guards_in_message(body, h.length))
+			result = shepherd_refuse_version(s, GUARDS_WORDS, e);
 		/* Only home has the true vdso. */
 		if (result == 0 && h.type == WIRE_IMAGE_END)
 			result = capture_send_range(&c, s->maps.vdso_start, s->maps.vdso_end, to, e);
@@ -126,7 +131,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 		return r;
 	}
 	link_be_impatient(to, true); /* a target that falls silent must not hold a frozen guest */
-	r = relay_image(s, to, &left, e);
+	r = relay_image(s, to, knows, &left, e);
 	if (r == 0)
 		r = shepherd_start_guest(s, to, e);
 	s->state = SHEPHERD_RUNS;

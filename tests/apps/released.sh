@@ -74,6 +74,16 @@ for commands in "$bin" "$old"; do
 	verbs "$commands" n3 n1
 done
 
+says "a token is not said to serve more nodes than it does" 3 "does not know --uses" on n3 godwit token --uses 3
+says "patience that the daemon does not know" 0 "does not know --patience" on n3 godwit run --patience 1h true
+# 28: madvise, 102: MADV_GUARD_INSTALL, 9: mmap
+mkfifo "$work/go"
+start guard n3 perl -e 'open F, $ARGV[0]; syscall(28, syscall(9, 0, 4096, 3, 0x22, -1, 0), 4096, 102) < 0 and print $!' "$work/go"
+says "a process of the released version leaves" 0 n1 on n3 godwit migrate "$pid" n1
+guard_tried() { : <>"$work/go" && test -s "$work/guard/status"; }
+wait_for "and asks for a guard" 30 guard_tried
+is "which it does not get, as its home could not remove it" "Invalid argument" "$(cat "$work/guard/out")"
+
 for node in n1 n3; do
 	[ -e "$work/new-$node" ] && home=() || home=(--released-home)
 	if on $node env GODWIT_BUILD="$tree/build" "$python" "$here/../lib/moved_by_daemon.py" "${home[@]}" "${arguments[@]}"; then

@@ -445,16 +445,20 @@ os._exit(0)'''
         p.close()
 
 
-def guarded(y):
-    """To a host whose version of Godwit knows no guarded pages it does not go; to others it does."""
-    text = 'p = mapped(PAGE, RW, PRIVATE | ANON)\nsay(c.madvise(ctypes.c_void_p(p), ctypes.c_size_t(PAGE), 102))\npause()\nos._exit(0)'
+def guarded(y, on_host):
+    """To a host whose version of Godwit knows no guarded pages it does not go, wherever it has made them; to others it does."""
+    text = 'pause()\np = mapped(PAGE, RW, PRIVATE | ANON)\nsay(c.madvise(ctypes.c_void_p(p), ctypes.c_size_t(PAGE), 102))\npause()\nos._exit(0)'
     p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + text], boundaries=True)
     try:
+        pid = promises.at_pause(y, p)
+        if on_host:
+            assert y.move(pid, 'h2')[0] == 0, 'it does not leave'
+        p.go(pid)
         pid = promises.at_pause(y, p)
         y.send('fault agent guest-guards:1')
         r, _, _, _, why = y.move(pid, 'h1')
         y.send('fault agent -')
-        if r == 0:
+        if tuple(map(int, os.uname().release.split('.')[:2])) < (6, 13):
             print('not tried, as this kernel guards no pages:')
             return
         assert r == -errno.EPROTONOSUPPORT and 'guards pages' in why, f'{r} {why}'
@@ -474,7 +478,8 @@ def run(argv):
     tried = {key[0] for key in CASES if key[0] != 'busy'} | OTHERS
     assert tried | set(ELSEWHERE) == reasons(), f'without a case, or no reason: {(tried | set(ELSEWHERE)) ^ reasons()}'
     y = promises.start_yard()
-    cases = [('zombie', lambda: zombie(y)), ('32-bit', lambda: old(y)), ('device', lambda: device(y)), ('guarded', lambda: guarded(y))]
+    cases = [('zombie', lambda: zombie(y)), ('32-bit', lambda: old(y)), ('device', lambda: device(y)), ('guarded', lambda: guarded(y, False)),
+             ('guarded on a host', lambda: guarded(y, True))]
     for (reason, case, *where), text in CASES.items():
         for on_host in (False, True)[:1 if AT_HOME in where else 2]:
             cases.append((' '.join(filter(None, (reason, case, 'on a host' if on_host else ''))),
