@@ -301,6 +301,8 @@ static int open_sockets(struct node *n, struct err *e)
 		r = compress_open(n, e);
 	if (r == 0)
 		r = exec_open_removed(n, e);
+	if (r == 0)
+		r = roster_open_copy(n, e);
 	return r < 0 ? r : exec_open_socket(n, e);
 }
 

@@ -5,11 +5,15 @@
  *
  * A helper that was started before this daemon has dropped to its user, and reconnects as that. It is believed because
  * the state directory has its pid and start time (helpers.json), written when the launcher told them.
+ * The run directory has a copy, as the disk may be full. Only root may make files there, so that one stays open.
  * Until all of those are back, the tables would call their processes at home and this node empty. So clients wait.
  */
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include "base/file.h"
 #include "base/log.h"
 #include "control.h"
@@ -23,6 +27,7 @@
 
 struct roster {
 	json_t *list; /* [pid, start, user, name] of helpers that were believed once */
+	int copy; /* in the run directory; -1: none */
 	size_t most; /* with so many it is time to leave out those that have ended */
 	unsigned awaited; /* so many of an earlier daemon have not greeted yet */
 	struct loop_watch *late;
@@ -30,7 +35,27 @@ struct roster {
 
 struct roster *roster_new(void)
 {
-	return calloc(1, sizeof(struct roster));
+	struct roster *r = calloc(1, sizeof(*r));
+
+	if (r)
+		r->copy = -1;
+	return r;
+}
+
+int roster_open_copy(struct node *n, struct err *e)
+{
+	char path[300];
+
+	(void)snprintf(path, sizeof(path), "%s/helpers.json", n->cfg.run_dir);
+	n->roster->copy = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	return n->roster->copy < 0 ? err_set(e, -errno, "%s cannot be made: %s", path, strerror(errno)) : 0;
+}
+
+static bool write_copy(const struct roster *r, const char *text)
+{
+	size_t len = strlen(text);
+
+	return pwrite(r->copy, text, len, 0) == (ssize_t)len && ftruncate(r->copy, (off_t)len) == 0;
 }
 
 static bool is_alive(const json_t *v)
@@ -58,6 +83,7 @@ void roster_note(const struct helper *h)
 	_cleanup_free_ char *text = NULL;
 	struct proc_stat st;
 	char path[300];
+	bool copied;
 
 	sweep_list(n);
 	for (size_t i = json_array_size(n->roster->list); i-- > 0;)
@@ -69,7 +95,8 @@ void roster_note(const struct helper *h)
 						      json_text(h->user), json_text(h->comm)));
 	text = json_dumps(n->roster->list, JSON_COMPACT);
 	(void)snprintf(path, sizeof(path), "%s/helpers.json", n->cfg.state_dir);
-	if (!text || file_write_until_boot(path, text, strlen(text), 0600) < 0)
+	copied = text && write_copy(n->roster, text);
+	if ((!text || file_write_until_boot(path, text, strlen(text), 0600) < 0) && !copied)
 		log_warn("%s could not be written: a restarted daemon will not know its helpers", path);
 }
 
@@ -95,6 +122,20 @@ bool roster_has(const struct node *n, pid_t pid)
 	json_array_foreach(n->roster->list, i, v) if (pid > 0 && json_integer_value(json_array_get(v, 0)) == pid &&
 						      is_alive(v)) return true;
 	return false;
+}
+
+/* Either file may be the older one. */
+static void add_from_copy(struct node *n)
+{
+	json_t *copy = json_loadfd(n->roster->copy, JSON_DISABLE_EOF_CHECK, NULL), *v;
+	size_t i;
+
+	json_array_foreach(copy, i, v)
+	{
+		if (is_alive(v) && !roster_has(n, (pid_t)json_integer_value(json_array_get(v, 0))))
+			(void)json_array_append(n->roster->list, v);
+	}
+	json_decref(copy);
 }
 
 static void end_awaiting(struct node *n)
@@ -157,6 +198,7 @@ void roster_greeted(struct helper *h)
 void roster_open(struct node *n)
 {
 	load_list(n);
+	add_from_copy(n);
 	begin_awaiting(n);
 }
 
@@ -164,4 +206,6 @@ void roster_close(struct node *n)
 {
 	loop_remove(take_ptr(n->roster->late));
 	json_decref(take_ptr(n->roster->list));
+	if (n->roster->copy >= 0)
+		(void)close(take_fd(&n->roster->copy));
 }

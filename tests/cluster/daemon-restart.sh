@@ -238,6 +238,17 @@ for node in n1 n2; do
 done
 says "it comes home" 0 "$pid" on n1 godwit migrate "$pid" home
 
+echo "# a state directory that takes no file, as on a full disk"
+state=$(call n1 Status '{}' --print state)
+on n1 sh -c 'rm "$0/helpers.json" && mkdir "$0/helpers.json"' "$state"
+start full n1 -u games sleep 1000
+says "a user's process leaves" 0 "$pid" on n1 godwit migrate "$pid" n2
+godwit sandbox kill n1 daemon
+ready "a full disk"
+expect_soon "the next daemon knows where it is" n1 Where "{\"pid\":$pid}" 'r["node"] == "n2"'
+on n1 kill "$pid"
+on n1 rmdir "$state/helpers.json"
+
 echo "# away while a guest has young children"
 # shellcheck disable=SC2016 # perl's own variables
 start young n1 perl -e 'sub await { 1 until -e "$ARGV[0]/$_[0]" }
