@@ -17,6 +17,7 @@
 #include "../base/file.h"
 #include "../wire/reasons.h"
 #include "alone.h"
+#include "freezer.h"
 #include "io_uring.h"
 #include "pages.h"
 
@@ -121,7 +122,9 @@ static void check_status(struct inspect *x, const char *text, pid_t pid)
 		add(x, REASON_THREADS, "its main thread has ended, but others go on");
 	else if (x->state == 'Z' || x->state == 'X')
 		add(x, REASON_ZOMBIE, "it has already ended and waits for its parent");
-	if (x->state == 'D')
+	if ((x->state == 'D' || x->state == 'S') && freezer_holds(pid))
+		add(x, REASON_FROZEN, FREEZER_WORDS);
+	else if (x->state == 'D')
 		add(x, REASON_UNINTERRUPTIBLE, "it waits in the kernel and cannot be stopped now");
 	for (; ns && *ns && *ns != '\n'; ns = end) {
 		x->inner_pid = (pid_t)strtol(ns, &end, 10);

@@ -7,6 +7,7 @@ case says, and moves before and after; and on a host, where beginning to do it b
 
   confined.py [CASE...]
 """
+import contextlib
 import errno
 import os
 import re
@@ -14,6 +15,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import freezer
 import promises
 
 PRELUDE = '''
@@ -328,7 +330,7 @@ def enter():
 ''',
 }
 # Those that have a function of their own.
-OTHERS = {'zombie', '32-bit', 'device'}
+OTHERS = {'zombie', '32-bit', 'device', 'frozen'}
 ELSEWHERE = {
     'pinned': 'mfs.sh', 'init': 'moves.sh', 'kernel': 'the unit test of the launcher', 'aio': 'shows as shared-memory',
     'vfork': 'the program process-vfork', 'disk-wait': 'the parent in the program process-vfork', 'shadow-stack': 'needs a CPU that has them',
@@ -469,6 +471,21 @@ def guarded(y, on_host):
         p.close()
 
 
+def frozen(y, version):
+    """A process whose control group is frozen is refused at once, at home and away, and is told why."""
+    if not freezer.mount_of(version):
+        print('not tried, as this machine has no freezer of that version:')
+        return
+    with subprocess.Popen(['sleep', '600'], env=promises.env()) as p, contextlib.ExitStack() as ends:
+        ends.callback(p.kill)
+        for to in 'h1', 'home':
+            with freezer.frozen(p.pid, version):
+                r, _, _, _, why = y.move(p.pid, to)
+                assert r != 0 and 'control group is frozen' in why, (to, r, why)
+            if to == 'h1':
+                moves(y, p.pid)
+
+
 def reasons():
     with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../src/wire/reasons.def'), encoding='utf-8') as f:
         return set(re.findall(r'^REASON\(\d+, \w+, confine, "([\w-]+)"', f.read(), re.M))
@@ -479,7 +496,7 @@ def run(argv):
     assert tried | set(ELSEWHERE) == reasons(), f'without a case, or no reason: {(tried | set(ELSEWHERE)) ^ reasons()}'
     y = promises.start_yard()
     cases = [('zombie', lambda: zombie(y)), ('32-bit', lambda: old(y)), ('device', lambda: device(y)), ('guarded', lambda: guarded(y, False)),
-             ('guarded on a host', lambda: guarded(y, True))]
+             ('guarded on a host', lambda: guarded(y, True)), ('frozen 1', lambda: frozen(y, 1)), ('frozen 2', lambda: frozen(y, 2))]
     for (reason, case, *where), text in CASES.items():
         for on_host in (False, True)[:1 if AT_HOME in where else 2]:
             cases.append((' '.join(filter(None, (reason, case, 'on a host' if on_host else ''))),

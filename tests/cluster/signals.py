@@ -14,6 +14,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import promises
+from freezer import frozen
 
 ROUNDS = 30
 PAUSE, RECVFROM, SIGTIMEDWAIT, FUTEX, EPOLL_WAIT = '34', '45', '128', '202', '232'
@@ -219,39 +220,6 @@ def call_of(pid):
     """The number of the call that it is in."""
     with open(f'/proc/{pid}/syscall') as f:
         return f.read().split()[0]
-
-
-def removed(group):
-    with contextlib.suppress(OSError):
-        os.rmdir(group)
-    return not os.path.exists(group)
-
-
-@contextlib.contextmanager
-def frozen(pid):
-    """It takes neither signals nor its tracer's interrupt, and then the interrupt first."""
-    with open(f'/proc/{pid}/cgroup') as f:
-        group = '/sys/fs/cgroup/freezer' + next(line.split(':', 2)[2].strip() for line in f if line.split(':')[1] == 'freezer')
-    own = f'{group}/godwit-check-{pid}'
-
-    def write(path, text):
-        with open(path, 'w') as f:
-            f.write(text)
-
-    def is_frozen():
-        with open(f'{own}/freezer.state') as f:
-            return f.read() == 'FROZEN\n'
-    os.mkdir(own)
-    try:
-        write(f'{own}/cgroup.procs', str(pid))
-        write(f'{own}/freezer.state', 'FROZEN')
-        promises.wait_until('it is frozen', is_frozen, 60)
-        yield
-    finally:
-        write(f'{own}/freezer.state', 'THAWED')
-        with contextlib.suppress(ProcessLookupError):  # it has ended since
-            write(f'{group}/cgroup.procs', str(pid))
-        promises.wait_until('its group is removed', lambda: removed(own), 60)
 
 
 def in_flight(y, late, posted=False):

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Processes whose control group is frozen, as by `systemctl freeze`. They make no call for us, so they cannot move. */
+#ifndef GODWIT_IMAGE_FREEZER_H
+#define GODWIT_IMAGE_FREEZER_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+#define FREEZER_WORDS "its control group is frozen; thaw it first, as by `systemctl thaw`"
+
+bool freezer_holds(pid_t pid); /* false also if that cannot be found out */
+
+#endif
