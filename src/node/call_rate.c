@@ -63,6 +63,15 @@ static void note_work(struct tracked *t, const struct away_sums *second)
 	t->calls_away_age_us = tracked_age_us(t);
 }
 
+/* One that does hardly anything but calls computes little. But one that waits for work, and looks for it now and then,
+ * shows nothing of what that work will cost. */
+static bool tells_nothing(const struct policy_params *par, const struct away_sums *second, uint64_t wall_us)
+{
+	uint64_t busy_us = second->cpu_us + second->trips * par->call_us;
+
+	return busy_us * 100 < wall_us * par->idle_percent;
+}
+
 static void note_second(struct tracked *t)
 {
 	const struct policy_params *par = policy_params(t->node->policy);
@@ -73,8 +82,7 @@ static void note_second(struct tracked *t)
 
 	h->noted = h->told;
 	second.trips = MAX(growth(was.calls, h->told.calls), lost);
-	/* One that does hardly anything but calls computes little; one that does neither tells nothing. */
-	if (!second.trips && second.cpu_us * 100 < (h->told.ns - was.ns) / NSEC_PER_USEC * par->idle_percent)
+	if (tells_nothing(par, &second, (h->told.ns - was.ns) / NSEC_PER_USEC))
 		return;
 	rate = rate_of(second.trips, second.cpu_us);
 	if (rate <= break_even(t))

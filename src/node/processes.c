@@ -198,6 +198,7 @@ static void join_family(struct tracked *t, const struct tracked *above)
 	t->family = above->family;
 	t->treat = above->treat;
 	t->patience = above->patience;
+	t->placement.last_move = above->placement.last_move; /* it may have been born where that one was placed */
 	t->node->families_dirty = true;
 }
 
@@ -255,6 +256,29 @@ static bool inherit_family(struct node *n, struct sample_proc *p)
 	if (begins)
 		placement_child(t);
 	return true;
+}
+
+/* Its parent has ended, and init or a subreaper of another session has it now. */
+static bool is_orphan(struct node *n, const struct sample_proc *p)
+{
+	const struct sample_proc *parent = sampler_find(&n->sampler, p->ppid);
+
+	return p->ppid == 1 || (parent && parent->session != p->session);
+}
+
+/* After system("worker &"), the shell in between is gone before any sample. The worker is still in its process group.
+ */
+static void adopt_orphan(struct node *n, const struct sample_proc *p)
+{
+	struct tracked *leader = p->family || p->godwit || p->pgrp == p->pid ? NULL : tracked_find(n, p->pgrp);
+	struct tracked *t = leader ? tracked_find(n, p->pid) : NULL;
+	bool begins = !t && !p->measured;
+
+	if (!leader || !leader->family || (t && t->family) || p->start_time < leader->start_time || !is_orphan(n, p))
+		return;
+	t = family_child(leader, p->pid);
+	if (t && begins)
+		placement_child(t);
 }
 
 bool tracked_look(struct tracked *t, uint64_t cpu_us)
@@ -378,6 +402,8 @@ void families_step(struct node *n)
 	bool changed;
 	size_t i;
 
+	for (i = 0; i < n->sampler.n_procs; i++) /* while a leader that has just ended is still known */
+		adopt_orphan(n, &n->sampler.procs[i]);
 	tracked_each(n, refresh_process, NULL);
 	/* Pids mostly ascend from parent to child, so that one walk finds nearly all; after a wrap it takes another. */
 	do {

@@ -446,6 +446,8 @@ static int refresh_stat(const struct sampler *s, struct sample_proc *p)
 					  .seen = p->seen,
 					  .read_ns = p->read_ns};
 	p->ppid = st.ppid;
+	p->pgrp = st.pgrp;
+	p->session = st.session;
 	p->state = st.state;
 	p->kernel = st.flags & PF_KTHREAD_FLAG;
 	p->threads = st.num_threads > 1 ? (uint32_t)st.num_threads : 0;

@@ -16,7 +16,7 @@
 #include "base/cleanup.h"
 
 struct sample_proc {
-	pid_t pid, ppid;
+	pid_t pid, ppid, pgrp, session;
 	uint64_t start_time; /* ticks after boot; with pid it names the process */
 	char comm[16];
 	char state; /* of stat(5) */
