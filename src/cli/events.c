@@ -113,7 +113,9 @@ static void put(FILE *f, const json_t *event)
 		(void)fprintf(f, "lost with %s%s%s", node, colon, why);
 		put_used(f, event);
 	} else if (!strcmp(what, "ended")) {
-		(void)fprintf(f, "ended on %s, %s%s%s", node, event_end(span, sizeof(span), event), colon, why);
+		bool known = strcmp(event_end(span, sizeof(span), event), "-") != 0;
+
+		(void)fprintf(f, "ended on %s%s%s%s%s", node, known ? ", " : "", known ? span : "", colon, why);
 		put_used(f, event);
 	} else { /* of a later version */
 		_cleanup_free_ char *word = out_safe(what);

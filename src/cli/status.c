@@ -26,6 +26,11 @@ static bool is_well(const char *state)
 	return !strcmp(state, "up") || !strcmp(state, "single");
 }
 
+static const char *state_words(const char *state)
+{
+	return !strcmp(state, "key") ? "has another key" : !strcmp(state, "version") ? "has another version" : NULL;
+}
+
 static void print_self(const json_t *node)
 {
 	_cleanup_free_ char *name = out_safe(out_str(node, "name"));
@@ -47,13 +52,16 @@ static size_t print_others(const json_t *nodes)
 
 	json_array_foreach(nodes, i, node)
 	{
+		const char *state = out_str(node, "state"), *words = state_words(state);
+
 		if (out_bool(node, "self"))
 			continue;
 		others++;
-		if (is_well(out_str(node, "state")) || named++ >= NODES_NAMED)
+		if (is_well(state) || named++ >= NODES_NAMED)
 			continue;
-		(void)snprintf(text + strlen(text), sizeof(text) - strlen(text), "%s%.64s is %.32s",
-			       named > 1 ? ", " : "; ", out_str(node, "name"), out_str(node, "state"));
+		(void)snprintf(text + strlen(text), sizeof(text) - strlen(text), "%s%.64s %s%.32s",
+			       named > 1 ? ", " : "; ", out_str(node, "name"), words ? "" : "is ",
+			       words ? words : state);
 	}
 	if (others) {
 		_cleanup_free_ char *safe = out_safe(text);

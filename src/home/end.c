@@ -171,6 +171,7 @@ static void say_executed(struct shepherd *s)
 void end_run(struct shepherd *s)
 {
 	struct ending *e = s->ending;
+	int status;
 
 	names_let_go(s->names); /* who learns of the end may unmount its working directory next */
 	if (e->fate == FATE_LOST) {
@@ -194,6 +195,8 @@ void end_run(struct shepherd *s)
 		leave_host(s);
 	}
 	fork_end_unlinked(s);
-	shepherd_end(s, HELPER_END_DONE, 0, "process %d (%s) has ended (status %#x)", s->pid, s->facts.comm,
-		     main_tracee(s)->status);
+	status = main_tracee(s)->status;
+	shepherd_end(s, HELPER_END_DONE, 0, "process %d (%s) has ended (%s %d)", s->pid, s->facts.comm,
+		     WIFSIGNALED(status) ? "signal" : "exit",
+		     WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
 }

@@ -78,7 +78,7 @@ static const char *guests_group(struct launcher *l, uint64_t bytes, char *procs,
 		patience_begin(&l->patience, l->loop, &l->memory);
 		return procs;
 	}
-	log_warn("the memory of guests has no bound: %s", e.text);
+	log_some(LOG_WARN_, "the memory of guests has no bound: %s", e.text);
 	return e.code == -ENOTSUP ? procs : NULL; /* limits of the groups above still hold */
 }
 

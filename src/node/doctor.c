@@ -405,7 +405,8 @@ static void peer_finding(const struct doctor *d, const struct peer *p, json_t *l
 	if (p->trouble == PEER_VERSION)
 		set_finding(&f, FAIL, "install the same version of Godwit on both nodes", "%s", p->sentence);
 	else if (p->trouble == PEER_KEY)
-		set_finding(&f, FAIL, "godwit leave there, then godwit join with a token of this cluster", "%s",
+		set_finding(&f, FAIL,
+			    "on the node that does not belong: godwit leave, then godwit join with a new token", "%s",
 			    p->sentence);
 	else if (p->pong_ns < d->began_ns)
 		set_finding(

@@ -116,6 +116,13 @@ static int grant_join(struct conn *c, struct err *e)
 	return r < 0 ? err_set(e, r, "no answer can be sent") : 0;
 }
 
+static bool has_left(const struct node *n, const char *name)
+{
+	const struct peer *p = peer_find(n, name);
+
+	return p && p->left;
+}
+
 /* Is the name that of a living node? One that has died may come back with new keys. */
 static bool name_taken(const struct node *n, const char *name)
 {
@@ -124,7 +131,7 @@ static bool name_taken(const struct node *n, const char *name)
 
 	if (!strcmp(name, n->name) || (p && peer_connected(p)))
 		return true;
-	return policy_node_find(n->policy, name, &v) && v.health != POLICY_DEAD && !(p && p->left);
+	return policy_node_find(n->policy, name, &v) && v.health != POLICY_DEAD && !has_left(n, name);
 }
 
 static int on_request(struct conn *c, const struct wire_join_request *m, struct err *e)
@@ -148,8 +155,8 @@ static int on_request(struct conn *c, const struct wire_join_request *m, struct 
 	if (!config_name_ok(name))
 		return refuse_join(c, REASON_PROTOCOL, "this is no name for a node", e);
 	if (name_taken(n, name)) {
-		(void)snprintf(text, sizeof(text), "the cluster has a node named %s already; join with another name",
-			       name);
+		(void)snprintf(text, sizeof(text),
+			       "the cluster has a node named %s already; join with another name, by --name", name);
 		return refuse_join(c, REASON_BUSY, text, e);
 	}
 	if (members_strict(n) && !(self.state & WIRE_STATE_NEWER))
@@ -163,6 +170,8 @@ static int on_request(struct conn *c, const struct wire_join_request *m, struct 
 	if (fault_point(FAULT_JOIN_GRANT_SEND) < 0)
 		return err_reason(e, REASON_FAULT, -EIO, "fault point join-grant-send");
 	log_info("node %s joins", name);
+	if (policy_node_find(n->policy, name, &(struct policy_node_view){0}) && !has_left(n, name))
+		log_warn("it takes the place of a node %s that does not answer, which is removed", name);
 	memcpy(c->join->name, name, sizeof(name));
 	c->join->granted = true;
 	return grant_join(c, e);

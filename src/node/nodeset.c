@@ -50,6 +50,7 @@ static const struct action *node_action(const char *word)
 static int node_set_here(struct node *n, const struct action *a, const char *from, struct err *e)
 {
 	enum policy_admin_op op = a->op;
+	struct err why = {0};
 
 	/* Who waits for it asks again and again. */
 	if (op == POLICY_ADMIN_EXPEL ? !n->expelling : !a->drain || a->drain & ~n->drained)
@@ -66,7 +67,9 @@ static int node_set_here(struct node *n, const struct action *a, const char *fro
 		admission_expel(n);
 	if (n->drained)
 		drain_bring_home(n);
-	return op ? state_save(n, e) : 0;
+	if (!op || state_save(n, &why) == 0)
+		return 0;
+	return err_set(e, why.code, "it holds only until godwitd restarts, as %s", why.text);
 }
 
 /* What a node answers. */
