@@ -432,7 +432,7 @@ def births_locked(y):
                          boundaries=True)
     try:
         assert promises.at_pause(y, p) == p.pid and y.move(p.pid, 'h1')[0] == 0, 'it is not moved'
-        path, = [fd for fd in glob.glob(f'/proc/{y.helpers(p.pid)[1]}/fd/*') if 'godwit-family' in os.readlink(fd)]
+        path, = [fd for fd in glob.glob(f'/proc/{y.helpers(p.pid)[1]}/fd/*') if 'godwit-family' in os.path.realpath(fd)]
         with open(path, 'w') as locks:
             fcntl.lockf(locks, fcntl.LOCK_EX, 1, LOCK_BIRTH)
             p.go(p.pid)
