@@ -45,12 +45,18 @@ done
 wait
 [ -s "$work/a.want" ] && [ -s "$work/c.want" ] && [ -s "$work/e.want" ] || { echo "spread.sh: a job does not run here; skipped"; exit 77; }
 
+# Two nodes, of which n2 keeps its guests.
 # shellcheck disable=SC2317,SC2329 # called by aside
-swamped() {
+pair() {
 	up 2
 	on n2 sh -c 'printf "\n[policy]\nresidence-ms = 3600000\n" >>/run/godwit-state/godwit.conf'
 	call n2 NodeSet '{"action":"reload"}' || bad "the configuration of n2"
 	expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'
+}
+
+# shellcheck disable=SC2317,SC2329 # called by aside
+swamped() {
+	pair
 	start busy n1 sh -c 'while :; do :; done'
 	local busy=$pid
 	start opener n1 godwit run "$python" -IS -c 'import os
@@ -60,6 +66,49 @@ while True: os.close(os.open("/dev/null", os.O_RDONLY))'
 	on n1 kill "$pid" "$busy"
 }
 aside swamped
+
+# shellcheck disable=SC2317,SC2329 # called by aside
+workers() {
+	pair
+	echo "# a child that was born on a host, and that a call brings home while it sets itself up"
+	start crowd n1 sh -c 'while :; do :; done'
+	crowd=$pid
+	# shellcheck disable=SC2016 # perl's own
+	start server n1 godwit run --node n2 perl -e 'select undef, undef, undef, 0.1 until -e $ARGV[0];
+		if (!fork) { select undef, undef, undef, 0.1; syscall 26, 0, 0, 4; 1 while 1 } wait' "$work/server/away"
+	expect_soon "its parent goes to its node" n1 Where "{\"pid\":$pid}" 'r["node"] == "n2" and r["state"] == "away"'
+	expect_soon "home is busy" n1 Status '{}' 'r["load"] > 0.9'
+	: >"$work/server/away"
+	wait_for "it is born" 30 on n1 pgrep -P "$pid"
+	child=$(on n1 pgrep -P "$pid")
+	expect_soon "it comes home for the call" n1 History '{}' "any(x['event'] == 'home' and x['pid'] == $child for x in r['events'])"
+	expect_soon "and leaves" n1 History '{}' "any(x['event'] == 'moved' and x['pid'] == $child for x in r['events'])"
+	expect "at once, as a new program" n1 History '{}' "any(x['pid'] == $child and 'new program' in x['why'] for x in r['events'])"
+	on n1 kill "$child"
+	wait_quietly 60 test -s "$work/server/status" || bad "it does not end"
+
+	echo "# one that has only polled on a host is not held to be costly there"
+	# shellcheck disable=SC2016 # perl's own
+	start poller n1 godwit run --home perl -e 'mkdir "$ARGV[0].not"; select undef, undef, undef, 0.1 until -e $ARGV[0]; syscall 26, 0, 0, 4; 1 while 1' "$work/poller/work"
+	wait_for "it has begun" 30 test -e "$work/poller/work.not"
+	says "it is sent away" 0 n2 on n1 godwit migrate "$pid" n2
+	expect_soon "it polls for some seconds" n1 Why "{\"pid\":$pid}" 'sum(x["forwarded"] for x in r["calls"]) > 80'
+	: >"$work/poller/work"
+	expect_soon "the balancer sends it away again" n1 History '{}' "sum(x['event'] == 'moved' and x['pid'] == $pid for x in r['events']) == 2"
+	is "before a costly one would get another try" yes "$(on n1 awk '{ print $14 + $15 < 550 ? "yes" : $14 + $15 " ticks" }' "/proc/$pid/stat")"
+	on n1 kill "$pid" "$crowd"
+
+	echo "# an orphan belongs to the family that leads its process group"
+	start orphans n1 setsid godwit run --pin sh -c '(sleep 4711 &); exec sleep 600'
+	leader=$pid
+	start stranger n1 setsid sh -c '(sleep 4712 &); exec sleep 600'
+	for n in 4711 4712; do wait_for "an orphan runs" 30 on n1 pgrep -xf "sleep $n"; done
+	ours=$(on n1 pgrep -xf 'sleep 4711') other=$(on n1 pgrep -xf 'sleep 4712')
+	expect_soon "it is found" n1 Processes '{}' "any(x['pid'] == $ours for x in r['processes'])"
+	expect "that of another group is not" n1 Processes '{}' "not any(x['pid'] == $other for x in r['processes'])"
+	on n1 kill "$ours" "$other" "$leader" "$pid"
+}
+aside workers
 
 up 3
 expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
@@ -106,44 +155,6 @@ expect_soon "it goes to its node" n1 Where "{\"pid\":$pid}" 'r["node"] == "n2" a
 expect_soon "and again after the call" n1 History '{}' "sum(x['event'] == 'moved' and x['pid'] == $pid and 'named' in x['why'] for x in r['events']) == 2"
 on n1 kill "$pid"
 wait_quietly 60 test -s "$work/runtime/status" || bad "it does not end"
-
-echo "# also a child that was born there"
-start crowd n1 sh -c 'while :; do :; done'
-crowd=$pid
-# shellcheck disable=SC2016 # perl's own
-start server n1 godwit run --node n2 perl -e 'select undef, undef, undef, 0.1 until -e $ARGV[0];
-	if (!fork) { select undef, undef, undef, 0.1; syscall 26, 0, 0, 4; 1 while 1 } wait' "$work/server/away"
-expect_soon "its parent goes to its node" n1 Where "{\"pid\":$pid}" 'r["node"] == "n2" and r["state"] == "away"'
-expect_soon "home is busy" n1 Status '{}' 'r["load"] > 0.9'
-: >"$work/server/away"
-wait_for "it is born" 30 on n1 pgrep -P "$pid"
-child=$(on n1 pgrep -P "$pid")
-expect_soon "it comes home for the call" n1 History '{}' "any(x['event'] == 'home' and x['pid'] == $child for x in r['events'])"
-expect_soon "and leaves" n1 History '{}' "any(x['event'] == 'moved' and x['pid'] == $child for x in r['events'])"
-expect "at once, as a new program" n1 History '{}' "any(x['pid'] == $child and 'new program' in x['why'] for x in r['events'])"
-on n1 kill "$child"
-wait_quietly 60 test -s "$work/server/status" || bad "it does not end"
-
-echo "# one that has only polled on a host is not held to be costly there"
-# shellcheck disable=SC2016 # perl's own
-start poller n1 godwit run --home perl -e 'mkdir "$ARGV[0].not"; select undef, undef, undef, 0.1 until -e $ARGV[0]; syscall 26, 0, 0, 4; 1 while 1' "$work/poller/work"
-wait_for "it has begun" 30 test -e "$work/poller/work.not"
-says "it is sent away" 0 n2 on n1 godwit migrate "$pid" n2
-expect_soon "it polls for some seconds" n1 Why "{\"pid\":$pid}" 'sum(x["forwarded"] for x in r["calls"]) > 80'
-: >"$work/poller/work"
-expect_soon "the balancer sends it away again" n1 History '{}' "sum(x['event'] == 'moved' and x['pid'] == $pid for x in r['events']) == 2"
-is "before a costly one would get another try" yes "$(on n1 awk '{ print $14 + $15 < 550 ? "yes" : $14 + $15 " ticks" }' "/proc/$pid/stat")"
-on n1 kill "$pid" "$crowd"
-
-echo "# an orphan belongs to the family that leads its process group"
-start orphans n1 setsid godwit run --pin sh -c '(sleep 4711 &); exec sleep 600'
-leader=$pid
-start stranger n1 setsid sh -c '(sleep 4712 &); exec sleep 600'
-for n in 4711 4712; do wait_for "an orphan runs" 30 on n1 pgrep -xf "sleep $n"; done
-ours=$(on n1 pgrep -xf 'sleep 4711') other=$(on n1 pgrep -xf 'sleep 4712')
-expect_soon "it is found" n1 Processes '{}' "any(x['pid'] == $ours for x in r['processes'])"
-expect "that of another group is not" n1 Processes '{}' "not any(x['pid'] == $other for x in r['processes'])"
-on n1 kill "$ours" "$other" "$leader" "$pid"
 
 echo "# a process says how it wants to be treated"
 # shellcheck disable=SC2016 # the program's own variables
