@@ -18,7 +18,6 @@
 
 #include "../base/clock.h"
 #include "../base/fault.h"
-#include "../image/freezer.h"
 #include "../wire/reasons.h"
 
 /* Brings one deputy to a stop; the guest's thread learns what became of its call. */
@@ -70,8 +69,6 @@ int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e)
 {
 	int r;
 
-	if (freezer_holds(s->pid))
-		return err_reason(e, REASON_FROZEN, -EBUSY, "process %d cannot move: " FREEZER_WORDS, s->pid);
 	s->state = SHEPHERD_MOVES;
 	prompt_hurry(&s->relaxed, true);
 	postcopy_settle(s);

@@ -33,6 +33,7 @@
 #include "../base/fault.h"
 #include "../base/log.h"
 #include "../base/sock.h"
+#include "../image/freezer.h"
 #include "../wire/reasons.h"
 
 #define RECONNECT_NS (500 * NSEC_PER_MSEC)
@@ -277,6 +278,9 @@ static int refuse_move(const struct shepherd *s, const struct wire_helper_move *
 				  s->pid, s->lent ? "child" : "parent");
 	if (wire_str_equal(m->host, s->host))
 		return err_reason(e, REASON_ALREADY_THERE, -EALREADY, "process %d is there already", s->pid);
+	/* What the guest itself needs at home waits for the thaw instead. */
+	if (!m->host.len && freezer_holds(s->pid))
+		return err_reason(e, REASON_FROZEN, -EBUSY, "process %d cannot come home: " FREEZER_WORDS, s->pid);
 	return 0;
 }
 

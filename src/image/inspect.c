@@ -122,7 +122,7 @@ static void check_status(struct inspect *x, const char *text, pid_t pid)
 		add(x, REASON_THREADS, "its main thread has ended, but others go on");
 	else if (x->state == 'Z' || x->state == 'X')
 		add(x, REASON_ZOMBIE, "it has already ended and waits for its parent");
-	if ((x->state == 'D' || x->state == 'S') && freezer_holds(pid))
+	if ((x->state == 'D' || x->state == 'S' || x->state == 'T') && freezer_holds(pid))
 		add(x, REASON_FROZEN, FREEZER_WORDS);
 	else if (x->state == 'D')
 		add(x, REASON_UNINTERRUPTIBLE, "it waits in the kernel and cannot be stopped now");

@@ -484,6 +484,8 @@ def frozen(y, version):
                 assert r != 0 and 'control group is frozen' in why, (to, r, why)
             if to == 'h1':
                 moves(y, p.pid)
+        p.terminate()
+        promises.wait_until('it takes signals after the thaw', lambda: p.poll() is not None, 30, y.pump)
 
 
 def reasons():
