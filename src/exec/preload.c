@@ -39,6 +39,7 @@ typedef int spawn_fn(pid_t *, const char *, const posix_spawn_file_actions_t *, 
 		     char *const *, char *const *);
 
 static spawn_fn *real_spawn, *real_spawnp;
+static int (*real_init)(posix_spawn_file_actions_t *);
 static int (*real_adddup2)(posix_spawn_file_actions_t *, int, int);
 static int (*real_execve)(const char *, char *const *, char *const *);
 static int (*real_execv)(const char *, char *const *);
@@ -49,7 +50,7 @@ static bool is_make, synced, direct, older;
 static int own_level, line = -1; /* line: to the coordinator, for what make starts here itself */
 static pid_t own_pid;
 static ino_t own_output; /* the pipe that is make's standard output; 0: it is none */
-static bool next_is_read; /* the file actions of the next posix_spawn() give it another pipe for that */
+static bool next_is_read; /* the latest file actions for posix_spawn() have another pipe for that */
 extern char **environ;
 
 /* A function pointer from dlsym(3), in the way that POSIX wants it. */
@@ -103,6 +104,7 @@ __attribute__((constructor)) static void begin(void)
 
 	find(&real_spawn, "posix_spawn");
 	find(&real_spawnp, "posix_spawnp");
+	find(&real_init, "posix_spawn_file_actions_init");
 	find(&real_adddup2, "posix_spawn_file_actions_adddup2");
 	find(&real_execve, "execve");
 	find(&real_execv, "execv");
@@ -355,7 +357,6 @@ static int spawn(spawn_fn *real, pid_t *pid, const char *file, const posix_spawn
 	struct make_note m;
 	int r;
 
-	next_is_read = false;
 	if (kind == KEPT && !older)
 		return real(pid, file, actions, attr, argv, env);
 	variables = alloca(env_size(env));
@@ -373,6 +374,12 @@ static int spawn(spawn_fn *real, pid_t *pid, const char *file, const posix_spawn
 			return 0;
 	}
 	return real(pid, file, actions, attr, argv, variables); /* also what our words have made too long */
+}
+
+PUBLIC int posix_spawn_file_actions_init(posix_spawn_file_actions_t *actions)
+{
+	next_is_read = false;
+	return real_init(actions);
 }
 
 PUBLIC int posix_spawn_file_actions_adddup2(posix_spawn_file_actions_t *actions, int fd, int to)

@@ -413,6 +413,9 @@ END
 gcc -o tool/gmake tool/gmake.c
 is 'what $(shell) runs stays here' "n1 n1 n1 n1 n1 n1" "$(gm --tool "$PWD/tool/gmake" | xargs)"
 is "who asks for an unnamed pipe gets one, with -j" 1 "$(gm --tool "$PWD/tool/gmake" --jobserver-style=pipe | grep -c -e '-j1 --jobserver-auth=[0-9]*,')"
+printf 'all: 1 2 3\n1 2 3:\n\t@uname -n >$@; sleep 1 $(shell no-such-program)\n' >missing.mk
+gm --no-stdin -f missing.mk 2>/dev/null
+elsewhere 'a recipe still leaves after a $(shell) that could not start' 1 2 3
 printf 'rule r\n  command = echo $$(uname -n) $$MFLAGS >$out\nbuild a: r\nbuild b: r\nbuild c: r\n' >build.ninja
 g env MFLAGS='-j2 --jobserver-auth=fifo:/run/jobs -k' godwit make --quiet --remote '*' --tool ninja >/dev/null
 is "a make on another node is not sent to a named pipe of this one" "-j2 -k" "$(sed -n 's/^n[23] //p' a b c | sort -u)"
