@@ -20,6 +20,7 @@
 #define LEAST_US 10000 /* of CPU time, for a rate */
 #define SECOND_LEAST_NS (900 * NSEC_PER_MSEC) /* a host reports about once a second */
 #define LAST_LEAST_NS (200 * NSEC_PER_MSEC) /* of the rest of a stay */
+#define POLLS_MOST 50 /* calls in a second */
 #define FORGET_MINUTES 6
 #define RETRY_LEAST_US 6000000 /* of CPU time */
 
@@ -64,12 +65,14 @@ static void note_work(struct tracked *t, const struct away_sums *second)
 }
 
 /* One that does hardly anything but calls computes little. But one that waits for work, and looks for it now and then,
- * shows nothing of what that work will cost. */
-static bool tells_nothing(const struct policy_params *par, const struct away_sums *second, uint64_t wall_us)
+ * shows nothing of what that work will cost. The host does not time calls that may block, so only their number tells
+ * such a one from one that waits for a slow network. */
+static bool tells_nothing(const struct policy_params *par, const struct away_sums *second, uint64_t calls,
+			  uint64_t wall_us)
 {
 	uint64_t busy_us = second->cpu_us + second->trips * par->call_us;
 
-	return busy_us * 100 < wall_us * par->idle_percent;
+	return calls * 1000000 <= POLLS_MOST * wall_us && busy_us * 100 < wall_us * par->idle_percent;
 }
 
 static void note_second(struct tracked *t)
@@ -82,7 +85,7 @@ static void note_second(struct tracked *t)
 
 	h->noted = h->told;
 	second.trips = MAX(growth(was.calls, h->told.calls), lost);
-	if (tells_nothing(par, &second, (h->told.ns - was.ns) / NSEC_PER_USEC))
+	if (tells_nothing(par, &second, growth(was.calls, h->told.calls), (h->told.ns - was.ns) / NSEC_PER_USEC))
 		return;
 	rate = rate_of(second.trips, second.cpu_us);
 	if (rate <= break_even(t))
