@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
 #include "base/file.h"
 #include "base/log.h"
 #include "call_rate.h"
@@ -270,11 +272,12 @@ static bool is_orphan(struct node *n, const struct sample_proc *p)
  */
 static void adopt_orphan(struct node *n, const struct sample_proc *p)
 {
-	struct tracked *leader = p->family || p->godwit || p->pgrp == p->pid ? NULL : tracked_find(n, p->pgrp);
+	struct tracked *leader = p->measured || p->godwit || p->pgrp == p->pid ? NULL : tracked_find(n, p->pgrp);
 	struct tracked *t = leader ? tracked_find(n, p->pid) : NULL;
-	bool begins = !t && !p->measured;
+	bool begins = !t;
 
-	if (!leader || !leader->family || (t && t->family) || p->start_time < leader->start_time || !is_orphan(n, p))
+	if (!leader || !leader->family || leader->shares_group || (t && t->family) ||
+	    p->start_time < MAX(leader->start_time, leader->registered) || !is_orphan(n, p))
 		return;
 	t = family_child(leader, p->pid);
 	if (t && begins)
@@ -419,7 +422,11 @@ void families_step(struct node *n)
 void families_register(struct tracked *t, enum process_treat treat)
 {
 	struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
+	struct tracked *leader = tracked_find(t->node, getpgid(t->pid));
 
+	if (leader && leader != t)
+		leader->shares_group = true;
+	t->registered = clock_boot_ns() / (NSEC_PER_SEC / (uint64_t)t->node->sampler.tick_hz);
 	t->family = t->pid;
 	t->treat = treat;
 	if (p && p->start_time == t->start_time)

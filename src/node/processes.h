@@ -30,6 +30,8 @@ struct tracked {
 	pid_t pid;
 	uint64_t start_time;
 	pid_t family; /* pid of the root; 0: moved by hand only */
+	uint64_t registered; /* as a root, in the ticks of start_time; 0: it was not */
+	bool shares_group; /* a root of another family is in the process group that it leads */
 	uid_t ruid, suid;
 	char comm[16];
 	enum process_treat treat;

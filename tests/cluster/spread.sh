@@ -102,11 +102,17 @@ workers() {
 	start orphans n1 setsid godwit run --pin sh -c '(sleep 4711 &); exec sleep 600'
 	leader=$pid
 	start stranger n1 setsid sh -c '(sleep 4712 &); exec sleep 600'
+	stranger=$pid
+	start nested n1 setsid godwit run --home sh -c 'godwit run --pin sh -c "(sleep 4713 &)"; (sleep 4714 &); sleep 600'
+	wait_for "an inner family has left an orphan" 30 on n1 pgrep -xf 'sleep 4714'
+	expect_soon "a sample has been taken" n1 Processes '{}' "sum(x['family'] == $pid for x in r['processes']) >= 2"
+	expect "which the outer one does not get" n1 Processes '{}' "not any(x['family'] == $pid and x['pid'] == $(on n1 pgrep -xf 'sleep 4713') for x in r['processes'])"
+	on n1 kill -- "-$pid"
 	for n in 4711 4712; do wait_for "an orphan runs" 30 on n1 pgrep -xf "sleep $n"; done
 	ours=$(on n1 pgrep -xf 'sleep 4711') other=$(on n1 pgrep -xf 'sleep 4712')
 	expect_soon "it is found" n1 Processes '{}' "any(x['pid'] == $ours for x in r['processes'])"
 	expect "that of another group is not" n1 Processes '{}' "not any(x['pid'] == $other for x in r['processes'])"
-	on n1 kill "$ours" "$other" "$leader" "$pid"
+	on n1 kill "$ours" "$other" "$leader" "$stranger"
 }
 aside workers
 
