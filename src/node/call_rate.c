@@ -75,6 +75,12 @@ static bool tells_nothing(const struct policy_params *par, const struct away_sum
 	return calls * 1000000 <= POLLS_MOST * wall_us && busy_us * 100 < wall_us * par->idle_percent;
 }
 
+/* What starts tasks may have their name, and says nothing of them. */
+static bool is_placed_task(const struct tracked *t)
+{
+	return t->balanced && t->placement.last_move && t->family != t->pid && !children_exist(t);
+}
+
 static void note_second(struct tracked *t)
 {
 	const struct policy_params *par = policy_params(t->node->policy);
@@ -88,6 +94,8 @@ static void note_second(struct tracked *t)
 	if (tells_nothing(par, &second, growth(was.calls, h->told.calls), (h->told.ns - was.ns) / NSEC_PER_USEC))
 		return;
 	rate = rate_of(second.trips, second.cpu_us);
+	if (is_placed_task(t))
+		habits_note_sibling(t->node->habits, t->family, t->comm, rate > break_even(t), clock_mono_ns());
 	if (rate <= break_even(t))
 		start_note_cheap(t, &second);
 	if (rate <= break_even(t) || !start_note_costly(t, &second))

@@ -4,11 +4,15 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
+#include "base/clock.h"
 #include "base/file.h"
 
 #define LINE_MAX_ 1024 /* bytes of a command line that are looked at */
 #define WORDS 2
 #define OUTLASTS_US 3000000 /* beyond twice as long as earlier runs, a run does something else */
+#define PAUSE_FIRST_NS (8 * NSEC_PER_SEC) /* until another sibling is tried; it doubles */
+#define PAUSE_MOST_NS (128 * NSEC_PER_SEC)
 #define SHORT_START_US 250000 /* to leave before its end would cost more than it can save */
 
 static uint64_t hash_bytes(uint64_t h, const char *p, size_t n)
@@ -135,4 +139,31 @@ bool habits_loads(const struct habits *h, const struct program *p)
 	const struct habit *is = find_habit(h, p);
 
 	return is && is->loads;
+}
+
+static uint64_t siblings_of(pid_t family, const char *comm)
+{
+	return hash_bytes(hash_bytes(0xcbf29ce484222325ULL, (const char *)&family, sizeof(family)), comm, strlen(comm));
+}
+
+/* Those that left together count as one try. */
+void habits_note_sibling(struct habits *h, pid_t family, const char *comm, bool costly, uint64_t now_ns)
+{
+	uint64_t of = siblings_of(family, comm);
+	struct habit_siblings *is = &h->siblings[of % ARRAY_SIZE(h->siblings)];
+
+	if (costly ? is->of != of : is->of == of)
+		*is = (struct habit_siblings){.of = of};
+	if (!costly || now_ns < is->until_ns)
+		return;
+	is->pause_ns = is->pause_ns ? MIN(2 * is->pause_ns, PAUSE_MOST_NS) : PAUSE_FIRST_NS;
+	is->until_ns = now_ns + is->pause_ns;
+}
+
+bool habits_siblings_lose(const struct habits *h, pid_t family, const char *comm, uint64_t now_ns)
+{
+	uint64_t of = siblings_of(family, comm);
+	const struct habit_siblings *is = &h->siblings[of % ARRAY_SIZE(h->siblings)];
+
+	return is->of == of && now_ns < is->until_ns;
 }

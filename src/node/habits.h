@@ -26,8 +26,15 @@ struct habit {
 	bool loads; /* a run has gone through many modules at first */
 };
 
+/* Tasks of one family that have the same name. */
+struct habit_siblings {
+	uint64_t of; /* 0: free */
+	uint64_t until_ns, pause_ns; /* so long they begin at home */
+};
+
 struct habits {
 	struct habit table[HABITS_MAX];
+	struct habit_siblings siblings[HABITS_MAX / 8];
 };
 
 struct program {
@@ -52,5 +59,9 @@ void habits_note_start(struct habits *h, const struct program *p, uint64_t start
 uint64_t habits_start(const struct habits *h, const struct program *p);
 void habits_note_loads(struct habits *h, const struct program *p); /* after habits_note() */
 bool habits_loads(const struct habits *h, const struct program *p);
+
+/* Tasks whose arguments differ have no earlier runs, but siblings. costly: of a second that one has spent on a host. */
+void habits_note_sibling(struct habits *h, pid_t family, const char *comm, bool costly, uint64_t now_ns);
+bool habits_siblings_lose(const struct habits *h, pid_t family, const char *comm, uint64_t now_ns);
 
 #endif

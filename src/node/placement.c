@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "admission.h"
 #include "call_rate.h"
+#include "children.h"
 #include "config.h"
 #include "helpers.h"
 #include "lives.h"
@@ -45,10 +46,8 @@
 #define AGAIN_MAX 4 /* times that one is sent again; then the policy has to */
 #define EXPECTED_NS NSEC_PER_SEC /* after a move, the host counts a process whatever it does, at least so long */
 #define WATCHED_NS (NSEC_PER_SEC / 2) /* at twice that age it has been in a sample */
-#define CHILDREN_MOST 64 /* of more children the sampler tells */
 
 static void begin_try(void *arg);
-static void begin_children(struct tracked *t);
 
 /* Has nobody named a node? */
 static bool goes_anywhere(const struct tracked *t)
@@ -129,8 +128,10 @@ static void begin_done(struct node *n, void *arg, const struct move_result *r)
 		look_after(t, 0);
 		return;
 	}
-	if (t && !r->err.code && goes_anywhere(t))
+	if (t && !r->err.code && goes_anywhere(t)) {
 		tell_placed(t, r->where, false);
+		children_expect_more(t);
+	}
 	if (t && r->err.code && t->placement.wish[0])
 		begin_here(t, &r->err);
 	if (t)
@@ -258,17 +259,6 @@ static void begin_afresh(struct tracked *t)
 	start_uncounted(t);
 }
 
-static size_t read_children(struct tracked *t, pid_t ret[static CHILDREN_MOST])
-{
-	_cleanup_fclose_ FILE *children = proc_open_children(t->pid, t->pid);
-	size_t n = 0;
-
-	while (n < CHILDREN_MOST && (ret[n] = proc_next_child(children)))
-		n++;
-	t->placement.look.parent |= n > 0;
-	return n;
-}
-
 enum stage { BEGIN_GOES, BEGIN_STAYS, BEGIN_LATER /* look again soon */, BEGIN_RARELY /* or a little later */ };
 
 /* How far is a program for which nobody has named a node? */
@@ -285,12 +275,13 @@ static enum stage stage_of_any(struct tracked *t, const struct proc_stat *st)
 		return BEGIN_RARELY;
 	t->placement.look.asleep = st->state != 'R';
 	if (t->placement.look.asleep) {
-		begin_children(t);
+		t->placement.look.parent |= children_exist(t);
+		children_place(t);
 		return BEGIN_RARELY;
 	}
 	if (!begin_is_under_way(t, st))
 		return BEGIN_LATER;
-	if (!begin_is_worth_it(t))
+	if (!begin_is_worth_it(t) || habits_siblings_lose(t->node->habits, t->family, st->comm, clock_mono_ns()))
 		return BEGIN_RARELY;
 	return moves_leaving(t->node) < policy_params(t->node->policy)->max_moves ? BEGIN_GOES : BEGIN_LATER;
 }
@@ -301,11 +292,10 @@ static enum stage stage_of_named(struct tracked *t, const struct proc_stat *st)
 {
 	struct placement_look *look = &t->placement.look;
 	unsigned tries = look->tries + 1; /* also of one that gives itself another command line all the time */
-	pid_t children[CHILDREN_MOST];
 
 	if (tracked_look(t, run_time(t->pid) / 1000 + t->away_cpu_us))
 		begin_afresh(t);
-	(void)read_children(t, children);
+	look->parent |= children_exist(t);
 	look->tries = tries;
 	if (look->tries >= UNDER_WAY_TRIES)
 		return BEGIN_GOES;
@@ -432,20 +422,6 @@ void placement_child(struct tracked *t)
 {
 	if (t->node->keys && !t->node->stay)
 		begin_wish(t, "best", "");
-}
-
-/* What it has begun, and waits for. */
-static void begin_children(struct tracked *t)
-{
-	pid_t children[CHILDREN_MOST];
-	size_t n = read_children(t, children);
-
-	for (size_t i = 0; i < n; i++) {
-		struct tracked *child = tracked_find(t->node, children[i]) ? NULL : family_child(t, children[i]);
-
-		if (child)
-			placement_child(child);
-	}
 }
 
 void placement_forget(struct tracked *t)

@@ -100,6 +100,7 @@ static void tracked_free(struct tracked *t)
 	moves_process_gone(t);
 	turn_forget(t);
 	placement_forget(t);
+	children_forget(t);
 	if (t->family)
 		remember_habit(t);
 	free(t->say);

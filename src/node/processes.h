@@ -15,6 +15,7 @@
 #include "call_counts.h"
 #include "job.h"
 #include "locality.h"
+#include "children.h"
 #include "placement.h"
 #include "start.h"
 #include "usage.h"
@@ -74,6 +75,7 @@ struct tracked {
 	struct program program; /* what it executed when that was looked at last */
 	uint64_t program_us, looked_us; /* its CPU time when that began, and as known last */
 	uint64_t turn_ns; /* since when it waits for its turn; 0: it does not */
+	struct children_watch watch;
 	struct placement placement;
 	char *say; /* say.c; NULL: nothing */
 	struct node *node;

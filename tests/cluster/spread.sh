@@ -98,6 +98,15 @@ workers() {
 	is "before a costly one would get another try" yes "$(on n1 awk '{ print $14 + $15 < 550 ? "yes" : $14 + $15 " ticks" }' "/proc/$pid/stat")"
 	on n1 kill "$pid" "$crowd"
 
+	echo "# short tasks leave between two samples, also long after their starter has begun, and from its threads"
+	start tasks n1 setsid godwit run "$python" -IS -c 'import subprocess, threading
+def work():
+    while True: subprocess.run(["perl", "-e", "do { 1 for 1 .. 1e6 } until (times)[0] > 0.37"])
+for _ in 1, 2: threading.Thread(target=work).start()'
+	expect_soon "they do in each fifth of a second" n1 History '{}' "len({x['time_us'] // 200000 % 5 for x in r['events']
+		if x['event'] == 'moved' and x['family'] == $pid and x['time_us'] > ${EPOCHREALTIME/[.,]/} + 3000000}) == 5"
+	on n1 kill -- "-$pid"
+
 	echo "# an orphan belongs to the family that leads its process group"
 	start orphans n1 setsid godwit run --pin sh -c '(sleep 4711 &); exec sleep 600'
 	leader=$pid

@@ -122,6 +122,23 @@ static void many_programs_need_no_more_room(void **state)
 	assert_int_equal(habits_expect(&h, &p), 10 * HABITS_MAX);
 }
 
+static void siblings_wait_longer_and_longer_until_one_gains(void **state)
+{
+	static struct habits h;
+	const uint64_t s = 1000000000;
+
+	habits_note_sibling(&h, 7, "grep", true, s);
+	habits_note_sibling(&h, 7, "grep", true, 2 * s); /* it left with the first */
+	assert_true(habits_siblings_lose(&h, 7, "grep", 8 * s));
+	assert_false(habits_siblings_lose(&h, 7, "grep", 9 * s));
+	assert_false(habits_siblings_lose(&h, 7, "cc1", 2 * s));
+	assert_false(habits_siblings_lose(&h, 8, "grep", 2 * s));
+	habits_note_sibling(&h, 7, "grep", true, 10 * s);
+	assert_true(habits_siblings_lose(&h, 7, "grep", 25 * s));
+	habits_note_sibling(&h, 7, "grep", false, 11 * s);
+	assert_false(habits_siblings_lose(&h, 7, "grep", 11 * s));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -131,6 +148,7 @@ int main(void)
 	    cmocka_unit_test(a_short_run_says_little_of_a_long_one),
 	    cmocka_unit_test(a_start_shrinks_until_it_shows_again),
 	    cmocka_unit_test(loading_is_known_of_the_same_script),
+	    cmocka_unit_test(siblings_wait_longer_and_longer_until_one_gains),
 	    cmocka_unit_test(many_programs_need_no_more_room),
 	};
 
