@@ -75,7 +75,7 @@ static bool tells_nothing(const struct policy_params *par, const struct away_sum
 	return calls * 1000000 <= POLLS_MOST * wall_us && busy_us * 100 < wall_us * par->idle_percent;
 }
 
-/* What starts tasks may have their name, and says nothing of them. */
+/* What has children may have their name, and says nothing of them. */
 static bool is_placed_task(const struct tracked *t)
 {
 	return t->balanced && t->placement.last_move && t->family != t->pid && !children_exist(t);

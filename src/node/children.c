@@ -19,6 +19,7 @@
 #define WATCH_NS (5 * NSEC_PER_SEC)
 #define PAUSE_LEAST_NS (10 * NSEC_PER_MSEC)
 #define LOOKS 16 /* in as long as it has had no new child */
+#define IDLE_TIMES 50 /* as much CPU time as a look has taken, until the next */
 #define ANCESTORS_MOST 8 /* shells and wrappers stand between a task and what has started it */
 #define THREADS_MOST 64 /* of further threads' children the sampler tells, */
 #define NEW_MOST 64 /* and of further new ones */
@@ -69,16 +70,19 @@ void children_place(struct tracked *t)
 
 static void look_for_children(void *arg);
 
-static void look_later(struct tracked *t)
+/* took_ns: the last look. */
+static void look_later(struct tracked *t, uint64_t took_ns)
 {
 	struct children_watch *w = &t->watch;
-	uint64_t now = clock_mono_ns(), next = now + MAX((now - w->found_ns) / LOOKS, PAUSE_LEAST_NS);
+	uint64_t now = clock_mono_ns(), least = MAX(took_ns * IDLE_TIMES, PAUSE_LEAST_NS);
+	uint64_t next = now + MAX((now - w->found_ns) / LOOKS, least);
 
 	w->timer = next < w->until_ns ? loop_add_timer(t->node->loop, next, look_for_children, t) : NULL;
 }
 
 static void look_for_children(void *arg)
 {
+	uint64_t before = clock_cpu_ns();
 	struct tracked *t = arg;
 	struct proc_stat st;
 
@@ -86,7 +90,7 @@ static void look_for_children(void *arg)
 	if (proc_read_stat(t->pid, &st) < 0 || st.start_time != t->start_time || st.state == 'Z')
 		return;
 	children_place(t);
-	look_later(t);
+	look_later(t, clock_cpu_ns() - before);
 }
 
 static void begin_watch(struct tracked *t)
@@ -97,7 +101,7 @@ static void begin_watch(struct tracked *t)
 	if (t->watch.timer)
 		return;
 	t->watch.found_ns = now;
-	look_later(t);
+	look_later(t, 0);
 }
 
 void children_expect_more(struct tracked *child)

@@ -88,7 +88,8 @@ static void add_tracked(struct node *n, struct tracked *t, void *arg)
 	struct gathering *g = arg;
 	bool own = t->ruid == g->seer->uid;
 
-	if ((own || g->seer->all) && (t->family || t->shepherd || t->move || t->moves || t->treat != TREAT_AUTO))
+	if ((own || g->seer->all) && (t->family || t->shepherd || t->move || t->moves || t->treat != TREAT_AUTO) &&
+	    !tracked_ended_unseen(t))
 		add_process_row(g, method_tracked(n, t), own);
 }
 

@@ -160,7 +160,8 @@ json_t *method_guest(const struct node *n, const struct helper *h)
 
 static void list_tracked(struct node *n, struct tracked *t, void *arg)
 {
-	(void)json_array_append_new(arg, method_tracked(n, t));
+	if (!tracked_ended_unseen(t))
+		(void)json_array_append_new(arg, method_tracked(n, t));
 }
 
 /* Processes that may be moved by hand: everything that is neither the kernel's nor ours. */

@@ -329,6 +329,12 @@ void tracked_comm(const struct tracked *t, char ret[static 16])
 	(void)snprintf(ret, 16, "%.15s", proc_read_stat(t->pid, &st) == 0 ? st.comm : t->comm);
 }
 
+bool tracked_ended_unseen(const struct tracked *t)
+{
+	return !t->host[0] && !t->shepherd && !sampler_find(&t->node->sampler, t->pid) && kill(t->pid, 0) < 0 &&
+	       errno == ESRCH;
+}
+
 void tracked_note_confined(struct tracked *t, unsigned reason)
 {
 	t->seen_confined = reason;
@@ -424,7 +430,10 @@ void families_register(struct tracked *t, enum process_treat treat)
 {
 	struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
 	struct tracked *leader = tracked_find(t->node, getpgid(t->pid));
+	char comm[sizeof(t->comm)];
 
+	tracked_comm(t, comm); /* its record may be older than its execve of godwit */
+	memcpy(t->comm, comm, sizeof(comm));
 	if (leader && leader != t)
 		leader->shares_group = true;
 	t->registered = clock_boot_ns() / (NSEC_PER_SEC / (uint64_t)t->node->sampler.tick_hz);

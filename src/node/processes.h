@@ -101,6 +101,7 @@ bool tracked_known(const struct tracked *t); /* is it remembered what its progra
  * young. */
 uint64_t tracked_expected_us(const struct tracked *t);
 void tracked_comm(const struct tracked *t, char ret[static 16]); /* as it is now; t->comm is that of the last sample */
+bool tracked_ended_unseen(const struct tracked *t); /* it has come and gone since the last sample */
 void tracked_note_confined(struct tracked *t, unsigned reason); /* what a move or a dry run has found; 0: nothing */
 unsigned tracked_confined(const struct tracked *t); /* the reason to show; 0: none was found lately */
 const char *treat_word(enum process_treat treat);

@@ -101,7 +101,7 @@ workers() {
 	echo "# short tasks leave between two samples, also long after their starter has begun, and from its threads"
 	start tasks n1 setsid godwit run "$python" -IS -c 'import subprocess, threading
 def work():
-    while True: subprocess.run(["perl", "-e", "do { 1 for 1 .. 1e6 } until (times)[0] > 0.37"])
+    while True: subprocess.run(["perl", "-e", "1 for 1 .. 5e7"])
 for _ in 1, 2: threading.Thread(target=work).start()'
 	expect_soon "they do in each fifth of a second" n1 History '{}' "len({x['time_us'] // 200000 % 5 for x in r['events']
 		if x['event'] == 'moved' and x['family'] == $pid and x['time_us'] > ${EPOCHREALTIME/[.,]/} + 3000000}) == 5"
@@ -154,6 +154,14 @@ start by n1 godwit run --node n2 sh -c 'exec env sleep 1000'
 expect_soon "it is there" n1 Processes '{}' "any(x['pid'] == $pid and x['comm'] == 'sleep' and x['node'] == 'n2' for x in r['processes'])"
 on n1 kill "$pid"
 wait_quietly 60 test -s "$work/by/status" || bad "it does not end"
+
+echo "# and a program of the same name as the wrapper that a sample has seen"
+# shellcheck disable=SC2016 # perl's own
+start same n1 godwit run --pin perl -e 'select undef, undef, undef, 0.1 until -e $ARGV[0]; exec qw(godwit run --node n2 perl -e sleep)' "$work/same/seen"
+expect_soon "the wrapper is known" n1 Processes '{}' "any(x['pid'] == $pid and x['comm'] == 'perl' for x in r['processes'])"
+: >"$work/same/seen"
+expect_soon "the program leaves" n1 History '{}' "any(x['event'] == 'moved' and x['pid'] == $pid for x in r['events'])"
+on n1 kill "$pid"
 
 echo "# so does one that gives itself another command line all the time"
 # shellcheck disable=SC2016 # perl's own
