@@ -191,7 +191,7 @@ enum kind {
 	RECIPE,
 };
 
-/* Before version 4.4, make also gives it its own MAKELEVEL, and not the next one. */
+/* make reads the output of $(shell) from a pipe. Before version 4.4 it also keeps its own MAKELEVEL there. */
 static bool is_for_shell_function(char *const *env)
 {
 	const char *level = value_of(env, "MAKELEVEL");

@@ -18,8 +18,8 @@
 
 #define WATCH_NS (5 * NSEC_PER_SEC)
 #define PAUSE_LEAST_NS (10 * NSEC_PER_MSEC)
-#define LOOKS 16 /* in as long as it has had no new child */
-#define IDLE_TIMES 50 /* as much CPU time as a look has taken, until the next */
+#define LOOKS 16 /* a pause is this part of the time since the last new child */
+#define IDLE_TIMES 50 /* and at least so many times the last look's CPU time */
 #define ANCESTORS_MOST 8 /* shells and wrappers stand between a task and what has started it */
 #define THREADS_MOST 64 /* of further threads' children the sampler tells, */
 #define NEW_MOST 64 /* and of further new ones */
@@ -36,10 +36,12 @@ static size_t list_children(const struct tracked *t, bool all, pid_t *ret, size_
 	(void)snprintf(path, sizeof(path), "/proc/%d/task", t->pid);
 	threads = opendir(path);
 	while (threads && left && n < cap && (e = readdir(threads))) {
-		_cleanup_fclose_ FILE *children = e->d_name[0] == '.' ? NULL
-								      : proc_open_children(t->pid, atoi(e->d_name));
+		_cleanup_fclose_ FILE *children = NULL;
 
-		left -= e->d_name[0] != '.';
+		if (e->d_name[0] == '.')
+			continue;
+		left--;
+		children = proc_open_children(t->pid, atoi(e->d_name));
 		while (n < cap && (ret[n] = proc_next_child(children)))
 			n += all || !tracked_find(t->node, ret[n]);
 	}
