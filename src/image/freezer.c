@@ -6,40 +6,25 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "../base/cgroup.h"
 #include "../base/file.h"
 
-/* Each file also tells of a frozen group above. */
-static const struct hierarchy {
-	const char *line; /* in /proc/PID/cgroup, before the group's path */
-	const char *mount, *file, *frozen;
-} hierarchies[] = {
-    {"0::", "/sys/fs/cgroup", "cgroup.events", "frozen 1"},
-    {"0::", "/sys/fs/cgroup/unified", "cgroup.events", "frozen 1"},
-    {":freezer:", "/sys/fs/cgroup/freezer", "freezer.state", "FROZEN"},
-};
-
-static bool is_frozen_in(const struct hierarchy *h, const char *groups)
+/* The file also tells of a frozen group above. */
+static bool is_frozen(const char *groups, const char *controller)
 {
-	const char *group = strstr(groups, h->line);
 	char path[PATH_MAX], text[256];
+	struct cgroup g;
 
-	if (!group)
+	if (!cgroup_find(&g, groups, controller, CGROUP_ROOT))
 		return false;
-	group += strlen(h->line);
-	(void)snprintf(path, sizeof(path), "%s%.*s/%s", h->mount, (int)strcspn(group, "\n"), group, h->file);
-	return file_read_small(path, text, sizeof(text)) > 0 && strstr(text, h->frozen);
+	(void)snprintf(path, sizeof(path), "%s/%s", g.dir, g.v1 ? "freezer.state" : "cgroup.events");
+	return file_read_small(path, text, sizeof(text)) > 0 && strstr(text, g.v1 ? "FROZEN" : "frozen 1");
 }
 
+/* Where both versions are mounted, either can freeze it. */
 bool freezer_holds(pid_t pid)
 {
-	char path[40], groups[4096];
+	_cleanup_free_ char *groups = cgroup_read(pid);
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/cgroup", pid);
-	if (file_read_small(path, groups, sizeof(groups)) <= 0)
-		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(hierarchies); i++) {
-		if (is_frozen_in(&hierarchies[i], groups))
-			return true;
-	}
-	return false;
+	return is_frozen(groups, NULL) || is_frozen(groups, "freezer");
 }

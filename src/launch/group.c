@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/cgroup.h"
 #include "base/env.h"
 #include "base/file.h"
 #include "base/units.h"
@@ -42,26 +43,6 @@ static bool mounted(const char *mounts, const char *controller, char *dir, size_
 	return false;
 }
 
-/* Our path in that hierarchy: the line "N:CONTROLLERS:/path" or "0::/path". */
-static bool own_path(const char *cgroup, const char *controller, char *path, size_t cap)
-{
-	const char *line, *list, *at;
-	char controllers[256];
-
-	for (line = cgroup; *line; line += strcspn(line, "\n"), line += *line == '\n') {
-		list = strchr(line, ':');
-		at = list ? strchr(list + 1, ':') : NULL;
-		if (!at || at[1] != '/')
-			continue;
-		(void)snprintf(controllers, sizeof(controllers), "%.*s", (int)(at - list - 1), list + 1);
-		if (controller ? !has_word(controllers, controller) : *controllers != '\0')
-			continue;
-		return snprintf(path, cap, "%.*s", (int)strcspn(at + 1, "\n"), at + 1) < (int)cap &&
-		       !strstr(path, "..");
-	}
-	return false;
-}
-
 int group_place(struct group *g, const char *controller, const char *name, const char *tag, bool unit,
 		const char *mounts, const char *cgroup, struct err *e)
 {
@@ -70,7 +51,7 @@ int group_place(struct group *g, const char *controller, const char *name, const
 
 	*g = (struct group){.v2 = !mounted(mounts, controller, mount, sizeof(mount))};
 	if ((g->v2 && !mounted(mounts, NULL, mount, sizeof(mount))) ||
-	    !own_path(cgroup, g->v2 ? NULL : controller, path, sizeof(path)))
+	    !cgroup_path(cgroup, g->v2 ? NULL : controller, path, sizeof(path)))
 		return err_set(e, -ENOTSUP, "this machine has no control group for %s", controller);
 	base = strrchr(path, '/');
 	g->unit = g->v2 && unit;
@@ -99,7 +80,7 @@ static bool is_unit_there(const struct group *g)
 
 int group_find(struct group *g, const char *controller, const char *name, const char *run, struct err *e)
 {
-	_cleanup_free_ char *mounts = NULL, *cgroup = NULL;
+	_cleanup_free_ char *mounts = NULL, *cgroup = cgroup_read(0);
 	char tag[24] = "";
 	struct stat st;
 
@@ -107,8 +88,7 @@ int group_find(struct group *g, const char *controller, const char *name, const 
 	/* One launcher must not remove the empty group into which another is about to put a helper. */
 	if (strcmp(run, RUN_DIR) != 0 && stat(run, &st) == 0)
 		(void)snprintf(tag, sizeof(tag), "-%llx", (unsigned long long)st.st_ino);
-	if (file_read_all("/proc/self/mounts", TEXT_MAX, &mounts, NULL) < 0 ||
-	    file_read_all("/proc/self/cgroup", TEXT_MAX, &cgroup, NULL) < 0)
+	if (file_read_all("/proc/self/mounts", TEXT_MAX, &mounts, NULL) < 0 || !cgroup)
 		return err_set(e, -EIO, "the launcher's control group cannot be found out");
 	if (group_place(g, controller, name, tag, true, mounts, cgroup, e) < 0)
 		return e->code;
@@ -120,7 +100,7 @@ bool group_place_helpers(char *procs, size_t cap, const char *mounts, const char
 	char mount[256], path[256], *base;
 
 	if (mounted(mounts, "memory", mount, sizeof(mount)) || !mounted(mounts, NULL, mount, sizeof(mount)) ||
-	    !own_path(cgroup, NULL, path, sizeof(path)))
+	    !cgroup_path(cgroup, NULL, path, sizeof(path)))
 		return false;
 	base = strrchr(path, '/');
 	*base++ = '\0';
@@ -130,10 +110,9 @@ bool group_place_helpers(char *procs, size_t cap, const char *mounts, const char
 
 bool group_find_helpers(char *procs, size_t cap)
 {
-	_cleanup_free_ char *mounts = NULL, *cgroup = NULL;
+	_cleanup_free_ char *mounts = NULL, *cgroup = cgroup_read(0);
 
 	return file_read_all("/proc/self/mounts", TEXT_MAX, &mounts, NULL) >= 0 &&
-	       file_read_all("/proc/self/cgroup", TEXT_MAX, &cgroup, NULL) >= 0 &&
 	       group_place_helpers(procs, cap, mounts, cgroup);
 }
 

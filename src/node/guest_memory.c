@@ -29,6 +29,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
+#include "base/cgroup.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "guest_memory.h"
@@ -56,49 +57,32 @@ static const char *group_file(const struct guest_memory *r, const char *v1, cons
 	return buf;
 }
 
-/* Is the directory ours, and does it count? Then it is the one. */
-static bool room_open(struct node *n, const char *mount, const char *path, size_t len, bool v2)
+/* If the agent is in a group for guests, and that counts memory, it is the one. */
+static void room_open(struct guest_memory *r, pid_t agent)
 {
-	struct guest_memory *r = n->room;
+	_cleanup_free_ char *groups = cgroup_read(agent);
+	struct cgroup g;
 	char file[640];
-	const char *name = memrchr(path, '/', len);
 
-	if (!name || strncmp(name, "/godwit-guests", 14) != 0 || strstr(path, ".."))
-		return false;
-	(void)snprintf(r->dir, sizeof(r->dir), "%s%.*s", mount, (int)len, path);
-	r->v2 = v2;
+	if (!cgroup_find(&g, groups, "memory", CGROUP_ROOT) || strncmp(strrchr(g.dir, '/'), "/godwit-guests", 14) != 0)
+		return;
+	(void)snprintf(r->dir, sizeof(r->dir), "%s", g.dir);
+	r->v2 = !g.v1;
 	r->usage_fd = open(group_file(r, "memory.usage_in_bytes", "memory.current", file, sizeof(file)),
 			   O_RDONLY | O_CLOEXEC);
 	if (r->usage_fd < 0)
 		r->dir[0] = '\0';
-	return r->usage_fd >= 0;
 }
 
 static void check_memory(void *arg);
 
 void guest_memory_agent(struct helper *h)
 {
-	static const char unified[] = "/sys/fs/cgroup/unified";
-	char path[40], text[4096];
-	const char *line, *at;
-
 	if (!h->node->room->look && h->node->sampler.mem_total) /* its guest may grow before the next sample */
 		h->node->room->look = loop_add_timer(h->node->loop, clock_mono_ns() + LOOK_MIN_NS, check_memory,
 						     h->node);
-	(void)snprintf(path, sizeof(path), "/proc/%d/cgroup", h->os_pid);
-	if (h->node->room->dir[0] || file_read_small(path, text, sizeof(text)) <= 0)
-		return;
-	for (line = text; *line; line += strcspn(line, "\n"), line += *line == '\n') {
-		size_t len = strcspn(line, "\n");
-
-		at = memmem(line, len, ":memory:", 8);
-		if (at && room_open(h->node, "/sys/fs/cgroup/memory", at + 8, len - (size_t)(at + 8 - line), false))
-			return;
-		if (!strncmp(line, "0::", 3) &&
-		    room_open(h->node, access(unified, F_OK) == 0 ? unified : "/sys/fs/cgroup", line + 3, len - 3,
-			      true))
-			return;
-	}
+	if (!h->node->room->dir[0])
+		room_open(h->node->room, h->os_pid);
 }
 
 void guest_memory_close(struct node *n)

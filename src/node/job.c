@@ -6,33 +6,10 @@
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
+#include "base/cgroup.h"
 #include "base/file.h"
 #include "config.h"
 #include "node.h"
-
-#define TEXT_MAX (64 * 1024) /* of /proc/PID/cgroup */
-
-/* The group in the hierarchy of that controller, "/a/b", or in the unified one (v1 false). */
-static bool path_of(const char *text, const char *controller, char *path, size_t cap, bool *v1)
-{
-	const char *line, *at, *found = NULL;
-	size_t n = strlen(controller);
-
-	for (line = text; *line; line += strcspn(line, "\n"), line += *line == '\n') {
-		const char *list = strchr(line, ':');
-
-		at = list ? strchr(list + 1, ':') : NULL;
-		if (!at)
-			return false;
-		*v1 = at > list + 1;
-		/* "cpu" or "cpu,cpuacct" */
-		if (!*v1 || (!strncmp(list + 1, controller, n) && (list[1 + n] == ':' || list[1 + n] == ',')))
-			found = at + 1;
-		if (found && *v1)
-			break;
-	}
-	return found && snprintf(path, cap, "%.*s", (int)strcspn(found, "\n"), found) < (int)cap && !strstr(path, "..");
-}
 
 /* So much of the path leads to groups that both are in. */
 static size_t common_prefix(const char *a, const char *b)
@@ -64,22 +41,14 @@ static void name_it(struct job *j, const char *what)
 static void each_ancestor(struct job *j, const char *of, const char *own, const char *root, const char *controller,
 			  void (*fn)(struct job *j, const char *dir, bool v1))
 {
-	char path[400], ours[400] = "", dir[512];
-	bool v1, own_v1;
-	size_t base, stop;
+	struct cgroup g, ours;
+	size_t shared;
 
-	if (!path_of(of, controller, path, sizeof(path), &v1) || !path_of(own, controller, ours, sizeof(ours), &own_v1))
+	if (!cgroup_find(&g, of, controller, root) || !cgroup_find(&ours, own, controller, root))
 		return;
-	base = (size_t)snprintf(dir, sizeof(dir), "%s%s%s", root, v1 ? "/" : "", v1 ? controller : "");
-	if (!v1 && snprintf(dir + base, sizeof(dir) - base, "/unified") > 0 && access(dir, F_OK) == 0)
-		base = strlen(dir);
-	stop = base + common_prefix(path, ours);
-	if (snprintf(dir + base, sizeof(dir) - base, "%s", path) >= (int)(sizeof(dir) - base))
-		return;
-	while (strlen(dir) > stop && strlen(dir) > base + 1) {
-		fn(j, dir, v1);
-		*strrchr(dir, '/') = '\0';
-	}
+	shared = common_prefix(g.dir + g.mount, ours.dir + ours.mount);
+	for (; strlen(g.dir + g.mount) > shared; cgroup_up(&g))
+		fn(j, g.dir, g.v1);
 }
 
 static void read_cpu_limit(struct job *j, const char *dir, bool v1)
@@ -131,14 +100,10 @@ static void read_affinity(struct job *j, pid_t pid)
 
 void job_find(struct job *ret, const char *node, pid_t pid)
 {
-	_cleanup_free_ char *of = NULL, *own = NULL;
-	char path[40], what[JOB_NAME + NODE_NAME_MAX + 2];
+	_cleanup_free_ char *of = cgroup_read(pid), *own = cgroup_read(0);
+	char what[JOB_NAME + NODE_NAME_MAX + 2];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/cgroup", pid);
-	/* Who cannot be looked at has no job. */
-	(void)!file_read_all(path, TEXT_MAX, &of, NULL);
-	(void)!file_read_all("/proc/self/cgroup", TEXT_MAX, &own, NULL);
-	job_read(ret, of ? of : "", own ? own : "", "/sys/fs/cgroup");
+	job_read(ret, of, own, CGROUP_ROOT); /* who cannot be looked at has no job */
 	read_affinity(ret, pid);
 	if (!ret->name[0])
 		return;

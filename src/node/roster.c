@@ -22,6 +22,7 @@
 #include "node.h"
 #include "roster.h"
 
+#define FILE_NAME "helpers.json"
 #define RETURN_NS (2 * NSEC_PER_SEC) /* a helper looks for its daemon twice a second, unless it is stopped */
 #define SWEEP_MORE 32
 
@@ -46,7 +47,7 @@ int roster_open_copy(struct node *n, struct err *e)
 {
 	char path[300];
 
-	(void)snprintf(path, sizeof(path), "%s/helpers.json", n->cfg.run_dir);
+	(void)snprintf(path, sizeof(path), "%s/" FILE_NAME, n->cfg.run_dir);
 	n->roster->copy = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	return n->roster->copy < 0 ? err_set(e, -errno, "%s cannot be made: %s", path, strerror(errno)) : 0;
 }
@@ -94,7 +95,7 @@ void roster_note(const struct helper *h)
 					    json_pack("[i, I, o, o]", h->os_pid, (json_int_t)st.start_time,
 						      json_text(h->user), json_text(h->comm)));
 	text = json_dumps(n->roster->list, JSON_COMPACT);
-	(void)snprintf(path, sizeof(path), "%s/helpers.json", n->cfg.state_dir);
+	(void)snprintf(path, sizeof(path), "%s/" FILE_NAME, n->cfg.state_dir);
 	copied = text && write_copy(n->roster, text);
 	if ((!text || file_write_until_boot(path, text, strlen(text), 0600) < 0) && !copied)
 		log_warn("%s could not be written: a restarted daemon will not know its helpers", path);
@@ -105,7 +106,7 @@ static void load_list(struct node *n)
 	_cleanup_free_ char *text = NULL;
 	char path[300];
 
-	(void)snprintf(path, sizeof(path), "%s/helpers.json", n->cfg.state_dir);
+	(void)snprintf(path, sizeof(path), "%s/" FILE_NAME, n->cfg.state_dir);
 	json_decref(n->roster->list);
 	n->roster->list = file_read_all(path, 1 << 20, &text, NULL) == 0 ? json_loads(text, 0, NULL) : NULL;
 	if (!json_is_array(n->roster->list)) {

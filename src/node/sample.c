@@ -17,6 +17,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 #include "base/clock.h"
+#include "base/cgroup.h"
 #include "base/file.h"
 #include "base/units.h"
 
@@ -206,64 +207,37 @@ static void limits_of(struct sampler *s, const char *dir, bool v1, uint32_t *cpu
 		*cpus = milli;
 }
 
-/* The cgroup and all above it, up to the root of the mount. */
-static void limits_upward(struct sampler *s, const char *mount, const char *path, bool v1, uint32_t *cpus)
+/* In the unified hierarchy, what holds for guests counts. They live in a unit of their own, beside ours; without it,
+ * our own limits are the best guess. */
+static void prefer_guests(struct cgroup *g)
 {
-	char dir[512];
-	size_t base = strlen(mount);
-	char *slash;
+	struct cgroup guests = *g;
+	size_t n;
 
-	if (strstr(path, "..") || snprintf(dir, sizeof(dir), "%s%s", mount, path) >= (int)sizeof(dir))
+	if (g->v1 || !cgroup_up(&guests))
 		return;
-	while (strlen(dir) > base) {
-		limits_of(s, dir, v1, cpus);
-		slash = strrchr(dir, '/');
-		if (!slash || (size_t)(slash - dir) < base)
-			return;
-		*slash = '\0';
-	}
-	limits_of(s, dir, v1, cpus);
+	n = strlen(guests.dir);
+	if (snprintf(guests.dir + n, sizeof(guests.dir) - n, "/" UNIT_GUESTS) < (int)(sizeof(guests.dir) - n) &&
+	    access(guests.dir, F_OK) == 0)
+		*g = guests;
 }
 
-/* The unified hierarchy: what holds for guests counts. They live in a unit of their own, beside ours; without it, our
- * own limits are the best guess. */
-static void limits_unified(struct sampler *s, const char *path, uint32_t *cpus)
+/* Our group in that controller's version 1 hierarchy, or for NULL in the unified one, and all above it. */
+static void limits_upward(struct sampler *s, const char *groups, const char *controller, uint32_t *cpus)
 {
-	const char *mount = access("/sys/fs/cgroup/unified", F_OK) == 0 ? "/sys/fs/cgroup/unified" : "/sys/fs/cgroup";
-	const char *slash = strrchr(path, '/');
-	char guests[512], dir[640];
+	struct cgroup g;
 
-	if (slash &&
-	    snprintf(guests, sizeof(guests), "%.*s/" UNIT_GUESTS, (int)(slash - path), path) < (int)sizeof(guests)) {
-		(void)snprintf(dir, sizeof(dir), "%s%s", mount, guests);
-		path = access(dir, F_OK) == 0 ? guests : path;
-	}
-	limits_upward(s, mount, path, false, cpus);
-}
-
-/* One line of /proc/self/cgroup: "0::/path" (v2) or "4:memory:/path" (v1). */
-static void limits_line(struct sampler *s, char *line, uint32_t *cpus)
-{
-	char *controllers = strchr(line, ':');
-	char *path = controllers ? strchr(controllers + 1, ':') : NULL;
-
-	if (!path)
+	if (!cgroup_find(&g, groups, controller, CGROUP_ROOT) || (controller && !g.v1))
 		return;
-	*path++ = '\0';
-	controllers++;
-	if (!*controllers) {
-		limits_unified(s, path, cpus);
-		return;
-	}
-	if (!strcmp(controllers, "memory"))
-		limits_upward(s, "/sys/fs/cgroup/memory", path, true, cpus);
-	if (!strncmp(controllers, "cpu", 3) && (controllers[3] == '\0' || controllers[3] == ','))
-		limits_upward(s, "/sys/fs/cgroup/cpu", path, true, cpus);
+	prefer_guests(&g);
+	do
+		limits_of(s, g.dir, g.v1, cpus);
+	while (cgroup_up(&g));
 }
 
 static void read_limits(struct sampler *s)
 {
-	char text[4096], *line, *save = NULL;
+	_cleanup_free_ char *groups = cgroup_read(0);
 	uint32_t cpus = UINT32_MAX;
 	cpu_set_t set;
 
@@ -274,9 +248,9 @@ static void read_limits(struct sampler *s)
 	if (s->cpus_limit_milli && s->cpus_limit_milli < cpus)
 		cpus = s->cpus_limit_milli;
 	s->cgroup_memory = UINT64_MAX;
-	if (file_read_small("/proc/self/cgroup", text, sizeof(text)) > 0)
-		for (line = strtok_r(text, "\n", &save); line; line = strtok_r(NULL, "\n", &save))
-			limits_line(s, line, &cpus);
+	limits_upward(s, groups, "memory", &cpus);
+	limits_upward(s, groups, "cpu", &cpus);
+	limits_upward(s, groups, NULL, &cpus);
 	s->cpus_milli = cpus > s->cpus_kept_milli ? cpus - s->cpus_kept_milli : 1;
 }
 
