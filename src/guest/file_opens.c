@@ -146,6 +146,25 @@ static int serve_flags(struct agent *a, const struct seccomp_notif *req, struct 
 	}
 }
 
+/* Until its first write or other seek, the position is 0, or the end to which a library goes before it appends. */
+static int serve_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+{
+	uint64_t size = (uint64_t)((const struct stat *)f->attributes)->st_size, whence = req->data.args[2];
+	int r;
+
+	if (f->trial != FILE_OFTEN || req->data.args[1])
+		return 0;
+	if (whence == SEEK_CUR)
+		return answer_call(a, req, (int64_t)f->position);
+	if (whence != SEEK_END || !a->files->seeks || size > AT_MOST || !attributes_hold(a, f))
+		return 0;
+	r = positions_set(a, f, size);
+	if (r == 0)
+		r = answer_call(a, req, (int64_t)size);
+	writes_send_soon(a);
+	return r;
+}
+
 int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
 	const __u64 *args = req->data.args;
@@ -165,7 +184,7 @@ int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_f
 	case SYS_fcntl:
 		return serve_flags(a, req, f);
 	case SYS_lseek:
-		return !args[1] && args[2] == SEEK_CUR && f->trial == FILE_OFTEN ? answer_call(a, req, 0) : 0;
+		return serve_seek(a, req, f);
 	case SYS_fadvise64: /* content comes ahead anyway */
 		return !f->written && !args[1] && !args[2] && args[3] == POSIX_FADV_SEQUENTIAL ? answer_call(a, req, 0)
 											       : 0;

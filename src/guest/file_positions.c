@@ -25,17 +25,6 @@ int seeks_offered(struct agent *a, const uint8_t *body, size_t n)
 	return wire_seek_offer_decode(&m, body, n);
 }
 
-static bool has_written_since(const struct agent *a, uint64_t seq)
-{
-	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct agent_call *c = &a->threads[i]->call;
-
-		if (c->phase == CALL_AT_HOME && c->seq == seq)
-			return a->files->wrote_ns >= c->since_ns;
-	}
-	return true;
-}
-
 int file_position(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_file_position m;
@@ -47,7 +36,7 @@ int file_position(struct agent *a, const uint8_t *body, size_t n)
 		return r;
 	if (!f->written || !a->files->seeks)
 		return -EPROTO;
-	if (m.position > AT_MOST || has_written_since(a, m.seq) || lent_is_in_use(a, m.seq, f->fd, false))
+	if (m.position > AT_MOST || lent_has_written_since(a, m.seq) || lent_is_in_use(a, m.seq, f->fd, false))
 		return 0;
 	f->position = f->told = m.position;
 	f->has_position = true;
@@ -59,14 +48,19 @@ static int send_seek(struct agent *a, const struct guest_file *f, uint64_t posit
 	return wire_file_seek_encode(&(struct wire_file_seek){.file = f->id, .position = position}, link_out(a->link));
 }
 
+int positions_set(struct agent *a, struct guest_file *f, uint64_t position)
+{
+	f->position = f->told = position;
+	return send_seek(a, f, position);
+}
+
 int positions_tell(struct agent *a, struct guest_file *f)
 {
 	if (f->shared)
 		reads_end(a, f);
 	if (!(f->has_position || f->shared) || f->position == f->told)
 		return 0;
-	f->told = f->position;
-	return send_seek(a, f, f->position);
+	return positions_set(a, f, f->position);
 }
 
 int file_shared(struct agent *a, const uint8_t *body, size_t n)

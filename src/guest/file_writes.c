@@ -243,6 +243,17 @@ void writes_begin(struct agent *a, const struct seccomp_notif *req, struct guest
 		a->files->writes = f;
 }
 
+/* Unbuffered Python makes one for print(..., end=""). It changes nothing, not even a time. */
+static int serve_empty(struct agent *a, const struct seccomp_notif *req, const struct guest_file *f)
+{
+	int r;
+
+	if (!write_most(f))
+		return 0;
+	r = agent_answer(a, req->id, 0, 0);
+	return r < 0 ? r : 1;
+}
+
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		 const struct sysc_transfer *t)
 {
@@ -252,9 +263,11 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	uint8_t *to;
 	int r;
 
-	if ((t->at && f->pipe.heard_ns) || m.at > AT_MOST || !places_of(a, req->data.args, t->vector, &p) || !p.bytes ||
+	if ((t->at && f->pipe.heard_ns) || m.at > AT_MOST || !places_of(a, req->data.args, t->vector, &p) ||
 	    p.bytes > WRITE_MOST)
 		return 0;
+	if (!p.bytes)
+		return serve_empty(a, req, f);
 	buf_clear(&a->segments);
 	to = buf_reserve(&a->segments, p.bytes);
 	if (!to || places_get(a, &p, 0, to, p.bytes) < 0)

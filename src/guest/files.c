@@ -425,6 +425,17 @@ bool lent_is_in_use(const struct agent *a, uint64_t seq, int fd, bool written)
 	return false;
 }
 
+bool lent_has_written_since(const struct agent *a, uint64_t seq)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		const struct agent_call *c = &a->threads[i]->call;
+
+		if (c->phase == CALL_AT_HOME && c->seq == seq)
+			return a->files->wrote_ns >= c->since_ns;
+	}
+	return true;
+}
+
 const struct guest_thread *lent_last_caller(const struct agent *a, uint64_t seq)
 {
 	for (size_t i = 0; seq == a->seq && i < a->threads_n; i++) {
@@ -582,7 +593,7 @@ int file_new(struct agent *a, const uint8_t *body, size_t n)
 	if (!f)
 		return r;
 	note_attributes(a, f, m.attributes.data);
-	if (a->threads_n > 1) /* another may have written the file while they were on their way */
+	if (lent_has_written_since(a, m.seq)) /* another thread, perhaps to this file */
 		f->moment.news = 0;
 	opens_begin_trial(f);
 	return 0;

@@ -128,6 +128,7 @@ struct guest_file *lent_by_id(const struct agent *a, uint32_t id);
 struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written);
 /* Home has said something behind the call `seq`. Is one of another thread under way, which may move or close it? */
 bool lent_is_in_use(const struct agent *a, uint64_t seq, int fd, bool written);
+bool lent_has_written_since(const struct agent *a, uint64_t seq); /* ahead, since that call went home */
 /* The thread whose call `seq` is at home, and the last one that has gone there; or NULL. */
 const struct guest_thread *lent_last_caller(const struct agent *a, uint64_t seq);
 bool lent_may_take(const struct agent *a, uint64_t seq, uint32_t fd, bool written); /* what home offers behind that */
@@ -155,6 +156,7 @@ int writes_end(struct agent *a) _must_check_; /* as files_flush(), but nothing i
 void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
 int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f);
 int positions_tell(struct agent *a, struct guest_file *f) _must_check_; /* goes with what is sent next */
+int positions_set(struct agent *a, struct guest_file *f, uint64_t position) _must_check_; /* and tells it */
 bool positions_tell_soon(struct agent *a); /* of shared files. False: out of memory */
 int writes_put(struct agent *a) _must_check_; /* as files_flush(), but the window stays open and nothing is sent yet */
 int pipe_reads_call(struct guest_thread *g, const struct seccomp_notif *req);

@@ -59,7 +59,8 @@ static bool opens_to_write(uint64_t flags)
 {
 	if (flags & (O_PATH | O_DIRECTORY))
 		return false;
-	return (flags & O_ACCMODE) == O_WRONLY || ((flags & O_ACCMODE) == O_RDWR && (flags & (O_EXCL | O_TRUNC)));
+	return (flags & O_ACCMODE) == O_WRONLY ||
+	       ((flags & O_ACCMODE) == O_RDWR && (flags & (O_EXCL | O_TRUNC | O_APPEND)));
 }
 
 int writes_offer_new(struct deputy *d, int fd, uint64_t flags)

@@ -275,9 +275,38 @@ def vectors_with_flags(y: Yard) -> None:
         assert 0 < made['pwritev2'] < 100 and made['preadv2'] < 100, made
 
 
+def appends(y: Yard) -> None:
+    """Python's open(name, 'a') seeks to the end and asks for the position. That takes no trip, also beside a second thread."""
+    def at_home(mode: str) -> int:
+        size, before = os.path.getsize(f'{g.dir}/f'), g.made_at_home()
+        g(f'exec("def add():\\n with open(\'f\', \'{mode}\') as f: return f.tell(), f.write(\'line\')", globals())')
+        assert g('[add() for _ in range(100)]') == [(size + 4 * i, 4) for i in range(100)]
+        more = g.made_at_home() - before
+        return more['write'] + more['lseek'] + more['ioctl']
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'text')
+        promises.wait_until('few of 500 calls go home', lambda: at_home('a') < 50, 30, y.pump)
+        promises.wait_until('with a+, only two questions after each write', lambda: at_home('a+') < 250, 30, y.pump)
+        g('__import__("_thread").start_new_thread(__import__("signal").pause, ())')
+        promises.wait_until('nor with a thread', lambda: at_home('a') < 250, 30, y.pump)
+        fd, end = g('[(fd, os.lseek(fd, 0, 2)) for fd in [os.open("f", os.O_WRONLY)]][0]')
+        assert end == os.path.getsize(f'{g.dir}/f')
+        with open(f'/proc/{g.p.pid}/fdinfo/{fd}') as f:
+            assert f.readline().split() == ['pos:', str(end)]
+        assert g.has_stayed()
+
+
+def nothing(y: Yard) -> None:
+    """A write of no bytes takes no trip, also when a trip has just closed the window."""
+    with guest(y) as g:
+        fd, before = g('os.open("f", os.O_WRONLY | os.O_CREAT)'), g.made_at_home()
+        assert g(f'{{(os.write({fd}, b"x"), os.getppid() and os.write({fd}, b"")) for _ in range(1000)}}') == {(1, 0)}
+        assert (g.made_at_home() - before)['write'] < 50 and os.path.getsize(f'{g.dir}/f') == 1000
+
+
 CASES = {c.__name__.replace('_', '-'): c for c in (
     set_user_id, by_a_copy, first_touch, written, numbered_log, handler_writes, other_thread, times, in_memory, java_statistics, limit, placed, in_turns, vectors,
-    vectors_with_flags, fan_out, tells, records, streams)}
+    vectors_with_flags, fan_out, tells, records, appends, nothing, streams)}
 
 
 def run(argv: list[str]) -> None:

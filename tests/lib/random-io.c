@@ -396,7 +396,7 @@ static void open_and_ask(void)
 			(void)noted(below(2) ? ioctl(fd, FIONBIO, &on)
 					     : copy_file_range(last_fd, NULL, fd, NULL, on, 0));
 		note_attributes(fstat(fd, &st), &st);
-		(void)noted(below(2) ? fcntl(fd, F_GETFL) : lseek(fd, 0, SEEK_CUR));
+		(void)noted(below(2) ? fcntl(fd, F_GETFL) : lseek(fd, 0, below(3) ? SEEK_CUR : SEEK_END));
 		(void)noted(below(2) ? isatty(fd) : posix_fadvise(fd, 0, on - 1, POSIX_FADV_SEQUENTIAL));
 	}
 	keep(fd, READS + (flags & O_ACCMODE));
