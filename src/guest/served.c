@@ -30,6 +30,7 @@ struct served {
 		bool answered, passed;
 		enum served_by by;
 		int64_t ret;
+		uint64_t waited_ns;
 	} call;
 	struct {
 		uint64_t id, since_ns; /* 0: none */
@@ -98,9 +99,9 @@ static void on_send(void *arg)
 	(void)agent_send(a);
 }
 
-static int say_line(struct agent *a, enum served_by by, const char *line)
+static int say_line(struct agent *a, enum served_by by, uint64_t waited_ns, const char *line)
 {
-	struct wire_served_call m = {.by = by, .line = wire_str(line)};
+	struct wire_served_call m = {.by = by, .us = waited_ns / NSEC_PER_USEC, .line = wire_str(line)};
 	int r = wire_served_call_encode(&m, link_out(a->link));
 
 	if (!a->served->send)
@@ -124,7 +125,7 @@ static int say_call(struct agent *a, const struct seccomp_notif *req)
 	result = strrchr(line, '=');
 	if (a->served->call.passed && result && result[1]) /* only the kernel and the guest know it */
 		(void)snprintf(result, sizeof(line) - (size_t)(result - line), "= ?");
-	r = say_line(a, a->served->call.by, line);
+	r = say_line(a, a->served->call.by, a->served->call.waited_ns, line);
 	if (r == 0 && link_out(a->link)->len >= LINES_BYTES)
 		(void)agent_send(a);
 	return r;
@@ -139,7 +140,9 @@ static void count_wait(struct guest_thread *g, uint64_t id)
 		s->waits.id = id;
 		s->waits.since_ns = clock_mono_ns();
 	} else if (!held && s->waits.since_ns && s->waits.id == id) {
-		served_waited(g->a, clock_mono_ns() - s->waits.since_ns);
+		s->call.by = SERVED_WAITED;
+		s->call.waited_ns = clock_mono_ns() - s->waits.since_ns;
+		served_waited(g->a, s->call.waited_ns);
 		s->waits.since_ns = 0;
 	}
 }
@@ -156,6 +159,7 @@ int served_end(struct guest_thread *g)
 		return 0;
 	s->counts[nr].kept += s->call.by == SERVED_KEPT;
 	s->counts[nr].direct += s->call.by == SERVED_DIRECT;
+	s->counts[nr].waited += s->call.by == SERVED_WAITED;
 	if (s->call.passed) { /* this node's kernel counts them, too */
 		s->io.reads += sysc_transfer(nr).reads;
 		s->io.writes += sysc_transfer(nr).writes;
@@ -175,7 +179,7 @@ void served_window(struct agent *a, unsigned nr, int fd, uint64_t bytes, bool di
 	if (!a->served->traced)
 		return;
 	(void)snprintf(line, sizeof(line), "%s(%d, ...) = %" PRIu64 " in several calls", sysc_name(nr), fd, bytes);
-	(void)!say_line(a, direct ? SERVED_DIRECT : SERVED_KEPT, line); /* what is sent next fails as well */
+	(void)!say_line(a, direct ? SERVED_DIRECT : SERVED_KEPT, 0, line); /* what is sent next fails as well */
 }
 
 /* Such calls that the kernel has counted, and we have not. */
@@ -191,7 +195,7 @@ static void count_unseen(struct agent *a, unsigned nr, uint64_t *counted, uint64
 	a->served->news = true;
 	*counted = calls;
 	if (a->served->traced)
-		(void)!say_line(a, SERVED_DIRECT, line);
+		(void)!say_line(a, SERVED_DIRECT, 0, line);
 }
 
 /* The guest reads and writes direct files without us, and nothing else. */
@@ -217,7 +221,7 @@ static int send_counts(struct agent *a, uint64_t cost_ns)
 		struct wire_served_count c = s->counts[nr];
 
 		c.nr = nr;
-		if (c.kept || c.direct || c.bytes)
+		if (c.kept || c.direct || c.bytes || c.waited)
 			s->counts[m.counts.count++] = c;
 	}
 	r = wire_served_encode(&m, link_out(a->link));

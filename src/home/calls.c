@@ -423,6 +423,7 @@ int call_begin(struct shepherd *s, const uint8_t *body, size_t n)
 	r = m.segments.len ? buf_append(&d->segments, m.segments.data, m.segments.len) : 0;
 	m.segments.data = buf_head(&d->segments);
 	d->call.m = m;
+	d->call.begun_ns = clock_mono_ns();
 	d->call.question = 0;
 	d->signals_answered = m.signals;
 	partial_forget(d);

@@ -170,6 +170,7 @@ static int send_content(struct shepherd *s, struct wire_file_kept *m, const char
 	if (r != 0)
 		return r < 0 ? r : 0;
 	m->content = first_content(s, f->own, m->position, (uint64_t)st->st_size);
+	s->bytes_out += m->content.len;
 	return wire_file_kept_encode(m, link_out(s->link));
 }
 
@@ -353,6 +354,8 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 		       (f->written && !scans_are_unchanged(s, f, m.at, (struct wire_bytes){to, m.bytes})))) {
 		out->len = before;
 		r = wire_file_content_encode(&answer, out);
+	} else {
+		s->bytes_out += m.bytes;
 	}
 	return r < 0 ? r : shepherd_send(s);
 }

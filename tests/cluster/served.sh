@@ -33,10 +33,12 @@ reads() {
 	shift 2
 	# shellcheck disable=SC2016 # perl's own
 	start "$name" n1 godwit run --pin --node n2 perl -e 'until (-e "$ARGV[0]/stop") {
-		open my $f, "<", "$ARGV[0]/../home/equal" or die; sysread $f, $_, 4096 for 1 .. 40; select undef, undef, undef, 0.05 }' "$work/$name"
+		open my $f, "<", "$ARGV[0]/../home/equal" or die; sysread $f, $_, 4096 for 1 .. 40;
+		$ARGV[0] =~ /awaited$/ and sysseek($f, $_ << 20, 0), sysread $f, my $part, 4096 for 3, 2, 1; select undef, undef, undef, 0.05 }' "$work/$name"
 	: >"$work/$name.want"
 	expect_soon "why counts what is $name, and what goes home" n1 Why "{\"pid\":$pid}" \
 		"any(c['call'] == 'read' and $counted for c in r['calls']) and any(c['call'] == 'pselect6' and c['forwarded'] and not c['kept'] for c in r['calls'])"
+	[ "$name" = direct ] || expect_soon "and the bytes that come for it" n1 Why "{\"pid\":$pid}" "any(t['received_per_s'] > 100000 for t in r['usage']['io'])"
 	says "why shows it" 0 "KEPT  DIRECT" on n1 godwit why "$pid"
 	on n1 timeout 200 godwit trace --json "$pid" >"$work/trips" 2>&1 &
 	traces=$!
@@ -57,6 +59,7 @@ direct() {
 	done
 }
 reads kept "c['kept'] and c['uncounted_bytes'] and not c['direct']" '  read(3, .*) = 4096  kept$' '  read(3, \.\.\.) = [0-9]* in several calls  kept$'
+reads awaited "c['forwarded'] > 40" '  read(3, .*) = 4096  <.*> home$'
 direct yes
 reads direct "c['direct'] > 200" '  read(\.\.\.) = [0-9]* in [0-9]* calls  direct$'
 direct no
