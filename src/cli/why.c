@@ -83,10 +83,6 @@ static bool why_ended(struct cli *cx, int64_t pid)
 	event = json_array_get(json_object_get(reply, "events"), 0);
 	if (!event)
 		return false;
-	if (cli_given(cx, "json")) {
-		out_json(event);
-		return true;
-	}
 	command = out_safe(out_str(event, "command"));
 	text = event_text(event);
 	(void)printf("%lld (%s), %s %s\n", (long long)pid, command ? command : "?",
@@ -108,7 +104,9 @@ int verb_why(struct cli *cx)
 	if (cli_pid(cx->argv[0], &pid, &e) < 0)
 		return cli_fail(&e);
 	if (client_ask(cx->at, "Why", json_pack("{s:I}", "pid", (json_int_t)pid), WHY_SECONDS, &reply, &e) < 0)
-		return e.reason == CLI_REASON_NO_SUCH_PROCESS && why_ended(cx, pid) ? CLI_OK : cli_fail(&e);
+		return e.reason == CLI_REASON_NO_SUCH_PROCESS && !cli_given(cx, "json") && why_ended(cx, pid)
+			   ? cli_exit_of(&e)
+			   : cli_fail(&e);
 	if (cli_given(cx, "json")) {
 		out_json(reply);
 		return CLI_OK;

@@ -119,7 +119,8 @@ gone() { ! seen n3 godwit ps --cluster 2>/dev/null | grep -q ' n2 '; }
 wait_for "what was lost is not there any more" 5 gone
 
 echo "# afterwards"
-says "why" 0 "lost with n2: " on n1 godwit why "$pid"
+says "why" 3 "lost with n2: " on n1 godwit why "$pid"
+is "to a script, as version 0.1.0 did" 3 "$(on n1 godwit why --json "$pid" 2>/dev/null; echo $?)"
 # shellcheck disable=SC2016 # expanded in the node
 on n3 sh -c 'echo $(($1 - 1)) >/proc/sys/kernel/ns_last_pid; sleep 1000 >/dev/null 2>&1 &' sh "$pid"
 wait_for "a guest with the same number comes" 20 on n3 godwit migrate "$pid" n1
