@@ -70,7 +70,8 @@ int sock_listen_tcp(const char *host, uint16_t port, struct err *e)
 	if (list)
 		freeaddrinfo(list);
 	if (fd < 0)
-		return err_set(e, fd, "port %u cannot be opened: %s", port, strerror(-fd));
+		return err_set(e, fd, "port %u%s%s cannot be opened: %s", port, *host ? " of " : "", host,
+			       strerror(-fd));
 	tcp_options(fd); /* accepted sockets inherit them */
 	return fd;
 }

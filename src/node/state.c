@@ -5,6 +5,7 @@
  * not: fail over a damaged node.json or peers.json, which can be made anew.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -126,14 +127,39 @@ static void load_place(struct node *n, const json_t *doc)
 	n->port = port > 0 && port <= UINT16_MAX ? (uint16_t)port : NODE_PORT;
 }
 
+/* A file that was restored with another owner would count as missing, and be overwritten. */
+static int check_readable(const struct node *n, struct err *e)
+{
+	static const char *const names[] = {"ca.crt",     "ca.key",       "node.crt",     "node.key",     "node.json",
+					    "peers.json", "members.json", "clients.json", "families.json"};
+	char path[300];
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		(void)snprintf(path, sizeof(path), "%s/%s", n->cfg.state_dir, names[i]);
+		if (faccessat(AT_FDCWD, path, R_OK, AT_EACCESS) < 0 && errno == EACCES)
+			return err_set(e, -EACCES, "the daemon's user may not read %s: run chown -R %u %s", path,
+				       n->uid, n->cfg.state_dir);
+	}
+	return 0;
+}
+
+static int load_keys(struct node *n, struct err *e)
+{
+	int r = keys_load(&n->keys, n->cfg.state_dir, e);
+
+	if (r == -EINVAL)
+		return err_prefix(e, "restore the keys in %s from a backup, or delete node.key there and join again",
+				  n->cfg.state_dir);
+	return r == -ENOENT ? 0 : r;
+}
+
 int state_load(struct node *n, struct err *e)
 {
 	const struct node_config *c = &n->cfg;
 	json_t *doc;
-	int r = keys_load(&n->keys, c->state_dir, e);
 
-	if (r < 0 && r != -ENOENT)
-		return r;
+	if (check_readable(n, e) < 0 || load_keys(n, e) < 0)
+		return e->code;
 	e->code = 0;
 	state_forget(n);
 	doc = load_json(

@@ -127,5 +127,18 @@ for n in a b c d; do
 done
 pids=
 replay_all
+
+echo "9. a state directory that was restored badly"
+# refuses PATTERN: a daemon says that, and does not start
+refuses()
+{
+	timeout 20 "$bin/godwitd" --state "$tmp/a/state" --run "$tmp/a/run" --listen "127.0.0.1:$((base + 1))" --user "$(id -un)" 2>&1 |
+		grep -q "$1" || die "the daemon does not say \"$1\""
+}
+chmod 0 "$tmp/a/state/members.json"
+refuses "may not read .*members.json: run chown"
+chmod 600 "$tmp/a/state/members.json"
+: >"$tmp/a/state/node.key"
+refuses "restore the keys in $tmp/a/state"
 ! grep -E "Sanitizer|runtime error" "$tmp"/*/log || die "a sanitizer has something to say"
 echo ok
