@@ -87,6 +87,7 @@ struct broker {
 
 static void line_serve(struct line *l);
 static void line_watch(struct line *l);
+static void line_going(struct line *l);
 static void client_watch(struct client *c);
 static bool line_fails_if_removed(struct line *l);
 
@@ -198,6 +199,12 @@ static struct line *line_for(struct broker *b, const char *node, bool patient)
 	return l;
 }
 
+/* One of its ends may have got another address. */
+static bool is_outdated(const struct line *l)
+{
+	return l->state == LINE_OPEN && !l->going && removed_mark(l->broker->run) != l->removed_mark;
+}
+
 static int on_start(struct client *c, const struct wire_header *h, const uint8_t *body)
 {
 	struct wire_exec_start m;
@@ -210,8 +217,8 @@ static int on_start(struct client *c, const struct wire_header *h, const uint8_t
 		return -ENOMEM;
 	for (struct line *l = c->broker->lines, *next; l; l = next) {
 		next = l->next;
-		if (!strcmp(l->node, node))
-			(void)line_fails_if_removed(l);
+		if (!strcmp(l->node, node) && !line_fails_if_removed(l) && is_outdated(l))
+			line_going(l);
 	}
 	c->line = line_for(c->broker, node, m.patient);
 	if (!c->line)

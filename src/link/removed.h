@@ -9,7 +9,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define REMOVED_FILE "removed" /* in godwitd's run directory: a line with its name for each removal */
+/* In godwitd's run directory: a line with its name for each removal, and an empty one when any node has got another
+ * address. So a link that is older than the last line may lead nowhere. */
+#define REMOVED_FILE "removed"
 
 uint64_t removed_mark(const char *run_dir); /* before the daemon is asked for a link */
 bool removed_since(const char *run_dir, const char *node, uint64_t mark);

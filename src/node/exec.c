@@ -287,6 +287,12 @@ int exec_open_removed(struct node *n, struct err *e)
 	return 0;
 }
 
+void exec_note_address(const struct node *n)
+{
+	if (write(n->removed_fd, "\n", 1) < 0)
+		log_warn("new commands may be sent to an old address: %s", strerror(errno));
+}
+
 void exec_end_node(struct node *n, const char *name)
 {
 	struct exec_session *s, *next;

@@ -37,6 +37,7 @@ void exec_ready(struct node *n, struct peer *p, const struct wire_peer_exec_read
 /* Is it an executor's link? Then fd is taken over. */
 bool exec_link(struct node *n, int fd, uint64_t link_id);
 int exec_open_removed(struct node *n, struct err *e) _must_check_; /* link/removed.h; while we may make a file */
+void exec_note_address(const struct node *n); /* ours or a peer's has changed: users' new commands get new links */
 void exec_close(struct node *n); /* executors that would be refused now take no more commands; those that run go on */
 /* Those that still have commands then, and those of clients outside of the cluster. */
 void exec_each_last(struct node *n, void (*fn)(struct node *n, uid_t uid, void *arg), void *arg);

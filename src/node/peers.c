@@ -127,6 +127,8 @@ struct peer *peer_get(struct node *n, const char *name, const char *address, uin
 		n->n_peers++;
 	}
 	if (p && *address && port && (strcmp(p->address, address) != 0 || p->port != port)) {
+		if (p->port)
+			exec_note_address(n);
 		(void)snprintf(p->address, sizeof(p->address), "%s", address);
 		p->port = port;
 		p->not_before_ns = 0; /* it has moved: what failed before says nothing */
@@ -489,6 +491,7 @@ void peers_new_address(struct node *n)
 	struct peer *p;
 
 	(void)err_reason(&e, REASON_NODE_UNREACHABLE, -ENETRESET, "this node has got another address");
+	exec_note_address(n);
 	while ((c = from_lost_address(n)))
 		conn_fail(c, &e);
 	for (p = n->peers; p; p = p->next) {

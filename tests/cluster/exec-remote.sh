@@ -414,4 +414,10 @@ code keeper 125
 wait_for "the keeper killed: the command has gone" 20 none n2 1666
 
 flood
+
+echo "# another address"
+there "the broker has a link" n2 uname -n
+on n2 sh -c 'ip addr del 10.77.0.2/16 dev eth0 && ip addr add 10.77.0.22/16 dev eth0'
+expect_soon "n1 hears of it" n1 Nodes '{}' 'any(x["address"] == "10.77.0.22" for x in r["nodes"])'
+is "a new command does not go to the old one" n2 "$(g timeout 30 godwit exec --node n2 uname -n 2>&1)"
 result
