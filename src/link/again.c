@@ -44,10 +44,9 @@
 #define LONG_TRY_NS (5 * NSEC_PER_SEC)
 #define TRIED_NS (5 * NSEC_PER_SEC) /* for one attempt */
 #define GUEST_NS (2 * NSEC_PER_SEC) /* then the guest's end connects, too */
-/* Attempts that a godwitd has refused, one after the other: it knows of no such link. Where none answers, a firewall
- * may have done that, and the other end may still come to us. */
+/* Attempts that a godwitd has refused, one after the other: it knows of no such link. They count only while ours hears
+ * from that node, as a firewall or another machine at its address refuses them, too. */
 #define REFUSED_MAX 5
-#define UNANSWERED_MAX 12
 #define KEPT_SOME ((size_t)32 << 10) /* then it is looked at what has arrived */
 #define KEPT_MAX ((size_t)64 << 20)
 #define DRAIN_CHUNK ((size_t)16 << 10)
@@ -67,7 +66,8 @@ struct again {
 	/* the search */
 	uint64_t since_ns; /* 0: there is none */
 	uint64_t asked_ns, tried_ns;
-	unsigned refused, unanswered; /* so many of the last attempts */
+	unsigned refused; /* so many of the last attempts */
+	bool answers; /* its node, to our godwitd */
 	int daemon; /* -1: not connected */
 	char address[LINK_NAME_MAX + 1]; /* "": not known */
 	uint16_t port;
@@ -271,8 +271,12 @@ static void connection_came(struct link *l, int fd, uint64_t now)
 
 static void take_address(struct again *g, const struct wire_helper_where *m)
 {
+	g->answers = m->answers;
+	if (!g->answers)
+		g->refused = 0;
 	if (wire_str_equal(m->address, g->address) && m->port == g->port)
 		return;
+	g->refused = 0;
 	if (wire_str_copy(g->address, sizeof(g->address), m->address) < 0)
 		g->address[0] = '\0';
 	g->port = m->port;
@@ -455,7 +459,8 @@ static void search_ends(struct again *g)
 	give_up_attempt(g);
 	forget_daemon(g);
 	g->since_ns = g->asked_ns = g->tried_ns = 0;
-	g->refused = g->unanswered = 0;
+	g->refused = 0;
+	g->answers = false;
 }
 
 /* No godwitd will ever help: where it would listen has been removed. */
@@ -467,12 +472,10 @@ static bool is_alone(const struct again *g)
 /* r: why an attempt has failed. Its node answers at once, but has nobody who waits for this link? */
 static void note_refusal(struct again *g, int r, uint64_t now)
 {
-	if (r == -ECONNREFUSED)
-		g->unanswered++;
-	else if ((r == -ECONNRESET || r == -EPIPE) && now < g->tried_ns + TRY_NS && !(g->fresh && g->fresh->ready))
-		g->refused++;
-	else
-		g->refused = g->unanswered = 0;
+	bool refused = (r == -ECONNRESET || r == -EPIPE) && now < g->tried_ns + TRY_NS &&
+		       !(g->fresh && g->fresh->ready);
+
+	g->refused = refused && g->answers ? g->refused + 1 : 0;
 }
 
 /* An end that has nothing to send never learns that the other machine has started again and forgotten the connection.
@@ -489,7 +492,8 @@ static bool is_gone(struct link *l)
 {
 	struct again *g = l->again;
 
-	if (l->state != LINK_CUT || (g->refused < REFUSED_MAX && g->unanswered < UNANSWERED_MAX && !is_alone(g)))
+	/* An attempt that succeeds cuts the old connection first. */
+	if (l->state != LINK_CUT || g->fresh || (g->refused < REFUSED_MAX && !is_alone(g)))
 		return false;
 	if (!l->error.code)
 		(void)err_set(&l->error, -ECONNRESET, "its node says that the other end is no more");
@@ -543,7 +547,7 @@ bool again_step(struct link *l)
 	r = attempt(l, now);
 	if (r < 0 && r != -EAGAIN) {
 		note_refusal(g, r, now);
-		knock(l, g->refused || g->unanswered);
+		knock(l, g->refused);
 		give_up_attempt(g);
 	}
 	if (r < 0) {

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 #include "base/log.h"
 #include "config.h"
@@ -16,6 +17,7 @@
 #include "peers.h"
 
 #define HELD_NS (6 * NSEC_PER_SEC) /* who connects gives up after five */
+#define HEARD_NS (3 * NSEC_PER_SEC) /* less than the refusals take by which a helper gives up */
 
 struct relink_held {
 	int fd;
@@ -119,6 +121,17 @@ bool relink_came(struct node *n, int *fd, uint64_t link_id)
 	return true;
 }
 
+/* Helpers ask each second, so the answer to this ping counts for the next question. */
+static bool is_heard(struct peer *p)
+{
+	uint64_t now = clock_mono_ns();
+	bool heard = peer_connected(p) && now < p->heard_ns + HEARD_NS;
+
+	if (!p->left && now > MAX(p->heard_ns, p->ping_ns) + HEARD_NS / 4)
+		peer_ping(p);
+	return heard;
+}
+
 int relink_ask(struct helper *h, const uint8_t *body, size_t len)
 {
 	struct node *n = h->node;
@@ -137,6 +150,7 @@ int relink_ask(struct helper *h, const uint8_t *body, size_t len)
 	if (p) {
 		where.address = wire_str(p->address);
 		where.port = p->port;
+		where.answers = is_heard(p);
 	}
 	if (helper_send(h, NODE_FRAME(n, helper_where, &where), -1) < 0)
 		return 0; /* it has found the other end meanwhile, or asks again */

@@ -71,7 +71,7 @@ static void yard_close(struct yard *y)
 
 static void answer(struct yard *y, int fd)
 {
-	struct wire_helper_where where = {.address = wire_str("127.0.0.1"), .port = y->port};
+	struct wire_helper_where where = {.address = wire_str("127.0.0.1"), .port = y->port, .answers = true};
 	struct wire_helper_again m;
 	struct buf b;
 	uint8_t msg[200];
