@@ -14,6 +14,7 @@
 #include <unistd.h>
 #include "base/log.h"
 #include "config.h"
+#include "conns.h"
 #include "json.h"
 #include "node.h"
 #include "peers.h"
@@ -278,6 +279,10 @@ int address_read(const char *typed, const struct addrinfo *found, struct address
 	if (!n || n >= ADDRESS_MAX)
 		return err_set(e, -EINVAL, "an address has 1 to %d characters", ADDRESS_MAX - 1);
 	memcpy(ret->given, typed, n);
+	if (strchr(ret->given, '%'))
+		return err_set(e, -EINVAL,
+			       "%s is valid on one link only; a node needs another IPv6 address, or one of IPv4",
+			       ret->given);
 	if (!parse_address(ret->given, &sa))
 		return strchr(ret->given, ':')
 			   ? err_set(e, -EINVAL, "%s is no IPv6 address; a port is given by --port", ret->given)
@@ -324,6 +329,19 @@ const char *address_configured(const struct node *n)
 	return i < ARRAY_SIZE(all) ? NULL : n->cfg.listen;
 }
 
+/* A machine with two networks may have lost the one to which all known addresses belong, and have met a node by the
+ * other. */
+static bool find_connected(const struct node *n, char ret[ADDRESS_MAX])
+{
+	if (!n->conns || is_own(n->address))
+		return false;
+	for (const struct conn *c = n->conns; c; c = c->next)
+		if (c->peer && c->state == CONN_OPEN && address_bound(link_fd(c->link), ret) == 0 &&
+		    !address_is_loopback(ret) && is_own(ret))
+			return true;
+	return false;
+}
+
 /* An address that is lost for a moment, as when a cable is out, is kept until the machine speaks from another. */
 static void choose_address(const struct node *n, char ret[ADDRESS_MAX])
 {
@@ -333,7 +351,7 @@ static void choose_address(const struct node *n, char ret[ADDRESS_MAX])
 		configured = n->given;
 	if (configured)
 		(void)snprintf(ret, ADDRESS_MAX, "%s", configured);
-	else if (!find_speaking(n->peers, n->address, ret) &&
+	else if (!find_speaking(n->peers, n->address, ret) && !find_connected(n, ret) &&
 		 ((n->peers && !address_is_loopback(n->address)) || !first_of_interfaces(ret)))
 		(void)snprintf(ret, ADDRESS_MAX, "%s", *n->address ? n->address : "127.0.0.1");
 }
@@ -381,10 +399,12 @@ void address_second(struct node *n)
 {
 	char old[ADDRESS_MAX];
 	struct err e = {0};
+	bool is_near = n->given_far && is_own(n->given); /* its network was down when it was judged */
 
+	n->given_far &= !is_near;
 	memcpy(old, n->address, sizeof(old));
 	address_choose(n);
-	if (n->keys && strcmp(old, n->address) != 0 && announce_address(n, old, &e) < 0)
+	if (n->keys && (is_near || strcmp(old, n->address) != 0) && announce_address(n, old, &e) < 0)
 		log_warn("%s", e.text);
 }
 

@@ -162,7 +162,7 @@ def answers_meanwhile(node, *words):
 def addresses(m1, m2):
     print('an address is looked for when it is needed, and what is typed is looked at')
     for typed, why in (('foo bar', 'neither an address nor the name'), ('999.1.1.1', 'no IPv4 address'), ('0.0.0.0', 'nobody can connect'),
-                       ('10.78.0.9', 'belongs to another machine of this network; this one has 10.78.0.1'), ('fd78::zz', 'no IPv6 address'),
+                       ('10.78.0.9', 'belongs to another machine of this network; this one has 10.78.0.1'), ('fd78::zz', 'no IPv6 address'), ('fe80::1%eth0', 'on one link only'),
                        ('no.such.host.invalid', 'leads to no address')):
         says(m1.godwit('init', '--address', typed), 3, why)
     m1.stop()
@@ -499,6 +499,38 @@ def silent(node):
     falls_silent(m11, m12, m13)
 
 
+def outage(host, *rules):
+    """Gives a function that tells how many connections the host's firewall has refused."""
+    host.nft(f'table inet t {{ chain c {{ type filter hook input priority 0; {"; ".join(rules)}; }}; }}\n')
+    return lambda: int(re.search(r'packets (\d+)', run(*host.enter, 'nft', 'list', 'table', 'inet', 't'))[1])
+
+
+def refusals(node):
+    print('a guest outlives a time in which something else refuses connections at the address of its host')
+    home, host = node('m14', '10.81.0.14/24'), node('m15', '10.81.0.15/24')
+    says(home.godwit('init'), 0)
+    join(host, home)
+    with reader(home, host) as goes_on:
+        refused = outage(host, 'ip saddr 10.81.0.14 tcp flags syn / syn,ack counter', 'ip saddr 10.81.0.14 meta l4proto tcp reject with tcp reset')
+        until('many are refused', lambda: refused() > 40)
+        host.nft('flush ruleset')
+        goes_on('refusals')
+
+
+def other_network(node):
+    print('nodes with two networks lose the first one, and meet by the second')
+    home, host = node('m16', '10.82.0.16/24'), node('m17', '10.82.0.17/24')
+    says(home.godwit('init'), 0)
+    join(host, home)
+    home.address('add', '10.83.0.16/24')
+    host.address('add', '10.83.0.17/24')
+    with reader(home, host) as goes_on:
+        host.address('del', '10.82.0.17/24')
+        says(host.godwit('node', 'meet', '10.83.0.16'), 0)
+        until('home hears of the other address', lambda: home.sees('m17')['address'] == '10.83.0.17')
+        goes_on('the loss of a network')
+
+
 def apart(node):
     m7, m8, m9, m10 = (node(f'm{i}', f'10.79.0.{i}/24') for i in range(7, 11))
     long_apart(m7, m8)
@@ -525,8 +557,8 @@ def main():
             return n
         try:
             # Clusters that know nothing of each other, at once: most of the time they wait.
-            with concurrent.futures.ThreadPoolExecutor() as pool:
-                for part in [pool.submit(cluster, node) for cluster in (four, more, silent, apart)]:
+            with concurrent.futures.ThreadPoolExecutor(6) as pool:
+                for part in [pool.submit(cluster, node) for cluster in (four, more, silent, apart, refusals, other_network)]:
                     part.result()
         except BaseException:
             for n in nodes:
