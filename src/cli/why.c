@@ -120,10 +120,11 @@ int verb_why(struct cli *cx)
 		     out_str(reply, "node"), out_str(reply, "state"));
 	reasons = json_object_get(reply, "reasons");
 	if (json_array_size(reasons) == 0 && !strcmp(out_str(reply, "state"), "away"))
-		(void)printf("It moves on when another node is faster; \"godwit why %lld\" on %s compares them.\n",
+		(void)printf("It moves on when its host is overloaded; \"godwit why %lld\" on %s compares the nodes.\n",
 			     (long long)pid, out_str(reply, "node"));
 	else if (json_array_size(reasons) == 0)
-		(void)printf("Nothing keeps it there.\n");
+		(void)printf(!strcmp(out_str(reply, "state"), "moving") ? "It is being moved.\n"
+									: "Nothing keeps it there.\n");
 	else
 		(void)printf("%s:\n", !strcmp(out_str(reply, "state"), "guest") ? "What this node knows"
 				      : out_bool(reply, "movable")              ? "It could move, but"
