@@ -22,6 +22,9 @@
 #define LAST_LEAST_NS (200 * NSEC_PER_MSEC) /* of the rest of a stay */
 #define POLLS_MOST 50 /* calls in a second */
 #define FORGET_MINUTES 6
+#define KEPT_PER_TRIP 8 /* 12 us, and 100 */
+#define FEW 8 /* calls that make up less than this part of a cost are not its cause: the network or a busy home is */
+#define WAITS_NS (120 * NSEC_PER_SEC) /* so long such a cost counts for later runs */
 #define RETRY_LEAST_US 6000000 /* of CPU time */
 
 struct question {
@@ -38,6 +41,7 @@ static uint64_t break_even(const struct tracked *t)
 void away_sums_add(struct away_sums *sums, const struct away_sums *more)
 {
 	sums->trips += more->trips;
+	sums->calls += more->calls;
 	sums->cpu_us += more->cpu_us;
 	sums->seconds += more->seconds;
 }
@@ -86,19 +90,23 @@ static void note_second(struct tracked *t)
 	const struct policy_params *par = policy_params(t->node->policy);
 	struct helper *h = t->shepherd;
 	struct away_totals was = h->noted;
-	struct away_sums second = {.cpu_us = growth(was.cpu_us, h->told.cpu_us), .seconds = 1};
+	uint64_t forwarded = growth(was.calls, h->told.calls);
+	struct away_sums second = {.calls = forwarded + growth(was.kept, h->told.kept) / KEPT_PER_TRIP,
+				   .cpu_us = growth(was.cpu_us, h->told.cpu_us),
+				   .seconds = 1};
 	uint64_t lost = par->call_us ? growth(was.cost_us, h->told.cost_us) / par->call_us : 0, rate;
+	bool many_calls = rate_of(second.calls, second.cpu_us) * FEW > break_even(t);
 
 	h->noted = h->told;
-	second.trips = MAX(growth(was.calls, h->told.calls), lost);
-	if (tells_nothing(par, &second, growth(was.calls, h->told.calls), (h->told.ns - was.ns) / NSEC_PER_USEC))
+	second.trips = MAX(forwarded, lost);
+	if (tells_nothing(par, &second, forwarded, (h->told.ns - was.ns) / NSEC_PER_USEC))
 		return;
 	rate = rate_of(second.trips, second.cpu_us);
 	if (is_placed_task(t))
 		habits_note_sibling(t->node->habits, t->family, t->comm, rate > break_even(t), clock_mono_ns());
 	if (rate <= break_even(t))
 		start_note_cheap(t, &second);
-	if (rate <= break_even(t) || !start_note_costly(t, &second))
+	if (rate <= break_even(t) || !many_calls || !start_note_costly(t, &second))
 		note_work(t, &second);
 	away_sums_add(&t->stays, &second);
 }
@@ -129,6 +137,18 @@ bool call_rate_of_stays(const struct tracked *t, uint64_t *ret)
 
 	*ret = rate_of(t->stays.trips - start.trips, t->stays.cpu_us - start.cpu_us);
 	return t->stays.seconds > start.seconds;
+}
+
+void call_rate_remember(const struct tracked *t)
+{
+	struct away_sums start = start_apart(t);
+	uint64_t trips;
+	bool was_away = call_rate_of_stays(t, &trips);
+
+	habits_note(t->node->habits, &t->program, tracked_age_us(t), was_away ? &trips : NULL);
+	if ((t->stays.calls - start.calls) * FEW < t->stays.trips - start.trips)
+		habits_limit_trips(t->node->habits, &t->program, clock_mono_ns() + WAITS_NS);
+	start_remember(t);
 }
 
 /* A try costs about half a second of CPU time, which is little beside what it has computed since the last one. */

@@ -12,12 +12,15 @@ struct node;
 struct tracked;
 
 struct away_sums {
-	uint64_t trips, cpu_us, seconds;
+	uint64_t calls; /* as so many trips they count, also those that the host has answered */
+	uint64_t trips; /* the forwarded calls, or the time that calls and waits have taken if that is more */
+	uint64_t cpu_us, seconds;
 };
 
 /* What a shepherd has counted for its process until ns; 0: it has told nothing yet. */
 struct away_totals {
 	uint64_t ns, cpu_us, calls;
+	uint64_t kept; /* calls that its hosts have answered */
 	uint64_t cost_us; /* what the calls have taken from the guest (SERVED) */
 };
 
@@ -30,6 +33,7 @@ void call_rate_note_away(struct tracked *t, const struct away_totals *now); /* i
 void call_rate_note_end(struct tracked *t); /* of a stay, whose last figures may be why its host has sent it home */
 /* Trips for a second of CPU time, over all the time that its program was away after its start. False: it never was. */
 bool call_rate_of_stays(const struct tracked *t, uint64_t *ret);
+void call_rate_remember(const struct tracked *t); /* its program ends: what it took counts for later runs */
 void call_rate_ask(struct node *n); /* each second, after the sample: the launcher counts for those at home */
 void call_rate_ask_one(struct tracked *t); /* out of turn */
 void call_rate_told(struct node *n, struct wire_list processes); /* the answer of version 0.1.0 */

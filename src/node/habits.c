@@ -49,11 +49,19 @@ bool program_read(pid_t pid, uid_t uid, struct program *ret)
 	return ret->all != 0;
 }
 
+static bool knows_trips(const struct habit *is)
+{
+	return is->trips_us && (!is->trips_until_ns || clock_mono_ns() < is->trips_until_ns);
+}
+
 /* A run that has failed at once says little beside one that has done its work. */
 static void note_trips(struct habit *is, uint64_t cpu_us, uint64_t trips)
 {
-	double share = (double)cpu_us / (double)(is->trips_us + cpu_us);
+	double share;
 
+	if (!knows_trips(is))
+		is->trips_us = is->trips_until_ns = 0;
+	share = (double)cpu_us / (double)(is->trips_us + cpu_us);
 	is->trips = (uint64_t)((double)is->trips * (1 - share) + (double)trips * share + 0.5);
 	is->trips_us = is->trips_us ? (is->trips_us + cpu_us) / 2 : cpu_us;
 }
@@ -77,6 +85,14 @@ void habits_note(struct habits *h, const struct program *p, uint64_t cpu_us, con
 	note_habit(h, p->begin, cpu_us ? cpu_us : 1, NULL);
 }
 
+void habits_limit_trips(struct habits *h, const struct program *p, uint64_t until_ns)
+{
+	struct habit *is = &h->table[p->all % HABITS_MAX];
+
+	if (p->all && is->of == p->all)
+		is->trips_until_ns = until_ns;
+}
+
 static const struct habit *find_habit(const struct habits *h, const struct program *p)
 {
 	const struct habit *all = &h->table[p->all % HABITS_MAX], *begin = &h->table[p->begin % HABITS_MAX];
@@ -95,7 +111,7 @@ bool habits_trips(const struct habits *h, const struct program *p, uint64_t age_
 {
 	const struct habit *is = &h->table[p->all % HABITS_MAX];
 
-	if (!p->all || is->of != p->all || !is->trips_us || age_us > 2 * is->trips_us + OUTLASTS_US)
+	if (!p->all || is->of != p->all || !knows_trips(is) || age_us > 2 * is->trips_us + OUTLASTS_US)
 		return false;
 	*ret = is->trips;
 	return true;

@@ -22,6 +22,7 @@ struct habit {
 	uint64_t cpu_us;
 	uint64_t trips; /* for a second of CPU time */
 	uint64_t trips_us; /* CPU time of the runs that were away; 0: none was */
+	uint64_t trips_until_ns; /* then they are forgotten; 0: never */
 	uint64_t start_us; /* CPU time for which it makes many calls at its start; 0: not known */
 	bool loads; /* a run has gone through many modules at first */
 };
@@ -49,6 +50,7 @@ bool program_read(pid_t pid, uid_t uid, struct program *ret);
 
 /* trips: for a second of CPU time, while it was away; NULL: it was not. */
 void habits_note(struct habits *h, const struct program *p, uint64_t cpu_us, const uint64_t *trips);
+void habits_limit_trips(struct habits *h, const struct program *p, uint64_t until_ns); /* after habits_note() */
 uint64_t habits_expect(const struct habits *h, const struct program *p); /* CPU time, us; 0: not known */
 /* Of just these words: all that is begun by `python3 -c` has little in common. False: not known of a run that has
  * used so much CPU time. */

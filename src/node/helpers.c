@@ -330,10 +330,20 @@ static void on_served(struct helper *h, struct wire_helper_served *m)
 		h->n_served++;
 }
 
+static uint64_t kept_calls(const struct helper *h)
+{
+	uint64_t n = 0;
+
+	for (size_t i = 0; i < h->n_served; i++)
+		n += h->served[i].kept;
+	return n;
+}
+
 static void on_status(struct helper *h, const struct wire_helper_status *m)
 {
 	uint64_t now = clock_mono_ns(), dt = now - h->figures_ns;
-	const struct away_totals totals = {.ns = now, .cpu_us = m->cpu_us, .calls = m->calls, .cost_us = h->cost_us};
+	const struct away_totals totals = {
+	    .ns = now, .cpu_us = m->cpu_us, .calls = m->calls, .cost_us = h->cost_us, .kept = kept_calls(h)};
 	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
 
 	if (t && !h->figures_ns && h->state == HELPER_AWAY) /* it has used all that before this daemon began */

@@ -79,16 +79,6 @@ static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_tim
 	return t;
 }
 
-/* What its program took, which ends now. */
-static void remember_habit(const struct tracked *t)
-{
-	uint64_t trips;
-	bool was_away = call_rate_of_stays(t, &trips);
-
-	habits_note(t->node->habits, &t->program, tracked_age_us(t), was_away ? &trips : NULL);
-	start_remember(t);
-}
-
 /* Nobody finds it any more when its move and its turn end, so that nothing new can begin for it. */
 static void tracked_free(struct tracked *t)
 {
@@ -102,7 +92,7 @@ static void tracked_free(struct tracked *t)
 	placement_forget(t);
 	children_forget(t);
 	if (t->family)
-		remember_habit(t);
+		call_rate_remember(t);
 	free(t->say);
 	free(t->call_counts.v);
 	if (t->shepherd) { /* it says HELPER_ENDED by itself */
@@ -294,7 +284,7 @@ bool tracked_look(struct tracked *t, uint64_t cpu_us)
 		return false;
 	other = t->program.all && t->program.all != is.all;
 	if (other) {
-		remember_habit(t);
+		call_rate_remember(t);
 		t->program_us = t->looked_us;
 		t->stays = (struct away_sums){0};
 		t->start = (struct start){0};

@@ -96,9 +96,8 @@ static uint64_t ends(void)
 	uint64_t trips = 0;
 	bool away = call_rate_of_stays(&run, &trips);
 
-	habits_note(me.habits, &run.program, tracked_age_us(&run), away ? &trips : NULL);
-	start_remember(&run);
-	return trips;
+	call_rate_remember(&run);
+	return away ? trips : 0;
 }
 
 static void modules_are_many_reads_without_an_input(void **state)
@@ -277,6 +276,32 @@ static void one_early_try_does_not_judge_a_long_run(void **state)
 	assert_true(costly_throughout('b', 100000));
 }
 
+static void waits_for_the_network_are_no_start_and_are_forgotten(void **state)
+{
+	struct habit *habit;
+
+	begins('a');
+	run.balanced = true;
+	for (int i = 0; i < 3; i++) {
+		told.cost_us += 800 * MS;
+		second_away(200, 70);
+	}
+	at_home(3000, 0, false);
+	assert_int_equal(ends(), 40000);
+	begins('a');
+	assert_false(start_is_remembered(&run));
+	assert_int_equal(tracked_calls(&run, 1000), 40000);
+	habit = &me.habits->table[run.program.all % HABITS_MAX];
+	assert_in_range(habit->trips_until_ns - clock_mono_ns(), 1, 120 * NSEC_PER_SEC);
+	habit->trips_until_ns = 1;
+	assert_int_equal(tracked_calls(&run, 1000), 0);
+	second_away(1000, CHEAP);
+	(void)ends();
+	begins('a');
+	assert_int_equal(tracked_calls(&run, 1000), CHEAP);
+	assert_int_equal(habit->trips_until_ns, 0);
+}
+
 static void only_an_early_call_belongs_to_the_start(void **state)
 {
 	begins('a');
@@ -380,6 +405,7 @@ int main(void)
 	    cmocka_unit_test_setup(one_early_try_does_not_judge_a_long_run, forget_habits),
 	    cmocka_unit_test_setup(calls_count_with_the_cpu_time_between_them, forget_habits),
 	    cmocka_unit_test_setup(two_runs_show_that_calls_are_no_start, forget_habits),
+	    cmocka_unit_test_setup(waits_for_the_network_are_no_start_and_are_forgotten, forget_habits),
 	    cmocka_unit_test_setup(only_an_early_call_belongs_to_the_start, forget_habits),
 	    cmocka_unit_test_setup(another_program_has_a_start_of_its_own, forget_habits),
 	    cmocka_unit_test_setup(a_named_node_gets_one_with_an_endless_start_too, forget_habits),
