@@ -5,6 +5,7 @@
  * Must not: change an answer; look at the guest's memory unless somebody traces it.
  */
 #include "served.h"
+#include "files.h"
 #include "link.h"
 #include "memory.h"
 #include "postcopy.h"
@@ -18,6 +19,7 @@
 
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../base/say.h"
 
 #define SWITCHES_NS (12 * NSEC_PER_USEC) /* to the agent and back, which no clock of ours sees */
 #define TRIP_US 100 /* as which the policy counts a forwarded call at least */
@@ -30,7 +32,7 @@ struct served {
 		bool answered, passed;
 		enum served_by by;
 		int64_t ret;
-		uint64_t waited_ns;
+		uint64_t waited_ns; /* for content */
 	} call;
 	struct {
 		uint64_t id, since_ns; /* 0: none */
@@ -99,9 +101,9 @@ static void on_send(void *arg)
 	(void)agent_send(a);
 }
 
-static int say_line(struct agent *a, enum served_by by, uint64_t waited_ns, const char *line)
+static int say_line(struct agent *a, enum served_by by, const char *line)
 {
-	struct wire_served_call m = {.by = by, .us = waited_ns / NSEC_PER_USEC, .line = wire_str(line)};
+	struct wire_served_call m = {.by = by, .line = wire_str(line)};
 	int r = wire_served_call_encode(&m, link_out(a->link));
 
 	if (!a->served->send)
@@ -125,7 +127,10 @@ static int say_call(struct agent *a, const struct seccomp_notif *req)
 	result = strrchr(line, '=');
 	if (a->served->call.passed && result && result[1]) /* only the kernel and the guest know it */
 		(void)snprintf(result, sizeof(line) - (size_t)(result - line), "= ?");
-	r = say_line(a, a->served->call.by, a->served->call.waited_ns, line);
+	if (a->served->call.waited_ns)
+		(void)snprintf(line + strlen(line), sizeof(line) - strlen(line), " (waited %s for content)",
+			       say_us(a->served->call.waited_ns / NSEC_PER_USEC).s);
+	r = say_line(a, a->served->call.by, line);
 	if (r == 0 && link_out(a->link)->len >= LINES_BYTES)
 		(void)agent_send(a);
 	return r;
@@ -140,9 +145,10 @@ static void count_wait(struct guest_thread *g, uint64_t id)
 		s->waits.id = id;
 		s->waits.since_ns = clock_mono_ns();
 	} else if (!held && s->waits.since_ns && s->waits.id == id) {
-		s->call.by = SERVED_WAITED;
 		s->call.waited_ns = clock_mono_ns() - s->waits.since_ns;
 		served_waited(g->a, s->call.waited_ns);
+		if (s->call.answered)
+			files_note_wait(g->a);
 		s->waits.since_ns = 0;
 	}
 }
@@ -159,7 +165,6 @@ int served_end(struct guest_thread *g)
 		return 0;
 	s->counts[nr].kept += s->call.by == SERVED_KEPT;
 	s->counts[nr].direct += s->call.by == SERVED_DIRECT;
-	s->counts[nr].waited += s->call.by == SERVED_WAITED;
 	if (s->call.passed) { /* this node's kernel counts them, too */
 		s->io.reads += sysc_transfer(nr).reads;
 		s->io.writes += sysc_transfer(nr).writes;
@@ -179,7 +184,7 @@ void served_window(struct agent *a, unsigned nr, int fd, uint64_t bytes, bool di
 	if (!a->served->traced)
 		return;
 	(void)snprintf(line, sizeof(line), "%s(%d, ...) = %" PRIu64 " in several calls", sysc_name(nr), fd, bytes);
-	(void)!say_line(a, direct ? SERVED_DIRECT : SERVED_KEPT, 0, line); /* what is sent next fails as well */
+	(void)!say_line(a, direct ? SERVED_DIRECT : SERVED_KEPT, line); /* what is sent next fails as well */
 }
 
 /* Such calls that the kernel has counted, and we have not. */
@@ -195,7 +200,7 @@ static void count_unseen(struct agent *a, unsigned nr, uint64_t *counted, uint64
 	a->served->news = true;
 	*counted = calls;
 	if (a->served->traced)
-		(void)!say_line(a, SERVED_DIRECT, 0, line);
+		(void)!say_line(a, SERVED_DIRECT, line);
 }
 
 /* The guest reads and writes direct files without us, and nothing else. */
@@ -221,7 +226,7 @@ static int send_counts(struct agent *a, uint64_t cost_ns)
 		struct wire_served_count c = s->counts[nr];
 
 		c.nr = nr;
-		if (c.kept || c.direct || c.bytes || c.waited)
+		if (c.kept || c.direct || c.bytes)
 			s->counts[m.counts.count++] = c;
 	}
 	r = wire_served_encode(&m, link_out(a->link));

@@ -30,7 +30,6 @@
 #define USES_MOST 4096U /* descriptors that may be used in turn, and still be counted */
 #define PAID_CALLS 16 /* that the host answers, for what it takes to lend a file and get it back */
 #define SELDOM 4096
-#define SERVED_PER_TRIP 8 /* 12 us, and 100 */
 
 struct files *files_new(void)
 {

@@ -41,7 +41,7 @@ static void say_counts(struct shepherd *s)
 	for (size_t i = 0; i < SERVED_CALLS; i++) {
 		const struct wire_served_count *c = &s->served->counts[i];
 
-		if (c->kept || c->direct || c->bytes || c->waited)
+		if (c->kept || c->direct || c->bytes)
 			counts[m.counts.count++] = *c;
 	}
 	if (wire_helper_served_encode(&m, &b) == 0)
@@ -64,8 +64,7 @@ int served_told(struct shepherd *s, const uint8_t *body, size_t n)
 		*all = (struct wire_served_count){.nr = c.nr,
 						  .kept = all->kept + c.kept,
 						  .direct = all->direct + c.direct,
-						  .bytes = all->bytes + c.bytes,
-						  .waited = all->waited + c.waited};
+						  .bytes = all->bytes + c.bytes};
 	}
 	s->served->cost_us += m.cost_us;
 	s->status_due = true;
@@ -79,10 +78,9 @@ int served_call_told(struct shepherd *s, const uint8_t *body, size_t n)
 	_cleanup_(buf_release) struct buf b = {0};
 	struct wire_served_call m;
 
-	if (wire_served_call_decode(&m, body, n) < 0 || m.by < SERVED_KEPT || m.by > SERVED_WAITED)
+	if (wire_served_call_decode(&m, body, n) < 0 || (m.by != SERVED_KEPT && m.by != SERVED_DIRECT))
 		return -EPROTO;
 	out.by = m.by;
-	out.us = m.us;
 	out.line = m.line;
 	if (s->served->traced && wire_helper_served_call_encode(&out, &b) == 0)
 		(void)!shepherd_say(s, &b);

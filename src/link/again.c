@@ -271,9 +271,6 @@ static void connection_came(struct link *l, int fd, uint64_t now)
 
 static void take_address(struct again *g, const struct wire_helper_where *m)
 {
-	g->answers = m->answers;
-	if (!g->answers)
-		g->refused = 0;
 	if (wire_str_equal(m->address, g->address) && m->port == g->port)
 		return;
 	g->refused = 0;
@@ -298,6 +295,7 @@ static void hear_daemon(struct link *l, uint64_t now)
 {
 	struct again *g = l->again;
 	struct wire_helper_where where;
+	struct wire_helper_heard heard;
 	uint8_t msg[MESSAGE_MAX];
 	struct wire_header h;
 	int fd = -1;
@@ -313,6 +311,10 @@ static void hear_daemon(struct link *l, uint64_t now)
 		} else if (h.type == WIRE_HELPER_WHERE &&
 			   wire_helper_where_decode(&where, msg + WIRE_HEADER_SIZE, h.length) == 0) {
 			take_address(g, &where);
+		} else if (h.type == WIRE_HELPER_HEARD &&
+			   wire_helper_heard_decode(&heard, msg + WIRE_HEADER_SIZE, h.length) == 0) {
+			g->answers = heard.heard;
+			g->refused = g->answers ? g->refused : 0;
 		}
 		if (fd >= 0)
 			(void)close(take_fd(&fd));

@@ -357,7 +357,8 @@ static void choose_address(const struct node *n, char ret[ADDRESS_MAX])
 }
 
 /* Version 0.1.0 stored an address without saying whose idea it was. As soon as this machine has one, it can be told:
- * what it has itself, or a neighbour has got since, was found; any other was given. */
+ * what it has itself, or a neighbour has got since, was found; any other was given. But its network may only be down,
+ * so that stays open. */
 static void judge_old(struct node *n)
 {
 	char own[ADDRESS_MAX];
@@ -366,11 +367,10 @@ static void judge_old(struct node *n)
 	address_find(own);
 	if (address_is_loopback(own))
 		return;
-	n->given_unknown = false;
 	kind = address_is_loopback(n->address) ? ADDRESS_OWN : address_kind(n->address);
+	n->given_unknown = kind == ADDRESS_FAR && !address_configured(n);
 	n->given_far = kind == ADDRESS_FAR || kind == ADDRESS_NAME;
-	if (n->given_far)
-		memcpy(n->given, n->address, sizeof(n->given));
+	(void)snprintf(n->given, sizeof(n->given), "%s", n->given_far ? n->address : "");
 }
 
 void address_choose(struct node *n)
@@ -399,12 +399,12 @@ void address_second(struct node *n)
 {
 	char old[ADDRESS_MAX];
 	struct err e = {0};
-	bool is_near = n->given_far && is_own(n->given); /* its network was down when it was judged */
+	bool was_unknown = n->given_unknown;
 
-	n->given_far &= !is_near;
 	memcpy(old, n->address, sizeof(old));
 	address_choose(n);
-	if (n->keys && (is_near || strcmp(old, n->address) != 0) && announce_address(n, old, &e) < 0)
+	if (n->keys && (was_unknown != n->given_unknown || strcmp(old, n->address) != 0) &&
+	    announce_address(n, old, &e) < 0)
 		log_warn("%s", e.text);
 }
 

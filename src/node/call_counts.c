@@ -53,7 +53,6 @@ static size_t sum_counts(const struct tracked *t, struct call_count all[static S
 
 		if (c->nr >= SERVED_CALLS)
 			continue;
-		all[c->nr].forwarded += c->waited;
 		all[c->nr].kept += c->kept;
 		all[c->nr].direct += c->direct;
 		all[c->nr].bytes += c->bytes;

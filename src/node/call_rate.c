@@ -22,7 +22,6 @@
 #define LAST_LEAST_NS (200 * NSEC_PER_MSEC) /* of the rest of a stay */
 #define POLLS_MOST 50 /* calls in a second */
 #define FORGET_MINUTES 6
-#define KEPT_PER_TRIP 8 /* 12 us, and 100 */
 #define FEW 8 /* calls that make up less than this part of a cost are not its cause: the network or a busy home is */
 #define WAITS_NS (120 * NSEC_PER_SEC) /* so long such a cost counts for later runs */
 #define RETRY_LEAST_US 6000000 /* of CPU time */
@@ -91,7 +90,8 @@ static void note_second(struct tracked *t)
 	struct helper *h = t->shepherd;
 	struct away_totals was = h->noted;
 	uint64_t forwarded = growth(was.calls, h->told.calls);
-	struct away_sums second = {.calls = forwarded + growth(was.kept, h->told.kept) / KEPT_PER_TRIP,
+	/* Kept calls on files are among the forwarded ones already, at that rate. */
+	struct away_sums second = {.calls = MAX(forwarded, growth(was.kept, h->told.kept) / SERVED_PER_TRIP),
 				   .cpu_us = growth(was.cpu_us, h->told.cpu_us),
 				   .seconds = 1};
 	uint64_t lost = par->call_us ? growth(was.cost_us, h->told.cost_us) / par->call_us : 0, rate;

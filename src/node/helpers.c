@@ -222,7 +222,7 @@ int helper_trace(struct helper *h, struct request *req, bool all, struct err *e)
 /* by: enum served_by; 0: home. */
 static void on_trace(struct helper *h, const struct wire_helper_trace *m, unsigned by)
 {
-	const char *served = by == SERVED_KEPT ? "kept" : by == SERVED_DIRECT ? "direct" : "home";
+	const char *served = !by ? "home" : by == SERVED_DIRECT ? "direct" : "kept";
 	struct trace *t;
 	char line[1001];
 
@@ -236,7 +236,7 @@ static void on_trace(struct helper *h, const struct wire_helper_trace *m, unsign
 
 static void on_served_call(struct helper *h, const struct wire_helper_served_call *m)
 {
-	on_trace(h, &(struct wire_helper_trace){.time_ns = m->time_ns, .us = m->us, .line = m->line}, m->by);
+	on_trace(h, &(struct wire_helper_trace){.time_ns = m->time_ns, .line = m->line}, m->by);
 }
 
 /* ---- messages --------------------------------------------------------------------------------------------------- */

@@ -351,7 +351,7 @@ static int start_daemon(struct node *n, struct err *e)
 	prompt_raise_daemon(); /* it must answer, and send processes away, above all where there is too much to do */
 	if (prepare_dirs(n, pw, e) < 0 || record_open(n, e) < 0 || open_sockets(n, e) < 0 || drop_privileges(pw, e) < 0)
 		return e->code;
-	if (state_load(n, e) < 0 || watch_signals(n, e) < 0)
+	if (state_check_readable(n, e) < 0 || state_load(n, e) < 0 || watch_signals(n, e) < 0)
 		return e->code;
 	clients_load(n);
 	drain_load(n);

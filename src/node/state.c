@@ -127,8 +127,7 @@ static void load_place(struct node *n, const json_t *doc)
 	n->port = port > 0 && port <= UINT16_MAX ? (uint16_t)port : NODE_PORT;
 }
 
-/* A file that was restored with another owner would count as missing, and be overwritten. */
-static int check_readable(const struct node *n, struct err *e)
+int state_check_readable(const struct node *n, struct err *e)
 {
 	static const char *const names[] = {"ca.crt",     "ca.key",       "node.crt",     "node.key",     "node.json",
 					    "peers.json", "members.json", "clients.json", "families.json"};
@@ -158,7 +157,7 @@ int state_load(struct node *n, struct err *e)
 	const struct node_config *c = &n->cfg;
 	json_t *doc;
 
-	if (check_readable(n, e) < 0 || load_keys(n, e) < 0)
+	if (load_keys(n, e) < 0)
 		return e->code;
 	e->code = 0;
 	state_forget(n);

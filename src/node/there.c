@@ -66,10 +66,9 @@ void there_why(const struct node *n, const struct policy_reason *r, char *buf, s
 		(void)snprintf(buf, cap, "%s; moving pays from %s on", load, say_milli(policy_moves_from(n->policy)).s);
 		break;
 	case POLICY_WHY_CALL_BOUND:
-		(void)snprintf(
-		    buf, cap,
-		    "its place is at home: when last measured, it made %s calls a second that only home can do",
-		    say_count(is).s);
+		(void)snprintf(buf, cap,
+			       "its place is at home: judging by its past, it needs about %s trips home a second",
+			       say_count(is).s);
 		break;
 	case POLICY_WHY_RESIDENCE:
 		(void)snprintf(buf, cap, "it came here %s ago, and stays for %s at least", say_us(is * 1000).s,
@@ -162,7 +161,7 @@ static unsigned why_policy(const struct node *n, const struct tracked *t, char *
 	if (r.why == POLICY_WHY_NO_GAIN)
 		(void)snprintf(buf, cap, "no node would make it faster");
 	else if (r.why == POLICY_WHY_CALL_BOUND)
-		(void)snprintf(buf, cap, "when last measured, it made %s calls a second that only %s can do",
+		(void)snprintf(buf, cap, "judging by its past, it would need about %s trips to %s a second",
 			       say_count(r.value > 0 ? (uint64_t)r.value : 0).s, n->name);
 	else
 		there_why(n, &r, buf, cap);

@@ -168,8 +168,9 @@ enum helper_end { /* HELPER_ENDED: what became of the process */
 		  HELPER_END_DONE, /* it has ended as programs end */
 		  HELPER_END_LOST,
 };
-enum served_by { SERVED_KEPT = 1, SERVED_DIRECT, SERVED_WAITED }; /* SERVED_CALL */
+enum served_by { SERVED_KEPT = 1, SERVED_DIRECT }; /* SERVED_CALL */
 #define SERVED_CALLS 512 /* numbers of calls in SERVED are below that */
+#define SERVED_PER_TRIP 8 /* so many calls that a host answers count as one trip: 12 us, and 100 */
 #define TRACE_SERVED 2 /* HELPER_TRACE_ON */
 
 #include "wire_gen.h" /* enum wire_type, structs, encoders, decoders */

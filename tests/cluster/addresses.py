@@ -529,6 +529,14 @@ def other_network(node):
         says(host.godwit('node', 'meet', '10.83.0.16'), 0)
         until('home hears of the other address', lambda: home.sees('m17')['address'] == '10.83.0.17')
         goes_on('the loss of a network')
+    print('an address that version 0.1.0 has stored is not fixed because its network is down at the first start')
+    host.stop()
+    with open(host.dir + '/state/node.json', 'w') as f:
+        json.dump({'name': 'm17', 'address': '10.82.0.17', 'port': 7117}, f)
+    host.start()
+    assert host.call('Status')['address'] == '10.82.0.17'  # a router might pass it on
+    host.address('add', '10.82.0.18/24')
+    until('it takes one of its own', lambda: host.call('Status')['address'] != '10.82.0.17')
 
 
 def apart(node):

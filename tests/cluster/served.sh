@@ -58,8 +58,8 @@ direct() {
 		on $node sh -c "printf '[files]\ndirect = $1\n' >/run/godwit-state/godwit.conf; godwit node reload" >/dev/null || bad "$node does not take direct = $1"
 	done
 }
-reads kept "c['kept'] and c['uncounted_bytes'] and not c['direct']" '  read(3, .*) = 4096  kept$' '  read(3, \.\.\.) = [0-9]* in several calls  kept$'
-reads awaited "c['forwarded'] > 40" '  read(3, .*) = 4096  <.*> home$'
+reads kept "c['kept'] and c['uncounted_bytes'] and not c['direct']" '  read(3, .*) = 4096.*  kept$' '  read(3, \.\.\.) = [0-9]* in several calls  kept$'
+reads awaited "c['kept']" '  read(3, .*) = 4096 (waited .* for content)  kept$'
 direct yes
 reads direct "c['direct'] > 200" '  read(\.\.\.) = [0-9]* in [0-9]* calls  direct$'
 direct no
