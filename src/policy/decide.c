@@ -235,12 +235,13 @@ static bool recall_pays(const struct policy *p, const struct proc *pr, const str
 	       pr->last.cpu_age_us * calls_slow(p, pr) / 1000 > move_cost_us(p, pr, home);
 }
 
-/* It gets hardly anything done here, and others may wait for it, as for tar in a pipeline. While its memory still
- * follows, its calls are slow for that reason. */
+/* A swamped one gets hardly anything done here, and others may wait for it, as for tar in a pipeline. While its memory
+ * still follows, its calls are slow for that reason. Another one need not stay longer for having been here before. */
 static bool is_urgent(const struct policy *p, const struct proc *pr, const struct hot *home)
 {
-	return pr->swamped && pr->last.flags & POLICY_PROC_CHOSEN &&
-	       p->now >= pr->last.arrived_ns + 2 * move_cost_us(p, pr, home) * 1000;
+	uint64_t stay_us = pr->swamped ? 2 * move_cost_us(p, pr, home) : (uint64_t)p->par.residence_ms * 1000;
+
+	return pr->last.flags & POLICY_PROC_CHOSEN && p->now >= pr->last.arrived_ns + stay_us * 1000;
 }
 
 /* Guests whose place is at home go there, whatever the loads, when there is room. */

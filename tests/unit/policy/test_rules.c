@@ -295,6 +295,26 @@ static void a_guest_that_hardly_computes_need_not_stay_its_time(void **state)
 	assert_in_range(stay_ms(50000, 256 * MIB, POLICY_PROC_CHOSEN), 2900, 4500);
 }
 
+static void a_later_stay_that_loses_is_no_longer_than_the_first(void **state)
+{
+	struct cluster *c = cluster_pair();
+	unsigned stays = cluster_proc(c, 0);
+	struct sim_proc *goes = &c->proc[cluster_proc(c, 0)];
+
+	c->proc[stays].flags = 0;
+	goes->flags |= POLICY_PROC_CHOSEN;
+	for (int stay = 0; stay < 3; stay++) {
+		goes->calls = 0;
+		for (unsigned i = 0; i < 600 && goes->node == 0; i++)
+			cluster_run(c, 100);
+		assert_int_equal(goes->node, 1);
+		goes->calls = 20000;
+		cluster_run(c, 5000);
+		assert_int_equal(goes->node, 0);
+	}
+	cluster_free(c);
+}
+
 /* It computed, and now does nothing but call: what the smoothed figures say of it is true no more. */
 static void a_guest_that_begins_to_call_goes_home_soon(void **state)
 {
@@ -678,6 +698,7 @@ int main(void)
 	    cmocka_unit_test(slow_calls_count_for_more),
 	    cmocka_unit_test(a_call_bound_guest_returns_to_a_busy_home),
 	    cmocka_unit_test(a_guest_that_hardly_computes_need_not_stay_its_time),
+	    cmocka_unit_test(a_later_stay_that_loses_is_no_longer_than_the_first),
 	    cmocka_unit_test(a_guest_that_begins_to_call_goes_home_soon),
 	    cmocka_unit_test(short_memory_at_the_target_vetoes),
 	    cmocka_unit_test(a_node_without_memory_sends_a_process_whatever_the_load),
