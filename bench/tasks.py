@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Short tasks that one program starts, two at a time: by godwit run on one of two one-processor nodes, against the same without Godwit.
 
-Promise: both ways in turn, on the same node. Must not: judge a run that has failed. 0.5 is the best that two nodes can give.
+Promise: both ways in turn, on the same node. Must not: judge a run that has failed. Two nodes give about 0.5 at best.
 """
 import os
+import random
 import sys
 import tempfile
 import time
@@ -21,18 +22,24 @@ XARGS = ['sh', '-c', 'seq "$0" | xargs -P 2 -n 1 "$@"']
 # Loses by moving, and shows that only in opens, which home cannot count.
 OPENS = 'import os\nfor _ in range({}): os.close(os.open("/usr/include", os.O_PATH)), os.close(os.open("/dev/null", os.O_RDONLY))'
 OPENS_ROUNDS = 550000  # in about a second
+XZ_BYTES = 1250000  # of random ones, in about a second once they are hexadecimal
 # starter: the program of its tasks, and the words that come before their number and their command
 STARTERS = {
     'xargs': ('perl', XARGS),
     'threads': ('perl', [sys.executable, '-IS', '-c', THREADS]),
     'compilers': ('gcc', ['sh', '-c', 'seq "$0" | xargs -P 2 -I @@ "$@"']),
     'openers': ('opens', XARGS),
+    'compressors': ('xz', XARGS),
 }
 
 
 def task(work: str, kind: str, seconds: float) -> list[str]:
     if kind == 'opens':
         return [sys.executable, '-IS', '-c', OPENS.format(round(seconds * OPENS_ROUNDS))]
+    if kind == 'xz':  # its first thread only waits for the others
+        with open(f'{work}/text', 'w') as f:
+            f.write(random.Random(1).randbytes(round(seconds * XZ_BYTES)).hex())
+        return ['sh', '-c', 'exec xz -T2 -4 --block-size=256K -c "$0" >/dev/null', f.name]
     return burst.command(work, kind, burst.calibrate(work, kind, seconds), False)
 
 

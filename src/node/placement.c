@@ -10,12 +10,14 @@
  * compute for it. What is known to end soon, or to execute another program, stays, too. Once the sampler has measured a
  * process, its place is the policy's to decide, which waits until it has loaded its modules.
  */
+#include <dirent.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <time.h>
 #include "base/file.h"
 #include "base/log.h"
 #include "admission.h"
@@ -43,6 +45,8 @@
 #define PARENT_TRIES 25 /* half a second, for one that has others work for it to execute what is meant */
 #define LOOKS 8 /* for each time as long as it has lived, once a look every 20 ms is not worth it */
 #define CALLS_COST 4 /* away, its calls would take so many times as long as all that it has done here */
+#define SLEEPING_MOST 3 /* threads beside workers: the first one, a reader and a writer */
+#define THREADS_MOST 128 /* that are looked at for that */
 #define AGAIN_MAX 4 /* times that one is sent again; then the policy has to */
 #define EXPECTED_NS NSEC_PER_SEC /* after a move, the host counts a process whatever it does, at least so long */
 #define WATCHED_NS (NSEC_PER_SEC / 2) /* at twice that age it has been in a sample */
@@ -157,31 +161,56 @@ static void begin_resolve(struct node *n, struct tracked *t, char to[static NODE
 	t->placement.offer_milli = v.offer_milli;
 }
 
-/* Does it live yet? One that has ended wishes for nothing. */
+/* CPU time of all its threads; 0: it has ended. */
+static uint64_t run_time(pid_t pid)
+{
+	struct timespec ts;
+	clockid_t clock;
+
+	if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &ts) < 0)
+		return 0;
+	return (uint64_t)ts.tv_sec * NSEC_PER_SEC + (uint64_t)ts.tv_nsec;
+}
+
+/* The first thread of xz or rustc waits while others compute. Many threads of a runtime sleep while it sets itself up,
+ * by many calls that home cannot count; but at first it has few. */
+static bool has_workers(const struct proc_stat *of)
+{
+	_cleanup_closedir_ DIR *threads = NULL;
+	const struct dirent *e;
+	struct proc_stat st;
+	unsigned running = 0, sleeping = 0;
+	char path[40];
+
+	if (of->num_threads < 2 || of->num_threads > THREADS_MOST || run_time(of->pid) < UNDER_WAY_MOST_NS)
+		return false;
+	(void)snprintf(path, sizeof(path), "/proc/%d/task", of->pid);
+	threads = opendir(path);
+	while (threads && sleeping <= SLEEPING_MOST && (e = readdir(threads))) {
+		if (e->d_name[0] == '.' || proc_read_stat(atoi(e->d_name), &st) < 0)
+			continue;
+		running += st.state == 'R';
+		sleeping += st.state != 'R';
+	}
+	return running && sleeping <= SLEEPING_MOST;
+}
+
+/* Does it live yet? One that has ended wishes for nothing. ret->state is R also if it has workers. */
 static bool begin_lives(struct tracked *t, struct proc_stat *ret)
 {
-	if (proc_read_stat(t->pid, ret) == 0 && ret->start_time == t->start_time && ret->state != 'Z')
-		return true;
-	wish_end(t);
-	return false;
+	if (proc_read_stat(t->pid, ret) < 0 || ret->start_time != t->start_time || ret->state == 'Z') {
+		wish_end(t);
+		return false;
+	}
+	if (ret->state == 'S' && has_workers(ret))
+		ret->state = 'R';
+	return true;
 }
 
 /* Does it stay, because nobody has named a node and its calls would all come home? */
 static bool begin_stays(const struct tracked *t)
 {
 	return t->placement.look.calls_bound && goes_anywhere(t);
-}
-
-/* CPU time of its first thread, which is the only one of most that begin; 0: it has ended, or the kernel does not say.
- */
-static uint64_t run_time(pid_t pid)
-{
-	uint64_t run, wait;
-	char path[40], text[80];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/schedstat", pid);
-	return file_read_small(path, text, sizeof(text)) > 0 && sample_parse_schedstat(text, &run, &wait) == 0 ? run
-													       : 0;
 }
 
 /* CPU time from one look to the next. One that loads makes pauses, which grow with the modules that it has. */

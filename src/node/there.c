@@ -93,7 +93,7 @@ void there_why(const struct node *n, const struct policy_reason *r, char *buf, s
 	case POLICY_WHY_NODE_LOADED:
 	case POLICY_WHY_REVERSED:
 		put_expected_load(n, r->node, load, sizeof(load));
-		(void)snprintf(buf, cap, "%s: too many to take one more from here", load);
+		(void)snprintf(buf, cap, "%s: with one more, it would be about as busy as this node, or busier", load);
 		break;
 	case POLICY_WHY_CROWDED: /* with those that are on their way */
 		put_load(v, "it", v->export_milli, load, sizeof(load));

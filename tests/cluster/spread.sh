@@ -298,6 +298,13 @@ while True: os.pread(fd, 9000, 0), sum(range(9000))'
 expect_soon "the other one early" n1 History '{}' \
 	"min([x['used'].get('n1', 0) for x in r['events'] if x['event'] == 'moved' and x['pid'] == $pid] or [9e9]) < 2500000"
 on n1 kill "$pid"
+
+echo "# one whose first thread only waits for a worker is placed, too"
+start threaded n1 godwit run "$python" -IS -c 'import _thread, signal
+_thread.start_new_thread(exec, ("while True: pass", {}))
+signal.pause()'
+expect_soon "as a new program" n1 History "{\"pid\":$pid}" "any(x['event'] == 'moved' and 'new program' in x['why'] for x in r['events'])"
+on n1 kill "$pid"
 let_end busy
 
 echo "# what is done at home for those that are away takes no more from others there than they would"
