@@ -68,6 +68,7 @@ struct again {
 	uint64_t asked_ns, tried_ns;
 	unsigned refused; /* so many of the last attempts */
 	bool answers; /* its node, to our godwitd */
+	bool pong; /* that says so before its next HELPER_WHERE */
 	int daemon; /* -1: not connected */
 	char address[LINK_NAME_MAX + 1]; /* "": not known */
 	uint16_t port;
@@ -271,6 +272,10 @@ static void connection_came(struct link *l, int fd, uint64_t now)
 
 static void take_address(struct again *g, const struct wire_helper_where *m)
 {
+	g->answers = g->pong;
+	g->pong = false;
+	if (!g->answers)
+		g->refused = 0;
 	if (wire_str_equal(m->address, g->address) && m->port == g->port)
 		return;
 	g->refused = 0;
@@ -295,7 +300,6 @@ static void hear_daemon(struct link *l, uint64_t now)
 {
 	struct again *g = l->again;
 	struct wire_helper_where where;
-	struct wire_helper_heard heard;
 	uint8_t msg[MESSAGE_MAX];
 	struct wire_header h;
 	int fd = -1;
@@ -311,10 +315,8 @@ static void hear_daemon(struct link *l, uint64_t now)
 		} else if (h.type == WIRE_HELPER_WHERE &&
 			   wire_helper_where_decode(&where, msg + WIRE_HEADER_SIZE, h.length) == 0) {
 			take_address(g, &where);
-		} else if (h.type == WIRE_HELPER_HEARD &&
-			   wire_helper_heard_decode(&heard, msg + WIRE_HEADER_SIZE, h.length) == 0) {
-			g->answers = heard.heard;
-			g->refused = g->answers ? g->refused : 0;
+		} else if (h.type == WIRE_PEER_PONG) {
+			g->pong = true;
 		}
 		if (fd >= 0)
 			(void)close(take_fd(&fd));
@@ -462,7 +464,7 @@ static void search_ends(struct again *g)
 	forget_daemon(g);
 	g->since_ns = g->asked_ns = g->tried_ns = 0;
 	g->refused = 0;
-	g->answers = false;
+	g->answers = g->pong = false;
 }
 
 /* No godwitd will ever help: where it would listen has been removed. */

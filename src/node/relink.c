@@ -136,7 +136,6 @@ int relink_ask(struct helper *h, const uint8_t *body, size_t len)
 {
 	struct node *n = h->node;
 	struct wire_helper_where where = {0};
-	struct wire_helper_heard heard = {0};
 	struct wire_helper_again m;
 	struct peer *p;
 	char name[NODE_NAME_MAX + 1];
@@ -151,10 +150,12 @@ int relink_ask(struct helper *h, const uint8_t *body, size_t len)
 	if (p) {
 		where.address = wire_str(p->address);
 		where.port = p->port;
-		heard.heard = is_heard(p);
 	}
-	if (helper_send(h, NODE_FRAME(n, helper_heard, &heard), -1) < 0 ||
-	    helper_send(h, NODE_FRAME(n, helper_where, &where), -1) < 0)
+	/* Every helper that asks knows this type, and one of an older build skips it. A new type would end its search.
+	 */
+	if (p && is_heard(p) && helper_send(h, NODE_FRAME(n, peer_pong, &(struct wire_peer_pong){0}), -1) < 0)
+		return 0;
+	if (helper_send(h, NODE_FRAME(n, helper_where, &where), -1) < 0)
 		return 0; /* it has found the other end meanwhile, or asks again */
 	for (struct relink_held *k = n->relink->held; k < n->relink->held + ARRAY_SIZE(n->relink->held); k++) {
 		if (!k->until_ns || k->link_id != m.link_id)

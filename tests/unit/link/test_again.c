@@ -86,7 +86,7 @@ static void answer(struct yard *y, int fd)
 		(void)close(y->asks[guest]);
 	y->asks[guest] = fd;
 	buf_init(&b, 0);
-	assert_int_equal(wire_helper_heard_encode(&(struct wire_helper_heard){.heard = true}, &b), 0);
+	assert_int_equal(wire_peer_pong_encode(&(struct wire_peer_pong){0}, &b), 0);
 	if (!guest)
 		assert_int_equal(sock_send_fd(fd, buf_head(&b), b.len, -1), b.len);
 	buf_clear(&b);
