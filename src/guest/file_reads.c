@@ -256,8 +256,11 @@ static void note_jump(struct agent *a, struct guest_file *f, uint64_t from, bool
 {
 	struct content *c = &f->content;
 	bool back = placed ? from < f->read_to && (from < c->begin || from >= c->asked) : from < c->begin;
+	bool jumps = back || from > c->asked;
 
-	f->jumps += back || from > c->asked;
+	f->jumps += jumps;
+	if (jumps && !placed && !c->whole && !lies_here(f)) /* it waits for a trip, which a pread() makes as a call */
+		a->files->served += SERVED_PER_TRIP;
 	if (back && !c->whole && f->jumps > f->size / JUMP_BYTES && !content_keep_all(a, c, f->size))
 		f->jumps = 0;
 }

@@ -385,11 +385,6 @@ uint64_t files_direct_bytes(struct agent *a)
 	return bytes;
 }
 
-void files_note_wait(struct agent *a)
-{
-	a->files->served += SERVED_PER_TRIP;
-}
-
 int files_tell_served(struct agent *a)
 {
 	struct wire_file_served m = {.calls = a->files->served};

@@ -21,7 +21,6 @@ uint64_t files_direct_bytes(struct agent *a); /* read of direct files since this
 /* A signal has come, or the reply to an earlier call than the last. It may tell of a pipe's other end. */
 int files_end_pipes(struct agent *a) _must_check_;
 int files_give_back(struct agent *a) _must_check_; /* all */
-void files_note_wait(struct agent *a); /* a read has waited for content, which counts as a trip */
 int files_tell_served(struct agent *a) _must_check_; /* goes with what is sent next */
 /* Takes up what has waited: content is there, or the guest is to leave. */
 void files_go_on(struct agent *a);

@@ -5,7 +5,6 @@
  * Must not: change an answer; look at the guest's memory unless somebody traces it.
  */
 #include "served.h"
-#include "files.h"
 #include "link.h"
 #include "memory.h"
 #include "postcopy.h"
@@ -147,8 +146,6 @@ static void count_wait(struct guest_thread *g, uint64_t id)
 	} else if (!held && s->waits.since_ns && s->waits.id == id) {
 		s->call.waited_ns = clock_mono_ns() - s->waits.since_ns;
 		served_waited(g->a, s->call.waited_ns);
-		if (s->call.answered)
-			files_note_wait(g->a);
 		s->waits.since_ns = 0;
 	}
 }
