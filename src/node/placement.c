@@ -187,7 +187,7 @@ static bool has_workers(const struct proc_stat *of)
 	(void)snprintf(path, sizeof(path), "/proc/%d/task", of->pid);
 	threads = opendir(path);
 	while (threads && sleeping <= SLEEPING_MOST && (e = readdir(threads))) {
-		if (e->d_name[0] == '.' || proc_read_stat(atoi(e->d_name), &st) < 0)
+		if (e->d_name[0] == '.' || proc_read_thread_stat(of->pid, atoi(e->d_name), &st) < 0)
 			continue;
 		running += st.state == 'R';
 		sleeping += st.state != 'R';
@@ -195,14 +195,14 @@ static bool has_workers(const struct proc_stat *of)
 	return running && sleeping <= SLEEPING_MOST;
 }
 
-/* Does it live yet? One that has ended wishes for nothing. ret->state is R also if it has workers. */
+/* Does it live yet? One that has ended wishes for nothing. ret->state is R also if it has workers and no children. */
 static bool begin_lives(struct tracked *t, struct proc_stat *ret)
 {
 	if (proc_read_stat(t->pid, ret) < 0 || ret->start_time != t->start_time || ret->state == 'Z') {
 		wish_end(t);
 		return false;
 	}
-	if (ret->state == 'S' && has_workers(ret))
+	if (ret->state == 'S' && has_workers(ret) && !t->placement.look.parent && !children_exist(t))
 		ret->state = 'R';
 	return true;
 }

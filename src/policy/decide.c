@@ -239,8 +239,10 @@ static bool recall_pays(const struct policy *p, const struct proc *pr, const str
  * still follows, its calls are slow for that reason. Another one need not stay longer for having been here before. */
 static bool is_urgent(const struct policy *p, const struct proc *pr, const struct hot *home)
 {
-	uint64_t stay_us = pr->swamped ? 2 * move_cost_us(p, pr, home) : (uint64_t)p->par.residence_ms * 1000;
+	uint64_t stay_us = (uint64_t)p->par.residence_ms * 1000;
 
+	if (pr->swamped && 2 * move_cost_us(p, pr, home) < stay_us)
+		stay_us = 2 * move_cost_us(p, pr, home);
 	return pr->last.flags & POLICY_PROC_CHOSEN && p->now >= pr->last.arrived_ns + stay_us * 1000;
 }
 
