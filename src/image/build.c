@@ -310,9 +310,10 @@ static int check_kept(const struct builder *b, const struct missing_part *kept, 
 		r = pages_next(b->pagemap, next, kept->end, (kept->end - next) / IMAGE_PAGE, &at, &pages);
 		if (at == next)
 			continue;
-		/* A page that was never written travels with its neighbours, and here is the kernel's page of zeros. */
+		/* Here is the kernel's page of zeros: for one that was never written and travels with its neighbours,
+		 * or since KSM has merged it or a huge page was split. */
 		at = next;
-		pages = b->holds && pages_present(b->pagemap, next) == 1;
+		pages = pages_present(b->pagemap, next) == 1;
 	}
 	if (r < 0 || !pages)
 		return err_set(e, r < 0 ? r : -ENODATA, "of the pages at %#" PRIx64 " not all have been kept",

@@ -96,7 +96,7 @@ static int announce(struct capture *c, struct link *link, struct err *e)
 		const struct image_vma *v = &c->maps->v[i];
 
 		if (!v->file && (v->prot & PROT_WRITE) && !(v->flags & (VMA_VDSO | VMA_VVAR | VMA_SCRATCH)))
-			r = pages_scan(c->pagemap_fd, v->start, v->end, false, note_run, runs);
+			r = pages_scan(c->pagemap_fd, v->start, v->end, note_run, runs);
 	}
 	/* What the process unmaps meanwhile cannot be scanned, and need not be: the list is only a hint. */
 	m = (struct wire_image_ahead){.runs = {.items = runs->v, .count = runs->n}};
@@ -196,9 +196,12 @@ static int send_image(struct capture *c, struct image_head *h, const struct imag
 			r = postcopy_send_written(&s, v->start, v[n - 1].end);
 			continue;
 		}
-		r = c->ahead && !v->file
-			? precopy_send_rest(&s, v, n)
-			: pages_scan(c->pagemap_fd, v->start, v[n - 1].end, c->track && v->file, send_pages, &s);
+		if (v->file)
+			r = pages_changed(c->pagemap_fd, v->start, v[n - 1].end, c->track, send_pages, &s);
+		else if (c->ahead)
+			r = precopy_send_rest(&s, v, n);
+		else
+			r = pages_scan(c->pagemap_fd, v->start, v[n - 1].end, send_pages, &s);
 		if (r < 0 && e && !e->code)
 			(void)err_set(e, r, "the pages at %#" PRIx64 " cannot be listed: %s", v->start, strerror(-r));
 	}

@@ -551,7 +551,7 @@ static void estimate_dirty(struct inspect *x, pid_t pid, const struct image_maps
 	for (size_t i = 0, n; fd >= 0 && i < m->n; i += n ? n : 1) {
 		n = maps_without_gap(m, i);
 		if (n)
-			(void)!pages_scan(fd, m->v[i].start, m->v[i + n - 1].end, false, count_pages, &x->dirty_bytes);
+			(void)!pages_scan(fd, m->v[i].start, m->v[i + n - 1].end, count_pages, &x->dirty_bytes);
 	}
 }
 

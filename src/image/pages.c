@@ -151,11 +151,20 @@ int pages_open(pid_t pid)
 	return proc_open(pid, "pagemap");
 }
 
-int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, bool written_only, pages_fn fn, void *ctx)
+int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx)
+{
+	int r = scan_ioctl(pagemap_fd, scan_for(start, end), fn, NULL, ctx);
+
+	return r == -ENOTTY || r == -EINVAL ? scan_file(pagemap_fd, start, end, fn, ctx) : r;
+}
+
+int pages_changed(int pagemap_fd, uint64_t start, uint64_t end, bool written_only, pages_fn fn, void *ctx)
 {
 	struct pm_scan_arg_ arg = scan_for(start, end);
 	int r;
 
+	arg.category_inverted &= ~(uint64_t)PAGE_IS_PFNZERO_;
+	arg.category_mask &= ~(uint64_t)PAGE_IS_PFNZERO_;
 	if (written_only)
 		arg.category_mask |= PAGE_IS_WRITTEN_;
 	r = scan_ioctl(pagemap_fd, arg, fn, NULL, ctx);

@@ -15,11 +15,14 @@ int pages_open(pid_t pid) _must_check_;
 /* Called for each run of pages, ascending. A negative return ends the scan and is its result. */
 typedef int (*pages_fn)(void *ctx, uint64_t addr, uint64_t pages);
 
-/* Scans [start,end) of the process whose /proc/PID/pagemap is pagemap_fd. written_only: the range is write-protect
- * tracked (userfaultfd WP_ASYNC), so only pages written since they were put there count; the caller knows that the
- * kernel tracks. PAGEMAP_SCAN where the kernel has it (6.7), else the plain file. 0 or -errno. */
-int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, bool written_only, pages_fn fn, void *ctx) _must_check_;
-/* The same for memory that is of no file, and faster. */
+/* Scans [start,end) of the process whose /proc/PID/pagemap is pagemap_fd. PAGEMAP_SCAN where the kernel has it (6.7),
+ * else the plain file. 0 or -errno. */
+int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
+/* The same for mappings of files. There the kernel's page of zeros counts, too: KSM puts it in the place of a page that
+ * the process has cleared (use_zero_pages). written_only: the range is write-protect tracked (userfaultfd WP_ASYNC), so
+ * only pages written since they were put there count; the caller knows that the kernel tracks. */
+int pages_changed(int pagemap_fd, uint64_t start, uint64_t end, bool written_only, pages_fn fn, void *ctx) _must_check_;
+/* pages_scan() for memory that is of no file, and faster. */
 int pages_each(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
 /* Those of them that were written since they were protected. */
 int pages_written(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;

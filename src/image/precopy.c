@@ -298,7 +298,7 @@ int precopy_send_rest(struct sender *s, const struct image_vma *v, size_t n)
 	if (r != -EPERM)
 		return r;
 	if (n == 1)
-		return pages_scan(s->c->pagemap_fd, v->start, v->end, false, send_pages, s);
+		return pages_scan(s->c->pagemap_fd, v->start, v->end, send_pages, s);
 	/* One of them is new. What was sent already is sent again. */
 	for (size_t i = r = 0; r == 0 && i < n; i++)
 		r = precopy_send_rest(s, v + i, 1);

@@ -15,6 +15,7 @@ from emulated import Failed, Machine
 
 STAGES, STEPS = 6, 20000000
 GUESTS = 'godwit-guests.service'
+KSM = '/sys/kernel/mm/ksm'
 GROUP = f'/sys/fs/cgroup/system.slice/{GUESTS}'
 MEASURED_S, ASLEEP_S = 20, 90
 SETTING = '/etc/godwit/godwit.conf.d/case.conf'
@@ -479,6 +480,29 @@ clean:
 '''
 
 
+# Clears a private mapping of a file at each stage, and then counts the bytes that are not zero.
+CLEARS = """$| = 1; open F, q(/usr/bin/perl); open Z, q(/dev/zero); $n = 64 << 12; $at = syscall(9, 0, $n, 3, 2, fileno F, 0); syscall(28, $at, $n, 12);
+for $stage (1, 2) { syscall(0, fileno Z, $at, $n); print qq($stage cleared\\n); select undef, undef, undef, 0.1 until -e qq(go$stage);
+print unpack(qq(P$n), pack(q(Q), $at)) =~ tr/\\0//c, qq( wrong\\n) }"""
+
+
+def merged(at: Nodes) -> None:
+    """KSM replaces cleared pages of a file's mapping by the kernel's page of zeros, at home and on a host. They stay zeros in a move."""
+    home, host = at['d13'], at['e13']
+    try:
+        job = Job(home, f"perl -e '{CLEARS}'")
+        for m, to in (home, host), (host, home):
+            job.next()
+            m.run(f'cd {KSM} && echo 1 >use_zero_pages && echo 1 >run')
+            m.wait('the pages are merged', lambda: int(m.run('cat', f'{KSM}/ksm_zero_pages')) >= 64)
+            job.to(to.name)
+        if (out := job.end()) != '1 cleared\n0 wrong\n2 cleared\n0 wrong\n':
+            raise job.trouble(f'it prints {out!r}')
+    finally:
+        for m in home, host:
+            m.run(f'cd {KSM} && echo 2 >run && echo 0 >use_zero_pages')
+
+
 def build(at: Nodes) -> str:
     """`godwit make` in a directory that one machine exports by NFS and the other mounts makes what make makes."""
     server, client = at['d13'], at['e13']
@@ -525,4 +549,4 @@ FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('runti
                      ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('small-host', small_host, 600), ('cores', cores, 600),
                      ('exec', commands, 900),
                      ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('sandbox', sandbox, 600)]
-SECOND: list[Case] = [('make', build, 1800), ('demo', demo, 6000)]
+SECOND: list[Case] = [('merged', merged, 900), ('make', build, 1800), ('demo', demo, 6000)]

@@ -158,13 +158,13 @@ static void test_pages(void **state)
 	(void)snprintf(path, sizeof(path), "/proc/%d/pagemap", s.t.pid);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	assert_true(fd >= 0);
-	assert_int_equal(pages_scan(fd, base, base + 16 * 4096, false, count, &pages), 0);
+	assert_int_equal(pages_scan(fd, base, base + 16 * 4096, count, &pages), 0);
 	assert_int_equal(pages, 1);
 	assert_int_equal(pages_present(fd, base + 4096), 1);
 	assert_int_equal(pages_present(fd, base + 2 * 4096), 0);
 	assert_int_equal(tracee_write(&s.t, base + 5 * 4096, &c, 1), 0);
 	pages = 0;
-	assert_int_equal(pages_scan(fd, base, base + 16 * 4096, false, count, &pages), 0);
+	assert_int_equal(pages_scan(fd, base, base + 16 * 4096, count, &pages), 0);
 	assert_int_equal(pages, 2);
 	/* The same, run by run. */
 	assert_int_equal(pages_next(fd, base, base + 16 * 4096, 100, &at, &pages), 0);
