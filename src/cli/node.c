@@ -107,6 +107,7 @@ int verb_node(struct cli *cx)
 		(void)printf("%.0f have still to leave or to come home; --wait waits for that\n",
 			     out_num(reply, "expelling"));
 	else if (out_num(reply, "expelling") > 0)
-		(void)printf("%.0f guests are on their way home\n", out_num(reply, "expelling"));
+		(void)printf("%.0f %s way home\n", out_num(reply, "expelling"),
+			     out_num(reply, "expelling") == 1 ? "guest is on its" : "guests are on their");
 	return CLI_OK;
 }

@@ -195,6 +195,12 @@ static pid_t clone_with_pid(pid_t wanted)
 	return (pid_t)syscall(SYS_clone3, &args, sizeof(args));
 }
 
+/* unshare(2) */
+static const char *namespace_error(int error)
+{
+	return error == ENOSPC ? "a limit user.max_*_namespaces of the host is reached" : strerror(error);
+}
+
 static int make_child(struct agent *a, struct err *e)
 {
 	_cleanup_close_ int mine = -1;
@@ -227,7 +233,7 @@ static int make_child(struct agent *a, struct err *e)
 	if (sock_wait(mine, POLLIN, deadline) <= 0 || read(mine, &r, sizeof(r)) != sizeof(r))
 		return err_set(e, -EIO, "the guest's fence was not built in time");
 	if (r < 0)
-		return err_set(e, r, "the guest cannot be fenced: %s", strerror(-r));
+		return err_set(e, r, "the guest cannot be fenced: %s", namespace_error(-r));
 	/* It closes the socket last. Whatever it kept, the guest could read or write as a direct file. */
 	if (sock_wait(mine, POLLIN, deadline) <= 0 || read(mine, &byte, 1) != 0)
 		return err_set(e, -EIO, "the guest has not closed its descriptors in time");
@@ -250,6 +256,9 @@ static int seize_child(struct agent *a, struct err *e)
 		r = tracee_exitkill(t, true);
 	if (r == 0)
 		r = tracee_mask_all(t);
+	if (r == -EPERM)
+		return err_set(e, r,
+			       "the host forbids tracing, as by kernel.yama.ptrace_scope = 3; run godwit doctor there");
 	return r < 0 ? err_set(e, r, "the prepared guest cannot be stopped: %s", strerror(-r)) : 0;
 }
 
@@ -340,7 +349,7 @@ int agent_prepare(struct agent *a, struct err *e)
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, alive) < 0)
 		return err_set(e, -errno, "a socket pair cannot be made: %s", strerror(errno));
 	if (unshare(CLONE_NEWPID) < 0)
-		return err_set(e, -errno, "a pid namespace cannot be made: %s", strerror(errno));
+		return err_set(e, -errno, "a pid namespace cannot be made: %s", namespace_error(errno));
 	r = futex_timeout_prepare(a);
 	if (r < 0)
 		log_info("each wait of guest %d until a point in time costs three stops: %s", a->home_pid,

@@ -179,7 +179,7 @@ static void probe_proc(struct node *n, struct finding *f)
 	if (n->sampler.hidden)
 		set_finding(
 		    f, WARN, "mount /proc with gid=GROUP, add godwitd's user to that group, and restart godwitd",
-		    "/proc hides the processes of others (hidepid): none is moved automatically, and the load is only "
+		    "/proc hides the processes of others (hidepid): none of them can move, and the load is only "
 		    "estimated");
 	else
 		set_finding(f, OK, "", "all processes can be seen");

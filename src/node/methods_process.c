@@ -218,7 +218,8 @@ void method_where(struct request *req)
 		return;
 	t = tracked_find(n, (pid_t)pid);
 	if (proc_read_stat((pid_t)pid, &st) < 0 || st.pid != pid) {
-		req_refuse(req, REASON_NO_SUCH_PROCESS, "there is no process %lld on this node", (long long)pid);
+		req_refuse(req, REASON_NO_SUCH_PROCESS, "there is no process %lld on this node%s", (long long)pid,
+			   sampler_hides(&n->sampler));
 		return;
 	}
 	if (t && t->start_time != st.start_time)
@@ -243,7 +244,8 @@ struct tracked *method_target(struct request *req, pid_t pid)
 		return NULL;
 	/* Rights as they are now, not as they were when the process became known: it may have changed its user. */
 	if (proc_read_uids(pid, uids, gids) < 0) {
-		req_refuse(req, REASON_NO_SUCH_PROCESS, "there is no process %d on this node", pid);
+		req_refuse(req, REASON_NO_SUCH_PROCESS, "there is no process %d on this node%s", pid,
+			   sampler_hides(&n->sampler));
 		return NULL;
 	}
 	if (!req_may_kill(req, uids[0], uids[2])) {

@@ -202,7 +202,7 @@ static bool begin_lives(struct tracked *t, struct proc_stat *ret)
 		wish_end(t);
 		return false;
 	}
-	if (ret->state == 'S' && has_workers(ret) && !t->placement.look.parent && !children_exist(t))
+	if (ret->state == 'S' && !t->placement.look.parent && has_workers(ret) && !children_exist(t))
 		ret->state = 'R';
 	return true;
 }

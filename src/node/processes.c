@@ -108,7 +108,8 @@ struct tracked *tracked_get(struct node *n, pid_t pid, struct err *e)
 	struct proc_stat st;
 
 	if (pid <= 0 || proc_read_stat(pid, &st) < 0 || st.pid != pid) {
-		(void)err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "there is no process %d on this node", pid);
+		(void)err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "there is no process %d on this node%s", pid,
+				 sampler_hides(&n->sampler));
 		return NULL;
 	}
 	if (t && t->start_time == st.start_time)

@@ -108,4 +108,10 @@ int sample_parse_pressure(const char *text, uint64_t *ret_us) _must_check_; /* "
 int sample_parse_field(const char *text, const char *name,
 		       uint64_t *ret) _must_check_; /* "name value" of memory.stat */
 
+/* The end of a sentence that a process is not there. */
+static inline const char *sampler_hides(const struct sampler *s)
+{
+	return s->hidden ? ", or /proc hides it from the daemon (hidepid); run godwit doctor" : "";
+}
+
 #endif
