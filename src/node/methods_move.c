@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "base/file.h"
 #include "admission.h"
 #include "config.h"
 #include "evict.h"
@@ -263,9 +264,12 @@ static bool why_guest(struct request *req, int64_t pid)
 	const struct helper *h, *first = NULL;
 	char text[ERR_TEXT_MAX];
 	struct policy_id id;
+	struct proc_stat st;
 	json_t *reasons;
 
-	if (t && (t->family || t->shepherd || t->move || t->moves || t->treat != TREAT_AUTO))
+	/* One that has ended is tracked until the next sample. */
+	if (t && (t->family || t->shepherd || t->move || t->moves || t->treat != TREAT_AUTO) &&
+	    proc_read_stat(t->pid, &st) == 0)
 		return false;
 	reasons = json_array();
 	for (h = n->helpers; h; h = h->next) {
