@@ -47,6 +47,9 @@
 /* Attempts that a godwitd has refused, one after the other: it knows of no such link. They count only while ours hears
  * from that node, as a firewall or another machine at its address refuses them, too. */
 #define REFUSED_MAX 5
+/* Attempts at which nobody listens, if a link that worked was reset and all have ended so: everything there was killed.
+ * After a silence, the address may be another machine's. */
+#define UNANSWERED_MAX 12
 #define KEPT_SOME ((size_t)32 << 10) /* then it is looked at what has arrived */
 #define KEPT_MAX ((size_t)64 << 20)
 #define DRAIN_CHUNK ((size_t)16 << 10)
@@ -66,7 +69,8 @@ struct again {
 	/* the search */
 	uint64_t since_ns; /* 0: there is none */
 	uint64_t asked_ns, tried_ns;
-	unsigned refused; /* so many of the last attempts */
+	unsigned refused, unanswered; /* so many of the last attempts */
+	bool abrupt; /* it began with a reset, and nobody has listened since */
 	bool answers; /* its node, to our godwitd */
 	bool pong; /* that says so before its next HELPER_WHERE */
 	int daemon; /* -1: not connected */
@@ -463,7 +467,7 @@ static void search_ends(struct again *g)
 	give_up_attempt(g);
 	forget_daemon(g);
 	g->since_ns = g->asked_ns = g->tried_ns = 0;
-	g->refused = 0;
+	g->refused = g->unanswered = 0;
 	g->answers = g->pong = false;
 }
 
@@ -480,6 +484,9 @@ static void note_refusal(struct again *g, int r, uint64_t now)
 		       !(g->fresh && g->fresh->ready);
 
 	g->refused = refused && g->answers ? g->refused + 1 : 0;
+	/* A godwitd that is being killed may still reset the first one. */
+	g->abrupt &= r == -ECONNREFUSED || refused;
+	g->unanswered = g->abrupt && r == -ECONNREFUSED ? g->unanswered + 1 : 0;
 }
 
 /* An end that has nothing to send never learns that the other machine has started again and forgotten the connection.
@@ -497,7 +504,8 @@ static bool is_gone(struct link *l)
 	struct again *g = l->again;
 
 	/* An attempt that succeeds cuts the old connection first. */
-	if (l->state != LINK_CUT || g->fresh || (g->refused < REFUSED_MAX && !is_alone(g)))
+	if (l->state != LINK_CUT || g->fresh ||
+	    (g->refused < REFUSED_MAX && g->unanswered < UNANSWERED_MAX && !is_alone(g)))
 		return false;
 	if (!l->error.code)
 		(void)err_set(&l->error, -ECONNRESET, "its node says that the other end is no more");
@@ -544,8 +552,10 @@ bool again_step(struct link *l)
 		}
 		return false;
 	}
-	if (!g->since_ns)
+	if (!g->since_ns) {
 		g->since_ns = now;
+		g->abrupt = l->state == LINK_CUT;
+	}
 	ask(l, now);
 	hear_daemon(l, now);
 	r = attempt(l, now);

@@ -499,20 +499,23 @@ def silent(node):
     falls_silent(m11, m12, m13)
 
 
-def outage(host, *rules):
-    """Gives a function that tells how many connections the host's firewall has refused."""
-    host.nft(f'table inet t {{ chain c {{ type filter hook input priority 0; {"; ".join(rules)}; }}; }}\n')
+def outage(host, verdict):
+    """For all that comes, instead of any earlier one. Gives a function that counts the attempts to connect."""
+    host.nft('flush ruleset\ntable inet t { chain c { type filter hook input priority 0;\n'
+             f'tcp flags syn / syn,ack counter; meta l4proto tcp {verdict}; }}; }}\n')
     return lambda: int(re.search(r'packets (\d+)', run(*host.enter, 'nft', 'list', 'table', 'inet', 't'))[1])
 
 
 def refusals(node):
-    print('a guest outlives a time in which something else refuses connections at the address of its host')
+    print('a guest outlives a time in which its host is silent, and then something else refuses connections at its address')
     home, host = node('m14', '10.81.0.14/24'), node('m15', '10.81.0.15/24')
     says(home.godwit('init'), 0)
     join(host, home)
     with reader(home, host) as goes_on:
-        refused = outage(host, 'ip saddr 10.81.0.14 tcp flags syn / syn,ack counter', 'ip saddr 10.81.0.14 meta l4proto tcp reject with tcp reset')
-        until('many are refused', lambda: refused() > 40)
+        attempts = outage(host, 'drop')
+        until('the host is missed', lambda: home.sees('m15')['state'] != 'up' and attempts() > 8)
+        attempts = outage(host, 'reject with tcp reset')
+        until('many are refused', lambda: attempts() > 40)
         host.nft('flush ruleset')
         goes_on('refusals')
 
