@@ -238,7 +238,7 @@ const struct cli_verb cli_verbs[] = {
 		.text = "Lists everything that keeps the process from moving, and which system calls it makes over the network; of one that has "
 			"ended, what became of it. A guest is named by "
 			"its process id at home, as godwit ps shows it; what is known of it is known there, and the answer says where that is. The "
-			"exit code is 0 whatever the answer, and 3 if the process has ended.",
+			"exit code is 0 for a process that exists, and 3 for one that has ended.",
 		.options = OPTIONS(OPT_JSON),
 		.examples = EXAMPLES({"godwit why 4711", "what must change before it can move"}),
 		.run = verb_why, .min_args = 1, .max_args = 1,

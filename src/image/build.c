@@ -310,8 +310,8 @@ static int check_kept(const struct builder *b, const struct missing_part *kept, 
 		r = pages_next(b->pagemap, next, kept->end, (kept->end - next) / IMAGE_PAGE, &at, &pages);
 		if (at == next)
 			continue;
-		/* Here is the kernel's page of zeros: for one that was never written and travels with its neighbours,
-		 * or since KSM has merged it or a huge page was split. */
+		/* The scan skips the kernel's page of zeros. That stands for a page that was never written, or for one
+		 * of zeros that KSM has merged or that was part of a huge page. */
 		at = next;
 		pages = pages_present(b->pagemap, next) == 1;
 	}

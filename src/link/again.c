@@ -47,7 +47,7 @@
 /* Attempts that a godwitd has refused, one after the other: it knows of no such link. They count only while ours hears
  * from that node, as a firewall or another machine at its address refuses them, too. */
 #define REFUSED_MAX 5
-/* Attempts at which nobody listens, if a link that worked was reset and all have ended so: everything there was killed.
+/* Attempts at which nobody listens: everything there was killed. They count only after the reset of a link that worked.
  * After a silence, the address may be another machine's. */
 #define UNANSWERED_MAX 12
 #define KEPT_SOME ((size_t)32 << 10) /* then it is looked at what has arrived */
@@ -71,8 +71,8 @@ struct again {
 	uint64_t asked_ns, tried_ns;
 	unsigned refused, unanswered; /* so many of the last attempts */
 	bool abrupt; /* it began with a reset, and nobody has listened since */
-	bool answers; /* its node, to our godwitd */
-	bool pong; /* that says so before its next HELPER_WHERE */
+	bool answers; /* our godwitd hears from the other node, as of its last HELPER_WHERE */
+	bool pong; /* a PEER_PONG has come since, by which it says so for the next one */
 	int daemon; /* -1: not connected */
 	char address[LINK_NAME_MAX + 1]; /* "": not known */
 	uint16_t port;
