@@ -120,14 +120,14 @@ for i in range(2):
     print(os.close(locked), c.munmap(p, 4 * PAGE, 0))
 '''),
     # The same in a child that has only just been made, and then one that empties a mapped file.
-    'young-closes': (1, None, '''
+    'young-closes': (0, None, '''
 import fcntl
 locked, (hears, says), (waits, wakes) = os.open('f', os.O_RDONLY), os.pipe(), os.pipe()
 fcntl.flock(locked, fcntl.LOCK_EX)
 p = mapped(locked, 4)
 pause()
 if c.fork(0, 0) == 0: os.close(locked), c.munmap(p, 4 * PAGE, 0), os.write(says, b'x'), os.read(waits, 1), os._exit(0)
-c.munmap(p, 4 * PAGE, 0), os.close(locked), os.read(hears, 1)
+os.read(hears, 1), c.munmap(p, 4 * PAGE, 0), os.close(locked)
 try: print(fcntl.flock(os.open('f', os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB))
 finally: os.write(wakes, b'x'), os.wait()
 '''),
