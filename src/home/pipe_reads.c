@@ -161,7 +161,7 @@ static struct wire_bytes next_content(struct shepherd *s, struct pipe_reads *p)
 	    !waiters_sleep(&p->waiters))
 		return (struct wire_bytes){0};
 	most = p->loan.sent ? p->ahead - has : MIN(p->ahead, MAX(PIECE, least));
-	if (pipe_pages(p->copy[0]) * PIPE_PAGE < p->ahead) /* if Linux refuses that, we see less far */
+	if (pipe_pages(p->copy[0]) * PIPE_PAGE <= p->ahead) /* if Linux refuses that, we see less far */
 		(void)fcntl(p->copy[0], F_SETPIPE_SZ, MIN(pipe_pages(p->loan.own) * PIPE_PAGE, PIPE_STREAM_BYTES));
 	return (struct wire_bytes){s->page_buffer, peek_bytes(p, s->page_buffer, most)};
 }
@@ -186,8 +186,12 @@ int pipe_reads_offer(struct deputy *d, int64_t got)
 	if (!got || !pipe_reads_have(s, (int)m->args[0]) || s->files->loan_crossed ||
 	    s->host_knows < HOST_KNOWS_CONTENT || !pipe_may_be_lent(d, true))
 		return 0;
+	/* The pipe is about to be enlarged. Then it may hold enough for reads that no loan has served. */
+	if (p->streamed < PIPE_STREAM_BYTES && p->streamed + (uint64_t)got >= PIPE_STREAM_BYTES)
+		p->skip = p->in_vain = 0;
 	if (p->skip) {
 		p->skip--;
+		p->streamed += (uint64_t)got;
 		return 0;
 	}
 	if ((uint64_t)got < asked && p->streamed >= PIPE_STREAM_BYTES) /* it has emptied the pipe */

@@ -21,13 +21,17 @@ import asked  # noqa: E402
 import promises  # noqa: E402
 
 GUEST = '''
-import array, os, select, signal, subprocess, sys, threading, zlib
+import array, itertools, os, select, signal, subprocess, sys, threading, zlib
 def take(n):
     return [int(os.read(fd, 8)) for _ in range(n)]
 def sum_all(size, crc=0):
     while piece := os.read(fd, size or 1 + (crc >> 8) % (1 << crc % 19)):
         crc = zlib.crc32(piece, crc)
     return crc
+def sum_blocks(sizes, crc=0):
+    for size in itertools.cycle(sizes):
+        if not (piece := os.read(fd, size << 10)): return crc
+        crc = zlib.crc32(piece, crc)
 def error(f, *args):
     try: f(*args)
     except OSError as e: return e.errno
@@ -259,6 +263,18 @@ def stream(y):
         assert trips < 2000, f'{trips} trips for 20,000 reads'
 
 
+def blocks(y):
+    """sha256sum reads 32 KiB at a time. grep reads 96 KiB and 32 KiB in turn, of which a new pipe holds only the smaller."""
+    for sizes in (32,), (96, 32):
+        with Fed(y) as g:
+            g.until_ahead()
+            before = g.reads_at_home()
+            with stream_into(g, 40) as crc:
+                assert g(f'sum_blocks({sizes})') == crc
+            trips = g.reads_at_home() - before
+            assert trips < 400, f'{trips} trips for 40 MB, by reads of {sizes} KiB'
+
+
 def restless(y):
     """No byte is lost or doubled by moves and signals."""
     with Fed(y) as g, stream_into(g, 200) as crc:
@@ -269,7 +285,7 @@ def restless(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    ahead, room, in_turns, threads, vectors, told_by_signal, other_readers, late_reader, packets, closed, turned_off, stream, restless)}
+    ahead, room, in_turns, threads, vectors, told_by_signal, other_readers, late_reader, packets, closed, turned_off, stream, blocks, restless)}
 
 
 def run(argv):
