@@ -116,7 +116,7 @@ static uint64_t life_ns(const struct scan *s)
 static void note_fit(struct agent *a, uint64_t used)
 {
 	struct scan *s = &a->files->scan;
-	uint64_t bytes = s->now.bytes, life, whole_ns;
+	uint64_t bytes = s->now.bytes, life, whole_ns, trip_ns;
 
 	if (!moment_is_recent(a, MOMENT_UNSEEN_NS, HOLDS_NS))
 		s->timed = TIMED_PARTS;
@@ -124,9 +124,10 @@ static void note_fit(struct agent *a, uint64_t used)
 		s->timed -= s->timed > 0;
 	if (!used || s->now.last)
 		return;
-	life = life_ns(s) - life_ns(s) / SPARE;
 	whole_ns = s->entered_ns - s->now.asked_ns + (clock_mono_ns() - s->entered_ns) * bytes / MIN(used, bytes);
-	s->fits = MAX(bytes * life / (whole_ns + 1), bytes / 2);
+	trip_ns = MIN(link_trip_ns(a->link), MIN(life_ns(s), whole_ns)); /* which does not grow with the part */
+	life = life_ns(s) - trip_ns;
+	s->fits = MAX(bytes * (life - life / SPARE) / (whole_ns - trip_ns + 1), bytes / 2);
 }
 
 /* A part that is asked for ahead must last while the guest reads two, and have time to spare. */
