@@ -20,6 +20,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "../base/clock.h"
 #include "../base/fault.h"
@@ -157,6 +158,8 @@ void agent_say_status(struct agent *a)
 		return;
 	if (a->answered)
 		a->orders->call_us = a->answered_ns / a->answered / NSEC_PER_USEC;
+	if (a->link) /* it may make only calls that are not timed, as read() and open() are */
+		a->orders->call_us = MAX(a->orders->call_us, link_trip_ns(a->link) / NSEC_PER_USEC);
 	struct wire_helper_status m = {.pid = a->home_pid,
 				       .host = wire_str(a->orders->host),
 				       .state = HELPER_AWAY,

@@ -236,8 +236,11 @@ int served_tell(struct agent *a)
 	struct served *s = a->served;
 	uint64_t cost_ns = s->cost_ns - s->told_ns + a->answered_ns;
 
+	if (a->untimed)
+		cost_ns += a->untimed * link_trip_ns(a->link);
+	a->untimed = 0;
 	count_direct(a);
-	if (!a->lasts || (!s->news && !a->answered_ns)) /* who knows the one knows the other */
+	if (!a->lasts || (!s->news && !cost_ns)) /* who knows the one knows the other */
 		return 0;
 	s->told_ns = s->cost_ns;
 	s->news = false;

@@ -52,6 +52,15 @@ static void put_expected_load(const struct node *n, const char *name, char *buf,
 			 v.expected_milli, buf, cap);
 }
 
+#define CALLS_TAKE "judging by its past, it would wait for calls at least %s times as long as it computes"
+
+/* The value is no number of trips: a slow one counts for many. */
+static struct said say_calls_times(const struct policy_reason *r)
+{
+	return say_milli(r->threshold > 0 && r->value > r->threshold ? (uint64_t)(r->value * 10 / r->threshold) * 100
+								     : 1000);
+}
+
 void there_why(const struct node *n, const struct policy_reason *r, char *buf, size_t cap)
 {
 	const struct policy_why_info *info = policy_why_info(r->why);
@@ -66,9 +75,7 @@ void there_why(const struct node *n, const struct policy_reason *r, char *buf, s
 		(void)snprintf(buf, cap, "%s; moving pays from %s on", load, say_milli(policy_moves_from(n->policy)).s);
 		break;
 	case POLICY_WHY_CALL_BOUND:
-		(void)snprintf(buf, cap,
-			       "its place is at home: judging by its past, it needs about %s trips home a second",
-			       say_count(is).s);
+		(void)snprintf(buf, cap, "its place is at home: " CALLS_TAKE, say_calls_times(r).s);
 		break;
 	case POLICY_WHY_RESIDENCE:
 		(void)snprintf(buf, cap, "it came here %s ago, and stays for %s at least", say_us(is * 1000).s,
@@ -161,8 +168,7 @@ static unsigned why_policy(const struct node *n, const struct tracked *t, char *
 	if (r.why == POLICY_WHY_NO_GAIN)
 		(void)snprintf(buf, cap, "no node would make it faster");
 	else if (r.why == POLICY_WHY_CALL_BOUND)
-		(void)snprintf(buf, cap, "judging by its past, it would need about %s trips to %s a second",
-			       say_count(r.value > 0 ? (uint64_t)r.value : 0).s, n->name);
+		(void)snprintf(buf, cap, CALLS_TAKE, say_calls_times(&r).s);
 	else
 		there_why(n, &r, buf, cap);
 	return r.why == POLICY_WHY_CALL_BOUND ? REASON_IO_BOUND : policy_reason_number(r.why);

@@ -11,7 +11,7 @@
 #define AGE_DIVISOR 4
 #define BOUND_SAMPLES 2 /* in a row */
 #define SWAMPED_TIMES 4 /* as long as it computes; the imports of Python take twice as long */
-#define SWAMPED_US 10000 /* of each second; calls that may sleep count as call_us, however long a busy home takes */
+#define SWAMPED_US 10000 /* of each second; calls that may sleep are not timed, however long a busy home takes */
 #define TIMES_MAX 5 /* 32 times the residence */
 
 /* A recorded home that is this node's own name means the same as none. */
