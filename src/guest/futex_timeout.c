@@ -107,15 +107,32 @@ bool futex_timeout_native(struct guest_thread *g, unsigned nr, const uint64_t ar
 	return native;
 }
 
-/* A thread that has made other calls since, which nobody told us of, does not wait any more. */
-bool futex_timeout_sleeps(const struct guest_thread *g)
+enum doing { DOING_WAIT, DOING_OTHER_CALL, DOING_NO_CALL };
+
+static enum doing doing_of(const struct guest_thread *g)
 {
 	char path[60], text[256];
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", g->t.pid);
-	if (file_read_small(path, text, sizeof(text)) <= 0)
-		return true;
-	return is_wait((unsigned)strtol(text, NULL, 10)); /* "running" is 0 */
+	if (file_read_small(path, text, sizeof(text)) <= 0 || is_wait((unsigned)strtol(text, NULL, 10)))
+		return DOING_WAIT;
+	return strncmp(text, "running", 7) == 0 ? DOING_NO_CALL : DOING_OTHER_CALL;
+}
+
+bool futex_timeout_sleeps(const struct guest_thread *g)
+{
+	return doing_of(g) == DOING_WAIT;
+}
+
+/* Nobody tells us when a wait is over. But after this machine has slept, a thread that runs may only be going back into
+ * its wait. So such a one counts a last time. */
+static bool may_still_wait(struct guest_thread *g)
+{
+	enum doing doing = doing_of(g);
+
+	if (doing != DOING_WAIT)
+		g->call.phase = CALL_NONE;
+	return doing != DOING_OTHER_CALL;
 }
 
 void futex_timeout_look(struct agent *a)
@@ -126,12 +143,10 @@ void futex_timeout_look(struct agent *a)
 		return;
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i];
+		bool astray = !right && g->call.phase == CALL_WAITS_HERE && may_still_wait(g);
 
-		if (!right && g->call.phase == CALL_WAITS_HERE && !futex_timeout_sleeps(g))
-			g->call.phase = CALL_NONE;
 		/* It makes its call again. One that has ended meanwhile is no matter. */
-		if (g->t.stop == TRACEE_RUNNING &&
-		    (futex_realtime_astray(g) || (!right && g->call.phase == CALL_WAITS_HERE)))
+		if (g->t.stop == TRACEE_RUNNING && (astray || futex_realtime_astray(g)))
 			(void)!tracee_interrupt(&g->t);
 	}
 }

@@ -168,6 +168,30 @@ static void drift_interrupts_those_that_wait(void **state)
 	assert_int_equal(waitpid(other, NULL, 0), other);
 }
 
+/* It may just have been thawed, and be going back into its wait. */
+static void one_that_runs_is_interrupted_once(void **state)
+{
+	struct guest g;
+	pid_t pid = fork();
+
+	(void)state;
+	if (pid == 0) {
+		(void)alarm(30);
+		for (;;)
+			;
+	}
+	in_call(pid, "running");
+	a_guest(&g, pid);
+	ahead = 0;
+	assert_true(futex_timeout_native(&g.g, SYS_futex, by_mono));
+	ahead = 60 * MS;
+	futex_timeout_look(&g.a);
+	futex_timeout_look(&g.a);
+	assert_int_equal(kill(pid, SIGKILL), 0);
+	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_int_equal(interrupted, 1);
+}
+
 /* Whatever the namespace's clock is. */
 static void a_clock_that_was_set_interrupts(void **state)
 {
@@ -192,6 +216,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(only_near_and_behind_home),
 	    cmocka_unit_test(drift_interrupts_those_that_wait),
+	    cmocka_unit_test(one_that_runs_is_interrupted_once),
 	    cmocka_unit_test(a_clock_that_was_set_interrupts),
 	};
 
