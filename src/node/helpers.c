@@ -254,7 +254,7 @@ static void greet_shepherd(struct helper *h)
 	}
 	t->shepherd = h;
 	family_find(t);
-	direct_tell(h);
+	tracked_tell_shepherd(t);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_served, &(struct wire_helper_say_served){0}), -1);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_speed, &(struct wire_helper_say_speed){0}), -1);
 	if (h->state == HELPER_AWAY) {

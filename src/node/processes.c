@@ -168,7 +168,7 @@ enum process_treat tracked_treat(const struct tracked *t)
 }
 
 /* The shepherd says it to the host, and once more to each host that comes after. */
-static void tell_treat(struct tracked *t)
+void tracked_tell_shepherd(struct tracked *t)
 {
 	struct helper *h = t->shepherd;
 	struct wire_helper_treat m = {.treat = (uint8_t)tracked_treat(t)};
@@ -381,7 +381,7 @@ static void refresh_process(struct node *n, struct tracked *t, void *arg)
 	if (p && p->start_time == t->start_time && p->state != 'Z' && p->state != 'X') {
 		p->family = t->family;
 		note_usage(n, t, p);
-		tell_treat(t);
+		tracked_tell_shepherd(t);
 		(void)snprintf(t->comm, sizeof(t->comm), "%s", p->comm);
 		return;
 	}
