@@ -30,6 +30,14 @@ uint64_t clock_boot_ns(void)
 	return read_ns(CLOCK_BOOTTIME);
 }
 
+/* In this order a delay between the readings makes it smaller, so it never looks like a sleep. */
+uint64_t clock_slept_ns(void)
+{
+	uint64_t boot = clock_boot_ns(), mono = clock_mono_ns();
+
+	return boot > mono ? boot - mono : 0;
+}
+
 uint64_t clock_raw_ns(void)
 {
 	return read_ns(CLOCK_MONOTONIC_RAW);

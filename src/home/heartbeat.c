@@ -46,6 +46,7 @@ struct heartbeat {
 	uint64_t ping_id, sent_ns, calls; /* of the last one; when it went, and the number of calls by then */
 	unsigned calm; /* that many of them in a row changed nothing for the guest */
 	bool guest_calm; /* as it says */
+	uint64_t slept_ns; /* clock_slept_ns() at the last answer */
 	uint32_t patience; /* seconds, as godwitd says; 0: it has not */
 	uint8_t treat; /* enum process_treat, as godwitd says; LINK_PING carries it on */
 };
@@ -79,10 +80,25 @@ int heartbeat_say_patience(struct shepherd *s, struct link *to, enum host_knows 
 	return wire_link_patience_encode(&m, link_out(to));
 }
 
+/* The host counts from the last LINK_PING. */
+void heartbeat_blame_sleep(struct shepherd *s)
+{
+	uint64_t now = clock_slept_ns(), slept = now - MIN(now, s->heartbeat->slept_ns);
+	char text[160], words[CLOCK_WORDS_MAX];
+
+	if (slept + CALM_NS < heartbeat_patience_ns(s))
+		return;
+	(void)snprintf(text, sizeof(text),
+		       "this machine has slept, and the host waits only %s; see godwit run --patience",
+		       clock_words(words, heartbeat_patience_ns(s)));
+	deputy_lost(s, text);
+}
+
 void heartbeat_give_up(struct shepherd *s)
 {
 	char text[100], words[CLOCK_WORDS_MAX];
 
+	heartbeat_blame_sleep(s);
 	(void)snprintf(text, sizeof(text), "nothing was heard from the host for %s",
 		       clock_words(words, heartbeat_patience_ns(s)));
 	deputy_lost(s, text);
@@ -103,6 +119,7 @@ int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_link_pong m;
 	int r = wire_link_pong_decode(&m, body, n);
 
+	s->heartbeat->slept_ns = clock_slept_ns();
 	/* It is as big as it was, whatever of it the host has by now. */
 	if (r == 0 && postcopy_under_way(s) && m.rss < s->rss)
 		m.rss = s->rss;
@@ -253,6 +270,7 @@ void heartbeat_forget(struct shepherd *s)
 
 void heartbeat_begin(struct shepherd *s)
 {
+	s->heartbeat->slept_ns = clock_slept_ns();
 	watch_clock(s);
 	send_ping(s);
 }

@@ -46,6 +46,7 @@ static void lose_link(struct shepherd *s, const struct err *e) __attribute__((no
 static void lose_link(struct shepherd *s, const struct err *e)
 {
 	log_info("the link of process %d to %s: %s", s->pid, s->host, e->text);
+	heartbeat_blame_sleep(s);
 	deputy_lost(s, "the machine was switched off or cut off, or Godwit was killed there");
 }
 

@@ -10,7 +10,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 #include "base/file.h"
 #include "base/log.h"
@@ -47,15 +46,6 @@ static void mark_paths(const struct node *n, char *path, size_t path_cap, char *
 		boot[0] = '\0';
 }
 
-static uint64_t time_suspended(void)
-{
-	struct timespec boot, mono;
-
-	if (clock_gettime(CLOCK_MONOTONIC, &mono) < 0 || clock_gettime(CLOCK_BOOTTIME, &boot) < 0)
-		return 0;
-	return (uint64_t)(boot.tv_sec - mono.tv_sec) * NSEC_PER_SEC + (uint64_t)boot.tv_nsec - (uint64_t)mono.tv_nsec;
-}
-
 void drain_load(struct node *n)
 {
 	char path[300], boot[64], saved[64];
@@ -63,7 +53,7 @@ void drain_load(struct node *n)
 	mark_paths(n, path, sizeof(path), boot, sizeof(boot));
 	if (file_read_small(path, saved, sizeof(saved)) > 0 && !strcmp(saved, boot))
 		n->drained = DRAIN_ORDERED;
-	n->suspend->slept_ns = time_suspended();
+	n->suspend->slept_ns = clock_slept_ns();
 }
 
 void drain_set(struct node *n, unsigned causes, bool on)
@@ -99,7 +89,7 @@ static void look_for_others(struct node *n)
 	struct peer *p;
 	unsigned k = 0;
 
-	n->suspend->slept_ns = time_suspended();
+	n->suspend->slept_ns = clock_slept_ns();
 	if (n->suspend->slept_ns > before + NSEC_PER_SEC) {
 		log_info("the machine has slept for %llu s", (n->suspend->slept_ns - before) / NSEC_PER_SEC);
 		drain_set(n, DRAIN_SLEEP, false);
