@@ -20,6 +20,7 @@ static const struct action {
     {"stay", 0, false},   {"nostay", 0, false}, {"block", 0, false},    {"unblock", 0, false},
     {"expel", 60, false}, {"drain", 60, false}, {"undrain", 0, false},  {"sleep", 20, true},
     {"wake", 0, false},   {"reload", 0, false}, {"evacuate", 60, true}, /* as drain --wait was called */
+    {"hold", 0, false},
 };
 
 static int set(const struct cli *cx, const char *action, const char *node, json_t **reply, struct err *e)
@@ -76,10 +77,10 @@ int verb_node(struct cli *cx)
 	while (a < end && strcmp(a->word, cx->argv[0]) != 0)
 		a++;
 	if (a == end)
-		(void)err_set(
-		    &e, -EINVAL,
-		    "\"%.60s\" is none of stay, nostay, block, unblock, expel, drain, undrain, sleep, wake, reload",
-		    cx->argv[0]);
+		(void)err_set(&e, -EINVAL,
+			      "\"%.60s\" is none of stay, nostay, block, unblock, expel, drain, undrain, sleep, hold, "
+			      "wake, reload",
+			      cx->argv[0]);
 	else if (wait && !a->seconds)
 		(void)err_set(&e, -EINVAL, "--wait and --timeout belong to expel, drain and sleep");
 	else if (cli_given(cx, "timeout"))

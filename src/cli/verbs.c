@@ -304,12 +304,13 @@ const struct cli_verb cli_verbs[] = {
 		.examples = EXAMPLES({"godwit nodes", "who is there and how busy"}),
 		.run = verb_nodes,
 	}, {
-		.name = "node", .args = "stay|nostay|block|unblock|expel|drain|undrain|sleep|wake|reload [NODE] | address [ADDRESS|auto] | meet ADDRESS | forget NODE", .summary = "say what a node gives and takes",
+		.name = "node", .args = "stay|nostay|block|unblock|expel|drain|undrain|sleep|hold|wake|reload [NODE] | address [ADDRESS|auto] | meet ADDRESS | forget NODE", .summary = "say what a node gives and takes",
 		.text = "stay: processes of this node are not moved away automatically. nostay: they are. block: no guests are taken. unblock: they are. "
 			"expel: block, and send home the guests that are here. drain: take the node out of service: guests leave, its own processes "
 			"come home, none goes or comes. undrain, unblock or the machine's next start end that. sleep, wake: the same around a suspension; "
-			"systemd and NetworkManager give these orders by themselves. reload: the node's configuration file is read "
-			"again. Only root may; all settings but sleep survive a restart of godwitd. Without NODE, "
+			"systemd and NetworkManager give these orders by themselves. hold: guests that are left stand still until the machine has slept, "
+			"for 30 s at most; else they may keep it awake. reload: the node's configuration file is read "
+			"again. Only root may; all settings but sleep and hold survive a restart of godwitd. Without NODE, "
 			"this node is meant; another node of the cluster is told by this node's daemon.\n\n"
 			"address: where the others reach this node; with ADDRESS it is changed. Without one, or after auto, the node follows the addresses "
 			"that the machine gets. meet: when all nodes have got other addresses while they were apart, say where any other one is now.\n\n"

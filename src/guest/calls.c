@@ -20,6 +20,7 @@
 #include "direct.h"
 #include "files.h"
 #include "fixed.h"
+#include "hold.h"
 #include "isatty.h"
 #include "link.h"
 #include "long_calls.h"
@@ -82,7 +83,7 @@ static struct guest_thread *stops_behind(struct agent *a, uint64_t id)
 
 int agent_answer(struct agent *a, uint64_t id, int64_t ret, uint32_t flags)
 {
-	struct seccomp_notif_resp resp = {.id = id, .flags = flags};
+	struct seccomp_notif_resp resp = {.id = hold_present_id(a, id), .flags = flags};
 	struct guest_thread *g = stops_behind(a, id);
 
 	served_answer(a, id, ret, flags);
@@ -489,6 +490,8 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 		young_take_call(young_find(a, (pid_t)req->pid), req);
 		return;
 	}
+	if (g->answer.id != req->id) /* else it was held */
+		g->answer.renewed = 0;
 	g->answer.id = req->id;
 	scans_close_window(a);
 	if (agent_is_compat(req)) {

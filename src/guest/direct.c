@@ -18,6 +18,7 @@
 #include "calls.h"
 #include "clock.h"
 #include "files.h"
+#include "hold.h"
 #include "link.h"
 #include "start.h"
 #include "memory.h"
@@ -88,8 +89,10 @@ void direct_set_gate(struct agent *a)
 /* A thread waits in the call `id`. */
 int direct_put_at(struct agent *a, uint64_t id, int fd, int number)
 {
-	struct seccomp_notif_addfd add = {
-	    .id = id, .flags = SECCOMP_ADDFD_FLAG_SETFD, .srcfd = (uint32_t)fd, .newfd = (uint32_t)number};
+	struct seccomp_notif_addfd add = {.id = hold_present_id(a, id),
+					  .flags = SECCOMP_ADDFD_FLAG_SETFD,
+					  .srcfd = (uint32_t)fd,
+					  .newfd = (uint32_t)number};
 
 	return ioctl(a->notify, SECCOMP_IOCTL_NOTIF_ADDFD, &add) < 0 ? -errno : 0;
 }

@@ -186,19 +186,28 @@ int family_receive(struct agent *a, int fd, struct seccomp_notif *req)
 	return 0;
 }
 
+int family_route(const struct agent *a)
+{
+	return a->family->routed ? a->family->routes[a->family->slot][0] : -1;
+}
+
+bool family_receive_routed(struct agent *a, struct seccomp_notif *req)
+{
+	return recv(family_route(a), req, sizeof(*req), MSG_DONTWAIT) == sizeof(*req) && is_ours(a, (pid_t)req->pid);
+}
+
 static void on_route(void *arg, int fd, uint32_t events)
 {
 	struct agent *a = arg;
 	struct seccomp_notif req;
 
-	(void)events;
-	if (recv(fd, &req, sizeof(req), MSG_DONTWAIT) == sizeof(req) && is_ours(a, (pid_t)req.pid))
+	if (family_receive_routed(a, &req))
 		agent_take_call(a, &req);
 }
 
 int family_listen(struct agent *a)
 {
-	return loop_add_fd(a->loop, a->family->routes[a->family->slot][0], EPOLLIN, on_route, a) ? 0 : -ENOMEM;
+	return loop_add_fd(a->loop, family_route(a), EPOLLIN, on_route, a) ? 0 : -ENOMEM;
 }
 
 int family_make_routes(struct agent *a)

@@ -53,6 +53,8 @@ void family_leave(struct agent *a); /* the agent ends */
 
 /* Takes a call off the listener: 1: it is of our guest, 0: of another's, or there is none any more. */
 int family_receive(struct agent *a, int fd, struct seccomp_notif *req);
+int family_route(const struct agent *a); /* by which the others hand us calls; -1: there is none */
+bool family_receive_routed(struct agent *a, struct seccomp_notif *req);
 
 /* Before the first child: the ways to each other, which each agent that is forked then has. -errno */
 int family_make_routes(struct agent *a);

@@ -276,6 +276,8 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		r = evict_guest(a, msg + WIRE_HEADER_SIZE, h.length);
 	} else if (r == 0 && h.type == WIRE_HELPER_NICE && a->state == AGENT_RUNNING) {
 		nice_look(a);
+	} else if (r == 0 && h.type == WIRE_HELPER_HOLD) {
+		a->hold_due = true;
 	} else if (r == 0 && h.type == WIRE_HELPER_SAY_SPEED) {
 		a->orders->wants_speed = true;
 	} else if (r == 0 && h.type == WIRE_HELPER_GIVE_UP) {

@@ -10,14 +10,16 @@
  *   STEP_NEWS   a thread may have stopped while another was waited for
  *   STEP_FILES  who waits for a file's content may go on
  *   STEP_MAPS   home is to hear which files the guest has unmapped
+ *   STEP_HOLD   the machine is about to sleep
  *   STEP_LATER  a message came while a page was waited for
  *   STEP_READ   the next message has left the socket already; a stream of them pauses for other events
  *
- * Must not: wait for an event.
+ * Must not: wait for an event, but for that sleep.
  */
 #include "step.h"
 #include "direct.h"
 #include "files.h"
+#include "hold.h"
 #include "leave.h"
 #include "link.h"
 #include "threads.h"
@@ -55,6 +57,8 @@ enum agent_next agent_next(const struct agent *a)
 		return STEP_FILES;
 	if (unmapped_is_due())
 		return STEP_MAPS;
+	if (a->hold_due)
+		return STEP_HOLD;
 	if (a->later.len)
 		return STEP_LATER;
 	if (a->link && link_pending(a->link) && !loop_turn_is_over(a->loop))
@@ -97,6 +101,11 @@ void agent_step(void *arg)
 		case STEP_MAPS:
 			if (unmapped_tell(a) < 0)
 				agent_end(a, 1, "out of memory");
+			break;
+		case STEP_HOLD:
+			a->hold_due = false;
+			if (hold_guest(a) < 0)
+				agent_end(a, 1, "the guest cannot be held while this machine sleeps");
 			break;
 		case STEP_LATER:
 			agent_read_later(a);

@@ -14,6 +14,7 @@ enum agent_next {
 	STEP_NEWS,
 	STEP_FILES,
 	STEP_MAPS,
+	STEP_HOLD,
 	STEP_LATER,
 	STEP_READ
 };

@@ -48,6 +48,13 @@ enum reissue_place {
 	REISSUE_HERE, /* this host's kernel: nobody tells us when it has done so */
 };
 
+/* hold.c */
+enum hold_state {
+	HOLD_NONE,
+	HOLD_OUT, /* of a call that is not answered yet */
+	HOLD_OUT_ASKED, /* and it was to stop behind that */
+};
+
 struct agent_call {
 	enum call_phase phase; /* the rest is of the last one that was at home */
 	uint64_t id; /* of the notification */
@@ -107,6 +114,7 @@ struct guest_thread {
 	uint64_t held_done; /* bytes of it that the guest has */
 	struct {
 		uint64_t id; /* of the notification of its last call */
+		uint64_t renewed; /* of the one by which it has made that call again: hold.c; 0: none */
 		bool kept; /* the answer, until the thread has stopped behind the call */
 		int64_t ret;
 	} answer;
@@ -122,6 +130,7 @@ struct guest_thread {
 	bool set_stack; /* it has called sigaltstack(2) since its last handler began */
 	uint64_t makes_tid_address; /* set_tid_address(2) of the thread that it makes */
 	enum thread_phase phase;
+	enum hold_state hold;
 	bool paced; /* it stands for precopy_holds() alone */
 	bool stop_due; /* agent_note_stop() */
 	pid_t child; /* as the phase has it */

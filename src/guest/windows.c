@@ -15,6 +15,7 @@
 #include "start.h"
 #include "family.h"
 #include "clock.h"
+#include "hold.h"
 #include "stops.h"
 
 #include <ctype.h>
@@ -131,7 +132,7 @@ static int hand_over(struct agent *a, uint64_t id)
 {
 	_cleanup_close_ int fd = take_fd(&a->windows->fd);
 	struct seccomp_notif_addfd add = {
-	    .id = id, .flags = SECCOMP_ADDFD_FLAG_SETFD, .srcfd = (uint32_t)fd, .newfd = GUEST_FD};
+	    .id = hold_present_id(a, id), .flags = SECCOMP_ADDFD_FLAG_SETFD, .srcfd = (uint32_t)fd, .newfd = GUEST_FD};
 
 	if (ioctl(a->notify, SECCOMP_IOCTL_NOTIF_ADDFD, &add) < 0)
 		return -errno;

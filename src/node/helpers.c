@@ -159,11 +159,11 @@ int helper_send(struct helper *h, const struct buf *frame, int fd)
 	return k < 0 ? (int)k : 0;
 }
 
-void helpers_say_nice(struct node *n)
+void helpers_tell_agents(struct node *n, const struct buf *frame)
 {
 	for (struct helper *h = n->helpers; h; h = h->next)
 		if (h->greeted && h->kind == HELPER_AGENT)
-			(void)!helper_send(h, NODE_FRAME(n, helper_nice, &(struct wire_helper_nice){0}), -1);
+			(void)!helper_send(h, frame, -1);
 }
 
 /* ---- traces ----------------------------------------------------------------------------------------------------- */

@@ -92,7 +92,7 @@ struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_
 /* Sends one frame (NULL: -EMSGSIZE), with fd when >= 0, which stays the caller's. -errno; the helper is then lost,
  * which its connection will tell. */
 int helper_send(struct helper *h, const struct buf *frame, int fd) _must_check_;
-void helpers_say_nice(struct node *n); /* agents look at what admission.c has written for them */
+void helpers_tell_agents(struct node *n, const struct buf *frame);
 unsigned helpers_guests(const struct node *n); /* guests that run here */
 /* From now on req is answered with each forwarded call; all: also with those that the host serves. An error leaves req
  * to the caller. */

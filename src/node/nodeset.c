@@ -27,12 +27,18 @@ static const struct action {
 	enum policy_admin_op op;
 	unsigned drain, undrain; /* enum drain_cause */
 } node_actions[] = {
-    {"stay", POLICY_ADMIN_STAY, 0, 0},   {"nostay", POLICY_ADMIN_NOSTAY, 0, 0},
-    {"block", POLICY_ADMIN_BLOCK, 0, 0}, {"unblock", POLICY_ADMIN_UNBLOCK, 0, DRAIN_ORDERED | DRAIN_SLEEP},
-    {"expel", POLICY_ADMIN_EXPEL, 0, 0}, {"drain", 0, DRAIN_ORDERED, 0},
+    {"stay", POLICY_ADMIN_STAY, 0, 0},
+    {"nostay", POLICY_ADMIN_NOSTAY, 0, 0},
+    {"block", POLICY_ADMIN_BLOCK, 0, 0},
+    {"unblock", POLICY_ADMIN_UNBLOCK, 0, DRAIN_ORDERED | DRAIN_SLEEP},
+    {"expel", POLICY_ADMIN_EXPEL, 0, 0},
+    {"drain", 0, DRAIN_ORDERED, 0},
     {"evacuate", 0, DRAIN_ORDERED, 0}, /* as it was called */
-    {"undrain", 0, 0, DRAIN_ORDERED},    {"sleep", 0, DRAIN_SLEEP, 0},
-    {"wake", 0, 0, DRAIN_SLEEP},         {"reload", 0, 0, 0}, /* the configuration is read again */
+    {"undrain", 0, 0, DRAIN_ORDERED},
+    {"sleep", 0, DRAIN_SLEEP, 0},
+    {"wake", 0, 0, DRAIN_SLEEP},
+    {"reload", 0, 0, 0}, /* the configuration is read again */
+    {"hold", 0, 0, 0},
 };
 
 /* NULL: no such word. */
@@ -55,6 +61,10 @@ static int node_set_here(struct node *n, const struct action *a, const char *fro
 	/* Who waits for it asks again and again. */
 	if (op == POLICY_ADMIN_EXPEL ? !n->expelling : !a->drain || a->drain & ~n->drained)
 		log_info("node %s: %s, by an administrator of %s", n->name, a->word, from);
+	if (!strcmp(a->word, "hold")) {
+		helpers_tell_agents(n, NODE_FRAME(n, helper_hold, &(struct wire_helper_hold){0}));
+		return 0;
+	}
 	if (!op && !a->drain && !a->undrain)
 		return admission_reload(n, e);
 	n->stay = op == POLICY_ADMIN_STAY || (n->stay && op != POLICY_ADMIN_NOSTAY);

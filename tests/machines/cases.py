@@ -456,6 +456,26 @@ def suspend(at: Nodes) -> str:
     return here.run('journalctl -u godwitd -o cat | grep "has slept"').strip()
 
 
+def stranded(at: Nodes) -> None:
+    """A machine sleeps although its guest cannot leave, and waits in a call. That goes on afterwards."""
+    here, other = at['d13'], at['d12']
+    guest = Stages(other, '--pin --patience 30m')
+    guest.to(here.name)
+    guest.is_on(here)
+    sleeps = 'cat /sys/power/suspend_stats/success /sys/power/suspend_stats/fail'
+    before = [int(n) for n in here.run(sleeps).split()]
+    here.run(f'ip route add blackhole {other.address}')
+    try:
+        here.run(f'rtcwake --mode no --seconds {ASLEEP_S} && systemctl suspend')
+        here.wait('it has tried to sleep', lambda: here.ask(sleeps).stdout.split() not in ([], [str(n) for n in before]), 600)
+    finally:
+        here.run(f'ip route del blackhole {other.address}')
+    if [int(n) for n in here.run(sleeps).split()] != [before[0] + 1, before[1]]:
+        raise Failed(f'it has not slept:\n{here.run("dmesg | tail -n 40")}')
+    meet([here, other])
+    guest.is_right()
+
+
 def sandbox(at: Nodes) -> str:
     """A node of a sandbox keeps to its share of the processors."""
     m = at['d13']
@@ -548,5 +568,6 @@ FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('runti
                      ('masks', masks, 900), ('pool', pool, 900), ('direct-nfs', direct_on_nfs, 2400), ('limits', limits, 600),
                      ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('small-host', small_host, 600), ('cores', cores, 600),
                      ('exec', commands, 900),
-                     ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('sandbox', sandbox, 600)]
+                     ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('stranded', stranded, 1500),
+                     ('sandbox', sandbox, 600)]
 SECOND: list[Case] = [('merged', merged, 900), ('make', build, 1800), ('demo', demo, 6000)]

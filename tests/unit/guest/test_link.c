@@ -17,6 +17,7 @@
 #include "../../../src/guest/file_pages.h"
 #include "../../../src/guest/files.h"
 #include "../../../src/guest/heartbeat.h"
+#include "../../../src/guest/hold.h"
 #include "../../../src/guest/jobctl.h"
 #include "../../../src/guest/leave.h"
 #include "../../../src/guest/link.h"
@@ -134,6 +135,11 @@ int signal_loan_end_now(struct agent *unused)
 bool unmapped_is_due(void)
 {
 	return false;
+}
+
+int hold_guest(struct agent *unused)
+{
+	return 0;
 }
 
 int unmapped_tell(struct agent *unused)

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The guest stands still while its host is put to sleep. */
+#ifndef GODWIT_GUEST_HOLD_H
+#define GODWIT_GUEST_HOLD_H
+
+#include "agent.h"
+
+int hold_guest(struct agent *a) _must_check_; /* returns when the machine has slept, or has not in time */
+/* By which number the kernel knows the call that came as notification `id`. */
+uint64_t hold_present_id(const struct agent *a, uint64_t id);
+
+#endif

@@ -1,0 +1,48 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# `godwit node hold`: no thread of a guest waits in a way that keeps the kernel from suspending. Afterwards each call ends once.
+set -u
+# shellcheck source=tests/cluster/lib.sh
+. "$(dirname "$0")/lib.sh" held.sh
+
+# Two threads and a child wait in a call. Another thread appends numbers all the while, by a trip each.
+waits='import os, sys, threading
+os.chdir(sys.argv[1])
+fifo = os.open("fifo", os.O_RDWR)
+os.read(fifo, 1)
+child = os.fork()
+if not child: os._exit(os.read(fifo, 1)[0])
+def count(n=0):
+    while not os.path.exists("stop"):
+        with open("numbers", "a") as f: print(n := n + 1, file=f)
+    print(open("numbers").read().split() == [str(i + 1) for i in range(n)])
+got = []
+threads = [threading.Thread(target=count), threading.Thread(target=lambda: got.append(os.read(fifo, 1)))]
+for t in threads: t.start()
+status = os.waitpid(child, 0)[1]
+for t in threads: t.join()
+print(chr(status >> 8), got)'
+
+states() { on n2 ps -eL -o state=,comm= | awk '$2 == "python3" { printf "%s", $1 }'; }
+all_stand() { [ "$(states)" = tttt ]; }
+all_wait() { [[ $(states) =~ ^[DSR]{4}$ ]]; }
+
+up 2
+mkdir -m 777 "$work/job"
+mkfifo -m 666 "$work/job/fifo"
+printf "True\nx [b'x']\n" >"$work/job.want"
+start job n1 -u games godwit run --home --pin --patience 15s "$python" -IS -c "$waits" "$work/job"
+expect_soon "it has begun" n1 Why "{\"pid\":$pid}" 'r["comm"] == "python3"'
+wait_for "it moves" 30 on n1 godwit migrate "$pid" n2
+printf g >"$work/job/fifo"
+expect_soon "its child is there, too" n2 Processes '{}' 'len(r["processes"]) == 2'
+wait_for "all threads are there" 30 all_wait
+for round in first second; do
+	on n2 godwit node hold >/dev/null || bad "the order is refused"
+	wait_for "all stand, a $round time" 30 all_stand
+	[ $round = first ] || printf xx >"$work/job/fifo" # the answers come meanwhile
+	[ $round = second ] || wait_for "and go on by themselves" 30 all_wait
+done
+let_end job
+result
