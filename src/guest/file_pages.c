@@ -45,10 +45,12 @@
 #define BLOCK (16 * IMAGE_PAGE) /* around a fault, as the kernel maps them */
 #define BLOCK_OF_DATA (8 * IMAGE_PAGE) /* in a range above DATA_BYTES, where each may be touched only once */
 #define DATA_BYTES (16U << 20)
+#define DOUBLINGS_MOST 3 /* of a block on a long link, up to: */
 #define PIECE (64 * IMAGE_PAGE) /* of one request */
 #define AHEAD_MOST (4U << 20) /* for all scans: the answer to a call waits behind them, 35 ms at 1 Gbit/s */
 #define SCANS 128 /* at a time: columns of a table, or threads */
 #define START_BYTES (64U << 20) /* to wait for these is the price of a move; for more, that of staying */
+#define START_NS (500 * NSEC_PER_MSEC) /* the same for a link on which they would take longer */
 
 /* A request for pages that has no answer yet. */
 struct agent_asked {
@@ -68,8 +70,9 @@ struct file_pages {
 	struct agent_asked *asked; /* the first one gets the next answer */
 	size_t asked_n, asked_room;
 	struct page_scan scans[SCANS];
-	uint64_t faults, bytes; /* so far */
-	uint64_t counted_ns; /* the balancer knows of the waits until then */
+	uint64_t faults, bytes, waited_ns; /* so far */
+	uint64_t counted_ns; /* when the last wait ended */
+	unsigned doublings; /* of a block */
 };
 
 struct file_pages *file_pages_new(void)
@@ -159,10 +162,11 @@ static struct page_scan *scan_of(struct file_pages *p, uint64_t addr, bool await
 	return oldest;
 }
 
-/* Blocks count from the beginning of the range, so that no page comes twice. */
-static struct uffdio_range block_of(const struct image_vma *v, uint64_t addr)
+/* Blocks count from the beginning of the range, so that no page comes twice while their size stays. */
+static struct uffdio_range block_of(const struct agent *a, const struct image_vma *v, uint64_t addr)
 {
-	uint64_t size = v->end - v->start > DATA_BYTES && !(v->prot & PROT_EXEC) ? BLOCK_OF_DATA : BLOCK;
+	uint64_t least = v->end - v->start > DATA_BYTES && !(v->prot & PROT_EXEC) ? BLOCK_OF_DATA : BLOCK;
+	uint64_t size = MIN(least << a->file_pages->doublings, PIECE);
 	uint64_t start = addr - (addr - v->start) % size;
 
 	return (struct uffdio_range){start, MIN(size, v->end - start)};
@@ -178,7 +182,7 @@ static bool may_come_ahead(struct agent *a, uint64_t addr)
 static int ask_along(struct agent *a, const struct image_vma *v, uint64_t addr)
 {
 	struct page_scan *s = scan_of(a->file_pages, addr, file_page_is_awaited(a, addr));
-	struct uffdio_range block = block_of(v, addr);
+	struct uffdio_range block = block_of(a, v, addr);
 	uint64_t passed = (addr - s->start) / block.len * block.len;
 	uint64_t until = MIN(v->end, block.start + MIN(passed + block.len, AHEAD_MOST));
 	int r = 0;
@@ -233,7 +237,7 @@ static void request_for_maker(struct agent *a, uint64_t addr)
 
 	if (owner_of(a) != a || !maker || pages_present(maker->pagemap, addr) != 0 || fill_here(maker, addr, &v) != 0)
 		return;
-	block = block_of(v, addr);
+	block = block_of(a, v, addr);
 	if (ask_home(maker, block.start, block.start + block.len, true) == 0)
 		(void)agent_send(maker);
 }
@@ -366,17 +370,30 @@ static int install_needed(struct agent *a, const struct wire_page_reply *m)
 	return r;
 }
 
+/* A block that takes about as long as the round trip at most doubles a wait, and may save many. */
+static void fit_blocks(struct file_pages *p, uint64_t waited_ns, uint64_t trip_ns)
+{
+	if (2 * waited_ns < 3 * trip_ns)
+		p->doublings += p->doublings < DOUBLINGS_MOST;
+	else if (waited_ns > 3 * trip_ns)
+		p->doublings -= p->doublings > 0;
+}
+
 /* A guest that waits for mapped files more than it computes belongs at home. Threads that wait together count once. */
 static void count_wait(struct agent *a, const struct agent_asked *asked, size_t bytes)
 {
 	struct file_pages *p = a->file_pages;
-	uint64_t now = clock_mono_ns();
+	uint64_t now = clock_mono_ns(), ns = now - MAX(asked->needed_ns, p->counted_ns);
 
 	p->bytes += bytes;
-	if (!asked->needed_ns || p->bytes <= START_BYTES)
+	if (!asked->needed_ns)
 		return;
-	served_waited(a, now - MAX(asked->needed_ns, p->counted_ns));
+	if (!asked->ahead)
+		fit_blocks(p, now - asked->needed_ns, link_trip_ns(a->link));
 	p->counted_ns = now;
+	p->waited_ns += ns;
+	if (p->bytes > START_BYTES || p->waited_ns > START_NS)
+		served_waited(a, ns);
 }
 
 int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# With a round trip of 5.5 ms, as by wifi: the balancer counts that for each call, and reading ahead goes on.
+# With a round trip of 5.5 ms, as by wifi: the balancer counts that for each call, reading ahead goes on, and faults bring more.
 set -u
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh" far-host.sh
@@ -55,4 +55,23 @@ on n1 godwit migrate "$pid" n2 || bad "it does not move"
 wait_for "it has read a file without a lease" 120 test -s "$work/scans/status"
 packets=$(cat "$work/scans/out")
 [ "${packets:-2000}" -lt 1500 ] || bad "$packets packets for 2000 pages"
+
+# Backwards, so that no pages come ahead. On a near host it waits once for each 32 KiB, which is 2,048 times.
+maps='import mmap, os, signal, sys, time
+with open(sys.argv[1] + "/f", "wb") as f: f.writelines(bytes([i]) * (1 << 20) for i in range(64))
+with open(f.name) as f: m = mmap.mmap(f.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)
+print("ready", flush=True)
+while not os.path.exists(sys.argv[1] + "/go"): time.sleep(0.05)
+print(m[::-4096] == bytes(i // 256 for i in reversed(range(16384))), flush=True)
+signal.pause()'
+# shellcheck disable=SC2016 # expanded in the node
+waits() { on n2 sh -c 'exec awk "/^voluntary/ { print \$2 }" "/proc/$(pgrep -x python3)/status"'; }
+start maps n1 godwit run --home --pin "$python" -IS -c "$maps" "$work/maps"
+wait_for "it has mapped a file" 60 grep -q ready "$work/maps/out"
+on n1 godwit migrate "$pid" n2 || bad "it does not move"
+: >"$work/maps/go"
+wait_for "and read it" 120 grep -q True "$work/maps/out"
+waits=$(waits)
+[ "${waits:-2048}" -lt 1600 ] || bad "it has waited $waits times"
+on n1 kill "$pid"
 result
