@@ -423,3 +423,16 @@ struct cluster *cluster_pair(void)
 	cluster_start(c);
 	return c;
 }
+
+bool cluster_has_reason(struct cluster *c, unsigned proc, unsigned why, const char *node)
+{
+	struct policy_reason r[64];
+	struct policy_id id = cluster_id(c, proc, c->proc[proc].node);
+	int n = policy_why(c->node[c->proc[proc].node].policy, &id, r, 64), i;
+
+	assert_in_range(n, 0, 64);
+	for (i = 0; i < n; i++)
+		if (r[i].why == why && strcmp(r[i].node, node) == 0)
+			return true;
+	return false;
+}

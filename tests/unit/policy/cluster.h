@@ -65,5 +65,7 @@ unsigned cluster_moves(const struct cluster *c);
 /* One event into one node; asserts that it is taken. Actions are in c->act and not carried out. */
 void cluster_event(struct cluster *c, unsigned i, struct policy_event *ev);
 struct policy_id cluster_id(const struct cluster *c, unsigned proc, unsigned seen_from);
+/* Is `why` among the reasons for which the process stays, about that node ("" = itself or this node)? */
+bool cluster_has_reason(struct cluster *c, unsigned proc, unsigned why, const char *node);
 
 #endif
