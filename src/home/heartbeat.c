@@ -30,6 +30,7 @@
 #include <unistd.h>
 
 #include "../base/clock.h"
+#include "../base/freezer.h"
 #include "../base/log.h"
 
 #define BEAT_NS NSEC_PER_SEC
@@ -268,8 +269,26 @@ void heartbeat_forget(struct shepherd *s)
 	*s->heartbeat = (struct heartbeat){.patience = s->heartbeat->patience, .treat = s->heartbeat->treat};
 }
 
+/* A deputy whose control group is frozen takes no step, so a call waits for the thaw as it would at home. Meanwhile
+ * the host must hear from us, but no LINK_PING: that would let it keep lent files, whose writers we do not hear. */
+static bool awaits_thaw(void *arg, pid_t pid)
+{
+	struct shepherd *s = arg;
+	struct wire_nice m = {0};
+	struct err e;
+
+	if (s->state != SHEPHERD_RUNS || !s->link || !freezer_holds(pid))
+		return false;
+	s->heard_ns = clock_mono_ns(); /* what the host says is read afterwards */
+	(void)link_look(s->link);
+	if (wire_nice_encode(&m, link_out(s->link)) == 0) /* of no thread */
+		(void)!link_flush(s->link, &e);
+	return true;
+}
+
 void heartbeat_begin(struct shepherd *s)
 {
+	tracee_set_excuse(awaits_thaw, s);
 	s->heartbeat->slept_ns = clock_slept_ns();
 	watch_clock(s);
 	send_ping(s);

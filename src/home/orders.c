@@ -31,9 +31,9 @@
 
 #include "../base/clock.h"
 #include "../base/fault.h"
+#include "../base/freezer.h"
 #include "../base/log.h"
 #include "../base/sock.h"
-#include "../image/freezer.h"
 #include "../wire/reasons.h"
 
 #define RECONNECT_NS (500 * NSEC_PER_MSEC)

@@ -15,9 +15,9 @@
 #include <sys/syscall.h>
 
 #include "../base/file.h"
+#include "../base/freezer.h"
 #include "../wire/reasons.h"
 #include "alone.h"
-#include "freezer.h"
 #include "io_uring.h"
 #include "pages.h"
 

@@ -8,6 +8,7 @@
 #include <linux/audit.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/ptrace.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -23,6 +24,14 @@
 #define LOOK_NS (5 * (long)NSEC_PER_MSEC)
 #define END_LOOK_NS (50 * NSEC_PER_MSEC)
 #define LOOK_OFTEN_NS (100 * (long)NSEC_PER_USEC)
+#define EXCUSE_LOOK_NS NSEC_PER_SEC
+#define EXCUSE_AFTER_NS (30 * NSEC_PER_SEC) /* for the rest of what the deadline was meant for */
+
+static struct {
+	bool (*excuses)(void *arg, pid_t pid);
+	void *arg;
+	uint64_t over_ns; /* when the last wait ended for which it did; 0: none */
+} excuse;
 
 static bool has_waited; /* of the whole process, as SIGCHLD is */
 
@@ -216,7 +225,13 @@ static bool ends_untold(const struct tracee *t)
 	       proc_read_status(t->pid, "Tgid", tgid, sizeof(tgid)) == 0 && strtol(tgid, NULL, 10) == t->pid;
 }
 
-int tracee_wait(struct tracee *t, uint64_t deadline_ns)
+void tracee_set_excuse(bool (*excuses)(void *arg, pid_t pid), void *arg)
+{
+	excuse.excuses = excuses;
+	excuse.arg = arg;
+}
+
+static int wait_until(struct tracee *t, uint64_t deadline_ns)
 {
 	uint64_t end_look_ns = 0;
 	sigset_t set;
@@ -257,6 +272,31 @@ int tracee_wait(struct tracee *t, uint64_t deadline_ns)
 		if (now >= end_look_ns)
 			end_look_ns = now + END_LOOK_NS;
 	}
+}
+
+int tracee_wait(struct tracee *t, uint64_t deadline_ns)
+{
+	bool excused = false;
+	int r;
+
+	if (!excuse.excuses)
+		return wait_until(t, deadline_ns);
+	if (excuse.over_ns && deadline_ns <= excuse.over_ns) /* callers use one deadline for several waits */
+		deadline_ns = excuse.over_ns + EXCUSE_AFTER_NS;
+	for (;;) {
+		uint64_t until = MIN(deadline_ns, clock_mono_ns() + EXCUSE_LOOK_NS);
+
+		r = wait_until(t, until);
+		if (r != -ETIMEDOUT || until == deadline_ns)
+			break;
+		if (!excuse.excuses(excuse.arg, t->pid))
+			continue;
+		excused = true;
+		deadline_ns = MAX(deadline_ns, until + EXCUSE_AFTER_NS);
+	}
+	if (excused)
+		excuse.over_ns = clock_mono_ns();
+	return r;
 }
 
 int tracee_resume(struct tracee *t, enum tracee_resume how, int sig)

@@ -87,6 +87,9 @@ int tracee_interrupt(struct tracee *t) _must_check_;
 /* Waits for the next stop or end. 0, -ETIMEDOUT, -ECHILD. t->stop tells. -ESRCH: it is a main thread that has ended,
  * and the other threads are to be waited for first. */
 int tracee_wait(struct tracee *t, uint64_t deadline_ns) _must_check_;
+/* For all tasks: a wait asks once a second whether its task has a good reason to stand still. No deadline passes while
+ * it has, nor soon afterwards. */
+void tracee_set_excuse(bool (*excuses)(void *arg, pid_t pid), void *arg);
 /* As tracee_wait() without waiting: 1 = changed, 0 = nothing new. */
 int tracee_poll(struct tracee *t) _must_check_;
 

@@ -21,6 +21,7 @@
 #include <string.h>
 #include "base/fault.h"
 #include "base/file.h"
+#include "base/freezer.h"
 #include "base/log.h"
 #include "config.h"
 #include "helpers.h"
@@ -524,6 +525,8 @@ static int refuse_at_once(struct node *n, const struct tracked *t, const char *t
 		return 0;
 	if (!strcmp(tracked_place(n, t), to))
 		return err_reason(e, REASON_ALREADY_THERE, -EALREADY, "process %d is on %s already", t->pid, to);
+	if (t->host[0] && freezer_holds(t->pid)) /* its shepherd may be waiting for the thaw */
+		return err_reason(e, REASON_FROZEN, -EBUSY, "process %d cannot move: " FREEZER_WORDS, t->pid);
 	if (!strcmp(to, n->name))
 		return t->shepherd ? 0 : err_reason(e, REASON_INTERNAL, -ESRCH, "process %d has no shepherd", t->pid);
 	if (!n->keys)

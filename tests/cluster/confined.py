@@ -472,18 +472,16 @@ def guarded(y, on_host):
 
 
 def frozen(y, version):
-    """A process whose control group is frozen is refused at once, at home and away, and is told why."""
+    """A process whose control group is frozen is refused at once, and is told why. frozen.sh has one that is away."""
     if not freezer.mount_of(version):
         print('not tried, as this machine has no freezer of that version:')
         return
     with subprocess.Popen(['sleep', '600'], env=promises.env()) as p, contextlib.ExitStack() as ends:
         ends.callback(p.kill)
-        for to in 'h1', 'home':
-            with freezer.frozen(p.pid, version):
-                r, _, _, _, why = y.move(p.pid, to)
-                assert r != 0 and 'control group is frozen' in why, (to, r, why)
-            if to == 'h1':
-                moves(y, p.pid)
+        with freezer.frozen(p.pid, version):
+            r, _, _, _, why = y.move(p.pid, 'h1')
+            assert r != 0 and 'control group is frozen' in why, (r, why)
+        moves(y, p.pid)
         p.terminate()
         promises.wait_until('it takes signals after the thaw', lambda: p.poll() is not None, 30, y.pump)
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Processes whose control group is frozen, as by `systemctl freeze`. They make no call for us, so they neither leave
  * home nor come back. */
-#ifndef GODWIT_IMAGE_FREEZER_H
-#define GODWIT_IMAGE_FREEZER_H
+#ifndef GODWIT_BASE_FREEZER_H
+#define GODWIT_BASE_FREEZER_H
 
 #include <stdbool.h>
 #include <sys/types.h>

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "../base/cgroup.h"
-#include "../base/file.h"
+#include "cgroup.h"
+#include "file.h"
 
 /* The file also tells of a frozen group above. */
 static bool is_frozen(const char *groups, const char *controller)

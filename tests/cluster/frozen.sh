@@ -1,0 +1,52 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+# check: timeout 900
+#
+# A job is frozen at home for longer than its patience, as by `systemctl freeze`. It is refused a move at once, and goes on after the thaw.
+# GODWIT_FULL=1: also for longer than the five minutes that a step of its deputy may take.
+set -u
+# shellcheck source=tests/cluster/lib.sh
+. "$(dirname "$0")/lib.sh" frozen.sh
+
+# Its calls are too rare for a mailbox, so its shepherd waits for each.
+calls='import os, sys, time
+print("begins", flush=True)
+while not os.path.exists(sys.argv[1] + "/stop"):
+    until = time.monotonic() + 1
+    while time.monotonic() < until: pass
+print("ends")'
+freezes='import sys
+sys.path.insert(0, sys.argv[1] + "/../lib")
+import freezer
+with freezer.frozen(int(sys.argv[2]), int(sys.argv[3])):
+    print("frozen", flush=True)
+    open(sys.argv[4]).read()'
+
+with_version() {
+	local deputy since
+	python3 -c 'import sys; sys.path.insert(0, sys.argv[1]); import freezer; sys.exit(not freezer.mount_of(int(sys.argv[2])))' "$here/../lib" "$1" ||
+		{ echo "not tried, as this machine has no freezer of version $1"; return; }
+	up 2
+	printf 'begins\nends\n' >"$work/job.want"
+	start job n1 godwit run --home --pin --patience 10s "$python" -IS -c "$calls" "$work/job"
+	wait_for "it has begun" 60 test -s "$work/job/out"
+	deputy=$(pgrep -f "^$python .*$work/job\$")
+	on n1 godwit migrate "$pid" n2 || bad "it does not move"
+	mkfifo "$work/thaw"
+	python3 -c "$freezes" "$here" "$deputy" "$1" "$work/thaw" >"$work/frozen" &
+	wait_for "it is frozen" 60 test -s "$work/frozen"
+	since=$SECONDS
+	outlasted() { [ $SECONDS -gt $((since + (${GODWIT_FULL:-0} ? 320 : 16))) ]; }
+	wait_for "its patience is over" 600 outlasted
+	says "it is not moved" 3 "control group is frozen" on n1 godwit migrate "$pid" home
+	: >"$work/thaw"
+	wait $!
+	is "it is still away" n2 "$(place n1 "$pid")"
+	let_end job
+}
+version_1() { with_version 1; }
+version_2() { with_version 2; }
+
+aside version_1
+version_2
+result
