@@ -73,6 +73,7 @@ struct file_pages {
 	uint64_t faults, bytes, waited_ns; /* so far */
 	uint64_t counted_ns; /* when the last wait ended */
 	unsigned doublings; /* of a block */
+	bool isolated; /* the last fault did not get them */
 };
 
 struct file_pages *file_pages_new(void)
@@ -163,13 +164,24 @@ static struct page_scan *scan_of(struct file_pages *p, uint64_t addr, bool await
 }
 
 /* Blocks count from the beginning of the range, so that no page comes twice while their size stays. */
-static struct uffdio_range block_of(const struct agent *a, const struct image_vma *v, uint64_t addr)
+static struct uffdio_range block_of(const struct image_vma *v, uint64_t addr, unsigned doublings)
 {
 	uint64_t least = v->end - v->start > DATA_BYTES && !(v->prot & PROT_EXEC) ? BLOCK_OF_DATA : BLOCK;
-	uint64_t size = MIN(least << a->file_pages->doublings, PIECE);
-	uint64_t start = addr - (addr - v->start) % size;
+	uint64_t size = MIN(least << doublings, PIECE), start = addr - (addr - v->start) % size;
 
 	return (struct uffdio_range){start, MIN(size, v->end - start)};
+}
+
+/* A larger one pays only where the guest has been already, or right beside that. */
+static struct uffdio_range choose_block(struct agent *a, const struct image_vma *v, uint64_t addr)
+{
+	struct file_pages *p = a->file_pages;
+	struct uffdio_range large = block_of(v, addr, p->doublings);
+	uint64_t from = MAX(v->start + IMAGE_PAGE, large.start) - IMAGE_PAGE, at, pages = 0;
+	uint64_t until = MIN(v->end, large.start + large.len + IMAGE_PAGE);
+
+	p->isolated = p->doublings && (pages_next(a->pagemap, from, until, 1, &at, &pages) < 0 || !pages);
+	return p->isolated ? block_of(v, addr, 0) : large;
 }
 
 static bool may_come_ahead(struct agent *a, uint64_t addr)
@@ -182,7 +194,7 @@ static bool may_come_ahead(struct agent *a, uint64_t addr)
 static int ask_along(struct agent *a, const struct image_vma *v, uint64_t addr)
 {
 	struct page_scan *s = scan_of(a->file_pages, addr, file_page_is_awaited(a, addr));
-	struct uffdio_range block = block_of(a, v, addr);
+	struct uffdio_range block = choose_block(a, v, addr);
 	uint64_t passed = (addr - s->start) / block.len * block.len;
 	uint64_t until = MIN(v->end, block.start + MIN(passed + block.len, AHEAD_MOST));
 	int r = 0;
@@ -237,7 +249,7 @@ static void request_for_maker(struct agent *a, uint64_t addr)
 
 	if (owner_of(a) != a || !maker || pages_present(maker->pagemap, addr) != 0 || fill_here(maker, addr, &v) != 0)
 		return;
-	block = block_of(a, v, addr);
+	block = block_of(v, addr, 0);
 	if (ask_home(maker, block.start, block.start + block.len, true) == 0)
 		(void)agent_send(maker);
 }
@@ -388,7 +400,7 @@ static void count_wait(struct agent *a, const struct agent_asked *asked, size_t 
 	p->bytes += bytes;
 	if (!asked->needed_ns)
 		return;
-	if (!asked->ahead)
+	if (!asked->ahead && !p->isolated)
 		fit_blocks(p, now - asked->needed_ns, link_trip_ns(a->link));
 	p->counted_ns = now;
 	p->waited_ns += ns;
