@@ -87,7 +87,6 @@ struct agent {
 	uint64_t seq; /* of the last CALL */
 	struct buf segments; /* of the call at hand */
 	uint64_t answered_ns, answered; /* calls that do not sleep, since godwitd was last told */
-	uint64_t untimed; /* the other calls, since home was last told: each has lost at least a round trip */
 	uint8_t treat; /* enum process_treat, as LINK_PING says; godwitd here is told */
 
 	/* What handlers have noted for agent_step() */

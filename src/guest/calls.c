@@ -560,7 +560,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 		a->answered_ns += clock_mono_ns() - g->call.since_ns;
 		a->answered++;
 	} else {
-		a->untimed++;
+		served_untimed(g);
 	}
 	agent_clock_heard(a->maker ? a->maker : a, m->home_mono_ns);
 	files_answered(a->maker ? a->maker : a, g->call.since_boot_ns, m->home_mono_ns);

@@ -20,7 +20,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "../base/clock.h"
 #include "../base/fault.h"
@@ -151,6 +150,7 @@ static uint8_t treat_here(struct agent *a)
 
 void agent_say_status(struct agent *a)
 {
+	uint64_t call_us;
 	struct proc_stat st;
 	struct buf b;
 
@@ -158,13 +158,12 @@ void agent_say_status(struct agent *a)
 		return;
 	if (a->answered)
 		a->orders->call_us = a->answered_ns / a->answered / NSEC_PER_USEC;
-	if (a->link) /* it may make only calls that are not timed, as read() and open() are */
-		a->orders->call_us = MAX(a->orders->call_us, link_trip_ns(a->link) / NSEC_PER_USEC);
+	call_us = served_call_us(a, a->orders->call_us);
 	struct wire_helper_status m = {.pid = a->home_pid,
 				       .host = wire_str(a->orders->host),
 				       .state = HELPER_AWAY,
-				       .calls = a->seq + served_as_calls(a, a->orders->call_us),
-				       .call_us = a->orders->call_us,
+				       .calls = a->seq + served_as_calls(a, call_us),
+				       .call_us = call_us,
 				       .treat = treat_here(a),
 				       .stopped = a->b.head.stopped};
 

@@ -8,12 +8,14 @@
 #include "link.h"
 #include "memory.h"
 #include "postcopy.h"
+#include "threads.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
@@ -39,6 +41,11 @@ struct served {
 	struct wire_served_count counts[SERVED_CALLS]; /* since home was told */
 	uint64_t cost_ns, told_ns, counted_ns; /* in all; of it, what home knows, and what is in `as_calls` */
 	uint64_t as_calls;
+	struct { /* calls that have lost a round trip at least */
+		uint64_t n, told, counted; /* in all; of them, what home knows, and what served_call_us() has had */
+		uint64_t seq; /* of the last CALL by then */
+		uint64_t trip_ns; /* as of the last report */
+	} untimed;
 	struct proc_io io; /* the guest's, as far as it is counted; its bytes as they were last time */
 	bool io_known, news, traced;
 	struct loop_watch *send; /* lines that wait */
@@ -90,6 +97,15 @@ void served_trip(struct agent *a, uint64_t ns)
 	bool counts = ns > TRIP_US * NSEC_PER_USEC && !a->postcopy->watch; /* else it has waited behind memory */
 
 	served_waited(a, counts ? ns : TRIP_US * NSEC_PER_USEC);
+}
+
+/* A thread that sleeps beside others, as for a timer, keeps none of them from computing. */
+void served_untimed(const struct guest_thread *g)
+{
+	struct served *s = g->a->served;
+
+	s->untimed.n += g->a->threads_n == 1 ||
+			(!sysc_waits(g->call.nr) && clock_mono_ns() - g->call.since_ns < 2 * s->untimed.trip_ns);
 }
 
 static void on_send(void *arg)
@@ -236,9 +252,9 @@ int served_tell(struct agent *a)
 	struct served *s = a->served;
 	uint64_t cost_ns = s->cost_ns - s->told_ns + a->answered_ns;
 
-	if (a->untimed)
-		cost_ns += a->untimed * link_trip_ns(a->link);
-	a->untimed = 0;
+	s->untimed.trip_ns = link_trip_ns(a->link);
+	cost_ns += (s->untimed.n - s->untimed.told) * s->untimed.trip_ns;
+	s->untimed.told = s->untimed.n;
 	count_direct(a);
 	if (!a->lasts || (!s->news && !cost_ns)) /* who knows the one knows the other */
 		return 0;
@@ -251,6 +267,17 @@ int served_tell_counts(struct agent *a)
 {
 	count_direct(a);
 	return a->lasts && a->served->news ? send_counts(a, 0) : 0;
+}
+
+uint64_t served_call_us(struct agent *a, uint64_t timed_us)
+{
+	struct served *s = a->served;
+	uint64_t each = MAX(timed_us, TRIP_US), trip = s->untimed.trip_ns / NSEC_PER_USEC;
+	uint64_t n = s->untimed.n - s->untimed.counted, all = a->seq - s->untimed.seq;
+
+	s->untimed.counted = s->untimed.n;
+	s->untimed.seq = a->seq;
+	return n && trip > each ? each + (trip - each) * n / MAX(all, n) : timed_us;
 }
 
 uint64_t served_as_calls(struct agent *a, uint64_t call_us)

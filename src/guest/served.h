@@ -20,6 +20,9 @@ void served_trip(struct agent *a, uint64_t ns); /* one that is no CALL has taken
 
 int served_tell(struct agent *a) _must_check_; /* SERVED, if there is anything new */
 int served_tell_counts(struct agent *a) _must_check_; /* as the guest may leave; without the cost, which pings count */
+void served_untimed(const struct guest_thread *g); /* its CALL is answered, and may have slept at home */
+/* What a forwarded call has cost on average since the last question, when those that were timed took timed_us. */
+uint64_t served_call_us(struct agent *a, uint64_t timed_us);
 /* As how many forwarded calls of call_us all that counts, since the guest came. */
 uint64_t served_as_calls(struct agent *a, uint64_t call_us);
 int served_trace(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* SERVED_TRACE */

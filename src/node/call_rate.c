@@ -182,19 +182,13 @@ bool call_rate_cost_more(const struct tracked *t)
 
 uint64_t call_rate_since(const struct node *n, const struct policy_io *before, const struct policy_io *now)
 {
-	const struct policy_params *par = policy_params(n->policy);
-	struct policy_params far = *par;
 	struct policy_io io = *now;
 
 	io.reads -= before->reads < now->reads ? before->reads : now->reads;
 	io.writes -= before->writes < now->writes ? before->writes : now->writes;
 	io.read_bytes -= before->read_bytes < now->read_bytes ? before->read_bytes : now->read_bytes;
 	io.written_bytes -= before->written_bytes < now->written_bytes ? before->written_bytes : now->written_bytes;
-	if (!par->call_us)
-		return policy_trips(par, &io);
-	/* No host is nearer than the nearest. What a farther one costs, a stay there shows. */
-	far.call_us = (uint32_t)MAX(par->call_us, n->nearest_ns / NSEC_PER_USEC);
-	return policy_trips(&far, &io) * far.call_us / par->call_us;
+	return policy_trips(policy_params(n->policy), &io);
 }
 
 static void ask_launcher(struct node *n, struct question *q)

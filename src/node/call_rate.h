@@ -39,7 +39,6 @@ void call_rate_ask_one(struct tracked *t); /* out of turn */
 void call_rate_told(struct node *n, struct wire_list processes); /* the answer of version 0.1.0 */
 void call_rate_told_io(struct node *n, struct wire_list processes); /* that of newer ones */
 bool call_rate_cost_more(const struct tracked *t); /* away, than it computes, as far as it is remembered of this age */
-/* As how many trips of call_us that would count. */
-uint64_t call_rate_since(const struct node *n, const struct policy_io *before, const struct policy_io *now);
+uint64_t call_rate_since(const struct node *n, const struct policy_io *before, const struct policy_io *now); /* trips */
 
 #endif

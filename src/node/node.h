@@ -61,7 +61,6 @@ struct node {
 	int removed_fd; /* exec.c */
 	struct peer *peers;
 	unsigned n_peers;
-	uint64_t nearest_ns; /* the shortest round trip to a connected one; 0: not known */
 	struct absent *absent;
 	struct lookup *lookup; /* lookup.c: a name that is asked for; NULL: none */
 	struct conn *conns; /* conns.c: connections that are open or being opened */

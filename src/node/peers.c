@@ -162,17 +162,6 @@ bool peer_connected(const struct peer *p)
 	return (p->out && p->out->state == CONN_OPEN) || (p->in && p->in->state == CONN_OPEN);
 }
 
-static uint64_t nearest_ns(const struct node *n)
-{
-	uint64_t least = 0;
-
-	for (const struct peer *p = n->peers; p; p = p->next) {
-		if (p->trip_ns && peer_connected(p) && (!least || p->trip_ns < least))
-			least = p->trip_ns;
-	}
-	return least;
-}
-
 static int dial_peer(struct peer *p, const char *address, struct err *e)
 {
 	p->out = conn_dial(p->node, address, p->port, e);
@@ -330,7 +319,7 @@ static void on_ping(struct peer *p, const struct wire_peer_ping *m)
 	(void)!peer_send(p, NODE_FRAME(p->node, peer_pong, &a), NULL);
 }
 
-static void on_pong(struct peer *p, const struct conn *c, const struct wire_peer_pong *m)
+static void on_pong(struct peer *p, const struct wire_peer_pong *m)
 {
 	uint64_t now = clock_mono_ns();
 
@@ -339,7 +328,6 @@ static void on_pong(struct peer *p, const struct conn *c, const struct wire_peer
 	p->ping_id = 0;
 	p->pong_ns = now;
 	p->rtt_ns = now - p->ping_ns;
-	p->trip_ns = link_trip_ns(c->link);
 	p->skew_ns = (int64_t)(m->time_ns + p->rtt_ns / 2 - clock_real_ns());
 }
 
@@ -403,7 +391,7 @@ int peers_frame(struct conn *c, const struct wire_header *h, const uint8_t *body
 		ON(PEER_MEMBERS, peer_members, members_told(p, &m))
 		ON(PEER_LEAVE, peer_leave, on_leave(p, link_peer_key(c->link)))
 		ON(PEER_PING, peer_ping, on_ping(p, &m))
-		ON(PEER_PONG, peer_pong, on_pong(p, c, &m))
+		ON(PEER_PONG, peer_pong, on_pong(p, &m))
 	default:
 		return err_reason(e, REASON_PROTOCOL, -EPROTO, "%s is no message between daemons",
 				  wire_type_name(h->type));
@@ -531,7 +519,6 @@ void peers_step(struct node *n)
 	char name[NODE_NAME_MAX + 1];
 	struct peer *p, *next;
 
-	n->nearest_ns = nearest_ns(n);
 	for (p = n->peers; p; p = next) {
 		next = p->next;
 		if (p->left && !p->out && !p->in) {

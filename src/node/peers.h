@@ -33,7 +33,6 @@ struct peer {
 	uint64_t ping_ns, pong_ns; /* last of each, CLOCK_MONOTONIC */
 	uint64_t ping_id;
 	uint64_t rtt_ns; /* of the last ping, 0: none yet */
-	uint64_t trip_ns; /* the shortest round trip by then, which no busy processor lengthens */
 	int64_t skew_ns; /* its CLOCK_REALTIME less ours */
 	char version[POLICY_VERSION_MAX + 1];
 	struct buf waiting; /* frames for the connection that is being opened */

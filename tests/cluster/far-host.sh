@@ -17,7 +17,6 @@ on n1 sh -ec 'cd /proc/sys/net/ipv4
 	ip link set cable up txqueuelen 10000
 	ip route add default dev cable table 1
 	ip rule add preference 1 iif lo table 1' >/dev/null || bad "nothing leads through it"
-godwit sandbox kill n1 daemon || bad "the daemons keep their quick connections"
 expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'
 
 # At 100 us each, these calls would cost it 2 %. None of them is timed, as each may sleep.
@@ -31,8 +30,9 @@ on n1 godwit migrate "$pid" n2 || bad "it does not move"
 expect_soon "a guest that waits for such calls returns" n1 Where "{\"pid\":$pid}" 'r["node"] == "n1"'
 on n1 kill "$pid"
 
-start stays n1 -u games godwit run --home --pin "$python" -IS -c "${talks/1000000/100000}"
-expect_soon "home knows that before it sends one" n1 Why "{\"pid\":$pid}" 'any("its place is at home" in x["sentence"] for x in r["reasons"])'
+start swamped n1 -u games godwit run --home "$python" -IS -c "${talks/1000000/100000}"
+on n1 godwit migrate "$pid" n2 || bad "it does not move"
+expect_soon "home learns what they cost" n1 Why "{\"pid\":$pid}" 'any("its place is at home" in x["sentence"] for x in r["reasons"])'
 on n1 kill "$pid"
 
 # Its first reads come too late for what was read ahead.
@@ -74,4 +74,5 @@ wait_for "and read it" 120 grep -q True "$work/maps/out"
 waits=$(waits)
 [ "${waits:-2048}" -lt 1600 ] || bad "it has waited $waits times"
 on n1 kill "$pid"
+wait_quietly 30 test -s "$work/maps/status"
 result
