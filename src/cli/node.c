@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <string.h>
 #include "base/clock.h"
+#include "wire/hold.h"
 #include "cli.h"
 #include "client.h"
 #include "membership.h"
@@ -95,8 +96,14 @@ int verb_node(struct cli *cx)
 						  : "this machine is taken out of service");
 		return cli_fail(&e);
 	}
+	if (!strcmp(a->word, "hold") && out_num(reply, "expelling") > 0) /* a held agent answers nobody */
+		(void)poll(NULL, 0, (int)(HOLD_LOOK_NS / NSEC_PER_MSEC));
 	if (cli_given(cx, "json")) {
 		out_json(reply);
+		return CLI_OK;
+	}
+	if (!strcmp(a->word, "hold")) {
+		(void)printf("guests on %s are told to stand still until it has slept\n", node ? node : "this node");
 		return CLI_OK;
 	}
 	(void)printf("%s %s its own processes and %s guests\n", node ? node : "this node",

@@ -14,15 +14,19 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/param.h>
 
 #include "../base/clock.h"
-#include "../base/log.h"
+#include "../base/file.h"
+#include "../wire/hold.h"
 
-#define HOLD_NS (30 * NSEC_PER_SEC) /* for the rest of what the machine does before it sleeps */
 #define SLEPT_NS (100 * NSEC_PER_MSEC)
-#define LOOK_MS 50
+#define LOOK_MS 100
+
+static uint64_t obeyed; /* the last order */
 
 uint64_t hold_present_id(const struct agent *a, uint64_t id)
 {
@@ -120,22 +124,36 @@ static bool has_slept(uint64_t before_ns)
 	return clock_slept_ns() > before_ns + SLEPT_NS;
 }
 
-int hold_guest(struct agent *a)
+/* 0: there is none. */
+static uint64_t present_order(const struct agent *a)
+{
+	char path[200], text[24];
+
+	(void)snprintf(path, sizeof(path), "%s/" HOLD_FILE, a->run_dir);
+	return file_read_small(path, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10) : 0;
+}
+
+static int hold_guest(struct agent *a)
 {
 	uint64_t slept = clock_slept_ns(), until = clock_mono_ns() + MIN(HOLD_NS, heartbeat_patience_ns(a) / 3);
 	int r = 0;
 
-	if (a->state != AGENT_RUNNING)
-		return 0;
-	if (a->young) {
-		log_warn("guest %d has just made a child, and may keep this machine from sleeping", a->home_pid);
-		return 0;
-	}
 	for (size_t i = 0; (r == 0 || r == -ESRCH) && i < a->threads_n; i++)
 		r = stop_thread(a->threads[i]);
-	while (r == 0 && !has_slept(slept) && clock_mono_ns() < until)
+	while (r == 0 && !has_slept(slept) && clock_mono_ns() < until && present_order(a) == obeyed)
 		r = await_call(a, false);
 	for (size_t i = 0; (r == 0 || r == -ESRCH) && i < a->threads_n; i++)
 		r = put_back(a->threads[i]);
 	return r == -ESRCH ? 0 : r; /* its end will be seen */
+}
+
+void hold_look(struct agent *a)
+{
+	uint64_t order = a->state == AGENT_RUNNING && !a->young && !a->maker ? present_order(a) : 0;
+
+	if (!order || order == obeyed)
+		return;
+	obeyed = order;
+	if (hold_guest(a) < 0)
+		agent_end(a, 1, "the guest cannot be held while this machine sleeps");
 }

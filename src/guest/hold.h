@@ -5,7 +5,9 @@
 
 #include "agent.h"
 
-int hold_guest(struct agent *a) _must_check_; /* returns when the machine has slept, or has not in time */
+/* If there is a new order, it returns only when the machine has slept or the order is over. Does nothing for a guest
+ * with a young child. */
+void hold_look(struct agent *a);
 /* By which number the kernel knows the call that came as notification `id`. */
 uint64_t hold_present_id(const struct agent *a, uint64_t id);
 

@@ -14,6 +14,7 @@
 #include "files.h"
 #include "fork.h"
 #include "heartbeat.h"
+#include "hold.h"
 #include "jobctl.h"
 #include "leave.h"
 #include "long_calls.h"
@@ -61,12 +62,13 @@ void agent_link_forget(struct agent *a)
 	*a->link_end = (struct link_end){0};
 }
 
-/* The guest's other threads go on while we wait outside of the loop. So such a wait is cut into slices. */
-static uint64_t slice_end(struct agent *a, uint64_t deadline)
+/* The guest's other threads go on while we wait outside of the loop, and the machine may want to sleep. So such a wait
+ * is cut into slices. */
+static uint64_t slice_end(uint64_t deadline)
 {
 	uint64_t end = clock_mono_ns() + SLICE_NS;
 
-	return direct_is_seen(a) && end < deadline ? end : deadline;
+	return end < deadline ? end : deadline;
 }
 
 /* After a slice. A link that has failed by a time limit gives that error at once. */
@@ -74,7 +76,9 @@ static bool waits_on(struct agent *a, int r, uint64_t end, uint64_t deadline)
 {
 	if (r != -ETIMEDOUT || end == deadline || clock_mono_ns() < end)
 		return false;
-	direct_mind_term(a);
+	if (direct_is_seen(a))
+		direct_mind_term(a);
+	hold_look(a);
 	return true;
 }
 
@@ -87,7 +91,7 @@ int agent_send(struct agent *a)
 		uint64_t since = clock_mono_ns(), deadline = heartbeat_deadline(a), end;
 
 		do
-			r = link_flush_wait(a->link, end = slice_end(a, deadline), &e);
+			r = link_flush_wait(a->link, end = slice_end(deadline), &e);
 		while (waits_on(a, r, end, deadline));
 		if (a->state == AGENT_RUNNING)
 			served_waited(a, clock_mono_ns() - since);
@@ -328,7 +332,7 @@ static int receive_message(struct agent *a, uint64_t deadline_ns, struct wire_he
 	int r;
 
 	do
-		r = deadline_ns ? link_recv_wait(a->link, end = slice_end(a, deadline_ns), h, body, &e)
+		r = deadline_ns ? link_recv_wait(a->link, end = slice_end(deadline_ns), h, body, &e)
 				: link_recv(a->link, h, body, &e);
 	while (waits_on(a, r, end, deadline_ns));
 	if (r < 0)

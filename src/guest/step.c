@@ -57,7 +57,7 @@ enum agent_next agent_next(const struct agent *a)
 		return STEP_FILES;
 	if (unmapped_is_due())
 		return STEP_MAPS;
-	if (a->hold_due)
+	if (a->hold_due && !a->young)
 		return STEP_HOLD;
 	if (a->later.len)
 		return STEP_LATER;
@@ -104,8 +104,7 @@ void agent_step(void *arg)
 			break;
 		case STEP_HOLD:
 			a->hold_due = false;
-			if (hold_guest(a) < 0)
-				agent_end(a, 1, "the guest cannot be held while this machine sleeps");
+			hold_look(a);
 			break;
 		case STEP_LATER:
 			agent_read_later(a);

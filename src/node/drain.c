@@ -5,6 +5,8 @@
  * left yet can be told with its reason. Must not: end anything: what does not leave in time goes on where it is.
  */
 #include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <stdarg.h>
@@ -13,6 +15,7 @@
 #include <unistd.h>
 #include "base/file.h"
 #include "base/log.h"
+#include "wire/hold.h"
 #include "drain.h"
 #include "exec.h"
 #include "helpers.h"
@@ -30,11 +33,17 @@
 struct suspend {
 	uint64_t slept_ns; /* how long the machine has slept since its start */
 	uint64_t woken_ns, tired_ns; /* when it woke up, and when it was said to fall asleep */
+	uint64_t held_ns; /* since when guests are to stand still; 0: they are not */
+	int hold_fd; /* HOLD_FILE */
 };
 
 struct suspend *suspend_new(void)
 {
-	return calloc(1, sizeof(struct suspend));
+	struct suspend *v = calloc(1, sizeof(*v));
+
+	if (v)
+		v->hold_fd = -1;
+	return v;
 }
 
 /* ---- what must outlast the daemon, but not the machine's next start ---------------------------------------------- */
@@ -44,6 +53,44 @@ static void mark_paths(const struct node *n, char *path, size_t path_cap, char *
 	(void)snprintf(path, path_cap, "%s/drained", n->cfg.state_dir);
 	if (file_read_small("/proc/sys/kernel/random/boot_id", boot, boot_cap) < 0)
 		boot[0] = '\0';
+}
+
+/* 0: the guests may go on. */
+static int write_hold(struct node *n, uint64_t since_ns)
+{
+	char text[24];
+	int len = snprintf(text, sizeof(text), "%-20" PRIu64 "\n", since_ns);
+
+	if (pwrite(n->suspend->hold_fd, text, (size_t)len, 0) < 0)
+		return -errno;
+	n->suspend->held_ns = since_ns;
+	return 0;
+}
+
+/* Each agent has a time limit of its own. */
+static void end_hold(struct node *n)
+{
+	if (n->suspend->held_ns)
+		(void)!write_hold(n, 0);
+}
+
+int drain_open(struct node *n, struct err *e)
+{
+	char path[300];
+
+	(void)snprintf(path, sizeof(path), "%s/" HOLD_FILE, n->cfg.run_dir);
+	n->suspend->hold_fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0644);
+	return n->suspend->hold_fd < 0 ? err_set(e, -errno, "%s cannot be made: %s", path, strerror(errno)) : 0;
+}
+
+int drain_hold(struct node *n, struct err *e)
+{
+	int r = n->suspend->held_ns ? 0 : write_hold(n, clock_mono_ns());
+
+	if (r < 0)
+		return err_set(e, r, "the agents cannot be told to hold their guests: %s", strerror(-r));
+	helpers_tell_agents(n, NODE_FRAME(n, helper_hold, &(struct wire_helper_hold){0}));
+	return 0;
 }
 
 void drain_load(struct node *n)
@@ -65,6 +112,8 @@ void drain_set(struct node *n, unsigned causes, bool on)
 	n->drained = on ? before | causes : before & ~causes;
 	if (on && causes & DRAIN_SLEEP)
 		n->suspend->tired_ns = clock_mono_ns();
+	if (!on && causes & DRAIN_SLEEP)
+		end_hold(n);
 	if (before & ~n->drained & DRAIN_SLEEP)
 		n->suspend->woken_ns = clock_mono_ns();
 	if (!((before ^ n->drained) & DRAIN_ORDERED))
@@ -162,6 +211,8 @@ void drain_bring_home(struct node *n)
 void drain_second(struct node *n)
 {
 	look_for_others(n);
+	if (n->suspend->held_ns && clock_mono_ns() > n->suspend->held_ns + HOLD_NS)
+		end_hold(n);
 	if (n->drained)
 		drain_bring_home(n);
 }

@@ -4,13 +4,16 @@
 #define GODWIT_NODE_DRAIN_H
 
 #include <stdbool.h>
+#include "base/err.h"
 
 struct node;
 
 struct suspend *suspend_new(void); /* NULL: out of memory */
+int drain_open(struct node *n, struct err *e) _must_check_; /* while the daemon may make files in the run directory */
 void drain_load(struct node *n); /* after a restart */
 enum drain_cause { DRAIN_ORDERED = 1, DRAIN_SLEEP = 2 /* the machine is about to */ };
 void drain_set(struct node *n, unsigned causes, bool on);
+int drain_hold(struct node *n, struct err *e) _must_check_; /* until DRAIN_SLEEP is taken back: wire/hold.h */
 void drain_second(struct node *n);
 void drain_bring_home(struct node *n); /* some of its own processes; call it again until none is away */
 /* Guests, processes away from home and commands of other nodes that are left. */

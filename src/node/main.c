@@ -298,6 +298,8 @@ static int open_sockets(struct node *n, struct err *e)
 		return n->helper_fd;
 	r = admission_open(n, e);
 	if (r == 0)
+		r = drain_open(n, e);
+	if (r == 0)
 		r = compress_open(n, e);
 	if (r == 0)
 		r = exec_open_removed(n, e);

@@ -61,10 +61,8 @@ static int node_set_here(struct node *n, const struct action *a, const char *fro
 	/* Who waits for it asks again and again. */
 	if (op == POLICY_ADMIN_EXPEL ? !n->expelling : !a->drain || a->drain & ~n->drained)
 		log_info("node %s: %s, by an administrator of %s", n->name, a->word, from);
-	if (!strcmp(a->word, "hold")) {
-		helpers_tell_agents(n, NODE_FRAME(n, helper_hold, &(struct wire_helper_hold){0}));
-		return 0;
-	}
+	if (!strcmp(a->word, "hold"))
+		return drain_hold(n, e);
 	if (!op && !a->drain && !a->undrain)
 		return admission_reload(n, e);
 	n->stay = op == POLICY_ADMIN_STAY || (n->stay && op != POLICY_ADMIN_NOSTAY);

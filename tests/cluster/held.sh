@@ -38,11 +38,34 @@ wait_for "it moves" 30 on n1 godwit migrate "$pid" n2
 printf g >"$work/job/fifo"
 expect_soon "its child is there, too" n2 Processes '{}' 'len(r["processes"]) == 2'
 wait_for "all threads are there" 30 all_wait
-for round in first second; do
-	on n2 godwit node hold >/dev/null || bad "the order is refused"
-	wait_for "all stand, a $round time" 30 all_stand
-	[ $round = first ] || printf xx >"$work/job/fifo" # the answers come meanwhile
-	[ $round = second ] || wait_for "and go on by themselves" 30 all_wait
-done
+on n2 godwit node hold >/dev/null || bad "the order is refused"
+wait_for "all stand" 30 all_stand
+wait_for "and go on by themselves" 30 all_wait
+on n2 godwit node wake >/dev/null
+on n2 godwit node hold >/dev/null || bad "the order is refused"
+wait_for "all stand again" 30 all_stand
+printf xx >"$work/job/fifo" # the answers come meanwhile
 let_end job
+
+echo "# an agent that waits for room on a dead link"
+writes='import os, sys
+with open(sys.argv[1] + "/f", "w+b", 0) as f:
+    block, n = os.urandom(1 << 16), 0
+    while not (n % 1000 == 0 and os.path.exists(sys.argv[1] + "/stop")): n += os.pwrite(f.fileno(), block, n % 100 << 16) > 0
+    print(f.read() == block * 100)'
+stands() { [ "$(states)" = t ]; }
+is_stuck() { on n2 ss -tnoH | grep -q "timer:(\(on\|persist\),.*,[2-9])"; } # it has sent the same bytes again and again
+on n2 godwit node wake >/dev/null
+echo True >"$work/writer.want"
+start writer n1 godwit run --home --pin "$python" -IS -c "$writes" "$work/writer"
+wait_for "it writes" 30 test -s "$work/writer/f"
+wait_for "it moves" 30 on n1 godwit migrate "$pid" n2
+expect_soon "and writes ahead" n1 Why "{\"pid\":$pid}" 'any(c["kept"] for c in r["calls"])'
+godwit sandbox net cut n2
+wait_for "until the link is full" 30 is_stuck
+on n2 godwit node hold >/dev/null || bad "the order is refused"
+wait_for "it stands" 20 stands
+on n2 godwit node wake >/dev/null
+godwit sandbox net heal n2
+let_end writer
 result

@@ -137,9 +137,8 @@ bool unmapped_is_due(void)
 	return false;
 }
 
-int hold_guest(struct agent *unused)
+void hold_look(struct agent *unused)
 {
-	return 0;
 }
 
 int unmapped_tell(struct agent *unused)
