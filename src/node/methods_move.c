@@ -58,7 +58,7 @@ static void migrate_tell(void *arg)
 	m->tell = loop_add_timer(m->node->loop, clock_mono_ns() + TELL_NS, migrate_tell, m);
 	if (!t || !t->host[0])
 		return;
-	(void)snprintf(text, sizeof(text), "process %d computes on %s until its memory has travelled", m->pid, t->host);
+	(void)snprintf(text, sizeof(text), "process %d stays on %s until its memory has travelled", m->pid, t->host);
 	req_continue(m->req,
 		     json_pack("{s:i, s:o, s:s, s:s, s:b, s:i, s:i, s:i, s:[], s:f, s:o}", "pid", m->pid, "comm",
 			       json_text(m->comm), "from", m->from, "where", t->host, "possible", 1, "freeze_us", 0,
