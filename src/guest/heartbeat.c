@@ -2,6 +2,7 @@
 /*
  * LINK_PING and LINK_PONG: home's clocks come, and the guest's figures go home.
  * Promise: a home that is silent for longer than its patience ends the guest; a frozen one waits at least five minutes.
+ * A shepherd that only stands still, as for a stalled disk, is waited for as long as its daemon vouches for it.
  * Must not: wait for a page, as LINK_PING is answered while another one is waited for.
  */
 #include "heartbeat.h"
@@ -20,9 +21,11 @@
 #include "unmapped.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../base/log.h"
 #include "../base/prompt.h"
 
 #define LOOK_NS (2 * NSEC_PER_SEC)
@@ -30,6 +33,7 @@
 struct heartbeat {
 	struct loop_watch *silence;
 	uint64_t patience_ns; /* so long it waits when nothing comes any more */
+	uint64_t logged_ns; /* the silence that began then is in the log */
 	uint64_t peak_told; /* GUEST_PEAK */
 };
 
@@ -57,6 +61,18 @@ static uint64_t patience_now(const struct agent *a)
 uint64_t heartbeat_deadline(const struct agent *a)
 {
 	return clock_mono_ns() + patience_now(a);
+}
+
+uint64_t heartbeat_prolong(struct agent *a, uint64_t deadline_ns)
+{
+	uint64_t vouched = link_vouched_ns(a->link);
+
+	if (vouched <= a->link_heard_ns)
+		return deadline_ns;
+	if (a->heartbeat->logged_ns != a->link_heard_ns)
+		log_info("guest %d waits for its shepherd on %s, which stands still", a->home_pid, a->home);
+	a->heartbeat->logged_ns = a->link_heard_ns;
+	return MAX(deadline_ns, vouched + patience_now(a));
 }
 
 /* Home's clocks are wanted by those that wait by them, and its rhythm is that of memory which is still to come. */
@@ -133,7 +149,8 @@ uint64_t heartbeat_frozen_ns(const struct agent *a)
 static void on_silence(void *arg)
 {
 	struct agent *a = arg;
-	uint64_t now = clock_mono_ns(), patience = patience_now(a), next = a->link_heard_ns + patience, look;
+	uint64_t now = clock_mono_ns(), patience = patience_now(a), look;
+	uint64_t next = heartbeat_prolong(a, a->link_heard_ns + patience);
 	char words[CLOCK_WORDS_MAX];
 
 	if (now > next) /* it sends LINK_PING every few seconds */

@@ -72,9 +72,12 @@ static uint64_t slice_end(uint64_t deadline)
 }
 
 /* After a slice. A link that has failed by a time limit gives that error at once. */
-static bool waits_on(struct agent *a, int r, uint64_t end, uint64_t deadline)
+static bool waits_on(struct agent *a, int r, uint64_t end, uint64_t *deadline)
 {
-	if (r != -ETIMEDOUT || end == deadline || clock_mono_ns() < end)
+	if (r != -ETIMEDOUT || clock_mono_ns() < end)
+		return false;
+	*deadline = heartbeat_prolong(a, *deadline);
+	if (end == *deadline)
 		return false;
 	if (direct_is_seen(a))
 		direct_mind_term(a);
@@ -92,7 +95,7 @@ int agent_send(struct agent *a)
 
 		do
 			r = link_flush_wait(a->link, end = slice_end(deadline), &e);
-		while (waits_on(a, r, end, deadline));
+		while (waits_on(a, r, end, &deadline));
 		if (a->state == AGENT_RUNNING)
 			served_waited(a, clock_mono_ns() - since);
 	}
@@ -334,7 +337,7 @@ static int receive_message(struct agent *a, uint64_t deadline_ns, struct wire_he
 	do
 		r = deadline_ns ? link_recv_wait(a->link, end = slice_end(deadline_ns), h, body, &e)
 				: link_recv(a->link, h, body, &e);
-	while (waits_on(a, r, end, deadline_ns));
+	while (deadline_ns && waits_on(a, r, end, &deadline_ns));
 	if (r < 0)
 		agent_end(a, 1, "the link to %s was lost: %s", a->home, e.code ? e.text : strerror(-r));
 	if (r == 0)

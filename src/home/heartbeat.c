@@ -22,9 +22,11 @@
 #include "step.h"
 #include "unmapped.h"
 
+#include <linux/ioprio.h>
 #include <stdio.h>
 #include <sys/param.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -47,7 +49,9 @@ struct heartbeat {
 	uint64_t ping_id, sent_ns, calls; /* of the last one; when it went, and the number of calls by then */
 	unsigned calm; /* that many of them in a row changed nothing for the guest */
 	bool guest_calm; /* as it says */
-	uint64_t slept_ns; /* clock_slept_ns() at the last answer */
+	uint64_t due_ns; /* the next one; 0: none */
+	uint64_t slept_ns, stood_ns; /* clock_slept_ns() at the last answer; how late they have gone since */
+	long io_priority; /* of the process, as ioprio_get(2) has last said */
 	uint32_t patience; /* seconds, as godwitd says; 0: it has not */
 	uint8_t treat; /* enum process_treat, as godwitd says; LINK_PING carries it on */
 };
@@ -81,16 +85,37 @@ int heartbeat_say_patience(struct shepherd *s, struct link *to, enum host_knows 
 	return wire_link_patience_encode(&m, link_out(to));
 }
 
+/* A host that is asked nothing says nothing, so the time in which we have stood still does not count against it. */
+static void note_standstill(struct shepherd *s, uint64_t until_ns)
+{
+	struct heartbeat *h = s->heartbeat;
+
+	if (!h->due_ns || until_ns < h->due_ns + BEAT_NS || shepherd_moves(s))
+		return;
+	h->stood_ns += until_ns - h->due_ns;
+	s->heard_ns = MIN(clock_mono_ns(), s->heard_ns + until_ns - h->due_ns);
+	h->due_ns = until_ns;
+}
+
+void heartbeat_awaits_host(struct shepherd *s, uint64_t since_ns)
+{
+	note_standstill(s, since_ns);
+	if (s->heartbeat->due_ns)
+		s->heartbeat->due_ns = MAX(s->heartbeat->due_ns, clock_mono_ns());
+}
+
 /* The host counts from the last LINK_PING. */
-void heartbeat_blame_sleep(struct shepherd *s)
+void heartbeat_blame_home(struct shepherd *s)
 {
 	uint64_t now = clock_slept_ns(), slept = now - MIN(now, s->heartbeat->slept_ns);
-	char text[160], words[CLOCK_WORDS_MAX];
+	char text[200], words[CLOCK_WORDS_MAX];
 
-	if (slept + CALM_NS < heartbeat_patience_ns(s))
+	note_standstill(s, clock_mono_ns());
+	if (slept + s->heartbeat->stood_ns + CALM_NS < heartbeat_patience_ns(s))
 		return;
-	(void)snprintf(text, sizeof(text),
-		       "this machine has slept, and the host waits only %s; see godwit run --patience",
+	(void)snprintf(text, sizeof(text), "%s, and the host waits only %s; see godwit run --patience",
+		       slept > s->heartbeat->stood_ns ? "this machine has slept"
+						      : "this machine or a disk of it has stood still",
 		       clock_words(words, heartbeat_patience_ns(s)));
 	deputy_lost(s, text);
 }
@@ -99,7 +124,7 @@ void heartbeat_give_up(struct shepherd *s)
 {
 	char text[100], words[CLOCK_WORDS_MAX];
 
-	heartbeat_blame_sleep(s);
+	heartbeat_blame_home(s);
 	(void)snprintf(text, sizeof(text), "nothing was heard from the host for %s",
 		       clock_words(words, heartbeat_patience_ns(s)));
 	deputy_lost(s, text);
@@ -121,6 +146,7 @@ int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
 	int r = wire_link_pong_decode(&m, body, n);
 
 	s->heartbeat->slept_ns = clock_slept_ns();
+	s->heartbeat->stood_ns = 0;
 	/* It is as big as it was, whatever of it the host has by now. */
 	if (r == 0 && postcopy_under_way(s) && m.rss < s->rss)
 		m.rss = s->rss;
@@ -158,6 +184,16 @@ static void tell_nice(struct shepherd *s)
 	}
 }
 
+/* We read and write its files in its place. A class that only root may choose stays the process's alone. */
+static void take_io_priority(struct shepherd *s)
+{
+	long priority = syscall(SYS_ioprio_get, IOPRIO_WHO_PROCESS, s->pid);
+
+	if (priority >= 0 && priority != s->heartbeat->io_priority)
+		(void)syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, priority);
+	s->heartbeat->io_priority = priority;
+}
+
 /* It explains why a helper needs more CPU time than on a fast network. */
 static void log_compression(struct shepherd *s)
 {
@@ -173,7 +209,8 @@ static void send_ping(void *arg);
 static void beat_after(struct shepherd *s, uint64_t ns)
 {
 	loop_remove(s->heartbeat->timer);
-	s->heartbeat->timer = loop_add_timer(s->loop, clock_mono_ns() + ns, send_ping, s);
+	s->heartbeat->due_ns = clock_mono_ns() + ns;
+	s->heartbeat->timer = loop_add_timer(s->loop, s->heartbeat->due_ns, send_ping, s);
 	if (!s->heartbeat->timer)
 		deputy_lost(s, "out of memory");
 }
@@ -207,7 +244,8 @@ static void send_ping(void *arg)
 	s->heartbeat->calm = calm ? s->heartbeat->calm + 1 : 0;
 	s->heartbeat->calls = s->calls;
 	s->heartbeat->sent_ns = now;
-	if (now - s->heard_ns > heartbeat_patience_ns(s))
+	note_standstill(s, now);
+	if (now > s->heard_ns + heartbeat_patience_ns(s))
 		heartbeat_give_up(s);
 	if (!s->heartbeat->search)
 		check_connections(s);
@@ -215,6 +253,7 @@ static void send_ping(void *arg)
 	if (wire_link_ping_encode(&m, link_out(s->link)) < 0 || files_review(s) < 0)
 		deputy_lost(s, "out of memory");
 	tell_nice(s);
+	take_io_priority(s);
 	log_compression(s);
 	(void)!shepherd_send(s);
 	if (owed_make_soon(s) < 0 || unmapped_drop_soon(s) < 0)
@@ -266,7 +305,8 @@ void heartbeat_forget(struct shepherd *s)
 {
 	if (s->heartbeat->clock)
 		(void)close(s->heartbeat->clock_fd);
-	*s->heartbeat = (struct heartbeat){.patience = s->heartbeat->patience, .treat = s->heartbeat->treat};
+	*s->heartbeat = (struct heartbeat){
+	    .patience = s->heartbeat->patience, .treat = s->heartbeat->treat, .io_priority = s->heartbeat->io_priority};
 }
 
 /* A deputy whose control group is frozen takes no step, so a call waits for the thaw as it would at home. Meanwhile
@@ -279,7 +319,7 @@ static bool awaits_thaw(void *arg, pid_t pid)
 
 	if (s->state != SHEPHERD_RUNS || !s->link || !freezer_holds(pid))
 		return false;
-	s->heard_ns = clock_mono_ns(); /* what the host says is read afterwards */
+	s->heard_ns = s->heartbeat->due_ns = clock_mono_ns(); /* what the host says is read afterwards */
 	(void)link_look(s->link);
 	if (wire_nice_encode(&m, link_out(s->link)) == 0) /* of no thread */
 		(void)!link_flush(s->link, &e);

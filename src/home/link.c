@@ -46,13 +46,14 @@ static void lose_link(struct shepherd *s, const struct err *e) __attribute__((no
 static void lose_link(struct shepherd *s, const struct err *e)
 {
 	log_info("the link of process %d to %s: %s", s->pid, s->host, e->text);
-	heartbeat_blame_sleep(s);
+	heartbeat_blame_home(s);
 	deputy_lost(s, "the machine was switched off or cut off, or Godwit was killed there");
 }
 
 /* The host does not answer yet. Whoever ends the process meanwhile need not wait for it. */
 static void be_patient(struct shepherd *s, const struct link *link, int r, uint64_t since_ns, const struct err *e)
 {
+	heartbeat_awaits_host(s, since_ns);
 	alone_attend(s);
 	if (r == -ETIMEDOUT && clock_mono_ns() - since_ns <= heartbeat_patience_ns(s) && !deputy_ends(s) &&
 	    !deputy_obeys_end(s))

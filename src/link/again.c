@@ -66,6 +66,7 @@ struct again {
 	struct buf late; /* came by an earlier connection, and was not handed out yet */
 
 	uint64_t life, life_ns; /* bytes that have come or arrived, and since when it is that many */
+	uint64_t vouched_ns; /* link_vouched_ns() */
 	/* the search */
 	uint64_t since_ns; /* 0: there is none */
 	uint64_t asked_ns, tried_ns;
@@ -499,6 +500,25 @@ static void knock(const struct link *l, int on)
 	(void)setsockopt(l->socket.fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
 }
 
+/* Its godwitd is well and keeps our attempt for it, and no reset has answered a knock: it only stands still. So it
+ * may also take nothing for as long as it likes. */
+static void note_vouching(struct link *l, uint64_t now)
+{
+	static const unsigned never = 0;
+	struct again *g = l->again;
+
+	if (!g->way.guest || l->state != LINK_OPEN || !g->answers || !g->fresh || now < g->tried_ns + TRY_NS)
+		return;
+	g->vouched_ns = now;
+	knock(l, true);
+	(void)setsockopt(l->socket.fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &never, sizeof(never));
+}
+
+uint64_t link_vouched_ns(const struct link *l)
+{
+	return l->again ? l->again->vouched_ns : 0;
+}
+
 static bool is_gone(struct link *l)
 {
 	struct again *g = l->again;
@@ -547,7 +567,7 @@ bool again_step(struct link *l)
 	shrink_kept(l);
 	if (l->state == LINK_OPEN && !is_silent(l, now)) {
 		if (g->since_ns) {
-			knock(l, false);
+			link_be_patient(l, l->patience_ns);
 			search_ends(g);
 		}
 		return false;
@@ -559,6 +579,8 @@ bool again_step(struct link *l)
 	ask(l, now);
 	hear_daemon(l, now);
 	r = attempt(l, now);
+	if (r == -EAGAIN)
+		note_vouching(l, now);
 	if (r < 0 && r != -EAGAIN) {
 		note_refusal(g, r, now);
 		knock(l, g->refused);

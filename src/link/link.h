@@ -89,6 +89,8 @@ int link_last(struct link *l, const struct link_way *way, struct err *e) _must_c
 /* Where the other end was said to be when a connection was looked for. NULL: nobody has said that. */
 const char *link_found_at(const struct link *l, uint16_t *ret_port);
 bool link_searches(const struct link *l); /* is another connection looked for? */
+/* At the guest's end: when home's godwitd last let us see that a shepherd which is silent still exists; 0: never. */
+uint64_t link_vouched_ns(const struct link *l);
 uint64_t link_search_ns(const struct link *l); /* then: when that wants link_look() again */
 
 /* Lets OpenSSL set up in this process what the first link would, so that it need not be done in each that is forked. */

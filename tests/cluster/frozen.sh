@@ -3,6 +3,7 @@
 # check: timeout 900
 #
 # A job is frozen at home for longer than its patience, as by `systemctl freeze`. It is refused a move at once, and goes on after the thaw.
+# So do jobs whose shepherds stand still for that long, as they do for a stalled disk.
 # GODWIT_FULL=1: also for longer than the five minutes that a step of its deputy may take.
 set -u
 # shellcheck source=tests/cluster/lib.sh
@@ -44,9 +45,38 @@ with_version() {
 	is "it is still away" n2 "$(place n1 "$pid")"
 	let_end job
 }
+
+# One waits in a call, and one for room on the link. TCP's own time limit is twice the patience.
+writes='import os, sys
+print("begins", flush=True)
+with open(sys.argv[1] + "/f", "w+b", 0) as f:
+    block, n = os.urandom(1 << 16), 0
+    while not (n % 1000 == 0 and os.path.exists(sys.argv[1] + "/stop")): n += os.pwrite(f.fileno(), block, n % 100 << 16) > 0
+    print("ends" if f.read() == block * 100 else "wrong")'
+stalled() {
+	local name since
+	up 2
+	for name in calls writes; do
+		printf 'begins\nends\n' >"$work/$name.want"
+		start $name n1 ionice -c 3 godwit run --home --pin --patience 15s "$python" -IS -c "${!name}" "$work/$name"
+		wait_for "$name has begun" 60 test -s "$work/$name/out"
+		on n1 godwit migrate "$pid" n2 || bad "it does not move"
+	done
+	expect_soon "it writes ahead" n1 Why "{\"pid\":$pid}" 'any(c["kept"] for c in r["calls"])'
+	is "its shepherd is as nice to the disk" idle "$(on n1 sh -c "ionice -p \$(awk '/TracerPid/ { print \$2 }' /proc/$pid/status)")"
+	on n1 pkill -STOP -x godwit-shepherd
+	since=$SECONDS
+	outlasted() { [ $SECONDS -gt $((since + 40)) ]; }
+	wait_for "their patience is over" 600 outlasted
+	logs "the host says why it waits" n2 "waits for its shepherd on n1"
+	on n1 pkill -CONT -x godwit-shepherd
+	let_end calls
+	let_end writes
+}
 version_1() { with_version 1; }
 version_2() { with_version 2; }
 
 aside version_1
-version_2
+aside version_2
+stalled
 result

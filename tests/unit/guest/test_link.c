@@ -137,6 +137,11 @@ bool unmapped_is_due(void)
 	return false;
 }
 
+uint64_t heartbeat_prolong(struct agent *unused, uint64_t deadline_ns)
+{
+	return deadline_ns;
+}
+
 void hold_look(struct agent *unused)
 {
 }

@@ -239,7 +239,8 @@ NOTHING(postcopy_settle, struct shepherd *s)
 NOTHING(partial_cut, struct deputy *d, int64_t *ret)
 NOTHING(shepherd_want_home, struct shepherd *s, unsigned reason, unsigned nr)
 
-NOTHING(heartbeat_blame_sleep, struct shepherd *s)
+NOTHING(heartbeat_awaits_host, struct shepherd *s, uint64_t since_ns)
+NOTHING(heartbeat_blame_home, struct shepherd *s)
 
 void heartbeat_give_up(struct shepherd *s)
 {
