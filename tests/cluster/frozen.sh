@@ -23,8 +23,10 @@ with freezer.frozen(int(sys.argv[2]), int(sys.argv[3])):
     print("frozen", flush=True)
     open(sys.argv[4]).read()'
 
+is_after() { [ "$SECONDS" -gt "$1" ]; }
+
 with_version() {
-	local deputy since
+	local deputy
 	python3 -c 'import sys; sys.path.insert(0, sys.argv[1]); import freezer; sys.exit(not freezer.mount_of(int(sys.argv[2])))' "$here/../lib" "$1" ||
 		{ echo "not tried, as this machine has no freezer of version $1"; return; }
 	up 2
@@ -36,9 +38,7 @@ with_version() {
 	mkfifo "$work/thaw"
 	python3 -c "$freezes" "$here" "$deputy" "$1" "$work/thaw" >"$work/frozen" &
 	wait_for "it is frozen" 60 test -s "$work/frozen"
-	since=$SECONDS
-	outlasted() { [ $SECONDS -gt $((since + (${GODWIT_FULL:-0} ? 320 : 16))) ]; }
-	wait_for "its patience is over" 600 outlasted
+	wait_for "its patience is over" 600 is_after $((SECONDS + (${GODWIT_FULL:-0} ? 320 : 16)))
 	says "it is not moved" 3 "control group is frozen" on n1 godwit migrate "$pid" home
 	: >"$work/thaw"
 	wait $!
@@ -54,7 +54,7 @@ with open(sys.argv[1] + "/f", "w+b", 0) as f:
     while not (n % 1000 == 0 and os.path.exists(sys.argv[1] + "/stop")): n += os.pwrite(f.fileno(), block, n % 100 << 16) > 0
     print("ends" if f.read() == block * 100 else "wrong")'
 stalled() {
-	local name since
+	local name
 	up 2
 	for name in calls writes; do
 		printf 'begins\nends\n' >"$work/$name.want"
@@ -65,9 +65,7 @@ stalled() {
 	expect_soon "it writes ahead" n1 Why "{\"pid\":$pid}" 'any(c["kept"] for c in r["calls"])'
 	is "its shepherd is as nice to the disk" idle "$(on n1 sh -c "ionice -p \$(awk '/TracerPid/ { print \$2 }' /proc/$pid/status)")"
 	on n1 pkill -STOP -x godwit-shepherd
-	since=$SECONDS
-	outlasted() { [ $SECONDS -gt $((since + 40)) ]; }
-	wait_for "their patience is over" 600 outlasted
+	wait_for "their patience is over" 600 is_after $((SECONDS + 40))
 	logs "the host says why it waits" n2 "waits for its shepherd on n1"
 	on n1 pkill -CONT -x godwit-shepherd
 	let_end calls
