@@ -9,6 +9,7 @@
 #include "exec.h"
 #include "link.h"
 #include "fork.h"
+#include "served.h"
 
 #include <errno.h>
 
@@ -63,6 +64,7 @@ int file_pages_give(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_page_reply out = {0};
 	const struct image_vma *v;
 	uint32_t pages, got = 0;
+	uint64_t since_ns;
 	int r = wire_page_request_decode(&m, body, n);
 
 	if (r < 0 || (m.addr & (IMAGE_PAGE - 1)) || !m.pages || m.pages > PAGES_MAX)
@@ -76,7 +78,9 @@ int file_pages_give(struct shepherd *s, const uint8_t *body, size_t n)
 	}
 	pages = (uint32_t)((v->end - m.addr) / IMAGE_PAGE);
 	pages = pages < m.pages ? pages : m.pages;
+	since_ns = clock_mono_ns();
 	r = read_from_any(s, m.addr, pages, &got);
+	served_note_read(s, since_ns);
 	if (r < 0)
 		out.error = r;
 	else

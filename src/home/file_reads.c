@@ -18,6 +18,7 @@
 #include "link.h"
 #include "look.h"
 #include "pipe_reads.h"
+#include "served.h"
 #include "twins.h"
 
 #include <errno.h>
@@ -327,6 +328,7 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	struct shepherd_file *f;
 	struct wire_file_ask m;
 	struct stat st;
+	uint64_t since_ns;
 	uint8_t *to;
 	int r = wire_file_ask_decode(&m, body, n);
 
@@ -350,6 +352,7 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	if (f->written && fstat(f->own, &st) == 0) /* the host does not know where such a file ends */
 		m.bytes = m.at < (uint64_t)st.st_size ? (uint32_t)MIN(m.bytes, (uint64_t)st.st_size - m.at) : 0;
 	r = wire_file_content_encode_reserve(&answer, m.bytes, out, &to);
+	since_ns = clock_mono_ns();
 	if (r == 0 && (pread(f->own, to, m.bytes, (off_t)m.at) != m.bytes ||
 		       (f->written && !scans_are_unchanged(s, f, m.at, (struct wire_bytes){to, m.bytes})))) {
 		out->len = before;
@@ -357,6 +360,7 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	} else {
 		s->bytes_out += m.bytes;
 	}
+	served_note_read(s, since_ns);
 	return r < 0 ? r : shepherd_send(s);
 }
 

@@ -11,12 +11,16 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/resource.h>
 
 #include "../base/clock.h"
 
 struct served {
 	struct wire_served_count counts[SERVED_CALLS];
 	uint64_t cost_us;
+	uint64_t read_ns; /* in which we have read files for the guest, since the host's last report */
+	long blocks; /* that we had read from disks by then */
 	bool wanted, traced;
 };
 
@@ -48,10 +52,29 @@ static void say_counts(struct shepherd *s)
 		(void)!shepherd_say(s, &b);
 }
 
+void served_note_read(struct shepherd *s, uint64_t since_ns)
+{
+	s->served->read_ns += clock_mono_ns() - since_ns;
+}
+
+/* The process would have waited for a disk at home, too. */
+static uint64_t take_disk_us(struct served *v)
+{
+	struct rusage used = {0};
+	uint64_t us;
+
+	(void)getrusage(RUSAGE_SELF, &used);
+	us = used.ru_inblock > v->blocks ? v->read_ns / NSEC_PER_USEC : 0;
+	v->blocks = used.ru_inblock;
+	v->read_ns = 0;
+	return us;
+}
+
 int served_told(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_served_count c;
 	struct wire_served m;
+	uint64_t disk_us;
 
 	if (wire_served_decode(&m, body, n) < 0)
 		return -EPROTO;
@@ -66,7 +89,8 @@ int served_told(struct shepherd *s, const uint8_t *body, size_t n)
 						  .direct = all->direct + c.direct,
 						  .bytes = all->bytes + c.bytes};
 	}
-	s->served->cost_us += m.cost_us;
+	disk_us = take_disk_us(s->served);
+	s->served->cost_us += m.cost_us - MIN(m.cost_us, disk_us);
 	s->status_due = true;
 	say_counts(s);
 	return 0;
