@@ -19,6 +19,7 @@
 #include "postcopy.h"
 #include "deputy.h"
 #include "exec.h"
+#include "heartbeat.h"
 #include "link.h"
 #include "mappings.h"
 #include "orders.h"
@@ -28,6 +29,7 @@
 #include <stdio.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
@@ -36,6 +38,7 @@
 
 #define DROP_NS NSEC_PER_MSEC /* for dropping memory, and for calls afterwards */
 #define DROP_SHARE 8 /* this part of the time since the last turn is added */
+#define LOOK_MOST_NS (2 * NSEC_PER_SEC) /* between two looks at a link that searches, unless we stand still */
 #define LATER_MAX ((size_t)64 << 20) /* bytes of what a host may leave to later: four million ranges */
 
 /* ---- from another host ----------------------------------------------------------------------------------------- */
@@ -92,6 +95,18 @@ int postcopy_watch(struct shepherd *s)
 	return s->postcopy->from_watch ? 0 : -ENOMEM;
 }
 
+/* The present host goes on answering, so nothing else would end the wait. Time in which we stand still is left out. */
+static void count_search(struct shepherd *s)
+{
+	struct postcopy *p = s->postcopy;
+	uint64_t now = clock_mono_ns();
+
+	p->search.ns += p->search.looked_ns ? MIN(now - p->search.looked_ns, LOOK_MOST_NS) : 0;
+	p->search.looked_ns = now;
+	if (p->search.ns > heartbeat_patience_ns(s))
+		postcopy_lost(s, "it has been silent for longer than the process's patience");
+}
+
 bool postcopy_look(struct shepherd *s)
 {
 	if (!s->postcopy->from)
@@ -100,12 +115,18 @@ bool postcopy_look(struct shepherd *s)
 	/* What an earlier connection has lost. An error shows when the link is read. */
 	(void)!link_flush(s->postcopy->from, NULL);
 	on_from(s, -1, 0);
-	return s->postcopy->from && link_searches(s->postcopy->from);
+	if (!s->postcopy->from || !link_searches(s->postcopy->from)) {
+		s->postcopy->search.ns = s->postcopy->search.looked_ns = 0;
+		return false;
+	}
+	count_search(s);
+	return true;
 }
 
 int postcopy_keep_host(struct shepherd *s, struct link *from)
 {
 	s->postcopy->from = from;
+	s->postcopy->search.ns = s->postcopy->search.looked_ns = 0;
 	s->postcopy->from_watch = NULL;
 	s->postcopy->asked = 0;
 	return postcopy_watch(s);

@@ -20,6 +20,9 @@ struct postcopy {
 	int pagemap; /* of the deputy, while `kept` */
 	struct link *from; /* to an earlier host that has such memory; NULL: none */
 	struct loop_watch *from_watch;
+	struct { /* for another connection to it */
+		uint64_t ns, looked_ns;
+	} search;
 	unsigned asked; /* requests to that host without an answer */
 	struct speed speed; /* of what the deputy has kept */
 };

@@ -2,9 +2,23 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Both daemons learn from a move that their link is slow. The balancer then keeps large processes at home, and moves small ones.
+# A process whose memory is still on its way from a host that is cut off ends after its patience.
 set -u
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh" slow-link.sh
+
+earlier_host() {
+	up 3
+	start job n1 godwit run --home --pin --patience 10s "$python" -IS -uc 'import os, signal; memory = os.urandom(32 << 20); print("ready"); signal.pause()'
+	wait_for "it has its memory" 60 grep -q ready "$work/job/out"
+	on n1 godwit migrate "$pid" n2 || bad "it does not move"
+	on n2 tc qdisc add dev eth0 root tbf rate 5mbit burst 32k latency 20ms || bad "the network is not slowed"
+	on n1 godwit migrate "$pid" n3 || bad "it does not move on"
+	godwit sandbox net cut n2
+	wait_for "it ends" 90 test -s "$work/job/status"
+	logs "and home says why" n1 "still had some of its memory"
+}
+aside earlier_host
 
 up 2 --cpus-per-node 0.5
 expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'
