@@ -136,12 +136,15 @@ static uint64_t present_order(const struct agent *a)
 static int hold_guest(struct agent *a)
 {
 	uint64_t slept = clock_slept_ns(), until = clock_mono_ns() + MIN(HOLD_NS, heartbeat_patience_ns(a) / 3);
+	uint64_t order;
 	int r = 0;
 
 	for (size_t i = 0; (r == 0 || r == -ESRCH) && i < a->threads_n; i++)
 		r = stop_thread(a->threads[i]);
-	while (r == 0 && !has_slept(slept) && clock_mono_ns() < until && present_order(a) == obeyed)
+	while (r == 0 && !has_slept(slept) && clock_mono_ns() < until && (order = present_order(a))) {
+		obeyed = order; /* one that comes meanwhile does not make it last longer */
 		r = await_call(a, false);
+	}
 	for (size_t i = 0; (r == 0 || r == -ESRCH) && i < a->threads_n; i++)
 		r = put_back(a->threads[i]);
 	return r == -ESRCH ? 0 : r; /* its end will be seen */

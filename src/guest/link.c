@@ -373,12 +373,11 @@ void agent_read_later(struct agent *a)
 void agent_await_page(struct agent *a)
 {
 	struct agent *all = a->maker ? a->maker : a;
-	uint64_t deadline = heartbeat_deadline(a);
 	struct wire_header h;
 	const uint8_t *body;
 
 	do {
-		(void)!receive_message(all, deadline, &h, &body);
+		(void)!receive_message(all, heartbeat_deadline(a), &h, &body);
 		handle_or_keep(all, &h, body);
 	} while (h.type != WIRE_PAGE_REPLY && h.type != WIRE_POSTCOPY_REPLY);
 }

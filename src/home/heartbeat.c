@@ -113,10 +113,10 @@ void heartbeat_blame_home(struct shepherd *s)
 	note_standstill(s, clock_mono_ns());
 	if (slept + s->heartbeat->stood_ns + CALM_NS < heartbeat_patience_ns(s))
 		return;
-	(void)snprintf(text, sizeof(text), "%s, and the host waits only %s; see godwit run --patience",
-		       slept > s->heartbeat->stood_ns ? "this machine has slept"
-						      : "this machine or a disk of it has stood still",
-		       clock_words(words, heartbeat_patience_ns(s)));
+	(void)snprintf(
+	    text, sizeof(text), "%s for %s or more (godwit run --patience), and the host has given up or failed",
+	    slept > s->heartbeat->stood_ns ? "this machine has slept" : "this machine or a disk of it has stood still",
+	    clock_words(words, heartbeat_patience_ns(s)));
 	deputy_lost(s, text);
 }
 

@@ -500,18 +500,28 @@ static void knock(const struct link *l, int on)
 	(void)setsockopt(l->socket.fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
 }
 
+static bool is_vouched_for(const struct again *g)
+{
+	return g->vouched_ns >= g->since_ns;
+}
+
 /* Its godwitd is well and keeps our attempt for it, and no reset has answered a knock: it only stands still. So it
  * may also take nothing for as long as it likes. */
 static void note_vouching(struct link *l, uint64_t now)
 {
-	static const unsigned never = 0;
+	static const int never = 0, probes = 127, seconds = 10; /* the most probes that Linux allows */
 	struct again *g = l->again;
+	bool first = !is_vouched_for(g);
 
 	if (!g->way.guest || l->state != LINK_OPEN || !g->answers || !g->fresh || now < g->tried_ns + TRY_NS)
 		return;
 	g->vouched_ns = now;
-	knock(l, true);
+	if (!first)
+		return;
+	(void)setsockopt(l->socket.fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
+	(void)setsockopt(l->socket.fd, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
 	(void)setsockopt(l->socket.fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &never, sizeof(never));
+	knock(l, true);
 }
 
 uint64_t link_vouched_ns(const struct link *l)
@@ -532,10 +542,12 @@ static bool is_gone(struct link *l)
 	return true;
 }
 
+/* Home's kernel also acknowledges for a shepherd that stands still. A search of the guest's end alone changes nothing
+ * for one that is well. */
 static bool is_silent(struct link *l, uint64_t now)
 {
 	struct again *g = l->again;
-	uint64_t life = l->received + l->socket.sent - link_unacknowledged(l);
+	uint64_t life = l->received + (g->way.guest ? 0 : l->socket.sent - link_unacknowledged(l));
 
 	if (life != g->life || !g->life_ns) {
 		g->life = life;
@@ -583,7 +595,8 @@ bool again_step(struct link *l)
 		note_vouching(l, now);
 	if (r < 0 && r != -EAGAIN) {
 		note_refusal(g, r, now);
-		knock(l, g->refused);
+		if (!is_vouched_for(g))
+			knock(l, g->refused);
 		give_up_attempt(g);
 	}
 	if (r < 0) {

@@ -23,6 +23,7 @@
 #include "node.h"
 #include "peers.h"
 #include "processes.h"
+#include "roster.h"
 
 #define WAKING_NS (60 * NSEC_PER_SEC)
 #define TIRED_NS (300 * NSEC_PER_SEC)
@@ -85,7 +86,7 @@ int drain_open(struct node *n, struct err *e)
 
 int drain_hold(struct node *n, struct err *e)
 {
-	int r = n->suspend->held_ns ? 0 : write_hold(n, clock_mono_ns());
+	int r = write_hold(n, clock_mono_ns());
 
 	if (r < 0)
 		return err_set(e, r, "the agents cannot be told to hold their guests: %s", strerror(-r));
@@ -280,6 +281,6 @@ void drain_look(struct node *n, struct drain_left *l)
 	if (n->offers)
 		note_left(l, REASON_NONE, "guests that are on their way here");
 	exec_each_last(n, tell_commands, l);
-	if (!drain_reported(n))
+	if (!drain_reported(n) || roster_misses_any(n))
 		note_left(l, REASON_NONE, "processes that have not reported to godwitd since it started");
 }

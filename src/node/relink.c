@@ -15,17 +15,20 @@
 #include "node.h"
 #include "relink.h"
 #include "peers.h"
+#include "roster.h"
 
 #define HELD_NS (6 * NSEC_PER_SEC) /* who connects gives up after five */
 #define HEARD_NS (3 * NSEC_PER_SEC) /* less than the refusals take by which a helper gives up */
+#define HELD_MORE 32 /* than there are helpers, each of which may stand still while its other end connects */
 
 struct relink_held {
 	int fd;
-	uint64_t link_id, until_ns; /* 0: none */
+	uint64_t link_id, until_ns;
 };
 
 struct relink {
-	struct relink_held held[32];
+	struct relink_held *held; /* the oldest comes first */
+	size_t n;
 };
 
 struct relink *relink_new(void)
@@ -33,35 +36,48 @@ struct relink *relink_new(void)
 	return calloc(1, sizeof(struct relink));
 }
 
-/* Nobody has asked for it yet: the other end was the first to notice. */
-static void held_end(struct relink_held *k)
+static void held_end(struct relink *r, size_t i)
 {
-	(void)close(k->fd);
-	*k = (struct relink_held){0};
+	(void)close(r->held[i].fd);
+	memmove(r->held + i, r->held + i + 1, (--r->n - i) * sizeof(*r->held));
+	if (!r->n)
+		free(take_ptr(r->held));
 }
 
+/* r->n: there is none. */
+static size_t find_held(const struct relink *r, uint64_t link_id)
+{
+	size_t i = 0;
+
+	while (i < r->n && r->held[i].link_id != link_id)
+		i++;
+	return i;
+}
+
+/* Nobody has asked for it yet: the other end was the first to notice. */
 static void hold_connection(struct node *n, int fd, uint64_t link_id)
 {
-	struct relink_held *k, *to = n->relink->held;
+	struct relink *r = n->relink;
+	size_t most = HELD_MORE + roster_size(n), i = find_held(r, link_id);
+	struct relink_held *v;
 
-	for (k = n->relink->held; k < n->relink->held + ARRAY_SIZE(n->relink->held); k++) {
-		if (k->until_ns && k->link_id == link_id)
-			held_end(k);
-		if (k->until_ns < to->until_ns)
-			to = k;
+	if (i < r->n || r->n >= most)
+		held_end(r, i < r->n ? i : 0);
+	v = reallocarray(r->held, r->n + 1, sizeof(*v));
+	if (!v) {
+		(void)close(fd);
+		return;
 	}
-	if (to->until_ns)
-		held_end(to);
-	*to = (struct relink_held){.fd = fd, .link_id = link_id, .until_ns = clock_mono_ns() + HELD_NS};
+	r->held = v;
+	v[r->n++] = (struct relink_held){.fd = fd, .link_id = link_id, .until_ns = clock_mono_ns() + HELD_NS};
 }
 
 void relink_second(struct node *n)
 {
 	uint64_t now = clock_mono_ns();
 
-	for (struct relink_held *k = n->relink->held; k < n->relink->held + ARRAY_SIZE(n->relink->held); k++)
-		if (k->until_ns && now > k->until_ns)
-			held_end(k);
+	while (n->relink->n && now > n->relink->held[0].until_ns)
+		held_end(n->relink, 0);
 }
 
 void relink_ordered(struct relink_links *l, uint64_t link_id)
@@ -98,7 +114,7 @@ static bool may_be_here(const struct node *n, uint64_t link_id)
 	for (h = n->helpers; h; h = h->next)
 		if (h->greeted && may_have(h, link_id))
 			return true;
-	return false;
+	return roster_misses_any(n);
 }
 
 static int pass_connection(struct helper *h, int fd)
@@ -139,6 +155,7 @@ int relink_ask(struct helper *h, const uint8_t *body, size_t len)
 	struct wire_helper_again m;
 	struct peer *p;
 	char name[NODE_NAME_MAX + 1];
+	size_t i;
 
 	if (wire_helper_again_decode(&m, body, len) < 0)
 		return -EPROTO;
@@ -157,11 +174,10 @@ int relink_ask(struct helper *h, const uint8_t *body, size_t len)
 		return 0;
 	if (helper_send(h, NODE_FRAME(n, helper_where, &where), -1) < 0)
 		return 0; /* it has found the other end meanwhile, or asks again */
-	for (struct relink_held *k = n->relink->held; k < n->relink->held + ARRAY_SIZE(n->relink->held); k++) {
-		if (!k->until_ns || k->link_id != m.link_id)
-			continue;
-		(void)!pass_connection(h, k->fd);
-		held_end(k);
+	i = find_held(n->relink, m.link_id);
+	if (i < n->relink->n) {
+		(void)!pass_connection(h, n->relink->held[i].fd);
+		held_end(n->relink, i);
 	}
 	return 0;
 }

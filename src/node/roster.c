@@ -30,7 +30,7 @@ struct roster {
 	json_t *list; /* [pid, start, user, name] of helpers that were believed once */
 	int copy; /* in the run directory; -1: none */
 	size_t most; /* with so many it is time to leave out those that have ended */
-	unsigned awaited; /* so many of an earlier daemon have not greeted yet */
+	json_t *awaited; /* those of an earlier daemon that have not greeted yet */
 	struct loop_watch *late;
 };
 
@@ -115,6 +115,11 @@ static void load_list(struct node *n)
 	}
 }
 
+size_t roster_size(const struct node *n)
+{
+	return json_array_size(n->roster->list);
+}
+
 bool roster_has(const struct node *n, pid_t pid)
 {
 	const json_t *v;
@@ -141,7 +146,6 @@ static void add_from_copy(struct node *n)
 
 static void end_awaiting(struct node *n)
 {
-	n->roster->awaited = 0;
 	loop_remove(take_ptr(n->roster->late));
 	control_hold(n->control, false);
 }
@@ -151,21 +155,35 @@ static void on_return_late(void *arg)
 	struct node *n = arg;
 
 	n->roster->late = NULL;
-	log_info("%u helpers of the previous daemon are not back yet", n->roster->awaited);
+	log_info("%zu helpers of the previous daemon are not back yet", json_array_size(n->roster->awaited));
 	end_awaiting(n);
 }
 
 static void begin_awaiting(struct node *n)
 {
-	unsigned alive = 0;
+	struct roster *r = n->roster;
+	json_t *v;
+	size_t i;
 
-	for (size_t i = 0; i < json_array_size(n->roster->list); i++)
-		alive += is_alive(json_array_get(n->roster->list, i));
-	n->roster->late = alive ? loop_add_timer(n->loop, clock_mono_ns() + RETURN_NS, on_return_late, n) : NULL;
-	if (!n->roster->late)
-		return;
-	n->roster->awaited = alive;
-	control_hold(n->control, true);
+	r->awaited = json_array();
+	json_array_foreach(r->list, i, v)
+	{
+		if (is_alive(v))
+			(void)json_array_append(r->awaited, v);
+	}
+	if (json_array_size(r->awaited))
+		r->late = loop_add_timer(n->loop, clock_mono_ns() + RETURN_NS, on_return_late, n);
+	if (r->late)
+		control_hold(n->control, true);
+}
+
+bool roster_misses_any(const struct node *n)
+{
+	json_t *awaited = n->roster->awaited;
+
+	while (json_array_size(awaited) && !is_alive(json_array_get(awaited, 0)))
+		(void)json_array_remove(awaited, 0);
+	return json_array_size(awaited);
 }
 
 /* Whose guest an agent has, its greeting does not say. */
@@ -190,7 +208,10 @@ void roster_greeted(struct helper *h)
 {
 	struct node *n = h->node;
 
-	if (n->roster->awaited && roster_has(n, h->os_pid) && --n->roster->awaited == 0)
+	for (size_t i = json_array_size(n->roster->awaited); i-- > 0;)
+		if (json_integer_value(json_array_get(json_array_get(n->roster->awaited, i), 0)) == h->os_pid)
+			(void)json_array_remove(n->roster->awaited, i);
+	if (n->roster->late && !json_array_size(n->roster->awaited))
 		end_awaiting(n);
 	fill_names(h);
 	roster_note(h);
@@ -207,6 +228,7 @@ void roster_close(struct node *n)
 {
 	loop_remove(take_ptr(n->roster->late));
 	json_decref(take_ptr(n->roster->list));
+	json_decref(take_ptr(n->roster->awaited));
 	if (n->roster->copy >= 0)
 		(void)close(take_fd(&n->roster->copy));
 }

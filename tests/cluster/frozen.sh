@@ -46,17 +46,25 @@ with_version() {
 	let_end job
 }
 
-# One waits in a call, and one for room on the link. TCP's own time limit is twice the patience.
+# One waits in a call, and one for room on the link. The threads of the third make a further call every three seconds. TCP's own time limit is twice the patience.
 writes='import os, sys
 print("begins", flush=True)
 with open(sys.argv[1] + "/f", "w+b", 0) as f:
     block, n = os.urandom(1 << 16), 0
     while not (n % 1000 == 0 and os.path.exists(sys.argv[1] + "/stop")): n += os.pwrite(f.fileno(), block, n % 100 << 16) > 0
     print("ends" if f.read() == block * 100 else "wrong")'
+threads='import os, sys, threading, time
+def ask(i):
+    while not os.path.exists(sys.argv[1] + "/stop"):
+        threading.Event().wait((3 * i - time.monotonic()) % 45)
+for i in range(15): threading.Thread(target=ask, args=(i,), daemon=True).start()
+print("begins", flush=True)
+while not os.path.exists(sys.argv[1] + "/stop"): threading.Event().wait(1)
+print("ends")'
 stalled() {
 	local name
 	up 2
-	for name in calls writes; do
+	for name in calls threads writes; do
 		printf 'begins\nends\n' >"$work/$name.want"
 		start $name n1 ionice -c 3 godwit run --home --pin --patience 15s "$python" -IS -c "${!name}" "$work/$name"
 		wait_for "$name has begun" 60 test -s "$work/$name/out"
@@ -65,10 +73,13 @@ stalled() {
 	expect_soon "it writes ahead" n1 Why "{\"pid\":$pid}" 'any(c["kept"] for c in r["calls"])'
 	is "its shepherd is as nice to the disk" idle "$(on n1 sh -c "ionice -p \$(awk '/TracerPid/ { print \$2 }' /proc/$pid/status)")"
 	on n1 pkill -STOP -x godwit-shepherd
-	wait_for "their patience is over" 600 is_after $((SECONDS + 40))
 	logs "the host says why it waits" n2 "waits for its shepherd on n1"
+	godwit sandbox kill n1 daemon
+	wait_for "their patience is over" 600 is_after $((SECONDS + 30))
+	says "a new daemon does not call home empty" 5 "have not reported" on n1 godwit node drain --timeout 1s
 	on n1 pkill -CONT -x godwit-shepherd
 	let_end calls
+	let_end threads
 	let_end writes
 }
 version_1() { with_version 1; }

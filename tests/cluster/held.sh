@@ -41,7 +41,6 @@ wait_for "all threads are there" 30 all_wait
 on n2 godwit node hold >/dev/null || bad "the order is refused"
 wait_for "all stand" 30 all_stand
 wait_for "and go on by themselves" 30 all_wait
-on n2 godwit node wake >/dev/null
 on n2 godwit node hold >/dev/null || bad "the order is refused"
 wait_for "all stand again" 30 all_stand
 printf xx >"$work/job/fifo" # the answers come meanwhile
