@@ -62,6 +62,7 @@ struct move {
 struct forked {
 	int fd; /* 0: free */
 	pid_t helper;
+	pid_t guest; /* of an agent that has greeted before the shepherd; else 0 */
 	uint64_t link_id;
 };
 
@@ -350,6 +351,8 @@ static void hello(int fd, const uint8_t *body, size_t n)
 			order_guest(m);
 		} else if (forked_of(fd) && shepherd_of((pid_t)h.pid)) {
 			shepherd_of((pid_t)h.pid)->agent_pid = forked_of(fd)->helper;
+		} else if (forked_of(fd)) {
+			forked_of(fd)->guest = (pid_t)h.pid;
 		}
 		return;
 	}
@@ -360,6 +363,10 @@ static void hello(int fd, const uint8_t *body, size_t n)
 	if (y.direct[0])
 		tell_direct(fd);
 	for (size_t i = 0; i < SLOTS; i++) {
+		if (y.forked[i].fd && y.forked[i].guest == h.pid) {
+			shepherd_of((pid_t)h.pid)->agent_pid = y.forked[i].helper;
+			y.forked[i].guest = 0;
+		}
 		if (y.moves[i].used && y.moves[i].pid == h.pid)
 			try_go(&y.moves[i]);
 	}
