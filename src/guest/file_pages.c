@@ -45,7 +45,7 @@
 #define BLOCK (16 * IMAGE_PAGE) /* around a fault, as the kernel maps them */
 #define BLOCK_OF_DATA (8 * IMAGE_PAGE) /* in a range above DATA_BYTES, where each may be touched only once */
 #define DATA_BYTES (16U << 20)
-#define DOUBLINGS_MOST 3 /* of a block on a long link, up to: */
+#define DOUBLINGS_MOST 3 /* of a block on a long link; it never exceeds PIECE */
 #define PIECE (64 * IMAGE_PAGE) /* of one request */
 #define AHEAD_MOST (4U << 20) /* for all scans: the answer to a call waits behind them, 35 ms at 1 Gbit/s */
 #define SCANS 128 /* at a time: columns of a table, or threads */
@@ -73,7 +73,7 @@ struct file_pages {
 	uint64_t faults, bytes, waited_ns; /* so far */
 	uint64_t counted_ns; /* when the last wait ended */
 	unsigned doublings; /* of a block */
-	bool isolated; /* the last fault did not get them */
+	bool isolated; /* the last fault was far from other pages, and got a plain block */
 };
 
 struct file_pages *file_pages_new(void)
@@ -382,7 +382,8 @@ static int install_needed(struct agent *a, const struct wire_page_reply *m)
 	return r;
 }
 
-/* A block that takes about as long as the round trip at most doubles a wait, and may save many. */
+/* Blocks grow until sending one takes about as long as the round trip. A wait then takes twice as long, but there are
+ * far fewer. */
 static void fit_blocks(struct file_pages *p, uint64_t waited_ns, uint64_t trip_ns)
 {
 	if (2 * waited_ns < 3 * trip_ns)

@@ -11,8 +11,9 @@ void heartbeat_forget(struct agent *a); /* in the agent of a child, which has a 
 uint64_t heartbeat_patience_ns(const struct agent *a);
 /* The patience of a frozen guest: home is silent while it waits for the next host, and needs this one if that fails. */
 uint64_t heartbeat_frozen_ns(const struct agent *a);
-uint64_t heartbeat_prolong(struct agent *a, uint64_t deadline_ns); /* such a one, for a shepherd that stands still */
 uint64_t heartbeat_deadline(const struct agent *a); /* of a wait for home that begins now */
+/* That deadline, or a later one while home's daemon vouches for a shepherd that stands still. */
+uint64_t heartbeat_prolong(struct agent *a, uint64_t deadline_ns);
 int heartbeat_answer(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LINK_PING */
 int heartbeat_set_patience(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LINK_PATIENCE */
 int agent_tell_peak(struct agent *a) _must_check_; /* GUEST_PEAK, if that is news; goes with what is sent next */

@@ -16,6 +16,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/param.h>
 
@@ -26,11 +27,11 @@
 #define SLEPT_NS (100 * NSEC_PER_MSEC)
 #define LOOK_MS 100
 
-static uint64_t obeyed; /* the last order */
+static uint64_t obeyed; /* the last order; 0: the guest was never held */
 
 uint64_t hold_present_id(const struct agent *a, uint64_t id)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
+	for (size_t i = 0; obeyed && i < a->threads_n; i++) {
 		if (a->threads[i]->answer.id == id && a->threads[i]->answer.renewed)
 			return a->threads[i]->answer.renewed;
 	}
@@ -153,10 +154,12 @@ static int hold_guest(struct agent *a)
 void hold_look(struct agent *a)
 {
 	uint64_t order = a->state == AGENT_RUNNING && !a->young && !a->maker ? present_order(a) : 0;
+	int r;
 
 	if (!order || order == obeyed)
 		return;
 	obeyed = order;
-	if (hold_guest(a) < 0)
-		agent_end(a, 1, "the guest cannot be held while this machine sleeps");
+	r = hold_guest(a);
+	if (r < 0)
+		agent_end(a, 1, "the guest cannot be held while this machine sleeps: %s", strerror(-r));
 }

@@ -5,8 +5,8 @@
 
 #include "agent.h"
 
-/* If there is a new order, it returns only when the machine has slept or the order is over. Does nothing for a guest
- * with a young child. */
+/* Obeys a new order, unless the guest has a young child. Returns when the machine has slept, the order is taken back,
+ * or its time is over. */
 void hold_look(struct agent *a);
 /* By which number the kernel knows the call that came as notification `id`. */
 uint64_t hold_present_id(const struct agent *a, uint64_t id);

@@ -49,8 +49,9 @@ struct heartbeat {
 	uint64_t ping_id, sent_ns, calls; /* of the last one; when it went, and the number of calls by then */
 	unsigned calm; /* that many of them in a row changed nothing for the guest */
 	bool guest_calm; /* as it says */
-	uint64_t due_ns; /* the next one; 0: none */
-	uint64_t slept_ns, stood_ns; /* clock_slept_ns() at the last answer; how late they have gone since */
+	uint64_t due_ns; /* of the next LINK_PING; 0: none */
+	uint64_t slept_ns; /* clock_slept_ns() at the last LINK_PONG */
+	uint64_t stood_ns; /* for how long we have stood still since that */
 	long io_priority; /* of the process, as ioprio_get(2) has last said */
 	uint32_t patience; /* seconds, as godwitd says; 0: it has not */
 	uint8_t treat; /* enum process_treat, as godwitd says; LINK_PING carries it on */
@@ -113,10 +114,10 @@ void heartbeat_blame_home(struct shepherd *s)
 	note_standstill(s, clock_mono_ns());
 	if (slept + s->heartbeat->stood_ns + CALM_NS < heartbeat_patience_ns(s))
 		return;
-	(void)snprintf(
-	    text, sizeof(text), "%s for %s or more (godwit run --patience), and the host has given up or failed",
-	    slept > s->heartbeat->stood_ns ? "this machine has slept" : "this machine or a disk of it has stood still",
-	    clock_words(words, heartbeat_patience_ns(s)));
+	(void)snprintf(text, sizeof(text), "%s, and the host has failed or given up after %s (godwit run --patience)",
+		       slept > s->heartbeat->stood_ns ? "this machine has slept"
+						      : "this machine or a disk of it has stood still",
+		       clock_words(words, heartbeat_patience_ns(s)));
 	deputy_lost(s, text);
 }
 

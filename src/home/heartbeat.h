@@ -14,8 +14,8 @@ int heartbeat_set_treat(struct shepherd *s, const uint8_t *body, size_t n) _must
 int heartbeat_set_patience(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_PATIENCE */
 /* With the next message, if that host knows of it. -errno */
 int heartbeat_say_patience(struct shepherd *s, struct link *to, enum host_knows knows);
-void heartbeat_awaits_host(struct shepherd *s,
-			   uint64_t since_ns); /* outside of the loop; that is no standstill of ours */
+/* We wait for the host outside of the loop, which is no standstill of ours. */
+void heartbeat_awaits_host(struct shepherd *s, uint64_t since_ns);
 void heartbeat_blame_home(struct shepherd *s); /* the link is lost: ends the process if our own silence explains that */
 uint64_t heartbeat_patience_ns(const struct shepherd *s);
 void heartbeat_give_up(struct shepherd *s) __attribute__((noreturn)); /* the host was silent for that long */

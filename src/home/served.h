@@ -7,7 +7,7 @@
 
 struct served *served_new(void); /* NULL: out of memory */
 void served_forget(struct shepherd *s); /* in the shepherd of a child */
-void served_note_read(struct shepherd *s, uint64_t since_ns); /* we have read a file for the guest until now */
+void served_note_read(struct shepherd *s, uint64_t since_ns); /* a read for the guest has ended, which began then */
 int served_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SERVED */
 int served_call_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SERVED_CALL */
 int served_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_SAY_SERVED */

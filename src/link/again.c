@@ -505,8 +505,8 @@ static bool is_vouched_for(const struct again *g)
 	return g->vouched_ns >= g->since_ns;
 }
 
-/* Its godwitd is well and keeps our attempt for it, and no reset has answered a knock: it only stands still. So it
- * may also take nothing for as long as it likes. */
+/* Home's godwitd answers, and keeps our new connection for the shepherd. The old one has not been reset. So the
+ * shepherd only stands still, and TCP must not give up either, however long it reads nothing. */
 static void note_vouching(struct link *l, uint64_t now)
 {
 	static const int never = 0, probes = 127, seconds = 10; /* the most probes that Linux allows */
