@@ -114,8 +114,7 @@ static bool is_open_now(struct agent *a, uint64_t addr, uint32_t need)
 	return is;
 }
 
-/* A byte of the instruction that has failed. It has been read just now, unless somebody has taken it away since. */
-static bool code_at(void *arg, uint64_t addr, uint8_t *ret)
+bool cpu_fault_code_at(void *arg, uint64_t addr, uint8_t *ret)
 {
 	struct agent *a = arg;
 
@@ -126,7 +125,7 @@ static bool code_at(void *arg, uint64_t addr, uint8_t *ret)
 /* Would the same instruction, at home, get the same signal, with the same values? */
 static bool same_at_home(struct guest_thread *g, uint64_t ip, const siginfo_t *info, const struct sigframe_trap *t)
 {
-	const struct trap_code code = {code_at, g->a, ip};
+	const struct trap_code code = {cpu_fault_code_at, g->a, ip};
 	uint64_t addr = (uintptr_t)info->si_addr;
 	uint32_t need = trap_page_access(t);
 

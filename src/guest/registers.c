@@ -5,10 +5,9 @@
  * it again. Must not: change the thread.
  */
 #include "registers.h"
+#include "cpu_faults.h"
 #include "detours.h"
 #include "threads.h"
-
-#include <signal.h>
 
 #include "../image/x86_64/trap.h"
 #include "../image/x86_64/vdso.h"
@@ -110,16 +109,13 @@ static int leave_vdso(struct guest_thread *g, struct user_regs_struct *regs)
 	return r;
 }
 
-/* A breakpoint: the trap is raised again by the same instruction. */
+/* A trap leaves the thread behind its instruction, which has to raise it again. */
 static void undo_trap(const struct guest_thread *g, struct user_regs_struct *regs)
 {
-	uint8_t last = 0;
+	const struct trap_code code = {cpu_fault_code_at, g->a, REG_IP(regs)};
 
-	if (g->signal == SIGNAL_FAULT_HANDLED || g->t.stop != TRACEE_SIGNAL || g->t.sig != SIGTRAP ||
-	    g->t.info.si_code != SI_KERNEL)
-		return;
-	(void)!tracee_read(main_tracee(g->a), REG_IP(regs) - 1, &last, 1);
-	REG_IP(regs) -= trap_breakpoint_size(last);
+	if (g->signal != SIGNAL_FAULT_HANDLED && g->t.stop == TRACEE_SIGNAL)
+		REG_IP(regs) -= trap_size_behind(&g->t.info, REG_FLAGS(regs), &code);
 }
 
 int registers_for_home(struct guest_thread *g, struct user_regs_struct *regs)

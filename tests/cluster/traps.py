@@ -98,6 +98,7 @@ def run(argv):
     y = promises.start_yard()
     promises.each_case(y, [
         ('one thread', lambda: stays_away(y, ['trap-barrier', '200'], ['h1', 'h2'])),
+        ('moved behind a trap', lambda: stays_away(y, ['trap-counts'], ['h1', 'h2'] * 6)),
         # A tick of its timer that came in the midst of a move would take it home.
         ('several threads', lambda: stays_away(y, ['trap-threads', '500', '12000'], ['h1'])),
         ('stopped before a handler', lambda: stopped_before_handler(y)),

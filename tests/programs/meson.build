@@ -45,7 +45,7 @@ foreach p : [
   'thread-ends', 'thread-forks', 'thread-ids', 'thread-mapped', 'thread-memory-order', 'thread-naps', 'thread-pipes',
   'thread-raises', 'thread-robust-list', 'thread-seeks', 'thread-signals', 'thread-spawns', 'thread-stacks',
   'thread-tid-address', 'thread-timeouts', 'threads', 'ticks', 'time-absolute', 'time-alarm',
-  'time-clocks', 'time-sleep', 'time-timers', 'time-usage', 'timers', 'tls', 'trap-barrier', 'trap-frames',
+  'time-clocks', 'time-sleep', 'time-timers', 'time-usage', 'timers', 'tls', 'trap-barrier', 'trap-counts', 'trap-frames',
   'trap-nested', 'trap-threads', 'wait-epoll-edge', 'wait-epoll-level',
   'wait-epoll-nested', 'wait-epoll-once', 'wait-eventfd', 'wait-ignored', 'wait-inotify', 'wait-older-calls', 'wait-poll',
   'wait-poll-mask', 'wait-process', 'wait-select', 'wait-select-mask', 'wait-signalfd', 'wait-timeouts',

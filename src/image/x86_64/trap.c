@@ -9,6 +9,8 @@
 #define ERR_FETCH 16U
 #define CANONICAL_SHIFT 16 /* of four levels of page tables */
 #define INSTRUCTION_MAX 15
+#define OP_INT 0xcd
+#define FLAG_RESUME 0x10000U
 
 /* Intel SDM 3, 6.15. */
 enum { DIVIDE, DEBUG, BREAKPOINT = 3, OVERFLOW, INVALID = 6, STACK = 12, PROTECTION, PAGE, X87 = 16, VECTOR = 19 };
@@ -94,8 +96,22 @@ uint32_t trap_page_access(const struct sigframe_trap *t)
 	return t->err & ERR_FETCH ? PROT_EXEC : t->err & ERR_WRITE ? PROT_WRITE : PROT_READ;
 }
 
-/* `int $3`, or int3. */
-unsigned trap_breakpoint_size(uint8_t last)
+/* `int $N`, just before code->ip. */
+static bool follows_int(const struct trap_code *code, uint8_t n)
 {
-	return last == 3 ? 2 : 1;
+	uint8_t op, vector;
+
+	return code->read(code->arg, code->ip - 1, &vector) && vector == n &&
+	       code->read(code->arg, code->ip - 2, &op) && op == OP_INT;
+}
+
+unsigned trap_size_behind(const siginfo_t *info, uint64_t flags, const struct trap_code *code)
+{
+	if (info->si_signo == SIGTRAP && info->si_code == SI_KERNEL)
+		return follows_int(code, BREAKPOINT) ? 2 : 1;
+	/* A protection fault has the same siginfo, and may follow such bytes by chance. But the processor saves the
+	 * resume flag as set for each fault, and not for `int` (Intel SDM 3, "Instruction-Breakpoint Exception"). */
+	if (info->si_signo == SIGSEGV && info->si_code == SI_KERNEL && !(flags & FLAG_RESUME))
+		return follows_int(code, OVERFLOW) ? 2 : 0;
+	return 0;
 }

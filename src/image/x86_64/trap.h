@@ -19,6 +19,8 @@ struct trap_code {
 /* Would every kernel give the same signal with the same values, to a process with the same memory? */
 bool trap_is_portable(const siginfo_t *info, const struct sigframe_trap *t, const struct trap_code *instruction);
 uint32_t trap_page_access(const struct sigframe_trap *t); /* the PROT_ bit that a page fault needed; 0: it is none */
-unsigned trap_breakpoint_size(uint8_t last); /* of the instruction that ends with this byte */
+/* The size of the instruction that ends at code->ip, if it has raised this signal. 0: the one at code->ip has failed.
+ */
+unsigned trap_size_behind(const siginfo_t *info, uint64_t flags, const struct trap_code *code);
 
 #endif
