@@ -37,6 +37,7 @@
 #include "../wire/reasons.h"
 
 #define RECONNECT_NS (500 * NSEC_PER_MSEC)
+#define LINGER_NS (10 * NSEC_PER_SEC)
 #define MESSAGE_MAX ((size_t)128 << 10)
 /* For estimates: what a link carries in a second, and what a move costs besides. Measured: docs/measurements.md. */
 #define ESTIMATE_BYTES_PER_US 700
@@ -201,6 +202,18 @@ void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_
 	buf_release(&b);
 }
 
+/* KILL may still wait behind megabytes of a file. Nobody else may have to wait for that, so the shepherd first lets go
+ * of godwitd and of the process's files, with their locks and leases. */
+static void linger(struct link *link)
+{
+	unsigned fd = (unsigned)link_fd(link);
+
+	if (fd > 0)
+		(void)close_range(0, fd - 1, 0);
+	(void)close_range(fd + 1, ~0U, 0);
+	link_linger(link, clock_mono_ns() + LINGER_NS);
+}
+
 void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, const char *fmt, ...)
 {
 	struct wire_helper_ended m = {.pid = s->pid, .reason = reason, .process = (uint8_t)how};
@@ -229,6 +242,8 @@ void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, cons
 			(void)close(s->orders->helper); /* nobody has to wait for what is left to do */
 		partial_finish(s);
 	}
+	if (s->link && how != HELPER_END_LOST)
+		linger(s->link);
 	_exit(how == HELPER_END_LOST);
 }
 

@@ -126,6 +126,10 @@ int link_flush(struct link *l, struct err *e) _must_check_;
  * come meanwhile are kept for link_recv(), so two ends may wait here at once; ask link_pending() afterwards. The frame
  * that link_recv() gave last stays valid. */
 int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e) _must_check_;
+/* Sends what waits, and discards what comes, until the other end closes the connection. Whoever closes it first has
+ * its kernel answer the next packet with a reset, and drop what it has yet to send. The link is of no use afterwards.
+ */
+void link_linger(struct link *l, uint64_t deadline_ns);
 
 /*
  * The next frame: 1 with *h and *body (h->length bytes, unaligned, valid until the next link_recv or link_free), 0 when

@@ -8,6 +8,10 @@
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/param.h>
+#include <sys/socket.h>
+
+#include "../base/clock.h"
+#include "../base/sock.h"
 
 #define CUT_OUT_MAX ((size_t)1 << 20)
 
@@ -135,6 +139,24 @@ int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e)
 		r = link_wait_ready(l, events, deadline_ns, "sending", e);
 		if (r < 0)
 			return r;
+	}
+}
+
+/* False: the other end has closed or reset the connection. */
+static bool discard_in(const struct link *l)
+{
+	ssize_t n = recv(l->socket.fd, NULL, LINK_OUT_MAX, MSG_TRUNC | MSG_DONTWAIT);
+
+	return n > 0 || (n < 0 && errno == EAGAIN);
+}
+
+void link_linger(struct link *l, uint64_t deadline_ns)
+{
+	while (l->state == LINK_OPEN && clock_mono_ns() < deadline_ns && discard_in(l)) {
+		int r = link_flush(l, NULL);
+
+		if ((r < 0 && r != -EAGAIN) || sock_wait(l->socket.fd, r ? POLLIN | POLLOUT : POLLIN, deadline_ns) < 0)
+			return;
 	}
 }
 

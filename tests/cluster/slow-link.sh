@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Both daemons learn from a move that their link is slow. The balancer then keeps large processes at home, and moves small ones.
+# The end of a process reaches its host also on a busy link.
 # A process whose memory is still on its way from a host that is cut off ends after its patience.
 set -u
 # shellcheck source=tests/cluster/lib.sh
@@ -29,6 +30,24 @@ on n1 godwit migrate "$pid" n2 || bad "it does not move"
 logs "home has measured" n1 'here and n2 at only [1-9] MiB/s'
 logs "and so has the host" n2 'here and n1 at only [1-9] MiB/s'
 on n1 kill "$pid"
+
+head -c 64M /dev/urandom >"$work/input"
+start reader n1 "$python" -IS -uc 'import os, signal, sys, threading
+def chatter():
+    while True: os.write(1, b"."), sum(range(100000))
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+print("ready")
+signal.sigwait([signal.SIGUSR1])
+threading.Thread(target=chatter).start()
+with open(sys.argv[1], "rb") as f:
+    while f.read(1 << 17): pass' "$work/input"
+wait_for "a reader is ready" 60 grep -q ready "$work/reader/out"
+on n1 godwit migrate "$pid" n2 || bad "it does not move"
+on n1 kill -USR1 "$pid"
+queued() { on n1 ss -Htn | awk '$3 > 300000 { full = 1 } END { exit !full }'; }
+wait_for "its file fills the link" 60 queued
+on n1 kill "$pid"
+logs "its host hears of its end, behind what is on its way" n2 "guest $pid has left"
 
 spins='import sys
 memory = b"x" * (int(sys.argv[1]) << 20)
