@@ -65,17 +65,25 @@ bool buffers_is_scratch(const struct shepherd *s, const struct image_vma *v)
 	return false;
 }
 
+int buffers_drop(struct deputy *d)
+{
+	uint64_t at = d->scratch;
+	int64_t v;
+
+	d->scratch = 0;
+	return at ? tracee_syscall(&d->t, &v, SYS_munmap, at, d->scratch_size + IMAGE_PAGE, 0, 0, 0, 0) : 0;
+}
+
 /* A process that may not map much more (RLIMIT_AS) gets just what it needs, or -ENOMEM. */
 static int grow_scratch(struct deputy *d, uint64_t size)
 {
 	uint64_t least = (size + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
-	int64_t at = 0, v;
+	int64_t at = 0;
 	bool masked = d->t.masked;
 	int r = tracee_mask_all(&d->t);
 
-	if (r == 0 && d->scratch)
-		r = tracee_syscall(&d->t, &v, SYS_munmap, d->scratch, d->scratch_size + IMAGE_PAGE, 0, 0, 0, 0);
-	d->scratch = 0;
+	if (r == 0)
+		r = buffers_drop(d);
 	size = size < SCRATCH_MIN ? SCRATCH_MIN : (size + 0xffff) & ~0xffffULL;
 	if (r == 0)
 		r = map_scratch(d, size, &at);

@@ -5,6 +5,7 @@
  * not: know what a call does.
  */
 #include "threads.h"
+#include "buffers.h"
 #include "calls.h"
 #include "deputy.h"
 #include "jobctl.h"
@@ -146,6 +147,8 @@ static int exit_thread(struct deputy *d, int64_t status)
 	REG_CALL(&regs) = REG_NO_CALL;
 	r = tracee_mask_all(&d->t);
 	if (r == 0)
+		r = buffers_drop(d);
+	if (r == 0)
 		r = tracee_set_regs(&d->t, &regs);
 	while (r == 0 && d->t.stop != TRACEE_ENDED) {
 		r = tracee_resume(&d->t, TRACEE_CONT, 0);
@@ -153,8 +156,10 @@ static int exit_thread(struct deputy *d, int64_t status)
 			r = tracee_wait(&d->t, deadline);
 		(void)tracee_takes_stop(&d->t);
 	}
+	if (r != -ESRCH)
+		return r;
 	/* Killed meanwhile: the process's end is only told when this one's was taken. */
-	return r == -ESRCH ? tracee_wait(&d->t, deadline) : r;
+	return d->t.stop == TRACEE_ENDED ? 0 : tracee_wait(&d->t, deadline);
 }
 
 /* It may have been the last one for whose SIGCONT the guest stood. */

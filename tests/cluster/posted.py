@@ -67,6 +67,17 @@ for i in range(3):
     print(c.epoll_wait(poll.fileno(), room, 1, 20), c.read(near.fileno(), room, 1), ctypes.get_errno() == errno.EAGAIN)
     print(c.write(w, room, 1), signal.pthread_sigmask(signal.SIG_BLOCK, []))
 '''
+SHORT_THREADS = '''
+import socket, sys, threading
+near, far = socket.socketpair()
+def serve(requests):
+    got = []
+    for i in range(requests):
+        t = threading.Thread(target=lambda: got.append(near.send(bytes(60000)) == len(far.recv(60000))))
+        t.start()
+        t.join()
+    return sum(got)
+'''
 # A stop of the deputy that stays and the ends of the others may come with a single SIGCHLD.
 THREADS_END = '''
 c = ctypes.CDLL(None)
@@ -204,6 +215,18 @@ def killed_with_threads(y):
             p.close()
 
 
+def threads_leave_nothing(y: Yard) -> None:
+    """A call with more than the mailbox holds gets memory in the deputy, which has to go with its thread."""
+    def size() -> int:
+        with open(f'/proc/{g.p.pid}/statm') as f:
+            return int(f.read().split()[0]) * os.sysconf('SC_PAGESIZE')
+    with asked.Asked(y, [sys.executable, '-IS', '-c', SHORT_THREADS + asked.ANSWERS], 'h1') as g:
+        assert g('serve(2)') == 2
+        before = size()
+        assert g('serve(100)') == 100 and g.has_stayed()
+        assert (grown := size() - before) < 2 << 20, f'the deputy has grown by {grown} bytes'
+
+
 def stays_on_its_processor(y: Yard) -> None:
     """The agent wakes where the guest has called. On another processor, it would take the guest there with each answer."""
     def migrations() -> int:
@@ -227,6 +250,7 @@ def run(argv):
         ('sleeps in memory that was protected', lambda: promises.there_and_back(y, python(PROTECTED), 0)),
         ('a call that the agent answers', lambda: stays_on_its_processor(y)),
         ('posix_spawn', lambda: spawns(y)),
+        ('threads that have ended', lambda: threads_leave_nothing(y)),
         ('killed with threads', lambda: killed_with_threads(y)),
         ('a call ends with all other threads', lambda: promises.there_and_back(y, python(THREADS_END), 0)),
         ('children of who has a window', lambda: stay_young(y, FORKS_WITH_WINDOW)),
