@@ -34,6 +34,7 @@ struct twin {
 struct twins {
 	struct twin *v;
 	size_t n;
+	size_t turn; /* where make_room() looks next */
 };
 
 struct twins *twins_new(void)
@@ -68,12 +69,42 @@ void twins_forget_maker(struct agent *a)
 	}
 }
 
+static bool is_mapped(const struct agent *a, uint32_t file)
+{
+	for (size_t i = 0; i < a->b.target.n; i++) {
+		if (a->b.target.v[i].file == file)
+			return true;
+	}
+	return false;
+}
+
+/* Files without a twin go first: to ask about one again costs no trip. */
+static void make_room(struct agent *a)
+{
+	struct twins *all = a->twins;
+	const struct twin *t = &all->v[all->turn++ % all->n];
+
+	for (size_t i = 0; i < all->n; i++) {
+		const struct twin *other = &all->v[(all->turn + i) % all->n];
+
+		if (!other->asked && other->here.fd < 0) {
+			twins_forget(a, other->file);
+			return;
+		}
+	}
+	if (!t->asked && !is_mapped(a, t->file))
+		twins_forget(a, t->file);
+}
+
 /* The request for pages that follows takes it along. */
 static int ask_home(struct agent *a, uint32_t file, uint64_t addr)
 {
 	struct twins *all = a->twins;
-	struct twin *v = a->lasts && all->n < TWINS_MOST ? reallocarray(all->v, all->n + 1, sizeof(*v)) : NULL;
+	struct twin *v;
 
+	if (all->n == TWINS_MOST)
+		make_room(a);
+	v = a->lasts && all->n < TWINS_MOST ? reallocarray(all->v, all->n + 1, sizeof(*v)) : NULL;
 	if (!v)
 		return 0;
 	all->v = v;

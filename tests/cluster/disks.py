@@ -239,9 +239,13 @@ def reader(y: Yard, name: str, at_home: str | None = None) -> asked.Asked:
     return g
 
 
-def read_by_shepherd(y: Yard, g: asked.Asked) -> int:
-    with open(f'/proc/{y.helpers(g.p.pid)[0]}/io') as f:
+def read_by(pid: int) -> int:
+    with open(f'/proc/{pid}/io') as f:
         return int(dict(line.split(':') for line in f)['rchar'])
+
+
+def read_by_shepherd(y: Yard, g: asked.Asked) -> int:
+    return read_by(y.helpers(g.p.pid)[0])
 
 
 def assert_from_twin(y: Yard, g: asked.Asked, first: int, most: int) -> None:
@@ -258,6 +262,18 @@ def twin_read(y: Yard) -> None:
             assert_from_twin(y, g, first, most)
         places = [800000, 3, 899990, 400000]
         assert g(f'[os.pread(fd, 20, at) for at in {places}]') == [TEXTS[0][at:at + 20] for at in places]
+
+
+def twin_after_many(y: Yard) -> None:
+    """Files without a twin do not use up the host's room for those that have one."""
+    with disk('tmpfs') as place, reader(y, 'text') as g:
+        for i in range(300):
+            put(f'{place}/{i}', b'data')
+        assert g(f'{{look(mapped(f"{place}/{{i}}", 1)) for i in range(300)}}') == {b'data'}
+        agent = y.helpers(g.p.pid)[1]
+        before = read_by(agent)
+        assert g('zlib.crc32(ctypes.string_at(mapped("/usr/twin", 1024), 4 << 20))') == zlib.crc32(b'usr_' * MIB)
+        assert (n := read_by(agent) - before) > 3 * MIB, f'the host has read only {n} bytes of its own files'
 
 
 def twin_in_opt(y: Yard) -> None:
@@ -353,7 +369,7 @@ CASES = {
     'quota': ('btrfs', functools.partial(quota, os.O_CREAT)), 'quota-temporary': ('btrfs', functools.partial(quota, os.O_TMPFILE)),
     'one-inode-shared': ('btrfs', one_inode_shared), 'one-inode-twin': ('btrfs', one_inode_twin),
     'twin-read': ('btrfs', twin_read), 'twin-differs': ('btrfs', twin_differs),
-    'twin-in-opt': ('btrfs', twin_in_opt),
+    'twin-in-opt': ('btrfs', twin_in_opt), 'twin-after-many': ('btrfs', twin_after_many),
     'fills-while-idle': ('tmpfs', fills_while_idle),
     'twin-changes': ('btrfs', functools.partial(twin_changes, 'on-host', 'at-home')),
     'twin-written': ('btrfs', functools.partial(twin_changes, 'for-both', None)),
