@@ -80,7 +80,9 @@ int verb_log(struct cli *cx)
 			return CLI_FAILED;
 	}
 	if (!any && !cli_given(cx, "json"))
-		(void)fprintf(stderr, "nothing is known%s; godwit run PROGRAM begins one whose way is noted\n",
-			      cx->argc ? " of this process" : " of programs of yours");
+		(void)fprintf(
+		    stderr,
+		    "nothing is known%s; the history has the latest events of programs that godwit run has begun\n",
+		    cx->argc ? " of this process" : " of programs of yours");
 	return CLI_OK;
 }

@@ -202,6 +202,14 @@ void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_
 	buf_release(&b);
 }
 
+/* godwitd logs a move that is refused, and a dry run is no news. */
+static enum log_level level_of_end(const struct shepherd *s, enum helper_end how)
+{
+	if (how == HELPER_END_LOST)
+		return LOG_ERROR_;
+	return how == HELPER_END_HOME && !s->link && s->orders->begun_ns ? LOG_DEBUG_ : LOG_INFO_;
+}
+
 /* KILL may still wait behind megabytes of a file. Nobody else may have to wait for that, so the shepherd first lets go
  * of godwitd and of the process's files, with their locks and leases. */
 static void linger(struct link *link)
@@ -236,7 +244,7 @@ void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, cons
 	buf_init(&b, MESSAGE_MAX);
 	if (wire_helper_ended_encode(&m, &b) == 0)
 		(void)!shepherd_say(s, &b);
-	log_line(how == HELPER_END_LOST ? LOG_ERROR_ : LOG_INFO_, "%s", text);
+	log_line(level_of_end(s, how), "%s", text);
 	if (how == HELPER_END_HOME) {
 		if (s->orders->helper >= 0)
 			(void)close(s->orders->helper); /* nobody has to wait for what is left to do */
