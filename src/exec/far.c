@@ -102,7 +102,9 @@ int far_enter(const char *top, const struct place *want, const char *node, struc
 	(void)snprintf(from, sizeof(from), "%s%s", root, top);
 	r = own_mounts();
 	if (r < 0)
-		return err_reason(e, REASON_DIRECTORY, r, "users have no mounts of their own there: %s", strerror(-r));
+		return err_reason(e, REASON_DIRECTORY, r, "users have no mounts of their own there: %s",
+				  r == -ENOSPC ? "user.max_user_namespaces or user.max_mnt_namespaces is reached"
+					       : strerror(-r));
 	r = make_place(top);
 	if (r < 0)
 		return err_reason(e, REASON_DIRECTORY, r, "%.200s has no place there: %s", top, strerror(-r));

@@ -57,28 +57,53 @@ static int our_offset(int64_t *ret_ns)
 	return 0;
 }
 
+/* Of the namespace that our children will be in. */
+static int set_offset(int64_t ahead_ns)
+{
+	int64_t offset, s;
+	char text[80];
+	int r = our_offset(&offset);
+
+	if (r < 0)
+		return r;
+	offset += ahead_ns;
+	s = offset / (int64_t)NSEC_PER_SEC - (offset < 0);
+	(void)snprintf(text, sizeof(text), "monotonic %lld %lld\n", (long long)s,
+		       (long long)(offset - s * (int64_t)NSEC_PER_SEC));
+	return file_write(OFFSETS, text, strlen(text));
+}
+
+static int enter_our_namespace(void)
+{
+	_cleanup_close_ int ours = open("/proc/self/ns/time", O_RDONLY | O_CLOEXEC);
+
+	return ours < 0 || setns(ours, CLONE_NEWTIME) < 0 ? -errno : 0;
+}
+
 int futex_timeout_prepare(struct agent *a)
 {
 	struct agent_waits *w = a->waits;
-	int64_t offset, s;
-	char text[80];
 	int r;
 
 	if (w->ahead_ns > FARTHEST || w->ahead_ns < -FARTHEST)
 		return -ERANGE;
 	w->ahead_ns -= LAG;
-	if (unshare(CLONE_NEWTIME) < 0)
-		return -errno;
-	r = our_offset(&offset);
+	/* Root of a container may leave the machine's namespace, but not return to it. */
+	r = enter_our_namespace();
 	if (r < 0)
 		return r;
-	offset += w->ahead_ns;
-	s = offset / (int64_t)NSEC_PER_SEC - (offset < 0);
-	(void)snprintf(text, sizeof(text), "monotonic %lld %lld\n", (long long)s,
-		       (long long)(offset - s * (int64_t)NSEC_PER_SEC));
-	r = file_write(OFFSETS, text, strlen(text));
+	if (unshare(CLONE_NEWTIME) < 0)
+		return -errno;
+	r = set_offset(w->ahead_ns);
+	if (r < 0)
+		(void)enter_our_namespace();
 	w->usable = r == 0;
 	return r;
+}
+
+int futex_timeout_leave(const struct agent *a)
+{
+	return a->waits->usable ? enter_our_namespace() : 0;
 }
 
 int64_t futex_timeout_now(const struct agent *a)

@@ -126,12 +126,12 @@ static int say_hello(struct agent *a)
 	return r < 0 ? r : send_helper(a, &b);
 }
 
-static int say_prepared(struct agent *a, const struct err *e)
+static int say_prepared(struct agent *a, const struct err *drawback, const struct err *e)
 {
 	struct wire_helper_prepared m = {.mig = a->mig,
 					 .error = e->code,
 					 .reason = e->code && !e->reason ? REASON_NODE_NO_KERNEL : e->reason,
-					 .sentence = wire_str(e->text)};
+					 .sentence = wire_str(e->code ? e->text : drawback->text)};
 	struct buf b;
 	int r;
 
@@ -192,7 +192,7 @@ void agent_say_speed(struct agent *a, uint32_t mib)
 static int prepare_guest(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_helper_guest m;
-	struct err e = {0};
+	struct err drawback = {0}, e = {0};
 	int r = wire_helper_guest_decode(&m, body, n);
 
 	if (r < 0 || a->state != AGENT_IDLE || m.mig != a->mig || m.psk.len > sizeof(a->psk) || m.pid <= 1)
@@ -205,13 +205,13 @@ static int prepare_guest(struct agent *a, const uint8_t *body, size_t n)
 	a->home_pid = (pid_t)m.pid;
 	a->waits->ahead_ns = m.mono_ahead_ns;
 	r = fault_point(FAULT_GUEST_ORDERED) < 0 ? err_reason(&e, REASON_FAULT, -EIO, "fault point guest-ordered")
-						 : agent_prepare(a, &e);
+						 : agent_prepare(a, &drawback, &e);
 	if (r == 0 && fault_point(FAULT_GUEST_PREPARED) < 0)
 		r = err_reason(&e, REASON_FAULT, -EIO, "fault point guest-prepared");
 	a->state = AGENT_PREPARED;
 	if (r < 0 && !e.code)
 		(void)err_set(&e, r, "the agent cannot prepare: %s", strerror(-r));
-	if (say_prepared(a, &e) < 0 || r < 0)
+	if (say_prepared(a, &drawback, &e) < 0 || r < 0)
 		agent_end(a, 1, "%s", e.code ? e.text : "godwitd is gone");
 	return 0;
 }

@@ -1,25 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Preparing for a guest: its pid namespace, its fence of namespaces, and the child that it will be built in.
- * Promise: the child has no capability, no file system, no network, no descriptor but the memfd, and waits. The agent
- * has only CAP_SYS_PTRACE, CAP_KILL and CAP_SYS_NICE left when this returns. Must not: read anything that came from a
- * peer.
+ * Preparing for a guest: its pid namespace, and the fenced child that it will be built in.
+ * Promise: the agent has only CAP_SYS_PTRACE, CAP_KILL and CAP_SYS_NICE left when this returns. Must not: read anything
+ * that came from a peer.
  */
 #include "prepare.h"
-#include "barriers.h"
 #include "clock.h"
 #include "threads.h"
 #include "futex_timeout.h"
 #include "family.h"
+#include "fence.h"
 #include "postcopy.h"
 
-#include <cap-ng.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
+#include <linux/filter.h>
 #include <linux/sched.h>
+#include <linux/seccomp.h>
 #include <linux/userfaultfd.h>
-#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -28,8 +26,7 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
-#include <sys/random.h>
-#include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
@@ -37,134 +34,20 @@
 
 #include "../image/capture.h"
 #include "../image/pages.h"
+#include "../image/rights.h"
 #include "../base/clock.h"
 #include "../base/fault.h"
-#include "../base/file.h"
 #include "../base/log.h"
-#include "../base/sock.h"
 #include "../wire/reasons.h"
 
-#define CHILD_MEMFD SYSC_DIRECT_FDS /* lower numbers are home's to give out; the next is for windows.c */
-#define CHILD_SOCKET 3
-/* No user of this machine: directories of users give ids up to 2^31 - 1 (winbind, sssd). */
-#define GUEST_UID_BASE 0x80000000U
-#define PID_BITS 22 /* of the kernel's highest pid */
 #define PREPARE_NS (5 * NSEC_PER_SEC)
-
-#define USERFAULTFD_IOC_NEW_ _IO(0xAA, 0x00)
-
-/* A userfaultfd of the calling process's own memory that also sees faults from inside the kernel. */
-static int make_uffd(void)
-{
-	_cleanup_close_ int dev = open("/dev/userfaultfd", O_RDWR | O_CLOEXEC);
-	int fd;
-
-	if (dev >= 0)
-		fd = ioctl(dev, USERFAULTFD_IOC_NEW_, O_CLOEXEC | O_NONBLOCK);
-	else
-		fd = (int)syscall(SYS_userfaultfd, O_CLOEXEC | O_NONBLOCK);
-	return fd >= 0 ? fd : -errno;
-}
-
-/* An empty, read-only root without /proc, /dev or anything else. */
-static int empty_root(void)
-{
-	if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
-	    mount("none", "/proc", "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=4k,nr_inodes=2,mode=0555") < 0 ||
-	    chdir("/proc") < 0 || mkdir("old", 0700) < 0 || syscall(SYS_pivot_root, ".", "old") < 0 || chdir("/") < 0 ||
-	    umount2("/old", MNT_DETACH) < 0 || rmdir("/old") < 0 ||
-	    mount(NULL, "/", NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) < 0)
-		return -errno;
-	return 0;
-}
-
-static int set_rlimit(int what, rlim_t value)
-{
-	struct rlimit l = {value, value};
-
-	return setrlimit(what, &l) < 0 ? -errno : 0;
-}
-
-static int send_uffd(int sock)
-{
-	_cleanup_close_ int uffd = make_uffd();
-
-	return uffd < 0 ? uffd : (int)sock_send_fd(sock, "u", 1, uffd);
-}
-
-/* No other guest has it, whatever its home: it is the agent's pid here. Children of a guest may keep it for longer than
- * that agent lives; the other bits are for them. */
-static uid_t choose_uid(void)
-{
-	uint8_t luck = 0;
-
-	(void)!getrandom(&luck, sizeof(luck), GRND_NONBLOCK);
-	return GUEST_UID_BASE | (uid_t)(luck & 63) << PID_BITS | (uid_t)getpid();
-}
-
-/* Runs in the child. Sends a userfaultfd for files' ranges and one for post-copy, then a byte, and waits to be taken
- * apart. */
-static int fence_child(int sock, uid_t uid)
-{
-	struct rlimit unlimited = {RLIM_INFINITY, RLIM_INFINITY};
-	int r = send_uffd(sock);
-
-	if (r >= 0)
-		r = send_uffd(sock);
-	if (r < 0)
-		return r;
-	barriers_register();
-	(void)signal(SIGCHLD, SIG_IGN); /* home's parents wait for home's children; here nobody does */
-	(void)setsid(); /* not of the agent's session, which is scheduled promptly */
-	/* When memory runs out all the same, the kernel is to take guests before anything of the machine's own. */
-	if (file_write("/proc/self/oom_score_adj", "1000", 4) < 0)
-		log_debug("the guest's oom_score_adj cannot be set");
-	if (unshare(CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS) < 0)
-		return -errno;
-	r = empty_root();
-	if (r < 0)
-		return r;
-	(void)setrlimit(RLIMIT_STACK, &unlimited);
-	(void)setrlimit(RLIMIT_DATA, &unlimited);
-	(void)setrlimit(RLIMIT_AS, &unlimited);
-	(void)setrlimit(RLIMIT_FSIZE, &unlimited);
-	if ((r = set_rlimit(RLIMIT_CORE, 0)) < 0)
-		return r;
-	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || setgroups(0, NULL) < 0 || setresgid(uid, uid, uid) < 0 ||
-	    setresuid(uid, uid, uid) < 0)
-		return -errno;
-	/* Only now, as a change of ids resets both. A collector of cores would ignore RLIMIT_CORE. */
-	if (prctl(PR_SET_DUMPABLE, 0) < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
-		return -errno;
-	return 0;
-}
-
-static void child_main(int memfd, int sock, uid_t uid) __attribute__((noreturn));
-static void child_main(int memfd, int sock, uid_t uid)
-{
-	int r;
-
-	if (set_rlimit(RLIMIT_NOFILE, CHILD_MEMFD + 2) < 0 || dup2(memfd, CHILD_MEMFD) < 0 ||
-	    dup2(sock, CHILD_SOCKET) < 0 || syscall(SYS_close_range, CHILD_SOCKET + 1, CHILD_MEMFD - 1, 0) < 0 ||
-	    syscall(SYS_close_range, CHILD_MEMFD + 1, ~0U, 0) < 0)
-		_exit(1);
-	(void)fcntl(CHILD_MEMFD, F_SETFD, 0);
-	r = fence_child(CHILD_SOCKET, uid);
-	(void)!write(CHILD_SOCKET, &r, sizeof(r));
-	if (r < 0)
-		_exit(1);
-	for (int fd = 0; fd < CHILD_SOCKET; fd++)
-		(void)close(fd);
-	(void)close(CHILD_SOCKET);
-	for (;;)
-		(void)pause();
-}
+#define LAST_PID "/proc/sys/kernel/ns_last_pid"
 
 /* Pid 1 of the namespace: when it ends, the kernel kills all that is left in there. */
 static void init_main(int agent) __attribute__((noreturn));
 static void init_main(int agent)
 {
-	int last_pid = open("/proc/sys/kernel/ns_last_pid", O_WRONLY | O_CLOEXEC);
+	int last_pid = open(LAST_PID, O_WRONLY | O_CLOEXEC);
 	pid_t tid;
 
 	(void)prctl(PR_SET_NAME, "godwit-init");
@@ -173,9 +56,7 @@ static void init_main(int agent)
 	if (dup2(agent, 0) < 0 || (last_pid >= 0 && dup2(last_pid, 1) < 0))
 		_exit(1);
 	(void)syscall(SYS_close_range, last_pid < 0 ? 1 : 2, ~0U, 0);
-	capng_clear(CAPNG_SELECT_BOTH);
-	if (capng_updatev(CAPNG_ADD, CAPNG_EFFECTIVE | CAPNG_PERMITTED, CAP_CHECKPOINT_RESTORE, -1) < 0 ||
-	    capng_apply(CAPNG_SELECT_CAPS) < 0)
+	if (rights_keep(RIGHT(CAP_CHECKPOINT_RESTORE)) < 0)
 		_exit(1);
 	while (recv(0, &tid, sizeof(tid), 0) == sizeof(tid)) {
 		char text[16];
@@ -195,28 +76,21 @@ static pid_t clone_with_pid(pid_t wanted)
 	return (pid_t)syscall(SYS_clone3, &args, sizeof(args));
 }
 
-/* unshare(2) */
-static const char *namespace_error(int error)
-{
-	return error == ENOSPC ? "a limit user.max_*_namespaces of the host is reached" : strerror(error);
-}
-
 static int make_child(struct agent *a, struct err *e)
 {
 	_cleanup_close_ int mine = -1;
 	int *const uffds[] = {&a->uffd, &a->postcopy->uffd};
-	int pair[2], r = 0;
-	pid_t pid;
 	uint64_t deadline = clock_mono_ns() + PREPARE_NS;
-	uid_t uid = choose_uid();
-	char byte;
+	uid_t uid = fence_choose_uid();
+	int pair[2];
+	pid_t pid;
 
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
 		return err_set(e, -errno, "a socket pair cannot be made: %s", strerror(errno));
 	mine = pair[0];
 	pid = clone_with_pid(a->home_pid);
 	if (pid == 0)
-		child_main(a->memfd, pair[1], uid);
+		fence_child(a->memfd, pair[1], uid);
 	(void)close(pair[1]);
 	if (pid > 0 && !thread_add(a, a->home_pid, pid))
 		return err_set(e, -ENOMEM, "out of memory");
@@ -225,19 +99,7 @@ static int make_child(struct agent *a, struct err *e)
 				  "pid %d cannot be had on this node: kernel.pid_max is lower there", a->home_pid);
 	if (pid < 0)
 		return err_set(e, -errno, "pid %d cannot be had on this node: %s", a->home_pid, strerror(errno));
-	for (size_t i = 0; i < ARRAY_SIZE(uffds); i++) {
-		if (sock_wait(mine, POLLIN, deadline) <= 0 || sock_recv_fd(mine, &byte, 1, uffds[i]) != 1 ||
-		    *uffds[i] < 0)
-			return err_set(e, -EIO, "the guest's page-fault descriptors did not come");
-	}
-	if (sock_wait(mine, POLLIN, deadline) <= 0 || read(mine, &r, sizeof(r)) != sizeof(r))
-		return err_set(e, -EIO, "the guest's fence was not built in time");
-	if (r < 0)
-		return err_set(e, r, "the guest cannot be fenced: %s", namespace_error(-r));
-	/* It closes the socket last. Whatever it kept, the guest could read or write as a direct file. */
-	if (sock_wait(mine, POLLIN, deadline) <= 0 || read(mine, &byte, 1) != 0)
-		return err_set(e, -EIO, "the guest has not closed its descriptors in time");
-	return 0;
+	return fence_await(mine, uffds, deadline, e);
 }
 
 static int seize_child(struct agent *a, struct err *e)
@@ -318,38 +180,65 @@ static int make_memfd(struct agent *a, struct err *e)
 }
 
 /* The guest and init are in their namespaces; what we fork from now on is an agent, and belongs to ours. */
-static int leave_namespaces(void)
+static int leave_namespaces(const struct agent *a)
 {
 	_cleanup_close_ int pid = open("/proc/self/ns/pid", O_RDONLY | O_CLOEXEC);
-	_cleanup_close_ int time = open("/proc/self/ns/time", O_RDONLY | O_CLOEXEC);
 
-	if (pid < 0 || setns(pid, CLONE_NEWPID) < 0 || (time >= 0 && setns(time, CLONE_NEWTIME) < 0))
-		return -errno;
-	return 0;
+	return pid < 0 || setns(pid, CLONE_NEWPID) < 0 ? -errno : futex_timeout_leave(a);
 }
 
-static int drop_privilege(struct err *e)
+/* The kernel allows a process one listener among all its filters. A child tries, as a filter cannot be removed. */
+static bool has_foreign_listener(void)
 {
-	capng_clear(CAPNG_SELECT_BOTH);
-	if (capng_updatev(CAPNG_ADD, CAPNG_EFFECTIVE | CAPNG_PERMITTED, CAP_SYS_PTRACE, CAP_KILL, CAP_SYS_NICE, -1) <
-		0 ||
-	    capng_apply(CAPNG_SELECT_CAPS) < 0)
-		return err_set(e, -EPERM, "the agent cannot drop its privilege");
-	return 0;
+	struct sock_filter allow = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
+	const struct sock_fprog program = {1, &allow};
+	pid_t pid = prctl(PR_GET_SECCOMP) > 0 ? fork() : -1;
+	int status = 0;
+
+	if (pid == 0)
+		_exit(syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER, &program) < 0 &&
+		      errno == EBUSY);
+	return pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status) && WEXITSTATUS(status);
 }
 
-int agent_prepare(struct agent *a, struct err *e)
+/* Why a guest cannot be given threads and children with home's ids; NULL: it can. */
+static const char *lacks_for_ids(void)
 {
+	if (access(LAST_PID, W_OK) < 0)
+		return LAST_PID " cannot be written"; /* or the kernel has no CONFIG_CHECKPOINT_RESTORE */
+	return rights_have(CAP_CHECKPOINT_RESTORE) ? NULL : "godwit-launcher lacks CAP_CHECKPOINT_RESTORE";
+}
+
+static void note_drawback(const struct agent *a, const char *for_ids, struct err *ret)
+{
+	if (for_ids)
+		(void)err_set(ret, -EPERM, "guests cannot have threads here, and go home for each new child, as %s",
+			      for_ids);
+	else if (!a->family->forks)
+		(void)err_set(ret, -EPERM, "a guest goes home for each new child, as this node is in a user namespace");
+	else if (prctl(PR_GET_SECCOMP) > 0)
+		(void)err_set(ret, -EPERM,
+			      "this node has a seccomp filter, and what it refuses fails for guests although their "
+			      "home would allow it");
+}
+
+int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e)
+{
+	const char *for_ids = lacks_for_ids();
 	int alive[2]; /* the agent holds its end for life */
 	int r = make_memfd(a, e);
 
 	if (r < 0)
 		return r;
+	if (has_foreign_listener())
+		return err_set(e, -EBUSY,
+			       "a seccomp listener watches all processes of the host, and a guest needs its own; "
+			       "WSL has one with networkingMode=mirrored");
 	agent_clock_init(a);
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, alive) < 0)
 		return err_set(e, -errno, "a socket pair cannot be made: %s", strerror(errno));
 	if (unshare(CLONE_NEWPID) < 0)
-		return err_set(e, -errno, "a pid namespace cannot be made: %s", namespace_error(errno));
+		return err_set(e, -errno, "a pid namespace cannot be made: %s", fence_namespace_error(errno));
 	r = futex_timeout_prepare(a);
 	if (r < 0)
 		log_info("each wait of guest %d until a point in time costs three stops: %s", a->home_pid,
@@ -361,8 +250,7 @@ int agent_prepare(struct agent *a, struct err *e)
 	(void)close(alive[0]);
 	if (init < 0)
 		return err_set(e, -errno, "fork: %s", strerror(errno));
-	/* Without it (CONFIG_CHECKPOINT_RESTORE) threads begin at home. */
-	a->last_pid = access("/proc/sys/kernel/ns_last_pid", W_OK) == 0 ? alive[1] : -1;
+	a->last_pid = for_ids ? -1 : alive[1];
 	r = make_child(a, e);
 	if (r == 0)
 		r = uffd_api(a, e);
@@ -373,7 +261,7 @@ int agent_prepare(struct agent *a, struct err *e)
 	a->pagemap = pages_open(main_tracee(a)->pid);
 	if (a->pagemap < 0)
 		return err_set(e, a->pagemap, "the guest's pagemap: %s", strerror(-a->pagemap));
-	r = leave_namespaces();
+	r = leave_namespaces(a);
 	if (r == 0)
 		r = family_prepare(a);
 	if (r < 0)
@@ -382,8 +270,10 @@ int agent_prepare(struct agent *a, struct err *e)
 	a->batch = mmap(NULL, CAPTURE_BATCH, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (a->batch == MAP_FAILED || madvise(a->batch, CAPTURE_BATCH, MADV_POPULATE_WRITE) < 0)
 		return err_set(e, -errno, "no memory for sending it on: %s", strerror(errno));
-	r = drop_privilege(e);
-	if (r == 0 && builder_init_fresh(&a->b, main_tracee(a), CHILD_MEMFD, a->uffd, a->track) < 0)
-		r = err_set(e, -ENOTSUP, "the prepared guest cannot be driven");
-	return r;
+	if (rights_keep(RIGHT(CAP_SYS_PTRACE) | RIGHT(CAP_KILL) | RIGHT(CAP_SYS_NICE)) < 0)
+		return err_set(e, -EPERM, "the agent cannot drop its privilege");
+	if (builder_init_fresh(&a->b, main_tracee(a), FENCE_MEMFD, a->uffd, a->track) < 0)
+		return err_set(e, -ENOTSUP, "the prepared guest cannot be driven");
+	note_drawback(a, for_ids, ret_drawback);
+	return 0;
 }

@@ -5,6 +5,7 @@
 
 #include "agent.h"
 
-int agent_prepare(struct agent *a, struct err *e) _must_check_;
+/* ret_drawback is set if guests can run here, but not as well as elsewhere. */
+int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e) _must_check_;
 
 #endif

@@ -344,6 +344,8 @@ static int build_one(struct agent *a, struct image_thread *image, struct err *e)
 		r = tracee_syscall(t, &tid, SYS_clone, IMAGE_THREAD_FLAGS | CLONE_SYSVSEM, 0, 0, 0, 0, 0);
 	if (r == 0 && tid != image->tid)
 		r = tid < 0 ? (int)tid : -EBUSY;
+	if (r == -ENOTSUP)
+		return err_set(e, r, "the host cannot make threads; run godwit doctor there");
 	if (r < 0)
 		return err_set(e, r, "thread %d cannot be made: %s", image->tid, strerror(-r));
 	g = thread_add(a, image->tid, t->child);

@@ -34,7 +34,7 @@
 
 #define NAME "godwit-windows"
 #define GUEST_AT 0x1fff00000000ULL /* far from where a kernel puts mappings */
-#define GUEST_FD (SYSC_DIRECT_FDS + 1) /* the last that a guest may have: prepare.c */
+#define GUEST_FD (SYSC_DIRECT_FDS + 1) /* the last that a guest may have: fence.c */
 #define ROOMS_AT WINDOW_TABLE /* two for writes: the guest fills one while the other is sent */
 #define RINGS_AT (ROOMS_AT + 2 * sizeof(struct window_room))
 #define SINGLE_RINGS 16 /* the first ones are left for files that need one */

@@ -160,6 +160,22 @@ int leases_take(struct shepherd *s, const char *path, size_t *ret)
 	return 0;
 }
 
+/* To follow a link in map_files takes CAP_CHECKPOINT_RESTORE of the machine, which few containers have. But it can be
+ * read, and programs with a locale map a file of the C library in this way. */
+static int lease_by_name(struct shepherd *s, const struct image_vma *v, const char *link, size_t *ret)
+{
+	char path[PATH_MAX + 40], name[PATH_MAX];
+	_cleanup_close_ int fd = -1;
+	struct stat st;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", s->pid, name_of(link, name, sizeof(name)));
+	fd = open(path, O_PATH | O_CLOEXEC);
+	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) || st.st_ino != s->maps.files[v->file - 1].ino)
+		return -EPERM;
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	return leases_take(s, path, ret);
+}
+
 int leases_take_all(struct shepherd *s, struct err *e)
 {
 	for (size_t i = 0; i < s->maps.n; i++) {
@@ -173,6 +189,8 @@ int leases_take_all(struct shepherd *s, struct err *e)
 			continue;
 		maps_link(path, s->pid, v);
 		r = leases_take(s, path, &lease);
+		if (r == -EPERM)
+			r = lease_by_name(s, v, path, &lease);
 		leases_note_file(s, lease, v->file);
 		if (r == -ENOENT) /* it has changed; there is another look when it stands */
 			continue;

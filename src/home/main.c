@@ -33,7 +33,6 @@
 #include "next_host.h"
 #include "unmapped.h"
 
-#include <cap-ng.h>
 #include <errno.h>
 #include <getopt.h>
 #include <grp.h>
@@ -49,6 +48,7 @@
 #include "../base/log.h"
 #include "../base/prompt.h"
 #include "../base/zygote.h"
+#include "../image/rights.h"
 #include "../link/link.h"
 #include "../wire/reasons.h"
 
@@ -57,10 +57,6 @@
 /* The process's own user, and the right to trace it whatever its state (set-uid programs, dumpable off). */
 static int become_user_of(pid_t pid)
 {
-	/* A launcher that was started by an older unit may not have them: then fewer files are known not to be written.
-	 */
-	static const unsigned wanted[] = {CAP_LEASE, CAP_CHECKPOINT_RESTORE};
-	bool has[ARRAY_SIZE(wanted)];
 	uid_t uids[4];
 	gid_t gids[4];
 	int r = proc_read_uids(pid, uids, gids);
@@ -70,15 +66,9 @@ static int become_user_of(pid_t pid)
 	if (prctl(PR_SET_KEEPCAPS, 1) < 0 || setgroups(0, NULL) < 0 || setresgid(gids[0], gids[0], gids[0]) < 0 ||
 	    setresuid(uids[0], uids[0], uids[0]) < 0)
 		return -errno;
-	for (size_t i = 0; i < ARRAY_SIZE(wanted); i++)
-		has[i] = capng_have_capability(CAPNG_PERMITTED, wanted[i]);
-	capng_clear(CAPNG_SELECT_BOTH);
-	r = capng_updatev(CAPNG_ADD, CAPNG_EFFECTIVE | CAPNG_PERMITTED, CAP_SYS_PTRACE, CAP_KILL, CAP_SYS_NICE, -1);
-	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(wanted); i++)
-		r = has[i] ? capng_update(CAPNG_ADD, CAPNG_EFFECTIVE | CAPNG_PERMITTED, wanted[i]) : 0;
-	if (r < 0 || capng_apply(CAPNG_SELECT_CAPS) < 0)
-		return -EPERM;
-	return 0;
+	/* Without the last three it is scheduled less promptly, and fewer files are known not to be written. */
+	return rights_keep(RIGHT(CAP_SYS_PTRACE) | RIGHT(CAP_KILL) | RIGHT(CAP_SYS_NICE) | RIGHT(CAP_LEASE) |
+			   RIGHT(CAP_CHECKPOINT_RESTORE));
 }
 
 static void on_signal(void *arg, int signo)

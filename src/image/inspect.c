@@ -93,6 +93,23 @@ int inspect_signals(pid_t pid, struct inspect *ret)
 	return r;
 }
 
+/* All processes of a container have its seccomp filters, and so have those of WSL. They are the node's: the deputy
+ * makes the forwarded calls under them. Nothing but their number tells them from others. Ours bounds it, for init may
+ * have added some of its own. */
+static bool has_own_filter(const char *status)
+{
+	static const char *const name = "Seccomp_filters";
+	uint64_t filters = number(status, name, 10);
+	char inits[24], ours[24];
+
+	if (!number(status, "Seccomp", 10))
+		return false;
+	if (!filters || proc_read_status(1, name, inits, sizeof(inits)) < 0 ||
+	    proc_read_status(getpid(), name, ours, sizeof(ours)) < 0)
+		return true; /* strict mode has none */
+	return filters > strtoull(inits, NULL, 10) || filters > strtoull(ours, NULL, 10);
+}
+
 /* A shepherd traces a process at home only until a call has ended: src/home/partial_io.c. */
 static void check_tracer(struct inspect *x, pid_t tracer)
 {
@@ -115,7 +132,7 @@ static void check_status(struct inspect *x, const char *text, pid_t pid)
 	take_signals(x, text);
 	x->inner_pid = pid;
 	check_tracer(x, (pid_t)number(text, "TracerPid", 10));
-	if (number(text, "Seccomp", 10))
+	if (has_own_filter(text))
 		add(x, REASON_SECCOMP, "it has a system-call filter of its own");
 	x->threads = number(text, "Threads", 10);
 	if (x->state == 'Z' && x->threads > 1)
@@ -317,7 +334,7 @@ static void check_thread(struct inspect *x, pid_t pid, pid_t tid, const char *ma
 	check_tracer(x, (pid_t)number(text, "TracerPid", 10));
 	if (st.flags & PF_IO_WORKER_)
 		add(x, REASON_THREADS, "its thread %d is one that the kernel has made for io_uring", tid);
-	if (number(text, "Seccomp", 10))
+	if (has_own_filter(text))
 		add(x, REASON_SECCOMP, "it has a system-call filter of its own");
 	for (size_t i = 0; i < ARRAY_SIZE(same); i++) {
 		const char *a = field(main_status, same[i]), *b = field(text, same[i]);

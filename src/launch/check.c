@@ -6,7 +6,9 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <linux/capability.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/cleanup.h"
@@ -31,6 +33,28 @@ int check_target(int64_t pid, pid_t daemon, struct err *e)
 		return err_reason(e, REASON_INIT, -EPERM, "process %lld is init or a part of Godwit", (long long)pid);
 	if (st.state == 'Z' || st.state == 'X')
 		return err_reason(e, REASON_ZOMBIE, -ESRCH, "process %lld has already ended", (long long)pid);
+	return 0;
+}
+
+int check_rights(enum helper_role role, struct err *e)
+{
+	static const struct {
+		int capability;
+		const char *name;
+		enum helper_role from;
+	} needed[] = {
+	    {CAP_SYS_PTRACE, "CAP_SYS_PTRACE", ROLE_SHEPHERD}, {CAP_KILL, "CAP_KILL", ROLE_SHEPHERD},
+	    {CAP_SETUID, "CAP_SETUID", ROLE_SHEPHERD},         {CAP_SETGID, "CAP_SETGID", ROLE_SHEPHERD},
+	    {CAP_SYS_ADMIN, "CAP_SYS_ADMIN", ROLE_AGENT},
+	};
+
+	/* A program that root executes gets the bounding set. */
+	for (size_t i = 0; geteuid() == 0 && i < ARRAY_SIZE(needed); i++) {
+		if (role >= needed[i].from && prctl(PR_CAPBSET_READ, needed[i].capability, 0, 0, 0) == 0)
+			return err_set(e, -ENOTSUP,
+				       "godwit-launcher lacks %s, which a %s needs; a container has to be given it",
+				       needed[i].name, role == ROLE_AGENT ? "host" : "home");
+	}
 	return 0;
 }
 

@@ -13,6 +13,10 @@
 /* daemon: pid of the daemon that asks. 0, -ESRCH or -EPERM with e. */
 int check_target(int64_t pid, pid_t daemon, struct err *e) _must_check_;
 
+/* Has the launcher the capabilities that such a helper cannot do without? 0, or -ENOTSUP with e. */
+enum helper_role { ROLE_SHEPHERD, ROLE_AGENT };
+int check_rights(enum helper_role role, struct err *e) _must_check_;
+
 /* Whose commands may be executed here when another node asks for it. */
 enum exec_users { EXEC_NOBODY, EXEC_USERS /* all but root */, EXEC_ALL, EXEC_USERS__MAX };
 int exec_users_find(const char *word, enum exec_users *ret) _must_check_; /* -EINVAL */

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "base/env.h"
 #include "base/file.h"
@@ -228,6 +229,7 @@ int main(int argc, char **argv)
 	int i, r;
 
 	log_open("godwit-launcher", LOG_INFO_);
+	(void)umask(022); /* users have to reach the sockets */
 	for (i = 1; i < argc; i++) {
 		if (!strcmp(argv[i], "--help") || !strcmp(argv[i], "--version")) {
 			(void)fputs(argv[i][2] == 'h' ? help : "godwit-launcher " GODWIT_VERSION "\n", stdout);

@@ -37,7 +37,7 @@ static int decode_shepherd(struct order *o, const uint8_t *body, size_t n)
 
 static int check_shepherd(struct client *c, const struct order *o, struct err *e)
 {
-	return check_target(o->pid, c->pid, e);
+	return check_target(o->pid, c->pid, e) < 0 ? e->code : check_rights(ROLE_SHEPHERD, e);
 }
 
 static pid_t do_shepherd(struct client *c, const struct order *o, struct err *e)
@@ -63,7 +63,7 @@ static int decode_agent(struct order *o, const uint8_t *body, size_t n)
 
 static int check_agent(struct client *c, const struct order *o, struct err *e)
 {
-	return o->mig ? 0 : err_set(e, -EINVAL, "an agent needs the number of its move");
+	return o->mig ? check_rights(ROLE_AGENT, e) : err_set(e, -EINVAL, "an agent needs the number of its move");
 }
 
 /* The file by which an agent enters the group, NULL: there is none. A guest without a bound is better than no guest:
@@ -125,7 +125,7 @@ static pid_t do_executor(struct client *c, const struct order *o, struct err *e)
 								       : start_helper(c->launcher, argv, NULL, NULL, e);
 	/* Only now, so that its start does not have to wait for what the user runs already. */
 	if (pid > 0 && c->launcher->commands.dir[0] && shares_enter(&c->launcher->commands, o->uid, pid, &why) < 0)
-		log_warn("users of other nodes do not share the processors equally: %s", why.text);
+		log_some(LOG_WARN_, "users of other nodes do not share the processors equally: %s", why.text);
 	return pid;
 }
 

@@ -2,11 +2,12 @@
 /*
  * What is wrong with this node, and what mends it: a table of probes of this machine, then a ping of every node, and
  * new connections to it and from it.
- * Promise: a probe changes nothing; the answer comes within five seconds. Must not: gate on version numbers where the
- * feature itself can be asked for.
+ * Promise: a probe changes nothing that a guest would not; the answer comes within five seconds. Must not: gate on
+ * version numbers where the feature itself can be asked for.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <linux/seccomp.h>
 #include <linux/userfaultfd.h>
 #include <stdio.h>
@@ -29,12 +30,14 @@
 #include "node.h"
 #include "peers.h"
 #include "reach.h"
+#include "trial.h"
 
 #define DOCTOR_NS (4500 * NSEC_PER_MSEC) /* a connection that nobody answers is given up after 3 s */
 #define DOCTOR_EVERY_NS (50 * NSEC_PER_MSEC)
 #define PIDS 4194304 /* what systemd sets; include/linux/threads.h, PID_MAX_LIMIT */
 #define SKEW_WARN_NS ((int64_t)NSEC_PER_SEC)
 
+#define CONTAINERS "in a container, see \"Nodes in containers\" in docs/real-machines.md"
 #define SYNC "timedatectl set-ntp true on both nodes"
 
 #ifndef UFFD_USER_MODE_ONLY
@@ -116,7 +119,10 @@ static void probe_limits(struct node *n, struct finding *f)
 	struct rlimit rl = {0, 0};
 
 	(void)getrlimit(RLIMIT_NOFILE, &rl);
-	if (rl.rlim_cur < 1024)
+	if (!n->sampler.mem_total)
+		set_finding(f, FAIL, "mount /proc without subset=pid",
+			    "/proc/meminfo cannot be read: this node has no room for guests");
+	else if (rl.rlim_cur < 1024)
 		set_finding(f, WARN, "raise LimitNOFILE of godwitd", "godwitd may open %llu files only",
 			    (unsigned long long)rl.rlim_cur);
 	else
@@ -132,11 +138,16 @@ static void probe_ptrace(struct node *n, struct finding *f)
 	if (file_read_small("/proc/sys/kernel/yama/ptrace_scope", text, sizeof(text)) > 0 && text[0] == '3')
 		set_finding(f, FAIL, "set kernel.yama.ptrace_scope to 2 or less and reboot",
 			    "this kernel forbids tracing: no process can move");
+	else if (launcher_lacks(n, CAP_SYS_PTRACE))
+		set_finding(f, FAIL, CONTAINERS, "godwit-launcher lacks CAP_SYS_PTRACE: no process can move");
+	else if (launcher_lacks(n, CAP_LEASE))
+		set_finding(f, WARN, CONTAINERS,
+			    "godwit-launcher lacks CAP_LEASE: processes that are away read other users' files slowly");
 	else
 		set_finding(f, OK, "", "processes can be traced");
 }
 
-/* Each guest has one of each kind (src/guest/prepare.c). */
+/* Each guest has one of each kind (src/guest/prepare.c, fence.c). */
 static void probe_namespaces(struct node *n, struct finding *f)
 {
 	static const char *const kinds[] = {"pid", "mnt", "net", "ipc", "uts"};
@@ -243,8 +254,9 @@ static void probe_userfaultfd(struct node *n, struct finding *f)
 {
 	int fd = (int)syscall(SYS_userfaultfd, O_CLOEXEC | UFFD_USER_MODE_ONLY);
 
-	if (fd < 0)
-		set_finding(f, FAIL, "use a kernel with CONFIG_USERFAULTFD",
+	if (fd < 0 &&
+	    n->trial->state != TRIAL_PASSED) /* an agent may have the device, where a filter refuses the call */
+		set_finding(f, FAIL, errno == EPERM ? CONTAINERS : "use a kernel with CONFIG_USERFAULTFD",
 			    "no userfaultfd (%s): pages cannot be fetched when touched", strerror(errno));
 	else
 		set_finding(f, OK, "", "pages can be fetched when touched");
@@ -286,7 +298,7 @@ static void probe_memory(struct node *n, struct finding *f)
 			    "guests use %llu MiB; the control group %s (version %d) holds them below %llu MiB",
 			    (unsigned long long)n->room->used >> 20, n->room->dir, n->room->v2 ? 2 : 1,
 			    (unsigned long long)n->room->bound >> 20);
-	else if (helpers_guests(n) > 0)
+	else if (helpers_guests(n) > 0 || ((v1 || v2) && n->trial->state == TRIAL_PASSED))
 		set_finding(
 		    f, WARN, "see in the log of godwit-launcher why there is no control group",
 		    "guests that use up the memory are sent home, but no control group holds one that is faster");
@@ -298,6 +310,24 @@ static void probe_memory(struct node *n, struct finding *f)
 		    f, WARN, "boot a kernel with CONFIG_MEMCG, without cgroup_disable=memory",
 		    "no control group for memory: guests that use it up are sent home, but nothing holds one that is "
 		    "faster");
+}
+
+static void probe_hosting(struct node *n, struct finding *f)
+{
+	const struct trial *t = n->trial;
+
+	if (t->state == TRIAL_NONE)
+		set_finding(f, OK, "", "not tried, as this node takes no guests");
+	else if (t->state == TRIAL_RUNS)
+		set_finding(f, WARN, "see the log of godwit-launcher",
+			    "an agent did not get ready for a guest in time");
+	else if (t->state == TRIAL_FAILED)
+		set_finding(f, FAIL, CONTAINERS "; to only send programs, set [guests] take = no",
+			    "no guest can run here: %s", t->sentence);
+	else if (t->sentence[0])
+		set_finding(f, WARN, CONTAINERS, "%s", t->sentence);
+	else
+		set_finding(f, OK, "", "an agent has got ready for a guest");
 }
 
 static void probe_paging(struct node *n, struct finding *f)
@@ -343,6 +373,7 @@ static const struct probe {
     {"kernel.userfaultfd", probe_userfaultfd},
     {"kernel.pidfd", probe_pidfd},
     {"kernel.schedstat", probe_schedstat},
+    {"guests.trial", probe_hosting},
     {"guests.memory", probe_memory},
     {"kernel.pressure", probe_paging},
     {"files", probe_files},
@@ -466,7 +497,7 @@ static void doctor_look(void *arg)
 		if (p->trouble != PEER_VERSION && p->trouble != PEER_KEY &&
 		    (p->pong_ns < d->began_ns || !reach_settled(p, d->began_ns)))
 			break;
-	if (p && now < d->began_ns + DOCTOR_NS)
+	if ((p || d->node->trial->state == TRIAL_RUNS) && now < d->began_ns + DOCTOR_NS)
 		d->timer = loop_add_timer(d->node->loop, now + DOCTOR_EVERY_NS, doctor_look, d);
 	if (!d->timer)
 		doctor_answer(d);
@@ -492,5 +523,6 @@ void doctor_start(struct request *req)
 	req->gone_arg = d;
 	for (p = d->node->peers; p; p = p->next)
 		peer_ping(p);
+	trial_begin(d->node);
 	doctor_look(d);
 }

@@ -416,7 +416,8 @@ static void on_ended(struct helper *h, const struct wire_helper_ended *m)
 	wire_str_copy(sentence, sizeof(sentence), m->sentence);
 	if (m->process == HELPER_END_LOST && h->kind == HELPER_AGENT &&
 	    !h->arrived_ns) /* its home knows what follows */
-		log_info("process %lld of %s has not arrived: %s", (long long)h->pid, h->home, sentence);
+		log_line(h->home[0] ? LOG_INFO_ : LOG_DEBUG_, "process %lld of %s has not arrived: %s",
+			 (long long)h->pid, h->home, sentence);
 	else if (m->process == HELPER_END_LOST)
 		log_warn("process %lld was lost: %s", (long long)h->pid, sentence);
 	else

@@ -12,6 +12,7 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "base/file.h"
 #include "base/log.h"
 #include "base/sock.h"
 #include "call_rate.h"
@@ -128,7 +129,9 @@ static void launcher_event(void *arg, int fd, uint32_t events)
 	for (l = n->launcher->launches; l && l->id != m.id; l = l->next)
 		;
 	if (m.error) {
-		(void)err_reason(&e, REASON_INTERNAL, wire_errno(m.error), "launcher");
+		int error = wire_errno(m.error);
+
+		(void)err_reason(&e, error == -ENOTSUP ? REASON_NODE_NO_KERNEL : REASON_INTERNAL, error, "launcher");
 		wire_str_copy(e.text, sizeof(e.text), m.sentence);
 	}
 	if (l)
@@ -151,6 +154,18 @@ void launcher_connect(struct node *n)
 		(void)close(n->launcher->fd);
 	n->launcher->fd = -1;
 	n->launcher->retry = loop_add_timer(n->loop, clock_mono_ns() + RETRY_NS, on_retry, n);
+}
+
+bool launcher_lacks(const struct node *n, unsigned capability)
+{
+	char bound[24];
+	pid_t pid;
+	uid_t uid;
+	gid_t gid;
+
+	return launcher_there(n) && sock_peer_cred(n->launcher->fd, &pid, &uid, &gid) == 0 && uid == 0 &&
+	       proc_read_status(pid, "CapBnd", bound, sizeof(bound)) == 0 &&
+	       !(strtoull(bound, NULL, 16) >> capability & 1);
 }
 
 bool launcher_there(const struct node *n)

@@ -62,6 +62,7 @@
 #include "state.h"
 #include "there.h"
 #include "token.h"
+#include "trial.h"
 
 #define SAMPLE_NS NSEC_PER_SEC
 
@@ -273,7 +274,7 @@ static bool make_parts(struct node *n)
 		    (n->launcher = launcher_new()) && (n->metrics = calloc(1, sizeof(*n->metrics))) &&
 		    (n->roster = roster_new()) && (n->owner = owner_new()) && (n->processes = processes_new()) &&
 		    (n->relink = relink_new()) && (n->room = calloc(1, sizeof(*n->room))) &&
-		    (n->suspend = suspend_new());
+		    (n->suspend = suspend_new()) && (n->trial = calloc(1, sizeof(*n->trial)));
 
 	if (made)
 		n->helper_fd = n->compress_fd = n->removed_fd = n->listen_fd = n->room->usage_fd = n->exec->fd = -1;
@@ -313,6 +314,7 @@ static int watch_signals(struct node *n, struct err *e)
 	sigset_t set;
 
 	(void)signal(SIGPIPE, SIG_IGN);
+	(void)signal(SIGCHLD, SIG_IGN); /* as the first process of a container, it inherits orphans */
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGTERM);
 	(void)sigaddset(&set, SIGINT);
@@ -455,6 +457,7 @@ int main(int argc, char **argv)
 	int r;
 
 	log_open("godwitd", LOG_INFO_);
+	(void)umask(022); /* users have to reach the sockets; each file has a mode of its own */
 	if (!make_parts(&n)) {
 		log_error("out of memory");
 		return 1;

@@ -91,6 +91,7 @@ struct node {
 	struct relink *relink;
 	struct guest_memory *room; /* of guests */
 	struct suspend *suspend; /* drain.c */
+	struct trial *trial; /* trial.h */
 
 	uint64_t n_moves, n_failed_moves;
 	struct buf frame; /* the message that is just being sent; see NODE_FRAME */

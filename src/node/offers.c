@@ -31,6 +31,7 @@
 #include "random.h"
 #include "relink.h"
 #include "there.h"
+#include "trial.h"
 
 #define OFFERS_MAX 64
 
@@ -175,6 +176,8 @@ void offers_helper_hello(struct helper *h)
 	struct offer *o = find_offer(h->node, h->mig);
 
 	guest_memory_agent(h);
+	if (trial_helper_hello(h))
+		return;
 	if (o && o->state == OFFER_LAUNCH)
 		order_agent(o, h);
 	/* Its offer was given back, or belonged to the daemon before us. One that has a link may pass GO any moment. */
@@ -217,13 +220,15 @@ void offers_helper_prepared(struct helper *h, const struct wire_helper_prepared 
 	struct offer *o = find_offer(h->node, w->mig);
 	char sentence[ERR_TEXT_MAX];
 
-	if (!o || o->state != OFFER_PREPARE || o->agent != h->os_pid)
+	if (trial_helper_prepared(h, w) || !o || o->state != OFFER_PREPARE || o->agent != h->os_pid)
 		return;
+	wire_str_copy(sentence, sizeof(sentence), w->sentence);
 	if (w->error) {
-		wire_str_copy(sentence, sizeof(sentence), w->sentence);
 		drop_offer(o, w->reason ? w->reason : REASON_INTERNAL, sentence);
 		return;
 	}
+	if (sentence[0])
+		log_some(LOG_INFO_, "%s", sentence);
 	if (fault_point(FAULT_AGENT_PREPARED) < 0) {
 		drop_offer(o, REASON_FAULT, "fault point agent-prepared");
 		return;
