@@ -17,6 +17,7 @@
 
 #define ASK_SECONDS 5
 #define NODES_SECONDS 10 /* so long the list of nodes holds */
+#define UNKNOWN_NS (20 * NSEC_PER_MSEC) /* and so long for a name that it lacks */
 
 /* Inodes of the links in the root. The kernel keeps where a link leads to, which saves a request in every path. "here"
  * depends on who asks, so it gets another inode each time. */
@@ -126,14 +127,21 @@ static void nodes_told(void *arg, const json_t *reply, const struct err *e)
 	free(c);
 }
 
+/* A node that has just joined may run commands here at once, and they need its files. */
+static bool list_holds(const struct tree *t, const char *name)
+{
+	uint64_t lasts = node_named(t, name + (*name == '.')) ? NODES_SECONDS * NSEC_PER_SEC : UNKNOWN_NS;
+
+	return t->nodes_ns && clock_mono_ns() < t->nodes_ns + lasts;
+}
+
 static void ask_nodes(fuse_req_t req, const char *name, const struct fuse_file_info *fi)
 {
 	struct tree *t = fuse_req_userdata(req);
 	struct root_call *c;
 	struct err e = {0};
 
-	if (name && (strlen(name) >= sizeof(c->name) ||
-		     (t->nodes_ns && clock_mono_ns() < t->nodes_ns + NODES_SECONDS * NSEC_PER_SEC))) {
+	if (name && (strlen(name) >= sizeof(c->name) || list_holds(t, name))) {
 		find_node(req, t, name);
 		return;
 	}

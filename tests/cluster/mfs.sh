@@ -9,6 +9,17 @@ set -u
 . "$(dirname "$0")/lib.sh" mfs.sh
 [ -e /dev/fuse ] || { echo "mfs.sh: there is no /dev/fuse; skipped"; exit 77; }
 
+newcomer() {
+	up 2
+	wait_for "the tree is there" 10 on n1 test -d /run/mfs/n1/etc
+	on n2 godwit leave >/dev/null 2>&1 || bad "n2 does not leave"
+	on n1 ls /run/mfs >/dev/null
+	call n2 Join "{\"token\":\"$(call n1 Token '{}' --print token)\",\"name\":\"late\"}" >/dev/null || bad "it does not join"
+	expect_soon "a node has joined" n1 Nodes '{}' 'any(x["name"] == "late" for x in r["nodes"])'
+	says "its name leads somewhere at once" 0 late on n1 readlink /run/mfs/late
+}
+aside newcomer
+
 state=/run/godwit/cluster
 up 2
 expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'
