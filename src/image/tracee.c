@@ -4,13 +4,11 @@
 
 #include <elf.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <linux/audit.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/ptrace.h>
-#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -84,6 +82,11 @@ int tracee_exitkill(struct tracee *t, bool on)
 {
 	t->exitkill = on;
 	return set_options(t, 0);
+}
+
+int tracee_follow_forks(struct tracee *t, bool on)
+{
+	return set_options(t, on ? PTRACE_O_TRACEFORK : 0);
 }
 
 int tracee_hold_end(struct tracee *t)
@@ -476,159 +479,6 @@ bool tracee_takes_stop(struct tracee *t)
 	return is_stop;
 }
 
-/* Resumes to the next syscall stop. Group stops and interrupts that come between are passed over. */
-static int to_syscall_stop(struct tracee *t, enum tracee_stop wanted, uint64_t deadline_ns)
-{
-	for (;;) {
-		int r = tracee_resume(t, TRACEE_TO_SYSCALL, 0);
-
-		if (r == 0)
-			r = tracee_wait(t, deadline_ns);
-		if (r < 0)
-			return r;
-		if (t->stop == wanted)
-			return 0;
-		if (t->stop == TRACEE_ENDED)
-			return -ESRCH;
-		if (tracee_takes_stop(t))
-			continue;
-		if (t->stop != TRACEE_EVENT && t->stop != TRACEE_GROUP && t->stop != TRACEE_CLONE)
-			return -EPROTO;
-	}
-}
-
-/* The registers with which the task makes a call. */
-static void call_registers(const struct tracee *t, struct user_regs_struct *regs, unsigned nr, const uint64_t args[6])
-{
-	regs_set_call(regs, t->syscall_ip, nr, args);
-	REG_FLAGS(regs) &= ~0x500ULL; /* neither TF nor DF */
-}
-
-static int enter_call(struct tracee *t, const struct user_regs_struct *regs, uint64_t deadline_ns)
-{
-	int r = tracee_set_regs(t, regs);
-
-	return r < 0 ? r : to_syscall_stop(t, TRACEE_ENTER, deadline_ns);
-}
-
-int tracee_begin_syscall(struct tracee *t, unsigned nr, const uint64_t args[6], uint64_t deadline_ns)
-{
-	struct user_regs_struct regs;
-	int r = tracee_get_regs(t, &regs);
-
-	if (r < 0)
-		return r;
-	call_registers(t, &regs, nr, args);
-	r = enter_call(t, &regs, deadline_ns);
-	return r < 0 ? r : tracee_resume(t, TRACEE_TO_SYSCALL, 0);
-}
-
-static uint64_t call_deadline(const struct tracee *t)
-{
-	return clock_mono_ns() + (t->patience_ns ? t->patience_ns : 10 * NSEC_PER_SEC);
-}
-
-int tracee_syscall(struct tracee *t, int64_t *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2, uint64_t a3,
-		   uint64_t a4, uint64_t a5)
-{
-	uint64_t deadline = call_deadline(t);
-	struct user_regs_struct regs;
-	int r = tracee_get_regs(t, &regs);
-
-	if (r < 0)
-		return r;
-	call_registers(t, &regs, nr, (uint64_t[]){a0, a1, a2, a3, a4, a5});
-	/* Job control makes clone() give up, whatever is blocked: kernel/fork.c, copy_process(). */
-	do {
-		struct user_regs_struct now;
-
-		r = enter_call(t, &regs, deadline);
-		if (r == 0)
-			r = to_syscall_stop(t, TRACEE_EXIT, deadline);
-		if (r == 0)
-			r = tracee_get_regs(t, &now);
-		if (r == 0)
-			*ret = (int64_t)REG_RESULT(&now);
-	} while (r == 0 && *ret == -ERESTARTNOINTR_ && clock_mono_ns() < deadline);
-	return r;
-}
-
-static int make_process(struct tracee *t, int64_t *ret, uint64_t nr, uint64_t a0, uint64_t a1, uint64_t a2)
-{
-	int r = set_options(t, PTRACE_O_TRACEFORK);
-
-	t->child = 0;
-	if (r == 0)
-		r = tracee_syscall(t, ret, nr, a0, a1, a2, 0, 0, 0);
-	/* What the child has of it goes when it gets another tracer. */
-	return r < 0 ? r : set_options(t, 0);
-}
-
-int tracee_fork(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t pidfd)
-{
-	return make_process(t, ret, SYS_clone, flags, 0, pidfd);
-}
-
-/* A call that fails returns to a stack that is none. */
-static int run_to_birth(struct tracee *t, int64_t *ret)
-{
-	uint64_t deadline = call_deadline(t);
-	struct user_regs_struct regs;
-	int r;
-
-	do {
-		r = tracee_resume(t, TRACEE_CONT, 0);
-		if (r == 0)
-			r = tracee_wait(t, deadline);
-	} while (r == 0 && (t->stop == TRACEE_EVENT || t->stop == TRACEE_GROUP));
-	*ret = 0;
-	t->entered = t->stop == TRACEE_CLONE;
-	if (r < 0 || t->stop == TRACEE_CLONE)
-		return r;
-	if (t->stop != TRACEE_SIGNAL || t->sig != SIGSEGV)
-		return t->stop == TRACEE_ENDED ? -ESRCH : -EPROTO;
-	t->stop = TRACEE_EVENT; /* the fault is not the task's */
-	r = tracee_get_regs(t, &regs);
-	if (r == 0)
-		*ret = (int64_t)REG_RESULT(&regs);
-	return r == 0 && *ret >= 0 ? -EPROTO : r;
-}
-
-int tracee_fork_open(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t child_tid, uint64_t word)
-{
-	struct user_regs_struct regs;
-	int r = tracee_get_regs(t, &regs);
-
-	if (r < 0)
-		return r;
-	call_registers(t, &regs, SYS_clone, (uint64_t[]){flags, 0, 0, child_tid, 0, word});
-	REG_SP(&regs) = 0;
-	t->child = 0;
-	r = tracee_set_regs(t, &regs);
-	if (r == 0)
-		r = set_options(t, PTRACE_O_TRACEFORK);
-	if (r == 0)
-		r = run_to_birth(t, ret);
-	return r < 0 ? r : set_options(t, 0);
-}
-
-int tracee_end_call(struct tracee *t, int64_t *ret)
-{
-	struct user_regs_struct regs;
-	int r = to_syscall_stop(t, TRACEE_EXIT, call_deadline(t));
-
-	if (r == 0)
-		r = tracee_get_regs(t, &regs);
-	if (r == 0)
-		*ret = (int64_t)REG_RESULT(&regs);
-	return r;
-}
-
-int tracee_fork_as(struct tracee *t, int64_t *ret, uint64_t args, uint64_t size)
-{
-	return make_process(t, ret, SYS_clone3, args, size, 0);
-}
-
 int tracee_settle(struct tracee *t, const struct user_regs_struct *regs, uint64_t deadline_ns)
 {
 	int r;
@@ -668,90 +518,4 @@ int tracee_detach(struct tracee *t, int sig)
 	if (r == 0)
 		t->stop = TRACEE_RUNNING;
 	return r;
-}
-
-static int mem_fd(struct tracee *t)
-{
-	char path[40];
-
-	if (t->mem_fd >= 0)
-		return t->mem_fd;
-	(void)snprintf(path, sizeof(path), "/proc/%d/mem", t->pid);
-	t->mem_fd = open(path, O_RDWR | O_CLOEXEC);
-	return t->mem_fd >= 0 ? t->mem_fd : -errno;
-}
-
-/* By process_vm_readv(2) and its counterpart, which keep to what the task itself may; force: by /proc/PID/mem where
- * they do not do it. */
-static int copy(struct tracee *t, uint64_t addr, void *p, size_t n, bool write, bool force)
-{
-	size_t done = 0;
-
-	while (done < n) {
-		struct iovec local = {(char *)p + done, n - done}, remote = {(void *)(addr + done), n - done};
-		size_t part = n - done < 4096 ? n - done : 4096 - ((addr + done) & 4095);
-		ssize_t r = (write ? process_vm_writev : process_vm_readv)(t->pid, &local, 1, &remote, 1, 0);
-		int fd;
-
-		if (r <= 0 && force) {
-			fd = mem_fd(t);
-			if (fd < 0)
-				return fd;
-			r = write ? pwrite(fd, (char *)p + done, part, (off_t)(addr + done))
-				  : pread(fd, (char *)p + done, part, (off_t)(addr + done));
-		}
-		if (r <= 0)
-			return -EFAULT;
-		done += (size_t)r;
-	}
-	return 0;
-}
-
-int tracee_read(struct tracee *t, uint64_t addr, void *p, size_t n)
-{
-	return copy(t, addr, p, n, false, true);
-}
-
-/* By /proc/PID/mem the kernel does not wait: fs/userfaultfd.c, FAULT_FLAG_ALLOW_RETRY. */
-int tracee_read_present(struct tracee *t, uint64_t addr, void *p, size_t n)
-{
-	int fd = mem_fd(t);
-
-	if (fd < 0)
-		return fd;
-	return pread(fd, p, n, (off_t)addr) == (ssize_t)n ? 0 : -EFAULT;
-}
-
-int tracee_write(struct tracee *t, uint64_t addr, const void *p, size_t n)
-{
-	return copy(t, addr, (void *)p, n, true, true);
-}
-
-int tracee_write_allowed(struct tracee *t, uint64_t addr, const void *p, size_t n)
-{
-	return copy(t, addr, (void *)p, n, true, false);
-}
-
-int tracee_read_allowed(struct tracee *t, uint64_t addr, void *p, size_t n)
-{
-	return copy(t, addr, p, n, false, false);
-}
-
-int tracee_find_syscall(struct tracee *t, uint64_t start, uint64_t end)
-{
-	uint8_t page[4096];
-
-	for (uint64_t a = start; a < end; a += sizeof(page)) {
-		int r = tracee_read(t, a, page, sizeof(page));
-
-		if (r < 0)
-			return r;
-		for (size_t i = 0; i + 1 < sizeof(page); i++) {
-			if (memcmp(page + i, SYSCALL_CODE, SYSCALL_SIZE) == 0) {
-				t->syscall_ip = a + i;
-				return 0;
-			}
-		}
-	}
-	return -ENOENT;
 }

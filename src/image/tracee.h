@@ -77,6 +77,7 @@ void tracee_release(struct tracee *t); /* closes the fd; does not detach */
 int tracee_seize(struct tracee *t, struct err *e) _must_check_;
 /* From now on the task is killed when the tracer dies (on), or is let go (off). Task must be stopped. */
 int tracee_exitkill(struct tracee *t, bool on) _must_check_;
+int tracee_follow_forks(struct tracee *t, bool on) _must_check_; /* until any other option is set */
 /* If a signal kills the task from now on, it is told as ended before it lets go of anything, and goes on ending at
  * tracee_let_end(). Task must be stopped. */
 int tracee_hold_end(struct tracee *t) _must_check_;
