@@ -22,6 +22,7 @@
 #include "link.h"
 #include "start.h"
 #include "memory.h"
+#include "postcopy.h"
 #include "threads.h"
 
 #include <errno.h>
@@ -36,6 +37,7 @@
 
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../image/x86_64/direct.h"
 
 #define LOOK_NS NSEC_PER_SEC /* home waits for two seconds beyond the term */
 #define LOOK_TEMPORARY_NS (100 * NSEC_PER_MSEC) /* in so long a guest writes less than DIRECT_ROOM */
@@ -79,11 +81,20 @@ bool direct_is_seen(const struct agent *a)
 
 /* ---- the guest's table ----------------------------------------------------------------------------------------- */
 
+void direct_memory_arrived(struct agent *a)
+{
+	if (a->direct && a->clock->page->direct == DIRECT_GATE_ARRIVING)
+		__atomic_store_n(&a->clock->page->direct, DIRECT_GATE_OPEN, __ATOMIC_SEQ_CST);
+}
+
 void direct_set_gate(struct agent *a)
 {
 	const struct direct *all = a->direct;
+	enum direct_gate gate = a->postcopy->watch ? DIRECT_GATE_ARRIVING : DIRECT_GATE_OPEN;
 
-	__atomic_store_n(&a->clock->page->direct, all->n && !all->stale_n && !all->closing, __ATOMIC_SEQ_CST);
+	if (!all->n || all->stale_n || all->closing)
+		gate = DIRECT_GATE_CLOSED;
+	__atomic_store_n(&a->clock->page->direct, gate, __ATOMIC_SEQ_CST);
 }
 
 /* A thread waits in the call `id`. */
@@ -418,7 +429,7 @@ void direct_forget(struct agent *a)
 	_cleanup_free_ struct direct *all = take_ptr(a->direct);
 
 	if (a->clock->page)
-		a->clock->page->direct = 0;
+		a->clock->page->direct = DIRECT_GATE_CLOSED;
 	if (!all)
 		return;
 	for (size_t i = 0; i < all->n; i++)

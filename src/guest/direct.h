@@ -11,6 +11,7 @@ int direct_call(struct guest_thread *g, const struct seccomp_notif *req) _must_c
 void direct_mind_term(struct agent *a);
 bool direct_is_seen(const struct agent *a); /* may the guest learn or tell something by another way than the link? */
 void direct_stopped(struct agent *a); /* a thread stands, and has left the stub */
+void direct_memory_arrived(struct agent *a); /* post-copy is over */
 int direct_go_on(struct agent *a) _must_check_; /* before the calls that were held are taken up */
 int direct_give_back(struct agent *a) _must_check_; /* all; every thread stands */
 /* Then, once their registers are saved: a file that the guest left behind open would stay busy for its process. */

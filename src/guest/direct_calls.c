@@ -10,15 +10,20 @@
 #include "detours.h"
 #include "family.h"
 #include "memory.h"
+#include "postcopy.h"
 #include "served.h"
 #include "threads.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 
 #include "../syscalls/question.h"
 
+#define FETCHED_MOST ((size_t)16 << 20) /* as of a call that goes home */
 #define FICLONERANGE_ 0x4020940d /* names its source in memory */
 
 /* Calls on a direct file that the host's kernel makes, besides those that read and write. */
@@ -88,6 +93,33 @@ static int answer_call(struct agent *a, uint64_t id, int64_t ret, uint32_t flags
 	return r < 0 ? r : 1;
 }
 
+/* As the stub does, and for its reason. We hear nobody else meanwhile, hence the bound. */
+static void fetch_buffers(struct agent *a, unsigned nr, const uint64_t args[6])
+{
+	const struct sysc_transfer t = sysc_transfer(nr);
+	struct iovec parts[IOV_MAX];
+	size_t n = t.vector ? args[2] : 1, left = FETCHED_MOST;
+
+	if ((!t.writes && !(t.reads && a->postcopy->watch)) || n > ARRAY_SIZE(parts))
+		return;
+	parts[0] = (struct iovec){(void *)args[1], args[2]};
+	if (t.vector && agent_mem_read(a, args[1], parts, n * sizeof(*parts)) < 0)
+		return;
+	for (size_t i = 0; i < n && left; i++) {
+		size_t bytes = MIN(parts[i].iov_len, left);
+
+		agent_mem_fetch(a, (uintptr_t)parts[i].iov_base, bytes);
+		left -= bytes;
+	}
+}
+
+/* The host's kernel makes the call. */
+static int let_through(struct agent *a, const struct seccomp_notif *req)
+{
+	fetch_buffers(a, (unsigned)req->data.nr, (const uint64_t *)req->data.args);
+	return answer_call(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+}
+
 static bool has_room(const struct direct_file *f, unsigned nr, const uint64_t args[6])
 {
 	if (f->kind != DIRECT_TEMPORARY || (nr != SYS_write && nr != SYS_pwrite64 && nr != SYS_writev))
@@ -104,9 +136,7 @@ static int serve_transfer(struct agent *a, const struct seccomp_notif *req, cons
 		(void)detour_add(a, req->data.instruction_pointer, nr);
 	if (nr == SYS_ioctl)
 		return answer_call(a, req->id, -ENOTTY, 0);
-	return has_room(f, nr, (const uint64_t *)req->data.args)
-		   ? answer_call(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE)
-		   : 0;
+	return has_room(f, nr, (const uint64_t *)req->data.args) ? let_through(a, req) : 0;
 }
 
 /* 1: it is answered. came_open: the gate was open, so a call that comes from a detour has failed in the stub. */
@@ -128,7 +158,7 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 	if (nr == SYS_fcntl && args[1] == F_GETFL)
 		return answer_call(a, req->id, f->flags, 0);
 	if (is_asked(f, nr, args))
-		return answer_call(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+		return let_through(a, req);
 	/* A network file system may wait with the attributes for another thread, which waits for a page. */
 	to = f->kind == DIRECT_TEMPORARY || a->threads_n == 1 ? attributes_at(a, nr, args) : 0;
 	if (to && direct_attributes(f, &st) == 0 && agent_mem_write(a, to, &st, sizeof(st)) == 0)

@@ -123,6 +123,11 @@ static int make_present(struct agent *a, uint64_t addr, size_t n)
 	return 0;
 }
 
+void agent_mem_fetch(struct agent *a, uint64_t addr, size_t n)
+{
+	(void)make_present(a, addr, n);
+}
+
 /* Where the guest reaches memory by an address: the mapping there, or the stack that grows down to it. */
 static const struct image_vma *mapping_for(const struct image_maps *m, uint64_t addr)
 {

@@ -8,6 +8,7 @@
 int agent_mem_read(void *ctx, uint64_t addr, void *p, size_t n);
 int agent_mem_write(void *ctx, uint64_t addr, const void *p, size_t n);
 bool agent_mem_writable(void *ctx, uint64_t addr, size_t n);
+void agent_mem_fetch(struct agent *a, uint64_t addr, size_t n); /* what of it has yet to come, as far as that exists */
 /* For so long a page is waited for that the host has not at the moment. */
 #define AGENT_SHORT_NS (4 * NSEC_PER_SEC)
 #define AGENT_SHORT_LOOK_MS 5

@@ -12,6 +12,7 @@
  * over what was unmapped. Documentation/admin-guide/mm/userfaultfd.rst of the kernel.
  */
 #include "postcopy.h"
+#include "direct.h"
 #include "cpu.h"
 #include "file_pages.h"
 #include "huge_pages.h"
@@ -165,6 +166,7 @@ static void end_postcopy(struct agent *a)
 	loop_remove(a->postcopy->watch);
 	loop_remove(a->postcopy->quiet);
 	a->postcopy->watch = a->postcopy->quiet = NULL;
+	direct_memory_arrived(a);
 	buf_release(&a->postcopy->asked);
 	(void)close(a->postcopy->uffd);
 	a->postcopy->uffd = -1;

@@ -6,6 +6,9 @@
  * Promise: whoever finds a thread in here can undo or finish its call: direct_leave_stub(). Must not: move the stack
  * pointer, or touch the red zone.
  *
+ * It first touches the pages of a buffer that may have to come from home. A stop or a signal ends the wait for a page
+ * only in an instruction. In a call it makes the kernel spin, and under a CPU quota the agent then never gets to run.
+ *
  * This is data of the agent, copied to DIRECT_STUB_AT in the first page of the clocks' stub.
  */
 #include <asm/errno.h>
@@ -16,6 +19,9 @@
 #define SAVED (-128 - 32) /* struct direct_saved */
 #define FDS 1022 /* SYSC_DIRECT_FDS */
 #define CALLS 0x1e0103 /* SYSC_DIRECT_CALLS */
+#define WRITES (1 << __NR_write | 1 << __NR_pwrite64 | 1 << __NR_writev)
+#define GATE_ARRIVING 2 /* DIRECT_GATE_ARRIVING */
+#define IOV_MAX 1024
 #define TCGETS 0x5401
 #define TCGETS2 0x802c542a /* isatty() of glibc 2.42 */
 #define SEEK_CUR 1
@@ -50,7 +56,39 @@ direct_stub:
 	mov	$__NR_lseek, %eax
 	xor	%esi, %esi
 	mov	$SEEK_CUR, %edx
-1:	syscall
+1:	cmp	$__NR_lseek, %eax
+	je	.Lcall
+	mov	$WRITES, %r11d
+	bt	%eax, %r11d
+	jc	2f
+	cmpl	$GATE_ARRIVING, .Lstub+GATE(%rip)
+	jne	.Lcall
+2:	cmp	$__NR_readv, %eax	/* the last two calls have a vector */
+	jae	.Lvector
+	mov	%rsi, %r11
+	lea	(%rsi,%rdx), %rcx
+	xor	%edx, %edx
+.Lpage:					/* from r11 to rcx, and rdx more parts at rsi */
+	cmp	%rcx, %r11
+	jae	.Lvector
+	cmpb	$0, (%r11)
+	or	$0xfff, %r11
+	inc	%r11
+	jmp	.Lpage
+.Lvector:
+	dec	%rdx
+	cmp	$IOV_MAX, %rdx
+	jae	.Ltouched
+	mov	(%rsi), %r11
+	mov	8(%rsi), %rcx
+	add	%r11, %rcx
+	add	$16, %rsi
+	jmp	.Lpage
+.Ltouched:
+	mov	SAVED+16(%rsp), %rsi
+	mov	SAVED+24(%rsp), %rdx
+.Lcall:
+	syscall
 .Lmade:
 	mov	SAVED+8(%rsp), %rcx
 	mov	SAVED+16(%rsp), %rsi

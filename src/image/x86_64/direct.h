@@ -9,6 +9,13 @@
 
 #define DIRECT_STUB_AT 0x600
 
+/* Of vdso_clock.direct */
+enum direct_gate {
+	DIRECT_GATE_CLOSED,
+	DIRECT_GATE_OPEN,
+	DIRECT_GATE_ARRIVING, /* open, but a buffer to read into may still be on its way from home */
+};
+
 /* The call as the program made it. It lies below the red zone, where no handler's frame is put meanwhile. */
 struct direct_saved {
 	uint64_t nr, back, args[2];

@@ -12,7 +12,8 @@
 #include "vdso.h"
 
 static_assert(offsetof(struct vdso_clock, direct) == 4 && DIRECT_STUB_AT == 0x600 && WINDOW_STUB_AT == 0x800 &&
-		  DIRECT_SAVED_BELOW == 160 && SYSC_DIRECT_FDS == 1022 && SYSC_DIRECT_CALLS == 0x1e0103,
+		  DIRECT_SAVED_BELOW == 160 && SYSC_DIRECT_FDS == 1022 && SYSC_DIRECT_CALLS == 0x1e0103 &&
+		  DIRECT_GATE_ARRIVING == 2,
 	      "as direct.S has them");
 
 bool direct_has_saved(uint64_t ip, uint64_t stub)
