@@ -95,7 +95,7 @@ void agent_end(struct agent *a, int status, const char *fmt, ...)
 			(void)!sock_send_fd(a->orders->helper, buf_head(&b), b.len, -1);
 		buf_release(&b);
 	}
-	log_line(status ? LOG_WARN_ : LOG_INFO_, "%s", text);
+	log_line(status ? LOG_WARN_ : a->home[0] ? LOG_INFO_ : LOG_DEBUG_, "%s", text); /* a trial has no home */
 	/* The guest goes with us: PTRACE_O_EXITKILL. Its namespace's init hears that the last agent has gone. */
 	_exit(status);
 }

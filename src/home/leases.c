@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "../base/log.h"
+#include "../image/twin.h"
 #include "../wire/reasons.h"
 
 #define FILE_SEVERAL UINT32_MAX /* it has been mapped by ways that give it different numbers */
@@ -145,7 +146,7 @@ int leases_take(struct shepherd *s, const char *path, size_t *ret)
 		return 0;
 	if (is_memory(&st))
 		return -EBUSY;
-	if (!is_systems(&st) && is_on_overlay(fd))
+	if (!(is_systems(&st) && twin_name(name)) && is_on_overlay(fd)) /* in a container, most programs are root's */
 		return -EOPNOTSUPP;
 	if (fcntl(fd, F_SETLEASE, F_RDLCK) < 0) {
 		r = -errno;
@@ -160,6 +161,22 @@ int leases_take(struct shepherd *s, const char *path, size_t *ret)
 	return 0;
 }
 
+/* By a mapping of our own, as stat(2) tells another device than /proc/PID/maps on Btrfs and overlayfs. */
+static bool is_file_of(const struct shepherd *s, const struct image_vma *v, const char *path)
+{
+	_cleanup_(maps_release) struct image_maps ours = {0};
+	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	void *p = fd < 0 ? MAP_FAILED : mmap(NULL, IMAGE_PAGE, PROT_NONE, MAP_PRIVATE, fd, 0);
+	const struct image_vma *mine;
+
+	if (p == MAP_FAILED)
+		return false;
+	mine = maps_read(&ours, getpid(), false, NULL) == 0 ? maps_find(&ours, (uintptr_t)p) : NULL;
+	(void)munmap(p, IMAGE_PAGE);
+	return mine && mine->file && ours.files[mine->file - 1].dev == s->maps.files[v->file - 1].dev &&
+	       ours.files[mine->file - 1].ino == s->maps.files[v->file - 1].ino;
+}
+
 /* To follow a link in map_files takes CAP_CHECKPOINT_RESTORE of the machine, which few containers have. But it can be
  * read, and programs with a locale map a file of the C library in this way. */
 static int lease_by_name(struct shepherd *s, const struct image_vma *v, const char *link, size_t *ret)
@@ -170,10 +187,10 @@ static int lease_by_name(struct shepherd *s, const struct image_vma *v, const ch
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", s->pid, name_of(link, name, sizeof(name)));
 	fd = open(path, O_PATH | O_CLOEXEC);
-	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) || st.st_ino != s->maps.files[v->file - 1].ino)
+	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
 		return -EPERM;
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	return leases_take(s, path, ret);
+	return is_file_of(s, v, path) ? leases_take(s, path, ret) : -EPERM;
 }
 
 int leases_take_all(struct shepherd *s, struct err *e)

@@ -250,7 +250,7 @@ void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, cons
 			(void)close(s->orders->helper); /* nobody has to wait for what is left to do */
 		partial_finish(s);
 	}
-	if (s->link && how != HELPER_END_LOST)
+	if (s->link && how != HELPER_END_LOST && link_is_backed_up(s->link))
 		linger(s->link);
 	_exit(how == HELPER_END_LOST);
 }

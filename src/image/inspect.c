@@ -93,21 +93,26 @@ int inspect_signals(pid_t pid, struct inspect *ret)
 	return r;
 }
 
+/* UINT64_MAX: not known. */
+static uint64_t number_of(pid_t pid, const char *name)
+{
+	char text[24];
+
+	return proc_read_status(pid, name, text, sizeof(text)) < 0 ? UINT64_MAX : strtoull(text, NULL, 10);
+}
+
 /* All processes of a container have its seccomp filters, and so have those of WSL. They are the node's: the deputy
- * makes the forwarded calls under them. Nothing but their number tells them from others. Ours bounds it, for init may
- * have added some of its own. */
+ * makes the forwarded calls under them. Only their number tells them from others, and we must have them, too. A process
+ * that has entered by nsenter(1) lacks them. But without privilege it needs no_new_privs for one of its own. */
 static bool has_own_filter(const char *status)
 {
-	static const char *const name = "Seccomp_filters";
-	uint64_t filters = number(status, name, 10);
-	char inits[24], ours[24];
+	uint64_t filters = number(status, "Seccomp_filters", 10);
 
 	if (!number(status, "Seccomp", 10))
 		return false;
-	if (!filters || proc_read_status(1, name, inits, sizeof(inits)) < 0 ||
-	    proc_read_status(getpid(), name, ours, sizeof(ours)) < 0)
-		return true; /* strict mode has none */
-	return filters > strtoull(inits, NULL, 10) || filters > strtoull(ours, NULL, 10);
+	return !filters || filters != number_of(1, "Seccomp_filters") ||
+	       filters != number_of(getpid(), "Seccomp_filters") ||
+	       number(status, "NoNewPrivs", 10) > number_of(getpid(), "NoNewPrivs");
 }
 
 /* A shepherd traces a process at home only until a call has ended: src/home/partial_io.c. */

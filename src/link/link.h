@@ -126,6 +126,7 @@ int link_flush(struct link *l, struct err *e) _must_check_;
  * come meanwhile are kept for link_recv(), so two ends may wait here at once; ask link_pending() afterwards. The frame
  * that link_recv() gave last stays valid. */
 int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e) _must_check_;
+bool link_is_backed_up(const struct link *l); /* something has yet to leave this machine */
 /* Sends what waits, and discards what comes, until the other end closes the connection. Whoever closes it first has
  * its kernel answer the next packet with a reset, and drop what it has yet to send. The link is of no use afterwards.
  */

@@ -142,6 +142,13 @@ int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e)
 	}
 }
 
+bool link_is_backed_up(const struct link *l)
+{
+	int n = 0;
+
+	return l->state == LINK_OPEN && (unsent(l) || (ioctl(l->socket.fd, SIOCOUTQNSD, &n) == 0 && n > 0));
+}
+
 /* False: the other end has closed or reset the connection. */
 static bool discard_in(const struct link *l)
 {

@@ -254,9 +254,10 @@ static void probe_userfaultfd(struct node *n, struct finding *f)
 {
 	int fd = (int)syscall(SYS_userfaultfd, O_CLOEXEC | UFFD_USER_MODE_ONLY);
 
-	if (fd < 0 &&
-	    n->trial->state != TRIAL_PASSED) /* an agent may have the device, where a filter refuses the call */
-		set_finding(f, FAIL, errno == EPERM ? CONTAINERS : "use a kernel with CONFIG_USERFAULTFD",
+	if (fd < 0 && errno == EPERM)
+		set_finding(f, OK, "", "a filter refuses the call; guests.trial says whether an agent has the device");
+	else if (fd < 0)
+		set_finding(f, FAIL, "use a kernel with CONFIG_USERFAULTFD",
 			    "no userfaultfd (%s): pages cannot be fetched when touched", strerror(errno));
 	else
 		set_finding(f, OK, "", "pages can be fetched when touched");
@@ -293,12 +294,12 @@ static void probe_memory(struct node *n, struct finding *f)
 	bool v2 = file_read_small("/sys/fs/cgroup/cgroup.controllers", text, sizeof(text)) > 0 &&
 		  strstr(text, "memory");
 
-	if (n->room->dir[0])
+	if (n->room->dir[0] && helpers_guests(n) > 0)
 		set_finding(f, OK, "",
 			    "guests use %llu MiB; the control group %s (version %d) holds them below %llu MiB",
 			    (unsigned long long)n->room->used >> 20, n->room->dir, n->room->v2 ? 2 : 1,
 			    (unsigned long long)n->room->bound >> 20);
-	else if (helpers_guests(n) > 0 || ((v1 || v2) && n->trial->state == TRIAL_PASSED))
+	else if (helpers_guests(n) > 0 || ((v1 || v2) && n->trial->state == TRIAL_PASSED && !n->trial->has_group))
 		set_finding(
 		    f, WARN, "see in the log of godwit-launcher why there is no control group",
 		    "guests that use up the memory are sent home, but no control group holds one that is faster");
@@ -317,7 +318,8 @@ static void probe_hosting(struct node *n, struct finding *f)
 	const struct trial *t = n->trial;
 
 	if (t->state == TRIAL_NONE)
-		set_finding(f, OK, "", "not tried, as this node takes no guests");
+		set_finding(f, OK, "", "not tried, as %s",
+			    launcher_there(n) ? "this node takes no guests" : "the launcher is missing");
 	else if (t->state == TRIAL_RUNS)
 		set_finding(f, WARN, "see the log of godwit-launcher",
 			    "an agent did not get ready for a guest in time");
@@ -350,6 +352,9 @@ static void probe_files(struct node *n, struct finding *f)
 		    "there is no /dev/fuse: this node does not show the files of others, nor its state as files");
 	else if (!n->settings.files_tree)
 		set_finding(f, OK, "", "its configuration has the files of other nodes not shown");
+	else if (launcher_lacks(n, CAP_SYS_ADMIN))
+		set_finding(f, WARN, CONTAINERS,
+			    "godwit-launcher lacks CAP_SYS_ADMIN: this node does not show the files of others");
 	else
 		set_finding(f, OK, "", "those of other nodes can be shown");
 }

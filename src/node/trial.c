@@ -61,6 +61,7 @@ bool trial_helper_hello(struct helper *h)
 
 	if (!is_on_trial(h))
 		return false;
+	n->trial->has_group = n->room->dir[0];
 	launch_keep(take_ptr(n->trial->launch));
 	if (helper_send(h, NODE_FRAME(n, helper_guest, &m), -1) < 0)
 		conclude(n->trial, TRIAL_FAILED, "the agent takes no order");

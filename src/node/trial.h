@@ -22,6 +22,7 @@ enum trial_state {
 struct trial {
 	enum trial_state state;
 	char sentence[ERR_TEXT_MAX];
+	bool has_group; /* the agent was in the control group for the memory of guests */
 	uint64_t mig, begun_ns;
 	struct launch *launch;
 };

@@ -25,8 +25,8 @@ container() {
 	echo "# $name"
 	# shellcheck disable=SC2016 # expanded in the container
 	start "$name" n1 "${outer[@]}" unshare -pfmu --mount-proc sh -c "hostname $name && mount -t tmpfs -o mode=755 none /run &&
-		mount -t tmpfs -o ro none /sys/fs/cgroup && $setup && umask 077 &&"' exec "$@"' sh "${confine[@]}" "${rules[@]}" \
-		sh -c "godwit-launcher & exec godwitd --state /run/state --listen 10.77.0.1:$((++port))"
+		mount -t tmpfs -o ro none /sys/fs/cgroup && $setup && : >/run/godwit.conf && umask 077 &&"' exec "$@"' sh "${confine[@]}" "${rules[@]}" \
+		sh -c "godwit-launcher & exec godwitd --config /run/godwit.conf --state /run/state --listen 10.77.0.1:$((++port))"
 	wait_for "its daemons are ready" 30 grep -q 'the launcher is there' "$work/$name/err" || { cat "$work/$name/err"; exit 1; }
 	init=$(on n1 pgrep -P "$pid")
 	inside godwit join "$(call n1 Token '{}' --print token)" >"$work/said" 2>&1 || bad "it does not join: $(cat "$work/said")"
@@ -73,6 +73,15 @@ ctypes.CDLL(None, use_errno=True).unshare(0)
 print(where, ctypes.get_errno())'
 says "a filter of its own keeps a process at home" 3 "filter of its own" \
 	inside setpriv --no-new-privs "${confine[@]}" --refuse acct sh -c "$moves_sleeper"
+says "also if it has entered without the container's" 3 "filter of its own" \
+	on n1 nsenter -t "$init" -m -p -u setpriv --no-new-privs "${confine[@]}" --refuse acct sh -c "$moves_sleeper"
+says "a mapped file is not taken for one that covers it" 3 "cannot be known" on n1 nsenter -t "$init" -m -p -u "$python" -IS -c 'import mmap, os, sys
+os.system("mount -t tmpfs none /mnt && echo old >/mnt/f")
+m = mmap.mmap(os.open("/mnt/f", os.O_RDONLY), 0, mmap.MAP_SHARED, mmap.PROT_READ)
+os.system("mount -t tmpfs none /mnt && echo new >/mnt/f")
+sys.exit(os.system(f"godwit migrate {os.getpid()} n1") >> 8)'
+inside sh -c 'printf "[guests]\ntake = no\n" >/run/godwit.conf; godwit node reload' >/dev/null
+says "doctor is content with a node that only sends" 0 "takes no guests" inside godwit doctor
 remove
 
 container no-tracing --without sys_ptrace

@@ -92,7 +92,7 @@ def server_dies(y: Yard) -> None:
 
 
 def overlay_writer(y: Yard) -> None:
-    """Overlayfs gives a lease beside a writer that has only its mapping left."""
+    """Overlayfs gives a lease beside a writer that has only its mapping left. In a container, that is often root."""
     libc = ctypes.CDLL(None)
     libc.mmap.restype = ctypes.c_void_p
     with program(y) as g:
@@ -101,6 +101,7 @@ def overlay_writer(y: Yard) -> None:
         subprocess.run('mount -t overlay overlay -o lowerdir=lower,upperdir=upper,workdir=work both'.split(), cwd=g.dir, check=True)
         g.callback(subprocess.run, ['umount', '-l', f'{g.dir}/both'], check=True)
         fill(f'{g.dir}/both/f')
+        os.chmod(f'{g.dir}/both/f', 0o644)
         with open(f'{g.dir}/both/f', 'r+b') as f:
             written = ctypes.c_void_p(libc.mmap(None, 4096, 3, 1, f.fileno(), 0))
         g.callback(libc.munmap, written, 4096)
