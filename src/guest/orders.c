@@ -6,6 +6,7 @@
 #include "orders.h"
 #include "calls.h"
 #include "cpu.h"
+#include "cpu_hiding.h"
 #include "family.h"
 #include "files.h"
 #include "link.h"
@@ -268,6 +269,8 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		r = -EPROTO;
 	if (r == 0 && h.type == WIRE_HELPER_GUEST) {
 		r = prepare_guest(a, msg + WIRE_HEADER_SIZE, h.length);
+	} else if (r == 0 && h.type == WIRE_HELPER_HIDE_CPU && a->state == AGENT_IDLE) {
+		r = cpu_hiding_told(msg + WIRE_HEADER_SIZE, h.length);
 	} else if (r == 0 && h.type == WIRE_HELPER_LINK) {
 		r = take_link(a, msg + WIRE_HEADER_SIZE, h.length, passed);
 		passed = -1;

@@ -12,6 +12,7 @@
 #include "semaphores.h"
 #include "threads.h"
 #include "cpu_faults.h"
+#include "cpu_hiding.h"
 #include "family.h"
 #include "registers.h"
 
@@ -152,13 +153,8 @@ int agent_serve(struct agent *a)
 
 int agent_built(struct agent *a, struct err *e)
 {
-	struct cpu_layout here;
-	int r;
+	int r = postcopy_prepare(a, e);
 
-	cpu_layout_here(&here);
-	r = cpu_layout_fits(&here, &a->b.head.cpu, e);
-	if (r == 0)
-		r = postcopy_prepare(a, e);
 	if (r == 0)
 		r = builder_finish(&a->b, e);
 	if (r == 0)
@@ -170,6 +166,8 @@ int agent_built(struct agent *a, struct err *e)
 		r = builder_call(&a->b, e, "forgetting the tid address", SYS_set_tid_address, 0, 0, 0, 0, 0, 0);
 	if (r == 0)
 		r = cpu_fault_prepare(a, e);
+	if (r == 0)
+		r = cpu_hiding_prepare(a, e);
 	if (r == 0)
 		r = builder_finish_thread(&a->b, main_tracee(a), a->b.threads.v[0], e);
 	if (r == 0)

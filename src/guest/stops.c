@@ -8,6 +8,7 @@
 #include "actions.h"
 #include "calls.h"
 #include "cpu_faults.h"
+#include "cpu_hiding.h"
 #include "detours.h"
 #include "family.h"
 #include "files.h"
@@ -167,6 +168,8 @@ static void thread_stopped(struct guest_thread *g)
 		agent_end(a, 1, "guest %d cannot be given an answer again", a->home_pid);
 	if (futex_realtime_stopped(g) < 0 || sleep_stopped(g) < 0)
 		agent_end(a, 1, "a wait of guest %d cannot be brought to an end", a->home_pid);
+	if (cpu_hiding_stopped(g) < 0)
+		agent_end(a, 1, "guest %d cannot be told about the CPU", a->home_pid);
 	if (detours_stopped(g) < 0 || files_flush(a) < 0)
 		agent_end(a, 1, "a read or write of guest %d cannot be brought to an end", a->home_pid);
 	switch (g->t.stop) {

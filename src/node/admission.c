@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/prompt.h"
 #include "admission.h"
@@ -88,6 +89,51 @@ void admission_expel(struct node *n)
 		return;
 	n->expelling = true;
 	tell_policy(n, POLICY_ADMIN_EXPEL);
+}
+
+static bool is_unused(const void *words, const char *feature)
+{
+	return words_match(words, feature);
+}
+
+int admission_check_cpu(const struct node *n, const char *home, struct cpu_features *cpu, struct err *e)
+{
+	struct cpu_features ours;
+	const struct cpu_comparison c = {&ours, cpu, is_unused, &n->settings.guests_unused_features};
+	char names[CPU_NAMES_MAX];
+
+	cpu_features_here(&ours);
+	if (fault_point(FAULT_OFFER_CPU) < 0)
+		cpu_features_drop(&ours, "popcnt");
+	if (fault_point(FAULT_OFFER_LESSER) < 0)
+		cpu_features_drop(cpu, "popcnt");
+	switch (cpu_features_compare(&c, names)) {
+	case CPU_FITS:
+		cpu->n = 0;
+		return 0;
+	case CPU_HAS_MORE:
+		if (cpu_features_can_hide() && fault_point(FAULT_OFFER_HIDE) == 0)
+			return 0;
+		return err_reason(e, REASON_NODE_CPU, -ENOTSUP,
+				  "the CPU of %s cannot hide instructions that %s lacks (%s): the process might begin "
+				  "to use them, and then fail at home",
+				  n->name, home, names);
+	case CPU_LACKS:
+		return err_reason(
+		    e, REASON_NODE_CPU, -ENOTSUP,
+		    "the CPU of %s lacks instructions that %s has (%s): the process may use them and cannot go there",
+		    n->name, home, names);
+	case CPU_SAVES_MORE:
+		return err_reason(e, REASON_NODE_CPU, -ENOTSUP,
+				  "the CPU of %s has registers that %s lacks (%s): the C library of the process has no "
+				  "room to save them",
+				  n->name, home, names);
+	case CPU_UNFIT:
+		break;
+	}
+	return err_reason(e, REASON_NODE_CPU, -ENOTSUP,
+			  "the CPU of %s has no XSAVE; give a virtual machine the CPU type host or x86-64-v3",
+			  cpu_features_suffice(&ours) ? home : n->name);
 }
 
 int admission_check(const struct node *n, const char *home, const char *user, struct err *e)

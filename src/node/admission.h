@@ -4,6 +4,7 @@
 #define GODWIT_NODE_ADMISSION_H
 
 #include <stdbool.h>
+#include "base/cpu_features.h"
 #include "base/err.h"
 
 struct node;
@@ -18,6 +19,9 @@ void admission_second(struct node *n); /* is the owner there? */
 void admission_expel(struct node *n); /* sends away the guests that are here, and those that are on their way */
 /* Does it take this one's processes? 0, or -EBUSY with e. */
 int admission_check(const struct node *n, const char *home, const char *user, struct err *e) _must_check_;
+/* Can processes of a home with that CPU run here, and go back? 0, or -ENOTSUP with e. *cpu is emptied unless they must
+ * be shown no other features. */
+int admission_check_cpu(const struct node *n, const char *home, struct cpu_features *cpu, struct err *e) _must_check_;
 bool admission_keeps(const struct node *n, const char *comm); /* are programs of this name not moved by the policy? */
 /* Reads the configuration file again, and has everybody use it. -EINVAL with e: it has a mistake, nothing is changed.
  */

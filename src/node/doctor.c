@@ -19,6 +19,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 #include "base/counter.h"
+#include "base/cpu_features.h"
 #include "base/file.h"
 #include "doctor.h"
 #include "config.h"
@@ -112,6 +113,20 @@ static void probe_clocksource(struct node *n, struct finding *f)
 		set_finding(f, WARN, "", "%s: guests read the clocks slowly", bad);
 	else
 		set_finding(f, OK, "", "guests read the clocks without a call");
+}
+
+static void probe_cpu(struct node *n, struct finding *f)
+{
+	struct cpu_features cpu;
+
+	cpu_features_here(&cpu);
+	if (!cpu_features_suffice(&cpu))
+		set_finding(f, FAIL, "give a virtual machine the CPU type host or x86-64-v3",
+			    "the CPU has no XSAVE: no process can move");
+	else if (cpu_features_can_hide())
+		set_finding(f, OK, "", "the CPU can hide its features from guests of lesser ones");
+	else
+		set_finding(f, OK, "", "the CPU cannot hide its features, so guests of lesser ones are refused");
 }
 
 static void probe_limits(struct node *n, struct finding *f)
@@ -368,6 +383,7 @@ static const struct probe {
     {"keys", probe_keys},
     {"clock", probe_clock},
     {"limits", probe_limits},
+    {"cpu", probe_cpu},
     {"kernel.clocksource", probe_clocksource},
     {"kernel.ptrace", probe_ptrace},
     {"kernel.namespaces", probe_namespaces},

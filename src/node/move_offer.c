@@ -5,8 +5,8 @@
  */
 #include <errno.h>
 #include <pwd.h>
+#include "base/cpu_features.h"
 #include "base/fault.h"
-#include "cpu.h"
 #include "job_limits.h"
 #include "move.h"
 #include "node.h"
@@ -45,7 +45,7 @@ int move_send_offer(struct move *m, struct peer *p, struct err *e)
 	struct node *n = m->node;
 	uint64_t rss = move_memory_bytes(m->t);
 	const struct passwd *pw = getpwuid(m->t->ruid);
-	uint8_t cpu[CPU_FEATURES_MAX];
+	struct cpu_features cpu;
 	struct wire_peer_offer o = {.mig = m->mig,
 				    .home = wire_str(n->name),
 				    .pid = m->pid,
@@ -54,7 +54,6 @@ int move_send_offer(struct move *m, struct peer *p, struct err *e)
 				    .comm = wire_str(m->comm),
 				    .bytes = rss,
 				    .rss = rss,
-				    .cpu_features = {cpu, cpu_features(cpu, sizeof(cpu))},
 				    .dry_run = m->dry_run,
 				    .automatic = m->cause == MOVE_BALANCE || m->cause == MOVE_PLACED,
 				    .demand_milli = cpu_demand(n, m->t),
@@ -64,6 +63,8 @@ int move_send_offer(struct move *m, struct peer *p, struct err *e)
 										 : policy_offer_load(n->policy),
 				    .home_mono_ns = clock_mono_ns()};
 
+	cpu_features_here(&cpu);
+	o.cpu_features = (struct wire_bytes){cpu.bytes, cpu.n};
 	if (fault_point(FAULT_OFFER_SEND) < 0)
 		return err_reason(e, REASON_FAULT, -EIO, "fault point offer-send");
 	if (peer_send(p, NODE_FRAME(n, peer_offer, &o), e) < 0)

@@ -19,7 +19,6 @@
 #include "base/log.h"
 #include "admission.h"
 #include "config.h"
-#include "cpu.h"
 #include "evict.h"
 #include "guest_memory.h"
 #include "helpers.h"
@@ -56,6 +55,7 @@ struct offer {
 	int64_t mono_ahead_ns; /* home's clock, of ours; the offer's way makes it seem less */
 	char job[17]; /* which shares cpu_milli of the processors; "": there is no such limit */
 	uint32_t cpu_milli;
+	struct cpu_features shown; /* all that its guest may see; n is 0: this CPU has no more */
 	uint8_t psk[LINK_PSK_SIZE];
 	pid_t agent; /* process id, 0: not known yet */
 	struct launch *launch;
@@ -140,6 +140,7 @@ static void enter_state(struct offer *o, enum offer_state state)
 static void order_agent(struct offer *o, struct helper *h)
 {
 	struct node *n = o->node;
+	struct wire_helper_hide_cpu hide = {.cpu_features = {o->shown.bytes, o->shown.n}};
 	struct wire_helper_guest g = {.mig = o->mig,
 				      .link_id = o->link_id,
 				      .psk = {o->psk, sizeof(o->psk)},
@@ -165,7 +166,8 @@ static void order_agent(struct offer *o, struct helper *h)
 	h->chosen = o->automatic;
 	enter_state(o, OFFER_PREPARE);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_speed, &(struct wire_helper_say_speed){0}), -1);
-	if (helper_send(h, NODE_FRAME(n, helper_guest, &g), -1) < 0)
+	if ((o->shown.n && helper_send(h, NODE_FRAME(n, helper_hide_cpu, &hide), -1) < 0) ||
+	    helper_send(h, NODE_FRAME(n, helper_guest, &g), -1) < 0)
 		drop_offer(o, REASON_INTERNAL, "the agent takes no order");
 	else if (fault_point(FAULT_AGENT_ORDERED) < 0)
 		drop_offer(o, REASON_FAULT, "fault point agent-ordered");
@@ -316,18 +318,14 @@ void offers_helper_lost(struct helper *h)
 /* ---- the home's messages --------------------------------------------------------------------------------------- */
 
 /* What this node has against the guest: 0, or -errno with e. */
-static int admit_guest(struct node *n, const struct peer *p, const struct wire_peer_offer *w, struct err *e)
+static int admit_guest(struct node *n, const struct wire_peer_offer *w, struct cpu_features *ret_shown, struct err *e)
 {
 	struct policy_event ev = {.type = POLICY_EV_GUEST_OFFER, .now_ns = clock_mono_ns()};
 	struct policy_verdict v = {0};
-	uint8_t cpu[CPU_FEATURES_MAX];
-	size_t k = cpu_features(cpu, sizeof(cpu));
 	char text[ERR_TEXT_MAX], home[NODE_NAME_MAX + 1], user[65];
 
 	wire_str_copy(home, sizeof(home), w->home);
 	wire_str_copy(user, sizeof(user), w->user);
-	if (fault_point(FAULT_OFFER_CPU) < 0)
-		memset(cpu + 4, 0, k > 4 ? k - 4 : 0); /* a machine with nothing but the first x86-64 */
 	if (n->leaving)
 		return err_reason(e, REASON_LEAVING, -EBUSY, "%s leaves the cluster", n->name);
 	if (admission_check(n, home, user, e) < 0)
@@ -344,12 +342,10 @@ static int admit_guest(struct node *n, const struct peer *p, const struct wire_p
 	ev.offer.bytes = guest_memory_needed(n, w->bytes);
 	ev.offer.demand_milli = w->demand_milli;
 	ev.offer.automatic = w->automatic;
-	ev.offer.features_ok = cpu_features_cover(cpu, k, w->cpu_features.data, w->cpu_features.len);
-	if (!ev.offer.features_ok)
-		return err_reason(
-		    e, REASON_NODE_CPU, -ENOTSUP,
-		    "the CPU of %s lacks instructions that %s has: the process may use them and cannot go there",
-		    n->name, p->name);
+	ev.offer.features_ok = true;
+	cpu_features_take(ret_shown, w->cpu_features.data, w->cpu_features.len);
+	if (admission_check_cpu(n, home, ret_shown, e) < 0)
+		return e->code;
 	if (policy_event(n, &ev, &v) < 0)
 		return err_reason(e, REASON_BUSY, -ENOBUFS, "%s cannot take more guests now", n->name);
 	if (v.accept)
@@ -363,6 +359,7 @@ void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *
 {
 	char home[NODE_NAME_MAX + 1];
 	uint64_t now = clock_mono_ns();
+	struct cpu_features shown;
 	struct err e = {0};
 	struct offer *o;
 
@@ -373,7 +370,7 @@ void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *
 		send_refusal(n, p->name, w->mig, REASON_PROTOCOL, "the offer contradicts itself");
 		return;
 	}
-	if (admit_guest(n, p, w, &e) < 0) {
+	if (admit_guest(n, w, &shown, &e) < 0) {
 		send_refusal(n, p->name, w->mig, e.reason, e.text);
 		return;
 	}
@@ -395,6 +392,7 @@ void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *
 			    .pid = w->pid,
 			    .automatic = w->automatic,
 			    .bytes = w->bytes,
+			    .shown = shown,
 			    .mono_ahead_ns = (int64_t)(w->home_mono_ns - now)};
 	memcpy(o->home, home, sizeof(o->home));
 	wire_str_copy(o->user, sizeof(o->user), w->user);

@@ -37,7 +37,7 @@ says "blocking node" 3 "takes no guests" migrate "$job" n2
 says "unblock n2 from n1" 0 "n2 gives away its own processes and takes guests" on n1 godwit node unblock n2
 says "a setting of n2 by an ordinary user" 3 "" on -u games n1 godwit node block n2
 fault offer-cpu
-says "a CPU that lacks something" 3 "the CPU of n2 lacks instructions that n1 has: the process may use them and cannot go there" migrate "$job" n2
+says "a CPU that lacks something" 3 "the CPU of n2 lacks instructions that n1 has (popcnt): the process may use them and cannot go there" migrate "$job" n2
 fault ""
 godwit sandbox memory n3 64M # less than the big one needs, more than a daemon with sanitizers
 expect_soon "n3 has become small" n1 Nodes '{}' 'any(x["name"] == "n3" and x["memory"] < 80 << 20 for x in r["nodes"])'

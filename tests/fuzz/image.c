@@ -187,7 +187,6 @@ static void finish(struct builder *b)
 
 	if (!here.count)
 		cpu_layout_here(&here);
-	(void)!cpu_layout_fits(&here, &b->head.cpu, &e);
 	(void)!cpu_convert_xstate(xstate, cpu_layout_size(&here), &here, t->xstate, t->xstate_len, &b->head.cpu);
 	if (builder_finish(b, &e) == 0)
 		(void)!builder_finish_thread(b, b->t, t, &e);

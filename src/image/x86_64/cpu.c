@@ -13,16 +13,21 @@
 
 #define XSAVE_LEGACY 576 /* FXSAVE area and header */
 #define XSAVE_BV 512 /* offset of xstate_bv */
+/* MPX's two sets and PKRU. A process that comes from a CPU without them does not use them, but a host may mark them as
+ * in use all the same. No program uses MPX under a kernel that we run on. */
+#define SETS_TO_SPARE 0x218ULL
 
 static uint64_t xcr0(void)
 {
-	uint32_t a, d;
+	uint32_t a, b, c, d;
 
+	if (!__get_cpuid(1, &a, &b, &c, &d) || !(c & bit_OSXSAVE))
+		return 0;
 	__asm__ volatile("xgetbv" : "=a"(a), "=d"(d) : "c"(0));
 	return ((uint64_t)d << 32) | a;
 }
 
-/* Only bits that name instructions: which a program may have chosen by itself or by glibc's ifuncs. */
+/* Only hosts of older versions compare these words; the daemons decide by base/cpu_features.h. */
 static const uint32_t masks[CPU_WORDS] = {
     0x76d83203, /* 1.ecx: sse3 pclmul ssse3 fma cx16 sse4.1 sse4.2 movbe popcnt aes avx f16c rdrand */
     0x07808111, /* 1.edx: fpu tsc cx8 cmov mmx fxsr sse sse2 */
@@ -89,27 +94,6 @@ static const struct cpu_component *component(const struct cpu_layout *l, uint32_
 	return NULL;
 }
 
-int cpu_layout_fits(const struct cpu_layout *here, const struct cpu_layout *from, struct err *e)
-{
-	for (unsigned i = 0; i < CPU_WORDS; i++) {
-		/* An older version of Godwit may have told of bits that nobody needs. */
-		uint32_t missing = from->features[i] & masks[i] & ~here->features[i];
-
-		if (missing)
-			return err_set(e, -ENOEXEC,
-				       "the CPU lacks instructions that the process may use (word %u, bits %#x)", i,
-				       missing);
-	}
-	for (uint32_t i = 0; i < from->count && i < CPU_COMPONENTS; i++) {
-		const struct cpu_component *c = component(here, from->components[i].id);
-
-		if (!c || c->size != from->components[i].size)
-			return err_set(e, -ENOEXEC, "the CPU keeps register set %u in another form",
-				       from->components[i].id);
-	}
-	return 0;
-}
-
 ssize_t cpu_get_xstate(const struct tracee *t, uint8_t *buf)
 {
 	struct iovec iov = {buf, XSTATE_MAX};
@@ -160,11 +144,16 @@ int cpu_convert_xstate(uint8_t *ret, size_t size, const struct cpu_layout *to, c
 
 		if (c->id >= 64 || !(bv >> c->id & 1))
 			continue;
+		if (!t && (SETS_TO_SPARE >> c->id & 1)) {
+			bv &= ~(1ULL << c->id);
+			continue;
+		}
 		if (!t || t->size != c->size || (uint64_t)c->offset + c->size > n ||
 		    (uint64_t)t->offset + t->size > size)
 			return -ENOEXEC;
 		memcpy(ret + t->offset, state + c->offset, c->size);
 	}
+	memcpy(ret + XSAVE_BV, &bv, sizeof(bv));
 	return 0;
 }
 

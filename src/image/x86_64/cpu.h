@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What of a process depends on the CPU: the instructions that it may use, and its extended registers (XSAVE).
- * Promise: a process is only put on a CPU that has every user-visible instruction set of the one it began on, and
- * its extended state arrives component by component, wherever the target's CPU keeps each. Must not: care about
- * speed-only feature bits.
+ * What of a process depends on the CPU: its extended registers (XSAVE).
+ * Promise: they arrive component by component, wherever the target's CPU keeps each. Must not: decide whether a CPU
+ * suits a process; base/cpu_features.h does.
  */
 #ifndef GODWIT_IMAGE_X86_64_CPU_H
 #define GODWIT_IMAGE_X86_64_CPU_H
@@ -27,8 +26,6 @@ struct cpu_layout { /* travels in IMAGE_BEGIN as it is */
 
 /* The CPU that this runs on. */
 void cpu_layout_here(struct cpu_layout *ret);
-/* 0, or -ENOEXEC with a sentence when `here` lacks an instruction set of `from`, or a component of its state. */
-int cpu_layout_fits(const struct cpu_layout *here, const struct cpu_layout *from, struct err *e) _must_check_;
 
 /* Reads the extended state of a stopped task; buf has XSTATE_MAX bytes; length or -errno. */
 ssize_t cpu_get_xstate(const struct tracee *t, uint8_t *buf) _must_check_;

@@ -10,13 +10,14 @@
 #define CANONICAL_SHIFT 16 /* of four levels of page tables */
 #define INSTRUCTION_MAX 15
 #define OP_INT 0xcd
+#define OP_CPUID 0x0fa2
 #define FLAG_RESUME 0x10000U
 
 /* Intel SDM 3, 6.15. */
 enum { DIVIDE, DEBUG, BREAKPOINT = 3, OVERFLOW, INVALID = 6, STACK = 12, PROTECTION, PAGE, X87 = 16, VECTOR = 19 };
 
 /* What the instruction does, without its prefixes; two bytes are 0x0fXX. -1: not known. */
-static int read_opcode(const struct trap_code *code)
+static int read_opcode_and_end(const struct trap_code *code, uint64_t *ret_end)
 {
 	static const uint8_t prefixes[] = {0x26, 0x2e, 0x36, 0x3e, 0x64, 0x65, 0x66, 0x67, 0xf0, 0xf2, 0xf3};
 
@@ -27,11 +28,19 @@ static int read_opcode(const struct trap_code *code)
 			break;
 		if (memchr(prefixes, c, sizeof(prefixes)) || (c & 0xf0) == 0x40)
 			continue;
+		*ret_end = at + (c == 0x0f ? 2 : 1);
 		if (c != 0x0f)
 			return c;
 		return code->read(code->arg, at + 1, &second) ? 0x0f00 | second : -1;
 	}
 	return -1;
+}
+
+static int read_opcode(const struct trap_code *code)
+{
+	uint64_t end;
+
+	return read_opcode_and_end(code, &end);
 }
 
 /* ud0, ud1, ud2 are there to fail; others home's kernel may know. */
@@ -114,4 +123,23 @@ unsigned trap_size_behind(const siginfo_t *info, uint64_t flags, const struct tr
 	if (info->si_signo == SIGSEGV && info->si_code == SI_KERNEL && !(flags & FLAG_RESUME))
 		return follows_int(code, OVERFLOW) ? 2 : 0;
 	return 0;
+}
+
+bool trap_answer_cpuid(const siginfo_t *info, const struct trap_code *code, const struct cpu_features *shown,
+		       struct user_regs_struct *regs)
+{
+	uint32_t answer[4];
+	uint64_t end = 0;
+
+	if (info->si_signo != SIGSEGV || info->si_code != SI_KERNEL || trap_size_behind(info, regs->eflags, code) ||
+	    read_opcode_and_end(code, &end) != OP_CPUID)
+		return false;
+	cpu_features_answer(shown, (uint32_t)regs->rax, (uint32_t)regs->rcx, answer);
+	regs->rax = answer[0];
+	regs->rbx = answer[1];
+	regs->rcx = answer[2];
+	regs->rdx = answer[3];
+	regs->rip = end;
+	regs->eflags &= ~(uint64_t)FLAG_RESUME;
+	return true;
 }

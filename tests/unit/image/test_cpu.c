@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* CPU layouts: a lesser CPU is refused, and extended state survives a change of layout. */
+/* CPU layouts: extended state survives a change of layout. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,36 +14,22 @@
 #include "../../../src/base/clock.h"
 #include "../../../src/image/x86_64/cpu.h"
 
-static void test_fits(void **state)
+/* Intel's processors always have PKRU in use. */
+static void test_sets_that_home_lacks(void **state)
 {
-	struct cpu_layout here, other;
-	struct err e = {0};
+	static const struct cpu_layout home = {.count = 1, .components = {{2, 576, 256}}};
+	static const struct cpu_layout host = {
+	    .count = 4, .components = {{2, 576, 256}, {4, 1024, 64}, {5, 1088, 64}, {9, 2688, 8}}};
+	static uint8_t there[XSTATE_MAX], here[XSTATE_MAX];
+	uint64_t bv = 0x217;
 
 	(void)state;
-	cpu_layout_here(&here);
-	assert_true(here.features[1] & 1); /* every x86-64 has an FPU */
-	assert_int_equal(cpu_layout_fits(&here, &here, &e), 0);
-	other = here;
-	other.features[2] |= 1U << 31;
-	other.features[2] &= ~here.features[2] | 1U << 31;
-	here.features[2] &= ~(1U << 31);
-	assert_int_equal(cpu_layout_fits(&here, &other, &e), -ENOEXEC);
-	assert_non_null(strstr(e.text, "instructions"));
-	cpu_layout_here(&here);
-	other = here;
-	other.components[other.count].id = 31;
-	other.components[other.count++].size = 64;
-	assert_int_equal(cpu_layout_fits(&here, &other, &e), -ENOEXEC);
-	cpu_layout_here(&other);
-	other.features[3] = 0; /* a lesser origin fits everywhere */
-	assert_int_equal(cpu_layout_fits(&here, &other, &e), 0);
-	/* About speed (ERMS) or for kernels (INVPCID, TME, XSAVES). */
-	cpu_layout_here(&other);
-	assert_int_equal((here.features[2] & 0x600) | (here.features[3] & 0x2000) | (here.features[6] & 8), 0);
-	other.features[2] |= 0x600;
-	other.features[3] |= 0x2000;
-	other.features[6] |= 8;
-	assert_int_equal(cpu_layout_fits(&here, &other, &e), 0);
+	memcpy(there + 512, &bv, sizeof(bv));
+	assert_int_equal(cpu_convert_xstate(here, cpu_layout_size(&home), &home, there, XSTATE_MAX, &host), 0);
+	memcpy(&bv, here + 512, sizeof(bv));
+	assert_int_equal(bv, 7);
+	there[512] |= 1 << 5;
+	assert_int_equal(cpu_convert_xstate(here, cpu_layout_size(&home), &home, there, XSTATE_MAX, &host), -ENOEXEC);
 }
 
 static pid_t stopped_child(struct tracee *t)
@@ -119,7 +105,8 @@ static void test_state_moves(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_fits), cmocka_unit_test(test_state_moves)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(test_sets_that_home_lacks),
+					   cmocka_unit_test(test_state_moves)};
 	sigset_t set;
 
 	(void)sigemptyset(&set);
