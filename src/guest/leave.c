@@ -37,8 +37,10 @@ static int capture_threads(struct agent *a, struct err *e)
 		struct guest_thread *g = a->threads[i];
 
 		r = capture_thread(&g->t, g->image, e);
-		if (r == 0)
-			r = registers_for_home(g, &g->image->regs);
+		if (r < 0)
+			return r;
+		cpu_drop_spare_sets(g->image->xstate, &a->home_cpu); /* a home of an older version would refuse them */
+		r = registers_for_home(g, &g->image->regs);
 	}
 	return r;
 }

@@ -201,6 +201,8 @@ int signals_begin(struct guest_thread *g)
 	if (g->signals && cpu_fault_is(g, g->signals))
 		g->signal = SIGNAL_FAULT_HANDLED;
 	r = take_context(g, c, &code);
+	if (r == -ENOEXEC)
+		agent_end(g->a, 1, "guest %d uses registers that the CPU of its home lacks", g->a->home_pid);
 	if (r == 0 && g->signal == SIGNAL_RETURNS) {
 		/* The frame has all of it but the segments' bases, which stay. */
 		struct user_regs_struct now = c->regs;

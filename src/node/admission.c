@@ -132,7 +132,7 @@ int admission_check_cpu(const struct node *n, const char *home, struct cpu_featu
 		break;
 	}
 	return err_reason(e, REASON_NODE_CPU, -ENOTSUP,
-			  "the CPU of %s has no XSAVE; give a virtual machine the CPU type host or x86-64-v3",
+			  "the CPU of %s has no XSAVE; give a virtual machine the CPU type host, or Haswell or newer",
 			  cpu_features_suffice(&ours) ? home : n->name);
 }
 

@@ -121,7 +121,7 @@ static void probe_cpu(struct node *n, struct finding *f)
 
 	cpu_features_here(&cpu);
 	if (!cpu_features_suffice(&cpu))
-		set_finding(f, FAIL, "give a virtual machine the CPU type host or x86-64-v3",
+		set_finding(f, FAIL, "give a virtual machine the CPU type host, or Haswell or newer",
 			    "the CPU has no XSAVE: no process can move");
 	else if (cpu_features_can_hide())
 		set_finding(f, OK, "", "the CPU can hide its features from guests of lesser ones");

@@ -128,6 +128,18 @@ size_t cpu_layout_size(const struct cpu_layout *l)
 	return end < XSTATE_MAX ? end : XSTATE_MAX;
 }
 
+void cpu_drop_spare_sets(uint8_t *state, const struct cpu_layout *to)
+{
+	uint64_t bv;
+
+	memcpy(&bv, state + XSAVE_BV, sizeof(bv));
+	for (uint32_t id = 0; SETS_TO_SPARE >> id; id++) {
+		if ((SETS_TO_SPARE >> id & 1) && !component(to, id))
+			bv &= ~(1ULL << id);
+	}
+	memcpy(state + XSAVE_BV, &bv, sizeof(bv));
+}
+
 int cpu_convert_xstate(uint8_t *ret, size_t size, const struct cpu_layout *to, const uint8_t *state, size_t n,
 		       const struct cpu_layout *from)
 {
@@ -136,7 +148,8 @@ int cpu_convert_xstate(uint8_t *ret, size_t size, const struct cpu_layout *to, c
 	if (n < XSAVE_LEGACY || size < XSAVE_LEGACY)
 		return -EPROTO;
 	memcpy(ret, state, XSAVE_LEGACY);
-	memcpy(&bv, state + XSAVE_BV, sizeof(bv));
+	cpu_drop_spare_sets(ret, to);
+	memcpy(&bv, ret + XSAVE_BV, sizeof(bv));
 	memset(ret + XSAVE_LEGACY, 0, size - XSAVE_LEGACY);
 	memset(ret + XSAVE_BV + 8, 0, XSAVE_LEGACY - XSAVE_BV - 8); /* standard format, nothing reserved */
 	for (uint32_t i = 0; i < from->count && i < CPU_COMPONENTS; i++) {
@@ -144,16 +157,11 @@ int cpu_convert_xstate(uint8_t *ret, size_t size, const struct cpu_layout *to, c
 
 		if (c->id >= 64 || !(bv >> c->id & 1))
 			continue;
-		if (!t && (SETS_TO_SPARE >> c->id & 1)) {
-			bv &= ~(1ULL << c->id);
-			continue;
-		}
 		if (!t || t->size != c->size || (uint64_t)c->offset + c->size > n ||
 		    (uint64_t)t->offset + t->size > size)
 			return -ENOEXEC;
 		memcpy(ret + t->offset, state + c->offset, c->size);
 	}
-	memcpy(ret + XSAVE_BV, &bv, sizeof(bv));
 	return 0;
 }
 

@@ -22,6 +22,7 @@
 #define WRITES (1 << __NR_write | 1 << __NR_pwrite64 | 1 << __NR_writev)
 #define GATE_ARRIVING 2 /* DIRECT_GATE_ARRIVING */
 #define IOV_MAX 1024
+#define TOUCHED_MOST (16 << 20) /* of a buffer: the call may use far less, or fail */
 #define TCGETS 0x5401
 #define TCGETS2 0x802c542a /* isatty() of glibc 2.42 */
 #define SEEK_CUR 1
@@ -66,9 +67,14 @@ direct_stub:
 2:	cmp	$__NR_readv, %eax	/* the last two calls have a vector */
 	jae	.Lvector
 	mov	%rsi, %r11
-	lea	(%rsi,%rdx), %rcx
+	mov	%rdx, %rcx
 	xor	%edx, %edx
-.Lpage:					/* from r11 to rcx, and rdx more parts at rsi */
+.Lpart:					/* rcx bytes at r11, and rdx more parts at rsi */
+	cmp	$TOUCHED_MOST, %rcx
+	jbe	3f
+	mov	$TOUCHED_MOST, %ecx
+3:	add	%r11, %rcx
+.Lpage:
 	cmp	%rcx, %r11
 	jae	.Lvector
 	cmpb	$0, (%r11)
@@ -81,9 +87,8 @@ direct_stub:
 	jae	.Ltouched
 	mov	(%rsi), %r11
 	mov	8(%rsi), %rcx
-	add	%r11, %rcx
 	add	$16, %rsi
-	jmp	.Lpage
+	jmp	.Lpart
 .Ltouched:
 	mov	SAVED+16(%rsp), %rsi
 	mov	SAVED+24(%rsp), %rdx
