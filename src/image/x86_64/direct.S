@@ -19,10 +19,11 @@
 #define SAVED (-128 - 32) /* struct direct_saved */
 #define FDS 1022 /* SYSC_DIRECT_FDS */
 #define CALLS 0x1e0103 /* SYSC_DIRECT_CALLS */
-#define WRITES (1 << __NR_write | 1 << __NR_pwrite64 | 1 << __NR_writev)
 #define GATE_ARRIVING 2 /* DIRECT_GATE_ARRIVING */
 #define IOV_MAX 1024
-#define TOUCHED_MOST (16 << 20) /* of a buffer: the call may use far less, or fail */
+/* So much of a buffer is touched. The call may use far less, and each page that was never used asks the agent. */
+#define WRITTEN_MOST (16 << 20)
+#define READ_MOST (1 << 20)
 #define TCGETS 0x5401
 #define TCGETS2 0x802c542a /* isatty() of glibc 2.42 */
 #define SEEK_CUR 1
@@ -59,8 +60,7 @@ direct_stub:
 	mov	$SEEK_CUR, %edx
 1:	cmp	$__NR_lseek, %eax
 	je	.Lcall
-	mov	$WRITES, %r11d
-	bt	%eax, %r11d
+	bt	%eax, .Lwrites(%rip)
 	jc	2f
 	cmpl	$GATE_ARRIVING, .Lstub+GATE(%rip)
 	jne	.Lcall
@@ -70,10 +70,15 @@ direct_stub:
 	mov	%rdx, %rcx
 	xor	%edx, %edx
 .Lpart:					/* rcx bytes at r11, and rdx more parts at rsi */
-	cmp	$TOUCHED_MOST, %rcx
-	jbe	3f
-	mov	$TOUCHED_MOST, %ecx
-3:	add	%r11, %rcx
+	cmp	$READ_MOST, %rcx
+	jbe	4f
+	bt	%eax, .Lwrites(%rip)
+	jc	3f
+	mov	$READ_MOST, %ecx
+3:	cmp	$WRITTEN_MOST, %rcx
+	jbe	4f
+	mov	$WRITTEN_MOST, %ecx
+4:	add	%r11, %rcx
 .Lpage:
 	cmp	%rcx, %r11
 	jae	.Lvector
@@ -110,6 +115,8 @@ direct_stub:
 	mov	SAVED(%rsp), %rax
 .Lon:
 	jmp	.Lstub+WINDOW_STUB
+.Lwrites:
+	.long	1 << __NR_write | 1 << __NR_pwrite64 | 1 << __NR_writev
 .Lend:
 
 	.balign 2
