@@ -20,17 +20,25 @@ on n1 sh -ec 'cd /proc/sys/net/ipv4
 expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'
 
 # At 100 us each, these calls would cost it 2 %. None of them is timed, as each may sleep.
-talks='import os, socket
+talks='import os, socket, sys, time
+def compute(steps):
+    for _ in range(steps): pass
 here, there = socket.socketpair()
+before = time.process_time()
+compute(1000000)
+between_calls = int(float(sys.argv[1]) * 1000000 / (time.process_time() - before))
+print("ready", flush=True)
 while True:
-    for _ in range(1000000): pass
+    compute(between_calls)
     os.write(here.fileno(), b"x"), os.read(there.fileno(), 1)'
-start talks n1 -u games godwit run --home "$python" -IS -c "$talks"
+start talks n1 -u games godwit run --home "$python" -IS -c "$talks" 0.01
+wait_for "it knows its speed" 60 grep -q ready "$work/talks/out"
 on n1 godwit migrate "$pid" n2 || bad "it does not move"
 expect_soon "a guest that waits for such calls returns" n1 Where "{\"pid\":$pid}" 'r["node"] == "n1"'
 on n1 kill "$pid"
 
-start swamped n1 -u games godwit run --home "$python" -IS -c "${talks/1000000/100000}"
+start swamped n1 -u games godwit run --home "$python" -IS -c "$talks" 0.001
+wait_for "and so does the next" 60 grep -q ready "$work/swamped/out"
 on n1 godwit migrate "$pid" n2 || bad "it does not move"
 expect_soon "home learns what they cost" n1 Why "{\"pid\":$pid}" 'any("its place is at home" in x["sentence"] for x in r["reasons"])'
 on n1 kill "$pid"

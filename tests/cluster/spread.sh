@@ -101,7 +101,7 @@ workers() {
 	echo "# short tasks leave between two samples, also long after their starter has begun, and from its threads"
 	start tasks n1 setsid godwit run "$python" -IS -c 'import subprocess, threading
 def work():
-    while True: subprocess.run(["perl", "-e", "1 for 1 .. 5e7"])
+    while True: subprocess.run(["perl", "-e", "do { 1 for 1 .. 3e6 } until (times)[0] > 0.5"])
 for _ in 1, 2: threading.Thread(target=work).start()'
 	expect_soon "they do in each fifth of a second" n1 History '{}' "len({x['time_us'] // 200000 % 5 for x in r['events']
 		if x['event'] == 'moved' and x['family'] == $pid and x['time_us'] > ${EPOCHREALTIME/[.,]/} + 3000000}) == 5"
