@@ -101,9 +101,9 @@ static uint64_t number_of(pid_t pid, const char *name)
 	return proc_read_status(pid, name, text, sizeof(text)) < 0 ? UINT64_MAX : strtoull(text, NULL, 10);
 }
 
-/* All processes of a container have its seccomp filters, and so have those of WSL. They are the node's: the deputy
- * makes the forwarded calls under them. Only their number tells them from others, and we must have them, too. A process
- * that has entered by nsenter(1) lacks them. But without privilege it needs no_new_privs for one of its own. */
+/* All processes of a container, or of WSL, have the same seccomp filters. Those do not confine, as the deputy makes the
+ * forwarded calls under them. /proc shows only a count, so it has to equal init's and ours. A process that entered by
+ * nsenter(1) may reach that count with a filter of its own; without privilege, it has then set no_new_privs. */
 static bool has_own_filter(const char *status)
 {
 	uint64_t filters = number(status, "Seccomp_filters", 10);
