@@ -6,6 +6,7 @@
 #include "leave.h"
 #include "absent_pages.h"
 #include "alone.h"
+#include "binding.h"
 #include "cpu.h"
 #include "detours.h"
 #include "direct.h"
@@ -41,6 +42,8 @@ static int capture_threads(struct agent *a, struct err *e)
 			return r;
 		cpu_drop_spare_sets(g->image->xstate, &a->home_cpu); /* a home of an older version would refuse them */
 		r = registers_for_home(g, &g->image->regs);
+		if (r == 0)
+			r = binding_leaves(g);
 	}
 	return r;
 }

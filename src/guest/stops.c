@@ -8,6 +8,7 @@
 #include "actions.h"
 #include "calls.h"
 #include "cpu_faults.h"
+#include "binding.h"
 #include "cpu_hiding.h"
 #include "detours.h"
 #include "family.h"
@@ -170,6 +171,8 @@ static void thread_stopped(struct guest_thread *g)
 		agent_end(a, 1, "a wait of guest %d cannot be brought to an end", a->home_pid);
 	if (cpu_hiding_stopped(g) < 0)
 		agent_end(a, 1, "guest %d cannot be told about the CPU", a->home_pid);
+	if (binding_stopped(g) < 0)
+		agent_end(a, 1, "the saved registers of guest %d cannot be fitted to this CPU", a->home_pid);
 	if (detours_stopped(g) < 0 || files_flush(a) < 0)
 		agent_end(a, 1, "a read or write of guest %d cannot be brought to an end", a->home_pid);
 	switch (g->t.stop) {

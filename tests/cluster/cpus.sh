@@ -46,4 +46,25 @@ else
 	echo "this CPU cannot hide its features, so that is skipped"
 fi
 on n1 kill "$pid"
+
+# The loader of glibc has saved the registers on a CPU with more sets of them.
+binds() { # NAME SETS FROM TO
+	start "$2" n1 "$bin/../tests/lib/bind-slowly" "$2"
+	wait_quietly 30 grep -q ready "$work/$2/out"
+	[ "$3" = n1 ] || migrate "$3" >"$work/said" 2>&1 || bad "$1: $(cat "$work/said")"
+	on n1 kill -USR1 "$pid"
+	wait_quietly 30 grep -q saved "$work/$2/out"
+	migrate "$4" >"$work/said" 2>&1 || bad "$1: $(cat "$work/said")"
+	on n1 kill -USR1 "$pid"
+	wait_quietly 30 grep -q 'it is' "$work/$2/out"
+	is "$1" "it is restored, on $4" "$(tail -n 1 "$work/$2/out"), on $(place n1 "$pid")"
+	on n1 kill "$pid"
+}
+if grep -qw xsavec /proc/cpuinfo && grep -qw avx /proc/cpuinfo; then
+	fault guest-more-registers
+	binds "home does without a set of the host" later n2 n1
+	binds "a host does without home's MPX" mpx n1 n2
+else
+	echo "this CPU has no XSAVEC, so the moves while a function is bound are skipped"
+fi
 result

@@ -2,6 +2,7 @@
 yard = executable('yard', 'yard.c', dependencies : [base_dep, wire_dep, syscalls_dep, launch_dep])
 watcher = executable('watcher', 'watcher.c')
 executable('random-signals', 'random-signals.c', link_args : '-pthread')
+executable('bind-slowly', 'bind-slowly.c', override_options : ['b_sanitize=none'])
 executable('ask-cpu', 'ask-cpu.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
 # They pass bad addresses, cause faults, or have stacks that a sanitizer does not know.
 foreach name : ['random-births', 'random-io', 'random-threads']
