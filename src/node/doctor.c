@@ -1,420 +1,71 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What is wrong with this node, and what mends it: a table of probes of this machine, then a ping of every node, and
- * new connections to it and from it.
- * Promise: a probe changes nothing that a guest would not; the answer comes within five seconds. Must not: gate on
- * version numbers where the feature itself can be asked for.
+ * What is wrong with this node, and what mends it: the probes of this machine, then for every other node a ping, new
+ * connections to it and from it, and an offer that is only a dry run.
+ * Promise: the answer comes within five seconds.
  */
-#include <errno.h>
-#include <fcntl.h>
-#include <linux/capability.h>
-#include <linux/seccomp.h>
-#include <linux/userfaultfd.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/resource.h>
-#include <sys/syscall.h>
-#include <sys/timex.h>
-#include <sys/utsname.h>
-#include <unistd.h>
-#include "base/counter.h"
 #include "base/cpu_features.h"
-#include "base/file.h"
 #include "doctor.h"
-#include "config.h"
-#include "guest_memory.h"
-#include "helpers.h"
-#include "json.h"
-#include "launcher.h"
+#include "finding.h"
 #include "methods.h"
 #include "node.h"
 #include "peers.h"
+#include "random.h"
 #include "reach.h"
 #include "trial.h"
 
 #define DOCTOR_NS (4500 * NSEC_PER_MSEC) /* a connection that nobody answers is given up after 3 s */
 #define DOCTOR_EVERY_NS (50 * NSEC_PER_MSEC)
-#define PIDS 4194304 /* what systemd sets; include/linux/threads.h, PID_MAX_LIMIT */
 #define SKEW_WARN_NS ((int64_t)NSEC_PER_SEC)
 
-#define CONTAINERS "in a container, see \"Nodes in containers\" in docs/real-machines.md"
 #define SYNC "timedatectl set-ntp true on both nodes"
-
-#ifndef UFFD_USER_MODE_ONLY
-#define UFFD_USER_MODE_ONLY 1
-#endif
-
-struct finding {
-	enum { OK, WARN, FAIL } state;
-	char text[ERR_TEXT_MAX];
-	const char *mend;
-};
-
-static void set_finding(struct finding *f, int state, const char *mend, const char *fmt, ...) _printf_(4, 5);
-
-static void set_finding(struct finding *f, int state, const char *mend, const char *fmt, ...)
-{
-	va_list ap;
-
-	f->state = state;
-	f->mend = mend;
-	va_start(ap, fmt);
-	(void)vsnprintf(f->text, sizeof(f->text), fmt, ap);
-	va_end(ap);
-}
-
-/* ---- probes of this machine ------------------------------------------------------------------------------------- */
-
-static void probe_daemon(struct node *n, struct finding *f)
-{
-	if (n->uid == 0)
-		set_finding(f, WARN, "useradd --system --no-create-home godwit, then restart godwitd",
-			    "godwitd %s runs as root, without capabilities", GODWIT_VERSION);
-	else
-		set_finding(f, OK, "", "godwitd %s runs as user id %u", GODWIT_VERSION, n->uid);
-}
-
-static void probe_launcher(struct node *n, struct finding *f)
-{
-	if (launcher_there(n))
-		set_finding(f, OK, "", "the launcher answers");
-	else
-		set_finding(f, FAIL, "start godwit-launcher (systemctl start godwit-launcher)",
-			    "the launcher does not answer: no process can move");
-}
-
-static void probe_keys(struct node *n, struct finding *f)
-{
-	if (n->keys)
-		set_finding(f, OK, "", "this node is %s of the cluster %s", n->name, keys_fingerprint(n->keys));
-	else
-		set_finding(f, WARN, "godwit init, or godwit join TOKEN", "this node belongs to no cluster");
-}
-
-static void probe_clock(struct node *n, struct finding *f)
-{
-	struct timex tx = {.modes = 0};
-
-	if (adjtimex(&tx) < 0)
-		set_finding(f, WARN, "", "the state of the clock is not known");
-	else if (tx.status & STA_UNSYNC)
-		set_finding(f, WARN, "timedatectl set-ntp true",
-			    "the clock is not synchronised; tokens and times in logs depend on it");
-	else
-		set_finding(f, OK, "", "the clock is synchronised");
-}
-
-static void probe_clocksource(struct node *n, struct finding *f)
-{
-	const char *bad = cpu_counter_bad();
-
-	if (bad)
-		set_finding(f, WARN, "", "%s: guests read the clocks slowly", bad);
-	else
-		set_finding(f, OK, "", "guests read the clocks without a call");
-}
-
-static void probe_cpu(struct node *n, struct finding *f)
-{
-	struct cpu_features cpu;
-
-	cpu_features_here(&cpu);
-	if (!cpu_features_suffice(&cpu))
-		set_finding(f, FAIL, "give a virtual machine the CPU type host, or Haswell or newer",
-			    "the CPU has no XSAVE: no process can move");
-	else if (cpu_features_can_hide())
-		set_finding(f, OK, "", "the CPU can hide its features from guests of lesser ones");
-	else
-		set_finding(f, OK, "", "the CPU cannot hide its features, so guests of lesser ones are refused");
-}
-
-static void probe_limits(struct node *n, struct finding *f)
-{
-	struct rlimit rl = {0, 0};
-
-	(void)getrlimit(RLIMIT_NOFILE, &rl);
-	if (!n->sampler.mem_total)
-		set_finding(f, FAIL, "mount /proc without subset=pid",
-			    "/proc/meminfo cannot be read: this node has no room for guests");
-	else if (rl.rlim_cur < 1024)
-		set_finding(f, WARN, "raise LimitNOFILE of godwitd", "godwitd may open %llu files only",
-			    (unsigned long long)rl.rlim_cur);
-	else
-		set_finding(f, OK, "", "%.2f processors, %llu MiB of memory, %llu open files",
-			    n->sampler.cpus_milli / 1000.0, (unsigned long long)n->sampler.mem_total >> 20,
-			    (unsigned long long)rl.rlim_cur);
-}
-
-static void probe_ptrace(struct node *n, struct finding *f)
-{
-	char text[16];
-
-	if (file_read_small("/proc/sys/kernel/yama/ptrace_scope", text, sizeof(text)) > 0 && text[0] == '3')
-		set_finding(f, FAIL, "set kernel.yama.ptrace_scope to 2 or less and reboot",
-			    "this kernel forbids tracing: no process can move");
-	else if (launcher_lacks(n, CAP_SYS_PTRACE))
-		set_finding(f, FAIL, CONTAINERS, "godwit-launcher lacks CAP_SYS_PTRACE: no process can move");
-	else if (launcher_lacks(n, CAP_LEASE))
-		set_finding(f, WARN, CONTAINERS,
-			    "godwit-launcher lacks CAP_LEASE: processes that are away read other users' files slowly");
-	else
-		set_finding(f, OK, "", "processes can be traced");
-}
-
-/* Each guest has one of each kind (src/guest/prepare.c, fence.c). */
-static void probe_namespaces(struct node *n, struct finding *f)
-{
-	static const char *const kinds[] = {"pid", "mnt", "net", "ipc", "uts"};
-	char path[60], text[32];
-
-	set_finding(f, OK, "", "namespaces for guests are there");
-	for (size_t i = 0; i < ARRAY_SIZE(kinds) && f->state == OK; i++) {
-		(void)snprintf(path, sizeof(path), "/proc/self/ns/%s", kinds[i]);
-		if (access(path, F_OK) < 0)
-			set_finding(f, FAIL, "use a kernel with CONFIG_NAMESPACES and what belongs to it",
-				    "the kernel has no %s namespaces: no guest can run here", kinds[i]);
-		(void)snprintf(path, sizeof(path), "/proc/sys/user/max_%s_namespaces", kinds[i]);
-		if (file_read_small(path, text, sizeof(text)) > 0 && atoi(text) < 64)
-			set_finding(
-			    f, WARN,
-			    "raise user.max_pid_namespaces, max_mnt_, max_net_, max_ipc_ and max_uts_ by sysctl",
-			    "only %d %s namespaces are allowed, and each guest needs one", atoi(text), kinds[i]);
-	}
-}
-
-/* Linux before 6.14 gives no pid above that, not even in a namespace of its own. It cannot be asked for without a
- * process of that number. */
-static void probe_pids(struct node *n, struct finding *f)
-{
-	unsigned major = 0, minor = 0;
-	struct utsname uts;
-	char text[32];
-
-	if (uname(&uts) == 0 && sscanf(uts.release, "%u.%u", &major, &minor) == 2 &&
-	    (major < 6 || (major == 6 && minor < 14)) &&
-	    file_read_small("/proc/sys/kernel/pid_max", text, sizeof(text)) > 0 && atoi(text) < PIDS)
-		set_finding(f, WARN, "sysctl kernel.pid_max=4194304",
-			    "a process whose pid is %d or more cannot come here: kernel.pid_max", atoi(text));
-	else
-		set_finding(f, OK, "", "guests can have the pid that they have at home");
-}
-
-static void probe_proc(struct node *n, struct finding *f)
-{
-	if (n->sampler.hidden)
-		set_finding(
-		    f, WARN, "mount /proc with gid=GROUP, add godwitd's user to that group, and restart godwitd",
-		    "/proc hides the processes of others (hidepid): none of them can move, and the load is only "
-		    "estimated");
-	else
-		set_finding(f, OK, "", "all processes can be seen");
-}
-
-static void probe_time_namespace(struct node *n, struct finding *f)
-{
-	if (access("/proc/self/timens_offsets", F_OK) == 0)
-		set_finding(f, OK, "", "guests wait until a point in time here");
-	else
-		set_finding(
-		    f, WARN, "use a kernel with CONFIG_TIME_NS",
-		    "the kernel has no time namespaces: each wait of a guest until a point in time costs three stops");
-}
-
-/* Commit cce436aafc2a of Linux is missing: src/guest/calls.c, agent_answer_again(). Only a race could show it, so this
- * knows the stable releases that have it. Debian tells the release in uts.version, of which uts.release is silent. */
-static bool may_lose_answers(void)
-{
-	static const unsigned mended[][3] = {{6, 1, 156}, {6, 6, 112}, {6, 12, 53}, {6, 17, 3}};
-	unsigned v[3] = {0};
-	struct utsname uts;
-	const char *debian;
-
-	if (uname(&uts) < 0)
-		return false;
-	debian = strstr(uts.version, "Debian ");
-	if (sscanf(debian ? debian + strlen("Debian ") : uts.release, "%u.%u.%u", &v[0], &v[1], &v[2]) != 3)
-		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(mended); i++) {
-		if (v[0] == mended[i][0] && v[1] == mended[i][1])
-			return v[2] < mended[i][2];
-	}
-	return false;
-}
-
-static void probe_notify(struct node *n, struct finding *f)
-{
-	struct seccomp_notif_sizes sizes;
-	long r;
-
-	if (syscall(SYS_seccomp, SECCOMP_GET_NOTIF_SIZES, 0, &sizes) < 0) {
-		set_finding(f, FAIL, "use a kernel of at least 6.1",
-			    "the kernel has no seccomp user notification: no guest can run here");
-		return;
-	}
-	/* A known flag with a bad filter is EFAULT, an unknown flag EINVAL; neither installs anything. */
-	r = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER | (1UL << 5), NULL);
-	if (r < 0 && errno == EFAULT && may_lose_answers())
-		set_finding(
-		    f, WARN, "install the newest kernel of this system",
-		    "this kernel may have a guest make a call twice when the machine is suspended in the midst of it");
-	else if (r < 0 && errno == EFAULT)
-		set_finding(f, OK, "", "calls of guests can be notified, killably");
-	else
-		set_finding(f, FAIL, "use a kernel of at least 6.1",
-			    "notifications of the kernel are not killable: signals would be lost");
-}
-
-static void probe_userfaultfd(struct node *n, struct finding *f)
-{
-	int fd = (int)syscall(SYS_userfaultfd, O_CLOEXEC | UFFD_USER_MODE_ONLY);
-
-	if (fd < 0 && errno == EPERM)
-		set_finding(f, OK, "", "a filter refuses the call; guests.trial says whether an agent has the device");
-	else if (fd < 0)
-		set_finding(f, FAIL, "use a kernel with CONFIG_USERFAULTFD",
-			    "no userfaultfd (%s): pages cannot be fetched when touched", strerror(errno));
-	else
-		set_finding(f, OK, "", "pages can be fetched when touched");
-	if (fd >= 0)
-		(void)close(fd);
-}
-
-static void probe_pidfd(struct node *n, struct finding *f)
-{
-	int fd = (int)syscall(SYS_pidfd_open, getpid(), 0);
-
-	if (fd < 0)
-		set_finding(f, FAIL, "use a kernel of at least 6.1", "the kernel has no pidfd");
-	else
-		set_finding(f, OK, "", "pidfd is there");
-	if (fd >= 0)
-		(void)close(fd);
-}
-
-static void probe_schedstat(struct node *n, struct finding *f)
-{
-	if (access("/proc/self/schedstat", R_OK) == 0)
-		set_finding(f, OK, "", "run-queue times are there");
-	else
-		set_finding(f, WARN, "use a kernel with CONFIG_SCHED_INFO",
-			    "no /proc/PID/schedstat: the load is only estimated");
-}
-
-/* Whether the launcher can make a group is only seen when it has made one; until then, what the machine offers. */
-static void probe_memory(struct node *n, struct finding *f)
-{
-	char text[512];
-	bool v1 = access("/sys/fs/cgroup/memory/cgroup.procs", F_OK) == 0;
-	bool v2 = file_read_small("/sys/fs/cgroup/cgroup.controllers", text, sizeof(text)) > 0 &&
-		  strstr(text, "memory");
-
-	if (n->room->dir[0] && helpers_guests(n) > 0)
-		set_finding(f, OK, "",
-			    "guests use %llu MiB; the control group %s (version %d) holds them below %llu MiB",
-			    (unsigned long long)n->room->used >> 20, n->room->dir, n->room->v2 ? 2 : 1,
-			    (unsigned long long)n->room->bound >> 20);
-	else if (helpers_guests(n) > 0 || ((v1 || v2) && n->trial->state == TRIAL_PASSED && !n->trial->has_group))
-		set_finding(
-		    f, WARN, "see in the log of godwit-launcher why there is no control group",
-		    "guests that use up the memory are sent home, but no control group holds one that is faster");
-	else if (v1 || v2)
-		set_finding(f, OK, "", "a control group (version %d) can hold guests to the memory that is free",
-			    v1 ? 1 : 2);
-	else
-		set_finding(
-		    f, WARN, "boot a kernel with CONFIG_MEMCG, without cgroup_disable=memory",
-		    "no control group for memory: guests that use it up are sent home, but nothing holds one that is "
-		    "faster");
-}
-
-static void probe_hosting(struct node *n, struct finding *f)
-{
-	const struct trial *t = n->trial;
-
-	if (t->state == TRIAL_NONE)
-		set_finding(f, OK, "", "not tried, as %s",
-			    launcher_there(n) ? "this node takes no guests" : "the launcher is missing");
-	else if (t->state == TRIAL_RUNS)
-		set_finding(f, WARN, "see the log of godwit-launcher",
-			    "an agent did not get ready for a guest in time");
-	else if (t->state == TRIAL_FAILED)
-		set_finding(f, FAIL, CONTAINERS "; to only send programs, set [guests] take = no",
-			    "no guest can run here: %s", t->sentence);
-	else if (t->sentence[0])
-		set_finding(f, WARN, CONTAINERS, "%s", t->sentence);
-	else
-		set_finding(f, OK, "", "an agent has got ready for a guest");
-}
-
-static void probe_paging(struct node *n, struct finding *f)
-{
-	if (n->sampler.no_pressure)
-		set_finding(
-		    f, WARN, "boot a kernel with CONFIG_PSI, with psi=1, or use control groups of version 2",
-		    "nothing tells how long processes wait for memory: shortage is seen by free memory and page "
-		    "faults");
-	else
-		set_finding(f, OK, "", "processes waited for memory for %u.%u %% of the last second",
-			    n->sampler.stalled_milli / 10, n->sampler.stalled_milli % 10);
-}
-
-static void probe_files(struct node *n, struct finding *f)
-{
-	if (access("/dev/fuse", F_OK) < 0)
-		set_finding(
-		    f, WARN, "modprobe fuse; a container has to be given the device",
-		    "there is no /dev/fuse: this node does not show the files of others, nor its state as files");
-	else if (!n->settings.files_tree)
-		set_finding(f, OK, "", "its configuration has the files of other nodes not shown");
-	else if (launcher_lacks(n, CAP_SYS_ADMIN))
-		set_finding(f, WARN, CONTAINERS,
-			    "godwit-launcher lacks CAP_SYS_ADMIN: this node does not show the files of others");
-	else
-		set_finding(f, OK, "", "those of other nodes can be shown");
-}
-
-static const struct probe {
-	const char *name;
-	void (*fn)(struct node *n, struct finding *f);
-} probes[] = {
-    {"daemon", probe_daemon},
-    {"launcher", probe_launcher},
-    {"keys", probe_keys},
-    {"clock", probe_clock},
-    {"limits", probe_limits},
-    {"cpu", probe_cpu},
-    {"kernel.clocksource", probe_clocksource},
-    {"kernel.ptrace", probe_ptrace},
-    {"kernel.namespaces", probe_namespaces},
-    {"kernel.pids", probe_pids},
-    {"kernel.processes", probe_proc},
-    {"kernel.time-namespace", probe_time_namespace},
-    {"kernel.seccomp-notify", probe_notify},
-    {"kernel.userfaultfd", probe_userfaultfd},
-    {"kernel.pidfd", probe_pidfd},
-    {"kernel.schedstat", probe_schedstat},
-    {"guests.trial", probe_hosting},
-    {"guests.memory", probe_memory},
-    {"kernel.pressure", probe_paging},
-    {"files", probe_files},
-};
-
-/* ---- the answer ------------------------------------------------------------------------------------------------- */
 
 struct doctor {
 	struct request *req;
 	struct node *node;
 	struct loop_watch *timer;
 	uint64_t began_ns;
+	uid_t uid; /* who asks */
 };
 
-static json_t *finding_json(const char *name, const struct finding *f)
+/* Only the other node knows what it can hide, and which features its administrator has declared unused. */
+static void offer_nothing(const struct doctor *d, struct peer *p)
 {
-	static const char *const words[] = {"ok", "warn", "fail"};
+	const struct passwd *pw = getpwuid(d->uid);
+	struct node *n = d->node;
+	struct cpu_features cpu;
+	struct wire_peer_offer o = {.mig = random_id(),
+				    .home = wire_str(n->name),
+				    .from = wire_str(n->name),
+				    .uid = d->uid,
+				    .user = wire_str(pw ? pw->pw_name : ""),
+				    .dry_run = true};
 
-	return json_pack("{s:o, s:s, s:o, s:s}", "name", json_text(name), "state", words[f->state], "text",
-			 json_text(f->text), "mend", f->mend);
+	cpu_features_here(&cpu);
+	o.cpu_features = (struct wire_bytes){cpu.bytes, cpu.n};
+	p->offer = (struct doctor_offer){.sent_ns = clock_mono_ns()};
+	if (peer_send(p, NODE_FRAME(n, peer_offer, &o), NULL) == 0)
+		p->offer.mig = o.mig;
+}
+
+bool doctor_accepted(struct peer *p, uint64_t mig)
+{
+	if (!mig || mig != p->offer.mig)
+		return false;
+	p->offer.mig = 0;
+	return true;
+}
+
+bool doctor_refused(struct peer *p, const struct wire_peer_refuse *w)
+{
+	if (!doctor_accepted(p, w->mig))
+		return false;
+	if (w->reason == REASON_NODE_CPU)
+		wire_str_copy(p->offer.misfit, sizeof(p->offer.misfit), w->sentence);
+	return true;
 }
 
 static void one_way(const struct peer *p, struct finding *f)
@@ -469,6 +120,9 @@ static void peer_finding(const struct doctor *d, const struct peer *p, json_t *l
 		    "%s", p->sentence[0] ? p->sentence : "it does not answer");
 	else if (p->reach.failed || p->reach.refused)
 		one_way(p, &f);
+	else if (p->offer.misfit[0])
+		set_finding(&f, WARN, "see \"Different CPUs\" in docs/real-machines.md",
+			    "it takes no process from this node: %s", p->offer.misfit);
 	else if (p->skew_ns > SKEW_WARN_NS || p->skew_ns < -SKEW_WARN_NS)
 		check_clock_skew(p, &f);
 	else
@@ -489,14 +143,8 @@ static void doctor_answer(struct doctor *d)
 	struct request *req = d->req;
 	json_t *list = json_array();
 	const struct peer *p;
-	struct finding f;
-	size_t i;
 
-	for (i = 0; i < ARRAY_SIZE(probes); i++) {
-		f = (struct finding){.mend = ""};
-		probes[i].fn(d->node, &f);
-		(void)json_array_append_new(list, finding_json(probes[i].name, &f));
-	}
+	doctor_probe(d->node, list);
 	for (p = d->node->peers; p; p = p->next)
 		peer_finding(d, p, list);
 	req->gone = NULL;
@@ -511,12 +159,15 @@ static void doctor_look(void *arg)
 	struct peer *p;
 
 	d->timer = NULL;
-	for (p = d->node->peers; p; p = p->next)
+	for (p = d->node->peers; p; p = p->next) {
 		if (peer_connected(p) && p->reach.asked_ns < d->began_ns)
 			reach_ask(p);
+		if (peer_connected(p) && p->offer.sent_ns < d->began_ns)
+			offer_nothing(d, p);
+	}
 	for (p = d->node->peers; p; p = p->next)
 		if (p->trouble != PEER_VERSION && p->trouble != PEER_KEY &&
-		    (p->pong_ns < d->began_ns || !reach_settled(p, d->began_ns)))
+		    (p->pong_ns < d->began_ns || !reach_settled(p, d->began_ns) || p->offer.mig))
 			break;
 	if ((p || d->node->trial->state == TRIAL_RUNS) && now < d->began_ns + DOCTOR_NS)
 		d->timer = loop_add_timer(d->node->loop, now + DOCTOR_EVERY_NS, doctor_look, d);
@@ -539,7 +190,7 @@ void doctor_start(struct request *req)
 		req_refuse(req, REASON_INTERNAL, "out of memory");
 		return;
 	}
-	*d = (struct doctor){.req = req, .node = req->data, .began_ns = clock_mono_ns()};
+	*d = (struct doctor){.req = req, .node = req->data, .uid = req->uid, .began_ns = clock_mono_ns()};
 	req->gone = doctor_gone;
 	req->gone_arg = d;
 	for (p = d->node->peers; p; p = p->next)

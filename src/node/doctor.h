@@ -3,8 +3,26 @@
 #ifndef GODWIT_NODE_DOCTOR_H
 #define GODWIT_NODE_DOCTOR_H
 
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include "base/err.h"
+
+struct node;
+struct peer;
 struct request;
+struct wire_peer_refuse;
+
+struct doctor_offer { /* the dry run that another node was asked for */
+	uint64_t sent_ns;
+	uint64_t mig; /* 0: no answer is awaited */
+	char misfit[ERR_TEXT_MAX]; /* what it has against this node's CPU */
+};
 
 void doctor_start(struct request *req);
+/* PEER_ACCEPT and PEER_REFUSE. False: it answers another offer. */
+bool doctor_accepted(struct peer *p, uint64_t mig);
+bool doctor_refused(struct peer *p, const struct wire_peer_refuse *w);
+void doctor_probe(struct node *n, json_t *list); /* appends what the probes of this machine find */
 
 #endif

@@ -221,6 +221,18 @@ void peer_ping(struct peer *p)
 /* ---- messages --------------------------------------------------------------------------------------------------- */
 
 /* A greeting makes a connection one of a peer. */
+static void on_accept(struct peer *p, const struct wire_peer_accept *m)
+{
+	if (!doctor_accepted(p, m->mig))
+		moves_accept(p->node, p, m);
+}
+
+static void on_refuse(struct peer *p, const struct wire_peer_refuse *m)
+{
+	if (!doctor_refused(p, m))
+		moves_refuse(p->node, p, m);
+}
+
 static int on_hello(struct conn *c, const struct wire_peer_hello *m, struct err *e)
 {
 	struct node *n = c->node;
@@ -373,8 +385,8 @@ int peers_frame(struct conn *c, const struct wire_header *h, const uint8_t *body
 		ON(PEER_GOSSIP, peer_gossip, on_gossip(p, &m))
 		ON(PEER_OFFER, peer_offer, offers_offer(n, p, &m))
 		ON(PEER_JOB, peer_job, offers_job(n, p, &m))
-		ON(PEER_ACCEPT, peer_accept, moves_accept(n, p, &m))
-		ON(PEER_REFUSE, peer_refuse, moves_refuse(n, p, &m))
+		ON(PEER_ACCEPT, peer_accept, on_accept(p, &m))
+		ON(PEER_REFUSE, peer_refuse, on_refuse(p, &m))
 		ON(PEER_CANCEL, peer_cancel, offers_cancel(n, p, &m))
 		ON(PEER_MOVE_REQUEST, peer_move_request, move_request_came(n, p, &m))
 		ON(PEER_MOVE_RESULT, peer_move_result, move_request_answered(n, p, &m))

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "policy/policy.h"
 #include "config.h"
+#include "doctor.h"
 #include "reach.h"
 
 struct buf;
@@ -39,6 +40,7 @@ struct peer {
 	bool left; /* it said goodbye */
 	bool knows_newer; /* messages after version 0.1.0: WIRE_STATE_NEWER */
 	struct reach reach;
+	struct doctor_offer offer;
 };
 
 int peers_listen(struct node *n, struct err *e) _must_check_;

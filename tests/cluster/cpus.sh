@@ -29,7 +29,12 @@ wait_for "it is ready" 30 grep -q ready "$work/job/out"
 
 fault offer-lesser,offer-hide
 says "a host that cannot hide a feature refuses" 3 "the CPU of n2 cannot hide instructions that n1 lacks (popcnt)" migrate n2
+fault offer-lesser:error,offer-hide
+is "doctor names such a host, and the feature" 2 \
+	"$(on n1 godwit doctor | grep -c 'takes no process from this node: the CPU of n[23] cannot hide .*(popcnt)')"
 unused popcnt
+fault offer-hide,offer-lesser
+is "but not one that does without it" "n3" "$(on n1 godwit doctor | sed -n 's/.*takes no process.* the CPU of \(n.\) .*/\1/p')"
 sees "unless nobody uses it" n2 offer-lesser:error,offer-hide 1
 sees "at home" n1 "" 1
 sees "nor does it then matter that the host lacks it" n2 offer-cpu 1
