@@ -9,9 +9,13 @@
  */
 #include "allocations.h"
 
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 
+#include "../base/file.h"
+#include "../image/pages.h"
+#include "../image/sparse.h"
 #include "../syscalls/syscalls.h"
 
 #define MAP_DROPPABLE_ 0x08
@@ -51,6 +55,17 @@ bool allocation_is_droppable(unsigned nr, const uint64_t args[6])
 bool allocation_is_known(unsigned nr, const uint64_t args[6])
 {
 	return !allocation_is_droppable(nr, args) || is_granted(1, MAP_DROPPABLE_);
+}
+
+bool allocation_is_too_vast(unsigned nr, const uint64_t args[6], pid_t guest, int pagemap_fd)
+{
+	uint64_t bytes = bytes_of(nr, args);
+	char kib[32];
+
+	if (bytes < SYSC_LARGE_BYTES || pages_can_skip(pagemap_fd) ||
+	    proc_read_status(guest, "VmData", kib, sizeof(kib)) < 0)
+		return false;
+	return sparse_is_too_much(pagemap_fd, bytes + (strtoull(kib, NULL, 10) << 10));
 }
 
 bool allocation_needs_home(unsigned nr, const uint64_t args[6])

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 /* Of a call that the host's kernel would make. Each true counts as a try to go home. */
 bool allocation_needs_home(unsigned nr, const uint64_t args[6]);
@@ -14,5 +15,7 @@ bool allocation_needs_home(unsigned nr, const uint64_t args[6]);
 bool allocation_is_droppable(unsigned nr, const uint64_t args[6]);
 /* False for that kind on Linux before 6.11. */
 bool allocation_is_known(unsigned nr, const uint64_t args[6]);
+/* Would the guest then have more than this kernel can search? image/sparse.h */
+bool allocation_is_too_vast(unsigned nr, const uint64_t args[6], pid_t guest, int pagemap_fd);
 
 #endif

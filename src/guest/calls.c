@@ -285,7 +285,7 @@ static bool prepare_native(struct agent *a, unsigned nr, const uint64_t args[6])
 	/* Else the deputy's child would lack the file. */
 	if (nr == SYS_madvise && args[2] == MADV_DOFORK && agent_in_file_range(a, args[0], bytes))
 		return false;
-	if (!allocation_is_known(nr, args))
+	if (!allocation_is_known(nr, args) || allocation_is_too_vast(nr, args, main_tracee(a)->pid, a->pagemap))
 		return false;
 	if (nr == SYS_madvise || allocation_is_droppable(nr, args))
 		mappings_note_advice(a);

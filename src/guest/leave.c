@@ -29,6 +29,7 @@
 #include "../base/file.h"
 #include "../base/prompt.h"
 #include "../image/capture.h"
+#include "../image/sparse.h"
 
 static int capture_threads(struct agent *a, struct err *e)
 {
@@ -93,6 +94,7 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 		r = tracee_syscall(t, &brk, SYS_brk, 0, 0, 0, 0, 0, 0);
 	if (r == 0) {
 		h->mm.brk = (uint64_t)brk;
+		sparse_mark(&m, t->pid, a->pagemap);
 		c.unguarded = !mappings_may_be_guarded(a);
 		c.ahead = a->freeze == WIRE_FREEZE_KEPT ? &a->precopy : NULL;
 		c.held = held ? &a->postcopy->missing : NULL;

@@ -44,6 +44,8 @@
 #include "../base/sock.h"
 #include "../image/alone.h"
 #include "../image/pages.h"
+#include "../image/shared_vm.h"
+#include "../image/sparse.h"
 #include "../wire/direct.h"
 #include "../wire/reasons.h"
 
@@ -403,6 +405,7 @@ static int send_process(struct shepherd *s, struct link *link, struct err *e)
 		return err_set(e, -ENOMEM, "out of memory");
 	for (threads.n = 0; threads.n < s->threads_n; threads.n++)
 		threads.v[threads.n] = s->threads[threads.n]->image;
+	sparse_mark(&s->maps, s->pid, pagemap);
 	r = capture_send(&c, &s->head, &threads, link, e);
 	free(threads.v);
 	s->guarded = c.guarded;
@@ -512,6 +515,18 @@ static int inspect_to_leave(struct shepherd *s, struct err *e)
 	}
 }
 
+/* LeakSanitizer makes such a child to trace the process, and fails the program if we do so just then. So it would be
+ * too late to find the child in the freeze. */
+static int refuse_if_watched(const struct shepherd *s, struct err *e)
+{
+	pid_t child = shared_vm_child(s->pid);
+
+	return child ? err_reason(e, REASON_VFORK, -EBUSY,
+				  "process %d (%s) stays home: it shares its memory with process %d", s->pid,
+				  s->facts.comm, child)
+		     : 0;
+}
+
 int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
 	_cleanup_link_ struct link *link = NULL;
@@ -534,6 +549,8 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 		r = announce_memory(s, link, e);
 	if (r == 0 && fault_point(FAULT_SHEP_AHEAD) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-ahead");
+	if (r == 0)
+		r = refuse_if_watched(s, e);
 	if (r < 0)
 		return r;
 	link_be_impatient(link, true); /* a target that falls silent must not hold a frozen process */

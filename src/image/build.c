@@ -21,6 +21,7 @@
 #include "guards.h"
 #include "layout.h"
 #include "pages.h"
+#include "sparse.h"
 #include "rejoin.h"
 #include "x86_64/vdso.h"
 
@@ -334,7 +335,7 @@ static int take_held(struct builder *b, const uint8_t *body, size_t n, struct er
 	return r < 0 ? err_set(e, r, "out of memory") : 0;
 }
 
-/* Of the pages in [at, end), which are there, those that the image has not named. */
+/* Of the pages in [at, end), those that the image has not named. */
 static int drop_unnamed(struct builder *b, uint64_t at, uint64_t end, struct err *e)
 {
 	int r = 0;
@@ -372,7 +373,9 @@ static int sweep_range(struct builder *b, uint64_t at, uint64_t end, struct err 
 		const struct missing_part *held = missing_from(&b->held, at);
 		uint64_t until = held && held->start < end ? held->start : end;
 
-		if (at < until)
+		if (at < until && sparse_is_slow(b->pagemap, until - at))
+			r = drop_unnamed(b, at, until, e);
+		else if (at < until)
 			r = pages_each(b->pagemap, at, until, sweep_run, &(struct sweep){b, e});
 		at = until < end ? held->end : end;
 	}

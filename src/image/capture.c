@@ -181,7 +181,7 @@ static int send_image(struct capture *c, struct image_head *h, const struct imag
 
 		for (n = 1; n < beside && left[i + n] == left[i];)
 			n++;
-		if (left[i] || (v->flags & (VMA_VVAR | VMA_SCRATCH)))
+		if (left[i] || (v->flags & (VMA_VVAR | VMA_SCRATCH | VMA_RESERVED)))
 			continue;
 		if (v->flags & VMA_VDSO) {
 			r = c->send_vdso ? capture_send_range(c, v->start, v->end, link, e) : 0;

@@ -54,6 +54,7 @@ enum vma_flag {
 	VMA_FILED = 1 << 24, /* is treated so, but is a file, which keeps what is in it */
 	VMA_RING = 1 << 25, /* of io_uring(7); only at home, where it may be treated so, too: io_uring.h */
 	VMA_SEMAPHORE = 1 << 26, /* of sem_open(3). It stays at home, and is PROT_NONE in an image and on a host */
+	VMA_RESERVED = 1 << 27, /* has no page, and is not searched for any: sparse.h */
 };
 /* Flags of a mapping in an image. */
 #define VMA_TRAVELS (0x07ffU | VMA_LOCKED | VMA_NAMELESS | VMA_FILED | VMA_SEMAPHORE)

@@ -20,6 +20,8 @@
 #include "alone.h"
 #include "io_uring.h"
 #include "pages.h"
+#include "shared_vm.h"
+#include "sparse.h"
 
 #define PF_KTHREAD_ 0x00200000 /* linux/sched.h */
 #define PF_EXITING_ 0x00000004
@@ -566,10 +568,16 @@ static int count_pages(void *ctx, uint64_t addr, uint64_t pages)
 	return 0;
 }
 
-static void estimate_dirty(struct inspect *x, pid_t pid, const struct image_maps *m)
+static void estimate_dirty(struct inspect *x, pid_t pid, struct image_maps *m)
 {
 	_cleanup_close_ int fd = pages_open(pid);
 
+	if (fd >= 0 && sparse_is_too_much(fd, sparse_writable(m))) {
+		add(x, REASON_ADDRESS_SPACE, "it has mapped %" PRIu64 " GiB for writing; more than %d need Linux 6.7",
+		    sparse_writable(m) >> 30, SPARSE_WRITABLE_GIB);
+		return;
+	}
+	sparse_mark(m, pid, fd);
 	for (size_t i = 0, n; fd >= 0 && i < m->n; i += n ? n : 1) {
 		n = maps_without_gap(m, i);
 		if (n)
@@ -580,8 +588,10 @@ static void estimate_dirty(struct inspect *x, pid_t pid, const struct image_maps
 static void check_vm_shared(struct inspect *x, pid_t pid, pid_t ppid)
 {
 	/* The child of vfork() lives in its parent's memory. */
-	if (ppid > 1 && syscall(SYS_kcmp, pid, ppid, KCMP_VM, 0UL, 0UL) == 0)
-		add(x, REASON_VFORK, "it shares its memory with process %d", ppid);
+	pid_t other = ppid > 1 && shared_vm_with(pid, ppid) ? ppid : shared_vm_child(pid);
+
+	if (other)
+		add(x, REASON_VFORK, "it shares its memory with process %d", other);
 }
 
 /* 1: it has memory and descriptors to be looked at. */

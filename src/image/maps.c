@@ -153,7 +153,7 @@ const struct image_vma *maps_find(const struct image_maps *m, uint64_t addr)
 
 static bool is_memory(const struct image_vma *v)
 {
-	return !v->file && !(v->flags & (VMA_VDSO | VMA_VVAR | VMA_NAMELESS | VMA_SCRATCH));
+	return !v->file && !(v->flags & (VMA_VDSO | VMA_VVAR | VMA_NAMELESS | VMA_SCRATCH | VMA_RESERVED));
 }
 
 size_t maps_side_by_side(const struct image_maps *m, size_t i, uint32_t same)
@@ -168,7 +168,7 @@ size_t maps_side_by_side(const struct image_maps *m, size_t i, uint32_t same)
 
 size_t maps_without_gap(const struct image_maps *m, size_t i)
 {
-	const uint32_t apart = VMA_VDSO | VMA_VVAR | VMA_SCRATCH;
+	const uint32_t apart = VMA_VDSO | VMA_VVAR | VMA_SCRATCH | VMA_RESERVED;
 	size_t n = i < m->n && !(m->v[i].flags & apart);
 
 	while (n && i + n < m->n && !(m->v[i + n].flags & apart) && m->v[i + n].start == m->v[i + n - 1].end)

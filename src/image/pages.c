@@ -151,6 +151,13 @@ int pages_open(pid_t pid)
 	return proc_open(pid, "pagemap");
 }
 
+bool pages_can_skip(int pagemap_fd)
+{
+	struct pm_scan_arg_ nothing = {.size = sizeof(nothing)};
+
+	return ioctl(pagemap_fd, PAGEMAP_SCAN_, &nothing) >= 0 || errno != ENOTTY;
+}
+
 int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx)
 {
 	int r = scan_ioctl(pagemap_fd, scan_for(start, end), fn, NULL, ctx);

@@ -12,6 +12,8 @@
 /* /proc/PID/pagemap, which the functions here read; the caller closes it. -errno */
 int pages_open(pid_t pid) _must_check_;
 
+bool pages_can_skip(int pagemap_fd); /* do the scans below pass over what is empty at no cost? PAGEMAP_SCAN */
+
 /* Called for each run of pages, ascending. A negative return ends the scan and is its result. */
 typedef int (*pages_fn)(void *ctx, uint64_t addr, uint64_t pages);
 

@@ -322,6 +322,14 @@ def enter():
     global pause
     before, os.getpid = pause, lambda: int(os.readlink('/proc/self'))
 ''',
+    ('vfork', 'child'): '''
+def enter():
+    stack = ctypes.c_void_p(mapped(16 * PAGE, RW, PRIVATE | ANON) + 16 * PAGE)
+    held.append(c.clone(c.pause, stack, 0x100 | signal.SIGCHLD, None)) # CLONE_VM, as for the check of LeakSanitizer
+def leave():
+    os.kill(held[0], signal.SIGKILL)
+    os.waitpid(held.pop(), 0)
+''',
     ('time-namespace', '', AT_HOME): '''
 def enter():
     assert c.unshare(0x80) == 0 # CLONE_NEWTIME
@@ -333,8 +341,8 @@ def enter():
 OTHERS = {'zombie', '32-bit', 'device', 'frozen'}
 ELSEWHERE = {
     'pinned': 'mfs.sh', 'init': 'moves.sh', 'kernel': 'the unit test of the launcher', 'aio': 'shows as shared-memory',
-    'vfork': 'the program process-vfork', 'disk-wait': 'the parent in the program process-vfork', 'shadow-stack': 'needs a CPU that has them',
-    'shared-pages': 'shares.sh',
+    'disk-wait': 'the parent in the program process-vfork', 'shadow-stack': 'needs a CPU that has them',
+    'shared-pages': 'shares.sh', 'address-space': 'sparse.py',
 }
 # pause() for ever in 32-bit code: mov eax, 29; int 0x80; jmp back.
 CODE = bytes.fromhex('b81d000000cd80ebf7')

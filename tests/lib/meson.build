@@ -10,6 +10,7 @@ foreach name : ['random-births', 'random-io', 'random-threads']
 endforeach
 shared_module('clock-lies', 'clock-lies.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('signal-tracee', 'signal-tracee.c', name_prefix : '', override_options : ['b_sanitize=none'])
+shared_module('no-pagemap-scan', 'no-pagemap-scan.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('no-droppable', 'no-droppable.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('no-force', 'no-force.c', name_prefix : '', override_options : ['b_sanitize=none'])
 # A daemon that speaks the next version of the protocol: only these files know the number.

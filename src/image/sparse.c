@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Vast and nearly empty address spaces; see sparse.h. */
+#include "sparse.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+
+#include "maps.h"
+#include "pages.h"
+
+bool sparse_is_slow(int pagemap_fd, uint64_t bytes)
+{
+	return bytes >= SPARSE_VAST && !pages_can_skip(pagemap_fd);
+}
+
+bool sparse_is_too_much(int pagemap_fd, uint64_t writable_bytes)
+{
+	return writable_bytes > (uint64_t)SPARSE_WRITABLE_GIB << 30 && !pages_can_skip(pagemap_fd);
+}
+
+uint64_t sparse_writable(const struct image_maps *m)
+{
+	uint64_t bytes = 0;
+
+	for (const struct image_vma *v = m->v; v < m->v + m->n; v++)
+		bytes += (v->prot & PROT_WRITE) && !(v->flags & VMA_SHARED) ? v->end - v->start : 0;
+	return bytes;
+}
+
+/* In a private mapping of a file, the kernel's page of zeros may differ from the file, and smaps does not count it. */
+static bool is_candidate(const struct image_vma *v)
+{
+	return v->end - v->start >= SPARSE_VAST && !(v->prot & PROT_WRITE) && (!v->file || (v->flags & VMA_SHARED));
+}
+
+/* A mapping's line is followed by one for each of its figures, `Swap` after `Anonymous`: proc_pid_smaps(5). */
+static void mark_empty(struct image_maps *m, FILE *smaps)
+{
+	_cleanup_free_ char *line = NULL;
+	struct image_vma *v = NULL;
+	uint64_t start, end, kib;
+	size_t cap = 0;
+
+	while (getline(&line, &cap, smaps) > 0) {
+		if (sscanf(line, "%" SCNx64 "-%" SCNx64, &start, &end) == 2) {
+			v = m->v + maps_above(m->v, m->n, sizeof(*m->v), start);
+			v = v < m->v + m->n && v->start == start && v->end == end && is_candidate(v) ? v : NULL;
+		} else if (v && sscanf(line, "Anonymous: %" SCNu64, &kib) == 1 && kib) {
+			v = NULL;
+		} else if (v && sscanf(line, "Swap: %" SCNu64, &kib) == 1 && !kib) {
+			v->flags |= VMA_RESERVED;
+		}
+	}
+}
+
+void sparse_mark(struct image_maps *m, pid_t pid, int pagemap_fd)
+{
+	_cleanup_fclose_ FILE *smaps = NULL;
+	bool any = false;
+	char path[40];
+
+	for (struct image_vma *v = m->v; v < m->v + m->n; v++) {
+		v->flags &= ~(uint32_t)VMA_RESERVED;
+		any = any || is_candidate(v);
+	}
+	if (!any || pages_can_skip(pagemap_fd))
+		return;
+	(void)snprintf(path, sizeof(path), "/proc/%d/smaps", pid);
+	smaps = fopen(path, "re");
+	if (smaps)
+		mark_empty(m, smaps);
+}

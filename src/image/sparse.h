@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Vast and nearly empty address spaces, on Linux before 6.7. Without PAGEMAP_SCAN each page of a mapping has to be
+ * asked for, which takes seconds for a TiB. Runtimes reserve that much, and sanitizers map a hundred times more.
+ * Promise: what is only reserved is not searched. Must not: make a difference on a kernel with PAGEMAP_SCAN.
+ */
+#ifndef GODWIT_IMAGE_SPARSE_H
+#define GODWIT_IMAGE_SPARSE_H
+
+#include "image.h"
+
+#define SPARSE_VAST (16ULL << 30) /* a range that is worth some trouble not to search */
+#define SPARSE_WRITABLE_GIB 512 /* more keeps a process at such a home, and off such a host */
+
+bool sparse_is_slow(int pagemap_fd, uint64_t bytes); /* to search a range of that size */
+bool sparse_is_too_much(int pagemap_fd, uint64_t writable_bytes);
+uint64_t sparse_writable(const struct image_maps *m); /* bytes of private mappings, as in VmData */
+/* Gives VMA_RESERVED to the vast mappings of m that have no page of their own. For an image, the process must be
+ * frozen. If that cannot be found out, none gets it. */
+void sparse_mark(struct image_maps *m, pid_t pid, int pagemap_fd);
+
+#endif
