@@ -45,6 +45,8 @@
 
 #include "../base/clock.h"
 #include "../image/capture.h"
+#include "../image/pages.h"
+#include "../image/sparse.h"
 #include "../base/fault.h"
 #include "../base/file.h"
 #include "../base/log.h"
@@ -135,6 +137,17 @@ static int drop_range(struct deputy *d, const struct image_maps *kept, uint64_t 
 	return r;
 }
 
+/* In a vast mapping, where the next page is. Otherwise `at`. */
+static uint64_t skip_empty(const struct shepherd *s, uint64_t at)
+{
+	const struct image_vma *v = maps_find(&s->maps, at);
+	_cleanup_close_ int pagemap = v && !v->file && v->end - v->start >= SPARSE_VAST ? pages_open(s->pid) : -1;
+	uint64_t next, pages;
+
+	return pagemap < 0 || !pages_can_skip(pagemap) || pages_next(pagemap, at, v->end, 1, &next, &pages) < 0 ? at
+														: next;
+}
+
 /* Up to where the mappings from `at` on make one part. */
 static uint64_t part_end(const struct image_maps *maps, uint64_t at)
 {
@@ -161,7 +174,7 @@ int deputy_drop_memory(struct deputy *d, uint64_t *at, uint64_t until_ns)
 	for (*at = MAX(*at, maps->n ? maps->v[0].start : 0); r == 0 && *at < end;) {
 		uint64_t from = *at;
 
-		*at = until_ns == UINT64_MAX ? end : MIN(part_end(maps, from), end);
+		*at = until_ns == UINT64_MAX ? end : MIN(part_end(maps, skip_empty(d->s, from)), end);
 		r = drop_range(d, &kept, from, *at);
 		if (r == 0 && *at < end && clock_mono_ns() >= until_ns)
 			return 1;

@@ -14,6 +14,7 @@
 #include <sys/mman.h>
 #include <sys/param.h>
 
+#include "../base/clock.h"
 #include "maps.h"
 #include "pages.h"
 #include "send.h"
@@ -25,6 +26,7 @@
 #define ROUNDS_MAX 12
 #define LITTLE_PAGES 1024 /* a few ms */
 #define SLICE (64ULL << 20) /* of a paced source, so much is searched at a time: it runs freely meanwhile */
+#define SEARCH_NS (300 * NSEC_PER_USEC) /* after so long, an empty slice ends the answer */
 #define SLICES_MOST 1024 /* of one mapping, which may be huge and empty */
 #define LESS_PERCENT \
 	70 /* where more than that has changed again while it was sent, another such round is not worth it */
@@ -211,7 +213,7 @@ int capture_ahead(struct capture *c, struct capture_ahead *a, struct link *link,
 {
 	struct sender s = {
 	    .c = c, .link = link, .e = e, .zeros = true, .ahead = true, .tracked = a->held, .batch = c->batch};
-	uint64_t room = SEND_BATCH_PAGES, at = 0, pages = 0;
+	uint64_t room = SEND_BATCH_PAGES, at = 0, pages = 0, until_ns = clock_mono_ns() + SEARCH_NS;
 	struct wire_precopy_part m = {0};
 	int r = 0;
 
@@ -230,6 +232,8 @@ int capture_ahead(struct capture *c, struct capture_ahead *a, struct link *link,
 		}
 		if (!pages) {
 			a->at = end;
+			if (clock_mono_ns() < until_ns)
+				continue;
 			break;
 		}
 		r = send_what_is_there(&s, at, pages);
