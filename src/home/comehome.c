@@ -315,6 +315,20 @@ static void stay_away(struct shepherd *s, struct builder *b, const struct err *e
 	retry_later(s, e);
 }
 
+/* Those that are about to call clone(), or the others. */
+static int leave_threads(struct shepherd *s, struct builder *b, bool cloning, uint64_t deadline)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
+		const struct user_regs_struct *regs = &image_threads_find(&b->threads, s->threads[i]->t.pid)->regs;
+
+		if ((REG_CALL(regs) == SYS_clone) == cloning)
+			r = freeze_leave(s->threads[i], regs, deadline);
+	}
+	return r;
+}
+
 /* Once all are settled the process goes on rightly, whatever becomes of us. */
 static int let_go(struct shepherd *s, struct builder *b)
 {
@@ -324,9 +338,10 @@ static int let_go(struct shepherd *s, struct builder *b)
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = tracee_settle(&s->threads[i]->t, &image_threads_find(&b->threads, s->threads[i]->t.pid)->regs,
 				  deadline);
-	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
-		r = freeze_leave(s->threads[i], &image_threads_find(&b->threads, s->threads[i]->t.pid)->regs, deadline);
-	return r;
+	/* The child of clone() may trace the other threads, as LeakSanitizer's does. It cannot while we do. */
+	if (r == 0)
+		r = leave_threads(s, b, false, deadline);
+	return r < 0 ? r : leave_threads(s, b, true, deadline);
 }
 
 void shepherd_is_home(struct shepherd *s, unsigned reason, const struct err *e, uint64_t freeze_ns)

@@ -47,6 +47,8 @@ void mappings_assume(struct shepherd *s, const struct image_maps *maps)
 {
 	mappings_forget(s);
 	(void)!maps_copy(&s->mappings->maps, maps); /* else they are read when they are needed */
+	for (size_t i = 0; i < s->mappings->maps.n; i++) /* the guest may begin to use it */
+		s->mappings->maps.v[i].flags &= ~(uint32_t)VMA_RESERVED;
 }
 
 /* False: one is new, and neither scratch memory nor the mailbox. */

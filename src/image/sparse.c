@@ -10,6 +10,8 @@
 #include "maps.h"
 #include "pages.h"
 
+#define CANDIDATE_BYTES (256ULL << 20) /* more than ALONE_MAX, as smaps does not count such pages as anonymous */
+
 bool sparse_is_slow(int pagemap_fd, uint64_t bytes)
 {
 	return bytes >= SPARSE_VAST && !pages_can_skip(pagemap_fd);
@@ -32,7 +34,7 @@ uint64_t sparse_writable(const struct image_maps *m)
 /* In a private mapping of a file, the kernel's page of zeros may differ from the file, and smaps does not count it. */
 static bool is_candidate(const struct image_vma *v)
 {
-	return v->end - v->start >= SPARSE_VAST && !(v->prot & PROT_WRITE) && (!v->file || (v->flags & VMA_SHARED));
+	return v->end - v->start >= CANDIDATE_BYTES && !(v->prot & PROT_WRITE) && (!v->file || (v->flags & VMA_SHARED));
 }
 
 /* A mapping's line is followed by one for each of its figures, `Swap` after `Anonymous`: proc_pid_smaps(5). */
@@ -58,14 +60,14 @@ static void mark_empty(struct image_maps *m, FILE *smaps)
 void sparse_mark(struct image_maps *m, pid_t pid, int pagemap_fd)
 {
 	_cleanup_fclose_ FILE *smaps = NULL;
-	bool any = false;
+	uint64_t bytes = 0;
 	char path[40];
 
 	for (struct image_vma *v = m->v; v < m->v + m->n; v++) {
 		v->flags &= ~(uint32_t)VMA_RESERVED;
-		any = any || is_candidate(v);
+		bytes += is_candidate(v) ? v->end - v->start : 0;
 	}
-	if (!any || pages_can_skip(pagemap_fd))
+	if (!sparse_is_slow(pagemap_fd, bytes))
 		return;
 	(void)snprintf(path, sizeof(path), "/proc/%d/smaps", pid);
 	smaps = fopen(path, "re");

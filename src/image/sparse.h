@@ -15,8 +15,8 @@
 bool sparse_is_slow(int pagemap_fd, uint64_t bytes); /* to search a range of that size */
 bool sparse_is_too_much(int pagemap_fd, uint64_t writable_bytes);
 uint64_t sparse_writable(const struct image_maps *m); /* bytes of private mappings, as in VmData */
-/* Gives VMA_RESERVED to the vast mappings of m that have no page of their own. For an image, the process must be
- * frozen. If that cannot be found out, none gets it. */
+/* Gives VMA_RESERVED to the large mappings of m that have no page of their own, if together they are vast. For an
+ * image, the process must be frozen. If that cannot be found out, none gets it. */
 void sparse_mark(struct image_maps *m, pid_t pid, int pagemap_fd);
 
 #endif

@@ -329,6 +329,15 @@ static void order_shepherd(struct move *m, enum move_state state)
 	fail_move(m, false, &e);
 }
 
+/* Of what a shepherd reports. A target that has accepted the offer can only be too old for this very process, and
+ * others may well go there. */
+static bool is_targets_fault(unsigned reason)
+{
+	if (reason == REASON_NODE_NO_KERNEL || reason == REASON_NODE_VERSION)
+		return false;
+	return reason_kind(reason) == REASON_KIND_node || reason == REASON_LINK_LOST;
+}
+
 static bool fail_moved(struct move *m, const struct wire_helper_moved *w, struct move_result *r)
 {
 	if (!w->error)
@@ -336,7 +345,7 @@ static bool fail_moved(struct move *m, const struct wire_helper_moved *w, struct
 	(void)err_reason(&r->err, w->reason ? w->reason : REASON_INTERNAL, wire_errno(w->error), "it failed");
 	if (w->sentence.len)
 		wire_str_copy(r->err.text, sizeof(r->err.text), w->sentence);
-	r->target_fault = reason_kind(r->err.reason) == REASON_KIND_node || r->err.reason == REASON_LINK_LOST;
+	r->target_fault = is_targets_fault(r->err.reason);
 	return true;
 }
 

@@ -328,6 +328,9 @@ static int admit_guest(struct node *n, const struct wire_peer_offer *w, struct c
 	wire_str_copy(user, sizeof(user), w->user);
 	if (n->leaving)
 		return err_reason(e, REASON_LEAVING, -EBUSY, "%s leaves the cluster", n->name);
+	cpu_features_take(ret_shown, w->cpu_features.data, w->cpu_features.len);
+	if (admission_check_cpu(n, home, ret_shown, e) < 0) /* first, as it lasts, and the doctor asks for it */
+		return e->code;
 	if (admission_check(n, home, user, e) < 0)
 		return e->code;
 	if (w->automatic && evicted_lately(n, home, w->pid))
@@ -343,9 +346,6 @@ static int admit_guest(struct node *n, const struct wire_peer_offer *w, struct c
 	ev.offer.demand_milli = w->demand_milli;
 	ev.offer.automatic = w->automatic;
 	ev.offer.features_ok = true;
-	cpu_features_take(ret_shown, w->cpu_features.data, w->cpu_features.len);
-	if (admission_check_cpu(n, home, ret_shown, e) < 0)
-		return e->code;
 	if (policy_event(n, &ev, &v) < 0)
 		return err_reason(e, REASON_BUSY, -ENOBUFS, "%s cannot take more guests now", n->name);
 	if (v.accept)

@@ -55,6 +55,27 @@ def reserved(y: Yard) -> None:
                 assert all(g(f'holds({at + k * HEAP}, {k + 1})') for k in range(i + 1)), (helpers, host)
 
 
+def grows_while_memory_follows(y: Yard) -> None:
+    """What was only reserved when it left is in use when it comes back."""
+    size = 400 << 20
+    with old(y, 'shepherd') as g:
+        at = g(f'reserve({VAST}, {NONE})')
+        assert g(f'call(10, {at}, {size}, {WRITABLE}) == 0 and ctypes.memset({at}, 1, {size}) > 0')
+        g.move('h1')
+        assert g(f'fill({at + size}, 2)')
+        g.move('home')
+        assert g(f'holds({at + size - HEAP}, 1) and holds({at + size}, 2) and holds({at + size + HEAP}, 0)')
+
+
+def many_reserved(y: Yard) -> None:
+    """As the memories of WebAssembly."""
+    with old(y, 'shepherd', 'agent') as g:
+        places = g(f'[at for at in [reserve({10 << 30}, {NONE}) for _ in range(3000)] if call(10, at, 4096, 3) == 0 and ctypes.memset(at, 5, 1)]')
+        for host in 'h1', 'home':
+            g.move(host)
+        assert len(places) == 3000 and g(f'all(ctypes.string_at(at, 2) == bytes([5, 0]) for at in {places})')
+
+
 def hidden(y: Yard) -> None:
     """A mapping that cannot be accessed may have pages."""
     size = 20 << 30
@@ -100,7 +121,8 @@ def shadow_comes_to_an_old_home(y: Yard) -> None:
         assert g(f'holds({at}, 7)') and g(f'holds({at + VAST // 2}, 8)') and g(f'holds({at + HEAP}, 0)')
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (reserved, hidden, shadow, shadow_on_an_old_host, shadow_comes_to_an_old_home)}
+CASES = {c.__name__.replace('_', '-'): c for c in (reserved, grows_while_memory_follows, many_reserved, hidden, shadow,
+                                                   shadow_on_an_old_host, shadow_comes_to_an_old_home)}
 
 
 def run(argv: list[str]) -> None:
