@@ -191,6 +191,23 @@ def runtime(at: Nodes) -> str:
     return '; '.join(said)
 
 
+def sparse(at: Nodes) -> str:
+    """A vast reservation moves from and to Linux 6.1, which would search it for minutes. As much writable memory is refused."""
+    for home, host in (at['d12'], at['d13']), (at['d13'], at['d12']):
+        home.run('cat >sparse.py', stdin=(images.TOP / 'tests/machines/sparse.py').read_bytes(), user='alice')
+        job = Job(home, 'python3 ../sparse.py')
+        job.next()
+        for node in host, home:
+            job.to(node.name)
+            job.is_on(node)
+        job.next()
+        moved = home.ask('godwit', 'migrate', job.pid, host.name, user='alice')
+        if not moved.returncode or 'need Linux 6.7' not in moved.stderr:
+            raise job.trouble(f'it was not refused: {moved.stdout}{moved.stderr}')
+        job.end()
+    return '32 TiB'
+
+
 def masks(at: Nodes) -> str:
     """A guest changes its mask and a handler all the time. Few of these calls go home, and it gets its signal."""
     said = []
@@ -565,7 +582,7 @@ def demo(at: Nodes) -> str:
 Case = tuple[str, Callable[[Nodes], str | None], int]
 # Name, function, seconds. Debian 12 and 13 together; then two machines with Debian 13.
 FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('runtime', runtime, 1200),
-                     ('masks', masks, 900), ('pool', pool, 900), ('direct-nfs', direct_on_nfs, 2400), ('limits', limits, 600),
+                     ('sparse', sparse, 900), ('masks', masks, 900), ('pool', pool, 900), ('direct-nfs', direct_on_nfs, 2400), ('limits', limits, 600),
                      ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('small-host', small_host, 600), ('cores', cores, 600),
                      ('exec', commands, 900),
                      ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('stranded', stranded, 1500),
