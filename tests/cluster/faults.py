@@ -78,6 +78,7 @@ CASES = {
     'shep-lost': [],  # the process has ended: daemon-restart.sh has what its daemon makes of that
     'shep-fuse': [],  # no failure: direct.py makes NFS of FUSE by it
     'guest-boot': [],  # no failure: bench/files.py makes two machines of one by it
+    'guest-more-registers': [],  # no failure: cpus.sh makes two kinds of CPU of one by it
     'guest-freeze': [('back', 1, LOST, LOST)],
     # Home has the whole image by then.
     'guest-image-sent': [('back', 1, STAYS, STAYS)],
