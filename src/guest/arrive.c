@@ -15,7 +15,6 @@
 #include "start.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <string.h>
 
@@ -72,16 +71,6 @@ static int send_fail(struct agent *a, const struct err *e)
 	agent_end(a, 1, "process %d could not be built: %s", a->home_pid, e->text);
 }
 
-/* We could not take it apart again in good time. */
-static int refuse_if_vast(const struct agent *a, const struct image_maps *m, struct err *e)
-{
-	if (!sparse_is_too_much(a->pagemap, sparse_writable(m)))
-		return 0;
-	return err_reason(e, REASON_NODE_NO_KERNEL, -ENOTSUP,
-			  "it has mapped %" PRIu64 " GiB for writing; more than %d need Linux 6.7",
-			  sparse_writable(m) >> 30, SPARSE_WRITABLE_GIB);
-}
-
 int arrive_image(struct agent *a, const struct wire_header *h, const uint8_t *body)
 {
 	struct err e = {0};
@@ -89,8 +78,8 @@ int arrive_image(struct agent *a, const struct wire_header *h, const uint8_t *bo
 		    ? err_reason(&e, REASON_FAULT, -EIO, "fault point guest-image")
 		    : builder_frame(&a->b, h, body, &e);
 
-	if ((r == 1 && refuse_if_vast(a, &a->b.target, &e) < 0) ||
-	    (r == 0 && h->type == WIRE_IMAGE_AHEAD && refuse_if_vast(a, &a->b.ahead, &e) < 0))
+	if ((r == 1 && sparse_check(a->pagemap, &a->b.target, &e) < 0) ||
+	    (r == 0 && h->type == WIRE_IMAGE_AHEAD && sparse_check(a->pagemap, &a->b.ahead, &e) < 0))
 		r = e.code;
 	if (r == 1) {
 		r = agent_built(a, &e);

@@ -144,8 +144,9 @@ static uint64_t skip_empty(const struct shepherd *s, uint64_t at)
 	_cleanup_close_ int pagemap = v && !v->file && v->end - v->start >= SPARSE_VAST ? pages_open(s->pid) : -1;
 	uint64_t next, pages;
 
-	return pagemap < 0 || !pages_can_skip(pagemap) || pages_next(pagemap, at, v->end, 1, &next, &pages) < 0 ? at
-														: next;
+	if (pagemap < 0 || !pages_can_skip(pagemap))
+		return at;
+	return pages_next(pagemap, at, v->end, 1, &next, &pages) < 0 ? at : next;
 }
 
 /* Up to where the mappings from `at` on make one part. */

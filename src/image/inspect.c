@@ -571,10 +571,10 @@ static int count_pages(void *ctx, uint64_t addr, uint64_t pages)
 static void estimate_dirty(struct inspect *x, pid_t pid, struct image_maps *m)
 {
 	_cleanup_close_ int fd = pages_open(pid);
+	struct err too_vast = {0};
 
-	if (fd >= 0 && sparse_is_too_much(fd, sparse_writable(m))) {
-		add(x, REASON_ADDRESS_SPACE, "it has mapped %" PRIu64 " GiB for writing; more than %d need Linux 6.7",
-		    sparse_writable(m) >> 30, SPARSE_WRITABLE_GIB);
+	if (fd >= 0 && sparse_check(fd, m, &too_vast) < 0) {
+		add(x, REASON_ADDRESS_SPACE, "%s", too_vast.text);
 		return;
 	}
 	sparse_mark(m, pid, fd);

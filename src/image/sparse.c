@@ -2,15 +2,21 @@
 /* Vast and nearly empty address spaces; see sparse.h. */
 #include "sparse.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "../wire/reasons.h"
+#include "alone.h"
 #include "maps.h"
 #include "pages.h"
 
-#define CANDIDATE_BYTES (256ULL << 20) /* more than ALONE_MAX, as smaps does not count such pages as anonymous */
+#define WRITABLE_GIB 512 /* more keeps a process at such a home, and off such a host */
+#define CANDIDATE_BYTES (256ULL << 20)
+
+static_assert(CANDIDATE_BYTES > ALONE_MAX, "smaps does not count the pages of shared memory as anonymous");
 
 bool sparse_is_slow(int pagemap_fd, uint64_t bytes)
 {
@@ -19,16 +25,20 @@ bool sparse_is_slow(int pagemap_fd, uint64_t bytes)
 
 bool sparse_is_too_much(int pagemap_fd, uint64_t writable_bytes)
 {
-	return writable_bytes > (uint64_t)SPARSE_WRITABLE_GIB << 30 && !pages_can_skip(pagemap_fd);
+	return writable_bytes > (uint64_t)WRITABLE_GIB << 30 && !pages_can_skip(pagemap_fd);
 }
 
-uint64_t sparse_writable(const struct image_maps *m)
+int sparse_check(int pagemap_fd, const struct image_maps *m, struct err *e)
 {
 	uint64_t bytes = 0;
 
 	for (const struct image_vma *v = m->v; v < m->v + m->n; v++)
 		bytes += (v->prot & PROT_WRITE) && !(v->flags & VMA_SHARED) ? v->end - v->start : 0;
-	return bytes;
+	if (!sparse_is_too_much(pagemap_fd, bytes))
+		return 0;
+	return err_reason(e, REASON_NODE_NO_KERNEL, -ENOTSUP,
+			  "it has mapped %" PRIu64 " GiB for writing; more than %d need Linux 6.7", bytes >> 30,
+			  WRITABLE_GIB);
 }
 
 /* In a private mapping of a file, the kernel's page of zeros may differ from the file, and smaps does not count it. */
