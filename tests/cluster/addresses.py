@@ -42,12 +42,27 @@ class Place:
     def ip(self, *words):
         run(*self.enter, 'ip', *words)
 
-    def close(self):
-        own = f'/proc/{self.keeper.pid}/ns/net'
+    def processes(self):
+        """Their names by their pids, without the keeper."""
+        own, found = f'/proc/{self.keeper.pid}/ns/net', {}
         for pid in filter(str.isdigit, os.listdir('/proc')):
-            with contextlib.suppress(OSError):  # the broker of godwit exec would stay for 20 s
+            with contextlib.suppress(OSError):
                 if int(pid) != self.keeper.pid and os.path.samefile(f'/proc/{pid}/ns/net', own) and not os.path.samefile('/proc/self/ns/net', own):
-                    os.kill(int(pid), signal.SIGKILL)
+                    with open(f'/proc/{pid}/comm') as f:
+                        found[int(pid)] = f.read().strip()
+        return found
+
+    def kill(self, spared=()):
+        def has_none():
+            left = self.processes().keys() - spared
+            for pid in left:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+            return not left
+        until('its processes end', has_none)
+
+    def close(self):
+        self.kill()
         self.keeper.kill()
         self.keeper.wait()
         self.keeper.stdin.close()
@@ -102,6 +117,20 @@ class Node(Place):
             p.terminate()
             p.wait(LIMIT)
         self.parts.clear()
+
+    def close(self):
+        """Helpers outlive their launcher, which can remove the guests' control group only when that is empty."""
+        try:
+            self.kill(spared={p.pid for p in self.parts})
+            until('the guests have left their control group', lambda: not self.in_group())
+            self.stop()
+        finally:
+            super().close()
+
+    def in_group(self):
+        """A process that ends leaves its namespaces first."""
+        name = f'godwit-guests-{os.stat(self.dir + "/run").st_ino:x}*'
+        return subprocess.run(['find', '/sys/fs/cgroup', '-name', name, '-exec', 'cat', '{}/cgroup.procs', ';'], capture_output=True, timeout=LIMIT).stdout
 
     def call(self, method, /, **parameters):
         """The reply; of a refusal its parameters."""
@@ -459,6 +488,8 @@ def falls_silent(home, host, target):
             print('still there', file=p.stdin)
             assert p.stdout.readline() == 'still there\n'
             target.nft('delete table inet s\n')
+    if os.environ.get('GODWIT_FULL') == '1':  # after a minute
+        until('the target gives up, too', lambda: 'godwit-agent' not in target.processes().values(), 2 * LIMIT)
 
 
 def by_name(m3, m4):
@@ -563,7 +594,6 @@ def main():
             n = Node(wire, top, name, *own)
             nodes.append(n)
             ends.callback(n.close)
-            ends.callback(n.stop)
             n.start()
             return n
         try:
