@@ -29,6 +29,9 @@
 #include <string.h>
 
 #include "../base/fault.h"
+#include "../wire/reasons.h"
+
+#define STARVED_MOST 50
 
 static struct sigframe_memory frame_memory(struct agent *a)
 {
@@ -110,14 +113,30 @@ bool signals_can_wait(const struct guest_thread *g)
 	return !s;
 }
 
+/* A home of version 0.1.0 does not notice a flood. Others do: check_flood() in home/signals.c. */
+static int flee_flood(struct guest_thread *g, const struct seccomp_notif *req)
+{
+	int r;
+
+	if (g->starved < STARVED_MOST || g->a->lasts)
+		return 0;
+	g->starved = 0;
+	r = agent_bring_home(g->a, g, REASON_SIGNAL, 0, "signals leave it no time");
+	if (r == 0)
+		r = agent_take_back(g, req->id);
+	return r < 0 ? r : 1;
+}
+
 int signal_return(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct sigframe_memory mem = frame_memory(g->a);
 	struct seccomp_notif ask = *req;
 	struct sigframe_stack stack;
 	uint64_t mask;
-	int r;
+	int r = flee_flood(g, req);
 
+	if (r != 0)
+		return r;
 	if (!g->returns)
 		g->returns = calloc(1, sizeof(*g->returns));
 	if (!g->returns)
@@ -212,6 +231,7 @@ int signals_begin(struct guest_thread *g)
 		memset(c->xstate, 0, sizeof(c->xstate));
 		memcpy(c->xstate, g->returns->xstate, g->returns->xstate_len);
 		code = 0;
+		g->starved = g->signals ? g->starved + 1 : 0;
 	}
 	g->settled = 0;
 	g->reissue.place = REISSUE_NONE;

@@ -128,6 +128,7 @@ struct guest_thread {
 	} futex;
 	uint64_t slept_at; /* behind the call of its last sleep on this host: sleeps.c; 0: none */
 	bool set_stack; /* it has called sigaltstack(2) since its last handler began */
+	unsigned starved; /* returns from handlers in a row at which the next handler began at once */
 	uint64_t makes_tid_address; /* set_tid_address(2) of the thread that it makes */
 	enum thread_phase phase;
 	enum hold_state hold;

@@ -84,6 +84,19 @@ guard_tried() { : <>"$work/go" && test -s "$work/guard/status"; }
 wait_for "and asks for a guard" 30 guard_tried
 is "which it does not get, as its home could not remove it" "Invalid argument" "$(cat "$work/guard/out")"
 
+start flood n3 "$python" -IS -c 'import signal, sys
+signal.signal(signal.SIGALRM, lambda *_: None)
+print("ready", flush=True)
+open(sys.argv[1])
+signal.setitimer(signal.ITIMER_REAL, 5e-5, 5e-5)
+sum(range(10 ** 7))
+signal.setitimer(signal.ITIMER_REAL, 0)' "$work/go"
+wait_for "another one is ready" 30 grep -q ready "$work/flood/out"
+says "and leaves" 0 n1 on n3 godwit migrate "$pid" n1
+flood_ended() { : <>"$work/go" && test -s "$work/flood/status"; }
+wait_for "a flood of signals does not starve it" 30 flood_ended
+is "and it ends well" 0 "$(cat "$work/flood/status")"
+
 for node in n1 n3; do
 	[ -e "$work/new-$node" ] && home=() || home=(--released-home)
 	if on $node env GODWIT_BUILD="$tree/build" "$python" "$here/../lib/moved_by_daemon.py" "${home[@]}" "${arguments[@]}"; then
