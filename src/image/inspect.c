@@ -568,21 +568,25 @@ static int count_pages(void *ctx, uint64_t addr, uint64_t pages)
 	return 0;
 }
 
-static void estimate_dirty(struct inspect *x, pid_t pid, struct image_maps *m)
+static void estimate_dirty(struct inspect *x, pid_t pid, struct image_maps *m, int fd)
 {
-	_cleanup_close_ int fd = pages_open(pid);
-	struct err too_vast = {0};
-
-	if (fd >= 0 && sparse_check(fd, m, &too_vast) < 0) {
-		add(x, REASON_ADDRESS_SPACE, "%s", too_vast.text);
-		return;
-	}
 	sparse_mark(m, pid, fd);
 	for (size_t i = 0, n; fd >= 0 && i < m->n; i += n ? n : 1) {
 		n = maps_without_gap(m, i);
 		if (n)
 			(void)!pages_scan(fd, m->v[i].start, m->v[i + n - 1].end, count_pages, &x->dirty_bytes);
 	}
+}
+
+static void check_pages(struct inspect *x, pid_t pid, struct image_maps *m)
+{
+	_cleanup_close_ int fd = pages_open(pid);
+	struct err too_vast = {0};
+
+	if (fd >= 0 && sparse_check(fd, m, &too_vast) < 0)
+		add(x, REASON_ADDRESS_SPACE, "%s", too_vast.text);
+	else
+		estimate_dirty(x, pid, m, fd);
 }
 
 static void check_vm_shared(struct inspect *x, pid_t pid, pid_t ppid)
@@ -676,7 +680,7 @@ static int look(pid_t pid, struct inspect *ret, struct image_maps *maps, bool de
 	check_maps(ret, maps, alone_with_memory(pid, maps, &ret->shares_with));
 	r = check_beside_maps(ret, pid, ppid, descriptors, e);
 	if (r == 0)
-		estimate_dirty(ret, pid, maps);
+		check_pages(ret, pid, maps);
 	return r;
 }
 

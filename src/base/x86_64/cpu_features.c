@@ -16,11 +16,11 @@
 #include <unistd.h>
 
 #include "../cleanup.h"
+#include "xsave_sets.h"
 
 #define ARCHITECTURE "x86"
 #define XSAVE_LEAF 0xd
 #define BOUND_SAVES 0x800eeU /* the sets of registers that glibc saves to bind a function: STATE_SAVE_MASK */
-#define MPX_SETS 0x18U
 
 enum word {
 	ECX_1,

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "../../base/x86_64/xsave_sets.h"
 #include "../image.h"
 
 #define AREA_AT 64 /* above the stack pointer, which is a multiple of that */
@@ -13,7 +14,6 @@
 #define COMPACTED (1ULL << 63)
 #define AVX_SET 2
 #define AVX_BYTES 256
-#define MPX_SETS 0x18ULL
 #define MPX_SET_BYTES 64
 #define STACK_SEARCHED 16384 /* the loader needs 2 KiB; the rest is for the handler of a signal */
 #define CODE_SEARCHED 40 /* from XSAVEC to the end of XRSTOR there are at most 32 bytes */
@@ -107,7 +107,7 @@ int binding_drop_mpx(const struct user_regs_struct *regs, const struct cpu_layou
 	    memcmp(code, restore, sizeof(code)) != 0 || mem->read(mem->ctx, regs->rsp + HEADER_AT, &h, sizeof(h)) < 0)
 		return 0;
 	mpx = h.present & ~COMPACTED & ~sets_of(here);
-	if (!(h.present & COMPACTED) || !mpx || (mpx & ~MPX_SETS))
+	if (!(h.present & COMPACTED) || !mpx || (mpx & ~(uint64_t)MPX_SETS))
 		return 0;
 	to += h.present >> AVX_SET & 1 ? AVX_BYTES : 0;
 	for (const struct cpu_component *c = here->components; c < here->components + here->count; c++)

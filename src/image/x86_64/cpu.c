@@ -10,12 +10,12 @@
 #include <sys/uio.h>
 
 #include "../../base/file.h"
+#include "../../base/x86_64/xsave_sets.h"
 
 #define XSAVE_LEGACY 576 /* FXSAVE area and header */
 #define XSAVE_BV 512 /* offset of xstate_bv */
-/* MPX's two sets and PKRU. A process that comes from a CPU without them does not use them, but a host may mark them as
- * in use all the same. No program uses MPX under a kernel that we run on. */
-#define SETS_TO_SPARE 0x218ULL
+/* A process that comes from a CPU without these does not use them, but a host may mark them as in use all the same. */
+#define SETS_TO_SPARE ((uint64_t)(MPX_SETS | PKRU_SET))
 
 static uint64_t xcr0(void)
 {
