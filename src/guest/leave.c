@@ -95,6 +95,7 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 	if (r == 0) {
 		h->mm.brk = (uint64_t)brk;
 		sparse_mark(&m, t->pid, a->pagemap);
+		c.brought = a->track ? NULL : &a->b.brought;
 		c.unguarded = !mappings_may_be_guarded(a);
 		c.ahead = a->freeze == WIRE_FREEZE_KEPT ? &a->precopy : NULL;
 		c.held = held ? &a->postcopy->missing : NULL;

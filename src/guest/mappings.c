@@ -184,8 +184,9 @@ static int read_patiently(struct agent *a, struct image_maps *m, struct err *e)
 int mappings_read_frozen(struct agent *a, struct image_maps *m, struct err *e)
 {
 	_cleanup_(maps_release) struct image_maps ahead = a->mappings->ahead;
-	/* An image of FREEZE_HELD depends on which mappings are still watched, and nobody looks ahead for FREEZE. */
-	bool recent = a->freeze == WIRE_FREEZE_ON || a->freeze == WIRE_FREEZE_KEPT;
+	/* An image of FREEZE_HELD depends on which mappings are still watched, and nobody looks ahead for FREEZE.
+	 * Without tracking, it depends on which were writable for a moment. */
+	bool recent = a->track && (a->freeze == WIRE_FREEZE_ON || a->freeze == WIRE_FREEZE_KEPT);
 
 	maps_init(&a->mappings->ahead);
 	if (!recent || !ahead.n || a->mappings->advised || has_binding_flags(&ahead) || mappings_read(a, m) < 0 ||

@@ -124,7 +124,7 @@ static int seize_child(struct agent *a, struct err *e)
 	return r < 0 ? err_set(e, r, "the prepared guest cannot be stopped: %s", strerror(-r)) : 0;
 }
 
-/* Before Linux 6.7 nothing tells which fetched pages were written: they count as written, which only costs bytes. */
+/* Before Linux 6.7 nothing tells which fetched pages were written: see send_file() in image/capture.c. */
 static int uffd_api(struct agent *a, struct err *e)
 {
 	const uint64_t family = UFFD_FEATURE_EVENT_FORK | UFFD_FEATURE_THREAD_ID;

@@ -91,6 +91,7 @@ void builder_release(struct builder *b)
 	missing_release(&b->named);
 	missing_release(&b->kept);
 	missing_release(&b->held);
+	missing_release(&b->brought);
 	if (b->pagemap > 0)
 		(void)close(b->pagemap);
 	b->pagemap = 0;
@@ -108,7 +109,7 @@ static int copy_missing(struct builder *b, uint64_t addr, const uint8_t *data, s
 
 	if (ioctl(b->uffd, UFFDIO_COPY, &c) < 0)
 		return err_set(e, -errno, "filling %#" PRIx64 ": %s", addr, strerror(errno));
-	return 0;
+	return b->track ? 0 : missing_add(&b->brought, addr, addr + n, addr);
 }
 
 /* What the guest has written into a mapping of a file that is shared at home cannot be put there. */

@@ -102,6 +102,7 @@ struct builder {
 	int memfd; /* its number in the task; 0 until known */
 	int uffd; /* ours; the caller closes it */
 	bool track; /* the kernel tells which fetched pages were written since (WP_ASYNC) */
+	struct missing brought; /* else: the pages in files' ranges that the image has brought */
 	uint8_t *vdso; /* the copy, until it is patched and written */
 	struct vdso_copy copy; /* where it lies, and the stub that reads the clocks */
 };

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -152,6 +153,31 @@ static int send_alone(struct sender *s, size_t i)
 	return r;
 }
 
+/* A private mapping of a file is accounted from the moment it may be written, and stays so: mprotect_fixup() in
+ * mm/mprotect.c. With MAP_NORESERVE it never is. */
+static bool was_never_writable(const struct image_vma *v)
+{
+	return !(v->prot & PROT_WRITE) && !(v->flags & (VMA_ACCOUNTED | VMA_NORESERVE));
+}
+
+/* On a host, a page that was fetched from home looks like one that the process has written, unless it is tracked. */
+static int send_file(struct sender *s, const struct image_vma *v)
+{
+	const struct capture *c = s->c;
+	const struct missing_part *p;
+	int r = 0;
+
+	if (!c->brought || !was_never_writable(v))
+		return pages_changed(c->pagemap_fd, v->start, v->end, c->track, send_pages, s);
+	for (uint64_t at = v->start; r == 0 && at < v->end; at = p->end) {
+		p = missing_from(c->brought, at);
+		if (!p || p->start >= v->end)
+			break;
+		r = pages_changed(c->pagemap_fd, MAX(at, p->start), MIN(v->end, p->end), false, send_pages, s);
+	}
+	return r;
+}
+
 static int send_image(struct capture *c, struct image_head *h, const struct image_threads *threads, struct link *link,
 		      struct err *e)
 {
@@ -197,7 +223,7 @@ static int send_image(struct capture *c, struct image_head *h, const struct imag
 			continue;
 		}
 		if (v->file)
-			r = pages_changed(c->pagemap_fd, v->start, v[n - 1].end, c->track, send_pages, &s);
+			r = send_file(&s, v);
 		else if (c->ahead)
 			r = precopy_send_rest(&s, v, n);
 		else

@@ -55,6 +55,7 @@ enum vma_flag {
 	VMA_RING = 1 << 25, /* of io_uring(7); only at home, where it may be treated so, too: io_uring.h */
 	VMA_SEMAPHORE = 1 << 26, /* of sem_open(3). It stays at home, and is PROT_NONE in an image and on a host */
 	VMA_RESERVED = 1 << 27, /* has no page, and is not searched for any: sparse.h */
+	VMA_ACCOUNTED = 1 << 28, /* counts as committed memory */
 };
 /* Flags of a mapping in an image. */
 #define VMA_TRAVELS (0x07ffU | VMA_LOCKED | VMA_NAMELESS | VMA_FILED | VMA_SEMAPHORE)

@@ -273,7 +273,7 @@ static uint32_t flag_of(const char *two)
 	    {"dc", VMA_DONTFORK},   {"wf", VMA_WIPEONFORK}, {"dd", VMA_DONTDUMP},     {"hg", VMA_HUGEPAGE},
 	    {"nh", VMA_NOHUGEPAGE}, {"mg", VMA_MERGEABLE},  {"ht", VMA_HUGETLB},      {"pf", VMA_DEVICE},
 	    {"io", VMA_DEVICE},     {"lo", VMA_LOCKED},     {"sl", VMA_SEALED},       {"um", VMA_UFFD},
-	    {"uw", VMA_UFFD},       {"ui", VMA_UFFD},       {"ss", VMA_SHADOW_STACK},
+	    {"uw", VMA_UFFD},       {"ui", VMA_UFFD},       {"ss", VMA_SHADOW_STACK}, {"ac", VMA_ACCOUNTED},
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(flags); i++) {

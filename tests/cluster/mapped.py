@@ -19,6 +19,7 @@ import asked
 import promises
 from yard import Yard
 
+PAGE = 4096
 PRELUDE = '''
 import ctypes, errno, os, resource, threading, time
 c = ctypes.CDLL(None, use_errno=True)
@@ -348,6 +349,32 @@ def other_user(y: Yard) -> None:
         assert r != 0 and f'process {os.getpid()} ' in why, f'it does not stay: {r} {why}'
 
 
+def untracked(y: Yard) -> None:
+    """A host with Linux before 6.7 cannot tell which pages were written. Those that never could be stay the file's."""
+    text = PRELUDE + '''
+import sys
+def store(at, byte): return c.mprotect(at, PAGE, RW) == 0 and ctypes.memset(at, byte, 1) == at and c.mprotect(at, PAGE, R) == 0
+''' + asked.ANSWERS
+    y.send('fault agent guest-track')
+    try:
+        with asked.Asked(y, [sys.executable, '-IS', '-c', text], 'home') as g:
+            old, uncounted = g('mapped(fd, 4), mapped(fd, 4, R, PRIVATE | 0x4000)')
+            assert g(f'store({old + PAGE}, 49)')
+            g.move('h1')
+            new = g('mapped(fd, 4)')
+            # The first store changes nothing, but parts the page from the file.
+            assert g(f'store({old + 2 * PAGE}, 99) and store({new + PAGE}, 50) and store({uncounted + PAGE}, 51)')
+            for host in 'h2', 'home':
+                assert g(f'look({old}, range(4)), look({new}, range(4))') == (b'aa 1b cc dd', b'aa 2b cc dd') and g.has_stayed()
+                g.move(host)
+            with open(f'{g.dir}/f', 'r+b') as f:
+                f.write(b'x' * 4 * PAGE)
+            seen = g(f'look({old}, range(4)), look({new}, range(4)), look({uncounted}, [1])')
+            assert seen == (b'xx 1b cc xx', b'xx 2b xx xx', b'3b'), seen
+    finally:
+        y.send('fault agent -')
+
+
 def ahead(y: Yard) -> None:
     """A guest that goes through a file in order finds as much again on its host. One that jumps about gets little."""
     with asked.Asked(y, [sys.executable, '-IS', '-c', 'import sys\n' + PRELUDE + asked.ANSWERS], 'h1') as g:
@@ -503,7 +530,7 @@ def host_is_silent(y):
 def run(argv):
     y = promises.start_yard()
     more = {'ahead': ahead, 'around': around, 'many': many, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user,
-            'columns': columns, 'let-go': let_go, 'others-write': others_write, 'countless': countless}
+            'columns': columns, 'let-go': let_go, 'others-write': others_write, 'countless': countless, 'untracked': untracked}
     names = promises.names_of(argv) or [n for n in [*CASES, *more] if n not in ('host-is-silent', 'countless') or os.environ.get('GODWIT_FULL') == '1']
     if tuple(map(int, os.uname().release.split('.')[:2])) < (6, 6):
         names = [name for name in names if not name.startswith('call-beyond-the-end')]
