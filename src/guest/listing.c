@@ -2,20 +2,28 @@
 /*
  * Programs that go through a directory take its entries in their order, and treat all of a kind alike: find asks about
  * directories and opens them, du also asks about files, tar opens those too.
- * Promise: noting a call takes microseconds, however long the listing is. Must not: decide any answer by a habit, which
- * only says what to ask home for.
+ * Others sort the names first, and go by whole paths: Go, rsync, Octave, and the shell's patterns.
+ * Promise: noting a call takes microseconds, however long the listing is, unless that has to be sorted. Must not:
+ * decide any answer by a habit, which only says what to ask home for.
  */
 #include "listing.h"
 
+#include <stdlib.h>
 #include <strings.h>
+#include <sys/param.h>
+
+#include "../base/cleanup.h"
 
 #define SEARCH 16384U /* bytes in which the next entry is looked for */
 #define STREAK_LEAST 2U
 #define REACH_MOST 32U /* the guest takes no more before they are too old */
+#define RISING_MOST 8U
+#define FALL 3U /* names in no order ascend half the time */
 
 void listing_clear(struct listing *l)
 {
 	buf_release(&l->entries);
+	buf_release(&l->unsorted);
 	*l = (struct listing){0};
 }
 
@@ -32,6 +40,53 @@ int listing_type(const struct listing *l, const char *name)
 		type = DT_UNKNOWN; /* XFS can be made to ignore the case of ASCII letters */
 	}
 	return type;
+}
+
+static int by_name(const void *a, const void *b, void *entries)
+{
+	const char *names = (const char *)entries + offsetof(struct dirent64, d_name);
+
+	return strcmp(names + *(const size_t *)a, names + *(const size_t *)b);
+}
+
+/* Without memory it stays as it is. */
+static void sort_entries(struct listing *l)
+{
+	uint8_t *entries = buf_head(&l->entries);
+	_cleanup_free_ size_t *at = calloc(l->entries.len / offsetof(struct dirent64, d_name) + 1, sizeof(*at));
+	struct buf sorted = {0};
+	struct names_entry e;
+	size_t n = 0;
+
+	if (!at || !buf_reserve(&sorted, l->entries.len))
+		return;
+	while (names_entry(entries, l->entries.len, at[n], &e))
+		at[++n] = e.next;
+	qsort_r(at, n, sizeof(*at), by_name, entries);
+	for (size_t i = 0; i < n && names_entry(entries, l->entries.len, at[i], &e); i++)
+		(void)!buf_append(&sorted, entries + at[i], e.next - at[i]);
+	*l = (struct listing){.entries = sorted, .unsorted = l->entries};
+}
+
+static void note_order(struct habit *h, const char *name)
+{
+	int order = strcmp(name, h->last);
+
+	if (order)
+		h->rising = order > 0 ? MIN(h->rising + 1, RISING_MOST) : h->rising - MIN(h->rising, FALL);
+	h->sorts = h->sorts ? h->rising > 0 : h->rising == RISING_MOST;
+	memcpy(h->last, name, strlen(name) + 1);
+}
+
+void listing_order(struct listing *l, struct habit *h, const char *name)
+{
+	note_order(h, name);
+	if (h->sorts && l->entries.len && !l->unsorted.len) {
+		sort_entries(l);
+	} else if (!h->sorts && l->unsorted.len) {
+		buf_release(&l->entries);
+		*l = (struct listing){.entries = l->unsorted};
+	}
 }
 
 /* Where it is, from `from` on; *passed gets the kinds of those before it. SIZE_MAX: not near. */
@@ -51,7 +106,8 @@ static void go_on_to(struct listing *l, struct habit *h, size_t at, const struct
 	h->asks &= (uint8_t) ~(passed | (l->asked ? 0 : l->kind));
 	h->opens &= (uint8_t) ~(passed | (l->opened ? 0 : l->kind));
 	h->streak = passed & e->kind ? 0 : h->streak + (h->streak < REACH_MOST);
-	*l = (struct listing){.entries = l->entries, .at = at, .next = e->next, .kind = e->kind};
+	*l = (struct listing){
+	    .entries = l->entries, .unsorted = l->unsorted, .at = at, .next = e->next, .kind = e->kind};
 }
 
 void listing_note(struct listing *l, struct habit *h, const char *name, bool opens)

@@ -512,6 +512,18 @@ def trips(y):
         promises.wait_until('all calls go home', lambda: g.trips(what, *calls) >= 150, 60)
 
 
+def sorted_names(y: Yard) -> None:
+    """Who sorts the names first needs few trips, too; and so does one who then takes the directory's order again."""
+    with scene(y, 'h1', 'home') as (top, g, twin):
+        for i in random.sample(range(300), 300):
+            with open(f'{top}/a/b/c/{i}', 'w') as f:
+                f.write('x' * i)
+        for order in 'sorted', 'list', 'sorted':
+            what = f'[(name, os.lstat("a/b/c/" + name).st_size) for name in {order}(os.listdir("a/b/c"))]'
+            promises.wait_until(f'few trips, {order}', lambda what=what: g.trips(what, 'newfstatat') < 100, 30)
+            same(order, g(what), twin(what))
+
+
 def deep_path(y: Yard) -> None:
     """realpath() asks about each directory of a path in turn. Most answers come from the host, and it misses no new link."""
     with scene(y, 'h1') as (top, g):
@@ -526,7 +538,7 @@ def deep_path(y: Yard) -> None:
 
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, no_clock, time_zone, processors,
                                                    new_processor, silent, descriptors, beyond_tables, temporary, full_table, above_limit, removed, unread,
-                                                   let_go, left, trips, deep_path)}
+                                                   let_go, left, trips, sorted_names, deep_path)}
 
 
 def run(argv):
