@@ -119,7 +119,8 @@ int opens_cloexec_offered(struct agent *a, const uint8_t *body, size_t n)
 	return wire_cloexec_offer_decode(&m, body, n);
 }
 
-/* As gawk, Tcl and binutils do after each open(). Home sets the flag before the next call, so before any execve(). */
+/* As gawk, Tcl, ffmpeg and binutils do after each open(). Home sets the flag before the next call, so before any
+ * execve(). */
 static int set_cloexec(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
 	struct wire_names_deed deed = {NAMES_CLOEXEC, (uint32_t)f->fd};
@@ -140,7 +141,7 @@ static int serve_flags(struct agent *a, const struct seccomp_notif *req, struct 
 	case F_GETFD:
 		return answer_call(a, req, f->cloexec ? FD_CLOEXEC : 0);
 	case F_SETFD:
-		return req->data.args[2] == FD_CLOEXEC && a->files->cloexec && !f->written ? set_cloexec(a, req, f) : 0;
+		return req->data.args[2] == FD_CLOEXEC && a->files->cloexec ? set_cloexec(a, req, f) : 0;
 	default:
 		return 0;
 	}

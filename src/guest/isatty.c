@@ -21,6 +21,8 @@ static unsigned bit_of_question(unsigned nr, const uint64_t args[6])
 
 void isatty_note_call(struct agent *a, unsigned nr, const uint64_t args[6])
 {
+	if (bit_of_question(nr, args))
+		a->files->terminal_may_change = lent_is_in_use(a, 0, (int)args[0], true);
 	for (int fd = 0; a->files->no_terminals >> fd; fd++) {
 		if (sysc_leaves(nr, args, fd) == SYSC_LEAVES_NOTHING)
 			a->files->no_terminals &= ~(1U << fd);
@@ -37,9 +39,9 @@ int isatty_call(struct guest_thread *g, const struct seccomp_notif *req)
 	return r < 0 ? r : 1;
 }
 
-/* Another thread may have replaced the descriptor while the question was under way. */
+/* Another thread may have replaced the descriptor while the question was under way, by an earlier or a later call. */
 void isatty_replied(struct guest_thread *g, int64_t ret)
 {
-	if (ret == -ENOTTY && !g->a->maker && g->a->threads_n == 1 && g->call.seq == g->a->seq)
+	if (ret == -ENOTTY && !g->a->maker && !g->a->files->terminal_may_change && g->call.seq == g->a->seq)
 		g->a->files->no_terminals |= bit_of_question(g->call.nr, g->call.args);
 }

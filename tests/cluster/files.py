@@ -10,6 +10,7 @@ import contextlib
 import ctypes
 import fcntl
 import mmap
+import itertools
 import os
 import random
 import shutil
@@ -241,9 +242,13 @@ def close_on_exec(y: Yard) -> None:
         assert g(f'{{({marked}, os.read(fd, 9), os.close(fd)) for _ in range(100) for fd in [c.open(b"f", 0)]}}') == {(0, 0, 1, b'text', None)}
         more = g.made_at_home() - before
         assert more['fcntl'] + more['close'] == 0, more
+        before = g.made_at_home()
+        assert g(f'{{({marked}, os.write(fd, b"text"), os.close(fd)) for _ in range(100) for fd in [c.open(b"f", 1)]}}') == {(0, 0, 1, 4, None)}
+        more = g.made_at_home() - before
+        assert more['fcntl'] + more['write'] < 100, more  # a trial may expire
         for then, flag in [('0', 1), ('c.fcntl(fd, fcntl.F_SETFD, 0)', 0), ('c.ioctl(fd, 0x5450)', 0)]:  # FIONCLEX
-            for host in '', 'h2', 'home':
-                g('globals().update(fd=c.open(b"f", 0))')
+            for host, mode in itertools.product(('', 'h2', 'home'), (os.O_RDONLY, os.O_WRONLY)):
+                g(f'globals().update(fd=c.open(b"f", {mode}))')
                 assert g(f'{marked}, {then}') == (0, 0, 1, 0)
                 if host:
                     g.move(host)

@@ -120,6 +120,10 @@ def asks_for_terminal(y: Yard) -> None:
         assert g.made_at_home()['ioctl'] == 1
         assert_ahead(g, 5000)
         assert g('[os.isatty(1), os.dup2(os.openpty()[1], 1), os.isatty(1), os.dup2(out, 1), os.isatty(1)]') == [False, 1, True, 1, False]
+        before = g.made_at_home()
+        assert not g('beside(signal.pause), os.dup2(out, 1), any(os.isatty(1) for _ in range(1000))')[2]
+        assert (g.made_at_home() - before)['ioctl'] < 10
+        assert g('[os.isatty(1), os.dup2(os.openpty()[1], 1), os.isatty(1), os.dup2(out, 1), os.isatty(1)]') == [False, 1, True, 1, False]
         assert g('os.closerange(1, 2), error_of(termios.tcgetattr, 1)')[1] == errno.EBADF
 
 
