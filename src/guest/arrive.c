@@ -31,9 +31,10 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 		struct cpu_layout here;
 		uint8_t knows;
 		char boot[DIRECT_BOOT]; /* says that we know of direct files */
-		uint8_t knows_more[2];
+		uint8_t knows_more[3];
 	} us = {.knows = LINK_KNOWS_ALL & UINT8_MAX,
-		.knows_more = {LINK_KNOWS_ALL >> CHAR_BIT & UINT8_MAX, LINK_KNOWS_ALL >> 2 * CHAR_BIT}};
+		.knows_more = {LINK_KNOWS_ALL >> CHAR_BIT & UINT8_MAX, LINK_KNOWS_ALL >> 2 * CHAR_BIT & UINT8_MAX,
+			       LINK_KNOWS_ALL >> 3 * CHAR_BIT}};
 	char boot[DIRECT_BOOT + 1];
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL,
 				       .mig = a->mig,

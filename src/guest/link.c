@@ -4,6 +4,7 @@
  * Promise: when the link is lost, so is the guest, at once. Must not: let a frame that comes in the wrong state pass.
  */
 #include "link.h"
+#include "abilities.h"
 #include "actions.h"
 #include "arrive.h"
 #include "barriers.h"
@@ -197,6 +198,7 @@ static const struct message urgent[] = {
     {WIRE_LONG_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = long_offered},
     {WIRE_BARRIER_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = barriers_offered},
     {WIRE_PIDFD_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = fork_pidfds_offered},
+    {WIRE_MEMPOLICY_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = abilities_mempolicy_offered},
     {WIRE_LISTING_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = young_listings_offered},
     {WIRE_CLOEXEC_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = opens_cloexec_offered},
     {WIRE_UNMAPPED_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = unmapped_offered},

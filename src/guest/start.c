@@ -5,6 +5,7 @@
  * Must not: inject anything into a guest whose filter is in force, but calls that the filter leaves native.
  */
 #include "start.h"
+#include "abilities.h"
 #include "alone.h"
 #include "calls.h"
 #include "nice.h"
@@ -97,7 +98,8 @@ static int make_filter(struct agent *a, struct sock_filter **ret, unsigned *ret_
 			       .direct_ip = own ? a->b.copy.stub + DIRECT_STUB_AT + direct_stub_marks.made : 0,
 			       .kept = kept,
 			       .nkept = a->kept_n,
-			       .semaphores = semaphores_span(a)};
+			       .semaphores = semaphores_span(a),
+			       .first_lacking = abilities_first_lacking()};
 
 	if (f.semaphores.end && f.nkept == 1)
 		kept[f.nkept++] = f.semaphores;

@@ -126,12 +126,13 @@ static unsigned byte_at(struct wire_bytes b, size_t at)
 	return at < b.len ? b.data[at] : 0;
 }
 
-/* An agent says it by the length of its xlayout, and by three bytes behind that: LINK_KNOWS_*, in the same order. */
+/* An agent says it by the length of its xlayout, and by four bytes behind that: LINK_KNOWS_*, in the same order. */
 static enum host_knows knowledge_of(const struct wire_link_hello *m)
 {
 	size_t first = sizeof(struct cpu_layout), second = first + 1 + DIRECT_BOOT;
 	unsigned bits = byte_at(m->xlayout, first) | byte_at(m->xlayout, second) << CHAR_BIT |
-			byte_at(m->xlayout, second + 1) << 2 * CHAR_BIT;
+			byte_at(m->xlayout, second + 1) << 2 * CHAR_BIT |
+			byte_at(m->xlayout, second + 2) << 3 * CHAR_BIT;
 	enum host_knows knows = HOST_KNOWS_GUARDS;
 
 	for (; knows + 1 < HOST_KNOWS__MAX && (bits & 1); bits >>= 1)
@@ -150,7 +151,7 @@ static int send_offers(struct link *link, enum host_knows knows)
 	    {HOST_KNOWS_SEEKS, WIRE_SEEK_OFFER},         {HOST_KNOWS_LONG, WIRE_LONG_OFFER},
 	    {HOST_KNOWS_BARRIERS, WIRE_BARRIER_OFFER},   {HOST_KNOWS_PIDFDS, WIRE_PIDFD_OFFER},
 	    {HOST_KNOWS_CLOEXEC, WIRE_CLOEXEC_OFFER},    {HOST_KNOWS_UNMAPPED, WIRE_UNMAPPED_OFFER},
-	    {HOST_KNOWS_SEMAPHORES, WIRE_LISTING_OFFER},
+	    {HOST_KNOWS_SEMAPHORES, WIRE_LISTING_OFFER}, {HOST_KNOWS_MEMPOLICY, WIRE_MEMPOLICY_OFFER},
 	};
 	int r = 0;
 

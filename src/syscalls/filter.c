@@ -69,7 +69,7 @@ static int make_ranges(struct program *p)
 	int r = 0;
 
 	for (unsigned nr = 0; nr <= sysc_max() && r == 0; nr++) {
-		const struct sysc_row *row = sysc_row(nr);
+		const struct sysc_row *row = p->f.first_lacking && nr >= p->f.first_lacking ? NULL : sysc_row(nr);
 
 		if (row && is_tested(row, p))
 			r = add_range(p, nr, row, 0);

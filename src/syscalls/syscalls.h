@@ -137,6 +137,7 @@ struct sysc_fence {
 	const struct sysc_range *kept;
 	unsigned nkept;
 	struct sysc_range semaphores; /* the same for futex(2) with its word in there; it may be empty */
+	unsigned first_lacking; /* calls from this number on are asked, as the kernel lacks them; 0: none */
 };
 
 /* The guests' filter: struct sock_filter instructions, allocated, owned by the caller; *ret_count of them.

@@ -128,6 +128,30 @@ def old_host(y: Yard) -> None:
         y.send('preload agent -')
 
 
+def numa(y: Yard) -> None:
+    """What libnuma and OpenBLAS do while they are loaded."""
+    calls = f'call(239, 0, 0, 0, 0, 0), call(238, 0, 0, 1025), call(237, reserve({LARGE}, 3), {LARGE}, 1, 0, 0, 0)'
+    with guest(y, 'home') as g:
+        want = g(calls)
+        g.move('h1')
+        assert g(calls) == want and g.has_stayed()
+
+
+def no_futex2(y: Yard) -> None:
+    """A call that only the host's kernel lacks is made at home."""
+    wake = 'call(454, reserve(4096, 3), 1, 1, 130)'
+    y.send('fault agent guest-futex2')
+    try:
+        with guest(y, 'home') as g:
+            want = g(wake)
+            g.move('h1')
+            assert g(wake) == want
+            promises.wait_until('it has come home', lambda: promises.trips(y, g.p), 30, y.pump)
+            assert y.ended[g.p.pid][-1][1].endswith('done at home: futex_wake'), y.ended[g.p.pid]
+    finally:
+        y.send('fault agent -')
+
+
 GROWER = '''
 import threading
 many = reserve(4000 << 12, 3)
@@ -172,7 +196,7 @@ def limit_from_outside(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (granted, small_host, home_gives_up, no_way_home, beyond_the_machine, droppable, old_host,
-                                                   grows_on_its_way, at_its_limit, limit_from_outside)}
+                                                   numa, no_futex2, grows_on_its_way, at_its_limit, limit_from_outside)}
 
 
 def run(argv: list[str]) -> None:

@@ -77,6 +77,7 @@ CASES = {
     'guest-guards': [], 'guest-answer': [],
     'shep-lost': [],  # the process has ended: daemon-restart.sh has what its daemon makes of that
     'shep-fuse': [],  # no failure: direct.py makes NFS of FUSE by it
+    'guest-futex2': [],  # no failure: allocations.py makes an old kernel by it
     'guest-boot': [],  # no failure: bench/files.py makes two machines of one by it
     'guest-more-registers': [],  # no failure: cpus.sh makes two kinds of CPU of one by it
     'guest-freeze': [('back', 1, LOST, LOST)],

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "../../../src/guest/abilities.h"
 #include "../../../src/guest/actions.h"
 #include "../../../src/guest/arrive.h"
 #include "../../../src/guest/barriers.h"
@@ -167,6 +168,7 @@ HANDLER(long_offered, "long offered")
 HANDLER(barriers_offered, "barriers offered")
 HANDLER(actions_told, "actions")
 HANDLER(young_listings_offered, "listings offered")
+HANDLER(abilities_mempolicy_offered, "mempolicy offered")
 HANDLER(fork_pidfds_offered, "pidfds offered")
 HANDLER(fork_pidfd_told, "pidfd")
 HANDLER(long_refused, "long refused")
