@@ -12,6 +12,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/timex.h>
@@ -34,6 +36,12 @@
 
 #ifndef UFFD_USER_MODE_ONLY
 #define UFFD_USER_MODE_ONLY 1
+#endif
+#ifndef UFFD_FEATURE_WP_ASYNC
+#define UFFD_FEATURE_WP_ASYNC (1 << 15)
+#endif
+#ifndef MADV_GUARD_INSTALL
+#define MADV_GUARD_INSTALL 102
 #endif
 
 static void probe_daemon(struct node *n, struct finding *f)
@@ -250,6 +258,23 @@ static void probe_userfaultfd(struct node *n, struct finding *f)
 		(void)close(fd);
 }
 
+/* A supported kernel may lack both, so that is no warning. */
+static void probe_pages(struct node *n, struct finding *f)
+{
+	_cleanup_close_ int fd = (int)syscall(SYS_userfaultfd, O_CLOEXEC | UFFD_USER_MODE_ONLY);
+	struct uffdio_api api = {.api = UFFD_API, .features = UFFD_FEATURE_WP_ASYNC};
+
+	if (fd >= 0 && ioctl(fd, UFFDIO_API, &api) < 0)
+		set_finding(
+		    f, OK, "",
+		    "without Linux 6.7, a guest stands still while all its memory goes home; processes with guard "
+		    "pages or sanitizers cannot come here");
+	else if (madvise(NULL, 0, MADV_GUARD_INSTALL) < 0) /* of no bytes, it only checks the advice: madvise(2) */
+		set_finding(f, OK, "", "without Linux 6.13, processes with guard pages cannot come here");
+	else
+		set_finding(f, OK, "", "guests can have guard pages");
+}
+
 static void probe_pidfd(struct node *n, struct finding *f)
 {
 	int fd = (int)syscall(SYS_pidfd_open, getpid(), 0);
@@ -362,6 +387,7 @@ static const struct probe {
     {"kernel.time-namespace", probe_time_namespace},
     {"kernel.seccomp-notify", probe_notify},
     {"kernel.userfaultfd", probe_userfaultfd},
+    {"kernel.pages", probe_pages},
     {"kernel.pidfd", probe_pidfd},
     {"kernel.schedstat", probe_schedstat},
     {"guests.trial", probe_hosting},
