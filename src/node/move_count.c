@@ -51,22 +51,18 @@ int move_count_begin(struct move *m, struct err *e)
 
 void move_count_end(struct move *m, bool ok, bool target_fault, unsigned reason)
 {
-	struct policy_event ev = {.now_ns = clock_mono_ns()};
+	struct policy_event ev = {.type = POLICY_EV_GUEST_DONE, .now_ns = clock_mono_ns(), .guest = {m->mig, ok}};
+	struct policy_move done = {.id = {.pid = m->pid, .start_time = m->start_time},
+				   .ok = ok,
+				   .target_fault = target_fault,
+				   .reason = reason};
 
 	if (!m->counted)
 		return;
 	m->counted = false;
-	if (m->home) {
-		ev.type = POLICY_EV_GUEST_DONE;
-		ev.guest.mig = m->mig;
-		ev.guest.ok = ok;
-	} else {
-		ev.type = POLICY_EV_MOVE_DONE;
-		ev.move.id = (struct policy_id){.pid = m->pid, .start_time = m->start_time};
-		(void)snprintf(ev.move.to, sizeof(ev.move.to), "%s", m->to);
-		ev.move.ok = ok;
-		ev.move.target_fault = target_fault;
-		ev.move.reason = reason;
-	}
-	(void)policy_event(m->node, &ev, NULL);
+	(void)snprintf(done.to, sizeof(done.to), "%s", m->to);
+	if (m->home)
+		(void)policy_event(m->node, &ev, NULL);
+	else
+		policy_move_done(m->node, &done);
 }

@@ -93,17 +93,13 @@ void move_request_home(struct node *n, struct helper *agent, const char *to, uns
 /* Tells the policy what became of its wish. */
 static void end_request(struct node *n, struct helper *agent, bool ok, unsigned reason, bool target_fault)
 {
-	struct policy_event ev = {.type = POLICY_EV_MOVE_DONE, .now_ns = clock_mono_ns()};
+	struct policy_move m = {.id.pid = agent->pid, .ok = ok, .target_fault = target_fault, .reason = reason};
 
 	agent->evicting = false;
 	agent->stuck = ok ? REASON_NONE : reason;
-	(void)snprintf(ev.move.id.home, sizeof(ev.move.id.home), "%s", agent->home);
-	ev.move.id.pid = agent->pid;
-	(void)snprintf(ev.move.to, sizeof(ev.move.to), "%s", agent->evict_to);
-	ev.move.ok = ok;
-	ev.move.target_fault = target_fault;
-	ev.move.reason = reason;
-	(void)policy_event(n, &ev, NULL);
+	(void)snprintf(m.id.home, sizeof(m.id.home), "%s", agent->home);
+	(void)snprintf(m.to, sizeof(m.to), "%s", agent->evict_to);
+	policy_move_done(n, &m);
 	evict_answered(agent, ok, reason);
 }
 

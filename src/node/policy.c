@@ -178,17 +178,26 @@ static void do_gossip(struct node *n, const struct policy_action *a, const struc
 	free(entries);
 }
 
+void policy_move_done(struct node *n, const struct policy_move *m)
+{
+	struct policy_event ev = {.type = POLICY_EV_MOVE_DONE, .now_ns = clock_mono_ns(), .move = *m};
+
+	(void)policy_event(n, &ev, NULL);
+	if (m->ok || (m->reason != REASON_NODE_NO_KERNEL && m->reason != REASON_NODE_VERSION))
+		return;
+	ev = (struct policy_event){.type = POLICY_EV_MISFIT, .now_ns = ev.now_ns, .misfit.id = m->id};
+	text_copy(ev.misfit.name, sizeof(ev.misfit.name), m->to);
+	(void)policy_event(n, &ev, NULL);
+}
+
 static void move_done_event(struct node *n, const struct policy_id *id, const char *to, const struct move_result *r,
 			    unsigned reason)
 {
-	struct policy_event ev = {.type = POLICY_EV_MOVE_DONE, .now_ns = clock_mono_ns()};
+	struct policy_move m = {
+	    .id = *id, .ok = r && !r->err.code, .target_fault = r && r->target_fault, .reason = reason};
 
-	ev.move.id = *id;
-	text_copy(ev.move.to, sizeof(ev.move.to), to);
-	ev.move.ok = r && !r->err.code;
-	ev.move.target_fault = r && r->target_fault;
-	ev.move.reason = reason;
-	(void)policy_event(n, &ev, NULL);
+	text_copy(m.to, sizeof(m.to), to);
+	policy_move_done(n, &m);
 }
 
 struct auto_move {

@@ -24,6 +24,7 @@ struct policy_verdict {
 	uint32_t offer_milli; /* of a placement: for the offer */
 };
 int policy_event(struct node *n, struct policy_event *ev, struct policy_verdict *ret);
+void policy_move_done(struct node *n, const struct policy_move *m); /* MOVE_DONE, and MISFIT if its reason says so */
 /* The freshest entries, as policy_window() gives them. */
 unsigned policy_freshest(struct node *n, const struct policy_node **window, unsigned max);
 void policy_second(struct node *n, uint64_t dt_ns); /* SAMPLE, PROCESS..., TICK */

@@ -60,6 +60,18 @@ static uint32_t choose(struct policy *p, uint64_t limit)
 	return l->slot;
 }
 
+/* For these processes: without the nodes that are too old for each of them. */
+static void survey_for(struct policy *p, uint64_t bytes, const uint32_t *procs, uint32_t n)
+{
+	uint64_t misfits = UINT64_MAX;
+
+	survey(p, bytes);
+	for (uint32_t i = 0; misfits && i < n; i++)
+		misfits &= proc_misfits(p, &p->proc[procs[i]]);
+	for (struct look *l = p->look; misfits && l < p->look + p->n_look; l++)
+		l->cost = misfits & slot_bit(l->slot) ? NONE : l->cost;
+}
+
 /* Collects the processes that may be moved; returns the least memory one of them has. What their users want is no
  * reason against moving guests when skip_guests leaves it out. */
 static uint64_t collect(struct policy *p, uint64_t skip, uint64_t skip_guests, bool guests_only)
@@ -170,7 +182,7 @@ static bool balance_one(struct policy *p, const struct here *here, struct policy
 	keep_some(p);
 	if (!relaxed) {
 		limit = p->par.algorithm ? NONE : here->load > margin ? here->load - margin : 0;
-		survey(p, least);
+		survey_for(p, least, p->movable, p->n_movable);
 	}
 	/* the node of the least cost is that for nearly all processes */
 	for (tries = p->par.algorithm ? TRIES - 1 : 0; tries < TRIES; tries++) {
@@ -328,7 +340,7 @@ static bool usher(struct policy *p, struct policy_actions *ret)
 
 		if (!memory_short(p, pr->last.rss))
 			return false;
-		survey(p, pr->last.rss);
+		survey_for(p, pr->last.rss, &p->movable[at], 1);
 		slot = choose(p, NONE);
 		if (slot != NONE)
 			return order(p, pr, slot, slot == proc_home_slot(p, pr), POLICY_MEMORY, &v, ret);

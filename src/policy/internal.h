@@ -82,6 +82,7 @@ struct proc {
 	uint64_t hash;
 	uint32_t failed_reason;
 	uint32_t demand_sampled; /* milli, as the last sample has it */
+	uint64_t misfits, misfits_until; /* nodes that are too old for it, by slot_bit() */
 } __attribute__((aligned(64)));
 
 enum out_kind { OUT_FREE, OUT_MOVE, OUT_DONE, OUT_PLACED };
@@ -242,6 +243,13 @@ void gossip_freed(struct policy *p, struct policy_actions *ret); /* a process ha
 void gossip_hint(struct policy *p, uint32_t slot); /* somebody could not get an answer from it */
 
 /* processes.c */
+/* Among more than 64 nodes, some stand for others too. */
+static inline uint64_t slot_bit(uint32_t slot)
+{
+	return 1ULL << slot % 64;
+}
+int proc_note_misfit(struct policy *p, const struct policy_id *id, uint32_t slot);
+uint64_t proc_misfits(const struct policy *p, const struct proc *pr);
 int id_ok(const struct policy_id *id); /* 0 or -EINVAL */
 struct proc *proc_find(const struct policy *p, const struct policy_id *id);
 int proc_update(struct policy *p, const struct policy_process *e);

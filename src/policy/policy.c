@@ -268,6 +268,10 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 		if (!name_ok(ev->speed.name, sizeof(ev->speed.name)) || !ev->speed.mib)
 			return -EINVAL;
 		return node_speed(p, ev->speed.name, ev->speed.mib);
+	case POLICY_EV_MISFIT:
+		if (id_ok(&ev->misfit.id) < 0 || !name_ok(ev->misfit.name, sizeof(ev->misfit.name)))
+			return -EINVAL;
+		return proc_note_misfit(p, &ev->misfit.id, node_find(p, ev->misfit.name));
 	case POLICY_EV_LEAVE:
 		return leave(p);
 	default:

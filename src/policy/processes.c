@@ -92,6 +92,24 @@ static struct proc *proc_add(struct policy *p, const struct policy_process *e)
 	return pr;
 }
 
+#define MISFIT_NS (600000 * MS) /* a node may be upgraded, or the process may change */
+
+uint64_t proc_misfits(const struct policy *p, const struct proc *pr)
+{
+	return p->now < pr->misfits_until ? pr->misfits : 0;
+}
+
+int proc_note_misfit(struct policy *p, const struct policy_id *id, uint32_t slot)
+{
+	struct proc *pr = proc_find(p, id);
+
+	if (!pr || slot == NONE)
+		return -ENOENT;
+	pr->misfits = proc_misfits(p, pr) | slot_bit(slot);
+	pr->misfits_until = p->now + MISFIT_NS;
+	return 0;
+}
+
 static uint32_t at_most(uint32_t v, uint32_t max)
 {
 	return v < max ? v : max;

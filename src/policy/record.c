@@ -256,6 +256,10 @@ static void over_event(struct tape *t, struct policy_event *ev)
 		text(t, ev->speed.name, sizeof(ev->speed.name));
 		NUMBER(t, ev->speed.mib);
 		break;
+	case POLICY_EV_MISFIT:
+		over_id(t, &ev->misfit.id);
+		text(t, ev->misfit.name, sizeof(ev->misfit.name));
+		break;
 	case POLICY_EV_HELD:
 		NUMBER(t, ev->held);
 		break;

@@ -178,6 +178,10 @@ static void random_event(struct policy_event *ev)
 		name(ev->speed.name);
 		ev->speed.mib = (uint32_t)number();
 		break;
+	case POLICY_EV_MISFIT:
+		id(&ev->misfit.id);
+		name(ev->misfit.name);
+		break;
 	case POLICY_EV_HELD:
 		ev->held = number();
 		break;

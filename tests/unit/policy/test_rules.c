@@ -129,6 +129,33 @@ static void a_slow_link_makes_a_move_dear_for_a_while(void **state)
 	cluster_free(c);
 }
 
+static void nodes_that_are_too_old_are_passed_over(void **state)
+{
+	for (uint32_t algorithm = 0; algorithm < 2; algorithm++) {
+		struct policy_event ev = {.type = POLICY_EV_MISFIT};
+		struct cluster *c = cluster_new();
+		unsigned stays, goes, last = 7;
+
+		for (unsigned i = 0; i <= last; i++)
+			c->node[cluster_node(c, i % last ? 8000 : 1000, 10000)].config.params.algorithm = algorithm;
+		cluster_start(c);
+		stays = cluster_proc(c, 0);
+		goes = cluster_proc(c, 0);
+		c->proc[stays].flags = c->proc[goes].flags = 0;
+		cluster_run(c, 3000);
+		ev.misfit.id = cluster_id(c, goes, 0);
+		for (unsigned i = 1; i < last; i++) {
+			(void)snprintf(ev.misfit.name, sizeof(ev.misfit.name), "n%u", i);
+			cluster_event(c, 0, &ev);
+		}
+		c->proc[goes].flags = POLICY_PROC_FAMILY;
+		assert_true(cluster_has_reason(c, goes, POLICY_WHY_MISFIT, "n1"));
+		cluster_run(c, 10000);
+		assert_int_equal(c->proc[goes].node, last);
+		cluster_free(c);
+	}
+}
+
 static void why_and_decisions_agree(void **state)
 {
 	struct cluster *c = cluster_pair();
@@ -265,6 +292,7 @@ int main(void)
 	    cmocka_unit_test(why_and_decisions_agree),
 	    cmocka_unit_test(why_names_the_better_one),
 	    cmocka_unit_test(a_lone_process_is_told_that_its_node_is_not_loaded),
+	    cmocka_unit_test(nodes_that_are_too_old_are_passed_over),
 	    cmocka_unit_test(a_move_never_turns_the_pair_round),
 	    cmocka_unit_test(a_move_counts_until_the_target_has_spoken),
 	};
