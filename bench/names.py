@@ -29,6 +29,11 @@ import argparse, asyncio, decimal, email.message, http.client, json, logging, sy
 print(len(sys.modules))'''
 WALK = '''import os
 print(sum(e.stat(follow_symlinks=False).st_size for top, _, _ in os.walk(open('go').read()) for e in os.scandir(top)))'''
+SORTED = '''import os, stat
+def size(path):
+    st = os.lstat(path)
+    return sum(size(f'{path}/{name}') for name in sorted(os.listdir(path))) if stat.S_ISDIR(st.st_mode) else st.st_size
+print(size(open('go').read()))'''
 SPLIT = '''import tempfile
 place = tempfile.mkdtemp(dir='.')
 open('go').readline()
@@ -60,6 +65,7 @@ def programs(tree: str) -> dict[str, Program]:
         'python3 making 10000 mappings': (['python3', '-c', MAPS], '10000', None),
         'python3 imports': (['python3', '-c', IMPORTS], '\n', None),
         'python3 os.walk': (['python3', '-c', WALK], tree, None),
+        'python3 sorted walk': (['python3', '-c', SORTED], tree, None),
     }
 
 

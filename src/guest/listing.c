@@ -20,10 +20,12 @@
 #define RISING_MOST 8U
 #define FALL 3U /* names in no order ascend half the time */
 
+enum guess { GUESS_NONE, GUESS_RIGHT, GUESS_WRONG }; /* of the next entry */
+
 void listing_clear(struct listing *l)
 {
 	buf_release(&l->entries);
-	buf_release(&l->unsorted);
+	buf_release(&l->other);
 	*l = (struct listing){0};
 }
 
@@ -49,44 +51,29 @@ static int by_name(const void *a, const void *b, void *entries)
 	return strcmp(names + *(const size_t *)a, names + *(const size_t *)b);
 }
 
-/* Without memory it stays as it is. */
+/* Into l->other, which stays empty without memory. */
 static void sort_entries(struct listing *l)
 {
 	uint8_t *entries = buf_head(&l->entries);
 	_cleanup_free_ size_t *at = calloc(l->entries.len / offsetof(struct dirent64, d_name) + 1, sizeof(*at));
-	struct buf sorted = {0};
 	struct names_entry e;
 	size_t n = 0;
 
-	if (!at || !buf_reserve(&sorted, l->entries.len))
+	if (!at || !buf_reserve(&l->other, l->entries.len))
 		return;
 	while (names_entry(entries, l->entries.len, at[n], &e))
 		at[++n] = e.next;
 	qsort_r(at, n, sizeof(*at), by_name, entries);
 	for (size_t i = 0; i < n && names_entry(entries, l->entries.len, at[i], &e); i++)
-		(void)!buf_append(&sorted, entries + at[i], e.next - at[i]);
-	*l = (struct listing){.entries = sorted, .unsorted = l->entries};
+		(void)!buf_append(&l->other, entries + at[i], e.next - at[i]);
 }
 
-static void note_order(struct habit *h, const char *name)
+static void change_order(struct listing *l)
 {
-	int order = strcmp(name, h->last);
-
-	if (order)
-		h->rising = order > 0 ? MIN(h->rising + 1, RISING_MOST) : h->rising - MIN(h->rising, FALL);
-	h->sorts = h->sorts ? h->rising > 0 : h->rising == RISING_MOST;
-	memcpy(h->last, name, strlen(name) + 1);
-}
-
-void listing_order(struct listing *l, struct habit *h, const char *name)
-{
-	note_order(h, name);
-	if (h->sorts && l->entries.len && !l->unsorted.len) {
+	if (!l->other.len)
 		sort_entries(l);
-	} else if (!h->sorts && l->unsorted.len) {
-		buf_release(&l->entries);
-		*l = (struct listing){.entries = l->unsorted};
-	}
+	if (l->other.len)
+		*l = (struct listing){.entries = l->other, .other = l->entries, .sorted = !l->sorted};
 }
 
 /* Where it is, from `from` on; *passed gets the kinds of those before it. SIZE_MAX: not near. */
@@ -106,29 +93,59 @@ static void go_on_to(struct listing *l, struct habit *h, size_t at, const struct
 	h->asks &= (uint8_t) ~(passed | (l->asked ? 0 : l->kind));
 	h->opens &= (uint8_t) ~(passed | (l->opened ? 0 : l->kind));
 	h->streak = passed & e->kind ? 0 : h->streak + (h->streak < REACH_MOST);
-	*l = (struct listing){
-	    .entries = l->entries, .unsorted = l->unsorted, .at = at, .next = e->next, .kind = e->kind};
+	l->at = at;
+	l->next = e->next;
+	l->kind = e->kind;
+	l->asked = l->opened = false;
 }
 
-void listing_note(struct listing *l, struct habit *h, const char *name, bool opens)
+static enum guess note_entry(struct listing *l, struct habit *h, const char *name, bool opens)
 {
+	enum guess guess = GUESS_NONE;
 	struct names_entry e;
 	uint8_t passed = 0;
 	size_t at;
 
 	if (!l->entries.len || names_is_dots(name))
-		return;
+		return GUESS_NONE;
 	at = find_entry(l, l->at, name, &e, &passed);
 	if (at == SIZE_MAX && l->at) { /* it may begin anew */
 		at = find_entry(l, 0, name, &e, &passed);
 		passed = UINT8_MAX;
 	}
 	if (at == SIZE_MAX)
-		return;
-	if (at != l->at || l->at == l->next)
+		return GUESS_WRONG;
+	if (at != l->at || l->at == l->next) {
 		go_on_to(l, h, at, &e, passed);
+		guess = h->streak ? GUESS_RIGHT : GUESS_WRONG;
+	}
 	*(opens ? &l->opened : &l->asked) = true;
 	*(opens ? &h->opens : &h->asks) |= e.kind;
+	return guess;
+}
+
+void listing_note(struct listing *l, struct habit *h, const char *name, bool opens)
+{
+	(void)note_entry(l, h, name, opens);
+}
+
+/* A directory's own order may mostly ascend, as on XFS. So only wrong guesses speak against an order. */
+void listing_note_path(struct listing *l, struct habit *h, const char *name, bool opens)
+{
+	int order = strcmp(name, h->last);
+	enum guess guess;
+
+	if (l->entries.len && l->sorted != h->sorts)
+		change_order(l);
+	guess = note_entry(l, h, name, opens);
+	memcpy(h->last, name, strlen(name) + 1);
+	if (guess == GUESS_NONE || !order)
+		return;
+	if (h->sorts ? guess == GUESS_WRONG : order < 0)
+		h->rising -= MIN(h->rising, FALL);
+	else if (h->sorts || guess == GUESS_WRONG)
+		h->rising = MIN(h->rising + 1, RISING_MOST);
+	h->sorts = h->sorts ? h->rising > 0 : h->rising == RISING_MOST;
 }
 
 unsigned habit_reach(const struct habit *h)

@@ -226,11 +226,8 @@ static void note_question(struct agent *a, const struct sysc_question *q, const 
 		n->scans = end->at;
 	if (end->at == PATHS_NOWHERE || !*end->name || end->type == LISTING_ABSENT)
 		return;
-	if (l && (is_stat(q) || q->asks == SYSC_ASKS_OPEN)) {
-		if (end->at < 0)
-			listing_order(l, &n->habit, end->name);
-		listing_note(l, &n->habit, end->name, !is_stat(q));
-	}
+	if (l && (is_stat(q) || q->asks == SYSC_ASKS_OPEN))
+		(end->at < 0 ? listing_note_path : listing_note)(l, &n->habit, end->name, !is_stat(q));
 	/* ls, rsync and os.walk list a directory, and then ask about its entries by their whole paths. */
 	if (end->at < 0 && n->by_path && q->asks == SYSC_ASKS_OPEN && (q->flags & O_DIRECTORY) &&
 	    habit_reach(&n->habit))

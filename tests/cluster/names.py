@@ -524,6 +524,22 @@ def sorted_names(y: Yard) -> None:
             same(order, g(what), twin(what))
 
 
+def mostly_sorted(y: Yard) -> None:
+    """A directory's own order that ascends for long is not taken for sorting. tmpfs lists files by their age, in either direction."""
+    names = [f'{i:03}.{end}' for end in ('out', 'log') for i in range(200)]
+    with scene(y, 'h1') as (top, g), contextlib.ExitStack() as stack:
+        top += '/a/b/c'
+        subprocess.run(['mount', '-t', 'tmpfs', 'none', top], check=True)
+        stack.callback(subprocess.run, ['umount', '-l', top], check=True)
+        g(f'os.chdir("{top}")')
+        for way, made in ('up', names), ('down', names[::-1]):
+            os.mkdir(f'{top}/{way}')
+            for name in made:
+                open(f'{top}/{way}/{name}', 'w').close()
+            what = f'[os.lstat("{way}/" + name) for name in os.listdir("{way}")] and 0'
+            promises.wait_until(f'few trips, {way}', lambda what=what: g.trips(what, 'newfstatat') < 130, 30)
+
+
 def deep_path(y: Yard) -> None:
     """realpath() asks about each directory of a path in turn. Most answers come from the host, and it misses no new link."""
     with scene(y, 'h1') as (top, g):
@@ -538,7 +554,8 @@ def deep_path(y: Yard) -> None:
 
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, no_clock, time_zone, processors,
                                                    new_processor, silent, descriptors, beyond_tables, temporary, full_table, above_limit, removed, unread,
-                                                   let_go, left, trips, sorted_names, deep_path)}
+                                                   let_go, left, trips, sorted_names, mostly_sorted,
+                                                   deep_path)}
 
 
 def run(argv):
