@@ -8,6 +8,7 @@
 #include "isatty.h"
 #include "calls.h"
 #include "lent.h"
+#include "threads.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -21,8 +22,6 @@ static unsigned bit_of_question(unsigned nr, const uint64_t args[6])
 
 void isatty_note_call(struct agent *a, unsigned nr, const uint64_t args[6])
 {
-	if (bit_of_question(nr, args))
-		a->files->terminal_may_change = lent_is_in_use(a, 0, (int)args[0], true);
 	for (int fd = 0; a->files->no_terminals >> fd; fd++) {
 		if (sysc_leaves(nr, args, fd) == SYSC_LEAVES_NOTHING)
 			a->files->no_terminals &= ~(1U << fd);
@@ -31,10 +30,13 @@ void isatty_note_call(struct agent *a, unsigned nr, const uint64_t args[6])
 
 int isatty_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
+	unsigned bit = bit_of_question((unsigned)req->data.nr, (const uint64_t *)req->data.args);
 	int r;
 
-	if (!(g->a->files->no_terminals & bit_of_question((unsigned)req->data.nr, (const uint64_t *)req->data.args)))
+	if (!(g->a->files->no_terminals & bit)) {
+		g->terminal_may_change = bit && lent_is_in_use(g->a, 0, (int)req->data.args[0], true);
 		return 0;
+	}
 	r = agent_answer(g->a, req->id, -ENOTTY, 0);
 	return r < 0 ? r : 1;
 }
@@ -42,6 +44,6 @@ int isatty_call(struct guest_thread *g, const struct seccomp_notif *req)
 /* Another thread may have replaced the descriptor while the question was under way, by an earlier or a later call. */
 void isatty_replied(struct guest_thread *g, int64_t ret)
 {
-	if (ret == -ENOTTY && !g->a->maker && !g->a->files->terminal_may_change && g->call.seq == g->a->seq)
+	if (ret == -ENOTTY && !g->a->maker && !g->terminal_may_change && g->call.seq == g->a->seq)
 		g->a->files->no_terminals |= bit_of_question(g->call.nr, g->call.args);
 }

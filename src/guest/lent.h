@@ -112,8 +112,6 @@ struct files {
 	uint64_t wrote_ns; /* when the agent last answered a write */
 	uint64_t served; /* calls that were answered, and home was not told of */
 	unsigned no_terminals; /* isatty.c: a bit for each descriptor */
-	bool terminal_may_change; /* isatty.c: at the last question, a call was at home that may replace the descriptor
-				   */
 	bool locks; /* closing any descriptor of a file takes the process's locks from it: fcntl_locking(2) */
 	uint64_t spread; /* the last CALL that may have given descriptors to others */
 	struct term {

@@ -46,6 +46,15 @@ def two_writers(end):
     t = threading.Thread(target=lambda fd=os.dup(out): [os.write(fd, bytes(100000)) and select.select([], [], [], 0.01) for _ in range(50)])
     t.start()
     return numbers(out, 0, end), t.join()
+def replace_while_asked(turns):
+    """How often a descriptor is no terminal although it has become one. Two threads ask about it, and about another."""
+    turn, terminal, wrong = threading.Barrier(3), os.openpty()[1], 0
+    for fd, times in (1, 1), (2, 6):
+        beside(lambda fd=fd, times=times: [(turn.wait(), [os.isatty(fd) for _ in range(times)], turn.wait()) for _ in range(turns)])
+    for _ in range(turns):
+        os.dup2(out, 1), turn.wait(), os.dup2(terminal, 1), turn.wait()
+        wrong += not os.isatty(1)
+    return wrong
 def relay_until_signal():
     heard, (r, w), fd = [], os.pipe(), os.open('f', os.O_RDONLY)
     signal.signal(signal.SIGUSR1, lambda *_: heard.append(1))
@@ -124,6 +133,7 @@ def asks_for_terminal(y: Yard) -> None:
         assert not g('beside(signal.pause), os.dup2(out, 1), any(os.isatty(1) for _ in range(1000))')[2]
         assert (g.made_at_home() - before)['ioctl'] < 10
         assert g('[os.isatty(1), os.dup2(os.openpty()[1], 1), os.isatty(1), os.dup2(out, 1), os.isatty(1)]') == [False, 1, True, 1, False]
+        assert g('replace_while_asked(2000)') == 0
         assert g('os.closerange(1, 2), error_of(termios.tcgetattr, 1)')[1] == errno.EBADF
 
 
