@@ -200,7 +200,8 @@ static int replay(const uint8_t *bytes, size_t n, FILE *rewritten, struct sim_re
 			break;
 		}
 		if (r < 0) {
-			r = err_set(e, r, "record %llu, at byte %zu, is damaged", (unsigned long long)number, at);
+			r = err_set(e, r, "record %llu, at byte %zu, is damaged or of a newer Godwit",
+				    (unsigned long long)number, at);
 			break;
 		}
 		if (number == 1)
