@@ -263,6 +263,8 @@ static int map_here(struct guest_thread *g)
 								   .end = c->args[0] + c->args[1],
 								   .offset = c->args[5],
 								   .file = error < 0 ? 0 : c->file});
+	if (r == 0 && error == 0)
+		r = missing_cut(&a->b.brought, c->args[0], c->args[0] + c->args[1]);
 	if (r < 0)
 		return r;
 	REG_RESULT(&regs) = c->args[0];

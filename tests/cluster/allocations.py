@@ -129,7 +129,7 @@ def old_host(y: Yard) -> None:
 
 
 def numa(y: Yard) -> None:
-    """What libnuma and OpenBLAS do while they are loaded."""
+    """What libnuma and OpenBLAS do when a program starts."""
     calls = f'call(239, 0, 0, 0, 0, 0), call(238, 0, 0, 1025), call(237, reserve({LARGE}, 3), {LARGE}, 1, 0, 0, 0)'
     with guest(y, 'home') as g:
         want = g(calls)

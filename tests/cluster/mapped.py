@@ -358,10 +358,10 @@ def store(at, byte): return c.mprotect(at, PAGE, RW) == 0 and ctypes.memset(at, 
     y.send('fault agent guest-track')
     try:
         with asked.Asked(y, [sys.executable, '-IS', '-c', text], 'home') as g:
-            old, uncounted = g('mapped(fd, 4), mapped(fd, 4, R, PRIVATE | 0x4000)')
-            assert g(f'store({old + PAGE}, 49)')
+            old, new, uncounted = g('mapped(fd, 4), mapped(fd, 4), mapped(fd, 4, R, PRIVATE | 0x4000)')
+            assert g(f'store({old + PAGE}, 49) and store({new}, 49)')
             g.move('h1')
-            new = g('mapped(fd, 4)')
+            assert g(f'mapped(fd, 4, R, PRIVATE | FIXED, {new})') == new
             # The first store changes nothing, but parts the page from the file.
             assert g(f'store({old + 2 * PAGE}, 99) and store({new + PAGE}, 50) and store({uncounted + PAGE}, 51)')
             for host in 'h2', 'home':
