@@ -139,7 +139,7 @@ void listing_note_path(struct listing *l, struct habit *h, const char *name, boo
 		change_order(l);
 	guess = note_entry(l, h, name, opens);
 	memcpy(h->last, name, strlen(name) + 1);
-	if (guess == GUESS_NONE || !order)
+	if (guess == GUESS_NONE || !order || opens) /* an open is a trip in any order */
 		return;
 	if (h->sorts ? guess == GUESS_WRONG : order < 0)
 		h->rising -= MIN(h->rising, FALL);

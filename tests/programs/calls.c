@@ -559,6 +559,8 @@ static void process(void)
 	n = QUIET(sched_getaffinity, 0, sizeof(set), set);
 	must(n > 0);
 	QUIET(sched_setaffinity, 0, n, set);
+	CALL(set_mempolicy, 0, A(0), 0);
+	CALL(get_mempolicy, A(0), A(0), 0, A(0), 0);
 	CALL(prctl, PR_SET_NAME, "calls");
 	CALL(prctl, PR_GET_NAME, name);
 	say("  %s", name);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Promise: A thread keeps its NUMA policy, and masks of nodes have the size that it names.
- * Proves: get_mempolicy set_mempolicy mbind
+ * Proves: get_mempolicy set_mempolicy
  */
 #include <linux/mempolicy.h>
 #include <string.h>
