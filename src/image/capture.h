@@ -34,8 +34,7 @@ struct capture {
 	bool guarded; /* there were some */
 	int pagemap_fd;
 	bool track; /* file ranges are write-protect tracked: send only what was written */
-	const struct missing
-	    *brought; /* on a host where they are not: their pages that were never fetched; else NULL */
+	const struct missing *brought; /* on a host where they are not: their pages of the image; else NULL */
 	bool send_vdso; /* the source has the true vdso */
 	bool postcopy; /* big anonymous memory is only named, and follows when the guest runs */
 	bool left; /* there was some */

@@ -353,14 +353,23 @@ def untracked(y: Yard) -> None:
     """A host with Linux before 6.7 cannot tell which pages were written. Those that never could be stay the file's."""
     text = PRELUDE + '''
 import sys
+def child_keeps(at):
+    # What a child finds at home, after its maker has mapped the file anew.
+    r, w = os.pipe()
+    if not (pid := os.fork()):
+        os.read(r, 1), c.msync(0, 0, 0), os._exit(ctypes.string_at(at, 1)[0])
+    mapped(fd, 4, R, PRIVATE | FIXED, at), os.write(w, b'.')
+    return os.waitpid(pid, 0)[1] >> 8
 def store(at, byte): return c.mprotect(at, PAGE, RW) == 0 and ctypes.memset(at, byte, 1) == at and c.mprotect(at, PAGE, R) == 0
 ''' + asked.ANSWERS
     y.send('fault agent guest-track')
     try:
         with asked.Asked(y, [sys.executable, '-IS', '-c', text], 'home') as g:
             old, new, uncounted = g('mapped(fd, 4), mapped(fd, 4), mapped(fd, 4, R, PRIVATE | 0x4000)')
+            others = g('[at for at in [mapped(fd, 4) for _ in range(10)] if store(at, 49)]')
             assert g(f'store({old + PAGE}, 49) and store({new}, 49)')
             g.move('h1')
+            assert g(f'[child_keeps(at) for at in {others}]') == [49] * 10
             assert g(f'mapped(fd, 4, R, PRIVATE | FIXED, {new})') == new
             # The first store changes nothing, but parts the page from the file.
             assert g(f'store({old + 2 * PAGE}, 99) and store({new + PAGE}, 50) and store({uncounted + PAGE}, 51)')
