@@ -18,6 +18,7 @@
 #include <sys/stat.h>
 #include <time.h>
 #include "../base/loop.h"
+#include "../base/page_abilities.h"
 #include "../image/build.h"
 #include "../image/capture.h"
 #include "../image/x86_64/sigframe.h"
@@ -26,7 +27,7 @@
 
 /* The kernel notes what is written, Linux 6.7: WP_HUGETLBFS_SHMEM, WP_UNPOPULATED and WP_ASYNC of linux/userfaultfd.h
  */
-#define AGENT_TRACK ((uint64_t)(1 << 12 | 1 << 13 | 1 << 15))
+#define AGENT_TRACK ((uint64_t)(1 << 12 | 1 << 13 | UFFD_FEATURE_WP_ASYNC_))
 
 /* For a step of a guest that runs. It may starve on a busy host, and would be lost: so it is waited for as a network
  * is. */

@@ -9,13 +9,14 @@
 #include <sys/syscall.h>
 
 #include "../wire/reasons.h"
+#include "../base/page_abilities.h"
 #include "alone.h"
 #include "batch.h"
 #include "maps.h"
 #include "pages.h"
 
 /* Advice for madvise(2); asm-generic/mman-common.h */
-#define INSTALL 102
+#define INSTALL MADV_GUARD_INSTALL_
 #define REMOVE 103
 
 /* Where a guard's mapping keeps its own protection, which says that nobody may touch it: bits of VMA flags. */

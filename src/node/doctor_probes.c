@@ -22,6 +22,7 @@
 #include "base/counter.h"
 #include "base/cpu_features.h"
 #include "base/file.h"
+#include "base/page_abilities.h"
 #include "doctor.h"
 #include "config.h"
 #include "finding.h"
@@ -36,12 +37,6 @@
 
 #ifndef UFFD_USER_MODE_ONLY
 #define UFFD_USER_MODE_ONLY 1
-#endif
-#ifndef UFFD_FEATURE_WP_ASYNC
-#define UFFD_FEATURE_WP_ASYNC (1 << 15)
-#endif
-#ifndef MADV_GUARD_INSTALL
-#define MADV_GUARD_INSTALL 102
 #endif
 
 static void probe_daemon(struct node *n, struct finding *f)
@@ -262,14 +257,14 @@ static void probe_userfaultfd(struct node *n, struct finding *f)
 static void probe_pages(struct node *n, struct finding *f)
 {
 	_cleanup_close_ int fd = (int)syscall(SYS_userfaultfd, O_CLOEXEC | UFFD_USER_MODE_ONLY);
-	struct uffdio_api api = {.api = UFFD_API, .features = UFFD_FEATURE_WP_ASYNC};
+	struct uffdio_api api = {.api = UFFD_API, .features = UFFD_FEATURE_WP_ASYNC_};
 
 	if (fd >= 0 && ioctl(fd, UFFDIO_API, &api) < 0)
 		set_finding(
 		    f, OK, "",
 		    "without Linux 6.7, a guest stands still while all its memory goes home; processes with guard "
 		    "pages or sanitizers cannot come here");
-	else if (madvise(NULL, 0, MADV_GUARD_INSTALL) < 0) /* of no bytes, it only checks the advice: madvise(2) */
+	else if (madvise(NULL, 0, MADV_GUARD_INSTALL_) < 0) /* of no bytes, it only checks the advice: madvise(2) */
 		set_finding(f, OK, "", "without Linux 6.13, processes with guard pages cannot come here");
 	else
 		set_finding(f, OK, "", "guests can have guard pages");

@@ -32,6 +32,7 @@
 #include "metrics.h"
 #include "move.h"
 #include "node.h"
+#include "policy.h"
 #include "peers.h"
 #include "placement.h"
 #include "processes.h"
@@ -333,7 +334,7 @@ static void order_shepherd(struct move *m, enum move_state state)
  * others may well go there. */
 static bool is_targets_fault(unsigned reason)
 {
-	if (reason == REASON_NODE_NO_KERNEL || reason == REASON_NODE_VERSION)
+	if (policy_means_too_old(reason))
 		return false;
 	return reason_kind(reason) == REASON_KIND_node || reason == REASON_LINK_LOST;
 }
