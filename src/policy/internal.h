@@ -95,6 +95,8 @@ struct out {
 	uint32_t demand_milli;
 	uint64_t bytes;
 	uint64_t since_ns; /* start; OUT_DONE: end */
+	uint32_t sampled_milli; /* how much of its demand the last sample has */
+	bool ended; /* then the next one has nothing of it */
 	bool here; /* still counted in this node's own samples */
 	bool here_memory; /* the same of its memory, which a sample shows as it is in the end and not on average */
 };
@@ -290,6 +292,7 @@ int move_done(struct policy *p, const struct policy_move *m);
 void moves_expire(struct policy *p);
 void moves_seen_fresh(struct policy *p, uint32_t slot); /* an entry of the node came in */
 void moves_sampled(struct policy *p, uint64_t from_ns); /* a sample came in that began then */
+uint64_t moves_in_sample(const struct policy *p); /* what the last one has of those that leave or have left */
 uint64_t moves_freed(struct policy *p); /* bytes of those that have left since the last time; they are here no more */
 uint32_t moves_allowed(const struct policy *p, const struct here *here);
 

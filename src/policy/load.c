@@ -160,7 +160,7 @@ void load_publish(struct policy *p)
  * here, the last sample may have all of it, also what leaves as soon as it is under way: then the one before counts. */
 uint32_t load_for_new(const struct policy *p)
 {
-	uint64_t gone = p->here_milli + p->placed_gone;
+	uint64_t gone = moves_in_sample(p) + p->placed_gone;
 	uint64_t raw = p->raw_last > gone ? p->raw_last - gone : 0, promised = load_promised(p);
 	uint64_t before = p->samples > 1 ? p->recent_q[(p->samples - 2) % LULL] / SCALE : 0;
 

@@ -105,6 +105,8 @@ int move_placed(struct policy *p, const struct policy_event *ev)
 	slot = node_find(p, ev->placed.at);
 	if (slot == NONE && !node_is_self(p, ev->placed.at))
 		return -ENOENT;
+	for (struct out *left = p->out; ev->placed.ended && left < p->out + OUT_MAX; left++)
+		left->ended |= left->kind == OUT_DONE && left->token == ev->placed.token;
 	while (o < p->out + OUT_MAX && (o->kind == OUT_FREE || o->token != ev->placed.token || o->slot != slot))
 		o++;
 	p->placed_gone += ev->placed.sampled_milli;
@@ -135,6 +137,7 @@ int move_order(struct policy *p, const struct policy_id *id, uint32_t slot)
 		return -ENOBUFS;
 	o->id = pr->last.id;
 	o->here = o->here_memory = true;
+	o->sampled_milli = o->demand_milli;
 	p->here_milli += o->demand_milli;
 	p->here_bytes += o->bytes;
 	pr->moving = true;
@@ -231,6 +234,25 @@ void moves_seen_fresh(struct policy *p, uint32_t slot)
 	}
 }
 
+/* Of one that left while the sample was taken. */
+static uint32_t out_in_sample(const struct out *o, uint64_t from_ns, uint64_t to_ns)
+{
+	uint64_t here_ms = (o->since_ns - from_ns) / MS, all_ms = (to_ns - from_ns) / MS;
+
+	if (o->ended)
+		return 0;
+	return here_ms < all_ms ? (uint32_t)(o->demand_milli * here_ms / all_ms) : o->demand_milli;
+}
+
+uint64_t moves_in_sample(const struct policy *p)
+{
+	uint64_t sum = 0;
+
+	for (const struct out *o = p->out; o < p->out + OUT_MAX; o++)
+		sum += o->here ? o->sampled_milli : 0;
+	return sum;
+}
+
 void moves_sampled(struct policy *p, uint64_t from_ns)
 {
 	struct out *o;
@@ -238,8 +260,12 @@ void moves_sampled(struct policy *p, uint64_t from_ns)
 	for (o = p->out; o < p->out + OUT_MAX; o++) {
 		if (o->kind == OUT_PLACED && o->slot == NONE && from_ns >= o->since_ns)
 			out_end(p, o); /* what was begun here is in the sample */
-		if (o->kind != OUT_DONE || !o->here || from_ns < o->since_ns)
+		if (o->kind != OUT_DONE || !o->here)
 			continue;
+		if (from_ns < o->since_ns) {
+			o->sampled_milli = out_in_sample(o, from_ns, p->now);
+			continue;
+		}
 		out_unhere(p, o);
 		out_settle(p, o);
 	}

@@ -338,6 +338,45 @@ static void one_that_ends_right_after_its_move_counts_no_more(void **state)
 	cluster_free(c);
 }
 
+/* Of two busy processes, one leaves so many ms before the next sample, and may end. Does a new one go to the idle n2?
+ */
+static bool leaves_the_other(unsigned before_ms, bool ends)
+{
+	struct cluster *c = cluster_new();
+	struct policy_event ev = {.type = POLICY_EV_MOVE_STARTED, .move = {.to = "n1", .ok = true}};
+	struct policy_id id;
+	bool leaves;
+
+	for (unsigned i = 0; i < 3; i++)
+		(void)cluster_node(c, 1000, 10000);
+	cluster_start(c);
+	c->proc[cluster_proc(c, 0)].flags = 0;
+	id = ev.move.id = cluster_id(c, cluster_proc(c, 0), 0);
+	c->proc[1].flags = 0;
+	cluster_run(c, 5000);
+	cluster_event(c, 0, &ev);
+	ev.type = POLICY_EV_MOVE_DONE;
+	cluster_event(c, 0, &ev);
+	ev = (struct policy_event){.type = POLICY_EV_PLACED, .placed = {.token = id.pid, .at = "n1", .ended = true}};
+	if (ends)
+		cluster_event(c, 0, &ev);
+	c->now += before_ms * 1000000ULL;
+	ev = (struct policy_event){.type = POLICY_EV_SAMPLE, .sample = {.dt_ns = 1000000000, .mem_free = 4000 * MIB}};
+	ev.sample.runnable_milli = ends ? 1000 : 2000 - before_ms; /* a sample has nothing of one that has ended */
+	cluster_event(c, 0, &ev);
+	ev = (struct policy_event){.type = POLICY_EV_PLACE, .place.token = 99};
+	cluster_event(c, 0, &ev);
+	leaves = strcmp(c->act.a[0].place.to, "n0") != 0;
+	cluster_free(c);
+	return leaves;
+}
+
+static void one_that_has_left_hides_no_other(void **state)
+{
+	assert_true(leaves_the_other(990, false));
+	assert_true(leaves_the_other(10, true));
+}
+
 static void a_guest_that_no_sample_has_seen_frees_its_cpu(void **state)
 {
 	struct cluster *c = cluster_pair();
@@ -445,6 +484,7 @@ int main(void)
 	    cmocka_unit_test(a_decision_looks_at_a_part_of_many),
 	    cmocka_unit_test(one_burst_after_the_other_is_spread),
 	    cmocka_unit_test(one_that_ends_right_after_its_move_counts_no_more),
+	    cmocka_unit_test(one_that_has_left_hides_no_other),
 	    cmocka_unit_test(a_guest_that_no_sample_has_seen_frees_its_cpu),
 	    cmocka_unit_test(luck_decides_among_equals),
 	    cmocka_unit_test(data_draw_a_process_where_that_pays),
