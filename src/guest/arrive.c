@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "../base/clock.h"
+#include "../base/cpu_numbers.h"
 #include "../base/fault.h"
 #include "../wire/direct.h"
 #include "../wire/reasons.h"
@@ -32,9 +33,11 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 		uint8_t knows;
 		char boot[DIRECT_BOOT]; /* says that we know of direct files */
 		uint8_t knows_more[3];
+		struct link_cpus cpus;
 	} us = {.knows = LINK_KNOWS_ALL & UINT8_MAX,
 		.knows_more = {LINK_KNOWS_ALL >> CHAR_BIT & UINT8_MAX, LINK_KNOWS_ALL >> 2 * CHAR_BIT & UINT8_MAX,
-			       LINK_KNOWS_ALL >> 3 * CHAR_BIT}};
+			       LINK_KNOWS_ALL >> 3 * CHAR_BIT},
+		.cpus = {cpu_numbers_allowed(), cpu_numbers_have_cid()}};
 	char boot[DIRECT_BOOT + 1];
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL,
 				       .mig = a->mig,
@@ -52,7 +55,7 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 	cpu_layout_here(&us.here);
 	if (direct_boot(boot) == 0) {
 		memcpy(us.boot, boot, sizeof(us.boot));
-		mine.xlayout.len += sizeof(us.boot) + sizeof(us.knows_more);
+		mine.xlayout.len += sizeof(us.boot) + sizeof(us.knows_more) + sizeof(us.cpus);
 	}
 	if (fault_point(FAULT_GUEST_BOOT) < 0)
 		us.boot[0] ^= 1;

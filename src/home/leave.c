@@ -21,6 +21,7 @@
 #include "mappings.h"
 #include "orders.h"
 #include "mailbox.h"
+#include "per_cpu.h"
 #include "postcopy.h"
 #include "procfs.h"
 #include "heartbeat.h"
@@ -109,14 +110,14 @@ int shepherd_refuse_version(const struct shepherd *s, const char *what, struct e
 			  "process %d %s, which the version of Godwit there does not know", s->pid, what);
 }
 
-static int host_may_have(const struct shepherd *s, enum host_knows knows, struct err *e)
+static int host_may_have(struct shepherd *s, enum host_knows knows, struct err *e)
 {
 	const char *what = unknown_to_host(s, knows);
 
 	/* A child that was made there has only what its maker has. */
-	if (!what || (s->threads_n && s->threads[0]->unborn))
+	if (s->threads_n && s->threads[0]->unborn)
 		return 0;
-	return shepherd_refuse_version(s, what, e);
+	return what ? shepherd_refuse_version(s, what, e) : per_cpu_check(s, e);
 }
 
 static_assert(LINK_KNOWS_ALL + 1 == 1U << (HOST_KNOWS__MAX - HOST_KNOWS_FILES), "one bit for each");
@@ -138,6 +139,14 @@ static enum host_knows knowledge_of(const struct wire_link_hello *m)
 	for (; knows + 1 < HOST_KNOWS__MAX && (bits & 1); bits >>= 1)
 		knows++;
 	return m->xlayout.len ? knows : HOST_KNOWS_BASICS;
+}
+
+static struct wire_bytes cpus_of(const struct wire_link_hello *m)
+{
+	size_t at = sizeof(struct cpu_layout) + DIRECT_BOOT + 4;
+
+	return m->xlayout.len > at ? (struct wire_bytes){m->xlayout.data + at, m->xlayout.len - at}
+				   : (struct wire_bytes){0};
 }
 
 /* What we understand, as far as the host would use it. These messages have no body. */
@@ -185,6 +194,7 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, e
 		return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT, "the agent speaks protocol %u, we speak %u",
 				  theirs.protocol, WIRE_PROTOCOL);
 	*ret = knowledge_of(&theirs);
+	per_cpu_hello(s, cpus_of(&theirs));
 	direct_hello(s, link,
 		     theirs.xlayout.len >= sizeof(here) + 1 + DIRECT_BOOT ? theirs.xlayout.data + sizeof(here) + 1
 									  : NULL);

@@ -31,6 +31,7 @@
 #include "maxrss.h"
 #include "names.h"
 #include "next_host.h"
+#include "per_cpu.h"
 #include "unmapped.h"
 
 #include <errno.h>
@@ -122,7 +123,7 @@ static bool make_parts(struct shepherd *s)
 	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) &&
 	       (s->semaphores = semaphores_new()) && (s->served = served_new()) &&
 	       (s->signal_loan = signal_loan_new()) && (s->signals = signals_new()) && (s->terminal = terminal_new()) &&
-	       (s->twins = twins_new(s->run_dir)) && (s->unmapped = unmapped_new()) &&
+	       (s->twins = twins_new(s->run_dir)) && (s->per_cpu = per_cpu_new()) && (s->unmapped = unmapped_new()) &&
 	       (s->wish = calloc(1, sizeof(*s->wish)));
 }
 

@@ -11,6 +11,7 @@
 #include "leases.h"
 #include "mailbox.h"
 #include "mappings.h"
+#include "per_cpu.h"
 #include "precopy.h"
 #include "unmapped.h"
 #include "buffers.h"
@@ -69,8 +70,9 @@ static bool can_be_lent(struct shepherd *s, const uint64_t args[6], size_t *ret_
 	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE, &st) < 0)
 		return errno == ENOENT; /* the kernel will say EBADF */
 	/* hugetlbfs tells the size of its pages here, and wants addresses to match. */
-	return S_ISREG(st.stx_mode) && st.stx_blksize < HUGE_BLOCK &&
-	       (!shared || (proc_fd_is_read_only(s->pid, (int)args[4]) && leases_take(s, path, ret_lease) == 0));
+	if (!S_ISREG(st.stx_mode) || st.stx_blksize >= HUGE_BLOCK || ((args[2] & PROT_EXEC) && per_cpu_forbid(s, path)))
+		return false;
+	return !shared || (proc_fd_is_read_only(s->pid, (int)args[4]) && leases_take(s, path, ret_lease) == 0);
 }
 
 /* Does the deputy need what lies there? */

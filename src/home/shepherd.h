@@ -145,6 +145,7 @@ struct shepherd {
 	struct signals *signals;
 	struct spare *spares;
 	struct terminal *terminal;
+	struct per_cpu *per_cpu;
 	struct twins *twins;
 	struct unmapped *unmapped;
 	struct wish *wish; /* to come home: step.h */

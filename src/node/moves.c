@@ -330,11 +330,11 @@ static void order_shepherd(struct move *m, enum move_state state)
 	fail_move(m, false, &e);
 }
 
-/* Of what a shepherd reports. A target that has accepted the offer can only be too old for this very process, and
+/* Of what a shepherd reports. A target that has accepted the offer can only be unfit for this very process, and
  * others may well go there. */
 static bool is_targets_fault(unsigned reason)
 {
-	if (policy_means_too_old(reason))
+	if (policy_means_misfit(reason))
 		return false;
 	return reason_kind(reason) == REASON_KIND_node || reason == REASON_LINK_LOST;
 }

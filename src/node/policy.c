@@ -178,9 +178,9 @@ static void do_gossip(struct node *n, const struct policy_action *a, const struc
 	free(entries);
 }
 
-bool policy_means_too_old(unsigned reason)
+bool policy_means_misfit(unsigned reason)
 {
-	return reason == REASON_NODE_NO_KERNEL || reason == REASON_NODE_VERSION;
+	return reason == REASON_NODE_NO_KERNEL || reason == REASON_NODE_VERSION || reason == REASON_NODE_CPU;
 }
 
 /* A target that cannot prepare any guest gives the same reasons, perhaps only for a moment. */
@@ -189,7 +189,7 @@ void policy_move_done(struct node *n, const struct policy_move *m)
 	struct policy_event ev = {.type = POLICY_EV_MOVE_DONE, .now_ns = clock_mono_ns(), .move = *m};
 
 	(void)policy_event(n, &ev, NULL);
-	if (m->ok || m->target_fault || !policy_means_too_old(m->reason))
+	if (m->ok || m->target_fault || !policy_means_misfit(m->reason))
 		return;
 	ev = (struct policy_event){.type = POLICY_EV_MISFIT, .now_ns = ev.now_ns, .misfit.id = m->id};
 	text_copy(ev.misfit.name, sizeof(ev.misfit.name), m->to);

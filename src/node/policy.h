@@ -24,7 +24,7 @@ struct policy_verdict {
 	uint32_t offer_milli; /* of a placement: for the offer */
 };
 int policy_event(struct node *n, struct policy_event *ev, struct policy_verdict *ret);
-bool policy_means_too_old(unsigned reason); /* of a node: its Linux, or its Godwit */
+bool policy_means_misfit(unsigned reason); /* of a node: its Linux, its Godwit or its CPUs */
 void policy_move_done(struct node *n, const struct policy_move *m); /* MOVE_DONE, and MISFIT if its reason says so */
 /* The freshest entries, as policy_window() gives them. */
 unsigned policy_freshest(struct node *n, const struct policy_node **window, unsigned max);

@@ -60,7 +60,7 @@ static uint32_t choose(struct policy *p, uint64_t limit)
 	return l->slot;
 }
 
-/* For these processes: without the nodes that are too old for each of them. */
+/* For these processes: without the nodes that suit none of them. */
 static void survey_for(struct policy *p, uint64_t bytes, const uint32_t *procs, uint32_t n)
 {
 	uint64_t misfits = UINT64_MAX;

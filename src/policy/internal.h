@@ -82,7 +82,7 @@ struct proc {
 	uint64_t hash;
 	uint32_t failed_reason;
 	uint32_t demand_sampled; /* milli, as the last sample has it */
-	uint64_t misfits, misfits_until; /* nodes that are too old for it, by slot_bit() */
+	uint64_t misfits, misfits_until; /* nodes that do not suit it, by slot_bit() */
 } __attribute__((aligned(64)));
 
 enum out_kind { OUT_FREE, OUT_MOVE, OUT_DONE, OUT_PLACED };
