@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -268,6 +269,13 @@ int proc_read_stat(pid_t pid, struct proc_stat *ret)
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/stat", pid);
 	return read_stat(path, pid, ret);
+}
+
+bool proc_is_hidden(pid_t pid)
+{
+	struct proc_stat st;
+
+	return pid > 0 && proc_read_stat(pid, &st) < 0 && kill(pid, 0) < 0 && errno == EPERM;
 }
 
 int proc_read_thread_stat(pid_t pid, pid_t tid, struct proc_stat *ret)

@@ -50,7 +50,9 @@ bool proc_fd_is_read_only(pid_t pid, int fd); /* false also if that cannot be fo
 int proc_copy_fd(pid_t pid, int fd) _must_check_;
 /* -ESRCH when gone, -EINVAL when unreadable. */
 int proc_read_stat(pid_t pid, struct proc_stat *ret) _must_check_;
-/* The same of one thread: utime and stime are its own. */
+/* There is a process with that pid, but /proc does not show it to us (hidepid). */
+bool proc_is_hidden(pid_t pid);
+/* As proc_read_stat(), of one thread: utime and stime are its own. */
 int proc_read_thread_stat(pid_t pid, pid_t tid, struct proc_stat *ret) _must_check_;
 /* All of /proc/PID/status, which may be a thread's; *ret is the caller's. How long it is, the groups of the user
  * decide. -ESRCH when gone. */

@@ -304,6 +304,11 @@ static void probe_memory(struct node *n, struct finding *f)
 			    "guests use %llu MiB; the control group %s (version %d) holds them below %llu MiB",
 			    (unsigned long long)n->room->used >> 20, n->room->dir, n->room->v2 ? 2 : 1,
 			    (unsigned long long)n->room->bound >> 20);
+	else if (n->sampler.hidden && !n->room->dir[0])
+		set_finding(
+		    f, WARN, "let godwitd see all processes",
+		    "guests that use up the memory are sent home, but no control group holds one that is faster, "
+		    "as /proc hides them (hidepid)");
 	else if (helpers_guests(n) > 0 || ((v1 || v2) && n->trial->state == TRIAL_PASSED && !n->trial->has_group))
 		set_finding(
 		    f, WARN, "see in the log of godwit-launcher why there is no control group",

@@ -281,6 +281,8 @@ void drain_look(struct node *n, struct drain_left *l)
 	if (n->offers)
 		note_left(l, REASON_NONE, "guests that are on their way here");
 	exec_each_last(n, tell_commands, l);
-	if (!drain_reported(n) || roster_misses_any(n))
+	if (roster_misses_hidden(n))
+		note_left(l, REASON_NONE, "processes that /proc hides from godwitd (hidepid; run godwit doctor)");
+	else if (!drain_reported(n) || roster_misses_any(n))
 		note_left(l, REASON_NONE, "processes that have not reported to godwitd since it started");
 }

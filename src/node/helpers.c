@@ -604,6 +604,7 @@ static void helper_accept(void *arg, int fd, uint32_t events)
 {
 	struct node *n = arg;
 	_cleanup_close_ int s = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	struct err e = {0};
 	struct helper *h;
 	pid_t pid;
 	uid_t uid;
@@ -611,8 +612,9 @@ static void helper_accept(void *arg, int fd, uint32_t events)
 
 	if (s < 0 || sock_peer_cred(s, &pid, &uid, &gid) < 0)
 		return;
-	if (helpers_full(n) || (uid != 0 && uid != n->uid && !roster_has(n, pid))) {
-		log_some(LOG_WARN_, "refused a helper's connection from process %d, user id %u", pid, uid);
+	if (helpers_full(n) || (uid != 0 && uid != n->uid && roster_check(n, pid, &e) < 0)) {
+		log_some(LOG_WARN_, "refused a helper's connection from process %d, user id %u: %s", pid, uid,
+			 e.code ? e.text : "there are too many helpers");
 		return;
 	}
 	if (helper_add(n, s, pid, &h) == 0)

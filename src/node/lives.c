@@ -296,7 +296,7 @@ void lives_second(struct node *n)
 		next = l->next;
 		if (l->ended_us && clock_mono_ns() > l->ended_ns + PARENT_NS)
 			note_ended(l);
-		else if (!l->ended_us && l->fd < 0 && !is_running(l->pid, l->start))
+		else if (!l->ended_us && l->fd < 0 && !is_running(l->pid, l->start) && !proc_is_hidden(l->pid))
 			end_begins(l);
 	}
 	hooks_go_on(n->lives->hooks);
@@ -565,7 +565,7 @@ static void settle_ended(struct node *n)
 
 	for (l = n->lives->all; l; l = next) {
 		next = l->next;
-		if (is_running(l->pid, l->start))
+		if (is_running(l->pid, l->start) || (l->noted_us >= boot && proc_is_hidden(l->pid)))
 			continue;
 		if (l->noted_us < boot)
 			finish_life(l, "lost", boot, -1, REASON_NONE, "its machine was shut down or started anew");

@@ -32,6 +32,7 @@ struct roster {
 	size_t most; /* with so many it is time to leave out those that have ended */
 	json_t *awaited; /* those of an earlier daemon that have not greeted yet */
 	struct loop_watch *late;
+	uint64_t hidden_until_ns; /* one that /proc hides has just tried to greet */
 };
 
 struct roster *roster_new(void)
@@ -59,12 +60,23 @@ static bool write_copy(const struct roster *r, const char *text)
 	return pwrite(r->copy, text, len, 0) == (ssize_t)len && ftruncate(r->copy, (off_t)len) == 0;
 }
 
+static pid_t pid_of(const json_t *v)
+{
+	return (pid_t)json_integer_value(json_array_get(v, 0));
+}
+
 static bool is_alive(const json_t *v)
 {
 	struct proc_stat st;
 
-	return proc_read_stat((pid_t)json_integer_value(json_array_get(v, 0)), &st) == 0 && st.state != 'Z' &&
+	return proc_read_stat(pid_of(v), &st) == 0 && st.state != 'Z' &&
 	       (uint64_t)json_integer_value(json_array_get(v, 1)) == st.start_time;
+}
+
+/* One that /proc hides cannot be believed, but the next daemon may see it. */
+static bool is_kept(const json_t *v)
+{
+	return is_alive(v) || proc_is_hidden(pid_of(v));
 }
 
 /* Leaves out what has ended; not each time, as that means a look at every one of them. */
@@ -73,7 +85,7 @@ static void sweep_list(struct node *n)
 	if (json_array_size(n->roster->list) < n->roster->most)
 		return;
 	for (size_t i = json_array_size(n->roster->list); i-- > 0;)
-		if (!is_alive(json_array_get(n->roster->list, i)))
+		if (!is_kept(json_array_get(n->roster->list, i)))
 			(void)json_array_remove(n->roster->list, i);
 	n->roster->most = 2 * json_array_size(n->roster->list) + SWEEP_MORE;
 }
@@ -88,7 +100,7 @@ void roster_note(const struct helper *h)
 
 	sweep_list(n);
 	for (size_t i = json_array_size(n->roster->list); i-- > 0;)
-		if (json_integer_value(json_array_get(json_array_get(n->roster->list, i), 0)) == h->os_pid)
+		if (pid_of(json_array_get(n->roster->list, i)) == h->os_pid)
 			(void)json_array_remove(n->roster->list, i);
 	if (proc_read_stat(h->os_pid, &st) == 0)
 		(void)json_array_append_new(n->roster->list,
@@ -120,13 +132,37 @@ size_t roster_size(const struct node *n)
 	return json_array_size(n->roster->list);
 }
 
-bool roster_has(const struct node *n, pid_t pid)
+int roster_check(struct node *n, pid_t pid, struct err *e)
 {
+	bool listed = false;
 	const json_t *v;
 	size_t i;
 
-	json_array_foreach(n->roster->list, i, v) if (pid > 0 && json_integer_value(json_array_get(v, 0)) == pid &&
-						      is_alive(v)) return true;
+	json_array_foreach(n->roster->list, i, v)
+	{
+		if (pid > 0 && pid_of(v) == pid && is_alive(v))
+			return 0;
+		listed |= pid_of(v) == pid;
+	}
+	if (!listed || !proc_is_hidden(pid))
+		return err_set(e, -EPERM, "it is not known as a helper");
+	n->roster->hidden_until_ns = clock_mono_ns() + RETURN_NS;
+	return err_set(e, -EPERM, "/proc hides it from the daemon (hidepid); run godwit doctor");
+}
+
+bool roster_misses_hidden(const struct node *n)
+{
+	return clock_mono_ns() < n->roster->hidden_until_ns;
+}
+
+static bool is_listed(const json_t *list, const json_t *entry)
+{
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *v = json_array_get(list, i);
+
+		if (pid_of(v) == pid_of(entry) && json_equal(json_array_get(v, 1), json_array_get(entry, 1)))
+			return true;
+	}
 	return false;
 }
 
@@ -138,7 +174,7 @@ static void add_from_copy(struct node *n)
 
 	json_array_foreach(copy, i, v)
 	{
-		if (is_alive(v) && !roster_has(n, (pid_t)json_integer_value(json_array_get(v, 0))))
+		if (is_kept(v) && !is_listed(n->roster->list, v))
 			(void)json_array_append(n->roster->list, v);
 	}
 	json_decref(copy);
@@ -168,7 +204,7 @@ static void begin_awaiting(struct node *n)
 	r->awaited = json_array();
 	json_array_foreach(r->list, i, v)
 	{
-		if (is_alive(v))
+		if (is_kept(v))
 			(void)json_array_append(r->awaited, v);
 	}
 	if (json_array_size(r->awaited))
@@ -183,7 +219,7 @@ bool roster_misses_any(const struct node *n)
 
 	while (json_array_size(awaited) && !is_alive(json_array_get(awaited, 0)))
 		(void)json_array_remove(awaited, 0);
-	return json_array_size(awaited);
+	return json_array_size(awaited) || roster_misses_hidden(n);
 }
 
 /* Whose guest an agent has, its greeting does not say. */
@@ -195,7 +231,7 @@ static void fill_names(struct helper *h)
 
 	json_array_foreach(h->node->roster->list, i, v)
 	{
-		if (json_integer_value(json_array_get(v, 0)) != h->os_pid || !is_alive(v))
+		if (pid_of(v) != h->os_pid || !is_alive(v))
 			continue;
 		user = json_string_value(json_array_get(v, 2));
 		comm = json_string_value(json_array_get(v, 3));
@@ -209,7 +245,7 @@ void roster_greeted(struct helper *h)
 	struct node *n = h->node;
 
 	for (size_t i = json_array_size(n->roster->awaited); i-- > 0;)
-		if (json_integer_value(json_array_get(json_array_get(n->roster->awaited, i), 0)) == h->os_pid)
+		if (pid_of(json_array_get(n->roster->awaited, i)) == h->os_pid)
 			(void)json_array_remove(n->roster->awaited, i);
 	if (n->roster->late && !json_array_size(n->roster->awaited))
 		end_awaiting(n);

@@ -123,19 +123,46 @@ silent() {
 	stop calls
 }
 
+another_daemon() {
+	daemon=$(call n1 Status '{}' --print pid)
+	godwit sandbox kill n1 daemon
+	expect_soon "another daemon runs" n1 Status '{}' "r['pid'] != $daemon"
+}
+
 restart() {
 	up 2
 	start plain n1 sleep 1000
 	on n1 godwit pin "$pid"
 	wait_for "a pin is saved" 20 on n1 grep -q "\"pid\":$pid," /run/godwit-state/families.json
-	daemon=$(call n1 Status '{}' --print pid)
-	godwit sandbox kill n1 daemon
-	expect_soon "another daemon runs" n1 Status '{}' "r['pid'] != $daemon"
+	another_daemon
 	expect "it knows of the pin, although the process has no family" n1 Processes "{}" "$(row "$pid")['pinned']"
 	on n1 kill "$pid"
 }
 
+hidden() {
+	up 2
+	start away n1 setpriv --reuid 4711 sleep 1000
+	wait_for "a process of a user sleeps" 20 on n1 grep -qx sleep "/proc/$pid/comm"
+	migrate "$pid" n2
+	on n1 mount -o remount,hidepid=2 /proc
+	another_daemon
+	says "a drain waits for one that /proc hides" 5 "hidepid" on n1 godwit node drain --wait --timeout 1s
+	on n1 godwit node undrain >/dev/null
+	expect_soon "n1 may host again" n2 Nodes '{}' 'all(x["state"] == "up" for x in r["nodes"])'
+	start guest n2 sleep 1000
+	on n2 godwit migrate "$pid" n1 >/dev/null || bad "n1 does not host" # the list of helpers is written anew
+	on n2 kill "$pid"
+	pid=$(cat "$work/away/pid")
+	on n1 mount -o remount,hidepid=0 /proc
+	another_daemon
+	expect_soon "a daemon that sees it knows it again" n1 Processes '{}' "$(row "$pid")['node'] == 'n2'"
+	expect "it has never ended" n1 History "{\"pid\":$pid}" "all(x['event'] != 'ended' for x in r['events'])"
+	says "and comes home" 0 "n2 -> n1" on n1 godwit migrate "$pid" home
+	on n1 kill "$pid"
+}
+
 aside restart
+aside hidden
 aside silent
 aside confined
 aside children
