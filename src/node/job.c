@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include "base/cgroup.h"
 #include "base/file.h"
 #include "config.h"
@@ -80,18 +81,20 @@ void job_read(struct job *ret, const char *of, const char *own, const char *root
 	each_ancestor(ret, of, own, root, "memory", read_memory_limit);
 }
 
-/* AllowedCPUs=, cpuset, taskset: on another machine the number of processors is what counts. */
+/* AllowedCPUs=, cpuset, taskset: on another machine the number of processors is what counts. The daemon may itself have
+ * fewer than its node, which has those of its first process. */
 static void read_affinity(struct job *j, pid_t pid)
 {
 	char list[4096], what[4200];
-	cpu_set_t own;
+	cpu_set_t its, own, first;
 	unsigned n;
 
 	if (proc_read_status(pid, "Cpus_allowed_list", list, sizeof(list)) < 0 ||
-	    sched_getaffinity(0, sizeof(own), &own) < 0)
+	    sched_getaffinity(pid, sizeof(its), &its) < 0 || sched_getaffinity(0, sizeof(own), &own) < 0 ||
+	    sched_getaffinity(1, sizeof(first), &first) < 0 || CPU_EQUAL(&its, &own))
 		return;
-	n = sample_parse_cpus(list + strspn(list, " \t"));
-	if (!n || n >= (unsigned)CPU_COUNT(&own) || n * 1000 >= j->cpu_milli)
+	n = (unsigned)CPU_COUNT(&its);
+	if (n >= (unsigned)MAX(CPU_COUNT(&own), CPU_COUNT(&first)) || n * 1000 >= j->cpu_milli)
 		return;
 	j->cpu_milli = n * 1000;
 	(void)snprintf(what, sizeof(what), "cpus %s", list);

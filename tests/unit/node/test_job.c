@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What a job may use (PEER_JOB, LAUNCH_LIMIT): directories stand for control groups of both versions. */
+#include <sched.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include <cmocka.h>
 #include "base/file.h"
@@ -102,6 +105,37 @@ static void what_cannot_be_read_limits_nobody(void **state)
 	}
 }
 
+static bool pin(pid_t pid, int cpu)
+{
+	cpu_set_t set;
+
+	CPU_ZERO(&set);
+	CPU_SET(cpu, &set);
+	return sched_setaffinity(pid, sizeof(set), &set) == 0;
+}
+
+static void taskset_counts_beside_a_pinned_daemon(void **state)
+{
+	struct job apart, together;
+	cpu_set_t first;
+	pid_t job;
+
+	if (sched_getaffinity(1, sizeof(first), &first) < 0 || CPU_COUNT(&first) < 2 || !pin(0, 1) || !pin(0, 0)) {
+		print_message("it needs CPUs 0 and 1\n");
+		skip();
+	}
+	job = fork();
+	assert_true(job >= 0);
+	while (job == 0)
+		pause();
+	job_find(&together, "n1", job);
+	(void)pin(job, 1);
+	job_find(&apart, "n1", job);
+	assert_true(kill(job, SIGKILL) == 0 && waitpid(job, NULL, 0) == job);
+	assert_string_equal(together.name, "");
+	assert_int_equal(apart.cpu_milli, 1000);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -109,6 +143,7 @@ int main(void)
 	    cmocka_unit_test(the_nodes_own_limits_are_no_jobs),
 	    cmocka_unit_test(each_controller_of_version_1_has_its_own_groups),
 	    cmocka_unit_test(what_cannot_be_read_limits_nobody),
+	    cmocka_unit_test(taskset_counts_beside_a_pinned_daemon),
 	};
 
 	return cmocka_run_group_tests(tests, make, clear);
