@@ -253,14 +253,24 @@ static void take_place(struct deputy *d)
 	}
 }
 
+static void note_mute(struct deputy *d, int error)
+{
+	d->place->bell = BELL_MUTE;
+	log_some(LOG_INFO_, "the calls of process %d are slower, as it may not signal its shepherd: %s", d->s->pid,
+		 strerror(error));
+}
+
+/* By the very signal: profiles of AppArmor allow signal 0 where they forbid this one. */
 static int try_bell(struct deputy *d)
 {
 	int64_t v = -1;
 	int r = tracee_mask_all(&d->t);
 
 	if (r == 0)
-		r = tracee_syscall(&d->t, &v, SYS_kill, (uint64_t)getpid(), 0, 0, 0, 0, 0);
+		r = tracee_syscall(&d->t, &v, SYS_kill, (uint64_t)getpid(), MAILBOX_SIGNAL, 0, 0, 0, 0);
 	d->place->bell = v == 0 ? BELL_RINGS : BELL_MUTE;
+	if (r == 0 && v < 0)
+		note_mute(d, (int)-v);
 	slot_of(d)->pid = getpid();
 	slot_of(d)->signal = MAILBOX_SIGNAL;
 	slot_of(d)->told = 0;
@@ -386,7 +396,7 @@ struct deputy *mailbox_take(struct shepherd *s)
 		    __atomic_load_n(&slot_of(d)->state, __ATOMIC_ACQUIRE) == MAILBOX_POSTED)
 			continue;
 		if (slot_of(d)->told < 0) /* a security module has changed its mind, and the heartbeat has found it */
-			d->place->bell = BELL_MUTE;
+			note_mute(d, EPERM);
 		close_post(d, MAILBOX_ROWS);
 		return d;
 	}
