@@ -10,6 +10,7 @@
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
+#include "../base/file.h"
 #include "x86_64/batch_code.h"
 
 #define STUB_BATCH 0x10ULL /* the code that makes a batch of calls */
@@ -156,6 +157,23 @@ static int run_singly(struct builder *b)
 	return r;
 }
 
+static uint64_t read_setting(const char *path)
+{
+	char text[24];
+
+	return file_read_small(path, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10) : 0;
+}
+
+/* The end of a sentence about a call that has failed at that address. */
+static const char *likely_cause(int error, uint64_t addr)
+{
+	if (error == ENOMEM && read_setting("/proc/sys/vm/overcommit_memory") == 2)
+		return "; that node has vm.overcommit_memory=2";
+	if (error == EPERM && addr < read_setting("/proc/sys/vm/mmap_min_addr"))
+		return "; that node has a higher vm.mmap_min_addr";
+	return error == EACCES ? "; a mount with noexec or a security module forbids it" : "";
+}
+
 int builder_run(struct builder *b, struct err *e)
 {
 	size_t n = b->batch_n;
@@ -168,8 +186,9 @@ int builder_run(struct builder *b, struct err *e)
 		int64_t v = (int64_t)b->batch[i][0];
 
 		if (v < 0 && v > -4096 && strcmp(b->batch_what[i], BATCH_HINT) != 0)
-			return err_set(e, (int)v, "%s (%#" PRIx64 ", %#" PRIx64 "): %s", b->batch_what[i],
-				       b->batch[i][1], b->batch[i][2], strerror((int)-v));
+			return err_set(e, (int)v, "%s (%#" PRIx64 ", %#" PRIx64 "): %s%s", b->batch_what[i],
+				       b->batch[i][1], b->batch[i][2], strerror((int)-v),
+				       likely_cause((int)-v, b->batch[i][1]));
 	}
 	return 0;
 }

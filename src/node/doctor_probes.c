@@ -292,6 +292,19 @@ static void probe_schedstat(struct node *n, struct finding *f)
 }
 
 /* Whether the launcher can make a group is only seen when it has made one; until then, what the machine offers. */
+static void probe_overcommit(struct node *n, struct finding *f)
+{
+	char text[16];
+
+	if (file_read_small("/proc/sys/vm/overcommit_memory", text, sizeof(text)) > 0 && text[0] == '2')
+		set_finding(
+		    f, WARN, "set vm.overcommit_memory to 0, or keep processes here by godwit node stay",
+		    "vm.overcommit_memory is 2: a process that allocates more on a host than this machine would grant "
+		    "cannot come back, and may be lost");
+	else
+		set_finding(f, OK, "", "memory may be overcommitted");
+}
+
 static void probe_memory(struct node *n, struct finding *f)
 {
 	char text[512];
@@ -388,6 +401,7 @@ static const struct probe {
     {"kernel.seccomp-notify", probe_notify},
     {"kernel.userfaultfd", probe_userfaultfd},
     {"kernel.pages", probe_pages},
+    {"kernel.overcommit", probe_overcommit},
     {"kernel.pidfd", probe_pidfd},
     {"kernel.schedstat", probe_schedstat},
     {"guests.trial", probe_hosting},

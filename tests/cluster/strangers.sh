@@ -66,6 +66,10 @@ echo 32768 >"$work/pids"
 on n2 mount --bind "$work/pids" /proc/sys/kernel/pid_max
 has "and pids as high as they are at home" "a process whose pid is 32768 or more cannot come here" "$(doctor)"
 on n2 umount /proc/sys/kernel/pid_max
+echo 2 >"$work/strict"
+on n2 mount --bind "$work/strict" /proc/sys/vm/overcommit_memory
+has "a strict home may lose processes" "vm.overcommit_memory is 2" "$(doctor)"
+on n2 umount /proc/sys/vm/overcommit_memory
 on n2 umount /proc/sys/user/max_user_namespaces /proc/sys/user/max_pid_namespaces
 on n2 mount -o remount,hidepid=2 /proc
 wait_for "it says when it cannot see the processes of others" 20 hides
