@@ -125,6 +125,12 @@ void move_requests_expire(struct node *n)
 			move_request_done(n, h, false, REASON_TIMEOUT);
 }
 
+/* Whether a node's CPUs will do depends on the guest and its home. */
+static bool holds_for_all(unsigned reason)
+{
+	return reason_kind(reason) == REASON_KIND_node && reason != REASON_NODE_CPU;
+}
+
 void move_request_answered(struct node *n, struct peer *p, const struct wire_peer_move_result *w)
 {
 	struct helper *h = helper_find_mig(n, HELPER_AGENT, w->id);
@@ -137,5 +143,5 @@ void move_request_answered(struct node *n, struct peer *p, const struct wire_pee
 	else
 		h->left_ns = clock_mono_ns();
 	end_request(n, h, w->error == 0, w->reason,
-		    w->error && strcmp(h->evict_to, h->home) != 0 && reason_kind(w->reason) == REASON_KIND_node);
+		    w->error && strcmp(h->evict_to, h->home) != 0 && holds_for_all(w->reason));
 }
