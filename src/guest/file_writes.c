@@ -30,6 +30,7 @@
 #define PIPE_SHARE 3 /* of its room a window gets: one more is on its way, and one is being read */
 #define TURN_BYTES (16U << 10) /* so much may go elsewhere between two writes, for those to count as taking turns */
 #define WRITTEN_NS (10 * NSEC_PER_MSEC) /* so long what was written may stay in one */
+#define JUMPS_MOST 16384 /* writes at other places, each of which may take a block, until a trip lets home catch up */
 
 static void on_write_time(void *arg)
 {
@@ -56,6 +57,7 @@ static int put_written(struct agent *a, struct guest_file *f, const struct wire_
 	f->written_at = a->files->written += m->content.len;
 	if (r < 0 || f->device.is)
 		return r;
+	a->files->jumps += m->placed;
 	f->trial -= f->trial > 0;
 	if (!m->placed && f->has_position)
 		f->told = f->position += m->content.len;
@@ -181,7 +183,7 @@ static int move_window(struct agent *a, struct guest_file *f)
 	if (r < 0)
 		return r;
 	filled = MAX(all.bytes, all.runs * size.most / WINDOW_RUNS);
-	if (!size.now || (!filled && p->every_ns == WRITTEN_NS) ||
+	if (!size.now || a->files->jumps >= JUMPS_MOST || (!filled && p->every_ns == WRITTEN_NS) ||
 	    !pace_set(p, a->loop, pace_next(p, filled, size.most / 2 + 1, WRITTEN_NS), on_flush, a))
 		return writes_end(a);
 	return 0;
@@ -268,6 +270,10 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 		return 0;
 	if (!p.bytes)
 		return serve_empty(a, req, f);
+	if (a->files->jumps >= JUMPS_MOST) {
+		a->files->jumps = 0;
+		return 0;
+	}
 	buf_clear(&a->segments);
 	to = buf_reserve(&a->segments, p.bytes);
 	if (!to || places_get(a, &p, 0, to, p.bytes) < 0)

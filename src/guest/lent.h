@@ -110,6 +110,7 @@ struct files {
 	struct pace reading, writing; /* move them, and the one for writing */
 	uint64_t direct_bytes; /* read since files_direct_bytes() */
 	uint64_t wrote_ns; /* when the agent last answered a write */
+	unsigned jumps; /* seeks, and writes that name their place */
 	uint64_t served; /* calls that were answered, and home was not told of */
 	unsigned no_terminals; /* isatty.c: a bit for each descriptor */
 	bool locks; /* closing any descriptor of a file takes the process's locks from it: fcntl_locking(2) */

@@ -57,7 +57,7 @@ void direct_forget(struct shepherd *s)
 
 	for (size_t i = 0; i < all->n; i++) {
 		(void)close(all->v[i].own); /* the lease is our maker's */
-		(void)close(all->v[i].spare);
+		temporary_release(&all->v[i].back);
 	}
 	all->n = all->passed = 0;
 	all->wants_turn = all->wants_stop = false;
@@ -173,6 +173,14 @@ static int send_offer(struct deputy *d, struct direct_file *f, struct wire_direc
 	return r < 0 ? r : 1;
 }
 
+/* By fscrypt. The host would keep it as plain text. */
+static bool is_encrypted(int fd)
+{
+	struct statx x;
+
+	return statx(fd, "", AT_EMPTY_PATH, 0, &x) < 0 || (x.stx_attributes & STATX_ATTR_ENCRYPTED);
+}
+
 /* The lease is only granted if the file is not open in another way, and tells when somebody opens it by /proc. */
 static int offer_temporary(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m, unsigned trips)
 {
@@ -180,7 +188,8 @@ static int offer_temporary(struct deputy *d, struct direct_file *f, struct wire_
 	int own = f->own, r;
 
 	if (size > DIRECT_TEMPORARY_MOST / 2 || size > TEMPORARY_SMALL + (uint64_t)trips * TRIP_BYTES ||
-	    !direct_has_room(own, DIRECT_TEMPORARY_MOST) || room_has_quota(own) || fcntl(own, F_SETLEASE, F_WRLCK) < 0)
+	    !direct_has_room(own, DIRECT_TEMPORARY_MOST) || room_has_quota(own) || is_encrypted(own) ||
+	    fcntl(own, F_SETLEASE, F_WRLCK) < 0)
 		return 0;
 	r = send_offer(d, f, m);
 	if (r > 0)
@@ -278,7 +287,7 @@ static int offer_file(struct deputy *d, int fd, struct direct_file *f, unsigned 
 
 static int try_offer(struct deputy *d, int fd, unsigned trips)
 {
-	struct direct_file f = {.own = -1, .spare = -1};
+	struct direct_file f = {.own = -1};
 	int r;
 
 	if (trips >= TURN)
@@ -429,7 +438,7 @@ int direct_content(struct shepherd *s, const uint8_t *body, size_t n)
 	if (!f || f->kind != DIRECT_TEMPORARY || m.at > INT64_MAX - DIRECT_PIECE)
 		return -EPROTO;
 	s->bytes_in += m.content.len;
-	return temporary_put(f->own, &f->spare, m.content, m.at);
+	return temporary_put(f->own, &f->back, m.content, m.at);
 }
 
 /* A client that finds a file changed drops its pages, but that of NFS does not while the file is open for writing:
@@ -454,12 +463,12 @@ static int take_back_used(struct shepherd *s, struct direct_file *f, const struc
 		if (m->attributes.len != sizeof(st))
 			return -EPROTO;
 		memcpy(&st, m->attributes.data, sizeof(st));
-		r = temporary_finish(f->own, &f->spare, &st);
-	}
-	if (r == 0 && lseek(f->spare >= 0 ? f->spare : f->own, (off_t)m->position, SEEK_SET) < 0)
+		r = temporary_finish(f->own, &f->back, &st, m->position);
+		if (r == 0)
+			r = temporary_replace_soon(s, &f->back, f->numbers, f->numbers_n);
+	} else if (lseek(f->own, (off_t)m->position, SEEK_SET) < 0) {
 		r = -errno;
-	if (r == 0 && f->spare >= 0)
-		r = temporary_replace_soon(s, take_fd(&f->spare), f->numbers, f->numbers_n);
+	}
 	forget_cached(s, f);
 	if (m->error)
 		late_errors_note(s, f->numbers[0], wire_errno(m->error));
@@ -503,8 +512,7 @@ int direct_given_back(struct shepherd *s, const uint8_t *body, size_t n)
 	if (f->kind == DIRECT_TEMPORARY)
 		(void)fcntl(f->own, F_SETLEASE, F_UNLCK);
 	(void)close(f->own);
-	if (f->spare >= 0)
-		(void)close(f->spare);
+	temporary_release(&f->back);
 	*f = s->direct->v[--s->direct->n];
 	return r;
 }

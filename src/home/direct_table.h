@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "direct.h"
+#include "temporary.h"
 
 #include "../wire/direct.h"
 
@@ -13,7 +14,7 @@ struct direct_file {
 	uint32_t id;
 	enum direct_kind kind;
 	int own; /* our descriptor of the same open file; that of a temporary one has a lease */
-	int spare; /* temporary.h */
+	struct temporary_return back;
 	int numbers[DIRECT_NUMBERS]; /* the process's */
 	size_t numbers_n;
 	int flags;

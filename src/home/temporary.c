@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A temporary file lives on the host (direct.c), so home's disk may have filled up when it comes back.
- * Promise: no byte is lost then. The process gets a file in memory in its place, which cannot grow.
+ * Promise: no byte is lost then. The process gets a file in memory in its place, which cannot grow. If the file system
+ * has shut down, it keeps its own file, which fails as it would have. Must not: give it a file that lacks a piece.
  */
 #include "temporary.h"
 #include "deputy.h"
@@ -73,44 +74,84 @@ static int copy_file(int to, int from)
 	return errno != ENXIO || ftruncate(to, size) < 0 ? -errno : 0;
 }
 
-static int make_spare(int fd, int *spare, int error)
+/* The file has not taken something, for that reason. */
+static int make_spare(int fd, struct temporary_return *t, int error)
 {
+	char byte;
+
+	if (error == -EIO && pread(fd, &byte, 1, 0) < 0 && errno == EIO) {
+		log_warn("a temporary file that comes home is lost: its file system can be neither written nor read");
+		t->state = TEMPORARY_DEAD;
+		return 0;
+	}
 	log_warn("a temporary file that comes home goes into memory: %s", strerror(-error));
-	*spare = memfd_create("godwit-temporary", MFD_CLOEXEC);
-	return *spare < 0 ? -errno : copy_file(*spare, fd);
+	t->spare = memfd_create("godwit-temporary", MFD_CLOEXEC);
+	if (t->spare < 0)
+		return -errno;
+	t->state = TEMPORARY_SPARE;
+	return copy_file(t->spare, fd);
 }
 
-int temporary_put(int fd, int *spare, struct wire_bytes content, uint64_t at)
+void temporary_release(struct temporary_return *t)
 {
-	int r = *spare < 0 ? direct_put(fd, content.data, content.len, at) : 0;
-
-	if (r < 0)
-		r = make_spare(fd, spare, r);
-	return r < 0 || *spare < 0 ? r : direct_put(*spare, content.data, content.len, at);
+	if (t->state == TEMPORARY_SPARE)
+		(void)close(t->spare);
+	t->state = TEMPORARY_OWN;
 }
 
-int temporary_finish(int fd, int *spare, const struct stat *st)
+static int note_result(struct temporary_return *t, int r)
+{
+	if (r == 0)
+		return 0;
+	log_warn("a temporary file cannot come home: %s", strerror(-r));
+	temporary_release(t);
+	t->state = TEMPORARY_FAILED;
+	return r;
+}
+
+int temporary_put(int fd, struct temporary_return *t, struct wire_bytes content, uint64_t at)
+{
+	int r = t->state == TEMPORARY_OWN ? direct_put(fd, content.data, content.len, at) : 0;
+
+	if (t->state == TEMPORARY_FAILED)
+		return -EIO;
+	if (r < 0)
+		r = make_spare(fd, t, r);
+	if (r == 0 && t->state == TEMPORARY_SPARE)
+		r = direct_put(t->spare, content.data, content.len, at);
+	return note_result(t, r);
+}
+
+int temporary_finish(int fd, struct temporary_return *t, const struct stat *st, uint64_t position)
 {
 	struct stat now;
 	/* ftruncate() would free what fallocate() has reserved. */
 	bool fits = fstat(fd, &now) == 0 && now.st_size == st->st_size;
-	int r = *spare < 0 && !fits && ftruncate(fd, st->st_size) < 0 ? make_spare(fd, spare, -errno) : 0;
+	int r = 0;
 
-	if (r == 0 && *spare >= 0 && ftruncate(*spare, st->st_size) < 0)
+	if (t->state == TEMPORARY_FAILED)
+		return -EIO;
+	if (t->state == TEMPORARY_OWN &&
+	    ((!fits && ftruncate(fd, st->st_size) < 0) || lseek(fd, (off_t)position, SEEK_SET) < 0))
+		r = make_spare(fd, t, -errno);
+	if (r == 0 && t->state == TEMPORARY_SPARE &&
+	    (ftruncate(t->spare, st->st_size) < 0 || lseek(t->spare, (off_t)position, SEEK_SET) < 0))
 		r = -errno;
 	(void)futimens(fd, (struct timespec[]){{.tv_nsec = UTIME_OMIT}, st->st_mtim}); /* only its owner may */
-	return r;
+	return note_result(t, r);
 }
 
-int temporary_replace_soon(struct shepherd *s, int spare, const int *numbers, size_t n)
+int temporary_replace_soon(struct shepherd *s, struct temporary_return *t, const int *numbers, size_t n)
 {
-	struct spare *p = malloc(sizeof(*p));
+	struct spare *p;
 
-	if (!p) {
-		(void)close(spare);
+	if (t->state != TEMPORARY_SPARE)
+		return 0;
+	p = malloc(sizeof(*p));
+	if (!p)
 		return -ENOMEM;
-	}
-	*p = (struct spare){.next = s->spares, .fd = spare, .numbers_n = n};
+	*p = (struct spare){.next = s->spares, .fd = t->spare, .numbers_n = n};
+	t->state = TEMPORARY_OWN;
 	memcpy(p->numbers, numbers, n * sizeof(*numbers));
 	s->spares = p;
 	return 0;

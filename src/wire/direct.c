@@ -12,6 +12,7 @@
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
+#include "../base/btrfs.h"
 #include "../base/file.h"
 
 /* Types of statfs(2).
@@ -107,9 +108,13 @@ bool direct_id_same(const struct direct_id *a, const struct direct_id *b)
 
 bool direct_has_room(int fd, uint64_t bytes)
 {
+	uint64_t pending = 0;
 	struct statfs fs;
 
-	return fstatfs(fd, &fs) == 0 && fs.f_bsize > 0 && fs.f_bavail >= (bytes + DIRECT_ROOM) / (uint64_t)fs.f_bsize;
+	if (fstatfs(fd, &fs) < 0 ||
+	    (fs.f_type == BTRFS_SUPER_MAGIC && (btrfs_pending(fd, &pending) < 0 || fstatfs(fd, &fs) < 0)))
+		return false;
+	return fs.f_bsize > 0 && fs.f_bavail >= (bytes + pending + DIRECT_ROOM) / (uint64_t)fs.f_bsize;
 }
 
 int direct_put(int fd, const void *p, size_t n, uint64_t at)

@@ -10,6 +10,7 @@ All is mounted in a namespace of the test's own. Its /usr is on Btrfs, with the 
 import contextlib
 import ctypes
 import errno
+import fcntl
 import functools
 import os
 import random
@@ -30,6 +31,7 @@ from yard import Yard  # noqa: E402
 
 MIB, PAGE = 1 << 20, 4096
 CLONE_NEWNS = 0x20000
+EXT4_IOC_SHUTDOWN, FS_IOC_ADD_ENCRYPTION_KEY, FS_IOC_SET_ENCRYPTION_POLICY = 0x8004587d, 0xc0506617, 0x800c6613
 SIZE = 400 * MIB  # home lets a host answer writes while 256 MiB are free
 MAKE = {'ext4': ['mkfs.ext4', '-q', '-m0'], 'xfs': ['mkfs.xfs', '-q'], 'btrfs': ['mkfs.btrfs', '-q', '-msingle'], 'tmpfs': None}
 TEXTS = [random.Random(seed).randbytes(900000) for seed in (1, 2)]
@@ -55,6 +57,12 @@ def fill(fd, size, most):
         while done < most: done += os.write(fd, b'x' * size)
     except OSError as e: return done, e.errno
     return done, 0
+def scatter(fd, size, step):
+    """(the end of the last write that was taken, errno)"""
+    end = 0
+    try:
+        for at in range(0, 1 << 32, step): end = at + os.pwrite(fd, b'x' * size, at)
+    except OSError as e: return end, e.errno
 ''' + asked.ANSWERS
 
 
@@ -124,6 +132,61 @@ def fills_up(kind, y):
         taken, error = g(f'fill({fd}, 100000, {SIZE})')
         assert error == errno.ENOSPC and taken > 16 * MIB, (taken, error)
         assert_all_there(g, fd, 100000 + taken)
+
+
+def fills_by_itself(kind: str, option: str, size: int, step: int, y: Yard) -> None:
+    """The guest alone fills the disk, by writes of that size, one for each step. Btrfs counts unflushed data as free."""
+    with disk(kind, options=(option,)) as place, guest(y) as g:
+        fd = g(f'os.open("{place}/f", os.O_WRONLY | os.O_CREAT)')
+        end, error = g(f'scatter({fd}, {size}, {step})')
+        assert error == errno.ENOSPC
+        exact = g.made_at_home()['pwrite64'] * step
+        assert 128 * MIB < exact < end * 0.9, f'the writes of the last {exact} bytes of {end} went home'
+        assert_all_there(g, fd, end)
+
+
+@contextlib.contextmanager
+def temporary_on_host(y: Yard, place: str):
+    """(guest, descriptor, does the file live on the host?)"""
+    y.send('direct yes')
+    with guest(y) as g:
+        g.callback(y.send, 'direct no')
+        fd = g(f'os.open("{place}", os.O_RDWR | os.O_TMPFILE)')
+        assert g(f'fill({fd}, {PAGE}, {MIB})') == (MIB, 0)
+        yield g, fd, os.stat(f'/proc/{g.p.pid}/fd/{fd}').st_size < MIB
+
+
+def shuts_down(y: Yard) -> None:
+    """A temporary file comes back to a file system that has shut down. It fails as at home, and shows no zeros."""
+    for how in 'move', 'call':
+        with disk('ext4', 4 * SIZE) as place, temporary_on_host(y, place) as (g, fd, there):
+            assert there
+            root = os.open(place, os.O_RDONLY)
+            fcntl.ioctl(root, EXT4_IOC_SHUTDOWN, struct.pack('I', 2))
+            os.close(root)
+            if how == 'move':
+                g.move('home')
+            assert g(f'c.ftruncate({fd}, {MIB}), ctypes.get_errno()') == (-1, errno.EIO)
+            assert g(f'c.pread({fd}, ctypes.create_string_buffer(9), 9, 0), ctypes.get_errno()') == (-1, errno.EIO)
+
+
+def encrypted(y: Yard) -> None:
+    """A temporary file under fscrypt does not lie on the host's disk."""
+    with disk('ext4', 4 * SIZE, ('-Oencrypt',)) as place:
+        os.mkdir(f'{place}/secret')
+        secret = os.open(f'{place}/secret', os.O_RDONLY)
+        key = bytearray(struct.pack('<I36xI36x', 2, 64) + os.urandom(64))  # struct fscrypt_add_key_arg, linux/fscrypt.h
+        try:
+            fcntl.ioctl(secret, FS_IOC_ADD_ENCRYPTION_KEY, key)
+            fcntl.ioctl(secret, FS_IOC_SET_ENCRYPTION_POLICY, bytes([2, 1, 4, 0, 0, 0, 0, 0]) + key[8:24])
+        except OSError as e:
+            print(f'encrypted is skipped: this kernel has no fscrypt: {e.strerror}')
+            return
+        finally:
+            os.close(secret)
+        for where, leaves in (place, True), (f'{place}/secret', False):
+            with temporary_on_host(y, where) as (_, _, there):
+                assert there == leaves, where
 
 
 def full_before_write(y: Yard) -> None:
@@ -363,6 +426,9 @@ def put_usr_on_btrfs():
 CASES = {
     **{f'{kind}-fills-up': (kind, functools.partial(fills_up, kind)) for kind in MAKE},
     **{f'{kind}-cut': (kind, functools.partial(cut, kind)) for kind in MAKE},
+    'btrfs-fills-by-itself': ('btrfs', functools.partial(fills_by_itself, 'btrfs', '-mdup', 30000, 30000)),
+    'fills-by-scattered-writes': ('ext4', functools.partial(fills_by_itself, 'ext4', '-b4096', 16, PAGE)),
+    'shuts-down': ('ext4', shuts_down), 'encrypted': ('ext4', encrypted),
     'full-before-write': ('tmpfs', full_before_write),
     **{f'{kind}-far': (kind, functools.partial(far, kind)) for kind in ('ext4', 'tmpfs')},
     'late-error': ('ext4', late_error), 'late-error-untold': ('ext4', late_error_untold),
