@@ -30,7 +30,9 @@
 #define PIPE_SHARE 3 /* of its room a window gets: one more is on its way, and one is being read */
 #define TURN_BYTES (16U << 10) /* so much may go elsewhere between two writes, for those to count as taking turns */
 #define WRITTEN_NS (10 * NSEC_PER_MSEC) /* so long what was written may stay in one */
-#define JUMPS_MOST 16384 /* writes at other places, each of which may take a block, until a trip lets home catch up */
+/* Writes at other places, until a trip lets home catch up. Each may take 64 KiB of its disk, and a window may add as
+ * many again: that is half of DIRECT_ROOM. */
+#define JUMPS_MOST 1024
 
 static void on_write_time(void *arg)
 {

@@ -28,7 +28,7 @@
 #include "../wire/direct.h"
 
 #define ROOM_LOOK (8ULL << 20) /* bytes written between two looks, to all files together */
-#define JUMP_BYTES 4096U /* a write at another place takes a block, however short it is */
+#define JUMP_BYTES (64U << 10) /* XFS takes so much for a write behind a hole, however short it is */
 
 /* An ordinary file, which nothing keeps from growing. */
 bool writes_cannot_fail(const struct shepherd *s, int fd, struct stat *st)

@@ -74,12 +74,17 @@ static int copy_file(int to, int from)
 	return errno != ENXIO || ftruncate(to, size) < 0 ? -errno : 0;
 }
 
-/* The file has not taken something, for that reason. */
-static int make_spare(int fd, struct temporary_return *t, int error)
+static bool is_unreadable(int fd)
 {
 	char byte;
 
-	if (error == -EIO && pread(fd, &byte, 1, 0) < 0 && errno == EIO) {
+	return pread(fd, &byte, 1, 0) < 0 && errno == EIO;
+}
+
+/* The file has not taken something, for that reason. */
+static int make_spare(int fd, struct temporary_return *t, int error)
+{
+	if (error == -EIO && is_unreadable(fd)) {
 		log_warn("a temporary file that comes home is lost: its file system can be neither written nor read");
 		t->state = TEMPORARY_DEAD;
 		return 0;
@@ -131,6 +136,8 @@ int temporary_finish(int fd, struct temporary_return *t, const struct stat *st, 
 
 	if (t->state == TEMPORARY_FAILED)
 		return -EIO;
+	if (t->state == TEMPORARY_DEAD && !is_unreadable(fd)) /* it was a passing error, and pieces are missing */
+		return note_result(t, -EIO);
 	if (t->state == TEMPORARY_OWN &&
 	    ((!fits && ftruncate(fd, st->st_size) < 0) || lseek(fd, (off_t)position, SEEK_SET) < 0))
 		r = make_spare(fd, t, -errno);

@@ -134,15 +134,15 @@ def fills_up(kind, y):
         assert_all_there(g, fd, 100000 + taken)
 
 
-def fills_by_itself(kind: str, option: str, size: int, step: int, y: Yard) -> None:
+def fills_by_itself(kind: str, options: str, size: int, step: int, y: Yard) -> None:
     """The guest alone fills the disk, by writes of that size, one for each step. Btrfs counts unflushed data as free."""
-    with disk(kind, options=(option,)) as place, guest(y) as g:
+    with disk(kind, options=options.split()) as place, guest(y) as g:
         fd = g(f'os.open("{place}/f", os.O_WRONLY | os.O_CREAT)')
         end, error = g(f'scatter({fd}, {size}, {step})')
         assert error == errno.ENOSPC
-        exact = g.made_at_home()['pwrite64'] * step
-        assert 128 * MIB < exact < end * 0.9, f'the writes of the last {exact} bytes of {end} went home'
         assert_all_there(g, fd, end)
+        exact = g.made_at_home()['pwrite64'] * step
+        assert 64 * MIB < exact < end * 0.95, f'the writes of the last {exact} bytes of {end} went home'
 
 
 @contextlib.contextmanager
@@ -427,7 +427,7 @@ CASES = {
     **{f'{kind}-fills-up': (kind, functools.partial(fills_up, kind)) for kind in MAKE},
     **{f'{kind}-cut': (kind, functools.partial(cut, kind)) for kind in MAKE},
     'btrfs-fills-by-itself': ('btrfs', functools.partial(fills_by_itself, 'btrfs', '-mdup', 30000, 30000)),
-    'fills-by-scattered-writes': ('ext4', functools.partial(fills_by_itself, 'ext4', '-b4096', 16, PAGE)),
+    'xfs-fills-by-holes': ('xfs', functools.partial(fills_by_itself, 'xfs', '-bsize=4096', 16, 65536)),
     'shuts-down': ('ext4', shuts_down), 'encrypted': ('ext4', encrypted),
     'full-before-write': ('tmpfs', full_before_write),
     **{f'{kind}-far': (kind, functools.partial(far, kind)) for kind in ('ext4', 'tmpfs')},

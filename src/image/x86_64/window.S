@@ -42,6 +42,7 @@
 #define ACTION_MASK 24
 #define RUNS (512 << 10) /* struct window_room */
 #define RUNS_MOST 8192
+#define PLACED_RUNS_MOST 1024 /* pwrite() begins none beyond: JUMPS_MOST in guest/file_writes.c */
 #define RUN_START 0 /* struct window_run */
 #define RUN_FD 4
 #define RUN_SHIFT 8
@@ -295,7 +296,11 @@ window_stub:
 	jmp	.Ladd
 1:	cmpl	$RUNS_MOST, FROM+4(%r11)
 	jae	.Lundo
-	mov	%edi, RUNS+RUN_FD(%rcx)
+	cmp	$__NR_pwrite64, %eax
+	jne	1f
+	cmpl	$PLACED_RUNS_MOST, FROM+4(%r11)
+	jae	.Lundo
+1:	mov	%edi, RUNS+RUN_FD(%rcx)
 	mov	%rsi, RUNS+RUN_SHIFT(%rcx)
 	mov	FROM(%r11), %esi
 	mov	%esi, RUNS+RUN_START(%rcx)
