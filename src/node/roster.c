@@ -32,7 +32,6 @@ struct roster {
 	size_t most; /* with so many it is time to leave out those that have ended */
 	json_t *awaited; /* those of an earlier daemon that have not greeted yet */
 	struct loop_watch *late;
-	uint64_t hidden_until_ns; /* one that /proc hides has just tried to greet */
 };
 
 struct roster *roster_new(void)
@@ -125,6 +124,10 @@ static void load_list(struct node *n)
 		json_decref(n->roster->list);
 		n->roster->list = json_array();
 	}
+	/* It may be of an earlier boot, and a hidden process be another one. The copy is of this boot. */
+	for (size_t i = json_array_size(n->roster->list); i-- > 0;)
+		if (!is_alive(json_array_get(n->roster->list, i)))
+			(void)json_array_remove(n->roster->list, i);
 }
 
 size_t roster_size(const struct node *n)
@@ -132,7 +135,7 @@ size_t roster_size(const struct node *n)
 	return json_array_size(n->roster->list);
 }
 
-int roster_check(struct node *n, pid_t pid, struct err *e)
+int roster_check(const struct node *n, pid_t pid, struct err *e)
 {
 	bool listed = false;
 	const json_t *v;
@@ -146,13 +149,12 @@ int roster_check(struct node *n, pid_t pid, struct err *e)
 	}
 	if (!listed || !proc_is_hidden(pid))
 		return err_set(e, -EPERM, "it is not known as a helper");
-	n->roster->hidden_until_ns = clock_mono_ns() + RETURN_NS;
 	return err_set(e, -EPERM, "/proc hides it from the daemon (hidepid); run godwit doctor");
 }
 
 bool roster_misses_hidden(const struct node *n)
 {
-	return clock_mono_ns() < n->roster->hidden_until_ns;
+	return roster_misses_any(n) && proc_is_hidden(pid_of(json_array_get(n->roster->awaited, 0)));
 }
 
 static bool is_listed(const json_t *list, const json_t *entry)
@@ -217,9 +219,9 @@ bool roster_misses_any(const struct node *n)
 {
 	json_t *awaited = n->roster->awaited;
 
-	while (json_array_size(awaited) && !is_alive(json_array_get(awaited, 0)))
+	while (json_array_size(awaited) && !is_kept(json_array_get(awaited, 0)))
 		(void)json_array_remove(awaited, 0);
-	return json_array_size(awaited) || roster_misses_hidden(n);
+	return json_array_size(awaited);
 }
 
 /* Whose guest an agent has, its greeting does not say. */

@@ -145,8 +145,10 @@ hidden() {
 	wait_for "a process of a user sleeps" 20 on n1 grep -qx sleep "/proc/$pid/comm"
 	migrate "$pid" n2
 	on n1 mount -o remount,hidepid=2 /proc
+	on n1 pkill -STOP -x godwit-shepherd
 	another_daemon
 	says "a drain waits for one that /proc hides" 5 "hidepid" on n1 godwit node drain --wait --timeout 1s
+	on n1 pkill -CONT -x godwit-shepherd
 	on n1 godwit node undrain >/dev/null
 	expect_soon "n1 may host again" n2 Nodes '{}' 'all(x["state"] == "up" for x in r["nodes"])'
 	start guest n2 sleep 1000
