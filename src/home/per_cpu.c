@@ -31,7 +31,7 @@ struct per_cpu {
 	bool ever_unfit; /* a guest may still be on an earlier one */
 	struct seen_file {
 		uint64_t dev, ino;
-	} * seen;
+	} * seen; /* without such code */
 	size_t seen_n;
 };
 
@@ -46,7 +46,6 @@ void per_cpu_hello(struct shepherd *s, struct wire_bytes told)
 	struct link_cpus host;
 
 	c->latest = NUMBERS_FIT;
-	c->seen_n = 0;
 	if (told.len < sizeof(host))
 		return;
 	memcpy(&host, told.data, sizeof(host));
@@ -98,21 +97,24 @@ static bool mapping_has_sequences(pid_t pid, const struct image_vma *v, char nam
 	return n > 0 && file_has_sequences(faccessat(AT_FDCWD, link, F_OK, AT_EACCESS) == 0 ? link : path);
 }
 
-/* Without memory for the list, the file is looked at once more. */
-static bool is_new(struct per_cpu *c, struct seen_file f)
+static bool is_harmless(const struct per_cpu *c, struct seen_file f)
 {
-	struct seen_file *more;
-
 	for (size_t i = 0; i < c->seen_n; i++) {
 		if (c->seen[i].dev == f.dev && c->seen[i].ino == f.ino)
-			return false;
+			return true;
 	}
-	more = reallocarray(c->seen, c->seen_n + 1, sizeof(*more));
-	if (more) {
-		c->seen = more;
-		c->seen[c->seen_n++] = f;
-	}
-	return true;
+	return false;
+}
+
+/* Without memory for the list, the file is looked at once more. */
+static void note_harmless(struct per_cpu *c, struct seen_file f)
+{
+	struct seen_file *more = reallocarray(c->seen, c->seen_n + 1, sizeof(*more));
+
+	if (!more)
+		return;
+	c->seen = more;
+	c->seen[c->seen_n++] = f;
 }
 
 static int refuse(const struct shepherd *s, char *path, struct err *e)
@@ -137,12 +139,16 @@ int per_cpu_check(struct shepherd *s, struct err *e)
 
 	for (size_t i = 0; s->per_cpu->latest != NUMBERS_FIT && i < m->n; i++) {
 		const struct image_vma *v = &m->v[i];
+		struct seen_file f;
 
 		if (!v->file || !(v->prot & PROT_EXEC) || (v->flags & (VMA_VDSO | VMA_NAMELESS)))
 			continue;
-		if (is_new(s->per_cpu, (struct seen_file){m->files[v->file - 1].dev, m->files[v->file - 1].ino}) &&
-		    mapping_has_sequences(s->pid, v, name))
+		f = (struct seen_file){m->files[v->file - 1].dev, m->files[v->file - 1].ino};
+		if (is_harmless(s->per_cpu, f))
+			continue;
+		if (mapping_has_sequences(s->pid, v, name))
 			return refuse(s, name, e);
+		note_harmless(s->per_cpu, f);
 	}
 	return 0;
 }

@@ -164,12 +164,14 @@ static uint64_t read_setting(const char *path)
 	return file_read_small(path, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10) : 0;
 }
 
-/* The end of a sentence about a call that has failed at that address. */
-static const char *likely_cause(int error, uint64_t addr)
+/* The end of a sentence about a call that has failed. */
+static const char *likely_cause(const char *what, int error, uint64_t addr)
 {
+	if (strncmp(what, "mapping ", strlen("mapping ")) != 0 && strcmp(what, "changing protection") != 0)
+		return "";
 	if (error == ENOMEM && read_setting("/proc/sys/vm/overcommit_memory") == 2)
 		return "; that node has vm.overcommit_memory=2";
-	if (error == EPERM && addr < read_setting("/proc/sys/vm/mmap_min_addr"))
+	if (error == EPERM && addr && addr < read_setting("/proc/sys/vm/mmap_min_addr"))
 		return "; that node has a higher vm.mmap_min_addr";
 	return error == EACCES ? "; a mount with noexec or a security module forbids it" : "";
 }
@@ -188,7 +190,7 @@ int builder_run(struct builder *b, struct err *e)
 		if (v < 0 && v > -4096 && strcmp(b->batch_what[i], BATCH_HINT) != 0)
 			return err_set(e, (int)v, "%s (%#" PRIx64 ", %#" PRIx64 "): %s%s", b->batch_what[i],
 				       b->batch[i][1], b->batch[i][2], strerror((int)-v),
-				       likely_cause((int)-v, b->batch[i][1]));
+				       likely_cause(b->batch_what[i], (int)-v, b->batch[i][1]));
 	}
 	return 0;
 }

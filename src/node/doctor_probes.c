@@ -291,7 +291,6 @@ static void probe_schedstat(struct node *n, struct finding *f)
 			    "no /proc/PID/schedstat: the load is only estimated");
 }
 
-/* Whether the launcher can make a group is only seen when it has made one; until then, what the machine offers. */
 static void probe_overcommit(struct node *n, struct finding *f)
 {
 	char text[16];
@@ -305,6 +304,7 @@ static void probe_overcommit(struct node *n, struct finding *f)
 		set_finding(f, OK, "", "memory may be overcommitted");
 }
 
+/* Whether the launcher can make a group is only seen when it has made one; until then, what the machine offers. */
 static void probe_memory(struct node *n, struct finding *f)
 {
 	char text[512];
