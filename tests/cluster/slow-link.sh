@@ -58,7 +58,7 @@ for name in first second; do
 	large+=("$pid")
 done
 expect_soon "400 MiB would cost more than half a minute" n1 Why "{\"pid\":$pid}" \
-	'any(float(x["sentence"].split()[4]) > 30 for x in r["reasons"] if "n2: moving costs it" in x["sentence"] and " s, " in x["sentence"])'
+	'any(float(w[4]) * {"s,": 1, "min,": 60}.get(w[5], 0) > 30 for w in (x["sentence"].split() for x in r["reasons"] if "n2: moving costs it" in x["sentence"]))'
 start small n1 -u games godwit run --home "$python" -IS -c "$spins" 0
 expect_soon "a younger process that is small moves" n1 Where "{\"pid\":$pid}" 'r["node"] == "n2"'
 is "the large ones are at home" "n1 n1" "$(place n1 "${large[0]}") $(place n1 "${large[1]}")"
