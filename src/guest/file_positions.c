@@ -43,9 +43,9 @@ int file_position(struct agent *a, const uint8_t *body, size_t n)
 	return 0;
 }
 
-static int send_seek(struct agent *a, const struct guest_file *f, uint64_t position)
+static int send_seek(struct agent *a, struct guest_file *f, uint64_t position)
 {
-	a->files->jumps++;
+	writes_note_jump(a, f, position);
 	return wire_file_seek_encode(&(struct wire_file_seek){.file = f->id, .position = position}, link_out(a->link));
 }
 

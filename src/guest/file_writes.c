@@ -22,6 +22,7 @@
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
+#include "../wire/direct.h"
 
 #define TOGETHER (64U << 10) /* so much that was written goes at once; less waits for more, but not for long: */
 #define TOGETHER_NS NSEC_PER_MSEC
@@ -30,9 +31,10 @@
 #define PIPE_SHARE 3 /* of its room a window gets: one more is on its way, and one is being read */
 #define TURN_BYTES (16U << 10) /* so much may go elsewhere between two writes, for those to count as taking turns */
 #define WRITTEN_NS (10 * NSEC_PER_MSEC) /* so long what was written may stay in one */
-/* Writes at other places, until a trip lets home catch up. Each may take 64 KiB of its disk, and a window may add as
- * many again: that is half of DIRECT_ROOM. */
-#define JUMPS_MOST 1024
+/* What writes at other places may take of home's disk, until a trip lets home catch up. A window may add as much again,
+ * which makes half of DIRECT_ROOM. */
+#define JUMPED_MOST (64U << 20)
+#define BLOCK 4096U
 
 static void on_write_time(void *arg)
 {
@@ -52,6 +54,12 @@ void writes_send_soon(struct agent *a)
 		(void)agent_send(a);
 }
 
+void writes_note_jump(struct agent *a, struct guest_file *f, uint64_t to)
+{
+	a->files->jumped += to > f->farthest ? DIRECT_JUMP : BLOCK;
+	f->farthest = MAX(f->farthest, to);
+}
+
 static int put_written(struct agent *a, struct guest_file *f, const struct wire_file_write *m)
 {
 	int r = m->placed ? 0 : positions_tell(a, f);
@@ -59,7 +67,8 @@ static int put_written(struct agent *a, struct guest_file *f, const struct wire_
 	f->written_at = a->files->written += m->content.len;
 	if (r < 0 || f->device.is)
 		return r;
-	a->files->jumps += m->placed;
+	if (m->placed)
+		writes_note_jump(a, f, m->at);
 	f->trial -= f->trial > 0;
 	if (!m->placed && f->has_position)
 		f->told = f->position += m->content.len;
@@ -185,7 +194,7 @@ static int move_window(struct agent *a, struct guest_file *f)
 	if (r < 0)
 		return r;
 	filled = MAX(all.bytes, all.runs * size.most / WINDOW_RUNS);
-	if (!size.now || a->files->jumps >= JUMPS_MOST || (!filled && p->every_ns == WRITTEN_NS) ||
+	if (!size.now || a->files->jumped >= JUMPED_MOST || (!filled && p->every_ns == WRITTEN_NS) ||
 	    !pace_set(p, a->loop, pace_next(p, filled, size.most / 2 + 1, WRITTEN_NS), on_flush, a))
 		return writes_end(a);
 	return 0;
@@ -272,8 +281,8 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 		return 0;
 	if (!p.bytes)
 		return serve_empty(a, req, f);
-	if (a->files->jumps >= JUMPS_MOST) {
-		a->files->jumps = 0;
+	if (a->files->jumped >= JUMPED_MOST) {
+		a->files->jumped = 0;
 		return 0;
 	}
 	buf_clear(&a->segments);

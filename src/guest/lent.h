@@ -40,6 +40,7 @@ struct guest_file {
 	struct guest_device device; /* such a file is `written`, and home does not know that we have it */
 	uint64_t position, told; /* of the descriptor; as home has it */
 	uint64_t written_at; /* files.written behind its last write; 0: none has been answered */
+	uint64_t farthest; /* of the places to which it has jumped */
 	bool in_window; /* the one for writing takes it, while that is open */
 	bool has_position; /* of a written file: these two are valid (file_positions.c) */
 	bool only_scanned; /* it counts as written, but is not open for that */
@@ -110,7 +111,7 @@ struct files {
 	struct pace reading, writing; /* move them, and the one for writing */
 	uint64_t direct_bytes; /* read since files_direct_bytes() */
 	uint64_t wrote_ns; /* when the agent last answered a write */
-	unsigned jumps; /* seeks, and writes that name their place */
+	uint64_t jumped; /* bytes of disk that writes at other places may have taken */
 	uint64_t served; /* calls that were answered, and home was not told of */
 	unsigned no_terminals; /* isatty.c: a bit for each descriptor */
 	bool locks; /* closing any descriptor of a file takes the process's locks from it: fcntl_locking(2) */
@@ -155,6 +156,7 @@ int devices_serve(struct guest_thread *g, const struct seccomp_notif *req, struc
 void writes_begin(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* opens the window */
 int writes_end(struct agent *a) _must_check_; /* as files_flush(), but nothing is sent yet */
 void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
+void writes_note_jump(struct agent *a, struct guest_file *f, uint64_t to); /* a seek, or a pwrite() */
 int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f);
 int positions_tell(struct agent *a, struct guest_file *f) _must_check_; /* goes with what is sent next */
 int positions_set(struct agent *a, struct guest_file *f, uint64_t position) _must_check_; /* and tells it */

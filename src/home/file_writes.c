@@ -28,7 +28,6 @@
 #include "../wire/direct.h"
 
 #define ROOM_LOOK (8ULL << 20) /* bytes written between two looks, to all files together */
-#define JUMP_BYTES (64U << 10) /* XFS takes so much for a write behind a hole, however short it is */
 
 /* An ordinary file, which nothing keeps from growing. */
 bool writes_cannot_fail(const struct shepherd *s, int fd, struct stat *st)
@@ -265,7 +264,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	r = write_all(f->own, &m);
-	f->bytes += m.content.len + (m.placed ? JUMP_BYTES : 0);
+	f->bytes += m.content.len + (m.placed ? DIRECT_JUMP : 0);
 	lent_note_used(s, f->fd, m.content.len);
 	if (r < 0)
 		return take_back(s, f, r);
@@ -284,7 +283,7 @@ int file_positioned(struct shepherd *s, const uint8_t *body, size_t n)
 		return reads_position_told(s, f, m.position);
 	if (!f || !f->written)
 		return -EPROTO;
-	f->bytes += JUMP_BYTES;
+	f->bytes += DIRECT_JUMP;
 	return f->own < 0 || lseek(f->own, (off_t)m.position, SEEK_SET) >= 0 ? 0 : take_back(s, f, -errno);
 }
 
