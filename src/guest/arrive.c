@@ -22,6 +22,7 @@
 #include "../base/cpu_numbers.h"
 #include "../base/fault.h"
 #include "../wire/direct.h"
+#include "../wire/hello.h"
 #include "../wire/reasons.h"
 #include "../image/sparse.h"
 
@@ -30,18 +31,15 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 	struct wire_link_hello m;
 	struct { /* also says that we know of guards */
 		struct cpu_layout here;
-		uint8_t knows;
-		char boot[DIRECT_BOOT]; /* says that we know of direct files */
-		uint8_t knows_more[3];
-		struct link_cpus cpus;
-	} us = {.knows = LINK_KNOWS_ALL & UINT8_MAX,
-		.knows_more = {LINK_KNOWS_ALL >> CHAR_BIT & UINT8_MAX, LINK_KNOWS_ALL >> 2 * CHAR_BIT & UINT8_MAX,
-			       LINK_KNOWS_ALL >> 3 * CHAR_BIT},
-		.cpus = {cpu_numbers_allowed(), cpu_numbers_have_cid()}};
+		struct agent_hello more;
+	} us = {.more = {.knows = LINK_KNOWS_ALL & UINT8_MAX,
+			 .knows_more = {LINK_KNOWS_ALL >> CHAR_BIT & UINT8_MAX,
+					LINK_KNOWS_ALL >> 2 * CHAR_BIT & UINT8_MAX, LINK_KNOWS_ALL >> 3 * CHAR_BIT},
+			 .cpus = {cpu_numbers_allowed(), cpu_numbers_have_cid()}}};
 	char boot[DIRECT_BOOT + 1];
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL,
 				       .mig = a->mig,
-				       .xlayout = {(const void *)&us, offsetof(__typeof__(us), knows) + 1}};
+				       .xlayout = {(const void *)&us, sizeof(us.here) + sizeof(us.more.knows)}};
 	int r = wire_link_hello_decode(&m, body, n);
 
 	if (r < 0 || m.protocol != WIRE_PROTOCOL || m.mig != a->mig || m.xlayout.len != sizeof(a->home_cpu))
@@ -54,11 +52,11 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 	a->state = a->family->born ? AGENT_READY : AGENT_RECEIVING;
 	cpu_layout_here(&us.here);
 	if (direct_boot(boot) == 0) {
-		memcpy(us.boot, boot, sizeof(us.boot));
-		mine.xlayout.len += sizeof(us.boot) + sizeof(us.knows_more) + sizeof(us.cpus);
+		memcpy(us.more.boot, boot, sizeof(us.more.boot));
+		mine.xlayout.len = sizeof(us.here) + sizeof(us.more);
 	}
 	if (fault_point(FAULT_GUEST_BOOT) < 0)
-		us.boot[0] ^= 1;
+		us.more.boot[0] ^= 1;
 	if (fault_point(FAULT_GUEST_GUARDS) < 0)
 		mine.xlayout.len = 0;
 	r = wire_link_hello_encode(&mine, link_out(a->link));

@@ -31,9 +31,9 @@
 #define PIPE_SHARE 3 /* of its room a window gets: one more is on its way, and one is being read */
 #define TURN_BYTES (16U << 10) /* so much may go elsewhere between two writes, for those to count as taking turns */
 #define WRITTEN_NS (10 * NSEC_PER_MSEC) /* so long what was written may stay in one */
-/* What writes at other places may take of home's disk, until a trip lets home catch up. A window may add as much again,
- * which makes half of DIRECT_ROOM. */
-#define JUMPED_MOST (64U << 20)
+/* What writes at other places may take of home's disk, until a trip lets home catch up. A window may add as much
+ * again. */
+#define JUMPED_MOST (DIRECT_ROOM / 4)
 #define BLOCK 4096U
 
 static void on_write_time(void *arg)

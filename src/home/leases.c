@@ -54,19 +54,6 @@ static const char *const may_be_old[] = {
     "/var/lib/sss/mc/",
 };
 
-/* What a link of /proc leads to; "" if nobody may know. */
-static const char *name_of(const char *path, char *buf, size_t cap)
-{
-	ssize_t n = readlink(path, buf, cap - 1);
-
-	buf[n < 0 ? 0 : n] = '\0';
-	for (char *p = buf; *p; p++) {
-		if ((unsigned char)*p < ' ' || *p == 127)
-			*p = '?'; /* it becomes part of a sentence */
-	}
-	return buf;
-}
-
 /* A memfd, or memory without a file: its writers do not count as such. */
 static bool is_memory(const struct stat *st)
 {
@@ -131,7 +118,7 @@ int leases_take(struct shepherd *s, const char *path, size_t *ret)
 	int r;
 
 	*ret = LEASE_NONE;
-	(void)name_of(path, name, sizeof(name));
+	(void)maps_link_name(path, name, sizeof(name));
 	for (size_t i = 0; i < ARRAY_SIZE(may_be_old); i++) {
 		if (strncmp(name, may_be_old[i], strlen(may_be_old[i])) == 0)
 			return 0;
@@ -185,7 +172,7 @@ static int lease_by_name(struct shepherd *s, const struct image_vma *v, const ch
 	_cleanup_close_ int fd = -1;
 	struct stat st;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", s->pid, name_of(link, name, sizeof(name)));
+	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", s->pid, maps_link_name(link, name, sizeof(name)));
 	fd = open(path, O_PATH | O_CLOEXEC);
 	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
 		return -EPERM;
@@ -214,7 +201,7 @@ int leases_take_all(struct shepherd *s, struct err *e)
 		if (r < 0)
 			return err_reason(e, REASON_SHARED_MEMORY, -EBUSY,
 					  "process %d (%s) stays home: it maps %s for reading, %s%s", s->pid,
-					  s->facts.comm, name_of(path, name, sizeof(name)),
+					  s->facts.comm, maps_link_name(path, name, sizeof(name)),
 					  r == -EAGAIN || r == -EBUSY ? "which others may write"
 								      : "and whether others write it cannot be known: ",
 					  r == -EAGAIN || r == -EBUSY ? "" : strerror(-r));

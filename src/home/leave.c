@@ -48,8 +48,10 @@
 #include "../image/shared_vm.h"
 #include "../image/sparse.h"
 #include "../wire/direct.h"
+#include "../wire/hello.h"
 #include "../wire/reasons.h"
 
+#define HELLO_AT(field) (sizeof(struct cpu_layout) + offsetof(struct agent_hello, field))
 #define CONNECT_NS (5 * NSEC_PER_SEC)
 #define BUSY_NS (20 * NSEC_PER_MSEC)
 #define ONE_WAIT_NS (500 * NSEC_PER_MSEC) /* as long as a freeze would wait for it */
@@ -130,7 +132,7 @@ static unsigned byte_at(struct wire_bytes b, size_t at)
 /* An agent says it by the length of its xlayout, and by four bytes behind that: LINK_KNOWS_*, in the same order. */
 static enum host_knows knowledge_of(const struct wire_link_hello *m)
 {
-	size_t first = sizeof(struct cpu_layout), second = first + 1 + DIRECT_BOOT;
+	size_t first = HELLO_AT(knows), second = HELLO_AT(knows_more);
 	unsigned bits = byte_at(m->xlayout, first) | byte_at(m->xlayout, second) << CHAR_BIT |
 			byte_at(m->xlayout, second + 1) << 2 * CHAR_BIT |
 			byte_at(m->xlayout, second + 2) << 3 * CHAR_BIT;
@@ -143,7 +145,7 @@ static enum host_knows knowledge_of(const struct wire_link_hello *m)
 
 static struct wire_bytes cpus_of(const struct wire_link_hello *m)
 {
-	size_t at = sizeof(struct cpu_layout) + DIRECT_BOOT + 4;
+	size_t at = HELLO_AT(cpus);
 
 	return m->xlayout.len > at ? (struct wire_bytes){m->xlayout.data + at, m->xlayout.len - at}
 				   : (struct wire_bytes){0};
@@ -195,9 +197,7 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, e
 				  theirs.protocol, WIRE_PROTOCOL);
 	*ret = knowledge_of(&theirs);
 	per_cpu_hello(s, cpus_of(&theirs));
-	direct_hello(s, link,
-		     theirs.xlayout.len >= sizeof(here) + 1 + DIRECT_BOOT ? theirs.xlayout.data + sizeof(here) + 1
-									  : NULL);
+	direct_hello(s, link, theirs.xlayout.len >= HELLO_AT(knows_more) ? theirs.xlayout.data + HELLO_AT(boot) : NULL);
 	if (heartbeat_say_patience(s, link, *ret) < 0 || send_offers(link, *ret) < 0)
 		return err_set(e, -ENOMEM, "out of memory");
 	return host_may_have(s, *ret, e);

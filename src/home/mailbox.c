@@ -396,7 +396,7 @@ struct deputy *mailbox_take(struct shepherd *s)
 		    __atomic_load_n(&slot_of(d)->state, __ATOMIC_ACQUIRE) == MAILBOX_POSTED)
 			continue;
 		if (slot_of(d)->told < 0) /* a security module has changed its mind, and the heartbeat has found it */
-			note_mute(d, EPERM);
+			note_mute(d, -slot_of(d)->told);
 		close_post(d, MAILBOX_ROWS);
 		return d;
 	}

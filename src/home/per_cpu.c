@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "../base/cpu_numbers.h"
+#include "../wire/hello.h"
 #include "../wire/reasons.h"
 
 #define SECTION "__rseq_cs"
@@ -88,13 +89,10 @@ static bool file_has_sequences(const char *path)
 static bool mapping_has_sequences(pid_t pid, const struct image_vma *v, char name[static PATH_MAX])
 {
 	char link[MAPS_LINK_SIZE], path[PATH_MAX + 40];
-	ssize_t n;
 
 	maps_link(link, pid, v);
-	n = readlink(link, name, PATH_MAX - 1);
-	name[n < 0 ? 0 : n] = '\0';
-	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", pid, name);
-	return n > 0 && file_has_sequences(faccessat(AT_FDCWD, link, F_OK, AT_EACCESS) == 0 ? link : path);
+	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", pid, maps_link_name(link, name, PATH_MAX));
+	return name[0] && file_has_sequences(faccessat(AT_FDCWD, link, F_OK, AT_EACCESS) == 0 ? link : path);
 }
 
 static bool is_harmless(const struct per_cpu *c, struct seen_file f)
@@ -117,14 +115,10 @@ static void note_harmless(struct per_cpu *c, struct seen_file f)
 	c->seen[c->seen_n++] = f;
 }
 
-static int refuse(const struct shepherd *s, char *path, struct err *e)
+static int refuse(const struct shepherd *s, const char *path, struct err *e)
 {
 	const char *slash = strrchr(path, '/');
 
-	for (char *p = path; *p; p++) {
-		if ((unsigned char)*p < ' ' || *p == 127)
-			*p = '?'; /* it becomes part of a sentence */
-	}
 	return err_reason(
 	    e, REASON_NODE_CPU, -ENOTSUP, "%.60s in process %d keeps data for each CPU (restartable sequences), and %s",
 	    slash ? slash + 1 : path, s->pid,

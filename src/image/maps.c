@@ -301,6 +301,18 @@ void maps_link(char ret[static MAPS_LINK_SIZE], pid_t pid, const struct image_vm
 	(void)snprintf(ret, MAPS_LINK_SIZE, "/proc/%d/map_files/%" PRIx64 "-%" PRIx64, pid, v->start, v->end);
 }
 
+const char *maps_link_name(const char *link, char *buf, size_t cap)
+{
+	ssize_t n = readlink(link, buf, cap - 1);
+
+	buf[n < 0 ? 0 : n] = '\0';
+	for (char *p = buf; *p; p++) {
+		if ((unsigned char)*p < ' ' || *p == 127)
+			*p = '?'; /* it becomes part of a sentence */
+	}
+	return buf;
+}
+
 bool maps_is_nameless(const char *name)
 {
 	return strcmp(name, "/dev/zero (deleted)") == 0 || strncmp(name, "[anon_shmem:", 12) == 0;

@@ -90,11 +90,6 @@ int wire_errno(int64_t error);
 /* And a fourth. */
 #define LINK_KNOWS_MEMPOLICY 16777216U /* MEMPOLICY_OFFER */
 #define LINK_KNOWS_ALL (2 * LINK_KNOWS_MEMPOLICY - 1)
-/* Behind that byte, unless the agent is older. */
-struct link_cpus {
-	uint16_t end; /* a guest gets only lower numbers for its CPU */
-	uint8_t has_cid; /* and an mm_cid, for restartable sequences */
-} __attribute__((packed));
 
 enum device_gives { DEVICE_GIVES_NOTHING, DEVICE_GIVES_END, DEVICE_GIVES_ZEROS, DEVICE_GIVES_RANDOM };
 
