@@ -384,7 +384,7 @@ static int dispatch_call(struct deputy *d)
 	if (r == 0)
 		r = unmapped_drop(d);
 	if (r == 0)
-		r = temporary_replace(d);
+		temporary_replace(d);
 	if (r == 0 && stale)
 		r = ignored_drop(d);
 	if (r == 0 && needs_peak(d))

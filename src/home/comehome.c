@@ -73,9 +73,8 @@ static int receive_image(struct shepherd *s, struct builder *b, struct buf *late
 		looked = b->laid_out ? 0 : count_stops(s);
 		shepherd_recv_from(s, s->link, &h, &body); /* the only whole copy is there */
 		r = shepherd_frame(s, &h, body);
-		if (r < 0)
-			return err_reason(e, REASON_PROTOCOL, r, "its host sends %s in the midst of the image",
-					  wire_type_name(h.type));
+		if (r < 0) /* it may have brought what the guest has written */
+			shepherd_refuse(s, &h);
 		if (r > 0)
 			continue;
 		if (h.type == WIRE_IMAGE_LATER) { /* it was to go on to another host */
@@ -402,8 +401,7 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 	terminal_settle(s);
 	if (owed_make(s->threads[0]) < 0)
 		deputy_lost(s, "the process cannot close a file");
-	if (temporary_replace(s->threads[0]) < 0)
-		deputy_lost(s, "there is room for one of its temporary files neither on its disk nor in memory");
+	temporary_replace(s->threads[0]);
 	if (maxrss_count(s->threads[0]) < 0)
 		deputy_lost(s, "the process makes no call");
 	shepherd_kill_guest(s->link);

@@ -438,7 +438,8 @@ int direct_content(struct shepherd *s, const uint8_t *body, size_t n)
 	if (!f || f->kind != DIRECT_TEMPORARY || m.at > INT64_MAX - DIRECT_PIECE)
 		return -EPROTO;
 	s->bytes_in += m.content.len;
-	return temporary_put(f->own, &f->back, m.content, m.at);
+	temporary_put(s, f->own, &f->back, m.content, m.at);
+	return 0;
 }
 
 /* A client that finds a file changed drops its pages, but that of NFS does not while the file is open for writing:
@@ -463,9 +464,8 @@ static int take_back_used(struct shepherd *s, struct direct_file *f, const struc
 		if (m->attributes.len != sizeof(st))
 			return -EPROTO;
 		memcpy(&st, m->attributes.data, sizeof(st));
-		r = temporary_finish(f->own, &f->back, &st, m->position);
-		if (r == 0)
-			r = temporary_replace_soon(s, &f->back, f->numbers, f->numbers_n);
+		temporary_finish(s, f->own, &f->back, &st, m->position);
+		temporary_replace_soon(s, &f->back, f->numbers, f->numbers_n);
 	} else if (lseek(f->own, (off_t)m->position, SEEK_SET) < 0) {
 		r = -errno;
 	}

@@ -41,6 +41,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
@@ -171,6 +172,9 @@ int main(int argc, char **argv)
 	s.start_time = st.start_time;
 	maps_init(&s.maps);
 	(void)signal(SIGPIPE, SIG_IGN);
+	/* We write the process's files, so a LimitFSIZE= of our own unit must not count. */
+	(void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){RLIM_INFINITY, RLIM_INFINITY});
+	(void)signal(SIGXFSZ, SIG_IGN);
 	if (!make_parts(&s) || loop_new(&s.loop) < 0 || shepherd_begin(&s) < 0 ||
 	    !loop_add_timer(s.loop, clock_mono_ns() + ORDER_NS, on_order_deadline, &s)) {
 		log_error("the shepherd cannot start");

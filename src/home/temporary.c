@@ -3,13 +3,16 @@
  * A temporary file lives on the host (direct.c), so home's disk may have filled up when it comes back.
  * Promise: no byte is lost then. The process gets a file in memory in its place, which cannot grow. If the file system
  * has shut down, it keeps its own file, which fails as it would have. Must not: give it a file that lacks a piece.
+ * The host has given up its copy, so a piece that fits nowhere costs the process.
  */
 #include "temporary.h"
 #include "deputy.h"
+#include "end.h"
 #include "link.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -19,6 +22,7 @@
 
 #include "../base/log.h"
 #include "../wire/direct.h"
+#include "../wire/reasons.h"
 
 #define ZERO_IN_ELF 9 /* e_ident[EI_PAD] of the vdso, for an empty name */
 
@@ -104,40 +108,38 @@ void temporary_release(struct temporary_return *t)
 	t->state = TEMPORARY_OWN;
 }
 
-static int note_result(struct temporary_return *t, int r)
+static void require_kept(struct shepherd *s, int r)
 {
-	if (r == 0)
-		return 0;
-	log_warn("a temporary file cannot come home: %s", strerror(-r));
-	temporary_release(t);
-	t->state = TEMPORARY_FAILED;
-	return r;
+	char text[160];
+
+	if (r >= 0)
+		return;
+	(void)snprintf(text, sizeof(text),
+		       "one of its temporary files fits neither on its disk at home nor into memory: %s", strerror(-r));
+	deputy_lost_for(s, REASON_INTERNAL, text);
 }
 
-int temporary_put(int fd, struct temporary_return *t, struct wire_bytes content, uint64_t at)
+void temporary_put(struct shepherd *s, int fd, struct temporary_return *t, struct wire_bytes content, uint64_t at)
 {
 	int r = t->state == TEMPORARY_OWN ? direct_put(fd, content.data, content.len, at) : 0;
 
-	if (t->state == TEMPORARY_FAILED)
-		return -EIO;
 	if (r < 0)
 		r = make_spare(fd, t, r);
 	if (r == 0 && t->state == TEMPORARY_SPARE)
 		r = direct_put(t->spare, content.data, content.len, at);
-	return note_result(t, r);
+	require_kept(s, r);
 }
 
-int temporary_finish(int fd, struct temporary_return *t, const struct stat *st, uint64_t position)
+void temporary_finish(struct shepherd *s, int fd, struct temporary_return *t, const struct stat *st, uint64_t position)
 {
 	struct stat now;
 	/* ftruncate() would free what fallocate() has reserved. */
 	bool fits = fstat(fd, &now) == 0 && now.st_size == st->st_size;
 	int r = 0;
 
-	if (t->state == TEMPORARY_FAILED)
-		return -EIO;
-	if (t->state == TEMPORARY_DEAD && !is_unreadable(fd)) /* it was a passing error, and pieces are missing */
-		return note_result(t, -EIO);
+	if (t->state == TEMPORARY_DEAD && !is_unreadable(fd))
+		deputy_lost_for(s, REASON_INTERNAL,
+				"an I/O error at home has destroyed a part of one of its temporary files");
 	if (t->state == TEMPORARY_OWN &&
 	    ((!fits && ftruncate(fd, st->st_size) < 0) || lseek(fd, (off_t)position, SEEK_SET) < 0))
 		r = make_spare(fd, t, -errno);
@@ -145,23 +147,22 @@ int temporary_finish(int fd, struct temporary_return *t, const struct stat *st, 
 	    (ftruncate(t->spare, st->st_size) < 0 || lseek(t->spare, (off_t)position, SEEK_SET) < 0))
 		r = -errno;
 	(void)futimens(fd, (struct timespec[]){{.tv_nsec = UTIME_OMIT}, st->st_mtim}); /* only its owner may */
-	return note_result(t, r);
+	require_kept(s, r);
 }
 
-int temporary_replace_soon(struct shepherd *s, struct temporary_return *t, const int *numbers, size_t n)
+void temporary_replace_soon(struct shepherd *s, struct temporary_return *t, const int *numbers, size_t n)
 {
 	struct spare *p;
 
 	if (t->state != TEMPORARY_SPARE)
-		return 0;
+		return;
 	p = malloc(sizeof(*p));
 	if (!p)
-		return -ENOMEM;
+		deputy_lost_for(s, REASON_INTERNAL, "out of memory");
 	*p = (struct spare){.next = s->spares, .fd = t->spare, .numbers_n = n};
 	t->state = TEMPORARY_OWN;
 	memcpy(p->numbers, numbers, n * sizeof(*numbers));
 	s->spares = p;
-	return 0;
 }
 
 /* The result, or -errno. */
@@ -203,18 +204,18 @@ static void drop_spare(struct shepherd *s)
 	(void)close(p->fd);
 }
 
-int temporary_replace(struct deputy *d)
+void temporary_replace(struct deputy *d)
 {
 	bool masked = d->t.masked;
 	int r = 0;
 
 	if (!d->s->spares)
-		return 0;
+		return;
 	if (!masked)
 		r = tracee_mask_all(&d->t);
 	for (; r == 0 && d->s->spares; drop_spare(d->s))
 		r = replace_one(d, d->s->spares);
-	return r < 0 || masked ? r : tracee_unmask(&d->t);
+	require_kept(d->s, r < 0 || masked ? r : tracee_unmask(&d->t));
 }
 
 void temporary_forget(struct shepherd *s)

@@ -11,6 +11,7 @@ clients of NFS: the guest has entered the lower one, and its host finds the uppe
 import contextlib
 import fcntl
 import os
+import resource
 import shutil
 import signal
 import stat
@@ -523,6 +524,20 @@ def full_disk(y):
         g('[os.close(fd) for fd in fds];; os.chdir("/")')
 
 
+def no_room(y):
+    """The end of a temporary file fits nowhere at home. The process never sees a part of it, and its owner learns why."""
+    for how in 'move', 'call':
+        with Guest(y) as g:
+            assert g.on_host(g('fd = temporary(200);; fd'))
+            resource.prlimit(y.helpers(g.p.pid)[0], resource.RLIMIT_FSIZE, (100000, 100000))
+            if how == 'move':
+                y.move(g.p.pid, 'home')
+            else:
+                g.begin('os.ftruncate(fd, 0)')
+            told = promises.wait_until('its loss', lambda: promises.lost(y, [g.p.pid]), 30, y.pump)
+            assert 'temporary files fits neither on its disk at home nor into memory: File too large' in told[0], told
+
+
 def too_large(y):
     """A host does not keep a temporary file of any size."""
     with Guest(y) as g:
@@ -535,7 +550,7 @@ def too_large(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (native, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed,
                                                    silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, loose_input, fuse_written,
-                                                   temporary, reserved, unlinked, full_disk, too_large, slow_opener)}
+                                                   temporary, reserved, unlinked, full_disk, no_room, too_large, slow_opener)}
 LONG = 'silent-home', 'silent-home-awaited', 'threads', 'storm', 'too-large'
 
 
