@@ -51,6 +51,8 @@
 #define SCANS 128 /* at a time: columns of a table, or threads */
 #define START_BYTES (64U << 20) /* to wait for these is the price of a move; for more, that of staying */
 #define START_NS (500 * NSEC_PER_MSEC) /* the same for a link on which they would take longer */
+#define START_WAITS 16 /* fewer say nothing, however long: the first for a file includes its digest on two busy nodes \
+			*/
 
 /* A request for pages that has no answer yet. */
 struct agent_asked {
@@ -70,7 +72,7 @@ struct file_pages {
 	struct agent_asked *asked; /* the first one gets the next answer */
 	size_t asked_n, asked_room;
 	struct page_scan scans[SCANS];
-	uint64_t faults, bytes, waited_ns; /* so far */
+	uint64_t faults, bytes, waits, waited_ns; /* so far */
 	uint64_t counted_ns; /* when the last wait ended */
 	unsigned doublings; /* of a block */
 	bool isolated; /* the last fault was far from other pages, and got a plain block */
@@ -405,7 +407,8 @@ static void count_wait(struct agent *a, const struct agent_asked *asked, size_t 
 		fit_blocks(p, now - asked->needed_ns, link_trip_ns(a->link));
 	p->counted_ns = now;
 	p->waited_ns += ns;
-	if (p->bytes > START_BYTES || p->waited_ns > START_NS)
+	p->waits++;
+	if (p->bytes > START_BYTES || (p->waited_ns > START_NS && p->waits > START_WAITS))
 		served_waited(a, ns);
 }
 
