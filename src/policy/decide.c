@@ -368,6 +368,14 @@ void decide_freed(struct policy *p, struct policy_actions *ret)
 		balance(p, ret);
 }
 
+void decide_moved(struct policy *p, struct policy_actions *ret)
+{
+	struct here here = load_here(p);
+
+	if (gate_is_pressed(p, &here))
+		decide_freed(p, ret);
+}
+
 /* For policy_why(): which of the movable processes would be chosen for the slot, as a slot of processes. */
 uint32_t best_for_node(struct policy *p, const struct here *here, uint32_t slot, struct verdict *ret)
 {

@@ -319,10 +319,12 @@ void judge_return(const struct policy *p, const struct here *here, const struct 
 		  struct verdict *ret); /* a guest goes home though this node is not too loaded */
 /* No verdict on the process has a greater score, wherever it goes. */
 int64_t judge_most(const struct policy *p, const struct here *here, const struct proc *pr);
+bool gate_is_pressed(const struct policy *p, const struct here *here); /* so many wait that moves need no pause */
 enum policy_why gate_check(const struct policy *p, const struct here *here, int64_t *value, int64_t *threshold);
 
 /* decide.c */
 void decide(struct policy *p, struct policy_actions *ret);
+void decide_moved(struct policy *p, struct policy_actions *ret); /* a process has just left */
 void decide_freed(struct policy *p, struct policy_actions *ret); /* another node has free CPUs since just now */
 uint32_t best_for_node(struct policy *p, const struct here *here, uint32_t slot, struct verdict *ret);
 void place(struct policy *p, uint64_t token, uint64_t bytes, bool not_here, struct policy_actions *ret);

@@ -252,6 +252,16 @@ void judge_return(const struct policy *p, const struct here *here, const struct 
 }
 
 #define LINK_BUSY_US 2000000
+#define CROWD_MILLI 6000
+
+/* A move is done before its memory has followed, and only the next sample tells how much is left. */
+bool gate_is_pressed(const struct policy *p, const struct here *here)
+{
+	uint32_t waiting = here->raw > p->self.cpus_milli ? here->raw - p->self.cpus_milli : 0;
+
+	return waiting >= CROWD_MILLI && waiting >= p->self.cpus_milli &&
+	       travel_us(p, NULL, p->here_bytes + p->mem_held) <= LINK_BUSY_US;
+}
 
 /* What keeps this node from sending anything away, loads apart. */
 enum policy_why gate_check(const struct policy *p, const struct here *here, int64_t *value, int64_t *threshold)
@@ -261,7 +271,7 @@ enum policy_why gate_check(const struct policy *p, const struct here *here, int6
 	*value = *threshold = 0;
 	if (p->self.state & POLICY_STAY)
 		return POLICY_WHY_STAY;
-	if (p->last_move && since < p->par.min_interval_ms * MS)
+	if (p->last_move && since < p->par.min_interval_ms * MS && !gate_is_pressed(p, here))
 		return say(POLICY_WHY_INTERVAL, (int64_t)(since / MS), p->par.min_interval_ms, value, threshold);
 	if (p->n_moves >= moves_allowed(p, here))
 		return say(POLICY_WHY_MOVES, p->n_moves, moves_allowed(p, here), value, threshold);

@@ -239,8 +239,10 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 		return move_started(p, &ev->move);
 	case POLICY_EV_MOVE_DONE:
 		r = move_done(p, &ev->move);
-		if (r == 0 && ev->move.ok)
+		if (r == 0 && ev->move.ok) {
 			go_on_expelling(p, ret);
+			decide_moved(p, ret);
+		}
 		return r;
 	case POLICY_EV_GUEST_OFFER:
 		return admit_offer(p, &ev->offer, ret);

@@ -134,7 +134,7 @@ void daemon_gone(struct sim *s, uint32_t node, uint32_t job)
 	if (!n->policy)
 		return;
 	if (s->jobs[job].home != node) {
-		step(s, node, &ev, &s->spare);
+		step_and_act(s, node, &ev);
 		return;
 	}
 	if (n->n_gone == n->cap_gone) {
@@ -158,7 +158,7 @@ static void tell_gone(struct sim *s, uint32_t node)
 		struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE};
 
 		ev.id = id_of(s, (uint32_t)n->gone[i], node);
-		step(s, node, &ev, &s->spare);
+		step_and_act(s, node, &ev);
 	}
 	n->n_gone = 0;
 }
@@ -243,11 +243,14 @@ static void tell_or_ask(struct sim *s, uint32_t node, uint32_t to, unsigned ask)
 		gossip_to(s, node, to, s->act.window, s->act.n_window, false);
 }
 
-static void act(struct sim *s, uint32_t node)
+void step_and_act(struct sim *s, uint32_t node, struct policy_event *ev)
 {
 	uint32_t to;
 	unsigned i;
 
+	step(s, node, ev, &s->act);
+	if (ev->type == POLICY_EV_TICK)
+		notices_take(s, node, &s->act);
 	/* the window belongs to the policy until its next step: gossip first, as the daemon does */
 	for (i = 0; i < s->act.n; i++)
 		if (s->act.a[i].type == POLICY_DO_GOSSIP && (to = node_of(s, s->act.a[i].node.name)) != NOBODY)
@@ -288,9 +291,7 @@ void on_second(struct sim *s, uint32_t node, uint32_t run)
 	for (i = 0; i < n->n_jobs; i++)
 		measure(s, node, n->jobs[i], dt);
 	n->sampled_ns = s->now;
-	step(s, node, &ev, &s->act);
-	notices_take(s, node, &s->act);
-	act(s, node);
+	step_and_act(s, node, &ev);
 	ticks_between(s, node, run);
 }
 
@@ -301,9 +302,7 @@ void on_tick(struct sim *s, uint32_t node, uint32_t run)
 
 	if (!n->up || n->run != run)
 		return;
-	step(s, node, &ev, &s->act);
-	notices_take(s, node, &s->act);
-	act(s, node);
+	step_and_act(s, node, &ev);
 }
 
 void on_silent(struct sim *s, uint32_t from, uint32_t about)

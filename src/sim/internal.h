@@ -182,6 +182,7 @@ void daemons_meet(struct sim *s); /* all know each other */
 void daemon_join(struct sim *s, uint32_t node);
 void daemon_gone(struct sim *s, uint32_t node, uint32_t job); /* the job ended there */
 bool daemon_place(struct sim *s, uint32_t job); /* true: it has begun at home and may be on its way */
+void step_and_act(struct sim *s, uint32_t node, struct policy_event *ev); /* for what may bring gossip or moves */
 void on_second(struct sim *s, uint32_t node, uint32_t run);
 void on_tick(struct sim *s, uint32_t node, uint32_t run);
 void on_silent(struct sim *s, uint32_t from, uint32_t about);

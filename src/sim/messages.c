@@ -121,7 +121,7 @@ static void take_entries(struct sim *s, const struct message *m)
 		ev.entry.load_milli = b->load_milli;
 		ev.entry.export_milli = b->export_milli;
 		ev.entry.guests = b->guests;
-		step(s, m->to, &ev, &s->spare);
+		step_and_act(s, m->to, &ev);
 	}
 }
 
@@ -250,7 +250,7 @@ static void move_done(struct sim *s, const struct offer *o, bool ok, bool target
 	memcpy(ev.move.to, s->nodes[o->to].entry.name, sizeof(ev.move.to));
 	ev.move.ok = ok;
 	ev.move.target_fault = target_fault;
-	step(s, o->from, &ev, &s->spare);
+	step_and_act(s, o->from, &ev);
 }
 
 void on_answer(struct sim *s, struct offer *o)

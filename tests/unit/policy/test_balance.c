@@ -205,6 +205,35 @@ static void a_burst_floods_nobody(void **state)
 	cluster_free(c);
 }
 
+/* Of 60 old processes on one CPU: how many have left for a big node 2.5 s after they may. A move takes 0.2 s. */
+static unsigned leave_soon(uint64_t rss)
+{
+	struct cluster *c = cluster_new();
+	struct policy_event ev = {.type = POLICY_EV_ADMIN, .admin.op = POLICY_ADMIN_STAY};
+	unsigned left;
+
+	(void)cluster_node(c, 1000, 10000);
+	(void)cluster_node(c, 64000, 10000);
+	cluster_start(c);
+	c->postcopy = true;
+	cluster_event(c, 0, &ev);
+	for (unsigned i = 0; i < 60; i++)
+		c->proc[cluster_proc(c, 0)].rss = rss;
+	cluster_run(c, 120000);
+	ev.admin.op = POLICY_ADMIN_NOSTAY;
+	cluster_event(c, 0, &ev);
+	cluster_run(c, 2500);
+	left = cluster_at(c, 1);
+	cluster_free(c);
+	return left;
+}
+
+static void a_crowd_leaves_without_pauses_unless_it_fills_the_link(void **state)
+{
+	assert_in_range(leave_soon(1 << 20), 24, 59);
+	assert_in_range(leave_soon(60 << 20), 1, 8);
+}
+
 static void many_senders_do_not_flood_an_idle_node(void **state)
 {
 	struct cluster *c = equal_nodes(24);
@@ -440,6 +469,7 @@ int main(void)
 	    cmocka_unit_test(nodes_of_nearly_one_speed_share),
 	    cmocka_unit_test(a_slow_idle_node_does_not_tempt),
 	    cmocka_unit_test(a_burst_floods_nobody),
+	    cmocka_unit_test(a_crowd_leaves_without_pauses_unless_it_fills_the_link),
 	    cmocka_unit_test(many_senders_do_not_flood_an_idle_node),
 	    cmocka_unit_test(the_end_of_processes_is_noticed),
 	    cmocka_unit_test(a_node_that_has_become_free_is_used_soon),
