@@ -44,6 +44,7 @@ struct loop {
 	unsigned dead;
 	loop_signal_fn signal_fn;
 	void *signal_arg;
+	pid_t signal_sender;
 	loop_timer_fn after_fn;
 	void *after_arg;
 	bool unfinished; /* that is to be called again without an event */
@@ -182,8 +183,15 @@ static void on_signal(void *arg, int fd, uint32_t events)
 	ssize_t n = read(fd, info, sizeof(info));
 
 	(void)events;
-	for (ssize_t i = 0; i < n / (ssize_t)sizeof(*info); i++)
+	for (ssize_t i = 0; i < n / (ssize_t)sizeof(*info); i++) {
+		l->signal_sender = (pid_t)info[i].ssi_pid;
 		l->signal_fn(l->signal_arg, (int)info[i].ssi_signo);
+	}
+}
+
+pid_t loop_signal_sender(const struct loop *l)
+{
+	return l->signal_sender;
 }
 
 int loop_add_signals(struct loop *l, const sigset_t *set, loop_signal_fn fn, void *arg)

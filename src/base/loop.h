@@ -34,6 +34,7 @@ void loop_remove(struct loop_watch *w); /* NULL is legal; closes nothing */
 
 /* Blocks the signals of the set in this process and calls fn for each that arrives. Once per loop. */
 int loop_add_signals(struct loop *l, const sigset_t *set, loop_signal_fn fn, void *arg) _must_check_;
+pid_t loop_signal_sender(const struct loop *l); /* of the one that fn is called for */
 
 /* Calls fn whenever a callback has returned, before the next one, and when loop_run() begins. One for each loop. */
 void loop_after_each(struct loop *l, loop_timer_fn fn, void *arg);

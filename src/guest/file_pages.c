@@ -51,8 +51,9 @@
 #define SCANS 128 /* at a time: columns of a table, or threads */
 #define START_BYTES (64U << 20) /* to wait for these is the price of a move; for more, that of staying */
 #define START_NS (500 * NSEC_PER_MSEC) /* the same for a link on which they would take longer */
-#define START_WAITS 16 /* fewer say nothing, however long: the first for a file includes its digest on two busy nodes \
-			*/
+#define START_WAITS                                                                                       \
+	16 /* fewer say nothing, however long: the first for a file includes its digest on two busy nodes \
+	    */
 
 /* A request for pages that has no answer yet. */
 struct agent_asked {

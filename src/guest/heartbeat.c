@@ -134,6 +134,7 @@ int heartbeat_answer(struct agent *a, const uint8_t *body, size_t n)
 	if (r == 0)
 		r = agent_send(a);
 	agent_say_status(a);
+	orders_look_for_signal(a);
 	postcopy_go_on(a);
 	prompt_hurry(&a->relaxed, a->state == AGENT_FROZEN || a->postcopy->watch || a->precopy.maps.n);
 	return r;

@@ -38,13 +38,19 @@
 
 #define ORDER_NS (30 * NSEC_PER_SEC) /* from the start of the agent to a running guest */
 
+static pid_t launcher;
+
+/* The launcher ends only agents whose guest nobody wants. An administrator would rather not lose one. */
 static void on_signal(void *arg, int signo)
 {
 	struct agent *a = arg;
 
-	if (signo == SIGTERM)
+	if (signo == SIGCHLD)
+		agent_on_stop(a);
+	else if (a->state < AGENT_RUNNING || (signo == SIGTERM && loop_signal_sender(a->loop) == launcher))
 		agent_end(a, 0, "told to end");
-	agent_on_stop(a);
+	else
+		orders_signalled(a, signo);
 }
 
 static void on_order_deadline(void *arg)
@@ -62,7 +68,10 @@ int agent_begin(struct agent *a)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
-	(void)sigaddset(&set, SIGTERM);
+	for (int sig = 1; sig < SIGRTMIN; sig++) {
+		if (ORDERS_SIGNALS >> (sig - 1) & 1)
+			(void)sigaddset(&set, sig);
+	}
 	loop_after_each(a->loop, agent_step, a);
 	r = loop_add_signals(a->loop, &set, on_signal, a);
 	if (r == 0 && !loop_add_timer(a->loop, clock_mono_ns() + ORDER_NS, on_order_deadline, a))
@@ -107,6 +116,7 @@ int main(int argc, char **argv)
 	int opt;
 
 	zygote_begin(&argc, &argv, link_warm);
+	launcher = getppid();
 	log_open("godwit-agent", LOG_INFO_);
 	while ((opt = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		if (opt == 'r') {

@@ -38,6 +38,7 @@ struct orders {
 	int helper; /* connection to godwitd, -1 while it is away */
 	struct loop_watch *watch;
 	char host[65]; /* this node's name */
+	unsigned signals; /* that were found pending in the guest */
 	uint64_t call_us; /* what a call took that does not sleep, when the guest last made some */
 	bool wants_speed; /* an older godwitd does not know HELPER_SPEED */
 };
@@ -55,6 +56,7 @@ void orders_forget(struct agent *a)
 {
 	(void)close(take_fd(&a->orders->helper));
 	a->orders->watch = NULL; /* gone with the loop */
+	a->orders->signals = 0;
 	served_forget_maker(a);
 }
 
@@ -239,6 +241,29 @@ static int evict_guest(struct agent *a, const uint8_t *body, size_t n)
 	int r = wire_helper_evict_decode(&m, body, n);
 
 	return r < 0 ? r : agent_bring_home(a, NULL, m.reason, 0, reason_sentence(m.reason));
+}
+
+void orders_signalled(struct agent *a, int sig)
+{
+	if (a->state != AGENT_RUNNING) /* it is leaving */
+		return;
+	log_info("guest %d of %s is sent home: somebody here has sent SIG%s", a->home_pid, a->home, sigabbrev_np(sig));
+	if (agent_bring_home(a, NULL, REASON_EVICTED, 0, reason_sentence(REASON_EVICTED)) < 0)
+		agent_end(a, 1, "the link failed");
+}
+
+/* The guest blocks them all, so one stays pending, and counts once. */
+void orders_look_for_signal(struct agent *a)
+{
+	char text[32];
+	unsigned fresh;
+
+	if (a->state != AGENT_RUNNING || proc_read_status(main_tracee(a)->pid, "ShdPnd", text, sizeof(text)) < 0)
+		return;
+	fresh = (unsigned)strtoull(text, NULL, 16) & ORDERS_SIGNALS & ~a->orders->signals;
+	a->orders->signals |= fresh;
+	if (fresh)
+		orders_signalled(a, __builtin_ctz(fresh) + 1);
 }
 
 static void on_helper(void *arg, int fd, uint32_t events)

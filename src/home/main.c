@@ -91,6 +91,15 @@ static void on_signal(void *arg, int signo)
 		_exit(0);
 }
 
+/* We have the process's user and its files open, so `fuser -k -HUP LOG` and `pkill -u` reach us as well as it. */
+static void ignore_signals(void)
+{
+	static const int all[] = {SIGHUP, SIGINT, SIGQUIT, SIGUSR1, SIGUSR2, SIGPIPE, SIGXFSZ};
+
+	for (size_t i = 0; i < ARRAY_SIZE(all); i++)
+		(void)signal(all[i], SIG_IGN);
+}
+
 static void on_order_deadline(void *arg)
 {
 	struct shepherd *s = arg;
@@ -171,10 +180,9 @@ int main(int argc, char **argv)
 	}
 	s.start_time = st.start_time;
 	maps_init(&s.maps);
-	(void)signal(SIGPIPE, SIG_IGN);
+	ignore_signals();
 	/* We write the process's files, so a LimitFSIZE= of our own unit must not count. */
 	(void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){RLIM_INFINITY, RLIM_INFINITY});
-	(void)signal(SIGXFSZ, SIG_IGN);
 	if (!make_parts(&s) || loop_new(&s.loop) < 0 || shepherd_begin(&s) < 0 ||
 	    !loop_add_timer(s.loop, clock_mono_ns() + ORDER_NS, on_order_deadline, &s)) {
 		log_error("the shepherd cannot start");

@@ -135,7 +135,7 @@ static struct helper *find_guest(const struct node *n, int64_t pid, struct err *
 		}
 		found = h;
 	}
-	return found;
+	return found ? found : helper_find_guest_here(n, (pid_t)pid);
 }
 
 bool evict(struct request *req, int64_t pid, const char *to)
@@ -148,7 +148,8 @@ bool evict(struct request *req, int64_t pid, const char *to)
 
 	/* A process of this node with the same number: who may not send guests away means that, and so does everybody
 	 * when it is away. */
-	if (strcmp(to, "home") != 0 || (t && t->host[0]) || (req->uid != 0 && sampler_find(&n->sampler, (pid_t)pid)))
+	if (strcmp(to, "home") != 0 || (t && t->host[0]) ||
+	    (req->uid != 0 && sampler_find(&n->sampler, (pid_t)pid) && !helper_find_guest_here(n, (pid_t)pid)))
 		return false;
 	h = find_guest(n, pid, &e);
 	if (!h && !e.code)
@@ -166,7 +167,7 @@ bool evict(struct request *req, int64_t pid, const char *to)
 		req_refuse_err(req, &e);
 		return true;
 	}
-	*v = (struct eviction){.node = n, .req = req, .agent = h, .pid = pid, .since_ns = clock_mono_ns()};
+	*v = (struct eviction){.node = n, .req = req, .agent = h, .pid = h->pid, .since_ns = clock_mono_ns()};
 	(void)snprintf(v->comm, sizeof(v->comm), "%s", h->comm);
 	(void)snprintf(v->home, sizeof(v->home), "%s", h->home);
 	v->deadline = loop_add_timer(n->loop, v->since_ns + EVICT_NS, on_timeout, v);

@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "base/fault.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/sock.h"
 #include "call_rate.h"
@@ -107,6 +108,14 @@ struct helper *helper_find_guest(const struct node *n, pid_t pid, pid_t ppid)
 		if (h->greeted && h->kind == HELPER_AGENT && (h->guest ? h->guest == pid : h->os_pid == ppid))
 			return h;
 	return NULL;
+}
+
+struct helper *helper_find_guest_here(const struct node *n, pid_t pid)
+{
+	struct proc_stat st;
+	struct helper *h = proc_read_stat(pid, &st) == 0 ? helper_find_guest(n, pid, st.ppid) : NULL;
+
+	return h && h->arrived_ns ? h : NULL;
 }
 
 struct helper *helper_find_forked(const struct node *n, uint64_t link_id)

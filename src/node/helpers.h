@@ -86,6 +86,7 @@ int helpers_open(struct node *n, struct err *e) _must_check_;
 void helpers_close(struct node *n);
 struct helper *helper_find_agent(const struct node *n, const char *home, int64_t pid);
 struct helper *helper_find_guest(const struct node *n, pid_t pid, pid_t ppid); /* the agent of this process */
+struct helper *helper_find_guest_here(const struct node *n, pid_t pid); /* the same for a number that top shows */
 struct helper *helper_find_forked(const struct node *n, uint64_t link_id); /* whose link this is */
 struct helper *helper_find_mig(const struct node *n, enum helper_kind kind, uint64_t mig);
 struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_t os_pid);

@@ -255,15 +255,25 @@ static void why_looked(struct node *n, void *arg, const struct move_result *r)
 	why_answer(n, req, t, refusals_of(r));
 }
 
-/* A guest has the process id of its home, as in the list of processes. Of a process of this node with the same number
- * nobody speaks unless Godwit cares for it. True: req was answered. */
+static void why_guest_reasons(struct node *n, const struct helper *h, json_t *reasons)
+{
+	struct policy_id id = {.pid = h->pid};
+	char text[ERR_TEXT_MAX];
+
+	(void)snprintf(text, sizeof(text), "it is a guest of %s here: ask there, by godwit why %lld", h->home,
+		       (long long)h->pid);
+	(void)json_array_append_new(reasons, json_refusal(REASON_GUEST, text));
+	(void)snprintf(id.home, sizeof(id.home), "%s", h->home);
+	why_policy(n, &id, reasons);
+}
+
+/* A guest has the process id of its home, as in the list of processes; failing that, the one that top shows here. Of a
+ * process of this node with the same number nobody speaks unless Godwit cares for it. True: req was answered. */
 static bool why_guest(struct request *req, int64_t pid)
 {
 	struct node *n = req->data;
 	const struct tracked *t = tracked_find(n, (pid_t)pid);
 	const struct helper *h, *first = NULL;
-	char text[ERR_TEXT_MAX];
-	struct policy_id id;
 	struct proc_stat st;
 	json_t *reasons;
 
@@ -276,13 +286,10 @@ static bool why_guest(struct request *req, int64_t pid)
 		if (!h->greeted || h->kind != HELPER_AGENT || !h->arrived_ns || h->pid != pid)
 			continue;
 		first = first ? first : h;
-		(void)snprintf(text, sizeof(text), "it is a guest of %s here: ask there, by godwit why %lld", h->home,
-			       (long long)pid);
-		(void)json_array_append_new(reasons, json_refusal(REASON_GUEST, text));
-		id = (struct policy_id){.pid = pid};
-		(void)snprintf(id.home, sizeof(id.home), "%s", h->home);
-		why_policy(n, &id, reasons);
+		why_guest_reasons(n, h, reasons);
 	}
+	if (!first && (first = helper_find_guest_here(n, (pid_t)pid)))
+		why_guest_reasons(n, first, reasons);
 	if (!first) {
 		json_decref(reasons);
 		return false;
