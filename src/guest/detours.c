@@ -14,6 +14,7 @@
 #include "x86_64/action_code.h"
 
 #include <elf.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -49,6 +50,11 @@ static bool leave_stubs(struct agent *a, struct user_regs_struct *regs, struct w
 	/* Only a thread whose memory has gone, and that never runs again, finds nothing there. */
 	if (direct_has_saved(REG_IP(regs), stub_of(a)))
 		(void)!tracee_read(main_tracee(a), REG_SP(regs) - DIRECT_SAVED_BELOW, &saved, sizeof(saved));
+	if (direct_has_result(regs, stub_of(a)) &&
+	    direct_take_back_short(a, (unsigned)saved.nr,
+				   (const uint64_t[6]){REG_ARG0(regs), saved.args[0], saved.args[1], REG_ARG3(regs)},
+				   REG_RESULT(regs)))
+		REG_RESULT(regs) = (uint64_t)-EAGAIN;
 	return direct_leave_stub(regs, stub_of(a), &saved) ||
 	       detour_leave_stub(regs, a->b.copy.stub + WINDOW_STUB_AT, table);
 }

@@ -238,6 +238,25 @@ static int flush_file(const struct direct_file *f)
 	return r;
 }
 
+/* As if this node had died: nobody can tell which of the bytes are still right. */
+static void lose_content(struct agent *a, int error) __attribute__((noreturn));
+static void lose_content(struct agent *a, int error)
+{
+	if (wire_guest_died_encode(&(struct wire_guest_died){.status = error}, link_out(a->link)) == 0)
+		(void)agent_send(a);
+	agent_end(a, 1, "guest %d is lost with its temporary file in " DIRECT_TEMPORARY_DIR ": %s", a->home_pid,
+		  strerror(-error));
+}
+
+/* A page that the disk has not taken counts as clean, and is later read back wrong. No page lies in the range, so the
+ * call only tells the file's error: file_fdatawait_range() in mm/filemap.c. */
+static void check_content(struct agent *a, const struct direct_file *f)
+{
+	if (sync_file_range(f->own, INT64_MAX - 1, 1, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 &&
+	    (errno == EIO || errno == ENOSPC))
+		lose_content(a, -errno);
+}
+
 /* id: of a call that a thread waits in, or 0. With one, the file is closed on this node when home hears of it. */
 int direct_send_back(struct agent *a, struct direct_file *f, enum direct_how how, uint64_t id)
 {
@@ -255,6 +274,9 @@ int direct_send_back(struct agent *a, struct direct_file *f, enum direct_how how
 		m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
 		if (r == 0)
 			r = send_content(a, f);
+		if (r < 0)
+			lose_content(a, r);
+		check_content(a, f);
 	}
 	m.error = flush_file(f);
 	direct_remove(a, f);
@@ -397,6 +419,7 @@ static void on_look(void *arg)
 
 		if (f->kind != DIRECT_TEMPORARY)
 			continue;
+		check_content(a, f);
 		if (fstat(f->own, &st) < 0 || bytes + (uint64_t)st.st_size > DIRECT_TEMPORARY_MOST ||
 		    !direct_has_room(f->own, 0))
 			direct_make_due(a, f);

@@ -11,6 +11,8 @@ int direct_call(struct guest_thread *g, const struct seccomp_notif *req) _must_c
 void direct_mind_term(struct agent *a);
 bool direct_is_seen(const struct agent *a); /* may the guest learn or tell something by another way than the link? */
 void direct_stopped(struct agent *a); /* a thread stands, and has left the stub */
+/* A thread stands behind a call of the stub that has returned `done`. True: it is to make that call again. */
+bool direct_take_back_short(struct agent *a, unsigned nr, const uint64_t args[6], uint64_t done);
 void direct_memory_arrived(struct agent *a); /* post-copy is over */
 int direct_go_on(struct agent *a) _must_check_; /* before the calls that were held are taken up */
 int direct_give_back(struct agent *a) _must_check_; /* all; every thread stands */

@@ -132,6 +132,19 @@ static int open_file(struct agent *a, const struct wire_direct_offer *m)
 	return fd;
 }
 
+/* Once for each guest. */
+static void tell_no_temporary(struct agent *a, int error)
+{
+	const char *why = error == -EMEDIUMTYPE ? "it is in memory"
+			  : error == -EDQUOT    ? "it has quotas"
+						: strerror(-error);
+
+	if (!a->direct->told_no_temporary && !a->direct->no_opener)
+		log_some(LOG_INFO_, "guest %d cannot keep temporary files in " DIRECT_TEMPORARY_DIR ": %s", a->home_pid,
+			 why);
+	a->direct->told_no_temporary = true;
+}
+
 static int parse_offer(struct direct_file *f, const struct wire_direct_offer *m)
 {
 	struct wire_list list = m->numbers;
@@ -173,6 +186,8 @@ int direct_offered(struct agent *a, const uint8_t *body, size_t n)
 	if (f.own < 0) {
 		log_debug("guest %d uses descriptor %d by way of its home: %s", a->home_pid, f.numbers[0],
 			  strerror(-f.own));
+		if (f.kind == DIRECT_TEMPORARY)
+			tell_no_temporary(a, f.own);
 		return refuse_file(a, m.file, a->direct->no_opener ? DIRECT_NEVER : DIRECT_NOT_THERE);
 	}
 	direct_forget_cached(&f);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What direct.c, direct_calls.c and direct_offers.c share: the guest's direct files. */
+/* What direct.c and direct_*.c share: the guest's direct files. */
 #ifndef GODWIT_GUEST_DIRECT_TABLE_H
 #define GODWIT_GUEST_DIRECT_TABLE_H
 
@@ -27,7 +27,7 @@ struct direct {
 	struct direct_file v[DIRECT_FILES];
 	size_t n;
 	int opener; /* -1: not asked for yet */
-	bool no_opener;
+	bool no_opener, told_no_temporary;
 	uint64_t pause_ns, again_ns; /* the last one was too slow: for so long, and until then, no other is asked for */
 	int plug;
 	bool stale[SYSC_DIRECT_FDS];

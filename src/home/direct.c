@@ -17,7 +17,6 @@
 #include "late_errors.h"
 #include "owed.h"
 #include "link.h"
-#include "room.h"
 #include "temporary.h"
 
 #include <errno.h>
@@ -32,6 +31,7 @@
 
 #include "../base/clock.h"
 #include "../base/fault.h"
+#include "../base/quota.h"
 #include "../base/sock.h"
 
 #define FIRST 2 /* calls by which it is looked what a descriptor stands for: one before files.c does */
@@ -85,6 +85,11 @@ void direct_hello(struct shepherd *s, const struct link *link, const uint8_t *bo
 		earlier->link = NULL;
 	*next = (struct direct_host){.link = boot ? link : NULL,
 				     .same_kernel = boot && direct_boot(ours) == 0 && !memcmp(boot, ours, DIRECT_BOOT)};
+}
+
+static struct direct_disk *disk_of(struct direct_host *host, const struct direct_file *f)
+{
+	return f->kind == DIRECT_TEMPORARY ? &host->temporary : &host->disks[f->st.st_dev % ARRAY_SIZE(host->disks)];
 }
 
 static struct direct_file *find_by_id(struct direct *all, uint32_t id)
@@ -188,7 +193,7 @@ static int offer_temporary(struct deputy *d, struct direct_file *f, struct wire_
 	int own = f->own, r;
 
 	if (size > DIRECT_TEMPORARY_MOST / 2 || size > TEMPORARY_SMALL + (uint64_t)trips * TRIP_BYTES ||
-	    !direct_has_room(own, DIRECT_TEMPORARY_MOST) || room_has_quota(own) || is_encrypted(own) ||
+	    !direct_has_room(own, DIRECT_TEMPORARY_MOST) || quota_applies(own) || is_encrypted(own) ||
 	    fcntl(own, F_SETLEASE, F_WRLCK) < 0)
 		return 0;
 	r = send_offer(d, f, m);
@@ -263,7 +268,7 @@ static int offer_file(struct deputy *d, int fd, struct direct_file *f, unsigned 
 		? !trips
 		: (f->flags & O_ACCMODE) == O_RDONLY && f->st.st_size <= SMALL && trips <= FIRST)
 		return 0;
-	skip = &direct_find_host(s, s->link)->disks[f->st.st_dev % ARRAY_SIZE(s->direct->hosts->disks)].skip;
+	skip = &disk_of(direct_find_host(s, s->link), f)->skip;
 	if (*skip) {
 		--*skip;
 		return 0;
@@ -485,14 +490,15 @@ static int take_back_used(struct shepherd *s, struct direct_file *f, const struc
 static void note_answer(struct shepherd *s, const struct direct_file *f, enum direct_how how)
 {
 	struct direct_host *host = direct_find_host(s, s->link);
-	size_t i = f->st.st_dev % ARRAY_SIZE(host->disks);
+	struct direct_disk *disk;
 
 	if (!host || how == DIRECT_NOT_NOW)
 		return;
 	if (how == DIRECT_NEVER)
 		host->link = NULL;
-	host->disks[i].refused = how != DIRECT_NOT_THERE ? 0 : host->disks[i].refused + (host->disks[i].refused < 20);
-	host->disks[i].skip = (1U << host->disks[i].refused) / 16;
+	disk = disk_of(host, f);
+	disk->refused = how != DIRECT_NOT_THERE ? 0 : disk->refused + (disk->refused < 20);
+	disk->skip = (1U << disk->refused) / 16;
 }
 
 int direct_given_back(struct shepherd *s, const uint8_t *body, size_t n)

@@ -37,9 +37,9 @@ struct direct_number {
 struct direct_host {
 	const struct link *link; /* NULL: it opens no files */
 	bool same_kernel;
-	struct {
+	struct direct_disk {
 		unsigned refused, skip; /* so often in a row it did not find the file; so many are not offered now */
-	} disks[16]; /* by device */
+	} disks[16], temporary; /* by device; its own for temporary files */
 };
 
 struct direct {

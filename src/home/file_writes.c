@@ -12,7 +12,6 @@
 #include "link.h"
 #include "owed.h"
 #include "pipe_ends.h"
-#include "room.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,6 +24,7 @@
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../base/log.h"
+#include "../base/quota.h"
 #include "../wire/direct.h"
 
 #define ROOM_LOOK (8ULL << 20) /* bytes written between two looks, to all files together */
@@ -38,7 +38,7 @@ bool writes_cannot_fail(const struct shepherd *s, int fd, struct stat *st)
 	return flags >= 0 && (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_DIRECT | O_SYNC | O_DSYNC | O_PATH)) &&
 	       fstat(fd, st) == 0 && S_ISREG(st->st_mode) && !(st->st_mode & (S_ISUID | S_ISGID)) &&
 	       file_leases_tell_all(fd) && direct_has_room(fd, 0) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
-	       limit.rlim_cur == RLIM_INFINITY && !room_has_quota(fd) && !alone_has_file(s, st);
+	       limit.rlim_cur == RLIM_INFINITY && !quota_applies(fd) && !alone_has_file(s, st);
 }
 
 /* True: the host is to hear of it as number s->files->last. */

@@ -37,6 +37,7 @@
 
 #include "../base/clock.h"
 #include "../base/log.h"
+#include "../wire/direct.h"
 #include "../wire/reasons.h"
 
 #define LOOK_NS NSEC_PER_SEC
@@ -116,6 +117,10 @@ static int guest_died(struct shepherd *s, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
+	if (m.status < 0)
+		deputy_lost_for(s, REASON_HOST_KILLED,
+				"the disk of " DIRECT_TEMPORARY_DIR
+				" there has failed, which had a temporary file of it");
 	deputy_lost_for(s, REASON_HOST_KILLED, reason_sentence(REASON_HOST_KILLED));
 }
 

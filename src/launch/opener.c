@@ -10,22 +10,24 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 #include "base/cleanup.h"
 #include "base/log.h"
+#include "base/quota.h"
 #include "base/sock.h"
 #include "wire/direct.h"
 #include "wire/wire.h"
 #include "user.h"
 
 #define FLAGS (O_ACCMODE | O_APPEND | O_NOATIME | O_SYNC | O_DSYNC) /* all others mean nothing to reads and writes */
-#define TEMPORARY "/var/tmp" /* on a disk, where /tmp may be memory: file-hierarchy(7) */
 
 /* It is looked at before it is opened, as opening a device or a leased file does something. */
 static int open_same(const struct wire_direct_open *m)
@@ -48,11 +50,19 @@ static int open_same(const struct wire_direct_open *m)
 	return fd < 0 || fcntl(fd, F_SETFL, flags) < 0 ? -errno : take_fd(&fd);
 }
 
+/* The content of a tmpfs would count as the guest's memory, unseen by those who send guests away. */
 static int open_temporary(void)
 {
-	_cleanup_close_ int fd = open(TEMPORARY, O_TMPFILE | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
+	_cleanup_close_ int fd = open(DIRECT_TEMPORARY_DIR, O_TMPFILE | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
+	struct statfs fs;
 
-	return fd < 0 ? -errno : direct_has_room(fd, DIRECT_TEMPORARY_MOST) ? take_fd(&fd) : -ENOSPC;
+	if (fd < 0 || fstatfs(fd, &fs) < 0)
+		return -errno;
+	if (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC)
+		return -EMEDIUMTYPE;
+	if (quota_applies(fd))
+		return -EDQUOT;
+	return direct_has_room(fd, DIRECT_TEMPORARY_MOST) ? take_fd(&fd) : -ENOSPC;
 }
 
 /* The answer is an errno, or 0 and the file. False: the agent has gone. */

@@ -114,6 +114,16 @@ def native(y):
         assert g.has_stayed()
 
 
+def ends(y):
+    """A read that reaches the end of the file has its short count, and the file stays on the host."""
+    with Guest(y) as g:
+        g.write('f', lines(20000))
+        g('fd = os.open("f", os.O_RDONLY);; two = bytearray(5), bytearray(9);; 0')
+        for read in 'len(os.read(fd, 14))', 'os.readv(fd, two)':
+            same(g(f'{{(os.lseek(fd, -8, 2), {read}, {read}, os.pread(fd, 99, 159992)) for _ in range(50)}}'), {(159992, 8, 0, b'0019999\n')})
+        assert g.on_host(g('fd')) and g.made_at_home()['pread64'] == 0
+
+
 def nothing_else(y):
     """A guest has no descriptor of its agent that it could read or write."""
     with Guest(y, 'home') as g:
@@ -548,7 +558,7 @@ def too_large(y):
         same(g('os.pread(fd, 10000, 0), os.pread(fd, 9, (1 << 30) - 1)'), (pieces(10), b'\0end'))
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (native, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed,
+CASES = {c.__name__.replace('_', '-'): c for c in (native, ends, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed,
                                                    silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, loose_input, fuse_written,
                                                    temporary, reserved, unlinked, full_disk, no_room, too_large, slow_opener)}
 LONG = 'silent-home', 'silent-home-awaited', 'threads', 'storm', 'too-large'

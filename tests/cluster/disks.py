@@ -23,6 +23,7 @@ import sys
 import tempfile
 import time
 import zlib
+from collections.abc import Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked  # noqa: E402
@@ -168,6 +169,64 @@ def shuts_down(y: Yard) -> None:
                 g.move('home')
             assert g(f'c.ftruncate({fd}, {MIB}), ctypes.get_errno()') == (-1, errno.EIO)
             assert g(f'c.pread({fd}, ctypes.create_string_buffer(9), 9, 0), ctypes.get_errno()') == (-1, errno.EIO)
+
+
+@contextlib.contextmanager
+def host_disk(kind: str) -> Iterator[None]:
+    """Where hosts keep temporary files."""
+    with disk(kind, 2 * SIZE + 100 * MIB) as place:
+        tool('mount', '--bind', place, '/var/tmp')
+        try:
+            yield
+        finally:
+            tool('umount', '-l', '/var/tmp')
+
+
+def host_fills_up(y: Yard) -> None:
+    """The host's disk gives out in the midst of a write to a temporary file. Home has room, so the write takes all."""
+    for write in 'os.write({}, big)', f'os.pwrite({{}}, big, {MIB})', 'os.writev({}, [memoryview(big)[:5], memoryview(big)[5:]])':
+        with host_disk('ext4'), disk('ext4', 4 * SIZE) as place, temporary_on_host(y, place) as (g, fd, there):
+            assert there
+            g(f'globals().update(big=b"12"), {write.format(fd)}, os.lseek({fd}, {MIB}, 0)')  # the first call from a place is asked for
+            g(f'globals().update(big=b"0123456789" * {30 * MIB})')
+            room = os.statvfs('/var/tmp')
+            with open('/var/tmp/ballast', 'wb') as f:
+                os.posix_fallocate(f.fileno(), 0, room.f_bavail * room.f_bsize - 270 * MIB)
+            assert g(write.format(fd)) == 300 * MIB
+            assert g(f'os.pread({fd}, 1 << 30, {MIB}) == big, os.lseek({fd}, 0, 1)') == (True, MIB if 'pwrite' in write else 301 * MIB)
+
+
+def host_shuts_down(y: Yard) -> None:
+    """The owner learns that the host's disk has failed under a temporary file."""
+    with host_disk('xfs'), disk('ext4', 4 * SIZE) as place, temporary_on_host(y, place) as (g, _, there):
+        assert there
+        tool('xfs_io', '-x', '-c', 'shutdown', '/var/tmp')
+        told = promises.wait_until('its loss', lambda: promises.lost(y, [g.p.pid]), 30, y.pump)
+        assert 'the disk of /var/tmp there has failed' in told[0], told
+
+
+def host_loses_pages(y: Yard) -> None:
+    """The host's disk is thinly provisioned, and drops what is written back. The guest does not get to read that."""
+    with disk('tmpfs') as pool, open(f'{pool}/image', 'wb') as image, disk('ext4', 4 * SIZE) as place:
+        image.truncate(4 * SIZE)
+        tool(*MAKE['xfs'], image.name)
+        tool('mount', '-o', 'loop', image.name, '/var/tmp')
+        with contextlib.ExitStack() as stack:
+            stack.callback(tool, 'umount', '-l', '/var/tmp')
+            g, fd, there = stack.enter_context(temporary_on_host(y, place))
+            room = os.statvfs(pool)
+            with open(f'{pool}/ballast', 'wb') as f:
+                os.posix_fallocate(f.fileno(), 0, room.f_bavail * room.f_bsize - 8 * MIB)
+            assert there and g(f'fill({fd}, {MIB}, {32 * MIB})') == (32 * MIB, 0)
+            subprocess.run(['sync', '-f', '/var/tmp'], capture_output=True, timeout=60)
+            told = promises.wait_until('its loss', lambda: promises.lost(y, [g.p.pid]), 30, y.pump)
+            assert 'the disk of /var/tmp there has failed' in told[0], told
+
+
+def host_in_memory(y: Yard) -> None:
+    """A host keeps no temporary file in a tmpfs."""
+    with host_disk('tmpfs'), disk('ext4', 4 * SIZE) as place, temporary_on_host(y, place) as (_, _, there):
+        assert not there
 
 
 def encrypted(y: Yard) -> None:
@@ -429,6 +488,8 @@ CASES = {
     'btrfs-fills-by-itself': ('btrfs', functools.partial(fills_by_itself, 'btrfs', '-mdup', 30000, 30000)),
     'xfs-fills-by-holes': ('xfs', functools.partial(fills_by_itself, 'xfs', '-bsize=4096', 16, 65536)),
     'shuts-down': ('ext4', shuts_down), 'encrypted': ('ext4', encrypted),
+    'host-fills-up': ('ext4', host_fills_up), 'host-shuts-down': ('xfs', host_shuts_down),
+    'host-loses-pages': ('xfs', host_loses_pages), 'host-in-memory': ('ext4', host_in_memory),
     'full-before-write': ('tmpfs', full_before_write),
     **{f'{kind}-far': (kind, functools.partial(far, kind)) for kind in ('ext4', 'tmpfs')},
     'late-error': ('ext4', late_error), 'late-error-untold': ('ext4', late_error_untold),
@@ -450,6 +511,8 @@ def run(argv):
         kind, case = CASES[name]
         if why_not(kind):
             print(f'{name} is skipped: {why_not(kind)}')
+        elif name.startswith('host-') and any(os.path.realpath(x).startswith('/var/tmp') for x in (__file__, tempfile.gettempdir())):
+            print(f'{name} is skipped: it covers /var/tmp, where the test itself lies')
         else:
             cases.append((name, lambda case=case: case(y)))
     if not why_not('btrfs'):

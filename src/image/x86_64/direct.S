@@ -4,7 +4,7 @@
  * Registers are those of the `syscall` instruction, and rcx has the address of one that asks the agent. The kernel's
  * own table says which descriptors are direct: on any other the call fails. What has failed goes on to the windows.
  * Promise: whoever finds a thread in here can undo or finish its call: direct_leave_stub(). Must not: move the stack
- * pointer, or touch the red zone.
+ * pointer, or touch the red zone. A call that has done only a part traps, and the agent decides (guest/direct_short.c).
  *
  * It first touches the pages of a buffer that may have to come from home. A stop or a signal ends the wait for a page
  * only in an instruction. In a call it makes the kernel spin, and under a CPU quota the agent then never gets to run.
@@ -105,8 +105,27 @@ direct_stub:
 	mov	SAVED+24(%rsp), %rdx
 	test	%rax, %rax
 	js	.Lfailed
-	cmpl	$__NR_ioctl, SAVED(%rsp)
-	jne	.Ldone
+	mov	SAVED(%rsp), %r11d
+	cmp	$__NR_ioctl, %r11d
+	je	.Lno_terminal
+	cmp	$__NR_lseek, %r11d
+	je	.Ldone
+	test	%rax, %rax
+	jz	.Ldone
+	cmp	$__NR_readv, %r11d
+	mov	%rdx, %r11
+	jb	6f
+	xor	%r11d, %r11d
+5:	add	8(%rsi), %r11
+	add	$16, %rsi
+	dec	%edx
+	jnz	5b
+	mov	SAVED+16(%rsp), %rsi
+	mov	SAVED+24(%rsp), %rdx
+6:	cmp	%r11, %rax
+	jae	.Ldone
+	int3
+.Lno_terminal:
 	mov	$-ENOTTY, %rax
 .Ldone:
 	lea	2(%rcx), %r11

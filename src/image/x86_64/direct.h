@@ -28,6 +28,9 @@ extern const struct direct_marks {
 } direct_stub_marks __attribute__((visibility("hidden")));
 
 bool direct_has_saved(uint64_t ip, uint64_t stub); /* does a thread that stands there need what it has saved? */
+/* Has its call succeeded, with a result that the stub has not passed yet? With a negative one it counts as not begun.
+ */
+bool direct_has_result(const struct user_regs_struct *regs, uint64_t stub);
 /* A thread that stands in the stub goes back to its trampoline, its call done or not begun. False: it is not there. */
 bool direct_leave_stub(struct user_regs_struct *regs, uint64_t stub, const struct direct_saved *saved);
 

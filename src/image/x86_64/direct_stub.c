@@ -21,6 +21,12 @@ bool direct_has_saved(uint64_t ip, uint64_t stub)
 	return ip - stub >= direct_stub_marks.saved && ip - stub < direct_stub_marks.on;
 }
 
+bool direct_has_result(const struct user_regs_struct *regs, uint64_t stub)
+{
+	return regs->rip - stub >= direct_stub_marks.made && regs->rip - stub < direct_stub_marks.done &&
+	       (int64_t)regs->rax >= 0;
+}
+
 bool direct_leave_stub(struct user_regs_struct *regs, uint64_t stub, const struct direct_saved *saved)
 {
 	const struct direct_marks *m = &direct_stub_marks;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Whether a file has a quota: then no host may answer its writes (file_writes.c) or keep it (direct.c).
+ * Whether a file has a quota: then no host may answer its writes or keep its content.
  * Promise: the file system itself is asked. Must not: go by the options of the mount, as quotaon(8) and btrfs-quota(8)
  * leave none.
  */
-#include "room.h"
+#include "quota.h"
 
 #include <errno.h>
 #include <linux/dqblk_xfs.h>
@@ -14,9 +14,9 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "../base/btrfs.h"
+#include "btrfs.h"
 
-bool room_has_quota(int fd)
+bool quota_applies(int fd)
 {
 	struct fs_quota_statv state = {.qs_version = FS_QSTATV_VERSION1};
 	struct statfs fs;
