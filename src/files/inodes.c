@@ -3,10 +3,12 @@
 #include "inodes.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 #include "files.h"
 
+#define MANY 16384 /* inodes, of some 200 bytes each */
 #define BY_PATH_NS ((uint64_t)(2 * DIR_SECONDS * NSEC_PER_SEC)) /* as long again from a path to its use */
 
 static size_t slot(const struct inodes *all, const struct inode *parent, const char *name)
@@ -146,7 +148,12 @@ struct inode *inode_top(struct inodes *all, const char *node)
 void inode_forget(struct inodes *all, struct inode *i, uint64_t lookups)
 {
 	i->lookups -= lookups < i->lookups ? lookups : i->lookups;
+	all->most = all->n > all->most ? all->n : all->most;
 	inode_loose(all, i);
+	if (all->most >= MANY && all->n < all->most / 2) { /* free() gives back only the top of the heap */
+		(void)malloc_trim(0);
+		all->most = all->n;
+	}
 }
 
 void inode_unname(struct inodes *all, const struct inode *parent, const char *name)

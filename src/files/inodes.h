@@ -49,6 +49,7 @@ struct inode {
 struct inodes {
 	struct inode **hash;
 	size_t size, n; /* size: a power of two */
+	size_t most; /* of n, since memory was last given back */
 	uint64_t serial; /* the last one */
 };
 
