@@ -254,10 +254,11 @@ static void on_timeout(void *arg)
 		    "when that is there",
 		    m->pid, m->from);
 	else if (m->state == MOVE_ORDERED && m->t && m->t->host[0])
-		(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT,
-				 "process %d still computes on %s: its memory travels first, which takes longer than "
-				 "%u s. The order stands",
-				 m->pid, m->from, order_ms(m) / 1000);
+		(void)err_reason(
+		    &e, REASON_TIMEOUT, -ETIMEDOUT,
+		    "process %d is still on %s after %u s: its memory travels first, or it waits for a disk "
+		    "there. The order stands",
+		    m->pid, m->from, order_ms(m) / 1000);
 	else
 		(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT, "%s did not answer in time (step %s)",
 				 m->state == MOVE_OFFER    ? m->to
