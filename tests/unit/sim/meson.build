@@ -1,5 +1,5 @@
 scenarios = []
-foreach name : ['ages', 'arrivals', 'burst', 'busy', 'compare', 'failures', 'fair', 'many-nodes', 'members', 'memory', 'mixed', 'quiet']
+foreach name : ['ages', 'arrivals', 'burst', 'busy', 'compare', 'crowd', 'failures', 'fair', 'many-nodes', 'members', 'memory', 'mixed', 'quiet']
   scenarios += files('../../../docs/scenarios/@0@.sim'.format(name))
 endforeach
 foreach name : ['scenario', 'model', 'run']
