@@ -200,11 +200,12 @@ static bool balance_one(struct policy *p, const struct here *here, struct policy
 	return false;
 }
 
-/* Above its threshold a node may give several orders in one tick, each seeing what the ones before have changed. */
-static void balance(struct policy *p, struct policy_actions *ret)
+/* Above its threshold a node may give several orders in one tick, each seeing what the ones before have changed.
+ * A crowd would keep all moves busy. So between ticks one stays free, for what the next tick finds more urgent. */
+static void balance(struct policy *p, bool at_tick, struct policy_actions *ret)
 {
 	struct here here = load_here(p);
-	uint32_t allowed = moves_allowed(p, &here);
+	uint32_t allowed = moves_allowed(p, &here) - (!at_tick && gate_is_pressed(p, &here));
 	int64_t v, t;
 
 	if (gate_check(p, &here, &v, &t) != POLICY_WHY_NONE)
@@ -359,13 +360,13 @@ void decide(struct policy *p, struct policy_actions *ret)
 	}
 	recall(p, ret);
 	if (!usher(p, ret))
-		balance(p, ret);
+		balance(p, true, ret);
 }
 
 void decide_freed(struct policy *p, struct policy_actions *ret)
 {
 	if (p->sampled && !p->expelling && !(p->self.state & POLICY_LEAVING))
-		balance(p, ret);
+		balance(p, false, ret);
 }
 
 void decide_moved(struct policy *p, struct policy_actions *ret)

@@ -294,6 +294,7 @@ void moves_seen_fresh(struct policy *p, uint32_t slot); /* an entry of the node 
 void moves_sampled(struct policy *p, uint64_t from_ns); /* a sample came in that began then */
 uint64_t moves_in_sample(const struct policy *p); /* what the last one has of those that leave or have left */
 uint64_t moves_freed(struct policy *p); /* bytes of those that have left since the last time; they are here no more */
+bool moves_have_room(const struct policy *p); /* for more, with a reserve for orders and placements */
 uint32_t moves_allowed(const struct policy *p, const struct here *here);
 
 /* admit.c */

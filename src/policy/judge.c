@@ -259,7 +259,7 @@ bool gate_is_pressed(const struct policy *p, const struct here *here)
 {
 	uint32_t waiting = here->raw > p->self.cpus_milli ? here->raw - p->self.cpus_milli : 0;
 
-	return waiting >= CROWD_MILLI && waiting >= p->self.cpus_milli &&
+	return waiting >= CROWD_MILLI && waiting >= p->self.cpus_milli && moves_have_room(p) &&
 	       travel_us(p, NULL, p->here_bytes + p->mem_held) <= LINK_BUSY_US;
 }
 

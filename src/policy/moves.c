@@ -80,6 +80,15 @@ static struct out *out_add(struct policy *p, enum out_kind kind, uint32_t slot, 
 	return o;
 }
 
+bool moves_have_room(const struct policy *p)
+{
+	unsigned used = 0;
+
+	for (const struct out *o = p->out; o < p->out + OUT_MAX; o++)
+		used += o->kind != OUT_FREE;
+	return used < OUT_MAX * 2 / 3;
+}
+
 static void out_settle(struct policy *p, struct out *o)
 {
 	if (o->slot == NONE && !o->here)

@@ -230,8 +230,35 @@ static unsigned leave_soon(uint64_t rss)
 
 static void a_crowd_leaves_without_pauses_unless_it_fills_the_link(void **state)
 {
-	assert_in_range(leave_soon(1 << 20), 24, 59);
+	assert_in_range(leave_soon(1 << 20), 20, 59);
 	assert_in_range(leave_soon(60 << 20), 1, 8);
+}
+
+static void a_crowd_does_not_hold_up_one_that_needs_memory(void **state)
+{
+	struct cluster *c = cluster_new();
+	struct policy_event ev = {.type = POLICY_EV_ADMIN, .admin.op = POLICY_ADMIN_STAY};
+	struct sim_proc *big;
+
+	(void)cluster_node(c, 4000, 10000);
+	for (unsigned i = 1; i < 5; i++) {
+		(void)cluster_node(c, 64000, 10000);
+		c->node[i].config.mem_total = c->node[i].config.mem_free = 256 * GIB;
+	}
+	cluster_start(c);
+	cluster_event(c, 0, &ev);
+	for (unsigned i = 0; i < 240; i++)
+		c->proc[cluster_proc(c, 0)].rss = MIB;
+	big = &c->proc[cluster_proc(c, 0)];
+	big->demand_milli = 10;
+	cluster_run(c, 200000);
+	ev.admin.op = POLICY_ADMIN_NOSTAY;
+	cluster_event(c, 0, &ev);
+	cluster_run(c, 2600);
+	big->rss = policy_self(c->node[0].policy)->mem_total / 100 * 98;
+	cluster_run(c, 1500);
+	assert_true(big->moving && cluster_at(c, 0) > 100);
+	cluster_free(c);
 }
 
 static void many_senders_do_not_flood_an_idle_node(void **state)
@@ -469,6 +496,7 @@ int main(void)
 	    cmocka_unit_test(nodes_of_nearly_one_speed_share),
 	    cmocka_unit_test(a_slow_idle_node_does_not_tempt),
 	    cmocka_unit_test(a_burst_floods_nobody),
+	    cmocka_unit_test(a_crowd_does_not_hold_up_one_that_needs_memory),
 	    cmocka_unit_test(a_crowd_leaves_without_pauses_unless_it_fills_the_link),
 	    cmocka_unit_test(many_senders_do_not_flood_an_idle_node),
 	    cmocka_unit_test(the_end_of_processes_is_noticed),
