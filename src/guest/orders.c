@@ -38,6 +38,7 @@ struct orders {
 	int helper; /* connection to godwitd, -1 while it is away */
 	struct loop_watch *watch;
 	char host[65]; /* this node's name */
+	bool unwanted; /* somebody here has sent a signal */
 	unsigned signals; /* that were found pending in the guest */
 	uint64_t call_us; /* what a call took that does not sleep, when the guest last made some */
 	bool wants_speed; /* an older godwitd does not know HELPER_SPEED */
@@ -57,6 +58,7 @@ void orders_forget(struct agent *a)
 	(void)close(take_fd(&a->orders->helper));
 	a->orders->watch = NULL; /* gone with the loop */
 	a->orders->signals = 0;
+	a->orders->unwanted = false;
 	served_forget_maker(a);
 }
 
@@ -167,6 +169,7 @@ void agent_say_status(struct agent *a)
 				       .state = HELPER_AWAY,
 				       .calls = a->seq + served_as_calls(a, call_us),
 				       .call_us = call_us,
+				       .last_home_reason = a->orders->unwanted ? REASON_EVICTED : 0,
 				       .treat = treat_here(a),
 				       .stopped = a->b.head.stopped};
 
@@ -248,6 +251,8 @@ void orders_signalled(struct agent *a, int sig)
 	if (a->state != AGENT_RUNNING) /* it is leaving */
 		return;
 	log_info("guest %d of %s is sent home: somebody here has sent SIG%s", a->home_pid, a->home, sigabbrev_np(sig));
+	a->orders->unwanted = true;
+	agent_say_status(a);
 	if (agent_bring_home(a, NULL, REASON_EVICTED, 0, reason_sentence(REASON_EVICTED)) < 0)
 		agent_end(a, 1, "the link failed");
 }

@@ -88,7 +88,7 @@ static void on_timeout(void *arg)
 	finish_eviction(v, &e);
 }
 
-static void note_unwanted(struct node *n, const struct helper *h)
+void evict_note_unwanted(struct node *n, const struct helper *h)
 {
 	struct unwanted *u = &n->evictions->unwanted[n->evictions->next++ % ARRAY_SIZE(n->evictions->unwanted)];
 
@@ -174,8 +174,8 @@ bool evict(struct request *req, int64_t pid, const char *to)
 	req->gone = on_client_gone;
 	req->gone_arg = v;
 	h->eviction = v;
-	note_unwanted(n, h);
-	log_info("guest %lld (%s) of %s is sent home: root has ordered that", (long long)pid, h->comm, h->home);
+	evict_note_unwanted(n, h);
+	log_info("guest %lld (%s) of %s is sent home: root has ordered that", (long long)h->pid, h->comm, h->home);
 	if (!h->evicting) /* else the policy has asked already */
 		move_request_home(n, h, "home", REASON_EVICTED);
 	return true;

@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/sock.h"
 #include "call_rate.h"
+#include "evict.h"
 #include "control.h"
 #include "helpers.h"
 #include "job_limits.h"
@@ -381,6 +382,8 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 	}
 	take_counts(h, m->counts);
 	metrics_calls(h);
+	if (h->kind == HELPER_AGENT && m->last_home_reason == REASON_EVICTED && !h->home_reason)
+		evict_note_unwanted(h->node, h);
 	h->home_reason = m->last_home_reason;
 	if (t && m->last_home_reason == REASON_CALL_HOME)
 		call_counts_note_home(t, h);

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Administrators and their tools pick processes by what top, lsof and fuser show: a shepherd at home, a guest or its agent on a host.
-# No signal but SIGKILL costs the process, and godwit knows a guest by its pid on the host.
+# The usual signals do not cost the process, and godwit knows a guest by its pid on the host.
 set -u
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh" bystanders.sh
