@@ -157,6 +157,11 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 	}
 	if (nr == SYS_fcntl && args[1] == F_GETFL)
 		return answer_call(a, req->id, f->flags, 0);
+	/* No crash leaves anything of it. The guest's own call would take the file's error, which only we can judge. */
+	if (f->kind == DIRECT_TEMPORARY && (nr == SYS_fsync || nr == SYS_fdatasync)) {
+		direct_check_content(a, f);
+		return answer_call(a, req->id, 0, 0);
+	}
 	if (is_asked(f, nr, args))
 		return let_through(a, req);
 	/* A network file system may wait with the attributes for another thread, which waits for a page. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A read or write of the stub has done only a part, as when this node's disk or memory gives out in the midst of it.
- * Promise: the guest sees such a count only at the end of the file, or from home. Must not: take back a position that
- * another thread may have moved since, or bytes that were appended.
+ * Promise: a count that this node has surely caused is taken back, where that is safe. Must not: take back a position
+ * that another thread may have moved since, or bytes that were appended.
  *
  * The call counts as not begun, and the file goes home. Home makes it anew, and writes the same bytes in the same
  * place.
@@ -15,6 +15,9 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "../base/clock.h"
+
+#define GROWN_NS (50 * NSEC_PER_MSEC) /* a file that has changed so lately may have ended there during the call */
 #define CALL_MOST 0x7ffff000 /* MAX_RW_COUNT */
 
 /* 0: not known. */
@@ -35,11 +38,16 @@ static uint64_t bytes_asked(struct agent *a, bool vector, const uint64_t args[6]
 /* A network file system may wait with the size for another thread, which waits for a page. */
 static bool may_be_end(const struct agent *a, const struct direct_file *f, off_t at)
 {
+	bool others_write = f->kind != DIRECT_TEMPORARY || a->threads_n > 1;
 	struct stat st;
 
 	if (a->threads_n > 1 && f->kind != DIRECT_TEMPORARY && f->kind != DIRECT_LOCAL)
 		return true;
-	return fstat(f->own, &st) == 0 && at >= st.st_size;
+	if (fstat(f->own, &st) < 0)
+		return false;
+	return at >= st.st_size ||
+	       (others_write &&
+		(uint64_t)st.st_ctim.tv_sec * NSEC_PER_SEC + (uint64_t)st.st_ctim.tv_nsec + GROWN_NS > clock_real_ns());
 }
 
 bool direct_take_back_short(struct agent *a, unsigned nr, const uint64_t args[6], uint64_t done)

@@ -113,14 +113,17 @@ static int needs_home(struct shepherd *s, const uint8_t *body, size_t n)
 static int guest_died(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_guest_died m;
+	char text[120];
 	int r = wire_guest_died_decode(&m, body, n);
 
 	if (r < 0)
 		return r;
-	if (m.status < 0)
-		deputy_lost_for(s, REASON_HOST_KILLED,
-				"the disk of " DIRECT_TEMPORARY_DIR
-				" there has failed, which had a temporary file of it");
+	if (m.status < 0) {
+		(void)snprintf(text, sizeof(text),
+			       "its temporary file in " DIRECT_TEMPORARY_DIR " there has failed: %s",
+			       strerror(-wire_errno(m.status)));
+		deputy_lost_for(s, REASON_HOST_KILLED, text);
+	}
 	deputy_lost_for(s, REASON_HOST_KILLED, reason_sentence(REASON_HOST_KILLED));
 }
 

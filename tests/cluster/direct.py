@@ -121,7 +121,9 @@ def ends(y):
         g('fd = os.open("f", os.O_RDONLY);; two = bytearray(5), bytearray(9);; 0')
         for read in 'len(os.read(fd, 14))', 'os.readv(fd, two)':
             same(g(f'{{(os.lseek(fd, -8, 2), {read}, {read}, os.pread(fd, 99, 159992)) for _ in range(50)}}'), {(159992, 8, 0, b'0019999\n')})
-        assert g.on_host(g('fd')) and g.made_at_home()['pread64'] == 0
+        g.write('g', b'x' * 4096 * 40)
+        same(g('whole = os.open("g", os.O_RDONLY);; {len(os.pread(whole, 9999, 4096 * 39)) for _ in range(50)}'), {4096})
+        assert g.on_host(g('fd')) and g.on_host(g('whole')) and g.made_at_home()['pread64'] == 0
 
 
 def nothing_else(y):

@@ -202,7 +202,7 @@ def host_shuts_down(y: Yard) -> None:
         assert there
         tool('xfs_io', '-x', '-c', 'shutdown', '/var/tmp')
         told = promises.wait_until('its loss', lambda: promises.lost(y, [g.p.pid]), 30, y.pump)
-        assert 'the disk of /var/tmp there has failed' in told[0], told
+        assert 'temporary file in /var/tmp there has failed' in told[0], told
 
 
 def host_loses_pages(y: Yard) -> None:
@@ -218,9 +218,10 @@ def host_loses_pages(y: Yard) -> None:
             with open(f'{pool}/ballast', 'wb') as f:
                 os.posix_fallocate(f.fileno(), 0, room.f_bavail * room.f_bsize - 8 * MIB)
             assert there and g(f'fill({fd}, {MIB}, {32 * MIB})') == (32 * MIB, 0)
+            assert g(f'c.fdatasync({fd})') == 0  # it neither shows the host's error, nor uses it up
             subprocess.run(['sync', '-f', '/var/tmp'], capture_output=True, timeout=60)
             told = promises.wait_until('its loss', lambda: promises.lost(y, [g.p.pid]), 30, y.pump)
-            assert 'the disk of /var/tmp there has failed' in told[0], told
+            assert 'temporary file in /var/tmp there has failed' in told[0], told
 
 
 def host_in_memory(y: Yard) -> None:

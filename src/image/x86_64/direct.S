@@ -4,7 +4,7 @@
  * Registers are those of the `syscall` instruction, and rcx has the address of one that asks the agent. The kernel's
  * own table says which descriptors are direct: on any other the call fails. What has failed goes on to the windows.
  * Promise: whoever finds a thread in here can undo or finish its call: direct_leave_stub(). Must not: move the stack
- * pointer, or touch the red zone. A call that has done only a part traps, and the agent decides (guest/direct_short.c).
+ * pointer, or touch the red zone. A call that may have been cut short traps, and the agent decides (guest/direct_short.c).
  *
  * It first touches the pages of a buffer that may have to come from home. A stop or a signal ends the wait for a page
  * only in an instruction. In a call it makes the kernel spin, and under a CPU quota the agent then never gets to run.
@@ -113,7 +113,6 @@ direct_stub:
 	test	%rax, %rax
 	jz	.Ldone
 	cmp	$__NR_readv, %r11d
-	mov	%rdx, %r11
 	jb	6f
 	xor	%r11d, %r11d
 5:	add	8(%rsi), %r11
@@ -122,8 +121,25 @@ direct_stub:
 	jnz	5b
 	mov	SAVED+16(%rsp), %rsi
 	mov	SAVED+24(%rsp), %rdx
-6:	cmp	%r11, %rax
+	cmp	%r11, %rax
 	jae	.Ldone
+	jmp	.Lshort
+6:	cmp	%rdx, %rax
+	jae	.Ldone
+	bt	%r11d, .Lwrites(%rip)
+	jc	.Lshort
+	/* Memory gives out at the end of a page, of the buffer or of the file. Most files end elsewhere. */
+	test	$0xfff, %eax
+	jz	.Lshort
+	cmp	$__NR_pread64, %r11d
+	jne	7f
+	lea	(%r10, %rax), %r11d
+	test	$0xfff, %r11d
+	jz	.Lshort
+7:	lea	(%rsi, %rax), %r11d
+	test	$0xfff, %r11d
+	jnz	.Ldone
+.Lshort:
 	int3
 .Lno_terminal:
 	mov	$-ENOTTY, %rax
@@ -137,6 +153,7 @@ direct_stub:
 .Lwrites:
 	.long	1 << __NR_write | 1 << __NR_pwrite64 | 1 << __NR_writev
 .Lend:
+	.org	.Lstub + WINDOW_STUB	/* fails if the stub has outgrown its place */
 
 	.balign 2
 	.globl direct_stub_marks
