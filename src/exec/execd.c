@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * godwit-execd: the broker of one user on one node. It keeps links to executors open, so that a command needs neither
- * a handshake nor a new process that knows TLS, and carries the messages of any number of godwit execs over them.
- * Promise: a command whose caller goes is ended; a caller whose link is lost is told; as many wait as come, and those
- * that wait are served in their order; ends by itself when it is not needed. Must not: speak to the daemon (its callers
- * do), serve another user, or look into a stream.
+ * godwit-execd: the broker of one user in one control group. It keeps links to executors open, so that a command needs
+ * neither a handshake nor a new process that knows TLS, and carries the messages of any number of godwit execs over
+ * them. Promise: a command whose caller goes is ended; a caller whose link is lost is told; as many wait as come, and
+ * those that wait are served in their order; ends by itself when it is not needed. Must not: speak to the daemon (its
+ * callers do), serve another user, or look into a stream.
  *
  * Started by godwit exec with the listening socket as descriptor 3. A link is WANTED until a caller has brought the
  * daemon's answer, then OPENING, then OPEN.

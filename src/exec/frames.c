@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include "../base/cgroup.h"
 #include "../base/clock.h"
 #include "../base/sock.h"
 #include "exec.h"
@@ -126,13 +127,21 @@ int frame_pass(struct buf *out, const struct wire_header *h, const uint8_t *body
 
 /* ---- the broker's socket ---------------------------------------------------------------------------------------- */
 
+static uint64_t hash_text(uint64_t hash, const char *text)
+{
+	for (; text && *text; text++)
+		hash = (hash ^ (uint8_t)*text) * 0x100000001b3ULL; /* FNV-1a */
+	return hash;
+}
+
+/* One name for each daemon and control group: a batch job, a service or a session takes its broker along when it ends.
+ */
 static socklen_t broker_address(struct sockaddr_un *sa, const char *control, unsigned number)
 {
-	uint64_t hash = 0xcbf29ce484222325ULL; /* FNV-1a: one name for each daemon */
+	_cleanup_free_ char *groups = cgroup_read(0);
+	uint64_t hash = hash_text(hash_text(0xcbf29ce484222325ULL, control), groups);
 	int n;
 
-	for (; *control; control++)
-		hash = (hash ^ (uint8_t)*control) * 0x100000001b3ULL;
 	*sa = (struct sockaddr_un){.sun_family = AF_UNIX};
 	n = snprintf(sa->sun_path + 1, sizeof(sa->sun_path) - 1, "godwit-execd-%s-%u-%016" PRIx64 "-%u", GODWIT_VERSION,
 		     geteuid(), hash, number);

@@ -39,11 +39,11 @@ void frame_set_id(uint8_t *body, uint32_t length, uint32_t id);
 int frame_pass(struct buf *out, const struct wire_header *h, const uint8_t *body, uint32_t id) _must_check_;
 
 /*
- * The socket of this user's broker for the daemon at `control`, by its number: the first one whose listener is this
- * user. Its name is abstract, so that nothing of it stays behind and no directory must be trusted; who listens, the
- * kernel says. broker_connect: a connected socket, -ECONNREFUSED when nobody listens there, -EPERM when somebody else
- * does, -EAGAIN when too many wait there. broker_listen: a listening socket, -EADDRINUSE. Without `control` it gets a
- * name that nobody can have taken or will find; broker_connect_to() has it.
+ * The socket of this user's broker for our control group and the daemon at `control`, by its number: the first one
+ * whose listener is this user. Its name is abstract, so that nothing of it stays behind and no directory must be
+ * trusted; who listens, the kernel says. broker_connect: a connected socket, -ECONNREFUSED when nobody listens there,
+ * -EPERM when somebody else does, -EAGAIN when too many wait there. broker_listen: a listening socket, -EADDRINUSE.
+ * Without `control` it gets a name that nobody can have taken or will find; broker_connect_to() has it.
  */
 #define BROKER_NAMES 8
 int broker_connect(const char *control, unsigned number) _must_check_;

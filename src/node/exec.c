@@ -45,8 +45,7 @@
 #define LINK_NS (10 * NSEC_PER_SEC)
 #define HELLO_NS (3 * NSEC_PER_SEC)
 #define SESSIONS_MAX 1024
-#define SESSIONS_PER_USER 32
-#define CLIENT_SESSIONS_PER_USER 128 /* a client has one for each command */
+#define SESSIONS_PER_USER 128 /* a broker has one for each job, and a client one for each command */
 #define STRANGERS_MAX 64
 #define MESSAGE_MAX 4096
 
@@ -207,7 +206,7 @@ static int admit_user(const struct node *n, const char *home, const char *user, 
 		return e->code;
 	if (!launcher_there(n))
 		return err_reason(e, REASON_INTERNAL, -ENOTCONN, "the launcher of %s does not answer", n->name);
-	if (k >= (*home ? SESSIONS_PER_USER : CLIENT_SESSIONS_PER_USER) || n->exec->n_sessions >= SESSIONS_MAX)
+	if (k >= SESSIONS_PER_USER || n->exec->n_sessions >= SESSIONS_MAX)
 		return err_reason(e, REASON_BUSY, -EBUSY, "too many executors of the user are on %s already", n->name);
 	return 0;
 }

@@ -288,12 +288,18 @@ is "one that holds only the errors keeps no other pipe open" now \
 echo >&8
 exec 8>&-
 
+# The end of a batch job kills its control group, and the broker in it. A cgroup namespace makes the groups look different.
+# shellcheck disable=SC2016 # expanded in the node
+is "another control group has another broker" 2 "$(on n1 sh -c 'for how in env "unshare --cgroup"; do
+	$how setpriv --reuid man --regid man --clear-groups godwit exec --dir / --node n2 true; done; pgrep -cu man godwit-execd')"
+on n1 pkill -u man godwit-execd
+
 # Another user has taken all names where a broker would listen: he accepts nobody, has not begun to listen, or lets nobody in.
 cat >"$work/takes-names" <<'END'
 import signal, socket, sys
 control, user, kept = sys.argv[1], 5, []
 name = 0xcbf29ce484222325
-for byte in control.encode():
+for byte in control.encode() + open('/proc/self/cgroup', 'rb').read():
     name = ((name ^ byte) * 0x100000001b3) % 2**64
 for number in range(8):
     kept.append(socket.socket(socket.AF_UNIX))
