@@ -6,9 +6,11 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 #include "base/clock.h"
+#include "base/file.h"
 #include "exec/exec.h"
 #include "exec_carry.h"
 
@@ -19,6 +21,7 @@ static const int caught[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2,
 struct caught_signal {
 	int signo;
 	bool group;
+	pid_t sender; /* by kill(2); else 0 */
 };
 
 static int signal_pipe[2] = {-1, -1};
@@ -31,7 +34,8 @@ int exec_caught_fd(void)
 static void on_signal(int signo, siginfo_t *info, void *context)
 {
 	/* What the kernel sends, the terminal has sent to the whole process group. */
-	struct caught_signal c = {.signo = signo, .group = info->si_code > 0};
+	struct caught_signal c = {
+	    .signo = signo, .group = info->si_code > 0, .sender = info->si_code == SI_USER ? info->si_pid : 0};
 	int saved = errno;
 
 	(void)context;
@@ -165,11 +169,24 @@ void exec_stop_too(struct carrying *c)
 	say_signal(c, SIGCONT, true);
 }
 
+/* Another godwit exec of our job has read the key, and repeated its signal: exec_pass_on_typed(). It ends right after.
+ */
+static bool was_typed(const struct caught_signal *k)
+{
+	struct proc_stat self, sender;
+
+	if (!k->sender || (k->signo != SIGINT && k->signo != SIGQUIT && k->signo != SIGTSTP) ||
+	    proc_read_stat(getpid(), &self) < 0 || self.tpgid != self.pgrp)
+		return false;
+	return proc_read_stat(k->sender, &sender) < 0 || (sender.pgrp == self.pgrp && !strcmp(sender.comm, self.comm));
+}
+
 void exec_pass_on_caught(struct carrying *c)
 {
 	struct caught_signal k;
 
 	while (read(signal_pipe[0], &k, sizeof(k)) == sizeof(k)) {
+		k.group = k.group || was_typed(&k);
 		if (k.signo == SIGWINCH) {
 			exec_say_winsize(c);
 		} else if (k.signo == SIGCONT) {

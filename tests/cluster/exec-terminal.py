@@ -161,6 +161,15 @@ def in_a_script():
     check('it goes on', t.until(b'went on') and t.waits() == 0, t.text)
 
 
+def two_at_once():
+    """One of them reads the key. As here, it reaches all that the other's script has started."""
+    script = '"$@" </dev/null | cat | "${@:1:4}" sh -c "echo ready >&2; exec sleep 1000" 0<&2'
+    t = Terminal('bash', '-c', 'trap "echo it has ended >&2; exit" INT; sh -c "echo ready >&2; exec sleep 1000"; :', script=script)
+    check('both begin', t.until(b'ready') and t.until(b'ready'), t.text)
+    t.key(b'\x03')
+    check('^C ends both', t.until(b'it has ended') and t.waits() is not None, t.text)
+
+
 def slow_terminal():
     """The last words wait behind a full window, while the command has long ended."""
     with tempfile.TemporaryDirectory() as d:
@@ -191,7 +200,7 @@ def main():
     try:
         subprocess.run([*sandbox, 'up', '--name', NAME, '2'], check=True, stdout=subprocess.DEVNULL)
         os.chdir('/')
-        for case in (a_terminal_there, keys, interrupt, size_changes, job_control, output_elsewhere, in_a_script, slow_terminal, errors_held):
+        for case in (a_terminal_there, keys, interrupt, size_changes, job_control, output_elsewhere, in_a_script, two_at_once, slow_terminal, errors_held):
             print(f'# {case.__name__.replace("_", " ")}', flush=True)
             case()
     finally:
