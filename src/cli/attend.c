@@ -6,6 +6,7 @@
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "base/file.h"
 #include "exec/exec.h"
 
 static bool told_to_end;
@@ -49,6 +50,14 @@ bool attend_was_told_to_end(void)
 	return told_to_end;
 }
 
+/* Else no shell waits to take the terminal back. */
+static bool is_in_foreground(void)
+{
+	struct proc_stat st;
+
+	return proc_read_stat(getpid(), &st) == 0 && st.tpgid == st.pgrp;
+}
+
 int attend(pid_t child, bool addressed, int *ret_status)
 {
 	_cleanup_close_ int fd = -1;
@@ -64,7 +73,7 @@ int attend(pid_t child, bool addressed, int *ret_status)
 				continue;
 			if (!WIFSTOPPED(*ret_status))
 				return 0;
-			if (addressed && WSTOPSIG(*ret_status) == SIGSTOP)
+			if (addressed && (WSTOPSIG(*ret_status) == SIGSTOP || !is_in_foreground()))
 				continue;
 			/* it has stopped: stop too, so that the shell notices; when told to go on, so does the command
 			 */

@@ -15,7 +15,7 @@
 /* Before the fork: blocks what will be passed on; the child gives itself *ret_old back. */
 void attend_begin(sigset_t *ret_old);
 /* Waits for the child, however long it takes, and reaps any others. 0 and its status of wait(2), or -errno. addressed:
- * users send SIGSTOP and SIGCONT to the child itself, so nobody would continue this process if it stopped, too. */
+ * users send stop signals and SIGCONT to the child itself, so nobody would continue this process if it stopped, too. */
 int attend(pid_t child, bool addressed, int *ret_status) _must_check_;
 bool attend_was_told_to_end(void); /* by a signal that came meanwhile, and that this process does not ignore */
 

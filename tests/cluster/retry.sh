@@ -58,6 +58,16 @@ on n1 kill "$told"
 wait_quietly 60 test -s "$work/told/status"
 is "it does not begin again after SIGTERM" "143 " "$(cat "$work/told/status") $(cat "$work/told/out")"
 
+echo "# stopped and continued by its pid"
+# shellcheck disable=SC2016 # expanded in the node
+start paused n1 "$python" -c 'import os, sys; os.setpgid(0, 0); os.execvp(sys.argv[1], sys.argv[1:])' \
+	godwit run --home --retry 1 sh -c 'echo $$ >"$0/own"; kill -TSTP $$; echo goes on' "$work/paused"
+echo "goes on" >"$work/paused.want"
+is_stopped() { on n1 ps -o state= -p "$(cat "$work/paused/own")" | grep -q T; }
+wait_for "it stops" 60 is_stopped
+on n1 kill -CONT "$(cat "$work/paused/own")"
+ended paused
+
 echo "# without a daemon"
 says "it says why it does not try again" 1 "does not begin again" godwit --at "$work/nobody.sock" run --retry 1 false
 
