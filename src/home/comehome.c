@@ -283,7 +283,7 @@ static void stay_away(struct shepherd *s, struct builder *b, const struct err *e
 {
 	struct err again = {0};
 
-	if (b->ruined && b->holds)
+	if ((b->ruined && b->holds) || deputy_ends(s)) /* its parent is not to wait for the rest of the image */
 		deputy_lost(s, e->text);
 	log_warn("process %d stays on %s: %s", s->pid, s->host, e->text);
 	shepherd_say_moved(s, e, 0);

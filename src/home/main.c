@@ -13,6 +13,7 @@
 #include "mailbox.h"
 #include "mappings.h"
 #include "orders.h"
+#include "others.h"
 #include "procfs.h"
 #include "step.h"
 #include "end.h"
@@ -47,6 +48,7 @@
 #include "../base/clock.h"
 #include "../base/env.h"
 #include "../base/file.h"
+#include "../base/freezer.h"
 #include "../base/log.h"
 #include "../base/prompt.h"
 #include "../base/zygote.h"
@@ -73,6 +75,15 @@ static int become_user_of(pid_t pid)
 			   RIGHT(CAP_CHECKPOINT_RESTORE));
 }
 
+/* After `pkill -u` the process has the signal, too, and may have to save its work soon. So it runs while its memory
+ * comes, unless another process waits for it. */
+static void call_home(struct shepherd *s)
+{
+	if (others_is_waiting(loop_signal_sender(s->loop)) || !orders_may_precopy(s) || freezer_holds(s->pid) ||
+	    next_host_order(s) || next_host_is_awaited(s) || !precopy_begin(s))
+		shepherd_want_home_now(s, REASON_LEAVING);
+}
+
 static void on_signal(void *arg, int signo)
 {
 	struct shepherd *s = arg;
@@ -86,7 +97,7 @@ static void on_signal(void *arg, int signo)
 		files_broken(s);
 		direct_broken(s);
 	} else if (s->host[0])
-		shepherd_want_home_now(s, REASON_LEAVING);
+		call_home(s);
 	else
 		_exit(0);
 }

@@ -331,6 +331,11 @@ static void keep_order(struct shepherd *s, struct buf *order)
 	*order = earlier;
 }
 
+bool orders_may_precopy(const struct shepherd *s)
+{
+	return !young_any(s) && s->link && !s->lent && !s->shares;
+}
+
 /* A process that has not got all its memory yet would stand still for the rest of it. However long that takes: the
  * memory comes as long as the link lives. So an order to be where it is tells godwitd when all is there. A young child
  * has helpers of its own in a moment, or has ended. */
@@ -344,7 +349,7 @@ static bool put_off(struct shepherd *s, const struct wire_helper_move *m, struct
 		next_host_drop(s);
 	keep_order(s, order);
 	/* Home need not wait for what it still has. */
-	if (!young_any(s) && !m->host.len && s->link && !s->lent && !s->shares)
+	if (!m->host.len && orders_may_precopy(s))
 		(void)precopy_begin(s);
 	return true;
 }

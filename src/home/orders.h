@@ -20,6 +20,7 @@ void shepherd_connect_helper(void *arg);
 /* This is our connection to godwitd; owned. link_id: of the only link of a process that was born away, else 0. */
 int shepherd_greet(struct shepherd *s, int helper, uint64_t link_id) _must_check_;
 int orders_connection(const struct shepherd *s); /* -1 while godwitd is away */
+bool orders_may_precopy(const struct shepherd *s);
 bool orders_has(const struct shepherd *s, enum order_place which);
 enum order_result orders_carry_out(struct shepherd *s, enum order_place which);
 bool orders_want_host(const struct shepherd *s); /* the one that is put off is for another host */

@@ -32,6 +32,13 @@ pid_t others_shepherd_of(pid_t pid)
 		   : 0;
 }
 
+bool others_is_waiting(pid_t shepherd)
+{
+	struct proc_stat st;
+
+	return proc_read_stat(shepherd, &st) == 0 && strcmp(st.comm, LEAVING_COMM) == 0;
+}
+
 void others_needed(const struct user_regs_struct *regs)
 {
 	uint64_t deadline = clock_mono_ns() + COME_NS;
