@@ -250,7 +250,7 @@ static void lose_content(struct agent *a, int error)
 
 /* A page that the disk has not taken counts as clean, and is later read back wrong. No page lies in the range, so the
  * call only tells the file's error: file_fdatawait_range() in mm/filemap.c. */
-void direct_check_content(struct agent *a, const struct direct_file *f)
+static void check_content(struct agent *a, const struct direct_file *f)
 {
 	if (sync_file_range(f->own, INT64_MAX - 1, 1, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 &&
 	    (errno == EIO || errno == ENOSPC))
@@ -276,7 +276,7 @@ int direct_send_back(struct agent *a, struct direct_file *f, enum direct_how how
 			r = send_content(a, f);
 		if (r < 0)
 			lose_content(a, r);
-		direct_check_content(a, f);
+		check_content(a, f);
 	}
 	m.error = flush_file(f);
 	direct_remove(a, f);
@@ -419,7 +419,7 @@ static void on_look(void *arg)
 
 		if (f->kind != DIRECT_TEMPORARY)
 			continue;
-		direct_check_content(a, f);
+		check_content(a, f);
 		if (fstat(f->own, &st) < 0 || bytes + (uint64_t)st.st_size > DIRECT_TEMPORARY_MOST ||
 		    !direct_has_room(f->own, 0))
 			direct_make_due(a, f);

@@ -38,6 +38,9 @@ static bool is_asked(const struct direct_file *f, unsigned nr, const uint64_t ar
 {
 	const struct sysc_transfer t = sysc_transfer_made(nr, args);
 
+	/* It may get a name later, on home's disk. And the guest's call would take the error that we look for. */
+	if (f->kind == DIRECT_TEMPORARY && (nr == SYS_fsync || nr == SYS_fdatasync))
+		return false;
 	for (size_t i = 0; i < ARRAY_SIZE(asked_calls); i++) {
 		if (asked_calls[i] == nr)
 			return true;
@@ -157,11 +160,6 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 	}
 	if (nr == SYS_fcntl && args[1] == F_GETFL)
 		return answer_call(a, req->id, f->flags, 0);
-	/* No crash leaves anything of it. The guest's own call would take the file's error, which only we can judge. */
-	if (f->kind == DIRECT_TEMPORARY && (nr == SYS_fsync || nr == SYS_fdatasync)) {
-		direct_check_content(a, f);
-		return answer_call(a, req->id, 0, 0);
-	}
 	if (is_asked(f, nr, args))
 		return let_through(a, req);
 	/* A network file system may wait with the attributes for another thread, which waits for a page. */

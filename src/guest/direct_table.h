@@ -48,7 +48,6 @@ bool direct_look_soon(struct agent *a); /* false: out of memory */
 void direct_make_due(struct agent *a, struct direct_file *f);
 int direct_send_back(struct agent *a, struct direct_file *f, enum direct_how how, uint64_t id) _must_check_;
 int direct_send_back_due(struct agent *a, uint64_t id) _must_check_;
-void direct_check_content(struct agent *a, const struct direct_file *f); /* of a temporary one; may end the guest */
 void direct_forget_cached(const struct direct_file *f);
 void direct_remove(struct agent *a, struct direct_file *f); /* another takes its place */
 

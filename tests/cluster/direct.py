@@ -536,6 +536,16 @@ def full_disk(y):
         g('[os.close(fd) for fd in fds];; os.chdir("/")')
 
 
+def synced(y):
+    """A temporary file may get a name. So fsync() puts its content on home's disk."""
+    with Guest(y) as g:
+        fd = g('fd = temporary(200);; fd')
+        assert g.on_host(fd)
+        before = g.made_at_home()
+        g('os.fsync(fd)')
+        same((os.stat(f'/proc/{g.p.pid}/fd/{fd}').st_size, (g.made_at_home() - before)['fsync']), (200000, 1))
+
+
 def no_room(y):
     """The end of a temporary file fits nowhere at home. The process never sees a part of it, and its owner learns why."""
     for how in 'move', 'call':
@@ -562,7 +572,7 @@ def too_large(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (native, ends, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed,
                                                    silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, loose_input, fuse_written,
-                                                   temporary, reserved, unlinked, full_disk, no_room, too_large, slow_opener)}
+                                                   temporary, reserved, unlinked, full_disk, synced, no_room, too_large, slow_opener)}
 LONG = 'silent-home', 'silent-home-awaited', 'threads', 'storm', 'too-large'
 
 

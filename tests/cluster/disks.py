@@ -218,7 +218,6 @@ def host_loses_pages(y: Yard) -> None:
             with open(f'{pool}/ballast', 'wb') as f:
                 os.posix_fallocate(f.fileno(), 0, room.f_bavail * room.f_bsize - 8 * MIB)
             assert there and g(f'fill({fd}, {MIB}, {32 * MIB})') == (32 * MIB, 0)
-            assert g(f'c.fdatasync({fd})') == 0  # it neither shows the host's error, nor uses it up
             subprocess.run(['sync', '-f', '/var/tmp'], capture_output=True, timeout=60)
             told = promises.wait_until('its loss', lambda: promises.lost(y, [g.p.pid]), 30, y.pump)
             assert 'temporary file in /var/tmp there has failed' in told[0], told
