@@ -28,6 +28,7 @@
 #define NEXT_NS (250 * NSEC_PER_MSEC)
 #define AGAIN_MS 2
 #define ENV_MAX 8
+#define BROKERS_MOST 16 /* of a user: each keeps an executor on other nodes, also while it is idle */
 
 /* Only what a program of Godwit looks at. */
 static void clean_environment(char *env[static ENV_MAX], char *text, size_t cap, const char *control)
@@ -131,12 +132,18 @@ static int own_broker(const char *control, struct err *e)
 	return start_broker(control, listening, e) < 0 ? e->code : take_fd(&fd);
 }
 
+/* A batch job, a service or a session takes its broker along when it ends. So each has its own, while there are few. */
 int exec_broker(const char *control, struct err *e)
 {
 	uint64_t patience_ns = FIND_NS;
-	int fd = -EPERM;
+	int fd = broker_connect(control, 0);
+	unsigned first;
 
-	for (unsigned number = 0; (fd == -EPERM || fd == -EAGAIN) && number < BROKER_NAMES; number++) {
+	if (fd >= 0)
+		return fd;
+	first = fd == -ECONNREFUSED && broker_count() >= BROKERS_MOST ? BROKER_SHARED : 0;
+	fd = -EPERM;
+	for (unsigned number = first; (fd == -EPERM || fd == -EAGAIN) && number < first + BROKER_NAMES; number++) {
 		fd = find_broker(control, number, patience_ns, e);
 		if (fd == -EAGAIN)
 			patience_ns = NEXT_NS;

@@ -134,17 +134,33 @@ static uint64_t hash_text(uint64_t hash, const char *text)
 	return hash;
 }
 
-/* One name for each daemon and control group: a batch job, a service or a session takes its broker along when it ends.
- */
+static void broker_prefix(char *ret, size_t cap)
+{
+	(void)snprintf(ret, cap, "godwit-execd-%s-%u-", GODWIT_VERSION, geteuid());
+}
+
+unsigned broker_count(void)
+{
+	_cleanup_fclose_ FILE *sockets = fopen("/proc/net/unix", "re");
+	char prefix[64], line[256];
+	unsigned n = 0;
+
+	broker_prefix(prefix, sizeof(prefix));
+	while (sockets && fgets(line, sizeof(line), sockets))
+		n += strstr(line, " 00010000 ") && strstr(line, prefix); /* the flags of a listener: proc_net(5) */
+	return n;
+}
+
 static socklen_t broker_address(struct sockaddr_un *sa, const char *control, unsigned number)
 {
-	_cleanup_free_ char *groups = cgroup_read(0);
+	_cleanup_free_ char *groups = number < BROKER_SHARED ? cgroup_read(0) : NULL;
+	char prefix[64];
 	uint64_t hash = hash_text(hash_text(0xcbf29ce484222325ULL, control), groups);
 	int n;
 
 	*sa = (struct sockaddr_un){.sun_family = AF_UNIX};
-	n = snprintf(sa->sun_path + 1, sizeof(sa->sun_path) - 1, "godwit-execd-%s-%u-%016" PRIx64 "-%u", GODWIT_VERSION,
-		     geteuid(), hash, number);
+	broker_prefix(prefix, sizeof(prefix));
+	n = snprintf(sa->sun_path + 1, sizeof(sa->sun_path) - 1, "%s%016" PRIx64 "-%u", prefix, hash, number);
 	return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)n);
 }
 

@@ -46,6 +46,8 @@ int frame_pass(struct buf *out, const struct wire_header *h, const uint8_t *body
  * Without `control` it gets a name that nobody can have taken or will find; broker_connect_to() has it.
  */
 #define BROKER_NAMES 8
+#define BROKER_SHARED BROKER_NAMES /* the first of as many numbers that are the same for all control groups */
+unsigned broker_count(void); /* of this user */
 int broker_connect(const char *control, unsigned number) _must_check_;
 int broker_connect_to(int listening) _must_check_;
 int broker_listen(const char *control, unsigned number) _must_check_;
