@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -15,6 +16,7 @@
 #include "exec_carry.h"
 
 #define DEFER_NS (2 * NSEC_PER_SEC)
+#define SEEN_MS 100 /* in which the others of our job can see who has sent them a signal: was_typed() */
 
 static const int caught[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM, SIGTSTP, SIGCONT, SIGWINCH};
 
@@ -141,6 +143,8 @@ void exec_pass_on_typed(struct carrying *c, int signo, sighandler_t ours)
 		return;
 	c->typed = 0;
 	(void)kill(0, signo);
+	if (signo != SIGTSTP) /* we are about to end */
+		(void)poll(NULL, 0, SEEN_MS);
 	(void)sigaction(signo, &old, NULL);
 }
 
@@ -169,8 +173,7 @@ void exec_stop_too(struct carrying *c)
 	say_signal(c, SIGCONT, true);
 }
 
-/* Another godwit exec of our job has read the key, and repeated its signal: exec_pass_on_typed(). It ends right after.
- */
+/* Another godwit exec of our job has read the key, and repeated its signal: exec_pass_on_typed(). */
 static bool was_typed(const struct caught_signal *k)
 {
 	struct proc_stat self, sender;
@@ -178,7 +181,7 @@ static bool was_typed(const struct caught_signal *k)
 	if (!k->sender || (k->signo != SIGINT && k->signo != SIGQUIT && k->signo != SIGTSTP) ||
 	    proc_read_stat(getpid(), &self) < 0 || self.tpgid != self.pgrp)
 		return false;
-	return proc_read_stat(k->sender, &sender) < 0 || (sender.pgrp == self.pgrp && !strcmp(sender.comm, self.comm));
+	return proc_read_stat(k->sender, &sender) == 0 && sender.pgrp == self.pgrp && !strcmp(sender.comm, self.comm);
 }
 
 void exec_pass_on_caught(struct carrying *c)
