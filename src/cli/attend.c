@@ -10,6 +10,14 @@
 #include "exec/exec.h"
 
 static bool told_to_end;
+static bool is_job; /* of a shell with job control, which waits for us to stop; a child of ours inherits that */
+
+static bool was_made_a_job(void)
+{
+	struct proc_stat st;
+
+	return proc_read_stat(getpid(), &st) == 0 && st.tty_nr && getpgid(st.ppid) != st.pgrp;
+}
 
 static void passed_on(sigset_t *ret)
 {
@@ -24,6 +32,7 @@ void attend_begin(sigset_t *ret_old)
 {
 	sigset_t set;
 
+	is_job = is_job || was_made_a_job();
 	passed_on(&set);
 	(void)sigprocmask(SIG_BLOCK, &set, ret_old);
 }
@@ -50,14 +59,6 @@ bool attend_was_told_to_end(void)
 	return told_to_end;
 }
 
-/* Else no shell waits to take the terminal back. */
-static bool is_in_foreground(void)
-{
-	struct proc_stat st;
-
-	return proc_read_stat(getpid(), &st) == 0 && st.tpgid == st.pgrp;
-}
-
 int attend(pid_t child, bool addressed, int *ret_status)
 {
 	_cleanup_close_ int fd = -1;
@@ -73,7 +74,7 @@ int attend(pid_t child, bool addressed, int *ret_status)
 				continue;
 			if (!WIFSTOPPED(*ret_status))
 				return 0;
-			if (addressed && (WSTOPSIG(*ret_status) == SIGSTOP || !is_in_foreground()))
+			if (addressed && (WSTOPSIG(*ret_status) == SIGSTOP || !is_job))
 				continue;
 			/* it has stopped: stop too, so that the shell notices; when told to go on, so does the command
 			 */

@@ -60,7 +60,7 @@ is "it does not begin again after SIGTERM" "143 " "$(cat "$work/told/status") $(
 
 echo "# stopped and continued by its pid"
 # shellcheck disable=SC2016 # expanded in the node
-start paused n1 "$python" -c 'import os, sys; os.setpgid(0, 0); os.execvp(sys.argv[1], sys.argv[1:])' \
+start paused n1 setsid -w "$python" -c 'import os, subprocess, sys; sys.exit(subprocess.call(sys.argv[1:], preexec_fn=os.setpgrp))' \
 	godwit run --home --retry 1 sh -c 'echo $$ >"$0/own"; kill -TSTP $$; echo goes on' "$work/paused"
 echo "goes on" >"$work/paused.want"
 is_stopped() { on n1 ps -o state= -p "$(cat "$work/paused/own")" | grep -q T; }
