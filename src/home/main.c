@@ -82,6 +82,8 @@ static void call_home(struct shepherd *s)
 	if (others_is_waiting(loop_signal_sender(s->loop)) || !orders_may_precopy(s) || freezer_holds(s->pid) ||
 	    next_host_order(s) || next_host_is_awaited(s) || !precopy_begin(s))
 		shepherd_want_home_now(s, REASON_LEAVING);
+	else
+		s->wish->follows = true;
 }
 
 static void on_signal(void *arg, int signo)

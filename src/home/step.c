@@ -125,13 +125,22 @@ static void take_order(struct shepherd *s, enum order_place which)
 		come_home(s, REASON_REQUESTED);
 }
 
+static enum shepherd_next next_step(struct shepherd *s)
+{
+	if (s->wish->follows && s->precopy->state == PRECOPY_NONE) {
+		s->wish->follows = false;
+		shepherd_want_home_now(s, REASON_LEAVING);
+	}
+	return shepherd_next(s);
+}
+
 void shepherd_step(void *arg)
 {
 	struct shepherd *s = arg;
 	enum shepherd_next next, tried = STEP_NOTHING;
 	struct deputy *d;
 
-	while ((next = shepherd_next(s)) != STEP_NOTHING && next != tried) {
+	while ((next = next_step(s)) != STEP_NOTHING && next != tried) {
 		switch (next) {
 		case STEP_END:
 			process_ended(s);

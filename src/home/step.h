@@ -8,6 +8,7 @@
 /* That the process must come home. Only step.c writes it. */
 struct wish {
 	bool stands;
+	bool follows; /* SIGTERM has begun a pre-copy: it stands if that ends with the process away */
 	unsigned reason, nr; /* nr: of the call for which it must; 0: none */
 	unsigned told; /* the reason that godwitd shows as the last one */
 };
