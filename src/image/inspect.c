@@ -22,6 +22,7 @@
 #include "pages.h"
 #include "shared_vm.h"
 #include "sparse.h"
+#include "uprobes.h"
 
 #define PF_KTHREAD_ 0x00200000 /* linux/sched.h */
 #define PF_EXITING_ 0x00000004
@@ -578,11 +579,23 @@ static void estimate_dirty(struct inspect *x, pid_t pid, struct image_maps *m, i
 	}
 }
 
+static void check_uprobes(struct inspect *x, pid_t pid, const struct image_maps *m, int fd)
+{
+	const struct image_vma *v = fd < 0 ? NULL : uprobes_find(pid, fd, m);
+	char link[MAPS_LINK_SIZE], name[120];
+
+	if (!v)
+		return;
+	maps_link(link, pid, v);
+	add(x, REASON_TRACED, "it has a breakpoint or uprobe in %s", maps_link_name(link, name, sizeof(name)));
+}
+
 static void check_pages(struct inspect *x, pid_t pid, struct image_maps *m)
 {
 	_cleanup_close_ int fd = pages_open(pid);
 	struct err too_vast = {0};
 
+	check_uprobes(x, pid, m, fd);
 	if (fd >= 0 && sparse_check(fd, m, &too_vast) < 0)
 		add(x, REASON_ADDRESS_SPACE, "%s", too_vast.text);
 	else

@@ -455,6 +455,28 @@ os._exit(0)'''
         p.close()
 
 
+UPROBES = '/sys/bus/event_source/devices/uprobe/type'
+PROBED = f'''
+at = ctypes.cast(c.getppid, ctypes.c_void_p).value
+maps = [(*(int(x, 16) for x in w[0].split('-')), int(w[2], 16), w[-1]) for w in map(str.split, open('/proc/self/maps'))]
+offset, path = next((at - lo + offset, ctypes.create_string_buffer(name.encode())) for lo, hi, offset, name in maps if lo <= at < hi)
+def enter():
+    attr = struct.pack('IIQQQQQIIQQ', int(open('{UPROBES}').read()), 112, 0, 0, 0, 0, 0, 0, 0, ctypes.addressof(path), offset)
+    fd = call(298, ctypes.create_string_buffer(attr, 112), 0, -1, -1, 0)
+    if not (pid := os.fork()): signal.pause() # the child holds the probe
+    os.close(fd)
+    held.append(pid)
+def leave(): os.kill(held[0], signal.SIGKILL); os.waitpid(held[0], 0); assert c.getppid() > 0
+'''
+
+
+def uprobe(y):
+    if os.path.exists(UPROBES):
+        one(y, 'traced', PROBED, False, '')
+    else:
+        print('not tried, as this kernel has no uprobes:')
+
+
 def guarded(y, on_host):
     """To a host whose version of Godwit knows no guarded pages it does not go, wherever it has made them; to others it does."""
     text = 'pause()\np = mapped(PAGE, RW, PRIVATE | ANON)\nsay(c.madvise(ctypes.c_void_p(p), ctypes.c_size_t(PAGE), 102))\npause()\nos._exit(0)'
@@ -504,7 +526,8 @@ def run(argv):
     assert tried | set(ELSEWHERE) == reasons(), f'without a case, or no reason: {(tried | set(ELSEWHERE)) ^ reasons()}'
     y = promises.start_yard()
     cases = [('zombie', lambda: zombie(y)), ('32-bit', lambda: old(y)), ('device', lambda: device(y)), ('guarded', lambda: guarded(y, False)),
-             ('guarded on a host', lambda: guarded(y, True)), ('frozen 1', lambda: frozen(y, 1)), ('frozen 2', lambda: frozen(y, 2))]
+             ('guarded on a host', lambda: guarded(y, True)), ('frozen 1', lambda: frozen(y, 1)), ('frozen 2', lambda: frozen(y, 2)),
+             ('uprobe', lambda: uprobe(y))]
     for (reason, case, *where), text in CASES.items():
         for on_host in (False, True)[:1 if AT_HOME in where else 2]:
             cases.append((' '.join(filter(None, (reason, case, 'on a host' if on_host else ''))),
