@@ -25,9 +25,13 @@ int sock_connect_tcp(const char *host, uint16_t port, uint64_t deadline_ns, stru
 /* Starts a connection and returns a non-blocking fd; writable means decided (SO_ERROR). It waits only for a name
  * server, where host is a name. */
 int sock_start_tcp(const char *host, uint16_t port, struct err *e) _must_check_;
-/* The same without waiting: found is what getaddrinfo(3) has made of host and port. */
+/* The same with packets that carry at most `segment` bytes, in both directions; 0: no such limit. */
+int sock_start_narrow(const char *host, uint16_t port, int segment, struct err *e) _must_check_;
+/* sock_start_tcp() without waiting: found is what getaddrinfo(3) has made of host and port. */
 struct addrinfo;
 int sock_start_found(const struct addrinfo *found, const char *host, uint16_t port, struct err *e) _must_check_;
+/* Before connect(2) of IPv6: not from an address that is soon given up for the sake of privacy (RFC 5014). */
+void sock_prefer_lasting(int fd);
 void sock_take_nothing(int fd); /* TCP drops what comes from now on, and acknowledges none of it */
 
 /* One message (SEQPACKET) or bytes (STREAM), with at most one fd (-1: none). Bytes sent or -errno: -EAGAIN when the

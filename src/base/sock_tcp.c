@@ -13,6 +13,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#ifndef IPV6_PREFER_SRC_PUBLIC
+#define IPV6_PREFER_SRC_PUBLIC 2 /* linux/in6.h, which does not go together with the C library's */
+#endif
+
 static void tcp_options(int fd)
 {
 	int on = 1, idle = 10, interval = 5, count = 3;
@@ -76,36 +80,59 @@ int sock_listen_tcp(const char *host, uint16_t port, struct err *e)
 	return fd;
 }
 
-int sock_start_found(const struct addrinfo *found, const char *host, uint16_t port, struct err *e)
+void sock_prefer_lasting(int fd)
 {
-	int fd = -1, r = -EHOSTUNREACH;
+	static const int lasting = IPV6_PREFER_SRC_PUBLIC;
 
-	for (const struct addrinfo *a = found; a && fd < 0; a = a->ai_next) {
-		fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-		if (fd >= 0 && connect(fd, a->ai_addr, a->ai_addrlen) < 0 && errno != EINPROGRESS) {
-			r = -errno;
-			(void)close(fd);
-			fd = -1;
-		} else if (fd < 0) {
-			r = -errno;
-		}
-	}
-	if (fd < 0)
-		return err_set(e, r, "%s port %u cannot be reached: %s", host, port, strerror(-r));
-	tcp_options(fd);
-	return fd;
+	(void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting, sizeof(lasting));
 }
 
-int sock_start_tcp(const char *host, uint16_t port, struct err *e)
+/* segment: the most bytes in a packet, in both directions; 0: as many as the route says. */
+static int start_at(const struct addrinfo *a, int segment)
+{
+	_cleanup_close_ int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+	if (fd < 0)
+		return -errno;
+	if (a->ai_family == AF_INET6)
+		sock_prefer_lasting(fd);
+	if (segment)
+		(void)setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &segment, sizeof(segment));
+	if (connect(fd, a->ai_addr, a->ai_addrlen) < 0 && errno != EINPROGRESS)
+		return -errno;
+	tcp_options(fd);
+	return take_fd(&fd);
+}
+
+static int start_at_first(const struct addrinfo *found, const char *host, uint16_t port, int segment, struct err *e)
+{
+	int fd = -EHOSTUNREACH;
+
+	for (const struct addrinfo *a = found; a && fd < 0; a = a->ai_next)
+		fd = start_at(a, segment);
+	return fd < 0 ? err_set(e, fd, "%s port %u cannot be reached: %s", host, port, strerror(-fd)) : fd;
+}
+
+int sock_start_found(const struct addrinfo *found, const char *host, uint16_t port, struct err *e)
+{
+	return start_at_first(found, host, port, 0, e);
+}
+
+int sock_start_narrow(const char *host, uint16_t port, int segment, struct err *e)
 {
 	struct addrinfo *list = NULL;
 	int r = resolve(host, port, false, &list, e);
 
 	if (r < 0)
 		return r;
-	r = sock_start_found(list, host, port, e);
+	r = start_at_first(list, host, port, segment, e);
 	freeaddrinfo(list);
 	return r;
+}
+
+int sock_start_tcp(const char *host, uint16_t port, struct err *e)
+{
+	return sock_start_narrow(host, port, 0, e);
 }
 
 int sock_connect_tcp(const char *host, uint16_t port, uint64_t deadline_ns, struct err *e)

@@ -16,6 +16,9 @@
  *   home (LINK_AGAIN)         ->  guest's end: likewise. From here on the stream goes on, from where the other end is.
  *
  * Home cannot know that its answer has arrived, and forgets nothing before it has heard something.
+ *
+ * A path may drop large packets without a word, as a tunnel does behind a firewall for ICMP. Then new connections
+ * succeed and fail again at once. So a link that needs a second one soon after the first takes small packets.
  */
 #include "inner.h"
 
@@ -50,6 +53,9 @@
 /* Attempts at which nobody listens: everything there was killed. They count only after the reset of a link that worked.
  * After a silence, the address may be another machine's. */
 #define UNANSWERED_MAX 12
+#define SOON_NS (30 * NSEC_PER_SEC)
+#define NARROW_BYTES 1200 /* with all headers, less than the 1280 that any path of IPv6 carries */
+#define HEARS_NS (2 * NSEC_PER_SEC)
 #define KEPT_SOME ((size_t)32 << 10) /* then it is looked at what has arrived */
 #define KEPT_MAX ((size_t)64 << 20)
 #define DRAIN_CHUNK ((size_t)16 << 10)
@@ -67,6 +73,8 @@ struct again {
 
 	uint64_t life, life_ns; /* bytes that have come or arrived, and since when it is that many */
 	uint64_t vouched_ns; /* link_vouched_ns() */
+	uint64_t stuck_ns; /* since when link_is_stuck(); 0: it is not */
+	uint64_t mended_ns; /* when the last search succeeded; 0: never */
 	/* the search */
 	uint64_t since_ns; /* 0: there is none */
 	uint64_t asked_ns, tried_ns;
@@ -335,12 +343,13 @@ static int connect_to(struct link *l, uint64_t now)
 {
 	struct again *g = l->again;
 	uint64_t pause = now > g->since_ns + LONG_NS ? LONG_TRY_NS : TRY_NS;
+	bool fails_soon = g->mended_ns && g->since_ns < g->mended_ns + SOON_NS;
 	struct err e;
 
 	if (!*g->address || now < g->tried_ns + pause || (g->way.guest && now < g->since_ns + GUEST_NS))
 		return -EAGAIN;
 	g->tried_ns = now;
-	g->dial = sock_start_tcp(g->address, g->port, &e);
+	g->dial = sock_start_narrow(g->address, g->port, fails_soon ? NARROW_BYTES : 0, &e);
 	return g->dial < 0 ? g->dial : 0;
 }
 
@@ -556,6 +565,18 @@ static bool is_silent(struct link *l, uint64_t now)
 	return now > g->life_ns + SILENT_NS;
 }
 
+/* What we send does not arrive, though the other end is heard. Neither end would find that connection silent. */
+static bool is_one_way(struct link *l, uint64_t now)
+{
+	struct again *g = l->again;
+
+	if (!link_is_stuck(l))
+		g->stuck_ns = 0;
+	else if (!g->stuck_ns)
+		g->stuck_ns = now;
+	return g->stuck_ns && !g->since_ns && now > g->stuck_ns + SILENT_NS && now < g->life_ns + HEARS_NS;
+}
+
 bool again_searches(const struct link *l)
 {
 	return l->again->since_ns;
@@ -577,6 +598,13 @@ bool again_step(struct link *l)
 	if (l->failed || l->state == LINK_OVER)
 		return true;
 	shrink_kept(l);
+	if (l->state == LINK_OPEN && !is_silent(l, now) && is_one_way(l, now)) {
+		g->since_ns = now;
+		g->abrupt = false;
+		again_cut(l); /* the reset makes the other end search, too */
+		if (l->state == LINK_OVER)
+			return true;
+	}
 	if (l->state == LINK_OPEN && !is_silent(l, now)) {
 		if (g->since_ns) {
 			link_be_patient(l, l->patience_ns);
@@ -604,7 +632,8 @@ bool again_step(struct link *l)
 		return l->failed;
 	}
 	search_ends(g);
-	g->life_ns = 0;
+	g->life_ns = g->stuck_ns = 0;
+	g->mended_ns = now;
 	g->way.anew(g->way.arg);
 	return true;
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/param.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -18,6 +19,9 @@
 #include "path.h"
 #include "tls.h"
 
+#define JUMBO_BYTES 9216U /* the largest packets of Ethernet switches */
+#define NAME_BYTES 100
+#define STUCK_RESENT 2
 #ifndef TCP_RTO_MAX_MS
 #define TCP_RTO_MAX_MS 44 /* linux/tcp.h, since Linux 6.15 */
 #endif
@@ -301,6 +305,21 @@ int link_new_psk(struct link **ret, int fd, bool server, const char *identity, c
 int link_new_cert(struct link **ret, int fd, bool server, const struct link_identity *id, struct err *e)
 {
 	return link_new(ret, id->ctx, fd, server, e);
+}
+
+/* The greeting offers protocols that nobody knows, which every version ignores: RFC 7301. */
+void link_greet_at_length(struct link *l)
+{
+	uint8_t names[JUMBO_BYTES + NAME_BYTES];
+	unsigned bytes = MIN(path_of(l->socket.fd).segment, JUMBO_BYTES);
+
+	memset(names, NAME_BYTES - 1, sizeof(names)); /* the length of each, and its letters */
+	(void)SSL_set_alpn_protos(l->ssl, names, (bytes / NAME_BYTES + 1) * NAME_BYTES);
+}
+
+bool link_is_stuck(const struct link *l)
+{
+	return path_of(l->socket.fd).resent >= STUCK_RESENT;
 }
 
 void link_free(struct link *l)

@@ -53,6 +53,10 @@ int link_new_psk(struct link **ret, int fd, bool server, const char *identity, c
 		 struct err *e) _must_check_;
 int link_new_cert(struct link **ret, int fd, bool server, const struct link_identity *id, struct err *e) _must_check_;
 
+/* Before the handshake of a client with a certificate: its greeting is to fill a whole packet. */
+void link_greet_at_length(struct link *l);
+bool link_is_stuck(const struct link *l); /* the same packet has been lost several times */
+
 /* Before the handshake, with a psk. If both ends call this and LINK_COMPRESS_FILE allows it, each compresses large
  * frames while the network is too slow for them. A file that cannot be looked at allows nothing. */
 void link_offer_compression(struct link *l, const char *run_dir);

@@ -18,5 +18,6 @@ struct path path_of(int fd)
 
 	if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) < 0 || info.tcpi_min_rtt == UINT32_MAX)
 		return (struct path){0};
-	return (struct path){info.tcpi_delivery_rate, info.tcpi_min_rtt * NSEC_PER_USEC};
+	return (struct path){info.tcpi_delivery_rate, info.tcpi_min_rtt * NSEC_PER_USEC, info.tcpi_retransmits,
+			     info.tcpi_snd_mss};
 }

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/log.h"
+#include "base/sock.h"
 #include "config.h"
 #include "conns.h"
 #include "json.h"
@@ -24,9 +25,7 @@
 /* Nobody's addresses (RFC 5737, RFC 3849): what the default route leads to. */
 static const char *const anywhere[] = {"192.0.2.1", "2001:db8::1"};
 
-#ifndef IPV6_PREFER_SRC_PUBLIC
-#define IPV6_PREFER_SRC_PUBLIC 2 /* linux/in6.h, which does not go together with the C library's */
-#endif
+#define DOCKER_ID_LETTERS 12
 #define PEERS_TRIED 16 /* whose routes are looked at */
 
 _Static_assert(ADDRESS_MAX == NODE_NAME_MAX + 1, "an address has the room of a name on the wire");
@@ -80,14 +79,13 @@ bool address_is_loopback(const char *address)
 static int source_towards(const struct sockaddr_storage *to, char ret[ADDRESS_MAX])
 {
 	_cleanup_close_ int fd = socket(to->ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	int lasting = IPV6_PREFER_SRC_PUBLIC; /* not one that is given up for the sake of privacy: RFC 5014 */
 	struct sockaddr_storage own = {0};
 	socklen_t len = sizeof(own);
 
 	if (fd < 0)
 		return -errno;
 	if (to->ss_family == AF_INET6)
-		(void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting, sizeof(lasting));
+		sock_prefer_lasting(fd);
 	if (connect(fd, (const struct sockaddr *)to, sizeof(*to)) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&own, &len) < 0)
 		return -errno;
@@ -166,6 +164,17 @@ static bool is_own(const char *address)
 	return address_kind(address) == ADDRESS_OWN;
 }
 
+/* Bridges to the containers and virtual machines of this machine, by their usual names. Others have the same. */
+static bool leads_inward(const char *interface)
+{
+	static const char *const names[] = {"docker", "podman", "virbr", "lxcbr", "lxdbr", "incusbr", "cni"};
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+		if (!strncmp(interface, names[i], strlen(names[i])))
+			return true;
+	return !strncmp(interface, "br-", 3) && strspn(interface + 3, "0123456789abcdef") == DOCKER_ID_LETTERS;
+}
+
 /* The first one of an interface that is connected, IPv4 before IPv6; for a network that leads nowhere else. */
 static bool first_of_interfaces(char ret[ADDRESS_MAX])
 {
@@ -179,7 +188,7 @@ static bool first_of_interfaces(char ret[ADDRESS_MAX])
 	for (size_t f = 0; f < ARRAY_SIZE(families) && !found; f++)
 		for (i = list; i && !found; i = i->ifa_next) {
 			if (!i->ifa_addr || i->ifa_addr->sa_family != families[f] || i->ifa_flags & IFF_LOOPBACK ||
-			    !(i->ifa_flags & IFF_RUNNING))
+			    !(i->ifa_flags & IFF_RUNNING) || leads_inward(i->ifa_name))
 				continue;
 			memset(&sa, 0, sizeof(sa));
 			memcpy(&sa, i->ifa_addr,
@@ -389,6 +398,7 @@ static int announce_address(struct node *n, const char *old, struct err *e)
 {
 	if (strcmp(old, n->address) != 0) {
 		log_info("the address of this node is %s now, no longer %s", n->address, old);
+		(void)snprintf(n->old_address, sizeof(n->old_address), "%s", old);
 		policy_reconfigure(n);
 		peers_new_address(n);
 	}

@@ -15,6 +15,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "address.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/sock.h"
 #include "exec.h"
@@ -32,13 +33,18 @@ static void conn_event(void *arg, int fd, uint32_t events);
 
 /* ---- connections ------------------------------------------------------------------------------------------------ */
 
+static bool is_probe(const struct conn *c)
+{
+	return c->peer && c->peer->reach.probe == c;
+}
+
 static void conn_detach(struct conn *c)
 {
 	if (c->peer && c->peer->out == c)
 		c->peer->out = NULL;
 	if (c->peer && c->peer->in == c)
 		c->peer->in = NULL;
-	if (c->peer && c->peer->reach.probe == c)
+	if (is_probe(c))
 		c->peer->reach.probe = NULL;
 	c->peer = NULL;
 }
@@ -145,8 +151,13 @@ void conn_fail(struct conn *c, const struct err *e)
 {
 	struct peer *p = c->peer;
 	bool tried = p && !c->came && c->state != CONN_OPEN;
-	struct err why = *e;
+	struct err why = *e, too_large = {0};
 
+	if (is_probe(c) && c->state == CONN_TLS && link_is_stuck(c->link)) {
+		(void)err_set(&too_large, -EMSGSIZE,
+			      "small packets arrive, but large ones are lost: the MTU is too high");
+		e = &too_large;
+	}
 	if (c->join)
 		join_conn_failed(c, e);
 	conn_has_met(c, e);
@@ -254,6 +265,14 @@ int conn_begin_client(struct conn *c, uint8_t kind, uint64_t id, struct err *e)
 	return 0;
 }
 
+/* Then TCP goes on with smaller packets where large ones are lost, but later than a handshake may take: tcp(7). */
+static bool tcp_finds_mtu(void)
+{
+	char text[8];
+
+	return file_read_small("/proc/sys/net/ipv4/tcp_mtu_probing", text, sizeof(text)) > 0 && text[0] != '0';
+}
+
 /* Takes the fd of c into a TLS connection of a peer. */
 static int begin_tls(struct conn *c, bool server, struct err *e)
 {
@@ -263,6 +282,8 @@ static int begin_tls(struct conn *c, bool server, struct err *e)
 		return r;
 	c->fd = -1; /* the link's now */
 	link_set_accept(c->link, WIRE_FROM_PEER);
+	if (is_probe(c) && !tcp_finds_mtu())
+		link_greet_at_length(c->link);
 	c->state = CONN_TLS;
 	return 0;
 }
@@ -430,7 +451,7 @@ static int conn_step(struct conn *c, struct err *e)
 			return loop_set_events(c->watch, link_events(c->link));
 		if (r < 0)
 			return answered_version(c, e) < 0 ? e->code : r;
-		if (c->peer && c->peer->reach.probe == c)
+		if (is_probe(c))
 			return finish_probe(c, e);
 		c->state = CONN_HELLO;
 		r = c->join ? join_greet(c, e) : c->submission ? 0 : admit_peer(c, e);

@@ -5,6 +5,7 @@
  * Promise: the answer comes within five seconds.
  */
 #include <pwd.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include "base/cpu_features.h"
@@ -68,19 +69,31 @@ bool doctor_refused(struct peer *p, const struct wire_peer_refuse *w)
 	return true;
 }
 
+static const char *remedy_for(int error, bool here)
+{
+	if (error == -EMSGSIZE)
+		return "lower the MTU of both nodes to that of the network between them, or run on both: "
+		       "sysctl net.ipv4.tcp_mtu_probing=1";
+	if (error == -ENETUNREACH || error == -EADDRINUSE)
+		return here ? "give this node an address that all nodes reach: godwit node address ADDRESS"
+			    : "give that node an address that all nodes reach: godwit node address ADDRESS there";
+	return here ? "let the port in at this node's firewall, or at the router before it"
+		    : "let the port in at that node's firewall, or at the router before it";
+}
+
 static void one_way(const struct peer *p, struct finding *f)
 {
 	const struct node *n = p->node;
 
 	if (p->reach.failed)
 		set_finding(
-		    f, WARN, "let the port in at that node's firewall, or at the router before it",
+		    f, WARN, remedy_for(p->reach.error, false),
 		    "it answers, but no connection can be opened to %s port %u (%s): it can send programs here, but "
 		    "gets none",
 		    p->address, p->port, p->reach.why);
 	else
 		set_finding(
-		    f, WARN, "let the port in at this node's firewall, or at the router before it",
+		    f, WARN, remedy_for(p->reach.told_error, true),
 		    "it cannot open connections to this node at %s port %u (%s): programs can be sent there, but none "
 		    "come",
 		    n->address, n->port, p->reach.told_why);
@@ -118,7 +131,7 @@ static void peer_finding(const struct doctor *d, const struct peer *p, json_t *l
 		    "another "
 		    "address now, godwit node meet ADDRESS",
 		    "%s", p->sentence[0] ? p->sentence : "it does not answer");
-	else if (p->reach.failed || p->reach.refused)
+	else if (p->reach.failed || p->reach.told_error)
 		one_way(p, &f);
 	else if (p->offer.misfit[0])
 		set_finding(&f, WARN, "see \"Different CPUs\" in docs/real-machines.md",

@@ -294,8 +294,9 @@ void join_conn_failed(struct conn *c, const struct err *e)
 		token_unknown(j, &why);
 	else
 		(void)err_reason(&why, REASON_NODE_UNREACHABLE, e->code,
-				 "%s port %u, which the token names, cannot be reached: %s", j->token.addresses[0],
-				 j->token.port, e->text);
+				 "%s port %u, which the token names, cannot be reached: %s. If that node has another "
+				 "address, run godwit node address ADDRESS there, and make a new token",
+				 j->token.addresses[0], j->token.port, e->text);
 	joiner_end(j, &why);
 }
 

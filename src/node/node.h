@@ -34,6 +34,7 @@ struct node {
 	/* who we are; state.c */
 	struct keys *keys; /* NULL: in no cluster */
 	char name[NODE_NAME_MAX + 1], address[NODE_NAME_MAX + 1];
+	char old_address[NODE_NAME_MAX + 1]; /* before its last change; "": there was none */
 	char given[NODE_NAME_MAX + 1]; /* address that its administrator wants it to have; "": what address.c finds */
 	bool given_far; /* it is not this machine's, but others get here by it */
 	bool given_unknown; /* the address is from version 0.1.0, which did not store that */

@@ -261,7 +261,7 @@ static int on_hello(struct conn *c, const struct wire_peer_hello *m, struct err 
 		return err_reason(e, REASON_NODE_UNREACHABLE, -EADDRINUSE,
 				  "%s, which is this node itself, answers there", name);
 	if (c->peer && strcmp(c->peer->name, name) != 0)
-		return err_reason(e, REASON_PROTOCOL, -EPROTO, "%s answers where %s should", name, c->peer->name);
+		return err_reason(e, REASON_PROTOCOL, -EADDRINUSE, "%s answers where %s should", name, c->peer->name);
 	p = c->peer ? c->peer : peer_find(n, name);
 	elsewhere = p && strcmp(p->address, address) != 0;
 	p = peer_get(n, name, address, self.port);
@@ -464,6 +464,16 @@ static void try_at(struct peer *p, const char *address)
 		peer_failed(p, PEER_UNREACHABLE, &e);
 }
 
+/* A node whose address this one has got may have got the address of this one. */
+static const char *likely_address(const struct peer *p)
+{
+	const struct node *n = p->node;
+
+	return *n->old_address && p->port == n->port && !strcmp(p->address, n->address) && p->error == -EADDRINUSE
+		   ? n->old_address
+		   : p->address;
+}
+
 /* One in a second: attempts to reach many silent nodes must not take the places of connections that come in. */
 static void try_again(struct node *n, uint64_t now)
 {
@@ -475,12 +485,12 @@ static void try_again(struct node *n, uint64_t now)
 	if (lookup_ended(n, name, found)) {
 		p = peer_find(n, name);
 		if (p && !p->out && !p->in)
-			try_at(p, *found && !address_is_loopback(found) ? found : p->address);
+			try_at(p, *found && !address_is_loopback(found) ? found : likely_address(p));
 		return;
 	}
 	p = to_try(n, now);
 	if (p && !ask_name(p, now))
-		try_at(p, p->address);
+		try_at(p, likely_address(p));
 }
 
 /* What is sent from an address that this machine has lost reaches nobody. */

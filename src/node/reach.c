@@ -58,7 +58,7 @@ void reach_found(struct peer *p, const struct err *e)
 		return; /* a node that is off is not one that can only send */
 	r->looked_ns = clock_mono_ns();
 	(void)snprintf(r->why, sizeof(r->why), "%s", e ? e->text : "");
-	r->late = e && e->code == -ETIMEDOUT;
+	r->error = e ? e->code : 0;
 	r->failed = e ? r->failed + 1 : 0;
 	if (!cut && reach_cut(p))
 		log_info("node %s can only send: no connection can be opened to %s port %u: %s", p->name, p->address,
@@ -72,7 +72,7 @@ void reach_found(struct peer *p, const struct err *e)
 void reach_told(struct peer *p, const struct wire_peer_reach *m)
 {
 	p->reach.told_ns = clock_mono_ns();
-	p->reach.refused = m->error != 0;
+	p->reach.told_error = m->error;
 	wire_str_copy(p->reach.told_why, sizeof(p->reach.told_why), m->sentence);
 }
 
@@ -105,7 +105,9 @@ void reach_second(struct node *n)
 
 bool reach_cut(const struct peer *p)
 {
-	return p->reach.failed > p->reach.late && peer_connected(p);
+	bool late = p->reach.error == -ETIMEDOUT || p->reach.error == -EMSGSIZE; /* once, it may be bad luck */
+
+	return p->reach.failed > late && peer_connected(p);
 }
 
 bool reach_none(const struct peer *p)
@@ -146,7 +148,7 @@ void reach_own_text(const struct node *n, char *buf, size_t cap)
 	for (p = n->peers; p; p = p->next) {
 		if (!peer_connected(p) || !p->reach.told_ns)
 			continue;
-		if (!p->reach.refused)
+		if (!p->reach.told_error)
 			return;
 		one = p;
 		refused++;
@@ -157,11 +159,11 @@ void reach_own_text(const struct node *n, char *buf, size_t cap)
 			       one->reach.told_why);
 }
 
-/* Who refuses a connection, or has ended one, is there. */
+/* Who refuses a connection, or has ended one, is there, unless that is another node. */
 static bool machine_there(const struct peer *p)
 {
 	return p->error != -ETIMEDOUT && p->error != -EHOSTUNREACH && p->error != -ENETUNREACH &&
-	       p->error != -EHOSTDOWN;
+	       p->error != -EHOSTDOWN && p->error != -EADDRINUSE;
 }
 
 /* When the host of a process that is away was last heard of; 0: never. */

@@ -25,8 +25,8 @@ struct reach {
 	uint64_t looked_ns, told_ns; /* when this node has tried, and the other one has said; 0: never */
 	uint64_t asked_ns; /* when the other one was asked */
 	unsigned failed; /* attempts in a row */
-	bool late; /* the last of them by time: either end may only be busy */
-	bool refused; /* what the other one said: it cannot open connections to this node */
+	int error; /* of the last one; -EMSGSIZE: large packets are lost */
+	int told_error; /* what the other one said: it cannot open connections to this node */
 	char why[200], told_why[200];
 };
 

@@ -573,11 +573,73 @@ def other_network(node):
     until('it takes one of its own', lambda: host.call('Status')['address'] != '10.82.0.17')
 
 
+def black_hole(*nodes):
+    """They get no packet of more than 1400 bytes, and nobody is told."""
+    for m in nodes:
+        m.nft('table inet t { chain c { type filter hook input priority 0; meta length > 1400 drop; }; }\n')
+
+
+def small_packets(node):
+    print('guests go on when the network begins to drop large packets, and doctor names the cause')
+    home, host = node('m18', '10.84.0.18/24'), node('m19', '10.84.0.19/24')
+    for m in home, host:
+        m.ip('link', 'set', 'eth0', 'gso_max_segs', '1')  # packets as on a cable
+    says(home.godwit('init'), 0)
+    join(host, home)
+    with reader(home, host) as goes_on:
+        black_hole(host)
+        goes_on('the loss of large packets from home')
+    until('doctor says why', lambda: 'large ones are lost' in home.godwit('doctor')[1])
+    says(host.godwit('doctor'), 0, 'large ones are lost', 'tcp_mtu_probing')
+    host.nft('flush ruleset')
+    with subprocess.Popen(['perl', '-e', '<STDIN>; print "$_\\n" for 1 .. 300000'], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as p:
+        try:
+            until('a writer leaves', lambda: goes(home, p.pid, host.name))
+            black_hole(home)
+            assert p.communicate(b'\n', LIMIT)[0].decode() == run('seq', '300000'), 'its output is wrong'
+        finally:
+            p.kill()
+
+
+def swapped(node):
+    print('the only two nodes swap their addresses')
+    home, host = node('m20', '10.85.0.20/24'), node('m21', '10.85.0.21/24')
+    says(home.godwit('init'), 0)
+    join(host, home)
+    with reader(home, host) as goes_on:
+        for what, numbers in ('del', (20, 21)), ('add', (21, 20)):
+            for m, number in zip((home, host), numbers):
+                m.address(what, f'10.85.0.{number}/24')
+        goes_on('a swap')
+
+
+def lasting(node):
+    print("neither a container bridge's address nor a temporary one is used")
+    first, second = node('m22'), node('m23', 'fd86::23/64')
+    first.ip('link', 'add', 'docker0', 'type', 'veth', 'peer', 'name', 'inside')
+    first.ip('addr', 'add', '172.17.0.1/16', 'dev', 'docker0')
+    for name in 'docker0', 'inside':
+        first.ip('link', 'set', name, 'up')
+    run(*first.enter, 'sh', '-c', 'cd /proc/sys/net/ipv6/conf/eth0 && echo 2 >use_tempaddr && echo 0 >accept_dad')
+    first.ip('addr', 'add', 'fd86::22/64', 'dev', 'eth0', 'nodad', 'mngtmpaddr')
+    until('others take the temporary one', lambda: 'src fd86::22 ' not in run(*first.enter, 'ip', 'route', 'get', 'fd86::23'))
+    says(second.godwit('init'), 0)
+    until('it has chosen', lambda: first.call('Status')['address'].startswith('fd86:'))
+    says(first.godwit('join', second.call('Token')['token']), 0, 'node m22 at fd86::22 ')
+    with job(first) as pid:
+        until('it leaves', lambda: goes(first, pid, 'm23'))
+        sources = {line.split()[2].rsplit(':', 1)[0] for line in run(*first.enter, 'ss', '-Htn', 'state', 'established').splitlines()}
+        assert sources == {'[fd86::22]'}, sources
+
+
 def apart(node):
     m7, m8, m9, m10 = (node(f'm{i}', f'10.79.0.{i}/24') for i in range(7, 11))
     long_apart(m7, m8)
     remover_leaves(m7, m8, m9, m10)
     busy_port(m7, m8)
+
+
+CLUSTERS = four, more, silent, apart, refusals, other_network, small_packets, swapped, lasting
 
 
 def main():
@@ -598,8 +660,8 @@ def main():
             return n
         try:
             # Clusters that know nothing of each other, at once: most of the time they wait.
-            with concurrent.futures.ThreadPoolExecutor(6) as pool:
-                for part in [pool.submit(cluster, node) for cluster in (four, more, silent, apart, refusals, other_network)]:
+            with concurrent.futures.ThreadPoolExecutor(len(CLUSTERS)) as pool:
+                for part in [pool.submit(cluster, node) for cluster in CLUSTERS]:
                     part.result()
         except BaseException:
             for n in nodes:
