@@ -454,6 +454,13 @@ def reboot(at: Nodes) -> None:
     guest.is_right()
 
 
+def send_to_sleep(m: Machine) -> None:
+    """Its alarm is set at the last moment, as Godwit may delay the sleep for longer than that is to last."""
+    hook = '/usr/lib/systemd/system-sleep/alarm'
+    m.run(f"mkdir -p $(dirname {hook}) && printf '#!/bin/sh\\n[ $1 = post ] || rtcwake --mode no --seconds {ASLEEP_S}\\n' >{hook} && chmod +x {hook}")
+    m.run('systemctl suspend')
+
+
 def suspend(at: Nodes) -> str:
     """A machine really sleeps, for longer than its program waits for a network: that program and its guest are home before."""
     here, other = at['d13'], at['d12']
@@ -461,7 +468,7 @@ def suspend(at: Nodes) -> str:
     for job, host in (guest, here), (own, other):
         job.to(host.name)
         job.is_on(host)
-    here.run(f'rtcwake --mode no --seconds {ASLEEP_S} && systemctl suspend')
+    send_to_sleep(here)
     guest.is_on(other)
     here.wait('it has slept', lambda: 'the machine has slept for' in here.ask('journalctl -u godwitd').stdout, 600)
     own.is_on(here)
@@ -483,7 +490,7 @@ def stranded(at: Nodes) -> None:
     before = [int(n) for n in here.run(sleeps).split()]
     here.run(f'ip route add blackhole {other.address}')
     try:
-        here.run(f'rtcwake --mode no --seconds {ASLEEP_S} && systemctl suspend')
+        send_to_sleep(here)
         here.wait('it has tried to sleep', lambda: here.ask(sleeps).stdout.split() not in ([], [str(n) for n in before]), 600)
     finally:
         here.run(f'ip route del blackhole {other.address}')
