@@ -558,7 +558,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 
 	/* Answers that waited behind memory say nothing of what calls cost here. */
 	if (sysc_may_block(g->call.nr) == 0 && !a->postcopy->watch) {
-		a->answered_ns += clock_mono_ns() - g->call.since_ns;
+		a->answered_ns += served_cost_ns(a, clock_mono_ns() - g->call.since_ns);
 		a->answered++;
 	} else {
 		served_untimed(g);

@@ -312,6 +312,8 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		a->hold_due = true;
 	} else if (r == 0 && h.type == WIRE_HELPER_SAY_SPEED) {
 		a->orders->wants_speed = true;
+	} else if (r == 0 && h.type == WIRE_HELPER_CROWDING) {
+		r = served_crowding_told(a, msg + WIRE_HEADER_SIZE, h.length);
 	} else if (r == 0 && h.type == WIRE_HELPER_GIVE_UP) {
 		agent_end(a, 1, "its home was removed from the cluster");
 	}

@@ -46,6 +46,7 @@ struct served {
 		uint64_t seq; /* of the last CALL by then */
 		uint64_t trip_ns; /* as of the last report */
 	} untimed;
+	uint32_t crowding; /* HELPER_CROWDING; 0: not told */
 	struct proc_io io; /* the guest's, as far as it is counted; its bytes as they were last time */
 	bool io_known, news, traced;
 	struct loop_watch *send; /* lines that wait */
@@ -58,7 +59,7 @@ struct served *served_new(void)
 
 void served_forget_maker(struct agent *a)
 {
-	memset(a->served, 0, sizeof(*a->served)); /* the timer is gone with the loop */
+	*a->served = (struct served){.crowding = a->served->crowding}; /* the timer is gone with the loop */
 }
 
 void served_begin(struct agent *a, const struct seccomp_notif *req)
@@ -86,9 +87,28 @@ void served_answer(struct agent *a, uint64_t id, int64_t ret, uint32_t flags)
 		served_directly(a);
 }
 
+/* On a crowded node each step of a trip waits for its turn at a CPU, and so would the guest's computing. The cost is
+ * compared with CPU time, so it must not contain those turns. The network's part is never shortened. */
+uint64_t served_cost_ns(const struct agent *a, uint64_t ns)
+{
+	uint64_t least = MIN(ns, TRIP_US * NSEC_PER_USEC + a->served->untimed.trip_ns);
+
+	return least + (ns - least) / MAX(a->served->crowding, 1);
+}
+
+int served_crowding_told(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_helper_crowding m;
+	int r = wire_helper_crowding_decode(&m, body, n);
+
+	if (r == 0)
+		a->served->crowding = m.others;
+	return r;
+}
+
 void served_waited(struct agent *a, uint64_t ns)
 {
-	a->served->cost_ns += ns;
+	a->served->cost_ns += served_cost_ns(a, ns);
 	a->served->news = true;
 }
 

@@ -191,6 +191,25 @@ uint64_t call_rate_since(const struct node *n, const struct policy_io *before, c
 	return policy_trips(policy_params(n->policy), &io);
 }
 
+static uint64_t programs_per_cpu(const struct policy_node *node)
+{
+	return policy_programs(node->export_milli, node->cpus_milli, node->speed) / MAX(node->cpus_milli, 1000);
+}
+
+void call_rate_tell_crowding(struct helper *h)
+{
+	struct node *n = h->node;
+	uint64_t most = programs_per_cpu(policy_self(n->policy));
+	struct wire_helper_crowding m;
+	struct policy_node_view home;
+
+	if (policy_node_find(n->policy, h->home, &home))
+		most = MAX(most, programs_per_cpu(home.node));
+	m.others = most > 1 ? (uint32_t)MIN(most - 1, UINT32_MAX) : 1;
+	if (m.others != h->crowding && helper_send(h, NODE_FRAME(n, helper_crowding, &m), -1) == 0)
+		h->crowding = m.others;
+}
+
 static void ask_launcher(struct node *n, struct question *q)
 {
 	struct wire_launch_calls m = {.processes = {.items = q->of, .count = q->n}};

@@ -8,6 +8,7 @@
 #include "policy/policy.h"
 #include "wire/wire.h"
 
+struct helper;
 struct node;
 struct tracked;
 
@@ -34,6 +35,7 @@ void call_rate_note_end(struct tracked *t); /* of a stay, whose last figures may
 /* Trips for a second of CPU time, over all the time that its program was away after its start. False: it never was. */
 bool call_rate_of_stays(const struct tracked *t, uint64_t *ret);
 void call_rate_remember(const struct tracked *t); /* its program ends: what it took counts for later runs */
+void call_rate_tell_crowding(struct helper *h); /* to an agent, which measures what calls cost */
 void call_rate_ask(struct node *n); /* each second, after the sample: the launcher counts for those at home */
 void call_rate_ask_one(struct tracked *t); /* out of turn */
 void call_rate_told(struct node *n, struct wire_list processes); /* the answer of version 0.1.0 */

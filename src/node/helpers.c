@@ -401,8 +401,10 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 		bool came = !h->arrived_ns;
 
 		offers_helper_status(h);
-		if (came && h->arrived_ns)
+		if (came && h->arrived_ns) {
 			roster_note(h); /* now with its guest's names */
+			call_rate_tell_crowding(h);
+		}
 	} else if (t && !t->move && m->state == HELPER_AWAY) { /* why it is at home, HELPER_ENDED says next */
 		moves_place(t, m->host, REASON_NONE);
 		if (t->host[0])

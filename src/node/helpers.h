@@ -50,6 +50,7 @@ struct helper {
 	struct away_totals told, noted; /* a shepherd's: the latest, and those that call_rate.c has learnt from */
 	struct away_sums stay; /* what those amount to, apart from its program's start */
 	uint32_t call_us; /* agent's: how long one takes that does not sleep */
+	uint32_t crowding; /* agent's: what it was told last */
 	uint32_t demand_milli; /* a guest's, over the last sample: also the time that it waited for a CPU */
 	uint32_t waits_milli; /* a guest's: share of its time in which it was ready but had no CPU */
 	bool waits_known;

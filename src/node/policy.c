@@ -497,8 +497,11 @@ void policy_second(struct node *n, uint64_t dt_ns)
 	(void)policy_event(n, &ev, NULL);
 	call_rate_ask(n);
 	tracked_each(n, process_event, NULL);
-	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && !h->left_ns)
+	for (h = n->helpers; h; h = h->next) {
+		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && !h->left_ns) {
 			guest_event(n, h);
+			call_rate_tell_crowding(h);
+		}
+	}
 	on_tick(n);
 }
