@@ -74,6 +74,7 @@ struct again {
 	uint64_t life, life_ns; /* bytes that have come or arrived, and since when it is that many */
 	uint64_t vouched_ns; /* link_vouched_ns() */
 	uint64_t stuck_ns; /* since when link_is_stuck(); 0: it is not */
+	bool one_way; /* the other end has been heard meanwhile */
 	uint64_t mended_ns; /* when the last search succeeded; 0: never */
 	/* the search */
 	uint64_t since_ns; /* 0: there is none */
@@ -565,16 +566,25 @@ static bool is_silent(struct link *l, uint64_t now)
 	return now > g->life_ns + SILENT_NS;
 }
 
-/* What we send does not arrive, though the other end is heard. Neither end would find that connection silent. */
-static bool is_one_way(struct link *l, uint64_t now)
+/* It is also not when the other end is heard, but what we send does not arrive. */
+static bool is_well(struct link *l, uint64_t now)
 {
 	struct again *g = l->again;
+	bool silent = is_silent(l, now), stuck = link_is_stuck(l);
 
-	if (!link_is_stuck(l))
-		g->stuck_ns = 0;
-	else if (!g->stuck_ns)
-		g->stuck_ns = now;
-	return g->stuck_ns && !g->since_ns && now > g->stuck_ns + SILENT_NS && now < g->life_ns + HEARS_NS;
+	g->stuck_ns = !stuck ? 0 : g->stuck_ns ? g->stuck_ns : now;
+	g->one_way = stuck && (g->one_way || (now > g->stuck_ns + SILENT_NS && now < g->life_ns + HEARS_NS));
+	return !silent && !g->one_way;
+}
+
+/* The other end finds nothing wrong, and looks for our new connection only when the old one is reset. That cannot be
+ * undone, and the old one might recover. So its godwitd must answer, and must have kept the new one for it. */
+static void make_other_search(struct link *l, uint64_t now)
+{
+	const struct again *g = l->again;
+
+	if (g->one_way && g->answers && g->fresh && now > g->tried_ns + TRY_NS)
+		again_cut(l);
 }
 
 bool again_searches(const struct link *l)
@@ -598,14 +608,7 @@ bool again_step(struct link *l)
 	if (l->failed || l->state == LINK_OVER)
 		return true;
 	shrink_kept(l);
-	if (l->state == LINK_OPEN && !is_silent(l, now) && is_one_way(l, now)) {
-		g->since_ns = now;
-		g->abrupt = false;
-		again_cut(l); /* the reset makes the other end search, too */
-		if (l->state == LINK_OVER)
-			return true;
-	}
-	if (l->state == LINK_OPEN && !is_silent(l, now)) {
+	if (l->state == LINK_OPEN && is_well(l, now)) {
 		if (g->since_ns) {
 			link_be_patient(l, l->patience_ns);
 			search_ends(g);
@@ -619,8 +622,10 @@ bool again_step(struct link *l)
 	ask(l, now);
 	hear_daemon(l, now);
 	r = attempt(l, now);
-	if (r == -EAGAIN)
+	if (r == -EAGAIN) {
 		note_vouching(l, now);
+		make_other_search(l, now);
+	}
 	if (r < 0 && r != -EAGAIN) {
 		note_refusal(g, r, now);
 		if (!is_vouched_for(g))
@@ -629,10 +634,11 @@ bool again_step(struct link *l)
 	}
 	if (r < 0) {
 		l->failed = is_gone(l);
-		return l->failed;
+		return l->failed || l->state == LINK_OVER;
 	}
 	search_ends(g);
 	g->life_ns = g->stuck_ns = 0;
+	g->one_way = false;
 	g->mended_ns = now;
 	g->way.anew(g->way.arg);
 	return true;

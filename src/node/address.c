@@ -175,10 +175,11 @@ static bool leads_inward(const char *interface)
 	return !strncmp(interface, "br-", 3) && strspn(interface + 3, "0123456789abcdef") == DOCKER_ID_LETTERS;
 }
 
-/* The first one of an interface that is connected, IPv4 before IPv6; for a network that leads nowhere else. */
+/* The first one of an interface that is connected, IPv4 before IPv6, and such bridges last; for a network that leads
+ * nowhere else. */
 static bool first_of_interfaces(char ret[ADDRESS_MAX])
 {
-	static const sa_family_t families[] = {AF_INET, AF_INET6};
+	static const sa_family_t families[] = {AF_INET, AF_INET6, AF_INET, AF_INET6};
 	struct ifaddrs *list = NULL, *i;
 	struct sockaddr_storage sa;
 	bool found = false;
@@ -188,7 +189,7 @@ static bool first_of_interfaces(char ret[ADDRESS_MAX])
 	for (size_t f = 0; f < ARRAY_SIZE(families) && !found; f++)
 		for (i = list; i && !found; i = i->ifa_next) {
 			if (!i->ifa_addr || i->ifa_addr->sa_family != families[f] || i->ifa_flags & IFF_LOOPBACK ||
-			    !(i->ifa_flags & IFF_RUNNING) || leads_inward(i->ifa_name))
+			    !(i->ifa_flags & IFF_RUNNING) || leads_inward(i->ifa_name) != (f >= 2))
 				continue;
 			memset(&sa, 0, sizeof(sa));
 			memcpy(&sa, i->ifa_addr,

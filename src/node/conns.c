@@ -155,7 +155,7 @@ void conn_fail(struct conn *c, const struct err *e)
 
 	if (is_probe(c) && c->state == CONN_TLS && link_is_stuck(c->link)) {
 		(void)err_set(&too_large, -EMSGSIZE,
-			      "small packets arrive, but large ones are lost: the MTU is too high");
+			      "a large packet was lost again and again: the MTU may be too high");
 		e = &too_large;
 	}
 	if (c->join)

@@ -122,13 +122,18 @@ bool reach_settled(const struct peer *p, uint64_t since_ns)
 	return p->reach.looked_ns > since_ns && (!p->knows_newer || p->reach.told_ns > since_ns);
 }
 
+const char *reach_what_is_left(const struct peer *p)
+{
+	return p->reach.told_error ? "gets no programs, and can send none here"
+				   : "can send programs here, but gets none";
+}
+
 void reach_text(const struct peer *p, char *buf, size_t cap)
 {
 	*buf = '\0';
 	if (reach_cut(p))
-		(void)snprintf(buf, cap,
-			       "%s cannot reach %s at %s port %u (%s): it can send programs here, but gets none",
-			       p->node->name, p->name, p->address, p->port, p->reach.why);
+		(void)snprintf(buf, cap, "%s cannot reach %s at %s port %u (%s): it %s", p->node->name, p->name,
+			       p->address, p->port, p->reach.why, reach_what_is_left(p));
 }
 
 int reach_refuse(struct peer *p, struct err *e)

@@ -573,32 +573,56 @@ def other_network(node):
     until('it takes one of its own', lambda: host.call('Status')['address'] != '10.82.0.17')
 
 
-def black_hole(*nodes):
-    """They get no packet of more than 1400 bytes, and nobody is told."""
-    for m in nodes:
-        m.nft('table inet t { chain c { type filter hook input priority 0; meta length > 1400 drop; }; }\n')
+def black_hole(node):
+    """It gets no packet of more than 1400 bytes, and nobody is told."""
+    node.nft('table inet t { chain c { type filter hook input priority 0; meta length > 1400 drop; }; }\n')
+
+
+@contextlib.contextmanager
+def writer(home, host):
+    """A guest, and a function by which it begins to write. Afterwards all its output comes."""
+    with subprocess.Popen(['perl', '-e', '<STDIN>; print "$_\\n" for 1 .. 300000'], bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as p:
+        try:
+            until('a writer leaves', lambda: goes(home, p.pid, host.name))
+            yield lambda: p.stdin.write(b'\n')
+            assert p.communicate(timeout=LIMIT)[0].decode() == run('seq', '300000'), 'its output is wrong'
+        finally:
+            p.kill()
+
+
+def pair_by_cable(node, number):
+    home, host = (node(f'm{i}', f'10.84.{number}.{i}/24') for i in (number, number + 1))
+    for m in home, host:
+        m.ip('link', 'set', 'eth0', 'gso_max_segs', '1')  # no packet is larger than the MTU
+    says(home.godwit('init'), 0)
+    join(host, home)
+    return home, host
+
+
+def no_other_connection(node):
+    print('a connection that loses large packets is kept while no other one can be made')
+    home, host = pair_by_cable(node, 24)
+    with writer(home, host) as begin:
+        for m in home, host:
+            m.nft('table inet f { chain c { type filter hook input priority 0; tcp flags == syn drop; }; }\n')
+        black_hole(home)
+        begin()
+        until('the guest looks for another', lambda: 'godwit-agent' in run(*host.enter, 'ss', '-Htnp', 'state', 'syn-sent'))
+        home.nft('delete table inet t\n')
 
 
 def small_packets(node):
     print('guests go on when the network begins to drop large packets, and doctor names the cause')
-    home, host = node('m18', '10.84.0.18/24'), node('m19', '10.84.0.19/24')
-    for m in home, host:
-        m.ip('link', 'set', 'eth0', 'gso_max_segs', '1')  # packets as on a cable
-    says(home.godwit('init'), 0)
-    join(host, home)
+    home, host = pair_by_cable(node, 18)
     with reader(home, host) as goes_on:
         black_hole(host)
         goes_on('the loss of large packets from home')
-    until('doctor says why', lambda: 'large ones are lost' in home.godwit('doctor')[1])
-    says(host.godwit('doctor'), 0, 'large ones are lost', 'tcp_mtu_probing')
+    until('doctor says why', lambda: 'the MTU may be too high' in home.godwit('doctor')[1])
+    says(host.godwit('doctor'), 0, 'the MTU may be too high', 'tcp_mtu_probing')
     host.nft('flush ruleset')
-    with subprocess.Popen(['perl', '-e', '<STDIN>; print "$_\\n" for 1 .. 300000'], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as p:
-        try:
-            until('a writer leaves', lambda: goes(home, p.pid, host.name))
-            black_hole(home)
-            assert p.communicate(b'\n', LIMIT)[0].decode() == run('seq', '300000'), 'its output is wrong'
-        finally:
-            p.kill()
+    with writer(home, host) as begin:
+        black_hole(home)
+        begin()
 
 
 def swapped(node):
@@ -639,7 +663,7 @@ def apart(node):
     busy_port(m7, m8)
 
 
-CLUSTERS = four, more, silent, apart, refusals, other_network, small_packets, swapped, lasting
+CLUSTERS = four, more, silent, apart, refusals, other_network, small_packets, no_other_connection, swapped, lasting
 
 
 def main():
