@@ -9,7 +9,6 @@
  */
 #include <errno.h>
 #include <inttypes.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +21,7 @@
 #include "json.h"
 #include "methods.h"
 #include "random.h"
+#include "users.h"
 
 #define KEYS_MAX 1024
 #define FILE_MAX (1U << 20)
@@ -247,7 +247,8 @@ void client_ready(struct node *n, uint64_t id, const struct err *e, uint64_t lin
 /* Whether the holder of the key may have an executor: 0, or -errno with e. */
 static int may_open(const struct node *n, const struct client_key *k, unsigned protocol, struct err *e)
 {
-	const struct passwd *pw;
+	struct user user;
+	int r;
 
 	if (protocol != WIRE_PROTOCOL)
 		return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT, "%s speaks protocol %d, the client %u",
@@ -256,10 +257,12 @@ static int may_open(const struct node *n, const struct client_key *k, unsigned p
 		return err_reason(e, REASON_NOT_PERMITTED, -EPERM, "the key of this client was revoked on %s", n->name);
 	if (k->expires && k->expires < now_seconds())
 		return err_reason(e, REASON_NOT_PERMITTED, -EPERM, "the key of this client has expired");
-	pw = getpwnam(k->user);
-	if (!pw)
-		return err_reason(e, REASON_USER, -ENOENT, "there is no user %s on %s any more", k->user, n->name);
-	if (pw->pw_uid != k->uid)
+	r = user_by_name(k->user, &user, e);
+	if (r == -ENOENT)
+		return err_reason(e, REASON_USER, r, "there is no user %s on %s any more", k->user, n->name);
+	if (r < 0)
+		return r;
+	if (user.uid != k->uid)
 		return err_reason(e, REASON_USER, -EPERM, "user %s has another number on %s than when the key was made",
 				  k->user, n->name);
 	return 0;
@@ -304,7 +307,7 @@ static void forget_expired(struct node *n)
 	}
 }
 
-static struct client_key *make_key(struct node *n, const struct passwd *pw, const char *label, int64_t seconds,
+static struct client_key *make_key(struct node *n, const struct user *user, const char *label, int64_t seconds,
 				   struct err *e)
 {
 	struct client_key *k = calloc(1, sizeof(*k));
@@ -313,9 +316,9 @@ static struct client_key *make_key(struct node *n, const struct passwd *pw, cons
 		(void)err_set(e, -ENOMEM, "out of memory");
 		return NULL;
 	}
-	*k = (struct client_key){.next = n->clients, .id = random_id(), .uid = pw->pw_uid, .made = now_seconds()};
+	*k = (struct client_key){.next = n->clients, .id = random_id(), .uid = user->uid, .made = now_seconds()};
 	k->expires = seconds ? k->made + seconds : 0;
-	(void)snprintf(k->user, sizeof(k->user), "%s", pw->pw_name);
+	(void)snprintf(k->user, sizeof(k->user), "%s", user->name);
 	(void)snprintf(k->label, sizeof(k->label), "%s", label);
 	random_bytes(k->secret, sizeof(k->secret));
 	n->clients = k;
@@ -330,7 +333,7 @@ void method_client_add(struct request *req)
 	struct node *n = req->data;
 	const char *user = NULL, *label = "";
 	const struct client_key *k;
-	const struct passwd *pw;
+	struct user found;
 	char secret[SECRET_TEXT], line[400];
 	int64_t seconds = 0;
 	struct err e = {0};
@@ -342,23 +345,23 @@ void method_client_add(struct request *req)
 	forget_expired(n);
 	for (k = n->clients; k; k = k->next)
 		count++;
-	pw = getpwnam(user);
 	if (!n->keys) {
 		req_refuse(req, REASON_NO_CLUSTER, "this node belongs to no cluster, so no client can reach it");
 		return;
 	}
-	if (!pw || pw->pw_uid == n->uid) {
-		req_refuse(req, REASON_USER,
-			   pw ? "%s is the daemon's own user, as whom nothing is executed"
-			      : "there is no user %s on this node",
-			   user);
+	if (user_by_name(user, &found, &e) < 0) {
+		req_refuse_err(req, &e);
+		return;
+	}
+	if (found.uid == n->uid) {
+		req_refuse(req, REASON_USER, "%s is the daemon's own user, as whom nothing is executed", user);
 		return;
 	}
 	if (count >= KEYS_MAX) {
 		req_refuse(req, REASON_BUSY, "this node has the keys of %u clients already", count);
 		return;
 	}
-	k = make_key(n, pw, label, seconds, &e);
+	k = make_key(n, &found, label, seconds, &e);
 	if (!k) {
 		req_refuse_err(req, &e);
 		return;

@@ -9,7 +9,6 @@
  * for until it has answered; what it said last stands in for it, and after QUIET_NS the view says so.
  */
 #include <errno.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +24,7 @@
 #include "peers.h"
 #include "processes.h"
 #include "questions.h"
+#include "users.h"
 
 #define WAIT_NS (700 * NSEC_PER_MSEC)
 #define ANSWER_NS (5 * NSEC_PER_SEC) /* until a question is given up, and asked again */
@@ -193,13 +193,16 @@ json_t *cluster_told(struct node *n, const json_t *params, struct err *e)
 {
 	struct seer seer = {.uid = (uid_t)json_get_int(params, "uid", -1),
 			    .all = json_is_true(json_object_get(params, "all"))};
-	const struct passwd *pw;
+	struct user user;
 	json_t *list;
 	size_t left_out;
+	int r;
 
 	json_get_text(params, "user", seer.user, sizeof(seer.user));
-	pw = getpwnam(seer.user);
-	if (!pw || pw->pw_uid != seer.uid)
+	r = user_by_name(seer.user, &user, e);
+	if (r == -EAGAIN)
+		return NULL;
+	if (r < 0 || user.uid != seer.uid)
 		seer.uid = (uid_t)-1;
 	list = own_processes(n, &seer);
 	left_out = json_shorten(list, BYTES_MAX);
@@ -589,7 +592,6 @@ static void view_free(struct view *v)
 
 static struct view *view_get(struct node *n, uid_t uid, bool all)
 {
-	const struct passwd *pw = getpwuid(uid);
 	struct view *v;
 
 	for (v = n->views; v && (v->seer.uid != uid || v->seer.all != all); v = v->next)
@@ -601,10 +603,7 @@ static struct view *view_get(struct node *n, uid_t uid, bool all)
 		*v = (struct view){.next = n->views, .node = n, .seer = {.uid = uid, .all = all}};
 		n->views = v;
 	}
-	if (pw)
-		(void)snprintf(v->seer.user, sizeof(v->seer.user), "%s", pw->pw_name);
-	else
-		(void)snprintf(v->seer.user, sizeof(v->seer.user), "%u", uid);
+	(void)snprintf(v->seer.user, sizeof(v->seer.user), "%s", user_to_show(uid).name);
 	v->used_ns = clock_mono_ns();
 	return v;
 }
@@ -625,11 +624,17 @@ static void client_gone(struct request *req, void *arg)
 void method_cluster(struct request *req)
 {
 	struct node *n = req->data;
+	struct err e = {0};
 	bool all = false;
+	struct user user;
 	struct view *v;
 
 	if (req_bool(req, "all", false, &all) < 0)
 		return;
+	if (user_by_uid(req->uid, &user, &e) == -EAGAIN) { /* other nodes know a user by the name */
+		req_refuse_err(req, &e);
+		return;
+	}
 	v = view_get(n, req->uid, all);
 	if (!v || v->n_waiting == ARRAY_SIZE(v->waiting)) {
 		req_refuse(req, REASON_BUSY, "too many ask for the view of the cluster");

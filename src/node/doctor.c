@@ -4,7 +4,6 @@
  * connections to it and from it, and an offer that is only a dry run.
  * Promise: the answer comes within five seconds.
  */
-#include <pwd.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +16,7 @@
 #include "random.h"
 #include "reach.h"
 #include "trial.h"
+#include "users.h"
 
 #define DOCTOR_NS (4500 * NSEC_PER_MSEC) /* a connection that nobody answers is given up after 3 s */
 #define DOCTOR_EVERY_NS (50 * NSEC_PER_MSEC)
@@ -35,14 +35,14 @@ struct doctor {
 /* Only the other node knows what it can hide, and which features its administrator has declared unused. */
 static void offer_nothing(const struct doctor *d, struct peer *p)
 {
-	const struct passwd *pw = getpwuid(d->uid);
+	const struct user user = user_to_show(d->uid);
 	struct node *n = d->node;
 	struct cpu_features cpu;
 	struct wire_peer_offer o = {.mig = random_id(),
 				    .home = wire_str(n->name),
 				    .from = wire_str(n->name),
 				    .uid = d->uid,
-				    .user = wire_str(pw ? pw->pw_name : ""),
+				    .user = wire_str(user.name),
 				    .dry_run = true};
 
 	cpu_features_here(&cpu);
@@ -86,11 +86,9 @@ static void one_way(const struct peer *p, struct finding *f)
 	const struct node *n = p->node;
 
 	if (p->reach.failed)
-		set_finding(
-		    f, WARN, remedy_for(p->reach.error, false),
-		    "it answers, but no connection can be opened to %s port %u (%s): it can send programs here, but "
-		    "gets none",
-		    p->address, p->port, p->reach.why);
+		set_finding(f, WARN, remedy_for(p->reach.error, false),
+			    "it answers, but no connection can be opened to %s port %u (%s): it %s", p->address,
+			    p->port, p->reach.why, reach_what_is_left(p));
 	else
 		set_finding(
 		    f, WARN, remedy_for(p->reach.told_error, true),

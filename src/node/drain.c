@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -24,6 +23,7 @@
 #include "peers.h"
 #include "processes.h"
 #include "roster.h"
+#include "users.h"
 
 #define WAKING_NS (60 * NSEC_PER_SEC)
 #define TIRED_NS (300 * NSEC_PER_SEC)
@@ -251,12 +251,7 @@ static void tell_away(struct node *n, struct tracked *t, void *arg)
 
 static void tell_commands(struct node *n, uid_t uid, void *arg)
 {
-	const struct passwd *pw = getpwuid(uid);
-
-	if (pw)
-		note_left(arg, REASON_NONE, "commands of %s", pw->pw_name);
-	else
-		note_left(arg, REASON_NONE, "commands of user id %u", uid);
+	note_left(arg, REASON_NONE, "commands of %s", user_to_show(uid).name);
 }
 
 bool drain_reported(const struct node *n)

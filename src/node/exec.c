@@ -129,7 +129,9 @@ static void session_late(void *arg)
 
 	s->deadline = NULL;
 	(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT, "%s",
-			 s->state == SESSION_LAUNCH ? "an executor does not start in time" : "its link did not come");
+			 s->state == SESSION_LAUNCH
+			     ? "an executor does not start in time: the node is overloaded, or its name service is slow"
+			     : "its link did not come");
 	session_drop(s, &e);
 }
 

@@ -9,7 +9,6 @@
 #include "lives.h"
 
 #include <errno.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +26,7 @@
 #include "json.h"
 #include "node.h"
 #include "processes.h"
+#include "users.h"
 
 #define DAY_US (24 * 3600 * 1000000ULL)
 #define COMMAND_MAX 256
@@ -314,15 +314,6 @@ static uint64_t boot_us(void)
 	return now_us() - (uint64_t)up.tv_sec * 1000000 - (uint64_t)up.tv_nsec / NSEC_PER_USEC;
 }
 
-static char *user_name(uid_t uid)
-{
-	const struct passwd *pw = getpwuid(uid);
-	char text[16];
-
-	(void)snprintf(text, sizeof(text), "%u", uid);
-	return strdup(pw ? pw->pw_name : text);
-}
-
 static struct life *life_new(struct node *n, pid_t pid, uint64_t start, uid_t uid)
 {
 	struct life *l = calloc(1, sizeof(*l));
@@ -334,7 +325,7 @@ static struct life *life_new(struct node *n, pid_t pid, uint64_t start, uid_t ui
 			   .pid = pid,
 			   .start = start,
 			   .uid = uid,
-			   .user = user_name(uid),
+			   .user = strdup(user_to_show(uid).name),
 			   .begun_us = boot_us() + start * clock_tick_ns() / NSEC_PER_USEC,
 			   .used = json_object(),
 			   .fd = (int)syscall(SYS_pidfd_open, pid, 0)};

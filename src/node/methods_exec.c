@@ -9,7 +9,6 @@
  */
 #include <errno.h>
 #include <inttypes.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include "config.h"
@@ -23,6 +22,7 @@
 #include "policy.h"
 #include "random.h"
 #include "reach.h"
+#include "users.h"
 
 #define ASK_NS (8 * NSEC_PER_SEC)
 #define SENT_NS NSEC_PER_SEC /* until a command shows in its node's load */
@@ -61,7 +61,7 @@ void method_exec_open(struct request *req)
 {
 	struct node *n = req->data;
 	struct wire_peer_exec_open w = {.id = random_id(), .uid = req->uid};
-	const struct passwd *pw;
+	struct user user;
 	struct policy_node_view v;
 	const char *name = NULL;
 	struct err e = {0};
@@ -94,12 +94,11 @@ void method_exec_open(struct request *req)
 			   v.node->version);
 		return;
 	}
-	pw = getpwuid(req->uid);
-	if (!pw || strlen(pw->pw_name) > 64) {
-		req_refuse(req, REASON_USER, "user id %u has no name on this node", req->uid);
+	if (user_by_uid(req->uid, &user, &e) < 0) {
+		req_refuse_err(req, &e);
 		return;
 	}
-	w.user = wire_str(pw->pw_name);
+	w.user = wire_str(user.name);
 	peer_calls_send(req, p, NODE_FRAME(n, peer_exec_open, &w), w.id, ASK_NS, "has not started an executor in time");
 }
 

@@ -4,7 +4,6 @@
  * Promise: the command line of a process is shown only as far as /proc shows it to everybody. Must not: start a move.
  */
 #include <errno.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include "base/file.h"
@@ -21,10 +20,10 @@
 #include "reach.h"
 #include "there.h"
 #include "usage.h"
+#include "users.h"
 
 #define COMMAND_MAX 256
 #define RATES_NS (5 * NSEC_PER_SEC) /* a shepherd reports within four seconds, unless nothing changes */
-#define NAMES_NS (10 * NSEC_PER_SEC) /* for which the name of a user is believed */
 
 /* argv with spaces between, or [comm] for one that has none. */
 static json_t *command_of(pid_t pid, const char *comm)
@@ -44,30 +43,6 @@ static json_t *command_of(pid_t pid, const char *comm)
 	while (n > 0 && text[n - 1] == ' ')
 		text[--n] = '\0';
 	return json_text(text);
-}
-
-/* A list of all processes asks thousands of times for a few names, each of which may be a look into a file or a
- * question to a server. */
-static json_t *user_of(uid_t uid)
-{
-	static struct {
-		uint64_t until_ns;
-		uid_t uid;
-		char name[65];
-	} known[16];
-	__typeof__(known[0]) *is = &known[uid % ARRAY_SIZE(known)];
-	const struct passwd *pw;
-
-	if (is->uid == uid && clock_mono_ns() < is->until_ns)
-		return json_text(is->name);
-	pw = uid == (uid_t)-1 ? NULL : getpwuid(uid);
-	is->uid = uid;
-	if (pw)
-		(void)snprintf(is->name, sizeof(is->name), "%s", pw->pw_name);
-	else
-		(void)snprintf(is->name, sizeof(is->name), "%u", uid);
-	is->until_ns = clock_mono_ns() + NAMES_NS;
-	return json_text(is->name);
 }
 
 /* The one thing to say about a process: why it does not move, or why it came home; or that it cannot be reached. */
@@ -126,9 +101,9 @@ json_t *method_tracked(const struct node *n, struct tracked *t)
 	tracked_comm(t, comm);
 	row = json_pack(
 	    "{s:i, s:I, s:o, s:s, s:s, s:s, s:i, s:b, s:s, s:f, s:I, s:I, s:i, s:f, s:s, s:o, s:o, s:o, s:o}", "pid",
-	    t->pid, "uid", (json_int_t)t->ruid, "user", user_of(t->ruid), "home", n->name, "node", tracked_place(n, t),
-	    "state", state_of(t, p), "family", t->family, "pinned", t->treat == TREAT_ALONE, "treat",
-	    treat_word(t->treat), "cpu",
+	    t->pid, "uid", (json_int_t)t->ruid, "user", json_text(user_to_show(t->ruid).name), "home", n->name, "node",
+	    tracked_place(n, t), "state", state_of(t, p), "family", t->family, "pinned", t->treat == TREAT_ALONE,
+	    "treat", treat_word(t->treat), "cpu",
 	    (works        ? h->cpu_milli
 	     : p && !away ? p->cpu_milli
 			  : 0) /

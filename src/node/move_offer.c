@@ -4,7 +4,6 @@
  * Promise: the offer has the process's present size. Must not: change the state of the move, or end it.
  */
 #include <errno.h>
-#include <pwd.h>
 #include "base/cpu_features.h"
 #include "base/fault.h"
 #include "job_limits.h"
@@ -13,6 +12,7 @@
 #include "peers.h"
 #include "processes.h"
 #include "reach.h"
+#include "users.h"
 
 /* CPU that the process wants where it is, in thousandths; 0: not known. */
 static uint32_t cpu_demand(const struct node *n, const struct tracked *t)
@@ -44,13 +44,15 @@ int move_send_offer(struct move *m, struct peer *p, struct err *e)
 {
 	struct node *n = m->node;
 	uint64_t rss = move_memory_bytes(m->t);
-	const struct passwd *pw = getpwuid(m->t->ruid);
+	struct err unnamed = {0};
+	struct user user;
+	int named = user_by_uid(m->t->ruid, &user, &unnamed);
 	struct cpu_features cpu;
 	struct wire_peer_offer o = {.mig = m->mig,
 				    .home = wire_str(n->name),
 				    .pid = m->pid,
 				    .uid = m->t->ruid,
-				    .user = wire_str(pw ? pw->pw_name : ""),
+				    .user = wire_str(named == 0 ? user.name : ""),
 				    .comm = wire_str(m->comm),
 				    .bytes = rss,
 				    .rss = rss,
@@ -63,6 +65,8 @@ int move_send_offer(struct move *m, struct peer *p, struct err *e)
 										 : policy_offer_load(n->policy),
 				    .home_mono_ns = clock_mono_ns()};
 
+	if (named == -EAGAIN) /* the host may refuse this user */
+		return err_reason(e, unnamed.reason, named, "%s", unnamed.text);
 	cpu_features_here(&cpu);
 	o.cpu_features = (struct wire_bytes){cpu.bytes, cpu.n};
 	if (fault_point(FAULT_OFFER_SEND) < 0)

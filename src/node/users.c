@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * See users.h. Each question is asked in a thread, as a directory server may take minutes, and children of guests are
+ * lost while the daemon stands still.
+ * Promise: the loop waits two seconds in a row at most, and a fifth of its time in all; the last answer stands in for
+ * one that is late. Must not: give an answer that is older than a second while the name service is quick.
+ */
+#include "users.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+#include "base/clock.h"
+#include "base/log.h"
+#include "wire/reasons.h"
+
+#define USERS_MAX 1024 /* that are remembered */
+#define THREADS_MAX 32
+#define FRESH_NS NSEC_PER_SEC
+#define NEEDED_NS (2 * NSEC_PER_SEC)
+#define MOMENT_NS (100 * NSEC_PER_MSEC)
+#define LEAST_NS (2 * NSEC_PER_MSEC) /* also when the time for waits is used up: /etc/passwd answers in it */
+#define WAITS_PART 5
+#define ENTRY_BYTES (64 << 10) /* of a line of passwd(5) */
+
+struct entry {
+	struct user key; /* by its name if it has one, else by its uid */
+	struct user found;
+	int result; /* 0, -ENOENT, or -EAGAIN before the first answer */
+	bool asked; /* a thread waits for the name service */
+	uint64_t answered_ns;
+};
+
+/* Not part of the node: a thread cannot be ended, and may outlive it. */
+static struct {
+	pthread_mutex_t lock;
+	pthread_cond_t answered;
+	struct entry entries[USERS_MAX];
+	unsigned n, threads;
+	uint64_t rested_ns; /* from then on no earlier wait counts any more */
+} users = {.lock = PTHREAD_MUTEX_INITIALIZER, .answered = PTHREAD_COND_INITIALIZER};
+
+static void *ask_service(void *arg)
+{
+	struct entry *x = arg;
+	struct passwd pw, *found = NULL;
+	char text[ENTRY_BYTES];
+	int error = *x->key.name ? getpwnam_r(x->key.name, &pw, text, sizeof(text), &found)
+				 : getpwuid_r(x->key.uid, &pw, text, sizeof(text), &found);
+
+	(void)pthread_mutex_lock(&users.lock);
+	if (found && strlen(pw.pw_name) <= USER_NAME_MAX) {
+		x->found.uid = pw.pw_uid;
+		(void)snprintf(x->found.name, sizeof(x->found.name), "%s", pw.pw_name);
+		x->result = 0;
+	} else if (x->result < 0 || !error ||
+		   error == ENOENT) { /* else the server is down, and the user may be there */
+		x->result = -ENOENT;
+	}
+	x->answered_ns = clock_mono_ns();
+	x->asked = false;
+	users.threads--;
+	(void)pthread_cond_broadcast(&users.answered);
+	(void)pthread_mutex_unlock(&users.lock);
+	return NULL;
+}
+
+static void begin_question(struct entry *x)
+{
+	sigset_t all, before;
+	pthread_t thread;
+
+	(void)sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
+	x->asked = users.threads < THREADS_MAX && pthread_create(&thread, NULL, ask_service, x) == 0;
+	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+	if (!x->asked)
+		return;
+	(void)pthread_detach(thread);
+	users.threads++;
+}
+
+static void await_answer(const struct entry *x, uint64_t patience_ns)
+{
+	uint64_t began = clock_mono_ns(), owed = (MAX(users.rested_ns, began) - began) / WAITS_PART;
+	uint64_t end = began + MAX(MIN(patience_ns, NEEDED_NS - MIN(owed, NEEDED_NS)), LEAST_NS);
+	const struct timespec until = {.tv_sec = (time_t)(end / NSEC_PER_SEC), .tv_nsec = (long)(end % NSEC_PER_SEC)};
+
+	while (x->asked && pthread_cond_clockwait(&users.answered, &users.lock, CLOCK_MONOTONIC, &until) == 0)
+		;
+	users.rested_ns = MAX(users.rested_ns, began) + (clock_mono_ns() - began) * WAITS_PART;
+}
+
+static struct entry *entry_of(const struct user *key)
+{
+	struct entry *x, *oldest = NULL;
+
+	for (x = users.entries; x < users.entries + users.n; x++) {
+		if (x->key.uid == key->uid && !strcmp(x->key.name, key->name))
+			return x;
+		if (!x->asked && (!oldest || x->answered_ns < oldest->answered_ns))
+			oldest = x;
+	}
+	if (users.n < USERS_MAX)
+		users.n++;
+	else if (oldest) /* always, as there are fewer threads */
+		x = oldest;
+	*x = (struct entry){.key = *key, .result = -EAGAIN};
+	return x;
+}
+
+static int look_up(const struct user *key, uint64_t patience_ns, struct user *ret)
+{
+	struct entry *x;
+	bool asks;
+	int r;
+
+	(void)pthread_mutex_lock(&users.lock);
+	x = entry_of(key);
+	asks = !x->asked && (x->result == -EAGAIN || clock_mono_ns() > x->answered_ns + FRESH_NS);
+	if (asks)
+		begin_question(x);
+	if (x->asked && (asks || (x->result < 0 && patience_ns > MOMENT_NS)))
+		await_answer(x, x->result == 0 ? MOMENT_NS : patience_ns);
+	r = x->result;
+	*ret = x->found;
+	(void)pthread_mutex_unlock(&users.lock);
+	return r;
+}
+
+static int is_late(const char *who, struct err *e)
+{
+	log_some(LOG_WARN_, "the name service (LDAP, SSSD, NIS) is slow: it has yet to say who user %s is", who);
+	return err_reason(e, REASON_BUSY, -EAGAIN, "the name service has yet to say who user %s is; try again", who);
+}
+
+int user_by_uid(uid_t uid, struct user *ret, struct err *e)
+{
+	int r = look_up(&(struct user){.uid = uid}, NEEDED_NS, ret);
+	char number[16];
+
+	(void)snprintf(number, sizeof(number), "%u", uid);
+	if (r == -ENOENT)
+		return err_reason(e, REASON_USER, r,
+				  "user id %u has no name on this node, or one of more than %d bytes", uid,
+				  USER_NAME_MAX);
+	return r < 0 ? is_late(number, e) : 0;
+}
+
+int user_by_name(const char *name, struct user *ret, struct err *e)
+{
+	struct user key = {.uid = (uid_t)-1};
+	int r = -ENOENT;
+
+	if (*name && snprintf(key.name, sizeof(key.name), "%s", name) <= USER_NAME_MAX)
+		r = look_up(&key, NEEDED_NS, ret);
+	if (r == -ENOENT)
+		return err_reason(e, REASON_USER, r, "there is no user %s on this node", name);
+	return r < 0 ? is_late(name, e) : 0;
+}
+
+struct user user_to_show(uid_t uid)
+{
+	struct user u;
+
+	if (uid == (uid_t)-1 || look_up(&(struct user){.uid = uid}, MOMENT_NS, &u) < 0)
+		(void)snprintf(u.name, sizeof(u.name), "%u", uid);
+	u.uid = uid;
+	return u;
+}
