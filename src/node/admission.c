@@ -145,7 +145,8 @@ int admission_check(const struct node *n, const char *home, const char *user, st
 	if (!words_match(&n->settings.guests_nodes, home))
 		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s takes no guests from %s", n->name, home);
 	if (!words_match(&n->settings.guests_users, user))
-		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s takes no guests of user %s", n->name, user);
+		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s takes no guests of user %s", n->name,
+				  *user ? user : "without a name");
 	return 0;
 }
 

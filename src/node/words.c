@@ -72,9 +72,10 @@ int words_add_patterns(struct words *list, const char *text)
 	return r;
 }
 
+/* A backslash may also stand for itself, as in the names of Active Directory. */
 static bool fits(const char *pattern, const char *word)
 {
-	return fnmatch(pattern, word, 0) == 0;
+	return fnmatch(pattern, word, 0) == 0 || fnmatch(pattern, word, FNM_NOESCAPE) == 0;
 }
 
 /* The kernel keeps neither a program's directory, nor more of its name than so many bytes. */
