@@ -21,7 +21,7 @@
 #include "descriptors.h"
 #include "gate.h"
 
-#define WORDS_MAX 262144 /* arguments, or variables: more than execve(2) takes */
+#define WORDS_MAX (1 << 20) /* arguments, or variables: more than execve(2) takes */
 #define CLIENT_UMASK 022 /* clients outside of the cluster have none that could be meant */
 
 struct command *command_find(const struct executor *x, uint32_t id)

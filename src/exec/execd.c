@@ -656,13 +656,14 @@ static void on_signal(void *arg, int signo)
 
 static int begin(struct broker *b)
 {
-	struct rlimit files;
+	static const int resources[] = {RLIMIT_NOFILE, RLIMIT_CPU, RLIMIT_AS, RLIMIT_DATA};
+	struct rlimit l;
 	sigset_t set;
 
 	(void)signal(SIGPIPE, SIG_IGN);
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
-		files.rlim_cur = files.rlim_max;
-		(void)setrlimit(RLIMIT_NOFILE, &files);
+	for (size_t i = 0; i < ARRAY_SIZE(resources); i++) { /* those of its first caller are not for all commands */
+		if (getrlimit((__rlimit_resource_t)resources[i], &l) == 0)
+			(void)setrlimit((__rlimit_resource_t)resources[i], &(struct rlimit){l.rlim_max, l.rlim_max});
 	}
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGTERM);

@@ -7,8 +7,10 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stddef.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -151,11 +153,33 @@ unsigned broker_count(void)
 	return n;
 }
 
+/* What a broker inherits and cannot shed. It must not pass from one caller to the commands of others. */
+static uint64_t hash_bounds(uint64_t hash)
+{
+	static const struct {
+		int resource;
+		rlim_t enough;
+	} limits[] = {{RLIMIT_CPU, RLIM_INFINITY},
+		      {RLIMIT_AS, RLIM_INFINITY},
+		      {RLIMIT_DATA, RLIM_INFINITY},
+		      {RLIMIT_NOFILE, 1024}};
+	struct rlimit l;
+	char text[40];
+
+	for (size_t i = 0; i < ARRAY_SIZE(limits); i++) {
+		if (getrlimit((__rlimit_resource_t)limits[i].resource, &l) < 0 || l.rlim_max >= limits[i].enough)
+			continue;
+		(void)snprintf(text, sizeof(text), "%zu=%llu,", i, (unsigned long long)l.rlim_max);
+		hash = hash_text(hash, text);
+	}
+	return hash_text(hash, sched_getscheduler(0) == SCHED_IDLE ? "idle" : "");
+}
+
 static socklen_t broker_address(struct sockaddr_un *sa, const char *control, unsigned number)
 {
 	_cleanup_free_ char *groups = number < BROKER_SHARED ? cgroup_read(0) : NULL;
 	char prefix[64];
-	uint64_t hash = hash_text(hash_text(0xcbf29ce484222325ULL, control), groups);
+	uint64_t hash = hash_bounds(hash_text(hash_text(0xcbf29ce484222325ULL, control), groups));
 	int n;
 
 	*sa = (struct sockaddr_un){.sun_family = AF_UNIX};

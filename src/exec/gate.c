@@ -15,7 +15,7 @@
 #include "../base/file.h"
 #include "../wire/reasons.h"
 
-#define WORDS_MAX 262144
+#define WORDS_MAX (1 << 20)
 #define OWN_WORDS 12 /* of godwit exec, before the client's, and the end */
 #define OWN_VARIABLES 5
 #define SEARCH "/usr/local/bin:/usr/bin:/bin"

@@ -102,9 +102,11 @@ static int read_numbers(struct place *p, bool entries, struct err *e)
 int place_read(struct place *ret, struct err *e)
 {
 	*ret = (struct place){.n_entries = 0};
+	errno = 0;
 	if (!getcwd(ret->dir, sizeof(ret->dir)) || ret->dir[0] != '/')
 		return err_reason(e, REASON_DIRECTORY, -ENOENT,
-				  "the working directory has no name any more, so it cannot be found on another node");
+				  "the working directory has %s, so it cannot be found on another node",
+				  errno == ERANGE ? "too long a name" : "no name any more");
 	return read_numbers(ret, true, e);
 }
 

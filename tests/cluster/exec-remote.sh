@@ -293,6 +293,12 @@ exec 8>&-
 is "another control group has another broker" 2 "$(on n1 sh -c 'for how in env "unshare --cgroup"; do
 	$how setpriv --reuid man --regid man --clear-groups godwit exec --dir / --node n2 true; done; pgrep -cu man godwit-execd')"
 on n1 pkill -u man godwit-execd
+# shellcheck disable=SC2016 # expanded in the node
+is "no caller gets a broker with another's limit on CPU time" "1 unlimited" "$(on n1 sh -c 'for how in "prlimit --cpu=1" "prlimit --cpu=1:unlimited"; do
+	$how setpriv --reuid lp --regid lp --clear-groups godwit exec --dir / --node n2 true; done
+	for p in $(pgrep -u lp godwit-execd); do awk "/cpu time/ { print \$4 }" /proc/$p/limits; done' | sort | xargs)"
+on n1 pkill -u lp godwit-execd
+is "more arguments than fit with the usual stack" 300000 "$(g bash -c 'ulimit -s unlimited; godwit exec --node n2 sh -c "echo \$#" sh $(seq 300000)')"
 
 # Another user has taken all names where a broker would listen: he accepts nobody, has not begun to listen, or lets nobody in.
 cat >"$work/takes-names" <<'END'
@@ -314,7 +320,10 @@ signal.pause()
 END
 start squat n1 -u man "$python" "$work/takes-names" "$(fresh 1)" "$(godwit --version | sed 's/.* //')"
 wait_quietly 30 grep -q up "$work/squat/out" || bad "the names cannot be taken: $(cat "$work/squat/err")"
+named() { on n1 grep -c ' 00010000 .*@godwit-execd-.*-5-.*-0$' /proc/net/unix; }
+before=$(named)
 is "all names of the broker taken by another user" n2 "$(g env GODWIT_SOCKET="$(fresh 1)" timeout 20 godwit exec --node n2 uname -n 2>&1)"
+[ "$(named)" -le "$before" ] || bad "those were not its names"
 on n1 kill "$pid"
 
 echo "# refusals"
