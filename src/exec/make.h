@@ -35,7 +35,7 @@ enum make_stay {
 };
 
 #define MAKE_TEXT_MAX 2048
-#define MAKE_PROGRAMS 1024 /* bytes of a list of programs: make_rule.h */
+#define MAKE_PROGRAMS 4096 /* bytes of a list of programs: make_rule.h */
 
 /* What recipes have found out about a node: cli/recipe_shared.c. */
 struct make_known {

@@ -333,8 +333,16 @@ static const char *script_of(char *const *argv)
 		   : NULL;
 }
 
-/* Variables by which others take part in what a compiler does, or that name files for it. */
-static bool environment(struct make_look *l, char *const *env)
+/* A user who is told of a directory's last name alone would look for it in the makefile. */
+static bool blame_variable(struct make_look *l, const char *assignment)
+{
+	(void)snprintf(l->rule->what, sizeof(l->rule->what), "%.*s", (int)strcspn(assignment, "="), assignment);
+	return false;
+}
+
+/* Variables by which others take part in what a compiler does, or that name files for it. Environment modules set
+ * BASH_ENV, which no other shell reads, nor bash by the name of sh. */
+static bool environment(struct make_look *l, char *const *env, bool by_bash)
 {
 	static const char *const hooks[] = {
 	    "LD_PRELOAD=",          "FAKEROOTKEY=",         "BASH_ENV=",         "LD_AUDIT=",
@@ -342,16 +350,15 @@ static bool environment(struct make_look *l, char *const *env)
 	static const char *const dirs[] = {
 	    "CPATH=",        "C_INCLUDE_PATH=", "CPLUS_INCLUDE_PATH=", "OBJC_INCLUDE_PATH=",
 	    "LIBRARY_PATH=", "COMPILER_PATH=",  "GCC_EXEC_PREFIX=",    "LD_LIBRARY_PATH="};
-	char name[32], dir[PATH_MAX];
+	char dir[PATH_MAX];
 
 	for (; *env; env++) {
-		if (!strchr("LFBDSCOG", **env))
+		if (!strchr("LFBDSCOG", **env) || (!by_bash && !strncmp(*env, "BASH_ENV=", strlen("BASH_ENV="))))
 			continue;
 		for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
-			if (!strncmp(*env, hooks[i], strlen(hooks[i])) && (*env)[strlen(hooks[i])]) {
-				(void)snprintf(name, sizeof(name), "%.*s", (int)strlen(hooks[i]) - 1, hooks[i]);
-				return make_here(l, "runs with what belongs to this machine", name);
-			}
+			if (!strncmp(*env, hooks[i], strlen(hooks[i])) && (*env)[strlen(hooks[i])])
+				return make_here(l, "runs with what belongs to this machine", "") ||
+				       blame_variable(l, *env);
 		for (size_t i = 0; i < ARRAY_SIZE(dirs); i++) {
 			if (strncmp(*env, dirs[i], strlen(dirs[i])) != 0)
 				continue;
@@ -360,7 +367,7 @@ static bool environment(struct make_look *l, char *const *env)
 
 				if (n && (snprintf(dir, sizeof(dir), "%.*s", (int)n, p) >= (int)sizeof(dir) ||
 					  !make_tool_path(l, dir, false)))
-					return false;
+					return blame_variable(l, *env);
 				p += n;
 			}
 		}
@@ -397,5 +404,5 @@ void make_rule(struct make_rule *ret, const char *file, char *const *argv, char 
 	if (ok && !l.works)
 		ret->why = "";
 	else if (ok) /* last, as it is the dearest: most recipes are neither compilers nor have to be one */
-		(void)environment(&l, env);
+		(void)environment(&l, env, s.p && !strcmp(basename(argv[0]), "bash"));
 }

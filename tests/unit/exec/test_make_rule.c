@@ -164,8 +164,8 @@ static void test_programs(void **state)
 
 static void test_environment(void **state)
 {
-	static const char *const here[] = {"LD_PRELOAD=libfakeroot.so", "FAKEROOTKEY=1", "BASH_ENV=x",
-					   "CPATH=/usr/include:/run", "DEPENDENCIES_OUTPUT=x"};
+	static const char *const here[] = {"LD_PRELOAD=libfakeroot.so", "FAKEROOTKEY=1", "CPATH=/usr/include:/run",
+					   "DEPENDENCIES_OUTPUT=x"};
 	struct make_rule r;
 
 	for (size_t i = 0; i < ARRAY_SIZE(here); i++) {
@@ -174,12 +174,34 @@ static void test_environment(void **state)
 	}
 	look(&r, "gcc -c x.c", "CPATH=/usr/include::.");
 	assert_null(r.why);
+	look(&r, "gcc -c x.c", "LD_LIBRARY_PATH=/usr/lib:/run/lib");
+	assert_string_equal(r.what, "LD_LIBRARY_PATH");
+}
+
+static void test_environment_modules(void **state)
+{
+	char *bash[] = {(char[]){"/bin/bash"}, (char[]){"-c"}, (char[]){"gcc -c x.c"}, NULL};
+	char *env[] = {(char[]){"PATH=/usr/bin"}, (char[]){"BASH_ENV=/usr/share/lmod/lmod/init/bash"}, NULL};
+	char paths[4000] = "LD_LIBRARY_PATH=";
+	struct make_rule r;
+
+	look(&r, bash[2], env[1]);
+	assert_null(r.why);
+	make_rule(&r, bash[0], bash, env);
+	assert_string_equal(r.what, "BASH_ENV");
+	for (int i = 0; i < 40; i++)
+		(void)sprintf(paths + strlen(paths), "/opt/spack/linux-debian12-zen2/gcc-12.2.0/name-%032d/lib:", i);
+	look(&r, bash[2], paths);
+	assert_null(r.why);
 }
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_leaves), cmocka_unit_test(test_stays),
-					   cmocka_unit_test(test_other_ways_out), cmocka_unit_test(test_programs),
+	const struct CMUnitTest tests[] = {cmocka_unit_test(test_leaves),
+					   cmocka_unit_test(test_stays),
+					   cmocka_unit_test(test_other_ways_out),
+					   cmocka_unit_test(test_programs),
+					   cmocka_unit_test(test_environment_modules),
 					   cmocka_unit_test(test_environment)};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);
