@@ -35,6 +35,8 @@ struct served {
 		int64_t ret;
 		uint64_t waited_ns; /* for content */
 	} call;
+	struct buf
+	    input; /* what that call points to, while somebody traces; after the answer the guest may change it */
 	struct {
 		uint64_t id, since_ns; /* 0: none */
 	} waits; /* the first call that is held for a file's content */
@@ -59,11 +61,25 @@ struct served *served_new(void)
 
 void served_forget_maker(struct agent *a)
 {
+	buf_release(&a->served->input);
 	*a->served = (struct served){.crowding = a->served->crowding}; /* the timer is gone with the loop */
+}
+
+static void keep_input(struct agent *a, const struct seccomp_notif *req)
+{
+	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, a};
+	const struct sysc_row *row = sysc_row((unsigned)req->data.nr);
+	struct buf *in = &a->served->input;
+
+	buf_release(in);
+	if (a->served->traced && row && row->cls == SYSC_FORWARD &&
+	    sysc_request((unsigned)req->data.nr, (const uint64_t *)req->data.args, &mem, in) != SYSC_FORWARD)
+		buf_clear(in);
 }
 
 void served_begin(struct agent *a, const struct seccomp_notif *req)
 {
+	keep_input(a, req);
 	a->served->call = (__typeof__(a->served->call)){.req = req, .by = SERVED_KEPT};
 	if (a->direct && !a->served->io_known)
 		a->served->io_known = proc_read_io(main_tracee(a)->pid, &a->served->io) == 0;
@@ -149,15 +165,12 @@ static int say_line(struct agent *a, enum served_by by, const char *line)
 /* What the call has written into the guest's memory is left out. */
 static int say_call(struct agent *a, const struct seccomp_notif *req)
 {
-	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, a};
 	const uint64_t *args = (const uint64_t *)req->data.args;
-	_cleanup_(buf_release) struct buf in = {0};
+	const struct buf *in = &a->served->input;
 	char line[1000], *result;
 	int r;
 
-	if (sysc_request((unsigned)req->data.nr, args, &mem, &in) != SYSC_FORWARD)
-		buf_clear(&in);
-	sysc_decode((unsigned)req->data.nr, args, in.len ? buf_head(&in) : NULL, in.len, a->served->call.ret, NULL, 0,
+	sysc_decode((unsigned)req->data.nr, args, in->len ? buf_head(in) : NULL, in->len, a->served->call.ret, NULL, 0,
 		    line, sizeof(line));
 	result = strrchr(line, '=');
 	if (a->served->call.passed && result && result[1]) /* only the kernel and the guest know it */
