@@ -489,16 +489,10 @@ static int ask_tid_address(struct deputy *d, struct err *e)
 	return 0;
 }
 
-/* A call that was interrupted more than once at home is restart_syscall(2) now, and on a host the deputy takes it up:
- * it sleeps or polls as well as the thread itself. A futex must be waited for where those are that wake it. Which call
- * it is, the kernel does not tell; the registers still are those of the first time. */
-static bool may_wait_for_futex(const struct user_regs_struct *r)
+static bool resumes_futex_wait(const struct user_regs_struct *r)
 {
-	uint64_t op = REG_ARG1(r) & ~(uint64_t)(FUTEX_PRIVATE_FLAG | FUTEX_CLOCK_REALTIME);
-
-	return REG_CALL(r) == SYS_restart_syscall && (int64_t)REG_RESULT(r) == -ERESTART_RESTARTBLOCK_ &&
-	       REG_ARG0(r) >= IMAGE_PAGE && !(REG_ARG0(r) & 3) && REG_ARG3(r) &&
-	       (op == FUTEX_WAIT || op == FUTEX_WAIT_BITSET);
+	return (int64_t)REG_RESULT(r) == -ERESTART_RESTARTBLOCK_ &&
+	       inspect_may_be_futex(REG_CALL(r), (const uint64_t[]){REG_ARG0(r), REG_ARG1(r), 0, REG_ARG3(r)});
 }
 
 static int take_thread(struct deputy *d, struct err *e)
@@ -513,10 +507,9 @@ static int take_thread(struct deputy *d, struct err *e)
 	if (tracee_is_compat(&d->t, &d->image->regs))
 		return err_reason(e, REASON_COMPAT, -EBUSY, "process %d runs 32-bit code", s->pid);
 	partial_freeze(d);
-	if (s->threads_n > 1 && may_wait_for_futex(&d->image->regs))
-		return err_reason(e, REASON_BUSY, -EAGAIN,
-				  "thread %d of process %d waits with a time limit, and was interrupted before",
-				  d->t.pid, s->pid);
+	if (s->threads_n > 1 && resumes_futex_wait(&d->image->regs))
+		return err_reason(e, REASON_BUSY, -EAGAIN, "process %d stays home: " INSPECT_TIMED_WAIT, s->pid,
+				  d->t.pid);
 	if (!s->head.stopped)
 		mend_interrupted(&d->image->regs);
 	r = tracee_mask_all(&d->t);

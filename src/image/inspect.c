@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <linux/futex.h>
 #include <linux/kcmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -29,17 +30,22 @@
 #define PF_IO_WORKER_ 0x00000010
 #define LIMITS_TEXT 4096 /* bytes of /proc/PID/limits */
 
+static bool has_reason(const struct inspect *x, enum reason reason)
+{
+	for (size_t i = 0; i < x->n; i++) {
+		if (x->reasons[i].reason == reason)
+			return true;
+	}
+	return false;
+}
+
 static void add(struct inspect *x, enum reason reason, const char *fmt, ...) _printf_(3, 4);
 static void add(struct inspect *x, enum reason reason, const char *fmt, ...)
 {
 	struct inspect_reason *r = &x->reasons[x->n];
 	va_list ap;
 
-	for (size_t i = 0; i < x->n; i++) {
-		if (x->reasons[i].reason == reason)
-			return;
-	}
-	if (x->n == INSPECT_REASONS_MAX)
+	if (has_reason(x, reason) || x->n == INSPECT_REASONS_MAX)
 		return;
 	r->reason = reason;
 	va_start(ap, fmt);
@@ -220,7 +226,19 @@ static bool has_vdso(const struct image_maps *m)
 	return n == 1;
 }
 
-static void check_maps(struct inspect *x, const struct image_maps *m, bool alone)
+static void add_shared(struct inspect *x, pid_t pid, const struct image_vma *v)
+{
+	char link[MAPS_LINK_SIZE], name[120] = "";
+
+	maps_link(link, pid, v);
+	if (v->file && !(v->flags & VMA_NAMELESS) && !has_reason(x, REASON_SHARED_MEMORY))
+		(void)maps_link_name(link, name, sizeof(name));
+	add(x, REASON_SHARED_MEMORY, "it maps %" PRIu64 " KiB of shared %s at %#" PRIx64 "%s%s",
+	    (v->end - v->start) >> 10, v->prot & PROT_WRITE ? "writable memory" : "memory that it may make writable",
+	    v->start, *name ? ": " : "", name);
+}
+
+static void check_maps(struct inspect *x, pid_t pid, const struct image_maps *m, bool alone)
 {
 	static const struct {
 		uint32_t flag;
@@ -247,8 +265,7 @@ static void check_maps(struct inspect *x, const struct image_maps *m, bool alone
 		    (v->flags & (VMA_SEMAPHORE | VMA_DONTFORK)) == VMA_SEMAPHORE)
 			; /* it is shared with nobody, or stays at home */
 		else if ((v->flags & VMA_SHARED) && (v->flags & VMA_MAYWRITE))
-			add(x, REASON_SHARED_MEMORY, "it maps %" PRIu64 " KiB of shared writable memory at %#" PRIx64,
-			    (v->end - v->start) >> 10, v->start);
+			add_shared(x, pid, v);
 		else if ((v->flags & VMA_SHARED) && !v->file)
 			add(x, REASON_SHARED_MEMORY, "it maps shared memory without a file at %#" PRIx64, v->start);
 		for (size_t k = 0; k < ARRAY_SIZE(bad); k++) {
@@ -374,6 +391,34 @@ static void check_threads(struct inspect *x, pid_t pid)
 		return;
 	for (ssize_t i = 1; i < n; i++)
 		check_thread(x, pid, v[i], text);
+}
+
+bool inspect_may_be_futex(uint64_t nr, const uint64_t args[static 4])
+{
+	uint64_t op = args[1] & ~(uint64_t)(FUTEX_PRIVATE_FLAG | FUTEX_CLOCK_REALTIME);
+
+	return nr == SYS_restart_syscall && args[0] >= IMAGE_PAGE && !(args[0] & 3) && args[3] &&
+	       (op == FUTEX_WAIT || op == FUTEX_WAIT_BITSET);
+}
+
+/* To find that out in a freeze would interrupt the waits of the other threads, and so keep it at home the next time. */
+static void check_timed_waits(struct inspect *x, pid_t pid)
+{
+	_cleanup_free_ pid_t *v = NULL;
+	ssize_t n = x->threads < 2 || x->threads > IMAGE_THREADS_MAX ? 0 : inspect_threads(pid, &v);
+	char path[60], text[200];
+	uint64_t nr, args[4];
+
+	for (ssize_t i = 0; v && i < n; i++) {
+		(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/syscall", pid, v[i]);
+		if (file_read_small(path, text, sizeof(text)) > 0 &&
+		    sscanf(text, "%" SCNu64 " %" SCNx64 " %" SCNx64 " %" SCNx64 " %" SCNx64, &nr, args, args + 1,
+			   args + 2, args + 3) == 5 &&
+		    inspect_may_be_futex(nr, args)) {
+			add(x, REASON_BUSY, INSPECT_TIMED_WAIT, v[i]);
+			return;
+		}
+	}
 }
 
 /* Is it a file of this process? One of its threads may have been named by its id, as if it were a process. */
@@ -689,8 +734,9 @@ static int look(pid_t pid, struct inspect *ret, struct image_maps *maps, bool de
 	r = read_maps(ret, maps, pid, e);
 	if (r < 0)
 		return r;
+	check_timed_waits(ret, pid);
 	check_rings(ret, pid, maps);
-	check_maps(ret, maps, alone_with_memory(pid, maps, &ret->shares_with));
+	check_maps(ret, pid, maps, alone_with_memory(pid, maps, &ret->shares_with));
 	r = check_beside_maps(ret, pid, ppid, descriptors, e);
 	if (r == 0)
 		check_pages(ret, pid, maps);

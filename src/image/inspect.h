@@ -67,4 +67,10 @@ bool inspect_ends(pid_t pid); /* it has been killed, exits, or has ended */
 /* Lists the threads of a process, the main one first. *ret is to be freed. Their number, or -ESRCH, -ENOMEM. */
 ssize_t inspect_threads(pid_t pid, pid_t **ret) _must_check_;
 
+/* A call that was interrupted is restart_syscall(2) when it goes on, and on a host the deputy takes it up: it sleeps or
+ * polls as well as the thread itself. A futex must be waited for where those are that wake it. Which call it is, the
+ * kernel does not tell; the arguments still are those of the first time. */
+bool inspect_may_be_futex(uint64_t nr, const uint64_t args[static 4]);
+#define INSPECT_TIMED_WAIT "thread %d has yet to end a timed wait that a stop or a failed move has interrupted"
+
 #endif

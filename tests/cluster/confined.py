@@ -10,6 +10,7 @@ case says, and moves before and after; and on a host, where beginning to do it b
 import contextlib
 import errno
 import os
+import pathlib
 import re
 import subprocess
 import sys
@@ -477,6 +478,23 @@ def uprobe(y):
         print('not tried, as this kernel has no uprobes:')
 
 
+def timed_waits(y):
+    """A refusal for one thread's interrupted wait interrupts no other's, which would be the reason of the next refusal."""
+    text = CASES['busy', 'timed wait that was stopped', AT_HOME] + '''
+enter()
+held.insert(0, threading.Thread(target=work))
+held[0].start()
+until('202')
+say(held[0].native_id)
+signal.pause()'''
+    with subprocess.Popen([sys.executable, '-IS', '-c', PRELUDE + text], stdout=subprocess.PIPE, env=promises.env()) as p, contextlib.ExitStack() as ends:
+        ends.callback(p.kill)
+        status = pathlib.Path(f'/proc/{p.pid}/task/{int(p.stdout.readline())}/status')
+        switches = re.search(r'^voluntary.*', status.read_text(), re.M)[0]
+        assert 'timed wait' in refused(y, p.pid, 'busy')
+        assert switches in status.read_text(), 'the other thread was woken'
+
+
 def guarded(y, on_host):
     """To a host whose version of Godwit knows no guarded pages it does not go, wherever it has made them; to others it does."""
     text = 'pause()\np = mapped(PAGE, RW, PRIVATE | ANON)\nsay(c.madvise(ctypes.c_void_p(p), ctypes.c_size_t(PAGE), 102))\npause()\nos._exit(0)'
@@ -527,7 +545,7 @@ def run(argv):
     y = promises.start_yard()
     cases = [('zombie', lambda: zombie(y)), ('32-bit', lambda: old(y)), ('device', lambda: device(y)), ('guarded', lambda: guarded(y, False)),
              ('guarded on a host', lambda: guarded(y, True)), ('frozen 1', lambda: frozen(y, 1)), ('frozen 2', lambda: frozen(y, 2)),
-             ('uprobe', lambda: uprobe(y))]
+             ('uprobe', lambda: uprobe(y)), ('timed-waits', lambda: timed_waits(y))]
     for (reason, case, *where), text in CASES.items():
         for on_host in (False, True)[:1 if AT_HOME in where else 2]:
             cases.append((' '.join(filter(None, (reason, case, 'on a host' if on_host else ''))),
