@@ -144,7 +144,8 @@ int admission_check(const struct node *n, const char *home, const char *user, st
 		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s %s", n->name, closed);
 	if (!words_match(&n->settings.guests_nodes, home))
 		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s takes no guests from %s", n->name, home);
-	if (!words_match(&n->settings.guests_users, user))
+	/* Who has no name may be one of those whose name service is down. */
+	if (!words_match(&n->settings.guests_users, user) || (!*user && words_exclude_some(&n->settings.guests_users)))
 		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s takes no guests of user %s", n->name,
 				  *user ? user : "without a name");
 	return 0;

@@ -629,7 +629,7 @@ void method_cluster(struct request *req)
 	struct user user;
 	struct view *v;
 
-	if (req_bool(req, "all", false, &all) < 0)
+	if (req_bool(req, "all", false, &all) < 0 || user_puts_off(req, method_cluster))
 		return;
 	if (user_by_uid(req->uid, &user, &e) == -EAGAIN) { /* other nodes know a user by the name */
 		req_refuse_err(req, &e);

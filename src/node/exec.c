@@ -45,7 +45,7 @@
 #define LINK_NS (10 * NSEC_PER_SEC)
 #define HELLO_NS (3 * NSEC_PER_SEC)
 #define SESSIONS_MAX 1024
-#define SESSIONS_PER_USER 128 /* a node has up to 17 brokers of a user; a client has one for each command */
+#define SESSIONS_PER_USER 128 /* a node has up to 17 idle brokers of a user; a client has one for each command */
 #define STRANGERS_MAX 64
 #define MESSAGE_MAX 4096
 

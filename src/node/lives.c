@@ -181,15 +181,21 @@ static void account_usage(struct life *l)
 	}
 }
 
+/* The name service may have been late when the process began. */
+static json_t *user_of(const struct life *l)
+{
+	return json_text(l->user[strspn(l->user, "0123456789")] ? l->user : user_to_show(l->uid).name);
+}
+
 static json_t *event_of(struct life *l, const char *what, uint64_t time_us, unsigned reason, const char *why)
 {
 	account_usage(l);
 	name_it(l);
 	return json_pack("{s:I, s:s, s:i, s:I, s:i, s:I, s:o, s:o, s:I, s:s, s:i, s:O, s:s, s:o}", "time_us",
 			 (json_int_t)time_us, "event", what, "pid", l->pid, "start", (json_int_t)l->start, "family",
-			 l->family, "uid", (json_int_t)l->uid, "user", json_text(l->user), "command",
-			 json_text(l->command), "begun_us", (json_int_t)l->begun_us, "node", l->place, "moves",
-			 (int)l->moves, "used", l->used, "reason", reason_word(reason), "why",
+			 l->family, "uid", (json_int_t)l->uid, "user", user_of(l), "command", json_text(l->command),
+			 "begun_us", (json_int_t)l->begun_us, "node", l->place, "moves", (int)l->moves, "used", l->used,
+			 "reason", reason_word(reason), "why",
 			 json_text(why && *why ? why
 				   : reason    ? reason_sentence(reason)
 					       : ""));

@@ -94,6 +94,8 @@ void method_exec_open(struct request *req)
 			   v.node->version);
 		return;
 	}
+	if (user_puts_off(req, method_exec_open))
+		return;
 	if (user_by_uid(req->uid, &user, &e) < 0) {
 		req_refuse_err(req, &e);
 		return;

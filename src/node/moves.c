@@ -40,6 +40,7 @@
 #include "random.h"
 #include "reach.h"
 #include "say.h"
+#include "users.h"
 
 #define OFFER_NS (8 * NSEC_PER_SEC) /* an agent is started meanwhile */
 #define LAUNCH_NS (5 * NSEC_PER_SEC)
@@ -283,12 +284,27 @@ static void enter_state(struct move *m, enum move_state state)
 
 /* ---- OFFER ----------------------------------------------------------------------------------------------------- */
 
+static void make_offer(struct move *m);
+
+static void offer_again(void *arg)
+{
+	struct move *m = arg;
+
+	m->deadline = NULL;
+	make_offer(m);
+}
+
 static void make_offer(struct move *m)
 {
 	struct err e = {0};
 	struct peer *p = move_connect(m->node, m->to, &e);
 
 	enter_state(m, MOVE_OFFER);
+	if (p && user_is_awaited(m->t->ruid)) { /* the offer names the user */
+		loop_remove(m->deadline);
+		m->deadline = loop_add_timer(m->node->loop, clock_mono_ns() + USER_AGAIN_NS, offer_again, m);
+		return;
+	}
 	if (!p || move_send_offer(m, p, &e) < 0)
 		fail_move(m, true, &e);
 }

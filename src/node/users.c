@@ -3,7 +3,7 @@
  * See users.h. Each question is asked in a thread, as a directory server may take minutes, and children of guests are
  * lost while the daemon stands still.
  * Promise: the loop waits two seconds in a row at most, and a fifth of its time in all; the last answer stands in for
- * one that is late. Must not: give an answer that is older than a second while the name service is quick.
+ * one that is late. Must not: let lists of processes take the threads that moves and commands need.
  */
 #include "users.h"
 
@@ -13,15 +13,19 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include "base/clock.h"
 #include "base/log.h"
+#include "node.h"
 #include "wire/reasons.h"
 
 #define USERS_MAX 1024 /* that are remembered */
 #define THREADS_MAX 32
-#define FRESH_NS NSEC_PER_SEC
+#define FRESH_NS NSEC_PER_SEC /* then it is asked again */
+#define TRUSTED_NS (10 * NSEC_PER_SEC) /* so long nobody waits for that, if there was such a user */
+#define FIRST_NS (4 * NSEC_PER_SEC) /* that the first answer is waited for; a later one for NEEDED_NS */
 #define NEEDED_NS (2 * NSEC_PER_SEC)
 #define MOMENT_NS (100 * NSEC_PER_MSEC)
 #define LEAST_NS (2 * NSEC_PER_MSEC) /* also when the time for waits is used up: /etc/passwd answers in it */
@@ -33,7 +37,7 @@ struct entry {
 	struct user found;
 	int result; /* 0, -ENOENT, or -EAGAIN before the first answer */
 	bool asked; /* a thread waits for the name service */
-	uint64_t answered_ns;
+	uint64_t asked_ns, answered_ns;
 };
 
 /* Not part of the node: a thread cannot be ended, and may outlive it. */
@@ -70,19 +74,20 @@ static void *ask_service(void *arg)
 	return NULL;
 }
 
-static void begin_question(struct entry *x)
+static void begin_question(struct entry *x, unsigned threads_most)
 {
 	sigset_t all, before;
 	pthread_t thread;
 
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	x->asked = users.threads < THREADS_MAX && pthread_create(&thread, NULL, ask_service, x) == 0;
+	x->asked = users.threads < threads_most && pthread_create(&thread, NULL, ask_service, x) == 0;
 	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (!x->asked)
 		return;
 	(void)pthread_detach(thread);
 	users.threads++;
+	x->asked_ns = clock_mono_ns();
 }
 
 static void await_answer(const struct entry *x, uint64_t patience_ns)
@@ -114,23 +119,78 @@ static struct entry *entry_of(const struct user *key)
 	return x;
 }
 
-static int look_up(const struct user *key, uint64_t patience_ns, struct user *ret)
+static bool is_worth_waiting(const struct entry *x)
 {
-	struct entry *x;
+	uint64_t now = clock_mono_ns();
+
+	return x->asked && (x->result < 0 || now > x->answered_ns + TRUSTED_NS) &&
+	       now < x->asked_ns + (x->result == -EAGAIN ? FIRST_NS : NEEDED_NS);
+}
+
+enum need { TO_SHOW, SOON, NOW };
+
+/* A copy of its entry, which is `asked` only while the answer is worth waiting for. */
+static struct entry look_up(const struct user *key, enum need need)
+{
+	static const uint64_t patience_ns[] = {[TO_SHOW] = MOMENT_NS, [SOON] = LEAST_NS, [NOW] = NEEDED_NS};
+	struct entry *x, copy;
 	bool asks;
-	int r;
 
 	(void)pthread_mutex_lock(&users.lock);
 	x = entry_of(key);
 	asks = !x->asked && (x->result == -EAGAIN || clock_mono_ns() > x->answered_ns + FRESH_NS);
-	if (asks)
-		begin_question(x);
-	if (x->asked && (asks || (x->result < 0 && patience_ns > MOMENT_NS)))
-		await_answer(x, x->result == 0 ? MOMENT_NS : patience_ns);
-	r = x->result;
-	*ret = x->found;
+	if (asks) /* root has to be able to act */
+		begin_question(x, key->uid == 0 ? THREADS_MAX + 1 : need == TO_SHOW ? THREADS_MAX / 2 : THREADS_MAX);
+	if (is_worth_waiting(x) && (need == NOW || (asks && (need == SOON || x->result == -EAGAIN))))
+		await_answer(x, patience_ns[need]);
+	copy = *x;
+	copy.asked = is_worth_waiting(x);
 	(void)pthread_mutex_unlock(&users.lock);
-	return r;
+	return copy;
+}
+
+bool user_is_awaited(uid_t uid)
+{
+	return look_up(&(struct user){.uid = uid}, SOON).asked;
+}
+
+struct put_off {
+	struct request *req;
+	void (*again)(struct request *req);
+	struct loop_watch *timer;
+};
+
+static void ask_again(void *arg)
+{
+	struct put_off p = *(struct put_off *)arg;
+
+	free(arg);
+	p.req->gone = NULL;
+	p.again(p.req);
+}
+
+static void client_gone(struct request *req, void *arg)
+{
+	loop_remove(((struct put_off *)arg)->timer);
+	free(arg);
+	req_reply(req, NULL);
+}
+
+bool user_puts_off(struct request *req, void (*again)(struct request *req))
+{
+	const struct node *n = req->data;
+	struct put_off *p = user_is_awaited(req->uid) ? malloc(sizeof(*p)) : NULL;
+
+	if (!p)
+		return false;
+	*p = (struct put_off){req, again, loop_add_timer(n->loop, clock_mono_ns() + USER_AGAIN_NS, ask_again, p)};
+	if (!p->timer) {
+		free(p);
+		return false;
+	}
+	req->gone = client_gone;
+	req->gone_arg = p;
+	return true;
 }
 
 static int is_late(const char *who, struct err *e)
@@ -141,9 +201,11 @@ static int is_late(const char *who, struct err *e)
 
 int user_by_uid(uid_t uid, struct user *ret, struct err *e)
 {
-	int r = look_up(&(struct user){.uid = uid}, NEEDED_NS, ret);
+	const struct entry x = look_up(&(struct user){.uid = uid}, SOON);
+	int r = x.result;
 	char number[16];
 
+	*ret = x.found;
 	(void)snprintf(number, sizeof(number), "%u", uid);
 	if (r == -ENOENT)
 		return err_reason(e, REASON_USER, r,
@@ -155,21 +217,24 @@ int user_by_uid(uid_t uid, struct user *ret, struct err *e)
 int user_by_name(const char *name, struct user *ret, struct err *e)
 {
 	struct user key = {.uid = (uid_t)-1};
-	int r = -ENOENT;
+	struct entry x = {.result = -ENOENT};
 
 	if (*name && snprintf(key.name, sizeof(key.name), "%s", name) <= USER_NAME_MAX)
-		r = look_up(&key, NEEDED_NS, ret);
-	if (r == -ENOENT)
-		return err_reason(e, REASON_USER, r, "there is no user %s on this node", name);
-	return r < 0 ? is_late(name, e) : 0;
+		x = look_up(&key, NOW);
+	*ret = x.found;
+	if (x.result == -ENOENT)
+		return err_reason(e, REASON_USER, -ENOENT, "there is no user %s on this node", name);
+	return x.result < 0 ? is_late(name, e) : 0;
 }
 
 struct user user_to_show(uid_t uid)
 {
-	struct user u;
+	struct entry x = {.result = -ENOENT};
 
-	if (uid == (uid_t)-1 || look_up(&(struct user){.uid = uid}, MOMENT_NS, &u) < 0)
-		(void)snprintf(u.name, sizeof(u.name), "%u", uid);
-	u.uid = uid;
-	return u;
+	if (uid != (uid_t)-1)
+		x = look_up(&(struct user){.uid = uid}, TO_SHOW);
+	if (x.result < 0)
+		(void)snprintf(x.found.name, sizeof(x.found.name), "%u", uid);
+	x.found.uid = uid;
+	return x.found;
 }

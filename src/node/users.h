@@ -3,20 +3,29 @@
 #ifndef GODWIT_NODE_USERS_H
 #define GODWIT_NODE_USERS_H
 
+#include <stdbool.h>
 #include <sys/types.h>
+#include "base/clock.h"
 #include "base/err.h"
 
 #define USER_NAME_MAX 64 /* as in messages */
+#define USER_AGAIN_NS (5 * NSEC_PER_MSEC)
+
+struct request;
 
 struct user {
 	uid_t uid;
 	char name[USER_NAME_MAX + 1];
 };
 
-/* Both wait for two seconds at most. -ENOENT: there is no such user, or the name is too long. -EAGAIN: the name service
- * has yet to answer. e may be NULL. */
+/* Is an answer worth waiting for? Then ask again after USER_AGAIN_NS. It is so for four seconds at most. */
+bool user_is_awaited(uid_t uid);
+bool user_puts_off(struct request *req, void (*again)(struct request *req)); /* the same for who has asked */
+
+/* The last answer. -ENOENT: there is no such user, or the name is too long. -EAGAIN: the name service has yet to
+ * answer. */
 int user_by_uid(uid_t uid, struct user *ret, struct err *e) _must_check_;
-int user_by_name(const char *name, struct user *ret, struct err *e) _must_check_;
-struct user user_to_show(uid_t uid); /* waits only a moment; the number stands in for a name that is not known */
+int user_by_name(const char *name, struct user *ret, struct err *e) _must_check_; /* waits up to two seconds */
+struct user user_to_show(uid_t uid); /* the number stands in for a name that is not known */
 
 #endif

@@ -117,6 +117,11 @@ bool words_match(const struct words *words, const char *word)
 	return match(words, word, fits);
 }
 
+bool words_exclude_some(const struct words *words)
+{
+	return *words->text == '!' || strstr(words->text, " !");
+}
+
 bool words_match_program(const struct words *words, const char *comm)
 {
 	return match(words, comm, fits_program);

@@ -20,5 +20,6 @@ int words_add_patterns(struct words *list, const char *text) _must_check_;
 bool words_match(const struct words *words, const char *word);
 /* The same for a process's name, which a program's whole name or path matches, too. */
 bool words_match_program(const struct words *words, const char *comm);
+bool words_exclude_some(const struct words *words);
 
 #endif

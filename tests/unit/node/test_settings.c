@@ -68,7 +68,7 @@ static void lists_as_people_write_them(void **state)
 	}
 	assert_int_equal(load("[guests]\nusers = * !AD\\anna !AD\\\\eve\n", &s, &t) + t.n, 0);
 	assert_false(words_match(&s.guests_users, "AD\\anna") || words_match(&s.guests_users, "AD\\eve"));
-	assert_true(words_match(&s.guests_users, "AD\\bob"));
+	assert_true(words_match(&s.guests_users, "AD\\bob") && words_exclude_some(&s.guests_users));
 	assert_int_equal(load("[programs]\nstay = my-long-simulation /usr/bin/make /opt/*\n", &s, &t), 0);
 	assert_true(words_match_program(&s.programs_stay, "my-long-simulat"));
 	assert_true(words_match_program(&s.programs_stay, "make"));
