@@ -28,7 +28,6 @@
 #define NEXT_NS (250 * NSEC_PER_MSEC)
 #define AGAIN_MS 2
 #define ENV_MAX 8
-#define BROKERS_MOST 16 /* of a user: each keeps an executor on other nodes, also while it is idle */
 
 /* Only what a program of Godwit looks at. */
 static void clean_environment(char *env[static ENV_MAX], char *text, size_t cap, const char *control)

@@ -36,6 +36,7 @@
 #define LISTEN_FD 3
 #define NODE_MAX 65
 #define ASKED_NS (15 * NSEC_PER_SEC) /* for a caller to bring the daemon's answer */
+#define SPARE_IDLE_NS (50 * NSEC_PER_MSEC)
 #define OPEN_NS (8 * NSEC_PER_SEC)
 
 struct broker;
@@ -80,6 +81,7 @@ struct broker {
 	const char *run; /* the directory of godwitd */
 	struct client *clients;
 	struct line *lines;
+	uint64_t idle_ns;
 	struct loop_watch *idle, *listening;
 	uint32_t last_id;
 	bool ended;
@@ -104,7 +106,7 @@ static void idle(void *arg)
 static void idle_if_empty(struct broker *b)
 {
 	if (!b->clients && !b->idle)
-		b->idle = loop_add_timer(b->loop, clock_mono_ns() + EXEC_IDLE_NS, idle, b);
+		b->idle = loop_add_timer(b->loop, clock_mono_ns() + b->idle_ns, idle, b);
 }
 
 /* The command of a caller is no longer on its line: it has ended, or will be. */
@@ -670,7 +672,10 @@ static int begin(struct broker *b)
 	if (loop_new(&b->loop) < 0 || loop_add_signals(b->loop, &set, on_signal, b) < 0)
 		return -ENOMEM;
 	b->listening = loop_add_fd(b->loop, LISTEN_FD, EPOLLIN, accept_client, b);
+	b->idle_ns = EXEC_IDLE_NS;
 	idle_if_empty(b);
+	if (broker_count() > BROKERS_MOST + 1) /* as when each command has other limits */
+		b->idle_ns = SPARE_IDLE_NS;
 	return b->listening ? 0 : -ENOMEM;
 }
 

@@ -45,6 +45,7 @@ int frame_pass(struct buf *out, const struct wire_header *h, const uint8_t *body
  * -EPERM when somebody else does, -EAGAIN when too many wait there. broker_listen: a listening socket, -EADDRINUSE.
  * Without `control` it gets a name that nobody can have taken or will find; broker_connect_to() has it.
  */
+#define BROKERS_MOST 16 /* of a user: each keeps an executor on other nodes, also while it is idle */
 #define BROKER_NAMES 8
 #define BROKER_SHARED BROKER_NAMES /* the first of as many numbers that are the same for all control groups */
 unsigned broker_count(void); /* of this user */

@@ -341,7 +341,7 @@ static bool blame_variable(struct make_look *l, const char *assignment)
 }
 
 /* Variables by which others take part in what a compiler does, or that name files for it. Environment modules set
- * BASH_ENV, which no other shell reads, nor bash by the name of sh. */
+ * BASH_ENV, which no other shell reads, nor bash by the name of sh. Libtool and Nix's compilers are scripts. */
 static bool environment(struct make_look *l, char *const *env, bool by_bash)
 {
 	static const char *const hooks[] = {
@@ -404,5 +404,7 @@ void make_rule(struct make_rule *ret, const char *file, char *const *argv, char 
 	if (ok && !l.works)
 		ret->why = "";
 	else if (ok) /* last, as it is the dearest: most recipes are neither compilers nor have to be one */
-		(void)environment(&l, env, s.p && !strcmp(basename(argv[0]), "bash"));
+		(void)environment(&l, env,
+				  l.scripts || strstr(ret->programs, "/store/") ||
+				      (s.p && !strcmp(basename(argv[0]), "bash")));
 }

@@ -61,6 +61,7 @@ struct make_look {
 	char dir[PATH_MAX]; /* where its relative names begin */
 	dev_t dev;
 	bool works; /* it has a command that is worth a way */
+	bool scripts; /* it has a program that may be a script of bash */
 	bool sub; /* within $(...): what is printed becomes a part of words */
 	struct make_tool tool;
 };

@@ -470,6 +470,7 @@ static bool begin(struct make_look *l, const char *word)
 			l->tool.kind = helpers[i].kind;
 	if (!strcmp(name, "libtool"))
 		l->tool.kind = TOOL_LIBTOOL;
+	l->scripts |= l->tool.kind == TOOL_LIBTOOL || l->tool.kind == TOOL_SHELL;
 	for (size_t i = 0; i < ARRAY_SIZE(in_kernels); i++) {
 		k = strlen(in_kernels[i]);
 		if (n >= k && !strcmp(word + n - k, in_kernels[i]))

@@ -297,6 +297,9 @@ on n1 pkill -u man godwit-execd
 is "no caller gets a broker with another's limit on CPU time" "1 unlimited" "$(on n1 sh -c 'for how in "prlimit --cpu=1" "prlimit --cpu=1:unlimited"; do
 	$how setpriv --reuid lp --regid lp --clear-groups godwit exec --dir / --node n2 true; done
 	for p in $(pgrep -u lp godwit-execd); do awk "/cpu time/ { print \$4 }" /proc/$p/limits; done' | sort | xargs)"
+# shellcheck disable=SC2016 # expanded in the node
+is "more commands with limits of their own than a node has executors" 140 "$(on n1 sh -c 'for i in $(seq 100 239); do
+	prlimit --cpu=$i setpriv --reuid lp --regid lp --clear-groups godwit exec --dir / --node n2 echo; done' | wc -l)"
 on n1 pkill -u lp godwit-execd
 is "more arguments than fit with the usual stack" 300000 "$(g bash -c 'ulimit -s unlimited; godwit exec --node n2 sh -c "echo \$#" sh $(seq 300000)')"
 

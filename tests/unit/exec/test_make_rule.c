@@ -187,6 +187,8 @@ static void test_environment_modules(void **state)
 
 	look(&r, bash[2], env[1]);
 	assert_null(r.why);
+	look(&r, "/bin/bash ./libtool --mode=compile gcc -c x.c", env[1]);
+	assert_string_equal(r.what, "BASH_ENV");
 	make_rule(&r, bash[0], bash, env);
 	assert_string_equal(r.what, "BASH_ENV");
 	for (int i = 0; i < 40; i++)
