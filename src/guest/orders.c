@@ -119,6 +119,7 @@ static int say_hello(struct agent *a)
 				      .state = a->state >= AGENT_RUNNING || a->family->born ? HELPER_AWAY
 											    : HELPER_PREPARING,
 				      .pid = a->home_pid,
+				      .start_time = WIRE_HELPER_CROWDING,
 				      .home = wire_str(a->home),
 				      .host = wire_str(a->orders->host),
 				      .mig = a->mig,

@@ -206,7 +206,8 @@ void call_rate_tell_crowding(struct helper *h)
 	if (policy_node_find(n->policy, h->home, &home))
 		most = MAX(most, programs_per_cpu(home.node));
 	m.others = most > 1 ? (uint32_t)MIN(most - 1, UINT32_MAX) : 1;
-	if (m.others != h->crowding && helper_send(h, NODE_FRAME(n, helper_crowding, &m), -1) == 0)
+	if (m.others != h->crowding && agent_knows(h, WIRE_HELPER_CROWDING) &&
+	    helper_send(h, NODE_FRAME(n, helper_crowding, &m), -1) == 0)
 		h->crowding = m.others;
 }
 

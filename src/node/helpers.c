@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 #include "base/fault.h"
@@ -169,10 +170,15 @@ int helper_send(struct helper *h, const struct buf *frame, int fd)
 	return k < 0 ? (int)k : 0;
 }
 
-void helpers_tell_agents(struct node *n, const struct buf *frame)
+bool agent_knows(const struct helper *h, unsigned type)
+{
+	return type <= MAX(h->newest_order, WIRE_HELPER_NICE); /* the highest of version 0.1.0 */
+}
+
+void helpers_tell_agents(struct node *n, unsigned type, const struct buf *frame)
 {
 	for (struct helper *h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT)
+		if (h->greeted && h->kind == HELPER_AGENT && agent_knows(h, type))
 			(void)!helper_send(h, frame, -1);
 }
 
@@ -289,7 +295,8 @@ static int on_hello(struct helper *h, const uint8_t *body, size_t len)
 	h->lends = true;
 	h->state = m.state;
 	h->pid = m.pid;
-	h->start_time = m.start_time;
+	h->start_time = h->kind == HELPER_SHEPHERD ? m.start_time : 0;
+	h->newest_order = h->kind == HELPER_AGENT ? m.start_time : 0;
 	h->mig = m.mig;
 	h->link_id = m.link_id;
 	h->links = (struct relink_links){.known = m.state != HELPER_AWAY || m.link_id, .present = m.link_id};

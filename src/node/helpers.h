@@ -50,6 +50,7 @@ struct helper {
 	struct away_totals told, noted; /* a shepherd's: the latest, and those that call_rate.c has learnt from */
 	struct away_sums stay; /* what those amount to, apart from its program's start */
 	uint32_t call_us; /* agent's: how long one takes that does not sleep */
+	uint64_t newest_order; /* agent's: agent_knows() */
 	uint32_t crowding; /* agent's: what it was told last */
 	uint32_t demand_milli; /* a guest's, over the last sample: also the time that it waited for a CPU */
 	uint32_t waits_milli; /* a guest's: share of its time in which it was ready but had no CPU */
@@ -94,7 +95,9 @@ struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_
 /* Sends one frame (NULL: -EMSGSIZE), with fd when >= 0, which stays the caller's. -errno; the helper is then lost,
  * which its connection will tell. */
 int helper_send(struct helper *h, const struct buf *frame, int fd) _must_check_;
-void helpers_tell_agents(struct node *n, const struct buf *frame);
+/* An agent may be older than this daemon, and an order of a type that it does not know ends its guest. */
+bool agent_knows(const struct helper *h, unsigned type);
+void helpers_tell_agents(struct node *n, unsigned type, const struct buf *frame);
 unsigned helpers_guests(const struct node *n); /* guests that run here */
 /* From now on req is answered with each forwarded call; all: also with those that the host serves. An error leaves req
  * to the caller. */
