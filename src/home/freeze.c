@@ -14,7 +14,6 @@
 #include "threads.h"
 
 #include <errno.h>
-#include <linux/futex.h>
 #include <linux/prctl.h>
 #include <stdio.h>
 #include <string.h>

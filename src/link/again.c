@@ -566,7 +566,7 @@ static bool is_silent(struct link *l, uint64_t now)
 	return now > g->life_ns + SILENT_NS;
 }
 
-/* It is also not when the other end is heard, but what we send does not arrive. */
+/* False if the connection is silent, or if the other end is heard but what we send does not arrive. */
 static bool is_well(struct link *l, uint64_t now)
 {
 	struct again *g = l->again;

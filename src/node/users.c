@@ -139,7 +139,7 @@ static struct entry look_up(const struct user *key, enum need need)
 	(void)pthread_mutex_lock(&users.lock);
 	x = entry_of(key);
 	asks = !x->asked && (x->result == -EAGAIN || clock_mono_ns() > x->answered_ns + FRESH_NS);
-	if (asks) /* root has to be able to act */
+	if (asks) /* root gets a thread when all others hang */
 		begin_question(x, key->uid == 0 ? THREADS_MAX + 1 : need == TO_SHOW ? THREADS_MAX / 2 : THREADS_MAX);
 	if (is_worth_waiting(x) && (need == NOW || (asks && (need == SOON || x->result == -EAGAIN))))
 		await_answer(x, patience_ns[need]);
