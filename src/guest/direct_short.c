@@ -20,7 +20,7 @@
 #define GROWN_NS (50 * NSEC_PER_MSEC) /* a file that has changed so lately may have ended there during the call */
 #define CALL_MOST 0x7ffff000 /* MAX_RW_COUNT */
 
-/* 0: not known, as of a readv() that may have filled its own vector. */
+/* 0: not known. */
 static uint64_t bytes_asked(struct agent *a, bool vector, const uint64_t args[6])
 {
 	struct iovec parts[IOV_MAX];
@@ -30,13 +30,8 @@ static uint64_t bytes_asked(struct agent *a, bool vector, const uint64_t args[6]
 		return args[2];
 	if (args[2] > ARRAY_SIZE(parts) || agent_mem_read(a, args[1], parts, args[2] * sizeof(*parts)) < 0)
 		return 0;
-	for (size_t i = 0; i < args[2]; i++) {
-		uint64_t base = (uintptr_t)parts[i].iov_base, len = parts[i].iov_len;
-
-		if (len > CALL_MOST || (len && base < args[1] + args[2] * sizeof(*parts) && args[1] < base + len))
-			return 0;
-		sum += len;
-	}
+	for (size_t i = 0; i < args[2]; i++)
+		sum += parts[i].iov_len;
 	return sum;
 }
 

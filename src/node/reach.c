@@ -139,9 +139,9 @@ void reach_text(const struct peer *p, char *buf, size_t cap)
 int reach_refuse(struct peer *p, struct err *e)
 {
 	reach_probe(p); /* it may have been mended */
-	return err_reason(e, REASON_NODE_UNREACHABLE, -EHOSTUNREACH,
-			  "%s can only send programs: no connection can be opened to %s port %u (%s)", p->name,
-			  p->address, p->port, p->reach.why);
+	return err_reason(
+	    e, REASON_NODE_UNREACHABLE, -EHOSTUNREACH, "%s %s: no connection can be opened to %s port %u (%s)", p->name,
+	    p->reach.told_error ? reach_what_is_left(p) : "can only send programs", p->address, p->port, p->reach.why);
 }
 
 void reach_own_text(const struct node *n, char *buf, size_t cap)

@@ -15,6 +15,7 @@ import resource
 import shutil
 import signal
 import stat
+import struct
 import subprocess
 import sys
 import time
@@ -124,6 +125,20 @@ def ends(y):
         g.write('g', b'x' * 4096 * 40)
         same(g('whole = os.open("g", os.O_RDONLY);; {len(os.pread(whole, 9999, 4096 * 39)) for _ in range(50)}'), {4096})
         assert g.on_host(g('fd')) and g.on_host(g('whole')) and g.made_at_home()['pread64'] == 0
+
+
+def own_vector(y: Yard) -> None:
+    """A readv() that fills its own vector is made once, although the vector then asks for more than it has read."""
+    with Guest(y) as g:
+        g.write('f', struct.pack('4Q', 8, 1 << 20, 8, 1 << 20) * 5000)
+        g('import ctypes;; libc, v = ctypes.CDLL(None), (ctypes.c_uint64 * 4)();; at = ctypes.addressof(v);; 0')
+        g('def fill(): v[:] = at, 16, at + 16, 16; return libc.readv(fd, v, 2), tuple(v);; 0')
+        for _ in range(10):
+            assert g.on_host(g('fd = os.open("f", os.O_RDONLY);; fd'))
+            same(g('libc.readv(fd, None, 2), os.close(fd)'), (-1, None))
+            assert g.on_host(g('fd = os.open("f", os.O_RDONLY);; fd'))
+            same(g('{fill() for _ in range(50)}, os.lseek(fd, 0, 1), os.close(fd)'), ({(32, (8, 1 << 20, 8, 1 << 20))}, 1600, None))
+        assert g.has_stayed()
 
 
 def nothing_else(y):
@@ -570,7 +585,7 @@ def too_large(y):
         same(g('os.pread(fd, 10000, 0), os.pread(fd, 9, (1 << 30) - 1)'), (pieces(10), b'\0end'))
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (native, ends, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed,
+CASES = {c.__name__.replace('_', '-'): c for c in (native, ends, own_vector, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed,
                                                    silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, loose_input, fuse_written,
                                                    temporary, reserved, unlinked, full_disk, synced, no_room, too_large, slow_opener)}
 LONG = 'silent-home', 'silent-home-awaited', 'threads', 'storm', 'too-large'

@@ -60,7 +60,24 @@ direct_stub:
 	mov	$SEEK_CUR, %edx
 1:	cmp	$__NR_lseek, %eax
 	je	.Lcall
-	bt	%eax, .Lwrites(%rip)
+	cmp	$__NR_readv, %eax	/* one that fills its own vector could not be made anew, so it fails here */
+	jne	8f
+	movzwl	%dx, %ecx
+	shl	$4, %ecx
+9:	sub	$16, %ecx
+	jb	8f
+	mov	(%rsi, %rcx), %r11
+	sub	%rsi, %r11
+	sar	$4, %r11
+	cmp	%rdx, %r11
+	jge	9b
+	mov	(%rsi, %rcx), %r11
+	add	8(%rsi, %rcx), %r11
+	cmp	%rsi, %r11
+	jbe	9b
+	neg	%rax
+	jmp	.Lmade
+8:	bt	%eax, .Lwrites(%rip)
 	jc	2f
 	cmpl	$GATE_ARRIVING, .Lstub+GATE(%rip)
 	jne	.Lcall
