@@ -13,6 +13,20 @@ known=$(id -u games) new=$(id -u man)
 says "a user is known while it answers" 0 n2 as "$known" godwit exec --dir / --node n2 uname -n
 says "and a guest arrives" 0 "" as "$known" godwit run --node n2 true
 
+# A lease holds up the first who opens the file for a second.
+cp /etc/passwd "$work/slow"
+on n1 mount --bind "$work/slow" /etc/passwd
+says "a command waits for a slow answer" 0 n2 on n1 "$python" -IS -c 'import fcntl, os, signal, subprocess, sys
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGIO])
+with open("/etc/passwd") as held:
+    fcntl.fcntl(held, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+    command = subprocess.Popen(sys.argv[2:], user=int(sys.argv[1]))
+    assert signal.sigtimedwait([signal.SIGIO], 30), "nobody has asked"
+    try: sys.exit(f"it has ended at once, with {command.wait(1)}")
+    except subprocess.TimeoutExpired: pass
+sys.exit(command.wait())' "$(id -u lp)" godwit exec --dir / --node n2 uname -n
+on n1 umount --lazy /etc/passwd
+
 # Whoever opens it waits for a writer.
 mkfifo -m 666 "$work/passwd"
 on n2 mount --bind "$work/passwd" /etc/passwd

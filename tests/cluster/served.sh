@@ -64,6 +64,24 @@ direct yes
 reads direct "c['direct'] > 200" '  read(\.\.\.) = [0-9]* in [0-9]* calls  direct$'
 direct no
 
+echo "# a guest that overwrites a path right after the answer"
+start paths n1 godwit run --pin --node n2 "$python" -IS -c 'import ctypes, os, sys
+libc, path, found = ctypes.CDLL(None), ctypes.create_string_buffer(99), ctypes.create_string_buffer(256)
+os.chdir(sys.argv[1])
+while not os.path.exists("stop"):
+    for _ in range(50):
+        path.value = b"../home/equal"
+        libc.stat(path, found)
+        path.value = b"overwritten"' "$work/paths"
+: >"$work/paths.want"
+expect_soon "its questions are answered on the host" n1 Why "{\"pid\":$pid}" "any('stat' in c['call'] and c['kept'] for c in r['calls'])"
+on n1 timeout 200 godwit trace "$pid" >"$work/trace" 2>&1 &
+wait_for "trace shows them" 30 awk '/stat.*  kept$/ { n++ } END { exit n < 200 }' "$work/trace"
+touch "$work/paths/stop"
+ended paths
+wait $!
+! grep -m1 overwritten "$work/trace" || bad "trace shows a path that the call did not have"
+
 echo "# a guest that makes no call, but uses a semaphore all the time"
 start locks n1 godwit run "$python" -IS -c 'import multiprocessing, signal, sys
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
