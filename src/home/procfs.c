@@ -36,6 +36,7 @@
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../base/file.h"
+#include "../image/procfs_live.h"
 #include "../wire/reasons.h"
 
 #define LOOK_NS (20 * NSEC_PER_MSEC) /* whether who was asked for a state is still there */
@@ -105,7 +106,7 @@ static bool leads_to(const struct shepherd *s, int fd, const struct view *v)
 {
 	struct view now;
 
-	return inspect_view(s->pid, fd, &now) == 0 && same_view(&now, v);
+	return view_of_descriptor(s->pid, fd, &now) == 0 && same_view(&now, v);
 }
 
 static bool are_duplicates(const struct shepherd *s, int fd, int other)
@@ -206,7 +207,7 @@ int procfs_opened(struct deputy *d, int64_t ret)
 		s->facts.views = true;
 	if (ret < 0 || !opens(d->call.m.nr))
 		return 0;
-	r = inspect_view(s->pid, (int)ret, &v);
+	r = view_of_descriptor(s->pid, (int)ret, &v);
 	if (r == -EBADF) /* another thread was quick */
 		return 0;
 	if (r == 0 && v.kind != VIEW_HOME) {
@@ -245,7 +246,7 @@ bool procfs_concerns(struct deputy *d)
 		return false;
 	d->view->fd = (int)d->call.m.args[0];
 	/* Where nobody may look, home has the answer. */
-	if (inspect_view(d->s->pid, d->view->fd, &d->view->of) < 0)
+	if (view_of_descriptor(d->s->pid, d->view->fd, &d->view->of) < 0)
 		d->view->of.kind = VIEW_HOME;
 	return d->view->of.kind == VIEW_HOME || (t.reads && d->view->of.kind != VIEW_RIGHT);
 }
@@ -364,7 +365,7 @@ static int deliver_state(struct deputy *d, char state)
 
 	/* We may see more than the process. So not by its descriptor, which may be any file by now, and only of what is
 	 * still its user's guest. */
-	if (inspect_view_text(&k->of, k->of.kind, &text) < 0 || !task_state_known(subject_thread(d)) ||
+	if (view_text(&k->of, k->of.kind, &text) < 0 || !task_state_known(subject_thread(d)) ||
 	    view_with_state(k->of.kind, text, state, &k->text) < 0)
 		return leave_to_kernel(d);
 	return deliver_view(d, k);
@@ -502,11 +503,11 @@ static int compose_view(struct deputy *d, const struct wire_view_tell *m, struct
 		return -ENOMEM;
 	if (v->kind == VIEW_ROLLUP)
 		return buf_append(out, text, m->text.len);
-	r = inspect_view_text(v, v->kind == VIEW_SMAPS ? VIEW_SMAPS : VIEW_MAPS, &maps);
+	r = view_text(v, v->kind == VIEW_SMAPS ? VIEW_SMAPS : VIEW_MAPS, &maps);
 	if (r == 0)
 		r = view_maps(text, maps, s->maps.vdso_start, s->maps.vdso_end, figures ? NULL : out, &sizes);
 	if (r == 0 && figures)
-		r = inspect_view_text(v, v->kind, &own);
+		r = view_text(v, v->kind, &own);
 	return r < 0 || !figures ? r : view_figures(v->kind, own, &host, &sizes, out);
 }
 
@@ -563,7 +564,7 @@ static void note_end(struct shepherd *s, int fd)
 	uint64_t pos;
 	unsigned flags;
 
-	if (inspect_view(s->pid, fd, &v) < 0 || v.kind < VIEW_MAPS || v.kind > VIEW_STATUS ||
+	if (view_of_descriptor(s->pid, fd, &v) < 0 || v.kind < VIEW_MAPS || v.kind > VIEW_STATUS ||
 	    about_descriptor(s, fd, &pos, &flags) < 0 || !pos)
 		return;
 	k = claim_view(s, fd, &v);
@@ -610,14 +611,14 @@ static void go_on_at_home(struct shepherd *s, int fd)
 	unsigned flags;
 	int64_t at;
 
-	if (inspect_view(s->pid, fd, &v) < 0 || v.kind == VIEW_RIGHT || about_descriptor(s, fd, &pos, &flags) < 0)
+	if (view_of_descriptor(s->pid, fd, &v) < 0 || v.kind == VIEW_RIGHT || about_descriptor(s, fd, &pos, &flags) < 0)
 		return;
 	k = find_view(s, fd, &v, pos);
 	if (!k)
 		return;
 	buf_init(&now, 0);
 	buf_init(&old, 0);
-	if (inspect_read_view(&v, true, &now) == 0 && buf_append(&now, "", 1) == 0 &&
+	if (view_read(&v, true, &now) == 0 && buf_append(&now, "", 1) == 0 &&
 	    buf_append(&old, buf_head(&k->text), k->text.len) == 0 && buf_append(&old, "", 1) == 0) {
 		pos = k->ended ? now.len - 1
 			       : view_position(v.kind, (char *)buf_head(&old), pos, (char *)buf_head(&now));

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "../base/file.h"
+#include "../image/procfs.h"
 
 #define STATE_SIGNAL SIGRTMIN /* these are queued */
 #define ID_BITS 22 /* PID_MAX_LIMIT, linux/threads.h */

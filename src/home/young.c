@@ -36,6 +36,7 @@
 #include "../base/fault.h"
 #include "../base/log.h"
 #include "../image/handover.h"
+#include "../image/procfs_live.h"
 
 #define QUICK_NS (500 * NSEC_PER_USEC) /* so long is its call waited for before others get their turn */
 #define LEAVE_NS (30 * NSEC_PER_SEC) /* where many processes run, a new one must wait for its turn */
@@ -278,7 +279,7 @@ static int finish_open(struct shepherd *s, struct shepherd_child *c, int64_t ret
 	struct deputy *d = c->young;
 	struct view v = {0};
 	int64_t closed;
-	int r = ret < 0 ? 0 : inspect_view(c->pid, (int)ret, &v);
+	int r = ret < 0 ? 0 : view_of_descriptor(c->pid, (int)ret, &v);
 
 	if (r == 0 && v.kind == VIEW_RIGHT)
 		return send_reply(d, ret);

@@ -21,6 +21,7 @@
 #include "alone.h"
 #include "io_uring.h"
 #include "pages.h"
+#include "procfs_live.h"
 #include "shared_vm.h"
 #include "sparse.h"
 #include "uprobes.h"
@@ -421,47 +422,6 @@ static void check_timed_waits(struct inspect *x, pid_t pid)
 	}
 }
 
-/* Is it a file of this process? One of its threads may have been named by its id, as if it were a process. */
-static struct view own_view(const char *link, pid_t pid)
-{
-	struct view v = view_of(link);
-	char path[60];
-
-	if (v.kind != VIEW_RIGHT && v.pid != pid) {
-		(void)snprintf(path, sizeof(path), "/proc/%d/task/%" PRId64, pid, v.pid);
-		if (access(path, F_OK) < 0)
-			v.kind = v.kind == VIEW_STAT     ? VIEW_THEIR_STAT
-				 : v.kind == VIEW_STATUS ? VIEW_THEIR_STATUS
-							 : VIEW_RIGHT;
-	}
-	return v;
-}
-
-int inspect_view_text(const struct view *v, enum view_kind kind, char **ret)
-{
-	char path[80];
-
-	if (v->tid)
-		(void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/task/%" PRId64 "/%s", v->pid, v->tid,
-			       view_name(kind));
-	else
-		(void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/%s", v->pid, view_name(kind));
-	return file_read_all(path, VIEW_TEXT_MAX, ret, NULL);
-}
-
-int inspect_read_view(const struct view *v, bool traced, struct buf *out)
-{
-	bool figures = v->kind == VIEW_STAT || v->kind == VIEW_STATM || v->kind == VIEW_STATUS;
-	_cleanup_free_ char *text = NULL, *status = NULL;
-	int r = inspect_view_text(v, v->kind, &text);
-
-	if (r == 0 && figures)
-		r = inspect_view_text(v, VIEW_STATUS, &status);
-	if (r < 0)
-		return r;
-	return figures ? view_running(v->kind, text, status, traced, out) : buf_append(out, text, strlen(text));
-}
-
 /* How far it is read, the kernel does not say by a line but by a position, which means nothing elsewhere. */
 static bool reads_view(pid_t pid, const char *fd, const struct view *v)
 {
@@ -476,23 +436,9 @@ static bool reads_view(pid_t pid, const char *fd, const struct view *v)
 	if (file_read_small(path, info, sizeof(info)) <= 0 || sscanf(info, "pos: %" SCNu64, &pos) != 1 || !pos)
 		return false;
 	buf_init(&text, 0);
-	unread = inspect_read_view(v, false, &text) == 0 && pos < text.len;
+	unread = view_read(v, false, &text) == 0 && pos < text.len;
 	buf_release(&text);
 	return unread;
-}
-
-int inspect_view(pid_t pid, int fd, struct view *ret)
-{
-	char path[60], link[64];
-	ssize_t n;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", pid, fd);
-	n = readlink(path, link, sizeof(link) - 1);
-	if (n < 0)
-		return errno == ENOENT ? -EBADF : -errno;
-	link[n] = '\0';
-	*ret = own_view(link, pid);
-	return 0;
 }
 
 /* Descriptors whose working is tied to the memory or the CPU of the process. A server of FUSE would wait for its
@@ -521,7 +467,7 @@ static int check_descriptors(struct inspect *x, pid_t pid)
 		if (n <= 0)
 			continue;
 		target[n] = '\0';
-		v = own_view(target, pid);
+		v = view_seen_by(target, pid);
 		x->views |= v.kind != VIEW_RIGHT;
 		/* It was opened while the process was here; from afar it would be the deputy's. A guest comes home to
 		 * read or write `mem`, which has no other use and no state but its position: Julia keeps it open for

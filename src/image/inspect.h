@@ -8,7 +8,6 @@
 
 #include "image.h"
 #include "maps.h"
-#include "procfs.h"
 
 #define INSPECT_REASONS_MAX 24
 
@@ -49,15 +48,6 @@ int inspect_again(pid_t pid, struct inspect *x, const struct image_maps *maps, s
 int inspect_running(pid_t pid, struct inspect *ret, struct image_maps *maps, struct err *e) _must_check_;
 /* Signal masks and state letter only, from /proc/PID/status; cheap. */
 int inspect_signals(pid_t pid, struct inspect *ret) _must_check_;
-
-/* What descriptor fd of the process is, if it is a file of /proc that tells of the process itself; else VIEW_RIGHT. tid
- * is 0 or one of its threads. -EACCES when nobody may look, -EBADF when there is no such descriptor. */
-int inspect_view(pid_t pid, int fd, struct view *ret) _must_check_;
-
-/* What the kernel says there in a file of that kind; *ret is the caller's. -errno */
-int inspect_view_text(const struct view *v, enum view_kind kind, char **ret) _must_check_;
-/* Appends the text of that file of a process at home that stands still, as it would read it itself. */
-int inspect_read_view(const struct view *v, bool traced, struct buf *out) _must_check_;
 
 /* Does a signal wait to be delivered to the process? sig 0: any that it does not block. False when it is gone. */
 bool inspect_pending(pid_t pid, int sig);
