@@ -32,6 +32,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -177,21 +178,36 @@ static int read_position(const struct agent *a, int fd, uint64_t *ret)
 	return 0;
 }
 
-/* As home would tell them. */
-int direct_attributes(const struct direct_file *f, struct stat *ret)
+/* By home's clock, of a change that this kernel has stamped `at` within the last `most_ns`. Our clock may be wrong. */
+static struct timespec time_at_home(const struct agent *a, struct timespec at, uint64_t most_ns)
 {
+	int64_t now = agent_clock_now(a, CLOCK_REALTIME);
+	int64_t age = (int64_t)clock_real_ns() - (at.tv_sec * (int64_t)NSEC_PER_SEC + at.tv_nsec);
+	int64_t then = now - MIN(MAX(age, 0), (int64_t)most_ns);
+
+	return then < 0 ? at : (struct timespec){then / (int64_t)NSEC_PER_SEC, then % (int64_t)NSEC_PER_SEC};
+}
+
+/* As home would tell them. */
+int direct_attributes(const struct agent *a, struct direct_file *f, struct stat *ret)
+{
+	uint64_t now = clock_mono_ns();
 	struct stat here;
 
 	if (fstat(f->own, &here) < 0)
 		return -errno;
-	*ret = f->kind == DIRECT_TEMPORARY ? f->home : here;
-	ret->st_dev = f->home.st_dev;
-	if (f->kind != DIRECT_TEMPORARY)
+	if (f->kind != DIRECT_TEMPORARY) {
+		*ret = here;
+		ret->st_dev = f->home.st_dev;
 		return 0;
-	ret->st_size = here.st_size;
-	ret->st_blocks = here.st_blocks > f->home.st_blocks ? here.st_blocks : f->home.st_blocks;
-	if (here.st_size != f->home.st_size || memcmp(&here.st_mtim, &f->loaded, sizeof(f->loaded)) != 0)
-		ret->st_mtim = ret->st_ctim = here.st_mtim;
+	}
+	if (here.st_size != f->home.st_size || memcmp(&here.st_mtim, &f->seen, sizeof(f->seen)) != 0)
+		f->home.st_mtim = f->home.st_ctim = time_at_home(a, here.st_mtim, now - f->seen_ns);
+	f->home.st_size = here.st_size;
+	f->seen = here.st_mtim;
+	f->seen_ns = now;
+	*ret = f->home;
+	ret->st_blocks = MAX(here.st_blocks, f->home.st_blocks);
 	return 0;
 }
 
@@ -270,7 +286,7 @@ int direct_send_back(struct agent *a, struct direct_file *f, enum direct_how how
 	if (r == 0)
 		r = read_position(a, f->own, &m.position);
 	if (r == 0 && f->kind == DIRECT_TEMPORARY && how == DIRECT_USED) {
-		r = direct_attributes(f, &st);
+		r = direct_attributes(a, f, &st);
 		m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
 		if (r == 0)
 			r = send_content(a, f);

@@ -164,7 +164,7 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 		return let_through(a, req);
 	/* A network file system may wait with the attributes for another thread, which waits for a page. */
 	to = f->kind == DIRECT_TEMPORARY || a->threads_n == 1 ? attributes_at(a, nr, args) : 0;
-	if (to && direct_attributes(f, &st) == 0 && agent_mem_write(a, to, &st, sizeof(st)) == 0)
+	if (to && direct_attributes(a, f, &st) == 0 && agent_mem_write(a, to, &st, sizeof(st)) == 0)
 		return answer_call(a, req->id, 0, 0);
 	if (nr != SYS_close || f->numbers_n > 1)
 		return 0;

@@ -17,6 +17,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/pidfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -63,7 +64,8 @@ static int begin_file(struct agent *a, struct direct_file *f)
 
 	if (r == 0 && f->kind == DIRECT_TEMPORARY) {
 		r = ftruncate(f->own, f->home.st_size) < 0 || fstat(f->own, &st) < 0 ? -errno : 0;
-		f->loaded = r == 0 ? st.st_mtim : f->loaded;
+		f->seen = r == 0 ? st.st_mtim : f->seen;
+		f->seen_ns = clock_mono_ns();
 	}
 	if (r == 0 && lseek(f->own, (off_t)f->position, SEEK_SET) < 0)
 		r = -errno;
@@ -145,7 +147,14 @@ static void tell_no_temporary(struct agent *a, int error)
 	a->direct->told_no_temporary = true;
 }
 
-static int parse_offer(struct direct_file *f, const struct wire_direct_offer *m)
+/* Either node's clock may be ahead. */
+static bool has_changed_lately(const struct agent *a, const struct stat *st)
+{
+	return st->st_ctime >
+	       MIN(time(NULL), agent_clock_now(a, CLOCK_REALTIME) / (int64_t)NSEC_PER_SEC) - SETTLED_SECONDS;
+}
+
+static int parse_offer(const struct agent *a, struct direct_file *f, const struct wire_direct_offer *m)
 {
 	struct wire_list list = m->numbers;
 	struct wire_direct_number one;
@@ -160,7 +169,7 @@ static int parse_offer(struct direct_file *f, const struct wire_direct_offer *m)
 	    !m->path.len != (m->kind == DIRECT_TEMPORARY) || !list.count)
 		return -EPROTO;
 	memcpy(&f->home, m->attributes.data, sizeof(f->home));
-	f->unsettled = f->kind == DIRECT_LOOSE && (f->writes || f->home.st_ctime > time(NULL) - SETTLED_SECONDS);
+	f->unsettled = f->kind == DIRECT_LOOSE && (f->writes || has_changed_lately(a, &f->home));
 	while (f->numbers_n < DIRECT_NUMBERS && wire_direct_number_next(&list, &one)) {
 		if (one.fd >= SYSC_DIRECT_FDS)
 			return -EPROTO;
@@ -175,7 +184,7 @@ int direct_offered(struct agent *a, const uint8_t *body, size_t n)
 	struct direct_file f;
 	int r = wire_direct_offer_decode(&m, body, n);
 
-	if (r < 0 || parse_offer(&f, &m) < 0 || direct_by_id(a->direct, m.file))
+	if (r < 0 || parse_offer(a, &f, &m) < 0 || direct_by_id(a->direct, m.file))
 		return -EPROTO;
 	/* What it writes by a mapping is told at each call, to keep the order. */
 	if (!a->clock->page || !agent_own_call(a) || alone_needs_order(a) || (!a->direct && !make_direct(a)))

@@ -19,8 +19,9 @@ struct direct_file {
 	bool writes;
 	bool unsettled; /* a loose one that may change although its times do not */
 	uint64_t seq, position; /* of the offer */
-	struct stat home; /* as home saw it then */
-	struct timespec loaded; /* when its content was written here */
+	struct stat home; /* as home saw it then; size and times of a temporary one are kept up to date */
+	struct timespec seen; /* the mtime here that those stand for */
+	uint64_t seen_ns; /* when that was last so */
 };
 
 struct direct {
@@ -43,7 +44,7 @@ void direct_set_gate(struct agent *a);
 bool direct_close_gate(struct agent *a, const struct guest_thread *caller);
 int direct_put_at(struct agent *a, uint64_t id, int fd, int number) _must_check_;
 int direct_plug_stale(struct agent *a, uint64_t id) _must_check_;
-int direct_attributes(const struct direct_file *f, struct stat *ret) _must_check_;
+int direct_attributes(const struct agent *a, struct direct_file *f, struct stat *ret) _must_check_;
 bool direct_look_soon(struct agent *a); /* false: out of memory */
 void direct_make_due(struct agent *a, struct direct_file *f);
 int direct_send_back(struct agent *a, struct direct_file *f, enum direct_how how, uint64_t id) _must_check_;

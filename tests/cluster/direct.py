@@ -501,6 +501,23 @@ def temporary(y):
         same(g.read('out'), want[1000:].ljust((1 << 24) - 1000, b'\0') + b'end', 'exec')
 
 
+def other_clock(y: Yard) -> None:
+    """A temporary file gets its times from home's clock, however wrong the host's is."""
+    hour = 3600 * 10 ** 9
+    with contextlib.ExitStack() as stack:
+        with open(os.environ['GODWIT_LIE'], 'xb') as lie:
+            stack.callback(os.unlink, lie.name)
+            lie.write(hour.to_bytes(8, 'little'))
+        y.send(f'preload shepherd {promises.yard.BUILD}/tests/lib/clock-lies.so')
+        stack.callback(y.send, 'preload shepherd -')
+        g = stack.enter_context(Guest(y))
+        assert g.on_host(g('import time;; fd = temporary(300);; fd'))
+        for _ in range(20):
+            before, stamp, again, after = g('(time.time_ns(), os.write(fd, b"x"))[0], os.fstat(fd).st_mtime_ns, os.fstat(fd).st_ctime_ns, time.time_ns()')
+            assert before - 10 ** 8 < stamp == again <= after and before > time.time_ns() + hour / 2, (before, stamp, again, after)
+        same(g('os.fsync(fd), os.fstat(fd).st_mtime_ns'), (None, stamp))
+
+
 def reserved(y: Yard) -> None:
     """A temporary file that comes home keeps the room that is reserved for it."""
     with Guest(y) as g:
@@ -587,11 +604,12 @@ def too_large(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (native, ends, own_vector, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed,
                                                    silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, loose_input, fuse_written,
-                                                   temporary, reserved, unlinked, full_disk, synced, no_room, too_large, slow_opener)}
+                                                   temporary, other_clock, reserved, unlinked, full_disk, synced, no_room, too_large, slow_opener)}
 LONG = 'silent-home', 'silent-home-awaited', 'threads', 'storm', 'too-large'
 
 
 def run(argv):
+    os.environ['GODWIT_LIE'] = f'/tmp/godwit-lie-{os.getpid()}'  # clock-lies.c
     y = promises.start_yard()
     y.send('direct yes')
     names = promises.names_of(argv) or [name for name in CASES if FULL or name not in LONG]
