@@ -31,7 +31,7 @@ struct day {
 
 static struct point *point_of(struct day_node *node, int64_t at)
 {
-	return &node->points[at % DAY_POINTS];
+	return &node->points[(at % DAY_POINTS + DAY_POINTS) % DAY_POINTS]; /* a clock may begin in 1970 */
 }
 
 static struct day_node *node_get(struct day *d, const char *name)

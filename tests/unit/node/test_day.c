@@ -65,11 +65,25 @@ static void goes_on_after_a_restart(void **state)
 	json_decref(bad);
 }
 
+static void begins_in_1970(void **state)
+{
+	struct day *d = day_new(NULL, BEGIN);
+
+	(void)state;
+	day_add(d, "n1", 4000, 3500, 500);
+	assert_true(day_at(d, 5));
+	day_add(d, "n1", 4000, 2000, 500);
+	for (unsigned i = 0; i < DAY_POINTS; i++)
+		assert_true(programs(d, 0, i) == (i ? -1 : 2));
+	day_free(d);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(means_of_each_quarter),
 	    cmocka_unit_test(goes_on_after_a_restart),
+	    cmocka_unit_test(begins_in_1970),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
