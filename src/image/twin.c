@@ -29,7 +29,7 @@
 #define USR "/usr/"
 #define OPT "/opt/"
 #define PIECE (128 << 10)
-#define SETTLED_SECONDS 3 /* some file systems keep whole seconds */
+#define SETTLED_SECONDS 3 /* from now, or ahead of a clock that is behind; some file systems keep whole seconds */
 #define SETS 8192
 #define WAYS 4
 
@@ -166,7 +166,7 @@ static int hash_settled(int file, const struct stat *st, uint8_t ret[static TWIN
 	int r;
 
 	/* Who wants to write it waits until we are done; the signal that tells of him is one that is ignored. */
-	if (fd < 0 || st->st_ctim.tv_sec > time(NULL) - SETTLED_SECONDS || fcntl(fd, F_SETSIG, SIGURG) < 0 ||
+	if (fd < 0 || llabs(time(NULL) - st->st_ctim.tv_sec) < SETTLED_SECONDS || fcntl(fd, F_SETSIG, SIGURG) < 0 ||
 	    fcntl(fd, F_SETLEASE, F_RDLCK) < 0)
 		return -EAGAIN;
 	r = hash_file(fd, ret);
