@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include "base/clock.h"
@@ -173,13 +174,21 @@ static bool may_be_lost(const struct attempt *t)
 	return t->status && t->begun && (killed || !attend_was_told_to_end());
 }
 
+/* The earliest time that an event can bear which came after these two readings: the clock may have been set back. */
+static uint64_t earliest_us(uint64_t real_ns, uint64_t mono_ns)
+{
+	uint64_t now = clock_real_ns(), passed = clock_mono_ns() - mono_ns;
+
+	return MIN(real_ns, now - MIN(passed, now)) / NSEC_PER_USEC;
+}
+
 static int try_in_turn(struct cli *cx, unsigned again, int (*begin)(struct cli *cx))
 {
 	struct err e = {0};
 
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
 	for (unsigned n = 1;; n++) {
-		uint64_t since_us = clock_real_ns() / NSEC_PER_USEC;
+		uint64_t real_ns = clock_real_ns(), mono_ns = clock_mono_ns();
 		_cleanup_json_ json_t *lost = NULL;
 		struct attempt t = {0};
 
@@ -188,7 +197,7 @@ static int try_in_turn(struct cli *cx, unsigned again, int (*begin)(struct cli *
 			return CLI_SELF;
 		}
 		if (n <= again && may_be_lost(&t))
-			lost = lost_since(cx, t.pid, since_us);
+			lost = lost_since(cx, t.pid, earliest_us(real_ns, mono_ns));
 		if (!lost || !prepare_next(lost, n, again))
 			return cli_end_as(t.status);
 	}

@@ -159,10 +159,13 @@ bool admission_keeps(const struct node *n, const char *comm)
 /* ---- the owner's presence -------------------------------------------------------------------------------------- */
 
 #define IDLE_LOOK_NS (4 * NSEC_PER_SEC)
+#define AHEAD_SECONDS 10
 
-/* The kernel sets a terminal's access time when somebody types, to within 8 s (tty_update_time()). */
-static bool used_lately(const char *pattern, time_t since)
+/* The kernel sets a terminal's access time when somebody types, to within 8 s (tty_update_time()). A time in the future
+ * is from before the clock was set back. */
+static bool used_lately(const char *pattern, time_t idle)
 {
+	time_t now = (time_t)(clock_real_ns() / NSEC_PER_SEC);
 	glob_t found = {0};
 	struct stat st;
 	bool used = false;
@@ -170,7 +173,8 @@ static bool used_lately(const char *pattern, time_t since)
 
 	if (glob(pattern, GLOB_NOSORT, NULL, &found) == 0)
 		for (i = 0; i < found.gl_pathc && !used; i++)
-			used = stat(found.gl_pathv[i], &st) == 0 && st.st_atime >= since;
+			used = stat(found.gl_pathv[i], &st) == 0 && st.st_atime >= now - idle &&
+			       st.st_atime <= now + AHEAD_SECONDS;
 	globfree(&found);
 	return used;
 }
@@ -178,12 +182,11 @@ static bool used_lately(const char *pattern, time_t since)
 static bool is_here(const struct settings *s)
 {
 	char list[WORDS_MAX], *word, *save = NULL;
-	time_t since = (time_t)(clock_real_ns() / NSEC_PER_SEC) - (time_t)s->owner_idle;
 	bool here = false;
 
 	memcpy(list, s->owner_terminals.text, sizeof(list));
 	for (word = strtok_r(list, " ", &save); word && !here; word = strtok_r(NULL, " ", &save))
-		here = used_lately(word, since);
+		here = used_lately(word, (time_t)s->owner_idle);
 	return here;
 }
 

@@ -29,6 +29,7 @@
 #include "users.h"
 
 #define DAY_US (24 * 3600 * 1000000ULL)
+#define STEP_US 1000000 /* less may be a delay between two readings of clocks */
 #define COMMAND_MAX 256
 #define PARENT_NS NSEC_PER_SEC /* for it to ask how the process ended, and for the shepherd to tell */
 
@@ -52,6 +53,7 @@ struct life {
 	char *user, *command;
 	bool called; /* its user has said how the command is called; else it is read again for each event */
 	uint64_t begun_us; /* since when it is known */
+	uint64_t boot_us; /* by the clock that begun_us is of */
 	char place[NODE_NAME_MAX + 1]; /* node's name */
 	char host[NODE_NAME_MAX + 1]; /* the last one that was not home; "": none yet */
 	unsigned moves;
@@ -187,10 +189,31 @@ static json_t *user_of(const struct life *l)
 	return json_text(l->user[strspn(l->user, "0123456789")] ? l->user : user_to_show(l->uid).name);
 }
 
+/* The clock of the day when the machine was started. */
+static uint64_t boot_us(void)
+{
+	struct timespec up = {0};
+
+	(void)clock_gettime(CLOCK_BOOTTIME, &up);
+	return now_us() - (uint64_t)up.tv_sec * 1000000 - (uint64_t)up.tv_nsec / NSEC_PER_USEC;
+}
+
+/* Readers take the time since its beginning for how long it has run. */
+static void follow_clock(struct life *l)
+{
+	int64_t step = (int64_t)(boot_us() - l->boot_us);
+
+	if (llabs(step) < STEP_US)
+		return;
+	l->begun_us += (uint64_t)step;
+	l->boot_us += (uint64_t)step;
+}
+
 static json_t *event_of(struct life *l, const char *what, uint64_t time_us, unsigned reason, const char *why)
 {
 	account_usage(l);
 	name_it(l);
+	follow_clock(l);
 	return json_pack("{s:I, s:s, s:i, s:I, s:i, s:I, s:o, s:o, s:I, s:s, s:i, s:O, s:s, s:o}", "time_us",
 			 (json_int_t)time_us, "event", what, "pid", l->pid, "start", (json_int_t)l->start, "family",
 			 l->family, "uid", (json_int_t)l->uid, "user", user_of(l), "command", json_text(l->command),
@@ -311,15 +334,6 @@ void lives_second(struct node *n)
 
 /* ---- the beginning -------------------------------------------------------------------------------------------- */
 
-/* The clock of the day when the machine was started. */
-static uint64_t boot_us(void)
-{
-	struct timespec up = {0};
-
-	(void)clock_gettime(CLOCK_BOOTTIME, &up);
-	return now_us() - (uint64_t)up.tv_sec * 1000000 - (uint64_t)up.tv_nsec / NSEC_PER_USEC;
-}
-
 static struct life *life_new(struct node *n, pid_t pid, uint64_t start, uid_t uid)
 {
 	struct life *l = calloc(1, sizeof(*l));
@@ -333,6 +347,7 @@ static struct life *life_new(struct node *n, pid_t pid, uint64_t start, uid_t ui
 			   .uid = uid,
 			   .user = strdup(user_to_show(uid).name),
 			   .begun_us = boot_us() + start * clock_tick_ns() / NSEC_PER_USEC,
+			   .boot_us = boot_us(),
 			   .used = json_object(),
 			   .fd = (int)syscall(SYS_pidfd_open, pid, 0)};
 	(void)snprintf(l->place, sizeof(l->place), "%s", n->name);

@@ -901,7 +901,8 @@ function noNews(e) {
 
 async function refresh() {
 	try {
-		const newest = {last: EVENTS, since_us: events.length ? events[events.length - 1].time_us + 1 : 0};
+		const after = events.length ? events[events.length - 1].time_us + 1 : 0;
+		const newest = {last: EVENTS, since_us: view && after > (view.time + 60) * 1e6 ? 0 : after}; // the clock may have been set back
 		const [next, history] = await Promise.all([ask('Cluster', {all: everybody}), ask('History', newest)]);
 		const before = new Map([...chips()].map(([key, e]) => [key, e.getBoundingClientRect()]));
 		const old = view ? view.processes : [];

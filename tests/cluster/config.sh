@@ -101,6 +101,7 @@ call a Nodes '{}' --until 'any(x["name"] == "b" and x["speed"] != 300 for x in r
 echo "5. the owner comes back"
 : >"$tmp/tty1"
 touch -a -d '1 hour ago' "$tmp/tty1"
+touch -d '2 hours' "$tmp/tty2" # the clock has been set back
 configure b "[owner]\nterminals = $tmp/nothing* $tmp/tty*\nidle = 600\nthen = expel\n"
 migrate b 'r["where"] == "b"'
 touch -a "$tmp/tty1"

@@ -5,12 +5,23 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
 #include <sys/utsname.h>
 #include <sys/wait.h>
 #include <time.h>
 #include "lib/daemon.h"
 #include "node/json.h"
 #include <cmocka.h>
+
+static time_t clock_wrong_by;
+
+int clock_gettime(clockid_t id, struct timespec *ts)
+{
+	int r = (int)syscall(SYS_clock_gettime, id, ts);
+
+	ts->tv_sec += id == CLOCK_REALTIME ? clock_wrong_by : 0;
+	return r;
+}
 
 static int setup(void **state)
 {
@@ -119,6 +130,22 @@ static void an_end_that_nobody_asks_for(void **state)
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
 }
 
+static void a_clock_that_is_set_back(void **state)
+{
+	pid_t pid = child();
+	json_t *event;
+
+	(void)begin(pid);
+	clock_wrong_by = -3600;
+	assert_int_equal(kill(pid, SIGKILL), 0);
+	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	await(pid, "ended");
+	clock_wrong_by = 0;
+	event = last(pid);
+	assert_in_range(json_get_int(event, "time_us", 0) - json_get_int(event, "begun_us", 0) + 1000000, 0, 60000000);
+	json_decref(event);
+}
+
 static void a_lost_host(void **state)
 {
 	pid_t pid = child();
@@ -169,6 +196,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(an_end_is_told_with_its_status),
 	    cmocka_unit_test(an_end_that_nobody_asks_for),
+	    cmocka_unit_test(a_clock_that_is_set_back),
 	    cmocka_unit_test(a_lost_host),
 	    cmocka_unit_test(what_a_restart_has_missed),
 	};
