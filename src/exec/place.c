@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 #include "../base/file.h"
@@ -42,22 +43,18 @@ bool place_is_shared_type(uint64_t type)
 	return false;
 }
 
-static uint64_t ns_of(struct timespec t)
+static uint64_t ns_of(struct statx_timestamp t)
 {
 	return (uint64_t)t.tv_sec * 1000000000ULL + (uint64_t)t.tv_nsec;
 }
 
 /* A few entries by which the other end may know the directory; none if it cannot be read. */
-static void read_entries(struct place *p, int fd)
+static void read_entries(struct place *p)
 {
-	_cleanup_closedir_ DIR *d = fdopendir(fd);
+	_cleanup_closedir_ DIR *d = opendir(".");
 	const struct dirent *de;
 
-	if (!d) {
-		(void)close(fd);
-		return;
-	}
-	while (p->n_entries < PLACE_ENTRIES && (de = readdir(d))) {
+	while (d && p->n_entries < PLACE_ENTRIES && (de = readdir(d))) {
 		if (!strcmp(de->d_name, ".") || !strcmp(de->d_name, ".."))
 			continue;
 		/* d_ino of a mount point is that of what lies below it */
@@ -68,34 +65,23 @@ static void read_entries(struct place *p, int fd)
 	}
 }
 
-/* All but the name. */
-static int read_numbers(struct place *p, bool entries, struct err *e)
+/* All but the name, as the server has them now. */
+static int read_numbers(struct place *p, struct err *e)
 {
-	/* Opening a directory makes an NFS client ask its server for its attributes anew. */
-	int fd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	char boot[80] = "";
 	struct statfs fs;
-	struct stat st;
+	struct statx x;
 
-	if ((fd >= 0 ? fstat(fd, &st) : stat(".", &st)) < 0 || (fd >= 0 ? fstatfs(fd, &fs) : statfs(".", &fs)) < 0) {
-		int r = -errno;
-
-		if (fd >= 0)
-			(void)close(fd);
-		return err_reason(e, REASON_DIRECTORY, r, "the working directory cannot be looked at: %s",
-				  strerror(-r));
-	}
-	p->dev = st.st_dev;
-	p->ino = st.st_ino;
-	p->mtime_ns = ns_of(st.st_mtim);
-	p->ctime_ns = ns_of(st.st_ctim);
+	if (statx(AT_FDCWD, ".", AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &x) < 0 || statfs(".", &fs) < 0)
+		return err_reason(e, REASON_DIRECTORY, -errno, "the working directory cannot be looked at: %s",
+				  strerror(errno));
+	p->dev = makedev(x.stx_dev_major, x.stx_dev_minor);
+	p->ino = x.stx_ino;
+	p->mtime_ns = ns_of(x.stx_mtime);
+	p->ctime_ns = ns_of(x.stx_ctime);
 	p->fs_type = (uint64_t)fs.f_type & UINT32_MAX;
 	if (file_read_small("/proc/sys/kernel/random/boot_id", boot, sizeof(boot)) > 0)
 		(void)snprintf(p->boot, sizeof(p->boot), "%.*s", (int)strcspn(boot, "\n"), boot);
-	if (entries && fd >= 0)
-		read_entries(p, fd);
-	else if (fd >= 0)
-		(void)close(fd);
 	return 0;
 }
 
@@ -107,7 +93,8 @@ int place_read(struct place *ret, struct err *e)
 		return err_reason(e, REASON_DIRECTORY, -ENOENT,
 				  "the working directory has %s, so it cannot be found on another node",
 				  errno == ERANGE ? "too long a name" : "no name any more");
-	return read_numbers(ret, true, e);
+	read_entries(ret);
+	return read_numbers(ret, e);
 }
 
 int place_any(struct place *ret, const char *dir, struct err *e)
@@ -157,7 +144,7 @@ int place_enter(const struct place *want, struct err *e)
 	}
 	if (!want->ino)
 		return 0;
-	r = read_numbers(&here, false, e);
+	r = read_numbers(&here, e);
 	if (r < 0)
 		return r;
 	if (strcmp(want->boot, here.boot) != 0)
