@@ -29,6 +29,14 @@
 
 #define FLAGS (O_ACCMODE | O_APPEND | O_NOATIME | O_SYNC | O_DSYNC) /* all others mean nothing to reads and writes */
 
+/* A client of SMB keeps a file open on the server for a second after close(), and home cannot remove it meanwhile. It
+ * does not after any call about locks, unless it is mounted with nobrl: cifs_close() in fs/smb/client/file.c. */
+static void forbid_late_close(int fd, uint32_t type)
+{
+	if (type == DIRECT_CIFS_MAGIC || type == DIRECT_SMB2_MAGIC)
+		(void)fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK});
+}
+
 /* It is looked at before it is opened, as opening a device or a leased file does something. */
 static int open_same(const struct wire_direct_open *m)
 {
@@ -47,7 +55,10 @@ static int open_same(const struct wire_direct_open *m)
 		return r < 0 ? r : -EXDEV;
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", place);
 	fd = open(path, flags | O_NONBLOCK | O_CLOEXEC);
-	return fd < 0 || fcntl(fd, F_SETFL, flags) < 0 ? -errno : take_fd(&fd);
+	if (fd < 0 || fcntl(fd, F_SETFL, flags) < 0)
+		return -errno;
+	forbid_late_close(fd, here.type);
+	return take_fd(&fd);
 }
 
 /* The content of a tmpfs would count as the guest's memory, unseen by those who send guests away. */

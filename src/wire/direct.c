@@ -32,9 +32,8 @@ static const struct file_system {
     {0x01161970, DIRECT_COHERENT, true}, /* GFS2 */
     {0x7461636f, DIRECT_COHERENT, true}, /* OCFS2 */
     {0x47504653, DIRECT_COHERENT, true}, /* GPFS */
-    {NFS_SUPER_MAGIC, DIRECT_LOOSE, true},   {0xff534d42, DIRECT_LOOSE, true}, /* CIFS */
-    {0xfe534d42, DIRECT_LOOSE, true}, /* SMB2 */
-    {0x19830326, DIRECT_LOOSE, true}, /* BeeGFS */
+    {NFS_SUPER_MAGIC, DIRECT_LOOSE, true},   {DIRECT_CIFS_MAGIC, DIRECT_LOOSE, true},
+    {DIRECT_SMB2_MAGIC, DIRECT_LOOSE, true}, {0x19830326, DIRECT_LOOSE, true}, /* BeeGFS */
     {0x65735546, DIRECT_LOOSE, false}, /* FUSE */
     {V9FS_MAGIC, DIRECT_LOOSE, false},
 };

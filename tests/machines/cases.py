@@ -20,6 +20,19 @@ GROUP = f'/sys/fs/cgroup/system.slice/{GUESTS}'
 MEASURED_S, ASLEEP_S = 20, 90
 SETTING = '/etc/godwit/godwit.conf.d/case.conf'
 ROUNDS = 30  # of scribble.py
+SAMBA = '[global]\nmap to guest = bad user\n[data]\npath = /srv/data\nread only = no\nguest ok = yes\nforce user = alice\n'
+FOLDERS = '''import os, tempfile
+print('ready', flush=True)
+while not os.path.exists('go'): pass
+for _ in range(20):
+    with tempfile.TemporaryDirectory(dir='/data') as folder:
+        for _ in range(2):
+            with open(folder + '/f', 'wb') as f: f.write(bytes(100000))
+            with open(folder + '/f', 'rb') as f: assert f.read() == bytes(100000)
+            os.unlink(folder + '/f')
+print('done', flush=True)
+while not os.path.exists('end'): pass
+'''
 Nodes = dict[str, Machine]
 
 
@@ -245,10 +258,10 @@ def pool(at: Nodes) -> None:
         job.end()
 
 
-def scribble(home: Machine, host: Machine, server: Machine) -> int:
-    """How many of its reads and writes were direct."""
-    job = Job(home, f'python3 -IS /data/scribble.py /data/file {ROUNDS}')
-    home.wait('it has made its file', lambda: job.file('out') != '')
+def with_direct_files(home: Machine, host: Machine, script: str, least: int) -> tuple[str, int]:
+    """Runs a script that behaves like scribble.py. Returns its output, and how many of its calls were direct."""
+    job = Job(home, f'python3 -IS {script}')
+    home.wait('it is ready', lambda: job.file('out') != '')
     job.to(host.name)
     home.run(f'touch {job.folder}/go', user='alice')
     home.wait('it is done', lambda: job.file('out').count('\n') == 2 or job.file('status') != '', 600)
@@ -258,12 +271,18 @@ def scribble(home: Machine, host: Machine, server: Machine) -> int:
     def direct() -> int:
         calls = json.loads(home.run('godwit', 'why', '--json', job.pid, user='alice'))['calls']
         return sum(c['direct'] for c in calls)
-    home.wait('most of its reads and writes are direct', lambda: direct() > 50 * ROUNDS, 60)
+    home.wait('most of its reads and writes are direct', lambda: direct() > least, 60)
     made = direct()
     home.run(f'touch {job.folder}/end', user='alice')
     job.ended()
-    if server.run('python3', '-c', 'import zlib; print("ready", zlib.crc32(open("/srv/data/file", "rb").read()), sep="\\n")') != job.file('out'):
-        raise job.trouble('the server has other bytes than the job has written')
+    return job.file('out'), made
+
+
+def scribble(home: Machine, host: Machine, server: Machine) -> int:
+    """How many of its reads and writes were direct."""
+    said, made = with_direct_files(home, host, f'/data/scribble.py /data/file {ROUNDS}', 50 * ROUNDS)
+    if server.run('python3', '-c', 'import zlib; print("ready", zlib.crc32(open("/srv/data/file", "rb").read()), sep="\\n")') != said:
+        raise Failed(f'the server has other bytes than the job of {home.name} has written')
     return made
 
 
@@ -286,6 +305,27 @@ def direct_on_nfs(at: Nodes) -> str:
             m.ask(f'pkill -KILL -u alice -x python3; umount -l /data; rm -f {SETTING}; godwit node reload')
         server.ask('systemctl stop nfs-server; umount /srv/data')
     return f'NFS 3 and 4.2, from both machines: {min(told)} to {max(told)} of {100 * ROUNDS} reads and writes were direct'
+
+
+def direct_on_smb(at: Nodes) -> str:
+    """The same on SMB, whose clients close files late: a guest can remove what it has closed. Commands find the directory shared."""
+    server, told = at['d13'], []
+    server.run('install -d -o alice /srv/data && cat >/etc/samba/smb.conf && systemctl start smbd', stdin=SAMBA, seconds=600)
+    server.run('cat >/srv/data/scribble.py', stdin=(pathlib.Path(__file__).parent / 'scribble.py').read_bytes())
+    server.run('cat >/srv/data/folders.py', stdin=FOLDERS)
+    try:
+        for m in at.values():
+            m.run(f'mkdir -p /data $(dirname {SETTING}) && cat >{SETTING} && godwit node reload', stdin='[files]\ndirect = /data\n')
+            m.run(f'mount -t cifs -o guest,uid=alice,actimeo=30 //{server.address}/data /data', seconds=600)
+        for home, host in (at['d12'], at['d13']), (at['d13'], at['d12']):
+            told.append(scribble(home, host, server))
+            with_direct_files(home, host, '/data/folders.py', 40)
+            home.run(f'set -e; cd $(mktemp -dp /data); for i in 1 2 3 4; do godwit exec --node {host.name} true; mkdir $i; done', user='alice')
+    finally:
+        for m in at.values():
+            m.ask(f'pkill -KILL -u alice -x python3; umount -l /data; rm -f {SETTING}; godwit node reload')
+        server.ask('systemctl stop smbd; rm -r /srv/data')
+    return f'from both machines: {min(told)} to {max(told)} of {100 * ROUNDS} reads and writes were direct'
 
 
 def limits(at: Nodes) -> str:
@@ -589,7 +629,8 @@ def demo(at: Nodes) -> str:
 Case = tuple[str, Callable[[Nodes], str | None], int]
 # Name, function, seconds. Debian 12 and 13 together; then two machines with Debian 13.
 FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('runtime', runtime, 1200),
-                     ('sparse', sparse, 900), ('masks', masks, 900), ('pool', pool, 900), ('direct-nfs', direct_on_nfs, 2400), ('limits', limits, 600),
+                     ('sparse', sparse, 900), ('masks', masks, 900), ('pool', pool, 900), ('direct-nfs', direct_on_nfs, 2400),
+                     ('direct-smb', direct_on_smb, 2400), ('limits', limits, 600),
                      ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('small-host', small_host, 600), ('cores', cores, 600),
                      ('exec', commands, 900),
                      ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('stranded', stranded, 1500),

@@ -22,7 +22,7 @@ DISK = '4G'
 IMAGE_S, PACKAGE_S = 1800, 1800
 # A server with login sessions, Godwit's build and what the cases call. The rest of the list is tools/install-dependencies.
 PACKAGES = ['systemd-sysv', 'dbus', 'libpam-systemd', 'udev', 'procps', 'openssh-server', 'sudo', 'iputils-ping', 'nfs-kernel-server',
-            'nfs-common', 'e2fsprogs', 'make', 'ccache', 'linux-image-cloud-amd64']
+            'nfs-common', 'samba', 'cifs-utils', 'e2fsprogs', 'make', 'ccache', 'linux-image-cloud-amd64']
 LEFT_OUT = {'lintian', 'rpm'}  # of the set "package": large, and not needed for a Debian package
 QUIET = ['apt-daily.timer', 'apt-daily-upgrade.timer', 'dpkg-db-backup.timer', 'e2scrub_all.timer', 'e2scrub_reap.service', 'fstrim.timer',
          'getty@tty1.service', 'man-db.timer', 'systemd-timesyncd.service']
@@ -37,7 +37,7 @@ chmod 755 "$1/etc/initramfs-tools/hooks/machines"
 LATE = r'''set -e
 ln -sf /dev/null "$1/etc/systemd/network/99-default.link"
 chroot "$1" systemctl enable systemd-networkd systemd-networkd-wait-online
-chroot "$1" systemctl disable nfs-server nfs-blkmap
+chroot "$1" systemctl disable nfs-server nfs-blkmap smbd nmbd
 chroot "$1" systemctl mask {quiet}
 : >"$1/etc/machine-id"; : >"$1/etc/fstab"; rm -f "$1/etc/hostname"
 printf '127.0.0.1 localhost\n{hosts}' >"$1/etc/hosts"

@@ -194,10 +194,8 @@ static void what_a_restart_has_missed(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(an_end_is_told_with_its_status),
-	    cmocka_unit_test(an_end_that_nobody_asks_for),
-	    cmocka_unit_test(a_clock_that_is_set_back),
-	    cmocka_unit_test(a_lost_host),
+	    cmocka_unit_test(an_end_is_told_with_its_status), cmocka_unit_test(an_end_that_nobody_asks_for),
+	    cmocka_unit_test(a_clock_that_is_set_back),       cmocka_unit_test(a_lost_host),
 	    cmocka_unit_test(what_a_restart_has_missed),
 	};
 
