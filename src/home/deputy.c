@@ -46,7 +46,6 @@
 #include "../base/clock.h"
 #include "../image/capture.h"
 #include "../image/pages.h"
-#include "../image/sparse.h"
 #include "../base/fault.h"
 #include "../base/file.h"
 #include "../base/log.h"
@@ -54,6 +53,7 @@
 
 #define PART_BYTES (16ULL << 20) /* of memory are dropped at a time, in 1.5 ms */
 #define PARTS_MOST 1024 /* of one mapping, which may be huge and empty */
+#define PARTS_RESERVED 4 /* of one that cannot be accessed, and so is hardly ever full */
 #define HUGE_PAGE (2ULL << 20)
 #define STEP_NS (5 * NSEC_PER_SEC)
 #define ASLEEP_MARK 0xd3b07e1f9a64c285ULL /* in a register that pause() does not read; any rare value */
@@ -137,11 +137,11 @@ static int drop_range(struct deputy *d, const struct image_maps *kept, uint64_t 
 	return r;
 }
 
-/* In a vast mapping, where the next page is. Otherwise `at`. */
+/* In a large mapping, where the next page is. Otherwise `at`. */
 static uint64_t skip_empty(const struct shepherd *s, uint64_t at)
 {
 	const struct image_vma *v = maps_find(&s->maps, at);
-	_cleanup_close_ int pagemap = v && !v->file && v->end - v->start >= SPARSE_VAST ? pages_open(s->pid) : -1;
+	_cleanup_close_ int pagemap = v && !v->file && v->end - v->start >= 4 * PART_BYTES ? pages_open(s->pid) : -1;
 	uint64_t next, pages;
 
 	if (pagemap < 0 || !pages_can_skip(pagemap))
@@ -156,7 +156,8 @@ static uint64_t part_end(const struct image_maps *maps, uint64_t at)
 
 	for (size_t i = maps_above(maps->v, maps->n, sizeof(*maps->v), at); i < maps->n; i++) {
 		const struct image_vma *v = &maps->v[i];
-		uint64_t start = MAX(at, v->start), most = MAX(PART_BYTES, (v->end - v->start) / PARTS_MOST);
+		uint64_t start = MAX(at, v->start);
+		uint64_t most = MAX(PART_BYTES, (v->end - v->start) / (v->prot ? PARTS_MOST : PARTS_RESERVED));
 
 		if (bytes + (v->end - start) > most)
 			return (start + (most - MIN(bytes, most)) + HUGE_PAGE) / HUGE_PAGE * HUGE_PAGE;

@@ -76,6 +76,21 @@ def many_reserved(y: Yard) -> None:
         assert len(places) == 3000 and g(f'all(ctypes.string_at(at, 2) == bytes([5, 0]) for at in {places})')
 
 
+def dropped_quickly(y: Yard) -> None:
+    """Home drops its copy of the memory by calls of the deputy, and a move home waits for that. What is empty needs few."""
+    def figure(name: str) -> int:
+        with open(f'/proc/{g.p.pid}/status') as f:
+            return int(dict(line.split(':', 1) for line in f)[name].split()[0])
+    for helpers, prot in ((), WRITABLE), (('shepherd',), NONE):
+        with old(y, *helpers) as g:
+            assert g(f'all(fill(reserve({4 << 30}, {prot}), 1) for _ in range(3))')
+            before = figure('voluntary_ctxt_switches')
+            g.move('h1')
+            promises.wait_until('home has dropped it', lambda: figure('RssAnon') < 1024, 60, y.pump)
+            stops = figure('voluntary_ctxt_switches') - before
+            assert stops < 700, f'the deputy has stopped {stops} times'
+
+
 def hidden(y: Yard) -> None:
     """A mapping that cannot be accessed may have pages."""
     size = 20 << 30
@@ -121,7 +136,7 @@ def shadow_comes_to_an_old_home(y: Yard) -> None:
         assert g(f'holds({at}, 7)') and g(f'holds({at + VAST // 2}, 8)') and g(f'holds({at + HEAP}, 0)')
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (reserved, grows_while_memory_follows, many_reserved, hidden, shadow,
+CASES = {c.__name__.replace('_', '-'): c for c in (reserved, grows_while_memory_follows, many_reserved, dropped_quickly, hidden, shadow,
                                                    shadow_on_an_old_host, shadow_comes_to_an_old_home)}
 
 
