@@ -143,6 +143,8 @@ static int seize_new(struct shepherd *s, struct err *e)
 			found |= r == -EPERM;
 			continue;
 		}
+		if (inspect_ends(s->pid))
+			return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has just ended", s->pid);
 		if (others_shepherd_of(tids[i]))
 			return just_made(s, e);
 		return err_reason(e, REASON_TRACED, r, "%s", why.text);

@@ -197,7 +197,7 @@ static void finish_move(struct move *m, struct move_result *r)
 		n->n_failed_moves += !!r->err.code;
 		if (!r->err.code)
 			metrics_moved(n, r);
-		if (m->t && r->err.code)
+		if (m->t && r->err.code && strcmp(m->to, tracked_place(n, m->t)) != 0)
 			lives_refused(m->t, m->to, &r->err);
 	}
 	if (m->at_once) {
