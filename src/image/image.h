@@ -56,6 +56,7 @@ enum vma_flag {
 	VMA_SEMAPHORE = 1 << 26, /* of sem_open(3). It stays at home, and is PROT_NONE in an image and on a host */
 	VMA_RESERVED = 1 << 27, /* has no page, and is not searched for any: sparse.h */
 	VMA_ACCOUNTED = 1 << 28, /* counts as committed memory */
+	VMA_KEYED = 1 << 29, /* by pkey_mprotect(2); it confines */
 };
 /* Flags of a mapping in an image. */
 #define VMA_TRAVELS (0x07ffU | VMA_LOCKED | VMA_NAMELESS | VMA_FILED | VMA_SEMAPHORE)

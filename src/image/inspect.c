@@ -250,6 +250,7 @@ static void check_maps(struct inspect *x, pid_t pid, const struct image_maps *m,
 	    {VMA_DEVICE, REASON_DEVICE, "it maps a device"},
 	    {VMA_LOCKED, REASON_LOCKED, "it has more than 64 KiB of locked memory, some of it"},
 	    {VMA_SEALED, REASON_SEALED, "it has sealed mappings"},
+	    {VMA_KEYED, REASON_PROTECTION_KEY, "it guards memory with a protection key"},
 	    {VMA_UFFD, REASON_UFFD, "it handles its own page faults"},
 	    {VMA_SHADOW_STACK, REASON_SHADOW_STACK, "it uses a shadow stack"},
 	};

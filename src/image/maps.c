@@ -388,6 +388,13 @@ static int parse_vma(struct image_maps *m, const char *line)
 	return maps_append(m, &v);
 }
 
+/* What can only be executed has a key of the kernel's, and gets one on any host that has keys. */
+static void parse_key(struct image_vma *v, const char *text)
+{
+	if (strtoul(text, NULL, 10) && v->prot != PROT_EXEC)
+		v->flags |= VMA_KEYED;
+}
+
 int maps_parse(struct image_maps *m, char *text)
 {
 	for (char *line = text, *next; line; line = next) {
@@ -399,6 +406,8 @@ int maps_parse(struct image_maps *m, char *text)
 		/* Lines of attributes begin with a capital letter, those of mappings with an address. */
 		if (*line == 'V' && strncmp(line, "VmFlags:", 8) == 0 && m->n)
 			parse_flags(&m->v[m->n - 1], line + 8);
+		else if (*line == 'P' && strncmp(line, "ProtectionKey:", 14) == 0 && m->n)
+			parse_key(&m->v[m->n - 1], line + 14);
 		else if ((*line >= '0' && *line <= '9') || (*line >= 'a' && *line <= 'f'))
 			r = parse_vma(m, line);
 		if (r < 0)

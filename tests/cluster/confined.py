@@ -217,6 +217,12 @@ def leave(): assert c.prctl(59, 0, 0, 0, 0) == 0
 p = mapped(4 * PAGE, RW, PRIVATE | ANON)
 def enter(): call(462, ctypes.c_void_p(p), ctypes.c_long(PAGE), 0) # mseal
 ''',
+    ('protection-key', ''): '''
+p, executable = mapped(4 * PAGE, RW, PRIVATE | ANON), mapped(PAGE, 4, PRIVATE | ANON) # the kernel's own key does not count
+def guard(key): call(329, ctypes.c_void_p(p), ctypes.c_long(PAGE), ctypes.c_long(RW), key) # pkey_mprotect
+def enter(): guard(call(330, ctypes.c_long(0), ctypes.c_long(0))) # pkey_alloc
+def leave(): guard(0)
+''',
     ('userfaultfd', ''): '''
 import fcntl
 p = mapped(4 * PAGE, RW, PRIVATE | ANON)
@@ -364,6 +370,9 @@ def moves(y, pid):
 
 
 def one(y, reason, text, on_host, where):
+    if reason == 'protection-key' and ' ospke' not in pathlib.Path('/proc/cpuinfo').read_text():
+        print('not tried, as this machine has no protection keys:')
+        return
     flow = text + FLOW
     argv = [sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + flow]
     want = promises.unmoved(argv)
