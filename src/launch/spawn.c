@@ -13,7 +13,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -27,6 +29,7 @@
 #include "group.h"
 
 #define SPAWN_NS (3 * NSEC_PER_SEC) /* on a node with much to do */
+#define STACK_ROOM (128ULL << 30)
 #define ENV_MAX 11
 #define ENV_BYTES 4096
 #define ROOM 400 /* bytes for the words of a zygote's children */
@@ -80,6 +83,17 @@ static void bound_rights(void)
 			(void)prctl(PR_CAPBSET_DROP, cap, 0, 0, 0);
 }
 
+/* At execve() the kernel leaves as much room below the stack as its limit says, and puts mappings below that. Guests
+ * are forks of an agent, and have their stacks up there: without address randomization, mappings would be in their way.
+ * With much more room, they would lie where ThreadSanitizer allows none. */
+static void leave_room_for_stacks(void)
+{
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_STACK, &limit) == 0)
+		(void)setrlimit(RLIMIT_STACK, &(struct rlimit){MIN(STACK_ROOM, limit.rlim_max), limit.rlim_max});
+}
+
 /* In the child. The pipe end that tells about a failed execve is kept at 3, close-on-exec. */
 static _Noreturn void child(char *const argv[], char *const env[], enum kind kind, const char *group, int in,
 			    int pipe_fd)
@@ -94,6 +108,8 @@ static _Noreturn void child(char *const argv[], char *const env[], enum kind kin
 		prompt_raise(0, NULL);
 	if (kind != USERS)
 		bound_rights();
+	if (kind != USERS && !strcmp(basename(argv[0]), "godwit-agent"))
+		leave_room_for_stacks();
 	for (sig = 1; sig < NSIG; sig++)
 		(void)sigaction(sig, &sa, NULL);
 	(void)sigemptyset(&none);
