@@ -33,6 +33,7 @@
 #include <sys/wait.h>
 
 #include "../image/capture.h"
+#include "../image/force.h"
 #include "../image/pages.h"
 #include "../image/rights.h"
 #include "../base/clock.h"
@@ -251,11 +252,18 @@ int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e)
 	if (init < 0)
 		return err_set(e, -errno, "fork: %s", strerror(errno));
 	a->last_pid = for_ids ? -1 : alive[1];
+	void *closed = mmap(NULL, IMAGE_PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
 	r = make_child(a, e);
 	if (r == 0)
 		r = uffd_api(a, e);
 	if (r == 0)
 		r = seize_child(a, e);
+	/* What a guest keeps in such pages could not leave again. */
+	if (r == 0 && closed != MAP_FAILED && force_is_denied(main_tracee(a), (uintptr_t)closed))
+		r = err_reason(e, REASON_NODE_NO_KERNEL, -EPERM,
+			       "the host's kernel hides protected memory; " FORCE_REMEDY);
+	(void)munmap(closed, IMAGE_PAGE);
 	if (r < 0)
 		return r;
 	a->pagemap = pages_open(main_tracee(a)->pid);

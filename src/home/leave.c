@@ -44,6 +44,7 @@
 #include "../base/log.h"
 #include "../base/sock.h"
 #include "../image/alone.h"
+#include "../image/force.h"
 #include "../image/pages.h"
 #include "../image/shared_vm.h"
 #include "../image/sparse.h"
@@ -417,7 +418,9 @@ static int send_process(struct shepherd *s, struct link *link, struct err *e)
 	for (threads.n = 0; threads.n < s->threads_n; threads.n++)
 		threads.v[threads.n] = s->threads[threads.n]->image;
 	sparse_mark(&s->maps, s->pid, pagemap);
-	r = capture_send(&c, &s->head, &threads, link, e);
+	r = force_check(c.t, &s->maps, pagemap, e);
+	if (r == 0)
+		r = capture_send(&c, &s->head, &threads, link, e);
 	free(threads.v);
 	s->guarded = c.guarded;
 	if (r == 0)

@@ -12,7 +12,9 @@ import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked
 import promises
+from yard import Yard
 
 
 def waits(pid, sig):
@@ -126,6 +128,28 @@ def unforced(y):
         y.send('preload shepherd -')
 
 
+HIDES = '''
+import ctypes, mmap, sys
+m = mmap.mmap(-1, 64 << 20, mmap.MAP_PRIVATE)
+m.write(b'x' * len(m))
+def protect(prot): return ctypes.CDLL(None).mprotect(ctypes.byref(ctypes.c_char.from_buffer(m), 40 << 20), 4096, prot)
+''' + asked.ANSWERS
+
+
+def hidden_pages(y: Yard) -> None:
+    """A kernel that hides inaccessible pages from a tracer: such a host takes nobody, and such a home keeps who has some."""
+    for helper, prot in ('agent', 3), ('shepherd', 0):
+        y.send(f'preload {helper} {promises.yard.BUILD}/tests/lib/no-force.so')
+        try:
+            with asked.Asked(y, [sys.executable, '-IS', '-c', HIDES], 'home') as g:
+                assert g(f'protect({prot})') == 0
+                r, _, _, _, why = y.move(g.p.pid, 'h1')
+                assert r < 0 and 'proc_mem.force_override=ptrace' in why, f'{helper}: {r} {why}'
+                assert g('protect(3), m.find(bytes(1), 0)') == (0, -1)
+        finally:
+            y.send(f'preload {helper} -')
+
+
 SHARED = promises.PAUSE + '''
 import mmap, zlib
 m = mmap.mmap(-1, 40 * 4096)
@@ -234,6 +258,7 @@ def run(argv):
         ('its node leaves, not rebuilt', lambda: leaving(y, times('shep-rebuilt', 2), 0)),
         ('its own priority', lambda: own_priority(y)),
         ('no writing by force', lambda: unforced(y)),
+        ('no reading by force', lambda: hidden_pages(y)),
         ('shared memory, neither built nor rebuilt', lambda: shared(y)),
         ('its node leaves, given up', lambda: leaving(y, 'shep-rebuilt:1,shep-again:1', 1)),
     ]
