@@ -26,7 +26,6 @@
 #include "policy.h"
 #include "reach.h"
 
-#define HANDSHAKE_NS (3 * NSEC_PER_SEC)
 #define HALF_OPEN_MAX 64
 
 static void conn_event(void *arg, int fd, uint32_t events);
@@ -89,7 +88,7 @@ static int conn_watch(struct conn *c, int fd, uint32_t events, struct err *e)
 {
 	c->fd = fd;
 	c->watch = loop_add_fd(c->node->loop, fd, events, conn_event, c);
-	c->deadline = loop_add_timer(c->node->loop, clock_mono_ns() + HANDSHAKE_NS, conn_late, c);
+	c->deadline = loop_add_timer(c->node->loop, clock_mono_ns() + CONN_HANDSHAKE_NS, conn_late, c);
 	return c->watch && c->deadline ? 0 : err_set(e, -ENOMEM, "out of memory");
 }
 

@@ -19,6 +19,7 @@ enum conn_state {
 	CONN_REFUSED, /* the other one was told so, and closes it */
 };
 
+#define CONN_HANDSHAKE_NS (3 * NSEC_PER_SEC) /* then either end closes a connection that is not in order */
 #define CONN_REMOVED "removed" /* in PEER_HELLO instead of the cluster's fingerprint */
 
 struct join;

@@ -41,6 +41,7 @@ struct join { /* one connection of kind J, or our own attempt */
 	struct token_text token;
 	unsigned address; /* that is tried now */
 	struct conn *conn;
+	uint64_t dialled_ns;
 	char name[NODE_NAME_MAX + 1], own_address[ADDRESS_MAX]; /* "": that by which the cluster is reached */
 	struct address_wish wish;
 	uint16_t port;
@@ -214,6 +215,7 @@ static int joiner_dial(struct join *j, struct err *e)
 	j->conn = conn_dial(j->node, j->token.addresses[j->address], j->token.port, e);
 	if (!j->conn)
 		return e->code;
+	j->dialled_ns = clock_mono_ns();
 	j->conn->join = j;
 	j->conn->id = j->token.id;
 	return 0;
@@ -286,7 +288,8 @@ void join_conn_failed(struct conn *c, const struct err *e)
 			return;
 	if (e->reason == REASON_NODE_VERSION)
 		why = *e;
-	else if (secret && e->code == -ETIMEDOUT) /* who does not know a token ends the connection at once */
+	else if (secret && (e->code == -ETIMEDOUT || clock_mono_ns() > j->dialled_ns + CONN_HANDSHAKE_NS))
+		/* Who does not know a token ends the connection at once. */
 		(void)err_reason(&why, REASON_NODE_UNREACHABLE, -ETIMEDOUT,
 				 "%s has not answered in time; it may be busy: try again with a new token",
 				 j->token.addresses[j->address]);
