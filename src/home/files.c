@@ -25,8 +25,8 @@
 
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../base/leases.h"
 
-#define KERNEL_LEAST 20 /* seconds */
 #define USES_MOST 4096U /* descriptors that may be used in turn, and still be counted */
 #define PAID_CALLS 16 /* that the host answers, for what it takes to lend a file and get it back */
 #define SELDOM 4096
@@ -36,20 +36,10 @@ struct files *files_new(void)
 	return calloc(1, sizeof(struct files));
 }
 
-static bool is_set(const char *path, long least)
-{
-	char text[32];
-
-	return file_read_small(path, text, sizeof(text)) > 0 && strtol(text, NULL, 10) >= least;
-}
-
 bool files_are_lent(struct shepherd *s)
 {
 	if (s->files->able == FILES_UNKNOWN)
-		s->files->able = is_set("/proc/sys/fs/leases-enable", 1) &&
-					 is_set("/proc/sys/fs/lease-break-time", KERNEL_LEAST)
-				     ? FILES_ABLE
-				     : FILES_UNABLE;
+		s->files->able = leases_suffice() ? FILES_ABLE : FILES_UNABLE;
 	return s->host_knows >= HOST_KNOWS_FILES && !s->shares && !s->files->kept && s->files->able == FILES_ABLE;
 }
 

@@ -165,12 +165,14 @@ static uint64_t read_setting(const char *path)
 }
 
 /* The end of a sentence about a call that has failed. */
-static const char *likely_cause(const char *what, int error, uint64_t addr)
+static const char *likely_cause(const char *what, int error, uint64_t addr, size_t mappings)
 {
 	if (strncmp(what, "mapping ", strlen("mapping ")) != 0 && strcmp(what, "changing protection") != 0)
 		return "";
 	if (error == ENOMEM && read_setting("/proc/sys/vm/overcommit_memory") == 2)
 		return "; that node has vm.overcommit_memory=2";
+	if (error == ENOMEM && mappings > read_setting("/proc/sys/vm/max_map_count") - 1) /* 0: not known */
+		return "; that node has a lower vm.max_map_count";
 	if (error == EPERM && addr && addr < read_setting("/proc/sys/vm/mmap_min_addr"))
 		return "; that node has a higher vm.mmap_min_addr";
 	return error == EACCES ? "; a mount with noexec or a security module forbids it" : "";
@@ -190,7 +192,7 @@ int builder_run(struct builder *b, struct err *e)
 		if (v < 0 && v > -4096 && strcmp(b->batch_what[i], BATCH_HINT) != 0)
 			return err_set(e, (int)v, "%s (%#" PRIx64 ", %#" PRIx64 "): %s%s", b->batch_what[i],
 				       b->batch[i][1], b->batch[i][2], strerror((int)-v),
-				       likely_cause(b->batch_what[i], (int)-v, b->batch[i][1]));
+				       likely_cause(b->batch_what[i], (int)-v, b->batch[i][1], b->target.n));
 	}
 	return 0;
 }

@@ -35,6 +35,8 @@ int keys_make_node(struct keys_pair *ret, const struct keys_pair *ca, const char
 /* SHA-256 over the cluster's public key (its SubjectPublicKeyInfo in DER), in hexadecimal. -EINVAL: not a certificate.
  */
 int keys_fingerprint_of(const char *ca_cert, char ret[KEYS_FINGERPRINT_SIZE], struct err *e) _must_check_;
+/* Tries a link with keys that it makes for that, in some milliseconds. -ENOTSUP: a policy of OpenSSL forbids it. */
+int keys_check_library(struct err *e) _must_check_;
 /* Fills p with random bytes fit for keys. 0 or -EIO. */
 int keys_random(void *p, size_t n, struct err *e) _must_check_;
 

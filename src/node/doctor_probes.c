@@ -22,6 +22,7 @@
 #include "base/counter.h"
 #include "base/cpu_features.h"
 #include "base/file.h"
+#include "base/leases.h"
 #include "base/page_abilities.h"
 #include "doctor.h"
 #include "config.h"
@@ -59,7 +60,11 @@ static void probe_launcher(struct node *n, struct finding *f)
 
 static void probe_keys(struct node *n, struct finding *f)
 {
-	if (n->keys)
+	struct err e = {0};
+
+	if (keys_check_library(&e) < 0)
+		set_finding(f, FAIL, "change OpenSSL's policy, then restart godwit-launcher and godwitd", "%s", e.text);
+	else if (n->keys)
 		set_finding(f, OK, "", "this node is %s of the cluster %s", n->name, keys_fingerprint(n->keys));
 	else
 		set_finding(f, WARN, "godwit init, or godwit join TOKEN", "this node belongs to no cluster");
@@ -186,12 +191,16 @@ static void probe_proc(struct node *n, struct finding *f)
 
 static void probe_time_namespace(struct node *n, struct finding *f)
 {
-	if (access("/proc/self/timens_offsets", F_OK) == 0)
-		set_finding(f, OK, "", "guests wait until a point in time here");
+	static const char cost[] = "each wait of a guest until a point in time costs three stops";
+	char text[32];
+
+	if (access("/proc/self/timens_offsets", F_OK) < 0)
+		set_finding(f, WARN, "use a kernel with CONFIG_TIME_NS", "the kernel has no time namespaces: %s", cost);
+	else if (file_read_small("/proc/sys/user/max_time_namespaces", text, sizeof(text)) > 0 && atoi(text) == 0)
+		set_finding(f, WARN, "raise user.max_time_namespaces by sysctl", "no time namespace is allowed: %s",
+			    cost);
 	else
-		set_finding(
-		    f, WARN, "use a kernel with CONFIG_TIME_NS",
-		    "the kernel has no time namespaces: each wait of a guest until a point in time costs three stops");
+		set_finding(f, OK, "", "guests wait until a point in time here");
 }
 
 /* Commit cce436aafc2a of Linux is missing: src/guest/calls.c, agent_answer_again(). Only a race could show it, so this
@@ -367,6 +376,24 @@ static void probe_paging(struct node *n, struct finding *f)
 			    n->sampler.stalled_milli / 10, n->sampler.stalled_milli % 10);
 }
 
+static void probe_leases(struct node *n, struct finding *f)
+{
+	if (leases_suffice())
+		set_finding(f, OK, "", "hosts can read and write this node's files without a trip for each call");
+	else
+		set_finding(f, WARN, "sysctl fs.leases-enable=1 fs.lease-break-time=45",
+			    "leases are off or too short: each read and write of a process that is away is a trip");
+}
+
+/* Opening the device loads the module, unless that is forbidden. godwit-files has tried it, and we may not be allowed.
+ */
+static bool has_fuse(void)
+{
+	char text[4096];
+
+	return file_read_small("/proc/filesystems", text, sizeof(text)) <= 0 || strstr(text, "\tfuse\n");
+}
+
 static void probe_files(struct node *n, struct finding *f)
 {
 	if (access("/dev/fuse", F_OK) < 0)
@@ -378,6 +405,10 @@ static void probe_files(struct node *n, struct finding *f)
 	else if (launcher_lacks(n, CAP_SYS_ADMIN))
 		set_finding(f, WARN, CONTAINERS,
 			    "godwit-launcher lacks CAP_SYS_ADMIN: this node does not show the files of others");
+	else if (!has_fuse())
+		set_finding(f, WARN, "allow the module fuse in /etc/modprobe.d, then restart godwit-launcher",
+			    "the kernel has not loaded FUSE: this node does not show the files of others, nor its "
+			    "state as files");
 	else
 		set_finding(f, OK, "", "those of other nodes can be shown");
 }
@@ -402,6 +433,7 @@ static const struct probe {
     {"kernel.userfaultfd", probe_userfaultfd},
     {"kernel.pages", probe_pages},
     {"kernel.overcommit", probe_overcommit},
+    {"kernel.leases", probe_leases},
     {"kernel.pidfd", probe_pidfd},
     {"kernel.schedstat", probe_schedstat},
     {"guests.trial", probe_hosting},

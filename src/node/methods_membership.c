@@ -93,7 +93,7 @@ void method_init(struct request *req)
 	if (own.port)
 		n->port = (uint16_t)own.port;
 	address_take(n, &own.wish);
-	if (keys_init(n->cfg.state_dir, n->name, &e) < 0 || node_enter_new(n, &e) < 0) {
+	if (keys_check_library(&e) < 0 || keys_init(n->cfg.state_dir, n->name, &e) < 0 || node_enter_new(n, &e) < 0) {
 		req_refuse_err(req, &e);
 		return;
 	}
@@ -124,12 +124,17 @@ void method_join(struct request *req)
 {
 	struct node *n = req->data;
 	const char *token = NULL;
+	struct err e = {0};
 	struct own own;
 
 	if (req_string(req, "token", true, 2048, &token) < 0 || !own_params(req, method_join, &own))
 		return;
 	if (n->keys) {
 		req_refuse(req, REASON_BUSY, "this node is in a cluster already; leave it first");
+		return;
+	}
+	if (keys_check_library(&e) < 0) {
+		req_refuse_err(req, &e);
 		return;
 	}
 	state_find_name(n);

@@ -146,6 +146,8 @@ static int load_keys(struct node *n, struct err *e)
 {
 	int r = keys_load(&n->keys, n->cfg.state_dir, e);
 
+	if (r < 0 && r != -ENOENT && keys_check_library(e) < 0)
+		return e->code;
 	if (r == -EINVAL)
 		return err_prefix(e, "restore the keys in %s from a backup, or delete node.key there and join again",
 				  n->cfg.state_dir);

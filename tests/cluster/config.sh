@@ -171,6 +171,17 @@ call d Nodes '{}' --until 'r["nodes"][0]["speed"] >= 250'
 ! grep -q '"speed": *1\b' "$tmp/d/state/node.json" || die "the higher speed is not stored"
 call c Nodes '{}' 'r["nodes"][0]["speed"] == 900000'
 
+echo "9. a policy of OpenSSL that forbids links is not taken for bad keys"
+forbid() { printf 'openssl_conf=a\n[a]\nssl_conf=b\n[b]\nsystem_default=c\n[c]\n%s\n' "$1" >"$tmp/openssl.cnf"; }
+forbid SignatureAlgorithms=ECDSA+SHA256
+OPENSSL_CONF=$tmp/openssl.cnf start_daemon "$tmp/bin" e 5 e
+call e Init '{}' '"TLS 1.3 with Ed25519" in p["sentence"]'
+call e Join '{"token":"gw1.x"}' '"TLS 1.3 with Ed25519" in p["sentence"]'
+forbid CipherString=DEFAULT:@SECLEVEL=4
+cp -r "$tmp/c/state" "$tmp/e/member"
+out=$(OPENSSL_CONF=$tmp/openssl.cnf timeout 30 "$bin/godwitd" --state "$tmp/e/member" --run "$tmp/e/other" --listen "127.0.0.1:$((base + 6))" --user "$(id -un)" 2>&1) || :
+case $out in *"TLS 1.3 with Ed25519"*) ;; *) die "a member that cannot use its keys says: $out" ;; esac
+
 # The helpers that only play end with a daemon whose process is no more.
 kill "$pid" "$other" "$busy" "$turn"
 wait "$pid" "$other" "$busy" "$turn" || :
