@@ -139,7 +139,7 @@ def protect(prot): return ctypes.CDLL(None).mprotect(ctypes.byref(ctypes.c_char.
 def hidden_pages(y: Yard) -> None:
     """A kernel that hides inaccessible pages from a tracer: such a host takes nobody, and such a home keeps who has some."""
     for helper, prot in ('agent', 3), ('shepherd', 0):
-        y.send(f'preload {helper} {promises.yard.BUILD}/tests/lib/no-force.so')
+        y.send(f'preload {helper} {promises.yard.BUILD}/tests/lib/no-force-reads.so')
         try:
             with asked.Asked(y, [sys.executable, '-IS', '-c', HIDES], 'home') as g:
                 assert g(f'protect({prot})') == 0

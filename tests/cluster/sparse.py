@@ -8,6 +8,7 @@ A preloaded library has helpers believe in Linux before 6.7. To search VAST byte
 """
 import contextlib
 import os
+import re
 import sys
 from collections.abc import Iterator
 
@@ -82,6 +83,9 @@ def dropped_quickly(y: Yard) -> None:
         with open(f'/proc/{g.p.pid}/status') as f:
             return int(dict(line.split(':', 1) for line in f)[name].split()[0])
     for helpers, prot in ((), WRITABLE), (('shepherd',), NONE):
+        if not helpers and tuple(map(int, re.findall(r'\d+', os.uname().release)[:2])) < (6, 7):
+            print('writable memory is not tried, as this kernel has no PAGEMAP_SCAN:')
+            continue
         with old(y, *helpers) as g:
             assert g(f'all(fill(reserve({4 << 30}, {prot}), 1) for _ in range(3))')
             before = figure('voluntary_ctxt_switches')

@@ -14,6 +14,7 @@ shared_module('signal-tracee', 'signal-tracee.c', name_prefix : '', override_opt
 shared_module('no-pagemap-scan', 'no-pagemap-scan.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('no-droppable', 'no-droppable.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('no-force', 'no-force.c', name_prefix : '', override_options : ['b_sanitize=none'])
+shared_module('no-force-reads', 'no-force.c', c_args : '-DREADS', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('per-cpu', 'per-cpu.c', name_prefix : '', override_options : ['b_sanitize=none'])
 # A daemon that speaks the next version of the protocol: only these files know the number.
 godwitd_next = executable('godwitd-next',

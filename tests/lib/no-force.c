@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * To be preloaded into one program: to it the kernel is one that lets nobody write by /proc/PID/mem, nor read there
- * what is protected, as with proc_mem.force_override=never. Must not: refuse any other read or write.
+ * To be preloaded into one program: to it the kernel is one that lets nobody write by /proc/PID/mem, as with
+ * proc_mem.force_override=never. With READS, nobody can read there what is protected either. Must not: refuse any other
+ * read or write.
  */
 #include <errno.h>
 #include <stdbool.h>
@@ -24,6 +25,7 @@ static bool is_memory(int fd, char maps[static 64])
 	return true;
 }
 
+#ifdef READS
 static bool is_protected(const char *maps, unsigned long at)
 {
 	FILE *f = fopen(maps, "re");
@@ -47,6 +49,7 @@ ssize_t pread(int fd, void *p, size_t n, off_t at)
 	errno = EIO;
 	return -1;
 }
+#endif
 
 ssize_t pwrite(int fd, const void *p, size_t n, off_t at)
 {
