@@ -52,6 +52,7 @@
 #include "../base/log.h"
 #include "../base/prompt.h"
 #include "../base/zygote.h"
+#include "../image/force.h"
 #include "../image/rights.h"
 #include "../link/link.h"
 #include "../wire/reasons.h"
@@ -207,6 +208,7 @@ int main(int argc, char **argv)
 	shepherd_connect_helper(&s);
 	alone_look(&s);
 	alone_watch(&s);
+	force_probe();
 	r = become_user_of(s.pid);
 	if (r < 0)
 		shepherd_end(&s, HELPER_END_HOME, REASON_INTERNAL, "the shepherd cannot become the process's user: %s",

@@ -18,16 +18,16 @@ bool force_is_denied(struct tracee *t, uint64_t protected_page)
 	return tracee_read(t, protected_page, &byte, 1) == -EFAULT;
 }
 
-/* Also for one who is no tracer. */
-static bool is_always_allowed(void)
+static bool always_allowed; /* also to one who is no tracer */
+
+void force_probe(void)
 {
 	_cleanup_close_ int fd = open("/proc/self/mem", O_RDONLY | O_CLOEXEC);
 	void *page = mmap(NULL, IMAGE_PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	char byte;
-	bool allowed = pread(fd, &byte, 1, (off_t)(uintptr_t)page) == 1;
 
+	always_allowed = pread(fd, &byte, 1, (off_t)(uintptr_t)page) == 1;
 	(void)munmap(page, IMAGE_PAGE);
-	return allowed;
 }
 
 /* 0: it has none. */
@@ -44,7 +44,7 @@ int force_check(struct tracee *t, const struct image_maps *m, int pagemap_fd, st
 {
 	uint64_t at = 0;
 
-	if (is_always_allowed())
+	if (always_allowed)
 		return 0;
 	for (size_t i = 0; !at && i < m->n; i++) {
 		const struct image_vma *v = &m->v[i];
