@@ -54,10 +54,10 @@ static bool works(int pair[static 2])
 
 int keys_check_library(struct err *e)
 {
+	static bool ok; /* OpenSSL reads its configuration once */
 	int pair[2];
-	bool ok;
 
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
+	if (ok || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
 		return 0;
 	ok = works(pair);
 	cleanup_closep(&pair[0]);
