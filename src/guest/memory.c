@@ -128,14 +128,22 @@ void agent_mem_fetch(struct agent *a, uint64_t addr, size_t n)
 	(void)make_present(a, addr, n);
 }
 
-/* Where the guest reaches memory by an address: the mapping there, or the stack that grows down to it. */
-static const struct image_vma *mapping_for(const struct image_maps *m, uint64_t addr)
+/* Where the guest reaches memory by an address: the mapping there, or the stack that grows down to it. When we make it
+ * grow, the kernel goes by our limit and not by the guest's: acct_stack_growth() in mm/vma.c. */
+static const struct image_vma *mapping_for(const struct agent *a, uint64_t addr)
 {
+	const struct image_maps *m = &a->b.target;
+
 	for (size_t i = 0; i < m->n; i++) {
 		const struct image_vma *v = &m->v[i];
 
-		if (addr < v->end)
-			return addr >= v->start || v->flags & VMA_GROWSDOWN ? v : NULL;
+		if (addr >= v->end)
+			continue;
+		if (addr >= v->start)
+			return v;
+		return (v->flags & VMA_GROWSDOWN) && v->end - (addr & ~(IMAGE_PAGE - 1)) <= a->b.head.limit_stack
+			   ? v
+			   : NULL;
 	}
 	return NULL;
 }
@@ -148,7 +156,7 @@ static bool allows_access(struct agent *a, uint64_t addr, size_t n, uint32_t pro
 	if (refresh_maps(a) < 0)
 		return false;
 	for (uint64_t at = addr; at < addr + n; at = v->end) {
-		v = mapping_for(&a->b.target, at);
+		v = mapping_for(a, at);
 		if (!v || !(v->prot & prot))
 			return false;
 	}

@@ -30,6 +30,7 @@
 #include "../base/prompt.h"
 #include "../image/x86_64/direct.h"
 
+#define OWN_STACK (8U << 20)
 #define FILTER_FLAG_WAIT_KILLABLE_RECV_ (1UL << 5) /* 5.19 */
 #define NOTIF_SET_FLAGS_ _IOW('!', 4, uint64_t) /* 6.6 */
 #define FD_SYNC_WAKE_UP_ 1ULL
@@ -46,6 +47,17 @@ static uint64_t less_reserve(uint64_t limit)
 	return limit == RLIM_INFINITY ? limit : limit - MIN(limit, IMAGE_LIMIT_RESERVE);
 }
 
+/* When we touch the guest's stack, it grows by our own limit. The launcher has raised that only to place mappings. */
+static void follow_stack_limit(uint64_t guests)
+{
+	struct rlimit own;
+
+	if (getrlimit(RLIMIT_STACK, &own) < 0)
+		return;
+	own.rlim_cur = MIN(MAX(guests, OWN_STACK), own.rlim_max);
+	(void)setrlimit(RLIMIT_STACK, &own);
+}
+
 /* The limits of the home hold for the guest's native calls: mmap, brk, growth of the stack. */
 static int set_limits(struct agent *a, struct err *e)
 {
@@ -58,6 +70,7 @@ static int set_limits(struct agent *a, struct err *e)
 	    {RLIMIT_AS, less_reserve(a->b.head.limit_as)},
 	};
 
+	follow_stack_limit(a->b.head.limit_stack);
 	for (size_t i = 0; i < ARRAY_SIZE(limits); i++) {
 		uint64_t pair[2] = {limits[i].value, ~0ULL}, at;
 		int r = builder_data(&a->b, 512 + i * sizeof(pair), pair, sizeof(pair), &at);

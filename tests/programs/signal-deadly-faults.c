@@ -13,7 +13,7 @@
 
 static void handler(int sig)
 {
-	(void)sig;
+	_exit(sig);
 }
 
 static int endless(int n)
