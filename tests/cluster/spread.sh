@@ -266,7 +266,7 @@ starter() {
 def until(name, work):
     while not os.path.exists(sys.argv[1] + "/" + name): work()
 while time.process_time() < 0.05: pass
-until("started", lambda: sum(range(500)))
+until("started", lambda: sum(range(500)) + os.getppid())  # a trip, which the question about the name seldom is
 until("stop", lambda: sum(range(5000000)))' "$work/starts"
 	: >"$work/$1.want"
 }
