@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A tracer reads pages that the process has made inaccessible by force, which proc_mem.force_override=never forbids.
+ * Only by force can a tracer read pages that a process has made inaccessible. proc_mem.force_override=never forbids it.
  * Promise: that is found out while the process can still stay where it is. Must not: cost a move anything for each
  * mapping on a kernel that always allows it.
  */
