@@ -38,6 +38,7 @@
 #define BEAT_NS NSEC_PER_SEC
 #define FIRST_BEAT_NS (300 * NSEC_PER_MSEC) /* both daemons learn soon what its calls cost */
 #define CALM_NS (4 * NSEC_PER_SEC)
+#define SILENT_NS (CALM_NS + 2 * BEAT_NS)
 #define CALM_AFTER 10 /* beats that have changed nothing */
 
 struct heartbeat {
@@ -46,6 +47,7 @@ struct heartbeat {
 	int clock_fd; /* tells when somebody sets the wall clock; open as long as it is watched */
 	bool compresses; /* the link, as logged */
 	bool told_news; /* to the daemon, after the last answer */
+	bool told_silence; /* to the daemon */
 	uint64_t ping_id, sent_ns, calls; /* of the last one; when it went, and the number of calls by then */
 	unsigned calm; /* that many of them in a row changed nothing for the guest */
 	bool guest_calm; /* as it says */
@@ -141,6 +143,17 @@ static void tell_daemon(struct shepherd *s)
 	s->heartbeat->told_news = news;
 }
 
+/* The daemons may hear each other although this link is silent. */
+static void tell_silence(struct shepherd *s)
+{
+	uint64_t ns = clock_mono_ns() - s->heard_ns;
+	bool silent = ns > SILENT_NS;
+
+	if (silent || s->heartbeat->told_silence)
+		shepherd_say_silence(s, silent ? ns : 0);
+	s->heartbeat->told_silence = silent;
+}
+
 int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_link_pong m;
@@ -161,6 +174,7 @@ int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
 	}
 	limit_look(s);
 	tell_daemon(s);
+	tell_silence(s);
 	if (r < 0 || !m.id) /* no answer of a LINK_PING: the call that follows has the peak counted */
 		return r;
 	maxrss_look(s);
@@ -248,6 +262,7 @@ static void send_ping(void *arg)
 	note_standstill(s, now);
 	if (now > s->heard_ns + heartbeat_patience_ns(s))
 		heartbeat_give_up(s);
+	tell_silence(s);
 	if (!s->heartbeat->search)
 		check_connections(s);
 	shepherd_clocks(&m.home_mono_ns, &m.home_real_ns, &m.home_boot_ns);

@@ -44,7 +44,7 @@
 #define ESTIMATE_FIXED_US 5000
 
 struct orders {
-	bool wants_speed; /* an older godwitd does not know HELPER_SPEED */
+	bool wants_speed, wants_silence; /* an older godwitd does not know HELPER_SPEED or HELPER_SILENCE */
 	int helper; /* connection to godwitd, -1 while it is away */
 	struct loop_watch *watch;
 	char home[65]; /* this node's name */
@@ -67,6 +67,7 @@ static void disconnect(struct orders *o)
 	loop_remove(take_ptr(o->watch));
 	(void)close(take_fd(&o->helper));
 	o->mig = 0;
+	o->wants_silence = false; /* the next one may be older */
 	for (int i = 0; i < ORDER_PLACE__MAX; i++) /* nobody waits for them any more */
 		buf_clear(&o->waiting[i]);
 }
@@ -181,6 +182,17 @@ void shepherd_say_speed(struct shepherd *s, uint32_t mib)
 
 	buf_init(&b, MESSAGE_MAX);
 	if (s->orders->wants_speed && wire_helper_speed_encode(&(struct wire_helper_speed){.mib = mib}, &b) == 0)
+		(void)!shepherd_say(s, &b);
+	buf_release(&b);
+}
+
+void shepherd_say_silence(struct shepherd *s, uint64_t ns)
+{
+	const struct wire_helper_silence m = {.ms = (uint32_t)(ns / NSEC_PER_MSEC)}; /* a patience fits */
+	struct buf b;
+
+	buf_init(&b, MESSAGE_MAX);
+	if (s->orders->wants_silence && wire_helper_silence_encode(&m, &b) == 0)
 		(void)!shepherd_say(s, &b);
 	buf_release(&b);
 }
@@ -404,6 +416,12 @@ static int want_speed(struct shepherd *s, const uint8_t *body, size_t n)
 	return 0;
 }
 
+static int want_silence(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	s->orders->wants_silence = true;
+	return 0;
+}
+
 static int set_trace(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_helper_trace_on m;
@@ -457,6 +475,7 @@ static const struct order {
     {WIRE_HELPER_TRACE_ON, set_trace},
     {WIRE_HELPER_SAY_SERVED, served_wanted},
     {WIRE_HELPER_SAY_SPEED, want_speed},
+    {WIRE_HELPER_SAY_SILENCE, want_silence},
     {WIRE_HELPER_TREAT, heartbeat_set_treat},
     {WIRE_HELPER_TELL, tell_sentence},
     {WIRE_HELPER_GIVE_UP, give_up_host},

@@ -273,6 +273,7 @@ static void greet_shepherd(struct helper *h)
 	tracked_tell_shepherd(t);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_served, &(struct wire_helper_say_served){0}), -1);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_speed, &(struct wire_helper_say_speed){0}), -1);
+	(void)!helper_send(h, NODE_FRAME(n, helper_say_silence, &(struct wire_helper_say_silence){0}), -1);
 	if (h->state == HELPER_AWAY) {
 		(void)snprintf(t->host, sizeof(t->host), "%s", h->host);
 		if (!h->forked)
@@ -490,6 +491,7 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		struct wire_helper_forked forked;
 		struct wire_helper_opener opener;
 		struct wire_helper_speed speed;
+		struct wire_helper_silence silence;
 	} m;
 
 	if (type == WIRE_HELPER_HELLO)
@@ -516,6 +518,8 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		on_served_call(h, &m.served_call);
 	else if (type == WIRE_HELPER_SPEED && wire_helper_speed_decode(&m.speed, body, len) == 0)
 		on_speed(h, &m.speed);
+	else if (type == WIRE_HELPER_SILENCE && wire_helper_silence_decode(&m.silence, body, len) == 0)
+		h->silent_since_ns = m.silence.ms ? clock_mono_ns() - m.silence.ms * NSEC_PER_MSEC : 0;
 	else if (type == WIRE_HELPER_OPENER && h->kind == HELPER_AGENT && fd >= 0 &&
 		 wire_helper_opener_decode(&m.opener, body, len) == 0)
 		direct_start_opener(h, &m.opener, fd);

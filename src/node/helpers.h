@@ -57,6 +57,7 @@ struct helper {
 	bool waits_known;
 	bool metered; /* a shepherd's: its counts so far are in the metrics */
 	uint64_t metered_data, metered_other, metered_home;
+	uint64_t silent_since_ns; /* a shepherd's link; 0: it is not silent, or the shepherd is too old to say */
 	uint64_t figures_ns, figures_cpu_us, figures_calls;
 	struct helper_count *counts;
 	size_t n_counts;

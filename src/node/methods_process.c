@@ -48,9 +48,9 @@ static json_t *command_of(pid_t pid, const char *comm)
 /* The one thing to say about a process: why it does not move, or why it came home; or that it cannot be reached. */
 static unsigned reason_of(const struct node *n, const struct tracked *t)
 {
-	const struct peer *host = t->host[0] ? peer_find(n, t->host) : NULL;
+	char text[ERR_TEXT_MAX];
 
-	if (host && host->trouble == PEER_UNREACHABLE)
+	if (reach_host(n, t, text, sizeof(text)) != HOST_ANSWERS)
 		return REASON_NODE_UNREACHABLE;
 	if (t->treat == TREAT_ALONE)
 		return REASON_PINNED;

@@ -171,9 +171,16 @@ static bool machine_there(const struct peer *p)
 	       p->error != -EHOSTDOWN && p->error != -EADDRINUSE;
 }
 
+static bool link_is_silent(const struct tracked *t)
+{
+	return t->shepherd && t->shepherd->silent_since_ns;
+}
+
 /* When the host of a process that is away was last heard of; 0: never. */
 static uint64_t heard_ns(const struct peer *p, const struct tracked *t)
 {
+	if (link_is_silent(t))
+		return t->shepherd->silent_since_ns;
 	return t->shepherd && t->shepherd->figures_ns > p->heard_ns ? t->shepherd->figures_ns : p->heard_ns;
 }
 
@@ -189,34 +196,44 @@ time_t reach_kept_until(const struct node *n, const struct tracked *t)
 	return (time_t)((clock_real_ns() + end_ns - clock_mono_ns()) / NSEC_PER_SEC);
 }
 
+static void word_silence(const struct node *n, const struct tracked *t, const struct peer *p, char *buf, size_t cap)
+{
+	uint64_t heard = heard_ns(p, t), now = clock_mono_ns(), patience = patience_ns(t);
+	unsigned long long seconds = (now - heard) / NSEC_PER_SEC;
+	const char *but = p->heard_ns > heard + FRESH_NS && now < p->heard_ns + FRESH_NS
+			      ? " on the process's own connection, although its godwitd does"
+			      : "";
+	time_t end = reach_kept_until(n, t);
+	char until[20] = "?";
+	struct tm tm;
+
+	if (now > heard + patience) { /* an order to move has begun the wait anew */
+		(void)snprintf(buf, cap,
+			       "%s has not answered for %llu s%s; the process will be lost unless it answers soon",
+			       p->name, seconds, but);
+		return;
+	}
+	if (localtime_r(&end, &tm))
+		(void)strftime(until, sizeof(until), patience < DAY_NS ? "%H:%M:%S" : "%Y-%m-%d %H:%M", &tm);
+	(void)snprintf(buf, cap, "%s has not answered for %llu s%s; the process waits until %s and is then lost",
+		       p->name, seconds, but, until);
+}
+
 enum reach_host reach_host(const struct node *n, const struct tracked *t, char *buf, size_t cap)
 {
 	const struct peer *p = t->host[0] ? peer_find(n, t->host) : NULL;
-	uint64_t heard, now = clock_mono_ns(), patience = patience_ns(t);
-	char until[20] = "?";
-	struct tm tm;
-	time_t end;
+	uint64_t heard;
 
 	*buf = '\0';
-	if (!p || p->trouble != PEER_UNREACHABLE)
+	if (!p || (p->trouble != PEER_UNREACHABLE && !link_is_silent(t)))
 		return HOST_ANSWERS;
 	heard = heard_ns(p, t);
-	if (!heard || machine_there(p) || now < heard + FRESH_NS) {
+	if (!link_is_silent(t) && (!heard || machine_there(p) || clock_mono_ns() < heard + FRESH_NS)) {
 		(void)snprintf(buf, cap, "the godwitd of %s does not answer (%s); the process goes on there", p->name,
 			       p->sentence);
 		return HOST_NO_DAEMON;
 	}
-	if (now > heard + patience) { /* an order to move has begun the wait anew */
-		(void)snprintf(buf, cap,
-			       "%s has not answered for %llu s; the process will be lost unless it answers soon",
-			       p->name, (unsigned long long)((now - heard) / NSEC_PER_SEC));
-		return HOST_SILENT;
-	}
-	end = reach_kept_until(n, t);
-	if (localtime_r(&end, &tm))
-		(void)strftime(until, sizeof(until), patience < DAY_NS ? "%H:%M:%S" : "%Y-%m-%d %H:%M", &tm);
-	(void)snprintf(buf, cap, "%s has not answered for %llu s; the process waits until %s and is then lost", p->name,
-		       (unsigned long long)((now - heard) / NSEC_PER_SEC), until);
+	word_silence(n, t, p, buf, cap);
 	return HOST_SILENT;
 }
 

@@ -162,6 +162,17 @@ let_end filled
 expect_soon "nothing is left on n2" n2 Processes '{}' 'r["processes"] == []'
 expect_soon "n1 sees n2 again" n1 Nodes '{}' 'any(x["name"] == "n2" and x["state"] == "up" for x in r["nodes"])'
 
+echo "# only the link of one process is silent"
+steady alone n1 godwit run --home --pin
+sent "$pid" n2
+on n2 pkill -STOP -x godwit-agent
+expect_soon "it is seen" n1 Processes '{}' "any(x['pid'] == $pid and 'kept_until' in x for x in r['processes'])"
+why_tells() { on n1 godwit why "$pid" | tr -s '\n ' ' ' | grep -q "own connection, although its godwitd does; the process waits"; }
+wait_for "why tells it" 30 why_tells
+on n2 pkill -CONT -x godwit-agent
+expect_soon "and so is its end" n1 Processes '{}' "any(x['pid'] == $pid and x['reason'] == 'pinned' for x in r['processes'])"
+let_end alone
+
 echo "# the host dies while a process is there"
 steady lost n1
 says "away" 0 "$pid" migrate "$pid" n2
