@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,34 +14,24 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 #include "../base/file.h"
+#include "../wire/direct.h"
 #include "../wire/reasons.h"
 
 /* File systems that several machines can have in common: statfs(2). FUSE may be one (sshfs, GlusterFS, virtiofs), so
  * the other signs decide there. */
 bool place_is_shared_type(uint64_t type)
 {
-	static const uint32_t types[] = {
-	    0x6969, /* NFS */
-	    0xff534d42, 0xfe534d42, 0x517b, /* CIFS, SMB2, SMB */
-	    0x65735546, /* FUSE */
-	    0x00c36400, /* Ceph */
-	    0x0bd00bd0, 0x0bd00bd1, /* Lustre */
-	    0x01021997, /* 9p */
-	    0x5346414f, 0x6b414653, /* AFS */
-	    0x73757245, /* Coda */
-	    0x01161970, /* GFS2 */
-	    0x7461636f, /* OCFS2 */
-	    0x47504653, /* GPFS */
-	    0x19830326, /* BeeGFS */
+	static const uint32_t never_direct[] = {
+	    SMB_SUPER_MAGIC, AFS_SUPER_MAGIC, AFS_FS_MAGIC, CODA_SUPER_MAGIC, 0x0bd00bd1, /* Lustre */
 	    0xa501fcf5, /* VxFS */
 	    0x786f4256, /* shared folders of VirtualBox */
 	};
-	size_t i;
+	enum direct_kind kind = direct_kind_of(type);
 
-	for (i = 0; i < ARRAY_SIZE(types); i++)
-		if ((uint32_t)type == types[i])
+	for (size_t i = 0; i < ARRAY_SIZE(never_direct); i++)
+		if ((uint32_t)type == never_direct[i])
 			return true;
-	return false;
+	return kind == DIRECT_COHERENT || kind == DIRECT_LOOSE;
 }
 
 static uint64_t ns_of(struct statx_timestamp t)

@@ -33,7 +33,7 @@
  * does not after any call about locks, unless it is mounted with nobrl: cifs_close() in fs/smb/client/file.c. */
 static void forbid_late_close(int fd, uint32_t type)
 {
-	if (type == DIRECT_CIFS_MAGIC || type == DIRECT_SMB2_MAGIC)
+	if (type == CIFS_SUPER_MAGIC || type == SMB2_SUPER_MAGIC)
 		(void)fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK});
 }
 

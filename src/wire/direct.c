@@ -25,16 +25,15 @@ static const struct file_system {
 	enum direct_kind kind;
 	bool written;
 } kinds[] = {
-    {EXT4_SUPER_MAGIC, DIRECT_LOCAL, true},  {XFS_SUPER_MAGIC, DIRECT_LOCAL, true},
-    {BTRFS_SUPER_MAGIC, DIRECT_LOCAL, true}, {TMPFS_MAGIC, DIRECT_LOCAL, false},
-    {0x00c36400, DIRECT_COHERENT, true}, /* CephFS */
+    {EXT4_SUPER_MAGIC, DIRECT_LOCAL, true},    {XFS_SUPER_MAGIC, DIRECT_LOCAL, true},
+    {BTRFS_SUPER_MAGIC, DIRECT_LOCAL, true},   {TMPFS_MAGIC, DIRECT_LOCAL, false},
+    {CEPH_SUPER_MAGIC, DIRECT_COHERENT, true}, {OCFS2_SUPER_MAGIC, DIRECT_COHERENT, true},
     {0x0bd00bd0, DIRECT_COHERENT, true}, /* Lustre */
     {0x01161970, DIRECT_COHERENT, true}, /* GFS2 */
-    {0x7461636f, DIRECT_COHERENT, true}, /* OCFS2 */
     {0x47504653, DIRECT_COHERENT, true}, /* GPFS */
-    {NFS_SUPER_MAGIC, DIRECT_LOOSE, true},   {DIRECT_CIFS_MAGIC, DIRECT_LOOSE, true},
-    {DIRECT_SMB2_MAGIC, DIRECT_LOOSE, true}, {0x19830326, DIRECT_LOOSE, true}, /* BeeGFS */
-    {0x65735546, DIRECT_LOOSE, false}, /* FUSE */
+    {0x19830326, DIRECT_LOOSE, true}, /* BeeGFS */
+    {NFS_SUPER_MAGIC, DIRECT_LOOSE, true},     {CIFS_SUPER_MAGIC, DIRECT_LOOSE, true},
+    {SMB2_SUPER_MAGIC, DIRECT_LOOSE, true},    {FUSE_SUPER_MAGIC, DIRECT_LOOSE, false},
     {V9FS_MAGIC, DIRECT_LOOSE, false},
 };
 

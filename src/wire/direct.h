@@ -21,8 +21,6 @@
 #define DIRECT_PIECE (256U << 10) /* DIRECT_CONTENT */
 #define DIRECT_ROOM (256ULL << 20) /* stays free on a disk whose writes a host answers: ten times what sockets hold */
 #define DIRECT_JUMP (64U << 10) /* XFS takes so much for a write beyond the end, however short it is */
-#define DIRECT_CIFS_MAGIC 0xff534d42 /* linux/magic.h has these two only from 5.17 on */
-#define DIRECT_SMB2_MAGIC 0xfe534d42
 #define DIRECT_TEMPORARY_DIR "/var/tmp" /* of a host; on a disk, where /tmp may be memory: file-hierarchy(7) */
 /* Bytes of them that a host keeps for a guest: they travel while it stands. */
 #define DIRECT_TEMPORARY_MOST (512ULL << 20)
