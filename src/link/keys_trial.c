@@ -39,13 +39,12 @@ static int try_link(const struct link_identity *id, int pair[static 2], struct e
 	return shake_hands((struct link *[]){client, server}, e);
 }
 
-static bool works(int pair[static 2])
+static bool works(int pair[static 2], struct err *e)
 {
 	_cleanup_(keys_pair_release) struct keys_pair cluster = {0}, node = {0};
 	struct link_identity *id = NULL;
-	struct err e = {0};
-	bool ok = keys_make_cluster(&cluster, &e) == 0 && keys_make_node(&node, &cluster, "trial", &e) == 0 &&
-		  link_identity_new(&id, cluster.cert, node.cert, node.key, &e) == 0 && try_link(id, pair, &e) == 0;
+	bool ok = keys_make_cluster(&cluster, e) == 0 && keys_make_node(&node, &cluster, "trial", e) == 0 &&
+		  link_identity_new(&id, cluster.cert, node.cert, node.key, e) == 0 && try_link(id, pair, e) == 0;
 
 	link_identity_free(id);
 	ERR_clear_error();
@@ -55,14 +54,17 @@ static bool works(int pair[static 2])
 int keys_check_library(struct err *e)
 {
 	static bool ok; /* OpenSSL reads its configuration once */
+	struct err failure = {0};
 	int pair[2];
 
 	if (ok || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
 		return 0;
-	ok = works(pair);
+	ok = works(pair, &failure);
 	cleanup_closep(&pair[0]);
 	cleanup_closep(&pair[1]);
-	return ok ? 0
-		  : err_set(e, -ENOTSUP,
-			    "OpenSSL on this machine does not allow TLS 1.3 with Ed25519 keys: see its openssl.cnf");
+	if (ok)
+		return 0;
+	return err_set(e, -ENOTSUP,
+		       "OpenSSL on this machine does not allow TLS 1.3 with Ed25519 keys: see its openssl.cnf (%s)",
+		       failure.text);
 }
