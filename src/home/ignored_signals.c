@@ -12,14 +12,20 @@
 #include "signals.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
+
+#include "../base/clock.h"
 
 #define BIT(sig) (1ULL << ((sig)-1))
 #define IGNORED_BY_DEFAULT (BIT(SIGCHLD) | BIT(SIGURG) | BIT(SIGWINCH)) /* signal(7) */
+#define FLOOD 2000 /* in a second; each takes a stop, of 50 us or more */
+#define OVERRUNS_MOST 100 /* count for one signal: its timer may just have been blocked for long */
 
 struct ignored {
 	bool known;
 	uint64_t set;
+	uint64_t came, since_ns; /* how many have stopped a deputy within this second */
 };
 
 struct ignored *ignored_new(void)
@@ -109,6 +115,19 @@ bool ignored_surely(struct deputy *d, int sig)
 		return true;
 	return d->s->threads_n == 1 && d->call.m.nr != SYS_rt_sigaction && load_ignored_set(d->s, d->t.pid) == 0 &&
 	       (d->s->ignored->set & BIT(sig));
+}
+
+bool ignored_flood(struct deputy *d)
+{
+	struct ignored *i = d->s->ignored;
+	uint64_t now = clock_mono_ns();
+
+	if (now > i->since_ns + NSEC_PER_SEC) {
+		i->since_ns = now;
+		i->came = 0;
+	}
+	i->came += 1 + (d->t.info.si_code == SI_TIMER ? MIN((unsigned)d->t.info.si_overrun, OVERRUNS_MOST) : 0);
+	return i->came > FLOOD;
 }
 
 bool ignored_came(struct deputy *d, int sig)
