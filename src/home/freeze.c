@@ -362,7 +362,7 @@ void freeze_give_back(struct shepherd *s)
 		if (r == 0 && d->t.stop != TRACEE_RUNNING)
 			r = freeze_leave(d, &regs, deadline);
 		rest |= d->state == DEPUTY_FINISHES;
-		if (r < 0)
+		if (r < 0 && !inspect_ends(s->pid))
 			log_warn("thread %d of process %d could not be let go in order", d->t.pid, s->pid);
 	}
 	if (!rest)

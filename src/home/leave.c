@@ -276,20 +276,20 @@ static int inspect_frozen(struct shepherd *s, struct err *e)
 	if (r < 0)
 		return r;
 	r = same ? inspect_again(s->pid, &s->facts, &s->maps, e) : inspect_process(s->pid, &s->facts, &s->maps, e);
+	for (size_t i = 0; i < s->facts.n; i++) {
+		/* What the stop itself shows is no obstacle. */
+		if (s->facts.reasons[i].reason == REASON_TRACED)
+			s->facts.reasons[i--] = s->facts.reasons[--s->facts.n];
+	}
+	if (r == 0)
+		r = refuse_if_confined(s, e);
 	if (r == 0 && !same)
 		r = take_shared_files(s, e);
 	if (r == 0 && same && !alone_with_memory(s->pid, &s->maps, &s->facts.shares_with))
 		return err_reason(e, REASON_SHARED_MEMORY, -EBUSY,
 				  "process %d (%s) stays home: it has forked, and shares memory with its child", s->pid,
 				  s->facts.comm);
-	if (r == 0)
-		r = alone_still(s, e);
-	for (size_t i = 0; i < s->facts.n; i++) {
-		/* What the stop itself shows is no obstacle. */
-		if (s->facts.reasons[i].reason == REASON_TRACED)
-			s->facts.reasons[i--] = s->facts.reasons[--s->facts.n];
-	}
-	return r < 0 ? r : refuse_if_confined(s, e);
+	return r < 0 ? r : alone_still(s, e);
 }
 
 static void fill_head(struct shepherd *s, struct image_head *h)
@@ -541,17 +541,11 @@ static int refuse_if_watched(const struct shepherd *s, struct err *e)
 		     : 0;
 }
 
-int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
+static int leave_inspected(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
 	_cleanup_link_ struct link *link = NULL;
-	int r = order->dry_run ? inspect_process(s->pid, &s->facts, &s->maps, e) : inspect_to_leave(s, e);
+	int r;
 
-	if (r == 0)
-		r = refuse_if_confined(s, e);
-	if (r < 0)
-		return r;
-	if (order->dry_run)
-		return semaphores_take_all(s, e); /* unlike a lease, that holds up nobody */
 	s->postcopy->wanted = s->facts.dirty_bytes >= CAPTURE_BIG_BYTES;
 	s->guarded = false;
 	r = take_shared_files(s, e);
@@ -589,4 +583,20 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 		mappings_assume(s, &s->maps);
 	shepherd_watch_link(s);
 	return 0;
+}
+
+int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
+{
+	int r = order->dry_run ? inspect_process(s->pid, &s->facts, &s->maps, e) : inspect_to_leave(s, e);
+
+	if (r == 0)
+		r = refuse_if_confined(s, e);
+	if (r < 0)
+		return r;
+	if (order->dry_run)
+		return semaphores_take_all(s, e); /* unlike a lease, that holds up nobody */
+	r = leave_inspected(s, order, e);
+	if (r < 0 && inspect_ends(s->pid)) /* then any step fails, each in its own words */
+		return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has just ended", s->pid);
+	return r;
 }

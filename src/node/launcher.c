@@ -130,8 +130,11 @@ static void launcher_event(void *arg, int fd, uint32_t events)
 		;
 	if (m.error) {
 		int error = wire_errno(m.error);
+		unsigned reason = error == -ENOTSUP ? REASON_NODE_NO_KERNEL
+				  : error == -ESRCH ? REASON_NO_SUCH_PROCESS
+						    : REASON_INTERNAL;
 
-		(void)err_reason(&e, error == -ENOTSUP ? REASON_NODE_NO_KERNEL : REASON_INTERNAL, error, "launcher");
+		(void)err_reason(&e, reason, error, "launcher");
 		wire_str_copy(e.text, sizeof(e.text), m.sentence);
 	}
 	if (l)

@@ -105,6 +105,20 @@ for point in guest-ordered guest-image guest-built; do
 done
 at_home "a killed node"
 
+echo "# a process is killed while it is moved"
+steady victim n1
+fault shep-frozen:hold
+on n1 godwit migrate "$pid" n2 >"$work/victim/said" 2>&1 &
+move=$!
+held() { on n1 pgrep -r T -x godwit-shepherd; }
+wait_for "it is frozen" 60 held
+fault ""
+on n1 kill -9 "$pid"
+on n1 pkill -CONT -x godwit-shepherd
+wait $move
+is "no step of the move is blamed" "3 godwit: process $pid has just ended" "$? $(cat "$work/victim/said")"
+logs "nor is the network" n2 "n1 has given up the move"
+
 # sent PID NODE: it may be there already, or on its way; and these jobs may overload a node for a while
 is_sent() { on n1 godwit migrate "$1" "$2" >"$work/said" 2>&1 || grep -q "already" "$work/said"; }
 sent() { wait_quietly 60 is_sent "$@" || bad "$1 does not go to $2: $(cat "$work/said")"; }
