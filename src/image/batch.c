@@ -164,6 +164,13 @@ static uint64_t read_setting(const char *path)
 	return file_read_small(path, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10) : 0;
 }
 
+uint64_t batch_find_place(const struct builder *b)
+{
+	uint64_t lowest = read_setting("/proc/sys/vm/mmap_min_addr");
+
+	return maps_find_gap(&b->target, &b->current, lowest > 0x10000 ? lowest : 0x10000, BATCH_STUB_SIZE);
+}
+
 /* The end of a sentence about a call that has failed. */
 static const char *likely_cause(const char *what, int error, uint64_t addr, size_t mappings)
 {

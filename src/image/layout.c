@@ -382,7 +382,7 @@ static int clear_fresh(struct builder *b, struct err *e)
 				 own.sig, 0, 0);
 	if (r < 0)
 		return r;
-	at = maps_find_gap(&b->target, &b->current, 0x10000, BATCH_STUB_SIZE);
+	at = batch_find_place(b);
 	if (!at)
 		return err_set(e, -ENOMEM, "the process leaves no gap of %llu KiB in its address space",
 			       BATCH_STUB_SIZE >> 10);
@@ -547,7 +547,7 @@ static int make_in_deputy(struct builder *b, struct err *e)
 {
 	int r = b->current.n ? 0 : maps_read(&b->current, b->t->pid, true, e);
 
-	b->stub = limits_allow_stub(b) ? maps_find_gap(&b->target, &b->current, 0x10000, BATCH_STUB_SIZE) : 0;
+	b->stub = limits_allow_stub(b) ? batch_find_place(b) : 0;
 	if (r == 0 && b->holds)
 		r = for_pieces(b, &b->current, &b->target, check_piece, e);
 	if (r == 0)

@@ -428,6 +428,31 @@ def cores(at: Nodes) -> str:
     return 'home has the core of a guest that aborted'
 
 
+def warnings(m: Machine) -> set[str]:
+    return {c['name'] for c in json.loads(m.ask('godwit', 'doctor', '--json').stdout)['checks'] if c['state'] != 'ok'}
+
+
+def hardened(at: Nodes) -> None:
+    """Processes move between machines with strict settings, and doctor names those that cost time."""
+    settings = {'vm.mmap_min_addr': 1 << 20, 'kernel.randomize_va_space': 0, 'fs.leases-enable': 0, 'user.max_time_namespaces': 0}
+    home, host = at['d12'], at['d13']
+    was = {m: m.run('sysctl', *settings) for m in (home, host)}
+    usual = warnings(host)
+    try:
+        for m in was:
+            m.run('sysctl', *(f'{name}={value}' for name, value in settings.items()))
+        if (new := warnings(host) - usual) != {'kernel.leases', 'kernel.time-namespace'}:
+            raise Failed(f'doctor warns of {sorted(new)}')
+        job = Stages(home)
+        for place, node in (host.name, host), ('home', home), (host.name, host):
+            job.to(place)
+            job.is_on(node)
+        job.is_right()
+    finally:
+        for m, text in was.items():
+            m.run('sysctl -p -', stdin=text)
+
+
 def commands(at: Nodes) -> str:
     """Commands by `godwit exec` have the rights that they have after a login, and users get the same, also after daemon-reload."""
     here, there = at['d12'], at['d13']
@@ -632,7 +657,7 @@ FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('runti
                      ('sparse', sparse, 900), ('masks', masks, 900), ('pool', pool, 900), ('direct-nfs', direct_on_nfs, 2400),
                      ('direct-smb', direct_on_smb, 2400), ('limits', limits, 600),
                      ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('small-host', small_host, 600), ('cores', cores, 600),
-                     ('exec', commands, 900),
+                     ('hardened', hardened, 900), ('exec', commands, 900),
                      ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('stranded', stranded, 1500),
                      ('sandbox', sandbox, 600)]
 SECOND: list[Case] = [('merged', merged, 900), ('make', build, 1800), ('demo', demo, 6000)]
