@@ -8,7 +8,7 @@
  *   STEP_LOOK     a deputy has stopped while we waited for it
  *   STEP_MAIL     one may have made the call that was posted to it
  *   STEP_READ     the host's next message has left the socket already; a stream of them pauses for other events
- *   STEP_NEWS     a deputy may have stopped meanwhile: which?
+ *   STEP_NEWS     a deputy may have stopped meanwhile: which? A stream of stops pauses likewise
  *   STEP_HOME     the process must come home, and can
  *   STEP_ORDERED  it was told to, and its memory is there
  *   STEP_PUT_OFF  the order that was put off can be carried out
@@ -67,6 +67,11 @@ bool shepherd_home_now(const struct shepherd *s)
 	return s->wish->stands && !s->retry->timer && !s->lent && s->link;
 }
 
+static bool has_news(const struct shepherd *s)
+{
+	return s->news || tracee_news_missed();
+}
+
 enum shepherd_next shepherd_next(const struct shepherd *s)
 {
 	if (s->threads_n && s->threads[0]->t.stop == TRACEE_ENDED)
@@ -79,7 +84,7 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 		return STEP_MAIL;
 	if (s->link && !shepherd_home_now(s) && link_pending(s->link) && !loop_turn_is_over(s->loop))
 		return STEP_READ;
-	if (s->news || tracee_news_missed())
+	if (has_news(s) && !(s->news_taken && loop_turn_is_over(s->loop)))
 		return STEP_NEWS;
 	if (shepherd_home_now(s))
 		return STEP_HOME;
@@ -90,13 +95,16 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 	return STEP_NOTHING;
 }
 
-static struct deputy *with_news(const struct shepherd *s)
+/* Threads take turns, as the first ones may stop again and again. */
+static struct deputy *with_news(struct shepherd *s)
 {
 	if (!tracee_any_news())
 		return NULL;
 	for (size_t i = 0; i < s->threads_n; i++) {
-		if (tracee_poll(&s->threads[i]->t) > 0)
-			return s->threads[i];
+		struct deputy *d = s->threads[s->news_turn++ % s->threads_n];
+
+		if (tracee_poll(&d->t) > 0)
+			return d;
 	}
 	return NULL;
 }
@@ -140,6 +148,7 @@ void shepherd_step(void *arg)
 	enum shepherd_next next, tried = STEP_NOTHING;
 	struct deputy *d;
 
+	s->news_taken = false;
 	while ((next = next_step(s)) != STEP_NOTHING && next != tried) {
 		switch (next) {
 		case STEP_END:
@@ -162,6 +171,7 @@ void shepherd_step(void *arg)
 			s->stopped = with_news(s);
 			look_at_children(s);
 			s->news = s->stopped;
+			s->news_taken = true;
 			break;
 		case STEP_HOME:
 			come_home(s, s->wish->reason);
@@ -178,6 +188,6 @@ void shepherd_step(void *arg)
 	jobctl_wake(s);
 	if (files_tell_room(s) < 0)
 		deputy_lost(s, "out of memory");
-	if (s->link && link_pending(s->link))
+	if (has_news(s) || (s->link && link_pending(s->link)))
 		loop_come_back(s->loop);
 }
