@@ -7,7 +7,7 @@
 
 struct ignored *ignored_new(void); /* NULL: out of memory */
 void ignored_forget(struct shepherd *s); /* which they are may have changed */
-int ignored_enter(struct deputy *d) _must_check_; /* the deputy stands at the entry of its call */
+int ignored_enter(struct deputy *d) _must_check_; /* the deputy stands at the entry of its call, or before */
 /* The signals that its call is to block besides, as ignored_enter() would. */
 int ignored_during(struct deputy *d, uint64_t *ret) _must_check_;
 int ignored_block(struct deputy *d) _must_check_; /* any traced thread, before a call */
