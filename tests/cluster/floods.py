@@ -1,0 +1,124 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Signals that never pause keep no process from moving, and an ignored one cuts no call short."""
+import contextlib
+import os
+import pathlib
+import signal
+import sys
+import threading
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import promises  # noqa: E402
+from yard import Yard  # noqa: E402
+
+WRITES = 40
+CROWD = '''
+import threading
+threading.stack_size(1 << 18)
+for _ in range(300):
+    threading.Thread(target=threading.Event().wait, daemon=True).start()
+pause()
+while True:
+    pass
+'''
+SLEEPERS = '''
+import ctypes, signal, threading
+signal.signal(signal.SIGALRM, lambda *_: 0)
+def sleep():
+    while True:
+        ctypes.CDLL(None).usleep(20000)
+for _ in range(16):
+    threading.Thread(target=sleep, daemon=True).start()
+pause()
+signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)
+while True:
+    pass
+'''
+WRITER = f'''
+import os, signal, subprocess
+signal.signal(signal.SIGALRM, signal.SIG_IGN)
+reader = subprocess.Popen('cat', stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
+data = bytes(1 << 18)
+for _ in range({WRITES}):
+    pause()
+    signal.setitimer(signal.ITIMER_REAL, 2e-5, 2e-5)
+    n = os.write(reader.stdin.fileno(), data)
+    signal.setitimer(signal.ITIMER_REAL, 0)
+    print(n)
+reader.communicate()
+'''
+
+
+def python(text: str) -> contextlib.closing:
+    return contextlib.closing(promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + text], boundaries=True))
+
+
+def move(y: Yard, pid: int, to: str) -> None:
+    """Its signals may have brought it home."""
+    r, _, _, _, why = y.move(pid, to, 60)
+    is_home = to == 'home' and why in ('it is at home', 'the shepherd has ended meanwhile') and not promises.lost(y, [pid])
+    assert r == 0 or is_home, f'it is not moved to {to}: {why}'
+
+
+def stopped_and_continued(y: Yard) -> None:
+    """As by cpulimit: one round over all its deputies takes longer than the next signal."""
+    def pester() -> None:
+        for sent in range(1 << 30):
+            os.kill(p.pid, signal.SIGCONT if sent % 2 else signal.SIGSTOP)
+            if sent == 100:
+                begun.set()
+            if over.wait(0.002):
+                return
+
+    begun, over = threading.Event(), threading.Event()
+    with python(CROWD) as p:
+        assert promises.at_pause(y, p), 'it does not begin'
+        move(y, p.pid, 'h1')
+        p.go(p.pid)
+        sender = threading.Thread(target=pester)
+        sender.start()
+        try:
+            promises.wait_until('the signals come', begun.is_set, 60, y.pump)
+            move(y, p.pid, 'home')
+        finally:
+            over.set()
+            sender.join()
+
+
+def waits(pid: int) -> int:
+    """How often its threads at home have waited."""
+    return sum(int(f.read_text().split('voluntary_ctxt_switches:')[1].split()[0]) for f in pathlib.Path(f'/proc/{pid}/task').glob('*/status'))
+
+
+def sleeping_threads(y: Yard) -> None:
+    """Each signal has one of them begin its sleep again."""
+    with python(SLEEPERS) as p:
+        assert promises.at_pause(y, p), 'it does not begin'
+        p.go(p.pid)
+        for _ in range(20):
+            move(y, p.pid, 'h1')
+            enough = waits(p.pid) + 1500
+            promises.wait_until('its threads get signals', lambda enough=enough: waits(p.pid) > enough, 60, y.pump)
+            move(y, p.pid, 'home')
+
+
+def whole_writes(y: Yard) -> None:
+    """The first calls after a move are injected ones."""
+    with python(WRITER) as p:
+        for _ in range(WRITES):
+            assert promises.at_pause(y, p), f'it has ended: {p.finish(y.pump)}'
+            move(y, p.pid, 'home')
+            move(y, p.pid, 'h1')
+            p.go(p.pid)
+        got = p.finish(y.pump, 60)
+        assert got == (0, b'262144\n' * WRITES), got
+
+
+def run(_: list[str]) -> None:
+    y = promises.start_yard()
+    cases = stopped_and_continued, sleeping_threads, whole_writes
+    promises.each_case(y, [(case.__name__, lambda case=case: case(y)) for case in cases])
+
+
+promises.main(run)
