@@ -86,8 +86,6 @@ struct shepherd {
 	size_t threads_n;
 	struct deputy *stopped; /* has done so while it was waited for, and is to be looked at next; or NULL */
 	bool news; /* a deputy has stopped, and it is to be found out which */
-	bool news_taken; /* since the loop's last event */
-	size_t news_turn; /* the thread to ask first, modulo threads_n */
 	bool mail; /* a deputy may have made the call that was posted to it */
 	struct inspect facts;
 	bool guarded; /* it had guarded pages when it left: src/image/guards.h */

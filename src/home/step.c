@@ -31,6 +31,9 @@
 
 #include "../wire/reasons.h"
 
+static bool news_taken; /* since the loop's last event */
+static size_t news_turn; /* the thread to ask first, modulo their number */
+
 void shepherd_want_home(struct shepherd *s, unsigned reason, unsigned nr)
 {
 	bool known = s->wish->stands && s->wish->reason == reason; /* asked again after a coming home that failed */
@@ -84,7 +87,7 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 		return STEP_MAIL;
 	if (s->link && !shepherd_home_now(s) && link_pending(s->link) && !loop_turn_is_over(s->loop))
 		return STEP_READ;
-	if (has_news(s) && !(s->news_taken && loop_turn_is_over(s->loop)))
+	if (has_news(s) && !(news_taken && loop_turn_is_over(s->loop)))
 		return STEP_NEWS;
 	if (shepherd_home_now(s))
 		return STEP_HOME;
@@ -96,12 +99,12 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 }
 
 /* Threads take turns, as the first ones may stop again and again. */
-static struct deputy *with_news(struct shepherd *s)
+static struct deputy *with_news(const struct shepherd *s)
 {
 	if (!tracee_any_news())
 		return NULL;
 	for (size_t i = 0; i < s->threads_n; i++) {
-		struct deputy *d = s->threads[s->news_turn++ % s->threads_n];
+		struct deputy *d = s->threads[news_turn++ % s->threads_n];
 
 		if (tracee_poll(&d->t) > 0)
 			return d;
@@ -148,7 +151,7 @@ void shepherd_step(void *arg)
 	enum shepherd_next next, tried = STEP_NOTHING;
 	struct deputy *d;
 
-	s->news_taken = false;
+	news_taken = false;
 	while ((next = next_step(s)) != STEP_NOTHING && next != tried) {
 		switch (next) {
 		case STEP_END:
@@ -171,7 +174,7 @@ void shepherd_step(void *arg)
 			s->stopped = with_news(s);
 			look_at_children(s);
 			s->news = s->stopped;
-			s->news_taken = true;
+			news_taken = true;
 			break;
 		case STEP_HOME:
 			come_home(s, s->wish->reason);
