@@ -147,7 +147,7 @@ static int requeue_signal(struct deputy *d, struct err *e)
 
 	if (!d->signal || d->signal == SIGNAL_QUEUED)
 		return 0;
-	r = d->held_ignored ? 0 : queue_anew(d, &d->held, false); /* another thread may have set a handler since */
+	r = queue_anew(d, &d->held, false);
 	if (r == 0)
 		d->signal = SIGNAL_QUEUED;
 	return r < 0 ? err_set(e, r, "signal %d cannot be queued again: %s", d->held.si_signo, strerror(-r)) : 0;

@@ -149,9 +149,21 @@ static void tell_silence(struct shepherd *s)
 	uint64_t ns = clock_mono_ns() - s->heard_ns;
 	bool silent = ns > SILENT_NS;
 
-	if (silent || s->heartbeat->told_silence)
-		shepherd_say_silence(s, silent ? ns : 0);
-	s->heartbeat->told_silence = silent;
+	if ((silent || s->heartbeat->told_silence) && shepherd_say_silence(s, silent ? ns : 0) == 0)
+		s->heartbeat->told_silence = silent;
+}
+
+void heartbeat_heard_nothing(struct shepherd *s, uint64_t since_ns)
+{
+	if (clock_mono_ns() > since_ns + SILENT_NS)
+		tell_silence(s);
+}
+
+void heartbeat_heard(struct shepherd *s)
+{
+	s->heard_ns = clock_mono_ns();
+	if (s->heartbeat->told_silence)
+		tell_silence(s);
 }
 
 int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
@@ -174,7 +186,6 @@ int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
 	}
 	limit_look(s);
 	tell_daemon(s);
-	tell_silence(s);
 	if (r < 0 || !m.id) /* no answer of a LINK_PING: the call that follows has the peak counted */
 		return r;
 	maxrss_look(s);

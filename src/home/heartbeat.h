@@ -16,6 +16,8 @@ int heartbeat_set_patience(struct shepherd *s, const uint8_t *body, size_t n) _m
 int heartbeat_say_patience(struct shepherd *s, struct link *to, enum host_knows knows);
 /* We wait for the host outside of the loop, which is no standstill of ours. */
 void heartbeat_awaits_host(struct shepherd *s, uint64_t since_ns);
+void heartbeat_heard_nothing(struct shepherd *s, uint64_t since_ns); /* in such a wait for a message */
+void heartbeat_heard(struct shepherd *s); /* a message has come from the host */
 void heartbeat_blame_home(struct shepherd *s); /* the link is lost: ends the process if our own silence explains that */
 uint64_t heartbeat_patience_ns(const struct shepherd *s);
 void heartbeat_give_up(struct shepherd *s) __attribute__((noreturn)); /* the host was silent for that long */

@@ -88,8 +88,13 @@ void shepherd_recv_from(struct shepherd *s, struct link *from, struct wire_heade
 	struct err e;
 	int r;
 
-	while ((r = link_recv_wait(from, clock_mono_ns() + LOOK_NS, h, body, &e)) < 0)
+	while ((r = link_recv_wait(from, clock_mono_ns() + LOOK_NS, h, body, &e)) < 0) {
 		be_patient(s, from, r, since, &e);
+		if (from == s->link)
+			heartbeat_heard_nothing(s, since);
+	}
+	if (from == s->link)
+		heartbeat_heard(s);
 }
 
 void shepherd_kill_guest(struct link *link)
@@ -254,7 +259,7 @@ void shepherd_read(struct shepherd *s)
 		return;
 	if (r < 0)
 		lose_link(s, &e);
-	s->heard_ns = clock_mono_ns();
+	heartbeat_heard(s);
 	r = shepherd_frame(s, &h, body);
 	if (r == -ETIMEDOUT)
 		deputy_lost_for(s, REASON_TIMEOUT, "its task at home did not get a processor in time");

@@ -417,9 +417,8 @@ bool mailbox_ignores(struct deputy *d)
 {
 	struct user_regs_struct regs;
 
-	if (d->t.stop != TRACEE_SIGNAL || !ignored_surely(d, d->t.sig) || ignored_flood(d) ||
-	    tracee_get_regs(&d->t, &regs) < 0 || (int64_t)REG_RESULT(&regs) == -EINTR ||
-	    tracee_resume(&d->t, TRACEE_CONT, 0) < 0)
+	if (d->t.stop != TRACEE_SIGNAL || !ignored_surely(d, d->t.sig) || tracee_get_regs(&d->t, &regs) < 0 ||
+	    (int64_t)REG_RESULT(&regs) == -EINTR || tracee_resume(&d->t, TRACEE_CONT, 0) < 0)
 		return false;
 	mailbox_goes_on(d);
 	return true;

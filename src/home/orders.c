@@ -186,15 +186,17 @@ void shepherd_say_speed(struct shepherd *s, uint32_t mib)
 	buf_release(&b);
 }
 
-void shepherd_say_silence(struct shepherd *s, uint64_t ns)
+int shepherd_say_silence(struct shepherd *s, uint64_t ns)
 {
 	const struct wire_helper_silence m = {.ms = (uint32_t)(ns / NSEC_PER_MSEC)}; /* a patience fits */
 	struct buf b;
+	int r;
 
+	if (!s->orders->wants_silence)
+		return 0;
 	buf_init(&b, MESSAGE_MAX);
-	if (s->orders->wants_silence && wire_helper_silence_encode(&m, &b) == 0)
-		(void)!shepherd_say(s, &b);
-	buf_release(&b);
+	r = wire_helper_silence_encode(&m, &b);
+	return r < 0 ? r : shepherd_say(s, &b);
 }
 
 void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_t begun_ns, int64_t ret,

@@ -28,7 +28,7 @@ int shepherd_say(struct shepherd *s, struct buf *b) _must_check_; /* sends and r
 void shepherd_say_moved(struct shepherd *s, const struct err *e, uint64_t freeze_ns);
 void shepherd_say_status(struct shepherd *s);
 void shepherd_say_speed(struct shepherd *s, uint32_t mib);
-void shepherd_say_silence(struct shepherd *s, uint64_t ns); /* of the link; 0: it is over */
+int shepherd_say_silence(struct shepherd *s, uint64_t ns) _must_check_; /* of the link; 0: it is over */
 void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_t begun_ns, int64_t ret,
 		       struct wire_bytes answer); /* to the trace */
 void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, const char *fmt, ...) _printf_(4, 5)

@@ -12,7 +12,6 @@
 #include "partial_io.h"
 #include "alone.h"
 #include "deputy.h"
-#include "threads.h"
 #include "leases.h"
 #include "ignored_signals.h"
 
@@ -178,7 +177,7 @@ void partial_cut(struct deputy *d, int64_t *ret)
 	bool ended = *ret < 0 && *ret != -EINTR && !image_is_restart(*ret);
 	bool whole = partial_add(d, ret);
 
-	if (*ret <= 0 || deputy_is_interrupted(d) || d->call.cut || (ended && !whole))
+	if (*ret <= 0 || d->signal || d->call.cut || (ended && !whole))
 		return;
 	if (sysc_begins_anew(d->call.m.nr, d->call.m.args, *ret))
 		*ret = -ERESTARTNOINTR_;
@@ -209,8 +208,7 @@ int partial_begin(struct deputy *d, const struct user_regs_struct *regs, uint64_
 {
 	int r;
 
-	if (!d->part.bytes || REG_RESULT(regs) != d->part.bytes || deputy_is_interrupted(d) ||
-	    d->t.stop == TRACEE_GROUP)
+	if (!d->part.bytes || REG_RESULT(regs) != d->part.bytes || d->signal || d->t.stop == TRACEE_GROUP)
 		return 0;
 	r = tracee_settle(&d->t, regs, deadline);
 	ignored_forget(d->s); /* it may have changed its mind at home */

@@ -410,14 +410,9 @@ int signals_begin_at_home(struct deputy *d, struct user_regs_struct *regs)
 int signals_let_in(struct deputy *d)
 {
 	enum deputy_state state = d->state;
-	uint64_t ignored = d->signals_ignored;
 	int r = tracee_unmask(&d->t);
 
 	while (r == 0 && !deputy_is_held(d) && !d->t.group_stop && inspect_pending(d->t.pid, 0)) {
-		if (d->signals_ignored > ignored + _NSIG) { /* they come as fast as we drop them */
-			shepherd_want_home(d->s, REASON_SIGNAL, 0);
-			break;
-		}
 		r = deputy_pause(d);
 		if (r == 0)
 			r = tracee_wait(&d->t, clock_mono_ns() + COME_NS);
@@ -604,7 +599,6 @@ enum arrival signals_arrived(struct deputy *d)
 {
 	struct shepherd *s = d->s;
 	enum verdict v = judge_signal(d, d->t.sig);
-	bool flood = v == IGNORED && ignored_flood(d);
 	bool passed_on = v == HANDLED && signals_pass_on(d);
 	int r = 0;
 	/* SIGCONT may have undone a stop that nobody has seen but who sent both, and that has ended the call:
@@ -612,7 +606,7 @@ enum arrival signals_arrived(struct deputy *d)
 	bool ignored = passed_on || (v == IGNORED && d->t.sig != SIGCONT);
 
 	signals_name_sender(d);
-	if (passed_on || (v == IGNORED && !flood) || v == FATAL || v == STOPS) {
+	if (passed_on || v == IGNORED || v == FATAL || v == STOPS) {
 		d->call.met &= ~(unsigned)CALL_MET_IGNORED;
 		if (d->state == DEPUTY_BUSY && ignored)
 			d->call.met |= CALL_MET_IGNORED;
@@ -638,7 +632,6 @@ enum arrival signals_arrived(struct deputy *d)
 		if (r >= 0) {
 			d->signal = framed ? SIGNAL_FRAMED : SIGNAL_HELD;
 			d->held = info;
-			d->held_ignored = flood;
 			shepherd_want_home(s, REASON_SIGNAL, 0);
 			return ARRIVAL_HELD;
 		}

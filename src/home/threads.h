@@ -13,12 +13,6 @@ static inline bool deputy_is_held(const struct deputy *d) /* at a signal that ha
 {
 	return d->signal != SIGNAL_NONE || d->no_stack;
 }
-
-/* It holds a signal that would have cut its call short at home, too. */
-static inline bool deputy_is_interrupted(const struct deputy *d)
-{
-	return d->signal != SIGNAL_NONE && !d->held_ignored;
-}
 bool threads_signal_held(const struct shepherd *s); /* is there such a one? */
 /* The deputy stands: it makes a thread, or ends, as its CALL says, and answers it. */
 int thread_create(struct deputy *d) _must_check_;

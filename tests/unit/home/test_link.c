@@ -240,6 +240,8 @@ NOTHING(partial_cut, struct deputy *d, int64_t *ret)
 NOTHING(shepherd_want_home, struct shepherd *s, unsigned reason, unsigned nr)
 
 NOTHING(heartbeat_awaits_host, struct shepherd *s, uint64_t since_ns)
+NOTHING(heartbeat_heard_nothing, struct shepherd *s, uint64_t since_ns)
+NOTHING(heartbeat_heard, struct shepherd *s)
 NOTHING(heartbeat_blame_home, struct shepherd *s)
 
 void heartbeat_give_up(struct shepherd *s)
