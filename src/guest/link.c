@@ -341,7 +341,7 @@ static int receive_message(struct agent *a, uint64_t deadline_ns, struct wire_he
 				: link_recv(a->link, h, body, &e);
 	while (deadline_ns && waits_on(a, r, end, &deadline_ns));
 	if (r == -EPIPE && a->state < AGENT_RUNNING)
-		agent_end(a, 1, "%s has given up the move; its log says why", a->home);
+		agent_end(a, 1, "%s has broken off the move", a->home);
 	if (r < 0)
 		agent_end(a, 1, "the link to %s was lost: %s", a->home, e.code ? e.text : strerror(-r));
 	if (r == 0)

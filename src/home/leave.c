@@ -596,7 +596,9 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 	if (order->dry_run)
 		return semaphores_take_all(s, e); /* unlike a lease, that holds up nobody */
 	r = leave_inspected(s, order, e);
-	if (r < 0 && inspect_ends(s->pid)) /* then any step fails, each in its own words */
-		return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has just ended", s->pid);
-	return r;
+	if (r == 0 || !inspect_ends(s->pid))
+		return r;
+	/* Then any step fails, each in its own words. */
+	log_info("process %d or its main thread has ended in a move: %s", s->pid, e->text);
+	return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has just ended", s->pid);
 }

@@ -117,7 +117,7 @@ on n1 kill -9 "$pid"
 on n1 pkill -CONT -x godwit-shepherd
 wait $move
 is "no step of the move is blamed" "3 godwit: process $pid has just ended" "$? $(cat "$work/victim/said")"
-logs "nor is the network" n2 "n1 has given up the move"
+logs "nor is the network" n2 "n1 has broken off the move"
 
 # sent PID NODE: it may be there already, or on its way; and these jobs may overload a node for a while
 is_sent() { on n1 godwit migrate "$1" "$2" >"$work/said" 2>&1 || grep -q "already" "$work/said"; }
