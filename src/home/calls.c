@@ -543,6 +543,7 @@ int call_finish(struct deputy *d, int64_t ret)
 		if (!shepherd_moves(s) && d->signal) {
 			/* It is answered when the guest is on its way to a stop: deputy_settle(). */
 			d->state = DEPUTY_BUSY;
+			d->call.result -= (int64_t)d->call.sum; /* partial_cut() adds that */
 			shepherd_want_home_now(s, REASON_SIGNAL);
 			return 0;
 		}

@@ -108,7 +108,6 @@ struct deputy {
 	uint64_t signals_given; /* handed over to its thread on the present host */
 	uint64_t signals_answered; /* of those, which it had at its last call or fault */
 	uint64_t signals_ignored; /* that came although nobody wants them: untraced, it would not have been woken */
-	bool held_ignored; /* `signal` is such a one, of a flood */
 	uint64_t ignored_stop; /* t.stops of a stop whose signal came while it was ignored */
 	int no_stack; /* the signal whose handler found no stack: a SIGSEGV at home; 0: none */
 	enum signal_phase signal;

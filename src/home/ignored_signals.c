@@ -10,12 +10,14 @@
 #include "deputy.h"
 #include "mailbox.h"
 #include "signals.h"
+#include "step.h"
 
 #include <errno.h>
 #include <sys/param.h>
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
+#include "../wire/reasons.h"
 
 #define BIT(sig) (1ULL << ((sig)-1))
 #define IGNORED_BY_DEFAULT (BIT(SIGCHLD) | BIT(SIGURG) | BIT(SIGWINCH)) /* signal(7) */
@@ -117,7 +119,7 @@ bool ignored_surely(struct deputy *d, int sig)
 	       (d->s->ignored->set & BIT(sig));
 }
 
-bool ignored_flood(struct deputy *d)
+void ignored_count(struct deputy *d)
 {
 	struct ignored *i = d->s->ignored;
 	uint64_t now = clock_mono_ns();
@@ -127,7 +129,8 @@ bool ignored_flood(struct deputy *d)
 		i->came = 0;
 	}
 	i->came += 1 + (d->t.info.si_code == SI_TIMER ? MIN((unsigned)d->t.info.si_overrun, OVERRUNS_MOST) : 0);
-	return i->came > FLOOD;
+	if (i->came > FLOOD)
+		shepherd_prefer_home(d->s, REASON_SIGNAL);
 }
 
 bool ignored_came(struct deputy *d, int sig)

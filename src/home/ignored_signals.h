@@ -14,8 +14,7 @@ int ignored_block(struct deputy *d) _must_check_; /* any traced thread, before a
 /* What waits for the thread, which stands: 0 nothing, 1 only such signals, -1 others. */
 int ignored_waiting(struct deputy *d);
 bool ignored_surely(struct deputy *d, int sig); /* it is such a one; false also where that is not known at once */
-/* It stands before such a signal. True: so many come that the process is to go home, where they cost nothing. */
-bool ignored_flood(struct deputy *d);
+void ignored_count(struct deputy *d); /* one has stopped it; a flood costs nothing at home */
 bool ignored_came(struct deputy *d, int sig); /* it has waited for this one, and got it only because it is traced */
 /* Before each call. True: it changes the action of such a signal, and one waits that the kernel would have dropped. */
 bool ignored_needs_drop(struct deputy *by);

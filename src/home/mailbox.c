@@ -420,6 +420,7 @@ bool mailbox_ignores(struct deputy *d)
 	if (d->t.stop != TRACEE_SIGNAL || !ignored_surely(d, d->t.sig) || tracee_get_regs(&d->t, &regs) < 0 ||
 	    (int64_t)REG_RESULT(&regs) == -EINTR || tracee_resume(&d->t, TRACEE_CONT, 0) < 0)
 		return false;
+	ignored_count(d);
 	mailbox_goes_on(d);
 	return true;
 }

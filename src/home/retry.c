@@ -44,7 +44,7 @@ static bool can_stay(const struct shepherd *s)
 {
 	unsigned reason = s->wish->reason;
 
-	return !threads_signal_held(s) && (reason == REASON_EVICTED || reason == REASON_LEAVING ||
+	return !threads_signal_held(s) && (s->wish->optional || reason == REASON_EVICTED || reason == REASON_LEAVING ||
 					   reason == REASON_HOST_MEMORY || reason == REASON_LIMIT);
 }
 

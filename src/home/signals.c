@@ -48,6 +48,7 @@
 #define MANY_SIGNALS 50
 #define MANY_LEAST_NS (500 * NSEC_PER_MSEC)
 #define MANY_MOST_NS (10 * NSEC_PER_SEC) /* on a slow network, or a busy machine */
+#define IN_A_ROW_MOST 500 /* beyond that, signals come as fast as we drop them */
 #define REFUSALS_MOST 8 /* of one call or fault, which meets another signal each time; then it is made at home */
 
 struct signals {
@@ -410,9 +411,14 @@ int signals_begin_at_home(struct deputy *d, struct user_regs_struct *regs)
 int signals_let_in(struct deputy *d)
 {
 	enum deputy_state state = d->state;
+	unsigned taken = 0;
 	int r = tracee_unmask(&d->t);
 
 	while (r == 0 && !deputy_is_held(d) && !d->t.group_stop && inspect_pending(d->t.pid, 0)) {
+		if (++taken > IN_A_ROW_MOST) {
+			shepherd_prefer_home(d->s, REASON_SIGNAL);
+			break;
+		}
 		r = deputy_pause(d);
 		if (r == 0)
 			r = tracee_wait(&d->t, clock_mono_ns() + COME_NS);
@@ -439,7 +445,7 @@ static void check_flood(struct deputy *d)
 	if (since < (most && !many ? MANY_MOST_NS : MANY_LEAST_NS))
 		return;
 	if (most && many)
-		shepherd_want_home(d->s, REASON_SIGNAL, 0);
+		shepherd_prefer_home(d->s, REASON_SIGNAL);
 	d->signals->handling.since_ns = now;
 	d->signals->handling.sum_ns = d->signals->handling.n = 0;
 }
@@ -611,6 +617,8 @@ enum arrival signals_arrived(struct deputy *d)
 		if (d->state == DEPUTY_BUSY && ignored)
 			d->call.met |= CALL_MET_IGNORED;
 		d->signals_ignored += ignored;
+		if (v == IGNORED)
+			ignored_count(d);
 		mailbox_goes_on(d);
 		/* We drop what is ignored. By the time the kernel looked, another thread might have set a handler. */
 		r = tracee_resume(&d->t, d->state == DEPUTY_BUSY ? TRACEE_TO_SYSCALL : TRACEE_CONT,

@@ -39,6 +39,7 @@ void shepherd_want_home(struct shepherd *s, unsigned reason, unsigned nr)
 	bool known = s->wish->stands && s->wish->reason == reason; /* asked again after a coming home that failed */
 
 	s->wish->stands = true;
+	s->wish->optional = false;
 	s->wish->reason = reason;
 	s->wish->nr = nr;
 	if (known)
@@ -53,11 +54,20 @@ void shepherd_want_home_now(struct shepherd *s, unsigned reason)
 {
 	if (!s->wish->stands) {
 		s->wish->stands = true;
+		s->wish->optional = false;
 		s->wish->reason = reason;
 		s->wish->nr = 0;
 	}
 	loop_remove(s->retry->timer);
 	s->retry->timer = NULL;
+}
+
+void shepherd_prefer_home(struct shepherd *s, unsigned reason)
+{
+	if (s->wish->stands)
+		return;
+	shepherd_want_home(s, reason, 0);
+	s->wish->optional = true;
 }
 
 void shepherd_drop_wish(struct shepherd *s)

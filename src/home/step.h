@@ -9,6 +9,7 @@
 struct wish {
 	bool stands;
 	bool follows; /* SIGTERM has begun a pre-copy: it stands if that ends with the process away */
+	bool optional; /* the process can go on where it is, if only slowly */
 	unsigned reason, nr; /* nr: of the call for which it must; 0: none */
 	unsigned told; /* the reason that godwitd shows as the last one */
 };
@@ -31,6 +32,8 @@ void shepherd_step(void *arg); /* the shepherd: after each event */
 void shepherd_want_home(struct shepherd *s, unsigned reason, unsigned nr);
 /* The same, if there is no other reason yet; and without waiting for the next try, if one has failed. */
 void shepherd_want_home_now(struct shepherd *s, unsigned reason);
+/* It would run better at home. If it cannot get there, it stays. */
+void shepherd_prefer_home(struct shepherd *s, unsigned reason);
 void shepherd_drop_wish(struct shepherd *s);
 /* Home is wanted, not because of an attempt that failed just now, and possible. */
 bool shepherd_home_now(const struct shepherd *s);

@@ -48,6 +48,29 @@ for _ in range({WRITES}):
     print(n)
 reader.communicate()
 '''
+HANDLED_TOO = '''
+import ctypes, os, signal, subprocess
+libc, timer = ctypes.CDLL(None), ctypes.c_void_p()
+signal.signal(signal.SIGALRM, lambda *_: 0)
+reader = subprocess.Popen('dd bs=64 status=none | wc -c', shell=True, stdin=subprocess.PIPE)
+data = memoryview(bytes(1 << 24))
+pause()
+assert libc.timer_create(1, (ctypes.c_int * 16)(0, 0, signal.SIGURG), ctypes.byref(timer)) == 0
+assert libc.timer_settime(timer, 0, (ctypes.c_long * 4)(0, 250000, 0, 250000), None) == 0
+signal.setitimer(signal.ITIMER_REAL, 0.003, 0.003)
+while data:
+    data = data[os.write(reader.stdin.fileno(), data[:1 << 18]):]
+signal.setitimer(signal.ITIMER_REAL, 0)
+reader.communicate()
+'''
+STRANDED = '''
+import signal
+signal.signal(signal.SIGALRM, signal.SIG_IGN)
+pause()
+signal.setitimer(signal.ITIMER_REAL, 2e-5, 2e-5)
+while True:
+    pass
+'''
 
 
 def python(text: str) -> contextlib.closing:
@@ -115,9 +138,31 @@ def whole_writes(y: Yard) -> None:
         assert got == (0, b'262144\n' * WRITES), got
 
 
+def handled_too(y: Yard) -> None:
+    """A handler cuts writes short, whose counts must be right although ignored signals come at the same time."""
+    with python(HANDLED_TOO) as p:
+        assert promises.at_pause(y, p), 'it does not begin'
+        move(y, p.pid, 'h1')
+        p.go(p.pid)
+        got = p.finish(y.pump, 120)
+        assert got == (0, b'16777216\n'), got
+
+
+def stranded(y: Yard) -> None:
+    """A flood is no reason to end a process whose move home is given up. A later one succeeds."""
+    with python(STRANDED) as p:
+        assert promises.at_pause(y, p), 'it does not begin'
+        y.send('fault shepherd shep-rebuilt:1,shep-again:1')
+        move(y, p.pid, 'h1')
+        y.send('fault shepherd -')
+        p.go(p.pid)
+        promises.wait_until('its shepherd has ended', lambda: y.ended.get(p.pid), 60, y.pump)
+        assert not p.ended() and not promises.lost(y, [p.pid]), y.ended[p.pid]
+
+
 def run(_: list[str]) -> None:
     y = promises.start_yard()
-    cases = stopped_and_continued, sleeping_threads, whole_writes
+    cases = stopped_and_continued, sleeping_threads, whole_writes, handled_too, stranded
     promises.each_case(y, [(case.__name__, lambda case=case: case(y)) for case in cases])
 
 
