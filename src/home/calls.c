@@ -428,6 +428,7 @@ int call_begin(struct shepherd *s, const uint8_t *body, size_t n)
 	d->call.m = m;
 	d->call.begun_ns = clock_mono_ns();
 	d->call.question = 0;
+	d->call.had = d->call.sum = 0; /* not every call has buffers placed */
 	d->signals_answered = m.signals;
 	partial_forget(d);
 	if (r == 0)

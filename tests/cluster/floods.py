@@ -63,6 +63,24 @@ while data:
 signal.setitimer(signal.ITIMER_REAL, 0)
 reader.communicate()
 '''
+AFTER_A_WRITE = '''
+import signal
+signal.signal(signal.SIGUSR1, lambda *_: 0)
+parent, (theirs, ours), kill = os.getpid(), os.pipe(), ctypes.CDLL(None).kill
+if not os.fork():
+    with open(theirs, 'rb') as f:
+        f.read(1 << 17)
+        pause()
+        f.read(3 << 17)
+    while os.getppid() == parent:
+        kill(parent, signal.SIGUSR1)
+    os._exit(0)
+n = os.write(ours, bytes(1 << 19))
+for _ in range(10000000):
+    pass
+os.write(1, b'%d\\n' % n)
+os._exit(0)
+'''
 STRANDED = '''
 import signal
 signal.signal(signal.SIGALRM, signal.SIG_IGN)
@@ -148,6 +166,17 @@ def handled_too(y: Yard) -> None:
         assert got == (0, b'16777216\n'), got
 
 
+def after_a_write(y: Yard) -> None:
+    """A write goes on after a move. The next calls are the returns of handlers, which must not get its count."""
+    with python(AFTER_A_WRITE) as p:
+        child = promises.at_pause(y, p)
+        assert child, 'it does not begin'
+        move(y, p.pid, 'h1')
+        p.go(child)
+        got = p.finish(y.pump, 120)
+        assert got == (0, b'524288\n'), got
+
+
 def stranded(y: Yard) -> None:
     """A flood is no reason to end a process whose move home is given up. A later one succeeds."""
     with python(STRANDED) as p:
@@ -162,7 +191,7 @@ def stranded(y: Yard) -> None:
 
 def run(_: list[str]) -> None:
     y = promises.start_yard()
-    cases = stopped_and_continued, sleeping_threads, whole_writes, handled_too, stranded
+    cases = stopped_and_continued, sleeping_threads, whole_writes, handled_too, after_a_write, stranded
     promises.each_case(y, [(case.__name__, lambda case=case: case(y)) for case in cases])
 
 
