@@ -445,7 +445,7 @@ static void check_flood(struct deputy *d)
 	if (since < (most && !many ? MANY_MOST_NS : MANY_LEAST_NS))
 		return;
 	if (most && many)
-		shepherd_prefer_home(d->s, REASON_SIGNAL);
+		shepherd_want_home(d->s, REASON_SIGNAL, 0);
 	d->signals->handling.since_ns = now;
 	d->signals->handling.sum_ns = d->signals->handling.n = 0;
 }

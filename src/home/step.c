@@ -52,7 +52,7 @@ void shepherd_want_home(struct shepherd *s, unsigned reason, unsigned nr)
 
 void shepherd_want_home_now(struct shepherd *s, unsigned reason)
 {
-	if (!s->wish->stands) {
+	if (!s->wish->stands || s->wish->optional) {
 		s->wish->stands = true;
 		s->wish->optional = false;
 		s->wish->reason = reason;
