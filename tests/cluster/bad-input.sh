@@ -116,7 +116,7 @@ fault ""
 on n1 kill -9 "$pid"
 on n1 pkill -CONT -x godwit-shepherd
 wait $move
-is "no step of the move is blamed" "3 godwit: process $pid has just ended" "$? $(cat "$work/victim/said")"
+is "no step of the move is blamed" "3 godwit: process $pid has ended" "$? $(sed 's/ just//' "$work/victim/said")" # godwitd may see it first
 logs "nor is the network" n2 "n1 has broken off the move"
 
 # sent PID NODE: it may be there already, or on its way; and these jobs may overload a node for a while
