@@ -69,7 +69,7 @@ int agent_begin(struct agent *a)
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
 	for (int sig = 1; sig < SIGRTMIN; sig++) {
-		if (ORDERS_SIGNALS >> (sig - 1) & 1)
+		if ((uint64_t)ORDERS_SIGNALS >> (sig - 1) & 1)
 			(void)sigaddset(&set, sig);
 	}
 	loop_after_each(a->loop, agent_step, a);
