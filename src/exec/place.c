@@ -22,9 +22,10 @@
 bool place_is_shared_type(uint64_t type)
 {
 	static const uint32_t never_direct[] = {
-	    SMB_SUPER_MAGIC, AFS_SUPER_MAGIC, AFS_FS_MAGIC, CODA_SUPER_MAGIC, 0x0bd00bd1, /* Lustre */
+	    0x0bd00bd1, /* Lustre */
 	    0xa501fcf5, /* VxFS */
 	    0x786f4256, /* shared folders of VirtualBox */
+	    SMB_SUPER_MAGIC, AFS_SUPER_MAGIC, AFS_FS_MAGIC, CODA_SUPER_MAGIC,
 	};
 	enum direct_kind kind = direct_kind_of(type);
 

@@ -193,8 +193,8 @@ static int inject_call(struct deputy *d)
 	r = tracee_set_regs(&d->t, &regs);
 	if (r == 0)
 		r = tracee_unmask(&d->t);
-	if (r == 0 &&
-	    !d->call.cut) /* one that came on its way to the entry would end the call, although blocked there */
+	/* An ignored signal that came on the way to the entry would end the call, although it is blocked there. */
+	if (r == 0 && !d->call.cut)
 		r = ignored_enter(d);
 	if (r == 0)
 		r = tracee_resume(&d->t, TRACEE_TO_SYSCALL, 0);

@@ -626,8 +626,8 @@ int deputy_settle(struct deputy *d, int64_t *ret, struct err *e)
 			r = tracee_interrupt(&d->t);
 			if (r == 0)
 				r = tracee_wait(&d->t, deadline);
-		} else if (d->t.stop ==
-			   TRACEE_EVENT) { /* about to make it again, after a signal that it did not take */
+		} else if (d->t.stop == TRACEE_EVENT) {
+			/* It is about to make the call again, after a signal that it did not take. */
 			r = call_note_result(d);
 		} else {
 			r = tracee_resume(&d->t, TRACEE_TO_SYSCALL, 0);

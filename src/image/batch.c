@@ -168,7 +168,7 @@ uint64_t batch_find_place(const struct builder *b)
 {
 	uint64_t lowest = read_setting("/proc/sys/vm/mmap_min_addr");
 
-	return maps_find_gap(&b->target, &b->current, lowest > 0x10000 ? lowest : 0x10000, BATCH_STUB_SIZE);
+	return maps_find_gap(&b->target, &b->current, lowest > MAPS_LOWEST ? lowest : MAPS_LOWEST, BATCH_STUB_SIZE);
 }
 
 /* The end of a sentence about a call that has failed. */

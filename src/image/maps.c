@@ -16,7 +16,6 @@
 
 #define SEMAPHORES "/dev/shm/sem." /* where glibc keeps named ones: sem_overview(7) */
 #define TEXT_AT_ONCE ((size_t)64 << 10) /* many lines: with flags, the whole text has 700 bytes for each mapping */
-#define LOWEST 0x10000ULL /* no mapping is put below: vm.mmap_min_addr */
 
 /* PROCMAP_QUERY of linux/fs.h, since Linux 6.11 */
 struct query {
@@ -216,7 +215,7 @@ uint64_t maps_find_below(const struct image_maps *m, uint64_t limit, uint64_t si
 			return end - size;
 		end = v->start;
 	}
-	return end > size && end - size >= LOWEST ? end - size : 0;
+	return end > size && end - size >= MAPS_LOWEST ? end - size : 0;
 }
 
 bool maps_free(const struct image_maps *m, uint64_t start, uint64_t end)

@@ -9,6 +9,8 @@
 
 #include "image.h"
 
+#define MAPS_LOWEST 0x10000ULL /* no mapping is put below: the usual vm.mmap_min_addr */
+
 void maps_init(struct image_maps *m);
 void maps_release(struct image_maps *m);
 
