@@ -291,6 +291,7 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		loop_remove(a->orders->watch);
 		(void)close(fd);
 		a->orders->helper = -1;
+		a->orders->wants_speed = false; /* the next one may be older */
 		if (!loop_add_timer(a->loop, clock_mono_ns() + RECONNECT_NS, orders_connect, a))
 			agent_end(a, 1, "out of memory");
 		return;

@@ -67,7 +67,7 @@ static void disconnect(struct orders *o)
 	loop_remove(take_ptr(o->watch));
 	(void)close(take_fd(&o->helper));
 	o->mig = 0;
-	o->wants_silence = false; /* the next one may be older */
+	o->wants_speed = o->wants_silence = false; /* the next one may be older */
 	for (int i = 0; i < ORDER_PLACE__MAX; i++) /* nobody waits for them any more */
 		buf_clear(&o->waiting[i]);
 }
