@@ -166,7 +166,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 			deputy_lost(s, "out of memory");
 		/* What the first host wished for is done; what the guest itself needs it will ask for again. */
 		if (s->retry->timer && !threads_signal_held(s))
-			shepherd_drop_wish(s);
+			retry_drop_wish(s);
 		retry_forget(s);
 	}
 	/* Held at a signal, or called home meanwhile: then home is next. */

@@ -11,6 +11,7 @@
  */
 #include "retry.h"
 #include "deputy.h"
+#include "leases.h"
 #include "threads.h"
 #include "step.h"
 
@@ -48,6 +49,12 @@ static bool can_stay(const struct shepherd *s)
 					   reason == REASON_HOST_MEMORY || reason == REASON_LIMIT);
 }
 
+void retry_drop_wish(struct shepherd *s)
+{
+	shepherd_drop_wish(s);
+	leases_broken(s); /* the kernel tells of a writer only once, perhaps while that wish stood */
+}
+
 static void give_up(struct shepherd *s, const struct err *why)
 {
 	char text[ERR_TEXT_MAX + 40];
@@ -59,7 +66,7 @@ static void give_up(struct shepherd *s, const struct err *why)
 	}
 	log_warn("process %d stays on %s, although %s: %s", s->pid, s->host, reason_sentence(s->wish->reason),
 		 why->text);
-	shepherd_drop_wish(s);
+	retry_drop_wish(s);
 }
 
 void retry_later(struct shepherd *s, const struct err *why)

@@ -5,11 +5,14 @@
 Afterwards each signal has run its handler once and in order, and the guest that waited goes on; or, when it is given up, the
 process has ended by SIGKILL with a word about it, or stays where it is because nothing forces it home.
 """
+import contextlib
 import errno
 import os
+import pathlib
 import select
 import signal
 import sys
+import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked
@@ -110,6 +113,47 @@ def leaving(y, fault, stays):
         assert code == 0 and got == b'ready\n%d plain, 0 queued, 0 wrong\n' % stays, f'code {code}, it says {got}'
     finally:
         p.close()
+
+
+MAPS_A_FILE = '''
+import mmap, os, sys
+m = mmap.mmap(os.open(sys.argv[1], os.O_RDONLY), 0, prot=mmap.PROT_READ)
+os.write(1, b'ready ')
+while m[0] == ord('a'): pass
+print(m[:1])
+'''
+
+
+def writer_waits(y: Yard, moved_on: bool) -> None:
+    """A writer needs the process at home while its node wants it there, too. The node's wish ends, but the writer's stays."""
+    def open_for_writing() -> int | None:
+        with contextlib.suppress(BlockingIOError):
+            return os.open(path, os.O_WRONLY | os.O_NONBLOCK)
+        return None
+
+    with tempfile.TemporaryDirectory(dir='/dev/shm') as directory:
+        path = pathlib.Path(directory, 'mapped')
+        path.write_bytes(b'a')
+        p = promises.Program([sys.executable, '-IS', '-c', MAPS_A_FILE, str(path)])
+        try:
+            promises.wait_until('it is ready', p.said, 60, y.pump)
+            y.send(f'fault shepherd {times("shep-rebuilt", 5)}' + ('' if moved_on else ',shep-again:5'))
+            assert y.move(p.pid, 'h1', 30)[0] == 0, 'it is not moved'
+            shepherd = y.helpers(p.pid)[0]
+            os.kill(shepherd, signal.SIGTERM)
+            promises.wait_until('the shepherd has seen the signal', lambda: not waits(shepherd, signal.SIGTERM), 60, y.pump)
+            open_for_writing()
+            if moved_on:
+                promises.wait_until('it has seen the writer', lambda: not waits(shepherd, signal.SIGIO), 60, y.pump)
+                y.move(p.pid, 'h2', 30)
+            home(y, p)
+            with open(promises.wait_until('the file opens', open_for_writing, 30, y.pump), 'wb') as writer:
+                writer.write(b'b')
+            got = p.finish(y.pump, 30)
+            assert got == (0, b"ready b'b'\n"), f'it says {got}'
+        finally:
+            y.send('fault shepherd -')
+            p.close()
 
 
 def unforced(y):
@@ -261,6 +305,8 @@ def run(argv):
         ('no reading by force', lambda: hidden_pages(y)),
         ('shared memory, neither built nor rebuilt', lambda: shared(y)),
         ('its node leaves, given up', lambda: leaving(y, 'shep-rebuilt:1,shep-again:1', 1)),
+        ('a writer waits, given up', lambda: writer_waits(y, False)),
+        ('a writer waits, moved on', lambda: writer_waits(y, True)),
     ]
     if os.environ.get('GODWIT_FULL') == '1':
         cases.append(('home is silent in the middle of the image', lambda: outage(y)))
