@@ -178,7 +178,7 @@ int buffers_place(struct deputy *d)
 	d->call.nr = d->call.m.nr;
 	d->call.had = d->call.sum = 0;
 	d->call.undisturbed = false;
-	d->call.in_place = d->call.not_entered = false;
+	d->call.in_place = d->call.has_run = d->call.not_entered = false;
 	if (size <= 0 || image < 0)
 		return size < 0 || image < 0 ? -EPROTO : 0;
 	if (d->call.by_mail && fits_mailbox(d, size))

@@ -558,7 +558,7 @@ int call_finish(struct deputy *d, int64_t ret)
 	r = d->t.group_stop ? jobctl_tell(s) : 0;
 	buf_clear(&d->answer);
 	/* Also of an interrupted call: select() leaves there what is left of its time. */
-	if (r == 0 && !d->call.not_entered)
+	if (r == 0 && (d->call.has_run || !d->call.not_entered))
 		r = buffers_collect(d, ret);
 	if (r == 0 && fault_point(FAULT_SHEP_REPLY) < 0)
 		deputy_lost(s, "fault point shep-reply");

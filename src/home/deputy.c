@@ -408,6 +408,7 @@ static void call_left(struct deputy *d, int64_t ret)
 	struct shepherd *s = d->s;
 	const struct sysc_row *row = sysc_row(d->call.m.nr);
 
+	d->call.has_run = true;
 	if (partial_add(d, &ret) ? partial_next(d) : partial_after(d, ret)) {
 		if (call_rerun(d) < 0)
 			deputy_lost(s, "the rest of the call cannot be made");

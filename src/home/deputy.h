@@ -78,8 +78,9 @@ struct deputy {
 		bool undisturbed; /* a signal that nobody wants has ended it, and shall not do so again */
 		uint64_t blocks; /* in CALL_POSTED: signals that nobody wants, blocked for its time */
 		unsigned met; /* in CALL_POSTED and CALL_MADE: bits of enum call_event */
+		bool has_run; /* it has left the kernel at least once, and may have written into its buffers */
 		/* In CALL_DONE: */
-		bool not_entered; /* a signal was first: nothing was written */
+		bool not_entered; /* a signal was first, the last time that it was to be made */
 		int64_t result;
 	} call;
 	struct { /* what a move has cut short: it returns when all is done; partial_io.c */
