@@ -206,7 +206,8 @@ int deputy_ask_aside(struct deputy *d)
 {
 	int r;
 
-	if (d->state != DEPUTY_BUSY || d->call.cut || d->t.group_stop || !sysc_waits(d->call.m.nr))
+	if (d->state != DEPUTY_BUSY || d->call.cut || d->t.group_stop || !sysc_waits(d->call.m.nr) ||
+	    partial_gathers(d))
 		return 0;
 	r = (d->call.met & CALL_MET_ASIDE) ? 0 : tracee_interrupt(&d->t);
 	if (r < 0)

@@ -24,6 +24,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
@@ -52,17 +53,21 @@ static bool is_stream_socket(const struct shepherd *s, int fd)
 	return copy >= 0 && getsockopt(copy, SOL_SOCKET, SO_TYPE, &type, &n) == 0 && type == SOCK_STREAM;
 }
 
+static bool stat_descriptor(const struct shepherd *s, int fd, struct stat *ret)
+{
+	char path[50];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
+	return stat(path, ret) == 0;
+}
+
 /* Would the kernel have gone on with the call, on this descriptor? */
 static bool goes_on(const struct shepherd *s, unsigned nr, const uint64_t args[6])
 {
 	enum sysc_on on = sysc_goes_on(nr, args);
-	char path[50];
 	struct stat st;
 
-	if (on == SYSC_ON_NOTHING)
-		return false;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, (int)args[sysc_rest_descriptor(nr)]);
-	if (stat(path, &st) < 0)
+	if (on == SYSC_ON_NOTHING || !stat_descriptor(s, (int)args[sysc_rest_descriptor(nr)], &st))
 		return false;
 	if (on == SYSC_ON_ANY) /* into a pipe goes what has come and fits; the rest would wait, perhaps for ever */
 		return !S_ISFIFO(st.st_mode);
@@ -71,6 +76,22 @@ static bool goes_on(const struct shepherd *s, unsigned nr, const uint64_t args[6
 	if (on == SYSC_ON_SOURCE)
 		return S_ISCHR(st.st_mode) && major(st.st_rdev) == MEM_MAJOR; /* /dev/zero and its like */
 	return S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode);
+}
+
+bool partial_gathers(const struct deputy *d)
+{
+	_cleanup_close_ int copy = -1;
+	int fd = (int)d->call.m.args[0], least = 0;
+	struct termios mode;
+	struct stat st;
+
+	if (d->call.m.nr != SYS_read || !stat_descriptor(d->s, fd, &st) ||
+	    !(S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode)))
+		return false;
+	copy = proc_copy_fd(d->s->pid, fd);
+	if (S_ISSOCK(st.st_mode))
+		return getsockopt(copy, SOL_SOCKET, SO_RCVLOWAT, &least, &(socklen_t){sizeof(least)}) == 0 && least > 1;
+	return tcgetattr(copy, &mode) == 0 && !(mode.c_lflag & ICANON) && mode.c_cc[VMIN] > 1;
 }
 
 /* args: as they are in the task's memory now; own: as the process has given them. */

@@ -12,6 +12,8 @@ void partial_for_home(const struct deputy *d, struct user_regs_struct *regs); /*
 void partial_forget(struct deputy *d); /* a CALL has come that is another one */
 /* The deputy is in a call that was interrupted for a move, with *ret: it becomes what the guest is told. */
 void partial_cut(struct deputy *d, int64_t *ret);
+/* The deputy's read() waits for a least count, and would return what it has so far if it were interrupted. */
+bool partial_gathers(const struct deputy *d);
 /* A call is laid out, and may be the one that goes on. 0: nothing is left to do. */
 int partial_take_up(struct deputy *d) _must_check_;
 /* The call has returned *ret, which becomes the result of all of it. True: partial_next() may have more for the deputy.
