@@ -71,6 +71,8 @@ bool sysc_disturbed(unsigned nr, const uint64_t args[6])
 {
 	const struct sysc_row *row = sysc_row(nr);
 
+	if (nr == SYS_preadv2 || nr == SYS_pwritev2) /* at this offset they also work on streams */
+		return (int64_t)args[3] == -1;
 	/* A socket may have a time limit: signal(7). */
 	return row && (row->restart == SYSC_RESTART_NEVER || sysc_goes_on(nr, args) != SYSC_ON_NOTHING ||
 		       (row->detail->nargs && strcmp(row->detail->arg[0].name, "sockfd") == 0));
