@@ -227,6 +227,16 @@ int buffers_collect(struct deputy *d, int64_t ret)
 	return seg.len ? sysc_collect(seg.data, seg.len, ret, d->call.had, read_placed, d, &d->answer) : 0;
 }
 
+bool buffers_peek(const struct deputy *d, unsigned arg, void *p, size_t n)
+{
+	uint64_t at = d->call.placed[arg] - d->call.base;
+
+	if (!d->call.m.args[arg] || !d->call.m.segments.len || at > d->image_size || n > d->image_size - at)
+		return false;
+	memcpy(p, d->local + at, n);
+	return true;
+}
+
 bool buffers_have_room(const struct deputy *d)
 {
 	struct wire_bytes seg = d->call.m.segments;

@@ -15,10 +15,7 @@
  * Most calls of a busy guest are POSTED instead of MADE, and need no stop: mailbox.c.
  *
  * From WAITS it is begun at SIGCONT. When the process moves, what waits is told to be made again, and what is made is
- * interrupted, and answered with its result or its restart code.
- *
- * Where the kernel has left a restart block (sleep, poll), the deputy takes the call up by restart_syscall(2), so
- * that its time goes on.
+ * interrupted, and answered with its result or its restart code: restart.c.
  */
 #include "calls.h"
 #include "buffers.h"
@@ -38,6 +35,7 @@
 #include "maxrss.h"
 #include "names.h"
 #include "partial_io.h"
+#include "restart.h"
 #include "semaphores.h"
 #include "signal_loan.h"
 #include "signals.h"
@@ -64,44 +62,6 @@
 #define QUICK_NS (200 * NSEC_PER_USEC)
 /* Waiting awake counts as load. So it is short, and mostly serves bursts: docs/policy.md. */
 #define NEXT_CALL_NS (200 * NSEC_PER_USEC)
-
-/* Calls that the kernel fails with EINTR when they are cut off, and so keeps no time for: args[3] is ms. A move cuts
- * them off unseen. */
-static bool is_timed(unsigned nr)
-{
-	return nr == SYS_epoll_wait || nr == SYS_epoll_pwait;
-}
-
-static uint64_t ms_left(uint64_t end_ns)
-{
-	uint64_t now = clock_mono_ns();
-
-	return end_ns > now ? (end_ns - now + NSEC_PER_MSEC - 1) / NSEC_PER_MSEC : 0;
-}
-
-/* Its time began when the call was made first. */
-static void keep_time(struct deputy *d)
-{
-	unsigned nr = d->call.m.nr;
-	int ms = (int)d->call.m.args[3];
-	bool again = d->call.m.reissue && d->timed.end_ns && d->timed.nr == nr;
-
-	if (!is_timed(nr) || ms <= 0) {
-		d->timed.end_ns = 0;
-		return;
-	}
-	d->timed.nr = nr;
-	if (!again)
-		d->timed.end_ns = clock_mono_ns() + (uint64_t)ms * NSEC_PER_MSEC;
-	d->call.args[3] = ms_left(d->timed.end_ns);
-}
-
-void call_continue_time(const struct deputy *d, struct user_regs_struct *regs)
-{
-	partial_for_home(d, regs);
-	if (d->timed.end_ns && REG_CALL(regs) == d->timed.nr && image_is_restart((int64_t)REG_RESULT(regs)))
-		REG_ARG3(regs) = ms_left(d->timed.end_ns);
-}
 
 int call_send_answer(struct shepherd *s)
 {
@@ -138,15 +98,6 @@ void call_count(struct shepherd *s, const struct wire_call *m)
 		s->counts[m->nr].forwarded++;
 	s->status_due = true;
 	heartbeat_soon(s);
-}
-
-/* The restart block's call is taken up again instead of being made anew, so that its time goes on. */
-static bool take_up(struct deputy *d)
-{
-	bool same = d->restart.live && d->call.m.reissue && d->restart.nr == d->call.m.nr;
-
-	d->restart.live = false;
-	return same && buffers_are_those_of(d, d->restart.args);
 }
 
 static bool makes_thread(const struct wire_call *m)
@@ -243,10 +194,10 @@ int call_start(struct deputy *d)
 	if (!partial_take_up(d))
 		return call_finish(d, (int64_t)d->call.sum);
 	late_errors_before(d);
-	keep_time(d);
-	d->call.resumed = take_up(d);
 	d->call.begun_ns = clock_mono_ns();
-	r = d->call.by_mail ? mailbox_post(d) : inject_call(d);
+	r = restart_begin(d);
+	if (r == 0)
+		r = d->call.by_mail ? mailbox_post(d) : inject_call(d);
 	if (r <= 0)
 		return r;
 	/* It stopped: the result, or a signal, or the end of the process. */
@@ -258,11 +209,10 @@ int call_start(struct deputy *d)
 
 int call_rerun(struct deputy *d)
 {
-	int r;
+	int r = restart_shorten(d);
 
-	if (d->timed.end_ns)
-		d->call.args[3] = ms_left(d->timed.end_ns);
-	r = inject_call(d);
+	if (r == 0)
+		r = inject_call(d);
 	if (r > 0)
 		d->s->stopped = d;
 	return r < 0 ? r : 0;
@@ -505,8 +455,8 @@ static bool may_let_signal_in(const struct deputy *d, int64_t ret)
 int call_finish(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
-	struct wire_bytes seg = d->call.m.segments, out;
-	uint64_t given = d->signals_given, ignored = d->signals_ignored, end_ns = d->timed.end_ns;
+	struct wire_bytes out;
+	uint64_t given = d->signals_given, ignored = d->signals_ignored;
 	unsigned reason = 0;
 	int r;
 
@@ -525,8 +475,6 @@ int call_finish(struct deputy *d, int64_t ret)
 		return call_take_home(d, reason);
 	if (reason)
 		ret = -ERESTARTNOINTR_;
-	if (!image_is_restart(ret))
-		d->timed.end_ns = 0;
 	if (d->call.m.nr == SYS_rt_sigaction && ret == 0) {
 		r = ignored_changed(d);
 		if (r < 0)
@@ -548,11 +496,9 @@ int call_finish(struct deputy *d, int64_t ret)
 			shepherd_want_home_now(s, REASON_SIGNAL);
 			return 0;
 		}
-		if (ret == -EINTR && is_timed(d->call.m.nr) && !shepherd_moves(s) && given == d->signals_given &&
-		    ignored != d->signals_ignored) {
-			d->timed.end_ns = end_ns;
+		if (ret == -EINTR && restart_is_timed(d->call.m.nr) && !shepherd_moves(s) &&
+		    given == d->signals_given && ignored != d->signals_ignored)
 			return call_rerun(d);
-		}
 	}
 	/* A stop may have come just now. Signals then wait for SIGCONT, so HALT goes before the reply. */
 	r = d->t.group_stop ? jobctl_tell(s) : 0;
@@ -566,12 +512,7 @@ int call_finish(struct deputy *d, int64_t ret)
 		return r;
 	out = (struct wire_bytes){d->answer.len ? buf_head(&d->answer) : NULL, d->answer.len};
 	s->bytes_out += out.len;
-	if (ret == -ERESTART_RESTARTBLOCK_) {
-		d->restart.live = true;
-		d->restart.nr = d->call.m.nr;
-		d->restart.in_scratch = !d->call.in_place && seg.len;
-		memcpy(d->restart.args, d->call.args, sizeof(d->restart.args));
-	}
+	restart_note_answer(d, ret);
 	if (shepherd_moves(s) && d->part.bytes)
 		ret = -ERESTARTNOINTR_;
 	ret = late_errors_result(d, ret);

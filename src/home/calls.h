@@ -29,8 +29,6 @@ int call_rerun(struct deputy *d) _must_check_; /* begins it anew, with what is l
 int call_entered(struct deputy *d) _must_check_; /* the deputy stands at the entry of the call: on with it */
 /* The call is given back to the guest once it is on its way home. 0. */
 int call_take_home(struct deputy *d, unsigned reason);
-/* The call that stands in *regs is to be made again at home: its time goes on. */
-void call_continue_time(const struct deputy *d, struct user_regs_struct *regs);
 
 static inline bool call_waits(const struct deputy *d)
 {

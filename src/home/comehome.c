@@ -20,7 +20,9 @@
 #include "orders.h"
 #include "maxrss.h"
 #include "postcopy.h"
+#include "partial_io.h"
 #include "precopy.h"
+#include "restart.h"
 #include "signals.h"
 #include "step.h"
 #include "procfs.h"
@@ -218,15 +220,6 @@ static int fault_for_stack(struct deputy *d, struct err *e)
 	return 0;
 }
 
-/* A call that sleeps in the kernel's restart block with its buffers in our scratch memory, which is now gone. */
-static void mend_restart(const struct deputy *d, struct image_thread *h)
-{
-	call_continue_time(d, &h->regs);
-	if ((int64_t)REG_CALL(&h->regs) >= 0 && (int64_t)REG_RESULT(&h->regs) == -ERESTART_RESTARTBLOCK_ &&
-	    (!d->restart.live || d->restart.in_scratch))
-		REG_RESULT(&h->regs) = (uint64_t)-ERESTARTNOINTR_;
-}
-
 /* What the kernel knows of the thread already need not be said again. */
 static int make_thread_whole(struct deputy *d, struct builder *b, struct err *e)
 {
@@ -242,8 +235,10 @@ static int make_thread_whole(struct deputy *d, struct builder *b, struct err *e)
 	r = tracee_mask_all(&d->t);
 	if (r == 0)
 		r = builder_finish_thread(b, &d->t, image, e);
-	if (r == 0)
-		mend_restart(d, image);
+	if (r == 0) {
+		partial_for_home(d, &image->regs);
+		restart_come_home(d, &image->regs);
+	}
 	if (r == 0 && d->signal && d->signal != SIGNAL_QUEUED)
 		r = signals_begin_at_home(d, &image->regs);
 	if (r > 0)

@@ -92,7 +92,7 @@ struct deputy {
 	uint64_t scratch, scratch_size;
 	uint8_t *local; /* image of the scratch memory */
 	size_t local_size, image_size; /* room; what sysc_place() filled */
-	struct { /* a call with a relative time that only we know how to continue: call_continue_time() */
+	struct { /* a call with a relative time that only we know how to continue: restart.c */
 		unsigned nr;
 		uint64_t end_ns; /* 0: none */
 	} timed;

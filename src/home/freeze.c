@@ -10,6 +10,7 @@
 #include "ignored_signals.h"
 #include "others.h"
 #include "partial_io.h"
+#include "restart.h"
 #include "jobctl.h"
 #include "threads.h"
 
@@ -328,6 +329,7 @@ static int look_again(struct deputy *d, struct user_regs_struct *ret)
 	d->s->head.stopped = d->t.stop == TRACEE_GROUP;
 	if (!tracee_is_compat(&d->t, &d->image->regs)) {
 		partial_freeze(d);
+		restart_name_call(d);
 		if (!d->s->head.stopped)
 			mend_interrupted(&d->image->regs);
 	}
@@ -508,6 +510,7 @@ static int take_thread(struct deputy *d, struct err *e)
 	if (tracee_is_compat(&d->t, &d->image->regs))
 		return err_reason(e, REASON_COMPAT, -EBUSY, "process %d runs 32-bit code", s->pid);
 	partial_freeze(d);
+	restart_name_call(d);
 	if (s->threads_n > 1 && resumes_futex_wait(&d->image->regs))
 		return err_reason(e, REASON_BUSY, -EAGAIN, "process %d stays home: " INSPECT_TIMED_WAIT, s->pid,
 				  d->t.pid);

@@ -23,6 +23,7 @@
 #include "mailbox.h"
 #include "per_cpu.h"
 #include "postcopy.h"
+#include "restart.h"
 #include "procfs.h"
 #include "heartbeat.h"
 #include "semaphores.h"
@@ -439,17 +440,6 @@ static int send_process(struct shepherd *s, struct link *link, struct err *e)
 	return r;
 }
 
-/* What the kernel's restart block holds stays with the deputy; the guest's thread will make the call again. */
-static void note_restart(struct deputy *d)
-{
-	const struct user_regs_struct *g = &d->image->regs;
-
-	d->restart.live = (int64_t)REG_CALL(g) >= 0 && (int64_t)REG_RESULT(g) == -ERESTART_RESTARTBLOCK_;
-	d->restart.nr = (unsigned)REG_CALL(g);
-	d->restart.in_scratch = false;
-	memcpy(d->restart.args, (uint64_t[])REG_ARGS(g), sizeof(d->restart.args));
-}
-
 /* Until it was frozen it may have begun another program, whose vdso lies elsewhere than the one that it was to stand
  * outside of. */
 static int know_frozen(struct shepherd *s, struct err *e)
@@ -573,7 +563,7 @@ static int leave_inspected(struct shepherd *s, const struct wire_helper_move *or
 	s->link = take_ptr(link);
 	shepherd_note_host(s, order);
 	for (size_t i = 0; i < s->threads_n; i++)
-		note_restart(s->threads[i]);
+		restart_leave(s->threads[i]);
 	r = deputy_make(s, e);
 	if (r < 0)
 		deputy_lost(s, e->text);
