@@ -228,6 +228,12 @@ int agent_note_forwarded(struct guest_thread *g, const struct seccomp_notif *req
 	return 0;
 }
 
+/* A call that has only met the move on its way is new. It must not take up a wait that a handler has ended. */
+static bool was_begun(const struct guest_thread *g, unsigned nr)
+{
+	return g->reissue.place == REISSUE_AT_HOME && g->reissue.nr == nr && g->reissue.code != -ERESTARTNOINTR_;
+}
+
 int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
@@ -238,8 +244,7 @@ int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 		return r;
 	m.seq = g->call.seq;
 	memcpy(m.args, g->call.args, sizeof(m.args));
-	if (g->reissue.place == REISSUE_AT_HOME && g->reissue.nr == g->call.nr)
-		m.reissue = 1;
+	m.reissue = was_begun(g, g->call.nr);
 	if (req->data.nr == SYS_sigaltstack) {
 		m.sp = agent_stack_pointer(g); /* its answer depends on it */
 		g->set_stack |= m.args[0] != 0;
@@ -311,8 +316,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 
 	memcpy(args, req->data.args, sizeof(args));
 	buf_clear(&a->segments);
-	if (nr == SYS_restart_syscall && g->reissue.place == REISSUE_AT_HOME) {
-		/* Stopped and continued at home before it left: which call it is only the deputy's kernel knows. The
+	if (nr == SYS_restart_syscall && was_begun(g, nr)) {
+		/* It was interrupted at home before it left, and home cannot tell which call it is: home/restart.c. The
 		 * registers still are that call's; poll() is the one that reads its array again. */
 		if (args[1] > POLL_MAX || sysc_request(SYS_poll, args, &mem, &a->segments) != SYSC_FORWARD)
 			buf_clear(&a->segments);
