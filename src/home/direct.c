@@ -60,7 +60,7 @@ void direct_forget(struct shepherd *s)
 		temporary_release(&all->v[i].back);
 	}
 	all->n = all->passed = 0;
-	all->wants_turn = all->wants_stop = false;
+	all->wants_turn = false;
 	memset(all->hosts, 0, sizeof(all->hosts));
 	memset(all->numbers, 0, sizeof(all->numbers));
 	temporary_forget(s);
@@ -220,18 +220,6 @@ static int offer_named(struct deputy *d, struct direct_file *f, struct wire_dire
 	return send_offer(d, f, m);
 }
 
-/* Is the end of the process held? One deputy is enough, which must stand for it. */
-static bool hold_end(struct deputy *d)
-{
-	struct shepherd *s = d->s;
-	bool held = false;
-
-	for (size_t i = 0; i < s->threads_n; i++)
-		held |= s->threads[i]->t.end != END_FREE;
-	s->direct->wants_stop = !held && d->t.stop == TRACEE_RUNNING;
-	return held || (!s->direct->wants_stop && tracee_hold_end(&d->t) == 0);
-}
-
 bool direct_is_single(const struct shepherd *s, int fd)
 {
 	return (unsigned)fd < SYSC_DIRECT_FDS && s->direct->numbers[fd].has == NUMBER_SINGLE;
@@ -244,7 +232,7 @@ bool direct_is_own(const struct shepherd *s, int fd)
 
 bool direct_needs_stop(const struct shepherd *s)
 {
-	return s->direct->wants_stop || s->spares;
+	return s->spares;
 }
 
 /* The descriptor is looked at again at its next call. */
@@ -280,10 +268,6 @@ static int offer_file(struct deputy *d, int fd, struct direct_file *f, unsigned 
 		look_again(s->direct, fd, trips);
 		r = files_recall_ahead(s);
 		return r < 0 ? r : 1;
-	}
-	if (is_written(f) && !hold_end(d)) {
-		look_again(s->direct, fd, trips);
-		return 1;
 	}
 	if (!direct_is_free(s, fd, f) || !direct_read_position(s, f, &m.position))
 		return 0;
@@ -362,8 +346,6 @@ int direct_offer(struct deputy *d, int64_t ret)
 	bool able = all->allowed && !s->shares && !shepherd_moves(s) && direct_find_host(s, s->link);
 	const struct sysc_transfer t = sysc_transfer_made(m->nr, m->args);
 
-	if (all->wants_stop)
-		(void)hold_end(d);
 	if (ret < 0)
 		return 0;
 	if ((t.reads || t.writes) && !t.flags) {

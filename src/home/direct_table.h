@@ -53,7 +53,6 @@ struct direct {
 	struct direct_number numbers[SYSC_DIRECT_FDS];
 	uint64_t spread_ns; /* when the last call began that may have given descriptors to others */
 	unsigned passed; /* writes that might have been ahead, were it not for direct files */
-	bool wants_stop; /* of a deputy, for tracee_hold_end() */
 	bool wants_turn; /* the files that are written ahead are on their way back */
 };
 

@@ -25,16 +25,20 @@
 #include "young.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/pidfd.h>
 
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../base/file.h"
 #include "../base/log.h"
+#include "../base/sock.h"
 #include "../wire/reasons.h"
 
 #define END_NS (60 * NSEC_PER_SEC) /* a core dump may take its time */
+#define GONE_NS NSEC_PER_SEC /* no longer: a thread that was just born, and is not in our list, ends only with us */
 
 /* It only grows. */
 enum fate {
@@ -101,33 +105,39 @@ void process_executed(struct shepherd *s)
 	note_fate(s, FATE_EXECUTED, 0, "");
 }
 
-/* Takes all that is left of a process that ends: the main thread's end is only told when the others' were taken. */
+static void reap(struct tracee *t, uint64_t deadline)
+{
+	for (tracee_let_end(t); t->stop != TRACEE_ENDED; tracee_let_end(t)) {
+		/* The end may be by the signal that it stands before. */
+		if (t->stop != TRACEE_RUNNING && !tracee_end_is_held(t))
+			(void)!tracee_resume(t, TRACEE_CONT, t->stop == TRACEE_SIGNAL ? t->sig : 0);
+		if (tracee_wait(t, deadline) < 0)
+			return;
+	}
+}
+
+/* Takes all that is left of a process that ends: the main thread's end is only told when the others' were taken.
+ *
+ * The main thread must end untraced. The pidfd of a traced zombie is readable, but its parent cannot have its status
+ * yet: wait_consider_task() in kernel/exit.c. GLib 2.74 takes that for success. */
 static void reap_threads(struct shepherd *s)
 {
 	uint64_t deadline = clock_mono_ns() + END_NS;
+	struct tracee *first = main_tracee(s);
+	bool ours = first->stop != TRACEE_ENDED || first->end == END_HELD; /* else its pid may be another's by now */
+	_cleanup_close_ int process = ours ? pidfd_open(s->pid, 0) : -1;
 
-	for (size_t i = 0; i < s->threads_n; i++)
-		tracee_let_end(&s->threads[i]->t);
-	for (size_t i = s->threads_n; i-- > 0;) {
-		struct tracee *t = &s->threads[i]->t;
-
-		while (t->stop != TRACEE_ENDED) {
-			/* The end may be by the signal that it stands before. */
-			if (t->stop != TRACEE_RUNNING)
-				(void)!tracee_resume(t, TRACEE_CONT, t->stop == TRACEE_SIGNAL ? t->sig : 0);
-			if (tracee_wait(t, deadline) < 0)
-				break;
-		}
-	}
+	if (tracee_end_is_held(first)) /* before Linux 5.16, a core dump waits for it */
+		reap(first, deadline);
+	for (size_t i = s->threads_n; i-- > 0;)
+		reap(&s->threads[i]->t, deadline);
+	if (process >= 0)
+		(void)!sock_wait(process, POLLIN, clock_mono_ns() + GONE_NS);
 }
 
 bool deputy_ends(const struct shepherd *s)
 {
-	for (size_t i = 0; i < s->threads_n; i++) {
-		if (s->threads[i]->t.end == END_HELD)
-			return true;
-	}
-	return inspect_ends(s->pid);
+	return (s->threads_n && tracee_end_is_held(&s->threads[0]->t)) || inspect_ends(s->pid);
 }
 
 static void kill_process(struct shepherd *s)

@@ -269,7 +269,8 @@ static void become_child_shepherd(struct shepherd *s, const struct place *at, bo
 		log_error("process %d has no shepherd: %s", t->pid, strerror(-r));
 		_exit(1);
 	}
-	if (deputy_idle(s->threads[0]) < 0) /* as when it has just been killed */
+	/* Either fails when it has just been killed. */
+	if (tracee_hold_end(main_tracee(s)) < 0 || deputy_idle(s->threads[0]) < 0)
 		deputy_lost(s, "the deputy cannot be resumed");
 	shepherd_unwind(); /* else each generation would stand on the stack of all earlier ones */
 }

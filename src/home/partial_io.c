@@ -264,6 +264,7 @@ static void handle_stop(struct deputy *d)
 
 	switch (d->t.stop) {
 	case TRACEE_ENDED:
+		tracee_let_end(&d->t);
 		d->state = DEPUTY_NONE;
 		break;
 	case TRACEE_EXIT:

@@ -43,6 +43,7 @@ void tracee_init_child(struct tracee *t, pid_t pid, const struct tracee *parent)
 	tracee_init(t, pid);
 	t->newborn = true;
 	t->exitkill = parent->exitkill;
+	t->end = parent->end == END_FREE ? END_FREE : END_INHERITED;
 	t->patience_ns = parent->patience_ns;
 	t->syscall_ip = parent->syscall_ip;
 	/* It begins with its maker's mask, and what that one gets back is its own, too. */
@@ -75,7 +76,7 @@ static int set_options(struct tracee *t, int more)
 {
 	return request(PTRACE_SETOPTIONS, t, 0,
 		       (uintptr_t)(TRACEE_OPTIONS | more | (t->exitkill ? PTRACE_O_EXITKILL : 0) |
-				   (t->end ? PTRACE_O_TRACEEXIT : 0)));
+				   (t->end == END_TO_HOLD ? PTRACE_O_TRACEEXIT : 0)));
 }
 
 int tracee_exitkill(struct tracee *t, bool on)
@@ -91,28 +92,25 @@ int tracee_follow_forks(struct tracee *t, bool on)
 
 int tracee_hold_end(struct tracee *t)
 {
-	if (t->end)
-		return 0;
 	t->end = END_TO_HOLD;
 	return set_options(t, 0);
 }
 
 void tracee_let_end(struct tracee *t)
 {
-	if (t->end == END_HELD) {
-		(void)request(PTRACE_CONT, t, 0, 0);
-		t->stop = TRACEE_RUNNING;
-	}
+	if (t->end != END_HELD)
+		return;
 	t->end = END_FREE;
+	if (request(PTRACE_DETACH, t, 0, 0) < 0) /* a SIGKILL has driven it on */
+		t->stop = TRACEE_RUNNING;
 }
 
-/* The task stands at the beginning of its end, as those do that were made by one whose end is to be held. */
+/* The task stands at the beginning of its end. */
 static bool holds_end(struct tracee *t)
 {
 	unsigned long status = 0;
 
-	(void)request(PTRACE_GETEVENTMSG, t, 0, (uintptr_t)&status);
-	if (!t->end || !WIFSIGNALED((int)status)) {
+	if (t->end != END_TO_HOLD || request(PTRACE_GETEVENTMSG, t, 0, (uintptr_t)&status) < 0) {
 		(void)request(PTRACE_CONT, t, 0, 0);
 		return false;
 	}
@@ -142,6 +140,10 @@ static void classify(struct tracee *t, int status)
 	if (!WIFSTOPPED(status)) {
 		t->stop = TRACEE_ENDED;
 		return;
+	}
+	if (t->end == END_INHERITED) {
+		t->end = END_FREE;
+		(void)set_options(t, 0);
 	}
 	sig = WSTOPSIG(status);
 	if (t->more && (sig != (SIGTRAP | 0x80) || t->entered)) {
@@ -208,14 +210,24 @@ bool tracee_any_news(void)
 	return waitid(P_ALL, 0, &info, WEXITED | WSTOPPED | WNOHANG | WNOWAIT | __WALL) == 0 && info.si_pid;
 }
 
-int tracee_stands_before(const struct tracee *t)
+/* The code of a stop that tracee_poll() has yet to take; or 0. */
+static int untold_stop(const struct tracee *t)
 {
 	siginfo_t info = {0};
 
-	if (t->stop != TRACEE_RUNNING ||
-	    waitid(P_PID, (id_t)t->pid, &info, WSTOPPED | WNOHANG | WNOWAIT | __WALL) < 0 || !info.si_pid)
-		return 0;
-	return info.si_status < _NSIG && info.si_status != SIGTRAP ? info.si_status : 0; /* the rest are no signals */
+	return waitid(P_PID, (id_t)t->pid, &info, WSTOPPED | WNOHANG | WNOWAIT | __WALL) < 0 ? 0 : info.si_status;
+}
+
+int tracee_stands_before(const struct tracee *t)
+{
+	int code = t->stop == TRACEE_RUNNING ? untold_stop(t) : 0;
+
+	return code < _NSIG && code != SIGTRAP ? code : 0; /* the rest are no signals */
+}
+
+bool tracee_end_is_held(const struct tracee *t)
+{
+	return t->end == END_HELD || (t->end == END_TO_HOLD && untold_stop(t) >> 8 == PTRACE_EVENT_EXIT);
 }
 
 /* The kernel tells of a main thread's end only when the other threads were waited for, which is up to our caller. */

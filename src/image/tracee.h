@@ -30,7 +30,7 @@ enum tracee_stop {
 	TRACEE_EXIT, /* at its end */
 	TRACEE_STEP, /* one instruction further */
 	TRACEE_CLONE, /* has made a new task, which is traced and stops by itself; its pid is in `child` */
-	TRACEE_ENDED, /* exited or killed: status as from waitpid(2); reaped */
+	TRACEE_ENDED, /* exited or killed: status as from waitpid(2); reaped, unless its end was held */
 };
 
 struct tracee {
@@ -54,6 +54,7 @@ struct tracee {
 	bool exitkill; /* as tracee_exitkill() has set it */
 	enum { /* tracee_hold_end() */
 	       END_FREE,
+	       END_INHERITED, /* its maker's option holds for it until its first stop */
 	       END_TO_HOLD,
 	       END_HELD, /* TRACEE_ENDED, but it still has all that it had, and nobody else knows */
 	} end;
@@ -78,10 +79,12 @@ int tracee_seize(struct tracee *t, struct err *e) _must_check_;
 /* From now on the task is killed when the tracer dies (on), or is let go (off). Task must be stopped. */
 int tracee_exitkill(struct tracee *t, bool on) _must_check_;
 int tracee_follow_forks(struct tracee *t, bool on) _must_check_; /* until any other option is set */
-/* If a signal kills the task from now on, it is told as ended before it lets go of anything, and goes on ending at
- * tracee_let_end(). Task must be stopped. */
+/* From now on the task is told as ended before it lets go of anything, and goes on ending at tracee_let_end(). Task
+ * must be stopped. */
 int tracee_hold_end(struct tracee *t) _must_check_;
-void tracee_let_end(struct tracee *t); /* its true end is to be waited for */
+bool tracee_end_is_held(const struct tracee *t); /* also if no wait has told so yet */
+/* A task that is held ends untraced. If it cannot, it is TRACEE_RUNNING again, and its end is to be waited for. */
+void tracee_let_end(struct tracee *t);
 
 /* Asks for a stop; the stop itself comes by tracee_wait(). Harmless when already stopped: another follows. */
 int tracee_interrupt(struct tracee *t) _must_check_;
