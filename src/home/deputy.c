@@ -282,8 +282,6 @@ int deputy_make(struct shepherd *s, struct err *e)
 		d->scratch_size = 0;
 	}
 	if (r == 0)
-		r = tracee_hold_end(main_tracee(s));
-	if (r == 0)
 		r = deputy_drop_memory(s->threads[0], &(uint64_t){0}, UINT64_MAX);
 	/* Segments and flags of a task; the rest is set for each call. */
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)

@@ -15,7 +15,9 @@
 #include "deputy.h"
 #include "direct.h"
 #include "exec.h"
+#include "files.h"
 #include "fork.h"
+#include "leases.h"
 #include "link.h"
 #include "names.h"
 #include "orders.h"
@@ -105,6 +107,15 @@ void process_executed(struct shepherd *s)
 	note_fate(s, FATE_EXECUTED, 0, "");
 }
 
+/* Whoever learns of the end may lock, execute or unmount its files next. */
+static void close_copies(struct shepherd *s)
+{
+	files_forget(s);
+	direct_forget(s);
+	if (!young_any(s)) /* their shepherds inherit them */
+		leases_drop(s);
+}
+
 static void reap(struct tracee *t, uint64_t deadline)
 {
 	for (tracee_let_end(t); t->stop != TRACEE_ENDED; tracee_let_end(t)) {
@@ -127,6 +138,7 @@ static void reap_threads(struct shepherd *s)
 	bool ours = first->stop != TRACEE_ENDED || first->end == END_HELD; /* else its pid may be another's by now */
 	_cleanup_close_ int process = ours ? pidfd_open(s->pid, 0) : -1;
 
+	close_copies(s);
 	if (tracee_end_is_held(first)) /* before Linux 5.16, a core dump waits for it */
 		reap(first, deadline);
 	for (size_t i = s->threads_n; i-- > 0;)

@@ -131,6 +131,8 @@ static int seize_new(struct shepherd *s, struct err *e)
 		d = threads_add(s, tids[i]);
 		if (!d)
 			return err_set(e, -ENOMEM, "out of memory");
+		if (tids[i] == s->pid) /* see reap_threads() */
+			d->t.end = END_TO_HOLD;
 		r = tracee_seize(&d->t, &why);
 		if (r == 0)
 			r = tracee_interrupt(&d->t);
@@ -354,6 +356,7 @@ void freeze_give_back(struct shepherd *s)
 		    (tracee_interrupt(&d->t) < 0 || tracee_wait(&d->t, deadline) < 0))
 			log_warn("thread %d of process %d does not stop", d->t.pid, s->pid);
 		prompt_restore(d->t.pid, &d->prompt);
+		tracee_let_end(&d->t);
 		if (d->t.stop == TRACEE_RUNNING || d->t.stop == TRACEE_ENDED)
 			continue;
 		if (d->t.stop == TRACEE_SIGNAL && !d->image_taken)

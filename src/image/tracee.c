@@ -63,20 +63,24 @@ static int request(int req, const struct tracee *t, uintptr_t addr, uintptr_t da
 	return ptrace(req, t->pid, (void *)addr, (void *)data) == -1 ? -errno : 0;
 }
 
+static uintptr_t options_of(const struct tracee *t)
+{
+	return TRACEE_OPTIONS | (t->exitkill ? PTRACE_O_EXITKILL : 0) |
+	       (t->end == END_TO_HOLD ? PTRACE_O_TRACEEXIT : 0);
+}
+
 int tracee_seize(struct tracee *t, struct err *e)
 {
-	int r = request(PTRACE_SEIZE, t, 0, TRACEE_OPTIONS);
+	int r = request(PTRACE_SEIZE, t, 0, TRACEE_OPTIONS | (options_of(t) & PTRACE_O_TRACEEXIT));
 
 	if (r < 0)
 		return err_set(e, r, "process %d cannot be traced: %s", t->pid, strerror(-r));
 	return 0;
 }
 
-static int set_options(struct tracee *t, int more)
+static int set_options(struct tracee *t, uintptr_t more)
 {
-	return request(PTRACE_SETOPTIONS, t, 0,
-		       (uintptr_t)(TRACEE_OPTIONS | more | (t->exitkill ? PTRACE_O_EXITKILL : 0) |
-				   (t->end == END_TO_HOLD ? PTRACE_O_TRACEEXIT : 0)));
+	return request(PTRACE_SETOPTIONS, t, 0, options_of(t) | more);
 }
 
 int tracee_exitkill(struct tracee *t, bool on)
@@ -322,7 +326,9 @@ int tracee_resume(struct tracee *t, enum tracee_resume how, int sig)
 	    [TRACEE_SINGLESTEP] = PTRACE_SINGLESTEP,
 	    [TRACEE_LISTEN] = PTRACE_LISTEN,
 	};
-	int given = t->sigstop == SIGSTOP_DUE ? SIGSTOP : sig, r = request(requests[how], t, 0, (uintptr_t)given);
+	int given = t->sigstop == SIGSTOP_DUE ? SIGSTOP : sig;
+	/* SIGKILL drives a stopped task on to its end, and the kernel would let it go on from there. */
+	int r = tracee_end_is_held(t) ? -ESRCH : request(requests[how], t, 0, (uintptr_t)given);
 
 	if (r == 0) {
 		t->given = given;

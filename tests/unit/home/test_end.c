@@ -16,7 +16,9 @@
 #include "../../../src/home/deputy.h"
 #include "../../../src/home/direct.h"
 #include "../../../src/home/exec.h"
+#include "../../../src/home/files.h"
 #include "../../../src/home/fork.h"
+#include "../../../src/home/leases.h"
 #include "../../../src/home/link.h"
 #include "../../../src/home/names.h"
 #include "../../../src/home/orders.h"
@@ -88,6 +90,18 @@ bool direct_is_written(const struct shepherd *s)
 }
 
 void direct_await_end(struct shepherd *s)
+{
+}
+
+void direct_forget(struct shepherd *s)
+{
+}
+
+void files_forget(struct shepherd *s)
+{
+}
+
+void leases_drop(struct shepherd *s)
 {
 }
 
