@@ -40,7 +40,7 @@
 #include "../wire/reasons.h"
 
 #define END_NS (60 * NSEC_PER_SEC) /* a core dump may take its time */
-#define GONE_NS NSEC_PER_SEC /* no longer: a thread that was just born, and is not in our list, ends only with us */
+#define GONE_NS NSEC_PER_SEC /* to close its files may take longer, but the host need not wait for that */
 
 /* It only grows. */
 enum fate {
@@ -127,6 +127,20 @@ static void reap(struct tracee *t, uint64_t deadline)
 	}
 }
 
+/* A thread that was being made just then is traced, and not in our list. */
+static void reap_newborn(const struct shepherd *s, uint64_t deadline)
+{
+	_cleanup_free_ pid_t *tids = NULL;
+	ssize_t n = inspect_threads(s->pid, &tids);
+
+	for (ssize_t i = 1; i < n; i++) {
+		struct tracee t;
+
+		tracee_init_child(&t, tids[i], &s->threads[0]->t);
+		reap(&t, deadline);
+	}
+}
+
 /* Takes all that is left of a process that ends: the main thread's end is only told when the others' were taken.
  *
  * The main thread must end untraced. The pidfd of a traced zombie is readable, but its parent cannot have its status
@@ -143,8 +157,10 @@ static void reap_threads(struct shepherd *s)
 		reap(first, deadline);
 	for (size_t i = s->threads_n; i-- > 0;)
 		reap(&s->threads[i]->t, deadline);
-	if (process >= 0)
-		(void)!sock_wait(process, POLLIN, clock_mono_ns() + GONE_NS);
+	if (process < 0)
+		return;
+	reap_newborn(s, deadline);
+	(void)!sock_wait(process, POLLIN, clock_mono_ns() + GONE_NS);
 }
 
 bool deputy_ends(const struct shepherd *s)

@@ -28,6 +28,7 @@
 
 #define PF_KTHREAD_ 0x00200000 /* linux/sched.h */
 #define PF_EXITING_ 0x00000004
+#define PF_SIGNALED_ 0x00000400 /* it has taken a signal that ends it */
 #define PF_IO_WORKER_ 0x00000010
 #define LIMITS_TEXT 4096 /* bytes of /proc/PID/limits */
 
@@ -739,5 +740,5 @@ bool inspect_ends(pid_t pid)
 	if (inspect_pending(pid, SIGKILL))
 		return true;
 	r = proc_read_stat(pid, &st);
-	return r < 0 ? r != -EMFILE && r != -ENFILE && r != -ENOMEM : st.flags & PF_EXITING_;
+	return r < 0 ? r != -EMFILE && r != -ENFILE && r != -ENOMEM : st.flags & (PF_EXITING_ | PF_SIGNALED_);
 }
