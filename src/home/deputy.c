@@ -204,10 +204,12 @@ static int drop_rseq(struct deputy *d)
 
 int deputy_ask_aside(struct deputy *d)
 {
+	bool for_move = d->s->postcopy->drop || d->s->precopy->state != PRECOPY_NONE;
 	int r;
 
-	if (d->state != DEPUTY_BUSY || d->call.cut || d->t.group_stop || !sysc_waits(d->call.m.nr) ||
-	    partial_gathers(d))
+	if (d->state != DEPUTY_BUSY || d->call.cut || d->t.group_stop || !sysc_waits(d->call.m.nr))
+		return 0;
+	if (!for_move && partial_gathers(d)) /* only a move may cut that short */
 		return 0;
 	r = (d->call.met & CALL_MET_ASIDE) ? 0 : tracee_interrupt(&d->t);
 	if (r < 0)

@@ -81,6 +81,7 @@ if not os.fork():
     os.read(102, 1)
     os._exit(os.write(theirs, b'defghij') != 7)
 pause()
+c.sleep(1000)
 with open('/etc/passwd', 'rb') as f: mmap.mmap(f.fileno(), 0, mmap.MAP_PRIVATE).close()
 print(os.read(ours, 10), flush=True)
 os.wait()
@@ -124,6 +125,13 @@ def await_call(y: Yard, pid: int, nr: int) -> None:
         with open(f'/proc/{pid}/syscall') as f:
             return f.read().split()[0] == str(nr) and 't (tracing stop)' not in promises.state(pid)
     promises.wait_until(f'it sleeps in call {nr}', sleeps_in_it, 60, y.pump)
+
+
+def await_drop(y: Yard, pid: int) -> None:
+    def kib() -> int:
+        with open(f'/proc/{pid}/status') as f:
+            return int(dict(line.split(':', 1) for line in f)['RssAnon'].split()[0])
+    promises.wait_until('home has dropped its memory', lambda: kib() < 200, 20, y.pump)
 
 
 def let_time_pass(y: Yard, seconds: float, unless: Callable[[], object]) -> None:
@@ -198,9 +206,23 @@ def least_count(y: Yard, kind: str) -> None:
     with paused(y, LEAST_COUNT, kind) as (p, pid):
         move(y, pid, 'h1')
         p.go(pid)
+        await_drop(y, pid)
+        await_call(y, pid, CLOCK_NANOSLEEP)
+        os.kill(pid, signal.SIGUSR1)
         await_call(y, pid, READ)
         let_time_pass(y, 2.5, p.said)
         says(y, p, b"b'abcdefghij'\n")
+
+
+def memory_goes(y: Yard) -> None:
+    """Such a read does not keep the memory at home. It waits for ten bytes, and none has come."""
+    with paused(y, LEAST_COUNT.replace("os.write(theirs, b'abc')", "big = b'x' * (50 << 20)"), 'socket') as (p, pid):
+        p.go(pid)
+        await_call(y, pid, CLOCK_NANOSLEEP)
+        os.kill(pid, signal.SIGUSR1)
+        await_call(y, pid, READ)
+        move(y, pid, 'h1')
+        await_drop(y, pid)
 
 
 def ignored(y: Yard, text: str) -> None:
@@ -221,6 +243,7 @@ def run(argv: list[str]) -> None:
         'pieces': lambda: pieces(y),
         'terminal': lambda: least_count(y, 'terminal'),
         'socket': lambda: least_count(y, 'socket'),
+        'memory-goes': lambda: memory_goes(y),
         **{name: lambda text=text: ignored(y, text) for name, text in IGNORED.items()}}
     promises.each_case(y, [(name, cases[name]) for name in promises.names_of(argv) or cases])
 
