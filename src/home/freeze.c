@@ -131,8 +131,6 @@ static int seize_new(struct shepherd *s, struct err *e)
 		d = threads_add(s, tids[i]);
 		if (!d)
 			return err_set(e, -ENOMEM, "out of memory");
-		if (tids[i] == s->pid) /* see reap_threads() */
-			d->t.end = END_TO_HOLD;
 		r = tracee_seize(&d->t, &why);
 		if (r == 0)
 			r = tracee_interrupt(&d->t);
@@ -546,6 +544,10 @@ int freeze_take(struct shepherd *s, struct err *e)
 	if (r < 0)
 		return r;
 	r = tracee_find_syscall(t, s->maps.vdso_start, s->maps.vdso_end);
+	/* For reap_threads(), and not before all threads stand: execve(2) in another one waits for this one's end, with
+	 * a lock that PTRACE_SEIZE needs. */
+	if (r == 0)
+		r = tracee_hold_end(t);
 	if (r == 0)
 		r = set_exitkill(s);
 	if (r < 0)

@@ -63,24 +63,20 @@ static int request(int req, const struct tracee *t, uintptr_t addr, uintptr_t da
 	return ptrace(req, t->pid, (void *)addr, (void *)data) == -1 ? -errno : 0;
 }
 
-static uintptr_t options_of(const struct tracee *t)
-{
-	return TRACEE_OPTIONS | (t->exitkill ? PTRACE_O_EXITKILL : 0) |
-	       (t->end == END_TO_HOLD ? PTRACE_O_TRACEEXIT : 0);
-}
-
 int tracee_seize(struct tracee *t, struct err *e)
 {
-	int r = request(PTRACE_SEIZE, t, 0, TRACEE_OPTIONS | (options_of(t) & PTRACE_O_TRACEEXIT));
+	int r = request(PTRACE_SEIZE, t, 0, TRACEE_OPTIONS);
 
 	if (r < 0)
 		return err_set(e, r, "process %d cannot be traced: %s", t->pid, strerror(-r));
 	return 0;
 }
 
-static int set_options(struct tracee *t, uintptr_t more)
+static int set_options(struct tracee *t, int more)
 {
-	return request(PTRACE_SETOPTIONS, t, 0, options_of(t) | more);
+	return request(PTRACE_SETOPTIONS, t, 0,
+		       (uintptr_t)(TRACEE_OPTIONS | more | (t->exitkill ? PTRACE_O_EXITKILL : 0) |
+				   (t->end == END_TO_HOLD ? PTRACE_O_TRACEEXIT : 0)));
 }
 
 int tracee_exitkill(struct tracee *t, bool on)
