@@ -467,6 +467,8 @@ static int leave_frozen(struct shepherd *s, struct link *link, struct err *e)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-frozen");
 	if (r == 0)
 		r = send_process(s, link, e);
+	if (r == 0 && tracee_end_is_held(main_tracee(s))) /* it still has its memory, so no step has failed */
+		r = err_set(e, -ESRCH, "it has been killed");
 	if (r == 0)
 		r = shepherd_start_guest(s, link, e);
 	if (r == 0 && fault_point(FAULT_SHEP_STARTED) < 0)
