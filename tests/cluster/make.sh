@@ -82,7 +82,8 @@ missing:
 	no-such-program at all
 missing-file:
 	@cat no-such-file
-many: env pipe unset status signal missing missing-file
+# Not missing-file: cat writes its message in pieces, between which another may come.
+many: env pipe unset status signal missing
 .ONESHELL:
 one:
 	@x=5
