@@ -280,9 +280,7 @@ def bench():
         if not a.direct:
             yard.send('fault agent guest-boot')
         try:
-            for name, (_, goal) in PROGRAMS.items():
-                if a.programs and name not in a.programs.split(';'):
-                    continue
+            for name, (_, goal) in measure.chosen(PROGRAMS, a.programs, ';').items():
                 times = {None: [], 'n2': []} | ({FILTERED: []} if a.direct else {})
                 outputs = set()
                 for _, host in measure.turns(a.rounds, list(times)):

@@ -12,6 +12,7 @@ import statistics
 import subprocess
 import sys
 import time
+from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 BUILD = os.path.abspath(os.environ.get('GODWIT_BUILD', os.path.join(HERE, '../build')))
@@ -23,6 +24,14 @@ HEAD = ('| figure | median | target | holds | rounds |', '|---|---|---|---|---|'
 
 class Failed(Exception):
     pass
+
+
+def chosen(known: dict[str, Any], names: str, between: str) -> dict[str, Any]:
+    """The entries that an option names; all if it is empty."""
+    for name in names.split(between) if names else []:
+        if name not in known:
+            raise Failed(f'"{name}" is none of {between.join(known)}')
+    return {name: entry for name, entry in known.items() if not names or name in names.split(between)}
 
 
 def arguments(text, rounds=5, **more):

@@ -119,9 +119,7 @@ def bench() -> None:
         fill(directory)
         yard = Yard()
         try:
-            for name, program in programs(os.path.abspath(a.tree)).items():
-                if a.programs and name not in a.programs.split(','):
-                    continue
+            for name, program in measure.chosen(programs(os.path.abspath(a.tree)), a.programs, ',').items():
                 expected = once(yard, directory, program, None)[1]  # and all is in home's memory from now on
                 times: dict[str | None, list[float]] = {None: [], 'n2': [], ASKED: []}
                 trips = []
