@@ -56,7 +56,7 @@ void direct_forget(struct shepherd *s)
 	struct direct *all = s->direct;
 
 	for (size_t i = 0; i < all->n; i++) {
-		(void)close(all->v[i].own); /* the lease is our maker's */
+		(void)close(all->v[i].own); /* a maker's shepherd keeps its lease */
 		temporary_release(&all->v[i].back);
 	}
 	all->n = all->passed = 0;

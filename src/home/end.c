@@ -120,7 +120,7 @@ static void reap(struct tracee *t, uint64_t deadline)
 {
 	for (tracee_let_end(t); t->stop != TRACEE_ENDED; tracee_let_end(t)) {
 		/* The end may be by the signal that it stands before. */
-		if (t->stop != TRACEE_RUNNING && !tracee_end_is_held(t))
+		if (t->stop != TRACEE_RUNNING)
 			(void)!tracee_resume(t, TRACEE_CONT, t->stop == TRACEE_SIGNAL ? t->sig : 0);
 		if (tracee_wait(t, deadline) < 0)
 			return;

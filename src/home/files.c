@@ -322,7 +322,7 @@ int file_served(struct shepherd *s, const uint8_t *body, size_t n)
 void files_forget(struct shepherd *s)
 {
 	for (size_t i = 0; i < s->files->n; i++)
-		(void)close(s->files->v[i].own); /* the lease is our maker's */
+		(void)close(s->files->v[i].own); /* a maker's shepherd keeps its lease */
 	pipe_writes_close(s, &s->files->pipes);
 	pipe_reads_forget(s);
 	long_call_forget(s);

@@ -24,7 +24,7 @@ int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon
 int files_check_shared(struct shepherd *s) _must_check_;
 void files_end_writes(struct shepherd *s); /* the host's next message is no write */
 int files_tell_room(struct shepherd *s) _must_check_; /* before the loop sleeps: of the pipes that were written */
-void files_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */
+void files_forget(struct shepherd *s); /* closes our copies: at the end, and in the shepherd of a child */
 
 int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */
 int file_positioned(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_SEEK */

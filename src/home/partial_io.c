@@ -13,6 +13,7 @@
 #include "alone.h"
 #include "deputy.h"
 #include "leases.h"
+#include "lent.h"
 #include "ignored_signals.h"
 
 #include <errno.h>
@@ -53,21 +54,17 @@ static bool is_stream_socket(const struct shepherd *s, int fd)
 	return copy >= 0 && getsockopt(copy, SOL_SOCKET, SO_TYPE, &type, &n) == 0 && type == SOCK_STREAM;
 }
 
-static bool stat_descriptor(const struct shepherd *s, int fd, struct stat *ret)
-{
-	char path[50];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
-	return stat(path, ret) == 0;
-}
-
 /* Would the kernel have gone on with the call, on this descriptor? */
 static bool goes_on(const struct shepherd *s, unsigned nr, const uint64_t args[6])
 {
 	enum sysc_on on = sysc_goes_on(nr, args);
+	char path[50];
 	struct stat st;
 
-	if (on == SYSC_ON_NOTHING || !stat_descriptor(s, (int)args[sysc_rest_descriptor(nr)], &st))
+	if (on == SYSC_ON_NOTHING)
+		return false;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, (int)args[sysc_rest_descriptor(nr)]);
+	if (stat(path, &st) < 0)
 		return false;
 	if (on == SYSC_ON_ANY) /* into a pipe goes what has come and fits; the rest would wait, perhaps for ever */
 		return !S_ISFIFO(st.st_mode);
@@ -80,16 +77,15 @@ static bool goes_on(const struct shepherd *s, unsigned nr, const uint64_t args[6
 
 bool partial_gathers(const struct deputy *d)
 {
-	_cleanup_close_ int copy = -1;
 	int fd = (int)d->call.m.args[0], least = 0;
+	mode_t type = d->call.m.nr == SYS_read ? lent_type(d->s, fd) : 0;
+	_cleanup_close_ int copy = -1;
 	struct termios mode;
-	struct stat st;
 
-	if (d->call.m.nr != SYS_read || !stat_descriptor(d->s, fd, &st) ||
-	    !(S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode)))
+	if (type != S_IFSOCK && type != S_IFCHR)
 		return false;
 	copy = proc_copy_fd(d->s->pid, fd);
-	if (S_ISSOCK(st.st_mode))
+	if (type == S_IFSOCK)
 		return getsockopt(copy, SOL_SOCKET, SO_RCVLOWAT, &least, &(socklen_t){sizeof(least)}) == 0 && least > 1;
 	return tcgetattr(copy, &mode) == 0 && !(mode.c_lflag & ICANON) && mode.c_cc[VMIN] > 1;
 }

@@ -88,7 +88,7 @@ static uint64_t ms_left(const struct deputy *d)
 
 int restart_shorten(struct deputy *d)
 {
-	uint64_t ns = d->timed.end_ns ? ns_left(d) : 0;
+	uint64_t ns = ns_left(d);
 	const struct timespec t = {.tv_sec = (time_t)(ns / NSEC_PER_SEC), .tv_nsec = (long)(ns % NSEC_PER_SEC)};
 
 	if (!d->timed.end_ns)
