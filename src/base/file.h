@@ -42,6 +42,12 @@ struct proc_stat {
 	uint64_t start_code, end_code, start_stack, start_data, end_data, start_brk;
 	uint64_t arg_start, arg_end, env_start, env_end;
 };
+/* The state is the main thread's, which is a zombie also while others go on, or one of them executes a program. */
+static inline bool proc_has_ended(char state, int64_t threads)
+{
+	return state == 'X' || (state == 'Z' && threads <= 1);
+}
+
 int proc_open(pid_t pid, const char *name) _must_check_; /* /proc/PID/NAME for reading: a descriptor, or -errno */
 /* "TYPE SOURCE" of the mount with that id, as the process sees it; cut to fit. 0, or -ENOENT. */
 int proc_mount_source(pid_t pid, uint64_t mount, char *ret, size_t cap) _must_check_;

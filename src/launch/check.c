@@ -31,7 +31,7 @@ int check_target(int64_t pid, pid_t daemon, struct err *e)
 	if (pid == 1 || pid == getpid() || pid == daemon || st.ppid == getpid() || !strncmp(st.comm, "godwit-", 7) ||
 	    !strcmp(st.comm, "godwitd"))
 		return err_reason(e, REASON_INIT, -EPERM, "process %lld is init or a part of Godwit", (long long)pid);
-	if (st.state == 'Z' || st.state == 'X')
+	if (proc_has_ended(st.state, st.num_threads))
 		return err_reason(e, REASON_ZOMBIE, -ESRCH, "process %lld has already ended", (long long)pid);
 	return 0;
 }

@@ -89,7 +89,8 @@ static void look_for_children(void *arg)
 	struct proc_stat st;
 
 	t->watch.timer = NULL;
-	if (proc_read_stat(t->pid, &st) < 0 || st.start_time != t->start_time || st.state == 'Z')
+	if (proc_read_stat(t->pid, &st) < 0 || st.start_time != t->start_time ||
+	    proc_has_ended(st.state, st.num_threads))
 		return;
 	children_place(t);
 	look_later(t, clock_cpu_ns() - before);

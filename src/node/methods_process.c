@@ -150,7 +150,7 @@ static void list_others(struct node *n, json_t *list)
 
 	for (i = 0; i < n->sampler.n_procs; i++) {
 		p = &n->sampler.procs[i];
-		if (p->kernel || sample_is_unmovable(p->comm) || p->pid == 1 || p->state == 'Z' ||
+		if (p->kernel || sample_is_unmovable(p->comm) || p->pid == 1 || proc_has_ended(p->state, p->threads) ||
 		    tracked_find(n, p->pid))
 			continue;
 		if (p->uid == (uid_t)-1 && proc_read_uids(p->pid, uids, gids) == 0)

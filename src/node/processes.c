@@ -378,7 +378,7 @@ static void refresh_process(struct node *n, struct tracked *t, void *arg)
 		tracked_free(t);
 		return;
 	}
-	if (p && p->start_time == t->start_time && p->state != 'Z' && p->state != 'X') {
+	if (p && p->start_time == t->start_time && !proc_has_ended(p->state, p->threads)) {
 		p->family = t->family;
 		note_usage(n, t, p);
 		tracked_tell_shepherd(t);

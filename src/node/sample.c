@@ -514,7 +514,7 @@ static int sample_known(const struct sampler *s, int proc, struct sample_proc *p
 	if (refresh_stat(s, p) < 0)
 		return -ESRCH;
 	/* It has ended: its pid is another process's, or its parent has not waited for it yet. */
-	if (p->start_time != start || run < p->run_ns || (p->state == 'Z' && !p->threads)) {
+	if (p->start_time != start || run < p->run_ns || proc_has_ended(p->state, p->threads)) {
 		p->load_milli = p->cpu_milli = 0;
 	} else if (p->no_schedstat) {
 		p->cpu_milli = per_mille((p->cpu_us - before_cpu) * 1000, interval_ns);
