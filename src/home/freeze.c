@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
@@ -34,6 +35,7 @@
 #define GET_MDWE_ 66 /* PR_GET_MDWE, Linux 6.3 */
 #define FREEZE_NS (500 * NSEC_PER_MSEC)
 #define HURRY_NS (2 * NSEC_PER_MSEC)
+#define LOOK_NS (5 * NSEC_PER_MSEC)
 /* Once registers of ours are in place, giving up is worse than waiting: a busy machine may take this long. */
 #define COME_BACK_NS (20 * NSEC_PER_SEC)
 #define CLOCK_NS (2 * NSEC_PER_SEC)
@@ -58,6 +60,24 @@ static void let_child_go(struct deputy *d, uint64_t deadline)
 	tracee_release(&t);
 }
 
+/* execve(2) kills the other threads, and waits until we have taken their ends. -ESRCH: the main thread ends. */
+static int make_way(struct deputy *awaited)
+{
+	struct shepherd *s = awaited->s;
+	_cleanup_free_ pid_t *tids = NULL;
+	ssize_t n = inspect_threads(s->pid, &tids);
+
+	for (ssize_t i = 1; i < n; i++) {
+		struct deputy *d = threads_find(s, tids[i]);
+		struct tracee newborn;
+
+		tracee_init(&newborn, tids[i]);
+		if (d != awaited)
+			tracee_take_end(d ? &d->t : &newborn);
+	}
+	return inspect_ends(s->pid) ? -ESRCH : 0;
+}
+
 /* What was interrupted only has to be run to stand, before any instruction of its own. On a node with much to do it
  * would wait longer for that than for all the rest of the move, so it is hurried. Not at once: in a call that had just
  * begun it could see its own priority. */
@@ -73,7 +93,9 @@ static int wait_hurried(struct deputy *d, uint64_t deadline)
 	if (r != -ETIMEDOUT || soon >= deadline)
 		return r;
 	prompt_raise(d->t.pid, &saved);
-	r = tracee_wait(&d->t, deadline);
+	do
+		r = tracee_wait(&d->t, MIN(clock_mono_ns() + LOOK_NS, deadline));
+	while (r == -ETIMEDOUT && clock_mono_ns() < deadline && (r = make_way(d)) == 0);
 	of_child = saved;
 	if (r == 0 && d->t.stop == TRACEE_CLONE)
 		prompt_restore(d->t.child, &of_child); /* it has inherited that */
@@ -112,8 +134,27 @@ static int just_made(const struct shepherd *s, struct err *e)
 	return err_reason(e, REASON_BUSY, -EAGAIN, "process %d has just been made away from home", s->pid);
 }
 
+/* A thread that has executed a program has the main thread's id, and its own is gone. */
+static int does_not_stop(const struct shepherd *s, int r, struct err *e)
+{
+	if (r == -ESRCH || r == -ECHILD)
+		return inspect_executes(s->pid, e);
+	return err_reason(e, REASON_UNINTERRUPTIBLE, r, "process %d does not stop: it waits in the kernel", s->pid);
+}
+
+static int seize(struct deputy *d, uint64_t deadline)
+{
+	int r;
+
+	do
+		r = tracee_seize_and_interrupt(&d->t, LOOK_NS);
+	while (r == -ETIMEDOUT && clock_mono_ns() < deadline && (r = make_way(d)) == 0);
+	/* A thread that has executed a program meanwhile has taken the place of the one that we asked for. */
+	return r == -EPERM && d->t.pid == d->s->pid ? tracee_seize_and_interrupt(&d->t, LOOK_NS) : r;
+}
+
 /* Seizes the threads that are not in the list yet. 1: there was one. */
-static int seize_new(struct shepherd *s, struct err *e)
+static int seize_new(struct shepherd *s, uint64_t deadline, struct err *e)
 {
 	_cleanup_free_ pid_t *tids = NULL;
 	ssize_t n = inspect_threads(s->pid, &tids);
@@ -122,7 +163,6 @@ static int seize_new(struct shepherd *s, struct err *e)
 	if (n < 0)
 		return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has just ended", s->pid);
 	for (ssize_t i = 0; i < n; i++) {
-		struct err why = {0};
 		struct deputy *d;
 		int r;
 
@@ -131,9 +171,7 @@ static int seize_new(struct shepherd *s, struct err *e)
 		d = threads_add(s, tids[i]);
 		if (!d)
 			return err_set(e, -ENOMEM, "out of memory");
-		r = tracee_seize(&d->t, &why);
-		if (r == 0)
-			r = tracee_interrupt(&d->t);
+		r = seize(d, deadline);
 		if (r == 0) {
 			found = 1;
 			continue;
@@ -144,11 +182,11 @@ static int seize_new(struct shepherd *s, struct err *e)
 			found |= r == -EPERM;
 			continue;
 		}
-		if (inspect_ends(s->pid))
-			return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has just ended", s->pid);
+		if (r == -ETIMEDOUT || inspect_ends(s->pid)) /* only execve(2) holds up a tracer for long */
+			return inspect_executes(s->pid, e);
 		if (others_shepherd_of(tids[i]))
 			return just_made(s, e);
-		return err_reason(e, REASON_TRACED, r, "%s", why.text);
+		return err_reason(e, REASON_TRACED, r, "process %d cannot be traced: %s", tids[i], strerror(-r));
 	}
 	return found;
 }
@@ -158,15 +196,15 @@ static int stop_all(struct shepherd *s, uint64_t deadline, struct err *e)
 {
 	int r;
 
-	while ((r = seize_new(s, e)) > 0) {
+	while ((r = seize_new(s, deadline, e)) > 0) {
 		if (clock_mono_ns() > deadline)
 			return err_reason(e, REASON_BUSY, -EAGAIN, "process %d makes threads all the time", s->pid);
 		for (size_t i = 0; i < s->threads_n; i++) {
 			struct deputy *d = s->threads[i];
 
-			if (d->t.stop == TRACEE_RUNNING && await_stop(d, deadline) < 0)
-				return err_reason(e, REASON_UNINTERRUPTIBLE, -ETIMEDOUT,
-						  "process %d does not stop: it waits in the kernel", s->pid);
+			r = d->t.stop == TRACEE_RUNNING ? await_stop(d, deadline) : 0;
+			if (r < 0)
+				return does_not_stop(s, r, e);
 			if (d->t.stop != TRACEE_ENDED)
 				continue;
 			if (i == 0)
@@ -195,10 +233,9 @@ static int stop_thread(struct deputy *d, uint64_t deadline, struct err *e)
 				r = await_stop(d, deadline);
 		}
 		if (r < 0)
-			return err_reason(e, REASON_UNINTERRUPTIBLE, r,
-					  "process %d does not stop: it waits in the kernel", s->pid);
+			return does_not_stop(s, r, e);
 		if (d->t.stop == TRACEE_ENDED)
-			return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has just ended", s->pid);
+			return d == s->threads[0] ? inspect_executes(s->pid, e) : 0;
 		/* A signal under way goes first. For one that is ignored, the call that we have interrupted must not
 		 * end. */
 		ignored_forget(s);
@@ -234,7 +271,7 @@ static int settle_thread(struct deputy *d, uint64_t deadline, struct err *e)
 
 	for (;;) {
 		r = stop_thread(d, deadline, e);
-		if (r < 0 || d->t.stop == TRACEE_GROUP)
+		if (r < 0 || d->t.stop == TRACEE_GROUP || d->t.stop == TRACEE_ENDED)
 			return r;
 		r = tracee_get_regs(&d->t, &regs);
 		if (r == 0 && (REG_IP(&regs) < s->maps.vdso_start || REG_IP(&regs) >= s->maps.vdso_end))
@@ -248,6 +285,15 @@ static int settle_thread(struct deputy *d, uint64_t deadline, struct err *e)
 			return err_set(e, r, "process %d cannot be resumed", s->pid);
 		(void)nanosleep(&(struct timespec){.tv_nsec = MOMENT_NS}, NULL);
 		deadline = until;
+	}
+}
+
+/* One that was let run may have ended, or have ended others by execve(2). */
+static void forget_ended(struct shepherd *s)
+{
+	for (size_t i = s->threads_n; i-- > 1;) {
+		if (s->threads[i]->t.stop == TRACEE_ENDED)
+			threads_remove(s->threads[i]);
 	}
 }
 
@@ -266,6 +312,7 @@ int freeze_process(struct shepherd *s, struct err *e)
 	/* A thread that is let run for its signal may make another. */
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = settle_thread(s->threads[i], deadline, e);
+	forget_ended(s);
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
 		if (s->threads[i]->t.stop == TRACEE_GROUP && s->threads[0]->t.stop != TRACEE_GROUP)
 			r = err_reason(e, REASON_BUSY, -EAGAIN, "process %d is just being stopped", s->pid);
@@ -295,6 +342,7 @@ int freeze_outside_vdso(struct shepherd *s, struct err *e)
 					      : err_reason(e, REASON_BUSY, -EAGAIN,
 							   "process %d was stopped while it reads the clock", s->pid);
 	}
+	forget_ended(s);
 	return r < 0 ? r : went_on;
 }
 

@@ -667,7 +667,7 @@ static int read_maps(const struct inspect *x, struct image_maps *maps, pid_t pid
 	}
 	if (st.start_code)
 		return r;
-	return err_reason(e, REASON_EXEC, -EAGAIN, "process %d is about to execute another program or to end", pid);
+	return inspect_executes(pid, e);
 }
 
 static int look(pid_t pid, struct inspect *ret, struct image_maps *maps, bool descriptors, struct err *e)
@@ -731,6 +731,11 @@ bool inspect_pending(pid_t pid, int sig)
 	return (pending & ~number(text, "SigBlk", 16)) != 0;
 }
 
+int inspect_executes(pid_t pid, struct err *e)
+{
+	return err_reason(e, REASON_EXEC, -EAGAIN, "process %d is about to execute another program or to end", pid);
+}
+
 bool inspect_ends(pid_t pid)
 {
 	struct proc_stat st;
@@ -741,4 +746,17 @@ bool inspect_ends(pid_t pid)
 		return true;
 	r = proc_read_stat(pid, &st);
 	return r < 0 ? r != -EMFILE && r != -ENFILE && r != -ENOMEM : st.flags & (PF_EXITING_ | PF_SIGNALED_);
+}
+
+bool inspect_all_end(pid_t pid)
+{
+	_cleanup_free_ pid_t *tids = NULL;
+	ssize_t n = inspect_threads(pid, &tids);
+
+	/* The main thread last: one that executes a program takes its id. */
+	for (ssize_t i = 1; i < n; i++) {
+		if (!inspect_ends(tids[i]))
+			return false;
+	}
+	return inspect_ends(pid);
 }

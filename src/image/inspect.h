@@ -52,7 +52,9 @@ int inspect_signals(pid_t pid, struct inspect *ret) _must_check_;
 /* Does a signal wait to be delivered to the process? sig 0: any that it does not block. False when it is gone. */
 bool inspect_pending(pid_t pid, int sig);
 bool inspect_dumps_core(pid_t pid); /* it may, if a signal such as SIGABRT ends it now */
-bool inspect_ends(pid_t pid); /* it has been killed, exits, or has ended */
+bool inspect_ends(pid_t pid); /* that thread has been killed, exits, or has ended */
+bool inspect_all_end(pid_t pid); /* not so if one of its threads executes a program */
+int inspect_executes(pid_t pid, struct err *e); /* the refusal for a process that does, or ends */
 
 /* Lists the threads of a process, the main one first. *ret is to be freed. Their number, or -ESRCH, -ENOMEM. */
 ssize_t inspect_threads(pid_t pid, pid_t **ret) _must_check_;

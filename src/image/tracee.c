@@ -5,10 +5,12 @@
 #include <elf.h>
 #include <errno.h>
 #include <linux/audit.h>
+#include <setjmp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/ptrace.h>
+#include <sys/time.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -70,6 +72,32 @@ int tracee_seize(struct tracee *t, struct err *e)
 	if (r < 0)
 		return err_set(e, r, "process %d cannot be traced: %s", t->pid, strerror(-r));
 	return 0;
+}
+
+static sigjmp_buf too_late;
+
+/* A handler that returns would have the call made again. */
+static void on_alarm(int signo)
+{
+	siglongjmp(too_late, 1);
+}
+
+int tracee_seize_and_interrupt(struct tracee *t, uint64_t ns)
+{
+	const struct timeval in = {(time_t)(ns / NSEC_PER_SEC), (suseconds_t)(ns % NSEC_PER_SEC / NSEC_PER_USEC)};
+	volatile int r = -ETIMEDOUT;
+	struct sigaction old;
+
+	(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm, .sa_flags = SA_NODEFER}, &old);
+	if (sigsetjmp(too_late, 0) == 0) {
+		(void)setitimer(ITIMER_REAL, &(struct itimerval){.it_value = in}, NULL);
+		r = request(PTRACE_SEIZE, t, 0, TRACEE_OPTIONS);
+	}
+	(void)setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL);
+	(void)sigaction(SIGALRM, &old, NULL);
+	if (r == -ETIMEDOUT) /* the signal may have come just as the call succeeded */
+		return tracee_interrupt(t) == 0 ? 0 : -ETIMEDOUT;
+	return r < 0 ? r : tracee_interrupt(t);
 }
 
 static int set_options(struct tracee *t, int more)
@@ -195,6 +223,15 @@ int tracee_poll(struct tracee *t)
 		return holds_end(t);
 	classify(t, status);
 	return 1;
+}
+
+void tracee_take_end(struct tracee *t)
+{
+	siginfo_t info = {0};
+
+	if (t->stop != TRACEE_ENDED && waitid(P_PID, (id_t)t->pid, &info, WEXITED | WNOHANG | WNOWAIT | __WALL) == 0 &&
+	    info.si_pid && info.si_code != CLD_TRAPPED)
+		(void)!tracee_poll(t);
 }
 
 bool tracee_news_missed(void)

@@ -76,6 +76,9 @@ void tracee_release(struct tracee *t); /* closes the fd; does not detach */
 /* PTRACE_SEIZE; threads that it makes are traced too, children by fork() only if tracee_fork() made it. It keeps
  * running. -ESRCH, -EPERM (also when traced by another). */
 int tracee_seize(struct tracee *t, struct err *e) _must_check_;
+/* The same, and tracee_interrupt(); -ETIMEDOUT after ns. execve(2) in any thread holds a lock that PTRACE_SEIZE needs,
+ * and waits for the other threads' ends, which only their tracer can take. Uses SIGALRM and ITIMER_REAL. */
+int tracee_seize_and_interrupt(struct tracee *t, uint64_t ns) _must_check_;
 /* From now on the task is killed when the tracer dies (on), or is let go (off). Task must be stopped. */
 int tracee_exitkill(struct tracee *t, bool on) _must_check_;
 int tracee_follow_forks(struct tracee *t, bool on) _must_check_; /* until any other option is set */
@@ -96,6 +99,7 @@ int tracee_wait(struct tracee *t, uint64_t deadline_ns) _must_check_;
 void tracee_set_excuse(bool (*excuses)(void *arg, pid_t pid), void *arg);
 /* As tracee_wait() without waiting: 1 = changed, 0 = nothing new. */
 int tracee_poll(struct tracee *t) _must_check_;
+void tracee_take_end(struct tracee *t); /* the same, but a stop is left untold */
 
 /* Has something happened to any task that we trace, that was not taken by tracee_wait() or tracee_poll() yet? One
  * call, however many there are. Also true for an untaken end of a child. */
