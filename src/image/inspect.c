@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <linux/capability.h>
 #include <linux/futex.h>
 #include <linux/kcmp.h>
 #include <stdarg.h>
@@ -139,6 +140,42 @@ static void check_tracer(struct inspect *x, pid_t tracer)
 		add(x, REASON_TRACED, "process %d traces it", tracer);
 }
 
+static bool is_root_of_its_namespace(pid_t pid, unsigned uid)
+{
+	_cleanup_fclose_ FILE *f = NULL;
+	unsigned inside, outside, n;
+	char path[40];
+
+	if (uid == 0)
+		return true;
+	(void)snprintf(path, sizeof(path), "/proc/%d/uid_map", pid);
+	f = fopen(path, "re");
+	while (f && fscanf(f, "%u %u %u", &inside, &outside, &n) == 3) {
+		if (inside == 0)
+			return outside == uid;
+	}
+	return false;
+}
+
+static bool ids_differ(const char *line)
+{
+	unsigned v[4];
+
+	return line && sscanf(line, "%u %u %u %u", &v[0], &v[1], &v[2], &v[3]) == 4 &&
+	       (v[1] != v[0] || v[2] != v[0] || v[3] != v[0]);
+}
+
+/* A change of its ids gives its /proc to root: commit_creds() in kernel/cred.c. Its shepherd has its real user, and
+ * could then never bring it home. */
+static bool may_hide(const char *text, pid_t pid)
+{
+	const uint64_t rights = 1ULL << CAP_SETUID | 1ULL << CAP_SETGID;
+
+	return (ids_differ(field(text, "Uid")) || ids_differ(field(text, "Gid")) ||
+		number(text, "CapPrm", 16) & rights) &&
+	       !is_root_of_its_namespace(pid, (unsigned)number(text, "Uid", 10));
+}
+
 static void check_status(struct inspect *x, const char *text, pid_t pid)
 {
 	const char *ns = field(text, "NSpid");
@@ -150,6 +187,8 @@ static void check_status(struct inspect *x, const char *text, pid_t pid)
 	check_tracer(x, (pid_t)number(text, "TracerPid", 10));
 	if (has_own_filter(text))
 		add(x, REASON_SECCOMP, "it has a system-call filter of its own");
+	if (may_hide(text, pid))
+		add(x, REASON_NOT_DUMPABLE, "it can change its user or group ids, and then nobody could look at it");
 	x->threads = number(text, "Threads", 10);
 	if (x->state == 'Z' && x->threads > 1)
 		add(x, REASON_THREADS, "its main thread has ended, but others go on");

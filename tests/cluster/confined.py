@@ -244,6 +244,13 @@ def leave(): os.close(held.pop())
 def enter(): os.setuid(65534)
 def leave(): assert c.prctl(4, 1, 0, 0, 0) == 0 # PR_SET_DUMPABLE
 ''',
+    ('not-dumpable', 'it could become root again', AT_HOME): '''
+def become(*ids):
+    os.setresuid(*ids)
+    assert c.prctl(4, 1, 0, 0, 0) == 0 # PR_SET_DUMPABLE
+def enter(): become(65534, 65534, 0)
+def leave(): become(65534, 65534, 65534)
+''',
     # What it waits for at home, the deputy would wait for: nobody would wake it.
     ('busy', 'timed wait that was stopped', AT_HOME): '''
 word = ctypes.c_uint(0)
