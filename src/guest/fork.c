@@ -505,6 +505,8 @@ static int give_agent(struct agent *a, struct guest_thread *g, const struct gues
 		log_warn("%s", e.text);
 		return r;
 	}
+	if (h.new_process)
+		handover_confirm(&h);
 	(void)close(h.fd);
 	if (h.new_process) {
 		if (heard >= 0)

@@ -247,7 +247,6 @@ static void become_child_shepherd(struct shepherd *s, const struct place *at, bo
 {
 	int r;
 
-	forget_maker(s);
 	prompt_forked(&s->relaxed);
 	s->shares = shares;
 	s->birth->word = fd;
@@ -366,8 +365,11 @@ int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct she
 			log_warn("%s", e.text);
 		return r;
 	}
-	if (h.new_process)
+	if (h.new_process) {
+		forget_maker(s); /* first: a file that the maker closes next must not stay open here */
+		handover_confirm(&h);
 		become_child_shepherd(s, &at, shares, &t, h.fd, h.daemon);
+	}
 	*child = t;
 	c->fd = h.fd;
 	return handover_introduce(&h, orders_connection(s), 0, 0);

@@ -91,7 +91,15 @@ static int take(struct tracee *t, int fd)
 	(void)tracee_takes_stop(t); /* SIGSTOP may have been quicker than our interrupt */
 	if (r == 0)
 		r = tracee_exitkill(t, true);
-	return say(fd, r) < 0 ? -EPIPE : r;
+	if (r < 0)
+		(void)say(fd, r);
+	return r;
+}
+
+void handover_confirm(const struct handover *h)
+{
+	if (say(h->fd, 0) < 0)
+		_exit(1);
 }
 
 /* Through a process that ends at once, so that init gets the new one. */
