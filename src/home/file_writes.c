@@ -243,7 +243,8 @@ static int take_back(struct shepherd *s, struct shepherd_file *f, int error)
  * call, with which the deputy does it anyway, and at less cost. */
 static int close_first(struct shepherd *s)
 {
-	return link_pending(s->link) ? 0 : owed_make_soon(s);
+	s->files->owed_is_due = s->files->owed_n && link_pending(s->link);
+	return s->files->owed_is_due ? 0 : owed_make_soon(s);
 }
 
 int file_written(struct shepherd *s, const uint8_t *body, size_t n)
@@ -292,9 +293,11 @@ void files_end_writes(struct shepherd *s)
 	pipe_writes_close(s, &s->files->pipes);
 }
 
-int files_tell_room(struct shepherd *s)
+int files_before_sleep(struct shepherd *s)
 {
-	return pipe_writes_tell_more(s, &s->files->pipes);
+	int r = s->files->owed_is_due && s->link ? close_first(s) : 0;
+
+	return r < 0 ? r : pipe_writes_tell_more(s, &s->files->pipes);
 }
 
 int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)

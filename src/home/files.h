@@ -23,7 +23,8 @@ int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon
 /* Before the guest hears anything: a file whose position a waiter has moved is recalled. */
 int files_check_shared(struct shepherd *s) _must_check_;
 void files_end_writes(struct shepherd *s); /* the host's next message is no write */
-int files_tell_room(struct shepherd *s) _must_check_; /* before the loop sleeps: of the pipes that were written */
+/* Closes what a write has left to a call that did not come, and tells the room of the pipes that were written. */
+int files_before_sleep(struct shepherd *s) _must_check_;
 void files_forget(struct shepherd *s); /* closes our copies: at the end, and in the shepherd of a child */
 
 int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */

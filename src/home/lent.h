@@ -52,6 +52,7 @@ struct files {
 	size_t n;
 	struct owed_call *owed; /* in their order */
 	size_t owed_n;
+	bool owed_is_due; /* a write has gone ahead of them */
 	uint32_t last;
 	uint32_t first_bytes; /* of a file, which the guest is likely to read */
 	uint32_t statx_mask; /* with which it last asked about a lent file; 0: it does not */

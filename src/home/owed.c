@@ -57,6 +57,7 @@ size_t owed_list(const struct shepherd *s, const struct owed_call **ret)
 void owed_paid(struct shepherd *s, size_t n)
 {
 	s->files->owed_n -= n;
+	s->files->owed_is_due &= s->files->owed_n > 0;
 	if (n)
 		memmove(s->files->owed, s->files->owed + n, s->files->owed_n * sizeof(struct owed_call));
 }

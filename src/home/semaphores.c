@@ -10,6 +10,7 @@
 #include "files.h"
 #include "link.h"
 #include "step.h"
+#include "owed.h"
 #include "threads.h"
 
 #include <errno.h>
@@ -189,6 +190,10 @@ int semaphore_access(struct shepherd *s, const uint8_t *body, size_t n)
 		return -EPROTO;
 	loop_arrived(s->loop, 0);
 	call_count(s, &(struct wire_call){.nr = SYS_futex});
+	r = m.op == ACCESS_LOAD ? 0
+				: owed_make_soon(s); /* who hears of it is to find closed what the guest has closed */
+	if (r < 0)
+		return r;
 	answer.tid = m.tid;
 	answer.made = may_access(s, x);
 	if (answer.made) {

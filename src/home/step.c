@@ -199,8 +199,8 @@ void shepherd_step(void *arg)
 		}
 	}
 	jobctl_wake(s);
-	if (files_tell_room(s) < 0)
-		deputy_lost(s, "out of memory");
+	if (files_before_sleep(s) < 0)
+		deputy_lost(s, "its files cannot be looked after");
 	if (has_news(s) || (s->link && link_pending(s->link)))
 		loop_come_back(s->loop);
 }

@@ -431,10 +431,31 @@ def closed_first(y: Yard) -> None:
         g('signal.signal(signal.SIGUSR1, lambda *_: heard.append(1)).value')
         g.begin('numbers(log, 0, 20), os.close(os.open("f", os.O_RDONLY)), os.write(log, b"!"), any(heard for _ in iter(int, 1))')
         promises.wait_until('it has written', lambda: os.path.getsize(f'{g.dir}/log') == 321, 30, y.pump)
-        held = [os.readlink(f'/proc/{g.p.pid}/fd/{fd}') for fd in os.listdir(f'/proc/{g.p.pid}/fd')]
+        held = promises.open_files(g.p.pid)
         os.kill(g.p.pid, signal.SIGUSR1)
         g.end()
         assert f'{g.dir}/f' not in held
+
+
+def closed_before_more(y: Yard) -> None:
+    """Also if something follows the write that is no call. A ping would close the file too, but only after a while."""
+    with guest(y) as g:
+        for name in 'f', 'other', 'log':
+            anew(f'{g.dir}/{name}', 'x')
+        g('globals().update(log=os.open("log", os.O_WRONLY), signal=__import__("signal"), heard=[]), numbers(log, 0, 20)')
+        g('signal.signal(signal.SIGUSR1, lambda *_: heard.append(1)).value')
+        pings = 0
+        for _ in range(5):
+            g('globals().update(f=os.open("f", os.O_RDONLY), other=os.open("other", os.O_RDONLY)), heard.clear(), os.lseek(log, 0, 0)')
+            os.truncate(f'{g.dir}/log', 0)
+            g.begin('numbers(log, 0, 20), os.close(f), os.write(log, b"!"), os.close(other), any(heard for _ in iter(int, 1))')
+            promises.wait_until('it has written', lambda: os.path.getsize(f'{g.dir}/log') == 161, 30, y.pump)
+            begun = time.monotonic()
+            promises.wait_until('it is closed', lambda: f'{g.dir}/f' not in promises.open_files(g.p.pid), 30, y.pump)
+            pings += time.monotonic() - begun > 0.2
+            os.kill(g.p.pid, signal.SIGUSR1)
+            g.end()
+        assert pings < 3, f'{pings} of 5 times it stayed open'
 
 
 def in_vain(y):
@@ -660,7 +681,7 @@ CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, between_children, large_preads, first_bytes, small_files, statx, close_on_exec,
     other_owners, torn_reads, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, over_its_vector, memfd,
-    own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, closed_first, in_vain, stopped_shepherd)}
+    own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, closed_first, closed_before_more, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 
 

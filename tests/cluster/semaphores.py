@@ -232,6 +232,19 @@ def writes_come_first(y: Yard) -> None:
             assert out == w or g.made_at_home()['write'] - trips < 200, 'nothing was written ahead'
 
 
+def closes_come_first(y: Yard) -> None:
+    with sharers(y, 'h1', 'home') as (poster, taker):
+        with open(f'{poster.dir}/f', 'w') as f:
+            f.write('x')
+        for _ in range(3):
+            poster.begin('os.close(os.open("f", os.O_RDONLY)), post(a), compute_until_signal()')
+            taker('take(a)')
+            held = promises.open_files(poster.p.pid)
+            os.kill(poster.p.pid, signal.SIGUSR1)
+            poster.end()
+            assert f.name not in held
+
+
 def reads_come_later(y: Yard) -> None:
     with sharers(y, 'h1', 'home') as (g, home):
         opens = f'os.open({g.dir + "/file"!r}, os.O_RDWR | os.O_CREAT)'
@@ -366,8 +379,8 @@ def pools(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    waits_and_wakes, moved_while_it_waits, restarted, counted_once, stopped, pipe_is_emptied_first, writes_come_first, reads_come_later,
-    loads_without_trips, own_mappings, closed, polled_in_its_place, beside_a_mapped_file, needs_home, outrun, emptied,
+    waits_and_wakes, moved_while_it_waits, restarted, counted_once, stopped, pipe_is_emptied_first, writes_come_first, closes_come_first,
+    reads_come_later, loads_without_trips, own_mappings, closed, polled_in_its_place, beside_a_mapped_file, needs_home, outrun, emptied,
     refused, pools)}
 
 

@@ -122,6 +122,14 @@ def state(pid):
         return f'{pid}: {e.strerror}'
 
 
+def open_files(pid: int) -> list[str]:
+    names = []
+    for path in glob.glob(f'/proc/{pid}/fd/*'):
+        with contextlib.suppress(FileNotFoundError):
+            names.append(os.readlink(path))
+    return names
+
+
 def standing(pids, pump=None):
     """The same of these processes and all below them, a line for each thread; and of their helpers and guests, when pump is a yard's."""
     found = descendants(pids)

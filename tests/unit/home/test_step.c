@@ -81,7 +81,7 @@ void jobctl_wake(struct shepherd *s)
 	(void)s;
 }
 
-int files_tell_room(struct shepherd *s)
+int files_before_sleep(struct shepherd *s)
 {
 	(void)s;
 	return 0;
