@@ -258,8 +258,17 @@ void actions_forget(struct agent *a)
 		action_forget(a, sig);
 }
 
-void action_teach(struct agent *to, const struct agent *from, uint64_t sig)
+uint64_t action_last_change(const struct agent *a, unsigned sig)
 {
-	if (sig < ARRAY_SIZE(to->actions->of) && from->actions->of[sig].change == to->actions->of[sig].change)
-		to->actions->of[sig] = from->actions->of[sig];
+	return a->actions->of[sig].change;
+}
+
+void action_learn(struct agent *a, uint64_t sig, uint64_t change, struct wire_bytes answer)
+{
+	struct sigframe_action old;
+	const struct sysc_memory mem = {NULL, write_home, &old, NULL};
+
+	if (sig < ARRAY_SIZE(a->actions->of) && a->actions->of[sig].change == change && answer.len &&
+	    sysc_apply(answer.data, answer.len, &mem) == 0)
+		a->actions->of[sig] = (struct guest_action){.known = true, .change = change, .action = old};
 }

@@ -29,8 +29,9 @@ int action_change(struct guest_thread *g, const struct seccomp_notif *req) _must
 void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answer);
 int actions_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* ACTIONS */
 void action_forget(struct agent *a, uint64_t sig); /* home's kernel has changed it */
-/* A process knows what the other has learned, if neither has changed it since one has made the other. */
-void action_teach(struct agent *to, const struct agent *from, uint64_t sig);
+uint64_t action_last_change(const struct agent *a, unsigned sig); /* a child begins with its maker's number */
+/* Home has told a child of the process what its action was. That holds for both, if `change` is the last of both. */
+void action_learn(struct agent *a, uint64_t sig, uint64_t change, struct wire_bytes answer);
 void actions_forget(struct agent *a);
 /* A child's deputy may lack what another thread has changed between the call for its birth and the birth here. */
 uint64_t actions_mark(void);

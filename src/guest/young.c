@@ -447,13 +447,13 @@ void young_take_call(struct guest_young *y, const struct seccomp_notif *req)
 static int take_reply(struct guest_young *y, const struct wire_reply *m)
 {
 	const struct agent_call *c = &young_thread(y)->call;
-	bool action = c->nr == SYS_rt_sigaction;
-	uint64_t sig = c->args[0];
-	int r = agent_replied(young_thread(y), m);
+	struct wire_reply its = *m;
 
-	if (r == 0 && action)
-		action_teach(y->a->maker, y->a, sig);
-	return r;
+	if (c->nr == SYS_rt_sigaction && m->ret == 0)
+		action_learn(y->a->maker, c->args[0], y->action_change, m->segments);
+	if (c->nr == SYS_rt_sigaction && y->asks_more)
+		its.segments.len = 0;
+	return agent_replied(young_thread(y), &its);
 }
 
 int young_reply(struct agent *a, const struct wire_reply *m)

@@ -68,6 +68,24 @@ static int change_action(struct guest_young *y, const struct seccomp_notif *req)
 	return r;
 }
 
+/* The children of Go set each action without a look at it. Once their maker knows the old one, that needs no trip. */
+static int call_action(struct guest_young *y, const struct seccomp_notif *req)
+{
+	struct seccomp_notif more = *req;
+	__u64 *args = more.data.args;
+	int r;
+
+	y->asks_more = false;
+	if (req->data.nr != SYS_rt_sigaction || args[0] - 1 >= (uint64_t)SIGRTMAX)
+		return 0;
+	y->action_change = action_last_change(y->a, (unsigned)args[0]);
+	if (!args[2] && !action_is_known(y->a, (unsigned)args[0]))
+		args[2] = args[1];
+	r = action_call(young_thread(y), &more);
+	y->asks_more = r > 0 && args[2] != req->data.args[2];
+	return r;
+}
+
 /* The kernel at home is about to look for the last time how much memory it had. */
 static int tell_peak(const struct guest_young *y)
 {
@@ -144,6 +162,6 @@ int young_serve(struct guest_young *y, const struct seccomp_notif *req)
 	if (r == 0 && changes_owed(y, req))
 		return 0;
 	if (r == 0)
-		r = action_call(young_thread(y), req);
+		r = call_action(y, req);
 	return r != 0 ? r : forward_call(y, req);
 }

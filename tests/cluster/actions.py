@@ -28,6 +28,12 @@ def handle(sig, more=0):
     signal.signal(sig, lambda *_: 0)
     handler, flags, restorer, _ = action(sig)
     assert libc.syscall(13, sig, Action(handler, flags | more, restorer, sig << 32), None, 8) == 0
+def reset_in_child(signals, old):
+    "As Go does it, or with `old` as libuv. The child must find its struct as it was."
+    default = Action()
+    if not (pid := libc.syscall(57)):
+        libc.syscall(231, any(libc.syscall(13, sig, default, old, 8) or any(default) for sig in signals))
+    return os.waitpid(pid, 0)[1]
 for sig in 1, 10, 17, 40, 64:
     handle(sig)
 signal.signal(41, signal.SIG_IGN)
@@ -70,6 +76,17 @@ def with_a_thread(y: Yard) -> None:
         assert g('actions()') == want and g.made_at_home()['rt_sigaction'] == len(want)
 
 
+def taught_by_children(y: Yard) -> None:
+    """What they overwrite is their maker's, whose next child then needs no trip for it."""
+    with guest(y) as g:
+        g('threading.Thread(target=threading.Event().wait, daemon=True).start()')
+        want = g('actions(range(36, 46))')
+        for host, old in ('h1', 'None'), ('h2', 'Action()'):
+            g.move(host)
+            assert g(f'[reset_in_child([sig], {old}) for sig in 3 * [*range(36, 46)]]') == [0] * 30
+            assert g('actions(range(36, 46))') == want and g.made_at_home()['rt_sigaction'] == 0
+
+
 def older_host(y: Yard) -> None:
     with guest(y) as g:
         want = g('actions()')
@@ -79,7 +96,7 @@ def older_host(y: Yard) -> None:
         assert g('actions()') == want and g.made_at_home()['rt_sigaction'] == len(want)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (few_trips, changed, with_a_thread, older_host)}
+CASES = {c.__name__.replace('_', '-'): c for c in (few_trips, changed, with_a_thread, taught_by_children, older_host)}
 
 
 def run(argv: list[str]) -> None:
