@@ -6,8 +6,9 @@
 #include "agent.h"
 
 int abilities_mempolicy_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* MEMPOLICY_OFFER */
+int abilities_limits_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LIMITS_OFFER */
 /* This kernel lacks the native calls from that number on; 0: it lacks none. */
 unsigned abilities_first_lacking(void);
-bool abilities_allow(unsigned nr); /* to make it where the table says */
+bool abilities_allow(unsigned nr, const uint64_t args[6]); /* to make it where the table says */
 
 #endif

@@ -340,7 +340,7 @@ void directories_replied(struct directories *t, unsigned nr, const uint64_t args
 
 	if (nr == SYS_close && ret == 0 && alone && directories_is_allowed(t, (int)args[0]))
 		t->free |= number_bit((int)args[0]);
-	if (nr == SYS_setrlimit || (nr == SYS_prlimit64 && args[2]))
+	if (sysc_sets_limit(nr, args))
 		t->allowed = 0;
 	if (nr == SYS_read || nr == SYS_readv || nr == SYS_preadv2) /* each event of fanotify(7) brings a descriptor */
 		t->free = 0;

@@ -9,6 +9,7 @@
  * for more than HARDLY_NS gets its own agent before it changes either.
  */
 #include "young_calls.h"
+#include "abilities.h"
 #include "action_table.h"
 #include "actions.h"
 #include "calls.h"
@@ -115,7 +116,7 @@ static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
 	const uint64_t *args = (const uint64_t *)req->data.args;
 	unsigned nr = (unsigned)req->data.nr;
 	bool begins = sysc_begins_program(nr, args);
-	bool early = sysc_is_early(nr, args) && (nr != SYS_getdents64 || listings);
+	bool early = sysc_is_early(nr, args) && abilities_allow(nr, args) && (nr != SYS_getdents64 || listings);
 	int r;
 
 	buf_clear(&y->a->segments);

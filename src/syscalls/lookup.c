@@ -169,6 +169,11 @@ bool sysc_begins_program(unsigned nr, const uint64_t args[6])
 	return nr == SYS_execve || (nr == SYS_execveat && !(args[4] & EXECVE_CHECK));
 }
 
+bool sysc_sets_limit(unsigned nr, const uint64_t args[6])
+{
+	return nr == SYS_setrlimit || (nr == SYS_prlimit64 && args[2]);
+}
+
 bool sysc_aborts(unsigned nr, const uint64_t args[6])
 {
 	return (nr == SYS_tgkill && (int)args[2] == SIGABRT) || (nr == SYS_tkill && (int)args[1] == SIGABRT);

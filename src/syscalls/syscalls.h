@@ -149,6 +149,7 @@ int sysc_filter(const struct sysc_fence *fence, struct sock_filter **ret, unsign
 bool sysc_begins_program(unsigned nr, const uint64_t args[6]);
 /* Is it the call by which abort(3) ends a process? */
 bool sysc_aborts(unsigned nr, const uint64_t args[6]);
+bool sysc_sets_limit(unsigned nr, const uint64_t args[6]); /* setrlimit(2), or prlimit(2) with a new one */
 
 /* True when a host's own kernel makes the call, or may make it: the filter asks nobody, or looks at its arguments. */
 bool sysc_made_by_host(unsigned nr);

@@ -542,6 +542,8 @@ static void process(void)
 	CALL(uname, &uts);
 	say("  %s %s", uts.sysname, uts.nodename);
 	CALL(getrlimit, RLIMIT_NOFILE, &lim);
+	CALL(setrlimit, RLIMIT_NOFILE, &lim);
+	CALL(prlimit64, 0, RLIMIT_NOFILE, &lim, A(0));
 	CALL(prlimit64, 0, RLIMIT_STACK, A(0), &lim);
 	say("  %llu", (unsigned long long)lim.now);
 	CALL(personality, 0xffffffffL);

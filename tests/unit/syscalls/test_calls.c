@@ -446,8 +446,11 @@ static void identity_and_limits(void **state)
 	memset(guest_at(g, buf), 0, sizeof(rl));
 	assert_int_equal(FORWARD(g, SYS_prlimit64, 0, RLIMIT_NOFILE, 0, buf), 0);
 	assert_memory_equal(guest_at(g, buf), &rl, sizeof(rl));
-	assert_int_equal(CLASS_OF(g, SYS_prlimit64, 0, RLIMIT_NOFILE, buf, 0), SYSC_HOME);
-	assert_int_equal(CLASS_OF(g, SYS_prlimit64, 0, RLIMIT_NOFILE, 1ULL << 32, 0), SYSC_HOME);
+	assert_int_equal(FORWARD(g, SYS_prlimit64, 0, RLIMIT_NOFILE, buf, buf), 0);
+	assert_int_equal(FORWARD(g, SYS_setrlimit, RLIMIT_NOFILE, buf), 0);
+	assert_int_equal(CLASS_OF(g, SYS_setrlimit, RLIMIT_FSIZE, buf), SYSC_HOME);
+	assert_int_equal(CLASS_OF(g, SYS_prlimit64, 0, RLIMIT_AS, buf, 0), SYSC_HOME);
+	assert_int_equal(CLASS_OF(g, SYS_prlimit64, 0, RLIMIT_AS, 1ULL << 32, 0), SYSC_HOME);
 	assert_int_equal(FORWARD(g, SYS_getresuid, ids, ids + 4, ids + 8), 0);
 	assert_true(id[0] == getuid() && id[1] == geteuid());
 	assert_int_equal(FORWARD(g, SYS_getgroups, 0, 0), n);
