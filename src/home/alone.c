@@ -17,6 +17,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/kcmp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,6 +31,7 @@
 
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../base/threads.h"
 #include "../base/log.h"
 #include "../image/alone.h"
 #include "../wire/reasons.h"
@@ -187,11 +189,13 @@ static void note_other(struct shepherd *s, const struct shepherd_alone_file *f, 
 /* Its private mappings show what is written into the memory as well. */
 static void look_at_mappings(struct shepherd *s, pid_t pid)
 {
+	_cleanup_thread_walk_ struct thread_walk w = {.pid = pid};
 	struct image_maps m;
 
 	maps_init(&m);
-	/* Of one that has ended meanwhile there is nothing to be known. */
-	(void)!maps_read(&m, pid, false, NULL);
+	/* A thread that has ended has none. */
+	for (pid_t tid; !m.n && (tid = thread_walk_next(&w));)
+		(void)!maps_read(&m, tid, false, NULL);
 	for (size_t i = 0; i < m.n * s->alone->n; i++) {
 		const struct image_vma *v = &m.v[i / s->alone->n];
 		const struct shepherd_alone_file *f = &s->alone->v[i % s->alone->n];
@@ -206,14 +210,14 @@ static void look_at_mappings(struct shepherd *s, pid_t pid)
 
 /* The process's own descriptors of memory count, too: what is read and written by them is at home. -errno if nobody may
  * look. */
-static int look_at_descriptors(struct shepherd *s, pid_t pid)
+static int look_at_table(struct shepherd *s, pid_t pid, pid_t tid)
 {
 	_cleanup_closedir_ DIR *dir = NULL;
 	const struct dirent *d;
 	char path[40];
 	struct statx st;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", tid);
 	dir = opendir(path);
 	if (!dir)
 		return -errno;
@@ -230,6 +234,18 @@ static int look_at_descriptors(struct shepherd *s, pid_t pid)
 		}
 	}
 	return 0;
+}
+
+static int look_at_descriptors(struct shepherd *s, pid_t pid)
+{
+	_cleanup_thread_walk_ struct thread_walk w = {.pid = pid};
+	int r = 0;
+
+	for (pid_t tid; (tid = thread_walk_next_with_own(&w, KCMP_FILES));) {
+		if (look_at_table(s, pid, tid) == -EACCES)
+			r = -EACCES;
+	}
+	return r;
 }
 
 void alone_look(struct shepherd *s)

@@ -28,6 +28,7 @@
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../base/log.h"
+#include "../base/threads.h"
 
 #define FIRST_LOOK 5000 /* descriptors; the `.` and `..` of each process count, too */
 #define WHOLE_LOOK 200000
@@ -81,9 +82,9 @@ static bool may_be_on_their_way(const struct shepherd *s)
 }
 
 /* True also where nobody may look. */
-static bool is_same(const struct shepherd *s, int fd, pid_t pid, long other)
+static bool is_same(const struct shepherd *s, int fd, pid_t pid, pid_t tid, long other)
 {
-	long r = syscall(SYS_kcmp, s->pid, pid, KCMP_FILE, (unsigned long)fd, other);
+	long r = syscall(SYS_kcmp, s->pid, tid, KCMP_FILE, (unsigned long)fd, other);
 
 	return r == 0 ? pid != s->pid || other != fd : r < 0 && errno != EBADF && errno != ESRCH;
 }
@@ -111,10 +112,10 @@ static DIR *open_table(pid_t pid, const char *name)
 
 /* Only its own user may list the `fd` of a process; for `fdinfo` CAP_SYS_PTRACE is enough (Linux 5.14). init may be
  * closed even to us, and reads no file of a program. True also if the search gives up. */
-static bool process_has_it(struct search *x, pid_t pid)
+static bool thread_has_it(struct search *x, pid_t pid, pid_t tid)
 {
-	_cleanup_closedir_ DIR *links = x->q.pipe ? open_table(pid, "fd") : NULL;
-	_cleanup_closedir_ DIR *numbers = links || pid == 1 ? NULL : open_table(pid, "fdinfo");
+	_cleanup_closedir_ DIR *links = x->q.pipe ? open_table(tid, "fd") : NULL;
+	_cleanup_closedir_ DIR *numbers = links || pid == 1 ? NULL : open_table(tid, "fdinfo");
 	struct dirent *e;
 
 	if (!links && !numbers)
@@ -127,7 +128,18 @@ static bool process_has_it(struct search *x, pid_t pid)
 		if (e->d_name[0] == '.')
 			continue;
 		has = links ? pipe_is_end_at(dirfd(links), e->d_name, x->q.pipe, x->q.end) : -EACCES;
-		if (has < 0 ? pid != 1 && is_same(x->s, x->q.fd, pid, strtol(e->d_name, NULL, 10)) : has)
+		if (has < 0 ? pid != 1 && is_same(x->s, x->q.fd, pid, tid, strtol(e->d_name, NULL, 10)) : has)
+			return true;
+	}
+	return false;
+}
+
+static bool process_has_it(struct search *x, pid_t pid)
+{
+	_cleanup_thread_walk_ struct thread_walk w = {.pid = pid};
+
+	for (pid_t tid; (tid = thread_walk_next_with_own(&w, KCMP_FILES));) {
+		if (thread_has_it(x, pid, tid))
 			return true;
 	}
 	return false;

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See threads.h. */
+#include "threads.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "file.h"
+
+void thread_walk_release(struct thread_walk *w)
+{
+	if (w->dir)
+		(void)closedir(take_ptr(w->dir));
+}
+
+/* Most processes have one. The directory has two links and one for each: proc_task_getattr() in fs/proc/base.c. */
+static DIR *open_if_several(pid_t pid)
+{
+	char path[40];
+	struct stat st;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/task", pid);
+	return stat(path, &st) == 0 && st.st_nlink > 3 ? opendir(path) : NULL;
+}
+
+pid_t thread_walk_next(struct thread_walk *w)
+{
+	const struct dirent *e;
+
+	if (!w->last)
+		return w->last = w->pid;
+	if (!w->dir)
+		w->dir = open_if_several(w->pid);
+	while (w->dir && (e = readdir(w->dir))) {
+		pid_t tid = (pid_t)strtol(e->d_name, NULL, 10);
+
+		if (tid > 0 && tid != w->pid)
+			return w->last = tid;
+	}
+	return 0;
+}
+
+pid_t thread_walk_next_with_own(struct thread_walk *w, int what)
+{
+	pid_t last = w->last, tid;
+
+	while ((tid = thread_walk_next(w)) && last && syscall(SYS_kcmp, last, tid, what, 0UL, 0UL) == 0)
+		continue;
+	return tid;
+}
+
+pid_t thread_process(pid_t tid)
+{
+	char text[24];
+
+	return proc_read_status(tid, "Tgid", text, sizeof(text)) < 0 ? tid : (pid_t)strtol(text, NULL, 10);
+}

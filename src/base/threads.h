@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The threads of another process. /proc/PID shows only the main one, which may have ended. */
+#ifndef GODWIT_BASE_THREADS_H
+#define GODWIT_BASE_THREADS_H
+
+#include <dirent.h>
+#include <sys/types.h>
+
+#include "cleanup.h"
+
+struct thread_walk { /* begins with only pid set */
+	pid_t pid, last;
+	DIR *dir;
+};
+
+void thread_walk_release(struct thread_walk *w);
+#define _cleanup_thread_walk_ _cleanup_(thread_walk_release)
+
+pid_t thread_walk_next(struct thread_walk *w); /* the main one first; 0: there is no other */
+/* Passes over those that share something with the last one: KCMP_FILES or KCMP_VM of kcmp(2). */
+pid_t thread_walk_next_with_own(struct thread_walk *w, int what);
+
+pid_t thread_process(pid_t tid); /* tid itself if that cannot be found out */
+
+#endif
