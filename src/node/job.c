@@ -9,6 +9,7 @@
 #include <sys/param.h>
 #include "base/cgroup.h"
 #include "base/file.h"
+#include "base/threads.h"
 #include "config.h"
 #include "node.h"
 
@@ -81,23 +82,37 @@ void job_read(struct job *ret, const char *of, const char *own, const char *root
 	each_ancestor(ret, of, own, root, "memory", read_memory_limit);
 }
 
+/* OpenMP binds each thread to a processor of its own. */
+static void affinity_of_all(pid_t pid, cpu_set_t *ret)
+{
+	_cleanup_thread_walk_ struct thread_walk w = {.pid = pid};
+	cpu_set_t one;
+
+	CPU_ZERO(ret);
+	for (pid_t tid; (tid = thread_walk_next(&w));) {
+		if (sched_getaffinity(tid, sizeof(one), &one) == 0)
+			CPU_OR(ret, ret, &one);
+	}
+}
+
 /* AllowedCPUs=, cpuset, taskset: on another machine the number of processors is what counts. The daemon may itself have
  * fewer than its node, which has those of its first process. */
 static void read_affinity(struct job *j, pid_t pid)
 {
-	char list[4096], what[4200];
+	char what[CPU_SETSIZE + 1] = "";
 	cpu_set_t its, own, first;
 	unsigned n;
 
-	if (proc_read_status(pid, "Cpus_allowed_list", list, sizeof(list)) < 0 ||
-	    sched_getaffinity(pid, sizeof(its), &its) < 0 || sched_getaffinity(0, sizeof(own), &own) < 0 ||
-	    sched_getaffinity(1, sizeof(first), &first) < 0 || CPU_EQUAL(&its, &own))
-		return;
+	affinity_of_all(pid, &its);
 	n = (unsigned)CPU_COUNT(&its);
+	if (!n || sched_getaffinity(0, sizeof(own), &own) < 0 || sched_getaffinity(1, sizeof(first), &first) < 0 ||
+	    CPU_EQUAL(&its, &own))
+		return;
 	if (n >= (unsigned)MAX(CPU_COUNT(&own), CPU_COUNT(&first)) || n * 1000 >= j->cpu_milli)
 		return;
 	j->cpu_milli = n * 1000;
-	(void)snprintf(what, sizeof(what), "cpus %s", list);
+	for (int i = 0; i < CPU_SETSIZE; i++)
+		what[i] = CPU_ISSET(i, &its) ? '1' : '0';
 	name_it(j, what);
 }
 

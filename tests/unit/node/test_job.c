@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What a job may use (PEER_JOB, LAUNCH_LIMIT): directories stand for control groups of both versions. */
+#include <pthread.h>
 #include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -136,6 +137,39 @@ static void taskset_counts_beside_a_pinned_daemon(void **state)
 	assert_int_equal(apart.cpu_milli, 1000);
 }
 
+static void *rest(void *arg)
+{
+	while (arg)
+		pause();
+	return NULL;
+}
+
+static void threads_count_together(void **state)
+{
+	pthread_t thread;
+	struct job j;
+	int ready[2];
+	pid_t job;
+	char c;
+
+	if (!pin(0, 1) || !pin(0, 0)) {
+		print_message("it needs CPUs 0 and 1\n");
+		skip();
+	}
+	assert_int_equal(pipe(ready), 0);
+	job = fork();
+	assert_true(job >= 0);
+	if (job == 0) {
+		if (pthread_create(&thread, NULL, rest, ready) != 0 || !pin(0, 1) || write(ready[1], "", 1) != 1)
+			_exit(1);
+		(void)rest(ready);
+	}
+	assert_true(close(ready[1]) == 0 && read(ready[0], &c, 1) == 1 && close(ready[0]) == 0);
+	job_find(&j, "n1", job);
+	assert_true(kill(job, SIGKILL) == 0 && waitpid(job, NULL, 0) == job);
+	assert_true(j.cpu_milli >= 2000);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -144,6 +178,7 @@ int main(void)
 	    cmocka_unit_test(each_controller_of_version_1_has_its_own_groups),
 	    cmocka_unit_test(what_cannot_be_read_limits_nobody),
 	    cmocka_unit_test(taskset_counts_beside_a_pinned_daemon),
+	    cmocka_unit_test(threads_count_together),
 	};
 
 	return cmocka_run_group_tests(tests, make, clear);
