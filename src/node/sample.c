@@ -527,7 +527,7 @@ static int sample_known(const struct sampler *s, int proc, struct sample_proc *p
 		p->load_milli = p->cpu_milli + (p->threads ? threads_wait(p, waits) : waits);
 	}
 	if (!p->no_schedstat && !p->threads)
-		p->cpu_us = run / 1000; /* finer than ticks */
+		p->cpu_us = MAX(p->cpu_us, run / 1000); /* finer than ticks, but without threads that have ended */
 	p->run_ns = run;
 	p->wait_ns = wait;
 	return 0;

@@ -153,6 +153,30 @@ static void *compute(void *arg)
 	return arg;
 }
 
+static void *compute_a_while(void *arg)
+{
+	for (uint64_t until = clock_cpu_ns() + 200 * NSEC_PER_MSEC; clock_cpu_ns() < until;)
+		;
+	return arg;
+}
+
+/* Else the next thread would seem to do all that work at once. */
+static void threads_that_have_ended_still_count(void **state)
+{
+	uint64_t deadline = clock_mono_ns() + 20 * NSEC_PER_SEC;
+	struct sampler s;
+	pthread_t thread;
+
+	sampler_init(&s);
+	assert_int_equal(sampler_step(&s, clock_mono_ns()), 0);
+	assert_true(pthread_create(&thread, NULL, compute_a_while, NULL) == 0 && pthread_join(thread, NULL) == 0);
+	do
+		assert_int_equal(sampler_step(&s, clock_mono_ns()), 0);
+	while (sampler_find(&s, getpid())->threads && clock_mono_ns() < deadline);
+	assert_true(sampler_find(&s, getpid())->cpu_us > clock_cpu_ns() / NSEC_PER_USEC + 100000);
+	sampler_release(&s);
+}
+
 /* The first thread sleeps, as it does beside a pool. Four others share one CPU. */
 static void threads_that_wait_are_load(void **state)
 {
@@ -338,6 +362,7 @@ int main(void)
 	    cmocka_unit_test(fields_are_found_by_whole_name),
 	    cmocka_unit_test(a_busy_process_is_load),
 	    cmocka_unit_test(one_that_has_ended_is_no_load),
+	    cmocka_unit_test(threads_that_have_ended_still_count),
 	    cmocka_unit_test(threads_that_wait_are_load),
 	    cmocka_unit_test(pressure_is_its_total),
 	    cmocka_unit_test(limits_of_the_command_line_hold),
