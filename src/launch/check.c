@@ -13,6 +13,7 @@
 #include <unistd.h>
 #include "base/cleanup.h"
 #include "base/file.h"
+#include "base/threads.h"
 #include "wire/reasons.h"
 
 #define PF_KTHREAD_FLAG 0x00200000U /* linux/sched.h */
@@ -21,7 +22,7 @@ int check_target(int64_t pid, pid_t daemon, struct err *e)
 {
 	struct proc_stat st;
 
-	if (pid <= 0 || pid > INT_MAX || proc_read_stat((pid_t)pid, &st) < 0 || st.pid != pid)
+	if (pid <= 0 || pid > INT_MAX || proc_read_stat((pid_t)pid, &st) < 0 || thread_process((pid_t)pid) != pid)
 		return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "there is no process %lld on this node",
 				  (long long)pid);
 	if (st.flags & PF_KTHREAD_FLAG)

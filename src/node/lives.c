@@ -92,7 +92,7 @@ static bool is_running(pid_t pid, uint64_t start)
 {
 	struct proc_stat st;
 
-	return proc_read_stat(pid, &st) == 0 && st.start_time == start && st.state != 'Z' && st.state != 'X';
+	return proc_read_stat(pid, &st) == 0 && st.start_time == start && !proc_has_ended(st.state, st.num_threads);
 }
 
 static struct life *find_life(const struct node *n, pid_t pid)

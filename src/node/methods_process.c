@@ -187,14 +187,14 @@ void method_where(struct request *req)
 	struct node *n = req->data;
 	const struct tracked *t;
 	struct proc_stat st;
+	struct err e = {0};
 	int64_t pid;
 
 	if (req_int(req, "pid", true, 1, INT32_MAX, &pid) < 0)
 		return;
 	t = tracked_find(n, (pid_t)pid);
-	if (proc_read_stat((pid_t)pid, &st) < 0 || st.pid != pid) {
-		req_refuse(req, REASON_NO_SUCH_PROCESS, "there is no process %lld on this node%s", (long long)pid,
-			   sampler_hides(&n->sampler));
+	if (process_read_named(n, (pid_t)pid, &st, &e) < 0) {
+		req_refuse(req, e.reason, "%s", e.text);
 		return;
 	}
 	if (t && t->start_time != st.start_time)

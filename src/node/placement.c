@@ -198,7 +198,8 @@ static bool has_workers(const struct proc_stat *of)
 /* Does it live yet? One that has ended wishes for nothing. ret->state is R also if it has workers and no children. */
 static bool begin_lives(struct tracked *t, struct proc_stat *ret)
 {
-	if (proc_read_stat(t->pid, ret) < 0 || ret->start_time != t->start_time || ret->state == 'Z') {
+	if (proc_read_stat(t->pid, ret) < 0 || ret->start_time != t->start_time ||
+	    proc_has_ended(ret->state, ret->num_threads)) {
 		wish_end(t);
 		return false;
 	}

@@ -14,6 +14,7 @@
 #include <unistd.h>
 #include "base/file.h"
 #include "base/log.h"
+#include "base/threads.h"
 #include "call_rate.h"
 #include "habits.h"
 #include "direct.h"
@@ -102,16 +103,24 @@ static void tracked_free(struct tracked *t)
 	free(t);
 }
 
+int process_read_named(const struct node *n, pid_t pid, struct proc_stat *ret, struct err *e)
+{
+	if (pid <= 0 || proc_read_stat(pid, ret) < 0)
+		return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "there is no process %d on this node%s", pid,
+				  sampler_hides(&n->sampler));
+	pid = ret->num_threads > 1 ? thread_process(pid) : pid;
+	return pid == ret->pid
+		   ? 0
+		   : err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "%d is a thread; its process is %d", ret->pid, pid);
+}
+
 struct tracked *tracked_get(struct node *n, pid_t pid, struct err *e)
 {
 	struct tracked *t = tracked_find(n, pid);
 	struct proc_stat st;
 
-	if (pid <= 0 || proc_read_stat(pid, &st) < 0 || st.pid != pid) {
-		(void)err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "there is no process %d on this node%s", pid,
-				 sampler_hides(&n->sampler));
+	if (process_read_named(n, pid, &st, e) < 0)
 		return NULL;
-	}
 	if (t && t->start_time == st.start_time)
 		return t;
 	if (t)

@@ -81,11 +81,15 @@ struct tracked {
 	struct node *node;
 };
 
+struct proc_stat;
+
 struct processes *processes_new(void); /* NULL: out of memory */
 struct tracked *tracked_find(const struct node *n, pid_t pid);
 uint64_t tracked_age_us(const struct tracked *t); /* CPU time of its present program, as known last */
 /* The process's record; made when there is none. NULL with e: no such process, or no memory. */
 struct tracked *tracked_get(struct node *n, pid_t pid, struct err *e);
+/* The stat of a process that a user has named: the id of a thread is refused. */
+int process_read_named(const struct node *n, pid_t pid, struct proc_stat *ret, struct err *e) _must_check_;
 /* Calls fn for each; fn may free the one that it is given. */
 void tracked_each(struct node *n, void (*fn)(struct node *n, struct tracked *t, void *arg), void *arg);
 void families_step(struct node *n); /* after each sample: descendants, ended processes, events for the policy */
