@@ -503,6 +503,7 @@ static int inspect_to_leave(struct shepherd *s, struct err *e)
 {
 	uint64_t begun = clock_mono_ns();
 	unsigned long long waits = 0;
+	pid_t waiter = 0;
 
 	for (;;) {
 		int r = inspect_running(s->pid, &s->facts, &s->maps, e);
@@ -510,9 +511,11 @@ static int inspect_to_leave(struct shepherd *s, struct err *e)
 
 		if (!in_wait && (r < 0 || !only_reason_is(s, REASON_BUSY)))
 			return r;
-		if (in_wait && !waits)
-			waits = waits_of(s->pid);
-		if (in_wait && waits_of(s->pid) > waits) {
+		if (in_wait && !waiter) {
+			waiter = s->facts.waiter;
+			waits = waits_of(waiter);
+		}
+		if (in_wait && (s->facts.waiter != waiter || waits_of(waiter) > waits)) {
 			s->facts.n = 0;
 			return 0;
 		}

@@ -176,6 +176,14 @@ static bool may_hide(const char *text, pid_t pid)
 	       !is_root_of_its_namespace(pid, (unsigned)number(text, "Uid", 10));
 }
 
+static void note_wait(struct inspect *x, pid_t tid)
+{
+	if (x->waiter || has_reason(x, REASON_FROZEN))
+		return;
+	x->waiter = tid;
+	add(x, REASON_UNINTERRUPTIBLE, "it waits in the kernel and cannot be stopped now");
+}
+
 static void check_status(struct inspect *x, const char *text, pid_t pid)
 {
 	const char *ns = field(text, "NSpid");
@@ -197,7 +205,7 @@ static void check_status(struct inspect *x, const char *text, pid_t pid)
 	if ((x->state == 'D' || x->state == 'S' || x->state == 'T') && freezer_holds(pid))
 		add(x, REASON_FROZEN, FREEZER_WORDS);
 	else if (x->state == 'D')
-		add(x, REASON_UNINTERRUPTIBLE, "it waits in the kernel and cannot be stopped now");
+		note_wait(x, pid);
 	for (; ns && *ns && *ns != '\n'; ns = end) {
 		x->inner_pid = (pid_t)strtol(ns, &end, 10);
 		if (end == ns)
@@ -223,6 +231,42 @@ static void check_clocks(struct inspect *x, pid_t pid)
 	if (file_read_small(path, its, sizeof(its)) > 0 &&
 	    file_read_small("/proc/self/timens_offsets", ours, sizeof(ours)) > 0 && strcmp(its, ours) != 0)
 		add(x, REASON_TIME_NAMESPACE, "it lives in a time namespace with other clocks");
+}
+
+/* 0: there is none. */
+static ino_t namespace_of(pid_t tid, const char *name)
+{
+	char path[60];
+	struct stat st;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/ns/%s", tid, name);
+	return stat(path, &st) < 0 ? 0 : st.st_ino;
+}
+
+/* Then it has given back what it shared. */
+static bool is_ending(pid_t tid, struct proc_stat *st)
+{
+	return proc_read_stat(tid, st) < 0 || (st->flags & PF_EXITING_);
+}
+
+/* unshare(2) and setns(2) have these two take effect at the next fork(). A pid namespace that has no process yet has no
+ * name. */
+static void check_for_children(struct inspect *x, pid_t tid)
+{
+	struct proc_stat st;
+
+	if (namespace_of(tid, "pid_for_children") != x->pid_namespace && !is_ending(tid, &st))
+		add(x, REASON_NESTED_PIDNS, "its children get another pid namespace");
+	if (namespace_of(tid, "time_for_children") != x->time_namespace && !is_ending(tid, &st))
+		add(x, REASON_TIME_NAMESPACE, "its children get another time namespace");
+}
+
+static void check_namespaces(struct inspect *x, pid_t pid)
+{
+	x->pid_namespace = namespace_of(pid, "pid");
+	x->time_namespace = namespace_of(pid, "time");
+	check_clocks(x, pid);
+	check_for_children(x, pid);
 }
 
 static void check_policy(struct inspect *x, const struct proc_stat *st)
@@ -379,12 +423,6 @@ ssize_t inspect_threads(pid_t pid, pid_t **ret)
 	return (ssize_t)n;
 }
 
-/* Then it has given back what it shared. */
-static bool is_ending(pid_t tid, struct proc_stat *st)
-{
-	return proc_read_stat(tid, st) < 0 || (st->flags & PF_EXITING_);
-}
-
 /* The deputy's threads run calls for the guest's: what one thread has of its own must not make a difference. */
 static void check_thread(struct inspect *x, pid_t pid, pid_t tid, const char *main_status)
 {
@@ -410,10 +448,14 @@ static void check_thread(struct inspect *x, pid_t pid, pid_t tid, const char *ma
 			add(x, REASON_THREADS, "its thread %d has credentials of its own", tid);
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(shared); i++) {
-		if (syscall(SYS_kcmp, pid, tid, shared[i].type, 0UL, 0UL) > 0 && !is_ending(tid, &now))
+		if (syscall(SYS_kcmp, pid, tid, shared[i].type, 0UL, 0UL) > 0 && !is_ending(tid, &now) &&
+		    !is_ending(pid, &now))
 			add(x, REASON_THREADS, "its thread %d has its own %s", tid, shared[i].what);
 	}
 	check_policy(x, &st);
+	check_for_children(x, tid);
+	if (st.state == 'D')
+		note_wait(x, tid);
 }
 
 static void check_threads(struct inspect *x, pid_t pid)
@@ -656,7 +698,7 @@ static int check_task(struct inspect *x, pid_t pid, pid_t *ret_ppid, struct err 
 		return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "there is no process %d on this node", pid);
 	check_stat(x, &st);
 	check_status(x, text, pid);
-	check_clocks(x, pid);
+	check_namespaces(x, pid);
 	take_limits(x, pid, text);
 	*ret_ppid = st.ppid;
 	return x->state != 'Z' && x->state != 'X' && !(st.flags & PF_KTHREAD_);

@@ -26,7 +26,9 @@ struct inspect {
 	char comm[64];
 	char state; /* letter of /proc/PID/stat */
 	pid_t inner_pid; /* the pid that the process sees itself */
+	ino_t pid_namespace, time_namespace;
 	size_t threads;
+	pid_t waiter; /* the thread of REASON_UNINTERRUPTIBLE */
 	uint64_t sig_blocked, sig_ignored, sig_caught, sig_waiting; /* bit n-1 is signal n; waiting: blocked or not */
 	uint64_t limit_as, limit_data, limit_stack, limit_locked; /* bytes, RLIM_INFINITY as ~0 */
 	uint64_t personality;

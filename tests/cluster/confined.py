@@ -336,6 +336,15 @@ def enter():
     global pause
     before, os.getpid = pause, lambda: int(os.readlink('/proc/self'))
 ''',
+    ('pid-namespace', 'for the children of a thread', AT_HOME): '''
+ready = threading.Event()
+def enter():
+    threading.Thread(target=lambda: (say(c.unshare(0x20000000)), ready.set(), threading.Event().wait()), daemon=True).start()
+    ready.wait()
+''',
+    ('time-namespace', 'for its children', AT_HOME): '''
+def enter(): assert c.unshare(0x80) == 0
+''',
     ('vfork', 'child'): '''
 def enter():
     stack = ctypes.c_void_p(mapped(16 * PAGE, RW, PRIVATE | ANON) + 16 * PAGE)
