@@ -54,6 +54,9 @@ pid = call(56, 0x04000011, 0, 0, 0, 0) # clone(CLONE_NEWUTS | SIGCHLD)
 if pid == 0: os._exit(5)
 say(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 '''),
+    'kill-everybody': ('call', '''
+say(call(62, -1, 0))
+'''),
     'exec-of-a-thread': ('exec', '''
 say('before')
 r, w = os.pipe()
