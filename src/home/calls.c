@@ -189,7 +189,10 @@ int call_start(struct deputy *d)
 		return call_take_home(d, REASON_CALL_HOME);
 	if (r < 0)
 		return r;
-	if (map_is_cut(d) || map_outlives_close(d))
+	r = map_is_cut(d);
+	if (r < 0)
+		return r;
+	if (r > 0 || map_outlives_close(d))
 		return unmapped_ask_for_call(d);
 	if (!partial_take_up(d))
 		return call_finish(d, (int64_t)d->call.sum);
@@ -330,8 +333,12 @@ static int dispatch_call(struct deputy *d)
 	direct_before(d);
 	stale = ignored_needs_drop(d);
 	r = get_ready(d, stale);
-	if (r == 0 && d->call.by_mail)
-		return call_conclude(d, call_start(d));
+	if (r == 0 && d->call.by_mail) {
+		r = call_start(d);
+		if (r != -EACCES) /* see map_is_cut() */
+			return call_conclude(d, r);
+		r = get_ready(d, true);
+	}
 	if (r == 0)
 		r = owed_make(d);
 	if (r == 0)

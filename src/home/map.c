@@ -7,6 +7,7 @@
 #include "map.h"
 #include "alone.h"
 #include "calls.h"
+#include "buffers.h"
 #include "deputy.h"
 #include "leases.h"
 #include "mailbox.h"
@@ -158,8 +159,25 @@ static void absolute_path(pid_t pid, const char *name, char *ret, size_t cap)
 	(void)snprintf(ret, cap, "/proc/%d/%s%s", pid, there, name);
 }
 
-/* What the call in row i is about, as the process sees it. */
-static int find_file(const struct deputy *d, size_t i, struct stat *ret)
+/* We lack the process's groups and capabilities. 1: found. */
+static int ask_deputy(struct deputy *d, int fd, uint64_t name, struct stat *ret)
+{
+	uint64_t at = 0;
+	int64_t v = 0;
+	int r = d->call.by_mail ? -EACCES : buffers_aside(d, &at);
+
+	if (r == 0)
+		r = tracee_mask_all(&d->t);
+	if (r == 0)
+		r = tracee_syscall(&d->t, &v, SYS_newfstatat, (uint64_t)fd, name, at, 0, 0, 0);
+	if (r < 0 || v < 0)
+		return r;
+	r = tracee_read(&d->t, at, ret, sizeof(*ret));
+	return r < 0 ? r : 1;
+}
+
+/* What the call in row i is about, as the process sees it. 1: found. */
+static int find_file(struct deputy *d, size_t i, struct stat *ret)
 {
 	const uint64_t *args = d->call.m.args;
 	int fd = cuts[i].dir == NONE ? AT_FDCWD : (int)args[cuts[i].dir];
@@ -174,7 +192,9 @@ static int find_file(const struct deputy *d, size_t i, struct stat *ret)
 		(void)snprintf(path, sizeof(path), "/proc/%d/cwd/%s", d->t.pid, name);
 	else
 		(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d%s%s", d->t.pid, fd, *name ? "/" : "", name);
-	return stat(path, ret);
+	if (stat(path, ret) == 0)
+		return 1;
+	return errno == EACCES && *name ? ask_deputy(d, fd, d->call.args[cuts[i].name], ret) : 0;
 }
 
 /* Its flags are in memory, and may have the name looked up in other ways. */
@@ -201,21 +221,29 @@ static bool maps_beyond(const struct image_maps *m, uint64_t ino, uint64_t lengt
 	return false;
 }
 
-bool map_is_cut(const struct deputy *d)
+static bool may_open_to_write(uint64_t flags)
+{
+	return (flags & (O_TRUNC | O_WRONLY | O_RDWR)) && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL);
+}
+
+int map_is_cut(struct deputy *d)
 {
 	const uint64_t *args = d->call.m.args;
 	uint64_t length;
 	struct stat st;
 	size_t i = 0;
+	int r;
 
 	if (alone_is_written(d) || is_openat2_that_empties(d))
 		return true;
 	while (i < ARRAY_SIZE(cuts) && cuts[i].nr != d->call.m.nr)
 		i++;
-	if (i == ARRAY_SIZE(cuts) ||
-	    (cuts[i].flags != NONE && !(args[cuts[i].flags] & (O_TRUNC | O_WRONLY | O_RDWR))) ||
-	    (cuts[i].name != NONE && !args[cuts[i].name]) || find_file(d, i, &st) < 0)
+	if (i == ARRAY_SIZE(cuts) || (cuts[i].flags != NONE && !may_open_to_write(args[cuts[i].flags])) ||
+	    (cuts[i].name != NONE && !args[cuts[i].name]))
 		return false;
+	r = find_file(d, i, &st);
+	if (r <= 0)
+		return r;
 	if (leases_has(d->s, &st) || alone_has_file(d->s, &st)) /* it would have to wait for itself */
 		return true;
 	if (cuts[i].flags != NONE && !(args[cuts[i].flags] & O_TRUNC))

@@ -10,8 +10,8 @@ int deputy_map(struct deputy *d) _must_check_;
 /* Does the deputy need what it has there for itself, or for a call? */
 bool map_is_needed(const struct shepherd *s, uint64_t start, uint64_t end);
 /* Its CALL, which is laid out, makes a file shorter that the process maps: pages that the guest has would be gone, and
- * only at home the kernel can take them away. */
-bool map_is_cut(const struct deputy *d);
+ * only at home the kernel can take them away. 1: it does. -EACCES: only the deputy can tell, and it does not stand. */
+int map_is_cut(struct deputy *d) _must_check_;
 /* Is it a close() of a mapped file that is locked, or executable and open for writing? Both last as long as the
  * deputy's mapping, and home hears of munmap() only later. */
 bool map_outlives_close(const struct deputy *d);

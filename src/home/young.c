@@ -331,7 +331,7 @@ static int inject_call(struct shepherd *s, struct shepherd_child *c)
 	pid_t pid = c->pid;
 	int r = buffers_place(d);
 
-	if (r == -ENOMEM || (r == 0 && !c->shares && (map_is_cut(d) || map_outlives_close(d))))
+	if (r == -ENOMEM || (r == 0 && !c->shares && (map_is_cut(d) != 0 || map_outlives_close(d))))
 		return grow_before_call(s, c);
 	regs_set_call(&regs, d->t.syscall_ip, d->call.m.nr, d->call.args);
 	if (r == 0)
