@@ -142,22 +142,6 @@ static int write_pages(struct builder *b, const struct image_vma *v, uint64_t ad
 	return r < 0 ? r : closed;
 }
 
-/* Into a file that the process has written by a shared mapping. What has not changed is not written: who looks at the
- * file's time would take it for news. */
-static int write_changed(struct builder *b, const struct image_vma *v, uint64_t addr, const uint8_t *data, size_t n,
-			 struct err *e)
-{
-	uint8_t page[IMAGE_PAGE];
-	int r = 0;
-
-	for (size_t i = 0; r == 0 && i < n; i += IMAGE_PAGE) {
-		r = tracee_read(b->t, addr + i, page, sizeof(page));
-		if (r == 0 && memcmp(page, data + i, sizeof(page)) != 0)
-			r = write_pages(b, v, addr + i, data + i, sizeof(page), e);
-	}
-	return r;
-}
-
 /* Up to which address the file reaches that the task maps at addr. 0: that cannot be found out. */
 static uint64_t end_of_file(const struct builder *b, uint64_t addr)
 {
@@ -175,6 +159,24 @@ static uint64_t end_of_file(const struct builder *b, uint64_t addr)
 		end = v->start + (x.stx_size - v->offset);
 	maps_release(&now);
 	return end;
+}
+
+/* Into a file that the process has written by a shared mapping. What has not changed is not written: who looks at the
+ * file's time would take it for news. */
+static int write_changed(struct builder *b, const struct image_vma *v, uint64_t addr, const uint8_t *data, size_t n,
+			 struct err *e)
+{
+	uint8_t page[IMAGE_PAGE];
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < n; i += IMAGE_PAGE) {
+		r = tracee_read(b->t, addr + i, page, sizeof(page));
+		if (r == -EFAULT && addr + i >= end_of_file(b, addr + i)) /* truncate(2) asks nobody */
+			return 0;
+		if (r == 0 && memcmp(page, data + i, sizeof(page)) != 0)
+			r = write_pages(b, v, addr + i, data + i, sizeof(page), e);
+	}
+	return r;
 }
 
 /* Into a mapping of a file at home. When the file got shorter, the kernel has taken away what lay beyond its end there,

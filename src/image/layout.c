@@ -43,6 +43,17 @@ static bool has_whole(const struct builder *b, const struct image_vma *c, const 
 	return b->keeps && c->start <= t->start && t->end <= c->end;
 }
 
+/* Under FUSE, a file that is replaced behind the mount may get another number while it is mapped. Such a file system
+ * has no device. */
+static bool is_same_file(const struct builder *b, uint32_t x, uint32_t y)
+{
+	const struct image_maps *m = &b->current;
+
+	return x && y &&
+	       (x == y ||
+		(y <= m->files_n && m->files[x - 1].dev == m->files[y - 1].dev && !(m->files[x - 1].dev >> 32)));
+}
+
 /* Does the task's mapping c serve, at address a, for the image's mapping t? What was sent ahead is new, and whatever
  * has been made beside it may have become one with it. */
 static bool serves(const struct builder *b, const struct image_vma *c, const struct image_vma *t)
@@ -55,7 +66,7 @@ static bool serves(const struct builder *b, const struct image_vma *c, const str
 	if (!c->file && !t->file)
 		return !((c->flags ^ t->flags) & (VMA_GROWSDOWN | VMA_NORESERVE)) && !(c->flags & VMA_LOCKED) &&
 		       (has_whole(b, c, t) || (b->room && next_room(b, c->start) < c->end));
-	return c->file && c->file == t->file && c->offset - c->start == t->offset - t->start;
+	return is_same_file(b, c->file, t->file) && c->offset - c->start == t->offset - t->start;
 }
 
 typedef int (*piece_fn)(struct builder *b, const struct image_vma *of, const struct image_vma *other, uint64_t start,
@@ -175,30 +186,63 @@ static int check_piece(struct builder *b, const struct image_vma *c, const struc
 	return err_set(e, -ENOTSUP, "home's memory at %#" PRIx64 " has become another kind of memory", start);
 }
 
+static bool is_stale(const struct builder *b, const struct image_vma *c, const struct image_vma *t)
+{
+	return replaces_vvar(c, t) || (!(c->flags & (VMA_VDSO | VMA_VVAR)) && (!t || !serves(b, c, t)));
+}
+
 /* Only for deputies: a fresh task is cleared as a whole. */
 static int clear_piece(struct builder *b, const struct image_vma *c, const struct image_vma *t, uint64_t start,
 		       uint64_t end, struct err *e)
 {
-	uint32_t prot = t ? t->prot : 0;
 	int r = 0;
 
-	if (replaces_vvar(c, t) || (!(c->flags & (VMA_VDSO | VMA_VVAR)) && (!t || !serves(b, c, t)))) {
-		if (b->unmap_start < b->stub && b->stub < start) /* not to unmap the stub, which lies in a gap */
-			r = flush_unmap(b, e);
-		if (!b->unmap_end)
-			b->unmap_start = start;
-		b->unmap_end = end;
-		return r;
-	}
-	r = flush_unmap(b, e);
-	if (r < 0 || !t || c->flags & (VMA_VDSO | VMA_VVAR | VMA_SEMAPHORE))
-		return r;
-	/* What is shared here, and private on a host, was made writable there. */
-	if ((c->flags & VMA_SHARED) && !(t->flags & VMA_NAMELESS))
-		prot &= ~(uint32_t)PROT_WRITE;
-	if ((t->flags & VMA_NAMELESS) && !(t->flags & VMA_FILED))
+	if (!is_stale(b, c, t))
+		return flush_unmap(b, e);
+	if (b->unmap_start < b->stub && b->stub < start) /* not to unmap the stub, which lies in a gap */
+		r = flush_unmap(b, e);
+	if (!b->unmap_end)
+		b->unmap_start = start;
+	b->unmap_end = end;
+	return r;
+}
+
+static bool is_adapted(const struct builder *b, const struct image_vma *c, const struct image_vma *t)
+{
+	return t && !(c->flags & (VMA_VDSO | VMA_VVAR | VMA_SEMAPHORE)) && !is_stale(b, c, t);
+}
+
+static bool is_emptied(const struct image_vma *t)
+{
+	return (t->flags & VMA_NAMELESS) && !(t->flags & VMA_FILED);
+}
+
+/* What is shared here, and private on a host, was made writable there. */
+static uint32_t prot_at_home(const struct image_vma *c, const struct image_vma *t)
+{
+	return (c->flags & VMA_SHARED) && !(t->flags & VMA_NAMELESS) ? t->prot & ~(uint32_t)PROT_WRITE : t->prot;
+}
+
+static int narrow_piece(struct builder *b, const struct image_vma *c, const struct image_vma *t, uint64_t start,
+			uint64_t end, struct err *e)
+{
+	if (!is_adapted(b, c, t) || is_emptied(t) || !(c->prot & ~prot_at_home(c, t)))
+		return 0;
+	return builder_call(b, e, "changing protection", SYS_mprotect, start, end - start, prot_at_home(c, t), 0, 0, 0);
+}
+
+static int adapt_piece(struct builder *b, const struct image_vma *c, const struct image_vma *t, uint64_t start,
+		       uint64_t end, struct err *e)
+{
+	uint32_t prot;
+	int r = 0;
+
+	if (!is_adapted(b, c, t))
+		return 0;
+	prot = prot_at_home(c, t);
+	if (is_emptied(t))
 		r = empty(b, c, t, start, end, e);
-	else if (c->prot != prot)
+	else if (c->prot != prot && !(c->prot & ~prot))
 		r = builder_call(b, e, "changing protection", SYS_mprotect, start, end - start, prot, 0, 0, 0);
 	/* What the deputy may still have of its own copies would shadow the file. */
 	if (r == 0 && c->file && !(t->flags & VMA_SHARED) && (t->prot & PROT_WRITE))
@@ -550,10 +594,15 @@ static int make_in_deputy(struct builder *b, struct err *e)
 	b->stub = limits_allow_stub(b) ? batch_find_place(b) : 0;
 	if (r == 0 && b->holds)
 		r = for_pieces(b, &b->current, &b->target, check_piece, e);
+	/* It gives up before it takes: the old and the new together may exceed RLIMIT_DATA or vm.max_map_count. */
 	if (r == 0)
 		r = for_pieces(b, &b->current, &b->target, clear_piece, e);
 	if (r == 0)
 		r = flush_unmap(b, e);
+	if (r == 0)
+		r = for_pieces(b, &b->current, &b->target, narrow_piece, e);
+	if (r == 0)
+		r = for_pieces(b, &b->current, &b->target, adapt_piece, e);
 	if (r == 0)
 		r = for_pieces(b, &b->target, &b->current, create_piece, e);
 	if (r == 0)

@@ -70,6 +70,20 @@ def untouched(y: Yard) -> None:
         assert g.has_stayed()
 
 
+def replaced_behind(y: Yard) -> None:
+    """The mapped file gets the number of the new one."""
+    with program(y) as g:
+        serve(g)
+        g('mapped("front/f", mmap.MAP_PRIVATE, mmap.PROT_READ)')
+        g.move('h1')
+        fill(f'{g.dir}/behind/new')
+        os.rename(f'{g.dir}/behind/new', f'{g.dir}/behind/f')
+        number = os.stat(f'{g.dir}/behind/f').st_ino
+        promises.wait_until('the kernel knows', lambda: os.stat(f'{g.dir}/front/f').st_ino == number, 30, y.pump)
+        g.move('home')
+        assert g('m[:3]') == b'aaa'
+
+
 def server_dies(y: Yard) -> None:
     """A page that the guest has written cannot be put into a file that cannot be read. So the guest stays, and keeps it."""
     with program(y) as g:
@@ -113,7 +127,7 @@ def overlay_writer(y: Yard) -> None:
         assert r != 0 and 'whether others write it cannot be known' in why, (r, why)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (untouched, server_dies, overlay_writer)}
+CASES = {c.__name__.replace('_', '-'): c for c in (untouched, replaced_behind, server_dies, overlay_writer)}
 
 
 def run(argv: list[str]) -> None:
