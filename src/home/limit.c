@@ -17,24 +17,25 @@ static void look_at_cpu(const struct shepherd *s)
 	struct rlimit l;
 	rlim_t used;
 
-	if (prlimit(s->pid, RLIMIT_CPU, NULL, &l) < 0 || l.rlim_cur == RLIM_INFINITY || proc_read_stat(s->pid, &st) < 0)
+	if (inspect_limit(s->pid, "Max cpu time", &l) < 0 || l.rlim_cur == RLIM_INFINITY ||
+	    proc_read_stat(s->pid, &st) < 0)
 		return;
 	used = ((st.utime + st.stime) * clock_tick_ns() / NSEC_PER_USEC + s->cpu_us) / 1000000;
 	if (used >= l.rlim_max) {
 		(void)kill(s->pid, SIGKILL);
 	} else if (used >= l.rlim_cur) {
 		l.rlim_cur = used + 1;
-		if (prlimit(s->pid, RLIMIT_CPU, &l, NULL) == 0)
-			(void)kill(s->pid, SIGXCPU);
+		(void)prlimit(s->pid, RLIMIT_CPU, &l, NULL); /* fails if it has changed its ids: then at each look */
+		(void)kill(s->pid, SIGXCPU);
 	}
 }
 
 /* True: another process has changed it. */
-static bool has_changed(const struct shepherd *s, __rlimit_resource_t which, uint64_t *known)
+static bool has_changed(const struct shepherd *s, const char *name, uint64_t *known)
 {
 	struct rlimit l;
 
-	if (prlimit(s->pid, which, NULL, &l) < 0 || l.rlim_cur == *known)
+	if (inspect_limit(s->pid, name, &l) < 0 || l.rlim_cur == *known)
 		return false;
 	*known = l.rlim_cur;
 	return true;
@@ -43,8 +44,9 @@ static bool has_changed(const struct shepherd *s, __rlimit_resource_t which, uin
 void limit_look(struct shepherd *s)
 {
 	/* A host gets these only with an image. */
-	int changes = has_changed(s, RLIMIT_AS, &s->head.limit_as) + has_changed(s, RLIMIT_DATA, &s->head.limit_data) +
-		      has_changed(s, RLIMIT_STACK, &s->head.limit_stack);
+	int changes = has_changed(s, "Max address space", &s->head.limit_as) +
+		      has_changed(s, "Max data size", &s->head.limit_data) +
+		      has_changed(s, "Max stack size", &s->head.limit_stack);
 
 	look_at_cpu(s);
 	if (changes)

@@ -11,6 +11,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/personality.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <sys/mman.h>
@@ -140,21 +141,14 @@ static void check_tracer(struct inspect *x, pid_t tracer)
 		add(x, REASON_TRACED, "process %d traces it", tracer);
 }
 
-static bool is_root_of_its_namespace(pid_t pid, unsigned uid)
+/* As after `unshare -r`: there is no other id to change to. */
+static bool maps_one_id(pid_t pid, const char *name)
 {
-	_cleanup_fclose_ FILE *f = NULL;
-	unsigned inside, outside, n;
-	char path[40];
+	char path[40], text[128];
+	unsigned n, more;
 
-	if (uid == 0)
-		return true;
-	(void)snprintf(path, sizeof(path), "/proc/%d/uid_map", pid);
-	f = fopen(path, "re");
-	while (f && fscanf(f, "%u %u %u", &inside, &outside, &n) == 3) {
-		if (inside == 0)
-			return outside == uid;
-	}
-	return false;
+	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
+	return file_read_small(path, text, sizeof(text)) > 0 && sscanf(text, "%*u %*u %u %u", &n, &more) == 1 && n == 1;
 }
 
 static bool ids_differ(const char *line)
@@ -173,7 +167,7 @@ static bool may_hide(const char *text, pid_t pid)
 
 	return (ids_differ(field(text, "Uid")) || ids_differ(field(text, "Gid")) ||
 		number(text, "CapPrm", 16) & rights) &&
-	       !is_root_of_its_namespace(pid, (unsigned)number(text, "Uid", 10));
+	       number(text, "Uid", 10) && !(maps_one_id(pid, "uid_map") && maps_one_id(pid, "gid_map"));
 }
 
 static void note_wait(struct inspect *x, pid_t tid)
@@ -595,14 +589,34 @@ static void read_limits(pid_t pid, char text[static LIMITS_TEXT])
 		text[0] = '\0';
 }
 
+static rlim_t limit_value(const char *word)
+{
+	return *word >= '0' && *word <= '9' ? strtoull(word, NULL, 10) : RLIM_INFINITY;
+}
+
+static struct rlimit limits_of(const char *text, const char *name)
+{
+	const char *p = strstr(text, name);
+	char soft[24] = "", hard[24] = "";
+
+	if (p)
+		(void)!sscanf(p + strlen(name), "%23s %23s", soft, hard);
+	return (struct rlimit){limit_value(soft), limit_value(hard)};
+}
+
 /* The soft one; ~0: there is none. */
 static uint64_t limit_of(const char *text, const char *name)
 {
-	const char *p = strstr(text, name);
+	return limits_of(text, name).rlim_cur;
+}
 
-	if (p)
-		p += strlen(name);
-	return p && p[strspn(p, " ")] != 'u' ? strtoull(p, NULL, 10) : ~0ULL;
+int inspect_limit(pid_t pid, const char *name, struct rlimit *ret)
+{
+	char text[LIMITS_TEXT];
+
+	read_limits(pid, text);
+	*ret = limits_of(text, name);
+	return *text ? 0 : -ESRCH;
 }
 
 static void check_limit(struct inspect *x, const char *name, uint64_t limit, uint64_t used_kib)
@@ -729,6 +743,9 @@ static int check_beside_maps(struct inspect *x, pid_t pid, pid_t ppid, bool desc
 	(void)snprintf(path, sizeof(path), "/proc/%d/personality", pid);
 	if (file_read_small(path, text, sizeof(text)) > 0)
 		x->personality = strtoull(text, NULL, 16);
+	/* A host would not know which files may not be executed. 32-bit programs have it too, and another reason. */
+	if ((x->personality & READ_IMPLIES_EXEC) && x->mm.start_stack > UINT32_MAX)
+		add(x, REASON_SETTING, "all its readable memory is executable (READ_IMPLIES_EXEC)");
 	return 0;
 }
 

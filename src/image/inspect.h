@@ -6,6 +6,8 @@
 #ifndef GODWIT_IMAGE_INSPECT_H
 #define GODWIT_IMAGE_INSPECT_H
 
+#include <sys/resource.h>
+
 #include "image.h"
 #include "maps.h"
 
@@ -53,6 +55,8 @@ int inspect_signals(pid_t pid, struct inspect *ret) _must_check_;
 
 /* Does a signal wait to be delivered to the process? sig 0: any that it does not block. False when it is gone. */
 bool inspect_pending(pid_t pid, int sig);
+/* By its name in /proc/PID/limits. prlimit(2) only answers a caller with the same ids. */
+int inspect_limit(pid_t pid, const char *name, struct rlimit *ret) _must_check_;
 bool inspect_dumps_core(pid_t pid); /* it may, if a signal such as SIGABRT ends it now */
 bool inspect_ends(pid_t pid); /* that thread has been killed, exits, or has ended */
 bool inspect_all_end(pid_t pid); /* not so if one of its threads executes a program */

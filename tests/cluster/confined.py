@@ -208,6 +208,10 @@ def leave(): resource.setrlimit(resource.RLIMIT_DATA, (-1, -1))
     ('setting', 'no new code'): '''
 def enter(): assert c.prctl(65, 1, 0, 0, 0) == 0 # PR_SET_MDWE
 ''',
+    ('setting', 'executes what it reads'): '''
+def enter(): c.personality(0x0400000) # READ_IMPLIES_EXEC
+def leave(): c.personality(0)
+''',
     ('setting', 'traps its calls'): '''
 selector = ctypes.c_char()
 def enter(): assert c.prctl(59, 1, 0, 0, ctypes.byref(selector)) == 0 # PR_SET_SYSCALL_USER_DISPATCH
