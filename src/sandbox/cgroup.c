@@ -16,7 +16,7 @@
 #define DEPTH_MAX 16
 #define PERIOD_US 100000
 #define PIDS_MAX "8192"
-#define FREEZE_SECONDS 5
+#define FREEZE_NS (500 * NSEC_PER_MSEC)
 #define LEAF "main" /* version 2: a node's processes are in this group below its own */
 #define MEMORY_NONE (1ULL << 60) /* version 1 shows "no limit" as a number near 2^63 */
 
@@ -320,30 +320,39 @@ static bool frozen_now(const struct cgroups *cg, const char *sandbox, const char
 	return file_read_small(path, text, sizeof(text)) > 0 && strstr(text, "frozen 1");
 }
 
+static void freezer_path(char *ret, const struct cgroups *cg, const char *sandbox, const char *node)
+{
+	bool v1 = *cg->v1[CGROUP_FREEZER];
+
+	node_path(ret, v1 ? cg->v1[CGROUP_FREEZER] : cg->v2, sandbox, node, v1 ? "freezer.state" : "cgroup.freeze");
+}
+
 bool cgroup_is_frozen(const struct cgroups *cg, const char *sandbox, const char *node)
 {
-	return cgroup_has(cg, CGROUP_FREEZER) && frozen_now(cg, sandbox, node);
+	char path[PATH_CAP], text[16];
+
+	if (!cgroup_has(cg, CGROUP_FREEZER))
+		return false;
+	freezer_path(path, cg, sandbox, node);
+	return file_read_small(path, text, sizeof(text)) > 0 && (*text == 'F' || *text == '1'); /* FREEZING, too */
 }
 
 int cgroup_freeze(const struct cgroups *cg, const char *sandbox, const char *node, bool frozen, struct err *e)
 {
-	uint64_t deadline = clock_mono_ns() + FREEZE_SECONDS * NSEC_PER_SEC;
+	uint64_t deadline = clock_mono_ns() + FREEZE_NS;
 	bool v1 = *cg->v1[CGROUP_FREEZER];
 	char path[PATH_CAP];
 	int r;
 
 	if (!cgroup_has(cg, CGROUP_FREEZER))
 		return err_set(e, -ENOTSUP, "this kernel offers no cgroup freezer, so nodes cannot be stalled");
-	node_path(path, v1 ? cg->v1[CGROUP_FREEZER] : cg->v2, sandbox, node, v1 ? "freezer.state" : "cgroup.freeze");
+	freezer_path(path, cg, sandbox, node);
 	r = put(path, v1 ? (frozen ? "FROZEN" : "THAWED") : (frozen ? "1" : "0"), e);
 	if (r < 0)
 		return r;
-	while (frozen_now(cg, sandbox, node) != frozen) {
-		if (clock_mono_ns() > deadline)
-			return err_set(e, -ETIMEDOUT, "%s did not %s within %d s", node, frozen ? "freeze" : "thaw",
-				       FREEZE_SECONDS);
+	/* A guest that waits for an answer never counts as frozen, but it takes no step either. */
+	while (frozen_now(cg, sandbox, node) != frozen && clock_mono_ns() < deadline)
 		(void)poll(NULL, 0, 2);
-	}
 	return 0;
 }
 

@@ -38,6 +38,9 @@ wait_for "it moves" 30 on n1 godwit migrate "$pid" n2
 printf g >"$work/job/fifo"
 expect_soon "its child is there, too" n2 Processes '{}' 'len(r["processes"]) == 2'
 wait_for "all threads are there" 30 all_wait
+godwit sandbox stall n2 on || bad "a node with such guests cannot be stalled"
+has "it is stalled" stalled "$(godwit sandbox status)"
+godwit sandbox stall n2 off
 on n2 godwit node hold >/dev/null || bad "the order is refused"
 wait_for "all stand" 30 all_stand
 wait_for "and go on by themselves" 30 all_wait
