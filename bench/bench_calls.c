@@ -28,6 +28,7 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
@@ -285,6 +286,30 @@ static bool do_spawn(struct calls *c, uint64_t n)
 	return ok;
 }
 
+/* As Go's runtime does it: the child sets each action without a look, and its limit on open files. */
+static int reset_and_execute(void *limit)
+{
+	char name[] = "true", *argv[] = {name, NULL};
+	const uint64_t by_default[4] = {0};
+
+	for (long sig = 1; sig <= 64; sig++)
+		(void)syscall(SYS_rt_sigaction, sig, by_default, NULL, 8L);
+	if (setrlimit(RLIMIT_NOFILE, limit) == 0)
+		(void)execve("/bin/true", argv, argv + 1);
+	return 1;
+}
+
+static bool do_reset(struct calls *c, uint64_t n)
+{
+	static _Alignas(16) char stack[1 << 16];
+	struct rlimit limit;
+	bool ok = getrlimit(RLIMIT_NOFILE, &limit) == 0;
+
+	while (n--)
+		ok &= ended_well(clone(reset_and_execute, stack + sizeof(stack), CLONE_VM | CLONE_VFORK | SIGCHLD, &limit));
+	return ok;
+}
+
 static volatile uint64_t handled;
 
 static void count_signal(int sig)
@@ -380,6 +405,7 @@ static const struct {
 } measures[] = {
     {"fork", do_fork},
     {"spawn", do_spawn},
+    {"reset", do_reset},
     {"getpid", do_getpid},
     {"getppid", do_getppid},
     {"sched_yield", do_yield},

@@ -170,7 +170,8 @@ def compared(caller, results, a, kinds, per_unit, unit, targets=None):
 
 
 def births(caller, results, a):
-    kinds, targets = {'fork': 'fork, exit and wait', 'spawn': 'posix_spawn of true, and wait'}, {'fork': 1, 'spawn': 4}
+    kinds = {'fork': 'fork, exit and wait', 'spawn': 'posix_spawn of true, and wait', 'reset': "the same as Go's runtime does it"}
+    targets = {'fork': 1, 'spawn': 4, 'reset': 4}
     compared(caller, results, a, kinds, 1e6, 'ms', targets)
     caller.move('n2')
     caller.pin(guest=caller.cpu, agent=caller.cpu, home=1 - caller.cpu)
