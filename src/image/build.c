@@ -155,8 +155,8 @@ static uint64_t end_of_file(const struct builder *b, uint64_t addr)
 	v = maps_read(&now, b->t->pid, false, NULL) == 0 ? maps_find(&now, addr) : NULL;
 	if (v)
 		maps_link(link, b->t->pid, v);
-	if (v && statx(AT_FDCWD, link, AT_STATX_DONT_SYNC, STATX_SIZE, &x) == 0 && x.stx_size > v->offset)
-		end = v->start + (x.stx_size - v->offset);
+	if (v && statx(AT_FDCWD, link, AT_STATX_DONT_SYNC, STATX_SIZE, &x) == 0)
+		end = v->start + (x.stx_size > v->offset ? x.stx_size - v->offset : 0);
 	maps_release(&now);
 	return end;
 }
@@ -170,8 +170,11 @@ static int write_changed(struct builder *b, const struct image_vma *v, uint64_t 
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < n; i += IMAGE_PAGE) {
+		uint64_t end;
+
 		r = tracee_read(b->t, addr + i, page, sizeof(page));
-		if (r == -EFAULT && addr + i >= end_of_file(b, addr + i)) /* truncate(2) asks nobody */
+		end = r == -EFAULT ? end_of_file(b, addr + i) : 0;
+		if (end && addr + i >= end) /* truncate(2) asks nobody */
 			return 0;
 		if (r == 0 && memcmp(page, data + i, sizeof(page)) != 0)
 			r = write_pages(b, v, addr + i, data + i, sizeof(page), e);

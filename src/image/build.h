@@ -83,6 +83,7 @@ struct builder {
 	bool begun, laid_out, complete; /* complete: IMAGE_END has been seen, whatever became of it */
 	uint64_t pages, bytes;
 	uint64_t unmap_start, unmap_end; /* gathered, not yet done */
+	unsigned turn; /* of the changes of protection: layout.c */
 	/* deputy only */
 	const struct image_maps *room; /* where it has memory that was sent ahead (pre-copy), or that the process has
 					  left; NULL: nowhere */

@@ -18,6 +18,7 @@
 #include "guards.h"
 
 #define AHEAD_NS (10 * NSEC_PER_SEC) /* for having memory ready */
+#define TURNS 4 /* of turn_of() */
 #define AT_ONCE (128ULL << 20) /* bytes of memory that one call maps */
 #define AHEAD_STEP (64ULL << 20) /* bytes had by one batch */
 #define POPULATE_WRITE_ 23 /* MADV_POPULATE_WRITE, 5.14 */
@@ -223,27 +224,33 @@ static uint32_t prot_at_home(const struct image_vma *c, const struct image_vma *
 	return (c->flags & VMA_SHARED) && !(t->flags & VMA_NAMELESS) ? t->prot & ~(uint32_t)PROT_WRITE : t->prot;
 }
 
-static int narrow_piece(struct builder *b, const struct image_vma *c, const struct image_vma *t, uint64_t start,
-			uint64_t end, struct err *e)
+/* The old and the new together may exceed a limit that the process never did. So under RLIMIT_DATA, what becomes
+ * read-only goes first. For vm.max_map_count, whole mappings go before parts, which split one. */
+static unsigned turn_of(const struct builder *b, const struct image_vma *c, uint32_t prot, bool whole)
 {
-	if (!is_adapted(b, c, t) || is_emptied(t) || !(c->prot & ~prot_at_home(c, t)))
+	bool waits = b->head.limit_data != UINT64_MAX && !(c->prot & ~prot & PROT_WRITE);
+
+	return 2 * waits + !whole;
+}
+
+static int protect_piece(struct builder *b, const struct image_vma *c, const struct image_vma *t, uint64_t start,
+			 uint64_t end, struct err *e)
+{
+	uint32_t prot = is_adapted(b, c, t) && !is_emptied(t) ? prot_at_home(c, t) : c->prot;
+
+	if (prot == c->prot || turn_of(b, c, prot, start == c->start && end == c->end) != b->turn)
 		return 0;
-	return builder_call(b, e, "changing protection", SYS_mprotect, start, end - start, prot_at_home(c, t), 0, 0, 0);
+	return builder_call(b, e, "changing protection", SYS_mprotect, start, end - start, prot, 0, 0, 0);
 }
 
 static int adapt_piece(struct builder *b, const struct image_vma *c, const struct image_vma *t, uint64_t start,
 		       uint64_t end, struct err *e)
 {
-	uint32_t prot;
-	int r = 0;
+	int r;
 
 	if (!is_adapted(b, c, t))
 		return 0;
-	prot = prot_at_home(c, t);
-	if (is_emptied(t))
-		r = empty(b, c, t, start, end, e);
-	else if (c->prot != prot && !(c->prot & ~prot))
-		r = builder_call(b, e, "changing protection", SYS_mprotect, start, end - start, prot, 0, 0, 0);
+	r = is_emptied(t) ? empty(b, c, t, start, end, e) : 0;
 	/* What the deputy may still have of its own copies would shadow the file. */
 	if (r == 0 && c->file && !(t->flags & VMA_SHARED) && (t->prot & PROT_WRITE))
 		r = builder_call(b, e, "dropping pages", SYS_madvise, start, end - start, DONTNEED_LOCKED, 0, 0, 0);
@@ -594,13 +601,12 @@ static int make_in_deputy(struct builder *b, struct err *e)
 	b->stub = limits_allow_stub(b) ? batch_find_place(b) : 0;
 	if (r == 0 && b->holds)
 		r = for_pieces(b, &b->current, &b->target, check_piece, e);
-	/* It gives up before it takes: the old and the new together may exceed RLIMIT_DATA or vm.max_map_count. */
 	if (r == 0)
 		r = for_pieces(b, &b->current, &b->target, clear_piece, e);
 	if (r == 0)
 		r = flush_unmap(b, e);
-	if (r == 0)
-		r = for_pieces(b, &b->current, &b->target, narrow_piece, e);
+	for (b->turn = 0; r == 0 && b->turn < TURNS; b->turn++)
+		r = for_pieces(b, &b->current, &b->target, protect_piece, e);
 	if (r == 0)
 		r = for_pieces(b, &b->current, &b->target, adapt_piece, e);
 	if (r == 0)

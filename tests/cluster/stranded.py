@@ -56,10 +56,22 @@ def cut_by_its_name(y: Yard) -> None:
 def swaps_memory_under_a_limit(y: Yard) -> None:
     """It never has both halves at once."""
     with guest(y) as g:
-        g('resource.setrlimit(resource.RLIMIT_DATA, (150 * MB, -1)), globals().update(at=call(9, 0, 200 * MB, 0, 0x22, -1, 0))')
+        g('resource.setrlimit(resource.RLIMIT_DATA, (150 * MB, -1)), globals().update(at=call(9, 0, 200 * MB, 5, 0x22, -1, 0))')
         assert g('call(10, at + 100 * MB, 100 * MB, 3)') == 0
         g.move('h1')
-        assert g('call(10, at + 100 * MB, 100 * MB, 0), call(10, at, 100 * MB, 3)') == (0, 0)
+        assert g('call(10, at + 100 * MB, 100 * MB, 5), call(10, at, 100 * MB, 3)') == (0, 0)
+        g.move('home')
+
+
+def swaps_mappings_under_the_limit(y: Yard) -> None:
+    """It joins 40,000, and then makes as many others. A kernel allows 65,530 by default."""
+    with guest(y) as g:
+        g('write("f", b""), os.truncate("f", 40000 << 12), mapped("f", 3, mmap.MAP_PRIVATE)')
+        g('globals().update(other=call(9, 0, 40000 << 12, 3, 0x22, -1, 0))')
+        split = 'any(call(10, %s + (i << 12), 4096, 1) for i in range(0, 40000, 2))'
+        assert not g(split % 'at')
+        g.move('h1')
+        assert g('call(10, at, 40000 << 12, 3)') == 0 and not g(split % 'other')
         g.move('home')
 
 
@@ -73,7 +85,8 @@ def keeps_its_cpu_limit_as_another_user(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    rewrites_where_we_cannot_look, cut_by_its_name, swaps_memory_under_a_limit, keeps_its_cpu_limit_as_another_user)}
+    rewrites_where_we_cannot_look, cut_by_its_name, swaps_memory_under_a_limit, swaps_mappings_under_the_limit,
+    keeps_its_cpu_limit_as_another_user)}
 
 
 def run(argv: list[str]) -> None:
