@@ -283,8 +283,9 @@ enum sysc_leaves sysc_leaves(unsigned nr, const uint64_t args[6], int fd)
 	enum sysc_leaves leaves = SYSC_LEAVES_ALL;
 	const struct sysc_case *c;
 
-	/* A thread has the same descriptors, and not a copy of them. */
-	if (!row || (row->detail->spreads && !(nr == SYS_clone && (args[0] & CLONE_FILES))))
+	/* A thread has the same descriptors, and not a copy of them. A lower limit may leave no room to replace one. */
+	if (!row || sysc_sets_limit(nr, args) ||
+	    (row->detail->spreads && !(nr == SYS_clone && (args[0] & CLONE_FILES))))
 		return SYSC_LEAVES_NOTHING;
 	(void)sysc_decide(row, args, &c);
 	for (unsigned i = 0; i < row->detail->nargs; i++) {
