@@ -306,7 +306,8 @@ static bool do_reset(struct calls *c, uint64_t n)
 	bool ok = getrlimit(RLIMIT_NOFILE, &limit) == 0;
 
 	while (n--)
-		ok &= ended_well(clone(reset_and_execute, stack + sizeof(stack), CLONE_VM | CLONE_VFORK | SIGCHLD, &limit));
+		ok &= ended_well(
+		    clone(reset_and_execute, stack + sizeof(stack), CLONE_VM | CLONE_VFORK | SIGCHLD, &limit));
 	return ok;
 }
 
@@ -403,35 +404,16 @@ static const struct {
 	const char *name;
 	bool (*run)(struct calls *c, uint64_t n);
 } measures[] = {
-    {"fork", do_fork},
-    {"spawn", do_spawn},
-    {"reset", do_reset},
-    {"getpid", do_getpid},
-    {"getppid", do_getppid},
-    {"sched_yield", do_yield},
-    {"mmap", do_mmap},
-    {"futex", do_futex},
-    {"brk", do_brk},
-    {"clock", do_clock},
-    {"time", do_time},
-    {"read", do_read},
-    {"write", do_write},
-    {"signal", do_signal},
-    {"mask", do_mask},
-    {"action", do_action},
-    {"raw-clock", do_raw_clock},
-    {"brief", do_brief_wait},
-    {"fault", do_fault},
-    {"stat", do_view},
-    {"maps", do_maps},
-    {"plain", do_plain},
-    {"until", do_until},
-    {"until-monotonic", do_until_monotonic},
-    {"mprotect", do_mprotect},
-    {"fstatat", do_fstatat},
-    {"openat", do_openat},
-    {"pipe", do_pipe},
-    {"socket", do_socket},
+    {"fork", do_fork},         {"spawn", do_spawn},         {"reset", do_reset},
+    {"getpid", do_getpid},     {"getppid", do_getppid},     {"sched_yield", do_yield},
+    {"mmap", do_mmap},         {"futex", do_futex},         {"brk", do_brk},
+    {"clock", do_clock},       {"time", do_time},           {"read", do_read},
+    {"write", do_write},       {"signal", do_signal},       {"mask", do_mask},
+    {"action", do_action},     {"raw-clock", do_raw_clock}, {"brief", do_brief_wait},
+    {"fault", do_fault},       {"stat", do_view},           {"maps", do_maps},
+    {"plain", do_plain},       {"until", do_until},         {"until-monotonic", do_until_monotonic},
+    {"mprotect", do_mprotect}, {"fstatat", do_fstatat},     {"openat", do_openat},
+    {"pipe", do_pipe},         {"socket", do_socket},
 };
 
 /* Doubles the count until it lasts long enough, so that reading the clock does not count. */

@@ -169,6 +169,7 @@ void heartbeat_heard(struct shepherd *s)
 int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_link_pong m;
+	uint64_t earlier_us = s->cpu_us;
 	int r = wire_link_pong_decode(&m, body, n);
 
 	s->heartbeat->slept_ns = clock_slept_ns();
@@ -184,7 +185,7 @@ int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
 		s->rss = m.rss;
 		s->status_due = true;
 	}
-	limit_look(s);
+	limit_look(s, earlier_us);
 	tell_daemon(s);
 	if (r < 0 || !m.id) /* no answer of a LINK_PING: the call that follows has the peak counted */
 		return r;

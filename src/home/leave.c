@@ -56,6 +56,7 @@
 #define HELLO_AT(field) (sizeof(struct cpu_layout) + offsetof(struct agent_hello, field))
 #define CONNECT_NS (5 * NSEC_PER_SEC)
 #define BUSY_NS (20 * NSEC_PER_MSEC)
+#define DRY_WAIT_NS (50 * NSEC_PER_MSEC)
 #define ONE_WAIT_NS (500 * NSEC_PER_MSEC) /* as long as a freeze would wait for it */
 #define MOVE_NS (60 * NSEC_PER_SEC)
 #define PROGRAMS_MAX 8 /* that it may begin while it is being frozen */
@@ -499,14 +500,14 @@ static unsigned long long waits_of(pid_t pid)
 
 /* That it cannot be stopped is only believed if it stays in one and the same wait: who reads a disk or /mfs is nearly
  * always in some wait, and stops when its call returns. So may a call end that its last move has interrupted. */
-static int inspect_to_leave(struct shepherd *s, struct err *e)
+static int inspect_to_leave(struct shepherd *s, bool dry_run, struct err *e)
 {
 	uint64_t begun = clock_mono_ns();
 	unsigned long long waits = 0;
 	pid_t waiter = 0;
 
 	for (;;) {
-		int r = inspect_running(s->pid, &s->facts, &s->maps, e);
+		int r = (dry_run ? inspect_process : inspect_running)(s->pid, &s->facts, &s->maps, e);
 		bool in_wait = r == 0 && only_reason_is(s, REASON_UNINTERRUPTIBLE);
 
 		if (!in_wait && (r < 0 || !only_reason_is(s, REASON_BUSY)))
@@ -519,7 +520,7 @@ static int inspect_to_leave(struct shepherd *s, struct err *e)
 			s->facts.n = 0;
 			return 0;
 		}
-		if (clock_mono_ns() - begun > (in_wait ? ONE_WAIT_NS : BUSY_NS))
+		if (clock_mono_ns() - begun > (dry_run ? DRY_WAIT_NS : in_wait ? ONE_WAIT_NS : BUSY_NS))
 			return 0;
 		(void)poll(NULL, 0, 1);
 	}
@@ -583,7 +584,7 @@ static int leave_inspected(struct shepherd *s, const struct wire_helper_move *or
 
 int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
-	int r = order->dry_run ? inspect_process(s->pid, &s->facts, &s->maps, e) : inspect_to_leave(s, e);
+	int r = inspect_to_leave(s, order->dry_run, e);
 
 	if (r == 0)
 		r = refuse_if_confined(s, e);

@@ -11,22 +11,25 @@
 #include "../base/file.h"
 #include "../wire/reasons.h"
 
-static void look_at_cpu(const struct shepherd *s)
+static void look_at_cpu(const struct shepherd *s, uint64_t earlier_us)
 {
 	struct proc_stat st;
 	struct rlimit l;
+	uint64_t here_us;
 	rlim_t used;
 
 	if (inspect_limit(s->pid, "Max cpu time", &l) < 0 || l.rlim_cur == RLIM_INFINITY ||
 	    proc_read_stat(s->pid, &st) < 0)
 		return;
-	used = ((st.utime + st.stime) * clock_tick_ns() / NSEC_PER_USEC + s->cpu_us) / 1000000;
+	here_us = (st.utime + st.stime) * clock_tick_ns() / NSEC_PER_USEC;
+	used = (here_us + s->cpu_us) / 1000000;
 	if (used >= l.rlim_max) {
 		(void)kill(s->pid, SIGKILL);
 	} else if (used >= l.rlim_cur) {
 		l.rlim_cur = used + 1;
-		(void)prlimit(s->pid, RLIMIT_CPU, &l, NULL); /* fails if it has changed its ids: then at each look */
-		(void)kill(s->pid, SIGXCPU);
+		/* We may not raise it for a process that has changed its ids. */
+		if (prlimit(s->pid, RLIMIT_CPU, &l, NULL) == 0 || used > (here_us + earlier_us) / 1000000)
+			(void)kill(s->pid, SIGXCPU);
 	}
 }
 
@@ -41,14 +44,14 @@ static bool has_changed(const struct shepherd *s, const char *name, uint64_t *kn
 	return true;
 }
 
-void limit_look(struct shepherd *s)
+void limit_look(struct shepherd *s, uint64_t earlier_us)
 {
 	/* A host gets these only with an image. */
 	int changes = has_changed(s, "Max address space", &s->head.limit_as) +
 		      has_changed(s, "Max data size", &s->head.limit_data) +
 		      has_changed(s, "Max stack size", &s->head.limit_stack);
 
-	look_at_cpu(s);
+	look_at_cpu(s, earlier_us);
 	if (changes)
 		shepherd_want_home_now(s, REASON_LIMIT);
 }

@@ -7,6 +7,6 @@
 
 /* The host has told how much the guest has used: does what the kernel does at the limit on CPU time, and wants the
  * guest home if another process has changed one on memory. */
-void limit_look(struct shepherd *s);
+void limit_look(struct shepherd *s, uint64_t earlier_us); /* s->cpu_us at the last look */
 
 #endif
