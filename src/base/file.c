@@ -243,6 +243,15 @@ int proc_mount_source(pid_t pid, uint64_t mount, char *ret, size_t cap)
 	return -ENOENT;
 }
 
+mode_t proc_fd_type(pid_t pid, int fd)
+{
+	struct statx x;
+	char path[60];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", pid, fd);
+	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE, &x) == 0 ? x.stx_mode & S_IFMT : 0;
+}
+
 bool proc_fd_is_read_only(pid_t pid, int fd)
 {
 	char path[60], text[512];

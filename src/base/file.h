@@ -51,6 +51,7 @@ static inline bool proc_has_ended(char state, int64_t threads)
 int proc_open(pid_t pid, const char *name) _must_check_; /* /proc/PID/NAME for reading: a descriptor, or -errno */
 /* "TYPE SOURCE" of the mount with that id, as the process sees it; cut to fit. 0, or -ENOENT. */
 int proc_mount_source(pid_t pid, uint64_t mount, char *ret, size_t cap) _must_check_;
+mode_t proc_fd_type(pid_t pid, int fd); /* S_IFREG ...; 0: not known. Asks no file server */
 bool proc_fd_is_read_only(pid_t pid, int fd); /* false also if that cannot be found out */
 /* Our descriptor for the same open file as its fd, or -errno. To close it flushes a file of FUSE or NFS. */
 int proc_copy_fd(pid_t pid, int fd) _must_check_;

@@ -200,6 +200,7 @@ static const struct message urgent[] = {
     {WIRE_PIDFD_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = fork_pidfds_offered},
     {WIRE_MEMPOLICY_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = abilities_mempolicy_offered},
     {WIRE_LIMITS_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = abilities_limits_offered},
+    {WIRE_EARLY_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = young_more_offered},
     {WIRE_LISTING_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = young_listings_offered},
     {WIRE_CLOEXEC_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = opens_cloexec_offered},
     {WIRE_UNMAPPED_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = unmapped_offered},

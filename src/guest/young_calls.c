@@ -25,8 +25,10 @@
 #include "../base/clock.h"
 
 #define HARDLY_NS (5 * NSEC_PER_MSEC) /* of processor time */
+#define WRITES_MOST 16 /* each is a trip; with an agent of its own it would write ahead */
 
 static bool listings; /* home makes them for a young process, which may close all that /proc/self/fd shows */
+static bool offered; /* and it takes the calls with that flag, and YOUNG_ACTION */
 
 int young_listings_offered(struct agent *a, const uint8_t *body, size_t n)
 {
@@ -34,6 +36,14 @@ int young_listings_offered(struct agent *a, const uint8_t *body, size_t n)
 
 	listings = true;
 	return wire_listing_offer_decode(&m, body, n);
+}
+
+int young_more_offered(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_early_offer m;
+
+	offered = true;
+	return wire_early_offer_decode(&m, body, n);
 }
 
 int young_settle_mask(const struct guest_young *y)
@@ -110,17 +120,25 @@ static int forward_exit(struct guest_young *y, const struct seccomp_notif *req)
 	return r < 0 ? r : 1;
 }
 
+static bool is_early(struct guest_young *y, unsigned nr, const uint64_t args[6])
+{
+	enum sysc_early early = sysc_is_early(nr, args);
+
+	if (!early || (early == SYSC_EARLY_IF_OFFERED && !offered) || !abilities_allow(nr, args))
+		return false;
+	return nr == SYS_getdents64 ? listings : nr != SYS_write || ++y->writes <= WRITES_MOST;
+}
+
 static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
 {
 	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, y->a, agent_mem_writable};
 	const uint64_t *args = (const uint64_t *)req->data.args;
 	unsigned nr = (unsigned)req->data.nr;
 	bool begins = sysc_begins_program(nr, args);
-	bool early = sysc_is_early(nr, args) && abilities_allow(nr, args) && (nr != SYS_getdents64 || listings);
 	int r;
 
 	buf_clear(&y->a->segments);
-	if ((!begins && !early) || sysc_request(nr, args, &mem, &y->a->segments) != SYSC_FORWARD)
+	if ((!begins && !is_early(y, nr, args)) || sysc_request(nr, args, &mem, &y->a->segments) != SYSC_FORWARD)
 		return 0;
 	r = begins ? young_settle_mask(y) : 0;
 	if (r == 0 && begins)
@@ -137,6 +155,15 @@ static bool changes_owed(const struct guest_young *y, const struct seccomp_notif
 
 	return req->data.nr == SYS_rt_sigaction && args[1] && args[0] - 1 < (uint64_t)SIGRTMAX &&
 	       (y->owed >> (args[0] - 1) & 1);
+}
+
+static int settle_action(struct guest_young *y, unsigned sig)
+{
+	const struct sigframe_action *x = action_of(y->a, sig);
+	struct wire_young_action m = {y->fork.pid, sig, x->handler, x->flags, x->restorer, x->mask};
+
+	y->owed &= ~(1ULL << (sig - 1));
+	return wire_young_action_encode(&m, link_out(y->a->link));
 }
 
 static bool changes_signals(const struct seccomp_notif *req)
@@ -160,8 +187,10 @@ int young_serve(struct guest_young *y, const struct seccomp_notif *req)
 		action_table_open(y, req); /* at a question, which changes nothing behind the table's back */
 	if (req->data.nr == SYS_rt_sigaction)
 		r = change_action(y, req);
-	if (r == 0 && changes_owed(y, req))
+	if (r == 0 && changes_owed(y, req) && !offered)
 		return 0;
+	if (r == 0 && changes_owed(y, req))
+		r = settle_action(y, (unsigned)req->data.args[0]);
 	if (r == 0)
 		r = call_action(y, req);
 	return r != 0 ? r : forward_call(y, req);

@@ -9,5 +9,6 @@
 int young_serve(struct guest_young *y, const struct seccomp_notif *req) _must_check_;
 int young_settle_mask(const struct guest_young *y) _must_check_; /* YOUNG_MASK; goes with what is sent next */
 int young_listings_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LISTING_OFFER */
+int young_more_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* EARLY_OFFER */
 
 #endif

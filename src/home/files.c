@@ -83,11 +83,7 @@ bool lent_add(struct shepherd *s, struct shepherd_file f)
 /* By the link in /proc: to close a copy of the descriptor might flush the file. */
 mode_t lent_type(const struct shepherd *s, int fd)
 {
-	struct statx x;
-	char path[60];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
-	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE, &x) == 0 ? x.stx_mode & S_IFMT : 0;
+	return proc_fd_type(s->pid, fd);
 }
 
 uint32_t files_system_of(const struct shepherd *s, int fd)

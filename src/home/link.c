@@ -199,6 +199,7 @@ static const struct message {
     {WIRE_FORK_END, RUNS | MOVES | ENDS, fork_end},
     {WIRE_FORK_RELEASED, RUNS | MOVES, fork_released},
     {WIRE_YOUNG_MASK, RUNS | MOVES | ENDS, young_masks},
+    {WIRE_YOUNG_ACTION, RUNS | MOVES | ENDS, young_action},
     {WIRE_YOUNG_PEAK, RUNS | MOVES | ENDS, child_peak},
     {WIRE_YOUNG_GROWS, RUNS | MOVES | ENDS, child_grows},
     {WIRE_YOUNG_GONE, RUNS | MOVES | ENDS, young_gone},

@@ -11,6 +11,7 @@
  * What is said here goes with what is sent next; who calls these functions sends it.
  *
  *   agent (CALL)                     ->  we: the deputy makes it  ->  REPLY, or YOUNG_WANTED: please let it grow
+ *   agent (YOUNG_ACTION)             ->  we: the deputy sets it
  *   agent (YOUNG_MASK, YOUNG_GROWS)  ->  we: fork a shepherd      ->  YOUNG_GROWN
  *   agent: forks another, FORK_END   ->  fork.c
  */
@@ -28,12 +29,14 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
 #include "../base/fault.h"
+#include "../base/file.h"
 #include "../base/log.h"
 #include "../image/handover.h"
 #include "../image/procfs_live.h"
@@ -138,21 +141,24 @@ static int grow_before_call(struct shepherd *s, struct shepherd_child *c)
 	return ask_to_grow(s, c);
 }
 
+static int set_action(struct deputy *d, uint64_t sig, const struct sigframe_action *x)
+{
+	uint64_t at = 0;
+	int64_t v;
+	int r = buffers_aside(d, &at);
+
+	if (r == 0)
+		r = tracee_write(&d->t, at, x, sizeof(*x));
+	return r < 0 ? r : tracee_syscall(&d->t, &v, SYS_rt_sigaction, sig, at, 0, KERNEL_SIGSET_BYTES, 0, 0);
+}
+
 /* Before a signal can act. */
 static int set_actions(struct shepherd_child *c)
 {
-	struct deputy *d = c->young;
-	uint64_t at = 0;
-	int64_t v;
-	int r = c->owed ? buffers_aside(d, &at) : 0;
+	int r = 0;
 
-	for (uint64_t sig = 1; r == 0 && at && sig <= SIGRTMAX; sig++) {
-		if (!c->owed[sig].known)
-			continue;
-		r = tracee_write(&d->t, at, &c->owed[sig].action, sizeof(c->owed[sig].action));
-		if (r == 0)
-			r = tracee_syscall(&d->t, &v, SYS_rt_sigaction, sig, at, 0, sizeof(uint64_t), 0, 0);
-	}
+	for (uint64_t sig = 1; r == 0 && c->owed && sig <= SIGRTMAX; sig++)
+		r = c->owed[sig].known ? set_action(c->young, sig, &c->owed[sig].action) : 0;
 	return r;
 }
 
@@ -287,12 +293,31 @@ static int finish_open(struct shepherd *s, struct shepherd_child *c, int64_t ret
 	return r < 0 ? r : grow_before_call(s, c);
 }
 
+/* SIGPIPE would have to act before the call returns. So we take it back, and the call fails once more later. */
+static int finish_broken_write(struct shepherd *s, struct shepherd_child *c)
+{
+	const uint64_t set_and_time[3] = {1ULL << (SIGPIPE - 1)};
+	struct deputy *d = c->young;
+	uint64_t at = 0;
+	int64_t v;
+	int r = buffers_aside(d, &at);
+
+	if (r == 0)
+		r = tracee_write(&d->t, at, set_and_time, sizeof(set_and_time));
+	if (r == 0)
+		r = tracee_syscall(&d->t, &v, SYS_rt_sigtimedwait, at, 0, at + sizeof(*set_and_time),
+				   KERNEL_SIGSET_BYTES, 0, 0);
+	return r < 0 ? r : grow_before_call(s, c);
+}
+
 static int finish_call(struct shepherd *s, struct shepherd_child *c, int64_t ret)
 {
 	const struct wire_call *m = &c->young->call.m;
 
 	if (sysc_begins_program(m->nr, m->args))
 		return finish_exec(s, c, ret);
+	if (m->nr == SYS_write && ret == -EPIPE)
+		return finish_broken_write(s, c);
 	return m->nr == SYS_open || m->nr == SYS_openat ? finish_open(s, c, ret) : send_reply(c->young, ret);
 }
 
@@ -396,7 +421,7 @@ int young_call(struct shepherd *s, const struct wire_call *m)
 	s->calls++;
 	s->status_due = true;
 	/* At home a signal that waits may act before the next call. */
-	if (tracee_signal_waits(&d->t))
+	if (tracee_signal_waits(&d->t) || (m->nr == SYS_write && proc_fd_type(c->pid, (int)m->args[0]) != S_IFIFO))
 		return grow_before_call(s, c);
 	return unless_killed(s, (pid_t)m->tid, inject_call(s, c));
 }
@@ -469,6 +494,23 @@ int young_masks(struct shepherd *s, const uint8_t *body, size_t n)
 	if (c && c->young)
 		c->young->t.saved_mask = m.mask & ~NEVER_BLOCKED;
 	return 0;
+}
+
+int young_action(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_young_action m;
+	struct shepherd_child *c;
+	int r = wire_young_action_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	c = *fork_child(s, m.pid);
+	if (!c || !c->young)
+		return 0;
+	if (c->young->call.phase != CALL_NONE || m.signo < 1 || m.signo > SIGRTMAX)
+		return -EPROTO;
+	r = set_action(c->young, m.signo, &(struct sigframe_action){m.handler, m.flags, m.restorer, m.mask});
+	return unless_killed(s, c->pid, r);
 }
 
 int young_peak(struct shepherd *s, const uint8_t *body, size_t n)

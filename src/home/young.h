@@ -26,6 +26,7 @@ int young_grows(struct shepherd *s, const uint8_t *body, size_t n) _must_check_;
 int young_gone(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GONE */
 int young_peak(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_PEAK */
 int young_masks(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_MASK */
+int young_action(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_ACTION */
 /* The maker has ended, or executes a program: all get them, and the host the time that this takes it. */
 int young_leave(struct shepherd *s) _must_check_;
 int young_call_at_end(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* CALL, meanwhile */

@@ -24,7 +24,9 @@ NESTED = {"iovin": "IOV_IN", "iovout": "IOV_OUT", "msgin": "MSG_IN", "msgout": "
 WITH_LENGTH = {"iovin", "iovout", "mmsgin", "fdset", "caps"}
 SHOWS = ["none", "bytes", "ints", "time"]
 RULES = {"always": "ALWAYS", "ok": "OK", "pos": "POS", "intr": "INTR", "ret": "RET", "soft": "ALWAYS"}
-FLAGS = {"block", "range", "allocates", "counted", "reads", "writes", "waits", "spreads", "early", "fixed", "unfixes", "alters", "signals"}
+FLAGS = {"block", "range", "allocates", "counted", "reads", "writes", "waits", "spreads", "early", "offered", "fixed", "unfixes", "alters",
+         "signals"}
+CASE_FLAGS = {"early", "offered"}
 NAME = r"[a-z_][a-z0-9_]*"
 
 
@@ -117,7 +119,11 @@ class Arg:
 
 
 class Case:
-    def __init__(self, row, words):
+    def __init__(self, row, text):
+        head, _, flags = text.partition(";")
+        words, self.flags = head.split(), set(flags.split())
+        if self.flags - CASE_FLAGS:
+            raise Bad(f"unknown flags {sorted(self.flags - CASE_FLAGS)}")
         names = [a.name for a in row.args]
         self.conds = []
         for text in words.pop(0).split(","):
@@ -202,7 +208,7 @@ def load(path):
                 if line.lstrip().startswith("|"):
                     if row is None:
                         raise Bad("a case without a row")
-                    row.cases.append(Case(row, line.lstrip()[1:].split()))
+                    row.cases.append(Case(row, line.lstrip()[1:]))
                     continue
                 row = Row(line)
                 if row.nr in rows:
@@ -234,7 +240,8 @@ def emit_cases(row, out):
         cls = ("CASE_" if case.cls in CASE_CLASSES else "SYSC_") + case.cls.upper()
         conds = ", ".join(f"{{{a}, {w}, {m:#x}, {v:#x}}}" for a, w, m, v, _ in case.conds)
         over = ", ".join(f"[{i}] = &arg_{row.nr}_{k}_{i}" for i in sorted(case.over))
-        out.append(f'\t{{"{case.symbol}", {cls}, {len(case.conds)}, {{{conds}}}, {{{over}}}}},')
+        flags = "".join(f", .{flag} = true" for flag in sorted(case.flags))
+        out.append(f'\t{{"{case.symbol}", {cls}, {len(case.conds)}, {{{conds}}}, {{{over}}}{flags}}},')
     out.append("};")
 
 

@@ -5,6 +5,7 @@
  * the guest's memory.
  */
 #include <errno.h>
+#include <limits.h>
 #include <linux/futex.h>
 #include <fcntl.h>
 #include <sched.h>
@@ -116,14 +117,17 @@ bool sysc_waits(unsigned nr)
 	return row && row->detail->waits;
 }
 
-bool sysc_is_early(unsigned nr, const uint64_t args[6])
+enum sysc_early sysc_is_early(unsigned nr, const uint64_t args[6])
 {
 	const struct sysc_row *row = sysc_row(nr);
+	const struct sysc_case *c;
 
-	/* Others wait for a lock that somebody has, or concern signals. */
-	if (nr == SYS_fcntl && args[1] > F_SETFL && args[1] != F_DUPFD_CLOEXEC)
-		return false;
-	return row && row->detail->early;
+	if (!row || (row->detail->writes && args[2] > PIPE_BUF))
+		return SYSC_NOT_EARLY;
+	(void)sysc_decide(row, args, &c);
+	if (row->detail->offered || (c && c->offered))
+		return SYSC_EARLY_IF_OFFERED;
+	return row->detail->early || (c && c->early) ? SYSC_EARLY : SYSC_NOT_EARLY;
 }
 
 /* A negative number names the clock of a process or of a descriptor, which may go: clock_getres(2). */

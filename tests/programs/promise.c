@@ -10,6 +10,7 @@
 #include <stdarg.h>
 #include <string.h>
 #include <sys/msg.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -126,8 +127,8 @@ void boundary(void)
 	long type;
 
 	if (queue && __atomic_fetch_add(&passed, 1, __ATOMIC_RELAXED) < BOUNDARIES && fcntl(FD_AT, F_GETFD) >= 0) {
-		do
-			r = write(FD_AT, &pid, sizeof(pid));
+		do /* unlike write(), that waits until a new child has helpers of its own, and so can be moved */
+			r = writev(FD_AT, &(struct iovec){&pid, sizeof(pid)}, 1);
 		while (r < 0 && errno == EINTR);
 		if (r > 0)
 			do
