@@ -50,11 +50,12 @@ call a Why "{\"pid\":$pid}" 'r["state"] == "away" and r["home"] == "a"'
 migrate b 'p["reason"] == "already-there"'
 migrate c 'r["from"] == "b" and r["where"] == "c"'
 migrate home 'r["from"] == "c" and r["where"] == "a"'
+# First, as a rate lasts for one sample only.
+call a Processes '{}' --until "any(x['pid'] == $pid and x['usage']['calls_per_s'] > 10 and x['usage']['io'][0]['node'] == 'a'
+	and 2000 < 2 * x['usage']['io'][0]['sent_per_s'] == x['usage']['io'][0]['received_per_s'] for x in r['processes'])"
 place a home
 used 1
 call a Why "{\"pid\":$pid}" '[(x["call"], x["forwarded"]) for x in r["calls"]] == [("read", 1000), ("write", 999), ("open", 998)]'
-call a Processes '{}' --until "any(x['pid'] == $pid and x['usage']['calls_per_s'] > 10 and x['usage']['io'][0]['node'] == 'a'
-	and 2000 < 2 * x['usage']['io'][0]['sent_per_s'] == x['usage']['io'][0]['received_per_s'] for x in r['processes'])"
 for n in b c; do call $n Processes '{}' --until 'r["processes"] == []'; done
 grep -q "moved $pid (sleep) a -> b: freeze 3.1 ms, total 20 ms, 16.2 MB" "$tmp/a/log" || die "no line about the move"
 
