@@ -84,6 +84,7 @@ struct builder {
 	uint64_t pages, bytes;
 	uint64_t unmap_start, unmap_end; /* gathered, not yet done */
 	unsigned turn; /* of the changes of protection: layout.c */
+	bool near_data_limit;
 	/* deputy only */
 	const struct image_maps *room; /* where it has memory that was sent ahead (pre-copy), or that the process has
 					  left; NULL: nowhere */

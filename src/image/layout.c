@@ -224,11 +224,11 @@ static uint32_t prot_at_home(const struct image_vma *c, const struct image_vma *
 	return (c->flags & VMA_SHARED) && !(t->flags & VMA_NAMELESS) ? t->prot & ~(uint32_t)PROT_WRITE : t->prot;
 }
 
-/* The old and the new together may exceed a limit that the process never did. So under RLIMIT_DATA, what becomes
+/* The old and the new together may exceed a limit that the process never did. So near RLIMIT_DATA, what becomes
  * read-only goes first. For vm.max_map_count, whole mappings go before parts, which split one. */
 static unsigned turn_of(const struct builder *b, const struct image_vma *c, uint32_t prot, bool whole)
 {
-	bool waits = b->head.limit_data != UINT64_MAX && !(c->prot & ~prot & PROT_WRITE);
+	bool waits = b->near_data_limit && !(c->prot & ~prot & PROT_WRITE);
 
 	return 2 * waits + !whole;
 }
@@ -594,6 +594,15 @@ static bool limits_allow_stub(const struct builder *b)
 	return bytes <= b->head.limit_as && bytes <= b->head.limit_data;
 }
 
+static uint64_t writable_bytes(const struct image_maps *m)
+{
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; i < m->n; i++)
+		bytes += m->v[i].prot & PROT_WRITE ? m->v[i].end - m->v[i].start : 0;
+	return bytes;
+}
+
 static int make_in_deputy(struct builder *b, struct err *e)
 {
 	int r = b->current.n ? 0 : maps_read(&b->current, b->t->pid, true, e);
@@ -605,6 +614,8 @@ static int make_in_deputy(struct builder *b, struct err *e)
 		r = for_pieces(b, &b->current, &b->target, clear_piece, e);
 	if (r == 0)
 		r = flush_unmap(b, e);
+	b->near_data_limit = writable_bytes(&b->current) + writable_bytes(&b->target) + BATCH_STUB_SIZE >
+			     b->head.limit_data;
 	for (b->turn = 0; r == 0 && b->turn < TURNS; b->turn++)
 		r = for_pieces(b, &b->current, &b->target, protect_piece, e);
 	if (r == 0)
