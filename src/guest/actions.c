@@ -92,6 +92,11 @@ static bool is_ignore(const struct sigframe_action *x)
 	return x->handler == (uintptr_t)SIG_IGN;
 }
 
+bool action_discards(const struct agent *a, unsigned sig)
+{
+	return may_discard((int)sig, action_of(a, sig));
+}
+
 bool action_is_known(const struct agent *a, unsigned sig)
 {
 	return a->actions->of[sig].known;

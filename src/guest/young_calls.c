@@ -5,7 +5,7 @@
  *
  * Home blocks all its signals. So its mask is kept here, and so is what it says to do at signals, as long as that makes
  * no difference to a program that it executes: execve(2) keeps only which of them are ignored. Both go home before
- * anything else could tell. A signal that waits at home misses the states in between. So a process that has computed
+ * a signal acts. A signal that waits at home misses the states in between. So a process that has computed
  * for more than HARDLY_NS gets its own agent before it changes either.
  */
 #include "young_calls.h"
@@ -120,6 +120,25 @@ static int forward_exit(struct guest_young *y, const struct seccomp_notif *req)
 	return r < 0 ? r : 1;
 }
 
+static int settle_action(struct guest_young *y, unsigned sig)
+{
+	const struct sigframe_action *x = action_of(y->a, sig);
+	struct wire_young_action m = {y->fork.pid, sig, x->handler, x->flags, x->restorer, x->mask};
+
+	y->owed &= ~(1ULL << (sig - 1));
+	return wire_young_action_encode(&m, link_out(y->a->link));
+}
+
+/* Its reader may answer by a signal. That must not be dropped by an action that home gets late, nor wait for long. */
+static int prepare_write(struct guest_young *y)
+{
+	int r = young_hurry(y);
+
+	for (unsigned sig = 1; r == 0 && sig <= (unsigned)SIGRTMAX; sig++)
+		r = (y->owed >> (sig - 1) & 1) && action_discards(y->a, sig) ? settle_action(y, sig) : 0;
+	return r;
+}
+
 static bool is_early(struct guest_young *y, unsigned nr, const uint64_t args[6])
 {
 	enum sysc_early early = sysc_is_early(nr, args);
@@ -140,7 +159,7 @@ static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
 	buf_clear(&y->a->segments);
 	if ((!begins && !is_early(y, nr, args)) || sysc_request(nr, args, &mem, &y->a->segments) != SYSC_FORWARD)
 		return 0;
-	r = begins ? young_settle_mask(y) : 0;
+	r = begins ? young_settle_mask(y) : nr == SYS_write ? prepare_write(y) : 0;
 	if (r == 0 && begins)
 		r = tell_peak(y);
 	if (r == 0)
@@ -155,15 +174,6 @@ static bool changes_owed(const struct guest_young *y, const struct seccomp_notif
 
 	return req->data.nr == SYS_rt_sigaction && args[1] && args[0] - 1 < (uint64_t)SIGRTMAX &&
 	       (y->owed >> (args[0] - 1) & 1);
-}
-
-static int settle_action(struct guest_young *y, unsigned sig)
-{
-	const struct sigframe_action *x = action_of(y->a, sig);
-	struct wire_young_action m = {y->fork.pid, sig, x->handler, x->flags, x->restorer, x->mask};
-
-	y->owed &= ~(1ULL << (sig - 1));
-	return wire_young_action_encode(&m, link_out(y->a->link));
 }
 
 static bool changes_signals(const struct seccomp_notif *req)

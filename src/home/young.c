@@ -325,7 +325,7 @@ static int finish_call(struct shepherd *s, struct shepherd_child *c, int64_t ret
 static int handle_stop(struct shepherd *s, struct shepherd_child *c)
 {
 	struct tracee *t = &c->young->t;
-	bool asked = c->young->call.met & CALL_MET_ASIDE;
+	bool asked = c->young->call.met & CALL_MET_ASIDE, writes = c->young->call.m.nr == SYS_write;
 	struct user_regs_struct regs;
 	pid_t pid = c->pid;
 	int r = 0;
@@ -342,6 +342,10 @@ static int handle_stop(struct shepherd *s, struct shepherd_child *c)
 	}
 	if (r == 0 && t->stop == TRACEE_EXIT && asked) /* it has done nothing, and is made again */
 		return give_shepherd(s, c);
+	if (r == 0 && t->stop == TRACEE_EXIT && writes)
+		return grow_before_call(s, c);
+	if (t->stop == TRACEE_ENTER && writes) /* it must not sleep, as no signal could end that */
+		r = tracee_interrupt(t);
 	(void)tracee_takes_stop(t);
 	if (r == 0)
 		r = tracee_resume(t, TRACEE_TO_SYSCALL, 0);
@@ -420,8 +424,10 @@ int young_call(struct shepherd *s, const struct wire_call *m)
 		return r;
 	s->calls++;
 	s->status_due = true;
-	/* At home a signal that waits may act before the next call. */
-	if (tracee_signal_waits(&d->t) || (m->nr == SYS_write && proc_fd_type(c->pid, (int)m->args[0]) != S_IFIFO))
+	/* At home a signal that waits may act before the next call. A call of ours may have taken a SIGSTOP. */
+	if (tracee_signal_waits(&d->t) || d->t.sigstop != SIGSTOP_NONE)
+		return grow_before_call(s, c);
+	if (m->nr == SYS_write && proc_fd_type(c->pid, (int)m->args[0]) != S_IFIFO)
 		return grow_before_call(s, c);
 	return unless_killed(s, (pid_t)m->tid, inject_call(s, c));
 }

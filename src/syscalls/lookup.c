@@ -124,6 +124,8 @@ enum sysc_early sysc_is_early(unsigned nr, const uint64_t args[6])
 
 	if (!row || (row->detail->writes && args[2] > PIPE_BUF))
 		return SYSC_NOT_EARLY;
+	if (nr == SYS_fcntl && args[1] >> 32) /* an older home compares all 64 bits */
+		return SYSC_NOT_EARLY;
 	(void)sysc_decide(row, args, &c);
 	if (row->detail->offered || (c && c->offered))
 		return SYSC_EARLY_IF_OFFERED;

@@ -216,8 +216,8 @@ bool sysc_waits(unsigned nr);
 
 enum sysc_early { SYSC_NOT_EARLY, SYSC_EARLY, SYSC_EARLY_IF_OFFERED };
 /* True when a process that was forked away from home makes the call there also before it has helpers of its own: it
- * needs nothing but the process's own state at home, can be made again if it sleeps, and is the same with signals
- * blocked. Whether a write goes to a pipe is for home to check. */
+ * needs nothing but the process's own state at home, does not sleep for long, and is the same with signals
+ * blocked. Home sees to that for a write. */
 enum sysc_early sysc_is_early(unsigned nr, const uint64_t args[6]);
 /* Does a thread get the same answer each time? Until it makes a call for which sysc_unfixes() holds. */
 bool sysc_is_fixed(unsigned nr, const uint64_t args[6]);

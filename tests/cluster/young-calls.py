@@ -46,6 +46,15 @@ def reset_and_ignore():
     old = Action()
     libc.syscall(13, signal.SIGINT, Action(), None, 8), libc.syscall(13, signal.SIGINT, Action(1), old, 8)
     return 7 + any(old)
+def when_ready(prepare, then, sig):
+    "The signal follows the child's word at once."
+    r, w = os.pipe()
+    if not (pid := libc.syscall(57)): prepare(), libc.write(w, b'.', 1), libc.syscall(231, then())
+    os.read(r, 1), os.kill(pid, sig)
+    return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+def awaited(sig):
+    signal.pthread_sigmask(signal.SIG_BLOCK, [sig]), libc.syscall(13, sig, None, Action(), 8)
+    return when_ready(lambda: libc.syscall(13, sig, Action(), None, 8), lambda: signal.sigtimedwait([sig], 20) is None, sig)
 ''' + asked.ANSWERS
 
 
@@ -70,6 +79,7 @@ def python(y: Yard, what: str) -> None:
 CHILDREN = {
     'broken-pipe': '[broken(x) for x in (signal.SIG_DFL, signal.SIG_IGN, lambda *_: 0)]',
     'full-pipe': 'full()',
+    'signal-after-its-word': 'awaited(signal.SIGWINCH)',
     'reset-and-ignore': 'in_child(reset_and_ignore)',
 }
 
