@@ -852,7 +852,7 @@ bool inspect_all_end(pid_t pid)
 	ssize_t n = inspect_threads(pid, &tids);
 
 	/* The main thread last: one that executes a program takes its id. */
-	for (ssize_t i = 1; i < n; i++) {
+	for (ssize_t i = 1; tids && i < n; i++) {
 		if (!inspect_ends(tids[i]))
 			return false;
 	}
