@@ -2,6 +2,7 @@
 /* See threads.h. */
 #include "threads.h"
 
+#include <linux/kcmp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -43,11 +44,11 @@ pid_t thread_walk_next(struct thread_walk *w)
 	return 0;
 }
 
-pid_t thread_walk_next_with_own(struct thread_walk *w, int what)
+pid_t thread_walk_next_table(struct thread_walk *w)
 {
 	pid_t last = w->last, tid;
 
-	while ((tid = thread_walk_next(w)) && last && syscall(SYS_kcmp, last, tid, what, 0UL, 0UL) == 0)
+	while ((tid = thread_walk_next(w)) && last && syscall(SYS_kcmp, last, tid, KCMP_FILES, 0UL, 0UL) == 0)
 		continue;
 	return tid;
 }

@@ -17,8 +17,8 @@ void thread_walk_release(struct thread_walk *w);
 #define _cleanup_thread_walk_ _cleanup_(thread_walk_release)
 
 pid_t thread_walk_next(struct thread_walk *w); /* the main one first; 0: there is no other */
-/* Passes over those that share something with the last one: KCMP_FILES or KCMP_VM of kcmp(2). */
-pid_t thread_walk_next_with_own(struct thread_walk *w, int what);
+/* Passes over those that share their descriptors with the last one. */
+pid_t thread_walk_next_table(struct thread_walk *w);
 
 pid_t thread_process(pid_t tid); /* tid itself if that cannot be found out */
 

@@ -43,7 +43,7 @@
 #include "../image/pages.h"
 
 #define YOUNG_NS (50 * NSEC_PER_MSEC)
-#define HURRY_NS (3 * NSEC_PER_MSEC) /* in the place of that, once it has written */
+#define HURRY_NS (3 * NSEC_PER_MSEC) /* instead of YOUNG_NS, once it has written */
 #define YOUNG_LOOKS 10 /* as long as it makes calls */
 
 struct guest_young *young_find(struct agent *a, pid_t pid)

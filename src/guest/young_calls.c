@@ -28,7 +28,7 @@
 #define WRITES_MOST 16 /* each is a trip; with an agent of its own it would write ahead */
 
 static bool listings; /* home makes them for a young process, which may close all that /proc/self/fd shows */
-static bool offered; /* and it takes the calls with that flag, and YOUNG_ACTION */
+static bool offered; /* home takes YOUNG_ACTION, and the calls with the flag `offered` */
 
 int young_listings_offered(struct agent *a, const uint8_t *body, size_t n)
 {

@@ -17,7 +17,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/kcmp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -241,7 +240,7 @@ static int look_at_descriptors(struct shepherd *s, pid_t pid)
 	_cleanup_thread_walk_ struct thread_walk w = {.pid = pid};
 	int r = 0;
 
-	for (pid_t tid; (tid = thread_walk_next_with_own(&w, KCMP_FILES));) {
+	for (pid_t tid; (tid = thread_walk_next_table(&w));) {
 		if (look_at_table(s, pid, tid) == -EACCES)
 			r = -EACCES;
 	}

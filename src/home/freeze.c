@@ -138,7 +138,7 @@ static int just_made(const struct shepherd *s, struct err *e)
 static int does_not_stop(const struct shepherd *s, int r, struct err *e)
 {
 	if (r == -ESRCH || r == -ECHILD)
-		return inspect_executes(s->pid, e);
+		return inspect_refuse_exec(s->pid, e);
 	return err_reason(e, REASON_UNINTERRUPTIBLE, r, "process %d does not stop: it waits in the kernel", s->pid);
 }
 
@@ -183,7 +183,7 @@ static int seize_new(struct shepherd *s, uint64_t deadline, struct err *e)
 			continue;
 		}
 		if (r == -ETIMEDOUT || inspect_ends(s->pid)) /* only execve(2) holds up a tracer for long */
-			return inspect_executes(s->pid, e);
+			return inspect_refuse_exec(s->pid, e);
 		if (others_shepherd_of(tids[i]))
 			return just_made(s, e);
 		return err_reason(e, REASON_TRACED, r, "process %d cannot be traced: %s", tids[i], strerror(-r));
@@ -235,7 +235,7 @@ static int stop_thread(struct deputy *d, uint64_t deadline, struct err *e)
 		if (r < 0)
 			return does_not_stop(s, r, e);
 		if (d->t.stop == TRACEE_ENDED)
-			return d == s->threads[0] ? inspect_executes(s->pid, e) : 0;
+			return d == s->threads[0] ? inspect_refuse_exec(s->pid, e) : 0;
 		/* A signal under way goes first. For one that is ignored, the call that we have interrupted must not
 		 * end. */
 		ignored_forget(s);

@@ -598,6 +598,6 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 	/* Then any step fails, each in its own words. */
 	log_info("process %d or its main thread has ended in a move: %s", s->pid, e->text);
 	if (!inspect_all_end(s->pid))
-		return e->reason == REASON_THREADS ? r : inspect_executes(s->pid, e);
+		return e->reason == REASON_THREADS ? r : inspect_refuse_exec(s->pid, e);
 	return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has just ended", s->pid);
 }

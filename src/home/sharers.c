@@ -138,7 +138,7 @@ static bool process_has_it(struct search *x, pid_t pid)
 {
 	_cleanup_thread_walk_ struct thread_walk w = {.pid = pid};
 
-	for (pid_t tid; (tid = thread_walk_next_with_own(&w, KCMP_FILES));) {
+	for (pid_t tid; (tid = thread_walk_next_table(&w));) {
 		if (thread_has_it(x, pid, tid))
 			return true;
 	}

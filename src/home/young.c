@@ -3,7 +3,7 @@
  * A process that was forked away from home is young at first: its maker's shepherd and agent look after it, over their
  * link. Most execute a program or end within a millisecond, and need nothing else.
  *
- * Promise: a young process makes only calls that neither sleep for long nor depend on signals. For anything else, for a
+ * Promise: a young process completes only calls that neither sleep long nor depend on signals. For anything else, for a
  * signal that waits for it, and when it has lived for a while, it gets a shepherd and an agent of its own, to whom
  * nothing of this shows. Must not: let a signal act on it, but SIGKILL; all others wait, as they do for a task that has
  * not got a processor yet.

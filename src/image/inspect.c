@@ -765,7 +765,7 @@ static int read_maps(const struct inspect *x, struct image_maps *maps, pid_t pid
 	}
 	if (st.start_code)
 		return r;
-	return inspect_executes(pid, e);
+	return inspect_refuse_exec(pid, e);
 }
 
 static int look(pid_t pid, struct inspect *ret, struct image_maps *maps, bool descriptors, struct err *e)
@@ -829,7 +829,7 @@ bool inspect_pending(pid_t pid, int sig)
 	return (pending & ~number(text, "SigBlk", 16)) != 0;
 }
 
-int inspect_executes(pid_t pid, struct err *e)
+int inspect_refuse_exec(pid_t pid, struct err *e)
 {
 	return err_reason(e, REASON_EXEC, -EAGAIN, "process %d is about to execute another program or to end", pid);
 }

@@ -60,7 +60,7 @@ int inspect_limit(pid_t pid, const char *name, struct rlimit *ret) _must_check_;
 bool inspect_dumps_core(pid_t pid); /* it may, if a signal such as SIGABRT ends it now */
 bool inspect_ends(pid_t pid); /* that thread has been killed, exits, or has ended */
 bool inspect_all_end(pid_t pid); /* not so if one of its threads executes a program */
-int inspect_executes(pid_t pid, struct err *e); /* the refusal for a process that does, or ends */
+int inspect_refuse_exec(pid_t pid, struct err *e); /* it executes a program, or ends */
 
 /* Lists the threads of a process, the main one first. *ret is to be freed. Their number, or -ESRCH, -ENOMEM. */
 ssize_t inspect_threads(pid_t pid, pid_t **ret) _must_check_;

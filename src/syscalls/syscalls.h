@@ -215,7 +215,7 @@ struct sysc_transfer sysc_transfer_made(unsigned nr, const uint64_t args[6]);
 bool sysc_waits(unsigned nr);
 
 enum sysc_early { SYSC_NOT_EARLY, SYSC_EARLY, SYSC_EARLY_IF_OFFERED };
-/* True when a process that was forked away from home makes the call there also before it has helpers of its own: it
+/* Does a process that was forked away from home make the call there before it has helpers of its own? Such a call
  * needs nothing but the process's own state at home, does not sleep for long, and is the same with signals
  * blocked. Home sees to that for a write. */
 enum sysc_early sysc_is_early(unsigned nr, const uint64_t args[6]);
