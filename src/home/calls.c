@@ -59,6 +59,7 @@
 #include "../wire/reasons.h"
 
 #define PARK_NS (2 * NSEC_PER_MSEC)
+#define PARK_FOR_RETRY_NS (100 * NSEC_PER_MSEC) /* a round trip, unless the handler has sent the thread elsewhere */
 #define QUICK_NS (200 * NSEC_PER_USEC)
 /* Waiting awake counts as load. So it is short, and mostly serves bursts: docs/policy.md. */
 #define NEXT_CALL_NS (200 * NSEC_PER_USEC)
@@ -127,7 +128,7 @@ static int check_permitted(struct deputy *d)
 
 int call_entered(struct deputy *d)
 {
-	int r = d->call.cut ? tracee_interrupt(&d->t) : ignored_enter(d);
+	int r = d->call.precedes ? tracee_unmask(&d->t) : d->call.cut ? tracee_interrupt(&d->t) : ignored_enter(d);
 
 	return r < 0 ? r : tracee_resume(&d->t, TRACEE_TO_SYSCALL, 0);
 }
@@ -143,7 +144,7 @@ static int inject_call(struct deputy *d)
 		REG_SP(&regs) = d->call.m.sp;
 	r = tracee_set_regs(&d->t, &regs);
 	if (r == 0)
-		r = tracee_unmask(&d->t);
+		r = d->call.precedes ? tracee_mask_all(&d->t) : tracee_unmask(&d->t);
 	/* An ignored signal that came on the way to the entry would end the call, although it is blocked there. */
 	if (r == 0 && !d->call.cut)
 		r = ignored_enter(d);
@@ -322,6 +323,7 @@ static int dispatch_call(struct deputy *d)
 	int r;
 
 	d->call.cut = false;
+	d->call.precedes = signals_take_retry(d) && !sysc_may_block(m->nr);
 	if (m->nr == SYS_exit && s->threads_n > 1 && d == s->threads[0])
 		return -EPROTO;
 	if (sysc_is_exception(m->nr, m->args))
@@ -332,7 +334,7 @@ static int dispatch_call(struct deputy *d)
 	}
 	direct_before(d);
 	stale = ignored_needs_drop(d);
-	r = get_ready(d, stale);
+	r = get_ready(d, stale || d->call.precedes);
 	if (r == 0 && d->call.by_mail) {
 		r = call_start(d);
 		if (r != -EACCES) /* see map_is_cut() */
@@ -459,6 +461,21 @@ static bool may_let_signal_in(const struct deputy *d, int64_t ret)
 	}
 }
 
+/* The deputy stays at the end of its call, because the next may follow at once. Signals wait meanwhile. */
+static int park(struct deputy *d)
+{
+	uint64_t ns = signals_await_retry(d) ? PARK_FOR_RETRY_NS : PARK_NS;
+	int r;
+
+	d->state = DEPUTY_PARKED;
+	if (shepherd_moves(d->s))
+		return 0;
+	if (!d->park_timer)
+		d->park_timer = loop_add_timer(d->s->loop, clock_mono_ns() + ns, on_park_end, d);
+	r = d->park_timer ? 0 : deputy_idle(d);
+	return r < 0 ? r : deputy_is_free(d->s);
+}
+
 int call_finish(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
@@ -536,15 +553,7 @@ int call_finish(struct deputy *d, int64_t ret)
 	if (r < 0)
 		return r;
 	d->call.phase = CALL_NONE;
-	if (d->call.by_mail && d->t.stop == TRACEE_RUNNING)
-		return deputy_is_free(s);
-	d->state = DEPUTY_PARKED;
-	if (!shepherd_moves(s) && !d->park_timer)
-		d->park_timer = loop_add_timer(s->loop, clock_mono_ns() + PARK_NS, on_park_end, d);
-	if (shepherd_moves(s))
-		return 0;
-	r = d->park_timer ? 0 : deputy_idle(d);
-	return r < 0 ? r : deputy_is_free(s);
+	return d->call.by_mail && d->t.stop == TRACEE_RUNNING ? deputy_is_free(s) : park(d);
 }
 
 int call_note_result(struct deputy *d)

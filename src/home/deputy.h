@@ -75,6 +75,7 @@ struct deputy {
 		bool in_place; /* its buffers are at the guest's own addresses */
 		bool resumed; /* is restart_syscall() in truth */
 		bool cut; /* a signal came while it was on its way here: it does not wait for anything */
+		bool precedes; /* a signal has kept it from being made: those that wait now come after it */
 		bool undisturbed; /* a signal that nobody wants has ended it, and shall not do so again */
 		uint64_t blocks; /* in CALL_POSTED: signals that nobody wants, blocked for its time */
 		unsigned met; /* in CALL_POSTED and CALL_MADE: bits of enum call_event */

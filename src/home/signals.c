@@ -14,7 +14,8 @@
  * The deputy's kernel keeps actions, masks, queues and timers, and alone decides on delivery. The host's kernel
  * delivers nothing, or both would have to agree at each moment of a move. Each CALL says how many SIGNALs its thread
  * has had. One that was made before a signal is made as if the signal had come during it. If that would show, it is
- * refused, and made again after the handler.
+ * refused, and made again after the handler. The thread does nothing else between that handler's return and the call,
+ * so a signal that comes in between waits until the call is made.
  */
 #include "signals.h"
 #include "buffers.h"
@@ -61,6 +62,12 @@ struct attempt {
 	uint64_t args[6];
 };
 
+enum retry_phase { /* of a refused call */
+		   RETRY_NONE,
+		   RETRY_AFTER_HANDLER,
+		   RETRY_NEXT, /* the handler has returned, and no other has begun */
+};
+
 struct deputy_signals {
 	struct { /* time that its handlers took away, since a moment */
 		uint64_t since_ns, given_ns, sum_ns;
@@ -69,6 +76,7 @@ struct deputy_signals {
 	} handling;
 	struct attempt refused; /* last, */
 	unsigned refusals; /* and so often since it succeeded */
+	enum retry_phase retry;
 	bool knows_stack;
 	struct sigframe_stack stack; /* its alternate one */
 	uint64_t mask_before; /* the thread's own, before the handler that was begun last */
@@ -465,13 +473,40 @@ static void note_attempt(struct deputy *d, struct attempt attempt, bool refused)
 		shepherd_want_home(d->s, REASON_SIGNAL, 0);
 }
 
+static struct attempt attempt_of(const struct wire_call *m)
+{
+	struct attempt call = {.nr = m->nr};
+
+	memcpy(call.args, m->args, sizeof(call.args));
+	return call;
+}
+
 void signals_note_answer(struct deputy *d, int64_t ret)
 {
-	struct attempt call = {.nr = d->call.m.nr};
+	struct deputy_signals *own = d->signals;
+	bool crossed = d->signals_given != d->call.m.signals, refused = crossed && ret == -ERESTARTNOINTR_;
 
-	d->signals->handling.returned_ns = 0;
-	memcpy(call.args, d->call.m.args, sizeof(call.args));
-	note_attempt(d, call, ret == -ERESTARTNOINTR_ && d->signals_given != d->call.m.signals);
+	own->handling.returned_ns = 0;
+	note_attempt(d, attempt_of(&d->call.m), refused);
+	if (refused)
+		own->retry = RETRY_AFTER_HANDLER;
+	else if (own->retry == RETRY_AFTER_HANDLER && d->call.m.nr == SYS_rt_sigreturn && !crossed)
+		own->retry = RETRY_NEXT;
+}
+
+bool signals_await_retry(const struct deputy *d)
+{
+	return d->signals->retry == RETRY_NEXT;
+}
+
+bool signals_take_retry(struct deputy *d)
+{
+	struct attempt call = attempt_of(&d->call.m);
+
+	if (!signals_await_retry(d))
+		return false;
+	d->signals->retry = RETRY_NONE;
+	return d->signals_given == d->call.m.signals && memcmp(&d->signals->refused, &call, sizeof(call)) == 0;
 }
 
 void signals_note_fault(struct deputy *d, const siginfo_t *info, bool refused)

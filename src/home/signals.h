@@ -46,7 +46,9 @@ int signals_begin_at_home(struct deputy *d, struct user_regs_struct *regs) _must
 int signals_let_in(struct deputy *d) _must_check_;
 /* Its call gets this answer. A call that signals keep from being made brings the process home. */
 void signals_note_answer(struct deputy *d, int64_t ret);
-void signals_note_fault(struct deputy *d, const siginfo_t *info, bool refused); /* the same for an instruction */
+bool signals_await_retry(const struct deputy *d); /* its next call should be the one that was refused */
+bool signals_take_retry(struct deputy *d); /* its call has just come. Is it that one? */
+void signals_note_fault(struct deputy *d, const siginfo_t *info, bool refused); /* as signals_note_answer() */
 int signals_return(struct deputy *d) _must_check_; /* its CALL is rt_sigreturn() */
 int signals_failed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SIGNAL_FAILED */
 /* The deputy stands, and answers a question of one call with a struct of so many bytes. It stays masked. */

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A thread gets through its calls although each of them meets a signal on its way home.
 
-Home makes an ordinary call at the first attempt. A change of the signal mask, or a fault, brings the process home in the end.
-So does a timer that leaves it no time at all. The round trip is so long that no call gets past the next signal by luck.
+Home makes an ordinary call at the first attempt, and a change of the signal mask at the second. A fault brings the process
+home in the end. So does a timer that leaves it no time at all. The round trip is so long that no call gets past the next signal by luck.
 """
 import contextlib
 import os
@@ -15,7 +15,7 @@ import network  # noqa: E402
 import promises  # noqa: E402
 from yard import Yard  # noqa: E402
 
-CALLS = 30  # as in the program
+CALLS = 20  # as in the program
 TRIP_US = 15000  # fifty handlers take more than half a second
 TICKS = '''
 import signal
@@ -31,9 +31,10 @@ def by_a_thread(y: Yard) -> None:
     want = promises.unmoved(['signal-pestered'])
     with contextlib.closing(promises.Program(['signal-pestered'], boundaries=True)) as p:
         assert promises.at_pause(y, p) and y.move(p.pid, 'h1')[0] == 0, 'it does not go to h1'
-        p.go(p.pid)
-        assert promises.at_pause(y, p), 'it has ended'
-        assert not y.ended.get(p.pid), f'it came home: {y.ended}'
+        for calls in ('lseek', 'sigprocmask'):
+            p.go(p.pid)
+            assert promises.at_pause(y, p), 'it has ended'
+            assert not y.ended.get(p.pid), f'it came home for {calls}: {y.ended}'
         p.go(p.pid)
         got = p.finish(y.pump, 30)
         assert got == want, f'{got} instead of {want}'

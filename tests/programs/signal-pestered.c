@@ -13,7 +13,9 @@
 #define BOUNDARIES_BY_HAND
 #include "promise.h"
 
-#define CALLS 30
+/* Together they meet fewer than the fifty signals that count as a flood. */
+#define CALLS 20
+#define CHANGES 6
 #define GAP_NS 20000
 
 static atomic_uint handled;
@@ -54,7 +56,7 @@ static void mask(void)
 	sigset_t set, was;
 
 	must(sigemptyset(&set) == 0 && sigaddset(&set, SIGUSR1) == 0);
-	for (int i = 0; i < CALLS; i++) {
+	for (int i = 0; i < CHANGES; i++) {
 		must(sigprocmask(i % 2 ? SIG_UNBLOCK : SIG_BLOCK, &set, &was) == 0);
 		must(sigismember(&was, SIGUSR1) == i % 2 && !sigismember(&was, SIGURG));
 	}
@@ -81,6 +83,7 @@ static void round_(void)
 	must(sigaction(SIGURG, &(struct sigaction){.sa_handler = on_signal, .sa_flags = SA_RESTART}, NULL) == 0);
 	pestered(seek);
 	pestered(mask);
+	boundary();
 	say("it has got through");
 }
 
