@@ -26,7 +26,12 @@ int file_write_atomic(const char *path, const void *p, size_t n, unsigned mode) 
 int file_write_until_boot(const char *path, const void *p, size_t n, unsigned mode) _must_check_;
 int file_mkdir_p(const char *path, unsigned mode) _must_check_;
 
-#define PROC_FORKED 0x40U /* in proc_stat.flags: no execve() since its fork(); PF_FORKNOEXEC */
+/* In proc_stat.flags: PF_* of the kernel's linux/sched.h. */
+#define PROC_EXITING 0x4U
+#define PROC_IO_WORKER 0x10U
+#define PROC_FORKED 0x40U /* no execve() since its fork() */
+#define PROC_SIGNALED 0x400U /* it has taken a signal that ends it */
+#define PROC_KTHREAD 0x200000U
 
 /* Fields of /proc/PID/stat that we use; times in clock ticks. proc(5). */
 struct proc_stat {

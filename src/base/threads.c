@@ -2,6 +2,7 @@
 /* See threads.h. */
 #include "threads.h"
 
+#include <errno.h>
 #include <linux/kcmp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,6 +52,39 @@ pid_t thread_walk_next_table(struct thread_walk *w)
 	while ((tid = thread_walk_next(w)) && last && syscall(SYS_kcmp, last, tid, KCMP_FILES, 0UL, 0UL) == 0)
 		continue;
 	return tid;
+}
+
+ssize_t thread_list(pid_t pid, pid_t **ret)
+{
+	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_free_ pid_t *v = NULL;
+	size_t n = 0, cap = 0;
+	char path[40];
+	struct dirent *d;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/task", pid);
+	dir = opendir(path);
+	if (!dir)
+		return errno == ENOENT ? -ESRCH : -errno;
+	while ((d = readdir(dir))) { /* in the order of their making: fs/proc/base.c, first_tid() */
+		pid_t tid = (pid_t)strtol(d->d_name, NULL, 10);
+
+		if (tid <= 0)
+			continue;
+		if (n == cap) {
+			pid_t *bigger = reallocarray(v, cap + 64, sizeof(*v));
+
+			if (!bigger)
+				return -ENOMEM;
+			v = bigger;
+			cap += 64;
+		}
+		v[n++] = tid;
+	}
+	if (!n)
+		return -ESRCH;
+	*ret = take_ptr(v);
+	return (ssize_t)n;
 }
 
 pid_t thread_process(pid_t tid)

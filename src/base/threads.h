@@ -20,6 +20,10 @@ pid_t thread_walk_next(struct thread_walk *w); /* the main one first; 0: there i
 /* Passes over those that share their descriptors with the last one. */
 pid_t thread_walk_next_table(struct thread_walk *w);
 
+/* All at once, the main one first, for a caller that must not miss any. *ret is to be freed. Their number, or -errno:
+ * -ESRCH if the process is gone. */
+ssize_t thread_list(pid_t pid, pid_t **ret) _must_check_;
+
 pid_t thread_process(pid_t tid); /* tid itself if that cannot be found out */
 
 #endif

@@ -27,6 +27,7 @@
 #include "../base/file.h"
 #include "../base/log.h"
 #include "../base/sock.h"
+#include "../image/ending.h"
 #include "../image/inspect.h"
 #include "../wire/reasons.h"
 
@@ -72,7 +73,7 @@ static void tell_if_killed(struct agent *a)
 {
 	struct err e = {0};
 
-	if (a->link && a->state >= AGENT_READY && a->threads_n && inspect_ends(main_tracee(a)->pid) &&
+	if (a->link && a->state >= AGENT_READY && a->threads_n && ending_thread(main_tracee(a)->pid) &&
 	    wire_guest_died_encode(&(struct wire_guest_died){.status = SIGKILL}, link_out(a->link)) == 0)
 		(void)!link_flush(a->link, &e);
 }

@@ -31,6 +31,7 @@
 #include <string.h>
 
 #include "../base/prompt.h"
+#include "../image/ending.h"
 #include "../image/inspect.h"
 #include "../wire/reasons.h"
 
@@ -224,7 +225,7 @@ void agent_on_stop(struct agent *a)
 		}
 	}
 	/* The kernel tells of the main thread's end only after that of a new one, of which we have yet to hear. */
-	if (a->birth && inspect_ends(main_tracee(a)->pid))
+	if (a->birth && ending_thread(main_tracee(a)->pid))
 		guest_died(a, SIGKILL);
 	young_stops(a);
 }

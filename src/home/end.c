@@ -37,6 +37,8 @@
 #include "../base/file.h"
 #include "../base/log.h"
 #include "../base/sock.h"
+#include "../base/threads.h"
+#include "../image/ending.h"
 #include "../wire/reasons.h"
 
 #define END_NS (60 * NSEC_PER_SEC) /* a core dump may take its time */
@@ -131,7 +133,7 @@ static void reap(struct tracee *t, uint64_t deadline)
 static void reap_newborn(const struct shepherd *s, uint64_t deadline)
 {
 	_cleanup_free_ pid_t *tids = NULL;
-	ssize_t n = inspect_threads(s->pid, &tids);
+	ssize_t n = thread_list(s->pid, &tids);
 
 	for (ssize_t i = 1; i < n; i++) {
 		struct tracee t;
@@ -165,7 +167,7 @@ static void reap_threads(struct shepherd *s)
 
 bool deputy_ends(const struct shepherd *s)
 {
-	return (s->threads_n && tracee_end_is_held(&s->threads[0]->t)) || inspect_ends(s->pid);
+	return (s->threads_n && tracee_end_is_held(&s->threads[0]->t)) || ending_thread(s->pid);
 }
 
 static void kill_process(struct shepherd *s)

@@ -29,7 +29,9 @@
 #include "../base/fault.h"
 #include "../base/file.h"
 #include "../base/log.h"
+#include "../base/threads.h"
 #include "../image/alone.h"
+#include "../image/ending.h"
 #include "../wire/reasons.h"
 
 #define GET_MDWE_ 66 /* PR_GET_MDWE, Linux 6.3 */
@@ -65,7 +67,7 @@ static int make_way(struct deputy *awaited)
 {
 	struct shepherd *s = awaited->s;
 	_cleanup_free_ pid_t *tids = NULL;
-	ssize_t n = inspect_threads(s->pid, &tids);
+	ssize_t n = thread_list(s->pid, &tids);
 
 	for (ssize_t i = 1; i < n; i++) {
 		struct deputy *d = threads_find(s, tids[i]);
@@ -75,7 +77,7 @@ static int make_way(struct deputy *awaited)
 		if (d != awaited)
 			tracee_take_end(d ? &d->t : &newborn);
 	}
-	return inspect_ends(s->pid) ? -ESRCH : 0;
+	return ending_thread(s->pid) ? -ESRCH : 0;
 }
 
 /* What was interrupted only has to be run to stand, before any instruction of its own. On a node with much to do it
@@ -157,7 +159,7 @@ static int seize(struct deputy *d, uint64_t deadline)
 static int seize_new(struct shepherd *s, uint64_t deadline, struct err *e)
 {
 	_cleanup_free_ pid_t *tids = NULL;
-	ssize_t n = inspect_threads(s->pid, &tids);
+	ssize_t n = thread_list(s->pid, &tids);
 	int found = 0;
 
 	if (n < 0)
@@ -182,7 +184,7 @@ static int seize_new(struct shepherd *s, uint64_t deadline, struct err *e)
 			found |= r == -EPERM;
 			continue;
 		}
-		if (r == -ETIMEDOUT || inspect_ends(s->pid)) /* only execve(2) holds up a tracer for long */
+		if (r == -ETIMEDOUT || ending_thread(s->pid)) /* only execve(2) holds up a tracer for long */
 			return inspect_refuse_exec(s->pid, e);
 		if (others_shepherd_of(tids[i]))
 			return just_made(s, e);
@@ -413,7 +415,7 @@ void freeze_give_back(struct shepherd *s)
 		if (r == 0 && d->t.stop != TRACEE_RUNNING)
 			r = freeze_leave(d, &regs, deadline);
 		rest |= d->state == DEPUTY_FINISHES;
-		if (r < 0 && !inspect_ends(s->pid))
+		if (r < 0 && !ending_thread(s->pid))
 			log_warn("thread %d of process %d could not be let go in order", d->t.pid, s->pid);
 	}
 	if (!rest)

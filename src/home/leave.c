@@ -45,6 +45,7 @@
 #include "../base/log.h"
 #include "../base/sock.h"
 #include "../image/alone.h"
+#include "../image/ending.h"
 #include "../image/force.h"
 #include "../image/pages.h"
 #include "../image/shared_vm.h"
@@ -593,11 +594,11 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 	if (order->dry_run)
 		return semaphores_take_all(s, e); /* unlike a lease, that holds up nobody */
 	r = leave_inspected(s, order, e);
-	if (r == 0 || !inspect_ends(s->pid))
+	if (r == 0 || !ending_thread(s->pid))
 		return r;
 	/* Then any step fails, each in its own words. */
 	log_info("process %d or its main thread has ended in a move: %s", s->pid, e->text);
-	if (!inspect_all_end(s->pid))
+	if (!ending_process(s->pid))
 		return e->reason == REASON_THREADS ? r : inspect_refuse_exec(s->pid, e);
 	return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has just ended", s->pid);
 }

@@ -9,17 +9,16 @@
 
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../base/rlimits.h"
 #include "../wire/reasons.h"
 
-static void look_at_cpu(const struct shepherd *s, uint64_t earlier_us)
+static void look_at_cpu(const struct shepherd *s, struct rlimit l, uint64_t earlier_us)
 {
 	struct proc_stat st;
-	struct rlimit l;
 	uint64_t here_us;
 	rlim_t used;
 
-	if (inspect_limit(s->pid, "Max cpu time", &l) < 0 || l.rlim_cur == RLIM_INFINITY ||
-	    proc_read_stat(s->pid, &st) < 0)
+	if (l.rlim_cur == RLIM_INFINITY || proc_read_stat(s->pid, &st) < 0)
 		return;
 	here_us = (st.utime + st.stime) * clock_tick_ns() / NSEC_PER_USEC;
 	used = (here_us + s->cpu_us) / 1000000;
@@ -34,11 +33,9 @@ static void look_at_cpu(const struct shepherd *s, uint64_t earlier_us)
 }
 
 /* True: another process has changed it. */
-static bool has_changed(const struct shepherd *s, const char *name, uint64_t *known)
+static bool has_changed(struct rlimit l, uint64_t *known)
 {
-	struct rlimit l;
-
-	if (inspect_limit(s->pid, name, &l) < 0 || l.rlim_cur == *known)
+	if (l.rlim_cur == *known)
 		return false;
 	*known = l.rlim_cur;
 	return true;
@@ -46,12 +43,16 @@ static bool has_changed(const struct shepherd *s, const char *name, uint64_t *kn
 
 void limit_look(struct shepherd *s, uint64_t earlier_us)
 {
-	/* A host gets these only with an image. */
-	int changes = has_changed(s, "Max address space", &s->head.limit_as) +
-		      has_changed(s, "Max data size", &s->head.limit_data) +
-		      has_changed(s, "Max stack size", &s->head.limit_stack);
+	struct rlimit limits[RLIM_NLIMITS];
+	int changes;
 
-	look_at_cpu(s, earlier_us);
+	if (rlimits_read(s->pid, limits) < 0)
+		return;
+	/* A host gets these only with an image. */
+	changes = has_changed(limits[RLIMIT_AS], &s->head.limit_as) +
+		  has_changed(limits[RLIMIT_DATA], &s->head.limit_data) +
+		  has_changed(limits[RLIMIT_STACK], &s->head.limit_stack);
+	look_at_cpu(s, limits[RLIMIT_CPU], earlier_us);
 	if (changes)
 		shepherd_want_home_now(s, REASON_LIMIT);
 }

@@ -38,6 +38,7 @@
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../base/file.h"
+#include "../base/rlimits.h"
 #include "../image/x86_64/sigframe.h"
 #include "../wire/reasons.h"
 
@@ -588,7 +589,7 @@ static enum verdict disposition_of(const struct deputy *d, const struct inspect 
 	case SIGXFSZ:
 	case SIGSYS:
 		/* A core file needs the memory. */
-		return inspect_dumps_core(d->s->pid) ? MATTERS : FATAL;
+		return rlimits_allow_core(d->s->pid) ? MATTERS : FATAL;
 	default:
 		return FATAL;
 	}

@@ -14,6 +14,7 @@
 #include <sys/sysmacros.h>
 
 #include "../base/file.h"
+#include "../base/threads.h"
 
 #define TEXT_MAX ((size_t)256 << 20)
 #define KTHREAD 0x200000U /* PF_KTHREAD */
@@ -117,23 +118,14 @@ static int thread_has_some(pid_t pid, pid_t tid, const struct image_maps *of)
 /* A process keeps its memory until its last thread has ended, which need not be the main one. */
 static int has_some(pid_t pid, const struct image_maps *of)
 {
-	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_free_ pid_t *tids = NULL;
 	int r = thread_has_some(pid, pid, of);
-	const struct dirent *d;
-	char path[40];
+	ssize_t n = r == -ESRCH ? thread_list(pid, &tids) : 0;
 
-	if (r != -ESRCH)
-		return r;
-	(void)snprintf(path, sizeof(path), "/proc/%d/task", pid);
-	dir = opendir(path);
-	if (!dir)
-		return errno == ENOENT || errno == ESRCH ? 0 : -errno;
-	while (r == -ESRCH && (d = readdir(dir))) {
-		pid_t tid = (pid_t)strtol(d->d_name, NULL, 10);
-
-		if (tid > 0 && tid != pid)
-			r = thread_has_some(pid, tid, of);
-	}
+	if (n < 0)
+		r = (int)n;
+	for (ssize_t i = 1; tids && r == -ESRCH && i < n; i++)
+		r = thread_has_some(pid, tids[i], of);
 	return r == -ESRCH ? 0 : r;
 }
 

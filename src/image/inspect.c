@@ -19,6 +19,8 @@
 
 #include "../base/file.h"
 #include "../base/freezer.h"
+#include "../base/rlimits.h"
+#include "../base/threads.h"
 #include "../wire/reasons.h"
 #include "alone.h"
 #include "io_uring.h"
@@ -27,12 +29,6 @@
 #include "shared_vm.h"
 #include "sparse.h"
 #include "uprobes.h"
-
-#define PF_KTHREAD_ 0x00200000 /* linux/sched.h */
-#define PF_EXITING_ 0x00000004
-#define PF_SIGNALED_ 0x00000400 /* it has taken a signal that ends it */
-#define PF_IO_WORKER_ 0x00000010
-#define LIMITS_TEXT 4096 /* bytes of /proc/PID/limits */
 
 static bool has_reason(const struct inspect *x, enum reason reason)
 {
@@ -240,7 +236,7 @@ static ino_t namespace_of(pid_t tid, const char *name)
 /* Then it has given back what it shared. */
 static bool is_ending(pid_t tid, struct proc_stat *st)
 {
-	return proc_read_stat(tid, st) < 0 || (st->flags & PF_EXITING_);
+	return proc_read_stat(tid, st) < 0 || (st->flags & PROC_EXITING);
 }
 
 /* unshare(2) and setns(2) have these two take effect at the next fork(). A pid namespace that has no process yet has no
@@ -272,7 +268,7 @@ static void check_policy(struct inspect *x, const struct proc_stat *st)
 static void check_stat(struct inspect *x, const struct proc_stat *st)
 {
 	(void)snprintf(x->comm, sizeof(x->comm), "%s", st->comm);
-	if (st->flags & PF_KTHREAD_)
+	if (st->flags & PROC_KTHREAD)
 		add(x, REASON_KERNEL_THREAD, "it is a kernel thread");
 	if (st->pid == 1)
 		add(x, REASON_INIT, "it is the init process");
@@ -384,39 +380,6 @@ static void check_rings(struct inspect *x, pid_t pid, const struct image_maps *m
 		add(x, bad[state].reason, "%s", bad[state].what);
 }
 
-ssize_t inspect_threads(pid_t pid, pid_t **ret)
-{
-	_cleanup_closedir_ DIR *dir = NULL;
-	_cleanup_free_ pid_t *v = NULL;
-	size_t n = 0, cap = 0;
-	char path[40];
-	struct dirent *d;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/task", pid);
-	dir = opendir(path);
-	if (!dir)
-		return errno == ENOENT ? -ESRCH : -errno;
-	while ((d = readdir(dir))) { /* in the order of their making: fs/proc/base.c, first_tid() */
-		pid_t tid = (pid_t)strtol(d->d_name, NULL, 10);
-
-		if (tid <= 0)
-			continue;
-		if (n == cap) {
-			pid_t *bigger = reallocarray(v, cap + 64, sizeof(*v));
-
-			if (!bigger)
-				return -ENOMEM;
-			v = bigger;
-			cap += 64;
-		}
-		v[n++] = tid;
-	}
-	if (!n)
-		return -ESRCH;
-	*ret = take_ptr(v);
-	return (ssize_t)n;
-}
-
 /* The deputy's threads run calls for the guest's: what one thread has of its own must not make a difference. */
 static void check_thread(struct inspect *x, pid_t pid, pid_t tid, const char *main_status)
 {
@@ -431,7 +394,7 @@ static void check_thread(struct inspect *x, pid_t pid, pid_t tid, const char *ma
 	if (proc_read_status_text(tid, &text) < 0 || is_ending(tid, &st))
 		return;
 	check_tracer(x, (pid_t)number(text, "TracerPid", 10));
-	if (st.flags & PF_IO_WORKER_)
+	if (st.flags & PROC_IO_WORKER)
 		add(x, REASON_THREADS, "its thread %d is one that the kernel has made for io_uring", tid);
 	if (has_own_filter(text))
 		add(x, REASON_SECCOMP, "it has a system-call filter of its own");
@@ -464,7 +427,7 @@ static void check_threads(struct inspect *x, pid_t pid)
 		add(x, REASON_THREADS, "it has %zu threads; up to %d move", x->threads, IMAGE_THREADS_MAX);
 		return;
 	}
-	n = inspect_threads(pid, &v);
+	n = thread_list(pid, &v);
 	if (n < 0 || !v || proc_read_status_text(pid, &text) < 0)
 		return;
 	for (ssize_t i = 1; i < n; i++)
@@ -483,7 +446,7 @@ bool inspect_may_be_futex(uint64_t nr, const uint64_t args[static 4])
 static void check_timed_waits(struct inspect *x, pid_t pid)
 {
 	_cleanup_free_ pid_t *v = NULL;
-	ssize_t n = x->threads < 2 || x->threads > IMAGE_THREADS_MAX ? 0 : inspect_threads(pid, &v);
+	ssize_t n = x->threads < 2 || x->threads > IMAGE_THREADS_MAX ? 0 : thread_list(pid, &v);
 	char path[60], text[200];
 	uint64_t nr, args[4];
 
@@ -580,45 +543,6 @@ static void check_timers(struct inspect *x, pid_t pid)
 	}
 }
 
-static void read_limits(pid_t pid, char text[static LIMITS_TEXT])
-{
-	char path[40];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/limits", pid);
-	if (file_read_small(path, text, LIMITS_TEXT) < 0)
-		text[0] = '\0';
-}
-
-static rlim_t limit_value(const char *word)
-{
-	return *word >= '0' && *word <= '9' ? strtoull(word, NULL, 10) : RLIM_INFINITY;
-}
-
-static struct rlimit limits_of(const char *text, const char *name)
-{
-	const char *p = strstr(text, name);
-	char soft[24] = "", hard[24] = "";
-
-	if (p)
-		(void)!sscanf(p + strlen(name), "%23s %23s", soft, hard);
-	return (struct rlimit){limit_value(soft), limit_value(hard)};
-}
-
-/* The soft one; ~0: there is none. */
-static uint64_t limit_of(const char *text, const char *name)
-{
-	return limits_of(text, name).rlim_cur;
-}
-
-int inspect_limit(pid_t pid, const char *name, struct rlimit *ret)
-{
-	char text[LIMITS_TEXT];
-
-	read_limits(pid, text);
-	*ret = limits_of(text, name);
-	return *text ? 0 : -ESRCH;
-}
-
 static void check_limit(struct inspect *x, const char *name, uint64_t limit, uint64_t used_kib)
 {
 	if ((used_kib << 10) + IMAGE_LIMIT_RESERVE > limit)
@@ -628,26 +552,15 @@ static void check_limit(struct inspect *x, const char *name, uint64_t limit, uin
 
 static void take_limits(struct inspect *x, pid_t pid, const char *status)
 {
-	char text[LIMITS_TEXT];
+	struct rlimit limits[RLIM_NLIMITS];
 
-	read_limits(pid, text);
-	x->limit_as = limit_of(text, "Max address space");
-	x->limit_data = limit_of(text, "Max data size");
-	x->limit_stack = limit_of(text, "Max stack size");
-	x->limit_locked = limit_of(text, "Max locked memory");
+	(void)!rlimits_read(pid, limits);
+	x->limit_as = limits[RLIMIT_AS].rlim_cur;
+	x->limit_data = limits[RLIMIT_DATA].rlim_cur;
+	x->limit_stack = limits[RLIMIT_STACK].rlim_cur;
+	x->limit_locked = limits[RLIMIT_MEMLOCK].rlim_cur;
 	check_limit(x, "RLIMIT_AS", x->limit_as, number(status, "VmSize", 10));
 	check_limit(x, "RLIMIT_DATA", x->limit_data, number(status, "VmData", 10));
-}
-
-/* A program or a socket that collects cores gets them whatever the limit is: core(5), and fs/coredump.c. */
-bool inspect_dumps_core(pid_t pid)
-{
-	char text[LIMITS_TEXT], pattern[2];
-
-	read_limits(pid, text);
-	return limit_of(text, "Max core file size") ||
-	       file_read_small("/proc/sys/kernel/core_pattern", pattern, sizeof(pattern)) < 0 || pattern[0] == '|' ||
-	       pattern[0] == '@';
 }
 
 static int count_pages(void *ctx, uint64_t addr, uint64_t pages)
@@ -715,7 +628,7 @@ static int check_task(struct inspect *x, pid_t pid, pid_t *ret_ppid, struct err 
 	check_namespaces(x, pid);
 	take_limits(x, pid, text);
 	*ret_ppid = st.ppid;
-	return x->state != 'Z' && x->state != 'X' && !(st.flags & PF_KTHREAD_);
+	return x->state != 'Z' && x->state != 'X' && !(st.flags & PROC_KTHREAD);
 }
 
 /* Not "dumpable", prctl(2): its /proc belongs to root. */
@@ -832,29 +745,4 @@ bool inspect_pending(pid_t pid, int sig)
 int inspect_refuse_exec(pid_t pid, struct err *e)
 {
 	return err_reason(e, REASON_EXEC, -EAGAIN, "process %d is about to execute another program or to end", pid);
-}
-
-bool inspect_ends(pid_t pid)
-{
-	struct proc_stat st;
-	int r;
-
-	/* In this order: the kernel takes the signal first, and sets the flag a moment later. */
-	if (inspect_pending(pid, SIGKILL))
-		return true;
-	r = proc_read_stat(pid, &st);
-	return r < 0 ? r != -EMFILE && r != -ENFILE && r != -ENOMEM : st.flags & (PF_EXITING_ | PF_SIGNALED_);
-}
-
-bool inspect_all_end(pid_t pid)
-{
-	_cleanup_free_ pid_t *tids = NULL;
-	ssize_t n = inspect_threads(pid, &tids);
-
-	/* The main thread last: one that executes a program takes its id. */
-	for (ssize_t i = 1; tids && i < n; i++) {
-		if (!inspect_ends(tids[i]))
-			return false;
-	}
-	return inspect_ends(pid);
 }

@@ -6,8 +6,6 @@
 #ifndef GODWIT_IMAGE_INSPECT_H
 #define GODWIT_IMAGE_INSPECT_H
 
-#include <sys/resource.h>
-
 #include "image.h"
 #include "maps.h"
 
@@ -55,15 +53,7 @@ int inspect_signals(pid_t pid, struct inspect *ret) _must_check_;
 
 /* Does a signal wait to be delivered to the process? sig 0: any that it does not block. False when it is gone. */
 bool inspect_pending(pid_t pid, int sig);
-/* By its name in /proc/PID/limits. prlimit(2) only answers a caller with the same ids. */
-int inspect_limit(pid_t pid, const char *name, struct rlimit *ret) _must_check_;
-bool inspect_dumps_core(pid_t pid); /* it may, if a signal such as SIGABRT ends it now */
-bool inspect_ends(pid_t pid); /* that thread has been killed, exits, or has ended */
-bool inspect_all_end(pid_t pid); /* not so if one of its threads executes a program */
 int inspect_refuse_exec(pid_t pid, struct err *e); /* it executes a program, or ends */
-
-/* Lists the threads of a process, the main one first. *ret is to be freed. Their number, or -ESRCH, -ENOMEM. */
-ssize_t inspect_threads(pid_t pid, pid_t **ret) _must_check_;
 
 /* A call that was interrupted is restart_syscall(2) when it goes on, and on a host the deputy takes it up: it sleeps or
  * polls as well as the thread itself. A futex must be waited for where those are that wake it. Which call it is, the

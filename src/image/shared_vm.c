@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "../base/file.h"
+#include "../base/threads.h"
 #include "inspect.h"
 
 #define LOOKS 30 /* one in a millisecond */
@@ -37,7 +38,7 @@ static bool runs_beside(pid_t pid, pid_t maker, pid_t child)
 pid_t shared_vm_child(pid_t pid)
 {
 	_cleanup_free_ pid_t *threads = NULL;
-	ssize_t n = inspect_threads(pid, &threads);
+	ssize_t n = thread_list(pid, &threads);
 
 	for (ssize_t i = 0; i < n; i++) {
 		_cleanup_fclose_ FILE *children = proc_open_children(pid, threads[i]);

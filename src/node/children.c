@@ -6,11 +6,11 @@
  *
  * The daemon may not listen to the kernel's events of processes, so it reads the lists of children in /proc.
  */
-#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include "base/file.h"
+#include "base/threads.h"
 #include "children.h"
 #include "node.h"
 #include "placement.h"
@@ -27,21 +27,13 @@
 /* Each thread has a list of its own. all: also those that are known. */
 static size_t list_children(const struct tracked *t, bool all, pid_t *ret, size_t cap)
 {
-	_cleanup_closedir_ DIR *threads = NULL;
-	unsigned left = THREADS_MOST;
-	const struct dirent *e;
-	char path[40];
+	_cleanup_thread_walk_ struct thread_walk threads = {.pid = t->pid};
 	size_t n = 0;
+	pid_t tid;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task", t->pid);
-	threads = opendir(path);
-	while (threads && left && n < cap && (e = readdir(threads))) {
-		_cleanup_fclose_ FILE *children = NULL;
+	for (unsigned i = 0; i < THREADS_MOST && n < cap && (tid = thread_walk_next(&threads)); i++) {
+		_cleanup_fclose_ FILE *children = proc_open_children(t->pid, tid);
 
-		if (e->d_name[0] == '.')
-			continue;
-		left--;
-		children = proc_open_children(t->pid, atoi(e->d_name));
 		while (n < cap && (ret[n] = proc_next_child(children)))
 			n += all || !tracked_find(t->node, ret[n]);
 	}

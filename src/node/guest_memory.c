@@ -21,7 +21,6 @@
  * is set anew with each sample. Free memory is looked at as often as needed, so that nobody who writes new
  * pages as fast as a CPU can gets from where it is to the mark unseen.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -32,6 +31,7 @@
 #include "base/cgroup.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/threads.h"
 #include "guest_memory.h"
 #include "helpers.h"
 #include "memcg_event.h"
@@ -255,16 +255,11 @@ static bool at_bound(const struct node *n)
 /* Is one of its threads asleep where only the kernel wakes it? */
 static bool waits_for_memory(const struct helper *h)
 {
-	_cleanup_closedir_ DIR *d = NULL;
 	struct proc_stat st;
-	struct dirent *ent;
-	char path[40];
-	pid_t pid = find_guest(h, &st);
+	_cleanup_thread_walk_ struct thread_walk threads = {.pid = find_guest(h, &st)};
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task", pid);
-	d = pid ? opendir(path) : NULL;
-	while (d && (ent = readdir(d)))
-		if (atoi(ent->d_name) > 0 && proc_read_stat(atoi(ent->d_name), &st) == 0 && st.state == 'D')
+	for (pid_t tid; (tid = thread_walk_next(&threads));)
+		if (proc_read_stat(tid, &st) == 0 && st.state == 'D')
 			return true;
 	return false;
 }

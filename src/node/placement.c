@@ -10,7 +10,6 @@
  * compute for it. What is known to end soon, or to execute another program, stays, too. Once the sampler has measured a
  * process, its place is the policy's to decide, which waits until it has loaded its modules.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -20,6 +19,7 @@
 #include <time.h>
 #include "base/file.h"
 #include "base/log.h"
+#include "base/threads.h"
 #include "admission.h"
 #include "call_rate.h"
 #include "children.h"
@@ -176,18 +176,14 @@ static uint64_t run_time(pid_t pid)
  * by many calls that home cannot count; but at first it has few. */
 static bool has_workers(const struct proc_stat *of)
 {
-	_cleanup_closedir_ DIR *threads = NULL;
-	const struct dirent *e;
+	_cleanup_thread_walk_ struct thread_walk threads = {.pid = of->pid};
 	struct proc_stat st;
 	unsigned running = 0, sleeping = 0;
-	char path[40];
 
 	if (of->num_threads < 2 || of->num_threads > THREADS_MOST || run_time(of->pid) < UNDER_WAY_MOST_NS)
 		return false;
-	(void)snprintf(path, sizeof(path), "/proc/%d/task", of->pid);
-	threads = opendir(path);
-	while (threads && sleeping <= SLEEPING_MOST && (e = readdir(threads))) {
-		if (e->d_name[0] == '.' || proc_read_thread_stat(of->pid, atoi(e->d_name), &st) < 0)
+	for (pid_t tid; sleeping <= SLEEPING_MOST && (tid = thread_walk_next(&threads));) {
+		if (proc_read_thread_stat(of->pid, tid, &st) < 0)
 			continue;
 		running += st.state == 'R';
 		sleeping += st.state != 'R';

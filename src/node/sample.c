@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/cgroup.h"
 #include "base/file.h"
+#include "base/threads.h"
 #include "base/units.h"
 
 #define PF_KTHREAD_FLAG 0x00200000U /* linux/sched.h */
@@ -458,20 +459,14 @@ static uint32_t per_mille(uint64_t part_ns, uint64_t whole_ns)
 /* Run time and run-queue wait of the threads that there are. */
 static bool threads_sum(pid_t pid, uint64_t *ret_run_ns, uint64_t *ret_wait_ns)
 {
-	_cleanup_closedir_ DIR *d = NULL;
-	uint64_t run, wait;
-	unsigned left = WAITS_THREADS;
-	const struct dirent *ent;
+	_cleanup_thread_walk_ struct thread_walk threads = {.pid = pid};
 	char path[64], text[96];
+	uint64_t run, wait;
+	pid_t tid;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task", pid);
-	d = opendir(path);
 	*ret_run_ns = *ret_wait_ns = 0;
-	while (d && left && (ent = readdir(d))) {
-		if (!isdigit((unsigned char)ent->d_name[0]))
-			continue;
-		left--;
-		(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/schedstat", pid, atoi(ent->d_name));
+	for (unsigned i = 0; i < WAITS_THREADS && (tid = thread_walk_next(&threads)); i++) {
+		(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/schedstat", pid, tid);
 		if (file_read_small(path, text, sizeof(text)) <= 0 || sample_parse_schedstat(text, &run, &wait) < 0)
 			continue;
 		*ret_run_ns += run;
