@@ -43,7 +43,6 @@
 #include "../image/pages.h"
 
 #define YOUNG_NS (50 * NSEC_PER_MSEC)
-#define HURRY_NS (3 * NSEC_PER_MSEC) /* instead of YOUNG_NS, once it has written */
 #define YOUNG_LOOKS 10 /* as long as it makes calls */
 
 struct guest_young *young_find(struct agent *a, pid_t pid)
@@ -244,19 +243,11 @@ static void on_age(void *arg)
 
 	y->timer = NULL;
 	if (y->calls != y->calls_seen && ++y->looks < YOUNG_LOOKS)
-		y->timer = loop_add_timer(a->loop, clock_mono_ns() + (y->writes ? HURRY_NS : YOUNG_NS), on_age, y);
+		y->timer = loop_add_timer(a->loop, clock_mono_ns() + YOUNG_NS, on_age, y);
 	y->calls_seen = y->calls;
 	r = y->timer ? 0 : ask_to_grow(y);
 	if (r < 0)
 		fail_agent(y->a->maker, r);
-}
-
-int young_hurry(struct guest_young *y)
-{
-	loop_remove(y->timer);
-	y->calls_seen = y->calls;
-	y->timer = loop_add_timer(y->a->maker->loop, clock_mono_ns() + HURRY_NS, on_age, y);
-	return y->timer ? 0 : -ENOMEM;
 }
 
 int young_wanted(struct agent *a, const uint8_t *body, size_t n)

@@ -43,7 +43,6 @@ static inline struct guest_thread *young_thread(const struct guest_young *y)
 int young_begin(struct guest_thread *g, const struct guest_fork *f, const struct tracee *child,
 		const struct user_regs_struct *regs) _must_check_;
 struct guest_young *young_find(struct agent *a, pid_t pid); /* as we see it */
-int young_hurry(struct guest_young *y) _must_check_; /* it grows at its first short pause between calls */
 void young_take_call(struct guest_young *y, const struct seccomp_notif *req);
 int young_reply(struct agent *a, const struct wire_reply *m) _must_check_;
 /* The one that stands for its agent; NULL: none. */

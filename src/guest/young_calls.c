@@ -129,10 +129,10 @@ static int settle_action(struct guest_young *y, unsigned sig)
 	return wire_young_action_encode(&m, link_out(y->a->link));
 }
 
-/* Its reader may answer by a signal. That must not be dropped by an action that home gets late, nor wait for long. */
+/* Its reader may answer by a signal. That must not be dropped by an action that home gets late. */
 static int prepare_write(struct guest_young *y)
 {
-	int r = young_hurry(y);
+	int r = 0;
 
 	for (unsigned sig = 1; r == 0 && sig <= (unsigned)SIGRTMAX; sig++)
 		r = (y->owed >> (sig - 1) & 1) && action_discards(y->a, sig) ? settle_action(y, sig) : 0;

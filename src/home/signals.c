@@ -589,7 +589,7 @@ static enum verdict disposition_of(const struct deputy *d, const struct inspect 
 	case SIGXFSZ:
 	case SIGSYS:
 		/* A core file needs the memory. */
-		return rlimits_allow_core(d->s->pid) ? MATTERS : FATAL;
+		return rlimits_allow_core(d->t.pid) ? MATTERS : FATAL;
 	default:
 		return FATAL;
 	}
@@ -622,6 +622,21 @@ bool signals_fatal_waits(const struct deputy *d)
 		if (has_signal(now.sig_waiting, sig) && disposition_of(d, &now, sig) != IGNORED)
 			return disposition_of(d, &now, sig) == FATAL;
 	return false;
+}
+
+int signals_fatal_first(const struct deputy *d)
+{
+	struct inspect now;
+	uint64_t acting = 0;
+	int sig;
+
+	if (!tracee_signal_waits(&d->t) || inspect_signals(d->t.pid, &now) < 0)
+		return 0;
+	for (sig = 1; sig < _NSIG; sig++)
+		if (has_signal(now.sig_waiting & ~d->t.saved_mask, sig) && disposition_of(d, &now, sig) != IGNORED)
+			acting |= 1ULL << (sig - 1);
+	sig = tracee_first_signal(&d->t, acting);
+	return sig && disposition_of(d, &now, sig) == FATAL ? sig : 0;
 }
 
 int signals_fatal_behind_pile(const struct deputy *d)

@@ -5,8 +5,8 @@
  *
  * Promise: a young process completes only calls that neither sleep long nor depend on signals. For anything else, for a
  * signal that waits for it, and when it has lived for a while, it gets a shepherd and an agent of its own, to whom
- * nothing of this shows. Must not: let a signal act on it, but SIGKILL; all others wait, as they do for a task that has
- * not got a processor yet.
+ * nothing of this shows. Must not: let a signal act before the host has told the mask and actions that it keeps. Until
+ * then all but SIGKILL wait, as they do for a task that has not got a processor yet.
  *
  * What is said here goes with what is sent next; who calls these functions sends it.
  *
@@ -23,6 +23,7 @@
 #include "step.h"
 #include "maxrss.h"
 #include "orders.h"
+#include "signals.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -45,6 +46,22 @@
 #define LEAVE_NS (30 * NSEC_PER_SEC) /* where many processes run, a new one must wait for its turn */
 #define AGAIN_MS 20
 #define LOOK_NS (5 * NSEC_PER_MSEC)
+#define WATCH_NS (2 * NSEC_PER_MSEC)
+
+static void on_watch_time(void *arg)
+{
+	struct deputy *d = arg;
+
+	d->park_timer = NULL;
+	d->s->news = true; /* young_look() */
+}
+
+/* Nothing tells a tracer of a signal for a task that stands. */
+static int watch_signals(struct deputy *d)
+{
+	d->park_timer = loop_add_timer(d->s->loop, clock_mono_ns() + WATCH_NS, on_watch_time, d);
+	return d->park_timer ? 0 : -ENOMEM;
+}
 
 int young_begin(struct deputy *maker, const struct tracee *t, struct shepherd_child *c)
 {
@@ -67,8 +84,11 @@ int young_begin(struct deputy *maker, const struct tracee *t, struct shepherd_ch
 	buf_init(&d->segments, 0);
 	buf_init(&d->answer, 0);
 	m.mask = t->saved_mask;
-	r = wire_young_encode(&m, link_out(s->link));
+	r = watch_signals(d);
+	if (r == 0)
+		r = wire_young_encode(&m, link_out(s->link));
 	if (r < 0) {
+		loop_remove(d->park_timer);
 		free(d);
 		return r;
 	}
@@ -85,6 +105,7 @@ void young_release(struct shepherd_child *c)
 	if (!d)
 		return;
 	c->young = NULL;
+	loop_remove(d->park_timer);
 	tracee_release(&d->t);
 	buf_release(&d->segments);
 	buf_release(&d->answer);
@@ -126,19 +147,16 @@ static int say_grown(struct shepherd *s, const struct shepherd_child *c)
 }
 
 /* The host has yet to tell what it has kept for itself. */
-static int ask_to_grow(struct shepherd *s, const struct shepherd_child *c)
+static int ask_to_grow(struct shepherd *s, pid_t pid)
 {
-	struct wire_young_wanted m = {.pid = c->pid};
-	int r = wire_young_wanted_encode(&m, link_out(s->link));
-
-	return r;
+	return wire_young_wanted_encode(&(struct wire_young_wanted){.pid = pid}, link_out(s->link));
 }
 
 /* The same instead of an answer to its call, which has done nothing, and is made again afterwards. */
 static int grow_before_call(struct shepherd *s, struct shepherd_child *c)
 {
 	c->young->call.phase = CALL_NONE;
-	return ask_to_grow(s, c);
+	return ask_to_grow(s, c->pid);
 }
 
 static int set_action(struct deputy *d, uint64_t sig, const struct sigframe_action *x)
@@ -184,19 +202,38 @@ static bool waits_for_daemon(struct shepherd *s, struct shepherd_child *c)
 	return loop_add_timer(s->loop, c->look_ns, on_daemon_time, s);
 }
 
+/* At home its sender would have settled the process's fate, whatever signals follow. */
+static int end_by_signal(struct shepherd *s, struct shepherd_child *c, int sig)
+{
+	struct tracee *t = &c->young->t;
+	uint64_t deadline = clock_mono_ns() + LEAVE_NS;
+	int r = tracee_set_mask(t, ~(1ULL << (sig - 1)));
+
+	while (r == 0 && t->stop != TRACEE_ENDED) {
+		r = tracee_resume(t, TRACEE_CONT, t->stop == TRACEE_SIGNAL && t->sig == sig ? sig : 0);
+		if (r == 0)
+			r = tracee_wait(t, deadline);
+	}
+	if (r < 0)
+		young_kill(c);
+	return forget_ended(s, c);
+}
+
 /* The deputy stands. */
 static int give_shepherd(struct shepherd *s, struct shepherd_child *c)
 {
 	struct user_regs_struct regs = deputy_asleep(c->young);
 	uint64_t deadline = clock_mono_ns() + LEAVE_NS;
-	int r;
+	int r, fatal;
 
 	if (waits_for_daemon(s, c))
 		return 0;
 	r = set_actions(c);
 	if (r == 0)
 		r = tracee_set_regs(&c->young->t, &regs);
-
+	fatal = r == 0 ? signals_fatal_first(c->young) : 0;
+	if (fatal)
+		return end_by_signal(s, c, fatal);
 	if (r == 0)
 		r = fork_give_shepherd(c->young, &c->young->t, c);
 	/* There may be no process to be had just now, as the user has so many. */
@@ -224,6 +261,12 @@ static int read_scratch(void *ctx, size_t off, void *p, size_t n)
 	return tracee_read(&d->t, d->scratch + off, p, n);
 }
 
+/* A call of ours may have taken a SIGSTOP. */
+static bool has_signal(const struct deputy *d)
+{
+	return tracee_signal_waits(&d->t) || d->t.sigstop != SIGSTOP_NONE;
+}
+
 static int send_reply(struct deputy *d, int64_t ret)
 {
 	struct wire_bytes seg = d->call.m.segments;
@@ -234,6 +277,8 @@ static int send_reply(struct deputy *d, int64_t ret)
 	buf_clear(&d->answer);
 	r = seg.len ? sysc_collect(seg.data, seg.len, ret, 0, read_scratch, d, &d->answer) : 0;
 	m.segments = (struct wire_bytes){d->answer.len ? buf_head(&d->answer) : NULL, d->answer.len};
+	if (r == 0 && has_signal(d)) /* before the host answers a change of mask or actions */
+		r = ask_to_grow(d->s, d->t.pid);
 	if (r == 0)
 		r = wire_reply_encode(&m, link_out(d->s->link));
 	return r;
@@ -424,8 +469,7 @@ int young_call(struct shepherd *s, const struct wire_call *m)
 		return r;
 	s->calls++;
 	s->status_due = true;
-	/* At home a signal that waits may act before the next call. A call of ours may have taken a SIGSTOP. */
-	if (tracee_signal_waits(&d->t) || d->t.sigstop != SIGSTOP_NONE)
+	if (has_signal(d)) /* at home it may act before the next call */
 		return grow_before_call(s, c);
 	if (m->nr == SYS_write && proc_fd_type(c->pid, (int)m->args[0]) != S_IFIFO)
 		return grow_before_call(s, c);
@@ -433,6 +477,16 @@ int young_call(struct shepherd *s, const struct wire_call *m)
 }
 
 /* ---- the rest --------------------------------------------------------------------------------------------------- */
+
+static int look_for_signals(struct shepherd *s, struct deputy *d)
+{
+	struct inspect now;
+	bool waits = d->t.stop == TRACEE_RUNNING ? inspect_signals(d->t.pid, &now) == 0 && now.sig_waiting
+						 : has_signal(d);
+	int r = waits && s->link ? ask_to_grow(s, d->t.pid) : 0;
+
+	return r < 0 ? r : watch_signals(d);
+}
 
 int young_look(struct shepherd *s)
 {
@@ -443,7 +497,9 @@ int young_look(struct shepherd *s)
 		pid_t pid = c->pid;
 
 		next = c->next;
-		if (c->young && tracee_poll(&c->young->t) > 0)
+		if (c->young && !c->young->park_timer && look_for_signals(s, c->young) < 0)
+			r = -ENOMEM;
+		else if (c->young && tracee_poll(&c->young->t) > 0)
 			r = unless_killed(s, pid, handle_stop(s, c));
 		else if (c->young && c->daemon_ns)
 			r = give_shepherd(s, c);
@@ -571,7 +627,7 @@ int young_leave(struct shepherd *s)
 	int r = 0;
 
 	for (const struct shepherd_child *c = s->children; r == 0 && c; c = c->next)
-		r = c->young ? ask_to_grow(s, c) : 0;
+		r = c->young ? ask_to_grow(s, c->pid) : 0;
 	while (r == 0 && young_any(s)) {
 		r = link_flush_wait(s->link, clock_mono_ns() + LOOK_NS, &e);
 		if (r == 0)

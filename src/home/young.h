@@ -21,7 +21,7 @@ static inline bool young_any(const struct shepherd *s)
 		c = c->next;
 	return c;
 }
-int young_look(struct shepherd *s); /* one of them may have stopped or ended */
+int young_look(struct shepherd *s); /* one of them may have stopped or ended, or have a signal */
 int young_grows(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GROWS */
 int young_gone(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GONE */
 int young_peak(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_PEAK */

@@ -58,9 +58,9 @@ int view_of_descriptor(pid_t pid, int fd, struct view *ret)
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", pid, fd);
 	n = readlink(path, link, sizeof(link) - 1);
-	if (n < 0)
+	if (n < 0 && errno != ENAMETOOLONG) /* nothing in /proc has so long a path */
 		return errno == ENOENT ? -EBADF : -errno;
-	link[n] = '\0';
+	link[n < 0 ? 0 : n] = '\0';
 	*ret = view_seen_by(link, pid);
 	return 0;
 }

@@ -19,6 +19,7 @@
 #include "../base/file.h"
 #include "image.h"
 
+#define PEEKS_MOST 64 /* the kernel goes through the queue anew for each */
 #define TRACEE_OPTIONS (PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE)
 #define GET_SYSCALL_USER_DISPATCH_CONFIG_ 0x4211 /* linux/ptrace.h */
 #define LOOK_NS (5 * (long)NSEC_PER_MSEC)
@@ -488,6 +489,23 @@ bool tracee_signal_waits(const struct tracee *t)
 			return true; /* or it cannot be said */
 	}
 	return false;
+}
+
+int tracee_first_signal(const struct tracee *t, uint64_t among)
+{
+	struct __ptrace_peeksiginfo_args args = {.nr = 1};
+	siginfo_t info;
+
+	for (args.flags = 0; args.flags <= PTRACE_PEEKSIGINFO_SHARED; args.flags++) {
+		for (args.off = 0; args.off < PEEKS_MOST && ptrace(PTRACE_PEEKSIGINFO, t->pid, &args, &info) > 0;
+		     args.off++) {
+			if (among >> (info.si_signo - 1) & 1)
+				return info.si_signo;
+		}
+		if (args.off == PEEKS_MOST)
+			break;
+	}
+	return 0;
 }
 
 uint64_t tracee_sent_signals(const struct tracee *t)

@@ -137,6 +137,8 @@ int tracee_mask_more(struct tracee *t, uint64_t set) _must_check_;
 bool tracee_dispatches_calls(const struct tracee *t);
 /* Does a signal wait for the stopped task, blocked or not? Two short calls, where inspect_pending() reads a file. */
 bool tracee_signal_waits(const struct tracee *t);
+/* Which of these (bit N-1) has waited longest, those for the thread before those for its process? 0: none is found. */
+int tracee_first_signal(const struct tracee *t, uint64_t among);
 /* Those that wait for its process and may have been for its whole group, from kill(2) or a terminal: bit N-1. */
 uint64_t tracee_sent_signals(const struct tracee *t);
 /* Has an instruction of the stopped task failed, and the signal for that is still to be told? The next stop is for it.

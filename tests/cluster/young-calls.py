@@ -55,6 +55,24 @@ def when_ready(prepare, then, sig):
 def awaited(sig):
     signal.pthread_sigmask(signal.SIG_BLOCK, [sig]), libc.syscall(13, sig, None, Action(), 8)
     return when_ready(lambda: libc.syscall(13, sig, Action(), None, 8), lambda: signal.sigtimedwait([sig], 20) is None, sig)
+def overtaken(first, second):
+    "The child makes no call that goes home."
+    if not (pid := libc.syscall(57)): any(iter(int, 1))
+    os.kill(pid, first), os.kill(pid, second)
+    return os.waitpid(pid, os.WUNTRACED)[1]
+def during_a_call():
+    "It blocks the signal after a call that ends after the signal was sent."
+    os.mkfifo('fifo')
+    if not (pid := libc.syscall(57)): libc.open(b'fifo', 0), libc.syscall(14, 0, Action(-1), None, 8), libc.syscall(231, 0)
+    while open(f'/proc/{pid}/wchan').read() not in ('wait_for_partner', 'fifo_open'): pass
+    os.kill(pid, signal.SIGTERM), os.close(os.open('fifo', os.O_RDWR)), os.unlink('fifo')
+    return os.waitpid(pid, 0)[1]
+def deep():
+    for _ in range(20): os.mkdir('d' * 250), os.chdir('d' * 250)
+    made = in_child(lambda: libc.open(b'new', os.O_CREAT | os.O_EXCL, 0o600) < 0)
+    os.unlink('new')
+    for _ in range(20): os.chdir('..'), os.rmdir('d' * 250)
+    return made
 ''' + asked.ANSWERS
 
 
@@ -80,6 +98,9 @@ CHILDREN = {
     'broken-pipe': '[broken(x) for x in (signal.SIG_DFL, signal.SIG_IGN, lambda *_: 0)]',
     'full-pipe': 'full()',
     'signal-after-its-word': 'awaited(signal.SIGWINCH)',
+    'first-signal-decides': '[overtaken(signal.SIGTERM, second) for second in (signal.SIGSTOP, signal.SIGUSR1)]',
+    'signal-during-a-call': 'during_a_call()',
+    'deep-directory': 'deep()',
     'reset-and-ignore': 'in_child(reset_and_ignore)',
 }
 
