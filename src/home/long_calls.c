@@ -91,7 +91,7 @@ static int ask_ahead(struct shepherd *s, struct long_call *c)
 /* Would the deputy have something else to do first? */
 static bool is_behind(struct shepherd *s, int fd)
 {
-	return owed_names(s, fd) || s->late_errors || direct_needs_stop(s) || terminal_holds_call(s);
+	return owed_names(s, fd) || s->late_errors || direct_needs_stop(s) || terminal_holds_calls(s);
 }
 
 static bool suits_write(const struct shepherd *s, const struct long_call *c, struct stat *ret)

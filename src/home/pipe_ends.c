@@ -92,7 +92,8 @@ bool pipe_may_be_lent(const struct deputy *d, bool to_read)
 
 		if (other == d || (other->state != DEPUTY_BUSY && other->call.phase == CALL_NONE))
 			continue;
-		if (!sysc_waits(m->nr) || (to_read && m->nr == SYS_read && lent_type(s, (int)m->args[0]) == S_IFIFO))
+		if (!sysc_is_passive(m->nr) ||
+		    (to_read && m->nr == SYS_read && lent_type(s, (int)m->args[0]) == S_IFIFO))
 			return false;
 	}
 	return true;

@@ -196,7 +196,7 @@ void pipe_writes_close(const struct shepherd *s, struct pipe_writes *all)
 static uint64_t size_now(struct shepherd *s, struct shepherd_pipe *p, uint64_t more)
 {
 	if (p->terminal)
-		return s->threads_n == 1 && terminal_device(s, p->fd) == p->terminal ? TERMINAL_ROOM : 0;
+		return terminal_device(s, p->fd) == p->terminal ? TERMINAL_ROOM : 0;
 	if (!waiters_sleep(&p->waiters) || open_pipe(s, p) < 0 || !has_reader(p->own))
 		return 0;
 	(void)pipe_note_stream(p->own, &p->streamed, more);

@@ -10,6 +10,9 @@
  * all of the backlog into one write(). That holds the terminal's lock until it is done, so every later writer waits
  * behind it, as behind a full buffer: iterate_tty_write() in drivers/tty/tty_io.c.
  *
+ * Nor can the calls of a process with threads wait, as the one that is to free the terminal may be among them. Only its
+ * exit waits, for a while: a terminal may close at the end of the process.
+ *
  * A process that is killed leaves its backlog unwritten, as if it had been killed in those writes.
  */
 #include "terminal.h"
@@ -25,6 +28,7 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/time.h>
 #include <sys/wait.h>
@@ -40,6 +44,7 @@
 #define LOOK_NS (20 * NSEC_PER_MSEC)
 #define AGAIN_NS (10 * NSEC_PER_SEC) /* so long the deputy then makes the writes; it is the terminal that is slow */
 #define WRITER_NS (2 * NSEC_PER_SEC) /* for the writer to begin; the link is taken for broken after six */
+#define EXIT_NS (10 * NSEC_PER_SEC) /* so long the exit of a process with threads waits for the writer */
 #define BACKLOG_MOST (1U << 20) /* far more than the room that a host gets */
 #define CONSOLES 64 /* minor numbers; serial lines follow */
 #define PTY_MASTER makedev(TTYAUX_MAJOR, 2)
@@ -48,6 +53,7 @@ struct terminal {
 	struct buf backlog;
 	int fd; /* the guest's open file, while there is a backlog */
 	uint64_t signals; /* that the guest had got before it */
+	int writer; /* a pipe that ends with the last writer of a process with threads; or -1 */
 	struct loop_watch *timer;
 	uint64_t again_ns;
 };
@@ -59,22 +65,28 @@ struct terminal *terminal_new(void)
 	if (!t)
 		return NULL;
 	buf_init(&t->backlog, BACKLOG_MOST);
-	t->fd = -1;
+	t->fd = t->writer = -1;
 	return t;
 }
 
 static void drop_backlog(struct terminal *t)
 {
 	buf_release(&t->backlog);
-	loop_remove(take_ptr(t->timer));
 	if (t->fd >= 0)
 		(void)close(take_fd(&t->fd));
+}
+
+static void forget_writer(struct terminal *t)
+{
+	if (t->writer >= 0)
+		(void)close(take_fd(&t->writer));
 }
 
 void terminal_forget(struct shepherd *s)
 {
 	s->terminal->timer = NULL; /* gone with the loop */
 	drop_backlog(s->terminal);
+	forget_writer(s->terminal);
 }
 
 /* On a serial line the time of a byte may matter. */
@@ -145,10 +157,14 @@ static void write_if_ready(struct terminal *t)
 /* Or about to be: its parent may see the stop before we do. */
 static bool is_stopped(const struct shepherd *s)
 {
-	const struct tracee *t = &s->threads[0]->t;
+	for (size_t i = 0; i < s->threads_n; i++) {
+		const struct tracee *t = &s->threads[i]->t;
 
-	return s->head.stopped || t->group_stop || t->given == SIGSTOP || t->given == SIGTSTP || t->given == SIGTTIN ||
-	       t->given == SIGTTOU;
+		if (t->group_stop || t->given == SIGSTOP || t->given == SIGTSTP || t->given == SIGTTIN ||
+		    t->given == SIGTTOU)
+			return true;
+	}
+	return s->head.stopped;
 }
 
 static bool is_interrupted(const struct shepherd *s)
@@ -161,6 +177,20 @@ void terminal_moved_on(struct shepherd *s)
 	s->terminal->signals = is_interrupted(s) ? UINT64_MAX : 0;
 }
 
+static bool cannot_wait(const struct shepherd *s)
+{
+	return s->threads_n == 1 ? is_interrupted(s) : !is_stopped(s);
+}
+
+static bool any_call_waits(const struct shepherd *s)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		if (s->threads[i]->call.phase == CALL_WAITS)
+			return true;
+	}
+	return false;
+}
+
 static void on_time(void *arg);
 
 /* Until the call has begun: another part may take the stop that was meant for that. */
@@ -168,7 +198,7 @@ static int look_soon(struct shepherd *s)
 {
 	struct terminal *t = s->terminal;
 
-	if (t->timer || (!t->backlog.len && s->threads[0]->call.phase != CALL_WAITS))
+	if (t->timer || (!t->backlog.len && t->writer < 0 && !any_call_waits(s)))
 		return 0;
 	t->timer = loop_add_timer(s->loop, clock_mono_ns() + LOOK_NS, on_time, s);
 	return t->timer ? 0 : -ENOMEM;
@@ -177,14 +207,24 @@ static int look_soon(struct shepherd *s)
 static void on_time(void *arg)
 {
 	struct shepherd *s = arg;
-	struct deputy *d = s->threads[0];
+	struct terminal *t = s->terminal;
+	bool wakes;
 
-	s->terminal->timer = NULL;
-	d->t.given = 0; /* if no stop has followed by now, none will: the process ignores it, or is orphaned */
+	t->timer = NULL;
+	/* If no stop has followed by now, none will: the process ignores the signal, or is orphaned. */
+	for (size_t i = 0; i < s->threads_n; i++)
+		s->threads[i]->t.given = 0;
 	if (!is_stopped(s))
-		write_if_ready(s->terminal);
-	if (d->call.phase == CALL_WAITS && d->state == DEPUTY_IDLE && (!s->terminal->backlog.len || is_interrupted(s)))
-		(void)!tracee_interrupt(&d->t); /* its call is begun at that stop; killed: its end follows */
+		write_if_ready(t);
+	if (t->writer >= 0 && poll(&(struct pollfd){.fd = t->writer}, 1, 0) > 0)
+		forget_writer(t);
+	wakes = !t->backlog.len || cannot_wait(s);
+	for (size_t i = 0; wakes && i < s->threads_n; i++) {
+		struct deputy *d = s->threads[i];
+
+		if (d->call.phase == CALL_WAITS && d->state == DEPUTY_IDLE)
+			(void)!tracee_interrupt(&d->t); /* its call is begun at that stop; killed: its end follows */
+	}
 	if (look_soon(s) < 0)
 		deputy_lost(s, "out of memory");
 }
@@ -251,7 +291,7 @@ static int await_writer(int heard)
 	return 0;
 }
 
-/* As a grandchild, whose end is no news to a tracer. */
+/* As a grandchild, whose end is no news to a tracer. Returns a pipe that ends with it. */
 static int start_writer(struct terminal *t)
 {
 	_cleanup_close_ int heard = -1;
@@ -271,7 +311,8 @@ static int start_writer(struct terminal *t)
 	if (r < 0)
 		return r;
 	(void)waitpid(child, NULL, 0);
-	return await_writer(heard);
+	r = await_writer(heard);
+	return r < 0 ? r : take_fd(&heard);
 }
 
 void terminal_settle(struct shepherd *s)
@@ -286,17 +327,27 @@ void terminal_settle(struct shepherd *s)
 	if (r < 0)
 		log_warn("process %d: %zu bytes for its terminal, which takes none, may be lost or late: %s", s->pid,
 			 t->backlog.len, strerror(-r));
+	forget_writer(t);
+	t->writer = r < 0 ? -1 : r;
+	if (s->threads_n == 1)
+		forget_writer(t);
 	t->again_ns = clock_mono_ns() + AGAIN_NS;
 	drop_backlog(t);
 }
 
-bool terminal_holds_call(struct shepherd *s)
+bool terminal_holds_calls(struct shepherd *s)
 {
 	if (!s->terminal->backlog.len)
 		return false;
-	if (is_interrupted(s))
+	if (cannot_wait(s))
 		terminal_settle(s);
 	else if (!is_stopped(s))
 		write_if_ready(s->terminal);
 	return s->terminal->backlog.len;
+}
+
+bool terminal_holds_exit(const struct deputy *d)
+{
+	return d->call.m.nr == SYS_exit_group && d->s->terminal->writer >= 0 && d->signals_given == d->call.m.signals &&
+	       clock_mono_ns() - d->call.begun_ns < EXIT_NS;
 }

@@ -11,8 +11,9 @@ void terminal_forget(struct shepherd *s); /* in the shepherd of a child */
 unsigned terminal_device(const struct shepherd *s, int fd);
 /* What the host has answered. It may have to wait, and then terminal_device() is 0. */
 int terminal_write(struct shepherd *s, int fd, struct wire_bytes content) _must_check_;
-/* The guest's call is to wait for earlier writes. Its idle deputy is interrupted when that is over. */
-bool terminal_holds_call(struct shepherd *s);
+/* The guest's calls are to wait for earlier writes. Their idle deputies are interrupted when that is over. */
+bool terminal_holds_calls(struct shepherd *s);
+bool terminal_holds_exit(const struct deputy *d); /* the same for this call alone */
 void terminal_moved_on(struct shepherd *s); /* before signals are counted anew, for another host */
 /* Before the process runs at home: whatever it writes next follows what still waits. */
 void terminal_settle(struct shepherd *s);

@@ -117,6 +117,13 @@ bool sysc_waits(unsigned nr)
 	return row && row->detail->waits;
 }
 
+bool sysc_is_passive(unsigned nr)
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	return row && (row->detail->waits || row->detail->receives);
+}
+
 enum sysc_early sysc_is_early(unsigned nr, const uint64_t args[6])
 {
 	const struct sysc_row *row = sysc_row(nr);

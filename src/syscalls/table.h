@@ -116,8 +116,8 @@ struct sysc_detail {
 	uint8_t nargs;
 	uint8_t own_mask; /* 1 + index of the argument with the signal mask that it sleeps with; 0: it has none */
 	/* The flags, which syscalls.tbl explains. */
-	bool block, range, allocates, counted, reads, writes, waits, spreads, early, offered, fixed, unfixes, alters,
-	    signals;
+	bool block, range, allocates, counted, reads, writes, waits, receives, spreads, early, offered, fixed, unfixes,
+	    alters, signals;
 	uint16_t ncases;
 	const struct sysc_case *cases;
 	struct sysc_arg arg[6];

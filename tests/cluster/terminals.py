@@ -18,12 +18,14 @@ import promises
 from yard import Yard
 
 GUEST = '''
-import os, signal, sys, termios
+import os, signal, sys, termios, threading
 def take_turns(fds, first, end):
     for i in range(first, end):
         os.write(fds[i % len(fds)], b'%07d\\n' % i)
 def asks_between(first, end):
     return all(numbers(out, i, i + 50) and os.isatty(out) and termios.tcgetattr(out) for i in range(first, end, 50))
+def beside(wait):
+    threading.Thread(target=wait, daemon=True).start()
 def until_signal():
     try: numbers(out, 0, 10 ** 7)
     except KeyboardInterrupt: return 'interrupted'
@@ -39,7 +41,7 @@ def lines(first: int, end: int) -> bytes:
 class Screen(contextlib.ExitStack):
     """A pseudoterminal, and a guest that has it open as `out`."""
 
-    def __init__(self, y: Yard, flags: int = 0) -> None:
+    def __init__(self, y: Yard, flags: int = 0, thread: str = '') -> None:
         super().__init__()
         self.y, (self.master, self.slave) = y, os.openpty()
         self.callback(os.close, self.slave)
@@ -47,6 +49,8 @@ class Screen(contextlib.ExitStack):
         tty.setraw(self.slave)
         self.guest = self.enter_context(asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], 'h1'))
         self.guest(f'globals().update(out=os.open({os.ttyname(self.slave)!r}, os.O_WRONLY | os.O_NOCTTY | {flags}))')
+        if thread:
+            self.guest(f'beside(lambda: {thread})')
 
     def hang_up(self) -> None:
         if self.master >= 0:
@@ -153,9 +157,9 @@ def unread(y: Yard) -> None:
         assert got == lines(0, len(got) // 8 + 1)[:len(got)]
 
 
-def stopped(y: Yard) -> None:
+def stopped(y: Yard, thread: str = '') -> None:
     """Nothing follows the prompt that a shell writes when the process has stopped; the rest comes when it goes on."""
-    with Screen(y) as s:
+    with Screen(y, thread=thread) as s:
         pid, got = s.guest.p.pid, b''
         s.guest.begin('numbers(out, 0, 10 ** 7)')
         for _ in range(10):
@@ -196,7 +200,46 @@ def left_to_home(y: Yard) -> None:
         assert s.guest.made_at_home()['write'] >= 5000
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (ahead, prompt, stalled, cannot_wait, unread, stopped, hung_up, left_to_home)}
+IDLE = 'threading.Event().wait()'
+
+
+def beside_a_thread(y: Yard) -> None:
+    """Whether that waits on the host or at home."""
+    for thread in IDLE, 'signal.pause()', 'signal.sigwait([signal.SIGHUP])', '(pair := __import__("socket").socketpair())[0].recv(1)':
+        with Screen(y, thread=thread) as s:
+            for _ in range(4):
+                assert s.guest('numbers(out, 0, 500)') == 500 and s.read(4000) == lines(0, 500), thread
+            s.assert_ahead(2000)
+
+
+def stalled_with_threads(y: Yard) -> None:
+    """Other calls go on, as one of them may be what frees the terminal. Later writes stay behind."""
+    with Screen(y, thread=IDLE) as s:
+        s.stall()
+        assert s.guest.end() == (1010, 1)
+        s.guest.begin('termios.tcflow(out, termios.TCOON), numbers(out, 1010, 1100)')
+        assert s.read(800) == lines(1000, 1100) and s.guest.end() == (None, 1100)
+
+
+def ends_with_threads(y: Yard) -> None:
+    """It lives until its output is shown, as its end may close the terminal."""
+    with Screen(y, thread=IDLE) as s:
+        s.stall()
+        assert s.guest.end() == (1010, 1)
+        with contextlib.closing(open(os.pidfd_open(s.guest.p.pid))) as ended:
+            s.guest.begin('os._exit(0)')
+            assert not select.select([ended], [], [], 0.5)[0], 'it has ended'
+            s.go_on()
+            assert select.select([ended], [], [], 5)[0] and s.read(80) == lines(1000, 1010)
+
+
+def stopped_with_threads(y: Yard) -> None:
+    stopped(y, IDLE)
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (
+    ahead, prompt, stalled, cannot_wait, unread, stopped, hung_up, left_to_home, beside_a_thread, stalled_with_threads,
+    ends_with_threads, stopped_with_threads)}
 
 
 def run(argv: list[str]) -> None:
