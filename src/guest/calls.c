@@ -22,7 +22,7 @@
 #include "files.h"
 #include "fixed.h"
 #include "hold.h"
-#include "isatty.h"
+#include "refusals.h"
 #include "link.h"
 #include "long_calls.h"
 #include "map.h"
@@ -331,7 +331,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 				     "it keeps writing a mapped file, or holds a robust mutex there");
 		return r < 0 ? r : agent_take_back(g, req->id);
 	}
-	isatty_note_call(a, nr, args);
+	refusals_note_call(a, nr, args);
 	if (r == 0)
 		r = long_call_holds(g, req);
 	if (r == 0)
@@ -353,7 +353,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 	if (r == 0)
 		r = files_call(g, req);
 	if (r == 0)
-		r = isatty_call(g, req);
+		r = refusals_call(g, req);
 	if (r == 0)
 		r = sleep_call(g, req);
 	if (r != 0)
@@ -590,7 +590,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 	if (r == 0 && ret >= 0)
 		r = raw_clock_replied(g);
 	mask_replied(g, m->ret);
-	isatty_replied(g, ret);
+	refusals_replied(g, ret);
 	fixed_replied(g, r < 0 ? r : ret, &a->segments);
 	names_replied(g, r < 0 ? r : ret, &a->segments);
 	if (r == -EFAULT)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What libraries ask about a file that they have just opened: its attributes, its flags, its position, and whether it
- * is a terminal. Each question would double the trips of a program that goes through many small files.
+ * What libraries ask about a file that they have just opened: its attributes, its flags, its position, its path, and
+ * whether it is a terminal. Each question would double the trips of a program that goes through many small files.
  * Promise: home would give the same answer. Must not: keep a file for long that home lent before it was written.
  *
  * Such a file is on trial (FILE_NEW). Home has looked at the free space only at the open(), and cannot offer direct or
@@ -15,7 +15,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
@@ -26,6 +28,7 @@
 /* Flags of open() that the file keeps, and those that it does not: do_dentry_open() in fs/open.c. */
 #define FLAGS_KEPT (O_ACCMODE | O_APPEND | O_NONBLOCK | O_NOFOLLOW | O_NOATIME | LARGE_FILE)
 #define FLAGS_SPENT (O_CREAT | O_EXCL | O_NOCTTY | O_TRUNC | O_CLOEXEC)
+#define FLAGS_SET (O_APPEND | O_NONBLOCK | O_DIRECT | O_NOATIME | O_ASYNC) /* by F_SETFL: setfl() in fs/fcntl.c */
 
 void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq)
 {
@@ -111,6 +114,69 @@ static int serve_statx(struct agent *a, const struct seccomp_notif *req, struct 
 	return answer_call(a, req, 0);
 }
 
+int file_path(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_file_path m;
+
+	if (wire_file_path_decode(&m, body, n) < 0 || !m.path.len)
+		return -EPROTO;
+	a->files->path.file = m.file;
+	a->files->path.len = m.path.len;
+	memcpy(a->files->path.text, m.path.data, m.path.len);
+	return 0;
+}
+
+/* clang asks for the true name of each header. */
+int opens_serve_path(struct agent *a, const struct seccomp_notif *req)
+{
+	const struct files *all = a->files;
+	const struct guest_file *f = all->path.len ? lent_by_id(a, all->path.file) : NULL;
+	char link[FILE_LINK_SIZE], asked[FILE_LINK_SIZE];
+	struct sysc_question q;
+	size_t n;
+
+	if (!f)
+		return 0;
+	q = sysc_question((unsigned)req->data.nr, (const uint64_t *)req->data.args);
+	if (q.asks != SYSC_ASKS_LINK || q.size < all->path.len || !attributes_hold(a, f))
+		return 0;
+	n = (size_t)snprintf(link, sizeof(link), FILE_LINK, f->fd) + 1;
+	if (agent_mem_read(a, q.path, asked, n) < 0 || memcmp(asked, link, n) != 0 ||
+	    agent_mem_write(a, q.out, all->path.text, all->path.len) < 0)
+		return 0;
+	return answer_call(a, req, all->path.len);
+}
+
+int opens_nonblock_offered(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_nonblock_offer m;
+
+	a->files->nonblock = true;
+	return wire_nonblock_offer_decode(&m, body, n);
+}
+
+/* Ruby takes O_NONBLOCK from each file, and Go sets it for a moment. It has no effect on an ordinary one. */
+static int set_flags(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+{
+	int changed = (f->flags ^ (int)req->data.args[2]) & FLAGS_SET;
+
+	if (!a->files->nonblock || f->direct >= 0 || (changed & ~O_NONBLOCK))
+		return 0;
+	f->flags ^= changed;
+	f->nonblock_owed ^= changed != 0;
+	return answer_call(a, req, 0);
+}
+
+int opens_settle(struct agent *a, struct guest_file *f)
+{
+	struct wire_file_nonblock m = {.file = f->id, .on = (f->flags & O_NONBLOCK) != 0};
+
+	if (!f->nonblock_owed)
+		return 0;
+	f->nonblock_owed = false;
+	return wire_file_nonblock_encode(&m, link_out(a->link));
+}
+
 int opens_cloexec_offered(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_cloexec_offer m;
@@ -131,11 +197,16 @@ static int set_cloexec(struct agent *a, const struct seccomp_notif *req, struct 
 	return r < 0 ? r : answer_call(a, req, 0);
 }
 
+/* By fcntl(), or ioctl(FIOCLEX). */
 static int serve_flags(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
-	if (!f->flags || f->touched) /* F_SETFL takes the file home, but ioctl(FIONBIO) and F_SETFD may not */
+	if (!f->flags || f->touched) /* ioctl(FIONBIO) and F_SETFD need not take the file home */
 		return 0;
+	if (req->data.nr == SYS_ioctl)
+		return a->files->cloexec ? set_cloexec(a, req, f) : 0;
 	switch (req->data.args[1]) {
+	case F_SETFL:
+		return set_flags(a, req, f);
 	case F_GETFL:
 		return answer_call(a, req, f->flags);
 	case F_GETFD:
@@ -178,6 +249,8 @@ int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_f
 	case SYS_statx:
 		return serve_statx(a, req, f);
 	case SYS_ioctl:
+		if ((uint32_t)args[1] == FIOCLEX)
+			return serve_flags(a, req, f);
 		if (!sysc_asks_terminal(SYS_ioctl, (const uint64_t *)args) ||
 		    f->pipe.heard_ns) /* that may be a terminal */
 			return 0;

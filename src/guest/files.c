@@ -158,6 +158,8 @@ int lent_give_back(struct agent *a, struct guest_file *f)
 	reads_end(a, f);
 	scans_close_window(a);
 	r = files_flush(a); /* who waits for this file finds all that the guest wrote before its last read */
+	if (r == 0)
+		r = opens_settle(a, f);
 	m.moved = f->position != f->told;
 	m.position = f->position;
 	forget_file(a, f);
@@ -253,7 +255,9 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 
 		f->touched |= (int)args[0] == f->fd ? !sysc_question(nr, args).asks
 						    : f->written && sysc_leaves(nr, args, f->fd) != SYSC_LEAVES_ALL;
-		if (f->pipe.heard_ns || ends || needs_it_home(f, nr, args) || opens_trial_ends_by(f, nr, args))
+		if (opens_settle(a, f) < 0)
+			r = -ENOMEM;
+		else if (f->pipe.heard_ns || ends || needs_it_home(f, nr, args) || opens_trial_ends_by(f, nr, args))
 			r = lent_give_back(a, f);
 		else if ((r = positions_tell(a, f)) == 0 && f->has_position)
 			f->has_position = sysc_leaves(nr, args, f->fd) <= SYSC_LEAVES_POSITION;
@@ -358,6 +362,8 @@ int files_call(struct guest_thread *g, const struct seccomp_notif *req)
 
 	if (!f) {
 		r = pipe_reads_call(g, req);
+		if (r == 0)
+			r = opens_serve_path(a, req);
 		a->files->served += r > 0;
 		return r;
 	}

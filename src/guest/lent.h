@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The files and pipes that home has lent: for files.c, file_*.c, devices.c, isatty.c, long_calls.c and pipe_reads.c. */
+/* The files and pipes that home has lent: for files.c, file_*.c, devices.c, long_calls.c, pipe_reads.c and refusals.c.
+ */
 #ifndef GODWIT_GUEST_LENT_H
 #define GODWIT_GUEST_LENT_H
 
@@ -26,6 +27,7 @@ struct guest_file {
 	uint32_t id; /* home's number for it */
 	bool touched; /* home has made calls by the descriptor, which may have locked the file or moved a written one */
 	int flags; /* as F_GETFL gives them after the open(); 0: not known */
+	bool nonblock_owed; /* home has the other O_NONBLOCK */
 	bool cloexec; /* of the descriptor; known like those flags */
 	unsigned trial; /* writes that are to follow at once, or it goes back: file_opens.c */
 	unsigned streak; /* small calls in a row */
@@ -101,10 +103,15 @@ struct files {
 	bool seeks; /* home takes FILE_SEEK */
 	bool long_calls; /* and LONG_CALL */
 	bool cloexec; /* and NAMES_CLOEXEC */
+	bool nonblock; /* and FILE_NONBLOCK */
 	struct {
 		uint32_t file, mask;
 		uint8_t attributes[WIRE_FILE_STATX_ATTRIBUTES_MAX];
 	} statx; /* the last FILE_STATX */
+	struct {
+		uint32_t file, len;
+		char text[WIRE_FILE_PATH_PATH_MAX];
+	} path; /* the last FILE_PATH */
 	struct long_call *long_call; /* that is under way; NULL: none */
 	struct loop_watch *tell; /* the positions of shared files */
 	struct loop_watch *look; /* closes those for reading */
@@ -113,7 +120,11 @@ struct files {
 	uint64_t wrote_ns; /* when the agent last answered a write */
 	uint64_t jumped; /* bytes of disk that writes at other places may have taken */
 	uint64_t served; /* calls that were answered, and home was not told of */
-	unsigned no_terminals; /* isatty.c: a bit for each descriptor */
+	unsigned no_terminals; /* refusals.c: a bit for each descriptor */
+	struct {
+		bool is_open;
+		int fd;
+	} epoll; /* that has last refused a file */
 	bool locks; /* closing any descriptor of a file takes the process's locks from it: fcntl_locking(2) */
 	uint64_t spread; /* the last CALL that may have given descriptors to others */
 	struct term {
@@ -164,6 +175,8 @@ bool positions_tell_soon(struct agent *a); /* of shared files. False: out of mem
 int writes_put(struct agent *a) _must_check_; /* as files_flush(), but the window stays open and nothing is sent yet */
 int pipe_reads_call(struct guest_thread *g, const struct seccomp_notif *req);
 int pipe_reads_end(struct agent *a) _must_check_; /* of the loan; that goes with what is sent next */
+int opens_settle(struct agent *a, struct guest_file *f) _must_check_; /* before home may look at its flags */
+int opens_serve_path(struct agent *a, const struct seccomp_notif *req) _must_check_; /* 1: it is answered */
 int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* any other call */
 void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq); /* it is lent behind that CALL */
 void opens_begin_trial(struct guest_file *f);

@@ -127,7 +127,7 @@ struct guest_thread {
 		bool stands; /* it is in that stop */
 	} futex;
 	uint64_t slept_at; /* behind the call of its last sleep on this host: sleeps.c; 0: none */
-	bool terminal_may_change; /* at its last isatty(), a call was at home that may replace the descriptor */
+	bool fd_may_change; /* refusals.c: at its last question, a call was at home that may replace the descriptor */
 	bool set_stack; /* it has called sigaltstack(2) since its last handler began */
 	unsigned starved; /* returns from handlers in a row at which the next handler began at once */
 	uint64_t makes_tid_address; /* set_tid_address(2) of the thread that it makes */

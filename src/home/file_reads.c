@@ -186,6 +186,16 @@ static int tell_statx(struct shepherd *s, uint32_t file, int own)
 	return wire_file_statx_encode(&m, link_out(s->link));
 }
 
+static int tell_path(struct shepherd *s, uint32_t file, const char *path)
+{
+	struct wire_file_path m = {.file = file, .path = {(const uint8_t *)path, (uint32_t)strlen(path)}};
+
+	if (!s->files->asks_paths || s->host_knows < HOST_KNOWS_PATHS || !m.path.len ||
+	    m.path.len > WIRE_FILE_PATH_PATH_MAX)
+		return 0;
+	return wire_file_path_encode(&m, link_out(s->link));
+}
+
 int reads_lend(struct deputy *d, int fd, uint64_t position)
 {
 	struct shepherd *s = d->s;
@@ -218,7 +228,7 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	m.file = s->files->last;
 	shown = st;
 	lent_hide_attributes(s, &shown);
-	if (shown.st_mode && tell_statx(s, m.file, own) < 0)
+	if (shown.st_mode && (tell_statx(s, m.file, own) < 0 || tell_path(s, m.file, path) < 0))
 		return -ENOMEM;
 	m.attributes = (struct wire_bytes){(void *)&shown, sizeof(shown)};
 	return quiet || !noted ? send_content(s, &m, path, &st) : wire_file_kept_encode(&m, link_out(s->link));

@@ -6,6 +6,7 @@
  * moves.
  */
 #include "lent.h"
+#include "buffers.h"
 #include "deputy.h"
 #include "direct.h"
 #include "link.h"
@@ -18,6 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -26,6 +28,7 @@
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../base/leases.h"
+#include "../syscalls/question.h"
 
 #define USES_MOST 4096U /* descriptors that may be used in turn, and still be counted */
 #define PAID_CALLS 16 /* that the host answers, for what it takes to lend a file and get it back */
@@ -232,6 +235,25 @@ static int offer_used(struct deputy *d, bool writes, int64_t ret)
 	return r < 0 || (m->nr != SYS_read && m->nr != SYS_readv) ? r : pipe_reads_offer(d, ret);
 }
 
+/* With another root or other mounts, it may see another path than we do. */
+static void note_link(const struct deputy *d)
+{
+	struct shepherd *s = d->s;
+	const struct shepherd_file *f = s->files->asks_paths ? NULL : lent_by_id(s, s->files->last);
+	char link[FILE_LINK_SIZE], asked[FILE_LINK_SIZE], path[WIRE_FILE_PATH_PATH_MAX];
+	size_t n, len = d->answer.len;
+	const uint8_t *answer = f && len ? sysc_answer_bytes(buf_head(&d->answer), &len) : NULL;
+
+	if (!answer)
+		return;
+	n = (size_t)snprintf(link, sizeof(link), FILE_LINK, f->fd) + 1;
+	if (!buffers_peek(d, d->call.m.nr == SYS_readlinkat, asked, n) || memcmp(asked, link, n) != 0)
+		return;
+	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, f->fd);
+	s->files->asks_paths = readlink(link, path, sizeof(path)) == (ssize_t)len && memcmp(path, answer, len) == 0 &&
+			       look_same_root(s->pid);
+}
+
 static int offer_file(struct deputy *d, int64_t ret)
 {
 	const uint64_t *args = d->call.m.args;
@@ -242,6 +264,8 @@ static int offer_file(struct deputy *d, int64_t ret)
 		return offer_used(d, t.writes, ret);
 	if (d->call.m.nr == SYS_statx && (uint32_t)args[2] == AT_EMPTY_PATH && files_is_lent(d->s, (int)args[0]))
 		d->s->files->statx_mask = (uint32_t)args[3];
+	if (sysc_question(d->call.m.nr, args).asks == SYSC_ASKS_LINK)
+		note_link(d);
 	return sysc_opens(d->call.m.nr, args, &flags) ? offer_new(d, (int)ret, flags) : 0;
 }
 
@@ -283,6 +307,17 @@ int lent_set_position(const struct shepherd *s, int fd, uint64_t position)
 	if (same < 0)
 		return same;
 	return lseek(same, (off_t)position, SEEK_SET) < 0 ? -errno : 0;
+}
+
+int file_nonblock(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_file_nonblock m;
+	const struct shepherd_file *f = wire_file_nonblock_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.file);
+	_cleanup_close_ int same = f ? proc_copy_fd(s->pid, f->fd) : -EPROTO;
+
+	if (same < 0)
+		return same;
+	return ioctl(same, FIONBIO, &(int){m.on}) < 0 ? -errno : 0;
 }
 
 int file_given_back(struct shepherd *s, const uint8_t *body, size_t n)

@@ -56,6 +56,7 @@ struct files {
 	uint32_t last;
 	uint32_t first_bytes; /* of a file, which the guest is likely to read */
 	uint32_t statx_mask; /* with which it last asked about a lent file; 0: it does not */
+	bool asks_paths; /* it has read the link of a lent file in /proc, and got what we see */
 	struct loop_watch *late;
 	struct shepherd_uses *uses; /* by the lowest bits of the descriptor */
 	size_t uses_n;

@@ -85,3 +85,11 @@ bool look_same_user_namespace(pid_t pid)
 		return errno == ENOENT; /* a kernel without */
 	return stat(path, &its) == 0 && its.st_ino == ours.st_ino;
 }
+
+bool look_same_root(pid_t pid)
+{
+	char path[40], root[2];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/root", pid);
+	return readlink(path, root, sizeof(root)) == 1;
+}

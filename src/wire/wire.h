@@ -91,7 +91,8 @@ int wire_errno(int64_t error);
 #define LINK_KNOWS_MEMPOLICY 16777216U /* MEMPOLICY_OFFER */
 #define LINK_KNOWS_LIMITS 33554432U /* LIMITS_OFFER */
 #define LINK_KNOWS_EARLY 67108864U /* EARLY_OFFER */
-#define LINK_KNOWS_ALL (2 * LINK_KNOWS_EARLY - 1)
+#define LINK_KNOWS_PATHS 134217728U /* FILE_PATH, NONBLOCK_OFFER */
+#define LINK_KNOWS_ALL (2 * LINK_KNOWS_PATHS - 1)
 
 enum device_gives { DEVICE_GIVES_NOTHING, DEVICE_GIVES_END, DEVICE_GIVES_ZEROS, DEVICE_GIVES_RANDOM };
 
@@ -122,6 +123,8 @@ static inline uint64_t pipe_write_within(uint64_t room)
 #define FORK_MAY_BE_YOUNG 1U
 /* So long after home's last LINK_PING an agent reads such files; then home may have let somebody write them. */
 #define FILE_TERM_NS (10 * NSEC_PER_SEC)
+#define FILE_LINK "/proc/self/fd/%d" /* whose text FILE_PATH tells */
+#define FILE_LINK_SIZE 40
 #define FILE_OFTEN 3 /* reads or writes by a descriptor, after which home looks whether it can lend the file */
 
 /* Who may send a message (wire_type_from()); a receiver accepts those whose bits it has set. */

@@ -8,6 +8,7 @@ A guest does what it is asked by a FIFO, and says what came of it. In between th
 """
 import contextlib
 import ctypes
+import errno
 import fcntl
 import mmap
 import itertools
@@ -257,6 +258,45 @@ def close_on_exec(y: Yard) -> None:
                     g.move('h1')
         inherited = 'os.system(f"test -e /proc/self/fd/{fd}") >> 8'
         assert g(f'[({marked}, {inherited}) for fd in [c.open(b"f", 0)]]') == [(0, 0, 1, 1)]
+
+
+def as_runtimes_open(y: Yard) -> None:
+    """What Go, Ruby and Python do to each new descriptor needs no trip. Home has the flags when it matters."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'text')
+        g('globals().update(c=ctypes.CDLL(None, use_errno=True), event=bytes(12), get=lambda fd: fcntl.fcntl(fd, fcntl.F_GETFL) & 0o4000)')
+        g('globals().update(poll=c.epoll_create1(0), add=lambda fd: c.epoll_ctl(poll, 1, fd, event) and ctypes.get_errno())')
+        steps = 'c.fcntl(fd, fcntl.F_SETFL, 0o4000), get(fd), add(fd), c.ioctl(fd, 0x5451), os.get_inheritable(fd)'  # FIOCLEX
+        before = g.made_at_home()
+        assert g(f'{{({steps}, os.read(fd, 9), os.close(fd)) for _ in range(100) for fd in [c.open(b"f", 0)]}}') == {
+            (0, os.O_NONBLOCK, errno.EPERM, 0, False, b'text', None)}
+        more = g.made_at_home() - before
+        assert more['fcntl'] + more['ioctl'] + more['epoll_ctl'] + more['close'] < 10, more
+        for then, mode in itertools.product(('get(os.dup(fd))', 'os.fsync(fd) or get(fd)'), (os.O_RDONLY, os.O_WRONLY)):
+            for opened, to in (0, os.O_NONBLOCK), (os.O_NONBLOCK, 0):
+                assert g(f'[c.fcntl(fd, fcntl.F_SETFL, {to}) or {then} for fd in [c.open(b"f", {mode | opened})]]') == [to]
+        assert g('add(os.pipe()[0])') == 0
+        assert g('[(add(fd), os.close(poll), add(fd)) for fd in [c.open(b"f", 0)]]') == [(errno.EPERM, None, errno.EBADF)]
+
+
+def own_path(y: Yard) -> None:
+    """clang reads the link of each header in /proc."""
+    with guest(y) as g:
+        for i in range(100):
+            anew(f'{g.dir}/{i}', 'x')
+        g('globals().update(path=lambda fd: os.readlink(f"/proc/self/fd/{fd}"))')
+        where = os.path.realpath(g.dir)
+
+        def trips_for_all() -> int:
+            before = g.made_at_home()
+            assert g('[(path(fd), os.close(fd))[0] for i in range(100) for fd in [os.open(str(i), 0)]]') == [f'{where}/{i}' for i in range(100)]
+            return (g.made_at_home() - before)['readlink']
+        promises.wait_until('few readlink() go home', lambda: trips_for_all() < 50, 30, y.pump)
+        assert g('[path(a) + path(b) for a, b in [(os.open("1", 0), os.open("2", 0))]]') == [f'{where}/1{where}/2']
+        assert g('[(path(fd), os.rename("1", "new"), path(fd)) for fd in [os.open("1", 0)]]') == [(f'{where}/1', None, f'{where}/new')]
+        g('globals().update(fd=os.open("2", 0))')
+        os.rename(f'{g.dir}/2', f'{g.dir}/other')
+        assert g('path(fd)') == f'{where}/other'
 
 
 def other_owners(y: Yard) -> None:
@@ -679,6 +719,7 @@ def torn_reads(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, between_children, large_preads, first_bytes, small_files, statx, close_on_exec,
+    as_runtimes_open, own_path,
     other_owners, torn_reads, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, over_its_vector, memfd,
     own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, closed_first, closed_before_more, in_vain, stopped_shepherd)}

@@ -375,12 +375,23 @@ static void open_input(void)
 	keep(open(name, O_RDONLY), READS);
 }
 
+static void ask_as_runtimes(int fd)
+{
+	static const int flags[] = {0, O_NONBLOCK, O_NONBLOCK, O_APPEND, O_APPEND | O_NONBLOCK};
+
+	if (below(4))
+		(void)noted(fcntl(fd, F_SETFL, PICK(flags)));
+	else
+		(void)noted(ioctl(fd, below(3) ? FIOCLEX : FIONCLEX));
+}
+
 /* As libraries do it: they ask about the file at once, and write little. */
 static void open_and_ask(void)
 {
 	static const int ways[] = {O_RDONLY, O_WRONLY | O_CREAT, O_WRONLY | O_CREAT | O_TRUNC,
 				   O_RDWR | O_CREAT | O_TRUNC};
-	static const int more[] = {0, O_APPEND, O_CLOEXEC, O_NOFOLLOW, O_NOATIME, O_NOCTTY, O_DSYNC, O_ASYNC, 1 << 30};
+	static const int more[] = {0,        O_APPEND,   O_CLOEXEC, O_NOFOLLOW, O_NOATIME,
+				   O_NOCTTY, O_NONBLOCK, O_DSYNC,   O_ASYNC,    1 << 30};
 	int flags = PICK(ways), fd;
 	struct stat st;
 
@@ -395,6 +406,8 @@ static void open_and_ask(void)
 		else if (below(8) == 0)
 			(void)noted(below(2) ? ioctl(fd, FIONBIO, &on)
 					     : copy_file_range(last_fd, NULL, fd, NULL, on, 0));
+		else if (below(3) == 0)
+			ask_as_runtimes(fd);
 		note_attributes(fstat(fd, &st), &st);
 		(void)noted(below(2) ? fcntl(fd, F_GETFL) : lseek(fd, 0, below(3) ? SEEK_CUR : SEEK_END));
 		(void)noted(below(2) ? isatty(fd) : posix_fadvise(fd, 0, on - 1, POSIX_FADV_SEQUENTIAL));
