@@ -78,6 +78,7 @@ struct deputy_signals {
 	struct attempt refused; /* last, */
 	unsigned refusals; /* and so often since it succeeded */
 	enum retry_phase retry;
+	uint64_t retry_given; /* signals_given at the refusal */
 	bool knows_stack;
 	struct sigframe_stack stack; /* its alternate one */
 	uint64_t mask_before; /* the thread's own, before the handler that was begun last */
@@ -486,13 +487,18 @@ void signals_note_answer(struct deputy *d, int64_t ret)
 {
 	struct deputy_signals *own = d->signals;
 	bool crossed = d->signals_given != d->call.m.signals, refused = crossed && ret == -ERESTARTNOINTR_;
+	bool returns = d->call.m.nr == SYS_rt_sigreturn;
 
+	if (d->call.m.signals != own->retry_given) /* another handler has begun: the first may have jumped away */
+		own->retry = RETRY_NONE;
 	own->handling.returned_ns = 0;
 	note_attempt(d, attempt_of(&d->call.m), refused);
-	if (refused)
+	if (refused || (own->retry == RETRY_AFTER_HANDLER && returns && crossed)) {
 		own->retry = RETRY_AFTER_HANDLER;
-	else if (own->retry == RETRY_AFTER_HANDLER && d->call.m.nr == SYS_rt_sigreturn && !crossed)
+		own->retry_given = d->signals_given;
+	} else if (own->retry == RETRY_AFTER_HANDLER && returns) {
 		own->retry = RETRY_NEXT;
+	}
 }
 
 bool signals_await_retry(const struct deputy *d)
