@@ -328,7 +328,7 @@ static int dispatch_call(struct deputy *d)
 		return -EPROTO;
 	if (sysc_is_exception(m->nr, m->args))
 		return call_take_home(d, REASON_CALL_HOME);
-	if (terminal_holds_calls(s) || terminal_holds_exit(d)) {
+	if (terminal_holds_call(d)) {
 		d->call.phase = CALL_WAITS;
 		return d->t.stop == TRACEE_RUNNING ? 0 : deputy_idle(d);
 	}

@@ -24,6 +24,7 @@
 #include "postcopy.h"
 #include "step.h"
 #include "tell.h"
+#include "terminal.h"
 #include "young.h"
 
 #include <errno.h>
@@ -211,6 +212,7 @@ static void say_executed(struct shepherd *s)
 void end_run(struct shepherd *s)
 {
 	struct ending *e = s->ending;
+	bool direct;
 	int status;
 
 	names_let_go(s->names); /* who learns of the end may unmount its working directory next */
@@ -226,9 +228,12 @@ void end_run(struct shepherd *s)
 		say_executed(s);
 	}
 	e->fate = FATE_EXITED;
-	if (s->link && direct_is_written(s)) { /* nobody is to learn of its end while it still writes */
+	direct = s->link && direct_is_written(s);
+	if (direct || terminal_holds_end(s)) { /* nobody is to learn of its end while it still writes */
 		leave_host(s);
-		direct_await_end(s);
+		if (direct)
+			direct_await_end(s);
+		terminal_drain(s);
 		reap_threads(s);
 	} else {
 		reap_threads(s);

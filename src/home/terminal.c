@@ -10,8 +10,10 @@
  * all of the backlog into one write(). That holds the terminal's lock until it is done, so every later writer waits
  * behind it, as behind a full buffer: iterate_tty_write() in drivers/tty/tty_io.c.
  *
- * Nor can the calls of a process with threads wait, as the one that is to free the terminal may be among them. Only its
- * exit waits, for a while: a terminal may close at the end of the process.
+ * With threads, we do not know which of them has written. So the calls of all wait, and their handlers too, since Go
+ * sends signals to any thread that takes long. But one of them may be what frees the terminal: calls that only wait or
+ * receive go ahead, and after PATIENCE_NS the separate process takes over. So does exit_group(), or the other threads
+ * would run on behind the program's cleanup. Its parent then learns of the end only behind the backlog.
  *
  * A process that is killed leaves its backlog unwritten, as if it had been killed in those writes.
  */
@@ -44,7 +46,7 @@
 #define LOOK_NS (20 * NSEC_PER_MSEC)
 #define AGAIN_NS (10 * NSEC_PER_SEC) /* so long the deputy then makes the writes; it is the terminal that is slow */
 #define WRITER_NS (2 * NSEC_PER_SEC) /* for the writer to begin; the link is taken for broken after six */
-#define EXIT_NS (10 * NSEC_PER_SEC) /* so long the exit of a process with threads waits for the writer */
+#define PATIENCE_NS (10 * NSEC_PER_SEC) /* of a process with threads, for a terminal that takes nothing */
 #define BACKLOG_MOST (1U << 20) /* far more than the room that a host gets */
 #define CONSOLES 64 /* minor numbers; serial lines follow */
 #define PTY_MASTER makedev(TTYAUX_MAJOR, 2)
@@ -53,7 +55,8 @@ struct terminal {
 	struct buf backlog;
 	int fd; /* the guest's open file, while there is a backlog */
 	uint64_t signals; /* that the guest had got before it */
-	int writer; /* a pipe that ends with the last writer of a process with threads; or -1 */
+	uint64_t since_ns; /* it has taken nothing of the backlog, although the process runs */
+	bool exits; /* the process has called exit_group() behind the backlog */
 	struct loop_watch *timer;
 	uint64_t again_ns;
 };
@@ -65,28 +68,22 @@ struct terminal *terminal_new(void)
 	if (!t)
 		return NULL;
 	buf_init(&t->backlog, BACKLOG_MOST);
-	t->fd = t->writer = -1;
+	t->fd = -1;
 	return t;
 }
 
 static void drop_backlog(struct terminal *t)
 {
 	buf_release(&t->backlog);
+	t->exits = false;
 	if (t->fd >= 0)
 		(void)close(take_fd(&t->fd));
-}
-
-static void forget_writer(struct terminal *t)
-{
-	if (t->writer >= 0)
-		(void)close(take_fd(&t->writer));
 }
 
 void terminal_forget(struct shepherd *s)
 {
 	s->terminal->timer = NULL; /* gone with the loop */
 	drop_backlog(s->terminal);
-	forget_writer(s->terminal);
 }
 
 /* On a serial line the time of a byte may matter. */
@@ -142,8 +139,10 @@ static void write_backlog(struct terminal *t)
 
 	if (n != (ssize_t)t->backlog.len)
 		t->again_ns = clock_mono_ns() + AGAIN_NS;
-	if (n > 0)
+	if (n > 0) {
 		buf_consume(&t->backlog, (size_t)n);
+		t->since_ns = clock_mono_ns();
+	}
 	if (!t->backlog.len || (n < 0 && n != -EINTR && n != -EAGAIN))
 		drop_backlog(t);
 }
@@ -179,7 +178,8 @@ void terminal_moved_on(struct shepherd *s)
 
 static bool cannot_wait(const struct shepherd *s)
 {
-	return s->threads_n == 1 ? is_interrupted(s) : !is_stopped(s);
+	return s->threads_n == 1 ? is_interrupted(s)
+				 : !is_stopped(s) && clock_mono_ns() - s->terminal->since_ns >= PATIENCE_NS;
 }
 
 static bool any_call_waits(const struct shepherd *s)
@@ -198,7 +198,7 @@ static int look_soon(struct shepherd *s)
 {
 	struct terminal *t = s->terminal;
 
-	if (t->timer || (!t->backlog.len && t->writer < 0 && !any_call_waits(s)))
+	if (t->timer || (!t->backlog.len && !any_call_waits(s)))
 		return 0;
 	t->timer = loop_add_timer(s->loop, clock_mono_ns() + LOOK_NS, on_time, s);
 	return t->timer ? 0 : -ENOMEM;
@@ -214,10 +214,10 @@ static void on_time(void *arg)
 	/* If no stop has followed by now, none will: the process ignores the signal, or is orphaned. */
 	for (size_t i = 0; i < s->threads_n; i++)
 		s->threads[i]->t.given = 0;
-	if (!is_stopped(s))
+	if (is_stopped(s))
+		t->since_ns = clock_mono_ns();
+	else
 		write_if_ready(t);
-	if (t->writer >= 0 && poll(&(struct pollfd){.fd = t->writer}, 1, 0) > 0)
-		forget_writer(t);
 	wakes = !t->backlog.len || cannot_wait(s);
 	for (size_t i = 0; wakes && i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
@@ -246,6 +246,7 @@ int terminal_write(struct shepherd *s, int fd, struct wire_bytes content)
 	if (r < 0 || !first)
 		return r;
 	t->signals = s->threads[0]->signals_answered;
+	t->since_ns = clock_mono_ns();
 	if (!is_stopped(s))
 		write_backlog(t);
 	return look_soon(s);
@@ -291,7 +292,7 @@ static int await_writer(int heard)
 	return 0;
 }
 
-/* As a grandchild, whose end is no news to a tracer. Returns a pipe that ends with it. */
+/* As a grandchild, whose end is no news to a tracer. */
 static int start_writer(struct terminal *t)
 {
 	_cleanup_close_ int heard = -1;
@@ -311,8 +312,7 @@ static int start_writer(struct terminal *t)
 	if (r < 0)
 		return r;
 	(void)waitpid(child, NULL, 0);
-	r = await_writer(heard);
-	return r < 0 ? r : take_fd(&heard);
+	return await_writer(heard);
 }
 
 void terminal_settle(struct shepherd *s)
@@ -327,10 +327,6 @@ void terminal_settle(struct shepherd *s)
 	if (r < 0)
 		log_warn("process %d: %zu bytes for its terminal, which takes none, may be lost or late: %s", s->pid,
 			 t->backlog.len, strerror(-r));
-	forget_writer(t);
-	t->writer = r < 0 ? -1 : r;
-	if (s->threads_n == 1)
-		forget_writer(t);
 	t->again_ns = clock_mono_ns() + AGAIN_NS;
 	drop_backlog(t);
 }
@@ -346,8 +342,29 @@ bool terminal_holds_calls(struct shepherd *s)
 	return s->terminal->backlog.len;
 }
 
-bool terminal_holds_exit(const struct deputy *d)
+bool terminal_holds_call(const struct deputy *d)
 {
-	return d->call.m.nr == SYS_exit_group && d->s->terminal->writer >= 0 && d->signals_given == d->call.m.signals &&
-	       clock_mono_ns() - d->call.begun_ns < EXIT_NS;
+	struct shepherd *s = d->s;
+	unsigned nr = d->call.m.nr;
+
+	if (s->threads_n == 1 || (nr != SYS_exit_group && !sysc_is_passive(nr)))
+		return terminal_holds_calls(s);
+	s->terminal->exits |= nr == SYS_exit_group && s->terminal->backlog.len;
+	return false;
+}
+
+bool terminal_holds_end(const struct shepherd *s)
+{
+	return s->terminal->exits;
+}
+
+void terminal_drain(struct shepherd *s)
+{
+	struct terminal *t = s->terminal;
+
+	while (t->exits && sock_wait(t->fd, POLLOUT, t->since_ns + PATIENCE_NS) > 0 &&
+	       clock_mono_ns() < t->since_ns + PATIENCE_NS)
+		write_backlog(t);
+	if (t->exits)
+		terminal_settle(s);
 }

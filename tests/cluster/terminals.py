@@ -18,12 +18,15 @@ import promises
 from yard import Yard
 
 GUEST = '''
-import os, signal, sys, termios, threading
+import os, signal, sys, termios, threading, time
 def take_turns(fds, first, end):
     for i in range(first, end):
         os.write(fds[i % len(fds)], b'%07d\\n' % i)
 def asks_between(first, end):
     return all(numbers(out, i, i + 50) and os.isatty(out) and termios.tcgetattr(out) for i in range(first, end, 50))
+def write_and_note(exits):
+    began, written = time.monotonic(), (numbers(out, 1000, 1010), numbers(note, 0, 1))
+    return os._exit(0) if exits and time.monotonic() - began < 2 else written
 def beside(wait):
     threading.Thread(target=wait, daemon=True).start()
 def until_signal():
@@ -75,7 +78,7 @@ class Screen(contextlib.ExitStack):
         made = self.guest.made_at_home()['write']
         assert made < writes // 2, f'of {writes} writes, {made} were not answered ahead'
 
-    def stall(self) -> None:
+    def stall(self, exits: bool = False) -> None:
         """Output is stopped as by Ctrl-S. The guest writes ten lines all the same, notes that in a file, and is about to answer."""
         note = f'{self.guest.dir}/note'
         self.guest('globals().update(note=os.open("note", os.O_WRONLY | os.O_CREAT))')
@@ -84,7 +87,7 @@ class Screen(contextlib.ExitStack):
             assert self.read(800) == lines(0, 100)
             size = os.path.getsize(note)
             termios.tcflow(self.slave, termios.TCOOFF)
-            self.guest.begin('numbers(out, 1000, 1010), numbers(note, 0, 1)')
+            self.guest.begin(f'write_and_note({exits})')
             with contextlib.suppress(AssertionError):
                 return promises.wait_until('its note', lambda: os.path.getsize(note) > size, 3, self.y.pump)
             self.go_on()
@@ -213,7 +216,17 @@ def beside_a_thread(y: Yard) -> None:
 
 
 def stalled_with_threads(y: Yard) -> None:
-    """Other calls go on, as one of them may be what frees the terminal. Later writes stay behind."""
+    """Its next call waits, also if a signal comes meanwhile."""
+    with Screen(y, thread=IDLE) as s:
+        s.stall()
+        os.kill(s.guest.p.pid, signal.SIGUSR1)
+        assert not select.select([s.guest.say], [], [], 0.5)[0], 'it goes on'
+        s.go_on()
+        assert s.guest.end() == (1010, 1) and s.read(80) == lines(1000, 1010)
+
+
+def freed_by_itself(y: Yard) -> None:
+    """Calls go on in the end, as one of them may be what frees the terminal. Later writes stay behind."""
     with Screen(y, thread=IDLE) as s:
         s.stall()
         assert s.guest.end() == (1010, 1)
@@ -224,10 +237,8 @@ def stalled_with_threads(y: Yard) -> None:
 def ends_with_threads(y: Yard) -> None:
     """It lives until its output is shown, as its end may close the terminal."""
     with Screen(y, thread=IDLE) as s:
-        s.stall()
-        assert s.guest.end() == (1010, 1)
+        s.stall(exits=True)
         with contextlib.closing(open(os.pidfd_open(s.guest.p.pid))) as ended:
-            s.guest.begin('os._exit(0)')
             assert not select.select([ended], [], [], 0.5)[0], 'it has ended'
             s.go_on()
             assert select.select([ended], [], [], 5)[0] and s.read(80) == lines(1000, 1010)
@@ -239,7 +250,7 @@ def stopped_with_threads(y: Yard) -> None:
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     ahead, prompt, stalled, cannot_wait, unread, stopped, hung_up, left_to_home, beside_a_thread, stalled_with_threads,
-    ends_with_threads, stopped_with_threads)}
+    freed_by_itself, ends_with_threads, stopped_with_threads)}
 
 
 def run(argv: list[str]) -> None:

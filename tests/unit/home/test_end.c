@@ -25,6 +25,7 @@
 #include "../../../src/home/postcopy.h"
 #include "../../../src/home/step.h"
 #include "../../../src/home/tell.h"
+#include "../../../src/home/terminal.h"
 #include "../../../src/home/young.h"
 
 static struct {
@@ -90,6 +91,15 @@ bool direct_is_written(const struct shepherd *s)
 }
 
 void direct_await_end(struct shepherd *s)
+{
+}
+
+bool terminal_holds_end(const struct shepherd *s)
+{
+	return false;
+}
+
+void terminal_drain(struct shepherd *s)
 {
 }
 
