@@ -18,6 +18,7 @@
 #include "signals.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <sys/param.h>
 #include <sys/syscall.h>
 
@@ -161,6 +162,13 @@ int files_flush(struct agent *a)
 	r = writes_end(a);
 	writes_send_soon(a);
 	return r;
+}
+
+int writes_have_room(struct agent *a, const struct guest_file *f)
+{
+	int r = files_flush(a);
+
+	return r < 0 ? r : write_most(f) >= PIPE_BUF;
 }
 
 static void on_flush(void *arg);

@@ -34,6 +34,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -339,6 +340,29 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 	return r != 0 ? r : opens_serve(g->a, req, f);
 }
 
+/* Haskell asks before each read and write whether it would have to wait. On an ordinary file it never would. */
+static int serve_poll(struct agent *a, const struct seccomp_notif *req)
+{
+	const __u64 *args = req->data.args;
+	const struct guest_file *f;
+	struct pollfd p;
+	int r;
+
+	if (req->data.nr != SYS_poll || (uint32_t)args[1] != 1 || (int)args[2] || !a->files->n ||
+	    agent_mem_read(a, args[0], &p, sizeof(p)) < 0)
+		return 0;
+	f = lent_by_fd(a, p.fd);
+	if (!f || f->device.is || f->direct >= 0 || f->only_scanned ||
+	    (p.events != POLLOUT && (p.events != POLLIN || f->pipe.heard_ns)))
+		return 0;
+	r = f->pipe.heard_ns ? writes_have_room(a, f) : 1;
+	p.revents = p.events;
+	if (r <= 0 || agent_mem_write(a, args[0], &p, sizeof(p)) < 0)
+		return MIN(r, 0);
+	r = agent_answer(a, req->id, 1, 0);
+	return r < 0 ? r : 1;
+}
+
 /* Is it one that windows are good for? */
 static bool is_small(const struct seccomp_notif *req, const struct guest_file *f)
 {
@@ -364,6 +388,8 @@ int files_call(struct guest_thread *g, const struct seccomp_notif *req)
 		r = pipe_reads_call(g, req);
 		if (r == 0)
 			r = opens_serve_path(a, req);
+		if (r == 0)
+			r = serve_poll(a, req);
 		a->files->served += r > 0;
 		return r;
 	}
@@ -518,6 +544,24 @@ int file_kept(struct agent *a, const uint8_t *body, size_t n)
 	begin_kept(a, f, m.position, m.attributes.data);
 	f->content.asked += m.content.len;
 	content_add(&f->content, m.position, m.content.data, m.content.len);
+	return 0;
+}
+
+int file_attributes(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_file_attributes m;
+	struct guest_file *f;
+
+	if (wire_file_attributes_decode(&m, body, n) < 0 || m.attributes.len != sizeof(f->attributes))
+		return -EPROTO;
+	f = lent_by_id(a, m.file);
+	if (!f || f->written)
+		return 0;
+	note_attributes(a, f, m.attributes.data);
+	if (a->files->statx.file == f->id) /* these are of the old moment */
+		a->files->statx.mask = 0;
+	if (a->files->path.file == f->id)
+		a->files->path.len = 0;
 	return 0;
 }
 

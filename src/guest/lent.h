@@ -165,6 +165,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 int devices_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		  const struct sysc_transfer *t);
 void writes_begin(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* opens the window */
+int writes_have_room(struct agent *a, const struct guest_file *f) _must_check_; /* a pipe; 1: poll(2) would say so */
 int writes_end(struct agent *a) _must_check_; /* as files_flush(), but nothing is sent yet */
 void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
 void writes_note_jump(struct agent *a, struct guest_file *f, uint64_t to); /* a seek, or a pwrite() */

@@ -234,6 +234,22 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	return quiet || !noted ? send_content(s, &m, path, &st) : wire_file_kept_encode(&m, link_out(s->link));
 }
 
+/* Java asks for the size of a file at each read of text that is not all ASCII. */
+int reads_tell_attributes(struct shepherd *s, int fd)
+{
+	const struct shepherd_file *f = s->files->v, *end = f + s->files->n;
+	struct stat st;
+	struct wire_file_attributes m = {.attributes = {(void *)&st, sizeof(st)}};
+
+	while (f != end && f->fd != fd)
+		f++;
+	if (s->host_knows < HOST_KNOWS_PATHS || f == end || f->written || f->own < 0 || fstat(f->own, &st) < 0)
+		return 0;
+	m.file = f->id;
+	lent_hide_attributes(s, &st);
+	return wire_file_attributes_encode(&m, link_out(s->link));
+}
+
 /* The file that was lent last. */
 static int tell_shared(struct shepherd *s, const struct waiters *waiters, uint64_t position)
 {

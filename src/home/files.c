@@ -258,13 +258,16 @@ static int offer_file(struct deputy *d, int64_t ret)
 {
 	const uint64_t *args = d->call.m.args;
 	const struct sysc_transfer t = sysc_transfer_made(d->call.m.nr, args);
+	const struct sysc_question q = sysc_question(d->call.m.nr, args);
 	uint64_t flags;
 
 	if ((t.reads || t.writes) && !t.flags)
 		return offer_used(d, t.writes, ret);
 	if (d->call.m.nr == SYS_statx && (uint32_t)args[2] == AT_EMPTY_PATH && files_is_lent(d->s, (int)args[0]))
 		d->s->files->statx_mask = (uint32_t)args[3];
-	if (sysc_question(d->call.m.nr, args).asks == SYSC_ASKS_LINK)
+	if (q.asks == SYSC_ASKS_STAT && (q.flags & AT_EMPTY_PATH))
+		return reads_tell_attributes(d->s, q.fd);
+	if (q.asks == SYSC_ASKS_LINK)
 		note_link(d);
 	return sysc_opens(d->call.m.nr, args, &flags) ? offer_new(d, (int)ret, flags) : 0;
 }

@@ -279,6 +279,23 @@ def as_runtimes_open(y: Yard) -> None:
         assert g('[(add(fd), os.close(poll), add(fd)) for fd in [c.open(b"f", 0)]]') == [(errno.EPERM, None, errno.EBADF)]
 
 
+def asked_again(y: Yard) -> None:
+    """Java asks for the size of a file between its reads. Home's answer serves for a moment, and no longer."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'text')
+        g('globals().update(fd=os.open("f", 0))')
+
+        def trips() -> int:
+            before = g.made_at_home()
+            assert g('{os.fstat(fd).st_size for _ in range(1000)}') == {4}
+            more = g.made_at_home() - before
+            return more['fstat'] + more['newfstatat']
+        promises.wait_until('few fstat() go home', lambda: trips() < 500, 30, y.pump)
+        for mode in 0o600, 0o640:
+            os.chmod(f'{g.dir}/f', mode)
+            assert g('os.fstat(fd).st_mode & 0o777, os.fchmod(fd, 0o400), os.fstat(fd).st_mode & 0o777') == (mode, None, 0o400)
+
+
 def own_path(y: Yard) -> None:
     """clang reads the link of each header in /proc."""
     with guest(y) as g:
@@ -719,7 +736,7 @@ def torn_reads(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, trips, between_children, large_preads, first_bytes, small_files, statx, close_on_exec,
-    as_runtimes_open, own_path,
+    as_runtimes_open, asked_again, own_path,
     other_owners, torn_reads, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, over_its_vector, memfd,
     own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, closed_first, closed_before_more, in_vain, stopped_shepherd)}

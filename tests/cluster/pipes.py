@@ -34,6 +34,10 @@ def pieces(fds, n):
         sizes = luck.choice(([2049] * 200, [1, 4096] * 100, [2049] * 20 + [20000] * 5))
         n -= sum(os.write(fds[0 if size > 4096 else i % 2], bytes(size)) > 0 for i, size in enumerate(sizes))
         fds.reverse()
+def polls_first(fd, end):
+    """As Haskell does. The first line for which there is no room."""
+    (p := select.poll()).register(fd, select.POLLOUT)
+    return next((i for i in range(end) if p.poll(0) != [(fd, select.POLLOUT)] or not os.write(fd, b'%07d\\n' % i)), end)
 def beside(work):
     threading.Thread(target=work, daemon=True).start()
 def listen(fifo, heard=threading.Semaphore(0)):
@@ -323,8 +327,18 @@ def read_last(y: Yard) -> None:
             assert g(f'sum(os.write(out, bytes({size})) for _ in range({count}))') == size * count == in_pipe(pipe)
 
 
+def polled(y: Yard) -> None:
+    """The host says that there is room only while there is."""
+    with piped(y) as (g, pipe):
+        before = g.made_at_home()
+        assert g('polls_first(out, 2000)') == 2000 and g('polls_first(os.open("f", os.O_WRONLY | os.O_CREAT), 2000)') == 2000
+        assert (g.made_at_home() - before)['poll'] < 1000
+        lines = 2000 + g('polls_first(out, 10 ** 6)')
+        assert lines < 10 ** 6 and len(pipe.read(1 << 24)) == 8 * lines
+
+
 CASES = {c.__name__.replace('_', '-'): c for c in (ahead, between_children, asks_for_terminal, full, broken, threads, told_by_thread, two_descriptors,
-                                                   beside_file, awkward, stranger, shared, stream, of_many, sendfile, read_last)}
+                                                   beside_file, awkward, stranger, shared, stream, of_many, sendfile, read_last, polled)}
 
 
 def run(argv):
