@@ -112,23 +112,50 @@ static int ask_home(struct agent *a, uint32_t file, uint64_t addr)
 	return wire_twin_ask_encode(&(struct wire_twin_ask){.file = file, .addr = addr}, link_out(a->link));
 }
 
-struct twin_file twin_open(const struct agent *a, struct wire_bytes path, uint64_t size, struct wire_bytes digest,
-			   off_t most)
+/* This node's file of that path and size, and its digest. */
+static struct twin_file find_here(const struct agent *a, struct wire_bytes path, uint64_t size, off_t most,
+				  uint8_t ret_digest[static TWIN_DIGEST])
 {
 	_cleanup_close_ int fd = -1, table = -1;
 	struct twin_file t = {.fd = -1};
-	uint8_t ours[TWIN_DIGEST];
 	char name[PATH_MAX];
 
-	if (digest.len != sizeof(ours) || wire_str_copy(name, sizeof(name), path) < 0)
+	if (wire_str_copy(name, sizeof(name), path) < 0)
 		return t;
 	fd = twin_find(name);
 	if (fd < 0 || fstat(fd, &t.st) < 0 || (uint64_t)t.st.st_size != size)
 		return t;
 	table = twin_table(a->run_dir);
-	if (table >= 0 && twin_digest(table, fd, &t.st, most, ours) == 0 && !memcmp(ours, digest.data, sizeof(ours)))
+	if (table >= 0 && twin_digest(table, fd, &t.st, most, ret_digest) == 0)
 		t.fd = take_fd(&fd);
 	return t;
+}
+
+struct twin_file twin_open(const struct agent *a, struct wire_bytes path, uint64_t size, struct wire_bytes digest,
+			   off_t most)
+{
+	struct twin_file t = {.fd = -1};
+	uint8_t ours[TWIN_DIGEST];
+
+	if (digest.len == sizeof(ours))
+		t = find_here(a, path, size, most, ours);
+	if (t.fd >= 0 && memcmp(ours, digest.data, sizeof(ours)) != 0)
+		(void)close(take_fd(&t.fd));
+	return t;
+}
+
+/* The node's table keeps the digest. */
+int twin_soon(struct agent *a, const uint8_t *body, size_t n)
+{
+	uint8_t digest[TWIN_DIGEST];
+	struct wire_twin_soon m;
+	struct twin_file t;
+
+	if (wire_twin_soon_decode(&m, body, n) < 0)
+		return -EPROTO;
+	t = find_here(a, m.path, m.size, TWIN_MAPPED_MOST, digest);
+	cleanup_closep(&t.fd);
+	return 0;
 }
 
 bool twin_read(const struct agent *a, struct twin_file *t, uint64_t at, void *to, size_t n)

@@ -6,6 +6,7 @@
  */
 #include "twins.h"
 #include "exec.h"
+#include "link.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -67,6 +68,21 @@ static bool is_only_file(const struct shepherd *s, uint32_t file, const struct s
 	return true;
 }
 
+/* The guest waits while a large file is read for the first time. So both nodes read theirs at once. */
+static int digest_mapped(struct shepherd *s, int fd, const char *path, const struct stat *st,
+			 uint8_t ret[static TWIN_DIGEST])
+{
+	struct wire_twin_soon m = {.path = wire_str(twin_name(path)), .size = (uint64_t)st->st_size};
+	int r = twin_digest(s->twins->table, fd, st, TWIN_OPENED_MOST, ret);
+
+	if (r != -EFBIG)
+		return r;
+	r = s->host_knows < HOST_KNOWS_PATHS ? 0 : wire_twin_soon_encode(&m, link_out(s->link));
+	if (r == 0)
+		r = shepherd_send(s);
+	return r < 0 ? r : twin_digest(s->twins->table, fd, st, TWIN_MAPPED_MOST, ret);
+}
+
 int twin_asked(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	_cleanup_close_ int fd = -1;
@@ -84,7 +100,7 @@ int twin_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	if (v && v->file && v->file == m.file && s->twins->table >= 0 && !exec_under_way(s))
 		fd = open_mapped(s, v, path);
 	if (fd >= 0 && fstat(fd, &st) == 0 && is_only_file(s, v->file, &st) &&
-	    twin_digest(s->twins->table, fd, &st, TWIN_MAPPED_MOST, digest) == 0) {
+	    digest_mapped(s, fd, path, &st, digest) == 0) {
 		out.path = wire_str(twin_name(path));
 		out.size = (uint64_t)st.st_size;
 		out.digest = (struct wire_bytes){digest, sizeof(digest)};
