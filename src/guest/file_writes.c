@@ -166,9 +166,9 @@ int files_flush(struct agent *a)
 
 int writes_have_room(struct agent *a, const struct guest_file *f)
 {
-	int r = files_flush(a);
+	int r = f->pipe.sure ? files_flush(a) : 0;
 
-	return r < 0 ? r : write_most(f) >= PIPE_BUF;
+	return r < 0 ? r : f->pipe.sure && write_most(f) >= PIPE_BUF;
 }
 
 static void on_flush(void *arg);
@@ -317,6 +317,18 @@ int pipe_pages_ignored(struct agent *a, const uint8_t *body, size_t n)
 
 	(void)a;
 	return wire_pipe_pages_decode(&m, body, n);
+}
+
+int pipe_sure(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_pipe_sure m;
+	struct guest_file *f;
+	int r = wire_pipe_sure_decode(&m, body, n);
+
+	f = r < 0 ? NULL : lent_by_fd(a, (int)m.fd);
+	if (f)
+		f->pipe.sure = true;
+	return r;
 }
 
 int pipe_room(struct agent *a, const uint8_t *body, size_t n)

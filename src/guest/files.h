@@ -48,6 +48,7 @@ int file_shared(struct agent *a, const uint8_t *body, size_t n) _must_check_; /*
 int file_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_CONTENT */
 int pipe_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_CONTENT */
 int pipe_pages_ignored(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_PAGES */
+int pipe_sure(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_SURE */
 int pipe_room(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_ROOM */
 int file_recalled(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_RECALL */
 

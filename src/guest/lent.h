@@ -38,6 +38,7 @@ struct guest_file {
 	struct {
 		uint64_t written, until, most; /* room, as in PIPE_ROOM */
 		uint64_t heard_ns; /* 0: it is neither a pipe nor a terminal */
+		bool sure; /* PIPE_SURE */
 	} pipe;
 	struct guest_device device; /* such a file is `written`, and home does not know that we have it */
 	uint64_t position, told; /* of the descriptor; as home has it */

@@ -235,6 +235,7 @@ static const struct message ordinary[] = {
     {WIRE_LONG_PART, AGENT_RUNNING, AGENT_RUNNING, .body = long_part},
     {WIRE_PIPE_PAGES, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_pages_ignored},
     {WIRE_PIPE_ROOM, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_room},
+    {WIRE_PIPE_SURE, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_sure},
     {WIRE_PIPE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, .body = pipe_content},
     {WIRE_FILE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, .body = file_content},
     {WIRE_FILE_RECALL, AGENT_RUNNING, AGENT_FROZEN, .body = file_recalled},

@@ -233,7 +233,8 @@ void end_run(struct shepherd *s)
 		leave_host(s);
 		if (direct)
 			direct_await_end(s);
-		terminal_drain(s);
+		if (terminal_holds_end(s))
+			terminal_drain(s);
 		reap_threads(s);
 	} else {
 		reap_threads(s);

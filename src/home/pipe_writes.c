@@ -37,6 +37,7 @@
 #define IDLE_MOST 64 /* calls; telling the room costs each of them some 10 us */
 #define FULL_NS (4 * NSEC_PER_SEC) /* the link is taken for broken after six */
 #define TERMINAL_ROOM (64U << 10) /* so far the guest may be ahead of its terminal */
+#define THREADS_ROOM (16U << 10) /* the same with threads, whose handlers wait until that is written */
 
 /* With O_DIRECT each write is a packet: pipe(2). */
 static bool writes_packets(const struct shepherd *s, int fd)
@@ -150,6 +151,7 @@ void pipe_writes_note(struct pipe_writes *all, const struct wire_call *call)
 		       (call->nr == SYS_fcntl && call->args[1] == F_SETFL);
 
 	all->seq = call->seq;
+	all->polls |= call->nr == SYS_poll && (uint32_t)call->args[1] == 1 && !(int)call->args[2];
 	all->recalled = false;
 	for (struct shepherd_pipe *p = all->v; p < all->v + ARRAY_SIZE(all->v); p++) {
 		if (p->state == PIPE_NONE)
@@ -196,7 +198,7 @@ void pipe_writes_close(const struct shepherd *s, struct pipe_writes *all)
 static uint64_t size_now(struct shepherd *s, struct shepherd_pipe *p, uint64_t more)
 {
 	if (p->terminal)
-		return terminal_device(s, p->fd) == p->terminal ? TERMINAL_ROOM : 0;
+		return terminal_device(s, p->fd) != p->terminal ? 0 : s->threads_n == 1 ? TERMINAL_ROOM : THREADS_ROOM;
 	if (!waiters_sleep(&p->waiters) || open_pipe(s, p) < 0 || !has_reader(p->own))
 		return 0;
 	(void)pipe_note_stream(p->own, &p->streamed, more);
@@ -218,6 +220,8 @@ int pipe_writes_tell(const struct deputy *d, struct pipe_writes *all, int64_t re
 		close_pipe(p);
 		p->state = size ? PIPE_TOLD : PIPE_NONE;
 		r = size ? tell_room(d->s, all, p, size, p->used) : 0;
+		if (r == 0 && size && all->polls && !p->terminal && d->s->host_knows >= HOST_KNOWS_PATHS)
+			r = wire_pipe_sure_encode(&(struct wire_pipe_sure){(uint32_t)p->fd}, link_out(d->s->link));
 	}
 	return r;
 }

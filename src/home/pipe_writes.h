@@ -29,6 +29,7 @@ struct shepherd_pipe {
 struct pipe_writes {
 	struct shepherd_pipe v[4];
 	uint64_t seq; /* of the last call that has come */
+	bool polls; /* the guest asks whether a descriptor is ready */
 	bool recalled; /* none gets room any more, and the next call ends them all */
 };
 

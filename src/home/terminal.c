@@ -2,8 +2,8 @@
 /*
  * Writing ahead to a terminal. The host treats it as a pipe (pipe_writes.c). But a terminal promises no room: its user
  * may stop it at any moment, for as long as they like. Promise: the guest's output keeps its order, and what follows
- * from its next call comes behind it. Must not: keep a signal or a move waiting for the terminal; write while the
- * process is stopped, over the prompt of its shell.
+ * from its next call comes behind it. Must not: keep a signal or a move waiting for more than PATIENCE_NS; write while
+ * the process is stopped, over the prompt of its shell.
  *
  * What cannot be written is the backlog. The host then gets no more room, and the guest's next call waits, as if the
  * process were still in those writes. A signal handler and a move home cannot wait. For them a process of ours takes
@@ -46,7 +46,7 @@
 #define LOOK_NS (20 * NSEC_PER_MSEC)
 #define AGAIN_NS (10 * NSEC_PER_SEC) /* so long the deputy then makes the writes; it is the terminal that is slow */
 #define WRITER_NS (2 * NSEC_PER_SEC) /* for the writer to begin; the link is taken for broken after six */
-#define PATIENCE_NS (10 * NSEC_PER_SEC) /* of a process with threads, for a terminal that takes nothing */
+#define PATIENCE_NS (10 * NSEC_PER_SEC) /* of a wait that no signal ends */
 #define BACKLOG_MOST (1U << 20) /* far more than the room that a host gets */
 #define CONSOLES 64 /* minor numbers; serial lines follow */
 #define PTY_MASTER makedev(TTYAUX_MAJOR, 2)
@@ -55,7 +55,7 @@ struct terminal {
 	struct buf backlog;
 	int fd; /* the guest's open file, while there is a backlog */
 	uint64_t signals; /* that the guest had got before it */
-	uint64_t since_ns; /* it has taken nothing of the backlog, although the process runs */
+	uint64_t since_ns; /* there is a backlog, and the process is not stopped */
 	bool exits; /* the process has called exit_group() behind the backlog */
 	struct loop_watch *timer;
 	uint64_t again_ns;
@@ -139,10 +139,8 @@ static void write_backlog(struct terminal *t)
 
 	if (n != (ssize_t)t->backlog.len)
 		t->again_ns = clock_mono_ns() + AGAIN_NS;
-	if (n > 0) {
+	if (n > 0)
 		buf_consume(&t->backlog, (size_t)n);
-		t->since_ns = clock_mono_ns();
-	}
 	if (!t->backlog.len || (n < 0 && n != -EINTR && n != -EAGAIN))
 		drop_backlog(t);
 }
@@ -360,11 +358,10 @@ bool terminal_holds_end(const struct shepherd *s)
 
 void terminal_drain(struct shepherd *s)
 {
+	uint64_t deadline = clock_mono_ns() + PATIENCE_NS;
 	struct terminal *t = s->terminal;
 
-	while (t->exits && sock_wait(t->fd, POLLOUT, t->since_ns + PATIENCE_NS) > 0 &&
-	       clock_mono_ns() < t->since_ns + PATIENCE_NS)
+	while (t->backlog.len && clock_mono_ns() < deadline && sock_wait(t->fd, POLLOUT, deadline) > 0)
 		write_backlog(t);
-	if (t->exits)
-		terminal_settle(s);
+	terminal_settle(s);
 }

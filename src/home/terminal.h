@@ -15,7 +15,7 @@ int terminal_write(struct shepherd *s, int fd, struct wire_bytes content) _must_
 bool terminal_holds_calls(struct shepherd *s);
 bool terminal_holds_call(const struct deputy *d); /* the same, for a call that may be an exception */
 bool terminal_holds_end(const struct shepherd *s); /* the process has exited, and is ahead of its terminal */
-void terminal_drain(struct shepherd *s); /* in that case: waits until it no longer is */
+void terminal_drain(struct shepherd *s); /* before an end: as terminal_settle(), but it first waits for a while */
 void terminal_moved_on(struct shepherd *s); /* before signals are counted anew, for another host */
 /* Before the process runs at home: whatever it writes next follows what still waits. */
 void terminal_settle(struct shepherd *s);

@@ -18,15 +18,18 @@ import promises
 from yard import Yard
 
 GUEST = '''
-import os, signal, sys, termios, threading, time
+import os, select, signal, sys, termios, threading, time
 def take_turns(fds, first, end):
     for i in range(first, end):
         os.write(fds[i % len(fds)], b'%07d\\n' % i)
 def asks_between(first, end):
     return all(numbers(out, i, i + 50) and os.isatty(out) and termios.tcgetattr(out) for i in range(first, end, 50))
-def write_and_note(exits):
+def write_and_note(then):
     began, written = time.monotonic(), (numbers(out, 1000, 1010), numbers(note, 0, 1))
-    return os._exit(0) if exits and time.monotonic() - began < 2 else written
+    return eval(then) if time.monotonic() - began < 2 else written
+def while_ready():
+    (p := select.poll()).register(out, select.POLLOUT)
+    return next(i for i in range(10 ** 6) if not p.poll(0) or not os.write(out, b'%07d\\n' % i))
 def beside(wait):
     threading.Thread(target=wait, daemon=True).start()
 def until_signal():
@@ -78,7 +81,7 @@ class Screen(contextlib.ExitStack):
         made = self.guest.made_at_home()['write']
         assert made < writes // 2, f'of {writes} writes, {made} were not answered ahead'
 
-    def stall(self, exits: bool = False) -> None:
+    def stall(self, then: str = 'written') -> None:
         """Output is stopped as by Ctrl-S. The guest writes ten lines all the same, notes that in a file, and is about to answer."""
         note = f'{self.guest.dir}/note'
         self.guest('globals().update(note=os.open("note", os.O_WRONLY | os.O_CREAT))')
@@ -87,7 +90,7 @@ class Screen(contextlib.ExitStack):
             assert self.read(800) == lines(0, 100)
             size = os.path.getsize(note)
             termios.tcflow(self.slave, termios.TCOOFF)
-            self.guest.begin(f'write_and_note({exits})')
+            self.guest.begin(f'write_and_note({then!r})')
             with contextlib.suppress(AssertionError):
                 return promises.wait_until('its note', lambda: os.path.getsize(note) > size, 3, self.y.pump)
             self.go_on()
@@ -203,6 +206,27 @@ def left_to_home(y: Yard) -> None:
         assert s.guest.made_at_home()['write'] >= 5000
 
 
+def polled(y: Yard) -> None:
+    """A program that asks before each write never waits for a terminal that nobody reads."""
+    with Screen(y) as s:
+        written = s.guest('while_ready()')
+        assert s.read(8 * written) == lines(0, written)
+
+
+def ends_behind_output(y: Yard, thread: str, end: str) -> None:
+    """It lives until its output is shown, as its end may close the terminal."""
+    with Screen(y, thread=thread) as s, contextlib.closing(open(os.pidfd_open(s.guest.p.pid))) as ended:
+        s.guest('globals().update(ctypes=__import__("ctypes"))')
+        s.stall(then=end)
+        assert not select.select([ended], [], [], 0.5)[0], 'it has ended'
+        s.go_on()
+        assert select.select([ended], [], [], 5)[0] and s.read(80) == lines(1000, 1010)
+
+
+def crashes(y: Yard) -> None:
+    ends_behind_output(y, '', 'ctypes.string_at(0)')
+
+
 IDLE = 'threading.Event().wait()'
 
 
@@ -235,13 +259,7 @@ def freed_by_itself(y: Yard) -> None:
 
 
 def ends_with_threads(y: Yard) -> None:
-    """It lives until its output is shown, as its end may close the terminal."""
-    with Screen(y, thread=IDLE) as s:
-        s.stall(exits=True)
-        with contextlib.closing(open(os.pidfd_open(s.guest.p.pid))) as ended:
-            assert not select.select([ended], [], [], 0.5)[0], 'it has ended'
-            s.go_on()
-            assert select.select([ended], [], [], 5)[0] and s.read(80) == lines(1000, 1010)
+    ends_behind_output(y, IDLE, 'os._exit(0)')
 
 
 def stopped_with_threads(y: Yard) -> None:
@@ -249,7 +267,7 @@ def stopped_with_threads(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    ahead, prompt, stalled, cannot_wait, unread, stopped, hung_up, left_to_home, beside_a_thread, stalled_with_threads,
+    ahead, prompt, stalled, cannot_wait, unread, stopped, hung_up, left_to_home, polled, crashes, beside_a_thread, stalled_with_threads,
     freed_by_itself, ends_with_threads, stopped_with_threads)}
 
 
