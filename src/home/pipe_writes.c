@@ -84,7 +84,8 @@ bool pipe_writes_add_terminal(struct shepherd *s, struct pipe_writes *all, int f
 			return false;
 	}
 	if (device)
-		*p = (struct shepherd_pipe){.fd = fd, .state = PIPE_TOLD, .terminal = device};
+		*p = (struct shepherd_pipe){
+		    .fd = fd, .state = PIPE_TOLD, .terminal = device, .may_read = terminal_may_be_own(s)};
 	return device;
 }
 
@@ -194,11 +195,20 @@ void pipe_writes_close(const struct shepherd *s, struct pipe_writes *all)
 	}
 }
 
+static uint64_t terminal_room(const struct shepherd *s, const struct shepherd_pipe *p)
+{
+	if (terminal_device(s, p->fd) != p->terminal)
+		return 0;
+	if (s->threads_n == 1)
+		return TERMINAL_ROOM;
+	return p->may_read ? 0 : THREADS_ROOM;
+}
+
 /* The room that it has while it is empty; 0: it is to get none. more: bytes that the deputy has just written. */
 static uint64_t size_now(struct shepherd *s, struct shepherd_pipe *p, uint64_t more)
 {
 	if (p->terminal)
-		return terminal_device(s, p->fd) != p->terminal ? 0 : s->threads_n == 1 ? TERMINAL_ROOM : THREADS_ROOM;
+		return terminal_room(s, p);
 	if (!waiters_sleep(&p->waiters) || open_pipe(s, p) < 0 || !has_reader(p->own))
 		return 0;
 	(void)pipe_note_stream(p->own, &p->streamed, more);

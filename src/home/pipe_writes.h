@@ -17,6 +17,7 @@ struct shepherd_pipe {
 		PIPE_OPEN, /* the same, and more may follow at once: `own` and `used` are valid */
 	} state;
 	unsigned terminal; /* its device; 0: it is a pipe */
+	bool may_read; /* that terminal: another of its threads may be the one that empties it */
 	ino_t ino; /* of a pipe, which may have several descriptors */
 	struct waiters waiters; /* that have it, too */
 	int own;

@@ -23,11 +23,13 @@
 #include "deputy.h"
 
 #include <cap-ng.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/major.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/syscall.h>
@@ -112,6 +114,23 @@ unsigned terminal_device(const struct shepherd *s, int fd)
 	if (ioctl(same, TIOCGETD, &discipline) < 0 || discipline != N_TTY || ioctl(same, TIOCGDEV, &device) < 0)
 		return 0;
 	return is_screen(device) ? device : 0;
+}
+
+bool terminal_may_be_own(const struct shepherd *s)
+{
+	_cleanup_closedir_ DIR *dir = NULL;
+	const struct dirent *e;
+	char path[40];
+	struct statx x;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", s->pid);
+	dir = opendir(path);
+	while (dir && (e = readdir(dir))) {
+		if (statx(dirfd(dir), e->d_name, AT_STATX_DONT_SYNC, STATX_TYPE, &x) == 0 && S_ISCHR(x.stx_mode) &&
+		    makedev(x.stx_rdev_major, x.stx_rdev_minor) == PTY_MASTER)
+			return true;
+	}
+	return !dir;
 }
 
 static void on_alarm(int signo)

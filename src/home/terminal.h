@@ -9,6 +9,7 @@ struct terminal *terminal_new(void); /* NULL: out of memory */
 void terminal_forget(struct shepherd *s); /* in the shepherd of a child */
 /* The device behind the guest's descriptor, if writes to it may be answered ahead just now; else 0. */
 unsigned terminal_device(const struct shepherd *s, int fd);
+bool terminal_may_be_own(const struct shepherd *s); /* the process has the master of some pseudoterminal */
 /* What the host has answered. It may have to wait, and then terminal_device() is 0. */
 int terminal_write(struct shepherd *s, int fd, struct wire_bytes content) _must_check_;
 /* The guest's calls are to wait for earlier writes. Their idle deputies are interrupted when that is over. */

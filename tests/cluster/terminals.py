@@ -192,7 +192,13 @@ def hung_up(y: Yard) -> None:
 
 
 def left_to_home(y: Yard) -> None:
-    """A write that must not wait is the deputy's. So is one that may stop the process, also if that begins amid a stream."""
+    """A write that must not wait is the deputy's. So is one that may stop the process, also if that begins amid a stream.
+
+    So are those of a program with threads that may read the terminal itself.
+    """
+    with Screen(y, thread=IDLE) as s:
+        assert s.guest('os.openpty() and numbers(out, 0, 300)') == 300 and s.read(2400) == lines(0, 300)
+        assert s.guest.made_at_home()['write'] >= 300
     with Screen(y, os.O_NONBLOCK) as s:
         assert s.guest('numbers(out, 0, 300)') == 300 and s.read(2400) == lines(0, 300)
         assert s.guest.made_at_home()['write'] >= 300
