@@ -119,6 +119,7 @@ logging.basicConfig(level=logging.INFO, handlers=[logging.FileHandler('log', 'w'
 for i in range(100000):
     logging.info('step %d', i)
 '''
+IDLE_THREAD = 'import threading; threading.Thread(target=threading.Event().wait, daemon=True).start()'
 BOTH = '''
 import logging, os
 os.dup2(1, 2)
@@ -168,6 +169,7 @@ PROGRAMS = {
     'python3 logging to two files': (['python3', '-c', LOGGING], None),
     'python3 logging to a file and into a pipe': (['python3', '-c', CONSOLE], None),
     'python3 logging to a file and to a terminal': (['python3', '-c', CONSOLE], None),
+    'python3 with an idle thread, logging to a file and to a terminal': (['python3', '-c', IDLE_THREAD + CONSOLE], None),
     'python3 with stdout and stderr into a pipe': (['python3', '-c', BOTH], None),
     'python3 writing records': (['python3', '-c', RECORDS], None),
     'python3 saving and loading arrays': (['python3', '-c', ARRAYS], None),

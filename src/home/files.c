@@ -317,10 +317,12 @@ int file_nonblock(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_file_nonblock m;
 	const struct shepherd_file *f = wire_file_nonblock_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.file);
 	_cleanup_close_ int same = f ? proc_copy_fd(s->pid, f->fd) : -EPROTO;
+	int on;
 
 	if (same < 0)
 		return same;
-	return ioctl(same, FIONBIO, &(int){m.on}) < 0 ? -errno : 0;
+	on = m.on;
+	return ioctl(same, FIONBIO, &on) < 0 ? -errno : 0;
 }
 
 int file_given_back(struct shepherd *s, const uint8_t *body, size_t n)
