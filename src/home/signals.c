@@ -63,10 +63,11 @@ struct attempt {
 	uint64_t args[6];
 };
 
-enum retry_phase { /* of a refused call */
-		   RETRY_NONE,
-		   RETRY_AFTER_HANDLER,
-		   RETRY_NEXT, /* the handler has returned, and no other has begun */
+/* Of a refused call. */
+enum retry_phase {
+	RETRY_NONE,
+	RETRY_AFTER_HANDLER,
+	RETRY_NEXT, /* the handler has returned, and no other has begun */
 };
 
 struct deputy_signals {

@@ -12,8 +12,8 @@
  *
  * With threads, we do not know which of them has written. So the calls of all wait, and their handlers too, since Go
  * sends signals to any thread that takes long. But one of them may be what frees the terminal: calls that only wait or
- * receive go ahead, and after PATIENCE_NS the separate process takes over. So does exit_group(), or the other threads
- * would run on behind the program's cleanup. Its parent then learns of the end only behind the backlog.
+ * receive go ahead, and after PATIENCE_NS the separate process takes over. exit_group() goes ahead too, or the other
+ * threads would run on behind the program's cleanup. The parent then learns of the end only behind the backlog.
  *
  * A process that is killed leaves its backlog unwritten, as if it had been killed in those writes.
  */
