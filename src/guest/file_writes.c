@@ -166,9 +166,9 @@ int files_flush(struct agent *a)
 
 int writes_have_room(struct agent *a, const struct guest_file *f)
 {
-	int r = f->pipe.sure ? files_flush(a) : 0;
+	int r = files_flush(a);
 
-	return r < 0 ? r : f->pipe.sure && write_most(f) >= PIPE_BUF;
+	return r < 0 ? r : write_most(f) >= PIPE_BUF;
 }
 
 static void on_flush(void *arg);

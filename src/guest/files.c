@@ -87,6 +87,12 @@ struct guest_file *lent_by_id(const struct agent *a, uint32_t id)
 	return NULL;
 }
 
+/* Files of /mfs can be polled, as all of FUSE. Nor do we know the file system of one that is only scanned. */
+bool lent_is_always_ready(const struct guest_file *f)
+{
+	return has_id(f) && f->direct < 0 && !f->only_scanned;
+}
+
 bool files_is_kept(const struct agent *a, int fd)
 {
 	const struct guest_file *f = lent_by_fd(a, fd);
@@ -343,19 +349,18 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 /* Haskell asks before each read and write whether it would have to wait. On an ordinary file it never would. */
 static int serve_poll(struct agent *a, const struct seccomp_notif *req)
 {
-	const __u64 *args = req->data.args;
+	const uint64_t *args = (const uint64_t *)req->data.args;
 	const struct guest_file *f;
 	struct pollfd p;
 	int r;
 
-	if (req->data.nr != SYS_poll || (uint32_t)args[1] != 1 || (int)args[2] || !a->files->n ||
-	    agent_mem_read(a, args[0], &p, sizeof(p)) < 0)
+	if (!sysc_asks_readiness((unsigned)req->data.nr, args) || !a->files->n ||
+	    agent_mem_read(a, args[0], &p, sizeof(p)) < 0 || !(f = lent_by_fd(a, p.fd)))
 		return 0;
-	f = lent_by_fd(a, p.fd);
-	if (!f || f->device.is || f->direct >= 0 || f->only_scanned ||
-	    (p.events != POLLOUT && (p.events != POLLIN || f->pipe.heard_ns)))
-		return 0;
-	r = f->pipe.heard_ns ? writes_have_room(a, f) : 1;
+	if (f->pipe.sure)
+		r = p.events == POLLOUT ? writes_have_room(a, f) : 0;
+	else
+		r = lent_is_always_ready(f) && (p.events == POLLOUT || p.events == POLLIN);
 	p.revents = p.events;
 	if (r <= 0 || agent_mem_write(a, args[0], &p, sizeof(p)) < 0)
 		return MIN(r, 0);

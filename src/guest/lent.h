@@ -146,6 +146,7 @@ bool lent_has_written_since(const struct agent *a, uint64_t seq); /* ahead, sinc
 /* The thread whose call `seq` is at home, and the last one that has gone there; or NULL. */
 const struct guest_thread *lent_last_caller(const struct agent *a, uint64_t seq);
 bool lent_may_take(const struct agent *a, uint64_t seq, uint32_t fd, bool written); /* what home offers behind that */
+bool lent_is_always_ready(const struct guest_file *f); /* an ordinary file, for which the kernel cannot wait */
 int lent_give_back(struct agent *a, struct guest_file *f) _must_check_; /* frees it */
 bool lent_look_soon(struct agent *a); /* at leases and open windows. False: out of memory */
 bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes); /* notes a pread(): is it one of a row? */

@@ -41,15 +41,13 @@ void refusals_note_call(struct agent *a, unsigned nr, const uint64_t args[6])
 		all->epoll.is_open = false;
 }
 
-/* Files of /mfs can be polled, as all of FUSE. Nor do we know the file system of one that is only scanned. */
 static bool epoll_refuses(struct agent *a, const uint64_t args[6])
 {
 	const struct guest_file *f = lent_by_fd(a, (int)args[2]);
 	struct epoll_event event;
 
-	return a->files->epoll.is_open && a->files->epoll.fd == (int)args[0] && f && !f->touched && !f->pipe.heard_ns &&
-	       !f->device.is && f->direct < 0 && !f->only_scanned &&
-	       agent_mem_read(a, args[3], &event, sizeof(event)) == 0;
+	return a->files->epoll.is_open && a->files->epoll.fd == (int)args[0] && f && !f->touched &&
+	       lent_is_always_ready(f) && agent_mem_read(a, args[3], &event, sizeof(event)) == 0;
 }
 
 int refusals_call(struct guest_thread *g, const struct seccomp_notif *req)

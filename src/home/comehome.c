@@ -401,11 +401,11 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 	shepherd_kill_guest(s->link);
 	if (fault_point(FAULT_SHEP_KILL_SENT) < 0)
 		deputy_lost(s, "fault point shep-kill-sent");
+	leases_drop(s); /* it may have come to open such a file, and may not wait */
 	if (reason == REASON_GUEST_FAULT) /* its crash may close the terminal */
 		terminal_drain(s);
 	else
 		terminal_settle(s);
-	leases_drop(s); /* it may have come to open such a file, and may not wait */
 	r = let_go(s, b);
 	if (r < 0 && r != -ESRCH)
 		deputy_lost(s, "the process cannot be let go at home");

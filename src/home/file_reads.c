@@ -237,13 +237,11 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 /* Java asks for the size of a file at each read of text that is not all ASCII. */
 int reads_tell_attributes(struct shepherd *s, int fd)
 {
-	const struct shepherd_file *f = s->files->v, *end = f + s->files->n;
+	const struct shepherd_file *f = lent_by_fd(s, fd);
 	struct stat st;
 	struct wire_file_attributes m = {.attributes = {(void *)&st, sizeof(st)}};
 
-	while (f != end && f->fd != fd)
-		f++;
-	if (s->host_knows < HOST_KNOWS_PATHS || f == end || f->written || f->own < 0 || fstat(f->own, &st) < 0)
+	if (s->host_knows < HOST_KNOWS_PATHS || !f || f->written || f->own < 0 || fstat(f->own, &st) < 0)
 		return 0;
 	m.file = f->id;
 	lent_hide_attributes(s, &st);

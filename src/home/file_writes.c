@@ -125,14 +125,13 @@ int writes_tell_position(struct deputy *d)
 	const struct sysc_transfer t = sysc_transfer(call->nr);
 	struct wire_file_position m = {.seq = call->seq};
 	struct shepherd *s = d->s;
-	struct shepherd_file *f = s->files->v, *end = f + s->files->n;
+	struct shepherd_file *f;
 	off_t at;
 
 	if (s->host_knows < HOST_KNOWS_POSITIONS || !(call->nr == SYS_lseek || ((t.reads || t.writes) && !t.at)))
 		return 0;
-	while (f != end && f->fd != (int)call->args[0])
-		f++;
-	if (f == end || !f->written || f->own < 0 || f->recalled_ns)
+	f = lent_by_fd(s, (int)call->args[0]);
+	if (!f || !f->written || f->own < 0 || f->recalled_ns)
 		return 0;
 	if (f->position == POSITION_UNKNOWN && !t.writes)
 		look_at_sharers(s, f);

@@ -55,6 +55,15 @@ struct shepherd_file *lent_by_id(struct shepherd *s, uint32_t id)
 	return NULL;
 }
 
+struct shepherd_file *lent_by_fd(const struct shepherd *s, int fd)
+{
+	for (size_t i = 0; i < s->files->n; i++) {
+		if (s->files->v[i].fd == fd)
+			return &s->files->v[i];
+	}
+	return NULL;
+}
+
 void lent_give_up(struct shepherd_file *f)
 {
 	if (f->own < 0)
@@ -111,11 +120,7 @@ void lent_hide_attributes(struct shepherd *s, struct stat *st)
 /* Then the deputy's position, or the descriptor itself, may be out of date. */
 bool files_is_lent(const struct shepherd *s, int fd)
 {
-	for (size_t i = 0; i < s->files->n; i++) {
-		if (s->files->v[i].fd == fd)
-			return true;
-	}
-	return owed_names(s, fd);
+	return lent_by_fd(s, fd) || owed_names(s, fd);
 }
 
 /* NULL: out of memory. */
@@ -258,13 +263,14 @@ static int offer_file(struct deputy *d, int64_t ret)
 {
 	const uint64_t *args = d->call.m.args;
 	const struct sysc_transfer t = sysc_transfer_made(d->call.m.nr, args);
-	const struct sysc_question q = sysc_question(d->call.m.nr, args);
+	struct sysc_question q;
 	uint64_t flags;
 
 	if ((t.reads || t.writes) && !t.flags)
 		return offer_used(d, t.writes, ret);
 	if (d->call.m.nr == SYS_statx && (uint32_t)args[2] == AT_EMPTY_PATH && files_is_lent(d->s, (int)args[0]))
 		d->s->files->statx_mask = (uint32_t)args[3];
+	q = sysc_question(d->call.m.nr, args);
 	if (q.asks == SYSC_ASKS_STAT && (q.flags & AT_EMPTY_PATH))
 		return reads_tell_attributes(d->s, q.fd);
 	if (q.asks == SYSC_ASKS_LINK)

@@ -72,6 +72,7 @@ struct files {
 /* files.c */
 struct shepherd_file *lent_by_id(struct shepherd *s, uint32_t id);
 bool lent_add(struct shepherd *s, struct shepherd_file f); /* its id is s->files->last; false: out of memory */
+struct shepherd_file *lent_by_fd(const struct shepherd *s, int fd);
 void lent_give_up(struct shepherd_file *f);
 void lent_remove(struct shepherd *s, struct shepherd_file *f); /* gives it up; another takes its place */
 int lent_recall(struct shepherd *s, struct shepherd_file *f) _must_check_;

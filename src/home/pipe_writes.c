@@ -33,6 +33,7 @@
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../base/sock.h"
+#include "../syscalls/question.h"
 
 #define IDLE_MOST 64 /* calls; telling the room costs each of them some 10 us */
 #define FULL_NS (4 * NSEC_PER_SEC) /* the link is taken for broken after six */
@@ -152,7 +153,7 @@ void pipe_writes_note(struct pipe_writes *all, const struct wire_call *call)
 		       (call->nr == SYS_fcntl && call->args[1] == F_SETFL);
 
 	all->seq = call->seq;
-	all->polls |= call->nr == SYS_poll && (uint32_t)call->args[1] == 1 && !(int)call->args[2];
+	all->polls |= sysc_asks_readiness(call->nr, call->args);
 	all->recalled = false;
 	for (struct shepherd_pipe *p = all->v; p < all->v + ARRAY_SIZE(all->v); p++) {
 		if (p->state == PIPE_NONE)

@@ -214,6 +214,8 @@ static int end_by_signal(struct shepherd *s, struct shepherd_child *c, int sig)
 		if (r == 0)
 			r = tracee_wait(t, deadline);
 	}
+	if (r < 0 && r != -ESRCH) /* else somebody has killed it */
+		log_warn("process %d does not take signal %d, and is ended by SIGKILL: %s", c->pid, sig, strerror(-r));
 	if (r < 0)
 		young_kill(c);
 	return forget_ended(s, c);
@@ -520,18 +522,23 @@ static int grow_soon(struct shepherd *s, struct shepherd_child *c)
 	return r == -ESRCH ? 0 : r;
 }
 
+/* NULL: it has just ended, or grown. */
+static struct shepherd_child *find_young(struct shepherd *s, int64_t pid)
+{
+	struct shepherd_child *c = *fork_child(s, pid);
+
+	return c && c->young ? c : NULL;
+}
+
 int young_grows(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_young_grows m;
 	struct wire_signal_action one;
-	struct shepherd_child *c;
 	int r = wire_young_grows_decode(&m, body, n);
+	struct shepherd_child *c = r < 0 ? NULL : find_young(s, m.pid);
 
-	if (r < 0)
+	if (!c)
 		return r;
-	c = *fork_child(s, m.pid);
-	if (!c || !c->young)
-		return 0; /* it has just ended */
 	if (m.actions.count && !c->owed)
 		c->owed = calloc(SIGRTMAX + 1, sizeof(*c->owed));
 	if (m.actions.count && !c->owed)
@@ -547,28 +554,22 @@ int young_grows(struct shepherd *s, const uint8_t *body, size_t n)
 int young_masks(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_young_mask m;
-	struct shepherd_child *c;
 	int r = wire_young_mask_decode(&m, body, n);
+	struct shepherd_child *c = r < 0 ? NULL : find_young(s, m.pid);
 
-	if (r < 0)
-		return r;
-	c = *fork_child(s, m.pid);
-	if (c && c->young)
+	if (c)
 		c->young->t.saved_mask = m.mask & ~NEVER_BLOCKED;
-	return 0;
+	return r;
 }
 
 int young_action(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_young_action m;
-	struct shepherd_child *c;
 	int r = wire_young_action_decode(&m, body, n);
+	struct shepherd_child *c = r < 0 ? NULL : find_young(s, m.pid);
 
-	if (r < 0)
+	if (!c)
 		return r;
-	c = *fork_child(s, m.pid);
-	if (!c || !c->young)
-		return 0;
 	if (c->young->call.phase != CALL_NONE || m.signo < 1 || m.signo > SIGRTMAX)
 		return -EPROTO;
 	r = set_action(c->young, m.signo, &(struct sigframe_action){m.handler, m.flags, m.restorer, m.mask});
@@ -578,14 +579,11 @@ int young_action(struct shepherd *s, const uint8_t *body, size_t n)
 int young_peak(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_young_peak m;
-	struct shepherd_child *c;
 	int r = wire_young_peak_decode(&m, body, n);
+	struct shepherd_child *c = r < 0 ? NULL : find_young(s, m.pid);
 
-	if (r < 0)
+	if (!c)
 		return r;
-	c = *fork_child(s, m.pid);
-	if (!c || !c->young)
-		return 0;
 	if (c->young->call.phase != CALL_NONE)
 		return -EPROTO;
 	r = maxrss_raise(&c->young->t, m.bytes);
@@ -597,14 +595,11 @@ int young_peak(struct shepherd *s, const uint8_t *body, size_t n)
 int young_gone(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_young_gone m;
-	struct shepherd_child *c;
 	int r = wire_young_gone_decode(&m, body, n);
+	struct shepherd_child *c = r < 0 ? NULL : find_young(s, m.pid);
 
-	if (r < 0)
+	if (!c)
 		return r;
-	c = *fork_child(s, m.pid);
-	if (!c || !c->young)
-		return 0;
 	log_error("process %d was lost and is ended by SIGKILL: the guest was killed on its host", c->pid);
 	young_kill(c);
 	fork_forget(s, fork_child(s, m.pid));

@@ -31,6 +31,7 @@ struct sysc_question {
 /* The same form for all such calls. */
 struct sysc_question sysc_question(unsigned nr, const uint64_t args[6]);
 bool sysc_asks_terminal(unsigned nr, const uint64_t args[6]); /* isatty(3), of any C library */
+bool sysc_asks_readiness(unsigned nr, const uint64_t args[6]); /* poll(2) of one descriptor, which does not wait */
 /* May paths lead elsewhere after the call, or the process be let in elsewhere? */
 bool sysc_alters(unsigned nr);
 /* The bytes in the answer of a call that writes one buffer, and in *n how many; NULL: it is no such answer. */
