@@ -54,6 +54,21 @@ static bool is_stream_socket(const struct shepherd *s, int fd)
 	return copy >= 0 && getsockopt(copy, SOL_SOCKET, SO_TYPE, &type, &n) == 0 && type == SOCK_STREAM;
 }
 
+/* Under SO_PEEK_OFF each peek moves the next one on, so the call returns what it has. */
+static bool begins_anew(const struct shepherd *s, unsigned nr, const uint64_t args[6], int64_t ret)
+{
+	_cleanup_close_ int copy = -1;
+	int offset;
+	socklen_t n = sizeof(offset);
+
+	if (!sysc_begins_anew(nr, args, ret))
+		return false;
+	if (nr != SYS_recvfrom)
+		return true;
+	copy = proc_copy_fd(s->pid, (int)args[0]);
+	return getsockopt(copy, SOL_SOCKET, SO_PEEK_OFF, &offset, &n) < 0 || offset < 0;
+}
+
 /* Would the kernel have gone on with the call, on this descriptor? */
 static bool goes_on(const struct shepherd *s, unsigned nr, const uint64_t args[6])
 {
@@ -111,7 +126,7 @@ void partial_freeze(struct deputy *d)
 	d->part.bytes = 0;
 	if ((int64_t)REG_CALL(g) < 0 || (int64_t)REG_RESULT(g) <= 0 || d->s->head.stopped)
 		return;
-	if (sysc_begins_anew((unsigned)REG_CALL(g), args, (int64_t)REG_RESULT(g)))
+	if (begins_anew(d->s, (unsigned)REG_CALL(g), args, (int64_t)REG_RESULT(g)))
 		REG_RESULT(g) = (uint64_t)-ERESTARTNOINTR_;
 	else if (REG_CALL(g) == SYS_rt_sigtimedwait && ignored_came(d, (int)REG_RESULT(g)))
 		REG_RESULT(g) = (uint64_t)-ERESTARTNOHAND_;
@@ -196,7 +211,7 @@ void partial_cut(struct deputy *d, int64_t *ret)
 
 	if (*ret <= 0 || d->signal || d->call.cut || (ended && !whole))
 		return;
-	if (sysc_begins_anew(d->call.m.nr, d->call.m.args, *ret))
+	if (begins_anew(d->s, d->call.m.nr, d->call.m.args, *ret))
 		*ret = -ERESTARTNOINTR_;
 	else
 		(void)!note_partial(d, d->call.m.nr, d->call.whole, d->call.m.args, (uint64_t)*ret);

@@ -55,6 +55,25 @@ while got < 10:
 print(got, fds, flush=True)
 os._exit(os.wait()[1])
 '''
+PEEKS = '''
+import socket
+SO_PEEK_OFF = 42
+server = socket.create_server(('127.0.0.1', 0))
+theirs, ours = socket.create_connection(server.getsockname()), server.accept()[0]
+try: ours.setsockopt(socket.SOL_SOCKET, SO_PEEK_OFF, 0)
+except OSError: os._exit(77)
+if not os.fork():
+    for part, offset in (b'01', 2), (b'23', 4):
+        theirs.send(part)
+        while ours.getsockopt(socket.SOL_SOCKET, SO_PEEK_OFF) < offset: os.sched_yield()
+        pause()
+    os._exit(theirs.send(b'456789abcdef') != 12)
+got = b''
+while len(got) < 8:
+    got += ours.recv(8 - len(got), socket.MSG_PEEK | socket.MSG_WAITALL)
+print(got.decode(), flush=True)
+os._exit(os.wait()[1])
+'''
 # name: (what lies between the two, the call, whether it receives)
 CASES = {
     'write': ('pipe', 'os.write(ours, data)', ''),
@@ -92,6 +111,19 @@ def descriptor(y: Yard) -> None:
         p.close()
 
 
+def peek_offset(y: Yard) -> None:
+    """A peek that has moved the socket's offset on is not made again, on the way out or home."""
+    with contextlib.closing(promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + PEEKS], boundaries=True)) as p:
+        for place in 'h1', 'home':
+            child = promises.at_pause(y, p)
+            if not child and p.finish(y.pump)[0] == 77:
+                return print('skipped: before Linux 6.9, TCP has no SO_PEEK_OFF')
+            assert child and y.move(p.pid, place)[0] == 0
+            p.go(child)
+        got = p.finish(y.pump)
+        assert got == (0, b'01234567\n'), got
+
+
 def random_bytes(y):
     """The host's kernel makes that call, and ends it at any interrupt."""
     text = """
@@ -116,7 +148,7 @@ print(short)
 
 def run(argv):
     y = promises.start_yard()
-    others = {'descriptor': descriptor, 'random-bytes': random_bytes}
+    others = {'descriptor': descriptor, 'peek-offset': peek_offset, 'random-bytes': random_bytes}
     names = promises.names_of(argv) or [*CASES, *others]
     promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else others[name](y)) for name in names])
 
