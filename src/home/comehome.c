@@ -324,7 +324,7 @@ static int leave_threads(struct shepherd *s, struct builder *b, bool cloning, ui
 }
 
 /* Once all are settled the process goes on rightly, whatever becomes of us. */
-static int let_go(struct shepherd *s, struct builder *b)
+static int let_go(struct shepherd *s, struct builder *b, unsigned reason)
 {
 	uint64_t deadline = clock_mono_ns() + LEAVE_NS;
 	int r = 0;
@@ -332,6 +332,11 @@ static int let_go(struct shepherd *s, struct builder *b)
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = tracee_settle(&s->threads[i]->t, &image_threads_find(&b->threads, s->threads[i]->t.pid)->regs,
 				  deadline);
+	if (reason == REASON_GUEST_FAULT) /* its crash may close the terminal */
+		terminal_drain(s);
+	else
+		terminal_settle(s);
+	deadline = clock_mono_ns() + LEAVE_NS;
 	/* The child of clone() may trace the other threads, as LeakSanitizer's does. It cannot while we do. */
 	if (r == 0)
 		r = leave_threads(s, b, false, deadline);
@@ -402,11 +407,7 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 	if (fault_point(FAULT_SHEP_KILL_SENT) < 0)
 		deputy_lost(s, "fault point shep-kill-sent");
 	leases_drop(s); /* it may have come to open such a file, and may not wait */
-	if (reason == REASON_GUEST_FAULT) /* its crash may close the terminal */
-		terminal_drain(s);
-	else
-		terminal_settle(s);
-	r = let_go(s, b);
+	r = let_go(s, b, reason);
 	if (r < 0 && r != -ESRCH)
 		deputy_lost(s, "the process cannot be let go at home");
 	freeze_ns = clock_mono_ns() - s->frozen_ns;

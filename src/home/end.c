@@ -233,6 +233,7 @@ void end_run(struct shepherd *s)
 		leave_host(s);
 		if (direct)
 			direct_await_end(s);
+		close_copies(s); /* writers of its mapped files are not to wait for its terminal */
 		if (terminal_holds_end(s))
 			terminal_drain(s);
 		reap_threads(s);

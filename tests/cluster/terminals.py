@@ -6,6 +6,7 @@
 """
 import contextlib
 import os
+import pathlib
 import select
 import signal
 import sys
@@ -233,6 +234,20 @@ def crashes(y: Yard) -> None:
     ends_behind_output(y, '', 'ctypes.string_at(0)')
 
 
+def crashes_alone(y: Yard) -> None:
+    """If its shepherd dies in that wait, it still ends by its own signal."""
+    with Screen(y) as s:
+        pid = s.guest.p.pid
+        s.guest('globals().update(ctypes=__import__("ctypes"))')
+        shepherd, guest = y.helpers(pid)[0], promises.guest_of(y, pid)
+        s.stall(then='ctypes.string_at(0)')
+        promises.wait_until('the end of its guest', lambda: not promises.lives(guest), 30, y.pump)
+        promises.wait_until('its own registers', lambda: pathlib.Path(f'/proc/{pid}/syscall').read_text().startswith('-1'), 5, y.pump)
+        promises.wait_until('the wait', lambda: 'poll' in pathlib.Path(f'/proc/{shepherd}/wchan').read_text(), 5, y.pump)
+        os.kill(shepherd, signal.SIGKILL)
+        assert s.guest.p.finish(y.pump)[0] == -signal.SIGSEGV
+
+
 IDLE = 'threading.Event().wait()'
 
 
@@ -268,13 +283,28 @@ def ends_with_threads(y: Yard) -> None:
     ends_behind_output(y, IDLE, 'os._exit(0)')
 
 
+def ends_with_a_mapping(y: Yard) -> None:
+    """A writer of a file that it has mapped shared does not wait for the terminal."""
+    with Screen(y, thread=IDLE) as s:
+        text = pathlib.Path(s.guest.dir, 'text')
+        text.write_bytes(bytes(1 << 20))
+        s.guest('globals().update(text=__import__("mmap").mmap(os.open("text", os.O_RDONLY), 0, prot=1))')
+        assert f':{text.stat().st_ino} ' in pathlib.Path('/proc/locks').read_text(), 'home has no lease'
+        guest = promises.guest_of(y, s.guest.p.pid)
+        s.stall(then='os._exit(0)')
+        promises.wait_until('the end of its guest', lambda: not promises.lives(guest), 30, y.pump)
+        promises.wait_until('the end of the lease', lambda: asked.open_if_read(text), 5, y.pump).close()
+        s.go_on()
+        assert s.read(80) == lines(1000, 1010)
+
+
 def stopped_with_threads(y: Yard) -> None:
     stopped(y, IDLE)
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    ahead, prompt, stalled, cannot_wait, unread, stopped, hung_up, left_to_home, polled, crashes, beside_a_thread, stalled_with_threads,
-    freed_by_itself, ends_with_threads, stopped_with_threads)}
+    ahead, prompt, stalled, cannot_wait, unread, stopped, hung_up, left_to_home, polled, crashes, crashes_alone, beside_a_thread,
+    stalled_with_threads, freed_by_itself, ends_with_threads, ends_with_a_mapping, stopped_with_threads)}
 
 
 def run(argv: list[str]) -> None:
