@@ -433,7 +433,7 @@ static void on_park_end(void *arg)
 {
 	struct deputy *d = arg;
 
-	d->park_timer = NULL;
+	d->signal_timer = NULL;
 	if (d->state == DEPUTY_PARKED && deputy_idle(d) < 0)
 		d->s->news = true; /* killed meanwhile */
 }
@@ -470,9 +470,9 @@ static int park(struct deputy *d)
 	d->state = DEPUTY_PARKED;
 	if (shepherd_moves(d->s))
 		return 0;
-	if (!d->park_timer)
-		d->park_timer = loop_add_timer(d->s->loop, clock_mono_ns() + ns, on_park_end, d);
-	r = d->park_timer ? 0 : deputy_idle(d);
+	if (!d->signal_timer)
+		d->signal_timer = loop_add_timer(d->s->loop, clock_mono_ns() + ns, on_park_end, d);
+	r = d->signal_timer ? 0 : deputy_idle(d);
 	return r < 0 ? r : deputy_is_free(d->s);
 }
 

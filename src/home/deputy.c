@@ -560,9 +560,9 @@ void deputy_look(struct deputy *d)
 
 int deputy_stop(struct deputy *d)
 {
-	if (d->park_timer) {
-		loop_remove(d->park_timer);
-		d->park_timer = NULL;
+	if (d->signal_timer) {
+		loop_remove(d->signal_timer);
+		d->signal_timer = NULL;
 	}
 	while (d->t.stop == TRACEE_RUNNING) {
 		int r = tracee_interrupt(&d->t);

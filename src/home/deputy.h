@@ -54,7 +54,7 @@ struct deputy {
 	bool image_taken; /* image->regs are those of this departure */
 	enum deputy_state state;
 	struct user_regs_struct idle_regs;
-	struct loop_watch *park_timer; /* while signals wait unseen: in DEPUTY_PARKED, or for a young process */
+	struct loop_watch *signal_timer; /* while signals wait unseen: in DEPUTY_PARKED, or for a young process */
 	struct mailbox_place *place; /* NULL: it has no slot in the mailbox */
 	struct prompt_saved prompt; /* while it is driven step by step */
 

@@ -190,7 +190,7 @@ static int tell_path(struct shepherd *s, uint32_t file, const char *path)
 {
 	struct wire_file_path m = {.file = file, .path = {(const uint8_t *)path, (uint32_t)strlen(path)}};
 
-	if (!s->files->asks_paths || s->host_knows < HOST_KNOWS_PATHS || !m.path.len ||
+	if (!s->files->asks_paths || s->host_knows < HOST_KNOWS_HINTS || !m.path.len ||
 	    m.path.len > WIRE_FILE_PATH_PATH_MAX)
 		return 0;
 	return wire_file_path_encode(&m, link_out(s->link));
@@ -241,7 +241,7 @@ int reads_tell_attributes(struct shepherd *s, int fd)
 	struct stat st;
 	struct wire_file_attributes m = {.attributes = {(void *)&st, sizeof(st)}};
 
-	if (s->host_knows < HOST_KNOWS_PATHS || !f || f->written || f->own < 0 || fstat(f->own, &st) < 0)
+	if (s->host_knows < HOST_KNOWS_HINTS || !f || f->written || f->own < 0 || fstat(f->own, &st) < 0)
 		return 0;
 	m.file = f->id;
 	lent_hide_attributes(s, &st);

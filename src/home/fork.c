@@ -224,7 +224,7 @@ static int adopt_child(struct shepherd *s, const struct tracee *t, const struct 
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < s->threads_n; i++) /* its timer was the old loop's */
-		s->threads[i]->park_timer = NULL;
+		s->threads[i]->signal_timer = NULL;
 	threads_clear(s);
 	d = threads_add(s, t->pid);
 	if (!d)

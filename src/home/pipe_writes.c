@@ -231,7 +231,7 @@ int pipe_writes_tell(const struct deputy *d, struct pipe_writes *all, int64_t re
 		close_pipe(p);
 		p->state = size ? PIPE_TOLD : PIPE_NONE;
 		r = size ? tell_room(d->s, all, p, size, p->used) : 0;
-		if (r == 0 && size && all->polls && !p->terminal && d->s->host_knows >= HOST_KNOWS_PATHS)
+		if (r == 0 && size && all->polls && !p->terminal && d->s->host_knows >= HOST_KNOWS_HINTS)
 			r = wire_pipe_sure_encode(&(struct wire_pipe_sure){(uint32_t)p->fd}, link_out(d->s->link));
 	}
 	return r;

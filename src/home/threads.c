@@ -76,7 +76,7 @@ void threads_remove(struct deputy *d)
 	s->threads_n--;
 	if (s->stopped == d)
 		s->stopped = NULL;
-	loop_remove(d->park_timer);
+	loop_remove(d->signal_timer);
 	mailbox_release(d);
 	tracee_release(&d->t);
 	buf_release(&d->segments);

@@ -77,7 +77,7 @@ static int digest_mapped(struct shepherd *s, int fd, const char *path, const str
 
 	if (r != -EFBIG)
 		return r;
-	r = s->host_knows < HOST_KNOWS_PATHS ? 0 : wire_twin_soon_encode(&m, link_out(s->link));
+	r = s->host_knows < HOST_KNOWS_HINTS ? 0 : wire_twin_soon_encode(&m, link_out(s->link));
 	if (r == 0)
 		r = shepherd_send(s);
 	return r < 0 ? r : twin_digest(s->twins->table, fd, st, TWIN_MAPPED_MOST, ret);

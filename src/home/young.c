@@ -52,15 +52,15 @@ static void on_watch_time(void *arg)
 {
 	struct deputy *d = arg;
 
-	d->park_timer = NULL;
+	d->signal_timer = NULL;
 	d->s->news = true; /* young_look() */
 }
 
 /* Nothing tells a tracer of a signal for a task that stands. */
 static int watch_signals(struct deputy *d)
 {
-	d->park_timer = loop_add_timer(d->s->loop, clock_mono_ns() + WATCH_NS, on_watch_time, d);
-	return d->park_timer ? 0 : -ENOMEM;
+	d->signal_timer = loop_add_timer(d->s->loop, clock_mono_ns() + WATCH_NS, on_watch_time, d);
+	return d->signal_timer ? 0 : -ENOMEM;
 }
 
 int young_begin(struct deputy *maker, const struct tracee *t, struct shepherd_child *c)
@@ -88,7 +88,7 @@ int young_begin(struct deputy *maker, const struct tracee *t, struct shepherd_ch
 	if (r == 0)
 		r = wire_young_encode(&m, link_out(s->link));
 	if (r < 0) {
-		loop_remove(d->park_timer);
+		loop_remove(d->signal_timer);
 		free(d);
 		return r;
 	}
@@ -105,7 +105,7 @@ void young_release(struct shepherd_child *c)
 	if (!d)
 		return;
 	c->young = NULL;
-	loop_remove(d->park_timer);
+	loop_remove(d->signal_timer);
 	tracee_release(&d->t);
 	buf_release(&d->segments);
 	buf_release(&d->answer);
@@ -499,7 +499,7 @@ int young_look(struct shepherd *s)
 		pid_t pid = c->pid;
 
 		next = c->next;
-		if (c->young && !c->young->park_timer && look_for_signals(s, c->young) < 0)
+		if (c->young && !c->young->signal_timer && look_for_signals(s, c->young) < 0)
 			r = -ENOMEM;
 		else if (c->young && tracee_poll(&c->young->t) > 0)
 			r = unless_killed(s, pid, handle_stop(s, c));
