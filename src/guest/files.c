@@ -10,6 +10,8 @@
  * so it does when somebody wants to write the file, who waits for that, and when the guest leaves. file_reads.c,
  * file_scans.c, file_writes.c, file_positions.c and file_opens.c answer the calls.
  *
+ * The guest may have one copy of the descriptor (FILE_COPY). A call by that gives the file back in the same way.
+ *
  * A direct file (FILE_DIRECT) lies on this node. We read it by the executor's own open file, whose lease says for how
  * long: once somebody wants to write it, home gets it back.
  *
@@ -243,6 +245,8 @@ static bool needs_it_home(const struct guest_file *f, unsigned nr, const uint64_
 
 	if (f->written)
 		return leaves > SYSC_LEAVES_OPEN;
+	if (f->copy >= 0)
+		leaves = MAX(leaves, sysc_leaves(nr, args, f->copy));
 	return leaves > (f->position == f->told && !f->window ? SYSC_LEAVES_POSITION : SYSC_LEAVES_ALL);
 }
 
@@ -496,7 +500,7 @@ struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written)
 	if (!f)
 		return NULL;
 	f->fd = (int)fd;
-	f->direct = f->twin.fd = -1;
+	f->direct = f->twin.fd = f->copy = -1;
 	f->written = written;
 	v[a->files->n++] = f;
 	return f;
@@ -510,13 +514,16 @@ bool lent_may_take(const struct agent *a, uint64_t seq, uint32_t fd, bool writte
 /* NULL: it was refused. */
 static struct guest_file *add_file(struct agent *a, uint64_t seq, uint32_t fd, uint32_t id, bool written, int *ret)
 {
-	bool wanted = lent_may_take(a, seq, fd, written) && !lent_by_id(a, id);
+	const struct wire_file_copy *copy = a->files->copy.file == id ? &a->files->copy : NULL;
+	bool wanted = lent_may_take(a, seq, fd, written) && !lent_by_id(a, id) &&
+		      (!copy || lent_may_take(a, seq, copy->fd, false));
 	struct guest_file *f = wanted ? lent_new(a, fd, written) : NULL;
 
 	*ret = f ? 0 : refuse_file(a, id);
 	if (!f)
 		return NULL;
 	f->id = id;
+	f->copy = copy ? (int)copy->fd : -1;
 	opens_note(a, f, seq);
 	return f;
 }
@@ -550,6 +557,11 @@ int file_kept(struct agent *a, const uint8_t *body, size_t n)
 	f->content.asked += m.content.len;
 	content_add(&f->content, m.position, m.content.data, m.content.len);
 	return 0;
+}
+
+int file_copy(struct agent *a, const uint8_t *body, size_t n)
+{
+	return wire_file_copy_decode(&a->files->copy, body, n);
 }
 
 int file_attributes(struct agent *a, const uint8_t *body, size_t n)

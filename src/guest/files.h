@@ -41,6 +41,7 @@ int opens_cloexec_offered(struct agent *a, const uint8_t *body, size_t n) _must_
 int opens_nonblock_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* NONBLOCK_OFFER */
 int file_path(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_PATH */
 int file_attributes(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_ATTRIBUTES */
+int file_copy(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_COPY */
 int file_statx(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_STATX */
 int file_device(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_DEVICE */
 int file_position(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_POSITION */

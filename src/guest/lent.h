@@ -46,6 +46,7 @@ struct guest_file {
 	uint64_t farthest; /* of the places to which it has jumped */
 	bool in_window; /* the one for writing takes it, while that is open */
 	bool has_position; /* of a written file: these two are valid (file_positions.c) */
+	int copy; /* another descriptor with the same position; -1: none */
 	bool only_scanned; /* it counts as written, but is not open for that */
 	bool written; /* writes are answered, and scans; the rest is of files that are only read, but for the ring: */
 	bool shared; /* others go on at its position when the guest has ended */
@@ -109,6 +110,7 @@ struct files {
 		uint32_t file, mask;
 		uint8_t attributes[WIRE_FILE_STATX_ATTRIBUTES_MAX];
 	} statx; /* the last FILE_STATX */
+	struct wire_file_copy copy; /* the last FILE_COPY */
 	struct {
 		uint32_t file, len;
 		char text[WIRE_FILE_PATH_PATH_MAX];

@@ -222,6 +222,7 @@ static const struct message ordinary[] = {
     {WIRE_FILE_DIRECT, AGENT_RUNNING, AGENT_RUNNING, .body = file_direct},
     {WIRE_FILE_PATH, AGENT_RUNNING, AGENT_RUNNING, .body = file_path},
     {WIRE_FILE_ATTRIBUTES, AGENT_RUNNING, AGENT_RUNNING, .body = file_attributes},
+    {WIRE_FILE_COPY, AGENT_RUNNING, AGENT_RUNNING, .body = file_copy},
     {WIRE_FILE_STATX, AGENT_RUNNING, AGENT_RUNNING, .body = file_statx},
     {WIRE_FILE_TWIN, AGENT_RUNNING, AGENT_RUNNING, .body = file_twin},
     {WIRE_FILE_SCAN, AGENT_RUNNING, AGENT_RUNNING, .body = file_scan},

@@ -196,7 +196,14 @@ static int tell_path(struct shepherd *s, uint32_t file, const char *path)
 	return wire_file_path_encode(&m, link_out(s->link));
 }
 
-int reads_lend(struct deputy *d, int fd, uint64_t position)
+static int tell_copy(struct shepherd *s, uint32_t file, int copy)
+{
+	const struct wire_file_copy m = {.file = file, .fd = (uint32_t)copy};
+
+	return copy < 0 ? 0 : wire_file_copy_encode(&m, link_out(s->link));
+}
+
+int reads_lend(struct deputy *d, int fd, int copy, uint64_t position)
 {
 	struct shepherd *s = d->s;
 	struct wire_file_kept m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .position = position};
@@ -210,7 +217,7 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	n = readlink(link, path, sizeof(path) - 1);
 	path[n < 0 ? 0 : n] = '\0';
 	if (seems_on_host(s, path))
-		return lend_direct(s, &m);
+		return copy < 0 ? lend_direct(s, &m) : 0;
 	if (!lent_is_plain(s, fd))
 		return 0;
 	if (!s->files->last && !can_set_position(s, fd)) {
@@ -229,6 +236,8 @@ int reads_lend(struct deputy *d, int fd, uint64_t position)
 	shown = st;
 	lent_hide_attributes(s, &shown);
 	if (shown.st_mode && (tell_statx(s, m.file, own) < 0 || tell_path(s, m.file, path) < 0))
+		return -ENOMEM;
+	if (tell_copy(s, m.file, copy) < 0)
 		return -ENOMEM;
 	m.attributes = (struct wire_bytes){(void *)&shown, sizeof(shown)};
 	return quiet || !noted ? send_content(s, &m, path, &st) : wire_file_kept_encode(&m, link_out(s->link));
@@ -263,18 +272,20 @@ static int lend_old(struct deputy *d, int fd, bool single)
 	struct shepherd *s = d->s;
 	struct waiters waiters = {0};
 	uint32_t last = s->files->last;
+	int copy = -1, r;
+	const struct sharers_question q = {fd, .copy = s->host_knows >= HOST_KNOWS_COPIES ? &copy : NULL,
+					   .but = &waiters};
 	enum sharers_answer others;
 	uint64_t position;
-	int r;
 
 	if (!single && s->host_knows >= HOST_KNOWS_ROOM)
 		waiters = waiters_find(s->pid);
-	others = single ? SHARERS_NONE : sharers_find(s, (struct sharers_question){fd, .but = &waiters});
+	others = single ? SHARERS_NONE : sharers_find(s, q);
 	if (others == SHARERS_LATER || !may_open_old(s, fd, &position))
 		return 0;
-	r = others == SHARERS_NONE ? reads_lend(d, fd, position) : 0;
+	r = others == SHARERS_NONE ? reads_lend(d, fd, copy, position) : 0;
 	if (r == 0 && s->files->last == last)
-		return scans_offer_read(d, fd, others == SHARERS_NONE && !waiters.n);
+		return scans_offer_read(d, fd, others == SHARERS_NONE && !waiters.n && copy < 0);
 	return r < 0 || !waiters.n ? r : tell_shared(s, &waiters, position);
 }
 

@@ -228,7 +228,7 @@ static int offer_new(struct deputy *d, int fd, uint64_t flags)
 	lent_count_anew(d->s, fd);
 	if (flags & O_ACCMODE)
 		return writes_offer_new(d, fd, flags);
-	return flags & (O_PATH | O_DIRECT | O_DIRECTORY) ? 0 : reads_lend(d, fd, 0);
+	return flags & (O_PATH | O_DIRECT | O_DIRECTORY) ? 0 : reads_lend(d, fd, -1, 0);
 }
 
 static int offer_used(struct deputy *d, bool writes, int64_t ret)

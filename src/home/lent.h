@@ -85,7 +85,7 @@ void lent_count_anew(struct shepherd *s, int fd); /* lent_used_often() begins at
 void lent_note_used(struct shepherd *s, int fd, uint64_t bytes); /* on the host */
 
 /* file_reads.c */
-int reads_lend(struct deputy *d, int fd, uint64_t position) _must_check_;
+int reads_lend(struct deputy *d, int fd, int copy, uint64_t position) _must_check_; /* copy: of fd, or -1 */
 int reads_tell_attributes(struct shepherd *s, int fd) _must_check_; /* if that is lent for reading */
 int reads_offer_old(struct deputy *d, int fd, int64_t got) _must_check_; /* one that was not lent at its open() */
 int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position) _must_check_;

@@ -81,12 +81,21 @@ static bool may_be_on_their_way(const struct shepherd *s)
 	return !dir;
 }
 
-/* True also where nobody may look. */
-static bool is_same(const struct shepherd *s, int fd, pid_t pid, pid_t tid, long other)
+static bool is_the_copy(const struct sharers_question *q, int other)
 {
-	long r = syscall(SYS_kcmp, s->pid, tid, KCMP_FILE, (unsigned long)fd, other);
+	if (q->copy && *q->copy < 0)
+		*q->copy = other;
+	return q->copy && *q->copy == other;
+}
 
-	return r == 0 ? pid != s->pid || other != fd : r < 0 && errno != EBADF && errno != ESRCH;
+/* True also where nobody may look. */
+static bool is_same(const struct shepherd *s, const struct sharers_question *q, pid_t pid, pid_t tid, long other)
+{
+	long r = syscall(SYS_kcmp, s->pid, tid, KCMP_FILE, (unsigned long)q->fd, other);
+
+	if (r != 0)
+		return r < 0 && errno != EBADF && errno != ESRCH;
+	return pid != s->pid || (other != q->fd && !is_the_copy(q, (int)other));
 }
 
 struct search {
@@ -128,7 +137,7 @@ static bool thread_has_it(struct search *x, pid_t pid, pid_t tid)
 		if (e->d_name[0] == '.')
 			continue;
 		has = links ? pipe_is_end_at(dirfd(links), e->d_name, x->q.pipe, x->q.end) : -EACCES;
-		if (has < 0 ? pid != 1 && is_same(x->s, x->q.fd, pid, tid, strtol(e->d_name, NULL, 10)) : has)
+		if (has < 0 ? pid != 1 && is_same(x->s, &x->q, pid, tid, strtol(e->d_name, NULL, 10)) : has)
 			return true;
 	}
 	return false;

@@ -19,6 +19,7 @@ struct sharers {
 struct sharers_question {
 	int fd;
 	bool duplicates; /* nor do the process's own */
+	int *copy; /* nor does one of these, whose number it gets in place of -1; may be NULL */
 	struct waiters *but; /* nor those of these; may be NULL */
 	const struct stat *pipe; /* not NULL: fd is of this pipe, and whoever has opened its `end` anew counts, too */
 	mode_t end;

@@ -118,6 +118,34 @@ def positions(y):
         assert g('[os.dup2(fd, 40), os.lseek(40, 80, 0), os.read(fd, 8), os.read(40, 8)][2:]') == [b'0000010\n', b'0000011\n']
 
 
+def by_a_copy(y: Yard) -> None:
+    """Reads by a copy of a descriptor take few trips, and both have one position, also for two threads."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', ''.join(f'{i:07}\n' for i in range(200000)))
+        g('globals().update(fd=(fd := os.open("f", os.O_RDONLY)), copy=os.dup(fd), take=lambda by, n: [int(os.read(by, 8)) for _ in range(n)])')
+
+        def lend() -> None:
+            def is_lent() -> bool:
+                before = g.made_at_home()
+                g('take(copy, 1000)')
+                return (g.made_at_home() - before)['read'] < 100
+            g('os.lseek(fd, 0, 0)')
+            promises.wait_until('the loan', is_lent, 30, y.pump)
+
+        for then in 'take(fd, 1)[0]', 'os.lseek(fd, 0, 1) // 8', 'take(third := os.dup(fd), 1)[0] + (os.close(third) or 0)':
+            lend()
+            last, got = g(f'take(copy, 50)[-1], {then}')
+            assert got == last + 1, f'{then} is {got} behind line {last}'
+        lend()
+        assert g('take(copy, 50) and os.lseek(fd, 80, 0), take(copy, 2)') == (80, [10, 11])
+        lend()
+        got = g('sum(__import__("concurrent.futures").futures.ThreadPoolExecutor().map(take, (copy, fd), (5000, 100)), [])')
+        assert sorted(got) == list(range(min(got), min(got) + 5100)), 'lines are missing, or were read twice'
+        lend()
+        last, _, got = g('take(copy, 50)[-1], os.close(copy), take(fd, 1)[0]')
+        assert got == last + 1
+
+
 def trips(y):
     """Reading takes few calls at home: of a small file none but those that open and close it."""
     with guest(y) as g:
@@ -735,7 +763,7 @@ def torn_reads(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    changes, two_flags, two_hosts, own_writes, positions, trips, between_children, large_preads, first_bytes, small_files, statx, close_on_exec,
+    changes, two_flags, two_hosts, own_writes, positions, by_a_copy, trips, between_children, large_preads, first_bytes, small_files, statx, close_on_exec,
     as_runtimes_open, asked_again, own_path,
     other_owners, torn_reads, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, over_its_vector, memfd,
