@@ -199,7 +199,8 @@ int direct_attributes(const struct agent *a, struct direct_file *f, struct stat 
 	if (f->kind != DIRECT_TEMPORARY) {
 		*ret = here;
 		ret->st_dev = f->home.st_dev;
-		return 0;
+		/* Else it has a new owner, or the process sees it through a user namespace or an id-mapped mount. */
+		return here.st_uid == f->home.st_uid && here.st_gid == f->home.st_gid ? 0 : -ESTALE;
 	}
 	if (here.st_size != f->home.st_size || memcmp(&here.st_mtim, &f->seen, sizeof(f->seen)) != 0)
 		f->home.st_mtim = f->home.st_ctim = time_at_home(a, here.st_mtim, now - f->seen_ns);

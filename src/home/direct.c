@@ -17,6 +17,7 @@
 #include "late_errors.h"
 #include "owed.h"
 #include "link.h"
+#include "owners.h"
 #include "temporary.h"
 
 #include <errno.h>
@@ -250,7 +251,7 @@ static int offer_file(struct deputy *d, int fd, struct direct_file *f, unsigned 
 	unsigned *skip;
 	int r;
 
-	if (s->direct->n == DIRECT_FILES || !direct_look_at(s, fd, f))
+	if (s->direct->n == DIRECT_FILES || !direct_look_at(s, fd, f) || !owners_map(s, &f->st.st_uid, &f->st.st_gid))
 		return 0;
 	if (f->kind == DIRECT_TEMPORARY
 		? !trips

@@ -17,6 +17,7 @@
 #include "direct.h"
 #include "link.h"
 #include "look.h"
+#include "owners.h"
 #include "pipe_reads.h"
 #include "served.h"
 #include "twins.h"
@@ -139,7 +140,7 @@ static int lend_direct(struct shepherd *s, const struct wire_file_kept *like)
 	    !lent_add(s, (struct shepherd_file){.fd = (int)like->fd, .own = -1}))
 		return 0;
 	m.file = s->files->last;
-	lent_hide_attributes(s, &st);
+	lent_show_attributes(s, &st);
 	m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
 	m.pass = (struct wire_bytes){(void *)&ticket, sizeof(ticket)};
 	return wire_file_direct_encode(&m, link_out(s->link));
@@ -181,7 +182,8 @@ static int tell_statx(struct shepherd *s, uint32_t file, int own)
 	struct statx x;
 	struct wire_file_statx m = {.file = file, .mask = s->files->statx_mask, .attributes = {(void *)&x, sizeof(x)}};
 
-	if (!m.mask || s->host_knows < HOST_KNOWS_STATX || statx(own, "", AT_EMPTY_PATH, m.mask, &x) < 0)
+	if (!m.mask || s->host_knows < HOST_KNOWS_STATX || statx(own, "", AT_EMPTY_PATH, m.mask, &x) < 0 ||
+	    !owners_map(s, &x.stx_uid, &x.stx_gid))
 		return 0;
 	return wire_file_statx_encode(&m, link_out(s->link));
 }
@@ -234,7 +236,7 @@ int reads_lend(struct deputy *d, int fd, int copy, uint64_t position)
 	}
 	m.file = s->files->last;
 	shown = st;
-	lent_hide_attributes(s, &shown);
+	lent_show_attributes(s, &shown);
 	if (shown.st_mode && (tell_statx(s, m.file, own) < 0 || tell_path(s, m.file, path) < 0))
 		return -ENOMEM;
 	if (tell_copy(s, m.file, copy) < 0)
@@ -253,7 +255,7 @@ int reads_tell_attributes(struct shepherd *s, int fd)
 	if (s->host_knows < HOST_KNOWS_HINTS || !f || f->written || f->own < 0 || fstat(f->own, &st) < 0)
 		return 0;
 	m.file = f->id;
-	lent_hide_attributes(s, &st);
+	lent_show_attributes(s, &st);
 	return wire_file_attributes_encode(&m, link_out(s->link));
 }
 

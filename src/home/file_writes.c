@@ -75,7 +75,7 @@ int writes_offer_new(struct deputy *d, int fd, uint64_t flags)
 	if (s->host_knows < HOST_KNOWS_NEW || !opens_to_write(flags) || direct_forbids_ahead(s) ||
 	    !lend_written(s, fd, &st))
 		return 0;
-	lent_hide_attributes(s, &st);
+	lent_show_attributes(s, &st);
 	return wire_file_new_encode(&m, link_out(s->link));
 }
 

@@ -11,6 +11,7 @@
 #include "direct.h"
 #include "link.h"
 #include "look.h"
+#include "owners.h"
 #include "pipe_reads.h"
 
 #include <errno.h>
@@ -108,12 +109,9 @@ bool lent_is_plain(const struct shepherd *s, int fd)
 	return file_system_type_is_plain(files_system_of(s, fd));
 }
 
-/* A process comes home for unshare() and setns(), so one look is enough. */
-void lent_hide_attributes(struct shepherd *s, struct stat *st)
+void lent_show_attributes(struct shepherd *s, struct stat *st)
 {
-	if (s->files->owners == OWNERS_UNKNOWN)
-		s->files->owners = look_same_user_namespace(s->pid) ? OWNERS_SAME : OWNERS_OTHER;
-	if (s->files->owners == OWNERS_OTHER && s->host_knows >= HOST_KNOWS_NEW)
+	if (!owners_map(s, &st->st_uid, &st->st_gid) && s->host_knows >= HOST_KNOWS_NEW)
 		st->st_mode = 0;
 }
 

@@ -46,7 +46,6 @@ struct shepherd_wanted {
 
 struct files {
 	enum { FILES_UNKNOWN, FILES_ABLE, FILES_UNABLE } able;
-	enum { OWNERS_UNKNOWN, OWNERS_SAME, OWNERS_OTHER } owners; /* of files, as the process sees them and we do */
 	bool kept; /* by the node's configuration */
 	struct shepherd_file *v;
 	size_t n;
@@ -79,7 +78,7 @@ int lent_recall(struct shepherd *s, struct shepherd_file *f) _must_check_;
 int lent_set_position(const struct shepherd *s, int fd, uint64_t position) _must_check_;
 mode_t lent_type(const struct shepherd *s, int fd); /* its bits of S_IFMT; 0: not known */
 bool lent_is_plain(const struct shepherd *s, int fd); /* as file_system_is_plain(), without touching the file */
-void lent_hide_attributes(struct shepherd *s, struct stat *st); /* from the host, if the guest would see others */
+void lent_show_attributes(struct shepherd *s, struct stat *st); /* as the guest would see them; else without a mode */
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type);
 void lent_count_anew(struct shepherd *s, int fd); /* lent_used_often() begins at its first call again */
 void lent_note_used(struct shepherd *s, int fd, uint64_t bytes); /* on the host */

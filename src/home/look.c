@@ -75,17 +75,6 @@ bool look_at_end(int fd)
 	return getdents64(fd, &room, sizeof(room)) == 0;
 }
 
-bool look_same_user_namespace(pid_t pid)
-{
-	struct stat ours, its;
-	char path[40];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/ns/user", pid);
-	if (stat("/proc/self/ns/user", &ours) < 0)
-		return errno == ENOENT; /* a kernel without */
-	return stat(path, &its) == 0 && its.st_ino == ours.st_ino;
-}
-
 bool look_same_root(pid_t pid)
 {
 	char path[40], root[2];

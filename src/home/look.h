@@ -21,6 +21,5 @@ bool look_same_ctime(const struct statx *a, const struct statx *b);
 ssize_t look_list(int fd, uint8_t *to, size_t cap);
 bool look_at_end(int fd); /* getdents64(2) would give nothing more */
 bool look_same_root(pid_t pid); /* it has not called chroot(2), so /proc shows it the same paths as us */
-bool look_same_user_namespace(pid_t pid); /* else the process sees other owners than we do */
 
 #endif

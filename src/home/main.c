@@ -32,6 +32,7 @@
 #include "maxrss.h"
 #include "names.h"
 #include "next_host.h"
+#include "owners.h"
 #include "per_cpu.h"
 #include "unmapped.h"
 
@@ -148,7 +149,7 @@ static bool make_parts(struct shepherd *s)
 	       (s->semaphores = semaphores_new()) && (s->served = served_new()) &&
 	       (s->signal_loan = signal_loan_new()) && (s->signals = signals_new()) && (s->terminal = terminal_new()) &&
 	       (s->twins = twins_new(s->run_dir)) && (s->per_cpu = per_cpu_new()) && (s->unmapped = unmapped_new()) &&
-	       (s->wish = calloc(1, sizeof(*s->wish)));
+	       (s->owners = owners_new()) && (s->wish = calloc(1, sizeof(*s->wish)));
 }
 
 static jmp_buf outermost;

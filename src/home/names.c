@@ -13,6 +13,7 @@
 #include "owed.h"
 #include "link.h"
 #include "look.h"
+#include "owners.h"
 #include "paths.h"
 
 #include <errno.h>
@@ -33,7 +34,7 @@
 
 /* What we need for looking; there while the host asks. */
 struct eyes {
-	bool same; /* the process has our user, in our user namespace */
+	bool same; /* the process has our user; in a user namespace of its own it may see more, but not less */
 	int process, label; /* a pidfd; its attr/current, or -1 */
 	char own_label[LABEL_MOST];
 	dev_t foreign; /* the last file system that is not ours to look into */
@@ -108,7 +109,7 @@ static bool has_our_user(const struct shepherd *s)
 		    uids[3] != geteuid())
 			return false;
 	}
-	return look_same_user_namespace(s->pid);
+	return owners_are_known(s);
 }
 
 static struct eyes *open_eyes(const struct shepherd *s)
@@ -333,6 +334,14 @@ static int take_sight(struct sight *v, const struct deputy *d, int64_t ret)
 	return 1;
 }
 
+static void map_owners(const struct shepherd *s, struct sight *v)
+{
+	for (uint32_t i = 0; i < v->m.facts.count; i++) {
+		if (!owners_map(s, &v->seen[i].x.stx_uid, &v->seen[i].x.stx_gid))
+			v->m.facts.count = 0;
+	}
+}
+
 static bool removes_directory(const struct wire_call *m)
 {
 	return m->nr == SYS_rmdir || (m->nr == SYS_unlinkat && (m->args[2] & AT_REMOVEDIR));
@@ -359,6 +368,7 @@ int names_tell(struct deputy *d, int64_t ret)
 	v.m = (struct wire_names){.seq = v.want.seq, .facts.items = v.facts};
 	v.places_n = 0;
 	r = take_sight(&v, d, ret);
+	map_owners(s, &v);
 	while (v.places_n)
 		cleanup_closep(&v.places[--v.places_n].fd);
 	return r <= 0 ? r : wire_names_encode(&v.m, link_out(s->link));

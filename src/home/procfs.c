@@ -20,6 +20,7 @@
 #include "calls.h"
 #include "deputy.h"
 #include "link.h"
+#include "owners.h"
 #include "task_state.h"
 #include "threads.h"
 
@@ -366,6 +367,7 @@ static int deliver_state(struct deputy *d, char state)
 	/* We may see more than the process. So not by its descriptor, which may be any file by now, and only of what is
 	 * still its user's guest. */
 	if (view_text(&k->of, k->of.kind, &text) < 0 || !task_state_known(subject_thread(d)) ||
+	    (k->of.kind == VIEW_THEIR_STATUS && owners_map_status(d->s, &text) < 0) ||
 	    view_with_state(k->of.kind, text, state, &k->text) < 0)
 		return leave_to_kernel(d);
 	return deliver_view(d, k);
@@ -508,6 +510,8 @@ static int compose_view(struct deputy *d, const struct wire_view_tell *m, struct
 		r = view_maps(text, maps, s->maps.vdso_start, s->maps.vdso_end, figures ? NULL : out, &sizes);
 	if (r == 0 && figures)
 		r = view_text(v, v->kind, &own);
+	if (r == 0 && v->kind == VIEW_STATUS)
+		r = owners_map_status(s, &own);
 	return r < 0 || !figures ? r : view_figures(v->kind, own, &host, &sizes, out);
 }
 

@@ -151,6 +151,7 @@ struct shepherd {
 	struct terminal *terminal;
 	struct per_cpu *per_cpu;
 	struct twins *twins;
+	struct owners *owners;
 	struct unmapped *unmapped;
 	struct wish *wish; /* to come home: step.h */
 };

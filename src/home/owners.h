@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* User and group ids as the process sees them. */
+#ifndef GODWIT_HOME_OWNERS_H
+#define GODWIT_HOME_OWNERS_H
+
+#include "shepherd.h"
+
+struct owners *owners_new(void);
+bool owners_are_known(const struct shepherd *s); /* else owners_map() fails */
+/* Replaces the ids that we see by the process's. False: they cannot be told, and are as they were. */
+bool owners_map(const struct shepherd *s, uid_t *uid, gid_t *gid) _must_check_;
+/* The same in the text of /proc/PID/status, which may be replaced by a new one. */
+int owners_map_status(const struct shepherd *s, char **text) _must_check_;
+
+#endif
