@@ -272,6 +272,16 @@ int proc_copy_fd(pid_t pid, int fd)
 	return copy < 0 ? -errno : copy;
 }
 
+const char *proc_path_inside(pid_t pid, const char *path)
+{
+	char link[40], root[PATH_MAX];
+	ssize_t n;
+
+	(void)snprintf(link, sizeof(link), "/proc/%d/root", pid);
+	n = readlink(link, root, sizeof(root));
+	return n > 1 && strncmp(path, root, (size_t)n) == 0 && path[n] == '/' ? path + n : path;
+}
+
 int proc_read_stat(pid_t pid, struct proc_stat *ret)
 {
 	char path[40];

@@ -22,6 +22,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "../base/file.h"
 #include "../base/log.h"
 #include "../image/twin.h"
 #include "../wire/reasons.h"
@@ -113,12 +114,12 @@ int leases_take(struct shepherd *s, const char *path, size_t *ret)
 {
 	_cleanup_close_ int fd = -1;
 	struct shepherd_lease *v;
-	char name[PATH_MAX];
+	char text[PATH_MAX];
+	const char *name = proc_path_inside(s->pid, maps_link_name(path, text, sizeof(text)));
 	struct stat st;
 	int r;
 
 	*ret = LEASE_NONE;
-	(void)maps_link_name(path, name, sizeof(name));
 	for (size_t i = 0; i < ARRAY_SIZE(may_be_old); i++) {
 		if (strncmp(name, may_be_old[i], strlen(may_be_old[i])) == 0)
 			return 0;
@@ -172,7 +173,8 @@ static int lease_by_name(struct shepherd *s, const struct image_vma *v, const ch
 	_cleanup_close_ int fd = -1;
 	struct stat st;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", s->pid, maps_link_name(link, name, sizeof(name)));
+	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", s->pid,
+		       proc_path_inside(s->pid, maps_link_name(link, name, sizeof(name))));
 	fd = open(path, O_PATH | O_CLOEXEC);
 	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
 		return -EPERM;

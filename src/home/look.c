@@ -75,6 +75,17 @@ bool look_at_end(int fd)
 	return getdents64(fd, &room, sizeof(room)) == 0;
 }
 
+bool look_same_tree(pid_t pid)
+{
+	struct statx ours, its;
+	char root[40];
+
+	(void)snprintf(root, sizeof(root), "/proc/%d/root/", pid);
+	return look_at(AT_FDCWD, "/", STATX_INO | STATX_MNT_ID, &ours) &&
+	       look_at(AT_FDCWD, root, STATX_INO | STATX_MNT_ID, &its) && ours.stx_mnt_id == its.stx_mnt_id &&
+	       ours.stx_ino == its.stx_ino;
+}
+
 bool look_same_root(pid_t pid)
 {
 	char path[40], root[2];

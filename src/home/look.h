@@ -20,6 +20,7 @@ bool look_same_ctime(const struct statx *a, const struct statx *b);
 /* Reads on to its end. The number of bytes; -1: they do not fit, or cannot be read. */
 ssize_t look_list(int fd, uint8_t *to, size_t cap);
 bool look_at_end(int fd); /* getdents64(2) would give nothing more */
+bool look_same_tree(pid_t pid); /* it has our root directory and our mounts */
 bool look_same_root(pid_t pid); /* it has not called chroot(2), so /proc shows it the same paths as us */
 
 #endif

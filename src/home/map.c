@@ -10,16 +10,17 @@
 #include "buffers.h"
 #include "deputy.h"
 #include "leases.h"
+#include "look.h"
 #include "mailbox.h"
 #include "mappings.h"
 #include "per_cpu.h"
 #include "precopy.h"
 #include "unmapped.h"
-#include "buffers.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -176,6 +177,26 @@ static int ask_deputy(struct deputy *d, int fd, uint64_t name, struct stat *ret)
 	return r < 0 ? r : 1;
 }
 
+/* For us an absolute link begins at our root, and ".." does not end at the process's. */
+static bool may_mislead(pid_t pid, int fd, const char *name)
+{
+	struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS};
+	_cleanup_close_ int start = -1, end = -1;
+	char link[60];
+
+	if (!*name || look_same_tree(pid))
+		return false;
+	if (strstr(name, ".."))
+		return true;
+	if (*name == '/' || fd == AT_FDCWD)
+		(void)snprintf(link, sizeof(link), "/proc/%d/%s", pid, *name == '/' ? "root" : "cwd");
+	else
+		(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", pid, fd);
+	start = open(link, O_PATH | O_CLOEXEC);
+	end = (int)syscall(SYS_openat2, start, name + strspn(name, "/"), &how, sizeof(how));
+	return end < 0 && errno != ENOENT;
+}
+
 /* What the call in row i is about, as the process sees it. 1: found. */
 static int find_file(struct deputy *d, size_t i, struct stat *ret)
 {
@@ -186,6 +207,8 @@ static int find_file(struct deputy *d, size_t i, struct stat *ret)
 
 	if (cuts[i].name != NONE)
 		name = (const char *)d->local + (d->call.args[cuts[i].name] - d->call.base);
+	if (may_mislead(d->t.pid, fd, name))
+		return ask_deputy(d, fd, d->call.args[cuts[i].name], ret);
 	if (*name == '/')
 		absolute_path(d->t.pid, name, path, sizeof(path));
 	else if (fd == AT_FDCWD)

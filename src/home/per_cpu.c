@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "../base/cpu_numbers.h"
+#include "../base/file.h"
 #include "../wire/hello.h"
 #include "../wire/reasons.h"
 
@@ -91,7 +92,8 @@ static bool mapping_has_sequences(pid_t pid, const struct image_vma *v, char nam
 	char link[MAPS_LINK_SIZE], path[PATH_MAX + 40];
 
 	maps_link(link, pid, v);
-	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", pid, maps_link_name(link, name, PATH_MAX));
+	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", pid,
+		       proc_path_inside(pid, maps_link_name(link, name, PATH_MAX)));
 	return name[0] && file_has_sequences(faccessat(AT_FDCWD, link, F_OK, AT_EACCESS) == 0 ? link : path);
 }
 

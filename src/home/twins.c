@@ -17,6 +17,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "../base/file.h"
 #include "../image/twin.h"
 
 #define SKIP 16 /* files that are not offered after a miss, which costs a trip */
@@ -35,6 +36,12 @@ struct twins *twins_new(const char *run_dir)
 	return t;
 }
 
+/* NULL: the file has no twin. */
+static const char *name_of(const struct shepherd *s, const char *path)
+{
+	return twin_name(proc_path_inside(s->pid, path)) ?: twin_name(path);
+}
+
 /* Its name is in path then. */
 static int open_mapped(const struct shepherd *s, const struct image_vma *v, char path[static PATH_MAX])
 {
@@ -44,7 +51,7 @@ static int open_mapped(const struct shepherd *s, const struct image_vma *v, char
 	maps_link(link, s->pid, v);
 	n = readlink(link, path, PATH_MAX - 1);
 	path[n < 0 ? 0 : n] = '\0';
-	return twin_name(path) ? open(link, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
+	return name_of(s, path) ? open(link, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
 }
 
 /* The number stands for a device and an inode of /proc/PID/maps. There all subvolumes of a Btrfs are one device, though
@@ -72,7 +79,7 @@ static bool is_only_file(const struct shepherd *s, uint32_t file, const struct s
 static int digest_mapped(struct shepherd *s, int fd, const char *path, const struct stat *st,
 			 uint8_t ret[static TWIN_DIGEST])
 {
-	struct wire_twin_soon m = {.path = wire_str(twin_name(path)), .size = (uint64_t)st->st_size};
+	struct wire_twin_soon m = {.path = wire_str(name_of(s, path)), .size = (uint64_t)st->st_size};
 	int r = twin_digest(s->twins->table, fd, st, TWIN_OPENED_MOST, ret);
 
 	if (r != -EFBIG)
@@ -101,7 +108,7 @@ int twin_asked(struct shepherd *s, const uint8_t *body, size_t n)
 		fd = open_mapped(s, v, path);
 	if (fd >= 0 && fstat(fd, &st) == 0 && is_only_file(s, v->file, &st) &&
 	    digest_mapped(s, fd, path, &st, digest) == 0) {
-		out.path = wire_str(twin_name(path));
+		out.path = wire_str(name_of(s, path));
 		out.size = (uint64_t)st.st_size;
 		out.digest = (struct wire_bytes){digest, sizeof(digest)};
 	}
@@ -119,7 +126,7 @@ int twin_offer(struct shepherd *s, const struct wire_file_kept *like, int own, c
 				   .digest = {digest, sizeof(digest)}};
 	int r;
 
-	if (s->host_knows < HOST_KNOWS_TWINS || s->twins->table < 0 || !twin_name(path))
+	if (s->host_knows < HOST_KNOWS_TWINS || s->twins->table < 0 || !name_of(s, path))
 		return 0;
 	if (s->twins->skip) {
 		s->twins->skip--;
@@ -127,7 +134,7 @@ int twin_offer(struct shepherd *s, const struct wire_file_kept *like, int own, c
 	}
 	if (twin_digest(s->twins->table, own, st, TWIN_OPENED_MOST, digest) < 0)
 		return 0;
-	m.path = wire_str(twin_name(path));
+	m.path = wire_str(name_of(s, path));
 	r = wire_file_twin_encode(&m, link_out(s->link));
 	return r < 0 ? r : 1;
 }

@@ -493,7 +493,7 @@ static int check_descriptors(struct inspect *x, pid_t pid)
 					  "anon_inode:seccomp notify",
 					  "/dev/fuse"};
 	_cleanup_closedir_ DIR *dir = NULL;
-	char path[300], target[64];
+	char path[300], target[PATH_MAX];
 	struct view v;
 	struct dirent *d;
 
@@ -503,6 +503,7 @@ static int check_descriptors(struct inspect *x, pid_t pid)
 		return -errno;
 	while ((d = readdir(dir))) {
 		ssize_t n = readlinkat(dirfd(dir), d->d_name, target, sizeof(target) - 1);
+		const char *name;
 
 		if (n <= 0)
 			continue;
@@ -518,8 +519,9 @@ static int check_descriptors(struct inspect *x, pid_t pid)
 			add(x, REASON_DESCRIPTOR, "it is just reading %s, its descriptor %s", target, d->d_name);
 		if (x->rings && strcmp(target, URING_NAME) == 0) /* check_rings() has judged it */
 			continue;
+		name = strstr(target, "/dev/") ? proc_path_inside(pid, target) : target;
 		for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
-			if (strcmp(target, bad[i]) == 0)
+			if (strcmp(name, bad[i]) == 0)
 				add(x, REASON_DESCRIPTOR, "its descriptor %s is %s, which only works at home",
 				    d->d_name, target);
 		}

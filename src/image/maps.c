@@ -319,7 +319,7 @@ bool maps_is_nameless(const char *name)
 
 bool maps_is_semaphore(const char *name, const char *perms)
 {
-	return strncmp(name, SEMAPHORES, strlen(SEMAPHORES)) == 0 && strncmp(perms, "rw-s", 4) == 0;
+	return strncmp(perms, "rw-s", 4) == 0 && strstr(name, SEMAPHORES); /* behind the path of a chroot, too */
 }
 
 /* A number and the character behind it; NULL: something else stands there. sscanf() takes five times as long, and a

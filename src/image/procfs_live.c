@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,7 +14,7 @@
 /* One of its threads may have been named by its id, as if it were a process. */
 struct view view_seen_by(const char *link, pid_t pid)
 {
-	struct view v = view_of(link);
+	struct view v = view_of(*link && strstr(link + 1, "/proc/") ? proc_path_inside(pid, link) : link);
 	char path[60];
 
 	if (v.kind != VIEW_RIGHT && v.pid != pid) {
@@ -53,7 +54,7 @@ int view_read(const struct view *v, bool traced, struct buf *out)
 
 int view_of_descriptor(pid_t pid, int fd, struct view *ret)
 {
-	char path[60], link[64];
+	char path[60], link[PATH_MAX];
 	ssize_t n;
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", pid, fd);
