@@ -247,7 +247,7 @@ int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 	m.reissue = was_begun(g, g->call.nr);
 	if (req->data.nr == SYS_sigaltstack) {
 		m.sp = agent_stack_pointer(g); /* its answer depends on it */
-		g->set_stack |= m.args[0] != 0;
+		g->stack_is = m.args[0] ? STACK_SET : g->stack_is;
 	}
 	m.segments = (struct wire_bytes){a->segments.len ? buf_head(&a->segments) : NULL, a->segments.len};
 	/* Around a birth, the child or its maker wants the processor that we would wait on. */

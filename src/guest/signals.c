@@ -127,6 +127,13 @@ static int flee_flood(struct guest_thread *g, const struct seccomp_notif *req)
 	return r < 0 ? r : 1;
 }
 
+/* Home's kernel sets an alternate stack that arms itself again, or that a handler has changed, in the frame or not. */
+static bool sets_stack(const struct guest_thread *g, const struct sigframe_stack *frame)
+{
+	return g->stack_is == STACK_SET || ((uint32_t)frame->flags & SIGFRAME_AUTODISARM) ||
+	       (g->stack_is == STACK_TOLD && (frame->sp != g->stack.sp || frame->size != g->stack.size));
+}
+
 int signal_return(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct sigframe_memory mem = frame_memory(g->a);
@@ -142,8 +149,7 @@ int signal_return(struct guest_thread *g, const struct seccomp_notif *req)
 	if (!g->returns)
 		return -ENOMEM;
 	r = sigframe_pop(g->returns, agent_stack_pointer(g), &mask, &stack, &mem);
-	/* Home's kernel sets an alternate stack that arms itself again, or that the handler has changed. */
-	if (r < 0 || g->set_stack || ((uint32_t)stack.flags & SIGFRAME_AUTODISARM))
+	if (r < 0 || sets_stack(g, &stack))
 		return 0;
 	memset(ask.data.args, 0, sizeof(ask.data.args));
 	ask.data.args[0] = mask;
@@ -195,7 +201,8 @@ static int push_all(struct guest_thread *g, struct sigframe_context *c, int64_t 
 		sigframe_cut_call(&c->regs, code, s->signal.action.flags);
 		code = 0;
 		g->signals = s->next;
-		g->set_stack = false;
+		g->stack_is = STACK_TOLD;
+		g->stack = s->signal.stack;
 		s->signal.trap = g->trap.values;
 		if (sigframe_push(c, &s->signal, &g->a->home_cpu, &mem) < 0)
 			r = say_failed(g, s);

@@ -128,7 +128,8 @@ struct guest_thread {
 	} futex;
 	uint64_t slept_at; /* behind the call of its last sleep on this host: sleeps.c; 0: none */
 	bool fd_may_change; /* refusals.c: at its last question, a call was at home that may replace the descriptor */
-	bool set_stack; /* it has called sigaltstack(2) since its last handler began */
+	enum { STACK_UNKNOWN, STACK_TOLD, STACK_SET } stack_is; /* as its last handler began; by sigaltstack(2) since */
+	struct sigframe_stack stack; /* the alternate one, while STACK_TOLD */
 	unsigned starved; /* returns from handlers in a row at which the next handler began at once */
 	uint64_t makes_tid_address; /* set_tid_address(2) of the thread that it makes */
 	enum thread_phase phase;

@@ -140,6 +140,14 @@ c.signal(10, handler), c.sigaltstack(stack(a), None)
 pause()
 say(c.kill(os.getpid(), 10), c.sigaltstack(None, now), now[0] == a) # the return has set it back
 '''),
+    'stack-set-in-the-frame': ('call', '''
+a, now = c.mmap(None, 16 * PAGE, 3, 0x22, -1, 0), (ctypes.c_ulong * 3)()
+@ctypes.CFUNCTYPE(None, ctypes.c_int, ctypes.c_void_p, ctypes.POINTER(ctypes.c_ulong))
+def handler(sig, info, context): context[2], context[3], context[4] = a, 0, 16 * PAGE # uc_stack
+c.signal(10, handler)
+pause()
+say(c.kill(os.getpid(), 10), c.sigaltstack(None, now), now[0] == a)
+'''),
     'stack-that-disarms-itself': ('signal', '''
 stack = c.mmap(None, 16 * PAGE, 3, 0x22, -1, 0)
 assert c.sigaltstack(struct.pack('QiQ', stack, -2147483648, 16 * PAGE), None) == 0 # SS_AUTODISARM
