@@ -172,7 +172,7 @@ int action_call(struct guest_thread *g, const struct seccomp_notif *req)
 	known = &a->actions->of[args[0]];
 	if (v.at && agent_mem_read(a, v.at, &v.action, sizeof(v.action)) < 0)
 		return 0;
-	if (known->known && (!v.at || (!memcmp(&v.action, &known->action, sizeof(v.action)) &&
+	if (known->known && (!v.at || (!memcmp(&v.action, &known->action, sizeof(v.action)) && !is_fixed(args[0]) &&
 				       !may_discard((int)args[0], &v.action)))) {
 		r = args[2] ? agent_mem_write(a, args[2], &known->action, sizeof(known->action)) : 0;
 		if (r == 0)

@@ -19,6 +19,7 @@
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
@@ -176,6 +177,8 @@ int family_receive(struct agent *a, int fd, struct seccomp_notif *req)
 		r = 1;
 	if (several)
 		drop_lock(a, LOCK_RECEIVE);
+	if (req->data.nr == SYS_rt_sigaction) /* as the kernel does; both nodes keep tables by this number */
+		req->data.args[0] = (uint32_t)req->data.args[0];
 	/* Once we are the last one, only we can make another. */
 	a->family->several = __atomic_load_n(a->family->agents, __ATOMIC_SEQ_CST) > 1;
 	if (r <= 0 || is_ours(a, (pid_t)req->pid))

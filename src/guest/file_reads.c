@@ -301,7 +301,7 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 	static struct places p;
 	int r;
 
-	if ((int64_t)from < 0 || !places_of(a, req->data.args, t->vector, &p))
+	if ((int64_t)from < 0 || !places_of(a, req->data.args, t->vector, &p) || p.bytes > INT64_MAX - from)
 		return 0;
 	r = p.bytes && !f->begun ? note_begun(a, f) : 0;
 	if (r < 0)

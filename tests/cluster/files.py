@@ -118,6 +118,12 @@ def positions(y):
         assert g('[os.dup2(fd, 40), os.lseek(40, 80, 0), os.read(fd, 8), os.read(40, 8)][2:]') == [b'0000010\n', b'0000011\n']
 
 
+def last_offset(y: Yard) -> None:
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'text' * 100)
+        assert g('{error_of(os.pread, fd, 100, 2 ** 63 - 6) for fd in [os.open("f", os.O_RDONLY)] for _ in range(9)}') == {errno.EINVAL}
+
+
 def by_a_copy(y: Yard) -> None:
     """Reads by a copy of a descriptor take few trips, and both have one position, also for two threads."""
     with guest(y) as g:
@@ -763,7 +769,7 @@ def torn_reads(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    changes, two_flags, two_hosts, own_writes, positions, by_a_copy, trips, between_children, large_preads, first_bytes, small_files, statx, close_on_exec,
+    changes, two_flags, two_hosts, own_writes, positions, last_offset, by_a_copy, trips, between_children, large_preads, first_bytes, small_files, statx, close_on_exec,
     as_runtimes_open, asked_again, own_path,
     other_owners, torn_reads, windows, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, over_its_vector, memfd,

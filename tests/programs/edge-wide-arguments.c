@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Promise: Of an argument of 32 bits the kernel takes the lower half only, whatever the register has above.
- * Proves: write lseek dup3 close fcntl kill openat ftruncate
+ * Proves: write lseek dup3 close fcntl kill openat ftruncate rt_sigaction
  */
 #include <fcntl.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -18,6 +19,20 @@ static volatile sig_atomic_t heard;
 static void on_usr1(int sig)
 {
 	heard += sig == SIGUSR1;
+}
+
+static void actions(void)
+{
+	uint64_t was[4], other[4], now[4];
+
+	must(syscall(SYS_rt_sigaction, SIGUSR1, NULL, was, 8L) == 0);
+	memcpy(other, was, sizeof(other));
+	other[0] = (uint64_t)SIG_IGN;
+	say_result("action", syscall(SYS_rt_sigaction, HIGH | SIGUSR1, other, NULL, 8L));
+	must(syscall(SYS_rt_sigaction, SIGUSR1, was, now, 8L) == 0);
+	say("it was ignored: %d", now[0] == other[0]);
+	must(syscall(SYS_rt_sigaction, SIGKILL, NULL, now, 8L) == 0);
+	say_result("that of SIGKILL as it is", syscall(SYS_rt_sigaction, SIGKILL, now, NULL, 8L));
 }
 
 static void round_(void)
@@ -35,6 +50,7 @@ static void round_(void)
 	say_result("fcntl", syscall(SYS_fcntl, HIGH | 50, HIGH | F_GETFD, 0L));
 	say_result("close", syscall(SYS_close, HIGH | 50));
 	say_result("closed", syscall(SYS_fcntl, 50L, F_GETFD, 0L));
+	actions();
 	say_result("kill", syscall(SYS_kill, HIGH | getpid(), HIGH | SIGUSR1));
 	say("heard %d", heard);
 	say_result("umask", syscall(SYS_umask, HIGH | 022) >= 0 ? 0 : -1);
