@@ -3,7 +3,8 @@
  * The host finds names in its copies of listings (src/guest/paths.c). We say which of those are still true.
  * Promise: a directory is called reached only if its name leads to it now and the process may search it; and unchanged
  * only if no name in it has come or gone. Must not: make anybody wait, or keep a file system busy that the process does
- * not keep busy itself: so only directories on the mounts of its root and of its working directory are opened.
+ * not keep busy itself: so only directories on the mounts of its root, its working directory and its program are
+ * opened.
  *
  * A file system sets a directory's ctime before a change of its names shows, and lists it only between changes.
  * Delegations (F_SETDELEG, Linux 6.19) would tell of changes beforehand, but not of mounts, and they make others' mkdir
@@ -128,12 +129,22 @@ static bool look_up(const struct paths *p, const struct directory *d, struct sta
 	return look_at(p->v[d->parent].fd, d->name, IDENTITY, ret);
 }
 
+static bool has_on_mount(const struct paths *p, const char *what, uint64_t mount)
+{
+	struct statx x;
+	char link[40];
+
+	(void)snprintf(link, sizeof(link), "/proc/%d/%s", p->pid, what);
+	return statx(AT_FDCWD, link, AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC, IDENTITY, &x) == 0 && x.stx_mnt_id == mount;
+}
+
+/* An interpreter looks for its modules beside its program. */
 static bool is_busy_anyway(const struct paths *p, const struct directory *d)
 {
-	struct statx cwd;
+	uint64_t mount = d->was.stx_mnt_id;
 
-	return d->parent >= NAMES_SLOTS || d->was.stx_mnt_id == p->v[d->parent].was.stx_mnt_id ||
-	       (look_at_start(p, NAMES_CWD, &cwd) && cwd.stx_mnt_id == d->was.stx_mnt_id);
+	return d->parent >= NAMES_SLOTS || mount == p->v[d->parent].was.stx_mnt_id || has_on_mount(p, "cwd", mount) ||
+	       has_on_mount(p, "exe", mount);
 }
 
 /* Its times are left alone where we may say so. */

@@ -10,6 +10,7 @@ import contextlib
 import os
 import random
 import select
+import shutil
 import signal
 import struct
 import subprocess
@@ -133,8 +134,8 @@ NAMES = ['a/b/f', 'a/b/new', 'a/b/l', 'a/b/c/f', 'a/b/new/f', 'a/b/../f', 'a/b/f
 class Guest(asked.Asked):
     """One that does what it is told, in `top`."""
 
-    def __init__(self, y, top, host, user):
-        super().__init__(y, [*user, '/usr/bin/python3', '-IS', '-c', GUEST], host, cwd=top)
+    def __init__(self, y, top, host, user, python='/usr/bin/python3'):
+        super().__init__(y, [*user, python, '-IS', '-c', GUEST], host, cwd=top)
 
     def trips(self, what, *calls):
         """How many of these calls its deputy makes for that."""
@@ -552,10 +553,21 @@ def deep_path(y: Yard) -> None:
         same('the path', [g(what)], [os.path.realpath(deep)])
 
 
+def beside_program(y: Yard) -> None:
+    """The mount of its program is as good as that of its working directory."""
+    with scene(y) as (top,), contextlib.ExitStack() as stack:
+        subprocess.run(['mount', '-t', 'tmpfs', '-o', 'mode=755', 'none', f'{top}/a'], check=True)
+        stack.callback(subprocess.run, ['umount', '-l', f'{top}/a'], check=True)
+        g = stack.enter_context(Guest(y, top, 'h1', (), shutil.copy('/usr/bin/python3', f'{top}/a')))
+        warm(g, [f'{top}/a/new'])
+        os.symlink('there', f'{top}/a/new')
+        assert g(f'os.readlink("{top}/a/new")') == 'there'
+
+
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, no_clock, time_zone, processors,
                                                    new_processor, silent, descriptors, beyond_tables, temporary, full_table, above_limit, removed, unread,
                                                    let_go, left, trips, sorted_names, mostly_sorted,
-                                                   deep_path)}
+                                                   deep_path, beside_program)}
 
 
 def run(argv):
