@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 yard = executable('yard', 'yard.c', dependencies : [base_dep, wire_dep, syscalls_dep, launch_dep])
 watcher = executable('watcher', 'watcher.c')
-executable('random-signals', 'random-signals.c', link_args : '-pthread')
 executable('bind-slowly', 'bind-slowly.c', override_options : ['b_sanitize=none'])
 executable('ask-cpu', 'ask-cpu.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
 executable('traced-by-child', 'traced-by-child.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
 executable('thread-execs', 'thread-execs.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
 # They pass bad addresses, cause faults, or have stacks that a sanitizer does not know.
-foreach name : ['random-births', 'random-io', 'random-threads']
+foreach name : ['random-births', 'random-io', 'random-signals', 'random-threads']
   executable(name, name + '.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
 endforeach
 shared_module('clock-lies', 'clock-lies.c', name_prefix : '', override_options : ['b_sanitize=none'])
