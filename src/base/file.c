@@ -419,6 +419,28 @@ int proc_read_uids(pid_t pid, uid_t ret_uids[4], gid_t ret_gids[4])
 	return 0;
 }
 
+ssize_t proc_read_groups(pid_t pid, gid_t **ret)
+{
+	_cleanup_free_ char *text = NULL;
+	char *p, *end;
+	ssize_t n = proc_read_status_text(pid, &text);
+
+	if (n < 0)
+		return n;
+	/* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): -errno is negative */
+	p = strstr(text, "\nGroups:");
+	if (!p)
+		return -EINVAL;
+	p += strlen("\nGroups:");
+	p[strcspn(p, "\n")] = '\0';
+	*ret = calloc(strlen(p) / 2 + 1, sizeof(gid_t));
+	if (!*ret)
+		return -ENOMEM;
+	for (n = 0; (*ret)[n] = (gid_t)strtoul(p, &end, 10), end != p; p = end)
+		n++;
+	return n;
+}
+
 int file_self_dir(char *buf, size_t cap)
 {
 	ssize_t n = readlink("/proc/self/exe", buf, cap - 1);

@@ -88,6 +88,8 @@ int proc_read_io(int64_t pid, struct proc_io *ret) _must_check_;
 int proc_running(void) _must_check_;
 /* real uid of the process by /proc/PID/status (all four when ret_uids has 4). */
 int proc_read_uids(pid_t pid, uid_t ret_uids[4], gid_t ret_gids[4]) _must_check_;
+/* Its supplementary groups, in the kernel's order: their number, or -errno. The caller frees *ret. */
+ssize_t proc_read_groups(pid_t pid, gid_t **ret) _must_check_;
 /* Directory of the running executable, no slash at the end: helpers are found beside it. */
 int file_self_dir(char *buf, size_t cap) _must_check_;
 

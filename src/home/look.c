@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/statvfs.h>
-#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -21,12 +20,9 @@ bool look_at(int fd, const char *name, uint32_t mask, struct statx *ret)
 	       0;
 }
 
-bool look_is_open(int fd, const struct statx *x)
+bool look_is_open(int fd)
 {
-	if (x->stx_uid == geteuid())
-		return x->stx_mode & S_IXUSR;
-	return (x->stx_mode & S_IXGRP) && (x->stx_mode & S_IXOTH) &&
-	       fgetxattr(fd, "system.posix_acl_access", NULL, 0) < 0 && (errno == ENODATA || errno == EOPNOTSUPP);
+	return faccessat(fd, ".", X_OK, AT_EACCESS) == 0;
 }
 
 /* Files get their times from the coarse clock, some in whole seconds: two changes within one tick look like one. */

@@ -10,8 +10,7 @@
 
 /* statx(2) of a name, or with "" of the descriptor. Follows no link, and waits for no server. */
 bool look_at(int fd, const char *name, uint32_t mask, struct statx *ret);
-/* May every process of our user search the directory, whatever its groups? x: its attributes. */
-bool look_is_open(int fd, const struct statx *x);
+bool look_is_open(int fd); /* we may search the directory */
 /* Its attributes now, if each later change of it will give it another ctime. */
 bool look_settled(int fd, struct statx *ret);
 /* Would a read set its access time? due: file_access_is_due() */

@@ -60,6 +60,15 @@
 
 #define ORDER_NS (30 * NSEC_PER_SEC)
 
+/* With them we can lease the files of a project. In a user namespace, one of them may have no number. */
+static int join_groups_of(pid_t pid)
+{
+	_cleanup_free_ gid_t *groups = NULL;
+	ssize_t n = proc_read_groups(pid, &groups);
+
+	return n >= 0 && setgroups((size_t)n, groups) == 0 ? 0 : setgroups(0, NULL);
+}
+
 /* The process's own user, and the right to trace it whatever its state (set-uid programs, dumpable off). */
 static int become_user_of(pid_t pid)
 {
@@ -69,7 +78,7 @@ static int become_user_of(pid_t pid)
 
 	if (r < 0 || geteuid() != 0)
 		return r;
-	if (prctl(PR_SET_KEEPCAPS, 1) < 0 || setgroups(0, NULL) < 0 || setresgid(gids[0], gids[0], gids[0]) < 0 ||
+	if (prctl(PR_SET_KEEPCAPS, 1) < 0 || join_groups_of(pid) < 0 || setresgid(gids[0], gids[0], gids[0]) < 0 ||
 	    setresuid(uids[0], uids[0], uids[0]) < 0)
 		return -errno;
 	/* Without the last three it is scheduled less promptly, and fewer files are known not to be written. */

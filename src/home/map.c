@@ -160,7 +160,7 @@ static void absolute_path(pid_t pid, const char *name, char *ret, size_t cap)
 	(void)snprintf(ret, cap, "/proc/%d/%s%s", pid, there, name);
 }
 
-/* We lack the process's groups and capabilities. 1: found. */
+/* We lack the process's capabilities. 1: found. */
 static int ask_deputy(struct deputy *d, int fd, uint64_t name, struct stat *ret)
 {
 	uint64_t at = 0;

@@ -34,7 +34,7 @@
 
 /* What we need for looking; there while the host asks. */
 struct eyes {
-	bool same; /* the process has our user; in a user namespace of its own it may see more, but not less */
+	bool same; /* the process has our user and groups; by capabilities it may see more, but not less */
 	int process, label; /* a pidfd; its attr/current, or -1 */
 	char own_label[LABEL_MOST];
 	dev_t foreign; /* the last file system that is not ours to look into */
@@ -101,12 +101,20 @@ void names_forget(struct shepherd *s)
 
 static bool has_our_user(const struct shepherd *s)
 {
+	_cleanup_free_ gid_t *ours = NULL;
+	ssize_t n = proc_read_groups(getpid(), &ours);
+
 	for (size_t i = 0; i < s->threads_n; i++) {
+		_cleanup_free_ gid_t *groups = NULL;
+		pid_t tid = s->threads[i]->t.pid;
 		uid_t uids[4];
 		gid_t gids[4];
 
-		if (proc_read_uids(s->threads[i]->t.pid, uids, gids) < 0 || uids[0] != geteuid() ||
-		    uids[3] != geteuid())
+		if (proc_read_uids(tid, uids, gids) < 0 || uids[0] != geteuid() || uids[3] != geteuid() ||
+		    gids[3] != getegid())
+			return false;
+		if (n < 0 || proc_read_groups(tid, &groups) != n ||
+		    memcmp(groups, ours, (size_t)n * sizeof(gid_t)) != 0)
 			return false;
 	}
 	return owners_are_known(s);
@@ -220,7 +228,7 @@ static struct place *place_of(struct sight *v, int32_t at)
 		(void)close(take_fd(&p->fd));
 	if (p->fd < 0)
 		return p;
-	p->open = S_ISDIR(p->x.stx_mode) && look_is_open(p->fd, &p->x);
+	p->open = S_ISDIR(p->x.stx_mode) && look_is_open(p->fd);
 	add_fact(v, at, p->fd, &p->x, wire_str(""));
 	return p;
 }

@@ -217,7 +217,7 @@ static ssize_t list_directory(struct paths *p, unsigned slot)
 	    lseek(d->fd, 0, SEEK_SET) < 0)
 		return -1;
 	n = look_list(d->fd, to, NAMES_LISTING_MOST);
-	if (n < 0 || !look_is_open(d->fd, &x) || !hide_covered(p, to, (size_t)n))
+	if (n < 0 || !look_is_open(d->fd) || !hide_covered(p, to, (size_t)n))
 		return -1;
 	buf_commit(&p->entries, (size_t)n);
 	d->was.stx_ctime = x.stx_ctime;
@@ -261,7 +261,7 @@ static bool check_directory(struct paths *p, unsigned slot)
 		return false;
 	if (!look_same_ctime(&x, &d->was))
 		p->listed &= ~names_bit(slot);
-	return (p->listed & names_bit(slot)) || look_is_open(d->fd, &x);
+	return (p->listed & names_bit(slot)) || look_is_open(d->fd);
 }
 
 void paths_check(struct paths *p, uint64_t set, struct wire_names *m)

@@ -235,7 +235,7 @@ def access_list(*entries):
 
 
 def rights(y):
-    """What a user may not search he does not see, also where his shepherd, who has no groups, could."""
+    """What a user may not search he does not see, also if it is a group that is denied."""
     with scene(y, 'h1', 'home', user=['/usr/bin/setpriv', f'--reuid={NOBODY}', f'--regid={NOBODY}', '--groups=77']) as (top, g, twin):
         denies = access_list((1, 7, -1), (4, 5, -1), (8, 0, 77), (16, 5, -1), (32, 5, -1))
         for name in 'a', 'a/b':
@@ -249,6 +249,20 @@ def rights(y):
                     os.chmod(path, change)
                 same(f'{name}: {change}', g(f'look({NAMES})'), twin(f'look({NAMES})'))
                 os.chmod(path, 0o755)
+
+
+def by_group(y: Yard) -> None:
+    """What only its group may search and read is as fast as anything else, until it leaves that group."""
+    with scene(y, 'h1', user=['/usr/bin/setpriv', '--groups=77', '--bounding-set=-dac_override,-dac_read_search']) as (top, g):
+        for name, mode in ('a', 0o750), ('a/f', 0o640):
+            os.chown(f'{top}/{name}', NOBODY, 77)
+            os.chmod(f'{top}/{name}', mode)
+        g('os.open("a/f", os.O_RDONLY)')
+        with open('/proc/locks') as locks:
+            assert f':{os.stat(f"{top}/a/f").st_ino} ' in locks.read(), 'the file is not lent'
+        warm(g, ['a/b/l'])
+        got = g('os.setgroups([]), {tried(os.readlink, "a/b/none") for _ in range(200)}')
+        assert got == (None, {g('tried(os.listdir, "a")')}), got
 
 
 def two_flags(y):
@@ -564,7 +578,7 @@ def beside_program(y: Yard) -> None:
         assert g(f'os.readlink("{top}/a/new")') == 'there'
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, two_flags, own_writes, one_moment, no_clock, time_zone, processors,
+CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, by_group, two_flags, own_writes, one_moment, no_clock, time_zone, processors,
                                                    new_processor, silent, descriptors, beyond_tables, temporary, full_table, above_limit, removed, unread,
                                                    let_go, left, trips, sorted_names, mostly_sorted,
                                                    deep_path, beside_program)}
