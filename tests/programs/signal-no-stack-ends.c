@@ -21,7 +21,7 @@ static void on_signal(int sig)
 static void lose_stack(bool handler, bool blocked)
 {
 	struct sigaction act = {.sa_handler = on_signal};
-	struct itimerval soon = {.it_value = {.tv_usec = 20000}};
+	struct itimerval soon = {{.tv_usec = 20000}, {.tv_usec = 20000}}; /* the first may come too soon */
 	sigset_t set;
 
 	must(setrlimit(RLIMIT_CORE, &(struct rlimit){0}) == 0);
