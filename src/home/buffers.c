@@ -200,7 +200,8 @@ int buffers_place(struct deputy *d)
 	if (room)
 		return 0;
 	d->call.in_place = kept && place_at_home(d, kept);
-	return (d->call.in_place && kept->in) || !image ? 0 : tracee_write(&d->t, d->scratch, d->local, d->image_size);
+	r = (d->call.in_place && kept->in) || !image ? 0 : tracee_write(&d->t, d->scratch, d->local, d->image_size);
+	return r == -EFAULT ? -ENOMEM : r; /* its control group is full, and the kernel may kill nobody there */
 }
 
 /* Reads a piece of what sysc_place() laid out, from wherever it really lies. */

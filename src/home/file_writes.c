@@ -38,7 +38,8 @@ bool writes_cannot_fail(const struct shepherd *s, int fd, struct stat *st)
 	return flags >= 0 && (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_DIRECT | O_SYNC | O_DSYNC | O_PATH)) &&
 	       fstat(fd, st) == 0 && S_ISREG(st->st_mode) && !(st->st_mode & (S_ISUID | S_ISGID)) &&
 	       file_leases_tell_all(fd) && direct_has_room(fd, 0) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
-	       limit.rlim_cur == RLIM_INFINITY && !quota_applies(fd) && !alone_has_file(s, st);
+	       limit.rlim_cur == RLIM_INFINITY && !quota_applies(fd) && !alone_has_file(s, st) &&
+	       !(s->files->group_is_full && file_is_in_memory(fd));
 }
 
 /* True: the host is to hear of it as number s->files->last. */
@@ -185,13 +186,16 @@ int files_recall_ahead(struct shepherd *s)
  * makes those that we are about to write. While it moves, or if it fails, they count against ours. */
 int writes_make_pages(struct shepherd *s, int fd, uint64_t at, uint64_t bytes)
 {
-	int64_t v;
+	int64_t v = 0;
 	int r;
 	struct deputy *d = deputy_borrow(s, &r);
 
 	if (d)
 		r = tracee_syscall(&d->t, &v, SYS_fallocate, (uint64_t)fd, FALLOC_FL_KEEP_SIZE, at, bytes, 0, 0);
-	return r < 0 || !d ? r : deputy_give_back(d);
+	if (r >= 0 && d)
+		r = deputy_give_back(d);
+	s->files->group_is_full |= v == -ENOMEM;
+	return r < 0 ? r : v == -ENOMEM;
 }
 
 static int make_pages(struct shepherd *s, const struct shepherd_file *f, const struct wire_file_write *m)
@@ -261,6 +265,8 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	if (f->own < 0) /* an earlier one has failed, and the host does not know yet */
 		return 0;
 	r = f->in_memory ? make_pages(s, f, &m) : 0;
+	if (r > 0) /* what the host has answered must be written; further writes are the deputy's, and fail */
+		r = take_back(s, f, 0);
 	if (r < 0)
 		return r;
 	r = write_all(f->own, &m);

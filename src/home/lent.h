@@ -47,6 +47,7 @@ struct shepherd_wanted {
 struct files {
 	enum { FILES_UNKNOWN, FILES_ABLE, FILES_UNABLE } able;
 	bool kept; /* by the node's configuration */
+	bool group_is_full; /* its control group has once had no memory for a file on tmpfs */
 	struct shepherd_file *v;
 	size_t n;
 	struct owed_call *owed; /* in their order */
@@ -98,7 +99,8 @@ bool scans_are_unchanged(struct shepherd *s, const struct shepherd_file *f, uint
 
 /* file_writes.c */
 bool writes_cannot_fail(const struct shepherd *s, int own, struct stat *ret); /* nor differ from the deputy's */
-int writes_make_pages(struct shepherd *s, int fd, uint64_t at, uint64_t bytes) _must_check_; /* of a file on tmpfs */
+/* Of a file on tmpfs. 1: the process's control group has no memory for them. */
+int writes_make_pages(struct shepherd *s, int fd, uint64_t at, uint64_t bytes) _must_check_;
 int writes_offer(struct deputy *d, int fd) _must_check_;
 int writes_offer_ahead(struct deputy *d, int fd) _must_check_; /* 1: it is offered */
 int writes_tell_position(struct deputy *d) _must_check_; /* behind a call that has succeeded */

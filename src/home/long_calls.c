@@ -144,6 +144,8 @@ static int begin_call(struct shepherd *s, struct long_call *c)
 	if (c->is.reads)
 		return c->bytes ? 0 : finish_call(s, c, 0);
 	r = file_is_in_memory(c->own) ? writes_make_pages(s, fd, c->at, c->bytes) : 0;
+	if (r > 0)
+		return refuse_call(s, c->m.seq, false);
 	return r < 0 ? r : ask_ahead(s, c);
 }
 

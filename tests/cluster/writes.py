@@ -4,8 +4,12 @@
 
   writes.py [CASE...]
 """
+import contextlib
+import errno
 import os
+import pathlib
 import random
+import select
 import signal
 import sys
 
@@ -130,6 +134,28 @@ def in_memory(y):
         promises.subprocess.run(['umount', '-l', f'{g.dir}/memory'], check=True)
         g.close()
         os.rmdir(group)
+
+
+def full_group(y: Yard) -> None:
+    """A job that the kernel may not kill gets little more of tmpfs than its limit, and loses neither its guest nor a byte."""
+    if not os.path.exists('/sys/fs/cgroup/memory/memory.oom_control'):
+        return print('full-group is skipped: it needs version 1 of the memory controller')
+    with contextlib.ExitStack() as stack:
+        os.mkdir(group := f'/sys/fs/cgroup/memory/godwit-check-x{os.urandom(6).hex()}')
+        stack.callback(os.rmdir, group)
+        g = stack.enter_context(guest(y))
+        os.mkdir(f'{g.dir}/memory')
+        promises.subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=512M', 'tmpfs', f'{g.dir}/memory'], check=True)
+        stack.callback(promises.subprocess.run, ['umount', '-l', f'{g.dir}/memory'], check=True)
+        for name, text in ('memory.limit_in_bytes', '16M'), ('memory.oom_control', '1'), ('cgroup.procs', str(g.p.pid)):
+            anew(f'{group}/{name}', text)
+        g.begin('fill("memory/f")')
+        promises.wait_until('the limit', lambda: int(pathlib.Path(group, 'memory.failcnt').read_text()), 30, y.pump)
+        select.select([g.say], [], [], 1)
+        assert os.path.getsize(f'{g.dir}/memory/f') < 48 << 20
+        anew(f'{group}/memory.limit_in_bytes', '512M')
+        got, size = g.end(), os.path.getsize(f'{g.dir}/memory/f')  # as at home, it may have waited in a page fault instead
+        assert got == (size, errno.ENOMEM) or (got is None and size >= 64 << 20), (got, size)
 
 
 def java_statistics(y: Yard) -> None:
@@ -305,7 +331,7 @@ def nothing(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    set_user_id, by_a_copy, first_touch, written, numbered_log, handler_writes, other_thread, times, in_memory, java_statistics, limit, placed, in_turns, vectors,
+    set_user_id, by_a_copy, first_touch, written, numbered_log, handler_writes, other_thread, times, in_memory, full_group, java_statistics, limit, placed, in_turns, vectors,
     vectors_with_flags, fan_out, tells, records, appends, nothing, streams)}
 
 
