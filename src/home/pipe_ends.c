@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Who has the ends of a guest's pipe, and how much it holds; see pipe_ends.h.
- * Promise: nothing here waits for the pipe. Must not: change a size that a program has chosen.
+ * Promise: nothing here waits for the pipe for more than a moment. Must not: change a size that a program has chosen.
  */
 #include "pipe_ends.h"
 #include "deputy.h"
 #include "lent.h"
+#include "timed_write.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +20,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "../base/clock.h"
 #include "../base/file.h"
 
 #define ORDINARY_PAGES 16 /* pipe(7) */
@@ -35,10 +38,23 @@ bool pipe_is_unnamed(const struct shepherd *s, int fd)
 int pipe_open_end(const struct shepherd *s, int fd, int access)
 {
 	char path[60];
+	int own;
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
-	fd = open(path, access | O_NONBLOCK | O_CLOEXEC);
-	return fd < 0 ? -errno : fd;
+	own = open(path, access | O_NONBLOCK | O_CLOEXEC);
+	return own >= 0 ? own : errno == EACCES ? proc_copy_fd(s->pid, fd) : -errno;
+}
+
+ssize_t pipe_write_now(int own, const void *p, size_t n)
+{
+	ssize_t wrote;
+
+	if (!(fcntl(own, F_GETFL) & O_NONBLOCK)) {
+		wrote = timed_write(own, p, n, NSEC_PER_MSEC);
+		return wrote == -EINTR ? -EAGAIN : wrote;
+	}
+	wrote = write(own, p, n);
+	return wrote < 0 ? -errno : wrote;
 }
 
 /* The mode of a link tells how its descriptor is open: proc_pid_fd(5). */
@@ -52,6 +68,21 @@ int pipe_is_end_at(int links, const char *number, const struct stat *pipe, mode_
 	if (strncmp(link, "pipe:[", 6) != 0 || strtoull(link + 6, NULL, 10) != pipe->st_ino)
 		return 0;
 	return fstatat(links, number, &st, AT_SYMLINK_NOFOLLOW) < 0 || (st.st_mode & end);
+}
+
+/* By its number alone, which a file may have too: then the pipe is only slow. */
+int pipe_is_end_in(int infos, const char *number, const struct stat *pipe, mode_t end)
+{
+	_cleanup_close_ int info = openat(infos, number, O_RDONLY | O_CLOEXEC);
+	char text[128] = "";
+	unsigned flags;
+	uint64_t ino;
+
+	if (info < 0 || read(info, text, sizeof(text) - 1) < 0)
+		return errno == ENOENT ? 0 : -errno;
+	if (sscanf(text, "pos: %*d flags: %o mnt_id: %*d ino: %" SCNu64, &flags, &ino) != 2)
+		return -EPROTO;
+	return ino == pipe->st_ino && (flags & O_ACCMODE) != (end == S_IRUSR ? O_WRONLY : O_RDONLY);
 }
 
 int pipe_has_end(pid_t pid, const struct stat *pipe, mode_t end)
@@ -131,12 +162,20 @@ static bool has_no_chosen_size(int own)
 	return pages == ORDINARY_PAGES || pages == 2 * ORDINARY_PAGES;
 }
 
+/* Its pages count against the user who has made it. */
+static bool is_ours(int own)
+{
+	struct stat st;
+
+	return fstat(own, &st) == 0 && st.st_uid == geteuid();
+}
+
 bool pipe_note_stream(int own, uint64_t *streamed, uint64_t bytes)
 {
 	bool begins = *streamed < PIPE_STREAM_BYTES && *streamed + bytes >= PIPE_STREAM_BYTES;
 
 	*streamed += bytes;
-	return begins && has_no_chosen_size(own) && user_has_spare_pages() &&
+	return begins && has_no_chosen_size(own) && is_ours(own) && user_has_spare_pages() &&
 	       fcntl(own, F_SETPIPE_SZ, PIPE_STREAM_BYTES) > 0;
 }
 

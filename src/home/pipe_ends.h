@@ -11,11 +11,14 @@
 #define PIPE_STREAM_BYTES (1U << 20) /* a pipe that has carried so much is enlarged, to that size */
 
 bool pipe_is_unnamed(const struct shepherd *s, int fd); /* anybody may open one that has a name */
-/* A description of our own, so that O_NONBLOCK is not the guest's; or -errno. access: O_RDONLY or O_WRONLY. */
+/* A description of our own, with O_NONBLOCK; the guest's if another user has made the pipe; or -errno. access: O_RDONLY
+ * or O_WRONLY. */
 int pipe_open_end(const struct shepherd *s, int fd, int access);
+ssize_t pipe_write_now(int own, const void *p, size_t n); /* by either; -EAGAIN: it is full */
 /* end: S_IRUSR or S_IWUSR. 1, 0 or -errno. */
 int pipe_has_end(pid_t pid, const struct stat *pipe, mode_t end);
 int pipe_is_end_at(int links, const char *number, const struct stat *pipe, mode_t end); /* in an open /proc/PID/fd */
+int pipe_is_end_in(int infos, const char *number, const struct stat *pipe, mode_t end); /* in an open `fdinfo` */
 /* True: only the guest and the waiters in *ret have this end. False also if that is not known. */
 bool pipe_end_is_own(struct shepherd *s, int fd, const struct stat *pipe, mode_t end, struct waiters *ret);
 /* The reply to this thread's call is next. May a pipe be lent with it? Only if no call has come since, and the other

@@ -273,10 +273,10 @@ static int write_all(int own, struct wire_bytes content)
 	int r = 0;
 
 	for (uint32_t done = 0; r == 0 && done < content.len;) {
-		ssize_t wrote = write(own, content.data + done, content.len - done);
+		ssize_t wrote = pipe_write_now(own, content.data + done, content.len - done);
 
 		if (wrote < 0)
-			r = errno == EAGAIN ? make_room(own, deadline) : -errno;
+			r = wrote == -EAGAIN ? make_room(own, deadline) : (int)wrote;
 		else
 			done += (uint32_t)wrote;
 	}

@@ -137,6 +137,8 @@ static bool thread_has_it(struct search *x, pid_t pid, pid_t tid)
 		if (e->d_name[0] == '.')
 			continue;
 		has = links ? pipe_is_end_at(dirfd(links), e->d_name, x->q.pipe, x->q.end) : -EACCES;
+		if (!links && x->q.pipe && x->q.pipe->st_uid != geteuid()) /* its owner may have opened it anew */
+			has = pipe_is_end_in(dirfd(numbers), e->d_name, x->q.pipe, x->q.end);
 		if (has < 0 ? pid != 1 && is_same(x->s, &x->q, pid, tid, strtol(e->d_name, NULL, 10)) : has)
 			return true;
 	}

@@ -5,7 +5,7 @@
  * not: write to anything but a terminal, as a file or a pipe belongs to the program alone.
  */
 #include "tell.h"
-#include "terminal.h"
+#include "timed_write.h"
 
 #include <poll.h>
 #include <stdarg.h>
@@ -34,7 +34,7 @@ void tell_owner(pid_t pid, const char *fmt, ...)
 		if ((unsigned char)text[begin] < ' ' || (unsigned char)text[begin] >= 0x7f)
 			text[begin] = '?';
 	memcpy(text + n, "\r\n", sizeof("\r\n"));
-	(void)terminal_write_within(fd, text, n + 2, NSEC_PER_SEC);
+	(void)timed_write(fd, text, n + 2, NSEC_PER_SEC);
 }
 
 void tell_lost(const struct shepherd *s, const char *why)

@@ -21,6 +21,7 @@
 #include "late_errors.h"
 #include "lent.h"
 #include "deputy.h"
+#include "timed_write.h"
 
 #include <cap-ng.h>
 #include <dirent.h>
@@ -34,7 +35,6 @@
 #include <sys/ioctl.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
-#include <sys/time.h>
 #include <sys/wait.h>
 #include <termios.h>
 #include <unistd.h>
@@ -133,28 +133,10 @@ bool terminal_may_be_own(const struct shepherd *s)
 	return !dir;
 }
 
-static void on_alarm(int signo)
-{
-	(void)signo; /* the write ends */
-}
-
-ssize_t terminal_write_within(int fd, const void *p, size_t n, uint64_t ns)
-{
-	const struct timeval every = {(time_t)(ns / NSEC_PER_SEC), (suseconds_t)(ns % NSEC_PER_SEC / NSEC_PER_USEC)};
-	ssize_t wrote;
-
-	(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL);
-	(void)setitimer(ITIMER_REAL, &(struct itimerval){every, every}, NULL); /* the first may come before the write */
-	wrote = write(fd, p, n);
-	wrote = wrote < 0 ? -errno : wrote;
-	(void)setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL);
-	return wrote;
-}
-
 /* A terminal that was hung up takes nothing more, and tells the deputy so. */
 static void write_backlog(struct terminal *t)
 {
-	ssize_t n = terminal_write_within(t->fd, buf_head(&t->backlog), t->backlog.len, STALL_NS);
+	ssize_t n = timed_write(t->fd, buf_head(&t->backlog), t->backlog.len, STALL_NS);
 
 	if (n != (ssize_t)t->backlog.len)
 		t->again_ns = clock_mono_ns() + AGAIN_NS;

@@ -20,7 +20,5 @@ void terminal_drain(struct shepherd *s); /* before an end: as terminal_settle(),
 void terminal_moved_on(struct shepherd *s); /* before signals are counted anew, for another host */
 /* Before the process runs at home: whatever it writes next follows what still waits. */
 void terminal_settle(struct shepherd *s);
-/* write(2), which gives up after so long. The bytes written, or -errno; -EINTR if none were in time. */
-ssize_t terminal_write_within(int fd, const void *p, size_t n, uint64_t ns);
 
 #endif

@@ -20,7 +20,17 @@
 #include "../base/file.h"
 
 #define STAGES_MOST 16
+#define SUBSTITUTED 63 /* the descriptor that bash gives to the first <(...) of a command */
 #define LOOK_NS (10 * NSEC_PER_MSEC) /* a look reads two files of /proc for each */
+
+/* Of another user's process, as of su(1), we may not read `syscall`. */
+static bool sleeps_in_wait(pid_t pid)
+{
+	char path[40], text[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/wchan", pid);
+	return file_read_small(path, text, sizeof(text)) > 0 && strcmp(text, "do_wait") == 0;
+}
 
 /* The file names a call only while the task is off the processor: proc_pid_syscall(5). */
 static bool is_in_wait(pid_t pid)
@@ -30,8 +40,9 @@ static bool is_in_wait(pid_t pid)
 	int nr;
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", pid);
-	if (file_read_small(path, text, sizeof(text)) < 0 ||
-	    sscanf(text, "%d %*x %*x %" SCNx64 " %" SCNx64, &nr, &third, &fourth) != 3)
+	if (file_read_small(path, text, sizeof(text)) < 0)
+		return sleeps_in_wait(pid);
+	if (sscanf(text, "%d %*x %*x %" SCNx64 " %" SCNx64, &nr, &third, &fourth) != 3)
 		return false;
 	return nr == SYS_rt_sigsuspend || (nr == SYS_wait4 && !(third & WNOHANG)) ||
 	       (nr == SYS_waitid && !(fourth & WNOHANG));
@@ -64,27 +75,32 @@ static uint64_t pipe_at(pid_t pid, int fd)
 	return readlink(path, link, sizeof(link) - 1) > 0 && !strncmp(link, "pipe:[", 6) ? number_behind(link, "[") : 0;
 }
 
+static bool is_among(const uint64_t *pipes, unsigned n, unsigned but, uint64_t pipe)
+{
+	for (unsigned i = 0; pipe && i < n; i++) {
+		if (i != but && pipes[i] == pipe)
+			return true;
+	}
+	return false;
+}
+
 /* The end of another child may be what it waits for. But a shell waits for all stages of a pipeline, and for its
- * command rather than for the child of `exec > >(tee log)`. */
+ * command rather than for the child of `exec > >(tee log)` or of `command <(zcat file)`. */
 static bool has_one_job(pid_t pid)
 {
 	_cleanup_fclose_ FILE *children = proc_open_children(pid, pid);
-	uint64_t in[STAGES_MOST], out[STAGES_MOST];
+	uint64_t in[STAGES_MOST], substituted[STAGES_MOST], out[STAGES_MOST];
 	unsigned n = 0, fed = 0;
 
 	for (pid_t child; (child = proc_next_child(children)); n++) {
 		if (n == STAGES_MOST)
 			return false;
 		in[n] = pipe_at(child, STDIN_FILENO);
+		substituted[n] = pipe_at(child, SUBSTITUTED);
 		out[n] = pipe_at(child, STDOUT_FILENO);
 	}
-	for (unsigned i = 0; i < n; i++) {
-		bool has_writer = false;
-
-		for (unsigned k = 0; k < n; k++)
-			has_writer |= k != i && in[i] && in[i] == out[k];
-		fed += has_writer;
-	}
+	for (unsigned i = 0; i < n; i++)
+		fed += is_among(out, n, i, in[i]) + (substituted[i] != in[i] && is_among(out, n, i, substituted[i]));
 	return fed + 1 == n;
 }
 

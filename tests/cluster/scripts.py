@@ -21,12 +21,15 @@ LINES = 900000
 ROW = 1000
 GUEST = '''
 import ctypes, os, sys
-def relay(n): return sum(os.write(1, os.read(0, 8)) for _ in range(n))
+INPUT = int(os.environ.get('INPUT', 0))
+def relay(n): return sum(os.write(1, os.read(INPUT, 8)) for _ in range(n))
 def spin():
     while True: pass
 ''' + asked.ANSWERS
 # Whole lines at a time, so that no read is short.
 SOURCE = f"import os\nfor i in range(0, {LINES}, 500): os.write(1, b''.join(b'%07d\\n' % k for k in range(i, i + 500)))"
+USER = 4321
+AS_USER = f'setpriv --reuid={USER} --regid={USER} --clear-groups'
 RUN = 'import subprocess, sys; subprocess.run(sys.argv[1:])'
 
 
@@ -36,6 +39,7 @@ class Case(NamedTuple):
     reads_ahead: bool
     writes_ahead: bool
     from_file: bool = False
+    user: int = USER  # of the script
 
 
 CASES = {
@@ -46,10 +50,15 @@ CASES = {
     'logged': Case('bash', 'exec > >(exec cat); "$@"; cat', True, True),
     'first-stage': Case('sh', '"$@" | cat | cat; cat', True, True),
     'last-stage': Case('bash', 'cat | { "$@"; cat; }', True, True),
+    'substituted': Case('bash', 'INPUT=63 sh -c \'"$@"; cat "$0"\' <(cat) "$@"; :', True, True),
+    'other-user': Case('sh', f'{AS_USER} "$@"; cat', True, True, user=0),
+    'other-user-file': Case('sh', f'{AS_USER} "$@"; cat', True, True, True, user=0),
     # These shells could go on at any moment.
     'other-child': Case('sh', 'sleep 600 </dev/null >/dev/null & "$@"; kill $!; cat', False, False),
     'other-pipeline': Case('sh', 'sleep 600 | sleep 600 >/dev/null & "$@"; pkill -P $$ sleep; cat', False, False),
     'no-wait': Case('sh', 'exec 3<&0; mkfifo end; "$@" <&3 3<&- 4>end & read -r x <end; wait; cat', False, False),
+    'other-user-opens': Case('sh', f'exec 3<&0; mkfifo end; (cat end 4</dev/fd/3 5>/dev/stdout 3<&- >/dev/null &); {AS_USER} "$@"; : >end; cat',
+                             False, False, user=0),
     'file': Case('sh', '"$@"; cat', True, True, True),
     'file-no-wait': Case('sh', 'exec 3<&0; mkfifo end; "$@" <&3 3<&- 4>end & read -r x <end; wait; cat', False, False, True),
 }
@@ -65,7 +74,7 @@ class InScript(asked.Asked):
 
     def __init__(self, y: Yard, case: Case) -> None:
         line = f'source=$1 script=$2; shift 2; "$1" -c "$source" {">in; <in" if case.from_file else "|"} "$0" -c "$script" - "$@" | cat >out'
-        super().__init__(y, ['/bin/sh', '-c', line, case.shell, SOURCE, case.script, '/usr/bin/python3', '-IS', '-c', GUEST], 'home', user=4321)
+        super().__init__(y, ['/bin/sh', '-c', line, case.shell, SOURCE, case.script, '/usr/bin/python3', '-IS', '-c', GUEST], 'home', user=case.user)
         self.pid = self('os.getpid()')
         promises.wait_until('it moves', lambda: y.move(self.pid, 'h1')[0] == 0, 60, y.pump)
 
