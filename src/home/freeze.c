@@ -352,7 +352,7 @@ int freeze_leave(struct deputy *d, const struct user_regs_struct *regs, uint64_t
 {
 	int r = partial_begin(d, regs, deadline);
 
-	others_needed(regs);
+	others_needed(d->t.pid, regs);
 	prompt_restore(d->t.pid, &d->prompt);
 	if (r != 0)
 		return r < 0 ? r : 0;

@@ -5,6 +5,7 @@
  * not: keep it there.
  */
 #include "others.h"
+#include "owners.h"
 
 #include <poll.h>
 #include <signal.h>
@@ -17,6 +18,7 @@
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../base/log.h"
+#include "../image/rights.h"
 
 #define COME_NS (20 * NSEC_PER_SEC)
 #define LEAVING_COMM "godwit-leaving"
@@ -39,7 +41,20 @@ bool others_is_waiting(pid_t shepherd)
 	return proc_read_stat(shepherd, &st) == 0 && strcmp(st.comm, LEAVING_COMM) == 0;
 }
 
-void others_needed(const struct user_regs_struct *regs)
+/* Else the kernel refuses the call, and the other is not to be moved for that. */
+static bool may_reach(pid_t caller, pid_t shepherd)
+{
+	char rights[24];
+	uid_t uids[4];
+	gid_t gids[4];
+
+	if (!getuid() || (proc_read_uids(shepherd, uids, gids) == 0 && uids[0] == getuid()))
+		return true;
+	return proc_read_status(caller, "CapEff", rights, sizeof(rights)) == 0 &&
+	       (strtoull(rights, NULL, 16) & RIGHT(CAP_SYS_PTRACE)) && owners_are_ours(caller);
+}
+
+void others_needed(pid_t caller, const struct user_regs_struct *regs)
 {
 	uint64_t deadline = clock_mono_ns() + COME_NS;
 	pid_t pid, shepherd, asked = 0;
@@ -49,16 +64,18 @@ void others_needed(const struct user_regs_struct *regs)
 	     REG_CALL(regs) != SYS_ptrace))
 		return;
 	pid = (pid_t)(REG_CALL(regs) == SYS_ptrace ? REG_ARG1(regs) : REG_ARG0(regs));
+	if (pid <= 1 || !(shepherd = others_shepherd_of(pid)) || !may_reach(caller, shepherd))
+		return;
 	/* Ours is at home. The other's shepherd may wait for it in the same way, and goes by our name. */
 	(void)prctl(PR_SET_NAME, LEAVING_COMM);
 	/* One that has just been made is looked after by its maker's, and then by another. */
-	while (pid > 1 && (shepherd = others_shepherd_of(pid)) && clock_mono_ns() < deadline) {
+	while ((shepherd = others_shepherd_of(pid)) && clock_mono_ns() < deadline) {
 		if (shepherd != asked && kill(shepherd, SIGTERM) < 0)
 			break;
 		asked = shepherd;
 		(void)poll(NULL, 0, 1);
 	}
 	(void)prctl(PR_SET_NAME, SHEPHERD_COMM);
-	if (pid > 1 && others_shepherd_of(pid))
+	if (others_shepherd_of(pid))
 		log_warn("process %d is needed at home, and does not come", pid);
 }

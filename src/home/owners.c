@@ -37,7 +37,7 @@ struct owners *owners_new(void)
 	return calloc(1, sizeof(struct owners));
 }
 
-static bool has_our_namespace(pid_t pid)
+bool owners_are_ours(pid_t pid)
 {
 	struct stat ours, its;
 	char path[40];
@@ -78,7 +78,7 @@ bool owners_are_known(const struct shepherd *s)
 
 	if (o->state != OWNERS_UNKNOWN)
 		return true;
-	if (has_our_namespace(s->pid))
+	if (owners_are_ours(s->pid))
 		o->state = OWNERS_SAME;
 	else if (read_map(s->pid, "uid", &o->uids) && read_map(s->pid, "gid", &o->gids))
 		o->state = OWNERS_MAPPED;

@@ -6,6 +6,7 @@
 #include "shepherd.h"
 
 struct owners *owners_new(void);
+bool owners_are_ours(pid_t pid); /* it has our user namespace */
 bool owners_are_known(const struct shepherd *s); /* else owners_map() fails */
 /* Replaces the ids that we see by the process's. False: they cannot be told, and are as they were. */
 bool owners_map(const struct shepherd *s, uid_t *uid, gid_t *gid) _must_check_;

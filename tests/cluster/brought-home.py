@@ -12,7 +12,9 @@ import re
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked
 import promises
+from yard import Yard
 
 PRELUDE = '''
 import ctypes, errno, os, resource, signal, socket, struct, sys, threading, time
@@ -303,9 +305,18 @@ def one(y, name):
         p.close()
 
 
+def memory_of_a_stranger(y: Yard) -> None:
+    """The guest of another user stays away, as the kernel refuses the call."""
+    argv = ['/usr/bin/python3', '-IS', '-c', PRELUDE + asked.ANSWERS]
+    with asked.Asked(y, argv, 'h1') as other, asked.Asked(y, argv, 'h2', user=4321) as g:
+        assert g(f'call(310, {other.p.pid}, v := struct.pack("QQ", ctypes.addressof(word), 4), 1, v, 1, 0)') == 'EPERM'
+        assert other('1 + 1') == 2 and other.has_stayed()
+
+
 def run(argv):
     y = promises.start_yard()
-    cases = [('calls', lambda: all_calls(y))] + [(name, lambda name=name: one(y, name)) for name in CASES]
+    cases = [('calls', lambda: all_calls(y)), ('memory-of-a-stranger', lambda: memory_of_a_stranger(y))]
+    cases += [(name, lambda name=name: one(y, name)) for name in CASES]
     names = promises.names_of(argv)
     promises.each_case(y, [c for c in cases if not names or c[0] in names])
 
