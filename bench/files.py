@@ -147,6 +147,9 @@ PROGRAMS = {
     'cut into a pipe': (['cut', '-d ', '-f3-6', 'go', 'text'], 1.1),
     'cut to a terminal': (['cut', '-d ', '-f3-6', 'go', 'short'], None),
     'gawk from a pipe': (['gawk', '{n += NF} END {print n}', 'go', '-'], None),
+    'gawk from a pipe of another user': (['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups', 'gawk', '{n += NF} END {print n}', 'go', '-'], None),
+    'gawk behind <(...)': (['bash', '-c', 'gawk "{n += NF} END {print n}" go <(cat text); echo done'], None),
+    'gawk by a copy of its descriptor': (['sh', '-c', 'exec gawk "{n += NF} END {print n}" go - 3<text <&3'], None),
     'cut from a pipe into a pipe': (['cut', '-d ', '-f3-6', 'go', '-'], None),
     'cut in a script, from its standard input': (['sh', '-c', 'cut -d" " -f3 go - <text; echo done'], 1.1),
     'cut in a script, from a pipe into a pipe': (['sh', '-c', 'cut -d" " -f3-6 go -; echo done'], None),
@@ -197,6 +200,7 @@ def fill(directory, mib, copies=60):
         for _ in range(mib):
             f.write(rng.randbytes(1 << 20))
     os.mkfifo(f'{directory}/go')
+    os.chmod(directory, 0o755)  # for another user
 
 
 def wait_until_open(p: subprocess.Popen[bytes], path: str) -> int:
