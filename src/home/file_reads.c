@@ -283,7 +283,7 @@ static int lend_old(struct deputy *d, int fd, bool single)
 	if (!single && s->host_knows >= HOST_KNOWS_ROOM)
 		waiters = waiters_find(s->pid);
 	others = single ? SHARERS_NONE : sharers_find(s, q);
-	if (others == SHARERS_LATER || !may_open_old(s, fd, &position))
+	if (others == SHARERS_LATER || (copy >= 0 && files_is_lent(s, copy)) || !may_open_old(s, fd, &position))
 		return 0;
 	r = others == SHARERS_NONE ? reads_lend(d, fd, copy, position) : 0;
 	if (r == 0 && s->files->last == last)

@@ -41,17 +41,17 @@ bool others_is_waiting(pid_t shepherd)
 	return proc_read_stat(shepherd, &st) == 0 && strcmp(st.comm, LEAVING_COMM) == 0;
 }
 
-/* Else the kernel refuses the call, and the other is not to be moved for that. */
-static bool may_reach(pid_t caller, pid_t shepherd)
+/* Else the kernel refuses the call, and the other is not to be moved for that. Whoever has made a user namespace has
+ * all capabilities there. */
+static bool may_reach(pid_t caller, pid_t other)
 {
 	char rights[24];
 	uid_t uids[4];
 	gid_t gids[4];
 
-	if (!getuid() || (proc_read_uids(shepherd, uids, gids) == 0 && uids[0] == getuid()))
-		return true;
-	return proc_read_status(caller, "CapEff", rights, sizeof(rights)) == 0 &&
-	       (strtoull(rights, NULL, 16) & RIGHT(CAP_SYS_PTRACE)) && owners_are_ours(caller);
+	return !getuid() || proc_read_uids(other, uids, gids) < 0 || uids[0] == getuid() || !owners_are_ours(other) ||
+	       proc_read_status(caller, "CapEff", rights, sizeof(rights)) < 0 ||
+	       ((strtoull(rights, NULL, 16) & RIGHT(CAP_SYS_PTRACE)) && owners_are_ours(caller));
 }
 
 void others_needed(pid_t caller, const struct user_regs_struct *regs)
@@ -64,7 +64,7 @@ void others_needed(pid_t caller, const struct user_regs_struct *regs)
 	     REG_CALL(regs) != SYS_ptrace))
 		return;
 	pid = (pid_t)(REG_CALL(regs) == SYS_ptrace ? REG_ARG1(regs) : REG_ARG0(regs));
-	if (pid <= 1 || !(shepherd = others_shepherd_of(pid)) || !may_reach(caller, shepherd))
+	if (pid <= 1 || !may_reach(caller, pid))
 		return;
 	/* Ours is at home. The other's shepherd may wait for it in the same way, and goes by our name. */
 	(void)prctl(PR_SET_NAME, LEAVING_COMM);

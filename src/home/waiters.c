@@ -85,23 +85,25 @@ static bool is_among(const uint64_t *pipes, unsigned n, unsigned but, uint64_t p
 }
 
 /* The end of another child may be what it waits for. But a shell waits for all stages of a pipeline, and for its
- * command rather than for the child of `exec > >(tee log)` or of `command <(zcat file)`. */
-static bool has_one_job(pid_t pid)
+ * command rather than for the child of `exec > >(tee log)` or of `command <(zcat file)`. The last holds only
+ * for that command alone: all children of a function inherit the descriptor. ours: the child that leads to the guest.
+ */
+static bool has_one_job(pid_t pid, pid_t ours)
 {
 	_cleanup_fclose_ FILE *children = proc_open_children(pid, pid);
-	uint64_t in[STAGES_MOST], substituted[STAGES_MOST], out[STAGES_MOST];
-	unsigned n = 0, fed = 0;
+	uint64_t in[STAGES_MOST], out[STAGES_MOST];
+	unsigned n = 0, fed = 0, place = 0;
 
 	for (pid_t child; (child = proc_next_child(children)); n++) {
 		if (n == STAGES_MOST)
 			return false;
 		in[n] = pipe_at(child, STDIN_FILENO);
-		substituted[n] = pipe_at(child, SUBSTITUTED);
+		place = child == ours ? n : place;
 		out[n] = pipe_at(child, STDOUT_FILENO);
 	}
 	for (unsigned i = 0; i < n; i++)
-		fed += is_among(out, n, i, in[i]) + (substituted[i] != in[i] && is_among(out, n, i, substituted[i]));
-	return fed + 1 == n;
+		fed += is_among(out, n, i, in[i]);
+	return fed + 1 == n || (n == 2 && is_among(out, n, place, pipe_at(ours, SUBSTITUTED)));
 }
 
 struct waiters waiters_find(pid_t pid)
@@ -111,7 +113,7 @@ struct waiters waiters_find(pid_t pid)
 
 	for (; all.found < ARRAY_SIZE(all.v) && proc_read_stat(pid, &st) == 0; all.found++, pid = st.ppid) {
 		all.v[all.found] = (struct waiter){st.ppid, switches_of(st.ppid)};
-		if (!all.v[all.found].switches || !has_one_job(st.ppid))
+		if (!all.v[all.found].switches || !has_one_job(st.ppid, pid))
 			break;
 	}
 	return all;

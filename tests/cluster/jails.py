@@ -34,6 +34,9 @@ def by_memory():
 def is_listed():
     with mmap.mmap(-1, 4096, mmap.MAP_PRIVATE, 7) as m, open('/proc/self/maps') as f:
         return '%x-' % ctypes.addressof(ctypes.c_char.from_buffer(m)) in f.read()
+def peek(pid, at):
+    word, vector, one = ctypes.c_uint64(), ctypes.c_uint64 * 2, ctypes.c_uint64(1)
+    return libc.process_vm_readv(pid, vector(ctypes.addressof(word), 8), one, vector(at, 8), one, None), word.value
 def mapped(name):
     with open(name) as f: return mmap.mmap(f.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)
 ''' + asked.ANSWERS
@@ -84,6 +87,20 @@ def few_trips(y: Yard) -> None:
         promises.wait_until('few trips', are_few, 20, y.pump)
 
 
+def read_by_its_maker(y: Yard) -> None:
+    """The maker of a user namespace may read the memory of another user there, who must come home for that."""
+    with asked.Asked(y, ['/usr/bin/python3', '-IS', '-c', GUEST], 'home', user=4321) as maker, \
+            asked.Asked(y, ['/usr/bin/python3', '-IS', '-c', GUEST], 'home', user=4321) as other:
+        assert other(f'libc.unshare({CLONE_NEWUSER})') == 0
+        for kind in 'uid', 'gid':
+            with open(f'/proc/{other.p.pid}/{kind}_map', 'w') as f:
+                f.write(f'1 {OUTSIDE} 1\n')
+        other('os.setresgid(1, 1, 1), os.setresuid(1, 1, 1), libc.prctl(4, 1)')  # PR_SET_DUMPABLE
+        maker.move('h1'), other.move('h2')
+        at = other('globals().update(word=ctypes.c_uint64(7)) or ctypes.addressof(word)')
+        assert maker(f'peek({other.p.pid}, {at})') == (8, 7)
+
+
 def in_chroot(y: Yard) -> asked.Asked:
     g = guest(y)
     for name, kind in ('/proc', 'proc'), ('/dev', 'tmpfs'):
@@ -126,7 +143,7 @@ def truncated(y: Yard) -> None:
             assert got == (b'a', None, b'b', None), f'{name}: {got}'
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (owners, few_trips, own_files, devices, truncated)}
+CASES = {c.__name__.replace('_', '-'): c for c in (owners, few_trips, read_by_its_maker, own_files, devices, truncated)}
 
 
 def run(argv: list[str]) -> None:

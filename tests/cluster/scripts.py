@@ -56,6 +56,8 @@ CASES = {
     # These shells could go on at any moment.
     'other-child': Case('sh', 'sleep 600 </dev/null >/dev/null & "$@"; kill $!; cat', False, False),
     'other-pipeline': Case('sh', 'sleep 600 | sleep 600 >/dev/null & "$@"; pkill -P $$ sleep; cat', False, False),
+    'substituted-function': Case('bash', 'f() { "${@:2}" <&0 4>end & cat end </dev/null >/dev/null; }; mkfifo end; f <(exec cat <end) "$@"; wait; cat',
+                                 False, False),
     'no-wait': Case('sh', 'exec 3<&0; mkfifo end; "$@" <&3 3<&- 4>end & read -r x <end; wait; cat', False, False),
     'other-user-opens': Case('sh', f'exec 3<&0; mkfifo end; (cat end 4</dev/fd/3 5>/dev/stdout 3<&- >/dev/null &); {AS_USER} "$@"; : >end; cat',
                              False, False, user=0),
