@@ -658,6 +658,10 @@ void helpers_close(struct node *n)
 {
 	loop_remove(take_ptr(n->helper_watch));
 	while (n->helpers) {
+		struct tracked *t = tracked_find(n, n->helpers->pid);
+
+		if (t && t->shepherd == n->helpers)
+			t->shepherd = NULL;
 		while (n->helpers->traces)
 			trace_end(n->helpers->traces, REASON_NO_DAEMON, "the daemon ends");
 		helper_free(n->helpers);
