@@ -116,14 +116,15 @@ static bool alive(pid_t pid, char comm[static 64], pid_t *parent)
 	return true;
 }
 
-/* The name of a process that may be a place: alive, of this test, and none of ours. */
+/* The name of a process that may be a place: alive, of this test, and none of ours. Another watcher has copies of
+ * what it has read. */
 static bool candidate(pid_t pid, char comm[static 64])
 {
 	char above[64];
 	pid_t parent;
 
 	if (!alive(pid, comm, &parent) || !strncmp(comm, "godwit", 6) || !strcmp(comm, "yard") ||
-	    !strcmp(comm, "python3") || pid == getpid())
+	    !strcmp(comm, "python3") || !strcmp(comm, "watcher"))
 		return false;
 	while (parent > 1 && parent != top)
 		if (!alive(parent, above, &parent))
@@ -173,8 +174,6 @@ int main(int argc, char **argv)
 			cookie[i] = (unsigned char)v;
 		}
 		answer(line);
-		/* It would find itself in a copy. */
-		explicit_bzero(cookie, sizeof(cookie));
 	}
 	return 0;
 }
