@@ -60,10 +60,10 @@ mode_t proc_fd_type(pid_t pid, int fd); /* S_IFREG ...; 0: not known. Asks no fi
 bool proc_fd_is_read_only(pid_t pid, int fd); /* false also if that cannot be found out */
 /* Our descriptor for the same open file as its fd, or -errno. To close it flushes a file of FUSE or NFS. */
 int proc_copy_fd(pid_t pid, int fd) _must_check_;
-/* -ESRCH when gone, -EINVAL when unreadable. */
-/* /proc tells us the paths of a process that has called chroot(2) from our root. This is the end of `path` that the
- * process sees; all of it if it lies outside. */
+/* /proc shows us the paths of a chroot with the chroot's own path in front. Returns `path` as the process sees it, or
+ * unchanged if it lies outside. */
 const char *proc_path_inside(pid_t pid, const char *path);
+/* -ESRCH when gone, -EINVAL when unreadable. */
 int proc_read_stat(pid_t pid, struct proc_stat *ret) _must_check_;
 /* There is a process with that pid, but /proc does not show it to us (hidepid). */
 bool proc_is_hidden(pid_t pid);

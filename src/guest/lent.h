@@ -24,6 +24,7 @@ struct guest_device {
 /* A file of home whose calls are answered here. */
 struct guest_file {
 	int fd; /* the guest's descriptor */
+	int copy; /* another descriptor with the same position; -1: none */
 	uint32_t id; /* home's number for it */
 	bool touched; /* home has made calls by the descriptor, which may have locked the file or moved a written one */
 	int flags; /* as F_GETFL gives them after the open(); 0: not known */
@@ -46,7 +47,6 @@ struct guest_file {
 	uint64_t farthest; /* of the places to which it has jumped */
 	bool in_window; /* the one for writing takes it, while that is open */
 	bool has_position; /* of a written file: these two are valid (file_positions.c) */
-	int copy; /* another descriptor with the same position; -1: none */
 	bool only_scanned; /* it counts as written, but is not open for that */
 	bool written; /* writes are answered, and scans; the rest is of files that are only read, but for the ring: */
 	bool shared; /* others go on at its position when the guest has ended */
