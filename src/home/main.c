@@ -60,13 +60,18 @@
 
 #define ORDER_NS (30 * NSEC_PER_SEC)
 
-/* With them we can lease the files of a project. In a user namespace, one of them may have no number. */
+/* So that we can lease files that only a group may read. Fails in a container that maps not all of them. */
 static int join_groups_of(pid_t pid)
 {
 	_cleanup_free_ gid_t *groups = NULL;
 	ssize_t n = proc_read_groups(pid, &groups);
+	int r = n < 0 ? (int)n : setgroups((size_t)n, groups) < 0 ? -errno : 0;
 
-	return n >= 0 && setgroups((size_t)n, groups) == 0 ? 0 : setgroups(0, NULL);
+	if (r == 0)
+		return 0;
+	log_info("process %d: its shepherd cannot join its groups, so each question about a name is a trip: %s", pid,
+		 strerror(-r));
+	return setgroups(0, NULL);
 }
 
 /* The process's own user, and the right to trace it whatever its state (set-uid programs, dumpable off). */

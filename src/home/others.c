@@ -41,8 +41,8 @@ bool others_is_waiting(pid_t shepherd)
 	return proc_read_stat(shepherd, &st) == 0 && strcmp(st.comm, LEAVING_COMM) == 0;
 }
 
-/* Else the kernel refuses the call, and the other is not to be moved for that. Whoever has made a user namespace has
- * all capabilities there. */
+/* False only if the kernel is sure to refuse the call. In another user namespace it may allow it, as the maker of that
+ * has all capabilities there. */
 static bool may_reach(pid_t caller, pid_t other)
 {
 	char rights[24];

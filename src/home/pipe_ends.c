@@ -70,7 +70,7 @@ int pipe_is_end_at(int links, const char *number, const struct stat *pipe, mode_
 	return fstatat(links, number, &st, AT_SYMLINK_NOFOLLOW) < 0 || (st.st_mode & end);
 }
 
-/* By its number alone, which a file may have too: then the pipe is only slow. */
+/* Compares only the inode's number. If a file has the same, the pipe counts as shared, and is merely slow. */
 int pipe_is_end_in(int infos, const char *number, const struct stat *pipe, mode_t end)
 {
 	_cleanup_close_ int info = openat(infos, number, O_RDONLY | O_CLOEXEC);

@@ -14,7 +14,7 @@ bool pipe_is_unnamed(const struct shepherd *s, int fd); /* anybody may open one 
 /* A description of our own, with O_NONBLOCK; the guest's if another user has made the pipe; or -errno. access: O_RDONLY
  * or O_WRONLY. */
 int pipe_open_end(const struct shepherd *s, int fd, int access);
-ssize_t pipe_write_now(int own, const void *p, size_t n); /* by either; -EAGAIN: it is full */
+ssize_t pipe_write_now(int own, const void *p, size_t n); /* by what pipe_open_end() gave; -EAGAIN: it is full */
 /* end: S_IRUSR or S_IWUSR. 1, 0 or -errno. */
 int pipe_has_end(pid_t pid, const struct stat *pipe, mode_t end);
 int pipe_is_end_at(int links, const char *number, const struct stat *pipe, mode_t end); /* in an open /proc/PID/fd */
