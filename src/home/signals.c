@@ -46,10 +46,11 @@
 #define AHEAD_MOST 8 /* signals for a thread that it has not answered by a call or a fault */
 #define COME_NS (2 * NSEC_PER_MSEC) /* for a signal that was seen waiting */
 /* Signals that come faster than they get to the host and back leave a program no time of its own: home they take
- * microseconds. So many within such a time, which take most of it, bring it home. */
-#define MANY_SIGNALS 50
+ * microseconds. A period is flooded if so many take most of it. */
+#define MANY_SIGNALS 25
+#define FLOODED_MOST 2 /* periods in a row bring it home; one stall or one long handler floods only one */
 #define MANY_LEAST_NS (500 * NSEC_PER_MSEC)
-#define MANY_MOST_NS (10 * NSEC_PER_SEC) /* on a slow network, or a busy machine */
+#define MANY_MOST_NS (5 * NSEC_PER_SEC) /* on a slow network, or a busy machine */
 #define IN_A_ROW_MOST 500 /* beyond that, signals come as fast as we drop them */
 #define REFUSALS_MOST 8 /* of one call or fault, which meets another signal each time; then it is made at home */
 
@@ -75,6 +76,7 @@ struct deputy_signals {
 		uint64_t since_ns, given_ns, sum_ns;
 		uint64_t returned_ns; /* of a return that is not answered yet; else 0 */
 		unsigned n;
+		unsigned flooded; /* periods in a row before that moment */
 	} handling;
 	struct attempt refused; /* last, */
 	unsigned refusals; /* and so often since it succeeded */
@@ -455,7 +457,8 @@ static void check_flood(struct deputy *d)
 	many = d->signals->handling.n >= MANY_SIGNALS;
 	if (since < (most && !many ? MANY_MOST_NS : MANY_LEAST_NS))
 		return;
-	if (most && many)
+	d->signals->handling.flooded = most && many ? d->signals->handling.flooded + 1 : 0;
+	if (d->signals->handling.flooded >= FLOODED_MOST)
 		shepherd_want_home(d->s, REASON_SIGNAL, 0);
 	d->signals->handling.since_ns = now;
 	d->signals->handling.sum_ns = d->signals->handling.n = 0;

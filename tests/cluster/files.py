@@ -660,8 +660,9 @@ def own_impatient_open(y):
 def own_interrupted_open(y: Yard) -> None:
     """Nor does a signal interrupt its open() for writing, which waits until the file is back."""
     with guest(y) as g:
-        anew(f'{g.dir}/f', 'text')
-        assert g('ticking(0.005, lambda: {open_twice() for _ in range(1000)})') == {0}
+        for i in range(500):  # a file that somebody has wanted to write is not lent again at once
+            anew(f'{g.dir}/{i}', 'text')
+        assert g('{one_tick(1e-5 * (i % 100 + 1), lambda: open_twice(b"%d" % i)) for i in range(500)}') == {0}
         assert g.has_stayed()
 
 

@@ -81,6 +81,18 @@ for _ in range(10000000):
 os.write(1, b'%d\\n' % n)
 os._exit(0)
 '''
+ONE_LONG = '''
+import ctypes, os, signal
+libc = ctypes.CDLL(None)
+libc.signal(signal.SIGINT, libc.sleep)  # for as many seconds as its number
+signal.signal(signal.SIGUSR1, lambda *_: 0)
+pause()
+for sig in [signal.SIGUSR1, signal.SIGINT] + [signal.SIGUSR1] * 60:
+    os.kill(os.getpid(), sig)
+    for _ in range(10):
+        os.getcwd()
+pause()
+'''
 STRANDED = '''
 import signal
 signal.signal(signal.SIGALRM, signal.SIG_IGN)
@@ -177,6 +189,16 @@ def after_a_write(y: Yard) -> None:
         assert got == (0, b'524288\n'), got
 
 
+def one_long_handler(y: Yard) -> None:
+    """That is no flood, although it takes most of the time. A stall of either node looks the same."""
+    with python(ONE_LONG) as p:
+        assert promises.at_pause(y, p), 'it does not begin'
+        move(y, p.pid, 'h1')
+        p.go(p.pid)
+        assert promises.at_pause(y, p), f'it has ended: {p.finish(y.pump)}'
+        assert y.helpers(p.pid)[1] and not promises.trips(y, p), promises.trips(y, p)
+
+
 def stranded(y: Yard) -> None:
     """A flood is no reason to end a process whose move home is given up. A later one succeeds."""
     with python(STRANDED) as p:
@@ -191,7 +213,7 @@ def stranded(y: Yard) -> None:
 
 def run(_: list[str]) -> None:
     y = promises.start_yard()
-    cases = stopped_and_continued, sleeping_threads, whole_writes, handled_too, after_a_write, stranded
+    cases = stopped_and_continued, sleeping_threads, whole_writes, handled_too, after_a_write, one_long_handler, stranded
     promises.each_case(y, [(case.__name__, lambda case=case: case(y)) for case in cases])
 
 

@@ -120,14 +120,19 @@ def ticking(seconds, f):
     signal.setitimer(signal.ITIMER_REAL, seconds, seconds)
     try: return f()
     finally: signal.setitimer(signal.ITIMER_REAL, 0)
+def one_tick(seconds, f):
+    """With one such signal, which is no flood however busy the machine is."""
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, seconds)
+    return f()
 def undefer(libc=ctypes.CDLL(None)):
     action = (ctypes.c_ulong * 19)()
     libc.sigaction(signal.SIGALRM, None, action)
     action[17] |= 0x40000000  # SA_NODEFER
     return libc.sigaction(signal.SIGALRM, action, None)
-def open_twice(libc=ctypes.CDLL(None, use_errno=True)):
+def open_twice(name, libc=ctypes.CDLL(None, use_errno=True)):
     """The errno of the second open(), which Python itself would repeat."""
-    r, w = os.open('f', os.O_RDONLY), libc.open(b'f', os.O_WRONLY)
+    r, w = os.open(name, os.O_RDONLY), libc.open(name, os.O_WRONLY)
     os.close(r)
     return ctypes.get_errno() if w < 0 else libc.close(w)
 def told_by_futex(n):
