@@ -76,7 +76,7 @@ static int receive_image(struct shepherd *s, struct builder *b, struct buf *late
 		shepherd_recv_from(s, s->link, &h, &body); /* the only whole copy is there */
 		r = shepherd_frame(s, &h, body);
 		if (r < 0) /* it may have brought what the guest has written */
-			shepherd_refuse(s, &h);
+			shepherd_refuse(s, &h, r);
 		if (r > 0)
 			continue;
 		if (h.type == WIRE_IMAGE_LATER) { /* it was to go on to another host */
@@ -107,12 +107,14 @@ void shepherd_drain_image(struct shepherd *s)
 {
 	struct wire_header h;
 	const uint8_t *body;
+	int r;
 
 	do {
 		shepherd_recv_from(s, s->link, &h, &body);
 		/* A call or a page that the guest waits for comes before its image. */
-		if (shepherd_frame(s, &h, body) < 0)
-			shepherd_refuse(s, &h);
+		r = shepherd_frame(s, &h, body);
+		if (r < 0)
+			shepherd_refuse(s, &h, r);
 	} while (h.type != WIRE_IMAGE_END);
 }
 

@@ -58,10 +58,12 @@ static void await_signals(struct shepherd *s)
 	while (signal_loan_is_out(s)) {
 		struct wire_header h;
 		const uint8_t *body;
+		int r;
 
 		shepherd_recv_from(s, s->link, &h, &body);
-		if (shepherd_frame(s, &h, body) <= 0)
-			shepherd_refuse(s, &h);
+		r = shepherd_frame(s, &h, body);
+		if (r <= 0)
+			shepherd_refuse(s, &h, r ? r : -EPROTO);
 	}
 }
 

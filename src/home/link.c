@@ -241,12 +241,19 @@ int shepherd_frame(struct shepherd *s, const struct wire_header *h, const uint8_
 	return s->state == SHEPHERD_ENDS ? 1 : -EPROTO;
 }
 
-void shepherd_refuse(struct shepherd *s, const struct wire_header *h)
+void shepherd_refuse(struct shepherd *s, const struct wire_header *h, int error)
 {
 	char text[200];
 
-	(void)snprintf(text, sizeof(text), "its host sends %s, which it must not, or not so, while the process %s",
-		       wire_type_name(h->type), shepherd_moves(s) ? "moves" : "runs");
+	if (error == -ETIMEDOUT)
+		deputy_lost_for(s, REASON_TIMEOUT, "its task at home did not get a processor in time");
+	if (error == -EPROTO)
+		(void)snprintf(text, sizeof(text),
+			       "its host sends %s, which it must not, or not so, while the process %s",
+			       wire_type_name(h->type), shepherd_moves(s) ? "moves" : "runs");
+	else
+		(void)snprintf(text, sizeof(text), "its home cannot handle the host's %s: %s", wire_type_name(h->type),
+			       strerror(-error));
 	deputy_lost(s, text);
 }
 
@@ -263,10 +270,8 @@ void shepherd_read(struct shepherd *s)
 		lose_link(s, &e);
 	heartbeat_heard(s);
 	r = shepherd_frame(s, &h, body);
-	if (r == -ETIMEDOUT)
-		deputy_lost_for(s, REASON_TIMEOUT, "its task at home did not get a processor in time");
 	if (r < 0)
-		shepherd_refuse(s, &h);
+		shepherd_refuse(s, &h, r);
 }
 
 static void on_link(void *arg, int fd, uint32_t events)

@@ -15,6 +15,6 @@ void shepherd_send_to(struct shepherd *s, struct link *to);
 void shepherd_recv_from(struct shepherd *s, struct link *from, struct wire_header *h, const uint8_t **body);
 /* 1: it was handled; 0: it may be a part of the image that is awaited. An error: shepherd_refuse(). */
 int shepherd_frame(struct shepherd *s, const struct wire_header *h, const uint8_t *body) _must_check_;
-void shepherd_refuse(struct shepherd *s, const struct wire_header *h) __attribute__((noreturn));
+void shepherd_refuse(struct shepherd *s, const struct wire_header *h, int error) __attribute__((noreturn));
 
 #endif

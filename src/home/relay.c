@@ -57,7 +57,7 @@ static void next_part(struct shepherd *s, struct wire_header *h, const uint8_t *
 		r = shepherd_frame(s, h, *body);
 	} while (r > 0);
 	if (r < 0)
-		shepherd_refuse(s, h);
+		shepherd_refuse(s, h, r);
 }
 
 /* Reads the image to its end even when the second link fails: the first must stay usable. */

@@ -45,6 +45,7 @@ static struct {
 	jmp_buf ended;
 	struct buf out;
 	uint16_t type; /* of the message that the host has sent */
+	int error; /* of its handler */
 	const struct deputy *stuck; /* cannot be interrupted */
 } now;
 
@@ -112,7 +113,7 @@ int next_host_pass_on(struct shepherd *s, const struct wire_header *h, const uin
 		(void)body;                                         \
 		(void)n;                                            \
 		did(word);                                          \
-		return 0;                                           \
+		return now.error;                                   \
 	}
 HANDLER(call_begin, "begin")
 HANDLER(call_refuse, "refuse")
@@ -303,6 +304,21 @@ static void the_state_decides_what_becomes_of_a_message(void **state)
 	}
 }
 
+static void the_host_is_blamed_only_for_its_own_faults(void **state)
+{
+	struct shepherd *s = away();
+
+	(void)state;
+	now.error = -EPROTO;
+	assert_string_equal(sends(s, WIRE_CALL),
+			    "its host sends CALL, which it must not, or not so, while the process runs");
+	now.error = -EMFILE;
+	assert_string_equal(sends(s, WIRE_CALL), "its home cannot handle the host's CALL: Too many open files");
+	now.error = -ETIMEDOUT;
+	assert_string_equal(sends(s, WIRE_CALL), "its task at home did not get a processor in time");
+	now.error = 0;
+}
+
 static void an_image_comes_only_when_it_was_asked_for(void **state)
 {
 	static const struct wire_header part = {.type = WIRE_IMAGE_PAGES};
@@ -393,6 +409,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(the_state_decides_what_becomes_of_a_message),
+	    cmocka_unit_test(the_host_is_blamed_only_for_its_own_faults),
 	    cmocka_unit_test(an_image_comes_only_when_it_was_asked_for),
 	    cmocka_unit_test(all_threads_stop_and_know_what_became_of_their_calls),
 	    cmocka_unit_test(a_thread_that_does_not_stop_keeps_the_process_away),
