@@ -451,6 +451,7 @@ static int refuse_file(struct agent *a, uint32_t id)
 {
 	int r = wire_file_back_encode(&(struct wire_file_back){.file = id}, link_out(a->link));
 
+	agent_note_lease(a);
 	return r < 0 ? r : agent_send(a);
 }
 

@@ -650,6 +650,9 @@ def own_impatient_open(y):
     with guest(y) as g:
         anew(f'{g.dir}/f', 'text')
         assert g('[os.open("f", flags) > 0 for flags in (os.O_RDONLY, os.O_WRONLY | os.O_NONBLOCK)]') == [True, True]
+    with guest(y) as g:
+        anew(f'{g.dir}/f', 'text')
+        assert g('impatient_beside_readers(500)') == 0 and g.has_stayed()
     y.send('direct yes')
     with guest(y) as g:
         g.callback(y.send, 'direct no')

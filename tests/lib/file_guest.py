@@ -135,6 +135,20 @@ def open_twice(name, libc=ctypes.CDLL(None, use_errno=True)):
     r, w = os.open(name, os.O_RDONLY), libc.open(name, os.O_WRONLY)
     os.close(r)
     return ctypes.get_errno() if w < 0 else libc.close(w)
+def impatient_beside_readers(n):
+    """How many opens fail. The host refuses each loan, as a sendmsg() that is under way might pass the descriptor on."""
+    ends, over, failed = socket.socketpair(), threading.Event(), 0
+    def read():
+        while not over.is_set(): os.close(os.open('f', os.O_RDONLY))
+    threads = [threading.Thread(target=f) for f in (lambda: ends[0].sendmsg([bytes(1 << 20)]), read, read)]
+    for t in threads: t.start()
+    for _ in range(n):
+        try: os.close(os.open('f', os.O_WRONLY | os.O_NONBLOCK))
+        except BlockingIOError: failed += 1
+        os.utime('f')  # or it is not lent again
+    over.set(); ends[1].recv(1 << 20, socket.MSG_WAITALL)
+    for t in threads: t.join()
+    return failed
 def told_by_futex(n):
     w, r, seen = os.open('f', os.O_WRONLY), os.open('f', os.O_RDONLY), []
     written, read = threading.Semaphore(0), threading.Semaphore(0)
