@@ -13,6 +13,7 @@
 #include "alone.h"
 #include "calls.h"
 #include "link.h"
+#include "long_calls.h"
 #include "memory.h"
 #include "served.h"
 #include "signals.h"
@@ -242,7 +243,7 @@ static void choose_members(struct agent *a, const struct guest_file *opener, str
 		struct guest_file *f = a->files->v[i];
 		bool suits = f->pipe.heard_ns ? takes_turns(a, f) && write_most(f) : f->written_at && !f->trial;
 
-		f->in_window = f == opener || (suits && !alone);
+		f->in_window = f == opener || (suits && !alone && f->fd != long_call_written(a));
 		o->pipe |= f->in_window && f->pipe.heard_ns;
 		if (f->in_window)
 			fds[o->fds_n++] = f->fd;

@@ -11,6 +11,7 @@
 #include "link.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -98,11 +99,28 @@ int long_call(struct guest_thread *g, const struct seccomp_notif *req)
 	return begin_call(g, req, a->files->long_call);
 }
 
+int long_call_written(const struct agent *a)
+{
+	const struct long_call *c = a->files ? a->files->long_call : NULL;
+
+	return c && c->writes ? c->fd : -1;
+}
+
+/* Linux holds locks on the position and on the file for a whole write, and reads the flags only once. We do not know
+ * which descriptors are copies of `fd`. */
+static bool disturbs_write(unsigned nr, const uint64_t args[6], int fd)
+{
+	if ((nr == SYS_lseek && (uint32_t)args[2] >= SEEK_END) ||
+	    (nr == SYS_fcntl && (uint32_t)args[1] == F_SETFL && (args[2] & O_APPEND)))
+		return true;
+	return sysc_names(nr, args, fd) && (sysc_transfer(nr).writes || sysc_leaves(nr, args, fd) != SYSC_LEAVES_ALL);
+}
+
 int long_call_holds(struct guest_thread *g, const struct seccomp_notif *req)
 {
-	const struct long_call *c = g->a->files ? g->a->files->long_call : NULL;
+	int fd = long_call_written(g->a);
 
-	if (!c || !c->writes || !sysc_transfer((unsigned)req->data.nr).writes || (int)req->data.args[0] != c->fd)
+	if (fd < 0 || !disturbs_write((unsigned)req->data.nr, (const uint64_t *)req->data.args, fd))
 		return 0;
 	return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
 }

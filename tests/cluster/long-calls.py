@@ -20,7 +20,7 @@ FULL = 'GODWIT_FULL' in os.environ
 SIZE = (20 << 20) + 12345
 DATA = random.Random(1).randbytes(SIZE)
 GUEST = f'''
-import ctypes, mmap, os, random, resource, signal, socket, subprocess, sys, threading
+import ctypes, fcntl, mmap, os, random, resource, signal, socket, subprocess, sys, threading
 data = random.Random(1).randbytes({SIZE})
 libc = ctypes.CDLL(None, use_errno=True)
 def new(name='f', flags=0):
@@ -48,6 +48,16 @@ def write_behind(fd):
     while not os.fstat(fd).st_size: pass
     os.write(fd, b'x')
     return os.pread(fd, 99, len(data) - 99) == data[-99:]
+def meanwhile(act):
+    """One thread writes over a file, and another acts once that has begun. An end mark follows."""
+    fd, log = new(), new('log')
+    def second():
+        while os.pread(fd, 8, 0) != data[:8]: pass
+        act(fd, copy, log)
+    copy = os.dup(fd)
+    in_threads(lambda: [os.pwrite(fd, bytes(8), 0) for _ in range(200)], lambda: [os.write(log, b'x') for _ in range(200)])
+    in_threads(second, lambda: os.write(fd, data * 3))
+    os.write(fd, b'END')
 def drain(read):
     """With room for more than a call can carry."""
     room, got = bytearray(100 << 20), []
@@ -146,6 +156,21 @@ def threads(y: Yard) -> None:
         assert g(f'threading.Thread(target=os.write, args=({fd}, data)).start() or write_behind({fd})'), 'there is a hole'
 
 
+def disturbed(y: Yard) -> None:
+    """What another thread does to the file during a long write takes effect behind that write."""
+    whole = DATA * 3
+    with guest(y) as g:
+        for act, wanted in (
+                (f'[os.write(log, b"x") for _ in range(50)], os.pwrite(fd, b"last", {3 * SIZE - 4})', whole[:-4] + b'lastEND'),
+                ('os.lseek(fd, 0, os.SEEK_END)', whole + b'END'),
+                ('os.lseek(copy, 0, os.SEEK_END)', whole + b'END'),
+                ('os.ftruncate(fd, 8)', whole[:8].ljust(3 * SIZE, b'\0') + b'END'),
+                ('fcntl.fcntl(copy, fcntl.F_SETFL, os.O_APPEND), os.pwrite(fd, b"+", 0)', whole + b'+END')):
+            g(f'meanwhile(lambda fd, copy, log: ({act}))')
+            assert content(g) == wanted, act
+        assert g.has_stayed()
+
+
 def streams(y: Yard) -> None:
     """A pipe or a socket never has that much to give."""
     with guest(y) as g:
@@ -225,7 +250,7 @@ def longest(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    each_call, own_position, child, opened_at_home, threads, streams, refused, turned_off, in_memory, moved, longest)}
+    each_call, own_position, child, opened_at_home, threads, disturbed, streams, refused, turned_off, in_memory, moved, longest)}
 
 
 def run(argv: list[str]) -> None:
