@@ -242,12 +242,11 @@ static uint64_t next_deadline(const struct loop *l)
 	return t;
 }
 
+/* What a deadline waits for may have come while a handler was stalled. So the loop first looks for events again. */
 static void run_timers(struct loop *l)
 {
-	uint64_t now = clock_mono_ns();
-
 	for (struct loop_watch *w = l->watches; w; w = w->next) {
-		if (w->fd >= 0 || w->dead || w->deadline_ns > now)
+		if (w->fd >= 0 || w->dead || w->deadline_ns > l->looked_ns)
 			continue;
 		loop_remove(w);
 		w->timer_fn(w->arg);

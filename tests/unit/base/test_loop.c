@@ -247,6 +247,35 @@ static void a_timer_may_remove_another_that_is_due(void **state)
 	assert_int_equal(w->fired, 0);
 }
 
+static void on_answer(void *arg, int fd, uint32_t events)
+{
+	struct world *w = arg;
+
+	w->fired++;
+	loop_remove(take_ptr(w->watches[1]));
+}
+
+/* While it runs, the answer comes and its deadline passes. */
+static void on_stall(void *arg, int fd, uint32_t events)
+{
+	struct world *w = arg;
+
+	loop_remove(take_ptr(w->watches[0]));
+	assert_int_equal(write(w->pipes[1][1], "x", 1), 1);
+	w->watches[1] = loop_add_timer(w->loop, clock_mono_ns(), too_late, w);
+}
+
+static void a_slow_callback_makes_no_answer_late(void **state)
+{
+	struct world *w = *state;
+
+	w->watches[0] = loop_add_fd(w->loop, w->pipes[0][1], EPOLLOUT, on_stall, w);
+	assert_non_null(loop_add_fd(w->loop, w->pipes[1][0], EPOLLIN, on_answer, w));
+	while (!w->fired)
+		assert_int_equal(loop_once(w->loop, -1), 0);
+	assert_int_equal(w->late, 0);
+}
+
 static void on_signal(void *arg, int signo)
 {
 	struct world *w = arg;
@@ -306,6 +335,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(a_removed_watch_is_never_called, setup, teardown),
 	    cmocka_unit_test_setup_teardown(timers_fire_once_and_not_early, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_timer_may_remove_another_that_is_due, setup, teardown),
+	    cmocka_unit_test_setup_teardown(a_slow_callback_makes_no_answer_late, setup, teardown),
 	    cmocka_unit_test_setup_teardown(it_stays_awake_only_while_events_come_in_time, setup, teardown),
 	    cmocka_unit_test_setup_teardown(it_sleeps_if_events_come_as_soon_as_it_gives_up, setup, teardown),
 	    cmocka_unit_test_setup_teardown(unfinished_work_goes_on_between_slow_events, setup, teardown),
