@@ -191,15 +191,16 @@ uint64_t agent_stack_pointer(const struct guest_thread *g)
 	uint64_t sp = 0, deadline = clock_mono_ns() + STACK_POINTER_NS;
 	char path[40], text[256];
 	int tries = 0;
-	bool running;
+	bool running, late;
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", g->t.pid);
 	/* One that we interrupt while it begins to wait for us runs for a moment more, once it has a processor. */
 	do {
+		late = clock_mono_ns() >= deadline;
 		running = file_read_small(path, text, sizeof(text)) > 0 && strncmp(text, "running", 7) == 0;
 		if (running)
 			(void)(++tries < STACK_POINTER_TRIES ? sched_yield() : poll(NULL, 0, 1));
-	} while (running && clock_mono_ns() < deadline);
+	} while (running && !late);
 	(void)sscanf(text, "%*s %*s %*s %*s %*s %*s %*s %" SCNx64, &sp);
 	return sp;
 }

@@ -374,14 +374,12 @@ static int install_pages(struct agent *a, const struct wire_page_reply *m)
 /* Where guests have all the memory that they may have, as in agent_mem_write(). */
 static int install_needed(struct agent *a, const struct wire_page_reply *m)
 {
-	uint64_t until = clock_mono_ns() + AGENT_SHORT_NS;
+	uint64_t until = 0;
 	int r;
 
 	do {
 		r = install_pages(a, m);
-		if (r == -ENOMEM)
-			(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
-	} while ((r == -ENOMEM || r == -EAGAIN) && clock_mono_ns() < until);
+	} while (r == -ENOMEM ? agent_bear_shortage(&until) : r == -EAGAIN && agent_may_retry(&until));
 	return r;
 }
 

@@ -18,6 +18,9 @@
 #include "../base/clock.h"
 #include "../image/pages.h"
 
+#define SHORT_NS (4 * NSEC_PER_SEC) /* so long a page is waited for that the host has not at the moment */
+#define SHORT_LOOK_MS 5
+
 bool agent_in_file_range(const struct agent *a, uint64_t addr, uint64_t len)
 {
 	/* What the guest has unmapped or covered since is found out below. */
@@ -219,24 +222,29 @@ int agent_mem_read(void *ctx, uint64_t addr, void *p, size_t n)
 									     : -EFAULT;
 }
 
-/* Where guests have all the memory that they may have, a page for this is refused; godwitd sends guests home then and
- * raises the limit by what that takes (src/node/guest_memory.c). */
-bool agent_bear_shortage(uint64_t *until)
+bool agent_may_retry(uint64_t *until)
 {
 	uint64_t now = clock_mono_ns();
 
 	if (!*until)
-		*until = now + AGENT_SHORT_NS;
-	if (now >= *until)
+		*until = now + SHORT_NS;
+	return now < *until;
+}
+
+/* Where guests have all the memory that they may have, a page for this is refused; godwitd sends guests home then and
+ * raises the limit by what that takes (src/node/guest_memory.c). */
+bool agent_bear_shortage(uint64_t *until)
+{
+	if (!agent_may_retry(until))
 		return false;
-	(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
+	(void)poll(NULL, 0, SHORT_LOOK_MS);
 	return true;
 }
 
 int agent_mem_write(void *ctx, uint64_t addr, const void *p, size_t n)
 {
 	struct agent *a = ctx;
-	uint64_t until = clock_mono_ns() + AGENT_SHORT_NS;
+	uint64_t until = 0;
 
 	if (make_present(a, addr, n) < 0)
 		return -EFAULT;
@@ -246,9 +254,8 @@ int agent_mem_write(void *ctx, uint64_t addr, const void *p, size_t n)
 		if (tracee_write(main_tracee(a), addr, p, n) == 0)
 			return 0;
 		/* That may have made the stack grow, by a page that post-copy has to give. */
-		if (clock_mono_ns() >= until || make_present(a, addr, n) < 0)
+		if (make_present(a, addr, n) < 0 || !agent_bear_shortage(&until))
 			return -EFAULT;
-		(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS);
 	}
 	return 0;
 }

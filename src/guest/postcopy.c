@@ -452,7 +452,7 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 	struct wire_postcopy_reply m;
 	struct wire_page_run run;
 	struct missing_part part;
-	uint64_t until = clock_mono_ns() + AGENT_SHORT_NS, useful = 0;
+	uint64_t until = 0, useful = 0;
 	int r = wire_postcopy_reply_decode(&m, body, n);
 
 	if (r < 0 || !requests_open(p) || ((m.addr | m.at | m.end | m.data.len) & (IMAGE_PAGE - 1)) || m.at < m.addr ||
@@ -468,10 +468,8 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 		if (r == 0) {
 			useful += part.end - part.start;
 			r = missing_cut(&p->missing, part.start, part.end);
-		} else if ((r == -EAGAIN || r == -ENOMEM) && clock_mono_ns() < until) {
+		} else if (r == -ENOMEM ? agent_bear_shortage(&until) : r == -EAGAIN && agent_may_retry(&until)) {
 			await_change(a); /* the part may lie elsewhere then */
-			if (r == -ENOMEM)
-				(void)poll(NULL, 0, AGENT_SHORT_LOOK_MS); /* as in agent_mem_write() */
 			r = 0;
 		}
 	}
@@ -523,7 +521,7 @@ void postcopy_before_remap(struct agent *a, uint64_t addr, uint64_t n, uint64_t 
 
 void postcopy_present(struct agent *a, uint64_t addr, uint64_t n)
 {
-	uint64_t home, until = clock_mono_ns() + AGENT_SHORT_NS;
+	uint64_t home, until = 0;
 
 	for (uint64_t page = addr & ~(IMAGE_PAGE - 1); a->postcopy->watch && page < addr + n; page += IMAGE_PAGE) {
 		const struct image_vma *v = maps_find(&a->b.target, page);
@@ -536,7 +534,7 @@ void postcopy_present(struct agent *a, uint64_t addr, uint64_t n)
 			ask_for(a, part, page);
 		while (a->postcopy->watch && missing_at(&a->postcopy->missing, page, &home))
 			wait_for_some(a);
-		while (a->postcopy->watch && put_zero(a, page) == -EAGAIN && clock_mono_ns() < until)
+		while (a->postcopy->watch && put_zero(a, page) == -EAGAIN && agent_may_retry(&until))
 			await_change(a);
 	}
 }
