@@ -443,6 +443,8 @@ static void become_child_agent(struct agent *a, const struct guest_fork *f, cons
 	if (r == 0)
 		r = agent_serve(a);
 	if (r == 0)
+		r = fault_point(FAULT_GUEST_GREET);
+	if (r == 0)
 		r = agent_greet(a, helper);
 	if (r < 0)
 		agent_end(a, 1, "process %d has no agent: %s", a->home_pid, strerror(-r));

@@ -38,6 +38,7 @@
 #include "roster.h"
 
 #define HELLO_NS (3 * NSEC_PER_SEC)
+#define FORKED_HELLO_NS (30 * NSEC_PER_SEC) /* it cannot try again, and its process would end */
 #define HELPERS_MAX 8192
 #define MESSAGE_MAX (64 * 1024)
 #define CALL_US_MAX (60U * 1000 * 1000)
@@ -572,7 +573,7 @@ static void hello_late(void *arg)
 }
 
 /* A connection that may become a helper. -errno: it stays the caller's. */
-static int helper_add(struct node *n, int fd, pid_t pid, struct helper **ret)
+static int helper_add(struct node *n, int fd, pid_t pid, uint64_t hello_ns, struct helper **ret)
 {
 	struct helper *h = calloc(1, sizeof(*h));
 
@@ -580,7 +581,7 @@ static int helper_add(struct node *n, int fd, pid_t pid, struct helper **ret)
 		return -ENOMEM;
 	*h = (struct helper){.next = n->helpers, .node = n, .fd = fd, .os_pid = pid};
 	h->watch = loop_add_fd(n->loop, fd, EPOLLIN, helper_event, h);
-	h->deadline = loop_add_timer(n->loop, clock_mono_ns() + HELLO_NS, hello_late, h);
+	h->deadline = loop_add_timer(n->loop, clock_mono_ns() + hello_ns, hello_late, h);
 	if (!h->watch || !h->deadline) {
 		loop_remove(h->watch);
 		loop_remove(h->deadline);
@@ -611,7 +612,8 @@ static int on_forked(struct helper *maker, const struct wire_helper_forked *m, i
 	if (m->helper <= 1 || m->helper > INT32_MAX || m->guest < 0 || m->guest > INT32_MAX)
 		return -EPROTO;
 	own = helpers_full(maker->node) ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 3);
-	if (own < 0 || fcntl(own, F_SETFL, O_NONBLOCK) < 0 || helper_add(maker->node, own, (pid_t)m->helper, &h) < 0) {
+	if (own < 0 || fcntl(own, F_SETFL, O_NONBLOCK) < 0 ||
+	    helper_add(maker->node, own, (pid_t)m->helper, FORKED_HELLO_NS, &h) < 0) {
 		log_warn("helper %lld has no connection: too many of them", (long long)m->helper);
 		if (own >= 0)
 			(void)close(own);
@@ -642,7 +644,7 @@ static void helper_accept(void *arg, int fd, uint32_t events)
 			 e.code ? e.text : "there are too many helpers");
 		return;
 	}
-	if (helper_add(n, s, pid, &h) == 0)
+	if (helper_add(n, s, pid, HELLO_NS, &h) == 0)
 		(void)take_fd(&s);
 }
 

@@ -337,6 +337,20 @@ expect_soon "its home knows where it is" n1 Where "{\"pid\":$child}" 'r["node"] 
 says "it comes home" 0 "n2 -> n1" on n1 godwit migrate "$child" home
 let_end maker
 
+echo "# a child's new agent stands still before it greets its daemon"
+# shellcheck disable=SC2016 # perl's own variables
+start stalled n1 -u games perl -e 'sub await { select undef, undef, undef, 0.02 until -e "$ARGV[0]/$_[0]" }
+await "go"; if (!fork) { await "stop"; print "child\n"; exit } wait; print "$?\n"' "$work/stalled"
+printf 'child\n0\n' >"$work/stalled.want"
+says "its maker is away" 0 "$pid" on n1 godwit migrate "$pid" n2
+fault guest-greet:hold
+: >"$work/stalled/go"
+wait_for "the agent stands" 60 on n2 pgrep -r T godwit-
+fault ""
+read -r -t 3.3 <"$work/never" # for longer than any other connection may stay silent
+on n2 pkill -CONT -r T godwit-
+let_end stalled
+
 echo "# a node is not empty while a guest is on its way"
 start coming n1 sleep 1000
 fault shep-connected:hold

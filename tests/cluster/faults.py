@@ -75,6 +75,7 @@ CASES = {
     'shep-fork': [], 'shep-birth': [], 'guest-fork': [], 'guest-track': [],
     # One that guards pages: confined.py; that gets signals in its calls: signals.py.
     'guest-guards': [], 'guest-answer': [],
+    'guest-greet': [],  # needs a daemon: daemon-restart.sh
     'shep-lost': [],  # the process has ended: daemon-restart.sh has what its daemon makes of that
     'shep-fuse': [],  # no failure: direct.py makes NFS of FUSE by it
     'guest-futex2': [],  # no failure: allocations.py makes an old kernel by it
