@@ -25,10 +25,8 @@
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../base/log.h"
-#include "../base/sock.h"
 
 #define LOCK_NS NSEC_PER_SEC
-#define ROUTE_NS NSEC_PER_SEC
 #define SHARED_SIZE (FAMILY_MAX * sizeof(struct family_member) + sizeof(unsigned))
 
 enum lock { LOCK_RECEIVE, LOCK_MEMBERS, LOCK_BIRTH };
@@ -126,11 +124,22 @@ static pid_t process_of(pid_t tid)
 	return proc_read_status(tid, "Tgid", text, sizeof(text)) == 0 && sscanf(text, "%d", &pid) == 1 ? pid : 0;
 }
 
-static int hand_on(int fd, const struct seccomp_notif *req)
+/* A route holds some 270 calls. Its agent reads none while it waits for a page from home. Two agents that waited for
+ * POLLOUT, which takes a nearly empty route, might wait for each other. */
+static int hand_on(struct agent *a, int fd, const struct seccomp_notif *req)
 {
-	int r = sock_wait(fd, POLLOUT, clock_mono_ns() + ROUTE_NS);
+	uint64_t deadline = clock_mono_ns() + AGENT_STEP_NS;
 
-	return r < 0 ? r : send(fd, req, sizeof(*req), MSG_DONTWAIT | MSG_NOSIGNAL) == sizeof(*req) ? 0 : -errno;
+	while (send(fd, req, sizeof(*req), MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
+		if (errno != EAGAIN)
+			return -errno;
+		if (ioctl(a->notify, SECCOMP_IOCTL_NOTIF_ID_VALID, &req->id) < 0)
+			return 0; /* its thread has ended */
+		if (clock_mono_ns() > deadline)
+			return -ETIMEDOUT;
+		(void)poll(NULL, 0, 1);
+	}
+	return 0;
 }
 
 /* To the agent that it is for. One that has just ended has ended its guest, too; one that takes nothing any more has a
@@ -145,7 +154,7 @@ static void route_call(struct agent *a, const struct seccomp_notif *req)
 
 		if (!load_pid(&m->agent) || load_pid(&m->guest) != guest)
 			continue;
-		r = hand_on(a->family->routes[m->route % FAMILY_MAX][1], req);
+		r = hand_on(a, a->family->routes[m->route % FAMILY_MAX][1], req);
 		if (r < 0) {
 			log_warn("agent %d takes no call of its guest, which is ended: %s", load_pid(&m->agent),
 				 strerror(-r));

@@ -49,7 +49,7 @@ static void init_main(int agent) __attribute__((noreturn));
 static void init_main(int agent)
 {
 	int last_pid = open(LAST_PID, O_WRONLY | O_CLOEXEC);
-	pid_t tid;
+	struct next_id next;
 
 	(void)prctl(PR_SET_NAME, "godwit-init");
 	(void)signal(SIGCHLD, SIG_IGN); /* orphans come to us */
@@ -59,12 +59,12 @@ static void init_main(int agent)
 	(void)syscall(SYS_close_range, last_pid < 0 ? 1 : 2, ~0U, 0);
 	if (rights_keep(RIGHT(CAP_CHECKPOINT_RESTORE)) < 0)
 		_exit(1);
-	while (recv(0, &tid, sizeof(tid), 0) == sizeof(tid)) {
+	while (recv(0, &next, sizeof(next), 0) == sizeof(next)) {
 		char text[16];
-		int n = snprintf(text, sizeof(text), "%d", tid - 1);
-		int answer = pwrite(1, text, (size_t)n, 0) == n ? 0 : -errno;
+		int n = snprintf(text, sizeof(text), "%d", next.tid - 1);
 
-		if (send(0, &answer, sizeof(answer), MSG_NOSIGNAL) != sizeof(answer))
+		next.result = pwrite(1, text, (size_t)n, 0) == n ? 0 : -errno;
+		if (send(0, &next, sizeof(next), MSG_NOSIGNAL) != sizeof(next))
 			break;
 	}
 	_exit(0);

@@ -24,6 +24,8 @@
 
 #define SWITCHES_NS (12 * NSEC_PER_USEC) /* to the agent and back, which no clock of ours sees */
 #define TRIP_US 100 /* as which the policy counts a forwarded call at least */
+#define STALL_NS (100 * NSEC_PER_MSEC) /* a longer wait counts only if another has ended within: */
+#define STALL_AGAIN_NS (30 * NSEC_PER_SEC)
 #define LINES_BYTES (16U << 10) /* go at once; fewer with what is sent next, or after: */
 #define LINES_NS (20 * NSEC_PER_MSEC)
 
@@ -48,6 +50,9 @@ struct served {
 		uint64_t seq; /* of the last CALL by then */
 		uint64_t trip_ns; /* as of the last report */
 	} untimed;
+	struct { /* the ends of the first and the last of a series of long waits; 0: none */
+		uint64_t first_ns, last_ns;
+	} stalls;
 	uint32_t crowding; /* HELPER_CROWDING; 0: not told */
 	struct proc_io io; /* the guest's, as far as it is counted; its bytes as they were last time */
 	bool io_known, news, traced;
@@ -103,13 +108,27 @@ void served_answer(struct agent *a, uint64_t id, int64_t ret, uint32_t flags)
 		served_directly(a);
 }
 
+/* One stall of a node or of the network says nothing of the next call. Several threads may have waited through it. */
+static bool is_single_stall(struct served *s, uint64_t ns)
+{
+	uint64_t now;
+
+	if (ns <= STALL_NS)
+		return false;
+	now = clock_mono_ns();
+	if (!s->stalls.last_ns || now - ns > s->stalls.last_ns + STALL_AGAIN_NS)
+		s->stalls.first_ns = now;
+	s->stalls.last_ns = now;
+	return now - ns < s->stalls.first_ns;
+}
+
 /* On a crowded node each step of a trip waits for its turn at a CPU, and so would the guest's computing. The cost is
  * compared with CPU time, so it must not contain those turns. The network's part is never shortened. */
-uint64_t served_cost_ns(const struct agent *a, uint64_t ns)
+uint64_t served_cost_ns(struct agent *a, uint64_t ns)
 {
 	uint64_t least = MIN(ns, TRIP_US * NSEC_PER_USEC + a->served->untimed.trip_ns);
 
-	return least + (ns - least) / MAX(a->served->crowding, 1);
+	return is_single_stall(a->served, ns) ? least : least + (ns - least) / MAX(a->served->crowding, 1);
 }
 
 int served_crowding_told(struct agent *a, const uint8_t *body, size_t n)

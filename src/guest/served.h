@@ -15,7 +15,7 @@ void served_directly(struct agent *a); /* by a file that this node has itself; e
 int served_end(struct guest_thread *g) _must_check_;
 /* The guest has read or written so much by a window, in calls that nobody has seen. */
 void served_window(struct agent *a, unsigned nr, int fd, uint64_t bytes, bool direct);
-uint64_t served_cost_ns(const struct agent *a, uint64_t ns); /* of a wait for home that has taken so long */
+uint64_t served_cost_ns(struct agent *a, uint64_t ns); /* of a wait for home that has taken so long */
 int served_crowding_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* HELPER_CROWDING */
 void served_waited(struct agent *a, uint64_t ns); /* the guest's calls had to wait so long for the network */
 void served_trip(struct agent *a, uint64_t ns); /* one that is no CALL has taken so long */

@@ -104,16 +104,19 @@ void thread_remove(struct guest_thread *g)
 
 int thread_next_id(struct agent *a, pid_t tid)
 {
-	uint64_t deadline = clock_mono_ns() + STEP_NS;
-	int answer = 0;
+	const struct next_id asked = {.asked_ns = clock_mono_ns(), .tid = tid};
+	struct next_id answer;
 
 	if (a->last_pid < 0)
 		return -ENOTSUP;
-	if (send(a->last_pid, &tid, sizeof(tid), MSG_NOSIGNAL) != sizeof(tid) ||
-	    sock_wait(a->last_pid, POLLIN, deadline) <= 0 ||
-	    recv(a->last_pid, &answer, sizeof(answer), 0) != sizeof(answer))
+	if (send(a->last_pid, &asked, sizeof(asked), MSG_NOSIGNAL) != sizeof(asked))
 		return -EIO;
-	return answer;
+	do {
+		if (sock_wait(a->last_pid, POLLIN, asked.asked_ns + STEP_NS) <= 0 ||
+		    recv(a->last_pid, &answer, sizeof(answer), 0) != sizeof(answer))
+			return -EIO;
+	} while (answer.asked_ns != asked.asked_ns);
+	return answer.result;
 }
 
 /* Flags of a clone() or clone3() that only makes a thread; 0 when it is something else. */

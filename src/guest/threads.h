@@ -194,6 +194,13 @@ int thread_ended_at_home(struct guest_thread *g) _must_check_;
 int thread_born(struct guest_thread *g) _must_check_;
 /* It stands without having made the thread that it was to make: home's is not needed. */
 int thread_not_made(struct guest_thread *g) _must_check_;
+/* A request to init of the guest's pid namespace, which sends it back with the result. */
+struct next_id {
+	uint64_t asked_ns; /* tells it from an earlier one whose agent has given up */
+	pid_t tid;
+	int result;
+};
+
 /* The next task of the guest's pid namespace will have this id. */
 int thread_next_id(struct agent *a, pid_t tid) _must_check_;
 /* Builds the other threads of an image out of the main one. */

@@ -18,6 +18,7 @@
  * - compress 0|1: may new links compress? They may
  * - openers 0|1: do agents get openers? They do
  * - ahead NS: what home's monotonic clock is said to be ahead of the host's; nothing is right
+ * - at any time -> cost PID US: an agent says what a call takes
  * - at any time -> ended PID HOW TEXT: a shepherd has ended
  */
 #include <errno.h>
@@ -425,6 +426,8 @@ static void status(const uint8_t *body, size_t n)
 
 	if (wire_helper_status_decode(&m, body, n) < 0 || !(s = shepherd_of((pid_t)m.pid)))
 		return;
+	if (m.call_us)
+		say("cost %d %" PRIu64, s->pid, m.call_us);
 	if (!m.counts.count && s->status[0]) /* the agent's, which knows nothing of calls at home */
 		return;
 	(void)!wire_str_copy(host, sizeof(host), m.host);

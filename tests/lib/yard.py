@@ -25,6 +25,7 @@ class Yard:
         self.ended = {}      # pid -> [(how, text)]
         self.refused = {}    # pid -> words of all the reasons why its last move was refused
         self.status = {}     # pid -> last status
+        self.costs = {}      # pid -> [microseconds of a call], as its agents have reported
         self.traces = []
         self.made = {}       # name of a call -> [how often it was made by a deputy, how often it brought a guest home]
 
@@ -45,6 +46,8 @@ class Yard:
                     self.made.setdefault(name, [0, 0])[i] += int(n)
         elif w[0] == 'refused':
             self.refused[int(w[1])] = w[2].split()
+        elif w[0] == 'cost':
+            self.costs.setdefault(int(w[1]), []).append(int(w[2]))
         elif w[0] == 'trace':
             self.traces.append(w[2])
         else:

@@ -1,0 +1,127 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A helper that stands still for a moment does no lasting harm.
+
+  stalls.py [CASE...]
+"""
+import os
+import pathlib
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked  # noqa: E402
+import promises  # noqa: E402
+from standstill import let_pass, stopped  # noqa: E402
+from yard import Yard  # noqa: E402
+
+THREADS = 400  # more calls than the route between two agents holds
+GUEST = f'''
+import os, sys, threading, time
+threading.stack_size(1 << 18)
+def crowd(seconds):
+    """A child whose threads all make a call so long after the last has begun."""
+    def work():
+        begun.wait()
+        threading.Event().wait(at[0] - time.monotonic())
+        os.getcwd()
+    if pid := os.fork(): return pid
+    at = []
+    begun = threading.Barrier({THREADS} + 1, lambda: at.append(time.monotonic() + seconds))
+    threads = [threading.Thread(target=work) for _ in range({THREADS})]
+    for t in threads: t.start()
+    begun.wait()
+    os.mkdir('begun')
+    for t in threads: t.join()
+    os._exit(0)
+def thread():
+    (t := threading.Thread()).start() or t.join()
+def late_threads():
+    """A child that makes threads when it is told to."""
+    if pid := os.fork(): return pid
+    os.mkfifo('go')
+    open('go').close()
+    for _ in range(20): thread()
+    open('go').close()
+    os._exit(0)
+def rare_calls():
+    while not os.path.exists('stop'): threading.Event().wait(0.2)
+''' + asked.ANSWERS
+
+
+def guest(y: Yard) -> asked.Asked:
+    return asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], 'h1')
+
+
+def agent_of_child(y: Yard, parent: int, child: int) -> int:
+    """The tracer of the task that has this pid in the namespace of the parent's guest."""
+    namespace = os.readlink(f'/proc/{promises.guest_of(y, parent)}/ns/pid')
+    return next(int(status['TracerPid']) for status in tasks_in(namespace) if int(status['NSpid'].split()[-1]) == child)
+
+
+def tasks_in(namespace: str) -> list[dict[str, str]]:
+    found = []
+    for task in pathlib.Path('/proc').glob('[0-9]*'):
+        try:
+            if os.readlink(task / 'ns/pid') == namespace:
+                found.append(dict(line.split(':', 1) for line in (task / 'status').read_text().splitlines()))
+        except OSError:  # it has ended
+            continue
+    return found
+
+
+def full_route(y: Yard) -> None:
+    """The parent's agent takes the calls of the child, whose own agent stands."""
+    with guest(y) as g:
+        child = g('crowd(2)')
+        promises.wait_until('its threads have begun', lambda: os.path.exists(f'{g.dir}/begun'), 120, y.pump)
+        with stopped(y, agent_of_child(y, g.p.pid, child)):
+            let_pass(y, 4.5)
+        assert g(f'os.waitpid({child}, 0)[1]') == 0 and g.has_stayed()
+
+
+def late_init(y: Yard) -> None:
+    """The parent goes home for its thread. What init then answers is not taken for the child's."""
+    with guest(y) as g:
+        child = g('late_threads()')
+        promises.wait_until('the child waits', lambda: os.path.exists(f'{g.dir}/go'), 60, y.pump)
+        namespace = os.readlink(f'/proc/{promises.guest_of(y, g.p.pid)}/ns/pid')
+        init, = (int(status['Pid']) for status in tasks_in(namespace) if status['NSpid'].split()[-1] == '1')
+        with stopped(y, init):
+            g('thread()')
+        promises.wait_until('the parent is home', lambda: promises.trips(y, g.p), 60, y.pump)
+        with stopped(y, init):  # a stale answer would let the thread begin now, with another id
+            promises.wait_until('the child goes on', lambda: asked.open_if_read(f'{g.dir}/go'), 60, y.pump).close()
+            let_pass(y, 1)
+        promises.wait_until('the child is done', lambda: asked.open_if_read(f'{g.dir}/go') or y.ended.get(child), 60, y.pump)
+        assert not promises.lost(y, [child]), y.ended[child]
+
+
+def dearest_after_stall(y: Yard, pid: int) -> int:
+    with stopped(y, y.helpers(pid)[0]):
+        let_pass(y, 3)
+    reports = len(y.costs[pid])
+    promises.wait_until('two reports', lambda: len(y.costs[pid]) >= reports + 2, 60, y.pump)
+    return int(max(y.costs[pid][reports:]))
+
+
+def one_slow_call(y: Yard) -> None:
+    """The balancer does not hear of it, but of a second one. A busy machine may add one of its own."""
+    def only_second_counts() -> bool:
+        with guest(y) as g:
+            g.begin('rare_calls()')
+            promises.wait_until('a report', lambda: y.costs.get(g.p.pid), 60, y.pump)
+            costs = [dearest_after_stall(y, g.p.pid) for _ in range(2)]
+            print(f'a call is said to take {costs} us')
+            return costs[0] < 100000 < costs[1]
+    promises.wait_until('only the second counts', only_second_counts, 60)
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (full_route, late_init, one_slow_call)}
+
+
+def run(argv: list[str]) -> None:
+    y = promises.start_yard()
+    promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in promises.names_of(argv) or CASES])
+
+
+promises.main(run, apart=True)
