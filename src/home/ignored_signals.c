@@ -185,6 +185,12 @@ int ignored_drop(struct deputy *by)
 	return r;
 }
 
+/* Libraries ask for the action of SIGPIPE, or ignore it again, around each of their calls. */
+static bool is_still_ignored(struct deputy *by, uint64_t sig)
+{
+	return load_ignored_set(by->s, by->t.pid) == 0 && (by->s->ignored->set & BIT(sig));
+}
+
 int ignored_changed(struct deputy *by)
 {
 	struct shepherd *s = by->s;
@@ -196,7 +202,7 @@ int ignored_changed(struct deputy *by)
 		struct deputy *d = s->threads[i];
 
 		if (d == by || d->state != DEPUTY_BUSY || !((d->t.more | d->call.blocks) & BIT(sig)) ||
-		    d->t.stop != TRACEE_RUNNING)
+		    d->t.stop != TRACEE_RUNNING || is_still_ignored(by, sig))
 			continue;
 		r = tracee_interrupt(&d->t);
 		if (r == 0)

@@ -93,6 +93,17 @@ for sig in [signal.SIGUSR1, signal.SIGINT] + [signal.SIGUSR1] * 60:
         os.getcwd()
 pause()
 '''
+IGNORED_AGAIN = '''
+import ctypes, signal, socket, struct, threading
+ours, theirs = socket.socketpair()
+ours.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack('qq', 1, 0))
+waiter = threading.Thread(target=ctypes.CDLL(None).recv, args=(ours.fileno(), ctypes.create_string_buffer(1), 1, 0))
+pause()
+waiter.start()
+while waiter.is_alive():
+    signal.signal(signal.SIGPIPE, signal.SIG_IGN)
+    waiter.join(0.05)
+'''
 STRANDED = '''
 import signal
 signal.signal(signal.SIGALRM, signal.SIG_IGN)
@@ -199,6 +210,15 @@ def one_long_handler(y: Yard) -> None:
         assert y.helpers(p.pid)[1] and not promises.trips(y, p), promises.trips(y, p)
 
 
+def ignored_again(y: Yard) -> None:
+    """A thread that ignores a signal once more, as libcurl does, does not restart the timeout of another."""
+    with python(IGNORED_AGAIN) as p:
+        assert promises.at_pause(y, p), 'it does not begin'
+        move(y, p.pid, 'h1')
+        p.go(p.pid)
+        assert p.finish(y.pump, 30) == (0, b'')
+
+
 def stranded(y: Yard) -> None:
     """A flood is no reason to end a process whose move home is given up. A later one succeeds."""
     with python(STRANDED) as p:
@@ -213,7 +233,7 @@ def stranded(y: Yard) -> None:
 
 def run(_: list[str]) -> None:
     y = promises.start_yard()
-    cases = stopped_and_continued, sleeping_threads, whole_writes, handled_too, after_a_write, one_long_handler, stranded
+    cases = stopped_and_continued, sleeping_threads, whole_writes, handled_too, after_a_write, one_long_handler, ignored_again, stranded
     promises.each_case(y, [(case.__name__, lambda case=case: case(y)) for case in cases])
 
 
