@@ -118,9 +118,11 @@ static bool disturbs_write(unsigned nr, const uint64_t args[6], int fd)
 
 int long_call_holds(struct guest_thread *g, const struct seccomp_notif *req)
 {
-	int fd = long_call_written(g->a);
+	const struct long_call *c = g->a->files ? g->a->files->long_call : NULL;
+	const uint64_t *args = (const uint64_t *)req->data.args;
 
-	if (fd < 0 || !disturbs_write((unsigned)req->data.nr, (const uint64_t *)req->data.args, fd))
+	if (!c || !(c->writes ? disturbs_write((unsigned)req->data.nr, args, c->fd)
+			      : req->data.nr == SYS_lseek && (int)args[0] == c->fd))
 		return 0;
 	return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
 }

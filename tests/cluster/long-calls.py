@@ -58,6 +58,15 @@ def meanwhile(act):
     in_threads(lambda: [os.pwrite(fd, bytes(8), 0) for _ in range(200)], lambda: [os.write(log, b'x') for _ in range(200)])
     in_threads(second, lambda: os.write(fd, data * 3))
     os.write(fd, b'END')
+def read_meanwhile():
+    """Does a long read get the old end, although another thread seeks there and writes once it has begun?"""
+    fd, room = new(), bytearray(3 * len(data))
+    os.pwrite(fd, data * 3, 0)
+    def second():
+        while room[:8] != data[:8]: pass
+        os.lseek(fd, -4, os.SEEK_END), os.write(fd, b'last')
+    in_threads(second, lambda: os.readv(fd, [room]))
+    return room == data * 3
 def drain(read):
     """With room for more than a call can carry."""
     room, got = bytearray(100 << 20), []
@@ -157,7 +166,7 @@ def threads(y: Yard) -> None:
 
 
 def disturbed(y: Yard) -> None:
-    """What another thread does to the file during a long write takes effect behind that write."""
+    """What another thread does to the file during a long call takes effect behind that call."""
     whole = DATA * 3
     with guest(y) as g:
         for act, wanted in (
@@ -168,7 +177,7 @@ def disturbed(y: Yard) -> None:
                 ('fcntl.fcntl(copy, fcntl.F_SETFL, os.O_APPEND), os.pwrite(fd, b"+", 0)', whole + b'+END')):
             g(f'meanwhile(lambda fd, copy, log: ({act}))')
             assert content(g) == wanted, act
-        assert g.has_stayed()
+        assert g('read_meanwhile()') and g.has_stayed()
 
 
 def streams(y: Yard) -> None:
