@@ -381,16 +381,20 @@ static int count_running(void)
 	return n;
 }
 
+bool proc_shows_machine(void)
+{
+	struct stat ns;
+
+	return stat("/proc/self/ns/pid", &ns) == 0 && ns.st_ino == PID_NS_OF_MACHINE;
+}
+
 int proc_running(void)
 {
 	char text[100];
-	struct stat ns;
 	ssize_t r;
 	int n;
 
-	if (stat("/proc/self/ns/pid", &ns) < 0)
-		return -errno;
-	if (ns.st_ino == PID_NS_OF_MACHINE) {
+	if (proc_shows_machine()) {
 		r = file_read_small("/proc/loadavg", text, sizeof(text));
 		if (r < 0)
 			return (int)r;

@@ -67,6 +67,7 @@ const char *proc_path_inside(pid_t pid, const char *path);
 int proc_read_stat(pid_t pid, struct proc_stat *ret) _must_check_;
 /* There is a process with that pid, but /proc does not show it to us (hidepid). */
 bool proc_is_hidden(pid_t pid);
+bool proc_shows_machine(void); /* false: we are in a pid namespace, as of a container */
 /* As proc_read_stat(), of one thread: utime and stime are its own. */
 int proc_read_thread_stat(pid_t pid, pid_t tid, struct proc_stat *ret) _must_check_;
 /* All of /proc/PID/status, which may be a thread's; *ret is the caller's. How long it is, the groups of the user

@@ -148,6 +148,14 @@ bool direct_read_position(const struct shepherd *s, const struct direct_file *f,
 	return !strstr(text, "lock:") || (f->kind != DIRECT_LOOSE && fcntl(f->own, F_GETLEASE) == F_UNLCK);
 }
 
+/* As after nsenter(1). We cannot see whether its parent writes the same open file. */
+static bool has_parent_outside(const struct shepherd *s)
+{
+	struct proc_stat st;
+
+	return proc_read_stat(s->pid, &st) < 0 || !st.ppid;
+}
+
 bool direct_is_free(struct shepherd *s, int fd, struct direct_file *f)
 {
 	if (!find_numbers(s, fd, f))
@@ -160,6 +168,6 @@ bool direct_is_free(struct shepherd *s, int fd, struct direct_file *f)
 		return false;
 	/* Of an old temporary file another process may have a mapping and no descriptor. */
 	return direct_is_own(s, fd) ||
-	       (f->kind != DIRECT_TEMPORARY &&
+	       (f->kind != DIRECT_TEMPORARY && !has_parent_outside(s) &&
 		sharers_find(s, (struct sharers_question){fd, .duplicates = true}) == SHARERS_NONE);
 }

@@ -88,13 +88,13 @@ static bool is_the_copy(const struct sharers_question *q, int other)
 	return q->copy && *q->copy == other;
 }
 
-/* True also where nobody may look. */
+/* True also where nobody may look, except for init. */
 static bool is_same(const struct shepherd *s, const struct sharers_question *q, pid_t pid, pid_t tid, long other)
 {
 	long r = syscall(SYS_kcmp, s->pid, tid, KCMP_FILE, (unsigned long)q->fd, other);
 
 	if (r != 0)
-		return r < 0 && errno != EBADF && errno != ESRCH;
+		return r < 0 && pid != 1 && errno != EBADF && errno != ESRCH;
 	return pid != s->pid || (other != q->fd && !is_the_copy(q, (int)other));
 }
 
@@ -120,11 +120,13 @@ static DIR *open_table(pid_t pid, const char *name)
 }
 
 /* Only its own user may list the `fd` of a process; for `fdinfo` CAP_SYS_PTRACE is enough (Linux 5.14). init may be
- * closed even to us, and reads no file of a program. True also if the search gives up. */
+ * closed even to us. That of a machine has many descriptors and no file of a program, but a container's may be a
+ * script. True also if the search gives up. */
 static bool thread_has_it(struct search *x, pid_t pid, pid_t tid)
 {
 	_cleanup_closedir_ DIR *links = x->q.pipe ? open_table(tid, "fd") : NULL;
-	_cleanup_closedir_ DIR *numbers = links || pid == 1 ? NULL : open_table(tid, "fdinfo");
+	_cleanup_closedir_ DIR *numbers = links || (pid == 1 && proc_shows_machine()) ? NULL
+										      : open_table(tid, "fdinfo");
 	struct dirent *e;
 
 	if (!links && !numbers)
@@ -139,7 +141,7 @@ static bool thread_has_it(struct search *x, pid_t pid, pid_t tid)
 		has = links ? pipe_is_end_at(dirfd(links), e->d_name, x->q.pipe, x->q.end) : -EACCES;
 		if (!links && x->q.pipe && x->q.pipe->st_uid != geteuid()) /* its owner may have opened it anew */
 			has = pipe_is_end_in(dirfd(numbers), e->d_name, x->q.pipe, x->q.end);
-		if (has < 0 ? pid != 1 && is_same(x->s, &x->q, pid, tid, strtol(e->d_name, NULL, 10)) : has)
+		if (has < 0 ? is_same(x->s, &x->q, pid, tid, strtol(e->d_name, NULL, 10)) : has)
 			return true;
 	}
 	return false;

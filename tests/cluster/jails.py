@@ -42,6 +42,7 @@ def mapped(name):
 ''' + asked.ANSWERS
 CLONE_NEWUSER = 0x10000000
 OUTSIDE = 4000
+OF_INIT = os.open('/bin/bash', os.O_RDONLY)  # opened before the pid namespace of this test is made
 
 
 def guest(y: Yard) -> asked.Asked:
@@ -143,7 +144,18 @@ def truncated(y: Yard) -> None:
             assert got == (b'a', None, b'b', None), f'{name}: {got}'
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (owners, few_trips, read_by_its_maker, own_files, devices, truncated)}
+def shared_with_init(y: Yard) -> None:
+    """The first process of a container may be a script, with the same input and output as its commands."""
+    os.close(OF_INIT)
+    with asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], 'home') as g:
+        fd = g(f'libc.syscall(438, os.pidfd_open(1), {OF_INIT}, 0)')  # pidfd_getfd()
+        g.move('h1')
+        assert g(f'sum(len(os.read({fd}, 8)) for _ in range(1000))') == 8000
+        with open(f'/proc/1/fdinfo/{OF_INIT}') as f:
+            assert f.readline().split() == ['pos:', '8000']
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (owners, few_trips, read_by_its_maker, own_files, devices, truncated, shared_with_init)}
 
 
 def run(argv: list[str]) -> None:

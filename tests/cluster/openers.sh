@@ -33,6 +33,23 @@ has "the guest has the file" "$work/direct/beat" "$(on n2 sh -c 'readlink /proc/
 let_end direct
 wait_for "the opener ends with its agent" 10 on n2 sh -c '! ps -C godwit-opener'
 
+install -m 666 /dev/null "$work/both"
+# shellcheck disable=SC2094 # both write
+{
+	on -u games n1 godwit run --pin --node n2 "$python" -IS -c 'import os, sys
+n = 0
+while not os.path.exists(sys.argv[1]): n += sum(os.write(1, b"guest\n") for _ in range(20))
+print(n + 20 * len("other\n"), file=sys.stderr)' "$work/enough" 2>"$work/bytes" &
+	for _ in $(seq 20); do
+		size=$(stat -c %s "$work/both")
+		wait_quietly 60 sh -c '[ "$(stat -c %s "$1")" -gt $(($2 + 2000)) ]' sh "$work/both" "$size"
+		echo other
+	done
+	: >"$work/enough"
+	wait $!
+} >"$work/both"
+is "no line is lost beside a writer outside the node" "$(cat "$work/bytes")" "$(stat -c %s "$work/both")"
+
 away daemons "$(on n2 ps -C godwitd -o user= | xargs)"
 is "none for the daemon's user, who could read the keys" "" "$(openers)"
 let_end daemons
