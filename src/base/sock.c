@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
 #include <stdbool.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -158,6 +160,20 @@ int sock_wait(int fd, short events, uint64_t deadline_ns)
 		if (r < 0 && errno != EINTR)
 			return -errno;
 	}
+}
+
+bool sock_has_input(int fd)
+{
+	return sock_wait(fd, POLLIN, 0) > 0;
+}
+
+bool sock_has_room(int fd, int bytes)
+{
+	socklen_t len = sizeof(int);
+	int size, used;
+
+	return getsockopt(fd, SOL_SOCKET, SO_SNDBUF, &size, &len) == 0 && ioctl(fd, SIOCOUTQ, &used) == 0 &&
+	       size - used >= bytes;
 }
 
 void sock_tell_ready(void)

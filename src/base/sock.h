@@ -6,6 +6,7 @@
 #ifndef GODWIT_BASE_SOCK_H
 #define GODWIT_BASE_SOCK_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <stddef.h>
 #include <sys/types.h>
@@ -43,6 +44,8 @@ ssize_t sock_recv_fd(int sock, void *p, size_t n, int *ret_fd) _must_check_;
 int sock_peer_cred(int sock, pid_t *ret_pid, uid_t *ret_uid, gid_t *ret_gid) _must_check_;
 /* poll() one fd for events until the deadline; revents > 0, -ETIMEDOUT, -errno. */
 int sock_wait(int fd, short events, uint64_t deadline_ns) _must_check_;
+bool sock_has_input(int fd); /* or has ended */
+bool sock_has_room(int fd, int bytes); /* in its buffer for sending, as the kernel counts them; false for -1 */
 
 /* Tells systemd that this program serves now: sd_notify(3), where $NOTIFY_SOCKET says so. */
 void sock_tell_ready(void);

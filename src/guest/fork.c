@@ -128,8 +128,8 @@ int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 	struct guest_fork f;
 	int r;
 
-	if (a->last_pid < 0 || orders_connection(a) < 0 || a->family->shares || !agent_own_call(a) ||
-	    !parse_clone(g, req, &f) || !a->family->forks || family_make_routes(a) < 0)
+	if (a->last_pid < 0 || !handover_may_introduce(orders_connection(a)) || a->family->shares ||
+	    !agent_own_call(a) || !parse_clone(g, req, &f) || !a->family->forks || family_make_routes(a) < 0)
 		return 0;
 	if (agent_has_kind(a, VMA_NAMELESS, 0, IMAGE_TASK_END)) /* two would have it then, and each may go elsewhere */
 		return 0;

@@ -275,7 +275,7 @@ static bool waits_for_daemon(struct guest_young *y)
 
 	if (!y->daemon_ns)
 		y->daemon_ns = now + HANDOVER_DAEMON_NS;
-	if (orders_connection(a) >= 0 || now >= y->daemon_ns)
+	if (handover_may_introduce(orders_connection(a)) || now >= y->daemon_ns)
 		return false;
 	loop_remove(y->timer);
 	y->timer = loop_add_timer(a->loop, now + HANDOVER_LOOK_NS, on_daemon_time, y);

@@ -420,7 +420,7 @@ int fork_process(struct deputy *d)
 	int64_t pid = 0;
 	int pidfd = -1, idle, r;
 
-	if (orders_connection(s) < 0 || !s->address[0])
+	if (!handover_may_introduce(orders_connection(s)) || !s->address[0])
 		return call_take_home(d, REASON_FORK);
 	c = calloc(1, sizeof(*c));
 	if (!c)

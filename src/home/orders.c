@@ -34,6 +34,7 @@
 #include "../base/freezer.h"
 #include "../base/log.h"
 #include "../base/sock.h"
+#include "../image/handover.h"
 #include "../wire/reasons.h"
 
 #define RECONNECT_NS (500 * NSEC_PER_MSEC)
@@ -105,6 +106,13 @@ int shepherd_say(struct shepherd *s, struct buf *b)
 	return n < 0 ? (int)n : 0;
 }
 
+void shepherd_say_if_room(struct shepherd *s, struct buf *b)
+{
+	if (sock_has_room(s->orders->helper, 2 * HANDOVER_ROOM))
+		(void)!shepherd_say(s, b);
+	buf_release(b);
+}
+
 /* An order to come home is tried while it is put off. If that fails, it is not carried out a second time. */
 static void forget_answered(struct shepherd *s)
 {
@@ -171,7 +179,7 @@ void shepherd_say_status(struct shepherd *s)
 	m.counts = (struct wire_list){.items = counts, .count = n};
 	buf_init(&b, MESSAGE_MAX);
 	if (wire_helper_status_encode(&m, &b) == 0)
-		(void)!shepherd_say(s, &b);
+		shepherd_say_if_room(s, &b);
 	buf_release(&b);
 	s->status_due = false;
 }
@@ -182,7 +190,7 @@ void shepherd_say_speed(struct shepherd *s, uint32_t mib)
 
 	buf_init(&b, MESSAGE_MAX);
 	if (s->orders->wants_speed && wire_helper_speed_encode(&(struct wire_helper_speed){.mib = mib}, &b) == 0)
-		(void)!shepherd_say(s, &b);
+		shepherd_say_if_room(s, &b);
 	buf_release(&b);
 }
 
@@ -212,7 +220,7 @@ void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_
 	m.line = wire_str(line);
 	buf_init(&b, MESSAGE_MAX);
 	if (wire_helper_trace_encode(&m, &b) == 0)
-		(void)!shepherd_say(s, &b);
+		shepherd_say_if_room(s, &b);
 	buf_release(&b);
 }
 

@@ -49,7 +49,7 @@ static void say_counts(struct shepherd *s)
 			counts[m.counts.count++] = *c;
 	}
 	if (wire_helper_served_encode(&m, &b) == 0)
-		(void)!shepherd_say(s, &b);
+		shepherd_say_if_room(s, &b);
 }
 
 void served_note_read(struct shepherd *s, uint64_t since_ns)
@@ -107,7 +107,7 @@ int served_call_told(struct shepherd *s, const uint8_t *body, size_t n)
 	out.by = m.by;
 	out.line = m.line;
 	if (s->served->traced && wire_helper_served_call_encode(&out, &b) == 0)
-		(void)!shepherd_say(s, &b);
+		shepherd_say_if_room(s, &b);
 	return 0;
 }
 

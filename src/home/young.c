@@ -185,12 +185,12 @@ static void on_daemon_time(void *arg)
 	((struct shepherd *)arg)->news = true; /* young_look() */
 }
 
-/* A new shepherd has to be introduced to godwitd, which may be restarting. */
+/* A new shepherd has to be introduced to godwitd, which may be restarting or stalled. */
 static bool waits_for_daemon(struct shepherd *s, struct shepherd_child *c)
 {
 	uint64_t now = clock_mono_ns();
 
-	if (orders_connection(s) >= 0 || s->state == SHEPHERD_ENDS)
+	if (handover_may_introduce(orders_connection(s)) || s->state == SHEPHERD_ENDS)
 		return false;
 	if (!c->daemon_ns)
 		c->daemon_ns = now + HANDOVER_DAEMON_NS;

@@ -131,6 +131,11 @@ static int make_pair(int pair[2], struct err *e)
 		   : err_set(e, -errno, "a socket pair cannot be made: %s", strerror(errno));
 }
 
+bool handover_may_introduce(int connection)
+{
+	return sock_has_room(connection, HANDOVER_ROOM);
+}
+
 int handover_introduce(struct handover *h, int connection, pid_t guest, uint64_t link_id)
 {
 	struct wire_helper_forked m = {.helper = h->helper, .guest = guest, .link_id = link_id};

@@ -13,6 +13,8 @@
 /* So long a young process waits for a daemon that restarts, and so often it is looked whether that is back. */
 #define HANDOVER_DAEMON_NS (60 * NSEC_PER_SEC)
 #define HANDOVER_LOOK_NS (100 * NSEC_PER_MSEC)
+/* It also waits for one that reads nothing, so that this much of the connection is left for the news of an end. */
+#define HANDOVER_ROOM (16 << 10)
 
 struct handover {
 	pid_t helper; /* the new process; as seen by the old one */
@@ -28,6 +30,7 @@ int handover_fork(struct tracee *t, struct handover *ret, struct err *e) _must_c
 /* In the new process: lets handover_fork() return in the old one. If that has gone, we end, and the task with us. */
 void handover_confirm(const struct handover *h);
 
+bool handover_may_introduce(int connection); /* which may be -1 */
 /* In the old process: godwitd gets that end from us, whom it knows (HELPER_FORKED on our connection), and it is closed.
  * guest, link_id: of an agent, else 0. -errno */
 int handover_introduce(struct handover *h, int connection, pid_t guest, uint64_t link_id) _must_check_;

@@ -43,6 +43,11 @@ def late_threads():
     for _ in range(20): thread()
     open('go').close()
     os._exit(0)
+def busy_then_end():
+    """Many calls, a child that lives on, and the end."""
+    for _ in range(1000): os.getcwd()
+    if not os.fork(): threading.Event().wait(0.2), os.getcwd(), os._exit(3)
+    os._exit(os.waitstatus_to_exitcode(os.wait()[1]))
 def rare_calls():
     while not os.path.exists('stop'): threading.Event().wait(0.2)
 ''' + asked.ANSWERS
@@ -116,7 +121,25 @@ def one_slow_call(y: Yard) -> None:
     promises.wait_until('only the second counts', only_second_counts, 60)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (full_route, late_init, one_slow_call)}
+def deaf_daemon(y: Yard) -> None:
+    """A trace leaves room in the daemon's connection for the news of a child, and of an end."""
+    with guest(y) as g:
+        y.send(f'trace {g.p.pid} on')
+        promises.wait_until('it is traced', lambda: g('os.getcwd()') and y.pump(0.1) and y.traces, 60)
+        with stopped(y, y.p.pid):
+            g.begin('busy_then_end()')
+            let_pass(y, 3)
+        assert g.p.finish(y.pump)[0] == 3
+    with guest(y) as g:
+        y.send(f'trace {g.p.pid} on')
+        y.helpers(g.p.pid)
+        with stopped(y, y.p.pid):
+            g.begin('[os.getcwd() for _ in range(1000)], os._exit(0)')
+            promises.wait_until('it has ended', g.p.ended, 60)
+        assert promises.wait_until('its end is known', lambda: y.ended.get(g.p.pid), 60, y.pump)[0][0] == 'done'
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (full_route, late_init, one_slow_call, deaf_daemon)}
 
 
 def run(argv: list[str]) -> None:
