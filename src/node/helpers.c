@@ -568,8 +568,10 @@ static void hello_late(void *arg)
 {
 	struct helper *h = arg;
 
-	h->deadline = NULL;
-	helper_lost(h);
+	/* It may be we who are late. */
+	h->deadline = sock_has_input(h->fd) ? loop_add_timer(h->node->loop, 0, hello_late, h) : NULL;
+	if (!h->deadline)
+		helper_lost(h);
 }
 
 /* A connection that may become a helper. -errno: it stays the caller's. */

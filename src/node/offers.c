@@ -17,6 +17,7 @@
 #include <unistd.h>
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/sock.h"
 #include "admission.h"
 #include "config.h"
 #include "evict.h"
@@ -120,9 +121,13 @@ static void drop_offer(struct offer *o, unsigned reason, const char *sentence)
 static void on_timeout(void *arg)
 {
 	struct offer *o = arg;
+	const struct helper *h = o->agent ? helper_find_pid(o->node, HELPER_AGENT, o->agent) : NULL;
 	char text[200];
 
-	o->deadline = NULL;
+	/* If it is we who are late, the guest may be running already. */
+	o->deadline = h && sock_has_input(h->fd) ? loop_add_timer(o->node->loop, 0, on_timeout, o) : NULL;
+	if (o->deadline)
+		return;
 	(void)snprintf(text, sizeof(text), "%s has waited %llu s in vain for %s; a node may be overloaded: try again",
 		       o->node->name, (unsigned long long)(state_ns[o->state] / NSEC_PER_SEC), awaited[o->state]);
 	drop_offer(o, REASON_TIMEOUT, text);
