@@ -186,6 +186,9 @@ static void on_note(struct command *c, const struct keeper_note *n)
 	    .id = c->id, .fd = (uint8_t)n->value, .data = {(const uint8_t *)&n->place, sizeof(n->place)}};
 
 	switch (n->kind) {
+	case NOTE_STARTS:
+		c->starts = true;
+		return;
 	case NOTE_STARTED:
 		c->started = true;
 		loop_remove(take_ptr(c->deadline));
@@ -245,17 +248,18 @@ static void keeper_event(void *arg, int fd, uint32_t events)
 static void start_late(void *arg)
 {
 	struct command *c = arg;
+	struct keeper_note n;
 	struct err e = {0};
 
-	c->deadline = NULL;
 	/* Where hundreds begin at once it may be us who are late: then it has begun, and its keeper has said so. */
-	if (sock_wait(c->keeper.fd, POLLIN, clock_mono_ns()) >= 0) {
-		keeper_event(c, c->keeper.fd, EPOLLIN);
+	c->deadline = sock_has_input(c->keeper.fd) ? loop_add_timer(c->executor->loop, 0, start_late, c) : NULL;
+	if (c->deadline)
 		return;
-	}
+	(void)shutdown(c->keeper.fd, SHUT_RD);
+	c->starts |= recv(c->keeper.fd, &n, sizeof(n), MSG_DONTWAIT) > 0;
 	(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT, "the command could not be started in %llu s",
 			 EXEC_START_NS / NSEC_PER_SEC);
-	command_fail(c, EXEC_ERROR_NODE, &e);
+	command_fail(c, c->starts ? EXEC_ERROR_LOST : EXEC_ERROR_NODE, &e);
 }
 
 /* ---- start ------------------------------------------------------------------------------------------------------- */

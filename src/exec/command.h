@@ -44,6 +44,7 @@ struct command {
 	struct outlet out[2];
 	int master; /* of its terminal, else -1 */
 	struct outlet *terminal; /* the one that reads the master, or NULL */
+	bool starts; /* its keeper is past the point at which it could be given up */
 	bool started, ended, told;
 	uint8_t told_more; /* enum exec_more, once it is told */
 	int interrupted; /* the signal that its caller has passed on, and that asks for the end; 0: none */

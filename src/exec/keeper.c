@@ -117,13 +117,13 @@ static void end_all(const struct life *k)
 
 /* ---- the command ------------------------------------------------------------------------------------------------ */
 
-static void note(const struct life *k, enum keeper_note_kind kind, int value, const struct err *e)
+static bool note(const struct life *k, enum keeper_note_kind kind, int value, const struct err *e)
 {
 	struct keeper_note n = {.kind = kind, .value = value};
 
 	if (e)
 		n.err = *e;
-	(void)!send(k->orders, &n, sizeof(n), MSG_NOSIGNAL);
+	return send(k->orders, &n, sizeof(n), MSG_NOSIGNAL) == sizeof(n);
 }
 
 _Noreturn static void fail(const struct life *k, enum exec_error kind, const struct err *e)
@@ -498,6 +498,8 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 	if (s->sync)
 		fresh_command(s->argv);
 	(void)umask(s->mask);
+	if (!note(k, NOTE_STARTS, 0, NULL)) /* we were given up, and the caller may run it elsewhere */
+		fail(k, EXEC_ERROR_NODE, &e);
 	k->main = start_command(k, s, tty, &exec_failed);
 	if (k->main < 0) {
 		(void)err_set(&e, k->main, "%s", strerror(-k->main));

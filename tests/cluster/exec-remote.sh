@@ -104,6 +104,20 @@ network_fails() {
 	flood
 }
 aside network_fails
+
+stalled_keeper() {
+	echo "# a keeper stands still for longer than a start may take"
+	cluster
+	begin holder sh -c 'echo up; exec sleep 1666'
+	wait_for "the next keeper is ready" 30 on n2 sh -c '[ "$(pgrep -c godwit-execut)" -ge 3 ]'
+	keeper=$(on n2 pgrep -n godwit-execut)
+	on n2 kill -STOP "$keeper"
+	says "the command runs here" 0 "runs here" on -u games n1 nohup godwit exec --node n2 --or-local sh -c 'uname -n >>runs'
+	on n2 kill -CONT "$keeper"
+	wait_for "the keeper ends" 30 on n2 test ! -e "/proc/$keeper"
+	is "and it has run only once" n1 "$(cat runs)"
+}
+aside stalled_keeper
 cluster
 
 echo "# what a command finds"
