@@ -40,6 +40,7 @@
 #define MESSAGE_MAX 4096
 #define KEY_NS (5 * NSEC_PER_SEC)
 #define LINK_NS (15 * NSEC_PER_SEC)
+#define STALL_NS NSEC_PER_SEC
 #define HANDSHAKE_NS (5 * NSEC_PER_SEC)
 /* To fork ahead takes CPU time from what runs, so it waits for the end of a short command, and for the caller to be
  * told. */
@@ -125,6 +126,13 @@ static int frame(struct executor *x, const struct wire_header *h, const uint8_t 
 	}
 }
 
+/* After a stall, as by a slow disk, the link may have been reset: give_up() in files/remote.c. The caller has told its
+ * programs that their questions have failed, and they may have written anew by another executor. */
+static bool was_given_up(const struct executor *x)
+{
+	return clock_mono_ns() > x->heard_ns + STALL_NS && sock_wait(link_fd(x->link), POLLHUP, 0) > 0;
+}
+
 static void link_event(void *arg, int fd, uint32_t events)
 {
 	struct executor *x = arg;
@@ -134,6 +142,8 @@ static void link_event(void *arg, int fd, uint32_t events)
 	int r;
 
 	while ((r = link_recv(x->link, &h, &body, &e)) > 0) {
+		if (was_given_up(x))
+			end("the caller has given it up");
 		x->heard_ns = clock_mono_ns();
 		r = frame(x, &h, body);
 		if (r < 0) {

@@ -188,6 +188,14 @@ static void link_event(void *arg, int fd, uint32_t events)
 		(void)!loop_set_events(r->watch, link_events(r->link) | EPOLLIN);
 }
 
+/* By a reset, as an orderly end would wait behind the questions that the executor is not to carry out any more. */
+static void give_up(struct remote *r)
+{
+	(void)setsockopt(link_fd(r->link), SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1},
+			 sizeof(struct linger));
+	lost(r, EIO, "it has fallen silent");
+}
+
 static void pulse(void *arg)
 {
 	struct remote *r = arg;
@@ -195,9 +203,8 @@ static void pulse(void *arg)
 	uint64_t now = clock_mono_ns();
 
 	r->pulse = NULL;
-	if (r->state == REMOTE_OPEN && now > r->heard_ns + FILES_SILENT_NS &&
-	    sock_wait(link_fd(r->link), POLLIN, now) <= 0)
-		lost(r, EIO, "it has fallen silent");
+	if (r->state == REMOTE_OPEN && now > r->heard_ns + FILES_SILENT_NS && !sock_has_input(link_fd(r->link)))
+		give_up(r);
 	if (r->state == REMOTE_OPEN && removed_since(r->all->run, r->node, r->removed_mark))
 		lost(r, EIO, "it was removed from the cluster");
 	if (r->state == REMOTE_OPEN && !r->n_files && !r->n_calls && (r->going || now > r->used_ns + IDLE_NS)) {

@@ -20,6 +20,31 @@ newcomer() {
 }
 aside newcomer
 
+stalled_executor() {
+	up 2
+	wait_for "the other node's files are there" 30 on n1 test -d /run/mfs/n2/etc
+	echo v0 >"$work/data"
+	mkfifo "$work/stands"
+	start writer n1 "$python" -IS -c 'import os, sys, threading
+def put(fd, text):
+    try: return os.pwrite(fd(), text, 0), os.fsync(fd())
+    except OSError: return threading.Event().wait(0.2)
+old = os.open(sys.argv[1], os.O_WRONLY)
+open(sys.argv[2]).read()
+assert not put(lambda: old, b"v1")
+while not put(lambda: os.open(sys.argv[1], os.O_WRONLY | os.O_SYNC), b"v2"): pass' "/run/mfs/n2$work/data" "$work/stands"
+	exec 7>"$work/stands"
+	executor=$(on n2 pgrep -o godwit-execut)
+	on n2 kill -STOP "$executor"
+	exec 7>&-
+	: >"$work/writer.want"
+	ended writer
+	on n2 kill -CONT "$executor"
+	wait_for "an executor that was given up ends" 30 on n2 test ! -e "/proc/$executor"
+	is "and writes nothing over newer data" v2 "$(cat "$work/data")"
+}
+aside stalled_executor
+
 state=/run/godwit/cluster
 up 2
 expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'
