@@ -18,7 +18,6 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/random.h>
-#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -124,20 +123,16 @@ static pid_t process_of(pid_t tid)
 	return proc_read_status(tid, "Tgid", text, sizeof(text)) == 0 && sscanf(text, "%d", &pid) == 1 ? pid : 0;
 }
 
-/* A route holds some 270 calls. Its agent reads none while it waits for a page from home. Two agents that waited for
- * POLLOUT, which takes a nearly empty route, might wait for each other. */
-static int hand_on(struct agent *a, int fd, const struct seccomp_notif *req)
+/* An agent reads no route while it waits for a page from home, and each thread of its guest may make a call meanwhile.
+ * So a route is a pipe, which can grow. To wait for room instead would leave our own route unread. */
+static int hand_on(int fd, const struct seccomp_notif *req)
 {
-	uint64_t deadline = clock_mono_ns() + AGENT_STEP_NS;
+	while (write(fd, req, sizeof(*req)) < 0) {
+		int bytes = errno == EAGAIN ? fcntl(fd, F_GETPIPE_SZ) : -1;
 
-	while (send(fd, req, sizeof(*req), MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
-		if (errno != EAGAIN)
+		/* EBUSY: another agent has just made it larger than that. */
+		if (bytes < 0 || (fcntl(fd, F_SETPIPE_SZ, 2 * bytes) < 0 && errno != EBUSY))
 			return -errno;
-		if (ioctl(a->notify, SECCOMP_IOCTL_NOTIF_ID_VALID, &req->id) < 0)
-			return 0; /* its thread has ended */
-		if (clock_mono_ns() > deadline)
-			return -ETIMEDOUT;
-		(void)poll(NULL, 0, 1);
 	}
 	return 0;
 }
@@ -154,7 +149,7 @@ static void route_call(struct agent *a, const struct seccomp_notif *req)
 
 		if (!load_pid(&m->agent) || load_pid(&m->guest) != guest)
 			continue;
-		r = hand_on(a, a->family->routes[m->route % FAMILY_MAX][1], req);
+		r = hand_on(a->family->routes[m->route % FAMILY_MAX][1], req);
 		if (r < 0) {
 			log_warn("agent %d takes no call of its guest, which is ended: %s", load_pid(&m->agent),
 				 strerror(-r));
@@ -205,7 +200,7 @@ int family_route(const struct agent *a)
 
 bool family_receive_routed(struct agent *a, struct seccomp_notif *req)
 {
-	return recv(family_route(a), req, sizeof(*req), MSG_DONTWAIT) == sizeof(*req) && is_ours(a, (pid_t)req->pid);
+	return read(family_route(a), req, sizeof(*req)) == sizeof(*req) && is_ours(a, (pid_t)req->pid);
 }
 
 static void on_route(void *arg, int fd, uint32_t events)
@@ -229,8 +224,11 @@ int family_make_routes(struct agent *a)
 	if (f->routed)
 		return 0;
 	for (unsigned i = 0; i < FAMILY_MAX; i++) {
-		if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, f->routes[i]) == 0)
+		if (pipe2(f->routes[i], O_CLOEXEC | O_NONBLOCK) == 0) {
+			(void)fcntl(f->routes[i][1], F_SETPIPE_SZ,
+				    IMAGE_PAGE); /* all families share a limit: pipe(7) */
 			continue;
+		}
 		while (i-- > 0) {
 			(void)close(f->routes[i][0]);
 			(void)close(f->routes[i][1]);
@@ -256,7 +254,7 @@ int family_claim(struct agent *a)
 		slot = i;
 		f->members[i].guest = 0;
 		__atomic_store_n(&f->members[i].agent, getpid(), __ATOMIC_RELEASE);
-		while (recv(f->routes[i][0], old, sizeof(old), MSG_DONTWAIT) > 0)
+		while (read(f->routes[i][0], old, sizeof(old)) > 0)
 			;
 	}
 	if (r == 0)

@@ -14,25 +14,26 @@ import promises  # noqa: E402
 from standstill import let_pass, stopped  # noqa: E402
 from yard import Yard  # noqa: E402
 
-THREADS = 400  # more calls than the route between two agents holds
+THREADS = 400  # more calls than a socket holds
 GUEST = f'''
 import os, sys, threading, time
 threading.stack_size(1 << 18)
-def crowd(seconds):
-    """A child whose threads all make a call so long after the last has begun."""
+def poll_for(name):
+    while not os.path.exists(name): threading.Event().wait(0.2)
+def crowd():
+    """A child whose threads all make a call two seconds after `go` is there."""
     def work():
         begun.wait()
         threading.Event().wait(at[0] - time.monotonic())
         os.getcwd()
     if pid := os.fork(): return pid
     at = []
-    begun = threading.Barrier({THREADS} + 1, lambda: at.append(time.monotonic() + seconds))
+    begun = threading.Barrier({THREADS} + 1, lambda: at.append(time.monotonic() + 2))
     threads = [threading.Thread(target=work) for _ in range({THREADS})]
     for t in threads: t.start()
-    begun.wait()
-    os.mkdir('begun')
+    os.mkdir('begun%d' % os.getpid()), poll_for('go'), begun.wait(), os.mkdir('armed%d' % os.getpid())
     for t in threads: t.join()
-    os._exit(0)
+    poll_for('stop'), os._exit(0)
 def thread():
     (t := threading.Thread()).start() or t.join()
 def late_threads():
@@ -48,8 +49,6 @@ def busy_then_end():
     for _ in range(1000): os.getcwd()
     if not os.fork(): threading.Event().wait(0.2), os.getcwd(), os._exit(3)
     os._exit(os.waitstatus_to_exitcode(os.wait()[1]))
-def rare_calls():
-    while not os.path.exists('stop'): threading.Event().wait(0.2)
 ''' + asked.ANSWERS
 
 
@@ -74,14 +73,21 @@ def tasks_in(namespace: str) -> list[dict[str, str]]:
     return found
 
 
-def full_route(y: Yard) -> None:
-    """The parent's agent takes the calls of the child, whose own agent stands."""
+def full_routes(y: Yard) -> None:
+    """The parent's agent takes the calls of two children whose own agents stand, and still serves the parent."""
+    def await_both(state: str) -> None:
+        promises.wait_until(f'both have {state}', lambda: all(os.path.exists(f'{g.dir}/{state}{pid}') for pid in children), 120, y.pump)
+
     with guest(y) as g:
-        child = g('crowd(2)')
-        promises.wait_until('its threads have begun', lambda: os.path.exists(f'{g.dir}/begun'), 120, y.pump)
-        with stopped(y, agent_of_child(y, g.p.pid, child)):
-            let_pass(y, 4.5)
-        assert g(f'os.waitpid({child}, 0)[1]') == 0 and g.has_stayed()
+        children = g('crowd(), crowd()')
+        await_both('begun')
+        first, second = (agent_of_child(y, g.p.pid, pid) for pid in children)
+        os.mkdir(f'{g.dir}/go')
+        await_both('armed')
+        with stopped(y, first), stopped(y, second):
+            let_pass(y, 3.5)
+            g('os.mkdir("stop")')
+        assert g(f'[os.waitpid(pid, 0)[1] for pid in {children}]') == [0, 0] and g.has_stayed()
 
 
 def late_init(y: Yard) -> None:
@@ -113,7 +119,7 @@ def one_slow_call(y: Yard) -> None:
     """The balancer does not hear of it, but of a second one. A busy machine may add one of its own."""
     def only_second_counts() -> bool:
         with guest(y) as g:
-            g.begin('rare_calls()')
+            g.begin('poll_for("stop")')
             promises.wait_until('a report', lambda: y.costs.get(g.p.pid), 60, y.pump)
             costs = [dearest_after_stall(y, g.p.pid) for _ in range(2)]
             print(f'a call is said to take {costs} us')
@@ -139,7 +145,7 @@ def deaf_daemon(y: Yard) -> None:
         assert promises.wait_until('its end is known', lambda: y.ended.get(g.p.pid), 60, y.pump)[0][0] == 'done'
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (full_route, late_init, one_slow_call, deaf_daemon)}
+CASES = {c.__name__.replace('_', '-'): c for c in (full_routes, late_init, one_slow_call, deaf_daemon)}
 
 
 def run(argv: list[str]) -> None:
