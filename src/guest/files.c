@@ -434,9 +434,27 @@ int files_tell_served(struct agent *a)
 	return m.calls ? wire_file_served_encode(&m, link_out(a->link)) : 0;
 }
 
+/* The kernel numbers the calls in their order. */
+static struct guest_thread *whose_turn(const struct agent *a)
+{
+	struct guest_thread *first = NULL;
+
+	for (size_t i = 0; i < a->threads_n; i++) {
+		struct guest_thread *g = a->threads[i];
+
+		if (g->call.phase == CALL_NEEDS_TURN && (!first || (int64_t)(g->held.id - first->held.id) < 0))
+			first = g;
+	}
+	return first;
+}
+
 void files_go_on(struct agent *a)
 {
+	struct guest_thread *first = whose_turn(a);
+
 	a->files_news = false;
+	if (first) /* or two threads that make long calls would keep a third waiting for ever */
+		agent_take_held(first);
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i];
 

@@ -67,6 +67,17 @@ def read_meanwhile():
         os.lseek(fd, -4, os.SEEK_END), os.write(fd, b'last')
     in_threads(second, lambda: os.readv(fd, [room]))
     return room == data * 3
+def between_writers():
+    """Two threads make long writes until a third has opened a file to append, for which Python seeks."""
+    rounds, done = [], []
+    def write(name):
+        fd = new(name)
+        while not done: rounds.append(os.pwrite(fd, data, 0))
+    def append():
+        while len(rounds) < 2: pass
+        done.append(open('log', 'a'))
+    in_threads(lambda: write('a'), lambda: write('b'), append)
+    return len(rounds)
 def drain(read):
     """With room for more than a call can carry."""
     room, got = bytearray(100 << 20), []
@@ -177,6 +188,7 @@ def disturbed(y: Yard) -> None:
                 ('fcntl.fcntl(copy, fcntl.F_SETFL, os.O_APPEND), os.pwrite(fd, b"+", 0)', whole + b'+END')):
             g(f'meanwhile(lambda fd, copy, log: ({act}))')
             assert content(g) == wanted, act
+        assert g('between_writers()') < 50
         assert g('read_meanwhile()') and g.has_stayed()
 
 
