@@ -148,12 +148,15 @@ bool direct_read_position(const struct shepherd *s, const struct direct_file *f,
 	return !strstr(text, "lock:") || (f->kind != DIRECT_LOOSE && fcntl(f->own, F_GETLEASE) == F_UNLCK);
 }
 
-/* As after nsenter(1). We cannot see whether its parent writes the same open file. */
-static bool has_parent_outside(const struct shepherd *s)
+/* As after nsenter(1). We cannot see whether the parent uses the same open file. */
+static bool may_be_from_outside(const struct shepherd *s, const struct direct_file *f)
 {
+	bool standard = false;
 	struct proc_stat st;
 
-	return proc_read_stat(s->pid, &st) < 0 || !st.ppid;
+	for (size_t i = 0; i < f->numbers_n; i++)
+		standard |= f->numbers[i] <= STDERR_FILENO;
+	return standard && (proc_read_stat(s->pid, &st) < 0 || !st.ppid);
 }
 
 bool direct_is_free(struct shepherd *s, int fd, struct direct_file *f)
@@ -168,6 +171,6 @@ bool direct_is_free(struct shepherd *s, int fd, struct direct_file *f)
 		return false;
 	/* Of an old temporary file another process may have a mapping and no descriptor. */
 	return direct_is_own(s, fd) ||
-	       (f->kind != DIRECT_TEMPORARY && !has_parent_outside(s) &&
+	       (f->kind != DIRECT_TEMPORARY && !may_be_from_outside(s, f) &&
 		sharers_find(s, (struct sharers_question){fd, .duplicates = true}) == SHARERS_NONE);
 }
