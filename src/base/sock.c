@@ -173,7 +173,7 @@ bool sock_has_room(int fd, int bytes)
 	int size, used;
 
 	return getsockopt(fd, SOL_SOCKET, SO_SNDBUF, &size, &len) == 0 && ioctl(fd, SIOCOUTQ, &used) == 0 &&
-	       size - used >= bytes;
+	       (size - used >= bytes || used <= size / 2);
 }
 
 void sock_tell_ready(void)

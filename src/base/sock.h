@@ -45,7 +45,8 @@ int sock_peer_cred(int sock, pid_t *ret_pid, uid_t *ret_uid, gid_t *ret_gid) _mu
 /* poll() one fd for events until the deadline; revents > 0, -ETIMEDOUT, -errno. */
 int sock_wait(int fd, short events, uint64_t deadline_ns) _must_check_;
 bool sock_has_input(int fd); /* or has ended */
-bool sock_has_room(int fd, int bytes); /* in its buffer for sending, as the kernel counts them; false for -1 */
+/* So many bytes of its buffer for sending are free, as the kernel counts them, or half of it. False for -1. */
+bool sock_has_room(int fd, int bytes);
 
 /* Tells systemd that this program serves now: sd_notify(3), where $NOTIFY_SOCKET says so. */
 void sock_tell_ready(void);

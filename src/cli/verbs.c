@@ -277,7 +277,7 @@ const struct cli_verb cli_verbs[] = {
 		.text = "One line for each call as it is made, until the process ends or comes home or the command is interrupted. The last word "
 			"says where it was served. home: it made a trip, and took that long there. kept: the host answered from what it "
 			"keeps, or passes it on later. direct: the host used a file of its own. Small reads and writes in a row share a "
-			"line. Calls on memory, futexes and clocks are not shown.",
+			"line. Calls on memory, futexes and clocks are not shown. Lines are dropped if godwitd cannot keep up.",
 		.options = OPTIONS(OPT_JSON, {'a', "all", NULL, "with --json: also the calls that make no trip"}),
 		.examples = EXAMPLES({"godwit trace 4711", "what makes it slow when it is away"}),
 		.run = verb_trace, .min_args = 1, .max_args = 1,
