@@ -18,6 +18,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/random.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -26,7 +27,15 @@
 #include "../base/log.h"
 
 #define LOCK_NS NSEC_PER_SEC
+#define BACKLOG_MOST (2U * IMAGE_THREADS_MAX) /* young children have the same route */
 #define SHARED_SIZE (FAMILY_MAX * sizeof(struct family_member) + sizeof(unsigned))
+
+/* Calls that do not fit into a route, which holds some 270. An agent reads none while it waits for a page from home,
+ * and two that waited for room would wait for each other. */
+struct family_backlog {
+	_Atomic unsigned first, end;
+	struct seccomp_notif v[BACKLOG_MOST];
+};
 
 enum lock { LOCK_RECEIVE, LOCK_MEMBERS, LOCK_BIRTH };
 
@@ -123,18 +132,35 @@ static pid_t process_of(pid_t tid)
 	return proc_read_status(tid, "Tgid", text, sizeof(text)) == 0 && sscanf(text, "%d", &pid) == 1 ? pid : 0;
 }
 
-/* An agent reads no route while it waits for a page from home, and each thread of its guest may make a call meanwhile.
- * So a route is a pipe, which can grow. To wait for room instead would leave our own route unread. */
-static int hand_on(int fd, const struct seccomp_notif *req)
+static bool send_call(const struct agent *a, unsigned route, const struct seccomp_notif *req)
 {
-	while (write(fd, req, sizeof(*req)) < 0) {
-		int bytes = errno == EAGAIN ? fcntl(fd, F_GETPIPE_SZ) : -1;
+	return send(a->family->routes[route][1], req, sizeof(*req), MSG_DONTWAIT | MSG_NOSIGNAL) == sizeof(*req);
+}
 
-		/* EBUSY: another agent has just made it larger than that. */
-		if (bytes < 0 || (fcntl(fd, F_SETPIPE_SZ, 2 * bytes) < 0 && errno != EBUSY))
-			return -errno;
+/* Appends req unless it is NULL, and moves to the route what fits. If anything is left, the route is full, so that its
+ * reader will come here again. */
+static int move_backlog(struct agent *a, unsigned route, const struct seccomp_notif *req)
+{
+	struct family_backlog *b = &a->family->backlogs[route];
+	int r = take_lock(a, LOCK_MEMBERS);
+
+	if (r < 0)
+		return r;
+	if (req && b->end - b->first == BACKLOG_MOST) {
+		r = -ENOBUFS;
+	} else if (req) {
+		b->v[b->end % BACKLOG_MOST] = *req;
+		b->end++;
 	}
-	return 0;
+	while (b->first != b->end && send_call(a, route, &b->v[b->first % BACKLOG_MOST]))
+		b->first++;
+	drop_lock(a, LOCK_MEMBERS);
+	return r;
+}
+
+static int hand_on(struct agent *a, unsigned route, const struct seccomp_notif *req)
+{
+	return send_call(a, route, req) ? 0 : errno == EAGAIN ? move_backlog(a, route, req) : -errno;
 }
 
 /* To the agent that it is for. One that has just ended has ended its guest, too; one that takes nothing any more has a
@@ -149,7 +175,7 @@ static void route_call(struct agent *a, const struct seccomp_notif *req)
 
 		if (!load_pid(&m->agent) || load_pid(&m->guest) != guest)
 			continue;
-		r = hand_on(a->family->routes[m->route % FAMILY_MAX][1], req);
+		r = hand_on(a, m->route % FAMILY_MAX, req);
 		if (r < 0) {
 			log_warn("agent %d takes no call of its guest, which is ended: %s", load_pid(&m->agent),
 				 strerror(-r));
@@ -200,7 +226,14 @@ int family_route(const struct agent *a)
 
 bool family_receive_routed(struct agent *a, struct seccomp_notif *req)
 {
-	return read(family_route(a), req, sizeof(*req)) == sizeof(*req) && is_ours(a, (pid_t)req->pid);
+	const struct family_backlog *b;
+
+	if (recv(family_route(a), req, sizeof(*req), MSG_DONTWAIT) != sizeof(*req))
+		return false;
+	b = &a->family->backlogs[a->family->slot];
+	if (b->first != b->end)
+		(void)move_backlog(a, a->family->slot, NULL); /* who keeps the lock goes on with that */
+	return is_ours(a, (pid_t)req->pid);
 }
 
 static void on_route(void *arg, int fd, uint32_t events)
@@ -223,12 +256,17 @@ int family_make_routes(struct agent *a)
 
 	if (f->routed)
 		return 0;
+	if (!f->backlogs) {
+		void *all = mmap(NULL, FAMILY_MAX * sizeof(*f->backlogs), PROT_READ | PROT_WRITE,
+				 MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+
+		if (all == MAP_FAILED)
+			return -errno;
+		f->backlogs = all;
+	}
 	for (unsigned i = 0; i < FAMILY_MAX; i++) {
-		if (pipe2(f->routes[i], O_CLOEXEC | O_NONBLOCK) == 0) {
-			(void)fcntl(f->routes[i][1], F_SETPIPE_SZ,
-				    IMAGE_PAGE); /* all families share a limit: pipe(7) */
+		if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, f->routes[i]) == 0)
 			continue;
-		}
 		while (i-- > 0) {
 			(void)close(f->routes[i][0]);
 			(void)close(f->routes[i][1]);
@@ -254,7 +292,8 @@ int family_claim(struct agent *a)
 		slot = i;
 		f->members[i].guest = 0;
 		__atomic_store_n(&f->members[i].agent, getpid(), __ATOMIC_RELEASE);
-		while (read(f->routes[i][0], old, sizeof(old)) > 0)
+		f->backlogs[i].first = f->backlogs[i].end;
+		while (recv(f->routes[i][0], old, sizeof(old), MSG_DONTWAIT) > 0)
 			;
 	}
 	if (r == 0)

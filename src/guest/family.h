@@ -35,6 +35,7 @@ struct agent_family {
 	unsigned slot; /* ours */
 	int lock; /* a file for locks that end with their holder */
 	int routes[FAMILY_MAX][2]; /* [0] is read by the member in that slot; made before the first child */
+	struct family_backlog *backlogs; /* [FAMILY_MAX], shared; one for each route */
 	bool routed;
 	uint64_t word; /* what the filter wants to see with a clone() of ours */
 	bool forks; /* the kernel has what a child on the host needs */
