@@ -98,7 +98,7 @@ bool link_is_silent(int fd, uint64_t heard_ns, uint64_t for_ns)
 {
 	uint64_t now = clock_mono_ns();
 
-	return now > heard_ns + for_ns && sock_wait(fd, POLLIN, now) <= 0;
+	return now > heard_ns + for_ns && !sock_has_input(fd);
 }
 
 uint32_t frame_id(const uint8_t *body, uint32_t length)

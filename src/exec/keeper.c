@@ -498,8 +498,10 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 	if (s->sync)
 		fresh_command(s->argv);
 	(void)umask(s->mask);
-	if (!note(k, NOTE_STARTS, 0, NULL)) /* we were given up, and the caller may run it elsewhere */
+	if (!note(k, NOTE_STARTS, 0, NULL)) { /* we were given up, and the caller may run it elsewhere */
+		(void)err_set(&e, -EPIPE, "the command is not started, as its executor no longer waits for it");
 		fail(k, EXEC_ERROR_NODE, &e);
+	}
 	k->main = start_command(k, s, tty, &exec_failed);
 	if (k->main < 0) {
 		(void)err_set(&e, k->main, "%s", strerror(-k->main));

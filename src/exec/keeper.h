@@ -49,7 +49,7 @@ enum keeper_note_kind {
 	NOTE_ENDED,
 	NOTE_CONTENT, /* all of the standard input is wanted before it begins */
 	NOTE_PLACE, /* descriptor `value` is a file, in which the command has got to `place` */
-	NOTE_STARTS, /* the command begins only if this could be sent */
+	NOTE_STARTS, /* comes before NOTE_STARTED; a keeper that cannot send it starts nothing */
 };
 
 /* From the keeper, one SEQPACKET message each. */

@@ -232,7 +232,7 @@ bool family_receive_routed(struct agent *a, struct seccomp_notif *req)
 		return false;
 	b = &a->family->backlogs[a->family->slot];
 	if (b->first != b->end)
-		(void)move_backlog(a, a->family->slot, NULL); /* who keeps the lock goes on with that */
+		(void)move_backlog(a, a->family->slot, NULL); /* without the lock, the next call tries again */
 	return is_ours(a, (pid_t)req->pid);
 }
 

@@ -379,7 +379,7 @@ static int install_needed(struct agent *a, const struct wire_page_reply *m)
 
 	do {
 		r = install_pages(a, m);
-	} while (r == -ENOMEM ? agent_bear_shortage(&until) : r == -EAGAIN && agent_may_retry(&until));
+	} while (agent_may_retry(r, &until));
 	return r;
 }
 

@@ -222,7 +222,7 @@ int agent_mem_read(void *ctx, uint64_t addr, void *p, size_t n)
 									     : -EFAULT;
 }
 
-bool agent_may_retry(uint64_t *until)
+static bool has_time(uint64_t *until)
 {
 	uint64_t now = clock_mono_ns();
 
@@ -235,10 +235,15 @@ bool agent_may_retry(uint64_t *until)
  * raises the limit by what that takes (src/node/guest_memory.c). */
 bool agent_bear_shortage(uint64_t *until)
 {
-	if (!agent_may_retry(until))
+	if (!has_time(until))
 		return false;
 	(void)poll(NULL, 0, SHORT_LOOK_MS);
 	return true;
+}
+
+bool agent_may_retry(int error, uint64_t *until)
+{
+	return error == -ENOMEM ? agent_bear_shortage(until) : error == -EAGAIN && has_time(until);
 }
 
 int agent_mem_write(void *ctx, uint64_t addr, const void *p, size_t n)

@@ -9,9 +9,9 @@ int agent_mem_read(void *ctx, uint64_t addr, void *p, size_t n);
 int agent_mem_write(void *ctx, uint64_t addr, const void *p, size_t n);
 bool agent_mem_writable(void *ctx, uint64_t addr, size_t n);
 void agent_mem_fetch(struct agent *a, uint64_t addr, size_t n); /* what of it has yet to come, as far as that exists */
-/* After a failure that may pass. False: some seconds have gone by since the first. *until is 0 at first. */
-bool agent_may_retry(uint64_t *until);
-bool agent_bear_shortage(uint64_t *until); /* the same, and waits a moment for memory */
+/* Waits a moment for memory. False: some seconds have gone by since the first failure. *until is 0 at first. */
+bool agent_bear_shortage(uint64_t *until);
+bool agent_may_retry(int error, uint64_t *until); /* the same after -ENOMEM, and without the wait after -EAGAIN */
 bool agent_in_file_range(const struct agent *a, uint64_t addr, uint64_t len);
 int agent_query_mapping(struct agent *a, uint64_t addr, struct image_vma *ret) _must_check_; /* as maps_query() */
 bool agent_has_page(struct agent *a, uint64_t addr); /* can it be accessed without waiting for us? */

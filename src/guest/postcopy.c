@@ -468,7 +468,7 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 		if (r == 0) {
 			useful += part.end - part.start;
 			r = missing_cut(&p->missing, part.start, part.end);
-		} else if (r == -ENOMEM ? agent_bear_shortage(&until) : r == -EAGAIN && agent_may_retry(&until)) {
+		} else if (agent_may_retry(r, &until)) {
 			await_change(a); /* the part may lie elsewhere then */
 			r = 0;
 		}
@@ -534,7 +534,7 @@ void postcopy_present(struct agent *a, uint64_t addr, uint64_t n)
 			ask_for(a, part, page);
 		while (a->postcopy->watch && missing_at(&a->postcopy->missing, page, &home))
 			wait_for_some(a);
-		while (a->postcopy->watch && put_zero(a, page) == -EAGAIN && agent_may_retry(&until))
+		while (a->postcopy->watch && put_zero(a, page) == -EAGAIN && agent_may_retry(-EAGAIN, &until))
 			await_change(a);
 	}
 }

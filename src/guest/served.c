@@ -24,8 +24,8 @@
 
 #define SWITCHES_NS (12 * NSEC_PER_USEC) /* to the agent and back, which no clock of ours sees */
 #define TRIP_US 100 /* as which the policy counts a forwarded call at least */
-#define STALL_NS (100 * NSEC_PER_MSEC) /* a longer wait counts only if another has ended within: */
-#define STALL_AGAIN_NS (30 * NSEC_PER_SEC)
+#define STALL_NS (100 * NSEC_PER_MSEC) /* a longer wait may be a stall */
+#define STALL_AGAIN_NS (30 * NSEC_PER_SEC) /* another within this time counts in full */
 #define LINES_BYTES (16U << 10) /* go at once; fewer with what is sent next, or after: */
 #define LINES_NS (20 * NSEC_PER_MSEC)
 

@@ -13,7 +13,7 @@
 /* So long a young process waits for a daemon that restarts, and so often it is looked whether that is back. */
 #define HANDOVER_DAEMON_NS (60 * NSEC_PER_SEC)
 #define HANDOVER_LOOK_NS (100 * NSEC_PER_MSEC)
-/* It also waits for one that reads nothing, so that this much of the connection is left for the news of an end. */
+/* Bytes of the connection to the daemon that are kept for the news of an end. With fewer, a young process waits too. */
 #define HANDOVER_ROOM (16 << 10)
 
 struct handover {
