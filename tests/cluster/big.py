@@ -14,7 +14,6 @@ import os
 import re
 import signal
 import sys
-import tempfile
 from collections.abc import Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
@@ -448,8 +447,7 @@ print(all_of(big))
         y.send('fault agent -')
         os.close(news)
         p.close()
-    with open(os.environ['YARD_LOG']) as f:
-        early = re.search(rf'process {p.pid}: (\d+)\.\d MB came before it stood still, (\d+)', f.read())
+    early = re.search(rf'process {p.pid}: (\d+)\.\d MB came before it stood still, (\d+)', y.logged())
     assert early and (int(early[1]) > 20) != was_early and int(early[2]) < 20, f'its memory came home with it: {early}'
     return [], ''
 
@@ -524,7 +522,7 @@ for base, _, _ in pairs: print(all_of(base, 5000), c.mremap(base, 5000 * PAGE, 5
         r, _, _, _, why = y.move(p.pid, 'home')
         assert r == 0, f'it does not come home: {why}'
         os.mkdir(f'{p.dir}/home')
-    assert copied_mb(p.pid) > 2, 'the log does not tell of it'
+    assert copied_mb(y, p.pid) > 2, 'the log does not tell of it'
     return [], ''
 
 
@@ -538,9 +536,8 @@ c.mprotect(base, 2000 * PAGE, RW), put(base, 1, 2000)
 ''', 'c.mprotect(base + 2000 * PAGE, 2000 * PAGE, RW), put(base + 2000 * PAGE, 9, 2000)\n')}
 
 
-def copied_mb(pid: int) -> float:
-    with open(os.environ['YARD_LOG']) as f:
-        return sum(map(float, re.findall(rf'process {pid}: ([\d.]+) MB were copied in the freeze', f.read())))
+def copied_mb(y: Yard, pid: int) -> float:
+    return sum(map(float, re.findall(rf'process {pid}: ([\d.]+) MB were copied in the freeze', y.logged())))
 
 
 def merged(y: Yard, name: str) -> tuple[list[str], str]:
@@ -553,7 +550,7 @@ def merged(y: Yard, name: str) -> tuple[list[str], str]:
             r, _, _, _, why = y.move(p.pid, 'home')
             assert r == 0, f'it does not come home: {why}'
             os.mkdir(f'{p.dir}/home')
-        assert copied_mb(p.pid) < 2, f'{copied_mb(p.pid)} MB were copied'
+        assert copied_mb(y, p.pid) < 2, f'{copied_mb(y, p.pid)} MB were copied'
     return [], ''
 
 
@@ -652,8 +649,7 @@ print(all_of(big), all_of(more, 16000))
         r, _, _, _, why = y.move(p.pid, 'home')
         assert r == 0, f'it does not come home: {why}'
         os.mkdir(f'{p.dir}/end')
-    with open(os.environ['YARD_LOG']) as f:
-        early = re.search(rf'process {p.pid}: (\d+)\.\d MB came before it stood still', f.read())
+    early = re.search(rf'process {p.pid}: (\d+)\.\d MB came before it stood still', y.logged())
     assert early and int(early[1]) > 60, f'its memory came home with it: {early}'
     return [], ''
 
@@ -758,8 +754,7 @@ def needs_home(y, name):
     y.send('fault shepherd -')
     if name == 'needs-home-again':
         return [], ''
-    with open(os.environ['YARD_LOG']) as f:
-        came = re.findall(r'home still had its memory, but for (\d+)\.', f.read())
+    came = re.findall(r'home still had its memory, but for (\d+)\.', y.logged())
     assert came and min(map(int, came)) < 10, f'all of its memory came home with it: {came}'
     return [], ''
 
@@ -774,7 +769,6 @@ def one(y, name):
 
 
 def run(argv):
-    os.environ.setdefault('YARD_LOG', f'{tempfile.gettempdir()}/yard.log')
     journeys = {'journey': journey, 'needs-home': needs_home, 'needs-home-again': needs_home, **dict.fromkeys(BUSY_WITH, coming),
                 'called-early': lambda y, _: coming(y, 'running', True), 'drops-early': lambda y, _: coming(y, 'drops', True),
                 'moved-while-coming': moved_while_coming, 'released-in-parts': released_in_parts, **dict.fromkeys(HALF_DROPPED, half_dropped),

@@ -7,7 +7,6 @@ They wait in the socket of an agent that is stopped. Home is silent afterwards, 
 import contextlib
 import os
 import sys
-import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked
@@ -62,12 +61,10 @@ def host_answers(y: Yard, late_s: float) -> bool:
 
 
 def run(argv: list[str]) -> None:
-    os.environ.setdefault('YARD_LOG', f'{tempfile.gettempdir()}/yard.log')
     y = promises.start_yard()
     assert host_answers(y, 0)
     assert not host_answers(y, TERM_S + 0.5)
-    with open(os.environ['YARD_LOG']) as log:
-        assert log.read().count('uses no lent or direct file') == 1
+    assert y.logged().count('uses no lent or direct file') == 1
     promises.check_nothing_left(y)
 
 

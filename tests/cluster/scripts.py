@@ -8,7 +8,6 @@ the next command of the script finds them as the guest has left them.
 import os
 import signal
 import sys
-import tempfile
 from typing import NamedTuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
@@ -179,14 +178,13 @@ def crowded(y: Yard) -> None:
 
 
 def overcrowded(y: Yard) -> None:
-    with crowd(210, 1000), InScript(y, CASES['file']) as g, open(os.environ['YARD_LOG']) as log:
-        promises.wait_until('home gives up', lambda: any(g.ahead()) or 'descriptors are open on this node' in log.read(), 100, y.pump)
+    with crowd(210, 1000), InScript(y, CASES['file']) as g:
+        promises.wait_until('home gives up', lambda: any(g.ahead()) or 'descriptors are open on this node' in y.logged(), 100, y.pump)
         assert not any(g.ahead())
         g.at_end()
 
 
 def run(argv: list[str]) -> None:
-    os.environ.setdefault('YARD_LOG', f'{tempfile.gettempdir()}/yard.log')
     y = promises.start_yard()
     cases = {name: lambda case=case: in_script(y, case) for name, case in CASES.items()}
     cases |= {f.__name__.replace('_', '-'): lambda f=f: f(y) for f in (woken, woken_with_file, closes, killed, crashes, takes_turn, crowded, overcrowded)}

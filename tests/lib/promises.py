@@ -27,6 +27,7 @@ import yard
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 HOSTS = ['h1', 'h2', 'h3']
+LOGGED_MOST = 20  # errors and warnings of the helpers that are shown for a case that fails
 WRONG_MOST = 4  # cases of a test: one may spoil the yard for all others, and each of those takes its deadline
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 CLONE_NEWNS, CLONE_NEWIPC, CLONE_NEWPID, MS_REC, MS_PRIVATE = 0x20000, 0x8000000, 0x20000000, 0x4000, 0x40000
@@ -492,7 +493,7 @@ def each_case(y, cases):
     try:
         assert cases, 'no case has such a name'
         for name, case in cases:
-            earlier = set(y.ended)
+            earlier, start = set(y.ended), y.log_size()
             try:
                 case()
                 print(f'ok   {name}', flush=True)
@@ -501,6 +502,8 @@ def each_case(y, cases):
                 at = traceback.extract_tb(e.__traceback__)[-1]
                 ends = [how for pid, how in y.ended.items() if pid not in earlier]
                 print(f'FAIL {name}, {os.path.basename(at.filename)}:{at.lineno}: {e} {ends[-1:]}', flush=True)
+                for line in [line for line in y.logged(start).splitlines() if '] error: ' in line or '] warning: ' in line][-LOGGED_MOST:]:
+                    print(f'     {line}', flush=True)
                 assert bad < WRONG_MOST, f'{bad} are wrong; the others are not tried'
     finally:
         check_nothing_left(y)

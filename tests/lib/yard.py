@@ -6,6 +6,7 @@ Promise: every wait has a deadline; close() leaves no process of ours behind. Mu
 import os
 import select
 import subprocess
+import tempfile
 import time
 
 BUILD = os.environ.get('GODWIT_BUILD', os.path.join(os.path.dirname(__file__), '../../build'))
@@ -16,8 +17,8 @@ class Lost(Exception):
 
 
 class Yard:
-    def __init__(self, quiet=True, env=None):
-        self.log = open(os.environ.get('YARD_LOG', os.devnull), 'a') if quiet else None
+    def __init__(self, env=None):
+        self.log = open(os.environ['YARD_LOG'], 'ab+') if 'YARD_LOG' in os.environ else tempfile.TemporaryFile('ab+')
         self.p = subprocess.Popen([f'{BUILD}/tests/lib/yard', '--bin', f'{BUILD}/src'], stdin=subprocess.PIPE,
                                   stdout=subprocess.PIPE, stderr=self.log, env=env)
         self.buf = b''
@@ -98,6 +99,13 @@ class Yard:
             return -3, 0, 0, 0, gone
         raise Lost(f'move of {pid} to {host} took more than {deadline} s')
 
+    def log_size(self) -> int:
+        return os.fstat(self.log.fileno()).st_size
+
+    def logged(self, start: int = 0) -> str:
+        """What the helpers have written to their log, from this byte on."""
+        return os.pread(self.log.fileno(), self.log_size() - start, start).decode('utf-8', 'replace')
+
     def helpers(self, pid):
         self.send(f'helpers {pid}')
         return tuple(map(int, self.wait_line(f'helpers {pid}').split()[2:]))
@@ -105,5 +113,4 @@ class Yard:
     def close(self):
         self.p.stdin.close()
         self.p.wait(60)
-        if self.log:
-            self.log.close()
+        self.log.close()
