@@ -11,9 +11,11 @@
 #include <sys/signalfd.h>
 
 #include "clock.h"
+#include "sock.h"
 
 #define ROUND_EVENTS 32
 #define ROUND_SIGNALS 8
+#define PUT_OFF_MOST 1000 /* more messages than a socket holds */
 #define TURN_NS (200 * NSEC_PER_USEC)
 #define TAKEN_NS NSEC_PER_MSEC /* longer than a program needs between two calls */
 #define SLEEP_FACTOR 50 /* so many times as long as others have had the processor */
@@ -32,6 +34,7 @@ struct loop_watch {
 	loop_fd_fn fd_fn;
 	loop_timer_fn timer_fn;
 	void *arg;
+	unsigned put_off; /* so often by loop_read_first() */
 	bool dead;
 };
 
@@ -41,6 +44,7 @@ struct loop {
 	bool stopped;
 	int value;
 	struct loop_watch *watches;
+	const struct loop_watch *due; /* the timer whose callback runs */
 	unsigned dead;
 	loop_signal_fn signal_fn;
 	void *signal_arg;
@@ -152,6 +156,18 @@ struct loop_watch *loop_add_timer(struct loop *l, uint64_t deadline_ns, loop_tim
 	return w;
 }
 
+struct loop_watch *loop_read_first(struct loop *l, int fd)
+{
+	struct loop_watch *w;
+
+	if (l->due->put_off == PUT_OFF_MOST || !sock_has_input(fd))
+		return NULL;
+	w = loop_add_timer(l, 0, l->due->timer_fn, l->due->arg);
+	if (w)
+		w->put_off = l->due->put_off + 1;
+	return w;
+}
+
 void loop_remove(struct loop_watch *w)
 {
 	if (!w || w->dead)
@@ -249,6 +265,7 @@ static void run_timers(struct loop *l)
 		if (w->fd >= 0 || w->dead || w->deadline_ns > l->looked_ns)
 			continue;
 		loop_remove(w);
+		l->due = w;
 		w->timer_fn(w->arg);
 		after(l);
 	}

@@ -252,7 +252,7 @@ static void start_late(void *arg)
 	struct err e = {0};
 
 	/* Where hundreds begin at once it may be us who are late: then it has begun, and its keeper has said so. */
-	c->deadline = sock_has_input(c->keeper.fd) ? loop_add_timer(c->executor->loop, 0, start_late, c) : NULL;
+	c->deadline = loop_read_first(c->executor->loop, c->keeper.fd);
 	if (c->deadline)
 		return;
 	(void)shutdown(c->keeper.fd, SHUT_RD);

@@ -364,8 +364,9 @@ static void stranger_late(void *arg)
 {
 	struct exec_stranger *k = arg;
 
-	k->deadline = NULL;
-	(void)close(stranger_free(k));
+	k->deadline = loop_read_first(k->node->loop, k->fd);
+	if (!k->deadline)
+		(void)close(stranger_free(k));
 }
 
 static void stranger_event(void *arg, int fd, uint32_t events)

@@ -568,8 +568,7 @@ static void hello_late(void *arg)
 {
 	struct helper *h = arg;
 
-	/* It may be we who are late. */
-	h->deadline = sock_has_input(h->fd) ? loop_add_timer(h->node->loop, 0, hello_late, h) : NULL;
+	h->deadline = loop_read_first(h->node->loop, h->fd);
 	if (!h->deadline)
 		helper_lost(h);
 }

@@ -247,6 +247,37 @@ static void a_timer_may_remove_another_that_is_due(void **state)
 	assert_int_equal(w->fired, 0);
 }
 
+static void on_deadline(void *arg)
+{
+	struct world *w = arg;
+
+	w->fired++;
+	if (!loop_read_first(w->loop, w->pipes[0][0]))
+		loop_stop(w->loop, 0);
+}
+
+static void on_byte(void *arg, int fd, uint32_t events)
+{
+	char byte;
+
+	assert_int_equal(read(fd, &byte, 1), 1);
+}
+
+static void a_deadline_waits_for_unread_input_but_not_for_ever(void **state)
+{
+	struct world *w = *state;
+
+	assert_int_equal(write(w->pipes[0][1], "abc", 3), 3);
+	assert_non_null(loop_add_timer(w->loop, 1, on_deadline, w));
+	assert_int_equal(loop_run(w->loop), 0);
+	assert_int_equal(w->fired, 1001);
+	w->fired = 0;
+	assert_non_null(loop_add_fd(w->loop, w->pipes[0][0], EPOLLIN, on_byte, w));
+	assert_non_null(loop_add_timer(w->loop, 1, on_deadline, w));
+	assert_int_equal(loop_run(w->loop), 0);
+	assert_int_equal(w->fired, 3);
+}
+
 static void on_answer(void *arg, int fd, uint32_t events)
 {
 	struct world *w = arg;
@@ -334,6 +365,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(descriptors_are_served, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_removed_watch_is_never_called, setup, teardown),
 	    cmocka_unit_test_setup_teardown(timers_fire_once_and_not_early, setup, teardown),
+	    cmocka_unit_test_setup_teardown(a_deadline_waits_for_unread_input_but_not_for_ever, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_timer_may_remove_another_that_is_due, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_slow_callback_makes_no_answer_late, setup, teardown),
 	    cmocka_unit_test_setup_teardown(it_stays_awake_only_while_events_come_in_time, setup, teardown),
