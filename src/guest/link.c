@@ -45,7 +45,7 @@
 #include "../base/fault.h"
 #include "../base/prompt.h"
 
-#define HANDSHAKE_NS (10 * NSEC_PER_SEC)
+#define HANDSHAKE_NS (30 * NSEC_PER_SEC) /* to give up ends a child that was made here */
 #define SLICE_NS (NSEC_PER_SEC / 2)
 
 struct link_end {

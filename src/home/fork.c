@@ -56,7 +56,6 @@
 #include "../wire/reasons.h"
 
 #define STEP_NS (30 * NSEC_PER_SEC) /* a process that has just been made must come to run, where many do */
-#define LINK_NS (30 * NSEC_PER_SEC)
 #define AGAIN_MS 5 /* its agent's greeting may still be on its way to the host's daemon */
 #define FORK_FLAGS \
 	((uint64_t)(CLONE_FS | CLONE_FILES | CLONE_SYSVSEM | CLONE_IO | CLONE_CLEAR_SIGHAND | CLONE_PIDFD | CSIGNAL))
@@ -106,7 +105,7 @@ static int link_up(struct shepherd *s, struct err *e)
 					       .port = s->port,
 					       .link_id = s->birth->link_id,
 					       .psk = {s->birth->psk, sizeof(s->birth->psk)}};
-	uint64_t deadline = clock_mono_ns() + LINK_NS;
+	uint64_t deadline = clock_mono_ns() + BIRTH_LINK_NS;
 	int r;
 
 	while ((r = shepherd_open_link(s, &order, &s->link, &s->host_knows, e)) < 0 && clock_mono_ns() < deadline) {
@@ -132,7 +131,7 @@ static bool take_word(struct shepherd *s, int *ret)
 
 	s->birth->word = 0;
 	loop_remove(take_ptr(s->birth->watch));
-	return sock_wait(fd, POLLIN, clock_mono_ns() + LINK_NS) > 0 &&
+	return sock_wait(fd, POLLIN, clock_mono_ns() + BIRTH_LINK_NS) > 0 &&
 	       recv(fd, ret, sizeof(*ret), MSG_DONTWAIT) == sizeof(*ret);
 }
 

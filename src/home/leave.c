@@ -62,6 +62,12 @@
 #define MOVE_NS (60 * NSEC_PER_SEC)
 #define PROGRAMS_MAX 8 /* that it may begin while it is being frozen */
 
+/* A move that is given up leaves the process where it is, but a child that was made on the host has no other place. */
+static uint64_t answer_deadline(const struct shepherd *s)
+{
+	return clock_mono_ns() + (s->threads_n && s->threads[0]->unborn ? BIRTH_LINK_NS : CONNECT_NS);
+}
+
 int shepherd_recv(struct link *link, struct wire_header *h, const uint8_t **body, uint64_t deadline_ns, struct err *e)
 {
 	int r = link_recv_wait(link, deadline_ns, h, body, e);
@@ -182,7 +188,7 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, e
 	struct cpu_layout here;
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL, .mig = mig, .xlayout = {(void *)&here, sizeof(here)}};
 	struct wire_link_hello theirs;
-	uint64_t deadline = clock_mono_ns() + CONNECT_NS;
+	uint64_t deadline = answer_deadline(s);
 	struct wire_header h;
 	const uint8_t *body;
 	int r;
@@ -212,7 +218,7 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, e
 int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
 		       enum host_knows *ret_knows, struct err *e)
 {
-	uint64_t deadline = clock_mono_ns() + CONNECT_NS;
+	uint64_t deadline = answer_deadline(s);
 	_cleanup_link_ struct link *link = NULL;
 	_cleanup_close_ int fd = -1;
 	char address[65], identity[20];
@@ -220,7 +226,7 @@ int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order,
 
 	(void)!wire_str_copy(address, sizeof(address), order->address);
 	(void)snprintf(identity, sizeof(identity), "%016" PRIx64, order->link_id);
-	fd = sock_connect_tcp(address, order->port, deadline, e);
+	fd = sock_connect_tcp(address, order->port, clock_mono_ns() + CONNECT_NS, e);
 	if (fd < 0) {
 		if (e)
 			e->reason = REASON_NODE_UNREACHABLE;
@@ -348,7 +354,7 @@ int shepherd_start_guest(struct shepherd *s, struct link *link, struct err *e)
 
 int shepherd_go(struct shepherd *s, struct link *link, struct err *e)
 {
-	uint64_t deadline = clock_mono_ns() + CONNECT_NS;
+	uint64_t deadline = answer_deadline(s);
 	struct wire_go go;
 	struct wire_header h;
 	const uint8_t *body;

@@ -145,7 +145,16 @@ def deaf_daemon(y: Yard) -> None:
         assert promises.wait_until('its end is known', lambda: y.ended.get(g.p.pid), 60, y.pump)[0][0] == 'done'
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (full_routes, late_init, one_slow_call, deaf_daemon)}
+def slow_birth(y: Yard) -> None:
+    """The host's daemon stands while a child's shepherd connects, for longer than a move would wait."""
+    with guest(y) as g:
+        with stopped(y, y.p.pid):
+            g.begin('os.waitpid(os.fork() or (threading.Event().wait(0.2), os.getcwd(), os._exit(3)), 0)[1]')
+            let_pass(y, 12)
+        assert os.waitstatus_to_exitcode(g.end()) == 3
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (full_routes, late_init, one_slow_call, deaf_daemon, slow_birth)}
 
 
 def run(argv: list[str]) -> None:
