@@ -106,11 +106,12 @@ int shepherd_say(struct shepherd *s, struct buf *b)
 	return n < 0 ? (int)n : 0;
 }
 
-void shepherd_say_if_room(struct shepherd *s, struct buf *b)
+bool shepherd_say_if_room(struct shepherd *s, struct buf *b)
 {
-	if (sock_has_room(s->orders->helper, 2 * HANDOVER_ROOM))
-		(void)!shepherd_say(s, b);
+	bool said = sock_has_room(s->orders->helper, 2 * HANDOVER_ROOM) && shepherd_say(s, b) >= 0;
+
 	buf_release(b);
+	return said;
 }
 
 /* An order to come home is tried while it is put off. If that fails, it is not carried out a second time. */
@@ -178,10 +179,8 @@ void shepherd_say_status(struct shepherd *s)
 	}
 	m.counts = (struct wire_list){.items = counts, .count = n};
 	buf_init(&b, MESSAGE_MAX);
-	if (wire_helper_status_encode(&m, &b) == 0)
-		shepherd_say_if_room(s, &b);
+	s->status_due = wire_helper_status_encode(&m, &b) == 0 && !shepherd_say_if_room(s, &b);
 	buf_release(&b);
-	s->status_due = false;
 }
 
 void shepherd_say_speed(struct shepherd *s, uint32_t mib)

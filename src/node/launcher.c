@@ -271,10 +271,9 @@ void launch_keep(struct launch *l)
 		l->stays = true;
 }
 
-void launcher_tell(struct node *n, const struct buf *frame)
+bool launcher_tell(struct node *n, const struct buf *frame)
 {
-	if (launcher_there(n) && frame)
-		(void)!send(n->launcher->fd, buf_head(frame), frame->len, MSG_NOSIGNAL | MSG_DONTWAIT);
+	return launcher_there(n) && frame && sock_send_fd(n->launcher->fd, buf_head(frame), frame->len, -1) >= 0;
 }
 
 void launch_kill(struct node *n, pid_t pid)

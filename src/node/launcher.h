@@ -31,6 +31,7 @@ struct launch *launch_hook(struct node *n, const struct wire_launch_hook *m, lau
 void launch_forget(struct launch *l); /* its function will not be called; the helper, if one comes, is ended */
 void launch_keep(struct launch *l); /* likewise, but the helper stays: it has spoken before the launcher */
 void launch_kill(struct node *n, pid_t pid);
-void launcher_tell(struct node *n, const struct buf *frame); /* what needs no answer; NULL: nothing */
+/* What needs no answer; NULL: nothing. False: the launcher is not there, or has not read for long. */
+bool launcher_tell(struct node *n, const struct buf *frame);
 
 #endif

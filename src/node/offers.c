@@ -125,7 +125,7 @@ static void on_timeout(void *arg)
 	char text[200];
 
 	/* If it is we who are late, the guest may be running already. */
-	o->deadline = h && sock_has_input(h->fd) ? loop_add_timer(o->node->loop, 0, on_timeout, o) : NULL;
+	o->deadline = h ? loop_read_first(o->node->loop, h->fd) : NULL;
 	if (o->deadline)
 		return;
 	(void)snprintf(text, sizeof(text), "%s has waited %llu s in vain for %s; a node may be overloaded: try again",
@@ -213,13 +213,19 @@ static void accept_offer(struct node *n, const char *home, uint64_t mig, uint64_
 		(void)!peer_send(p, NODE_FRAME(n, peer_accept, &a), NULL);
 }
 
+static void set_limit(struct node *n, const struct wire_launch_limit *m)
+{
+	if (!launcher_tell(n, NODE_FRAME(n, launch_limit, m)) && m->cpu_milli)
+		log_some(LOG_WARN_, "the launcher takes no request, so the CPU limit of a job does not hold here");
+}
+
 /* The agent has a process that is to be the guest: it, and what it makes, get no more than their job may have. */
 static void limit_guest(const struct offer *o)
 {
 	struct wire_launch_limit m = {.pid = o->agent, .job = wire_str(o->job), .cpu_milli = o->cpu_milli};
 
 	if (o->job[0])
-		launcher_tell(o->node, NODE_FRAME(o->node, launch_limit, &m));
+		set_limit(o->node, &m);
 }
 
 void offers_helper_prepared(struct helper *h, const struct wire_helper_prepared *w)
@@ -253,7 +259,7 @@ void offers_job(struct node *n, const struct peer *p, const struct wire_peer_job
 	struct offer *o = find_offer(n, m->mig);
 
 	if (!m->mig)
-		launcher_tell(n, NODE_FRAME(n, launch_limit, &anew));
+		set_limit(n, &anew);
 	if (!o || strcmp(o->home, p->name) != 0)
 		return; /* the offer was refused, or given up */
 	wire_str_copy(o->job, sizeof(o->job), m->job);
