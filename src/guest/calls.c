@@ -67,7 +67,6 @@
 #include "../image/guards.h"
 #include "../wire/reasons.h"
 
-#define STACK_POINTER_NS NSEC_PER_SEC
 #define STACK_POINTER_TRIES 20 /* without a pause */
 #define RECALL_NS (250 * NSEC_PER_MSEC) /* in which a lent file is back, on a busy machine */
 #define POLL_MAX 4096 /* descriptors; more is an address or flags of another call */
@@ -188,7 +187,7 @@ static unsigned reason_of(unsigned nr)
 
 uint64_t agent_stack_pointer(const struct guest_thread *g)
 {
-	uint64_t sp = 0, deadline = clock_mono_ns() + STACK_POINTER_NS;
+	uint64_t sp = 0, deadline = clock_mono_ns() + AGENT_STEP_NS;
 	char path[40], text[256];
 	int tries = 0;
 	bool running, late;

@@ -30,7 +30,6 @@
 
 #include "../base/clock.h"
 
-#define STEP_NS (5 * NSEC_PER_SEC)
 #define SYS_futex_wait_ 455 /* 6.7 */
 #define FUTEX_LOCK_PI2_ 13 /* 5.14: FUTEX_LOCK_PI by CLOCK_MONOTONIC */
 #define CLOCK_NONE (-1)
@@ -140,7 +139,7 @@ static int make_call(struct guest_thread *g, const struct guest_until *u, unsign
 	int r;
 
 	g->t.syscall_ip = agent_own_call(g->a);
-	r = tracee_begin_syscall(&g->t, nr, args, clock_mono_ns() + STEP_NS);
+	r = tracee_begin_syscall(&g->t, nr, args, clock_mono_ns() + AGENT_STEP_NS);
 	g->t.syscall_ip = 0;
 	if (r < 0)
 		return r;

@@ -42,7 +42,7 @@
 #include "../base/log.h"
 #include "../wire/reasons.h"
 
-#define LEAVE_NS (30 * NSEC_PER_SEC) /* each must come to run, where many do */
+#define LEAVE_NS LINK_PATIENCE_NS /* to give up kills the process, which may be throttled or frozen */
 
 /* Changes with whatever a deputy does. */
 static uint64_t count_stops(const struct shepherd *s)
@@ -361,6 +361,11 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 {
 	struct err e = {0};
 
+	if (orders_refuse_frozen(s, &e) < 0) {
+		shepherd_say_moved(s, &e, 0);
+		retry_after_thaw(s);
+		return;
+	}
 	s->postcopy->held = postcopy_hold(s);
 	if (!mappings_are_known(s)) /* better now than in the freeze */
 		(void)mappings_now(s, NULL);

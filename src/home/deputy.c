@@ -274,12 +274,12 @@ int deputy_make(struct shepherd *s, struct err *e)
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
 
+		d->t.patience_ns = LINK_PATIENCE_NS;
 		r = tracee_exitkill(&d->t, true);
 		if (r == 0)
 			r = tracee_mask_all(&d->t);
 		if (r == 0)
 			r = drop_rseq(d);
-		d->t.patience_ns = LINK_PATIENCE_NS;
 		d->scratch = 0;
 		d->scratch_size = 0;
 	}

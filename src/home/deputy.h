@@ -15,6 +15,7 @@ enum deputy_state {
 	DEPUTY_STOPPED, /* stopped by job control: jobctl.c */
 	DEPUTY_HELD, /* held at a signal that has to be delivered at home */
 	DEPUTY_FINISHES, /* home again: it makes the rest of a call, and then goes on with image->regs; partial_io.c */
+	DEPUTY_LATE, /* its move is given up, and it has yet to come to the stop that was asked for; freeze.c */
 	DEPUTY_STATE__MAX
 };
 

@@ -105,30 +105,36 @@ static int wait_hurried(struct deputy *d, uint64_t deadline)
 	return r;
 }
 
+/* The thread stands in clone(), and goes on to its next stop. A new thread joins the list. */
+static int pass_birth(struct deputy *d, uint64_t deadline)
+{
+	struct deputy *child;
+	int r;
+
+	if (is_thread(d->s, d->t.child)) {
+		child = threads_add(d->s, d->t.child);
+		if (!child)
+			return -ENOMEM;
+		tracee_init_child(&child->t, d->t.child, &d->t);
+	} else {
+		let_child_go(d, deadline);
+	}
+	/* Any stop uses up an interrupt: kernel/signal.c, ptrace_stop(). */
+	r = tracee_interrupt(&d->t);
+	return r < 0 ? r : tracee_resume(&d->t, TRACEE_CONT, 0);
+}
+
 /* Waits for a stop. Threads that are made meanwhile join the list, standing at their beginning. */
 static int await_stop(struct deputy *d, uint64_t deadline)
 {
-	for (;;) {
-		struct deputy *child;
-		int r = wait_hurried(d, deadline);
+	int r = wait_hurried(d, deadline);
 
-		if (r < 0 || d->t.stop != TRACEE_CLONE)
-			return r;
-		if (is_thread(d->s, d->t.child)) {
-			child = threads_add(d->s, d->t.child);
-			if (!child)
-				return -ENOMEM;
-			tracee_init_child(&child->t, d->t.child, &d->t);
-		} else {
-			let_child_go(d, deadline);
-		}
-		/* Any stop uses up an interrupt: kernel/signal.c, ptrace_stop(). */
-		r = tracee_interrupt(&d->t);
+	while (r == 0 && d->t.stop == TRACEE_CLONE) {
+		r = pass_birth(d, deadline);
 		if (r == 0)
-			r = tracee_resume(&d->t, TRACEE_CONT, 0);
-		if (r < 0)
-			return r;
+			r = wait_hurried(d, deadline);
 	}
+	return r;
 }
 
 static int just_made(const struct shepherd *s, struct err *e)
@@ -387,39 +393,62 @@ static int look_again(struct deputy *d, struct user_regs_struct *ret)
 	return r;
 }
 
+/* Once freeze_take() has been there, the registers are those of the image: ours may be in place. Before that they are
+ * the process's own. A thread that has yet to stop stays DEPUTY_LATE. */
+static void give_back(struct deputy *d, uint64_t deadline)
+{
+	struct user_regs_struct regs = d->image->regs;
+	int r = d->t.stop == TRACEE_RUNNING ? tracee_poll(&d->t) : 0;
+
+	if (r >= 0 && d->t.stop == TRACEE_CLONE)
+		r = pass_birth(d, deadline);
+	prompt_restore(d->t.pid, &d->prompt);
+	tracee_let_end(&d->t);
+	d->state = r >= 0 && d->t.stop == TRACEE_RUNNING ? DEPUTY_LATE : DEPUTY_NONE;
+	if (r < 0 || d->t.stop == TRACEE_RUNNING || d->t.stop == TRACEE_ENDED)
+		return;
+	if (d->t.stop == TRACEE_SIGNAL && !d->image_taken)
+		r = tracee_detach(&d->t, d->t.sig);
+	else if (!d->image_taken)
+		r = look_again(d, &regs);
+	partial_for_home(d, &regs);
+	if (r >= 0 && d->t.stop != TRACEE_RUNNING)
+		r = freeze_leave(d, &regs, deadline);
+	if (r == -ETIMEDOUT)
+		d->state = DEPUTY_LATE;
+	else if (r < 0 && !ending_thread(d->s->pid))
+		log_warn("thread %d of process %d could not be let go in order", d->t.pid, d->s->pid);
+}
+
 void freeze_give_back(struct shepherd *s)
 {
-	uint64_t deadline = clock_mono_ns() + COME_BACK_NS;
-	bool rest = false;
-
-	/* Once freeze_take() has been there, the registers are those of the image: ours may be in place. Before that
-	 * they are the process's own. */
 	for (size_t i = 0; i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
-		struct user_regs_struct regs = d->image->regs;
-		int r = 0;
 
-		/* It was on its way to a stop when the time was over; its registers may be ours. */
-		if (d->t.stop == TRACEE_RUNNING && d->image_taken &&
-		    (tracee_interrupt(&d->t) < 0 || tracee_wait(&d->t, deadline) < 0))
-			log_warn("thread %d of process %d does not stop", d->t.pid, s->pid);
-		prompt_restore(d->t.pid, &d->prompt);
-		tracee_let_end(&d->t);
-		if (d->t.stop == TRACEE_RUNNING || d->t.stop == TRACEE_ENDED)
-			continue;
-		if (d->t.stop == TRACEE_SIGNAL && !d->image_taken)
-			r = tracee_detach(&d->t, d->t.sig);
-		else if (!d->image_taken)
-			r = look_again(d, &regs);
-		partial_for_home(d, &regs);
-		if (r == 0 && d->t.stop != TRACEE_RUNNING)
-			r = freeze_leave(d, &regs, deadline);
-		rest |= d->state == DEPUTY_FINISHES;
-		if (r < 0 && !ending_thread(s->pid))
-			log_warn("thread %d of process %d could not be let go in order", d->t.pid, s->pid);
+		if (d->t.stop == TRACEE_RUNNING && !d->t.asked)
+			(void)!tracee_interrupt(&d->t);
+		d->state = DEPUTY_LATE;
 	}
-	if (!rest)
-		threads_clear(s);
+	freeze_give_back_late(s);
+}
+
+void freeze_give_back_late(struct shepherd *s)
+{
+	uint64_t deadline = clock_mono_ns() + COME_BACK_NS;
+	size_t known = s->threads_n;
+	struct deputy *late = NULL;
+
+	for (size_t i = 0; i < s->threads_n; i++) {
+		struct deputy *d = s->threads[i];
+
+		if (d->state == DEPUTY_LATE || i >= known) /* or it has just been made by such a one */
+			give_back(d, deadline);
+		if (d->state == DEPUTY_LATE)
+			late = d;
+	}
+	/* A main thread that has ended before the others never stops. */
+	if (late && make_way(late) < 0 && s->threads[0]->state == DEPUTY_LATE)
+		s->threads[0]->state = DEPUTY_NONE;
 }
 
 /* What only the process itself can be asked for, by a call of (a0, address, size). The answer goes below the thread's

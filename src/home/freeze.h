@@ -11,7 +11,9 @@
 int freeze_process(struct shepherd *s, struct err *e) _must_check_;
 /* Notes what the image needs of them, and leaves them as they were. */
 int freeze_take(struct shepherd *s, struct err *e) _must_check_;
+/* A thread that has yet to stop becomes DEPUTY_LATE: let go now, it would find its call cut short, or our registers. */
 void freeze_give_back(struct shepherd *s);
+void freeze_give_back_late(struct shepherd *s); /* those of them that stand by now */
 /* Lets threads go on that stand inside the vdso, by maps that are true now, until they stand elsewhere. 0: there was
  * none; 1: the process may be another one now. -errno with e. */
 int freeze_outside_vdso(struct shepherd *s, struct err *e) _must_check_;

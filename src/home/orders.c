@@ -14,7 +14,7 @@
 #include "postcopy.h"
 #include "precopy.h"
 #include "relay.h"
-#include "partial_io.h"
+#include "rest.h"
 #include "served.h"
 #include "step.h"
 #include "tell.h"
@@ -269,7 +269,7 @@ void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, cons
 	if (how == HELPER_END_HOME) {
 		if (s->orders->helper >= 0)
 			(void)close(s->orders->helper); /* nobody has to wait for what is left to do */
-		partial_finish(s);
+		rest_finish(s);
 	}
 	if (s->link && how != HELPER_END_LOST && link_is_backed_up(s->link))
 		linger(s->link);
@@ -309,6 +309,13 @@ static int try_move(struct shepherd *s, const struct wire_helper_move *m, struct
 	return r;
 }
 
+int orders_refuse_frozen(const struct shepherd *s, struct err *e)
+{
+	return freezer_holds(s->pid)
+		   ? err_reason(e, REASON_FROZEN, -EBUSY, "process %d cannot come home: " FREEZER_WORDS, s->pid)
+		   : 0;
+}
+
 static int refuse_move(const struct shepherd *s, const struct wire_helper_move *m, struct err *e)
 {
 	if (fault_point(FAULT_SHEP_ORDERED) < 0)
@@ -323,9 +330,7 @@ static int refuse_move(const struct shepherd *s, const struct wire_helper_move *
 	if (wire_str_equal(m->host, s->host))
 		return err_reason(e, REASON_ALREADY_THERE, -EALREADY, "process %d is there already", s->pid);
 	/* What the guest itself needs at home waits for the thaw instead. */
-	if (!m->host.len && freezer_holds(s->pid))
-		return err_reason(e, REASON_FROZEN, -EBUSY, "process %d cannot come home: " FREEZER_WORDS, s->pid);
-	return 0;
+	return m->host.len ? 0 : orders_refuse_frozen(s, e);
 }
 
 static void answer_move(struct shepherd *s, const struct wire_helper_move *m, struct err *e)

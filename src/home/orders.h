@@ -27,6 +27,7 @@ bool orders_want_host(const struct shepherd *s); /* the one that is put off is f
 int shepherd_say(struct shepherd *s, struct buf *b) _must_check_; /* sends and releases b */
 /* The same for figures and traces. They must not fill the connection of a daemon that is stalled. */
 bool shepherd_say_if_room(struct shepherd *s, struct buf *b);
+int orders_refuse_frozen(const struct shepherd *s, struct err *e) _must_check_; /* a move home */
 void shepherd_say_moved(struct shepherd *s, const struct err *e, uint64_t freeze_ns);
 void shepherd_say_status(struct shepherd *s);
 void shepherd_say_speed(struct shepherd *s, uint32_t mib);

@@ -7,12 +7,10 @@
  *
  * The stop that a move needs makes the kernel return how much was done. That is noted in d->part. On a host the call is
  * made again, and the deputy does only what is left. At home the task goes on with the rest of it, traced, as its last
- * result is not the whole one; this program has said then that the process is home, and stays for that only.
+ * result is not the whole one; this program has said then that the process is home, and stays for that: rest.c.
  */
 #include "partial_io.h"
-#include "alone.h"
 #include "deputy.h"
-#include "leases.h"
 #include "lent.h"
 #include "ignored_signals.h"
 
@@ -20,7 +18,6 @@
 #include <linux/major.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -28,10 +25,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "../base/clock.h"
 #include "../base/file.h"
-
-#define LOOK_NS (100 * NSEC_PER_MSEC)
 
 static int read_memory(void *ctx, uint64_t addr, void *p, size_t n)
 {
@@ -296,37 +290,8 @@ static void handle_stop(struct deputy *d)
 	}
 }
 
-void partial_finish(struct shepherd *s)
+void partial_look(struct deputy *d)
 {
-	const struct timespec pause = {.tv_nsec = LOOK_NS};
-	bool more = false;
-	sigset_t set;
-
-	(void)sigemptyset(&set);
-	(void)sigaddset(&set, SIGCHLD);
-	(void)sigaddset(&set, SIGTERM);
-	for (size_t i = 0; i < s->threads_n; i++)
-		more |= s->threads[i]->state == DEPUTY_FINISHES;
-	if (more)
-		(void)prctl(PR_SET_NAME, SHEPHERD_REST_COMM);
-	leases_drop(s);
-	alone_drop(s);
-	while (more) {
-		int sig = 0;
-
-		more = false;
-		for (size_t i = 0; i < s->threads_n; i++) {
-			struct deputy *d = s->threads[i];
-
-			while (d->state == DEPUTY_FINISHES && tracee_poll(&d->t) > 0)
-				handle_stop(d);
-			more |= d->state == DEPUTY_FINISHES;
-		}
-		if (more)
-			sig = sigtimedwait(&set, NULL, &pause);
-		/* Godwit ends here: the call returns what it has done, as after any stop. */
-		for (size_t i = 0; sig == SIGTERM && i < s->threads_n; i++)
-			if (s->threads[i]->state == DEPUTY_FINISHES)
-				(void)!tracee_interrupt(&s->threads[i]->t);
-	}
+	while (d->state == DEPUTY_FINISHES && tracee_poll(&d->t) > 0)
+		handle_stop(d);
 }

@@ -22,6 +22,7 @@
 
 #define FIRST_NS (100 * NSEC_PER_MSEC)
 #define PAUSE_MAX_NS (5 * NSEC_PER_SEC)
+#define THAW_LOOK_NS (500 * NSEC_PER_MSEC)
 #define LIMIT_NS (60 * NSEC_PER_SEC)
 
 void retry_forget(struct shepherd *s)
@@ -37,6 +38,13 @@ static void on_pause_end(void *arg)
 	struct shepherd *s = arg;
 
 	s->retry->timer = NULL; /* home is possible again: step.c */
+}
+
+static void begin_pause(struct shepherd *s, uint64_t ns)
+{
+	s->retry->timer = loop_add_timer(s->loop, clock_mono_ns() + ns, on_pause_end, s);
+	if (!s->retry->timer)
+		deputy_lost(s, "out of memory");
 }
 
 /* A guest whose host or home wants it away can go on as well; one that needs home itself cannot. A host that remains
@@ -84,7 +92,12 @@ void retry_later(struct shepherd *s, const struct err *why)
 		give_up(s, why);
 		return;
 	}
-	s->retry->timer = loop_add_timer(s->loop, now + (pause < PAUSE_MAX_NS ? pause : PAUSE_MAX_NS), on_pause_end, s);
-	if (!s->retry->timer)
-		deputy_lost(s, "out of memory");
+	begin_pause(s, pause < PAUSE_MAX_NS ? pause : PAUSE_MAX_NS);
+}
+
+void retry_after_thaw(struct shepherd *s)
+{
+	retry_forget(s);
+	if (s->wish->stands)
+		begin_pause(s, THAW_LOOK_NS);
 }

@@ -9,7 +9,6 @@
 #include <sys/mman.h>
 #include <sys/syscall.h>
 
-#include "../base/clock.h"
 #include "../base/file.h"
 #include "x86_64/batch_code.h"
 
@@ -17,7 +16,6 @@
 #define STUB_TABLE 0x1000ULL /* the batch */
 #define STUB_DATA (BATCH_STUB_SIZE - BUILD_DATA_SIZE) /* structs that calls point to */
 #define BATCH_MAX ((STUB_DATA - STUB_TABLE) / (BUILD_CALL_WORDS * 8))
-#define BATCH_NS (10 * NSEC_PER_SEC)
 #define FEW 8 /* calls for which a deputy gets no stub */
 
 int batch_inject(struct builder *b, struct err *e, const char *what, int64_t *ret, unsigned nr, uint64_t a0,
@@ -115,17 +113,19 @@ static int wait_for_end(struct builder *b)
 	do {
 		r = tracee_resume(t, TRACEE_CONT, 0);
 		if (r == 0)
-			r = tracee_wait(t, clock_mono_ns() + BATCH_NS);
+			r = tracee_wait(t, tracee_call_deadline(t));
 		/* Where job control has stopped the process, the stop that was asked for looks like its. */
 		if (r == 0 && (t->stop == TRACEE_EVENT || t->stop == TRACEE_GROUP) && !b->fresh && !t->meanwhile)
 			return 0;
 	} while (r == 0 && (t->stop == TRACEE_EVENT || t->stop == TRACEE_GROUP || tracee_takes_stop(t)));
 	t->meanwhile = NULL;
-	if (r == 0 && (t->stop != TRACEE_SIGNAL || t->sig != SIGILL || !b->fresh))
+	if (r < 0)
+		return r;
+	if (t->stop != TRACEE_SIGNAL || t->sig != SIGILL || !b->fresh)
 		return t->stop == TRACEE_ENDED ? -ESRCH : -EPROTO;
 	t->stop = TRACEE_EXIT; /* the trap is ours: for all others it stands as after any call */
 	t->sig = 0;
-	return r;
+	return 0;
 }
 
 static int run_batch(struct builder *b)

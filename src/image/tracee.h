@@ -149,6 +149,7 @@ bool tracee_fault_waits(const struct tracee *t);
  * group stop; after tracee_unmask() the task stops once more, which tells how things are by then. */
 bool tracee_takes_stop(struct tracee *t);
 
+uint64_t tracee_call_deadline(const struct tracee *t); /* for a call that begins now */
 /* Makes the stopped task execute call nr and gives the raw result in *ret. Needs syscall_ip and tracee_mask_all().
  * The registers are changed; the caller sets them again. -errno only when the tracing failed. */
 int tracee_syscall(struct tracee *t, int64_t *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2, uint64_t a3,

@@ -55,7 +55,7 @@ int tracee_begin_syscall(struct tracee *t, unsigned nr, const uint64_t args[6], 
 	return r < 0 ? r : tracee_resume(t, TRACEE_TO_SYSCALL, 0);
 }
 
-static uint64_t call_deadline(const struct tracee *t)
+uint64_t tracee_call_deadline(const struct tracee *t)
 {
 	return clock_mono_ns() + (t->patience_ns ? t->patience_ns : 10 * NSEC_PER_SEC);
 }
@@ -63,7 +63,7 @@ static uint64_t call_deadline(const struct tracee *t)
 int tracee_syscall(struct tracee *t, int64_t *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2, uint64_t a3,
 		   uint64_t a4, uint64_t a5)
 {
-	uint64_t deadline = call_deadline(t);
+	uint64_t deadline = tracee_call_deadline(t);
 	struct user_regs_struct regs;
 	int r = tracee_get_regs(t, &regs);
 
@@ -104,7 +104,7 @@ int tracee_fork(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t pidfd)
 /* A call that fails returns to a stack that is none. */
 static int run_to_birth(struct tracee *t, int64_t *ret)
 {
-	uint64_t deadline = call_deadline(t);
+	uint64_t deadline = tracee_call_deadline(t);
 	struct user_regs_struct regs;
 	int r;
 
@@ -147,7 +147,7 @@ int tracee_fork_open(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t ch
 int tracee_end_call(struct tracee *t, int64_t *ret)
 {
 	struct user_regs_struct regs;
-	int r = to_syscall_stop(t, TRACEE_EXIT, call_deadline(t));
+	int r = to_syscall_stop(t, TRACEE_EXIT, tracee_call_deadline(t));
 
 	if (r == 0)
 		r = tracee_get_regs(t, &regs);

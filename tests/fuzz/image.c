@@ -84,6 +84,11 @@ int tracee_find_syscall(struct tracee *t, uint64_t start, uint64_t end)
 	return 0;
 }
 
+uint64_t tracee_call_deadline(const struct tracee *t)
+{
+	return 0;
+}
+
 int tracee_syscall(struct tracee *t, int64_t *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2, uint64_t a3,
 		   uint64_t a4, uint64_t a5)
 {

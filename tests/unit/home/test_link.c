@@ -363,12 +363,12 @@ static void a_thread_that_does_not_stop_keeps_the_process_away(void **state)
 
 static void only_a_deputy_in_a_call_is_settled_for_a_move(void **state)
 {
-	static const bool settled[] = {
-	    [DEPUTY_NONE] = false,  [DEPUTY_IDLE] = false,    [DEPUTY_PARKED] = false, [DEPUTY_BUSY] = true,
-	    [DEPUTY_ASIDE] = false, [DEPUTY_STOPPED] = false, [DEPUTY_HELD] = false,   [DEPUTY_FINISHES] = false};
+	static const bool settled[] = {[DEPUTY_NONE] = false, [DEPUTY_IDLE] = false,     [DEPUTY_PARKED] = false,
+				       [DEPUTY_BUSY] = true,  [DEPUTY_ASIDE] = false,    [DEPUTY_STOPPED] = false,
+				       [DEPUTY_HELD] = false, [DEPUTY_FINISHES] = false, [DEPUTY_LATE] = false};
 
 	(void)state;
-	static_assert(DEPUTY_STATE__MAX == 8, "a new state needs its row");
+	static_assert(DEPUTY_STATE__MAX == 9, "a new state needs its row");
 	for (unsigned i = 0; i < DEPUTY_STATE__MAX; i++) {
 		struct shepherd *s = away();
 

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The process is home, and godwitd knows it. The shepherd stays for threads that make the rest of a call
+ * (partial_io.c), and for those that are late for a move which was given up (freeze.c).
+ * Promise: it waits only as long as the thread itself does. Must not: hold up the other threads, or anybody else.
+ */
+#include "rest.h"
+#include "alone.h"
+#include "deputy.h"
+#include "freeze.h"
+#include "leases.h"
+#include "partial_io.h"
+
+#include <signal.h>
+#include <sys/prctl.h>
+
+#include "../base/clock.h"
+
+#define LOOK_NS (100 * NSEC_PER_MSEC)
+
+static bool any_left(const struct shepherd *s)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		if (s->threads[i]->state == DEPUTY_FINISHES || s->threads[i]->state == DEPUTY_LATE)
+			return true;
+	}
+	return false;
+}
+
+/* Godwit ends here: a call returns what it has done, as after any stop. A thread with our registers would be killed. */
+static void cut_short(struct shepherd *s)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		struct deputy *d = s->threads[i];
+
+		if (d->state == DEPUTY_FINISHES)
+			(void)!tracee_interrupt(&d->t);
+		else if (d->state == DEPUTY_LATE && !d->t.exitkill)
+			d->state = DEPUTY_NONE;
+	}
+}
+
+void rest_finish(struct shepherd *s)
+{
+	const struct timespec pause = {.tv_nsec = LOOK_NS};
+	bool ends = false;
+	sigset_t set;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGCHLD);
+	(void)sigaddset(&set, SIGTERM);
+	if (any_left(s))
+		(void)prctl(PR_SET_NAME, SHEPHERD_REST_COMM);
+	leases_drop(s);
+	alone_drop(s);
+	for (;;) {
+		freeze_give_back_late(s);
+		for (size_t i = 0; i < s->threads_n; i++)
+			partial_look(s->threads[i]);
+		if (ends)
+			cut_short(s);
+		if (!any_left(s))
+			return;
+		ends |= sigtimedwait(&set, NULL, &pause) == SIGTERM;
+	}
+}
