@@ -392,6 +392,9 @@ static int handle_stop(struct guest_young *y)
 	r = agent_answer_again(young_thread(y));
 	if (r < 0 || young_thread(y)->t.stop == TRACEE_ENDED)
 		return r < 0 ? r : -ESRCH;
+	/* Asked to stop just as an instruction failed. That signal would end it while it passes to another tracer. */
+	if (young_thread(y)->t.stop == TRACEE_EVENT && tracee_fault_waits(&young_thread(y)->t))
+		return tracee_resume(&young_thread(y)->t, TRACEE_CONT, 0);
 	if (y->phase == YOUNG_GROWN)
 		y->phase = YOUNG_STANDS;
 	return ask_to_grow(y); /* for a fault, which its own agent will see again */
