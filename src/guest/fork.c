@@ -519,14 +519,11 @@ static int give_agent(struct agent *a, struct guest_thread *g, const struct gues
 		become_child_agent(a, f, child, regs, h.daemon);
 	}
 	family_hand_on(a, f->slot, h.helper);
-	r = handover_introduce(&h, orders_connection(a), child->pid, f->link_id);
-	if (r == 0 && heard >= 0) {
-		g->lifeline_watch = loop_add_fd(a->loop, heard, EPOLLIN, on_released, g);
-		r = g->lifeline_watch ? 0 : -ENOMEM;
-	}
-	if (r < 0)
-		return r; /* it ends: nobody will ever send it a link */
+	handover_introduce(&h, orders_connection(a), child->pid, f->link_id);
 	if (heard >= 0) {
+		g->lifeline_watch = loop_add_fd(a->loop, heard, EPOLLIN, on_released, g);
+		if (!g->lifeline_watch)
+			return -ENOMEM;
 		g->lifeline = take_fd(&heard);
 		a->family->held += g->phase != THREAD_LENDS;
 		g->phase = THREAD_LENDS;

@@ -47,7 +47,8 @@ static void on_signal(void *arg, int signo)
 
 	if (signo == SIGCHLD)
 		agent_on_stop(a);
-	else if (a->state < AGENT_RUNNING || (signo == SIGTERM && loop_signal_sender(a->loop) == launcher))
+	else if ((a->state < AGENT_RUNNING && !a->family->born) ||
+		 (signo == SIGTERM && loop_signal_sender(a->loop) == launcher))
 		agent_end(a, 0, "told to end");
 	else
 		orders_signalled(a, signo);

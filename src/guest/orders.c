@@ -40,6 +40,8 @@ struct orders {
 	struct loop_watch *watch;
 	char host[65]; /* this node's name */
 	bool unwanted; /* somebody here has sent a signal */
+	bool asks; /* that connection is not greeted, and only serves to get the first link */
+	int early; /* a signal that came before a child that was made here could be sent home; or 0 */
 	unsigned signals; /* that were found pending in the guest */
 	uint64_t call_us; /* what a call took that does not sleep, when the guest last made some */
 	bool wants_speed; /* an older godwitd does not know HELPER_SPEED */
@@ -59,6 +61,7 @@ void orders_forget(struct agent *a)
 	(void)close(take_fd(&a->orders->helper));
 	a->orders->watch = NULL; /* gone with the loop */
 	a->orders->signals = 0;
+	a->orders->early = 0;
 	a->orders->unwanted = false;
 	served_forget_maker(a);
 }
@@ -224,6 +227,16 @@ static int prepare_guest(struct agent *a, const uint8_t *body, size_t n)
 	return 0;
 }
 
+static void connect_anew(struct agent *a, uint64_t pause_ns)
+{
+	loop_remove(take_ptr(a->orders->watch));
+	if (a->orders->helper >= 0)
+		(void)close(take_fd(&a->orders->helper));
+	a->orders->wants_speed = false; /* the next daemon may be older */
+	if (!loop_add_timer(a->loop, clock_mono_ns() + pause_ns, orders_connect, a))
+		agent_end(a, 1, "out of memory");
+}
+
 static int take_link(struct agent *a, const uint8_t *body, size_t n, int fd)
 {
 	struct wire_helper_link m;
@@ -237,6 +250,8 @@ static int take_link(struct agent *a, const uint8_t *body, size_t n, int fd)
 	}
 	if (agent_link_start(a, fd, &e) < 0)
 		agent_end(a, 1, "the link from %s cannot be opened: %s", a->home, e.text);
+	if (a->orders->asks)
+		connect_anew(a, 0);
 	return 0;
 }
 
@@ -250,7 +265,8 @@ static int evict_guest(struct agent *a, const uint8_t *body, size_t n)
 
 void orders_signalled(struct agent *a, int sig)
 {
-	if (a->state != AGENT_RUNNING) /* it is leaving */
+	a->orders->early = a->state < AGENT_RUNNING ? sig : 0;
+	if (a->state != AGENT_RUNNING) /* it has yet to begin, or is leaving */
 		return;
 	log_info("guest %d of %s is sent home: somebody here has sent SIG%s", a->home_pid, a->home, sigabbrev_np(sig));
 	a->orders->unwanted = true;
@@ -269,8 +285,8 @@ void orders_look_for_signal(struct agent *a)
 		return;
 	fresh = (unsigned)strtoull(text, NULL, 16) & ORDERS_SIGNALS & ~a->orders->signals;
 	a->orders->signals |= fresh;
-	if (fresh)
-		orders_signalled(a, __builtin_ctz(fresh) + 1);
+	if (fresh || a->orders->early)
+		orders_signalled(a, fresh ? __builtin_ctz(fresh) + 1 : a->orders->early);
 }
 
 static void on_helper(void *arg, int fd, uint32_t events)
@@ -286,15 +302,10 @@ static void on_helper(void *arg, int fd, uint32_t events)
 	if (n == -EAGAIN || n == -EINTR)
 		return;
 	if (n < WIRE_HEADER_SIZE) {
-		/* godwitd is gone. A guest that runs does not need it; one that does not, never will. */
-		if (a->state < AGENT_RECEIVING)
+		/* godwitd is gone. A move that has not begun never will, but a child that was made here has run. */
+		if (a->state < AGENT_RECEIVING && !a->family->born)
 			agent_end(a, 1, "godwitd went away before the process came");
-		loop_remove(a->orders->watch);
-		(void)close(fd);
-		a->orders->helper = -1;
-		a->orders->wants_speed = false; /* the next one may be older */
-		if (!loop_add_timer(a->loop, clock_mono_ns() + RECONNECT_NS, orders_connect, a))
-			agent_end(a, 1, "out of memory");
+		connect_anew(a, RECONNECT_NS);
 		return;
 	}
 	r = wire_header_decode(msg, &h);
@@ -326,11 +337,34 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		agent_end(a, 1, "order %s of godwitd cannot be obeyed: %s", wire_type_name(h.type), strerror(-r));
 }
 
+/* A daemon that has not seen the birth knows of no link to come. It passes one on as it would after a failure. */
+static int ask_for_link(struct agent *a)
+{
+	struct wire_helper_again m = {.link_id = a->link_id, .node = wire_str(a->home)};
+	struct buf b;
+	int r;
+
+	buf_init(&b, MESSAGE_MAX);
+	r = wire_helper_again_encode(&m, &b);
+	return r < 0 ? r : send_helper(a, &b);
+}
+
+static int begin_connection(struct agent *a, int helper, bool asks)
+{
+	int r;
+
+	a->orders->helper = helper;
+	a->orders->asks = asks;
+	a->orders->watch = loop_add_fd(a->loop, helper, EPOLLIN, on_helper, a);
+	if (!a->orders->watch)
+		return -ENOMEM;
+	r = asks ? ask_for_link(a) : say_hello(a);
+	return r == -EPIPE || r == -ECONNRESET ? 0 : r; /* on_helper() is next */
+}
+
 int agent_greet(struct agent *a, int helper)
 {
-	a->orders->helper = helper;
-	a->orders->watch = loop_add_fd(a->loop, helper, EPOLLIN, on_helper, a);
-	return a->orders->watch ? say_hello(a) : -ENOMEM;
+	return begin_connection(a, helper, false);
 }
 
 void orders_connect(void *arg)
@@ -341,13 +375,7 @@ void orders_connect(void *arg)
 
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", a->run_dir);
 	fd = sock_connect_unix(path, SOCK_SEQPACKET, NULL);
-	a->orders->helper = fd;
-	if (fd >= 0 && agent_greet(a, fd) < 0) {
-		loop_remove(a->orders->watch);
-		(void)close(fd);
-		a->orders->helper = -1;
-	}
+	if (fd < 0 || begin_connection(a, fd, a->family->born && !a->link) < 0)
+		connect_anew(a, RECONNECT_NS);
 	agent_say_status(a);
-	if (a->orders->helper < 0 && !loop_add_timer(a->loop, clock_mono_ns() + RECONNECT_NS, orders_connect, a))
-		agent_end(a, 1, "out of memory");
 }

@@ -371,7 +371,8 @@ int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct she
 	}
 	*child = t;
 	c->fd = h.fd;
-	return handover_introduce(&h, orders_connection(s), 0, 0);
+	handover_introduce(&h, orders_connection(s), 0, 0);
+	return 0;
 }
 
 /* The parent must not notice: it neither has a dead child nor was told of one. The deputy stands, all is blocked. */
@@ -488,6 +489,8 @@ int fork_end(struct shepherd *s, const uint8_t *body, size_t n)
 		return 0;
 	}
 	if (c->grown) { /* its shepherd ends it */
+		log_error("process %d was lost and is ended by SIGKILL: its host could not give it an agent: %s",
+			  c->pid, strerror(-error));
 		fork_forget(s, p);
 		return 0;
 	}

@@ -553,9 +553,12 @@ static int say_hello(struct shepherd *s, uint64_t link_id)
 
 int shepherd_greet(struct shepherd *s, int helper, uint64_t link_id)
 {
+	int r;
+
 	s->orders->helper = helper;
 	s->orders->watch = loop_add_fd(s->loop, helper, EPOLLIN, on_helper, s);
-	return s->orders->watch ? say_hello(s, link_id) : -ENOMEM;
+	r = s->orders->watch ? say_hello(s, link_id) : -ENOMEM;
+	return r == -EPIPE || r == -ECONNRESET ? 0 : r; /* on_helper() is next */
 }
 
 void shepherd_connect_helper(void *arg)

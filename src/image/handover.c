@@ -136,19 +136,16 @@ bool handover_may_introduce(int connection)
 	return sock_has_room(connection, HANDOVER_ROOM);
 }
 
-int handover_introduce(struct handover *h, int connection, pid_t guest, uint64_t link_id)
+void handover_introduce(struct handover *h, int connection, pid_t guest, uint64_t link_id)
 {
 	struct wire_helper_forked m = {.helper = h->helper, .guest = guest, .link_id = link_id};
 	_cleanup_close_ int fd = take_fd(&h->daemon);
 	struct buf b;
-	ssize_t n;
 
 	buf_init(&b, 0);
-	n = wire_helper_forked_encode(&m, &b);
-	if (n == 0)
-		n = sock_send_fd(connection, buf_head(&b), b.len, fd);
+	if (wire_helper_forked_encode(&m, &b) == 0)
+		(void)!sock_send_fd(connection, buf_head(&b), b.len, fd);
 	buf_release(&b);
-	return n < 0 ? (int)n : 0;
 }
 
 int handover_fork(struct tracee *t, struct handover *ret, struct err *e)

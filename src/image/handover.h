@@ -32,7 +32,8 @@ void handover_confirm(const struct handover *h);
 
 bool handover_may_introduce(int connection); /* which may be -1 */
 /* In the old process: godwitd gets that end from us, whom it knows (HELPER_FORKED on our connection), and it is closed.
- * guest, link_id: of an agent, else 0. -errno */
-int handover_introduce(struct handover *h, int connection, pid_t guest, uint64_t link_id) _must_check_;
+ * If godwitd does not take it, the new process finds its connection ended, and makes one as after a restart.
+ * guest, link_id: of an agent, else 0. */
+void handover_introduce(struct handover *h, int connection, pid_t guest, uint64_t link_id);
 
 #endif

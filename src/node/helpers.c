@@ -618,7 +618,7 @@ static int on_forked(struct helper *maker, const struct wire_helper_forked *m, i
 		log_warn("helper %lld has no connection: too many of them", (long long)m->helper);
 		if (own >= 0)
 			(void)close(own);
-		return 0; /* it ends by itself, and its process with it */
+		return 0; /* it tries to connect by itself */
 	}
 	h->forked = true;
 	h->link_id = m->link_id;

@@ -201,6 +201,41 @@ late_words() {
 }
 aside late_words
 
+# A child's new helper stands still before it greets its daemon, and meanwhile something happens.
+stands() { on "$1" pgrep -r T godwit-; }
+time_passes() { read -r -t 3.3 <"$work/never"; } # more than any other connection may stay silent
+daemon_restarts() { godwit sandbox kill "$1" daemon && ready "$1 at a birth"; }
+told_to_end() { on "$1" pkill -TERM -r T godwit-; }
+at_birth() { # POINT NODE WHAT
+	local name=$3-$2
+	# shellcheck disable=SC2016 # perl's own variables
+	start "$name" n1 -u games perl -e 'sub await { select undef, undef, undef, 0.02 until -e "$ARGV[0]/$_[0]" }
+await "go"; if (!fork) { await "stop"; print "child\n"; exit } wait; print "$?\n"' "$work/$name"
+	printf 'child\n0\n' >"$work/$name.want"
+	says "its maker is away" 0 "$pid" on n1 godwit migrate "$pid" n2
+	fault "$1:hold"
+	: >"$work/$name/go"
+	wait_for "the helper stands" 60 stands "$2"
+	fault ""
+	$3 "$2"
+	on "$2" pkill -CONT -r T godwit-
+	if [ "$3" = told_to_end ]; then
+		logs "the child is sent home" n2 "is sent home: somebody here has sent SIGTERM"
+	else
+		expect_soon "its host knows the child" n2 Nodes '{}' 'any(x["name"] == "n2" and x["guests"] == 2 for x in r["nodes"])'
+	fi
+	let_end "$name"
+}
+births() {
+	cluster
+	at_birth guest-greet n2 time_passes
+	at_birth guest-greet n2 daemon_restarts
+	at_birth guest-greet n2 told_to_end
+	at_birth handover n1 daemon_restarts
+	let_end job
+}
+aside births
+
 cluster
 
 echo "# killed while a process is away"
@@ -336,20 +371,6 @@ has "the order is refused" "has just been made" "$(cat "$work/ordered")"
 expect_soon "its home knows where it is" n1 Where "{\"pid\":$child}" 'r["node"] == "n2" and r["state"] == "away"'
 says "it comes home" 0 "n2 -> n1" on n1 godwit migrate "$child" home
 let_end maker
-
-echo "# a child's new agent stands still before it greets its daemon"
-# shellcheck disable=SC2016 # perl's own variables
-start stalled n1 -u games perl -e 'sub await { select undef, undef, undef, 0.02 until -e "$ARGV[0]/$_[0]" }
-await "go"; if (!fork) { await "stop"; print "child\n"; exit } wait; print "$?\n"' "$work/stalled"
-printf 'child\n0\n' >"$work/stalled.want"
-says "its maker is away" 0 "$pid" on n1 godwit migrate "$pid" n2
-fault guest-greet:hold
-: >"$work/stalled/go"
-wait_for "the agent stands" 60 on n2 pgrep -r T godwit-
-fault ""
-read -r -t 3.3 <"$work/never" # for longer than any other connection may stay silent
-on n2 pkill -CONT -r T godwit-
-let_end stalled
 
 echo "# a node is not empty while a guest is on its way"
 start coming n1 sleep 1000
