@@ -35,7 +35,7 @@ static int stop_deputy(struct deputy *d, struct err *e)
 		partial_cut(d, &ret);
 	/* Stopping alone makes some calls return -EINTR, signal(7); they are made again, unless a handler runs before.
 	 */
-	if (r == 0 && ret == -EINTR && !d->signal && !d->call.cut)
+	if (r == 0 && sysc_did_nothing(d->call.m.nr, ret) && !d->signal && !d->call.cut)
 		ret = -ERESTARTNOHAND_;
 	if (r == 0 && call_finish(d, ret) < 0)
 		deputy_lost(d->s, "the result cannot be sent");

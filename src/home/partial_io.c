@@ -186,8 +186,8 @@ bool partial_after(struct deputy *d, int64_t ret)
 	    ignored_waiting(d) < (ours ? 0 : 1))
 		return false;
 	d->call.undisturbed = true;
-	if (ret == -EINTR)
-		return true; /* as it is: nothing was done */
+	if (sysc_did_nothing(d->call.m.nr, ret))
+		return true; /* as it is */
 	if (ret <= 0 || !goes_on(d->s, d->call.m.nr, d->call.m.args))
 		return false;
 	d->call.sum = (uint64_t)ret;

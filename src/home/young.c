@@ -368,6 +368,12 @@ static int finish_call(struct shepherd *s, struct shepherd_child *c, int64_t ret
 	return m->nr == SYS_open || m->nr == SYS_openat ? finish_open(s, c, ret) : send_reply(c->young, ret);
 }
 
+/* All signals are blocked, so EINTR comes of our own interrupt: FUSE and SMB may answer it so. */
+static bool has_result(const struct deputy *d, int64_t ret)
+{
+	return !image_is_restart(ret) && !((d->call.met & CALL_MET_ASIDE) && sysc_did_nothing(d->call.m.nr, ret));
+}
+
 /* What its last stop means. */
 static int handle_stop(struct shepherd *s, struct shepherd_child *c)
 {
@@ -383,7 +389,7 @@ static int handle_stop(struct shepherd *s, struct shepherd_child *c)
 		return 0;
 	if (t->stop == TRACEE_EXIT)
 		r = tracee_get_regs(t, &regs);
-	if (r == 0 && t->stop == TRACEE_EXIT && !image_is_restart((int64_t)REG_RESULT(&regs))) {
+	if (r == 0 && t->stop == TRACEE_EXIT && has_result(c->young, (int64_t)REG_RESULT(&regs))) {
 		r = finish_call(s, c, (int64_t)REG_RESULT(&regs));
 		return r == 0 && asked && *fork_child(s, pid) == c && c->young ? give_shepherd(s, c) : r;
 	}

@@ -117,6 +117,12 @@ bool sysc_waits(unsigned nr)
 	return row && row->detail->waits;
 }
 
+/* close(2) has given the number up by then, and another thread may have got it. */
+bool sysc_did_nothing(unsigned nr, int64_t ret)
+{
+	return ret == -EINTR && nr != SYS_close;
+}
+
 bool sysc_is_passive(unsigned nr)
 {
 	const struct sysc_row *row = sysc_row(nr);

@@ -213,6 +213,7 @@ struct sysc_transfer sysc_transfer_made(unsigned nr, const uint64_t args[6]);
 /* True when the call does nothing but to wait, until it is done at once: interrupted and made again with the time that
  * is left it is the same call for whoever made it. */
 bool sysc_waits(unsigned nr);
+bool sysc_did_nothing(unsigned nr, int64_t ret); /* it gave EINTR, and may be made again */
 bool sysc_is_passive(unsigned nr); /* it only waits for others, or receives from them */
 
 enum sysc_early { SYSC_NOT_EARLY, SYSC_EARLY, SYSC_EARLY_IF_OFFERED };

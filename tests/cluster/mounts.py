@@ -6,6 +6,7 @@
 """
 import collections
 import ctypes
+import errno
 import os
 import re
 import shutil
@@ -13,12 +14,14 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import impatient_fs
 import promises
 from asked import ANSWERS, Asked
 from yard import Yard
 
 PROGRAM = '''
-import mmap, os, sys
+import ctypes, mmap, os, sys
+c = ctypes.CDLL(None, use_errno=True)
 def mapped(name, flags, prot):
     with open(name, 'rb') as f: globals()['m'] = mmap.mmap(f.fileno(), 0, flags, prot)
 def use(name, flags, call, times):
@@ -105,6 +108,28 @@ def server_dies(y: Yard) -> None:
         assert g('m[:3]') == b'own'
 
 
+def interrupted_close(y: Yard) -> None:
+    """It is not made again, as the number may be another file's by then."""
+    with program(y) as g, impatient_fs.mounted(f'{g.dir}/front') as server:
+        g.move('h1')
+        fd = g('os.open("front/f", os.O_RDONLY)')
+        server.holds = impatient_fs.FLUSH
+        g.begin(f'c.close({fd}), ctypes.get_errno()')
+        promises.wait_until('it waits', lambda: server.held, 30, y.pump)
+        g.move('home')
+        got = g.end()
+        assert got == (-1, errno.EINTR), got
+
+
+def young_open(y: Yard) -> None:
+    """The child gets its helpers while it waits for the server, and notices nothing of that."""
+    with program(y) as g, impatient_fs.mounted(f'{g.dir}/front') as server:
+        g.move('h1')
+        server.holds = impatient_fs.OPEN
+        assert g('os.waitpid(os.fork() or os._exit(c.open(b"front/f", 0) < 0), 0)[1]') == 0, 'its open fails'
+        assert server.interrupted
+
+
 def overlay_writer(y: Yard) -> None:
     """Overlayfs gives a lease beside a writer that has only its mapping left. In a container, that is often root."""
     libc = ctypes.CDLL(None)
@@ -127,7 +152,7 @@ def overlay_writer(y: Yard) -> None:
         assert r != 0 and 'whether others write it cannot be known' in why, (r, why)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (untouched, replaced_behind, server_dies, overlay_writer)}
+CASES = {c.__name__.replace('_', '-'): c for c in (untouched, replaced_behind, server_dies, interrupted_close, young_open, overlay_writer)}
 
 
 def run(argv: list[str]) -> None:
