@@ -169,7 +169,7 @@ static void on_word(void *arg, int fd, uint32_t events)
 }
 
 /* What was our maker's only, and must not be used: nor may its link be told goodbye. */
-static void forget_maker(struct shepherd *s)
+static void forget_maker(struct shepherd *s, bool stale)
 {
 	while (s->children)
 		fork_forget(s, &s->children);
@@ -198,7 +198,8 @@ static void forget_maker(struct shepherd *s)
 	signal_loan_forget(s);
 	unmapped_forget_maker(s);
 	s->postcopy->dropped.pause = NULL;
-	s->postcopy->drop |= s->precopy->kept;
+	s->postcopy->dropped.at = s->postcopy->dropped.ns = 0;
+	s->postcopy->drop |= stale || s->precopy->kept;
 	precopy_forget(s);
 	s->calls = s->bytes_in = s->bytes_out = s->rss = s->cpu_us = s->cpu_sys_us = 0;
 	s->state = SHEPHERD_RUNS;
@@ -365,7 +366,7 @@ int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct she
 		return r;
 	}
 	if (h.new_process) {
-		forget_maker(s); /* first: a file that the maker closes next must not stay open here */
+		forget_maker(s, c->stale); /* first: a file that the maker closes next must not stay open here */
 		handover_confirm(&h);
 		become_child_shepherd(s, &at, shares, &t, h.fd, h.daemon);
 	}
@@ -440,6 +441,7 @@ int fork_process(struct deputy *d)
 				     .pidfd = pidfd,
 				     .signal = (int)(flags & CSIGNAL),
 				     .shares = flags & CLONE_VFORK,
+				     .stale = !(flags & CLONE_VFORK) && (s->postcopy->drop || s->precopy->kept),
 				     .keeps = flags & CLONE_VFORK};
 	s->children = c;
 	s->lent += c->keeps;

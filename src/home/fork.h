@@ -23,6 +23,7 @@ struct shepherd_child {
 	int signal; /* at its end */
 	bool told; /* such a signal waits for the maker already */
 	bool shares;
+	bool stale; /* its deputy has a copy of memory that its maker's had yet to drop */
 	struct deputy *young; /* as long as it has no shepherd of its own: young.c; owned */
 	bool grown; /* it has been young, so its maker knows of it, whatever becomes of it */
 	uint64_t daemon_ns; /* until when it waits for godwitd, to get its shepherd; 0: it has not */

@@ -471,6 +471,22 @@ def without_its_memory(y: Yard, text: str, at_home: str = '') -> Iterator[promis
         assert got == want, f'{got} instead of {want}'
 
 
+def child_drops(y: Yard, _: str) -> tuple[list[str], str]:
+    """It forks before its deputy has dropped its memory. The child's deputy drops its copy, too."""
+    text = '''
+if not (pid := os.fork()):
+    while waits('dropped'): time.sleep(0.02)
+    print(all_of(big), flush=True)
+    os._exit(0)
+os.waitpid(pid, 0)
+'''
+    with without_its_memory(y, text) as p:
+        child, = promises.wait_until('it has a child', lambda: p.descendants()[1:], 30, y.pump)
+        promises.wait_until('home has the memory free', lambda: resident(p.pid) + resident(child) < 10e6, 20, y.pump)
+        os.mkdir(f'{p.dir}/dropped')
+    return [], ''
+
+
 def moved_while_coming(y: Yard, _: str) -> tuple[list[str], str]:
     """It moves memory that home still has, and writes at the old address, while its pages go ahead of it."""
     text = '''
@@ -774,7 +790,7 @@ def run(argv):
                 'moved-while-coming': moved_while_coming, 'released-in-parts': released_in_parts, **dict.fromkeys(HALF_DROPPED, half_dropped),
                 'order-fails-early': order_fails_early, 'ends-while-ordered': ends_while_ordered, 'crosses-order': crosses_order,
                 'maps-before-room': maps_before_room, 'grown-over-another': grown_over_another, 'stays-shared': stays_shared,
-                **dict.fromkeys(MERGED, merged)}
+                'child-drops': child_drops, **dict.fromkeys(MERGED, merged)}
     names = promises.names_of(argv) or [*journeys, *CASES]
     bad = promises.in_parallel(names, lambda y, name: journeys.get(name, one)(y, name))
     assert not bad, f'{len(bad)} of {len(names)} are wrong'
