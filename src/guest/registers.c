@@ -56,7 +56,7 @@ static void settle_registers(struct guest_thread *g, struct user_regs_struct *re
 		REG_RESULT(regs) = (uint64_t)g->reissue.code;
 		return;
 	}
-	if (g->a->freeze && is_cut_short(regs)) {
+	if ((g->a->freeze || g->a->maker) && is_cut_short(regs)) {
 		REG_RESULT(regs) = (uint64_t)-ERESTARTNOINTR_;
 		return;
 	}

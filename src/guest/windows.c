@@ -52,6 +52,10 @@ struct windows {
 
 static bool has_memory_alone(const struct agent *a)
 {
+	for (size_t i = 0; i < a->threads_n; i++) {
+		if (a->threads[i]->fork.active) /* home is making the child */
+			return false;
+	}
 	return !a->young && !a->family->held && !a->family->shares;
 }
 

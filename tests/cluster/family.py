@@ -49,6 +49,11 @@ pause()
 def down(n): return end(child(down, n - 1)) + 1 if n else 0
 say(down(6), len(heard), os.getpid() == os.getpgrp())
 '''),
+    # It is stopped for its agent while the host's kernel makes that call.
+    'grows-in-getrandom': (0, None, 0, None, [], '''
+pause()
+say([end(child(lambda: any(len(os.getrandom(1 << 22)) < 1 << 22 for _ in range(30)))) for _ in range(3)])
+'''),
     # Its maker has long had its pid, and waits for it.
     'gets-no-agent': (0, 'agent handover', 0, '-9\n', [], '''
 pause()
