@@ -9,6 +9,7 @@
 #include "client.h"
 #include "membership.h"
 #include "out.h"
+#include "reason.h"
 
 #define LOOK_MS 200
 #define HOPE_NS (15 * NSEC_PER_SEC) /* for nodes that do not answer, when nothing else is waited for */
@@ -27,6 +28,21 @@ static const struct action {
 static int set(const struct cli *cx, const char *action, const char *node, json_t **reply, struct err *e)
 {
 	return client_ask(cx->at, "NodeSet", json_pack("{s:s, s:s*}", "action", action, "node", node), 10, reply, e);
+}
+
+/* The daemon may be starting anew. */
+static int set_again(const struct cli *cx, const char *action, const char *node, json_t **reply, struct err *e)
+{
+	uint64_t deadline = clock_mono_ns() + HOPE_NS;
+	int r;
+
+	do {
+		*e = (struct err){0};
+		json_decref(take_ptr(*reply));
+		(void)poll(NULL, 0, LOOK_MS);
+		r = set(cx, action, node, reply, e);
+	} while (r < 0 && e->reason == CLI_REASON_NO_DAEMON && clock_mono_ns() < deadline);
+	return r;
 }
 
 /* Until nothing is left on the node that a shutdown would end, or the time is over; tells how it goes. The order is
@@ -49,10 +65,7 @@ static int wait_until_empty(const struct cli *cx, const char *action, const char
 		if (now > deadline || now > hopeless)
 			return err_set(e, -ETIMEDOUT, "the time is over, and %u left on %s: %.300s", n,
 				       node ? node : "this node", left);
-		(void)poll(NULL, 0, LOOK_MS);
-		json_decref(*reply);
-		*reply = NULL;
-		if (set(cx, action, node, reply, e) < 0)
+		if (set_again(cx, action, node, reply, e) < 0)
 			return e->code;
 		n = (unsigned)out_num(*reply, "expelling");
 	}

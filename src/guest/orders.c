@@ -41,7 +41,7 @@ struct orders {
 	char host[65]; /* this node's name */
 	bool unwanted; /* somebody here has sent a signal */
 	bool asks; /* that connection is not greeted, and only serves to get the first link */
-	int early; /* a signal that came before a child that was made here could be sent home; or 0 */
+	int early; /* a signal that came while the guest could not be sent home; or 0 */
 	unsigned signals; /* that were found pending in the guest */
 	uint64_t call_us; /* what a call took that does not sleep, when the guest last made some */
 	bool wants_speed; /* an older godwitd does not know HELPER_SPEED */
@@ -265,8 +265,8 @@ static int evict_guest(struct agent *a, const uint8_t *body, size_t n)
 
 void orders_signalled(struct agent *a, int sig)
 {
-	a->orders->early = a->state < AGENT_RUNNING ? sig : 0;
-	if (a->state != AGENT_RUNNING) /* it has yet to begin, or is leaving */
+	a->orders->early = a->state != AGENT_RUNNING ? sig : 0;
+	if (a->state != AGENT_RUNNING) /* it has yet to begin, or is in a move, which may fail */
 		return;
 	log_info("guest %d of %s is sent home: somebody here has sent SIG%s", a->home_pid, a->home, sigabbrev_np(sig));
 	a->orders->unwanted = true;

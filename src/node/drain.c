@@ -263,17 +263,21 @@ void drain_look(struct node *n, struct drain_left *l)
 {
 	const struct helper *h;
 	const struct peer *home;
+	bool coming = n->offers;
 
 	*l = (struct drain_left){0};
 	tracked_each(n, tell_away, l);
 	for (h = n->helpers; h; h = h->next) {
-		if (!h->greeted || h->kind != HELPER_AGENT || !h->arrived_ns)
+		if (!h->greeted || h->kind != HELPER_AGENT)
+			continue;
+		coming |= !h->arrived_ns && h->link_id; /* also one that an earlier daemon has accepted */
+		if (!h->arrived_ns)
 			continue;
 		home = peer_find(n, h->home);
 		note_left(l, home && home->trouble == PEER_UNREACHABLE ? REASON_NODE_UNREACHABLE : h->stuck,
 			  "guest %lld (%s) of %s", (long long)h->pid, h->comm, h->home);
 	}
-	if (n->offers)
+	if (coming)
 		note_left(l, REASON_NONE, "guests that are on their way here");
 	exec_each_last(n, tell_commands, l);
 	if (roster_misses_hidden(n))

@@ -20,6 +20,7 @@
 #include "policy.h"
 #include "processes.h"
 #include "reach.h"
+#include "roster.h"
 #include "state.h"
 
 #define LEAVE_NS (60 * NSEC_PER_SEC)
@@ -110,7 +111,7 @@ void leave_check(struct node *n)
 	if (!drain_reported(n))
 		return;
 	tracked_each(n, count_away, &away);
-	if (!away && !helpers_guests(n) && !n->offers) {
+	if (!away && !helpers_guests(n) && !n->offers && !roster_misses_any(n)) {
 		if (said_farewell(n))
 			leave_end(n);
 	} else if (clock_mono_ns() > n->departure->until_ns) {

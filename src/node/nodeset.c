@@ -15,6 +15,7 @@
 #include "methods.h"
 #include "node.h"
 #include "nodeset.h"
+#include "offers.h"
 #include "peer_calls.h"
 #include "peers.h"
 #include "random.h"
@@ -91,7 +92,7 @@ static void answer_fill(struct node *n, struct answer *a)
 {
 	*a = (struct answer){.stay = n->kept, .blocked = n->closed};
 	if (!n->drained) {
-		a->expelling = n->expelling ? helpers_guests(n) : 0;
+		a->expelling = n->expelling ? helpers_guests(n) + offers_count(n) : 0;
 		return;
 	}
 	drain_look(n, &a->left);
