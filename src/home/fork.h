@@ -26,8 +26,6 @@ struct shepherd_child {
 	bool stale; /* its deputy has a copy of memory that its maker's had yet to drop */
 	struct deputy *young; /* as long as it has no shepherd of its own: young.c; owned */
 	bool grown; /* it has been young, so its maker knows of it, whatever becomes of it */
-	uint64_t daemon_ns; /* until when it waits for godwitd, to get its shepherd; 0: it has not */
-	uint64_t look_ns; /* when the timer for that ends: it has one at a time */
 	bool keeps; /* its maker where it is: counted in `lent` */
 	struct shepherd_action *owed; /* what it has set and its deputy has not, [65]; owned. NULL: nothing */
 };

@@ -561,6 +561,17 @@ int shepherd_greet(struct shepherd *s, int helper, uint64_t link_id)
 	return r == -EPIPE || r == -ECONNRESET ? 0 : r; /* on_helper() is next */
 }
 
+/* The daemon may not know us, and then takes the next connection: node/roster.c. */
+static void prove_rights(int connection)
+{
+	pid_t pid;
+	uid_t uid;
+	gid_t gid;
+
+	if (sock_peer_cred(connection, &pid, &uid, &gid) == 0 && pid > 0)
+		(void)kill(pid, HELPER_PROOF_SIGNAL);
+}
+
 void shepherd_connect_helper(void *arg)
 {
 	struct shepherd *s = arg;
@@ -568,6 +579,8 @@ void shepherd_connect_helper(void *arg)
 
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", s->run_dir);
 	s->orders->helper = sock_connect_unix(path, SOCK_SEQPACKET, NULL);
+	if (s->orders->helper >= 0 && s->host[0])
+		prove_rights(s->orders->helper);
 	if (s->orders->helper >= 0 && shepherd_greet(s, s->orders->helper, 0) < 0)
 		disconnect(s->orders);
 	s->status_due |= s->host[0] != '\0'; /* a new daemon knows nothing, not even of one that rests */

@@ -22,7 +22,6 @@
 #include "map.h"
 #include "step.h"
 #include "maxrss.h"
-#include "orders.h"
 #include "signals.h"
 
 #include <errno.h>
@@ -39,7 +38,6 @@
 #include "../base/fault.h"
 #include "../base/file.h"
 #include "../base/log.h"
-#include "../image/handover.h"
 #include "../image/procfs_live.h"
 
 #define QUICK_NS (500 * NSEC_PER_USEC) /* so long is its call waited for before others get their turn */
@@ -180,28 +178,6 @@ static int set_actions(struct shepherd_child *c)
 	return r;
 }
 
-static void on_daemon_time(void *arg)
-{
-	((struct shepherd *)arg)->news = true; /* young_look() */
-}
-
-/* A new shepherd has to be introduced to godwitd, which may be restarting or stalled. */
-static bool waits_for_daemon(struct shepherd *s, struct shepherd_child *c)
-{
-	uint64_t now = clock_mono_ns();
-
-	if (handover_may_introduce(orders_connection(s)) || s->state == SHEPHERD_ENDS)
-		return false;
-	if (!c->daemon_ns)
-		c->daemon_ns = now + HANDOVER_DAEMON_NS;
-	if (now >= c->daemon_ns)
-		return false;
-	if (now < c->look_ns)
-		return true;
-	c->look_ns = now + HANDOVER_LOOK_NS;
-	return loop_add_timer(s->loop, c->look_ns, on_daemon_time, s);
-}
-
 /* At home its sender would have settled the process's fate, whatever signals follow. */
 static int end_by_signal(struct shepherd *s, struct shepherd_child *c, int sig)
 {
@@ -228,8 +204,6 @@ static int give_shepherd(struct shepherd *s, struct shepherd_child *c)
 	uint64_t deadline = clock_mono_ns() + LEAVE_NS;
 	int r, fatal;
 
-	if (waits_for_daemon(s, c))
-		return 0;
 	r = set_actions(c);
 	if (r == 0)
 		r = tracee_set_regs(&c->young->t, &regs);
@@ -509,8 +483,6 @@ int young_look(struct shepherd *s)
 			r = -ENOMEM;
 		else if (c->young && tracee_poll(&c->young->t) > 0)
 			r = unless_killed(s, pid, handle_stop(s, c));
-		else if (c->young && c->daemon_ns)
-			r = give_shepherd(s, c);
 	}
 	return r;
 }

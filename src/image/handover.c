@@ -143,7 +143,7 @@ void handover_introduce(struct handover *h, int connection, pid_t guest, uint64_
 	struct buf b;
 
 	buf_init(&b, 0);
-	if (wire_helper_forked_encode(&m, &b) == 0)
+	if (sock_has_room(connection, HANDOVER_ROOM / 2) && wire_helper_forked_encode(&m, &b) == 0)
 		(void)!sock_send_fd(connection, buf_head(&b), b.len, fd);
 	buf_release(&b);
 }

@@ -180,6 +180,8 @@ static void on_signal(void *arg, int signo)
 
 	if (signo == SIGHUP)
 		(void)!admission_reload(n, &e); /* what is wrong is in the log */
+	else if (signo == HELPER_PROOF_SIGNAL)
+		roster_signalled(n, loop_signal_sender(n->loop));
 	else
 		loop_stop(n->loop, 0);
 }
@@ -319,6 +321,7 @@ static int watch_signals(struct node *n, struct err *e)
 	(void)sigaddset(&set, SIGTERM);
 	(void)sigaddset(&set, SIGINT);
 	(void)sigaddset(&set, SIGHUP);
+	(void)sigaddset(&set, HELPER_PROOF_SIGNAL);
 	return loop_add_signals(n->loop, &set, on_signal, n) < 0 ? err_set(e, -ENOMEM, "the loop cannot be set up") : 0;
 }
 

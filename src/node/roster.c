@@ -5,11 +5,14 @@
  *
  * A helper that was started before this daemon has dropped to its user, and reconnects as that. It is believed because
  * the state directory has its pid and start time (helpers.json), written when the launcher told them.
- * The run directory has a copy, as the disk may be full. Only root may make files there, so that one stays open.
- * Until all of those are back, the tables would call their processes at home and this node empty. So clients wait.
+ * The shepherd of a child that was made away from home may never have reached a daemon. It proves its rights by a
+ * signal. The run directory has a copy, as the disk may be full. Only root may make files there, so that one stays
+ * open. Until all of those are back, the tables would call their processes at home and this node empty. So clients
+ * wait.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +21,7 @@
 #include "base/log.h"
 #include "control.h"
 #include "helpers.h"
+#include "image/inspect.h"
 #include "json.h"
 #include "node.h"
 #include "roster.h"
@@ -89,9 +93,8 @@ static void sweep_list(struct node *n)
 	n->roster->most = 2 * json_array_size(n->roster->list) + SWEEP_MORE;
 }
 
-void roster_note(const struct helper *h)
+static void note_process(struct node *n, pid_t pid, const char *user, const char *comm)
 {
-	struct node *n = h->node;
 	_cleanup_free_ char *text = NULL;
 	struct proc_stat st;
 	char path[300];
@@ -99,17 +102,33 @@ void roster_note(const struct helper *h)
 
 	sweep_list(n);
 	for (size_t i = json_array_size(n->roster->list); i-- > 0;)
-		if (pid_of(json_array_get(n->roster->list, i)) == h->os_pid)
+		if (pid_of(json_array_get(n->roster->list, i)) == pid)
 			(void)json_array_remove(n->roster->list, i);
-	if (proc_read_stat(h->os_pid, &st) == 0)
-		(void)json_array_append_new(n->roster->list,
-					    json_pack("[i, I, o, o]", h->os_pid, (json_int_t)st.start_time,
-						      json_text(h->user), json_text(h->comm)));
+	if (proc_read_stat(pid, &st) == 0)
+		(void)json_array_append_new(n->roster->list, json_pack("[i, I, o, o]", pid, (json_int_t)st.start_time,
+								       json_text(user), json_text(comm)));
 	text = json_dumps(n->roster->list, JSON_COMPACT);
 	(void)snprintf(path, sizeof(path), "%s/" FILE_NAME, n->cfg.state_dir);
 	copied = text && write_copy(n->roster, text);
 	if ((!text || file_write_until_boot(path, text, strlen(text), 0600) < 0) && !copied)
 		log_warn("%s could not be written: a restarted daemon will not know its helpers", path);
+}
+
+void roster_note(const struct helper *h)
+{
+	note_process(h->node, h->os_pid, h->user, h->comm);
+}
+
+/* The rights that /proc shows would not do alone: who connects may execute a privileged program afterwards. */
+void roster_signalled(struct node *n, pid_t sender)
+{
+	struct proc_stat st;
+	char rights[24];
+
+	if (sender > 0 && roster_check(n, sender, NULL) < 0 && proc_read_stat(sender, &st) == 0 &&
+	    strcmp(st.comm, SHEPHERD_COMM) == 0 && proc_read_status(sender, "CapEff", rights, sizeof(rights)) == 0 &&
+	    (strtoull(rights, NULL, 16) >> CAP_SYS_PTRACE & 1))
+		note_process(n, sender, "", "");
 }
 
 static void load_list(struct node *n)

@@ -145,6 +145,9 @@ enum wire_from {
 #define WIRE_STATE_NEWER 64 /* node_entry.state: its node knows the messages after version 0.1.0; see PROTOCOL.md */
 
 /* State of a helper in HELPER_HELLO and HELPER_STATUS. */
+/* A shepherd sends it to the daemon when it connects again. Its user may not, and older daemons ignore it. */
+#define HELPER_PROOF_SIGNAL SIGURG
+
 enum helper_state {
 	HELPER_HOME = 1, /* the process is at home, or on its way there */
 	HELPER_AWAY, /* it runs on a host */

@@ -223,6 +223,7 @@ await "go"; if (!fork) { await "stop"; print "child\n"; exit } wait; print "$?\n
 		logs "the child is sent home" n2 "is sent home: somebody here has sent SIGTERM"
 	else
 		expect_soon "its host knows the child" n2 Nodes '{}' 'any(x["name"] == "n2" and x["guests"] == 2 for x in r["nodes"])'
+		expect_soon "and so does its home" n1 Where "{\"pid\":$(on n1 pgrep -P "$pid")}" 'r["node"] == "n2"'
 	fi
 	let_end "$name"
 }
@@ -381,9 +382,19 @@ wait_for "its offer is accepted" 60 held 1
 fault ""
 has "drain waits" "on their way here" "$(on n2 godwit node drain --wait --timeout 1s 2>&1)"
 on n2 godwit node undrain >/dev/null
+says "and so does expel" 5 "the time is over" on n2 godwit node expel --wait --timeout 1s
+on n2 godwit node unblock >/dev/null
+on n2 godwit node drain --wait --timeout 8s >"$work/drains" 2>&1 &
+drain=$!
+wait_for "drain has begun" 60 test -s "$work/drains"
+godwit sandbox kill n2 daemon
+wait $drain
+is "it waits on with the next daemon" 5 $?
+on n2 godwit node undrain >/dev/null
 on n1 pkill -CONT -r T godwit-
 wait $order
 on n1 kill "$pid"
+ready "after the drain"
 
 echo "# only a process that was lost is called lost"
 start other n1 sleep 1000
