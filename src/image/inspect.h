@@ -11,10 +11,6 @@
 
 #define INSPECT_REASONS_MAX 24
 
-/* Names of the program that traces a process: while that is away, and when it is at home and has a call to end. */
-#define SHEPHERD_COMM "godwit-shepherd"
-#define SHEPHERD_REST_COMM "godwit-rest"
-
 struct inspect_reason {
 	unsigned reason; /* enum reason */
 	char sentence[ERR_TEXT_MAX];

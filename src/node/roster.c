@@ -21,7 +21,6 @@
 #include "base/log.h"
 #include "control.h"
 #include "helpers.h"
-#include "image/inspect.h"
 #include "json.h"
 #include "node.h"
 #include "roster.h"

@@ -145,6 +145,9 @@ enum wire_from {
 #define WIRE_STATE_NEWER 64 /* node_entry.state: its node knows the messages after version 0.1.0; see PROTOCOL.md */
 
 /* State of a helper in HELPER_HELLO and HELPER_STATUS. */
+/* Names of the program that traces a process: while that is away, and when it is at home and has a call to end. */
+#define SHEPHERD_COMM "godwit-shepherd"
+#define SHEPHERD_REST_COMM "godwit-rest"
 /* A shepherd sends it to the daemon when it connects again. Its user may not, and older daemons ignore it. */
 #define HELPER_PROOF_SIGNAL SIGURG
 

@@ -475,7 +475,7 @@ def child_drops(y: Yard, _: str) -> tuple[list[str], str]:
     """It forks before its deputy has dropped its memory. The child's deputy drops its copy, too."""
     text = '''
 if not (pid := os.fork()):
-    while waits('dropped'): time.sleep(0.02)
+    while waits('dropped'): pass
     print(all_of(big), flush=True)
     os._exit(0)
 os.waitpid(pid, 0)
