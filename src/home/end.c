@@ -17,6 +17,7 @@
 #include "exec.h"
 #include "files.h"
 #include "fork.h"
+#include "late_errors.h"
 #include "leases.h"
 #include "link.h"
 #include "names.h"
@@ -228,6 +229,7 @@ void end_run(struct shepherd *s)
 		say_executed(s);
 	}
 	e->fate = FATE_EXITED;
+	late_errors_tell_owner(s);
 	direct = s->link && direct_is_written(s);
 	if (direct || terminal_holds_end(s)) { /* nobody is to learn of its end while it still writes */
 		leave_host(s);

@@ -15,6 +15,7 @@
  */
 #include "pipe_writes.h"
 #include "deputy.h"
+#include "lent.h"
 #include "link.h"
 #include "pipe_ends.h"
 #include "terminal.h"
@@ -106,12 +107,13 @@ void pipe_writes_add(struct shepherd *s, struct pipe_writes *all, int fd)
 		*p = (struct shepherd_pipe){.fd = fd, .state = PIPE_TOLD, .ino = st.st_ino, .waiters = waiters};
 }
 
-/* At most, as pipe_room_for() says; the first page may be nearly read. */
-static uint64_t room_in_use(int own)
+/* At most, as pipe_room_for() says; the first page may be nearly read. A piece that was spliced takes a page of room,
+ * however small it is. */
+static uint64_t room_in_use(const struct shepherd_pipe *p, bool spliced)
 {
 	int bytes;
 
-	if (ioctl(own, FIONREAD, &bytes) < 0)
+	if (ioctl(p->own, FIONREAD, &bytes) < 0 || (spliced && (uint64_t)bytes > p->plain))
 		return UINT32_MAX;
 	return bytes ? ((uint64_t)bytes / PIPE_PAGE * 2 + 2) * PIPE_PAGE : 0;
 }
@@ -151,8 +153,10 @@ void pipe_writes_note(struct pipe_writes *all, const struct wire_call *call)
 	/* Calls are refused unseen during a move; and flags can be set by a duplicate. */
 	bool unknown = call->seq != all->seq + 1 || all->recalled ||
 		       (call->nr == SYS_fcntl && call->args[1] == F_SETFL);
+	bool splices = call->nr == SYS_sendfile || call->nr == SYS_splice || call->nr == SYS_tee;
 
 	all->seq = call->seq;
+	all->splices |= splices;
 	all->polls |= sysc_asks_readiness(call->nr, call->args);
 	all->recalled = false;
 	for (struct shepherd_pipe *p = all->v; p < all->v + ARRAY_SIZE(all->v); p++) {
@@ -160,6 +164,8 @@ void pipe_writes_note(struct pipe_writes *all, const struct wire_call *call)
 			continue;
 		p->idle = (int)call->args[0] == p->fd ? 0 : p->idle + 1;
 		p->written = p->granted = 0;
+		if (splices)
+			p->plain = 0;
 		p->state = unknown || p->idle > IDLE_MOST ||
 				   sysc_leaves(call->nr, call->args, p->fd) == SYSC_LEAVES_NOTHING
 			       ? PIPE_NONE
@@ -182,7 +188,7 @@ static int open_pipe(const struct shepherd *s, struct shepherd_pipe *p)
 	p->own = pipe_open_end(s, p->fd, O_WRONLY);
 	if (p->own < 0)
 		return p->own;
-	p->used = room_in_use(p->own);
+	p->used = room_in_use(p, s->files->pipes.splices);
 	p->state = PIPE_OPEN;
 	return 0;
 }
@@ -227,6 +233,7 @@ int pipe_writes_tell(const struct deputy *d, struct pipe_writes *all, int64_t re
 
 		if (p->state == PIPE_NONE || all->recalled || !pipe_may_be_lent(d, false))
 			continue;
+		p->plain += wrote ? (uint64_t)ret : 0;
 		size = size_now(d->s, p, wrote ? (uint64_t)ret : 0);
 		close_pipe(p);
 		p->state = size ? PIPE_TOLD : PIPE_NONE;
@@ -248,7 +255,7 @@ int pipe_writes_tell_more(struct shepherd *s, struct pipe_writes *all)
 		if (p->state == PIPE_NONE || p->state == PIPE_TOLD)
 			continue;
 		any = s->link && s->state == SHEPHERD_RUNS;
-		size = any ? size_now(s, p, 0) : 0;
+		size = any && !all->recalled ? size_now(s, p, 0) : 0;
 		close_pipe(p);
 		p->state = PIPE_TOLD;
 		r = any ? tell_room(s, all, p, size, p->used) : 0;
@@ -291,8 +298,10 @@ static int write_pipe(struct shepherd *s, struct pipe_writes *all, struct shephe
 
 	if (r == 0)
 		r = write_all(p->own, content);
-	if (r == 0)
+	if (r == 0) {
+		p->plain += content.len;
 		(void)pipe_note_stream(p->own, &p->streamed, content.len);
+	}
 	for (struct shepherd_pipe *o = all->v; o < all->v + ARRAY_SIZE(all->v); o++)
 		o->used += !is_same_pipe(p, o) ? 0 : r < 0 ? UINT32_MAX : pipe_room_for(content.len);
 	if (r == 0 && waited)
@@ -313,5 +322,6 @@ int pipe_writes_make(struct shepherd *s, struct pipe_writes *all, const struct w
 	if (p->terminal)
 		return terminal_write(s, p->fd, m->content);
 	*ret_lost = write_pipe(s, all, p, m->content);
+	all->recalled |= *ret_lost != 0; /* only a write of the deputy can report that */
 	return 0;
 }

@@ -24,6 +24,7 @@ struct shepherd_pipe {
 	uint64_t used; /* of its room, at most */
 	uint64_t written, granted; /* room since the last call: that PIPE_WRITE has taken, and the most that it may */
 	uint64_t streamed; /* bytes of all writes */
+	uint64_t plain; /* of those since the guest last spliced anything */
 	unsigned idle; /* calls since it was last written */
 };
 
@@ -31,6 +32,7 @@ struct pipe_writes {
 	struct shepherd_pipe v[4];
 	uint64_t seq; /* of the last call that has come */
 	bool polls; /* the guest asks whether a descriptor is ready */
+	bool splices; /* it has called sendfile(), splice() or tee() */
 	bool recalled; /* none gets room any more, and the next call ends them all */
 };
 

@@ -18,6 +18,7 @@ from typing import BinaryIO
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked
 import promises
+from standstill import let_pass
 from yard import Yard
 
 GUEST = '''
@@ -59,6 +60,10 @@ def replace_while_asked(turns):
         os.dup2(out, 1), turn.wait(), os.dup2(terminal, 1), turn.wait()
         wrong += not os.isatty(1)
     return wrong
+def pack(n):
+    """As the tar of BusyBox does with small files."""
+    fd = os.open('f', os.O_RDONLY)
+    return sum(os.write(out, b'%0511d\\n' % i) + os.sendfile(out, fd, 0, 100) for i in range(n))
 def relay_until_signal():
     heard, (r, w), fd = [], os.pipe(), os.open('f', os.O_RDONLY)
     signal.signal(signal.SIGUSR1, lambda *_: heard.append(1))
@@ -265,6 +270,17 @@ def stranger(y: Yard) -> None:
         assert fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) > 32768, 'no write has met a full pipe'
 
 
+def spliced(y: Yard) -> None:
+    """Each piece of sendfile() takes a page of the pipe, however few bytes that holds. The reader pauses for longer than home would wait."""
+    with piped(y) as (g, pipe):
+        with open(f'{g.dir}/f', 'wb') as f:
+            f.write(b'f' * 100)
+        g.begin('pack(400), os.close(out)')
+        let_pass(y, 6)
+        assert pipe.readall() == b''.join(b'%0511d\n' % i + b'f' * 100 for i in range(400))
+        assert g.end() == (400 * 612, None)
+
+
 def size_after_stream(g: asked.Asked, pipe: BinaryIO) -> int:
     for i in range(0, 300000, 2000):  # each fits
         g(f'numbers(out, {i}, {i + 2000})')
@@ -338,7 +354,8 @@ def polled(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (ahead, between_children, asks_for_terminal, full, broken, threads, told_by_thread, two_descriptors,
-                                                   beside_file, awkward, stranger, shared, stream, of_many, sendfile, read_last, polled)}
+                                                   beside_file, awkward, stranger, spliced, shared, stream,
+                                                   of_many, sendfile, read_last, polled)}
 
 
 def run(argv):

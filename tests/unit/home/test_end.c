@@ -18,6 +18,7 @@
 #include "../../../src/home/exec.h"
 #include "../../../src/home/files.h"
 #include "../../../src/home/fork.h"
+#include "../../../src/home/late_errors.h"
 #include "../../../src/home/leases.h"
 #include "../../../src/home/link.h"
 #include "../../../src/home/names.h"
@@ -108,6 +109,10 @@ void direct_forget(struct shepherd *s)
 }
 
 void files_forget(struct shepherd *s)
+{
+}
+
+void late_errors_tell_owner(struct shepherd *s)
 {
 }
 
