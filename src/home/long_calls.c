@@ -145,7 +145,7 @@ static int begin_call(struct shepherd *s, struct long_call *c)
 		return c->bytes ? 0 : finish_call(s, c, 0);
 	r = file_is_in_memory(c->own) ? writes_make_pages(s, fd, c->at, c->bytes) : 0;
 	if (r > 0)
-		return refuse_call(s, c->m.seq, false);
+		return fail_call(s, c, -ENOMEM);
 	return r < 0 ? r : ask_ahead(s, c);
 }
 
@@ -154,6 +154,7 @@ int long_called(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_long_call m;
 	struct sysc_transfer is;
 	struct long_call *c;
+	int r;
 
 	if (wire_long_call_decode(&m, body, n) < 0 || s->files->long_call || !m.bytes || m.bytes > INT32_MAX)
 		return -EPROTO;
@@ -169,7 +170,8 @@ int long_called(struct shepherd *s, const uint8_t *body, size_t n)
 				.own = -1,
 				.bytes = m.bytes};
 	memcpy(c->m.args, m.args, sizeof(m.args));
-	return begin_call(s, c);
+	r = owed_make_soon(s);
+	return r < 0 ? r : begin_call(s, c);
 }
 
 /* NULL: it is over, and the host does not know yet. */

@@ -4,8 +4,10 @@
 
   long-calls.py [CASE...]
 """
+import contextlib
 import errno
 import os
+import pathlib
 import random
 import signal
 import subprocess
@@ -14,6 +16,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked
 import promises
+from standstill import let_pass
 from yard import Yard
 
 FULL = 'GODWIT_FULL' in os.environ
@@ -270,8 +273,30 @@ def longest(y: Yard) -> None:
             assert all(DATA.startswith(piece) for piece in iter(lambda: f.read(SIZE), b''))
 
 
+def full_group(y: Yard) -> None:
+    """The job has no room for the pages of a write to tmpfs. The process makes it at home, from where it was to begin."""
+    if not os.path.exists('/sys/fs/cgroup/memory/memory.oom_control'):
+        return print('full-group is skipped: it needs version 1 of the memory controller')
+    with contextlib.ExitStack() as stack:
+        os.mkdir(group := f'/sys/fs/cgroup/memory/godwit-check-x{os.urandom(6).hex()}')
+        stack.callback(os.rmdir, group)
+        g = stack.enter_context(guest(y))
+        os.mkdir(f'{g.dir}/m')
+        subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=300M', 'tmpfs', f'{g.dir}/m'], check=True)
+        stack.callback(subprocess.run, ['umount', '-l', f'{g.dir}/m'], check=True)
+        fd = g('new("m/f")')
+        for name, text in ('memory.limit_in_bytes', '100M'), ('memory.oom_control', '1'), ('cgroup.procs', str(g.p.pid)):
+            pathlib.Path(group, name).write_text(text)
+        g.begin(f'os.write({fd}, mmap.mmap(-1, 150 << 20, mmap.MAP_PRIVATE)), tell({fd}), os.fstat({fd}).st_size')
+        promises.wait_until('the limit', lambda: int(pathlib.Path(group, 'memory.failcnt').read_text()), 30, y.pump)
+        let_pass(y, 1)
+        pathlib.Path(group, 'memory.limit_in_bytes').write_text('512M')
+        written, position, size = g.end()
+        assert written == position == size, (written, position, size)
+
+
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    each_call, own_position, child, opened_at_home, threads, disturbed, streams, refused, turned_off, in_memory, moved, longest)}
+    each_call, own_position, child, opened_at_home, threads, disturbed, streams, refused, turned_off, in_memory, full_group, moved, longest)}
 
 
 def run(argv: list[str]) -> None:
