@@ -15,6 +15,7 @@
 #include "family.h"
 #include "link.h"
 #include "memory.h"
+#include "places.h"
 #include "served.h"
 
 #include <errno.h>
@@ -30,6 +31,13 @@
 #define QUICK_MOST 8
 #define TIMED_PARTS 32 /* the clock is not watched while a part holds, so a quick guest seems to read none */
 #define SPARE 8 /* that part of the time is left for delays */
+
+/* The call that is being served. */
+struct reading {
+	struct sysc_transfer is;
+	uint64_t at;
+	struct places to;
+};
 
 void scans_close_window(struct agent *a)
 {
@@ -67,11 +75,6 @@ static void open_window(struct agent *a, const struct seccomp_notif *req, struct
 	s->timer = loop_add_timer(a->loop, s->now.asked_ns + MOMENT_UNSEEN_NS, on_window_time, a);
 	if (!s->timer)
 		(void)window_position(a, f->fd);
-}
-
-static uint64_t place_of(const struct seccomp_notif *req, const struct guest_file *f)
-{
-	return req->data.nr == SYS_read ? f->position : req->data.args[3];
 }
 
 static bool has_bytes(const struct scan_part *p, uint64_t at, uint64_t want)
@@ -162,11 +165,12 @@ static uint64_t part_size(const struct scan *s, uint64_t used, uint64_t want, bo
 	return s->fits ? MAX(MIN(bytes, s->fits), want) : bytes;
 }
 
-static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
+static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
+		      const struct reading *c)
 {
 	struct agent *a = g->a;
 	struct scan *s = &a->files->scan;
-	uint64_t want = req->data.args[2], at = place_of(req, f);
+	uint64_t want = c->to.bytes, at = c->at;
 	uint64_t used = s->file == f->id && at > s->now.at ? at - s->now.at : 0;
 	int r = files_flush(a);
 	bool disturbed = s->file != f->id || !files_are_undisturbed(a, &s->moment);
@@ -189,10 +193,11 @@ static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, s
 	return r < 0 ? r : wait_for_part(g, req);
 }
 
-static int answer_from_part(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+static int answer_from_part(struct agent *a, const struct seccomp_notif *req, struct guest_file *f,
+			    const struct reading *c)
 {
 	struct scan *s = &a->files->scan;
-	uint64_t want = req->data.args[2], at = place_of(req, f);
+	uint64_t want = c->to.bytes, at = c->at;
 	bool holds = files_are_undisturbed(a, &s->moment) && is_recent(a, &s->now);
 	struct moment m = tell_news(a);
 	int r = 0;
@@ -202,14 +207,14 @@ static int answer_from_part(struct agent *a, const struct seccomp_notif *req, st
 	for (uint64_t done = 0; done < want;) {
 		struct iovec here = content_span(&f->content, at + done, at + want);
 
-		if (agent_mem_write(a, req->data.args[1] + done, here.iov_base, here.iov_len) < 0)
+		if (places_put(a, &c->to, done, here.iov_base, here.iov_len) < 0)
 			return 0; /* home knows what such a read gives */
 		done += here.iov_len;
 	}
-	if (req->data.nr == SYS_read)
+	if (!c->is.at)
 		f->position += want;
 	holds = holds && files_are_undisturbed(a, &s->moment); /* a page of the buffer may have been fetched */
-	if (holds)
+	if (holds && !c->is.vector)
 		open_window(a, req, f);
 	r = agent_answer(a, req->id, (int64_t)want, 0);
 	if (r == 0 && holds && s->quick >= QUICK_AHEAD && !s->next.asked_ns && !s->now.last)
@@ -236,16 +241,22 @@ static bool reads_on(const struct scan *s, struct guest_file *f, uint64_t at, ui
 	return lent_reads_on(f, at, want) || (follows && f->row >= 0);
 }
 
-int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
+int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
+		const struct sysc_transfer *t)
 {
 	struct agent *a = g->a;
 	struct scan *s = &a->files->scan;
-	uint64_t want = req->data.args[2], at;
+	static struct reading c;
+	uint64_t want, at;
 	int r;
 
-	if (req->data.nr == SYS_read && (r = files_flush(a)) < 0) /* for the position */
+	if (!t->at && (r = files_flush(a)) < 0) /* for the position */
 		return r;
-	at = place_of(req, f);
+	if (!places_of(a, req->data.args, t->vector, &c.to))
+		return 0;
+	c.is = *t;
+	c.at = at = t->at ? req->data.args[3] : f->position;
+	want = c.to.bytes;
 	if (f->pipe.heard_ns || a->family->held || !want || want > PART_MOST || at > AT_MOST || another_waits(a, req))
 		return 0;
 	if (s->file == f->id && s->call == req->id) {
@@ -256,7 +267,7 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		if (at != s->now.at) /* another thread has moved the position, and may have written there */
 			return 0;
 		if (has_bytes(&s->now, at, want))
-			return answer_from_part(a, req, f);
+			return answer_from_part(a, req, f, &c);
 		f->row = -(int)(PART_MOST / 4096); /* the file ends before, is changing, or cannot be read */
 		return 0;
 	}
@@ -270,9 +281,9 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 			s->entered_ns = clock_mono_ns();
 		}
 		if (has_bytes(&s->now, at, want) && is_recent(a, &s->now))
-			return answer_from_part(a, req, f);
+			return answer_from_part(a, req, f, &c);
 	}
-	return reads_on(s, f, at, want) ? begin_scan(g, req, f) : 0;
+	return reads_on(s, f, at, want) ? begin_scan(g, req, f, &c) : 0;
 }
 
 int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content)

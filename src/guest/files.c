@@ -340,8 +340,8 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 		return writes_serve(g, req, f, &t);
 	if (t.reads && !t.flags && !f->written)
 		return reads_serve(g, req, f, &t);
-	if (nr == SYS_pread64 || (nr == SYS_read && f->has_position))
-		return scans_serve(g, req, f);
+	if (t.reads && !t.flags && (t.at || f->has_position))
+		return scans_serve(g, req, f, &t);
 	if (nr == SYS_close && !f->written)
 		return serve_close(g, req, f);
 	if (nr == SYS_lseek && !f->written)

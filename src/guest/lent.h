@@ -162,7 +162,8 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		const struct sysc_transfer *t);
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f);
 int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret);
-int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f); /* read(), pread() */
+int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
+		const struct sysc_transfer *t);
 int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_;
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		 const struct sysc_transfer *t);

@@ -307,6 +307,8 @@ static bool serve_question(struct agent *a, const struct sysc_question *q, const
 	if (q->asks == SYSC_ASKS_LINK)
 		return end->type != DT_UNKNOWN && end->type != DT_LNK;
 	*ret = 0;
+	if (q->asks == SYSC_ASKS_ACCESS) /* a directory may be the root of a mount that lets nobody in */
+		return q->mode == F_OK && end->type == DT_REG;
 	if (q->asks == SYSC_ASKS_ENTRIES)
 		return serve_entries(a, q, ret);
 	return is_stat(q) && end->at != PATHS_NOWHERE && serve_stat(a, q, end);

@@ -53,6 +53,7 @@ static struct sysc_question read_question(const struct shape *s, const uint64_t 
 				  .out = argument(args, s->out, 0),
 				  .size = (uint32_t)argument(args, s->size, 1),
 				  .flags = flags | s->always,
+				  .mode = mode,
 				  .mask = s->asks == SYSC_ASKS_STATX ? mode : STATX_BASIC_STATS};
 
 	if ((flags & ~s->permitted) || (int32_t)q.size <= 0 || (s->path == NO ? q.fd < 0 : !q.path) ||

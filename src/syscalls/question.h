@@ -25,6 +25,7 @@ struct sysc_question {
 	uint64_t out; /* where the answer goes */
 	uint32_t size; /* of that, for a link and for entries */
 	uint32_t flags; /* O_ of an open(), else AT_ */
+	uint32_t mode; /* of access(2) */
 	uint32_t mask; /* what statx(2) would be asked for */
 };
 

@@ -43,7 +43,8 @@ def opens(path):
 def look(paths):
     """Each answer but the first may come from the host."""
     return [(tried(os.readlink, p), told(tried(os.lstat, p)), told(tried(os.lstat, p)), told(tried(os.stat, p)), tried(os.readlink, p),
-             statx(p, 0xfff), statx(p, 0xfff), statx(p, 0x7ff), os.access(p, os.R_OK), tried(opens, p), tried(opens, p))
+             statx(p, 0xfff), statx(p, 0xfff), statx(p, 0x7ff), os.access(p, os.R_OK), raw(21, p.encode(), os.F_OK),
+             tried(opens, p), tried(opens, p))
             for p in paths] + [tried(scan, 'a/b')]
 def scan(path):
     fd = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
@@ -567,6 +568,17 @@ def deep_path(y: Yard) -> None:
         same('the path', [g(what)], [os.path.realpath(deep)])
 
 
+def exists(y: Yard) -> None:
+    """access() of files that are there needs few trips, and misses no removal."""
+    with scene(y, 'h1') as (top, g):
+        for i in range(20):
+            os.mknod(f'{top}/a/there{i}')
+        what = f'sum(os.access("{top}/a/there%d" % (i % 20), os.F_OK) for i in range(200))'
+        promises.wait_until('few trips', lambda: g.trips(what, 'access') < 50, 30)
+        os.unlink(f'{top}/a/there0')
+        assert g(what) == 190
+
+
 def beside_program(y: Yard) -> None:
     """The mount of its program is as good as that of its working directory."""
     with scene(y) as (top,), contextlib.ExitStack() as stack:
@@ -581,7 +593,7 @@ def beside_program(y: Yard) -> None:
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, by_group, two_flags, own_writes, one_moment, no_clock, time_zone, processors,
                                                    new_processor, silent, descriptors, beyond_tables, temporary, full_table, above_limit, removed, unread,
                                                    let_go, left, trips, sorted_names, mostly_sorted,
-                                                   deep_path, beside_program)}
+                                                   deep_path, exists, beside_program)}
 
 
 def run(argv):

@@ -14,6 +14,7 @@ import subprocess
 import sys
 import threading
 import time
+import zlib
 from collections.abc import Callable, Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
@@ -169,6 +170,28 @@ def own_position(y: Yard) -> None:
         g(f'os.lseek({fd}, 0, 0), read_pages({fd}, 100), os.write({fd}, b"x"), os.lseek({fd}, 7, 1)')
         with open(f'/proc/{g.p.pid}/fdinfo/{fd}') as info, open(f'{g.dir}/f', 'rb') as f:
             assert info.readline().split() == ['pos:', '409608'] and f.read().find(b'x') == 409600
+
+
+def vectors(y: Yard) -> None:
+    """readv(), by which musl's fread() reads, takes few trips too."""
+    with guest(y, 'home') as g:
+        fill(f'{g.dir}/f')
+        fd = g('os.open("f", os.O_RDWR)')
+        g.move('h1')
+        got = g(f'(v := [bytearray(3071), bytearray(0), bytearray(1025)]) and zlib.crc32(b"".join(b"".join(v)[:n] for n in iter('
+                f'lambda v=v: os.readv({fd}, v), 0))), os.lseek({fd}, 0, 1)')
+        assert got == (zlib.crc32(b''.join(map(page, range(PAGES)))), PAGES * 4096), got
+        made = g.made_at_home()
+        assert made['readv'] < PAGES / 20, made
+
+
+def uncached(y: Yard) -> None:
+    """A file with O_DIRECT is not lent, however often it is read."""
+    with guest(y) as g:
+        fill(f'{g.dir}/f')
+        fd = g('os.open("f", os.O_RDONLY | os.O_DIRECT)')
+        g(f'sum(os.readv({fd}, [mmap.mmap(-1, 4096, mmap.MAP_PRIVATE)]) for _ in range(1000))')
+        assert g.made_at_home()['readv'] == 1000
 
 
 def shared_position(y: Yard) -> None:
@@ -389,7 +412,7 @@ def moved(y: Yard) -> None:
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     database, jumps, columns, jumps_in_large, too_slow, jumps_in_many, with_log, own_position, shared_position, other_writer, other_reader,
-    foreign_lease, overlay,
+    vectors, uncached, foreign_lease, overlay,
     overlay_on_fuse, threads, clock, written_meanwhile, told_by_memory, two_guests, polling, moved)}
 
 
