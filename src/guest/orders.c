@@ -93,7 +93,7 @@ void agent_end(struct agent *a, int status, const char *fmt, ...)
 	family_leave(a);
 	if (status)
 		tell_if_killed(a);
-	if (a->orders->helper >= 0) {
+	if (a->orders->helper >= 0 && !a->orders->asks) {
 		struct wire_helper_ended m = {.pid = a->home_pid,
 					      .sentence = wire_str(text),
 					      .process = status ? HELPER_END_LOST : HELPER_END_HOME};

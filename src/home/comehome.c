@@ -362,7 +362,8 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 	struct err e = {0};
 
 	if (orders_refuse_frozen(s, &e) < 0) {
-		shepherd_say_moved(s, &e, 0);
+		if (s->precopy->state != PRECOPY_READY) /* else its memory has come, and the order waits */
+			shepherd_say_moved(s, &e, 0);
 		retry_after_thaw(s);
 		return;
 	}

@@ -393,6 +393,15 @@ static int look_again(struct deputy *d, struct user_regs_struct *ret)
 	return r;
 }
 
+/* Another thread has executed a program, and taken this one's id. Nothing that we have noted is true of it. */
+static void forget_main_thread(struct deputy *d)
+{
+	tracee_release(&d->t);
+	d->image_taken = d->t.masked = d->t.exitkill = false;
+	d->part.bytes = 0;
+	d->state = d->t.stop != TRACEE_RUNNING || tracee_interrupt(&d->t) == 0 ? DEPUTY_LATE : DEPUTY_NONE;
+}
+
 /* Once freeze_take() has been there, the registers are those of the image: ours may be in place. Before that they are
  * the process's own. A thread that has yet to stop stays DEPUTY_LATE. */
 static void give_back(struct deputy *d, uint64_t deadline)
@@ -400,6 +409,8 @@ static void give_back(struct deputy *d, uint64_t deadline)
 	struct user_regs_struct regs = d->image->regs;
 	int r = d->t.stop == TRACEE_RUNNING ? tracee_poll(&d->t) : 0;
 
+	if (r == -ECHILD && d != d->s->threads[0])
+		forget_main_thread(d->s->threads[0]);
 	if (r >= 0 && d->t.stop == TRACEE_CLONE)
 		r = pass_birth(d, deadline);
 	prompt_restore(d->t.pid, &d->prompt);

@@ -261,7 +261,7 @@ static void let_go(struct deputy *d, int sig)
 	d->state = DEPUTY_NONE;
 }
 
-static void handle_stop(struct deputy *d)
+void partial_stopped(struct deputy *d)
 {
 	struct user_regs_struct regs;
 	int64_t ret;
@@ -288,10 +288,4 @@ static void handle_stop(struct deputy *d)
 		(void)!tracee_resume(&d->t, TRACEE_TO_SYSCALL, 0);
 		break;
 	}
-}
-
-void partial_look(struct deputy *d)
-{
-	while (d->state == DEPUTY_FINISHES && tracee_poll(&d->t) > 0)
-		handle_stop(d);
 }

@@ -24,6 +24,6 @@ bool partial_after(struct deputy *d, int64_t ret);
 int partial_next(struct deputy *d) _must_check_; /* 1: the next piece is laid out */
 /* The thread is whole at home, with these registers. 1: it makes the rest of its call, and is not to be let go. */
 int partial_begin(struct deputy *d, const struct user_regs_struct *regs, uint64_t deadline) _must_check_;
-void partial_look(struct deputy *d); /* lets such a one go on from its stops, and go at the end */
+void partial_stopped(struct deputy *d); /* such a one stands or has ended: it goes on, or is let go */
 
 #endif

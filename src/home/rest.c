@@ -27,6 +27,20 @@ static bool any_left(const struct shepherd *s)
 	return false;
 }
 
+/* In this order, as a stop with the main thread's id may be that of a program which a late thread has executed. */
+static void look_at_threads(struct shepherd *s)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		if (s->threads[i]->state == DEPUTY_FINISHES)
+			(void)!tracee_poll(&s->threads[i]->t);
+	}
+	freeze_give_back_late(s);
+	for (size_t i = 0; i < s->threads_n; i++) {
+		if (s->threads[i]->state == DEPUTY_FINISHES && s->threads[i]->t.stop != TRACEE_RUNNING)
+			partial_stopped(s->threads[i]);
+	}
+}
+
 /* Godwit ends here: a call returns what it has done, as after any stop. A thread with our registers would be killed. */
 static void cut_short(struct shepherd *s)
 {
@@ -54,9 +68,7 @@ void rest_finish(struct shepherd *s)
 	leases_drop(s);
 	alone_drop(s);
 	for (;;) {
-		freeze_give_back_late(s);
-		for (size_t i = 0; i < s->threads_n; i++)
-			partial_look(s->threads[i]);
+		look_at_threads(s);
 		if (ends)
 			cut_short(s);
 		if (!any_left(s))

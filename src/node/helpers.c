@@ -38,7 +38,7 @@
 #include "roster.h"
 
 #define HELLO_NS (3 * NSEC_PER_SEC)
-#define FORKED_HELLO_NS (30 * NSEC_PER_SEC) /* it cannot try again, and its process would end */
+#define FORKED_HELLO_NS (30 * NSEC_PER_SEC) /* a process that has just been made may wait long for its turn */
 #define HELPERS_MAX 8192
 #define MESSAGE_MAX (64 * 1024)
 #define CALL_US_MAX (60U * 1000 * 1000)
@@ -641,8 +641,9 @@ static void helper_accept(void *arg, int fd, uint32_t events)
 	if (s < 0 || sock_peer_cred(s, &pid, &uid, &gid) < 0)
 		return;
 	if (helpers_full(n) || (uid != 0 && uid != n->uid && roster_check(n, pid, &e) < 0)) {
-		log_some(LOG_WARN_, "refused a helper's connection from process %d, user id %u: %s", pid, uid,
-			 e.code ? e.text : "there are too many helpers");
+		if (!e.code || !roster_is_like_shepherd(pid)) /* else its signal follows, and it connects again */
+			log_some(LOG_WARN_, "refused a helper's connection from process %d, user id %u: %s", pid, uid,
+				 e.code ? e.text : "there are too many helpers");
 		return;
 	}
 	if (helper_add(n, s, pid, HELLO_NS, &h) == 0)

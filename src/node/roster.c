@@ -81,6 +81,14 @@ static bool is_kept(const json_t *v)
 	return is_alive(v) || proc_is_hidden(pid_of(v));
 }
 
+/* A shepherd that only stays for a call of a process at home never greets. */
+static bool is_awaited(const json_t *v)
+{
+	struct proc_stat st;
+
+	return is_kept(v) && (proc_read_stat(pid_of(v), &st) < 0 || strcmp(st.comm, SHEPHERD_REST_COMM) != 0);
+}
+
 /* Leaves out what has ended; not each time, as that means a look at every one of them. */
 static void sweep_list(struct node *n)
 {
@@ -118,15 +126,34 @@ void roster_note(const struct helper *h)
 	note_process(h->node, h->os_pid, h->user, h->comm);
 }
 
-/* The rights that /proc shows would not do alone: who connects may execute a privileged program afterwards. */
-void roster_signalled(struct node *n, pid_t sender)
+static bool has_our_users(pid_t pid)
 {
+	char path[40], ours[256], its[256];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/uid_map", pid);
+	return file_read_small("/proc/self/uid_map", ours, sizeof(ours)) >= 0 &&
+	       file_read_small(path, its, sizeof(its)) >= 0 && strcmp(ours, its) == 0;
+}
+
+/* Neither a set-uid program nor a user namespace passes, should one have got the pid of a shepherd. */
+bool roster_is_like_shepherd(pid_t pid)
+{
+	const uint64_t needed = 1ULL << CAP_SYS_PTRACE | 1ULL << CAP_KILL;
 	struct proc_stat st;
 	char rights[24];
+	uid_t uids[4];
+	gid_t gids[4];
 
-	if (sender > 0 && roster_check(n, sender, NULL) < 0 && proc_read_stat(sender, &st) == 0 &&
-	    strcmp(st.comm, SHEPHERD_COMM) == 0 && proc_read_status(sender, "CapEff", rights, sizeof(rights)) == 0 &&
-	    (strtoull(rights, NULL, 16) >> CAP_SYS_PTRACE & 1))
+	return pid > 0 && proc_read_stat(pid, &st) == 0 && strcmp(st.comm, SHEPHERD_COMM) == 0 &&
+	       proc_read_uids(pid, uids, gids) == 0 && uids[1] != 0 && has_our_users(pid) &&
+	       proc_read_status(pid, "CapEff", rights, sizeof(rights)) == 0 &&
+	       (strtoull(rights, NULL, 16) & needed) == needed;
+}
+
+/* What /proc shows would not do alone: who connects may execute a program with capabilities afterwards. */
+void roster_signalled(struct node *n, pid_t sender)
+{
+	if (roster_check(n, sender, NULL) < 0 && roster_is_like_shepherd(sender))
 		note_process(n, sender, "", "");
 }
 
@@ -224,7 +251,7 @@ static void begin_awaiting(struct node *n)
 	r->awaited = json_array();
 	json_array_foreach(r->list, i, v)
 	{
-		if (is_kept(v))
+		if (is_awaited(v))
 			(void)json_array_append(r->awaited, v);
 	}
 	if (json_array_size(r->awaited))
@@ -237,7 +264,7 @@ bool roster_misses_any(const struct node *n)
 {
 	json_t *awaited = n->roster->awaited;
 
-	while (json_array_size(awaited) && !is_kept(json_array_get(awaited, 0)))
+	while (json_array_size(awaited) && !is_awaited(json_array_get(awaited, 0)))
 		(void)json_array_remove(awaited, 0);
 	return json_array_size(awaited);
 }

@@ -20,6 +20,7 @@ int roster_check(const struct node *n, pid_t pid,
 bool roster_misses_hidden(const struct node *n); /* /proc hides one that it misses */
 bool roster_misses_any(const struct node *n); /* a helper of an earlier daemon lives, but has not greeted */
 void roster_greeted(struct helper *h); /* notes it; one that is back gets the names of its guest again */
+bool roster_is_like_shepherd(pid_t pid); /* which is no proof */
 void roster_signalled(struct node *n, pid_t sender); /* by HELPER_PROOF_SIGNAL */
 void roster_note(const struct helper *h); /* its names have changed */
 

@@ -6,9 +6,11 @@
 """
 import contextlib
 import os
+import shutil
 import signal
 import subprocess
 import sys
+from collections.abc import Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import freezer  # noqa: E402
@@ -32,11 +34,14 @@ def end_others():
     while others[1].is_alive(): select.select([r], [], [], 0.1)[0] and os.read(r, 1 << 20)
     others[0].join()
     return sorted(results)
+def execute_beside_write():
+    threading.Thread(target=c.execl, args=(b'front/sh', b'sh', b'-c', b'/bin/true; /bin/true; exit 7', None)).start()
+    os.write(w, bytes(1 << 20))
 def needs_home_later():
     os.mkdir('naps'), threading.Event().wait(2)
     return c.unshare(0)
 '''
-SYS_WRITE, SYS_EPOLL_WAIT, SYS_OPENAT = 1, 232, 257
+SYS_WRITE, SYS_EXECVE, SYS_EPOLL_WAIT, SYS_OPENAT = 1, 59, 232, 257
 
 
 def program(y: Yard, host: str) -> Asked:
@@ -58,23 +63,37 @@ def await_hold(y: Yard, pid: int) -> int:
     return promises.wait_until('the shepherd stands', lambda: (s := y.helpers(pid)[0]) and '(stopped)' in promises.state(s) and s, 60, y.pump)
 
 
-def slow_open(y: Yard) -> None:
-    """The move is given up for the main thread. The others have stopped for it, and go on with their calls."""
+@contextlib.contextmanager
+def move_given_up(y: Yard, what: str, *calls: int) -> Iterator[Asked]:
+    """The program has begun that, and one of its threads has waited for a file system during a move."""
     with program(y, 'home') as g:
-        for name in 'behind', 'front', 'behind/d':
+        for name in 'behind', 'front':
             os.mkdir(f'{g.dir}/{name}')
+        shutil.copy('/bin/sh', f'{g.dir}/behind/sh')
         server = g.enter_context(subprocess.Popen(['bindfs', '-f', 'behind', 'front'], cwd=g.dir))
         g.callback(server.kill)
-        promises.wait_until('it is mounted', lambda: os.path.exists(f'{g.dir}/front/d'), 30, y.pump)
+        promises.wait_until('it is mounted', lambda: os.path.exists(f'{g.dir}/front/sh'), 30, y.pump)
         g.callback(subprocess.run, ['umount', '-l', f'{g.dir}/front'], check=True)
-        g('begin_others()')
         with stopped(y, server.pid):
-            g.begin('c.open(b"front/d", 0) > 0, end_others()')
-            await_calls(y, g.p.pid, SYS_OPENAT, SYS_EPOLL_WAIT, SYS_WRITE)
+            g.begin(what)
+            await_calls(y, g.p.pid, *calls)
             why = y.move(g.p.pid, 'h1')[4]
             assert 'does not stop' in why, why
+        yield g
+
+
+def slow_open(y: Yard) -> None:
+    """The move is given up for the main thread. The others have stopped for it, and go on with their calls."""
+    with move_given_up(y, 'begin_others(), c.open(b"front/sh", 0) > 0, end_others()', SYS_OPENAT, SYS_EPOLL_WAIT, SYS_WRITE) as g:
         got = g.end()
-        assert got == (True, [1, 1 << 20]), got
+        assert got == (None, True, [1, 1 << 20]), got
+
+
+def slow_exec(y: Yard) -> None:
+    """The new program takes the id of the main thread, which is making the rest of its write."""
+    with move_given_up(y, 'execute_beside_write()', SYS_EXECVE, SYS_WRITE) as g:
+        got = g.p.finish(y.pump)
+        assert got[0] == 7, got
 
 
 def needs_home(y: Yard) -> None:
@@ -107,14 +126,14 @@ def in_moves(y: Yard) -> None:
         assert [g('1 + 1') for g in guests] == [2, 2, 2]
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (slow_open, needs_home, in_moves)}
+CASES = {c.__name__.replace('_', '-'): c for c in (slow_open, slow_exec, needs_home, in_moves)}
 
 
 def run(argv: list[str]) -> None:
     names = promises.names_of(argv) or list(CASES)
     if not freezer.mount_of(1):
-        print('only slow-open is tried, as this machine has no freezer of version 1')
-        names = ['slow-open']
+        print('only slow-open and slow-exec are tried, as this machine has no freezer of version 1')
+        names = ['slow-open', 'slow-exec']
     y = promises.start_yard()
     promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in names])
 
