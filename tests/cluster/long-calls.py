@@ -282,7 +282,7 @@ def full_group(y: Yard) -> None:
         stack.callback(os.rmdir, group)
         g = stack.enter_context(guest(y))
         os.mkdir(f'{g.dir}/m')
-        subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=300M', 'tmpfs', f'{g.dir}/m'], check=True)
+        subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=4G', 'tmpfs', f'{g.dir}/m'], check=True)
         stack.callback(subprocess.run, ['umount', '-l', f'{g.dir}/m'], check=True)
         fd = g('new("m/f")')
         for name, text in ('memory.limit_in_bytes', '100M'), ('memory.oom_control', '1'), ('cgroup.procs', str(g.p.pid)):
