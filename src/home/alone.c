@@ -17,6 +17,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -343,19 +344,30 @@ bool alone_has_file(const struct shepherd *s, const struct stat *st)
 	return false;
 }
 
+/* -1: the call writes by none. */
+static int written_descriptor(const struct wire_call *m)
+{
+	if (m->nr == SYS_ioctl && ((uint32_t)m->args[1] == FICLONE || (uint32_t)m->args[1] == FICLONERANGE))
+		return (int)m->args[0];
+	for (size_t i = 0; i < ARRAY_SIZE(writes); i++) {
+		if (writes[i].nr == m->nr)
+			return (int)m->args[writes[i].fd];
+	}
+	return -1;
+}
+
 bool alone_is_written(const struct deputy *d)
 {
 	struct stat st;
 	char path[60];
-	size_t i = 0;
+	int fd;
 
 	if (!has_files(d->s))
 		return false;
-	while (i < ARRAY_SIZE(writes) && writes[i].nr != d->call.m.nr)
-		i++;
-	if (i == ARRAY_SIZE(writes))
+	fd = written_descriptor(&d->call.m);
+	if (fd < 0)
 		return sharers_call_passes(d);
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", d->s->pid, (int)d->call.m.args[writes[i].fd]);
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", d->s->pid, fd);
 	return stat(path, &st) == 0 && alone_has_file(d->s, &st);
 }
 

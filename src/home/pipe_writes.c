@@ -37,6 +37,7 @@
 #include "../syscalls/question.h"
 
 #define IDLE_MOST 64 /* calls; telling the room costs each of them some 10 us */
+#define SMALL_PAGES 32
 #define FULL_NS (4 * NSEC_PER_SEC) /* the link is taken for broken after six */
 #define TERMINAL_ROOM (64U << 10) /* so far the guest may be ahead of its terminal */
 #define THREADS_ROOM (16U << 10) /* the same with threads, whose handlers wait until that is written */
@@ -108,12 +109,13 @@ void pipe_writes_add(struct shepherd *s, struct pipe_writes *all, int fd)
 }
 
 /* At most, as pipe_room_for() says; the first page may be nearly read. A piece that was spliced takes a page of room,
- * however small it is. */
+ * however small it is. If we have not seen that happen, make_room() can still double a small pipe. */
 static uint64_t room_in_use(const struct shepherd_pipe *p, bool spliced)
 {
 	int bytes;
 
-	if (ioctl(p->own, FIONREAD, &bytes) < 0 || (spliced && (uint64_t)bytes > p->plain))
+	if (ioctl(p->own, FIONREAD, &bytes) < 0 ||
+	    ((uint64_t)bytes > p->plain && (spliced || pipe_pages(p->own) > SMALL_PAGES)))
 		return UINT32_MAX;
 	return bytes ? ((uint64_t)bytes / PIPE_PAGE * 2 + 2) * PIPE_PAGE : 0;
 }

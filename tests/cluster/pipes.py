@@ -281,6 +281,20 @@ def spliced(y: Yard) -> None:
         assert g.end() == (400 * 612, None)
 
 
+def spliced_at_home(y: Yard) -> None:
+    """The same with pieces that its shepherd has not seen, in a pipe that cannot grow."""
+    with piped(y) as (g, pipe):
+        with open(f'{g.dir}/f', 'wb') as f:
+            f.write(b'f' * 100)
+        fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 1 << 20)
+        g.move('home')
+        g('pack(120)')
+        g.move('h1')
+        g.begin('sum(os.write(out, bytes(1024)) for _ in range(300)), os.close(out)')
+        let_pass(y, 6)
+        assert len(pipe.readall()) == 120 * 612 + 300 * 1024 and g.end() == (300 * 1024, None)
+
+
 def size_after_stream(g: asked.Asked, pipe: BinaryIO) -> int:
     for i in range(0, 300000, 2000):  # each fits
         g(f'numbers(out, {i}, {i + 2000})')
@@ -354,7 +368,7 @@ def polled(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (ahead, between_children, asks_for_terminal, full, broken, threads, told_by_thread, two_descriptors,
-                                                   beside_file, awkward, stranger, spliced, shared, stream,
+                                                   beside_file, awkward, stranger, spliced, spliced_at_home, shared, stream,
                                                    of_many, sendfile, read_last, polled)}
 
 

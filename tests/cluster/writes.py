@@ -158,6 +158,19 @@ def full_group(y: Yard) -> None:
         assert got == (size, errno.ENOMEM) or (got is None and size >= 64 << 20), (got, size)
 
 
+def fills_disk(y: Yard) -> None:
+    """Its own fallocate() takes all that is free. The next write fails, and no byte is lost."""
+    with guest(y) as g:
+        os.mkdir(f'{g.dir}/memory')
+        promises.subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=300M', 'tmpfs', f'{g.dir}/memory'], check=True)
+        g.callback(promises.subprocess.run, ['umount', '-l', f'{g.dir}/memory'], check=True)
+        for _ in range(5):  # a heartbeat may notice it in time
+            g('globals().update({n: os.open(f"memory/{n}", os.O_WRONLY | os.O_CREAT | os.O_TRUNC) for n in ("rest", "log")})')
+            got = g('numbers(log, 0, 512), os.posix_fallocate(rest, 0, (300 << 20) - 4096), error_of(os.write, log, b"x")')
+            assert got == (512, None, errno.ENOSPC), got
+            g('os.close(log), os.close(rest)')
+
+
 def java_statistics(y: Yard) -> None:
     """Beside a mapped file, each write reaches the agent; but not beside that of a JVM. Who opens either finds all."""
     for magic, is_quick in (b'\xca\xfe\xc0\xc0', True), (b'else', False):
@@ -332,7 +345,7 @@ def nothing(y: Yard) -> None:
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     set_user_id, by_a_copy, first_touch, written, numbered_log, handler_writes, other_thread, times, in_memory, full_group, java_statistics, limit, placed, in_turns, vectors,
-    vectors_with_flags, fan_out, tells, records, appends, nothing, streams)}
+    fills_disk, vectors_with_flags, fan_out, tells, records, appends, nothing, streams)}
 
 
 def run(argv: list[str]) -> None:
