@@ -37,7 +37,7 @@
 #include "../syscalls/question.h"
 
 #define IDLE_MOST 64 /* calls; telling the room costs each of them some 10 us */
-#define SMALL_PAGES 32
+#define SMALL_PAGES 32 /* an ordinary pipe that was doubled once */
 #define FULL_NS (4 * NSEC_PER_SEC) /* the link is taken for broken after six */
 #define TERMINAL_ROOM (64U << 10) /* so far the guest may be ahead of its terminal */
 #define THREADS_ROOM (16U << 10) /* the same with threads, whose handlers wait until that is written */

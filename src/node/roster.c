@@ -5,10 +5,11 @@
  *
  * A helper that was started before this daemon has dropped to its user, and reconnects as that. It is believed because
  * the state directory has its pid and start time (helpers.json), written when the launcher told them.
+ * The run directory has a copy, as the disk may be full. Only root may make files there, so that one stays open.
+ * Until all of those are back, the tables would call their processes at home and this node empty. So clients wait.
+ *
  * The shepherd of a child that was made away from home may never have reached a daemon. It proves its rights by a
- * signal. The run directory has a copy, as the disk may be full. Only root may make files there, so that one stays
- * open. Until all of those are back, the tables would call their processes at home and this node empty. So clients
- * wait.
+ * signal, which its user may not send.
  */
 #include <errno.h>
 #include <fcntl.h>
