@@ -45,7 +45,6 @@
 #include "../base/fault.h"
 #include "../base/prompt.h"
 
-#define HANDSHAKE_NS (30 * NSEC_PER_SEC) /* to give up ends a child that was made here */
 #define SLICE_NS (NSEC_PER_SEC / 2)
 
 struct link_end {
@@ -406,7 +405,7 @@ int agent_link_start(struct agent *a, int fd, struct err *e)
 		return r;
 	}
 	link_offer_compression(a->link, a->run_dir);
-	r = link_handshake_wait(a->link, clock_mono_ns() + HANDSHAKE_NS, e);
+	r = link_handshake_wait(a->link, clock_mono_ns() + LINK_FIRST_NS, e);
 	if (r < 0)
 		return r;
 	link_set_accept(a->link, WIRE_FROM_SHEPHERD);

@@ -36,8 +36,6 @@
 #include "../base/prompt.h"
 #include "../base/zygote.h"
 
-#define ORDER_NS (30 * NSEC_PER_SEC) /* from the start of the agent to a running guest */
-
 static pid_t launcher;
 
 /* The launcher ends only agents whose guest nobody wants. An administrator would rather not lose one. */
@@ -59,7 +57,7 @@ static void on_order_deadline(void *arg)
 	struct agent *a = arg;
 
 	if (a->state < AGENT_RECEIVING)
-		agent_end(a, 1, "the process did not come in %llu s", ORDER_NS / NSEC_PER_SEC);
+		agent_end(a, 1, "the process did not come in %llu s", LINK_FIRST_NS / NSEC_PER_SEC);
 }
 
 int agent_begin(struct agent *a)
@@ -75,7 +73,7 @@ int agent_begin(struct agent *a)
 	}
 	loop_after_each(a->loop, agent_step, a);
 	r = loop_add_signals(a->loop, &set, on_signal, a);
-	if (r == 0 && !loop_add_timer(a->loop, clock_mono_ns() + ORDER_NS, on_order_deadline, a))
+	if (r == 0 && !loop_add_timer(a->loop, clock_mono_ns() + LINK_FIRST_NS, on_order_deadline, a))
 		r = -ENOMEM;
 	return r;
 }

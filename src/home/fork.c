@@ -105,7 +105,7 @@ static int link_up(struct shepherd *s, struct err *e)
 					       .port = s->port,
 					       .link_id = s->birth->link_id,
 					       .psk = {s->birth->psk, sizeof(s->birth->psk)}};
-	uint64_t deadline = clock_mono_ns() + BIRTH_LINK_NS;
+	uint64_t deadline = clock_mono_ns() + LINK_FIRST_NS;
 	int r;
 
 	while ((r = shepherd_open_link(s, &order, &s->link, &s->host_knows, e)) < 0 && clock_mono_ns() < deadline) {
@@ -131,7 +131,7 @@ static bool take_word(struct shepherd *s, int *ret)
 
 	s->birth->word = 0;
 	loop_remove(take_ptr(s->birth->watch));
-	return sock_wait(fd, POLLIN, clock_mono_ns() + BIRTH_LINK_NS) > 0 &&
+	return sock_wait(fd, POLLIN, clock_mono_ns() + LINK_FIRST_NS) > 0 &&
 	       recv(fd, ret, sizeof(*ret), MSG_DONTWAIT) == sizeof(*ret);
 }
 

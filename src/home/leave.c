@@ -65,7 +65,7 @@
 /* A move that is given up leaves the process where it is, but a child that was made on the host has no other place. */
 static uint64_t answer_deadline(const struct shepherd *s)
 {
-	return clock_mono_ns() + (s->threads_n && s->threads[0]->unborn ? BIRTH_LINK_NS : CONNECT_NS);
+	return clock_mono_ns() + (s->threads_n && s->threads[0]->unborn ? LINK_FIRST_NS : CONNECT_NS);
 }
 
 int shepherd_recv(struct link *link, struct wire_header *h, const uint8_t **body, uint64_t deadline_ns, struct err *e)

@@ -5,8 +5,6 @@
 
 #include "shepherd.h"
 
-#define BIRTH_LINK_NS (30 * NSEC_PER_SEC) /* as long as the agent of a new child waits for its link */
-
 /* 0, or the process goes on at home and e says why. */
 int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e) _must_check_;
 int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,

@@ -13,7 +13,8 @@
 /* So long a young process waits for its host's daemon to restart, and so often it is looked whether that is back. */
 #define HANDOVER_DAEMON_NS (60 * NSEC_PER_SEC)
 #define HANDOVER_LOOK_NS (100 * NSEC_PER_MSEC)
-/* Bytes of the connection to the daemon that are kept for the news of an end. With fewer, a young process waits too. */
+/* Bytes of the connection to the daemon that are kept for the news of an end. With fewer, a young process waits for
+ * that daemon too. */
 #define HANDOVER_ROOM (16 << 10)
 
 struct handover {

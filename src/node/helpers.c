@@ -38,7 +38,6 @@
 #include "roster.h"
 
 #define HELLO_NS (3 * NSEC_PER_SEC)
-#define FORKED_HELLO_NS (30 * NSEC_PER_SEC) /* a process that has just been made may wait long for its turn */
 #define HELPERS_MAX 8192
 #define MESSAGE_MAX (64 * 1024)
 #define CALL_US_MAX (60U * 1000 * 1000)
@@ -614,7 +613,7 @@ static int on_forked(struct helper *maker, const struct wire_helper_forked *m, i
 		return -EPROTO;
 	own = helpers_full(maker->node) ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 3);
 	if (own < 0 || fcntl(own, F_SETFL, O_NONBLOCK) < 0 ||
-	    helper_add(maker->node, own, (pid_t)m->helper, FORKED_HELLO_NS, &h) < 0) {
+	    helper_add(maker->node, own, (pid_t)m->helper, LINK_FIRST_NS, &h) < 0) {
 		log_warn("helper %lld has no connection: too many of them", (long long)m->helper);
 		if (own >= 0)
 			(void)close(own);

@@ -12,5 +12,8 @@
 #define LINK_PATIENCE_WORDS "five minutes" /* the same, for sentences */
 #define PATIENCE_MIN 10U /* seconds that somebody may say: pings come every four, */
 #define PATIENCE_MAX (7U * 24 * 3600) /* and the kernel counts milliseconds */
+/* So long the shepherd, the agent and the host's daemon wait for each other at a first link. To give up ends a child
+ * that was made on the host. */
+#define LINK_FIRST_NS (30 * NSEC_PER_SEC)
 
 #endif
