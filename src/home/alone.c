@@ -67,14 +67,6 @@ struct alone *alone_new(void)
 	return calloc(1, sizeof(struct alone));
 }
 
-/* Calls that write by a descriptor. */
-static const struct {
-	unsigned nr, fd; /* argument */
-} writes[] = {
-    {SYS_write, 0},     {SYS_pwrite64, 0}, {SYS_writev, 0}, {SYS_pwritev, 0},         {SYS_pwritev2, 0},
-    {SYS_fallocate, 0}, {SYS_sendfile, 0}, {SYS_splice, 2}, {SYS_copy_file_range, 2},
-};
-
 /* ---- whose it is ------------------------------------------------------------------------------------------------ */
 
 static bool is_local(const char *path)
@@ -349,11 +341,7 @@ static int written_descriptor(const struct wire_call *m)
 {
 	if (m->nr == SYS_ioctl && ((uint32_t)m->args[1] == FICLONE || (uint32_t)m->args[1] == FICLONERANGE))
 		return (int)m->args[0];
-	for (size_t i = 0; i < ARRAY_SIZE(writes); i++) {
-		if (writes[i].nr == m->nr)
-			return (int)m->args[writes[i].fd];
-	}
-	return -1;
+	return sysc_transfer(m->nr).writes || sysc_stores(m->nr) ? (int)m->args[sysc_target(m->nr)] : -1;
 }
 
 bool alone_is_written(const struct deputy *d)

@@ -221,13 +221,6 @@ static bool changes_writes(const struct wire_call *m)
 	return sysc_sets_mode(m->nr, m->args, &mode) && (mode & (S_ISUID | S_ISGID));
 }
 
-/* What the guest writes ahead counts on free space. */
-static bool may_have_filled_disk(const struct wire_call *m, int64_t ret)
-{
-	return ret == -ENOSPC || m->nr == SYS_fallocate || m->nr == SYS_sendfile || m->nr == SYS_splice ||
-	       m->nr == SYS_copy_file_range;
-}
-
 static int offer_new(struct deputy *d, int fd, uint64_t flags)
 {
 	lent_count_anew(d->s, fd);
@@ -301,7 +294,7 @@ int files_offer(struct deputy *d, int64_t ret)
 	}
 	sharers_note_trip(d);
 	r = changes_writes(&d->call.m) ? files_recall_ahead(s) : recall_emptied(d);
-	if (r == 0 && may_have_filled_disk(&d->call.m, ret))
+	if (r == 0 && (ret == -ENOSPC || sysc_stores(d->call.m.nr))) /* writing ahead counts on free space */
 		r = files_review(s);
 	if (r == 0)
 		r = files_check_shared(s);

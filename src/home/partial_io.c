@@ -72,7 +72,7 @@ static bool goes_on(const struct shepherd *s, unsigned nr, const uint64_t args[6
 
 	if (on == SYSC_ON_NOTHING)
 		return false;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, (int)args[sysc_rest_descriptor(nr)]);
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, (int)args[sysc_target(nr)]);
 	if (stat(path, &st) < 0)
 		return false;
 	if (on == SYSC_ON_ANY) /* into a pipe goes what has come and fits; the rest would wait, perhaps for ever */

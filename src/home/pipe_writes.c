@@ -155,7 +155,7 @@ void pipe_writes_note(struct pipe_writes *all, const struct wire_call *call)
 	/* Calls are refused unseen during a move; and flags can be set by a duplicate. */
 	bool unknown = call->seq != all->seq + 1 || all->recalled ||
 		       (call->nr == SYS_fcntl && call->args[1] == F_SETFL);
-	bool splices = call->nr == SYS_sendfile || call->nr == SYS_splice || call->nr == SYS_tee;
+	bool splices = sysc_splices(call->nr);
 
 	all->seq = call->seq;
 	all->splices |= splices;

@@ -25,7 +25,7 @@ WITH_LENGTH = {"iovin", "iovout", "mmsgin", "fdset", "caps"}
 SHOWS = ["none", "bytes", "ints", "time"]
 RULES = {"always": "ALWAYS", "ok": "OK", "pos": "POS", "intr": "INTR", "ret": "RET", "soft": "ALWAYS"}
 FLAGS = {"block", "range", "allocates", "counted", "reads", "writes", "waits", "receives", "spreads", "early", "offered", "fixed", "unfixes", "alters",
-         "signals"}
+         "signals", "stores", "splices"}
 CASE_FLAGS = {"early", "offered"}
 NAME = r"[a-z_][a-z0-9_]*"
 

@@ -103,6 +103,31 @@ bool sysc_allocates(unsigned nr)
 	return row && row->detail->allocates;
 }
 
+bool sysc_stores(unsigned nr)
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	return row && row->detail->stores;
+}
+
+bool sysc_splices(unsigned nr)
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	return row && row->detail->splices;
+}
+
+unsigned sysc_target(unsigned nr)
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	for (unsigned i = 0; row && i < row->detail->nargs; i++) {
+		if (strcmp(row->detail->arg[i].name, "fd_out") == 0)
+			return i;
+	}
+	return 0;
+}
+
 bool sysc_counted(unsigned nr)
 {
 	const struct sysc_row *row = sysc_row(nr);

@@ -42,11 +42,6 @@ static const struct row {
     {SYS_splice, SYS_splice, COPY, SYSC_ON_ANY, NONE, 4, 5, SPLICE_F_NONBLOCK},
 };
 
-unsigned sysc_rest_descriptor(unsigned nr)
-{
-	return nr == SYS_splice || nr == SYS_copy_file_range ? 2 : 0;
-}
-
 static const struct row *find(unsigned nr, const uint64_t args[6])
 {
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {

@@ -171,7 +171,6 @@ enum sysc_on {
 	SYSC_ON_ANY /* but a pipe */
 };
 enum sysc_on sysc_goes_on(unsigned nr, const uint64_t args[6]);
-unsigned sysc_rest_descriptor(unsigned nr); /* the argument that this is about; of a copy, its target */
 /* True when a signal that nobody wants may change the call's result, once it has woken the task: it ends early, or with
  * EINTR. Any other the kernel simply makes again. */
 bool sysc_disturbed(unsigned nr, const uint64_t args[6]);
@@ -198,6 +197,10 @@ bool sysc_begins_anew(unsigned nr, const uint64_t args[6], int64_t ret);
 
 /* True when the kernel counts the call among a process's reads and writes, /proc/PID/io. */
 bool sysc_counted(unsigned nr);
+/* The flags `stores` and `splices` of syscalls.tbl. */
+bool sysc_stores(unsigned nr);
+bool sysc_splices(unsigned nr);
+unsigned sysc_target(unsigned nr); /* the argument with the descriptor that it reads or writes; of a copy, its target */
 
 /* A call of the family of read(2) or write(2). Its first argument is the descriptor; all is false for any other. */
 struct sysc_transfer {

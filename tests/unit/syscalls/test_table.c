@@ -159,6 +159,10 @@ static void permissions(void **state)
 	assert_true(sysc_transfer(SYS_writev).vector && !sysc_transfer(SYS_writev).at);
 	assert_true(sysc_transfer(SYS_preadv2).flags && !sysc_transfer(SYS_preadv).flags);
 	assert_false(sysc_transfer(SYS_sendfile).writes || sysc_transfer(100000).reads);
+	assert_true(sysc_stores(SYS_fallocate) && !sysc_stores(SYS_tee) && !sysc_stores(100000));
+	assert_true(sysc_splices(SYS_tee) && !sysc_splices(SYS_copy_file_range) && !sysc_splices(100000));
+	assert_int_equal(sysc_target(SYS_write) + sysc_target(SYS_sendfile) + sysc_target(100000), 0);
+	assert_true(sysc_target(SYS_tee) == 1 && sysc_target(SYS_splice) == 2 && sysc_target(SYS_copy_file_range) == 2);
 	assert_true(sysc_waits(SYS_epoll_wait) && sysc_waits(SYS_read));
 	/* Interrupted, it has written some of it. */
 	assert_false(sysc_waits(SYS_write) || sysc_waits(SYS_execve) || sysc_waits(100000));
