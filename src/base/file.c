@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <linux/magic.h>
 #include <signal.h>
@@ -252,16 +253,31 @@ mode_t proc_fd_type(pid_t pid, int fd)
 	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE, &x) == 0 ? x.stx_mode & S_IFMT : 0;
 }
 
-bool proc_fd_is_read_only(pid_t pid, int fd)
+/* fs/proc/fd.c writes the head, and show_fd_locks() in fs/locks.c a line for each lock and lease. */
+int proc_read_fd(pid_t pid, int fd, struct proc_fd *ret)
 {
-	char path[60], text[512];
-	const char *flags;
+	char path[60], text[2048];
+	ssize_t n;
+	bool cut;
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", pid, fd);
-	if (file_read_small(path, text, sizeof(text)) < 0)
-		return false;
-	flags = strstr(text, "flags:");
-	return flags && (strtoul(flags + 6, NULL, 8) & O_ACCMODE) == O_RDONLY;
+	n = file_read_small(path, text, sizeof(text));
+	if (n < 0)
+		return (int)n;
+	if (sscanf(text, "pos: %" SCNu64 " flags: %o", &ret->position, &ret->flags) != 2)
+		return -EPROTO;
+	cut = (size_t)n == sizeof(text) - 1;
+	ret->locked = strstr(text, "\nlock:");
+	ret->holds_lock = ret->locked && (cut || strstr(text, " FLOCK ") || strstr(text, " OFDLCK "));
+	ret->leased = ret->locked && (cut || strstr(text, " LEASE "));
+	return 0;
+}
+
+bool proc_fd_is_read_only(pid_t pid, int fd)
+{
+	struct proc_fd info;
+
+	return proc_read_fd(pid, fd, &info) == 0 && (info.flags & O_ACCMODE) == O_RDONLY;
 }
 
 int proc_copy_fd(pid_t pid, int fd)

@@ -53,6 +53,16 @@ static inline bool proc_has_ended(char state, int64_t threads)
 	return state == 'X' || (state == 'Z' && threads <= 1);
 }
 
+/* What /proc/PID/fdinfo says of a descriptor. Where it has too many locks to read them all, it may have any kind. */
+struct proc_fd {
+	uint64_t position;
+	unsigned flags; /* O_ */
+	bool locked; /* it has a lock or lease of any kind */
+	bool holds_lock; /* one that lasts as long as the open file: flock(2), F_OFD_SETLK */
+	bool leased;
+};
+int proc_read_fd(pid_t pid, int fd, struct proc_fd *ret) _must_check_;
+
 int proc_open(pid_t pid, const char *name) _must_check_; /* /proc/PID/NAME for reading: a descriptor, or -errno */
 /* "TYPE SOURCE" of the mount with that id, as the process sees it; cut to fit. 0, or -ENOENT. */
 int proc_mount_source(pid_t pid, uint64_t mount, char *ret, size_t cap) _must_check_;

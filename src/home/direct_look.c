@@ -139,13 +139,12 @@ static bool may_be_mapped(const struct shepherd *s, const struct stat *st)
 
 bool direct_read_position(const struct shepherd *s, const struct direct_file *f, uint64_t *ret)
 {
-	char path[60], text[1024];
+	struct proc_fd info;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, f->numbers[0]);
-	if (file_read_small(path, text, sizeof(text)) < 5 || strncmp(text, "pos:", 4) != 0)
+	if (proc_read_fd(s->pid, f->numbers[0], &info) < 0)
 		return false;
-	*ret = strtoull(text + 4, NULL, 10);
-	return !strstr(text, "lock:") || (f->kind != DIRECT_LOOSE && fcntl(f->own, F_GETLEASE) == F_UNLCK);
+	*ret = info.position;
+	return !info.locked || (f->kind != DIRECT_LOOSE && fcntl(f->own, F_GETLEASE) == F_UNLCK);
 }
 
 /* As after nsenter(1). We cannot see whether the parent uses the same open file. */

@@ -24,7 +24,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -84,18 +83,16 @@ static int take_lease(const struct shepherd *s, const char *path, struct stat *s
 	return take_fd(&fd);
 }
 
-/* Our open() would break a lease that was taken by the guest's open file. That comes last among its locks.
+/* Our open() would break a lease that was taken by the guest's open file.
  * With O_DIRECT the guest wants no cache, and the kernel checks how its reads are aligned. */
 static bool may_open_old(const struct shepherd *s, int fd, uint64_t *ret_position)
 {
-	char path[60], text[2048];
-	unsigned flags;
-	ssize_t n;
+	struct proc_fd info;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
-	n = file_read_small(path, text, sizeof(text));
-	return n >= 0 && (size_t)n < sizeof(text) - 1 && !strstr(text, "LEASE") &&
-	       sscanf(text, "pos: %" SCNu64 " flags: %o", ret_position, &flags) == 2 && !(flags & O_DIRECT);
+	if (proc_read_fd(s->pid, fd, &info) < 0)
+		return false;
+	*ret_position = info.position;
+	return !info.leased && !(info.flags & O_DIRECT);
 }
 
 bool reads_could_lease(const struct shepherd *s, int fd)

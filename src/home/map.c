@@ -283,8 +283,9 @@ bool map_outlives_close(const struct deputy *d)
 {
 	const struct shepherd *s = d->s;
 	int fd = (int)d->call.m.args[0];
-	char path[60], text[1024];
+	struct proc_fd info;
 	struct statx st;
+	char path[60];
 
 	if (d->call.m.nr != SYS_close || s->shares) /* the mappings of such a deputy end with its execve() */
 		return false;
@@ -292,10 +293,8 @@ bool map_outlives_close(const struct deputy *d)
 	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_MODE | STATX_INO, &st) < 0 ||
 	    !S_ISREG(st.stx_mode) || !maps_beyond(&s->maps, st.stx_ino, 0))
 		return false;
-	if ((st.stx_mode & (S_IXUSR | S_IXGRP | S_IXOTH)) && !proc_fd_is_read_only(d->t.pid, fd))
-		return true;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", d->t.pid, fd);
-	return file_read_small(path, text, sizeof(text)) < 0 || strstr(text, " FLOCK ") || strstr(text, " OFDLCK ");
+	return proc_read_fd(d->t.pid, fd, &info) < 0 || info.holds_lock ||
+	       ((st.stx_mode & (S_IXUSR | S_IXGRP | S_IXOTH)) && (info.flags & O_ACCMODE) != O_RDONLY);
 }
 
 int deputy_map(struct deputy *d)

@@ -23,7 +23,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/param.h>
@@ -45,12 +44,9 @@
 /* With O_DIRECT each write is a packet: pipe(2). */
 static bool writes_packets(const struct shepherd *s, int fd)
 {
-	char path[60], text[256];
-	unsigned flags;
+	struct proc_fd info;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
-	return file_read_small(path, text, sizeof(text)) < 0 || sscanf(text, "pos: %*u flags: %o", &flags) != 1 ||
-	       (flags & O_DIRECT);
+	return proc_read_fd(s->pid, fd, &info) < 0 || (info.flags & O_DIRECT);
 }
 
 static struct shepherd_pipe *find_pipe(const struct pipe_writes *all, int fd)

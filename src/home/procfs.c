@@ -26,7 +26,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <linux/kcmp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -221,22 +220,6 @@ int procfs_opened(struct deputy *d, int64_t ret)
 }
 
 /* ---- read ------------------------------------------------------------------------------------------------------ */
-
-/* What the kernel says of a descriptor: where it stands, and how it was opened. */
-static int about_descriptor(const struct shepherd *s, int fd, uint64_t *pos, unsigned *flags)
-{
-	char path[60], text[512];
-	const char *p;
-	ssize_t n;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", s->pid, fd);
-	n = file_read_small(path, text, sizeof(text));
-	p = n > 0 ? strstr(text, "flags:") : NULL;
-	if (!p || sscanf(text, "pos: %" SCNu64, pos) != 1)
-		return n < 0 ? (int)n : -EPROTO;
-	*flags = (unsigned)strtoul(p + 6, NULL, 8);
-	return 0;
-}
 
 bool procfs_concerns(struct deputy *d)
 {
@@ -449,14 +432,15 @@ int procfs_begin(struct deputy *d)
 	const uint64_t *args = d->call.m.args;
 	const struct sysc_transfer t = sysc_transfer(d->call.m.nr);
 	struct shepherd_view *k;
-	unsigned flags;
+	struct proc_fd info;
 
 	d->call.begun_ns = clock_mono_ns();
-	if (d->view->of.kind == VIEW_HOME || about_descriptor(d->s, d->view->fd, &d->view->pos, &flags) < 0 ||
+	if (d->view->of.kind == VIEW_HOME || proc_read_fd(d->s->pid, d->view->fd, &info) < 0 ||
 	    (t.flags && (args[5] || args[3] == ~0ULL)))
 		return call_take_home(d, REASON_CALL_HOME);
+	d->view->pos = info.position;
 	/* An error, or nothing to do: the kernel says so. */
-	if ((flags & O_ACCMODE) == O_WRONLY || (flags & O_PATH) || !args[2] || (t.at && (int64_t)args[3] < 0))
+	if ((info.flags & O_ACCMODE) == O_WRONLY || (info.flags & O_PATH) || !args[2] || (t.at && (int64_t)args[3] < 0))
 		return call_start(d);
 	d->view->moves = !t.at;
 	if (t.at)
@@ -565,14 +549,13 @@ static void note_end(struct shepherd *s, int fd)
 {
 	struct shepherd_view *k;
 	struct view v;
-	uint64_t pos;
-	unsigned flags;
+	struct proc_fd info;
 
 	if (view_of_descriptor(s->pid, fd, &v) < 0 || v.kind < VIEW_MAPS || v.kind > VIEW_STATUS ||
-	    about_descriptor(s, fd, &pos, &flags) < 0 || !pos)
+	    proc_read_fd(s->pid, fd, &info) < 0 || !info.position)
 		return;
 	k = claim_view(s, fd, &v);
-	k->pos = pos;
+	k->pos = info.position;
 	k->ended = true;
 }
 
@@ -611,21 +594,22 @@ static void go_on_at_home(struct shepherd *s, int fd)
 	struct shepherd_view *k;
 	struct view v;
 	struct buf now, old;
-	uint64_t pos;
-	unsigned flags;
+	struct proc_fd info;
 	int64_t at;
 
-	if (view_of_descriptor(s->pid, fd, &v) < 0 || v.kind == VIEW_RIGHT || about_descriptor(s, fd, &pos, &flags) < 0)
+	if (view_of_descriptor(s->pid, fd, &v) < 0 || v.kind == VIEW_RIGHT || proc_read_fd(s->pid, fd, &info) < 0)
 		return;
-	k = find_view(s, fd, &v, pos);
+	k = find_view(s, fd, &v, info.position);
 	if (!k)
 		return;
 	buf_init(&now, 0);
 	buf_init(&old, 0);
 	if (view_read(&v, true, &now) == 0 && buf_append(&now, "", 1) == 0 &&
 	    buf_append(&old, buf_head(&k->text), k->text.len) == 0 && buf_append(&old, "", 1) == 0) {
-		pos = k->ended ? now.len - 1
-			       : view_position(v.kind, (char *)buf_head(&old), pos, (char *)buf_head(&now));
+		uint64_t pos = k->ended ? now.len - 1
+					: view_position(v.kind, (char *)buf_head(&old), info.position,
+							(char *)buf_head(&now));
+
 		if (tracee_syscall(t, &at, SYS_lseek, (uint64_t)fd, 0, SEEK_SET, 0, 0, 0) == 0)
 			(void)!tracee_syscall(t, &at, SYS_lseek, (uint64_t)fd, pos, SEEK_SET, 0, 0, 0);
 	}

@@ -463,20 +463,16 @@ static void check_timed_waits(struct inspect *x, pid_t pid)
 }
 
 /* How far it is read, the kernel does not say by a line but by a position, which means nothing elsewhere. */
-static bool reads_view(pid_t pid, const char *fd, const struct view *v)
+static bool reads_view(pid_t pid, int fd, const struct view *v)
 {
-	char path[300], info[512];
+	struct proc_fd info;
 	struct buf text;
-	uint64_t pos;
 	bool unread;
 
-	if (v->kind < VIEW_MAPS || v->kind > VIEW_STATUS)
-		return false;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%s", pid, fd);
-	if (file_read_small(path, info, sizeof(info)) <= 0 || sscanf(info, "pos: %" SCNu64, &pos) != 1 || !pos)
+	if (v->kind < VIEW_MAPS || v->kind > VIEW_STATUS || proc_read_fd(pid, fd, &info) < 0 || !info.position)
 		return false;
 	buf_init(&text, 0);
-	unread = view_read(v, false, &text) == 0 && pos < text.len;
+	unread = view_read(v, false, &text) == 0 && info.position < text.len;
 	buf_release(&text);
 	return unread;
 }
@@ -515,7 +511,7 @@ static int check_descriptors(struct inspect *x, pid_t pid)
 		 * its compiler. */
 		if (v.kind == VIEW_HOME && strcmp(strrchr(target, '/'), "/mem") != 0)
 			add(x, REASON_DESCRIPTOR, "its descriptor %s is %s, which shows its memory", d->d_name, target);
-		if (reads_view(pid, d->d_name, &v))
+		if (reads_view(pid, (int)strtol(d->d_name, NULL, 10), &v))
 			add(x, REASON_DESCRIPTOR, "it is just reading %s, its descriptor %s", target, d->d_name);
 		if (x->rings && strcmp(target, URING_NAME) == 0) /* check_rings() has judged it */
 			continue;

@@ -10,6 +10,8 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -160,6 +162,47 @@ static void own_stat_is_right(void **state)
 	assert_int_equal(gids[0], getgid());
 }
 
+static void expect_locks(int fd, bool locked, bool holds_lock, bool leased)
+{
+	struct proc_fd info;
+
+	assert_int_equal(proc_read_fd(getpid(), fd, &info), 0);
+	assert_int_equal(info.locked, locked);
+	assert_int_equal(info.holds_lock, holds_lock);
+	assert_int_equal(info.leased, leased);
+}
+
+static void lock_byte(int fd, int command, off_t at)
+{
+	struct flock byte = {.l_type = F_WRLCK, .l_start = at, .l_len = 1};
+
+	assert_int_equal(fcntl(fd, command, &byte), 0);
+}
+
+static void a_descriptor_is_described(void **state)
+{
+	int fd = memfd_create("described", MFD_CLOEXEC);
+	struct proc_fd info;
+
+	(void)state;
+	assert_true(lseek(fd, 1LL << 40, SEEK_SET) > 0 && fcntl(fd, F_SETFL, O_APPEND) == 0);
+	assert_int_equal(proc_read_fd(getpid(), fd, &info), 0);
+	assert_int_equal(info.position, 1LL << 40);
+	assert_int_equal(info.flags & (O_ACCMODE | O_APPEND), O_RDWR | O_APPEND);
+	expect_locks(fd, false, false, false);
+	lock_byte(fd, F_SETLK, 0);
+	expect_locks(fd, true, false, false);
+	assert_int_equal(flock(fd, LOCK_EX), 0);
+	expect_locks(fd, true, true, false);
+	assert_int_equal(flock(fd, LOCK_UN), 0);
+	for (off_t at = 2; at < 200; at += 2) /* more than are read */
+		lock_byte(fd, F_SETLK, at);
+	lock_byte(fd, F_OFD_SETLK, 1000);
+	expect_locks(fd, true, true, true);
+	(void)close(fd);
+	assert_int_equal(proc_read_fd(getpid(), fd, &info), -ENOENT);
+}
+
 static void what_reads_and_writes_is_counted(void **state)
 {
 	struct proc_io before, after;
@@ -265,6 +308,7 @@ int main(int argc, char **argv)
 	    cmocka_unit_test_setup_teardown(directories_are_made_with_their_parents, setup, teardown),
 	    cmocka_unit_test(children_are_listed_whole),
 	    cmocka_unit_test(own_stat_is_right),
+	    cmocka_unit_test(a_descriptor_is_described),
 	    cmocka_unit_test(what_reads_and_writes_is_counted),
 	    cmocka_unit_test(who_wants_a_cpu_is_counted),
 	    cmocka_unit_test(a_process_that_is_gone_is_esrch),
