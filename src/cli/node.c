@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/param.h>
 #include "base/clock.h"
 #include "wire/hold.h"
 #include "cli.h"
@@ -31,9 +32,10 @@ static int set(const struct cli *cx, const char *action, const char *node, json_
 }
 
 /* The daemon may be starting anew. */
-static int set_again(const struct cli *cx, const char *action, const char *node, json_t **reply, struct err *e)
+static int set_again(const struct cli *cx, const char *action, const char *node, uint64_t until_ns, json_t **reply,
+		     struct err *e)
 {
-	uint64_t deadline = clock_mono_ns() + HOPE_NS;
+	uint64_t deadline = MIN(clock_mono_ns() + HOPE_NS, until_ns);
 	int r;
 
 	do {
@@ -65,7 +67,7 @@ static int wait_until_empty(const struct cli *cx, const char *action, const char
 		if (now > deadline || now > hopeless)
 			return err_set(e, -ETIMEDOUT, "the time is over, and %u left on %s: %.300s", n,
 				       node ? node : "this node", left);
-		if (set_again(cx, action, node, reply, e) < 0)
+		if (set_again(cx, action, node, deadline, reply, e) < 0)
 			return e->code;
 		n = (unsigned)out_num(*reply, "expelling");
 	}

@@ -390,6 +390,13 @@ wait_for "drain has begun" 60 test -s "$work/drains"
 godwit sandbox kill n2 daemon
 wait $drain
 is "it waits on with the next daemon" 5 $?
+on n2 timeout 14 godwit node drain --wait --timeout 3s >"$work/drains-alone" 2>&1 &
+drain=$!
+wait_for "drain has begun again" 60 test -s "$work/drains-alone"
+on n2 mv "$control" "$control.away"
+wait $drain
+is "but not beyond its time while there is none" yes "$([ $? != 124 ] && echo yes)"
+on n2 mv "$control.away" "$control"
 on n2 godwit node undrain >/dev/null
 on n1 pkill -CONT -r T godwit-
 wait $order
