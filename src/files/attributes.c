@@ -98,6 +98,7 @@ static void ask_about(fuse_req_t req, fuse_ino_t ino, struct file *f, struct wir
 	if (f) /* its number means it only on the link by which it was opened */
 		c->remote = f->remote;
 	error = call_names(c, f, path, m);
+	c->by_open_file = m->file;
 	m->owner = m->what == FILES_CHANGE ? inode_identity(c->inode) : 0;
 	if (error)
 		call_fail(c, error);
@@ -161,8 +162,7 @@ void tree_reply_attributes(void *arg, const struct wire_files_answer *a)
 		call_fail(c, a->error == -ENOENT ? ESTALE : a->error ? a->error : EIO);
 		return;
 	}
-	/* The answer may be an open file's. Who has locked that asks next whether it still has its name. */
-	if (!c->inode->locked)
+	if (!c->by_open_file) /* that may have lost its name */
 		told_keep(c->tree->told, c->remote, c->inode->parent, c->inode->name, &e, TOLD_NS);
 	if (!inode_is(c->inode, &e) && !c->inode->top) {
 		call_fail(c, ESTALE); /* the name leads to another file now */

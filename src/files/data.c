@@ -189,9 +189,12 @@ static void opened(void *arg, const struct wire_files_answer *a)
 	struct wire_file_entry e;
 
 	if (!tree_entry(a, &e) || !inode_is(c->inode, &e)) {
+		int error = a->error ? abs(stale_if_gone(a->error)) : ESTALE;
+
 		file_close(t, f);
 		tree_changed(t, c->inode);
-		call_fail(c, a->error ? stale_if_gone(a->error) : ESTALE);
+		c->inode->refused = error == ESTALE ? fuse_req_ctx(c->req)->pid : 0;
+		call_fail(c, error);
 		return;
 	}
 	set_up(c, a, c->inode, &e);
@@ -230,13 +233,13 @@ void ask_open(struct call *c, struct wire_files_ask *m, int error, remote_fn fn)
 /* A file that has lost its name is opened by /dev/fd, or by a path that has just become another file's. After ESTALE
  * the kernel tries once more, and only in the first case it comes to the same inode. The number of an open file, or 0.
  */
-static uint32_t open_without_name(const struct call *c)
+static uint32_t open_without_name(const struct call *c, bool has_path)
 {
 	pid_t thread = fuse_req_ctx(c->req)->pid;
 	const struct file *f = c->inode->files;
 	bool again = c->inode->refused == thread;
 
-	c->inode->refused = thread;
+	c->inode->refused = has_path ? 0 : thread;
 	while (f && f->remote != c->remote)
 		f = f->next;
 	return again && thread && f ? f->number : 0;
@@ -253,10 +256,11 @@ static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		return;
 	readers_note_open(c->tree, fuse_req_ctx(req)->pid, c->inode->node);
 	error = inode_path(c->inode, NULL, path);
-	if (error == ESTALE && (m.to = open_without_name(c)))
+	if ((!error || error == ESTALE) && (m.to = open_without_name(c, !error)))
 		error = 0;
 	m.path = wire_str(m.to ? "" : path);
 	m.owner = m.to || error ? 0 : inode_identity_as_parent(c->inode->parent);
+	m.size = !m.to && fi->flags & O_TRUNC ? inode_identity(c->inode) : 0; /* opened() would be too late */
 	ask_open(c, &m, error, opened);
 }
 
@@ -424,11 +428,17 @@ static void control_file(fuse_req_t req, fuse_ino_t ino, int cmd, void *arg, str
 
 /* ---- writing ---------------------------------------------------------------------------------------------------- */
 
+/* An answer with an error does not say how much room there is. */
+static bool may_be_short(const struct wire_files_answer *a)
+{
+	return a->error || a->kept & FILES_SHORT;
+}
+
 static void note_error(struct file *f, const struct wire_files_answer *a, size_t size)
 {
 	if (!f->error)
 		f->error = a->error ? -a->error : a->value < size ? ENOSPC : 0;
-	f->is_short = a->kept & FILES_SHORT;
+	f->is_short = may_be_short(a);
 }
 
 /* A write that has been answered already. */
@@ -449,17 +459,31 @@ static void written_ahead(void *arg, const struct wire_files_answer *a)
 	free(w);
 }
 
-static void written(void *arg, const struct wire_files_answer *a)
+static void reply_count(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
 
-	c->file->is_short = a->kept & FILES_SHORT;
 	if (a->error) {
 		call_fail(c, a->error);
 		return;
 	}
 	(void)fuse_reply_write(c->req, a->value);
 	call_free(c);
+}
+
+static void written(void *arg, const struct wire_files_answer *a)
+{
+	struct call *c = arg;
+
+	c->file->is_short = may_be_short(a);
+	reply_count(c, a);
+}
+
+/* The request may take all the room there is. The next write finds out. */
+static void note_growth(fuse_req_t req, struct file *f)
+{
+	tree_changed(fuse_req_userdata(req), f->inode);
+	f->is_short = true;
 }
 
 static void write_file(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, off_t off,
@@ -557,7 +581,7 @@ static void allocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t off, off_t 
 				   .size = (uint64_t)len};
 	struct call *c = file_call(req, fi);
 
-	tree_changed(fuse_req_userdata(req), file_of(fi)->inode);
+	note_growth(req, file_of(fi));
 	if (c)
 		call_ask(c, &m, call_done);
 }
@@ -600,10 +624,10 @@ static void copy(fuse_req_t req, fuse_ino_t ino, off_t off, struct fuse_file_inf
 		(void)fuse_reply_err(req, EXDEV); /* the kernel reads and writes instead */
 		return;
 	}
-	tree_changed(fuse_req_userdata(req), file_of(to_fi)->inode);
+	note_growth(req, file_of(to_fi));
 	c = file_call(req, fi);
 	if (c)
-		call_ask(c, &m, written);
+		call_ask(c, &m, reply_count);
 }
 
 void data_ops(struct fuse_lowlevel_ops *ops)

@@ -41,7 +41,7 @@ struct inode {
 	uint64_t lent_size; /* as the kernel was told last, which believes it for a moment */
 	int64_t lent_ctime_ns;
 	bool lent_anew; /* with another size, which the kernel takes only when who has asked runs again */
-	pid_t refused; /* the thread that has last tried to open it without its name */
+	pid_t refused; /* the thread that has last got ESTALE from opening it */
 	bool locked; /* somebody here has had a lock on it */
 	struct file *files; /* through which it is open */
 };

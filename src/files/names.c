@@ -223,6 +223,7 @@ static void link_name(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, con
 	m.other = wire_str(other);
 	tree_changed_name(c->tree, c->parent, new_name);
 	tree_doubt(c->tree, i);
+	m.owner = inode_identity(i);
 	m.size = inode_identity_as_parent(c->parent);
 	call_ask(c, &m, reply_entry);
 }

@@ -37,7 +37,7 @@ static int on_dropped(struct serve *s, struct asked *q)
 	return SILENT;
 }
 
-enum { ITSELF = 1, DIRECTORY = 2, OTHER_DIRECTORY = 4 };
+enum { ITSELF = 1, DIRECTORY = 2, OTHER_DIRECTORY = 4, ITSELF_TOO = 8 };
 
 static const struct {
 	serve_fn *fn;
@@ -50,8 +50,8 @@ static const struct {
     [FILES_MAKE] = {serve_make, .names = DIRECTORY},
     [FILES_REMOVE] = {serve_remove, .names = DIRECTORY},
     [FILES_RENAME] = {serve_rename, .names = DIRECTORY | OTHER_DIRECTORY},
-    [FILES_LINK] = {serve_link, .names = OTHER_DIRECTORY},
-    [FILES_OPEN] = {serve_open, .names = DIRECTORY},
+    [FILES_LINK] = {serve_link, .names = ITSELF | OTHER_DIRECTORY},
+    [FILES_OPEN] = {serve_open, .names = DIRECTORY | ITSELF_TOO},
     [FILES_CLOSE] = {serve_close, true},
     [FILES_READ] = {serve_read, true},
     [FILES_WRITE] = {serve_write, true},
@@ -79,7 +79,8 @@ static bool is_stale(const struct asked *q)
 	unsigned names = q->f ? 0 : known[q->m->what].names;
 
 	return (names & (ITSELF | DIRECTORY) && serving_leads_elsewhere(q->path, names & DIRECTORY, q->m->owner)) ||
-	       (names & OTHER_DIRECTORY && serving_leads_elsewhere(q->other, true, q->m->size));
+	       (names & OTHER_DIRECTORY && serving_leads_elsewhere(q->other, true, q->m->size)) ||
+	       (names & ITSELF_TOO && serving_leads_elsewhere(q->path, false, q->m->size));
 }
 
 /* 0, LATER, or -EPROTO. */

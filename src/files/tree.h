@@ -75,6 +75,7 @@ struct call {
 	size_t size;
 	uint64_t at;
 	unsigned flags;
+	bool by_open_file; /* the question has named no path */
 	struct loop_watch *again; /* a lock is tried again */
 	struct wire_files_ask lock;
 	char name[NAME_MAX + 1], new_name[NAME_MAX + 1];

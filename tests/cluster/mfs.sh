@@ -124,6 +124,11 @@ on n2 sh -c 'cd /run && mkdir -p lower/d up work layers && touch lower/d/a lower
 is "a directory that overlayfs copies up" "" "$(g sh -c 'cd /run/mfs/n2/run/layers/d && rm a && timeout 0.6 tail -f /dev/null; rm b' 2>&1)"
 says "a full disk" 1 "No space left" g dd if=/dev/zero of=/run/mfs/n2/run/many/f bs=64k count=32
 has "has what was said to be written" "$(on n2 stat -c %s /run/many/f) bytes" "$(cat "$work/said")"
+is "each further write fails, too" "28 28 28 28" "$(g "$python" -c 'import os, sys
+fd = os.open(sys.argv[1], os.O_WRONLY | os.O_APPEND)
+for _ in range(4):
+    try: print("wrote", os.write(fd, bytes(65536)))
+    except OSError as e: print(e.errno)' /run/mfs/n2/run/many/f 2>&1 | xargs)"
 
 echo "# programs do there what they do here"
 programs='cd "$1" && export HOME=/nonexistent && git -c init.defaultBranch=m init -q . && echo "int main(void) { return 3; }" >a.c && git add a.c &&

@@ -17,6 +17,12 @@ near = pathlib.Path(sys.argv[2])
 RECORDS, WRITERS = 150, 4
 
 
+def let_pass(seconds):
+    until = time.monotonic() + seconds
+    while time.monotonic() < until:
+        os.sched_yield()
+
+
 def appends():
     fd = os.open('appended', os.O_WRONLY | os.O_CREAT)
     fcntl.fcntl(fd, fcntl.F_SETFL, os.O_APPEND)
@@ -37,9 +43,7 @@ def replaced_directory():
     (near / 'out').rename(near / 'old')
     (near / 'out').mkdir()
     (near / 'out/new').touch()
-    until = time.monotonic() + 0.6  # so long a name may have come by the path: docs/files.md
-    while time.monotonic() < until:
-        os.sched_yield()
+    let_pass(0.6)  # so long a name may have come by the path: docs/files.md
     for step in (lambda: os.unlink('new', dir_fd=out), lambda: os.mkdir('made', dir_fd=out),
                  lambda: os.open('created', os.O_CREAT, dir_fd=out), lambda: os.rename('appended', 'moved', dst_dir_fd=out)):
         with contextlib.suppress(OSError):
@@ -66,6 +70,34 @@ def removed_lock():
         found.append((os.fstat(fd).st_nlink, os.path.exists('lock')))
         os.close(fd)
     return found
+
+
+def rotate(name):
+    fd = os.open(name, os.O_RDWR | os.O_CREAT)
+    (near / name).rename(near / f'{name}.1')
+    (near / name).write_text('new')
+    return fd
+
+
+def reopened_after_rotation():
+    """As by >/dev/stderr."""
+    fd = rotate('reopened')
+    with open(f'/dev/fd/{fd}', 'w') as f:
+        f.write('message')
+    return (near / 'reopened').read_text(), (near / 'reopened.1').read_text()
+
+
+def linked_after_rotation():
+    """It may fail."""
+    fd = rotate('linked')
+    subprocess.run(['ln', '-L', f'/dev/fd/{fd}', 'link'], pass_fds=[fd], stderr=subprocess.DEVNULL)
+    return (near / 'linked').stat().st_nlink
+
+
+def watched_for_rotation():
+    fd = rotate('watched')
+    let_pass(0.05)  # what stat() has said is out of date
+    return os.fstat(fd).st_ino == os.stat('watched').st_ino
 
 
 def listed_late():
@@ -121,5 +153,6 @@ def size_under_lock():
     return (near / 'records').stat().st_size
 
 
-for case in appends, replaced_directory, removed_lock, listed_late, modes, late_error, size_under_lock:
+for case in (appends, replaced_directory, removed_lock, linked_after_rotation, watched_for_rotation, reopened_after_rotation, listed_late,
+             modes, late_error, size_under_lock):
     print(case.__name__, case())
