@@ -9,6 +9,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "base/clock.h"
@@ -305,6 +307,7 @@ int verb_recipe(struct cli *cx)
 			   .argv = cx->argv + 2,
 			   .sync = make_is(cx->argv[0], MAKE_SYNCED)};
 	bool here = input_is_shared() || !is_named_so(&r);
+	off_t input = lseek(0, 0, SEEK_CUR);
 	int code;
 
 	if (r.fd == 0 || r.fd == 1 || r.fd == 2) /* make has closed one: nothing of ours is to be in its place */
@@ -317,20 +320,55 @@ int verb_recipe(struct cli *cx)
 	do {
 		wait_for_place(&r, here);
 		code = run_there(&r, &here);
+		if (code < 0 && input >= 0) /* the next run is to read the same */
+			(void)lseek(0, input, SEEK_SET);
 	} while (code < 0);
 	return code;
 }
 
 /* ---- godwit cc --------------------------------------------------------------------------------------------------- */
 
+static bool names_descriptor(const char *word)
+{
+	return !strcmp(word, "-") || strstr(word, "/dev/std") || strstr(word, "/dev/fd/") ||
+	       strstr(word, "/proc/self/");
+}
+
+/* The node checks only that it shares the working directory. A file in its own /tmp would be lost. */
+static bool lands_elsewhere(const char *output)
+{
+	char path[PATH_MAX];
+	struct stat here, st;
+	struct statfs fs;
+	const char *dir;
+
+	(void)snprintf(path, sizeof(path), "%s", output);
+	dir = dirname(path);
+	return strcmp(output, "/dev/null") != 0 && stat(".", &here) == 0 && stat(dir, &st) == 0 &&
+	       st.st_dev != here.st_dev && statfs(dir, &fs) == 0 && !place_is_shared_type((uint64_t)fs.f_type);
+}
+
+/* The value of the option that word[0] begins with, or NULL. */
+static const char *value_of(char **word, const char *option)
+{
+	size_t n = strlen(option);
+
+	return strncmp(*word, option, n) != 0 ? NULL : (*word)[n] ? *word + n : word[1];
+}
+
 /* Questions to the compiler and links are done here: they are short, or read what is in the caches here. */
 static bool compiles(char **argv)
 {
 	bool found = false;
 
-	for (; *argv && strcmp(*argv, "-") != 0; argv++)
+	for (; *argv; argv++) {
+		const char *output = value_of(argv, "-o") ? value_of(argv, "-o") : value_of(argv, "-MF");
+
+		if (names_descriptor(*argv) || (output && lands_elsewhere(output)))
+			return false;
 		found |= !strcmp(*argv, "-c") || !strcmp(*argv, "-S");
-	return found && !*argv; /* "-" is standard input, which is here */
+	}
+	return found;
 }
 
 /* The node that has least to do, by the daemon; false: this one, or there is none to ask. */

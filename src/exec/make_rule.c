@@ -51,6 +51,21 @@ static bool add(struct script *s, struct word *w, char c)
 	return true;
 }
 
+/* A cd in it lasts up to its end. */
+static bool subshell(struct script *s, char end)
+{
+	char dir[PATH_MAX];
+	bool ok;
+
+	if (++s->depth > DEPTH)
+		return refuse(s);
+	(void)snprintf(dir, sizeof(dir), "%s", s->l->dir);
+	ok = list(s, end);
+	(void)snprintf(s->l->dir, sizeof(s->l->dir), "%s", dir);
+	s->depth--;
+	return ok;
+}
+
 /* ---- what stands for text ---------------------------------------------------------------------------------------- */
 
 /* The commands between `...` or $(...), whose words become parts of a word. */
@@ -59,14 +74,11 @@ static bool printed(struct script *s, struct word *w, char end)
 	struct make_tool outer = s->l->tool;
 	bool sub = s->l->sub, ok;
 
-	if (++s->depth > DEPTH)
-		return refuse(s);
 	s->l->tool = (struct make_tool){.kind = TOOL_NONE};
 	s->l->sub = w->printed = true;
-	ok = list(s, end);
+	ok = subshell(s, end);
 	s->l->tool = outer;
 	s->l->sub = sub;
-	s->depth--;
 	return ok && add(s, w, 'x');
 }
 
@@ -272,17 +284,8 @@ static bool command(struct script *s)
 
 static bool in_parentheses(struct script *s)
 {
-	char dir[PATH_MAX];
-	bool ok;
-
-	if (++s->depth > DEPTH)
-		return refuse(s);
-	(void)snprintf(dir, sizeof(dir), "%s", s->l->dir);
 	s->p++;
-	ok = list(s, ')');
-	(void)snprintf(s->l->dir, sizeof(s->l->dir), "%s", dir);
-	s->depth--;
-	return ok;
+	return subshell(s, ')');
 }
 
 /* Commands up to the end, which is taken, too. */

@@ -130,6 +130,10 @@ g env GODWIT_CC=./compiler make -s -j4 CC='godwit cc' </dev/null >"$work/out" 2>
 compared 'CC="godwit cc"'
 is "the program is right" 5 "$(g ./program; echo $?)"
 says "an error of the source" 1 "error:" g sh -c 'echo nonsense >bad.c; godwit cc -c bad.c' </dev/null
+on n1 sh -c 'mkdir -m 777 /run/objects'
+for node in n2 n3; do on $node mkdir -m 777 /run/objects; done
+is "sources and objects that only this node has" 8 "$(g sh -c 'for i in 1 2 3 4; do
+	cat f1.c | godwit cc -x c -c /dev/stdin -o piped$i.o; godwit cc -c f1.c -o /run/objects/$i.o; done; nm piped?.o /run/objects/*.o' </dev/null 2>&1 | grep -c ' T f1')"
 says "what is asked of the compiler" 0 "Free Software" g godwit cc --version
 says "without a daemon" 0 "" g env GODWIT_SOCKET=/nonexistent/socket godwit cc -c main.c
 

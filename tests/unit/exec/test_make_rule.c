@@ -86,6 +86,7 @@ static void test_leaves(void **state)
 	expect_leaves("/bin/bash ../libtool  --tag=CC   --mode=compile gcc -g -O2 -MF sub/.deps/x.Tpo -c -o x.lo x.c",
 		      "");
 	expect_leaves("(cd sub && gcc -c x.c); gcc -c y.c 2>&1 >/dev/null", "/build");
+	expect_leaves("gcc -c `cd sub; echo x.c` -o ../x.o", "");
 	expect_leaves("set -e; echo '  CC  x.o'; trap 'rm -f x.o; trap - HUP; kill -s HUP $$' HUP; gcc -c -o x.o x.c; "
 		      "scripts/basic/fixdep .x.o.d x.o 'gcc -c' > .x.o.cmd; rm -f .x.o.d",
 		      "/build");
