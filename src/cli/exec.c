@@ -448,7 +448,8 @@ int verb_exec(struct cli *cx)
 {
 	static struct exec_tail said;
 	_cleanup_free_ char **env = environment(cx);
-	struct exec_session s = {.at = cx->at, .dir = cli_value(cx, "dir"), .env = env, .patient = true};
+	struct exec_session s = {
+	    .at = cx->at, .dir = cli_value(cx, "dir"), .env = env, .patient = true, .owns_output = true};
 	uint64_t begin = clock_mono_ns();
 	enum exec_result r;
 	struct err e = {0};

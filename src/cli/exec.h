@@ -40,6 +40,7 @@ struct exec_session {
 	bool sync; /* godwit make --sync: see EXEC_START */
 	bool defers; /* a signal that would end us waits a moment for the start, so that we see the command end */
 	bool ends_whole; /* a signal that asks for the end goes to the command's group, however it came */
+	bool owns_output; /* nothing else of this process will write to descriptor 1 */
 	struct given given; /* what it is to have open besides */
 	const char
 	    *far; /* NULL, or the directory that it is to have from here, as the node does not share it: exec/far.h */

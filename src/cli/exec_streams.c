@@ -370,11 +370,10 @@ static void lost(struct carrying *c, struct err *e)
 		over(c, EXEC_RETRY);
 		return;
 	}
+	/* It may have begun, although we have not heard of that. */
 	(void)err_reason(e, CLI_REASON_LINK_LOST, -ECONNRESET,
-			 c->s->started
-			     ? "the broker (godwit-execd) was lost; what has become of the command is not known"
-			     : "the broker (godwit-execd) was lost");
-	over(c, c->s->started ? EXEC_LOST : EXEC_NOT_BEGUN);
+			 "the broker (godwit-execd) was lost; what has become of the command is not known");
+	over(c, EXEC_LOST);
 }
 
 static void on_broker(struct carrying *c, struct err *e)
@@ -470,6 +469,20 @@ static void let_go(int fd)
 		(void)dup2(null, fd);
 }
 
+static bool is_drained(const struct outlet *o)
+{
+	return o->ended && !o->waiting.len;
+}
+
+/* A command that has closed its output may wait for what the reader does then. */
+static void pass_on_end(struct carrying *c)
+{
+	if (!c->begun || !is_drained(&c->out[1]) || c->out[1].closed || c->s->tty || !c->s->owns_output)
+		return;
+	c->out[1].closed = true;
+	let_go(1);
+}
+
 /* The command has ended, but processes that it has started still hold its outputs. Here they would outlive it, and
  * their output would come when it comes; so a process of ours does as well. It also waits for a slow reader. */
 static void leave_behind(struct carrying *c, struct err *e)
@@ -487,7 +500,7 @@ static void leave_behind(struct carrying *c, struct err *e)
 	}
 	while (!c->over || has_output(c)) {
 		for (int i = 1; i < 3 && pid == 0; i++)
-			if (c->out[i].ended && !c->out[i].waiting.len)
+			if (is_drained(&c->out[i]))
 				let_go(i);
 		(void)step(c, e);
 	}
@@ -526,7 +539,7 @@ enum exec_result exec_carry(struct exec_session *s, struct err *e)
 	if (s->defers)
 		exec_defer_signals(&c);
 	while ((!(c.over || (c.ended && !c.unsent)) || has_output(&c)) && step(&c, e))
-		;
+		pass_on_end(&c);
 	exec_admit_signals(&c);
 	if (!c.over || has_output(&c))
 		leave_behind(&c, e);

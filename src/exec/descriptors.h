@@ -39,7 +39,7 @@ struct descriptor {
 	int number;
 	enum descriptor_kind kind;
 	bool needed; /* without it the command is not to begin */
-	int same; /* SAME: as which */
+	int same; /* SAME: as which. FILE: 0, or an earlier one that is the same open file; older nodes ignore that */
 	int flags; /* FILE: of open(2), those that last */
 	uint64_t offset, mode, dev, ino, rdev, size, mtime_ns, ctime_ns, fs_type;
 	char boot[65], path[PATH_MAX]; /* path is empty when it has none */

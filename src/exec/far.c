@@ -11,6 +11,7 @@
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 #include "../base/cleanup.h"
@@ -116,4 +117,13 @@ int far_enter(const char *top, const struct place *want, const char *node, struc
 	if (!getcwd(now, sizeof(now)) || strcmp(now, dir) != 0) /* by a link: names would differ in what is made */
 		return err_reason(e, REASON_DIRECTORY, -EXDEV, "%.200s has another name there", dir);
 	return 0;
+}
+
+/* Nobody waits for a file to be closed on its node. But statfs(2) always asks that node, behind all that went before.
+ */
+void far_await_closes(void)
+{
+	struct statfs fs;
+
+	(void)statfs(".", &fs);
 }

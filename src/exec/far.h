@@ -21,5 +21,7 @@ int far_top(const char *dir, char top[static PATH_MAX]) _must_check_;
 int far_enter(const char *top, const struct place *want, const char *node, struct err *e) _must_check_;
 /* Where the files of that node are shown here. -ENOENT: nowhere */
 int far_root(const char *node, char root[static PATH_MAX]) _must_check_;
+/* After far_enter(): returns when the caller's node has closed the files that were closed here. */
+void far_await_closes(void);
 
 #endif

@@ -22,9 +22,9 @@ bool given_same_file(int a, int b)
 
 	if (r == 0)
 		return true;
-	/* Opened twice, a pipe or terminal still is one stream; of files that is another matter. */
+	/* Opened twice, a pipe or terminal still is one stream; a file only if both append. */
 	return fstat(a, &x) == 0 && fstat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino &&
-	       !S_ISREG(x.st_mode);
+	       (!S_ISREG(x.st_mode) || fcntl(a, F_GETFL) & fcntl(b, F_GETFL) & O_APPEND);
 }
 
 /* Does a word of the command name the descriptor, as /dev/fd/63 or, for a shell, <&3? */
@@ -104,6 +104,15 @@ static int like_a_stream(unsigned open, int fd, bool opened_anew)
 	return -1;
 }
 
+/* A lower descriptor above 2 that is the same open file, or 0. */
+static int like_another(int fd)
+{
+	for (int i = 3; i < fd && fd < DESCRIPTORS_END; i++)
+		if (!(fcntl(i, F_GETFD) & FD_CLOEXEC) && syscall(SYS_kcmp, getpid(), getpid(), KCMP_FILE, fd, i) == 0)
+			return i;
+	return 0;
+}
+
 static int add_one(struct given *g, size_t *n, unsigned open, int fd, char *const argv[], struct err *e)
 {
 	static struct descriptor d;
@@ -115,6 +124,8 @@ static int add_one(struct given *g, size_t *n, unsigned open, int fd, char *cons
 	if (same >= 0) {
 		d = (struct descriptor){.number = fd, .kind = DESCRIPTOR_SAME, .same = same};
 		r = 0;
+	} else {
+		d.same = like_another(fd);
 	}
 	d.needed = needed;
 	g->needed |= needed;

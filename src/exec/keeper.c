@@ -318,6 +318,9 @@ static int open_given(const struct life *k, const struct keeper_start *s, const 
 
 	if (d->kind == DESCRIPTOR_SAME)
 		return copy_of(k, s, d->same, tty);
+	for (size_t i = 0; d->same && i < k->n_given; i++)
+		if (k->given[i].number == d->same && (fd = fcntl(k->given[i].fd, F_DUPFD_CLOEXEC, 3)) >= 0)
+			return fd;
 	fd = descriptor_open(d, e);
 	if (fd < 0 && d->number == 0 && (d->flags & O_ACCMODE) == O_RDONLY && s->fd[0] >= 0 &&
 	    d->size <= d->offset + DESCRIPTORS_CONTENT)
@@ -381,7 +384,10 @@ static bool bring_to_server(struct life *k)
 	k->syncing = fork();
 	if (k->syncing == 0) {
 		set_signals(0, 0);
-		place_written();
+		if (k->sync)
+			place_written();
+		if (k->far)
+			far_await_closes();
 		_exit(0);
 	}
 	return k->syncing > 0;
@@ -409,7 +415,7 @@ static void look(struct life *k)
 		k->main = 0;
 		k->ended = (struct keeper_note){.kind = NOTE_ENDED, .value = status, .usage = exec_usage_of(&used)};
 		forget_given(k);
-		ended = !k->sync || !bring_to_server(k);
+		ended = !(k->sync || k->far) || !bring_to_server(k);
 	}
 	if (!ended)
 		return;

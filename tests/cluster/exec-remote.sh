@@ -185,6 +185,10 @@ seq 3 | while read -r l; do $r echo "$l"; done
 { $r sh -c 'read -r x <&3; echo $x'; cat <&3; } 3<lines
 $r sh -c 'echo first >&5; echo second >&5' 5>new; cat new
 $r sh -c 'echo "where 1 leads" >&3' 3>&1 1>/dev/null
+$r sh -c 'echo first on 3 >&3; echo 4 >&4; echo last >&3' 3>twice 4>&3; cat twice
+$r sh -c 'for i in $(seq 200); do echo o$i; echo e$i >&2; done' >>both 2>>both; cksum both; rm both
+rm -f answer; mkfifo answer
+$r bash -c 'exec >&-; read -r -t 20 x <>answer; echo "the reader has seen the end: $x" >&2' | { cat; until echo yes | dd of=answer oflag=nonblock 2>/dev/null || [ $((n += 1)) = 999 ]; do :; done; }
 $r sh -c 'cat <&4; echo x >&4' 4</dev/null; echo $?
 (flock 9; $r echo "with a lock of this node") 9>/run/$(id -un)/lock
 exec 7<lines 8< <(sleep 1000)
@@ -355,6 +359,10 @@ on n1 sh -c 'echo of n1 >/run/only-here/file; echo of n1 >/run/both/file; chmod 
 is "one that it may use from here" "/run/both of n1" "$(g sh -c 'cd /run/both && godwit exec --node n2 --own-dir sh -c "pwd; cat file"' 2>&1 | tr '\n' ' ' | sed 's/ $//')"
 is "each command sees it as it is by then" "" "$(g sh -c 'cd /run/both && for i in 1 2 3; do
 	touch gone && godwit exec --node n2 --own-dir ls >/dev/null && rm gone && godwit exec --node n2 --own-dir mkdir gone && rmdir gone; done' 2>&1)"
+godwit sandbox net loss n2 3 2>/dev/null
+is "and has closed its files when it ends" "" "$(g sh -c 'cd /run/both && echo x >closed && for i in $(seq 25); do
+	godwit exec --node n2 --own-dir flock closed cat closed >/dev/null && flock -n closed truncate -s 2 closed || echo $i; done' 2>&1)"
+godwit sandbox net loss n2 0 2>/dev/null
 is "which nothing else there sees" "" "$(on n2 ls /run/both)"
 says "but not one that others here do not see either" 125 "that only this process has" on n1 unshare -m sh -c 'mount -t tmpfs none /run/both && cd /run/both && godwit exec --node n2 --own-dir ls'
 says "nor where it has no place" 125 "n2: /run/only-here has no place there: No such file" g sh -c 'cd /run/only-here && godwit exec --node n2 --own-dir cat file'
@@ -439,6 +447,17 @@ code broker 125
 has "the broker killed: it is said" "was lost" "$(cat "$work/broker/err")"
 wait_for "and the command has gone" 20 none n2 1999
 there "there is another broker" n2 uname -n
+rm -f ran
+broker=$(on n1 pgrep -u games -n godwit-execd)
+on n2 pkill -STOP -u games godwit-execut
+start unheard n1 -u games godwit exec --node n2 --or-local sh -c 'uname -n >>ran'
+wait_for "a command is on its way" 20 on n2 sh -c "ss -Htnp state established | awk '/godwit-execut/ && \$1 > 200 { n++ } END { exit !n }'"
+on n1 kill -STOP "$broker"
+on n2 pkill -CONT -u games godwit-execut
+wait_for "and runs" 20 test -s ran
+on n1 kill -KILL "$broker"
+code unheard 125
+is "a broker that is lost before it has told of the start: nothing runs twice" n2 "$(cat ran)"
 begin keeper sh -c 'echo up; sleep 1666 & exec sleep 1666'
 # shellcheck disable=SC2016 # expanded in the node
 on n2 sh -c 'for p in /proc/[0-9]*; do [ "$(cat $p/comm 2>/dev/null)" = godwit-keeper ] && kill -KILL ${p#/proc/}; done'
