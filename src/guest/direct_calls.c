@@ -18,6 +18,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 
@@ -53,6 +54,16 @@ static bool is_of_descriptor(unsigned nr, const uint64_t args[6])
 	return nr == SYS_fcntl && (args[1] == F_GETFD || args[1] == F_SETFD || args[1] == F_GETFL);
 }
 
+/* Home's kernel cannot flush our cache. And our writes, which are not root's, would clear a set-ID bit. */
+static bool concerns_writes(const struct direct_file *f, unsigned nr, const uint64_t args[6])
+{
+	uint64_t mode;
+
+	if (nr == SYS_sync || nr == SYS_syncfs)
+		return f->kind == DIRECT_COHERENT || f->kind == DIRECT_LOOSE;
+	return sysc_sets_mode(nr, args, &mode) && (mode & (S_ISUID | S_ISGID));
+}
+
 /* May the call, made at home, use the position or see other content than the host has? */
 bool direct_needs_home(const struct direct_file *f, unsigned nr, const uint64_t args[6])
 {
@@ -63,7 +74,9 @@ bool direct_needs_home(const struct direct_file *f, unsigned nr, const uint64_t 
 		return f->kind != DIRECT_TEMPORARY && (f->writes || nr == SYS_exit_group);
 	if (apart && (nr == SYS_linkat || (nr == SYS_ioctl && (uint32_t)args[1] == FICLONERANGE_)))
 		return true;
-	if (f->kind == DIRECT_LOOSE && sysc_has_path(nr)) /* it may be this file's */
+	if (f->kind == DIRECT_LOOSE && (sysc_has_path(nr) || nr == SYS_recvmsg)) /* it may lead to this file */
+		return true;
+	if (f->writes && concerns_writes(f, nr, args))
 		return true;
 	for (size_t i = 0; i < f->numbers_n; i++) {
 		int fd = f->numbers[i];

@@ -29,6 +29,7 @@
 #include <setjmp.h>
 #include <stdio.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 
 #include "../base/clock.h"
 #include "../base/env.h"
@@ -131,6 +132,10 @@ int main(int argc, char **argv)
 	buf_init(&a.segments, 0);
 	buf_init(&a.later, 0);
 	(void)signal(SIGPIPE, SIG_IGN);
+	/* A LimitFSIZE= of our own unit is not meant for the guest's memory. If it stays, that is an error with a text.
+	 */
+	(void)signal(SIGXFSZ, SIG_IGN);
+	(void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){RLIM_INFINITY, RLIM_INFINITY});
 	if (!make_parts(&a) || loop_new(&a.loop) < 0 || agent_begin(&a) < 0) {
 		log_error("the agent cannot start");
 		return 1;

@@ -187,7 +187,8 @@ static bool is_encrypted(int fd)
 	return statx(fd, "", AT_EMPTY_PATH, 0, &x) < 0 || (x.stx_attributes & STATX_ATTR_ENCRYPTED);
 }
 
-/* The lease is only granted if the file is not open in another way, and tells when somebody opens it by /proc. */
+/* The lease is only granted if the file is not open in another way, and tells when somebody opens it by /proc. Its
+ * signal would follow an F_SETOWN or F_SETSIG of the process. */
 static int offer_temporary(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m, unsigned trips)
 {
 	uint64_t size = (uint64_t)f->st.st_size;
@@ -195,12 +196,20 @@ static int offer_temporary(struct deputy *d, struct direct_file *f, struct wire_
 
 	if (size > DIRECT_TEMPORARY_MOST / 2 || size > TEMPORARY_SMALL + (uint64_t)trips * TRIP_BYTES ||
 	    !direct_has_room(own, DIRECT_TEMPORARY_MOST) || quota_applies(own) || is_encrypted(own) ||
-	    fcntl(own, F_SETLEASE, F_WRLCK) < 0)
+	    fcntl(own, F_GETOWN) || fcntl(own, F_GETSIG) || fcntl(own, F_SETLEASE, F_WRLCK) < 0)
 		return 0;
 	r = send_offer(d, f, m);
 	if (r > 0)
 		r = temporary_send(d->s, m->file, own, size);
 	return r < 0 ? r : 1;
+}
+
+/* An fsync() on the host knows nothing of this kernel's cache. */
+static bool flush_for_host(const struct direct_file *f)
+{
+	bool written = (f->flags & O_ACCMODE) != O_RDONLY && f->st.st_size;
+
+	return !(f->kind == DIRECT_LOOSE || (f->kind == DIRECT_COHERENT && written)) || fsync(f->own) == 0;
 }
 
 static int offer_named(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m)
@@ -212,7 +221,7 @@ static int offer_named(struct deputy *d, struct direct_file *f, struct wire_dire
 
 	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", f->own);
 	n = readlink(link, path, sizeof(path) - 1);
-	if (n <= 0 || (f->kind == DIRECT_LOOSE && (!direct_is_named_loose(s->direct, path) || fsync(f->own) < 0)) ||
+	if (n <= 0 || (f->kind == DIRECT_LOOSE && !direct_is_named_loose(s->direct, path)) || !flush_for_host(f) ||
 	    direct_id_read(&id, f->own, s->pid) < 0)
 		return 0;
 	m->id = (struct wire_bytes){(void *)&id, sizeof(id)};
@@ -251,6 +260,8 @@ static int offer_file(struct deputy *d, int fd, struct direct_file *f, unsigned 
 	unsigned *skip;
 	int r;
 
+	if (s->late_errors) /* only a call at home can report one */
+		return 0;
 	if (s->direct->n == DIRECT_FILES || !direct_look_at(s, fd, f) || !owners_map(s, &f->st.st_uid, &f->st.st_gid))
 		return 0;
 	if (f->kind == DIRECT_TEMPORARY

@@ -45,7 +45,7 @@ bool writes_cannot_fail(const struct shepherd *s, int fd, struct stat *st)
 /* True: the host is to hear of it as number s->files->last. */
 static bool lend_written(struct shepherd *s, int fd, struct stat *ret)
 {
-	_cleanup_close_ int own = lent_is_plain(s, fd) ? proc_copy_fd(s->pid, fd) : -1;
+	_cleanup_close_ int own = !late_errors_have(s, fd) && lent_is_plain(s, fd) ? proc_copy_fd(s->pid, fd) : -1;
 
 	if (own < 0 || !writes_cannot_fail(s, own, ret) ||
 	    !lent_add(

@@ -32,6 +32,11 @@ static struct late_error **find(struct shepherd *s, int fd)
 	return at;
 }
 
+bool late_errors_have(struct shepherd *s, int fd)
+{
+	return *find(s, fd);
+}
+
 static int take(struct late_error **at)
 {
 	_cleanup_free_ struct late_error *e = *at;

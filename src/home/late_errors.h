@@ -5,6 +5,7 @@
 
 #include "shepherd.h"
 
+bool late_errors_have(struct shepherd *s, int fd); /* then its writes have to come here */
 void late_errors_note(struct shepherd *s, int fd, int error); /* -errno */
 void late_errors_before(struct deputy *d); /* its call is about to be made, with d->call.args */
 int64_t late_errors_result(struct deputy *d, int64_t ret); /* what the guest is to hear of a call that returned ret */

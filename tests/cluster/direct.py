@@ -359,6 +359,16 @@ def limit(y):
             same(g(f'fd = {how};; say_of(pieces, fd, 100), os.fstat(fd).st_size'), (-27, 50500))
 
 
+def helpers_limit(y: Yard) -> None:
+    """A soft limit that the helpers inherit, as from their service, keeps no guest away."""
+    old = resource.prlimit(y.p.pid, resource.RLIMIT_FSIZE, (100 << 20, -1))
+    try:
+        with Guest(y) as g:
+            assert g.on_host(g('temporary(10)'))
+    finally:
+        resource.prlimit(y.p.pid, resource.RLIMIT_FSIZE, old)
+
+
 def own_lease(y):
     """The host's open file neither keeps the process from a lease nor breaks one; nor does it keep a program busy that was written."""
     with Guest(y) as g:
@@ -452,6 +462,37 @@ def loose_input(y: Yard) -> None:
         same(g.read('local/copy'), b'01234' + lines(20000))
         assert not g.on_host(g('os.close(fd);; fd = os.open("f", os.O_RDWR);; fd')), 'it could overtake a write'
         g('os.close(fd);; os.chdir("/")')
+
+
+def loose_received(y: Yard) -> None:
+    """By a descriptor that it receives, it reads what it has written by its own."""
+    with Guest(y, 'home') as g:
+        if not enter_loose_mount(g):
+            return
+        y.send(f'direct {g.dir}/mount')
+        g.callback(y.send, 'direct yes')
+        g('a, b = socket.socketpair();; child(lambda: socket.send_fds(a, [b"x"], [os.open("f", os.O_RDONLY)]) - 1)')
+        g('fd = os.open("f", os.O_RDWR);; 0')
+        promises.wait_until('it is direct', lambda: g.on_host(g('os.pread(fd, 1, 0);; fd')), 30, y.pump)
+        same(g('two = socket.recv_fds(b, 1, 1)[1][0];; os.pread(two, 7, 0), os.pwrite(fd, b"written", 0), os.pread(two, 7, 0)'), (b'0000000', 7, b'written'))
+
+
+def set_id(y: Yard) -> None:
+    """Root's writes keep the bits that it has set."""
+    with Guest(y) as g:
+        for name, chmod in ('f', 'os.fchmod(fd, 0o4755)'), ('g', 'os.chmod("g", 0o4755)'):
+            assert g.on_host(g(f'fd = os.open("{name}", os.O_RDWR | os.O_CREAT);; pieces(fd, 20);; fd'))
+            same(g(f'{chmod};; pieces(fd, 20);; os.fstat(fd).st_mode & 0o7777'), 0o4755, chmod)
+
+
+def owned(y: Yard) -> None:
+    """Whoever opens a temporary file sends its owner no signal."""
+    with Guest(y) as g:
+        for how in 'fcntl.F_SETOWN, os.getpid()', 'fcntl.F_SETSIG, 37':
+            fd = g(f'fd = temporary(0);; fcntl.fcntl(fd, {how});; pieces(fd, 300);; os.getsid(0);; fd')
+            with open(f'/proc/{g.p.pid}/fd/{fd}', 'rb') as f:
+                same(f.read(), pieces(300), how)
+        assert g.has_stayed()
 
 
 def fuse_written(y: Yard) -> None:
@@ -603,7 +644,8 @@ def too_large(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (native, ends, own_vector, nothing_else, positions, shared, threads, storm, replaced, rights, turned_off, order, killed,
-                                                   silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, loose_input, fuse_written,
+                                                   silent_home, silent_home_awaited, limit, own_lease, left_behind, loose, loose_input, loose_received,
+                                                   fuse_written, set_id, owned, helpers_limit,
                                                    temporary, other_clock, reserved, unlinked, full_disk, synced, no_room, too_large, slow_opener)}
 LONG = 'silent-home', 'silent-home-awaited', 'threads', 'storm', 'too-large'
 

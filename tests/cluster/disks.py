@@ -273,7 +273,7 @@ def far(kind, y):
 def failed_ahead(y: Yard):
     """(guest, descriptor) with a late error. Without extents a file ends at 16 GiB, and a seek beyond that is answered ahead."""
     with disk('ext4', options=('-b1024', '-O^extent,^64bit')) as place, guest(y) as g:
-        fd = g(f'os.open("{place}/f", os.O_WRONLY | os.O_CREAT)')
+        fd = g(f'os.open("{place}/f", os.O_RDWR | os.O_CREAT)')
         assert g(f'fill({fd}, 100, 1000), os.lseek({fd}, 1 << 38, 0)') == ((1000, 0), 1 << 38)
         yield g, fd
 
@@ -303,6 +303,17 @@ def late_error(y: Yard) -> None:
             assert g(f'c.{call.format(fd)}, ctypes.get_errno()') == (-1, errno.EINVAL), call
             assert os.path.getsize(name) == 1000, call
             assert 'close' in call or g(f'os.write({fd}, b"xx")') == 2
+
+
+def late_error_read_on(y: Yard) -> None:
+    """The host does not get the file again before the error is told."""
+    for direct in 'yes', 'no':
+        with failed_ahead(y) as (g, fd):
+            y.send(f'direct {direct}')
+            g.callback(y.send, 'direct no')
+            y.helpers(g.p.pid)
+            g(f'len([os.pread({fd}, 1, 0) for _ in range(600)])')
+            assert g(f'c.pwrite({fd}, b"xx", 2, 1000), ctypes.get_errno()') == (-1, errno.EINVAL), direct
 
 
 def late_error_untold(y: Yard) -> None:
@@ -493,6 +504,7 @@ CASES = {
     'full-before-write': ('tmpfs', full_before_write),
     **{f'{kind}-far': (kind, functools.partial(far, kind)) for kind in ('ext4', 'tmpfs')},
     'late-error': ('ext4', late_error), 'late-error-untold': ('ext4', late_error_untold),
+    'late-error-read-on': ('ext4', late_error_read_on),
     'quota': ('btrfs', functools.partial(quota, os.O_CREAT)), 'quota-temporary': ('btrfs', functools.partial(quota, os.O_TMPFILE)),
     'one-inode-shared': ('btrfs', one_inode_shared), 'one-inode-twin': ('btrfs', one_inode_twin),
     'twin-read': ('btrfs', twin_read), 'twin-differs': ('btrfs', twin_differs),
