@@ -640,7 +640,9 @@ static void helper_accept(void *arg, int fd, uint32_t events)
 	if (s < 0 || sock_peer_cred(s, &pid, &uid, &gid) < 0)
 		return;
 	if (helpers_full(n) || (uid != 0 && uid != n->uid && roster_check(n, pid, &e) < 0)) {
-		if (!e.code || !roster_is_like_shepherd(pid)) /* else its signal follows, and it connects again */
+		if (e.code && roster_is_like_shepherd(pid)) /* its signal follows, and it connects again */
+			log_some(LOG_INFO_, "process %d looks like a shepherd, but has yet to prove that", pid);
+		else
 			log_some(LOG_WARN_, "refused a helper's connection from process %d, user id %u: %s", pid, uid,
 				 e.code ? e.text : "there are too many helpers");
 		return;
