@@ -78,5 +78,6 @@ enum exec_result exec_attempt(struct exec_session *s, struct err *e);
 void exec_look(struct exec_session *s, bool no_stdin, bool no_tty);
 /* EXEC_START is in s->f.out: carries it through. Signals are caught only while the command runs. */
 enum exec_result exec_carry(struct exec_session *s, struct err *e);
+void exec_tell_unwritten(struct exec_session *s, int error); /* of its output; a success becomes a failure */
 
 #endif

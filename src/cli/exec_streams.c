@@ -509,7 +509,7 @@ static void leave_behind(struct carrying *c, struct err *e)
 }
 
 /* The command has not learned of it, or only as the end of a reader. */
-static void tell_unwritten(struct exec_session *s, int error)
+void exec_tell_unwritten(struct exec_session *s, int error)
 {
 	(void)fprintf(stderr, "godwit: the output of the command cannot be written: %s\n", strerror(error));
 	if (!s->status || (WIFSIGNALED(s->status) && WTERMSIG(s->status) == SIGPIPE))
@@ -550,7 +550,7 @@ enum exec_result exec_carry(struct exec_session *s, struct err *e)
 	if (c.unread && c.result == EXEC_DONE && c.used >= c.in.sent)
 		tell_unread(&c);
 	if (c.out[1].error)
-		tell_unwritten(s, c.out[1].error);
+		exec_tell_unwritten(s, c.out[1].error);
 	if (c.result == EXEC_DONE && WIFSIGNALED(s->status))
 		exec_pass_on_typed(&c, WTERMSIG(s->status), SIG_IGN);
 	exec_release_signals(s);

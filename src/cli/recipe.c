@@ -223,6 +223,7 @@ static int run_there(struct recipe *r, bool *here)
 	uint64_t ended;
 	char why[400] = "";
 	off_t ends[3];
+	int error;
 
 	said.n = 0;
 	said.text[0] = '\0';
@@ -243,7 +244,9 @@ static int run_there(struct recipe *r, bool *here)
 	result = exec_attempt(&s, &e);
 	if (r->known.far) {
 		again = !s.interrupted && (result != EXEC_DONE || failed_far(s.status));
-		recipe_let_go(&held, !again);
+		error = recipe_let_go(&held, !again);
+		if (error && error != -EPIPE)
+			exec_tell_unwritten(&s, -error);
 		said.n = 0;
 	}
 	if (s.interrupted) { /* whatever came of it, it is not to run again */

@@ -38,7 +38,7 @@ void recipe_hold(struct recipe_held *h)
 	}
 }
 
-static void pass_on(int from, int to)
+static int pass_on(int from, int to)
 {
 	char text[65536];
 	off_t at = 0;
@@ -49,25 +49,26 @@ static void pass_on(int from, int to)
 		if (n < 0 && errno == EAGAIN)
 			(void)poll(&(struct pollfd){.fd = to, .events = POLLOUT}, 1, -1);
 		else if (n < 0 && errno != EINTR)
-			return;
+			return -errno;
 		at += n > 0 ? n : 0;
 	}
+	return 0;
 }
 
-void recipe_let_go(struct recipe_held *h, bool counts)
+int recipe_let_go(struct recipe_held *h, bool counts)
 {
 	bool same = is_same(1, 2);
+	int r = 0;
 
-	for (int i = 1; i < 3; i++) {
-		if (h->own[i - 1] < 0)
-			continue;
-		if (counts && !(i == 2 && same))
-			pass_on(i, h->own[i - 1]);
-	}
+	if (counts && h->own[0] >= 0)
+		r = pass_on(1, h->own[0]);
+	if (counts && h->own[1] >= 0 && !same)
+		(void)pass_on(2, h->own[1]); /* programs go on without their messages */
 	for (int i = 1; i < 3; i++) {
 		if (h->own[i - 1] < 0)
 			continue;
 		(void)dup2(h->own[i - 1], i);
 		(void)close(h->own[i - 1]);
 	}
+	return r;
 }

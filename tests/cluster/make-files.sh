@@ -120,6 +120,20 @@ own godwit make --quiet >"$work/out" 2>"$work/err" || bad "once more: $(cat "$wo
 is "they see what has changed" 63 "$(own ./program; echo $?)"
 own godwit make --quiet -k wrong1.o wrong2.o wrong3.o wrong4.o >"$work/out" 2>&1
 is "each error is told once" "2 4" "$? $(grep -c 'error: ' "$work/out")"
+# The first recipe takes make's input and gives it back; the second one keeps this node busy.
+cat >"$work/streams.mk" <<'END'
+first:
+	@sleep 0.5
+hold:
+	@$(shell sleep 0.1)sleep 2
+read: first
+	@gcc -x c -c - -o read.o
+print: first
+	@gcc -M main.c
+END
+streams() { own sh -c "exec godwit make --quiet -sj4 -f $work/streams.mk first hold $1"; }
+says "a recipe that runs again reads its input again" 2 "error: " streams 'read <wrong1.c'
+says "output that cannot be written is a failure" 2 "No space left" streams 'print >/dev/full'
 # missing there: what is below /tmp needs no directory of that name
 for node in n2 n3; do on $node mount -t tmpfs none /tmp; done
 own godwit make -B >"$work/out" 2>"$work/err" || bad "where it is missing: $(cat "$work/err")"
