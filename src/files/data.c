@@ -25,6 +25,11 @@ struct file *file_of(const struct fuse_file_info *fi)
 	return (struct file *)(uintptr_t)fi->fh; // NOLINT(performance-no-int-to-ptr)
 }
 
+bool file_has_lost_lease(const struct file *f)
+{
+	return f->cached && !f->kept;
+}
+
 /* ---- opening and closing ---------------------------------------------------------------------------------------- */
 
 static struct file *file_new(struct remote *r)
@@ -310,10 +315,38 @@ static void create_file(fuse_req_t req, fuse_ino_t parent, const char *name, mod
 	ask_open(c, &m, error, created);
 }
 
+static bool is_read_without_lease(const struct inode *i)
+{
+	const struct file *f = i->files;
+
+	while (f && !file_has_lost_lease(f))
+		f = f->next;
+	return f;
+}
+
+static void released(void *arg)
+{
+	struct call *c = arg;
+
+	file_close(c->tree, c->file);
+	call_fail(c, 0);
+}
+
+/* Pages that came under this file's lease would outlast it, and be shown by the file that has none. */
 void data_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-	file_close(fuse_req_userdata(req), file_of(fi));
-	(void)fuse_reply_err(req, 0);
+	struct tree *t = fuse_req_userdata(req);
+	struct file *f = file_of(fi);
+	struct call *c = f->kept && is_read_without_lease(f->inode) ? malloc(sizeof(*c)) : NULL;
+
+	if (!c) {
+		file_close(t, f);
+		(void)fuse_reply_err(req, 0);
+		return;
+	}
+	*c = (struct call){.tree = t, .req = req, .file = f};
+	notice_content(t->notices, (uintptr_t)f->inode, 0, 0);
+	notices_then(t->notices, released, c);
 }
 
 /* ---- what the kernel keeps -------------------------------------------------------------------------------------- */
@@ -362,7 +395,7 @@ struct call *file_call(fuse_req_t req, const struct fuse_file_info *fi)
 static void was_read(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
-	bool again = c->file->cached && !c->file->kept;
+	bool again = file_has_lost_lease(c->file);
 	fuse_ino_t ino = (uintptr_t)c->inode;
 
 	if (a->error) {

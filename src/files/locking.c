@@ -51,6 +51,8 @@ static void catch_up(struct call *c, const struct wire_files_answer *a)
 	struct wire_file_entry e;
 
 	tree_changed(c->tree, c->inode);
+	if (file_has_lost_lease(c->file)) /* another one's private mapping may have left pages */
+		notice_content(c->tree->notices, (uintptr_t)c->inode, 0, 0);
 	if (tree_entry(a, &e))
 		tree_is_now(c->tree, c->inode, &e);
 	else /* a node of version 0.1.0 */

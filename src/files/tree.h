@@ -129,6 +129,7 @@ struct call *open_call(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_in
 void ask_open(struct call *c, struct wire_files_ask *m, int error, remote_fn fn); /* with an errno it fails instead */
 /* Is the name another thing's by now than the kernel believes? By ESTALE it looks for it once more. */
 int stale_if_gone(int error);
+bool file_has_lost_lease(const struct file *f); /* the kernel still reads it through its cache */
 void file_opened(struct file *f, struct inode *i);
 void file_close(struct tree *t, struct file *f);
 

@@ -100,6 +100,18 @@ def watched_for_rotation():
     return os.fstat(fd).st_ino == os.stat('watched').st_ino
 
 
+def read_beside_another():
+    """A descriptor that has seen one change sees the next, although somebody else has read the file in between."""
+    (near / 'watched-by-two').write_text('1')
+    fd, seen = os.open('watched-by-two', os.O_RDONLY), ''
+    for text in '2345':
+        (near / 'watched-by-two').write_text(text)
+        fcntl.flock(fd, fcntl.LOCK_SH)
+        seen += os.pread(fd, 1, 0).decode()
+        pathlib.Path('watched-by-two').read_text()
+    return seen
+
+
 def listed_late():
     os.mkdir('listed')
     fd = os.open('listed', os.O_RDONLY)
@@ -154,5 +166,5 @@ def size_under_lock():
 
 
 for case in (appends, replaced_directory, removed_lock, linked_after_rotation, watched_for_rotation, reopened_after_rotation, listed_late,
-             modes, late_error, size_under_lock):
+             read_beside_another, modes, late_error, size_under_lock):
     print(case.__name__, case())
