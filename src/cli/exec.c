@@ -271,7 +271,8 @@ static int describe(struct exec_session *s, struct err *e)
 	read_limits(limits);
 	m.limits = (struct wire_bytes){(const uint8_t *)limits, sizeof(limits)};
 	if (s->tty) {
-		m.termios = (struct wire_bytes){(const uint8_t *)&s->termios, sizeof(s->termios)};
+		m.termios = (struct wire_bytes){(const uint8_t *)&s->termios,
+						s->termios_of_shell ? 0 : sizeof(s->termios)};
 		if (ioctl(0, TIOCGWINSZ, &w) == 0) {
 			m.rows = w.ws_row;
 			m.cols = w.ws_col;

@@ -37,6 +37,7 @@ struct exec_session {
 	bool merged; /* 2 is the same as 1 */
 	uint64_t ignored;
 	struct termios termios; /* of the terminal, when tty has bit 1 */
+	bool termios_of_shell; /* it was read in the background, where a shell may be editing its line */
 	bool sync; /* godwit make --sync: see EXEC_START */
 	bool defers; /* a signal that would end us waits a moment for the start, so that we see the command end */
 	bool ends_whole; /* a signal that asks for the end goes to the command's group, however it came */

@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "base/clock.h"
 #include "base/file.h"
@@ -85,17 +86,37 @@ void exec_admit_signals(struct carrying *c)
 	c->deferred_ns = 0;
 }
 
+/* su -c and setsid leave us a terminal that is not our controlling one. Then our nearest ancestor that has it counts.
+ */
+static bool ancestor_in_foreground(void)
+{
+	struct proc_stat p = {.ppid = getppid()};
+	struct stat terminal;
+
+	if (fstat(0, &terminal) < 0)
+		return false;
+	while (p.ppid && proc_read_stat(p.ppid, &p) == 0)
+		if ((unsigned)p.tty_nr == terminal.st_rdev)
+			return p.tpgid == p.pgrp;
+	return false;
+}
+
 bool exec_in_foreground(void)
 {
-	return tcgetpgrp(0) == getpgrp();
+	pid_t group = tcgetpgrp(0);
+
+	return group < 0 && errno == ENOTTY ? ancestor_in_foreground() : group == getpgrp();
 }
 
 void exec_terminal_raw(struct carrying *c)
 {
-	struct termios t = c->s->termios;
+	struct termios t;
 
 	if (c->raw || c->silent || !(c->s->tty & 1) || !exec_in_foreground())
 		return;
+	if (c->s->termios_of_shell)
+		c->s->termios_of_shell = tcgetattr(0, &c->s->termios) < 0;
+	t = c->s->termios;
 	cfmakeraw(&t);
 	c->raw = tcsetattr(0, TCSADRAIN, &t) == 0;
 }

@@ -66,6 +66,7 @@ void exec_look(struct exec_session *s, bool no_stdin, bool no_tty)
 	s->merged = (s->open & 6) == 6 && given_same_file(1, 2);
 	if (no_tty || no_stdin || !(s->open & 1) || !isatty(0) || !isatty(1) || tcgetattr(0, &s->termios) < 0)
 		return;
+	s->termios_of_shell = !exec_in_foreground();
 	for (i = 0; i < 3; i++)
 		if (s->open >> i & 1 && isatty(i))
 			s->tty |= (uint8_t)(1 << i);

@@ -18,6 +18,7 @@ struct outlet {
 	struct buf waiting;
 	uint32_t written; /* and not told yet */
 	bool closed;
+	bool ended; /* no more will come */
 };
 
 struct session {
@@ -187,6 +188,8 @@ static void write_output(struct session *s, int fd)
 		return;
 	if (n == -3 && fd == 1)
 		s->unwritten = errno;
+	if (n == -3 && fd == 2) /* programs go on without their messages */
+		n = (long)o->waiting.len;
 	if (n < 0) { /* the command is to find that nobody reads it */
 		o->closed = true;
 		buf_clear(&o->waiting);
@@ -258,6 +261,14 @@ static void command_ended(struct session *s, const struct wire_exec_exit *m)
 		end_by_signal(s, m->status);
 }
 
+static void on_eof(struct session *s, uint8_t fd)
+{
+	if (fd == 0)
+		s->in_open = false;
+	else if (fd <= 2)
+		s->out[fd].ended = true;
+}
+
 static int on_error(const struct wire_exec_error *m, struct err *e)
 {
 	int code = m->error == -ECANCELED ? -EIO : wire_errno(m->error);
@@ -284,7 +295,7 @@ static int on_frame(struct session *s, const struct wire_header *h, const uint8_
 		ON(EXEC_STOPPED, exec_stopped, stop_too(s))
 		ON(EXEC_DATA, exec_data, begun(s); return on_data(s, &m, e))
 		ON(EXEC_WINDOW, exec_window, s->in_credit += m.fd == 0 ? m.bytes : 0)
-		ON(EXEC_EOF, exec_eof, s->in_open = s->in_open && m.fd != 0)
+		ON(EXEC_EOF, exec_eof, on_eof(s, m.fd))
 	default:
 		return 0; /* EXEC_PING, EXEC_GOING */
 	}
@@ -326,6 +337,17 @@ static int keep_alive(struct session *s, struct err *e)
 	return tls_flush(&s->tls, e);
 }
 
+/* A command that has closed its output may wait for what the reader does then. */
+static void pass_on_end(struct session *s)
+{
+	struct outlet *o = &s->out[1];
+
+	if (!o->ended || o->waiting.len || o->closed || s->tty)
+		return;
+	o->closed = true;
+	sys_end_output();
+}
+
 static int step(struct session *s, struct err *e)
 {
 	struct sys_wait w = {.socket = s->tls.socket, .ms = (unsigned)MS(EXEC_PING_NS) / 2};
@@ -333,6 +355,7 @@ static int step(struct session *s, struct err *e)
 
 	if (r < 0)
 		return r;
+	pass_on_end(s);
 	w.send = !s->over && s->tls.blocked && s->tls.out.len;
 	w.in = !s->over && s->started && s->in_open && s->in_credit && s->tls.out.len < EXEC_BACKLOG;
 	for (i = 1; i < 3; i++)

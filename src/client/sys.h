@@ -48,6 +48,7 @@ int sys_send(intptr_t socket, const void *p, size_t n) _must_check_;
 void sys_wait(struct sys_wait *w);
 long sys_read(void *p, size_t n); /* standard input: bytes, 0 at its end, -1: nothing there now, -2: errno */
 long sys_write(int fd, const void *p, size_t n); /* bytes, -1: not now, -2: nobody reads it, -3: errno */
+void sys_end_output(void); /* the reader of standard output sees its end */
 
 void sys_look(uint8_t *ret_open, uint8_t *ret_tty, bool *ret_merged); /* of the descriptors 0, 1, 2: bits 1, 2, 4 */
 bool sys_size(uint16_t *ret_rows, uint16_t *ret_cols); /* of the terminal */

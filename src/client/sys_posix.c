@@ -37,6 +37,8 @@ struct caught {
 static int signal_pipe[2] = {-1, -1};
 static struct termios before;
 static bool is_raw;
+static bool before_is_shells; /* it was read in the background, where a shell may be editing its line */
+static int typed; /* the signal that the last key stands for, or 0 */
 
 static int nonblocking(int fd)
 {
@@ -142,10 +144,18 @@ int sys_send(intptr_t socket, const void *p, size_t n)
 
 /* ---- streams ---------------------------------------------------------------------------------------------------- */
 
+/* After su -c the terminal is not our controlling one, and we cannot tell. */
+static bool in_foreground(void)
+{
+	pid_t group = tcgetpgrp(0);
+
+	return group < 0 ? errno == ENOTTY : group == getpgrp();
+}
+
 /* Standard input may be a terminal that belongs to another process group now. */
 static bool may_read(void)
 {
-	return !isatty(0) || tcgetpgrp(0) == getpgrp();
+	return !isatty(0) || in_foreground();
 }
 
 void sys_wait(struct sys_wait *w)
@@ -166,12 +176,22 @@ void sys_wait(struct sys_wait *w)
 	w->out[2] = p[4].revents;
 }
 
+static int signal_of_key(cc_t key)
+{
+	const cc_t *keys = before.c_cc;
+
+	if (!is_raw || !(before.c_lflag & ISIG) || key == _POSIX_VDISABLE)
+		return 0;
+	return key == keys[VINTR] ? SIGINT : key == keys[VQUIT] ? SIGQUIT : key == keys[VSUSP] ? SIGTSTP : 0;
+}
+
 long sys_read(void *p, size_t n)
 {
 	ssize_t r = read(0, p, n);
 
 	if (r < 0 && (errno == EINTR || errno == EAGAIN))
 		return -1;
+	typed = r > 0 ? signal_of_key(((const cc_t *)p)[r - 1]) : 0;
 	return r < 0 ? -2 : (long)r;
 }
 
@@ -189,6 +209,14 @@ long sys_write(int fd, const void *p, size_t n)
 	return errno == EPIPE || errno == ECONNRESET ? -2 : -3;
 }
 
+void sys_end_output(void)
+{
+	_cleanup_close_ int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+
+	if (null >= 0)
+		(void)dup2(null, 1);
+}
+
 void sys_look(uint8_t *ret_open, uint8_t *ret_tty, bool *ret_merged)
 {
 	struct stat a, b;
@@ -200,9 +228,10 @@ void sys_look(uint8_t *ret_open, uint8_t *ret_tty, bool *ret_merged)
 		else
 			(void)!open("/dev/null", O_RDWR); /* so that nothing of ours gets that number */
 	*ret_merged = (*ret_open & 6) == 6 && fstat(1, &a) == 0 && fstat(2, &b) == 0 && a.st_dev == b.st_dev &&
-		      a.st_ino == b.st_ino && !S_ISREG(a.st_mode);
+		      a.st_ino == b.st_ino;
 	if (!(*ret_open & 1) || !isatty(0) || !isatty(1) || tcgetattr(0, &before) < 0)
 		return;
+	before_is_shells = !in_foreground();
 	for (int i = 0; i < 3; i++)
 		if (*ret_open >> i & 1 && isatty(i))
 			*ret_tty |= (uint8_t)(1 << i);
@@ -221,10 +250,13 @@ bool sys_size(uint16_t *ret_rows, uint16_t *ret_cols)
 
 void sys_raw(bool raw)
 {
-	struct termios t = before;
+	struct termios t;
 
-	if (raw == is_raw || (raw && tcgetpgrp(0) != getpgrp()))
+	if (raw == is_raw || (raw && !in_foreground()))
 		return;
+	if (before_is_shells)
+		before_is_shells = tcgetattr(0, &before) < 0;
+	t = before;
 	if (raw) {
 		t.c_iflag &= ~(tcflag_t)(IGNBRK | BRKINT | PARMRK | ISTRIP | INLCR | IGNCR | ICRNL | IXON);
 		t.c_oflag &= ~(tcflag_t)OPOST;
@@ -274,9 +306,24 @@ bool sys_signal(int *ret_signo, bool *ret_group)
 	return false;
 }
 
+/* The terminal is raw, so a script that has called us has not got the key's signal. We stop only once, as its shell may
+ * continue the group at once. SIGTSTP stops no orphaned group. */
 void sys_stop(void)
 {
-	(void)raise(SIGSTOP);
+	struct sigaction stops = {.sa_handler = SIG_DFL}, old;
+	sigset_t set, mask;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGCONT);
+	(void)sigprocmask(SIG_BLOCK, &set, &mask);
+	if (typed == SIGTSTP && sigaction(SIGTSTP, &stops, &old) == 0) {
+		(void)kill(0, SIGTSTP);
+		(void)sigaction(SIGTSTP, &old, NULL);
+	}
+	typed = 0;
+	if (sigpending(&set) < 0 || !sigismember(&set, SIGCONT))
+		(void)raise(SIGSTOP);
+	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
 }
 
 /* The number here of a signal of Linux; those not in the table are the same everywhere (POSIX: 6, 9, 14, 15), or
@@ -302,6 +349,6 @@ int sys_end(int status)
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, signo);
 	(void)sigprocmask(SIG_UNBLOCK, &set, NULL);
-	(void)raise(signo);
+	(void)kill(signo == typed ? 0 : getpid(), signo); /* as in sys_stop() */
 	return 128 + signo;
 }

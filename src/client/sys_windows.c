@@ -311,6 +311,11 @@ bool sys_signal(int *ret_signo, bool *ret_group)
 	return true;
 }
 
+void sys_end_output(void)
+{
+	/* The reader sees the end when this program ends. */
+}
+
 void sys_stop(void)
 {
 	/* Nothing stands still here: the command is told at once to go on. */

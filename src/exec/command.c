@@ -98,7 +98,7 @@ static enum exec_more what_is_left(const struct command *c)
 	for (int i = 0; i < 2; i++) {
 		if (c->out[i].fd < 0)
 			continue;
-		if (&c->out[i] == c->terminal || ioctl(c->out[i].fd, FIONREAD, &unread) < 0 || unread > 0)
+		if (&c->out[i] == c->terminal ? !c->quiet : ioctl(c->out[i].fd, FIONREAD, &unread) < 0 || unread > 0)
 			return EXEC_MORE_OWN;
 		more = EXEC_MORE_OTHERS;
 	}

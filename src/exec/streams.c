@@ -96,7 +96,7 @@ static void outlet_end(struct outlet *o)
 	(void)!wire_exec_eof_encode(&m, link_out(o->command->executor->link));
 }
 
-/* A terminal that background processes hold open does not end with its command. */
+/* A terminal that background processes hold open does not end with its command. A client would wait for them. */
 static void quiet(void *arg)
 {
 	struct command *c = arg;
@@ -107,13 +107,15 @@ static void quiet(void *arg)
 		streams_until_quiet(c);
 		return;
 	}
-	outlet_close(c->terminal);
+	if (c->executor->client)
+		outlet_close(c->terminal);
+	c->quiet = true;
 	(void)command_finish(c);
 }
 
 void streams_until_quiet(struct command *c)
 {
-	if (!c->ended || !c->terminal)
+	if (!c->ended || !c->terminal || c->quiet)
 		return;
 	loop_remove(c->deadline);
 	c->deadline = loop_add_timer(c->executor->loop, clock_mono_ns() + QUIET_NS, quiet, c);

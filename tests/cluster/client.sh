@@ -62,6 +62,16 @@ on n2 umount /usr/games
 code "no such node" 125 --node n9 true
 has "output and errors apart" "out" "$(c sh -c 'echo out; echo err >&2' 2>/dev/null)"
 # shellcheck disable=SC2016 # expanded there
+{
+	c sh -c 'for i in $(seq 200); do echo $i; echo $i >&2; done' >"$work/both" 2>&1
+	is "in their order in one file" "$(seq 200 | sed p | cksum)" "$(cksum <"$work/both")"
+	is "errors that cannot be written end nothing" "done" "$(c sh -c 'seq 300000 >&2 && echo done' 2>/dev/full)"
+	mkfifo -m 666 "$work/shared/answer"
+	is "the reader sees an output end" yes "$(on n1 sh -c '{ "$@" | { cat; echo yes 1<>"$0"; }; } 2>&1' "$work/shared/answer" "$bin/godwit-client" --config "$key" \
+		--dir "$work/shared" bash -c 'exec 3<>answer >&-; read -r -t 20 x <&3; echo $x >&2' </dev/null)"
+	rm "$work/shared/answer"
+}
+# shellcheck disable=SC2016 # expanded there
 c sh -c 'kill -TERM $$' >/dev/null 2>&1
 is "death by a signal" 143 $?
 

@@ -188,7 +188,7 @@ $r sh -c 'echo "where 1 leads" >&3' 3>&1 1>/dev/null
 $r sh -c 'echo first on 3 >&3; echo 4 >&4; echo last >&3' 3>twice 4>&3; cat twice
 $r sh -c 'for i in $(seq 200); do echo o$i; echo e$i >&2; done' >>both 2>>both; cksum both; rm both
 rm -f answer; mkfifo answer
-$r bash -c 'exec >&-; read -r -t 20 x <>answer; echo "the reader has seen the end: $x" >&2' | { cat; until echo yes | dd of=answer oflag=nonblock 2>/dev/null || [ $((n += 1)) = 999 ]; do :; done; }
+$r bash -c 'exec 6<>answer >&-; read -r -t 20 -u 6 x; echo "the reader has seen the end: $x" >&2' | { cat; echo yes 1<>answer; }
 $r sh -c 'cat <&4; echo x >&4' 4</dev/null; echo $?
 (flock 9; $r echo "with a lock of this node") 9>/run/$(id -un)/lock
 exec 7<lines 8< <(sleep 1000)

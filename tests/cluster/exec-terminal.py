@@ -32,13 +32,13 @@ def check(what, ok, said=''):
 class Terminal:
     """A command at a terminal of its own. script: for a shell around it, in which it is "$@"."""
 
-    def __init__(self, *command, rows=33, cols=77, script=None):
+    def __init__(self, *command, rows=33, cols=77, script=None, by=('godwit', 'exec')):
         self.text, self.status = b'', None
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
             self.size(rows, cols, 0)
             os.execv(os.path.join(BIN, 'godwit'), ['godwit', 'sandbox', 'on', '--name', NAME, 'n1',
-                                                   *(['bash', '-c', script, 'bash'] if script else []), 'godwit', 'exec', '--node', 'n2', *command])
+                                                   *(['bash', '-c', script, 'bash'] if script else []), *by, '--node', 'n2', *command])
 
     def size(self, rows, cols, fd=None):
         fcntl.ioctl(self.fd if fd is None else fd, termios.TIOCSWINSZ, struct.pack('HHHH', rows, cols, 0, 0))
@@ -148,17 +148,55 @@ def output_elsewhere():
     check('it ends', t.waits() == 0)
 
 
-def in_a_script():
-    t = Terminal('sh', '-c', 'echo ready; exec sleep 1000', script='"$@"; echo went on')
+def in_a_script(by=('godwit', 'exec')):
+    t = Terminal('sh', '-c', 'echo ready; exec sleep 1000', script='"$@"; echo went on', by=by)
     check('it begins', t.until(b'ready'), t.text)
     t.key(b'\x03')
     check('^C ends the script', t.waits() and b'went on' not in t.text, t.text)
-    t = Terminal('sh', '-c', 'echo ready; read x', script='set -m; bash -c \'"$@"; echo went on\' bash "$@"; echo stopped $?; fg')
+    t = Terminal('sh', '-c', 'echo ready; read x', script='set -m; bash -c \'"$@"; echo went on\' bash "$@"; echo stopped $?; fg', by=by)
     check('it begins', t.until(b'ready'), t.text)
     t.key(b'\x1a')
     check('^Z stops the script', t.until(b'stopped 148'), t.text)
     t.key(b'\r')
     check('it goes on', t.until(b'went on') and t.waits() == 0, t.text)
+
+
+def in_another_session(by=('godwit', 'exec')):
+    """As under su -c."""
+    t = Terminal('sh', '-c', 'echo ready; read x; echo "got $x"', script='setsid -w "$@"; :', by=by)
+    check('it begins', t.until(b'ready'), t.text)
+    t.key(b'line\r')
+    check('it reads the terminal', t.until(b'got line') and t.waits() == 0, t.text)
+
+
+def from_the_background(by=('godwit', 'exec')):
+    """It begins while the terminal is set for a shell that edits its line."""
+    with tempfile.TemporaryDirectory(dir='/var/tmp') as d:
+        os.chmod(d, 0o755)
+        os.mkfifo(f'{d}/begun', 0o644)
+        script = f'set -m; stty -icanon -icrnl -echo; "$@" & echo >{d}/begun; stty sane; echo front; fg; stty -a'
+        t = Terminal('sh', '-c', f'read x <{d}/begun; read x; echo "got $x"', script=script, by=by)
+        check('it comes to the front', t.until(b'front'), t.text)
+    t.key(b'line\r')
+    check('it gets a line', t.until(b'got line'), t.text)
+    check('the terminal is left as it was in front', t.waits() == 0 and b' icanon' in t.text, t.text)
+
+
+def left_in_the_background():
+    with tempfile.TemporaryDirectory() as d:
+        os.mkfifo(f'{d}/go')
+        t = Terminal('sh', '-c', f'(read x <{d}/go; echo late) &', script=f'"$@"; echo >{d}/go; read -r')
+        check('what holds the terminal outlives the command', t.until(b'late'), t.text)
+        t.key(b'\r')
+        t.waits()
+
+
+def by_the_client():
+    with tempfile.NamedTemporaryFile() as key:
+        subprocess.run([os.path.join(BIN, 'godwit'), 'sandbox', 'on', '--name', NAME, 'n1', 'godwit', 'client', 'add', '--user', 'games'],
+                       check=True, stdout=key, stderr=subprocess.DEVNULL)
+        for case in in_a_script, in_another_session, from_the_background:
+            case(('godwit-client', '--config', key.name, '--dir', '/'))
 
 
 def two_at_once():
@@ -200,7 +238,8 @@ def main():
     try:
         subprocess.run([*sandbox, 'up', '--name', NAME, '2'], check=True, stdout=subprocess.DEVNULL)
         os.chdir('/')
-        for case in (a_terminal_there, keys, interrupt, size_changes, job_control, output_elsewhere, in_a_script, two_at_once, slow_terminal, errors_held):
+        for case in (a_terminal_there, keys, interrupt, size_changes, job_control, output_elsewhere, in_a_script, two_at_once, slow_terminal, errors_held,
+                     in_another_session, from_the_background, left_in_the_background, by_the_client):
             print(f'# {case.__name__.replace("_", " ")}', flush=True)
             case()
     finally:

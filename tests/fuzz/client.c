@@ -75,6 +75,10 @@ bool sys_signal(int *ret_signo, bool *ret_group)
 	return false;
 }
 
+void sys_end_output(void)
+{
+}
+
 void sys_stop(void)
 {
 	must(!world.raw);
