@@ -270,7 +270,7 @@ const struct cli_verb cli_verbs[] = {
 			"when memory is short. alone: as godwit pin. A process may say it of itself, and children that it creates from then on "
 			"begin with it.",
 		.options = NULL, .examples = EXAMPLES({"godwit treat cpu 4711", "its calls will soon end"},
-			{"godwit treat io $$", "this shell and what it starts stay near their files"}),
+			{"godwit treat io $$", "this shell and its children stay near their files; godwit run begins with auto again"}),
 		.run = verb_treat, .min_args = 2, .max_args = -1,
 	}, {
 		.name = "trace", .args = "PID", .summary = "show the system calls of a process, and where they are served",

@@ -25,6 +25,7 @@
 #include "offers.h"
 #include "policy.h"
 
+#define BARS_USER " takes no guests of user " /* the reason is that of a blocked node, which scripts rely on */
 #define GUESTS_NICE 10 /* a ninth of what another process gets: sched(7) */
 
 struct owner {
@@ -146,9 +147,14 @@ int admission_check(const struct node *n, const char *home, const char *user, st
 		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s takes no guests from %s", n->name, home);
 	/* Who has no name may be one of those whose name service is down. */
 	if (!words_match(&n->settings.guests_users, user) || (!*user && words_exclude_some(&n->settings.guests_users)))
-		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s takes no guests of user %s", n->name,
+		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s" BARS_USER "%s", n->name,
 				  *user ? user : "without a name");
 	return 0;
+}
+
+bool admission_bars_user(const struct err *refusal)
+{
+	return refusal->reason == REASON_NODE_BLOCKED && strstr(refusal->text, BARS_USER);
 }
 
 bool admission_keeps(const struct node *n, const char *comm)
@@ -239,7 +245,7 @@ void admission_second(struct node *n)
 	tell_nice(n, here && s->owner_then >= OWNER_YIELD ? GUESTS_NICE : 0);
 	admission_tell(n);
 	/* Also for guests that came in the moment before. */
-	if (((here && s->owner_then == OWNER_EXPEL) || n->drained) && helpers_guests(n))
+	if (((here && s->owner_then == OWNER_EXPEL) || n->drained || n->expelled) && helpers_guests(n))
 		admission_expel(n);
 }
 

@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include "admission.h"
 #include "base/file.h"
 #include "call_rate.h"
@@ -25,7 +26,7 @@
 static bool may_be_drawn(const struct tracked *t, const char *node)
 {
 	return t->family && (t->treat == TREAT_AUTO || t->treat == TREAT_CPU) && !t->confined && !t->move &&
-	       strcmp(t->host, node) != 0 && clock_mono_ns() >= t->locality.not_before_ns &&
+	       strcmp(t->host, node) != 0 && clock_mono_ns() >= MAX(t->locality.not_before_ns, t->not_before_ns) &&
 	       !admission_keeps(t->node, t->comm);
 }
 

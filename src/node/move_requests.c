@@ -125,10 +125,11 @@ void move_requests_expire(struct node *n)
 			move_request_done(n, h, false, REASON_TIMEOUT);
 }
 
-/* Whether a node's CPUs will do depends on the guest and its home. */
+/* Whether a node's CPUs will do, and whether it lets the guest in, depends on the guest and its home. That it takes
+ * nobody, the gossip tells. */
 static bool holds_for_all(unsigned reason)
 {
-	return reason_kind(reason) == REASON_KIND_node && reason != REASON_NODE_CPU;
+	return reason_kind(reason) == REASON_KIND_node && reason != REASON_NODE_CPU && reason != REASON_NODE_BLOCKED;
 }
 
 void move_request_answered(struct node *n, struct peer *p, const struct wire_peer_move_result *w)

@@ -23,6 +23,7 @@
 #include "base/file.h"
 #include "base/freezer.h"
 #include "base/log.h"
+#include "admission.h"
 #include "config.h"
 #include "helpers.h"
 #include "json.h"
@@ -508,7 +509,7 @@ void moves_refuse(struct node *n, struct peer *p, const struct wire_peer_refuse 
 		return;
 	}
 	m->settled = true;
-	fail_move(m, e.reason != REASON_EVICTED, &e); /* that is about the process */
+	fail_move(m, e.reason != REASON_EVICTED && !admission_bars_user(&e), &e); /* others may well go there */
 }
 
 void moves_peer_lost(struct node *n, struct peer *p, const struct err *e)
@@ -568,6 +569,11 @@ static int refuse_at_once(struct node *n, const struct tracked *t, const char *t
 	return 0;
 }
 
+bool move_is_dry_run(const struct tracked *t)
+{
+	return t->move && t->move->dry_run;
+}
+
 struct move *move_start(struct node *n, struct tracked *t, const char *to, bool dry_run, enum move_cause cause,
 			move_fn fn, void *arg, struct err *e)
 {
@@ -579,6 +585,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 
 	e = e ? e : &unused;
 	to = home ? n->name : to;
+	tracked_read_user(t); /* the host may refuse that one */
 	if (refuse_at_once(n, t, to, look, dry_run, e) < 0)
 		return NULL;
 	if (!home && !t->host[0] && cause != MOVE_BY_HAND && cause != MOVE_WISHED &&

@@ -58,5 +58,6 @@ void moves_refuse(struct node *n, struct peer *p, const struct wire_peer_refuse 
 void moves_peer_lost(struct node *n, struct peer *p, const struct err *e);
 void moves_process_gone(struct tracked *t);
 const char *move_state_name(unsigned state);
+bool move_is_dry_run(const struct tracked *t); /* one is under way, as for godwit why */
 
 #endif

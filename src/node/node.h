@@ -41,6 +41,7 @@ struct node {
 	uint16_t port;
 	uint64_t incarnation;
 	bool stay, blocked, expelling, leaving;
+	bool expelled; /* it is blocked by `godwit node expel`, so the next daemon goes on with that */
 	unsigned drained; /* bits of enum drain_cause; 0: in service */
 	bool closed, kept; /* the policy was told that no guests are taken, and none of its own sent; see admission.c */
 

@@ -69,6 +69,7 @@ static int node_set_here(struct node *n, const struct action *a, const char *fro
 	n->stay = op == POLICY_ADMIN_STAY || (n->stay && op != POLICY_ADMIN_NOSTAY);
 	/* Expelling ends with the last guest; that no new ones come is meant to last. */
 	n->blocked = op == POLICY_ADMIN_BLOCK || op == POLICY_ADMIN_EXPEL || (n->blocked && op != POLICY_ADMIN_UNBLOCK);
+	n->expelled = op == POLICY_ADMIN_EXPEL || (n->expelled && n->blocked);
 	drain_set(n, a->drain, true);
 	drain_set(n, a->undrain, false);
 	admission_tell(n);

@@ -350,6 +350,7 @@ static int admit_guest(struct node *n, const struct wire_peer_offer *w, struct c
 		return err_reason(e, REASON_INTERNAL, -ENOTCONN, "the launcher of %s does not answer", n->name);
 	if (offers_count(n) >= OFFERS_MAX)
 		return err_reason(e, REASON_BUSY, -EBUSY, "too many guests are on their way to %s", n->name);
+	admission_tell(n); /* a guest may just have made room */
 	ev.offer.mig = w->mig;
 	wire_str_copy(ev.offer.from, sizeof(ev.offer.from), w->from);
 	ev.offer.from_load_milli = w->from_load_milli;

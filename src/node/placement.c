@@ -207,7 +207,7 @@ static bool begin_lives(struct tracked *t, struct proc_stat *ret)
 /* Does it stay, because nobody has named a node and its calls would all come home? */
 static bool begin_stays(const struct tracked *t)
 {
-	return t->placement.look.calls_bound && goes_anywhere(t);
+	return t->placement.look.calls_bound && goes_anywhere(t) && t->treat != TREAT_CPU;
 }
 
 /* CPU time from one look to the next. One that loads makes pauses, which grow with the modules that it has. */
@@ -292,12 +292,12 @@ static enum stage stage_of_any(struct tracked *t, const struct proc_stat *st)
 {
 	const struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
 
-	if ((p && p->measured && (!start_is_loading(t) || st->state == 'S')) || t->treat != TREAT_AUTO ||
-	    admission_keeps(t->node, st->comm))
+	if ((p && p->measured && (!start_is_loading(t) || st->state == 'S')) || t->treat == TREAT_IO ||
+	    t->treat == TREAT_ALONE || t->node->kept || admission_keeps(t->node, st->comm))
 		return BEGIN_STAYS;
 	if (tracked_look(t, run_time(t->pid) / 1000 + t->away_cpu_us))
 		begin_afresh(t);
-	if (call_rate_cost_more(t)) /* it may execute another */
+	if (t->treat != TREAT_CPU && call_rate_cost_more(t)) /* it may execute another */
 		return BEGIN_RARELY;
 	t->placement.look.asleep = st->state != 'R';
 	if (t->placement.look.asleep) {
@@ -371,7 +371,7 @@ static void begin_try(void *arg)
 	t->placement.timer = NULL;
 	if (!begin_lives(t, &st))
 		return;
-	stage = stage_of(t, &st);
+	stage = move_is_dry_run(t) ? BEGIN_LATER : stage_of(t, &st);
 	if (stage == BEGIN_LATER || stage == BEGIN_RARELY) {
 		begin_look_again(t, stage == BEGIN_RARELY);
 		return;
@@ -429,7 +429,7 @@ bool placement_is_due(struct tracked *t)
 
 void placement_again(struct tracked *t)
 {
-	if (t->placement.again++ >= AGAIN_MAX || t->move || t->placement.wish[0])
+	if (t->placement.again++ >= AGAIN_MAX || (t->move && !move_is_dry_run(t)) || t->placement.wish[0])
 		return;
 	if (t->placement.begun[0])
 		free(take_ptr(t->say)); /* that it has stayed here is not the last word */

@@ -189,7 +189,7 @@ void policy_move_done(struct node *n, const struct policy_move *m)
 	struct policy_event ev = {.type = POLICY_EV_MOVE_DONE, .now_ns = clock_mono_ns(), .move = *m};
 
 	(void)policy_event(n, &ev, NULL);
-	if (m->ok || m->target_fault || !policy_means_misfit(m->reason))
+	if (m->ok || m->target_fault || !(policy_means_misfit(m->reason) || m->reason == REASON_NODE_BLOCKED))
 		return;
 	ev = (struct policy_event){.type = POLICY_EV_MISFIT, .now_ns = ev.now_ns, .misfit.id = m->id};
 	text_copy(ev.misfit.name, sizeof(ev.misfit.name), m->to);

@@ -15,6 +15,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/threads.h"
+#include "admission.h"
 #include "call_rate.h"
 #include "habits.h"
 #include "direct.h"
@@ -59,22 +60,31 @@ struct tracked *tracked_find(const struct node *n, pid_t pid)
 	return t;
 }
 
+void tracked_read_user(struct tracked *t)
+{
+	uid_t uids[4];
+	gid_t gids[4];
+
+	if (proc_read_uids(t->pid, uids, gids) < 0) /* gone: the next sample says so */
+		return;
+	t->ruid = uids[0];
+	t->suid = uids[2];
+}
+
 static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_time, const char *comm)
 {
 	struct tracked *t = calloc(1, sizeof(*t)), **b = bucket_of(n, pid);
-	uid_t uids[4] = {(uid_t)-1, (uid_t)-1, (uid_t)-1, (uid_t)-1};
-	gid_t gids[4];
 
 	if (!t)
 		return NULL;
-	(void)!proc_read_uids(pid, uids, gids); /* gone: the next sample says so */
 	*t = (struct tracked){.next = *b,
 			      .pid = pid,
 			      .start_time = start_time,
-			      .ruid = uids[0],
-			      .suid = uids[2],
+			      .ruid = (uid_t)-1,
+			      .suid = (uid_t)-1,
 			      .node = n,
 			      .arrived_ns = clock_mono_ns()};
+	tracked_read_user(t);
 	(void)snprintf(t->comm, sizeof(t->comm), "%.15s", comm);
 	*b = t;
 	return t;
@@ -173,7 +183,9 @@ int treat_find(const char *word, enum process_treat *ret)
 
 enum process_treat tracked_treat(const struct tracked *t)
 {
-	return t->family ? t->treat : TREAT_ALONE;
+	if (admission_keeps(t->node, t->comm))
+		return TREAT_ALONE;
+	return t->family || t->treat == TREAT_IO ? t->treat : TREAT_ALONE;
 }
 
 /* The shepherd says it to the host, and once more to each host that comes after. */
@@ -199,7 +211,8 @@ void tracked_tell_shepherd(struct tracked *t)
 static void join_family(struct tracked *t, const struct tracked *above)
 {
 	t->family = above->family;
-	t->treat = above->treat;
+	if (t->treat == TREAT_AUTO) /* else its user has been quicker */
+		t->treat = above->treat;
 	t->patience = above->patience;
 	t->placement.last_move = above->placement.last_move; /* it may have been born where that one was placed */
 	t->node->families_dirty = true;
@@ -348,6 +361,7 @@ unsigned tracked_confined(const struct tracked *t)
 
 void tracked_other_program(struct tracked *t)
 {
+	tracked_read_user(t);
 	(void)tracked_look(t, t->looked_us);
 	usage_clear(&t->usage);
 	t->calls_away_ns = t->calls_home = 0;
@@ -462,9 +476,11 @@ static void boot_id(char *buf, size_t cap)
 static void save_one(struct node *n, struct tracked *t, void *arg)
 {
 	if (t->family || t->treat != TREAT_AUTO)
-		(void)json_array_append_new(arg, json_pack("{s:i, s:I, s:i, s:s, s:i}", "pid", t->pid, "start",
-							   (json_int_t)t->start_time, "family", t->family, "treat",
-							   treat_word(t->treat), "patience", (int)t->patience));
+		(void)json_array_append_new(arg,
+					    json_pack("{s:i, s:I, s:i, s:s, s:i, s:I, s:b}", "pid", t->pid, "start",
+						      (json_int_t)t->start_time, "family", t->family, "treat",
+						      treat_word(t->treat), "patience", (int)t->patience, "registered",
+						      (json_int_t)t->registered, "shares_group", t->shares_group));
 }
 
 void families_save(struct node *n)
@@ -506,6 +522,8 @@ static void load_one(struct node *n, const json_t *v)
 	if (treat_find(word, &t->treat) < 0)
 		t->treat = TREAT_AUTO;
 	t->patience = (uint32_t)json_get_int(v, "patience", 0);
+	t->registered = (uint64_t)json_get_int(v, "registered", 0);
+	t->shares_group = json_is_true(json_object_get(v, "shares_group"));
 }
 
 void families_load(struct node *n)

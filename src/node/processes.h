@@ -113,6 +113,7 @@ int treat_find(const char *word, enum process_treat *ret) _must_check_; /* -ENOE
 /* How its host is to treat it: one that moves by hand only is left alone. */
 enum process_treat tracked_treat(const struct tracked *t);
 void tracked_tell_shepherd(struct tracked *t); /* the settings that it lacks, if there is one */
+void tracked_read_user(struct tracked *t); /* anew: it may have changed */
 void tracked_other_program(struct tracked *t); /* it has executed one: nothing is known of that yet */
 void families_load(struct node *n); /* after a restart */
 void families_save(struct node *n); /* when dirty */

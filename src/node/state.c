@@ -102,7 +102,7 @@ void state_forget(struct node *n)
 	state_find_name(n);
 	n->port = n->cfg.port ? n->cfg.port : NODE_PORT;
 	n->address[0] = n->given[0] = '\0';
-	n->given_far = n->given_unknown = n->stay = n->blocked = false;
+	n->given_far = n->given_unknown = n->stay = n->blocked = n->expelled = false;
 	address_choose(n);
 }
 
@@ -171,6 +171,7 @@ int state_load(struct node *n, struct err *e)
 			load_place(n, doc);
 		n->stay = json_is_true(json_object_get(doc, "stay"));
 		n->blocked = json_is_true(json_object_get(doc, "blocked"));
+		n->expelled = n->blocked && json_is_true(json_object_get(doc, "expelled"));
 		load_speed(n, doc);
 		json_decref(doc);
 	}
@@ -191,9 +192,9 @@ int state_load(struct node *n, struct err *e)
 
 int state_save(const struct node *n, struct err *e)
 {
-	json_t *doc = json_pack("{s:s, s:s, s:i, s:b, s:b, s:i, s:o}", "name", n->name, "address", n->address, "port",
-				n->port, "stay", n->stay, "blocked", n->blocked, "speed", (int)n->speed, "cpu_model",
-				model_text());
+	json_t *doc = json_pack("{s:s, s:s, s:i, s:b, s:b, s:b, s:i, s:o}", "name", n->name, "address", n->address,
+				"port", n->port, "stay", n->stay, "blocked", n->blocked, "expelled", n->expelled,
+				"speed", (int)n->speed, "cpu_model", model_text());
 	int r;
 
 	if (doc && !n->given_unknown)
