@@ -187,11 +187,13 @@ bool policy_means_misfit(unsigned reason)
 void policy_move_done(struct node *n, const struct policy_move *m)
 {
 	struct policy_event ev = {.type = POLICY_EV_MOVE_DONE, .now_ns = clock_mono_ns(), .move = *m};
+	bool barred = m->reason == REASON_NODE_BLOCKED;
 
 	(void)policy_event(n, &ev, NULL);
-	if (m->ok || m->target_fault || !(policy_means_misfit(m->reason) || m->reason == REASON_NODE_BLOCKED))
+	if (m->ok || m->target_fault || !(barred || policy_means_misfit(m->reason)))
 		return;
-	ev = (struct policy_event){.type = POLICY_EV_MISFIT, .now_ns = ev.now_ns, .misfit.id = m->id};
+	ev = (struct policy_event){
+	    .type = barred ? POLICY_EV_BARRED : POLICY_EV_MISFIT, .now_ns = ev.now_ns, .misfit.id = m->id};
 	text_copy(ev.misfit.name, sizeof(ev.misfit.name), m->to);
 	(void)policy_event(n, &ev, NULL);
 }

@@ -25,7 +25,7 @@ struct policy_verdict {
 };
 int policy_event(struct node *n, struct policy_event *ev, struct policy_verdict *ret);
 bool policy_means_misfit(unsigned reason); /* of a node: its Linux, its Godwit or its CPUs */
-void policy_move_done(struct node *n, const struct policy_move *m); /* MOVE_DONE, and MISFIT if its reason says so */
+void policy_move_done(struct node *n, const struct policy_move *m); /* MOVE_DONE, and MISFIT or BARRED by its reason */
 /* The freshest entries, as policy_window() gives them. */
 unsigned policy_freshest(struct node *n, const struct policy_node **window, unsigned max);
 void policy_second(struct node *n, uint64_t dt_ns); /* SAMPLE, PROCESS..., TICK */

@@ -67,7 +67,7 @@ static void survey_for(struct policy *p, uint64_t bytes, const uint32_t *procs, 
 
 	survey(p, bytes);
 	for (uint32_t i = 0; misfits && i < n; i++)
-		misfits &= proc_misfits(p, &p->proc[procs[i]]);
+		misfits &= shunned_now(p, &p->proc[procs[i]].misfits) | shunned_now(p, &p->proc[procs[i]].barred);
 	for (struct look *l = p->look; misfits && l < p->look + p->n_look; l++)
 		l->cost = misfits & slot_bit(l->slot) ? NONE : l->cost;
 }

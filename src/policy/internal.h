@@ -70,6 +70,10 @@ struct cold {
 };
 
 /* What is asked of each process for a decision comes first: one cache line and a half. */
+struct shunned {
+	uint64_t nodes, until; /* by slot_bit() */
+};
+
 struct proc {
 	bool used, pinned, moving;
 	uint8_t times; /* it has left this node lately */
@@ -82,7 +86,7 @@ struct proc {
 	uint64_t hash;
 	uint32_t failed_reason;
 	uint32_t demand_sampled; /* milli, as the last sample has it */
-	uint64_t misfits, misfits_until; /* nodes that do not suit it, by slot_bit() */
+	struct shunned misfits, barred; /* nodes that do not suit it, and those that do not let it in */
 } __attribute__((aligned(64)));
 
 enum out_kind { OUT_FREE, OUT_MOVE, OUT_DONE, OUT_PLACED };
@@ -250,8 +254,8 @@ static inline uint64_t slot_bit(uint32_t slot)
 {
 	return 1ULL << slot % 64;
 }
-int proc_note_misfit(struct policy *p, const struct policy_id *id, uint32_t slot);
-uint64_t proc_misfits(const struct policy *p, const struct proc *pr);
+int proc_note_misfit(struct policy *p, const struct policy_id *id, uint32_t slot, bool barred);
+uint64_t shunned_now(const struct policy *p, const struct shunned *s);
 int id_ok(const struct policy_id *id); /* 0 or -EINVAL */
 struct proc *proc_find(const struct policy *p, const struct policy_id *id);
 int proc_update(struct policy *p, const struct policy_process *e);

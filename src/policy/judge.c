@@ -217,8 +217,12 @@ void judge(const struct policy *p, const struct here *here, const struct proc *p
 	stable += margin;
 	*ret = (struct verdict){.why = POLICY_WHY_NONE};
 	ret->why = node_check(p, h, pr->last.rss, &ret->value, &ret->threshold);
-	if (ret->why == POLICY_WHY_NONE && !to_home && (proc_misfits(p, pr) & slot_bit((uint32_t)(h - p->hot))))
+	if (ret->why == POLICY_WHY_NONE && !to_home &&
+	    (shunned_now(p, &pr->misfits) & slot_bit((uint32_t)(h - p->hot))))
 		*ret = (struct verdict){.why = POLICY_WHY_MISFIT};
+	if (ret->why == POLICY_WHY_NONE && !to_home && (shunned_now(p, &pr->barred) & slot_bit((uint32_t)(h - p->hot))))
+		*ret = (struct verdict){.why = POLICY_WHY_NODE_REFUSED,
+					.threshold = (int64_t)((pr->barred.until - p->now) / MS)};
 	if (ret->why != POLICY_WHY_NONE)
 		return;
 	if (p->par.algorithm) {

@@ -271,9 +271,10 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 			return -EINVAL;
 		return node_speed(p, ev->speed.name, ev->speed.mib);
 	case POLICY_EV_MISFIT:
+	case POLICY_EV_BARRED:
 		if (id_ok(&ev->misfit.id) < 0 || !name_ok(ev->misfit.name, sizeof(ev->misfit.name)))
 			return -EINVAL;
-		return proc_note_misfit(p, &ev->misfit.id, node_find(p, ev->misfit.name));
+		return proc_note_misfit(p, &ev->misfit.id, node_find(p, ev->misfit.name), ev->type == POLICY_EV_BARRED);
 	case POLICY_EV_LEAVE:
 		return leave(p);
 	default:

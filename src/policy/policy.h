@@ -141,7 +141,8 @@ enum policy_event_type {
 	POLICY_EV_PLACED, /* placed: something that was given a place has come there, or one of ours has ended */
 	POLICY_EV_HELD, /* held: before a sample, if there is any such memory */
 	POLICY_EV_SPEED, /* speed: of memory on its way between this node and another */
-	POLICY_EV_MISFIT, /* misfit: the node's Linux, Godwit, CPUs or settings do not suit this process */
+	POLICY_EV_MISFIT, /* misfit: the node's Linux, Godwit or CPUs do not suit this process */
+	POLICY_EV_BARRED, /* misfit: the node's settings keep this process out, but not all */
 	POLICY_EV__MAX
 };
 

@@ -93,20 +93,22 @@ static struct proc *proc_add(struct policy *p, const struct policy_process *e)
 }
 
 #define MISFIT_NS (600000 * MS) /* a node may be upgraded, or the process may change */
+#define BARRED_NS (20000 * MS) /* an administrator who lifts the bar waits for that */
 
-uint64_t proc_misfits(const struct policy *p, const struct proc *pr)
+uint64_t shunned_now(const struct policy *p, const struct shunned *s)
 {
-	return p->now < pr->misfits_until ? pr->misfits : 0;
+	return p->now < s->until ? s->nodes : 0;
 }
 
-int proc_note_misfit(struct policy *p, const struct policy_id *id, uint32_t slot)
+int proc_note_misfit(struct policy *p, const struct policy_id *id, uint32_t slot, bool barred)
 {
 	struct proc *pr = proc_find(p, id);
+	struct shunned *s;
 
 	if (!pr || slot == NONE)
 		return -ENOENT;
-	pr->misfits = proc_misfits(p, pr) | slot_bit(slot);
-	pr->misfits_until = p->now + MISFIT_NS;
+	s = barred ? &pr->barred : &pr->misfits;
+	*s = (struct shunned){shunned_now(p, s) | slot_bit(slot), p->now + (barred ? BARRED_NS : MISFIT_NS)};
 	return 0;
 }
 

@@ -257,6 +257,7 @@ static void over_event(struct tape *t, struct policy_event *ev)
 		NUMBER(t, ev->speed.mib);
 		break;
 	case POLICY_EV_MISFIT:
+	case POLICY_EV_BARRED:
 		over_id(t, &ev->misfit.id);
 		text(t, ev->misfit.name, sizeof(ev->misfit.name));
 		break;

@@ -41,6 +41,7 @@ static const char *const event_words[POLICY_EV__MAX] = {
     [POLICY_EV_HELD] = "held",
     [POLICY_EV_SPEED] = "speed",
     [POLICY_EV_MISFIT] = "misfit",
+    [POLICY_EV_BARRED] = "barred",
 };
 
 static const char *const action_words[POLICY_DO__MAX] = {

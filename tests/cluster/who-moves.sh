@@ -38,6 +38,10 @@ barred_user() {
 	for pid in "${jobs_[@]}"; do has_computed "$pid"; done
 	for _ in 1 2; do job -u games godwit run --home "${spin[@]}"; done
 	expect_soon "one user's refusal keeps no other away" n1 Processes '{}' "any(x['user'] == 'games' and x['node'] == 'n2' for x in r['processes'])"
+	on n1 kill "${jobs_[@]:2}"
+	jobs_=("${jobs_[@]:0:2}")
+	configure n2 ''
+	expect_soon "a bar can be lifted" n1 Processes '{}' "any(x['user'] == 'root' and x['node'] == 'n2' for x in r['processes'])"
 	end_jobs
 }
 aside barred_user

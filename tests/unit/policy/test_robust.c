@@ -179,6 +179,7 @@ static void random_event(struct policy_event *ev)
 		ev->speed.mib = (uint32_t)number();
 		break;
 	case POLICY_EV_MISFIT:
+	case POLICY_EV_BARRED:
 		id(&ev->misfit.id);
 		name(ev->misfit.name);
 		break;
