@@ -12,7 +12,7 @@
  * makes, changes or locks a file has its entry.
  *
  * A question that goes by path may say what the caller takes that to lead to: -ESTALE if it does not. owner is the
- * files_identity() of the file for CHANGE, LINK, MAY, SET, UNSET, TEXT and LIST, and of its directory for LOOK, MAKE,
+ * files_identity() of the file for CHANGE, LINK, MAY, SET, UNSET and LIST, and of its directory for LOOK, MAKE,
  * REMOVE, RENAME and OPEN. size is that of the directory of `other` for RENAME and LINK, and of the file for OPEN. 0:
  * any. Version 0.1.0 ignores both.
  *

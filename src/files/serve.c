@@ -46,7 +46,7 @@ static const struct {
 } known[FILES__MAX] = {
     [FILES_LOOK] = {serve_look, .names = DIRECTORY},
     [FILES_CHANGE] = {serve_change, .names = ITSELF},
-    [FILES_TEXT] = {serve_text, .names = ITSELF},
+    [FILES_TEXT] = {serve_text},
     [FILES_MAKE] = {serve_make, .names = DIRECTORY},
     [FILES_REMOVE] = {serve_remove, .names = DIRECTORY},
     [FILES_RENAME] = {serve_rename, .names = DIRECTORY | OTHER_DIRECTORY},
