@@ -340,15 +340,19 @@ static bool names_descriptor(const char *word)
 /* The node checks only that it shares the working directory. A file in its own /tmp would be lost. */
 static bool lands_elsewhere(const char *output)
 {
-	char path[PATH_MAX];
+	char path[PATH_MAX], real[PATH_MAX], cwd[PATH_MAX];
 	struct stat here, st;
 	struct statfs fs;
-	const char *dir;
+	size_t n;
 
 	(void)snprintf(path, sizeof(path), "%s", output);
-	dir = dirname(path);
-	return strcmp(output, "/dev/null") != 0 && stat(".", &here) == 0 && stat(dir, &st) == 0 &&
-	       st.st_dev != here.st_dev && statfs(dir, &fs) == 0 && !place_is_shared_type((uint64_t)fs.f_type);
+	if (!strcmp(output, "/dev/null") || !realpath(dirname(path), real) || !getcwd(cwd, sizeof(cwd)) ||
+	    stat(cwd, &here) < 0 || stat(real, &st) < 0 || statfs(real, &fs) < 0 ||
+	    place_is_shared_type((uint64_t)fs.f_type))
+		return false;
+	n = strlen(cwd);
+	return st.st_dev != here.st_dev ||
+	       (*output == '/' && (strncmp(real, cwd, n) != 0 || (real[n] && real[n] != '/')));
 }
 
 /* The value of the option that word[0] begins with, or NULL. */
