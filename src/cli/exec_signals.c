@@ -118,6 +118,8 @@ void exec_terminal_raw(struct carrying *c)
 		c->s->termios_of_shell = tcgetattr(0, &c->s->termios) < 0;
 	t = c->s->termios;
 	cfmakeraw(&t);
+	if (tcgetpgrp(0) < 0) /* from our session we could neither signal the job nor be continued with it */
+		t.c_lflag |= c->s->termios.c_lflag & ISIG;
 	c->raw = tcsetattr(0, TCSADRAIN, &t) == 0;
 }
 

@@ -144,12 +144,9 @@ int sys_send(intptr_t socket, const void *p, size_t n)
 
 /* ---- streams ---------------------------------------------------------------------------------------------------- */
 
-/* After su -c the terminal is not our controlling one, and we cannot tell. */
 static bool in_foreground(void)
 {
-	pid_t group = tcgetpgrp(0);
-
-	return group < 0 ? errno == ENOTTY : group == getpgrp();
+	return tcgetpgrp(0) == getpgrp();
 }
 
 /* Standard input may be a terminal that belongs to another process group now. */

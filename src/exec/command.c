@@ -191,6 +191,7 @@ static void on_note(struct command *c, const struct keeper_note *n)
 		return;
 	case NOTE_STARTED:
 		c->started = true;
+		c->group = n->value;
 		loop_remove(take_ptr(c->deadline));
 		streams_check_input(c);
 		(void)!wire_exec_started_encode(&started, link_out(x->link));

@@ -43,6 +43,7 @@ struct command {
 	struct inlet in;
 	struct outlet out[2];
 	int master; /* of its terminal, else -1 */
+	pid_t group; /* in which it has begun */
 	bool quiet; /* it has ended, and only others still hold its terminal */
 	struct outlet *terminal; /* the one that reads the master, or NULL */
 	bool starts; /* its keeper is past the point at which it could be given up */

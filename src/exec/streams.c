@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -96,7 +97,8 @@ static void outlet_end(struct outlet *o)
 	(void)!wire_exec_eof_encode(&m, link_out(o->command->executor->link));
 }
 
-/* A terminal that background processes hold open does not end with its command. A client would wait for them. */
+/* A terminal that background processes hold open does not end with its command. It is closed if a client would
+ * wait for them, or if they are only jobs of a shell, which may be stopped for ever. */
 static void quiet(void *arg)
 {
 	struct command *c = arg;
@@ -107,7 +109,7 @@ static void quiet(void *arg)
 		streams_until_quiet(c);
 		return;
 	}
-	if (c->executor->client)
+	if (c->executor->client || c->group <= 1 || (kill(-c->group, 0) < 0 && errno == ESRCH))
 		outlet_close(c->terminal);
 	c->quiet = true;
 	(void)command_finish(c);

@@ -161,12 +161,16 @@ def in_a_script(by=('godwit', 'exec')):
     check('it goes on', t.until(b'went on') and t.waits() == 0, t.text)
 
 
-def in_another_session(by=('godwit', 'exec')):
+def in_another_session():
     """As under su -c."""
-    t = Terminal('sh', '-c', 'echo ready; read x; echo "got $x"', script='setsid -w "$@"; :', by=by)
+    t = Terminal('sh', '-c', 'echo ready; read x; echo "got $x"', script='setsid -w "$@"; :')
     check('it begins', t.until(b'ready'), t.text)
     t.key(b'line\r')
     check('it reads the terminal', t.until(b'got line') and t.waits() == 0, t.text)
+    t = Terminal('sh', '-c', 'echo ready; read x', script='setsid -fw "$@"; echo went on')
+    check('it begins', t.until(b'ready'), t.text)
+    t.key(b'\x03')
+    check('^C ends the script', t.waits() and b'went on' not in t.text, t.text)
 
 
 def from_the_background(by=('godwit', 'exec')):
@@ -189,13 +193,21 @@ def left_in_the_background():
         check('what holds the terminal outlives the command', t.until(b'late'), t.text)
         t.key(b'\r')
         t.waits()
+    t = Terminal('bash', '-c', 'set -m; sh -c "kill -STOP \\$\\$" ' + NAME + ' & wait $!; disown', script='"$@"; echo ended; read -r')
+    check('a shell leaves a stopped job', t.until(b'ended'), t.text)
+    end = time.monotonic() + WAIT
+    while (left := subprocess.run(['pgrep', '-f', f'^sh -c kill .* {NAME}$'], capture_output=True).stdout) and time.monotonic() < end:
+        select.select([], [], [], 0.02)
+    check('which is ended', not left, left)
+    t.key(b'\r')
+    t.waits()
 
 
 def by_the_client():
     with tempfile.NamedTemporaryFile() as key:
         subprocess.run([os.path.join(BIN, 'godwit'), 'sandbox', 'on', '--name', NAME, 'n1', 'godwit', 'client', 'add', '--user', 'games'],
                        check=True, stdout=key, stderr=subprocess.DEVNULL)
-        for case in in_a_script, in_another_session, from_the_background:
+        for case in in_a_script, from_the_background:
             case(('godwit-client', '--config', key.name, '--dir', '/'))
 
 
