@@ -57,7 +57,7 @@ static void read_cpu_limit(struct job *j, const char *dir, bool v1)
 {
 	uint32_t milli = sample_group_cpus(dir, v1);
 
-	if (milli >= j->cpu_milli)
+	if (milli > j->cpu_milli || milli == UINT32_MAX) /* of two equal ones, the outer holds for more processes */
 		return;
 	j->cpu_milli = milli;
 	name_it(j, dir);

@@ -61,6 +61,10 @@ static void the_tightest_group_counts(void **state)
 	assert_int_equal(a.cpu_milli, 1500);
 	assert_int_equal(strlen(a.name), JOB_NAME);
 	assert_string_equal(a.name, b.name);
+	/* also one that has the same limit itself */
+	put("a.slice/y.service/cpu.max", "150000 100000\n");
+	job_read(&a, "0::/a.slice/y.service\n", "0::/b.slice/godwitd.service\n", root);
+	assert_string_equal(a.name, b.name);
 }
 
 static void the_nodes_own_limits_are_no_jobs(void **state)
