@@ -125,6 +125,8 @@ void hooks_go_on(struct hooks *k)
 {
 	if (!k || !launcher_there(k->node))
 		return;
+	if (!k->node->settings.history_run.text[0]) /* any more */
+		(void)json_array_clear(k->waiting);
 	for (size_t i = 0; i < HOOKS_MAX && json_array_size(k->waiting); i++) {
 		json_t *event;
 
@@ -158,6 +160,9 @@ void hooks_close(struct hooks *k)
 		launch_forget(k->run[i].launch);
 		finish_hook(&k->run[i]);
 	}
+	if (json_array_size(k->waiting))
+		log_warn("%s is not called for %zu processes, as godwitd ends", k->node->settings.history_run.text,
+			 json_array_size(k->waiting));
 	json_decref(k->waiting);
 	free(k);
 }
