@@ -66,6 +66,7 @@ void file_close(struct tree *t, struct file *f)
 	if (*p)
 		*p = f->next_claimed;
 	if (f->inode) {
+		/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a file is in the list of its inode */
 		for (p = &f->inode->files; *p != f; p = &(*p)->next)
 			;
 		*p = f->next;
