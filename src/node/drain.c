@@ -251,7 +251,7 @@ static void tell_away(struct node *n, struct tracked *t, void *arg)
 
 static void tell_commands(struct node *n, uid_t uid, void *arg)
 {
-	note_left(arg, REASON_NONE, "commands of %s", user_to_show(uid).name);
+	note_left(arg, REASON_NONE, "commands or open /mfs files of %s", user_to_show(uid).name);
 }
 
 bool drain_reported(const struct node *n)

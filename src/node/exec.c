@@ -317,7 +317,7 @@ void exec_end_client(struct node *n, uint64_t client)
 	(void)err_reason(&e, REASON_NOT_PERMITTED, -EPERM, "the key of the client was revoked");
 	for (s = n->exec->sessions; s; s = next) {
 		next = s->next;
-		if (s->client == client)
+		if (s->client && (!client || s->client == client))
 			session_drop(s, &e);
 	}
 }

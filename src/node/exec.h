@@ -43,7 +43,7 @@ void exec_close(struct node *n); /* executors that would be refused now take no 
 void exec_each_last(struct node *n, void (*fn)(struct node *n, uid_t uid, void *arg), void *arg);
 /* For a client outside of the cluster: answered by client_ready() with the same id. */
 void exec_open_client(struct node *n, uint64_t client, const char *user, uid_t uid, uint64_t id);
-void exec_end_client(struct node *n, uint64_t client); /* ends its commands */
+void exec_end_client(struct node *n, uint64_t client); /* ends its commands; 0: those of all clients */
 void exec_end_node(struct node *n, const char *name); /* those of the users of that node */
 void exec_free(struct node *n);
 

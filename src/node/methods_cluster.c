@@ -89,6 +89,8 @@ static void leave_end(struct node *n)
 	struct request *req = take_ptr(n->departure->leaver);
 	struct err e = {0};
 
+	exec_end_client(n, 0); /* nobody could revoke their keys any more */
+	drain_set(n, DRAIN_ORDERED, false);
 	node_exit(n);
 	if (keys_forget(n->cfg.state_dir, &e) < 0)
 		log_error("%s", e.text);

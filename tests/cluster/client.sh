@@ -257,4 +257,11 @@ has "which is said" "was revoked" "$(cat "$work/err")"
 has "the list says so" "revoked" "$(ask list)"
 is "no key is kept where others could read it" 600 "$(on n1 stat -c %a /run/godwit-state/clients.json)"
 expect "the daemon is well" n1 Status '{}' 'r["clients"] >= 0 and r["launcher"]'
+ask add --user games >"$key" 2>/dev/null
+begin 3715
+on n1 godwit node drain >/dev/null
+on n1 godwit leave >/dev/null
+wait_for "the node leaves: the commands of its clients end" 20 sleeps n2 3715 0 || kill $client
+wait $client
+is "and so does its drain" false "$(on n1 godwit node nostay --json | grep -o '"stay": *[a-z]*' | grep -o '[a-z]*$')"
 [ $failures -eq 0 ] || { echo "client.sh: $failures failed"; exit 1; }
