@@ -32,7 +32,10 @@ def read_when_told():
 
 def unread(pid: int) -> int:
     """Bytes in its TCP sockets."""
-    own = {os.readlink(f'/proc/{pid}/fd/{fd}') for fd in os.listdir(f'/proc/{pid}/fd')}
+    own = set()
+    for link in os.scandir(f'/proc/{pid}/fd'):
+        with contextlib.suppress(FileNotFoundError):  # it has closed that one meanwhile
+            own.add(os.readlink(link))
     with open('/proc/self/net/tcp') as f:
         return sum(int(row[4].split(':')[1], 16) for row in map(str.split, f) if f'socket:[{row[9]}]' in own)
 
