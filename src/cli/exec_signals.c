@@ -86,8 +86,7 @@ void exec_admit_signals(struct carrying *c)
 	c->deferred_ns = 0;
 }
 
-/* su -c and setsid leave us a terminal that is not our controlling one. Then our nearest ancestor that has it counts.
- */
+/* su -c and setsid leave us a terminal that is not our controlling one. The nearest ancestor with it counts. */
 static bool ancestor_in_foreground(void)
 {
 	struct proc_stat p = {.ppid = getppid()};

@@ -119,8 +119,7 @@ int far_enter(const char *top, const struct place *want, const char *node, struc
 	return 0;
 }
 
-/* Nobody waits for a file to be closed on its node. But statfs(2) always asks that node, behind all that went before.
- */
+/* Nobody waits for a file to be closed on its node. But statfs(2) always asks that node, and is answered last. */
 void far_await_closes(void)
 {
 	struct statfs fs;

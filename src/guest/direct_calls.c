@@ -18,7 +18,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <sys/param.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 
@@ -57,11 +56,9 @@ static bool is_of_descriptor(unsigned nr, const uint64_t args[6])
 /* Home's kernel cannot flush our cache. And our writes, which are not root's, would clear a set-ID bit. */
 static bool concerns_writes(const struct direct_file *f, unsigned nr, const uint64_t args[6])
 {
-	uint64_t mode;
-
 	if (nr == SYS_sync || nr == SYS_syncfs)
 		return f->kind == DIRECT_COHERENT || f->kind == DIRECT_LOOSE;
-	return sysc_sets_mode(nr, args, &mode) && (mode & (S_ISUID | S_ISGID));
+	return sysc_sets_id_bit(nr, args);
 }
 
 /* May the call, made at home, use the position or see other content than the host has? */

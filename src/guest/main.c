@@ -132,8 +132,7 @@ int main(int argc, char **argv)
 	buf_init(&a.segments, 0);
 	buf_init(&a.later, 0);
 	(void)signal(SIGPIPE, SIG_IGN);
-	/* A LimitFSIZE= of our own unit is not meant for the guest's memory. If it stays, that is an error with a text.
-	 */
+	/* A LimitFSIZE= of our own unit is not meant for the guest's memory. A hard one then gives an error. */
 	(void)signal(SIGXFSZ, SIG_IGN);
 	(void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){RLIM_INFINITY, RLIM_INFINITY});
 	if (!make_parts(&a) || loop_new(&a.loop) < 0 || agent_begin(&a) < 0) {

@@ -212,13 +212,11 @@ static int recall_emptied(struct deputy *d)
  * a set-ID bit where one of root's keeps it: setattr_should_drop_suidgid() in fs/attr.c. */
 static bool changes_writes(const struct wire_call *m)
 {
-	uint64_t mode;
-
 	if (m->nr == SYS_fcntl)
 		return (uint32_t)m->args[1] == F_SETFL && (m->args[2] & O_DIRECT);
 	if (m->nr == SYS_ioctl)
 		return (uint32_t)m->args[1] == FS_IOC_SETFLAGS;
-	return sysc_sets_mode(m->nr, m->args, &mode) && (mode & (S_ISUID | S_ISGID));
+	return sysc_sets_id_bit(m->nr, m->args);
 }
 
 static int offer_new(struct deputy *d, int fd, uint64_t flags)

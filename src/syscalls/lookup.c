@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 
 #include "table.h"
@@ -393,9 +394,10 @@ bool sysc_opens(unsigned nr, const uint64_t args[6], uint64_t *ret_flags)
 	return sysc_has_path(nr) && find_shown(nr, args, SHOW_OFLAGS, ret_flags);
 }
 
-bool sysc_sets_mode(unsigned nr, const uint64_t args[6], uint64_t *ret_mode)
+bool sysc_sets_id_bit(unsigned nr, const uint64_t args[6])
 {
-	uint64_t flags;
+	uint64_t flags, mode;
 
-	return !find_shown(nr, args, SHOW_OFLAGS, &flags) && find_shown(nr, args, SHOW_MODE, ret_mode);
+	return !find_shown(nr, args, SHOW_OFLAGS, &flags) && find_shown(nr, args, SHOW_MODE, &mode) &&
+	       (mode & (S_ISUID | S_ISGID));
 }

@@ -124,7 +124,7 @@ bool sysc_allocates(unsigned nr);
 bool sysc_names(unsigned nr, const uint64_t args[6], int fd); /* is that descriptor one of its arguments? */
 bool sysc_has_path(unsigned nr);
 bool sysc_opens(unsigned nr, const uint64_t args[6], uint64_t *ret_flags); /* a path, with flags that are an argument */
-bool sysc_sets_mode(unsigned nr, const uint64_t args[6], uint64_t *ret_mode); /* as chmod() and mkdir() do; no open() */
+bool sysc_sets_id_bit(unsigned nr, const uint64_t args[6]); /* set-user-ID or set-group-ID, as by chmod(); no open() */
 
 /* What makes the filter of one guest differ from another's. */
 struct sysc_fence {

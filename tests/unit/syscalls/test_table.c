@@ -294,9 +294,11 @@ static void flags_and_modes_are_found_in_any_place(void **state)
 	assert_true(sysc_opens(SYS_open, args, &v) && v == 11);
 	assert_true(sysc_opens(SYS_openat, args, &v) && v == 12);
 	assert_false(sysc_opens(SYS_pipe2, args, &v) || sysc_opens(SYS_mq_open, args, &v));
-	assert_true(sysc_sets_mode(SYS_fchmod, args, &v) && v == 11);
-	assert_true(sysc_sets_mode(SYS_fchmodat, args, &v) && v == 12);
-	assert_false(sysc_sets_mode(SYS_openat, args, &v)); /* without O_CREAT its mode is garbage */
+	assert_true(sysc_sets_id_bit(SYS_fchmod, (uint64_t[6]){0, 04755}));
+	assert_true(sysc_sets_id_bit(SYS_fchmodat, (uint64_t[6]){0, 0, 02644}));
+	assert_false(sysc_sets_id_bit(SYS_fchmodat, (uint64_t[6]){06000, 06000, 01777}));
+	assert_false(
+	    sysc_sets_id_bit(SYS_openat, (uint64_t[6]){0, 0, 0, 06000})); /* without O_CREAT its mode is garbage */
 }
 
 int main(void)
