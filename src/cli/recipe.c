@@ -9,7 +9,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -17,7 +16,6 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "base/clock.h"
@@ -331,53 +329,6 @@ int verb_recipe(struct cli *cx)
 
 /* ---- godwit cc --------------------------------------------------------------------------------------------------- */
 
-static bool names_descriptor(const char *word)
-{
-	return !strcmp(word, "-") || strstr(word, "/dev/std") || strstr(word, "/dev/fd/") ||
-	       strstr(word, "/proc/self/");
-}
-
-/* The node checks only that it shares the working directory. A file in its own /tmp would be lost. */
-static bool lands_elsewhere(const char *output)
-{
-	char path[PATH_MAX], real[PATH_MAX], cwd[PATH_MAX];
-	struct stat here, st;
-	struct statfs fs;
-	size_t n;
-
-	(void)snprintf(path, sizeof(path), "%s", output);
-	if (!strcmp(output, "/dev/null") || !realpath(dirname(path), real) || !getcwd(cwd, sizeof(cwd)) ||
-	    stat(cwd, &here) < 0 || stat(real, &st) < 0 || statfs(real, &fs) < 0 ||
-	    place_is_shared_type((uint64_t)fs.f_type))
-		return false;
-	n = strlen(cwd);
-	return st.st_dev != here.st_dev ||
-	       (*output == '/' && (strncmp(real, cwd, n) != 0 || (real[n] && real[n] != '/')));
-}
-
-/* The value of the option that word[0] begins with, or NULL. */
-static const char *value_of(char **word, const char *option)
-{
-	size_t n = strlen(option);
-
-	return strncmp(*word, option, n) != 0 ? NULL : (*word)[n] ? *word + n : word[1];
-}
-
-/* Questions to the compiler and links are done here: they are short, or read what is in the caches here. */
-static bool compiles(char **argv)
-{
-	bool found = false;
-
-	for (; *argv; argv++) {
-		const char *output = value_of(argv, "-o") ? value_of(argv, "-o") : value_of(argv, "-MF");
-
-		if (names_descriptor(*argv) || (output && lands_elsewhere(output)))
-			return false;
-		found |= !strcmp(*argv, "-c") || !strcmp(*argv, "-S");
-	}
-	return found;
-}
-
 /* The node that has least to do, by the daemon; false: this one, or there is none to ask. */
 static bool ask_place(struct recipe *r, const char *at)
 {
@@ -427,7 +378,7 @@ int verb_cc(struct cli *cx)
 	}
 	memcpy(argv + n, cx->argv, (size_t)cx->argc * sizeof(*argv));
 	r.file = argv[0];
-	r.no_stdin = compiles(cx->argv);
+	r.no_stdin = recipe_cc_may_leave(cx->argv, &r.rule);
 	if (!r.no_stdin && exec_may_here(cx->at, &gatekeeper) == 0)
 		run_here(&r);
 	if (!ask_place(&r, cx->at))

@@ -37,6 +37,10 @@ bool recipe_is_shared(struct recipe *r, char *why, size_t cap);
  */
 bool recipe_same_system(const struct recipe *r, const char *entry, char *why, size_t cap);
 
+/* recipe_cc.c: questions to the compiler and links stay here, as they are short or read what is in the caches here. So
+ * does what writes where no node can. Fills top and outputs of an empty rule. */
+bool recipe_cc_may_leave(char **argv, struct make_rule *rule);
+
 /* recipe_held.c: from now on, what is written to descriptors 1 and 2 waits; then it is said, or forgotten. */
 struct recipe_held {
 	int own[2];

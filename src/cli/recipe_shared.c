@@ -16,13 +16,6 @@
 #include "exec/make_system.h"
 #include "recipe.h"
 
-static bool is_under(const char *path, const char *dir)
-{
-	size_t n = strlen(dir);
-
-	return n && !strncmp(path, dir, n) && (path[n] == '/' || !path[n]);
-}
-
 /* A script, and its $0 and $1. */
 struct check {
 	const char *script, *path, *wanted;
@@ -107,14 +100,14 @@ static bool has_directory(struct recipe *r, char *why, size_t cap)
 	char dir[PATH_MAX], far[PATH_MAX], reason[300] = "its name is too long";
 	struct make_known *k = &r->known;
 
-	if (is_under(r->rule.top, k->shared))
+	if (*k->shared && make_is_under(r->rule.top, k->shared))
 		return true;
 	(void)snprintf(dir, sizeof(dir), "%s", r->rule.top);
 	k->far = !is_same_there(r, dir, NULL, nothing_else, NULL, 0);
-	if (!k->far) {
+	if (!k->far && r->fd >= 0) /* godwit cc has no next recipe */
 		climb(r, dir);
-	} else if (far_top(dir, far) < 0 || strlen(far) >= sizeof(k->shared) ||
-		   !is_same_there(r, dir, far, nothing_else, reason, sizeof(reason))) {
+	if (k->far && (far_top(dir, far) < 0 || strlen(far) >= sizeof(k->shared) ||
+		       !is_same_there(r, dir, far, nothing_else, reason, sizeof(reason)))) {
 		(void)snprintf(why, cap, "%.200s is not the same directory there, and cannot be used from here: %s",
 			       dir, reason);
 		return false;
@@ -169,7 +162,7 @@ static bool has_link(const struct recipe *r, const char *link, char *why, size_t
 static bool has_system(struct recipe *r, const char *entry, char *why, size_t cap)
 {
 	static const char usr[] = "/usr";
-	bool link = *entry == *SYSTEM_LINK, in_usr = !link && (!entry[1] || is_under(entry + 1, usr));
+	bool link = *entry == *SYSTEM_LINK, in_usr = !link && (!entry[1] || make_is_under(entry + 1, usr));
 	char *known = r->known.system;
 
 	if (make_programs_have(known, entry) || (in_usr && make_programs_have(known, usr)))

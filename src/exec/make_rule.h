@@ -26,6 +26,10 @@ struct make_rule {
 bool make_programs_have(const char *list, const char *path);
 bool make_programs_add(char list[MAKE_PROGRAMS], const char *path);
 
+bool make_is_under(const char *path, const char *dir);
+/* The directory that has all files of the recipe becomes one that has this, too. */
+void make_widen(char *top, const char *real);
+
 /* file and argv as for execve(2); env is that of the command. */
 void make_rule(struct make_rule *ret, const char *file, char *const *argv, char *const *env);
 

@@ -171,7 +171,7 @@ bool make_here(struct make_look *l, const char *why, const char *what)
 
 /* ---- where files lie --------------------------------------------------------------------------------------------- */
 
-static bool is_under(const char *path, const char *dir)
+bool make_is_under(const char *path, const char *dir)
 {
 	size_t n = strlen(dir);
 
@@ -185,8 +185,8 @@ static bool is_system(const char *path)
 					   "/bin", "/sbin", "/opt",   "/nix/store", "/gnu/store"};
 
 	for (size_t i = 0; i < ARRAY_SIZE(dirs); i++)
-		if (is_under(path, dirs[i]))
-			return !is_under(path, "/usr/src");
+		if (make_is_under(path, dirs[i]))
+			return !make_is_under(path, "/usr/src");
 	return false;
 }
 
@@ -208,10 +208,9 @@ static bool resolve(const struct make_look *l, const char *path, char real[PATH_
 	return stat(real, st) == 0;
 }
 
-/* The directory that has all files of the recipe becomes one that has this, too. */
-static void widen(char *top, const char *real)
+void make_widen(char *top, const char *real)
 {
-	while (!is_under(real, top)) {
+	while (!make_is_under(real, top)) {
 		char *slash = strrchr(top, '/');
 		slash[slash == top] = '\0';
 	}
@@ -223,7 +222,7 @@ static bool is_searched(const char *path)
 	static const char *const trees[] = {SYSTEM_TREES}, *const libraries[] = {SYSTEM_LIBRARY_DIRS};
 
 	for (size_t i = 0; i < ARRAY_SIZE(trees); i++)
-		if (is_under(path, trees[i]))
+		if (make_is_under(path, trees[i]))
 			return true;
 	for (size_t i = 0; i < ARRAY_SIZE(libraries); i++)
 		if (!strcmp(path, libraries[i]))
@@ -284,7 +283,7 @@ static bool passes_links(struct make_look *l, const char *word, const char *real
 
 	(void)snprintf(path, sizeof(path), "%s%s%s", *word == '/' ? "" : l->dir, *word == '/' ? "" : "/", word);
 	for (int i = 0; i < LINKS_MOST && strcmp(path, real) != 0 && follow_link(path, link); i++) {
-		if (!is_under(link, l->rule->top) && !(is_system(link) && is_system(real)) &&
+		if (!make_is_under(link, l->rule->top) && !(is_system(link) && is_system(real)) &&
 		    !reads_system(l, SYSTEM_LINK, link))
 			return false;
 	}
@@ -299,16 +298,16 @@ static bool use_path(struct make_look *l, const char *path, char value)
 	if (!strcmp(path, "/dev/null"))
 		return true;
 	/* /dev/fd/3 and /dev/stdout may lead to a shared file, but only for this process. */
-	if (is_under(path, "/dev/fd") || !strncmp(path, "/dev/std", 8) || is_under(path, "/proc"))
+	if (make_is_under(path, "/dev/fd") || !strncmp(path, "/dev/std", 8) || make_is_under(path, "/proc"))
 		return make_here(l, "needs a descriptor of make, or this machine's /proc", path);
 	if (!resolve(l, path, real, &st))
 		return make_here(l, OUTSIDE, path);
-	if (!is_under(real, l->rule->top) && is_system(real))
+	if (!make_is_under(real, l->rule->top) && is_system(real))
 		return value == 'w' ? make_here(l, "writes to the system", path)
 				    : passes_links(l, path, real) && reads_named(l, path, real, value);
 	if (st.st_dev != l->dev || !(S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
 		return make_here(l, OUTSIDE, path);
-	widen(l->rule->top, real);
+	make_widen(l->rule->top, real);
 	/* All of "/" is shared by none. */
 	return l->rule->top[1] ? passes_links(l, path, real) : make_here(l, OUTSIDE, path);
 }

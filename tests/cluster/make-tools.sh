@@ -134,6 +134,14 @@ on n1 sh -c 'mkdir -m 777 /run/objects'
 for node in n2 n3; do on $node mkdir -m 777 /run/objects; done
 is "sources and objects that only this node has" 8 "$(g sh -c 'for i in 1 2 3 4; do
 	cat f1.c | godwit cc -x c -c /dev/stdin -o piped$i.o; godwit cc -c f1.c -o /run/objects/$i.o; done; nm piped?.o /run/objects/*.o' </dev/null 2>&1 | grep -c ' T f1')"
+is "other outputs that only this node has" 12 "$(g sh -c 'for i in 1 2 3 4; do
+	godwit cc -c f1.c --output=/run/objects/$i.out; godwit cc -c f1.c -Wp,-MD,/run/objects/$i.d.out
+	godwit cc -c f1.c -Wa,-al=/run/objects/$i.list.out; done; ls /run/objects/*.out' </dev/null 2>&1 | grep -c '^/run')"
+mkdir -m 777 below
+rm places
+is "an object beside the working directory" 4 "$(g sh -c 'cd below; for i in 1 2 3 4; do
+	GODWIT_CC=../compiler godwit cc -c ../f1.c -o ../beside$i.o & done; wait; nm ../beside?.o' </dev/null 2>&1 | grep -c ' T f1')"
+elsewhere "is compiled on other nodes, too" places
 says "what is asked of the compiler" 0 "Free Software" g godwit cc --version
 says "without a daemon" 0 "" g env GODWIT_SOCKET=/nonexistent/socket godwit cc -c main.c
 
