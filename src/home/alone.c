@@ -37,6 +37,7 @@
 #include "../wire/reasons.h"
 
 #define MEMFD "/memfd:" /* what the kernel calls such memory, on a file system where nobody else can make a name */
+#define UNREAD "a message that it has sent by a Unix socket is still unread, and may pass that on"
 #define FILES_MOST 256 /* Node.js has a ring for each worker thread */
 #define HELD_NS (45 * NSEC_PER_SEC) /* as for a lease, /proc/sys/fs/lease-break-time */
 
@@ -53,11 +54,10 @@ struct alone {
 	size_t n;
 	uint64_t since; /* who has begun later was not looked at: clock ticks after boot */
 	pid_t other; /* has one of them, too; 0: nobody is known */
-	enum { WITHIN_LIMITS, TOO_MANY, TOO_LARGE } exceeds; /* why one was not chosen */
+	enum { NO_OBSTACLE, TOO_MANY, TOO_LARGE, MAY_BE_SENT } obstacle; /* why one was not chosen */
 	int fan; /* tells who opens one; 0: there is no file */
 	struct loop_watch *watch;
-	int held[16]; /* who waits for the process to be home */
-	size_t held_n;
+	struct buf held; /* an int for each who waits for the process to be home */
 	uint64_t held_ns; /* since when the first of them does */
 	struct loop_watch *late;
 };
@@ -148,14 +148,14 @@ static void choose_files(struct shepherd *s)
 		    (first ? f || !(v->prot & PROT_WRITE) : !f))
 			continue;
 		if (first && s->alone->n == FILES_MOST) {
-			s->alone->exceeds = TOO_MANY;
+			s->alone->obstacle = TOO_MANY;
 			continue;
 		}
 		maps_link(path, s->pid, v);
 		kind = kind_of(m, v, path, &st);
 		bytes += !first && (kind & VMA_FILED) ? v->end - v->start : 0;
 		if (bytes > ALONE_FILED_MAX || ((kind & VMA_FILED) && v->end - v->start > ALONE_FILED_MAX)) {
-			s->alone->exceeds = TOO_LARGE;
+			s->alone->obstacle = TOO_LARGE;
 			kind = 0;
 		}
 		if (!first && (!kind || !is_it(f, &st))) {
@@ -240,6 +240,20 @@ static int look_at_descriptors(struct shepherd *s, pid_t pid)
 	return r;
 }
 
+/* A descriptor in an unread message is in nobody's table, and its receiver opens nothing. So this comes before a search
+ * of the tables. */
+static bool may_be_sent(struct shepherd *s)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < s->alone->n; i++)
+		any |= !s->alone->v[i].ring && s->maps.files[s->alone->v[i].file - 1].flags;
+	if (!any || !sharers_has_sent_unread(s))
+		return false;
+	s->alone->obstacle = MAY_BE_SENT;
+	return true;
+}
+
 void alone_look(struct shepherd *s)
 {
 	_cleanup_closedir_ DIR *dir = NULL;
@@ -250,7 +264,7 @@ void alone_look(struct shepherd *s)
 		return;
 	s->alone->since = st.start_time;
 	choose_files(s);
-	dir = s->alone->n ? opendir("/proc") : NULL;
+	dir = s->alone->n && !may_be_sent(s) ? opendir("/proc") : NULL;
 	for (size_t i = 0; !dir && i < s->alone->n; i++)
 		take_back(s, &s->alone->v[i]);
 	while (dir && (d = readdir(dir))) {
@@ -287,6 +301,10 @@ int alone_still(struct shepherd *s, struct err *e)
 		return err_reason(e, REASON_SHARED_MEMORY, -EAGAIN,
 				  "process %d (%s) stays home: somebody opens a file that it has mapped", s->pid,
 				  s->facts.comm);
+	if (may_be_sent(s))
+		return err_reason(e, REASON_SHARED_MEMORY, -EAGAIN,
+				  "process %d (%s) stays home: it has a file mapped for writing; " UNREAD, s->pid,
+				  s->facts.comm);
 	s->alone->other = 0;
 	while (dir && !s->alone->other && (d = readdir(dir))) {
 		pid_t pid = (pid_t)strtol(d->d_name, NULL, 10);
@@ -314,10 +332,12 @@ void alone_say_more(const struct shepherd *s, struct err *e)
 		return;
 	if (other && proc_read_stat(other, &st) == 0)
 		(void)snprintf(e->text + n, sizeof(e->text) - n, "; process %d (%s) has it, too", st.pid, st.comm);
-	else if (s->alone->exceeds == TOO_MANY)
+	else if (s->alone->obstacle == MAY_BE_SENT && !strstr(e->text, UNREAD))
+		(void)snprintf(e->text + n, sizeof(e->text) - n, "; " UNREAD);
+	else if (s->alone->obstacle == TOO_MANY)
 		(void)snprintf(e->text + n, sizeof(e->text) - n, "; only %d shared files and io_uring rings can move",
 			       FILES_MOST);
-	else if (s->alone->exceeds == TOO_LARGE)
+	else if (s->alone->obstacle == TOO_LARGE)
 		(void)snprintf(e->text + n, sizeof(e->text) - n,
 			       "; only %d KiB of files can move that are mapped for writing",
 			       (int)(ALONE_FILED_MAX >> 10));
@@ -408,14 +428,14 @@ static bool hear_questions(struct shepherd *s)
 			continue;
 		if (q.pid != s->pid && !s->host[0])
 			share_all(s);
-		if (q.pid == s->pid || !s->host[0] || s->alone->held_n == ARRAY_SIZE(s->alone->held)) {
+		if (q.pid == s->pid || !s->host[0] || buf_append(&s->alone->held, &q.fd, sizeof(q.fd)) < 0) {
 			answer_opener(s, q.fd, q.pid == s->pid || !s->host[0]);
 			continue;
 		}
-		if (!s->alone->held_n)
-			s->alone->held_ns = clock_mono_ns();
-		s->alone->held[s->alone->held_n++] = q.fd;
 		others = true;
+		if (s->alone->held.len > sizeof(q.fd))
+			continue;
+		s->alone->held_ns = clock_mono_ns();
 		log_info("process %d is wanted at home: process %d opens a file that it has mapped", s->pid, q.pid);
 	}
 	return others;
@@ -423,12 +443,16 @@ static bool hear_questions(struct shepherd *s)
 
 void alone_attend(struct shepherd *s)
 {
+	struct buf *held = &s->alone->held;
+
 	(void)hear_questions(s);
-	if (!s->alone->held_n || clock_mono_ns() < s->alone->held_ns + HELD_NS)
+	if (!held->len || clock_mono_ns() < s->alone->held_ns + HELD_NS)
 		return;
 	log_warn("process %d does not come home: who opens a file that it has mapped is refused", s->pid);
-	while (s->alone->held_n)
-		answer_opener(s, s->alone->held[--s->alone->held_n], false);
+	for (int fd; held->len; buf_consume(held, sizeof(fd))) {
+		memcpy(&fd, buf_head(held), sizeof(fd));
+		answer_opener(s, fd, false);
+	}
 }
 
 static void on_late(void *arg)

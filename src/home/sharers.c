@@ -63,15 +63,12 @@ static bool has_sent_unread(const struct shepherd *s, int fd)
 	       ioctl(same, SIOCOUTQ, &unread) == 0 && unread > 0;
 }
 
-/* Before it left, the process may have sent descriptors of which we know nothing. */
-static bool may_be_on_their_way(const struct shepherd *s)
+bool sharers_has_sent_unread(const struct shepherd *s)
 {
 	_cleanup_closedir_ DIR *dir = NULL;
 	struct dirent *e;
 	char path[40];
 
-	if (s->files->sharers.passed)
-		return true;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo", s->pid);
 	dir = opendir(path);
 	while (dir && (e = readdir(dir))) {
@@ -79,6 +76,12 @@ static bool may_be_on_their_way(const struct shepherd *s)
 			return true;
 	}
 	return !dir;
+}
+
+/* Before it left, the process may have sent descriptors of which we know nothing. */
+static bool may_be_on_their_way(const struct shepherd *s)
+{
+	return s->files->sharers.passed || sharers_has_sent_unread(s);
 }
 
 static bool is_the_copy(const struct sharers_question *q, int other)

@@ -127,6 +127,17 @@ def leave():
     os.waitpid(held.pop(), 0)
     c.munmap(held.pop(), PAGE)
 ''',
+    ('shared-memory', 'in an unread message', AT_HOME): '''
+import socket
+ours, theirs = socket.socketpair()
+def enter():
+    fd = os.memfd_create('sent')
+    os.ftruncate(fd, PAGE)
+    held.append(mapped(PAGE, RW, SHARED, fd))
+    socket.send_fds(ours, [b'x'], [fd])
+    os.close(fd)
+def leave(): theirs.recv(1) # which closes the descriptor
+''',
     ('shared-memory', 'file'): '''
 fd = os.open('f', os.O_RDWR | os.O_CREAT)
 os.ftruncate(fd, 80 * PAGE)
