@@ -65,6 +65,35 @@ bool buffers_is_scratch(const struct shepherd *s, const struct image_vma *v)
 	return false;
 }
 
+static bool has_scratch_in(const struct deputy *d, uint64_t start, uint64_t end)
+{
+	return d->scratch && start < d->scratch + d->scratch_size + IMAGE_PAGE && d->scratch < end;
+}
+
+static bool is_under_way(const struct deputy *d)
+{
+	return d->state == DEPUTY_BUSY || d->state == DEPUTY_ASIDE;
+}
+
+bool buffers_scratch_is_used(const struct shepherd *s, uint64_t start, uint64_t end)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		const struct deputy *d = s->threads[i];
+
+		if ((is_under_way(d) || (d->restart.live && d->restart.in_scratch)) && has_scratch_in(d, start, end))
+			return true;
+	}
+	return false;
+}
+
+void buffers_forget_scratch(struct shepherd *s, uint64_t start, uint64_t end)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		if (has_scratch_in(s->threads[i], start, end))
+			s->threads[i]->scratch = s->threads[i]->scratch_size = 0;
+	}
+}
+
 int buffers_drop(struct deputy *d)
 {
 	uint64_t at = d->scratch;
@@ -125,7 +154,9 @@ static bool place_at_home(struct deputy *d, const struct kept_pointer *p)
 	uint64_t guest = d->call.m.args[p->arg], len = kept_bytes(d, p), at = d->call.args[p->arg] - d->scratch;
 	uint8_t old[16];
 
-	if (!guest || d->call.args[p->arg] == guest || !len)
+	if (guest && !len) /* poll() for nothing, whose restart block is known by this pointer all the same */
+		d->call.args[p->arg] = guest;
+	if (!guest || d->call.args[p->arg] == guest)
 		return true;
 	if (guest - MAILBOX_AT < mailbox_size(d->s) || is_shared(&d->s->maps, guest, guest + len))
 		return false;
@@ -139,8 +170,7 @@ static bool place_at_home(struct deputy *d, const struct kept_pointer *p)
 
 bool buffers_in_place(const struct deputy *d, uint64_t *start, uint64_t *end)
 {
-	bool under_way = d->state == DEPUTY_BUSY || d->state == DEPUTY_ASIDE;
-	const struct kept_pointer *p = under_way && d->call.in_place ? kept_pointer_of(d) : NULL;
+	const struct kept_pointer *p = is_under_way(d) && d->call.in_place ? kept_pointer_of(d) : NULL;
 
 	if (!p || !d->call.args[p->arg])
 		return false;

@@ -86,14 +86,8 @@ static bool in_the_way(const struct shepherd *s, uint64_t start, uint64_t end)
 		if (m->v[i].flags & (VMA_VDSO | VMA_VVAR))
 			return true;
 	}
-	for (size_t i = 0; i < s->threads_n; i++) {
-		const struct deputy *d = s->threads[i];
-		bool used = d->state == DEPUTY_BUSY || (d->restart.live && d->restart.in_scratch);
-
-		if (used && d->scratch && ranges_overlap(start, end, d->scratch, d->scratch_size + IMAGE_PAGE))
-			return true;
-	}
-	return mailbox_size(s) && ranges_overlap(start, end, MAILBOX_AT, mailbox_size(s));
+	return buffers_scratch_is_used(s, start, end) ||
+	       (mailbox_size(s) && ranges_overlap(start, end, MAILBOX_AT, mailbox_size(s)));
 }
 
 bool map_is_needed(const struct shepherd *s, uint64_t start, uint64_t end)
@@ -110,17 +104,6 @@ bool map_is_needed(const struct shepherd *s, uint64_t start, uint64_t end)
 		}
 	}
 	return in_the_way(s, start, end);
-}
-
-/* The next call that needs scratch memory gets it somewhere else. */
-static void forget_scratch(struct shepherd *s, uint64_t start, uint64_t end)
-{
-	for (size_t i = 0; i < s->threads_n; i++) {
-		struct deputy *d = s->threads[i];
-
-		if (d->scratch && ranges_overlap(start, end, d->scratch, d->scratch_size + IMAGE_PAGE))
-			d->scratch = d->scratch_size = 0;
-	}
 }
 
 static int send_mapped(struct deputy *d, size_t lease)
@@ -323,7 +306,7 @@ int deputy_map(struct deputy *d)
 	if (r == 0 && ret == -ENOMEM)
 		return call_take_home(d, REASON_CALL_HOME);
 	if (r == 0 && ret == (int64_t)a[0]) {
-		forget_scratch(s, a[0], a[0] + a[1]);
+		buffers_forget_scratch(s, a[0], a[0] + a[1]);
 		r = precopy_mapped(s, &(struct image_vma){.start = a[0], .end = a[0] + a[1]});
 		if (r == 0)
 			r = send_mapped(d, lease);

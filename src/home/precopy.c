@@ -116,6 +116,9 @@ static int replace_mapping(struct shepherd *s, struct deputy *d, struct builder 
 
 	if (other)
 		return deputy_ask_aside(other) < 0 ? -EIO : -EBUSY;
+	if (buffers_scratch_is_used(s, v->start, v->end))
+		return err_set(e, -EEXIST, "a call of the deputy uses memory at the same address");
+	buffers_forget_scratch(s, v->start, v->end);
 	return precopy_room_make(b, v, e);
 }
 
