@@ -9,7 +9,8 @@
 (e) a process whose waits were interrupted at home, by a stop or on the way, does not lose the wakes of its own threads;
 (f) a wait until a point of CLOCK_REALTIME ends by home's clock, also when that is set in the midst of it;
 (g) so it does when the process is moved, or stopped and continued, while it waits;
-(h) brief waits do not take as long as the namespace is late.
+(h) brief waits do not take as long as the namespace is late;
+(i) poll() of an empty array keeps its deadline in a move.
 """
 import errno
 import os
@@ -17,8 +18,10 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
+import asked
 import promises
 
 MS = 1000000
@@ -247,6 +250,18 @@ def interrupted(y, want):
         p.close()
 
 
+def empty_poll(y):
+    """(i)"""
+    with asked.Asked(y, [sys.executable, '-IS', '-c', 'import ctypes, os, sys\n' + asked.ANSWERS], 'h1') as g:
+        g.move('home')
+        began = time.monotonic()
+        g.begin('ctypes.CDLL(None).poll(ctypes.create_string_buffer(8), 0, 4000)')
+        promises.wait_until('most of its time is over', lambda: time.monotonic() > began + 3, 60, y.pump)
+        g.move('h1')
+        assert g.end() == 0
+        assert 4 <= time.monotonic() - began < 7, f'4 s have taken {time.monotonic() - began:.1f} s'
+
+
 def run(argv):
     if not os.path.exists('/proc/self/timens_offsets'):
         print('SKIP: this kernel has no time namespaces')
@@ -269,6 +284,7 @@ def run(argv):
     for _ in range(5):
         interrupted(y, want)
     moved_meanwhile(y)
+    empty_poll(y)
     promises.check_nothing_left(y)
     with tempfile.NamedTemporaryFile(dir='/tmp') as lie:
         lie.write(bytes(8))
