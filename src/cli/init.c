@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* godwit init: the first node of a new cluster; what join has in common with it; godwit node address. */
 #include <errno.h>
+#include <string.h>
 #include "cli.h"
 #include "client.h"
 #include "membership.h"
@@ -55,16 +56,31 @@ int membership_address(struct cli *cx)
 	return CLI_OK;
 }
 
+/* ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT. NULL with e. */
+static json_t *meet_params(const char *typed, struct err *e)
+{
+	const char *colon = strrchr(typed, ':');
+	double port;
+
+	if (!colon || colon == typed || (colon != strchr(typed, ':') && colon[-1] != ']'))
+		return json_pack("{s:s}", "address", typed);
+	if (cli_number(colon + 1, "port", 1, 65535, &port, e) < 0)
+		return NULL;
+	return json_pack("{s:s%, s:i}", "address", typed, (size_t)(colon - typed), "port", (int)port);
+}
+
 int membership_meet(struct cli *cx)
 {
 	_cleanup_json_ json_t *reply = NULL;
 	struct err e = {0};
+	json_t *params;
 
 	if (cx->argc < 2) {
 		(void)err_set(&e, -EINVAL, "node meet: at which address?");
 		return cli_fail(&e);
 	}
-	if (client_ask(cx->at, "Meet", json_pack("{s:s}", "address", cx->argv[1]), 15, &reply, &e) < 0)
+	params = meet_params(cx->argv[1], &e);
+	if (e.code || client_ask(cx->at, "Meet", params, 15, &reply, &e) < 0)
 		return cli_fail(&e);
 	if (cli_given(cx, "json"))
 		out_json(reply);

@@ -304,7 +304,7 @@ const struct cli_verb cli_verbs[] = {
 		.examples = EXAMPLES({"godwit nodes", "who is there and how busy"}),
 		.run = verb_nodes,
 	}, {
-		.name = "node", .args = "stay|nostay|block|unblock|expel|drain|undrain|sleep|hold|wake|reload [NODE] | address [ADDRESS|auto] | meet ADDRESS | forget NODE", .summary = "say what a node gives and takes",
+		.name = "node", .args = "stay|nostay|block|unblock|expel|drain|undrain|sleep|hold|wake|reload [NODE] | address [ADDRESS|auto] | meet ADDRESS[:PORT] | forget NODE", .summary = "say what a node gives and takes",
 		.text = "stay: processes of this node are not moved away automatically. nostay: they are. block: no guests are taken. unblock: they are. "
 			"expel: block, and send home the guests that are here. drain: take the node out of service: guests leave, its own processes "
 			"come home, none goes or comes. undrain, unblock or the machine's next start end that. sleep, wake: the same around a suspension; "

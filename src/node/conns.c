@@ -423,9 +423,11 @@ static int finish_probe(struct conn *c, struct err *e)
  */
 static int admit_peer(struct conn *c, struct err *e)
 {
-	const struct wire_peer_hello m = {.protocol = WIRE_PROTOCOL, .cluster = wire_str(CONN_REMOVED)};
+	int r = members_admit(c->node, link_peer_name(c->link), link_peer_key(c->link), e);
+	const struct wire_peer_hello m = {.protocol = WIRE_PROTOCOL,
+					  .cluster = wire_str(r == -ENOKEY ? CONN_UNVOUCHED : CONN_REMOVED)};
 
-	if (members_admit(c->node, link_peer_name(c->link), link_peer_key(c->link), e) == 0)
+	if (r == 0)
 		return 0;
 	if (!c->came || wire_peer_hello_encode(&m, link_out(c->link)) < 0)
 		return e->code;

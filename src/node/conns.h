@@ -21,6 +21,7 @@ enum conn_state {
 
 #define CONN_HANDSHAKE_NS (3 * NSEC_PER_SEC) /* then either end closes a connection that is not in order */
 #define CONN_REMOVED "removed" /* in PEER_HELLO instead of the cluster's fingerprint */
+#define CONN_UNVOUCHED "unvouched" /* likewise: the list of members decides, and lacks the key */
 
 struct join;
 struct lookup;

@@ -13,6 +13,7 @@
 #include "address.h"
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/sock.h"
 #include "config.h"
 #include "conns.h"
 #include "join.h"
@@ -30,6 +31,7 @@
 #define LOOK_NS (4 * NSEC_PER_SEC)
 #define DEAD_NS (NSEC_PER_SEC / 2)
 #define LOOK_EVERY_NS (20 * NSEC_PER_MSEC)
+#define ARRIVAL_NS (3 * NSEC_PER_SEC) /* from a joiner's key to its greeting; a silent node is dead only later */
 
 struct join { /* one connection of kind J, or our own attempt */
 	struct node *node;
@@ -124,6 +126,15 @@ static bool has_left(const struct node *n, const char *name)
 	return p && p->left;
 }
 
+/* It has been let in, and has not greeted yet. */
+static bool is_arriving(const struct node *n, const char *name)
+{
+	for (const struct conn *c = n->conns; c; c = c->next)
+		if (c->join && c->join->granted && !strcmp(c->join->name, name))
+			return true;
+	return members_joined_within(n, name, ARRIVAL_NS);
+}
+
 /* Is the name that of a living node? One that has died may come back with new keys. */
 static bool name_taken(const struct node *n, const char *name)
 {
@@ -132,7 +143,9 @@ static bool name_taken(const struct node *n, const char *name)
 
 	if (!strcmp(name, n->name) || (p && peer_connected(p)))
 		return true;
-	return policy_node_find(n->policy, name, &v) && v.health != POLICY_DEAD && !has_left(n, name);
+	if (policy_node_find(n->policy, name, &v) && v.health != POLICY_DEAD && !has_left(n, name))
+		return true;
+	return is_arriving(n, name);
 }
 
 static int on_request(struct conn *c, const struct wire_join_request *m, struct err *e)
@@ -461,6 +474,14 @@ static void joiner_gone(struct request *req, void *arg)
 	req_reply(req, NULL);
 }
 
+/* A join that fails later has used up the token. */
+static int try_port(const struct join *j, struct err *e)
+{
+	_cleanup_close_ int fd = sock_listen_tcp(j->node->cfg.listen, j->port, e);
+
+	return fd < 0 ? fd : 0;
+}
+
 void join_start(struct node *n, struct request *req, const char *token, const char *name,
 		const struct address_wish *wish, uint16_t port)
 {
@@ -488,7 +509,9 @@ void join_start(struct node *n, struct request *req, const char *token, const ch
 	req->gone = joiner_gone;
 	req->gone_arg = j;
 	n->joining = j;
-	if (joiner_dial(j, &e) < 0) {
+	if (try_port(j, &e) < 0) {
+		joiner_end(j, &e);
+	} else if (joiner_dial(j, &e) < 0) {
 		e.reason = REASON_NODE_UNREACHABLE;
 		joiner_end(j, &e);
 	}

@@ -201,9 +201,9 @@ int members_admit(struct node *n, const char *name, const uint8_t key[static KEY
 				  name);
 	if (n->members && n->members->strict)
 		return err_reason(
-		    e, REASON_NODE_KEY, -EKEYREJECTED,
-		    "no member has vouched for the key of %s: godwit leave there, then godwit join with a "
-		    "token from here",
+		    e, REASON_NODE_KEY, members_removed(n, name) ? -EKEYREJECTED : -ENOKEY,
+		    "no member has vouched for the key of %s: start a node that knows both, or godwit leave there, "
+		    "then godwit join with a token from here",
 		    name);
 	members_note(n, name, key, MEMBER_SEEN);
 	return 0;
@@ -214,6 +214,17 @@ bool members_known(const struct node *n, const char *name)
 	for (unsigned i = 0; i < n->members->n; i++)
 		if (!strcmp(n->members->m[i].name, name) && member_counts(n->members, &n->members->m[i]))
 			return true;
+	return false;
+}
+
+bool members_joined_within(const struct node *n, const char *name, uint64_t ns)
+{
+	for (unsigned i = 0; i < n->members->n; i++) {
+		const struct member *m = &n->members->m[i];
+
+		if (m->state == MEMBER_IN && !strcmp(m->name, name) && clock_real_ns() - m->time_ns < ns)
+			return true;
+	}
 	return false;
 }
 
@@ -464,13 +475,25 @@ static void become_strict(struct node *n, const struct wire_peer_members *m)
 	l->n = kept;
 }
 
+/* A key of that name counts no more. The node may have another one by now. */
+static void note_gone(struct node *n, const struct member *m)
+{
+	struct peer *p = peer_find(n, m->name);
+
+	if (!strcmp(m->name, n->name))
+		return;
+	if (m->state == MEMBER_REMOVED && members_removed(n, m->name))
+		cut_off_node(n, m->name);
+	else if (p && !p->left && !peer_connected(p) && !members_known(n, m->name))
+		peer_has_left(p);
+}
+
 /* Who was vouched for by somebody that comes later in the list is taken in the next round. */
 void members_told(struct peer *p, const struct wire_peer_members *m)
 {
-	char gone[8][NODE_NAME_MAX + 1];
+	_cleanup_(buf_release) struct buf gone = {0};
 	struct node *n = p->node;
 	bool strict = n->members->strict, more = true;
-	unsigned n_gone = 0, i;
 	struct wire_member w;
 	struct member one;
 
@@ -482,15 +505,16 @@ void members_told(struct peer *p, const struct wire_peer_members *m)
 			if (!read_member(&w, &one) || !learn_member(n, &one, strict))
 				continue;
 			more = true;
-			if (one.state == MEMBER_REMOVED && n_gone < ARRAY_SIZE(gone))
-				memcpy(gone[n_gone++], one.name, sizeof(one.name));
+			if (one.state >= MEMBER_LEFT)
+				(void)!buf_append(&gone, &one, sizeof(one));
 		}
 	}
 	if (n->members->strict && !strict)
 		become_strict(n, m);
-	for (i = 0; i < n_gone; i++)
-		if (members_removed(n, gone[i]) && strcmp(gone[i], n->name) != 0)
-			cut_off_node(n, gone[i]);
+	for (; gone.len; buf_consume(&gone, sizeof(one))) {
+		memcpy(&one, buf_head(&gone), sizeof(one));
+		note_gone(n, &one);
+	}
 	enforce_list(n);
 }
 

@@ -38,7 +38,8 @@ void members_free(struct node *n);
 void members_forget(struct node *n); /* the file, too */
 void members_second(struct node *n);
 
-/* May the holder of this key be a node of that name here? 0, or -EKEYREJECTED with e. */
+/* May the holder of this key be a node of that name here? 0; or, with e, -EKEYREJECTED: it was removed,
+ * -ENOKEY: nobody has vouched for it. */
 int members_admit(struct node *n, const char *name, const uint8_t key[static KEYS_PUBLIC_SIZE],
 		  struct err *e) _must_check_;
 /* It has joined with a token of this node; whoever had the name before has left. */
@@ -51,6 +52,7 @@ int members_remove(struct node *n, const char *name, struct err *e) _must_check_
 void members_check_helper(struct helper *h);
 /* It has reached a host: ends it if that node was removed meanwhile. */
 void members_check_process(struct tracked *t);
+bool members_joined_within(const struct node *n, const char *name, uint64_t ns); /* by the clock of the day */
 bool members_known(const struct node *n, const char *name); /* is there a member of that name? */
 json_t *members_names(const struct node *n); /* of those that count; an array */
 bool members_strict(const struct node *n); /* was any node removed? */

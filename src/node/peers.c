@@ -233,6 +233,23 @@ static void on_refuse(struct peer *p, const struct wire_peer_refuse *m)
 		moves_refuse(p->node, p, m);
 }
 
+static int on_turned_away(struct conn *c, const struct wire_peer_hello *m, struct err *e)
+{
+	const char *name = link_peer_name(c->link);
+
+	if (c->peer && !strcmp(c->peer->name, name))
+		c->peer->turned_away_ns = clock_mono_ns();
+	if (wire_str_equal(m->cluster, CONN_UNVOUCHED))
+		return err_reason(e, REASON_NODE_KEY, -EKEYREJECTED,
+				  "%s has not heard that this node has joined: start a node that knows both, or godwit "
+				  "leave here, then godwit join with a token from there",
+				  name);
+	return err_reason(
+	    e, REASON_NODE_KEY, -EKEYREJECTED,
+	    "%s says that this node was removed from the cluster: godwit leave here, then godwit join with a new token",
+	    name);
+}
+
 static int on_hello(struct conn *c, const struct wire_peer_hello *m, struct err *e)
 {
 	struct node *n = c->node;
@@ -245,11 +262,8 @@ static int on_hello(struct conn *c, const struct wire_peer_hello *m, struct err 
 
 	if (m->protocol != WIRE_PROTOCOL)
 		return conn_other_version(n, link_peer_name(c->link), m->protocol, e);
-	if (wire_str_equal(m->cluster, CONN_REMOVED))
-		return err_reason(e, REASON_NODE_KEY, -EKEYREJECTED,
-				  "%s says that this node was removed from the cluster: godwit leave here, then godwit "
-				  "join with a new token",
-				  link_peer_name(c->link));
+	if (wire_str_equal(m->cluster, CONN_REMOVED) || wire_str_equal(m->cluster, CONN_UNVOUCHED))
+		return on_turned_away(c, m, e);
 	if (!wire_str_equal(m->cluster, keys_fingerprint(n->keys)))
 		return conn_other_key(link_peer_name(c->link), e);
 	if (!wire_node_entry_next(&list, &self) || !wire_str_equal(self.name, link_peer_name(c->link)))
@@ -343,17 +357,22 @@ static void on_pong(struct peer *p, const struct wire_peer_pong *m)
 	p->skew_ns = (int64_t)(m->time_ns + p->rtt_ns / 2 - clock_real_ns());
 }
 
-/* The connection is closed by the one that leaves. */
-static void on_leave(struct peer *p, const uint8_t *key)
+void peer_has_left(struct peer *p)
 {
 	struct policy_event ev = {.type = POLICY_EV_PEER_LEFT, .now_ns = clock_mono_ns()};
 
 	log_info("node %s leaves the cluster", p->name);
 	p->left = true;
 	exec_close(p->node);
-	members_note(p->node, p->name, key, MEMBER_LEFT);
 	(void)snprintf(ev.peer.name, sizeof(ev.peer.name), "%s", p->name);
 	(void)policy_event(p->node, &ev, NULL);
+}
+
+/* The connection is closed by the one that leaves. */
+static void on_leave(struct peer *p, const uint8_t *key)
+{
+	members_note(p->node, p->name, key, MEMBER_LEFT);
+	peer_has_left(p);
 }
 
 #define ON(NAME, name, call)                                                                        \

@@ -30,6 +30,7 @@ struct peer {
 	unsigned failures;
 	uint64_t not_before_ns; /* no attempt before */
 	uint64_t heard_ns; /* last message */
+	uint64_t turned_away_ns; /* when it last answered that our key does not count */
 	uint64_t moved_ns; /* when it got another address */
 	uint64_t ping_ns, pong_ns; /* last of each, CLOCK_MONOTONIC */
 	uint64_t ping_id;
@@ -56,6 +57,7 @@ int peer_send(struct peer *p, const struct buf *frame, struct err *e) _must_chec
 bool peer_connected(const struct peer *p);
 void peer_ping(struct peer *p); /* connects if need be, whatever the backoff says */
 const char *peer_trouble_word(enum peer_trouble t);
+void peer_has_left(struct peer *p); /* by its own word, or by the list of members */
 void peer_drop(struct peer *p); /* forgets it and closes its connections */
 
 #endif

@@ -141,7 +141,8 @@ bool relink_came(struct node *n, int *fd, uint64_t link_id)
 static bool is_heard(struct peer *p)
 {
 	uint64_t now = clock_mono_ns();
-	bool heard = peer_connected(p) && now < p->heard_ns + HEARD_NS;
+	bool heard = (peer_connected(p) && now < p->heard_ns + HEARD_NS) ||
+		     (p->turned_away_ns && now < p->turned_away_ns + HEARD_NS);
 
 	if (!p->left && now > MAX(p->heard_ns, p->ping_ns) + HEARD_NS / 4)
 		peer_ping(p);

@@ -353,7 +353,7 @@ def removed(m3, m4, m5):
         json.dump({'nodes': [{'name': m, 'address': a, 'port': 7117} for m, a in (('m3', 'fd78::33'), ('m4', 'fd78::44'))]}, f)
     m5.name = 'm6'
     m5.start()
-    until('nobody vouches for m6', lambda: all('was removed' in m5.sees(m).get('why', '') for m in ('m3', 'm4')))
+    until('nobody vouches for m6', lambda: all('has not heard that this node has joined' in m5.sees(m).get('why', '') for m in ('m3', 'm4')))
     assert not m3.sees('m6') and not m4.sees('m6')
     says(m5.godwit('leave'), 0)
     join(m5, m4)
@@ -431,6 +431,7 @@ def six(m3, m4):
     until('m3 has lost m4', lambda: m3.sees('m4')['state'] == 'unreachable')
     says(m3.godwit('node', 'meet', 'fd78::33'), 4, 'm3, which is this node itself, answers there')
     says(m3.godwit('node', 'meet', '[fd78::44]'), 0, 'm4 is at fd78::44')
+    says(m3.godwit('node', 'meet', '[fd78::44]:7200'), 4, 'refused')
     until('both see each other', lambda: all(m.sees(o).get('reachable') for m, o in ((m3, 'm4'), (m4, 'm3'))))
     says(m4.godwit('node', 'address', 'four.example'), 0, 'four.example')
     until('m3 reaches m4 by its name', lambda: m3.sees('m4')['address'] == 'four.example' and m3.sees('m4').get('reachable'))
@@ -656,6 +657,21 @@ def lasting(node):
         assert sources == {'[fd86::22]'}, sources
 
 
+def clones(node):
+    print('of two machines that join at once under one name, one is refused')
+    first, *twins = (node(f'm{i}', f'10.87.0.{i}/24') for i in (24, 25, 26))
+    says(first.godwit('init'), 0)
+    for twin in twins:
+        twin.stop()
+        twin.name = 'twin'
+        twin.start()
+    token = first.call('Token', uses=2)['token']
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        won, lost = sorted(pool.map(lambda twin: twin.godwit('join', token), twins))
+    says(won, 0)
+    says(lost, 3, 'has a node named twin already')
+
+
 def apart(node):
     m7, m8, m9, m10 = (node(f'm{i}', f'10.79.0.{i}/24') for i in range(7, 11))
     long_apart(m7, m8)
@@ -663,7 +679,7 @@ def apart(node):
     busy_port(m7, m8)
 
 
-CLUSTERS = four, more, silent, apart, refusals, other_network, small_packets, no_other_connection, swapped, lasting
+CLUSTERS = four, more, silent, apart, refusals, other_network, small_packets, no_other_connection, swapped, lasting, clones
 
 
 def main():

@@ -28,13 +28,13 @@ echo "2. a cluster of three"
 call a Init '{}' 'r["name"] == "alpha" and len(r["fingerprint"]) == 64'
 call a Init '{}' 'p["reason"] == "busy"'
 start b 2 beta
-start c 3 gamma
+start c 3
 token=$(call a Token '{}' --print token)
 call b Join "{\"token\":\"$token\"}" 'r["name"] == "beta" and r["nodes"] == ["alpha"]'
 call c Join "{\"token\":\"$token\"}" 'p["reason"] == "key" and "used" in p["sentence"]'
 token=$(call b Token '{}' --print token)
 call c Join "{\"token\":\"$token\",\"name\":\"alpha\"}" 'p["reason"] == "busy" and "already" in p["sentence"]'
-call c Join "{\"token\":\"$token\"}" 'r["name"] == "gamma"'
+call c Join "{\"token\":\"$token\",\"name\":\"gamma\"}" 'r["name"] == "gamma"'
 for n in a b c; do
 	call $n Nodes '{}' --until 'len(r["nodes"]) == 3 and all(x["state"] == "up" and x["age_ms"] < 5000 for x in r["nodes"])'
 done
@@ -89,7 +89,7 @@ for n in a b; do call $n Nodes '{}' --until 'sorted(x["name"] for x in r["nodes"
 call a Migrate "{\"pid\":$$,\"to\":\"gamma\"}" 'p["reason"] == "no-node"'
 [ ! -e "$tmp/c/state/node.key" ] || die "leaving did not remove the key"
 token=$(call a Token '{"uses":2,"seconds":7200}' --print token)
-call c Join "{\"token\":\"$token\"}" 'r["name"] == "gamma"'
+call c Join "{\"token\":\"$token\",\"name\":\"gamma\"}" 'r["name"] == "gamma"'
 call d Join "{\"token\":\"$token\"}" 'r["name"] == "delta"'
 call d Leave '{}' 'e is None'
 call d Join "{\"token\":\"$token\"}" '"used" in p["sentence"]'
