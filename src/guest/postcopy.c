@@ -402,8 +402,7 @@ static void take_news(struct agent *a)
 		out_of_memory(a);
 }
 
-/* No page can be put until the thread that has changed something has run again, perhaps on our processor. */
-static void await_change(struct agent *a)
+void postcopy_await_change(struct agent *a)
 {
 	take_news(a);
 	(void)nanosleep(&(struct timespec){.tv_nsec = CHANGE_NS}, NULL);
@@ -469,7 +468,7 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 			useful += part.end - part.start;
 			r = missing_cut(&p->missing, part.start, part.end);
 		} else if (agent_may_retry(r, &until)) {
-			await_change(a); /* the part may lie elsewhere then */
+			postcopy_await_change(a); /* the part may lie elsewhere then */
 			r = 0;
 		}
 	}
@@ -535,7 +534,7 @@ void postcopy_present(struct agent *a, uint64_t addr, uint64_t n)
 		while (a->postcopy->watch && missing_at(&a->postcopy->missing, page, &home))
 			wait_for_some(a);
 		while (a->postcopy->watch && put_zero(a, page) == -EAGAIN && agent_may_retry(-EAGAIN, &until))
-			await_change(a);
+			postcopy_await_change(a);
 	}
 }
 

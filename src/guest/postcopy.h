@@ -51,6 +51,8 @@ void postcopy_present(struct agent *a, uint64_t addr, uint64_t n);
 void postcopy_mark_intact(const struct agent *a, struct image_maps *m);
 /* The guest is about to move the range by mremap(2). With several threads, all of it is here when this returns. */
 void postcopy_before_remap(struct agent *a, uint64_t addr, uint64_t n, uint64_t new_n);
+/* After EAGAIN of the userfaultfd: the thread that has changed something has to run first, perhaps on our processor. */
+void postcopy_await_change(struct agent *a);
 /* For tracee.meanwhile: a call of ours that unmaps such memory returns only when its news has been taken. */
 void postcopy_meanwhile(void *agent);
 /* POSTCOPY_REQUEST: the guest has gone on to another host, which asks for what was left here. */

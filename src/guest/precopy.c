@@ -11,14 +11,18 @@
 #include "precopy.h"
 #include "cpu.h"
 #include "link.h"
+#include "memory.h"
 #include "stops.h"
 #include "threads.h"
 #include "postcopy.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <linux/userfaultfd.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <time.h>
 
@@ -37,6 +41,7 @@
 #define BREATHS 4 /* of which there are so many at once */
 #define TURN_NS NSEC_PER_MSEC /* for a guest that gets no processor */
 #define SILENT_NS (200 * NSEC_PER_MSEC) /* home has not asked for pages, so holding is no use */
+#define KEPT_MOST ((uint64_t)16 << 20) /* no forwarded poll() has more */
 #define THREADS_MOST 64 /* to stop more would take all the time */
 
 static struct brake {
@@ -87,9 +92,34 @@ bool precopy_holds(struct guest_thread *g)
 	return g->paced;
 }
 
-/* A hold passes over a thread whose call is at home. */
+/* The page counts as written. Where nothing is tracked, it does so anyway. */
+static void send_again(struct agent *a, uint64_t page)
+{
+	struct uffdio_writeprotect open = {.range = {page, IMAGE_PAGE}};
+	uint64_t until = 0;
+
+	while (ioctl(a->precopy.held ? a->postcopy->uffd : a->uffd, UFFDIO_WRITEPROTECT, &open) < 0 &&
+	       agent_may_retry(-errno, &until))
+		postcopy_await_change(a);
+}
+
+/* The deputy has used this at the guest's own address, and so has not taken what came for it meanwhile. */
+static void send_kept_again(struct guest_thread *g)
+{
+	const struct sysc_kept *k = sysc_kept(g->call.nr);
+	uint64_t start = k ? g->call.args[k->arg] : 0, bytes = k ? sysc_kept_bytes(k, g->call.args) : 0;
+
+	for (uint64_t at = start & ~(IMAGE_PAGE - 1); at < start + MIN(bytes, KEPT_MOST); at += IMAGE_PAGE) {
+		if (maps_find(&g->a->precopy.maps, at))
+			send_again(g->a, at);
+	}
+}
+
 void precopy_replied(struct guest_thread *g)
 {
+	if (g->a->precopy.maps.n)
+		send_kept_again(g);
+	/* A hold passes over a thread whose call is at home. */
 	if (brake.holds && brake.of == g->a->home_pid && g->t.stop == TRACEE_RUNNING && !g->t.asked)
 		(void)!tracee_interrupt(&g->t); /* if it has ended, that will be seen */
 }

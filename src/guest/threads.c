@@ -17,10 +17,12 @@
 #include "calls.h"
 #include "link.h"
 #include "memory.h"
+#include "postcopy.h"
 #include "signals.h"
 #include "family.h"
 
 #include <errno.h>
+#include <linux/futex.h>
 #include <linux/sched.h>
 #include <poll.h>
 #include <stdio.h>
@@ -157,6 +159,19 @@ static int begin_thread(struct guest_thread *g, const struct seccomp_notif *req)
 	return r < 0 ? r : 1;
 }
 
+/* The kernel tells the next owner that this one has died. But a thread that ends waits for no page (PF_EXITING in
+ * handle_userfault()). */
+static bool holds_robust_mutex(struct guest_thread *g)
+{
+	struct robust_list_head head;
+	void *list = NULL;
+	size_t len;
+
+	return syscall(SYS_get_robust_list, g->t.pid, &list, &len) == 0 && list &&
+	       agent_mem_read(g->a, (uintptr_t)list, &head, sizeof(head)) == 0 &&
+	       (head.list.next != list || head.list_op_pending);
+}
+
 int thread_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
@@ -187,6 +202,8 @@ int thread_call(struct guest_thread *g, const struct seccomp_notif *req)
 			if (r == 0)
 				r = agent_take_back(g, req->id);
 		} else {
+			if (a->postcopy->watch && holds_robust_mutex(g))
+				postcopy_finish(a);
 			r = agent_forward(g, req);
 		}
 		return r < 0 ? r : 1;

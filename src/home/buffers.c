@@ -18,33 +18,15 @@
 #define SCRATCH_SLOT ((uint64_t)64 << 20)
 #define SCRATCH_SLOTS 1024
 
-/* Calls whose restart block keeps a pointer into user memory. It is the guest's own address, which the process has at
- * home too: kernel/time/hrtimer.c, fs/select.c. */
-static const struct kept_pointer {
-	unsigned nr;
-	int arg, count_arg; /* the pointer, and the argument that counts its elements (-1: one) */
-	size_t size;
-	bool in; /* the call reads it, and nothing else */
-} kept_pointers[] = {
-    {SYS_poll, 0, 1, 8, true},
-    {SYS_nanosleep, 1, -1, 16, false},
-    {SYS_clock_nanosleep, 3, -1, 16, false},
-    {SYS_restart_syscall, 0, 1, 8, true}, /* of a poll() that was interrupted before: see agent */
-};
-
-/* NULL: the call has none. */
-static const struct kept_pointer *kept_pointer_of(const struct deputy *d)
+/* The deputy uses the guest's own address for it, which the process has at home too. */
+static const struct sysc_kept *kept_pointer_of(const struct deputy *d)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(kept_pointers); i++) {
-		if (kept_pointers[i].nr == d->call.m.nr)
-			return &kept_pointers[i];
-	}
-	return NULL;
+	return sysc_kept(d->call.m.nr);
 }
 
-static uint64_t kept_bytes(const struct deputy *d, const struct kept_pointer *p)
+static uint64_t kept_bytes(const struct deputy *d, const struct sysc_kept *p)
 {
-	return p->size * (p->count_arg >= 0 ? d->call.m.args[p->count_arg] : 1);
+	return sysc_kept_bytes(p, d->call.m.args);
 }
 
 static int map_scratch(struct deputy *d, uint64_t size, int64_t *ret)
@@ -149,7 +131,7 @@ static bool is_shared(const struct image_maps *maps, uint64_t start, uint64_t en
 }
 
 /* False: the deputy may not write there. Its mappings are those that the process had when it left. */
-static bool place_at_home(struct deputy *d, const struct kept_pointer *p)
+static bool place_at_home(struct deputy *d, const struct sysc_kept *p)
 {
 	uint64_t guest = d->call.m.args[p->arg], len = kept_bytes(d, p), at = d->call.args[p->arg] - d->scratch;
 	uint8_t old[16];
@@ -170,7 +152,7 @@ static bool place_at_home(struct deputy *d, const struct kept_pointer *p)
 
 bool buffers_in_place(const struct deputy *d, uint64_t *start, uint64_t *end)
 {
-	const struct kept_pointer *p = is_under_way(d) && d->call.in_place ? kept_pointer_of(d) : NULL;
+	const struct sysc_kept *p = is_under_way(d) && d->call.in_place ? kept_pointer_of(d) : NULL;
 
 	if (!p || !d->call.args[p->arg])
 		return false;
@@ -200,7 +182,7 @@ int buffers_place(struct deputy *d)
 	struct wire_bytes seg = d->call.m.segments;
 	ssize_t size = seg.len ? sysc_scratch_size(seg.data, seg.len) : 0;
 	ssize_t image = seg.len ? sysc_image_size(seg.data, seg.len) : 0;
-	const struct kept_pointer *kept = kept_pointer_of(d);
+	const struct sysc_kept *kept = kept_pointer_of(d);
 	uint8_t *room = NULL;
 	int r = 0;
 
@@ -238,7 +220,7 @@ int buffers_place(struct deputy *d)
 static int read_placed(void *ctx, size_t off, void *p, size_t n)
 {
 	struct deputy *d = ctx;
-	const struct kept_pointer *kept = d->call.in_place ? kept_pointer_of(d) : NULL;
+	const struct sysc_kept *kept = d->call.in_place ? kept_pointer_of(d) : NULL;
 	uint64_t addr = d->call.base + off, at = 0;
 	const uint8_t *room = d->place ? mailbox_room(d, &at) : NULL;
 
@@ -278,7 +260,7 @@ bool buffers_have_room(const struct deputy *d)
 
 bool buffers_are_those_of(const struct deputy *d, const uint64_t args[6])
 {
-	const struct kept_pointer *p = kept_pointer_of(d);
+	const struct sysc_kept *p = kept_pointer_of(d);
 
 	return !p || args[p->arg] == d->call.args[p->arg];
 }

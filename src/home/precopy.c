@@ -284,7 +284,7 @@ int precopy_vmas(struct shepherd *s, const uint8_t *body, size_t n)
 	return 0;
 }
 
-/* A call that is under way has its own view of what it uses: the guest gets that when it ends. */
+/* A call that is under way has its own view of what it uses: the host sends those pages again when it ends. */
 static int write_around(struct shepherd *s, uint64_t addr, const uint8_t *data, size_t n)
 {
 	uint64_t end = addr + n, at = addr, used, used_end;

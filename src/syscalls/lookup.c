@@ -118,6 +118,27 @@ bool sysc_splices(unsigned nr)
 	return row && row->detail->splices;
 }
 
+const struct sysc_kept *sysc_kept(unsigned nr)
+{
+	static const struct sysc_kept all[] = {
+	    {SYS_poll, 0, 1, 8, true},
+	    {SYS_nanosleep, 1, -1, 16, false},
+	    {SYS_clock_nanosleep, 3, -1, 16, false},
+	    {SYS_restart_syscall, 0, 1, 8, true}, /* of a poll() that was interrupted before: see agent */
+	};
+
+	for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++) {
+		if (all[i].nr == nr)
+			return &all[i];
+	}
+	return NULL;
+}
+
+uint64_t sysc_kept_bytes(const struct sysc_kept *k, const uint64_t args[6])
+{
+	return k->size * (k->count_arg >= 0 ? args[k->count_arg] : 1);
+}
+
 unsigned sysc_target(unsigned nr)
 {
 	const struct sysc_row *row = sysc_row(nr);

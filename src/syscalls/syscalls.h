@@ -202,6 +202,16 @@ bool sysc_stores(unsigned nr);
 bool sysc_splices(unsigned nr);
 unsigned sysc_target(unsigned nr); /* the argument with the descriptor that it reads or writes; of a copy, its target */
 
+/* A pointer into user memory that a call's restart block keeps: kernel/time/hrtimer.c, fs/select.c. */
+struct sysc_kept {
+	unsigned nr;
+	int arg, count_arg; /* the pointer, and the argument that counts its elements (-1: one) */
+	size_t size;
+	bool in; /* the call reads it, and nothing else */
+};
+const struct sysc_kept *sysc_kept(unsigned nr); /* NULL: the call has none */
+uint64_t sysc_kept_bytes(const struct sysc_kept *k, const uint64_t args[6]);
+
 /* A call of the family of read(2) or write(2). Its first argument is the descriptor; all is false for any other. */
 struct sysc_transfer {
 	bool reads, writes;

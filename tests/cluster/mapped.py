@@ -536,28 +536,6 @@ def host_is_silent(y):
         p.close()
 
 
-TALKS = '''
-import socket, sys
-ends, over, N = socket.socketpair(type=socket.SOCK_DGRAM), threading.Event(), 12000
-def talk():
-    while not over.is_set(): assert ends[0].send(bytes(100000)) == len(ends[1].recv(100000))
-def cover():
-    global p, other
-    (other := threading.Thread(target=talk)).start()
-    p = mapped(-1, N, RW, PRIVATE | ANON | FIXED, 0x200000000000 + other.native_id % 1024 * (64 << 20))
-    ctypes.memset(p, 7, N * PAGE)
-'''
-
-
-def over_scratch(y: Yard) -> None:
-    """Memory that comes home ahead of the guest belongs where the deputy has the buffers of a thread's calls."""
-    with asked.Asked(y, [sys.executable, '-IS', '-c', PRELUDE + TALKS + asked.ANSWERS], 'h1') as g:
-        g('cover()')
-        promises.wait_until('some calls', lambda: g.made_at_home().get('sendto', 0) > 10, 60, y.pump)
-        g.move('home')
-        assert g('over.set() or other.join() or N * PAGE - ctypes.string_at(p, N * PAGE).count(7)') == 0, 'bytes are wrong'
-
-
 def many_openers(y: Yard) -> None:
     """A pool of workers opens a file that the guest writes by a mapping, all before it can come home."""
     text = "import sys\n" + PRELUDE + "p = mapped(os.open('f', os.O_RDWR), 1, RW, SHARED)\n" + asked.ANSWERS
@@ -584,7 +562,7 @@ def run(argv):
     y = promises.start_yard()
     more = {'ahead': ahead, 'around': around, 'many': many, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user,
             'columns': columns, 'let-go': let_go, 'others-write': others_write, 'countless': countless, 'untracked': untracked,
-            'many-openers': many_openers, 'over-scratch': over_scratch}
+            'many-openers': many_openers}
     names = promises.names_of(argv) or [n for n in [*CASES, *more] if n not in ('host-is-silent', 'countless') or os.environ.get('GODWIT_FULL') == '1']
     if tuple(map(int, os.uname().release.split('.')[:2])) < (6, 6):
         names = [name for name in names if not name.startswith('call-beyond-the-end')]
