@@ -305,6 +305,15 @@ static bool prepare_native(struct agent *a, unsigned nr, const uint64_t args[6])
 	return true;
 }
 
+/* Where the kernel writes a futex word, it waits for no page: fault_in_user_writeable() in kernel/futex/core.c. */
+static void fetch_futex_word(struct agent *a, const uint64_t args[6])
+{
+	uint64_t op = args[1] & 0x7f;
+
+	if (op == FUTEX_LOCK_PI || op == FUTEX_LOCK_PI2 || op == FUTEX_TRYLOCK_PI || op == FUTEX_WAKE_OP)
+		agent_mem_fetch(a, args[op == FUTEX_WAKE_OP ? 4 : 0], sizeof(uint32_t));
+}
+
 static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
@@ -315,6 +324,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 	int r;
 
 	memcpy(args, req->data.args, sizeof(args));
+	if (nr == SYS_futex)
+		fetch_futex_word(a, args);
 	buf_clear(&a->segments);
 	if (nr == SYS_restart_syscall && was_begun(g, nr)) {
 		/* It was interrupted at home before it left, and home cannot tell which call it is: home/restart.c. The

@@ -12,6 +12,7 @@
  * is never run.
  */
 #include "cpu_faults.h"
+#include "registers.h"
 #include "link.h"
 #include "memory.h"
 #include "signal_loan.h"
@@ -61,6 +62,7 @@ static int probe_trap(struct guest_thread *g, struct user_regs_struct *regs, str
 	ssize_t n = cpu_get_xstate(&g->t, xstate);
 	int r = n < 0 ? (int)n : cpu_get_rseq(&g->t, &rseq), failed;
 
+	registers_fetch_section(g);
 	if (r == 0)
 		r = cpu_rseq_abort(&g->t, &rseq, regs);
 	if (r < 0)

@@ -113,10 +113,13 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 
 void agent_give_image(struct agent *a)
 {
-	bool held = a->freeze == WIRE_FREEZE_HELD && postcopy_hold(a);
 	struct err e = {0};
+	bool held;
 	int r;
 
+	for (size_t i = 0; i < a->threads_n; i++)
+		registers_fetch_section(a->threads[i]);
+	held = a->freeze == WIRE_FREEZE_HELD && postcopy_hold(a);
 	if (!held)
 		postcopy_finish(a);
 	r = names_give_back(a);

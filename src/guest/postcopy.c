@@ -548,7 +548,6 @@ bool postcopy_hold(struct agent *a)
 		struct tracee *t = &a->threads[i]->t;
 		struct user_regs_struct regs;
 		struct cpu_rseq rseq = {0};
-		uint64_t section = 0;
 
 		if (tracee_get_regs(t, &regs) < 0 || cpu_get_rseq(t, &rseq) < 0)
 			return false;
@@ -556,8 +555,6 @@ bool postcopy_hold(struct agent *a)
 		postcopy_present(a, REG_IP(&regs) - 1, 1);
 		if (rseq.ptr)
 			postcopy_present(a, rseq.ptr, rseq.len);
-		if (rseq.ptr && tracee_read(t, rseq.ptr + 8, &section, sizeof(section)) == 0 && section)
-			postcopy_present(a, section, CPU_RSEQ_SECTION);
 	}
 	return a->postcopy->watch;
 }

@@ -26,6 +26,7 @@ static int read_memory(struct agent *a, uint64_t addr, uint64_t n, char **ret)
 	if (!n || n > VIEW_ARGUMENTS_MAX || addr >= IMAGE_TASK_END || agent_in_file_range(a, addr, n) ||
 	    postcopy_absent(a, addr, n))
 		return -EFAULT;
+	postcopy_present(a, addr, n); /* pages of zeros, for which nobody has to be asked */
 	*ret = malloc(n);
 	return *ret ? tracee_read(main_tracee(a), addr, *ret, n) : -ENOMEM;
 }

@@ -5,6 +5,7 @@
  * it again. Must not: change the thread.
  */
 #include "registers.h"
+#include "memory.h"
 #include "cpu_faults.h"
 #include "detours.h"
 #include "threads.h"
@@ -126,6 +127,16 @@ int registers_for_home(struct guest_thread *g, struct user_regs_struct *regs)
 	return leave_vdso(g, regs);
 }
 
+void registers_fetch_section(struct guest_thread *g)
+{
+	struct cpu_rseq rseq;
+	uint64_t section;
+
+	if (cpu_get_rseq(&g->t, &rseq) == 0 && rseq.ptr &&
+	    agent_mem_read(g->a, rseq.ptr + 8, &section, sizeof(section)) == 0 && section)
+		agent_mem_fetch(g->a, section, CPU_RSEQ_SECTION);
+}
+
 int agent_interrupted(struct guest_thread *g, struct user_regs_struct *ret, int64_t *code)
 {
 	struct cpu_rseq rseq;
@@ -133,6 +144,7 @@ int agent_interrupted(struct guest_thread *g, struct user_regs_struct *ret, int6
 	bool host;
 	int r = tracee_get_regs(&g->t, ret);
 
+	registers_fetch_section(g);
 	if (r == 0)
 		r = cpu_get_rseq(&g->t, &rseq);
 	if (r == 0)

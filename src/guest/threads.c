@@ -159,8 +159,6 @@ static int begin_thread(struct guest_thread *g, const struct seccomp_notif *req)
 	return r < 0 ? r : 1;
 }
 
-/* The kernel tells the next owner that this one has died. But a thread that ends waits for no page (PF_EXITING in
- * handle_userfault()). */
 static bool holds_robust_mutex(struct guest_thread *g)
 {
 	struct robust_list_head head;
@@ -170,6 +168,16 @@ static bool holds_robust_mutex(struct guest_thread *g)
 	return syscall(SYS_get_robust_list, g->t.pid, &list, &len) == 0 && list &&
 	       agent_mem_read(g->a, (uintptr_t)list, &head, sizeof(head)) == 0 &&
 	       (head.list.next != list || head.list_op_pending);
+}
+
+/* The kernel tells who joins the thread, and the next owners of its robust mutexes. But a thread that ends waits for
+ * no page (PF_EXITING in handle_userfault()). */
+static void fetch_for_exit(struct guest_thread *g)
+{
+	if (g->image->tid_address)
+		agent_mem_fetch(g->a, g->image->tid_address, sizeof(uint32_t));
+	if (g->a->postcopy->watch && holds_robust_mutex(g))
+		postcopy_finish(g->a);
 }
 
 int thread_call(struct guest_thread *g, const struct seccomp_notif *req)
@@ -202,8 +210,7 @@ int thread_call(struct guest_thread *g, const struct seccomp_notif *req)
 			if (r == 0)
 				r = agent_take_back(g, req->id);
 		} else {
-			if (a->postcopy->watch && holds_robust_mutex(g))
-				postcopy_finish(a);
+			fetch_for_exit(g);
 			r = agent_forward(g, req);
 		}
 		return r < 0 ? r : 1;

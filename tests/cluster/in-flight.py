@@ -97,9 +97,50 @@ def owner_dies(y: Yard) -> None:
         p.close()
 
 
+# Each runs on a host to which no page comes that nothing has asked for.
+UNTOUCHED = {
+    'futex-words': '''
+p = filled()
+words = [ctypes.c_int.from_address(p + page * PAGE) for page in (3000, 5000, 7000)]
+for w in words: w.value = 0
+def futex(word, op, other=None, code=0): return c.syscall(202, ctypes.byref(word), op | 128, 1, None, other, code)
+pause()
+print(futex(words[0], 6), futex(words[1], 8))  # FUTEX_LOCK_PI, FUTEX_TRYLOCK_PI
+print(futex(ctypes.c_int(), 5, ctypes.byref(words[2]), 9 << 12), words[2].value)  # FUTEX_WAKE_OP
+''',
+    'tid-word': '''
+word = ctypes.c_int.from_address(filled() + 7000 * PAGE)
+pause()
+t = threading.Thread(target=lambda: c.syscall(218, ctypes.byref(word)))  # set_tid_address
+t.start()
+while len(os.listdir('/proc/self/task')) > 1: pass
+for _ in range(100): os.getppid(), os.sched_yield()
+print(word.value)
+''',
+    # The kernel clears rseq_cs whenever it preempts the thread; hence the rounds.
+    'restartable-sequence': '''
+import signal
+p, c.pthread_self.restype = filled(), P
+current = ctypes.c_ulong.from_address(c.pthread_self() + ctypes.c_long.in_dll(c, '__rseq_offset').value + 8)
+sections = [p + page * PAGE for page in range(1000, N, 1000)]
+code = ctypes.create_string_buffer((0x53053053).to_bytes(4, 'little'), 16)
+for at in sections: (ctypes.c_ulong * 4).from_address(at)[:] = [0, PAGE, 1, ctypes.addressof(code) + 4]
+signal.signal(signal.SIGUSR1, lambda *_: print('handled'))
+pause()
+for at in sections:
+    current.value = at
+    os.kill(os.getpid(), signal.SIGUSR1)
+'''}
+
+
+def untouched(y: Yard, name: str) -> None:
+    promises.there_and_back(y, [sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + UNTOUCHED[name]], 0, 'guest-postcopy')
+
+
 def run(argv: list[str]) -> None:
     y = promises.start_yard()
     cases = {'over-scratch': over_scratch, 'polled': polled, 'owner-dies': owner_dies}
+    cases |= {name: lambda y, name=name: untouched(y, name) for name in UNTOUCHED}
     promises.each_case(y, [(name, lambda name=name: cases[name](y)) for name in promises.names_of(argv) or cases])
 
 
