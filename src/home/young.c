@@ -17,6 +17,7 @@
  */
 #include "young.h"
 #include "buffers.h"
+#include "calls.h"
 #include "deputy.h"
 #include "link.h"
 #include "map.h"
@@ -449,8 +450,7 @@ int young_call(struct shepherd *s, const struct wire_call *m)
 		r = sysc_covered(m->nr, m->args, d->call.m.segments.data, d->call.m.segments.len);
 	if (r < 0)
 		return r;
-	s->calls++;
-	s->status_due = true;
+	call_count(s, m);
 	if (has_signal(d)) /* at home it may act before the next call */
 		return grow_before_call(s, c);
 	if (m->nr == SYS_write && proc_fd_type(c->pid, (int)m->args[0]) != S_IFIFO)

@@ -155,6 +155,16 @@ static void take_up(struct day *d, const json_t *told)
 	}
 }
 
+/* The present point goes on. Its mean is of one sample a second so far, and must not weigh as one. */
+static void weigh_present(struct day *d, uint32_t seconds)
+{
+	for (struct day_node *node = d->nodes; node && seconds; node = node->next) {
+		struct point *p = point_of(node, d->last);
+
+		*p = (struct point){p->programs * seconds, p->memory * seconds, p->n * seconds};
+	}
+}
+
 struct day *day_new(const json_t *before, int64_t now_s)
 {
 	int64_t time = json_get_int(before, "time", 0);
@@ -167,6 +177,7 @@ struct day *day_new(const json_t *before, int64_t now_s)
 	d->last = time > DAY_POINTS * DAY_POINT_S ? time / DAY_POINT_S : now_s / DAY_POINT_S;
 	json_array_foreach(json_object_get(before, "nodes"), i, node) take_up(d, node);
 	(void)day_at(d, now_s);
+	weigh_present(d, now_s > 0 ? (uint32_t)(now_s % DAY_POINT_S) : 0);
 	return d;
 }
 

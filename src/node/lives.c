@@ -209,8 +209,22 @@ static void follow_clock(struct life *l)
 	l->boot_us += (uint64_t)step;
 }
 
+/* Root may have begun it for somebody else. */
+static void follow_user(struct life *l)
+{
+	const struct tracked *t = tracked_find(l->node, l->pid);
+	char *user = t && t->start_time == l->start && t->ruid != l->uid ? strdup(user_to_show(t->ruid).name) : NULL;
+
+	if (!user)
+		return;
+	free(l->user);
+	l->user = user;
+	l->uid = t->ruid;
+}
+
 static json_t *event_of(struct life *l, const char *what, uint64_t time_us, unsigned reason, const char *why)
 {
+	follow_user(l);
 	account_usage(l);
 	name_it(l);
 	follow_clock(l);
@@ -315,6 +329,26 @@ static void pidfd_event(void *arg, int fd, uint32_t events)
 		note_ended(l);
 }
 
+/* Its shepherd has ended while no daemon listened. */
+static void note_if_home(struct life *l)
+{
+	const struct tracked *t = tracked_find(l->node, l->pid);
+	char from[NODE_NAME_MAX + 1], tracer[16];
+	json_t *event;
+
+	if (!is_away(l) || (t && (t->shepherd || t->move || t->host[0])) ||
+	    proc_read_status(l->pid, "TracerPid", tracer, sizeof(tracer)) < 0 || strtol(tracer, NULL, 10) ||
+	    !is_running(l->pid, l->start))
+		return;
+	memcpy(from, l->place, sizeof(from));
+	(void)snprintf(l->place, sizeof(l->place), "%s", l->node->name);
+	l->moves++;
+	event = event_of(l, "home", now_us(), REASON_NONE, "while godwitd did not run");
+	(void)json_object_set_new(event, "from", json_string(from));
+	(void)json_object_set_new(event, "freeze_us", json_integer(0));
+	note_event(l, event);
+}
+
 void lives_second(struct node *n)
 {
 	struct life *l, *next;
@@ -327,6 +361,8 @@ void lives_second(struct node *n)
 			note_ended(l);
 		else if (!l->ended_us && l->fd < 0 && !is_running(l->pid, l->start) && !proc_is_hidden(l->pid))
 			end_begins(l);
+		else if (!l->ended_us)
+			note_if_home(l);
 	}
 	hooks_go_on(n->lives->hooks);
 	history_limit(n->lives->history, n->settings.history_size, n->settings.history_days * DAY_US, now_us());
@@ -413,6 +449,13 @@ void lives_begun(struct tracked *t, const char *command)
 	}
 	if (l && !known)
 		note_event(l, event_of(l, "begun", now_us(), REASON_NONE, NULL));
+}
+
+uint64_t lives_away_us(const struct node *n, pid_t pid, uint64_t start)
+{
+	const struct life *l = find_life(n, pid);
+
+	return l && l->start == start ? l->away_us : 0;
 }
 
 void lives_known(struct tracked *t)
@@ -546,8 +589,6 @@ static void take_up(struct node *n, const struct history_line *line)
 	}
 	if (is_away(l))
 		memcpy(l->host, l->place, sizeof(l->host));
-	else
-		l->away_us = 0; /* its next shepherd counts from the beginning */
 	json_decref(event);
 	if (!l->user || !l->command)
 		life_free(l);
@@ -577,6 +618,7 @@ static void settle_ended(struct node *n)
 
 	for (l = n->lives->all; l; l = next) {
 		next = l->next;
+		note_if_home(l);
 		if (is_running(l->pid, l->start) || (l->noted_us >= boot && proc_is_hidden(l->pid)))
 			continue;
 		if (l->noted_us < boot)

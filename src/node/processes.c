@@ -22,6 +22,7 @@
 #include "helpers.h"
 #include "json.h"
 #include "moves.h"
+#include "lives.h"
 #include "node.h"
 #include "processes.h"
 #include "turns.h"
@@ -83,6 +84,7 @@ static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_tim
 			      .ruid = (uid_t)-1,
 			      .suid = (uid_t)-1,
 			      .node = n,
+			      .away_cpu_us = lives_away_us(n, pid, start_time),
 			      .arrived_ns = clock_mono_ns()};
 	tracked_read_user(t);
 	(void)snprintf(t->comm, sizeof(t->comm), "%.15s", comm);
@@ -383,6 +385,8 @@ static void note_usage(struct node *n, struct tracked *t, const struct sample_pr
 		t->looked_us = now.cpu_us;
 	if (!t->host[0])
 		start_note_home(t);
+	if (t->family && t->ruid == 0) /* it may become another user without another program */
+		tracked_read_user(t);
 	if (strcmp(t->comm, p->comm) != 0)
 		tracked_other_program(t);
 	else if (t->family && !t->program.all)

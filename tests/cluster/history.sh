@@ -139,6 +139,32 @@ on n1 godwit run true "$(printf '\033[31m<b>')"
 wait_for "and what comes, as text" 20 grep -q '"true ?\[31m<b>"' "$work/follow"
 kill $!
 
+says "also in JSON" 0 'true \u009B1m \u202E' on n1 sh -c 'godwit run true "$(printf "\302\2331m \342\200\256")"; godwit log --json --last 2'
+says "since before 1970" 0 "true" on n1 godwit log --since 30000d
+
+echo "# a restart of the daemon"
+start spent n1 godwit run --pin perl -e '1 until -e $ARGV[0]; select undef, undef, undef, 0.05 while 1' "$work/enough"
+wait_for "a program leaves" 20 on n1 godwit migrate "$pid" n3
+mine="[x for x in r['processes'] if x['pid'] == $pid][0]"
+expect_soon "computes there" n1 Processes '{}' "${mine}['cpu_us'] > 1500000"
+touch "$work/enough"
+says "and comes home" 0 "" on n1 godwit migrate "$pid" home
+godwit sandbox kill n1 daemon
+expect_soon "the next daemon knows its CPU time" n1 Processes '{}' "${mine}['cpu_us'] > 1500000"
+on n1 kill "$pid"
+start returns n1 godwit run --pin perl -e 'select undef, undef, undef, 0.05 until -e $ARGV[0]; exec "sleep", 1236' "$work/return"
+wait_for "another one leaves" 20 on n1 godwit migrate "$pid" n3
+on n1 kill -STOP "$(call n1 Status '{}' --print pid)"
+touch "$work/return"
+wait_for "and comes home while the daemon does not look" 20 on n1 sh -c "pgrep -xf 'sleep 1236' && grep -q '^TracerPid:.0' /proc/$pid/status"
+godwit sandbox kill n1 daemon
+wait_for "the next daemon notes that" 20 sh -c "godwit sandbox on n1 godwit log $pid | grep -q 'came home'"
+on n1 kill "$pid"
+start becomes n1 godwit run --pin perl -e '$< = $> = 1; sleep 1000'
+expect_soon "a program of root becomes another user's" n1 Processes '{}' "[x['uid'] for x in r['processes'] if x['pid'] == $pid] == [1]"
+on n1 kill "$pid"
+wait_for "who sees its end" 20 sh -c "godwit sandbox on -u daemon n1 godwit log $pid | grep -q ended"
+
 echo "# a history that was damaged"
 printf '\xff{\n{"time_us":%s000000,"uid":0,"pid":77,"start":1,"event":"\\u001b[2J"}\n{"time' "$(date +%s)" |
 	on n1 sh -c 'cat >>/run/godwit-state/history'

@@ -55,6 +55,10 @@ static void goes_on_after_a_restart(void **state)
 	later = day_new(told, BEGIN + DAY_POINT_S);
 	assert_true(programs(later, 0, 1) == 3.5 && programs(later, 0, 0) == -1);
 	day_free(later);
+	later = day_new(told, BEGIN - BEGIN % DAY_POINT_S + 699);
+	day_add(later, "n1", 4000, 0, 500); /* one second of 700 */
+	assert_true(programs(later, 0, 0) == 3.495);
+	day_free(later);
 	later = day_new(told, BEGIN - DAY_POINT_S); /* the clock was set back */
 	assert_true(programs(later, 0, 0) == -1);
 	day_free(later);
