@@ -89,3 +89,22 @@ int text_read(const char *path, size_t max, char **ret, struct err *e)
 
 	return r < 0 ? err_set(e, r, "it cannot be read: %s", strerror(-r)) : text_decode(bytes, n, ret, e);
 }
+
+size_t text_control(const char *text)
+{
+	const unsigned char *p = (const unsigned char *)text;
+
+	if ((*p && *p < ' ') || *p == 0x7f)
+		return 1;
+	if (*p == 0xc2 && p[1] >= 0x80 && p[1] <= 0x9f) /* the second set of controls, in UTF-8 */
+		return 2;
+	if (*p == 0xe2 && p[1] == 0x80)
+		return p[2] == 0x8e || p[2] == 0x8f || (p[2] >= 0xaa && p[2] <= 0xae) ? 3 : 0;
+	return *p == 0xe2 && p[1] == 0x81 && p[2] >= 0xa6 && p[2] <= 0xa9 ? 3 : 0;
+}
+
+void text_defuse(char *text)
+{
+	for (; *text; text++)
+		memset(text, '?', text_control(text));
+}

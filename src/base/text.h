@@ -17,4 +17,8 @@ int text_read(const char *path, size_t max, char **ret, struct err *e) _must_che
 /* The same for n bytes that were read already. */
 int text_decode(const char *bytes, size_t n, char **ret, struct err *e) _must_check_;
 
+/* How many bytes at p are one character that commands a terminal, or turns round the order in which it shows text? */
+size_t text_control(const char *p);
+void text_defuse(char *text); /* each such byte becomes '?' */
+
 #endif

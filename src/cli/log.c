@@ -5,6 +5,7 @@
  * slow terminal without a word.
  */
 #include <string.h>
+#include <sys/param.h>
 #include "base/clock.h"
 #include "cli.h"
 #include "client.h"
@@ -20,8 +21,7 @@ static void print(const json_t *event, bool json)
 	char at[32], program[64];
 
 	if (json) {
-		(void)json_dumpf(event, stdout, JSON_COMPACT);
-		(void)printf("\n");
+		out_json_line(event);
 		return;
 	}
 	(void)printf("%s %7.0f %-12s %s\n", event_time(at, sizeof(at), out_num(event, "time_us")),
@@ -32,7 +32,7 @@ static int params(struct cli *cx, json_t **ret, struct err *e)
 {
 	json_t *p = json_pack("{s:i}", "last", LAST_DEFAULT);
 	double last = LAST_DEFAULT;
-	uint64_t seconds = 0;
+	uint64_t seconds = 0, now = clock_real_ns() / NSEC_PER_SEC;
 	int64_t pid;
 
 	if ((cx->argc && cli_pid(cx->argv[0], &pid, e) < 0) ||
@@ -44,8 +44,7 @@ static int params(struct cli *cx, json_t **ret, struct err *e)
 	if (cx->argc)
 		(void)json_object_set_new(p, "pid", json_integer(pid));
 	if (seconds)
-		(void)json_object_set_new(
-		    p, "since_us", json_integer((json_int_t)((clock_real_ns() / NSEC_PER_SEC - seconds) * 1000000)));
+		(void)json_object_set_new(p, "since_us", json_integer((json_int_t)(now - MIN(seconds, now)) * 1000000));
 	(void)json_object_set_new(p, "last", json_integer((json_int_t)last));
 	*ret = p;
 	return 0;

@@ -6,29 +6,17 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+#include "base/text.h"
 #include "out.h"
 
 #define STANDARD_SPEED 10000
-
-/* Do these three bytes turn round the order in which a terminal shows text? */
-static bool turns(const unsigned char *p)
-{
-	return p[0] == 0xe2 && ((p[1] == 0x80 && (p[2] == 0x8e || p[2] == 0x8f || (p[2] >= 0xaa && p[2] <= 0xae))) ||
-				(p[1] == 0x81 && p[2] >= 0xa6 && p[2] <= 0xa9));
-}
 
 char *out_safe(const char *s)
 {
 	char *copy = strdup(s);
 
-	for (unsigned char *p = (unsigned char *)copy; p && *p; p++) {
-		if (*p < ' ' || *p == 0x7f)
-			*p = '?';
-		else if (*p == 0xc2 && p[1] >= 0x80 && p[1] <= 0x9f) /* the second set of controls, in UTF-8 */
-			p[0] = p[1] = '?';
-		else if (turns(p))
-			p[0] = p[1] = p[2] = '?';
-	}
+	if (copy)
+		text_defuse(copy);
 	return copy;
 }
 
@@ -194,10 +182,33 @@ const char *out_cross(void)
 	return utf8() ? "\xe2\x9c\x97" : "failed:";
 }
 
+/* Jansson escapes only the controls of ASCII. */
+static void dump(const json_t *j, size_t flags)
+{
+	_cleanup_free_ char *text = json_dumps(j, flags);
+
+	for (const char *p = text; p && *p;) {
+		size_t n = text_control(p);
+
+		if (n == 2)
+			(void)printf("\\u%04X", (unsigned char)p[1]);
+		else if (n == 3)
+			(void)printf("\\u%04X", 0x2000 | (p[1] & 0x3f) << 6 | (p[2] & 0x3f));
+		else
+			(void)putchar(*p);
+		p += n ? n : 1;
+	}
+	(void)putchar('\n');
+}
+
 void out_json(const json_t *j)
 {
-	(void)json_dumpf(j, stdout, JSON_INDENT(2) | JSON_REAL_PRECISION(10));
-	(void)printf("\n");
+	dump(j, JSON_INDENT(2) | JSON_REAL_PRECISION(10));
+}
+
+void out_json_line(const json_t *j)
+{
+	dump(j, JSON_COMPACT);
 }
 
 const char *out_str(const json_t *j, const char *key)

@@ -52,6 +52,7 @@ const char *out_cross(void);
 
 /* Prints the object indented, with a newline. */
 void out_json(const json_t *j);
+void out_json_line(const json_t *j); /* one of a stream */
 
 /* Fields of a reply; defaults for what is missing or of another type. */
 const char *out_str(const json_t *j, const char *key);

@@ -148,6 +148,9 @@ int verb_ps(struct cli *cx)
 	const json_t *missing;
 	size_t i;
 
+	if (cli_given(cx, "ended") && cluster)
+		(void)fprintf(stderr,
+			      "godwit: --ended shows only what was started on this node, also with --cluster\n");
 	if (cli_given(cx, "ended"))
 		return ps_ended(cx);
 	if (client_ask(cx->at, cluster ? "Cluster" : "Processes", json_pack("{s:b}", "all", (int)cli_given(cx, "all")),

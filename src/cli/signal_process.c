@@ -2,6 +2,7 @@
 /* See signal_process.h. */
 #include <errno.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -14,6 +15,7 @@ const char *const signal_names[SIGNAL_NAMES] = {"TERM", "INT", "HUP", "STOP", "C
 int signal_process(const char *at, const json_t *process, const char *name, struct err *e)
 {
 	static const int numbers[SIGNAL_NAMES] = {SIGTERM, SIGINT, SIGHUP, SIGSTOP, SIGCONT, SIGKILL};
+	const char *named = getenv("GODWIT_SOCKET"); /* without a slash, a node of a sandbox */
 	pid_t pid = (pid_t)out_num(process, "pid");
 	_cleanup_close_ int fd = -1;
 	struct proc_stat st;
@@ -25,6 +27,8 @@ int signal_process(const char *at, const json_t *process, const char *name, stru
 		return err_set(e, -EINVAL, "There is no signal of that name here.");
 	if (at)
 		return err_set(e, -EXDEV, "Signals can only be sent on the node itself, without --at.");
+	if (named && *named && !strchr(named, '/'))
+		return err_set(e, -EXDEV, "Signals can only be sent on the node itself, which GODWIT_SOCKET is not.");
 	fd = pid > 1 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
 	if (fd < 0 || proc_read_stat(pid, &st) < 0 || st.start_time != (uint64_t)out_num(process, "start"))
 		return err_set(e, -ESRCH, "The process has ended.");

@@ -185,6 +185,8 @@ int verb_top(struct cli *cx)
 		r = top_once(&l.t, cx->at, cli_given(cx, "json"));
 	else if (cli_given(cx, "plain") || !term || !strcmp(term, "dumb") || (plain && *plain))
 		r = top_plain(&l.t, cx->at);
+	else if (!isatty(STDIN_FILENO)) /* no key could end it */
+		r = top_once(&l.t, cx->at, false);
 	else
 		r = run(&l);
 	live_job_end(&l.view);

@@ -44,9 +44,17 @@ const json_t *live_target(struct live *l)
 	return NULL;
 }
 
+/* Another order would take the place of its answer, which may be a refusal. */
+static bool awaits_move(struct live *l)
+{
+	if (l->act.kind == JOB_MOVE)
+		live_say(l, false, "The last move is still under way.");
+	return l->act.kind == JOB_MOVE;
+}
+
 const json_t *live_target_to_move(struct live *l)
 {
-	const json_t *p = live_target(l);
+	const json_t *p = awaits_move(l) ? NULL : live_target(l);
 
 	if (!json_object_get(p, "kept_until"))
 		return p;
@@ -78,9 +86,12 @@ void live_order_move(struct live *l, const json_t *p, const char *to)
 
 void live_order_pin(struct live *l, const json_t *p)
 {
-	json_t *params = params_for(p);
 	struct err e = {0};
+	json_t *params;
 
+	if (awaits_move(l))
+		return;
+	params = params_for(p);
 	(void)json_object_set_new(params, "pinned", json_boolean(!out_bool(p, "pinned")));
 	if (live_job_begin(l, &l->act, JOB_PIN, "Pin", params, ANSWER_MS, &e))
 		live_say(l, false,

@@ -59,11 +59,13 @@ int top_once(struct top *t, const char *at, bool json)
 static void run_verb(const char *at, const char *verb, const char *pid, const char *to)
 {
 	const char *argv[] = {"godwit", verb, pid, to, NULL};
+	sighandler_t before = signal(SIGINT, SIG_IGN); /* Ctrl-C ends a trace, and only that */
 	pid_t child;
 
 	(void)fflush(stdout);
 	child = fork();
 	if (child == 0) {
+		(void)signal(SIGINT, before);
 		if (at)
 			(void)setenv("GODWIT_SOCKET", at, 1);
 		(void)execv("/proc/self/exe", (char *const *)argv);
@@ -71,6 +73,7 @@ static void run_verb(const char *at, const char *verb, const char *pid, const ch
 	}
 	if (child > 0)
 		(void)waitpid(child, NULL, 0);
+	(void)signal(SIGINT, before);
 }
 
 /* Reads a line and does what it says. False: the end. */

@@ -7,6 +7,7 @@
 #include "cli.h"
 #include "client.h"
 #include "reason.h"
+#include "out.h"
 #include "trace_watch.h"
 
 int verb_trace(struct cli *cx)
@@ -31,8 +32,7 @@ int verb_trace(struct cli *cx)
 		}
 		any = true;
 		if (cli_given(cx, "json")) {
-			(void)json_dumpf(reply, stdout, JSON_COMPACT);
-			(void)printf("\n");
+			out_json_line(reply);
 		} else {
 			_cleanup_free_ char *line = watch_line(reply);
 

@@ -17,6 +17,7 @@ struct state_refused { /* why a process has not gone where this user wanted it *
 	uid_t uid;
 	pid_t pid;
 	uint64_t start; /* of the process, in ticks after boot */
+	uint64_t until_ns;
 	char sentence[ERR_TEXT_MAX];
 };
 

@@ -7,8 +7,11 @@
 
 #include <stdio.h>
 #include <string.h>
+#include "base/clock.h"
+#include "base/text.h"
 
 #define WHY_SECONDS 15 /* somebody may have to look at the process first */
+#define REFUSAL_NS (60 * NSEC_PER_SEC) /* then `why` tells the present reasons again */
 #define MOVE_SECONDS 70 /* the daemon itself gives up after 60 */
 
 static void say(struct text *t, const char *fmt, ...) _printf_(2, 3);
@@ -22,8 +25,7 @@ static void say(struct text *t, const char *fmt, ...)
 	n = vsnprintf(line, sizeof(line) - 1, fmt, ap);
 	va_end(ap);
 	n = n < (int)sizeof(line) - 2 ? n : (int)sizeof(line) - 2;
-	for (int i = 0; i < n; i++) /* one line, whatever others have put into a name */
-		line[i] = (unsigned char)line[i] < ' ' || line[i] == 127 ? '?' : line[i];
+	text_defuse(line); /* one line, whatever others have put into a name */
 	line[n] = '\n';
 	(void)!buf_append(&t->content, line, (size_t)n + 1);
 }
@@ -69,7 +71,8 @@ static struct state_refused *refused(struct state *s, uid_t uid, pid_t pid, uint
 	for (size_t i = 0; i < STATE_REFUSED_MAX; i++) {
 		struct state_refused *r = &s->refused[i];
 
-		if (r->sentence[0] && r->uid == uid && r->pid == pid && r->start == start)
+		if (r->sentence[0] && r->uid == uid && r->pid == pid && r->start == start &&
+		    clock_mono_ns() < r->until_ns)
 			return r;
 	}
 	return NULL;
@@ -154,6 +157,7 @@ void state_note_outcome(struct text *t, const struct err *e)
 	}
 	if (!r)
 		r = &s->refused[s->next_refused++ % STATE_REFUSED_MAX];
-	*r = (struct state_refused){.uid = t->uid, .pid = (pid_t)t->place.which, .start = t->start};
+	*r = (struct state_refused){
+	    .uid = t->uid, .pid = (pid_t)t->place.which, .start = t->start, .until_ns = clock_mono_ns() + REFUSAL_NS};
 	memcpy(r->sentence, e->text, sizeof(r->sentence));
 }
