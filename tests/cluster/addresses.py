@@ -659,7 +659,7 @@ def lasting(node):
 
 def clones(node):
     print('of two machines that join at once under one name, one is refused')
-    first, *twins = (node(f'm{i}', f'10.87.0.{i}/24') for i in (24, 25, 26))
+    first, *twins = (node(f'm{i}', f'10.97.0.{i}/24') for i in (40, 41, 42))
     says(first.godwit('init'), 0)
     for twin in twins:
         twin.stop()
