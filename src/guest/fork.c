@@ -265,9 +265,11 @@ static int inject_clone(struct guest_thread *g, const struct guest_fork *f, uint
 static int clone_guest(struct guest_thread *g, const struct guest_fork *f, struct tracee *child)
 {
 	uint32_t id = 0;
-	/* What the kernel is to write must be there before the child has a copy. */
-	bool tells = (f->flags & CLONE_CHILD_SETTID) && agent_mem_read(g->a, f->child_tid, &id, sizeof(id)) == 0 &&
-		     !(f->flags & CLONE_VM) && id != (uint32_t)f->pid;
+	/* What the kernel is to write, now or at the child's end, must be there before the child has a copy. */
+	bool there = (f->flags & (CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID)) &&
+		     agent_mem_read(g->a, f->child_tid, &id, sizeof(id)) == 0;
+	bool sets = there && (f->flags & CLONE_CHILD_SETTID);
+	bool tells = sets && !(f->flags & CLONE_VM) && id != (uint32_t)f->pid;
 	int r = inject_clone(
 	    g, f, (f->flags & (CLONE_VM | CLONE_CHILD_CLEARTID)) | (tells ? CLONE_CHILD_SETTID : 0) | SIGCHLD);
 	int64_t pid = 0;
@@ -285,8 +287,8 @@ static int clone_guest(struct guest_thread *g, const struct guest_fork *f, struc
 	if (r == 0 && pid != f->pid)
 		r = -ESRCH;
 	id = (uint32_t)f->pid;
-	if (r == 0 && (f->flags & CLONE_CHILD_SETTID)) /* the kernel, too, does not mind when that is not possible */
-		(void)!tracee_write(child, f->child_tid, &id, sizeof(id));
+	if (r == 0 && sets) /* the kernel, too, does not mind when that is not possible */
+		(void)!tracee_write_allowed(child, f->child_tid, &id, sizeof(id));
 	if (r < 0)
 		(void)kill(g->t.child, SIGKILL);
 	return r;

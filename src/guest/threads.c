@@ -17,7 +17,6 @@
 #include "calls.h"
 #include "link.h"
 #include "memory.h"
-#include "postcopy.h"
 #include "signals.h"
 #include "family.h"
 
@@ -126,6 +125,7 @@ static uint64_t thread_flags(struct guest_thread *g, const struct seccomp_notif 
 {
 	struct clone_args c = {0};
 	uint64_t size = req->data.args[1];
+	uint32_t word;
 
 	if (req->data.nr == SYS_clone) {
 		c.flags = req->data.args[0];
@@ -136,6 +136,9 @@ static uint64_t thread_flags(struct guest_thread *g, const struct seccomp_notif 
 		return 0;
 	}
 	if ((c.flags & IMAGE_THREAD_FLAGS) != IMAGE_THREAD_FLAGS || (c.flags & ~(IMAGE_THREAD_FLAGS | THREAD_EXTRA)))
+		return 0;
+	/* The new thread writes it before its first stop, for which we wait without serving pages. */
+	if ((c.flags & CLONE_CHILD_SETTID) && agent_mem_read(g->a, c.child_tid, &word, sizeof(word)) < 0)
 		return 0;
 	*ret_child_tid = c.flags & CLONE_CHILD_CLEARTID ? c.child_tid : 0;
 	return c.flags;
@@ -159,15 +162,25 @@ static int begin_thread(struct guest_thread *g, const struct seccomp_notif *req)
 	return r < 0 ? r : 1;
 }
 
-static bool holds_robust_mutex(struct guest_thread *g)
+/* What exit_robust_list() in kernel/futex/core.c reads and writes. Bit 0 of a link marks a PI mutex. */
+static void fetch_robust_list(struct guest_thread *g)
 {
 	struct robust_list_head head;
-	void *list = NULL;
+	uint64_t list = 0, at;
 	size_t len;
 
-	return syscall(SYS_get_robust_list, g->t.pid, &list, &len) == 0 && list &&
-	       agent_mem_read(g->a, (uintptr_t)list, &head, sizeof(head)) == 0 &&
-	       (head.list.next != list || head.list_op_pending);
+	if (syscall(SYS_get_robust_list, g->t.pid, &list, &len) < 0 || !list ||
+	    agent_mem_read(g->a, list, &head, sizeof(head)) < 0)
+		return;
+	at = (uintptr_t)head.list_op_pending & ~1ULL;
+	if (at)
+		agent_mem_fetch(g->a, at + (uint64_t)head.futex_offset, sizeof(uint32_t));
+	at = (uintptr_t)head.list.next;
+	for (int n = 0; n < ROBUST_LIST_LIMIT && (at &= ~1ULL) != list; n++) {
+		agent_mem_fetch(g->a, at + (uint64_t)head.futex_offset, sizeof(uint32_t));
+		if (agent_mem_read(g->a, at, &at, sizeof(at)) < 0)
+			return;
+	}
 }
 
 /* The kernel tells who joins the thread, and the next owners of its robust mutexes. But a thread that ends waits for
@@ -176,8 +189,7 @@ static void fetch_for_exit(struct guest_thread *g)
 {
 	if (g->image->tid_address)
 		agent_mem_fetch(g->a, g->image->tid_address, sizeof(uint32_t));
-	if (g->a->postcopy->watch && holds_robust_mutex(g))
-		postcopy_finish(g->a);
+	fetch_robust_list(g);
 }
 
 int thread_call(struct guest_thread *g, const struct seccomp_notif *req)
@@ -199,6 +211,8 @@ int thread_call(struct guest_thread *g, const struct seccomp_notif *req)
 		return r != 0 ? r : fork_begin(g, req);
 	case SYS_set_tid_address:
 		g->image->tid_address = req->data.args[0];
+		if (g->image->tid_address) /* a child of vfork() may be killed, and its maker wait for the word */
+			agent_mem_fetch(a, g->image->tid_address, sizeof(uint32_t));
 		r = agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
 		return r < 0 ? r : 1;
 	case SYS_exit:

@@ -117,6 +117,18 @@ while len(os.listdir('/proc/self/task')) > 1: pass
 for _ in range(100): os.getppid(), os.sched_yield()
 print(word.value)
 ''',
+    'tid-words-of-clone': '''
+p, stack = filled(), ctypes.create_string_buffer(1 << 16)
+word = ctypes.c_int.from_address(p + 7000 * PAGE)
+def clone(flags, word): return c.clone(c.getppid, P(ctypes.addressof(stack) + len(stack)), flags, None, None, None, word)
+constant = c.mmap(None, ctypes.c_size_t(PAGE), 1, 0x22, -1, ctypes.c_long(0))
+pause()
+tid = clone(0x1050f00, ctypes.byref(word))  # a thread, CLONE_CHILD_SETTID
+while len(os.listdir('/proc/self/task')) > 1: pass
+print(tid == word.value)
+os.waitpid(clone(0x1004111, P(constant)), 0)  # as vfork(), CLONE_CHILD_SETTID
+print(ctypes.c_int.from_address(constant).value)
+''',
     # The kernel clears rseq_cs whenever it preempts the thread; hence the rounds.
     'restartable-sequence': '''
 import signal
