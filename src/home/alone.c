@@ -248,7 +248,7 @@ static bool may_be_sent(struct shepherd *s)
 
 	for (size_t i = 0; i < s->alone->n; i++)
 		any |= !s->alone->v[i].ring && s->maps.files[s->alone->v[i].file - 1].flags;
-	if (!any || !sharers_has_sent_unread(s))
+	if (!any || !sharers_may_have_sent(s))
 		return false;
 	s->alone->obstacle = MAY_BE_SENT;
 	return true;

@@ -33,6 +33,7 @@
 #define FIRST_LOOK 5000 /* descriptors; the `.` and `..` of each process count, too */
 #define WHOLE_LOOK 200000
 #define LOOK_NS (2 * NSEC_PER_SEC) /* on a busy node; the link is taken for broken after six */
+#define SENT_LOOK_NS (200 * NSEC_PER_MSEC) /* the process may stand still meanwhile */
 #define LOOK_SHARE 50
 #define TRIP_NS (100 * NSEC_PER_USEC)
 
@@ -63,7 +64,7 @@ static bool has_sent_unread(const struct shepherd *s, int fd)
 	       ioctl(same, SIOCOUTQ, &unread) == 0 && unread > 0;
 }
 
-bool sharers_has_sent_unread(const struct shepherd *s)
+static bool has_any_unread(const struct shepherd *s)
 {
 	_cleanup_closedir_ DIR *dir = NULL;
 	struct dirent *e;
@@ -81,7 +82,54 @@ bool sharers_has_sent_unread(const struct shepherd *s)
 /* Before it left, the process may have sent descriptors of which we know nothing. */
 static bool may_be_on_their_way(const struct shepherd *s)
 {
-	return s->files->sharers.passed || sharers_has_sent_unread(s);
+	return s->files->sharers.passed || has_any_unread(s);
+}
+
+static DIR *open_table(pid_t pid, const char *name)
+{
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
+	return opendir(path);
+}
+
+/* Linux 5.6 tells how many wait in a socket. True also where nobody may look, except for init. */
+static bool table_awaits_descriptors(pid_t pid, pid_t tid)
+{
+	_cleanup_closedir_ DIR *dir = open_table(tid, "fdinfo");
+	char path[60], text[200];
+	const struct dirent *e;
+	const char *count;
+
+	if (!dir)
+		return pid != 1 && errno != ENOENT && errno != ESRCH;
+	while ((e = readdir(dir))) {
+		(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%.12s", tid, e->d_name);
+		count = file_read_small(path, text, sizeof(text)) > 0 ? strstr(text, "\nscm_fds:") : NULL;
+		if (count && strtol(count + strlen("\nscm_fds:"), NULL, 10))
+			return true;
+	}
+	return false;
+}
+
+bool sharers_may_have_sent(const struct shepherd *s)
+{
+	_cleanup_closedir_ DIR *all = NULL;
+	uint64_t deadline = clock_mono_ns() + SENT_LOOK_NS;
+	const struct dirent *e;
+
+	if (!has_any_unread(s))
+		return false;
+	all = opendir("/proc");
+	while (all && (e = readdir(all))) {
+		_cleanup_thread_walk_ struct thread_walk w = {.pid = (pid_t)strtol(e->d_name, NULL, 10)};
+
+		for (pid_t tid; w.pid > 0 && (tid = thread_walk_next_table(&w));) {
+			if (table_awaits_descriptors(w.pid, tid) || clock_mono_ns() > deadline)
+				return true;
+		}
+	}
+	return !all;
 }
 
 static bool is_the_copy(const struct sharers_question *q, int other)
@@ -112,14 +160,6 @@ static bool goes_on(struct search *x, int64_t descriptors)
 {
 	x->left -= descriptors;
 	return x->left >= 0 && clock_mono_ns() < x->deadline_ns;
-}
-
-static DIR *open_table(pid_t pid, const char *name)
-{
-	char path[40];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
-	return opendir(path);
 }
 
 /* Only its own user may list the `fd` of a process; for `fdinfo` CAP_SYS_PTRACE is enough (Linux 5.14). init may be

@@ -136,7 +136,9 @@ def enter():
     held.append(mapped(PAGE, RW, SHARED, fd))
     socket.send_fds(ours, [b'x'], [fd])
     os.close(fd)
-def leave(): theirs.recv(1) # which closes the descriptor
+def leave():
+    theirs.recv(1) # which closes the descriptor
+    ours.send(b'plain data is no reason')
 ''',
     ('shared-memory', 'file'): '''
 fd = os.open('f', os.O_RDWR | os.O_CREAT)
