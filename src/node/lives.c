@@ -209,11 +209,12 @@ static void follow_clock(struct life *l)
 	l->boot_us += (uint64_t)step;
 }
 
-/* Root may have begun it for somebody else. */
+/* Root may have begun it for somebody else. What a user has begun stays theirs, also through sudo. */
 static void follow_user(struct life *l)
 {
 	const struct tracked *t = tracked_find(l->node, l->pid);
-	char *user = t && t->start_time == l->start && t->ruid != l->uid ? strdup(user_to_show(t->ruid).name) : NULL;
+	bool other = l->uid == 0 && t && t->start_time == l->start && t->ruid != 0;
+	char *user = other ? strdup(user_to_show(t->ruid).name) : NULL;
 
 	if (!user)
 		return;
