@@ -100,9 +100,13 @@ bool recipe_cc_may_leave(char **argv, struct make_rule *rule)
 	if (!getcwd(cwd, sizeof(cwd)))
 		return false;
 	for (; *argv; argv++) {
-		const char *output = output_of(argv);
+		const char *named = output_of(argv);
+		char output[PATH_MAX] = "";
 
-		if (names_descriptor(*argv) || (output && !may_write(rule, cwd, output)))
+		if (named) /* behind -Wp, and -Wa, more options may follow */
+			(void)snprintf(output, sizeof(output), "%.*s",
+				       (int)strcspn(named, begins(*argv, "-W") ? "," : ""), named);
+		if (names_descriptor(*argv) || (named && !may_write(rule, cwd, output)))
 			return false;
 		compiles |= !strcmp(*argv, "-c") || !strcmp(*argv, "-S");
 	}

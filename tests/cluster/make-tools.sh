@@ -140,7 +140,7 @@ is "other outputs that only this node has" 12 "$(g sh -c 'for i in 1 2 3 4; do
 mkdir -m 777 below
 rm places
 is "an object beside the working directory" 4 "$(g sh -c 'cd below; for i in 1 2 3 4; do
-	GODWIT_CC=../compiler godwit cc -c ../f1.c -o ../beside$i.o & done; wait; nm ../beside?.o' </dev/null 2>&1 | grep -c ' T f1')"
+	GODWIT_CC=../compiler godwit cc -c ../f1.c -Wp,-MMD,../beside$i.d,-MT,a/b -o ../beside$i.o & done; wait; nm ../beside?.o' </dev/null 2>&1 | grep -c ' T f1')"
 elsewhere "is compiled on other nodes, too" places
 says "what is asked of the compiler" 0 "Free Software" g godwit cc --version
 says "without a daemon" 0 "" g env GODWIT_SOCKET=/nonexistent/socket godwit cc -c main.c
