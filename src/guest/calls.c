@@ -31,6 +31,7 @@
 #include "memory.h"
 #include "names.h"
 #include "postcopy.h"
+#include "registers.h"
 #include "precopy.h"
 #include "raw_clock.h"
 #include "semaphores.h"
@@ -166,6 +167,8 @@ int agent_take_out(struct guest_thread *g, uint64_t id)
 	while (r == 0 && g->t.stop == TRACEE_RUNNING)
 		r = tracee_wait(&g->t, deadline);
 	g->answer.kept = false; /* that was the stop, and any restart code is right */
+	if (r == 0 && g->t.stop != TRACEE_ENDED)
+		registers_forget_section(g);
 	return r == 0 && g->t.stop == TRACEE_ENDED ? -ESRCH : r;
 }
 

@@ -137,6 +137,16 @@ void registers_fetch_section(struct guest_thread *g)
 		agent_mem_fetch(g->a, section, CPU_RSEQ_SECTION);
 }
 
+void registers_forget_section(struct guest_thread *g)
+{
+	struct cpu_rseq rseq;
+	uint64_t section;
+
+	if (cpu_get_rseq(&g->t, &rseq) == 0 && rseq.ptr &&
+	    tracee_read_present(&g->t, rseq.ptr + 8, &section, sizeof(section)) == 0 && section)
+		(void)!tracee_write(&g->t, rseq.ptr + 8, (const uint64_t[]){0}, sizeof(section));
+}
+
 int agent_interrupted(struct guest_thread *g, struct user_regs_struct *ret, int64_t *code)
 {
 	struct cpu_rseq rseq;

@@ -8,6 +8,9 @@
 int registers_for_home(struct guest_thread *g, struct user_regs_struct *regs) _must_check_; /* changes *regs */
 /* Before cpu_rseq_abort(), which would wait for ever for a page that only we can give. */
 void registers_fetch_section(struct guest_thread *g);
+/* Of a thread that stands in a call, and so in no restartable sequence. Else the kernel would wait for the page with
+ * the last one's descriptor when the thread goes on, while we wait for a call that we have injected. */
+void registers_forget_section(struct guest_thread *g);
 /* The code of a call that a kernel was in itself, for another kernel: what the first one's restart block knows is lost,
  * but a handler that runs before the call is made again ends it all the same. */
 int64_t agent_native_code(int64_t code);

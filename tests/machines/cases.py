@@ -242,6 +242,17 @@ def masks(at: Nodes) -> str:
     return f'{" and ".join(said)} changes went home'
 
 
+def sequences(at: Nodes) -> None:
+    """A guest maps files and forks while the kernel wants a page of its last restartable sequence."""
+    for home, host in (at['d12'], at['d13']), (at['d13'], at['d12']):
+        home.run('cat >sequences.py', stdin=(images.TOP / 'tests/machines/sequences.py').read_bytes(), user='alice')
+        job = Job(home, 'python3 -IS ../sequences.py')
+        job.next()
+        job.to(host.name)
+        job.is_on(host)
+        job.end()
+
+
 def pool(at: Nodes) -> None:
     """The workers of a Python pool use its semaphores from another machine."""
     for home, host in (at['d12'], at['d13']), (at['d13'], at['d12']):
@@ -654,7 +665,8 @@ def demo(at: Nodes) -> str:
 Case = tuple[str, Callable[[Nodes], str | None], int]
 # Name, function, seconds. Debian 12 and 13 together; then two machines with Debian 13.
 FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('runtime', runtime, 1200),
-                     ('sparse', sparse, 900), ('masks', masks, 900), ('pool', pool, 900), ('direct-nfs', direct_on_nfs, 2400),
+                     ('sparse', sparse, 900), ('masks', masks, 900), ('pool', pool, 900), ('sequences', sequences, 900),
+                     ('direct-nfs', direct_on_nfs, 2400),
                      ('direct-smb', direct_on_smb, 2400), ('limits', limits, 600),
                      ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('small-host', small_host, 600), ('cores', cores, 600),
                      ('hardened', hardened, 900), ('exec', commands, 900),
