@@ -26,7 +26,7 @@ passes through the daemon: it may be stopped, upgraded and started again while t
 	Where the sockets are. Default: _/run/godwit_.
 
 *--name* NAME
-	How this node is called. Default: the host name.
+	How this node is called. Default: the host name. A member keeps the name under which it joined.
 
 *--listen* ADDR[:PORT]
 	Where other nodes may connect. Default: all addresses, port 7117.

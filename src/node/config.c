@@ -246,7 +246,6 @@ int config_read(const struct node_config *c, struct settings *ret, unsigned *ret
 
 void config_merge(struct node_config *c, const struct settings *s)
 {
-	c->name_of_file = !*c->name;
 	if (!*c->name)
 		(void)snprintf(c->name, sizeof(c->name), "%s", s->node_name.text);
 	if (!*c->advertise)

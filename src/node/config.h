@@ -25,7 +25,6 @@ struct node_config {
 	char file[256]; /* the configuration file */
 	int ready_fd;
 	bool check_only, show_only, user_given, file_given;
-	bool name_of_file; /* not of an option */
 };
 
 enum config_result { CONFIG_RUN, CONFIG_DONE, CONFIG_WRONG };

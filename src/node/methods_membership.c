@@ -61,7 +61,6 @@ static bool read_wish(struct request *req, const char *typed, void (*method)(str
 /* name, address and port of `method`, Init or Join. False: as read_wish(). */
 static bool own_params(struct request *req, void (*method)(struct request *req), struct own *ret)
 {
-	const struct node_config *cfg = &((const struct node *)req->data)->cfg;
 	const char *address = "";
 
 	*ret = (struct own){.name = ""};
@@ -71,13 +70,6 @@ static bool own_params(struct request *req, void (*method)(struct request *req),
 		return false;
 	if (*ret->name && !config_name_ok(ret->name)) {
 		req_invalid(req, "name");
-		return false;
-	}
-	if (*ret->name && *cfg->name && !cfg->name_of_file && strcmp(ret->name, cfg->name) != 0) {
-		req_refuse(
-		    req, REASON_BUSY,
-		    "godwitd runs with --name %s, and could not start again as a member named %s: change it there",
-		    cfg->name, ret->name);
 		return false;
 	}
 	return read_wish(req, address, method, &ret->wish);

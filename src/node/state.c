@@ -178,12 +178,8 @@ int state_load(struct node *n, struct err *e)
 	/* In a cluster the name is that of the certificate, whatever has become of node.json. */
 	if (n->keys)
 		(void)snprintf(n->name, sizeof(n->name), "%s", link_identity_name(keys_identity(n->keys)));
-	if (*c->name && n->keys && strcmp(c->name, n->name) != 0) {
-		if (!c->name_of_file)
-			return err_set(e, -EINVAL, "this node is %s in its cluster; it cannot be started as %s",
-				       n->name, c->name);
+	if (*c->name && n->keys && strcmp(c->name, n->name) != 0)
 		log_warn("this node stays %s; to call it %s, run godwit leave and join again", n->name, c->name);
-	}
 	if (c->port)
 		n->port = c->port;
 	address_choose(n);

@@ -19,7 +19,6 @@ up --bare 4
 on n1 godwit init >/dev/null
 echo "# a mistake leaves the token whole"
 t=$(token n1)
-says "a name that the daemon could not start with" 3 "runs with --name n2" on n2 godwit join --name other "$t"
 says "a port that cannot be opened" 1 "port 80 cannot be opened" on n2 godwit join --port 80 "$t"
 says "then it joins" 0 "n2" on n2 godwit join --port 7200 "$t"
 address=$(on n2 godwit node address | cut -d' ' -f1)
@@ -53,4 +52,10 @@ on n4 godwit join "$(token n1)" >/dev/null
 on n1 godwit leave >/dev/null
 godwit sandbox start n3 >/dev/null
 wait_for "the newcomer is not told that it was removed" 30 is_turned_away n4 "$address" "has not heard that this node has joined"
+
+echo "# a member whose daemon has another name as an option"
+says "it joins" 0 "other" on n2 godwit join --name other "$(token n4)"
+godwit sandbox kill n2 all >/dev/null
+godwit sandbox start n2 >/dev/null
+wait_for "and keeps its name after a restart" 30 shows n2 '^other '
 result
