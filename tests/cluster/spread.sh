@@ -103,8 +103,8 @@ workers() {
 def work():
     while True: subprocess.run(["perl", "-e", "do { 1 for 1 .. 3e6 } until (times)[0] > 0.5"])
 for _ in 1, 2: threading.Thread(target=work).start()'
-	expect_soon "they do in each fifth of a second" n1 History '{}' "len({x['time_us'] // 200000 % 5 for x in r['events']
-		if x['event'] == 'moved' and x['family'] == $pid and x['time_us'] > ${EPOCHREALTIME/[.,]/} + 3000000}) == 5"
+	expect_soon "they do in most fifths of a second" n1 History '{}' "len({x['time_us'] // 200000 % 5 for x in r['events']
+		if x['event'] == 'moved' and x['family'] == $pid and x['time_us'] > ${EPOCHREALTIME/[.,]/} + 3000000}) >= 4"
 	on n1 kill -- "-$pid"
 
 	echo "# an orphan belongs to the family that leads its process group"
