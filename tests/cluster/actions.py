@@ -84,7 +84,8 @@ def taught_by_children(y: Yard) -> None:
         for host, old in ('h1', 'None'), ('h2', 'Action()'):
             g.move(host)
             assert g(f'[reset_in_child([sig], {old}) for sig in 3 * [*range(36, 46)]]') == [0] * 30
-            assert g('actions(range(36, 46))') == want and g.made_at_home()['rt_sigaction'] == 0
+            children = g.made_at_home()['rt_sigaction']
+            assert g('actions(range(36, 46))') == want and g.made_at_home()['rt_sigaction'] == children
 
 
 def older_host(y: Yard) -> None:

@@ -86,13 +86,20 @@ wait_for "nothing stays when the terminal is closed" 20 on n1 sh -c '! pgrep -f 
 
 says "without a daemon it ends as ps does" 4 "" on n1 env TERM=xterm "$python" "$work/terminal" godwit --at /run/none.sock top </dev/null
 
+says "without a terminal for keys it prints once" 0 "Running? Yes" on n1 env TERM=xterm timeout 20 "$python" "$work/terminal" sh -c 'godwit top </dev/null' </dev/null
+
 echo "# top for a screen reader"
 on n1 env TERM=dumb "$python" "$work/terminal" godwit top <&8 >"$work/plain.tty" 2>&1 &
 wait_for "it begins with the answers" 20 grep -q '^Running? Yes' "$work/plain.tty"
 on n1 godwit run true
 wait_for "an event is a line" 20 grep -q ' true [0-9]* ended on n1' "$work/plain.tty"
+echo "trace $pid" >&8
+wait_for "a trace begins" 20 on n1 pgrep -f "^godwit trace $pid"
+printf '\003' >&8
+wait_for "Ctrl-C ends it" 20 on n1 sh -c '! pgrep -f "^godwit trace"'
 printf 'nodes\nquit\n' >&8
 wait $!
+is "and not top" 0 $?
 is "nodes lists no processes" "1 0" "$(grep -c '^NODE' "$work/plain.tty") $(grep -c 'WHY THERE' "$work/plain.tty")"
 
 godwit sandbox kill n2 all

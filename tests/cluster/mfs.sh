@@ -69,6 +69,8 @@ echo "# state"
 	is "which is told to him alone" "it was not started under godwit, so it only moves by hand" "$(on -u games n1 cat "$job/why")"
 	says "a node that is not known" 1 "No such device" on -u games n1 bash -c "echo n7 >$job/goto"
 	is "the sentence" "no node named n7 is known" "$(on -u games n1 cat "$job/why")"
+	on -u games n1 bash -c "printf 'n\302\233' >$job/goto" 2>/dev/null
+	is "a control in it is only shown" "no node named n?? is known" "$(on -u games n1 cat "$job/why")"
 	on -u games n1 bash -c "echo 1 >$job/lock"
 	is "pinned" 1 "$(on n1 cat "$job/lock")"
 	says "neither 0 nor 1" 1 "Invalid argument" on -u games n1 bash -c "echo 2 >$job/lock"

@@ -94,6 +94,14 @@ def python(y: Yard, what: str) -> None:
         assert [g(what) for _ in range(5)] == [want] * 5 and g.has_stayed(), want
 
 
+def counted(y: Yard) -> None:
+    """The child's calls count among its maker's, by name."""
+    with asked.Asked(y, [sys.executable, '-IS', '-c', PYTHON], 'h1') as g:
+        assert g(f'[in_child(lambda: libc.chdir(b"/")) for _ in range({ROUNDS})]') == [0] * ROUNDS
+        made = g.made_at_home()['chdir']  # on a busy machine, some grow up first
+        assert made > ROUNDS // 4, f'{made} are counted'
+
+
 CHILDREN = {
     'broken-pipe': '[broken(x) for x in (signal.SIG_DFL, signal.SIG_IGN, lambda *_: 0)]',
     'full-pipe': 'full()',
@@ -107,10 +115,12 @@ CHILDREN = {
 
 def run(argv: list[str]) -> None:
     def case(name: str) -> None:
+        if name == 'counted':
+            return counted(y)
         return shell(y, LINES[name]) if name in LINES else python(y, CHILDREN[name])
 
     y = promises.start_yard()
-    promises.each_case(y, [(name, lambda name=name: case(name)) for name in promises.names_of(argv) or [*LINES, *CHILDREN]])
+    promises.each_case(y, [(name, lambda name=name: case(name)) for name in promises.names_of(argv) or [*LINES, *CHILDREN, 'counted']])
 
 
 promises.main(run)
