@@ -53,6 +53,11 @@ static void round_(void)
 	pthread_t t[2];
 
 	a = b = done = 0;
+	if (syscall(NR_futex_wake, &a, NONE, 1, FLAGS) < 0 && errno == ENOSYS) {
+		burn_ms(3);
+		say("skipped: Linux before 6.7 lacks these calls");
+		return;
+	}
 	say_result("another value", syscall(NR_futex_wait, &a, 5L, NONE, FLAGS, NULL, CLOCK_MONOTONIC));
 	say_result("no bits", syscall(NR_futex_wake, &a, 0L, 1, FLAGS));
 	must(pthread_create(&t[0], NULL, one, NULL) == 0 && pthread_create(&t[1], NULL, several, NULL) == 0);

@@ -13,6 +13,7 @@
 static void round_(void)
 {
 	int id = shmget(IPC_PRIVATE, 8192, 0600), status;
+	struct shmid_ds state;
 	char *p, *q;
 
 	burn_ms(8); /* for those that would move it: it stays once it has the mapping */
@@ -25,6 +26,9 @@ static void round_(void)
 		_exit(0);
 	}
 	must(wait(&status) > 0 && status == 0);
+	do /* whoever reads the child's smaps just then, as a shepherd may, keeps its memory for a moment */
+		must(shmctl(id, IPC_STAT, &state) == 0);
+	while (state.shm_nattch > 1);
 	say("%s", p + 4096);
 	must(shmdt(p) == 0);
 	q = shmat(id, NULL, SHM_RDONLY);
