@@ -99,12 +99,13 @@ workers() {
 	on n1 kill "$pid" "$crowd"
 
 	echo "# short tasks leave between two samples, also long after their starter has begun, and from its threads"
+	# shellcheck disable=SC2016 # perl's own. Tasks of equal length may keep their phase, and so miss a fifth.
 	start tasks n1 setsid godwit run "$python" -IS -c 'import subprocess, threading
 def work():
-    while True: subprocess.run(["perl", "-e", "do { 1 for 1 .. 3e6 } until (times)[0] > 0.5"])
+    while True: subprocess.run(["perl", "-e", "$end = 0.5 + rand 0.2; do { 1 for 1 .. 3e6 } until (times)[0] > $end"])
 for _ in 1, 2: threading.Thread(target=work).start()'
-	expect_soon "they do in most fifths of a second" n1 History '{}' "len({x['time_us'] // 200000 % 5 for x in r['events']
-		if x['event'] == 'moved' and x['family'] == $pid and x['time_us'] > ${EPOCHREALTIME/[.,]/} + 3000000}) >= 4"
+	expect_soon "they do in each fifth of a second" n1 History '{}' "len({x['time_us'] // 200000 % 5 for x in r['events']
+		if x['event'] == 'moved' and x['family'] == $pid and x['time_us'] > ${EPOCHREALTIME/[.,]/} + 3000000}) == 5"
 	on n1 kill -- "-$pid"
 
 	echo "# an orphan belongs to the family that leads its process group"

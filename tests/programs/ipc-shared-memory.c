@@ -13,6 +13,7 @@
 static void round_(void)
 {
 	int id = shmget(IPC_PRIVATE, 8192, 0600), status;
+	uint64_t deadline = now_ns() + 60000000000ULL;
 	struct shmid_ds state;
 	char *p, *q;
 
@@ -27,7 +28,7 @@ static void round_(void)
 	}
 	must(wait(&status) > 0 && status == 0);
 	do /* whoever reads the child's smaps just then, as a shepherd may, keeps its memory for a moment */
-		must(shmctl(id, IPC_STAT, &state) == 0);
+		must(shmctl(id, IPC_STAT, &state) == 0 && now_ns() < deadline);
 	while (state.shm_nattch > 1);
 	say("%s", p + 4096);
 	must(shmdt(p) == 0);
