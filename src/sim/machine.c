@@ -14,6 +14,7 @@
 #include "internal.h"
 
 #define LEFT 1e-9 /* s of work: less counts as done */
+#define NEVER_S 1e9 /* later than any run ends, and early enough for 64 bits of nanoseconds */
 
 void node_advance(struct sim *s, uint32_t node)
 {
@@ -100,7 +101,7 @@ void node_rates(struct sim *s, uint32_t node)
 	}
 	if (s->tree)
 		tree_update(s, node);
-	if (isfinite(first))
+	if (first < NEVER_S)
 		put(s, s->now + (first > 0 ? (uint64_t)ceil(first * 1e9) : 0),
 		    (struct event){.type = EV_END, .a = node, .b = n->generation});
 }

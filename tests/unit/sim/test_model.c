@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <cmocka.h>
 #include "sim/internal.h"
 
@@ -177,13 +178,27 @@ static void bound_is_one(void **state)
 	sim_result_release(&r);
 }
 
+/* Its end lies beyond what 64 bits of nanoseconds hold. */
+static void endless_job_is_unfinished(void **state)
+{
+	struct sim_result r;
+
+	(void)state;
+	(void)alarm(60);
+	r = run("[nodes]\nmemory = 1G\n[jobs]\narrive = once 1000\nmemory = 1G\nwork = 1e7\n", "none", 1);
+	(void)alarm(0);
+	assert_true(r.unfinished == 1000);
+	sim_result_release(&r);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(queue_is_ordered),       cmocka_unit_test(laws_have_their_means),
-	    cmocka_unit_test(one_job_takes_its_work), cmocka_unit_test(jobs_share),
-	    cmocka_unit_test(waits_take_no_cpu),      cmocka_unit_test(shares_as_theory_has_it),
-	    cmocka_unit_test(least_loaded_is_least),  cmocka_unit_test(bound_is_one),
+	    cmocka_unit_test(queue_is_ordered),          cmocka_unit_test(laws_have_their_means),
+	    cmocka_unit_test(one_job_takes_its_work),    cmocka_unit_test(jobs_share),
+	    cmocka_unit_test(waits_take_no_cpu),         cmocka_unit_test(shares_as_theory_has_it),
+	    cmocka_unit_test(least_loaded_is_least),     cmocka_unit_test(bound_is_one),
+	    cmocka_unit_test(endless_job_is_unfinished),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
