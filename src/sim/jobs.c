@@ -58,6 +58,8 @@ static void node_make(struct node *n, uint32_t i, const struct sim_section_nodes
 	n->phase_ns = luck_next(l) % SECOND;
 	if (!n->cpus_milli)
 		n->cpus_milli = 1;
+	if (!n->speed)
+		n->speed = 1;
 	n->one = (double)n->speed / POLICY_SPEED_STANDARD;
 	n->cap = n->one * n->cpus_milli / 1000;
 	n->entry.port = 7117;
@@ -79,6 +81,9 @@ static int events_check(struct sim *s, struct err *e)
 		uint32_t node = whole(number(&ev->die) > 0 ? &ev->die : &ev->join);
 		bool first = true;
 
+		if (!node)
+			return err_set(e, -EINVAL, "[event] %u needs either die or join, with a node from 1 to %u",
+				       i + 1, s->n);
 		if (node > s->n)
 			return err_set(e, -EINVAL, "[event] %u is about node %u, but there are %u", i + 1, node, s->n);
 		for (k = 0; k < s->sc.n_event; k++)
@@ -95,6 +100,7 @@ static void make_one_machine(struct sim *s)
 	struct node one = s->nodes[0];
 	uint32_t i;
 
+	one.up = true;
 	one.cap = 0;
 	one.mem_total = 0;
 	for (i = 0; i < s->n; i++) {

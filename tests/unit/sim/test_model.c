@@ -191,14 +191,61 @@ static void endless_job_is_unfinished(void **state)
 	sim_result_release(&r);
 }
 
+static void event_needs_a_node(void **state)
+{
+	static const char *const settings[] = {"event.die=0", "event.die=0.3", "event.die=0,event.join=0.3"};
+	static struct sim_scenario s;
+	struct sim_result r;
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_SIZE(settings); i++) {
+		struct err e = {0};
+
+		assert_int_equal(sim_scenario_parse("test", "[nodes]\ncount = 4\n[event]\ndie = 2\n", &s, &e), 0);
+		assert_int_equal(sim_scenario_set(&s, settings[i], &e), 0);
+		assert_true(sim_run(&s, sim_strategy_find("none"), 1, &r, &e) < 0);
+		assert_string_equal(e.text, "[event] 1 needs either die or join, with a node from 1 to 4");
+	}
+}
+
+static void one_machine_ignores_a_late_node(void **state)
+{
+	struct sim_result r = run("[nodes]\ncount = 4\n[jobs]\narrive = once 4\n[event]\nat_s = 5\njoin = 1\n",
+				  "one-machine", 1);
+
+	(void)state;
+	assert_true(r.ended == 4 && r.lost == 0);
+	near(r.mean_slowdown, 1, 1e-6);
+	sim_result_release(&r);
+}
+
+/* One in 200 of these speeds is drawn below a half. */
+static void drawn_speed_is_never_zero(void **state)
+{
+	struct sim_result r = run(
+	    "[nodes]\ncount = 2000\nspeed = exponential 100\n[jobs]\narrive = once 2000\nwork = 0.01\n", "round-robin",
+	    1);
+
+	(void)state;
+	assert_true(r.ended == 2000);
+	sim_result_release(&r);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(queue_is_ordered),          cmocka_unit_test(laws_have_their_means),
-	    cmocka_unit_test(one_job_takes_its_work),    cmocka_unit_test(jobs_share),
-	    cmocka_unit_test(waits_take_no_cpu),         cmocka_unit_test(shares_as_theory_has_it),
-	    cmocka_unit_test(least_loaded_is_least),     cmocka_unit_test(bound_is_one),
+	    cmocka_unit_test(queue_is_ordered),
+	    cmocka_unit_test(laws_have_their_means),
+	    cmocka_unit_test(one_job_takes_its_work),
+	    cmocka_unit_test(jobs_share),
+	    cmocka_unit_test(waits_take_no_cpu),
+	    cmocka_unit_test(shares_as_theory_has_it),
+	    cmocka_unit_test(least_loaded_is_least),
+	    cmocka_unit_test(bound_is_one),
 	    cmocka_unit_test(endless_job_is_unfinished),
+	    cmocka_unit_test(event_needs_a_node),
+	    cmocka_unit_test(one_machine_ignores_a_late_node),
+	    cmocka_unit_test(drawn_speed_is_never_zero),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
