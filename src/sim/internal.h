@@ -94,7 +94,7 @@ struct node {
 	uint64_t last_ns, sampled_ns, phase_ns, stepped_ns; /* stepped: last event that the policy was given */
 	double runnable;
 	uint64_t *gone, n_gone, cap_gone; /* jobs that ended here, of which the policy has still to be told */
-	uint64_t died_ns, avoided_ns, joined_ns, worked_ns; /* 0: not so far */
+	uint64_t died_ns, joined_ns, worked_ns; /* 0: not so far */
 	bool slow;
 	uint64_t awake_ns; /* a slow one does nothing before */
 	uint8_t *doubted_by; /* while it is dead, one for each node: see notices.c */
@@ -122,11 +122,13 @@ struct offer {
 };
 
 struct tally {
-	uint64_t arrived, ended, lost, placed, moves, wasted, refused, failed, bytes, suspicions, deaths, looks;
+	uint64_t ended, lost, placed, moves, wasted, refused, failed, bytes, suspicions, deaths, looks;
 	uint64_t well_suspected, seen_dead;
 	double first_s, half_s, all_s, buried_s; /* sums over the seen_dead deaths */
 	double age_average, age_greatest, node_seconds;
 	uint64_t frozen_ns;
+	uint64_t avoid_ns; /* longest time from a death to an order for that node */
+	uint64_t joins, join_work_ns; /* those after which the node got work; sum of the times until then */
 };
 
 struct sim {

@@ -173,7 +173,7 @@ static double capacity(const struct sim *s)
 
 static int section_jobs(struct sim *s, uint32_t *cap, const struct sim_section_jobs *g, struct luck *l, struct err *e)
 {
-	double until = fmin(number(&g->until_s), number(&s->sc.run.duration_s)), at = number(&g->from_s), gap;
+	double until = fmin(number(&g->until_s), number(&s->sc.run.duration_s)), at = number(&g->from_s);
 	uint32_t home = g->home.word == SIM_ANY ? 0 : whole(&g->home) - 1, i;
 	double rate = g->arrive.p[0].low;
 
@@ -187,10 +187,9 @@ static int section_jobs(struct sim *s, uint32_t *cap, const struct sim_section_j
 	}
 	if (g->arrive.word == SIM_LOAD)
 		rate *= capacity(s) / law_mean(&g->work);
-	for (;;) {
-		gap = g->arrive.word == SIM_EVERY ? rate : luck_exponential(l, 1 / rate);
-		at += gap;
-		if (!(at <= until))
+	for (i = 1;; i++) {
+		at = g->arrive.word == SIM_EVERY ? number(&g->from_s) + i * rate : at + luck_exponential(l, 1 / rate);
+		if (!(at <= until * (1 + 1e-15))) /* 30 * 0.1 is above 3 */
 			return 0;
 		if (job_add(s, cap, g, at, home, l, e) < 0)
 			return e->code;

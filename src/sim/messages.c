@@ -161,10 +161,13 @@ static void order_noted(struct sim *s, uint32_t to)
 {
 	struct node *n = &s->nodes[to];
 
-	if (!n->up && n->died_ns)
-		n->avoided_ns = s->now;
-	if (n->up && n->joined && !n->worked_ns)
+	if (!n->up && n->died_ns && s->now - n->died_ns > s->tally.avoid_ns)
+		s->tally.avoid_ns = s->now - n->died_ns;
+	if (n->up && n->joined && !n->worked_ns) {
 		n->worked_ns = s->now;
+		s->tally.joins++;
+		s->tally.join_work_ns += s->now - n->joined_ns;
+	}
 }
 
 void order_move(struct sim *s, uint32_t job, uint32_t from, uint32_t to, bool automatic,

@@ -142,7 +142,6 @@ void on_arrive(struct sim *s, uint32_t job)
 {
 	struct job *j = &s->jobs[job];
 
-	s->tally.arrived++;
 	if (j->state != JOB_TO_COME) /* its home has died in this very moment */
 		return;
 	if (!s->nodes[j->home].up) {

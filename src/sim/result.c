@@ -135,7 +135,7 @@ static int jobs_result(const struct sim *s, struct sim_result *r)
 		const struct job *j = &s->jobs[i];
 		double t = (double)(j->end_ns - j->begin_ns) * 1e-9;
 
-		r->unfinished += j->state == JOB_RUNS || j->state == JOB_FROZEN;
+		r->unfinished += j->state != JOB_ENDED && j->state != JOB_LOST;
 		if (j->state != JOB_ENDED)
 			continue;
 		r->slowdowns[r->n_slowdowns++] = t / j->work;
@@ -186,7 +186,7 @@ static void users_result(const struct sim *s, struct sim_result *r)
 static void moves_result(const struct sim *s, struct sim_result *r)
 {
 	const struct tally *t = &s->tally;
-	double jobs = t->arrived ? (double)t->arrived : NAN;
+	double jobs = s->n_jobs ? (double)s->n_jobs : NAN;
 
 	r->placed = s->how->place == SIM_AT_HOME ? NAN : (double)t->placed / jobs;
 	r->moves = r->wasted = r->refused = r->failed = NAN;
@@ -202,21 +202,12 @@ static void moves_result(const struct sim *s, struct sim_result *r)
 
 static void nodes_result(const struct sim *s, struct sim_result *r)
 {
-	double joins = 0, sum = 0, worst = NAN;
 	uint32_t i;
 
-	for (i = 0; i < s->n; i++) {
-		const struct node *n = &s->nodes[i];
-
-		if (n->joined && n->worked_ns) {
-			joins++;
-			sum += (double)(n->worked_ns - n->joined_ns) * 1e-9;
-		}
-		if (n->died_ns)
-			worst = fmax(worst, n->avoided_ns ? (double)(n->avoided_ns - n->died_ns) * 1e-9 : 0);
-	}
-	r->join_work_s = sum / joins;
-	r->death_avoid_s = worst;
+	for (i = 0; i < s->n; i++)
+		if (s->nodes[i].died_ns)
+			r->death_avoid_s = (double)s->tally.avoid_ns * 1e-9;
+	r->join_work_s = (double)s->tally.join_work_ns * 1e-9 / (double)s->tally.joins;
 	r->death_first_s = s->tally.first_s / (double)s->tally.seen_dead; /* of no deaths: not a number */
 	r->death_half_s = s->tally.half_s / (double)s->tally.seen_dead;
 	r->death_all_s = s->tally.all_s / (double)s->tally.seen_dead;
@@ -244,7 +235,7 @@ int result_make(struct sim *s, struct sim_result *r)
 
 	if (k < 0)
 		return k;
-	r->jobs = (double)s->tally.arrived;
+	r->jobs = (double)s->n_jobs;
 	r->ended = (double)s->tally.ended;
 	r->lost = (double)s->tally.lost;
 	users_result(s, r);

@@ -45,7 +45,6 @@ static void node_dies(struct sim *s, uint32_t node)
 	n->up = false;
 	s->n_up--;
 	n->died_ns = s->now;
-	n->avoided_ns = 0;
 	n->awake_ns = 0;
 	notices_begin(s, node);
 	for (i = 0; i < s->n_jobs; i++) {

@@ -231,6 +231,38 @@ static void drawn_speed_is_never_zero(void **state)
 	sim_result_release(&r);
 }
 
+static void jobs_add_up(void **state)
+{
+	/* the second one is still on its way to node 2 when the run ends */
+	struct sim_result r = run(
+	    "[run]\nduration_s = 1\nlimit_s = 0\n[nodes]\ncount = 2\n[jobs]\narrive = once 2\nhome = 1\n"
+	    "from_s = 0.99\n",
+	    "round-robin", 1);
+
+	(void)state;
+	assert_true(r.jobs == 2 && r.unfinished == 2);
+	sim_result_release(&r);
+	/* their home dies as they arrive, in the last moment of the run */
+	r = run("[run]\nduration_s = 1\n[nodes]\ncount = 2\n[jobs]\narrive = once 8\nhome = 1\nfrom_s = 1\n"
+		"[event]\nat_s = 1\ndie = 1\n",
+		"none", 1);
+	assert_true(r.jobs == 8 && r.lost == 8 && r.unfinished == 0);
+	sim_result_release(&r);
+}
+
+/* Thirty times 0.1 is a little more than 3 in binary. */
+static void every_keeps_its_last_job(void **state)
+{
+	struct sim_result r = run("[run]\nduration_s = 3\n[nodes]\n[jobs]\narrive = every 0.1\n", "none", 1);
+
+	(void)state;
+	assert_true(r.jobs == 30);
+	sim_result_release(&r);
+	r = run("[run]\nduration_s = 600\n[nodes]\n[jobs]\narrive = every 0.1\nwork = 0.01\n", "none", 1);
+	assert_true(r.jobs == 6000);
+	sim_result_release(&r);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
@@ -246,6 +278,8 @@ int main(void)
 	    cmocka_unit_test(event_needs_a_node),
 	    cmocka_unit_test(one_machine_ignores_a_late_node),
 	    cmocka_unit_test(drawn_speed_is_never_zero),
+	    cmocka_unit_test(jobs_add_up),
+	    cmocka_unit_test(every_keeps_its_last_job),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

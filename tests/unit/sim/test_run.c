@@ -287,6 +287,25 @@ static void shipped_scenarios_run(void **state)
 	}
 }
 
+/* A death or a return in the last moment of the run has no effect, and must not hide the earlier ones. */
+static void every_life_of_a_node_counts(void **state)
+{
+#define ONCE                                                                                                           \
+	"[run]\nduration_s = 200\nlimit_s = 0\n[nodes]\ncount = 10\n[jobs]\narrive = load 0.9\nwork = exponential 2\n" \
+	"[event]\nat_s = 50\ndie = 3\n[event]\nat_s = 100\njoin = 3\n"
+	struct sim_result once = run(ONCE, "policy", 4);
+	struct sim_result twice = run(ONCE "[event]\nat_s = 200\ndie = 3\n[event]\nat_s = 200\njoin = 3\n", "policy",
+				      4);
+#undef ONCE
+
+	(void)state;
+	assert_true(once.death_avoid_s > 0 && once.join_work_s > 0);
+	assert_true(twice.death_avoid_s == once.death_avoid_s);
+	assert_true(twice.join_work_s == once.join_work_s);
+	sim_result_release(&once);
+	sim_result_release(&twice);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -301,6 +320,7 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(slow_nodes_do_not_spoil_the_others),
 	    cmocka_unit_test(users_are_slowed_alike),
 	    cmocka_unit_test(comparison_has_all),
+	    cmocka_unit_test(every_life_of_a_node_counts),
 	    cmocka_unit_test_prestate(shipped_scenarios_run, argv + 1),
 	};
 
