@@ -78,10 +78,18 @@ void sim_print_csv(FILE *f, const struct sim_column *columns, unsigned n, uint64
 
 			(void)fputc(',', f);
 			if (!isnan(v))
-				(void)fprintf(f, "%.6g", v);
+				(void)fprintf(f, v == floor(v) ? "%.0f" : "%.6g", v);
 		}
 		(void)fputc('\n', f);
 	}
+}
+
+static void json_number(FILE *f, double v)
+{
+	if (isnan(v))
+		(void)fputs("null", f);
+	else
+		(void)fprintf(f, "%.9g", v);
 }
 
 void sim_print_json(FILE *f, const struct sim_column *columns, unsigned n, uint64_t seed)
@@ -93,12 +101,8 @@ void sim_print_json(FILE *f, const struct sim_column *columns, unsigned n, uint6
 	for (k = 0; k < n; k++) {
 		(void)fprintf(f, "%s\n    {\n      \"strategy\": \"%s\"", k ? "," : "", columns[k].how->name);
 		for (i = 0; (m = sim_metric_at(i)); i++) {
-			double v = sim_metric_of(&columns[k].result, m);
-
-			if (isnan(v))
-				(void)fprintf(f, ",\n      \"%s\": null", m->name);
-			else
-				(void)fprintf(f, ",\n      \"%s\": %.9g", m->name, v);
+			(void)fprintf(f, ",\n      \"%s\": ", m->name);
+			json_number(f, sim_metric_of(&columns[k].result, m));
 		}
 		(void)fputs("\n    }", f);
 	}
@@ -128,6 +132,13 @@ static double base_of(const struct sim_comparison *c)
 	return NAN;
 }
 
+static void slowdown_cells(FILE *f, const char *name, double slowdown, double base)
+{
+	(void)fprintf(f, "%-14s", name);
+	cell(f, 14, slowdown, 3);
+	cell(f, 10, slowdown / base, 3);
+}
+
 void sim_print_comparison(FILE *f, const struct sim_comparison *c, uint64_t seed)
 {
 	double base = base_of(c);
@@ -137,14 +148,15 @@ void sim_print_comparison(FILE *f, const struct sim_comparison *c, uint64_t seed
 	(void)fprintf(f, "%u scenarios from seed %llu, %u jobs\n\n%-14s %14s %10s %10s %10s\n", c->scenarios,
 		      (unsigned long long)seed, c->jobs, "", "mean slowdown", "to policy", "moves/job", "best in");
 	for (k = 0; k < c->n; k++) {
-		(void)fprintf(f, "%-14s %14.3f %10.3f", c->how[k]->name, c->slowdown[k], c->slowdown[k] / base);
+		slowdown_cells(f, c->how[k]->name, c->slowdown[k], base);
 		cell(f, 10, c->moves[k], 3);
 		if (c->how[k]->one_machine)
 			(void)fprintf(f, " %10s\n", "-");
 		else
 			(void)fprintf(f, " %8.1f %%\n", 100.0 * c->best[k] / c->scenarios);
 	}
-	(void)fprintf(f, "%-14s %14.3f %10.3f\n\npublished, as parts of MOSIX:\n", "bound", c->bound, c->bound / base);
+	slowdown_cells(f, "bound", c->bound, base);
+	(void)fputs("\n\npublished, as parts of MOSIX:\n", f);
 	for (i = 0; i < ARRAY_SIZE(published); i++) {
 		double ours = NAN;
 
@@ -161,16 +173,16 @@ void sim_print_comparison_json(FILE *f, const struct sim_comparison *c, uint64_t
 {
 	unsigned k;
 
-	(void)fprintf(f, "{\n  \"seed\": %llu,\n  \"scenarios\": %u,\n  \"jobs\": %u,\n  \"bound_slowdown\": %.9g,\n",
-		      (unsigned long long)seed, c->scenarios, c->jobs, c->bound);
-	(void)fputs("  \"strategies\": [", f);
+	(void)fprintf(f, "{\n  \"seed\": %llu,\n  \"scenarios\": %u,\n  \"jobs\": %u,\n  \"bound_slowdown\": ",
+		      (unsigned long long)seed, c->scenarios, c->jobs);
+	json_number(f, c->bound);
+	(void)fputs(",\n  \"strategies\": [", f);
 	for (k = 0; k < c->n; k++) {
-		(void)fprintf(f, "%s\n    {\"strategy\": \"%s\", \"mean_slowdown\": %.9g, \"best\": %u, \"moves\": ",
-			      k ? "," : "", c->how[k]->name, c->slowdown[k], c->best[k]);
-		if (isnan(c->moves[k]))
-			(void)fputs("null}", f);
-		else
-			(void)fprintf(f, "%.9g}", c->moves[k]);
+		(void)fprintf(f, "%s\n    {\"strategy\": \"%s\", \"mean_slowdown\": ", k ? "," : "", c->how[k]->name);
+		json_number(f, c->slowdown[k]);
+		(void)fprintf(f, ", \"best\": %u, \"moves\": ", c->best[k]);
+		json_number(f, c->moves[k]);
+		(void)fputc('}', f);
 	}
 	(void)fputs("\n  ]\n}\n", f);
 }

@@ -306,6 +306,49 @@ static void every_life_of_a_node_counts(void **state)
 	sim_result_release(&twice);
 }
 
+/* With lost jobs there is no bound, and if all are lost, no slowdown. */
+static void comparison_with_lost_jobs_has_no_nan(void **state)
+{
+	static struct sim_scenario s;
+	struct sim_comparison c;
+	struct err e = {0};
+	char *text = NULL;
+	size_t n;
+	FILE *f = open_memstream(&text, &n);
+
+	(void)state;
+	assert_non_null(f);
+	assert_int_equal(
+	    sim_scenario_parse(
+		"test", "[run]\nduration_s = 5\n[nodes]\ncount = 2\n[jobs]\nhome = 1\n[event]\nat_s = 1\ndie = 1\n", &s,
+		&e),
+	    0);
+	assert_int_equal(sim_compare(&s, 1, 1, NULL, &c, &e), 0);
+	sim_print_comparison(f, &c, 1);
+	sim_print_comparison_json(f, &c, 1);
+	(void)fclose(f);
+	assert_null(strstr(text, "nan"));
+	assert_non_null(strstr(text, "\"bound_slowdown\": null,"));
+	assert_non_null(strstr(text, "\"none\", \"mean_slowdown\": null,"));
+	free(text);
+}
+
+static void csv_has_exact_counts(void **state)
+{
+	struct sim_column c = {.how = sim_strategy_find("none"),
+			       .result = {.jobs = 1235426, .ended = 1235425, .lost = 1}};
+	char *text = NULL;
+	size_t n;
+	FILE *f = open_memstream(&text, &n);
+
+	(void)state;
+	assert_non_null(f);
+	sim_print_csv(f, &c, 1, 7);
+	(void)fclose(f);
+	assert_non_null(strstr(text, "\nnone,7,1235426,1235425,1,0,"));
+	free(text);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -321,6 +364,8 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(users_are_slowed_alike),
 	    cmocka_unit_test(comparison_has_all),
 	    cmocka_unit_test(every_life_of_a_node_counts),
+	    cmocka_unit_test(comparison_with_lost_jobs_has_no_nan),
+	    cmocka_unit_test(csv_has_exact_counts),
 	    cmocka_unit_test_prestate(shipped_scenarios_run, argv + 1),
 	};
 
