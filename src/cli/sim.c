@@ -9,6 +9,8 @@
 #include "cli.h"
 #include "sim/sim.h"
 
+#define SEED_MAX 5e15 /* --compare draws seeds of 52 bits, and names one that fails */
+
 static const char usual[] = "none,round-robin,least-loaded,policy-place,policy-move,policy,economic,one-machine";
 
 /* Fills columns[] with the strategies of "A,B,..."; their number or -EINVAL. */
@@ -128,14 +130,34 @@ static int simulate(struct cli *cx)
 	if (r == 0) {
 		seed = s->run.seed.p[0].low;
 		if (given)
-			r = cli_number(given, "seed", 0, 1e15, &seed, &e);
+			r = cli_number(given, "seed", 0, SEED_MAX, &seed, &e);
 	}
 	if (r == 0)
 		r = cli_given(cx, "compare") ? compare(cx, s, (uint64_t)seed, &e) : run_all(cx, s, (uint64_t)seed, &e);
 	return r < 0 ? cli_fail(&e) : CLI_OK;
 }
 
+static void tell_unused(struct cli *cx, const char *const *options, const char *when)
+{
+	for (; *options; options++)
+		if (cli_given(cx, *options))
+			(void)fprintf(stderr, "godwit: --%s has no effect %s\n", *options, when);
+}
+
 int verb_sim(struct cli *cx)
 {
-	return cli_given(cx, "replay") || cli_given(cx, "rewrite") ? replay(cx) : simulate(cx);
+	static const char *const of_one_run[] = {"strategy", "csv", "plot", NULL};
+	static const char *const of_scenarios[] = {"seed", "set", "compare", "scenarios", "json", NULL};
+	static const char *const of_comparisons[] = {"scenarios", NULL};
+
+	if (cli_given(cx, "replay") || cli_given(cx, "rewrite")) {
+		tell_unused(cx, of_one_run, "on a recording");
+		tell_unused(cx, of_scenarios, "on a recording");
+		return replay(cx);
+	}
+	if (cli_given(cx, "compare"))
+		tell_unused(cx, of_one_run, "with --compare");
+	else
+		tell_unused(cx, of_comparisons, "without --compare");
+	return simulate(cx);
 }
