@@ -54,7 +54,7 @@ static void look_at_loads(struct sim *s)
 		jobs += n->n_jobs;
 		p.busiest = fmax(p.busiest, n->n_jobs / n->cap);
 	}
-	p.average = jobs / cap;
+	p.average = cap > 0 ? jobs / cap : 0;
 	if (s->n_points == s->cap_points) {
 		uint32_t more = s->cap_points ? 2 * s->cap_points : 256;
 		struct sim_point *points = more <= POINTS_MAX ? realloc(s->points, more * sizeof(*points)) : NULL;

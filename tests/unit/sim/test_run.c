@@ -349,6 +349,18 @@ static void csv_has_exact_counts(void **state)
 	free(text);
 }
 
+static void plot_begins_without_nodes(void **state)
+{
+	char *text = printed(
+	    "[run]\nduration_s = 10\n[nodes]\ncount = 2\n[jobs]\nfrom_s = 2\n[event]\nat_s = 1\njoin = 1\n"
+	    "[event]\nat_s = 1\njoin = 2\n",
+	    "none", 1);
+
+	(void)state;
+	assert_null(strstr(text, "nan"));
+	free(text);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -366,6 +378,7 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(every_life_of_a_node_counts),
 	    cmocka_unit_test(comparison_with_lost_jobs_has_no_nan),
 	    cmocka_unit_test(csv_has_exact_counts),
+	    cmocka_unit_test(plot_begins_without_nodes),
 	    cmocka_unit_test_prestate(shipped_scenarios_run, argv + 1),
 	};
 
