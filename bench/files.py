@@ -142,6 +142,7 @@ PROGRAMS = {
     'perl': (['perl', '-ne', '$n += split; END {print "$n\\n"}', 'go', 'text'], 1.1),
     'grep': (['grep', '-c', 'e.*e.*e.*z', 'go', 'text'], 1.1),
     'cut': (['cut', '-d ', '-f3', 'go', 'text'], 1.1),
+    'cat -n': (['cat', '-n', 'go', 'text'], None),
     'gawk into eight files': (['gawk', '{print > ("part" NR % 8)} END {print NR}', 'go', 'text'], None),
     'gawk into 96 files': (['gawk', '{print > ("part" NR % 96)} END {print NR}', 'go', 'text'], None),
     'cut into a pipe': (['cut', '-d ', '-f3-6', 'go', 'text'], 1.1),

@@ -364,3 +364,15 @@ int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct g
 	f->position = (uint64_t)to;
 	return reads_answer(g->a, req, f, f->position, to);
 }
+
+/* As cat -n asks before each read. The kernel, too, cuts the number down to an int: do_vfs_ioctl() in fs/ioctl.c. */
+int reads_tell_rest(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
+{
+	uint32_t rest = (uint32_t)(f->size - f->position);
+
+	if (is_half_read(g->a, f))
+		return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
+	if (agent_mem_write(g->a, req->data.args[2], &rest, sizeof(rest)) < 0)
+		return 0;
+	return reads_answer(g->a, req, f, f->position, 0);
+}

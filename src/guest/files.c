@@ -346,6 +346,8 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 		return serve_close(g, req, f);
 	if (nr == SYS_lseek && !f->written)
 		return reads_seek(g, req, f);
+	if (sysc_asks_rest(nr, (const uint64_t *)req->data.args) && !f->written)
+		return reads_tell_rest(g, req, f);
 	r = nr == SYS_lseek ? positions_seek(g->a, req, f) : 0;
 	return r != 0 ? r : opens_serve(g->a, req, f);
 }

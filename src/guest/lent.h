@@ -161,6 +161,7 @@ void reads_end(struct agent *a, struct guest_file *f); /* closes its window */
 int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		const struct sysc_transfer *t);
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f);
+int reads_tell_rest(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f) _must_check_;
 int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret);
 int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		const struct sysc_transfer *t);

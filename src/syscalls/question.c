@@ -76,6 +76,11 @@ bool sysc_asks_terminal(unsigned nr, const uint64_t args[6])
 	return nr == SYS_ioctl && ((uint32_t)args[1] == TCGETS || (uint32_t)args[1] == TCGETS2_);
 }
 
+bool sysc_asks_rest(unsigned nr, const uint64_t args[6])
+{
+	return nr == SYS_ioctl && (uint32_t)args[1] == FIONREAD;
+}
+
 bool sysc_asks_readiness(unsigned nr, const uint64_t args[6])
 {
 	return nr == SYS_poll && (uint32_t)args[1] == 1 && !(int)args[2];

@@ -32,6 +32,7 @@ struct sysc_question {
 /* The same form for all such calls. */
 struct sysc_question sysc_question(unsigned nr, const uint64_t args[6]);
 bool sysc_asks_terminal(unsigned nr, const uint64_t args[6]); /* isatty(3), of any C library */
+bool sysc_asks_rest(unsigned nr, const uint64_t args[6]); /* FIONREAD: how many bytes can be read */
 bool sysc_asks_readiness(unsigned nr, const uint64_t args[6]); /* poll(2) of one descriptor, which does not wait */
 /* May paths lead elsewhere after the call, or the process be let in elsewhere? */
 bool sysc_alters(unsigned nr);
