@@ -34,6 +34,11 @@ def size(path):
     st = os.lstat(path)
     return sum(size(f'{path}/{name}') for name in sorted(os.listdir(path))) if stat.S_ISDIR(st.st_mode) else st.st_size
 print(size(open('go').read()))'''
+PATHS = '''import os
+os.chdir(open('go').read())
+print(sum(len(os.path.relpath(f'{top}/{name}')) for top, _, names in os.walk('.') for name in names))'''
+FIND = 'use File::Find; open(GO, "go"); find(sub { $n++ if -f }, <GO>); print $n'
+GLOB = 'top=$(<go); for f in "$top"/**/*.h; do [ -f "$f" ] && n=$((n + 1)); done; echo $n'
 SPLIT = '''import tempfile
 place = tempfile.mkdtemp(dir='.')
 open('go').readline()
@@ -66,6 +71,9 @@ def programs(tree: str) -> dict[str, Program]:
         'python3 imports': (['python3', '-c', IMPORTS], '\n', None),
         'python3 os.walk': (['python3', '-c', WALK], tree, None),
         'python3 sorted walk': (['python3', '-c', SORTED], tree, None),
+        'python3 relpath': (['python3', '-c', PATHS], tree, None),
+        'perl File::Find': (['perl', '-e', FIND], tree, None),
+        'bash **': (['bash', '-O', 'globstar', '-c', GLOB], tree, None),
     }
 
 

@@ -16,6 +16,7 @@
 #include "calls.h"
 #include "clock.h"
 #include "cpu_list.h"
+#include "cwd.h"
 #include "direct.h"
 #include "directories.h"
 #include "files.h"
@@ -82,15 +83,16 @@ struct names {
 	} word;
 	struct zone zone;
 	struct cpu_list cpu_list;
+	struct cwd cwd;
 	bool spare; /* the guest could open another descriptor: else open() fails before it looks at the name */
 
 	struct habit habit;
 	int32_t scans; /* the directory that it goes through */
-	uint32_t mask; /* of its last stat, */
-	bool by_path; /* which began at no descriptor */
+	uint32_t mask; /* of its last stat */
 	struct favourite favourites[FAVOURITES];
 	struct favourite last; /* asked for, also by a descriptor */
 	unsigned twice; /* not 0: it tends to ask twice in a row */
+	uint64_t cwd_until; /* with the calls before this one, home is asked for the working directory */
 };
 
 int names_offered(struct agent *a, const uint8_t *body, size_t n)
@@ -159,6 +161,22 @@ static bool read_path(struct agent *a, uint64_t addr, char path[PATH_MAX])
 	return !addr;
 }
 
+static bool opens_directory(const struct sysc_question *q)
+{
+	return q->asks == SYSC_ASKS_OPEN && (q->flags & O_DIRECTORY);
+}
+
+static struct path_end walk_path(struct paths *p, const struct sysc_question *q, char *path)
+{
+	struct path_end end = paths_walk(p, path);
+
+	if (opens_directory(q))
+		paths_note_open(p, &end);
+	else
+		paths_note_other(p);
+	return end;
+}
+
 /* What the question is about. Below a descriptor, only its own entries are known. */
 static struct path_end find_end(struct agent *a, const struct sysc_question *q, char path[PATH_MAX])
 {
@@ -172,7 +190,7 @@ static struct path_end find_end(struct agent *a, const struct sysc_question *q, 
 	a->names->asked.zone = zone_is_asked(q, path); /* the walk cuts it into names */
 	a->names->asked.cpu_list = cpu_list_is_opened(q, path);
 	if (*path == '/' || (*path && q->fd == AT_FDCWD))
-		return paths_walk(a->names->paths, path);
+		return walk_path(a->names->paths, q, path);
 	if (q->fd < 0 || strchr(path, '/') || strlen(path) > NAME_MAX || names_is_dots(path))
 		return end;
 	if (*path || !q->path || (is_stat(q) && (q->flags & AT_EMPTY_PATH)))
@@ -224,16 +242,13 @@ static void note_question(struct agent *a, const struct sysc_question *q, const 
 
 	if (l)
 		n->scans = end->at;
+	if (q->asks == SYSC_ASKS_CWD)
+		n->cwd_until = a->seq + RECENT;
 	if (end->at == PATHS_NOWHERE || !*end->name || end->type == LISTING_ABSENT)
 		return;
 	if (l && (is_stat(q) || q->asks == SYSC_ASKS_OPEN))
 		(end->at < 0 ? listing_note_path : listing_note)(l, &n->habit, end->name, !is_stat(q));
-	/* ls, rsync and os.walk list a directory, and then ask about its entries by their whole paths. */
-	if (end->at < 0 && n->by_path && q->asks == SYSC_ASKS_OPEN && (q->flags & O_DIRECTORY) &&
-	    habit_reach(&n->habit))
-		paths_enter(n->paths, end);
 	if (is_stat(q)) {
-		n->by_path = end->at < 0;
 		n->mask = q->mask;
 		note_stat(n, end, a->seq);
 	}
@@ -300,8 +315,9 @@ static bool serve_question(struct agent *a, const struct sysc_question *q, const
 {
 	if (!end->vouched || !word_holds(a))
 		return false;
-	*ret = -ENOENT;
-	if (end->type == LISTING_ABSENT)
+	*ret = end->type == LISTING_ABSENT ? -ENOENT : -ENOTDIR;
+	if (end->type == LISTING_ABSENT || end->type == PATHS_THROUGH_FILE ||
+	    (end->type == DT_REG && opens_directory(q)))
 		return q->asks != SYSC_ASKS_OPEN || a->names->spare;
 	*ret = -EINVAL;
 	if (q->asks == SYSC_ASKS_LINK)
@@ -311,6 +327,8 @@ static bool serve_question(struct agent *a, const struct sysc_question *q, const
 		return q->mode == F_OK && end->type == DT_REG;
 	if (q->asks == SYSC_ASKS_ENTRIES)
 		return serve_entries(a, q, ret);
+	if (q->asks == SYSC_ASKS_CWD)
+		return cwd_serve(a, &a->names->cwd, a->names->word.moment.seq, q, ret);
 	return is_stat(q) && end->at != PATHS_NOWHERE && serve_stat(a, q, end);
 }
 
@@ -346,7 +364,7 @@ static bool take_question(struct agent *a, const struct sysc_question *q, const 
 			directories_opening(n->directories);
 		return false;
 	}
-	if (end->at < 0)
+	if (end->at < 0 && q->asks != SYSC_ASKS_CWD)
 		paths_served(n->paths);
 	return true;
 }
@@ -398,6 +416,8 @@ static bool take_other_call(struct agent *a, unsigned nr, const uint64_t args[6]
 		n->spare = alone && frees_number(n, nr, args);
 		return true;
 	}
+	if (sysc_alters(nr))
+		paths_altered(n->paths);
 	if (!has_no_effect(a, nr, args)) {
 		n->word.acted = true;
 		n->spare = false;
@@ -525,6 +545,8 @@ static int send_want(struct agent *a)
 	n->wanted.mask = m.mask;
 	n->wanted.up = strcmp(n->asked.path, "..") == 0;
 	w.n = 0;
+	if (a->seq < n->cwd_until)
+		wish_for(&w, names_at(NAMES_CWD), "");
 	wish_for_favourites(a, &w, paths);
 	wish_for_scan(n, &w, paths);
 	if (!paths && !w.n && !concerns_directory(n, q))
@@ -622,6 +644,11 @@ int names_told(struct agent *a, const uint8_t *body, size_t len)
 	return m.entries.len ? buf_append(&n->word.news.entries, m.entries.data, m.entries.len) : 0;
 }
 
+int names_cwd_told(struct agent *a, const uint8_t *body, size_t len)
+{
+	return a->names ? cwd_told(&a->names->cwd, body, len) : -EPROTO;
+}
+
 /* Is a call of another thread under way, which may move, close or share the descriptor? */
 static bool is_in_use(const struct guest_thread *g, int fd)
 {
@@ -650,9 +677,10 @@ void names_replied(struct guest_thread *g, int64_t ret, const struct buf *answer
 	if (ret == 0 && n->asked.zone && n->asked.id == g->call.id && g->call.seq == g->a->seq)
 		zone_note(g->a, &n->zone, answer);
 	cpu_list_replied(g, &n->cpu_list, ret, answer);
+	cwd_replied(&n->cwd, &g->call, ret, answer);
 	if (q.asks == SYSC_ASKS_OPEN) {
 		directories_opened(n->directories, &q, n->wanted.up, ret, news, alone);
-		n->spare = alone && ret == -ENOENT;
+		n->spare = alone && (ret == -ENOENT || ret == -ENOTDIR);
 	} else if (q.asks == SYSC_ASKS_ENTRIES && ret >= 0) {
 		const uint8_t *entries = sysc_answer_bytes(buf_head(answer), &len);
 

@@ -18,5 +18,6 @@ int names_give_back(struct agent *a) _must_check_; /* and to have all positions 
 
 int names_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* NAMES_OFFER */
 int names_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* NAMES */
+int names_cwd_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* NAMES_CWD */
 
 #endif

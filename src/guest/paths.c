@@ -12,12 +12,16 @@
 
 #include <limits.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define PATIENCE_LEAST 3U
 #define PATIENCE_MOST 4096U
 #define RECENT 16 /* wants, within which a directory was walked through that is in use */
 #define IN_VAIN 32U /* wants without a trip saved, after which only so many in each ROUND are made */
 #define ROUND 512U
+#define AT_OPEN 8U /* so many directories are wanted when they are opened, after the guest has looked into one */
+#define EARLY_COST 2U /* trips saved, for which one new directory is wanted at its first miss */
+#define SAVED_MOST 16U
 
 struct directory {
 	uint8_t parent;
@@ -36,7 +40,9 @@ struct paths {
 	uint8_t way[NAMES_LEARN_MOST]; /* of the last walk */
 	unsigned way_n;
 	uint64_t walks, wants;
-	unsigned in_vain;
+	unsigned in_vain, saved;
+	uint64_t opened; /* the slot of the last directory that the guest has opened */
+	unsigned at_open;
 };
 
 struct paths *paths_new(void)
@@ -121,7 +127,7 @@ static bool enter(struct paths *p, unsigned *at, const char *name, struct path_e
 	struct directory *d;
 
 	if ((type != DT_DIR && type != DT_UNKNOWN) || p->way_n == ARRAY_SIZE(p->way)) {
-		end->type = type == LISTING_ABSENT ? type : DT_UNKNOWN;
+		end->type = type == LISTING_ABSENT ? type : type == DT_REG ? PATHS_THROUGH_FILE : DT_UNKNOWN;
 		return false;
 	}
 	*at = (unsigned)(child < 0 ? add_child(p, *at, name) : child);
@@ -148,6 +154,7 @@ struct path_end paths_walk(struct paths *p, char *path)
 		if (slash - name > NAME_MAX || (*name && strcmp(name, ".") != 0 && !enter(p, &at, name, &end)))
 			return end;
 	}
+	end.entered = !*name || strcmp(name, ".") == 0;
 	if (!*name || strlen(name) > NAME_MAX || names_is_dots(name))
 		return end;
 	end.at = names_at(at);
@@ -156,13 +163,38 @@ struct path_end paths_walk(struct paths *p, char *path)
 	return end;
 }
 
-void paths_enter(struct paths *p, const struct path_end *end)
+/* ls, rsync and os.walk list a directory, and then ask about its entries by their whole paths. git and ripgrep look in
+ * each for their own files. */
+void paths_note_open(struct paths *p, const struct path_end *end)
 {
 	struct path_end below = *end;
-	unsigned at = names_slot(end->at);
+	unsigned at = end->entered ? p->way[p->way_n - 1] : names_slot(end->at);
 
-	if (enter(p, &at, end->name, &below) && p->v[at].patience == PATIENCE_LEAST)
+	if (!end->entered && (end->at == PATHS_NOWHERE || !enter(p, &at, end->name, &below)))
+		return;
+	p->opened = names_bit(at);
+	if (!p->at_open)
+		return;
+	p->at_open--;
+	p->in_vain = MIN(p->in_vain, IN_VAIN - 1);
+	if (p->v[at].patience == PATIENCE_LEAST)
 		p->v[at].misses = PATIENCE_LEAST;
+}
+
+void paths_note_other(struct paths *p)
+{
+	if (p->opened & names_bit(p->way[p->way_n - 1]))
+		p->at_open = AT_OPEN;
+}
+
+void paths_altered(struct paths *p)
+{
+	int cwd = find_child(p, NAMES_CWD, "");
+
+	lose_directories(p, p->used);
+	p->way_n = 0; /* or the next want might be for slots that are free */
+	if (cwd >= 0) /* what lies there may be new, and has not tried our patience */
+		p->used &= ~with_children(p, names_bit((unsigned)cwd));
 }
 
 void paths_served(struct paths *p)
@@ -175,11 +207,23 @@ void paths_served(struct paths *p)
 			d->patience = (3 * d->patience + PATIENCE_LEAST) / 4;
 	}
 	p->in_vain = 0;
+	p->saved += p->saved < SAVED_MOST;
 }
 
 struct listing *paths_listing(struct paths *p, int32_t at)
 {
 	return &p->v[names_slot(at)].listing;
+}
+
+/* A guest that goes from one directory to the next would otherwise miss each three times. */
+static bool is_due(struct paths *p, const struct directory *d)
+{
+	if (d->misses >= d->patience)
+		return true;
+	if (d->patience > PATIENCE_LEAST || p->saved < EARLY_COST)
+		return false;
+	p->saved -= EARLY_COST;
+	return true;
 }
 
 /* Those on the last way that were missed often enough. One that changes all the time is asked for less and less. */
@@ -189,7 +233,7 @@ static void want_way(struct paths *p, struct wire_names_want *m, struct wire_nam
 		uint64_t bit = names_bit(p->way[i]);
 		struct directory *d = &p->v[p->way[i]];
 
-		if (!(p->listed & bit) && d->misses >= d->patience) {
+		if (!(p->listed & bit) && is_due(p, d)) {
 			learn[m->learn.count++] = (struct wire_names_directory){p->way[i], d->parent,
 										wire_str(d->name)};
 			m->check |= bit;

@@ -7,20 +7,25 @@
 #include "../wire/wire.h"
 
 #define PATHS_NOWHERE INT32_MIN
+#define PATHS_THROUGH_FILE (LISTING_ABSENT - 1)
 
 /* Where a path ends. */
 struct path_end {
 	int32_t at; /* the directory that has its last name, as in wire/names.h; PATHS_NOWHERE: not known */
 	const char *name; /* that name */
-	int type; /* DT_, or LISTING_ABSENT: the path leads to nothing */
+	int type; /* DT_; LISTING_ABSENT: the path leads to nothing; PATHS_THROUGH_FILE: it takes a file for a directory
+		   */
+	bool entered; /* it ends in "/" or ".", and so at the last directory that it leads through */
 	bool vouched; /* home has said with its last reply that all this is so */
 };
 
 struct paths *paths_new(void); /* NULL: out of memory */
 /* From the root or the working directory. The path is cut into its names. */
 struct path_end paths_walk(struct paths *p, char *path);
-/* The last walk has ended at a directory that paths are about to lead through: it is wanted at once. */
-void paths_enter(struct paths *p, const struct path_end *end);
+/* The last walk was for opening a directory; or for anything else. */
+void paths_note_open(struct paths *p, const struct path_end *end);
+void paths_note_other(struct paths *p);
+void paths_altered(struct paths *p); /* by a call of sysc_alters(), at which home closes all */
 void paths_served(struct paths *p); /* the last walk has saved a trip */
 struct listing *paths_listing(struct paths *p, int32_t at);
 /* What home is to look at with the next call; `learn` has room for NAMES_LEARN_MOST. False: nothing. */

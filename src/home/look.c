@@ -10,6 +10,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
@@ -88,4 +89,17 @@ bool look_same_root(pid_t pid)
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/root", pid);
 	return readlink(path, root, sizeof(root)) == 1;
+}
+
+/* Of a directory that was removed, the link has its last path and " (deleted)". */
+void look_at_cwd(pid_t pid, char ret[PATH_MAX])
+{
+	char link[40];
+	ssize_t n;
+
+	(void)snprintf(link, sizeof(link), "/proc/%d/cwd", pid);
+	n = readlink(link, ret, PATH_MAX);
+	ret[n > 0 && n < PATH_MAX ? n : 0] = '\0';
+	if (strstr(ret, " (deleted)") || !look_same_root(pid))
+		*ret = '\0';
 }

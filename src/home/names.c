@@ -71,6 +71,8 @@ struct sight {
 	} seen[NAMES_FACTS_MOST];
 	struct wire_names_listing listings[NAMES_LEARN_MOST];
 	uint8_t entries[NAMES_OPENED_MOST];
+	bool wants_cwd;
+	char cwd[PATH_MAX]; /* empty: it is not told */
 };
 
 struct names *names_new(void)
@@ -242,6 +244,7 @@ static void grant_wishes(struct sight *v)
 		struct statx directory;
 		int fd = wish.at < 0 ? paths_descriptor(v->eyes->paths, names_slot(wish.at), &directory) : -1;
 
+		v->wants_cwd |= wish.at == names_at(NAMES_CWD);
 		if (p && p->open)
 			add_fact(v, wish.at, p->fd, &p->x, wish.name);
 		else if (fd >= 0)
@@ -329,6 +332,8 @@ static int take_sight(struct sight *v, const struct deputy *d, int64_t ret)
 	grant_wishes(v);
 	/* Now is the moment. */
 	v->m.ended = read && read->fd >= 0 && look_at_end(read->fd);
+	if (v->wants_cwd)
+		look_at_cwd(d->s->pid, v->cwd);
 	v->m.home_mono_ns = clock_mono_ns();
 	if (v->want.check)
 		paths_check(v->eyes->paths, v->want.check, &v->m);
@@ -375,11 +380,16 @@ int names_tell(struct deputy *d, int64_t ret)
 	v.eyes = n->eyes;
 	v.m = (struct wire_names){.seq = v.want.seq, .facts.items = v.facts};
 	v.places_n = 0;
+	v.wants_cwd = false;
+	*v.cwd = '\0';
 	r = take_sight(&v, d, ret);
 	map_owners(s, &v);
 	while (v.places_n)
 		cleanup_closep(&v.places[--v.places_n].fd);
-	return r <= 0 ? r : wire_names_encode(&v.m, link_out(s->link));
+	if (r <= 0)
+		return r;
+	r = *v.cwd ? wire_names_cwd_encode(&(struct wire_names_cwd){v.m.seq, wire_str(v.cwd)}, link_out(s->link)) : 0;
+	return r < 0 ? r : wire_names_encode(&v.m, link_out(s->link));
 }
 
 int names_wanted(struct shepherd *s, const uint8_t *body, size_t n)

@@ -7,6 +7,7 @@ A guest does what it is asked by a FIFO, and says what came of it. Its twin does
   names.py [CASE...]
 """
 import contextlib
+import errno
 import os
 import random
 import select
@@ -38,13 +39,16 @@ def told(st):
     return st if isinstance(st, int) else (*st[:7], st.st_mtime_ns, st.st_ctime_ns, st.st_blocks, st.st_blksize, st.st_rdev)
 def statx(path, mask):
     return raw(332, -100, path.encode(), 0x100, mask, room) or room.raw[:64] + room.raw[80:256]
-def opens(path):
-    return os.close(os.open(path, os.O_RDONLY))
+def opens(path, flags=0):
+    return os.close(os.open(path, os.O_RDONLY | flags))
+def cwd(size=4096):
+    n = raw(79, room, size)
+    return n, ctypes.string_at(room, max(n, 0))
 def look(paths):
     """Each answer but the first may come from the host."""
     return [(tried(os.readlink, p), told(tried(os.lstat, p)), told(tried(os.lstat, p)), told(tried(os.stat, p)), tried(os.readlink, p),
              statx(p, 0xfff), statx(p, 0xfff), statx(p, 0x7ff), os.access(p, os.R_OK), raw(21, p.encode(), os.F_OK),
-             tried(opens, p), tried(opens, p))
+             tried(opens, p), tried(opens, p), tried(opens, p, os.O_DIRECTORY), tried(opens, p, os.O_DIRECTORY))
             for p in paths] + [tried(scan, 'a/b')]
 def scan(path):
     fd = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
@@ -129,7 +133,7 @@ def climb(top, depth, keep):
 def sizes(*paths):
     return [os.stat(p).st_size for p in paths for _ in range(3)][-1]
 ''' + asked.ANSWERS
-NAMES = ['a/b/f', 'a/b/new', 'a/b/l', 'a/b/c/f', 'a/b/new/f', 'a/b/../f', 'a/b/f/', 'a/b/F', 'a/b/g']
+NAMES = ['a/b/f', 'a/b/new', 'a/b/l', 'a/b/c/f', 'a/b/new/f', 'a/b/../f', 'a/b/f/', 'a/b/f/f', 'a/b/F', 'a/b/g', 'a/b/g/']
 
 
 class Guest(asked.Asked):
@@ -186,6 +190,7 @@ CHANGES = {  # what, and what undoes it
     'symlink': ('os.symlink("c", "a/b/new")', 'os.unlink("a/b/new")'),
     'rename': ('os.rename("a/b/l", "a/b/new")', 'os.rename("a/b/new", "a/b/l")'),
     'exchange': ('raw(316, -100, b"a/b/l", -100, b"a/b/c", 2)',) * 2,
+    'a file becomes a directory': ('raw(316, -100, b"a/b/f", -100, b"a/b/c", 2)',) * 2,
     'link': ('os.link("a/b/f", "f")', 'os.unlink("f")'),
     'chmod': ('os.chmod("a/b/f", 0o600)', 'os.chmod("a/b/f", 0o644)'),
     'truncate': ('os.truncate("a/b/f", 9000)', 'os.truncate("a/b/f", 3)'),
@@ -437,6 +442,7 @@ def full_table(y):
         warm(g, NAMES[:1])
         got = g('[(tried(os.open, "a/f", 0) > 0, tried(os.readlink, "a/b/none"), tried(opens, "a/b/none"))[::2] for _ in range(20)]')
         assert got[0] == (True, -2) and got[-1] == (False, -24) and (True, -24) in got and (False, -2) not in got, got
+        assert g('{tried(os.readlink, "a/b/none") and tried(opens, "a/b/f", os.O_DIRECTORY) for _ in range(20)}') == {-24}
 
 
 def above_limit(y: Yard) -> None:
@@ -579,6 +585,54 @@ def exists(y: Yard) -> None:
         assert g(what) == 190
 
 
+def no_directory(y: Yard) -> None:
+    """A shell's pattern tries to open each file as a directory, which needs few trips."""
+    with scene(y, 'h1') as (_, g):
+        what = '{(tried(opens, "a/b/f", os.O_DIRECTORY), tried(opens, "a/b/f/x")) for _ in range(100)}'
+        promises.wait_until('few trips', lambda: g.trips(what, 'openat') < 50, 30)
+        assert g(what) == {(-errno.ENOTDIR, -errno.ENOTDIR)}
+
+
+def walks(y: Yard) -> None:
+    """Who looks for the same names in each directory that it opens makes few trips for them, also if it changes into each."""
+    with scene(y, 'h1', 'home') as (top, g, twin):
+        for i in range(100):
+            os.makedirs(f'{top}/w/{i}/{i % 3}')
+        for open_it, within, leave in ('opens(d, os.O_DIRECTORY)', 'd', '0'), ('opens(d + "/", os.O_DIRECTORY)', 'd', '0'), \
+                                      ('os.chdir(d), opens(".", os.O_DIRECTORY)', '"."', 'os.chdir("../..")'):
+            what = f'[({open_it}, [tried(os.readlink, {within} + n) for n in ("/0", "/1", "/2")], {leave}) for i in range(100) for d in [f"w/{{i}}"]]'
+            promises.wait_until(f'few trips: {open_it}', lambda what=what: g.trips(what, 'readlink') < 50, 30)
+            same(open_it, g(what), twin(what))
+
+
+def working_directory(y: Yard) -> None:
+    """getcwd() needs few trips, and misses no change of the path, whoever makes it."""
+    what = '[(tried(os.readlink, "none"), cwd(), cwd(), cwd(3)) for _ in range(3)]'
+    with scene(y, 'h1', 'home') as (top, g, twin), contextlib.ExitStack() as stack:
+        def after(change: str, *who: Guest) -> None:
+            g(what)
+            for one in who:
+                one(change)
+            same(change, g(what), twin(what))
+        promises.wait_until('few trips', lambda: g.trips('[cwd() for _ in range(200)] and 0', 'getcwd') < 50, 30)
+        subprocess.run(['mount', '-t', 'tmpfs', 'none', f'{top}/a/b/c'], check=True)
+        stack.callback(subprocess.run, ['umount', '-lq', f'{top}/a/b/c'])
+        os.makedirs(f'{top}/a/b/c/d/e')
+        after('os.chdir("a/b/c/d/e")', g, twin)
+        after('os.rename("../e", "../e (deleted)")', twin)
+        after('os.rename("../e (deleted)", "../e")', twin)
+        after('os.rmdir("../e")', twin)
+        after('os.chdir("..")', g, twin)
+        after(f'libc.umount2(b"{top}/a/b/c", 2)', twin)
+        after(f'os.chdir("{top}/a")', g, twin)
+        assert g.has_stayed()
+        for change in 'os.chroot("..")', 'os.chroot("b")':
+            g.move('home')
+            g(change), twin(change)
+            g.move('h1')
+            same(change, g(what), twin(what))
+
+
 def beside_program(y: Yard) -> None:
     """The mount of its program is as good as that of its working directory."""
     with scene(y) as (top,), contextlib.ExitStack() as stack:
@@ -593,7 +647,7 @@ def beside_program(y: Yard) -> None:
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, by_group, two_flags, own_writes, one_moment, no_clock, time_zone, processors,
                                                    new_processor, silent, descriptors, beyond_tables, temporary, full_table, above_limit, removed, unread,
                                                    let_go, left, trips, sorted_names, mostly_sorted,
-                                                   deep_path, exists, beside_program)}
+                                                   deep_path, exists, no_directory, walks, working_directory, beside_program)}
 
 
 def run(argv):

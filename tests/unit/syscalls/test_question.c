@@ -39,7 +39,7 @@ static void agrees_with_table(void **state)
 				out = args[i] = 8192;
 			else if (a->show >= SHOW_SEEN && a->show <= SHOW_DIRFD)
 				args[i] = (uint64_t)(fd = 7);
-			else if (a->show == SHOW_INT || a->show == SHOW_UINT)
+			else if (a->show == SHOW_INT || a->show == SHOW_UINT || a->show == SHOW_SIZE)
 				args[i] = 100;
 		}
 		q = sysc_question(nr, args);
@@ -51,7 +51,7 @@ static void agrees_with_table(void **state)
 		assert_int_equal(q.fd, fd);
 		assert_false(sysc_alters(nr));
 	}
-	assert_int_equal(questions, 13);
+	assert_int_equal(questions, 14);
 }
 
 static void refused_or_changing(void **state)
