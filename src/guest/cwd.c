@@ -29,7 +29,7 @@ void cwd_replied(struct cwd *c, const struct agent_call *call, int64_t ret, cons
 
 	if (path && n <= sizeof(c->answered) && !path[n - 1])
 		memcpy(c->answered, path, n);
-	else if (asked || sysc_alters(call->nr))
+	else if (asked || sysc_enters(call->nr))
 		*c->answered = '\0';
 }
 

@@ -416,8 +416,8 @@ static bool take_other_call(struct agent *a, unsigned nr, const uint64_t args[6]
 		n->spare = alone && frees_number(n, nr, args);
 		return true;
 	}
-	if (sysc_alters(nr))
-		paths_altered(n->paths);
+	if (sysc_enters(nr))
+		paths_leave(n->paths);
 	if (!has_no_effect(a, nr, args)) {
 		n->word.acted = true;
 		n->spare = false;

@@ -187,7 +187,7 @@ void paths_note_other(struct paths *p)
 		p->at_open = AT_OPEN;
 }
 
-void paths_altered(struct paths *p)
+void paths_leave(struct paths *p)
 {
 	int cwd = find_child(p, NAMES_CWD, "");
 

@@ -25,7 +25,7 @@ struct path_end paths_walk(struct paths *p, char *path);
 /* The last walk was for opening a directory; or for anything else. */
 void paths_note_open(struct paths *p, const struct path_end *end);
 void paths_note_other(struct paths *p);
-void paths_altered(struct paths *p); /* by a call of sysc_alters(), at which home closes all */
+void paths_leave(struct paths *p); /* its working directory, at which home closes all */
 void paths_served(struct paths *p); /* the last walk has saved a trip */
 struct listing *paths_listing(struct paths *p, int32_t at);
 /* What home is to look at with the next call; `learn` has room for NAMES_LEARN_MOST. False: nothing. */

@@ -252,15 +252,32 @@ static void grant_wishes(struct sight *v)
 	}
 }
 
+/* A directory that the host has just asked for is one that the guest goes into by paths. Returns our descriptor. */
+static int place_for_entries(const struct sight *v, const struct place *p, int32_t *ret_at)
+{
+	for (uint32_t i = 0; i < v->m.listings.count; i++) {
+		struct statx x;
+		int fd = paths_descriptor(v->eyes->paths, v->listings[i].slot, &x);
+
+		*ret_at = names_at(v->listings[i].slot);
+		if (fd >= 0 && is_on(&x, &p->x) && x.stx_ino == p->x.stx_ino)
+			return fd;
+	}
+	*ret_at = p->at;
+	return p->fd;
+}
+
 /* The host cannot wish for entries that it does not know yet. */
 static void add_first_entries(struct sight *v, const struct place *p, const uint8_t *entries, size_t n)
 {
 	unsigned left = p->open ? v->want.first : 0;
 	struct names_entry e;
+	int32_t place;
+	int fd = place_for_entries(v, p, &place);
 
 	for (size_t at = 0; left && names_entry(entries, n, at, &e); at = e.next) {
 		if (e.kind & v->want.asks) {
-			add_fact(v, p->at, p->fd, &p->x, wire_str(e.name));
+			add_fact(v, place, fd, &p->x, wire_str(e.name));
 			left--;
 		}
 		if (e.kind & v->want.opens)
@@ -369,6 +386,8 @@ int names_tell(struct deputy *d, int64_t ret)
 
 	if (sysc_alters(d->call.m.nr))
 		names_let_go(n);
+	if (n->eyes && n->eyes->paths && sysc_enters(d->call.m.nr))
+		paths_close_all(n->eyes->paths);
 	if (n->eyes && n->eyes->paths && ret == 0 && removes_directory(&d->call.m))
 		paths_close_removed(n->eyes->paths);
 	if (!n->want.len || wire_names_want_decode(&v.want, buf_head(&n->want), n->want.len) < 0 ||

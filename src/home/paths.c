@@ -65,6 +65,11 @@ static void close_directories(struct paths *p, uint64_t set)
 	p->listed &= ~set;
 }
 
+void paths_close_all(struct paths *p)
+{
+	close_directories(p, UINT64_MAX);
+}
+
 void paths_close_removed(struct paths *p)
 {
 	for (uint64_t left = p->open; left; left &= left - 1) {
@@ -80,7 +85,7 @@ void paths_free(struct paths *p)
 {
 	if (!p)
 		return;
-	close_directories(p, UINT64_MAX);
+	paths_close_all(p);
 	cleanup_closep(&p->mounts);
 	buf_release(&p->entries);
 	free(p->mounted);
@@ -276,7 +281,7 @@ void paths_check(struct paths *p, uint64_t set, struct wire_names *m)
 	}
 	/* A mount changes no ctime, and may cover a file with a link. */
 	if (poll(&mounts, 1, 0) != 0) {
-		close_directories(p, UINT64_MAX);
+		paths_close_all(p);
 		free(take_ptr(p->mounted));
 	}
 	m->reached = set & p->open;

@@ -15,6 +15,7 @@ void paths_learn(struct paths *p, const struct wire_names_want *want, struct wir
 		 struct wire_names_listing *listings);
 /* Which of them the process reaches as before, and which have the same entries ever since they were listed. */
 void paths_check(struct paths *p, uint64_t set, struct wire_names *m);
+void paths_close_all(struct paths *p);
 void paths_close_removed(struct paths *p); /* inotify tells of a directory's end only then */
 /* Ours for the one in this slot, and in *ret the attributes that it had; -1: there is none. */
 int paths_descriptor(const struct paths *p, unsigned slot, struct statx *ret);

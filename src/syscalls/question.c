@@ -94,6 +94,13 @@ bool sysc_alters(unsigned nr)
 	return row && row->detail->alters;
 }
 
+bool sysc_enters(unsigned nr)
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	return row && row->detail->enters;
+}
+
 const uint8_t *sysc_answer_bytes(const uint8_t *answer, size_t *n)
 {
 	bool one = *n > ANSWER_HEAD && seg_get32(answer + 8) == *n - ANSWER_HEAD;

@@ -35,8 +35,8 @@ struct sysc_question sysc_question(unsigned nr, const uint64_t args[6]);
 bool sysc_asks_terminal(unsigned nr, const uint64_t args[6]); /* isatty(3), of any C library */
 bool sysc_asks_rest(unsigned nr, const uint64_t args[6]); /* FIONREAD: how many bytes can be read */
 bool sysc_asks_readiness(unsigned nr, const uint64_t args[6]); /* poll(2) of one descriptor, which does not wait */
-/* May paths lead elsewhere after the call, or the process be let in elsewhere? */
-bool sysc_alters(unsigned nr);
+bool sysc_alters(unsigned nr); /* may the process be let in elsewhere after the call? */
+bool sysc_enters(unsigned nr); /* may it have another working directory? */
 /* The bytes in the answer of a call that writes one buffer, and in *n how many; NULL: it is no such answer. */
 const uint8_t *sysc_answer_bytes(const uint8_t *answer, size_t *n);
 

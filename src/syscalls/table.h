@@ -117,7 +117,7 @@ struct sysc_detail {
 	uint8_t own_mask; /* 1 + index of the argument with the signal mask that it sleeps with; 0: it has none */
 	/* The flags, which syscalls.tbl explains. */
 	bool block, range, allocates, counted, reads, writes, waits, receives, spreads, early, offered, fixed, unfixes,
-	    alters, signals, stores, splices;
+	    alters, enters, signals, stores, splices;
 	uint16_t ncases;
 	const struct sysc_case *cases;
 	struct sysc_arg arg[6];

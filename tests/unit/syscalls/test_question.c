@@ -49,7 +49,7 @@ static void agrees_with_table(void **state)
 		assert_int_equal(q.path, path);
 		assert_int_equal(q.out, out);
 		assert_int_equal(q.fd, fd);
-		assert_false(sysc_alters(nr));
+		assert_false(sysc_alters(nr) || sysc_enters(nr));
 	}
 	assert_int_equal(questions, 14);
 }
@@ -69,7 +69,7 @@ static void refused_or_changing(void **state)
 	assert_false(ask(SYS_readlink, 1, 1, UINT32_MAX, 0).asks);
 	assert_false(ask(SYS_access, 1, 8, 0, 0).asks);
 	assert_int_equal(ask(SYS_lstat, 1, 1, 0, 0).flags, AT_SYMLINK_NOFOLLOW);
-	assert_true(sysc_alters(SYS_chdir) && sysc_alters(SYS_setfsuid));
+	assert_true(sysc_enters(SYS_chdir) && sysc_enters(SYS_fchdir) && sysc_alters(SYS_setfsuid));
 }
 
 int main(void)
