@@ -526,7 +526,19 @@ bool file_is_in_memory(int fd)
 	return fstatfs(fd, &fs) == 0 && fs.f_type == TMPFS_MAGIC;
 }
 
-bool file_access_is_due(int64_t accessed_s, int64_t modified_s, int64_t changed_s)
+struct timespec file_time(struct statx_timestamp t)
 {
-	return accessed_s <= modified_s || accessed_s <= changed_s || accessed_s <= time(NULL) - 24L * 3600 + 60;
+	return (struct timespec){t.tv_sec, t.tv_nsec};
+}
+
+static bool is_later(struct timespec a, struct timespec b)
+{
+	return a.tv_sec > b.tv_sec || (a.tv_sec == b.tv_sec && a.tv_nsec > b.tv_nsec);
+}
+
+/* relatime_need_update() in fs/inode.c */
+bool file_access_is_due(struct timespec accessed, struct timespec modified, struct timespec changed)
+{
+	return !is_later(accessed, modified) || !is_later(accessed, changed) ||
+	       accessed.tv_sec <= time(NULL) - 24L * 3600 + 60;
 }

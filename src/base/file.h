@@ -11,6 +11,7 @@
 #include <stdint.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 #include "cleanup.h"
 
@@ -115,7 +116,8 @@ bool file_system_type_is_plain(uint32_t type); /* by its f_type of statfs(2) */
  * and by FUSE it can be written from behind. */
 bool file_leases_tell_all(int fd);
 bool file_is_in_memory(int fd); /* on tmpfs */
+struct timespec file_time(struct statx_timestamp t);
 /* relatime, mount(8): may a read in the next minute change the access time of a file that has these times? */
-bool file_access_is_due(int64_t accessed_s, int64_t modified_s, int64_t changed_s);
+bool file_access_is_due(struct timespec accessed, struct timespec modified, struct timespec changed);
 
 #endif

@@ -284,7 +284,7 @@ static int note_begun(struct agent *a, struct guest_file *f)
 	const struct stat *st = (const struct stat *)f->attributes;
 
 	f->begun = true;
-	if (file_access_is_due(st->st_atime, st->st_mtime, st->st_ctime)) {
+	if (file_access_is_due(st->st_atim, st->st_mtim, st->st_ctim)) {
 		f->moment.news = 0;
 		names_forget_inode(a, st->st_ino);
 	}

@@ -35,6 +35,7 @@
 #include <sys/sysmacros.h>
 
 #include "../base/clock.h"
+#include "../base/file.h"
 
 #define PATH_PIECE 256U
 #define FAVOURITES (NAMES_LEARN_MOST + 4) /* realpath() asks about each directory of a path */
@@ -254,11 +255,6 @@ static void note_question(struct agent *a, const struct sysc_question *q, const 
 	}
 }
 
-static struct timespec time_of(struct statx_timestamp t)
-{
-	return (struct timespec){t.tv_sec, t.tv_nsec};
-}
-
 static int put_stat(struct agent *a, uint64_t to, const struct statx *x)
 {
 	struct stat st;
@@ -274,9 +270,9 @@ static int put_stat(struct agent *a, uint64_t to, const struct statx *x)
 	st.st_size = (off_t)x->stx_size;
 	st.st_blksize = x->stx_blksize;
 	st.st_blocks = (blkcnt_t)x->stx_blocks;
-	st.st_atim = time_of(x->stx_atime);
-	st.st_mtim = time_of(x->stx_mtime);
-	st.st_ctim = time_of(x->stx_ctime);
+	st.st_atim = file_time(x->stx_atime);
+	st.st_mtim = file_time(x->stx_mtime);
+	st.st_ctim = file_time(x->stx_ctime);
 	return agent_mem_write(a, to, &st, sizeof(st));
 }
 

@@ -228,7 +228,7 @@ int reads_lend(struct deputy *d, int fd, int copy, uint64_t position)
 	own = take_lease(s, link, &st, &quiet);
 	if (own < 0)
 		return 0;
-	noted = look_notes_reading(own, false, file_access_is_due(st.st_atime, st.st_mtime, st.st_ctime));
+	noted = look_notes_reading(own, false, file_access_is_due(st.st_atim, st.st_mtim, st.st_ctim));
 	if (!lent_add(s, (struct shepherd_file){.fd = fd, .own = own, .notes_reading = noted, .begun_at = position})) {
 		(void)close(own);
 		return 0;

@@ -289,7 +289,7 @@ static void add_first_entries(struct sight *v, const struct place *p, const uint
  * the host has it rewound. Nothing must show that it was read. */
 static int read_opened(struct sight *v, const struct place *p)
 {
-	bool due = file_access_is_due(p->x.stx_atime.tv_sec, p->x.stx_mtime.tv_sec, p->x.stx_ctime.tv_sec);
+	bool due = file_access_is_due(file_time(p->x.stx_atime), file_time(p->x.stx_mtime), file_time(p->x.stx_ctime));
 	struct statx x;
 	ssize_t n;
 

@@ -597,12 +597,16 @@ def walks(y: Yard) -> None:
     """Who looks for the same names in each directory that it opens makes few trips for them, also if it changes into each."""
     with scene(y, 'h1', 'home') as (top, g, twin):
         for i in range(100):
-            os.makedirs(f'{top}/w/{i}/{i % 3}')
+            os.makedirs(f'{top}/w/{i}')
+            os.mknod(f'{top}/w/{i}/{i % 3}')
         for open_it, within, leave in ('opens(d, os.O_DIRECTORY)', 'd', '0'), ('opens(d + "/", os.O_DIRECTORY)', 'd', '0'), \
                                       ('os.chdir(d), opens(".", os.O_DIRECTORY)', '"."', 'os.chdir("../..")'):
             what = f'[({open_it}, [tried(os.readlink, {within} + n) for n in ("/0", "/1", "/2")], {leave}) for i in range(100) for d in [f"w/{{i}}"]]'
             promises.wait_until(f'few trips: {open_it}', lambda what=what: g.trips(what, 'readlink') < 50, 30)
             same(open_it, g(what), twin(what))
+        what = '[told(os.lstat(f"w/{d}/{name}")) for d in os.listdir("w") for name in os.listdir(f"w/{d}")]'
+        promises.wait_until('the attributes come with the open', lambda: g.trips(what, 'newfstatat') < 50, 30)
+        same('attributes', g(what), twin(what))
 
 
 def working_directory(y: Yard) -> None:
