@@ -58,13 +58,9 @@ static int probe_trap(struct guest_thread *g, struct user_regs_struct *regs, str
 	uint8_t xstate[XSTATE_MAX];
 	struct user_regs_struct at;
 	struct cpu_layout here;
-	struct cpu_rseq rseq;
 	ssize_t n = cpu_get_xstate(&g->t, xstate);
-	int r = n < 0 ? (int)n : cpu_get_rseq(&g->t, &rseq), failed;
+	int r = n < 0 ? (int)n : registers_abort_section(g, regs), failed;
 
-	registers_fetch_section(g);
-	if (r == 0)
-		r = cpu_rseq_abort(&g->t, &rseq, regs);
 	if (r < 0)
 		return r;
 	cpu_layout_here(&here);

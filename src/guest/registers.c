@@ -127,16 +127,34 @@ int registers_for_home(struct guest_thread *g, struct user_regs_struct *regs)
 	return leave_vdso(g, regs);
 }
 
+static void fetch_section(struct agent *a, const struct cpu_rseq *rseq)
+{
+	uint64_t section;
+
+	if (rseq->ptr && agent_mem_read(a, rseq->ptr + 8, &section, sizeof(section)) == 0 && section)
+		agent_mem_fetch(a, section, CPU_RSEQ_SECTION);
+}
+
 void registers_fetch_section(struct guest_thread *g)
 {
 	struct cpu_rseq rseq;
-	uint64_t section;
 
-	if (cpu_get_rseq(&g->t, &rseq) == 0 && rseq.ptr &&
-	    agent_mem_read(g->a, rseq.ptr + 8, &section, sizeof(section)) == 0 && section)
-		agent_mem_fetch(g->a, section, CPU_RSEQ_SECTION);
+	if (cpu_get_rseq(&g->t, &rseq) == 0)
+		fetch_section(g->a, &rseq);
 }
 
+int registers_abort_section(struct guest_thread *g, struct user_regs_struct *regs)
+{
+	struct cpu_rseq rseq;
+	int r = cpu_get_rseq(&g->t, &rseq);
+
+	if (r < 0)
+		return r;
+	fetch_section(g->a, &rseq);
+	return cpu_rseq_abort(&g->t, &rseq, regs);
+}
+
+/* If the word cannot be written, the kernel fails at it too, and sends SIGSEGV as at home: kernel/rseq.c. */
 void registers_forget_section(struct guest_thread *g)
 {
 	struct cpu_rseq rseq;
@@ -149,16 +167,12 @@ void registers_forget_section(struct guest_thread *g)
 
 int agent_interrupted(struct guest_thread *g, struct user_regs_struct *ret, int64_t *code)
 {
-	struct cpu_rseq rseq;
 	int64_t native;
 	bool host;
 	int r = tracee_get_regs(&g->t, ret);
 
-	registers_fetch_section(g);
 	if (r == 0)
-		r = cpu_get_rseq(&g->t, &rseq);
-	if (r == 0)
-		r = cpu_rseq_abort(&g->t, &rseq, ret);
+		r = registers_abort_section(g, ret);
 	if (r < 0)
 		return r;
 	host = waits_here(ret);
