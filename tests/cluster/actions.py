@@ -83,8 +83,10 @@ def taught_by_children(y: Yard) -> None:
         want = g('actions(range(36, 46))')
         for host, old in ('h1', 'None'), ('h2', 'Action()'):
             g.move(host)
+            before = g.made_at_home()['rt_sigaction']
             assert g(f'[reset_in_child([sig], {old}) for sig in 3 * [*range(36, 46)]]') == [0] * 30
             children = g.made_at_home()['rt_sigaction']
+            assert children - before < 20, f'thirty children make {children - before} trips for ten signals'
             assert g('actions(range(36, 46))') == want and g.made_at_home()['rt_sigaction'] == children
 
 
