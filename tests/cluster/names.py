@@ -91,6 +91,22 @@ def juggle(seed, steps):
         else: got = in_child(fd) if not pick(4) else 0
         said.append((what, fd, got))
     return said
+def wander(top, seed, steps):
+    """Through a tree with the names p, q and r, by paths of any shape."""
+    pick, said = lambda n, r=_random.Random(seed): int(r.random() * n), [os.chdir(top)]
+    for _ in range(steps):
+        path = (top + '/', '', '', './', '../')[pick(5)] + '/'.join('pqrpqrpqrx.'[pick(11)] for _ in range(1 + pick(3))) + ('', '', '/', '/.')[pick(4)]
+        if path.startswith('..') and cwd()[1] == top.encode() + bytes(1): continue
+        what = pick(40)
+        if what < 1: got = tried(os.chdir, path)
+        elif what < 3: got = tried(lambda: [(name, told(tried(os.lstat, f'{path}/{name}'))) for name in os.listdir(path)])
+        elif what < 9: got = cwd()
+        elif what < 15: got = tried(opens, path, os.O_DIRECTORY | os.O_NOFOLLOW * pick(2))
+        elif what < 22: got = told(tried((os.stat, os.lstat)[pick(2)], path))
+        elif what < 28: got = raw(21, path.encode(), os.F_OK)
+        else: got = tried(os.readlink, path)
+        said.append((what, path, got))
+    return said
 def count_processors(seed, steps):
     """As the C library does, with other things now and then in between."""
     pick, said = lambda n, r=_random.Random(seed): int(r.random() * n), []
@@ -609,6 +625,32 @@ def walks(y: Yard) -> None:
         same('attributes', g(what), twin(what))
 
 
+def any_path(y: Yard) -> None:
+    """Random questions about a random tree have home's answers, also where the user may not search or read."""
+    seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
+    print(f'seed {seed}')
+    rng = random.Random(seed)
+
+    def grow(place: str, depth: int) -> None:
+        os.mkdir(place, 0o755 if depth < 2 else rng.choice((0o755, 0o755, 0o755, 0o711, 0o744, 0o700)))
+        for name in 'pqr':
+            kind = rng.randrange(10)
+            if kind < 6 and depth < 5:
+                grow(f'{place}/{name}', depth + 1)
+            elif kind < 8:
+                os.mknod(f'{place}/{name}', rng.choice((0o644, 0o600)))
+            elif kind < 9:
+                os.symlink(rng.choice('pqrx.'), f'{place}/{name}')
+    with scene(y, 'h1', 'home', user=['/usr/bin/setpriv', f'--reuid={NOBODY}', f'--regid={NOBODY}', '--clear-groups']) as (top, g, twin):
+        for i in range(60 if FULL else 8):
+            if i % 2 == 0:
+                shutil.rmtree(f'{top}/w', ignore_errors=True)
+                grow(f'{top}/w', 0)
+            what = f'wander("{top}/w", {seed + i}, 1000)'
+            same(what, g(what), twin(what))
+        assert g.has_stayed()
+
+
 def working_directory(y: Yard) -> None:
     """getcwd() needs few trips, and misses no change of the path, whoever makes it."""
     what = '[(tried(os.readlink, "none"), cwd(), cwd(), cwd(3)) for _ in range(3)]'
@@ -651,7 +693,7 @@ def beside_program(y: Yard) -> None:
 CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, by_group, two_flags, own_writes, one_moment, no_clock, time_zone, processors,
                                                    new_processor, silent, descriptors, beyond_tables, temporary, full_table, above_limit, removed, unread,
                                                    let_go, left, trips, sorted_names, mostly_sorted,
-                                                   deep_path, exists, no_directory, walks, working_directory, beside_program)}
+                                                   deep_path, exists, no_directory, walks, any_path, working_directory, beside_program)}
 
 
 def run(argv):
