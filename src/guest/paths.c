@@ -41,7 +41,7 @@ struct paths {
 	unsigned way_n;
 	uint64_t walks, wants;
 	unsigned in_vain, saved;
-	uint64_t opened; /* the slot of the last directory that the guest has opened */
+	uint64_t opened; /* the bit of the last directory that the guest has opened */
 	unsigned at_open;
 };
 
@@ -163,8 +163,8 @@ struct path_end paths_walk(struct paths *p, char *path)
 	return end;
 }
 
-/* ls, rsync and os.walk list a directory, and then ask about its entries by their whole paths. git and ripgrep look in
- * each for their own files. */
+/* ls, rsync and os.walk list a directory, and then ask about its entries by their whole paths. ripgrep looks in each
+ * for .gitignore. */
 void paths_note_open(struct paths *p, const struct path_end *end)
 {
 	struct path_end below = *end;

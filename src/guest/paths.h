@@ -7,14 +7,13 @@
 #include "../wire/wire.h"
 
 #define PATHS_NOWHERE INT32_MIN
-#define PATHS_THROUGH_FILE (LISTING_ABSENT - 1)
+#define PATHS_THROUGH_FILE (LISTING_ABSENT - 1) /* the path takes a regular file for a directory */
 
 /* Where a path ends. */
 struct path_end {
 	int32_t at; /* the directory that has its last name, as in wire/names.h; PATHS_NOWHERE: not known */
 	const char *name; /* that name */
-	int type; /* DT_; LISTING_ABSENT: the path leads to nothing; PATHS_THROUGH_FILE: it takes a file for a directory
-		   */
+	int type; /* DT_, PATHS_THROUGH_FILE, or LISTING_ABSENT: the path leads to nothing */
 	bool entered; /* it ends in "/" or ".", and so at the last directory that it leads through */
 	bool vouched; /* home has said with its last reply that all this is so */
 };
@@ -25,7 +24,7 @@ struct path_end paths_walk(struct paths *p, char *path);
 /* The last walk was for opening a directory; or for anything else. */
 void paths_note_open(struct paths *p, const struct path_end *end);
 void paths_note_other(struct paths *p);
-void paths_leave(struct paths *p); /* its working directory, at which home closes all */
+void paths_leave(struct paths *p); /* the guest changes its working directory, so home closes all that it has open */
 void paths_served(struct paths *p); /* the last walk has saved a trip */
 struct listing *paths_listing(struct paths *p, int32_t at);
 /* What home is to look at with the next call; `learn` has room for NAMES_LEARN_MOST. False: nothing. */

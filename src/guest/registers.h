@@ -8,7 +8,8 @@
 int registers_for_home(struct guest_thread *g, struct user_regs_struct *regs) _must_check_; /* changes *regs */
 /* Before cpu_rseq_abort(), which would wait for ever for a page that only we can give. */
 void registers_fetch_section(struct guest_thread *g);
-int registers_abort_section(struct guest_thread *g, struct user_regs_struct *regs) _must_check_; /* does both */
+/* cpu_rseq_abort(), after fetching that page. */
+int registers_abort_section(struct guest_thread *g, struct user_regs_struct *regs) _must_check_;
 /* Of a thread that stands in a call, and so in no restartable sequence. Else the kernel would wait for the page with
  * the last one's descriptor when the thread goes on, while we wait for a call that we have injected. */
 void registers_forget_section(struct guest_thread *g);

@@ -22,6 +22,6 @@ ssize_t look_list(int fd, uint8_t *to, size_t cap);
 bool look_at_end(int fd); /* getdents64(2) would give nothing more */
 bool look_same_tree(pid_t pid); /* it has our root directory and our mounts */
 bool look_same_root(pid_t pid); /* it has not called chroot(2), so /proc shows it the same paths as us */
-void look_at_cwd(pid_t pid, char ret[PATH_MAX]); /* its path; empty: getcwd(2) would not give that */
+void look_at_cwd(pid_t pid, char ret[PATH_MAX]); /* its path; empty if it was removed, or in a chroot */
 
 #endif
