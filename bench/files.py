@@ -104,6 +104,13 @@ db, rng = sqlite3.connect('file:table.db?mode=ro', uri=True), random.Random(1)
 db.execute('begin')
 print(sum(db.execute('select b from t where rowid = ?', [rng.randrange(1, 1800000)]).fetchone()[0] for _ in range(200000)))
 '''
+PASSES = '''
+import re
+open('go').readline()
+for word in b'ab', b'cd', b'ef', b'gh', b'ij', b'kl':
+    with open('text', 'rb') as f:
+        print(sum(len(re.findall(word, part)) for part in iter(lambda: f.read(65536), b'')))
+'''
 LOGGING = '''
 import logging
 open('go').readline()
@@ -177,6 +184,8 @@ PROGRAMS = {
     'python3 with stdout and stderr into a pipe': (['python3', '-c', BOTH], None),
     'python3 writing records': (['python3', '-c', RECORDS], None),
     'python3 saving and loading arrays': (['python3', '-c', ARRAYS], None),
+    'grep, twice': (['grep', '-c', 'e.*e.*e.*z', 'go', 'text', 'text'], None),
+    'python3 going through a file six times': (['python3', '-c', PASSES], None),
     'python3 searching a mapped file': (['python3', '-c', MAPPED], None),
 }
 

@@ -22,6 +22,7 @@ void content_begin(struct content *c, uint64_t at)
 {
 	c->begin = c->end = c->asked = at;
 	c->ahead = AHEAD_FIRST;
+	c->round++;
 }
 
 void content_release(struct agent *a, const struct content *c)
@@ -36,7 +37,7 @@ bool content_keep_all(struct agent *a, struct content *c, uint64_t size)
 	if (!ring)
 		return false;
 	content_release(a, c);
-	*c = (struct content){.ring = ring, .whole = size};
+	*c = (struct content){.ring = ring, .whole = size, .round = c->round + 1};
 	return true;
 }
 
@@ -103,6 +104,12 @@ void content_add(struct content *c, uint64_t at, const uint8_t *bytes, size_t n)
 		memcpy(to.iov_base, bytes + (c->end - at), to.iov_len);
 		c->end += to.iov_len;
 	}
+}
+
+void content_confirm(struct content *c, uint64_t at, size_t n)
+{
+	if (at <= c->end && c->end < at + n)
+		c->end = least(at + n, c->asked);
 }
 
 struct window_view content_view(const struct content *c, uint64_t until, uint64_t size)

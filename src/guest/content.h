@@ -14,6 +14,7 @@ struct content {
 	uint64_t asked; /* up to where more is on its way; never more than the ring holds */
 	uint64_t ahead; /* so much more than the guest reads is fetched */
 	uint64_t calm; /* after a jump, nothing is fetched or dropped until it reads beyond this */
+	uint32_t round; /* another one whenever what was asked for is forgotten */
 	uint64_t back; /* so much before its place was fetched at the last jump */
 };
 
@@ -25,6 +26,7 @@ void content_release(struct agent *a, const struct content *c); /* its ring */
  * window. Returns up to where the caller is to fetch, from c->asked on. */
 uint64_t content_plan(struct content *c, uint64_t at, uint64_t want, uint64_t size);
 void content_add(struct content *c, uint64_t at, const uint8_t *bytes, size_t n); /* drops what is not awaited */
+void content_confirm(struct content *c, uint64_t at, size_t n); /* as content_add() of what lies in the ring already */
 struct iovec content_span(const struct content *c, uint64_t at, uint64_t until); /* as much as lies in one piece */
 struct window_view content_view(const struct content *c, uint64_t until,
 				uint64_t size); /* up to until, or all of a whole one */

@@ -46,6 +46,7 @@ int file_position(struct agent *a, const uint8_t *body, size_t n)
 static int send_seek(struct agent *a, struct guest_file *f, uint64_t position)
 {
 	writes_note_jump(a, f, position);
+	f->cached.at = position;
 	return wire_file_seek_encode(&(struct wire_file_seek){.file = f->id, .position = position}, link_out(a->link));
 }
 

@@ -10,7 +10,6 @@
 #include "memory.h"
 #include "names.h"
 #include "served.h"
-#include "signal_loan.h"
 
 #include <errno.h>
 #include <string.h>
@@ -82,11 +81,11 @@ static int fetch_until(struct agent *a, struct guest_file *f, uint64_t until)
 	if (c->asked == until)
 		return 0;
 	while (r == 0 && c->asked < until) {
-		struct wire_file_ask m = {.file = f->id, .at = c->asked};
+		bool there;
+		uint64_t bytes = cached_run(a, f, c->asked, MIN(until - c->asked, PIECE), &there);
 
-		m.bytes = (uint32_t)(until - c->asked < PIECE ? until - c->asked : PIECE);
-		r = wire_file_ask_encode(&m, link_out(a->link));
-		c->asked += m.bytes;
+		r = cached_ask(a, f, c->asked, (uint32_t)bytes);
+		c->asked += bytes;
 	}
 	return r < 0 ? r : agent_send(a);
 }
@@ -161,12 +160,30 @@ int file_content(struct agent *a, const uint8_t *body, size_t n)
 	f = lent_by_id(a, m.file);
 	if (!f) /* given back meanwhile */
 		return 0;
-	if (f->written) /* such bytes may tell the guest that a signal was sent */
-		return signal_loan_end_now(a) < 0 ? -ENOMEM : scans_content(a, f, m.content);
+	cached_note_read(a, f, m.at, m.content);
+	if (f->written)
+		return scans_content(a, f, m.content);
 	if (!m.content.len) /* home will say what is wrong */
 		return lent_give_back(a, f);
 	a->news--; /* nobody has changed these bytes since the file was lent */
 	content_add(&f->content, m.at, m.content.data, m.content.len);
+	a->files_news = true;
+	return 0;
+}
+
+int file_same(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_file_same m;
+	int r = wire_file_same_decode(&m, body, n);
+	struct guest_file *f = r < 0 ? NULL : lent_by_id(a, m.file);
+
+	if (!f)
+		return r;
+	if (f->written)
+		return scans_content(a, f, (struct wire_bytes){NULL, m.bytes});
+	a->news--;
+	if (m.round == f->content.round) /* else the ring may have other bytes there by now */
+		content_confirm(&f->content, m.at, m.bytes);
 	a->files_news = true;
 	return 0;
 }

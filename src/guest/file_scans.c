@@ -17,6 +17,7 @@
 #include "memory.h"
 #include "places.h"
 #include "served.h"
+#include "signal_loan.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -99,13 +100,14 @@ static struct moment tell_news(struct agent *a)
 static int ask_for_part(struct agent *a, struct guest_file *f, struct scan_part *p, uint64_t at, uint64_t bytes,
 			uint64_t record)
 {
-	struct wire_file_ask m = {.file = f->id, .at = at, .bytes = (uint32_t)(bytes - bytes % record)};
-	int r = wire_file_ask_encode(&m, link_out(a->link));
+	const struct scan_part part = {
+	    .at = at, .bytes = bytes - bytes % record, .asked_ns = clock_mono_ns(), .awaited = true};
+	int r = cached_ask(a, f, at, (uint32_t)part.bytes);
 
 	if (r < 0)
 		return r;
 	f->asks++;
-	*p = (struct scan_part){.at = at, .bytes = m.bytes, .asked_ns = clock_mono_ns(), .awaited = true};
+	*p = part;
 	(void)agent_send(a);
 	return 0;
 }
@@ -291,6 +293,8 @@ int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes conte
 	struct scan *s = &a->files->scan;
 	struct scan_part *p = s->now.awaited ? &s->now : &s->next;
 
+	if (signal_loan_end_now(a) < 0) /* such bytes may tell the guest that a signal was sent */
+		return -ENOMEM;
 	if (!f->asks)
 		return -EPROTO;
 	loop_arrived(a->loop, 0);
@@ -304,7 +308,8 @@ int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes conte
 	p->bytes = content.len;
 	f->content.end = p->at;
 	f->content.asked = p->at + p->bytes;
-	content_add(&f->content, p->at, content.data, content.len);
+	if (content.data)
+		content_add(&f->content, p->at, content.data, content.len);
 	/* What home has said before the first part is older than that. */
 	if (p == &s->now || s->moment.news + 1 == a->news)
 		s->moment.news = a->news;

@@ -71,6 +71,7 @@ static int put_written(struct agent *a, struct guest_file *f, const struct wire_
 		return r;
 	if (m->placed)
 		writes_note_jump(a, f, m->at);
+	cached_note_write(a, f, m);
 	f->trial -= f->trial > 0;
 	if (!m->placed && f->has_position)
 		f->told = f->position += m->content.len;

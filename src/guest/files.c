@@ -15,6 +15,8 @@
  * A direct file (FILE_DIRECT) lies on this node. We read it by the executor's own open file, whose lease says for how
  * long: once somebody wants to write it, home gets it back.
  *
+ * Content that has been here once may come from a cache (file_cache.c).
+ *
  * Of a system file (FILE_TWIN) this node may have an equal one. Then the content comes from that, under home's lease.
  *
  * A guest that makes many small calls in a row gets a window (windows.c). One for reading is closed before anything
@@ -206,6 +208,8 @@ static void on_look(void *arg)
 			agent_end(a, 1, "out of memory");
 	}
 	rings_trim(a);
+	if (a->files->cache)
+		cache_rest(a->files->cache);
 	a->files->look = direct ? loop_add_timer(a->loop, clock_mono_ns() + LOOK_NS, on_look, a) : NULL;
 }
 
@@ -266,6 +270,8 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 
 		f->touched |= (int)args[0] == f->fd ? !sysc_question(nr, args).asks
 						    : f->written && sysc_leaves(nr, args, f->fd) != SYSC_LEAVES_ALL;
+		if (f->written && sysc_leaves(nr, args, f->fd) > SYSC_LEAVES_POSITION)
+			f->cached.at = PLACE_UNKNOWN;
 		if (opens_settle(a, f) < 0)
 			r = -ENOMEM;
 		else if (f->pipe.heard_ns || ends || needs_it_home(f, nr, args) || opens_trial_ends_by(f, nr, args))

@@ -47,6 +47,8 @@ int file_device(struct agent *a, const uint8_t *body, size_t n) _must_check_; /*
 int file_position(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_POSITION */
 int file_shared(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_SHARED */
 int file_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_CONTENT */
+int file_inode(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_INODE */
+int file_same(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_SAME */
 int pipe_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_CONTENT */
 int pipe_pages_ignored(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_PAGES */
 int pipe_sure(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_SURE */

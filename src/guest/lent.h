@@ -4,6 +4,7 @@
 #ifndef GODWIT_GUEST_LENT_H
 #define GODWIT_GUEST_LENT_H
 
+#include "cache.h"
 #include "content.h"
 #include "files.h"
 #include "moment.h"
@@ -13,6 +14,7 @@
 
 #define FILES_MOST 512 /* each takes a descriptor of the shepherd; one that is read needs a ring besides */
 #define AT_MOST WINDOW_PLACE_END /* home judges a place beyond: a file of ext4 may end at 2 TiB */
+#define PLACE_UNKNOWN UINT64_MAX
 #define NEAR (64U << 10) /* so far a pread() may lie from the end of the one before, in a row */
 
 struct guest_device {
@@ -56,6 +58,7 @@ struct guest_file {
 	int direct; /* the file itself; -1: its content comes from home, */
 	struct twin_file twin; /* or from this one */
 	struct content content;
+	struct cache_place cached; /* of the next write, probably; without a file: none of it is cached */
 	_Alignas(struct stat) uint8_t attributes[sizeof(struct stat)];
 	struct moment moment; /* of those */
 };
@@ -137,6 +140,7 @@ struct files {
 	} term;
 	struct pipe_loan pipe;
 	struct scan scan;
+	struct cache *cache; /* NULL: nothing was offered to one yet */
 };
 
 struct guest_file *lent_by_fd(const struct agent *a, int fd); /* NULL: there is none */
@@ -165,7 +169,7 @@ int reads_tell_rest(struct guest_thread *g, const struct seccomp_notif *req, str
 int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret);
 int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		const struct sysc_transfer *t);
-int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_;
+int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_; /* no data: a guess */
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		 const struct sysc_transfer *t);
 int devices_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
@@ -180,6 +184,13 @@ int positions_tell(struct agent *a, struct guest_file *f) _must_check_; /* goes 
 int positions_set(struct agent *a, struct guest_file *f, uint64_t position) _must_check_; /* and tells it */
 bool positions_tell_soon(struct agent *a); /* of shared files. False: out of memory */
 int writes_put(struct agent *a) _must_check_; /* as files_flush(), but the window stays open and nothing is sent yet */
+void cached_note_read(struct agent *a, const struct guest_file *f, uint64_t at, struct wire_bytes content);
+void cached_note_write(struct agent *a, struct guest_file *f,
+		       const struct wire_file_write *m); /* at the old position */
+uint64_t cached_run(const struct agent *a, const struct guest_file *f, uint64_t at, uint64_t most,
+		    bool *ret_there); /* as cache_run() */
+/* Asks home for content. The guest must not see that part of the ring, which may be overwritten at once. */
+int cached_ask(struct agent *a, const struct guest_file *f, uint64_t at, uint32_t bytes) _must_check_;
 int pipe_reads_call(struct guest_thread *g, const struct seccomp_notif *req);
 int pipe_reads_end(struct agent *a) _must_check_; /* of the loan; that goes with what is sent next */
 int opens_settle(struct agent *a, struct guest_file *f) _must_check_; /* before home may look at its flags */

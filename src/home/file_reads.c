@@ -36,6 +36,7 @@
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../base/log.h"
+#include "../link/checksum.h"
 #include "../wire/ticket.h"
 
 #define SMALL (16U << 10) /* such a file goes with its loan, whatever the guest has read of others */
@@ -212,7 +213,7 @@ int reads_lend(struct deputy *d, int fd, int copy, uint64_t position)
 	char link[60], path[PATH_MAX];
 	bool quiet, noted;
 	ssize_t n;
-	int own;
+	int own, r;
 
 	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
 	n = readlink(link, path, sizeof(path) - 1);
@@ -241,7 +242,8 @@ int reads_lend(struct deputy *d, int fd, int copy, uint64_t position)
 	if (tell_copy(s, m.file, copy) < 0)
 		return -ENOMEM;
 	m.attributes = (struct wire_bytes){(void *)&shown, sizeof(shown)};
-	return quiet || !noted ? send_content(s, &m, path, &st) : wire_file_kept_encode(&m, link_out(s->link));
+	r = quiet || !noted ? send_content(s, &m, path, &st) : wire_file_kept_encode(&m, link_out(s->link));
+	return r < 0 || st.st_size <= SMALL || lent_by_id(s, m.file)->twin ? r : lent_tell_inode(s, &st, 0);
 }
 
 /* Java asks for the size of a file at each read of text that is not all ASCII. */
@@ -356,48 +358,94 @@ static void note_reading(const struct shepherd *s, const struct shepherd_file *f
 			 s->pid, f->fd, strerror(-same));
 }
 
-int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
+/* Appends FILE_CONTENT. *ret: its bytes, where they wait to be sent; none if they cannot be read. */
+static int put_content(struct shepherd *s, const struct shepherd_file *f, struct wire_file_ask m,
+		       struct wire_bytes *ret)
 {
+	const struct wire_file_content answer = {.file = m.file, .at = m.at};
 	struct buf *out = link_out(s->link);
-	struct wire_file_content answer;
 	size_t before = out->len;
-	struct shepherd_file *f;
-	struct wire_file_ask m;
-	struct stat st;
 	uint64_t since_ns;
+	struct stat st;
 	uint8_t *to;
-	int r = wire_file_ask_decode(&m, body, n);
+	bool got;
+	int r;
 
-	if (r < 0 || m.bytes > WIRE_FILE_CONTENT_CONTENT_MAX)
+	if (shepherd_moves(s)) /* the host gives the file back */
+		m.bytes = 0;
+	if (f->written && fstat(f->own, &st) == 0) /* the host does not know where such a file ends */
+		m.bytes = m.at < (uint64_t)st.st_size ? (uint32_t)MIN(m.bytes, (uint64_t)st.st_size - m.at) : 0;
+	r = wire_file_content_encode_reserve(&answer, m.bytes, out, &to);
+	if (r < 0)
+		return r;
+	*ret = (struct wire_bytes){to, m.bytes};
+	since_ns = clock_mono_ns();
+	got = pread(f->own, to, m.bytes, (off_t)m.at) == m.bytes &&
+	      (!f->written || scans_are_unchanged(s, f, m.at, *ret));
+	served_note_read(s, since_ns);
+	if (got)
+		return 0;
+	ret->len = 0;
+	out->len = before;
+	return wire_file_content_encode(&answer, out);
+}
+
+static bool is_right(const struct wire_file_guess *guess, struct wire_bytes content)
+{
+	struct checksum sum;
+
+	memcpy(&sum, guess->checksum.data, sizeof(sum));
+	return content.len == guess->bytes && checksum_fits(&sum, content.data, content.len);
+}
+
+/* guess: or NULL */
+static int answer_ask(struct shepherd *s, const struct wire_file_ask *m, const struct wire_file_guess *guess)
+{
+	struct shepherd_file *f = lent_by_id(s, m->file);
+	struct buf *out = link_out(s->link);
+	size_t before = out->len;
+	struct wire_bytes content;
+	int r;
+
+	if (m->bytes > WIRE_FILE_CONTENT_CONTENT_MAX)
 		return -EPROTO;
-	f = lent_by_id(s, m.file);
 	if (!f || f->own < 0) /* it has been told, or will see that its term is over */
 		return 0;
-	if (!m.bytes) {
+	if (!m->bytes) {
 		note_reading(s, f);
 		return 0;
 	}
 	if (f->twin)
 		twin_missed(s);
 	f->twin = false;
-	if (!f->written && m.at <= FIRST_MOST)
-		s->files->first_bytes = (uint32_t)MIN(MAX(s->files->first_bytes, 2 * (m.at + m.bytes)), FIRST_MOST);
-	answer = (struct wire_file_content){.file = m.file, .at = m.at};
-	if (shepherd_moves(s)) /* the host gives the file back */
-		m.bytes = 0;
-	if (f->written && fstat(f->own, &st) == 0) /* the host does not know where such a file ends */
-		m.bytes = m.at < (uint64_t)st.st_size ? (uint32_t)MIN(m.bytes, (uint64_t)st.st_size - m.at) : 0;
-	r = wire_file_content_encode_reserve(&answer, m.bytes, out, &to);
-	since_ns = clock_mono_ns();
-	if (r == 0 && (pread(f->own, to, m.bytes, (off_t)m.at) != m.bytes ||
-		       (f->written && !scans_are_unchanged(s, f, m.at, (struct wire_bytes){to, m.bytes})))) {
+	if (!f->written && !guess && m->at <= FIRST_MOST)
+		s->files->first_bytes = (uint32_t)MIN(MAX(s->files->first_bytes, 2 * (m->at + m->bytes)), FIRST_MOST);
+	r = put_content(s, f, *m, &content);
+	if (r < 0)
+		return r;
+	if (guess && is_right(guess, content)) {
 		out->len = before;
-		r = wire_file_content_encode(&answer, out);
+		r = wire_file_same_encode(&(struct wire_file_same){m->file, m->at, m->bytes, guess->round}, out);
 	} else {
-		s->bytes_out += m.bytes;
+		s->bytes_out += content.len;
 	}
-	served_note_read(s, since_ns);
 	return r < 0 ? r : shepherd_send(s);
+}
+
+int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_file_ask m;
+
+	return wire_file_ask_decode(&m, body, n) < 0 ? -EPROTO : answer_ask(s, &m, NULL);
+}
+
+int file_guessed(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_file_guess m;
+
+	if (wire_file_guess_decode(&m, body, n) < 0 || m.checksum.len != sizeof(struct checksum))
+		return -EPROTO;
+	return answer_ask(s, &(struct wire_file_ask){m.file, m.at, m.bytes}, &m);
 }
 
 /* Others hear of it by calls of the guest, which come behind. */

@@ -12,6 +12,7 @@
 #include "link.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/fiemap.h>
 #include <linux/fs.h>
@@ -84,7 +85,7 @@ int scans_offer_read(struct deputy *d, int fd, bool own_position)
 	    fstat(own, &st) < 0 || st.st_size < WORTH_BYTES || alone_has_file(s, &st) || !lent_add(s, f))
 		return 0;
 	(void)take_fd(&own);
-	return wire_file_scan_encode(&m, link_out(s->link));
+	return wire_file_scan_encode(&m, link_out(s->link)) < 0 ? -ENOMEM : lent_tell_inode(s, &st, 0);
 }
 
 /* A writer may change first what we have read already, and then what comes later. Bytes that are the same in a second

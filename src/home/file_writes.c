@@ -55,6 +55,17 @@ static bool lend_written(struct shepherd *s, int fd, struct stat *ret)
 	return true;
 }
 
+/* A program seldom reads its standard output. */
+static int tell_inode(struct shepherd *s, const struct stat *st)
+{
+	const struct shepherd_file *f = lent_by_id(s, s->files->last);
+
+	if (f->fd == STDOUT_FILENO || f->fd == STDERR_FILENO)
+		return 0;
+	return lent_tell_inode(
+	    s, st, (uint64_t)(fcntl(f->own, F_GETFL) & O_APPEND ? st->st_size : lseek(f->own, 0, SEEK_CUR)));
+}
+
 /* A database that exists is mostly read, and O_TMPFILE is for direct.c. */
 static bool opens_to_write(uint64_t flags)
 {
@@ -77,7 +88,7 @@ int writes_offer_new(struct deputy *d, int fd, uint64_t flags)
 	    !lend_written(s, fd, &st))
 		return 0;
 	lent_show_attributes(s, &st);
-	return wire_file_new_encode(&m, link_out(s->link));
+	return wire_file_new_encode(&m, link_out(s->link)) < 0 ? -ENOMEM : tell_inode(s, &st);
 }
 
 int writes_offer_ahead(struct deputy *d, int fd)
@@ -87,7 +98,7 @@ int writes_offer_ahead(struct deputy *d, int fd)
 
 	if (!lend_written(d->s, fd, &st))
 		return 0;
-	return wire_file_ahead_encode(&m, link_out(d->s->link)) < 0 ? -ENOMEM : 1;
+	return wire_file_ahead_encode(&m, link_out(d->s->link)) < 0 || tell_inode(d->s, &st) < 0 ? -ENOMEM : 1;
 }
 
 int writes_offer(struct deputy *d, int fd)

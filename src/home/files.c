@@ -185,6 +185,13 @@ void lent_note_used(struct shepherd *s, int fd, uint64_t bytes)
 		of->enough = 0;
 }
 
+int lent_tell_inode(struct shepherd *s, const struct stat *st, uint64_t position)
+{
+	const struct wire_file_inode m = {s->files->last, st->st_dev, st->st_ino, position};
+
+	return s->host_knows < HOST_KNOWS_GUESSES ? 0 : wire_file_inode_encode(&m, link_out(s->link));
+}
+
 int lent_recall(struct shepherd *s, struct shepherd_file *f)
 {
 	f->recalled_ns = clock_mono_ns();

@@ -34,6 +34,7 @@ int pipe_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_
 int file_served(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_SERVED */
 int file_closed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_CLOSED */
 int file_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_ASK */
+int file_guessed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_GUESS */
 int file_given_back(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_BACK */
 int long_called(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LONG_CALL */
 int long_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LONG_ASK */

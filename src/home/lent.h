@@ -75,6 +75,7 @@ bool lent_add(struct shepherd *s, struct shepherd_file f); /* its id is s->files
 struct shepherd_file *lent_by_fd(const struct shepherd *s, int fd);
 void lent_give_up(struct shepherd_file *f);
 void lent_remove(struct shepherd *s, struct shepherd_file *f); /* gives it up; another takes its place */
+int lent_tell_inode(struct shepherd *s, const struct stat *st, uint64_t position) _must_check_; /* of the last loan */
 int lent_recall(struct shepherd *s, struct shepherd_file *f) _must_check_;
 int lent_set_position(const struct shepherd *s, int fd, uint64_t position) _must_check_;
 mode_t lent_type(const struct shepherd *s, int fd); /* its bits of S_IFMT; 0: not known */

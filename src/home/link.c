@@ -181,6 +181,7 @@ static const struct message {
     {WIRE_FILE_NONBLOCK, RUNS | MOVES, file_nonblock},
     {WIRE_FILE_SEEK, RUNS | MOVES, file_positioned},
     {WIRE_FILE_ASK, RUNS | MOVES, file_asked},
+    {WIRE_FILE_GUESS, RUNS | MOVES, file_guessed},
     {WIRE_FILE_SERVED, RUNS | MOVES, file_served},
     {WIRE_FILE_CLOSED, RUNS | MOVES, file_closed},
     {WIRE_FILE_BACK, RUNS | MOVES, file_given_back},

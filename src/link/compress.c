@@ -68,6 +68,11 @@ bool link_has_compressed(const struct link *l)
 	return l->compression && l->compression->shrunk;
 }
 
+bool link_is_slow(const struct link *l)
+{
+	return l->compression && l->compression->used_ns && clock_mono_ns() < l->compression->used_ns + IDLE_NS;
+}
+
 /* ---- sending ----------------------------------------------------------------------------------------------------- */
 
 /* Of the frame that begins so far into `out`. */
@@ -110,7 +115,7 @@ static int next_part(struct link *l)
 	buf_consume(&l->out, n);
 	c->left -= n;
 	c->shrunk |= m.zstd;
-	c->used = true;
+	c->used_ns = clock_mono_ns();
 	return 0;
 }
 
@@ -153,7 +158,7 @@ int compress_take_part(struct link *l, const uint8_t *body, size_t len)
 		return err_set(&l->error, -EPROTO, "receiving: what came cannot be decompressed");
 	buf_commit(&c->frame, n);
 	c->shrunk |= m.zstd;
-	c->used = true;
+	c->used_ns = clock_mono_ns();
 	return 0;
 }
 
@@ -163,9 +168,6 @@ void compress_look(struct link *l, uint64_t now_ns)
 {
 	struct compression *c = l->compression;
 
-	if (c->used)
-		c->used_ns = now_ns;
-	c->used = false;
 	if (c->left || c->frame.len || now_ns < c->used_ns + IDLE_NS)
 		return;
 	(void)ZSTD_freeCCtx(take_ptr(c->compressor));

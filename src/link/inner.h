@@ -20,8 +20,7 @@ struct compression {
 	struct buf frame; /* the one that is being put together */
 	bool given; /* it is whole, and the last link_recv() gave it out */
 	bool shrunk; /* a part has been compressed, by either end */
-	bool used; /* since the last look */
-	uint64_t used_ns;
+	uint64_t used_ns; /* when the last part has come or gone; 0: none has */
 };
 
 enum link_state { /* of the connection, where the link may outlive it */

@@ -61,6 +61,7 @@ bool link_is_stuck(const struct link *l); /* the same packet has been lost sever
  * frames while the network is too slow for them. A file that cannot be looked at allows nothing. */
 void link_offer_compression(struct link *l, const char *run_dir);
 bool link_has_compressed(const struct link *l); /* anything yet, in either direction? */
+bool link_is_slow(const struct link *l); /* has either end found the network that slow in the last seconds? */
 
 /* Has the kernel keep the connection for longer than that although nothing arrives, and send again within a second when
  * the network is back; before Linux 6.15 that may take as long as it was away, but two minutes at most. tcp(7). */

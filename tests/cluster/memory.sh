@@ -106,6 +106,26 @@ if wait_quietly 60 grep -q grown "$work/mine/out"; then ok "the owner has what h
 let_end second
 let_end mine
 
+echo "# a guest whose files fill the host's memory"
+truncate -s 400M "$work/large"
+start reader n1 "$python" -c 'import os, sys
+while not os.path.exists(sys.argv[1] + "/stop"):
+    with open(sys.argv[2], "rb") as f:
+        while part := f.read(1 << 16): assert not part.strip(b"\0")
+    with open(sys.argv[1] + "/beat", "a") as f: f.write(".")' "$work/reader" "$work/large"
+reader=$pid
+: >"$work/reader.want"
+goes "$reader"
+# shellcheck disable=SC2016 # expanded in the node
+cached() { on n2 sh -c 'for p in $(cat "$1/cgroup.procs"); do cat /proc/$p/smaps_rollup; done' sh "$(groups)" | awk '/^LazyFree/ { n += $2 } END { exit n < 130000 }'; }
+wait_for "its agent caches them" 60 cached
+grow owners n2 10 130
+: >"$work/owners/go"
+wait_for "the owner gets that memory" 60 grep -q grown "$work/owners/out"
+is "and the guest stays" "n2 0" "$(place n1 "$reader") $(grep -c "guest $reader .* is sent home" "$dir/n2/log")"
+let_end reader
+let_end owners
+
 echo "# guests that grow faster than anybody looks"
 # shellcheck disable=SC2016 # perl's own variables
 bomb='my ($w, @x) = @ARGV; 1 until -e "$w/go"; push @x, chr(97 + $_ % 26) x 4e6 for 1 .. 70; open my $f, ">", "$w/full"; 1 until -e "$w/stop";

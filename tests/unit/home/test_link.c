@@ -144,6 +144,7 @@ bool signal_loan_is_out(const struct shepherd *unused)
 	return false;
 }
 HANDLER(file_asked, "file asked")
+HANDLER(file_guessed, "file guessed")
 HANDLER(pipe_taken, "pipe taken")
 HANDLER(pipe_written, "pipe written")
 HANDLER(file_written, "file written")
