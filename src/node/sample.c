@@ -23,6 +23,7 @@
 #include "base/units.h"
 
 #define PF_KTHREAD_FLAG 0x00200000U /* linux/sched.h */
+#define AGENT_MOST (32ULL << 20) /* bytes */
 #define LIMITS_EVERY 10 /* samples between two looks at the limits */
 #define WAITS_NS (5 * NSEC_PER_SEC) /* between two looks at the threads of a process */
 #define THREADS_BUSY_MILLI 50 /* of a CPU: for less, the threads of a process are not looked at one by one */
@@ -282,6 +283,12 @@ void sampler_guests(struct sampler *s, const char *dir, uint64_t used)
 	s->beside = n && !strncmp(dir, s->memory_dir, n) && dir[n] == '/' ? 0 : used;
 }
 
+/* The rest of a large agent is shared with its guest, or is its cache of files, which counts as free. */
+static uint64_t used_memory(const struct sample_proc *p)
+{
+	return p->rss > AGENT_MOST && !strcmp(p->comm, "godwit-agent") ? AGENT_MOST : p->rss;
+}
+
 void sampler_memory(struct sampler *s)
 {
 	uint64_t total = 0, avail = 0, used, sum = 0;
@@ -299,7 +306,7 @@ void sampler_memory(struct sampler *s)
 	/* A limit of the command line binds nobody; what our processes use counts against it. */
 	if (s->memory_limit && s->memory_limit < total) {
 		for (i = 0; i < s->n_procs; i++)
-			sum += s->procs[i].rss;
+			sum += used_memory(&s->procs[i]);
 		total = s->memory_limit;
 		if (sum >= total)
 			avail = 0;

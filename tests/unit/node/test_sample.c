@@ -317,6 +317,16 @@ static void memory_of_guests_counts_once(void **state)
 	assert_int_equal(s.beside, 100);
 }
 
+static void an_agents_cache_is_free(void **state)
+{
+	struct sample_proc procs[] = {{.comm = "python3", .rss = 20 << 20},
+				      {.comm = "godwit-agent", .rss = 4ULL << 30}};
+	struct sampler s = {.cgroup_memory = UINT64_MAX, .memory_limit = 100 << 20, .procs = procs, .n_procs = 2};
+
+	sampler_memory(&s);
+	assert_in_range(s.mem_free, 40 << 20, 80 << 20);
+}
+
 static void pressure_is_its_total(void **state)
 {
 	static const char *const bad[] = {"", "full avg10=0.00 avg60=0.00 avg300=0.00 total=7\n", "some avg10=0.00\n",
@@ -355,6 +365,7 @@ int main(void)
 	    cmocka_unit_test(load_of_the_machine_is_in_thousandths),
 	    cmocka_unit_test(hidden_processes_are_noticed),
 	    cmocka_unit_test(memory_of_guests_counts_once),
+	    cmocka_unit_test(an_agents_cache_is_free),
 	    cmocka_unit_test(bad_schedstat_changes_nothing),
 	    cmocka_unit_test(meminfo_is_in_bytes),
 	    cmocka_unit_test(cpu_quota_is_in_thousandths),
