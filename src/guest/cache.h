@@ -18,7 +18,7 @@ struct cache_place {
 
 /* Whether a block is taken in. One that is there already always gets the new bytes. */
 enum cache_takes {
-	CACHE_TAKES_NONE, /* nor does it count as offered any more */
+	CACHE_TAKES_NONE, /* and earlier offers of it are forgotten */
 	CACHE_TAKES_REPEATED, /* if it has been offered in this way once before */
 	CACHE_TAKES_ALL,
 };
@@ -29,7 +29,7 @@ uint64_t cache_name(uint64_t device, uint64_t inode); /* never 0 */
 void cache_put(struct cache *c, struct cache_place p, const uint8_t *bytes, size_t n, enum cache_takes takes);
 /* Of the next `most` bytes, so many in a row are all there, or all missing. */
 size_t cache_run(const struct cache *c, struct cache_place p, size_t most, bool *ret_there);
-void cache_get(const struct cache *c, struct cache_place p, uint8_t *to, size_t n); /* which are there */
+void cache_get(const struct cache *c, struct cache_place p, uint8_t *to, size_t n); /* cache_run() has found them */
 void cache_rest(struct cache *c); /* the kernel may now take what was put last, too */
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Content that the guest has read or written does not cross the network again.
+ * Asks home for content in such a way that what the host still has need not cross the network again.
  * Promise: the guest gets only bytes that home has just compared with the file. Must not: rely on a file's times, on a
  * lease that has ended, or on anything in the cache (cache.c).
  *
@@ -16,6 +16,8 @@
 #include <sys/param.h>
 #include <sys/sysinfo.h>
 
+#include "../base/file.h"
+#include "../base/log.h"
 #include "../link/checksum.h"
 
 #define MEMORY_PART 16 /* of the host's, for each guest */
@@ -33,11 +35,25 @@ int file_inode(struct agent *a, const uint8_t *body, size_t n)
 	return r;
 }
 
-static struct cache *new_cache(void)
+/* A kernel that does not overcommit would count the cache against its limit for good: overcommit-accounting.rst. */
+static bool may_cache(void)
+{
+	char mode[8];
+
+	return file_read_small("/proc/sys/vm/overcommit_memory", mode, sizeof(mode)) > 0 && mode[0] != '2';
+}
+
+/* Once for each guest. */
+static void begin_cache(struct agent *a)
 {
 	struct sysinfo host;
 
-	return sysinfo(&host) < 0 ? NULL : cache_new(MIN(host.totalram * host.mem_unit / MEMORY_PART, BYTES_MOST));
+	a->files->cache_tried = true;
+	if (may_cache() && sysinfo(&host) == 0)
+		a->files->cache = cache_new(MIN(host.totalram * host.mem_unit / MEMORY_PART, BYTES_MOST));
+	if (!a->files->cache)
+		log_info("guest %d gets no cache of files: this node has no memory for one, or does not overcommit",
+			 a->home_pid);
 }
 
 /* A file's first block mostly comes with its open(). */
@@ -50,8 +66,8 @@ static void keep_bytes(struct agent *a, const struct guest_file *f, uint64_t at,
 
 	if (!f->cached.file || b.len <= first || at > AT_MOST)
 		return;
-	if (!all->cache && takes != CACHE_TAKES_NONE)
-		all->cache = new_cache();
+	if (!all->cache_tried && takes != CACHE_TAKES_NONE)
+		begin_cache(a);
 	if (all->cache && lent_look_soon(a)) /* cache_rest() */
 		cache_put(all->cache, (struct cache_place){f->cached.file, at + first}, b.data + first, b.len - first,
 			  takes);

@@ -58,7 +58,7 @@ struct guest_file {
 	int direct; /* the file itself; -1: its content comes from home, */
 	struct twin_file twin; /* or from this one */
 	struct content content;
-	struct cache_place cached; /* of the next write, probably; without a file: none of it is cached */
+	struct cache_place cached; /* where its next write probably goes; .file is 0 if it is not to be cached */
 	_Alignas(struct stat) uint8_t attributes[sizeof(struct stat)];
 	struct moment moment; /* of those */
 };
@@ -140,7 +140,8 @@ struct files {
 	} term;
 	struct pipe_loan pipe;
 	struct scan scan;
-	struct cache *cache; /* NULL: nothing was offered to one yet */
+	struct cache *cache; /* NULL: there is none */
+	bool cache_tried;
 };
 
 struct guest_file *lent_by_fd(const struct agent *a, int fd); /* NULL: there is none */
@@ -169,7 +170,8 @@ int reads_tell_rest(struct guest_thread *g, const struct seccomp_notif *req, str
 int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret);
 int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		const struct sysc_transfer *t);
-int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_; /* no data: a guess */
+/* content.data is NULL if home has confirmed a guess. */
+int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_;
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		 const struct sysc_transfer *t);
 int devices_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,

@@ -418,7 +418,7 @@ static int answer_ask(struct shepherd *s, const struct wire_file_ask *m, const s
 	if (f->twin)
 		twin_missed(s);
 	f->twin = false;
-	if (!f->written && !guess && m->at <= FIRST_MOST)
+	if (!f->written && m->at <= FIRST_MOST)
 		s->files->first_bytes = (uint32_t)MIN(MAX(s->files->first_bytes, 2 * (m->at + m->bytes)), FIRST_MOST);
 	r = put_content(s, f, *m, &content);
 	if (r < 0)

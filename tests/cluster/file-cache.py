@@ -64,6 +64,15 @@ def guest(y: Yard, host: str = 'h1') -> asked.Asked:
     return asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], host)
 
 
+def guest_on_fast_network(y: Yard) -> asked.Asked:
+    """A busy machine may seem to be a slow network, but not to a link that does not compress."""
+    y.send('compress 0')
+    try:
+        return guest(y)
+    finally:
+        y.send('compress 1')
+
+
 @contextlib.contextmanager
 def slow_network() -> Iterator[None]:
     subprocess.run('tc qdisc add dev lo root tbf rate 400mbit burst 64k latency 50ms'.split(), check=True)
@@ -115,11 +124,8 @@ def cache_of(y: Yard, g: asked.Asked) -> tuple[int, int, dict[str, int]]:
 
 
 def read_again(y: Yard, _: random.Random) -> None:
-    """On a fast network a program that reads a file once pays nothing."""
-    with guest(y) as g:
-        y.send('compress 0')  # a busy machine would seem to be a slow network
-        g.move('h2')
-        y.send('compress 1')
+    """On a fast network the host keeps only what comes twice."""
+    with guest_on_fast_network(y) as g:
         fill(f'{g.dir}/f')
         assert one_pass(g) > 1 and cache_of(y, g)[2]['Rss'] < MIB
         assert one_pass(g) > 1
@@ -179,6 +185,21 @@ def reclaimed(y: Yard, _: random.Random) -> None:
         assert (part := one_pass(g)) < 0.1, part
 
 
+def strict(y: Yard, _: random.Random) -> None:
+    """A host that does not overcommit could not take the memory back."""
+    setting = '/proc/sys/vm/overcommit_memory'
+    with guest(y) as g:
+        with open(f'{g.dir}/two', 'w') as f:
+            f.write('2\n')
+        fill(f'{g.dir}/f')
+        subprocess.run(['mount', '--bind', f.name, setting], check=True)
+        try:
+            assert min(one_pass(g) for _ in range(4)) > 1
+        finally:
+            subprocess.run(['umount', setting], check=True)
+        assert y.logged().count(f'guest {g.p.pid} gets no cache') == 1
+
+
 def child(y: Yard, _: random.Random) -> None:
     """A child's agent has a cache of its own."""
     with guest(y) as g:
@@ -219,7 +240,7 @@ def any_step(y: Yard, rng: random.Random) -> None:
         assert g('crc("a"), crc("b")') == h('crc("a"), crc("b")') and g.has_stayed()
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (read_again, slow, unleased, changed, reclaimed, child, any_step)}
+CASES = {c.__name__.replace('_', '-'): c for c in (read_again, slow, unleased, changed, reclaimed, strict, child, any_step)}
 
 
 def run(argv: list[str]) -> None:
