@@ -81,7 +81,7 @@ static int events_check(struct sim *s, struct err *e)
 		uint32_t node = whole(number(&ev->die) > 0 ? &ev->die : &ev->join);
 		bool first = true;
 
-		if (!node)
+		if (!node || (number(&ev->die) > 0 && number(&ev->join) > 0))
 			return err_set(e, -EINVAL, "[event] %u needs either die or join, with a node from 1 to %u",
 				       i + 1, s->n);
 		if (node > s->n)

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include "base/file.h"
 #include "policy/record.h"
 #include "sim.h"
@@ -238,37 +239,50 @@ int sim_replay_file(const char *path, struct sim_replay *ret, struct err *e)
 	return sim_replay((const uint8_t *)bytes, n, ret, e) < 0 ? err_prefix(e, "%.100s", path) : 0;
 }
 
-static int write_recording(const char *to, const char *records, size_t n, struct err *e)
+/* `to` may be the only copy. */
+static int replace_recording(const char *to, const struct stat *st, const char *bytes, size_t n)
 {
-	uint8_t head[POLICY_RECORD_HEAD];
+	_cleanup_free_ char *real = realpath(to, NULL);
+
+	return real ? file_write_atomic(real, bytes, n, st->st_mode & ACCESSPERMS) : -errno;
+}
+
+static int write_recording(const char *to, const char *bytes, size_t n)
+{
 	FILE *f = fopen(to, "we");
 	bool whole;
 
 	if (!f)
-		return err_set(e, -EIO, "%.200s cannot be written: %s", to, strerror(errno));
-	policy_record_head(head);
-	whole = fwrite(head, 1, sizeof(head), f) == sizeof(head) && fwrite(records, 1, n, f) == n;
-	if (fclose(f) != 0 || !whole)
-		return err_set(e, -EIO, "%.200s could not be written: %s", to, strerror(errno));
-	return 0;
+		return -errno;
+	whole = fwrite(bytes, 1, n, f) == n;
+	return fclose(f) != 0 || !whole ? -errno : 0;
 }
 
-/* In memory first, as `to` may be the only copy. */
 int sim_rewrite_file(const char *path, const char *to, struct err *e)
 {
-	_cleanup_free_ char *bytes = NULL, *records = NULL;
+	_cleanup_free_ char *bytes = NULL, *anew = NULL;
+	uint8_t head[POLICY_RECORD_HEAD];
 	struct sim_replay done;
+	struct stat in, out;
 	size_t n, length = 0;
+	bool same;
 	FILE *f;
 	int r;
 
 	if (read_recording(path, &bytes, &n, e) < 0)
 		return e->code;
-	f = open_memstream(&records, &length);
+	f = open_memstream(&anew, &length);
 	if (!f)
 		return err_set(e, -ENOMEM, "out of memory");
-	r = replay((const uint8_t *)bytes, n, f, &done, e);
+	policy_record_head(head);
+	r = fwrite(head, sizeof(head), 1, f) == 1 ? replay((const uint8_t *)bytes, n, f, &done, e)
+						  : err_set(e, -ENOMEM, "out of memory");
 	if (fclose(f) != 0 && r == 0)
 		r = err_set(e, -ENOMEM, "out of memory");
-	return r < 0 ? err_prefix(e, "%.100s", path) : write_recording(to, records, length, e);
+	if (r < 0)
+		return err_prefix(e, "%.100s", path);
+	same = stat(path, &in) == 0 && stat(to, &out) == 0 && S_ISREG(in.st_mode) && in.st_dev == out.st_dev &&
+	       in.st_ino == out.st_ino;
+	r = same ? replace_recording(to, &out, anew, length) : write_recording(to, anew, length);
+	return r < 0 ? err_set(e, -EIO, "%.200s cannot be written: %s", to, strerror(-r)) : 0;
 }
