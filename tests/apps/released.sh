@@ -16,8 +16,10 @@ release=054a9ba
 tree=$bin/../tests/released-$release # kept for the next run
 old=$tree/build/src
 
+# Its proc-threads gets today's check of /proc/self/maps: the released one fails without any move if mappings merge between two reads.
 build_release() {
 	rm -rf "$tree" && mkdir -p "$tree" && git -C "$here/../.." archive $release | tar -x -C "$tree" &&
+		sed -i 's/from >= last/to > last/' "$tree/tests/programs/proc-threads.c" &&
 		meson setup "$tree/build" "$tree" && ninja -C "$tree/build" && : >"$tree/built"
 }
 if [ ! -e "$tree/built" ]; then
