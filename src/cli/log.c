@@ -8,8 +8,8 @@
 #include <sys/param.h>
 #include "base/clock.h"
 #include "cli.h"
-#include "client.h"
 #include "events.h"
+#include "feed.h"
 #include "out.h"
 
 #define LOG_SECONDS 10
@@ -52,25 +52,24 @@ static int params(struct cli *cx, json_t **ret, struct err *e)
 
 int verb_log(struct cli *cx)
 {
-	_cleanup_(client_close) struct client c = CLIENT_INIT;
+	_cleanup_(feed_close) struct feed feed = FEED_INIT;
 	bool follow = cli_given(cx, "follow"), more = true, any = false;
 	uint64_t deadline = clock_mono_ns() + LOG_SECONDS * NSEC_PER_SEC;
 	struct err e = {0};
 	_cleanup_json_ json_t *p = NULL;
 
-	if (params(cx, &p, &e) < 0 || client_open(&c, cx->at, &e) < 0 ||
-	    client_send(&c, "History", take_ptr(p), follow, &e) < 0)
+	if (params(cx, &p, &e) < 0 || feed_open(&feed, cx->at, take_ptr(p), follow, &e) < 0)
 		return cli_fail(&e);
 	while (more) {
-		_cleanup_json_ json_t *reply = NULL;
+		_cleanup_json_ json_t *events = NULL;
 		const json_t *event;
 		size_t i;
 
 		/* what comes later may come after days; an interrupt ends the wait */
-		if (client_receive(&c, deadline, &reply, &more, &e) < 0)
+		if (feed_next(&feed, deadline, &events, &more, &e) < 0)
 			return cli_fail(&e);
 		deadline = UINT64_MAX;
-		json_array_foreach(json_object_get(reply, "events"), i, event)
+		json_array_foreach(events, i, event)
 		{
 			print(event, cli_given(cx, "json"));
 			any = true;

@@ -13,6 +13,7 @@
 #include "cli.h"
 #include "client.h"
 #include "events.h"
+#include "feed.h"
 #include "out.h"
 #include "reason.h"
 #include "top.h"
@@ -110,17 +111,17 @@ static bool typed(struct top *t, const char *at)
 }
 
 /* Those that have come. -errno: no more will. */
-static int tell_events(const struct top *t, struct client *c, struct err *e)
+static int tell_events(const struct top *t, struct feed *feed, struct err *e)
 {
 	for (;;) {
-		_cleanup_json_ json_t *reply = NULL;
-		int r = client_receive(c, clock_mono_ns(), &reply, NULL, e);
+		_cleanup_json_ json_t *events = NULL;
+		int r = feed_next(feed, clock_mono_ns(), &events, NULL, e);
 		const json_t *event;
 		size_t i;
 
 		if (r < 0)
 			return e->reason == CLI_REASON_TIMEOUT ? 0 : r;
-		json_array_foreach(json_object_get(reply, "events"), i, event)
+		json_array_foreach(events, i, event)
 		{
 			_cleanup_free_ char *text = event_text(event);
 			char clock[TOP_CLOCK_MAX], program[64];
@@ -149,26 +150,27 @@ static void tell_answers(const struct top *t, char before[static STATES_MAX])
 
 int top_plain(struct top *t, const char *at)
 {
-	_cleanup_(client_close) struct client c = CLIENT_INIT;
+	_cleanup_(feed_close) struct feed feed = FEED_INIT;
 	char states[STATES_MAX] = "";
 	struct err e = {0};
 	uint64_t next = 0;
 
 	(void)setvbuf(stdin, NULL, _IONBF, 0); /* poll() would not see a line that waits in a buffer */
-	if (client_open(&c, at, &e) < 0 || client_send(&c, "History", json_pack("{s:i}", "last", 0), true, &e) < 0)
+	if (feed_open(&feed, at, json_pack("{s:i}", "last", 0), true, &e) < 0)
 		return cli_fail(&e);
 	for (;;) {
-		struct pollfd fds[] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.fd = c.fd, .events = POLLIN}};
+		struct pollfd fds[] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.fd = feed.c.fd, .events = POLLIN}};
 
 		if (clock_mono_ns() >= next) {
-			if (top_ask(t, at, &e) < 0)
+			if (top_ask(t, at, &e) == 0)
+				tell_answers(t, states);
+			else if (!next || e.reason != CLI_REASON_NO_DAEMON) /* else the feed waits for a new one */
 				return cli_fail(&e);
-			tell_answers(t, states);
 			next = clock_mono_ns() + EVERY_NS;
 		}
 		(void)fflush(stdout);
 		(void)poll(fds, ARRAY_SIZE(fds), clock_ms_until(next));
-		if (fds[1].revents && tell_events(t, &c, &e) < 0)
+		if (fds[1].revents && tell_events(t, &feed, &e) < 0)
 			return cli_fail(&e);
 		if (fds[0].revents && !typed(t, at))
 			return CLI_OK;

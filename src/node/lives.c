@@ -122,6 +122,14 @@ static void life_free(struct life *l)
 
 /* ---- events --------------------------------------------------------------------------------------------------- */
 
+void lives_add_short(json_t *event)
+{
+	char reason[32];
+
+	json_get_text(event, "reason", reason, sizeof(reason));
+	(void)json_object_set_new(event, "short", json_string(reason_why_there(reason_find(reason))));
+}
+
 static void tell_followers(struct node *n, uid_t uid, pid_t pid, json_t *event)
 {
 	struct lives *v = n->lives;
@@ -133,6 +141,7 @@ static void tell_followers(struct node *n, uid_t uid, pid_t pid, json_t *event)
 	if (trouble && trouble != v->trouble)
 		log_warn("the history in %s cannot be written: %s", n->cfg.state_dir, strerror(-trouble));
 	v->trouble = trouble;
+	lives_add_short(event);
 	for (struct follower *f = v->followers; f; f = f->next)
 		if ((f->req->uid == 0 || f->req->uid == uid) && (!f->pid || f->pid == pid))
 			req_continue(f->req, json_pack("{s:[O]}", "events", event));

@@ -36,6 +36,7 @@ void lives_lost(struct node *n, pid_t pid, unsigned reason, const char *why);
 void lives_exited(struct node *n, pid_t pid); /* its shepherd has seen its end */
 
 const struct history *lives_history(const struct node *n); /* NULL: there is none */
+void lives_add_short(json_t *event); /* the reason in a few words, which the history does not store */
 /* Answers req with each event from now on that its caller may see; pid 0: of all processes. -ENOMEM */
 int lives_follow(struct node *n, struct request *req, pid_t pid) _must_check_;
 

@@ -60,7 +60,6 @@ static json_t *events_for(const struct request *req, const struct wanted *w)
 
 	for (size_t i = h ? history_count(h) : 0; i-- > 0 && json_array_size(list) < (size_t)w->last;) {
 		const struct history_line *line = history_at(h, i);
-		char reason[32];
 		json_t *event;
 
 		if ((req->uid != 0 && req->uid != line->uid) || (w->pid && w->pid != line->pid) ||
@@ -76,8 +75,7 @@ static json_t *events_for(const struct request *req, const struct wanted *w)
 			json_decref(event);
 			break;
 		}
-		json_get_text(event, "reason", reason, sizeof(reason));
-		(void)json_object_set_new(event, "short", json_string(reason_why_there(reason_find(reason))));
+		lives_add_short(event);
 		(void)json_array_append_new(list, event);
 	}
 	for (size_t i = 0, n = json_array_size(list); i < n / 2; i++) {

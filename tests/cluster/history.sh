@@ -93,6 +93,11 @@ on n1 env TERM=dumb "$python" "$work/terminal" godwit top <&8 >"$work/plain.tty"
 wait_for "it begins with the answers" 20 grep -q '^Running? Yes' "$work/plain.tty"
 on n1 godwit run true
 wait_for "an event is a line" 20 grep -q ' true [0-9]* ended on n1' "$work/plain.tty"
+godwit sandbox kill n1 daemon
+wait_for "it waits for the next daemon" 20 grep -q 'godwitd answers again' "$work/plain.tty"
+on n1 godwit run false
+wait_for "and tells that one's events" 20 grep -q ' false [0-9]* ended on n1' "$work/plain.tty"
+is "but no old one again" 1 "$(grep -c ' true [0-9]* ended on n1' "$work/plain.tty")"
 echo "trace $pid" >&8
 wait_for "a trace begins" 20 on n1 pgrep -f "^godwit trace $pid"
 printf '\003' >&8
@@ -150,6 +155,9 @@ says "also in JSON" 0 'true \u009B1m \u202E' on n1 sh -c 'godwit run true "$(pri
 says "since before 1970" 0 "true" on n1 godwit log --since 30000d
 
 echo "# a restart of the daemon"
+on n1 godwit log --follow --json --last 5000 >"$work/across" 2>"$work/across.err" &
+follower=$!
+wait_for "a follower has begun" 20 test -s "$work/across"
 start spent n1 godwit run --pin perl -e '1 until -e $ARGV[0]; select undef, undef, undef, 0.05 while 1' "$work/enough"
 wait_for "a program leaves" 20 on n1 godwit migrate "$pid" n3
 mine="[x for x in r['processes'] if x['pid'] == $pid][0]"
@@ -171,6 +179,11 @@ start becomes n1 godwit run --pin perl -e '$< = $> = 1; sleep 1000'
 expect_soon "a program of root becomes another user's" n1 Processes '{}' "[x['uid'] for x in r['processes'] if x['pid'] == $pid] == [1]"
 on n1 kill "$pid"
 wait_for "who sees its end" 20 sh -c "godwit sandbox on -u daemon n1 godwit log $pid | grep -q ended"
+
+has_followed() { on n1 godwit log --json --last 5000 | cmp -s - "$work/across"; }
+wait_for "the follower has seen each event once" 20 has_followed
+has "and has said why it waits" "godwitd has stopped" "$(cat "$work/across.err")"
+kill $follower
 
 echo "# a history that was damaged"
 printf '\xff{\n{"time_us":%s000000,"uid":0,"pid":77,"start":1,"event":"\\u001b[2J"}\n{"time' "$(date +%s)" |
