@@ -52,6 +52,12 @@ def side_by_side(*works):
     for t in threads: t.start()
     for t in threads: t.join()
     return sorted(said.items())
+def ticking(name, seed):
+    """Signals interrupt reads that wait for content."""
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, 0.01, 0.01)
+    try: return wander(name, seed, os.O_RDONLY)
+    finally: signal.setitimer(signal.ITIMER_REAL, 0)
 def in_child(work):
     r, w = os.pipe()
     if not os.fork(): os.write(w, repr(work()).encode()); os._exit(0)
@@ -185,6 +191,21 @@ def reclaimed(y: Yard, _: random.Random) -> None:
         assert (part := one_pass(g)) < 0.1, part
 
 
+def far(y: Yard, _: random.Random) -> None:
+    """Places that differ by a multiple of 4 GiB do not get each other's bytes."""
+    with guest(y) as g:
+        places, parts = [MIB + i * (4 << 30) for i in range(3)], [random.Random(i).randbytes(SIZE) for i in range(3)]
+        with open(f'{g.dir}/f', 'wb') as f:
+            for at, part in zip(places, parts):
+                os.pwrite(f.fileno(), part, at)
+
+        def crossed() -> int:
+            before = carried()
+            assert g(f'[zlib.crc32(os.pread(fd, {SIZE}, at)) for fd in [os.open("f", 0)] for at in {places}]') == list(map(zlib.crc32, parts))
+            return carried() - before
+        promises.wait_until('less than half crosses the network', lambda: crossed() < 1.5 * SIZE, 30, y.pump)
+
+
 def strict(y: Yard, _: random.Random) -> None:
     """A host that does not overcommit could not take the memory back."""
     setting = '/proc/sys/vm/overcommit_memory'
@@ -230,17 +251,18 @@ def any_step(y: Yard, rng: random.Random) -> None:
             step = rng.choice(3 * [f'wander({name!r}, {seed}, {mode})'] + [
                 f'crc({name!r}, {mode}, {1000 + rng.randrange(1 << rng.randrange(23))})',
                 f'write({name!r}, {seed}, {rng.randrange(MIB, 5 * MIB)}, {rng.choice((os.O_WRONLY | os.O_TRUNC, os.O_RDWR))})',
+                f'ticking({name!r}, {seed})',
                 f'side_by_side(lambda: wander("a", {seed}, {mode}), lambda: wander("b", 1, 0), lambda: wander("b", {seed}, 0))'])
             g.begin(step)
             if rng.random() < 0.05:
-                g.move(rng.choice(('h1', 'h2')) + str(i))
+                g.move(f'host{i}')
             assert h(step) == g.end(), f'step {i}: {step}'
             if rng.random() < 0.5:
                 change_both([f'{g.dir}/{name}', f'{h.dir}/{name}'], rng)
         assert g('crc("a"), crc("b")') == h('crc("a"), crc("b")') and g.has_stayed()
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (read_again, slow, unleased, changed, reclaimed, strict, child, any_step)}
+CASES = {c.__name__.replace('_', '-'): c for c in (read_again, slow, unleased, changed, reclaimed, far, strict, child, any_step)}
 
 
 def run(argv: list[str]) -> None:
