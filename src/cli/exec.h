@@ -11,6 +11,7 @@
 #include <termios.h>
 #include "base/err.h"
 #include "exec/exec.h"
+#include "exec/usage.h"
 #include "exec/frames.h"
 #include "exec/given.h"
 

@@ -41,6 +41,7 @@ void exec_catch_signals(const struct exec_session *s); /* but not those that the
 void exec_defer_signals(struct carrying *c); /* exec_session.defers */
 void exec_admit_signals(struct carrying *c); /* ends that, if it lasts */
 void exec_release_signals(const struct exec_session *s);
+void exec_release_stop(const struct exec_session *s); /* no command is left to take SIGTSTP first */
 bool exec_in_foreground(void); /* of the terminal at standard input */
 /* Keys go to the command's terminal as they are; that one makes lines and signals of them. */
 void exec_terminal_raw(struct carrying *c);

@@ -67,6 +67,12 @@ void exec_release_signals(const struct exec_session *s)
 		(void)signal(SIGPIPE, SIG_DFL);
 }
 
+void exec_release_stop(const struct exec_session *s)
+{
+	if (s->started && !(s->ignored >> (SIGTSTP - 1) & 1))
+		(void)signal(SIGTSTP, SIG_DFL);
+}
+
 void exec_defer_signals(struct carrying *c)
 {
 	sigset_t set;
@@ -173,14 +179,15 @@ void exec_pass_on_typed(struct carrying *c, int signo, sighandler_t ours)
 /* Once, and together with a script: its shell may continue the group at once. SIGTSTP stops no orphaned group. */
 static void stop_self(struct carrying *c)
 {
-	sigset_t set, mask;
+	sigset_t set, mask, pending;
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCONT);
 	(void)sigprocmask(SIG_BLOCK, &set, &mask);
 	exec_pass_on_typed(c, SIGTSTP, SIG_DFL);
-	if (sigpending(&set) < 0 || !sigismember(&set, SIGCONT))
+	if (sigpending(&pending) < 0 || !sigismember(&pending, SIGCONT))
 		(void)raise(SIGSTOP);
+	(void)sigtimedwait(&set, NULL, &(struct timespec){0}); /* a second SIGCONT might end the command's next stop */
 	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
 }
 

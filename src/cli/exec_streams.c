@@ -29,7 +29,7 @@
 
 #define OPEN_SECONDS 10
 #define BACKGROUND_MS 500 /* how often we look whether the terminal is ours to read */
-#define STALLED_MS 200 /* for so long a reader may hold up the end of a command that was told to end */
+#define STALLED_MS 200 /* for so long a reader may hold up a stop, or the end of a command that was told to end */
 #define SMALL 4096 /* what a pipe takes whole when poll(2) says that there is room */
 
 /* ---- what the caller has ----------------------------------------------------------------------------------------- */
@@ -153,12 +153,31 @@ static void write_output(struct carrying *c, int fd)
 	(void)!wire_exec_window_encode(&m, &c->s->f.out);
 }
 
+/* What the command has written before it stopped is to appear before the shell's prompt. The reader may have stopped.
+ */
+static void write_last_words(struct carrying *c)
+{
+	uint64_t deadline = clock_mono_ns() + STALLED_MS * NSEC_PER_MSEC;
+
+	for (int fd = 1; fd < 3; fd++) {
+		while (c->out[fd].waiting.len &&
+		       poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, clock_ms_until(deadline)) > 0) {
+			size_t before = c->out[fd].waiting.len;
+
+			write_output(c, fd);
+			if (c->out[fd].waiting.len == before)
+				break;
+		}
+	}
+}
+
 /* ---- messages ---------------------------------------------------------------------------------------------------- */
 
 static void over(struct carrying *c, enum exec_result result)
 {
 	c->over = true;
 	c->result = result;
+	exec_release_stop(c->s);
 }
 
 static int unhex(const char *text, uint8_t *out, size_t cap, size_t *ret)
@@ -351,7 +370,7 @@ static int frame(struct carrying *c, const struct wire_header *h, const uint8_t 
 		ON(EXEC_STARTED, exec_started, begun(c))
 		ON(EXEC_ERROR, exec_error, over(c, on_error(&m, c->s, e)))
 		ON(EXEC_EXIT, exec_exit, ended(c, &m))
-		ON(EXEC_STOPPED, exec_stopped, exec_stop_too(c))
+		ON(EXEC_STOPPED, exec_stopped, write_last_words(c); exec_stop_too(c))
 		ON(EXEC_DATA, exec_data, return on_data(c, &m))
 		ON(EXEC_WINDOW, exec_window, on_window(c, &m, e))
 		ON(EXEC_EOF, exec_eof, on_eof(c, m.fd))

@@ -11,6 +11,7 @@
 
 #define CONNECT_MS 5000
 #define READY_MS 12000 /* the daemon's answer, for which an executor is started */
+#define LAST_WORDS_MS 200
 #define MS(ns) ((ns) / NSEC_PER_MSEC)
 #define ID 1 /* of the one command */
 
@@ -85,7 +86,7 @@ static int ask(const struct key *k, uint64_t *ret_link, uint8_t psk[TLS_KEY_MAX]
 	if (r == -EACCES)
 		(void)err_set(e, r,
 			      "it does not know this key: the key is wrong or was revoked long ago, or that is another "
-			      "machine now, or another version of Godwit");
+			      "machine now, or another version of Godwit, or its godwitd is busy or restarting");
 	if (r == 0)
 		r = wire_client_open_encode(&m, &t.out);
 	if (r == 0)
@@ -206,6 +207,16 @@ static void write_output(struct session *s, int fd)
 	(void)!wire_exec_window_encode(&m, &s->tls.out);
 }
 
+static void await_and_write(struct session *s, struct sys_wait *w)
+{
+	for (int i = 1; i < 3; i++)
+		w->out[i] = s->out[i].waiting.len != 0;
+	sys_wait(w);
+	for (int i = 1; i < 3; i++)
+		if (w->out[i])
+			write_output(s, i);
+}
+
 /* ---- messages --------------------------------------------------------------------------------------------------- */
 
 static int on_data(struct session *s, const struct wire_exec_data *m, struct err *e)
@@ -234,11 +245,25 @@ static void begun(struct session *s)
 		say_eof(s, 0);
 }
 
+/* What the command has written before it stopped is to appear before the shell's prompt. The reader may have stopped.
+ */
+static void write_last_words(struct session *s)
+{
+	uint64_t end = sys_ms() + LAST_WORDS_MS, now;
+
+	while ((s->out[1].waiting.len || s->out[2].waiting.len) && (now = sys_ms()) < end) {
+		struct sys_wait w = {.socket = -1, .ms = (unsigned)(end - now)};
+
+		await_and_write(s, &w);
+	}
+}
+
 /* The command stands still: so do we, that the shell sees it. */
 static void stop_too(struct session *s)
 {
 	struct err e;
 
+	write_last_words(s);
 	(void)!tls_flush(&s->tls, &e); /* an error is found again */
 	if (s->tty & 1)
 		sys_raw(false);
@@ -351,27 +376,24 @@ static void pass_on_end(struct session *s)
 static int step(struct session *s, struct err *e)
 {
 	struct sys_wait w = {.socket = s->tls.socket, .ms = (unsigned)MS(EXEC_PING_NS) / 2};
-	int i, r = s->over ? 0 : keep_alive(s, e);
+	int r = s->over ? 0 : keep_alive(s, e);
 
 	if (r < 0)
 		return r;
 	pass_on_end(s);
 	w.send = !s->over && s->tls.blocked && s->tls.out.len;
 	w.in = !s->over && s->started && s->in_open && s->in_credit && s->tls.out.len < EXEC_BACKLOG;
-	for (i = 1; i < 3; i++)
-		w.out[i] = s->out[i].waiting.len != 0;
-	if (s->ended && s->tty & 1 && !w.out[1] && !w.out[2])
+	if (s->ended && s->tty & 1 && !s->out[1].waiting.len && !s->out[2].waiting.len)
 		sys_raw(false); /* ^C is for us now */
-	if (s->over)
+	if (s->over) {
 		w.socket = -1;
-	sys_wait(&w);
+		sys_release_stop();
+	}
+	await_and_write(s, &w);
 	if (s->started)
 		pass_signals(s);
 	if (w.in)
 		read_input(s);
-	for (i = 1; i < 3; i++)
-		if (w.out[i] && s->out[i].waiting.len)
-			write_output(s, i);
 	return s->over ? 0 : take_frames(s, e);
 }
 

@@ -55,6 +55,7 @@ bool sys_size(uint16_t *ret_rows, uint16_t *ret_cols); /* of the terminal */
 void sys_raw(bool raw); /* keys go to the command as they are */
 void sys_catch(void); /* from now on signals come from sys_signal() */
 bool sys_signal(int *ret_signo, bool *ret_group); /* the next one; group: the terminal sent it to all */
+void sys_release_stop(void); /* from now on ^Z stops this program at once */
 void sys_stop(void); /* this program stands still until it is told to go on */
 int sys_end(int status); /* as a process that has ended with this status of wait(2) does: its exit code, or no return */
 

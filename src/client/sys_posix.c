@@ -35,6 +35,7 @@ struct caught {
 };
 
 static int signal_pipe[2] = {-1, -1};
+static int outputs[3] = {-1, 1, 2}; /* to which we write: reopen_terminal() */
 static struct termios before;
 static bool is_raw;
 static bool before_is_shells; /* it was read in the background, where a shell may be editing its line */
@@ -197,7 +198,7 @@ long sys_write(int fd, const void *p, size_t n)
 {
 	struct stat st;
 	bool file = fstat(fd, &st) == 0 && S_ISREG(st.st_mode);
-	ssize_t r = write(fd, p, file || n < SMALL ? n : SMALL);
+	ssize_t r = write(outputs[fd], p, file || n < SMALL ? n : SMALL);
 
 	if (r >= 0)
 		return (long)r;
@@ -212,6 +213,20 @@ void sys_end_output(void)
 
 	if (null >= 0)
 		(void)dup2(null, 1);
+	if (outputs[1] != 1)
+		(void)close(outputs[1]);
+	outputs[1] = 1;
+}
+
+/* poll(2) calls a terminal ready if it has room for one byte, and a write that waits would keep us from pinging. So we
+ * write by a descriptor of our own, which does not block. After su, only the name /dev/tty lets us open one. Opening a
+ * master would make a new terminal. */
+static int reopen_terminal(int fd)
+{
+	const char *name = tcgetsid(fd) == getsid(0) ? "/dev/tty" : ttyname(fd);
+	int own = name && !ptsname(fd) ? open(name, O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC) : -1;
+
+	return own < 0 ? fd : own;
 }
 
 void sys_look(uint8_t *ret_open, uint8_t *ret_tty, bool *ret_merged)
@@ -224,6 +239,8 @@ void sys_look(uint8_t *ret_open, uint8_t *ret_tty, bool *ret_merged)
 			*ret_open |= (uint8_t)(1 << i);
 		else
 			(void)!open("/dev/null", O_RDWR); /* so that nothing of ours gets that number */
+	for (int i = 1; i < 3; i++)
+		outputs[i] = isatty(i) ? reopen_terminal(i) : i;
 	*ret_merged = (*ret_open & 6) == 6 && fstat(1, &a) == 0 && fstat(2, &b) == 0 && a.st_dev == b.st_dev &&
 		      a.st_ino == b.st_ino;
 	if (!(*ret_open & 1) || !isatty(0) || !isatty(1) || tcgetattr(0, &before) < 0)
@@ -287,6 +304,14 @@ void sys_catch(void)
 			(void)sigaction(signals[i].here, &sa, NULL);
 }
 
+void sys_release_stop(void)
+{
+	struct sigaction old;
+
+	if (sigaction(SIGTSTP, NULL, &old) == 0 && old.sa_handler != SIG_IGN && old.sa_handler != SIG_DFL)
+		(void)signal(SIGTSTP, SIG_DFL);
+}
+
 bool sys_signal(int *ret_signo, bool *ret_group)
 {
 	struct caught c;
@@ -320,6 +345,9 @@ void sys_stop(void)
 	typed = 0;
 	if (sigpending(&set) < 0 || !sigismember(&set, SIGCONT))
 		(void)raise(SIGSTOP);
+	/* Our caller continues the command. A second SIGCONT might end its next stop. */
+	if (sigaction(SIGCONT, &(struct sigaction){.sa_handler = SIG_IGN}, &old) == 0)
+		(void)sigaction(SIGCONT, &old, NULL);
 	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
 }
 

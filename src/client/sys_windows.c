@@ -28,6 +28,7 @@ static struct stream streams[3];
 static HANDLE socket_event, signal_event;
 static volatile LONG interrupts;
 static DWORD mode_in, mode_out;
+static UINT page_in, page_out; /* the console's code pages, which outlast us */
 static bool catching, is_raw;
 
 /* ---- begin ------------------------------------------------------------------------------------------------------ */
@@ -73,6 +74,12 @@ static bool begin(struct stream *s)
 	return true;
 }
 
+static void restore_pages(void)
+{
+	(void)SetConsoleCP(page_in);
+	(void)SetConsoleOutputCP(page_out);
+}
+
 int sys_begin(struct err *e)
 {
 	static const DWORD names[3] = {STD_INPUT_HANDLE, STD_OUTPUT_HANDLE, STD_ERROR_HANDLE};
@@ -82,6 +89,10 @@ int sys_begin(struct err *e)
 		return err_set(e, -EIO, "Windows has no sockets for us");
 	for (int i = 0; i < 3; i++)
 		streams[i].handle = GetStdHandle(names[i]);
+	page_in = GetConsoleCP();
+	page_out = GetConsoleOutputCP();
+	if (page_out && atexit(restore_pages) == 0)
+		(void)SetConsoleOutputCP(CP_UTF8);
 	socket_event = WSACreateEvent();
 	signal_event = CreateEvent(NULL, TRUE, FALSE, NULL);
 	return socket_event && signal_event ? 0 : err_set(e, -ENOMEM, "out of memory");
@@ -178,8 +189,7 @@ void sys_wait(struct sys_wait *w)
 	list[n++] = signal_event;
 	if (w->socket >= 0) {
 		/* Whatever is there already is told again. */
-		(void)WSAEventSelect((SOCKET)w->socket, socket_event,
-				     FD_READ | FD_CLOSE | FD_CONNECT | (w->send ? FD_WRITE : 0));
+		(void)WSAEventSelect((SOCKET)w->socket, socket_event, FD_READ | FD_CLOSE | (w->send ? FD_WRITE : 0));
 		list[n++] = socket_event;
 	}
 	if (w->in && begin(&streams[0])) {
@@ -280,7 +290,6 @@ void sys_raw(bool raw)
 	(void)SetConsoleMode(streams[1].handle,
 			     raw ? mode_out | ENABLE_PROCESSED_OUTPUT | ENABLE_VIRTUAL_TERMINAL_PROCESSING : mode_out);
 	(void)SetConsoleCP(CP_UTF8);
-	(void)SetConsoleOutputCP(CP_UTF8);
 }
 
 /* ---- signals: of those, Windows has ^C and ^Break --------------------------------------------------------------- */
@@ -314,6 +323,10 @@ bool sys_signal(int *ret_signo, bool *ret_group)
 void sys_end_output(void)
 {
 	/* The reader sees the end when this program ends. */
+}
+
+void sys_release_stop(void)
+{
 }
 
 void sys_stop(void)

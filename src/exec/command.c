@@ -141,6 +141,14 @@ bool command_finish(struct command *c)
 
 /* ---- the keeper -------------------------------------------------------------------------------------------------- */
 
+static void tell_stopped(struct command *c, int signo)
+{
+	const struct wire_exec_stopped m = {.id = c->id, .signo = signo};
+
+	c->executor->paused = c->executor->client;
+	(void)!wire_exec_stopped_encode(&m, link_out(c->executor->link));
+}
+
 int command_signal(struct executor *x, const struct wire_exec_signal *m)
 {
 	struct command *c = command_find(x, m->id);
@@ -151,6 +159,10 @@ int command_signal(struct executor *x, const struct wire_exec_signal *m)
 	if (!c)
 		return 0;
 	(void)!send(c->keeper.fd, &o, sizeof(o), MSG_NOSIGNAL | MSG_DONTWAIT);
+	if (m->signo == SIGTSTP && c->ended) { /* only its output is left, and its caller waits to hear of a stop */
+		tell_stopped(c, SIGTSTP);
+		executor_flush(x);
+	}
 	/* A client then gives up the rest, which it must not for a signal that the command has handled. */
 	if (exec_asks_for_end(m->signo) && (!x->client || c->ended))
 		c->interrupted = m->signo;
@@ -181,7 +193,6 @@ static void on_note(struct command *c, const struct keeper_note *n)
 {
 	struct executor *x = c->executor;
 	struct wire_exec_started started = {.id = c->id, .pid = n->value};
-	struct wire_exec_stopped stopped = {.id = c->id, .signo = n->value};
 	struct wire_exec_data place = {
 	    .id = c->id, .fd = (uint8_t)n->value, .data = {(const uint8_t *)&n->place, sizeof(n->place)}};
 
@@ -207,8 +218,8 @@ static void on_note(struct command *c, const struct keeper_note *n)
 		(void)!wire_exec_data_encode(&place, link_out(x->link));
 		break;
 	case NOTE_STOPPED:
-		x->paused = x->client;
-		(void)!wire_exec_stopped_encode(&stopped, link_out(x->link));
+		streams_drain(c); /* an editor has just given the screen back */
+		tell_stopped(c, n->value);
 		break;
 	case NOTE_ENDED:
 		c->ended = true;

@@ -70,6 +70,8 @@ void streams_init(struct command *c, uint32_t window); /* none is open */
 int streams_make(struct command *c, const struct wire_exec_start *m, struct keeper_start *s, char *tty,
 		 size_t cap) _must_check_;
 int streams_watch(struct command *c) _must_check_; /* from now on they are served; -ENOMEM */
+void streams_drain(
+    struct command *c); /* what it has written goes with what is sent next, as far as the caller has room */
 void streams_close(struct command *c);
 uint64_t streams_end_input(struct command *c); /* how many bytes of it were read */
 void streams_want_input(struct command *c); /* before it has begun */

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * What the parts of remote execution agree on: godwit exec, the broker of its user (godwit-execd), and the executor.
- * Must not: need more than src/base and src/wire, for godwit exec is not to load what only links need.
+ * Must not: need more than src/base and src/wire, for godwit exec is not to load what only links need; or a header
+ * that Windows lacks, as the client includes this one.
  */
 #ifndef GODWIT_EXEC_EXEC_H
 #define GODWIT_EXEC_EXEC_H
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/resource.h>
 #include "../base/clock.h"
 
 #define EXEC_CHUNK (64 * 1024) /* bytes of one EXEC_DATA */
@@ -31,18 +31,6 @@ enum exec_more { EXEC_MORE_NONE, EXEC_MORE_OTHERS, EXEC_MORE_OWN };
 static inline bool exec_asks_for_end(int signo)
 {
 	return signo == 1 || signo == 2 || signo == 3 || signo == 15; /* HUP, INT, QUIT, TERM, as Linux numbers them */
-}
-
-/* What a command has used, and those of its descendants for which somebody has waited. */
-struct exec_usage {
-	uint64_t user_us, system_us, max_rss_kb;
-};
-
-static inline struct exec_usage exec_usage_of(const struct rusage *u)
-{
-	return (struct exec_usage){.user_us = (uint64_t)u->ru_utime.tv_sec * 1000000 + (uint64_t)u->ru_utime.tv_usec,
-				   .system_us = (uint64_t)u->ru_stime.tv_sec * 1000000 + (uint64_t)u->ru_stime.tv_usec,
-				   .max_rss_kb = (uint64_t)u->ru_maxrss};
 }
 
 #endif

@@ -20,6 +20,7 @@
 #include "../base/err.h"
 #include "exec.h"
 #include "place.h"
+#include "usage.h"
 
 /* What the command is to find. */
 struct keeper_start {

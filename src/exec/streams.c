@@ -123,22 +123,40 @@ void streams_until_quiet(struct command *c)
 	c->deadline = loop_add_timer(c->executor->loop, clock_mono_ns() + QUIET_NS, quiet, c);
 }
 
+/* Returns as read(2) does. It must have credit. */
+static ssize_t outlet_forward(struct outlet *o)
+{
+	static uint8_t bytes[EXEC_CHUNK];
+	struct wire_exec_data m = {.id = o->command->id, .fd = o->number};
+	ssize_t n = read(o->fd, bytes, o->credit < sizeof(bytes) ? (size_t)o->credit : sizeof(bytes));
+
+	if (n <= 0)
+		return n;
+	m.data = (struct wire_bytes){bytes, (size_t)n};
+	o->credit -= (uint64_t)n;
+	(void)!wire_exec_data_encode(&m, link_out(o->command->executor->link));
+	outlet_watch(o);
+	return n;
+}
+
+void streams_drain(struct command *c)
+{
+	for (struct outlet *o = c->out; o < c->out + 2; o++) {
+		while (o->fd >= 0 && o->credit && outlet_forward(o) > 0)
+			;
+	}
+}
+
 static void outlet_event(void *arg, int fd, uint32_t events)
 {
 	struct outlet *o = arg;
 	struct command *c = o->command;
 	struct executor *x = c->executor;
-	struct wire_exec_data m = {.id = c->id, .fd = o->number};
-	static uint8_t bytes[EXEC_CHUNK];
-	ssize_t n = read(fd, bytes, o->credit < sizeof(bytes) ? (size_t)o->credit : sizeof(bytes));
+	ssize_t n = outlet_forward(o);
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
 	if (n > 0) {
-		m.data = (struct wire_bytes){bytes, (size_t)n};
-		o->credit -= (uint64_t)n;
-		(void)!wire_exec_data_encode(&m, link_out(x->link));
-		outlet_watch(o);
 		if (o == c->terminal)
 			streams_until_quiet(c);
 		if (command_finish(c))

@@ -43,9 +43,9 @@ class Terminal:
     def size(self, rows, cols, fd=None):
         fcntl.ioctl(self.fd if fd is None else fd, termios.TIOCSWINSZ, struct.pack('HHHH', rows, cols, 0, 0))
 
-    def until(self, word):
+    def until(self, word, seconds=WAIT):
         """Waits until the word has been written; forgets what came up to it."""
-        end = time.monotonic() + WAIT
+        end = time.monotonic() + seconds
         while word not in self.text:
             if not select.select([self.fd], [], [], max(0, end - time.monotonic()))[0]:
                 return False
@@ -203,11 +203,45 @@ def left_in_the_background():
     t.waits()
 
 
+def behind_a_pager(by=('godwit', 'exec')):
+    """The command has ended, and its output waits for the reader: all of it here, or a part there. A ^Z that crosses the news of that end is lost."""
+    script = 'set -m; "$@" | (head -c1 >/dev/null; echo shown; read -r <&2; wc -c); echo stopped; fg'
+    for size in 300001, 700001:
+        t = Terminal('head', '-c', str(size), '/dev/zero', script=script, by=by)
+        check('it begins', t.until(b'shown'), t.text)
+        end = time.monotonic() + WAIT
+        while subprocess.run(['pgrep', '-xf', f'head -c {size} /dev/zero'], capture_output=True).stdout and time.monotonic() < end:
+            select.select([], [], [], 0.02)
+        for _ in range(3):
+            t.key(b'\x1a')
+            if stopped := t.until(b'stopped', 10):
+                break
+        check('^Z stops the pipeline', stopped, t.text)
+        t.key(b'\r' if stopped else b'\x03')
+        check('it goes on', stopped and t.until(b'%d' % (size - 1)) and t.waits() == 0, t.text)
+
+
+def last_words(by=('godwit', 'exec')):
+    """An editor gives the screen back before it stops."""
+    t = Terminal('sh', '-c', 'for i in $(seq 20); do printf "%2000s(" ""; kill -STOP $$; done', by=by,
+                 script='set -m; "$@"; ' + 20 * 'printf ")"; fg >/dev/null; ')
+    status = t.waits()
+    order = bytes(c for c in t.text if c in b'()')
+    check('they come before the prompt', status == 0 and order == b'()' * 20, (status, order))
+
+
+def stalled_terminal(by):
+    """For longer than the node waits for a word."""
+    t = Terminal('--no-tty', 'sh', '-c', 'yes $(seq -s "" 20) | head -n 50000; echo END', by=by)
+    select.select([], [], [], 14)  # this is how slow the terminal is
+    check('the command lives on', t.until(b'END') and t.waits() == 0, t.text[-200:])
+
+
 def by_the_client():
     with tempfile.NamedTemporaryFile() as key:
         subprocess.run([os.path.join(BIN, 'godwit'), 'sandbox', 'on', '--name', NAME, 'n1', 'godwit', 'client', 'add', '--user', 'games'],
                        check=True, stdout=key, stderr=subprocess.DEVNULL)
-        for case in in_a_script, from_the_background:
+        for case in in_a_script, from_the_background, behind_a_pager, last_words, stalled_terminal:
             case(('godwit-client', '--config', key.name, '--dir', '/'))
 
 
@@ -251,7 +285,7 @@ def main():
         subprocess.run([*sandbox, 'up', '--name', NAME, '2'], check=True, stdout=subprocess.DEVNULL)
         os.chdir('/')
         for case in (a_terminal_there, keys, interrupt, size_changes, job_control, output_elsewhere, in_a_script, two_at_once, slow_terminal, errors_held,
-                     in_another_session, from_the_background, left_in_the_background, by_the_client):
+                     in_another_session, from_the_background, left_in_the_background, behind_a_pager, last_words, by_the_client):
             print(f'# {case.__name__.replace("_", " ")}', flush=True)
             case()
     finally:

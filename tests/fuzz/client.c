@@ -79,6 +79,10 @@ void sys_end_output(void)
 {
 }
 
+void sys_release_stop(void)
+{
+}
+
 void sys_stop(void)
 {
 	must(!world.raw);
