@@ -44,7 +44,7 @@ Whoever has the key can do so: store it in _~/.godwit-client_ with mode 0600.
 The command's own. If a signal ends the command, the same one ends *godwit-client*.
 
 *125*
-	The command was not begun, or the link was lost; the message says which.
+	The command was not begun, the link was lost, or the output could not be written or the input read; the message says which.
 
 *126*
 	The command cannot be executed.
