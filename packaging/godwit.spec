@@ -51,7 +51,7 @@ if [ $1 -eq 1 ]; then systemctl preset godwit-launcher.service godwitd.service |
 
 # Before Godwit is removed, all programs go to where they were started.
 %preun
-if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
+if [ $1 -eq 0 ]; then
 	if [ -S /run/godwit/control.sock ]; then
 		if godwit node drain --wait --timeout 2m; then
 			touch /run/godwit/empty
@@ -59,11 +59,12 @@ if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
 			echo "godwit: what is not home yet goes on where it is, until one of its machines is shut down" >&2
 		fi
 	fi
-	systemctl disable --now godwit-launcher.service godwitd.service || :
+	if [ -d /run/systemd/system ]; then systemctl disable --now godwit-launcher.service godwitd.service || :; fi
 fi
 
 # An upgrade restarts the daemons and nothing else: guests and programs that are away go on.
 %postun
+if [ $1 -eq 0 ]; then rm -f /var/lib/godwit/drained; fi
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 	if [ $1 -ge 1 ]; then
@@ -72,7 +73,6 @@ if [ -d /run/systemd/system ]; then
 		umount -l /run/godwit/cluster 2>/dev/null || :
 		! grep -q '^godwit /mfs fuse' /proc/mounts || umount -l /mfs || :
 		rmdir /mfs 2>/dev/null || :
-		rm -f /var/lib/godwit/drained
 		if [ -e /run/godwit/empty ]; then
 			systemctl stop godwit-guests.service godwit-helpers.service godwit-evacuate.service || :
 			rm -rf /run/godwit
