@@ -59,6 +59,9 @@ static size_t first_unseen(const struct feed *f, const json_t *events)
 		if (is_same_event(json_array_get(events, k - 1), f->last))
 			return k;
 	}
+	if (f->last)
+		(void)fprintf(stderr,
+			      "godwit: its history does not reach back to the last event shown; some may be missing\n");
 	while (i > 0 && out_num(json_array_get(events, i - 1), "time_us") > seen_us)
 		i--;
 	return i;
@@ -71,7 +74,8 @@ static int await_daemon(struct feed *f, json_t **ret, bool *ret_more, struct err
 	int r;
 
 	(void)fflush(stdout);
-	(void)fprintf(stderr, "godwit: godwitd has stopped; waiting up to %d s for it\n", RESTART_SECONDS);
+	(void)fprintf(stderr, "godwit: godwitd has stopped; waiting up to %d s for it, or for Ctrl-C\n",
+		      RESTART_SECONDS);
 	(void)json_object_set_new(f->params, "last", json_integer(MISSED_MOST));
 	do {
 		client_close(&f->c);

@@ -246,7 +246,7 @@ const struct cli_verb cli_verbs[] = {
 		.name = "log", .args = "[PID]", .summary = "tell what has happened to your processes",
 		.text = "A line for each time that one was begun by godwit run, moved, was refused by a node, came home, ended, or was lost with its "
 			"host, the newest last. root sees those of all users. A node knows the processes that were started on it. "
-			"If godwitd stops, --follow waits up to a minute for the next one, and misses none of its events.",
+			"If godwitd stops, --follow waits up to a minute for the next one, and goes on.",
 		.options = OPTIONS({'f', "follow", NULL, "go on with what happens, until an interrupt"},
 			{0, "since", "TIME", "only what is not older than that, as 30m, 2h or 1d"},
 			{0, "last", "N", "at most so many events (default: 1000)"}, OPT_JSON),
