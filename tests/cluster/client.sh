@@ -129,7 +129,7 @@ if [ -n "${GODWIT_WINDOWS_CLIENT:-}" ] && command -v wine >/dev/null; then
 	w() { (cd / && timeout 120 godwit sandbox on n1 env -i PATH="$PATH" LANG=C.UTF-8 HOME="$work/wine" WINEPREFIX="$work/wine/p" WINEDEBUG=-all \
 		wine "$GODWIT_WINDOWS_CLIENT" --config "Z:$key" --dir "$work/shared" "$@" 2>"$work/wine.err"); }
 	is "it runs as the user of the key" games "$(w id -un </dev/null)"
-	is "its input and output" "a b" "$(printf 'a b' | w cat)"
+	is "its input and output" "a b 0" "$(printf 'a b' | w cat; echo " $?")"
 	is "arguments in any script" "Größe 日本" "$(w echo Größe 日本 </dev/null)"
 	w cat <"$work/big" >"$work/big.out"
 	is "64 MB there and back" "$(sha256sum <"$work/big")" "$(sha256sum <"$work/big.out")"
