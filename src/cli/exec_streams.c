@@ -153,8 +153,7 @@ static void write_output(struct carrying *c, int fd)
 	(void)!wire_exec_window_encode(&m, &c->s->f.out);
 }
 
-/* What the command has written before it stopped is to appear before the shell's prompt. The reader may have stopped.
- */
+/* What the command has written before it stopped is to appear before the shell's prompt. */
 static void write_last_words(struct carrying *c)
 {
 	uint64_t deadline = clock_mono_ns() + STALLED_MS * NSEC_PER_MSEC;

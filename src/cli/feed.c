@@ -86,7 +86,7 @@ static int await_daemon(struct feed *f, json_t **ret, bool *ret_more, struct err
 			r = client_receive(&f->c, clock_mono_ns() + ANSWER_SECONDS * NSEC_PER_SEC, ret, ret_more, e);
 	} while (r < 0 && (e->reason == CLI_REASON_NO_DAEMON || e->reason == CLI_REASON_TIMEOUT) &&
 		 clock_mono_ns() < deadline);
-	if (r < 0 && e->reason == CLI_REASON_TIMEOUT) /* that would mean that no event has come yet */
+	if (r < 0 && e->reason == CLI_REASON_TIMEOUT) /* callers take a timeout for "no event yet" */
 		e->reason = CLI_REASON_NO_DAEMON;
 	if (r == 0)
 		(void)fprintf(stderr, "godwit: godwitd answers again\n");

@@ -207,13 +207,17 @@ static void write_output(struct session *s, int fd)
 	(void)!wire_exec_window_encode(&m, &s->tls.out);
 }
 
-static void await_and_write(struct session *s, struct sys_wait *w)
+static void await_room(const struct session *s, struct sys_wait *w)
 {
 	for (int i = 1; i < 3; i++)
 		w->out[i] = s->out[i].waiting.len != 0;
 	sys_wait(w);
+}
+
+static void write_ready(struct session *s, const struct sys_wait *w)
+{
 	for (int i = 1; i < 3; i++)
-		if (w->out[i])
+		if (w->out[i] && s->out[i].waiting.len)
 			write_output(s, i);
 }
 
@@ -245,8 +249,7 @@ static void begun(struct session *s)
 		say_eof(s, 0);
 }
 
-/* What the command has written before it stopped is to appear before the shell's prompt. The reader may have stopped.
- */
+/* What the command has written before it stopped is to appear before the shell's prompt. */
 static void write_last_words(struct session *s)
 {
 	uint64_t end = sys_ms() + LAST_WORDS_MS, now;
@@ -254,7 +257,8 @@ static void write_last_words(struct session *s)
 	while ((s->out[1].waiting.len || s->out[2].waiting.len) && (now = sys_ms()) < end) {
 		struct sys_wait w = {.socket = -1, .ms = (unsigned)(end - now)};
 
-		await_and_write(s, &w);
+		await_room(s, &w);
+		write_ready(s, &w);
 	}
 }
 
@@ -389,11 +393,12 @@ static int step(struct session *s, struct err *e)
 		w.socket = -1;
 		sys_release_stop();
 	}
-	await_and_write(s, &w);
+	await_room(s, &w);
 	if (s->started)
 		pass_signals(s);
 	if (w.in)
 		read_input(s);
+	write_ready(s, &w); /* behind a signal, which may be why the reader has gone */
 	return s->over ? 0 : take_frames(s, e);
 }
 

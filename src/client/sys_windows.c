@@ -327,6 +327,7 @@ void sys_end_output(void)
 
 void sys_release_stop(void)
 {
+	/* There is no ^Z. */
 }
 
 void sys_stop(void)

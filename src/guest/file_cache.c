@@ -8,7 +8,7 @@
  * checksum with the question (FILE_GUESS). Home reads the file as ever, and answers FILE_SAME or with the content. So a
  * wrong guess takes no further trip.
  *
- * To keep bytes takes about as long as a fast network needs to bring them. There we keep only what comes a second time.
+ * Storing bytes costs about as much as fetching them over a fast network. There we store only what comes twice.
  */
 #include "lent.h"
 #include "link.h"
