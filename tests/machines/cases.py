@@ -370,7 +370,9 @@ def job_limits(at: Nodes) -> str:
     pid = home.run('systemctl show --property=MainPID --value large').strip()
     home.run('godwit', 'migrate', pid, host.name)
     home.wait('the guest comes home and ends there', lambda: home.ask('systemctl is-active large').stdout != 'active\n', 900)
-    said = home.run("journalctl -q -u large -o cat")
+    journal = 'journalctl -q -u large -o cat'
+    home.wait('systemd has logged its result', lambda: bool(re.search('Failed with result|Deactivated successfully', home.run(journal))))
+    said = home.run(journal)
     if 'oom-kill' not in said:
         raise Failed(f'the job with MemoryMax=60M did not end by that\n{said}')
     return f'given 25 % of a processor by its job, a guest used {share:.0%}; one that grew over MemoryMax= of its job ended by that'
