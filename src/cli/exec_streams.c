@@ -159,7 +159,7 @@ static void write_last_words(struct carrying *c)
 	uint64_t deadline = clock_mono_ns() + STALLED_MS * NSEC_PER_MSEC;
 
 	for (int fd = 1; fd < 3; fd++) {
-		while (c->out[fd].waiting.len &&
+		while (c->out[fd].waiting.len && clock_mono_ns() < deadline &&
 		       poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, clock_ms_until(deadline)) > 0) {
 			size_t before = c->out[fd].waiting.len;
 

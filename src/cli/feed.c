@@ -16,7 +16,6 @@
 #define RESTART_SECONDS 60
 #define ANSWER_SECONDS 10
 #define RETRY_MS 100
-#define MISSED_MOST 5000 /* all that History gives */
 
 static int ask_history(struct feed *f, bool follow, struct err *e)
 {
@@ -76,7 +75,7 @@ static int await_daemon(struct feed *f, json_t **ret, bool *ret_more, struct err
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "godwit: godwitd has stopped; waiting up to %d s for it, or for Ctrl-C\n",
 		      RESTART_SECONDS);
-	(void)json_object_set_new(f->params, "last", json_integer(MISSED_MOST));
+	(void)json_object_set_new(f->params, "last", json_integer(FEED_EVENTS_MOST));
 	do {
 		client_close(&f->c);
 		(void)poll(NULL, 0, RETRY_MS);

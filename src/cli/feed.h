@@ -5,6 +5,8 @@
 
 #include "client.h"
 
+#define FEED_EVENTS_MOST 5000 /* that History gives at once */
+
 struct feed {
 	struct client c; /* its descriptor is ready when events have come */
 	const char *at;

@@ -37,7 +37,8 @@ static int params(struct cli *cx, json_t **ret, struct err *e)
 
 	if ((cx->argc && cli_pid(cx->argv[0], &pid, e) < 0) ||
 	    (cli_given(cx, "since") && cli_seconds(cli_value(cx, "since"), &seconds, e) < 0) ||
-	    (cli_given(cx, "last") && cli_number(cli_value(cx, "last"), "number of events", 0, 5000, &last, e) < 0)) {
+	    (cli_given(cx, "last") &&
+	     cli_number(cli_value(cx, "last"), "number of events", 0, FEED_EVENTS_MOST, &last, e) < 0)) {
 		json_decref(p);
 		return e->code;
 	}

@@ -112,7 +112,7 @@ void cache_rest(struct cache *c)
 	c->held_n = 0;
 }
 
-/* It is about to be written. False: there is no memory, for which a page fault might wait. */
+/* Gets the pages before they are written, as a page fault might wait for memory. False: there is none. */
 static bool hold_slot(struct cache *c, uint32_t slot)
 {
 	for (uint32_t i = c->held_n; i-- > 0;) {

@@ -8,7 +8,7 @@
  * checksum with the question (FILE_GUESS). Home reads the file as ever, and answers FILE_SAME or with the content. So a
  * wrong guess takes no further trip.
  *
- * Storing bytes costs about as much as fetching them over a fast network. There we store only what comes twice.
+ * Storing bytes costs us about as much as receiving them. So on a fast network we store only what comes twice.
  */
 #include "lent.h"
 #include "link.h"
@@ -60,15 +60,16 @@ static void begin_cache(struct agent *a)
 static void keep_bytes(struct agent *a, const struct guest_file *f, uint64_t at, struct wire_bytes b,
 		       enum cache_takes if_fast)
 {
-	enum cache_takes takes = link_is_slow(a->link) ? CACHE_TAKES_ALL : if_fast;
 	struct files *all = a->files;
 	uint64_t first = at < CACHE_BLOCK ? CACHE_BLOCK - at : 0;
+	enum cache_takes takes;
 
 	if (!f->cached.file || b.len <= first || at > AT_MOST)
 		return;
+	takes = link_is_slow(a->link) ? CACHE_TAKES_ALL : if_fast;
 	if (!all->cache_tried && takes != CACHE_TAKES_NONE)
 		begin_cache(a);
-	if (all->cache && lent_look_soon(a)) /* cache_rest() */
+	if (all->cache && lent_look_soon(a)) /* that calls cache_rest() */
 		cache_put(all->cache, (struct cache_place){f->cached.file, at + first}, b.data + first, b.len - first,
 			  takes);
 }
