@@ -3,8 +3,9 @@
 """What it costs to begin a program by godwit run: at home, and on another node.
 
 Promise: both in turn, one after the other, by the same loop on the same node. The CPU time is that of the whole machine, so nothing
-else may run. Must not: count what it takes to enter a node.
+else may run. Must not: count what it takes to enter a node, or a program that ended before its move.
 """
+import json
 import subprocess
 import sys
 
@@ -16,7 +17,7 @@ begin = time.monotonic()
 for i in range(times): subprocess.run(command, check=True)
 print((time.monotonic() - begin) / times)
 '''
-COMPUTE = ['/usr/bin/perl', '-e', '$n += $_ for 1 .. 2e6']  # some 50 ms
+COMPUTE = ['/usr/bin/perl', '-e', '$n += $_ for 1 .. 6e6']  # some 130 ms; it leaves home after 50
 WAYS = {'computes at home': ['godwit', 'run', '--home', *COMPUTE], 'computes away': ['godwit', 'run', '--node', 'n2', *COMPUTE],
         'home': ['godwit', 'run', '--home', 'sleep', '0.2'], 'away': ['godwit', 'run', '--node', 'n2', 'sleep', '0.2'],
         'short': ['godwit', 'run', 'true'], 'alone': ['true']}
@@ -28,16 +29,24 @@ def cpu_ms():
     return (sum(ticks[:3]) + sum(ticks[5:7])) * 10  # without idle and waiting; USER_HZ is 100
 
 
+def last_have_moved(sandbox: measure.Sandbox, times: int) -> bool:
+    events = [json.loads(line) for line in sandbox.call('godwit', '--at', 'n1', 'log', '--json', '--last', '5000').splitlines()]
+    begun = [e['pid'] for e in events if e['event'] == 'begun'][-times:]
+    return len(set(begun) & {e['pid'] for e in events if e['event'] == 'moved'}) == times
+
+
 def bench():
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], times=(40, 'programs in a round'))
     results = measure.Results(a.out)
     took, used = {way: [] for way in WAYS}, {way: [] for way in WAYS}
     with measure.Sandbox(2) as sandbox:
-        for _, way in measure.turns(a.rounds + 1, list(WAYS)):
+        for i, way in measure.turns(a.rounds + 1, list(WAYS)):
             before = cpu_ms()
             out = sandbox.call(*sandbox.on('n1', sys.executable, '-c', LOOP, str(a.times), *WAYS[way]), stdin=subprocess.DEVNULL, timeout=600)
             used[way].append((cpu_ms() - before) / a.times)
             took[way].append(float(out) * 1000)
+            if i and way.endswith('away') and not last_have_moved(sandbox, a.times):
+                raise measure.Failed(f'{" ".join(WAYS[way])} has ended before its move')
     took, used = ({way: v[1:] for way, v in x.items()} for x in (took, used))  # the first round warms up
     results.row('begun on another node instead of at home: CPU time of both nodes', [x - y for x, y in zip(used['away'], used['home'])], 'ms')
     results.row('the same: time until a program that sleeps has ended', [x - y for x, y in zip(took['away'], took['home'])], 'ms', target=10)
