@@ -87,15 +87,6 @@ for i in range(10000):
 os.close(fd)
 print(zlib.crc32(open('records', 'rb').read()))
 '''
-COLUMNS = '''
-import os, zlib
-open('go').readline()
-fds = [os.open(name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC) for name in ('left', 'right')]
-for i in range(40000):
-    os.lseek(fds[i % 2], i * 37 % 999 * 500, os.SEEK_SET)
-    os.write(fds[i % 2], b'%9d\\n' % sum(range(i, i + 300)) * 50)
-print([zlib.crc32(open(name, 'rb').read()) for name in ('left', 'right')])
-'''
 ARRAYS = '''
 import os, random, zlib
 open('go').readline()
@@ -192,7 +183,6 @@ PROGRAMS = {
     'python3 with an idle thread, logging to a file and to a terminal': (['python3', '-c', IDLE_THREAD + CONSOLE], None),
     'python3 with stdout and stderr into a pipe': (['python3', '-c', BOTH], None),
     'python3 writing records': (['python3', '-c', RECORDS], None),
-    'python3 writing records into two files': (['python3', '-c', COLUMNS], None),
     'python3 saving and loading arrays': (['python3', '-c', ARRAYS], None),
     'grep, twice': (['grep', '-c', 'e.*e.*e.*z', 'go', 'text', 'text'], None),
     'python3 going through a file six times': (['python3', '-c', PASSES], None),
@@ -293,13 +283,12 @@ def once(yard, directory, name, host, direct=False):
 def bench():
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], mib=(1024, 'size of the file for sha256sum'), dir=('', 'where the files are'),
                           programs=('', 'names, with semicolons between; none: all'), direct=(0, '1: the host opens the files itself'),
-                          copies=(60, 'of 1.2 MB that make up the text'),
                           crowd=(0, 'idle processes at home, with 40 descriptors each'),
                           leases=(1, '0: the input is open for writing elsewhere, and gets none'), **network.OPTIONS)
     results = measure.Results(a.out)
     with tempfile.TemporaryDirectory(dir=a.dir or None) as directory, crowd(a.crowd, 40), network.network(a.mbit, a.us), \
             contextlib.ExitStack() as writers:
-        fill(directory, a.mib, a.copies)
+        fill(directory, a.mib)
         for name in () if a.leases else ('text', 'short', 'big', 'table.csv', 'table.db'):
             writers.enter_context(open(f'{directory}/{name}', 'r+b'))
         yard = Yard()

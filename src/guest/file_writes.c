@@ -17,7 +17,6 @@
 #include "memory.h"
 #include "served.h"
 #include "signals.h"
-#include "streams.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -135,8 +134,6 @@ static int put_window(struct agent *a, struct window_writes *all)
 	while (r == 0 && window_next_write(all, &w)) {
 		struct guest_file *f = lent_by_fd(a, w.fd);
 
-		if (w.seeks && f && f->in_window && positions_are_movable(a, f))
-			r = positions_move(a, f, w.at);
 		/* Only a guest that has scribbled on the window names another file or place. */
 		if (!w.content.len || !f || !f->in_window || (f->pipe.heard_ns && w.placed) || w.at > AT_MOST)
 			continue;
@@ -185,10 +182,8 @@ static int64_t position_behind(const struct guest_file *f, struct window_writes 
 
 	if (!f->has_position)
 		return WINDOW_UNPLACED;
-	while (window_next_write(&all, &w)) {
-		if (w.fd == f->fd && !w.placed)
-			position = w.seeks ? w.at : position + w.content.len;
-	}
+	while (window_next_write(&all, &w))
+		position += w.fd == f->fd && !w.placed ? w.content.len : 0;
 	return (int64_t)position;
 }
 
@@ -223,14 +218,12 @@ int writes_put(struct agent *a)
 static void on_flush(void *arg)
 {
 	struct agent *a = arg;
-	uint64_t before = a->files->written, ns = a->files->writing.every_ns;
 
 	a->files->writing.timer = NULL;
 	if (!a->files->writes)
 		return;
 	if (move_window(a, a->files->writes) < 0)
 		agent_end(a, 1, "out of memory");
-	streams_note_speed(a, a->files->written - before, ns);
 	(void)agent_send(a);
 }
 
@@ -241,11 +234,9 @@ static bool takes_turns(const struct agent *a, const struct guest_file *f)
 
 /* A pipe makes the window small, and anything beside a pipe makes it smaller. So these share it only while the guest
  * writes them in turn. Only the agent would see that a trial has expired. */
-static void choose_members(struct agent *a, const struct guest_file *opener, struct window_offer *o,
-			   struct window_member *to)
+static void choose_members(struct agent *a, const struct guest_file *opener, struct window_offer *o, int *fds)
 {
 	bool alone = opener->pipe.heard_ns;
-	bool seeks = !a->files->long_call; /* a seek may have to wait for that */
 
 	for (size_t i = 0; i < a->files->n; i++)
 		alone &= a->files->v[i] == opener || !takes_turns(a, a->files->v[i]);
@@ -256,22 +247,20 @@ static void choose_members(struct agent *a, const struct guest_file *opener, str
 		f->in_window = f == opener || (suits && !alone && f->fd != long_call_written(a));
 		o->pipe |= f->in_window && f->pipe.heard_ns;
 		if (f->in_window)
-			to[o->members_n++] = (struct window_member){f->fd, seeks && positions_are_movable(a, f)};
+			fds[o->fds_n++] = f->fd;
 	}
-	a->files->mixed = o->members_n > 1;
+	a->files->mixed = o->fds_n > 1;
 }
 
 void writes_begin(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
-	static struct window_member members[FILES_MOST];
-	struct window_offer o = {.position = f->has_position ? (int64_t)f->position : WINDOW_UNPLACED,
-				 .members = members};
+	int fds[FILES_MOST];
+	struct window_offer o = {.position = f->has_position ? (int64_t)f->position : WINDOW_UNPLACED, .fds = fds};
 
 	/* What it writes by a mapping is told at each call, to keep the order. */
-	if (f->streak < 2 || a->files->writes || !windows_table(a) || alone_needs_order(a) ||
-	    a->files->jumped >= JUMPED_MOST)
+	if (f->streak < 2 || a->files->writes || !windows_table(a) || alone_needs_order(a))
 		return;
-	choose_members(a, f, &o, members);
+	choose_members(a, f, &o, fds);
 	o.room = size_behind(a, (struct window_writes){0}).now;
 	if (o.room && pace_set(&a->files->writing, a->loop, PACE_FASTEST_NS, on_flush, a) && window_offer(a, req, &o))
 		a->files->writes = f;

@@ -60,6 +60,7 @@
 #define LONG (4U << 20) /* so much more of a file is worth one at once */
 #define SMALL (128U << 10)
 #define ROW 4 /* so many of them are worth asking ahead */
+#define STREAM_NS_PER_BYTE 10 /* 100 MB/s */
 #define LOOK_NS NSEC_PER_SEC /* so long one stays open for reading; home waits for two seconds beyond the term */
 
 struct files *files_new(void)
@@ -296,6 +297,12 @@ bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes)
 	return f->row == ROW;
 }
 
+/* To fetch a fast stream is work for another processor than the guest's. */
+void lent_note_speed(struct agent *a, uint64_t bytes, uint64_t ns)
+{
+	loop_wake_near(a->loop, bytes * STREAM_NS_PER_BYTE > ns ? -1 : a->notify);
+}
+
 bool files_are_undisturbed(const struct agent *a, const struct moment *m)
 {
 	return !direct_is_seen(a) && !a->files->writes && a->files->wrote_ns < m->ns && moment_is_last(a, m);
@@ -379,7 +386,7 @@ static bool is_small(const struct seccomp_notif *req, const struct guest_file *f
 	int nr = req->data.nr;
 
 	if (nr == SYS_lseek && f->written)
-		return f->written_at && req->data.args[2] <= SEEK_CUR;
+		return f->written_at && !req->data.args[1] && req->data.args[2] == SEEK_CUR;
 	if (nr == SYS_lseek || nr == SYS_ioctl)
 		return !f->written;
 	if (nr == SYS_readv || nr == SYS_writev)

@@ -11,7 +11,6 @@
 #include "calls.h"
 #include "link.h"
 #include "served.h"
-#include "streams.h"
 
 #include <errno.h>
 #include <sys/syscall.h>
@@ -21,7 +20,6 @@
 
 #define STRIDE (128U << 10) /* home hears of about so many bytes at a time, */
 #define TAKEN_NS (10 * NSEC_PER_MSEC) /* and after so long at most: the writer may wait for room */
-#define STREAM (64U << 10) /* bytes of one loan; an ordinary pipe lends fewer at once */
 #define OFTEN 8 /* reads, which are worth a window */
 
 static struct window_view view_of(const struct pipe_loan *p)
@@ -84,6 +82,7 @@ int pipe_reads_end(struct agent *a)
 	close_window(a, p);
 	r = put_taken(a, p, true);
 	loop_remove(p->pace.timer);
+	lent_note_speed(a, 0, p->pace.every_ns);
 	content_release(a, &p->content);
 	*p = (struct pipe_loan){.reads = p->reads};
 	a->files_news = true; /* for a read that waits */
@@ -100,7 +99,7 @@ static void on_stride(void *arg)
 	p->pace.timer = NULL;
 	move_window(a, p);
 	bytes = p->position - p->content.begin;
-	streams_note_speed(a, bytes, p->pace.every_ns);
+	lent_note_speed(a, bytes, p->pace.every_ns);
 	if ((!bytes && p->pace.every_ns == TAKEN_NS) ||
 	    !pace_set(&p->pace, a->loop, pace_next(&p->pace, bytes, STRIDE, TAKEN_NS), on_stride, a))
 		close_window(a, p);
@@ -120,13 +119,6 @@ static int answer_call(struct agent *a, const struct seccomp_notif *req, struct 
 	return r < 0 ? r : 1;
 }
 
-/* The writer of a stream is likely to have filled the pipe again. A new loan would begin small, and a trip would also
- * end the room of the pipes that the guest writes. */
-static bool more_may_come(const struct pipe_loan *p)
-{
-	return p->asks || (p->position > p->content.begin && p->position >= STREAM);
-}
-
 /* To go home now would drop all that is on its way. Home has held a byte back, so the read will not sleep there. */
 static int wait_for_content(struct guest_thread *g, const struct seccomp_notif *req, struct pipe_loan *p)
 {
@@ -144,7 +136,7 @@ static int serve_read(struct guest_thread *g, const struct seccomp_notif *req, s
 	if (!bytes)
 		return 0;
 	if (bytes > p->content.end - p->position)
-		return more_may_come(p) ? wait_for_content(g, req, p) : 0;
+		return p->asks ? wait_for_content(g, req, p) : 0;
 	r = ++p->reads >= OFTEN ? windows_prepare(g, req) : 0;
 	if (r != 0)
 		return r;
