@@ -23,16 +23,17 @@ int jobctl_halt(struct agent *a, const uint8_t *body, size_t n)
 	if (fault_point(FAULT_GUEST_HALT) < 0)
 		agent_end(a, 1, "fault point guest-halt");
 	a->b.head.stopped = m.stopped; /* which is all, while it does not run */
+	if (m.stopped && a->state == AGENT_RUNNING) {
+		agent_interrupt_all(a);
+		return 0;
+	}
 	/* From the last: one that turns out to have ended goes off the list. */
 	for (size_t i = a->threads_n; r == 0 && a->state == AGENT_RUNNING && i-- > 0;) {
 		struct guest_thread *g = a->threads[i];
 
-		if (m.stopped && g->t.stop == TRACEE_RUNNING && g->phase != THREAD_LEAVES)
-			r = tracee_interrupt(&g->t);
-		else if (!m.stopped &&
-			 g->signal == SIGNAL_FAULT_ASKED) /* home may have been stopped when it heard of it */
+		if (g->signal == SIGNAL_FAULT_ASKED) /* home may have been stopped when it heard of it */
 			r = cpu_fault_ask_again(g);
-		else if (!m.stopped && g->t.stop != TRACEE_RUNNING)
+		else if (g->t.stop != TRACEE_RUNNING)
 			agent_stands(g);
 	}
 	return r == -ESRCH ? 0 : r; /* its end will be seen */

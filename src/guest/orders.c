@@ -14,6 +14,7 @@
 #include "postcopy.h"
 #include "prepare.h"
 #include "served.h"
+#include "stops.h"
 #include "threads.h"
 #include "futex_timeout.h"
 
@@ -260,7 +261,12 @@ static int evict_guest(struct agent *a, const uint8_t *body, size_t n)
 	struct wire_helper_evict m;
 	int r = wire_helper_evict_decode(&m, body, n);
 
-	return r < 0 ? r : agent_bring_home(a, NULL, m.reason, 0, reason_sentence(m.reason));
+	if (r < 0)
+		return r;
+	/* First of all: it must not grow until home answers, nor take the pages that we need to ask. */
+	if (m.reason == REASON_HOST_MEMORY)
+		agent_interrupt_all(a);
+	return agent_bring_home(a, NULL, m.reason, 0, reason_sentence(m.reason));
 }
 
 void orders_signalled(struct agent *a, int sig)

@@ -190,6 +190,16 @@ static void thread_stopped(struct guest_thread *g)
 	}
 }
 
+void agent_interrupt_all(struct agent *a)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		struct guest_thread *g = a->threads[i];
+
+		if (g->t.stop == TRACEE_RUNNING && g->phase != THREAD_LEAVES)
+			(void)!tracee_interrupt(&g->t); /* if it has ended, that will be seen */
+	}
+}
+
 void agent_note_stop(struct guest_thread *g)
 {
 	g->stop_due = g->a->stops = true;

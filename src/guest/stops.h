@@ -11,5 +11,7 @@ void agent_stands(struct guest_thread *g); /* what a thread does that stands and
 void agent_note_stop(struct guest_thread *g);
 void agent_take_stops(struct agent *a); /* does that */
 int agent_resume(struct agent *a) _must_check_; /* RESUME */
+/* Asks each thread to stop, but for those that are about to end. */
+void agent_interrupt_all(struct agent *a);
 
 #endif
