@@ -48,7 +48,7 @@
 #define LEAVE_RATE (128ULL << 20) /* bytes of it per second, on a link of 1 Gb/s and more */
 #define SLACK (512ULL << 10) /* pages that the kernel has taken in advance for each CPU, about */
 #define STOP_NS (20 * NSEC_PER_MSEC) /* in which an agent tells its guest to stop, if it has a processor */
-#define RAISES_MAX 9
+#define RAISES_MAX 6 /* doublings of that: the longest wait is far below the launcher's patience */
 #define AGAIN_NS (10 * NSEC_PER_SEC) /* a guest that has not gone by then is asked once more */
 
 static const char *group_file(const struct guest_memory *r, const char *v1, const char *v2, char *buf, size_t cap)
@@ -74,15 +74,37 @@ static void room_open(struct guest_memory *r, pid_t agent)
 		r->dir[0] = '\0';
 }
 
+/* The launcher removes the group with its last agent, and makes one of the same name for the next. */
+static bool room_is_gone(const struct guest_memory *r)
+{
+	char text[32];
+
+	return r->usage_fd >= 0 && pread(r->usage_fd, text, sizeof(text), 0) < 0;
+}
+
+/* 0: there is none. */
+static uint64_t read_bound(const struct guest_memory *r)
+{
+	char file[640], text[32];
+
+	group_file(r, "memory.limit_in_bytes", "memory.max", file, sizeof(file));
+	return r->dir[0] && file_read_small(file, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10) : 0;
+}
+
 static void check_memory(void *arg);
 
 void guest_memory_agent(struct helper *h)
 {
-	if (!h->node->room->look && h->node->sampler.mem_total) /* its guest may grow before the next sample */
-		h->node->room->look = loop_add_timer(h->node->loop, clock_mono_ns() + LOOK_MIN_NS, check_memory,
-						     h->node);
-	if (!h->node->room->dir[0])
-		room_open(h->node->room, h->os_pid);
+	struct node *n = h->node;
+	struct guest_memory *r = n->room;
+
+	if (room_is_gone(r))
+		guest_memory_close(n);
+	if (!r->look && n->sampler.mem_total) /* its guest may grow before the next sample */
+		r->look = loop_add_timer(n->loop, clock_mono_ns() + LOOK_MIN_NS, check_memory, n);
+	if (!r->dir[0])
+		room_open(r, h->os_pid);
+	r->bound = read_bound(r); /* the launcher sets it with each agent that it starts */
 }
 
 void guest_memory_close(struct node *n)
@@ -205,6 +227,7 @@ static void send_home(struct helper *h, uint64_t memory)
 	struct node *n = h->node;
 
 	h->relieve_ns = clock_mono_ns();
+	n->room->raises = 0; /* it is not to wait for the slowness of an earlier guest's agent */
 	log_info("guest %lld (%s) of %s is sent home: it uses %llu MiB, and this node has only %llu MiB free",
 		 (long long)h->pid, h->comm, h->home, (unsigned long long)memory >> 20,
 		 (unsigned long long)n->sampler.mem_free >> 20);

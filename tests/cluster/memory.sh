@@ -146,6 +146,38 @@ for round in $(seq "${ROUNDS:-3}"); do
 	wait_for "the control group is gone" 60 no_groups
 done
 
+echo "# the control group is removed and made again between two samples"
+# shellcheck disable=SC2016 # expanded in the node
+reads_usage() { on n2 sh -c 'cat "$(find "/proc/$1/fd" -lname "*/godwit-guests*/memory.*" | head -n 1)"' sh "$daemon"; }
+steady again n1
+for round in 1 2 3 4; do
+	goes "$pid"
+	wait_for "the daemon reads the usage of the new one" 10 reads_usage
+	says "the guest leaves" 0 "n2 -> n1" migrate "$pid" home
+	wait_for "the control group is gone" 60 no_groups
+done
+let_end again
+
+echo "# a guest that grows while its home does not answer"
+is_stuck() { grep -q 'under_oom 1' "$(groups)/memory.oom_control"; }
+stands() { on n2 pgrep -x --runstates t perl; }
+if [ "${ROUNDS:-3}" != 0 ] && [ "${limit##*/}" = memory.limit_in_bytes ]; then
+	cp "$work/bomb.want" "$work/unheard.want"
+	start unheard n1 perl -e "$bomb" "$work/unheard"
+	goes "$pid"
+	shepherd=$(on n1 pgrep -nx godwit-shepherd)
+	on n2 kill -STOP "$daemon"
+	: >"$work/unheard/go"
+	wait_for "it waits for memory" 60 is_stuck
+	on n1 kill -STOP "$shepherd"
+	on n2 kill -CONT "$daemon"
+	wait_for "its host stops it" 20 stands
+	on n1 kill -CONT "$shepherd"
+	wait_for "it goes home, and grows there" 60 test -e "$work/unheard/full"
+	let_end unheard
+	wait_for "the control group is gone" 60 no_groups
+fi
+
 echo "# a guest that grows while the daemon is stopped: nobody waits for ever"
 cp "$work/bomb.want" "$work/last.want"
 start last n1 perl -e "$bomb" "$work/last"
