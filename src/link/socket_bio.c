@@ -7,6 +7,9 @@
 #include <sys/param.h>
 #include <sys/socket.h>
 
+#include "../base/clock.h"
+
+#define CALM_NS (200 * NSEC_PER_MSEC) /* new buffers cost a millisecond in page faults */
 #define GATHER_MOST (256U << 10) /* stays in the CPU's caches */
 #define TAKE_MOST (64U << 10)
 
@@ -61,6 +64,11 @@ static ssize_t send_some(BIO *b, struct socket_bio *s, const void *p, size_t n)
 	return r - (ssize_t)gathered;
 }
 
+bool socket_bio_is_calm(const struct socket_bio *s)
+{
+	return clock_mono_ns() - s->streamed_ns > CALM_NS;
+}
+
 /* A record is held back only if another follows, and that is not taken before all have gone. */
 static int bio_write(BIO *b, const char *p, size_t n, size_t *ret)
 {
@@ -75,8 +83,9 @@ static int bio_write(BIO *b, const char *p, size_t n, size_t *ret)
 		*ret = n;
 		return 1;
 	}
-	s->singles = g->len || s->more ? 0 : s->singles + 1;
-	if (g->cap && socket_bio_is_calm(s))
+	if (g->len || s->more)
+		s->streamed_ns = clock_mono_ns();
+	else if (g->cap && socket_bio_is_calm(s))
 		buf_release(g);
 	do {
 		sent = send_some(b, s, p, n);

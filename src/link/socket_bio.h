@@ -22,17 +22,14 @@ struct socket_bio { /* lives in the link, longer than the BIO */
 	bool reset; /* because the peer, or who speaks for it, knows of no such connection */
 	bool more; /* another record follows at once */
 	struct buf gathered; /* such records wait here, so that one send(2) takes many */
-	uint64_t singles; /* records in a row that went by themselves */
+	uint64_t streamed_ns; /* when several records last went together */
 	struct buf early; /* taken off the socket, and not yet by OpenSSL */
 	bool begun; /* something was read */
 	uint64_t sent; /* bytes that the kernel has taken */
 };
 
 /* No stream of records goes through it, which would need its buffers again at once. */
-static inline bool socket_bio_is_calm(const struct socket_bio *s)
-{
-	return s->singles > 16;
-}
+bool socket_bio_is_calm(const struct socket_bio *s);
 
 /* The BIO belongs to the caller; NULL: out of memory. */
 BIO *socket_bio_new(struct socket_bio *s);
