@@ -23,6 +23,7 @@
 #define SLEEP_MOST_NS (2 * NSEC_PER_SEC)
 #define PUNCTUAL_MOST 2 /* calls come in bursts, so one pause does not end the waiting awake */
 #define JUST_LATE_NS (100 * NSEC_PER_USEC) /* what a sender needs once it has the processor */
+#define EXACT_NS (2 * NSEC_PER_MSEC) /* a longer wait may be a millisecond too long */
 #define CROWDED 3
 #define REST 256
 
@@ -154,6 +155,11 @@ struct loop_watch *loop_add_timer(struct loop *l, uint64_t deadline_ns, loop_tim
 		w->deadline_ns = deadline_ns;
 	}
 	return w;
+}
+
+void loop_set_deadline(struct loop_watch *timer, uint64_t deadline_ns)
+{
+	timer->deadline_ns = deadline_ns;
 }
 
 struct loop_watch *loop_read_first(struct loop *l, int fd)
@@ -343,15 +349,24 @@ void loop_wake_near(struct loop *l, int fd)
 }
 
 /* poll() passes a waker's wish for its own processor on to the scheduler. epoll does not: ep_poll_callback() in
- * fs/eventpoll.c. */
-static int wait_for_events(const struct loop *l, struct epoll_event events[ROUND_EVENTS], int timeout_ms)
+ * fs/eventpoll.c. Both round a timeout up to milliseconds. ppoll() is exact, but does not count the time of a stop. */
+static int wait_for_events(const struct loop *l, struct epoll_event events[ROUND_EVENTS], uint64_t deadline_ns)
 {
 	struct pollfd both[] = {{.fd = l->near_fd, .events = POLLIN}, {.fd = l->epoll, .events = POLLIN}};
-	int n;
+	uint64_t now;
+	int n, ms;
 
-	if (l->near_fd < 0 || !timeout_ms || clock_mono_ns() < l->due_ns) /* what is expected comes from elsewhere */
-		return epoll_wait(l->epoll, events, ROUND_EVENTS, timeout_ms);
-	n = poll(both, ARRAY_SIZE(both), timeout_ms);
+	if (!deadline_ns || (now = clock_mono_ns()) >= deadline_ns)
+		return epoll_wait(l->epoll, events, ROUND_EVENTS, 0);
+	ms = deadline_ns == UINT64_MAX ? -1 : clock_ms_until(deadline_ns);
+	if (now < l->due_ns) /* what is expected comes first, and from elsewhere */
+		return epoll_wait(l->epoll, events, ROUND_EVENTS, ms);
+	if (deadline_ns - now <= EXACT_NS)
+		n = ppoll(both, ARRAY_SIZE(both), &(struct timespec){.tv_nsec = (long)(deadline_ns - now)}, NULL);
+	else if (l->near_fd >= 0)
+		n = poll(both, ARRAY_SIZE(both), ms);
+	else
+		return epoll_wait(l->epoll, events, ROUND_EVENTS, ms);
 	return n <= 0 ? n : epoll_wait(l->epoll, events, ROUND_EVENTS, 0);
 }
 
@@ -361,11 +376,11 @@ int loop_once(struct loop *l, int timeout_ms)
 	uint64_t deadline = next_deadline(l);
 	int n;
 
-	if (timeout_ms && (l->unfinished || stays_awake(l)))
-		timeout_ms = 0;
-	if (deadline != UINT64_MAX && (timeout_ms < 0 || clock_ms_until(deadline) < timeout_ms))
-		timeout_ms = clock_ms_until(deadline);
-	n = wait_for_events(l, events, timeout_ms);
+	if (!timeout_ms || l->unfinished || stays_awake(l))
+		deadline = 0;
+	else if (timeout_ms > 0 && clock_ms_until(deadline) > timeout_ms)
+		deadline = clock_mono_ns() + (uint64_t)timeout_ms * NSEC_PER_MSEC;
+	n = wait_for_events(l, events, deadline);
 	l->looked_ns = clock_mono_ns();
 	if (n >= 0 && l->unfinished) /* first, as an event may use up the turn */
 		after(l);

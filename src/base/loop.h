@@ -29,6 +29,7 @@ int loop_set_events(struct loop_watch *w, uint32_t events) _must_check_;
 
 /* Calls fn once at the deadline (CLOCK_MONOTONIC ns); the watch is then gone. NULL: out of memory. */
 struct loop_watch *loop_add_timer(struct loop *l, uint64_t deadline_ns, loop_timer_fn fn, void *arg);
+void loop_set_deadline(struct loop_watch *timer, uint64_t deadline_ns);
 
 /* For the callback of a timer that awaits input on fd, where it may be we who are late. If there is unread input, the
  * timer is due again in the next round, and this is its new watch. NULL: there is none, or it has come for 1000 rounds

@@ -66,6 +66,29 @@ static void on_bytes(void *arg, int fd, uint32_t events)
 	loop_stop(w->loop, 42);
 }
 
+static void on_time(void *arg)
+{
+	struct world *w = arg;
+
+	loop_stop(w->loop, 0);
+}
+
+/* On a busy machine any one of them may be late. */
+static void near_deadlines_are_not_rounded_up(void **state)
+{
+	struct world *w = *state;
+	uint64_t took;
+
+	do {
+		uint64_t begun = clock_mono_ns();
+
+		loop_set_deadline(loop_add_timer(w->loop, UINT64_MAX, on_time, w), begun + 300 * NSEC_PER_USEC);
+		assert_int_equal(loop_run(w->loop), 0);
+		took = clock_mono_ns() - begun;
+		assert_true(took >= 300 * NSEC_PER_USEC);
+	} while (took >= NSEC_PER_MSEC);
+}
+
 static void descriptors_are_served(void **state)
 {
 	struct world *w = *state;
@@ -363,6 +386,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup_teardown(descriptors_are_served, setup, teardown),
+	    cmocka_unit_test_setup_teardown(near_deadlines_are_not_rounded_up, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_removed_watch_is_never_called, setup, teardown),
 	    cmocka_unit_test_setup_teardown(timers_fire_once_and_not_early, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_deadline_waits_for_unread_input_but_not_for_ever, setup, teardown),
