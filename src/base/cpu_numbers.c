@@ -8,6 +8,7 @@
 #include <ctype.h>
 #include <sched.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/auxv.h>
 #include <unistd.h>
 
@@ -41,6 +42,24 @@ uint16_t cpu_numbers_allowed(void)
 	while (end && !CPU_ISSET_S(end - 1U, sizeof(set), set))
 		end--;
 	return end;
+}
+
+void cpu_numbers_leave(void)
+{
+	cpu_set_t allowed[CPUS_MAX / CPU_SETSIZE], set[CPUS_MAX / CPU_SETSIZE];
+	int here = sched_getcpu();
+
+	if (here < 0 || sched_getaffinity(0, sizeof(allowed), allowed) < 0)
+		return;
+	memcpy(set, allowed, sizeof(set));
+	CPU_CLR_S((size_t)here, sizeof(set), set);
+	if (sched_setaffinity(0, sizeof(set), set) < 0)
+		return;
+	/* The kernel remembers what we ask for (Linux 6.2). If only our cpuset has limited us, that may still grow. */
+	memset(set, 0xff, sizeof(set));
+	if (sched_setaffinity(0, sizeof(set), set) < 0 || sched_getaffinity(0, sizeof(set), set) < 0 ||
+	    !CPU_EQUAL_S(sizeof(set), set, allowed))
+		(void)sched_setaffinity(0, sizeof(allowed), allowed);
 }
 
 bool cpu_numbers_have_cid(void)

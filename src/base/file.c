@@ -198,6 +198,7 @@ static int read_stat(const char *path, pid_t pid, struct proc_stat *ret)
 	ret->start_time = f[22];
 	ret->vsize = f[23];
 	ret->rss_pages = (int64_t)f[24];
+	ret->processor = (int)f[39];
 	ret->start_code = f[26];
 	ret->end_code = f[27];
 	ret->start_stack = f[28];

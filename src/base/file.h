@@ -40,6 +40,7 @@ struct proc_stat {
 	char comm[64];
 	char state;
 	int tty_nr;
+	int processor; /* on which it runs or waits, or has run last */
 	uint64_t utime, stime, start_time; /* start_time: ticks after boot; with pid it names a process */
 	uint64_t vsize;
 	int64_t rss_pages, num_threads, nice;

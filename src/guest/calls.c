@@ -39,6 +39,7 @@
 #include "signal_loan.h"
 #include "signals.h"
 #include "sleeps.h"
+#include "streams.h"
 #include "threads.h"
 #include "futex_realtime.h"
 #include "futex_restart.h"
@@ -58,7 +59,6 @@
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 
@@ -86,6 +86,7 @@ int agent_answer(struct agent *a, uint64_t id, int64_t ret, uint32_t flags)
 {
 	struct seccomp_notif_resp resp = {.id = hold_present_id(a, id), .flags = flags};
 	struct guest_thread *g = stops_behind(a, id);
+	int r;
 
 	served_answer(a, id, ret, flags);
 	if (!flags && ret < 0 && ret > -4096)
@@ -96,8 +97,9 @@ int agent_answer(struct agent *a, uint64_t id, int64_t ret, uint32_t flags)
 		resp.error = -ERESTARTSYS_;
 		resp.val = resp.flags = 0;
 	}
-	if (ioctl(a->notify, SECCOMP_IOCTL_NOTIF_SEND, &resp) < 0)
-		return errno == ENOENT ? 0 : -errno; /* ENOENT: the guest was killed meanwhile */
+	r = streams_answer(a, &resp);
+	if (r < 0)
+		return r == -ENOENT ? 0 : r; /* ENOENT: the guest was killed meanwhile */
 	if (g && !flags) {
 		g->answer.kept = true;
 		g->answer.ret = ret;
@@ -513,6 +515,7 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 	if (g->answer.id != req->id) /* else it was held */
 		g->answer.renewed = 0;
 	g->answer.id = req->id;
+	streams_note_call(a, g->t.pid);
 	scans_close_window(a);
 	if (agent_is_compat(req)) {
 		if (take_compat_call(g, req) < 0)
@@ -603,6 +606,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 		r = agent_cpu_add(g);
 	if (r == 0 && ret >= 0)
 		r = raw_clock_replied(g);
+	reads_note_reply(a);
 	mask_replied(g, m->ret);
 	refusals_replied(g, ret);
 	fixed_replied(g, r < 0 ? r : ret, &a->segments);

@@ -10,6 +10,7 @@
 #include "memory.h"
 #include "names.h"
 #include "served.h"
+#include "streams.h"
 
 #include <errno.h>
 #include <string.h>
@@ -137,16 +138,25 @@ static void on_stride(void *arg)
 	struct agent *a = arg;
 	struct pace *p = &a->files->reading;
 	uint64_t most = 0;
+	bool open = false;
 
 	p->timer = NULL;
 	for (size_t i = 0; i < a->files->n; i++) {
 		uint64_t bytes = move_window(a, a->files->v[i]);
 
 		most = MAX(most, bytes);
+		open |= a->files->v[i]->window;
 	}
-	lent_note_speed(a, most, p->every_ns);
-	if (p->every_ns < STRIDE_NS) /* if that fails, the guest calls at the end of its window */
+	streams_note_speed(a, most, p->every_ns);
+	if (open && p->every_ns < STRIDE_NS) /* if that fails, the guest calls at the end of its window */
 		(void)pace_set(p, a->loop, pace_next(p, most, STRIDE, STRIDE_NS), on_stride, a);
+}
+
+/* Trips come in groups, and each reply would wait behind what is fetched. So that is done when the group is over. */
+void reads_note_reply(struct agent *a)
+{
+	if (a->files)
+		pace_shift(&a->files->reading);
 }
 
 int file_content(struct agent *a, const uint8_t *body, size_t n)

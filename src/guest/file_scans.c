@@ -18,6 +18,7 @@
 #include "places.h"
 #include "served.h"
 #include "signal_loan.h"
+#include "streams.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -145,7 +146,7 @@ static void note_speed(struct agent *a, uint64_t at)
 		s->quick = 0;
 	else if (at >= s->now.at + s->now.bytes && s->now.bytes > PART_MOST / 2)
 		s->quick = MIN(s->quick + 1, QUICK_MOST);
-	lent_note_speed(a, s->quick ? s->now.bytes : 0, took);
+	streams_note_speed(a, s->quick ? s->now.bytes : 0, took);
 }
 
 static int wait_for_part(struct guest_thread *g, const struct seccomp_notif *req)

@@ -17,6 +17,7 @@
 #include "memory.h"
 #include "served.h"
 #include "signals.h"
+#include "streams.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -218,12 +219,14 @@ int writes_put(struct agent *a)
 static void on_flush(void *arg)
 {
 	struct agent *a = arg;
+	uint64_t before = a->files->written, ns = a->files->writing.every_ns;
 
 	a->files->writing.timer = NULL;
 	if (!a->files->writes)
 		return;
 	if (move_window(a, a->files->writes) < 0)
 		agent_end(a, 1, "out of memory");
+	streams_note_speed(a, a->files->written - before, ns);
 	(void)agent_send(a);
 }
 

@@ -60,7 +60,6 @@
 #define LONG (4U << 20) /* so much more of a file is worth one at once */
 #define SMALL (128U << 10)
 #define ROW 4 /* so many of them are worth asking ahead */
-#define STREAM_NS_PER_BYTE 10 /* 100 MB/s */
 #define LOOK_NS NSEC_PER_SEC /* so long one stays open for reading; home waits for two seconds beyond the term */
 
 struct files *files_new(void)
@@ -295,12 +294,6 @@ bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes)
 	f->read_to = at + bytes;
 	f->row = near ? MIN(f->row + 1, ROW) : 0;
 	return f->row == ROW;
-}
-
-/* To fetch a fast stream is work for another processor than the guest's. */
-void lent_note_speed(struct agent *a, uint64_t bytes, uint64_t ns)
-{
-	loop_wake_near(a->loop, bytes * STREAM_NS_PER_BYTE > ns ? -1 : a->notify);
 }
 
 bool files_are_undisturbed(const struct agent *a, const struct moment *m)

@@ -13,6 +13,7 @@ bool files_is_kept(const struct agent *a, int fd); /* it is read here, and home 
 int files_settle(struct agent *a, unsigned nr, const uint64_t args[6]) _must_check_;
 /* What the guest has written into its window goes home before whatever is said next. */
 int files_flush(struct agent *a) _must_check_;
+void reads_note_reply(struct agent *a); /* a trip has ended */
 void scans_close_window(struct agent *a); /* before each call, by which the guest may learn or do something */
 /* That may tell the guest that a direct file was written, or one that it scans. */
 void files_before_message(struct agent *a);

@@ -157,7 +157,6 @@ bool lent_is_always_ready(const struct guest_file *f); /* an ordinary file, for 
 int lent_give_back(struct agent *a, struct guest_file *f) _must_check_; /* frees it */
 bool lent_look_soon(struct agent *a); /* at leases and open windows. False: out of memory */
 bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes); /* notes a pread(): is it one of a row? */
-void lent_note_speed(struct agent *a, uint64_t bytes, uint64_t ns); /* at which the guest reads */
 int lent_wait_for(struct guest_thread *g, enum call_phase phase, const struct seccomp_notif *req,
 		  uint64_t done); /* 1 */
 

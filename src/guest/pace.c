@@ -8,8 +8,21 @@ bool pace_set(struct pace *p, struct loop *loop, uint64_t ns, loop_timer_fn fn, 
 {
 	loop_remove(p->timer);
 	p->every_ns = ns;
-	p->timer = loop_add_timer(loop, clock_mono_ns() + ns, fn, arg);
+	p->since_ns = clock_mono_ns();
+	p->timer = loop_add_timer(loop, p->since_ns + ns, fn, arg);
+	p->latest_ns = p->since_ns + 2 * ns;
 	return p->timer;
+}
+
+void pace_shift(struct pace *p)
+{
+	uint64_t due;
+
+	if (!p->timer)
+		return;
+	due = MIN(clock_mono_ns() + PACE_FASTEST_NS, p->latest_ns);
+	p->every_ns = due - p->since_ns;
+	loop_set_deadline(p->timer, due);
 }
 
 uint64_t pace_next(const struct pace *p, uint64_t bytes, uint64_t wanted, uint64_t most_ns)

@@ -11,6 +11,7 @@
 #include "calls.h"
 #include "link.h"
 #include "served.h"
+#include "streams.h"
 
 #include <errno.h>
 #include <sys/syscall.h>
@@ -82,7 +83,6 @@ int pipe_reads_end(struct agent *a)
 	close_window(a, p);
 	r = put_taken(a, p, true);
 	loop_remove(p->pace.timer);
-	lent_note_speed(a, 0, p->pace.every_ns);
 	content_release(a, &p->content);
 	*p = (struct pipe_loan){.reads = p->reads};
 	a->files_news = true; /* for a read that waits */
@@ -99,7 +99,7 @@ static void on_stride(void *arg)
 	p->pace.timer = NULL;
 	move_window(a, p);
 	bytes = p->position - p->content.begin;
-	lent_note_speed(a, bytes, p->pace.every_ns);
+	streams_note_speed(a, bytes, p->pace.every_ns);
 	if ((!bytes && p->pace.every_ns == TAKEN_NS) ||
 	    !pace_set(&p->pace, a->loop, pace_next(&p->pace, bytes, STRIDE, TAKEN_NS), on_stride, a))
 		close_window(a, p);

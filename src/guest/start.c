@@ -11,6 +11,7 @@
 #include "nice.h"
 #include "postcopy.h"
 #include "semaphores.h"
+#include "streams.h"
 #include "threads.h"
 #include "cpu_faults.h"
 #include "cpu_hiding.h"
@@ -22,7 +23,6 @@
 #include <linux/seccomp.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
@@ -32,8 +32,6 @@
 
 #define OWN_STACK (8U << 20)
 #define FILTER_FLAG_WAIT_KILLABLE_RECV_ (1UL << 5) /* 5.19 */
-#define NOTIF_SET_FLAGS_ _IOW('!', 4, uint64_t) /* 6.6 */
-#define FD_SYNC_WAKE_UP_ 1ULL
 
 static int inject_call(struct agent *a, int64_t *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2, uint64_t a3)
 {
@@ -127,7 +125,7 @@ static int install_filter(struct agent *a, struct err *e)
 {
 	_cleanup_free_ struct sock_filter *filter = NULL;
 	_cleanup_close_ int pidfd = -1;
-	uint64_t at = a->b.stub + 0x1000, flags = FD_SYNC_WAKE_UP_;
+	uint64_t at = a->b.stub + 0x1000;
 	struct sock_fprog prog;
 	unsigned count;
 	int64_t fd;
@@ -156,14 +154,15 @@ static int install_filter(struct agent *a, struct err *e)
 		a->notify = (int)syscall(SYS_pidfd_getfd, pidfd, (int)fd, 0);
 	if (a->notify < 0)
 		return err_set(e, -errno, "the filter's listener cannot be had: %s", strerror(errno));
-	(void)ioctl(a->notify, NOTIF_SET_FLAGS_, flags); /* older kernels only lose speed */
 	return 0;
 }
 
 int agent_serve(struct agent *a)
 {
-	loop_wake_near(a->loop, a->notify);
-	return loop_add_fd(a->loop, a->notify, EPOLLIN, agent_on_notify, a) ? 0 : -ENOMEM;
+	if (!loop_add_fd(a->loop, a->notify, EPOLLIN, agent_on_notify, a))
+		return -ENOMEM;
+	streams_begin(a);
+	return 0;
 }
 
 int agent_built(struct agent *a, struct err *e)
