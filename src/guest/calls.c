@@ -322,13 +322,14 @@ static void fetch_futex_word(struct agent *a, const uint64_t args[6])
 static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
-	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, a, agent_mem_writable};
+	const struct sysc_memory mem = {agent_read_argument, agent_mem_write, a, agent_mem_writable};
 	unsigned nr = (unsigned)req->data.nr, reason = reason_of(nr);
 	uint64_t args[6];
 	int64_t ret;
 	int r;
 
 	memcpy(args, req->data.args, sizeof(args));
+	agent_forget_arguments();
 	if (nr == SYS_futex)
 		fetch_futex_word(a, args);
 	buf_clear(&a->segments);

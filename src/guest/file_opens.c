@@ -73,7 +73,7 @@ static bool names_nothing(struct agent *a, uint64_t path)
 {
 	char first;
 
-	return agent_mem_read(a, path, &first, 1) == 0 && !first;
+	return agent_read_argument(a, path, &first, 1) == 0 && !first;
 }
 
 /* Others may change the attributes, in spite of a lease. Without a mode they are not as the guest would see them. */
@@ -141,7 +141,7 @@ int opens_serve_path(struct agent *a, const struct seccomp_notif *req)
 	if (q.asks != SYSC_ASKS_LINK || q.size < all->path.len || !attributes_hold(a, f))
 		return 0;
 	n = (size_t)snprintf(link, sizeof(link), FILE_LINK, f->fd) + 1;
-	if (agent_mem_read(a, q.path, asked, n) < 0 || memcmp(asked, link, n) != 0 ||
+	if (agent_read_argument(a, q.path, asked, n) < 0 || memcmp(asked, link, n) != 0 ||
 	    agent_mem_write(a, q.out, all->path.text, all->path.len) < 0)
 		return 0;
 	return answer_call(a, req, all->path.len);

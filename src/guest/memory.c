@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/mman.h>
 
 #include "../base/clock.h"
@@ -20,6 +21,7 @@
 
 #define SHORT_NS (4 * NSEC_PER_SEC) /* so long a page is waited for that the host has not at the moment */
 #define SHORT_LOOK_MS 5
+#define ARGUMENT_BYTES 256 /* strings are read in such pieces */
 
 bool agent_in_file_range(const struct agent *a, uint64_t addr, uint64_t len)
 {
@@ -220,6 +222,34 @@ int agent_mem_read(void *ctx, uint64_t addr, void *p, size_t n)
 		return 0;
 	return allows_access(a, addr, n, PROT_READ | PROT_WRITE | PROT_EXEC) ? tracee_read(main_tracee(a), addr, p, n)
 									     : -EFAULT;
+}
+
+static struct {
+	uint64_t addr;
+	size_t n;
+	uint8_t bytes[ARGUMENT_BYTES];
+} argument; /* that was read last */
+
+void agent_forget_arguments(void)
+{
+	argument.n = 0;
+}
+
+int agent_read_argument(void *ctx, uint64_t addr, void *p, size_t n)
+{
+	int r;
+
+	if (n && addr == argument.addr && n <= argument.n) {
+		memcpy(p, argument.bytes, n);
+		return 0;
+	}
+	r = agent_mem_read(ctx, addr, p, n);
+	if (r < 0 || !n || n > sizeof(argument.bytes))
+		return r;
+	argument.addr = addr;
+	argument.n = n;
+	memcpy(argument.bytes, p, n);
+	return 0;
 }
 
 static bool has_time(uint64_t *until)

@@ -6,6 +6,9 @@
 #include "agent.h"
 
 int agent_mem_read(void *ctx, uint64_t addr, void *p, size_t n);
+/* The same for what the call at hand points to. Several parts may look at its path, which is read only once. */
+int agent_read_argument(void *ctx, uint64_t addr, void *p, size_t n);
+void agent_forget_arguments(void); /* another call is at hand */
 int agent_mem_write(void *ctx, uint64_t addr, const void *p, size_t n);
 bool agent_mem_writable(void *ctx, uint64_t addr, size_t n);
 void agent_mem_fetch(struct agent *a, uint64_t addr, size_t n); /* what of it has yet to come, as far as that exists */

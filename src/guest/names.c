@@ -154,7 +154,7 @@ static bool read_path(struct agent *a, uint64_t addr, char path[PATH_MAX])
 		piece = IMAGE_PAGE - (addr + got) % IMAGE_PAGE;
 		piece = piece < PATH_PIECE ? piece : PATH_PIECE;
 		piece = piece < PATH_MAX - got ? piece : PATH_MAX - got;
-		if (agent_mem_read(a, addr + got, path + got, piece) < 0)
+		if (agent_read_argument(a, addr + got, path + got, piece) < 0)
 			return false;
 		if (memchr(path + got, 0, piece))
 			return true;
