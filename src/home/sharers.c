@@ -34,6 +34,7 @@
 #define WHOLE_LOOK 200000
 #define LOOK_NS (2 * NSEC_PER_SEC) /* on a busy node; the link is taken for broken after six */
 #define SENT_LOOK_NS (200 * NSEC_PER_MSEC) /* the process may stand still meanwhile */
+#define KTHREADD 2 /* the pid of the maker of kernel threads, but not in a container */
 #define LOOK_SHARE 50
 #define TRIP_NS (100 * NSEC_PER_USEC)
 
@@ -154,6 +155,7 @@ struct search {
 	struct sharers_question q;
 	int64_t left; /* descriptors; below 0 it has given up */
 	uint64_t deadline_ns;
+	bool machine; /* not a container */
 };
 
 static bool goes_on(struct search *x, int64_t descriptors)
@@ -163,13 +165,11 @@ static bool goes_on(struct search *x, int64_t descriptors)
 }
 
 /* Only its own user may list the `fd` of a process; for `fdinfo` CAP_SYS_PTRACE is enough (Linux 5.14). init may be
- * closed even to us. That of a machine has many descriptors and no file of a program, but a container's may be a
- * script. True also if the search gives up. */
+ * closed even to us. True also if the search gives up. */
 static bool thread_has_it(struct search *x, pid_t pid, pid_t tid)
 {
 	_cleanup_closedir_ DIR *links = x->q.pipe ? open_table(tid, "fd") : NULL;
-	_cleanup_closedir_ DIR *numbers = links || (pid == 1 && proc_shows_machine()) ? NULL
-										      : open_table(tid, "fdinfo");
+	_cleanup_closedir_ DIR *numbers = links || (pid == 1 && x->machine) ? NULL : open_table(tid, "fdinfo");
 	struct dirent *e;
 
 	if (!links && !numbers)
@@ -190,10 +190,19 @@ static bool thread_has_it(struct search *x, pid_t pid, pid_t tid)
 	return false;
 }
 
+/* The kernel's own threads, of which a large machine has a thousand, share one empty table: kernel/kthread.c. */
+static bool is_kernel_thread(pid_t pid)
+{
+	return syscall(SYS_kcmp, KTHREADD, pid, KCMP_FILES, 0UL, 0UL) == 0;
+}
+
+/* A machine's init has many descriptors and no file of a program, but a container's may be a script. */
 static bool process_has_it(struct search *x, pid_t pid)
 {
 	_cleanup_thread_walk_ struct thread_walk w = {.pid = pid};
 
+	if (x->machine && (pid == 1 ? !x->q.pipe : is_kernel_thread(pid)))
+		return false;
 	for (pid_t tid; (tid = thread_walk_next_table(&w));) {
 		if (thread_has_it(x, pid, tid))
 			return true;
@@ -265,7 +274,7 @@ enum sharers_answer sharers_find(struct shepherd *s, struct sharers_question q)
 {
 	struct sharers *all = &s->files->sharers;
 	bool whole = q.urgent || all->crowd == CROWD_LARGE;
-	struct search x = {s, q, whole ? WHOLE_LOOK : FIRST_LOOK, clock_mono_ns() + LOOK_NS};
+	struct search x = {s, q, whole ? WHOLE_LOOK : FIRST_LOOK, clock_mono_ns() + LOOK_NS, proc_shows_machine()};
 	uint64_t used;
 	pid_t found;
 
