@@ -21,6 +21,7 @@
 
 #define STRIDE (128U << 10) /* home hears of about so many bytes at a time, */
 #define TAKEN_NS (10 * NSEC_PER_MSEC) /* and after so long at most: the writer may wait for room */
+#define STREAM (64U << 10) /* bytes of one loan; an ordinary pipe lends fewer at once */
 #define OFTEN 8 /* reads, which are worth a window */
 
 static struct window_view view_of(const struct pipe_loan *p)
@@ -119,6 +120,13 @@ static int answer_call(struct agent *a, const struct seccomp_notif *req, struct 
 	return r < 0 ? r : 1;
 }
 
+/* The writer of a stream is likely to have filled the pipe again. A new loan would begin small, and a trip would also
+ * end the room of the pipes that the guest writes. */
+static bool more_may_come(const struct pipe_loan *p)
+{
+	return p->asks || (p->position > p->content.begin && p->position >= STREAM);
+}
+
 /* To go home now would drop all that is on its way. Home has held a byte back, so the read will not sleep there. */
 static int wait_for_content(struct guest_thread *g, const struct seccomp_notif *req, struct pipe_loan *p)
 {
@@ -136,7 +144,7 @@ static int serve_read(struct guest_thread *g, const struct seccomp_notif *req, s
 	if (!bytes)
 		return 0;
 	if (bytes > p->content.end - p->position)
-		return p->asks ? wait_for_content(g, req, p) : 0;
+		return more_may_come(p) ? wait_for_content(g, req, p) : 0;
 	r = ++p->reads >= OFTEN ? windows_prepare(g, req) : 0;
 	if (r != 0)
 		return r;

@@ -275,6 +275,19 @@ def blocks(y):
             assert trips < 400, f'{trips} trips for 40 MB, by reads of {sizes} KiB'
 
 
+def outruns(y):
+    """A guest that comes to the end of its copy asks for more, and keeps the loan."""
+    with Fed(y) as g:
+        fcntl.fcntl(g.pipe, fcntl.F_SETPIPE_SZ, 1 << 20)
+        trips = []
+        for _ in range(20):
+            data, before = random.randbytes(1 << 20), g.made_at_home()
+            g.pipe.write(data)
+            assert g('zlib.crc32(b"".join(os.read(fd, 1 << 16) for _ in range(16)))') == zlib.crc32(data)
+            trips.append((g.made_at_home() - before)['read'])
+        assert sorted(trips)[10] <= 4, trips  # the first, the last, and two for our orders
+
+
 def restless(y):
     """No byte is lost or doubled by moves and signals."""
     with Fed(y) as g, stream_into(g, 200) as crc:
@@ -285,7 +298,7 @@ def restless(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    ahead, room, in_turns, threads, vectors, told_by_signal, other_readers, late_reader, packets, closed, turned_off, stream, blocks, restless)}
+    ahead, room, in_turns, threads, vectors, told_by_signal, other_readers, late_reader, packets, closed, turned_off, stream, blocks, outruns, restless)}
 
 
 def run(argv):
