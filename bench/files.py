@@ -87,6 +87,15 @@ for i in range(10000):
 os.close(fd)
 print(zlib.crc32(open('records', 'rb').read()))
 '''
+COLUMNS = '''
+import os, zlib
+open('go').readline()
+fds = [os.open(name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC) for name in ('left', 'right')]
+for i in range(40000):
+    os.lseek(fds[i % 2], i * 37 % 999 * 500, os.SEEK_SET)
+    os.write(fds[i % 2], b'%9d\\n' % sum(range(i, i + 300)) * 50)
+print([zlib.crc32(open(name, 'rb').read()) for name in ('left', 'right')])
+'''
 ARRAYS = '''
 import os, random, zlib
 open('go').readline()
@@ -183,6 +192,7 @@ PROGRAMS = {
     'python3 with an idle thread, logging to a file and to a terminal': (['python3', '-c', IDLE_THREAD + CONSOLE], None),
     'python3 with stdout and stderr into a pipe': (['python3', '-c', BOTH], None),
     'python3 writing records': (['python3', '-c', RECORDS], None),
+    'python3 writing records into two files': (['python3', '-c', COLUMNS], None),
     'python3 saving and loading arrays': (['python3', '-c', ARRAYS], None),
     'grep, twice': (['grep', '-c', 'e.*e.*e.*z', 'go', 'text', 'text'], None),
     'python3 going through a file six times': (['python3', '-c', PASSES], None),

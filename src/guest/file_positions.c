@@ -97,33 +97,36 @@ bool positions_tell_soon(struct agent *a)
 	return a->files->tell;
 }
 
-/* Others may share the position. So this seek goes home in its turn, as a write does. */
-static int seek_ahead(struct agent *a, struct guest_file *f, uint64_t to)
+bool positions_are_movable(const struct agent *a, const struct guest_file *f)
 {
-	int r = send_seek(a, f, to);
+	return a->files->seeks && !f->pipe.heard_ns && !f->device.is;
+}
 
+/* If others may share the position, the seek goes home in its turn, as a write does. */
+int positions_move(struct agent *a, struct guest_file *f, uint64_t to)
+{
+	if (f->has_position) {
+		f->position = to;
+		return 0;
+	}
 	f->trial -= f->trial > 0;
 	a->files->wrote_ns = clock_mono_ns();
-	return r;
+	return send_seek(a, f, to);
 }
 
 int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
 	int whence = (int)req->data.args[2], r;
 	uint64_t to = req->data.args[1];
-	bool tells = !to && whence == SEEK_CUR && a->files->writes == f; /* between writes, as the window can */
+	bool between_writes = a->files->writes && f->in_window;
 
-	if (!a->files->seeks || f->pipe.heard_ns || !(whence == SEEK_SET || (whence == SEEK_CUR && f->has_position)))
+	if (!positions_are_movable(a, f) || !(whence == SEEK_SET || (whence == SEEK_CUR && f->has_position)))
 		return 0;
 	r = writes_end(a);
 	to += whence == SEEK_CUR ? f->position : 0;
-	if (r < 0 || to > AT_MOST)
+	if (r < 0 || to > AT_MOST || (r = positions_move(a, f, to)) < 0)
 		return r;
-	if (f->has_position)
-		f->position = to;
-	else if ((r = seek_ahead(a, f, to)) < 0)
-		return r;
-	if (tells)
+	if (between_writes)
 		writes_begin(a, req, f);
 	r = agent_answer(a, req->id, (int64_t)to, 0);
 	writes_send_soon(a);

@@ -135,6 +135,8 @@ static int put_window(struct agent *a, struct window_writes *all)
 	while (r == 0 && window_next_write(all, &w)) {
 		struct guest_file *f = lent_by_fd(a, w.fd);
 
+		if (w.seeks && f && f->in_window && positions_are_movable(a, f))
+			r = positions_move(a, f, w.at);
 		/* Only a guest that has scribbled on the window names another file or place. */
 		if (!w.content.len || !f || !f->in_window || (f->pipe.heard_ns && w.placed) || w.at > AT_MOST)
 			continue;
@@ -183,8 +185,10 @@ static int64_t position_behind(const struct guest_file *f, struct window_writes 
 
 	if (!f->has_position)
 		return WINDOW_UNPLACED;
-	while (window_next_write(&all, &w))
-		position += w.fd == f->fd && !w.placed ? w.content.len : 0;
+	while (window_next_write(&all, &w)) {
+		if (w.fd == f->fd && !w.placed)
+			position = w.seeks ? w.at : position + w.content.len;
+	}
 	return (int64_t)position;
 }
 
@@ -237,9 +241,11 @@ static bool takes_turns(const struct agent *a, const struct guest_file *f)
 
 /* A pipe makes the window small, and anything beside a pipe makes it smaller. So these share it only while the guest
  * writes them in turn. Only the agent would see that a trial has expired. */
-static void choose_members(struct agent *a, const struct guest_file *opener, struct window_offer *o, int *fds)
+static void choose_members(struct agent *a, const struct guest_file *opener, struct window_offer *o,
+			   struct window_member *to)
 {
 	bool alone = opener->pipe.heard_ns;
+	bool seeks = !a->files->long_call; /* a seek may have to wait for that */
 
 	for (size_t i = 0; i < a->files->n; i++)
 		alone &= a->files->v[i] == opener || !takes_turns(a, a->files->v[i]);
@@ -250,20 +256,22 @@ static void choose_members(struct agent *a, const struct guest_file *opener, str
 		f->in_window = f == opener || (suits && !alone && f->fd != long_call_written(a));
 		o->pipe |= f->in_window && f->pipe.heard_ns;
 		if (f->in_window)
-			fds[o->fds_n++] = f->fd;
+			to[o->members_n++] = (struct window_member){f->fd, seeks && positions_are_movable(a, f)};
 	}
-	a->files->mixed = o->fds_n > 1;
+	a->files->mixed = o->members_n > 1;
 }
 
 void writes_begin(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
-	int fds[FILES_MOST];
-	struct window_offer o = {.position = f->has_position ? (int64_t)f->position : WINDOW_UNPLACED, .fds = fds};
+	static struct window_member members[FILES_MOST];
+	struct window_offer o = {.position = f->has_position ? (int64_t)f->position : WINDOW_UNPLACED,
+				 .members = members};
 
 	/* What it writes by a mapping is told at each call, to keep the order. */
-	if (f->streak < 2 || a->files->writes || !windows_table(a) || alone_needs_order(a))
+	if (f->streak < 2 || a->files->writes || !windows_table(a) || alone_needs_order(a) ||
+	    a->files->jumped >= JUMPED_MOST)
 		return;
-	choose_members(a, f, &o, fds);
+	choose_members(a, f, &o, members);
 	o.room = size_behind(a, (struct window_writes){0}).now;
 	if (o.room && pace_set(&a->files->writing, a->loop, PACE_FASTEST_NS, on_flush, a) && window_offer(a, req, &o))
 		a->files->writes = f;

@@ -379,7 +379,7 @@ static bool is_small(const struct seccomp_notif *req, const struct guest_file *f
 	int nr = req->data.nr;
 
 	if (nr == SYS_lseek && f->written)
-		return f->written_at && !req->data.args[1] && req->data.args[2] == SEEK_CUR;
+		return f->written_at && req->data.args[2] <= SEEK_CUR;
 	if (nr == SYS_lseek || nr == SYS_ioctl)
 		return !f->written;
 	if (nr == SYS_readv || nr == SYS_writev)

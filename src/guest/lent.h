@@ -180,6 +180,8 @@ int writes_have_room(struct agent *a, const struct guest_file *f) _must_check_; 
 int writes_end(struct agent *a) _must_check_; /* as files_flush(), but nothing is sent yet */
 void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
 void writes_note_jump(struct agent *a, struct guest_file *f, uint64_t to); /* a seek, or a pwrite() */
+bool positions_are_movable(const struct agent *a, const struct guest_file *f); /* of a written file, without a trip */
+int positions_move(struct agent *a, struct guest_file *f, uint64_t to) _must_check_; /* the guest has done so */
 int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f);
 int positions_tell(struct agent *a, struct guest_file *f) _must_check_; /* goes with what is sent next */
 int positions_set(struct agent *a, struct guest_file *f, uint64_t position) _must_check_; /* and tells it */

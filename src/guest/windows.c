@@ -287,9 +287,17 @@ bool window_offer(struct agent *a, const struct seccomp_notif *req, const struct
 		return false;
 	for (size_t i = 0; i < ARRAY_SIZE(t->writable); i++)
 		t->writable[i] = (int32_t)i + 1; /* no descriptor that is looked for there */
-	for (size_t i = 0; i < o->fds_n; i++)
-		t->writable[(uint8_t)o->fds[i]] = o->fds[i];
-	t->writable[(uint8_t)req->data.args[0]] = (int32_t)req->data.args[0];
+	for (const struct window_member *m = o->members; m < o->members + o->members_n; m++) {
+		uint8_t i = (uint8_t)m->fd;
+
+		if (i == (uint8_t)w.fd && m->fd != w.fd)
+			continue;
+		t->writable[i] = m->fd;
+		if (m->seeks)
+			setbit(t->seekable, i);
+		else
+			clrbit(t->seekable, i);
+	}
 	set_window(a, WRITE_WINDOW, &w);
 	return true;
 }
@@ -398,6 +406,10 @@ bool window_next_write(struct window_writes *w, struct window_write *ret)
 	end = ++w->done_runs == w->runs ? w->bytes : run[1].start;
 	shift = run->shift;
 	w->done_bytes = MIN(MAX(end, start), w->bytes);
+	if (shift >= (int64_t)WINDOW_PLACE_END) {
+		*ret = (struct window_write){.fd = run->fd, .seeks = true, .at = (uint64_t)shift % WINDOW_PLACE_END};
+		return true;
+	}
 	*ret = (struct window_write){.fd = run->fd,
 				     .placed = shift != WINDOW_UNPLACED,
 				     .at = shift != WINDOW_UNPLACED ? (uint64_t)shift + start : 0,

@@ -20,13 +20,18 @@ struct window_view {
 	bool pipe; /* the guest sees no positions */
 };
 
+struct window_member {
+	int fd;
+	bool seeks; /* SEEK_SET is taken, too */
+};
+
 /* What the window for writing takes. */
 struct window_offer {
 	size_t room;
 	int64_t position; /* of the call's descriptor, or WINDOW_UNPLACED */
 	bool pipe; /* one of its descriptors is of a pipe or a terminal */
-	const int *fds; /* of two with the same lowest bits one is left out, but never that of the call */
-	size_t fds_n;
+	const struct window_member *members; /* of two with the same lowest bits one is left out, never the caller's */
+	size_t members_n;
 };
 
 /* What the window for signals shows, and what the guest has made of it. */
@@ -49,6 +54,7 @@ struct window_writes {
 struct window_write {
 	int fd; /* as the guest says: it may not have been offered */
 	bool placed;
+	bool seeks; /* to `at`, and writes nothing */
 	uint64_t at;
 	struct wire_bytes content;
 };

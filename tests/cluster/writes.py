@@ -277,6 +277,28 @@ def records(y: Yard) -> None:
             assert g(f'os.lseek({fd}, 0, 1)') == at + 8
 
 
+def patches(y: Yard) -> None:
+    """An archive's writer goes back to each header. That needs no agent, whether or not the host knows the position."""
+    with guest(y) as g:
+        for name, tell in ('asks', 'os.lseek(fd, 0, 1)'), ('counts', '16 * i + 8'):
+            before = g.waits()
+            assert g(f'all(os.write(fd, b"????????content\\n") and os.lseek(fd, 16 * i, 0) == 16 * i and os.write(fd, b"%07d " % i)'
+                     f' and os.lseek(fd, {tell} + 8, 0) for fd in [os.open("{name}", os.O_WRONLY | os.O_CREAT)] for i in range(30000))')
+            assert g.waits() - before < 15000 and g.has_stayed(), f'it has waited {g.waits() - before} times'
+            assert pathlib.Path(g.dir, name).read_bytes() == b''.join(b'%07d content\n' % i for i in range(30000))
+
+
+def seeks_in_turns(y: Yard) -> None:
+    """Nor do seeks in several files, while those on a device between them keep its own result."""
+    with guest(y) as g:
+        *fds, null = g('[os.open(name, os.O_WRONLY | os.O_CREAT) for name in ("a", "b", "/dev/null")]')
+        before = g.waits()
+        assert g(f'all(os.lseek(fd, 8 * i, 0) == 8 * i and os.write(fd, b"%07d\\n" % i) and os.write({null}, b"x")'
+                 f' and (i % 500 or os.lseek({null}, 9, 0) == 0) for i in reversed(range(30000)) for fd in {fds})')
+        assert g.waits() - before < 15000 and g.has_stayed(), f'it has waited {g.waits() - before} times'
+        assert {pathlib.Path(g.dir, name).read_bytes() for name in 'ab'} == {b''.join(b'%07d\n' % i for i in range(30000))}
+
+
 def streams(y):
     """Windows move while a guest reads and writes on, also in two threads; and so does the guest."""
     with guest(y) as g:
@@ -345,7 +367,7 @@ def nothing(y: Yard) -> None:
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     set_user_id, by_a_copy, first_touch, written, numbered_log, handler_writes, other_thread, times, in_memory, full_group, java_statistics, limit, placed, in_turns, vectors,
-    fills_disk, vectors_with_flags, fan_out, tells, records, appends, nothing, streams)}
+    fills_disk, vectors_with_flags, fan_out, tells, records, patches, seeks_in_turns, appends, nothing, streams)}
 
 
 def run(argv: list[str]) -> None:

@@ -192,7 +192,7 @@ static void in_turns(void)
 	static const enum transfer writes[] = {WRITE, WRITE, WRITEV, PWRITE};
 	int fds[] = {some_fd(), other_fd(), other_fd()};
 	size_t most = 1 + some_size() % 3000;
-	bool tells = below(2);
+	bool tells = below(2), seeks = below(2);
 
 	for (size_t i = 0; i < COUNT(fds); i++) {
 		if (modes[fds[i]] >= WRITES)
@@ -207,6 +207,8 @@ static void in_turns(void)
 		off_t at = (off_t)below(20 * most);
 
 		transfer(below(seldom) ? PICK(writes) : (enum transfer)below(TRANSFERS), fd, n, at);
+		if (seeks && below(3) == 0)
+			(void)noted(lseek(fd, below(50) ? at : -at, SEEK_SET));
 		if (tells)
 			(void)noted(lseek(below(9) ? fds[0] : fd, 0, SEEK_CUR));
 	}

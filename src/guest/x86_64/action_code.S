@@ -9,8 +9,8 @@
  */
 #include <asm/unistd.h>
 
-#define TABLE (0x2000 - 0xe80) /* the scratch pages behind the stub, seen from here */
-#define DIRECT_STUB (0x600 - 0xe80)
+#define TABLE (0x2000 - 0xf00) /* the scratch pages behind the stub, seen from here */
+#define DIRECT_STUB (0x600 - 0xf00)
 #define OPEN 0 /* struct action_table */
 #define REFUSED 8
 #define IS_OPEN 0x6e6f697463616477
@@ -88,7 +88,7 @@ action_code:
 .Lother:
 	jmp	.Lcode+DIRECT_STUB
 .Lend:
-	.org	.Lcode + 0x180		/* the assembler refuses code that reaches the next page */
+	.org	.Lcode + 0x100		/* the assembler refuses code that reaches the next page */
 
 	.balign 8
 	.globl action_code_marks

@@ -23,7 +23,9 @@ static_assert(WRITE_WINDOW == 33 && offsetof(struct window_room, runs) == 512 <<
 		  sizeof(struct window_run) == 16 && WINDOW_PLACE_END >> 40 == 1,
 	      "as window.S has them");
 
-static_assert(SIGNAL_WINDOW == 32 && offsetof(struct window_table, signals) == 32 * 128 + 1280 &&
+static_assert(offsetof(struct window_table, seekable) == 34 * 128 + 1024, "as window.S has it");
+
+static_assert(SIGNAL_WINDOW == 32 && offsetof(struct window_table, signals) == 32 * 128 + 1344 &&
 		  offsetof(struct window_signals, of) == 64 && sizeof(struct sigframe_action) == 32 &&
 		  WINDOW_SIGNALS == 32,
 	      "as window.S has them");

@@ -36,7 +36,7 @@
 #define WINDOW_BYTES (512U << 10) /* of the one for writing */
 #define WINDOW_RUNS 8192U
 #define WINDOW_UNPLACED INT64_MIN /* the shift of write(); a position that is not known */
-#define WINDOW_PLACE_END (1ULL << 40) /* pwrite() begins before that */
+#define WINDOW_PLACE_END (1ULL << 40) /* the place of a pwrite() or an lseek() lies before that */
 #define WINDOW_SIGNALS 32 /* the action of a signal below that may be set */
 #define WINDOW_STUB_AT 0x800
 
@@ -69,10 +69,12 @@ struct window_signals {
 struct window_table {
 	struct window v[WINDOWS];
 	int32_t writable[256]; /* descriptors that WRITE_WINDOW takes, each at its lowest bits */
+	uint8_t seekable[256 / 8]; /* a bit for each of those: it takes SEEK_SET, too */
 	struct window_signals signals;
 };
 
-/* What the guest has written, in its order. A run is the bytes of calls that home can make as one. */
+/* What the guest has written, in its order. A run is the bytes of calls that home can make as one.
+ * A seek is a run without bytes, whose shift is WINDOW_PLACE_END plus the new position. */
 struct window_room {
 	uint8_t bytes[WINDOW_BYTES];
 	struct window_run {

@@ -32,7 +32,8 @@
 #define FROM 112 /* `at`, or the place of a pread() */
 #define REST 120
 #define WRITABLE 128 /* struct window_table, seen from the window for writing */
-#define FIXED 1280 /* struct window_signals, seen from its window */
+#define SEEKABLE (WRITABLE + 1024)
+#define FIXED 1344 /* struct window_signals, seen from its window */
 #define REFUSED (FIXED + 8)
 #define SETTABLE (FIXED + 16)
 #define CHANGES (FIXED + 20)
@@ -42,7 +43,7 @@
 #define ACTION_MASK 24
 #define RUNS (512 << 10) /* struct window_room */
 #define RUNS_MOST 8192
-#define PLACED_RUNS_MOST 1024 /* pwrite() begins none beyond: JUMPED_MOST in guest/file_writes.c */
+#define PLACED_RUNS_MOST 1024 /* pwrite() and lseek() begin none beyond: JUMPED_MOST in guest/file_writes.c */
 #define RUN_START 0 /* struct window_run */
 #define RUN_FD 4
 #define RUN_SHIFT 8
@@ -154,7 +155,10 @@ window_stub:
 	mov	.Lstub+WINDOWS(%rip), %r11
 	cmpq	$0, (OF_WRITES << SHIFT) + AT(%r11)
 	js	2f
-	cmp	%edi, (OF_WRITES << SHIFT) + FD(%r11)
+	movzbl	%dil, %r11d
+	shl	$2, %r11d
+	add	.Lstub+WINDOWS(%rip), %r11
+	cmp	%edi, (OF_WRITES << SHIFT) + WRITABLE(%r11)
 	mov	$OF_WRITES, %r11d
 	je	1f
 2:	mov	%edi, %r11d
@@ -251,12 +255,12 @@ window_stub:
 	jmp	.Ladd
 
 .Lwrite:
-	cmp	$__NR_lseek, %eax
-	je	.Ltell
 	movzbl	%dil, %esi
 	cmp	%edi, WRITABLE(%r11,%rsi,4)
 	jne	.Lundo
 	mov	%rcx, FROM(%r11)	/* its halves are the bytes and the runs so far */
+	cmp	$__NR_lseek, %eax
+	je	.Lposition
 	first_buffer __NR_writev
 .Lgather:
 	next_buffer .Lgathered
@@ -305,31 +309,59 @@ window_stub:
 	mov	FROM(%r11), %esi
 	mov	%esi, RUNS+RUN_START(%rcx)
 	mov	RESULT(%r11), %rdi
+.Lnew_run:
 	bts	$32, %rdi
 	jmp	.Ladd
 
-.Ltell:					/* the position is known while nothing else has been written */
-	test	%rsi, %rsi
-	jnz	.Lundo
+.Lposition:
+	shr	$32, %rcx
+	shl	$4, %rcx
+	add	BASE(%r11), %rcx
+	test	%edx, %edx
+	jnz	.Ltell
+	bt	%esi, SEEKABLE(%r11)	/* SEEK_SET is a run without bytes */
+	jnc	.Lundo
+	mov	SAVED+16(%r11), %rsi
+	cmpl	$PLACED_RUNS_MOST, FROM+4(%r11)
+	jae	.Lundo
+	mov	%rsi, RESULT(%r11)
+	mov	%edi, RUNS+RUN_FD(%rcx)
+	mov	FROM(%r11), %edi
+	mov	%edi, RUNS+RUN_START(%rcx)
+	mov	%rsi, %rdi
+	bts	$PLACE_BITS, %rsi
+	mov	%rsi, RUNS+RUN_SHIFT(%rcx)
+	shr	$PLACE_BITS, %rdi
+	jz	.Lnew_run
+	jmp	.Lundo
+
+.Ltell:					/* the position is known if nothing else was written since the last seek */
+	cmpq	$0, SAVED+16(%r11)
+	jne	.Lundo
 	cmp	$SEEK_CUR, %edx
 	jne	.Lundo
 	cmp	%edi, FD(%r11)
 	jne	.Lundo
-	mov	%ecx, %esi
+	mov	FROM(%r11), %esi
 	add	BEGIN(%r11), %rsi
 	js	.Lundo
 	mov	%rsi, RESULT(%r11)
-	shr	$32, %rcx
-	jz	.Lstay
-	dec	%rcx
-	jnz	.Lundo
-	mov	BASE(%r11), %rcx
+1:	sub	$RUN_SIZE, %rcx
+	cmp	BASE(%r11), %rcx
+	jb	.Lstay
 	cmp	%edi, RUNS+RUN_FD(%rcx)
 	jne	.Lundo
-	movabs	$1 << 63, %rsi
-	cmp	%rsi, RUNS+RUN_SHIFT(%rcx)
-	je	.Lstay
-	jmp	.Lundo
+	mov	RUNS+RUN_SHIFT(%rcx), %rsi
+	cmp	$1, %rsi		/* only WINDOW_UNPLACED overflows */
+	jo	1b
+	js	.Lundo
+	btr	$PLACE_BITS, %rsi
+	jnc	.Lundo
+	mov	FROM(%r11), %edi
+	sub	RUNS+RUN_START(%rcx), %edi
+	add	%rdi, %rsi
+	mov	%rsi, RESULT(%r11)
+	jmp	.Lstay
 
 .Lseek:
 	cmp	$SEEK_CUR, %edx
@@ -433,7 +465,7 @@ window_stub:
 .Luser_end:
 	.quad	0x7ffffffff000		/* TASK_SIZE_MAX with four levels of page tables */
 .Lend:
-	.org	.Lstub + 0x680		/* the assembler refuses a stub that reaches ACTION_CODE_AT */
+	.org	.Lstub + 0x700		/* the assembler refuses a stub that reaches ACTION_CODE_AT */
 
 	.balign 2
 	.globl window_stub_marks

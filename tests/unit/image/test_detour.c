@@ -104,6 +104,7 @@ static const struct call {
 	const char *buffer, *room; /* afterwards; NULL: as before */
 	bool placed; /* the window knows no position */
 	bool pipe;
+	bool seeks; /* it meets the window for writing, which takes seeks */
 	struct window_run run; /* that it adds */
 } calls[] = {
     {SYS_read, {FD, BUFFER, 4}, false, 4, 4, "2345bbb"},
@@ -116,6 +117,7 @@ static const struct call {
     {SYS_pwrite64, {FD, BUFFER, 4, OFFSET}, false, 4, RUN + 4, NULL, "01bbbb6", .run = {2, FD, OFFSET - 2}},
     {SYS_lseek, {FD, -2, SEEK_CUR}, false, BEGIN, -2},
     {SYS_lseek, {FD, BEGIN + 8, SEEK_SET}, false, BEGIN + 8, 6},
+    {SYS_lseek, {FD, OFFSET, SEEK_SET}, false, OFFSET, RUN, .seeks = true, .run = {2, FD, WINDOW_PLACE_END + OFFSET}},
     {SYS_ioctl, {FD, TCGETS, BUFFER}, false, -ENOTTY, 0},
     {SYS_ioctl, {FD, 0x802c542a /* TCGETS2 */, BUFFER}, false, -ENOTTY, 0},
     {SYS_rt_sigprocmask, {SIG_BLOCK, 0, BUFFER, 8}, false, 0, 0, "mmmmmmm"},
@@ -199,7 +201,7 @@ static pid_t begin_call(const struct call *c)
 static struct window *open_window(const struct call *c)
 {
 	bool signals = is_about_signals(c);
-	bool writes = c->nr == SYS_write || c->nr == SYS_pwrite64 || c->nr == SYS_writev;
+	bool writes = c->nr == SYS_write || c->nr == SYS_pwrite64 || c->nr == SYS_writev || c->seeks;
 	struct window *w = &m->table.v[signals ? SIGNAL_WINDOW : writes ? WRITE_WINDOW : FD % FILE_WINDOWS];
 
 	for (unsigned i = 0; i < WINDOWS; i++)
@@ -215,6 +217,8 @@ static struct window *open_window(const struct call *c)
 	if (writes)
 		*w = (struct window){
 		    .at = WRITTEN, .end = 8, .base = (uintptr_t)&m->room, .nr = SYS_write, .pipe = c->pipe};
+	w->fd = FD;
+	m->table.seekable[FD % 256 / 8] = (uint8_t)(c->seeks << FD % 8);
 	m->table.writable[FD % 256] = FD;
 	m->table.writable[FD % 256 + 1] = FD + 1;
 	m->room.runs[0] = (struct window_run){0, FD, WINDOW_UNPLACED};
@@ -305,12 +309,36 @@ static void the_runs_have_an_end(void **state)
 	assert_int_equal(w->at, WINDOW_RUNS * RUN + 3);
 }
 
+static void the_position_follows_seeks_between_writes(void **state)
+{
+	const struct call seek = {SYS_lseek, {FD, OFFSET, SEEK_SET}, .seeks = true};
+	const struct call tell = {SYS_lseek, {FD, 0, SEEK_CUR}};
+	struct window *w = open_window(&seek);
+
+	assert_int_equal(call_at_once(&(struct call){SYS_pwrite64, {FD, BUFFER, 1, 0}}), 1);
+	assert_int_equal(call_at_once(&tell), KERNEL);
+	assert_int_equal(call_at_once(&seek), OFFSET);
+	assert_int_equal(call_at_once(&tell), OFFSET);
+	assert_int_equal(call_at_once(&(struct call){SYS_write, {FD, BUFFER, 3}}), 3);
+	assert_int_equal(call_at_once(&(struct call){SYS_lseek, {FD, -1, SEEK_SET}}), KERNEL);
+	assert_int_equal(call_at_once(&(struct call){SYS_lseek, {FD, WINDOW_PLACE_END, SEEK_SET}}), KERNEL);
+	assert_int_equal(call_at_once(&(struct call){SYS_lseek, {FD + 1, 0, SEEK_SET}}), KERNEL);
+	assert_int_equal(call_at_once(&tell), OFFSET + 3);
+	w->begin = WINDOW_UNPLACED; /* others may move it */
+	assert_int_equal(call_at_once(&tell), KERNEL);
+	m->table.seekable[FD % 256 / 8] <<= 1;
+	assert_int_equal(call_at_once(&(struct call){SYS_lseek, {FD + 1, 5, SEEK_SET}}), 5);
+	assert_int_equal(call_at_once(&(struct call){SYS_lseek, {FD + 257, 5, SEEK_SET}}), KERNEL);
+	assert_int_equal(call_at_once(&seek), KERNEL);
+	open_window(&seek)->at = WINDOW_RUNS * RUN;
+	assert_int_equal(call_at_once(&seek), KERNEL);
+}
+
 static void the_position_is_told_behind_its_own_writes(void **state)
 {
 	const struct call tell = {SYS_lseek, {FD, 0, SEEK_CUR}}, write = {SYS_write, {FD, BUFFER, 1}};
 	struct window *w = open_window(&write);
 
-	w->fd = FD;
 	w->begin = OFFSET;
 	assert_int_equal(call_at_once(&tell), OFFSET + 2);
 	assert_int_equal(call_at_once(&(struct call){SYS_lseek, {FD, 1, SEEK_CUR}}), KERNEL);
@@ -416,6 +444,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {cmocka_unit_test(each_call_is_answered_or_left_to_the_kernel),
 					   cmocka_unit_test(each_step_meets_each_closing),
 					   cmocka_unit_test(the_runs_have_an_end),
+					   cmocka_unit_test(the_position_follows_seeks_between_writes),
 					   cmocka_unit_test(the_position_is_told_behind_its_own_writes),
 					   cmocka_unit_test(a_read_goes_round_the_ring),
 					   cmocka_unit_test(changes_of_signals_add_up),
