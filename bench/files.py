@@ -293,12 +293,13 @@ def once(yard, directory, name, host, direct=False):
 def bench():
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], mib=(1024, 'size of the file for sha256sum'), dir=('', 'where the files are'),
                           programs=('', 'names, with semicolons between; none: all'), direct=(0, '1: the host opens the files itself'),
+                          copies=(60, 'of 1.2 MB that make up the text'),
                           crowd=(0, 'idle processes at home, with 40 descriptors each'),
                           leases=(1, '0: the input is open for writing elsewhere, and gets none'), **network.OPTIONS)
     results = measure.Results(a.out)
     with tempfile.TemporaryDirectory(dir=a.dir or None) as directory, crowd(a.crowd, 40), network.network(a.mbit, a.us), \
             contextlib.ExitStack() as writers:
-        fill(directory, a.mib)
+        fill(directory, a.mib, a.copies)
         for name in () if a.leases else ('text', 'short', 'big', 'table.csv', 'table.db'):
             writers.enter_context(open(f'{directory}/{name}', 'r+b'))
         yard = Yard()
