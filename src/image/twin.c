@@ -6,8 +6,8 @@
  * open it, and these file systems set its ctime before a byte changes. So device, inode, size and ctime name its bytes,
  * provided that the ctime is too old to be given once more.
  *
- * The table is a file of rows that helpers read and write without a lock. A row that two have written at once fails its
- * check, and is worked out anew.
+ * The table is a file of rows. A row that two helpers have written at once fails its check, and is worked out anew. A
+ * lock only keeps the helpers of a burst from all reading the same file.
  */
 #include "twin.h"
 
@@ -16,6 +16,7 @@
 #include <linux/magic.h>
 #include <linux/openat2.h>
 #include <openssl/evp.h>
+#include <poll.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -26,10 +27,14 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "../base/clock.h"
+
 #define USR "/usr/"
 #define OPT "/opt/"
 #define PIECE (128 << 10)
 #define SETTLED_SECONDS 3 /* from now, or ahead of a clock that is behind; some file systems keep whole seconds */
+#define TURN_NS (2 * NSEC_PER_SEC) /* for another helper to read a file; a link is taken for broken after six */
+#define LOOK_MS 2
 #define SETS 8192
 #define WAYS 4
 
@@ -175,31 +180,77 @@ static int hash_settled(int file, const struct stat *st, uint8_t ret[static TWIN
 	return r;
 }
 
-int twin_digest(int table, int fd, const struct stat *st, off_t most, uint8_t ret[static TWIN_DIGEST])
+static off_t set_of(const struct name *name)
 {
-	struct row set[WAYS] = {0}, row = {.name = name_of(st)};
-	uint64_t place = mix(&row.name, sizeof(row.name));
-	off_t at = (off_t)(place % SETS * sizeof(set));
-	size_t way = place / SETS % WAYS;
-	int r;
+	return (off_t)(mix(name, sizeof(*name)) % SETS * WAYS * sizeof(struct row));
+}
 
-	if (!is_systems(fd, st))
-		return -ENOTSUP;
-	if (pread(table, set, sizeof(set), at) < 0)
+/* 1: row has its digest now. 0: the table has none, and *ret_at is the place for it. */
+static int look_up(int table, struct row *row, off_t *ret_at)
+{
+	size_t way = mix(&row->name, sizeof(row->name)) / SETS % WAYS;
+	struct row set[WAYS] = {0};
+
+	if (pread(table, set, sizeof(set), set_of(&row->name)) < 0)
 		return -errno;
 	for (size_t i = 0; i < WAYS; i++) {
 		if (set[i].check != mix(&set[i], offsetof(struct row, check))) {
 			way = i;
-		} else if (!memcmp(&set[i].name, &row.name, sizeof(row.name))) {
-			memcpy(ret, set[i].digest, TWIN_DIGEST);
-			return 0;
+		} else if (!memcmp(&set[i].name, &row->name, sizeof(row->name))) {
+			*row = set[i];
+			return 1;
 		}
 	}
-	r = st->st_size > most ? -EFBIG : hash_settled(fd, st, row.digest);
+	*ret_at = set_of(&row->name) + (off_t)(way * sizeof(*row));
+	return 0;
+}
+
+/* The lock is the process's, as helpers that have forked share the open file. */
+static int lock_set(int table, const struct name *name, short type)
+{
+	struct flock byte = {.l_type = type, .l_whence = SEEK_SET, .l_start = set_of(name), .l_len = 1};
+
+	return fcntl(table, F_SETLK, &byte) < 0 ? -errno : 0;
+}
+
+/* Whoever reads the file may have been stopped, so we go on without the lock in the end. */
+static void await_turn(int table, const struct name *name)
+{
+	uint64_t deadline = clock_mono_ns() + TURN_NS;
+
+	while (lock_set(table, name, F_WRLCK) == -EAGAIN && clock_mono_ns() < deadline)
+		(void)poll(NULL, 0, LOOK_MS);
+}
+
+static int work_out(int table, int fd, const struct stat *st, struct row *row)
+{
+	off_t at = 0;
+	int r = look_up(table, row, &at);
+
+	if (r == 0)
+		r = hash_settled(fd, st, row->digest);
+	if (r != 0)
+		return r;
+	row->check = mix(row, offsetof(struct row, check));
+	(void)!pwrite(table, row, sizeof(*row), at); /* else the next one reads it again */
+	return 1;
+}
+
+int twin_digest(int table, int fd, const struct stat *st, off_t most, uint8_t ret[static TWIN_DIGEST])
+{
+	struct row row = {.name = name_of(st)};
+	off_t at;
+	int r = is_systems(fd, st) ? look_up(table, &row, &at) : -ENOTSUP;
+
+	if (r == 0 && st->st_size > most)
+		return -EFBIG;
+	if (r == 0) {
+		await_turn(table, &row.name);
+		r = work_out(table, fd, st, &row);
+		(void)lock_set(table, &row.name, F_UNLCK);
+	}
 	if (r < 0)
 		return r;
-	row.check = mix(&row, offsetof(struct row, check));
-	(void)!pwrite(table, &row, sizeof(row), at + (off_t)(way * sizeof(row))); /* else the next one reads it again */
 	memcpy(ret, row.digest, TWIN_DIGEST);
 	return 0;
 }
