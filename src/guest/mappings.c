@@ -16,6 +16,7 @@
 #include "windows.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 
@@ -97,10 +98,24 @@ static int translate_mappings(struct agent *a, struct image_maps *m, struct err 
 	return 0;
 }
 
+/* For lack of an inode, /proc says that there is no such process: proc_pid_instantiate() in fs/proc/base.c. */
+static bool lacks_memory(int error, pid_t pid)
+{
+	return error == -ENOMEM || (error == -ENOENT && (kill(pid, 0) == 0 || errno == EPERM));
+}
+
+/* Guests at their bound leave us no memory either, until godwitd raises it. To give up would lose the guest, or make
+ * its buffers seem bad. */
 static int read_mappings(struct agent *a, struct image_maps *m, bool with_flags, struct err *e)
 {
-	int r = maps_read(m, main_tracee(a)->pid, with_flags, e);
+	pid_t pid = main_tracee(a)->pid;
+	uint64_t until = 0;
+	int r;
 
+	while (lacks_memory(r = maps_read(m, pid, with_flags, e), pid) && agent_bear_shortage(&until)) {
+		if (e)
+			*e = (struct err){0};
+	}
 	return r < 0 ? r : translate_mappings(a, m, e);
 }
 
@@ -170,17 +185,6 @@ static bool are_same(const struct image_maps *a, const struct image_maps *b)
 	return a->n == b->n;
 }
 
-/* A guest that is sent home for lack of memory leaves us none either, until godwitd raises the bound. */
-static int read_patiently(struct agent *a, struct image_maps *m, struct err *e)
-{
-	uint64_t until = 0;
-	int r;
-
-	while ((r = read_mappings(a, m, true, e)) == -ENOMEM && agent_bear_shortage(&until))
-		*e = (struct err){0};
-	return r;
-}
-
 int mappings_read_frozen(struct agent *a, struct image_maps *m, struct err *e)
 {
 	_cleanup_(maps_release) struct image_maps ahead = a->mappings->ahead;
@@ -191,7 +195,7 @@ int mappings_read_frozen(struct agent *a, struct image_maps *m, struct err *e)
 	maps_init(&a->mappings->ahead);
 	if (!recent || !ahead.n || a->mappings->advised || has_binding_flags(&ahead) || mappings_read(a, m) < 0 ||
 	    !are_same(m, &ahead))
-		return read_patiently(a, m, e);
+		return read_mappings(a, m, true, e);
 	for (size_t i = 0; i < m->n; i++)
 		m->v[i].flags = ahead.v[i].flags;
 	return 0;

@@ -158,10 +158,12 @@ for round in 1 2 3 4; do
 done
 let_end again
 
-echo "# a guest that grows while its home does not answer"
+# Only in version 1 does a guest wait at the bound.
+waits_at_bound() { [ "${ROUNDS:-3}" != 0 ] && [ "${limit##*/}" = memory.limit_in_bytes ]; }
 is_stuck() { grep -q 'under_oom 1' "$(groups)/memory.oom_control"; }
 stands() { on n2 pgrep -x --runstates t perl; }
-if [ "${ROUNDS:-3}" != 0 ] && [ "${limit##*/}" = memory.limit_in_bytes ]; then
+if waits_at_bound; then
+	echo "# a guest that grows while its home does not answer"
 	cp "$work/bomb.want" "$work/unheard.want"
 	start unheard n1 perl -e "$bomb" "$work/unheard"
 	goes "$pid"
@@ -175,6 +177,28 @@ if [ "${ROUNDS:-3}" != 0 ] && [ "${limit##*/}" = memory.limit_in_bytes ]; then
 	on n1 kill -CONT "$shepherd"
 	wait_for "it goes home, and grows there" 60 test -e "$work/unheard/full"
 	let_end unheard
+	wait_for "the control group is gone" 60 no_groups
+fi
+
+# Reads at scattered places are trips. So the agent is the first to touch each page, and the only one to lack memory.
+filler='import mmap, os, sys
+room, fd, piece = memoryview(mmap.mmap(-1, 280 << 20, mmap.MAP_PRIVATE)), os.open(sys.argv[2], os.O_RDWR), 1 << 18
+open(sys.argv[1] + "/ready", "w").close()
+while not os.path.exists(sys.argv[1] + "/go"): pass
+for i, at in enumerate(range(0, len(room), piece)):
+    assert os.preadv(fd, [room[at:at + piece]], i * 37 % 100 << 20) == piece'
+was_refused() { [ "$(cat "$(groups)/memory.failcnt")" -gt 100 ] || is_stuck; }
+if waits_at_bound; then
+	echo "# a guest that reads into memory for which its host has no room"
+	: >"$work/filler.want"
+	start filler n1 "$python" -c "$filler" "$work/filler" "$work/large"
+	wait_for "it is ready" 60 test -e "$work/filler/ready"
+	goes "$pid"
+	on n2 kill -STOP "$daemon"
+	: >"$work/filler/go"
+	wait_for "its agent gets no page" 60 was_refused
+	on n2 kill -CONT "$daemon"
+	ended filler
 	wait_for "the control group is gone" 60 no_groups
 fi
 
