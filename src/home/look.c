@@ -94,12 +94,11 @@ bool look_same_root(pid_t pid)
 /* Of a directory that was removed, the link has its last path and " (deleted)". */
 void look_at_cwd(pid_t pid, char ret[PATH_MAX])
 {
-	char link[40];
+	char link[40], path[PATH_MAX];
 	ssize_t n;
 
 	(void)snprintf(link, sizeof(link), "/proc/%d/cwd", pid);
-	n = readlink(link, ret, PATH_MAX);
-	ret[n > 0 && n < PATH_MAX ? n : 0] = '\0';
-	if (strstr(ret, " (deleted)") || !look_same_root(pid))
-		*ret = '\0';
+	n = readlink(link, path, sizeof(path));
+	path[n > 0 && n < PATH_MAX ? n : 0] = '\0';
+	(void)stpcpy(ret, strstr(path, " (deleted)") || !look_same_root(pid) ? "" : path);
 }
