@@ -11,10 +11,12 @@ set -u
 . "$(dirname "$0")/lib.sh" memory.sh
 
 # Holds argv[2] MiB, then waits for the file "go", and then grows to argv[3] MiB, all the while computing and looking at what it has.
-grower='import hashlib, os, sys
+# Each of those further MiB takes at least argv[4] seconds.
+grower='import hashlib, os, sys, time
 chunks, beat = [], os.open(sys.argv[1] + "/beat", os.O_WRONLY | os.O_CREAT | os.O_APPEND)
-def grow(mib):
+def grow(mib, seconds=0):
     while len(chunks) < mib:
+        if seconds: time.sleep(seconds)
         chunks.append(bytes([len(chunks) % 251]) * (1 << 20))
         for i in range(8): hashlib.sha256(chunks[-1]).digest()
         os.write(beat, b".")
@@ -25,17 +27,17 @@ def wait(name):
 grow(int(sys.argv[2]))
 print("begins", flush=True)
 wait("go")
-grow(int(sys.argv[3]))
+grow(int(sys.argv[3]), float(sys.argv[4]))
 print("grown", flush=True)
 wait("stop")
 h = hashlib.sha256()
 for c in chunks: h.update(c)
 print(h.hexdigest())'
-grow() { # NAME NODE FIRST LAST: starts one
+grow() { # NAME NODE FIRST LAST [SECONDS]: starts one
 	python3 -c 'import hashlib, sys
 print("begins\ngrown")
 print(hashlib.sha256(b"".join(bytes([i % 251]) * (1 << 20) for i in range(int(sys.argv[1])))).hexdigest())' "$4" >"$work/$1.want"
-	start "$1" "$2" "$python" -c "$grower" "$work/$1" "$3" "$4"
+	start "$1" "$2" "$python" -c "$grower" "$work/$1" "$3" "$4" "${5-0}"
 	wait_quietly 60 grep -q begins "$work/$1/out" || { bad "$1 does not begin"; exit 1; }
 }
 groups() { find /sys/fs/cgroup -path "*/godwit-$GODWIT_SANDBOX-*/*" -name 'godwit-guests*' 2>/dev/null; }
@@ -43,6 +45,8 @@ no_groups() { [ -z "$(groups)" ]; }
 migrate() { on n1 godwit migrate "$@"; }
 goes() { wait_for "n2 has memory again, and the guest goes there" 30 migrate "$1" n2; } # offers go by the last sample
 
+# Else AddressSanitizer holds back as much freed memory in the daemon as the whole host has.
+export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}quarantine_size_mb=1
 up 2
 godwit sandbox memory n2 256M || { echo "memory.sh: no control group for memory here; skipped"; exit 77; }
 # What is tested is the host's last resort; the policy would send growing guests away before (ushering.sh).
@@ -119,7 +123,7 @@ goes "$reader"
 # shellcheck disable=SC2016 # expanded in the node
 cached() { on n2 sh -c 'for p in $(cat "$1/cgroup.procs"); do cat /proc/$p/smaps_rollup; done' sh "$(groups)" | awk '/^LazyFree/ { n += $2 } END { exit n < 130000 }'; }
 wait_for "its agent caches them" 60 cached
-grow owners n2 10 130
+grow owners n2 10 130 0.08 # for one that grew faster, the daemon would rightly make room ahead
 : >"$work/owners/go"
 wait_for "the owner gets that memory" 60 grep -q grown "$work/owners/out"
 is "and the guest stays" "n2 0" "$(place n1 "$reader") $(grep -c "guest $reader .* is sent home" "$dir/n2/log")"
