@@ -57,6 +57,11 @@ static const char *group_file(const struct guest_memory *r, const char *v1, cons
 	return buf;
 }
 
+static const char *bound_file(const struct guest_memory *r, char *buf, size_t cap)
+{
+	return group_file(r, "memory.limit_in_bytes", "memory.max", buf, cap);
+}
+
 /* If the agent is in a group for guests, and that counts memory, it is the one. */
 static void room_open(struct guest_memory *r, pid_t agent)
 {
@@ -87,8 +92,9 @@ static uint64_t read_bound(const struct guest_memory *r)
 {
 	char file[640], text[32];
 
-	group_file(r, "memory.limit_in_bytes", "memory.max", file, sizeof(file));
-	return r->dir[0] && file_read_small(file, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10) : 0;
+	if (!r->dir[0] || file_read_small(bound_file(r, file, sizeof(file)), text, sizeof(text)) <= 0)
+		return 0;
+	return strtoull(text, NULL, 10);
 }
 
 static void check_memory(void *arg);
@@ -263,8 +269,7 @@ static void write_bound(struct node *n, uint64_t bound)
 	char file[640], text[24];
 
 	(void)snprintf(text, sizeof(text), "%llu", (unsigned long long)bound);
-	if (file_write(group_file(r, "memory.limit_in_bytes", "memory.max", file, sizeof(file)), text, strlen(text)) ==
-	    0)
+	if (file_write(bound_file(r, file, sizeof(file)), text, strlen(text)) == 0)
 		r->bound = bound;
 }
 
