@@ -17,7 +17,9 @@ begin = time.monotonic()
 for i in range(times): subprocess.run(command, check=True)
 print((time.monotonic() - begin) / times)
 '''
-COMPUTE = ['/usr/bin/perl', '-e', '$n += $_ for 1 .. 6e6']  # some 130 ms; it leaves home after 50
+# It leaves home after 50 ms. A fixed number of rounds would take twice as long whenever a neighbour of this machine is busy.
+COMPUTE = ['/usr/bin/perl', '-MTime::HiRes=time', '-e',
+           'for ($last = time; $done < 0.13; $last = $now) { $now = time; $done += $now - $last if $now - $last < 1e-5 }']
 WAYS = {'computes at home': ['godwit', 'run', '--home', *COMPUTE], 'computes away': ['godwit', 'run', '--node', 'n2', *COMPUTE],
         'home': ['godwit', 'run', '--home', 'sleep', '0.2'], 'away': ['godwit', 'run', '--node', 'n2', 'sleep', '0.2'],
         'short': ['godwit', 'run', 'true'], 'alone': ['true']}
