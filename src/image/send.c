@@ -5,17 +5,25 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "../base/clock.h"
 #include "guards.h"
 #include "pages.h"
 
-#define FLUSH_BYTES ((size_t)256 << 10)
+#define SMALL_BATCH ((size_t)15 * IMAGE_PAGE) /* with its header, four records of TLS */
 #define STALL_NS (30 * NSEC_PER_SEC)
+
+/* Four buffers on the way grow to the size of a batch. Their page faults cost more than a small image saves in calls.
+ */
+static size_t batch_bytes(const struct capture *c)
+{
+	return c->bytes < CAPTURE_BIG_BYTES ? SMALL_BATCH : CAPTURE_BATCH;
+}
 
 int send_flush(const struct capture *c, struct link *link, bool all, struct err *e)
 {
-	if (!all && link_out(link)->len < FLUSH_BYTES)
+	if (!all && link_out(link)->len < batch_bytes(c))
 		return 0;
 	return link_flush_wait(link, clock_mono_ns() + (c->patience_ns ? c->patience_ns : STALL_NS), e);
 }
@@ -80,7 +88,7 @@ int send_pages(void *ctx, uint64_t addr, uint64_t pages)
 	struct sender *s = ctx;
 
 	while (pages) {
-		uint32_t n = pages < SEND_BATCH_PAGES ? (uint32_t)pages : SEND_BATCH_PAGES;
+		uint32_t n = (uint32_t)MIN(pages, s->ahead ? SEND_BATCH_PAGES : batch_bytes(s->c) / IMAGE_PAGE);
 		uint64_t until = addr + n * IMAGE_PAGE;
 		bool guarded = s->c->guards && guards_part(s->c->guards, addr, until, &until);
 		int r;
