@@ -13,6 +13,7 @@
 #include "orders.h"
 #include "postcopy.h"
 #include "start.h"
+#include "twins.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -95,6 +96,7 @@ int arrive_image(struct agent *a, const struct wire_header *h, const uint8_t *bo
 			(void)err_set(&e, r, "the guest cannot be started: %s", strerror(-r));
 	}
 	if (r == 0 && h->type == WIRE_IMAGE_AHEAD) {
+		twins_fill_ahead(a, body, h->length);
 		a->link_heard_ns = clock_mono_ns(); /* having memory ready may have taken long */
 		r = fault_point(FAULT_GUEST_AHEAD) < 0
 			? err_reason(&e, REASON_FAULT, -EIO, "fault point guest-ahead")

@@ -188,7 +188,7 @@ struct message {
 static const struct message urgent[] = {
     {WIRE_PAGE_REPLY, AGENT_READY, AGENT_FROZEN, .body = agent_page_reply},
     {WIRE_POSTCOPY_REPLY, AGENT_RUNNING, AGENT_FROZEN, .body = postcopy_reply},
-    {WIRE_TWIN, AGENT_READY, AGENT_FROZEN, .body = twin_told},
+    {WIRE_TWIN, AGENT_RECEIVING, AGENT_FROZEN, .body = twin_told},
     {WIRE_TWIN_SOON, AGENT_READY, AGENT_FROZEN, .body = twin_soon},
     {WIRE_SERVED_TRACE, AGENT_RECEIVING, AGENT_FROZEN, .body = served_trace},
     {WIRE_LINK_PING, AGENT_IDLE, AGENT_FROZEN, .body = heartbeat_answer},

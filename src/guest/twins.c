@@ -7,6 +7,9 @@
  *
  * The pages are copied as those from home are. To map the file itself would be quicker still, but then whoever writes
  * it here would change a program of another machine.
+ *
+ * Before a process leaves home, its shepherd names its programs and libraries, and the pages of them that it has used.
+ * We copy those while it still runs there.
  */
 #include "twins.h"
 #include "file_pages.h"
@@ -17,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "../base/log.h"
@@ -24,6 +28,7 @@
 
 #define TWINS_MOST 256
 #define AROUND (16 * IMAGE_PAGE) /* as the kernel maps at a fault */
+#define AHEAD_PAGES ((16U << 20) / IMAGE_PAGE) /* the move waits for them, and the guest may need none */
 
 struct twin {
 	uint32_t file; /* home's number for it */
@@ -96,19 +101,30 @@ static void make_room(struct agent *a)
 		twins_forget(a, t->file);
 }
 
-/* The request for pages that follows takes it along. */
-static int ask_home(struct agent *a, uint32_t file, uint64_t addr)
+/* NULL: there is no room. */
+static struct twin *add_twin(struct agent *a, uint32_t file)
 {
 	struct twins *all = a->twins;
 	struct twin *v;
 
 	if (all->n == TWINS_MOST)
 		make_room(a);
-	v = a->lasts && all->n < TWINS_MOST ? reallocarray(all->v, all->n + 1, sizeof(*v)) : NULL;
+	v = all->n < TWINS_MOST ? reallocarray(all->v, all->n + 1, sizeof(*v)) : NULL;
 	if (!v)
-		return 0;
+		return NULL;
 	all->v = v;
-	v[all->n++] = (struct twin){.file = file, .asked = true, .here.fd = -1};
+	v[all->n] = (struct twin){.file = file, .here.fd = -1};
+	return &v[all->n++];
+}
+
+/* The request for pages that follows takes it along. */
+static int ask_home(struct agent *a, uint32_t file, uint64_t addr)
+{
+	struct twin *t = a->lasts ? add_twin(a, file) : NULL;
+
+	if (!t)
+		return 0;
+	t->asked = true;
 	return wire_twin_ask_encode(&(struct wire_twin_ask){.file = file, .addr = addr}, link_out(a->link));
 }
 
@@ -169,6 +185,17 @@ bool twin_read(const struct agent *a, struct twin_file *t, uint64_t at, void *to
 	return false;
 }
 
+/* The move does not wait for a digest. The guest may never touch that file, and we ask again if it does. */
+static void told_ahead(struct agent *a, const struct wire_twin *m)
+{
+	struct twin *t = add_twin(a, m->file);
+
+	if (t)
+		t->here = twin_open(a, m->path, m->size, m->digest, 0);
+	if (t && t->here.fd < 0)
+		twins_forget(a, m->file);
+}
+
 int twin_told(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_twin m;
@@ -177,6 +204,8 @@ int twin_told(struct agent *a, const uint8_t *body, size_t n)
 	if (wire_twin_decode(&m, body, n) < 0)
 		return -EPROTO;
 	t = find_twin(a->twins, m.file);
+	if (!t && a->state == AGENT_RECEIVING)
+		told_ahead(a, &m);
 	if (!t || !t->asked)
 		return 0;
 	t->asked = false;
@@ -184,33 +213,56 @@ int twin_told(struct agent *a, const uint8_t *body, size_t n)
 	return 0;
 }
 
-static bool read_pages(const struct agent *a, struct twin_file *t, uint64_t at, uint8_t *to, size_t n)
+/* [start,end) of this mapping, as far as the file reaches; AROUND at most. False: home has to give them. */
+static bool copy_pages(struct agent *a, struct twin_file *t, const struct image_vma *v, uint64_t start, uint64_t end)
 {
-	size_t want = (uint64_t)t->st.st_size - at < n ? (uint64_t)t->st.st_size - at : n;
+	static uint8_t pages[AROUND];
+	uint64_t at = v->offset + (start - v->start), size = (uint64_t)t->st.st_size;
+	size_t want = at < size ? MIN(size - at, end - start) : 0, n = roundup(want, IMAGE_PAGE);
 
-	memset(to + want, 0, n - want);
-	return twin_read(a, t, at, to, want);
+	memset(pages + want, 0, n - want);
+	return want && twin_read(a, t, at, pages, want) &&
+	       agent_install(a->uffd, a->track ? UFFDIO_COPY_MODE_WP : 0, start, pages, n) == 0;
 }
 
 int twins_fill(struct agent *a, const struct image_vma *v, uint64_t addr)
 {
-	static uint8_t pages[AROUND];
 	struct twin *t = find_twin(a->twins, v->file);
-	uint64_t start = addr / AROUND * AROUND, end = start + AROUND, size;
+	uint64_t start = addr / AROUND * AROUND;
 	struct uffdio_range wake = {addr, IMAGE_PAGE};
 
 	if (!t)
 		return ask_home(a, v->file, addr);
-	size = ((uint64_t)t->here.st.st_size + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
-	if (t->here.fd < 0 || v->offset + (addr - v->start) >= size)
-		return 0;
-	start = start > v->start ? start : v->start;
-	end = end < v->end ? end : v->end;
-	if (v->offset + (end - v->start) > size)
-		end = v->start + (size - v->offset);
-	if (!read_pages(a, &t->here, v->offset + (start - v->start), pages, end - start) ||
-	    agent_install(a->uffd, a->track ? UFFDIO_COPY_MODE_WP : 0, start, pages, end - start) < 0)
+	if (t->here.fd < 0 || v->offset + (addr - v->start) >= (uint64_t)t->here.st.st_size ||
+	    !copy_pages(a, &t->here, v, MAX(start, v->start), MIN(start + AROUND, v->end)))
 		return 0;
 	(void)ioctl(a->uffd, UFFDIO_WAKE, &wake); /* it may have been there, or its range be gone */
 	return 1;
+}
+
+/* Returns how many pages it has tried. */
+static uint64_t fill_run(struct agent *a, uint64_t addr, uint64_t pages)
+{
+	const struct image_vma *v = maps_find(&a->b.ahead, addr);
+	struct twin *t = v && v->file ? find_twin(a->twins, v->file) : NULL;
+	uint64_t end;
+
+	if (!t || addr % IMAGE_PAGE)
+		return 0;
+	end = MIN(v->end, addr + pages * IMAGE_PAGE);
+	for (uint64_t at = addr; at < end && copy_pages(a, &t->here, v, at, MIN(at + AROUND, end));)
+		at += AROUND;
+	return (end - addr) / IMAGE_PAGE;
+}
+
+void twins_fill_ahead(struct agent *a, const uint8_t *body, size_t n)
+{
+	uint64_t room = AHEAD_PAGES;
+	struct wire_image_ahead m;
+	struct wire_page_run run;
+
+	if (wire_image_ahead_decode(&m, body, n) < 0)
+		return;
+	while (room && wire_page_run_next(&m.runs, &run))
+		room -= fill_run(a, run.addr, MIN(run.pages, room));
 }

@@ -19,6 +19,8 @@ bool twin_read(const struct agent *a, struct twin_file *t, uint64_t at, void *to
 /* Puts the page at addr of this mapping into the guest, and those around it. 1: done; 0: home has to give it, and may
  * have been asked which file it is. */
 int twins_fill(struct agent *a, const struct image_vma *v, uint64_t addr) _must_check_;
+/* Once an IMAGE_AHEAD is laid out: puts those of its pages into the guest-to-be that twins have. */
+void twins_fill_ahead(struct agent *a, const uint8_t *body, size_t n);
 int twin_soon(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* TWIN_SOON */
 int twin_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* TWIN */
 /* Home has just mapped a file of that number, which may have been another one's. */

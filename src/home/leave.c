@@ -27,6 +27,7 @@
 #include "procfs.h"
 #include "heartbeat.h"
 #include "semaphores.h"
+#include "twins.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -400,7 +401,9 @@ static int announce_memory(struct shepherd *s, struct link *link, struct err *e)
 	int r;
 
 	tracee_init(&t, s->pid);
-	r = pagemap < 0 ? pagemap : capture_announce(&c, link, e);
+	r = pagemap < 0 ? pagemap : twins_announce(s, link, &c.twins);
+	if (r == 0)
+		r = capture_announce(&c, link, e);
 	tracee_release(&t);
 	s->guarded = c.guarded;
 	if (r == 0)
@@ -468,6 +471,8 @@ static int leave_frozen(struct shepherd *s, struct link *link, struct err *e)
 {
 	int r = know_frozen(s, e);
 
+	if (r == 0)
+		r = twins_check_announced(s, e);
 	if (r == 0) {
 		procfs_leave_home(s);
 		fill_head(s, &s->head);
@@ -601,6 +606,7 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 	if (order->dry_run)
 		return semaphores_take_all(s, e); /* unlike a lease, that holds up nobody */
 	r = leave_inspected(s, order, e);
+	twins_unannounce(s);
 	if (r == 0 || !ending_thread(s->pid))
 		return r;
 	/* Then any step fails, each in its own words. */

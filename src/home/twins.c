@@ -14,17 +14,26 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "../base/file.h"
 #include "../image/twin.h"
+#include "../wire/reasons.h"
 
 #define SKIP 16 /* files that are not offered after a miss, which costs a trip */
+#define ANNOUNCED_MOST 16 /* files; each takes home some 50 us */
 
 struct twins {
 	int table; /* negative: there is none, and so no twins */
 	unsigned skip;
+	uint32_t numbers[ANNOUNCED_MOST + 1];
+	struct {
+		int fd; /* so that no other file gets its inode */
+		struct stat st;
+	} announced[ANNOUNCED_MOST];
+	size_t announced_n;
 };
 
 struct twins *twins_new(const char *run_dir)
@@ -88,6 +97,73 @@ static int digest_mapped(struct shepherd *s, int fd, const char *path, const str
 	if (r == 0)
 		r = shepherd_send(s);
 	return r < 0 ? r : twin_digest(s->twins->table, fd, st, TWIN_MAPPED_MOST, ret);
+}
+
+static bool is_announced(const struct twins *t, uint32_t file)
+{
+	for (size_t i = 0; i < t->announced_n; i++) {
+		if (t->numbers[i] == file)
+			return true;
+	}
+	return false;
+}
+
+static int announce_file(struct shepherd *s, const struct image_vma *v, struct link *link)
+{
+	struct twins *t = s->twins;
+	uint8_t digest[TWIN_DIGEST];
+	struct wire_twin m = {.file = v->file, .digest = {digest, sizeof(digest)}};
+	char path[PATH_MAX];
+	_cleanup_close_ int fd = open_mapped(s, v, path);
+	struct stat st;
+
+	if (fd < 0 || fstat(fd, &st) < 0 || !is_only_file(s, v->file, &st) ||
+	    twin_digest(t->table, fd, &st, 0, digest) < 0)
+		return 0;
+	t->numbers[t->announced_n] = v->file;
+	t->announced[t->announced_n].st = st;
+	t->announced[t->announced_n++].fd = take_fd(&fd);
+	m.path = wire_str(name_of(s, path));
+	m.size = (uint64_t)st.st_size;
+	return wire_twin_encode(&m, link_out(link));
+}
+
+int twins_announce(struct shepherd *s, struct link *link, const uint32_t **ret)
+{
+	struct twins *t = s->twins;
+	size_t tries = s->host_knows >= HOST_KNOWS_PROGRAMS && t->table >= 0 ? ANNOUNCED_MOST : 0;
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && tries && i < s->maps.n; i++) {
+		const struct image_vma *v = &s->maps.v[i];
+
+		if (!v->file || !(v->prot & PROT_EXEC) || (v->flags & VMA_SHARED) || is_announced(t, v->file))
+			continue;
+		r = announce_file(s, v, link);
+		tries--;
+	}
+	t->numbers[t->announced_n] = 0;
+	*ret = t->numbers;
+	return r;
+}
+
+int twins_check_announced(struct shepherd *s, struct err *e)
+{
+	const struct twins *t = s->twins;
+
+	for (size_t i = 0; i < t->announced_n; i++) {
+		if (!twin_unchanged(t->announced[i].fd, &t->announced[i].st) ||
+		    !is_only_file(s, t->numbers[i], &t->announced[i].st))
+			return err_reason(e, REASON_BUSY, -EAGAIN,
+					  "a program or library of process %d has just changed", s->pid);
+	}
+	return 0;
+}
+
+void twins_unannounce(struct shepherd *s)
+{
+	while (s->twins->announced_n)
+		(void)close(s->twins->announced[--s->twins->announced_n].fd);
 }
 
 int twin_asked(struct shepherd *s, const uint8_t *body, size_t n)

@@ -6,6 +6,12 @@
 #include "shepherd.h"
 
 struct twins *twins_new(const char *run_dir); /* as root. NULL: out of memory */
+/* While the process still runs at home: names its programs and libraries to the host, as far as their digests are
+ * known. *ret: their numbers, up to a 0. They hold until twins_unannounce(). */
+int twins_announce(struct shepherd *s, struct link *link, const uint32_t **ret) _must_check_;
+/* The process is frozen, and s->maps are its own. Are those files still what the host takes them for? */
+int twins_check_announced(struct shepherd *s, struct err *e) _must_check_;
+void twins_unannounce(struct shepherd *s);
 int twin_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* TWIN_ASK */
 /* FILE_TWIN instead of this FILE_KEPT. own: our descriptor of the file at `path`, whose attributes are st.
  * 1: it is on its way; 0: the host is to get the content from us. */

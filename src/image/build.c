@@ -103,12 +103,29 @@ void builder_release(struct builder *b)
 	b->batch_what = NULL;
 }
 
-static int copy_missing(struct builder *b, uint64_t addr, const uint8_t *data, size_t n, struct err *e)
+static int copy_once(const struct builder *b, uint64_t addr, const uint8_t *data, size_t n)
 {
 	struct uffdio_copy c = {.dst = addr, .src = (uintptr_t)data, .len = n};
 
-	if (ioctl(b->uffd, UFFDIO_COPY, &c) < 0)
-		return err_set(e, -errno, "filling %#" PRIx64 ": %s", addr, strerror(errno));
+	return ioctl(b->uffd, UFFDIO_COPY, &c) < 0 ? -errno : 0;
+}
+
+/* The task may have got pages of a twin ahead, which the process has changed since. Behind its first page, the kernel
+ * reports any error as EAGAIN. */
+static int copy_missing(struct builder *b, uint64_t addr, const uint8_t *data, size_t n, struct err *e)
+{
+	int r = copy_once(b, addr, data, n);
+
+	if (r == -EEXIST || r == -EAGAIN) {
+		r = builder_call(b, e, "dropping pages", SYS_madvise, addr, n, DONTNEED_LOCKED, 0, 0, 0);
+		if (r == 0)
+			r = builder_run(b, e);
+		if (r < 0)
+			return r;
+		r = copy_once(b, addr, data, n);
+	}
+	if (r < 0)
+		return err_set(e, r, "filling %#" PRIx64 ": %s", addr, strerror(-r));
 	return b->track ? 0 : missing_add(&b->brought, addr, addr + n, addr);
 }
 

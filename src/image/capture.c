@@ -15,6 +15,7 @@
 #include "guards.h"
 #include "pages.h"
 #include "send.h"
+#include "twin.h"
 
 #define VMAS_PER_MESSAGE 256
 #define RUN_MIN 4 /* pages; shorter runs are not worth a row */
@@ -82,6 +83,24 @@ static int note_run(void *ctx, uint64_t addr, uint64_t pages)
 	return 0;
 }
 
+static int note_clean_run(void *ctx, uint64_t addr, uint64_t pages)
+{
+	struct runs *runs = ctx;
+
+	if (runs->n < SEND_RUNS_MAX)
+		runs->v[runs->n++] = (struct wire_page_run){.addr = addr, .pages = pages};
+	return 0;
+}
+
+static bool has_twin(const struct capture *c, const struct image_vma *v)
+{
+	for (const uint32_t *file = c->twins; file && *file; file++) {
+		if (*file == v->file)
+			return true;
+	}
+	return false;
+}
+
 static int announce(struct capture *c, struct link *link, struct err *e)
 {
 	_cleanup_free_ struct runs *runs = calloc(1, sizeof(*runs));
@@ -98,6 +117,12 @@ static int announce(struct capture *c, struct link *link, struct err *e)
 
 		if (!v->file && (v->prot & PROT_WRITE) && !(v->flags & (VMA_VDSO | VMA_VVAR | VMA_SCRATCH)))
 			r = pages_scan(c->pagemap_fd, v->start, v->end, note_run, runs);
+	}
+	for (size_t i = 0; r == 0 && c->twins && i < c->maps->n && runs->n < SEND_RUNS_MAX; i++) {
+		const struct image_vma *v = &c->maps->v[i];
+
+		if (has_twin(c, v) && !(v->prot & PROT_WRITE) && v->prot && v->end - v->start <= TWIN_MAPPED_MOST)
+			r = pages_clean(c->pagemap_fd, v->start, v->end, note_clean_run, runs);
 	}
 	/* What the process unmaps meanwhile cannot be scanned, and need not be: the list is only a hint. */
 	m = (struct wire_image_ahead){.runs = {.items = runs->v, .count = runs->n}};

@@ -38,6 +38,7 @@ struct capture {
 	bool send_vdso; /* the source has the true vdso */
 	bool postcopy; /* big anonymous memory is only named, and follows when the guest runs */
 	bool left; /* there was some */
+	const uint32_t *twins; /* files that the target may have itself, up to a 0; NULL: none */
 	const struct capture_ahead *ahead; /* what the target has; NULL: nothing */
 	const struct missing *held; /* the target still has all that the source came with, and the source never got
 				       this; NULL: it has nothing */

@@ -119,7 +119,8 @@ static int first_run(int fd, struct pm_scan_arg_ arg, uint64_t max, uint64_t *re
 	return 0;
 }
 
-static int scan_file(int fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx)
+/* of_file: PM_FILE or 0. */
+static int scan_entries(int fd, uint64_t start, uint64_t end, uint64_t of_file, pages_fn fn, void *ctx)
 {
 	uint64_t entries[512], run = 0, a = start;
 
@@ -130,7 +131,7 @@ static int scan_file(int fd, uint64_t start, uint64_t end, pages_fn fn, void *ct
 		if (n <= 0)
 			return n < 0 ? -errno : -EIO;
 		for (ssize_t i = 0; i < n / 8; i++, a += IMAGE_PAGE) {
-			if ((entries[i] & (PM_PRESENT | PM_SWAPPED)) && !(entries[i] & PM_FILE)) {
+			if ((entries[i] & (PM_PRESENT | PM_SWAPPED)) && (entries[i] & PM_FILE) == of_file) {
 				run++;
 				continue;
 			}
@@ -144,6 +145,16 @@ static int scan_file(int fd, uint64_t start, uint64_t end, pages_fn fn, void *ct
 		}
 	}
 	return run ? fn(ctx, end - run * IMAGE_PAGE, run) : 0;
+}
+
+static int scan_file(int fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx)
+{
+	return scan_entries(fd, start, end, 0, fn, ctx);
+}
+
+int pages_clean(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx)
+{
+	return scan_entries(pagemap_fd, start, end, PM_FILE, fn, ctx);
 }
 
 int pages_open(pid_t pid)

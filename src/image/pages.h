@@ -28,6 +28,8 @@ int pages_changed(int pagemap_fd, uint64_t start, uint64_t end, bool written_onl
 int pages_each(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
 /* Those of them that were written since they were protected. */
 int pages_written(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
+/* The other way round: pages that the process has in its tables, and that are still those of their file. */
+int pages_clean(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
 
 /* The first run of such pages in [start,end), at most max of them: *ret_at is where it begins and *ret_pages its
  * length. 0 pages: there is none up to *ret_at, from where to go on; at `end` all has been seen. For one who looks at a

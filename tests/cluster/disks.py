@@ -23,7 +23,7 @@ import sys
 import tempfile
 import time
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked  # noqa: E402
@@ -36,7 +36,8 @@ EXT4_IOC_SHUTDOWN, FS_IOC_ADD_ENCRYPTION_KEY, FS_IOC_SET_ENCRYPTION_POLICY = 0x8
 SIZE = 400 * MIB  # home lets a host answer writes while 256 MiB are free
 MAKE = {'ext4': ['mkfs.ext4', '-q', '-m0'], 'xfs': ['mkfs.xfs', '-q'], 'btrfs': ['mkfs.btrfs', '-q', '-msingle'], 'tmpfs': None}
 TEXTS = [random.Random(seed).randbytes(900000) for seed in (1, 2)]
-SYSTEM_FILES = {'text': TEXTS[0], 'other': TEXTS[1], 'at-home': TEXTS[0], 'on-host': TEXTS[0], 'for-both': TEXTS[0]}
+SYSTEM_FILES = {'text': TEXTS[0], 'other': TEXTS[1], 'at-home': TEXTS[0], 'on-host': TEXTS[0], 'code': TEXTS[0], 'for-both': TEXTS[0]}
+SUM_OF_CODE = f'zlib.crc32(ctypes.string_at(code, {len(TEXTS[0])}))'
 # Version, and then tag, permissions and id for the owner, a user, the group, the mask and others: linux/posix_acl_xattr.h
 USER_77_WRITES = struct.pack('<I' + 5 * 'HHi', 2, 1, 6, -1, 2, 6, 77, 4, 4, -1, 16, 6, -1, 32, 4, -1)
 GUEST = '''
@@ -362,11 +363,11 @@ def wait_for_age(y: Yard, name: str) -> None:
     promises.wait_until('the file is old enough for a twin', lambda: os.stat(name).st_ctime < time.time() - 4, 30, y.pump)
 
 
-def reader(y: Yard, name: str, at_home: str | None = None) -> asked.Asked:
+def reader(y: Yard, name: str, at_home: str | None = None, host: str = 'h1') -> asked.Asked:
     """A guest that has that system file open as `fd`. At home, another one may be in its place."""
     apart = ['/usr/bin/unshare', '-m', 'sh', '-c', f'mount --bind /usr/{at_home} /usr/{name} && exec "$@"', 'sh'] if at_home else []
     wait_for_age(y, '/usr/for-both')
-    g = asked.Asked(y, [*apart, sys.executable, '-IS', '-c', GUEST], 'h1')
+    g = asked.Asked(y, [*apart, sys.executable, '-IS', '-c', GUEST], host)
     g('zlib.crc32(bytes(100))')  # home reads a library once, for its digest
     g(f'globals().update(fd=os.open("/usr/{name}", os.O_RDONLY))')
     return g
@@ -447,6 +448,73 @@ def twin_changes(name: str, at_home: str | None, y: Yard) -> None:
         assert g('sum_of(fd, 1000000)') == zlib.crc32(TEXTS[not at_home][20000:])
 
 
+def with_code(y: Yard, name: str, at_home: str | None = None) -> asked.Asked:
+    """A process at home that has used that file as `code`. Both nodes know their digests."""
+    for known in None, at_home:
+        with reader(y, name, known) as first:
+            first('sum_of(fd, 1000)')
+    g = reader(y, name, at_home, 'home')
+    g(f'globals().update(code=c.mmap(None, {len(TEXTS[0])}, 5, 2, fd, 0))')
+    assert g(SUM_OF_CODE) == zlib.crc32(TEXTS[at_home == 'other'])
+    return g
+
+
+def move_around(y: Yard, g: asked.Asked, change: Callable[[], object]) -> int:
+    """The change comes when the host has laid out the process and copied its pages. Returns the error of the move."""
+    with asked.laying_out(y, g, 'h1'):
+        change()
+    return int(y.wait_line(f'moved {g.p.pid}').split()[3])
+
+
+def twin_ahead(y: Yard) -> None:
+    """A guest has the code that it has used at home before it touches that again."""
+    with with_code(y, 'text') as g:
+        g.move('h1')
+        with open(f'/proc/{promises.guest_of(y, g.p.pid)}/smaps') as f:
+            kib = int(f.read().partition(f'\n{g("code"):x}-')[2].partition('Rss:')[2].split()[0])
+        assert kib * 1024 >= len(TEXTS[0]), f'it has only {kib} KiB of it'
+        assert g(SUM_OF_CODE) == zlib.crc32(TEXTS[0])
+
+
+def twin_ahead_differs(y: Yard) -> None:
+    with with_code(y, 'text', 'other') as g:
+        g.move('h1')
+        assert g(SUM_OF_CODE) == zlib.crc32(TEXTS[1])
+
+
+def twin_ahead_patched(y: Yard) -> None:
+    """The process changes pages that the host has already."""
+    protect = f'c.mprotect(ctypes.c_void_p(code), {len(TEXTS[0])}, %d)'  # a part would become a mapping of its own
+    patch = f'{protect % 3}, ctypes.memset(code + {PAGE}, 97, 4), {protect % 5}'
+    with with_code(y, 'text') as g:
+        assert move_around(y, g, lambda: g(patch)) == 0
+        for place in 'h2', 'home':
+            assert g(SUM_OF_CODE) == zlib.crc32(TEXTS[0][:PAGE] + b'aaaa' + TEXTS[0][PAGE + 4:])
+            g.move(place)
+        assert g('look(code, 1)') == b'aaaa'
+
+
+def twin_ahead_written(y: Yard) -> None:
+    """The file gets other bytes before the process leaves."""
+    def write() -> None:
+        with open('/usr/code', 'r+b') as f:
+            f.write(TEXTS[1])
+    with with_code(y, 'code') as g:
+        move_around(y, g, write)  # it may stay
+        assert g(SUM_OF_CODE) == zlib.crc32(TEXTS[1])
+
+
+def twin_ahead_namesake(y: Yard) -> None:
+    """Before it leaves, the process maps another file with the inode number of one that the host has."""
+    wait_for_age(y, '/usr/twin')
+    with guest(y) as first:
+        first('look(mapped("/usr/twin", 1024))')
+    with guest(y, 'home') as g:
+        assert g('look(c.mmap(None, 4096, 5, 2, os.open("/usr/twin", os.O_RDONLY), 0))') == b'usr_'
+        move_around(y, g, lambda: g('globals().update(other=mapped("/usr/twin-0/twin", 1024))'))  # it may stay
+        assert g('look(other, 500)') == b'home'
+
+
 def one_inode_twin(y):
     """The host has a twin of one of the files."""
     names = ['/usr/twin', '/usr/twin-0/twin']
@@ -509,6 +577,9 @@ CASES = {
     'one-inode-shared': ('btrfs', one_inode_shared), 'one-inode-twin': ('btrfs', one_inode_twin),
     'twin-read': ('btrfs', twin_read), 'twin-differs': ('btrfs', twin_differs),
     'twin-in-opt': ('btrfs', twin_in_opt), 'twin-after-many': ('btrfs', twin_after_many),
+    'twin-ahead': ('btrfs', twin_ahead), 'twin-ahead-differs': ('btrfs', twin_ahead_differs),
+    'twin-ahead-patched': ('btrfs', twin_ahead_patched), 'twin-ahead-written': ('btrfs', twin_ahead_written),
+    'twin-ahead-namesake': ('btrfs', twin_ahead_namesake),
     'fills-while-idle': ('tmpfs', fills_while_idle),
     'twin-changes': ('btrfs', functools.partial(twin_changes, 'on-host', 'at-home')),
     'twin-written': ('btrfs', functools.partial(twin_changes, 'for-both', None)),

@@ -1,11 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The next host lays out a guest's mappings while the guest runs on. Here it stands still in the midst of that."""
-import contextlib
 import os
 import signal
 import sys
-from collections.abc import Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import asked
@@ -50,28 +48,6 @@ def guest(y: Yard) -> asked.Asked:
     return asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], 'h1')
 
 
-def stopped_agent() -> int:
-    for pid in promises.descendants([os.getpid()]):
-        with contextlib.suppress(OSError), open(f'/proc/{pid}/stat') as f:
-            if f.read().split()[1:3] == ['(godwit-agent)', 'T']:
-                return pid
-    return 0
-
-
-@contextlib.contextmanager
-def laying_out(y: Yard, g: asked.Asked) -> Iterator[int]:
-    """Its move to h2 goes on when the block ends."""
-    y.send('fault agent guest-ahead:1:hold')
-    y.send(f'move {g.p.pid} h2')
-    agent = promises.wait_until('the next agent stands', stopped_agent, 60, y.pump)
-    y.send('fault agent -')
-    try:
-        yield agent
-    finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(agent, signal.SIGCONT)
-
-
 def result(y: Yard, g: asked.Asked) -> tuple[int, str]:
     words = y.wait_line(f'moved {g.p.pid}').split(maxsplit=7)
     return int(words[3]), ' '.join(words[7:])
@@ -80,7 +56,7 @@ def result(y: Yard, g: asked.Asked) -> tuple[int, str]:
 def changes(y: Yard) -> None:
     """Its calls are served, and the next host has the mappings as they are at the freeze."""
     with guest(y) as g:
-        with laying_out(y, g):
+        with asked.laying_out(y, g, 'h2'):
             before = g('change() or seen()')
         assert result(y, g)[0] == 0
         assert g('seen()') == before, (g('seen()'), before)
@@ -90,7 +66,7 @@ def changes(y: Yard) -> None:
 def next_dies(y: Yard) -> None:
     with guest(y) as g:
         before, agent = g('change() or seen()'), y.helpers(g.p.pid)[1]
-        with laying_out(y, g) as other:
+        with asked.laying_out(y, g, 'h2') as other:
             os.kill(other, signal.SIGKILL)
         error, text = result(y, g)
         assert error and 'goes on on h1' in text, text
@@ -100,7 +76,7 @@ def next_dies(y: Yard) -> None:
 
 def comes_home(y: Yard) -> None:
     with guest(y) as g:
-        with laying_out(y, g):
+        with asked.laying_out(y, g, 'h2'):
             g.begin('os.execv("/bin/sh", ["sh", "-c", "exit 7"])')
             assert g.p.finish(y.pump)[0] == 7
         assert result(y, g)[0]
@@ -111,7 +87,7 @@ def forks(y: Yard) -> None:
     with guest(y) as g:
         fifo = g('sys.argv[1]') + '/child'
         os.mkfifo(fifo)
-        with laying_out(y, g):
+        with asked.laying_out(y, g, 'h2'):
             child = g('child()')
             promises.wait_until('the child has helpers', lambda: all(y.helpers(child)), 60, y.pump)
         assert result(y, g)[0] == 0

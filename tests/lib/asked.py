@@ -4,9 +4,12 @@ import collections
 import contextlib
 import os
 import select
+import signal
 import tempfile
+from collections.abc import Iterator
 
 import promises
+from yard import Yard
 
 # For such a program: writes lines of eight bytes.
 NUMBERS = '''
@@ -101,3 +104,25 @@ class Asked(contextlib.ExitStack):
         """How often the guest has waited on its host: once for each call that reaches the agent."""
         with open(f'/proc/{promises.guest_of(self.y, self.p.pid)}/status') as f:
             return int(dict(line.split(':', 1) for line in f)['voluntary_ctxt_switches'])
+
+
+def stopped_agent() -> int:
+    for pid in promises.descendants([os.getpid()]):
+        with contextlib.suppress(OSError), open(f'/proc/{pid}/stat') as f:
+            if f.read().split()[1:3] == ['(godwit-agent)', 'T']:
+                return pid
+    return 0
+
+
+@contextlib.contextmanager
+def laying_out(y: Yard, g: Asked, host: str) -> Iterator[int]:
+    """Its move to that host, which has laid out its mappings, goes on when the block ends."""
+    y.send('fault agent guest-ahead:1:hold')
+    y.send(f'move {g.p.pid} {host}')
+    agent = promises.wait_until('the next agent stands', stopped_agent, 60, y.pump)
+    y.send('fault agent -')
+    try:
+        yield agent
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(agent, signal.SIGCONT)
