@@ -95,6 +95,7 @@ struct agent {
 	bool home_asked; /* BRING_HOME was sent */
 	bool stops; /* a thread stands that is yet to be looked at: agent_note_stop() */
 	bool births; /* a birth or a mapping is over: who waits for its turn may be next */
+	unsigned evicted; /* why godwitd wants the guest gone, until it runs and home can be asked; or 0 */
 	bool hold_due; /* the machine is about to sleep: hold.c */
 	bool files_news; /* who waits for the content of a file may go on */
 	struct buf later; /* messages that came while a page was waited for, one after the other */

@@ -64,6 +64,7 @@ void orders_forget(struct agent *a)
 	a->orders->signals = 0;
 	a->orders->early = 0;
 	a->orders->unwanted = false;
+	a->evicted = REASON_NONE;
 	served_forget_maker(a);
 }
 
@@ -256,17 +257,25 @@ static int take_link(struct agent *a, const uint8_t *body, size_t n, int fd)
 	return 0;
 }
 
-static int evict_guest(struct agent *a, const uint8_t *body, size_t n)
+static int note_eviction(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_helper_evict m;
 	int r = wire_helper_evict_decode(&m, body, n);
 
-	if (r < 0)
-		return r;
+	if (r == 0)
+		a->evicted = m.reason;
+	return r;
+}
+
+int orders_evict(struct agent *a)
+{
+	unsigned reason = a->evicted;
+
+	a->evicted = REASON_NONE;
 	/* First of all: it must not grow until home answers, nor take the pages that we need to ask. */
-	if (m.reason == REASON_HOST_MEMORY)
+	if (reason == REASON_HOST_MEMORY)
 		agent_interrupt_all(a);
-	return agent_bring_home(a, NULL, m.reason, 0, reason_sentence(m.reason));
+	return agent_bring_home(a, NULL, reason, 0, reason_sentence(reason));
 }
 
 void orders_signalled(struct agent *a, int sig)
@@ -324,8 +333,8 @@ static void on_helper(void *arg, int fd, uint32_t events)
 	} else if (r == 0 && h.type == WIRE_HELPER_LINK) {
 		r = take_link(a, msg + WIRE_HEADER_SIZE, h.length, passed);
 		passed = -1;
-	} else if (r == 0 && h.type == WIRE_HELPER_EVICT && a->state == AGENT_RUNNING) {
-		r = evict_guest(a, msg + WIRE_HEADER_SIZE, h.length);
+	} else if (r == 0 && h.type == WIRE_HELPER_EVICT) {
+		r = note_eviction(a, msg + WIRE_HEADER_SIZE, h.length);
 	} else if (r == 0 && h.type == WIRE_HELPER_NICE && a->state == AGENT_RUNNING) {
 		nice_look(a);
 	} else if (r == 0 && h.type == WIRE_HELPER_HOLD) {

@@ -16,6 +16,7 @@ int orders_connection(const struct agent *a); /* -1 while godwitd is away */
 	 1U << (SIGTERM - 1))
 void orders_signalled(struct agent *a, int sig); /* the agent has got one */
 void orders_look_for_signal(struct agent *a); /* has the guest? */
+int orders_evict(struct agent *a) _must_check_; /* a->evicted is set, and the guest runs */
 void agent_say_status(struct agent *a); /* the guest runs here, with what it uses */
 void agent_say_speed(struct agent *a, uint32_t mib);
 

@@ -6,6 +6,7 @@
  *   STEP_YOUNG  a young process stands, and gets its agent
  *   STEP_STOPS  a handler has brought a thread to a stop
  *   STEP_IMAGE  home waits for the image, and all threads stand
+ *   STEP_EVICT  godwitd wants the guest gone; it may have said so during a move that has failed
  *   STEP_BIRTH  a thread, a process or a mapping may be made that had to wait for another
  *   STEP_NEWS   a thread may have stopped while another was waited for
  *   STEP_FILES  who waits for a file's content may go on
@@ -22,6 +23,7 @@
 #include "hold.h"
 #include "leave.h"
 #include "link.h"
+#include "orders.h"
 #include "threads.h"
 #include "turns.h"
 #include "young.h"
@@ -49,6 +51,8 @@ enum agent_next agent_next(const struct agent *a)
 		return STEP_STOPS;
 	if (a->freeze && all_stand(a))
 		return STEP_IMAGE;
+	if (a->evicted && a->state == AGENT_RUNNING && !a->freeze)
+		return STEP_EVICT;
 	if (a->births)
 		return STEP_BIRTH;
 	if (tracee_news_missed())
@@ -82,6 +86,10 @@ void agent_step(void *arg)
 			break;
 		case STEP_IMAGE:
 			agent_give_image(a);
+			break;
+		case STEP_EVICT:
+			if (orders_evict(a) < 0)
+				agent_end(a, 1, "the link failed");
 			break;
 		case STEP_BIRTH:
 			a->births = false;

@@ -74,6 +74,24 @@ def next_dies(y: Yard) -> None:
         g.move('h2')
 
 
+def evicted(y: Yard) -> None:
+    """Its host runs short of memory while it stands still for a move that then fails."""
+    y.send('fault shepherd shep-relayed:1:hold')
+    with guest(y) as g:
+        y.send('fault shepherd -')
+        shepherd = y.helpers(g.p.pid)[0]
+        with asked.laying_out(y, g, 'h2') as other:
+            pass
+        promises.wait_until('the shepherd stands', lambda: asked.is_stopped(shepherd, 'godwit-shepherd'), 60, y.pump)
+        y.send(f'evict {g.p.pid}')
+        y.helpers(g.p.pid)
+        os.kill(other, signal.SIGKILL)
+        os.kill(shepherd, signal.SIGCONT)
+        assert result(y, g)[0]
+        promises.wait_until('it comes home', lambda: promises.trips(y, g.p), 30, y.pump)
+        assert g('1 + 1') == 2
+
+
 def comes_home(y: Yard) -> None:
     with guest(y) as g:
         with asked.laying_out(y, g, 'h2'):
@@ -118,7 +136,7 @@ def huge_pages(y: Yard) -> None:
 
 def run(argv: list[str]) -> None:
     y = promises.start_yard()
-    promises.each_case(y, [(case.__name__, lambda case=case: case(y)) for case in (changes, next_dies, comes_home, forks, huge_pages)])
+    promises.each_case(y, [(case.__name__, lambda case=case: case(y)) for case in (changes, next_dies, evicted, comes_home, forks, huge_pages)])
 
 
 promises.main(run)

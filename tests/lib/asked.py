@@ -106,12 +106,14 @@ class Asked(contextlib.ExitStack):
             return int(dict(line.split(':', 1) for line in f)['voluntary_ctxt_switches'])
 
 
+def is_stopped(pid: int, name: str) -> bool:
+    with contextlib.suppress(OSError), open(f'/proc/{pid}/stat') as f:
+        return f.read().split()[1:3] == [f'({name})', 'T']
+    return False
+
+
 def stopped_agent() -> int:
-    for pid in promises.descendants([os.getpid()]):
-        with contextlib.suppress(OSError), open(f'/proc/{pid}/stat') as f:
-            if f.read().split()[1:3] == ['(godwit-agent)', 'T']:
-                return pid
-    return 0
+    return next((pid for pid in promises.descendants([os.getpid()]) if is_stopped(pid, 'godwit-agent')), 0)
 
 
 @contextlib.contextmanager

@@ -14,6 +14,7 @@
  * - helpers PID -> helpers PID SHEPHERD_PID AGENT_PID (0: none)
  * - status PID -> status PID HOST CALLS BROUGHT_HOME NAME=F/H...
  * - lend PID 0|1: may its hosts answer for its files? They may
+ * - evict PID: the host that it was last moved to is short of memory
  * - direct no|yes|DIRECTORY...: [files] direct of all shepherds; at first YARD_DIRECT, or no
  * - compress 0|1: may new links compress? They may
  * - openers 0|1: do agents get openers? They do
@@ -70,7 +71,7 @@ struct forked {
 struct shepherd {
 	bool used, hello;
 	pid_t pid, own_pid, agent_pid;
-	int fd;
+	int fd, agent; /* helper connections */
 	char host[65], status[16000];
 };
 
@@ -99,6 +100,12 @@ static struct move *move_by_id(uint64_t id)
 			return &y.moves[i];
 	}
 	return NULL;
+}
+
+static void note_agent(struct shepherd *s, const struct move *m)
+{
+	s->agent_pid = m->agent_pid;
+	s->agent = m->agent;
 }
 
 static struct shepherd *shepherd_of(pid_t pid)
@@ -413,7 +420,7 @@ static void moved(int fd, const uint8_t *body, size_t n)
 	if (m.error && mv->agent >= 0)
 		(void)kill(mv->agent_pid, SIGTERM); /* as PEER_CANCEL would */
 	else if (!m.error && shepherd_of(pid))
-		shepherd_of(pid)->agent_pid = mv->agent_pid;
+		note_agent(shepherd_of(pid), mv);
 }
 
 static void status(const uint8_t *body, size_t n)
@@ -679,6 +686,13 @@ static void command(char *line)
 		buf_init(&out, 0);
 		if (wire_helper_files_encode(&m, &out) == 0)
 			send_to(s->fd, &out, -1);
+	} else if (sscanf(line, "evict %d", &pid) == 1 && (s = shepherd_of(pid))) {
+		struct wire_helper_evict m = {.reason = REASON_HOST_MEMORY};
+		struct buf out;
+
+		buf_init(&out, 0);
+		if (wire_helper_evict_encode(&m, &out) == 0)
+			send_to(s->agent, &out, -1);
 	} else if (sscanf(line, "direct %199[^\n]", y.direct) == 1) {
 		for (size_t i = 0; i < SLOTS; i++) {
 			if (y.shepherds[i].used && y.shepherds[i].hello)

@@ -33,6 +33,7 @@
 #include "../../../src/guest/semaphores.h"
 #include "../../../src/guest/served.h"
 #include "../../../src/guest/signals.h"
+#include "../../../src/guest/orders.h"
 #include "../../../src/guest/twins.h"
 #include "../../../src/guest/signal_loan.h"
 #include "../../../src/guest/unmapped.h"
@@ -143,6 +144,11 @@ bool unmapped_is_due(void)
 uint64_t heartbeat_prolong(struct agent *unused, uint64_t deadline_ns)
 {
 	return deadline_ns;
+}
+
+int orders_evict(struct agent *unused)
+{
+	return 0;
 }
 
 void hold_look(struct agent *unused)
