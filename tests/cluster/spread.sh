@@ -99,13 +99,16 @@ workers() {
 	on n1 kill "$pid" "$crowd"
 
 	echo "# short tasks leave between two samples, also long after their starter has begun, and from its threads"
-	# shellcheck disable=SC2016 # perl's own. Tasks of equal length may keep their phase, and so miss a fifth.
+	# shellcheck disable=SC2016 # perl's own. Tasks of nearly equal length may keep their phase, and so miss a fifth.
 	start tasks n1 setsid godwit run "$python" -IS -c 'import subprocess, threading
 def work():
-    while True: subprocess.run(["perl", "-e", "$end = 0.5 + rand 0.2; do { 1 for 1 .. 3e6 } until (times)[0] > $end"])
+    while True: subprocess.run(["perl", "-e", "$end = 0.3 + rand 0.5; do { 1 for 1 .. 3e6 } until (times)[0] > $end"])
 for _ in 1, 2: threading.Thread(target=work).start()'
-	expect_soon "they do in each fifth of a second" n1 History '{}' "len({x['time_us'] // 200000 % 5 for x in r['events']
-		if x['event'] == 'moved' and x['family'] == $pid and x['time_us'] > ${EPOCHREALTIME/[.,]/} + 3000000}) == 5"
+	local fifths="[x['time_us'] // 200000 % 5 for x in r['events']
+		if x['event'] == 'moved' and x['family'] == $pid and x['time_us'] > ${EPOCHREALTIME/[.,]/} + 3000000]"
+	# A busy machine makes only 20 moves a minute, and these miss a fifth once in 17 runs.
+	for n in 10 20 30 40; do until_ n1 History '{}' "len(set($fifths)) == 5 or len($fifths) >= $n" >/dev/null 2>&1 || break; done
+	expect_soon "they do in each fifth of a second" n1 History '{}' "len(set($fifths)) == 5"
 	on n1 kill -- "-$pid"
 
 	echo "# an orphan belongs to the family that leads its process group"
