@@ -2,8 +2,8 @@
 /*
  * Pages of programs and libraries come from this node's own files, where those are equal to home's (image/twin.h). So
  * does the content of system files that the guest reads (file_reads.c).
- * Promise: the guest gets no byte that home's file did not have when the guest first touched it; whatever is in doubt,
- * home gives. Must not: open a file in another way than by twin_find().
+ * Promise: the guest gets no byte that home's file did not have when the guest first touched it, or left home;
+ * whatever is in doubt, home gives. Must not: open a file in another way than by twin_find().
  *
  * The pages are copied as those from home are. To map the file itself would be quicker still, but then whoever writes
  * it here would change a program of another machine.
