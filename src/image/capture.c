@@ -78,18 +78,14 @@ static int note_run(void *ctx, uint64_t addr, uint64_t pages)
 {
 	struct runs *runs = ctx;
 
-	if (pages >= RUN_MIN && runs->n < SEND_RUNS_MAX)
+	if (runs->n < SEND_RUNS_MAX)
 		runs->v[runs->n++] = (struct wire_page_run){.addr = addr, .pages = pages};
 	return 0;
 }
 
-static int note_clean_run(void *ctx, uint64_t addr, uint64_t pages)
+static int note_long_run(void *ctx, uint64_t addr, uint64_t pages)
 {
-	struct runs *runs = ctx;
-
-	if (runs->n < SEND_RUNS_MAX)
-		runs->v[runs->n++] = (struct wire_page_run){.addr = addr, .pages = pages};
-	return 0;
+	return pages >= RUN_MIN ? note_run(ctx, addr, pages) : 0;
 }
 
 static bool has_twin(const struct capture *c, const struct image_vma *v)
@@ -116,13 +112,13 @@ static int announce(struct capture *c, struct link *link, struct err *e)
 		const struct image_vma *v = &c->maps->v[i];
 
 		if (!v->file && (v->prot & PROT_WRITE) && !(v->flags & (VMA_VDSO | VMA_VVAR | VMA_SCRATCH)))
-			r = pages_scan(c->pagemap_fd, v->start, v->end, note_run, runs);
+			r = pages_scan(c->pagemap_fd, v->start, v->end, note_long_run, runs);
 	}
 	for (size_t i = 0; r == 0 && c->twins && i < c->maps->n && runs->n < SEND_RUNS_MAX; i++) {
 		const struct image_vma *v = &c->maps->v[i];
 
 		if (has_twin(c, v) && !(v->prot & PROT_WRITE) && v->prot && v->end - v->start <= TWIN_MAPPED_MOST)
-			r = pages_clean(c->pagemap_fd, v->start, v->end, note_clean_run, runs);
+			r = pages_clean(c->pagemap_fd, v->start, v->end, note_run, runs);
 	}
 	/* What the process unmaps meanwhile cannot be scanned, and need not be: the list is only a hint. */
 	m = (struct wire_image_ahead){.runs = {.items = runs->v, .count = runs->n}};

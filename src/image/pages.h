@@ -28,7 +28,7 @@ int pages_changed(int pagemap_fd, uint64_t start, uint64_t end, bool written_onl
 int pages_each(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
 /* Those of them that were written since they were protected. */
 int pages_written(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
-/* The other way round: pages that the process has in its tables, and that are still those of their file. */
+/* Pages of a mapped file that the process has in its tables and has not changed. */
 int pages_clean(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
 
 /* The first run of such pages in [start,end), at most max of them: *ret_at is where it begins and *ret_pages its

@@ -14,8 +14,7 @@
 #define SMALL_BATCH ((size_t)15 * IMAGE_PAGE) /* with its header, four records of TLS */
 #define STALL_NS (30 * NSEC_PER_SEC)
 
-/* Four buffers on the way grow to the size of a batch. Their page faults cost more than a small image saves in calls.
- */
+/* Four buffers on the way grow to the size of a batch. For a small image, their page faults cost more than calls. */
 static size_t batch_bytes(const struct capture *c)
 {
 	return c->bytes < CAPTURE_BIG_BYTES ? SMALL_BATCH : CAPTURE_BATCH;
