@@ -120,11 +120,11 @@ def move(y: Yard, pid: int, host: str) -> None:
     assert r == 0, f'it is not moved to {host}: {why}'
 
 
-def await_call(y: Yard, pid: int, nr: int) -> None:
+def await_call(y: Yard, pid: int, *numbers: int) -> None:
     def sleeps_in_it() -> bool:
         with open(f'/proc/{pid}/syscall') as f:
-            return f.read().split()[0] == str(nr) and 't (tracing stop)' not in promises.state(pid)
-    promises.wait_until(f'it sleeps in call {nr}', sleeps_in_it, 60, y.pump)
+            return f.read().split()[0] in map(str, numbers) and 't (tracing stop)' not in promises.state(pid)
+    promises.wait_until(f'it sleeps in one of the calls {numbers}', sleeps_in_it, 60, y.pump)
 
 
 def await_drop(y: Yard, pid: int) -> None:
@@ -207,7 +207,7 @@ def least_count(y: Yard, kind: str) -> None:
         move(y, pid, 'h1')
         p.go(pid)
         await_drop(y, pid)
-        await_call(y, pid, CLOCK_NANOSLEEP)
+        await_call(y, pid, CLOCK_NANOSLEEP, RESTART_SYSCALL)  # the drop may have interrupted the sleep
         os.kill(pid, signal.SIGUSR1)
         await_call(y, pid, READ)
         let_time_pass(y, 2.5, p.said)
