@@ -139,9 +139,9 @@ def writer_waits(y: Yard, moved_on: bool) -> None:
             promises.wait_until('it is ready', p.said, 60, y.pump)
             y.send(f'fault shepherd {times("shep-rebuilt", 5)}' + ('' if moved_on else ',shep-again:5'))
             assert y.move(p.pid, 'h1', 30)[0] == 0, 'it is not moved'
-            shepherd = y.helpers(p.pid)[0]
-            os.kill(shepherd, signal.SIGTERM)
-            promises.wait_until('the shepherd has seen the signal', lambda: not waits(shepherd, signal.SIGTERM), 60, y.pump)
+            shepherd, logged = y.helpers(p.pid)[0], y.log_size()
+            os.kill(shepherd, signal.SIGTERM)  # the wish stands only once its memory has come
+            promises.wait_until('a first try has failed', lambda: f'process {p.pid} stays on h1' in y.logged(logged), 60, y.pump)
             open_for_writing()
             if moved_on:
                 promises.wait_until('it has seen the writer', lambda: not waits(shepherd, signal.SIGIO), 60, y.pump)
