@@ -23,7 +23,7 @@
 #include "../wire/reasons.h"
 
 #define SKIP 16 /* files that are not offered after a miss, which costs a trip */
-#define ANNOUNCED_MOST 16 /* files; each takes home some 50 us */
+#define ANNOUNCED_MOST 16 /* files; a guest may never touch the hundreds that some programs map */
 
 struct twins {
 	int table; /* negative: there is none, and so no twins */

@@ -106,7 +106,7 @@ def work():
 for _ in 1, 2: threading.Thread(target=work).start()'
 	local fifths="[x['time_us'] // 200000 % 5 for x in r['events']
 		if x['event'] == 'moved' and x['family'] == $pid and x['time_us'] > ${EPOCHREALTIME/[.,]/} + 3000000]"
-	# A busy machine makes only 20 moves a minute, and these miss a fifth once in 17 runs.
+	# Twenty random moments miss a fifth once in 17 runs, and a busy machine makes few moves in a minute.
 	for n in 10 20 30 40; do until_ n1 History '{}' "len(set($fifths)) == 5 or len($fifths) >= $n" >/dev/null 2>&1 || break; done
 	expect_soon "they do in each fifth of a second" n1 History '{}' "len(set($fifths)) == 5"
 	on n1 kill -- "-$pid"
