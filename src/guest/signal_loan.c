@@ -2,9 +2,9 @@
 /*
  * While home lends signals (home/signal_loan.c), none of them comes. The guest blocks and unblocks them and sets their
  * handlers here, mostly by a window (windows.c).
- * Promise: home has the outcome within TERM_NS, and before it hears of a call, a fault or an image. Must not: answer a
- * change that does more than the next one undoes: to ignore a signal discards it, and the action of SIGCHLD decides
- * what becomes of children.
+ * Promise: home has the outcome within SIGNALS_TERM_NS, and before it hears of a call, a fault or an image. Must not:
+ * answer a change that does more than the next one undoes: to ignore a signal discards it, and the action of SIGCHLD
+ * decides what becomes of children.
  */
 #include "signal_loan.h"
 #include "actions.h"
@@ -19,8 +19,6 @@
 #include <sys/syscall.h>
 
 #include "../base/clock.h"
-
-#define TERM_NS (10 * NSEC_PER_MSEC) /* so long a signal may wait; each loan costs the guest a trip */
 
 static bool may_set(const struct guest_thread *g, uint64_t sig)
 {
@@ -120,9 +118,10 @@ int signal_loan_begin(struct agent *a, const uint8_t *body, size_t n)
 	if (wire_signals_lent_decode(&m, body, n) < 0 || g->call.phase != CALL_AT_HOME || g->call.seq != m.seq ||
 	    g->loan.signals || !m.signals)
 		return -EPROTO;
+	a->news--; /* the guest learns nothing of it */
 	g->mask = (struct guest_mask){.state = MASK_KNOWN, .set = m.mask, .keeps = ~0ULL};
 	g->loan.signals = m.signals;
-	g->loan.timer = loop_add_timer(a->loop, clock_mono_ns() + TERM_NS, on_term, a);
+	g->loan.timer = loop_add_timer(a->loop, clock_mono_ns() + SIGNALS_TERM_NS, on_term, a);
 	return g->loan.timer ? 0 : -ENOMEM;
 }
 

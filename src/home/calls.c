@@ -301,7 +301,7 @@ static bool needs_peak(const struct deputy *d)
 static int get_ready(struct deputy *d, bool needs_stop)
 {
 	bool may = mailbox_suits(d) && !needs_stop && !direct_needs_stop(d->s) && !unmapped_needs_stop(d->s) &&
-		   buffers_have_room(d) && !procfs_concerns(d) && !signal_loan_is_due(d);
+		   buffers_have_room(d) && !procfs_concerns(d);
 	int r;
 
 	d->call.by_mail = may && mailbox_attended(d);

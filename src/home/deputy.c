@@ -31,6 +31,7 @@
 #include "postcopy.h"
 #include "precopy.h"
 #include "partial_io.h"
+#include "signal_loan.h"
 #include "signals.h"
 #include "jobctl.h"
 #include "threads.h"
@@ -499,6 +500,8 @@ static bool at_mailbox(struct deputy *d)
 	if (where == MAILBOX_WITHIN && d->t.stop != TRACEE_EVENT)
 		return true;
 	if (where == MAILBOX_BEFORE) {
+		if (d->call.loan.resets && d->t.stop == TRACEE_SIGNAL)
+			signal_loan_has_delayed(d->s);
 		r = post_again(d);
 	} else if (where == MAILBOX_BEHIND && d->t.stop != TRACEE_EVENT) {
 		r = finish_posted(d);
@@ -521,8 +524,12 @@ void deputy_read_mail(struct shepherd *s)
 	struct deputy *d = mailbox_take(s);
 	int r = d ? actions_tell(d) : 0;
 
-	if (d && r == 0)
+	if (d && r == 0) {
+		signal_loan_blocked(d);
 		r = call_finish(d, d->call.result);
+	}
+	if (r == 0)
+		r = signal_loan_settle(s);
 	s->mail = d && s->threads_n > 1;
 	if (r < 0 && r != -ESRCH)
 		deputy_lost(s, "the result cannot be sent");
@@ -573,6 +580,9 @@ int deputy_stop(struct deputy *d)
 			return r;
 		if (d->t.stop == TRACEE_ENDED)
 			process_ended(d->s);
+		r = signal_loan_unblock(d);
+		if (r < 0)
+			return r;
 		if (d->t.stop == TRACEE_SIGNAL)
 			(void)signals_arrived(d);
 		else if (d->t.stop == TRACEE_EVENT || d->t.stop == TRACEE_GROUP)

@@ -47,6 +47,13 @@ enum signal_phase {
 	SIGNAL_PHASE__MAX
 };
 
+/* What the deputy does around a posted call for a loan of signals: signal_loan.c */
+struct loan_steps {
+	bool resets; /* first, it takes `mask` */
+	bool lends; /* last, it reads its alarm and blocks `signals` */
+	uint64_t mask, signals;
+};
+
 /* One thread of the process. */
 struct deputy {
 	struct shepherd *s;
@@ -79,6 +86,7 @@ struct deputy {
 		bool precedes; /* a signal has kept it from being made: those that wait now come after it */
 		bool undisturbed; /* a signal that nobody wants has ended it, and shall not do so again */
 		uint64_t blocks; /* in CALL_POSTED: signals that nobody wants, blocked for its time */
+		struct loan_steps loan; /* in CALL_POSTED, and until the result is taken */
 		unsigned met; /* in CALL_POSTED and CALL_MADE: bits of enum call_event */
 		bool has_run; /* it has left the kernel at least once, and may have written into its buffers */
 		/* In CALL_DONE: */

@@ -222,7 +222,7 @@ static const struct message {
     {WIRE_IMAGE_END, MOVES, NULL},
 };
 
-int shepherd_frame(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
+static int handle_frame(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
 {
 	if (h->type != WIRE_PIPE_WRITE && h->type != WIRE_FILE_WRITE)
 		files_end_writes(s);
@@ -242,6 +242,13 @@ int shepherd_frame(struct shepherd *s, const struct wire_header *h, const uint8_
 	return s->state == SHEPHERD_ENDS ? 1 : -EPROTO;
 }
 
+int shepherd_frame(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
+{
+	int r = handle_frame(s, h, body), settled = r < 0 ? 0 : signal_loan_settle(s);
+
+	return settled < 0 ? settled : r;
+}
+
 void shepherd_refuse(struct shepherd *s, const struct wire_header *h, int error)
 {
 	char text[200];
@@ -258,19 +265,38 @@ void shepherd_refuse(struct shepherd *s, const struct wire_header *h, int error)
 	deputy_lost(s, text);
 }
 
+static bool receive_frame(struct shepherd *s, struct wire_header *h, const uint8_t **body)
+{
+	struct err e = {0};
+	int r = link_recv(s->link, h, body, &e);
+
+	if (r < 0)
+		lose_link(s, &e);
+	return r > 0;
+}
+
+/* Lent signals have come back. If a call follows, the deputy unblocks them with that, and need not be stopped. */
+static int go_on_behind_loan(struct shepherd *s, struct wire_header *h)
+{
+	const uint8_t *body;
+	bool more = receive_frame(s, h, &body);
+	int r = more && h->type == WIRE_CALL ? 0 : signal_loan_settle(s);
+
+	return r < 0 || !more ? r : shepherd_frame(s, h, body);
+}
+
 void shepherd_read(struct shepherd *s)
 {
 	struct wire_header h;
 	const uint8_t *body;
-	struct err e = {0};
-	int r = link_recv(s->link, &h, &body, &e);
+	int r;
 
-	if (r == 0)
+	if (!receive_frame(s, &h, &body))
 		return;
-	if (r < 0)
-		lose_link(s, &e);
 	heartbeat_heard(s);
-	r = shepherd_frame(s, &h, body);
+	r = handle_frame(s, &h, body);
+	if (r >= 0 && signal_loan_lingers(s))
+		r = go_on_behind_loan(s, &h);
 	if (r < 0)
 		shepherd_refuse(s, &h, r);
 }

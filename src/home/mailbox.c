@@ -17,6 +17,7 @@
 #include "actions.h"
 #include "owed.h"
 #include "ignored_signals.h"
+#include "signal_loan.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -36,11 +37,13 @@
 #define SLOTS 64 /* the calls of further threads are injected */
 #define SLOT_SIZE (IMAGE_PAGE + MAILBOX_ROOM)
 #define SIZE (IMAGE_PAGE + SLOTS * SLOT_SIZE) /* the code is first */
-#define CLOSES_MAX (MAILBOX_ROWS - 4) /* the other rows: block, the call, unblock, the end */
+#define CLOSES_MAX (MAILBOX_ROWS - 7) /* the other rows: reset, block, the call, unblock, alarm, lend, the end */
 
 static_assert(sizeof(struct mailbox_slot) <= IMAGE_PAGE, "its room follows");
 
-enum { OWN_BLOCKED, OWN_MASK }; /* of mailbox_slot.own: what the call blocks besides, and the mask without that */
+/* Of mailbox_slot.own: what the call blocks besides, and the mask without that; the masks of struct loan_steps, and the
+ * one that the call has left. */
+enum { OWN_BLOCKED, OWN_MASK, OWN_RESET, OWN_LENT, OWN_LEFT };
 
 /* A slot, and what we know of it. */
 struct mailbox_place {
@@ -49,6 +52,7 @@ struct mailbox_place {
 	uint64_t stops; /* of the deputy, when it was sent there; 0: it has left */
 	unsigned closes, call; /* of what is posted: so many rows close descriptors; the row of the call */
 	unsigned questions; /* and so many follow it: actions.c */
+	unsigned rows; /* in all */
 };
 
 struct mailbox {
@@ -298,6 +302,15 @@ static uint64_t own_address(const struct deputy *d, unsigned which)
 	return MAILBOX_AT + offset_of(d) + offsetof(struct mailbox_slot, own) + which * sizeof(uint64_t);
 }
 
+static struct mailbox_row mask_row(int how, uint64_t set_at, uint64_t old_at)
+{
+	return (struct mailbox_row){.nr = SYS_rt_sigprocmask,
+				    .args = {(uint64_t)how, set_at, old_at, KERNEL_SIGSET_BYTES}};
+}
+
+/* The last row only ever marks the end, so its arguments have room. */
+#define ALARM_AT offsetof(struct mailbox_slot, rows[MAILBOX_ROWS - 1].args)
+
 static void write_rows(struct deputy *d)
 {
 	volatile struct mailbox_slot *slot = slot_of(d);
@@ -311,18 +324,25 @@ static void write_rows(struct deputy *d)
 						     .args = {(uint64_t)owed[n].fd, owed[n].more[0], owed[n].more[1]}};
 	slot->own[OWN_BLOCKED] = d->call.blocks;
 	slot->own[OWN_MASK] = ~0ULL; /* until it has blocked them: mailbox_blocks() */
+	slot->own[OWN_RESET] = d->call.loan.mask;
+	slot->own[OWN_LENT] = d->call.loan.signals;
+	if (d->call.loan.resets)
+		slot->rows[n++] = mask_row(SIG_SETMASK, own_address(d, OWN_RESET), 0);
 	if (d->call.blocks)
-		slot->rows[n++] = (struct mailbox_row){
-		    .nr = SYS_rt_sigprocmask,
-		    .args = {SIG_BLOCK, own_address(d, OWN_BLOCKED), own_address(d, OWN_MASK), KERNEL_SIGSET_BYTES}};
+		slot->rows[n++] = mask_row(SIG_BLOCK, own_address(d, OWN_BLOCKED), own_address(d, OWN_MASK));
 	memcpy(call.args, d->call.args, sizeof(call.args));
 	d->place->call = n;
 	slot->rows[n++] = call;
 	if (d->call.blocks)
-		slot->rows[n++] = (struct mailbox_row){
-		    .nr = SYS_rt_sigprocmask, .args = {SIG_SETMASK, own_address(d, OWN_MASK), 0, KERNEL_SIGSET_BYTES}};
+		slot->rows[n++] = mask_row(SIG_SETMASK, own_address(d, OWN_MASK), 0);
+	if (d->call.loan.lends) {
+		slot->rows[n++] = (struct mailbox_row){.nr = SYS_getitimer,
+						       .args = {ITIMER_REAL, MAILBOX_AT + offset_of(d) + ALARM_AT}};
+		slot->rows[n++] = mask_row(SIG_BLOCK, own_address(d, OWN_LENT), own_address(d, OWN_LEFT));
+	}
 	for (d->place->questions = 0; actions_are_wanted(d) && n < MAILBOX_ROWS - 1;)
 		slot->rows[n++] = actions_question(d, d->place->questions++);
+	d->place->rows = n;
 	slot->rows[n].nr = MAILBOX_END;
 	__atomic_store_n(&slot->state, MAILBOX_POSTED, __ATOMIC_RELEASE);
 }
@@ -363,6 +383,7 @@ int mailbox_post(struct deputy *d)
 
 	if (r < 0)
 		return r;
+	signal_loan_plan(d);
 	write_rows(d);
 	d->state = DEPUTY_BUSY;
 	d->call.phase = CALL_POSTED;
@@ -375,6 +396,19 @@ int mailbox_post(struct deputy *d)
 uint64_t mailbox_blocks(const struct deputy *d)
 {
 	return d->call.phase == CALL_POSTED ? d->call.blocks & ~slot_of(d)->own[OWN_MASK] : 0;
+}
+
+uint64_t mailbox_own_mask(const struct deputy *d)
+{
+	return slot_of(d)->own[OWN_LEFT];
+}
+
+struct itimerval mailbox_alarm(const struct deputy *d)
+{
+	struct itimerval alarm;
+
+	memcpy(&alarm, d->s->mailbox->memory + offset_of(d) + ALARM_AT, sizeof(alarm));
+	return alarm;
 }
 
 /* So many rows are made, and no more will be. */
@@ -449,6 +483,18 @@ static unsigned count_made(struct deputy *d, const struct user_regs_struct *regs
 	return n + 1;
 }
 
+/* It has made so many rows, and is to have the guest's own mask. */
+static int mend_mask(struct deputy *d, unsigned made)
+{
+	const struct mailbox_place *p = d->place;
+
+	if (d->call.loan.resets && made <= p->closes)
+		return tracee_set_mask(&d->t, d->call.loan.mask);
+	if (d->call.blocks && (made == p->call || made == p->call + 1))
+		return tracee_set_mask(&d->t, slot_of(d)->own[OWN_MASK]);
+	return d->call.loan.lends && made == p->rows ? tracee_set_mask(&d->t, mailbox_own_mask(d)) : 0;
+}
+
 int mailbox_withdraw(struct deputy *d)
 {
 	struct user_regs_struct regs;
@@ -459,8 +505,7 @@ int mailbox_withdraw(struct deputy *d)
 	if (r < 0)
 		return r;
 	made = count_made(d, &regs, &within);
-	if (d->call.blocks && (made == call || made == call + 1))
-		r = tracee_set_mask(&d->t, slot_of(d)->own[OWN_MASK]);
+	r = mend_mask(d, made);
 	close_post(d, made);
 	d->place->stops = 0;
 	if (within && made == call) {

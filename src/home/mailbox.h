@@ -3,6 +3,8 @@
 #ifndef GODWIT_HOME_MAILBOX_H
 #define GODWIT_HOME_MAILBOX_H
 
+#include <sys/time.h>
+
 #include "deputy.h"
 
 #define MAILBOX_SIGNAL SIGURG /* a deputy has made what was posted */
@@ -33,6 +35,9 @@ uint64_t mailbox_blocks(const struct deputy *d); /* signals that only its posted
 /* A deputy that has made its call, with d->call.result. It runs on, and is idle. NULL: none has. */
 struct deputy *mailbox_take(struct shepherd *s);
 unsigned mailbox_answered(const struct deputy *d); /* of the questions behind that call, up to the first that failed */
+/* If that call lends signals: the mask without them, and ITIMER_REAL. */
+uint64_t mailbox_own_mask(const struct deputy *d);
+struct itimerval mailbox_alarm(const struct deputy *d);
 
 /* It has stopped while its call was posted. True: for a signal that changes nothing, and it goes on. */
 bool mailbox_ignores(struct deputy *d);

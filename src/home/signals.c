@@ -109,7 +109,8 @@ void signals_do_not_count(struct deputy *d)
 	d->signals->handling.given_ns = 0;
 }
 
-int signals_ask_deputy(struct deputy *d, unsigned nr, uint64_t a0, void *answer, size_t n)
+/* The deputy stands, and answers a question of one call with a struct of so many bytes. It stays masked. */
+static int ask_deputy(struct deputy *d, unsigned nr, uint64_t a0, void *answer, size_t n)
 {
 	bool action = nr == SYS_rt_sigaction;
 	uint64_t at;
@@ -130,9 +131,8 @@ int signals_ask_deputy(struct deputy *d, unsigned nr, uint64_t a0, void *answer,
 static int action_of(struct deputy *d, int sig, struct sigframe_action *ret)
 {
 	struct shepherd_action *known = &d->s->signals->actions[sig];
-	int r = known->known
-		    ? 0
-		    : signals_ask_deputy(d, SYS_rt_sigaction, (uint64_t)sig, &known->action, sizeof(known->action));
+	int r = known->known ? 0
+			     : ask_deputy(d, SYS_rt_sigaction, (uint64_t)sig, &known->action, sizeof(known->action));
 
 	known->known = r == 0;
 	*ret = known->action;
@@ -143,7 +143,7 @@ static int action_of(struct deputy *d, int sig, struct sigframe_action *ret)
 static int stack_of(struct deputy *d, struct sigframe_stack *ret)
 {
 	struct deputy_signals *own = d->signals;
-	int r = own->knows_stack ? 0 : signals_ask_deputy(d, SYS_sigaltstack, 0, &own->stack, sizeof(own->stack));
+	int r = own->knows_stack ? 0 : ask_deputy(d, SYS_sigaltstack, 0, &own->stack, sizeof(own->stack));
 
 	own->knows_stack = r == 0;
 	*ret = own->stack;

@@ -53,8 +53,6 @@ bool signals_take_retry(struct deputy *d); /* its call has just come. Is it that
 void signals_note_fault(struct deputy *d, const siginfo_t *info, bool refused); /* as signals_note_answer() */
 int signals_return(struct deputy *d) _must_check_; /* its CALL is rt_sigreturn() */
 int signals_failed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SIGNAL_FAILED */
-/* The deputy stands, and answers a question of one call with a struct of so many bytes. It stays masked. */
-int signals_ask_deputy(struct deputy *d, unsigned nr, uint64_t a0, void *answer, size_t n) _must_check_;
 int signals_set_action(struct deputy *d, int sig, struct sigframe_action action) _must_check_; /* it stands, masked */
 /* It stands. Sets the action again that the signal has: the kernel then drops those that wait, if it is ignored. */
 int signals_repeat_action(struct deputy *d, int sig) _must_check_;

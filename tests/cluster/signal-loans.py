@@ -17,6 +17,7 @@ from yard import Yard
 
 TURNS = 2000  # of two changes
 ROUNDS = 6
+SYS_OPENAT = 257
 TOLD_BYTES = 1 << 20
 GUEST = '''
 import ctypes, os, signal, sys, threading, time
@@ -32,6 +33,27 @@ def masks(turns, sig=SIGUSR1):
 def actions(turns, sig=SIGFPE, other=SIG_DFL):
     for _ in range(turns):
         signal.signal(sig, note), signal.signal(sig, other)
+def blocking(sig, what, *args):
+    mask(SIG_BLOCK, [sig])
+    try:
+        return what(*args)
+    finally:
+        mask(SIG_UNBLOCK, [sig])
+def scratch_files(turns):
+    for _ in range(turns):
+        os.close(blocking(SIGUSR1, os.open, 'scratch', os.O_RDWR | os.O_CREAT | os.O_EXCL))
+        blocking(SIGUSR1, os.unlink, 'scratch')
+def is_late_behind_a_name():
+    while not blocking(SIGUSR2, os.access, 'told', os.W_OK):
+        pass
+    return not seen
+def meet_writer(sig):
+    """What has come during an open() for which it has just changed its mask, and what after it."""
+    scratch_files(50), seen.clear()
+    fd, during = blocking(sig, lambda: (os.open('fifo', os.O_RDONLY), seen[:]))
+    after = seen[:]
+    os.close(fd)
+    return during, after
 def change_and_compute(turns):
     for _ in range(turns):
         masks(1), actions(1)
@@ -90,6 +112,13 @@ def lent(g: asked.Asked) -> None:
     promises.wait_until('home has lent its signals', lambda: is_lent(g), 60, g.y.pump)
 
 
+def waits_for_writer(g: asked.Asked) -> bool:
+    """In openat(), which waits only for a FIFO."""
+    with open(f'/proc/{g.p.pid}/syscall') as f:
+        call = f.read().split()
+    return call[0] == str(SYS_OPENAT) and not int(call[3], 16) & os.O_CREAT
+
+
 def few_trips(y: Yard) -> None:
     for what in 'masks', 'actions':
         with guest(y) as g:
@@ -98,6 +127,41 @@ def few_trips(y: Yard) -> None:
             trips = trips_of(g, f'{what}({10 * TURNS})')
             assert trips < TURNS and g.waits() - waits < 2 * TURNS, f'{what}: {trips} trips, {g.waits() - waits} waits'
             assert g.has_stayed()
+
+
+def around_calls(y: Yard) -> None:
+    """As sort does for its temporary files."""
+    with guest(y) as g:
+        g('scratch_files(50)')
+        trips = trips_of(g, f'scratch_files({TURNS // 2})')
+        assert trips < TURNS // 2, f'{trips} trips for {2 * TURNS} changes'
+        assert g('mask(SIG_BLOCK, [])') == set() and g.has_stayed()
+
+
+def own_mask_in_a_call(y: Yard) -> None:
+    """A call between two loans has the guest's mask, and a signal that it has kept out comes when that changes."""
+    with guest(y) as g:
+        os.mkfifo(f'{g.dir}/fifo')
+        for blocked, want in (signal.SIGUSR2, ([], [signal.SIGUSR2])), (signal.SIGUSR1, ([signal.SIGUSR2], [signal.SIGUSR2])):
+            g.begin(f'meet_writer({blocked:d})')
+            promises.wait_until('it waits for a writer', lambda: waits_for_writer(g), 60, y.pump)
+            assert shown(g, 'SigBlk') == {blocked}
+            os.kill(g.p.pid, signal.SIGUSR2)
+            with open(f'{g.dir}/fifo', 'r+b', buffering=0):
+                assert g.end() == want
+
+
+def told_by_a_name(y: Yard) -> None:
+    """The call that finds the name also brings the next loan."""
+    with guest(y) as g:
+        for _ in range(20):
+            g(f'seen.clear(), masks({TURNS // 4})')
+            g.begin('is_late_behind_a_name()')
+            promises.wait_until('it blocks the signal', lambda: signal.SIGUSR2 in shown(g, 'SigBlk'), 60, y.pump)
+            os.kill(g.p.pid, signal.SIGUSR2)
+            os.mkdir(f'{g.dir}/told')
+            assert not g.end()
+            os.rmdir(f'{g.dir}/told')
 
 
 def home_gets_the_outcome(y: Yard) -> None:
@@ -218,8 +282,9 @@ def silent_host(y: Yard) -> None:
         assert g.p.finish(y.pump)[0] == -signal.SIGTERM
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (few_trips, home_gets_the_outcome, waiting_signal, own_alarm, told_by_a_file, direct_file,
-                                                   at_home_only, switched_off, older_host, stopped_and_moved, signals_and_faults, silent_host)}
+CASES = {c.__name__.replace('_', '-'): c for c in (
+    few_trips, around_calls, own_mask_in_a_call, told_by_a_name, home_gets_the_outcome, waiting_signal, own_alarm, told_by_a_file,
+    direct_file, at_home_only, switched_off, older_host, stopped_and_moved, signals_and_faults, silent_host)}
 
 
 def run(argv: list[str]) -> None:

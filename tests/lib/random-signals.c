@@ -172,6 +172,20 @@ static void change_often(void)
 		change_once();
 }
 
+/* The deputy changes its mask around such calls by itself. */
+static void change_between_calls(void)
+{
+	sigset_t pending;
+
+	for (uint64_t left = below(300); left; left--) {
+		change_once();
+		if (below(2))
+			(void)noted(rmdir(""));
+		else if (below(8) == 0 && sigpending(&pending) == 0)
+			note_set(&pending);
+	}
+}
+
 static void wait_with_mask(void)
 {
 	sigset_t set = some_set();
@@ -307,9 +321,10 @@ static void program(void)
 }
 
 static const struct step steps[] = {
-    STEP(set_action, 40),  STEP(set_stack, 8),  STEP(set_mask, 60),    STEP(ask_often, 10), STEP(wait_with_mask, 15),
-    STEP(send_signal, 90), STEP(break_pipe, 4), STEP(take_signal, 15), STEP(fault, 4),      STEP(ask_ids, 15),
-    STEP(set_ids, 4),      STEP(thread, 2),     STEP(child, 8),        STEP(program, 3),    STEP(change_often, 10),
+    STEP(set_action, 40),     STEP(set_stack, 8),    STEP(set_mask, 60),     STEP(ask_often, 10),
+    STEP(wait_with_mask, 15), STEP(send_signal, 90), STEP(break_pipe, 4),    STEP(take_signal, 15),
+    STEP(fault, 4),           STEP(ask_ids, 15),     STEP(set_ids, 4),       STEP(thread, 2),
+    STEP(child, 8),           STEP(program, 3),      STEP(change_often, 10), STEP(change_between_calls, 10),
 };
 
 /* First it tells what it has inherited. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Promise: A process that does nothing but block signals and set handlers gets each signal once, in order, and only
+ * Promise: A process that keeps blocking signals and setting handlers gets each signal once, in order, and only
  * where its mask and action allow. Proves: rt_sigprocmask rt_sigaction
  */
 #include <setjmp.h>
@@ -17,6 +17,8 @@
 #define BURST 3
 #define PAUSE_US 40000 /* time for the changes that earn a loan */
 #define FAULT_EVERY 20000 /* turns */
+#define CALLS_EVERY 8192 /* turns, of which the first few have other calls */
+#define CALLS 64
 
 static volatile sig_atomic_t inside, which, queued, plain, other;
 static sigjmp_buf way_out;
@@ -75,12 +77,16 @@ static void take_turn(unsigned turn)
 	must(sigemptyset(&some) == 0 && sigaddset(&some, QUEUED) == 0 && sigaddset(&some, SIGUSR1) == 0);
 	must(sigprocmask(SIG_BLOCK, &some, &old) == 0 && !sigismember(&old, QUEUED));
 	inside = 1;
+	if (turn % CALLS_EVERY < CALLS)
+		must(getppid() > 0);
 	must(signal(SIGUSR1, handlers[!which]) == handlers[which] &&
 	     signal(SIGSEGV, handlers[!which]) == handlers[which]);
 	which = !which;
 	inside = 0;
 	must(sigprocmask(turn % 3 ? SIG_SETMASK : SIG_UNBLOCK, turn % 3 ? &old : &some, &old) == 0 &&
 	     sigismember(&old, QUEUED));
+	if (turn % CALLS_EVERY < CALLS / 2)
+		must(getppid() > 0);
 	if (turn % FAULT_EVERY == 0 && sigsetjmp(way_out, 1) == 0)
 		*nowhere = 1;
 }

@@ -143,6 +143,16 @@ bool signal_loan_is_out(const struct shepherd *unused)
 {
 	return false;
 }
+
+bool signal_loan_lingers(const struct shepherd *unused)
+{
+	return false;
+}
+
+int signal_loan_settle(struct shepherd *unused)
+{
+	return 0;
+}
 HANDLER(file_asked, "file asked")
 HANDLER(file_guessed, "file guessed")
 HANDLER(pipe_taken, "pipe taken")

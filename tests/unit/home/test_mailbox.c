@@ -141,12 +141,34 @@ static void a_stop_among_the_questions_is_behind_the_call(void **state)
 	}
 }
 
+/* Rows: reset, block, the call, unblock, alarm, lend. */
+static void a_stop_leaves_no_signal_lent(void **state)
+{
+	enum { RESET = 0x10, LEFT = 0x20 };
+	const uint64_t masks[] = {RESET, 0, MASK, MASK, 0, 0, LEFT};
+
+	for (unsigned made = 0; made < ARRAY_SIZE(masks); made++) {
+		struct deputy *d = stopped(0, 0, SYS_poll);
+
+		d->call.loan = (struct loan_steps){.resets = true, .lends = true, .mask = RESET, .signals = ~0ULL};
+		write_rows(d);
+		slot_of(d)->own[OWN_MASK] = MASK;
+		slot_of(d)->own[OWN_LEFT] = LEFT;
+		for (unsigned i = 0; i < made; i++)
+			slot_of(d)->rows[i].nr = MAILBOX_MADE;
+		now.rbx += made * sizeof(struct mailbox_row);
+		assert_int_equal(mailbox_withdraw(d), made > 2 ? MAILBOX_BEHIND : MAILBOX_BEFORE);
+		assert_int_equal(mask_set, masks[made]);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_call_is_made_once),
 	    cmocka_unit_test(an_interrupted_call_has_its_restart_code),
 	    cmocka_unit_test(a_stop_among_the_questions_is_behind_the_call),
+	    cmocka_unit_test(a_stop_leaves_no_signal_lent),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
