@@ -4,8 +4,8 @@
  * Promise: a pid counts only together with its start time. Must not: speak to a helper.
  *
  * A helper that was started before this daemon has dropped to its user, and reconnects as that. It is believed because
- * the state directory has its pid and start time (helpers.json), written when the launcher told them.
- * The run directory has a copy, as the disk may be full. Only root may make files there, so that one stays open.
+ * the run directory has its pid and start time (helpers.json), written when the launcher told them. Only root may make
+ * files there, so that one stays open. The state directory gets the list a second later, as that takes a while.
  * Until all of those are back, the tables would call their processes at home and this node empty. So clients wait.
  *
  * The shepherd of a child that was made away from home may never have reached a daemon. It proves its rights by a
@@ -28,6 +28,7 @@
 
 #define FILE_NAME "helpers.json"
 #define RETURN_NS (2 * NSEC_PER_SEC) /* a helper looks for its daemon twice a second, unless it is stopped */
+#define SAVE_NS NSEC_PER_SEC
 #define SWEEP_MORE 32
 
 struct roster {
@@ -36,6 +37,7 @@ struct roster {
 	size_t most; /* with so many it is time to leave out those that have ended */
 	json_t *awaited; /* those of an earlier daemon that have not greeted yet */
 	struct loop_watch *late;
+	struct loop_watch *save; /* NULL: the state directory has the list, or takes no file */
 };
 
 struct roster *roster_new(void)
@@ -56,11 +58,34 @@ int roster_open_copy(struct node *n, struct err *e)
 	return n->roster->copy < 0 ? err_set(e, -errno, "%s cannot be made: %s", path, strerror(errno)) : 0;
 }
 
-static bool write_copy(const struct roster *r, const char *text)
+static bool write_copy(const struct roster *r)
 {
-	size_t len = strlen(text);
+	_cleanup_free_ char *text = json_dumps(r->list, JSON_COMPACT);
+	size_t len = text ? strlen(text) : 0;
 
-	return pwrite(r->copy, text, len, 0) == (ssize_t)len && ftruncate(r->copy, (off_t)len) == 0;
+	return text && pwrite(r->copy, text, len, 0) == (ssize_t)len && ftruncate(r->copy, (off_t)len) == 0;
+}
+
+static bool save_list(struct node *n)
+{
+	_cleanup_free_ char *text = json_dumps(n->roster->list, JSON_COMPACT);
+	char path[300];
+
+	loop_remove(take_ptr(n->roster->save));
+	(void)snprintf(path, sizeof(path), "%s/" FILE_NAME, n->cfg.state_dir);
+	return text && file_write_until_boot(path, text, strlen(text), 0600) == 0;
+}
+
+static void on_save(void *arg)
+{
+	(void)save_list(arg);
+}
+
+static bool save_soon(struct node *n)
+{
+	if (!n->roster->save)
+		n->roster->save = loop_add_timer(n->loop, clock_mono_ns() + SAVE_NS, on_save, n);
+	return n->roster->save;
 }
 
 static pid_t pid_of(const json_t *v)
@@ -103,10 +128,7 @@ static void sweep_list(struct node *n)
 
 static void note_process(struct node *n, pid_t pid, const char *user, const char *comm)
 {
-	_cleanup_free_ char *text = NULL;
 	struct proc_stat st;
-	char path[300];
-	bool copied;
 
 	sweep_list(n);
 	for (size_t i = json_array_size(n->roster->list); i-- > 0;)
@@ -115,11 +137,9 @@ static void note_process(struct node *n, pid_t pid, const char *user, const char
 	if (proc_read_stat(pid, &st) == 0)
 		(void)json_array_append_new(n->roster->list, json_pack("[i, I, o, o]", pid, (json_int_t)st.start_time,
 								       json_text(user), json_text(comm)));
-	text = json_dumps(n->roster->list, JSON_COMPACT);
-	(void)snprintf(path, sizeof(path), "%s/" FILE_NAME, n->cfg.state_dir);
-	copied = text && write_copy(n->roster, text);
-	if ((!text || file_write_until_boot(path, text, strlen(text), 0600) < 0) && !copied)
-		log_warn("%s could not be written: a restarted daemon will not know its helpers", path);
+	if (!(write_copy(n->roster) && save_soon(n)) && !save_list(n))
+		log_warn("%s/" FILE_NAME " could not be written: a restarted daemon will not know its helpers",
+			 n->cfg.state_dir);
 }
 
 void roster_note(const struct helper *h)
@@ -310,6 +330,8 @@ void roster_open(struct node *n)
 
 void roster_close(struct node *n)
 {
+	if (n->roster->save)
+		(void)save_list(n);
 	loop_remove(take_ptr(n->roster->late));
 	json_decref(take_ptr(n->roster->list));
 	json_decref(take_ptr(n->roster->awaited));
