@@ -9,6 +9,9 @@
 #include <string.h>
 
 #define BUF_FIRST 4096
+#define PAGE 4096U
+#define CLOSE_BEHIND 32U
+#define SHORT_RUN 2048U /* glibc copies so many bytes by a loop: __x86_rep_movsb_threshold */
 
 void buf_init(struct buf *b, size_t max)
 {
@@ -58,6 +61,18 @@ void buf_commit(struct buf *b, size_t n)
 	b->len += n;
 }
 
+/* AMD's Zen 3 takes twelve times as long for `rep movsb` if, within a page, the target lies just behind the source:
+ * glibc's bug 30995. A message's header puts it there. The kernel copies by the same instruction, so a buffer that it
+ * fills from whole pages should be aligned, which a large one of malloc() is not. */
+void buf_copy(uint8_t *to, const uint8_t *from, size_t n)
+{
+	size_t behind = ((uintptr_t)to - (uintptr_t)from) % PAGE;
+	size_t run = behind && behind < CLOSE_BEHIND ? SHORT_RUN : n;
+
+	for (size_t at = 0; at < n; at += run)
+		memcpy(to + at, from + at, n - at < run ? n - at : run);
+}
+
 int buf_append(struct buf *b, const void *p, size_t n)
 {
 	uint8_t *to;
@@ -69,7 +84,7 @@ int buf_append(struct buf *b, const void *p, size_t n)
 	to = buf_reserve(b, n);
 	if (!to)
 		return -ENOMEM;
-	memcpy(to, p, n);
+	buf_copy(to, p, n);
 	b->len += n;
 	return 0;
 }

@@ -36,6 +36,7 @@ uint8_t *buf_reserve(struct buf *b, size_t n) _must_check_;
 void buf_commit(struct buf *b, size_t n);
 int buf_append(struct buf *b, const void *p, size_t n) _must_check_; /* 0, -ENOMEM, -ENOBUFS */
 int buf_printf(struct buf *b, const char *fmt, ...) _printf_(2, 3) _must_check_; /* likewise; appends no NUL */
+void buf_copy(uint8_t *to, const uint8_t *from, size_t n); /* memcpy(), for long runs at any offset */
 void buf_consume(struct buf *b, size_t n); /* n <= len */
 
 #endif

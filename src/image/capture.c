@@ -151,9 +151,14 @@ int capture_announce(struct capture *c, struct link *link, struct err *e)
 	return r;
 }
 
+static uint8_t *new_batch(void)
+{
+	return aligned_alloc(IMAGE_PAGE, CAPTURE_BATCH); /* see buf_copy() */
+}
+
 int capture_send_range(struct capture *c, uint64_t start, uint64_t end, struct link *link, struct err *e)
 {
-	_cleanup_free_ uint8_t *batch = malloc(CAPTURE_BATCH);
+	_cleanup_free_ uint8_t *batch = new_batch();
 	struct sender s = {.c = c, .link = link, .e = e, .zeros = true, .batch = batch};
 
 	return batch ? send_pages(&s, start, (end - start) / IMAGE_PAGE) : err_set(e, -ENOMEM, "out of memory");
@@ -202,7 +207,7 @@ static int send_file(struct sender *s, const struct image_vma *v)
 static int send_image(struct capture *c, struct image_head *h, const struct image_threads *threads, struct link *link,
 		      struct err *e)
 {
-	_cleanup_free_ uint8_t *own = c->batch ? NULL : malloc(CAPTURE_BATCH);
+	_cleanup_free_ uint8_t *own = c->batch ? NULL : new_batch();
 	_cleanup_free_ bool *left = calloc(c->maps->n, sizeof(*left));
 	struct sender s = {.c = c, .link = link, .e = e, .batch = c->batch ? c->batch : own};
 	struct wire_image_end end;

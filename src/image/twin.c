@@ -32,6 +32,7 @@
 #define USR "/usr/"
 #define OPT "/opt/"
 #define PIECE (128 << 10)
+#define CACHE_LINE 64
 #define SETTLED_SECONDS 3 /* from now, or ahead of a clock that is behind; some file systems keep whole seconds */
 #define TURN_NS (2 * NSEC_PER_SEC) /* for another helper to read a file; a link is taken for broken after six */
 #define LOOK_MS 2
@@ -141,7 +142,7 @@ static bool is_systems(int fd, const struct stat *st)
 
 static int hash_file(int fd, uint8_t ret[static TWIN_DIGEST])
 {
-	_cleanup_free_ uint8_t *piece = malloc(PIECE);
+	_cleanup_free_ uint8_t *piece = aligned_alloc(CACHE_LINE, PIECE); /* see buf_copy() */
 	EVP_MD_CTX *md = EVP_MD_CTX_new();
 	bool ok = piece && md && EVP_DigestInit_ex(md, EVP_sha256(), NULL) == 1;
 	ssize_t n = 1;

@@ -181,7 +181,7 @@ static inline bool size_list(struct sizer *s, const struct wire_list *l, uint32_
 static inline uint8_t *put_range(uint8_t *p, const struct wire_bytes *b)
 {
 	if (b->data && b->len)
-		memcpy(p, b->data, b->len);
+		buf_copy(p, b->data, b->len);
 	return p + b->len;
 }
 

@@ -87,6 +87,24 @@ static void buf_gives_back_what_was_put_in(void **state)
 	assert_int_equal(b.len, 0);
 }
 
+static void buf_copies_the_same_at_each_distance(void **state)
+{
+	static _Alignas(4096) uint8_t from[3 * 4096], to[4 * 4096];
+	static const size_t sizes[] = {0, 1, 2047, 2048, 2049, 4096, sizeof(from) - 1};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(from); i++)
+		from[i] = (uint8_t)(i % 251 + 1);
+	for (size_t behind = 0; behind < 40; behind++) {
+		for (size_t k = 0; k < ARRAY_SIZE(sizes); k++) {
+			memset(to, 0, sizeof(to));
+			buf_copy(to + behind, from, sizes[k]);
+			assert_memory_equal(to + behind, from, sizes[k]);
+			assert_int_equal(to[behind + sizes[k]], 0);
+		}
+	}
+}
+
 static void buf_takes_formatted_text_whole_or_not_at_all(void **state)
 {
 	struct buf b;
@@ -283,6 +301,7 @@ int main(void)
 	    cmocka_unit_test(err_keeps_code_reason_and_sentence),
 	    cmocka_unit_test(err_cuts_what_is_too_long),
 	    cmocka_unit_test(buf_gives_back_what_was_put_in),
+	    cmocka_unit_test(buf_copies_the_same_at_each_distance),
 	    cmocka_unit_test(buf_takes_formatted_text_whole_or_not_at_all),
 	    cmocka_unit_test(buf_refuses_more_than_its_maximum),
 	    cmocka_unit_test(clock_rounds_deadlines_up),
