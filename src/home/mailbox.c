@@ -161,8 +161,10 @@ bool mailbox_suits(struct deputy *d)
 		d->place->bell = BELL_UNTRIED;
 	if (v != POSTS || m->refused || d->part.bytes || (d->place && d->place->bell == BELL_MUTE))
 		return false;
+	if (actions_are_wanted(d)) /* such a question seldom comes alone */
+		m->calls = WORTH_IT;
 	if (m->calls < WORTH_IT) {
-		m->calls += actions_are_wanted(d) ? WORTH_IT / 2 : 1; /* such a question seldom comes alone */
+		m->calls++;
 		return false;
 	}
 	/* No call of another thread may overtake a close(). */
