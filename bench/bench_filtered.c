@@ -1,20 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The least that a guest's calls on files can cost, without any network: a command under a seccomp filter.
+ * The least that a guest's calls on files can cost: a command under a seccomp filter.
  *
- *   bench-filtered allow COMMAND...    the filter looks at an argument of each call and allows it, as for a direct file
- *   bench-filtered ask COMMAND...      calls on files go to a listener on the same processor, which only lets them go
- * on
+ *   bench-filtered allow COMMAND...   the filter looks at an argument of each call and allows it, as for a direct file
+ *   bench-filtered ask COMMAND...     calls on files go to a listener on the same processor, which lets them go on
+ *   bench-filtered echo COMMAND...    as allow, but each open and unlink goes to that listener, which first has another
+ *                                     process echo one byte over TCP. Only home can give a number or change a name
  */
 #include <errno.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <netinet/in.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -30,6 +34,8 @@ static struct sock_filter allows[] = {LOAD(args[0]), ALLOW};
 static struct sock_filter asks[] = {
     LOAD(nr),       ASK(SYS_openat),     ASK(SYS_close), ASK(SYS_fstat), ASK(SYS_newfstatat),
     ASK(SYS_fcntl), ASK(SYS_getdents64), ALLOW};
+static struct sock_filter names[] = {LOAD(nr),          ASK(SYS_openat), ASK(SYS_unlink),
+				     ASK(SYS_unlinkat), LOAD(args[0]),   ALLOW};
 
 static int install_filter(struct sock_filter *code, size_t bytes, unsigned flags)
 {
@@ -47,10 +53,39 @@ static void on_end(int signo)
 	_exit(wait(&status) < 0 || !WIFEXITED(status) ? 1 : WEXITSTATUS(status));
 }
 
-/* Returns in the child, or with -1. We are under the filter, too, and make none of its calls. */
-static int listen_to_child(void)
+/* Returns the connection to it, or -1. It ends with that. */
+static int start_echo(void)
 {
-	int listener = install_filter(asks, sizeof(asks), SECCOMP_FILTER_FLAG_NEW_LISTENER);
+	struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	socklen_t len = sizeof(at);
+	int door = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), fd;
+	char byte;
+	pid_t pid;
+
+	if (bind(door, (void *)&at, len) < 0 || listen(door, 1) < 0 || getsockname(door, (void *)&at, &len) < 0)
+		return -1;
+	pid = fork();
+	if (pid == 0) {
+		fd = prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ? -1 : accept(door, NULL, NULL);
+		while (read(fd, &byte, 1) == 1 && write(fd, &byte, 1) == 1)
+			;
+		_exit(1);
+	}
+	fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	return pid < 0 || connect(fd, (void *)&at, len) < 0 ? -1 : fd;
+}
+
+static bool make_trip(int echo)
+{
+	char byte = 0;
+
+	return write(echo, &byte, 1) == 1 && read(echo, &byte, 1) == 1;
+}
+
+/* Returns in the child, or with -1. We are under the filter, too, and make none of its calls. echo: -1 for none. */
+static int listen_to_child(struct sock_filter *code, size_t bytes, int echo)
+{
+	int listener = install_filter(code, bytes, SECCOMP_FILTER_FLAG_NEW_LISTENER);
 	pid_t pid;
 
 	if (listener < 0 || ioctl(listener, SET_FLAGS, SYNC_WAKE_UP) < 0 || signal(SIGCHLD, on_end) == SIG_ERR)
@@ -62,6 +97,8 @@ static int listen_to_child(void)
 
 		if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) < 0 && errno != ENOENT && errno != EINTR)
 			return -1;
+		if (echo >= 0 && !make_trip(echo))
+			return -1;
 		answer.id = call.id;
 		(void)ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &answer);
 	}
@@ -70,11 +107,21 @@ static int listen_to_child(void)
 
 int main(int argc, char **argv)
 {
-	if (argc < 3 || (strcmp(argv[1], "allow") != 0 && strcmp(argv[1], "ask") != 0)) {
-		(void)fprintf(stderr, "usage: bench-filtered allow|ask COMMAND...\n");
+	const char *how = argc < 3 ? "" : argv[1];
+	int r;
+
+	if (strcmp(how, "allow") == 0) {
+		r = install_filter(allows, sizeof(allows), 0);
+	} else if (strcmp(how, "ask") == 0) {
+		r = listen_to_child(asks, sizeof(asks), -1);
+	} else if (strcmp(how, "echo") == 0) {
+		r = start_echo();
+		r = r < 0 ? r : listen_to_child(names, sizeof(names), r);
+	} else {
+		(void)fprintf(stderr, "usage: bench-filtered allow|ask|echo COMMAND...\n");
 		return 2;
 	}
-	if ((strcmp(argv[1], "ask") == 0 ? listen_to_child() : install_filter(allows, sizeof(allows), 0)) == 0)
+	if (r == 0)
 		(void)execvp(argv[2], argv + 2);
 	perror("bench-filtered");
 	return 1;

@@ -151,7 +151,8 @@ open('go').readline()
 for line in sys.stdin:
     sys.stdout.write(line.upper())
 '''
-FILTERED = 'under a filter that allows all'  # at home: no direct file can be faster
+# At home, by these modes of bench-filtered: no direct file can be faster.
+FLOORS = {'under a filter that allows all': 'allow', 'with an echo of one byte for each open and unlink as well': 'echo'}
 # name: (argv, goal)
 PROGRAMS = {
     'gawk': (['gawk', '{n += NF} END {print n}', 'go', 'text'], 1.1),
@@ -254,8 +255,8 @@ def once(yard, directory, name, host, direct=False):
     # The FIFO has its writer first: gzip does not wait for one, and would find the end.
     with open(f'{directory}/printed', 'wb') as out, open(f'{directory}/go', 'r+b', buffering=0) as go:
         argv, source, sink = PROGRAMS[name][0], start_source(directory, name), open_sink(name)
-        if host == FILTERED:
-            argv, host = [measure.program('bench-filtered'), 'allow', *argv], None
+        if host in FLOORS:
+            argv, host = [measure.program('bench-filtered'), FLOORS[host], *argv], None
         p = subprocess.Popen(argv, cwd=directory, stdin=source and source.stdout, stdout=sink[1] if sink else out,
                              env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
         if source:
@@ -308,7 +309,8 @@ def bench():
             yard.send('fault agent guest-boot')
         try:
             for name, (_, goal) in measure.chosen(PROGRAMS, a.programs, ';').items():
-                times = {None: [], 'n2': []} | ({FILTERED: []} if a.direct else {})
+                floors = list(FLOORS) if a.direct else []
+                times = {where: [] for where in (None, 'n2', *floors)}
                 outputs = set()
                 for _, host in measure.turns(a.rounds, list(times)):
                     took, said = once(yard, directory, name, host, a.direct)
@@ -317,8 +319,8 @@ def bench():
                 if len(outputs) != 1:
                     raise measure.Failed(f'{name} prints something else on a host')
                 results.row(f'{name}: on a host{", direct" if a.direct else ""} / at home', measure.ratios(times['n2'], times[None]), target=1.05 if a.direct and goal else goal)
-                if a.direct:
-                    results.row(f'{name}: {FILTERED} / at home', measure.ratios(times[FILTERED], times[None]))
+                for floor in floors:
+                    results.row(f'{name}: {floor} / at home', measure.ratios(times[floor], times[None]))
                 results.row(f'{name}, at home', times[None], 's')
         finally:
             yard.close()
