@@ -9,6 +9,7 @@
 #include "lives.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -88,11 +89,21 @@ static uint64_t now_us(void)
 	return clock_real_ns() / NSEC_PER_USEC;
 }
 
+/* A pidfd wakes us while the parent removes the process from /proc. If we take its processor, a lookup there spins
+ * until our time slice ends (shrink_dcache_parent() in fs/dcache.c), and the parent's wait(2) returns that much later.
+ */
+static bool read_stat(pid_t pid, uint64_t start, struct proc_stat *ret)
+{
+	if (kill(pid, 0) < 0 && errno == ESRCH)
+		return false;
+	return proc_read_stat(pid, ret) == 0 && ret->start_time == start;
+}
+
 static bool is_running(pid_t pid, uint64_t start)
 {
 	struct proc_stat st;
 
-	return proc_read_stat(pid, &st) == 0 && st.start_time == start && !proc_has_ended(st.state, st.num_threads);
+	return read_stat(pid, start, &st) && !proc_has_ended(st.state, st.num_threads);
 }
 
 static struct life *find_life(const struct node *n, pid_t pid)
@@ -180,7 +191,7 @@ static void account_usage(struct life *l)
 	uint64_t home = p && p->start_time == l->start ? p->cpu_us : 0;
 	struct proc_stat st;
 
-	if (proc_read_stat(l->pid, &st) == 0 && st.start_time == l->start)
+	if (read_stat(l->pid, l->start, &st))
 		home = (st.utime + st.stime) * clock_tick_ns() / NSEC_PER_USEC;
 	if (home > l->home_us) {
 		add_used(l, l->node->name, home - l->home_us);
