@@ -67,6 +67,20 @@ static void helper_free(struct helper *h)
 	free(h);
 }
 
+static bool has_guest(const struct helper *h, pid_t pid, pid_t ppid)
+{
+	return h->guest ? h->guest == pid : h->os_pid == ppid;
+}
+
+/* A guest outlives its agent by some milliseconds. A sample in those would tell other nodes of its load for seconds. */
+static void note_guest_dying(const struct helper *h)
+{
+	struct sampler *s = &h->node->sampler;
+
+	for (size_t i = 0; i < s->n_procs; i++)
+		s->procs[i].dying |= has_guest(h, s->procs[i].pid, s->procs[i].ppid);
+}
+
 /* The connection has ended: with it the helper, as far as anybody can tell. */
 static void helper_lost(struct helper *h)
 {
@@ -83,6 +97,7 @@ static void helper_lost(struct helper *h)
 		if (h->arrived_ns) {
 			(void)snprintf(ev.id.home, sizeof(ev.id.home), "%s", h->home);
 			ev.id.pid = h->pid;
+			note_guest_dying(h);
 			offers_guest_gone(h);
 			(void)policy_event(h->node, &ev, NULL);
 			log_info("guest %lld of %s has gone", (long long)h->pid, h->home);
@@ -107,7 +122,7 @@ struct helper *helper_find_guest(const struct node *n, pid_t pid, pid_t ppid)
 	struct helper *h;
 
 	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT && (h->guest ? h->guest == pid : h->os_pid == ppid))
+		if (h->greeted && h->kind == HELPER_AGENT && has_guest(h, pid, ppid))
 			return h;
 	return NULL;
 }

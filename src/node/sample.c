@@ -502,8 +502,10 @@ static int sample_known(const struct sampler *s, int proc, struct sample_proc *p
 {
 	uint64_t run = 0, wait = 0, before_cpu = p->cpu_us, start = p->start_time;
 	uint64_t interval_ns = p->read_ns ? now_ns - p->read_ns : 0;
+	bool dying = p->dying;
 	uint32_t waits;
 
+	p->dying = false;
 	p->measured = true;
 	p->read_ns = now_ns;
 	p->no_schedstat = read_schedstat(proc, p->pid, &run, &wait) < 0;
@@ -516,7 +518,7 @@ static int sample_known(const struct sampler *s, int proc, struct sample_proc *p
 	if (refresh_stat(s, p) < 0)
 		return -ESRCH;
 	/* It has ended: its pid is another process's, or its parent has not waited for it yet. */
-	if (p->start_time != start || run < p->run_ns || proc_has_ended(p->state, p->threads)) {
+	if (p->start_time != start || run < p->run_ns || dying || proc_has_ended(p->state, p->threads)) {
 		p->load_milli = p->cpu_milli = 0;
 	} else if (p->no_schedstat) {
 		p->cpu_milli = per_mille((p->cpu_us - before_cpu) * 1000, interval_ns);

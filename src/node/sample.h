@@ -24,6 +24,7 @@ struct sample_proc {
 	bool godwit; /* one of our own programs, by name */
 	uint32_t threads; /* 0: only one */
 	bool no_schedstat;
+	bool dying; /* the next sample counts no load of it, as if it had gone already */
 	bool measured; /* seen in two samples, so that loads mean something */
 	uint32_t seen; /* number of the sample in which it was last there */
 	uint32_t slept; /* samples in a row that found it asleep */

@@ -146,6 +146,28 @@ static void one_that_has_ended_is_no_load(void **state)
 	sampler_release(&s);
 }
 
+static void compute_until_sample(struct sampler *s)
+{
+	for (uint64_t until = clock_mono_ns() + 50 * NSEC_PER_MSEC; clock_mono_ns() < until;)
+		;
+	assert_int_equal(sampler_step(s, clock_mono_ns()), 0);
+}
+
+/* One that lives on after all is not overlooked for ever. */
+static void a_dying_one_is_no_load_for_one_sample(void **state)
+{
+	struct sampler s;
+
+	sampler_init(&s);
+	assert_int_equal(sampler_step(&s, clock_mono_ns()), 0);
+	sampler_find(&s, getpid())->dying = true;
+	compute_until_sample(&s);
+	assert_int_equal(sampler_find(&s, getpid())->load_milli, 0);
+	compute_until_sample(&s);
+	assert_true(sampler_find(&s, getpid())->load_milli > 0);
+	sampler_release(&s);
+}
+
 static void *compute(void *arg)
 {
 	for (volatile bool ever = true; ever;)
@@ -373,6 +395,7 @@ int main(void)
 	    cmocka_unit_test(fields_are_found_by_whole_name),
 	    cmocka_unit_test(a_busy_process_is_load),
 	    cmocka_unit_test(one_that_has_ended_is_no_load),
+	    cmocka_unit_test(a_dying_one_is_no_load_for_one_sample),
 	    cmocka_unit_test(threads_that_have_ended_still_count),
 	    cmocka_unit_test(threads_that_wait_are_load),
 	    cmocka_unit_test(pressure_is_its_total),
