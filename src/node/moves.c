@@ -489,6 +489,8 @@ void moves_accept(struct node *n, struct peer *p, const struct wire_peer_accept 
 	m->psk_len = a->psk.len;
 	if (a->psk.len)
 		memcpy(m->psk, a->psk.data, a->psk.len);
+	if (m->cause == MOVE_PLACED)
+		placement_accepted(m->t, m->to);
 	need_shepherd(m);
 }
 

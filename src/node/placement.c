@@ -82,17 +82,42 @@ static void begin_here(struct tracked *t, const struct err *why)
 		say_line(t, "%s runs here, not on %s: %s", t->comm, t->placement.wish, why->text);
 }
 
-static void tell_placed(struct tracked *t, const char *at, bool ended)
+/* gone_milli: of this node's last sample, what is here no longer. */
+static void count_at(struct tracked *t, const char *at, bool ended, uint32_t gone_milli)
 {
-	const struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
 	struct policy_event ev = {.type = POLICY_EV_PLACED, .now_ns = clock_mono_ns()};
 
 	ev.placed.token = (uint64_t)t->pid;
 	ev.placed.ended = ended;
-	ev.placed.sampled_milli = p && !(ended && t->host[0]) ? p->load_milli : 0;
+	ev.placed.sampled_milli = gone_milli;
 	(void)snprintf(ev.placed.at, sizeof(ev.placed.at), "%s", at);
 	(void)snprintf(t->placement.counted_at, sizeof(t->placement.counted_at), "%s", ended ? "" : at);
 	(void)policy_event(t->node, &ev, NULL);
+}
+
+static void tell_placed(struct tracked *t, const char *at, bool ended)
+{
+	const struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
+
+	count_at(t, at, ended, p && !(ended && t->host[0]) ? p->load_milli : 0);
+}
+
+/* That node's load includes it from now on. If we counted it as well, the next program would find the node full. */
+void placement_accepted(struct tracked *t, const char *at)
+{
+	count_at(t, at, false, 0);
+}
+
+/* A node that has failed stays counted, so that the next try goes to another. */
+static void uncount_stayer(struct tracked *t, bool target_fault)
+{
+	char *at = t->placement.counted_at;
+
+	if (!at[0] || !strcmp(at, t->node->name))
+		return;
+	if (!target_fault)
+		count_at(t, at, true, 0);
+	at[0] = '\0';
 }
 
 void placement_ends_away(struct tracked *t)
@@ -127,6 +152,8 @@ static void begin_done(struct node *n, void *arg, const struct move_result *r)
 {
 	struct tracked *t = tracked_find(n, (pid_t)(intptr_t)arg);
 
+	if (t && r->err.code && !t->host[0])
+		uncount_stayer(t, r->target_fault);
 	/* Others have chosen that node at the same time, or it is gone: the policy knows more now. */
 	if (t && r->err.code && r->target_fault && goes_anywhere(t) && ++t->placement.look.refused < POLICY_PLACES) {
 		look_after(t, 0);

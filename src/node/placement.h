@@ -50,6 +50,7 @@ void placement_counted(struct tracked *t, const struct policy_io *io); /* it has
 void placement_again(struct tracked *t); /* it came home as it has executed a program */
 void placement_after_call(struct tracked *t); /* it came home to make a call */
 void placement_child(struct tracked *t); /* one of a family has begun it */
+void placement_accepted(struct tracked *t, const char *at); /* the node that the policy has chosen expects it */
 void placement_leaves(struct tracked *t); /* its host is about to be forgotten */
 void placement_ends_here(struct tracked *t); /* it is found to have ended */
 void placement_ends_away(struct tracked *t); /* its shepherd is about to be forgotten */

@@ -138,7 +138,8 @@ enum policy_event_type {
 	POLICY_EV_PEER_LEFT, /* name: it said that it leaves; holds until a new incarnation */
 	POLICY_EV_PLACE, /* place: where to start something -> PLACE */
 	POLICY_EV_LEAVE, /* this node leaves: guests are expelled; bringing its own home is the daemon's work */
-	POLICY_EV_PLACED, /* placed: something that was given a place has come there, or one of ours has ended */
+	POLICY_EV_PLACED, /* placed: something that was given a place is expected or has come there, or one of ours has
+			     ended */
 	POLICY_EV_HELD, /* held: before a sample, if there is any such memory */
 	POLICY_EV_SPEED, /* speed: of memory on its way between this node and another */
 	POLICY_EV_MISFIT, /* misfit: the node's Linux, Godwit or CPUs do not suit this process */
