@@ -101,6 +101,7 @@ struct out {
 	uint64_t since_ns; /* start; OUT_DONE: end */
 	uint32_t sampled_milli; /* how much of its demand the last sample has */
 	bool ended; /* then the next one has nothing of it */
+	bool in_entry; /* the target's entry is younger than the order, so its load has the promised place */
 	bool here; /* still counted in this node's own samples */
 	bool here_memory; /* the same of its memory, which a sample shows as it is in the end and not on average */
 };

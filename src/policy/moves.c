@@ -49,6 +49,14 @@ static void out_unthere(struct policy *p, struct out *o)
 	o->slot = NONE;
 }
 
+/* It does not load its target after all. */
+static void out_withdraw(struct policy *p, struct out *o)
+{
+	if (o->in_entry && o->slot != NONE)
+		node_one_less(p, o->slot);
+	out_unthere(p, o);
+}
+
 static void out_end(struct policy *p, struct out *o)
 {
 	struct proc *pr = o->kind == OUT_MOVE ? proc_find(p, &o->id) : NULL;
@@ -123,7 +131,7 @@ int move_placed(struct policy *p, const struct policy_event *ev)
 		if (ev->placed.ended && slot != NONE)
 			node_one_less(p, slot);
 	} else if (ev->placed.ended) {
-		out_unthere(p, o);
+		out_withdraw(p, o);
 		out_settle(p, o);
 	} else if (slot != NONE) {
 		o->kind = OUT_DONE;
@@ -207,6 +215,8 @@ int move_done(struct policy *p, const struct policy_move *m)
 			(void)proc_gone(p, &m->id);
 		return 0;
 	}
+	if (!m->target_fault) /* else it may never have promised one */
+		out_withdraw(p, o);
 	out_end(p, o);
 	if (m->target_fault && slot != NONE) {
 		node_backoff(p, slot);
@@ -236,7 +246,10 @@ void moves_seen_fresh(struct policy *p, uint32_t slot)
 	if (!p->hot[slot].n_out)
 		return;
 	for (o = p->out; o < p->out + OUT_MAX; o++) {
-		if (o->kind != OUT_DONE || o->slot != slot || p->pulse[slot].born_ns <= (int64_t)o->since_ns)
+		if (o->kind == OUT_FREE || o->slot != slot || p->pulse[slot].born_ns <= (int64_t)o->since_ns)
+			continue;
+		o->in_entry = o->kind == OUT_MOVE;
+		if (o->kind != OUT_DONE)
 			continue;
 		out_unthere(p, o);
 		out_settle(p, o);

@@ -338,6 +338,35 @@ static void one_that_ends_right_after_its_move_counts_no_more(void **state)
 	cluster_free(c);
 }
 
+/* n1 gossips while it keeps a place for a process. That ends, before or just after it has come. */
+static uint32_t expected_after_promise(bool comes)
+{
+	struct cluster *c = cluster_pair();
+	struct policy_id id = cluster_id(c, cluster_proc(c, 0), 0);
+	struct policy_event ev = {.type = POLICY_EV_MOVE_STARTED, .move = {.id = id, .to = "n1", .ok = comes}};
+	uint32_t expected;
+
+	cluster_run(c, 5000);
+	cluster_event(c, 0, &ev);
+	assert_true(offer(c, 1, MIB, true)->admit.accept);
+	cluster_run(c, 1500);
+	assert_true(expected_at_n1(c) >= 1000);
+	ev.type = POLICY_EV_MOVE_DONE;
+	cluster_event(c, 0, &ev);
+	ev = (struct policy_event){.type = POLICY_EV_PLACED, .placed = {.token = id.pid, .at = "n1", .ended = true}};
+	if (comes)
+		cluster_event(c, 0, &ev);
+	expected = expected_at_n1(c);
+	cluster_free(c);
+	return expected;
+}
+
+static void a_promise_that_was_gossiped_ends_with_its_process(void **state)
+{
+	assert_int_equal(expected_after_promise(true), 0);
+	assert_int_equal(expected_after_promise(false), 0);
+}
+
 /* Of two busy processes, one leaves so many ms before the next sample, and may end. Does a new one go to the idle n2?
  */
 static bool leaves_the_other(unsigned before_ms, bool ends)
@@ -484,6 +513,7 @@ int main(void)
 	    cmocka_unit_test(a_decision_looks_at_a_part_of_many),
 	    cmocka_unit_test(one_burst_after_the_other_is_spread),
 	    cmocka_unit_test(one_that_ends_right_after_its_move_counts_no_more),
+	    cmocka_unit_test(a_promise_that_was_gossiped_ends_with_its_process),
 	    cmocka_unit_test(one_that_has_left_hides_no_other),
 	    cmocka_unit_test(a_guest_that_no_sample_has_seen_frees_its_cpu),
 	    cmocka_unit_test(luck_decides_among_equals),
