@@ -300,7 +300,8 @@ void placement_counted(struct tracked *t, const struct policy_io *io)
 		start_note_reads(t, &look->io, io, ns);
 	look->steady &= !start_is_loading(t);
 	look->io = *io;
-	look->counted_ns = look->run_ns;
+	/* A late count includes the calls up to now. The next one would lack them, but not their time. */
+	look->counted_ns = look->run_ns = MAX(look->run_ns, run_time(t->pid));
 	if (look->steady && t->placement.timer && !begin_stays(t)) /* this was all that it waited for */
 		look_after(t, 0);
 }

@@ -19,8 +19,8 @@ struct placement_look {
 	unsigned tries, refused;
 	bool asleep; /* at the last look */
 	bool parent; /* it was seen with children */
-	uint64_t run_ns; /* CPU time when its memory was last looked at; 0: not yet */
-	int64_t pages; /* it had then */
+	uint64_t run_ns; /* CPU time at the last look at its memory, or the count after that; 0: not yet */
+	int64_t pages; /* it had at that look */
 	bool steady; /* it had computed for a while without growing, or for long */
 	struct policy_io io; /* what it has read and written, */
 	uint64_t counted_ns; /* and its CPU time then: run_ns, once the launcher has answered */

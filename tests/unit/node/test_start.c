@@ -362,6 +362,42 @@ static void a_named_node_gets_one_with_an_endless_start_too(void **state)
 	assert_int_equal(looks_until_it_leaves(t), 100);
 }
 
+static uint64_t child_cpu_us(void)
+{
+	struct timespec ts;
+	clockid_t clock;
+
+	assert_int_equal(clock_getcpuclockid(child, &clock), 0);
+	assert_int_equal(clock_gettime(clock, &ts), 0);
+	return (uint64_t)ts.tv_sec * 1000000 + (uint64_t)ts.tv_nsec / 1000;
+}
+
+/* As the launcher does for a program that reads a device every 5 us, but only after so much more of its CPU time. */
+static void answer_next_question(struct tracked *t, unsigned late_ms)
+{
+	uint64_t deadline = clock_mono_ns() + 20 * NSEC_PER_SEC, due;
+	const struct placement_look *look = &t->placement.look;
+
+	while (look->counted_ns == look->run_ns && clock_mono_ns() < deadline)
+		assert_int_equal(loop_once(me.loop, 100), 0);
+	for (due = child_cpu_us() + (uint64_t)late_ms * MS; child_cpu_us() < due && clock_mono_ns() < deadline;)
+		;
+	assert_true(clock_mono_ns() < deadline);
+	placement_counted(t, &(struct policy_io){.reads = child_cpu_us() / 5, .reads_others = true});
+}
+
+static void a_late_count_hides_no_calls(void **state)
+{
+	struct tracked *t = tracked_child();
+
+	strcpy(t->comm, "godwit");
+	placement_begin(t, "best", true);
+	answer_next_question(t, 200);
+	answer_next_question(t, 0);
+	assert_true(t->placement.look.calls_bound);
+	placement_forget(t);
+}
+
 static const char *why_not_n2(void)
 {
 	static char text[300];
@@ -409,6 +445,7 @@ int main(void)
 	    cmocka_unit_test_setup(only_an_early_call_belongs_to_the_start, forget_habits),
 	    cmocka_unit_test_setup(another_program_has_a_start_of_its_own, forget_habits),
 	    cmocka_unit_test_setup(a_named_node_gets_one_with_an_endless_start_too, forget_habits),
+	    cmocka_unit_test_setup(a_late_count_hides_no_calls, forget_habits),
 	    cmocka_unit_test_setup(a_placed_program_counts_at_its_host_until_it_leaves, forget_habits),
 	};
 
