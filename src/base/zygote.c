@@ -4,9 +4,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <linux/sched.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -14,24 +17,61 @@
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
+#include "cleanup.h"
 #include "file.h"
 #include "prompt.h"
 
 #define IDLE_MS 60000
 #define WORDS_MAX 16
+#define SIBLING (CLONE_PARENT | CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID)
 
 /* libc wants to know its thread's number (raise(3) sends to it), and lets the kernel write it where it has told it to
- * clear it at the end. */
-pid_t zygote_fork(void)
+ * clear it at the end. NULL: a kernel without CONFIG_CHECKPOINT_RESTORE. */
+static int *tid_address(void)
 {
 	int *tid = NULL;
 
-	if (prctl(PR_GET_TID_ADDRESS, &tid) < 0 || !tid) {
-		errno = ENOSYS; /* a kernel without CONFIG_CHECKPOINT_RESTORE */
+	return prctl(PR_GET_TID_ADDRESS, &tid) < 0 ? NULL : tid;
+}
+
+pid_t zygote_fork(void)
+{
+	int *tid = tid_address();
+
+	if (!tid) {
+		errno = ENOSYS;
 		return -1;
 	}
-	return (pid_t)syscall(SYS_clone, CLONE_PARENT | CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID | SIGCHLD, NULL, NULL,
-			      tid, 0);
+	return (pid_t)syscall(SYS_clone, SIBLING | SIGCHLD, NULL, NULL, tid, 0);
+}
+
+/* A process that enters a group of version 2 waits for a grace period of RCU, some 6 to 15 ms; one that is born there
+ * does not. -1: the child has to enter by itself.
+ *
+ * Once cgroup.kill of either group has been used, Linux 6.14 and stable kernels with commit b69bb476dee9 may kill each
+ * such child before its first instruction: kill_seq in cgroup_css_set_fork(). So it has to give a sign of life. */
+static pid_t fork_in_group(const char *file)
+{
+	_cleanup_free_ char *path = strdup(file);
+	_cleanup_close_ int group = path ? open(dirname(path), O_PATH | O_CLOEXEC) : -1, heard = -1, told = -1;
+	struct clone_args how = {
+	    .flags = SIBLING | CLONE_INTO_CGROUP, .child_tid = (uintptr_t)tid_address(), .cgroup = (uint64_t)group};
+	int ends[2];
+	pid_t pid;
+	char sign;
+
+	if (group < 0 || !how.child_tid || pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0)
+		return -1;
+	heard = ends[0];
+	told = ends[1];
+	pid = (pid_t)syscall(SYS_clone3, &how, sizeof(how));
+	if (pid == 0 && write(told, "", 1) != 1)
+		_exit(1);
+	if (pid <= 0)
+		return pid;
+	(void)close(take_fd(&told));
+	(void)poll(&(struct pollfd){.fd = heard, .events = POLLIN}, 1, IDLE_MS); /* the group may be frozen */
+	return read(heard, &sign, 1) == 0 ? -1 : pid;
 }
 
 static int answer(int32_t pid)
@@ -91,6 +131,7 @@ void zygote_begin(int *argc, char ***argv, void (*warm)(void))
 	struct pollfd p = {.fd = ZYGOTE_FD, .events = POLLIN};
 	char *area = (*argv)[0];
 	size_t size;
+	bool enters;
 	ssize_t n;
 	pid_t pid;
 
@@ -108,10 +149,13 @@ void zygote_begin(int *argc, char ***argv, void (*warm)(void))
 		if (n <= 0)
 			break;
 		ask[n] = '\0';
-		pid = zygote_fork();
+		pid = *ask ? fork_in_group(ask) : -1;
+		enters = pid < 0;
+		if (enters)
+			pid = zygote_fork();
 		if (pid == 0) {
 			take_words(ask, (size_t)n, argc, argv);
-			become_child(ask);
+			become_child(enters ? ask : "");
 			show_words(area, size, *argv);
 			return;
 		}

@@ -14,7 +14,7 @@
 
 #define ZYGOTE_WORD "--zygote" /* its first word; the second is room for those of the children */
 #define ZYGOTE_FD 0 /* a SEQPACKET socket to who has started it */
-#define ZYGOTE_ASK_MAX 2048 /* bytes: strings, the first names the cgroup.procs to enter ("": none), then the words */
+#define ZYGOTE_ASK_MAX 2048 /* bytes of strings: the file by which to enter a group ("": none), then the words */
 
 /* To each question one: from the child, or when there is none from the zygote. */
 struct zygote_answer {

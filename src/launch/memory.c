@@ -21,7 +21,8 @@ int memory_make(const struct group *g, uint64_t bytes, uid_t user, char *procs, 
 	int r;
 
 	(void)snprintf(limit, sizeof(limit), "%s/%s", g->dir, g->v2 ? "memory.max" : "memory.limit_in_bytes");
-	(void)snprintf(procs, cap, "%s/cgroup.procs", g->dir);
+	/* A process of one thread need not wait for RCU there: cgroup_procs_write_start() in kernel/cgroup/cgroup.c. */
+	(void)snprintf(procs, cap, "%s/%s", g->dir, g->v2 ? "cgroup.procs" : "tasks");
 	r = group_make(g, "memory", e);
 	if (r < 0)
 		return r;

@@ -354,6 +354,17 @@ def limits(at: Nodes) -> str:
     return f'given 40 % of a processor, guests used {share:.0%}; the cluster was told {told}'
 
 
+def killed_group(at: Nodes) -> None:
+    """A host takes guests after a kill of their control group. Some kernels then kill whatever is born there."""
+    home, host = at['d12'], at['d13']
+    job = Job(home, "perl -e '1 while 1'")
+    job.to(host.name)
+    job.to(home.name)
+    host.run(f'echo 1 >{GROUP}/godwit-guests/cgroup.kill')
+    job.to(host.name)
+    home.run('kill', job.pid, user='alice')
+
+
 def job_limits(at: Nodes) -> str:
     """CPUQuota= and MemoryMax= of the job that started a guest hold for it on its host, too."""
     home, host = at['d12'], at['d13']
@@ -669,7 +680,7 @@ Case = tuple[str, Callable[[Nodes], str | None], int]
 FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('runtime', runtime, 1200),
                      ('sparse', sparse, 900), ('masks', masks, 900), ('pool', pool, 900), ('sequences', sequences, 900),
                      ('direct-nfs', direct_on_nfs, 2400),
-                     ('direct-smb', direct_on_smb, 2400), ('limits', limits, 600),
+                     ('direct-smb', direct_on_smb, 2400), ('limits', limits, 600), ('killed-group', killed_group, 600),
                      ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('small-host', small_host, 600), ('cores', cores, 600),
                      ('hardened', hardened, 900), ('exec', commands, 900),
                      ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('stranded', stranded, 1500),

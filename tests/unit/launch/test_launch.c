@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <cmocka.h>
@@ -237,6 +238,88 @@ static void a_zygote_forks_children_of_the_launcher(void **state)
 		;
 }
 
+static char group_dir[100];
+
+static const char *in_group(const char *name)
+{
+	static char path[140];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", group_dir, name);
+	return path;
+}
+
+static int remove_group(void **state)
+{
+	return rmdir(group_dir) < 0 && errno != ENOENT;
+}
+
+static void make_group_or_skip(void)
+{
+	static const char *const mounts[] = {"/sys/fs/cgroup", "/sys/fs/cgroup/unified"};
+
+	for (size_t i = 0; i < ARRAY_SIZE(mounts); i++) {
+		(void)snprintf(group_dir, sizeof(group_dir), "%s/godwit-test-%d", mounts[i], getpid());
+		if (mkdir(group_dir, 0755) == 0 && access(in_group("cgroup.kill"), W_OK) == 0)
+			return;
+		(void)rmdir(group_dir);
+	}
+	print_message("no control group of version 2 with cgroup.kill can be made\n");
+	group_dir[0] = '\0';
+	skip();
+}
+
+/* A zombie still names its group. */
+static void zygote_starts_one_in_group(const char *file)
+{
+	char self[512] = "", word[] = "child", parent[24], path[40], groups[4096];
+	char *argv[] = {self, word, parent, NULL};
+	struct zygote z = {0};
+	struct err e = {0};
+	siginfo_t end;
+	pid_t pid;
+
+	assert_true(readlink("/proc/self/exe", self, sizeof(self) - 1) > 0);
+	(void)snprintf(parent, sizeof(parent), "%d", getpid());
+	pid = spawn_by_zygote(&z, argv, file, &e);
+	assert_true(pid > 0);
+	assert_int_equal(waitid(P_PID, (id_t)pid, &end, WEXITED | WNOWAIT), 0);
+	(void)snprintf(path, sizeof(path), "/proc/%d/cgroup", pid);
+	assert_true(file_read_small(path, groups, sizeof(groups)) > 0);
+	(void)close(z.fd);
+	while (waitpid(-1, NULL, 0) > 0)
+		;
+	assert_int_equal(end.si_status, SIGUSR1);
+	assert_non_null(strstr(groups, strrchr(group_dir, '/')));
+}
+
+static void a_zygotes_child_is_born_in_its_group(void **state)
+{
+	make_group_or_skip();
+	zygote_starts_one_in_group(in_group("nothing-to-write-to"));
+}
+
+static bool group_has_members(void)
+{
+	char text[16];
+
+	return file_read_small(in_group("cgroup.procs"), text, sizeof(text)) > 0;
+}
+
+/* As some kernels do by mistake. In a frozen group it makes no instruction. */
+static void one_that_is_killed_at_its_birth_is_made_again(void **state)
+{
+	make_group_or_skip();
+	assert_int_equal(file_write(in_group("cgroup.freeze"), "1", 1), 0);
+	if (fork() == 0) {
+		(void)alarm(20);
+		while (!group_has_members())
+			(void)poll(NULL, 0, 1);
+		_exit(file_write(in_group("cgroup.kill"), "1", 1) < 0 ||
+		      file_write(in_group("cgroup.freeze"), "0", 1) < 0);
+	}
+	zygote_starts_one_in_group(in_group("cgroup.procs"));
+}
+
 static void the_group_stands_where_the_kernel_allows_it(void **state)
 {
 	static const char v1[] = "tmpfs /sys/fs/cgroup tmpfs rw 0 0\ncgroup /sys/fs/cgroup/cpu cgroup rw,cpu 0 0\n"
@@ -437,6 +520,8 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(a_program_that_is_not_there_is_told),
 	    cmocka_unit_test(a_helper_enters_its_group_or_does_not_start),
 	    cmocka_unit_test(a_zygote_forks_children_of_the_launcher),
+	    cmocka_unit_test_teardown(a_zygotes_child_is_born_in_its_group, remove_group),
+	    cmocka_unit_test_teardown(one_that_is_killed_at_its_birth_is_made_again, remove_group),
 	    cmocka_unit_test(whose_commands_are_executed),
 	    cmocka_unit_test(the_group_stands_where_the_kernel_allows_it),
 	    cmocka_unit_test(what_is_no_file_is_seen),
