@@ -10,6 +10,7 @@
  * always what the clock says, and none of them ever becomes less.
  */
 #include "cpu.h"
+#include "footprint.h"
 #include "memory.h"
 #include "threads.h"
 #include "postcopy.h"
@@ -188,11 +189,8 @@ static void add_ns(int64_t v[2], uint64_t ns, int64_t per_second)
 
 uint64_t agent_peak(struct agent *a)
 {
-	uint64_t most = 0;
-	char text[32];
+	uint64_t most = footprint_look(a);
 
-	if (proc_read_status(main_tracee(a)->pid, "VmHWM", text, sizeof(text)) == 0)
-		most = strtoull(text, NULL, 10) << 10;
 	/* What is still to come it will have soon. */
 	return a->postcopy->missing.n && most < a->b.head.bytes ? a->b.head.bytes : most;
 }

@@ -16,6 +16,7 @@
 #include "direct.h"
 #include "file_pages.h"
 #include "files.h"
+#include "footprint.h"
 #include "link.h"
 #include "look_ahead.h"
 #include "mappings.h"
@@ -436,6 +437,7 @@ static void become_child_agent(struct agent *a, const struct guest_fork *f, cons
 		r = 0;
 	if (r == 0) {
 		windows_forget(a);
+		footprint_forget();
 		direct_forget(a);
 	}
 	if (r == 0)

@@ -6,6 +6,7 @@
  */
 #include "procfs.h"
 #include "cpu.h"
+#include "footprint.h"
 #include "futex_timeout.h"
 #include "link.h"
 #include "memory.h"
@@ -68,6 +69,7 @@ static int describe_guest(struct agent *a, const struct wire_view_ask *m, struct
 	n = file_read_small(path, status, cap);
 	if (r < 0 || n <= 0)
 		return r < 0 ? r : -ESRCH;
+	footprint_mend(a, status);
 	used = agent_cpu_used(a, m->whole ? NULL : g);
 	ret->cpu_user_ns = used.user;
 	ret->cpu_sys_ns = used.sys;

@@ -15,6 +15,7 @@
 #include "start.h"
 #include "family.h"
 #include "clock.h"
+#include "footprint.h"
 #include "hold.h"
 #include "stops.h"
 
@@ -31,6 +32,7 @@
 
 #include "../base/clock.h"
 #include "../base/log.h"
+#include "../image/pages.h"
 
 #define NAME "godwit-windows"
 #define GUEST_AT 0x1fff00000000ULL /* far from where a kernel puts mappings */
@@ -107,6 +109,8 @@ uint8_t *ring_take(struct agent *a, uint64_t bytes)
 	for (unsigned i = rings > 1 ? SINGLE_RINGS : 0; i < RINGS && rings << i >> i == rings; i++) {
 		if (a->windows->taken & rings << i)
 			continue;
+		if (windows_table(a) && (~a->windows->used & rings << i))
+			(void)footprint_look(a);
 		a->windows->taken |= rings << i;
 		a->windows->used |= rings << i;
 		return ring_at(a->windows, i);
@@ -123,12 +127,40 @@ void rings_trim(struct agent *a)
 {
 	struct windows *all = a->windows;
 
-	for (unsigned i = 0; all && i < RINGS; i++) {
+	if (!all || all->used == all->taken)
+		return;
+	(void)footprint_look(a);
+	for (unsigned i = 0; i < RINGS; i++) {
 		if ((all->used & ~all->taken) >> i & 1)
 			(void)madvise(ring_at(all, i), RING_BYTES, MADV_REMOVE);
 	}
-	if (all)
-		all->used = all->taken;
+	all->used = all->taken;
+	(void)footprint_look(a);
+}
+
+uint64_t windows_size(const struct agent *a)
+{
+	return windows_table(a) ? SIZE : 0;
+}
+
+static int add_pages(void *ctx, uint64_t addr, uint64_t pages)
+{
+	*(uint64_t *)ctx += pages * IMAGE_PAGE;
+	return 0;
+}
+
+uint64_t windows_resident(const struct agent *a)
+{
+	uint64_t bytes = 0, at = GUEST_AT + RINGS_AT;
+
+	if (!windows_table(a))
+		return 0;
+	(void)!pages_clean(a->pagemap, GUEST_AT, at, add_pages, &bytes);
+	for (uint64_t used = a->windows->used; used; used >>= 1, at += RING_BYTES) {
+		if (used & 1)
+			(void)!pages_clean(a->pagemap, at, at + RING_BYTES, add_pages, &bytes);
+	}
+	return bytes;
 }
 
 /* The thread that waits in call `id` gets a descriptor of the memory. */
@@ -195,6 +227,7 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req)
 			 strerror(-r));
 		return 0;
 	}
+	(void)footprint_look(a);
 	r = map_before_call(g, req->id);
 	if (r < 0 && g->t.stop != TRACEE_ENDED)
 		return r;

@@ -90,6 +90,9 @@ bool window_close_signals(struct agent *a, struct signals_view *ret); /* ret may
 bool window_next_write(struct window_writes *w, struct window_write *ret); /* false: that was all */
 
 struct window *windows_table(const struct agent *a); /* NULL: there is none */
+/* In bytes: of the guest's addresses, and of the pages that its kernel counts for it. */
+uint64_t windows_size(const struct agent *a);
+uint64_t windows_resident(const struct agent *a);
 void windows_forget(struct agent *a); /* in the agent of a child, which has its own page of the clocks by now */
 void windows_hide(const struct agent *a, struct image_maps *m); /* takes their mapping out of the guest's */
 size_t windows_hide_text(char *text, size_t n); /* the same for /proc/PID/maps and smaps; returns what is left */

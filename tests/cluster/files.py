@@ -241,6 +241,31 @@ def windows(y):
         promises.wait_until('what it wrote last, without another call', lambda: os.path.getsize(f'{g.dir}/out') == 101000, 30, y.pump)
 
 
+def footprint(y):
+    """The content that the host keeps for a guest does not count as its memory, but what it has besides does."""
+    with guest(y) as g:
+        def grown():
+            """By how many MiB: the peaks of addresses and of pages, its pages now, and the same from other sources."""
+            status = dict(line.split()[:2] for line in g('text("/proc/self/status")').splitlines() if line.endswith('kB'))
+            kib = [int(status[f'{name}:']) for name in ('VmPeak', 'VmHWM', 'VmRSS', 'RssShmem')]
+            kib += g('[__import__("resource").getrusage(0).ru_maxrss, 4 * int(text("/proc/self/statm").split()[1])]')
+            first.extend([] if first else kib)
+            return [(now - then) >> 10 for now, then in zip(kib, first)]
+        first = []
+        for i in range(12):
+            anew(f'{g.dir}/{i}', 'a' * (3 << 20))
+        grown()
+        g('globals().update(fds=[os.open(str(i), os.O_RDONLY) for i in range(12)])')
+        before = g.waits()
+        assert g('sum(len(os.read(fd, 4096)) for _ in range(768) for fd in fds)') == 36 << 20
+        assert g.waits() - before < 3000, 'it has had no windows'
+        assert max(by := grown()) < 4, by
+        g('len(b"x" * (40 << 20))')
+        size_peak, peak, now, _, maxrss, _ = by = grown()
+        assert all(25 < mib < 45 for mib in (size_peak, peak, maxrss)) and now < 4, by  # it had more pages at home
+        assert g.has_stayed()
+
+
 def lines(y):
     """A shell seeks back and asks for its signal mask at each line, without the agent."""
     with guest(y) as g:
@@ -632,7 +657,7 @@ def torn_reads(y):
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, last_offset, by_a_copy, trips, between_children, large_preads, first_bytes,
-    torn_reads, windows, lines, ring, window_faults,
+    torn_reads, windows, footprint, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, over_its_vector, memfd,
     own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, closed_first, closed_before_more, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
