@@ -19,6 +19,7 @@
 #include "served.h"
 #include "threads.h"
 #include "unmapped.h"
+#include "windows.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -104,6 +105,7 @@ int agent_tell_used(struct agent *a, uint64_t id)
 	m.cpu_sys_us = a->b.head.used.sys / NSEC_PER_USEC;
 	if (proc_read_stat(main_tracee(a)->pid, &st) == 0) {
 		m.rss = (uint64_t)st.rss_pages * IMAGE_PAGE;
+		m.rss -= MIN(m.rss, windows_resident(a)); /* they would not come home */
 		if (id) /* else it is about to end */
 			unmapped_note_size(a, st.vsize);
 	}

@@ -263,6 +263,9 @@ def footprint(y):
         g('len(b"x" * (40 << 20))')
         size_peak, peak, now, _, maxrss, _ = by = grown()
         assert all(25 < mib < 45 for mib in (size_peak, peak, maxrss)) and now < 4, by  # it had more pages at home
+        g('globals().update(kept=b"x" * (100 << 20))')
+        promises.wait_until('home knows that it has grown', lambda: y.rss.get(g.p.pid, 0) > 100 << 20, 30, y.pump)
+        assert y.rss[g.p.pid] >> 10 < first[2] + (108 << 10), y.rss
         assert g.has_stayed()
 
 

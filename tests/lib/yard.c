@@ -20,6 +20,7 @@
  * - openers 0|1: do agents get openers? They do
  * - ahead NS: what home's monotonic clock is said to be ahead of the host's; nothing is right
  * - at any time -> cost PID US: an agent says what a call takes
+ * - at any time -> rss PID BYTES: a shepherd says how large the process is
  * - at any time -> ended PID HOW TEXT: a shepherd has ended
  */
 #include <errno.h>
@@ -435,6 +436,8 @@ static void status(const uint8_t *body, size_t n)
 		return;
 	if (m.call_us)
 		say("cost %d %" PRIu64, s->pid, m.call_us);
+	if (m.counts.count)
+		say("rss %d %" PRIu64, s->pid, m.rss);
 	if (!m.counts.count && s->status[0]) /* the agent's, which knows nothing of calls at home */
 		return;
 	(void)!wire_str_copy(host, sizeof(host), m.host);

@@ -26,6 +26,7 @@ class Yard:
         self.ended = {}      # pid -> [(how, text)]
         self.refused = {}    # pid -> words of all the reasons why its last move was refused
         self.status = {}     # pid -> last status
+        self.rss = {}        # pid -> bytes, as its shepherd has last said
         self.costs = {}      # pid -> [microseconds of a call], as its agents have reported
         self.traces = []
         self.made = {}       # name of a call -> [how often it was made by a deputy, how often it brought a guest home]
@@ -39,6 +40,8 @@ class Yard:
         if w[0] == 'ended':
             how, _, text = w[2].partition(' ')
             self.ended.setdefault(int(w[1]), []).append((how, text))
+        elif w[0] == 'rss':
+            self.rss[int(w[1])] = int(w[2])
         elif w[0] == 'status':
             self.status[int(w[1])] = w[2]
             for count in w[2].split()[2:]:
