@@ -250,9 +250,8 @@ static unsigned silent_s(const struct told *t)
 		return 0;
 	if (p && p->heard_ns > heard)
 		heard = p->heard_ns;
-	if (policy_node_find(n->policy, t->name, &v) && v.node->seq && now - v.age_us * 1000 > heard &&
-	    v.age_us * 1000 < now)
-		heard = now - v.age_us * 1000;
+	if (policy_node_find(n->policy, t->name, &v) && v.node->seq && v.said_ns > (int64_t)heard)
+		heard = (uint64_t)v.said_ns;
 	return heard && now - heard >= QUIET_NS ? (unsigned)((now - heard) / NSEC_PER_SEC) : 0;
 }
 

@@ -182,14 +182,15 @@ static json_t *node_json(struct node *n, const struct policy_node_view *v)
 	bool self = v->health == POLICY_SELF;
 	json_t *o;
 
-	o = json_pack(
-	    "{s:s, s:b, s:o, s:i, s:s, s:f, s:i, s:f, s:f, s:I, s:I, s:i, s:b, s:b, s:o, s:I}", "name", e->name, "self",
-	    self, "address", json_text(self ? n->address : e->address), "port", self ? n->port : e->port, "state",
-	    state, "cpus", e->cpus_milli / 1000.0, "speed", (int)e->speed, "load", e->load_milli / 1000.0, "programs",
-	    (double)policy_programs(e->load_milli, e->cpus_milli, e->speed) / 1000, "memory", (json_int_t)e->mem_total,
-	    "free", (json_int_t)e->mem_free, "guests", (int)(self ? helpers_guests(n) : e->guests), "stay",
-	    !!(e->state & POLICY_STAY), "blocked", !!(e->state & POLICY_BLOCK), "version",
-	    json_text(self ? GODWIT_VERSION : e->version), "age_ms", (json_int_t)(self ? 0 : v->age_us / 1000));
+	o = json_pack("{s:s, s:b, s:o, s:i, s:s, s:f, s:i, s:f, s:f, s:I, s:I, s:i, s:b, s:b, s:o, s:I}", "name",
+		      e->name, "self", self, "address", json_text(self ? n->address : e->address), "port",
+		      self ? n->port : e->port, "state", state, "cpus", e->cpus_milli / 1000.0, "speed", (int)e->speed,
+		      "load", e->load_milli / 1000.0, "programs",
+		      (double)policy_programs(e->load_milli, e->cpus_milli, e->speed) / 1000, "memory",
+		      (json_int_t)e->mem_total, "free", (json_int_t)e->mem_free, "guests",
+		      (int)(self ? helpers_guests(n) : e->guests), "stay", !!(e->state & POLICY_STAY), "blocked",
+		      !!(e->state & POLICY_BLOCK), "version", json_text(self ? GODWIT_VERSION : e->version), "age_ms",
+		      (json_int_t)(self ? 0 : ((int64_t)clock_mono_ns() - v->said_ns) / (int64_t)NSEC_PER_MSEC));
 	if (o && !strcmp(state, "up"))
 		reach_json(n, p, o);
 	else if (o && p && p->trouble != PEER_FINE)

@@ -327,6 +327,7 @@ static void view_slot(const struct policy *p, uint32_t i, struct policy_node_vie
 
 	*ret = (struct policy_node_view){.node = &p->node[i], .health = node_health(p, is), .left = is->left};
 	ret->age_us = (uint64_t)((int64_t)p->now - is->born_ns) / 1000;
+	ret->said_ns = is->born_ns;
 	expected = h->export_milli + (uint64_t)h->one_milli * h->out_milli / 1000;
 	ret->expected_milli = expected < UINT32_MAX ? (uint32_t)expected : UINT32_MAX;
 }

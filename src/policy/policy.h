@@ -336,7 +336,8 @@ struct policy_node_view {
 	const struct policy_node *node; /* valid until the next step; age_us inside is stale, use the one below */
 	enum policy_health health;
 	bool left; /* it said so; it counts as dead, and is kept only so that old news of it is not taken for new */
-	uint64_t age_us;
+	uint64_t age_us; /* at the last step */
+	int64_t said_ns; /* when another node said this, which may be before our clock began */
 	uint32_t expected_milli; /* exported load and processes on their way there */
 };
 

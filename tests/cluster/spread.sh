@@ -78,9 +78,8 @@ expected() {
 	expect_soon "home is busy" n1 Nodes '{}' 'any(x["self"] and x["programs"] > 1.8 for x in r["nodes"])'
 	start leaver n1 godwit run perl -e '1 while 1'
 	wait_for "its move stands" 60 on n1 pgrep -r T -x godwit-shepherd
-	# An age is that at the policy's last step, up to a second ago.
 	expect_soon "its host has gossiped" n1 Nodes '{}' \
-		"any(not x['self'] and __import__('time').time() * 1e6 - x['age_ms'] * 1e3 > ${EPOCHREALTIME/[.,]/} + 1e6 for x in r['nodes'])"
+		"any(not x['self'] and __import__('time').time() * 1e6 - x['age_ms'] * 1e3 > ${EPOCHREALTIME/[.,]/} + 1e5 for x in r['nodes'])"
 	expect "the host is still the better node" n1 Place '{}' 'r["node"] == "n2"'
 	on n1 pkill -CONT -x godwit-shepherd
 	on n1 kill -- "$pid" "-$crowd"

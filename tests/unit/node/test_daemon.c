@@ -210,9 +210,25 @@ static void a_damaged_file_changes_no_name(void **state)
 	}
 }
 
+/* The policy makes no step in between. */
+static void a_nodes_age_counts_until_the_question(void **state)
+{
+	_cleanup_close_ int fd = client();
+	const char *n2;
+
+	daemon_knows_n2();
+	for (uint64_t until = clock_mono_ns() + 30 * NSEC_PER_MSEC; clock_mono_ns() < until;)
+		;
+	ask(fd, "{\"method\":\"org.godwit.Nodes\"}");
+	n2 = strstr(answer(fd), "\"n2\"");
+	assert_non_null(n2);
+	assert_in_range(atoi(strstr(n2, "\"age_ms\":") + strlen("\"age_ms\":")), 30, 20000);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_nodes_age_counts_until_the_question),
 	    cmocka_unit_test(turns_end_each_other),
 	    cmocka_unit_test(a_process_ends_while_it_is_moved),
 	    cmocka_unit_test(who_waits_for_a_move_is_told_its_end),
