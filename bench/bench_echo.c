@@ -7,7 +7,6 @@
  * holds forwarded calls against. With "chain", A asks for a guest whose getppid() it hears of by seccomp, and B has a
  * deputy make that call: the switches of a forwarded call, and none of its other work. Must not: be run as a test.
  */
-#include <errno.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -17,31 +16,19 @@
 #include <linux/filter.h>
 #include <linux/futex.h>
 #include <linux/seccomp.h>
-#include <netinet/in.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include "../src/base/clock.h"
-#include "../src/base/sock.h"
-#include "../src/link/link.h"
-
-#define PATIENCE (120 * NSEC_PER_SEC)
+#include "echo.h"
 
 #define NOTIF_SET_FLAGS_ _IOW('!', 4, uint64_t) /* Linux 6.6 */
 #define FD_SYNC_WAKE_UP_ 1ULL
 
-static const uint8_t psk[LINK_PSK_SIZE] = {1};
 static bool chain;
-
-__attribute__((noreturn)) static void die(const char *what, const struct err *e)
-{
-	(void)fprintf(stderr, "bench-echo: %s: %s\n", what, e ? e->text : strerror(errno));
-	exit(1);
-}
 
 static void pin(int cpu)
 {
@@ -51,67 +38,6 @@ static void pin(int cpu)
 	CPU_SET(cpu, &set);
 	if (sched_setaffinity(0, sizeof(set), &set) < 0)
 		die("cannot use that CPU", NULL);
-}
-
-static void pair(int ret[2])
-{
-	struct sockaddr_in sa = {0};
-	socklen_t n = sizeof(sa);
-	struct err e = {0};
-	int l = sock_listen_tcp("127.0.0.1", 0, &e);
-
-	if (l < 0)
-		die("listening", &e);
-	ret[0] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (getsockname(l, (struct sockaddr *)&sa, &n) < 0 || connect(ret[0], (struct sockaddr *)&sa, n) < 0 ||
-	    (ret[1] = accept4(l, NULL, NULL, SOCK_CLOEXEC)) < 0)
-		die("connecting", NULL);
-	(void)close(l);
-}
-
-static struct link *open_link(int fd, bool server)
-{
-	struct link *l;
-	struct err e = {0};
-
-	if (link_new_psk(&l, fd, server, "bench", psk, sizeof(psk), &e) < 0 ||
-	    link_handshake_wait(l, clock_mono_ns() + PATIENCE, &e) < 0)
-		die("link", &e);
-	link_set_accept(l, server ? WIRE_FROM_AGENT : WIRE_FROM_SHEPHERD);
-	return l;
-}
-
-/* Waits for a frame; false: the peer has ended the link in order. */
-static bool receive(struct link *l)
-{
-	struct wire_header h;
-	const uint8_t *body;
-	struct err e = {0};
-	int r = link_recv_wait(l, clock_mono_ns() + PATIENCE, &h, &body, &e);
-
-	if (r < 0 && r != -EPIPE)
-		die("receiving", &e);
-	return r > 0;
-}
-
-static void flush(struct link *l, int encoded)
-{
-	struct err e = {0};
-
-	if (encoded < 0 || link_flush_wait(l, clock_mono_ns() + PATIENCE, &e) < 0)
-		die("sending", &e);
-}
-
-/* True in the child, which ends with us. */
-static bool fork_helper(void)
-{
-	pid_t pid = fork();
-
-	if (pid < 0)
-		die("fork", NULL);
-	if (pid == 0)
-		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	return pid == 0;
 }
 
 /* Returns when the other process has given the turn back. */

@@ -4,13 +4,12 @@
  *
  *   bench-filtered allow COMMAND...   the filter looks at an argument of each call and allows it, as for a direct file
  *   bench-filtered ask COMMAND...     calls on files go to a listener on the same processor, which lets them go on
- *   bench-filtered echo COMMAND...    as allow, but each open and unlink goes to that listener, which first has another
- *                                     process echo one byte over TCP. Only home can give a number or change a name
+ *   bench-filtered echo COMMAND...    as allow, but open, unlink and close go to that listener. For the first two it
+ *                                     waits for an echo over a link, as only home can give a number or change a name
  */
 #include <errno.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
-#include <netinet/in.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -18,10 +17,11 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#include "echo.h"
 
 #define SET_FLAGS SECCOMP_IOW(4, __u64) /* Linux 6.6 */
 #define SYNC_WAKE_UP 1UL
@@ -34,8 +34,8 @@ static struct sock_filter allows[] = {LOAD(args[0]), ALLOW};
 static struct sock_filter asks[] = {
     LOAD(nr),       ASK(SYS_openat),     ASK(SYS_close), ASK(SYS_fstat), ASK(SYS_newfstatat),
     ASK(SYS_fcntl), ASK(SYS_getdents64), ALLOW};
-static struct sock_filter names[] = {LOAD(nr),          ASK(SYS_openat), ASK(SYS_unlink),
-				     ASK(SYS_unlinkat), LOAD(args[0]),   ALLOW};
+static struct sock_filter names[] = {
+    LOAD(nr), ASK(SYS_openat), ASK(SYS_unlink), ASK(SYS_unlinkat), ASK(SYS_close), LOAD(args[0]), ALLOW};
 
 static int install_filter(struct sock_filter *code, size_t bytes, unsigned flags)
 {
@@ -53,37 +53,30 @@ static void on_end(int signo)
 	_exit(wait(&status) < 0 || !WIFEXITED(status) ? 1 : WEXITSTATUS(status));
 }
 
-/* Returns the connection to it, or -1. It ends with that. */
-static int start_echo(void)
+/* Returns the link to a process that answers each frame. */
+static struct link *start_echo(void)
 {
-	struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-	socklen_t len = sizeof(at);
-	int door = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), fd;
-	char byte;
-	pid_t pid;
+	struct link *l;
+	int fds[2];
 
-	if (bind(door, (void *)&at, len) < 0 || listen(door, 1) < 0 || getsockname(door, (void *)&at, &len) < 0)
-		return -1;
-	pid = fork();
-	if (pid == 0) {
-		fd = prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ? -1 : accept(door, NULL, NULL);
-		while (read(fd, &byte, 1) == 1 && write(fd, &byte, 1) == 1)
-			;
-		_exit(1);
-	}
-	fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	return pid < 0 || connect(fd, (void *)&at, len) < 0 ? -1 : fd;
+	pair(fds);
+	if (!fork_helper())
+		return open_link(fds[0], false);
+	l = open_link(fds[1], true);
+	while (receive(l))
+		flush(l, wire_reply_encode(&(struct wire_reply){0}, link_out(l)));
+	_exit(1);
 }
 
-static bool make_trip(int echo)
+static void make_trip(struct link *echo)
 {
-	char byte = 0;
-
-	return write(echo, &byte, 1) == 1 && read(echo, &byte, 1) == 1;
+	flush(echo, wire_call_encode(&(struct wire_call){0}, link_out(echo)));
+	if (!receive(echo))
+		die("the echo has ended", NULL);
 }
 
-/* Returns in the child, or with -1. We are under the filter, too, and make none of its calls. echo: -1 for none. */
-static int listen_to_child(struct sock_filter *code, size_t bytes, int echo)
+/* Returns in the child, or with -1. We are under the filter, too, and make none of its calls. echo may be NULL. */
+static int listen_to_child(struct sock_filter *code, size_t bytes, struct link *echo)
 {
 	int listener = install_filter(code, bytes, SECCOMP_FILTER_FLAG_NEW_LISTENER);
 	pid_t pid;
@@ -97,8 +90,8 @@ static int listen_to_child(struct sock_filter *code, size_t bytes, int echo)
 
 		if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) < 0 && errno != ENOENT && errno != EINTR)
 			return -1;
-		if (echo >= 0 && !make_trip(echo))
-			return -1;
+		if (echo && call.data.nr != SYS_close)
+			make_trip(echo);
 		answer.id = call.id;
 		(void)ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &answer);
 	}
@@ -113,10 +106,9 @@ int main(int argc, char **argv)
 	if (strcmp(how, "allow") == 0) {
 		r = install_filter(allows, sizeof(allows), 0);
 	} else if (strcmp(how, "ask") == 0) {
-		r = listen_to_child(asks, sizeof(asks), -1);
+		r = listen_to_child(asks, sizeof(asks), NULL);
 	} else if (strcmp(how, "echo") == 0) {
-		r = start_echo();
-		r = r < 0 ? r : listen_to_child(names, sizeof(names), r);
+		r = listen_to_child(names, sizeof(names), start_echo());
 	} else {
 		(void)fprintf(stderr, "usage: bench-filtered allow|ask|echo COMMAND...\n");
 		return 2;

@@ -6,7 +6,8 @@ Each program begins at home, where it waits for a line from a FIFO. In turn it i
 and the time until its end counts. What it prints must be equal.
 
 Home and host behave as two machines without a shared file system, so only temporary files live on the host.
-With --direct 1 the host opens all files itself, as on a coherent shared file system. Each program then has its output to itself, as after `>`: a descriptor that another process has too is never direct.
+With --direct 1 the host opens all files itself, as on a coherent shared file system.
+Each program then has its output to itself, as after `>`: a descriptor that another process has too is never direct.
 """
 import contextlib
 import os
@@ -152,7 +153,7 @@ for line in sys.stdin:
     sys.stdout.write(line.upper())
 '''
 # At home, by these modes of bench-filtered: no direct file can be faster.
-FLOORS = {'under a filter that allows all': 'allow', 'with an echo of one byte for each open and unlink as well': 'echo'}
+FLOORS = {'under a filter that allows all': 'allow', 'with a TLS echo for each open and unlink as well': 'echo'}
 # name: (argv, goal)
 PROGRAMS = {
     'gawk': (['gawk', '{n += NF} END {print n}', 'go', 'text'], 1.1),
