@@ -9,12 +9,17 @@
 #include "actions.h"
 #include "mailbox.h"
 
+#include <assert.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/syscall.h>
 
 #include "../image/x86_64/sigframe.h"
+#include "x86_64/mailbox_code.h"
 
 #define SIGNALS 64
+
+static_assert(MAILBOX_ROWS <= SIGNALS, "those two and the questions, which lack the rows of the call and the end");
 
 bool actions_are_wanted(const struct deputy *d)
 {
@@ -24,10 +29,15 @@ bool actions_are_wanted(const struct deputy *d)
 	       d->s->host_knows >= HOST_KNOWS_ACTIONS;
 }
 
-/* Those above the call's own signal; 1 follows 64. */
+/* Those above the call's own signal; 1 follows 64. Without the two whose action is always empty, all others fit into
+ * one post. */
 static uint32_t signal_of(const struct deputy *d, unsigned i)
 {
-	return (uint32_t)((d->call.m.args[0] + i) % SIGNALS) + 1;
+	uint32_t sig = (uint32_t)d->call.m.args[0];
+
+	for (unsigned n = 0; n <= i; n += sig != SIGKILL && sig != SIGSTOP)
+		sig = sig % SIGNALS + 1;
+	return sig;
 }
 
 /* In the mailbox's room, far behind the buffer of the call. */
@@ -47,17 +57,18 @@ struct mailbox_row actions_question(const struct deputy *d, unsigned i)
 
 int actions_tell(struct deputy *d)
 {
-	struct wire_signal_action all[MAILBOX_ROWS];
-	struct wire_actions m = {.seq = d->call.m.seq, .actions = {.items = all}};
+	struct wire_signal_action all[SIGNALS] = {{.signo = SIGKILL}, {.signo = SIGSTOP}};
+	struct wire_actions m = {.seq = d->call.m.seq, .actions = {.items = all, .count = 2}};
+	unsigned n = mailbox_answered(d);
 	uint64_t at;
 	const uint8_t *room = mailbox_room(d, &at);
 
-	for (unsigned i = 0, n = mailbox_answered(d); i < n; i++) {
+	for (unsigned i = 0; i < n; i++) {
 		struct sigframe_action x;
 
 		memcpy(&x, room + place_of(i), sizeof(x));
 		all[m.actions.count++] = (struct wire_signal_action){signal_of(d, i), x.handler, x.flags, x.restorer,
 								     x.mask};
 	}
-	return m.actions.count ? wire_actions_encode(&m, link_out(d->s->link)) : 0;
+	return n ? wire_actions_encode(&m, link_out(d->s->link)) : 0;
 }

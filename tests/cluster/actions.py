@@ -13,7 +13,6 @@ import asked
 import promises
 from yard import Yard
 
-TRIPS_MOST = 5
 RESETHAND = 0x80000000
 GUEST = '''
 import ctypes, os, signal, sys, threading
@@ -51,7 +50,7 @@ def few_trips(y: Yard) -> None:
             g.move(host)
             assert g(f'actions({order})') == want
             trips = g.made_at_home()['rt_sigaction'] - before
-            assert 0 < trips <= TRIPS_MOST, f'{trips} trips'
+            assert trips == 1, f'{trips} trips'
             before += trips
 
 
