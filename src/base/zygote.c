@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <linux/magic.h>
 #include <linux/sched.h>
 #include <poll.h>
 #include <sched.h>
@@ -15,6 +16,7 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 #include "cleanup.h"
@@ -56,11 +58,14 @@ static pid_t fork_in_group(const char *file)
 	_cleanup_close_ int group = path ? open(dirname(path), O_PATH | O_CLOEXEC) : -1, heard = -1, told = -1;
 	struct clone_args how = {
 	    .flags = SIBLING | CLONE_INTO_CGROUP, .child_tid = (uintptr_t)tid_address(), .cgroup = (uint64_t)group};
+	struct statfs fs;
 	int ends[2];
 	pid_t pid;
 	char sign;
 
-	if (group < 0 || !how.child_tid || pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0)
+	/* The kernel would refuse version 1 only after it has copied us. */
+	if (fstatfs(group, &fs) < 0 || fs.f_type != CGROUP2_SUPER_MAGIC || !how.child_tid ||
+	    pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0)
 		return -1;
 	heard = ends[0];
 	told = ends[1];
