@@ -8,6 +8,7 @@ set -eu
 
 top=$(cd "$(dirname "$0")/../.." && pwd)
 build=$GODWIT_BUILD-fuzz
+trap 'rm -f "$TMPDIR/try" "$TMPDIR/why"' EXIT
 if ! echo 'int LLVMFuzzerTestOneInput(void); int LLVMFuzzerTestOneInput(void) { return 0; }' |
 	clang-14 -fsanitize=fuzzer -x c -o "$TMPDIR/try" - 2>"$TMPDIR/why"; then
 	cat "$TMPDIR/why"
