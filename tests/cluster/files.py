@@ -262,7 +262,7 @@ def footprint(y):
         assert max(by := grown()) < 4, by
         g('len(b"x" * (40 << 20))')
         size_peak, peak, now, _, maxrss, _ = by = grown()
-        assert all(25 < mib < 45 for mib in (size_peak, peak, maxrss)) and now < 4, by  # it had more pages at home
+        assert 25 < size_peak < 45 and 25 < peak < 45 and maxrss < 45 and now < 4, by  # ru_maxrss begins with our own
         g('globals().update(kept=b"x" * (100 << 20))')
         promises.wait_until('home knows that it has grown', lambda: y.rss.get(g.p.pid, 0) > 100 << 20, 30, y.pump)
         assert y.rss[g.p.pid] >> 10 < first[2] + (108 << 10), y.rss
