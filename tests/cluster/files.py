@@ -11,7 +11,6 @@ import ctypes
 import errno
 import fcntl
 import mmap
-import itertools
 import os
 import random
 import shutil
@@ -264,8 +263,8 @@ def footprint(y):
         size_peak, peak, now, _, maxrss, _ = by = grown()
         assert 25 < size_peak < 45 and 25 < peak < 45 and maxrss < 45 and now < 4, by  # ru_maxrss begins with our own
         g('globals().update(kept=b"x" * (100 << 20))')
-        promises.wait_until('home knows that it has grown', lambda: y.rss.get(g.p.pid, 0) > 100 << 20, 30, y.pump)
-        assert y.rss[g.p.pid] >> 10 < first[2] + (108 << 10), y.rss
+        promises.wait_until('home knows that it has grown', lambda: y.rss(g.p.pid) > 100 << 20, 30, y.pump)
+        assert y.rss(g.p.pid) >> 10 < first[2] + (108 << 10), y.rss(g.p.pid)
         assert g.has_stayed()
 
 

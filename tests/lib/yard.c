@@ -12,6 +12,7 @@
  * - fault KIND TEXT: GODWIT_FAULT of those of the KIND (shepherd or agent) started from now on; TEXT may be "-"
  * - preload KIND FILE: their LD_PRELOAD; "-" for none
  * - helpers PID -> helpers PID SHEPHERD_PID AGENT_PID (0: none)
+ * - rss PID -> rss PID BYTES: as its shepherd has last said
  * - status PID -> status PID HOST CALLS BROUGHT_HOME NAME=F/H...
  * - lend PID 0|1: may its hosts answer for its files? They may
  * - evict PID: the host that it was last moved to is short of memory
@@ -20,7 +21,6 @@
  * - openers 0|1: do agents get openers? They do
  * - ahead NS: what home's monotonic clock is said to be ahead of the host's; nothing is right
  * - at any time -> cost PID US: an agent says what a call takes
- * - at any time -> rss PID BYTES: a shepherd says how large the process is
  * - at any time -> ended PID HOW TEXT: a shepherd has ended
  */
 #include <errno.h>
@@ -74,6 +74,7 @@ struct shepherd {
 	pid_t pid, own_pid, agent_pid;
 	int fd, agent; /* helper connections */
 	char host[65], status[16000];
+	uint64_t rss;
 };
 
 static struct {
@@ -437,7 +438,7 @@ static void status(const uint8_t *body, size_t n)
 	if (m.call_us)
 		say("cost %d %" PRIu64, s->pid, m.call_us);
 	if (m.counts.count)
-		say("rss %d %" PRIu64, s->pid, m.rss);
+		s->rss = m.rss;
 	if (!m.counts.count && s->status[0]) /* the agent's, which knows nothing of calls at home */
 		return;
 	(void)!wire_str_copy(host, sizeof(host), m.host);
@@ -714,6 +715,9 @@ static void command(char *line)
 	} else if (sscanf(line, "helpers %d", &pid) == 1) {
 		s = shepherd_of(pid);
 		say("helpers %d %d %d", pid, s ? s->own_pid : 0, s ? s->agent_pid : 0);
+	} else if (sscanf(line, "rss %d", &pid) == 1) {
+		s = shepherd_of(pid);
+		say("rss %d %" PRIu64, pid, s ? s->rss : 0);
 	} else if (sscanf(line, "status %d", &pid) == 1) {
 		s = shepherd_of(pid);
 		say("status %d %s", pid, s ? s->status : "home 0 0");

@@ -26,7 +26,6 @@ class Yard:
         self.ended = {}      # pid -> [(how, text)]
         self.refused = {}    # pid -> words of all the reasons why its last move was refused
         self.status = {}     # pid -> last status
-        self.rss = {}        # pid -> bytes, as its shepherd has last said
         self.costs = {}      # pid -> [microseconds of a call], as its agents have reported
         self.traces = []
         self.made = {}       # name of a call -> [how often it was made by a deputy, how often it brought a guest home]
@@ -40,8 +39,6 @@ class Yard:
         if w[0] == 'ended':
             how, _, text = w[2].partition(' ')
             self.ended.setdefault(int(w[1]), []).append((how, text))
-        elif w[0] == 'rss':
-            self.rss[int(w[1])] = int(w[2])
         elif w[0] == 'status':
             self.status[int(w[1])] = w[2]
             for count in w[2].split()[2:]:
@@ -108,6 +105,11 @@ class Yard:
     def logged(self, start: int = 0) -> str:
         """What the helpers have written to their log, from this byte on."""
         return os.pread(self.log.fileno(), self.log_size() - start, start).decode('utf-8', 'replace')
+
+    def rss(self, pid: int) -> int:
+        """Bytes, as its shepherd has last said."""
+        self.send(f'rss {pid}')
+        return int(self.wait_line(f'rss {pid}').split()[2])
 
     def helpers(self, pid):
         self.send(f'helpers {pid}')
