@@ -260,7 +260,8 @@ void alone_look(struct shepherd *s)
 	const struct dirent *d;
 	struct proc_stat st;
 
-	if (proc_read_stat(getpid(), &st) < 0 || maps_read(&s->maps, s->pid, false, NULL) < 0)
+	if (!maps_may_write_shared(s->pid) || proc_read_stat(getpid(), &st) < 0 ||
+	    maps_read(&s->maps, s->pid, false, NULL) < 0)
 		return;
 	s->alone->since = st.start_time;
 	choose_files(s);

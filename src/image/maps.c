@@ -492,6 +492,14 @@ int maps_query(int fd, uint64_t addr, struct image_maps *files, struct image_vma
 	return ret->file ? 0 : -ENOMEM;
 }
 
+bool maps_may_write_shared(pid_t pid)
+{
+	_cleanup_close_ int fd = maps_query_open(pid);
+	struct query q = {.size = sizeof(q), .query_flags = QUERY_OR_NEXT | QUERY_SHARED | PROT_WRITE};
+
+	return ioctl(fd, QUERY, &q) == 0 || errno != ENOENT;
+}
+
 struct maps_probe maps_probe_open(pid_t pid)
 {
 	return (struct maps_probe){.pid = pid, .query = maps_query_open(pid)};

@@ -31,6 +31,7 @@ void maps_close(struct maps_reader *from);
  * gets a number in `files`, or none if that is NULL. -ENOENT: there is no mapping; -ENOTTY: Linux before 6.11. */
 int maps_query_open(pid_t pid) _must_check_; /* the descriptor for that, or -errno */
 int maps_query(int fd, uint64_t addr, struct image_maps *files, struct image_vma *ret) _must_check_;
+bool maps_may_write_shared(pid_t pid); /* false: the kernel knows of no mapping that is shared and writable */
 /* For a few such questions on any kernel: before Linux 6.11, the list is read at the first one. */
 struct maps_probe {
 	pid_t pid;
