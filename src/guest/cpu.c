@@ -84,13 +84,20 @@ uint64_t agent_cpu_clock(const struct agent *a)
 	return (uint64_t)ts.tv_sec * NSEC_PER_SEC + (uint64_t)ts.tv_nsec;
 }
 
-static void count_process(struct agent *a, struct image_cpu *total)
+static void count_by_stat(struct agent *a, struct image_cpu *total, const struct proc_stat *st)
 {
 	uint64_t all = agent_cpu_clock(a);
+
+	if (all)
+		account_time(total, &a->cpu_time->seen, all, st->stime * clock_tick_ns());
+}
+
+static void count_process(struct agent *a, struct image_cpu *total)
+{
 	struct proc_stat st;
 
-	if (all && proc_read_stat(main_tracee(a)->pid, &st) == 0)
-		account_time(total, &a->cpu_time->seen, all, st.stime * clock_tick_ns());
+	if (proc_read_stat(main_tracee(a)->pid, &st) == 0)
+		count_by_stat(a, total, &st);
 }
 
 static bool wants_to_run(struct agent *a)
@@ -145,11 +152,19 @@ void agent_cpu_begin(struct agent *a)
 		count_thread(a->threads[i], &built);
 }
 
-uint64_t agent_cpu_us(struct agent *a)
+struct agent_use agent_use(struct agent *a)
 {
-	if (a->state == AGENT_RUNNING)
-		count_process(a, &a->b.head.used);
-	return (a->b.head.used.user + a->b.head.used.sys) / NSEC_PER_USEC;
+	struct agent_use use = {0};
+	struct proc_stat st;
+
+	if (proc_read_stat(main_tracee(a)->pid, &st) == 0) {
+		use.rss = (uint64_t)st.rss_pages * IMAGE_PAGE;
+		use.size = st.vsize;
+		if (a->state == AGENT_RUNNING)
+			count_by_stat(a, &a->b.head.used, &st);
+	}
+	use.cpu_us = (a->b.head.used.user + a->b.head.used.sys) / NSEC_PER_USEC;
+	return use;
 }
 
 void agent_cpu_note(struct agent *a)

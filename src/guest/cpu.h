@@ -5,12 +5,17 @@
 
 #include "agent.h"
 
+struct agent_use {
+	uint64_t cpu_us; /* on hosts so far */
+	uint64_t rss, size; /* in bytes, with the windows; 0: it has ended */
+};
+
 struct cpu_time *agent_cpu_new(void); /* NULL: out of memory */
 void agent_cpu_forget(struct agent *a); /* in the agent of a child: it has used nothing */
 void agent_cpu_begin(struct agent *a); /* the guest is about to run */
 uint64_t agent_peak(struct agent *a); /* the most memory that the guest ever had here, in bytes */
 uint64_t agent_cpu_clock(const struct agent *a); /* ns that the guest has used here; 0: it has ended */
-uint64_t agent_cpu_us(struct agent *a); /* used on hosts so far */
+struct agent_use agent_use(struct agent *a);
 void agent_cpu_note(struct agent *a); /* brings the image's figures to now; the guest stands */
 struct image_cpu agent_cpu_used(struct agent *a, struct guest_thread *g); /* NULL: by all its threads */
 /* Does it want to run, and has had less than half of the time since this was last asked? Says so after 4 ms at

@@ -98,17 +98,14 @@ int agent_tell_peak(struct agent *a)
 
 int agent_tell_used(struct agent *a, uint64_t id)
 {
-	struct wire_link_pong m = {.id = id, .cpu_us = agent_cpu_us(a), .calm = is_calm(a)};
-	struct proc_stat st;
+	struct agent_use use = agent_use(a);
+	struct wire_link_pong m = {.id = id, .cpu_us = use.cpu_us, .calm = is_calm(a)};
 	int r = agent_tell_peak(a);
 
 	m.cpu_sys_us = a->b.head.used.sys / NSEC_PER_USEC;
-	if (proc_read_stat(main_tracee(a)->pid, &st) == 0) {
-		m.rss = (uint64_t)st.rss_pages * IMAGE_PAGE;
-		m.rss -= MIN(m.rss, windows_resident(a)); /* they would not come home */
-		if (id) /* else it is about to end */
-			unmapped_note_size(a, st.vsize);
-	}
+	m.rss = use.rss - MIN(use.rss, windows_resident(a)); /* they would not come home */
+	if (id && use.size) /* else it is about to end */
+		unmapped_note_size(a, use.size);
 	return r < 0 ? r : wire_link_pong_encode(&m, link_out(a->link));
 }
 

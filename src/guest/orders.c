@@ -163,7 +163,7 @@ static uint8_t treat_here(struct agent *a)
 void agent_say_status(struct agent *a)
 {
 	uint64_t call_us;
-	struct proc_stat st;
+	struct agent_use use;
 	struct buf b;
 
 	if (a->orders->helper < 0 || a->state < AGENT_RUNNING)
@@ -181,9 +181,9 @@ void agent_say_status(struct agent *a)
 				       .stopped = a->b.head.stopped};
 
 	a->answered_ns = a->answered = 0;
-	m.cpu_us = agent_cpu_us(a);
-	if (proc_read_stat(main_tracee(a)->pid, &st) == 0)
-		m.rss = (uint64_t)st.rss_pages * IMAGE_PAGE;
+	use = agent_use(a);
+	m.cpu_us = use.cpu_us;
+	m.rss = use.rss;
 	if (a->postcopy->missing.n && m.rss < a->b.head.bytes) /* it will have that soon */
 		m.rss = a->b.head.bytes;
 	buf_init(&b, MESSAGE_MAX);
