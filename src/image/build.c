@@ -20,8 +20,8 @@
 #include "batch.h"
 #include "guards.h"
 #include "layout.h"
+#include "old_pages.h"
 #include "pages.h"
-#include "sparse.h"
 #include "rejoin.h"
 #include "x86_64/vdso.h"
 
@@ -91,6 +91,8 @@ void builder_release(struct builder *b)
 	missing_release(&b->named);
 	missing_release(&b->kept);
 	missing_release(&b->held);
+	missing_release(&b->old);
+	missing_release(&b->unsearched);
 	missing_release(&b->brought);
 	if (b->pagemap > 0)
 		(void)close(b->pagemap);
@@ -305,14 +307,7 @@ static int take_pages(struct builder *b, const uint8_t *body, size_t n, struct e
 	return 0;
 }
 
-static int open_pagemap(struct builder *b, struct err *e)
-{
-	if (b->pagemap <= 0)
-		b->pagemap = pages_open(b->t->pid);
-	return b->pagemap < 0 ? err_set(e, b->pagemap, "the deputy's pagemap: %s", strerror(-b->pagemap)) : 0;
-}
-
-/* drop_old() looks whether they are there. */
+/* old_pages_drop() looks whether they are there. */
 static int take_kept(struct builder *b, const uint8_t *body, size_t n, struct err *e)
 {
 	struct wire_image_kept m;
@@ -323,26 +318,6 @@ static int take_kept(struct builder *b, const uint8_t *body, size_t n, struct er
 		return err_set(e, -EPROTO, "a message about pages that are kept is malformed");
 	r = missing_add(&b->kept, m.addr, m.addr + m.pages * IMAGE_PAGE, m.addr);
 	return r < 0 || note_named(b, m.addr, m.pages) < 0 ? err_set(e, -ENOMEM, "out of memory") : 0;
-}
-
-static int check_kept(const struct builder *b, const struct missing_part *kept, struct err *e)
-{
-	uint64_t at, pages = 1;
-	int r = 0;
-
-	for (uint64_t next = kept->start; r == 0 && pages && next < kept->end; next = at + pages * IMAGE_PAGE) {
-		r = pages_next(b->pagemap, next, kept->end, (kept->end - next) / IMAGE_PAGE, &at, &pages);
-		if (at == next)
-			continue;
-		/* The scan skips the kernel's page of zeros. That stands for a page that was never written, or for one
-		 * of zeros that KSM has merged or that was part of a huge page. */
-		at = next;
-		pages = pages_present(b->pagemap, next) == 1;
-	}
-	if (r < 0 || !pages)
-		return err_set(e, r < 0 ? r : -ENODATA, "of the pages at %#" PRIx64 " not all have been kept",
-			       kept->start);
-	return 0;
 }
 
 /* Whatever is there. */
@@ -356,73 +331,6 @@ static int take_held(struct builder *b, const uint8_t *body, size_t n, struct er
 		return err_set(e, -EPROTO, "a message about pages that home has is malformed");
 	r = missing_add(&b->held, m.addr, m.addr + m.pages * IMAGE_PAGE, m.addr);
 	return r < 0 ? err_set(e, r, "out of memory") : 0;
-}
-
-/* Of the pages in [at, end), those that the image has not named. */
-static int drop_unnamed(struct builder *b, uint64_t at, uint64_t end, struct err *e)
-{
-	int r = 0;
-
-	while (r == 0 && at < end) {
-		const struct missing_part *named = missing_from(&b->named, at);
-		uint64_t until = named && named->start < end ? named->start : end;
-
-		if (at < until)
-			r = builder_call(b, e, "dropping pages", SYS_madvise, at, until - at, DONTNEED_LOCKED, 0, 0, 0);
-		at = until < end ? named->end : end;
-	}
-	return r;
-}
-
-struct sweep {
-	struct builder *b;
-	struct err *e;
-};
-
-static int sweep_run(void *ctx, uint64_t at, uint64_t pages)
-{
-	const struct sweep *s = ctx;
-	int r = missing_cut(&s->b->kept, at, at + pages * IMAGE_PAGE);
-
-	return r < 0 ? r : drop_unnamed(s->b, at, at + pages * IMAGE_PAGE, s->e);
-}
-
-/* What is held may be most of a big process, and stays as it is. */
-static int sweep_range(struct builder *b, uint64_t at, uint64_t end, struct err *e)
-{
-	int r = 0;
-
-	while (r == 0 && at < end) {
-		const struct missing_part *held = missing_from(&b->held, at);
-		uint64_t until = held && held->start < end ? held->start : end;
-
-		if (at < until && sparse_is_slow(b->pagemap, until - at))
-			r = drop_unnamed(b, at, until, e);
-		else if (at < until)
-			r = pages_each(b->pagemap, at, until, sweep_run, &(struct sweep){b, e});
-		at = until < end ? held->end : end;
-	}
-	return r;
-}
-
-/* One look at the deputy's pages finds those that are old, and nearly all that it was to keep. */
-static int drop_old(struct builder *b, struct err *e)
-{
-	int r = b->room ? open_pagemap(b, e) : 0;
-
-	for (size_t i = 0; r == 0 && b->room && i < b->room->n; i++) {
-		const struct image_vma *room = &b->room->v[i];
-		uint64_t start, end;
-
-		for (uint64_t at = room->start; r == 0 && layout_next_memory(b, at, &start, &end) && start < room->end;
-		     at = end)
-			r = sweep_range(b, start, end < room->end ? end : room->end, e);
-	}
-	for (size_t i = 0; r == 0 && i < b->kept.n; i++)
-		r = check_kept(b, &b->kept.v[i], e);
-	if (r < 0)
-		return e && e->code ? r : err_set(e, r, "the pages of the deputy cannot be listed");
-	return builder_run(b, e); /* before others come, that were left to later */
 }
 
 /* Can a process here have so many mappings? The kernel counts those that it could merge as one, hence twice. */
@@ -481,9 +389,20 @@ static int take_thread(struct builder *b, const uint8_t *body, size_t n, struct 
 /* All pages are there. Old ones go first, so that joining does not copy them. */
 static int complete_deputy(struct builder *b, struct err *e)
 {
-	int r = drop_old(b, e);
+	int r = b->holds ? old_pages_list(b, e) : 0;
 
-	return r < 0 || !b->room ? r : rejoin_all(b, e);
+	if (r == 0)
+		r = old_pages_drop(b, e);
+	return r < 0 ? r : rejoin_all(b, e);
+}
+
+/* We look at the deputy's pages while the host looks at the guest's. Which of them are held, we know only at the end.
+ */
+static int lay_out(struct builder *b, struct err *e)
+{
+	int r = layout_make(b, e);
+
+	return r < 0 || !b->room || b->holds ? r : old_pages_list(b, e);
 }
 
 static int take_frame(struct builder *b, const struct wire_header *h, const uint8_t *body, struct err *e)
@@ -517,14 +436,14 @@ static int take_frame(struct builder *b, const struct wire_header *h, const uint
 		b->complete = h->type == WIRE_IMAGE_END;
 		if (!b->threads.n)
 			return err_set(e, -EPROTO, "the image has no thread");
-		r = b->laid_out ? 0 : layout_make(b, e);
+		r = b->laid_out ? 0 : lay_out(b, e);
 		if (r == 0 && h->type == WIRE_IMAGE_PAGES)
 			r = take_pages(b, body, h->length, e);
 		else if (r == 0 && h->type == WIRE_IMAGE_KEPT)
 			r = take_kept(b, body, h->length, e);
 		else if (r == 0 && h->type == WIRE_IMAGE_HELD)
 			r = take_held(b, body, h->length, e);
-		else if (r == 0 && !b->fresh)
+		else if (r == 0 && b->room)
 			r = complete_deputy(b, e);
 		if (r == 0 && b->complete)
 			r = guards_make(b, e);

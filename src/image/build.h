@@ -94,6 +94,7 @@ struct builder {
 	struct missing named; /* pages that the image has named; all others of what was sent ahead are zero */
 	struct missing kept; /* those of them that it has not brought */
 	struct missing held; /* pages that its host never had; they are right, too */
+	struct missing old, unsearched; /* pages that the deputy had, and ranges too vast to look: old_pages.c */
 	bool keeps; /* its own mappings of memory stay, empty, where the image has them, too */
 	int pagemap; /* of the deputy; 0 until it is needed */
 	uint64_t stub, stub_size; /* where the injected calls are made; 0 bytes: it is not there (any more) */

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The pages that a deputy has in b->room before its image comes. */
+#ifndef GODWIT_IMAGE_OLD_PAGES_H
+#define GODWIT_IMAGE_OLD_PAGES_H
+
+#include "build.h"
+
+/* Once the mappings are laid out. Opens b->pagemap. */
+int old_pages_list(struct builder *b, struct err *e) _must_check_;
+/* At the end of the image. -ENODATA: a page is not there that the host takes for kept. */
+int old_pages_drop(struct builder *b, struct err *e) _must_check_;
+
+#endif
