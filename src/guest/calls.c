@@ -12,6 +12,7 @@
  */
 #include "calls.h"
 #include "abilities.h"
+#include "action_table.h"
 #include "actions.h"
 #include "allocations.h"
 #include "alone.h"
@@ -518,6 +519,7 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 	g->answer.id = req->id;
 	streams_note_call(a, g->t.pid);
 	scans_close_window(a);
+	action_table_note_call(g, req);
 	if (agent_is_compat(req)) {
 		if (take_compat_call(g, req) < 0)
 			agent_end(a, 1, "a 32-bit call cannot be served");

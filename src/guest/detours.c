@@ -24,6 +24,8 @@
 #include "../image/x86_64/detour.h"
 #include "../image/x86_64/direct.h"
 
+#define SEGMENTS_MOST 64 /* of an ELF file; linkers make about 15 */
+
 struct detours {
 	struct detour v[16]; /* one without a trampoline is a site that cannot have one */
 	size_t n;
@@ -94,18 +96,18 @@ static bool is_behind_code(struct agent *a, const struct image_maps *m, const st
 {
 	uint64_t offset = v->offset + (at - v->start);
 	const struct image_vma *first = v;
+	Elf64_Phdr parts[SEGMENTS_MOST];
 	Elf64_Ehdr file;
-	Elf64_Phdr part;
 
 	while (first > m->v && first->offset && first[-1].file == v->file)
 		first--;
 	if (first->offset || agent_mem_read(a, first->start, &file, sizeof(file)) < 0 ||
-	    memcmp(file.e_ident, ELFMAG, SELFMAG) != 0 || file.e_phentsize != sizeof(part))
+	    memcmp(file.e_ident, ELFMAG, SELFMAG) != 0 || file.e_phentsize != sizeof(*parts) ||
+	    file.e_phnum > SEGMENTS_MOST ||
+	    agent_mem_read(a, first->start + file.e_phoff, parts, file.e_phnum * sizeof(*parts)) < 0)
 		return false;
-	for (uint64_t i = 0; i < file.e_phnum; i++) {
-		if (agent_mem_read(a, first->start + file.e_phoff + i * sizeof(part), &part, sizeof(part)) < 0)
-			return false;
-		if (part.p_type == PT_LOAD && (part.p_flags & PF_X) && part.p_offset + part.p_memsz > offset)
+	for (const Elf64_Phdr *p = parts; p < parts + file.e_phnum; p++) {
+		if (p->p_type == PT_LOAD && (p->p_flags & PF_X) && p->p_offset + p->p_memsz > offset)
 			return false;
 	}
 	return true;

@@ -311,3 +311,12 @@ void family_give_back(struct agent *a, int slot)
 {
 	family_hand_on(a, slot, 0);
 }
+
+bool family_has_memory_alone(const struct agent *a)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		if (a->threads[i]->fork.active) /* home is making the child */
+			return false;
+	}
+	return !a->young && !a->family->held && !a->family->shares;
+}

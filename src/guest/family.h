@@ -49,6 +49,7 @@ struct agent_family {
 };
 
 int family_prepare(struct agent *a); /* before the filter is installed. -errno */
+bool family_has_memory_alone(const struct agent *a); /* no other process has it, or is about to get a copy */
 void family_grow(struct agent *a); /* another agent is about to be forked */
 void family_leave(struct agent *a); /* the agent ends */
 

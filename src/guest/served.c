@@ -342,6 +342,11 @@ uint64_t served_as_calls(struct agent *a, uint64_t call_us)
 	return s->as_calls += n;
 }
 
+bool served_is_traced(const struct agent *a)
+{
+	return a->served->traced;
+}
+
 int served_trace(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_served_trace m;

@@ -27,6 +27,7 @@ void served_untimed(const struct guest_thread *g); /* its CALL is answered, and 
 uint64_t served_call_us(struct agent *a, uint64_t timed_us);
 /* As how many forwarded calls of call_us all that counts, since the guest came. */
 uint64_t served_as_calls(struct agent *a, uint64_t call_us);
+bool served_is_traced(const struct agent *a);
 int served_trace(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* SERVED_TRACE */
 
 #endif

@@ -52,15 +52,6 @@ struct windows {
 	struct window opened[WINDOWS]; /* as we have left each */
 };
 
-static bool has_memory_alone(const struct agent *a)
-{
-	for (size_t i = 0; i < a->threads_n; i++) {
-		if (a->threads[i]->fork.active) /* home is making the child */
-			return false;
-	}
-	return !a->young && !a->family->held && !a->family->shares;
-}
-
 struct window *windows_table(const struct agent *a)
 {
 	return a->windows && a->windows->state == WINDOWS_MAPPED ? (struct window *)a->windows->memory : NULL;
@@ -215,7 +206,7 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req)
 	struct agent *a = g->a;
 	int r;
 
-	if (make_memory(a) < 0 || a->windows->state != WINDOWS_NONE || !has_memory_alone(a) || a->birth)
+	if (make_memory(a) < 0 || a->windows->state != WINDOWS_NONE || !family_has_memory_alone(a) || a->birth)
 		return 0;
 	a->windows->state = WINDOWS_IMPOSSIBLE;
 	/* The mapping would count against the program's limit. */
@@ -250,7 +241,7 @@ static bool lock_closed(struct agent *a, const struct seccomp_notif *req, unsign
 {
 	struct window *w = windows_table(a);
 
-	return w && a->windows->opened[i].at < 0 && has_memory_alone(a) &&
+	return w && a->windows->opened[i].at < 0 && family_has_memory_alone(a) &&
 	       detour_add(a, req->data.instruction_pointer, (uint32_t)req->data.nr) &&
 	       !__atomic_exchange_n(&w[i].busy, 1, __ATOMIC_ACQUIRE);
 }

@@ -192,8 +192,7 @@ int young_serve(struct guest_young *y, const struct seccomp_notif *req)
 		return 0;
 	if (req->data.nr == SYS_rt_sigprocmask)
 		r = change_mask(y, req);
-	if (req->data.nr == SYS_rt_sigaction && !req->data.args[1] && req->data.args[0] - 1 < (uint64_t)SIGRTMAX &&
-	    action_is_known(y->a, (unsigned)req->data.args[0]))
+	if (action_is_asked(y->a, req))
 		action_table_open(y, req); /* at a question, which changes nothing behind the table's back */
 	if (req->data.nr == SYS_rt_sigaction)
 		r = change_action(y, req);

@@ -139,6 +139,16 @@ static void ask_often(void)
 		ask_mask();
 }
 
+static void ask_actions(void)
+{
+	struct sigaction a;
+
+	for (uint64_t left = below(12); left; left--) {
+		if (noted(sigaction(PICK(signals), NULL, &a)) == 0)
+			note_action(&a);
+	}
+}
+
 /* By the kernel's own structs, which may overlap or be missing. Nothing is sent meanwhile, so SIG_DFL does no harm. */
 static void change_once(void)
 {
@@ -325,6 +335,7 @@ static const struct step steps[] = {
     STEP(wait_with_mask, 15), STEP(send_signal, 90), STEP(break_pipe, 4),    STEP(take_signal, 15),
     STEP(fault, 4),           STEP(ask_ids, 15),     STEP(set_ids, 4),       STEP(thread, 2),
     STEP(child, 8),           STEP(program, 3),      STEP(change_often, 10), STEP(change_between_calls, 10),
+    STEP(ask_actions, 20),
 };
 
 /* First it tells what it has inherited. */

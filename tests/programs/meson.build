@@ -31,7 +31,7 @@ foreach p : [
   'process-older-calls', 'process-orphans', 'process-pidfd', 'process-sessions', 'process-shell', 'process-spawn',
   'process-tracer', 'process-tree', 'process-vfork', 'process-vfork-actions', 'process-vfork-orphan',
   'process-vfork-orphans', 'process-wait', 'process-waitid', 'process-young', 'process-zombies', 'queue', 'reader',
-  'robust', 'segments', 'shifts', 'signal-alternate-stack', 'signal-asked', 'signal-changed-often', 'signal-child', 'signal-deadly-faults',
+  'robust', 'segments', 'shifts', 'signal-actions-asked', 'signal-alternate-stack', 'signal-asked', 'signal-changed-often', 'signal-child', 'signal-deadly-faults',
   'signal-deferred', 'signal-ends-in-handler', 'signal-fault-address', 'signal-faults', 'signal-first', 'signal-flood', 'signal-flood-ignored', 'signal-fork-in-handler',
   'signal-frame', 'signal-futexes', 'signal-group', 'signal-ignored', 'signal-ignored-then', 'signal-in-clock', 'signal-info', 'signal-io', 'signal-jump',
   'signal-mask-inherited', 'signal-nested', 'signal-no-stack', 'signal-no-stack-ends', 'signal-nodefer', 'signal-owner', 'signal-pending', 'signal-pestered', 'signal-queued', 'signal-red-zone',
