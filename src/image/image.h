@@ -83,6 +83,7 @@ struct image_maps {
 	size_t files_n, files_cap;
 	uint32_t *index; /* numbers of files by device and inode: maps_file() */
 	uint64_t vdso_start, vdso_end;
+	uint64_t own_bytes; /* in pages that no file has, also in swap; only if the flags were read */
 };
 
 /* Fields of prctl(PR_SET_MM_MAP), in the order of struct prctl_mm_map, linux/prctl.h. */

@@ -561,23 +561,6 @@ static void take_limits(struct inspect *x, pid_t pid, const char *status)
 	check_limit(x, "RLIMIT_DATA", x->limit_data, number(status, "VmData", 10));
 }
 
-static int count_pages(void *ctx, uint64_t addr, uint64_t pages)
-{
-	(void)addr;
-	*(uint64_t *)ctx += pages * IMAGE_PAGE;
-	return 0;
-}
-
-static void estimate_dirty(struct inspect *x, pid_t pid, struct image_maps *m, int fd)
-{
-	sparse_mark(m, pid, fd);
-	for (size_t i = 0, n; fd >= 0 && i < m->n; i += n ? n : 1) {
-		n = maps_without_gap(m, i);
-		if (n)
-			(void)!pages_scan(fd, m->v[i].start, m->v[i + n - 1].end, count_pages, &x->dirty_bytes);
-	}
-}
-
 static void check_uprobes(struct inspect *x, pid_t pid, const struct image_maps *m, int fd)
 {
 	const struct image_vma *v = fd < 0 ? NULL : uprobes_find(pid, fd, m);
@@ -598,7 +581,8 @@ static void check_pages(struct inspect *x, pid_t pid, struct image_maps *m)
 	if (fd >= 0 && sparse_check(fd, m, &too_vast) < 0)
 		add(x, REASON_ADDRESS_SPACE, "%s", too_vast.text);
 	else
-		estimate_dirty(x, pid, m, fd);
+		sparse_mark(m, pid, fd);
+	x->dirty_bytes = m->own_bytes;
 }
 
 static void check_vm_shared(struct inspect *x, pid_t pid, pid_t ppid)

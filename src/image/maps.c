@@ -407,6 +407,10 @@ int maps_parse(struct image_maps *m, char *text)
 			parse_flags(&m->v[m->n - 1], line + 8);
 		else if (*line == 'P' && strncmp(line, "ProtectionKey:", 14) == 0 && m->n)
 			parse_key(&m->v[m->n - 1], line + 14);
+		else if (*line == 'A' && strncmp(line, "Anonymous:", 10) == 0)
+			m->own_bytes += strtoull(line + 10, NULL, 10) << 10;
+		else if (*line == 'S' && strncmp(line, "Swap:", 5) == 0)
+			m->own_bytes += strtoull(line + 5, NULL, 10) << 10;
 		else if ((*line >= '0' && *line <= '9') || (*line >= 'a' && *line <= 'f'))
 			r = parse_vma(m, line);
 		if (r < 0)
@@ -462,7 +466,7 @@ int maps_read(struct image_maps *m, pid_t pid, bool with_flags, struct err *e)
 	int r = maps_open(&from, pid, with_flags);
 
 	m->n = 0;
-	m->vdso_start = m->vdso_end = 0;
+	m->vdso_start = m->vdso_end = m->own_bytes = 0;
 	while (from.text && (r = maps_read_some(m, &from)) > 0)
 		;
 	if (r == -EPROTO)

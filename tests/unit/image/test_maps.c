@@ -31,8 +31,12 @@ static void test_smaps(void **state)
 	maps_init(&m);
 	assert_int_equal(parse(&m, "55d0c000-55d0d000 r--p 00002000 fe:00 1234                       /usr/bin/x\n"
 				   "Size:                  4 kB\n"
+				   "Anonymous:             4 kB\n"
 				   "VmFlags: rd mr mw me sd \n"
 				   "55d0d000-55d0f000 rw-p 00000000 00:00 0                          [heap]\n"
+				   "AnonHugePages:      2048 kB\n"
+				   "Swap:                  8 kB\n"
+				   "SwapPss:               8 kB\n"
 				   "VmFlags: rd wr mr mw me ac nr \n"
 				   "7f0000000000-7f0000001000 rw-s 00000000 00:01 7                  /dev/shm/y\n"
 				   "VmFlags: rd wr sh mr mw me ms sd lo \n"
@@ -46,6 +50,7 @@ static void test_smaps(void **state)
 				   "VmFlags: ex \n"),
 			 0);
 	assert_int_equal(m.n, 6);
+	assert_int_equal(m.own_bytes, 12 << 10);
 	assert_int_equal(m.v[0].prot, PROT_READ);
 	assert_int_equal(m.v[0].offset, 0x2000);
 	assert_int_equal(m.v[0].file, 1);
