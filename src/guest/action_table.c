@@ -67,6 +67,12 @@ void action_table_note_call(struct guest_thread *g, const struct seccomp_notif *
 		action_table_note_stop(g);
 }
 
+void action_table_expect(struct guest_thread *g, const struct seccomp_notif *req)
+{
+	if (!req->data.args[1] && g->call.phase == CALL_AT_HOME && may_have_table(g))
+		(void)detour_add(g->a, req->data.instruction_pointer, SYS_rt_sigaction);
+}
+
 void action_table_note_stop(struct guest_thread *g)
 {
 	if (g->has_table)

@@ -362,8 +362,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = nr == SYS_rt_sigreturn ? signal_return(g, req) : thread_call(g, req);
 	if (r == 0)
 		r = signal_loan_call(g, req);
-	if (r == 0)
-		r = action_call(g, req);
+	if (r == 0 && (r = action_call(g, req)) > 0)
+		action_table_expect(g, req);
 	if (r == 0)
 		r = mask_call(g, req);
 	if (r == 0)
