@@ -74,6 +74,15 @@ static int send_fail(struct agent *a, const struct err *e)
 	agent_end(a, 1, "process %d could not be built: %s", a->home_pid, e->text);
 }
 
+/* What has to be read before the guest runs is read while GO is under way. */
+static int say_ready(struct agent *a)
+{
+	int r = agent_send(a);
+
+	agent_cpu_begin(a);
+	return r;
+}
+
 int arrive_image(struct agent *a, const struct wire_header *h, const uint8_t *body)
 {
 	struct err e = {0};
@@ -91,7 +100,7 @@ int arrive_image(struct agent *a, const struct wire_header *h, const uint8_t *bo
 		if (r == 0)
 			r = wire_image_ready_encode(&(struct wire_image_ready){0}, link_out(a->link));
 		if (r == 0)
-			return agent_send(a);
+			return say_ready(a);
 		if (!e.code)
 			(void)err_set(&e, r, "the guest cannot be started: %s", strerror(-r));
 	}
@@ -118,10 +127,11 @@ int arrive_go(struct agent *a, const uint8_t *body, size_t n)
 	files_heard(a, m.home_mono_ns);
 	if (fault_point(FAULT_GUEST_GO) < 0)
 		agent_end(a, 1, "fault point guest-go");
-	agent_cpu_begin(a);
-	r = a->family->born ? agent_serve_faults(a) : 0;
-	if (a->family->born) /* its maker's agent may have asked for pages that it will not give */
-		agent_fault_again(a);
+	if (a->family->born) {
+		agent_cpu_begin(a);
+		r = agent_serve_faults(a);
+		agent_fault_again(a); /* its maker's agent may have asked for pages that it will not give */
+	}
 	if (r == 0)
 		r = agent_run(a);
 	agent_say_status(a);

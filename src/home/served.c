@@ -40,8 +40,6 @@ static void say_counts(struct shepherd *s)
 	struct wire_helper_served m = {.cost_us = s->served->cost_us, .counts = {.items = counts}};
 	_cleanup_(buf_release) struct buf b = {0};
 
-	if (!s->served->wanted)
-		return;
 	for (size_t i = 0; i < SERVED_CALLS; i++) {
 		const struct wire_served_count *c = &s->served->counts[i];
 
@@ -92,7 +90,8 @@ int served_told(struct shepherd *s, const uint8_t *body, size_t n)
 	disk_us = take_disk_us(s->served);
 	s->served->cost_us += m.cost_us - MIN(m.cost_us, disk_us);
 	s->status_due = true;
-	say_counts(s);
+	if (s->served->wanted)
+		say_counts(s);
 	return 0;
 }
 

@@ -4,18 +4,27 @@
 
 #include <cap-ng.h>
 #include <errno.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+/* libcap-ng would also read /proc/self/status twice, for sets that do not matter here. */
+static uint64_t permitted(void)
+{
+	struct __user_cap_header_struct who = {.version = _LINUX_CAPABILITY_VERSION_3};
+	struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3];
+
+	return syscall(SYS_capget, &who, sets) < 0 ? 0 : (uint64_t)sets[1].permitted << 32 | sets[0].permitted;
+}
 
 bool rights_have(unsigned capability)
 {
-	return capng_have_capability(CAPNG_PERMITTED, capability);
+	return permitted() & RIGHT(capability);
 }
 
 int rights_keep(uint64_t rights)
 {
-	uint64_t kept = 0;
+	uint64_t kept = rights & permitted();
 
-	for (unsigned c = 0; c <= CAP_LAST_CAP; c++)
-		kept |= (rights & RIGHT(c)) && rights_have(c) ? RIGHT(c) : 0;
 	capng_clear(CAPNG_SELECT_BOTH);
 	for (unsigned c = 0; c <= CAP_LAST_CAP; c++) {
 		if ((kept & RIGHT(c)) && capng_update(CAPNG_ADD, CAPNG_EFFECTIVE | CAPNG_PERMITTED, c) < 0)
