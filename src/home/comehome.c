@@ -34,12 +34,14 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../base/log.h"
+#include "../base/sock.h"
 #include "../wire/reasons.h"
 
 #define LEAVE_NS LINK_PATIENCE_NS /* to give up kills the process, which may be throttled or frozen */
@@ -62,6 +64,16 @@ static int look_at_deputy(struct shepherd *s, struct builder *b, struct err *e)
 	return now ? builder_set_current(b, now, e) : e->code;
 }
 
+/* The host looks at the guest's pages meanwhile. What it sends goes first, or it would have to wait. */
+static int use_pause(struct shepherd *s, struct builder *b, struct err *e)
+{
+	int r = 1;
+
+	while (r > 0 && !link_pending(s->link) && !sock_has_input(link_fd(s->link)))
+		r = builder_use_pause(b, e);
+	return MIN(r, 0);
+}
+
 /* Receives the image into the deputy. What it leaves to later is noted. */
 static int receive_image(struct shepherd *s, struct builder *b, struct buf *later, struct err *e)
 {
@@ -70,6 +82,8 @@ static int receive_image(struct shepherd *s, struct builder *b, struct buf *late
 		const uint8_t *body;
 		int r = b->laid_out || looked == count_stops(s) ? 0 : look_at_deputy(s, b, e);
 
+		if (r == 0)
+			r = use_pause(s, b, e);
 		if (r < 0)
 			return r;
 		looked = b->laid_out ? 0 : count_stops(s);

@@ -91,8 +91,8 @@ void builder_release(struct builder *b)
 	missing_release(&b->named);
 	missing_release(&b->kept);
 	missing_release(&b->held);
-	missing_release(&b->old);
-	missing_release(&b->unsearched);
+	missing_release(&b->old.seen);
+	missing_release(&b->old.unsearched);
 	missing_release(&b->brought);
 	if (b->pagemap > 0)
 		(void)close(b->pagemap);
@@ -389,20 +389,15 @@ static int take_thread(struct builder *b, const uint8_t *body, size_t n, struct 
 /* All pages are there. Old ones go first, so that joining does not copy them. */
 static int complete_deputy(struct builder *b, struct err *e)
 {
-	int r = b->holds ? old_pages_list(b, e) : 0;
+	int r = old_pages_drop(b, e);
 
-	if (r == 0)
-		r = old_pages_drop(b, e);
 	return r < 0 ? r : rejoin_all(b, e);
 }
 
-/* We look at the deputy's pages while the host looks at the guest's. Which of them are held, we know only at the end.
- */
-static int lay_out(struct builder *b, struct err *e)
+/* Which pages are held, we know only at the end. */
+int builder_use_pause(struct builder *b, struct err *e)
 {
-	int r = layout_make(b, e);
-
-	return r < 0 || !b->room || b->holds ? r : old_pages_list(b, e);
+	return b->laid_out && b->room && !b->holds ? old_pages_list_some(b, e) : 0;
 }
 
 static int take_frame(struct builder *b, const struct wire_header *h, const uint8_t *body, struct err *e)
@@ -436,7 +431,7 @@ static int take_frame(struct builder *b, const struct wire_header *h, const uint
 		b->complete = h->type == WIRE_IMAGE_END;
 		if (!b->threads.n)
 			return err_set(e, -EPROTO, "the image has no thread");
-		r = b->laid_out ? 0 : lay_out(b, e);
+		r = b->laid_out ? 0 : layout_make(b, e);
 		if (r == 0 && h->type == WIRE_IMAGE_PAGES)
 			r = take_pages(b, body, h->length, e);
 		else if (r == 0 && h->type == WIRE_IMAGE_KEPT)

@@ -94,7 +94,11 @@ struct builder {
 	struct missing named; /* pages that the image has named; all others of what was sent ahead are zero */
 	struct missing kept; /* those of them that it has not brought */
 	struct missing held; /* pages that its host never had; they are right, too */
-	struct missing old, unsearched; /* pages that the deputy had, and ranges too vast to look: old_pages.c */
+	struct old_pages {
+		struct missing seen, unsearched; /* pages that the deputy has; ranges that are too vast to look */
+		size_t room; /* the search has come to this part of it, */
+		uint64_t at, end, step; /* and goes on in [at, end) */
+	} old;
 	bool keeps; /* its own mappings of memory stay, empty, where the image has them, too */
 	int pagemap; /* of the deputy; 0 until it is needed */
 	uint64_t stub, stub_size; /* where the injected calls are made; 0 bytes: it is not there (any more) */
@@ -122,6 +126,8 @@ void builder_release(struct builder *b);
  * spent on that); the image's own mappings then decide which of them are made again.
  * -EPROTO and others with the sentence in e. */
 int builder_frame(struct builder *b, const struct wire_header *h, const uint8_t *body, struct err *e) _must_check_;
+/* While the next frame is awaited: does a little of what the end of the image needs. 1: there may be more. */
+int builder_use_pause(struct builder *b, struct err *e) _must_check_;
 
 /* A call of the task that is only needed to have succeeded. It is put off until builder_run(), which makes all of them
  * with one stop: on a busy node each stop may cost a time slice. */

@@ -16,6 +16,9 @@
 #include "pages.h"
 #include "sparse.h"
 
+#define STEP (4ULL << 20) /* bytes; a third of a millisecond, if each page is a mapping */
+#define STEPS_MOST 1024 /* of one range, which may be vast and empty */
+
 static int note_run(void *ctx, uint64_t at, uint64_t pages)
 {
 	return missing_add(ctx, at, at + pages * IMAGE_PAGE, at);
@@ -30,9 +33,9 @@ static int list_range(struct builder *b, uint64_t at, uint64_t end)
 		uint64_t until = held && held->start < end ? held->start : end;
 
 		if (at < until && sparse_is_slow(b->pagemap, until - at))
-			r = missing_add(&b->unsearched, at, until, at);
+			r = missing_add(&b->old.unsearched, at, until, at);
 		else if (at < until)
-			r = pages_each(b->pagemap, at, until, note_run, &b->old);
+			r = pages_each(b->pagemap, at, until, note_run, &b->old.seen);
 		at = until < end ? held->end : end;
 	}
 	return r;
@@ -43,21 +46,40 @@ static int not_listed(int r, struct err *e)
 	return e && e->code ? r : err_set(e, r, "the pages of the deputy cannot be listed: %s", strerror(-r));
 }
 
-int old_pages_list(struct builder *b, struct err *e)
+/* Finds the next memory of the image that lies in the room. */
+static bool find_range(struct builder *b)
 {
+	struct old_pages *o = &b->old;
+
+	for (; o->room < b->room->n; o->room++, o->at = 0) {
+		const struct image_vma *room = &b->room->v[o->room];
+
+		if (!layout_next_memory(b, MAX(o->at, room->start), &o->at, &o->end) || o->at >= room->end)
+			continue;
+		o->end = MIN(o->end, room->end);
+		o->step = MAX(STEP, (o->end - o->at) / STEPS_MOST & ~(IMAGE_PAGE - 1));
+		return true;
+	}
+	o->at = o->end = 0;
+	return false;
+}
+
+int old_pages_list_some(struct builder *b, struct err *e)
+{
+	struct old_pages *o = &b->old;
+	uint64_t until;
 	int r;
 
-	b->pagemap = pages_open(b->t->pid);
-	r = MIN(b->pagemap, 0);
-	for (size_t i = 0; r == 0 && i < b->room->n; i++) {
-		const struct image_vma *room = &b->room->v[i];
-		uint64_t start, end;
-
-		for (uint64_t at = room->start; r == 0 && layout_next_memory(b, at, &start, &end) && start < room->end;
-		     at = end)
-			r = list_range(b, start, MIN(end, room->end));
-	}
-	return r < 0 ? not_listed(r, e) : 0;
+	if (b->pagemap <= 0)
+		b->pagemap = pages_open(b->t->pid);
+	if (b->pagemap < 0)
+		return not_listed(b->pagemap, e);
+	if (o->at == o->end && !find_range(b))
+		return 0;
+	until = sparse_is_slow(b->pagemap, o->end - o->at) ? o->end : MIN(o->at + o->step, o->end);
+	r = list_range(b, o->at, until);
+	o->at = until;
+	return r < 0 ? not_listed(r, e) : 1;
 }
 
 /* Of the pages in [at, end), those that the image has not named. */
@@ -98,15 +120,18 @@ static int check_kept(const struct builder *b, const struct missing_part *kept, 
 
 int old_pages_drop(struct builder *b, struct err *e)
 {
-	int r = 0;
+	const struct missing *seen = &b->old.seen, *unsearched = &b->old.unsearched;
+	int r;
 
-	for (size_t i = 0; r == 0 && i < b->old.n; i++) {
-		r = missing_cut(&b->kept, b->old.v[i].start, b->old.v[i].end);
+	while ((r = old_pages_list_some(b, e)) > 0)
+		;
+	for (size_t i = 0; r == 0 && i < seen->n; i++) {
+		r = missing_cut(&b->kept, seen->v[i].start, seen->v[i].end);
 		if (r == 0)
-			r = drop_unnamed(b, b->old.v[i].start, b->old.v[i].end, e);
+			r = drop_unnamed(b, seen->v[i].start, seen->v[i].end, e);
 	}
-	for (size_t i = 0; r == 0 && i < b->unsearched.n; i++)
-		r = drop_unnamed(b, b->unsearched.v[i].start, b->unsearched.v[i].end, e);
+	for (size_t i = 0; r == 0 && i < unsearched->n; i++)
+		r = drop_unnamed(b, unsearched->v[i].start, unsearched->v[i].end, e);
 	for (size_t i = 0; r == 0 && i < b->kept.n; i++) /* the list had nearly all */
 		r = check_kept(b, &b->kept.v[i], e);
 	return r < 0 ? not_listed(r, e) : builder_run(b, e); /* before others come, that were left to later */

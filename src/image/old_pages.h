@@ -5,9 +5,9 @@
 
 #include "build.h"
 
-/* Once the mappings are laid out. Opens b->pagemap. */
-int old_pages_list(struct builder *b, struct err *e) _must_check_;
-/* At the end of the image. -ENODATA: a page is not there that the host takes for kept. */
+/* Once the mappings are laid out, and it is known what is held. Opens b->pagemap. 1: there may be more. */
+int old_pages_list_some(struct builder *b, struct err *e) _must_check_;
+/* At the end of the image; lists the rest. -ENODATA: a page is not there that the host takes for kept. */
 int old_pages_drop(struct builder *b, struct err *e) _must_check_;
 
 #endif
