@@ -168,19 +168,23 @@ static void hold_if_it_owes(struct agent *a)
 	}
 }
 
+static void let_breathe(struct agent *a)
+{
+	release(a);
+	for (int i = 0; i < BREATHS && !has_breathed(); i++) { /* the loop's timers are too coarse */
+		(void)nanosleep(&(struct timespec){.tv_nsec = BREATH_NS}, NULL);
+		count_written(a);
+	}
+}
+
 static void on_time(void *arg)
 {
 	struct agent *a = arg;
 
 	brake.timer = NULL;
 	count_written(a);
-	if (brake.holds) {
-		release(a);
-		for (int i = 0; i < BREATHS && !has_breathed(); i++) { /* the loop's timers are too coarse */
-			(void)nanosleep(&(struct timespec){.tv_nsec = BREATH_NS}, NULL);
-			count_written(a);
-		}
-	}
+	if (brake.holds)
+		let_breathe(a);
 	hold_if_it_owes(a);
 }
 
@@ -191,6 +195,8 @@ static void pace_sent(struct agent *a, uint64_t pages)
 	count_written(a);
 	if (brake.holds && brake.credit >= CREDIT_PAGES)
 		release(a);
+	if (brake.holds && a->precopy.state == AHEAD_DONE) /* else the freeze would prolong this hold */
+		let_breathe(a);
 	if (!brake.holds)
 		hold_if_it_owes(a);
 }
