@@ -76,14 +76,17 @@ def changes(y):
 def two_flags(y):
     """Each of two guests writes its own file and then reads the other's: one of them at least sees the other's news."""
     with guest(y) as a, guest(y, 'h2') as b:
-        for i in range(10000 if FULL else 300):
-            if not i % 100:
-                anew(f'{a.dir}/flag', '0')
-                anew(f'{b.dir}/flag', '0')
-            for me, other in ((a, b), (b, a)):
-                me.begin(f'(put("flag", "{i}"), text("{other.dir}/flag"))[1]')
+        sides = (a, b), (b, a)
+        for me, _ in sides:
+            anew(f'{me.dir}/flag', '00000')
+        for i in range(1, 10001 if FULL else 301):
+            for me, other in sides:
+                me(f'globals().update(fd=os.open("{other.dir}/flag", os.O_RDONLY))')
+            for me, other in sides:
+                read = f'text("{other.dir}/flag")' if i % 2 else 'os.pread(fd, 9, 0).decode()'
+                me.begin(f'(put("flag", "{i:05}"), {read}, os.close(fd))[1]')
             seen = a.end(), b.end()
-            assert str(i) in seen, f'round {i}: they see {seen}'
+            assert f'{i:05}' in seen, f'round {i}: they see {seen}'
 
 
 def own_writes(y):
@@ -115,6 +118,22 @@ def positions(y):
         g.move('h1')
         g('[os.read(fd, 8) for _ in range(5)]')
         assert g('[os.dup2(fd, 40), os.lseek(40, 80, 0), os.read(fd, 8), os.read(40, 8)][2:]') == [b'0000010\n', b'0000011\n']
+
+
+def beside_child(y: Yard) -> None:
+    """It and its child take turns at one position, each for long enough that home would lend the file."""
+    with guest(y) as g:
+        anew(f'{g.dir}/f', ''.join(f'{i:07}\n' for i in range(20000)))
+        g('globals().update(fd=os.open("f", os.O_RDONLY), take=lambda n: [int(os.read(fd, 8)) for _ in range(n)])')
+        reader = 'import os\nwhile os.read(0, 1): print([int(os.read(int(os.sys.argv[1]), 8)) for _ in range(300)], flush=True)'
+        g(f'globals().update(child=subprocess.Popen([sys.executable, "-IS", "-c", {reader!r}, str(fd)], 0, None, -1, -1, pass_fds=[fd]))')
+        child = g('child.pid')
+        for at in range(0, 12000, 600):
+            if at == 6000:
+                promises.wait_until('the child moves', lambda: y.move(child, 'h2')[0] == 0, 60, y.pump)
+            got = g('take(300) + eval(child.stdin.write(b"x") and child.stdout.readline())')
+            assert got == list(range(at, at + 600)), f'from line {at} they read {got[::100]}'
+        assert g('child.stdin.close() or child.wait()') == 0
 
 
 def last_offset(y: Yard) -> None:
@@ -508,8 +527,11 @@ def impatient_writer(y):
         g('os.open("f", os.O_RDONLY)')
         assert not opens(), 'the file is not lent'
         promises.wait_until('a later try succeeds', opens, 30, y.pump)
-        y.send(f'lend {g.p.pid} 0')
-        promises.wait_until('the setting holds', lambda: g('os.open("f", os.O_RDONLY)') and opens(), 30, y.pump)
+        g.lend(False)
+        os.unlink(f'{g.dir}/f')  # one that a writer has asked for is not lent for a while anyway
+        anew(f'{g.dir}/f', 'text')
+        g('os.open("f", os.O_RDONLY)')
+        assert opens(), 'the file is lent'
 
 
 def writer_tries_again(y: Yard) -> None:
@@ -658,7 +680,7 @@ def torn_reads(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    changes, two_flags, two_hosts, own_writes, positions, last_offset, by_a_copy, trips, between_children, large_preads, first_bytes,
+    changes, two_flags, two_hosts, own_writes, positions, beside_child, last_offset, by_a_copy, trips, between_children, large_preads, first_bytes,
     torn_reads, windows, footprint, lines, ring, window_faults,
     not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, over_its_vector, memfd,
     own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, closed_first, closed_before_more, in_vain, stopped_shepherd)}

@@ -12,6 +12,7 @@ import random
 import select
 import signal
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import promises
@@ -109,7 +110,9 @@ def times(y):
     """The time of a file that the writer has asked for is not ahead of its clock."""
     with guest(y) as g:
         g('globals().update(fd=os.open("log", os.O_WRONLY | os.O_CREAT))')
-        assert g('all(numbers(fd, 0, 50) and os.fstat(fd).st_mtime_ns <= time.time_ns() for _ in range(100))')
+        until = time.monotonic() + 2  # between two pings, the guest's clock falls behind home's
+        while time.monotonic() < until:
+            assert g('all(numbers(fd, 0, 5) and os.fstat(fd).st_mtime_ns <= time.time_ns() for _ in range(100))')
 
 
 def in_memory(y):
