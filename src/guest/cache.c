@@ -11,9 +11,10 @@
 #include "cache.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
+
+#include "../base/buf.h"
 
 #define ENTRIES_PER_SLOT 8
 #define RUN 32U /* blocks */
@@ -168,7 +169,7 @@ static void put_in_block(struct cache *c, struct entry *e, uint32_t from, const 
 		e->from = e->to = 0;
 		return;
 	}
-	memcpy(slot_bytes(c, e->slot) + from, bytes, n);
+	buf_copy(slot_bytes(c, e->slot) + from, bytes, n);
 	e->to = apart ? from + n : MAX(e->to, from + n);
 	e->from = apart ? from : MIN(e->from, from);
 }
@@ -219,6 +220,6 @@ void cache_get(const struct cache *c, struct cache_place p, uint8_t *to, size_t 
 		uint32_t from = p.at % CACHE_BLOCK;
 
 		part = MIN(n, CACHE_BLOCK - from);
-		memcpy(to, slot_bytes(c, entry_of(c, p)->slot) + from, part);
+		buf_copy(to, slot_bytes(c, entry_of(c, p)->slot) + from, part);
 	}
 }

@@ -6,7 +6,7 @@
  */
 #include "content.h"
 
-#include <string.h>
+#include "../base/buf.h"
 
 #define BEHIND (64U << 10) /* that much stays of what was read: line by line, some go back to where the line ended */
 #define AHEAD_FIRST (16U << 10)
@@ -101,7 +101,7 @@ void content_add(struct content *c, uint64_t at, const uint8_t *bytes, size_t n)
 	while (at <= c->end && c->end < least(at + n, c->asked)) {
 		struct iovec to = content_span(c, c->end, least(at + n, c->asked));
 
-		memcpy(to.iov_base, bytes + (c->end - at), to.iov_len);
+		buf_copy(to.iov_base, bytes + (c->end - at), to.iov_len);
 		c->end += to.iov_len;
 	}
 }

@@ -153,7 +153,7 @@ int compress_take_part(struct link *l, const uint8_t *body, size_t len)
 		return err_set(&l->error, -ENOMEM, "receiving: out of memory");
 	n = m.data.len;
 	if (!m.zstd)
-		memcpy(to, m.data.data, n);
+		buf_copy(to, m.data.data, n);
 	else if (ZSTD_isError(n = ZSTD_decompressDCtx(c->expander, to, PART, m.data.data, n)) || !n)
 		return err_set(&l->error, -EPROTO, "receiving: what came cannot be decompressed");
 	buf_commit(&c->frame, n);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Frames leave a link, as records of TLS; see link.h. */
 #include "inner.h"
+#include "tls.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -61,7 +62,7 @@ static int send_records(struct link *l, struct buf *from, size_t n, struct err *
 		/* Given more, OpenSSL would finish a record that had to wait and begin the next in one call. Then we
 		 * would know neither which record is the last, nor how much the other end may have. */
 		if (!l->writing)
-			l->writing = MIN(n, SSL3_RT_MAX_PLAIN_LENGTH);
+			l->writing = MIN(n, TLS_RECORD_BYTES);
 		link_forget_errors();
 		l->socket.more = n > l->writing;
 		r = SSL_write_ex(l->ssl, buf_head(from), l->writing, &done);

@@ -12,7 +12,7 @@
 #define PEM_MAX (64U << 10)
 /* Bytes that one recv(2) may bring: whole records, as OpenSSL makes another for the rest of one. It leaves the first
  * bytes of its buffer out, to align the content. More records would fall out of the CPU's caches. */
-#define FULL_RECORD (SSL3_RT_HEADER_LENGTH + SSL3_RT_MAX_PLAIN_LENGTH + 1 + EVP_GCM_TLS_TAG_LEN)
+#define FULL_RECORD (SSL3_RT_HEADER_LENGTH + TLS_RECORD_BYTES + 1 + EVP_GCM_TLS_TAG_LEN)
 #define READ_AHEAD (4 * FULL_RECORD + SSL3_ALIGN_PAYLOAD - SSL3_RT_HEADER_LENGTH)
 
 SSL_CTX *tls_ctx_new(void)

@@ -9,6 +9,10 @@
 #include <openssl/ssl.h>
 #include "link.h"
 
+/* That we put into one record. OpenSSL copies each to the same place. With whole pages, an unlucky place would make
+ * all those copies slow, not only one in 64: see buf_copy(). */
+#define TLS_RECORD_BYTES (SSL3_RT_MAX_PLAIN_LENGTH - 64)
+
 struct link_identity {
 	SSL_CTX *ctx;
 	char name[LINK_NAME_MAX + 1];

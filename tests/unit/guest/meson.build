@@ -5,6 +5,6 @@ test('guest-waits', executable('test_guest_waits', 'test_waits.c', '../../../src
   suite : 'unit', timeout : 30)
 test('guest-link', executable('test_guest_link', 'test_link.c', '../../../src/guest/link.c', '../../../src/guest/step.c',
   dependencies : [image_dep, syscalls_dep, cmocka_dep]), suite : 'unit', timeout : 30)
-test('guest-cache', executable('test_guest_cache', 'test_cache.c', '../../../src/guest/cache.c', dependencies : [cmocka_dep]), suite : 'unit', timeout : 30)
+test('guest-cache', executable('test_guest_cache', 'test_cache.c', '../../../src/guest/cache.c', dependencies : [base_dep, cmocka_dep]), suite : 'unit', timeout : 30)
 test('guest-streams', executable('test_guest_streams', 'test_streams.c', '../../../src/guest/streams.c', '../../../src/guest/pace.c',
   dependencies : [image_dep, syscalls_dep, cmocka_dep]), suite : 'unit', timeout : 30)
