@@ -19,7 +19,7 @@
 
 #include <assert.h>
 
-#define WORTH_IT 4 /* questions, for a first detour: that needs a look at the mappings */
+#define WORTH_IT 4 /* questions, for a table; its first detour needs a look at the mappings */
 
 static_assert(sizeof(struct action_entry) == 64 && offsetof(struct action_table, of) == 64 &&
 		  VDSO_STUB_SIZE == 0x2000 && sizeof(struct action_table) <= VDSO_SCRATCH_SIZE,

@@ -16,7 +16,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import promises
-from file_guest import FULL, anew, guest, in_place
+from file_guest import FULL, anew, guest
 from yard import Yard
 
 
