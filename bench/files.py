@@ -21,6 +21,7 @@ import time
 import measure
 import network
 from crowd import crowd
+from promises import descendants
 from yard import Yard
 
 PYTHON = '''
@@ -225,17 +226,12 @@ def fill(directory, mib, copies=60):
     os.chmod(directory, 0o755)  # for another user
 
 
-def family_of(pid: int) -> list[int]:
-    with open(f'/proc/{pid}/task/{pid}/children') as children:
-        return [pid, *(x for child in children.read().split() for x in family_of(int(child)))]
-
-
 def wait_until_open(p: subprocess.Popen[bytes], path: str) -> int:
     """Returns who has opened it: the process, or a descendant if it is a script or a listener."""
     deadline = time.monotonic() + 60
     while p.poll() is None and time.monotonic() < deadline:
         with contextlib.suppress(FileNotFoundError):
-            for pid in family_of(p.pid):
+            for pid in descendants([p.pid]):
                 if any(os.path.samefile(link, path) for link in os.scandir(f'/proc/{pid}/fd')):
                     return pid
         time.sleep(0.005)

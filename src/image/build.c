@@ -21,7 +21,6 @@
 #include "guards.h"
 #include "layout.h"
 #include "old_pages.h"
-#include "pages.h"
 #include "rejoin.h"
 #include "x86_64/vdso.h"
 

@@ -20,7 +20,6 @@
 
 #define AGAIN_NS (10 * NSEC_PER_SEC)
 #define LOOK_NS (4 * NSEC_PER_SEC)
-#define JUST_NS (500 * NSEC_PER_MSEC) /* figures come in quick succession when a guest begins or ends */
 #define GREW_NS (600 * NSEC_PER_SEC) /* at home, for who had more memory than it may */
 
 /* ---- processors -------------------------------------------------------------------------------------------------- */
@@ -158,8 +157,6 @@ void job_limits_look(struct tracked *t)
 	struct node *n = t->node;
 	struct err e = {0};
 
-	if (!t->job.memory_group && clock_mono_ns() - t->job_looked_ns < JUST_NS)
-		return;
 	job_find(&t->job, n->name, t->pid);
 	t->job_looked_ns = clock_mono_ns();
 	if (!t->shepherd || !t->job.memory_group || memory_away(t, false) <= t->job.memory ||

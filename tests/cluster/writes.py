@@ -112,7 +112,7 @@ def times(y):
         g('globals().update(fd=os.open("log", os.O_WRONLY | os.O_CREAT))')
         until = time.monotonic() + 2  # between two pings, the guest's clock falls behind home's
         while time.monotonic() < until:
-            assert g('all(numbers(fd, 0, 5) and os.fstat(fd).st_mtime_ns <= time.time_ns() for _ in range(100))')
+            assert g('all(numbers(fd, 0, 50) and os.fstat(fd).st_mtime_ns <= time.time_ns() for _ in range(100))')
 
 
 def in_memory(y):
