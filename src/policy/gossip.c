@@ -442,11 +442,10 @@ static void tell(struct policy *p, struct policy_actions *ret)
  * busiest ones, which have something to send, hear it at once; where none is busy, nobody. */
 void gossip_freed(struct policy *p, struct policy_actions *ret)
 {
-	uint32_t half = p->self.cpus_milli < 1000 ? p->self.cpus_milli / 2 : 500;
 	uint32_t busiest[FREED_TOLD], n = 0, k, i, from;
 	uint32_t looks = p->n_alive < LOOK_MAX ? p->n_alive : LOOK_MAX;
 
-	if (p->export_q / SCALE + load_promised(p) + half > p->self.cpus_milli ||
+	if (!load_leaves_room(p, p->export_q / SCALE + load_promised(p)) ||
 	    p->self.state & (POLICY_BLOCK | POLICY_LEAVING) || p->now < p->told_free + interval(p) || !looks)
 		return;
 	from = draw_below(p, p->n_alive);

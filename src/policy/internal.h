@@ -158,7 +158,9 @@ struct policy {
 	uint64_t local_q, export_q; /* runnable milli * SCALE */
 	uint64_t raw_last; /* runnable milli of the last sample; never below the local view */
 	uint64_t placed_gone; /* of it, what was placed and has left or ended since */
-	uint64_t recent_q[LULL]; /* the last samples, like the two views */
+	struct recent {
+		uint64_t q, left_q; /* like the two views: all of it, and what has moved away since */
+	} recent[LULL]; /* the last samples */
 	uint32_t samples;
 	uint64_t age_needed_ms; /* CPU time that a process must have used; follows raw_last */
 	uint32_t own_one;
@@ -275,6 +277,8 @@ enum policy_why proc_check(const struct policy *p, const struct proc *pr, uint64
 /* A process that was there to stay has ended: that is no lull, and its part of the exported load does not wait to fade.
  * After a short one another follows often. */
 void load_ended(struct policy *p, const struct proc *pr);
+void load_left(struct policy *p, const struct proc *pr);
+bool load_leaves_room(const struct policy *p, uint64_t raw_milli); /* half a CPU, or half of less than one */
 void load_sample(struct policy *p, const struct policy_sample *s);
 void load_publish(struct policy *p); /* own entry from the state */
 uint64_t load_promised(const struct policy *p); /* demand milli of in[] and of placements here */
@@ -298,11 +302,13 @@ void moves_expire(struct policy *p);
 void moves_seen_fresh(struct policy *p, uint32_t slot); /* an entry of the node came in */
 void moves_sampled(struct policy *p, uint64_t from_ns); /* a sample came in that began then */
 uint64_t moves_in_sample(const struct policy *p); /* what the last one has of those that leave or have left */
+uint64_t moves_left_in_sample(const struct policy *p); /* of this node's own that have left; a guest is in none */
 uint64_t moves_freed(struct policy *p); /* bytes of those that have left since the last time; they are here no more */
 bool moves_have_room(const struct policy *p); /* for more, with a reserve for orders and placements */
 uint32_t moves_allowed(const struct policy *p, const struct here *here);
 
 /* admit.c */
+int64_t admit_room(const struct policy *p, bool returning);
 uint64_t admit_promised(const struct policy *p); /* bytes that guests will take that have not come */
 uint64_t admit_arrived(const struct policy *p); /* of those that came since the last sample began */
 int admit_offer(struct policy *p, const struct policy_offer *o, struct policy_actions *ret);

@@ -86,33 +86,57 @@ bool memory_short(struct policy *p, uint64_t rss)
 
 /* The exported view falls slowly, so that a short lull attracts nothing. By that alone a node that has become free
  * would seem busy for 20 s after a load of 6 and for 40 s after one of 60, and its neighbours would keep what it could
- * take. */
-static void export_sample(struct policy *p, uint64_t raw_q)
+ * take. What has moved away counts on, lest it be sent straight back, but not while that would hide a free CPU. */
+static void export_limit(struct policy *p)
 {
-	uint64_t most = 0;
-	unsigned i;
+	uint64_t most = 0, stayed = 0;
 
-	p->recent_q[p->samples++ % LULL] = raw_q;
-	for (i = 0; i < LULL; i++)
-		most = p->recent_q[i] > most ? p->recent_q[i] : most;
-	p->export_q = policy_decay_export(p->export_q, raw_q);
+	for (const struct recent *r = p->recent; r < p->recent + LULL; r++) {
+		most = r->q > most ? r->q : most;
+		stayed = r->q > r->left_q + stayed ? r->q - r->left_q : stayed;
+	}
+	if (load_leaves_room(p, stayed / SCALE))
+		most = stayed;
 	if (p->export_q > most)
 		p->export_q = most;
+}
+
+static void export_sample(struct policy *p, uint64_t raw_q)
+{
+	p->recent[p->samples++ % LULL] = (struct recent){raw_q, moves_left_in_sample(p) * SCALE};
+	p->export_q = policy_decay_export(p->export_q, raw_q);
+	export_limit(p);
+}
+
+static uint64_t demand_q(const struct proc *pr)
+{
+	return (uint64_t)(pr->demand_sampled > pr->last.demand_milli ? pr->demand_sampled : pr->last.demand_milli) *
+	       SCALE;
 }
 
 /* A young process of this node may be one of many, of which the next is about to begin. Guests are announced. */
 void load_ended(struct policy *p, const struct proc *pr)
 {
-	uint64_t q = (uint64_t)(pr->demand_sampled > pr->last.demand_milli ? pr->demand_sampled
-									   : pr->last.demand_milli) *
-		     SCALE;
-	unsigned i;
+	uint64_t q = demand_q(pr);
 
 	if (!pr->home_hash && pr->last.cpu_age_us / 1000 < p->age_needed_ms)
 		return;
-	for (i = 0; i < LULL; i++)
-		p->recent_q[i] -= p->recent_q[i] < q ? p->recent_q[i] : q;
+	for (struct recent *r = p->recent; r < p->recent + LULL; r++)
+		r->q -= r->q < q ? r->q : q;
 	p->export_q -= p->export_q < q ? p->export_q : q;
+	export_limit(p);
+}
+
+void load_left(struct policy *p, const struct proc *pr)
+{
+	for (struct recent *r = p->recent; r < p->recent + LULL; r++)
+		r->left_q += demand_q(pr);
+	export_limit(p);
+}
+
+bool load_leaves_room(const struct policy *p, uint64_t raw_milli)
+{
+	return raw_milli + (p->self.cpus_milli < 1000 ? p->self.cpus_milli / 2 : 500) <= p->self.cpus_milli;
 }
 
 void load_sample(struct policy *p, const struct policy_sample *s)
@@ -121,13 +145,13 @@ void load_sample(struct policy *p, const struct policy_sample *s)
 	uint64_t began = p->now > s->dt_ns ? p->now - s->dt_ns : 0;
 
 	p->local_q = policy_decay_local(p->local_q, raw * SCALE);
-	export_sample(p, raw * SCALE);
 	memory_sample(p, s);
 	p->raw_last = raw;
 	p->placed_gone = 0;
 	proc_ages(p);
 	p->sampled = true;
 	moves_sampled(p, began);
+	export_sample(p, raw * SCALE);
 	admit_sampled(p, began);
 	load_publish(p);
 }
@@ -162,7 +186,7 @@ uint32_t load_for_new(const struct policy *p)
 {
 	uint64_t gone = moves_in_sample(p) + p->placed_gone;
 	uint64_t raw = p->raw_last > gone ? p->raw_last - gone : 0, promised = load_promised(p);
-	uint64_t before = p->samples > 1 ? p->recent_q[(p->samples - 2) % LULL] / SCALE : 0;
+	uint64_t before = p->samples > 1 ? p->recent[(p->samples - 2) % LULL].q / SCALE : 0;
 
 	if (promised && before < raw)
 		raw = before;

@@ -211,9 +211,10 @@ int move_done(struct policy *p, const struct policy_move *m)
 		if (slot != NONE)
 			p->hot[slot].backoff_level = 0;
 		proc_left(p, &m->id);
-		if (pr)
-			(void)proc_gone(p, &m->id);
-		return 0;
+		if (!pr)
+			return 0;
+		load_left(p, pr);
+		return proc_gone(p, &m->id);
 	}
 	if (!m->target_fault) /* else it may never have promised one */
 		out_withdraw(p, o);
@@ -272,6 +273,15 @@ uint64_t moves_in_sample(const struct policy *p)
 
 	for (const struct out *o = p->out; o < p->out + OUT_MAX; o++)
 		sum += o->here ? o->sampled_milli : 0;
+	return sum;
+}
+
+uint64_t moves_left_in_sample(const struct policy *p)
+{
+	uint64_t sum = 0;
+
+	for (const struct out *o = p->out; o < p->out + OUT_MAX; o++)
+		sum += o->kind == OUT_DONE && o->here && !o->id.home[0] ? o->sampled_milli : 0;
 	return sum;
 }
 

@@ -358,6 +358,30 @@ static void a_free_cpu_is_told_and_taken_at_once(void **state)
 	cluster_free(c);
 }
 
+/* One of its two has just left when the other ends. */
+static void what_has_left_hides_no_free_cpu(void **state)
+{
+	for (unsigned sampled = 0; sampled < 2; sampled++) {
+		struct cluster *c = equal_nodes(2);
+		struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE};
+		const struct policy_node *own;
+		unsigned stays;
+
+		start(c, 0, 2);
+		while (!cluster_at(c, 1))
+			cluster_run(c, 100);
+		cluster_run(c, sampled * 1000);
+		assert_int_equal(policy_window(c->node[0].policy, c->now, &own, 1), 1);
+		assert_in_range(own->export_milli, 1500, 2000); /* nothing is to come straight back */
+		stays = c->proc[0].node;
+		ev.id = cluster_id(c, stays, 0);
+		cluster_event(c, 0, &ev);
+		assert_int_equal(policy_window(c->node[0].policy, c->now, &own, 1), 1);
+		assert_in_range(own->export_milli, 0, 50);
+		cluster_free(c);
+	}
+}
+
 static void no_ping_pong_under_changing_load(void **state)
 {
 	struct cluster *c = equal_nodes(4);
@@ -502,6 +526,7 @@ int main(void)
 	    cmocka_unit_test(the_end_of_processes_is_noticed),
 	    cmocka_unit_test(a_node_that_has_become_free_is_used_soon),
 	    cmocka_unit_test(a_free_cpu_is_told_and_taken_at_once),
+	    cmocka_unit_test(what_has_left_hides_no_free_cpu),
 	    cmocka_unit_test(no_ping_pong_under_changing_load),
 	    cmocka_unit_test(a_refusing_target_is_left_alone),
 	    cmocka_unit_test(a_mad_neighbour_is_not_flooded),
