@@ -41,6 +41,7 @@ void away_sums_add(struct away_sums *sums, const struct away_sums *more)
 {
 	sums->trips += more->trips;
 	sums->calls += more->calls;
+	sums->bytes += more->bytes;
 	sums->cpu_us += more->cpu_us;
 	sums->seconds += more->seconds;
 }
@@ -63,6 +64,7 @@ static void note_work(struct tracked *t, const struct away_sums *second)
 
 	away_sums_add(stay, second);
 	t->calls_away = rate_of(stay->trips, stay->cpu_us);
+	t->bytes_per_s = MIN(rate_of(stay->bytes, stay->cpu_us), rate_of(second->bytes, second->cpu_us));
 	t->calls_away_ns = clock_mono_ns();
 	t->calls_away_age_us = tracked_age_us(t);
 }
@@ -92,6 +94,7 @@ static void note_second(struct tracked *t)
 	uint64_t forwarded = growth(was.calls, h->told.calls);
 	/* Kept calls on files are among the forwarded ones already, at that rate. */
 	struct away_sums second = {.calls = MAX(forwarded, growth(was.kept, h->told.kept) / SERVED_PER_TRIP),
+				   .bytes = growth(was.bytes, h->told.bytes),
 				   .cpu_us = growth(was.cpu_us, h->told.cpu_us),
 				   .seconds = 1};
 	uint64_t lost = par->call_us ? growth(was.cost_us, h->told.cost_us) / par->call_us : 0, rate;
@@ -180,6 +183,12 @@ bool call_rate_cost_more(const struct tracked *t)
 	       (habits_trips(t->node->habits, &t->program, tracked_age_us(t), &trips) && trips > break_even(t));
 }
 
+uint64_t call_rate_bytes(const struct policy_io *before, const struct policy_io *now, uint64_t cpu_us)
+{
+	return rate_of(growth(before->read_bytes, now->read_bytes) + growth(before->written_bytes, now->written_bytes),
+		       cpu_us);
+}
+
 uint64_t call_rate_since(const struct node *n, const struct policy_io *before, const struct policy_io *now)
 {
 	struct policy_io io = *now;
@@ -264,8 +273,10 @@ static void note_io(struct node *n, int64_t pid, const struct policy_io *io)
 		return;
 	cpu_us = t->io_asked_us - t->io_cpu_us;
 	/* One that was away begins anew; of a new one all is known. */
-	if (t->io_cpu_us || !t->moves)
+	if (t->io_cpu_us || !t->moves) {
 		t->calls_home = call_rate_since(n, &t->io, io) * 1000000 / cpu_us;
+		t->bytes_per_s = call_rate_bytes(&t->io, io, cpu_us);
+	}
 	t->io = *io;
 	t->io_cpu_us = t->io_asked_us;
 }

@@ -15,12 +15,13 @@ struct tracked;
 struct away_sums {
 	uint64_t calls; /* as so many trips they count, also those that the host has answered */
 	uint64_t trips; /* the forwarded calls, or the time that calls and waits have taken if that is more */
+	uint64_t bytes; /* between the two nodes, either way */
 	uint64_t cpu_us, seconds;
 };
 
 /* What a shepherd has counted for its process until ns; 0: it has told nothing yet. */
 struct away_totals {
-	uint64_t ns, cpu_us, calls;
+	uint64_t ns, cpu_us, calls, bytes;
 	uint64_t kept; /* calls that its hosts have answered */
 	uint64_t cost_us; /* what the calls have taken from the guest (SERVED) */
 };
@@ -41,6 +42,7 @@ void call_rate_ask_one(struct tracked *t); /* out of turn */
 void call_rate_told(struct node *n, struct wire_list processes); /* the answer of version 0.1.0 */
 void call_rate_told_io(struct node *n, struct wire_list processes); /* that of newer ones */
 bool call_rate_cost_more(const struct tracked *t); /* away, than it computes, as far as it is remembered of this age */
+uint64_t call_rate_bytes(const struct policy_io *before, const struct policy_io *now, uint64_t cpu_us); /* a second */
 uint64_t call_rate_since(const struct node *n, const struct policy_io *before, const struct policy_io *now); /* trips */
 
 #endif

@@ -375,8 +375,12 @@ static uint64_t kept_calls(const struct helper *h)
 static void on_status(struct helper *h, const struct wire_helper_status *m)
 {
 	uint64_t now = clock_mono_ns(), dt = now - h->figures_ns;
-	const struct away_totals totals = {
-	    .ns = now, .cpu_us = m->cpu_us, .calls = m->calls, .cost_us = h->cost_us, .kept = kept_calls(h)};
+	const struct away_totals totals = {.ns = now,
+					   .cpu_us = m->cpu_us,
+					   .calls = m->calls,
+					   .bytes = m->bytes_in + m->bytes_out,
+					   .cost_us = h->cost_us,
+					   .kept = kept_calls(h)};
 	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
 
 	if (t && !h->figures_ns && h->state == HELPER_AWAY) /* it has used all that before this daemon began */

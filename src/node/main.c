@@ -34,6 +34,7 @@
 #include "drain.h"
 #include "evict.h"
 #include "exec.h"
+#include "exchange.h"
 #include "guest_memory.h"
 #include "helpers.h"
 #include "interface.h"
@@ -165,6 +166,7 @@ static void on_second(void *arg)
 	drain_second(n);
 	job_limits_second(n);
 	policy_second(n, dt);
+	exchange_second(n);
 	guest_memory_second(n);
 	peers_step(n);
 	absent_second(n);

@@ -142,6 +142,8 @@ static const struct {
     [MOVE_BALANCE] = {REASON_BALANCED, "it is faster there"},
     [MOVE_MUST] = {REASON_EVICTED, "a node was drained or needed the room"},
     [MOVE_DATA] = {REASON_DATA, "most of what it reads lies there"},
+    [MOVE_STAND_IN] = {REASON_BALANCED, "it changes places with a process that reads or writes much"},
+    [MOVE_STREAMS] = {REASON_BALANCED, "it reads or writes much, and another process has taken its place"},
     [MOVE_GREW] = {REASON_JOB_MEMORY, "its job has more memory than it may have"},
 };
 

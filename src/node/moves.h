@@ -33,6 +33,8 @@ enum move_cause {
 	MOVE_BALANCE, /* by the policy, for the sake of speed: refused where it would not pay */
 	MOVE_MUST, /* by the policy, for want of memory or because a node is to be emptied */
 	MOVE_DATA, /* to the node whose files it reads */
+	MOVE_STAND_IN, /* to the host of a process that streams, which then comes home */
+	MOVE_STREAMS, /* home, after its stand-in has left */
 	MOVE_GREW, /* home, as its job may have no more memory */
 };
 

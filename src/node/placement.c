@@ -289,8 +289,10 @@ void placement_counted(struct tracked *t, const struct policy_io *io)
 	trips = call_rate_since(t->node, &look->io, io);
 	look->calls_bound = trips * us * 1000 > CALLS_COST * ns;
 	/* The policy judges it at its first sample, before the launcher has answered the question of that second. */
-	if (!t->io_cpu_us)
+	if (!t->io_cpu_us) {
 		t->calls_home = look->calls_bound ? trips * NSEC_PER_SEC / ns : 0;
+		t->bytes_per_s = call_rate_bytes(&look->io, io, ns / NSEC_PER_USEC);
+	}
 	/* A compiler never stops growing. Of a program that is known to last, it is enough that it reads no more,
 	 * unless that is likely to be a pause between two modules. */
 	if (look->counted_ns && io->reads == look->io.reads && tracked_known(t) && begin_is_worth_it(t) &&

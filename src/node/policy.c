@@ -224,15 +224,19 @@ static void back_off(struct tracked *t, const struct err *e)
 	t->confined = reason_kind(e->reason) == REASON_KIND_confine ? e->reason : 0;
 }
 
-static void auto_done(struct node *n, void *arg, const struct move_result *r)
+void policy_note_result(struct tracked *t, const struct move_result *r)
 {
-	struct auto_move *am = arg;
-	struct tracked *t = tracked_find(n, (pid_t)am->id.pid);
-
 	if (t && r->err.code && !r->target_fault)
 		back_off(t, &r->err);
 	else if (t && !r->err.code)
 		t->failures = 0;
+}
+
+static void auto_done(struct node *n, void *arg, const struct move_result *r)
+{
+	struct auto_move *am = arg;
+
+	policy_note_result(tracked_find(n, (pid_t)am->id.pid), r);
 	move_done_event(n, &am->id, am->to, r, r->err.reason);
 	free(am);
 }
@@ -394,6 +398,7 @@ static void process_event(struct node *n, struct tracked *t, void *arg)
 	if (t->confined && ev.now_ns >= t->not_before_ns)
 		t->confined = 0;
 	ev.process.flags = POLICY_PROC_FAMILY | treat_flag(t->treat) | (start_goes_on(t) ? POLICY_PROC_STARTING : 0) |
+			   (policy_streams(policy_params(n->policy), t->bytes_per_s) ? POLICY_PROC_STREAMS : 0) |
 			   (t->move || ev.now_ns < t->not_before_ns ? POLICY_PROC_BUSY : 0);
 	ev.process.confined = t->confined ? t->confined : admission_keeps(n, t->comm) ? REASON_PROGRAM : REASON_NONE;
 	ev.process.cpu_milli = p->cpu_milli;

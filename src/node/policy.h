@@ -10,6 +10,7 @@
 #include "wire/wire.h"
 #include "config.h"
 
+struct move_result;
 struct node;
 struct tracked;
 
@@ -25,6 +26,8 @@ struct policy_verdict {
 };
 int policy_event(struct node *n, struct policy_event *ev, struct policy_verdict *ret);
 bool policy_means_misfit(unsigned reason); /* of a node: its Linux, its Godwit or its CPUs */
+/* Of an automatic move. After a failure, the process (or NULL) is left alone for a while. */
+void policy_note_result(struct tracked *t, const struct move_result *r);
 void policy_move_done(struct node *n, const struct policy_move *m); /* MOVE_DONE, and MISFIT or BARRED by its reason */
 /* The freshest entries, as policy_window() gives them. */
 unsigned policy_freshest(struct node *n, const struct policy_node **window, unsigned max);

@@ -366,7 +366,7 @@ void tracked_other_program(struct tracked *t)
 	tracked_read_user(t);
 	(void)tracked_look(t, t->looked_us);
 	usage_clear(&t->usage);
-	t->calls_away_ns = t->calls_home = 0;
+	t->calls_away_ns = t->calls_home = t->bytes_per_s = 0;
 }
 
 /* Another name is another program, unless the process has only given itself a name. What it does at home is not

@@ -61,6 +61,8 @@ struct tracked {
 	struct start start;
 	bool balanced; /* it is where it is by the policy's choice */
 	uint64_t calls_home; /* that it would forward, by what it reads and writes at home */
+	uint64_t bytes_per_s; /* that it has read and written lately, in a second of CPU time */
+	pid_t stand_in; /* is on its way to this one's host (exchange.c); 0: none */
 	struct policy_io io; /* that in all, */
 	uint64_t io_cpu_us; /* and its CPU time then */
 	uint64_t io_asked_us; /* its CPU time when the question was asked */

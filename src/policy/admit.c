@@ -43,7 +43,7 @@ uint64_t admit_arrived(const struct policy *p)
 }
 
 /* Bytes beyond the reserve and what was promised. A process that has just come home may be in no sample yet. */
-static int64_t room_here(const struct policy *p, bool returning)
+int64_t admit_room(const struct policy *p, bool returning)
 {
 	return (int64_t)p->mem_now - (int64_t)(p->self.mem_total / 100 * p->par.reserve_percent) -
 	       (int64_t)admit_promised(p) - (returning ? (int64_t)admit_arrived(p) : 0);
@@ -73,7 +73,7 @@ uint32_t policy_offer_load(const struct policy *p)
 
 static enum policy_why offer_check(struct policy *p, const struct policy_offer *o, int64_t *value, int64_t *threshold)
 {
-	int64_t room = room_here(p, o->returning);
+	int64_t room = admit_room(p, o->returning);
 
 	*value = *threshold = 0;
 	if (!o->features_ok)

@@ -134,9 +134,11 @@ static uint64_t age_counted(const struct policy *p, const struct proc *pr)
 	return pr->last.cpu_age_us < horizon ? pr->last.cpu_age_us : horizon;
 }
 
-/* Saved time counts for as much as the process wants of a CPU. */
+/* Saved time counts for as much as the process wants of a CPU. One that streams goes last (exchange.c). */
 static int64_t score(const struct proc *pr, int64_t saved_us)
 {
+	if (pr->last.flags & POLICY_PROC_STREAMS)
+		return saved_us / 1000;
 	return saved_us / 1000 * (int64_t)(pr->last.demand_milli < 1000 ? pr->last.demand_milli : 1000);
 }
 

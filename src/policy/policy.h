@@ -103,6 +103,7 @@ enum policy_process_flag {
 	POLICY_PROC_IO = 16, /* its place is at home, unless memory is short there */
 	POLICY_PROC_STARTING = 32, /* the same for now: its program is known to make many calls at this age */
 	POLICY_PROC_CHOSEN = 64, /* a guest that a policy has sent here for its speed, not a person or a shortage */
+	POLICY_PROC_STREAMS = 128, /* at home: policy_streams(), so others leave first */
 };
 
 /* What the daemon measured of one process that runs on this node, over the last second. */
@@ -427,6 +428,21 @@ struct policy_reads {
 /* Would it have saved more on that node, `to`, than a move there from `at` costs? It is expected to go on for as long.
  */
 bool policy_drawn(const struct policy *p, const char *at, const char *to, const struct policy_reads *r);
+
+/* Would it burden two nodes to carry what a process reads and writes in a second of its CPU time? */
+bool policy_streams(const struct policy_params *par, uint64_t bytes_per_s);
+
+/* A process of this home on a host. */
+struct policy_away {
+	const char *host;
+	uint64_t bytes_per_s; /* of its CPU time, carried either way */
+	uint64_t expected_us; /* CPU time that it will need yet */
+	uint64_t rss;
+	uint32_t cpu_milli;
+};
+
+/* True: it pays to send *ret to that host, and to bring that process home instead. */
+bool policy_stand_in(const struct policy *p, const struct policy_away *a, struct policy_id *ret);
 
 /* ---- formulas, for tests, the simulator and documents ---------------------------------------------------- */
 
