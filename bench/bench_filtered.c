@@ -6,6 +6,8 @@
  *   bench-filtered ask COMMAND...     calls on files go to a listener on the same processor, which lets them go on
  *   bench-filtered echo COMMAND...    as allow, but open, unlink and close go to that listener. For the first two it
  *                                     waits for an echo over a link, as only home can give a number or change a name
+ *   bench-filtered masks COMMAND...   as echo, and a call that may unblock signals waits for one, too. A direct file
+ * may have told the guest that a signal waits at home, and that call must deliver it
  */
 #include <errno.h>
 #include <linux/filter.h>
@@ -36,6 +38,17 @@ static struct sock_filter asks[] = {
     ASK(SYS_fcntl), ASK(SYS_getdents64), ALLOW};
 static struct sock_filter names[] = {
     LOAD(nr), ASK(SYS_openat), ASK(SYS_unlink), ASK(SYS_unlinkat), ASK(SYS_close), LOAD(args[0]), ALLOW};
+static struct sock_filter masks[] = {LOAD(nr),
+				     ASK(SYS_openat),
+				     ASK(SYS_unlink),
+				     ASK(SYS_unlinkat),
+				     ASK(SYS_close),
+				     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_rt_sigprocmask, 0, 3),
+				     LOAD(args[0]),
+				     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SIG_BLOCK, 1, 0),
+				     BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
+				     LOAD(args[0]),
+				     ALLOW};
 
 static int install_filter(struct sock_filter *code, size_t bytes, unsigned flags)
 {
@@ -109,8 +122,10 @@ int main(int argc, char **argv)
 		r = listen_to_child(asks, sizeof(asks), NULL);
 	} else if (strcmp(how, "echo") == 0) {
 		r = listen_to_child(names, sizeof(names), start_echo());
+	} else if (strcmp(how, "masks") == 0) {
+		r = listen_to_child(masks, sizeof(masks), start_echo());
 	} else {
-		(void)fprintf(stderr, "usage: bench-filtered allow|ask|echo COMMAND...\n");
+		(void)fprintf(stderr, "usage: bench-filtered allow|ask|echo|masks COMMAND...\n");
 		return 2;
 	}
 	if (r == 0)

@@ -154,7 +154,8 @@ for line in sys.stdin:
     sys.stdout.write(line.upper())
 '''
 # At home, by these modes of bench-filtered: no direct file can be faster.
-FLOORS = {'under a filter that allows all': 'allow', 'with a TLS echo for each open and unlink as well': 'echo'}
+FLOORS = {'under a filter that allows all': 'allow', 'with a TLS echo for each open and unlink as well': 'echo',
+          'and one for each unblocking of signals': 'masks'}
 # name: (argv, goal)
 PROGRAMS = {
     'gawk': (['gawk', '{n += NF} END {print n}', 'go', 'text'], 1.1),

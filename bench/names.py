@@ -50,7 +50,8 @@ c, fd = ctypes.CDLL(None), os.open('large.c', os.O_RDONLY)
 print(sum(c.mmap(None, 4096, 1, 2, fd, 0) != -1 for _ in range(int(open('go').read()))))'''
 
 Program = tuple[list[str], str, float | None]  # what is run, what it is told, and the goal
-ASKED = 'with a listener that does nothing'  # at home: no agent can be faster
+# At home, by these modes of bench-filtered: no agent can be faster, and no host that leaves names to home.
+FLOORS = {'with a listener that does nothing': 'ask', 'with a TLS echo for each open': 'echo'}
 
 
 def programs(tree: str) -> dict[str, Program]:
@@ -95,8 +96,8 @@ def trips_of(yard: Yard, pid: int) -> dict[str, int]:
 def once(yard: Yard, directory: str, program: Program, host: str | None) -> tuple[float, int, dict[str, int]]:
     """(seconds, a hash of what it printed, trips by call)"""
     argv, line, _ = program
-    if host == ASKED:
-        argv, host = [measure.program('bench-filtered'), 'ask', *argv], None
+    if host in FLOORS:
+        argv, host = [measure.program('bench-filtered'), FLOORS[host], *argv], None
     with tempfile.TemporaryFile() as out:
         p = subprocess.Popen(argv, cwd=directory, stdout=out, env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
         ended = os.pidfd_open(p.pid)  # wait() with a time limit looks only now and then
@@ -121,15 +122,18 @@ def once(yard: Yard, directory: str, program: Program, host: str | None) -> tupl
 
 def bench() -> None:
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], tree=('/usr/include', 'what tar, find, grep and wc go through'),
-                          programs=('', 'names, with commas between; none: all'), **network.OPTIONS)
+                          programs=('', 'names, with commas between; none: all'), direct=(0, '1: the host opens the files itself'),
+                          **network.OPTIONS)
     results = measure.Results(a.out)
     with tempfile.TemporaryDirectory() as directory, network.network(a.mbit, a.us):
         fill(directory)
         yard = Yard()
+        if a.direct:
+            yard.send('direct yes')
         try:
             for name, program in measure.chosen(programs(os.path.abspath(a.tree)), a.programs, ',').items():
                 expected = once(yard, directory, program, None)[1]  # and all is in home's memory from now on
-                times: dict[str | None, list[float]] = {None: [], 'n2': [], ASKED: []}
+                times: dict[str | None, list[float]] = {where: [] for where in (None, 'n2', *FLOORS)}
                 trips = []
                 for _, host in measure.turns(a.rounds, list(times)):
                     took, said, made = once(yard, directory, program, host)
@@ -137,8 +141,10 @@ def bench() -> None:
                         raise measure.Failed(f'{name} prints something else {"on a host" if host == "n2" else "the second time"}')
                     times[host].append(took)
                     trips += [made] if host == 'n2' else []
-                results.row(f'{name}: on a host / at home', measure.ratios(times['n2'], times[None]), target=program[2])
-                results.row(f'{name}: {ASKED} / at home', measure.ratios(times[ASKED], times[None]))
+                results.row(f'{name}: on a host{", direct" if a.direct else ""} / at home', measure.ratios(times['n2'], times[None]),
+                            target=1.05 if a.direct and program[2] else program[2])
+                for floor in FLOORS:
+                    results.row(f'{name}: {floor} / at home', measure.ratios(times[floor], times[None]))
                 results.row(f'{name}, at home', times[None], 's')
                 results.row(f'{name}: trips', [sum(made.values()) for made in trips])
                 most = sorted(((statistics.median(made.get(call, 0) for made in trips), call) for call in trips[0]), reverse=True)
