@@ -50,7 +50,7 @@ c, fd = ctypes.CDLL(None), os.open('large.c', os.O_RDONLY)
 print(sum(c.mmap(None, 4096, 1, 2, fd, 0) != -1 for _ in range(int(open('go').read()))))'''
 
 Program = tuple[list[str], str, float | None]  # what is run, what it is told, and the goal
-# At home, by these modes of bench-filtered: no agent can be faster, and no host that leaves names to home.
+# At home, by these modes of bench-filtered: no agent can be faster, and no host that makes a trip for each open.
 FLOORS = {'with a listener that does nothing': 'ask', 'with a TLS echo for each open': 'echo'}
 
 
@@ -78,12 +78,12 @@ def programs(tree: str) -> dict[str, Program]:
     }
 
 
-def fill(directory: str) -> None:
+def fill(directory: str, functions: int) -> None:
     headers = '#define _GNU_SOURCE\n' + ''.join(f'#include <{name}.h>\n' for name in HEADERS.split())
     with open(f'{directory}/headers.c', 'w') as f:
         f.write(headers)
     with open(f'{directory}/large.c', 'w') as f:
-        f.write(headers + ''.join(FUNCTION.format(i) for i in range(2, 302)))
+        f.write(headers + ''.join(FUNCTION.format(i + 2) for i in range(functions)))
     os.mkfifo(f'{directory}/go')
 
 
@@ -123,10 +123,10 @@ def once(yard: Yard, directory: str, program: Program, host: str | None) -> tupl
 def bench() -> None:
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], tree=('/usr/include', 'what tar, find, grep and wc go through'),
                           programs=('', 'names, with commas between; none: all'), direct=(0, '1: the host opens the files itself'),
-                          **network.OPTIONS)
+                          functions=(300, 'in the file for cc1, of six lines each'), **network.OPTIONS)
     results = measure.Results(a.out)
     with tempfile.TemporaryDirectory() as directory, network.network(a.mbit, a.us):
-        fill(directory)
+        fill(directory, a.functions)
         yard = Yard()
         if a.direct:
             yard.send('direct yes')
