@@ -53,7 +53,7 @@ static void weigh(struct node *n, struct tracked *t, void *arg)
 				 .rss = t->shepherd->rss,
 				 .cpu_milli = t->shepherd->cpu_milli};
 	other = policy_stand_in(n->policy, &a, &id) ? tracked_find(n, (pid_t)id.pid) : NULL;
-	if (!other || other->move)
+	if (!other || other->move || other->host[0])
 		return;
 	if (move_start(n, other, t->host, false, MOVE_STAND_IN, stand_in_left, (void *)(intptr_t)t->pid, &r.err))
 		t->stand_in = other->pid;
