@@ -6,8 +6,8 @@
  *   bench-filtered ask COMMAND...     calls on files go to a listener on the same processor, which lets them go on
  *   bench-filtered echo COMMAND...    as allow, but open, unlink and close go to that listener. For the first two it
  *                                     waits for an echo over a link, as only home can give a number or change a name
- *   bench-filtered masks COMMAND...   as echo, and a call that may unblock signals waits for one, too. A direct file
- * may have told the guest that a signal waits at home, and that call must deliver it
+ *   bench-filtered masks COMMAND...   as echo, and a call that may unblock signals waits for one, too: a direct
+ *                                     file may have told the guest of a signal that this call must deliver
  */
 #include <errno.h>
 #include <linux/filter.h>
