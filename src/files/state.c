@@ -175,12 +175,11 @@ static fuse_req_t waited(struct text *t)
 	return req;
 }
 
-/* Asks as the user of the request, which waits. 0 or an errno. */
+/* Asks as the user who has opened it: a set-user-ID program may be handed the descriptor. req waits. 0 or an errno. */
 static int ask_for(struct text *t, fuse_req_t req, const char *method, json_t *params, unsigned seconds, ask_fn fn)
 {
 	struct err e = {0};
 
-	t->uid = fuse_req_ctx(req)->uid;
 	t->ask = ask_daemon(t->state->loop, t->state->run, t->uid, method, params, seconds, fn, t, &e);
 	if (!t->ask)
 		return errno_of(&e);
@@ -189,14 +188,15 @@ static int ask_for(struct text *t, fuse_req_t req, const char *method, json_t *p
 	return 0;
 }
 
-static struct text *text_new(struct state *s, fuse_ino_t ino)
+static struct text *text_new(fuse_req_t req, fuse_ino_t ino)
 {
+	struct state *s = fuse_req_userdata(req);
 	struct text *t = calloc(1, sizeof(*t));
 	struct proc_stat ps = {0};
 
 	if (!t)
 		return NULL;
-	*t = (struct text){.state = s, .place = place_of(ino)};
+	*t = (struct text){.state = s, .place = place_of(ino), .uid = fuse_req_ctx(req)->uid};
 	buf_init(&t->content, 0);
 	if (t->place.kind == PROCESS && proc_read_stat((pid_t)t->place.which, &ps) == 0)
 		t->start = ps.start_time;
@@ -249,7 +249,7 @@ static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 		}
 	}
 	if (p.kind == NODES && strlen(name) < sizeof(*s->nodes)) {
-		t = text_new(s, parent);
+		t = text_new(req, parent);
 		error = !t || buf_append(&t->content, name, strlen(name) + 1) < 0
 			    ? ENOMEM
 			    : ask_for(t, req, "Nodes", NULL, ASK_SECONDS, looked_up);
@@ -348,7 +348,7 @@ static void listed(void *arg, const json_t *reply, const struct err *e)
 
 static void open_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-	struct text *t = text_new(fuse_req_userdata(req), ino);
+	struct text *t = text_new(req, ino);
 	const struct state_file *f;
 	int error;
 
@@ -411,7 +411,7 @@ static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		(void)fuse_reply_err(req, EACCES);
 		return;
 	}
-	t = text_new(fuse_req_userdata(req), ino);
+	t = text_new(req, ino);
 	if (!t) {
 		(void)fuse_reply_err(req, ENOMEM);
 		return;
@@ -438,24 +438,27 @@ static void read_text(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, st
 	(void)fuse_reply_buf(req, left ? (const char *)buf_head(&t->content) + off : NULL, left < size ? left : size);
 }
 
+/* A fuse_dirent begins with its inode and the offset of the next one. */
+static size_t entry_end(const struct text *t, size_t at)
+{
+	uint64_t after;
+
+	memcpy(&after, buf_head(&t->content) + at + sizeof(uint64_t), sizeof(after));
+	return (size_t)after;
+}
+
 /* Entries must be whole: only as many as fit. */
 static void read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
 	const struct text *t = (const struct text *)(uintptr_t)fi->fh; // NOLINT(performance-no-int-to-ptr)
-	size_t end = (size_t)off, next;
+	size_t begin = 0, end;
 
-	while (end < t->content.len) {
-		/* fuse_dirent: ino, off, namelen, type, name */
-		uint64_t after;
-
-		memcpy(&after, buf_head(&t->content) + end + 8, sizeof(after));
-		next = (size_t)after;
-		if (next - (size_t)off > size)
-			break;
-		end = next;
-	}
-	(void)fuse_reply_buf(req, end > (size_t)off ? (const char *)buf_head(&t->content) + off : NULL,
-			     end > (size_t)off ? end - (size_t)off : 0);
+	while (begin < t->content.len && begin < (uint64_t)off) /* lseek() may have left it anywhere */
+		begin = entry_end(t, begin);
+	end = begin;
+	while (end < t->content.len && entry_end(t, end) - begin <= size)
+		end = entry_end(t, end);
+	(void)fuse_reply_buf(req, end > begin ? (const char *)buf_head(&t->content) + begin : NULL, end - begin);
 }
 
 static void done(void *arg, const json_t *reply, const struct err *e)

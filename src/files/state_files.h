@@ -27,7 +27,7 @@ struct text {
 	struct ask *ask;
 	struct loop_watch *interrupted;
 	size_t written; /* bytes of the request that waits */
-	uid_t uid;
+	uid_t uid; /* who has opened it */
 	uint64_t start;
 	struct buf content;
 };
