@@ -31,7 +31,9 @@
 #include "../base/file.h"
 #include "../base/log.h"
 #include "../base/sock.h"
+#include "../files/files.h"
 #include "../files/serve.h"
+#include "../wire/link_timeout.h"
 #include "../wire/reasons.h"
 #include "executor.h"
 #include "frames.h"
@@ -87,18 +89,82 @@ static void say_alive(struct executor *x)
 		executor_flush(x);
 }
 
-static void files_said(void *arg)
+/* ---- files ------------------------------------------------------------------------------------------------------ */
+
+static void link_event(void *arg, int fd, uint32_t events);
+
+/* After a stall, as of a frozen machine, the caller may have told its programs that their questions have failed. They
+ * may have written anew by another executor. A caller of version 0.1.1 waits only seconds, and then resets the link. */
+static void end_if_given_up(void *arg)
 {
-	executor_flush(arg);
+	const struct executor *x = arg;
+
+	if (x->files_patience_ns
+		? clock_boot_ns() > x->heard_boot_ns + x->files_patience_ns + FILES_EXECUTOR_MORE_NS
+		: clock_mono_ns() > x->heard_ns + STALL_NS && sock_wait(link_fd(x->link), POLLHUP, 0) > 0)
+		end("the caller's node has been silent for too long");
+}
+
+/* What has come before the link's end is still carried out. */
+static void files_said(void *arg, bool idle)
+{
+	struct executor *x = arg;
+
+	if (x->over.code && idle)
+		end(x->over.text);
+	if (!x->over.code && link_out(x->link)->len)
+		executor_flush(x);
+}
+
+static void files_failed(void *arg, int error)
+{
+	end(strerror(-error));
 }
 
 /* A link has commands or files; only the user's own node asks for these. */
-static int files_ask(struct executor *x, const struct wire_files_ask *m)
+static int serve_files(struct executor *x)
 {
-	if (x->client || (!x->serve && serve_new(&x->serve, x->loop, link_out(x->link), files_said, x) < 0))
+	const struct serve_link link = {.loop = x->loop,
+					.out = link_out(x->link),
+					.run = x->run,
+					.begins = end_if_given_up,
+					.said = files_said,
+					.failed = files_failed,
+					.arg = x};
+
+	if (x->client || x->n_commands || (!x->serve && serve_new(&x->serve, &link) < 0))
 		return -EPROTO;
-	return serve_ask(x->serve, m);
+	loop_stop(x->loop, 0); /* serve_run() goes on with it */
+	return 0;
 }
+
+static void watch_link(void *arg)
+{
+	struct executor *x = arg;
+
+	loop_remove(x->watch);
+	x->watch = loop_add_fd(x->loop, link_fd(x->link), link_events(x->link) | EPOLLIN, link_event, x);
+	if (!x->watch)
+		end("out of memory");
+}
+
+/* The first ping of a link for files says how long an outage is waited for. */
+static int on_ping(struct executor *x, const struct wire_exec_ping *m)
+{
+	const struct link_way way = {.node = x->caller, .guest = true, .anew = watch_link, .arg = x};
+	struct err e = {0};
+
+	if (!m->id)
+		return 0;
+	if (m->id > PATIENCE_MAX || serve_files(x) < 0 || link_last(x->link, &way, &e) < 0)
+		return -EPROTO;
+	x->files_patience_ns = m->id * NSEC_PER_SEC;
+	link_be_patient(x->link, x->files_patience_ns + FILES_CALLER_MORE_NS);
+	serve_end_unread_leases(x->serve);
+	return 0;
+}
+
+/* ---- what comes ------------------------------------------------------------------------------------------------- */
 
 #define ON(NAME, name, call)                                                             \
 	case WIRE_##NAME: {                                                              \
@@ -111,7 +177,7 @@ static int frame(struct executor *x, const struct wire_header *h, const uint8_t 
 {
 	switch (h->type) {
 		ON(EXEC_START, exec_start, command_start(x, &m))
-		ON(FILES_ASK, files_ask, files_ask(x, &m))
+		ON(FILES_ASK, files_ask, serve_files(x) < 0 ? -EPROTO : serve_ask(x->serve, &m))
 		ON(CLIENT_START, client_start, command_client(x, &m))
 		ON(EXEC_DATA, exec_data, command_data(x, &m))
 		ON(EXEC_EOF, exec_eof, command_eof(x, &m))
@@ -119,18 +185,10 @@ static int frame(struct executor *x, const struct wire_header *h, const uint8_t 
 		ON(EXEC_SIGNAL, exec_signal, command_signal(x, &m))
 		ON(EXEC_WINSIZE, exec_winsize, command_winsize(x, &m))
 		ON(EXEC_CANCEL, exec_cancel, command_cancel(x, &m))
-	case WIRE_EXEC_PING:
-		return 0;
+		ON(EXEC_PING, exec_ping, on_ping(x, &m))
 	default:
 		return -EPROTO;
 	}
-}
-
-/* After a stall, as by a slow disk, the link may have been reset: give_up() in files/remote.c. The caller has told its
- * programs that their questions have failed, and they may have written anew by another executor. */
-static bool was_given_up(const struct executor *x)
-{
-	return clock_mono_ns() > x->heard_ns + STALL_NS && sock_wait(link_fd(x->link), POLLHUP, 0) > 0;
 }
 
 static void link_event(void *arg, int fd, uint32_t events)
@@ -142,9 +200,9 @@ static void link_event(void *arg, int fd, uint32_t events)
 	int r;
 
 	while ((r = link_recv(x->link, &h, &body, &e)) > 0) {
-		if (was_given_up(x))
-			end("the caller has given it up");
+		end_if_given_up(x);
 		x->heard_ns = clock_mono_ns();
+		x->heard_boot_ns = clock_boot_ns();
 		r = frame(x, &h, body);
 		if (r < 0) {
 			log_warn("%s came out of place", wire_type_name(h.type));
@@ -152,9 +210,25 @@ static void link_event(void *arg, int fd, uint32_t events)
 		}
 		say_alive(x); /* to begin hundreds of commands takes its time on a node with much to do */
 	}
-	if (r < 0)
+	if (r < 0 && !x->serve)
 		end(e.text);
-	executor_flush(x);
+	if (r < 0)
+		x->over = e;
+	else
+		executor_flush(x);
+}
+
+static void look_at_files_link(struct executor *x)
+{
+	uint64_t now = clock_mono_ns();
+
+	end_if_given_up(x);
+	if (link_look(x->link))
+		link_event(x, link_fd(x->link), EPOLLIN);
+	if (link_is_silent(link_fd(x->link), x->heard_ns, EXEC_SILENT_NS))
+		serve_end_leases(x->serve);
+	if (link_searches(x->link))
+		loop_set_deadline(x->pulse, now + link_search_ns(x->link));
 }
 
 static void pulse(void *arg)
@@ -162,20 +236,34 @@ static void pulse(void *arg)
 	struct executor *x = arg;
 	uint64_t now = clock_mono_ns();
 
-	x->pulse = loop_add_timer(x->loop, now + EXEC_PING_NS, pulse, x);
-	link_look(x->link);
-	if (!x->paused && link_is_silent(link_fd(x->link), x->heard_ns, x->patient ? LINK_PATIENCE_NS : EXEC_SILENT_NS))
-		end("the caller's node has fallen silent");
+	x->pulse = loop_add_timer(x->loop, now + (x->files_patience_ns ? NSEC_PER_SEC : EXEC_PING_NS), pulse, x);
+	if (!x->pulse)
+		end("out of memory");
+	if (x->files_patience_ns) {
+		look_at_files_link(x);
+	} else {
+		link_look(x->link);
+		if (!x->paused &&
+		    link_is_silent(link_fd(x->link), x->heard_ns, x->patient ? LINK_PATIENCE_NS : EXEC_SILENT_NS))
+			end("the caller's node has fallen silent");
+	}
 	say_alive(x);
 }
 
-/* The daemon says nothing more: its end means that no more commands are taken, because it was blocked, or for the
- * next daemon does not know us. */
-static void daemon_gone(void *arg, int fd, uint32_t events)
+/* The daemon only passes on further connections of the link. Its end means that no more commands are taken, because it
+ * was blocked, or for the next daemon does not know us. */
+static void daemon_event(void *arg, int fd, uint32_t events)
 {
 	struct executor *x = arg;
 	struct wire_exec_going m = {.id = 0};
+	uint8_t msg[MESSAGE_MAX];
+	int connection = -1;
 
+	if (sock_recv_fd(fd, msg, sizeof(msg), &connection) > 0) {
+		link_take_connection(x->link, connection);
+		loop_set_deadline(x->pulse, 0);
+		return;
+	}
 	loop_remove(take_ptr(x->daemon_watch));
 	(void)close(take_fd(&x->daemon));
 	(void)!wire_exec_going_encode(&m, link_out(x->link));
@@ -405,7 +493,7 @@ static int begin(struct executor *x)
 		return -ENOMEM;
 	x->heard_ns = x->said_ns = clock_mono_ns();
 	x->watch = loop_add_fd(x->loop, link_fd(x->link), EPOLLIN, link_event, x);
-	x->daemon_watch = loop_add_fd(x->loop, x->daemon, EPOLLIN, daemon_gone, x);
+	x->daemon_watch = loop_add_fd(x->loop, x->daemon, EPOLLIN, daemon_event, x);
 	x->pulse = loop_add_timer(x->loop, x->heard_ns + EXEC_PING_NS, pulse, x);
 	return x->watch && x->daemon_watch && x->pulse ? 0 : -ENOMEM;
 }
@@ -465,6 +553,9 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	link_event(&x, link_fd(x.link), EPOLLIN); /* what came with the end of the handshake */
-	(void)loop_run(x.loop);
+	if (!x.serve)
+		(void)loop_run(x.loop);
+	if (x.serve)
+		serve_run(x.serve);
 	return 0;
 }

@@ -39,6 +39,9 @@ struct executor {
 	bool patient; /* as its commands say: EXEC_START */
 	bool paused; /* its command has stopped, and it with that: it says nothing; TCP's keepalive finds it gone */
 	struct serve *serve; /* NULL: no file was asked for */
+	uint64_t files_patience_ns; /* as the first ping has said; 0: the caller waits for no outage */
+	uint64_t heard_boot_ns; /* heard_ns by the clock that counts a suspend */
+	struct err over; /* why the link has ended, while files are served */
 	bool full; /* more waits for the link than EXEC_BACKLOG: outputs are not read */
 };
 

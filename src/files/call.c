@@ -38,7 +38,7 @@ void call_fail(struct call *c, int error)
 
 void call_ask(struct call *c, struct wire_files_ask *m, remote_fn fn)
 {
-	int error = remote_ask(c->remote, m, fn, c);
+	int error = remote_ask_for(c->remote, fuse_req_ctx(c->req)->pid, m, fn, c);
 
 	if (error)
 		call_fail(c, error);

@@ -229,7 +229,7 @@ struct call *open_call(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_in
 void ask_open(struct call *c, struct wire_files_ask *m, int error, remote_fn fn)
 {
 	if (!error)
-		error = remote_ask(c->remote, m, fn, c);
+		error = remote_ask_for(c->remote, fuse_req_ctx(c->req)->pid, m, fn, c);
 	if (!error)
 		return;
 	file_close(c->tree, c->file);
@@ -357,24 +357,26 @@ static void forgotten(void *arg)
 	struct file *f = arg;
 	struct wire_files_ask m = {.what = FILES_DROPPED, .file = f->number};
 
-	f->notices--;
-	if (f->number)
+	if (!--f->notices && f->wanted && f->number) {
+		f->wanted = false;
 		(void)!remote_ask(f->remote, &m, NULL, NULL);
+	}
 	file_loose(f);
 }
 
-void data_wanted(void *arg, void *file)
+void data_wanted(void *arg, void *file, bool asked)
 {
 	struct tree *t = arg;
 	struct file *f = file;
 
-	if (!f->kept || !f->inode)
-		return;
-	f->kept = false;
-	f->inode->kept = false;
-	buf_release(&f->content);
+	f->wanted |= asked;
+	if (f->kept) {
+		f->kept = false;
+		f->inode->kept = false;
+		buf_release(&f->content);
+		notice_content(t->notices, (uintptr_t)f->inode, 0, 0);
+	}
 	f->notices++;
-	notice_content(t->notices, (uintptr_t)f->inode, 0, 0);
 	notices_then(t->notices, forgotten, f);
 }
 
@@ -396,9 +398,11 @@ struct call *file_call(fuse_req_t req, const struct fuse_file_info *fi)
 static void was_read(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
-	bool again = file_has_lost_lease(c->file);
 	fuse_ino_t ino = (uintptr_t)c->inode;
+	bool again;
 
+	c->file->kept |= c->file->cached && a->kept & FILES_KEPT;
+	again = file_has_lost_lease(c->file);
 	if (a->error) {
 		call_fail(c, a->error);
 		return;
@@ -428,6 +432,7 @@ static void read_file(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, st
 		return;
 	readers_note_read(c->tree, fuse_req_ctx(req)->pid, f->inode->node, size);
 	m.file = f->number;
+	m.flags = file_has_lost_lease(f) && !f->notices ? FILES_KEEP_AGAIN : 0;
 	c->at = m.at;
 	c->size = size;
 	call_ask(c, &m, was_read);

@@ -28,7 +28,7 @@ enum files_what {
 	FILES_OPEN, /* as `file`; flags and mode: open(2). to: not 0, the same file as that open one. data: all of a
 		       small file that may be kept */
 	FILES_CLOSE, /* nothing is answered */
-	FILES_READ, /* size bytes from at; fewer: the end */
+	FILES_READ, /* size bytes from at; fewer: the end. flags: FILES_KEEP_AGAIN */
 	FILES_WRITE, /* data to at; flags: enum files_place */
 	FILES_SYNC, /* flags 1: as fdatasync(2) */
 	FILES_LIST, /* entries behind at of the directory that is open as `file`, or is to be; value 1: there are no
@@ -55,7 +55,9 @@ enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8
 enum files_place { FILES_AS_OPENED, FILES_IN_PLACE, FILES_AT_END }; /* fcntl(2) can change O_APPEND */
 #define FILES_NOW INT64_MIN /* as atime_ns and mtime_ns: the time there */
 
-/* FILES_ANSWER.kept, after opening and writing */
+#define FILES_KEEP_AGAIN 1 /* the caller has dropped the content, and would keep it again: FILES_KEPT */
+
+/* FILES_ANSWER.kept, after opening, reading and writing */
 #define FILES_KEPT 1 /* the content may be kept until FILES_WANTED */
 #define FILES_SETTLED 2 /* a later change will have another ctime */
 #define FILES_SHORT 4 /* room is short: a write may fail */
@@ -72,7 +74,12 @@ enum files_place { FILES_AS_OPENED, FILES_IN_PLACE, FILES_AT_END }; /* fcntl(2) 
 #define FILES_SMALL (64U << 10) /* comes with the answer to FILES_OPEN */
 #define FILES_OPEN_MAX (1U << 20) /* numbers of open files */
 #define FILES_XATTR_MAX 65536
-#define FILES_SILENT_NS (7 * NSEC_PER_SEC) /* then the caller gives the node up, before the executor does so */
+#define FILES_SILENT_NS \
+	(7 * NSEC_PER_SEC) /* then the caller drops what it keeps, before the executor ends its leases */
+/* Beyond the patience, as the last ping may be three seconds older than the outage. The executor gives up first, so
+ * that it carries out nothing of which a program has been told that it failed. */
+#define FILES_EXECUTOR_MORE_NS (4 * NSEC_PER_SEC)
+#define FILES_CALLER_MORE_NS (8 * NSEC_PER_SEC)
 
 static inline uint64_t files_hash(uint64_t seed, const char *text) /* FNV-1a */
 {

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * See remote.h. A link is asked for (ExecOpen, as that user), then dialled, then open, until it is lost. What is asked
- * meanwhile waits in `held`.
+ * See remote.h. A link outlives its connection, as a guest's does (link_last()). What is asked while there is none yet,
+ * or while it is silent, waits in `held`.
  */
-#include "remote.h"
+#include "remote_open.h"
+#include "caller.h"
 #include "../link/removed.h"
 
 #include <errno.h>
@@ -15,19 +16,21 @@
 #include "../base/clock.h"
 #include "../base/log.h"
 #include "../base/sock.h"
-#include "../wire/reasons.h"
 #include "files.h"
 
-#define OPEN_SECONDS 5 /* for the daemon, and as long again to connect */
 #define PING_NS (3 * NSEC_PER_SEC)
 #define IDLE_NS (60 * NSEC_PER_SEC) /* without an open file */
 #define SOON_NS NSEC_PER_MSEC
 #define RETRY_NS NSEC_PER_SEC /* so long a node that could not be reached is not tried again */
+#define LONG_NS (500 * NSEC_PER_MSEC) /* who waits longer may have been killed */
+#define STUCK_NS NSEC_PER_SEC /* writes that are not done by then hold up no other user */
+#define ERRNO_MOST 511 /* the kernel takes no answer with a higher one */
 
 struct remote_call {
 	remote_fn fn; /* NULL: free */
 	void *arg;
 	uint64_t asked_ns;
+	pid_t thread; /* that waits; 0: none */
 	uint32_t next_free; /* index + 1 */
 };
 
@@ -54,7 +57,14 @@ static void take_call(struct remote *r, uint32_t i, struct remote_call *ret)
 	r->n_calls--;
 }
 
-static void lost(struct remote *r, int error, const char *why)
+static void keep_nothing(struct remote *r)
+{
+	for (uint32_t i = 1; i < r->cap_files; i++)
+		if (r->files[i])
+			r->all->wanted(r->all->arg, r->files[i], false);
+}
+
+void remote_lost(struct remote *r, int error, const char *why)
 {
 	struct wire_files_answer a = {.error = -error};
 	struct remote_call c;
@@ -80,9 +90,7 @@ static void lost(struct remote *r, int error, const char *why)
 		take_call(r, i, &c);
 		c.fn(c.arg, &a);
 	}
-	for (uint32_t i = 1; i < r->cap_files; i++)
-		if (r->files[i])
-			r->all->wanted(r->all->arg, r->files[i]);
+	keep_nothing(r);
 }
 
 /* ---- an open link ----------------------------------------------------------------------------------------------- */
@@ -90,11 +98,11 @@ static void lost(struct remote *r, int error, const char *why)
 /* Has another user of this node written there what is not done yet? */
 static bool others_write(const struct remote *r)
 {
-	const struct remote *o;
-
-	for (o = r->all->list; o && (o == r || !o->ahead || strcmp(o->node, r->node) != 0); o = o->next)
-		;
-	return o;
+	for (const struct remote *o = r->all->list; o; o = o->next)
+		if (o != r && o->ahead && o->state == REMOTE_OPEN && o->heard_ns < o->ahead_ns + STUCK_NS &&
+		    !strcmp(o->node, r->node))
+			return true;
+	return false;
 }
 
 /* Does another user wait until what was written to this node is done? */
@@ -111,22 +119,29 @@ static void send_held(struct remote *r)
 	if (r->state != REMOTE_OPEN || !r->held.len || others_write(r))
 		return;
 	if (buf_append(link_out(r->link), buf_head(&r->held), r->held.len) < 0)
-		lost(r, ENOMEM, "out of memory");
+		remote_lost(r, ENOMEM, "out of memory");
 	else
 		buf_release(&r->held);
 }
 
-static void flush(struct remote *r)
+/* Also what an earlier connection has lost. An error is found again by the next event. */
+static void send_out(struct remote *r)
 {
 	struct err e = {0};
 
+	if (r->link && link_out(r->link)->len)
+		r->said_ns = clock_mono_ns();
+	if (r->link)
+		(void)!link_flush(r->link, &e);
+	if (r->watch)
+		(void)!loop_set_events(r->watch, link_events(r->link) | EPOLLIN);
+}
+
+static void flush(struct remote *r)
+{
 	send_held(r);
-	if (r->state != REMOTE_OPEN || !link_out(r->link)->len)
-		return;
-	r->said_ns = clock_mono_ns();
-	/* An error is found again by the next event. */
-	(void)!link_flush(r->link, &e);
-	(void)!loop_set_events(r->watch, link_events(r->link) | EPOLLIN);
+	if (r->link && link_out(r->link)->len)
+		send_out(r);
 }
 
 void remotes_flush(struct remotes *all)
@@ -137,6 +152,12 @@ void remotes_flush(struct remotes *all)
 		next = r->next;
 		flush(r);
 	}
+}
+
+/* By ENOSYS the kernel would stop asking for the operation, on all nodes and for all users. */
+static int32_t error_for_kernel(int32_t error)
+{
+	return error == -ENOSYS ? -EOPNOTSUPP : error > 0 || error < -ERRNO_MOST ? -EIO : error;
 }
 
 static int frame(struct remote *r, const struct wire_header *h, const uint8_t *body)
@@ -152,6 +173,7 @@ static int frame(struct remote *r, const struct wire_header *h, const uint8_t *b
 			return -EPROTO;
 		take_call(r, a.id - 1, &c);
 		r->asked_ns = c.asked_ns;
+		a.error = error_for_kernel(a.error);
 		c.fn(c.arg, &a);
 		awake_stay(r->all->loop);
 		return 0;
@@ -159,7 +181,7 @@ static int frame(struct remote *r, const struct wire_header *h, const uint8_t *b
 		if (wire_files_wanted_decode(&w, body, h->length) < 0)
 			return -EPROTO;
 		if (w.file < r->cap_files && r->files[w.file])
-			r->all->wanted(r->all->arg, r->files[w.file]);
+			r->all->wanted(r->all->arg, r->files[w.file], true);
 		return 0;
 	case WIRE_EXEC_GOING:
 		r->going = true;
@@ -171,6 +193,18 @@ static int frame(struct remote *r, const struct wire_header *h, const uint8_t *b
 	}
 }
 
+static void note_heard(struct remote *r)
+{
+	uint64_t now = clock_mono_ns();
+
+	if (now > r->heard_ns + PING_NS + NSEC_PER_SEC) /* it was not the disk that held the writes up */
+		r->ahead_ns = now;
+	r->heard_ns = now;
+	if (r->state == REMOTE_SILENT)
+		log_some(LOG_INFO_, "files of %s for user %u: it answers again", r->node, r->uid);
+	r->state = REMOTE_OPEN;
+}
+
 static void link_event(void *arg, int fd, uint32_t events)
 {
 	struct remote *r = arg;
@@ -179,13 +213,52 @@ static void link_event(void *arg, int fd, uint32_t events)
 	struct wire_header h;
 	int n;
 
-	while (r->state == REMOTE_OPEN && (n = link_recv(r->link, &h, &body, &e)) != 0) {
-		r->heard_ns = clock_mono_ns();
+	while (r->link && (n = link_recv(r->link, &h, &body, &e)) != 0) {
+		if (n > 0)
+			note_heard(r);
 		if (n < 0 || frame(r, &h, body) < 0)
-			lost(r, EIO, n < 0 ? e.text : "it sent something unexpected");
+			remote_lost(r, EIO, n < 0 ? e.text : "it sent something unexpected");
 	}
-	if (r->state == REMOTE_OPEN)
-		(void)!loop_set_events(r->watch, link_events(r->link) | EPOLLIN);
+	send_out(r);
+}
+
+/* ---- while nothing comes ---------------------------------------------------------------------------------------- */
+
+static void ignore(void *arg, const struct wire_files_answer *a)
+{
+}
+
+/* False: it has been sent. */
+static bool take_back(struct remote *r, uint32_t id)
+{
+	uint8_t *at = buf_head(&r->held);
+	struct wire_files_ask m;
+	struct wire_header h;
+
+	for (size_t left = r->held.len, n; left && wire_header_decode(at, &h) == 0; left -= n, at += n) {
+		n = WIRE_HEADER_SIZE + h.length;
+		if (wire_files_ask_decode(&m, at + WIRE_HEADER_SIZE, h.length) == 0 && m.id == id) {
+			memmove(at, at + n, left - n);
+			r->held.len -= n;
+			return true;
+		}
+	}
+	return false;
+}
+
+static void let_killed_go(struct remote *r, uint64_t now)
+{
+	for (uint32_t i = 0; r->n_calls && i < r->cap_calls; i++) {
+		struct remote_call c = r->calls[i];
+
+		if (!c.thread || now < c.asked_ns + LONG_NS || !caller_is_killed(c.thread))
+			continue;
+		if (take_back(r, i + 1))
+			take_call(r, i, &c);
+		else
+			r->calls[i] = (struct remote_call){.fn = ignore};
+		c.fn(c.arg, &(struct wire_files_answer){.error = -EINTR});
+	}
 }
 
 /* By a reset, as an orderly end would wait behind the questions that the executor is not to carry out any more. */
@@ -193,97 +266,95 @@ static void give_up(struct remote *r)
 {
 	(void)setsockopt(link_fd(r->link), SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1},
 			 sizeof(struct linger));
-	lost(r, EIO, "it has fallen silent");
+	remote_lost(r, EIO, "it has been silent for longer than this node's patience");
+}
+
+static void look_at_silence(struct remote *r, uint64_t now)
+{
+	if (now <= r->heard_ns + FILES_SILENT_NS || sock_has_input(link_fd(r->link)))
+		return;
+	if (now > r->heard_ns + r->patience_ns + FILES_CALLER_MORE_NS) {
+		give_up(r);
+	} else if (r->state == REMOTE_OPEN) {
+		log_some(LOG_INFO_, "files of %s for user %u wait: it is silent", r->node, r->uid);
+		r->state = REMOTE_SILENT;
+		keep_nothing(r);
+	}
+}
+
+static void look_at_link(struct remote *r, uint64_t now)
+{
+	struct wire_exec_ping m = {.id = 0};
+
+	if (link_look(r->link))
+		link_event(r, link_fd(r->link), EPOLLIN);
+	if (r->link && !r->watch)
+		remote_lost(r, EIO, "out of memory");
+	if (r->link)
+		look_at_silence(r, now);
+	if (r->link && removed_since(r->all->run, r->node, r->removed_mark))
+		remote_lost(r, EIO, "it was removed from the cluster");
+	if (r->link && !r->n_files && !r->n_calls && (r->going || now > r->used_ns + IDLE_NS)) {
+		r->going = true; /* whoever asks next gets a new one */
+		remote_lost(r, EIO, "it is not needed");
+	}
+	if (r->link && now >= r->said_ns + PING_NS && wire_exec_ping_encode(&m, link_out(r->link)) == 0)
+		flush(r);
 }
 
 static void pulse(void *arg)
 {
 	struct remote *r = arg;
-	struct wire_exec_ping m = {.id = 0};
-	uint64_t now = clock_mono_ns();
+	uint64_t now = clock_mono_ns(), pause = NSEC_PER_SEC;
 
 	r->pulse = NULL;
-	if (r->state == REMOTE_OPEN && now > r->heard_ns + FILES_SILENT_NS && !sock_has_input(link_fd(r->link)))
-		give_up(r);
-	if (r->state == REMOTE_OPEN && removed_since(r->all->run, r->node, r->removed_mark))
-		lost(r, EIO, "it was removed from the cluster");
-	if (r->state == REMOTE_OPEN && !r->n_files && !r->n_calls && (r->going || now > r->used_ns + IDLE_NS)) {
-		r->going = true; /* whoever asks next gets a new one */
-		lost(r, EIO, "it is not needed");
-	}
+	let_killed_go(r, now);
+	if (r->state == REMOTE_WAITING)
+		remote_open(r);
+	if (r->link)
+		look_at_link(r, now);
 	if (r->state == REMOTE_LOST && !r->n_files && !r->n_calls && now > r->used_ns + RETRY_NS) {
 		remote_free(r);
 		return;
 	}
-	if (r->state == REMOTE_OPEN && now >= r->said_ns + PING_NS && wire_exec_ping_encode(&m, link_out(r->link)) == 0)
-		flush(r);
-	r->pulse = loop_add_timer(r->all->loop, now + NSEC_PER_SEC, pulse, r);
+	if (r->link && link_searches(r->link))
+		pause = link_search_ns(r->link);
+	r->pulse = loop_add_timer(r->all->loop, now + pause, pulse, r);
 }
 
 /* ---- opening one ------------------------------------------------------------------------------------------------ */
 
-static void dialled(void *arg, struct link *link, const struct err *e)
+static void watch_link(void *arg)
 {
 	struct remote *r = arg;
 
-	r->dial = NULL;
+	loop_remove(r->watch);
+	r->watch = loop_add_fd(r->all->loop, link_fd(r->link), link_events(r->link) | EPOLLIN, link_event, r);
+}
+
+/* An executor of version 0.1.1 takes the first ping like any other, and ends after twelve seconds of silence. */
+void remote_opened(struct remote *r, struct link *link)
+{
+	const struct link_way way = {.run_dir = r->all->run, .node = r->node, .anew = watch_link, .arg = r};
+	struct wire_exec_ping m = {.id = (uint32_t)(r->patience_ns / NSEC_PER_SEC)};
+	struct err e = {0};
+
 	r->link = link;
-	if (link)
-		r->watch = loop_add_fd(r->all->loop, link_fd(link), EPOLLIN, link_event, r);
-	if (!r->watch) {
-		lost(r, EIO, link ? "out of memory" : e->text);
+	watch_link(r);
+	if (!r->watch || link_last(link, &way, &e) < 0 || wire_exec_ping_encode(&m, link_out(link)) < 0) {
+		remote_lost(r, EIO, "out of memory");
 		return;
 	}
+	link_be_patient(link, r->patience_ns + FILES_CALLER_MORE_NS);
 	link_set_accept(link, WIRE_FROM_EXECUTOR);
 	r->state = REMOTE_OPEN;
 	r->heard_ns = r->said_ns = r->used_ns = clock_mono_ns();
 	flush(r);
 }
 
-static size_t unhex(const char *s, uint8_t *to, size_t cap)
-{
-	size_t n = 0;
-
-	while (n < cap && s && sscanf(s + 2 * n, "%2hhx", &to[n]) == 1)
-		n++;
-	return n;
-}
-
-static void told(void *arg, const json_t *reply, const struct err *e)
-{
-	struct remote *r = arg;
-	const char *address = json_string_value(json_object_get(reply, "address"));
-	const char *link = json_string_value(json_object_get(reply, "link"));
-	uint16_t port = (uint16_t)json_integer_value(json_object_get(reply, "port"));
-	uint8_t psk[LINK_PSK_MAX];
-	struct err why = {0};
-
-	r->ask = NULL;
-	if (!address || !link) {
-		lost(r, e->reason == REASON_USER || e->reason == REASON_NOT_PERMITTED ? EACCES : EIO,
-		     e->code ? e->text : "the daemon has no address of it");
-		return;
-	}
-	const struct dial_to to = {
-	    .run_dir = r->all->run,
-	    .node = r->node,
-	    .address = address,
-	    .port = port,
-	    .link_id = strtoull(link, NULL, 16),
-	    .psk = {psk, unhex(json_string_value(json_object_get(reply, "key")), psk, sizeof(psk))},
-	    .deadline_ns = clock_mono_ns() + OPEN_SECONDS * NSEC_PER_SEC};
-
-	r->state = REMOTE_DIALING;
-	r->dial = dial_new(r->all->loop, &to, dialled, r, &why);
-	explicit_bzero(psk, sizeof(psk));
-	if (!r->dial)
-		lost(r, EIO, why.text);
-}
-
 struct remote *remote_get(struct remotes *all, const char *node, uid_t uid)
 {
 	uint64_t now = clock_mono_ns();
-	struct err e = {0};
 	struct remote *r;
 
 	for (r = all->list; r; r = r->next)
@@ -295,16 +366,14 @@ struct remote *remote_get(struct remotes *all, const char *node, uid_t uid)
 	r = calloc(1, sizeof(*r));
 	if (!r)
 		return NULL;
-	*r = (struct remote){.next = all->list, .all = all, .uid = uid, .removed_mark = removed_mark(all->run)};
+	*r = (struct remote){
+	    .next = all->list, .all = all, .uid = uid, .heard_ns = now, .removed_mark = removed_mark(all->run)};
 	(void)snprintf(r->node, sizeof(r->node), "%s", node);
 	buf_init(&r->held, 0);
 	buf_init(&r->unhurried, 0);
 	all->list = r;
 	r->pulse = loop_add_timer(all->loop, now + NSEC_PER_SEC, pulse, r);
-	r->ask = ask_daemon(all->loop, all->run, uid, "ExecOpen", json_pack("{s:s, s:b}", "node", node, "files", 1),
-			    OPEN_SECONDS, told, r, &e);
-	if (!r->ask)
-		lost(r, EIO, e.text);
+	remote_open(r);
 	return r;
 }
 
@@ -317,7 +386,7 @@ void remotes_doubt(struct remotes *all, uid_t uid)
 
 /* ---- questions -------------------------------------------------------------------------------------------------- */
 
-static uint32_t call_new(struct remote *r, remote_fn fn, void *arg)
+static uint32_t call_new(struct remote *r, pid_t thread, remote_fn fn, void *arg)
 {
 	uint32_t i, cap = r->cap_calls ? 2 * r->cap_calls : 64;
 	struct remote_call *more;
@@ -335,7 +404,7 @@ static uint32_t call_new(struct remote *r, remote_fn fn, void *arg)
 	}
 	i = r->free_call;
 	r->free_call = r->calls[i - 1].next_free;
-	r->calls[i - 1] = (struct remote_call){.fn = fn, .arg = arg, .asked_ns = clock_mono_ns()};
+	r->calls[i - 1] = (struct remote_call){.fn = fn, .arg = arg, .asked_ns = clock_mono_ns(), .thread = thread};
 	r->n_calls++;
 	return i;
 }
@@ -357,7 +426,7 @@ static void soon(void *arg)
 
 	r->soon = NULL;
 	if (!queue(r))
-		lost(r, ENOMEM, "out of memory");
+		remote_lost(r, ENOMEM, "out of memory");
 }
 
 void remote_mention(struct remote *r, struct wire_files_ask *m)
@@ -370,13 +439,18 @@ void remote_mention(struct remote *r, struct wire_files_ask *m)
 
 int remote_ask(struct remote *r, struct wire_files_ask *m, remote_fn fn, void *arg)
 {
+	return remote_ask_for(r, 0, m, fn, arg);
+}
+
+int remote_ask_for(struct remote *r, pid_t thread, struct wire_files_ask *m, remote_fn fn, void *arg)
+{
 	struct remote_call unused;
 	struct buf *to;
 	int n;
 
 	if (r->state == REMOTE_LOST)
 		return r->error;
-	m->id = fn ? call_new(r, fn, arg) : 0;
+	m->id = fn ? call_new(r, thread, fn, arg) : 0;
 	if (fn && !m->id)
 		return ENOMEM;
 	r->used_ns = clock_mono_ns();
@@ -392,6 +466,8 @@ bool remote_may_write_ahead(struct remote *r, size_t bytes)
 	if (r->state != REMOTE_OPEN || r->held.len || r->ahead + bytes > FILES_AHEAD || others_write(r) ||
 	    others_wait(r))
 		return false;
+	if (!r->ahead)
+		r->ahead_ns = clock_mono_ns();
 	r->ahead += bytes;
 	return true;
 }
@@ -399,6 +475,7 @@ bool remote_may_write_ahead(struct remote *r, size_t bytes)
 void remote_written(struct remote *r, size_t bytes)
 {
 	r->ahead -= r->ahead < bytes ? r->ahead : bytes;
+	r->ahead_ns = clock_mono_ns();
 }
 
 uint32_t remote_number(struct remote *r, void *file)

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Links of users to their executors on other nodes, and the questions that travel over them.
- * Promise: each question is answered once, within seconds also by a node that has died (-EIO); in their order, and what
- * one user has written is there before another user of this node looks. Must not: know what a question means.
+ * Promise: each question is answered once: by the other node, also after an outage; with -EIO when that has been silent
+ * for this node's patience, or is known to have lost the link; with -EINTR when who waits for it is killed. What one
+ * user has written is there before another user of this node looks, unless the disk there is stuck. An error is one
+ * that the kernel takes for the one call alone. Must not: know what a question means.
  */
 #ifndef GODWIT_FILES_REMOTE_H
 #define GODWIT_FILES_REMOTE_H
@@ -25,11 +27,19 @@ struct remotes {
 	struct loop *loop;
 	const char *run; /* of the daemon */
 	struct remote *list;
-	void (*wanted)(void *arg, void *file); /* FILES_WANTED; the link is lost: for each file */
+	/* Its content may be kept no longer. asked: by FILES_WANTED; else the link is silent or lost. */
+	void (*wanted)(void *arg, void *file, bool asked);
 	void *arg;
 };
 
-enum remote_state { REMOTE_ASKING, REMOTE_DIALING, REMOTE_OPEN, REMOTE_LOST };
+enum remote_state {
+	REMOTE_ASKING,
+	REMOTE_DIALING,
+	REMOTE_WAITING, /* for the next attempt to get a link */
+	REMOTE_OPEN,
+	REMOTE_SILENT, /* it has a link, but nothing has come for FILES_SILENT_NS */
+	REMOTE_LOST
+};
 
 struct remote {
 	struct remote *next;
@@ -44,12 +54,15 @@ struct remote {
 	struct link *link;
 	struct dial *dial;
 	uint64_t heard_ns, said_ns, used_ns;
+	uint64_t patience_ns;
+	uint64_t until_ns; /* a link is tried for */
 	uint64_t removed_mark;
 	uint64_t asked_ns; /* the question whose answer is being handled */
 	uint64_t doubted_ns; /* answers to earlier questions are kept no longer */
 	struct buf held; /* questions that are not sent yet */
 	struct buf unhurried; /* questions that go with the next one, or soon */
 	uint64_t ahead; /* bytes whose writing was said to be done, and is not yet */
+	uint64_t ahead_ns; /* when that last made progress, or could not */
 	struct remote_call *calls; /* by id - 1 */
 	uint32_t n_calls, cap_calls, free_call;
 	void **files; /* what the caller knows an open file by, by its number */
@@ -61,6 +74,8 @@ struct remote *remote_get(struct remotes *all, const char *node, uid_t uid);
 void remotes_doubt(struct remotes *all, uid_t uid); /* all that the user's links have told so far */
 /* Asks; fn may be NULL, then nothing is answered. 0, or an errno: fn is not called. */
 int remote_ask(struct remote *r, struct wire_files_ask *m, remote_fn fn, void *arg) _must_check_;
+/* The same for a thread that waits for the answer, and may be killed meanwhile. */
+int remote_ask_for(struct remote *r, pid_t thread, struct wire_files_ask *m, remote_fn fn, void *arg) _must_check_;
 /* The same without an answer, for what need not wake the other node by itself. */
 void remote_mention(struct remote *r, struct wire_files_ask *m);
 /* May the answer to a write be given before it is done? Then it counts from here on, until remote_written(). */

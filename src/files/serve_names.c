@@ -13,6 +13,8 @@
 #include <unistd.h>
 #include "../base/clock.h"
 
+#define TREE_ROOT 1 /* the inode of /mfs itself, which is shown as an empty directory */
+
 /* ---- entries ---------------------------------------------------------------------------------------------------- */
 
 static int64_t ns_of(const struct statx_timestamp *t)
@@ -52,6 +54,8 @@ static int look(int dir, const char *path, int flags, struct wire_file_entry *re
 	    .mtime_ns = ns_of(&x.stx_mtime),
 	    .ctime_ns = ns_of(&x.stx_ctime),
 	};
+	if (!(S_ISDIR(x.stx_mode) && x.stx_ino == TREE_ROOT) && serving_is_tree(ret->dev))
+		return -EACCES;
 	if (S_ISLNK(x.stx_mode))
 		look_at_link(dir, path, ret);
 	return 0;
@@ -70,13 +74,35 @@ bool serving_leads_elsewhere(const char *path, bool directory, uint64_t identity
 	       files_identity(e.dev, e.ino) != identity; /* the question itself finds any error */
 }
 
+static bool is_behind(const struct asked *q, const struct wire_file_entry *e)
+{
+	for (size_t i = 0; i < q->n_behind; i++)
+		if (q->behind[i] == files_identity(e->dev, e->ino))
+			return true;
+	return false;
+}
+
+static bool leads_behind(const struct asked *q, int dir, const char *path, int flags)
+{
+	struct wire_file_entry e = {0};
+
+	return look(dir, path, flags, &e) == 0 && is_behind(q, &e);
+}
+
+bool serving_is_behind(const struct asked *q)
+{
+	return q->n_behind && ((q->second >= 0 && leads_behind(q, q->second, "", AT_EMPTY_PATH)) ||
+			       (!q->f && leads_behind(q, AT_FDCWD, q->path, 0)) ||
+			       (q->m->what == FILES_RENAME && leads_behind(q, AT_FDCWD, q->other, 0)));
+}
+
 /* Of a path, or an open file. */
 static uint8_t is_plain(int fd, const char *path)
 {
 	return (path ? llistxattr(path, NULL, 0) : flistxattr(fd, NULL, 0)) == 0;
 }
 
-int serving_add_entry(struct serve *s, struct asked *q, const char *path)
+int serving_add_entry(struct scratch *s, struct asked *q, const char *path)
 {
 	int r = q->f ? look(q->f->fd, "", AT_EMPTY_PATH, &s->entries[0]) : look(AT_FDCWD, path, 0, &s->entries[0]);
 
@@ -87,7 +113,7 @@ int serving_add_entry(struct serve *s, struct asked *q, const char *path)
 	return 0;
 }
 
-int serve_look(struct serve *s, struct asked *q)
+int serve_look(struct scratch *s, struct asked *q)
 {
 	return serving_add_entry(s, q, q->path);
 }
@@ -118,7 +144,7 @@ static struct timespec time_of(const struct asked *q, unsigned bit, int64_t ns)
 }
 
 /* The owner first: to change it takes the set-user-ID bit away. */
-int serve_change(struct serve *s, struct asked *q)
+int serve_change(struct scratch *s, struct asked *q)
 {
 	const struct wire_files_ask *m = q->m;
 	const struct timespec times[] = {time_of(q, FILES_ATIME, m->atime_ns), time_of(q, FILES_MTIME, m->mtime_ns)};
@@ -137,7 +163,7 @@ int serve_change(struct serve *s, struct asked *q)
 	return r ? r : serving_add_entry(s, q, q->path);
 }
 
-int serve_text(struct serve *s, struct asked *q)
+int serve_text(struct scratch *s, struct asked *q)
 {
 	ssize_t n = readlink(q->path, (char *)s->data, PATH_MAX);
 
@@ -151,7 +177,7 @@ mode_t serving_take_umask(const struct asked *q)
 	return q->m->mode | (q->m->uid & 0777);
 }
 
-int serve_make(struct serve *s, struct asked *q)
+int serve_make(struct scratch *s, struct asked *q)
 {
 	mode_t mode = serving_take_umask(q);
 	int r;
@@ -165,27 +191,27 @@ int serve_make(struct serve *s, struct asked *q)
 	return r < 0 ? -errno : serving_add_entry(s, q, q->path);
 }
 
-int serve_remove(struct serve *s, struct asked *q)
+int serve_remove(struct scratch *s, struct asked *q)
 {
 	return unlinkat(AT_FDCWD, q->path, (int)q->m->flags & AT_REMOVEDIR) < 0 ? -errno : 0;
 }
 
-int serve_rename(struct serve *s, struct asked *q)
+int serve_rename(struct scratch *s, struct asked *q)
 {
 	return renameat2(AT_FDCWD, q->path, AT_FDCWD, q->other, q->m->flags) < 0 ? -errno : 0;
 }
 
-int serve_link(struct serve *s, struct asked *q)
+int serve_link(struct scratch *s, struct asked *q)
 {
 	return linkat(AT_FDCWD, q->path, AT_FDCWD, q->other, 0) < 0 ? -errno : serving_add_entry(s, q, q->other);
 }
 
-int serve_may(struct serve *s, struct asked *q)
+int serve_may(struct scratch *s, struct asked *q)
 {
 	return faccessat(AT_FDCWD, q->path, (int)q->m->mode & 7, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
 }
 
-int serve_space(struct serve *s, struct asked *q)
+int serve_space(struct scratch *s, struct asked *q)
 {
 	struct statvfs v;
 
@@ -201,64 +227,65 @@ int serve_space(struct serve *s, struct asked *q)
 
 /* ---- extended attributes ---------------------------------------------------------------------------------------- */
 
-int serving_give_data(const struct serve *s, struct asked *q, ssize_t n)
+int serving_give_data(const struct scratch *s, struct asked *q, ssize_t n)
 {
 	q->a->data = (struct wire_bytes){s->data, n > 0 ? (size_t)n : 0};
 	return n < 0 ? -errno : 0;
 }
 
-int serve_get(struct serve *s, struct asked *q)
+int serve_get(struct scratch *s, struct asked *q)
 {
 	return serving_give_data(s, q,
 				 q->f ? fgetxattr(q->f->fd, q->other, s->data, sizeof(s->data))
 				      : lgetxattr(q->path, q->other, s->data, sizeof(s->data)));
 }
 
-int serve_get_all(struct serve *s, struct asked *q)
+int serve_get_all(struct scratch *s, struct asked *q)
 {
 	return serving_give_data(s, q,
 				 q->f ? flistxattr(q->f->fd, (char *)s->data, sizeof(s->data))
 				      : llistxattr(q->path, (char *)s->data, sizeof(s->data)));
 }
 
-int serve_set(struct serve *s, struct asked *q)
+int serve_set(struct scratch *s, struct asked *q)
 {
 	const struct wire_bytes *d = &q->m->data;
 
 	return lsetxattr(q->path, q->other, d->data, d->len, (int)q->m->flags) < 0 ? -errno : 0;
 }
 
-int serve_unset(struct serve *s, struct asked *q)
+int serve_unset(struct scratch *s, struct asked *q)
 {
 	return lremovexattr(q->path, q->other) < 0 ? -errno : 0;
 }
 
 /* ---- directories ------------------------------------------------------------------------------------------------ */
 
-static int open_dir(struct serve *s, struct asked *q)
+static int open_dir(struct asked *q)
 {
-	struct opened *f;
-	int r = serving_take_number(s, q->m->file, &f), fd;
+	_cleanup_close_ int fd = open(q->path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	struct opened *f = q->opens;
+	struct wire_file_entry e = {0};
+	int r = fd < 0 ? -errno : look(fd, "", AT_EMPTY_PATH, &e);
 
 	if (r < 0)
 		return r;
-	fd = open(q->path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	*f = (struct opened){.fd = fd, .dir = fdopendir(fd)};
-	if (!f->dir) {
-		(void)close(take_fd(&f->fd));
+	f->dir = fdopendir(fd);
+	if (!f->dir)
 		return -ENOMEM;
-	}
+	f->fd = take_fd(&fd);
+	f->identity = files_identity(e.dev, e.ino);
+	f->hidden = serving_is_tree(e.dev);
 	q->f = f;
 	return 0;
 }
 
-static void look_in(int dir, const struct dirent *d, struct wire_file_entry *ret)
+static void look_in(const struct asked *q, const struct dirent *d, struct wire_file_entry *ret)
 {
 	char path[32 + NAME_MAX];
+	int dir = q->f->fd;
 
-	if (look(dir, d->d_name, 0, ret) < 0) {
+	if (look(dir, d->d_name, 0, ret) < 0 || is_behind(q, ret)) {
 		*ret = (struct wire_file_entry){.ino = d->d_ino, .mode = DTTOIF(d->d_type)};
 		return;
 	}
@@ -266,23 +293,26 @@ static void look_in(int dir, const struct dirent *d, struct wire_file_entry *ret
 	ret->plain = is_plain(-1, path); /* ls -l asks twice for each name */
 }
 
-int serve_list(struct serve *s, struct asked *q)
+int serve_list(struct scratch *s, struct asked *q)
 {
 	const struct dirent *d;
 	uint32_t n = 0;
-	int r = q->f ? 0 : open_dir(s, q);
+	int r = q->opens ? open_dir(q) : q->f ? 0 : -EBADF;
 
 	if (r < 0)
 		return r;
 	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): -errno is negative */
 	if (!q->f->dir)
 		return -ENOTDIR;
+	q->a->value = 1;
+	if (q->f->hidden)
+		return 0;
 	if (q->m->at != q->f->dir_at)
 		seekdir(q->f->dir, (long)q->m->at);
 	for (errno = 0; n < LIST_ENTRIES && (d = readdir(q->f->dir)); n++, errno = 0) {
 		struct wire_file_entry *e = &s->entries[n];
 
-		look_in(dirfd(q->f->dir), d, e);
+		look_in(q, d, e);
 		(void)snprintf(s->names[n], sizeof(s->names[n]), "%s", d->d_name);
 		e->name = wire_str(s->names[n]);
 		e->next = q->f->dir_at = (uint64_t)d->d_off;

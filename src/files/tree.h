@@ -2,8 +2,8 @@
 /*
  * The files of all nodes as one tree, /mfs: docs/files.md.
  * Promise: each node's kernel decides, for a process that is the user who asks; an open() sees what was written there
- * before; a node that is dead gives EIO within seconds, and holds up nobody who does not ask for it. Must not: believe
- * a name or an attribute for longer than it takes to tell it.
+ * before; a silent node is waited for as a guest's host is, and holds up nobody who does not ask for it. Must not:
+ * believe a name or an attribute for longer than it takes to tell it.
  */
 #ifndef GODWIT_FILES_TREE_H
 #define GODWIT_FILES_TREE_H
@@ -51,6 +51,7 @@ struct file {
 	uint64_t version; /* of the inode when it was opened; 0: it is not cached */
 	unsigned notices;
 	bool kept; /* the kernel may keep its content */
+	bool wanted; /* FILES_WANTED is yet to be answered */
 	bool tickets; /* FILES_TICKETS */
 	bool cached; /* the kernel keeps what it reads through this file, until it is told otherwise */
 	bool barred; /* FILES_BARRED */
@@ -121,7 +122,7 @@ void tree_changed_name(struct tree *t, const struct inode *parent, const char *n
 /* data.c: what is done with open files */
 void data_ops(struct fuse_lowlevel_ops *ops);
 void data_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
-void data_wanted(void *arg, void *file); /* another one is to write to it, or its link is lost */
+void data_wanted(void *arg, void *file, bool asked); /* for struct remotes */
 struct file *file_of(const struct fuse_file_info *fi);
 struct call *file_call(fuse_req_t req, const struct fuse_file_info *fi); /* NULL: answered */
 /* A call that opens a file, whose path is to be named still. NULL: answered. */

@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -17,6 +18,9 @@ struct wal_claim {
 	int fd; /* a description of its own, which has the lock */
 	unsigned users;
 };
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static struct wal_claim *claims;
 
 bool wal_is_index(const char *path)
 {
@@ -45,28 +49,37 @@ static struct wal_claim *claim_new(struct wal_claim **list, int fd, const struct
 	return c;
 }
 
-struct wal_claim *wal_claim(struct wal_claim **list, int fd)
+struct wal_claim *wal_claim(int fd)
 {
-	struct wal_claim *c = *list;
+	struct wal_claim *c;
 	struct stat st;
 
 	if (fstat(fd, &st) < 0)
 		return NULL;
-	while (c && (c->dev != st.st_dev || c->ino != st.st_ino))
-		c = c->next;
-	if (!c)
-		return claim_new(list, fd, &st);
-	c->users++;
+	(void)pthread_mutex_lock(&lock);
+	for (c = claims; c && (c->dev != st.st_dev || c->ino != st.st_ino); c = c->next)
+		;
+	if (c)
+		c->users++;
+	else
+		c = claim_new(&claims, fd, &st);
+	(void)pthread_mutex_unlock(&lock);
 	return c;
 }
 
-void wal_release(struct wal_claim **list, struct wal_claim *c)
+void wal_release(struct wal_claim *c)
 {
-	if (!c || --c->users)
+	struct wal_claim **list = &claims;
+
+	if (!c)
 		return;
-	while (*list != c)
-		list = &(*list)->next;
-	*list = c->next;
-	(void)close(c->fd);
-	free(c);
+	(void)pthread_mutex_lock(&lock);
+	if (!--c->users) {
+		while (*list != c)
+			list = &(*list)->next;
+		*list = c->next;
+		(void)close(c->fd);
+		free(c);
+	}
+	(void)pthread_mutex_unlock(&lock);
 }

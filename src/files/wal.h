@@ -23,13 +23,13 @@ static inline bool wal_name_ends(const char *name, const char *end)
 #define wal_is_log_name(name) wal_name_ends(name, "-wal")
 #define wal_is_index_name(name) wal_name_ends(name, "-shm")
 
-/* For the executor: */
+/* For the executor, in any of its threads: */
 
-struct wal_claim; /* a list of them; NULL is the empty one */
+struct wal_claim;
 
 bool wal_is_index(const char *path); /* by its name, and a log beside it */
 /* Claims the file that is open as fd, or shares the claim on it. NULL: others use it. */
-struct wal_claim *wal_claim(struct wal_claim **list, int fd);
-void wal_release(struct wal_claim **list, struct wal_claim *c); /* NULL is legal */
+struct wal_claim *wal_claim(int fd);
+void wal_release(struct wal_claim *c); /* NULL is legal */
 
 #endif

@@ -236,7 +236,7 @@ static void ask(struct link *l, uint64_t now)
 	_cleanup_(buf_release) struct buf b = {0};
 	char path[200];
 
-	if (g->asked_ns && now < g->asked_ns + ASK_NS)
+	if (!g->way.run_dir || (g->asked_ns && now < g->asked_ns + ASK_NS))
 		return;
 	g->asked_ns = now;
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", g->way.run_dir);
@@ -267,7 +267,7 @@ static void begin_attempt(struct link *l, int fd, bool came)
 	if (link_new_psk(&g->fresh, fd, came, l->identity, g->secret, sizeof(g->secret), NULL) < 0)
 		(void)close(fd);
 	else
-		link_set_accept(g->fresh, l->accept);
+		link_set_accept(g->fresh, wire_type_from(WIRE_LINK_AGAIN)); /* no other frame is read from it */
 }
 
 /* Of two connections that cross, home's is taken. */
@@ -282,6 +282,20 @@ static void connection_came(struct link *l, int fd, uint64_t now)
 	give_up_attempt(g);
 	g->tried_ns = now;
 	begin_attempt(l, fd, true);
+}
+
+void link_take_connection(struct link *l, int fd)
+{
+	if (fd < 0)
+		return;
+	if (!l->again) {
+		(void)close(fd);
+		return;
+	}
+	/* The other end has given the present one up, which is thus as good as silent. */
+	l->again->life = l->received;
+	l->again->life_ns = 1;
+	connection_came(l, fd, clock_mono_ns());
 }
 
 static void take_address(struct again *g, const struct wire_helper_where *m)
@@ -485,7 +499,7 @@ static void search_ends(struct again *g)
 /* No godwitd will ever help: where it would listen has been removed. */
 static bool is_alone(const struct again *g)
 {
-	return g->daemon < 0 && access(g->way.run_dir, F_OK) < 0;
+	return g->daemon < 0 && g->way.run_dir && access(g->way.run_dir, F_OK) < 0;
 }
 
 /* r: why an attempt has failed. Its node answers at once, but has nobody who waits for this link? */

@@ -84,13 +84,16 @@ bool link_look(struct link *l);
  * but anew() must have it watched again: that may be called by each function that takes the link. No certificates.
  */
 struct link_way {
-	const char *run_dir; /* where godwitd listens; must outlive the link */
+	const char *run_dir; /* where godwitd listens; must outlive the link. NULL: see link_take_connection() */
 	const char *node; /* where the other end is */
 	bool guest; /* this is the end of the guest; the other is its home's */
 	void (*anew)(void *arg);
 	void *arg;
 };
 int link_last(struct link *l, const struct link_way *way, struct err *e) _must_check_;
+/* For an end that may not ask its godwitd, and so never connects: that has passed on a connection for this link. The fd
+ * is taken over, and may be -1. link_look() goes on with it. */
+void link_take_connection(struct link *l, int fd);
 /* Where the other end was said to be when a connection was looked for. NULL: nobody has said that. */
 const char *link_found_at(const struct link *l, uint16_t *ret_port);
 bool link_searches(const struct link *l); /* is another connection looked for? */

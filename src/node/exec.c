@@ -8,7 +8,7 @@
  *   LAUNCH  PEER_EXEC_OPEN has come: the launcher starts an executor; waits for its EXECUTOR_HELLO, by which it is that
  *           user
  *   LINK    EXECUTOR_KEY and PEER_EXEC_READY are sent; waits for the broker's connection
- *   RUN     the connection was passed on; the executor lives as long as its link
+ *   RUN     the connection was passed on, and so are further ones; the executor lives as long as its link
  *   GOING   it was told to take no more commands, by the end of its connection; those that run go on
  *
  * An executor whose connection to the daemon ends takes no more commands: so a node that is blocked or leaves closes
@@ -328,11 +328,13 @@ bool exec_link(struct node *n, int fd, uint64_t link_id)
 	struct exec_session *s;
 	struct err e = {0};
 
-	for (s = n->exec->sessions; s && !(s->state == SESSION_LINK && s->link_id == link_id); s = s->next)
+	for (s = n->exec->sessions; s && s->link_id != link_id; s = s->next)
 		;
-	if (!s)
+	if (!s || (s->state != SESSION_LINK && s->state != SESSION_RUN))
 		return false;
-	if (fault_point(FAULT_EXECUTOR_PASS) < 0 || session_send(s, NODE_FRAME(n, executor_link, &w), fd) < 0) {
+	if (s->state == SESSION_RUN) { /* its first connection has failed; the caller tries again if this one is lost */
+		(void)!session_send(s, NODE_FRAME(n, executor_link, &w), fd);
+	} else if (fault_point(FAULT_EXECUTOR_PASS) < 0 || session_send(s, NODE_FRAME(n, executor_link, &w), fd) < 0) {
 		(void)err_reason(&e, REASON_INTERNAL, -EIO, "its link cannot be passed on");
 		session_drop(s, &e);
 	} else {

@@ -34,6 +34,7 @@ const struct control_method node_methods[] = {
     {"org.godwit.Trace", method_trace, ACCESS_ALL, true},
     {"org.godwit.Place", method_place, ACCESS_ALL, false},
     {"org.godwit.ExecOpen", method_exec_open, ACCESS_ALL, false},
+    {"org.godwit.Patience", method_patience, ACCESS_ALL, false},
     {"org.godwit.ClientAdd", method_client_add, ACCESS_ADMIN, false},
     {"org.godwit.Clients", method_clients, ACCESS_ADMIN, false},
     {"org.godwit.ClientRemove", method_client_remove, ACCESS_ADMIN, false},

@@ -59,6 +59,7 @@ void method_client_remove(struct request *req);
 /* methods_exec.c */
 void method_place(struct request *req);
 void method_exec_open(struct request *req);
+void method_patience(struct request *req);
 /* methods_move.c */
 void method_why(struct request *req);
 void method_migrate(struct request *req);

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include "config.h"
 #include "exec.h"
 #include "json.h"
@@ -102,6 +103,32 @@ void method_exec_open(struct request *req)
 	}
 	w.user = wire_str(user.name);
 	peer_calls_send(req, p, NODE_FRAME(n, peer_exec_open, &w), w.id, ASK_NS, "has not started an executor in time");
+}
+
+/* ---- Patience ---------------------------------------------------------------------------------------------------- */
+
+/* Of a node that has gone for good, or whose machine answers but will not serve, nothing is to be hoped. */
+static uint64_t patience_left_ns(const struct node *n, const char *name)
+{
+	uint64_t patience = n->settings.node_patience * NSEC_PER_SEC, now = clock_mono_ns(), silent;
+	const struct peer *p = peer_find(n, name);
+	struct policy_node_view v;
+
+	if (!policy_node_find(n->policy, name, &v) || v.left || (p && (p->left || reach_is_no_outage(p))))
+		return 0;
+	silent = MIN(v.age_us * NSEC_PER_USEC, p && p->heard_ns ? now - p->heard_ns : UINT64_MAX);
+	return silent < patience ? patience - silent : 0;
+}
+
+void method_patience(struct request *req)
+{
+	struct node *n = req->data;
+	const char *name = NULL;
+
+	if (req_string(req, "node", true, NODE_NAME_MAX, &name) < 0)
+		return;
+	req_reply(req, json_pack("{s:I, s:I}", "seconds", (json_int_t)n->settings.node_patience, "left",
+				 (json_int_t)(patience_left_ns(n, name) / NSEC_PER_SEC)));
 }
 
 /* ---- Place ------------------------------------------------------------------------------------------------------- */

@@ -171,6 +171,13 @@ static bool machine_there(const struct peer *p)
 	       p->error != -EHOSTDOWN && p->error != -EADDRINUSE;
 }
 
+bool reach_is_no_outage(const struct peer *p)
+{
+	if (peer_connected(p))
+		return reach_cut(p) && clock_mono_ns() < p->heard_ns + FRESH_NS;
+	return p->trouble != PEER_FINE && (p->trouble != PEER_UNREACHABLE || machine_there(p));
+}
+
 static bool link_is_silent(const struct tracked *t)
 {
 	return t->shepherd && t->shepherd->silent_since_ns;

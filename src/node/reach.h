@@ -41,6 +41,8 @@ void reach_second(struct node *n);
 bool reach_cut(const struct peer *p);
 /* The same, or not connected either: two nodes behind firewalls know of each other by a third one only. */
 bool reach_none(const struct peer *p);
+/* Does its machine answer, although no connection comes about? Then waiting for the network would not help. */
+bool reach_is_no_outage(const struct peer *p);
 const char *reach_what_is_left(const struct peer *p); /* of one that is cut: the end of a sentence behind "it" */
 /* Has this node asked, and got all answers that will come, since that time? */
 bool reach_settled(const struct peer *p, uint64_t since_ns);

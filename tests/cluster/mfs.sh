@@ -22,6 +22,8 @@ aside newcomer
 
 stalled_executor() {
 	up 2
+	on n1 sh -c 'printf "\n[node]\npatience = 10s\n" >>/run/godwit-state/godwit.conf'
+	call n1 NodeSet '{"action":"reload"}' || bad "the configuration of n1"
 	wait_for "the other node's files are there" 30 on n1 test -d /run/mfs/n2/etc
 	echo v0 >"$work/data"
 	mkfifo "$work/stands"
@@ -222,10 +224,10 @@ os.listdir(sys.argv[1])' "$far" 2>&1)"
 		g timeout 15 sh -c "echo meanwhile >>$far/kept" 2>&1 | sed 's/.*: //'
 		g timeout 5 ls /run/mfs >/dev/null || echo "the root hangs"
 	done >"$work/stalled"
-	is "is an error each time" "Input/output error" "$(sort -u "$work/stalled")"
+	is "is waited for, and holds up nothing else" "" "$(sort -u "$work/stalled")"
 	godwit sandbox stall n2 off 2>/dev/null
 	wait_for "then it answers again" 60 g sh -c "echo after >>$far/kept"
-	is "with all that was written" "before after" "$(xargs <kept)"
+	is "with all that was written, and nothing of those who have given up" "before after" "$(xargs <kept)"
 fi
 
 echo "# a daemon that starts again"

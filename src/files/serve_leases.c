@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The leases under which the other node keeps the content of files, and the tickets by which a guest reads them.
+ *
+ * A lease refuses a writer that does not wait, as truncate(1). So it ends when the file has not been asked for in a
+ * while. A program may be reading it from its own node's cache all the same. Then it is soon asked for again, and the
+ * next lease lasts twice as long.
+ */
+#include "serving.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/epoll.h>
+#include <sys/param.h>
+#include <sys/random.h>
+#include <unistd.h>
+#include "../base/file.h"
+#include "../base/sock.h"
+#include "../wire/ticket.h"
+
+#define TERM_NS NSEC_PER_SEC
+#define TERM_MOST_NS (64 * NSEC_PER_SEC)
+#define LOOK_NS (200 * NSEC_PER_MSEC)
+
+/* Without an owner, the kernel would take the thread's id for that of a process, and send no signal. */
+bool serving_lease(int fd)
+{
+	return file_leases_tell_all(fd) && fcntl(fd, F_SETOWN, getpid()) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) == 0;
+}
+
+static void want(struct serve *s, uint32_t number)
+{
+	struct wire_files_wanted m = {.file = number};
+
+	s->files[number]->lease = LEASE_WANTED;
+	(void)!wire_files_wanted_encode(&m, s->link.out);
+}
+
+static bool is_held(const struct opened *f)
+{
+	return f && f->lease == LEASE_HELD;
+}
+
+void serve_wanted(struct serve *s)
+{
+	for (uint32_t i = 1; i < s->cap; i++)
+		if (is_held(s->files[i]) && fcntl(s->files[i]->fd, F_GETLEASE) != F_RDLCK)
+			want(s, i);
+}
+
+/* Nobody here sees when a guest reads by its ticket. */
+static void look_for_unread(void *arg)
+{
+	struct serve *s = arg;
+	uint64_t now = clock_mono_ns();
+	bool any = false;
+
+	for (uint32_t i = 1; i < s->cap; i++) {
+		const struct opened *f = s->files[i];
+
+		if (!is_held(f) || f->secret[0])
+			continue;
+		if (now > f->read_ns + f->term_ns)
+			want(s, i);
+		else
+			any = true;
+	}
+	s->unread = any ? loop_add_timer(s->link.loop, now + LOOK_NS, look_for_unread, s) : NULL;
+}
+
+void serve_end_unread_leases(struct serve *s)
+{
+	s->ends_unread = true;
+}
+
+void serving_leased(struct serve *s, struct opened *f)
+{
+	uint64_t now = clock_mono_ns();
+	bool soon = f->term_ns && now < f->read_ns + f->term_ns + TERM_NS;
+
+	f->lease = LEASE_HELD;
+	f->term_ns = soon ? MIN(2 * f->term_ns, TERM_MOST_NS) : TERM_NS;
+	f->read_ns = now;
+	if (s->ends_unread && !s->unread)
+		s->unread = loop_add_timer(s->link.loop, now + TERM_NS, look_for_unread, s);
+}
+
+int serving_dropped(struct serve *s, struct opened *f, uint32_t number, struct wire_files_answer *a)
+{
+	if (f->lease != LEASE_NONE)
+		(void)fcntl(f->fd, F_SETLEASE, F_UNLCK);
+	f->lease = LEASE_NONE;
+	return SILENT;
+}
+
+void serve_end_leases(struct serve *s)
+{
+	for (uint32_t i = 1; i < s->cap; i++) {
+		if (is_held(s->files[i]))
+			want(s, i);
+		if (s->files[i] && s->files[i]->lease == LEASE_WANTED) /* and stays so until the caller has answered */
+			(void)fcntl(s->files[i]->fd, F_SETLEASE, F_UNLCK);
+	}
+}
+
+/* ---- tickets ---------------------------------------------------------------------------------------------------- */
+
+static void ticket_shown(void *arg, int fd, uint32_t events)
+{
+	_cleanup_close_ int to = -1;
+	struct ticket t = {0};
+	const struct opened *f = sock_recv_fd(fd, &t, sizeof(t), &to) == sizeof(t)
+				     ? serving_file_at(arg, (uint32_t)t.file)
+				     : NULL;
+
+	if (f && f->secret[0] && !((f->secret[0] ^ t.secret[0]) | (f->secret[1] ^ t.secret[1])))
+		(void)!sock_send_fd(to, "f", 1, f->fd);
+}
+
+static int await_tickets(struct serve *s)
+{
+	_cleanup_close_ int fd = -1;
+	uint64_t name;
+
+	if (getrandom(&name, sizeof(name), 0) < 0)
+		return -errno;
+	fd = ticket_listen(name);
+	if (fd < 0 || !loop_add_fd(s->link.loop, fd, EPOLLIN, ticket_shown, s))
+		return fd < 0 ? fd : -ENOMEM;
+	(void)take_fd(&fd);
+	s->tickets = name;
+	return 0;
+}
+
+int serving_ticket(struct serve *s, struct opened *f, uint32_t number, struct wire_files_answer *a)
+{
+	int r = f->lease == LEASE_NONE ? -EBUSY : s->tickets ? 0 : await_tickets(s);
+
+	if (r < 0)
+		return r;
+	if (!f->secret[0] && getrandom(f->secret, sizeof(f->secret), 0) < 0)
+		return -errno;
+	const struct ticket t = {s->tickets, number, {f->secret[0], f->secret[1]}};
+
+	a->data = (struct wire_bytes){(const uint8_t *)&t, sizeof(t)};
+	r = wire_files_answer_encode(a, s->link.out);
+	a->data = (struct wire_bytes){0};
+	return r < 0 ? r : SILENT;
+}
