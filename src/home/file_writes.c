@@ -2,7 +2,7 @@
 /*
  * Writes that the host has answered. Each is made here, in its turn, by the guest's own open file.
  * Promise: the host may answer only while there is much room, so that a write cannot fail. What fails all the same is
- * a late error (late_errors.c). Must not: let it answer for a file with a quota, a limit or O_SYNC.
+ * a late error (late_errors.c). Must not: let it answer for a file with a limit or O_SYNC, or near its quota.
  */
 #include "lent.h"
 #include "alone.h"
@@ -29,6 +29,11 @@
 
 #define ROOM_LOOK (8ULL << 20) /* bytes written between two looks, to all files together */
 
+bool writes_have_space(int fd, uint64_t bytes)
+{
+	return direct_has_room(fd, bytes) && quota_left(fd) >= bytes + DIRECT_ROOM;
+}
+
 /* An ordinary file, which nothing keeps from growing. */
 bool writes_cannot_fail(const struct shepherd *s, int fd, struct stat *st)
 {
@@ -37,9 +42,9 @@ bool writes_cannot_fail(const struct shepherd *s, int fd, struct stat *st)
 
 	return flags >= 0 && (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_DIRECT | O_SYNC | O_DSYNC | O_PATH)) &&
 	       fstat(fd, st) == 0 && S_ISREG(st->st_mode) && !(st->st_mode & (S_ISUID | S_ISGID)) &&
-	       file_leases_tell_all(fd) && direct_has_room(fd, 0) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
-	       limit.rlim_cur == RLIM_INFINITY && !quota_applies(fd) && !alone_has_file(s, st) &&
-	       !(s->files->group_is_full && file_is_in_memory(fd));
+	       file_leases_tell_all(fd) && writes_have_space(fd, 0) &&
+	       prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 && limit.rlim_cur == RLIM_INFINITY &&
+	       !alone_has_file(s, st) && !(s->files->group_is_full && file_is_in_memory(fd));
 }
 
 /* True: the host is to hear of it as number s->files->last. */
@@ -288,7 +293,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	if (f->bytes < ROOM_LOOK / s->files->n)
 		return 0;
 	f->bytes = 0;
-	return direct_has_room(f->own, 0) ? 0 : take_back(s, f, 0);
+	return writes_have_space(f->own, 0) ? 0 : take_back(s, f, 0);
 }
 
 int file_positioned(struct shepherd *s, const uint8_t *body, size_t n)

@@ -99,6 +99,7 @@ int scans_offer_read(struct deputy *d, int fd, bool own_position) _must_check_; 
 bool scans_are_unchanged(struct shepherd *s, const struct shepherd_file *f, uint64_t at, struct wire_bytes read);
 
 /* file_writes.c */
+bool writes_have_space(int fd, uint64_t bytes); /* and DIRECT_ROOM besides, on the disk and in the file's quotas */
 bool writes_cannot_fail(const struct shepherd *s, int own, struct stat *ret); /* nor differ from the deputy's */
 /* Of a file on tmpfs. 1: the process's control group has no memory for them. */
 int writes_make_pages(struct shepherd *s, int fd, uint64_t at, uint64_t bytes) _must_check_;

@@ -96,7 +96,7 @@ static bool is_behind(struct shepherd *s, int fd)
 
 static bool suits_write(const struct shepherd *s, const struct long_call *c, struct stat *ret)
 {
-	return writes_cannot_fail(s, c->own, ret) && direct_has_room(c->own, c->bytes) &&
+	return writes_cannot_fail(s, c->own, ret) && writes_have_space(c->own, c->bytes) &&
 	       !(fcntl(c->own, F_GETFL) & O_APPEND);
 }
 
