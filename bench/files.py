@@ -6,7 +6,7 @@ Each program begins at home, where it waits for a line from a FIFO. In turn it i
 and the time until its end counts. What it prints must be equal.
 
 Home and host behave as two machines without a shared file system, so only temporary files live on the host.
-With --direct 1 the host opens all files itself, as on a coherent shared file system.
+With --direct 1 the host opens all files itself, as on a coherent shared file system that [files] direct names.
 Each program then has its output to itself, as after `>`: a descriptor that another process has too is never direct.
 """
 import contextlib
@@ -308,8 +308,7 @@ def bench():
             writers.enter_context(open(f'{directory}/{name}', 'r+b'))
         yard = Yard()
         yard.send('direct yes')
-        if not a.direct:
-            yard.send('fault agent guest-boot')
+        yard.send('fault shepherd shep-unwatched' if a.direct else 'fault agent guest-boot')
         try:
             for name, (_, goal) in measure.chosen(PROGRAMS, a.programs, ';').items():
                 floors = list(FLOORS) if a.direct else []

@@ -24,7 +24,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -47,8 +46,10 @@ struct direct *direct_new(void)
 {
 	struct direct *all = calloc(1, sizeof(*all));
 
-	if (all)
-		all->fuse_as_nfs = fault_point(FAULT_SHEP_FUSE) < 0;
+	if (!all)
+		return NULL;
+	all->fuse_as_nfs = fault_point(FAULT_SHEP_FUSE) < 0;
+	all->unwatched = fault_point(FAULT_SHEP_UNWATCHED) < 0;
 	return all;
 }
 
@@ -214,15 +215,12 @@ static bool flush_for_host(const struct direct_file *f)
 
 static int offer_named(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m)
 {
-	char link[40], path[PATH_MAX] = "";
 	struct shepherd *s = d->s;
 	struct direct_id id;
-	ssize_t n;
+	char path[PATH_MAX];
 
-	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", f->own);
-	n = readlink(link, path, sizeof(path) - 1);
-	if (n <= 0 || (f->kind == DIRECT_LOOSE && !direct_is_named_loose(s->direct, path)) || !flush_for_host(f) ||
-	    direct_id_read(&id, f->own, s->pid) < 0)
+	if (!direct_read_path(f, path) || (f->kind == DIRECT_LOOSE && !direct_is_named_loose(s->direct, path)) ||
+	    !flush_for_host(f) || direct_id_read(&id, f->own, s->pid) < 0)
 		return 0;
 	m->id = (struct wire_bytes){(void *)&id, sizeof(id)};
 	m->path = wire_str(path);

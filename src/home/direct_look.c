@@ -32,6 +32,17 @@ bool direct_is_named_loose(const struct direct *all, const char *path)
 	return false;
 }
 
+bool direct_read_path(const struct direct_file *f, char ret[static PATH_MAX])
+{
+	char link[40];
+	ssize_t n;
+
+	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", f->own);
+	n = readlink(link, ret, PATH_MAX - 1);
+	ret[n < 0 ? 0 : n] = '\0';
+	return n > 0;
+}
+
 static bool hosts_write_there(const struct shepherd *s, uint64_t type)
 {
 	return direct_may_write(type) || (s->direct->fuse_as_nfs && direct_kind_of(type) == DIRECT_LOOSE);
@@ -58,6 +69,17 @@ static bool host_may_write(const struct shepherd *s, const struct direct_file *f
 	       limit.rlim_cur == RLIM_INFINITY;
 }
 
+/* The host has an open file of its own, and closes it whenever it gives the file back. If that is open for writing, its
+ * kernel tells each watcher that a writer is done (IN_CLOSE_WRITE). So that must not be home's kernel, and the
+ * administrator must have named the directory, as one that no host watches. */
+static bool host_may_close(const struct shepherd *s, const struct direct_file *f)
+{
+	char path[PATH_MAX];
+
+	return s->direct->unwatched || (!direct_find_host(s, s->link)->same_kernel && direct_read_path(f, path) &&
+					direct_is_named_loose(s->direct, path));
+}
+
 static enum direct_kind kind_of(const struct shepherd *s, const struct direct_file *f, uint64_t type)
 {
 	enum direct_kind kind = direct_kind_of(type);
@@ -67,6 +89,8 @@ static enum direct_kind kind_of(const struct shepherd *s, const struct direct_fi
 	if (!f->st.st_nlink)
 		return kind == DIRECT_LOCAL && (f->flags & (O_ACCMODE | O_APPEND)) == O_RDWR ? DIRECT_TEMPORARY
 											     : DIRECT_NONE;
+	if ((f->flags & O_ACCMODE) != O_RDONLY && !host_may_close(s, f))
+		return DIRECT_NONE;
 	if (kind == DIRECT_LOCAL)
 		return direct_find_host(s, s->link)->same_kernel ? kind : DIRECT_NONE;
 	/* Two clients would write behind the same end. */

@@ -3,6 +3,7 @@
 #ifndef GODWIT_HOME_DIRECT_TABLE_H
 #define GODWIT_HOME_DIRECT_TABLE_H
 
+#include <limits.h>
 #include <sys/stat.h>
 
 #include "direct.h"
@@ -46,6 +47,7 @@ struct direct {
 	bool allowed; /* [files] direct */
 	char loose[2049]; /* the directories that it names */
 	bool fuse_as_nfs; /* for tests on a kernel without NFS */
+	bool unwatched; /* for tests on one kernel: host_may_close() */
 	struct direct_host hosts[2];
 	struct direct_file v[DIRECT_FILES];
 	size_t n;
@@ -64,6 +66,7 @@ bool direct_look_at(struct shepherd *s, int fd, struct direct_file *f);
 bool direct_is_free(struct shepherd *s, int fd, struct direct_file *f); /* of other users; finds its numbers */
 /* False: it has a lease, which the host's open() would break, or a lock that stands for a flush. */
 bool direct_read_position(const struct shepherd *s, const struct direct_file *f, uint64_t *ret);
+bool direct_read_path(const struct direct_file *f, char ret[static PATH_MAX]);
 bool direct_is_named_loose(const struct direct *all, const char *path); /* by [files] direct */
 
 #endif

@@ -413,8 +413,8 @@ def enter_loose_mount(g: Guest, as_nfs: bool = True) -> bool:
     g('os.chdir("mount")')
     old = b'version 2' in subprocess.run(['bindfs', '--fuse-version'], capture_output=True).stdout
     g.mount('bindfs', *['-ononempty'] * old, *bindfs[1:])
-    g.y.send(f'fault shepherd {"shep-fuse" if as_nfs else "-"}')
-    g.callback(g.y.send, 'fault shepherd -')
+    g.y.send(f'fault shepherd shep-unwatched{",shep-fuse" * as_nfs}')
+    g.callback(g.y.send, 'fault shepherd shep-unwatched')
     g.move('h1')
     return True
 
@@ -654,6 +654,7 @@ def run(argv):
     os.environ['GODWIT_LIE'] = f'/tmp/godwit-lie-{os.getpid()}'  # clock-lies.c
     y = promises.start_yard()
     y.send('direct yes')
+    y.send('fault shepherd shep-unwatched')  # or no written file would be direct on one kernel
     names = promises.names_of(argv) or [name for name in CASES if FULL or name not in LONG]
     promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in names])
 

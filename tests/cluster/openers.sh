@@ -11,7 +11,10 @@ up 2
 expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'
 configure() { on "$1" sh -c 'printf "[files]\ndirect = %s\n" "$1" >/run/godwit-state/godwit.conf; godwit node reload' sh "$2" >/dev/null; }
 openers() { on n2 ps -C godwit-opener -o user= | xargs; }
-away() { # NAME USER: a job that writes a file, and has done so on n2
+# The job reads its file, and lets it grow without a write, which would take turns with direct files.
+steady=${steady/'os.O_WRONLY | os.O_CREAT | os.O_APPEND)'/'os.O_WRONLY | os.O_CREAT); own = os.open(sys.argv[1] + "/beat", os.O_RDONLY)'}
+steady=${steady/'os.write(beat, b".")'/'os.ftruncate(beat, os.fstat(beat).st_size + 1); [os.pread(own, 1, 0) for _ in range(3)]'}
+away() { # NAME USER: a job that reads a file, and has done so on n2
 	steady "$1" n1 -u "$2"
 	on n1 godwit migrate "$pid" n2 >/dev/null 2>&1 || bad "$1 does not move"
 	{ beats "$1" && beats "$1" && beats "$1"; } || bad "$1 does not go on"
@@ -29,7 +32,7 @@ let_end refused
 configure n2 yes
 away direct games
 is "the opener is the user" games "$(openers)"
-has "the guest has the file" "$work/direct/beat" "$(on n2 sh -c 'readlink /proc/[0-9]*/fd/3')"
+has "the guest has the file" "$work/direct/beat" "$(on n2 sh -c 'readlink /proc/[0-9]*/fd/4')"
 let_end direct
 wait_for "the opener ends with its agent" 10 on n2 sh -c '! ps -C godwit-opener'
 

@@ -71,6 +71,8 @@ def one(y, rng, name, seed, direct, restless, hindered=False):
     want = promises.unmoved(argv, user=USERS.get(name))
     assert want[0] == 0 and want[1].count(b'step') >= STEPS[name], f'it fails at home: {want[0]} {want[1][-200:]}'
     y.send(f'direct {direct}')
+    if direct == 'yes' and seed % 2:
+        y.send('fault shepherd shep-unwatched')  # written files are direct, too, as between two machines
     try:
         got = away(y, argv, USERS.get(name), rng, restless, (lambda p: hinder(y, rng, name, p)) if hindered else None)
     finally:

@@ -206,12 +206,14 @@ def told_by_a_file(y: Yard) -> None:
 
 def direct_file(y: Yard) -> None:
     y.send('direct yes')
+    y.send('fault shepherd shep-unwatched')
     try:
         with guest(y) as g:
             g("[os.write(fd, b'x') for fd in [os.open('direct', os.O_RDWR | os.O_CREAT)] * 100]")
             assert trips_of(g, 'masks(200)') >= 400
     finally:
         y.send('direct no')
+        y.send('fault shepherd -')
 
 
 def at_home_only(y: Yard) -> None:
