@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Reads of a file that home has lent (files.c), from content that is fetched ahead of the guest.
- * Promise: a read gets all that the file has for it, as at home. Must not: ask whether the lease still holds, which
+ * Promise: a read gets all that the file has for it, as at home. A file that is not read is back within a second,
+ * as its lease fails every writer that opens with O_NONBLOCK. Must not: ask whether the lease still holds, which
  * files_call() has done.
  */
 #include "lent.h"
@@ -26,6 +27,8 @@
 #define JUMP_BYTES (32U << 10) /* at 2 Gb/s, they cost as much as a trip */
 #define STRIDE (RING_BYTES / 4) /* so far a window is moved at a time */
 #define STRIDE_NS (100 * NSEC_PER_MSEC) /* the window of a guest that takes longer for that is not moved */
+#define IDLE_NS (750 * NSEC_PER_MSEC)
+#define IDLE_LOOK_NS (150 * NSEC_PER_MSEC) /* with IDLE_NS and a trip, less than a second */
 #define VIEW_BYTES \
 	(RING_BYTES / 2) /* of a new one: at its end the agent hears from the guest, in time to ask for more */
 
@@ -222,6 +225,39 @@ static bool any_reads(const struct agent *a, const struct guest_file *f, enum ca
 	return false;
 }
 
+/* We do not see reads by a window. So each look closes it, and a guest that reads on has to call us. */
+static void on_idle_look(void *arg)
+{
+	struct agent *a = arg;
+	uint64_t now = clock_mono_ns();
+	bool kept = false;
+	int r = 0;
+
+	a->files->idle = NULL;
+	for (size_t i = a->files->n; r == 0 && i-- > 0;) {
+		struct guest_file *f = a->files->v[i];
+
+		if (f->written)
+			continue;
+		reads_end(a, f);
+		if (now < f->used_ns + IDLE_NS || any_reads(a, f, CALL_NEEDS_CONTENT))
+			kept = true;
+		else
+			r = lent_give_back(a, f);
+	}
+	if (r < 0 || (kept && !reads_watch_idle(a)))
+		agent_end(a, 1, "out of memory");
+	if (a->state == AGENT_RUNNING)
+		(void)agent_send(a); /* also that a file was closed */
+}
+
+bool reads_watch_idle(struct agent *a)
+{
+	if (!a->files->idle)
+		a->files->idle = loop_add_timer(a->loop, clock_mono_ns() + IDLE_LOOK_NS, on_idle_look, a);
+	return a->files->idle;
+}
+
 /* The rest of such a read comes from the same position. */
 static bool is_half_read(const struct agent *a, const struct guest_file *f)
 {
@@ -256,6 +292,7 @@ int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_
 {
 	int r;
 
+	f->used_ns = clock_mono_ns();
 	begin_reading(a, req, f, at);
 	r = agent_answer(a, req->id, ret, 0);
 	return r < 0 ? r : 1;
@@ -330,6 +367,7 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 
 	if ((int64_t)from < 0 || !places_of(a, req->data.args, t->vector, &p) || p.bytes > INT64_MAX - from)
 		return 0;
+	f->used_ns = clock_mono_ns();
 	r = p.bytes && !f->begun ? note_begun(a, f) : 0;
 	if (r < 0)
 		return r;

@@ -7,8 +7,9 @@
  * Home keeps others from writing the file (a read lease, src/home/file_reads.c) and says so by FILE_KEPT, at an open()
  * or at the third read in a row. From then on the descriptor's position is ours, and what is read comes ahead of the
  * guest. Before a call that may move, close or share the descriptor, home gets it back (FILE_BACK) with its position;
- * so it does when somebody wants to write the file, who waits for that, and when the guest leaves. file_reads.c,
- * file_scans.c, file_writes.c, file_positions.c and file_opens.c answer the calls.
+ * so it does when somebody wants to write the file, who waits for that, when the guest has not read it for a second,
+ * and when the guest leaves. file_reads.c, file_scans.c, file_writes.c, file_positions.c and file_opens.c answer the
+ * calls.
  *
  * The guest may have one copy of the descriptor (FILE_COPY). A call by that gives the file back in the same way.
  *
@@ -536,7 +537,7 @@ static struct guest_file *add_file(struct agent *a, uint64_t seq, uint32_t fd, u
 {
 	const struct wire_file_copy *copy = a->files->copy.file == id ? &a->files->copy : NULL;
 	bool wanted = lent_may_take(a, seq, fd, written) && !lent_by_id(a, id) &&
-		      (!copy || lent_may_take(a, seq, copy->fd, false));
+		      (!copy || lent_may_take(a, seq, copy->fd, false)) && (written || reads_watch_idle(a));
 	struct guest_file *f = wanted ? lent_new(a, fd, written) : NULL;
 
 	*ret = f ? 0 : refuse_file(a, id);
@@ -557,6 +558,7 @@ static void note_attributes(struct agent *a, struct guest_file *f, const uint8_t
 static void begin_kept(struct agent *a, struct guest_file *f, uint64_t position, const uint8_t *attributes)
 {
 	f->position = f->told = position;
+	f->used_ns = clock_mono_ns();
 	content_begin(&f->content, position);
 	note_attributes(a, f, attributes);
 	f->size = (uint64_t)((const struct stat *)f->attributes)->st_size;

@@ -34,6 +34,7 @@ struct guest_file {
 	bool cloexec; /* of the descriptor; known like those flags */
 	unsigned trial; /* writes that are to follow at once, or it goes back: file_opens.c */
 	unsigned streak; /* small calls in a row */
+	uint64_t used_ns; /* of one that is read: when it was lent, or we last saw a read or a seek */
 	uint64_t read_to; /* where the last pread() ended */
 	int row; /* preads in a row, each near the one before; negative: so many do not count */
 	unsigned jumps; /* to content that was not here */
@@ -121,6 +122,7 @@ struct files {
 	struct long_call *long_call; /* that is under way; NULL: none */
 	struct loop_watch *tell; /* the positions of shared files */
 	struct loop_watch *look; /* closes those for reading */
+	struct loop_watch *idle; /* gives back those that are not read any more */
 	struct pace reading, writing; /* move them, and the one for writing */
 	uint64_t direct_bytes; /* read since files_direct_bytes() */
 	uint64_t wrote_ns; /* when the agent last answered a write */
@@ -162,6 +164,7 @@ int lent_wait_for(struct guest_thread *g, enum call_phase phase, const struct se
 
 /* Those that take a call return as files_call() does. */
 void reads_end(struct agent *a, struct guest_file *f); /* closes its window */
+bool reads_watch_idle(struct agent *a); /* a file is about to be lent for reading. False: out of memory */
 int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		const struct sysc_transfer *t);
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f);

@@ -169,17 +169,25 @@ bool files_any_ahead(const struct shepherd *s)
 	return any;
 }
 
-/* A file may stay lent for hours. Its disk may fill meanwhile, or its writers may close it. */
-int files_review(struct shepherd *s)
+/* A file may stay lent for hours. Its disk may fill meanwhile, or its writers may close it. And a host that has fallen
+ * silent cannot give back what is not read any more. */
+static bool may_stay_lent(const struct shepherd *s, const struct shepherd_file *f)
 {
 	struct stat st;
+
+	if (!f->written)
+		return clock_mono_ns() < s->heard_ns + FILE_TERM_NS;
+	return f->only_scanned ? !reads_could_lease(s, f->fd) : writes_cannot_fail(s, f->own, &st);
+}
+
+int files_review(struct shepherd *s)
+{
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < s->files->n; i++) {
 		struct shepherd_file *f = &s->files->v[i];
 
-		if (!f->written || f->recalled_ns ||
-		    (f->only_scanned ? !reads_could_lease(s, f->fd) : writes_cannot_fail(s, f->own, &st)))
+		if (f->recalled_ns || may_stay_lent(s, f))
 			continue;
 		if (f->only_scanned)
 			lent_count_anew(s, f->fd);

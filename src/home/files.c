@@ -34,6 +34,7 @@
 #define USES_MOST 4096U /* descriptors that may be used in turn, and still be counted */
 #define PAID_CALLS 16 /* that the host answers, for what it takes to lend a file and get it back */
 #define SELDOM 4096
+#define LONG_LOAN_NS (500 * NSEC_PER_MSEC) /* beside so much time, it costs nothing to make one */
 
 struct files *files_new(void)
 {
@@ -89,6 +90,7 @@ bool lent_add(struct shepherd *s, struct shepherd_file f)
 		return false;
 	s->files->v = v;
 	f.id = ++s->files->last;
+	f.lent_ns = clock_mono_ns();
 	v[s->files->n++] = f;
 	return true;
 }
@@ -349,6 +351,8 @@ int file_given_back(struct shepherd *s, const uint8_t *body, size_t n)
 		r = lent_set_position(s, f->fd, m.position);
 	if (m.moved && !f->written && m.position > f->begun_at)
 		lent_note_used(s, f->fd, m.position - f->begun_at);
+	if (!f->written && !f->recalled_ns && clock_mono_ns() > f->lent_ns + LONG_LOAN_NS) /* as when reading pauses */
+		lent_count_anew(s, f->fd);
 	lent_remove(s, f);
 	return r;
 }

@@ -22,6 +22,7 @@ struct shepherd_file {
 	bool in_memory; /* a written one is on tmpfs */
 	enum { POSITION_UNKNOWN, POSITION_OWN, POSITION_SHARED } position; /* of a written one */
 	int own; /* ours, with the lease; -1: given up, or a direct file. A written one's is the guest's own */
+	uint64_t lent_ns;
 	uint64_t recalled_ns; /* 0: it has not been */
 	uint64_t bytes; /* written since the room was looked at */
 	uint64_t begun_at; /* the position of one that is read, when it was lent */
