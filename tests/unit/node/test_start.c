@@ -444,9 +444,10 @@ int main(void)
 	    cmocka_unit_test_setup(waits_for_the_network_are_no_start_and_are_forgotten, forget_habits),
 	    cmocka_unit_test_setup(only_an_early_call_belongs_to_the_start, forget_habits),
 	    cmocka_unit_test_setup(another_program_has_a_start_of_its_own, forget_habits),
+	    /* Before the loop runs: n2 never answers, and in time the daemon gives it up. */
+	    cmocka_unit_test_setup(a_placed_program_counts_at_its_host_until_it_leaves, forget_habits),
 	    cmocka_unit_test_setup(a_named_node_gets_one_with_an_endless_start_too, forget_habits),
 	    cmocka_unit_test_setup(a_late_count_hides_no_calls, forget_habits),
-	    cmocka_unit_test_setup(a_placed_program_counts_at_its_host_until_it_leaves, forget_habits),
 	};
 
 	return cmocka_run_group_tests(tests, setup, teardown);
