@@ -42,7 +42,8 @@ Helpers outlive the launcher: it may be stopped, upgraded and started again whil
 	The user as whom *godwitd* runs. Default: _godwit_ if there is one, else _nobody_.
 
 *--exec* WHO
-	Whose commands other nodes may have executed here by *godwit exec*: *nobody*, *users* (everybody but root, the default) or *all*.
+	Whose commands other nodes may have executed here by *godwit exec*: *nobody*, *users* (the default) or *all*.
+	Root and the other system accounts count as *users* only if _/etc/godwit/exec.allow_ names them, one a line. The same rule holds for _/mfs_.
 
 *--tree* DIR
 	Where *godwit-files* shows the files of all nodes; its unit says _/mfs_. Without it *godwit-files* is not started. It needs _/dev/fuse_.

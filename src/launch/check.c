@@ -7,16 +7,20 @@
 #include <errno.h>
 #include <limits.h>
 #include <linux/capability.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/cleanup.h"
 #include "base/file.h"
+#include "base/text.h"
 #include "base/threads.h"
 #include "wire/reasons.h"
 
 #define PF_KTHREAD_FLAG 0x00200000U /* linux/sched.h */
+#define LIST_MAX (1U << 20) /* bytes of a file that is read */
+#define UID_MIN_DEFAULT 1000 /* login.defs(5) */
 
 int check_target(int64_t pid, pid_t daemon, struct err *e)
 {
@@ -73,29 +77,103 @@ int exec_users_find(const char *word, enum exec_users *ret)
 	return -EINVAL;
 }
 
+/* Root's, and nobody else may write to it. */
+static int check_roots_file(const char *path, struct err *e)
+{
+	struct stat st;
+
+	if (*path != '/' || stat(path, &st) < 0 || !S_ISREG(st.st_mode))
+		return err_set(e, -ENOENT, "%.100s is no file", path);
+	if (st.st_uid != 0 || st.st_mode & (S_IWGRP | S_IWOTH))
+		return err_set(e, -EPERM, "%.100s is not root's, or others may write to it", path);
+	return 0;
+}
+
+uid_t login_defs_uid_min(const char *text)
+{
+	uid_t least = UID_MIN_DEFAULT;
+
+	for (; *text; text += strcspn(text, "\n")) {
+		unsigned long v;
+		char *end;
+
+		text += strspn(text, " \t\n");
+		if (strncmp(text, "UID_MIN", 7) != 0 || !strspn(text + 7, " \t"))
+			continue;
+		text += 7 + strspn(text + 7, " \t\"");
+		v = strtoul(text, &end, 0);
+		if (*text >= '0' && *text <= '9' && v < (uid_t)-1 && strchr(" \t\"\n", *end))
+			least = (uid_t)v;
+	}
+	return least;
+}
+
+static bool is_system_account(uid_t uid)
+{
+	/* Above UID_MAX are also people: those of systemd-homed and of directory services. */
+	static const struct {
+		uid_t first, last;
+	} reserved[] = {
+	    {60578, 60705}, /* systemd's greeters */
+	    {61184, 65535}, /* systemd's dynamic users, and nobody */
+	    {(uid_t)-2, (uid_t)-2}, /* nfsnobody */
+	};
+	_cleanup_free_ char *defs = NULL;
+	struct err e = {0};
+
+	for (size_t i = 0; i < ARRAY_SIZE(reserved); i++)
+		if (uid >= reserved[i].first && uid <= reserved[i].last)
+			return true;
+	if (text_read("/etc/login.defs", LIST_MAX, &defs, &e) < 0 &&
+	    text_read("/usr/etc/login.defs", LIST_MAX, &defs, &e) < 0)
+		return uid < UID_MIN_DEFAULT;
+	return uid < login_defs_uid_min(defs);
+}
+
+/* 1 if EXEC_ALLOW_FILE has the name, else 0; -errno with e if the file is there and cannot count. */
+static int is_allowed(const char *user, struct err *e)
+{
+	_cleanup_free_ char *text = NULL;
+	char *line, *name, *lines = NULL, *names = NULL;
+	struct err why = {0};
+
+	if (check_roots_file(EXEC_ALLOW_FILE, &why) < 0)
+		return why.code == -ENOENT ? 0 : err_reason(e, REASON_USER, -EPERM, "%s", why.text);
+	if (text_read(EXEC_ALLOW_FILE, LIST_MAX, &text, &why) < 0)
+		return err_reason(e, REASON_USER, -EPERM, EXEC_ALLOW_FILE ": %s", why.text);
+	for (line = strtok_r(text, "\n", &lines); line; line = strtok_r(NULL, "\n", &lines)) {
+		line[strcspn(line, "#")] = '\0';
+		for (name = strtok_r(line, " \t,", &names); name; name = strtok_r(NULL, " \t,", &names))
+			if (!strcmp(name, user))
+				return 1;
+	}
+	return 0;
+}
+
 int check_user(const char *user, uid_t uid, uid_t daemon, enum exec_users who, struct err *e)
 {
+	int allowed;
+
 	if (!*user || *user == '-' || uid == (uid_t)-1)
 		return err_reason(e, REASON_USER, -EPERM, "no user is named");
 	if (who == EXEC_NOBODY)
 		return err_reason(e, REASON_USER, -EPERM, "this node executes no commands for others");
-	if (uid == 0 && who != EXEC_ALL)
-		return err_reason(
-		    e, REASON_USER, -EPERM,
-		    "this node executes no commands of root (its launcher was started without --exec all)");
 	/* Unless the daemon is root itself, as in tests, its user is nobody else's. */
 	if (uid == daemon && uid != 0)
 		return err_reason(e, REASON_USER, -EPERM, "user id %u is that of the node's daemon", uid);
-	return 0;
+	if (who == EXEC_ALL || (uid != 0 && !is_system_account(uid)))
+		return 0;
+	allowed = is_allowed(user, e);
+	if (allowed)
+		return allowed < 0 ? allowed : 0;
+	return err_reason(
+	    e, REASON_USER, -EPERM,
+	    "this node executes no commands of %s%s, nor serves it files; its administrator allows that by "
+	    "adding the name to " EXEC_ALLOW_FILE,
+	    uid ? "the system account " : "", user);
 }
 
 int check_hook(const char *program, struct err *e)
 {
-	struct stat st;
-
-	if (*program != '/' || stat(program, &st) < 0 || !S_ISREG(st.st_mode))
-		return err_set(e, -ENOENT, "%.100s is no file", program);
-	if (st.st_uid != 0 || st.st_mode & (S_IWGRP | S_IWOTH))
-		return err_set(e, -EPERM, "%.100s is not root's, or others may write to it", program);
-	return 0;
+	return check_roots_file(program, e);
 }

@@ -217,7 +217,8 @@ static const char help[] =
     "  --run DIR    sockets (" RUN_DIR ", or GODWIT_RUN)\n"
     "  --user USER  the user as whom godwitd runs (godwit, else nobody)\n"
     "  --exec WHO   whose commands (godwit exec) other nodes may have executed here:\n"
-    "               nobody's, those of users but root (the default), or all\n"
+    "               nobody's, all, or those of users (the default): root and other system\n"
+    "               accounts are users only if " EXEC_ALLOW_FILE " names them\n"
     "  --tree DIR   shows the files of all nodes there, and the cluster's state in /run/godwit/cluster\n"
     "  --version, --help\n";
 

@@ -67,7 +67,7 @@ static void probe_keys(struct node *n, struct finding *f)
 	else if (n->keys)
 		set_finding(f, OK, "", "this node is %s of the cluster %s", n->name, keys_fingerprint(n->keys));
 	else
-		set_finding(f, WARN, "godwit init, or godwit join TOKEN", "this node belongs to no cluster");
+		set_finding(f, WARN, "godwit init, or godwit join -", "this node belongs to no cluster");
 }
 
 static void probe_clock(struct node *n, struct finding *f)

@@ -446,7 +446,15 @@ static void whose_commands_are_executed(void **state)
 	assert_int_equal(exec_users_find("users", &who), 0);
 	assert_int_equal(who, EXEC_USERS);
 	assert_int_equal(exec_users_find("anybody", &who), -EINVAL);
-	assert_int_equal(check_user("games", 5, 65534, EXEC_USERS, &e), 0);
+	assert_int_equal(check_user("anna", 60001, 65534, EXEC_USERS, &e), 0);
+	assert_int_equal(check_user("anna", 1200000000, 65534, EXEC_USERS, &e), 0);
+	assert_int_equal(check_user("a-service", 5, 65534, EXEC_USERS, &e), -EPERM);
+	assert_int_equal(check_user("a-service", 61200, 65534, EXEC_USERS, &e), -EPERM);
+	assert_int_equal(check_user("a-service", 65534, 999, EXEC_USERS, &e), -EPERM);
+	assert_int_equal(check_user("a-service", 5, 65534, EXEC_ALL, &e), 0);
+	assert_int_equal(login_defs_uid_min("#UID_MIN 1\nSYS_UID_MIN 100\n UID_MIN\t 500\nUID_MINE 2\n"), 500);
+	assert_int_equal(login_defs_uid_min("UID_MIN \"0x800\""), 2048);
+	assert_int_equal(login_defs_uid_min("UID_MIN \n5\nUID_MIN -1\nUID_MIN 1k\n"), 1000);
 	assert_int_equal(check_user("games", 5, 65534, EXEC_NOBODY, &e), -EPERM);
 	assert_int_equal(check_user("root", 0, 65534, EXEC_USERS, &e), -EPERM);
 	assert_int_equal(e.reason, REASON_USER);
