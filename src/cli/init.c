@@ -105,6 +105,6 @@ int verb_init(struct cli *cx)
 	(void)printf("cluster %s\nnode %s at %s port %.0f\n", out_str(reply, "fingerprint"), out_str(reply, "name"),
 		     out_str(reply, "address"), out_num(reply, "port"));
 	membership_warn(reply);
-	(void)fprintf(stderr, "Next, for all further nodes: godwit token --uses N here, godwit join TOKEN there.\n");
+	(void)fprintf(stderr, "Next, for all further nodes: godwit token --uses N here, godwit join - there.\n");
 	return CLI_OK;
 }

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* godwit join: into the cluster that made the token. Must not: show the token. */
 #include <errno.h>
+#include <signal.h>
 #include <string.h>
+#include <termios.h>
+#include <unistd.h>
 #include "cli.h"
 #include "client.h"
 #include "membership.h"
@@ -11,7 +14,7 @@
 #define JOIN_SECONDS 15
 
 /* The first line with text. A token is ASCII, so other bytes are those of a byte-order mark or of UTF-16. */
-static int read_token(char *buf, size_t cap, struct err *e)
+static size_t read_line(char *buf, size_t cap)
 {
 	size_t n = 0;
 	int c;
@@ -20,22 +23,67 @@ static int read_token(char *buf, size_t cap, struct err *e)
 		if (c > 0 && c < 0x80 && (n || c > ' '))
 			buf[n++] = (char)c;
 	buf[n] = '\0';
-	return n ? 0 : err_set(e, -EINVAL, "join: there is no token on standard input");
+	return n;
+}
+
+static struct termios terminal; /* as it was before the prompt */
+
+static void end_prompt(int signo)
+{
+	(void)tcsetattr(STDIN_FILENO, TCSANOW, &terminal);
+	(void)raise(signo);
+}
+
+/* Without an echo, which a recording of the session would keep. */
+static size_t prompt_line(char *buf, size_t cap)
+{
+	static const int ends[] = {SIGINT, SIGQUIT, SIGTERM};
+	const struct sigaction restore = {.sa_handler = end_prompt, .sa_flags = (int)SA_RESETHAND};
+	struct sigaction before[ARRAY_SIZE(ends)];
+	struct termios quiet = terminal;
+	size_t i, n;
+
+	quiet.c_lflag &= ~(tcflag_t)ECHO;
+	for (i = 0; i < ARRAY_SIZE(ends); i++)
+		(void)sigaction(ends[i], &restore, &before[i]);
+	(void)tcsetattr(STDIN_FILENO, TCSANOW, &quiet);
+	(void)fputs("Paste the token and press Enter (it is not shown): ", stderr);
+	n = read_line(buf, cap);
+	(void)tcsetattr(STDIN_FILENO, TCSANOW, &terminal);
+	for (i = 0; i < ARRAY_SIZE(ends); i++)
+		(void)sigaction(ends[i], &before[i], NULL);
+	(void)fputc('\n', stderr);
+	return n;
+}
+
+int membership_token(char *argument, char buf[static TOKEN_LINE_MAX], struct err *e)
+{
+	size_t n;
+
+	if (argument && strcmp(argument, "-") != 0) {
+		(void)snprintf(buf, TOKEN_LINE_MAX, "%s", argument);
+		explicit_bzero(argument, strlen(argument)); /* /proc/PID/cmdline shows these bytes to everybody */
+		return 0;
+	}
+	n = (tcgetattr(STDIN_FILENO, &terminal) == 0 ? prompt_line : read_line)(buf, TOKEN_LINE_MAX);
+	return n ? 0 : err_set(e, -EINVAL, "there is no token on standard input");
 }
 
 int verb_join(struct cli *cx)
 {
 	_cleanup_json_ json_t *reply = NULL;
-	const char *token = cx->argv[0];
+	bool shown = cx->argc && strcmp(cx->argv[0], "-") != 0;
+	char token[TOKEN_LINE_MAX];
 	struct err e = {0};
-	char line[4096];
 	json_t *params;
 
-	if (strcmp(token, "-") == 0) {
-		if (read_token(line, sizeof(line), &e) < 0)
-			return cli_fail(&e);
-		token = line;
-	}
+	if (membership_token(cx->argc ? cx->argv[0] : NULL, token, &e) < 0)
+		return cli_fail(&e);
+	if (shown && isatty(STDERR_FILENO))
+		(void)fputs("godwit: others may have seen a token that is given as an argument; \"godwit join -\" asks "
+			    "for it.\n"
+			    "godwit: When all have joined, run \"godwit token --withdraw\" on the node that made it.\n",
+			    stderr);
 	params = membership_params(cx, &e);
 	if (params)
 		(void)json_object_set_new(params, "token", json_string(token));

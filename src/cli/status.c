@@ -110,7 +110,7 @@ static void print_next(bool single, size_t others, size_t programs)
 {
 	if (single)
 		(void)puts("Next: make it the first node of a cluster by \"sudo godwit init\", or join one by \"sudo "
-			   "godwit\njoin TOKEN\" (\"sudo godwit token\" on a node of it prints one)");
+			   "godwit\njoin -\" (it asks for what \"sudo godwit token\" prints on a node of it)");
 	else if (!others)
 		(void)puts("Next: \"sudo godwit token\" prints what another machine needs to join");
 	else if (!programs)

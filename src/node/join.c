@@ -157,7 +157,7 @@ static int on_request(struct conn *c, const struct wire_join_request *m, struct 
 	char name[NODE_NAME_MAX + 1], text[ERR_TEXT_MAX];
 
 	if (!t)
-		return refuse_join(c, REASON_NODE_KEY, "the token has been used or has expired", e);
+		return refuse_join(c, REASON_NODE_KEY, "the token has been used or has expired, or was withdrawn", e);
 	if (m->protocol != WIRE_PROTOCOL) {
 		(void)snprintf(text, sizeof(text), "the cluster speaks protocol %d, this node %u", WIRE_PROTOCOL,
 			       m->protocol);
@@ -277,11 +277,11 @@ static void token_unknown(const struct join *j, struct err *e)
 
 	time_text(until, j->token.expires);
 	time_text(now, token_now());
-	(void)err_reason(
-	    e, REASON_NODE_KEY, -EKEYREJECTED,
-	    "%s does not know the token: it has been used, has expired, or its daemon was restarted since. "
-	    "It served until %s, and the clock of this machine says %s",
-	    j->token.addresses[j->address], until, now);
+	(void)err_reason(e, REASON_NODE_KEY, -EKEYREJECTED,
+			 "%s does not know the token: it has been used, has expired, or its daemon was restarted "
+			 "since, or it was withdrawn. "
+			 "It served until %s, and the clock of this machine says %s",
+			 j->token.addresses[j->address], until, now);
 }
 
 /* The connection of an attempt has ended without an answer: the next address, or the end. */

@@ -11,6 +11,7 @@
 const struct control_method node_methods[] = {
     {"org.godwit.Init", method_init, ACCESS_ADMIN, false},
     {"org.godwit.Token", method_token, ACCESS_ADMIN, false},
+    {"org.godwit.TokenWithdraw", method_token_withdraw, ACCESS_ADMIN, false},
     {"org.godwit.Join", method_join, ACCESS_ADMIN, false},
     {"org.godwit.Address", method_address, ACCESS_ADMIN, false},
     {"org.godwit.Meet", method_meet, ACCESS_ADMIN, false},

@@ -18,6 +18,7 @@ extern const struct control_method node_methods[];
 /* methods_membership.c */
 void method_init(struct request *req);
 void method_token(struct request *req);
+void method_token_withdraw(struct request *req);
 void method_join(struct request *req);
 void method_address(struct request *req);
 void method_forget(struct request *req);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Methods by which a node becomes a member, says where it is, and removes another: Init, Token, Join, Address,
- * Meet, Forget.
+ * Methods by which a node becomes a member, says where it is, and removes another: Init, Token, TokenWithdraw,
+ * Join, Address, Meet, Forget.
  * Promise: what changes the keys or settings is on disk before it is answered. Must not: hand out a key.
  */
 #include <errno.h>
@@ -118,6 +118,23 @@ void method_token(struct request *req)
 		req_refuse_err(req, &e);
 	else
 		req_reply(req, json_pack("{s:s, s:I}", "token", text, "expires", (json_int_t)expires));
+}
+
+void method_token_withdraw(struct request *req)
+{
+	const char *token = NULL;
+	struct err e = {0};
+	int k;
+
+	if (req_string(req, "token", false, 2048, &token) < 0)
+		return;
+	k = token_withdraw(req->data, token, &e);
+	if (k < 0) {
+		req_refuse_err(req, &e);
+		return;
+	}
+	log_info("tokens withdrawn: %d", k);
+	req_reply(req, json_pack("{s:i}", "withdrawn", k));
 }
 
 void method_join(struct request *req)

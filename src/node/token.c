@@ -77,6 +77,31 @@ int token_make(struct node *n, unsigned uses, unsigned seconds, char *buf, size_
 	return 0;
 }
 
+int token_withdraw(struct node *n, const char *text, struct err *e)
+{
+	struct token_text which = {.id = 0};
+	struct token *t;
+	int k = 0;
+
+	if (text && token_decode(text, &which, e) < 0)
+		return e->code;
+	explicit_bzero(which.secret, sizeof(which.secret));
+	t = token_find(n, which.id);
+	if (text && !t)
+		return err_reason(
+		    e, REASON_NODE_KEY, -ENOENT,
+		    "%s does not know the token: it is used up, expired or withdrawn, or another node made it. "
+		    "It names the node at %s",
+		    n->name, which.addresses[0]);
+	if (text) {
+		token_drop(n, t);
+		return 1;
+	}
+	for (; n->tokens; k++)
+		token_drop(n, n->tokens);
+	return k;
+}
+
 void tokens_free(struct node *n)
 {
 	while (n->tokens)

@@ -24,6 +24,8 @@ int token_make(struct node *n, unsigned uses, unsigned seconds, char *buf, size_
 /* Forgets the expired ones; gives the one of that id, NULL: none. */
 struct token *token_find(struct node *n, uint64_t id);
 void token_drop(struct node *n, struct token *t);
+/* Drops the token of that text; NULL: all. How many, or -errno with e. */
+int token_withdraw(struct node *n, const char *text, struct err *e) _must_check_;
 void tokens_free(struct node *n);
 int64_t token_now(void); /* seconds since 1970, as tokens expire */
 
