@@ -24,6 +24,7 @@
 #include "node.h"
 #include "offers.h"
 #include "policy.h"
+#include "users.h"
 
 #define BARS_USER " takes no guests of user " /* the reason is that of a blocked node, which scripts rely on */
 #define GUESTS_NICE 10 /* a ninth of what another process gets: sched(7) */
@@ -137,19 +138,35 @@ int admission_check_cpu(const struct node *n, const char *home, struct cpu_featu
 			  cpu_features_suffice(&ours) ? home : n->name);
 }
 
+/* Whoever may be in a group that is excluded counts as a member; `doubt` then says why that is not known. */
+static bool is_member(void *doubt, const char *user, const char *group, bool excludes)
+{
+	struct err e = {0};
+	int r = user_in_group(user, group, &e);
+
+	if (r < 0 && (excludes || r == -EAGAIN))
+		*(struct err *)doubt = e;
+	return r < 0 ? excludes : r;
+}
+
 int admission_check(const struct node *n, const char *home, const char *user, struct err *e)
 {
 	const char *closed = admission_closed(n);
+	const struct words *users = &n->settings.guests_users;
+	struct err doubt = {0};
 
 	if (closed)
 		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s %s", n->name, closed);
 	if (!words_match(&n->settings.guests_nodes, home))
 		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s takes no guests from %s", n->name, home);
 	/* Who has no name may be one of those whose name service is down. */
-	if (!words_match(&n->settings.guests_users, user) || (!*user && words_exclude_some(&n->settings.guests_users)))
-		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s" BARS_USER "%s", n->name,
-				  *user ? user : "without a name");
-	return 0;
+	if (words_match_user(users, user, is_member, &doubt) && (*user || !words_exclude_some(users)))
+		return 0;
+	if (doubt.code == -EAGAIN)
+		return err_reason(e, REASON_BUSY, -EBUSY, "%s: %s", n->name, doubt.text);
+	return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s" BARS_USER "%s%s%s", n->name,
+			  *user ? user : "without a name",
+			  doubt.code ? ": it excludes a group, and cannot tell who is in it: " : "", doubt.text);
 }
 
 bool admission_bars_user(const struct err *refusal)

@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <getopt.h>
+#include <grp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,29 +29,83 @@ int config_parse_milli(const char *text, uint32_t *ret)
 	return 0;
 }
 
-int config_parse_bytes(const char *text, uint64_t *ret)
+/* Reads "12" or "1.5" and the blanks behind it; NULL: there is no number. "1.500" may be meant as 1500. */
+static const char *read_number(const char *text, long double *ret)
+{
+	size_t whole = strspn(text, "0123456789"),
+	       part = text[whole] == '.' ? strspn(text + whole + 1, "0123456789") : 0;
+	char digits[32];
+	size_t n = whole + (part ? part + 1 : 0);
+
+	if (!whole || part > 2 || n >= sizeof(digits))
+		return NULL;
+	(void)snprintf(digits, sizeof(digits), "%.*s", (int)n, text);
+	*ret = strtold(digits, NULL);
+	return text + n + strspn(text + n, " \t");
+}
+
+int config_parse_bytes(const char *text, uint64_t bare_least, uint64_t *ret)
 {
 	static const char units[] = "KMGT";
-	const char *unit;
-	uint64_t v;
-	char *end;
+	long double v;
+	const char *rest = read_number(text, &v),
+		   *unit = rest && *rest ? strchr(units, toupper((unsigned char)*rest)) : NULL;
 
-	if (!isdigit((unsigned char)*text))
+	if (!rest)
 		return -EINVAL;
-	errno = 0;
-	v = strtoull(text, &end, 10);
-	if (errno)
-		return -EINVAL;
-	if (*end) {
-		unit = strchr(units, toupper((unsigned char)*end));
-		if (!unit || end[1] || v > UINT64_MAX >> (10 * (unit - units + 1)))
-			return -EINVAL;
-		v <<= 10 * (unit - units + 1);
+	if (unit) {
+		v *= (long double)(1ULL << 10 * (unit - units + 1));
+		rest += !strcasecmp(rest + 1, "i") || !strcasecmp(rest + 1, "iB") ? 2 : 1;
 	}
-	if (!v)
+	if ((*rest && strcasecmp(rest, "B") != 0) || v > (long double)UINT64_MAX)
 		return -EINVAL;
-	*ret = v;
+	if (!unit && !*rest && v > 0 && v < (long double)bare_least)
+		return -ERANGE;
+	*ret = (uint64_t)v;
 	return 0;
+}
+
+int config_parse_seconds(const char *text, uint32_t *ret)
+{
+	static const struct {
+		const char *words;
+		unsigned seconds;
+	} units[] = {{" s sec secs second seconds ", 1},
+		     {" m min mins minute minutes ", 60},
+		     {" h hr hrs hour hours ", 3600},
+		     {" d day days ", 86400}};
+	long double sum = 0, v;
+
+	do {
+		size_t i = 0, n;
+		char word[16];
+
+		text = read_number(text, &v);
+		for (n = 0; text && isalpha((unsigned char)text[n]); n++)
+			;
+		if (!n || n + 3 > sizeof(word))
+			return -EINVAL;
+		(void)snprintf(word, sizeof(word), " %.*s ", (int)n, text);
+		while (i < ARRAY_SIZE(units) && !strstr(units[i].words, word)) /* not M, which is a month elsewhere */
+			i++;
+		if (i == ARRAY_SIZE(units))
+			return -EINVAL;
+		sum += v * units[i].seconds;
+		text += n + strspn(text + n, " \t");
+	} while (*text);
+	if (sum > UINT32_MAX)
+		return -EINVAL;
+	*ret = (uint32_t)(sum + 0.5L);
+	return 0;
+}
+
+/* A number alone is a port to its writer, and an address to the resolver. */
+bool config_address_ok(const char *text)
+{
+	const char *colon = strchr(text, ':');
+
+	return !strpbrk(text, " \t,;/*[]=") && (!*text || text[strspn(text, "0123456789")]) &&
+	       (!colon || strchr(colon + 1, ':'));
 }
 
 bool config_name_ok(const char *name)
@@ -90,7 +145,7 @@ int config_parse_listen(struct node_config *c, const char *text)
 	}
 	memcpy(c->listen, text, n);
 	c->listen[n] = '\0';
-	return 0;
+	return config_address_ok(c->listen) || !strcmp(c->listen, "*") ? 0 : -EINVAL;
 }
 
 static int copy_option(char *dst, size_t cap, const char *text)
@@ -134,11 +189,11 @@ static int set_option(struct node_config *c, int opt, const char *arg)
 	case 'l':
 		return config_parse_listen(c, arg);
 	case 'a':
-		return copy_option(c->advertise, sizeof(c->advertise), arg);
+		return config_address_ok(arg) ? copy_option(c->advertise, sizeof(c->advertise), arg) : -EINVAL;
 	case 'c':
 		return config_parse_milli(arg, &c->cpus_milli);
 	case 'm':
-		return config_parse_bytes(arg, &c->memory);
+		return config_parse_bytes(arg, NODE_MEMORY_BARE_LEAST, &c->memory) < 0 || !c->memory ? -EINVAL : 0;
 	case 'u':
 		c->user_given = true;
 		return copy_option(c->user, sizeof(c->user), arg);
@@ -237,10 +292,25 @@ static void log_mistake(void *arg, const char *file, unsigned line, const char *
 		(void)err_reason(first, REASON_CONFIG, -EINVAL, "%s: %s", file, sentence);
 }
 
+/* Only for --check-config: a running daemon does not wait for the name service. */
+static void warn_of_groups(const struct settings *s)
+{
+	char list[WORDS_MAX], group[WORDS_NAME_MAX], *word, *save = NULL;
+
+	memcpy(list, s->guests_users.text, sizeof(list));
+	for (word = strtok_r(list, " ", &save); word; word = strtok_r(NULL, " ", &save))
+		if (words_group(word + (*word == '!'), group) && !getgrnam(group))
+			log_warn("[guests] users: this machine knows no group %s, so %s", group,
+				 *word == '!' ? "it cannot tell whom to exclude, and takes nobody"
+					      : "that word admits nobody");
+}
+
 int config_read(const struct node_config *c, struct settings *ret, unsigned *ret_files, struct err *e)
 {
 	unsigned mistakes = settings_load(c->file, c->file_given, ret, ret_files, log_mistake, e);
 
+	if (!mistakes && c->check_only)
+		warn_of_groups(ret);
 	return mistakes ? -EINVAL : 0;
 }
 

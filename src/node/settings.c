@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include "base/err.h"
 #include "base/text.h"
 #include "config.h"
@@ -19,6 +20,7 @@
 
 #define FILE_MAX_ (1U << 20) /* bytes */
 #define LINE_MAX_ 199 /* what libinih takes as Debian builds it; longer lists go on in indented lines */
+#define SPEED_LEAST 100 /* up to this, a factor or a percentage was meant */
 
 enum when { LIVE, START };
 
@@ -46,6 +48,12 @@ static int parse_text(const char *text, struct settings_text *field, char *why, 
 	return 0;
 }
 
+static bool means_none(const char *text)
+{
+	return !strcasecmp(text, "no") || !strcasecmp(text, "off") || !strcasecmp(text, "none") ||
+	       !strcasecmp(text, "false");
+}
+
 static int parse_NAME(const char *text, void *field, char *why, size_t cap)
 {
 	if (*text && !config_name_ok(text))
@@ -57,7 +65,9 @@ static int parse_ADDRESS(const char *text, void *field, char *why, size_t cap)
 {
 	if (strlen(text) > NODE_NAME_MAX)
 		return complain_kind(why, cap, "is too long");
-	return parse_text(text, field, why, cap);
+	if (!config_address_ok(text))
+		return complain_kind(why, cap, "is not one address or name; a port belongs to `listen`");
+	return parse_text(means_none(text) || !strcasecmp(text, "auto") ? "" : text, field, why, cap);
 }
 
 static int parse_LISTEN(const char *text, void *field, char *why, size_t cap)
@@ -65,7 +75,17 @@ static int parse_LISTEN(const char *text, void *field, char *why, size_t cap)
 	struct node_config c = {0};
 
 	if (*text && config_parse_listen(&c, text) < 0)
-		return complain_kind(why, cap, "is no ADDRESS[:PORT]");
+		return complain_kind(why, cap, "is no ADDRESS, ADDRESS:PORT or :PORT");
+	return parse_text(text, field, why, cap);
+}
+
+static int parse_SERVE(const char *text, void *field, char *why, size_t cap)
+{
+	struct node_config c = {0};
+
+	text = means_none(text) ? "" : text;
+	if (*text && (config_parse_listen(&c, text) < 0 || !c.port))
+		return complain_kind(why, cap, "is no ADDRESS:PORT or :PORT");
 	return parse_text(text, field, why, cap);
 }
 
@@ -79,14 +99,29 @@ static int parse_CPUS(const char *text, void *field, char *why, size_t cap)
 	return 0;
 }
 
+static int parse_size(const char *text, uint64_t bare_least, uint64_t *field, char *why, size_t cap)
+{
+	int r = config_parse_bytes(text, bare_least, field);
+
+	if (r == -ERANGE)
+		return complain_kind(why, cap, "has no unit, and would be so many bytes; write it as 512M or 4G");
+	return r < 0 ? complain_kind(why, cap, "is no amount of memory, as 512M or 4G") : 0;
+}
+
+/* These differ in the least number that is believed to be bytes when it has no unit. */
+static int parse_MEMORY(const char *text, void *field, char *why, size_t cap)
+{
+	return parse_size(text, NODE_MEMORY_BARE_LEAST, field, why, cap);
+}
+
+static int parse_RESERVE(const char *text, void *field, char *why, size_t cap)
+{
+	return parse_size(text, 1U << 20, field, why, cap);
+}
+
 static int parse_BYTES(const char *text, void *field, char *why, size_t cap)
 {
-	uint64_t v = 0;
-
-	if (strcmp(text, "0") != 0 && config_parse_bytes(text, &v) < 0)
-		return complain_kind(why, cap, "is no amount of memory, as 512M or 4G");
-	*(uint64_t *)field = v;
-	return 0;
+	return parse_size(text, 4096, field, why, cap);
 }
 
 static int parse_COUNT(const char *text, void *field, char *why, size_t cap)
@@ -100,7 +135,33 @@ static int parse_COUNT(const char *text, void *field, char *why, size_t cap)
 	return 0;
 }
 
-#define parse_SECONDS parse_COUNT
+static int parse_SPEED(const char *text, void *field, char *why, size_t cap)
+{
+	const uint32_t *v = field;
+
+	if (parse_COUNT(text, field, why, cap) < 0 || (*v && *v <= SPEED_LEAST))
+		return complain_kind(why, cap, "is no speed: the standard machine has 10000, one twice as fast 20000");
+	return 0;
+}
+
+static int parse_SECONDS(const char *text, void *field, char *why, size_t cap)
+{
+	if (parse_COUNT(text, field, why, cap) < 0 && config_parse_seconds(text, field) < 0)
+		return complain_kind(why, cap, "is no time, as 90s, 10m or 2h");
+	return 0;
+}
+
+static int parse_DAYS(const char *text, void *field, char *why, size_t cap)
+{
+	uint32_t seconds;
+
+	if (parse_COUNT(text, field, why, cap) == 0)
+		return 0;
+	if (config_parse_seconds(text, &seconds) < 0 || seconds % 86400)
+		return complain_kind(why, cap, "is no whole number of days");
+	*(uint32_t *)field = seconds / 86400;
+	return 0;
+}
 
 static const struct {
 	char unit;
@@ -109,16 +170,11 @@ static const struct {
 
 static int parse_PATIENCE(const char *text, void *field, char *why, size_t cap)
 {
-	char *end;
-	unsigned long v = isdigit((unsigned char)*text) ? strtoul(text, &end, 10) : 0;
-	size_t i = 0;
+	uint32_t v;
 
-	while (v && i < ARRAY_SIZE(times) && (*end != times[i].unit || end[1]))
-		i++;
-	if (!v || i == ARRAY_SIZE(times) || v > PATIENCE_MAX || v * times[i].seconds < PATIENCE_MIN ||
-	    v * times[i].seconds > PATIENCE_MAX)
+	if (config_parse_seconds(text, &v) < 0 || v < PATIENCE_MIN || v > PATIENCE_MAX)
 		return complain_kind(why, cap, "is no time between 10s and 7d, as 90s, 15m or 12h");
-	*(uint32_t *)field = (uint32_t)(v * times[i].seconds);
+	*(uint32_t *)field = v;
 	return 0;
 }
 
@@ -126,6 +182,9 @@ static int parse_PROGRAM(const char *text, void *field, char *why, size_t cap)
 {
 	if (*text && *text != '/')
 		return complain_kind(why, cap, "is no path from the root on");
+	if (strpbrk(text, " \t") && access(text, F_OK) < 0 && errno != EACCES)
+		return complain_kind(why, cap,
+				     "is no file; the program takes no arguments here, so put them into a script");
 	return parse_text(text, field, why, cap);
 }
 
@@ -141,16 +200,58 @@ static int parse_SWITCH(const char *text, void *field, char *why, size_t cap)
 	return complain_kind(why, cap, "is neither yes nor no");
 }
 
-static int parse_WORDS(const char *text, void *field, char *why, size_t cap)
+static int parse_list(const char *text, enum words_of of, struct words *field, char *why, size_t cap)
 {
-	return words_add_patterns(field, text) < 0 ? complain_kind(why, cap, "makes the list too long") : 0;
+	struct words more = {""};
+
+	if (words_add_patterns(&more, text) < 0 || words_add(field, more.text) < 0)
+		return complain_kind(why, cap, "makes the list too long");
+	return words_check(&more, of, why, cap);
+}
+
+static int parse_NODES(const char *text, void *field, char *why, size_t cap)
+{
+	return parse_list(text, WORDS_OF_NODES, field, why, cap);
+}
+
+static int parse_USERS(const char *text, void *field, char *why, size_t cap)
+{
+	return parse_list(text, WORDS_OF_USERS, field, why, cap);
+}
+
+static int parse_PROGRAMS(const char *text, void *field, char *why, size_t cap)
+{
+	return parse_list(text, WORDS_OF_PROGRAMS, field, why, cap);
+}
+
+static int parse_PATHS(const char *text, void *field, char *why, size_t cap)
+{
+	return parse_list(means_none(text) ? "" : text, WORDS_OF_PATHS, field, why, cap);
+}
+
+/* Manuals write SSE4.1 for what the kernel calls sse4_1. */
+static int parse_FEATURES(const char *text, void *field, char *why, size_t cap)
+{
+	char own[LINE_MAX_ + 1] = "";
+
+	for (size_t i = 0; text[i] && i < LINE_MAX_; i++)
+		own[i] = (char)(text[i] == '.' ? '_' : tolower((unsigned char)text[i]));
+	return parse_list(own, WORDS_OF_FEATURES, field, why, cap);
 }
 
 static int parse_SHARED(const char *text, void *field, char *why, size_t cap)
 {
 	struct words list = {""};
+	char own[LINE_MAX_ + 1];
 	bool on;
 
+	(void)snprintf(own, sizeof(own), "%s", text);
+	for (char *comma = own; (comma = strchr(comma, ',')); comma++)
+		if (strchr("/ \t", comma[1]))
+			*comma = ' ';
+	text = own;
+	if (strpbrk(text, "*?{"))
+		return complain_kind(why, cap, "has a pattern; name the directories themselves");
 	if (parse_SWITCH(text, &on, why, cap) == 0)
 		text = on ? "yes" : "no";
 	else if (*text != '/')
@@ -187,6 +288,7 @@ static void print_NAME(const void *field, char *buf, size_t cap)
 
 #define print_ADDRESS print_NAME
 #define print_LISTEN print_NAME
+#define print_SERVE print_NAME
 #define print_PROGRAM print_NAME
 
 static void print_CPUS(const void *field, char *buf, size_t cap)
@@ -196,7 +298,7 @@ static void print_CPUS(const void *field, char *buf, size_t cap)
 
 static void print_BYTES(const void *field, char *buf, size_t cap)
 {
-	static const char units[] = "\0KMGT";
+	static const char units[] = "BKMGT";
 	uint64_t v = *(const uint64_t *)field;
 	unsigned unit = 0;
 
@@ -204,8 +306,11 @@ static void print_BYTES(const void *field, char *buf, size_t cap)
 		v /= 1024;
 		unit++;
 	}
-	(void)snprintf(buf, cap, "%llu%.1s", (unsigned long long)v, &units[unit]);
+	(void)snprintf(buf, cap, "%llu%.1s", (unsigned long long)v, v ? &units[unit] : "");
 }
+
+#define print_MEMORY print_BYTES
+#define print_RESERVE print_BYTES
 
 static void print_COUNT(const void *field, char *buf, size_t cap)
 {
@@ -213,6 +318,8 @@ static void print_COUNT(const void *field, char *buf, size_t cap)
 }
 
 #define print_SECONDS print_COUNT
+#define print_SPEED print_COUNT
+#define print_DAYS print_COUNT
 
 static void print_PATIENCE(const void *field, char *buf, size_t cap)
 {
@@ -235,6 +342,11 @@ static void print_WORDS(const void *field, char *buf, size_t cap)
 }
 
 #define print_SHARED print_WORDS
+#define print_NODES print_WORDS
+#define print_USERS print_WORDS
+#define print_PROGRAMS print_WORDS
+#define print_PATHS print_WORDS
+#define print_FEATURES print_WORDS
 
 static void print_OWNER(const void *field, char *buf, size_t cap)
 {
@@ -450,20 +562,26 @@ static void take_param(struct reading *r, const char *name, const char *value)
 				value);
 }
 
+/* A list of patterns, which may go on in indented lines. */
+static bool goes_on(const struct setting *t)
+{
+	return t->print == print_WORDS && t->parse != parse_SHARED;
+}
+
 static void take_setting(struct reading *r, size_t i, const char *value)
 {
 	const struct setting *t = &table[i];
-	char why[120];
+	char why[240];
 
 	if (r->seen[i] && !r->go_on) {
 		mistake(r, "%s is said twice in this file", t->name);
 		return;
 	}
-	if (r->go_on && t->parse != parse_WORDS) {
+	if (r->go_on && !goes_on(t)) {
 		mistake(r, "the line is indented, which only lists are that go on");
 		return;
 	}
-	if (!r->seen[i] && t->parse == parse_WORDS)
+	if (!r->seen[i] && goes_on(t))
 		memset(field_of(t, r->to), 0, t->size); /* a list of another file, or the default, is replaced */
 	if (r->go_on && strchr(value, '='))
 		warn(r, "the line is indented and names no setting, so its words go into the list above");

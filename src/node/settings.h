@@ -22,14 +22,23 @@ enum owner_then { OWNER_NOTHING, OWNER_YIELD, OWNER_BLOCK, OWNER_EXPEL };
 #define SETTINGS_NAME struct settings_text
 #define SETTINGS_ADDRESS struct settings_text
 #define SETTINGS_LISTEN struct settings_text
+#define SETTINGS_SERVE struct settings_text
 #define SETTINGS_CPUS uint32_t /* thousandths */
 #define SETTINGS_BYTES uint64_t
+#define SETTINGS_MEMORY uint64_t
+#define SETTINGS_RESERVE uint64_t
 #define SETTINGS_COUNT uint32_t
+#define SETTINGS_SPEED uint32_t
+#define SETTINGS_DAYS uint32_t
 #define SETTINGS_SECONDS uint32_t
 #define SETTINGS_PATIENCE uint32_t /* seconds */
 #define SETTINGS_PROGRAM struct settings_text
 #define SETTINGS_SWITCH bool
-#define SETTINGS_WORDS struct words
+#define SETTINGS_NODES struct words
+#define SETTINGS_USERS struct words
+#define SETTINGS_PROGRAMS struct words
+#define SETTINGS_PATHS struct words
+#define SETTINGS_FEATURES struct words
 #define SETTINGS_SHARED struct words /* "yes", "no", or absolute paths */
 #define SETTINGS_OWNER enum owner_then
 

@@ -8,6 +8,7 @@
 #include "users.h"
 
 #include <errno.h>
+#include <grp.h>
 #include <pthread.h>
 #include <pwd.h>
 #include <signal.h>
@@ -30,11 +31,15 @@
 #define MOMENT_NS (100 * NSEC_PER_MSEC)
 #define LEAST_NS (2 * NSEC_PER_MSEC) /* also when the time for waits is used up: /etc/passwd answers in it */
 #define WAITS_PART 5
+#define GROUP_BYTES (16 << 20) /* of a line of group(5); only what is used of it takes memory */
+#define GROUPS_MAX 65536 /* of one user */
 #define ENTRY_BYTES (64 << 10) /* of a line of passwd(5) */
 
 struct entry {
 	struct user key; /* by its name if it has one, else by its uid */
+	char group[WORDS_NAME_MAX]; /* not "": the question is whether the user is in it */
 	struct user found;
+	int member; /* of the group: 1, 0, or -ENOENT: there is no such group */
 	int result; /* 0, -ENOENT, or -EAGAIN before the first answer */
 	bool asked; /* a thread waits for the name service */
 	uint64_t asked_ns, answered_ns;
@@ -49,6 +54,23 @@ static struct {
 	uint64_t rested_ns; /* from then on no earlier wait counts any more */
 } users = {.lock = PTHREAD_MUTEX_INITIALIZER, .answered = PTHREAD_COND_INITIALIZER};
 
+/* As entry.member. */
+static int ask_group(const struct passwd *pw, const char *name)
+{
+	_cleanup_free_ char *text = malloc(GROUP_BYTES);
+	_cleanup_free_ gid_t *gids = malloc(GROUPS_MAX * sizeof(gid_t));
+	struct group gr, *found = NULL;
+	int n = GROUPS_MAX;
+
+	if (!text || !gids || getgrnam_r(name, &gr, text, GROUP_BYTES, &found) != 0 || !found ||
+	    getgrouplist(pw->pw_name, pw->pw_gid, gids, &n) < 0)
+		return -ENOENT;
+	while (n-- > 0)
+		if (gids[n] == gr.gr_gid)
+			return 1;
+	return 0;
+}
+
 static void *ask_service(void *arg)
 {
 	struct entry *x = arg;
@@ -56,11 +78,13 @@ static void *ask_service(void *arg)
 	char text[ENTRY_BYTES];
 	int error = *x->key.name ? getpwnam_r(x->key.name, &pw, text, sizeof(text), &found)
 				 : getpwuid_r(x->key.uid, &pw, text, sizeof(text), &found);
+	int member = found && *x->group ? ask_group(found, x->group) : 0;
 
 	(void)pthread_mutex_lock(&users.lock);
 	if (found && strlen(pw.pw_name) <= USER_NAME_MAX) {
 		x->found.uid = pw.pw_uid;
 		(void)snprintf(x->found.name, sizeof(x->found.name), "%s", pw.pw_name);
+		x->member = member;
 		x->result = 0;
 	} else if (x->result < 0 || !error ||
 		   error == ENOENT) { /* else the server is down, and the user may be there */
@@ -101,12 +125,12 @@ static void await_answer(const struct entry *x, uint64_t patience_ns)
 	users.rested_ns = MAX(users.rested_ns, began) + (clock_mono_ns() - began) * WAITS_PART;
 }
 
-static struct entry *entry_of(const struct user *key)
+static struct entry *entry_of(const struct user *key, const char *group)
 {
 	struct entry *x, *oldest = NULL;
 
 	for (x = users.entries; x < users.entries + users.n; x++) {
-		if (x->key.uid == key->uid && !strcmp(x->key.name, key->name))
+		if (x->key.uid == key->uid && !strcmp(x->key.name, key->name) && !strcmp(x->group, group))
 			return x;
 		if (!x->asked && (!oldest || x->answered_ns < oldest->answered_ns))
 			oldest = x;
@@ -116,6 +140,7 @@ static struct entry *entry_of(const struct user *key)
 	else if (oldest) /* always, as there are fewer threads */
 		x = oldest;
 	*x = (struct entry){.key = *key, .result = -EAGAIN};
+	(void)snprintf(x->group, sizeof(x->group), "%s", group);
 	return x;
 }
 
@@ -130,14 +155,14 @@ static bool is_worth_waiting(const struct entry *x)
 enum need { TO_SHOW, SOON, NOW };
 
 /* A copy of its entry, which is `asked` only while the answer is worth waiting for. */
-static struct entry look_up(const struct user *key, enum need need)
+static struct entry look_up(const struct user *key, const char *group, enum need need)
 {
 	static const uint64_t patience_ns[] = {[TO_SHOW] = MOMENT_NS, [SOON] = LEAST_NS, [NOW] = NEEDED_NS};
 	struct entry *x, copy;
 	bool asks;
 
 	(void)pthread_mutex_lock(&users.lock);
-	x = entry_of(key);
+	x = entry_of(key, group);
 	asks = !x->asked && (x->result == -EAGAIN || clock_mono_ns() > x->answered_ns + FRESH_NS);
 	if (asks) /* root gets a thread when all others hang */
 		begin_question(x, key->uid == 0 ? THREADS_MAX + 1 : need == TO_SHOW ? THREADS_MAX / 2 : THREADS_MAX);
@@ -151,7 +176,7 @@ static struct entry look_up(const struct user *key, enum need need)
 
 bool user_is_awaited(uid_t uid)
 {
-	return look_up(&(struct user){.uid = uid}, SOON).asked;
+	return look_up(&(struct user){.uid = uid}, "", SOON).asked;
 }
 
 struct put_off {
@@ -176,10 +201,10 @@ static void client_gone(struct request *req, void *arg)
 	req_reply(req, NULL);
 }
 
-bool user_puts_off(struct request *req, void (*again)(struct request *req))
+bool request_put_off(struct request *req, void (*again)(struct request *req))
 {
 	const struct node *n = req->data;
-	struct put_off *p = user_is_awaited(req->uid) ? malloc(sizeof(*p)) : NULL;
+	struct put_off *p = malloc(sizeof(*p));
 
 	if (!p)
 		return false;
@@ -193,6 +218,11 @@ bool user_puts_off(struct request *req, void (*again)(struct request *req))
 	return true;
 }
 
+bool user_puts_off(struct request *req, void (*again)(struct request *req))
+{
+	return user_is_awaited(req->uid) && request_put_off(req, again);
+}
+
 static int is_late(const char *who, struct err *e)
 {
 	log_some(LOG_WARN_, "the name service (LDAP, SSSD, NIS) is slow: it has yet to say who user %s is", who);
@@ -201,7 +231,7 @@ static int is_late(const char *who, struct err *e)
 
 int user_by_uid(uid_t uid, struct user *ret, struct err *e)
 {
-	const struct entry x = look_up(&(struct user){.uid = uid}, SOON);
+	const struct entry x = look_up(&(struct user){.uid = uid}, "", SOON);
 	int r = x.result;
 	char number[16];
 
@@ -220,11 +250,25 @@ int user_by_name(const char *name, struct user *ret, struct err *e)
 	struct entry x = {.result = -ENOENT};
 
 	if (*name && snprintf(key.name, sizeof(key.name), "%s", name) <= USER_NAME_MAX)
-		x = look_up(&key, NOW);
+		x = look_up(&key, "", NOW);
 	*ret = x.found;
 	if (x.result == -ENOENT)
 		return err_reason(e, REASON_USER, -ENOENT, "there is no user %s on this node", name);
 	return x.result < 0 ? is_late(name, e) : 0;
+}
+
+int user_in_group(const char *name, const char *group, struct err *e)
+{
+	struct user key = {.uid = (uid_t)-1};
+	struct entry x = {.result = -ENOENT};
+
+	if (*name && snprintf(key.name, sizeof(key.name), "%s", name) <= USER_NAME_MAX)
+		x = look_up(&key, group, NOW);
+	if (x.result == -ENOENT)
+		return err_reason(e, REASON_USER, -ENOENT, "there is no such user");
+	if (x.result < 0)
+		return is_late(name, e);
+	return x.member < 0 ? err_reason(e, REASON_USER, -ENOENT, "there is no group %s", group) : x.member;
 }
 
 struct user user_to_show(uid_t uid)
@@ -232,7 +276,7 @@ struct user user_to_show(uid_t uid)
 	struct entry x = {.result = -ENOENT};
 
 	if (uid != (uid_t)-1)
-		x = look_up(&(struct user){.uid = uid}, TO_SHOW);
+		x = look_up(&(struct user){.uid = uid}, "", TO_SHOW);
 	if (x.result < 0)
 		(void)snprintf(x.found.name, sizeof(x.found.name), "%u", uid);
 	x.found.uid = uid;

@@ -3,10 +3,13 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fnmatch.h>
+#include <stdio.h>
 #include <string.h>
 #include "words.h"
 
 #define COMM_BYTES 15
+#define DIGITS "0123456789"
+#define UID_DIGITS 5 /* longer numbers are names, as of students */
 #define PATTERN_MAX 256 /* more than a line of the configuration file holds */
 
 int words_add(struct words *list, const char *text)
@@ -90,11 +93,22 @@ static bool fits_program(const char *pattern, const char *comm)
 	return !strcmp(name, comm);
 }
 
-static bool match(const struct words *words, const char *word, bool (*fit)(const char *, const char *))
+bool words_group(const char *pattern, char ret[static WORDS_NAME_MAX])
 {
-	char pattern[PATTERN_MAX];
+	if (*pattern != '@' && *pattern != '%')
+		return false;
+	(void)snprintf(ret, WORDS_NAME_MAX, "%s", pattern + 1);
+	for (char *blank = ret; (blank = strchr(blank, '?'));)
+		*blank = ' ';
+	return true;
+}
+
+static bool match(const struct words *words, const char *word, bool (*fit)(const char *, const char *),
+		  words_member is_member, void *arg)
+{
+	char pattern[PATTERN_MAX], group[WORDS_NAME_MAX];
 	const char *p;
-	bool in = false, positive = false, out = false;
+	bool in = false, positive = false, out = false, excludes, hit;
 	size_t n;
 
 	for (p = words->text; *p; p += n + (p[n] == ' ')) {
@@ -103,18 +117,24 @@ static bool match(const struct words *words, const char *word, bool (*fit)(const
 			continue;
 		memcpy(pattern, p, n);
 		pattern[n] = '\0';
-		if (*pattern == '!')
-			out |= fit(pattern + 1, word);
-		else
-			in |= fit(pattern, word);
-		positive |= *pattern != '!';
+		excludes = *pattern == '!';
+		hit = is_member && words_group(pattern + excludes, group) ? is_member(arg, word, group, excludes)
+									  : fit(pattern + excludes, word);
+		out |= excludes && hit;
+		in |= !excludes && hit;
+		positive |= !excludes;
 	}
 	return !out && (in || (!positive && *words->text));
 }
 
 bool words_match(const struct words *words, const char *word)
 {
-	return match(words, word, fits);
+	return match(words, word, fits, NULL, NULL);
+}
+
+bool words_match_user(const struct words *words, const char *user, words_member is_member, void *arg)
+{
+	return match(words, user, fits, is_member, arg);
 }
 
 bool words_exclude_some(const struct words *words)
@@ -124,5 +144,113 @@ bool words_exclude_some(const struct words *words)
 
 bool words_match_program(const struct words *words, const char *comm)
 {
-	return match(words, comm, fits_program);
+	return match(words, comm, fits_program, NULL, NULL);
+}
+
+/* ---- patterns that read otherwise than they match ---------------------------------------------------------------- */
+
+static bool is_regex(const char *p)
+{
+	return *p == '^' || strpbrk(p, "{}|") || !strncmp(p, ".*", 3);
+}
+
+/* n[1-10] of Slurm and pdsh matches n1 and n0. [0-35-9] is what it seems to be. */
+static bool has_number_range(const char *p)
+{
+	for (; (p = strpbrk(p, "[,")); p++) {
+		size_t from = strspn(p + 1, DIGITS), to = p[1 + from] == '-' ? strspn(p + 2 + from, DIGITS) : 0;
+
+		if ((from > 1 || to > 1) && (!to ? strchr("],", p[1 + from]) && (*p == ',' || p[1 + from] == ',')
+						 : from && strchr("],", p[2 + from + to])))
+			return true;
+	}
+	return false;
+}
+
+static bool is_other_negation(const char *p)
+{
+	return strchr("-~+!", *p) || !strcasecmp(p, "not") || !strcasecmp(p, "except");
+}
+
+static bool is_all(const char *p)
+{
+	return !strcasecmp(p, "all") || !strcasecmp(p, "any") || !strcasecmp(p, "everyone") ||
+	       !strcasecmp(p, "everybody");
+}
+
+static bool ends_in_backslash(const char *p)
+{
+	return p[strlen(p) - 1] == '\\';
+}
+
+static bool is_uid(const char *p)
+{
+	size_t n;
+
+	p += strchr("@%", *p) != NULL;
+	n = strspn(p, DIGITS);
+	return *p == '#' || strpbrk(p, "<>") ||
+	       (n && n <= UID_DIGITS && (!p[n] || (p[n] == '-' && !p[n + 1 + strspn(p + n + 1, DIGITS)])));
+}
+
+static bool is_odd_group(const char *p)
+{
+	return strchr("@%", *p) ? !p[1] || strpbrk(p, "*[") : !strncasecmp(p, "group:", 6) || *p == ':';
+}
+
+static bool is_no_node(const char *p)
+{
+	size_t n = strspn(p, DIGITS ".*");
+
+	return strpbrk(p, "/@%$") || (strchr(p, ':') && !strstr(p, "[:")) ||
+	       (!p[n] && isdigit((unsigned char)*p) && strchr(p, '.') != strrchr(p, '.'));
+}
+
+static bool is_directory(const char *p)
+{
+	return strchr(p, '/') && (strpbrk(strrchr(p, '/'), "*?[") || !strrchr(p, '/')[1]);
+}
+
+static bool is_relative(const char *p)
+{
+	return *p != '/';
+}
+
+#define OF(kind) (1U << WORDS_OF_##kind)
+#define OF_NAMES (OF(NODES) | OF(USERS) | OF(PROGRAMS) | OF(FEATURES))
+
+static const struct {
+	unsigned lists;
+	bool (*is)(const char *pattern);
+	const char *why;
+} slips[] = {
+    {OF_NAMES | OF(PATHS), is_regex, "a pattern knows only *, ? and [a-z]"},
+    {OF_NAMES | OF(PATHS), has_number_range, "[ ] stands for one character; for 1 to 12, write n[1-9] n1[0-2]"},
+    {OF_NAMES | OF(PATHS), ends_in_backslash, "write ? for a blank, and indent a line that goes on"},
+    {OF(NODES) | OF(USERS) | OF(FEATURES), is_other_negation, "write NAME to include, and !NAME to exclude"},
+    {OF_NAMES, is_all, "write * for all"},
+    {OF(USERS), is_uid, "users and groups go by their names, not their ids; a name of digits is written [1]234"},
+    {OF(USERS), is_odd_group, "a group is written @NAME or %NAME, without patterns"},
+    {OF(NODES), is_no_node, "nodes go by their names in godwit nodes, not by addresses or groups"},
+    {OF(PROGRAMS), is_directory, "only a program's name counts, not its directory"},
+    {OF(PATHS), is_relative, "write whole paths, as /dev/tty1; none can be excluded"},
+};
+
+int words_check(const struct words *list, enum words_of of, char *why, size_t cap)
+{
+	char text[WORDS_MAX], *word, *save = NULL;
+
+	memcpy(text, list->text, sizeof(text));
+	for (word = strtok_r(text, " ", &save); word; word = strtok_r(NULL, " ", &save)) {
+		const char *pattern = word + (*word == '!' && word[1] && of != WORDS_OF_PATHS);
+
+		for (size_t i = 0; i < ARRAY_SIZE(slips); i++) {
+			if (!(slips[i].lists & 1U << of) || !slips[i].is(pattern))
+				continue;
+			(void)snprintf(why, cap, "has %.60s, which would not match as it reads: %s", word,
+				       slips[i].why);
+			return -EINVAL;
+		}
+	}
+	return 0;
 }

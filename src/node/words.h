@@ -4,6 +4,7 @@
 #define GODWIT_NODE_WORDS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include "base/cleanup.h"
 
 #define WORDS_MAX 4096 /* bytes of a list */
@@ -15,6 +16,16 @@ struct words {
 /* Each returns 0, or -E2BIG. Blanks separate words; commas also separate patterns. */
 int words_add(struct words *list, const char *text) _must_check_;
 int words_add_patterns(struct words *list, const char *text) _must_check_;
+
+enum words_of { WORDS_OF_NODES, WORDS_OF_USERS, WORDS_OF_PROGRAMS, WORDS_OF_PATHS, WORDS_OF_FEATURES };
+/* -EINVAL: a pattern would not match what it seems to, and `why` continues a sentence about its line. */
+int words_check(const struct words *list, enum words_of of, char *why, size_t cap) _must_check_;
+
+#define WORDS_NAME_MAX 256
+bool words_group(const char *pattern, char ret[static WORDS_NAME_MAX]); /* is it @GROUP or %GROUP? ret: the name */
+/* As words_match(), with groups. `excludes`: the group stands behind a !. */
+typedef bool (*words_member)(void *arg, const char *user, const char *group, bool excludes);
+bool words_match_user(const struct words *words, const char *user, words_member is_member, void *arg);
 
 /* Is the word in the list? Words are patterns of fnmatch(3). A list with nothing but !PATTERNs takes all others. */
 bool words_match(const struct words *words, const char *word);

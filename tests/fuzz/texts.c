@@ -101,7 +101,8 @@ static void read_value(const char *text)
 	if (config_parse_listen(&c, text) == 0 && strlen(c.listen) >= sizeof(c.listen))
 		abort();
 	(void)!config_parse_milli(text, &milli);
-	(void)!config_parse_bytes(text, &bytes);
+	(void)!config_parse_bytes(text, 4096, &bytes);
+	(void)!config_parse_seconds(text, &(uint32_t){0});
 	(void)config_name_ok(text);
 }
 

@@ -69,7 +69,7 @@ static void lists_as_people_write_them(void **state)
 	assert_int_equal(load("[guests]\nusers = * !AD\\anna !AD\\\\eve\n", &s, &t) + t.n, 0);
 	assert_false(words_match(&s.guests_users, "AD\\anna") || words_match(&s.guests_users, "AD\\eve"));
 	assert_true(words_match(&s.guests_users, "AD\\bob") && words_exclude_some(&s.guests_users));
-	assert_int_equal(load("[programs]\nstay = my-long-simulation /usr/bin/make /opt/*\n", &s, &t), 0);
+	assert_int_equal(load("[programs]\nstay = my-long-simulation /usr/bin/make\n", &s, &t), 0);
 	assert_true(words_match_program(&s.programs_stay, "my-long-simulat"));
 	assert_true(words_match_program(&s.programs_stay, "make"));
 	assert_false(words_match_program(&s.programs_stay, "my-long"));
@@ -160,6 +160,32 @@ static void mistakes_are_told(void **state)
 	    {"[node]\npatience = 5s\n", "no time between 10s and 7d", 2},
 	    {"[node]\npatience = 300\n", "no time between 10s and 7d", 2},
 	    {"[node]\npatience = 8d\n", "no time between 10s and 7d", 2},
+	    {"[node]\nmemory = 800\n", "has no unit", 2},
+	    {"[node]\nmemory = 16000000\n", "has no unit", 2},
+	    {"[node]\nmemory = 1.500G\n", "no amount", 2},
+	    {"[node]\nmemory = 4 GHz\n", "no amount", 2},
+	    {"[guests]\nkeep-memory = 2048\n", "has no unit", 2},
+	    {"[history]\nsize = 10\n", "has no unit", 2},
+	    {"[node]\nspeed = 2\n", "no speed", 2},
+	    {"[node]\nlisten = 7117\n", "no ADDRESS", 2},
+	    {"[node]\nmetrics = 9117\n", "no ADDRESS:PORT", 2},
+	    {"[node]\nmetrics = yes\n", "no ADDRESS:PORT", 2},
+	    {"[node]\nadvertise = 10.0.0.1:7117\n", "not one address", 2},
+	    {"[owner]\nidle = 10M\n", "no time", 2},
+	    {"[owner]\nidle = 500ms\n", "no time", 2},
+	    {"[history]\ndays = 12h\n", "number of days", 2},
+	    {"[history]\nrun = /bin/true --lost\n", "no arguments", 2},
+	    {"[files]\ndirect = /home/*\n", "has a pattern", 2},
+	    {"[guests]\nusers = * !1000\n", "not their ids", 2},
+	    {"[guests]\nusers = * -root\n", "!NAME to exclude", 2},
+	    {"[guests]\nusers = ALL\n", "* for all", 2},
+	    {"[guests]\nusers = * !@stud*\n", "without patterns", 2},
+	    {"[guests]\nusers = * !{ann,joe}\n", "knows only", 2},
+	    {"[guests]\nnodes = * !n[1-12]\n", "one character", 2},
+	    {"[guests]\nnodes = * !10.0.0.*\n", "not by addresses", 2},
+	    {"[programs]\nstay = /opt/*\n", "not its directory", 2},
+	    {"[owner]\nterminals = tty1\n", "whole paths", 2},
+	    {"[owner]\nterminals = /dev/tty* !/dev/tty1\n", "whole paths", 2},
 	    {"[guests]\ntake = maybe\n", "neither yes nor no", 2},
 	    {"[guests]\nmost = 5x\n", "no whole number", 2},
 	    {"[guests]\nmost = 5\nmost = 6\n", "twice", 3},
@@ -252,6 +278,33 @@ static void patience_is_a_time(void **state)
 	assert_int_equal(s.node_patience, 300);
 	assert_int_equal(load("[node]\npatience = 12h\n", &s, &t), 0);
 	assert_int_equal(s.node_patience, 43200);
+}
+
+static void units_as_people_write_them(void **state)
+{
+	static const char right[] =
+	    "[node]\nmemory = 12G\npatience = 90m\n[guests]\nkeep-memory = 1536M\nunused-features = sse4_1\n"
+	    "[owner]\nidle = 600\n[files]\ndirect = /a /b\n[history]\ndays = 7\n";
+	static const char *const same[] = {
+	    "[node]\nmemory = 12 GB\npatience = 1h30m\nmetrics = off\n[guests]\nkeep-memory = 1.5GiB\nunused-features "
+	    "= SSE4.1\n"
+	    "[owner]\nidle = 10m\n[files]\ndirect = /a,/b\n[history]\ndays = 7d\n",
+	    "[node]\nmemory = 12884901888\npatience = 1.5 hours\nadvertise = auto\n[guests]\nkeep-memory = 1536 "
+	    "mb\nunused-features = sse4_1\n"
+	    "[owner]\nidle = 10 min\n[files]\ndirect = /a, /b\n[history]\ndays = 7 days\n"};
+	struct settings s, wanted;
+	struct told t;
+
+	assert_int_equal(load(right, &wanted, &t), 0);
+	for (size_t i = 0; i < ARRAY_SIZE(same); i++) {
+		assert_int_equal(load(same[i], &s, &t) + t.n, 0);
+		assert_memory_equal(&s, &wanted, sizeof(s));
+	}
+	assert_int_equal(load("[node]\nadvertise = fe80::1%eth0\n[guests]\nnodes = n[0-35-9] n[12] n[1,2] a.b.c\nusers "
+			      "= 2024001 a@b.c pc$ @a %b?c\n",
+			      &s, &t) +
+			     t.n,
+			 0);
 }
 
 static void long_lines(void **state)
@@ -388,6 +441,7 @@ int main(void)
 	    cmocka_unit_test(mistakes_are_told),
 	    cmocka_unit_test(saved_in_other_ways),
 	    cmocka_unit_test(patience_is_a_time),
+	    cmocka_unit_test(units_as_people_write_them),
 	    cmocka_unit_test(long_lines),
 	    cmocka_unit_test(not_there),
 	    cmocka_unit_test(what_is_shown_says_the_same),
