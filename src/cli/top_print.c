@@ -59,7 +59,11 @@ void top_print_processes(const struct top *t, FILE *f)
 {
 	static const struct out_column columns[] = {{"PID", true},   {"HOME"},      {"NODE"},      {"CPU", true},
 						    {"WAITS", true}, {"MEM", true}, {"WHY THERE"}, {"PROCESS"}};
-	_cleanup_(out_table_release) struct out_table table = {.columns = columns, .n = ARRAY_SIZE(columns)};
+	static const struct out_column of_all[] = {{"PID", true}, {"USER"},      {"HOME"},
+						   {"NODE"},      {"CPU", true}, {"WAITS", true},
+						   {"MEM", true}, {"WHY THERE"}, {"PROCESS"}};
+	_cleanup_(out_table_release) struct out_table table = {.columns = t->all ? of_all : columns,
+							       .n = ARRAY_SIZE(columns) + t->all};
 	char pid[24], cpu[24], name[300];
 
 	for (size_t i = 0; i < t->n_rows; i++) {
@@ -71,9 +75,17 @@ void top_print_processes(const struct top *t, FILE *f)
 
 		(void)snprintf(pid, sizeof(pid), "%.0f", out_num(p, "pid"));
 		(void)snprintf(cpu, sizeof(cpu), "%.2f", out_num(p, "cpu"));
-		out_row(&table, (const char *const[]){pid, out_str(p, "home"), out_str(p, "node"), known ? cpu : "-",
-						      known && json_is_number(waits) ? w.s : "-", known ? mem.s : "-",
-						      why, top_name(p, true, name, sizeof(name))});
+		const char *cells[] = {pid,
+				       t->all ? out_str(p, "user") : pid,
+				       out_str(p, "home"),
+				       out_str(p, "node"),
+				       known ? cpu : "-",
+				       known && json_is_number(waits) ? w.s : "-",
+				       known ? mem.s : "-",
+				       why,
+				       top_name(p, true, name, sizeof(name))};
+
+		out_row(&table, cells + !t->all);
 	}
 	out_table_print(&table, f);
 }

@@ -307,7 +307,7 @@ static void speed_text(const struct top *t, const json_t *row, char *buf, size_t
 		    cpus = say_milli((uint64_t)(out_num(node, "cpus") * 1000));
 
 	if (top_is_lost(row))
-		(void)snprintf(buf, cap, "Start it again: godwit run %s", out_str(row, "command"));
+		(void)snprintf(buf, cap, "Unless --retry has, start it again: godwit run %s", out_str(row, "command"));
 	else if (out_bool(row, "silent"))
 		(void)snprintf(buf, cap, "Nothing is known of its speed.");
 	else if (is_stopped(row))
@@ -324,6 +324,8 @@ static void speed_text(const struct top *t, const json_t *row, char *buf, size_t
 		(void)snprintf(buf, cap, "It waits for its home %s of the time: %s calls a second are done there.",
 			       say_percent((uint32_t)(home * 1000)).s,
 			       say_count((uint64_t)out_num(row, "calls_per_s")).s);
+	else if (!json_is_number(json_object_get(row, "waits")) && out_num(row, "cpu") > 0)
+		(void)snprintf(buf, cap, "It is not known whether it waits for a processor.");
 	else
 		(void)snprintf(buf, cap, "It has all the processors it wants, and has computed for %s.",
 			       say_us((uint64_t)out_num(row, "cpu_us")).s);

@@ -16,6 +16,7 @@
 
 #define WAITS_MUCH 0.05 /* share of its time for which a process waits for a processor, from which on it is said */
 #define HOME_MUCH 0.10 /* the same, for calls that are done at home */
+#define WAITS_VERY 0.30 /* either share from which on it is no little matter */
 #define CROWDED 1.4 /* programs for a processor from which on it is no little matter */
 #define LONG_AGO 3600 /* seconds */
 #define TEXT_MAX 400
@@ -76,12 +77,12 @@ static const char *plural_ending(struct said number)
 	return strcmp(number.s, "1") ? "s" : "";
 }
 
-static void put_clock(struct text *t, time_t at, bool seconds)
+static void put_clock(struct text *t, time_t at)
 {
 	struct tm tm;
 	char buf[16];
 
-	if (localtime_r(&at, &tm) && strftime(buf, sizeof(buf), seconds ? "%H:%M:%S" : "%H:%M", &tm))
+	if (localtime_r(&at, &tm) && strftime(buf, sizeof(buf), "%H:%M:%S", &tm))
 		put(t, "%s", buf);
 }
 
@@ -96,6 +97,7 @@ static json_t *make_answer(const char *question, const char *brief, const char *
 
 struct mine {
 	unsigned all, away, stopped, silent, nodes;
+	unsigned unmeasured; /* nobody knows whether they wait */
 	double cpu; /* of those that are heard of */
 	const char *on; /* a node of those that are away */
 };
@@ -113,6 +115,8 @@ static void count_own(const json_t *view, struct mine *m)
 			continue;
 		m->all++;
 		m->silent += get_bool(p, "silent");
+		m->unmeasured += get_bool(p, "silent") ||
+				 (get_number(p, "cpu") > 0 && !json_is_number(json_object_get(p, "waits")));
 		m->cpu += get_bool(p, "silent") ? 0 : get_number(p, "cpu");
 		m->stopped += !get_bool(p, "silent") && !strcmp(get_string(p, "state"), "stopped");
 		if (!strcmp(get_string(p, "node"), get_string(p, "home")))
@@ -165,7 +169,7 @@ static json_t *answer_running(const json_t *view, const struct mine *m)
 	}
 	if (m->stopped == m->all) {
 		put(&text, m->all == 1 ? "No. Your process is stopped." : "No. All %u processes are stopped.", m->all);
-		put(&more, "SIGCONT lets them go on.");
+		put(&more, "SIGCONT lets %s go on.", m->all == 1 ? "it" : "them");
 		return make_answer("Is my work running?", "Running?", "attention", &text, &more);
 	}
 	if (!heard) {
@@ -174,8 +178,8 @@ static json_t *answer_running(const json_t *view, const struct mine *m)
 		return make_answer("Is my work running?", "Running?", "attention", &text, &more);
 	}
 	if (m->silent) {
-		put(&text, "%s of your %s processes run%s; of %s nothing is known.", say_count(heard).s,
-		    say_count(m->all).s, heard == 1 ? "s" : "", say_count(m->silent).s);
+		put(&text, "%s of your %s processes run%s; of %s nothing is known.", say_count(heard - m->stopped).s,
+		    say_count(m->all).s, heard - m->stopped == 1 ? "s" : "", say_count(m->silent).s);
 	} else {
 		put(&text, "Yes. ");
 		put_places(&text, m);
@@ -242,7 +246,7 @@ static void put_kept(struct text *t, const json_t *view, const char *node, unsig
 		return;
 	}
 	put(t, "until ");
-	put_clock(t, (time_t)first, true);
+	put_clock(t, (time_t)first);
 	put(t, ".");
 }
 
@@ -290,7 +294,9 @@ static bool put_alone(struct text *t, const json_t *view)
 {
 	bool alone = json_array_size(json_object_get(view, "nodes")) < 2;
 
-	if (alone)
+	if (alone && !strcmp(get_string(node_named(view, get_string(view, "self")), "state"), "single"))
+		put(t, "This machine is in no cluster yet: see godwit init and godwit join.");
+	else if (alone)
 		put(t, "There is no other node yet: godwit token makes an invitation.");
 	return alone;
 }
@@ -301,19 +307,27 @@ static const char *find_crowded(const json_t *view, const json_t *waits, struct 
 	const json_t *node = node_named(view, name), *why = json_object_get(waits, "why_there");
 	double programs = get_number(node, "programs"), cpus = get_number(node, "cpus");
 	struct said wanted = say_milli(to_milli(programs)), there = say_milli(to_milli(cpus));
-	bool much = cpus > 0 && programs >= CROWDED * cpus;
+	bool much = (cpus > 0 && programs >= CROWDED * cpus) || get_number(waits, "waits") >= WAITS_VERY;
+	const char *comm = get_string(waits, "comm");
 
-	put(text, "%s, on %s: ", much ? "Yes" : "A little", name);
+	put(text, "%s: ", much ? "Yes" : "A little");
 	if (programs > cpus && strcmp(wanted.s, there.s) != 0) /* not: 1 program has only 1 processor */
-		put(text, "%s program%s %s processor%s.", wanted.s, strcmp(wanted.s, "1") ? "s share" : " has only",
-		    there.s, plural_ending(there));
+		put(text, "%s is crowded. %s program%s %s processor%s.", name, wanted.s,
+		    strcmp(wanted.s, "1") ? "s share" : " has only", there.s, plural_ending(there));
 	else
-		put(text, "%s waits for a processor %s of its time.", get_string(waits, "comm"),
+		put(text, "%s waits for a processor of %s for %s of its time.", comm, name,
 		    say_percent((uint32_t)to_milli(get_number(waits, "waits"))).s);
 	if (!put_alone(more, view))
 		put_why_not(more, view, name);
-	if (!more->len && *get_string(why, "sentence"))
-		put(more, "%s stays there: %s.", get_string(waits, "comm"), get_string(why, "sentence"));
+	if (more->len)
+		return much ? "attention" : "little";
+	if (!strcmp(get_string(waits, "state"), "moving"))
+		put(more, "%s is being moved.", comm);
+	else if (strcmp(name, get_string(waits, "home")) != 0) /* its reason tells why it came, not why it stays */
+		put(more, "%s is a guest of %s; godwit why %lld on %s tells why it stays.", comm, name,
+		    (long long)get_number(waits, "pid"), name);
+	else if (*get_string(why, "sentence"))
+		put(more, "%s stays at home: %s.", comm, get_string(why, "sentence"));
 	return much ? "attention" : "little";
 }
 
@@ -330,10 +344,24 @@ static double spare_room(const json_t *view, double *ret_cpus)
 
 		if (strcmp(get_string(node, "state"), "up") != 0 && strcmp(get_string(node, "state"), "single") != 0)
 			continue;
+		if (get_number(node, "silent_s") > 0 || (get_bool(node, "blocked") && !get_bool(node, "self")))
+			continue;
 		*ret_cpus += cpus;
 		free += cpus > programs ? cpus - programs : 0;
 	}
 	return free;
+}
+
+static void put_room(struct text *t, const json_t *view)
+{
+	double cpus, free = spare_room(view, &cpus);
+	struct said spare = say_milli(to_milli(free)), all = say_milli(to_milli(cpus));
+
+	if (!strcmp(spare.s, "0"))
+		put(t, "There is no room: no processor is free for your programs.");
+	else
+		put(t, "There is room: %s of %s processor%s %s free.", spare.s, all.s, plural_ending(all),
+		    *plural_ending(spare) && *plural_ending(all) ? "are" : "is");
 }
 
 static json_t *answer_faster(const json_t *view, const struct mine *m)
@@ -343,7 +371,6 @@ static json_t *answer_faster(const json_t *view, const struct mine *m)
 	struct text text = {.len = 0}, more = {.len = 0};
 	const char *state = "ok";
 	unsigned there = 0;
-	double cpus, free;
 
 	silent = silent_node(view, &there);
 	if (silent) {
@@ -354,18 +381,25 @@ static json_t *answer_faster(const json_t *view, const struct mine *m)
 	} else if (waits) {
 		state = find_crowded(view, waits, &text, &more);
 	} else if (calls) {
-		state = "little";
-		put(&text, "A little: %s waits for its home %s of its time.", get_string(calls, "comm"),
-		    say_percent((uint32_t)to_milli(get_number(calls, "waits_home"))).s);
-		put(&more, "Its files are on %s.", get_string(calls, "home"));
+		bool much = get_number(calls, "waits_home") >= WAITS_VERY;
+
+		state = much ? "attention" : "little";
+		put(&text, "%s: %s waits for its home %s of its time.", much ? "Yes" : "A little",
+		    get_string(calls, "comm"), say_percent((uint32_t)to_milli(get_number(calls, "waits_home"))).s);
+		put(&more, "It computes on %s, but its system calls are made on %s.", get_string(calls, "node"),
+		    get_string(calls, "home"));
+	} else if (m->all && m->stopped == m->all) {
+		put(&text,
+		    m->all == 1 ? "It is stopped, and does not compute." : "They are stopped, and do not compute.");
+	} else if (m->unmeasured) {
+		put(&text, "Not known: %s of your processes %s not been measured.", say_count(m->unmeasured).s,
+		    m->unmeasured == 1 ? "has" : "have");
 	} else if (m->all) {
 		put(&text, m->all == 1 ? "No. It has all the processors it wants."
 				       : "No. Each process has all the processors it wants.");
 		(void)put_alone(&more, view);
 	} else {
-		free = spare_room(view, &cpus);
-		put(&text, "There is room: %s of %s processors are free.", say_milli(to_milli(free)).s,
-		    say_milli(to_milli(cpus)).s);
+		put_room(&text, view);
 		(void)put_alone(&more, view);
 	}
 	return make_answer("Could it be faster?", "Faster?", state, &text, &more);
@@ -399,7 +433,7 @@ static void put_event(struct text *text, struct text *more, const json_t *event)
 	bool home = !strcmp(what, "home");
 
 	put_command(text, get_string(event, "command"));
-	put_clock(more, (time_t)(get_number(event, "time_us") / 1e6), true);
+	put_clock(more, (time_t)(get_number(event, "time_us") / 1e6));
 	put(more, ".");
 	if (home || !strcmp(what, "moved")) {
 		put(text, " %s %s \u2192 %s.", home ? "came home" : "went", get_string(event, "from"),
@@ -428,13 +462,14 @@ static json_t *answer_latest(const json_t *view)
 	bool lost = !strcmp(get_string(event, "event"), "lost");
 
 	if (!json_is_object(event)) {
-		put(&text, "Nothing has moved yet.");
+		put(&text, "No move of your processes is on record.");
 	} else if (get_number(view, "time") - (double)at > LONG_AGO) {
-		put(&text, "Nothing has moved since ");
-		put_clock(&text, at, false);
-		put(&text, ".");
+		lost = false;
+		put(&text, "None of your processes has moved for %s.",
+		    say_seconds((uint64_t)(get_number(view, "time") - (double)at)).s);
 	} else if (!lost && get_number(view, "moved") > MANY_MOVES) {
-		put(&text, "%s processes moved in the last 10 s.", say_count((uint64_t)get_number(view, "moved")).s);
+		put(&text, "%s of your processes moved in the last 10 s.",
+		    say_count((uint64_t)get_number(view, "moved")).s);
 	} else {
 		put_event(&text, &more, event);
 	}

@@ -2,8 +2,9 @@
 /*
  * One view of the whole cluster, for whoever asks this node: what it knows itself, and what the other daemons say of
  * their processes.
- * Promise: an answer within a second, however many nodes there are and whatever they do; what is missing is named; all
- * clients of one user cost the others one question a second. Must not: show somebody more than each node shows to him.
+ * Promise: an answer within two seconds, however many nodes there are and whatever they do; what is missing is named;
+ * all clients of one user cost the others one question a second. Must not: show somebody more than each node shows to
+ * him.
  *
  * A round asks all nodes at once and waits for them for WAIT_NS. One that has missed it is asked again, but not waited
  * for until it has answered; what it said last stands in for it, and after QUIET_NS the view says so.
@@ -19,6 +20,7 @@
 #include "helpers.h"
 #include "json.h"
 #include "lives.h"
+#include "looks.h"
 #include "methods.h"
 #include "node.h"
 #include "peers.h"
@@ -205,6 +207,7 @@ json_t *cluster_told(struct node *n, const json_t *params, struct err *e)
 	if (r < 0 || user.uid != seer.uid)
 		seer.uid = (uid_t)-1;
 	list = own_processes(n, &seer);
+	(void)looks_begin(n, seer.uid, seer.all); /* for the next round */
 	left_out = json_shorten(list, BYTES_MAX);
 	return json_pack("{s:s, s:I, s:o, s:o, s:o}", "node", n->name, "left_out", (json_int_t)left_out, "event",
 			 last_event(n, &seer), "lately", recent_events(n, &seer), "processes", list);
@@ -634,6 +637,8 @@ void method_cluster(struct request *req)
 		req_refuse_err(req, &e);
 		return;
 	}
+	if (looks_begin(n, req->uid, all) && request_put_off(req, method_cluster))
+		return;
 	v = view_get(n, req->uid, all);
 	if (!v || v->n_waiting == ARRAY_SIZE(v->waiting)) {
 		req_refuse(req, REASON_BUSY, "too many ask for the view of the cluster");

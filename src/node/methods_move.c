@@ -14,7 +14,9 @@
 #include "helpers.h"
 #include "json.h"
 #include "launcher.h"
+#include "looks.h"
 #include "methods.h"
+#include "users.h"
 #include "moves.h"
 #include "node.h"
 #include "policy.h"
@@ -138,6 +140,8 @@ void method_migrate(struct request *req)
 
 	if (req_int(req, "pid", true, 1, INT32_MAX, &pid) < 0 ||
 	    req_string(req, "to", true, NODE_NAME_MAX, &where) < 0 || req_bool(req, "dry_run", false, &dry_run) < 0)
+		return;
+	if (look_is_under_way(tracked_find(n, (pid_t)pid)) && request_put_off(req, method_migrate))
 		return;
 	if (!dry_run && evict(req, pid, where))
 		return;
@@ -310,6 +314,8 @@ void method_why(struct request *req)
 	int64_t pid;
 
 	if (req_int(req, "pid", true, 1, INT32_MAX, &pid) < 0 || why_guest(req, pid))
+		return;
+	if (look_is_under_way(tracked_find(n, (pid_t)pid)) && request_put_off(req, method_why))
 		return;
 	t = tracked_get(n, (pid_t)pid, &e);
 	if (!t) {

@@ -13,6 +13,7 @@
 #include "json.h"
 #include "lives.h"
 #include "methods.h"
+#include "moves.h"
 #include "node.h"
 #include "peers.h"
 #include "turns.h"
@@ -80,7 +81,7 @@ static const char *state_of(const struct tracked *t, const struct sample_proc *p
 {
 	bool away = t->host[0];
 
-	if (t->move)
+	if (t->move && !move_is_dry_run(t))
 		return "moving";
 	if (away ? t->shepherd && t->shepherd->stopped : p && p->state == 'T')
 		return "stopped";
@@ -201,9 +202,9 @@ void method_where(struct request *req)
 		t = NULL;
 	req_reply(req, json_pack("{s:I, s:s, s:s, s:s}", "pid", (json_int_t)pid, "home", n->name, "node",
 				 t ? tracked_place(n, t) : n->name, "state",
-				 t && t->move      ? "moving"
-				 : t && t->host[0] ? "away"
-						   : "home"));
+				 t && t->move && !move_is_dry_run(t) ? "moving"
+				 : t && t->host[0]                   ? "away"
+								     : "home"));
 }
 
 /* The process, if the caller may move it; otherwise req has been answered. */

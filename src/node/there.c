@@ -12,6 +12,7 @@
 #include "json.h"
 #include "lives.h"
 #include "methods.h"
+#include "moves.h"
 #include "node.h"
 #include "there.h"
 #include "peers.h"
@@ -191,6 +192,37 @@ static unsigned why_home(const struct node *n, const struct tracked *t, char *bu
 	return why_policy(n, t, buf, cap);
 }
 
+bool there_by_loads(const struct node *n, const struct tracked *t)
+{
+	char sentence[ERR_TEXT_MAX];
+	unsigned reason;
+
+	if (!t->family || t->treat == TREAT_ALONE || t->treat == TREAT_IO || admission_keeps(n, t->comm))
+		return false;
+	reason = why_policy(n, t, sentence, sizeof(sentence));
+	return reason == REASON_LOW_LOAD || reason == REASON_NO_BETTER || reason == REASON_NOT_CHOSEN ||
+	       reason_kind(reason) == REASON_KIND_node;
+}
+
+/* A reason's own sentence tells why a process is to leave a place; these tell how it came to its host. */
+static void put_came(unsigned reason, char *buf, size_t cap)
+{
+	static const struct {
+		unsigned reason;
+		const char *sentence;
+	} came[] = {
+	    {REASON_REQUESTED, "it was moved by hand"},
+	    {REASON_BALANCED, "Godwit sent it there to share the load"},
+	    {REASON_EVICTED, "the node where it was before was drained, or needed the room"},
+	    {REASON_HOST_MEMORY, "the node where it was before ran short of memory"},
+	    {REASON_LEAVING, "the node where it was before has left the cluster"},
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(came); i++)
+		if (came[i].reason == reason)
+			(void)snprintf(buf, cap, "%s", came[i].sentence);
+}
+
 static json_t *why_json(unsigned reason, const char *sentence)
 {
 	return json_pack("{s:s, s:s, s:s, s:o}", "reason", reason_word(reason), "kind",
@@ -241,6 +273,7 @@ void there_tracked(const struct node *n, struct tracked *t, json_t *row)
 	char sentence[ERR_TEXT_MAX] = "";
 	enum reach_host host = reach_host(n, t, sentence, sizeof(sentence));
 	unsigned reason;
+	json_t *why;
 
 	if (host != HOST_ANSWERS)
 		reason = REASON_NODE_UNREACHABLE;
@@ -248,13 +281,17 @@ void there_tracked(const struct node *n, struct tracked *t, json_t *row)
 		reason = REASON_PINNED;
 	else
 		reason = away ? why_away(n, t) : why_home(n, t, sentence, sizeof(sentence));
-	if (away && reason == REASON_REQUESTED) /* which is worded for its host */
-		(void)snprintf(sentence, sizeof(sentence), "it was moved by hand");
+	if (away)
+		put_came(reason, sentence, sizeof(sentence));
+	why = why_json(reason, sentence);
+	if (reason == REASON_BUSY && t->move) /* not: a move just failed */
+		(void)json_object_set_new(why, "short",
+					  json_string(move_is_dry_run(t) ? "being examined" : "is moving"));
 	(void)json_object_set_new(row, "start", json_integer((json_int_t)t->start_time));
 	(void)json_object_set_new(row, "there_s", json_integer((json_int_t)there_s));
 	if (host == HOST_SILENT)
 		(void)json_object_set_new(row, "kept_until", json_integer(reach_kept_until(n, t)));
-	(void)json_object_set_new(row, "why_there", why_json(reason, sentence));
+	(void)json_object_set_new(row, "why_there", why);
 	(void)json_object_set_new(row, "waits", share_or_null(known, known ? p->waits_milli / 1000.0 : 0));
 	(void)json_object_set_new(row, "waits_home", share_or_null(!away, 0));
 }

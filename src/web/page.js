@@ -521,7 +521,8 @@ function drawShares(p) {
 	const waits = p.waits || 0, home = p.waits_home || 0;
 	const parts = [['computes', 'computes', Math.max(0, 1 - waits - home)], ['waits', 'waits for a processor', waits], ['waits-home', 'waits for its home', home]];
 	const instead = p.silent ? 'Nothing is known.' : p.state === 'stopped' ? 'No: it is stopped.'
-		: wants(p) < 0.01 && waits <= 0.05 && home <= 0.1 ? 'It has nothing to compute now.' : '';
+		: wants(p) < 0.01 && waits <= 0.05 && home <= 0.1 ? 'It has nothing to compute now.'
+		: typeof p.waits !== 'number' && home <= 0.1 ? 'Its waits have not been measured.' : '';
 
 	$('chosen-process').classList.toggle('no-shares', !!instead);
 	text($('chosen-speed'), instead ? instead : waits > 0.05 ? `No: ${percent(waits)} of the time it waits for a processor.`
@@ -830,7 +831,7 @@ function speak(alert) {
 function alarms(silent, lost) {
 	return [...silent.length > NAMED ? [`${number(silent.length)} nodes do not answer: ${some(silent.map(m => m.node))}`]
 		: silent.map(m => `${m.node} has not answered for ${lasted(m.silent_s * 1e6)}.`),
-	...lost.slice(0, NAMED).map(e => `${brief(words(e), 60)} was lost on ${e.node} at ${clock(e.time_us)}: ${e.why}. Start it again with godwit run.`),
+	...lost.slice(0, NAMED).map(e => `${brief(words(e), 60)} was lost on ${e.node} at ${clock(e.time_us)}: ${e.why}. Unless godwit run --retry has done so, start it again.`),
 	...lost.length > NAMED ? ['More were lost: godwit ps --ended lists them.'] : []];
 }
 

@@ -213,7 +213,7 @@ static void a_lost_process_keeps_a_row(void **state)
 	top_choose(&t, 0);
 	assert_true(shows(&t, 80, 24, "lost at 14:31:40\n"));
 	assert_true(shows(&t, 80, 24, "gcc 99 was lost on n12: nothing was heard.\n"));
-	assert_true(shows(&t, 80, 24, "Start it again: godwit run /bin/gcc big.c\n"));
+	assert_true(shows(&t, 80, 24, "Unless --retry has, start it again: godwit run /bin/gcc big.c\n"));
 	top_release(&t);
 }
 

@@ -88,13 +88,13 @@ static void could_it_be_faster(void **state)
 	const char *waits = format(P, "R", "n1", "home", "0.9", "0.13", "0", "confine", "shared-memory");
 
 	expect(view_of(format(N1 "," N3, "4.6", "0"), waits, "null"), 1,
-	       "A little, on n1: 4.6 programs share 4 processors.", "R cannot leave: it shares memory.");
+	       "A little: n1 is crowded. 4.6 programs share 4 processors.", "R cannot leave: it shares memory.");
 	waits = format(P, "R", "n1", "home", "0.9", "0.5", "0", "other", "low-load");
-	expect(view_of(format(N1, "8"), waits, "null"), 1, "Yes, on n1: 8 programs share 4 processors.",
+	expect(view_of(format(N1, "8"), waits, "null"), 1, "Yes: n1 is crowded. 8 programs share 4 processors.",
 	       "There is no other node yet: godwit token makes an invitation.");
 	waits = format(P, "R", "n1", "home", "0.9", "0.13", "0", "other", "low-load");
 	expect(view_of(format(N1, "4.03"), waits, "null"), 1,
-	       "A little, on n1: R waits for a processor 13% of its time.",
+	       "A little: R waits for a processor of n1 for 13% of its time.",
 	       "There is no other node yet: godwit token makes an invitation.");
 	expect(view_of(format(N1, "1"), format(P, "R", "n1", "home", "0.9", "0", "0", "other", "low-load"), "null"), 1,
 	       "No. It has all the processors it wants.",
@@ -107,6 +107,26 @@ static void could_it_be_faster(void **state)
 	       "n3 has not answered for 14 s. 1 of your processes is there.", NULL);
 	waits = format(P, "xz", "n3", "away", "0.9", "0", "0", "other", "balanced");
 	expect(view_of(format(N1 "," N3, "1", "0"), waits, "null"), 1, "No. It has all the processors it wants.", "");
+}
+
+static void nothing_untrue_is_said(void **state)
+{
+	const char *p = format(P, "xz", "n3", "away", "0.4", "0.6", "0", "other", "balanced");
+
+	expect(view_of(format(N1 "," N3, "1", "0"), p, "null"), 1,
+	       "Yes: xz waits for a processor of n3 for 60% of its time.",
+	       "xz is a guest of n3; godwit why 7 on n3 tells why it stays.");
+	p = format(P, "xz", "n3", "away", "0.1", "0", "0.9", "other", "balanced");
+	expect(view_of(format(N1 "," N3, "1", "0"), p, "null"), 1, "Yes: xz waits for its home 90% of its time.",
+	       "It computes on n3, but its system calls are made on n1.");
+	p = format(P, "xz", "n3", "away", "0.1", "null", "null", "other", "balanced");
+	expect(view_of(format(N1 "," N3, "1", "0"), p, "null"), 1,
+	       "Not known: 1 of your processes has not been measured.", "");
+	p = format(P, "xz", "n1", "stopped", "0", "0", "0", "", "");
+	expect(view_of(format(N1, "1"), p, "null"), 1, "It is stopped, and does not compute.", "");
+	expect(view_of(format(N1, "4"), "", "null"), 1, "There is no room: no processor is free for your programs.",
+	       NULL);
+	expect(view_of(format(N1 "," N3, "3", "14"), "", "null"), 1, "There is room: 1 of 4 processors is free.", "");
 }
 
 /* No figure of such a process counts, and it is waited for as long as its user has said. */
@@ -130,26 +150,25 @@ static void a_node_is_silent(void **state)
 static void what_just_happened(void **state)
 {
 	(void)setenv("TZ", "UTC", 1);
-	expect(view_of("", "", "null"), 2, "Nothing has moved yet.", "");
+	expect(view_of("", "", "null"), 2, "No move of your processes is on record.", "");
 	expect(view_of("", "", format(MOVED, "/usr/bin/xz -9")), 2, "xz -9 went n1 \u2192 n3.",
 	       "13:46:31. Faster there. It stood still for 64 ms.");
 	expect(view_of("", "", format(MOVED, "python3 /data/project/work/simulate.py --seed 3")), 2,
 	       "python3 \u2026/simulate.py --seed 3 went n1 \u2192 n3.", NULL);
 	expect(with(view_of("", "", format(MOVED, "xz")), "moved", json_integer(24)), 2,
-	       "24 processes moved in the last 10 s.", "");
+	       "24 of your processes moved in the last 10 s.", "");
 	expect(view_of("", "", "{'event':'ended','time_us':999991000000,'pid':7,'command':'xz','signal':11}"), 2,
 	       "xz was ended by SIGSEGV.", "13:46:31. godwit why 7 tells more.");
 	expect(
 	    view_of("", "", "{'event':'moved','time_us':900000000000,'pid':7,'command':'xz','from':'n1','node':'n3'}"),
-	    2, "Nothing has moved since 10:00.", "");
+	    2, "None of your processes has moved for 27 h 46 min.", "");
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(is_it_running),
-	    cmocka_unit_test(could_it_be_faster),
-	    cmocka_unit_test(a_node_is_silent),
+	    cmocka_unit_test(is_it_running),          cmocka_unit_test(could_it_be_faster),
+	    cmocka_unit_test(nothing_untrue_is_said), cmocka_unit_test(a_node_is_silent),
 	    cmocka_unit_test(what_just_happened),
 	};
 

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Finds out what confines the processes that somebody is watching. */
+#ifndef GODWIT_NODE_LOOKS_H
+#define GODWIT_NODE_LOOKS_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+struct node;
+struct tracked;
+
+/* Begins the looks that are due at that user's processes, or at all. True: their results are worth waiting for. */
+bool looks_begin(struct node *n, uid_t uid, bool all);
+bool look_is_under_way(const struct tracked *t); /* t may be NULL. An order for the process waits for its end */
+
+#endif
