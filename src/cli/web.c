@@ -36,10 +36,16 @@
 
 extern const char web_html[], web_css[], web_js[];
 
+struct shared { /* with the children */
+	atomic_flag entered; /* the key has been used */
+	atomic_bool trusted[CHILDREN_MAX]; /* the request of that child has passed web_judge() */
+};
+
 struct web {
 	struct web_secrets secrets;
 	const char *at;
-	atomic_flag *entered; /* shared with the children: the key has been used */
+	struct shared *shared;
+	int place; /* of this child */
 };
 
 static bool send_all(int fd, const char *p, size_t n)
@@ -225,7 +231,7 @@ static void enter(const struct web *w, int fd)
 	const struct web_secrets *s = &w->secrets;
 	char extra[300];
 
-	if (atomic_flag_test_and_set(w->entered)) {
+	if (atomic_flag_test_and_set(&w->shared->entered)) {
 		refuse(fd, 403,
 		       "This address has been opened already, and serves once. End godwit web with ^C, and start it "
 		       "again.");
@@ -253,6 +259,7 @@ static void serve(const struct web *w, int fd)
 	buf[head] = '\0';
 	web_judge(&w->secrets, buf, &r);
 	buf[head] = c;
+	w->shared->trusted[w->place] = r.what != WEB_REFUSE;
 	if (r.what == WEB_REFUSE)
 		refuse(fd, r.status, r.sentence);
 	else if (r.what == WEB_ENTER)
@@ -285,10 +292,10 @@ static int begin(struct web *w, uint16_t port, struct err *e)
 
 	if (secret(w->secrets.key, e) < 0 || secret(w->secrets.cookie, e) < 0 || secret(w->secrets.folder, e) < 0)
 		return e->code;
-	w->entered = mmap(NULL, sizeof(*w->entered), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	if (w->entered == MAP_FAILED)
+	w->shared = mmap(NULL, sizeof(*w->shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (w->shared == MAP_FAILED)
 		return err_set(e, -ENOMEM, "out of memory");
-	atomic_flag_clear(w->entered);
+	atomic_flag_clear(&w->shared->entered);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
 	    bind(fd, (struct sockaddr *)&a, sizeof(a)) < 0 || listen(fd, CHILDREN_MAX) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&a, &len) < 0)
@@ -320,14 +327,42 @@ static _Noreturn void child(const struct web *w, int fd, pid_t parent)
 	_exit(0);
 }
 
+struct served {
+	pid_t pid; /* 0: the place is free */
+	uint64_t turn;
+};
+
+/* A free place; failing that, the place of the oldest child that has not been shown the key. -1: there is none. */
+static int make_room(const struct web *w, struct served children[static CHILDREN_MAX])
+{
+	int i, oldest = -1;
+
+	for (i = 0; i < CHILDREN_MAX; i++)
+		if (children[i].pid && waitpid(children[i].pid, NULL, WNOHANG) != 0)
+			children[i].pid = 0;
+	for (i = 0; i < CHILDREN_MAX; i++) {
+		if (!children[i].pid)
+			return i;
+		if (!w->shared->trusted[i] && (oldest < 0 || children[i].turn < children[oldest].turn))
+			oldest = i;
+	}
+	if (oldest >= 0) {
+		(void)kill(children[oldest].pid, SIGKILL);
+		(void)waitpid(children[oldest].pid, NULL, 0);
+		children[oldest].pid = 0;
+	}
+	return oldest;
+}
+
 int verb_web(struct cli *cx)
 {
 	struct web w = {.at = cx->at};
 	_cleanup_close_ int listener = -1;
-	unsigned children = 0;
+	struct served children[CHILDREN_MAX] = {0};
+	uint64_t turn = 0;
 	struct err e = {0};
 	double port = 0;
-	pid_t self = getpid();
+	pid_t self = getpid(), pid;
 
 	if (cli_given(cx, "port") && cli_number(cli_value(cx, "port"), "port", 1024, 65535, &port, &e) < 0)
 		return cli_fail(&e);
@@ -340,22 +375,19 @@ int verb_web(struct cli *cx)
 	for (;;) {
 		_cleanup_close_ int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
-		while (children && waitpid(-1, NULL, WNOHANG) > 0)
-			children--;
 		if (fd < 0 && errno != EINTR && errno != ECONNABORTED) {
 			(void)err_set(&e, -errno, "no more connections can be taken: %s", strerror(errno));
 			return cli_fail(&e);
 		}
-		if (fd < 0 || children >= CHILDREN_MAX)
+		w.place = fd < 0 ? -1 : make_room(&w, children);
+		if (w.place < 0)
 			continue;
-		switch (fork()) {
-		case 0:
+		w.shared->trusted[w.place] = false;
+		pid = fork();
+		if (pid == 0) {
 			(void)close(listener);
 			child(&w, fd, self);
-		case -1:
-			break;
-		default:
-			children++;
 		}
+		children[w.place] = (struct served){pid > 0 ? pid : 0, turn++};
 	}
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The program of [history] run: called for each process that has ended or was lost.
- * Promise: HOOKS_MAX at once, the others in order; who ends more than HOOKS_WAIT of them meanwhile has the rest left
- * out, which the log says. Must not: start anything itself; the launcher does, as the process's user.
+ * Promise: HOOKS_SHARED at once, and beyond these one for each user who has none; a user's are called in order. When
+ * more than HOOKS_WAIT wait, the user with the most has the rest left out, which the log says.
+ * Must not: start anything itself; the launcher does, as the process's user.
  */
 #include "hook.h"
 
@@ -18,7 +19,8 @@
 #include "node.h"
 #include "random.h"
 
-#define HOOKS_MAX 4
+#define HOOKS_SHARED 4
+#define HOOKS_MAX 32
 #define HOOKS_WAIT 200
 #define VALUES_MAX 16 /* as LAUNCH_HOOK has it */
 
@@ -28,6 +30,7 @@ struct hook {
 	struct launch *launch;
 	int fd; /* pidfd of what the launcher has started; -1: nothing yet */
 	bool busy;
+	int64_t uid;
 };
 
 struct hooks {
@@ -113,12 +116,59 @@ static bool start_hook(struct hook *h, const json_t *event)
 				     .values = {.items = s.v, .count = s.n}};
 
 	h->busy = true;
+	h->uid = json_get_int(event, "uid", -1);
 	h->launch = launch_hook(n, &m, on_hook_started, h, &e);
 	if (h->launch)
 		return true;
 	log_some(LOG_WARN_, "%s is not called: %s", n->settings.history_run.text, e.text);
 	finish_hook(h);
 	return false;
+}
+
+static int64_t waiting_uid(const struct hooks *k, size_t i)
+{
+	return json_get_int(json_array_get(k->waiting, i), "uid", -1);
+}
+
+/* Whose turn it is: the first event of the user who has the fewest running. False: nobody's. */
+static bool next_turn(const struct hooks *k, size_t *ret)
+{
+	unsigned fewest = HOOKS_MAX, all = 0;
+
+	for (size_t i = 0; i < HOOKS_MAX; i++)
+		all += k->run[i].busy;
+	for (size_t w = 0; w < json_array_size(k->waiting) && fewest; w++) {
+		int64_t uid = waiting_uid(k, w);
+		unsigned own = 0;
+
+		for (size_t i = 0; i < HOOKS_MAX; i++)
+			own += k->run[i].busy && k->run[i].uid == uid;
+		if (own < fewest) {
+			fewest = own;
+			*ret = w;
+		}
+	}
+	return fewest < HOOKS_MAX && (!fewest || all < HOOKS_SHARED);
+}
+
+/* The last event of the user who has the most waiting. */
+static size_t most_waiting(const struct hooks *k)
+{
+	size_t n = json_array_size(k->waiting), most = 0, last = 0;
+	int64_t uids[HOOKS_WAIT + 1];
+
+	for (size_t w = 0; w < n && w < ARRAY_SIZE(uids); w++) {
+		size_t own = 1;
+
+		uids[w] = waiting_uid(k, w);
+		for (size_t i = 0; i < w; i++)
+			own += uids[i] == uids[w];
+		if (own >= most) {
+			most = own;
+			last = w;
+		}
+	}
+	return last;
 }
 
 void hooks_go_on(struct hooks *k)
@@ -129,11 +179,14 @@ void hooks_go_on(struct hooks *k)
 		(void)json_array_clear(k->waiting);
 	for (size_t i = 0; i < HOOKS_MAX && json_array_size(k->waiting); i++) {
 		json_t *event;
+		size_t turn = 0;
 
 		if (k->run[i].busy)
 			continue;
-		event = json_incref(json_array_get(k->waiting, 0));
-		(void)json_array_remove(k->waiting, 0);
+		if (!next_turn(k, &turn))
+			return;
+		event = json_incref(json_array_get(k->waiting, turn));
+		(void)json_array_remove(k->waiting, turn);
 		(void)start_hook(&k->run[i], event);
 		json_decref(event);
 	}
@@ -171,11 +224,11 @@ void hooks_call(struct hooks *k, json_t *event)
 {
 	if (!k || !k->node->settings.history_run.text[0])
 		return;
-	if (json_array_size(k->waiting) >= HOOKS_WAIT) {
+	(void)json_array_append(k->waiting, event);
+	if (json_array_size(k->waiting) > HOOKS_WAIT) {
 		log_some(LOG_WARN_, "%s is not called for everybody: too much ends at once",
 			 k->node->settings.history_run.text);
-		return;
+		(void)json_array_remove(k->waiting, most_waiting(k));
 	}
-	(void)json_array_append(k->waiting, event);
 	hooks_go_on(k);
 }

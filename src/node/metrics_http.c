@@ -16,7 +16,7 @@
 #include "metrics.h"
 #include "node.h"
 
-#define CONNS_MAX 8
+#define CONNS_MAX 32
 #define SECONDS 5
 #define REQUEST_MAX 4096
 
@@ -111,14 +111,27 @@ static void on_reader(void *arg, int fd, uint32_t events)
 		reader_end(r);
 }
 
+/* A new reader takes the place of the oldest that has not asked yet; failing that, of the oldest of all. */
+static void make_room(struct metrics_server *s)
+{
+	struct reader *r, *oldest = NULL;
+
+	for (r = s->readers; r; r = r->next)
+		if (!oldest || !r->out.len || oldest->out.len)
+			oldest = r;
+	if (oldest && s->n >= CONNS_MAX)
+		reader_end(oldest);
+}
+
 static void on_connect(void *arg, int fd, uint32_t events)
 {
 	struct metrics_server *s = arg;
 	_cleanup_close_ int c = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-	struct reader *r = c >= 0 && s->n < CONNS_MAX ? calloc(1, sizeof(*r)) : NULL;
+	struct reader *r = c >= 0 ? calloc(1, sizeof(*r)) : NULL;
 
 	if (!r)
 		return;
+	make_room(s);
 	*r = (struct reader){.next = s->readers, .server = s, .fd = take_fd(&c)};
 	buf_init(&r->in, REQUEST_MAX);
 	buf_init(&r->out, 0);
