@@ -12,6 +12,7 @@
 #include <time.h>
 
 #include "clock.h"
+#include "text.h"
 
 static const char *const level_names[] = {"error", "warning", "info", "debug"};
 
@@ -81,11 +82,9 @@ void log_line(enum log_level level, const char *fmt, ...)
 	va_end(ap);
 	if (n > sizeof(line) - 2)
 		n = sizeof(line) - 2;
-	/* A text that came from elsewhere must not be able to forge a line. */
-	for (size_t i = 0; i < n; i++) {
-		if ((unsigned char)line[i] < ' ' || line[i] == 0x7f)
-			line[i] = '?';
-	}
+	/* A text that came from elsewhere must not be able to forge a line, or command a terminal. */
+	line[n] = '\0';
+	text_defuse(line);
 	line[n++] = '\n';
 	(void)!write(STDERR_FILENO, line, n);
 }

@@ -248,6 +248,8 @@ static void log_writes_one_line(void **state)
 	assert_non_null(strstr(line, "] warning: two?lines\n"));
 	assert_int_equal(line[4], '-');
 	assert_ptr_equal(strchr(line, '\n'), line + strlen(line) - 1);
+	assert_true(logged(line, sizeof(line), LOG_WARN_, "\xc2\x9b \xe2\x80\xae \xe2\x80\xac \xc3\xa4") > 0);
+	assert_non_null(strstr(line, ": ?? ??? ??? \xc3\xa4\n"));
 	assert_int_equal(logged(line, sizeof(line), LOG_DEBUG_, "not wanted"), 0);
 	big = malloc(10000);
 	assert_non_null(big);
