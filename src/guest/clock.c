@@ -130,16 +130,17 @@ static int64_t gone_by(const struct agent_clock *c, uint64_t tick, int64_t *ret_
 	return ns - held;
 }
 
-/* Brings the three clocks to now. One ns is given back, for what rounding twice may lose. */
+/* Brings the three clocks to what a reading gives now. What rounding loses is left to the next sample: a ns added for
+ * it each time would be more than SLOWER takes off when messages come microseconds apart. */
 static void advance_clocks(struct agent_clock *c)
 {
 	uint64_t tick = now_tick(c);
 	int64_t ns = gone_by(c, tick, &c->lead);
 
 	c->tick = tick;
-	c->real += ns + 1;
-	c->mono += ns + 1;
-	c->boot += ns + 1;
+	c->real += ns;
+	c->mono += ns;
+	c->boot += ns;
 }
 
 /* Why the counter is not to be used any more, or NULL: the counter of a machine that was moved to another one or put to

@@ -172,6 +172,25 @@ static void test_counter(void **state)
 	end(&g);
 }
 
+/* Messages that tell nothing new add no time, however quickly they follow each other. */
+static void test_many_messages(void **state)
+{
+	struct guest g;
+
+	(void)state;
+	begin(&g, NULL);
+	for (int i = 0; i < 1000 && guest_reads(&g); i++) {
+		struct agent_clock was = g.clock;
+
+		sample(&g, 10 * NS);
+		g.a.link_heard_bytes += 1 << 20;
+		assert_in_range(g.clock.mono - was.mono, 0,
+				(uint64_t)((unsigned __int128)(g.clock.tick - was.tick) * was.mult >> 32));
+	}
+	assert_true(guest_reads(&g));
+	end(&g);
+}
+
 static void test_without_counter(void **state)
 {
 	struct guest g;
@@ -422,7 +441,8 @@ int main(void)
 	    cmocka_unit_test(test_astray),         cmocka_unit_test(test_heard),
 	    cmocka_unit_test(test_nonsense),       cmocka_unit_test(test_late),
 	    cmocka_unit_test(test_home_has_slept), cmocka_unit_test(test_home_was_paused),
-	    cmocka_unit_test(test_late_for_long),  cmocka_unit_test(test_late_for_a_reason)};
+	    cmocka_unit_test(test_late_for_long),  cmocka_unit_test(test_late_for_a_reason),
+	    cmocka_unit_test(test_many_messages)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
