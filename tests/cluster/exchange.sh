@@ -8,11 +8,16 @@ set -u
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh" exchange.sh
 
-# Reads some 200 MB a second until it is told to end. Then it says whether it has got all that lies before its position.
-# shellcheck disable=SC2016 # perl's own
-reads='open my $f, "<", $ARGV[0] or die;
-until (-e $ARGV[1]) { for (1 .. 500) { $n += sysread $f, $b, 65536; 1 for 1 .. 15000 } }
-print $n == sysseek($f, 0, 1) ? "all" : "$n"'
+# Reads some 100 MB a second until it is told to end. Then it says whether it has got all that lies before its position.
+# The clock sets its pace: one that reads as fast as the link carries waits for it, and comes home for that reason.
+reads='import os, sys, time
+f, n = os.open(sys.argv[1], os.O_RDONLY), 0
+while not os.path.exists(sys.argv[2]):
+    for _ in range(500):
+        n += len(os.read(f, 65536))
+        until = time.monotonic() + 0.0006
+        while time.monotonic() < until: pass
+print("all" if n == os.lseek(f, 0, 1) else n)'
 truncate -s 100G "$work/data"
 moves() { echo "[x['why'] for x in r['events'] if x['pid'] == $1 and x['event'] in ('moved', 'home')]"; }
 
@@ -21,7 +26,7 @@ expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x[
 start counter n1 godwit run --pin perl -e '1 while 1'
 counter=$pid
 expect_soon "home is busy" n1 Status '{}' 'r["load"] > 0.5'
-start reader n1 godwit run perl -e "$reads" "$work/data" "$work/end"
+start reader n1 godwit run "$python" -IS -c "$reads" "$work/data" "$work/end"
 reader=$pid
 expect_soon "the reader leaves, as nothing else may" n1 Where "{\"pid\":$reader}" 'r["node"] == "n2"'
 on n1 godwit unpin "$counter" >/dev/null
