@@ -280,7 +280,12 @@ def footprint(y):
         assert max(by := grown()) < 4, by
         g('len(b"x" * (40 << 20))')
         size_peak, peak, now, _, maxrss, _ = by = grown()
-        assert 25 < size_peak < 45 and 25 < peak < 45 and maxrss < 45 and now < 4, by  # ru_maxrss begins with our own
+        if first[0] > 1 << 30:  # KiB. A guest is made of a copy of its agent, and nothing resets the kernel's peak of addresses.
+            print(f'footprint: VmPeak cannot grow, as it began with the {first[0] >> 30} TiB that a sanitizer reserves in the agent')
+            assert size_peak == 0, by
+        else:
+            assert 25 < size_peak < 45, by
+        assert 25 < peak < 45 and maxrss < 45 and now < 4, by  # ru_maxrss begins with our own
         g('globals().update(kept=b"x" * (100 << 20))')
         promises.wait_until('home knows that it has grown', lambda: y.rss(g.p.pid) > 100 << 20, 30, y.pump)
         assert y.rss(g.p.pid) >> 10 < first[2] + (108 << 10), y.rss(g.p.pid)
