@@ -22,9 +22,13 @@ import promises
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
 LOCK_BIRTH = 2  # src/guest/family.c
 PRELUDE = '''
-import signal, sys, threading
+import signal, sys, threading, time
 heard = []
 signal.signal(signal.SIGCHLD, lambda *a: heard.append(1))
+def compute(seconds):
+    until = time.monotonic() + seconds
+    while time.monotonic() < until: pass
+    return 0
 def child(f, *a):
     pid = os.fork()
     if pid == 0:
@@ -57,7 +61,7 @@ say([end(child(lambda: any(len(os.getrandom(1 << 22)) < 1 << 22 for _ in range(3
     # Its maker has long had its pid, and waits for it.
     'gets-no-agent': (0, 'agent handover', 0, '-9\n', [], '''
 pause()
-say(end(child(lambda: sum(range(30000000)) and 0)))
+say(end(child(compute, 10)))
 '''),
     # Go waits so. Its time goes on across the stops.
     'stopped-in-timed-wait': (0, None, 0, None, [], '''
@@ -78,7 +82,7 @@ say(errors, os.mkdir('enough'), end(pid))
     'made-by-a-thread': (0, None, 0, None, [], '''
 import ctypes
 def interrupted():
-    pid = child(lambda: sum(range(5000000)) and 0)
+    pid = child(compute, 0.1)
     return ctypes.CDLL(None).poll(None, 0, 3000) < 0 and end(pid) == 0
 pause()
 t = threading.Thread(target=lambda: say(any(interrupted() for _ in range(3))))

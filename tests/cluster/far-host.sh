@@ -52,7 +52,8 @@ with open(sys.argv[1] + "/f", "w+b") as f:
     while not os.path.exists(sys.argv[1] + "/go"): time.sleep(0.05)
     for page in range(30):
         os.pread(f.fileno(), 4096, page * 4096)
-        for _ in range(1000000): pass
+        until = time.monotonic() + 0.02
+        while time.monotonic() < until: pass
     before = packets()
     for page in range(30, 2000): os.pread(f.fileno(), 4096, page * 4096)
     print(packets() - before)'

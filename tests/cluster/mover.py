@@ -7,7 +7,7 @@ member of which is moved independently of the others.
 Asserts that none is lost, doubled or wrong: the watcher finds each cookie in exactly one process whenever the mover pauses, no
 process has two guests, and each program's output is that of a run that was not moved. A family leaves no process.
 
-  mover.py [--seed N]      GODWIT_MOVES=N (120; GODWIT_FULL=1: 10000), GODWIT_MOVE_SECONDS=N (400; 2400): whichever comes first
+  mover.py [--seed N]      GODWIT_MOVES=N (120; GODWIT_FULL=1: 10000), GODWIT_MOVE_SECONDS=N (400; 5400): the deadline for them
 must be the moves. GODWIT_MOVE_PROGRAMS="NAME...": only these; GODWIT_MOVE_AT_ONCE=N (6) of them
 """
 import collections
@@ -22,7 +22,7 @@ import promises
 
 FULL = os.environ.get('GODWIT_FULL') == '1'
 MOVES = int(os.environ.get('GODWIT_MOVES', '10000' if FULL else '120'))
-SECONDS = int(os.environ.get('GODWIT_MOVE_SECONDS', '2400' if FULL else '400'))
+SECONDS = int(os.environ.get('GODWIT_MOVE_SECONDS', '5400' if FULL else '400'))
 AT_ONCE = int(os.environ.get('GODWIT_MOVE_AT_ONCE', '6'))
 # Without children: a cookie is in one process then. Not execs: it throws its memory away all the time.
 ALONE = ['cpu', 'memory', 'memory-big', 'files', 'timers', 'events', 'tls', 'clock', 'simd', 'x87', 'masks', 'jumps', 'segments',

@@ -264,7 +264,7 @@ expect_soon "that one is home again, too" n1 Where "{\"pid\":$pid}" 'r["state"] 
 expect_soon "and known for its waits" n1 Why "{\"pid\":$pid}" 'any("its place is at home" in x["sentence"] for x in r["reasons"])'
 let_end mapper
 # What a driver starts and waits for is what is sent away.
-start driver n1 godwit run sh -c "until [ -e '$work/driver/stop' ]; do perl -e '\$n += \$_ for 1 .. 2e7'; done"
+start driver n1 godwit run sh -c "until [ -e '$work/driver/stop' ]; do perl -e 'do { 1 for 1 .. 1e7 } until (times)[0] > 0.8'; done"
 driver=$pid
 : >"$work/driver.want"
 expect_soon "a driver's child begins elsewhere" n1 History '{}' \
