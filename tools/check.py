@@ -13,7 +13,7 @@ A test is
   - every executable *.sh or *.py in tests/cluster (cluster/NAME), some at once: each looks only at what is its own, and judges
     no speed that others can take from it. Among its first 40 lines, `# check: timeout SECONDS` replaces the usual one; who may
     take longest begins first. `# check: alone` has it run after all others, by itself,
-  - likewise in tests/apps (apps/NAME), for `./check apps` and `./check full` only, one after the other.
+  - likewise in tests/apps (apps/NAME), for `./check apps` and `./check full` only.
 It gets GODWIT_BUILD (absolute build directory), an own TMPDIR and no standard input; a *.sh of tests/cluster gets the
 directory of the programs as its argument besides. It ends with 0, or 77 when it cannot run here: its last line then says why.
 """
@@ -57,6 +57,8 @@ FULL = {'GODWIT_FULL': '1'}
 HELPERS = {'control.py', 'fake-helper.py'}
 LINTS_THAT_WAIT = {'driver'}  # the others only compute, and need no processor to be free
 LONG = {'lint/driver', 'lint/cppcheck', 'lint/shell', 'lint/headers', 'unit/sim-run'}  # they begin before their like
+# In their long form these take many minutes, much of it by the clock, and begin before all others.
+LONGEST = {'apps/torture', 'cluster/mover', 'cluster/frozen', 'cluster/ushering', 'cluster/events'}
 PR_SET_CHILD_SUBREAPER = 36
 
 
@@ -319,15 +321,15 @@ def cluster_tests(build, prefix='cluster', full=False, folder='cluster', slow=1)
             head = ''.join(f.readlines()[:40])
         said = re.search(r'^# check: timeout (\d+)$', head, re.M)
         timeout = int(said.group(1)) if said else CLUSTER_TIMEOUT
-        stage = 'cluster' if prefix == 'apps' or re.search(r'^# check: alone$', head, re.M) else 'beside'
+        stage = 'cluster' if re.search(r'^# check: alone$', head, re.M) else 'beside'
         command = [path, os.path.join(build, 'src')] if name.endswith('.sh') else [path]
         yield Test(f'{prefix}/{os.path.splitext(name)[0]}', command, timeout * slow,
                    environment=dict(FULL if full else {}, GODWIT_BUILD=build), stage=stage)
 
 
 def apps_tests(build):
-    """Unmodified programs, for long; the time limits in these tests are meant for that."""
-    return list(cluster_tests(build, 'apps', full=True, folder='apps'))
+    """Unmodified programs, for long; the time limits in these tests are for a machine that does nothing else."""
+    return list(cluster_tests(build, 'apps', full=True, folder='apps', slow=BESIDE_AT_ONCE))
 
 
 def tidy_tests(build):
@@ -336,7 +338,7 @@ def tidy_tests(build):
     for folder in sorted(listing(os.path.join(TOP, 'src'))):
         files = [f for f in built if f.startswith(os.path.join(os.path.realpath(TOP), 'src', folder, '')) and f.endswith('.c')]
         if files:
-            yield Test(f'tidy/{folder}', ['clang-tidy-14', '--quiet', '-p', build] + sorted(files), 1800)
+            yield Test(f'tidy/{folder}', ['clang-tidy-14', '--quiet', '-p', build] + sorted(files), 1800, stage='last')
 
 
 NOT_UNDER_VALGRIND = {
@@ -494,6 +496,8 @@ class Run:
         setup = ['meson', 'setup', '--reconfigure'] if known else ['meson', 'setup']
         script = '"$@" > "$GODWIT_BUILD.log" 2>&1 || { cat "$GODWIT_BUILD.log"; exit 1; }; rm -f "$GODWIT_BUILD.log"; exec ninja -C "$GODWIT_BUILD"'
         command = ['sh', '-c', script, 'sh'] + setup + [build, TOP, '-Ddeveloper=true', '-Dtests=true', *options]
+        if shutil.which('ccache'):  # meson uses it by itself only where no compiler is named
+            compiler = f'ccache {compiler}'
         self.built.append(f'build/{os.path.basename(build)}')
         with self.stage(self.built[-1]):
             return self.run(Test(self.built[-1], command, BUILD_TIMEOUT, stage='build', environment={'CC': compiler, 'GODWIT_BUILD': build}))
@@ -518,7 +522,7 @@ class Run:
         try:
             with self.stage('unit'):
                 self.at_once(max(2, os.cpu_count() or 2), [t for t in tests if t.stage == 'parallel'])
-            beside = sorted((t for t in tests if t.stage == 'beside'), key=lambda t: -t.timeout)
+            beside = sorted((t for t in tests if t.stage == 'beside'), key=lambda t: (self.kind == 'ci' or t.name not in LONGEST, -t.timeout))
             with self.stage('cluster and lint' if beside else 'lint'):
                 self.at_once(BESIDE_AT_ONCE, beside + [t for t in tests if t.stage == 'last'])
                 if beside:

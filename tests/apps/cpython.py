@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 # check: timeout 3600
+# check: alone
 """CPython's own regression tests, the interpreter and its children moved several times a second: each test case ends as in
 a run that was not moved.
 

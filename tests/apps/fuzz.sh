@@ -1,9 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# libFuzzer looks for inputs that the targets of tests/fuzz do not bear, a minute for each. What it finds is kept beside the
-# build as failed-TARGET-...: mend it, and add it to tests/fuzz/seeds/TARGET.
+# libFuzzer looks for inputs that the targets of tests/fuzz do not bear, a minute for each and one on each processor.
+# What it finds is kept beside the build as failed-TARGET-...: mend it, and add it to tests/fuzz/seeds/TARGET.
 # check: timeout 3600
+# check: alone
 set -eu
 
 top=$(cd "$(dirname "$0")/../.." && pwd)
@@ -17,13 +18,13 @@ if ! echo 'int LLVMFuzzerTestOneInput(void); int LLVMFuzzerTestOneInput(void) { 
 fi
 [ -d "$build" ] || CC=clang-14 meson setup "$build" "$top" -Dfuzz=true -Db_sanitize=address,undefined -Db_lundef=false
 export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1
-failed=0
-for source in "$top"/tests/fuzz/seeds/*; do
-	target=$(basename "$source")
-	ninja -C "$build" "tests/fuzz/fuzz-$target"
-	mkdir "$TMPDIR/$target"
-	"$build/tests/fuzz/fuzz-$target" -max_total_time=60 -max_len=4096 -timeout=10 -rss_limit_mb=2048 \
-		-artifact_prefix="$build/failed-$target-" "$TMPDIR/$target" "$source" || failed=1
-	rm -r "${TMPDIR:?}/$target"
-done
-exit $failed
+seeds=$top/tests/fuzz/seeds
+(cd "$seeds" && printf 'tests/fuzz/fuzz-%s\n' *) | xargs ninja -C "$build"
+(cd "$seeds" && printf '%s\n' *) | xargs -n 1 -P "$(nproc)" sh -c '
+	mkdir "$TMPDIR/$3"
+	"$1/tests/fuzz/fuzz-$3" -max_total_time=60 -max_len=4096 -timeout=10 -rss_limit_mb=2048 \
+		-artifact_prefix="$1/failed-$3-" "$TMPDIR/$3" "$2/$3" >"$TMPDIR/$3.log" 2>&1
+	status=$?
+	cat "$TMPDIR/$3.log"
+	rm -r "$TMPDIR/$3" "$TMPDIR/$3.log"
+	[ $status = 0 ] || { echo "FAIL $3"; exit 1; }' sh "$build" "$seeds"

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 # check: timeout 900
+# check: alone
 """Redis and nginx moved back and forth under load: no error, no reply lost or wrong; and what it costs them to be away.
 
   servers.py [--seed N] [redis] [nginx]      GODWIT_SERVER_SECONDS=N (20; 60 in ./check full): how long the load lasts

@@ -162,11 +162,16 @@ class Torture:
 
     def run(self):
         end = time.monotonic() + SECONDS
-        while (time.monotonic() < end and not self.bad) or self.running or self.learning:
+
+        def goes_on():
+            """A slow or busy machine gets more time for the moves."""
+            enough = self.herd.total() >= MOVES and self.herd.by_pid[self.driver.p.pid] >= DRIVER_MOVES
+            return not self.bad and time.monotonic() < end + (0 if enough else 2 * SECONDS)
+        while goes_on() or self.running or self.learning:
             self.herd.pump()
             assert not self.driver.p.ended(), f'the driver has ended: {self.driver.p.finish(None)} {self.herd.lost}'
             self.look()
-            if time.monotonic() < end and not self.bad and len(self.running) + len(self.learning) < AT_ONCE:
+            if goes_on() and len(self.running) + len(self.learning) < AT_ONCE:
                 name = self.choose()
                 if name:
                     self.start(name)
