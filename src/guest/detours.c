@@ -23,6 +23,7 @@
 #include "../base/log.h"
 #include "../image/x86_64/detour.h"
 #include "../image/x86_64/direct.h"
+#include "../image/x86_64/flags.h"
 
 #define SEGMENTS_MOST 64 /* of an ELF file; linkers make about 15 */
 
@@ -31,7 +32,7 @@ struct detours {
 	size_t n;
 };
 
-/* Detours lead to the stub of direct files, which goes on to that of the windows. */
+/* That of direct files, which goes on to that of the windows. */
 static uint64_t stub_of(const struct agent *a)
 {
 	return a->b.copy.stub + DIRECT_STUB_AT;
@@ -39,7 +40,8 @@ static uint64_t stub_of(const struct agent *a)
 
 static bool write_stubs(const struct agent *a)
 {
-	return pwrite(a->memfd, direct_stub, direct_stub_marks.end, DIRECT_STUB_AT) == direct_stub_marks.end &&
+	return pwrite(a->memfd, flags_code, flags_code_marks.end, FLAGS_CODE_AT) == flags_code_marks.end &&
+	       pwrite(a->memfd, direct_stub, direct_stub_marks.end, DIRECT_STUB_AT) == direct_stub_marks.end &&
 	       pwrite(a->memfd, window_stub, window_stub_marks.end, WINDOW_STUB_AT) == window_stub_marks.end &&
 	       pwrite(a->memfd, action_code, action_code_marks.end, ACTION_CODE_AT) == action_code_marks.end;
 }
@@ -61,14 +63,19 @@ static bool leave_stubs(struct agent *a, struct user_regs_struct *regs, struct w
 	       detour_leave_stub(regs, a->b.copy.stub + WINDOW_STUB_AT, table);
 }
 
-static uint64_t actions_of(const struct agent *a)
+/* Where a detour for that call leads. */
+static uint64_t entry_for(const struct agent *a, uint32_t nr)
 {
-	return a->b.copy.stub + ACTION_CODE_AT;
+	return a->b.copy.stub + (nr == SYS_rt_sigaction && a->b.copy.scratch ? FLAGS_ACTIONS_AT : FLAGS_CODE_AT);
 }
 
 static bool leave_code(struct agent *a, struct user_regs_struct *regs, struct window *table)
 {
-	return leave_stubs(a, regs, table) || action_leave_code(regs, actions_of(a));
+	if (!leave_stubs(a, regs, table) && !action_leave_code(regs, a->b.copy.stub + ACTION_CODE_AT) &&
+	    !flags_leave_code(regs, a->b.copy.stub + FLAGS_CODE_AT))
+		return false;
+	flags_put_back(regs);
+	return true;
 }
 
 /* The guest may have unloaded the library. */
@@ -130,8 +137,7 @@ static bool plan_in(struct agent *a, const struct image_maps *m, struct detour *
 	return from < to && is_behind_code(a, m, v, t->at) &&
 	       agent_mem_read(a, t->at, t->was, DETOUR_TRAMPOLINE) == 0 &&
 	       agent_mem_read(a, from, code, to - from) == 0 &&
-	       detour_plan(d, code, from, to - from,
-			   nr == SYS_rt_sigaction && a->b.copy.scratch ? actions_of(a) : stub_of(a), nr);
+	       detour_plan(d, code, from, to - from, entry_for(a, nr), nr);
 }
 
 static bool plan_detour(struct agent *a, struct detour *d, uint32_t nr)
@@ -231,7 +237,7 @@ void detours_hide(struct agent *a, struct user_regs_struct *regs)
 	(void)leave_code(a, regs, NULL); /* a young process gets its agent wherever it stands */
 	d = detour_at(a, REG_IP(regs));
 	if (d)
-		REG_IP(regs) = detour_to_site(d, REG_IP(regs));
+		detour_hide(d, regs);
 }
 
 static int restore_patch(struct agent *a, const struct patch *p)

@@ -10,6 +10,7 @@ foreach name : ['random-births', 'random-io', 'random-signals', 'random-threads'
   executable(name, name + '.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
 endforeach
 shared_module('clock-lies', 'clock-lies.c', name_prefix : '', override_options : ['b_sanitize=none'])
+shared_module('keeps-flags', 'keeps-flags.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('signal-tracee', 'signal-tracee.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('no-pagemap-scan', 'no-pagemap-scan.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('no-droppable', 'no-droppable.c', name_prefix : '', override_options : ['b_sanitize=none'])

@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * rt_sigaction() of a guest by a table, without the kernel: what a detour jumps to; see action_code.h. Registers are
- * those of the `syscall` instruction. rcx has the address of one that makes the call after all; behind that, the
- * program goes on. What the table does not answer goes on to the stub of direct files, and so to the windows.
+ * those of the `syscall` instruction. rcx has the program's flags and the way back (flags.h). What the table does not
+ * answer goes on to the stub of direct files, and so to the windows.
  * Promise: only rax and r11 are changed, and a change counts by one store. Must not: use the stack.
  *
  * This is data of the agent, copied to ACTION_CODE_AT in the first page of the clocks' stub.
  */
 #include <asm/unistd.h>
 
-#define TABLE (0x2000 - 0xf00) /* the scratch pages behind the stub, seen from here */
-#define DIRECT_STUB (0x600 - 0xf00)
+#include "../../image/x86_64/flags.h"
+
+#define HERE 0xf00
+#define TABLE (0x2000 - HERE) /* the scratch pages behind the stub, seen from here */
+#define DIRECT_STUB (0x600 - HERE)
 #define OPEN 0 /* struct action_table */
 #define REFUSED 8
 #define IS_OPEN 0x6e6f697463616477
@@ -81,8 +84,7 @@ action_code:
 	unless_open .Lcall
 .Ldone:
 	xor	%eax, %eax
-	lea	2(%rcx), %r11
-	jmp	*%r11
+	jmp	.Lcode+FLAGS_DONE_AT-HERE
 .Lcall:
 	mov	$__NR_rt_sigaction, %eax
 .Lother:

@@ -9,6 +9,7 @@
 
 #define NUMBER 5 /* bytes of the mov, with which a trampoline begins */
 #define CALL_AT (NUMBER + 13) /* in a trampoline */
+#define LAST_JUMP_AT (CALL_AT + 9)
 #define OPERAND 3 /* in a nop */
 #define FAR_JUMP 5
 #define FUNCTION_ALIGN 16
@@ -127,16 +128,19 @@ bool detour_plan(struct detour *d, const uint8_t *code, uint64_t at, size_t n, u
 	static const uint8_t head[] = {
 	    0xb8, 0,    0,    0, 0, /* mov $nr, %eax */
 	    0x48, 0x8d, 0x0d, 6, 0, 0, 0, /* lea 1f(%rip), %rcx */
-	    0xff, 0x25, 7,    0, 0, 0, /* jmp *stub(%rip) */
+	    0xff, 0x25, 11,   0, 0, 0, /* jmp *stub(%rip) */
 	    0x0f, 0x05, /* 1: syscall */
+	    0x48, 0x8d, 0x0d, 0, 0, 0, 0, /* lea back(%rip), %rcx */
+	    0xff, 0xe1, /* jmp *%rcx */
 	};
+	int32_t back = (int32_t)(d->call + 2 - (d->trampoline.at + LAST_JUMP_AT));
 	const struct code c = {code, at, n};
 	struct patch *t = &d->trampoline;
 
 	memcpy(t->now, head, sizeof(head));
 	memcpy(t->now + 1, &nr, sizeof(nr));
-	put_far_jump(t->now + sizeof(head), t->at + sizeof(head), d->call + 2);
-	memcpy(t->now + sizeof(head) + 5, &stub, sizeof(stub));
+	memcpy(t->now + LAST_JUMP_AT - sizeof(back), &back, sizeof(back));
+	memcpy(t->now + sizeof(head), &stub, sizeof(stub));
 	if (!has(&c, d->call, "\x0f\x05", 2) || t->at - at > INT32_MAX / 2 || !(plan_hops(d, &c) || plan_number(d, &c)))
 		return false;
 	memcpy(d->site.was, code + (d->site.at - at), d->site.n);
@@ -162,12 +166,21 @@ uint64_t detour_to_call(const struct detour *d, uint64_t ip)
 {
 	uint64_t call = d->trampoline.at + CALL_AT;
 
-	return lacks_number(d, ip) ? d->site.at : ip == call + 2 ? ip : call;
+	if (lacks_number(d, ip))
+		return d->site.at;
+	return ip == call + 2 || ip == d->trampoline.at + LAST_JUMP_AT ? call + 2 : call;
 }
 
 uint64_t detour_to_site(const struct detour *d, uint64_t ip)
 {
 	return lacks_number(d, ip) ? d->site.at : d->call + (detour_to_call(d, ip) - d->trampoline.at - CALL_AT);
+}
+
+void detour_hide(const struct detour *d, struct user_regs_struct *regs)
+{
+	regs->rip = detour_to_site(d, regs->rip);
+	if (regs->rip == d->call + 2)
+		regs->rcx = regs->rip;
 }
 
 bool detour_leave_stub(struct user_regs_struct *regs, uint64_t stub, struct window *table)

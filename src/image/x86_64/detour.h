@@ -7,13 +7,13 @@
  *                                 between two functions
  *   trampoline  jmp stub          behind the end of the code, in its last page
  *               syscall           where the stub goes when it cannot answer
- *               jmp site + 2      and where it goes when it has
+ *               jmp site + 2      and where it goes when it has; by rcx, in which `syscall` leaves that address
  *
  * Where neither is within reach, the site is the `mov $NUMBER, %eax` before the `syscall`. Its five bytes jump to the
  * trampoline at once, which begins with that instruction.
  *
  * Promise: every instruction of the program keeps its address and length, so a thread or a signal's frame may point
- * anywhere. Must not: touch a task; this is about bytes and registers.
+ * anywhere; and the flags are kept (flags.h). Must not: touch a task; this is about bytes and registers.
  */
 #ifndef GODWIT_IMAGE_X86_64_DETOUR_H
 #define GODWIT_IMAGE_X86_64_DETOUR_H
@@ -91,7 +91,7 @@ extern const struct window_marks {
 
 #define DETOUR_HOPS 4
 #define DETOUR_AROUND 512 /* bytes on each side of a site that hops can reach */
-#define DETOUR_TRAMPOLINE 33
+#define DETOUR_TRAMPOLINE 37
 #define DETOUR_TRAP 0xcc /* the first byte of a site while the others change */
 
 struct patch {
@@ -112,6 +112,7 @@ bool detour_has(const struct detour *d, uint64_t ip); /* is that a place which t
  * the call is set, both give the site. */
 uint64_t detour_to_call(const struct detour *d, uint64_t ip);
 uint64_t detour_to_site(const struct detour *d, uint64_t ip);
+void detour_hide(const struct detour *d, struct user_regs_struct *regs); /* the same for all registers of a thread */
 /* A thread that stands in the stub goes back to its trampoline, its call done or not begun. table: the windows as we
  * have them mapped, NULL if not. False: it is not in the stub. */
 bool detour_leave_stub(struct user_regs_struct *regs, uint64_t stub, struct window *table);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Calls of a guest on direct files, which the host's kernel makes: where detours jump first; see direct.h.
- * Registers are those of the `syscall` instruction, and rcx has the address of one that asks the agent. The kernel's
+ * Registers are those of the `syscall` instruction, and rcx has the flags and the way back (flags.h). The kernel's
  * own table says which descriptors are direct: on any other the call fails. What has failed goes on to the windows.
  * Promise: whoever finds a thread in here can undo or finish its call: direct_leave_stub(). Must not: move the stack
  * pointer, or touch the red zone. A call that may have been cut short traps, and the agent decides (guest/direct_short.c).
@@ -14,8 +14,11 @@
 #include <asm/errno.h>
 #include <asm/unistd.h>
 
-#define GATE (0x1000 - 0x600 + 4) /* vdso_clock.direct, seen from here */
-#define WINDOW_STUB (0x800 - 0x600)
+#include "flags.h"
+
+#define HERE 0x600
+#define GATE (0x1000 - HERE + 4) /* vdso_clock.direct, seen from here */
+#define WINDOW_STUB (0x800 - HERE)
 #define SAVED (-128 - 32) /* struct direct_saved */
 #define FDS 1022 /* SYSC_DIRECT_FDS */
 #define CALLS 0x1e0103 /* SYSC_DIRECT_CALLS */
@@ -161,8 +164,7 @@ direct_stub:
 .Lno_terminal:
 	mov	$-ENOTTY, %rax
 .Ldone:
-	lea	2(%rcx), %r11
-	jmp	*%r11
+	jmp	.Lstub+FLAGS_DONE_AT-HERE
 .Lfailed:
 	mov	SAVED(%rsp), %rax
 .Lon:

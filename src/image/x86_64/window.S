@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Calls of a guest that a window answers, without the kernel: what detours jump to; see detour.h.
- * Registers are those of the `syscall` instruction, which may change rcx and r11. rcx has the address of one that
- * makes the call after all; behind that, the program goes on.
+ * Registers are those of the `syscall` instruction, which may change rcx and r11. rcx has the program's flags and
+ * the way back (flags.h).
  * Promise: nothing counts before the one `lock add`, so that whoever finds a thread in here can undo or finish its
  * call: detour_leave_stub(). Must not: use the stack, or wait for anybody.
  *
@@ -11,7 +11,10 @@
 #include <asm/errno.h>
 #include <asm/unistd.h>
 
-#define WINDOWS (0x1000 - 0x800 + 24) /* vdso_clock.windows, seen from here */
+#include "flags.h"
+
+#define HERE 0x800
+#define WINDOWS (0x1000 - HERE + 24) /* vdso_clock.windows, seen from here */
 #define OF_SIGNALS 32
 #define OF_WRITES 33
 #define SHIFT 7
@@ -455,13 +458,12 @@ window_stub:
 	mov	RESULT(%r11), %rax
 	movl	$0, BUSY(%r11)
 .Ldone:
-	lea	2(%rcx), %r11
-	jmp	*%r11
+	jmp	.Lstub+FLAGS_DONE_AT-HERE
 .Lundo:
 	restore
 	movl	$0, BUSY(%r11)
 .Lcall:
-	jmp	*%rcx
+	jmp	.Lstub+FLAGS_CALL_AT-HERE
 .Luser_end:
 	.quad	0x7ffffffff000		/* TASK_SIZE_MAX with four levels of page tables */
 .Lend:

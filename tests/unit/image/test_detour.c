@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A real call by a detour is stopped behind each of its instructions: it is done once, by the window or by the kernel.
- */
+/* A real call by a detour is stopped behind each of its instructions: it is done once, by the window or by the kernel,
+ * and leaves the flags, rcx and r11 as the kernel does. */
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sched.h>
@@ -22,10 +23,15 @@
 #include <cmocka.h>
 
 #include "../../../src/image/x86_64/detour.h"
+#include "../../../src/image/x86_64/direct.h"
+#include "../../../src/image/x86_64/flags.h"
 #include "../../../src/image/x86_64/vdso.h"
 
 #define FD 900 /* is not open: the kernel says EBADF */
 #define SITE 7
+#define ARITHMETIC 0x8d5 /* flags */
+#define DIRECTION 0x400
+#define STEP 0x100
 #define BEGIN 1000 /* the window has 8 bytes from there on */
 #define AT 1002
 #define OFFSET 50000
@@ -36,7 +42,7 @@
 #define REFUSED 0x400 /* flags */
 
 static struct {
-	uint8_t code[4096]; /* the program's, and at WINDOW_STUB_AT the stub */
+	uint8_t code[4096]; /* the program's, and the stubs at their places */
 	struct vdso_clock clock;
 	_Alignas(WINDOW_TABLE) struct window_table table;
 	char window[8], buffer[8];
@@ -73,15 +79,17 @@ static int set_up(void **state)
 	assert_true(p != MAP_FAILED);
 	stay_on_processor();
 	m = (void *)(((uintptr_t)p + WINDOW_TABLE) & ~(uintptr_t)(WINDOW_TABLE - 1));
-	/* mov %rcx, %r10; mov %r8d, %eax; int3; syscall; ret */
-	memcpy(m->code, "\x49\x89\xca\x44\x89\xc0\xcc\x0f\x05\xc3", 10);
+	/* mov %rcx, %r10; mov %r8d, %eax; int3; syscall; int3; cld; ret */
+	memcpy(m->code, "\x49\x89\xca\x44\x89\xc0\xcc\x0f\x05\xcc\xfc\xc3", 12);
 	memcpy(m->code + 200, "\x0f\x1f\x84", 3);
+	memcpy(m->code + FLAGS_CODE_AT, flags_code, flags_code_marks.end);
+	memcpy(m->code + DIRECT_STUB_AT, direct_stub, direct_stub_marks.end);
 	memcpy(m->code + WINDOW_STUB_AT, window_stub, window_stub_marks.end);
 	m->clock.windows = (uintptr_t)&m->table;
 	d = (struct detour){.call = (uintptr_t)m + SITE, .trampoline.at = (uintptr_t)m + 1024};
 	assert_false(detour_plan(&d, m->code, (uintptr_t)m, 512, 0, 0));
 	memcpy(m->code + 99, "\x0f\x1f\x44", 3);
-	assert_true(detour_plan(&d, m->code, (uintptr_t)m, 512, (uintptr_t)m + WINDOW_STUB_AT, 0));
+	assert_true(detour_plan(&d, m->code, (uintptr_t)m, 512, (uintptr_t)m + FLAGS_CODE_AT, 0));
 	patch(&d.trampoline);
 	for (int i = 0; i < DETOUR_HOPS; i++)
 		patch(&d.hop[i]);
@@ -181,9 +189,12 @@ static void refuse(long nr)
 		_exit(1);
 }
 
-/* Stands at the site. */
+static uint64_t flags; /* of the program */
+
+/* Stands at the site. Each call has other arithmetic flags, so that all 64 patterns come in turn. */
 static pid_t begin_call(const struct call *c)
 {
+	struct user_regs_struct regs;
 	pid_t pid = fork();
 
 	if (pid == 0) {
@@ -194,8 +205,46 @@ static pid_t begin_call(const struct call *c)
 		    argument(c, 0), argument(c, 1), argument(c, 2), argument(c, 3), c->nr);
 		_exit(0);
 	}
-	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_true(waitpid(pid, NULL, 0) == pid && ptrace(PTRACE_GETREGS, pid, 0, &regs) == 0);
+	flags = (((flags | ~ARITHMETIC) + 1) & ARITHMETIC) | (flags & DIRECTION);
+	regs.eflags = (regs.eflags & ~ARITHMETIC) | flags;
+	assert_int_equal(ptrace(PTRACE_SETREGS, pid, 0, &regs), 0);
 	return pid;
+}
+
+/* As the agent does at a stop. False: the thread is not on the detour. */
+static bool take_out(pid_t pid, struct user_regs_struct *regs)
+{
+	uint64_t page = (uintptr_t)m, saved[4];
+
+	assert_int_equal(ptrace(PTRACE_GETREGS, pid, 0, regs), 0);
+	for (size_t i = 0; direct_has_saved(regs->rip, page + DIRECT_STUB_AT) && i < 4; i++)
+		saved[i] = ptrace(PTRACE_PEEKDATA, pid, regs->rsp - DIRECT_SAVED_BELOW + i * sizeof(*saved), 0);
+	if (direct_leave_stub(regs, page + DIRECT_STUB_AT, (struct direct_saved *)saved) ||
+	    detour_leave_stub(regs, page + WINDOW_STUB_AT, m->table.v) || flags_leave_code(regs, page + FLAGS_CODE_AT))
+		flags_put_back(regs);
+	if (!detour_has(&d, regs->rip))
+		return false;
+	regs->rip = detour_to_call(&d, regs->rip);
+	assert_int_equal(regs->eflags & (ARITHMETIC | DIRECTION), flags);
+	return true;
+}
+
+/* From wherever it stands, up to the trap behind the site at the latest. */
+static long end_call(pid_t pid)
+{
+	struct user_regs_struct regs;
+
+	assert_int_equal(ptrace(PTRACE_GETREGS, pid, 0, &regs), 0);
+	if (regs.rip != d.call + 3) {
+		assert_true(ptrace(PTRACE_CONT, pid, 0, 0) == 0 && waitpid(pid, NULL, 0) == pid);
+		assert_int_equal(ptrace(PTRACE_GETREGS, pid, 0, &regs), 0);
+	}
+	assert_int_equal(regs.eflags & (ARITHMETIC | DIRECTION), flags);
+	assert_int_equal(regs.rcx, d.call + 2);
+	assert_int_equal(regs.r11 & ~STEP, regs.eflags);
+	assert_true(ptrace(PTRACE_DETACH, pid, 0, 0) == 0 && waitpid(pid, NULL, 0) == pid);
+	return m->result;
 }
 
 static struct window *open_window(const struct call *c)
@@ -231,6 +280,14 @@ static struct window *open_window(const struct call *c)
 	return w;
 }
 
+/* Single steps are slow, and the way out of the stubs is the same for all calls: a few go through it. */
+static bool has_arrived(pid_t pid, const struct call *c, int closed)
+{
+	uint64_t ip = ptrace(PTRACE_PEEKUSER, pid, offsetof(struct user_regs_struct, rip), 0);
+
+	return ip == d.call + 2 || (ip == (uintptr_t)m + FLAGS_CALL_AT && (closed >= 0 || c->nr != SYS_read));
+}
+
 /* The window is closed after so many steps, and the thread taken out after so many. False: it has come to the kernel's
  * call by then, or beyond. */
 static bool meet(const struct call *c, int closed, int steps)
@@ -239,31 +296,30 @@ static bool meet(const struct call *c, int closed, int steps)
 	pid_t pid = begin_call(c);
 	struct user_regs_struct regs;
 	int64_t at = 0, before = w->at;
-	bool inside;
+	bool inside, arrived = false;
 
-	for (int i = 0; i < steps; i++) {
+	for (int i = 0; i < steps && !(arrived = has_arrived(pid, c, closed)); i++) {
 		if (i == closed)
 			at = __atomic_exchange_n(&w->at, WINDOW_CLOSED, __ATOMIC_SEQ_CST);
 		assert_int_equal(ptrace(PTRACE_SINGLESTEP, pid, 0, 0), 0);
 		assert_int_equal(waitpid(pid, NULL, 0), pid);
 	}
-	assert_int_equal(ptrace(PTRACE_GETREGS, pid, 0, &regs), 0);
-	inside = detour_leave_stub(&regs, (uintptr_t)m + WINDOW_STUB_AT, m->table.v) || detour_has(&d, regs.rip);
-	if (inside)
-		regs.rip = detour_to_call(&d, regs.rip);
+	inside = take_out(pid, &regs);
+	if (inside && steps % 2) /* it moves */
+		detour_hide(&d, &regs);
 	assert_true(regs.rdi == argument(c, 0) && regs.rsi == argument(c, 1) && regs.rdx == argument(c, 2) &&
 		    regs.r10 == argument(c, 3) && !w->busy);
-	assert_true(ptrace(PTRACE_SETREGS, pid, 0, &regs) == 0 && ptrace(PTRACE_DETACH, pid, 0, 0) == 0);
-	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_int_equal(ptrace(PTRACE_SETREGS, pid, 0, &regs), 0);
+	(void)end_call(pid);
 	assert_true(!at || w->at < 0);
 	assert_int_equal(at ? at : w->at, before + (m->result == KERNEL ? 0 : c->moved));
 	assert_true(m->result == KERNEL || m->result == c->result);
-	return inside;
+	return inside && !arrived;
 }
 
 static void meet_each_step(const struct call *c, int closed)
 {
-	for (int steps = 1; meet(c, closed, steps); steps++)
+	for (int steps = closed < 0 ? 1 : closed + 1; meet(c, closed, steps); steps++)
 		assert_true(steps < 300);
 }
 
@@ -284,17 +340,44 @@ static void each_step_meets_each_closing(void **state)
 		/* Single steps are slow, so only whole reads and writes get the fine stride. */
 		int stride = c->nr == SYS_lseek || c->last || c->run.fd || is_about_signals(c) ? 29 : 7;
 
-		for (int closed = 0; c->moved && c->args[1] != VECTOR && closed < 110; closed += stride)
+		for (int closed = 18; c->moved && c->args[1] != VECTOR && closed < 128; closed += stride)
 			meet_each_step(c, closed);
 	}
 }
 
 static long call_at_once(const struct call *c)
 {
-	pid_t pid = begin_call(c);
+	return end_call(begin_call(c));
+}
 
-	assert_true(ptrace(PTRACE_DETACH, pid, 0, 0) == 0 && waitpid(pid, NULL, 0) == pid);
-	return m->result;
+/* A stub would copy downwards. */
+static void the_direction_flag_leaves_a_call_to_the_kernel(void **state)
+{
+	flags = DIRECTION;
+	meet_each_step(&calls[0], -1);
+	flags = 0;
+	assert_int_equal(m->result, KERNEL);
+	assert_string_equal(m->buffer, "bbbbbbb");
+}
+
+static void each_step_on_a_direct_file(void **state)
+{
+	static const struct call direct[] = {
+	    {SYS_pread64, {FD + 2, BUFFER, 4}, .result = 4},
+	    {SYS_writev, {FD + 2, VECTOR, 3}, .result = 3},
+	    {SYS_ioctl, {FD + 2, TCGETS, BUFFER}, .result = -ENOTTY},
+	    {SYS_read, {FD, BUFFER, 4}, .result = 4, .moved = 4}, /* it fails there, and goes on to a window */
+	};
+	int fd = open("/dev/zero", O_RDWR | O_CLOEXEC);
+
+	assert_int_equal(dup2(fd, FD + 2), FD + 2);
+	m->clock.direct = DIRECT_GATE_ARRIVING;
+	for (const struct call *c = direct; c < direct + sizeof(direct) / sizeof(*c); c++) {
+		meet_each_step(c, -1);
+		assert_int_equal(m->result, c->result);
+	}
+	m->clock.direct = DIRECT_GATE_CLOSED;
+	assert_true(close(fd) == 0 && close(FD + 2) == 0);
 }
 
 static void the_runs_have_an_end(void **state)
@@ -395,9 +478,9 @@ static void changes_of_signals_add_up(void **state)
 static void the_number_makes_room(void **state)
 {
 	static const char *const before[] = {"\x90\x90\x41", "\x90\xc7\x45", "\xc7\x44\x24", "\x90\x90\x90"};
-	uint8_t *code = m->code + 1200;
+	uint8_t *code = m->code + 600;
 	struct detour by = {.call = (uintptr_t)code + 8, .trampoline.at = (uintptr_t)code + 100};
-	uint64_t stub = (uintptr_t)m + WINDOW_STUB_AT;
+	uint64_t stub = (uintptr_t)m + FLAGS_CODE_AT;
 
 	memcpy(code + 3, "\xb8\x08\0\0\0\x0f\x05\xc3", 8); /* mov $SYS_lseek, %eax; syscall; ret */
 	for (int i = 0; i < 4; i++) {
@@ -419,9 +502,9 @@ static void the_number_makes_room(void **state)
 /* As in Go's programs, which have one site for all calls. */
 static void a_gap_makes_room(void **state)
 {
-	uint8_t *code = m->code + 1408;
+	uint8_t *code = m->code + 768;
 	struct detour by = {.call = (uintptr_t)code + 2, .trampoline.at = (uintptr_t)code + 100};
-	uint64_t stub = (uintptr_t)m + WINDOW_STUB_AT;
+	uint64_t stub = (uintptr_t)m + FLAGS_CODE_AT;
 	long (*call)(long, long, long, long) = (void *)code;
 
 	memcpy(code, "\x89\xc8\x0f\x05\xc3\x90\x48\xb8\xcd", 9); /* mov %ecx, %eax; syscall; ret; nop; movabs */
@@ -443,6 +526,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(each_call_is_answered_or_left_to_the_kernel),
 					   cmocka_unit_test(each_step_meets_each_closing),
+					   cmocka_unit_test(the_direction_flag_leaves_a_call_to_the_kernel),
+					   cmocka_unit_test(each_step_on_a_direct_file),
 					   cmocka_unit_test(the_runs_have_an_end),
 					   cmocka_unit_test(the_position_follows_seeks_between_writes),
 					   cmocka_unit_test(the_position_is_told_behind_its_own_writes),
