@@ -6,8 +6,9 @@
  *
  * The guest has them as shared memory. They are small, and so they are compared before each call with what home has.
  *
- * The exception is a JVM's file of statistics (hsperfdata), which nobody needs after its death. Such a guest gets
- * windows for writing and direct files, although their writes may reach home before the statistics do.
+ * The exception is a JVM's file of statistics (hsperfdata), which others may open, and nobody needs after its
+ * death. Such a guest gets windows for writing and direct files, although their writes may reach home before the
+ * statistics do.
  */
 #include "alone.h"
 #include "memory.h"
@@ -23,7 +24,6 @@
 
 #define TRIES 20 /* other threads write on meanwhile */
 
-#define JAVA_MAGIC "\xca\xfe\xc0\xc0" /* PerfDataPrologue, in HotSpot's runtime/perfMemory.hpp */
 #define ALONE_PARTS 64U
 
 struct alone {
@@ -149,5 +149,6 @@ int alone_tell(struct agent *a)
 
 bool alone_needs_order(const struct agent *a)
 {
-	return a->alone->n > 1 || (a->alone->n && memcmp(a->alone->told, JAVA_MAGIC, strlen(JAVA_MAGIC)) != 0);
+	return a->alone->n > 1 ||
+	       (a->alone->n && memcmp(a->alone->told, ALONE_JAVA_MAGIC, strlen(ALONE_JAVA_MAGIC)) != 0);
 }

@@ -8,6 +8,9 @@
  *
  * Others can come to have them by a fork() of the process, or by opening the file, of which fanotify(7) tells. The
  * guest writes on its host, and home's file follows before anybody can see what came of it (src/guest/alone.c).
+ *
+ * Nobody is held up at a JVM's file of statistics. Each JVM that starts opens those of all others, to try the flock()
+ * that the deputy's mapping keeps. Only their own JVM writes them, and jps and jstat read them as they are at home.
  */
 #include "alone.h"
 #include "deputy.h"
@@ -17,6 +20,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/fs.h>
 #include <poll.h>
 #include <stdio.h>
@@ -38,6 +42,7 @@
 
 #define MEMFD "/memfd:" /* what the kernel calls such memory, on a file system where nobody else can make a name */
 #define UNREAD "a message that it has sent by a Unix socket is still unread, and may pass that on"
+#define JAVA_DIRECTORY "hsperfdata_" /* and the name of the user */
 #define FILES_MOST 256 /* Node.js has a ring for each worker thread */
 #define HELD_NS (45 * NSEC_PER_SEC) /* as for a lease, /proc/sys/fs/lease-break-time */
 
@@ -55,7 +60,7 @@ struct alone {
 	uint64_t since; /* who has begun later was not looked at: clock ticks after boot */
 	pid_t other; /* has one of them, too; 0: nobody is known */
 	enum { NO_OBSTACLE, TOO_MANY, TOO_LARGE, MAY_BE_SENT } obstacle; /* why one was not chosen */
-	int fan; /* tells who opens one; 0: there is no file */
+	int fan; /* tells who opens one; 0: there is no such file */
 	struct loop_watch *watch;
 	struct buf held; /* an int for each who waits for the process to be home */
 	uint64_t held_ns; /* since when the first of them does */
@@ -94,6 +99,14 @@ static uint32_t kind_of(const struct image_maps *m, const struct image_vma *v, c
 		       v->offset + (v->end - v->start) <= ((st->stx_size + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1))
 		   ? VMA_NAMELESS | VMA_FILED
 		   : 0;
+}
+
+static bool is_java_statistics(const struct shepherd *s, const struct image_vma *v, const char *link)
+{
+	char name[PATH_MAX], magic[sizeof(ALONE_JAVA_MAGIC) - 1];
+
+	return strstr(maps_link_name(link, name, sizeof(name)), "/" JAVA_DIRECTORY) &&
+	       maps_read_head(s->pid, v, magic, sizeof(magic)) && !memcmp(magic, ALONE_JAVA_MAGIC, sizeof(magic));
 }
 
 /* From now on whoever opens it is held up. */
@@ -160,7 +173,8 @@ static void choose_files(struct shepherd *s)
 		}
 		if (!first && (!kind || !is_it(f, &st))) {
 			take_back(s, f);
-		} else if (first && kind && (!(kind & VMA_FILED) || hold_openers(s, path))) {
+		} else if (first && kind &&
+			   (!(kind & VMA_FILED) || is_java_statistics(s, v, path) || hold_openers(s, path))) {
 			s->alone->v[s->alone->n++] = (struct shepherd_alone_file){.file = v->file,
 										  .major = st.stx_dev_major,
 										  .minor = st.stx_dev_minor,
@@ -298,7 +312,7 @@ int alone_still(struct shepherd *s, struct err *e)
 		alone_drop(s); /* they have others, or are unmapped */
 		return 0;
 	}
-	if (poll(&question, 1, 0) != 0)
+	if (s->alone->fan && poll(&question, 1, 0) != 0)
 		return err_reason(e, REASON_SHARED_MEMORY, -EAGAIN,
 				  "process %d (%s) stays home: somebody opens a file that it has mapped", s->pid,
 				  s->facts.comm);
@@ -479,7 +493,9 @@ static void on_question(void *arg, int fd, uint32_t events)
 
 void alone_watch(struct shepherd *s)
 {
-	s->alone->watch = s->alone->fan ? loop_add_fd(s->loop, s->alone->fan, EPOLLIN, on_question, s) : NULL;
+	if (!s->alone->fan)
+		return;
+	s->alone->watch = loop_add_fd(s->loop, s->alone->fan, EPOLLIN, on_question, s);
 	if (!s->alone->watch) { /* nobody would be answered */
 		share_all(s);
 		alone_drop(s);

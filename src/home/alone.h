@@ -7,7 +7,7 @@
 
 struct alone *alone_new(void); /* NULL: out of memory */
 /* While we may still look at every process: notes in s->maps what the process has alone. Who opens such a file from now
- * on waits until we end. */
+ * on waits until we end, unless it is a JVM's statistics. */
 void alone_look(struct shepherd *s);
 /* The process stands still: is that so yet? It may have forked, or somebody may wait. */
 int alone_still(struct shepherd *s, struct err *e) _must_check_;

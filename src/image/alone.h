@@ -15,6 +15,8 @@
 
 #define ALONE_MAX ((uint64_t)64 << 20) /* bytes: all of it travels while the process stands still */
 #define ALONE_FILED_MAX ((size_t)256 << 10) /* of them in files: they are looked at before each call */
+/* What a JVM's file of statistics begins with: PerfDataPrologue, in HotSpot's runtime/perfMemory.hpp. */
+#define ALONE_JAVA_MAGIC "\xca\xfe\xc0\xc0"
 
 /* Is the process alone with all such memory that its mappings (with flags) have? True also if there is none. Else
  * *ret_other is who has some of it, too, or 0. */

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "../base/file.h"
@@ -310,6 +311,13 @@ const char *maps_link_name(const char *link, char *buf, size_t cap)
 			*p = '?'; /* it becomes part of a sentence */
 	}
 	return buf;
+}
+
+bool maps_read_head(pid_t pid, const struct image_vma *v, void *ret, size_t n)
+{
+	const struct iovec local = {ret, n}, remote = {(void *)v->start, n};
+
+	return !v->offset && process_vm_readv(pid, &local, 1, &remote, 1, 0) == (ssize_t)n;
 }
 
 bool maps_is_nameless(const char *name)

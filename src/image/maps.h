@@ -50,6 +50,8 @@ int maps_parse(struct image_maps *m, char *text) _must_check_;
 #define MAPS_LINK_SIZE 80
 void maps_link(char ret[static MAPS_LINK_SIZE], pid_t pid, const struct image_vma *v); /* in /proc, to its file */
 const char *maps_link_name(const char *link, char *buf, size_t cap); /* where it leads, fit to print; "": nowhere */
+/* The first n bytes of its file, which is not opened. False: the process cannot read them there. */
+bool maps_read_head(pid_t pid, const struct image_vma *v, void *ret, size_t n);
 
 /* Is that the name of shared memory without a file? What it is called in /proc/PID/maps is up to its owner, too. */
 bool maps_is_nameless(const char *name);
