@@ -7,6 +7,7 @@
 #include "file_pages.h"
 #include "deputy.h"
 #include "exec.h"
+#include "leases.h"
 #include "link.h"
 #include "fork.h"
 #include "served.h"
@@ -81,6 +82,8 @@ int file_pages_give(struct shepherd *s, const uint8_t *body, size_t n)
 	since_ns = clock_mono_ns();
 	r = read_from_any(s, m.addr, pages, &got);
 	served_note_read(s, since_ns);
+	if (r == 0)
+		leases_fit_page(s, v, m.addr, s->page_buffer);
 	if (r < 0)
 		out.error = r;
 	else

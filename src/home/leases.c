@@ -9,6 +9,7 @@
  */
 #include "leases.h"
 #include "alone.h"
+#include "nscd.h"
 #include "step.h"
 
 #include <errno.h>
@@ -40,6 +41,8 @@ struct shepherd_lease {
 struct leases {
 	struct shepherd_lease *v;
 	size_t n;
+	uint32_t *caches; /* files in s->maps that are nscd's */
+	size_t caches_n;
 };
 
 struct leases *leases_new(void)
@@ -102,15 +105,62 @@ bool leases_has(const struct shepherd *s, const struct stat *st)
 	return find_lease(s, st) != LEASE_NONE;
 }
 
-void leases_note_file(struct shepherd *s, size_t lease, uint32_t file)
+static bool is_cache(const struct leases *all, uint32_t file)
 {
-	struct shepherd_lease *l = lease == LEASE_NONE ? NULL : &s->leases->v[lease];
-
-	if (l)
-		l->file = l->file && l->file != file ? FILE_SEVERAL : file;
+	for (size_t i = 0; i < all->caches_n; i++) {
+		if (all->caches[i] == file)
+			return true;
+	}
+	return false;
 }
 
-int leases_take(struct shepherd *s, const char *path, size_t *ret)
+int leases_note_file(struct shepherd *s, size_t lease, uint32_t file)
+{
+	struct leases *all = s->leases;
+
+	if (lease < all->n) {
+		all->v[lease].file = all->v[lease].file && all->v[lease].file != file ? FILE_SEVERAL : file;
+	} else if (lease == LEASE_NSCD && !is_cache(all, file)) {
+		uint32_t *caches = reallocarray(all->caches, all->caches_n + 1, sizeof(*caches));
+
+		if (!caches)
+			return -ENOMEM;
+		all->caches = caches;
+		caches[all->caches_n++] = file;
+	}
+	return 0;
+}
+
+void leases_fit_page(const struct shepherd *s, const struct image_vma *v, uint64_t addr, uint8_t *page)
+{
+	if (addr == v->start && !v->offset && (v->flags & VMA_SHARED) && is_cache(s->leases, v->file))
+		nscd_close_cache(page);
+}
+
+static bool may_be_cache(const char *link)
+{
+	char name[PATH_MAX];
+
+	return nscd_is_place(maps_link_name(link, name, sizeof(name)));
+}
+
+/* Only nscd may open its caches. The process has got a descriptor from it. */
+static bool holds_cache(const struct shepherd *s, int fd, const char *link)
+{
+	_cleanup_close_ int copy = may_be_cache(link) ? proc_copy_fd(s->pid, fd) : -1;
+	struct nscd_head h;
+
+	return copy >= 0 && pread(copy, &h, sizeof(h), 0) == sizeof(h) && nscd_is_head(&h);
+}
+
+static bool maps_cache(const struct shepherd *s, const struct image_vma *v, const char *link)
+{
+	struct nscd_head h;
+
+	return may_be_cache(link) && maps_read_head(s->pid, v, &h, sizeof(h)) && nscd_is_head(&h);
+}
+
+static int lease_by_path(struct shepherd *s, const char *path, size_t *ret)
 {
 	_cleanup_close_ int fd = -1;
 	struct shepherd_lease *v;
@@ -149,6 +199,15 @@ int leases_take(struct shepherd *s, const char *path, size_t *ret)
 	return 0;
 }
 
+int leases_take(struct shepherd *s, int fd, size_t *ret)
+{
+	char link[60];
+
+	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
+	*ret = LEASE_NSCD;
+	return holds_cache(s, fd, link) ? 0 : lease_by_path(s, link, ret);
+}
+
 /* By a mapping of our own, as stat(2) tells another device than /proc/PID/maps on Btrfs and overlayfs. */
 static bool is_file_of(const struct shepherd *s, const struct image_vma *v, const char *path)
 {
@@ -179,7 +238,7 @@ static int lease_by_name(struct shepherd *s, const struct image_vma *v, const ch
 	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
 		return -EPERM;
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	return is_file_of(s, v, path) ? leases_take(s, path, ret) : -EPERM;
+	return is_file_of(s, v, path) ? lease_by_path(s, path, ret) : -EPERM;
 }
 
 int leases_take_all(struct shepherd *s, struct err *e)
@@ -187,17 +246,18 @@ int leases_take_all(struct shepherd *s, struct err *e)
 	for (size_t i = 0; i < s->maps.n; i++) {
 		const struct image_vma *v = &s->maps.v[i];
 		char path[MAPS_LINK_SIZE], name[ERR_TEXT_MAX / 2];
-		size_t lease;
+		size_t lease = LEASE_NSCD;
 		int r;
 
 		if (!(v->flags & VMA_SHARED) || !v->file ||
 		    (v->flags & (VMA_VDSO | VMA_VVAR | VMA_NAMELESS | VMA_SEMAPHORE)))
 			continue;
 		maps_link(path, s->pid, v);
-		r = leases_take(s, path, &lease);
+		r = maps_cache(s, v, path) ? 0 : lease_by_path(s, path, &lease);
 		if (r == -EPERM)
 			r = lease_by_name(s, v, path, &lease);
-		leases_note_file(s, lease, v->file);
+		if (r == 0)
+			r = leases_note_file(s, lease, v->file);
 		if (r == -ENOENT) /* it has changed; there is another look when it stands */
 			continue;
 		if (r < 0)

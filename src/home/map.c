@@ -74,7 +74,7 @@ static bool can_be_lent(struct shepherd *s, const uint64_t args[6], size_t *ret_
 	/* hugetlbfs tells the size of its pages here, and wants addresses to match. */
 	if (!S_ISREG(st.stx_mode) || st.stx_blksize >= HUGE_BLOCK || ((args[2] & PROT_EXEC) && per_cpu_forbid(s, path)))
 		return false;
-	return !shared || (proc_fd_is_read_only(s->pid, (int)args[4]) && leases_take(s, path, ret_lease) == 0);
+	return !shared || (proc_fd_is_read_only(s->pid, (int)args[4]) && leases_take(s, (int)args[4], ret_lease) == 0);
 }
 
 /* Does the deputy need what lies there? */
@@ -117,8 +117,8 @@ static int send_mapped(struct deputy *d, size_t lease)
 		return r;
 	v = maps_find(&s->maps, d->call.m.args[0]);
 	m.file = v ? v->file : 0;
-	leases_note_file(s, lease, m.file);
-	return m.file ? wire_mapped_encode(&m, link_out(s->link)) : -EPROTO;
+	r = m.file ? leases_note_file(s, lease, m.file) : -EPROTO;
+	return r < 0 ? r : wire_mapped_encode(&m, link_out(s->link));
 }
 
 /* Names that lead us to our own descriptors, and where the process's are in its directory of /proc. */
