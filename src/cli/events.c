@@ -96,7 +96,11 @@ static void put(FILE *f, const json_t *event)
 	if (!strcmp(what, "begun")) {
 		_cleanup_free_ char *command = out_safe(out_str(event, "command"));
 
-		(void)fprintf(f, "begun on %s: %s", node, command ? command : "?");
+		if (out_num(event, "retry_of") > 0)
+			(void)fprintf(f, "begun again on %s, in the place of %.0f: ", node, out_num(event, "retry_of"));
+		else
+			(void)fprintf(f, "begun on %s: ", node);
+		(void)fputs(command ? command : "?", f);
 	} else if (!strcmp(what, "moved") || !strcmp(what, "home")) {
 		_cleanup_free_ char *from = out_safe(out_str(event, "from"));
 
@@ -112,6 +116,8 @@ static void put(FILE *f, const json_t *event)
 	} else if (!strcmp(what, "lost")) {
 		(void)fprintf(f, "lost with %s%s%s", node, colon, why);
 		put_used(f, event);
+	} else if (!strcmp(what, "writes_lost")) {
+		(void)fprintf(f, "writes lost on %s%s%s", node, colon, why);
 	} else if (!strcmp(what, "ended")) {
 		bool known = strcmp(event_end(span, sizeof(span), event), "-") != 0;
 

@@ -6,6 +6,7 @@
  * home for.
  */
 #include "comehome.h"
+#include "follow.h"
 #include "late_errors.h"
 #include "mappings.h"
 #include "retry.h"
@@ -353,6 +354,7 @@ static int let_go(struct shepherd *s, struct builder *b, unsigned reason)
 	else
 		terminal_settle(s);
 	deadline = clock_mono_ns() + LEAVE_NS;
+	follow_if_failed(s);
 	/* The child of clone() may trace the other threads, as LeakSanitizer's does. It cannot while we do. */
 	if (r == 0)
 		r = leave_threads(s, b, false, deadline);

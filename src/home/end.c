@@ -174,6 +174,7 @@ bool deputy_ends(const struct shepherd *s)
 
 static void kill_process(struct shepherd *s)
 {
+	late_errors_tell_owner(s);
 	tell_lost(s, s->ending->why);
 	if (main_tracee(s)->stop != TRACEE_ENDED)
 		(void)kill(s->pid, SIGKILL);

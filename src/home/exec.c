@@ -14,6 +14,7 @@
  */
 #include "exec.h"
 #include "deputy.h"
+#include "follow.h"
 
 #include <errno.h>
 #include <string.h>
@@ -40,6 +41,7 @@ static void detach_new_program(struct deputy *d)
 
 	d->state = DEPUTY_HELD;
 	prompt_restore(d->t.pid, &d->prompt);
+	follow_if_failed(s);
 	if (fault_point(FAULT_SHEP_EXEC) < 0 || tracee_unmask(&d->t) < 0 || tracee_detach(&d->t, 0) < 0)
 		deputy_kill(s, REASON_INTERNAL, "the program that it executes cannot be let go");
 	process_executed(s);

@@ -20,6 +20,7 @@
 #include "postcopy.h"
 #include "precopy.h"
 #include "step.h"
+#include "tell.h"
 #include "unmapped.h"
 
 #include <linux/ioprio.h>
@@ -39,6 +40,7 @@
 #define FIRST_BEAT_NS (300 * NSEC_PER_MSEC) /* both daemons learn soon what its calls cost */
 #define CALM_NS (4 * NSEC_PER_SEC)
 #define SILENT_NS (CALM_NS + 2 * BEAT_NS)
+#define OWNER_NS (SILENT_NS + 2 * BEAT_NS) /* by then a link that has only changed its way is back */
 #define CALM_AFTER 10 /* beats that have changed nothing */
 
 struct heartbeat {
@@ -48,6 +50,7 @@ struct heartbeat {
 	bool compresses; /* the link, as logged */
 	bool told_news; /* to the daemon, after the last answer */
 	bool told_silence; /* to the daemon */
+	bool told_owner; /* of the silence */
 	uint64_t ping_id, sent_ns, calls; /* of the last one; when it went, and the number of calls by then */
 	unsigned calm; /* that many of them in a row changed nothing for the guest */
 	bool guest_calm; /* as it says */
@@ -151,6 +154,10 @@ static void tell_silence(struct shepherd *s)
 
 	if ((silent || s->heartbeat->told_silence) && shepherd_say_silence(s, silent ? ns : 0) == 0)
 		s->heartbeat->told_silence = silent;
+	if (ns > OWNER_NS && !s->heartbeat->told_owner) {
+		s->heartbeat->told_owner = true;
+		tell_silent(s, ns, heartbeat_patience_ns(s));
+	}
 }
 
 void heartbeat_heard_nothing(struct shepherd *s, uint64_t since_ns)
@@ -164,6 +171,9 @@ void heartbeat_heard(struct shepherd *s)
 	s->heard_ns = clock_mono_ns();
 	if (s->heartbeat->told_silence)
 		tell_silence(s);
+	if (s->heartbeat->told_owner)
+		tell_heard_again(s);
+	s->heartbeat->told_owner = false;
 }
 
 int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)

@@ -2,17 +2,21 @@
 /*
  * Errors of writes that the guest has been told were done, as after a disk has broken.
  * Promise: each is logged, and told once more: by the descriptor's next write, fsync or close, as on NFS, or else on
- * the owner's terminal. A write that fails for one writes nothing. Must not: fail a call on another file that has got
- * the same number.
+ * the owner's terminal and in the history. In that case the process does not end with status 0, wherever it ends
+ * (follow.c). A write that fails for one writes nothing. Must not: fail a call on another file that has got the same
+ * number.
  */
 #include "late_errors.h"
 #include "deputy.h"
+#include "orders.h"
 #include "tell.h"
 
 #include <linux/close_range.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <sysexits.h>
 
 #include "../base/log.h"
 
@@ -22,6 +26,12 @@ struct late_error {
 	struct late_error *next;
 	int fd, error;
 };
+
+/* Of errors that no call has reported. */
+static struct {
+	bool any;
+	char for_daemon[300]; /* the first that it has not heard of; "": none */
+} unreported;
 
 static struct late_error **find(struct shepherd *s, int fd)
 {
@@ -45,10 +55,32 @@ static int take(struct late_error **at)
 	return e->error;
 }
 
-static void tell(const struct shepherd *s, int fd, int error)
+void late_errors_tell_daemon(struct shepherd *s)
 {
-	tell_owner(s->pid, "some of what %s (process %d) wrote to descriptor %d on %s is lost: %s", s->facts.comm,
-		   s->pid, fd, s->host, strerror(-error));
+	if (unreported.for_daemon[0] && shepherd_say_writes_lost(s, unreported.for_daemon))
+		unreported.for_daemon[0] = '\0';
+}
+
+static void tell(struct shepherd *s, int fd, int error)
+{
+	unreported.any = true;
+	tell_owner(s->pid,
+		   "some of what %s (process %d) wrote to descriptor %d on %s is lost: %s; it ends with a failure",
+		   s->facts.comm, s->pid, fd, s->host, strerror(-error));
+	if (!unreported.for_daemon[0])
+		(void)snprintf(unreported.for_daemon, sizeof(unreported.for_daemon),
+			       "some of what it wrote to descriptor %d is lost: %s", fd, strerror(-error));
+	late_errors_tell_daemon(s);
+}
+
+bool late_errors_spoil_end(const struct shepherd *s)
+{
+	return unreported.any || s->late_errors;
+}
+
+uint64_t late_errors_status(uint64_t status)
+{
+	return status & 0xff ? status : EX_IOERR;
 }
 
 void late_errors_note(struct shepherd *s, int fd, int error)
@@ -65,6 +97,11 @@ void late_errors_note(struct shepherd *s, int fd, int error)
 		tell(s, fd, error);
 }
 
+static bool ends_process(const struct deputy *d)
+{
+	return d->call.m.nr == SYS_exit_group || (d->call.m.nr == SYS_exit && d->s->threads_n == 1);
+}
+
 /* Calls that close a descriptor and report no error of that: dup(2), close_range(2). */
 static bool closes_silently(const struct deputy *d, uint32_t fd)
 {
@@ -76,10 +113,8 @@ static bool closes_silently(const struct deputy *d, uint32_t fd)
 		return (uint32_t)args[1] == fd && (uint32_t)args[0] != fd;
 	case SYS_close_range:
 		return (uint32_t)args[0] <= fd && fd <= (uint32_t)args[1] && !(args[2] & CLOSE_RANGE_CLOEXEC);
-	case SYS_exit:
-		return d->s->threads_n == 1;
 	default:
-		return d->call.m.nr == SYS_exit_group;
+		return ends_process(d);
 	}
 }
 
@@ -95,6 +130,8 @@ void late_errors_before(struct deputy *d)
 		else
 			at = &(*at)->next;
 	}
+	if (unreported.any && ends_process(d))
+		d->call.args[0] = late_errors_status(d->call.m.args[0]);
 }
 
 /* A write that another thread had under way when the error came has done its work. */
@@ -127,4 +164,5 @@ void late_errors_forget(struct shepherd *s)
 {
 	while (s->late_errors)
 		(void)take(&s->late_errors);
+	memset(&unreported, 0, sizeof(unreported));
 }

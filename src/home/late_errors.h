@@ -10,6 +10,9 @@ void late_errors_note(struct shepherd *s, int fd, int error); /* -errno */
 void late_errors_before(struct deputy *d); /* its call is about to be made, with d->call.args */
 int64_t late_errors_result(struct deputy *d, int64_t ret); /* what the guest is to hear of a call that returned ret */
 void late_errors_tell_owner(struct shepherd *s); /* of all: no call can fail for them any more */
+bool late_errors_spoil_end(const struct shepherd *s); /* unless a call reports them, it must end with a failure */
+uint64_t late_errors_status(uint64_t status); /* with which it then ends, if it exits with this one */
+void late_errors_tell_daemon(struct shepherd *s); /* what godwitd has yet to hear */
 void late_errors_forget(struct shepherd *s); /* in the shepherd of a child: they are its maker's */
 
 #endif

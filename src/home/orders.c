@@ -8,6 +8,7 @@
 #include "deputy.h"
 #include "direct.h"
 #include "files.h"
+#include "late_errors.h"
 #include "leave.h"
 #include "link.h"
 #include "next_host.h"
@@ -45,7 +46,7 @@
 #define ESTIMATE_FIXED_US 5000
 
 struct orders {
-	bool wants_speed, wants_silence; /* an older godwitd does not know HELPER_SPEED or HELPER_SILENCE */
+	bool wants_speed, wants_silence, wants_writes_lost; /* an older godwitd does not know these messages */
 	int helper; /* connection to godwitd, -1 while it is away */
 	struct loop_watch *watch;
 	char home[65]; /* this node's name */
@@ -68,7 +69,7 @@ static void disconnect(struct orders *o)
 	loop_remove(take_ptr(o->watch));
 	(void)close(take_fd(&o->helper));
 	o->mig = 0;
-	o->wants_speed = o->wants_silence = false; /* the next one may be older */
+	o->wants_speed = o->wants_silence = o->wants_writes_lost = false; /* the next one may be older */
 	for (int i = 0; i < ORDER_PLACE__MAX; i++) /* nobody waits for them any more */
 		buf_clear(&o->waiting[i]);
 }
@@ -204,6 +205,15 @@ int shepherd_say_silence(struct shepherd *s, uint64_t ns)
 	buf_init(&b, MESSAGE_MAX);
 	r = wire_helper_silence_encode(&m, &b);
 	return r < 0 ? r : shepherd_say(s, &b);
+}
+
+bool shepherd_say_writes_lost(struct shepherd *s, const char *sentence)
+{
+	const struct wire_helper_writes_lost m = {.sentence = wire_str(sentence)};
+	_cleanup_(buf_release) struct buf b;
+
+	buf_init(&b, MESSAGE_MAX);
+	return s->orders->wants_writes_lost && wire_helper_writes_lost_encode(&m, &b) == 0 && shepherd_say(s, &b) == 0;
 }
 
 void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_t begun_ns, int64_t ret,
@@ -436,6 +446,13 @@ static int want_silence(struct shepherd *s, const uint8_t *body, size_t n)
 	return 0;
 }
 
+static int want_writes_lost(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	s->orders->wants_writes_lost = true;
+	late_errors_tell_daemon(s);
+	return 0;
+}
+
 static int set_trace(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_helper_trace_on m;
@@ -490,6 +507,7 @@ static const struct order {
     {WIRE_HELPER_SAY_SERVED, served_wanted},
     {WIRE_HELPER_SAY_SPEED, want_speed},
     {WIRE_HELPER_SAY_SILENCE, want_silence},
+    {WIRE_HELPER_SAY_WRITES_LOST, want_writes_lost},
     {WIRE_HELPER_TREAT, heartbeat_set_treat},
     {WIRE_HELPER_TELL, tell_sentence},
     {WIRE_HELPER_GIVE_UP, give_up_host},

@@ -31,6 +31,7 @@ int orders_refuse_frozen(const struct shepherd *s, struct err *e) _must_check_; 
 void shepherd_say_moved(struct shepherd *s, const struct err *e, uint64_t freeze_ns);
 void shepherd_say_status(struct shepherd *s);
 void shepherd_say_speed(struct shepherd *s, uint32_t mib);
+bool shepherd_say_writes_lost(struct shepherd *s, const char *sentence); /* false: godwitd cannot be told now */
 int shepherd_say_silence(struct shepherd *s, uint64_t ns) _must_check_; /* of the link; 0: it is over */
 void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_t begun_ns, int64_t ret,
 		       struct wire_bytes answer); /* to the trace */

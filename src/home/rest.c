@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The process is home, and godwitd knows it. The shepherd stays for threads that make the rest of a call
- * (partial_io.c), and for those that are late for a move which was given up (freeze.c).
+ * (partial_io.c), for those that are late for a move which was given up (freeze.c), and for a process that has lost
+ * writes (follow.c).
  * Promise: it waits only as long as the thread itself does. Must not: hold up the other threads, or anybody else.
  */
 #include "rest.h"
 #include "alone.h"
 #include "deputy.h"
+#include "direct.h"
+#include "files.h"
+#include "follow.h"
 #include "freeze.h"
 #include "leases.h"
+#include "names.h"
 #include "partial_io.h"
 
 #include <signal.h>
@@ -63,15 +68,20 @@ void rest_finish(struct shepherd *s)
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
 	(void)sigaddset(&set, SIGTERM);
-	if (any_left(s))
+	if (any_left(s) || follow_step(s))
 		(void)prctl(PR_SET_NAME, SHEPHERD_REST_COMM);
+	if (follow_step(s)) { /* that may take days, in which the process closes its files */
+		files_forget(s);
+		direct_forget(s);
+		names_let_go(s->names);
+	}
 	leases_drop(s);
 	alone_drop(s);
 	for (;;) {
 		look_at_threads(s);
 		if (ends)
 			cut_short(s);
-		if (!any_left(s))
+		if (!follow_step(s) && !any_left(s))
 			return;
 		ends |= sigtimedwait(&set, NULL, &pause) == SIGTERM;
 	}

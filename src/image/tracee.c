@@ -582,7 +582,8 @@ int tracee_leave(struct tracee *t, const struct user_regs_struct *regs, uint64_t
 
 int tracee_detach(struct tracee *t, int sig)
 {
-	int r = request(PTRACE_DETACH, t, 0, (uintptr_t)sig);
+	int how = !t->followed ? PTRACE_DETACH : t->stop == TRACEE_GROUP ? PTRACE_LISTEN : PTRACE_SYSCALL;
+	int r = request(how, t, 0, (uintptr_t)sig);
 
 	if (r == 0)
 		t->stop = TRACEE_RUNNING;

@@ -52,6 +52,7 @@ struct tracee {
 	uint64_t patience_ns; /* so long a call of tracee_syscall() may take; 0: ten seconds */
 	bool newborn; /* its first stop may have been told already, together with its maker's */
 	bool exitkill; /* as tracee_exitkill() has set it */
+	bool followed; /* tracee_detach() lets it go only as far as its next call */
 	enum { /* tracee_hold_end() */
 	       END_FREE,
 	       END_INHERITED, /* its maker's option holds for it until its first stop */

@@ -146,7 +146,7 @@ static json_t *last_event(const struct node *n, const struct seer *seer)
 		if (line->uid != seer->uid || (json_is_object(best) && !strstr(line->text, "\"lost\"")))
 			continue;
 		event = json_loadb(line->text, line->len, 0, NULL);
-		if (is_worth(event) && weight_of(event) > weight_of(best)) {
+		if (is_worth(event) && weight_of(event) > weight_of(best) && !lives_was_retried(n, event)) {
 			json_decref(best);
 			best = event;
 		} else {
@@ -179,7 +179,7 @@ static json_t *recent_events(const struct node *n, const struct seer *seer)
 		(void)snprintf(pid, sizeof(pid), "%d", line->pid);
 		if (ago_us <= LATELY_US && (!strcmp(what, "moved") || !strcmp(what, "home")))
 			(void)json_object_set_new(moved, pid, json_true());
-		if (!strcmp(what, "lost") && json_array_size(lost) < LOST_MAX) {
+		if (!strcmp(what, "lost") && json_array_size(lost) < LOST_MAX && !lives_was_retried(n, event)) {
 			(void)json_object_set_new(event, "home", json_string(n->name));
 			(void)json_array_append(lost, event);
 		}

@@ -89,6 +89,7 @@ static void helper_lost(struct helper *h)
 	while (h->traces)
 		trace_end(h->traces, REASON_NO_SUCH_PROCESS, "the process is not shepherded any more");
 	if (h->greeted && h->kind == HELPER_SHEPHERD) {
+		lives_shepherd_gone(h);
 		moves_helper_lost(h);
 	} else if (h->greeted) {
 		/* It left before the answer to our wish came: then this is the answer. */
@@ -284,11 +285,13 @@ static void greet_shepherd(struct helper *h)
 		return;
 	}
 	t->shepherd = h;
+	h->terminal = say_address_of(t->pid);
 	family_find(t);
 	tracked_tell_shepherd(t);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_served, &(struct wire_helper_say_served){0}), -1);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_speed, &(struct wire_helper_say_speed){0}), -1);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_silence, &(struct wire_helper_say_silence){0}), -1);
+	(void)!helper_send(h, NODE_FRAME(n, helper_say_writes_lost, &(struct wire_helper_say_writes_lost){0}), -1);
 	if (h->state == HELPER_AWAY) {
 		(void)snprintf(t->host, sizeof(t->host), "%s", h->host);
 		if (!h->forked)
@@ -480,6 +483,16 @@ static void on_ended(struct helper *h, const struct wire_helper_ended *m)
 	}
 }
 
+static void on_writes_lost(struct helper *h, const struct wire_helper_writes_lost *m)
+{
+	const struct tracked *t = tracked_find(h->node, (pid_t)h->pid);
+	char sentence[ERR_TEXT_MAX];
+
+	wire_str_copy(sentence, sizeof(sentence), m->sentence);
+	if (t)
+		lives_writes_lost(h->node, t->pid, t->ruid, t->comm, sentence);
+}
+
 static void on_speed(struct helper *h, const struct wire_helper_speed *m)
 {
 	struct policy_event ev = {.type = POLICY_EV_SPEED, .now_ns = clock_mono_ns(), .speed.mib = m->mib};
@@ -511,6 +524,7 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		struct wire_helper_opener opener;
 		struct wire_helper_speed speed;
 		struct wire_helper_silence silence;
+		struct wire_helper_writes_lost writes_lost;
 	} m;
 
 	if (type == WIRE_HELPER_HELLO)
@@ -539,6 +553,9 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		on_speed(h, &m.speed);
 	else if (type == WIRE_HELPER_SILENCE && wire_helper_silence_decode(&m.silence, body, len) == 0)
 		h->silent_since_ns = m.silence.ms ? clock_mono_ns() - m.silence.ms * NSEC_PER_MSEC : 0;
+	else if (type == WIRE_HELPER_WRITES_LOST && h->kind == HELPER_SHEPHERD &&
+		 wire_helper_writes_lost_decode(&m.writes_lost, body, len) == 0)
+		on_writes_lost(h, &m.writes_lost);
 	else if (type == WIRE_HELPER_OPENER && h->kind == HELPER_AGENT && fd >= 0 &&
 		 wire_helper_opener_decode(&m.opener, body, len) == 0)
 		direct_start_opener(h, &m.opener, fd);

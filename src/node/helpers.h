@@ -12,6 +12,7 @@
 #include "config.h"
 #include "call_rate.h"
 #include "relink.h"
+#include "say.h"
 
 struct buf;
 struct eviction;
@@ -36,6 +37,7 @@ struct helper {
 	unsigned state; /* enum helper_state */
 	int64_t pid; /* at home; 0: of a shepherd whose process has gone */
 	pid_t gone; /* its number then */
+	struct say_address terminal; /* of a shepherd's process, as of its greeting */
 	uint64_t start_time;
 	char home[NODE_NAME_MAX + 1], host[NODE_NAME_MAX + 1];
 	char comm[16], user[65]; /* of a guest, from its offer */

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -27,12 +28,16 @@
 #include "json.h"
 #include "node.h"
 #include "processes.h"
+#include "say.h"
 #include "users.h"
 
 #define DAY_US (24 * 3600 * 1000000ULL)
 #define STEP_US 1000000 /* less may be a delay between two readings of clocks */
+#define WRITES_LOST "writes_lost"
 #define COMMAND_MAX 256
 #define PARENT_NS NSEC_PER_SEC /* for it to ask how the process ended, and for the shepherd to tell */
+#define KILL_NS (200 * NSEC_PER_MSEC) /* until a process that has been sent SIGKILL shows that */
+#define SHEPHERD_WORDS "the process that looks after it here was ended"
 
 /* pidfd(2), PIDFD_GET_INFO: its first version, which has what we need. */
 struct exit_info {
@@ -67,6 +72,9 @@ struct life {
 	unsigned refused; /* the reason that was noted last since it has moved, and where it was to go */
 	char refused_to[NODE_NAME_MAX + 1];
 	bool told; /* its shepherd has seen its end */
+	uint64_t bereft_ns; /* when its shepherd died, while it is not known whether it has outlived that; else 0 */
+	struct say_address terminal; /* then */
+	json_t *stays; /* the refusal of the move that this has cut short, which is true if it lives on; or NULL */
 };
 
 struct follower {
@@ -126,6 +134,7 @@ static void life_free(struct life *l)
 	if (l->fd >= 0)
 		(void)close(l->fd);
 	json_decref(l->used);
+	json_decref(l->stays);
 	free(l->user);
 	free(l->command);
 	free(l);
@@ -293,9 +302,29 @@ static int status_of(const struct life *l)
 	return info.status;
 }
 
+/* `godwit run --retry` tells it by itself. */
+static void tell_lost(const struct life *l)
+{
+	struct say_address to = {.parent = l->terminal.parent, .session = l->terminal.session};
+	struct proc_stat parent;
+
+	if (proc_read_stat(to.parent, &parent) == 0 && !strcmp(parent.comm, "godwit"))
+		return;
+	say_near(l->node, to,
+		 "%.*s (process %d) was lost: " SHEPHERD_WORDS ". `godwit run --retry 3` begins such a program again.",
+		 (int)MIN(strcspn(l->command, " "), 100), l->command, l->pid);
+}
+
 static void note_ended(struct life *l)
 {
-	finish_life(l, "ended", l->ended_us, status_of(l), REASON_NONE, NULL);
+	int status = status_of(l);
+
+	if (!l->bereft_ns || (status >= 0 && !(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL))) {
+		finish_life(l, "ended", l->ended_us, status, REASON_NONE, NULL);
+		return;
+	}
+	tell_lost(l);
+	finish_life(l, "lost", l->ended_us, -1, REASON_INTERNAL, SHEPHERD_WORDS);
 }
 
 static void end_begins(struct life *l)
@@ -319,19 +348,33 @@ static void look_for_untold(struct node *n, struct tracked *t, void *arg)
 {
 	struct untold *u = arg;
 
-	u->any |= t->family == u->family && t->host[0] && t->shepherd && !t->shepherd->fate &&
+	u->any |= (t->family == u->family || t->pid == u->family) && t->shepherd && !t->shepherd->fate &&
 		  !is_running(t->pid, t->start_time);
 }
 
-/* Has it ended on a host, or one of its family, and the shepherd has yet to say whether that was lost? `godwit run
+/* Has it ended, or one of its family, and the shepherd has yet to say whether that was lost? `godwit run
  * --retry` takes the end of a root for the last word. */
 static bool awaits_word(const struct life *l)
 {
 	struct untold u = {.family = l->pid};
+	struct tracked *own = tracked_find(l->node, l->pid);
 
 	if (l->family == l->pid)
 		tracked_each(l->node, look_for_untold, &u);
-	return u.any || (is_away(l) && !l->told);
+	else if (own)
+		look_for_untold(l->node, own, &u);
+	for (const struct life *other = l->node->lives->all; other; other = other->next)
+		u.any |= other != l && other->family == l->pid && other->bereft_ns;
+	return !l->bereft_ns && (u.any || (is_away(l) && !l->told));
+}
+
+/* The shepherd of the process has had its last word, for which its own end or that of its root may have waited. */
+static void note_awaited(struct node *n, pid_t pid)
+{
+	struct life *l = find_life(n, pid);
+
+	if (l && l->ended_us && l->fd >= 0 && !l->watch && !awaits_word(l))
+		note_ended(l);
 }
 
 /* EPOLLIN: it has ended; EPOLLHUP, since Linux 6.15: and its parent knows. Whether the host of one that was away was
@@ -339,6 +382,8 @@ static bool awaits_word(const struct life *l)
 static void pidfd_event(void *arg, int fd, uint32_t events)
 {
 	struct life *l = arg;
+	struct node *n = l->node;
+	pid_t root = l->bereft_ns ? l->family : 0;
 
 	if (!l->ended_us)
 		end_begins(l);
@@ -348,23 +393,49 @@ static void pidfd_event(void *arg, int fd, uint32_t events)
 		loop_remove(take_ptr(l->watch)); /* it would tell the same again and again */
 	else
 		note_ended(l);
+	note_awaited(n, root);
 }
 
-/* Its shepherd has ended while no daemon listened. */
-static void note_if_home(struct life *l)
+static bool is_traced(pid_t pid)
+{
+	char tracer[16];
+
+	return proc_read_status(pid, "TracerPid", tracer, sizeof(tracer)) < 0 || strtol(tracer, NULL, 10);
+}
+
+/* A tracer that dies sends its SIGKILL before it lets go: exit_ptrace() in kernel/ptrace.c. */
+static bool has_outlived_shepherd(const struct life *l)
 {
 	const struct tracked *t = tracked_find(l->node, l->pid);
-	char from[NODE_NAME_MAX + 1], tracer[16];
+	struct proc_stat st;
+
+	return clock_mono_ns() > l->bereft_ns + KILL_NS && ((t && t->shepherd) || !is_traced(l->pid)) &&
+	       read_stat(l->pid, l->start, &st) && !(st.flags & (PROC_EXITING | PROC_SIGNALED));
+}
+
+/* Its shepherd has ended without a word, or while no daemon listened. */
+static void note_if_home(struct life *l)
+{
+	const char *why = l->bereft_ns ? "its shepherd was ended just then" : "while godwitd did not run";
+	const struct tracked *t = tracked_find(l->node, l->pid);
+	char from[NODE_NAME_MAX + 1];
 	json_t *event;
 
-	if (!is_away(l) || (t && (t->shepherd || t->move || t->host[0])) ||
-	    proc_read_status(l->pid, "TracerPid", tracer, sizeof(tracer)) < 0 || strtol(tracer, NULL, 10) ||
+	if (l->bereft_ns && !has_outlived_shepherd(l))
+		return;
+	l->bereft_ns = 0;
+	if (l->stays && !is_away(l)) {
+		(void)json_object_set_new(l->stays, "time_us", json_integer((json_int_t)now_us()));
+		note_event(l, take_ptr(l->stays));
+	}
+	json_decref(take_ptr(l->stays));
+	if (!is_away(l) || (t && (t->shepherd || t->move || t->host[0])) || is_traced(l->pid) ||
 	    !is_running(l->pid, l->start))
 		return;
 	memcpy(from, l->place, sizeof(from));
 	(void)snprintf(l->place, sizeof(l->place), "%s", l->node->name);
 	l->moves++;
-	event = event_of(l, "home", now_us(), REASON_NONE, "while godwitd did not run");
+	event = event_of(l, "home", now_us(), REASON_NONE, why);
 	(void)json_object_set_new(event, "from", json_string(from));
 	(void)json_object_set_new(event, "freeze_us", json_integer(0));
 	note_event(l, event);
@@ -376,6 +447,11 @@ void lives_second(struct node *n)
 
 	if (!n->lives)
 		return;
+	for (l = n->lives->all; l; l = next) { /* before the roots of their families */
+		next = l->next;
+		if (l->ended_us && l->bereft_ns)
+			note_ended(l);
+	}
 	for (l = n->lives->all; l; l = next) {
 		next = l->next;
 		if (l->ended_us && clock_mono_ns() > l->ended_ns + PARENT_NS)
@@ -456,20 +532,44 @@ static struct life *life_of(struct tracked *t, const char *command)
 	return is_running(t->pid, t->start_time) ? life_begin(t, command) : NULL;
 }
 
-void lives_begun(struct tracked *t, const char *command)
+void lives_begun(struct tracked *t, const char *command, pid_t retry_of)
 {
 	const struct life *before = find_life(t->node, t->pid);
 	bool known = before && before->start == t->start_time;
 	struct life *l = life_of(t, command);
 	char *again = l && known && *command ? strndup(command, COMMAND_MAX) : NULL;
+	json_t *event;
 
 	if (again) { /* what was begun begins something else, as with godwit run in a script */
 		free(l->command);
 		l->command = again;
 		l->called = true;
 	}
-	if (l && !known)
-		note_event(l, event_of(l, "begun", now_us(), REASON_NONE, NULL));
+	if (!l || known)
+		return;
+	event = event_of(l, "begun", now_us(), REASON_NONE, NULL);
+	if (retry_of)
+		(void)json_object_set_new(event, "retry_of", json_integer(retry_of));
+	note_event(l, event);
+}
+
+bool lives_was_retried(const struct node *n, const json_t *lost)
+{
+	const struct history *h = lives_history(n);
+	char field[40];
+
+	/* The last field of its line. No text of a user's has a bare quote. */
+	(void)snprintf(field, sizeof(field), "\"retry_of\":%lld}", (long long)json_get_int(lost, "family", 0));
+	for (size_t i = h ? history_count(h) : 0; i-- > 0;) {
+		const struct history_line *line = history_at(h, i);
+
+		if (line->pid == json_get_int(lost, "pid", 0) &&
+		    line->start == (uint64_t)json_get_int(lost, "start", 0))
+			return false;
+		if ((line->uid == 0 || line->uid == json_get_int(lost, "uid", -1)) && strstr(line->text, field))
+			return true;
+	}
+	return false;
 }
 
 uint64_t lives_away_us(const struct node *n, pid_t pid, uint64_t start)
@@ -513,15 +613,6 @@ void lives_placed(struct tracked *t, unsigned reason, const char *why, uint64_t 
 	note_event(l, event);
 }
 
-/* The shepherd of the process has had its last word, for which its own end or that of its root may have waited. */
-static void note_awaited(struct node *n, pid_t pid)
-{
-	struct life *l = find_life(n, pid);
-
-	if (l && l->ended_us && l->fd >= 0 && !l->watch && !awaits_word(l))
-		note_ended(l);
-}
-
 void lives_lost(struct node *n, pid_t pid, unsigned reason, const char *why)
 {
 	struct tracked *t = tracked_find(n, pid);
@@ -549,6 +640,48 @@ void lives_exited(struct node *n, pid_t pid)
 		note_awaited(n, t->family);
 }
 
+void lives_shepherd_gone(const struct helper *h)
+{
+	struct node *n = h->node;
+	pid_t pid = h->pid ? (pid_t)h->pid : h->gone, root;
+	const struct tracked *t = tracked_find(n, pid);
+	struct life *l = find_life(n, pid);
+
+	if (h->fate || !n->lives || (t && t->shepherd != h))
+		return;
+	if (!l && t && (t->host[0] || t->move) && (l = life_begin(t, "")) && t->host[0])
+		set_host(l, t->host);
+	if (!l || (h->start_time && l->start != h->start_time))
+		return;
+	root = l->family;
+	l->bereft_ns = clock_mono_ns();
+	l->terminal = h->terminal;
+	if (is_running(l->pid, l->start))
+		return;
+	if (!l->ended_us)
+		end_begins(l);
+	note_ended(l);
+	note_awaited(n, root);
+}
+
+void lives_writes_lost(struct node *n, pid_t pid, uid_t uid, const char *command, const char *why)
+{
+	struct life *l = find_life(n, pid);
+	struct proc_stat st = {0};
+	bool known = l && (uid == l->uid || !l->uid);
+
+	if (!known && n->lives) { /* a record for this event alone */
+		(void)!proc_read_stat(pid, &st);
+		l = life_new(n, pid, st.start_time, uid);
+		if (l)
+			l->command = strndup(command, COMMAND_MAX);
+	}
+	if (l && l->user && l->command)
+		note_event(l, event_of(l, WRITES_LOST, now_us(), REASON_NONE, why));
+	if (l && !known)
+		life_free(l);
+}
+
 /* The same refusal again and again is one. */
 void lives_refused(struct tracked *t, const char *to, const struct err *why)
 {
@@ -561,7 +694,12 @@ void lives_refused(struct tracked *t, const char *to, const struct err *why)
 	(void)snprintf(l->refused_to, sizeof(l->refused_to), "%s", to);
 	event = event_of(l, "refused", now_us(), why->reason, why->text);
 	(void)json_object_set_new(event, "to", json_string(to));
-	note_event(l, event);
+	if (!l->bereft_ns) {
+		note_event(l, event);
+		return;
+	}
+	json_decref(l->stays);
+	l->stays = event;
 }
 
 /* ---- after a restart ------------------------------------------------------------------------------------------ */
@@ -621,9 +759,12 @@ static void take_up_all(struct node *n)
 	const struct history *h = n->lives->history;
 	size_t k = history_count(h);
 	_cleanup_free_ const struct history_line **lines = k ? calloc(k, sizeof(*lines)) : NULL;
+	size_t kept = 0;
 
-	for (size_t i = 0; lines && i < k; i++)
-		lines[i] = history_at(h, i);
+	for (size_t i = 0; lines && i < k; i++) /* these may be of a process that has ended, or that we do not follow */
+		if (!strstr(history_at(h, i)->text, "\"event\":\"" WRITES_LOST "\""))
+			lines[kept++] = history_at(h, i);
+	k = kept;
 	if (lines)
 		qsort(lines, k, sizeof(*lines), compare_lives);
 	for (size_t i = 0; lines && i < k; i++)

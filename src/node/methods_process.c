@@ -288,14 +288,14 @@ void method_register(struct request *req)
 	enum process_treat treat = TREAT_AUTO;
 	const char *command = "", *wish;
 	bool pin = false, home = false;
-	int64_t patience = 0;
+	int64_t patience = 0, retry_of = 0;
 	struct tracked *t;
 
 	if (req_int(req, "pid", false, 1, INT32_MAX, &pid) < 0 || req_bool(req, "pin", false, &pin) < 0 ||
 	    req_bool(req, "home", false, &home) < 0 || req_string(req, "node", false, NODE_NAME_MAX, &node) < 0 ||
 	    req_string(req, "command", false, CONTROL_REQUEST_MAX, &command) < 0 ||
 	    req_int(req, "patience", false, PATIENCE_MIN, PATIENCE_MAX, &patience) < 0 ||
-	    req_treat(req, "treat", false, &treat) < 0)
+	    req_int(req, "retry_of", false, 1, INT32_MAX, &retry_of) < 0 || req_treat(req, "treat", false, &treat) < 0)
 		return;
 	if (pin)
 		treat = TREAT_ALONE;
@@ -312,7 +312,7 @@ void method_register(struct request *req)
 		wish = "";
 	families_register(t, treat);
 	t->patience = (uint32_t)patience;
-	lives_begun(t, command);
+	lives_begun(t, command, (pid_t)retry_of);
 	turn_ask(req, t, wish);
 }
 

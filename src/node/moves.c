@@ -683,8 +683,6 @@ void moves_helper_lost(struct helper *h)
 	t->shepherd = NULL;
 	if (let_go)
 		moves_place(t, wire_str(""), h->home_reason);
-	else if (away && !h->fate)
-		lives_lost(h->node, t->pid, REASON_INTERNAL, "the process that looks after it here was ended");
 	if (t->host[0])
 		set_place(t, "");
 	if (let_go && h->home_reason == REASON_EXEC)

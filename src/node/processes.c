@@ -400,7 +400,7 @@ static void refresh_process(struct node *n, struct tracked *t, void *arg)
 	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
 
 	/* Somebody has asked about it, and no more. */
-	if (!t->family && !t->shepherd && !t->move && !t->moves && t->treat == TREAT_AUTO &&
+	if (!t->family && !t->shepherd && !t->move && !t->moves && !t->say && t->treat == TREAT_AUTO &&
 	    clock_mono_ns() > t->arrived_ns + NSEC_PER_SEC) {
 		tracked_free(t);
 		return;

@@ -79,7 +79,8 @@ struct tracked {
 	uint64_t turn_ns; /* since when it waits for its turn; 0: it does not */
 	struct children_watch watch;
 	struct placement placement;
-	char *say; /* say.c; NULL: nothing */
+	char *say; /* say.c: lines that wait; NULL: none */
+	uint64_t say_asked_ns;
 	struct node *node;
 };
 

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A line on the terminal of a process that is at home.
+ * A line on the terminal of a process.
  * Promise: a shepherd writes it, which may do that as the process's user, and only to a terminal; it costs the process
- * nothing. One that moves meanwhile has nothing more to be told. Must not: know what is said.
+ * nothing. Lines wait in their order while it has none, or moves. Must not: know what is said.
  */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "base/file.h"
 #include "base/log.h"
 #include "helpers.h"
 #include "launcher.h"
@@ -15,23 +16,82 @@
 #include "say.h"
 #include "processes.h"
 
+#define ASK_AGAIN_NS (5 * NSEC_PER_SEC) /* a shepherd that has not come by then will not */
+#define WAITING_MAX 8192 /* bytes of lines for one terminal */
+
 static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *e)
 {
 	if (e->code)
 		log_debug("nobody can tell a user what he should know: %s", e->text);
 }
 
+static void add_line(struct tracked *t, const char *fmt, va_list ap) _printf_(2, 0);
+static void add_line(struct tracked *t, const char *fmt, va_list ap)
+{
+	char text[ERR_TEXT_MAX], *all;
+	bool asked = t->say;
+
+	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	for (char *end = text; (end = strchr(end, '\n'));)
+		*end = '?';
+	if ((asked && strlen(t->say) > WAITING_MAX) || asprintf(&all, "%s%s\n", asked ? t->say : "", text) < 0)
+		return;
+	free(t->say);
+	t->say = all;
+	if (t->shepherd && t->host[0])
+		say_now(t);
+	else if (!asked || clock_mono_ns() > t->say_asked_ns + ASK_AGAIN_NS)
+		say_ask(t);
+}
+
 void say_line(struct tracked *t, const char *fmt, ...)
 {
-	char text[ERR_TEXT_MAX];
 	va_list ap;
 
 	va_start(ap, fmt);
-	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	add_line(t, fmt, ap);
 	va_end(ap);
-	free(t->say);
-	t->say = strdup(text);
-	say_ask(t);
+}
+
+struct say_address say_address_of(pid_t pid)
+{
+	struct proc_stat st;
+
+	if (proc_read_stat(pid, &st) < 0)
+		return (struct say_address){.pid = pid};
+	return (struct say_address){.pid = pid, .parent = st.ppid, .session = st.session};
+}
+
+static bool can_pass_on(pid_t pid, pid_t session)
+{
+	struct proc_stat st;
+
+	return pid > 1 && proc_read_stat(pid, &st) == 0 && (!session || st.session == session) &&
+	       !proc_has_ended(st.state, st.num_threads) && !(st.flags & (PROC_EXITING | PROC_SIGNALED));
+}
+
+static bool has_terminal(pid_t pid)
+{
+	struct proc_stat st;
+
+	return pid > 0 && proc_read_stat(pid, &st) == 0 && st.tty_nr;
+}
+
+void say_near(struct node *n, struct say_address to, const char *fmt, ...)
+{
+	/* A script often ends with its child, whereas a session's leader lasts as long as the terminal. */
+	const pid_t near[] = {to.pid, has_terminal(to.session) ? to.session : 0, to.parent};
+	struct tracked *t = NULL;
+	va_list ap;
+
+	for (size_t i = 0; !t && i < ARRAY_SIZE(near); i++)
+		if (can_pass_on(near[i], to.session))
+			t = tracked_get(n, near[i], NULL);
+	if (!t)
+		return;
+	va_start(ap, fmt);
+	add_line(t, fmt, ap);
+	va_end(ap);
 }
 
 void say_ask(struct tracked *t)
@@ -39,16 +99,26 @@ void say_ask(struct tracked *t)
 	struct err e = {0};
 
 	/* One that is there has an order, or is about to end. */
-	if (t->say && !t->shepherd && !t->move)
-		(void)launch_shepherd(t->node, t->pid, on_launched, NULL, &e);
+	if (!t->say || t->shepherd || t->move)
+		return;
+	t->say_asked_ns = clock_mono_ns();
+	(void)launch_shepherd(t->node, t->pid, on_launched, NULL, &e);
 }
 
+/* At home a shepherd ends after one line, and say_ask() gets the next. */
 void say_now(struct tracked *t)
 {
-	char *text = take_ptr(t->say);
-	struct wire_helper_tell m = {.sentence = wire_str(text ? text : "")};
+	while (t->say && (t->host[0] || !t->move)) {
+		char *end = strchr(t->say, '\n');
+		struct wire_helper_tell m;
 
-	if (text && !t->move)
+		*end = '\0';
+		m.sentence = wire_str(t->say);
 		(void)!helper_send(t->shepherd, NODE_FRAME(t->node, helper_tell, &m), -1);
-	free(text);
+		memmove(t->say, end + 1, strlen(end + 1) + 1);
+		if (!*t->say)
+			free(take_ptr(t->say));
+		if (!t->host[0])
+			return;
+	}
 }

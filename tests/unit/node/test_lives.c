@@ -84,7 +84,7 @@ static struct tracked *begin(pid_t pid)
 	struct tracked *t = tracked_get(&me, pid, NULL);
 
 	assert_non_null(t);
-	lives_begun(t, "sh \x1b[31m <b>");
+	lives_begun(t, "sh \x1b[31m <b>", 0);
 	assert_true(is(pid, "begun"));
 	return t;
 }
@@ -108,7 +108,7 @@ static void an_end_is_told_with_its_status(void **state)
 
 	(void)begin(pid);
 	events = history_count(lives_history(&me));
-	lives_begun(tracked_find(&me, pid), "again \x1b[31m <b>"); /* is no second beginning, but another command */
+	lives_begun(tracked_find(&me, pid), "again \x1b[31m <b>", 0); /* no second beginning, but a new name */
 	assert_int_equal(history_count(lives_history(&me)), events);
 	assert_int_equal(kill(pid, SIGTERM), 0);
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
