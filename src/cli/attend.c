@@ -3,6 +3,7 @@
 #include "attend.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -59,7 +60,17 @@ bool attend_was_told_to_end(void)
 	return told_to_end;
 }
 
-int attend(pid_t child, bool addressed, int *ret_status)
+/* Until a signal has come. */
+static void serve_watch(int signals, struct attend_watch watch)
+{
+	struct pollfd fds[] = {{.fd = signals, .events = POLLIN}, {.fd = watch.fd, .events = POLLIN}};
+
+	while (signals >= 0 && !fds[0].revents && poll(fds, ARRAY_SIZE(fds), -1) > 0)
+		if (fds[1].revents)
+			watch.fn(watch.arg);
+}
+
+int attend(pid_t child, bool addressed, struct attend_watch watch, int *ret_status)
 {
 	_cleanup_close_ int fd = -1;
 	struct signalfd_siginfo info;
@@ -83,6 +94,7 @@ int attend(pid_t child, bool addressed, int *ret_status)
 		}
 		if (got < 0 && errno != EINTR)
 			return -errno;
+		serve_watch(fd, watch);
 		if (read(fd, &info, sizeof(info)) != (ssize_t)sizeof(info)) {
 			if (errno != EINTR)
 				return -errno;

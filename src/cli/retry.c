@@ -16,6 +16,7 @@
 #include "cli.h"
 #include "client.h"
 #include "events.h"
+#include "inherited.h"
 #include "out.h"
 
 #define WORD_NS (3 * NSEC_PER_SEC) /* from the end of the command until the daemon has said how it came */
@@ -99,12 +100,21 @@ struct attempt {
 	pid_t pid;
 	int status; /* of wait(2) */
 	bool begun; /* the command was executed */
+	pid_t before; /* the try that was lost; 0: this is the first */
+	struct inherited *inherited; /* NULL: `unnoted` says why not */
+	struct err unnoted;
 };
 
+static void attempt_release(struct attempt *t)
+{
+	inherited_free(&t->inherited);
+}
+
 /* As fork(2), but with -errno, and the parent returns only when the child has ended. addressed: attend.h. */
-static pid_t fork_attended(int *ret_status, bool addressed)
+static pid_t fork_attended(int *ret_status, bool addressed, struct inherited *inherited)
 {
 	sighandler_t callers = signal(SIGCHLD, SIG_DFL); /* if it is ignored, nobody learns how a child has ended */
+	struct attend_watch watch = {inherited_events(inherited), inherited_look, inherited};
 	sigset_t old;
 	pid_t pid;
 	int r;
@@ -114,23 +124,23 @@ static pid_t fork_attended(int *ret_status, bool addressed)
 	pid = fork();
 	if (pid == 0)
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the one signal that cannot be passed on */
-	r = pid < 0 ? -errno : pid > 0 ? attend(pid, addressed, ret_status) : 0;
+	r = pid < 0 ? -errno : pid > 0 ? attend(pid, addressed, watch, ret_status) : 0;
 	(void)signal(SIGCHLD, callers);
 	(void)sigprocmask(SIG_SETMASK, &old, NULL);
 	return r < 0 ? r : pid;
 }
 
 /* One try as a child. -errno with e. */
-static int try_once(struct cli *cx, int (*begin)(struct cli *cx), struct attempt *ret, struct err *e)
+static int try_once(struct cli *cx, retry_begin_fn begin, struct attempt *ret, struct err *e)
 {
 	int failure[2];
 	char byte = 0;
 
 	if (pipe2(failure, O_CLOEXEC | O_NONBLOCK) < 0)
 		return err_set(e, -errno, "the command cannot be begun: %s", strerror(errno));
-	ret->pid = fork_attended(&ret->status, true);
+	ret->pid = fork_attended(&ret->status, true, ret->inherited);
 	if (ret->pid == 0) {
-		int code = begin(cx);
+		int code = begin(cx, ret->before);
 
 		(void)!write(failure[1], &byte, 1);
 		_exit(code);
@@ -150,20 +160,37 @@ static void tell_loss(const json_t *lost, const char *then)
 		      host ? host : "its host", why ? why : "?", then);
 }
 
-/* Try number n has ended by a loss. Says what follows. */
-static bool prepare_next(const json_t *lost, unsigned n, unsigned again)
+/* Makes all as it was before this try. -errno with e: why there can be no other. */
+static int undo_try(struct attempt *t, struct err *e)
 {
 	pid_t stays = attend_was_told_to_end() ? 0 : end_rest();
-	char then[100];
 
 	if (attend_was_told_to_end())
-		(void)snprintf(then, sizeof(then), "it does not begin again, as a signal has told it to end");
-	else if (stays)
-		(void)snprintf(then, sizeof(then), "it does not begin again, as its process %d cannot be ended", stays);
+		return err_set(e, -EINTR, "a signal has told it to end");
+	if (stays)
+		return err_set(e, -EBUSY, "its process %d cannot be ended", stays);
+	if (t->inherited)
+		return inherited_put_back(t->inherited, e);
+	*e = t->unnoted;
+	return e->code;
+}
+
+/* Try number n has ended by a loss. Says what follows, but only when the files are put back: one may be our stderr. */
+static bool prepare_next(struct attempt *t, const json_t *lost, unsigned n, unsigned again)
+{
+	struct err e = {0};
+	int r = n > again ? err_set(&e, -EAGAIN, "that was the last try") : undo_try(t, &e);
+	char then[ERR_TEXT_MAX + 40];
+
+	if (r < 0)
+		(void)snprintf(then, sizeof(then), "it does not begin again, as %s", e.text);
 	else
 		(void)snprintf(then, sizeof(then), "it begins again (%u of %u)", n, again);
 	tell_loss(lost, then);
-	return !attend_was_told_to_end() && !stays;
+	if (r == 0 && *inherited_repeats(t->inherited))
+		(void)fprintf(stderr, "godwit: what it has written to %s stays there, so that output repeats\n",
+			      inherited_repeats(t->inherited));
+	return r == 0;
 }
 
 /* After Ctrl-C nobody is to wait for the daemon, unless the command has ended as a lost one does. */
@@ -182,30 +209,37 @@ static uint64_t earliest_us(uint64_t real_ns, uint64_t mono_ns)
 	return MIN(real_ns, now - MIN(passed, now)) / NSEC_PER_USEC;
 }
 
-static int try_in_turn(struct cli *cx, unsigned again, int (*begin)(struct cli *cx))
+static int try_in_turn(struct cli *cx, unsigned again, retry_begin_fn begin)
 {
 	struct err e = {0};
+	pid_t before = 0;
 
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
 	for (unsigned n = 1;; n++) {
 		uint64_t real_ns = clock_real_ns(), mono_ns = clock_mono_ns();
 		_cleanup_json_ json_t *lost = NULL;
-		struct attempt t = {0};
+		_cleanup_(attempt_release) struct attempt t = {.before = before};
 
+		if (n <= again)
+			(void)!inherited_note(&t.inherited, &t.unnoted);
+		if (n == 1 && inherited_foresee(t.inherited, &e) < 0)
+			(void)fprintf(stderr, "godwit: the command will not begin again if it is lost, as %s\n",
+				      e.text);
 		if (try_once(cx, begin, &t, &e) < 0) {
 			(void)cli_fail(&e);
 			return CLI_SELF;
 		}
-		if (n <= again && may_be_lost(&t))
+		if (may_be_lost(&t))
 			lost = lost_since(cx, t.pid, earliest_us(real_ns, mono_ns));
-		if (!lost || !prepare_next(lost, n, again))
+		if (!lost || !prepare_next(&t, lost, n, again))
 			return cli_end_as(t.status);
+		before = t.pid;
 	}
 }
 
 /* This process may have had children before it became godwit, as after `> >(tee log)`. Neither they nor their orphans
  * belong to a try, so then a child of ours makes the tries. */
-int retry_until_done(struct cli *cx, unsigned again, int (*begin)(struct cli *cx))
+int retry_until_done(struct cli *cx, unsigned again, retry_begin_fn begin)
 {
 	siginfo_t info;
 	struct err e = {0};
@@ -214,7 +248,7 @@ int retry_until_done(struct cli *cx, unsigned again, int (*begin)(struct cli *cx
 
 	if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT | __WALL) < 0)
 		return try_in_turn(cx, again, begin);
-	pid = fork_attended(&status, false);
+	pid = fork_attended(&status, false, NULL);
 	if (pid == 0)
 		_exit(try_in_turn(cx, again, begin));
 	if (pid > 0)

@@ -36,7 +36,7 @@ static json_t *command_line(char **argv)
 	return v ? v : json_stringn(text, n);
 }
 
-static int register_self(struct cli *cx, uint64_t patience, json_t **ret, struct err *e)
+static int register_self(struct cli *cx, uint64_t patience, pid_t lost, json_t **ret, struct err *e)
 {
 	const char *node = cli_value(cx, "node");
 	json_t *params = json_object();
@@ -52,6 +52,8 @@ static int register_self(struct cli *cx, uint64_t patience, json_t **ret, struct
 		(void)json_object_set_new(params, "treat", json_string(cli_value(cx, "treat")));
 	if (params && patience)
 		(void)json_object_set_new(params, "patience", json_integer((json_int_t)patience));
+	if (params && lost)
+		(void)json_object_set_new(params, "retry_of", json_integer(lost));
 	if (params)
 		(void)json_object_set_new(params, "command", command_line(cx->argv));
 	return client_ask(cx->at, "Register", params, REGISTER_SECONDS, ret, e);
@@ -65,7 +67,7 @@ static void warn(const json_t *reply)
 }
 
 /* Becomes the command. Returns only when that fails, with the exit code. */
-static int begin(struct cli *cx)
+static int begin(struct cli *cx, pid_t lost)
 {
 	_cleanup_json_ json_t *reply = NULL;
 	uint64_t until = clock_mono_ns() + TURN_NS, patience = 0;
@@ -83,7 +85,7 @@ static int begin(struct cli *cx)
 	}
 	do {
 		json_decref(take_ptr(reply));
-		r = register_self(cx, patience, &reply, &e);
+		r = register_self(cx, patience, lost, &reply, &e);
 	} while (r == 0 && json_is_true(json_object_get(reply, "again")) && clock_mono_ns() < until);
 	/* who asked for a certain node wants to know that it cannot be had; everybody else wants the program to run */
 	if (r < 0 && cli_given(cx, "node") && e.reason != CLI_REASON_NO_DAEMON) {
@@ -110,5 +112,5 @@ int verb_run(struct cli *cx)
 	if ((again >= 1 || cli_given(cx, "patience")) &&
 	    client_needs_newer(cx->at, again >= 1 ? "retry" : "patience", &e) < 0)
 		(void)fprintf(stderr, "godwit: %s; the program runs without that\n", e.text);
-	return again >= 1 ? retry_until_done(cx, (unsigned)again, begin) : begin(cx);
+	return again >= 1 ? retry_until_done(cx, (unsigned)again, begin) : begin(cx, 0);
 }

@@ -190,7 +190,7 @@ int verb_sandbox_on(struct cli *cx)
 		(void)cli_fail(&e);
 		return CLI_SELF;
 	}
-	if (attend(child, false, &status) < 0)
+	if (attend(child, false, (struct attend_watch){.fd = -1}, &status) < 0)
 		return CLI_SELF;
 	take_terminal(tty);
 	return cli_end_as(status);

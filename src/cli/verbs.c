@@ -123,11 +123,16 @@ const struct cli_verb cli_verbs[] = {
 			"The command replaces godwit, so it is a direct child of the caller and the exit code is its own; 125 means that godwit "
 			"itself failed, 126 that the command cannot be executed, 127 that there is none. Without a daemon the command simply "
 			"runs here, and godwit says so once.\n\n"
-			"When a host fails, the programs that it had are lost: a line on the terminal says so. With --retry the command is then begun "
-			"again from its start, in the same directory and with what is left of its input, at most N times; one that fails by itself is "
+			"When a host fails, the programs that it had are lost: a line on the terminal says within 15 s that the host is silent, and "
+			"another that they are lost when their patience has ended. With --retry the command is then begun "
+			"again from its start, in the same directory, at most N times; one that fails by itself is "
 			"not, nor one for which godwit has got SIGINT, SIGQUIT, SIGTERM or SIGHUP. A command also begins again if it fails after one of its children was lost. What is left of a try is killed before the next. "
 			"godwit stays, as the parent of the command, and passes signals on; the command gets one twice that is sent to its whole "
 			"process group. The exit code is that of the last try.\n\n"
+			"Before another try, the files that the command has inherited, as by <, >, >> and <>, get back their position, size and content. Output "
+			"that went into a pipe, to a terminal, or into a file that others may have written to stays and repeats; godwit says so. The command "
+			"does not begin again if it would get only a part of its input: if a pipe or terminal has been read from, or if it has inherited a socket "
+			"as input. Files that it opens by itself are left as they are.\n\n"
 			"Only the command itself goes to the node of --node, so put a wrapper first: timeout 1h godwit run --node n2 ./simulate. A godwit run "
 			"within the command begins a family of its own, which no option of the outer one covers.",
 		.options = OPTIONS({'n', "node", "NODE", "start, and move to that node as soon as it runs"},
@@ -244,7 +249,7 @@ const struct cli_verb cli_verbs[] = {
 		.run = verb_why, .min_args = 1, .max_args = 1,
 	}, {
 		.name = "log", .args = "[PID]", .summary = "tell what has happened to your processes",
-		.text = "A line for each time that one was begun by godwit run, moved, was refused by a node, came home, ended, or was lost with its "
+		.text = "A line for each time that one was begun by godwit run, moved, was refused by a node, came home, lost writes, ended, or was lost with its "
 			"host, the newest last. root sees those of all users. A node knows the processes that were started on it. "
 			"If godwitd stops, --follow waits up to a minute for the next one, and goes on.",
 		.options = OPTIONS({'f', "follow", NULL, "go on with what happens, until an interrupt"},

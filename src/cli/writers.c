@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * See writers.h. Linux tells no ordinary user who has written to a file, so this rules out all others:
+ *
+ * - Whoever has opened it for writing and closed it again has raised IN_CLOSE_WRITE. Our own open file raises none.
+ * - Whoever holds it open must have made no write at all meanwhile. /proc/PID/io counts those, also of the children
+ *   that were waited for. So the shell of a script that only waits for us is no obstacle.
+ * - /proc hides the files of other users, but a write lease is refused if anybody has the file open apart from us.
+ */
+#include "writers.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/kcmp.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/inotify.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+#include "base/cleanup.h"
+#include "base/file.h"
+
+#define HOLDERS_MAX 64
+
+struct holder {
+	pid_t pid;
+	uint64_t start, writes;
+};
+
+struct holders {
+	struct holder v[HOLDERS_MAX]; /* who may write */
+	size_t n;
+	bool unclear; /* what one of them does cannot be seen */
+	bool opened_again; /* somebody has it by another open(2) than ours, if only to read */
+};
+
+struct writers {
+	int fd, closes;
+	struct stat file;
+	struct holders before;
+};
+
+static bool is_same_file(const struct writers *w, int dir, const char *name)
+{
+	struct statx st;
+
+	/* It may be any file of any process, so no file server is asked. */
+	return statx(dir, name, AT_STATX_DONT_SYNC, STATX_INO, &st) == 0 && st.stx_ino == w->file.st_ino &&
+	       makedev(st.stx_dev_major, st.stx_dev_minor) == w->file.st_dev;
+}
+
+/* A guest's writes are not counted at home. */
+static void add_holder(struct holders *all, pid_t pid)
+{
+	struct proc_stat st;
+	struct proc_io io;
+	char tracer[16];
+
+	if (all->n == HOLDERS_MAX || proc_read_stat(pid, &st) < 0 || proc_read_io(pid, &io) < 0 ||
+	    proc_read_status(pid, "TracerPid", tracer, sizeof(tracer)) < 0 || strtol(tracer, NULL, 10))
+		all->unclear = true;
+	else
+		all->v[all->n++] = (struct holder){.pid = pid, .start = st.start_time, .writes = io.writes};
+}
+
+static void look_at_process(const struct writers *w, pid_t pid, struct holders *all)
+{
+	const struct dirent *e;
+	bool writes = false;
+	char path[40];
+	DIR *fds;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
+	fds = opendir(path);
+	if (!fds)
+		return;
+	while ((e = readdir(fds))) {
+		int fd = (int)strtol(e->d_name, NULL, 10);
+
+		if (e->d_name[0] == '.' || !is_same_file(w, dirfd(fds), e->d_name))
+			continue;
+		writes |= !proc_fd_is_read_only(pid, fd);
+		all->opened_again |= syscall(SYS_kcmp, getpid(), pid, KCMP_FILE, w->fd, fd) > 0;
+	}
+	(void)closedir(fds);
+	if (writes && pid != getpid())
+		add_holder(all, pid);
+}
+
+static void find_holders(const struct writers *w, struct holders *ret)
+{
+	DIR *all = opendir("/proc");
+	const struct dirent *e;
+
+	*ret = (struct holders){.unclear = !all};
+	if (!all)
+		return;
+	while ((e = readdir(all))) {
+		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
+
+		if (pid > 0)
+			look_at_process(w, pid, ret);
+	}
+	(void)closedir(all);
+}
+
+struct writers *writers_watch(int fd)
+{
+	struct writers *w = calloc(1, sizeof(*w));
+	char path[40];
+
+	if (!w)
+		return NULL;
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	w->fd = fd;
+	w->closes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	if (w->closes < 0 || inotify_add_watch(w->closes, path, IN_CLOSE_WRITE | IN_ONESHOT) < 0 ||
+	    fstat(fd, &w->file) < 0) {
+		writers_free(w);
+		return NULL;
+	}
+	find_holders(w, &w->before);
+	return w;
+}
+
+void writers_free(struct writers *w)
+{
+	if (w && w->closes >= 0)
+		(void)close(w->closes);
+	free(w);
+}
+
+static bool has_written(const struct holder *h)
+{
+	struct proc_stat st;
+	struct proc_io io;
+
+	return proc_read_stat(h->pid, &st) < 0 || st.start_time != h->start || proc_read_io(h->pid, &io) < 0 ||
+	       io.writes != h->writes;
+}
+
+static bool is_among(const struct holders *all, pid_t pid)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if (all->v[i].pid == pid)
+			return true;
+	return false;
+}
+
+/* Two open files make sense only for writers that append. NFS refuses leases for reasons of its own. */
+static bool has_hidden_appender(int fd)
+{
+	sighandler_t before;
+	off_t at = lseek(fd, 0, SEEK_CUR);
+	struct stat st;
+	bool refused;
+
+	if (!(fcntl(fd, F_GETFL) & O_APPEND))
+		return false;
+	if (fstat(fd, &st) < 0 || st.st_size != at) /* the last bytes are not ours */
+		return true;
+	before = signal(SIGIO, SIG_IGN);
+	refused = fcntl(fd, F_SETLEASE, F_WRLCK) < 0 && errno == EAGAIN;
+	(void)fcntl(fd, F_SETLEASE, F_UNLCK);
+	(void)signal(SIGIO, before);
+	return refused;
+}
+
+bool writers_any(struct writers *w)
+{
+	char event[sizeof(struct inotify_event) * 4];
+	struct holders now;
+
+	if (!w)
+		return true;
+	find_holders(w, &now);
+	if (w->before.unclear || now.unclear)
+		return true;
+	for (size_t i = 0; i < w->before.n; i++)
+		if (has_written(&w->before.v[i]))
+			return true;
+	for (size_t i = 0; i < now.n; i++)
+		if (now.v[i].writes && !is_among(&w->before, now.v[i].pid))
+			return true;
+	return (!now.opened_again && has_hidden_appender(w->fd)) || read(w->closes, event, sizeof(event)) > 0;
+}
