@@ -647,6 +647,10 @@ void lives_shepherd_gone(const struct helper *h)
 	const struct tracked *t = tracked_find(n, pid);
 	struct life *l = find_life(n, pid);
 
+	if (h->fate == HELPER_END_HOME) { /* it may have ended there already */
+		note_awaited(n, pid);
+		note_awaited(n, t ? t->family : 0);
+	}
 	if (h->fate || !n->lives || (t && t->shepherd != h))
 		return;
 	if (!l && t && (t->host[0] || t->move) && (l = life_begin(t, "")) && t->host[0])

@@ -25,13 +25,15 @@ static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *
 		log_debug("nobody can tell a user what he should know: %s", e->text);
 }
 
-static void add_line(struct tracked *t, const char *fmt, va_list ap) _printf_(2, 0);
-static void add_line(struct tracked *t, const char *fmt, va_list ap)
+void say_line(struct tracked *t, const char *fmt, ...)
 {
 	char text[ERR_TEXT_MAX], *all;
 	bool asked = t->say;
+	va_list ap;
 
+	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
 	for (char *end = text; (end = strchr(end, '\n'));)
 		*end = '?';
 	if ((asked && strlen(t->say) > WAITING_MAX) || asprintf(&all, "%s%s\n", asked ? t->say : "", text) < 0)
@@ -42,15 +44,6 @@ static void add_line(struct tracked *t, const char *fmt, va_list ap)
 		say_now(t);
 	else if (!asked || clock_mono_ns() > t->say_asked_ns + ASK_AGAIN_NS)
 		say_ask(t);
-}
-
-void say_line(struct tracked *t, const char *fmt, ...)
-{
-	va_list ap;
-
-	va_start(ap, fmt);
-	add_line(t, fmt, ap);
-	va_end(ap);
 }
 
 struct say_address say_address_of(pid_t pid)
@@ -77,21 +70,40 @@ static bool has_terminal(pid_t pid)
 	return pid > 0 && proc_read_stat(pid, &st) == 0 && st.tty_nr;
 }
 
-void say_near(struct node *n, struct say_address to, const char *fmt, ...)
+struct letter {
+	struct node *node;
+	struct say_address to;
+	char text[ERR_TEXT_MAX];
+};
+
+static void deliver_letter(void *arg)
 {
+	_cleanup_free_ struct letter *l = arg;
 	/* A script often ends with its child, whereas a session's leader lasts as long as the terminal. */
-	const pid_t near[] = {to.pid, has_terminal(to.session) ? to.session : 0, to.parent};
+	const pid_t near[] = {l->to.pid, has_terminal(l->to.session) ? l->to.session : 0, l->to.parent};
 	struct tracked *t = NULL;
-	va_list ap;
 
 	for (size_t i = 0; !t && i < ARRAY_SIZE(near); i++)
-		if (can_pass_on(near[i], to.session))
-			t = tracked_get(n, near[i], NULL);
-	if (!t)
+		if (can_pass_on(near[i], l->to.session))
+			t = tracked_get(l->node, near[i], NULL);
+	if (t)
+		say_line(t, "%s", l->text);
+}
+
+/* The loop delivers it, as to look a process up may end the record of another. */
+void say_near(struct node *n, struct say_address to, const char *fmt, ...)
+{
+	struct letter *l = malloc(sizeof(*l));
+	va_list ap;
+
+	if (!l)
 		return;
+	*l = (struct letter){.node = n, .to = to};
 	va_start(ap, fmt);
-	add_line(t, fmt, ap);
+	(void)vsnprintf(l->text, sizeof(l->text), fmt, ap);
 	va_end(ap);
+	if (!loop_add_timer(n->loop, clock_mono_ns(), deliver_letter, l))
+		free(l);
 }
 
 void say_ask(struct tracked *t)
