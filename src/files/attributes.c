@@ -39,16 +39,14 @@ void tree_stat(const struct inode *i, const struct wire_file_entry *e, struct st
 			     .st_ctim = timespec_of(e->ctime_ns)};
 }
 
-void tree_changed_name(struct tree *t, const struct inode *parent, const char *name)
+void tree_changed_name(struct tree *t)
 {
 	t->named_ns = clock_mono_ns();
-	told_drop(t->told, parent, name);
-	told_drop(t->told, parent->parent, parent->name);
 }
 
 void tree_changed(struct tree *t, const struct inode *i)
 {
-	told_drop(t->told, i->parent, i->name);
+	told_drop(t->told, i);
 }
 
 void tree_doubt(struct tree *t, const struct inode *i)
@@ -63,19 +61,36 @@ void tree_is_now(struct tree *t, struct inode *i, const struct wire_file_entry *
 {
 	if (i->lent_anew || (i->lent_ctime_ns && (i->lent_size != e->size || i->lent_ctime_ns != e->ctime_ns))) {
 		tree_doubt(t, i);
-		(void)tree_lend(i, e);
+		tree_lend(i, e);
 	}
 	i->lent_anew = false;
 }
 
-/* So many seconds the kernel may believe these attributes: one cp asks five times. Not those of a directory, which
- * every user could see then, as its name is kept. */
-double tree_lend(struct inode *i, const struct wire_file_entry *e)
+void tree_lend(struct inode *i, const struct wire_file_entry *e)
 {
 	i->lent_anew |= i->lent_ctime_ns && i->lent_size != e->size;
 	i->lent_size = e->size;
 	i->lent_ctime_ns = e->ctime_ns;
-	return S_ISREG(e->mode) ? (double)TOLD_NS / NSEC_PER_SEC : 0;
+}
+
+/* It is open, and nobody can write to it before we have heard of that. */
+static bool is_leased(const struct inode *i)
+{
+	const struct file *f = i->files;
+
+	while (f && f->kept)
+		f = f->next;
+	return i->files && !f;
+}
+
+/* Only under a lease may the kernel keep them: it wants the size for each read() that reaches the end. */
+static void give_attributes(fuse_req_t req, struct inode *i, const struct wire_file_entry *e)
+{
+	struct stat st;
+
+	tree_stat(i, e, &st);
+	tree_lend(i, e);
+	(void)fuse_reply_attr(req, &st, is_leased(i) ? (double)TOLD_NS / NSEC_PER_SEC : 0);
 }
 
 void tree_apply_umask(fuse_req_t req, struct wire_files_ask *m)
@@ -98,7 +113,6 @@ static void ask_about(fuse_req_t req, fuse_ino_t ino, struct file *f, struct wir
 	if (f) /* its number means it only on the link by which it was opened */
 		c->remote = f->remote;
 	error = call_names(c, f, path, m);
-	c->by_open_file = m->file;
 	m->owner = m->what == FILES_CHANGE ? inode_identity(c->inode) : 0;
 	if (error)
 		call_fail(c, error);
@@ -150,26 +164,22 @@ static void read_link(fuse_req_t req, fuse_ino_t ino)
 		root_read_link(req, ino);
 }
 
-void tree_reply_attributes(void *arg, const struct wire_files_answer *a)
+static void tree_reply_attributes(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
 	struct wire_file_entry e;
-	struct stat st;
 
+	tree_changed(c->tree, c->inode);
 	if (!tree_entry(a, &e)) {
-		tree_changed(c->tree, c->inode);
 		/* Of a name that was believed to be there: the kernel is to look for it. */
 		call_fail(c, a->error == -ENOENT ? ESTALE : a->error ? a->error : EIO);
 		return;
 	}
-	if (!c->by_open_file) /* that may have lost its name */
-		told_keep(c->tree->told, c->remote, c->inode->parent, c->inode->name, &e, TOLD_NS);
 	if (!inode_is(c->inode, &e) && !c->inode->top) {
 		call_fail(c, ESTALE); /* the name leads to another file now */
 		return;
 	}
-	tree_stat(c->inode, &e, &st);
-	(void)fuse_reply_attr(c->req, &st, tree_lend(c->inode, &e));
+	give_attributes(c->req, c->inode, &e);
 	call_free(c);
 }
 
@@ -177,9 +187,8 @@ void tree_reply_attributes(void *arg, const struct wire_files_answer *a)
 static bool told_about(fuse_req_t req, const struct inode *i, struct wire_file_entry *ret)
 {
 	struct tree *t = fuse_req_userdata(req);
-	const struct remote *r = i->parent ? remote_get(&t->remotes, i->node, fuse_req_ctx(req)->uid) : NULL;
 
-	return r && told_find(t->told, r, i->parent, i->name, ret) && inode_is(i, ret);
+	return told_take(t->told, fuse_req_ctx(req)->pid, i, t->named_ns, ret) && (!i->files || is_leased(i));
 }
 
 static void get_attributes(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
@@ -188,15 +197,13 @@ static void get_attributes(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info
 	struct inode *i = tree_inode(ino);
 	struct file *f = fi ? (struct file *)(uintptr_t)fi->fh : NULL; // NOLINT(performance-no-int-to-ptr)
 	struct wire_file_entry e;
-	struct stat st;
 
 	if (!i || i->top) {
 		root_attributes(req, ino);
 		return;
 	}
 	if (told_about(req, i, &e)) {
-		tree_stat(i, &e, &st);
-		(void)fuse_reply_attr(req, &st, tree_lend(i, &e));
+		give_attributes(req, i, &e);
 		return;
 	}
 	ask_about(req, ino, f, &m, tree_reply_attributes);
@@ -337,11 +344,6 @@ static void remove_xattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 {
 	struct wire_files_ask m = {.what = FILES_UNSET, .other = wire_str(name)};
 
-	if (ino == FUSE_ROOT_ID && !strcmp(name, FILES_TOLD_XATTR)) {
-		remotes_doubt(&((struct tree *)fuse_req_userdata(req))->remotes, fuse_req_ctx(req)->uid);
-		(void)fuse_reply_err(req, 0);
-		return;
-	}
 	if (tree_inode(ino))
 		tree_changed(fuse_req_userdata(req), tree_inode(ino));
 	ask_by_path(req, ino, &m, call_done);

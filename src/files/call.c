@@ -29,9 +29,6 @@ void call_free(struct call *c)
 
 void call_fail(struct call *c, int error)
 {
-	/* The kernel goes along the path once more, and is to hear nothing old on the way. */
-	for (const struct inode *i = c->parent ? c->parent : c->inode; abs(error) == ESTALE && i; i = i->parent)
-		tree_changed(c->tree, i);
 	(void)fuse_reply_err(c->req, error < 0 ? -error : error);
 	call_free(c);
 }

@@ -17,6 +17,7 @@
 #include "../base/clock.h"
 #include "../wire/ticket.h"
 #include "files.h"
+#include "reopen.h"
 #include "tree.h"
 #include "wal.h"
 
@@ -32,7 +33,7 @@ bool file_has_lost_lease(const struct file *f)
 
 /* ---- opening and closing ---------------------------------------------------------------------------------------- */
 
-static struct file *file_new(struct remote *r)
+struct file *file_new(struct remote *r)
 {
 	struct file *f = calloc(1, sizeof(*f));
 
@@ -163,7 +164,8 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 
 	file_opened(f, i);
 	tree_is_now(c->tree, i, e);
-	told_keep(c->tree->told, c->remote, i->parent, i->name, e, TOLD_NS);
+	told_keep(c->tree->told, fuse_req_ctx(c->req)->pid, i, e);
+	reopen_end(c->req);
 	f->kept = f->cached = a->kept & FILES_KEPT;
 	f->is_short = a->kept & FILES_SHORT;
 	f->tickets = a->kept & FILES_TICKETS;
@@ -200,6 +202,8 @@ static void opened(void *arg, const struct wire_files_answer *a)
 		file_close(t, f);
 		tree_changed(t, c->inode);
 		c->inode->refused = error == ESTALE ? fuse_req_ctx(c->req)->pid : 0;
+		if (error == ESTALE)
+			reopen_expect(c->req);
 		call_fail(c, error);
 		return;
 	}
@@ -262,8 +266,13 @@ static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		return;
 	readers_note_open(c->tree, fuse_req_ctx(req)->pid, c->inode->node);
 	error = inode_path(c->inode, NULL, path);
-	if ((!error || error == ESTALE) && (m.to = open_without_name(c, !error)))
+	m.to = reopen_held(c);
+	if (!m.to && (!error || error == ESTALE))
+		m.to = open_without_name(c, !error);
+	if (m.to)
 		error = 0;
+	if (error == ESTALE)
+		reopen_expect(req);
 	m.path = wire_str(m.to ? "" : path);
 	m.owner = m.to || error ? 0 : inode_identity_as_parent(c->inode->parent);
 	m.size = !m.to && fi->flags & O_TRUNC ? inode_identity(c->inode) : 0; /* opened() would be too late */
@@ -287,7 +296,7 @@ static void created(void *arg, const struct wire_files_answer *a)
 	set_up(c, a, i, &e);
 	p.ino = (uintptr_t)i;
 	tree_stat(i, &e, &p.attr);
-	p.attr_timeout = tree_lend(i, &e);
+	tree_lend(i, &e);
 	if (fuse_reply_create(c->req, &p, &c->fi) == -ENOENT) {
 		file_close(t, f);
 		inode_forget(&t->inodes, i, 1);
@@ -312,7 +321,7 @@ static void create_file(fuse_req_t req, fuse_ino_t parent, const char *name, mod
 	if (!error)
 		memcpy(c->name, name, strlen(name) + 1);
 	m.path = wire_str(path);
-	tree_changed_name(c->tree, c->parent, name);
+	tree_changed_name(c->tree);
 	ask_open(c, &m, error, created);
 }
 
@@ -373,6 +382,7 @@ void data_wanted(void *arg, void *file, bool asked)
 	if (f->kept) {
 		f->kept = false;
 		f->inode->kept = false;
+		tree_changed(t, f->inode);
 		buf_release(&f->content);
 		notice_content(t->notices, (uintptr_t)f->inode, 0, 0);
 	}
@@ -602,7 +612,7 @@ static void flush_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
 		call_ask(c, &m, settled);
 }
 
-static void sync_file(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_info *fi)
+void data_sync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_info *fi)
 {
 	struct wire_files_ask m = {.what = FILES_SYNC, .file = file_of(fi)->number, .flags = data_only ? 1 : 0};
 	struct call *c = file_call(req, fi);
@@ -678,8 +688,7 @@ void data_ops(struct fuse_lowlevel_ops *ops)
 	ops->write = write_file;
 	ops->flush = flush_file;
 	ops->release = data_release;
-	ops->fsync = sync_file;
-	ops->fsyncdir = sync_file;
+	ops->fsync = data_sync;
 	ops->fallocate = allocate;
 	ops->lseek = seek;
 	ops->copy_file_range = copy;

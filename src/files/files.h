@@ -65,7 +65,7 @@ enum files_place { FILES_AS_OPENED, FILES_IN_PLACE, FILES_AT_END }; /* fcntl(2) 
 #define FILES_CLAIMED 16 /* an index of wal.h that only this link uses: it may be mapped */
 #define FILES_BARRED 32 /* one that others use: it must not be locked */
 
-/* Who removes this attribute of the tree's root hears nothing afterwards that was told before: told.h. */
+/* A godwit-files of version 0.1.1 keeps what it was told of names, until this attribute of its root is removed. */
 #define FILES_TOLD_XATTR "user.godwit.told"
 
 #define FILES_ROOM (256U << 20) /* below that it is; 64 times what may be on the way */

@@ -38,7 +38,7 @@ struct inode {
 	uint64_t version, cached_version; /* count changes of those times; of which the kernel's pages are */
 	uint64_t kept_size;
 	int64_t kept_mtime_ns, kept_ctime_ns;
-	uint64_t lent_size; /* as the kernel was told last, which believes it for a moment */
+	uint64_t lent_size; /* as the kernel was told last */
 	int64_t lent_ctime_ns;
 	bool lent_anew; /* with another size, which the kernel takes only when who has asked runs again */
 	pid_t refused; /* the thread that has last got ESTALE from opening it */

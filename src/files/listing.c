@@ -1,20 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Open directories of other nodes. Their entries come in batches, with the attributes of each: told.h. */
+/* Open directories of other nodes. Their entries come in batches. */
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include "files.h"
 #include "tree.h"
 
-static int take_list(struct tree *t, struct file *f, const struct inode *dir, const struct wire_files_answer *a)
+static int take_list(struct file *f, const struct wire_files_answer *a)
 {
-	struct wire_list list = a->entries;
-	struct wire_file_entry e;
-	char name[NAME_MAX + 1];
-
-	while (wire_file_entry_next(&list, &e))
-		if (e.links && wire_str_copy(name, sizeof(name), e.name) == 0)
-			told_keep(t->told, f->remote, dir, name, &e, TOLD_LIST_NS);
 	buf_clear(&f->content);
 	if (buf_append(&f->content, a->entries.data, a->entries.len) < 0)
 		return ENOMEM;
@@ -31,11 +24,10 @@ static void dir_opened(void *arg, const struct wire_files_answer *a)
 	struct call *c = arg;
 	struct tree *t = c->tree;
 	struct file *f = c->file;
-	int error = a->error ? a->error : take_list(t, f, c->inode, a);
+	int error = a->error ? a->error : take_list(f, a);
 
 	if (error) {
 		file_close(t, f);
-		tree_changed(t, c->inode);
 		call_fail(c, stale_if_gone(error));
 		return;
 	}
@@ -91,7 +83,7 @@ static void give_entries(struct call *c)
 static void listed(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
-	int error = a->error ? a->error : take_list(c->tree, c->file, c->inode, a);
+	int error = a->error ? a->error : take_list(c->file, a);
 
 	if (error)
 		call_fail(c, error);

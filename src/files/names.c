@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "files.h"
+#include "reopen.h"
 #include "tree.h"
 
 /* For a request about a name in a directory. */
@@ -42,7 +43,8 @@ static void give_entry(struct call *c, const struct wire_file_entry *e)
 		return;
 	}
 	tree_stat(i, e, &p.attr);
-	p.attr_timeout = tree_lend(i, e);
+	tree_lend(i, e);
+	told_keep(c->tree->told, fuse_req_ctx(c->req)->pid, i, e);
 	i->looked_ns = clock_mono_ns();
 	if (fuse_reply_entry(c->req, &p) == -ENOENT)
 		inode_forget(&c->tree->inodes, i, 1); /* who asked was interrupted */
@@ -58,14 +60,22 @@ static void reply_entry(void *arg, const struct wire_files_answer *a)
 		call_fail(c, a->error ? a->error : EIO);
 		return;
 	}
-	told_keep(c->tree->told, c->remote, c->parent, c->name, &e, TOLD_NS);
 	give_entry(c, &e);
+}
+
+static void looked_up(void *arg, const struct wire_files_answer *a)
+{
+	struct wire_file_entry e;
+
+	if (tree_entry(a, &e))
+		reopen_hold(arg, &e, give_entry);
+	else
+		call_fail(arg, a->error ? a->error : EIO);
 }
 
 static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct wire_files_ask m = {.what = FILES_LOOK};
-	struct wire_file_entry e;
 	char path[PATH_MAX + 1];
 	struct call *c;
 
@@ -77,11 +87,7 @@ static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	if (!c)
 		return;
 	m.path = wire_str(path);
-	/* The kernel would follow an old link to an old file, and open that. */
-	if (told_find(c->tree->told, c->remote, c->parent, name, &e) && !S_ISLNK(e.mode))
-		give_entry(c, &e);
-	else
-		ask_in_directory(c, &m, reply_entry);
+	ask_in_directory(c, &m, looked_up);
 }
 
 static void forget(fuse_req_t req, fuse_ino_t ino, uint64_t lookups)
@@ -112,7 +118,7 @@ static void make(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mod
 	m.path = wire_str(path);
 	if (!c)
 		return;
-	tree_changed_name(c->tree, c->parent, name);
+	tree_changed_name(c->tree);
 	tree_apply_umask(req, &m);
 	ask_in_directory(c, &m, reply_entry);
 }
@@ -150,7 +156,7 @@ static void remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, int
 	m.path = wire_str(path);
 	if (!c)
 		return;
-	tree_changed_name(c->tree, c->parent, name);
+	tree_changed_name(c->tree);
 	ask_in_directory(c, &m, removed);
 }
 
@@ -196,8 +202,7 @@ static void rename_name(fuse_req_t req, fuse_ino_t parent, const char *name, fus
 	c->inode = to;
 	c->flags = flags;
 	(void)snprintf(c->new_name, sizeof(c->new_name), "%s", new_name);
-	tree_changed_name(c->tree, c->parent, name);
-	tree_changed_name(c->tree, to, new_name);
+	tree_changed_name(c->tree);
 	m.path = wire_str(path);
 	m.other = wire_str(other);
 	m.size = inode_identity_as_parent(to);
@@ -221,7 +226,7 @@ static void link_name(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, con
 	}
 	m.path = wire_str(path);
 	m.other = wire_str(other);
-	tree_changed_name(c->tree, c->parent, new_name);
+	tree_changed_name(c->tree);
 	tree_doubt(c->tree, i);
 	m.owner = inode_identity(i);
 	m.size = inode_identity_as_parent(c->parent);

@@ -1,79 +1,52 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* See told.h. A name has one place in a table of fixed size; what stood there before is forgotten. */
+/* See told.h. An inode has one place in a table of fixed size; what stood there before is forgotten. */
 #include "told.h"
 
 #include <stdlib.h>
-#include <string.h>
-#include "files.h"
+#include <sys/stat.h>
 #include "wal.h"
 
-#define PLACES 8192
-#define NAME 48 /* longer names are asked for each time */
+#define PLACES 256
 
 struct told {
-	struct {
-		uint64_t parent; /* its serial number */
-		const struct remote *remote;
-		uint64_t asked_ns, until_ns, dropped_ns;
-		char name[NAME];
+	struct told_place {
+		uint64_t serial, kept_ns;
+		pid_t thread; /* 0: the place is free */
 		struct wire_file_entry e;
 	} places[PLACES];
 };
-
-static size_t place(const struct inode *parent, const char *name)
-{
-	uint64_t h = files_hash(parent->serial, name);
-
-	return (h ^ h >> 32) % PLACES;
-}
 
 struct told *told_new(void)
 {
 	return calloc(1, sizeof(struct told));
 }
 
-void told_keep(struct told *t, const struct remote *r, const struct inode *parent, const char *name,
-	       const struct wire_file_entry *e, uint64_t ns)
+void told_keep(struct told *t, pid_t thread, const struct inode *i, const struct wire_file_entry *e)
 {
-	size_t i, n = name ? strlen(name) + 1 : 0;
+	struct told_place *p = &t->places[i->serial % PLACES];
 
-	/* With an old size the kernel would cut off what is mapped. */
-	if (!parent || !n || n > NAME || wal_is_index_name(name))
+	/* With an old size the kernel would cut off what is mapped of an index. */
+	if (S_ISDIR(e->mode) || wal_is_index_name(i->name))
 		return;
-	i = place(parent, name);
-	if (t->places[i].dropped_ns > r->asked_ns) /* a change has overtaken the answer */
-		return;
-	t->places[i].parent = parent->serial;
-	t->places[i].remote = r;
-	t->places[i].asked_ns = r->asked_ns;
-	t->places[i].until_ns = clock_mono_ns() + ns;
-	memcpy(t->places[i].name, name, n);
-	t->places[i].e = *e;
-	t->places[i].e.name = (struct wire_bytes){0};
+	*p = (struct told_place){.serial = i->serial, .kept_ns = clock_mono_ns(), .thread = thread, .e = *e};
+	p->e.name = (struct wire_bytes){0};
 }
 
-bool told_find(const struct told *t, const struct remote *r, const struct inode *parent, const char *name,
-	       struct wire_file_entry *ret)
+bool told_take(struct told *t, pid_t thread, const struct inode *i, uint64_t since_ns, struct wire_file_entry *ret)
 {
-	size_t i;
+	struct told_place *p = &t->places[i->serial % PLACES];
 
-	if (!parent || !name)
+	if (!thread || p->thread != thread || p->serial != i->serial)
 		return false;
-	i = place(parent, name);
-	if (t->places[i].parent != parent->serial || t->places[i].remote != r || strcmp(t->places[i].name, name) != 0 ||
-	    clock_mono_ns() > t->places[i].until_ns || t->places[i].asked_ns < r->doubted_ns)
-		return false;
-	*ret = t->places[i].e;
-	return true;
+	p->thread = 0;
+	*ret = p->e;
+	return p->kept_ns > since_ns && clock_mono_ns() < p->kept_ns + TOLD_NS;
 }
 
-void told_drop(struct told *t, const struct inode *parent, const char *name)
+void told_drop(struct told *t, const struct inode *i)
 {
-	size_t i;
+	struct told_place *p = &t->places[i->serial % PLACES];
 
-	if (!parent || !name)
-		return;
-	i = place(parent, name);
-	t->places[i].until_ns = 0;
-	t->places[i].dropped_ns = clock_mono_ns();
+	if (p->serial == i->serial)
+		p->thread = 0;
 }

@@ -23,6 +23,14 @@ static void read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, str
 		listing_read(req, ino, size, off, fi);
 }
 
+static void sync_dir(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_info *fi)
+{
+	if (ino == FUSE_ROOT_ID)
+		(void)fuse_reply_err(req, 0);
+	else
+		data_sync(req, ino, data_only, fi);
+}
+
 static void release_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	if (ino == FUSE_ROOT_ID)
@@ -56,7 +64,7 @@ static void after_each(void *arg)
 int tree_open(struct tree *t, struct loop *loop, const char *run, const char *dir, struct err *e)
 {
 	struct fuse_lowlevel_ops ops = {
-	    .init = init, .opendir = open_dir, .readdir = read_dir, .releasedir = release_dir};
+	    .init = init, .opendir = open_dir, .readdir = read_dir, .fsyncdir = sync_dir, .releasedir = release_dir};
 	int r;
 
 	*t = (struct tree){.loop = loop,

@@ -31,6 +31,7 @@ struct tree {
 	struct notices *notices;
 	struct inodes inodes;
 	struct told *told;
+	struct reopen *reopens;
 	struct file *claimed; /* those with FILES_CLAIMED */
 	struct reader readers[READERS];
 	struct tree_node **nodes;
@@ -76,7 +77,6 @@ struct call {
 	size_t size;
 	uint64_t at;
 	unsigned flags;
-	bool by_open_file; /* the question has named no path */
 	struct loop_watch *again; /* a lock is tried again */
 	struct wire_files_ask lock;
 	char name[NAME_MAX + 1], new_name[NAME_MAX + 1];
@@ -108,21 +108,22 @@ void names_ops(struct fuse_lowlevel_ops *ops);
 void attributes_ops(struct fuse_lowlevel_ops *ops);
 bool tree_entry(const struct wire_files_answer *a, struct wire_file_entry *ret);
 void tree_stat(const struct inode *i, const struct wire_file_entry *e, struct stat *ret);
-double tree_lend(struct inode *i, const struct wire_file_entry *e); /* seconds for which the kernel may keep e */
+void tree_lend(struct inode *i, const struct wire_file_entry *e); /* the kernel is about to be told e */
 void tree_apply_umask(fuse_req_t req, struct wire_files_ask *m); /* to the mode of what m makes */
-void tree_reply_attributes(void *arg, const struct wire_files_answer *a);
 
-/* A request may have changed the file, or what the directory has. */
+/* A request may have changed the file. */
 void tree_changed(struct tree *t, const struct inode *i);
 void tree_doubt(struct tree *t, const struct inode *i); /* and the kernel cannot know that: it is to ask again */
 /* These are the file's attributes, and the kernel is to believe no older ones. */
 void tree_is_now(struct tree *t, struct inode *i, const struct wire_file_entry *e);
-void tree_changed_name(struct tree *t, const struct inode *parent, const char *name);
+void tree_changed_name(struct tree *t);
 
 /* data.c: what is done with open files */
 void data_ops(struct fuse_lowlevel_ops *ops);
 void data_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
+void data_sync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_info *fi);
 void data_wanted(void *arg, void *file, bool asked); /* for struct remotes */
+struct file *file_new(struct remote *r); /* NULL: out of memory */
 struct file *file_of(const struct fuse_file_info *fi);
 struct call *file_call(fuse_req_t req, const struct fuse_file_info *fi); /* NULL: answered */
 /* A call that opens a file, whose path is to be named still. NULL: answered. */
