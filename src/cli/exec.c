@@ -17,6 +17,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "base/clock.h"
+#include "base/env.h"
+#include "base/settle.h"
 #include "cli.h"
 #include "client.h"
 #include "exec.h"
@@ -328,6 +330,7 @@ enum exec_result exec_attempt(struct exec_session *s, struct err *e)
 {
 	enum exec_result r = EXEC_RETRY;
 
+	settle_closes(env_run_dir()); /* the command may lock or execute what was just closed here */
 	for (int i = 0; r == EXEC_RETRY && i < RETRIES; i++)
 		r = attempt(s, e);
 	if (r == EXEC_NOT_BEGUN && e->reason == CLI_REASON_DIRECTORY && is_own(s->dir)) {
@@ -474,8 +477,13 @@ int verb_exec(struct cli *cx)
 	if (cli_given(cx, "own-dir"))
 		r = bring_directory(&s, r, &e);
 	given_release(&s.given);
-	if (r == EXEC_NOT_BEGUN && runs_here_then(cx, &s))
+	if (r == EXEC_NOT_BEGUN && runs_here_then(cx, &s)) {
+		(void)fprintf(stderr, "godwit: %s; the command runs here%s\n", e.text,
+			      e.reason == CLI_REASON_DIRECTORY && !s.far
+				  ? " (--own-dir lets it use this directory over the network)"
+				  : "");
 		r = EXEC_HERE;
+	}
 	switch (r) {
 	case EXEC_HERE:
 		return run_here(cx, &s);

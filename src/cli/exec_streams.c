@@ -19,7 +19,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "base/clock.h"
+#include "base/env.h"
 #include "base/file.h"
+#include "base/settle.h"
 #include "cli.h"
 #include "client.h"
 #include "exec.h"
@@ -108,6 +110,8 @@ static void read_input(struct carrying *c)
 		return;
 	if (n < 0 && !(c->s->tty & 1))
 		c->unread = errno;
+	if (!(c->s->tty & 1)) /* this may tell the command that a file is closed */
+		settle_closes(env_run_dir());
 	if (n <= 0) {
 		c->in.open = false;
 		say_eof(c, 0);
@@ -479,6 +483,16 @@ static bool step(struct carrying *c, struct err *e)
 	return r > 0 || !hurry;
 }
 
+/* A network file system may tell only at a close that writes have failed. */
+static void flush_output(struct carrying *c)
+{
+	struct stat st;
+	int copy = c->begun && fstat(1, &st) == 0 && S_ISREG(st.st_mode) ? fcntl(1, F_DUPFD_CLOEXEC, 3) : -1;
+
+	if (copy >= 0 && close(copy) < 0 && errno != EINTR && !c->out[1].error)
+		c->out[1].error = errno;
+}
+
 /* Whoever is at its other end is not to wait for us. */
 static void let_go(int fd)
 {
@@ -499,6 +513,7 @@ static void pass_on_end(struct carrying *c)
 	if (!c->begun || !is_drained(&c->out[1]) || c->out[1].closed || c->s->tty || !c->s->owns_output)
 		return;
 	c->out[1].closed = true;
+	flush_output(c);
 	let_go(1);
 }
 
@@ -568,6 +583,7 @@ enum exec_result exec_carry(struct exec_session *s, struct err *e)
 	exec_terminal_restore(&c);
 	if (c.unread && c.result == EXEC_DONE && c.used >= c.in.sent)
 		tell_unread(&c);
+	flush_output(&c);
 	if (c.out[1].error)
 		exec_tell_unwritten(s, c.out[1].error);
 	if (c.result == EXEC_DONE && WIFSIGNALED(s->status))

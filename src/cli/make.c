@@ -17,8 +17,11 @@
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
+#include <sysexits.h>
 #include <unistd.h>
+#include "base/env.h"
 #include "base/file.h"
+#include "base/settle.h"
 #include "base/loop.h"
 #include "cli.h"
 #include "client.h"
@@ -196,6 +199,18 @@ static void finish(struct build *b)
 		(void)fprintf(stderr, "godwit make: the report %s cannot be written: %s\n", page, strerror(-r));
 }
 
+/* No process of ours waits for a recipe that runs here, so it is the build that fails if one has lost writes. */
+static int settle(int status, uint64_t begun_ns)
+{
+	struct err e = {0};
+
+	settle_closes(env_run_dir());
+	if (settle_find_loss(env_run_dir(), getpid(), SETTLE_BELOW, begun_ns, &e) == 0)
+		return status;
+	(void)fprintf(stderr, "godwit make: %s\n", e.text);
+	return status ? status : W_EXITCODE(EX_IOERR, 0);
+}
+
 static int prepare(struct build *b, const char *tool, char ***ret_argv, char *name, size_t cap, struct err *e)
 {
 	char library[512];
@@ -279,6 +294,7 @@ int verb_make(struct cli *cx)
 	struct err e = {0}, here = {0};
 	char name[64];
 	int status = W_EXITCODE(CLI_SELF, 0);
+	uint64_t begun_ns = settle_now_ns();
 	pid_t pid = -1;
 
 	if (misplaced(cx)) {
@@ -304,5 +320,5 @@ int verb_make(struct cli *cx)
 		;
 	hear_the_rest(&b);
 	finish(&b);
-	return cli_end_as(status);
+	return cli_end_as(settle(status, begun_ns));
 }

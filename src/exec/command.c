@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -149,6 +150,18 @@ static void tell_stopped(struct command *c, int signo)
 	(void)!wire_exec_stopped_encode(&m, link_out(c->executor->link));
 }
 
+/* As a line of its standard error, if the caller has room for that. The exit code tells in any case. */
+static void tell_loss(struct command *c, const char *sentence)
+{
+	char line[ERR_TEXT_MAX + 16];
+	struct wire_exec_data m = {.id = c->id, .fd = 2, .data = {(const uint8_t *)line, 0}};
+
+	m.data.len = (size_t)snprintf(line, sizeof(line), "godwit: %s%s\n", sentence, c->master >= 0 ? "\r" : "");
+	streams_drain(c);
+	if (c->out[1].credit >= m.data.len && wire_exec_data_encode(&m, link_out(c->executor->link)) == 0)
+		c->out[1].credit -= (uint32_t)m.data.len;
+}
+
 int command_signal(struct executor *x, const struct wire_exec_signal *m)
 {
 	struct command *c = command_find(x, m->id);
@@ -228,6 +241,8 @@ static void on_note(struct command *c, const struct keeper_note *n)
 		c->alone = n->alone;
 		c->placed = n->placed;
 		c->place = n->place;
+		if (n->err.code)
+			tell_loss(c, n->err.text);
 		streams_until_quiet(c);
 		if (command_finish(c))
 			return;
@@ -379,6 +394,7 @@ static void begin(struct executor *x, const struct wire_exec_start *m, struct ke
 	int r;
 
 	(void)snprintf(s->caller, sizeof(s->caller), "%s", x->caller);
+	(void)snprintf(s->run, sizeof(s->run), "%s", x->run);
 	if (x->n_commands >= 2 * EXEC_COMMANDS_MAX || fault_point(FAULT_EXECUTOR_START) < 0) {
 		(void)err_reason(&e, REASON_BUSY, -EBUSY, "it executes too much already");
 		say_error(x, m->id, EXEC_ERROR_NODE, &e);

@@ -19,6 +19,9 @@ struct outlet {
 	int fd; /* -1: there is none, or it has ended */
 	uint8_t number;
 	uint64_t credit; /* bytes that may be sent */
+	struct loop_watch *settling, *settle_deadline; /* it waits for closes in /mfs: base/settle.h */
+	int settle_fd; /* meanwhile */
+	uint64_t settled; /* bytes that were there before that wait */
 };
 
 struct inlet {

@@ -16,9 +16,11 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <sysexits.h>
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../base/settle.h"
 #include "../base/sock.h"
 #include "../wire/reasons.h"
 #include "../wire/wire.h"
@@ -37,6 +39,8 @@ struct life {
 	pid_t main; /* 0 once it has ended */
 	pid_t group;
 	bool relay, sync, tty, far; /* see keeper_start */
+	const char *run; /* the same */
+	uint64_t begun_ns; /* of settle_now_ns() */
 	pid_t syncing; /* the command has ended; what it has written is being brought to the server */
 	struct keeper_note ended; /* told then */
 	struct held {
@@ -388,6 +392,7 @@ static bool bring_to_server(struct life *k)
 			place_written();
 		if (k->far)
 			far_await_closes();
+		settle_closes(k->run);
 		_exit(0);
 	}
 	return k->syncing > 0;
@@ -415,10 +420,12 @@ static void look(struct life *k)
 		k->main = 0;
 		k->ended = (struct keeper_note){.kind = NOTE_ENDED, .value = status, .usage = exec_usage_of(&used)};
 		forget_given(k);
-		ended = !(k->sync || k->far) || !bring_to_server(k);
+		ended = !(k->sync || k->far || settle_is_due(k->run)) || !bring_to_server(k);
 	}
 	if (!ended)
 		return;
+	if (settle_find_loss(k->run, getpid(), SETTLE_BELOW, k->begun_ns, &k->ended.err) < 0 && !k->ended.value)
+		k->ended.value = W_EXITCODE(EX_IOERR, 0);
 	/* Without a child there is no descendant, either. A terminal and mounts would be the next one's, too. */
 	k->ended.alone = pid < 0 && !k->tty && !k->far;
 	if (k->ended.alone) {
@@ -488,6 +495,8 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 	k->sync = s->sync;
 	k->tty = s->tty != NULL;
 	k->far = s->far != NULL;
+	k->run = s->run;
+	k->begun_ns = settle_now_ns();
 	k->ended.alone = false;
 	if (error == 0 && s->tty && (tty = open_tty(s->tty)) < 0)
 		error = -errno;

@@ -38,6 +38,7 @@ struct keeper_start {
 	bool sync; /* godwit make --sync: see EXEC_START */
 	const char *tty; /* NULL: none */
 	char caller[65]; /* the node of the other end */
+	char run[108]; /* directory of the daemon */
 };
 
 #define KEEPER_TTY (-2) /* in fd: the terminal */
@@ -61,7 +62,7 @@ struct keeper_note {
 	bool alone; /* ENDED: it has left nothing behind, and the keeper waits for another */
 	bool placed; /* ENDED: its standard input was a file, in which it has got so far */
 	uint64_t place; /* ENDED: from where it began */
-	struct err err;
+	struct err err; /* ERROR; ENDED: it has lost writes, if there is a code */
 };
 
 /* To the keeper. */

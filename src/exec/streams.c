@@ -15,14 +15,25 @@
 #include <termios.h>
 #include <unistd.h>
 #include "../base/clock.h"
+#include "../base/settle.h"
 #include "command.h"
 
 #define QUIET_NS (100 * NSEC_PER_MSEC) /* of a terminal that others still hold when its command has ended */
 #define PIPE_BYTES (256 * 1024)
 #define COUNT_PAUSE_MAX 7 /* 128 ms */
 
+static void end_settling(struct outlet *o)
+{
+	if (!o->settling)
+		return;
+	loop_remove(take_ptr(o->settling));
+	loop_remove(take_ptr(o->settle_deadline));
+	(void)close(o->settle_fd);
+}
+
 static void outlet_close(struct outlet *o)
 {
+	end_settling(o);
 	loop_remove(take_ptr(o->watch));
 	if (o->fd >= 0)
 		(void)close(take_fd(&o->fd));
@@ -71,7 +82,7 @@ static void outlet_event(void *arg, int fd, uint32_t events);
 static void outlet_watch(struct outlet *o)
 {
 	const struct executor *x = o->command->executor;
-	bool want = o->fd >= 0 && o->credit && !x->full;
+	bool want = o->fd >= 0 && o->credit && !x->full && !o->settling;
 
 	if (want && !o->watch)
 		o->watch = loop_add_fd(x->loop, o->fd, EPOLLIN, outlet_event, o);
@@ -128,12 +139,14 @@ static ssize_t outlet_forward(struct outlet *o)
 {
 	static uint8_t bytes[EXEC_CHUNK];
 	struct wire_exec_data m = {.id = o->command->id, .fd = o->number};
-	ssize_t n = read(o->fd, bytes, o->credit < sizeof(bytes) ? (size_t)o->credit : sizeof(bytes));
+	uint64_t most = o->settled && o->settled < o->credit ? o->settled : o->credit;
+	ssize_t n = read(o->fd, bytes, most < sizeof(bytes) ? (size_t)most : sizeof(bytes));
 
 	if (n <= 0)
 		return n;
 	m.data = (struct wire_bytes){bytes, (size_t)n};
 	o->credit -= (uint64_t)n;
+	o->settled -= o->settled ? (uint64_t)n : 0;
 	(void)!wire_exec_data_encode(&m, link_out(o->command->executor->link));
 	outlet_watch(o);
 	return n;
@@ -147,13 +160,51 @@ void streams_drain(struct command *c)
 	}
 }
 
+static void has_settled(void *arg, int fd, uint32_t events)
+{
+	end_settling(arg);
+	outlet_watch(arg);
+}
+
+static void settles_late(void *arg)
+{
+	struct outlet *o = arg;
+
+	o->settle_deadline = NULL;
+	has_settled(o, -1, 0);
+}
+
+/* What it has written may tell the reader that a file is closed. True: that has to be so first. */
+static bool awaits_closes(struct outlet *o)
+{
+	const struct executor *x = o->command->executor;
+	_cleanup_close_ int fd = -1;
+	int unread;
+
+	if (o->settled || o == o->command->terminal || !settle_is_due(x->run) || ioctl(o->fd, FIONREAD, &unread) < 0 ||
+	    unread <= 0)
+		return false;
+	fd = settle_begin(x->run);
+	o->settling = fd < 0 ? NULL : loop_add_fd(x->loop, fd, EPOLLIN, has_settled, o);
+	if (!o->settling)
+		return false;
+	o->settle_fd = take_fd(&fd);
+	o->settle_deadline = loop_add_timer(x->loop, clock_mono_ns() + SETTLE_NS, settles_late, o);
+	o->settled = (uint64_t)unread;
+	outlet_watch(o);
+	return true;
+}
+
 static void outlet_event(void *arg, int fd, uint32_t events)
 {
 	struct outlet *o = arg;
 	struct command *c = o->command;
 	struct executor *x = c->executor;
-	ssize_t n = outlet_forward(o);
+	ssize_t n;
 
+	if (awaits_closes(o))
+		return;
+	n = outlet_forward(o);
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
 	if (n > 0) {

@@ -7,7 +7,7 @@
  * may not be kept is opened with direct_io, so that each read() asks.
  *
  * A write() is answered when it is sent, unless room is short there: all that follows passes the same link behind it.
- * Should it fail after all, the next write(), fsync() or close() says so.
+ * Should it fail after all, the next write(), fsync() or close() says so, and with close() also loss.h.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -17,6 +17,7 @@
 #include "../base/clock.h"
 #include "../wire/ticket.h"
 #include "files.h"
+#include "loss.h"
 #include "reopen.h"
 #include "tree.h"
 #include "wal.h"
@@ -80,6 +81,7 @@ void file_close(struct tree *t, struct file *f)
 			(void)!remote_ask(f->remote, &m, NULL, NULL);
 		remote_number_free(f->remote, f->number);
 	}
+	closes_follow(t, f);
 	f->number = 0;
 	file_loose(f);
 }
@@ -172,6 +174,8 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 	f->barred = a->kept & FILES_BARRED;
 	/* SQLite shows others what it has written to its log without fsync(), so an error must not come later. */
 	f->syncs = c->fi.flags & (O_SYNC | O_DSYNC) || wal_is_log_name(i->name);
+	if ((c->fi.flags & O_ACCMODE) != O_RDONLY)
+		closes_expect(c->tree, f);
 	c->fi.fh = (uintptr_t)f;
 	c->fi.direct_io = !f->kept;
 	c->fi.keep_cache = f->kept && still_right(f, e, a->kept);
@@ -483,26 +487,32 @@ static bool may_be_short(const struct wire_files_answer *a)
 	return a->error || a->kept & FILES_SHORT;
 }
 
-static void note_error(struct file *f, const struct wire_files_answer *a, size_t size)
-{
-	if (!f->error)
-		f->error = a->error ? -a->error : a->value < size ? ENOSPC : 0;
-	f->is_short = may_be_short(a);
-}
-
 /* A write that has been answered already. */
 struct ahead {
 	struct file *file;
 	struct remote *remote;
 	size_t size;
+	pid_t thread;
 };
+
+static void note_error(const struct ahead *w, const struct wire_files_answer *a)
+{
+	struct file *f = w->file;
+
+	f->is_short = may_be_short(a);
+	if (f->error)
+		return;
+	f->error = a->error ? -a->error : a->value < w->size ? ENOSPC : 0;
+	f->writer = w->thread;
+	f->loss_told = false;
+}
 
 static void written_ahead(void *arg, const struct wire_files_answer *a)
 {
 	struct ahead *w = arg;
 
 	remote_written(w->remote, w->size);
-	note_error(w->file, a, w->size);
+	note_error(w, a);
 	w->file->writes--;
 	file_loose(w->file);
 	free(w);
@@ -565,7 +575,7 @@ static void write_file(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t
 			call_ask(c, &m, written);
 		return;
 	}
-	*w = (struct ahead){.file = f, .remote = f->remote, .size = size};
+	*w = (struct ahead){.file = f, .remote = f->remote, .size = size, .thread = fuse_req_ctx(req)->pid};
 	error = remote_ask(f->remote, &m, written_ahead, w);
 	if (error) {
 		remote_written(f->remote, size);
@@ -583,7 +593,10 @@ static void settled(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
 
-	call_fail(c, c->file->error ? c->file->error : a->error);
+	if (c->file->error)
+		loss_tell(c);
+	else
+		call_fail(c, a->error);
 }
 
 /* The same for fsync(), which reports an error once. */
@@ -601,6 +614,7 @@ static void flush_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
 	struct file *f = file_of(fi);
 	struct wire_files_ask m = {.what = FILES_UNLOCK, .file = f->number, .owner = fi->lock_owner};
 	struct call *c;
+	int error;
 
 	note_use(f);
 	if (!f->writes && !f->error && !f->inode->locked) {
@@ -608,8 +622,9 @@ static void flush_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
 		return;
 	}
 	c = file_call(req, fi);
-	if (c)
-		call_ask(c, &m, settled);
+	error = c ? remote_ask(c->remote, &m, settled, c) : 0;
+	if (error)
+		settled(c, &(struct wire_files_answer){.error = -error});
 }
 
 void data_sync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_info *fi)

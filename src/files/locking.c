@@ -88,6 +88,7 @@ static void ask_lock(fuse_req_t req, const struct fuse_file_info *fi, struct wir
 		return;
 	}
 	c->inode->locked = true;
+	closes_expect(c->tree, c->file);
 	m.file = c->file->number;
 	m.owner = fi->lock_owner;
 	c->lock = m;

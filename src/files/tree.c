@@ -92,5 +92,6 @@ int tree_open(struct tree *t, struct loop *loop, const char *run, const char *di
 
 void tree_close(struct tree *t)
 {
+	closes_end(t);
 	mount_close(&t->mount);
 }

@@ -10,6 +10,7 @@
 
 #include "../base/err.h"
 #include "../base/loop.h"
+#include "closes.h"
 #include "inodes.h"
 #include "mount.h"
 #include "notice.h"
@@ -32,6 +33,7 @@ struct tree {
 	struct inodes inodes;
 	struct told *told;
 	struct reopen *reopens;
+	struct closes closes;
 	struct file *claimed; /* those with FILES_CLAIMED */
 	struct reader readers[READERS];
 	struct tree_node **nodes;
@@ -59,6 +61,9 @@ struct file {
 	bool syncs, is_short; /* a write is answered when it is done */
 	unsigned writes; /* that have been answered, and are not done yet */
 	int error; /* of a write that had been answered */
+	pid_t writer; /* the thread that has made it */
+	bool loss_told; /* of that error: loss.h */
+	bool awaited; /* its close: closes.h */
 	struct buf content; /* of a small file that is kept; of a directory: entries */
 	struct wire_list entries; /* those that were not given out yet */
 	uint64_t at; /* behind the last one that was */

@@ -1,6 +1,6 @@
 programs += {'godwit-shepherd' : {
   'sources' : files('actions.c', 'alone.c', 'buffers.c', 'calls.c', 'coarse.c', 'comehome.c', 'cpu_faults.c', 'deputy.c', 'devices.c', 'direct.c', 'direct_look.c', 'end.c',
-                    'exec.c', 'file_pages.c', 'file_reads.c', 'file_scans.c', 'file_systems.c', 'file_writes.c', 'files.c',
+                    'exec.c', 'far_writes.c', 'file_pages.c', 'file_reads.c', 'file_scans.c', 'file_systems.c', 'file_writes.c', 'files.c',
                     'follow.c', 'fork.c', 'freeze.c', 'freeze_guest.c',
                     'heartbeat.c', 'ignored_signals.c', 'jobctl.c', 'late_errors.c', 'leases.c', 'leave.c', 'limit.c', 'link.c',
                     'long_calls.c', 'look.c', 'mailbox.c', 'main.c', 'map.c', 'mappings.c', 'maxrss.c', 'names.c', 'next_host.c', 'nscd.c', 'orders.c', 'others.c', 'owed.c', 'owners.c',

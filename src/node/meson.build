@@ -6,7 +6,7 @@ node_lib = static_library('node', interface_c, files(
     'processes.c', 'users.c', 'helpers.c', 'history.c', 'habits.c', 'hook.c', 'job.c', 'job_limits.c', 'join.c', 'json.c', 'launcher.c', 'lives.c', 'locality.c', 'looks.c', 'lookup.c', 'members.c', 'methods.c', 'methods_cluster.c', 'methods_day.c', 'methods_exec.c',
     'methods_history.c', 'methods_membership.c', 'methods_move.c', 'methods_process.c', 'moves.c', 'move_count.c', 'move_offer.c', 'nodeset.c', 'offers.c', 'admission.c', 'peers.c', 'policy.c',
     'questions.c', 'reach.c', 'record.c', 'relink.c', 'roster.c', 'move_requests.c', 'growth.c', 'guest_memory.c', 'memcg_event.c', 'sample.c', 'say.c', 'settings.c', 'shared_pages.c', 'speed.c', 'state.c', 'there.c', 'token.c', 'trial.c', 'token_text.c', 'random.c',
-    'usage.c', 'words.c', 'metrics.c', 'metrics_http.c'),
+    'usage.c', 'words.c', 'writes_lost.c', 'metrics.c', 'metrics_http.c'),
   dependencies : node_deps, include_directories : src_inc)
 node_dep = declare_dependency(link_with : node_lib, dependencies : node_deps, include_directories : src_inc)
 programs += {'godwitd': {'sources': files('main.c'), 'deps': [node_dep]}}

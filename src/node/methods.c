@@ -32,6 +32,7 @@ const struct control_method node_methods[] = {
     {"org.godwit.Pin", method_pin, ACCESS_ALL, false},
     {"org.godwit.Treat", method_treat, ACCESS_ALL, false},
     {"org.godwit.Reads", method_reads, ACCESS_ADMIN, false},
+    {"org.godwit.WritesLost", method_writes_lost, ACCESS_ADMIN, false},
     {"org.godwit.Trace", method_trace, ACCESS_ALL, true},
     {"org.godwit.Place", method_place, ACCESS_ALL, false},
     {"org.godwit.ExecOpen", method_exec_open, ACCESS_ALL, false},

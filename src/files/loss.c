@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* See loss.h. */
+#include "loss.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../base/file.h"
+#include "../base/log.h"
+#include "../base/settle.h"
+#include "../base/text.h"
+#include "tree.h"
+
+#define ASK_SECONDS 2
+#define ANCESTORS_MOST 256
+#define PATH_SHOWN 160 /* of its end */
+
+/* The first number of that line. 0: the process is gone, or cannot be seen from here. */
+static long status_of(pid_t thread, const char *key)
+{
+	char text[64];
+
+	return thread && proc_read_status(thread, key, text, sizeof(text)) == 0 ? strtol(text, NULL, 10) : 0;
+}
+
+static void name_of(pid_t pid, char *ret, size_t cap)
+{
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/comm", pid);
+	if (file_read_small(path, ret, cap) <= 0)
+		(void)snprintf(ret, cap, "a program");
+	ret[strcspn(ret, "\n")] = '\0';
+	text_defuse(ret);
+}
+
+static void leave_notes(const char *run, pid_t pid, const struct err *loss)
+{
+	settle_forget_ended(run);
+	for (int i = 0; pid > 1 && i < ANCESTORS_MOST; i++, pid = (pid_t)status_of(pid, "PPid")) {
+		int r = settle_note_loss(run, pid, i ? SETTLE_BELOW : SETTLE_OWN, (uid_t)status_of(pid, "Uid"), loss);
+
+		if (r < 0)
+			log_some(LOG_WARN_, "process %d cannot be told of lost writes: %s", pid, strerror(-r));
+	}
+}
+
+/* JSON takes no bytes that are not UTF-8. */
+static json_t *json_of(char *text)
+{
+	json_t *whole = json_string(text);
+
+	for (char *p = text; !whole && *p; p++)
+		if ((unsigned char)*p >= 0x80)
+			*p = '?';
+	return whole ? whole : json_string(text);
+}
+
+static void describe(const struct file *f, char *ret, size_t cap)
+{
+	char path[PATH_MAX + 1];
+	size_t n;
+
+	if (inode_path(f->inode, NULL, path))
+		(void)snprintf(path, sizeof(path), "a removed file");
+	n = strlen(path);
+	(void)snprintf(ret, cap, "%s%.*s on %s is lost: %s", n > PATH_SHOWN ? "..." : "", PATH_SHOWN,
+		       path + (n > PATH_SHOWN ? n - PATH_SHOWN : 0), f->inode->node, strerror(f->error));
+	text_defuse(ret);
+}
+
+static void told(void *arg, const json_t *reply, const struct err *e)
+{
+	struct call *c = arg;
+
+	if (!reply)
+		log_some(LOG_WARN_, "godwitd cannot be told of lost writes: %s", e->text);
+	call_fail(c, (int)c->flags);
+}
+
+void loss_tell(struct call *c)
+{
+	struct file *f = c->file;
+	pid_t pid = (pid_t)status_of(f->writer, "Tgid");
+	char name[64], what[300];
+	struct err loss = {0}, e = {0};
+
+	if (f->loss_told) {
+		call_fail(c, f->error);
+		return;
+	}
+	f->loss_told = true;
+	c->flags = (unsigned)f->error;
+	if (!pid)
+		pid = (pid_t)status_of(fuse_req_ctx(c->req)->pid, "Tgid");
+	name_of(pid, name, sizeof(name));
+	describe(f, what, sizeof(what));
+	(void)err_set(&loss, -f->error, "some of what %s (process %d) wrote to %s", name, pid, what);
+	log_some(LOG_WARN_, "%s", loss.text);
+	leave_notes(c->tree->run, pid, &loss);
+	if (!ask_daemon(c->tree->loop, c->tree->run, 0, "WritesLost",
+			json_pack("{s:i, s:I, s:I, s:I, s:o, s:o}", "pid", pid, "parent",
+				  (json_int_t)status_of(pid, "PPid"), "session", (json_int_t)status_of(pid, "NSsid"),
+				  "uid", (json_int_t)f->remote->uid, "command", json_of(name), "why",
+				  json_of(loss.text)),
+			ASK_SECONDS, told, c, &e))
+		told(c, NULL, &e);
+}

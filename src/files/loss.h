@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Writes that were answered ahead and have failed, and of which only close() is left to tell. Nobody hears that at
+ * exit, execve() or dup2(), and the kernel does not say which it is.
+ * Promise: godwitd is told, for the history and the writer's terminal; whoever waits for the writer finds a note
+ * (base/settle.h). Must not: read more of /proc than status and comm, as the writer may hold a lock there while it
+ * waits.
+ */
+#ifndef GODWIT_FILES_LOSS_H
+#define GODWIT_FILES_LOSS_H
+
+struct call;
+
+/* For the FLUSH of a file with such an error: tells of it, once, and then fails the call with it. */
+void loss_tell(struct call *c);
+
+#endif
