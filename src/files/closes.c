@@ -15,6 +15,12 @@
 
 #define WAITERS_MOST 256 /* of one user; further ones are let go at once */
 #define REQUESTS_MOST 4096 /* of the kernel, that are read for one waiter */
+#define BAR_NS (50 * NSEC_PER_MSEC) /* for the closer to run again */
+
+struct closes_bar {
+	struct tree *tree;
+	struct file *file; /* NULL: the bar has ended */
+};
 
 struct closing {
 	struct closing *next;
@@ -155,12 +161,58 @@ static void closed(void *arg, const struct wire_files_answer *a)
 	let_go(all);
 }
 
-void closes_follow(struct tree *t, const struct file *f)
+static void forget_bar(struct file *f)
+{
+	if (f->bar)
+		take_ptr(f->bar)->file = NULL;
+}
+
+void closes_lift_bar(struct file *f)
+{
+	if (f->bar)
+		(void)!remote_ask(f->remote, &(struct wire_files_ask){.what = FILES_DROPPED, .file = f->number}, NULL,
+				  NULL);
+	forget_bar(f);
+}
+
+static void bar_is_over(void *arg)
+{
+	_cleanup_free_ struct closes_bar *b = arg;
+
+	if (b->file)
+		read_requests(&b->tree->mount);
+	if (b->file)
+		closes_lift_bar(b->file);
+}
+
+/* Not for the copies that children close, as an open(2) with O_NONBLOCK fails meanwhile. A file that is kept bars
+ * writers by its own lease. */
+bool closes_wants_bar(const struct file *f, pid_t thread)
+{
+	return thread && f->flocker == thread && !f->cached;
+}
+
+void closes_barred(struct tree *t, struct file *f)
+{
+	struct closes_bar *b = malloc(sizeof(*b));
+
+	forget_bar(f);
+	if (b && loop_add_timer(t->loop, clock_mono_ns() + BAR_NS, bar_is_over, b)) {
+		*b = (struct closes_bar){.tree = t, .file = f};
+		f->bar = b;
+		return;
+	}
+	free(b);
+	(void)!remote_ask(f->remote, &(struct wire_files_ask){.what = FILES_DROPPED, .file = f->number}, NULL, NULL);
+}
+
+void closes_follow(struct tree *t, struct file *f)
 {
 	struct wire_files_ask m = {.what = FILES_MAY, .path = wire_str("/")};
 	struct closes *all = &t->closes;
 	struct closing *c = f->awaited ? malloc(sizeof(*c)) : NULL;
 
+	forget_bar(f);
 	all->open -= f->awaited;
 	if (!c)
 		return;

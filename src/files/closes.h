@@ -2,12 +2,15 @@
 /*
  * Closes that are under way. Until its node has closed a file, it may be locked there, or too busy to be executed.
  * Promise: who connects to the socket of base/settle.h is let go when all such files are closed there that his user had
- * closed here. Must not: read from a connection, or let one user's closes hold up another.
+ * closed here. Who hears of a close in another way, and opens the file to flock it, waits in open(2) on its node.
+ * Must not: read from a connection, or let one user's closes hold up another.
  */
 #ifndef GODWIT_FILES_CLOSES_H
 #define GODWIT_FILES_CLOSES_H
 
+#include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 #include "../base/loop.h"
 
 struct file;
@@ -23,7 +26,11 @@ struct closes {
 };
 
 void closes_expect(struct tree *t, struct file *f); /* it is open for writing, or is being locked */
-void closes_follow(struct tree *t, const struct file *f); /* its FILES_CLOSE has just been asked */
+void closes_follow(struct tree *t, struct file *f); /* its FILES_CLOSE has just been asked */
+/* A FLUSH does not say whether it is the last. Is it likely to end a flock? Then opens are to be barred there. */
+bool closes_wants_bar(const struct file *f, pid_t thread);
+void closes_barred(struct tree *t, struct file *f); /* until its close, or for a moment if that does not come */
+void closes_lift_bar(struct file *f);
 void closes_end(struct tree *t);
 
 #endif

@@ -593,6 +593,8 @@ static void settled(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
 
+	if (!a->error && a->value)
+		closes_barred(c->tree, c->file);
 	if (c->file->error)
 		loss_tell(c);
 	else
@@ -621,6 +623,7 @@ static void flush_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
 		(void)fuse_reply_err(req, 0);
 		return;
 	}
+	m.flags = closes_wants_bar(f, fuse_req_ctx(req)->pid) ? FILES_BAR_OPENS : 0;
 	c = file_call(req, fi);
 	error = c ? remote_ask(c->remote, &m, settled, c) : 0;
 	if (error)

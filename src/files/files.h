@@ -41,7 +41,7 @@ enum files_what {
 	FILES_UNSET, /* other */
 	FILES_LOCK, /* mode: F_RDLCK, F_WRLCK or F_UNLCK from at on, size bytes (0: all), for owner; -EAGAIN: not now */
 	FILES_LOCK_TEST, /* the same; data: type, start, length and process of what is in the way, as four u64 */
-	FILES_UNLOCK, /* owner has closed the file: all of his locks */
+	FILES_UNLOCK, /* owner has closed the file: all of his locks. flags: FILES_BAR_OPENS; value 1: that is done */
 	FILES_LOCK_ALL, /* flags: flock(2) */
 	FILES_ALLOCATE, /* flags, at, size: fallocate(2) */
 	FILES_SEEK, /* flags: SEEK_DATA or SEEK_HOLE from at; value: where */
@@ -56,6 +56,7 @@ enum files_place { FILES_AS_OPENED, FILES_IN_PLACE, FILES_AT_END }; /* fcntl(2) 
 #define FILES_NOW INT64_MIN /* as atime_ns and mtime_ns: the time there */
 
 #define FILES_KEEP_AGAIN 1 /* the caller has dropped the content, and would keep it again: FILES_KEPT */
+#define FILES_BAR_OPENS 1 /* others wait in open(2) until FILES_CLOSE or FILES_DROPPED; version 0.1.1 ignores it */
 
 /* FILES_ANSWER.kept, after opening, reading and writing */
 #define FILES_KEPT 1 /* the content may be kept until FILES_WANTED */

@@ -68,6 +68,8 @@ static void lock_told(void *arg, const struct wire_files_answer *a)
 		if (!a->error && !unlocks(&c->lock))
 			catch_up(c, a);
 		if (a->error)
+			c->file->flocker = 0;
+		if (a->error)
 			call_fail(c, a->error);
 		else /* and pages from before that may be waiting to be dropped */
 			notices_then(c->tree->notices, grant, c);
@@ -89,6 +91,9 @@ static void ask_lock(fuse_req_t req, const struct fuse_file_info *fi, struct wir
 	}
 	c->inode->locked = true;
 	closes_expect(c->tree, c->file);
+	closes_lift_bar(c->file);
+	if (m.what == FILES_LOCK_ALL)
+		c->file->flocker = unlocks(&m) ? 0 : fuse_req_ctx(req)->pid;
 	m.file = c->file->number;
 	m.owner = fi->lock_owner;
 	c->lock = m;
@@ -150,6 +155,7 @@ static void test_lock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 		return;
 	}
 	c->inode->locked = true; /* the other node knows him as an owner from now on */
+	closes_lift_bar(c->file);
 	call_ask(c, &m, lock_tested);
 }
 

@@ -63,6 +63,8 @@ struct file {
 	int error; /* of a write that had been answered */
 	pid_t writer; /* the thread that has made it */
 	bool loss_told; /* of that error: loss.h */
+	pid_t flocker; /* the thread that has asked for its flock last; 0: none */
+	struct closes_bar *bar; /* or NULL */
 	bool awaited; /* its close: closes.h */
 	struct buf content; /* of a small file that is kept; of a directory: entries */
 	struct wire_list entries; /* those that were not given out yet */

@@ -28,6 +28,9 @@ echo "# closes"
 is "a flock outlives a duplicate and a child" "" "$(g "${step[@]}" copies "$far/copies" "$PWD/copies" 2>&1)"
 is "a closed file is not locked for who is told by input" "" "$(g "${step[@]}" closes-here "$far/a" "$PWD/a" 2>&1)"
 is "nor for who is told by output" "" "$(g "${step[@]}" closes-there "$far/b" "$PWD/b" 2>&1)"
+mkfifo -m 666 turn back
+start other n2 -u games sh -c 'exec "$@" <turn >back' sh "${step[@]}" tries "$PWD/c"
+is "nor for who is told past Godwit" "" "$(g "${step[@]}" tells-by-fifo "$far/c" 2>&1)"
 install -m 755 -o games /bin/true program
 is "a command waits until its program is closed" 0 "$(on n1 "${step[@]}" busy "$far/program" "$PWD/program" 2>&1)"
 

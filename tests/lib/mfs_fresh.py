@@ -112,6 +112,14 @@ def closes_there(far, near):
         assert ask('') == 'free' and not is_locked(near)
 
 
+def tells_by_fifo(far):
+    with open('turn', 'w', buffering=1) as turn, open('back') as back:
+        for _ in range(5 * ROUNDS):
+            os.close(lock(far))
+            print(file=turn)
+            assert back.readline() == 'free\n'
+
+
 def busy(far, near):
     """The executor that has the file open stands still for a while."""
     do = partner('n2', 'obey', '/')
