@@ -206,9 +206,9 @@ void closes_barred(struct tree *t, struct file *f)
 	(void)!remote_ask(f->remote, &(struct wire_files_ask){.what = FILES_DROPPED, .file = f->number}, NULL, NULL);
 }
 
-void closes_follow(struct tree *t, struct file *f)
+void closes_follow(struct tree *t, struct file *f, uint64_t identity)
 {
-	struct wire_files_ask m = {.what = FILES_MAY, .path = wire_str("/")};
+	struct wire_files_ask m = {.what = FILES_MAY, .path = wire_str("/"), .size = identity};
 	struct closes *all = &t->closes;
 	struct closing *c = f->awaited ? malloc(sizeof(*c)) : NULL;
 

@@ -26,7 +26,7 @@ struct closes {
 };
 
 void closes_expect(struct tree *t, struct file *f); /* it is open for writing, or is being locked */
-void closes_follow(struct tree *t, struct file *f); /* its FILES_CLOSE has just been asked */
+void closes_follow(struct tree *t, struct file *f, uint64_t identity); /* its FILES_CLOSE has just been asked */
 /* A FLUSH does not say whether it is the last. Is it likely to end a flock? Then opens are to be barred there. */
 bool closes_wants_bar(const struct file *f, pid_t thread);
 void closes_barred(struct tree *t, struct file *f); /* until its close, or for a moment if that does not come */

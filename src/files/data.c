@@ -61,6 +61,7 @@ void file_close(struct tree *t, struct file *f)
 {
 	struct wire_files_ask m = {.what = FILES_CLOSE, .file = f->number};
 	bool unhurried = f->kept && f->inode && !f->inode->locked; /* at worst a writer waits for it */
+	uint64_t identity = f->inode ? inode_identity(f->inode) : 0;
 	struct file **p;
 
 	for (p = &t->claimed; *p && *p != f; p = &(*p)->next_claimed)
@@ -81,7 +82,7 @@ void file_close(struct tree *t, struct file *f)
 			(void)!remote_ask(f->remote, &m, NULL, NULL);
 		remote_number_free(f->remote, f->number);
 	}
-	closes_follow(t, f);
+	closes_follow(t, f, identity);
 	f->number = 0;
 	file_loose(f);
 }
@@ -360,7 +361,7 @@ void data_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	}
 	*c = (struct call){.tree = t, .req = req, .file = f};
 	notice_content(t->notices, (uintptr_t)f->inode, 0, 0);
-	notices_then(t->notices, released, c);
+	notices_then(t->notices, (uintptr_t)f->inode, released, c);
 }
 
 /* ---- what the kernel keeps -------------------------------------------------------------------------------------- */
@@ -391,7 +392,7 @@ void data_wanted(void *arg, void *file, bool asked)
 		notice_content(t->notices, (uintptr_t)f->inode, 0, 0);
 	}
 	f->notices++;
-	notices_then(t->notices, forgotten, f);
+	notices_then(t->notices, (uintptr_t)f->inode, forgotten, f);
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------------------- */

@@ -34,7 +34,7 @@ enum files_what {
 	FILES_LIST, /* entries behind at of the directory that is open as `file`, or is to be; value 1: there are no
 		       more */
 	FILES_SPACE, /* data: struct statvfs as eleven u64 */
-	FILES_MAY, /* mode: access(2) */
+	FILES_MAY, /* mode: access(2). size: a files_identity(), whose writes and close are done first */
 	FILES_GET, /* data: the extended attribute `other`; -ERANGE above 64 KiB */
 	FILES_GET_ALL, /* data: the names of all, each with its NUL */
 	FILES_SET, /* other: data; flags: setxattr(2) */

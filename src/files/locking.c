@@ -72,7 +72,7 @@ static void lock_told(void *arg, const struct wire_files_answer *a)
 		if (a->error)
 			call_fail(c, a->error);
 		else /* and pages from before that may be waiting to be dropped */
-			notices_then(c->tree->notices, grant, c);
+			notices_then(c->tree->notices, (uintptr_t)c->inode, grant, c);
 		return;
 	}
 	c->again = loop_add_timer(c->tree->loop, c->flags ? 0 : clock_mono_ns() + c->size, lock_again, c);

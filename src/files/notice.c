@@ -5,49 +5,106 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <stdatomic.h>
+#include <search.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#define THREADS_MOST 256
+
 struct notice {
 	struct notice *next;
-	fuse_ino_t ino;
 	off_t at, len;
 	notice_fn done; /* instead of the above */
 	void *arg;
 };
 
-struct notices {
-	struct fuse_session *session;
-	atomic_uint undone; /* in the list, or being done */
-	pthread_mutex_t lock; /* of the list */
-	pthread_cond_t more;
+/* The notices of one file, in order. It exists until the last one is done. */
+struct queue {
+	fuse_ino_t ino;
+	struct queue *next; /* that no thread has taken */
 	struct notice *first, **last;
-	int told[2]; /* pipe: notices whose function is to be called */
 };
 
-static void *run(void *arg)
-{
-	struct notices *n = arg;
-	struct notice *o;
+struct notices {
+	struct fuse_session *session;
+	int told[2]; /* pipe: notices whose function is to be called */
+	pthread_mutex_t lock; /* of the rest */
+	pthread_cond_t more;
+	void *queues; /* tsearch(3) */
+	struct queue *first, **last;
+	unsigned threads, idle;
+};
 
-	for (;;) {
-		(void)pthread_mutex_lock(&n->lock);
-		while (!n->first)
-			(void)pthread_cond_wait(&n->more, &n->lock);
-		o = n->first;
-		n->first = o->next;
-		if (!n->first)
-			n->last = &n->first;
+static int by_ino(const void *a, const void *b)
+{
+	fuse_ino_t x = ((const struct queue *)a)->ino, y = ((const struct queue *)b)->ino;
+
+	return (x > y) - (x < y);
+}
+
+/* With the lock, which it lets go meanwhile. */
+static void work_off(struct notices *n, struct queue *q)
+{
+	for (struct notice *o; (o = q->first); free(o)) {
+		q->first = o->next;
+		if (!q->first)
+			q->last = &q->first;
 		(void)pthread_mutex_unlock(&n->lock);
 		if (o->done)
 			(void)!write(n->told[1], o, sizeof(*o));
 		else /* -ENOENT: it has none */
-			(void)fuse_lowlevel_notify_inval_inode(n->session, o->ino, o->at, o->len);
-		n->undone--;
-		free(o);
+			(void)fuse_lowlevel_notify_inval_inode(n->session, q->ino, o->at, o->len);
+		(void)pthread_mutex_lock(&n->lock);
 	}
+	(void)tdelete(q, &n->queues, by_ino);
+	free(q);
+}
+
+static void *run(void *arg);
+
+static int add_thread(struct notices *n)
+{
+	sigset_t all, old;
+	pthread_t thread;
+	int r;
+
+	(void)sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
+	r = -pthread_create(&thread, NULL, run, n);
+	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+	if (r < 0)
+		return r;
+	(void)pthread_detach(thread);
+	n->threads++;
+	n->idle++;
+	return 0;
+}
+
+/* One thread is always left idle, as any notice may wait for long. */
+static void *run(void *arg)
+{
+	struct notices *n = arg;
+
+	(void)pthread_mutex_lock(&n->lock);
+	while (n->first || n->idle <= 2) {
+		struct queue *q = n->first;
+
+		if (!q) {
+			(void)pthread_cond_wait(&n->more, &n->lock);
+			continue;
+		}
+		n->first = q->next;
+		if (!n->first)
+			n->last = &n->first;
+		if (!--n->idle && n->threads < THREADS_MOST)
+			(void)add_thread(n); /* else the next file waits for a thread that there is */
+		work_off(n, q);
+		n->idle++;
+	}
+	n->idle--;
+	n->threads--;
+	(void)pthread_mutex_unlock(&n->lock);
 	return NULL;
 }
 
@@ -59,39 +116,59 @@ static void told(void *arg, int fd, uint32_t events)
 		o.done(o.arg);
 }
 
-static void add(struct notices *n, struct notice notice)
+/* The kernel would go on showing what is old; a new server begins with nothing kept. */
+static void *needed(void *memory)
 {
-	struct notice *o = malloc(sizeof(*o));
+	if (!memory)
+		abort();
+	return memory;
+}
 
-	if (!o)
-		abort(); /* the kernel would go on showing what is old; a new server begins with nothing kept */
-	*o = notice;
-	n->undone++;
-	(void)pthread_mutex_lock(&n->lock);
-	*n->last = o;
-	n->last = &o->next;
+static struct queue *new_queue(struct notices *n, fuse_ino_t ino)
+{
+	struct queue *q = needed(malloc(sizeof(*q)));
+
+	*q = (struct queue){.ino = ino, .last = &q->first};
+	(void)needed(tsearch(q, &n->queues, by_ino));
+	*n->last = q;
+	n->last = &q->next;
 	(void)pthread_cond_signal(&n->more);
+	return q;
+}
+
+/* False: it is a function, and has nothing to wait for. */
+static bool add(struct notices *n, fuse_ino_t ino, struct notice notice)
+{
+	struct queue **found, *q;
+
+	(void)pthread_mutex_lock(&n->lock);
+	found = tfind(&(struct queue){.ino = ino}, &n->queues, by_ino);
+	q = found ? *found : notice.done ? NULL : new_queue(n, ino);
+	if (q) {
+		struct notice *o = needed(malloc(sizeof(*o)));
+
+		*o = notice;
+		*q->last = o;
+		q->last = &o->next;
+	}
 	(void)pthread_mutex_unlock(&n->lock);
+	return q;
 }
 
 void notice_content(struct notices *n, fuse_ino_t ino, off_t at, off_t len)
 {
-	add(n, (struct notice){.ino = ino, .at = at, .len = len});
+	(void)add(n, ino, (struct notice){.at = at, .len = len});
 }
 
-void notices_then(struct notices *n, notice_fn done, void *arg)
+void notices_then(struct notices *n, fuse_ino_t ino, notice_fn done, void *arg)
 {
-	if (n->undone)
-		add(n, (struct notice){.done = done, .arg = arg});
-	else
+	if (!add(n, ino, (struct notice){.done = done, .arg = arg}))
 		done(arg);
 }
 
 int notices_new(struct notices **ret, struct loop *loop, struct fuse_session *session)
 {
 	struct notices *n = calloc(1, sizeof(*n));
-	sigset_t all, old;
-	pthread_t thread;
 	int r;
 
 	if (!n)
@@ -101,10 +178,9 @@ int notices_new(struct notices **ret, struct loop *loop, struct fuse_session *se
 	if (pipe2(n->told, O_CLOEXEC) < 0 || fcntl(n->told[0], F_SETFL, O_NONBLOCK) < 0 ||
 	    !loop_add_fd(loop, n->told[0], EPOLLIN, told, n))
 		return -EMFILE;
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
-	r = -pthread_create(&thread, NULL, run, n);
-	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+	(void)pthread_mutex_lock(&n->lock);
+	r = add_thread(n);
+	(void)pthread_mutex_unlock(&n->lock);
 	*ret = n;
 	return r;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Has the kernel forget what it keeps of a file's content.
- * Promise: by a thread of its own, for the kernel waits until pages that are being read have come, and those the loop
- * brings. Must not: touch anything of the loop's.
+ * Promise: by threads of its own, for the kernel waits until pages that are being read have come, and those the loop
+ * brings. A file whose pages do not come holds up no other. Must not: touch anything of the loop's.
  */
 #ifndef GODWIT_FILES_NOTICE_H
 #define GODWIT_FILES_NOTICE_H
@@ -17,7 +17,7 @@ typedef void (*notice_fn)(void *arg); /* is called by the loop */
 int notices_new(struct notices **ret, struct loop *loop, struct fuse_session *session) _must_check_;
 /* len 0: to the end. */
 void notice_content(struct notices *n, fuse_ino_t ino, off_t at, off_t len);
-/* Calls done when the kernel has forgotten all that it was told to so far; that may be at once. */
-void notices_then(struct notices *n, notice_fn done, void *arg);
+/* Calls done when the kernel has forgotten what it was told to of that file so far; that may be at once. */
+void notices_then(struct notices *n, fuse_ino_t ino, notice_fn done, void *arg);
 
 #endif

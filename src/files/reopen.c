@@ -119,7 +119,7 @@ void reopen_hold(struct call *c, const struct wire_file_entry *e, reopen_fn give
 		*h = (struct holding){.call = c, .give = give, .found = *e};
 		m.file = c->file->number;
 		m.path = wire_str(path);
-		if (remote_ask(c->remote, &m, held, h) == 0)
+		if (remote_ask_for(c->remote, fuse_req_ctx(c->req)->pid, &m, held, h) == 0)
 			return;
 		file_close(c->tree, c->file);
 	}

@@ -230,6 +230,8 @@ int serve_unlock(struct scratch *s, struct asked *q)
 {
 	locks_end_owner(&q->f->lane->lockers, q->m->owner, q->f->fd);
 	q->a->value = q->m->flags & FILES_BAR_OPENS && fcntl(q->f->fd, F_SETLEASE, F_WRLCK) == 0;
+	if (q->a->value)
+		q->f->bars_opens = true;
 	return 0;
 }
 

@@ -87,7 +87,7 @@ void serving_leased(struct serve *s, struct opened *f)
 
 int serving_dropped(struct serve *s, struct opened *f, uint32_t number, struct wire_files_answer *a)
 {
-	if (f->lease != LEASE_NONE)
+	if (atomic_exchange(&f->bars_opens, false) || f->lease != LEASE_NONE)
 		(void)fcntl(f->fd, F_SETLEASE, F_UNLCK);
 	f->lease = LEASE_NONE;
 	return SILENT;
@@ -96,10 +96,13 @@ int serving_dropped(struct serve *s, struct opened *f, uint32_t number, struct w
 void serve_end_leases(struct serve *s)
 {
 	for (uint32_t i = 1; i < s->cap; i++) {
-		if (is_held(s->files[i]))
+		struct opened *f = s->files[i];
+
+		if (is_held(f))
 			want(s, i);
-		if (s->files[i] && s->files[i]->lease == LEASE_WANTED) /* and stays so until the caller has answered */
-			(void)fcntl(s->files[i]->fd, F_SETLEASE, F_UNLCK);
+		/* It stays wanted until the caller has answered. */
+		if (f && (atomic_exchange(&f->bars_opens, false) || f->lease == LEASE_WANTED))
+			(void)fcntl(f->fd, F_SETLEASE, F_UNLCK);
 	}
 }
 

@@ -74,10 +74,10 @@ bool serving_leads_elsewhere(const char *path, bool directory, uint64_t identity
 	       files_identity(e.dev, e.ino) != identity; /* the question itself finds any error */
 }
 
-static bool is_behind(const struct asked *q, const struct wire_file_entry *e)
+static bool is_behind(const struct asked *q, uint64_t identity)
 {
 	for (size_t i = 0; i < q->n_behind; i++)
-		if (q->behind[i] == files_identity(e->dev, e->ino))
+		if (q->behind[i] == identity)
 			return true;
 	return false;
 }
@@ -86,12 +86,13 @@ static bool leads_behind(const struct asked *q, int dir, const char *path, int f
 {
 	struct wire_file_entry e = {0};
 
-	return look(dir, path, flags, &e) == 0 && is_behind(q, &e);
+	return look(dir, path, flags, &e) == 0 && is_behind(q, files_identity(e.dev, e.ino));
 }
 
 bool serving_is_behind(const struct asked *q)
 {
-	return q->n_behind && ((q->second >= 0 && leads_behind(q, q->second, "", AT_EMPTY_PATH)) ||
+	return q->n_behind && ((q->m->what == FILES_MAY && is_behind(q, q->m->size)) ||
+			       (q->second >= 0 && leads_behind(q, q->second, "", AT_EMPTY_PATH)) ||
 			       (!q->f && leads_behind(q, AT_FDCWD, q->path, 0)) ||
 			       (q->m->what == FILES_RENAME && leads_behind(q, AT_FDCWD, q->other, 0)));
 }
@@ -285,7 +286,7 @@ static void look_in(const struct asked *q, const struct dirent *d, struct wire_f
 	char path[32 + NAME_MAX];
 	int dir = q->f->fd;
 
-	if (look(dir, d->d_name, 0, ret) < 0 || is_behind(q, ret)) {
+	if (look(dir, d->d_name, 0, ret) < 0 || is_behind(q, files_identity(ret->dev, ret->ino))) {
 		*ret = (struct wire_file_entry){.ino = d->d_ino, .mode = DTTOIF(d->d_type)};
 		return;
 	}

@@ -9,6 +9,7 @@
 #include <dirent.h>
 #include <limits.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include "awake.h"
 #include "files.h"
 #include "serve.h"
@@ -40,6 +41,8 @@ struct opened {
 	bool hidden; /* a directory that is listed as empty */
 	bool appends;
 	struct wal_claim *claim;
+
+	atomic_bool bars_opens; /* FILES_BAR_OPENS */
 
 	/* The loop's: */
 	struct lane *lane;

@@ -49,8 +49,8 @@ static void init(void *arg, struct fuse_conn_info *conn)
 	conn->want &= ~(unsigned)(FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_READDIRPLUS);
 	conn->want |= conn->capable & (FUSE_CAP_CACHE_SYMLINKS | FUSE_CAP_DONT_MASK);
 	conn->max_write = conn->max_readahead = FILES_DATA_MAX;
-	conn->max_background = 64;
-	conn->congestion_threshold = 48;
+	/* Reads ahead that wait for one stuck disk or node must leave room for all others. */
+	conn->max_background = conn->congestion_threshold = UINT16_MAX;
 	conn->time_gran = 1;
 }
 
