@@ -278,7 +278,7 @@ int admission_reload(struct node *n, struct err *e)
 	static struct settings s; /* too big for a stack */
 	unsigned files = 0;
 
-	if (config_read(&n->cfg, &s, &files, e) < 0)
+	if (config_read(&n->cfg, false, &s, &files, e) < 0)
 		return e->code;
 	settings_late(&n->settings, &s, log_needs_restart, NULL);
 	n->settings = s;

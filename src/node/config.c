@@ -305,9 +305,10 @@ static void warn_of_groups(const struct settings *s)
 					      : "that word admits nobody");
 }
 
-int config_read(const struct node_config *c, struct settings *ret, unsigned *ret_files, struct err *e)
+int config_read(const struct node_config *c, bool starts, struct settings *ret, unsigned *ret_files, struct err *e)
 {
-	unsigned mistakes = settings_load(c->file, c->file_given, ret, ret_files, log_mistake, e);
+	unsigned mistakes = (starts ? settings_load_stored : settings_load)(c->file, c->file_given, ret, ret_files,
+									    log_mistake, e);
 
 	if (!mistakes && c->check_only)
 		warn_of_groups(ret);

@@ -40,8 +40,10 @@ int config_parse_seconds(const char *text, uint32_t *ret) _must_check_; /* "90s"
 bool config_address_ok(const char *text); /* may it be one name or address, without a port? */
 int config_parse_listen(struct node_config *c, const char *text) _must_check_; /* "ADDR", "ADDR:PORT", ":PORT" */
 bool config_name_ok(const char *name); /* may it be a node's name? */
-/* Reads the configuration file; all mistakes are logged, the first one is in e. -EINVAL; *ret is then as before. */
-int config_read(const struct node_config *c, struct settings *ret, unsigned *ret_files, struct err *e) _must_check_;
+/* Reads the configuration file; all mistakes are logged, the first one is in e. -EINVAL; *ret is then as before.
+ * starts: as settings_load_stored(). */
+int config_read(const struct node_config *c, bool starts, struct settings *ret, unsigned *ret_files,
+		struct err *e) _must_check_;
 void config_merge(struct node_config *c, const struct settings *s); /* what the command line does not say */
 
 #endif

@@ -49,6 +49,14 @@ static void probe_daemon(struct node *n, struct finding *f)
 		set_finding(f, OK, "", "godwitd %s runs as user id %u", GODWIT_VERSION, n->uid);
 }
 
+static void probe_configuration(struct node *n, struct finding *f)
+{
+	if (n->settings.misleading[0])
+		set_finding(f, FAIL, "correct that line, then run godwit node reload", "%s", n->settings.misleading);
+	else
+		set_finding(f, OK, "", "each setting does what it says");
+}
+
 static void probe_launcher(struct node *n, struct finding *f)
 {
 	if (launcher_there(n))
@@ -420,6 +428,7 @@ static const struct probe {
     {"daemon", probe_daemon},
     {"launcher", probe_launcher},
     {"keys", probe_keys},
+    {"configuration", probe_configuration},
     {"clock", probe_clock},
     {"limits", probe_limits},
     {"cpu", probe_cpu},

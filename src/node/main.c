@@ -480,7 +480,7 @@ int main(int argc, char **argv)
 		log_error("GODWIT_FAULT is not understood");
 		return 2;
 	}
-	if (config_read(&n.cfg, &n.settings, &files, &e) < 0)
+	if (config_read(&n.cfg, !n.cfg.check_only, &n.settings, &files, &e) < 0)
 		return 1; /* each mistake was logged */
 	config_merge(&n.cfg, &n.settings);
 	if (n.cfg.check_only || n.cfg.show_only) {

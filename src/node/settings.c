@@ -48,6 +48,13 @@ static int parse_text(const char *text, struct settings_text *field, char *why, 
 	return 0;
 }
 
+/* The value is stored all the same, with the meaning that it has in version 0.1.1. */
+static int misleads(char *why, size_t cap, const char *sentence)
+{
+	(void)complain_kind(why, cap, sentence);
+	return -EDOM;
+}
+
 static bool means_none(const char *text)
 {
 	return !strcasecmp(text, "no") || !strcasecmp(text, "off") || !strcasecmp(text, "none") ||
@@ -65,9 +72,10 @@ static int parse_ADDRESS(const char *text, void *field, char *why, size_t cap)
 {
 	if (strlen(text) > NODE_NAME_MAX)
 		return complain_kind(why, cap, "is too long");
-	if (!config_address_ok(text))
-		return complain_kind(why, cap, "is not one address or name; a port belongs to `listen`");
-	return parse_text(means_none(text) || !strcasecmp(text, "auto") ? "" : text, field, why, cap);
+	if (parse_text(means_none(text) || !strcasecmp(text, "auto") ? "" : text, field, why, cap) < 0)
+		return -EINVAL;
+	return config_address_ok(text) ? 0
+				       : misleads(why, cap, "is not one address or name; a port belongs to `listen`");
 }
 
 static int parse_LISTEN(const char *text, void *field, char *why, size_t cap)
@@ -103,8 +111,8 @@ static int parse_size(const char *text, uint64_t bare_least, uint64_t *field, ch
 {
 	int r = config_parse_bytes(text, bare_least, field);
 
-	if (r == -ERANGE)
-		return complain_kind(why, cap, "has no unit, and would be so many bytes; write it as 512M or 4G");
+	if (r == -ERANGE && config_parse_bytes(text, 0, field) == 0)
+		return misleads(why, cap, "has no unit, and would be so many bytes; write it as 512M or 4G");
 	return r < 0 ? complain_kind(why, cap, "is no amount of memory, as 512M or 4G") : 0;
 }
 
@@ -137,11 +145,12 @@ static int parse_COUNT(const char *text, void *field, char *why, size_t cap)
 
 static int parse_SPEED(const char *text, void *field, char *why, size_t cap)
 {
+	static const char sentence[] = "is no speed: the standard machine has 10000, one twice as fast 20000";
 	const uint32_t *v = field;
 
-	if (parse_COUNT(text, field, why, cap) < 0 || (*v && *v <= SPEED_LEAST))
-		return complain_kind(why, cap, "is no speed: the standard machine has 10000, one twice as fast 20000");
-	return 0;
+	if (parse_COUNT(text, field, why, cap) < 0)
+		return complain_kind(why, cap, sentence);
+	return *v && *v <= SPEED_LEAST ? misleads(why, cap, sentence) : 0;
 }
 
 static int parse_SECONDS(const char *text, void *field, char *why, size_t cap)
@@ -182,10 +191,11 @@ static int parse_PROGRAM(const char *text, void *field, char *why, size_t cap)
 {
 	if (*text && *text != '/')
 		return complain_kind(why, cap, "is no path from the root on");
+	if (parse_text(text, field, why, cap) < 0)
+		return -EINVAL;
 	if (strpbrk(text, " \t") && access(text, F_OK) < 0 && errno != EACCES)
-		return complain_kind(why, cap,
-				     "is no file; the program takes no arguments here, so put them into a script");
-	return parse_text(text, field, why, cap);
+		return misleads(why, cap, "is no file; the program takes no arguments here, so put them into a script");
+	return 0;
 }
 
 static int parse_SWITCH(const char *text, void *field, char *why, size_t cap)
@@ -206,7 +216,7 @@ static int parse_list(const char *text, enum words_of of, struct words *field, c
 
 	if (words_add_patterns(&more, text) < 0 || words_add(field, more.text) < 0)
 		return complain_kind(why, cap, "makes the list too long");
-	return words_check(&more, of, why, cap);
+	return words_check(&more, of, why, cap) < 0 ? -EDOM : 0;
 }
 
 static int parse_NODES(const char *text, void *field, char *why, size_t cap)
@@ -250,8 +260,6 @@ static int parse_SHARED(const char *text, void *field, char *why, size_t cap)
 		if (strchr("/ \t", comma[1]))
 			*comma = ' ';
 	text = own;
-	if (strpbrk(text, "*?{"))
-		return complain_kind(why, cap, "has a pattern; name the directories themselves");
 	if (parse_SWITCH(text, &on, why, cap) == 0)
 		text = on ? "yes" : "no";
 	else if (*text != '/')
@@ -262,7 +270,7 @@ static int parse_SHARED(const char *text, void *field, char *why, size_t cap)
 		if (blank[1] != '/')
 			return complain_kind(why, cap, "has a path that is not absolute");
 	*(struct words *)field = list;
-	return 0;
+	return strpbrk(text, "*?{") ? misleads(why, cap, "has a pattern; name the directories themselves") : 0;
 }
 
 static const char *const owner_words[] = {"nothing", "yield", "block", "expel"};
@@ -415,6 +423,7 @@ struct reading {
 	const char *path;
 	const char *rest; /* of the file, from the next line on */
 	unsigned line, mistakes;
+	bool stored; /* settings_load_stored() */
 	bool go_on; /* the line is indented: the value goes on */
 	bool seen[ARRAY_SIZE(table)]; /* in this file */
 	settings_complain complain;
@@ -562,6 +571,16 @@ static void take_param(struct reading *r, const char *name, const char *value)
 				value);
 }
 
+static void note_misleading(const struct reading *r, const char *value, const char *why)
+{
+	char sentence[ERR_TEXT_MAX];
+
+	(void)snprintf(sentence, sizeof(sentence), "\"%.60s\" %s", value, why);
+	warn(r, sentence);
+	if (!r->to->misleading[0])
+		(void)snprintf(r->to->misleading, sizeof(r->to->misleading), "%s:%u: %s", r->path, r->line, sentence);
+}
+
 /* A list of patterns, which may go on in indented lines. */
 static bool goes_on(const struct setting *t)
 {
@@ -572,6 +591,7 @@ static void take_setting(struct reading *r, size_t i, const char *value)
 {
 	const struct setting *t = &table[i];
 	char why[240];
+	int wrong;
 
 	if (r->seen[i] && !r->go_on) {
 		mistake(r, "%s is said twice in this file", t->name);
@@ -586,7 +606,10 @@ static void take_setting(struct reading *r, size_t i, const char *value)
 	if (r->go_on && strchr(value, '='))
 		warn(r, "the line is indented and names no setting, so its words go into the list above");
 	r->seen[i] = true;
-	if (t->parse(value, field_of(t, r->to), why, sizeof(why)) < 0)
+	wrong = t->parse(value, field_of(t, r->to), why, sizeof(why));
+	if (wrong == -EDOM && r->stored)
+		note_misleading(r, value, why);
+	else if (wrong)
 		mistake(r, "\"%.60s\" %s", value, why);
 }
 
@@ -667,11 +690,10 @@ static int is_drop_in(const struct dirent *d)
 	return *d->d_name != '.' && n > 5 && !strcmp(d->d_name + n - 5, ".conf");
 }
 
-unsigned settings_load(const char *path, bool needed, struct settings *ret, unsigned *ret_files,
-		       settings_complain complain, void *arg)
+static unsigned load(struct reading r, bool needed, struct settings *ret, unsigned *ret_files)
 {
 	_cleanup_free_ struct settings *s = malloc(sizeof(*s));
-	struct reading r = {.to = s, .path = path, .complain = complain, .arg = arg};
+	const char *path = r.path;
 	struct dirent **found = NULL;
 	unsigned files = 0;
 	char dir[512], file[800];
@@ -681,6 +703,7 @@ unsigned settings_load(const char *path, bool needed, struct settings *ret, unsi
 		mistake(&r, "out of memory");
 		return r.mistakes;
 	}
+	r.to = s;
 	settings_init(s);
 	files += read_file(&r, path, needed) == 0;
 	(void)snprintf(dir, sizeof(dir), "%s.d", path);
@@ -701,6 +724,19 @@ unsigned settings_load(const char *path, bool needed, struct settings *ret, unsi
 	if (ret_files)
 		*ret_files = files;
 	return r.mistakes;
+}
+
+unsigned settings_load(const char *path, bool needed, struct settings *ret, unsigned *ret_files,
+		       settings_complain complain, void *arg)
+{
+	return load((struct reading){.path = path, .complain = complain, .arg = arg}, needed, ret, ret_files);
+}
+
+unsigned settings_load_stored(const char *path, bool needed, struct settings *ret, unsigned *ret_files,
+			      settings_complain complain, void *arg)
+{
+	return load((struct reading){.path = path, .stored = true, .complain = complain, .arg = arg}, needed, ret,
+		    ret_files);
 }
 
 /* ---- writing ---------------------------------------------------------------------------------------------------- */

@@ -11,6 +11,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include "base/cleanup.h"
+#include "base/err.h"
 #include "policy/policy.h"
 #include "words.h"
 
@@ -53,6 +54,7 @@ struct settings { /* field section_name; holds no pointer */
 #undef SETTING
 #undef SECTION
 	struct policy_params policy;
+	char misleading[ERR_TEXT_MAX]; /* the first such line of settings_load_stored(), and why */
 };
 
 /* A mistake, or a warning, which does not count as one. line 0: the file as a whole. */
@@ -67,6 +69,10 @@ void settings_init(struct settings *ret); /* the defaults */
  */
 unsigned settings_load(const char *path, bool needed, struct settings *ret, unsigned *ret_files,
 		       settings_complain complain, void *arg) _must_check_;
+/* The same for the start of a daemon, which an upgrade must not prevent. A value that version 0.1.1 took, but that does
+ * something else than it reads, is only warned of, and keeps that meaning. */
+unsigned settings_load_stored(const char *path, bool needed, struct settings *ret, unsigned *ret_files,
+			      settings_complain complain, void *arg) _must_check_;
 
 /* Writes s as a file that says the same, each setting with what it means; one that has its default is a comment. */
 void settings_show(const struct settings *s, FILE *out);

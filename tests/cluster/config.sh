@@ -182,6 +182,16 @@ cp -r "$tmp/c/state" "$tmp/e/member"
 out=$(OPENSSL_CONF=$tmp/openssl.cnf timeout 30 "$bin/godwitd" --state "$tmp/e/member" --run "$tmp/e/other" --listen "127.0.0.1:$((base + 6))" --user "$(id -un)" 2>&1) || :
 case $out in *"TLS 1.3 with Ed25519"*) ;; *) die "a member that cannot use its keys says: $out" ;; esac
 
+echo "10. a value that misleads does not keep an upgraded daemon from starting, but fails the doctor"
+mkdir "$tmp/f"
+printf '[guests]\nmemory = 800\n' >"$tmp/f/conf"
+! "$bin/godwitd" --check-config --config "$tmp/f/conf" --state "$tmp/none" 2>"$tmp/said" || die "800 bytes pass the check"
+GODWIT_CONFIG=$tmp/f/conf start_playing f 7
+finding='[x for x in r["checks"] if x["name"] == "configuration"][0]'
+call f Doctor '{}' "$finding"'["state"] == "fail" and "conf:2" in '"$finding"'["text"]'
+configure f '[guests]\nmemory = 800M\n'
+call f Doctor '{}' "$finding"'["state"] == "ok"'
+
 # The helpers that only play end with a daemon whose process is no more.
 kill "$pid" "$other" "$busy" "$turn"
 wait "$pid" "$other" "$busy" "$turn" || :
