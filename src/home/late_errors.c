@@ -8,6 +8,7 @@
  */
 #include "late_errors.h"
 #include "deputy.h"
+#include "far_writes.h"
 #include "orders.h"
 #include "tell.h"
 
@@ -130,7 +131,7 @@ void late_errors_before(struct deputy *d)
 		else
 			at = &(*at)->next;
 	}
-	if (unreported.any && ends_process(d))
+	if (ends_process(d) && (unreported.any || far_writes_are_lost(d->s->run_dir, d->s->pid)))
 		d->call.args[0] = late_errors_status(d->call.m.args[0]);
 }
 
