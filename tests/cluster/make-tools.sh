@@ -139,8 +139,14 @@ is "other outputs that only this node has" 12 "$(g sh -c 'for i in 1 2 3 4; do
 	godwit cc -c f1.c -Wa,-al=/run/objects/$i.list.out; done; ls /run/objects/*.out' </dev/null 2>&1 | grep -c '^/run')"
 mkdir -m 777 below
 rm places
-is "an object beside the working directory" 4 "$(g sh -c 'cd below; for i in 1 2 3 4; do
-	GODWIT_CC=../compiler godwit cc -c ../f1.c -Wp,-MMD,../beside$i.d,-MT,a/b -o ../beside$i.o & done; wait; nm ../beside?.o' </dev/null 2>&1 | grep -c ' T f1')"
+compile_beside() { # until the other nodes have little enough load to get one
+	rm -f beside?.o
+	g sh -c 'cd below; for i in 1 2 3 4; do
+		GODWIT_CC=../compiler godwit cc -c ../f1.c -Wp,-MMD,../beside$i.d,-MT,a/b -o ../beside$i.o & done; wait' </dev/null
+	grep -q '^n[23]$' places
+}
+wait_quietly 60 compile_beside
+is "an object beside the working directory" 4 "$(nm beside?.o | grep -c ' T f1')"
 elsewhere "is compiled on other nodes, too" places
 says "what is asked of the compiler" 0 "Free Software" g godwit cc --version
 says "without a daemon" 0 "" g env GODWIT_SOCKET=/nonexistent/socket godwit cc -c main.c
