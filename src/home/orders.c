@@ -210,7 +210,7 @@ int shepherd_say_silence(struct shepherd *s, uint64_t ns)
 bool shepherd_say_writes_lost(struct shepherd *s, const char *sentence)
 {
 	const struct wire_helper_writes_lost m = {.sentence = wire_str(sentence)};
-	_cleanup_(buf_release) struct buf b;
+	_cleanup_(buf_release) struct buf b = {0};
 
 	buf_init(&b, MESSAGE_MAX);
 	return s->orders->wants_writes_lost && wire_helper_writes_lost_encode(&m, &b) == 0 && shepherd_say(s, &b) == 0;

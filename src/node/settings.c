@@ -244,7 +244,7 @@ static int parse_FEATURES(const char *text, void *field, char *why, size_t cap)
 {
 	char own[LINE_MAX_ + 1] = "";
 
-	for (size_t i = 0; text[i] && i < LINE_MAX_; i++)
+	for (size_t i = 0; i < LINE_MAX_ && text[i]; i++)
 		own[i] = (char)(text[i] == '.' ? '_' : tolower((unsigned char)text[i]));
 	return parse_list(own, WORDS_OF_FEATURES, field, why, cap);
 }

@@ -184,12 +184,12 @@ case $out in *"TLS 1.3 with Ed25519"*) ;; *) die "a member that cannot use its k
 
 echo "10. a value that misleads does not keep an upgraded daemon from starting, but fails the doctor"
 mkdir "$tmp/f"
-printf '[guests]\nmemory = 800\n' >"$tmp/f/conf"
+printf '[node]\nmemory = 800\n' >"$tmp/f/conf"
 ! "$bin/godwitd" --check-config --config "$tmp/f/conf" --state "$tmp/none" 2>"$tmp/said" || die "800 bytes pass the check"
 GODWIT_CONFIG=$tmp/f/conf start_playing f 7
 finding='[x for x in r["checks"] if x["name"] == "configuration"][0]'
 call f Doctor '{}' "$finding"'["state"] == "fail" and "conf:2" in '"$finding"'["text"]'
-configure f '[guests]\nmemory = 800M\n'
+configure f '[node]\nmemory = 800M\n'
 call f Doctor '{}' "$finding"'["state"] == "ok"'
 
 # The helpers that only play end with a daemon whose process is no more.

@@ -78,6 +78,7 @@ CASES = {
     'guest-greet': [],  # needs a daemon: daemon-restart.sh
     'shep-lost': [],  # the process has ended: daemon-restart.sh has what its daemon makes of that
     'shep-fuse': [],  # no failure: direct.py makes NFS of FUSE by it
+    'shep-unwatched': [],  # no failure: direct.py makes two kernels of one by it
     'guest-futex2': [],  # no failure: allocations.py makes an old kernel by it
     'guest-boot': [],  # no failure: bench/files.py makes two machines of one by it
     'guest-more-registers': [],  # no failure: cpus.sh makes two kinds of CPU of one by it
