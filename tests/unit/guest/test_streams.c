@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/ioctl.h>
 #include <cmocka.h>
 
 #include "../../../src/base/cpu_numbers.h"
@@ -25,6 +26,12 @@ static int left, near_fd;
 uint64_t clock_mono_ns(void)
 {
 	return now;
+}
+
+int ioctl(int fd, unsigned long request, ...)
+{
+	assert_int_equal(fd, LISTENER);
+	return 0;
 }
 
 int sched_getcpu(void)

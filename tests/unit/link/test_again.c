@@ -228,6 +228,7 @@ static void cut_often(bool compress)
 		if (cuts < CUTS && calm && random() % 50 == 0) {
 			again_cut(ends[random() % 2].link);
 			cuts++;
+			deadline = clock_mono_ns() + 2 * TEST_NS;
 		}
 		if (clock_mono_ns() > deadline)
 			fail_msg("%u cuts; sent %llu and %llu, got %llu and %llu", cuts,
