@@ -22,6 +22,7 @@
 #include "base/env.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/oom.h"
 #include "cli.h"
 #include "sandbox/sandbox.h"
 
@@ -120,7 +121,7 @@ static void start_child(struct node_init *in, struct child *c, char *const argv[
 
 	if (pid == 0) {
 		(void)sigprocmask(SIG_SETMASK, &in->old_mask, NULL);
-		may_fail(file_write("/proc/self/oom_score_adj", "0", 1));
+		may_fail(sandbox_take_score(0));
 		if (pass_fd >= 0)
 			(void)fcntl(pass_fd, F_SETFD, 0);
 		(void)execv(c->path, argv);
@@ -333,7 +334,7 @@ int verb_sandbox_init(struct cli *cx)
 	}
 	(void)fcntl(UP_FD, F_SETFD, FD_CLOEXEC);
 	/* a node that is out of memory must lose a program, not itself */
-	may_fail(file_write("/proc/self/oom_score_adj", "-1000", 5));
+	may_fail(oom_set(-1000));
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
 	(void)sigaddset(&set, SIGTERM);

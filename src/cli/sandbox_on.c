@@ -87,6 +87,7 @@ __attribute__((noreturn)) static void become_command(const struct sandbox *s, co
 	struct err e = {0};
 	int r;
 
+	may_fail(sandbox_take_score(node->init));
 	cgroup_probe(&cg);
 	r = cgroup_enter(&cg, s->group, node->name, &e);
 	if (r == 0 && !getcwd(cwd, sizeof(cwd)))

@@ -35,6 +35,7 @@
 #include "../base/env.h"
 #include "../base/log.h"
 #include "../base/prompt.h"
+#include "../base/oom.h"
 #include "../base/zygote.h"
 
 static pid_t launcher;
@@ -107,6 +108,14 @@ static int run_agent(struct agent *a)
 	return loop_run(a->loop) < 0;
 }
 
+/* An agent holds a guest's memory, and the guest is its fork: neither is to have the launcher's protection. */
+static int end_protection(void)
+{
+	const char *score = getenv(OOM_VARIABLE);
+
+	return score ? oom_set(atoi(score)) : 0;
+}
+
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
@@ -127,6 +136,10 @@ int main(int argc, char **argv)
 			(void)fprintf(stderr, "usage: godwit-agent --run DIR --mig N (started by godwit-launcher)\n");
 			return 2;
 		}
+	}
+	if (end_protection() < 0) {
+		log_error("the agent cannot give up its protection from the OOM killer");
+		return 1;
 	}
 	(void)prctl(PR_SET_DUMPABLE, 0);
 	buf_init(&a.segments, 0);

@@ -23,6 +23,7 @@
 #include "base/clock.h"
 #include "base/env.h"
 #include "base/file.h"
+#include "base/oom.h"
 #include "base/prompt.h"
 #include "base/sock.h"
 #include "base/zygote.h"
@@ -30,15 +31,36 @@
 
 #define SPAWN_NS (3 * NSEC_PER_SEC) /* on a node with much to do */
 #define STACK_ROOM (128ULL << 30)
-#define ENV_MAX 11
+#define ENV_MAX 12
 #define ENV_BYTES 4096
 #define ROOM 400 /* bytes for the words of a zygote's children */
 
 enum kind {
 	USERS, /* becomes a user, who is to have the rights that he has after a login */
-	HELPER, /* a shepherd or agent */
+	OPENER, /* becomes a user too, but executes nothing */
+	HELPER, /* a shepherd or agent, or godwit-files */
 	ZYGOTE, /* of these */
 };
+
+/* What those get back who work for a user, if the launcher's own score is another (base/oom.h). */
+static struct {
+	bool differs;
+	int score;
+	char variable[sizeof(OOM_VARIABLE) + 16];
+} ordinary;
+
+int spawn_protect(void)
+{
+	int score = 0, now = 0, r = oom_read(0, &score);
+
+	if (r < 0)
+		return r;
+	r = oom_protect();
+	ordinary.score = MAX(score, 0);
+	ordinary.differs = oom_read(0, &now) < 0 || now != ordinary.score;
+	(void)snprintf(ordinary.variable, sizeof(ordinary.variable), OOM_VARIABLE "=%d", ordinary.score);
+	return r;
+}
 
 int spawn_find(const char *name, char *buf, size_t cap, struct err *e)
 {
@@ -64,6 +86,8 @@ static void clean_environment(char *env[static ENV_MAX], char *text, size_t cap,
 	env[n++] = path;
 	if (zygote)
 		env[n++] = now;
+	if (ordinary.differs)
+		env[n++] = ordinary.variable;
 	n += env_pick(env + n, text, cap, names, ARRAY_SIZE(names));
 	env[n] = NULL;
 }
@@ -104,7 +128,7 @@ static _Noreturn void child(char *const argv[], char *const env[], enum kind kin
 	int fd, sig, err;
 
 	(void)setsid();
-	if (kind == HELPER)
+	if (kind == HELPER || kind == OPENER)
 		prompt_raise(0, NULL);
 	if (kind != USERS)
 		bound_rights();
@@ -128,6 +152,8 @@ static _Noreturn void child(char *const argv[], char *const env[], enum kind kin
 		(void)!file_write(helpers, "0", 1);
 	/* "0" is the writer itself. A helper that cannot enter would escape the limit, so it does not start. */
 	err = group ? -file_write(group, "0", 1) : 0;
+	if (!err && ordinary.differs && (kind == USERS || kind == OPENER))
+		err = -oom_set(ordinary.score);
 	if (!err) {
 		if (chdir("/") == 0)
 			(void)execve(argv[0], argv, env);
@@ -175,7 +201,7 @@ pid_t spawn_helper(char *const argv[], bool users, const char *group, struct err
 
 pid_t spawn_connected(char *const argv[], int connection, struct err *e)
 {
-	return spawn(argv, HELPER, NULL, connection, e);
+	return spawn(argv, OPENER, NULL, connection, e);
 }
 
 /* ---- by a zygote ------------------------------------------------------------------------------------------------ */

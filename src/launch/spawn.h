@@ -2,8 +2,8 @@
 /*
  * Starts a helper program with a clean slate.
  * Promise: the child has a new session, the descriptors 0 to 2 only, default signals, and no environment but PATH,
- * GODWIT_LOG, GODWIT_RUN and GODWIT_FAULT*; that its program could not be executed is told to the caller. Must not:
- * know what helpers do.
+ * GODWIT_LOG, GODWIT_RUN, GODWIT_OOM_SCORE and GODWIT_FAULT*; that its program could not be executed is told to the
+ * caller. Must not: know what helpers do.
  */
 #ifndef GODWIT_LAUNCH_SPAWN_H
 #define GODWIT_LAUNCH_SPAWN_H
@@ -13,13 +13,18 @@
 #include <sys/types.h>
 #include "base/err.h"
 
+/* Protects the launcher from the OOM killer, and with it the shepherds, zygotes and godwit-files that it starts. All
+ * other helpers get the score that the launcher had, or 0 if that was less. Once, before any start. As oom_protect().
+ */
+int spawn_protect(void) _must_check_;
+
 /* argv[0] is the path; users: it becomes a user, whose commands have the rights that they have after a login. Any other
  * can never have more than shepherds and agents need, and as a process stands still until it is ready, it does not wait
  * its turn among those that have kept the node busy even for its start (base/prompt.h). group: the file by which it
  * first enters a control group; NULL: that of the helpers, if there is one (group.h). Returns the pid, or -errno with
  * e; no child is left behind then. */
 pid_t spawn_helper(char *const argv[], bool users, const char *group, struct err *e) _must_check_;
-/* One that is not a user's, with the connection as its descriptor 0. */
+/* An opener, with the connection as its descriptor 0. */
 pid_t spawn_connected(char *const argv[], int connection, struct err *e) _must_check_;
 
 /* A program that can be a zygote (base/zygote.h), as the launcher knows it. All 0: not tried yet. */

@@ -23,6 +23,7 @@
 #include "base/cpu_features.h"
 #include "base/file.h"
 #include "base/leases.h"
+#include "base/oom.h"
 #include "base/page_abilities.h"
 #include "doctor.h"
 #include "config.h"
@@ -353,6 +354,25 @@ static void probe_memory(struct node *n, struct finding *f)
 		    "faster");
 }
 
+static void probe_oom(struct node *n, struct finding *f)
+{
+	static const char mend[] =
+	    "start godwitd and godwit-launcher as root with CAP_SYS_RESOURCE, which a container has to be given";
+	pid_t launcher = launcher_pid(n);
+	int score;
+
+	if (launcher && oom_read(launcher, &score) == 0 && score > OOM_PROTECTED)
+		set_finding(f, WARN, mend,
+			    "godwit-launcher has oom_score_adj %d: when memory runs out, the kernel may kill a "
+			    "shepherd, and with it a process that is away",
+			    score);
+	else if (oom_read(0, &score) == 0 && score > OOM_PROTECTED)
+		set_finding(f, WARN, mend, "godwitd has oom_score_adj %d: when memory runs out, the kernel may kill it",
+			    score);
+	else
+		set_finding(f, OK, "", "when memory runs out, the kernel kills Godwit's daemons last");
+}
+
 static void probe_hosting(struct node *n, struct finding *f)
 {
 	const struct trial *t = n->trial;
@@ -443,6 +463,7 @@ static const struct probe {
     {"kernel.pages", probe_pages},
     {"kernel.overcommit", probe_overcommit},
     {"kernel.leases", probe_leases},
+    {"kernel.oom", probe_oom},
     {"kernel.pidfd", probe_pidfd},
     {"kernel.schedstat", probe_schedstat},
     {"guests.trial", probe_hosting},

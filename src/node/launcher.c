@@ -159,6 +159,15 @@ void launcher_connect(struct node *n)
 	n->launcher->retry = loop_add_timer(n->loop, clock_mono_ns() + RETRY_NS, on_retry, n);
 }
 
+pid_t launcher_pid(const struct node *n)
+{
+	pid_t pid;
+	uid_t uid;
+	gid_t gid;
+
+	return launcher_there(n) && sock_peer_cred(n->launcher->fd, &pid, &uid, &gid) == 0 ? pid : 0;
+}
+
 bool launcher_lacks(const struct node *n, unsigned capability)
 {
 	char bound[24];

@@ -20,6 +20,7 @@ struct launcher *launcher_new(void); /* NULL: out of memory */
 void launcher_connect(struct node *n); /* retries by itself for ever */
 void launcher_close(struct node *n);
 bool launcher_there(const struct node *n);
+pid_t launcher_pid(const struct node *n); /* 0: not known */
 bool launcher_lacks(const struct node *n, unsigned capability); /* false also if that cannot be found out */
 struct launch *launch_shepherd(struct node *n, pid_t pid, launch_fn fn, void *arg, struct err *e);
 struct launch *launch_agent(struct node *n, uint64_t mig, uint64_t bytes, launch_fn fn, void *arg, struct err *e);

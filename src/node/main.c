@@ -24,6 +24,7 @@
 #include "base/fault.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/oom.h"
 #include "base/prompt.h"
 #include "base/sock.h"
 #include "admission.h"
@@ -358,6 +359,7 @@ static int start_daemon(struct node *n, struct err *e)
 	if (r < 0)
 		return err_set(e, r, "out of memory");
 	prompt_raise_daemon(); /* it must answer, and send processes away, above all where there is too much to do */
+	(void)!oom_protect(); /* godwit doctor tells if it has none */
 	if (prepare_dirs(n, pw, e) < 0 || record_open(n, e) < 0 || open_sockets(n, e) < 0 || drop_privileges(pw, e) < 0)
 		return e->code;
 	if (state_check_readable(n, e) < 0 || state_load(n, e) < 0 || watch_signals(n, e) < 0)

@@ -10,15 +10,25 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/oom.h"
 #include "cgroup.h"
 #include "sandbox.h"
 
 #define LOOK_MS 100 /* for a signal that has come before the wait */
+#define SCORE_RAISED 250 /* more than a daemon's share of a small node's memory, and far below the 1000 of guests */
+
+int sandbox_take_score(pid_t init)
+{
+	int score, r = oom_read(init, &score);
+
+	return r < 0 ? r : oom_set(score < 0 ? 0 : MIN(score + SCORE_RAISED, 1000));
+}
 
 static int make_dirs(const struct sandbox *s, const struct sandbox_node *node, struct err *e)
 {

@@ -89,6 +89,11 @@ int sandbox_node_start(const struct sandbox *s, struct sandbox_node *node, struc
 int sandbox_wait_ready(struct sandbox *s, uint64_t deadline, const volatile sig_atomic_t *interrupted,
 		       struct err *e) _must_check_;
 
+/* Gives this process the oom_score_adj of an ordinary process of the node whose init that is (0: this process is its
+ * fork). That is 0. But where the kernel has refused to protect init, it is higher, so that the daemons can go below it
+ * without a privilege, and a node that is out of memory loses the same processes as a real one. 0 or -errno. */
+int sandbox_take_score(pid_t init) _must_check_;
+
 /* Network: net.c */
 int net_make(const struct sandbox *s, struct err *e) _must_check_;
 int net_remove(const struct sandbox *s, struct err *e);
