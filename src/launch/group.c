@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 #include "base/cgroup.h"
 #include "base/env.h"
@@ -14,6 +15,7 @@
 #include "base/units.h"
 
 #define TEXT_MAX (256 * 1024) /* of /proc/self/mounts */
+#define OOMD_OMIT "user.oomd_omit"
 
 static bool has_word(const char *list, const char *word)
 {
@@ -133,6 +135,19 @@ int group_make(const struct group *g, const char *controller, struct err *e)
 	return file_read_small(path, given, sizeof(given)) > 0 && has_word(given, controller)
 		   ? 0
 		   : err_set(e, -ENOTSUP, "%s has no controller %s", g->dir, controller);
+}
+
+void group_spare(const struct group *g)
+{
+	char keeper[600];
+
+	if (!g->v2)
+		return;
+	(void)setxattr(g->dir, OOMD_OMIT, "1", 1, 0);
+	/* The main process of godwit-guests.service is there, and all guests would end with it. */
+	(void)snprintf(keeper, sizeof(keeper), "%s/../keeper", g->dir);
+	if (g->unit)
+		(void)setxattr(keeper, OOMD_OMIT, "1", 1, 0);
 }
 
 int group_remove(const struct group *g)

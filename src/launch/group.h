@@ -37,6 +37,11 @@ bool group_place_helpers(char *procs, size_t cap, const char *mounts, const char
 bool group_find_helpers(char *procs, size_t cap);
 /* Makes it, if it is not there. -errno with e; -ENOTSUP: it is there, but version 2 has not given it the controller. */
 int group_make(const struct group *g, const char *controller, struct err *e) _must_check_;
+/* Tells systemd-oomd not to kill it: guests that are held at memory.high look like a shortage, but are about to go
+ * home. oomd chooses among leaves, and reads the mark of the leaf alone, if root owns it:
+ * oomd_fetch_cgroup_oom_preference() in systemd. Every supported kernel takes the mark from the group's owner; version
+ * 1 has no oomd. */
+void group_spare(const struct group *g);
 /* Removes it. -EBUSY: somebody lives in it. */
 int group_remove(const struct group *g);
 

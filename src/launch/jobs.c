@@ -84,6 +84,8 @@ int jobs_limit(const struct group *all, const char *job, uint32_t cpu_milli, pid
 	r = all->v2 ? put(all, "cgroup.subtree_control", "+cpu") : 0;
 	if (r == 0 && mkdir(g.dir, 0755) < 0 && errno != EEXIST)
 		r = -errno;
+	if (r == 0)
+		group_spare(&g);
 	if (r == 0 && g.v2)
 		r = put(&g, "cgroup.type", "threaded");
 	if (r == 0)

@@ -24,6 +24,7 @@ int memory_make(const struct group *g, uint64_t bytes, uid_t user, char *procs, 
 	/* A process of one thread need not wait for RCU there: cgroup_procs_write_start() in kernel/cgroup/cgroup.c. */
 	(void)snprintf(procs, cap, "%s/%s", g->dir, g->v2 ? "cgroup.procs" : "tasks");
 	r = group_make(g, "memory", e);
+	group_spare(g);
 	if (r < 0)
 		return r;
 	if (chown(limit, user, (gid_t)-1) < 0)

@@ -15,6 +15,7 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 #include <cmocka.h>
 #include "base/file.h"
@@ -23,6 +24,7 @@
 #include "launch/group.h"
 #include "launch/io.h"
 #include "launch/jobs.h"
+#include "launch/memory.h"
 #include "launch/spawn.h"
 #include "wire/reasons.h"
 
@@ -298,6 +300,22 @@ static void a_zygotes_child_is_born_in_its_group(void **state)
 	zygote_starts_one_in_group(in_group("nothing-to-write-to"));
 }
 
+static void the_guests_group_is_not_for_oomd(void **state)
+{
+	struct group g = {.v2 = true};
+	char procs[600], mark[4] = "";
+	struct err e = {0};
+	ssize_t n;
+
+	make_group_or_skip();
+	(void)snprintf(g.dir, sizeof(g.dir), "%s/guests", group_dir);
+	(void)!memory_make(&g, 0, geteuid(), procs, sizeof(procs), &e); /* it is there also without the controller */
+	n = getxattr(g.dir, "user.oomd_omit", mark, sizeof(mark) - 1);
+	assert_int_equal(group_remove(&g), 0);
+	assert_int_equal(n, 1);
+	assert_string_equal(mark, "1");
+}
+
 static bool group_has_members(void)
 {
 	char text[16];
@@ -530,6 +548,7 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(a_zygote_forks_children_of_the_launcher),
 	    cmocka_unit_test_teardown(a_zygotes_child_is_born_in_its_group, remove_group),
 	    cmocka_unit_test_teardown(one_that_is_killed_at_its_birth_is_made_again, remove_group),
+	    cmocka_unit_test_teardown(the_guests_group_is_not_for_oomd, remove_group),
 	    cmocka_unit_test(whose_commands_are_executed),
 	    cmocka_unit_test(the_group_stands_where_the_kernel_allows_it),
 	    cmocka_unit_test(what_is_no_file_is_seen),
