@@ -23,7 +23,6 @@ IMAGE_S, PACKAGE_S = 1800, 1800
 # A server with login sessions, Godwit's build and what the cases call. The rest of the list is tools/install-dependencies.
 PACKAGES = ['systemd-sysv', 'dbus', 'libpam-systemd', 'udev', 'procps', 'openssh-server', 'sudo', 'iputils-ping', 'nfs-kernel-server',
             'nfs-common', 'samba', 'cifs-utils', 'e2fsprogs', 'make', 'ccache', 'linux-image-cloud-amd64']
-LEFT_OUT = {'lintian', 'rpm'}  # of the set "package": large, and not needed for a Debian package
 QUIET = ['apt-daily.timer', 'apt-daily-upgrade.timer', 'dpkg-db-backup.timer', 'e2scrub_all.timer', 'e2scrub_reap.service', 'fstrim.timer',
          'getty@tty1.service', 'man-db.timer', 'systemd-timesyncd.service']
 # The initrd finds the disk and nothing else: under emulation each of its files costs time.
@@ -110,7 +109,7 @@ def recipe() -> tuple[list[str], str]:
     late = LATE.format(quiet=' '.join(QUIET), key=key(), users=' '.join(f'{u}:{n}' for u, n in USERS.items()),
                        hosts=''.join(f'{NET}{n} {name}\\n' for name, n in PLACES.items()),
                        numbers=' '.join(map(str, PLACES.values())), net=NET, mac=MAC)
-    return sorted({*PACKAGES, *(line.split()[1] for line in listed.splitlines())} - LEFT_OUT), late
+    return sorted({*PACKAGES, *(line.split()[1] for line in listed.splitlines())}), late
 
 
 def make(release: str, new: pathlib.Path, packages: list[str], late: str) -> None:
