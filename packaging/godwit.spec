@@ -48,6 +48,7 @@ systemd-sysusers godwit.conf || :
 systemd-tmpfiles --create godwit.conf || :
 if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 if [ $1 -eq 1 ]; then systemctl preset godwit-launcher.service godwitd.service || :; fi
+%{_libexecdir}/godwit/finish-install
 
 # Before Godwit is removed, all programs go to where they were started.
 %preun
@@ -65,6 +66,7 @@ fi
 # An upgrade restarts the daemons and nothing else: guests and programs that are away go on.
 %postun
 if [ $1 -eq 0 ]; then rm -f /var/lib/godwit/drained; fi
+if [ $1 -eq 0 ] && [ -L /etc/apparmor.d/godwit-executor ]; then rm /etc/apparmor.d/godwit-executor; fi
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 	if [ $1 -ge 1 ]; then
@@ -89,6 +91,7 @@ fi
 %{_bindir}/godwit-client
 %{_sbindir}/godwitd
 %{_libexecdir}/godwit
+%{_datadir}/godwit
 %{_unitdir}/*
 /usr/lib/NetworkManager/dispatcher.d/godwit
 /usr/lib/NetworkManager/dispatcher.d/pre-down.d/godwit

@@ -3,12 +3,17 @@ prefix = get_option('prefix')
 units = configuration_data({
   'bindir' : prefix / get_option('bindir'),
   'sbindir' : prefix / get_option('sbindir'),
+  'datadir' : prefix / get_option('datadir'),
   'helpers' : prefix / helpers_dir,
 })
 foreach name : ['godwitd', 'godwit-launcher', 'godwit-guests', 'godwit-helpers', 'godwit-evacuate', 'godwit-sleep']
   configure_file(input : 'systemd/@0@.service.in'.format(name), output : name + '.service', configuration : units,
     install : true, install_dir : 'lib/systemd/system')
 endforeach
+configure_file(input : 'apparmor.in', output : 'godwit-executor', configuration : units, install : true,
+  install_dir : get_option('datadir') / 'godwit' / 'apparmor')
+configure_file(input : 'finish-install.in', output : 'finish-install', configuration : units, install : true,
+  install_mode : 'rwxr-xr-x', install_dir : helpers_dir)
 install_data('systemd/sysusers.conf', rename : 'godwit.conf', install_dir : 'lib/sysusers.d')
 install_data('systemd/tmpfiles.conf', rename : 'godwit.conf', install_dir : 'lib/tmpfiles.d')
 meson.add_install_script('install-config', meson.project_source_root() / 'docs' / 'godwit.conf')

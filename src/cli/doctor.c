@@ -6,6 +6,7 @@
 #include <string.h>
 #include "cli.h"
 #include "client.h"
+#include "doctor_units.h"
 #include "out.h"
 #include "reason.h"
 
@@ -30,6 +31,29 @@ static void print_check(const json_t *c)
 		(void)printf("      mend: %s\n", mend);
 }
 
+/* What only the command can know. */
+static void add_own_checks(const struct cli *cx, json_t *checks)
+{
+	_cleanup_json_ json_t *status = NULL;
+	struct err e = {0};
+	const char *version;
+
+	if (client_ask(cx->at, "Status", json_object(), DOCTOR_SECONDS, &status, &e) < 0) {
+		doctor_add(checks, "version", "warn", "run godwit doctor again",
+			   "godwitd does not tell its version: %s", e.text);
+		return;
+	}
+	version = out_str(status, "version");
+	if (strcmp(version, GODWIT_VERSION) != 0)
+		doctor_add(checks, "version", "fail",
+			   "remove the older installation (\"upgrade\" in docs/real-machines.md), then restart "
+			   "godwit-launcher and godwitd",
+			   "godwitd is of version %s, but this command of " GODWIT_VERSION, version);
+	else
+		doctor_add(checks, "version", "ok", "", "godwitd and this command are of one version");
+	doctor_units(checks, json_integer_value(json_object_get(status, "pid")));
+}
+
 int verb_doctor(struct cli *cx)
 {
 	_cleanup_json_ json_t *reply = NULL;
@@ -44,6 +68,8 @@ int verb_doctor(struct cli *cx)
 		reply = json_pack("{s:[{s:s,s:s,s:s,s:s}]}", "checks", "name", "daemon", "state", "fail", "text",
 				  e.text, "mend", "systemctl start godwitd");
 		code = CLI_UNREACHABLE;
+	} else {
+		add_own_checks(cx, json_object_get(reply, "checks"));
 	}
 	json_array_foreach(json_object_get(reply, "checks"), i, c)
 	{

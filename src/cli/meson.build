@@ -6,7 +6,7 @@ foreach kind : ['html', 'css', 'js']
     capture : true, command : [python, '@INPUT0@', '@INPUT1@', 'web_' + kind])
 endforeach
 cli_lib = static_library('cli', web_page, files('signal_process.c', 'web.c', 'web_judge.c'),
-  files('attend.c', 'cli.c', 'client.c', 'clients.c', 'complete.c', 'doctor.c', 'events.c', 'exec.c', 'exec_broker.c', 'exec_signals.c', 'exec_streams.c', 'feed.c',
+  files('attend.c', 'cli.c', 'client.c', 'clients.c', 'complete.c', 'doctor.c', 'doctor_units.c', 'events.c', 'exec.c', 'exec_broker.c', 'exec_signals.c', 'exec_streams.c', 'feed.c',
     'help.c', 'init.c', 'join.c', 'leave.c',
     'left.c', 'log.c', 'make.c', 'make_jobs.c', 'make_nodes.c', 'make_progress.c', 'make_recipes.c', 'make_report.c', 'make_stays.c', 'make_tool.c',
     'metrics.c', 'migrate.c', 'node.c', 'nodes.c',

@@ -6,9 +6,11 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/capability.h>
 #include <linux/seccomp.h>
 #include <linux/userfaultfd.h>
+#include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,9 +43,46 @@
 #define UFFD_USER_MODE_ONLY 1
 #endif
 
+#define LOCAL_DAEMON "/usr/local/sbin/godwitd"
+#define PROFILE "/etc/apparmor.d/godwit-executor"
+
+static bool has_systemd(void)
+{
+	return access("/run/systemd/system", F_OK) == 0; /* sd_booted(3) */
+}
+
+/* How the launcher gets a capability that it lacks. What systemd has itself, only a unit can have taken away. */
+static const char *mend_capability(unsigned capability)
+{
+	char bound[24];
+
+	if (has_systemd() && proc_read_status(1, "CapBnd", bound, sizeof(bound)) == 0 &&
+	    strtoull(bound, NULL, 16) >> capability & 1)
+		return "its unit withholds that, as the one of version 0.1.0 does: remove the file with "
+		       "CapabilityBoundingSet= that systemctl cat godwit-launcher shows, then systemctl daemon-reload "
+		       "&& systemctl restart godwit-launcher";
+	return CONTAINERS;
+}
+
+/* A package was installed beside a build from source, whose command comes first in PATH and may be too old to notice.
+ */
+static bool is_shadowed(void)
+{
+	char dir[PATH_MAX];
+	struct stat st;
+
+	return file_self_dir(dir, sizeof(dir)) == 0 && !strcmp(dir, "/usr/sbin") && lstat(LOCAL_DAEMON, &st) == 0 &&
+	       S_ISREG(st.st_mode) && access("/usr/local/bin/godwit", F_OK) == 0;
+}
+
 static void probe_daemon(struct node *n, struct finding *f)
 {
-	if (n->uid == 0)
+	if (is_shadowed())
+		set_finding(
+		    f, FAIL, "rm -r /usr/local/bin/godwit* " LOCAL_DAEMON " /usr/local/libexec/godwit",
+		    "godwitd %s is the package's, but users get the command of another installation in /usr/local",
+		    GODWIT_VERSION);
+	else if (n->uid == 0)
 		set_finding(f, WARN, "useradd --system --no-create-home godwit, then restart godwitd",
 			    "godwitd %s runs as root, without capabilities", GODWIT_VERSION);
 	else
@@ -141,9 +180,10 @@ static void probe_ptrace(struct node *n, struct finding *f)
 		set_finding(f, FAIL, "set kernel.yama.ptrace_scope to 2 or less and reboot",
 			    "this kernel forbids tracing: no process can move");
 	else if (launcher_lacks(n, CAP_SYS_PTRACE))
-		set_finding(f, FAIL, CONTAINERS, "godwit-launcher lacks CAP_SYS_PTRACE: no process can move");
+		set_finding(f, FAIL, mend_capability(CAP_SYS_PTRACE),
+			    "godwit-launcher lacks CAP_SYS_PTRACE: no process can move");
 	else if (launcher_lacks(n, CAP_LEASE))
-		set_finding(f, WARN, CONTAINERS,
+		set_finding(f, WARN, mend_capability(CAP_LEASE),
 			    "godwit-launcher lacks CAP_LEASE: processes that are away read other users' files slowly");
 	else
 		set_finding(f, OK, "", "processes can be traced");
@@ -422,6 +462,59 @@ static bool has_fuse(void)
 	return file_read_small("/proc/filesystems", text, sizeof(text)) <= 0 || strstr(text, "\tfuse\n");
 }
 
+/* The word after --tree among the launcher's; "" if it has none. False: they cannot be read. */
+static bool find_tree(pid_t launcher, char *ret, size_t cap)
+{
+	char path[48], words[4096];
+	ssize_t n;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", launcher);
+	n = file_read_small(path, words, sizeof(words));
+	*ret = '\0';
+	for (char *p = words; p + sizeof("--tree") < words + (n > 0 ? n : 0); p += strlen(p) + 1)
+		if (!strcmp(p, "--tree"))
+			(void)snprintf(ret, cap, "%s", p + sizeof("--tree"));
+	return n > 0;
+}
+
+/* In the launcher's mounts, as our unit gives us others. Of the two file systems of this type, one is the state. */
+static bool is_tree_mounted(pid_t launcher)
+{
+	const struct mntent *m;
+	unsigned found = 0;
+	char path[48];
+	FILE *mounts;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/mounts", launcher);
+	mounts = setmntent(path, "re");
+	while (mounts && (m = getmntent(mounts)))
+		found += !strcmp(m->mnt_type, "fuse.godwit") && strcmp(basename(m->mnt_dir), "cluster") != 0;
+	if (mounts)
+		(void)endmntent(mounts);
+	return found > 0;
+}
+
+static void probe_tree(struct node *n, struct finding *f)
+{
+	pid_t launcher = launcher_pid(n);
+	char tree[256];
+
+	if (!launcher || !find_tree(launcher, tree, sizeof(tree)))
+		set_finding(
+		    f, OK, "",
+		    "those of other nodes can be shown; without seeing the launcher, it is not known whether they are");
+	else if (!tree[0])
+		set_finding(f, WARN, "start godwit-launcher with --tree /mfs, as the installed unit does",
+			    "/mfs is not mounted, as godwit-launcher runs without --tree");
+	else if (!is_tree_mounted(launcher))
+		set_finding(f, WARN,
+			    "see the log of godwit-launcher for the cause; the directory has to be empty. Then end "
+			    "godwit-files, which the launcher starts again",
+			    "%s is not mounted: this node does not show the files of others", tree);
+	else
+		set_finding(f, OK, "", "those of other nodes can be shown, in %s", tree);
+}
+
 static void probe_files(struct node *n, struct finding *f)
 {
 	if (access("/dev/fuse", F_OK) < 0)
@@ -431,14 +524,44 @@ static void probe_files(struct node *n, struct finding *f)
 	else if (!n->settings.files_tree)
 		set_finding(f, OK, "", "its configuration has the files of other nodes not shown");
 	else if (launcher_lacks(n, CAP_SYS_ADMIN))
-		set_finding(f, WARN, CONTAINERS,
+		set_finding(f, WARN, mend_capability(CAP_SYS_ADMIN),
 			    "godwit-launcher lacks CAP_SYS_ADMIN: this node does not show the files of others");
 	else if (!has_fuse())
 		set_finding(f, WARN, "allow the module fuse in /etc/modprobe.d, then restart godwit-launcher",
 			    "the kernel has not loaded FUSE: this node does not show the files of others, nor its "
 			    "state as files");
 	else
-		set_finding(f, OK, "", "those of other nodes can be shown");
+		probe_tree(n, f);
+}
+
+static bool is_set_to(const char *path, int value)
+{
+	char text[32];
+
+	return file_read_small(path, text, sizeof(text)) > 0 && atoi(text) == value;
+}
+
+/* An executor makes one for a command that is to see its caller's directory: src/exec/far.c. */
+static void probe_user_namespaces(struct node *n, struct finding *f)
+{
+	static const char cost[] = "only root's commands can run here in a directory that is not shared";
+
+	if (access("/proc/self/ns/user", F_OK) < 0)
+		set_finding(f, WARN, "use a kernel with CONFIG_USER_NS", "the kernel has no user namespaces: %s", cost);
+	else if (is_set_to("/proc/sys/user/max_user_namespaces", 0))
+		set_finding(f, WARN, "raise user.max_user_namespaces by sysctl", "no user namespace is allowed: %s",
+			    cost);
+	else if (is_set_to("/proc/sys/kernel/unprivileged_userns_clone", 0))
+		set_finding(f, WARN, "sysctl kernel.unprivileged_userns_clone=1",
+			    "users may make no user namespace: %s", cost);
+	else if (!is_set_to("/proc/sys/kernel/apparmor_restrict_unprivileged_userns", 1))
+		set_finding(f, OK, "", "commands of other nodes can be given their caller's directory");
+	else if (access(PROFILE, F_OK) < 0 || access("/etc/apparmor.d/disable/godwit-executor", F_OK) == 0)
+		set_finding(f, WARN, "run finish-install, which lies beside godwit-launcher; it installs " PROFILE,
+			    "AppArmor restricts user namespaces, and godwit-executor has no profile: %s", cost);
+	else
+		set_finding(f, OK, "",
+			    "AppArmor restricts user namespaces, and " PROFILE " allows them to godwit-executor");
 }
 
 static const struct probe {
@@ -455,6 +578,7 @@ static const struct probe {
     {"kernel.clocksource", probe_clocksource},
     {"kernel.ptrace", probe_ptrace},
     {"kernel.namespaces", probe_namespaces},
+    {"kernel.user-namespace", probe_user_namespaces},
     {"kernel.pids", probe_pids},
     {"kernel.processes", probe_proc},
     {"kernel.time-namespace", probe_time_namespace},

@@ -21,7 +21,8 @@ export GODWIT_SOCKET=$work/run/control.sock GODWIT_FAKE_DIR=$work/members NO_COL
 
 mkdir "$work/members"
 mkfifo "$work/ready"
-python3 "$top/tests/unit/cli/fake-godwitd.py" --run "$work/run" --name n1 --ready-fd 7 7> "$work/ready" 2> "$work/log" &
+GODWIT_FAKE_VERSION=$(godwit --version | cut -d " " -f 2) \
+	python3 "$top/tests/unit/cli/fake-godwitd.py" --run "$work/run" --name n1 --ready-fd 7 7> "$work/ready" 2> "$work/log" &
 daemon=$!
 trap 'kill $daemon 2>/dev/null; rm -rf "$work"' EXIT
 read -r -t 15 -n 1 < "$work/ready" || { echo "FAIL the stand-in does not start: $(cat "$work/log")"; exit 1; }
@@ -97,6 +98,14 @@ is "trace" 3 "$(grep -c 'read(0, "x", 1) = 1' "$work/out")"
 code 3 godwit trace 9050
 code 0 godwit doctor
 has "doctor" "mend: ntpd" "$(cat "$work/out")"
+mkfifo "$work/old-ready"
+GODWIT_FAKE_VERSION=0.1.0 python3 "$top/tests/unit/cli/fake-godwitd.py" --run "$work/old" --name n1 --ready-fd 7 7> "$work/old-ready" 2>> "$work/log" &
+old=$!
+read -r -t 15 -n 1 < "$work/old-ready"
+code 1 godwit --at "$work/old/control.sock" doctor
+has "doctor with an older daemon" "godwitd is of version 0.1.0, but this command of" "$(cat "$work/out")"
+kill $old
+wait $old 2> /dev/null
 code 4 godwit --at "$work/none" doctor
 has "doctor without a daemon" "fail  daemon" "$(cat "$work/out")"
 

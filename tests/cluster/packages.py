@@ -46,7 +46,7 @@ def expected() -> str:
 
 # Where packages put things, but for their own papers.
 PLACES = '/etc /run/godwit /usr/bin /usr/lib/NetworkManager /usr/lib/systemd /usr/lib/sysusers.d /usr/lib/tmpfiles.d /usr/libexec /usr/sbin /usr/share/bash-completion ' \
-    '/usr/share/fish /usr/share/man /usr/share/zsh /var/lib/godwit'
+    '/usr/share/fish /usr/share/godwit /usr/share/man /usr/share/zsh /var/lib/godwit'
 
 
 def build(kind: str, folder: str, version: str = '') -> pathlib.Path:

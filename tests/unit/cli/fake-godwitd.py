@@ -89,7 +89,7 @@ METHODS = {
     "Treat": lambda p: (check(p), {})[1] if p["as"] in ("auto", "cpu", "io", "alone") else {"error": "?"},
     "Doctor": lambda p: {"checks": [{"name": "daemon", "state": "ok", "text": "it answers", "mend": ""},
                                     {"name": "clock", "state": "warn", "text": "it is odd", "mend": "ntpd"}]},
-    "Status": lambda p: {"name": name, "version": "fake"},
+    "Status": lambda p: {"name": name, "version": os.environ.get("GODWIT_FAKE_VERSION", "fake")},
 }
 
 
