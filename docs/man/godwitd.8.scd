@@ -82,7 +82,7 @@ passes through the daemon: it may be stopped, upgraded and started again while t
 
 *godwit-evacuate.service*
 	Before the machine is shut down, restarted or put into rescue mode: guests go home, and processes of this node that are away come home,
-	before sessions of users are ended.
+	before sessions of users are ended. A process that does not fit at home goes to another node, or stays and is lost.
 
 *godwit-sleep.service*
 	The same before the machine is suspended or hibernated.

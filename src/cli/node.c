@@ -14,6 +14,7 @@
 
 #define LOOK_MS 200
 #define HOPE_NS (15 * NSEC_PER_SEC) /* for nodes that do not answer, when nothing else is waited for */
+#define NO_PLACE_NS (8 * NSEC_PER_SEC) /* a host asks the homes of its guests again in that time */
 
 static const struct action {
 	const char *word;
@@ -52,16 +53,26 @@ static int set_again(const struct cli *cx, const char *action, const char *node,
 static int wait_until_empty(const struct cli *cx, const char *action, const char *node, uint64_t seconds,
 			    json_t **reply, struct err *e)
 {
-	uint64_t now = clock_mono_ns(), deadline = now + seconds * NSEC_PER_SEC, hopeless = now + HOPE_NS;
+	uint64_t now = clock_mono_ns(), deadline = now + seconds * NSEC_PER_SEC, hopeless = now + HOPE_NS, full = 0;
 	unsigned n = (unsigned)out_num(*reply, "expelling"), before = 0;
 
 	while (n) {
 		_cleanup_free_ char *left = out_safe(*out_str(*reply, "left") ? out_str(*reply, "left") : "guests");
+		unsigned no_place = (unsigned)out_num(*reply, "no_place");
+		bool lacks_memory = no_place && no_place + (unsigned)out_num(*reply, "unreachable") >= n;
 
 		if (n != before)
 			(void)fprintf(stderr, "%u left on %s: %s\n", n, node ? node : "this node", left);
-		before = n;
 		now = clock_mono_ns();
+		if (n != before)
+			full = 0;
+		before = n;
+		if (lacks_memory && !full)
+			full = now + NO_PLACE_NS;
+		if (lacks_memory && now > MIN(full, deadline))
+			return err_reason(e, CLI_REASON_NODE_FULL, -EBUSY,
+					  "%u left on %s: %.300s. Free memory or end what is left, and try again", n,
+					  node ? node : "this node", left);
 		if (n > (unsigned)out_num(*reply, "unreachable"))
 			hopeless = now + HOPE_NS;
 		if (now > deadline || now > hopeless)

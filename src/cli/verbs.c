@@ -322,7 +322,7 @@ const struct cli_verb cli_verbs[] = {
 			"that the machine gets. meet: when all nodes have got other addresses while they were apart, say where any other one is now.\n\n"
 			"forget: NODE is dead or stolen. Its key is worth nothing from then on, on all nodes, also on those that hear of it later; its processes and "
 			"guests end as when a node is lost. It comes back by a new token only.\n\n"
-			"When drain --wait is done, the machine can be switched off; else it says what is left, and why. A shutdown by systemd does it by itself.",
+			"When drain --wait is done, the machine can be switched off; else it says what is left, and why. Nothing comes home that does not fit there: it goes to another node, or stays, and drain --wait fails. A shutdown by systemd does it by itself.",
 		.options = OPTIONS({0, "wait", NULL, "drain, expel: return when nothing is left, and tell meanwhile what is"},
 			{0, "timeout", "TIME", "--wait: for at most this long, as 90s or 10m (default: 1m)"}, OPT_JSON),
 		.examples = EXAMPLES({"sudo godwit node expel", "I need my machine for myself"}, {"sudo godwit node unblock", "guests are welcome again"},

@@ -5,6 +5,7 @@
  * goes on as if nothing had been asked. Must not: read the image.
  */
 #include "freeze_guest.h"
+#include "room.h"
 #include "calls.h"
 #include "comehome.h"
 #include "deputy.h"
@@ -72,6 +73,7 @@ int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e)
 	int r;
 
 	s->state = SHEPHERD_MOVES;
+	room_guest_freezes(s);
 	prompt_hurry(&s->relaxed, true);
 	postcopy_settle(s);
 	s->frozen_ns = clock_mono_ns();

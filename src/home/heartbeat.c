@@ -195,6 +195,8 @@ int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n)
 		s->rss = m.rss;
 		s->status_due = true;
 	}
+	if (r == 0)
+		room_measured(s, m.id);
 	limit_look(s, earlier_us);
 	tell_daemon(s);
 	if (r < 0 || !m.id) /* no answer of a LINK_PING: the call that follows has the peak counted */
@@ -309,6 +311,12 @@ void heartbeat_soon(struct shepherd *s)
 		return;
 	s->heartbeat->calm = 0;
 	beat_after(s, BEAT_NS);
+}
+
+uint64_t heartbeat_at_once(struct shepherd *s)
+{
+	beat_after(s, 0);
+	return s->heartbeat->ping_id + 1;
 }
 
 /* The guest's wall clock is to be set as soon as home's. */

@@ -8,6 +8,7 @@
 struct heartbeat *heartbeat_new(void); /* NULL: out of memory */
 void heartbeat_begin(struct shepherd *s); /* the process has its first link */
 void heartbeat_soon(struct shepherd *s); /* there is news: the next LINK_PING is due in a second at most */
+uint64_t heartbeat_at_once(struct shepherd *s); /* the next LINK_PING is due now; returns its id */
 void heartbeat_forget(struct shepherd *s); /* in a child that has a loop of its own */
 int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LINK_PONG */
 int heartbeat_set_treat(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_TREAT */

@@ -110,7 +110,9 @@ static int needs_home(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_bring_home m;
 	int r = wire_bring_home_decode(&m, body, n);
 
-	if (r == 0)
+	if (r == 0 && !m.nr && (m.reason == REASON_EVICTED || m.reason == REASON_HOST_MEMORY))
+		room_evicted(s, m.reason);
+	else if (r == 0)
 		shepherd_want_home(s, m.reason, m.nr);
 	return r;
 }

@@ -49,7 +49,6 @@
 #include "../base/clock.h"
 #include "../base/env.h"
 #include "../base/file.h"
-#include "../base/freezer.h"
 #include "../base/log.h"
 #include "../base/prompt.h"
 #include "../base/zygote.h"
@@ -91,15 +90,13 @@ static int become_user_of(pid_t pid)
 			   RIGHT(CAP_CHECKPOINT_RESTORE));
 }
 
-/* After `pkill -u` the process has the signal, too, and may have to save its work soon. So it runs while its memory
- * comes, unless another process waits for it. */
+/* Only a process that waits for this one needs it at home whatever that takes. */
 static void call_home(struct shepherd *s)
 {
-	if (others_is_waiting(loop_signal_sender(s->loop)) || !orders_may_precopy(s) || freezer_holds(s->pid) ||
-	    next_host_order(s) || next_host_is_awaited(s) || !precopy_begin(s))
+	if (others_is_waiting(loop_signal_sender(s->loop)))
 		shepherd_want_home_now(s, REASON_LEAVING);
 	else
-		s->wish->follows = true;
+		room_called(s);
 }
 
 static void on_signal(void *arg, int signo)

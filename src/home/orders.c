@@ -508,6 +508,8 @@ static const struct order {
     {WIRE_HELPER_SAY_SPEED, want_speed},
     {WIRE_HELPER_SAY_SILENCE, want_silence},
     {WIRE_HELPER_SAY_WRITES_LOST, want_writes_lost},
+    {WIRE_HELPER_ROOM, room_told},
+    {WIRE_HELPER_MEASURE, room_measure},
     {WIRE_HELPER_TREAT, heartbeat_set_treat},
     {WIRE_HELPER_TELL, tell_sentence},
     {WIRE_HELPER_GIVE_UP, give_up_host},
@@ -535,6 +537,7 @@ static void on_helper(void *arg, int fd, uint32_t events)
 	if (n < WIRE_HEADER_SIZE) {
 		disconnect(s->orders);
 		next_host_drop(s);
+		room_daemon_gone(s);
 		if (!s->host[0])
 			shepherd_end(s, HELPER_END_HOME, REASON_NO_DAEMON, "godwitd went away; process %d stays home",
 				     s->pid);

@@ -108,6 +108,42 @@ static void hand_over_signals(struct shepherd *s)
 	}
 }
 
+/* On a host it would run on before the signal has come: home is where it can go now. */
+static int take_home_for_signal(struct shepherd *s, struct err *e)
+{
+	int r = err_reason(e, REASON_SIGNAL, -EAGAIN, "a signal brings process %d home", s->pid);
+
+	shepherd_say_moved(s, e, 0);
+	shepherd_want_home(s, REASON_SIGNAL, 0);
+	shepherd_take_home(s, REASON_SIGNAL);
+	return r;
+}
+
+/* Every agent takes RESUME after an image, and FREEZE_ON asks for the smallest. */
+int shepherd_let_stay(struct shepherd *s, struct err *e)
+{
+	int r;
+
+	hand_over_signals(s);
+	s->lets_signal_in = false;
+	r = shepherd_freeze_guest(s, WIRE_FREEZE_ON, e);
+	if (r < 0)
+		return r;
+	if (s->lets_signal_in)
+		return take_home_for_signal(s, e);
+	shepherd_drain_image(s);
+	s->state = SHEPHERD_RUNS;
+	s->heard_ns = clock_mono_ns();
+	s->postcopy->drop |= s->precopy->kept;
+	precopy_forget(s);
+	if (wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
+		deputy_lost(s, "out of memory");
+	(void)!shepherd_send(s);
+	if (!threads_signal_held(s) && !shepherd_home_now(s) && deputy_idle_all(s) < 0)
+		deputy_lost(s, "the deputy cannot be resumed");
+	return 0;
+}
+
 int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
 	_cleanup_link_ struct link *to = NULL;
@@ -122,14 +158,8 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 	r = shepherd_freeze_guest(s, WIRE_FREEZE_ON, e);
 	if (r < 0)
 		return r;
-	if (s->lets_signal_in) {
-		/* On the other host it would run on before the signal has come: home is where it can go now. */
-		r = err_reason(e, REASON_SIGNAL, -EAGAIN, "a signal brings process %d home", s->pid);
-		shepherd_say_moved(s, e, 0);
-		shepherd_want_home(s, REASON_SIGNAL, 0);
-		shepherd_take_home(s, REASON_SIGNAL);
-		return r;
-	}
+	if (s->lets_signal_in)
+		return take_home_for_signal(s, e);
 	link_be_impatient(to, true); /* a target that falls silent must not hold a frozen guest */
 	r = relay_image(s, to, knows, &left, e);
 	if (r == 0)

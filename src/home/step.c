@@ -12,6 +12,7 @@
  *   STEP_HOME     the process must come home, and can
  *   STEP_ORDERED  it was told to, and its memory is there
  *   STEP_PUT_OFF  the order that was put off can be carried out
+ *   STEP_STAY     its host has sent it home, where it has no room
  *
  * Must not: wait for an event.
  */
@@ -105,6 +106,8 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 		return STEP_ORDERED;
 	if (orders_has(s, ORDER_PUT_OFF) && !postcopy_under_way(s) && !young_any(s) && !next_host_is_awaited(s))
 		return STEP_PUT_OFF;
+	if (s->wish->room.stays && s->link && !s->lent && s->precopy->state == PRECOPY_NONE && !next_host_order(s))
+		return STEP_STAY;
 	return STEP_NOTHING;
 }
 
@@ -192,6 +195,9 @@ void shepherd_step(void *arg)
 		case STEP_ORDERED:
 			tried = next; /* if it fails, it is tried again after the next event */
 			come_home(s, REASON_REQUESTED);
+			break;
+		case STEP_STAY:
+			room_stay(s);
 			break;
 		default:
 			take_order(s, ORDER_PUT_OFF);

@@ -3,6 +3,7 @@
 #ifndef GODWIT_HOME_STEP_H
 #define GODWIT_HOME_STEP_H
 
+#include "room.h"
 #include "shepherd.h"
 
 /* That the process must come home. Only step.c writes it. */
@@ -12,6 +13,7 @@ struct wish {
 	bool optional; /* the process can go on where it is, if only slowly */
 	unsigned reason, nr; /* nr: of the call for which it must; 0: none */
 	unsigned told; /* the reason that godwitd shows as the last one */
+	struct room room; /* a wish of others, before it stands */
 };
 
 enum shepherd_next {
@@ -24,7 +26,8 @@ enum shepherd_next {
 	STEP_NEWS,
 	STEP_HOME,
 	STEP_ORDERED,
-	STEP_PUT_OFF
+	STEP_PUT_OFF,
+	STEP_STAY
 };
 enum shepherd_next shepherd_next(const struct shepherd *s);
 void shepherd_step(void *arg); /* the shepherd: after each event */

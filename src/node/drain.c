@@ -2,7 +2,8 @@
 /*
  * Taking this node out of service: guests leave, its own processes come home, and none goes away or comes.
  * Promise: it lasts until it is taken back or the machine starts anew, whatever becomes of the daemon; what has not
- * left yet can be told with its reason. Must not: end anything: what does not leave in time goes on where it is.
+ * left yet can be told with its reason. Only what fits comes home (homecoming.c). Must not: end anything: what does not
+ * leave in time goes on where it is.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -224,7 +225,7 @@ static void note_left(struct drain_left *l, unsigned reason, const char *fmt, ..
 static void note_left(struct drain_left *l, unsigned reason, const char *fmt, ...)
 {
 	size_t len = strlen(l->text), room = sizeof(l->text) - len;
-	char one[200];
+	char one[280];
 	va_list ap;
 	int k;
 
@@ -244,9 +245,16 @@ static void note_left(struct drain_left *l, unsigned reason, const char *fmt, ..
 
 static void tell_away(struct node *n, struct tracked *t, void *arg)
 {
-	if (t->host[0] || t->move)
+	struct drain_left *l = arg;
+	struct err e = {0};
+
+	if (t->host[0] && !t->move && !out_of_reach(n, t) && homecoming_check(t, MOVE_MUST, &e) == -EBUSY) {
+		l->no_place++;
+		note_left(l, REASON_NONE, "process %d (%s) on %s: %s", t->pid, t->comm, t->host, e.text);
+	} else if (t->host[0] || t->move) {
 		note_left(arg, t->host[0] && out_of_reach(n, t) ? REASON_NODE_UNREACHABLE : t->stuck,
 			  "process %d (%s) on %s", t->pid, t->comm, tracked_place(n, t));
+	}
 }
 
 static void tell_commands(struct node *n, uid_t uid, void *arg)
@@ -259,26 +267,45 @@ bool drain_reported(const struct node *n)
 	return clock_mono_ns() >= n->started_ns + REPORTED_NS;
 }
 
-void drain_look(struct node *n, struct drain_left *l)
+static void tell_guest(const struct node *n, const struct helper *h, struct drain_left *l)
+{
+	const struct peer *home = peer_find(n, h->home);
+	unsigned reason = home && home->trouble == PEER_UNREACHABLE ? REASON_NODE_UNREACHABLE : h->stuck;
+
+	if (reason != REASON_NODE_FULL || !h->no_place[0]) {
+		note_left(l, reason, "guest %lld (%s) of %s", (long long)h->pid, h->comm, h->home);
+		return;
+	}
+	l->no_place += !h->evicting; /* else it may be leaving just now */
+	note_left(l, REASON_NONE, "guest %lld (%s) of %s: %s", (long long)h->pid, h->comm, h->home, h->no_place);
+}
+
+void drain_look_at_guests(struct node *n, struct drain_left *l)
 {
 	const struct helper *h;
-	const struct peer *home;
 	bool coming = n->offers;
 
-	*l = (struct drain_left){0};
-	tracked_each(n, tell_away, l);
 	for (h = n->helpers; h; h = h->next) {
 		if (!h->greeted || h->kind != HELPER_AGENT)
 			continue;
 		coming |= !h->arrived_ns && h->link_id; /* also one that an earlier daemon has accepted */
-		if (!h->arrived_ns)
-			continue;
-		home = peer_find(n, h->home);
-		note_left(l, home && home->trouble == PEER_UNREACHABLE ? REASON_NODE_UNREACHABLE : h->stuck,
-			  "guest %lld (%s) of %s", (long long)h->pid, h->comm, h->home);
+		if (h->arrived_ns)
+			tell_guest(n, h, l);
 	}
 	if (coming)
 		note_left(l, REASON_NONE, "guests that are on their way here");
+}
+
+bool drain_lacks_memory(const struct drain_left *l)
+{
+	return l->no_place && l->no_place + l->unreachable == l->n;
+}
+
+void drain_look(struct node *n, struct drain_left *l)
+{
+	*l = (struct drain_left){0};
+	tracked_each(n, tell_away, l);
+	drain_look_at_guests(n, l);
 	exec_each_last(n, tell_commands, l);
 	if (roster_misses_hidden(n))
 		note_left(l, REASON_NONE, "processes that /proc hides from godwitd (hidepid; run godwit doctor)");

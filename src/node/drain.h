@@ -19,10 +19,14 @@ void drain_bring_home(struct node *n); /* some of its own processes; call it aga
 /* Guests, processes away from home and commands of other nodes that are left. */
 struct drain_left {
 	unsigned n, unreachable; /* of them: whose other node does not answer */
+	unsigned no_place; /* of them: for which no node has the memory */
 	char text[300]; /* which they are, and why they have not left; becomes a part of sentences */
 	bool full; /* there are others */
 };
 void drain_look(struct node *n, struct drain_left *ret);
+void drain_look_at_guests(struct node *n, struct drain_left *l); /* adds only those to *l */
+/* Is memory all that is lacking, apart from nodes that do not answer? Then waiting does not help. */
+bool drain_lacks_memory(const struct drain_left *l);
 bool drain_reported(const struct node *n); /* until then a new daemon does not know who is away and who is here */
 
 #endif

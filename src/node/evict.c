@@ -114,7 +114,7 @@ void evict_answered(struct helper *h, bool ok, unsigned reason)
 		return;
 	if (!ok)
 		(void)err_reason(&e, reason, -EBUSY, "%s does not take process %lld away: %s", h->home,
-				 (long long)h->pid, reason_sentence(reason));
+				 (long long)h->pid, h->no_place[0] ? h->no_place : reason_sentence(reason));
 	finish_eviction(h->eviction, &e);
 }
 

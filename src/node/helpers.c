@@ -292,6 +292,7 @@ static void greet_shepherd(struct helper *h)
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_speed, &(struct wire_helper_say_speed){0}), -1);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_silence, &(struct wire_helper_say_silence){0}), -1);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_writes_lost, &(struct wire_helper_say_writes_lost){0}), -1);
+	homecoming_greet(h);
 	if (h->state == HELPER_AWAY) {
 		(void)snprintf(t->host, sizeof(t->host), "%s", h->host);
 		if (!h->forked)
@@ -524,6 +525,8 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		struct wire_helper_opener opener;
 		struct wire_helper_speed speed;
 		struct wire_helper_silence silence;
+		struct wire_helper_measured measured;
+		struct wire_helper_room_ask room_ask;
 		struct wire_helper_writes_lost writes_lost;
 	} m;
 
@@ -556,6 +559,12 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 	else if (type == WIRE_HELPER_WRITES_LOST && h->kind == HELPER_SHEPHERD &&
 		 wire_helper_writes_lost_decode(&m.writes_lost, body, len) == 0)
 		on_writes_lost(h, &m.writes_lost);
+	else if (type == WIRE_HELPER_ROOM_ASK && h->kind == HELPER_SHEPHERD &&
+		 wire_helper_room_ask_decode(&m.room_ask, body, len) == 0)
+		homecoming_asked(h, &m.room_ask);
+	else if (type == WIRE_HELPER_MEASURED && h->kind == HELPER_SHEPHERD &&
+		 wire_helper_measured_decode(&m.measured, body, len) == 0)
+		moves_helper_measured(h, &m.measured);
 	else if (type == WIRE_HELPER_OPENER && h->kind == HELPER_AGENT && fd >= 0 &&
 		 wire_helper_opener_decode(&m.opener, body, len) == 0)
 		direct_start_opener(h, &m.opener, fd);

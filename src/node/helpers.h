@@ -83,6 +83,7 @@ struct helper {
 	char evict_to[NODE_NAME_MAX + 1];
 	uint64_t evict_ns;
 	unsigned stuck; /* why it was not taken away then */
+	char no_place[160]; /* what its home has said then, if no node has the memory; else "" */
 	struct eviction *eviction; /* an administrator waits for that; NULL: none */
 	uint64_t relieve_ns; /* it was sent home for want of memory; 0: never */
 };

@@ -162,6 +162,8 @@ void job_limits_look(struct tracked *t)
 	if (!t->shepherd || !t->job.memory_group || memory_away(t, false) <= t->job.memory ||
 	    memory_away(t, true) <= t->job.memory)
 		return;
+	if (t->homecoming.refused && homecoming_check(t, MOVE_GREW, NULL) < 0) /* that was logged the first time */
+		return;
 	log_info("process %d (%s) comes home: with its %llu MiB, its job has more memory than it may", t->pid, t->comm,
 		 (unsigned long long)t->shepherd->rss >> 20);
 	t->not_before_ns = clock_mono_ns() + GREW_NS;

@@ -38,6 +38,7 @@
 #include "exchange.h"
 #include "guest_memory.h"
 #include "helpers.h"
+#include "homecoming.h"
 #include "interface.h"
 #include "day.h"
 #include "job_limits.h"
@@ -165,6 +166,7 @@ static void on_second(void *arg)
 	cluster_second(n);
 	admission_second(n);
 	drain_second(n);
+	homecoming_second(n);
 	job_limits_second(n);
 	policy_second(n, dt);
 	exchange_second(n);

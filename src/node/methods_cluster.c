@@ -24,11 +24,13 @@
 #include "state.h"
 
 #define LEAVE_NS (60 * NSEC_PER_SEC)
+#define NO_PLACE_NS (8 * NSEC_PER_SEC) /* a host asks the homes of its guests again in that time */
 #define FAREWELL_NS (3 * NSEC_PER_SEC) /* for connections to those with whom there was none */
 
 struct departure {
 	struct request *leaver; /* waits for Leave */
 	uint64_t until_ns, farewell_until_ns; /* farewell: 0 until the others have been told */
+	uint64_t no_place_ns; /* since when only memory is lacking; 0: that was not seen */
 };
 
 struct departure *departure_new(void)
@@ -56,9 +58,13 @@ static void leave_fail(struct node *n, unsigned away)
 		 helpers_guests(n), left.text);
 	if (req) {
 		req->gone = NULL;
-		req_refuse(req, REASON_BUSY,
-			   "%u processes of this node are still away and %u guests are still here: %s", away,
-			   helpers_guests(n), left.text);
+		if (drain_lacks_memory(&left))
+			req_refuse(req, REASON_NODE_FULL, "%s. Free memory there or end what is left, and try again",
+				   left.text);
+		else
+			req_refuse(req, REASON_BUSY,
+				   "%u processes of this node are still away and %u guests are still here: %s", away,
+				   helpers_guests(n), left.text);
 	}
 }
 
@@ -104,6 +110,18 @@ static void leave_end(struct node *n)
 	}
 }
 
+static bool has_no_place(struct node *n)
+{
+	struct departure *d = n->departure;
+	struct drain_left left;
+
+	drain_look(n, &left);
+	if (!drain_lacks_memory(&left))
+		return false;
+	d->no_place_ns = d->no_place_ns ? d->no_place_ns : clock_mono_ns();
+	return clock_mono_ns() > d->no_place_ns + NO_PLACE_NS;
+}
+
 void leave_check(struct node *n)
 {
 	unsigned away = 0;
@@ -116,7 +134,7 @@ void leave_check(struct node *n)
 	if (!away && !helpers_guests(n) && !n->offers && !roster_misses_any(n)) {
 		if (said_farewell(n))
 			leave_end(n);
-	} else if (clock_mono_ns() > n->departure->until_ns) {
+	} else if (clock_mono_ns() > n->departure->until_ns || has_no_place(n)) {
 		leave_fail(n, away);
 	} else {
 		drain_bring_home(n);
@@ -146,7 +164,7 @@ void method_leave(struct request *req)
 	}
 	n->leaving = true;
 	n->departure->until_ns = clock_mono_ns() + LEAVE_NS;
-	n->departure->farewell_until_ns = 0;
+	n->departure->farewell_until_ns = n->departure->no_place_ns = 0;
 	n->departure->leaver = req;
 	req->gone = leave_gone;
 	req->gone_arg = n;

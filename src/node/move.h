@@ -6,7 +6,7 @@
 #include <sys/types.h>
 #include "moves.h"
 
-enum move_state { MOVE_MEMORY, MOVE_OFFER, MOVE_LAUNCH, MOVE_ORDERED, MOVE_DONE, MOVE__MAX };
+enum move_state { MOVE_MEASURE, MOVE_MEMORY, MOVE_OFFER, MOVE_LAUNCH, MOVE_ORDERED, MOVE_DONE, MOVE__MAX };
 
 struct move {
 	struct move *next;

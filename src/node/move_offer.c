@@ -67,6 +67,8 @@ int move_send_offer(struct move *m, struct peer *p, struct err *e)
 
 	if (named == -EAGAIN) /* the host may refuse this user */
 		return err_reason(e, unnamed.reason, named, "%s", unnamed.text);
+	if (rss)
+		m->t->homecoming.left_bytes = rss;
 	cpu_features_here(&cpu);
 	o.cpu_features = (struct wire_bytes){cpu.bytes, cpu.n};
 	if (fault_point(FAULT_OFFER_SEND) < 0)

@@ -43,6 +43,15 @@ static void asked_done(struct node *n, void *arg, const struct move_result *r)
 	free(a);
 }
 
+static bool start_asked(struct tracked *t, const char *to, unsigned reason, struct asked *a, struct err *e)
+{
+	bool must = reason != REASON_BALANCED;
+
+	if (must && (!*to || !strcmp(to, t->node->name)))
+		return homecoming_move(t, asked_done, a, e);
+	return move_start(t->node, t, to, false, must ? MOVE_MUST : MOVE_BALANCE, asked_done, a, e);
+}
+
 void move_request_came(struct node *n, struct peer *p, const struct wire_peer_move_request *w)
 {
 	struct tracked *t = w->pid > 0 && w->pid <= INT32_MAX ? tracked_find(n, (pid_t)w->pid) : NULL;
@@ -67,8 +76,7 @@ void move_request_came(struct node *n, struct peer *p, const struct wire_peer_mo
 	if (a && t && !e.code) {
 		*a = (struct asked){.node = n, .id = w->id};
 		(void)snprintf(a->peer, sizeof(a->peer), "%s", p->name);
-		if (move_start(n, t, to, false, w->reason == REASON_BALANCED ? MOVE_BALANCE : MOVE_MUST, asked_done, a,
-			       &e))
+		if (start_asked(t, to, w->reason, a, &e))
 			return;
 	}
 	free(a);
@@ -97,6 +105,8 @@ static void end_request(struct node *n, struct helper *agent, bool ok, unsigned 
 
 	agent->evicting = false;
 	agent->stuck = ok ? REASON_NONE : reason;
+	if (agent->stuck != REASON_NODE_FULL)
+		agent->no_place[0] = '\0';
 	(void)snprintf(m.id.home, sizeof(m.id.home), "%s", agent->home);
 	(void)snprintf(m.to, sizeof(m.to), "%s", agent->evict_to);
 	policy_move_done(n, &m);
@@ -135,14 +145,18 @@ static bool holds_for_all(unsigned reason)
 void move_request_answered(struct node *n, struct peer *p, const struct wire_peer_move_result *w)
 {
 	struct helper *h = helper_find_mig(n, HELPER_AGENT, w->id);
+	bool no_place, repeated;
 
 	if (!h || !h->evicting || strcmp(h->home, p->name) != 0)
 		return;
-	if (w->error)
-		log_info("%s does not take process %lld away: %s", h->home, (long long)h->pid,
-			 reason_sentence(w->reason));
-	else
+	no_place = w->error && w->reason == REASON_NODE_FULL && !strcmp(h->evict_to, h->home);
+	repeated = no_place && h->no_place[0];
+	wire_str_copy(h->no_place, sizeof(h->no_place), no_place ? w->sentence : wire_str(""));
+	if (!w->error)
 		h->left_ns = clock_mono_ns();
+	else if (!repeated)
+		log_info("%s does not take process %lld away: %s", h->home, (long long)h->pid,
+			 h->no_place[0] ? h->no_place : reason_sentence(w->reason));
 	end_request(n, h, w->error == 0, w->reason,
 		    w->error && strcmp(h->evict_to, h->home) != 0 && holds_for_all(w->reason));
 }

@@ -4,6 +4,7 @@
  * Promise: a move ends exactly once, in time, with where the process is; one that fails before the shepherd was ordered
  * has changed nothing, and the target is told to forget it. Must not: touch the process; that is the shepherd's.
  *
+ *   MEASURE   waits for HELPER_MEASURED, to see again whether it fits  (home, if only Godwit wants that)
  *   MEMORY    what a guest has left elsewhere follows it to its host; waits for its shepherd to say that all is there
  *             (to another host)
  *   OFFER     PEER_OFFER is on its way; waits for PEER_ACCEPT or PEER_REFUSE     (to a host)
@@ -43,18 +44,19 @@
 #include "say.h"
 #include "users.h"
 
+#define MEASURE_NS NSEC_PER_SEC /* then the last figures count: an older shepherd never answers */
 #define OFFER_NS (8 * NSEC_PER_SEC) /* an agent is started meanwhile */
 #define LAUNCH_NS (5 * NSEC_PER_SEC)
 #define ORDER_MS 30000 /* for what does not depend on the process's size */
 #define ORDER_MORE_NS (5 * NSEC_PER_SEC) /* a shepherd of version 0.1.0 has a deadline, and ours is longer by that */
 #define SILENT_NS (3 * NSEC_PER_SEC)
 
-static const char *const state_names[] = {"memory", "offer", "launch", "ordered", "done"};
+static const char *const state_names[] = {"measure", "memory", "offer", "launch", "ordered", "done"};
 
 static_assert(ARRAY_SIZE(state_names) == MOVE__MAX, "each state has a name");
 
 /* How long a move may stay in each state. */
-static const uint64_t state_ns[] = {ORDER_MORE_NS, OFFER_NS, LAUNCH_NS, ORDER_MORE_NS, 0};
+static const uint64_t state_ns[] = {MEASURE_NS, ORDER_MORE_NS, OFFER_NS, LAUNCH_NS, ORDER_MORE_NS, 0};
 
 static_assert(ARRAY_SIZE(state_ns) == MOVE__MAX, "each state has a deadline");
 
@@ -102,6 +104,7 @@ unsigned moves_leaving(const struct node *n)
 static void set_place(struct tracked *t, const char *host)
 {
 	placement_leaves(t);
+	homecoming_moved(t);
 	(void)snprintf(t->host, sizeof(t->host), "%s", host);
 	t->arrived_ns = clock_mono_ns();
 	t->node->families_dirty = true;
@@ -240,6 +243,8 @@ static bool is_ordered(const struct move *m)
 	return m->state == MOVE_MEMORY || m->state == MOVE_ORDERED;
 }
 
+static void order_if_it_fits(struct move *m);
+
 static void on_timeout(void *arg)
 {
 	struct move *m = arg;
@@ -247,6 +252,10 @@ static void on_timeout(void *arg)
 	struct err e = {0};
 
 	m->deadline = NULL;
+	if (m->state == MOVE_MEASURE) {
+		order_if_it_fits(m);
+		return;
+	}
 	m->settled = is_ordered(m); /* what the shepherd has come to is not known */
 	if (m->settled && m->t && reach_host(m->node, m->t, text, sizeof(text)) == HOST_SILENT)
 		(void)err_reason(&e, REASON_NODE_UNREACHABLE, -EHOSTUNREACH,
@@ -467,6 +476,36 @@ void moves_helper_hello(struct helper *h)
 	order_shepherd(t->move, MOVE_ORDERED);
 }
 
+/* ---- MEASURE -------------------------------------------------------------------------------------------------- */
+
+/* The figures of a guest may be seconds old, in which it can have grown by gigabytes. */
+static void measure(struct move *m)
+{
+	enter_state(m, MOVE_MEASURE);
+	(void)!helper_send(m->t->shepherd, NODE_FRAME(m->node, helper_measure, &(struct wire_helper_measure){0}), -1);
+}
+
+static void order_if_it_fits(struct move *m)
+{
+	struct err e = {0};
+
+	if (homecoming_check(m->t, m->cause, &e) < 0)
+		fail_move(m, false, &e);
+	else
+		order_shepherd(m, MOVE_ORDERED);
+}
+
+void moves_helper_measured(struct helper *h, const struct wire_helper_measured *w)
+{
+	struct tracked *t = tracked_find(h->node, (pid_t)h->pid);
+
+	if (!t || t->shepherd != h)
+		return;
+	h->rss = w->bytes;
+	if (t->move && t->move->state == MOVE_MEASURE)
+		order_if_it_fits(t->move);
+}
+
 /* ---- OFFER ---------------------------------------------------------------------------------------------------- */
 
 void moves_accept(struct node *n, struct peer *p, const struct wire_peer_accept *a)
@@ -592,6 +631,8 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	tracked_read_user(t); /* the host may refuse that one */
 	if (refuse_at_once(n, t, to, look, dry_run, e) < 0)
 		return NULL;
+	if (home && !dry_run && homecoming_check(t, cause, e) < 0)
+		return NULL;
 	if (!home && !t->host[0] && cause != MOVE_BY_HAND && cause != MOVE_WISHED &&
 	    shared_pages_allow(t, cause == MOVE_MUST, e) < 0)
 		return NULL;
@@ -629,6 +670,8 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	m->ended_at_once = &ended;
 	if (move_count_begin(m, e) < 0)
 		fail_move(m, false, e);
+	else if (home && !dry_run && homecoming_judges(t, cause))
+		measure(m);
 	else if (!p)
 		need_shepherd(m);
 	else if (t->host[0] && t->shepherd && !dry_run)
@@ -690,7 +733,7 @@ void moves_helper_lost(struct helper *h)
 	if (let_go && h->home_reason == REASON_CALL_HOME)
 		placement_after_call(t);
 	say_ask(t);
-	if (!t->move || !is_ordered(t->move))
+	if (!t->move || (!is_ordered(t->move) && t->move->state != MOVE_MEASURE))
 		return;
 	if (let_go && !t->move->met) {
 		meet_at_home(t->move);

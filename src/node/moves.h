@@ -54,6 +54,7 @@ unsigned moves_leaving(const struct node *n); /* moves under way from home to a 
 void moves_place(struct tracked *t, struct wire_bytes host, unsigned reason);
 void moves_helper_hello(struct helper *h);
 void moves_helper_moved(struct helper *h, const struct wire_helper_moved *m);
+void moves_helper_measured(struct helper *h, const struct wire_helper_measured *m);
 void moves_helper_lost(struct helper *h);
 void moves_accept(struct node *n, struct peer *p, const struct wire_peer_accept *m);
 void moves_refuse(struct node *n, struct peer *p, const struct wire_peer_refuse *m);

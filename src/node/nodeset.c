@@ -94,6 +94,9 @@ static void answer_fill(struct node *n, struct answer *a)
 	*a = (struct answer){.stay = n->kept, .blocked = n->closed};
 	if (!n->drained) {
 		a->expelling = n->expelling ? helpers_guests(n) + offers_count(n) : 0;
+		if (n->expelling)
+			drain_look_at_guests(n, &a->left);
+		a->left.unreachable = 0; /* who expels waits for them */
 		return;
 	}
 	drain_look(n, &a->left);
@@ -102,8 +105,9 @@ static void answer_fill(struct node *n, struct answer *a)
 
 static json_t *answer_json(const struct answer *a)
 {
-	return json_pack("{s:b, s:b, s:i, s:i, s:o}", "stay", a->stay, "blocked", a->blocked, "expelling",
-			 (int)a->expelling, "unreachable", (int)a->left.unreachable, "left", json_text(a->left.text));
+	return json_pack("{s:b, s:b, s:i, s:i, s:i, s:o}", "stay", a->stay, "blocked", a->blocked, "expelling",
+			 (int)a->expelling, "unreachable", (int)a->left.unreachable, "no_place", (int)a->left.no_place,
+			 "left", json_text(a->left.text));
 }
 
 void nodeset_result(struct node *n, struct peer *p, const struct wire_peer_node_set_result *w)
@@ -116,6 +120,8 @@ void nodeset_result(struct node *n, struct peer *p, const struct wire_peer_node_
 		return;
 	wire_str_copy(sentence, sizeof(sentence), w->sentence);
 	wire_str_copy(a.left.text, sizeof(a.left.text), w->sentence);
+	if (!w->error && w->reason == REASON_NODE_FULL)
+		a.left.no_place = a.expelling;
 	if (w->error)
 		req_refuse(req, reason_exists(w->reason) ? w->reason : REASON_INTERNAL, "%s: %s", p->name, sentence);
 	else
@@ -139,7 +145,7 @@ void nodeset_order(struct node *n, struct peer *p, const struct wire_peer_node_s
 		(void)node_set_here(n, action, p->name, &e);
 	answer_fill(n, &a);
 	r.error = e.code;
-	r.reason = e.reason;
+	r.reason = !e.code && drain_lacks_memory(&a.left) ? REASON_NODE_FULL : e.reason;
 	r.sentence = wire_str(e.code ? e.text : a.left.text);
 	r.stay = a.stay;
 	r.blocked = a.blocked;

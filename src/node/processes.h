@@ -12,6 +12,7 @@
 #include "call_rate.h"
 #include "config.h"
 #include "habits.h"
+#include "homecoming.h"
 #include "call_counts.h"
 #include "job.h"
 #include "locality.h"
@@ -53,6 +54,7 @@ struct tracked {
 	unsigned last_home_reason;
 	struct call_counts call_counts;
 	unsigned stuck; /* why it could not be brought home when that was tried last, 0: it was not */
+	struct homecoming homecoming;
 	struct usage usage; /* lately; since the last exec that was seen */
 	/* calls for a second of CPU time */
 	uint64_t calls_away, calls_away_ns; /* forwarded, and when that was seen; 0: never, of this program */

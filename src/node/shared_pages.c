@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The workers of a pool share their parent's data, and cost home nearly nothing. Each one that has been away has all of
- * it for itself, and a call, a signal or a drain may bring it home at any time.
+ * it for itself, and a call or a signal may bring it home at any time.
  * Promise: only so many leave unasked that their copies fit into half of what home and their job have free. The other
  * half is for growth. Must not: keep a process from coming home.
  *

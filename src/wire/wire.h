@@ -185,6 +185,11 @@ enum helper_end { /* HELPER_ENDED: what became of the process */
 		  HELPER_END_DONE, /* it has ended as programs end */
 		  HELPER_END_LOST,
 };
+enum helper_room { /* HELPER_ROOM: does the process fit at home? */
+		   HELPER_ROOM_NO,
+		   HELPER_ROOM_YES,
+		   HELPER_ROOM_WAIT, /* no, and another node is being tried */
+};
 enum served_by { SERVED_KEPT = 1, SERVED_DIRECT }; /* SERVED_CALL */
 #define SERVED_CALLS 512 /* numbers of calls in SERVED are below that */
 #define SERVED_PER_TRIP 8 /* so many calls that a host answers count as one trip: 12 us, and 100 */

@@ -252,6 +252,8 @@ NOTHING(postcopy_done, struct shepherd *s)
 NOTHING(postcopy_settle, struct shepherd *s)
 NOTHING(partial_cut, struct deputy *d, int64_t *ret)
 NOTHING(shepherd_want_home, struct shepherd *s, unsigned reason, unsigned nr)
+NOTHING(room_evicted, struct shepherd *s, unsigned reason)
+NOTHING(room_guest_freezes, struct shepherd *s)
 
 NOTHING(heartbeat_awaits_host, struct shepherd *s, uint64_t since_ns)
 NOTHING(heartbeat_heard_nothing, struct shepherd *s, uint64_t since_ns)

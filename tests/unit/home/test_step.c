@@ -150,6 +150,11 @@ enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
 	return now.for_home ? ORDER_IS_FOR_HOME : ORDER_IS_TAKEN;
 }
 
+void room_stay(struct shepherd *s)
+{
+	s->wish->room.stays = false;
+}
+
 bool next_host_is_awaited(const struct shepherd *s)
 {
 	(void)s;

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Whether a process that is away fits into the memory of its home, and where it goes if it does not. */
+#ifndef GODWIT_NODE_HOMECOMING_H
+#define GODWIT_NODE_HOMECOMING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include "base/err.h"
+#include "wire/wire.h"
+#include "moves.h"
+
+struct helper;
+struct tracked;
+
+struct homecoming { /* of one process, for its present stay */
+	uint64_t left_bytes; /* its size at its last offer */
+	uint64_t promised_ns; /* when its shepherd was told that it may come; 0: it was not */
+	bool refused; /* its shepherd was told that there is no room */
+	bool awaited; /* its shepherd waits for the end of a move to another node */
+	bool told; /* its owner has heard that it has no place */
+};
+
+bool homecoming_judges(const struct tracked *t, enum move_cause cause); /* a move home for that cause */
+/* May it come home for that cause? 0, or -EBUSY with e, whose reason is REASON_NODE_FULL. */
+int homecoming_check(struct tracked *t, enum move_cause cause, struct err *e) _must_check_;
+/* Its host wants to be rid of it: home if it fits, else to another node that takes it. True: fn is called once, as by
+ * move_start(). False: it stays, and e says why. REASON_NODE_FULL means that it has no place. */
+bool homecoming_move(struct tracked *t, move_fn fn, void *arg, struct err *e) _must_check_;
+void homecoming_greet(struct helper *shepherd); /* it is to ask from now on */
+void homecoming_asked(struct helper *shepherd, const struct wire_helper_room_ask *m);
+void homecoming_moved(struct tracked *t); /* it is at another place */
+void homecoming_second(struct node *n);
+
+#endif
