@@ -131,7 +131,7 @@ static const char *value(const struct units *u, enum unit unit, const char *prop
 {
 	size_t n = strlen(property);
 
-	for (const char *p = u->lines[unit]; *p; p += strcspn(p, "\n"), p += *p == '\n')
+	for (const char *p = u->lines[unit]; p && *p; p += strcspn(p, "\n"), p += *p == '\n')
 		if (!strncmp(p, property, n) && p[n] == '=')
 			return p + n + 1;
 	return "";

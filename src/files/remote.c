@@ -235,7 +235,7 @@ static bool take_back(struct remote *r, uint32_t id)
 	struct wire_files_ask m;
 	struct wire_header h;
 
-	for (size_t left = r->held.len, n; left && wire_header_decode(at, &h) == 0; left -= n, at += n) {
+	for (size_t left = r->held.len, n; at && left && wire_header_decode(at, &h) == 0; left -= n, at += n) {
 		n = WIRE_HEADER_SIZE + h.length;
 		if (wire_files_ask_decode(&m, at + WIRE_HEADER_SIZE, h.length) == 0 && m.id == id) {
 			memmove(at, at + n, left - n);

@@ -151,7 +151,7 @@ bool words_match_program(const struct words *words, const char *comm)
 
 static bool is_regex(const char *p)
 {
-	return *p == '^' || strpbrk(p, "{}|") || !strncmp(p, ".*", 3);
+	return *p == '^' || strpbrk(p, "{}|") || !strcmp(p, ".*");
 }
 
 /* n[1-10] of Slurm and pdsh matches n1 and n0. [0-35-9] is what it seems to be. */
