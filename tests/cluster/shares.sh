@@ -4,6 +4,7 @@
 # Users of other nodes who have commands on a node get the same of its processors, however many commands one of them has. What
 # the kernel needs for that is gone with the commands. While a node's owner is there, guests yield to what else runs there.
 # check: timeout 700
+# check: alone
 # shellcheck disable=SC2016 # expanded in the nodes
 set -u
 # shellcheck source=tests/cluster/lib.sh
