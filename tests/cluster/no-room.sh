@@ -63,7 +63,7 @@ godwit sandbox memory n3 400M
 expect_soon "the nodes are small" n1 Nodes '{}' 'sum(x["state"] == "up" and x["memory"] == 400 << 20 for x in r["nodes"]) == 3'
 order n3 block
 hold bystander n1 -u nobody
-holds bystander 200
+holds bystander 160 # leaves room for one of the next two, with or without sanitizers
 
 echo "# two guests that each fit alone"
 guest one 110

@@ -44,11 +44,9 @@ is "nor a command of another node" "$usual" "$(cd / && on -u games n1 godwit exe
 
 # Files in memory count for no process, so the writer is smaller than any of Godwit's.
 before=$(on n1 pgrep -f '^[^ ]*(godwitd|godwit-launcher|godwit-shepherd --run)' | xargs)
-godwit sandbox memory n1 96M >/dev/null || bad "n1 cannot be made smaller"
 # The file has no name, and goes with its writer.
-on -u games n1 timeout 60 sh -c 'exec >/dev/shm/fill; rm /dev/shm/fill; exec head -c 150M /dev/zero' 2>/dev/null
+on -u games n1 timeout 60 sh -c 'exec >/dev/shm/fill; rm /dev/shm/fill; exec head -c 600M /dev/zero' 2>/dev/null
 echo "the writer has ended with status $?"
-godwit sandbox memory n1 512M >/dev/null
 is "all of them outlive a full memory" "$before" "$(on n1 pgrep -f '^[^ ]*(godwitd|godwit-launcher|godwit-shepherd --run)' | xargs)"
 : >"$work/stop"
 ended job
