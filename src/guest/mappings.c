@@ -24,8 +24,6 @@
 #include "../image/alone.h"
 
 #define BINDING (VMA_DONTFORK | VMA_WIPEONFORK | VMA_DONTDUMP | VMA_LOCKED)
-#define DROPPABLE (VMA_WIPEONFORK | VMA_DONTDUMP | VMA_NORESERVE) /* what MAP_DROPPABLE implies: mm/mmap.c */
-#define RANDOM_STATE_BYTES (256U << 10) /* 144 bytes for each thread */
 
 struct mappings {
 	struct image_maps ahead;
@@ -158,15 +156,10 @@ int mappings_look_ahead(struct agent *a, uint64_t until_ns, const struct image_m
 	return r < 0 ? -EIO : 0;
 }
 
-static bool is_random_state(const struct image_vma *v)
-{
-	return (v->flags & (BINDING | VMA_NORESERVE)) == DROPPABLE && v->end - v->start <= RANDOM_STATE_BYTES;
-}
-
 static bool has_binding_flags(const struct image_maps *m)
 {
 	for (size_t i = 0; i < m->n; i++) {
-		if ((m->v[i].flags & BINDING) && !is_random_state(&m->v[i]))
+		if ((m->v[i].flags & BINDING) && !maps_is_random_state(&m->v[i]))
 			return true;
 	}
 	return false;

@@ -569,6 +569,14 @@ bool maps_same_one(const struct image_maps *a, const struct image_vma *x, const 
 	       !((x->flags ^ y->flags) & VMA_SHARED) && same_file(a, x->file, b, y->file);
 }
 
+bool maps_is_random_state(const struct image_vma *v)
+{
+	const uint32_t droppable = VMA_WIPEONFORK | VMA_DONTDUMP | VMA_NORESERVE; /* MAP_DROPPABLE: mm/mmap.c */
+	const uint64_t most = 256U << 10; /* 144 bytes for each thread */
+
+	return (v->flags & (droppable | VMA_DONTFORK | VMA_LOCKED)) == droppable && v->end - v->start <= most;
+}
+
 bool maps_same_layout(const struct image_maps *a, const struct image_maps *b)
 {
 	for (size_t i = 0; a->n == b->n && i < a->n; i++) {

@@ -86,5 +86,7 @@ bool maps_same_one(const struct image_maps *a, const struct image_vma *x, const 
 uint64_t maps_find_gap(const struct image_maps *m, const struct image_maps *other, uint64_t from, uint64_t size);
 /* The highest address from which on `size` bytes are free and end at `limit` or below. 0 when there is none. */
 uint64_t maps_find_below(const struct image_maps *m, uint64_t limit, uint64_t size);
+/* Does it look like the state of getrandom(3), which nearly every program of a recent C library has? Needs flags. */
+bool maps_is_random_state(const struct image_vma *v);
 
 #endif

@@ -33,7 +33,7 @@ ALONE = ['cpu', 'memory', 'memory-big', 'files', 'timers', 'events', 'tls', 'clo
 MAKERS = ['forks', 'jobs', 'pipes', 'queue', 'pipe-chain', 'process-clone', 'process-death-signal', 'process-exit-codes', 'process-fork',
           'process-groups', 'process-killed', 'process-no-hang', 'process-orphans', 'process-sessions', 'process-shell',
           'process-tree', 'process-wait', 'process-waitid', 'process-zombies', 'process-spawn', 'process-vfork', 'signal-child', 'memory-random',
-          'signal-fork-in-handler', 'signal-group', 'signal-stopped-by-child', 'thread-forks', 'thread-spawns', 'wait-process']
+          'memory-advice', 'signal-fork-in-handler', 'signal-group', 'signal-stopped-by-child', 'thread-forks', 'thread-spawns', 'wait-process']
 # Those of more processes than the first, and scripts: the cookie would be in several, or is in none.
 FAMILIES = dict(families.commands(), **{name: [name] for name in ['execs', 'process-exec-kept', 'process-exec-signals', 'process-exec-script']})
 KINDS = [ALONE, MAKERS, list(FAMILIES)]

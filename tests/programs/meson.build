@@ -18,7 +18,7 @@ foreach p : [
   'id-personality', 'id-policy', 'id-process', 'id-process-control', 'id-random', 'id-scheduler', 'id-users',
   'identity', 'interrupted', 'ipc-messages', 'ipc-named-semaphores', 'ipc-queues', 'ipc-semaphores', 'ipc-shared-memory', 'jobs', 'jumps',
   'loads', 'main-leaves', 'mapped', 'mapped-ends', 'mapped-signals', 'masks', 'memory', 'memory-alone', 'memory-anonymous',
-  'memory-big', 'memory-brk', 'memory-code', 'memory-file-alone', 'memory-file-private', 'memory-file-read', 'memory-file-shared',
+  'memory-advice', 'memory-big', 'memory-brk', 'memory-code', 'memory-file-alone', 'memory-file-private', 'memory-file-read', 'memory-file-shared',
   'memory-file-synced', 'memory-fixed', 'memory-given-back', 'memory-guarded', 'memory-guards', 'memory-heap', 'memory-limited', 'memory-locked',
   'memory-named', 'memory-news', 'memory-own', 'memory-policy',
   'memory-protect', 'memory-random', 'memory-remap', 'memory-resized', 'memory-sparse', 'memory-unmapped', 'mutexes', 'pipe-broken',
