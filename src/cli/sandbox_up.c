@@ -73,6 +73,50 @@ static int find_programs(struct sandbox *s, struct err *e)
 	return 0;
 }
 
+struct unit {
+	const char *name;
+	double factor;
+};
+
+/* A number and its unit, up to a comma or the end. Moves *text behind them. -1: it is none. */
+static double take_amount(const char **text, const struct unit *units)
+{
+	char *unit;
+	double number = strtod(*text, &unit);
+	size_t n;
+
+	if (unit == *text)
+		return -1;
+	unit += strspn(unit, " ");
+	n = strcspn(unit, ",");
+	*text = unit + n;
+	for (; units->name; units++)
+		if (strlen(units->name) == n && !strncasecmp(unit, units->name, n))
+			return number * units->factor;
+	return -1;
+}
+
+static int plan_network(const char *word, struct sandbox_network *ret, struct err *e)
+{
+	static const struct unit speeds[] = {{"Mbit", 1e6}, {"Gbit", 1e9}, {"Mbit/s", 1e6}, {"Gbit/s", 1e9}, {0}};
+	static const struct unit times[] = {{"us", 1e3}, {"ms", 1e6}, {"s", 1e9}, {0}};
+	const char *rest = word;
+	double speed = take_amount(&rest, speeds), time = 0;
+
+	if (*rest == ',') {
+		rest++;
+		time = take_amount(&rest, times);
+	}
+	if (*rest || !(speed >= 1e6 && speed <= 1e11 && time >= 0 && time <= 1e9))
+		return err_set(
+		    e, -EINVAL,
+		    "\"%.40s\" is no network; write a speed from 1Mbit to 100Gbit and a round trip of up to 1s, "
+		    "as 1Gbit,0.3ms",
+		    word);
+	*ret = (struct sandbox_network){(uint64_t)speed, (uint64_t)time};
+	return 0;
+}
+
 /* How many nodes, and what each of them gets. */
 static int plan(struct cli *cx, struct sandbox *s, struct err *e)
 {
@@ -99,6 +143,8 @@ static int plan(struct cli *cx, struct sandbox *s, struct err *e)
 		return e->code;
 	if (s->memory < 32U << 20)
 		return err_set(e, -EINVAL, "a node needs at least 32M of memory");
+	if (cli_given(cx, "network") && plan_network(cli_value(cx, "network"), &s->network, e) < 0)
+		return e->code;
 	return sandbox_set_nodes(s, (unsigned)nodes, e);
 }
 
@@ -314,6 +360,9 @@ static int bring_up(struct cli *cx, struct sandbox *s, struct err *e)
 	if (r < 0)
 		return r;
 	step("network 10.77.0.0/16, apart from that of this machine");
+	if (s->network.bits_per_s)
+		step("%g Mbit/s for each node, and a round trip of %g ms", (double)s->network.bits_per_s / 1e6,
+		     (double)s->network.round_trip_ns / 1e6);
 	r = start_nodes(s, deadline, e);
 	if (r < 0)
 		return r;

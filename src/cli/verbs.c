@@ -40,14 +40,18 @@ static const struct cli_verb sandbox_verbs[] = {
 		.text = "Each node has its own network, process ids, host name, /run and share of processors and memory, and runs its "
 			"own daemon; they are called n1, n2 and so on and see each other at 10.77.0.1, 10.77.0.2, ... Files outside /run "
 			"and /dev/shm are those of this machine. Nothing touches the machine's own network. Needs root.\n\n"
+			"The nodes talk as fast as this machine can, unless --network gives each one's port a speed and adds a round trip. "
+			"A process then passes on the frames, which takes some of the machine's processor time.\n\n"
 			"When there are enough processors, each node gets its own ones; otherwise the nodes share them, each with a "
 			"limit. The command returns when all nodes see each other, or says after 15 seconds, and half a second for each node, which do not.",
 		.options = OPTIONS({0, "cpus-per-node", "F", "processors of a node, e.g. 0.5 (default: 1, or an equal share)"},
 			{0, "memory", "SIZE", "memory of a node, e.g. 512M or 2G (default: an equal share)"},
+			{0, "network", "SPEED,TIME", "speed and round trip of the network, e.g. 1Gbit,0.3ms (default: this machine's)"},
 			{0, "bare", NULL, "start the daemons, but make no cluster of them"},
 			{0, "keep", NULL, "leave everything in place when it fails, to look at it"}, OPT_SANDBOX),
 		.examples = EXAMPLES({"sudo godwit sandbox up 4", "four nodes, n1 to n4"},
-			{"sudo godwit sandbox up 2 --cpus-per-node 0.5 --memory 512M", "two small nodes"}),
+			{"sudo godwit sandbox up 2 --cpus-per-node 0.5 --memory 512M", "two small nodes"},
+			{"sudo godwit sandbox up 2 --network 1Gbit,0.3ms", "as in an office"}),
 		.run = verb_sandbox_up, .max_args = 1,
 	}, {
 		.name = "on", .args = "NODE COMMAND [ARGUMENT...]", .summary = "run a command on a node of the sandbox",

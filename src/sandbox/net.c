@@ -7,6 +7,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/if_ether.h>
 #include <net/if.h>
 #include <sched.h>
 #include <stdlib.h>
@@ -18,6 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "sandbox.h"
+#include "switch.h"
 
 #define TOOL_SECONDS 10
 
@@ -90,11 +92,23 @@ static int make_bridge(const struct sandbox *s, struct err *e)
 		const char *node = s->nodes[i].name;
 
 		(void)fprintf(f, "link add %s type veth peer name eth0 netns godwit-%s-%s\n", node, s->name, node);
-		(void)fprintf(f, "link set %s master br0 up\n", node);
+		(void)fprintf(f, "link set %s %s up\n", node, s->network.bits_per_s ? "" : "master br0");
 	}
 	if (fclose(f) != 0)
 		return err_set(e, -ENOMEM, "out of memory");
 	return ip_batch(s, "wire", text, e);
+}
+
+/* The bucket holds two of TCP's largest segments, which it would otherwise take apart. It counts no framing. */
+static int limit_sender(const struct sandbox *s, const char *node, struct err *e)
+{
+	char *const argv[] = {(char *)"tc", (char *)"-batch", (char *)"-", NULL};
+	char netns[SANDBOX_PATH_MAX], text[160];
+
+	sandbox_netns_path(s, node, netns, sizeof(netns));
+	(void)snprintf(text, sizeof(text), "qdisc add dev eth0 root tbf rate %llubit burst 140kb limit 8mb\n",
+		       (unsigned long long)(s->network.bits_per_s * ETH_FRAME_LEN / (ETH_FRAME_LEN + SANDBOX_FRAMING)));
+	return tool_run(argv, text, netns, TOOL_SECONDS, e);
 }
 
 int net_make(const struct sandbox *s, struct err *e)
@@ -109,8 +123,10 @@ int net_make(const struct sandbox *s, struct err *e)
 		(void)snprintf(text, sizeof(text), "link set lo up\naddr add %s/16 dev eth0\nlink set eth0 up\n",
 			       s->nodes[i].address);
 		r = ip_batch(s, s->nodes[i].name, text, e);
+		if (r == 0 && s->network.bits_per_s)
+			r = limit_sender(s, s->nodes[i].name, e);
 	}
-	return r;
+	return r == 0 && s->network.bits_per_s ? switch_start(s, e) : r;
 }
 
 /* Removes a name whose mount lies below another one of the whole directory: `ip netns add` puts that there, if it finds

@@ -5,7 +5,7 @@
  * Everything is named after the sandbox, so that `down` needs no record of what `up` did:
  *
  *   /run/godwit-sandbox/NAME/         state.json, and for each node nK/{pid,log,state/}
- *   /run/netns/godwit-NAME-wire       a network with nothing but the bridge br0; the cables n1, n2, ... end there
+ *   /run/netns/godwit-NAME-wire       the bridge br0, or the process of switch.c; the cables n1, n2, ... end there
  *   /run/netns/godwit-NAME-nK         the network of a node: lo and eth0, 10.77.x.K
  *   <cgroup>/godwit-NAME/nK           in every hierarchy that there is (see struct cgroups); godwit-NAME-PLACE when
  *                                     /run is not that of the machine: control groups are common to all
@@ -48,6 +48,13 @@ struct sandbox_node {
 	bool ready;
 };
 
+#define SANDBOX_FRAMING 24 /* bytes around each frame of Ethernet: preamble, checksum and gap */
+
+struct sandbox_network {
+	uint64_t bits_per_s; /* of each node's port, in each direction; 0: a bridge, as fast as it can */
+	uint64_t round_trip_ns;
+};
+
 struct sandbox {
 	char name[16];
 	char group[32]; /* the same for control groups */
@@ -57,6 +64,7 @@ struct sandbox {
 	double cpus; /* of a node */
 	uint64_t memory; /* of a node, bytes */
 	unsigned pinned; /* processors that belong to each node alone; 0: a quota instead */
+	struct sandbox_network network; /* during `up` */
 	char programs[512]; /* directories where godwitd and godwit-launcher are looked for, with ':' between them */
 	struct sandbox_node *nodes;
 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Runs ip and nft for the sandbox. Promise: bounded in time and output; a program that is not there gives a sentence
- * with the package to install. Must not: use a shell.
+ * Runs ip, tc and nft for the sandbox. Promise: bounded in time and output; a program that is not there gives a
+ * sentence with the package to install. Must not: use a shell.
  */
 #include <errno.h>
 #include <fcntl.h>
