@@ -119,6 +119,7 @@ int verb_ps(struct cli *cx);
 int verb_top(struct cli *cx);
 int verb_metrics(struct cli *cx);
 int verb_nodes(struct cli *cx);
+int verb_nproc(struct cli *cx);
 int verb_where(struct cli *cx);
 int verb_why(struct cli *cx);
 int verb_log(struct cli *cx);

@@ -8,18 +8,15 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include "base/clock.h"
-#include "base/sock.h"
+#include "base/output.h"
 #include "base/units.h"
 
 #define ASK_NS (5 * NSEC_PER_SEC)
@@ -59,61 +56,16 @@ void doctor_add(json_t *checks, const char *name, const char *state, const char 
 
 /* ---- asking ---------------------------------------------------------------------------------------------------- */
 
-static pid_t start_systemctl(int out)
+/* *ret points into text. The units come in the order in which they were named, with an empty line between them. */
+static int ask_systemd(char *text, size_t cap, struct units *ret)
 {
 	const char *argv[4 + N_UNITS] = {
 	    "systemctl", "show",
 	    "--property=Id,LoadState,ActiveState,MainPID,Wants,Before,FragmentPath,NeedDaemonReload"};
-	posix_spawn_file_actions_t actions;
-	pid_t pid = 0;
-	int r = posix_spawn_file_actions_init(&actions);
+	int r;
 
-	if (r)
-		return -r;
 	memcpy(argv + 3, names, sizeof(names));
-	r = posix_spawn_file_actions_adddup2(&actions, out, STDOUT_FILENO);
-	if (r == 0)
-		r = posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)argv, environ);
-	(void)posix_spawn_file_actions_destroy(&actions);
-	return r ? -r : pid;
-}
-
-static int read_answer(int fd, char *text, size_t cap)
-{
-	uint64_t deadline = clock_mono_ns() + ASK_NS;
-
-	for (size_t used = 0; used + 1 < cap;) {
-		ssize_t n;
-
-		if (sock_wait(fd, POLLIN, deadline) <= 0)
-			return -ETIMEDOUT;
-		n = read(fd, text + used, cap - 1 - used);
-		if (n < 0)
-			return -errno;
-		used += (size_t)n;
-		text[used] = '\0';
-		if (n == 0)
-			return 0;
-	}
-	return -EFBIG;
-}
-
-/* *ret points into text. The units come in the order in which they were named, with an empty line between them. */
-static int ask_systemd(char *text, size_t cap, struct units *ret)
-{
-	int ends[2], r;
-	pid_t pid;
-
-	if (pipe2(ends, O_CLOEXEC) < 0)
-		return -errno;
-	pid = start_systemctl(ends[1]);
-	(void)close(ends[1]);
-	r = pid < 0 ? pid : read_answer(ends[0], text, cap);
-	(void)close(ends[0]);
-	if (pid > 0) {
-		(void)kill(pid, SIGKILL);
-		(void)waitpid(pid, NULL, 0);
-	}
+	r = output_of(argv, ASK_NS, text, cap);
 	for (size_t i = 0; r == 0 && i < N_UNITS; i++) {
 		char *end = strstr(text, "\n\n");
 

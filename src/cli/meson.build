@@ -5,16 +5,18 @@ foreach kind : ['html', 'css', 'js']
   web_page += custom_target('web_' + kind + '.c', input : ['../node/embed.py', '../web/page.' + kind], output : 'web_' + kind + '.c',
     capture : true, command : [python, '@INPUT0@', '@INPUT1@', 'web_' + kind])
 endforeach
-cli_lib = static_library('cli', web_page, files('signal_process.c', 'web.c', 'web_judge.c'),
+variables = custom_target('variables_built_in.c', input : ['../node/embed.py', '../../docs/variables.conf'], output : 'variables_built_in.c',
+  capture : true, command : [python, '@INPUT0@', '@INPUT1@', 'variables_built_in'])
+cli_lib = static_library('cli', web_page, variables, files('signal_process.c', 'web.c', 'web_judge.c'),
   files('attend.c', 'cli.c', 'client.c', 'clients.c', 'complete.c', 'doctor.c', 'doctor_units.c', 'events.c', 'exec.c', 'exec_broker.c', 'exec_signals.c', 'exec_streams.c', 'feed.c',
     'help.c', 'init.c', 'join.c', 'leave.c',
     'left.c', 'log.c', 'make.c', 'make_jobs.c', 'make_nodes.c', 'make_progress.c', 'make_recipes.c', 'make_report.c', 'make_stays.c', 'make_tool.c',
-    'metrics.c', 'migrate.c', 'node.c', 'nodes.c',
-    'out.c', 'parse.c', 'pin.c', 'ps.c', 'reason.c', 'recipe.c', 'recipe_cc.c', 'recipe_failed.c', 'recipe_held.c', 'recipe_shared.c', 'recipe_system.c', 'inherited.c', 'retry.c', 'writers.c', 'run.c', 'sandbox_down.c', 'sandbox_fault.c', 'sandbox_init.c',
+    'metrics.c', 'migrate.c', 'node.c', 'nodes.c', 'nproc.c',
+    'out.c', 'parse.c', 'pin.c', 'ps.c', 'reason.c', 'recipe.c', 'recipe_cc.c', 'recipe_failed.c', 'recipe_held.c', 'recipe_shared.c', 'recipe_system.c', 'inherited.c', 'retry.c', 'writers.c', 'run.c', 'run_environment.c', 'sandbox_down.c', 'sandbox_fault.c', 'sandbox_init.c',
     'sandbox_on.c', 'sandbox_status.c', 'sandbox_up.c', 'sim.c', 'status.c', 'token.c', 'top.c', 'top_draw.c', 'top_hour.c',
     'top_keys.c', 'top_nodes.c', 'top_orders.c', 'top_pen.c', 'top_plain.c', 'top_print.c', 'top_processes.c', 'top_requests.c', 'top_rows.c',
     'top_texts.c', 'trace.c', 'trace_watch.c',
-    'verbs.c', 'where.c', 'why.c'),
+    'variables.c', 'verbs.c', 'where.c', 'why.c'),
   include_directories : src_inc, dependencies : [base_dep, exec_dep, cli_jansson_dep, curses_dep, m_dep, sim_dep, sandbox_dep])
 cli_dep = declare_dependency(link_with : cli_lib, include_directories : src_inc, dependencies : [base_dep, exec_dep, cli_jansson_dep, curses_dep, m_dep, sim_dep, sandbox_dep])
 # Linked statically it starts in two thirds of the time: much of what `godwit exec` takes, docs/measurements.md.

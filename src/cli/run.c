@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * godwit run: registers this process as the root of a family and becomes the command.
- * Promise: the command is this process, with its descriptors, signals and environment untouched, or with --retry a
+ * Promise: the command is this process, with its descriptors, signals and own variables untouched, or with --retry a
  * child; no daemon is no obstacle. Must not: wait for anything but the daemon's answers, which are prompt also where
  * the command is to wait for its turn.
  */
@@ -13,6 +13,7 @@
 #include "out.h"
 #include "reason.h"
 #include "retry.h"
+#include "run_environment.h"
 #include "wire/wire.h"
 
 #define REGISTER_SECONDS 5
@@ -104,8 +105,9 @@ int verb_run(struct cli *cx)
 	struct err e = {0};
 	double again = 0;
 
-	if (cli_given(cx, "retry") &&
-	    cli_number(cli_value(cx, "retry"), "number of tries", 0, RETRY_MAX, &again, &e) < 0) {
+	if ((cli_given(cx, "retry") &&
+	     cli_number(cli_value(cx, "retry"), "number of tries", 0, RETRY_MAX, &again, &e) < 0) ||
+	    run_environment(cx, &e) < 0) {
 		(void)cli_fail(&e);
 		return CLI_SELF;
 	}

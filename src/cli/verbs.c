@@ -137,6 +137,10 @@ const struct cli_verb cli_verbs[] = {
 			"that went into a pipe, to a terminal, or into a file that others may have written to stays and repeats; godwit says so. The command "
 			"does not begin again if it would get only a part of its input: if a pipe or terminal has been read from, or if it has inherited a socket "
 			"as input. Files that it opens by itself are left as they are.\n\n"
+			"Tools count the processors of this machine only. --wide sets the variables by which make, GNU parallel, ctest and others choose their "
+			"number of processes to what godwit nproc prints. --mpi sets those that let the ranks of MPI talk by sockets, so that they can move; godwit "
+			"does that by itself for an mpirun with more ranks than this machine has processors. It says what it has set, and keeps your own values. "
+			"An administrator can add variables in /etc/godwit/variables.conf.\n\n"
 			"Only the command itself goes to the node of --node, so put a wrapper first: timeout 1h godwit run --node n2 ./simulate. A godwit run "
 			"within the command begins a family of its own, which no option of the outer one covers.",
 		.options = OPTIONS({'n', "node", "NODE", "start, and move to that node as soon as it runs"},
@@ -144,8 +148,11 @@ const struct cli_verb cli_verbs[] = {
 			{0, "pin", NULL, "never move it or its children automatically"},
 			{0, "treat", "HOW", "treat it and its children as cpu or io (see godwit treat)"},
 			{0, "patience", "TIME", "when it is away and the network gone, wait so long, as 2h (default: the node's setting, 5m)"},
+			{0, "wide", NULL, "tell common tools to start as many processes as the cluster has processors"},
+			{0, "mpi", NULL, "let the ranks move that the command starts, as a script around mpirun does"},
 			{0, "retry", "N", "begin it again, at most N times, when it was lost with its host"}),
 		.examples = EXAMPLES({"godwit run ./simulate input", "moves to where there is room, and so do its children"},
+			{"godwit run --wide parallel gzip ::: a.log b.log", "as many at once as the cluster has processors"},
 			{"godwit run --retry 3 ./simulate input", "also when a machine is switched off"},
 			{"godwit run --node n2 ./simulate input", "compute on n2; files and host name stay those of this machine (see exec)"}),
 		.run = verb_run, .min_args = 1, .max_args = -1, .command = true,
@@ -313,6 +320,13 @@ const struct cli_verb cli_verbs[] = {
 		.options = OPTIONS(OPT_JSON),
 		.examples = EXAMPLES({"godwit nodes", "who is there and how busy"}),
 		.run = verb_nodes,
+	}, {
+		.name = "nproc", .args = "", .summary = "print how many processors your programs can get",
+		.text = "Those of this machine, and of each node that would take your processes, however busy it is. --json names the nodes that "
+			"do not count, and why. Without a daemon it prints those of this machine, and says so.",
+		.options = OPTIONS(OPT_JSON),
+		.examples = EXAMPLES({"godwit nproc", "as the width for xargs -P or mpirun -n"}),
+		.run = verb_nproc,
 	}, {
 		.name = "node", .args = "stay|nostay|block|unblock|expel|drain|undrain|sleep|hold|wake|reload [NODE] | address [ADDRESS|auto] | meet ADDRESS[:PORT] | forget NODE", .summary = "say what a node gives and takes",
 		.text = "stay: processes of this node are not moved away automatically. nostay: they are. block: no guests are taken. unblock: they are. "

@@ -18,6 +18,7 @@ const struct control_method node_methods[] = {
     {"org.godwit.Forget", method_forget, ACCESS_ADMIN, false},
     {"org.godwit.Leave", method_leave, ACCESS_ADMIN, false},
     {"org.godwit.Nodes", method_nodes, ACCESS_ALL, false},
+    {"org.godwit.Processors", method_processors, ACCESS_ALL, false},
     {"org.godwit.NodeSet", method_node_set, ACCESS_ADMIN, false},
     {"org.godwit.Cluster", method_cluster, ACCESS_ALL, false},
     {"org.godwit.Metrics", method_metrics, ACCESS_ALL, false},

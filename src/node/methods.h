@@ -49,6 +49,7 @@ json_t *method_guest(const struct node *n, const struct helper *h);
 json_t *method_usage(const struct node *n, const struct tracked *t); /* what it has used lately */
 /* locality.c */
 void method_reads(struct request *req);
+void method_processors(struct request *req);
 void method_writes_lost(struct request *req);
 /* methods_history.c */
 void method_history(struct request *req);

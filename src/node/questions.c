@@ -13,6 +13,7 @@
 #include "json.h"
 #include "node.h"
 #include "peers.h"
+#include "processors.h"
 #include "questions.h"
 #include "random.h"
 
@@ -31,7 +32,7 @@ struct question {
 static const struct known {
 	const char *word;
 	json_t *(*answer)(struct node *n, const json_t *params, struct err *e); /* NULL: e says why */
-} known[] = {{"processes", cluster_told}};
+} known[] = {{"processes", cluster_told}, {"admits", processors_admits}};
 
 void question_forget(struct question *q)
 {
