@@ -191,6 +191,7 @@ static int read_stat(const char *path, pid_t pid, struct proc_stat *ret)
 	ret->tpgid = (pid_t)f[8];
 	ret->flags = (unsigned)f[9];
 	ret->majflt = f[12];
+	ret->children_time = f[16] + f[17];
 	ret->utime = f[14];
 	ret->stime = f[15];
 	ret->nice = (int64_t)f[19];

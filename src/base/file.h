@@ -42,6 +42,7 @@ struct proc_stat {
 	int tty_nr;
 	int processor; /* on which it runs or waits, or has run last */
 	uint64_t utime, stime, start_time; /* start_time: ticks after boot; with pid it names a process */
+	uint64_t children_time; /* user and system time of those that it has waited for */
 	uint64_t vsize;
 	int64_t rss_pages, num_threads, nice;
 	uint64_t majflt;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * godwit log: what has happened to the user's own processes.
- * Promise: a line for each event, the newest last; with --follow each is written at once. Must not: be cut short by a
- * slow terminal without a word.
+ * Promise: a line for each event and its report, the newest last; with --follow each is written at once. Must not: be
+ * cut short by a slow terminal without a word.
  */
 #include <string.h>
 #include <sys/param.h>
@@ -11,6 +11,7 @@
 #include "events.h"
 #include "feed.h"
 #include "out.h"
+#include "report.h"
 
 #define LOG_SECONDS 10
 #define LAST_DEFAULT 1000
@@ -26,6 +27,7 @@ static void print(const json_t *event, bool json)
 	}
 	(void)printf("%s %7.0f %-12s %s\n", event_time(at, sizeof(at), out_num(event, "time_us")),
 		     out_num(event, "pid"), event_program(program, sizeof(program), event), text ? text : "?");
+	report_print(stdout, event);
 }
 
 static int params(struct cli *cx, json_t **ret, struct err *e)

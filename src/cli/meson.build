@@ -12,7 +12,7 @@ cli_lib = static_library('cli', web_page, variables, files('signal_process.c', '
     'help.c', 'init.c', 'join.c', 'leave.c',
     'left.c', 'log.c', 'make.c', 'make_jobs.c', 'make_nodes.c', 'make_progress.c', 'make_recipes.c', 'make_report.c', 'make_stays.c', 'make_tool.c',
     'metrics.c', 'migrate.c', 'node.c', 'nodes.c', 'nproc.c',
-    'out.c', 'parse.c', 'pin.c', 'ps.c', 'reason.c', 'recipe.c', 'recipe_cc.c', 'recipe_failed.c', 'recipe_held.c', 'recipe_shared.c', 'recipe_system.c', 'inherited.c', 'retry.c', 'writers.c', 'run.c', 'run_environment.c', 'sandbox_down.c', 'sandbox_fault.c', 'sandbox_init.c',
+    'out.c', 'parse.c', 'pin.c', 'ps.c', 'reason.c', 'recipe.c', 'recipe_cc.c', 'recipe_failed.c', 'recipe_held.c', 'recipe_shared.c', 'recipe_system.c', 'inherited.c', 'report.c', 'retry.c', 'writers.c', 'run.c', 'run_environment.c', 'sandbox_down.c', 'sandbox_fault.c', 'sandbox_init.c',
     'sandbox_on.c', 'sandbox_status.c', 'sandbox_up.c', 'sim.c', 'status.c', 'token.c', 'top.c', 'top_draw.c', 'top_hour.c',
     'top_keys.c', 'top_nodes.c', 'top_orders.c', 'top_pen.c', 'top_plain.c', 'top_print.c', 'top_processes.c', 'top_requests.c', 'top_rows.c',
     'top_texts.c', 'trace.c', 'trace_watch.c',

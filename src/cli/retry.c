@@ -18,6 +18,7 @@
 #include "events.h"
 #include "inherited.h"
 #include "out.h"
+#include "report.h"
 
 #define WORD_NS (3 * NSEC_PER_SEC) /* from the end of the command until the daemon has said how it came */
 #define END_NS (20 * NSEC_PER_SEC) /* for a process that is killed; one with a silent host may take twelve seconds */
@@ -179,7 +180,8 @@ static int undo_try(struct attempt *t, struct err *e)
 static bool prepare_next(struct attempt *t, const json_t *lost, unsigned n, unsigned again)
 {
 	struct err e = {0};
-	int r = n > again ? err_set(&e, -EAGAIN, "that was the last try") : undo_try(t, &e);
+	int r = n > again ? err_set(&e, -EAGAIN, "%s", again ? "that was the last try" : "it has no --retry")
+			  : undo_try(t, &e);
 	char then[ERR_TEXT_MAX + 40];
 
 	if (r < 0)
@@ -214,7 +216,7 @@ static int try_in_turn(struct cli *cx, unsigned again, retry_begin_fn begin)
 	struct err e = {0};
 	pid_t before = 0;
 
-	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
+	(void)prctl(PR_SET_CHILD_SUBREAPER, again > 0);
 	for (unsigned n = 1;; n++) {
 		uint64_t real_ns = clock_real_ns(), mono_ns = clock_mono_ns();
 		_cleanup_json_ json_t *lost = NULL;
@@ -222,7 +224,7 @@ static int try_in_turn(struct cli *cx, unsigned again, retry_begin_fn begin)
 
 		if (n <= again)
 			(void)!inherited_note(&t.inherited, &t.unnoted);
-		if (n == 1 && inherited_foresee(t.inherited, &e) < 0)
+		if (n == 1 && again && inherited_foresee(t.inherited, &e) < 0)
 			(void)fprintf(stderr, "godwit: the command will not begin again if it is lost, as %s\n",
 				      e.text);
 		if (try_once(cx, begin, &t, &e) < 0) {
@@ -231,9 +233,12 @@ static int try_in_turn(struct cli *cx, unsigned again, retry_begin_fn begin)
 		}
 		if (may_be_lost(&t))
 			lost = lost_since(cx, t.pid, earliest_us(real_ns, mono_ns));
-		if (!lost || !prepare_next(&t, lost, n, again))
-			return cli_end_as(t.status);
 		before = t.pid;
+		if (lost && prepare_next(&t, lost, n, again))
+			continue;
+		if (t.begun && cli_given(cx, "report"))
+			report_await(cx->at, t.pid, earliest_us(real_ns, mono_ns));
+		return cli_end_as(t.status);
 	}
 }
 

@@ -14,7 +14,7 @@ struct cli;
 /* Becomes the command, or returns an exit code. lost: the pid of the try before this one; 0: this is the first. */
 typedef int (*retry_begin_fn)(struct cli *cx, pid_t lost);
 
-/* Returns the exit code of the last try, or ends by its signal. */
+/* Returns the exit code of the last try, or ends by its signal. again may be 0, for --report, which is of that try. */
 int retry_until_done(struct cli *cx, unsigned again, retry_begin_fn begin);
 
 #endif

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * godwit run: registers this process as the root of a family and becomes the command.
- * Promise: the command is this process, with its descriptors, signals and own variables untouched, or with --retry a
- * child; no daemon is no obstacle. Must not: wait for anything but the daemon's answers, which are prompt also where
- * the command is to wait for its turn.
+ * Promise: the command is this process, with its descriptors, signals and own variables untouched, or with --retry or
+ * --report a child; no daemon is no obstacle. Must not: wait for anything but the daemon's answers, which are prompt
+ * also where the command is to wait for its turn.
  */
 #include <errno.h>
 #include <string.h>
@@ -53,6 +53,8 @@ static int register_self(struct cli *cx, uint64_t patience, pid_t lost, json_t *
 		(void)json_object_set_new(params, "treat", json_string(cli_value(cx, "treat")));
 	if (params && patience)
 		(void)json_object_set_new(params, "patience", json_integer((json_int_t)patience));
+	if (params && cli_given(cx, "report"))
+		(void)json_object_set_new(params, "report", json_true());
 	if (params && lost)
 		(void)json_object_set_new(params, "retry_of", json_integer(lost));
 	if (params)
@@ -114,5 +116,5 @@ int verb_run(struct cli *cx)
 	if ((again >= 1 || cli_given(cx, "patience")) &&
 	    client_needs_newer(cx->at, again >= 1 ? "retry" : "patience", &e) < 0)
 		(void)fprintf(stderr, "godwit: %s; the program runs without that\n", e.text);
-	return again >= 1 ? retry_until_done(cx, (unsigned)again, begin) : begin(cx, 0);
+	return again >= 1 || cli_given(cx, "report") ? retry_until_done(cx, (unsigned)again, begin) : begin(cx, 0);
 }

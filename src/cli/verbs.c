@@ -137,6 +137,7 @@ const struct cli_verb cli_verbs[] = {
 			"that went into a pipe, to a terminal, or into a file that others may have written to stays and repeats; godwit says so. The command "
 			"does not begin again if it would get only a part of its input: if a pipe or terminal has been read from, or if it has inherited a socket "
 			"as input. Files that it opens by itself are left as they are.\n\n"
+			"With --report, godwit stays as the command's parent, too, and prints the report to standard error. godwit log shows it again.\n\n"
 			"Tools count the processors of this machine only. --wide sets the variables by which make, GNU parallel, ctest and others choose their "
 			"number of processes to what godwit nproc prints. --mpi sets those that let the ranks of MPI talk by sockets, so that they can move; godwit "
 			"does that by itself for an mpirun with more ranks than this machine has processors. It says what it has set, and keeps your own values. "
@@ -148,6 +149,7 @@ const struct cli_verb cli_verbs[] = {
 			{0, "pin", NULL, "never move it or its children automatically"},
 			{0, "treat", "HOW", "treat it and its children as cpu or io (see godwit treat)"},
 			{0, "patience", "TIME", "when it is away and the network gone, wait so long, as 2h (default: the node's setting, 5m)"},
+			{0, "report", NULL, "at the end, say where it has computed, what stayed here and why, and what to try next"},
 			{0, "wide", NULL, "tell common tools to start as many processes as the cluster has processors"},
 			{0, "mpi", NULL, "let the ranks move that the command starts, as a script around mpirun does"},
 			{0, "retry", "N", "begin it again, at most N times, when it was lost with its host"}),

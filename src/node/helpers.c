@@ -419,8 +419,10 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 	if (t && m->last_home_reason == REASON_CALL_HOME)
 		call_counts_note_home(t, h);
 	if (t) {
-		/* No sample follows the last figures of a process that ends. */
-		t->looked_us += m->cpu_us > t->away_cpu_us ? m->cpu_us - t->away_cpu_us : 0;
+		uint64_t more_us = m->cpu_us > t->away_cpu_us ? m->cpu_us - t->away_cpu_us : 0;
+
+		accounts_away(t, more_us);
+		t->looked_us += more_us; /* no sample follows the last figures of a process that ends */
 		t->away_cpu_us = m->cpu_us;
 		t->away_cpu_sys_us = m->cpu_sys_us;
 	}

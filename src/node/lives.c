@@ -148,6 +148,7 @@ void lives_add_short(json_t *event)
 
 	json_get_text(event, "reason", reason, sizeof(reason));
 	(void)json_object_set_new(event, "short", json_string(reason_why_there(reason_find(reason))));
+	accounts_explain(event);
 }
 
 static void tell_followers(struct node *n, uid_t uid, pid_t pid, json_t *event)
@@ -280,8 +281,10 @@ static void note_event(struct life *l, json_t *event)
 static void finish_life(struct life *l, const char *what, uint64_t time_us, int status, unsigned reason,
 			const char *why)
 {
-	json_t *event = event_of(l, what, time_us, reason, why);
+	json_t *event = event_of(l, what, time_us, reason, why), *report = accounts_close(l->node, l->pid);
 
+	if (report)
+		(void)json_object_set_new(event, "report", report);
 	if (status >= 0 && WIFEXITED(status))
 		(void)json_object_set_new(event, "exit", json_integer(WEXITSTATUS(status)));
 	if (status >= 0 && WIFSIGNALED(status))

@@ -44,7 +44,7 @@ void lives_writes_lost(struct node *n, pid_t pid, uid_t uid, const char *command
 
 bool lives_was_retried(const struct node *n, const json_t *lost); /* has `godwit run --retry` begun it again? */
 const struct history *lives_history(const struct node *n); /* NULL: there is none */
-void lives_add_short(json_t *event); /* the reason in a few words, which the history does not store */
+void lives_add_short(json_t *event); /* the reason in a few words, and what else the history does not store */
 /* Answers req with each event from now on that its caller may see; pid 0: of all processes. -ENOMEM */
 int lives_follow(struct node *n, struct request *req, pid_t pid) _must_check_;
 

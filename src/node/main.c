@@ -20,6 +20,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "absent.h"
+#include "accounts.h"
 #include "address.h"
 #include "base/fault.h"
 #include "base/file.h"
@@ -160,6 +161,7 @@ static void on_second(void *arg)
 		measure_speed_again(n);
 	address_second(n);
 	families_step(n);
+	accounts_second(n);
 	lives_second(n);
 	day_second(n);
 	there_second(n);
@@ -419,6 +421,7 @@ static void stop_daemon(struct node *n)
 	helpers_close(n);
 	families_free(n);
 	lives_close(n);
+	accounts_free(n);
 	day_close(n);
 	metrics_close(n);
 	clients_free(n);

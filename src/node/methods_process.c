@@ -287,7 +287,7 @@ void method_register(struct request *req)
 	const char *node = NULL;
 	enum process_treat treat = TREAT_AUTO;
 	const char *command = "", *wish;
-	bool pin = false, home = false;
+	bool pin = false, home = false, report = false;
 	int64_t patience = 0, retry_of = 0;
 	struct tracked *t;
 
@@ -295,7 +295,8 @@ void method_register(struct request *req)
 	    req_bool(req, "home", false, &home) < 0 || req_string(req, "node", false, NODE_NAME_MAX, &node) < 0 ||
 	    req_string(req, "command", false, CONTROL_REQUEST_MAX, &command) < 0 ||
 	    req_int(req, "patience", false, PATIENCE_MIN, PATIENCE_MAX, &patience) < 0 ||
-	    req_int(req, "retry_of", false, 1, INT32_MAX, &retry_of) < 0 || req_treat(req, "treat", false, &treat) < 0)
+	    req_int(req, "retry_of", false, 1, INT32_MAX, &retry_of) < 0 ||
+	    req_treat(req, "treat", false, &treat) < 0 || req_bool(req, "report", false, &report) < 0)
 		return;
 	if (pin)
 		treat = TREAT_ALONE;
@@ -313,6 +314,10 @@ void method_register(struct request *req)
 	families_register(t, treat);
 	t->patience = (uint32_t)patience;
 	lives_begun(t, command, (pid_t)retry_of);
+	if (report && lives_history(n)) {
+		accounts_open(t);
+		family_take_leader(t);
+	}
 	turn_ask(req, t, wish);
 }
 

@@ -53,6 +53,7 @@ struct node {
 	struct loop_watch *second; /* timer of the next sample */
 	struct loop_watch *tick; /* of gossip between two samples */
 
+	struct account *accounts; /* accounts.c */
 	struct lives *lives; /* lives.c; NULL: no history is kept */
 	struct day *day; /* methods_day.c; NULL: out of memory */
 	bool families_dirty;

@@ -462,6 +462,20 @@ void families_register(struct tracked *t, enum process_treat treat)
 	families_save_soon(t->node);
 }
 
+void family_take_leader(struct tracked *root)
+{
+	struct proc_stat st;
+	struct tracked *leader = proc_read_stat(root->pid, &st) == 0 && st.pgrp == st.ppid
+				     ? tracked_get(root->node, st.ppid, NULL)
+				     : NULL;
+
+	if (!leader || leader->ruid != root->ruid)
+		return;
+	join_family(leader, root);
+	leader->registered = root->registered;
+	leader->shares_group = false;
+}
+
 /* ---- what a restart must not forget ---------------------------------------------------------------------------- */
 
 static void families_path(const struct node *n, char *buf, size_t cap)

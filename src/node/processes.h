@@ -13,6 +13,7 @@
 #include "config.h"
 #include "habits.h"
 #include "homecoming.h"
+#include "accounts.h"
 #include "call_counts.h"
 #include "job.h"
 #include "locality.h"
@@ -55,6 +56,7 @@ struct tracked {
 	struct call_counts call_counts;
 	unsigned stuck; /* why it could not be brought home when that was tried last, 0: it was not */
 	struct homecoming homecoming;
+	struct charged charged;
 	struct usage usage; /* lately; since the last exec that was seen */
 	/* calls for a second of CPU time */
 	uint64_t calls_away, calls_away_ns; /* forwarded, and when that was seen; 0: never, of this program */
@@ -99,6 +101,8 @@ int process_read_named(const struct node *n, pid_t pid, struct proc_stat *ret, s
 void tracked_each(struct node *n, void (*fn)(struct node *n, struct tracked *t, void *arg), void *arg);
 void families_step(struct node *n); /* after each sample: descendants, ended processes, events for the policy */
 void families_register(struct tracked *t, enum process_treat treat); /* it becomes the root of a family */
+/* If the root's parent leads their process group, it joins the family, so that orphans are found by that group. */
+void family_take_leader(struct tracked *root);
 void family_find(
     struct tracked *t); /* it joins that of an ancestor now, if it has none, instead of at the next sample */
 struct tracked *family_child(struct tracked *above, pid_t pid); /* joins the family; NULL: it has ended, or no memory */

@@ -23,6 +23,7 @@
 #define BACK_NS (5 * NSEC_PER_SEC) /* for so long it is said what has brought a process home */
 #define NEW_NS (10 * NSEC_PER_SEC) /* one that has hardly computed for longer has not just begun */
 #define LITTLE_MILLI 50 /* of a processor */
+#define WIDE_MILLI 500 /* more than its node has */
 
 /* "n1 has 4.6 programs for its 4 processors" */
 static void put_load(const struct policy_node *v, const char *who, uint64_t load_milli, char *buf, size_t cap)
@@ -175,9 +176,18 @@ static unsigned why_policy(const struct node *n, const struct tracked *t, char *
 	return r.why == POLICY_WHY_CALL_BOUND ? REASON_IO_BOUND : policy_reason_number(r.why);
 }
 
+/* No node would be better for it because it wants more processors than one has to spare. */
+static bool is_too_wide(const struct node *n, const struct tracked *t, unsigned reason)
+{
+	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
+
+	return reason == REASON_NO_BETTER && p && p->threads > 1 && p->load_milli >= n->sampler.cpus_milli + WIDE_MILLI;
+}
+
 static unsigned why_home(const struct node *n, const struct tracked *t, char *buf, size_t cap)
 {
 	bool just_back = t->moves && t->arrived_ns && clock_mono_ns() < t->arrived_ns + BACK_NS;
+	unsigned reason;
 
 	if (t->treat == TREAT_IO)
 		return REASON_IO_BOUND;
@@ -189,7 +199,18 @@ static unsigned why_home(const struct node *n, const struct tracked *t, char *bu
 		return REASON_NOT_FAMILY;
 	if (just_back && reason_kind(t->last_home_reason) == REASON_KIND_call)
 		return t->last_home_reason;
-	return why_policy(n, t, buf, cap);
+	reason = why_policy(n, t, buf, cap);
+	if (!is_too_wide(n, t, reason))
+		return reason;
+	buf[0] = '\0';
+	return REASON_MANY_THREADS;
+}
+
+unsigned there_stays_for(const struct node *n, const struct tracked *t)
+{
+	char sentence[ERR_TEXT_MAX];
+
+	return t->treat == TREAT_ALONE ? REASON_PINNED : why_home(n, t, sentence, sizeof(sentence));
 }
 
 bool there_by_loads(const struct node *n, const struct tracked *t)

@@ -13,6 +13,7 @@ struct tracked;
 
 /* Add to the row of a process why it is where it is, since when, and what it waits for. */
 void there_tracked(const struct node *n, struct tracked *t, json_t *row);
+unsigned there_stays_for(const struct node *n, const struct tracked *t); /* the reason of one that is at home */
 /* Would it be said to stay at home for the loads, or for what the other nodes are like? */
 bool there_by_loads(const struct node *n, const struct tracked *t);
 void there_guest(const struct node *n, const struct helper *h, json_t *row);
