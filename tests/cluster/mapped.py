@@ -531,7 +531,8 @@ def host_is_silent(y):
             q = subprocess.Popen(['cat', f'{p.dir}/f'], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
             promises.wait_until('an answer', lambda q=q: q.poll() is not None, 60, y.pump)
             assert q.returncode == code, q.returncode
-            os.kill(agent, signal.SIGCONT)
+            if code:  # else the program is at home, and its agent has ended
+                os.kill(agent, signal.SIGCONT)
     finally:
         p.close()
 
