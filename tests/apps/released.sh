@@ -135,6 +135,7 @@ for node in n1 n3; do
 		ok "programs whose home is $node"
 	else
 		bad "programs whose home is $node"
+		grep -h -e 'error:' -e 'is lost' -e 'was lost' -e 'signal 9' "$dir"/n?/log | sort | tail -n 100 # they lie far back in the logs
 	fi
 done
 

@@ -123,7 +123,9 @@ goes "$reader"
 # shellcheck disable=SC2016 # expanded in the node
 cached() { on n2 sh -c 'for p in $(cat "$1/cgroup.procs"); do cat /proc/$p/smaps_rollup; done' sh "$(groups)" | awk '/^LazyFree/ { n += $2 } END { exit n < 130000 }'; }
 wait_for "its agent caches them" 60 cached
-grow owners n2 10 130 0.08 # for one that grew faster, the daemon would rightly make room ahead
+sanitized() { grep -q __asan_init "$bin/godwitd"; }
+sanitized && owners=90 || owners=130 # MiB; sanitized daemons have the difference
+grow owners n2 10 $owners 0.08 # for one that grew faster, the daemon would rightly make room ahead
 : >"$work/owners/go"
 wait_for "the owner gets that memory" 60 grep -q grown "$work/owners/out"
 is "and the guest stays" "n2 0" "$(place n1 "$reader") $(grep -c "guest $reader .* is sent home" "$dir/n2/log")"
@@ -135,7 +137,7 @@ echo "# guests that grow faster than anybody looks"
 bomb='my ($w, @x) = @ARGV; 1 until -e "$w/go"; push @x, chr(97 + $_ % 26) x 4e6 for 1 .. 70; open my $f, ">", "$w/full"; 1 until -e "$w/stop";
 print length($x[$_]), substr($x[$_], 2e6, 1), "\n" for 0 .. $#x'
 "$python" -c 'for i in range(1, 71): print("4000000" + chr(97 + i % 26))' >"$work/bomb.want"
-if grep -q __asan_init "$bin/godwitd"; then
+if sanitized; then
 	echo "not tried: an agent with sanitizers needs more memory than the host keeps for it"
 	ROUNDS=0
 fi
