@@ -42,6 +42,7 @@
 #define BACKOFF_NS (NSEC_PER_SEC / 2)
 #define BACKOFF_MAX_NS (30 * NSEC_PER_SEC)
 #define LOOKUP_FROM 3 /* failures: then its name is asked for, too */
+#define LOOKUP_AHEAD_NS (2 * NSEC_PER_SEC) /* of a pause's end, or gossip might take each turn for the old address */
 
 static const char *const trouble_words[] = {"up", "unreachable", "version", "key"};
 
@@ -507,8 +508,8 @@ static void try_again(struct node *n, uint64_t now)
 			try_at(p, *found && !address_is_loopback(found) ? found : likely_address(p));
 		return;
 	}
-	p = to_try(n, now);
-	if (p && !ask_name(p, now))
+	p = to_try(n, now + LOOKUP_AHEAD_NS);
+	if (p && !ask_name(p, now) && now >= p->not_before_ns)
 		try_at(p, likely_address(p));
 }
 
