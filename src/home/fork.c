@@ -56,6 +56,7 @@
 #include "../wire/reasons.h"
 
 #define STEP_NS (30 * NSEC_PER_SEC) /* a process that has just been made must come to run, where many do */
+#define KNOCK_NS NSEC_PER_SEC
 #define AGAIN_MS 5 /* its agent's greeting may still be on its way to the host's daemon */
 #define FORK_FLAGS \
 	((uint64_t)(CLONE_FS | CLONE_FILES | CLONE_SYSVSEM | CLONE_IO | CLONE_CLEAR_SIGHAND | CLONE_PIDFD | CSIGNAL))
@@ -411,6 +412,18 @@ static int bring_up(struct deputy *d, struct tracee *child, struct shepherd_chil
 	return r < 0 ? r : say_forked(d, c->pid);
 }
 
+/* A child that lives on needs a connection of its own, and would be lost without one. */
+static bool host_takes_connections(struct shepherd *s)
+{
+	_cleanup_close_ int fd = -1;
+
+	if (s->address[0] && s->address_in_doubt) {
+		fd = sock_connect_tcp(s->address, s->port, clock_mono_ns() + KNOCK_NS, NULL);
+		s->address_in_doubt = fd < 0;
+	}
+	return s->address[0] && !s->address_in_doubt;
+}
+
 int fork_process(struct deputy *d)
 {
 	uint64_t flags = d->call.m.args[0];
@@ -421,7 +434,7 @@ int fork_process(struct deputy *d)
 	int64_t pid = 0;
 	int pidfd = -1, idle, r;
 
-	if (!handover_may_introduce(orders_connection(s)) || !s->address[0])
+	if (!handover_may_introduce(orders_connection(s)) || !host_takes_connections(s))
 		return call_take_home(d, REASON_FORK);
 	c = calloc(1, sizeof(*c));
 	if (!c)

@@ -519,6 +519,7 @@ void shepherd_note_host(struct shepherd *s, const struct wire_helper_move *order
 	(void)!wire_str_copy(s->host, sizeof(s->host), order->host);
 	(void)!wire_str_copy(s->address, sizeof(s->address), order->address);
 	s->port = order->port;
+	s->address_in_doubt = false;
 }
 
 static bool only_reason_is(const struct shepherd *s, enum reason reason)

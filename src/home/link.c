@@ -325,9 +325,17 @@ static void watch_socket(void *arg)
 		deputy_lost(s, "out of memory");
 }
 
+static void connected_anew(void *arg)
+{
+	struct shepherd *s = arg;
+
+	s->address_in_doubt = true;
+	watch_socket(s);
+}
+
 void shepherd_watch_link(struct shepherd *s)
 {
-	const struct link_way way = {.run_dir = s->run_dir, .node = s->host, .anew = watch_socket, .arg = s};
+	const struct link_way way = {.run_dir = s->run_dir, .node = s->host, .anew = connected_anew, .arg = s};
 	bool first = !s->link_watch;
 	struct err e;
 

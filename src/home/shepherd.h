@@ -101,6 +101,7 @@ struct shepherd {
 
 	char host[65]; /* "" = at home; else the threads are deputies */
 	char address[65]; /* of the host, where its daemon listens */
+	bool address_in_doubt; /* the link has needed another connection, which the host may have opened */
 	uint16_t port;
 	struct link *link; /* to the present host, NULL at home */
 	enum host_knows host_knows; /* of that host, also while the guest moves on to another */

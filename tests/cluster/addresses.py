@@ -234,12 +234,13 @@ def reader(home, host):
         with open(out) as f:
             return f.read().splitlines()
 
-    def goes_on(why):
+    def goes_on(why, forks_on=host):
         began, at = time.monotonic(), len(lines())
         until('the guest goes on after ' + why, lambda: p.poll() is not None or len(lines()) > at + 2)
+        assert p.poll() is None and home.call('Where', pid=p.pid)['node'] == host.name, (why, home.godwit('why', str(p.pid)))
         open(data + '.fork', 'w').close()
         until('and has a child', lambda: p.poll() is not None or not os.path.exists(data + '.fork'))
-        assert p.poll() is None and home.call('Where', pid=p.pid)['node'] == host.name, (why, home.godwit('why', str(p.pid)))
+        assert p.poll() is None and home.call('Where', pid=p.pid)['node'] == forks_on.name, (why, home.godwit('why', str(p.pid)))
         print(f'  after {why} it goes on in {time.monotonic() - began:.1f} s')
 
     try:
@@ -275,7 +276,7 @@ def moves_house(m1, m2):
             goes_on('another address of its home')
             m2.nft('table inet t { chain c { type filter hook input priority 0; tcp dport 7117 ct state new reject; }; }\n')
             m1.reset()
-            goes_on('a reset, where only its host can open connections')
+            goes_on('a reset, where only its host can open connections', forks_on=m1)
             m2.nft('flush ruleset')
 
 
