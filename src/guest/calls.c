@@ -275,7 +275,7 @@ static bool touches_kept(const struct agent *a, unsigned nr, const uint64_t args
 /* Where the call is made. If that is at home, a->segments has its buffers. */
 static enum sysc_class place_call(struct agent *a, unsigned nr, const uint64_t args[6], const struct sysc_memory *mem)
 {
-	if (touches_kept(a, nr, args) || !abilities_allow(nr, args))
+	if (touches_kept(a, nr, args) || !abilities_allow(nr, args) || (!a->lasts && sysc_is_newer(nr, args)))
 		return SYSC_HOME;
 	if (nr == SYS_futex && semaphores_have(a, args[0]))
 		return sysc_request_semaphore(nr, args, mem, &a->segments);

@@ -45,7 +45,7 @@ static const struct shape {
     [ARG_IOV_IN] = {16, 1, {0}},           [ARG_IOV_OUT] = {16, 1, {0}},
     [ARG_MSG_IN] = {64, 3, {0, 16, 32}},   [ARG_MSG_OUT] = {64, 3, {0, 16, 32}},
     [ARG_MSG_KEPT] = {64, 3, {0, 16, 32}}, [ARG_MMSG_IN] = {64, 3, {0, 16, 32}},
-    [ARG_SIGPACK] = {16, 1, {0}},          [ARG_STRINGS] = {0},
+    [ARG_SIGPACK] = {16, 1, {0}},          [ARG_IFCONF] = {IFCONF_SIZE, 1, {IFCONF_BUF}}, [ARG_ETHTOOL] = {IFREQ_SIZE, 1, {IFREQ_DATA}}, [ARG_STRINGS] = {0},
 };
 
 static bool has_shape(const struct seg *s, unsigned kind)
@@ -116,6 +116,16 @@ static bool mmsg_covered(const struct cover *c, const struct seg *s, uint64_t co
 	return true;
 }
 
+/* Other commands take more memory, or change the device. */
+static bool ethtool_covered(const struct cover *c, const struct seg *s)
+{
+	unsigned k = 0;
+	const struct seg *t = long_enough(s, IFREQ_SIZE, SEG_IN | SEG_OUT) ? target_of(c, s, IFREQ_DATA, &k) : NULL;
+
+	return t && !t->nfix && long_enough(t, ETHTOOL_CMD_SIZE, SEG_IN | SEG_OUT) &&
+	       seg_get32(t->data) == ETHTOOL_CMD_GSET;
+}
+
 static bool string_covered(const struct seg *s, const struct sysc_arg *a)
 {
 	if (!(s->dir & SEG_IN))
@@ -182,6 +192,11 @@ static bool arg_covered(const struct cover *c, const struct seg *s, const struct
 		return mmsg_covered(c, s, sysc_arg_length(a, c->args));
 	case ARG_SIGPACK:
 		return long_enough(s, 16, SEG_IN) && member_covered(c, s, 0, 8, SEG_IN);
+	case ARG_IFCONF:
+		return long_enough(s, IFCONF_SIZE, SEG_IN | SEG_OUT) &&
+		       member_covered(c, s, IFCONF_BUF, seg_get32(s->data), SEG_OUT);
+	case ARG_ETHTOOL:
+		return ethtool_covered(c, s);
 	case ARG_CAPS:
 		return word_of_arg(c, a->len_arg, &version) && long_enough(s, version == 0x19980330 ? 12 : 24, SEG_OUT);
 	default:

@@ -20,13 +20,13 @@ VALUES = ["int", "uint", "size", "off", "fd", "seen", "locked", "moved", "dirfd"
 NARROW = {"int", "uint"}  # the kernel looks at 32 bits of such a length
 STRINGS = ["str", "str16", "path"]
 NESTED = {"iovin": "IOV_IN", "iovout": "IOV_OUT", "msgin": "MSG_IN", "msgout": "MSG_OUT", "msgkept": "MSG_KEPT", "mmsgin": "MMSG_IN",
-          "sigpack": "SIGPACK", "fdset": "FDSET", "caps": "CAPS", "strings": "STRINGS"}
+          "sigpack": "SIGPACK", "fdset": "FDSET", "caps": "CAPS", "strings": "STRINGS", "ifconf": "IFCONF", "ethtool": "ETHTOOL"}
 WITH_LENGTH = {"iovin", "iovout", "mmsgin", "fdset", "caps"}
 SHOWS = ["none", "bytes", "ints", "time"]
 RULES = {"always": "ALWAYS", "ok": "OK", "pos": "POS", "intr": "INTR", "ret": "RET", "soft": "ALWAYS"}
 FLAGS = {"block", "range", "allocates", "counted", "reads", "writes", "waits", "receives", "spreads", "early", "offered", "fixed", "unfixes", "alters", "enters",
          "signals", "stores", "splices"}
-CASE_FLAGS = {"early", "offered"}
+CASE_FLAGS = {"early", "offered", "newer"}
 NAME = r"[a-z_][a-z0-9_]*"
 
 

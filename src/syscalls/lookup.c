@@ -343,6 +343,14 @@ bool sysc_is_exception(unsigned nr, const uint64_t args[6])
 	return row && row->cls == SYSC_FORWARD && sysc_decide(row, args, &c) == SYSC_HOME;
 }
 
+bool sysc_is_newer(unsigned nr, const uint64_t args[6])
+{
+	const struct sysc_row *row = sysc_row(nr);
+	const struct sysc_case *c = NULL;
+
+	return row && sysc_decide(row, args, &c) == SYSC_FORWARD && c && c->newer;
+}
+
 enum sysc_leaves sysc_leaves(unsigned nr, const uint64_t args[6], int fd)
 {
 	const struct sysc_row *row = sysc_row(nr);

@@ -302,6 +302,36 @@ static int plan_sigpack(struct builder *b, uint8_t i)
 	return plan_member(b, seg, 0, seg_get64(raw), 8, SEG_IN, 0);
 }
 
+static int plan_ifconf(struct builder *b, uint8_t i)
+{
+	uint8_t raw[IFCONF_SIZE];
+	int seg = plan(b, i, SEG_IN | SEG_OUT, b->args[i], sizeof(raw));
+
+	if (seg < 0)
+		return seg;
+	if (read_guest(b, b->args[i], raw, sizeof(raw)) < 0)
+		return -EFAULT;
+	set_rule(b, seg, RULE_OK, 0, 0);
+	return plan_member(b, seg, IFCONF_BUF, seg_get64(raw + IFCONF_BUF), seg_get32(raw), SEG_OUT, 0);
+}
+
+/* The first word of what it points to is the command, which decides how long that is. */
+static int plan_ethtool(struct builder *b, uint8_t i)
+{
+	uint8_t raw[IFREQ_SIZE], word[4];
+	int seg = plan(b, i, SEG_IN | SEG_OUT, b->args[i], sizeof(raw));
+
+	if (seg < 0)
+		return seg;
+	if (read_guest(b, b->args[i], raw, sizeof(raw)) < 0 ||
+	    read_guest(b, seg_get64(raw + IFREQ_DATA), word, sizeof(word)) < 0)
+		return -EFAULT;
+	if (seg_get32(word) != ETHTOOL_CMD_GSET)
+		return -EOPNOTSUPP;
+	set_rule(b, seg, RULE_OK, 0, 0);
+	return plan_member(b, seg, IFREQ_DATA, seg_get64(raw + IFREQ_DATA), ETHTOOL_CMD_SIZE, SEG_IN | SEG_OUT, 0);
+}
+
 /* capget: version 1 has one pair of masks, the others two. */
 static int plan_caps(struct builder *b, const struct sysc_arg *a, uint8_t i)
 {
@@ -418,6 +448,10 @@ static int plan_arg(struct builder *b, const struct sysc_arg *a, uint8_t i)
 		return plan_mmsg(b, a, i);
 	case ARG_SIGPACK:
 		return plan_sigpack(b, i);
+	case ARG_IFCONF:
+		return plan_ifconf(b, i);
+	case ARG_ETHTOOL:
+		return plan_ethtool(b, i);
 	case ARG_CAPS:
 		return plan_caps(b, a, i);
 	case ARG_STRINGS:

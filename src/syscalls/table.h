@@ -29,8 +29,13 @@ enum arg_kind {
 	ARG_SIGPACK, /* the sixth argument of pselect6: address and size of a signal mask */
 	ARG_FDSET,
 	ARG_CAPS, /* capget's data: as long as the version in its header says */
+	ARG_IFCONF, /* struct ifconf */
+	ARG_ETHTOOL, /* struct ifreq that points to struct ethtool_cmd */
 	ARG_STRINGS, /* pointers to strings, NULL after the last */
 };
+
+/* Sizes, and offsets of the pointers: netdevice(7) and linux/ethtool.h. */
+enum { IFCONF_SIZE = 16, IFCONF_BUF = 8, IFREQ_SIZE = 40, IFREQ_DATA = 16, ETHTOOL_CMD_SIZE = 44, ETHTOOL_CMD_GSET = 1 };
 
 enum arg_show {
 	SHOW_INT,
@@ -108,7 +113,7 @@ struct sysc_case {
 	uint8_t nconds;
 	struct sysc_cond cond[3];
 	const struct sysc_arg *arg[6]; /* NULL: as in the row */
-	bool early, offered; /* besides the flags of its row */
+	bool early, offered, newer; /* besides the flags of its row */
 };
 
 struct sysc_detail {

@@ -110,6 +110,14 @@ static void use(const struct room *r, const struct sysc_arg *a, const uint64_t a
 		if (seg_get64(inside(r, at, 16)))
 			(void)inside(r, seg_get64(inside(r, at, 8)), 8);
 		break;
+	case ARG_IFCONF:
+		if (seg_get64(inside(r, at, IFCONF_SIZE) + IFCONF_BUF))
+			(void)inside(r, seg_get64(inside(r, at + IFCONF_BUF, 8)), seg_get32(inside(r, at, 4)));
+		break;
+	case ARG_ETHTOOL:
+		at = seg_get64(inside(r, at, IFREQ_SIZE) + IFREQ_DATA);
+		must(seg_get32(inside(r, at, ETHTOOL_CMD_SIZE)) == ETHTOOL_CMD_GSET);
+		break;
 	case ARG_CAPS:
 		(void)inside(r, at, 12);
 		break;

@@ -11,6 +11,9 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <linux/ethtool.h>
+#include <linux/sockios.h>
+#include <net/if.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/msg.h>
@@ -297,6 +300,38 @@ static void timeout_in_read_only_memory(void **state)
 	g->read_only_below = g->used;
 	assert_int_equal(FORWARD(g, SYS_select, 0, 0, 0, 0, tvp), 0);
 	g->read_only_below = 0;
+}
+
+/* MPI libraries list the interfaces, and ask each for its speed. */
+static void interfaces(void **state)
+{
+	struct guest *g = *state;
+	struct ifreq all[16], one = {0};
+	struct ifconf conf = {.ifc_len = sizeof(all), .ifc_req = all}, *back;
+	struct ethtool_cmd cmd = {.cmd = ETHTOOL_GSET};
+	uint64_t array = guest_alloc(g, sizeof(all)), cmdp = guest_put(g, &cmd, sizeof(cmd)), confp;
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	assert_int_equal(ioctl(fd, SIOCGIFCONF, &conf), 0);
+	confp = guest_put(g, &(struct ifconf){.ifc_len = sizeof(all), .ifc_buf = (char *)array}, sizeof(conf));
+	back = guest_at(g, confp);
+	assert_int_equal(FORWARD(g, SYS_ioctl, U(fd), SIOCGIFCONF, confp), 0);
+	assert_true(back->ifc_len == conf.ifc_len && back->ifc_buf == (char *)array);
+	assert_memory_equal(guest_at(g, array), all, (size_t)conf.ifc_len);
+	*back = (struct ifconf){0}; /* only how long it is */
+	assert_int_equal(FORWARD(g, SYS_ioctl, U(fd), SIOCGIFCONF, confp), 0);
+	assert_true(back->ifc_len >= conf.ifc_len && !back->ifc_buf);
+	for (size_t i = 0; i < (size_t)conf.ifc_len / sizeof(*all); i++) {
+		long here;
+
+		one = all[i];
+		one.ifr_data = (char *)&cmd;
+		here = ioctl(fd, SIOCETHTOOL, &one) < 0 ? -errno : 0;
+		one.ifr_data = (char *)cmdp;
+		assert_int_equal(FORWARD(g, SYS_ioctl, U(fd), SIOCETHTOOL, guest_put(g, &one, sizeof(one))), here);
+		assert_memory_equal(guest_at(g, cmdp), &cmd, sizeof(cmd));
+	}
+	close(fd);
 }
 
 static void sockets(void **state)
@@ -692,6 +727,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(children, make_dir, remove_dir),
 	    cmocka_unit_test_setup_teardown(sleeping, make_dir, remove_dir),
 	    cmocka_unit_test_setup_teardown(timers_and_signals, make_dir, remove_dir),
+	    cmocka_unit_test_setup_teardown(interfaces, make_dir, remove_dir),
 	    cmocka_unit_test_setup_teardown(controls, make_dir, remove_dir),
 	    cmocka_unit_test_setup_teardown(queues, make_dir, remove_dir),
 	    cmocka_unit_test_setup_teardown(programs, make_dir, remove_dir),

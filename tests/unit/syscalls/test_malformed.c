@@ -88,6 +88,11 @@ static uint64_t make_memory(struct guest *g, const struct sysc_arg *a)
 	case ARG_SIGPACK:
 		pack[0] = guest_alloc(g, 8);
 		return guest_put(g, pack, sizeof(pack));
+	case ARG_IFCONF:
+		return guest_put(g, (uint64_t[]){2 * IFREQ_SIZE, guest_alloc(g, 2 * IFREQ_SIZE)}, IFCONF_SIZE);
+	case ARG_ETHTOOL:
+		addr = guest_put(g, (uint32_t[ETHTOOL_CMD_SIZE / 4]){ETHTOOL_CMD_GSET}, ETHTOOL_CMD_SIZE);
+		return guest_put(g, (uint64_t[IFREQ_SIZE / 8]){[IFREQ_DATA / 8] = addr}, IFREQ_SIZE);
 	case ARG_STRINGS:
 		return make_strings(g);
 	}
