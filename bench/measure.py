@@ -149,11 +149,12 @@ class Sandbox:
     """`godwit sandbox` under a name of its own; use with `with`. Several may be up at the same time."""
     made = 0
 
-    def __init__(self, nodes, cpus=None):
+    def __init__(self, nodes, cpus=None, network=None):
         self.name = f'bench{os.getpid() % 100000}{chr(ord("a") + Sandbox.made % 26)}'
         Sandbox.made += 1
         self.env = dict(os.environ, PATH=f'{BUILD}/src:{os.environ["PATH"]}', GODWIT_SANDBOX=self.name)
         self.up = ['godwit', 'sandbox', 'up', str(nodes)] + (['--cpus-per-node', str(cpus)] if cpus else [])
+        self.up += ['--network', network] if network else []
 
     def call(self, *command, **more):
         return subprocess.run(command, env=self.env, check=True, stdout=subprocess.PIPE, text=True, **more).stdout
