@@ -24,6 +24,7 @@
 #include "../image/x86_64/sigframe.h"
 #include "../link/link.h"
 #include "../syscalls/syscalls.h"
+#include "spins.h"
 
 /* The kernel notes what is written, Linux 6.7: WP_HUGETLBFS_SHMEM, WP_UNPOPULATED and WP_ASYNC of linux/userfaultfd.h
  */
@@ -82,6 +83,7 @@ struct agent {
 
 	struct link *link;
 	uint64_t link_heard_ns, link_heard_bytes;
+	struct spins spins;
 	bool lasts; /* home knows how to go on by another connection */
 	bool relaxed; /* prompt_hurry() */
 	uint64_t news; /* messages of home by which the guest may have learned anything: moment.h */

@@ -579,13 +579,14 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 	struct agent *a = g->a;
 	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, a};
 	int64_t ret = long_call_replied(g, m->ret);
+	bool spins = spins_note(g, ret);
 	int r;
 
 	/* Answers that waited behind memory say nothing of what calls cost here. */
 	if (sysc_may_block(g->call.nr) == 0 && !a->postcopy->watch) {
 		a->answered_ns += served_cost_ns(a, clock_mono_ns() - g->call.since_ns);
 		a->answered++;
-	} else {
+	} else if (!spins) {
 		served_untimed(g);
 	}
 	agent_clock_heard(a->maker ? a->maker : a, m->home_mono_ns);

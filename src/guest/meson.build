@@ -4,7 +4,7 @@ programs += {'godwit-agent' : {
                     'file_positions.c', 'file_scans.c', 'file_writes.c', 'files.c', 'fixed.c', 'footprint.c', 'fork.c',
                     'futex_realtime.c', 'futex_restart.c', 'futex_timeout.c', 'heartbeat.c', 'hold.c', 'huge_pages.c', 'jobctl.c', 'leave.c', 'link.c',
                     'listing.c', 'long_calls.c', 'look_ahead.c', 'main.c', 'map.c', 'mappings.c', 'mask.c', 'memory.c', 'moment.c', 'names.c', 'nice.c', 'opener.c', 'orders.c', 'pace.c', 'paths.c',
-                    'pipe_reads.c', 'places.c', 'postcopy.c', 'precopy.c', 'prepare.c', 'procfs.c', 'raw_clock.c', 'refusals.c', 'registers.c', 'semaphores.c', 'served.c', 'signal_loan.c', 'signals.c', 'sleeps.c',
+                    'pipe_reads.c', 'places.c', 'postcopy.c', 'precopy.c', 'prepare.c', 'procfs.c', 'raw_clock.c', 'refusals.c', 'registers.c', 'semaphores.c', 'served.c', 'signal_loan.c', 'signals.c', 'sleeps.c', 'spins.c',
                     'start.c', 'step.c', 'stops.c', 'streams.c', 'threads.c', 'turns.c', 'twins.c', 'unmapped.c', 'windows.c', 'young.c',
                     'young_calls.c', 'zone.c',
                     'x86_64/action_code.S'),

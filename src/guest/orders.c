@@ -45,7 +45,7 @@ struct orders {
 	int early; /* a signal that came while the guest could not be sent home; or 0 */
 	unsigned signals; /* that were found pending in the guest */
 	uint64_t call_us; /* what a call took that does not sleep, when the guest last made some */
-	bool wants_speed; /* an older godwitd does not know HELPER_SPEED */
+	bool wants_speed, wants_spins; /* an older godwitd knows neither HELPER_SPEED nor HELPER_SPINS */
 };
 
 struct orders *orders_new(void)
@@ -125,7 +125,7 @@ static int say_hello(struct agent *a)
 				      .state = a->state >= AGENT_RUNNING || a->family->born ? HELPER_AWAY
 											    : HELPER_PREPARING,
 				      .pid = a->home_pid,
-				      .start_time = WIRE_HELPER_CROWDING,
+				      .start_time = WIRE_HELPER_SAY_SPINS,
 				      .home = wire_str(a->home),
 				      .host = wire_str(a->orders->host),
 				      .mig = a->mig,
@@ -160,6 +160,17 @@ static uint8_t treat_here(struct agent *a)
 	return drawn && a->treat == TREAT_AUTO ? TREAT_CPU : a->treat;
 }
 
+static void say_spins(struct agent *a)
+{
+	struct wire_helper_spins m = {.us = a->spins.ns / NSEC_PER_USEC};
+	struct buf b;
+
+	buf_init(&b, MESSAGE_MAX);
+	if (a->orders->wants_spins && m.us && wire_helper_spins_encode(&m, &b) == 0)
+		(void)!send_helper(a, &b);
+	buf_release(&b);
+}
+
 void agent_say_status(struct agent *a)
 {
 	uint64_t call_us;
@@ -174,13 +185,14 @@ void agent_say_status(struct agent *a)
 	struct wire_helper_status m = {.pid = a->home_pid,
 				       .host = wire_str(a->orders->host),
 				       .state = HELPER_AWAY,
-				       .calls = a->seq + served_as_calls(a, call_us),
+				       .calls = a->seq - a->spins.calls + served_as_calls(a, call_us),
 				       .call_us = call_us,
 				       .last_home_reason = a->orders->unwanted ? REASON_EVICTED : 0,
 				       .treat = treat_here(a),
 				       .stopped = a->b.head.stopped};
 
 	a->answered_ns = a->answered = 0;
+	say_spins(a);
 	use = agent_use(a);
 	m.cpu_us = use.cpu_us;
 	m.rss = use.rss;
@@ -234,7 +246,7 @@ static void connect_anew(struct agent *a, uint64_t pause_ns)
 	loop_remove(take_ptr(a->orders->watch));
 	if (a->orders->helper >= 0)
 		(void)close(take_fd(&a->orders->helper));
-	a->orders->wants_speed = false; /* the next daemon may be older */
+	a->orders->wants_speed = a->orders->wants_spins = false; /* the next daemon may be older */
 	if (!loop_add_timer(a->loop, clock_mono_ns() + pause_ns, orders_connect, a))
 		agent_end(a, 1, "out of memory");
 }
@@ -341,6 +353,8 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		a->hold_due = true;
 	} else if (r == 0 && h.type == WIRE_HELPER_SAY_SPEED) {
 		a->orders->wants_speed = true;
+	} else if (r == 0 && h.type == WIRE_HELPER_SAY_SPINS) {
+		a->orders->wants_spins = true;
 	} else if (r == 0 && h.type == WIRE_HELPER_CROWDING) {
 		r = served_crowding_told(a, msg + WIRE_HEADER_SIZE, h.length);
 	} else if (r == 0 && h.type == WIRE_HELPER_GIVE_UP) {

@@ -47,7 +47,7 @@ struct served {
 	uint64_t as_calls;
 	struct { /* calls that have lost a round trip at least */
 		uint64_t n, told, counted; /* in all; of them, what home knows, and what served_call_us() has had */
-		uint64_t seq; /* of the last CALL by then */
+		uint64_t seq; /* calls by then, without spins */
 		uint64_t trip_ns; /* as of the last report */
 	} untimed;
 	struct { /* the ends of the first and the last of a series of long waits; 0: none */
@@ -67,6 +67,7 @@ struct served *served_new(void)
 void served_forget_maker(struct agent *a)
 {
 	buf_release(&a->served->input);
+	a->spins = (struct spins){0};
 	*a->served = (struct served){.crowding = a->served->crowding}; /* the timer is gone with the loop */
 }
 
@@ -325,10 +326,10 @@ uint64_t served_call_us(struct agent *a, uint64_t timed_us)
 {
 	struct served *s = a->served;
 	uint64_t each = MAX(timed_us, TRIP_US), trip = s->untimed.trip_ns / NSEC_PER_USEC;
-	uint64_t n = s->untimed.n - s->untimed.counted, all = a->seq - s->untimed.seq;
+	uint64_t n = s->untimed.n - s->untimed.counted, all = a->seq - a->spins.calls - s->untimed.seq;
 
 	s->untimed.counted = s->untimed.n;
-	s->untimed.seq = a->seq;
+	s->untimed.seq = a->seq - a->spins.calls;
 	return n && trip > each ? each + (trip - each) * n / MAX(all, n) : timed_us;
 }
 

@@ -157,6 +157,7 @@ struct guest_thread {
 	uint64_t access_ns; /* when home was last asked for one */
 	unsigned swaps_lost; /* of those, in a row */
 	uint64_t fault_page; /* of a file, for which it has waited last */
+	struct spin spin;
 	struct guest_mask mask;
 	struct guest_loan loan; /* only the first thread has one */
 	struct fixed_answers fixed;

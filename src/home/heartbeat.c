@@ -38,6 +38,7 @@
 
 #define BEAT_NS NSEC_PER_SEC
 #define FIRST_BEAT_NS (300 * NSEC_PER_MSEC) /* both daemons learn soon what its calls cost */
+#define FIRST_BEATS 3
 #define CALM_NS (4 * NSEC_PER_SEC)
 #define SILENT_NS (CALM_NS + 2 * BEAT_NS)
 #define OWNER_NS (SILENT_NS + 2 * BEAT_NS) /* by then a link that has only changed its way is back */
@@ -300,7 +301,7 @@ static void send_ping(void *arg)
 		deputy_lost(s, "the deputy cannot close or unmap a file");
 	prompt_hurry(&s->relaxed, shepherd_moves(s) || postcopy_under_way(s) || s->precopy->state != PRECOPY_NONE ||
 				      next_host_order(s));
-	beat_after(s, m.id == 1 ? FIRST_BEAT_NS : s->heartbeat->calm > CALM_AFTER ? CALM_NS : BEAT_NS);
+	beat_after(s, m.id <= FIRST_BEATS ? FIRST_BEAT_NS : s->heartbeat->calm > CALM_AFTER ? CALM_NS : BEAT_NS);
 	if (postcopy_drop(s) < 0)
 		deputy_lost(s, "the deputy cannot be resumed");
 }

@@ -21,6 +21,7 @@
 #define SECOND_LEAST_NS (900 * NSEC_PER_MSEC) /* a host reports about once a second */
 #define LAST_LEAST_NS (200 * NSEC_PER_MSEC) /* of the rest of a stay */
 #define POLLS_MOST 50 /* calls in a second */
+#define SPIN_POLLS 4 /* for each other call; further ones are a spin, unless the host says that they have cost time */
 #define FORGET_MINUTES 6
 #define FEW 8 /* calls that make up less than this part of a cost are not its cause: the network or a busy home is */
 #define WAITS_NS (120 * NSEC_PER_SEC) /* so long such a cost counts for later runs */
@@ -31,10 +32,16 @@ struct question {
 	uint32_t n;
 };
 
+/* Of a trip from its present or its last host. */
+static uint64_t price_us(const struct tracked *t)
+{
+	return t->call_us ? t->call_us : policy_params(t->node->policy)->call_us;
+}
+
 /* Trips in a second of CPU time that take as long again. */
 static uint64_t break_even(const struct tracked *t)
 {
-	return 1000000 / MAX(policy_params(t->node->policy)->call_us, 1);
+	return 1000000 / MAX(price_us(t), 1);
 }
 
 void away_sums_add(struct away_sums *sums, const struct away_sums *more)
@@ -72,10 +79,10 @@ static void note_work(struct tracked *t, const struct away_sums *second)
 /* One that does hardly anything but calls computes little. But one that waits for work, and looks for it now and then,
  * shows nothing of what that work will cost. The host does not time calls that may block, so only their number tells
  * such a one from one that waits for a slow network. */
-static bool tells_nothing(const struct policy_params *par, const struct away_sums *second, uint64_t calls,
-			  uint64_t wall_us)
+static bool tells_nothing(const struct tracked *t, const struct away_sums *second, uint64_t calls, uint64_t wall_us)
 {
-	uint64_t busy_us = second->cpu_us + second->trips * par->call_us;
+	const struct policy_params *par = policy_params(t->node->policy);
+	uint64_t busy_us = second->cpu_us + second->trips * price_us(t);
 
 	return calls * 1000000 <= POLLS_MOST * wall_us && busy_us * 100 < wall_us * par->idle_percent;
 }
@@ -86,31 +93,41 @@ static bool is_placed_task(const struct tracked *t)
 	return t->balanced && t->placement.last_move && t->family != t->pid && !children_exist(t);
 }
 
+static uint64_t calls_without_spins(const struct away_totals *was, const struct away_totals *now)
+{
+	uint64_t calls = growth(was->calls, now->calls), polls = MIN(growth(was->polls, now->polls), calls);
+
+	return calls - polls + MIN(polls, SPIN_POLLS * (calls - polls));
+}
+
 static void note_second(struct tracked *t)
 {
-	const struct policy_params *par = policy_params(t->node->policy);
 	struct helper *h = t->shepherd;
 	struct away_totals was = h->noted;
-	uint64_t forwarded = growth(was.calls, h->told.calls);
+	uint64_t forwarded = calls_without_spins(&was, &h->told);
 	/* Kept calls on files are among the forwarded ones already, at that rate. */
 	struct away_sums second = {.calls = MAX(forwarded, growth(was.kept, h->told.kept) / SERVED_PER_TRIP),
 				   .bytes = growth(was.bytes, h->told.bytes),
 				   .cpu_us = growth(was.cpu_us, h->told.cpu_us),
 				   .seconds = 1};
-	uint64_t lost = par->call_us ? growth(was.cost_us, h->told.cost_us) / par->call_us : 0, rate;
+	uint64_t lost = price_us(t) ? growth(was.cost_us, h->told.cost_us) / price_us(t) : 0, rate;
 	bool many_calls = rate_of(second.calls, second.cpu_us) * FEW > break_even(t);
 
 	h->noted = h->told;
 	second.trips = MAX(forwarded, lost);
-	if (tells_nothing(par, &second, forwarded, (h->told.ns - was.ns) / NSEC_PER_USEC))
+	if (tells_nothing(t, &second, forwarded, (h->told.ns - was.ns) / NSEC_PER_USEC))
 		return;
 	rate = rate_of(second.trips, second.cpu_us);
 	if (is_placed_task(t))
 		habits_note_sibling(t->node->habits, t->family, t->comm, rate > break_even(t), clock_mono_ns());
 	if (rate <= break_even(t))
 		start_note_cheap(t, &second);
-	if (rate <= break_even(t) || !many_calls || !start_note_costly(t, &second))
+	if (rate <= break_even(t) || !many_calls || !start_note_costly(t, &second)) {
 		note_work(t, &second);
+		if (t->balanced)
+			habits_note_like(t->node->habits, t->family, &t->program, rate > break_even(t),
+					 clock_mono_ns());
+	}
 	away_sums_add(&t->stays, &second);
 }
 
@@ -122,6 +139,7 @@ void call_rate_note_away(struct tracked *t, const struct away_totals *now)
 	if (h->told.ns && now->cpu_us == h->told.cpu_us)
 		return;
 	h->told = *now;
+	t->call_us = policy_call_us(t->node->policy, t->host);
 	if (!h->noted.ns)
 		h->noted = *now;
 	if (now->ns - h->noted.ns >= SECOND_LEAST_NS)
@@ -152,6 +170,8 @@ void call_rate_remember(const struct tracked *t)
 	if ((t->stays.calls - start.calls) * FEW < t->stays.trips - start.trips)
 		habits_limit_trips(t->node->habits, &t->program, clock_mono_ns() + WAITS_NS);
 	start_remember(t);
+	if (t->family != t->pid && tracked_age_us(t))
+		habits_note_sibling_end(t->node->habits, t->family, t->comm, tracked_age_us(t));
 }
 
 /* A try costs about half a second of CPU time, which is little beside what it has computed since the last one. */

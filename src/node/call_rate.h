@@ -14,7 +14,7 @@ struct tracked;
 
 struct away_sums {
 	uint64_t calls; /* as so many trips they count, also those that the host has answered */
-	uint64_t trips; /* the forwarded calls, or the time that calls and waits have taken if that is more */
+	uint64_t trips; /* the forwarded calls, or the time that calls and waits have taken at that link's price */
 	uint64_t bytes; /* between the two nodes, either way */
 	uint64_t cpu_us, seconds;
 };
@@ -22,6 +22,7 @@ struct away_sums {
 /* What a shepherd has counted for its process until ns; 0: it has told nothing yet. */
 struct away_totals {
 	uint64_t ns, cpu_us, calls, bytes;
+	uint64_t polls; /* of the calls, those by which it may have spun */
 	uint64_t kept; /* calls that its hosts have answered */
 	uint64_t cost_us; /* what the calls have taken from the guest (SERVED) */
 };

@@ -162,24 +162,70 @@ static uint64_t siblings_of(pid_t family, const char *comm)
 	return hash_bytes(hash_bytes(0xcbf29ce484222325ULL, (const char *)&family, sizeof(family)), comm, strlen(comm));
 }
 
-/* Those that left together count as one try. */
-void habits_note_sibling(struct habits *h, pid_t family, const char *comm, bool costly, uint64_t now_ns)
+static uint64_t like_of(pid_t family, const struct program *p)
 {
-	uint64_t of = siblings_of(family, comm);
+	return hash_bytes(p->begin, (const char *)&family, sizeof(family));
+}
+
+/* Takes the place of others, if need be. */
+static struct habit_siblings *make_group(struct habits *h, uint64_t of)
+{
 	struct habit_siblings *is = &h->siblings[of % ARRAY_SIZE(h->siblings)];
 
-	if (costly ? is->of != of : is->of == of)
+	if (is->of != of)
 		*is = (struct habit_siblings){.of = of};
+	return is;
+}
+
+static struct habit_siblings find_group(const struct habits *h, uint64_t of)
+{
+	const struct habit_siblings *is = &h->siblings[of % ARRAY_SIZE(h->siblings)];
+
+	return is->of == of ? *is : (struct habit_siblings){0};
+}
+
+/* Those that left together count as one try. */
+static void note_try(struct habits *h, uint64_t of, bool costly, uint64_t now_ns)
+{
+	struct habit_siblings *is = costly || find_group(h, of).of ? make_group(h, of) : NULL;
+
+	if (is && !costly)
+		is->until_ns = is->pause_ns = 0;
 	if (!costly || now_ns < is->until_ns)
 		return;
 	is->pause_ns = is->pause_ns ? MIN(2 * is->pause_ns, PAUSE_MOST_NS) : PAUSE_FIRST_NS;
 	is->until_ns = now_ns + is->pause_ns;
 }
 
+void habits_note_sibling(struct habits *h, pid_t family, const char *comm, bool costly, uint64_t now_ns)
+{
+	note_try(h, siblings_of(family, comm), costly, now_ns);
+}
+
 bool habits_siblings_lose(const struct habits *h, pid_t family, const char *comm, uint64_t now_ns)
 {
-	uint64_t of = siblings_of(family, comm);
-	const struct habit_siblings *is = &h->siblings[of % ARRAY_SIZE(h->siblings)];
+	return now_ns < find_group(h, siblings_of(family, comm)).until_ns;
+}
 
-	return is->of == of && now_ns < is->until_ns;
+void habits_note_sibling_end(struct habits *h, pid_t family, const char *comm, uint64_t cpu_us)
+{
+	struct habit_siblings *is = make_group(h, siblings_of(family, comm));
+
+	is->cpu_us = is->cpu_us ? (3 * is->cpu_us + cpu_us) / 4 + 1 : cpu_us + 1;
+}
+
+uint64_t habits_siblings_took(const struct habits *h, pid_t family, const char *comm)
+{
+	return find_group(h, siblings_of(family, comm)).cpu_us;
+}
+
+void habits_note_like(struct habits *h, pid_t family, const struct program *p, bool costly, uint64_t now_ns)
+{
+	if (p->all)
+		note_try(h, like_of(family, p), costly, now_ns);
+}
+
+bool habits_like_loses(const struct habits *h, pid_t family, const struct program *p, uint64_t now_ns)
+{
+	return p->all && now_ns < find_group(h, like_of(family, p)).until_ns;
 }

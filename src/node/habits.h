@@ -27,10 +27,11 @@ struct habit {
 	bool loads; /* a run has gone through many modules at first */
 };
 
-/* Tasks of one family that have the same name. */
+/* Tasks of one family that have the same name, or the same first two words. */
 struct habit_siblings {
 	uint64_t of; /* 0: free */
-	uint64_t until_ns, pause_ns; /* so long they begin at home */
+	uint64_t until_ns, pause_ns; /* so long they stay at home */
+	uint64_t cpu_us; /* that they took; 0: none has ended */
 };
 
 struct habits {
@@ -65,5 +66,10 @@ bool habits_loads(const struct habits *h, const struct program *p);
 /* Tasks whose arguments differ have no earlier runs, but siblings. costly: of a second that one has spent on a host. */
 void habits_note_sibling(struct habits *h, pid_t family, const char *comm, bool costly, uint64_t now_ns);
 bool habits_siblings_lose(const struct habits *h, pid_t family, const char *comm, uint64_t now_ns);
+void habits_note_sibling_end(struct habits *h, pid_t family, const char *comm, uint64_t cpu_us);
+uint64_t habits_siblings_took(const struct habits *h, pid_t family, const char *comm); /* CPU time, us; 0: not known */
+/* The same for processes that are past their start. The parts of a job often have one name, but not the same words. */
+void habits_note_like(struct habits *h, pid_t family, const struct program *p, bool costly, uint64_t now_ns);
+bool habits_like_loses(const struct habits *h, pid_t family, const struct program *p, uint64_t now_ns);
 
 #endif

@@ -18,6 +18,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/sock.h"
+#include "syscalls/syscalls.h"
 #include "call_rate.h"
 #include "evict.h"
 #include "control.h"
@@ -333,6 +334,8 @@ static int on_hello(struct helper *h, const uint8_t *body, size_t len)
 	}
 	if (h->state == HELPER_AWAY)
 		h->arrived_ns = clock_mono_ns();
+	if (agent_knows(h, WIRE_HELPER_SAY_SPINS))
+		(void)!helper_send(h, NODE_FRAME(h->node, helper_say_spins, &(struct wire_helper_say_spins){0}), -1);
 	members_check_helper(h);
 	offers_helper_hello(h);
 	return 0;
@@ -376,15 +379,24 @@ static uint64_t kept_calls(const struct helper *h)
 	return n;
 }
 
+static uint64_t forwarded_polls(const struct helper *h)
+{
+	uint64_t n = 0;
+
+	for (size_t i = 0; i < h->n_counts; i++)
+		n += sysc_polls(h->counts[i].nr, NULL) ? h->counts[i].forwarded : 0;
+	return n;
+}
+
 static void on_status(struct helper *h, const struct wire_helper_status *m)
 {
 	uint64_t now = clock_mono_ns(), dt = now - h->figures_ns;
-	const struct away_totals totals = {.ns = now,
-					   .cpu_us = m->cpu_us,
-					   .calls = m->calls,
-					   .bytes = m->bytes_in + m->bytes_out,
-					   .cost_us = h->cost_us,
-					   .kept = kept_calls(h)};
+	struct away_totals totals = {.ns = now,
+				     .cpu_us = m->cpu_us,
+				     .calls = m->calls,
+				     .bytes = m->bytes_in + m->bytes_out,
+				     .cost_us = h->cost_us,
+				     .kept = kept_calls(h)};
 	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
 
 	if (t && !h->figures_ns && h->state == HELPER_AWAY) /* it has used all that before this daemon began */
@@ -396,6 +408,10 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 		h->calls_per_s = h->figures_ns && m->calls >= h->figures_calls
 				     ? (uint32_t)((m->calls - h->figures_calls) * NSEC_PER_SEC / dt)
 				     : 0;
+		h->spin_milli = h->figures_ns && h->spun_us >= h->figures_spun_us
+				    ? (uint32_t)MIN((h->spun_us - h->figures_spun_us) * 1000000 / dt, 1000)
+				    : 0;
+		h->figures_spun_us = h->spun_us;
 		h->figures_calls = m->calls;
 		h->figures_ns = now;
 		h->figures_cpu_us = m->cpu_us;
@@ -412,6 +428,7 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 		h->call_us = m->call_us < CALL_US_MAX ? (uint32_t)m->call_us : CALL_US_MAX;
 	}
 	take_counts(h, m->counts);
+	totals.polls = forwarded_polls(h);
 	metrics_calls(h);
 	if (h->kind == HELPER_AGENT && m->last_home_reason == REASON_EVICTED && !h->home_reason)
 		evict_note_unwanted(h->node, h);
@@ -438,6 +455,8 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 			roster_note(h); /* now with its guest's names */
 			call_rate_tell_crowding(h);
 		}
+		if (!came && h->figures_ns == now)
+			policy_guest_figures(h);
 	} else if (t && !t->move && m->state == HELPER_AWAY) { /* why it is at home, HELPER_ENDED says next */
 		moves_place(t, m->host, REASON_NONE);
 		if (t->host[0])
@@ -526,6 +545,7 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		struct wire_helper_forked forked;
 		struct wire_helper_opener opener;
 		struct wire_helper_speed speed;
+		struct wire_helper_spins spins;
 		struct wire_helper_silence silence;
 		struct wire_helper_measured measured;
 		struct wire_helper_room_ask room_ask;
@@ -556,6 +576,8 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		on_served_call(h, &m.served_call);
 	else if (type == WIRE_HELPER_SPEED && wire_helper_speed_decode(&m.speed, body, len) == 0)
 		on_speed(h, &m.speed);
+	else if (type == WIRE_HELPER_SPINS && wire_helper_spins_decode(&m.spins, body, len) == 0)
+		h->spun_us = m.spins.us;
 	else if (type == WIRE_HELPER_SILENCE && wire_helper_silence_decode(&m.silence, body, len) == 0)
 		h->silent_since_ns = m.silence.ms ? clock_mono_ns() - m.silence.ms * NSEC_PER_MSEC : 0;
 	else if (type == WIRE_HELPER_WRITES_LOST && h->kind == HELPER_SHEPHERD &&

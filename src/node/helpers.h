@@ -54,6 +54,8 @@ struct helper {
 	uint32_t call_us; /* agent's: how long one takes that does not sleep */
 	uint64_t newest_order; /* agent's: agent_knows() */
 	uint32_t crowding; /* agent's: what it was told last */
+	uint64_t spun_us, figures_spun_us; /* agent's: HELPER_SPINS, */
+	uint32_t spin_milli; /* and as a share of its guest's time */
 	uint32_t demand_milli; /* a guest's, over the last sample: also the time that it waited for a CPU */
 	uint32_t waits_milli; /* a guest's: share of its time in which it was ready but had no CPU */
 	bool waits_known;

@@ -227,6 +227,8 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 		(void)json_array_append_new(reasons, json_refusal(REASON_PROGRAM, NULL));
 	if (!t->family)
 		(void)json_array_append_new(reasons, json_refusal(REASON_NOT_FAMILY, NULL));
+	if (there_is_too_wide(n, t))
+		(void)json_array_append_new(reasons, json_refusal(REASON_MANY_THREADS, NULL));
 	policy_process_id(n, t, &id);
 	if (!t->host[0]) /* else its host decides */
 		why_policy(n, &id, reasons);

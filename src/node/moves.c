@@ -121,6 +121,8 @@ static bool note_place(struct tracked *t, struct wire_bytes host, unsigned reaso
 	if (!strcmp(t->host, name))
 		return false;
 	lives_known(t); /* a child that was born on a host has no record until it moves */
+	if (!name[0])
+		returns_note(t, reason, clock_mono_ns() - t->arrived_ns);
 	set_place(t, name);
 	t->moves++;
 	if (!name[0])

@@ -339,6 +339,13 @@ static void on_gossip(struct peer *p, const struct wire_peer_gossip *m)
 	free(entries);
 }
 
+uint64_t peer_trip_ns(const struct peer *p)
+{
+	const struct conn *c = p->out && p->out->state == CONN_OPEN ? p->out : p->in;
+
+	return c && c->state == CONN_OPEN ? link_trip_ns(c->link) : 0;
+}
+
 static void on_ping(struct peer *p, const struct wire_peer_ping *m)
 {
 	struct wire_peer_pong a = {.id = m->id, .time_ns = clock_real_ns()};

@@ -55,6 +55,7 @@ struct peer *peer_get(struct node *n, const char *name, const char *address, uin
  * when it is hopeless at once. */
 int peer_send(struct peer *p, const struct buf *frame, struct err *e) _must_check_;
 bool peer_connected(const struct peer *p);
+uint64_t peer_trip_ns(const struct peer *p); /* the network's shortest round trip lately; 0: not known */
 void peer_ping(struct peer *p); /* connects if need be, whatever the backoff says */
 const char *peer_trouble_word(enum peer_trouble t);
 void peer_has_left(struct peer *p); /* by its own word, or by the list of members */

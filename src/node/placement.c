@@ -17,6 +17,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <time.h>
+#include <unistd.h>
 #include "base/file.h"
 #include "base/log.h"
 #include "base/threads.h"
@@ -169,10 +170,16 @@ static void begin_done(struct node *n, void *arg, const struct move_result *r)
 		wish_end(t);
 }
 
+static uint64_t size_at_look(const struct tracked *t)
+{
+	return (uint64_t)t->placement.look.pages * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
 /* The node that the wish means; "" when it is this one. */
 static void begin_resolve(struct node *n, struct tracked *t, char to[static NODE_NAME_MAX + 1])
 {
-	struct policy_event ev = {.type = POLICY_EV_PLACE};
+	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
+	struct policy_event ev = {.type = POLICY_EV_BEGIN};
 	struct policy_verdict v = {0};
 
 	(void)snprintf(to, NODE_NAME_MAX + 1, "%s", t->placement.wish);
@@ -181,7 +188,10 @@ static void begin_resolve(struct node *n, struct tracked *t, char to[static NODE
 	tracked_each(n, look_for_end, NULL);
 	ev.now_ns = clock_mono_ns();
 	ev.place.token = (uint64_t)t->pid;
-	ev.place.bytes = NODE_BEGUN_BYTES;
+	ev.place.rss = size_at_look(t);
+	ev.place.bytes = MAX(NODE_BEGUN_BYTES, ev.place.rss);
+	ev.place.sampled_milli = p ? p->load_milli : 0;
+	ev.place.work_us = tracked_known(t) || start_was_long(t) ? tracked_expected_us(t) : 0;
 	to[0] = '\0';
 	if (policy_event(n, &ev, &v) == 0)
 		(void)snprintf(strcmp(v.to, n->name) ? to : t->placement.counted_at, NODE_NAME_MAX + 1, "%s", v.to);
@@ -270,13 +280,17 @@ static bool begin_is_under_way(struct tracked *t, const struct proc_stat *st)
 }
 
 /* Is it expected to compute for long enough? Of a program that is not known, it is enough that its user has begun it,
- * or that it has computed for as long as a move takes; but not of one that starts others, as wrappers do. */
+ * or that it has computed for as long as a move takes; but not of one that starts others, as wrappers do, or whose
+ * siblings have ended soon. */
 static bool begin_is_worth_it(const struct tracked *t)
 {
-	uint64_t expected = tracked_expected_us(t);
+	uint64_t expected = tracked_expected_us(t), took = habits_siblings_took(t->node->habits, t->family, t->comm);
 
-	return expected >= WORTH_US ||
-	       (!tracked_known(t) && !t->placement.look.parent && (t->family == t->pid || expected >= MOVE_US));
+	if (expected >= WORTH_US)
+		return true;
+	if (tracked_known(t) || t->placement.look.parent)
+		return false;
+	return t->family == t->pid || (expected >= MOVE_US && (!took || took >= WORTH_US));
 }
 
 void placement_counted(struct tracked *t, const struct policy_io *io)
@@ -299,7 +313,7 @@ void placement_counted(struct tracked *t, const struct policy_io *io)
 	    !habits_loads(t->node->habits, &t->program))
 		look->steady = true;
 	if (look->counted_ns && goes_anywhere(t))
-		start_note_reads(t, &look->io, io, ns);
+		start_note_reads(t, &look->io, io, ns, size_at_look(t));
 	look->steady &= !start_is_loading(t);
 	look->io = *io;
 	/* A late count includes the calls up to now. The next one would lack them, but not their time. */
@@ -322,8 +336,8 @@ static enum stage stage_of_any(struct tracked *t, const struct proc_stat *st)
 {
 	const struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
 
-	if ((p && p->measured && (!start_is_loading(t) || st->state == 'S')) || t->treat == TREAT_IO ||
-	    t->treat == TREAT_ALONE || t->node->kept || admission_keeps(t->node, st->comm))
+	if ((p && p->measured && (!(start_is_loading(t) || start_was_long(t)) || st->state == 'S')) ||
+	    t->treat == TREAT_IO || t->treat == TREAT_ALONE || t->node->kept || admission_keeps(t->node, st->comm))
 		return BEGIN_STAYS;
 	if (tracked_look(t, run_time(t->pid) / 1000 + t->away_cpu_us))
 		begin_afresh(t);
@@ -335,6 +349,7 @@ static enum stage stage_of_any(struct tracked *t, const struct proc_stat *st)
 		children_place(t);
 		return BEGIN_RARELY;
 	}
+	(void)snprintf(t->comm, sizeof(t->comm), "%.15s", st->comm); /* it may end before a sample tells */
 	if (!begin_is_under_way(t, st))
 		return BEGIN_LATER;
 	if (!begin_is_worth_it(t) || habits_siblings_lose(t->node->habits, t->family, st->comm, clock_mono_ns()))

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include "base/log.h"
 #include "absent.h"
 #include "admission.h"
@@ -31,6 +32,7 @@
 
 #define POLICY_NODES 1024 /* known at a time; the policy takes its memory at the start */
 #define POLICY_PROCESSES 2048
+#define ON_TRIAL_NS (2 * NSEC_PER_SEC) /* so long, the figures of a new guest do not wait for the next sample */
 
 static void text_copy(char *dst, size_t cap, const char *src)
 {
@@ -386,6 +388,15 @@ static uint32_t treat_flag(unsigned treat)
 				      : 0;
 }
 
+static void flow_event(struct node *n, const struct tracked *t)
+{
+	struct policy_event ev = {.type = POLICY_EV_FLOW, .now_ns = clock_mono_ns()};
+
+	policy_process_id(n, t, &ev.flow.id);
+	ev.flow.kib = (uint32_t)MIN(t->bytes_per_s >> 10, UINT32_MAX);
+	(void)policy_event(n, &ev, NULL);
+}
+
 static void process_event(struct node *n, struct tracked *t, void *arg)
 {
 	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
@@ -399,6 +410,9 @@ static void process_event(struct node *n, struct tracked *t, void *arg)
 		t->confined = 0;
 	ev.process.flags = POLICY_PROC_FAMILY | treat_flag(t->treat) | (start_goes_on(t) ? POLICY_PROC_STARTING : 0) |
 			   (policy_streams(policy_params(n->policy), t->bytes_per_s) ? POLICY_PROC_STREAMS : 0) |
+			   (returns_keep_home(t) ? POLICY_PROC_RETURNS : 0) |
+			   (habits_like_loses(n->habits, t->family, &t->program, ev.now_ns) ? POLICY_PROC_LIKE_LOST
+											    : 0) |
 			   (t->move || ev.now_ns < t->not_before_ns ? POLICY_PROC_BUSY : 0);
 	ev.process.confined = t->confined ? t->confined : admission_keeps(n, t->comm) ? REASON_PROGRAM : REASON_NONE;
 	ev.process.cpu_milli = p->cpu_milli;
@@ -408,9 +422,11 @@ static void process_event(struct node *n, struct tracked *t, void *arg)
 	if (expected > ev.process.cpu_age_us)
 		ev.process.cpu_age_us = expected;
 	ev.process.rss = p->rss;
-	ev.process.arrived_ns = t->moves ? t->arrived_ns : 0;
+	ev.process.arrived_ns = t->moves && !start_was_cut(t) ? t->arrived_ns : 0;
 	ev.process.calls = tracked_calls(t, p->cpu_milli);
 	(void)policy_event(n, &ev, NULL);
+	if (ev.process.flags & POLICY_PROC_STREAMS)
+		flow_event(n, t);
 }
 
 static void guest_event(struct node *n, struct helper *h)
@@ -430,21 +446,26 @@ static void guest_event(struct node *n, struct helper *h)
 	(void)policy_event(n, &ev, NULL);
 }
 
-/* What guests want: an agent reports what its guest has got, but that it waited for a CPU only /proc tells. */
-static void guest_demands(struct node *n)
+/* What guests want: an agent reports what its guest has got, but that it waited for a CPU only /proc tells.
+ * One that spins would be runnable meanwhile at home, and will be here when its message has come. Returns that load. */
+static uint32_t guest_demands(struct node *n)
 {
 	const struct sample_proc *p;
+	uint32_t spinning = 0;
 	struct helper *h;
 	size_t i;
 
-	for (h = n->helpers; h; h = h->next)
-		h->demand_milli = 0;
+	for (h = n->helpers; h; h = h->next) {
+		h->demand_milli = h->left_ns ? 0 : h->spin_milli;
+		spinning += h->demand_milli;
+	}
 	for (i = 0; i < n->sampler.n_procs; i++) {
 		p = &n->sampler.procs[i];
 		h = p->load_milli && !p->godwit && !p->kernel ? helper_find_guest(n, p->pid, p->ppid) : NULL;
 		if (h)
 			h->demand_milli += p->load_milli;
 	}
+	return spinning;
 }
 
 /* The one of each second, and those that the policy wants between. */
@@ -459,6 +480,33 @@ static void on_tick(void *arg)
 		n->tick = loop_add_timer(n->loop, ev.now_ns + gap, on_tick, n);
 	(void)policy_event(n, &ev, NULL);
 	run_actions(n); /* before anything else of this second starts a move */
+}
+
+void policy_guest_figures(struct helper *h)
+{
+	struct node *n = h->node;
+	struct policy_event ev = {.type = POLICY_EV_TICK, .now_ns = clock_mono_ns()};
+
+	if (!n->policy || !h->chosen || h->left_ns || h->evicting || ev.now_ns > h->arrived_ns + ON_TRIAL_NS ||
+	    (uint64_t)h->calls_per_s * MAX(h->call_us, policy_params(n->policy)->call_us) < h->cpu_milli * 1000ULL)
+		return;
+	guest_event(n, h);
+	(void)policy_event(n, &ev, NULL);
+}
+
+/* TCP's shortest round trip, which no busy processor has lengthened. */
+static void trip_events(struct node *n)
+{
+	uint64_t own_us = policy_params(n->policy)->call_us;
+
+	for (const struct peer *p = n->peers; p && own_us; p = p->next) {
+		struct policy_event ev = {.type = POLICY_EV_TRIP, .now_ns = clock_mono_ns()};
+
+		ev.trip.us = (uint32_t)MIN(peer_trip_ns(p) / NSEC_PER_USEC, UINT32_MAX);
+		text_copy(ev.trip.name, sizeof(ev.trip.name), p->name);
+		if (ev.trip.us && own_us + ev.trip.us != policy_call_us(n->policy, p->name))
+			(void)policy_event(n, &ev, NULL);
+	}
 }
 
 /* What a process has left behind follows it by post-copy. What takes longer than on the slowest line will stay. */
@@ -492,12 +540,12 @@ void policy_second(struct node *n, uint64_t dt_ns)
 	struct policy_event ev = {.type = POLICY_EV_SAMPLE, .now_ns = clock_mono_ns()};
 	struct helper *h;
 
-	guest_demands(n);
+	ev.sample.runnable_milli = n->sampler.load_milli + guest_demands(n);
 	move_requests_expire(n);
 	held_event(n);
+	trip_events(n);
 
 	ev.sample.dt_ns = dt_ns;
-	ev.sample.runnable_milli = n->sampler.load_milli;
 	ev.sample.mem_free = guest_memory_left(n);
 	ev.sample.stalled_milli = n->sampler.stalled_milli;
 	ev.sample.faults = n->sampler.faults;

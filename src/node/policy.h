@@ -10,6 +10,7 @@
 #include "wire/wire.h"
 #include "config.h"
 
+struct helper;
 struct move_result;
 struct node;
 struct tracked;
@@ -31,6 +32,7 @@ void policy_note_result(struct tracked *t, const struct move_result *r);
 void policy_move_done(struct node *n, const struct policy_move *m); /* MOVE_DONE, and MISFIT or BARRED by its reason */
 /* The freshest entries, as policy_window() gives them. */
 unsigned policy_freshest(struct node *n, const struct policy_node **window, unsigned max);
+void policy_guest_figures(struct helper *h); /* its agent has told new ones */
 void policy_second(struct node *n, uint64_t dt_ns); /* SAMPLE, PROCESS..., TICK */
 void policy_reconfigure(struct node *n);
 /* from: whose connection it came on, NULL if none; what a node says of itself is believed before what others say. */

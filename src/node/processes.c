@@ -313,6 +313,7 @@ bool tracked_look(struct tracked *t, uint64_t cpu_us)
 		t->program_us = t->looked_us;
 		t->stays = (struct away_sums){0};
 		t->start = (struct start){0};
+		t->returns = (struct returns){0};
 	}
 	t->program = is;
 	if (cpu_us > t->looked_us)

@@ -19,6 +19,7 @@
 #include "locality.h"
 #include "children.h"
 #include "placement.h"
+#include "returns.h"
 #include "start.h"
 #include "usage.h"
 
@@ -60,9 +61,11 @@ struct tracked {
 	struct usage usage; /* lately; since the last exec that was seen */
 	/* calls for a second of CPU time */
 	uint64_t calls_away, calls_away_ns; /* forwarded, and when that was seen; 0: never, of this program */
+	uint64_t call_us; /* policy_call_us() of its last host; 0: it has had none */
 	uint64_t calls_away_age_us; /* its tracked_age_us() then */
 	struct away_sums stays; /* of all seconds that its program was away */
 	struct start start;
+	struct returns returns;
 	bool balanced; /* it is where it is by the policy's choice */
 	uint64_t calls_home; /* that it would forward, by what it reads and writes at home */
 	uint64_t bytes_per_s; /* that it has read and written lately, in a second of CPU time */

@@ -6,7 +6,8 @@
  * Many programs look up thousands of files while they start, as Python does to import a large package, and then only
  * compute. Runtimes set themselves up by calls that a host cannot make. Home learns of that in two ways:
  *
- * - At home the kernel counts reads, but no names. Many reads without an open input mean many files.
+ * - At home the kernel counts reads, but no names. Many reads mean many files, if it has no input open or
+ *   grows by what it reads.
  * - On a host every trip is counted. What a young program costs until its first cheap second says nothing of the rest
  *   of it. The next run stays at home for that long instead.
  */
@@ -20,9 +21,11 @@
 #define START_MOST_US 3000000 /* of CPU time; what a program does later is its work */
 #define LOADING_READ_NS NSEC_PER_MSEC /* of CPU time for a read; Python's imports make three, and seven trips */
 #define LOADING_LULL_NS (10 * NSEC_PER_MSEC) /* the same once it has begun: large libraries take their time */
+#define KEEPS_PART 2 /* of what it reads, it grows by at least this part */
 #define LOADING_LONG_US 100000 /* of CPU time; hardly any program reads its own files for so long */
 #define SETTING_UP_US 300000 /* of CPU time; a later call that brings one home is part of its work */
 #define SETTING_UP_MORE_US 30000 /* more such calls tend to follow */
+#define RETRY_LEAST_US 400000 /* of CPU time at home after a costly try, which takes about as long */
 #define COSTLY_SECONDS 2 /* on a host, for a start to be remembered */
 
 static bool is_young(const struct tracked *t)
@@ -38,7 +41,10 @@ bool start_is_loading(const struct tracked *t)
 /* One that has come home in the midst of it needs a while more. */
 bool start_is_remembered(const struct tracked *t)
 {
-	return tracked_age_us(t) < MAX(habits_start(t->node->habits, &t->program), t->start.end_us * 3 / 2);
+	const struct start *s = &t->start;
+	uint64_t more_us = MAX(s->end_us / 2, s->away.seconds ? RETRY_LEAST_US : 0);
+
+	return tracked_age_us(t) < MAX(habits_start(t->node->habits, &t->program), s->end_us + more_us);
 }
 
 bool start_goes_on(const struct tracked *t)
@@ -46,18 +52,37 @@ bool start_goes_on(const struct tracked *t)
 	return start_is_loading(t) || start_is_remembered(t);
 }
 
+bool start_is_setting_up(const struct tracked *t)
+{
+	return tracked_age_us(t) <= SETTING_UP_US;
+}
+
+bool start_was_long(const struct tracked *t)
+{
+	return t->start.loaded_long && is_young(t);
+}
+
+bool start_was_cut(const struct tracked *t)
+{
+	return t->start.came_home && t->start.away.seconds && is_young(t);
+}
+
 static bool has_input(const struct policy_io *io)
 {
 	return io->reads_files || io->reads_others;
 }
 
-/* One count may catch a module open, but hardly two in a row. */
-void start_note_reads(struct tracked *t, const struct policy_io *before, const struct policy_io *now, uint64_t ns)
+/* One count may catch a module open, but hardly two in a row. A worker has a pipe open from its birth; but a filter
+ * passes on what it reads, while modules stay in memory. */
+void start_note_reads(struct tracked *t, const struct policy_io *before, const struct policy_io *now, uint64_t ns,
+		      uint64_t rss)
 {
 	struct start *s = &t->start;
 	uint64_t least = MAX(ns / (s->loads ? LOADING_LULL_NS : LOADING_READ_NS), 1);
+	bool keeps = rss > s->rss && (rss - s->rss) * KEEPS_PART >= now->read_bytes - before->read_bytes;
 
-	s->loads = now->reads >= before->reads + least && !(has_input(now) && has_input(before));
+	s->rss = rss;
+	s->loads = now->reads >= before->reads + least && (keeps || !has_input(now) || !has_input(before));
 	s->loaded_long |= s->loads && tracked_age_us(t) > LOADING_LONG_US;
 }
 
@@ -94,7 +119,7 @@ void start_note_home(struct tracked *t)
 
 bool start_note_call(struct tracked *t)
 {
-	if (tracked_age_us(t) > SETTING_UP_US)
+	if (!start_is_setting_up(t))
 		return false;
 	t->start.end_us = tracked_age_us(t) + SETTING_UP_MORE_US;
 	t->start.came_home = true;

@@ -14,6 +14,7 @@ struct tracked;
 struct start {
 	bool loads; /* by the last count at home it reads file after file */
 	bool loaded_long;
+	uint64_t rss; /* at that count */
 	struct away_sums away; /* its first seconds on hosts, if those cost more than it computed */
 	uint64_t end_us; /* its CPU time at the end of those */
 	uint64_t over_us; /* at the beginning of its first cheap second */
@@ -23,9 +24,14 @@ struct start {
 bool start_is_loading(const struct tracked *t); /* it is seen to go through its modules */
 bool start_is_remembered(const struct tracked *t); /* a stay, of it or of an earlier run, was costly at this age */
 bool start_goes_on(const struct tracked *t); /* either */
+bool start_is_setting_up(
+    const struct tracked *t); /* it is so young that a call which brings it home is a part of that */
+bool start_was_long(const struct tracked *t); /* it is young, and has gone through many modules */
+bool start_was_cut(const struct tracked *t); /* it is young, and its start has brought it home */
 
-/* Two counts at home, with ns of CPU time between them. */
-void start_note_reads(struct tracked *t, const struct policy_io *before, const struct policy_io *now, uint64_t ns);
+/* Two counts at home, with ns of CPU time between them, and its size at the second. */
+void start_note_reads(struct tracked *t, const struct policy_io *before, const struct policy_io *now, uint64_t ns,
+		      uint64_t rss);
 void start_uncounted(struct tracked *t); /* no further count will come */
 /* A second on a host has cost more than it computed, and is not yet in t->stays. True: it was a part of its start. */
 bool start_note_costly(struct tracked *t, const struct away_sums *second);

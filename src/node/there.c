@@ -176,12 +176,11 @@ static unsigned why_policy(const struct node *n, const struct tracked *t, char *
 	return r.why == POLICY_WHY_CALL_BOUND ? REASON_IO_BOUND : policy_reason_number(r.why);
 }
 
-/* No node would be better for it because it wants more processors than one has to spare. */
-static bool is_too_wide(const struct node *n, const struct tracked *t, unsigned reason)
+bool there_is_too_wide(const struct node *n, const struct tracked *t)
 {
 	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
 
-	return reason == REASON_NO_BETTER && p && p->threads > 1 && p->load_milli >= n->sampler.cpus_milli + WIDE_MILLI;
+	return p && !t->host[0] && p->threads > 1 && p->load_milli >= n->sampler.cpus_milli + WIDE_MILLI;
 }
 
 static unsigned why_home(const struct node *n, const struct tracked *t, char *buf, size_t cap)
@@ -200,7 +199,7 @@ static unsigned why_home(const struct node *n, const struct tracked *t, char *bu
 	if (just_back && reason_kind(t->last_home_reason) == REASON_KIND_call)
 		return t->last_home_reason;
 	reason = why_policy(n, t, buf, cap);
-	if (!is_too_wide(n, t, reason))
+	if (reason != REASON_NO_BETTER || !there_is_too_wide(n, t))
 		return reason;
 	buf[0] = '\0';
 	return REASON_MANY_THREADS;

@@ -15,6 +15,7 @@ struct tracked;
 void there_tracked(const struct node *n, struct tracked *t, json_t *row);
 unsigned there_stays_for(const struct node *n, const struct tracked *t); /* the reason of one that is at home */
 /* Would it be said to stay at home for the loads, or for what the other nodes are like? */
+bool there_is_too_wide(const struct node *n, const struct tracked *t); /* its threads want more than home has */
 bool there_by_loads(const struct node *n, const struct tracked *t);
 void there_guest(const struct node *n, const struct helper *h, json_t *row);
 void there_second(struct node *n); /* after each sample */

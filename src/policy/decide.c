@@ -7,6 +7,7 @@
 #include <string.h>
 #include "internal.h"
 
+#define JUDGED_US 500000 /* of a stay, after which its calls show whether it loses */
 /* What the user of a process wants. */
 #define WANTED (PLACE_IS_HOME | 1ULL << POLICY_WHY_PINNED)
 
@@ -227,7 +228,7 @@ static void expel_one(struct policy *p, struct proc *pr, struct policy_actions *
 	survey(p, pr->last.rss);
 	slot = choose(p, NONE);
 	if (slot != NONE && slot != home && !pr->failed_reason) {
-		there = calls_slow(p, pr) + slow_there(&p->hot[slot], demand);
+		there = slow_away(p, pr, &p->hot[slot], demand);
 		if (home != NONE && node_health(p, &p->pulse[home]) != POLICY_DEAD)
 			at_home = slow_there(&p->hot[home], demand);
 		if (there * (100 + p->par.home_percent) < at_home * 100) {
@@ -245,18 +246,21 @@ static bool recall_pays(const struct policy *p, const struct proc *pr, const str
 	if (pr->last.flags & POLICY_PROC_IO)
 		return true;
 	return proc_call_bound(p, pr, NULL, NULL) &&
-	       pr->last.cpu_age_us * calls_slow(p, pr) / 1000 > move_cost_us(p, pr, home);
+	       pr->last.cpu_age_us * calls_slow(p, pr, NULL) / 1000 > move_cost_us(p, pr->last.rss, home);
 }
 
-/* A swamped one gets hardly anything done here, and others may wait for it, as for tar in a pipeline. While its memory
- * still follows, its calls are slow for that reason. Another one need not stay longer for having been here before. */
+/* One that loses goes back as soon as that is clear, however often it has been here. A swamped one gets hardly anything
+ * done, and others may wait for it, as for tar in a pipeline. While its memory still follows, its calls are slow for
+ * that reason. */
 static bool is_urgent(const struct policy *p, const struct proc *pr, const struct hot *home)
 {
-	uint64_t stay_us = (uint64_t)p->par.residence_ms * 1000;
+	uint64_t stay_us = p->par.move_fixed_ms * 2000ULL + travel_us(p, home, pr->last.rss);
+	uint64_t most_us = (uint64_t)p->par.residence_ms * 1000;
 
-	if (pr->swamped && 2 * move_cost_us(p, pr, home) < stay_us)
-		stay_us = 2 * move_cost_us(p, pr, home);
-	return pr->last.flags & POLICY_PROC_CHOSEN && p->now >= pr->last.arrived_ns + stay_us * 1000;
+	if (!pr->swamped && stay_us < JUDGED_US)
+		stay_us = JUDGED_US;
+	return pr->last.flags & POLICY_PROC_CHOSEN &&
+	       p->now >= pr->last.arrived_ns + (stay_us < most_us ? stay_us : most_us) * 1000;
 }
 
 /* Guests whose place is at home go there, whatever the loads, when there is room. */
@@ -405,10 +409,10 @@ static uint32_t choose_suspect(struct policy *p, uint64_t bytes)
 
 /* What is known of the chosen node is a second old or more. If by now it has more than the next best one, this one
  * included, it is to say so: to ask again costs less than a bad place. */
-static uint32_t placement_offer(struct policy *p, uint32_t slot)
+static uint32_t placement_offer(struct policy *p, uint32_t slot, uint64_t most)
 {
-	uint64_t most = load_for_new(p) + (uint64_t)p->own_one * p->par.stable_percent / 100, load;
 	const struct look *next = least_of(p);
+	uint64_t load;
 
 	if (next) {
 		/* the other algorithm's survey has costs */
@@ -419,14 +423,30 @@ static uint32_t placement_offer(struct policy *p, uint32_t slot)
 	return most < POLICY_LOAD_MAX ? (uint32_t)most : POLICY_LOAD_MAX;
 }
 
+/* Is it worth the way to that node for a program that finds so many others here? */
+static bool begin_pays(const struct policy *p, const struct policy_event *ev, uint64_t others, const struct hot *h)
+{
+	uint64_t here = policy_slowdown(others + 1000, p->self.cpus_milli, p->self.speed), there = slow_there(h, 1000);
+
+	if (load_leaves_room(p, others) && there * (100 + ALONE_GAIN_PERCENT) > here * 100)
+		return false;
+	return !ev->place.work_us ||
+	       ev->place.work_us > move_cost_us(p, ev->place.rss < BYTES_MAX ? ev->place.rss : BYTES_MAX, h);
+}
+
 /* Reference: MOSIX's choice of the best node with reservations: random among the least loaded, and what was chosen
  * lately counts as a whole process. */
-void place(struct policy *p, uint64_t token, uint64_t bytes, bool not_here, struct policy_actions *ret)
+void place(struct policy *p, const struct policy_event *ev, struct policy_actions *ret)
 {
 	struct policy_action *a = action_add(ret, POLICY_DO_PLACE);
-	uint64_t own = load_for_new(p) + (uint64_t)p->own_one * p->par.stable_percent / 100;
+	bool begun = ev->type == POLICY_EV_BEGIN;
+	uint64_t token = ev->place.token, bytes = ev->place.bytes;
+	uint64_t others = load_for_new(p, begun ? ev->place.sampled_milli : 0);
+	uint64_t stable = policy_load(others, p->self.cpus_milli, p->self.speed) +
+			  (uint64_t)p->own_one * p->par.stable_percent / 100,
+		 own = stable;
 	int64_t room = (int64_t)p->self.mem_free - (int64_t)(p->self.mem_total / 100 * p->par.reserve_percent);
-	bool here_ok = !not_here && !(p->self.state & POLICY_LEAVING);
+	bool here_ok = !ev->place.not_here && !(p->self.state & POLICY_LEAVING);
 	uint32_t slot;
 
 	if (bytes > BYTES_MAX)
@@ -440,9 +460,11 @@ void place(struct policy *p, uint64_t token, uint64_t bytes, bool not_here, stru
 	slot = choose(p, here_ok ? own - (p->par.algorithm ? own : p->own_one) * p->par.tie_percent / 100 : NONE);
 	if (slot == NONE && !here_ok)
 		slot = choose_suspect(p, bytes);
+	if (slot != NONE && here_ok && begun && !begin_pays(p, ev, others, &p->hot[slot]))
+		slot = NONE;
 	a->place.token = token;
 	a->place.to[0] = 0;
-	a->place.offer_milli = slot == NONE ? 0 : placement_offer(p, slot);
+	a->place.offer_milli = slot == NONE ? 0 : placement_offer(p, slot, stable);
 	if (slot != NONE)
 		memcpy(a->place.to, p->node[slot].name, sizeof(a->place.to));
 	else if (here_ok)
@@ -520,7 +542,7 @@ uint32_t policy_gain(const struct policy *p, const char *at, const char *to, uin
 		     uint32_t calls)
 {
 	const char *const names[] = {at, to};
-	uint64_t slow[2], away = (uint64_t)calls * p->par.call_us / (cpu_milli ? cpu_milli : 1);
+	uint64_t slow[2];
 
 	for (unsigned i = 0; i < 2; i++) {
 		bool self = node_is_self(p, names[i]);
@@ -528,7 +550,8 @@ uint32_t policy_gain(const struct policy *p, const char *at, const char *to, uin
 
 		if (!self && slot == NONE)
 			return 0;
-		slow[i] = slow_on(p, self ? NULL : &p->hot[slot], i == 0, demand_milli) + (self ? 0 : away);
+		slow[i] = slow_on(p, self ? NULL : &p->hot[slot], i == 0, demand_milli) +
+			  (self ? 0 : calls * policy_call_us(p, names[i]) / (cpu_milli ? cpu_milli : 1));
 	}
 	return slow[1] ? (uint32_t)(slow[0] * 1000 / slow[1]) : 0;
 }
@@ -537,7 +560,7 @@ bool policy_drawn(const struct policy *p, const char *at, const char *to, const 
 {
 	bool home = node_is_self(p, at);
 	uint32_t from = home ? NONE : node_find(p, at), slot = node_find(p, to);
-	uint64_t trips_us = r->trips * p->par.call_us, here_us, there_us;
+	uint64_t trips_us = r->trips * policy_call_us(p, to), here_us, there_us;
 	const struct hot *link = home && slot != NONE ? &p->hot[slot] : NULL;
 	int64_t v, t;
 
@@ -548,6 +571,7 @@ bool policy_drawn(const struct policy *p, const char *at, const char *to, const 
 		  (home ? 0 : trips_us);
 	there_us = r->cpu_us * slow_on(p, &p->hot[slot], false, 1000) / 1000 + travel_us(p, link, r->other_bytes) +
 		   trips_us;
+	/* Its memory takes the link that its data would have had. */
 	return there_us * (100 + p->par.min_gain_percent) / 100 + p->par.move_fixed_ms * 1000ULL +
 		   travel_us(p, link, r->rss) <
 	       here_us;

@@ -50,7 +50,7 @@ static bool may_stand_in(const struct policy *p, const struct proc *pr, uint32_t
 
 	return !pr->home_hash && !(pr->last.flags & POLICY_PROC_STREAMS) && !(shunned & slot_bit(slot)) &&
 	       own <= demand + UNEQUAL_MILLI && demand <= own + UNEQUAL_MILLI &&
-	       calls_slow(p, pr) <= p->par.min_gain_percent * 10 &&
+	       calls_slow(p, pr, &p->hot[slot]) <= p->par.min_gain_percent * 10 &&
 	       proc_check(p, pr, 0, NULL, NULL) == POLICY_WHY_NONE &&
 	       node_check(p, &p->hot[slot], pr->last.rss, &v, &t) == POLICY_WHY_NONE;
 }
@@ -62,7 +62,7 @@ static const struct proc *find_stand_in(const struct policy *p, uint32_t slot, u
 
 	for (const struct proc *pr = p->proc; pr < p->proc + p->procs.high; pr++) {
 		if (pr->used && (!best || pr->last.cpu_age_us > best->last.cpu_age_us) &&
-		    may_stand_in(p, pr, slot, demand) && move_cost_us(p, pr, &p->hot[slot]) < most_us)
+		    may_stand_in(p, pr, slot, demand) && move_cost_us(p, pr->last.rss, &p->hot[slot]) < most_us)
 			best = pr;
 	}
 	return best;
@@ -80,7 +80,7 @@ bool policy_stand_in(const struct policy *p, const struct policy_away *a, struct
 		return false;
 	here = load_here(p);
 	loss = loss_us(p, &here, &p->hot[slot], a);
-	back_us = p->par.move_fixed_ms * 1000ULL + travel_us(p, &p->hot[slot], a->rss);
+	back_us = move_cost_us(p, a->rss, &p->hot[slot]);
 	pr = loss > back_us ? find_stand_in(p, slot, demand_of(&p->hot[slot], a), loss - back_us) : NULL;
 	if (pr)
 		*ret = pr->last.id;

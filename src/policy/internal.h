@@ -26,7 +26,11 @@
 #define DOUBTFUL 3 /* unanswered questions after which a node is suspect whatever its age, and accused */
 #define HOPELESS 5 /* after which it may count as dead */
 #define FAR_FUTURE (1ULL << 61) /* ns, 73 years: no clock is so wrong */
-#define PLACE_IS_HOME (1ULL << POLICY_WHY_IO_BOUND | 1ULL << POLICY_WHY_CALL_BOUND | 1ULL << POLICY_WHY_STARTING)
+#define PLACE_IS_HOME                                                                                \
+	(1ULL << POLICY_WHY_IO_BOUND | 1ULL << POLICY_WHY_CALL_BOUND | 1ULL << POLICY_WHY_STARTING | \
+	 1ULL << POLICY_WHY_RETURNS | 1ULL << POLICY_WHY_LIKE_LOST)
+#define ALONE_GAIN_PERCENT \
+	50 /* for less, nothing leaves a home that has a CPU for it: loads and speeds are not so exact */
 #define LOOK_MAX 256 /* nodes compared for one decision; and processes, where that is dear */
 #define TRIES 4 /* targets looked at before a decision is put off to the next tick */
 
@@ -67,6 +71,7 @@ struct cold {
 	uint64_t hash; /* of the name */
 	int64_t failed_ns; /* if failed: it could not be reached then */
 	int64_t asked_ns; /* last question to it; 0: none */
+	uint32_t trip_us; /* of the network, as measured; 0: not known */
 };
 
 /* What is asked of each process for a decision comes first: one cache line and a half. */
@@ -86,6 +91,7 @@ struct proc {
 	uint64_t hash;
 	uint32_t failed_reason;
 	uint32_t demand_sampled; /* milli, as the last sample has it */
+	uint32_t flow_kib; /* POLICY_EV_FLOW; 0: it does not stream */
 	struct shunned misfits, barred; /* nodes that do not suit it, and those that do not let it in */
 } __attribute__((aligned(64)));
 
@@ -239,6 +245,7 @@ bool node_is_self(const struct policy *p, const char *name); /* "" too */
 int node_entry(struct policy *p, const struct policy_node *e, bool direct);
 int node_failed(struct policy *p, const char *name, bool left, struct policy_actions *ret);
 int node_speed(struct policy *p, const char *name, uint32_t mib);
+int node_trip(struct policy *p, const char *name, uint32_t us);
 void node_backoff(struct policy *p, uint32_t slot);
 void node_facts(struct policy *p, uint32_t slot); /* computes the hot part from the entry */
 /* One process less than its entry says, until the next entry comes. */
@@ -262,6 +269,7 @@ uint64_t shunned_now(const struct policy *p, const struct shunned *s);
 int id_ok(const struct policy_id *id); /* 0 or -EINVAL */
 struct proc *proc_find(const struct policy *p, const struct policy_id *id);
 int proc_update(struct policy *p, const struct policy_process *e);
+int proc_flow(struct policy *p, const struct policy_id *id, uint32_t kib);
 int proc_gone(struct policy *p, const struct policy_id *id);
 void proc_left(struct policy *p, const struct policy_id *id); /* it has moved away: remembered for its return */
 uint32_t proc_home_slot(const struct policy *p, const struct proc *pr); /* NONE: home is here or unknown */
@@ -282,7 +290,8 @@ bool load_leaves_room(const struct policy *p, uint64_t raw_milli); /* half a CPU
 void load_sample(struct policy *p, const struct policy_sample *s);
 void load_publish(struct policy *p); /* own entry from the state */
 uint64_t load_promised(const struct policy *p); /* demand milli of in[] and of placements here */
-uint32_t load_for_new(const struct policy *p); /* as a program that begins here would find it */
+/* Runnable milli that a program which begins here finds beside itself. own_milli: what the last sample has of it. */
+uint64_t load_for_new(const struct policy *p, uint32_t own_milli);
 /* Is it time to send a process of that size away? From low free memory, now or by the time when it could have left, or
  * signs of paging, until the reserve is free again. */
 bool memory_short(struct policy *p, uint64_t rss);
@@ -316,17 +325,22 @@ int admit_done(struct policy *p, uint64_t mig, bool ok, struct policy_actions *r
 void admit_expire(struct policy *p);
 void admit_sampled(struct policy *p, uint64_t from_ns);
 
+/* prices.c; a node that is NULL: one of whose link nothing is known */
+/* Extra time per CPU time of a process that is away from home, milli. */
+uint64_t calls_slow(const struct policy *p, const struct proc *pr, const struct hot *host);
+/* Time per CPU time on that host, with its calls and bytes, milli. */
+uint64_t slow_away(const struct policy *p, const struct proc *pr, const struct hot *host, uint64_t demand_milli);
+uint64_t travel_us(const struct policy *p, const struct hot *h, uint64_t bytes); /* to or from that node */
+uint64_t move_cost_us(const struct policy *p, uint64_t rss, const struct hot *to); /* what it and both nodes lose */
+
 /* judge.c */
 enum policy_why node_check(const struct policy *p, const struct hot *h, uint64_t bytes, int64_t *value,
 			   int64_t *threshold);
 uint64_t slow_there(const struct hot *h, uint64_t demand_milli); /* with one more there */
-uint64_t calls_slow(const struct policy *p, const struct proc *pr);
 void survey(struct policy *p, uint64_t bytes);
 bool survey_usable(struct policy *p, struct look *l);
 void judge(const struct policy *p, const struct here *here, const struct proc *pr, const struct hot *h, bool to_home,
 	   struct verdict *ret);
-uint64_t move_cost_us(const struct policy *p, const struct proc *pr, const struct hot *to); /* time that it loses */
-uint64_t travel_us(const struct policy *p, const struct hot *h, uint64_t bytes); /* to or from that node; NULL: any */
 void judge_return(const struct policy *p, const struct here *here, const struct proc *pr, const struct hot *h,
 		  struct verdict *ret); /* a guest goes home though this node is not too loaded */
 /* No verdict on the process has a greater score, wherever it goes. */
@@ -339,7 +353,7 @@ void decide(struct policy *p, struct policy_actions *ret);
 void decide_moved(struct policy *p, struct policy_actions *ret); /* a process has just left */
 void decide_freed(struct policy *p, struct policy_actions *ret); /* another node has free CPUs since just now */
 uint32_t best_for_node(struct policy *p, const struct here *here, uint32_t slot, struct verdict *ret);
-void place(struct policy *p, uint64_t token, uint64_t bytes, bool not_here, struct policy_actions *ret);
+void place(struct policy *p, const struct policy_event *ev, struct policy_actions *ret); /* PLACE or BEGIN */
 
 /* Is there a CPU for another process beside so many? Where there is less than one, no process gets more than that. Some
  * room to spare, as exported loads fall slowly and never quite to 0. */

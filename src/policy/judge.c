@@ -97,34 +97,13 @@ uint64_t slow_there(const struct hot *h, uint64_t demand_milli)
 	return policy_slowdown((uint64_t)h->raw_milli + h->out_milli + demand_milli, h->cpus_milli, h->speed);
 }
 
-uint32_t policy_calls_counted(const struct policy_params *par, uint32_t calls, uint32_t took_us)
-{
-	uint64_t n = calls;
-
-	if (par->call_us && took_us > par->call_us)
-		n = n * took_us / par->call_us;
-	return n < UINT32_MAX ? (uint32_t)n : UINT32_MAX;
-}
-
-/* Extra time per CPU time of a process that is away from home, milli: each forwarded call costs call_us. */
-uint64_t calls_slow(const struct policy *p, const struct proc *pr)
-{
-	uint32_t cpu = pr->last.cpu_milli ? pr->last.cpu_milli : 1;
-	uint64_t v;
-
-	if (!pr->last.calls || pr->last.flags & POLICY_PROC_CPU)
-		return 0;
-	v = (uint64_t)pr->last.calls * p->par.call_us / cpu;
-	return v < SLOW_MAX ? v : SLOW_MAX;
-}
-
 /* Time that a unit of CPU work takes the process here, milli. */
 static uint64_t slow_now(const struct policy *p, const struct here *here, const struct proc *pr)
 {
 	uint64_t demand = pr->last.demand_milli;
 	uint64_t slow = here->raw >= demand ? here->slow : policy_slowdown(demand, p->self.cpus_milli, p->self.speed);
 
-	return slow + (pr->home_hash ? calls_slow(p, pr) : 0);
+	return slow + (pr->home_hash ? calls_slow(p, pr, NULL) : 0);
 }
 
 static uint64_t age_counted(const struct policy *p, const struct proc *pr)
@@ -149,17 +128,22 @@ int64_t judge_most(const struct policy *p, const struct here *here, const struct
 	return score(pr, (int64_t)(age_counted(p, pr) * slow_now(p, here, pr) / 1000));
 }
 
-/* What is measured errs on the fast side, so it may only lower the rate. */
-uint64_t travel_us(const struct policy *p, const struct hot *h, uint64_t bytes)
+/* Its threads make all the load that there is. What it wants of a CPU is smoothed, so the load may well seem higher. */
+static bool is_alone(const struct policy *p, const struct proc *pr)
 {
-	bool slower = h && p->now / (1000 * MS) < h->link_until_s && h->link_mib < p->par.bandwidth_mib;
-
-	return (bytes >> 10) * 1000 / (slower ? h->link_mib : p->par.bandwidth_mib) * 1000 / 1024;
+	return !pr->home_hash && p->raw_last < pr->demand_sampled + 500ULL;
 }
 
-uint64_t move_cost_us(const struct policy *p, const struct proc *pr, const struct hot *to)
+static enum policy_why alone_check(const struct policy *p, const struct proc *pr, const struct hot *h, int64_t *value,
+				   int64_t *threshold)
 {
-	return p->par.move_fixed_ms * 1000ULL + travel_us(p, to, pr->last.rss);
+	uint64_t here = policy_slowdown(pr->demand_sampled, p->self.cpus_milli, p->self.speed);
+	uint64_t there = slow_away(p, pr, h, pr->demand_sampled);
+
+	if (!is_alone(p, pr) || there * (100 + ALONE_GAIN_PERCENT) <= here * 100)
+		return POLICY_WHY_NONE;
+	return say(POLICY_WHY_ALONE, (int64_t)(here * 100 / (there ? there : 1)) - 100, ALONE_GAIN_PERCENT, value,
+		   threshold);
 }
 
 /* Gain and cost. Reference: Harchol-Balter and Downey 1997, "migrate if age > cost / (n - m)": the CPU time still to
@@ -167,10 +151,10 @@ uint64_t move_cost_us(const struct policy *p, const struct proc *pr, const struc
 static void judge_gain(const struct policy *p, const struct here *here, const struct proc *pr, const struct hot *h,
 		       bool to_home, struct verdict *ret)
 {
-	uint64_t age = age_counted(p, pr), cost = move_cost_us(p, pr, h);
+	uint64_t age = age_counted(p, pr), cost = move_cost_us(p, pr->last.rss, h);
 
 	ret->slow_here = slow_now(p, here, pr);
-	ret->slow_there = slow_there(h, pr->last.demand_milli) + (to_home ? 0 : calls_slow(p, pr));
+	ret->slow_there = to_home ? slow_there(h, pr->last.demand_milli) : slow_away(p, pr, h, pr->last.demand_milli);
 	if (ret->slow_there * (100 + p->par.min_gain_percent) > ret->slow_here * 100) {
 		ret->why = say(POLICY_WHY_NO_GAIN,
 			       (int64_t)(ret->slow_here * 100 / (ret->slow_there ? ret->slow_there : 1)) - 100,
@@ -191,7 +175,7 @@ static void judge_gain(const struct policy *p, const struct here *here, const st
 static void judge_cost(const struct policy *p, const struct here *here, const struct proc *pr, const struct hot *h,
 		       bool to_home, struct verdict *ret)
 {
-	uint64_t demand = pr->last.demand_milli, away = calls_slow(p, pr);
+	uint64_t demand = pr->last.demand_milli, away = calls_slow(p, pr, h);
 
 	ret->slow_here = policy_slowdown(here->raw > demand ? here->raw : demand, p->self.cpus_milli, p->self.speed) +
 			 (pr->home_hash ? away : 0);
@@ -225,6 +209,8 @@ void judge(const struct policy *p, const struct here *here, const struct proc *p
 	if (ret->why == POLICY_WHY_NONE && !to_home && (shunned_now(p, &pr->barred) & slot_bit((uint32_t)(h - p->hot))))
 		*ret = (struct verdict){.why = POLICY_WHY_NODE_REFUSED,
 					.threshold = (int64_t)((pr->barred.until - p->now) / MS)};
+	if (ret->why == POLICY_WHY_NONE)
+		ret->why = alone_check(p, pr, h, &ret->value, &ret->threshold);
 	if (ret->why != POLICY_WHY_NONE)
 		return;
 	if (p->par.algorithm) {

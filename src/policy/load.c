@@ -182,15 +182,15 @@ void load_publish(struct policy *p)
 
 /* Others are told of a lull only after some seconds; a program that begins here finds it. While some of a burst stay
  * here, the last sample may have all of it, also what leaves as soon as it is under way: then the one before counts. */
-uint32_t load_for_new(const struct policy *p)
+uint64_t load_for_new(const struct policy *p, uint32_t own_milli)
 {
-	uint64_t gone = moves_in_sample(p) + p->placed_gone;
+	uint64_t gone = moves_in_sample(p) + p->placed_gone + own_milli;
 	uint64_t raw = p->raw_last > gone ? p->raw_last - gone : 0, promised = load_promised(p);
 	uint64_t before = p->samples > 1 ? p->recent[(p->samples - 2) % LULL].q / SCALE : 0;
 
-	if (promised && before < raw)
+	if (promised && !own_milli && before < raw)
 		raw = before;
-	return policy_load(raw + promised, p->self.cpus_milli, p->self.speed);
+	return raw + promised;
 }
 
 /* Demand of the processes that are no short peak: those old enough to be moved, as far as none is under way. */

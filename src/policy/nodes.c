@@ -253,6 +253,16 @@ int node_speed(struct policy *p, const char *name, uint32_t mib)
 	return 0;
 }
 
+int node_trip(struct policy *p, const char *name, uint32_t us)
+{
+	uint32_t slot = node_find(p, name);
+
+	if (slot == NONE)
+		return -ENOENT;
+	p->cold[slot].trip_us = us;
+	return 0;
+}
+
 int node_failed(struct policy *p, const char *name, bool left, struct policy_actions *ret)
 {
 	uint32_t slot = node_find(p, name);

@@ -259,7 +259,8 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 			return -EINVAL;
 		return node_failed(p, ev->peer.name, ev->type == POLICY_EV_PEER_LEFT, ret);
 	case POLICY_EV_PLACE:
-		place(p, ev->place.token, ev->place.bytes, ev->place.not_here, ret);
+	case POLICY_EV_BEGIN:
+		place(p, ev, ret);
 		return 0;
 	case POLICY_EV_PLACED:
 		return move_placed(p, ev);
@@ -270,6 +271,11 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 		if (!name_ok(ev->speed.name, sizeof(ev->speed.name)) || !ev->speed.mib)
 			return -EINVAL;
 		return node_speed(p, ev->speed.name, ev->speed.mib);
+	case POLICY_EV_TRIP:
+		return name_ok(ev->trip.name, sizeof(ev->trip.name)) ? node_trip(p, ev->trip.name, ev->trip.us)
+								     : -EINVAL;
+	case POLICY_EV_FLOW:
+		return proc_flow(p, &ev->flow.id, ev->flow.kib);
 	case POLICY_EV_MISFIT:
 	case POLICY_EV_BARRED:
 		if (id_ok(&ev->misfit.id) < 0 || !name_ok(ev->misfit.name, sizeof(ev->misfit.name)))

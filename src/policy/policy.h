@@ -104,6 +104,8 @@ enum policy_process_flag {
 	POLICY_PROC_STARTING = 32, /* the same for now: its program is known to make many calls at this age */
 	POLICY_PROC_CHOSEN = 64, /* a guest that a policy has sent here for its speed, not a person or a shortage */
 	POLICY_PROC_STREAMS = 128, /* at home: policy_streams(), so others leave first */
+	POLICY_PROC_RETURNS = 256, /* it keeps coming home for the same reason */
+	POLICY_PROC_LIKE_LOST = 512, /* its like has just lost by leaving */
 };
 
 /* What the daemon measured of one process that runs on this node, over the last second. */
@@ -116,7 +118,7 @@ struct policy_process {
 	uint64_t rss; /* bytes */
 	uint64_t arrived_ns; /* when it came to this node; 0: long ago, or it was started here */
 	/* A second: for a guest those forwarded, at home those that would be; 0: not known. One that takes n times
-	 * call_us counts for n. */
+	 * as long as expected counts for n: a guest's by call_us, others by policy_call_us(). */
 	uint32_t calls;
 	struct policy_id id; /* last: a decision looks at the figures of all processes, and at the name of one */
 };
@@ -145,6 +147,9 @@ enum policy_event_type {
 	POLICY_EV_SPEED, /* speed: of memory on its way between this node and another */
 	POLICY_EV_MISFIT, /* misfit: the node's Linux, Godwit or CPUs do not suit this process */
 	POLICY_EV_BARRED, /* misfit: the node's settings keep this process out, but not all */
+	POLICY_EV_TRIP, /* trip: the network's round trip to that node */
+	POLICY_EV_FLOW, /* flow: after PROCESS, of one that streams */
+	POLICY_EV_BEGIN, /* place: as PLACE, for a program that has begun here and would have to move */
 	POLICY_EV__MAX
 };
 
@@ -230,6 +235,9 @@ struct policy_event {
 			uint64_t token; /* given back in the action */
 			uint64_t bytes;
 			bool not_here; /* leave this node out */
+			uint32_t sampled_milli; /* BEGIN: what the last sample of this node has of it */
+			uint64_t rss,
+			    work_us; /* BEGIN: its size, and the CPU time that it will need yet; 0: not known */
 		} place;
 		struct {
 			uint64_t token; /* of that PLACE, or the pid of one that was moved; not 0 */
@@ -245,6 +253,14 @@ struct policy_event {
 			struct policy_id id;
 			char name[POLICY_NAME_MAX + 1];
 		} misfit;
+		struct {
+			char name[POLICY_NAME_MAX + 1];
+			uint32_t us;
+		} trip;
+		struct {
+			struct policy_id id;
+			uint32_t kib; /* read and written in a second of its CPU time */
+		} flow;
 		uint64_t held; /* bytes of processes that have left, which are freed when they have followed them */
 	};
 };
@@ -363,6 +379,7 @@ uint64_t policy_trips(const struct policy_params *par, const struct policy_io *i
 /* For policy_process.calls, what a guest's calls per second count for when one took so long. Over a slow link, or to a
  * home that is slow to answer, one takes the time of many, and there are few of them. */
 uint32_t policy_calls_counted(const struct policy_params *par, uint32_t calls, uint32_t took_us);
+uint64_t policy_call_us(const struct policy *p, const char *node); /* what a forwarded call costs a process there */
 /* The freshest entries, own first, at most max, for an answer to gossip or a joining node. Returns how many;
  * pointers as in policy_actions. */
 unsigned policy_window(struct policy *p, uint64_t now_ns, const struct policy_node **ret, unsigned max);

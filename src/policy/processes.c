@@ -160,6 +160,7 @@ int proc_update(struct policy *p, const struct policy_process *e)
 	pr->bound = !call_bound(p, pr, calls, cpu) ? 0 : pr->bound < BOUND_SAMPLES ? pr->bound + 1 : pr->bound;
 	pr->swamped = is_swamped(p, calls, cpu);
 	pr->demand_sampled = demand;
+	pr->flow_kib = 0;
 	if (!is_new) {
 		demand = (5 * pr->last.demand_milli + 3 * demand + 4) / 8;
 		calls = (5 * pr->last.calls + 3 * calls + 4) / 8;
@@ -176,6 +177,19 @@ int proc_update(struct policy *p, const struct policy_process *e)
 	pr->seen_ns = p->now;
 	if (pr->home_hash)
 		pr->home_slot = node_find(p, pr->last.id.home);
+	return 0;
+}
+
+int proc_flow(struct policy *p, const struct policy_id *id, uint32_t kib)
+{
+	struct proc *pr;
+
+	if (id_ok(id) < 0)
+		return -EINVAL;
+	pr = proc_find(p, id);
+	if (!pr)
+		return -ENOENT;
+	pr->flow_kib = kib;
 	return 0;
 }
 
@@ -242,7 +256,7 @@ bool proc_call_bound(const struct policy *p, const struct proc *pr, int64_t *val
 	if (pr->last.flags & POLICY_PROC_CPU ||
 	    (pr->bound < BOUND_SAMPLES && !call_bound(p, pr, pr->last.calls, pr->last.cpu_milli)))
 		return false;
-	slow = calls_slow(p, pr);
+	slow = calls_slow(p, pr, NULL);
 	(void)below(pr->last.calls, pr->last.calls * most / (slow > most ? slow : most), value, threshold);
 	return true;
 }
@@ -265,6 +279,8 @@ enum policy_why proc_check(const struct policy *p, const struct proc *pr, uint64
 	WHY(CALL_BOUND, proc_call_bound(p, pr, value, threshold));
 	(void)below(0, 0, value, threshold);
 	WHY(STARTING, e->flags & POLICY_PROC_STARTING && !(e->flags & POLICY_PROC_CPU));
+	WHY(RETURNS, e->flags & POLICY_PROC_RETURNS && !(e->flags & POLICY_PROC_CPU));
+	WHY(LIKE_LOST, e->flags & POLICY_PROC_LIKE_LOST && !(e->flags & POLICY_PROC_CPU));
 	WHY(NOT_FAMILY, !(e->flags & POLICY_PROC_FAMILY));
 	WHY(MOVING, pr->moving || e->flags & POLICY_PROC_BUSY);
 	WHY(RESIDENCE, e->arrived_ns && below(here_ns / MS, residence(p, pr), value, threshold));

@@ -241,6 +241,11 @@ static void over_event(struct tape *t, struct policy_event *ev)
 	case POLICY_EV_PEER_LEFT:
 		text(t, ev->peer.name, sizeof(ev->peer.name));
 		break;
+	case POLICY_EV_BEGIN:
+		NUMBER(t, ev->place.sampled_milli);
+		NUMBER(t, ev->place.rss);
+		NUMBER(t, ev->place.work_us);
+		__attribute__((fallthrough));
 	case POLICY_EV_PLACE:
 		NUMBER(t, ev->place.token);
 		NUMBER(t, ev->place.bytes);
@@ -255,6 +260,14 @@ static void over_event(struct tape *t, struct policy_event *ev)
 	case POLICY_EV_SPEED:
 		text(t, ev->speed.name, sizeof(ev->speed.name));
 		NUMBER(t, ev->speed.mib);
+		break;
+	case POLICY_EV_TRIP:
+		text(t, ev->trip.name, sizeof(ev->trip.name));
+		NUMBER(t, ev->trip.us);
+		break;
+	case POLICY_EV_FLOW:
+		over_id(t, &ev->flow.id);
+		NUMBER(t, ev->flow.kib);
 		break;
 	case POLICY_EV_MISFIT:
 	case POLICY_EV_BARRED:

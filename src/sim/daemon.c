@@ -18,12 +18,25 @@
 #define PROCESSES_ROOM (1ULL << 30)
 #define PLACE_BYTES (16ULL << 20) /* a program that has only begun */
 
+/* A daemon knows the round trip of each node that it has a connection to. */
+static void tell_trip(struct sim *s, uint32_t node, const char *of)
+{
+	struct policy_event ev = {
+	    .type = POLICY_EV_TRIP, .now_ns = s->now, .trip.us = (uint32_t)number(&s->sc.model.trip_us)};
+	struct policy_actions none;
+
+	memcpy(ev.trip.name, of, sizeof(ev.trip.name));
+	(void)!policy_step(s->nodes[node].policy, &ev, &none);
+}
+
 void step(struct sim *s, uint32_t node, struct policy_event *ev, struct policy_actions *act)
 {
 	ev->now_ns = s->nodes[node].stepped_ns = s->now;
 	/* What the policy refuses (a table that is full, a process it has forgotten) the daemon passes over, too. */
 	if (policy_step(s->nodes[node].policy, ev, act) < 0)
 		act->n = 0;
+	else if (ev->type == POLICY_EV_ENTRY && ev->direct && number(&s->sc.model.trip_us) > 0)
+		tell_trip(s, node, ev->entry.name);
 }
 
 static uint32_t limit(uint64_t want, uint64_t daemon, uint64_t room, uint32_t bytes, uint32_t n)
@@ -192,11 +205,12 @@ static void measure(struct sim *s, uint32_t node, uint32_t job, double dt)
 	struct policy_event ev = {.type = POLICY_EV_PROCESS};
 	struct job *j = &s->jobs[job];
 	struct policy_process *p = &ev.process;
+	bool streams = j->home == node && policy_streams(&s->sc.params, (uint64_t)j->stream);
 
 	if (j->state == JOB_RUNS && (j->measured || j->home != node)) {
 		p->id = id_of(s, job, node);
 		p->flags = POLICY_PROC_FAMILY | (j->home != node ? POLICY_PROC_CHOSEN : 0) |
-			   (j->asking ? POLICY_PROC_BUSY : 0);
+			   (j->asking ? POLICY_PROC_BUSY : 0) | (streams ? POLICY_PROC_STREAMS : 0);
 		p->cpu_milli = (uint32_t)(j->cpu_area / dt * 1000 + 0.5);
 		p->demand_milli = (uint32_t)(j->run_area / dt * 1000 + 0.5);
 		p->cpu_age_us = (uint64_t)(j->cpu_s * 1e6);
@@ -204,6 +218,9 @@ static void measure(struct sim *s, uint32_t node, uint32_t job, double dt)
 		p->arrived_ns = j->came_ns;
 		p->calls = calls_of(s, j, dt);
 		step(s, node, &ev, &s->spare);
+		ev = (struct policy_event){.type = POLICY_EV_FLOW, .flow = {p->id, (uint32_t)(j->stream / 1024)}};
+		if (streams)
+			step(s, node, &ev, &s->spare);
 	}
 	j->measured = true;
 	j->run_area = j->cpu_area = j->work_area = 0;
@@ -320,7 +337,7 @@ void on_silent(struct sim *s, uint32_t from, uint32_t about)
 
 bool daemon_place(struct sim *s, uint32_t job)
 {
-	struct policy_event ev = {.type = POLICY_EV_PLACE};
+	struct policy_event ev = {.type = POLICY_EV_BEGIN};
 	struct job *j = &s->jobs[job];
 	uint32_t to;
 

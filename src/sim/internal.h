@@ -74,6 +74,7 @@ struct job {
 	uint32_t moves, placed, user;
 	unsigned turned_away; /* places that would not have it, before it had one */
 	double work, left; /* s of a standard CPU */
+	double stream; /* bytes for each second of work */
 	double calls, files; /* for each second of work: forwarded when it is away; answered by its host */
 	uint64_t rss, came_ns, begin_ns, end_ns; /* came: to its node; 0: it was started there */
 	uint64_t move_cost_ns, frozen_ns; /* of the last move; of all */

@@ -155,7 +155,8 @@ static int job_add(struct sim *s, uint32_t *cap, const struct sim_section_jobs *
 					  .work = fmax(luck_draw(l, &g->work), 1e-6),
 					  .rss = (uint64_t)luck_draw(l, &g->memory),
 					  .calls = luck_draw(l, &g->calls),
-					  .files = luck_draw(l, &g->files)};
+					  .files = luck_draw(l, &g->files),
+					  .stream = luck_draw(l, &g->stream)};
 	s->jobs[s->n_jobs].left = s->jobs[s->n_jobs].work;
 	s->n_jobs++;
 	return 0;

@@ -3,7 +3,7 @@
  * Processors and memory of the nodes: processor sharing.
  * The n jobs of a node share its CPUs equally; none gets more than one. A unit of work (a second of a standard CPU)
  * takes S = max(1 / speed, R / (CPUs * speed)) seconds of running or waiting for a CPU, R being the average number of
- * jobs that do that, and besides w seconds of waiting for something else: w = calls * call_us + files * file_us when
+ * jobs that do that, and besides w seconds of waiting for something else: waits_away() when
  * the job is away from home, and w = thrash * overcommitted part of the memory. So the job advances by 1 / (S + w) and
  * is runnable for S / (S + w) of the time; R is the sum of these parts, which is solved for. Promise: between two
  * changes of a node everything is linear, so that only changes are events. Must not: decide.
@@ -36,6 +36,15 @@ void node_advance(struct sim *s, uint32_t node)
 	}
 }
 
+/* Its bytes travel while it computes. */
+static double waits_away(const struct sim *s, const struct node *n, const struct job *j)
+{
+	double call_us = number(&s->sc.model.call_us) + number(&s->sc.model.trip_us);
+	double link_s = j->stream / (number(&s->sc.model.bandwidth_mib) * (1 << 20));
+
+	return (j->calls * call_us + j->files * number(&s->sc.model.file_us)) * 1e-6 + fmax(link_s - 1 / n->one, 0);
+}
+
 /* Seconds that the job waits for something else than a CPU, for each second of work. */
 static double waits(const struct sim *s, const struct node *n, const struct job *j)
 {
@@ -44,7 +53,7 @@ static double waits(const struct sim *s, const struct node *n, const struct job 
 	if (n->mem_used > n->mem_total)
 		w = number(&s->sc.model.thrash) * ((double)n->mem_used / (double)n->mem_total - 1);
 	if (j->home != (uint32_t)(n - s->nodes) && !s->how->one_machine)
-		w += (j->calls * number(&s->sc.model.call_us) + j->files * number(&s->sc.model.file_us)) * 1e-6;
+		w += waits_away(s, n, j);
 	return w;
 }
 

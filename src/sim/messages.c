@@ -10,6 +10,9 @@
 #include <string.h>
 #include "internal.h"
 
+#define MOVE_TRIPS 10
+#define MEASURED_BYTES (3U << 20) /* as in src/link/speed.c */
+
 #define ENTRY_BYTES 72 /* of node_entry on the wire, without the characters of its three strings */
 #define FRAME_BYTES 13 /* head, reply, number of entries */
 #define OFFER_NS (8 * SECOND) /* a silent target counts as failed then: src/node/moves.c */
@@ -256,6 +259,24 @@ static void move_done(struct sim *s, const struct offer *o, bool ok, bool target
 	step_and_act(s, o->from, &ev);
 }
 
+static double move_seconds(const struct sim *s, const struct job *j)
+{
+	double mib = (double)j->rss / (1 << 20);
+	double us = MOVE_TRIPS * number(&s->sc.model.trip_us) + mib * number(&s->sc.model.carry_us);
+
+	return number(&s->sc.model.move_ms) * 1e-3 + us * 1e-6 +
+	       mib / number(&s->sc.model.bandwidth_mib) * number(&s->sc.model.wait_percent) / 100;
+}
+
+static void tell_speed(struct sim *s, uint32_t node, uint32_t other)
+{
+	struct policy_event ev = {.type = POLICY_EV_SPEED, .speed.mib = (uint32_t)number(&s->sc.model.bandwidth_mib)};
+
+	memcpy(ev.speed.name, s->nodes[other].entry.name, sizeof(ev.speed.name));
+	if (s->nodes[node].up && s->nodes[node].policy)
+		step(s, node, &ev, &s->spare);
+}
+
 void on_answer(struct sim *s, struct offer *o)
 {
 	struct job *j = &s->jobs[o->job];
@@ -277,8 +298,7 @@ void on_answer(struct sim *s, struct offer *o)
 		return;
 	}
 	if (!o->placement)
-		seconds = number(&s->sc.model.move_ms) * 1e-3 +
-			  (double)j->rss / (number(&s->sc.model.bandwidth_mib) * (1 << 20));
+		seconds = move_seconds(s, j);
 	job_freeze(s, o->job, true);
 	o->began_ns = s->now;
 	put(s, s->now + ns_of(seconds), (struct event){.type = EV_CAME, .p = o});
@@ -322,6 +342,10 @@ void on_came(struct sim *s, struct offer *o)
 			daemon_gone(s, o->from, o->job);
 		job_put(s, o->job, o->to);
 		j->came_ns = s->now;
+		if (j->rss > MEASURED_BYTES && !o->placement) {
+			tell_speed(s, o->from, o->to);
+			tell_speed(s, o->to, o->from);
+		}
 		guest_done(s, o, true);
 	}
 	free(o);

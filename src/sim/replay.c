@@ -43,6 +43,9 @@ static const char *const event_words[POLICY_EV__MAX] = {
     [POLICY_EV_SPEED] = "speed",
     [POLICY_EV_MISFIT] = "misfit",
     [POLICY_EV_BARRED] = "barred",
+    [POLICY_EV_TRIP] = "round trip",
+    [POLICY_EV_FLOW] = "flow",
+    [POLICY_EV_BEGIN] = "new program",
 };
 
 static const char *const action_words[POLICY_DO__MAX] = {

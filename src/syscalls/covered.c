@@ -42,10 +42,16 @@ static const struct shape {
 	unsigned n;
 	uint32_t pointer[3];
 } shapes[] = {
-    [ARG_IOV_IN] = {16, 1, {0}},           [ARG_IOV_OUT] = {16, 1, {0}},
-    [ARG_MSG_IN] = {64, 3, {0, 16, 32}},   [ARG_MSG_OUT] = {64, 3, {0, 16, 32}},
-    [ARG_MSG_KEPT] = {64, 3, {0, 16, 32}}, [ARG_MMSG_IN] = {64, 3, {0, 16, 32}},
-    [ARG_SIGPACK] = {16, 1, {0}},          [ARG_IFCONF] = {IFCONF_SIZE, 1, {IFCONF_BUF}}, [ARG_ETHTOOL] = {IFREQ_SIZE, 1, {IFREQ_DATA}}, [ARG_STRINGS] = {0},
+    [ARG_IOV_IN] = {16, 1, {0}},
+    [ARG_IOV_OUT] = {16, 1, {0}},
+    [ARG_MSG_IN] = {64, 3, {0, 16, 32}},
+    [ARG_MSG_OUT] = {64, 3, {0, 16, 32}},
+    [ARG_MSG_KEPT] = {64, 3, {0, 16, 32}},
+    [ARG_MMSG_IN] = {64, 3, {0, 16, 32}},
+    [ARG_SIGPACK] = {16, 1, {0}},
+    [ARG_IFCONF] = {IFCONF_SIZE, 1, {IFCONF_BUF}},
+    [ARG_ETHTOOL] = {IFREQ_SIZE, 1, {IFREQ_DATA}},
+    [ARG_STRINGS] = {0},
 };
 
 static bool has_shape(const struct seg *s, unsigned kind)

@@ -343,6 +343,19 @@ bool sysc_is_exception(unsigned nr, const uint64_t args[6])
 	return row && row->cls == SYSC_FORWARD && sysc_decide(row, args, &c) == SYSC_HOME;
 }
 
+bool sysc_polls(unsigned nr, const uint64_t args[6])
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	for (unsigned i = 0; row && row->detail->waits && i < row->detail->nargs; i++) {
+		const struct sysc_arg *a = &row->detail->arg[i];
+
+		if (a->kind == ARG_VALUE && strcmp(a->name, "timeout") == 0)
+			return !args || (int)args[i] == 0;
+	}
+	return false;
+}
+
 bool sysc_is_newer(unsigned nr, const uint64_t args[6])
 {
 	const struct sysc_row *row = sysc_row(nr);

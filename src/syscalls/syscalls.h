@@ -227,6 +227,8 @@ struct sysc_transfer sysc_transfer_made(unsigned nr, const uint64_t args[6]);
 /* True when the call does nothing but to wait, until it is done at once: interrupted and made again with the time that
  * is left it is the same call for whoever made it. */
 bool sysc_waits(unsigned nr);
+/* Does it only look whether descriptors are ready, with a timeout of 0 ms? args NULL: can it? */
+bool sysc_polls(unsigned nr, const uint64_t args[6]);
 bool sysc_did_nothing(unsigned nr, int64_t ret); /* it gave EINTR, and may be made again */
 bool sysc_is_passive(unsigned nr); /* it only waits for others, or receives from them */
 

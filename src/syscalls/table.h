@@ -35,7 +35,14 @@ enum arg_kind {
 };
 
 /* Sizes, and offsets of the pointers: netdevice(7) and linux/ethtool.h. */
-enum { IFCONF_SIZE = 16, IFCONF_BUF = 8, IFREQ_SIZE = 40, IFREQ_DATA = 16, ETHTOOL_CMD_SIZE = 44, ETHTOOL_CMD_GSET = 1 };
+enum {
+	IFCONF_SIZE = 16,
+	IFCONF_BUF = 8,
+	IFREQ_SIZE = 40,
+	IFREQ_DATA = 16,
+	ETHTOOL_CMD_SIZE = 44,
+	ETHTOOL_CMD_GSET = 1
+};
 
 enum arg_show {
 	SHOW_INT,

@@ -9,6 +9,8 @@ set -u
 command -v mpicc.openmpi >/dev/null || { echo "mpi.sh: Open MPI is not installed; skipped"; exit 77; }
 
 has_pids() { test -s "$1.0" -a -s "$1.1" -a -s "$1.2"; }
+two_are_away() { test "$(on n1 godwit ps --json | grep -o '"state": *"away"' | wc -l)" -ge 2; }
+moves() { on n1 godwit migrate "$1" n2 || on n1 godwit migrate "$1" n3; }
 try() { # NAME COMPILER LAUNCHER [OPTION OF THE COMPILER]
 	local name=$1 program=$work/$1.program stop=$work/shared/$1 rank
 
@@ -19,8 +21,9 @@ try() { # NAME COMPILER LAUNCHER [OPTION OF THE COMPILER]
 	start "$name" n1 -u games godwit run "$3" -n 3 "$program" "$stop"
 	wait_for "$name: three ranks begin on one processor" 300 has_pids "$stop"
 	has "$name: the variables are named" "so that ranks can move, it sets" "$(cat "$work/$name/err")"
+	wait_for "$name: two ranks leave by themselves" 120 two_are_away
 	for rank in 0 1 2; do
-		wait_for "$name: rank $rank moves" 60 on n1 godwit migrate "$(cat "$stop.$rank")" n$((rank % 2 + 2))
+		wait_for "$name: rank $rank moves" 60 moves "$(cat "$stop.$rank")"
 	done
 	: >"$stop"
 	ended "$name"

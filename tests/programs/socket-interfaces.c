@@ -3,6 +3,8 @@
  * Promise: What the loopback interface is called and has is told by each socket ioctl as at home.
  * Proves: ioctl
  */
+#include <linux/ethtool.h>
+#include <linux/sockios.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <string.h>
@@ -14,7 +16,8 @@
 
 static void round_(void)
 {
-	struct ifreq r;
+	struct ifreq r, first;
+	struct ifconf list = {.ifc_len = sizeof(first), .ifc_req = &first};
 	int fd = socket(AF_INET, SOCK_DGRAM, 0);
 
 	must(fd >= 0);
@@ -30,6 +33,10 @@ static void round_(void)
 	say("loopback %d", (r.ifr_flags & IFF_LOOPBACK) != 0);
 	must(ioctl(fd, SIOCGIFADDR, &r) == 0);
 	say("%x", ntohl(((struct sockaddr_in *)&r.ifr_addr)->sin_addr.s_addr));
+	must(ioctl(fd, SIOCGIFCONF, &list) == 0 && list.ifc_req == &first);
+	say("%d bytes: %s", list.ifc_len, first.ifr_name);
+	r.ifr_data = (char *)&(struct ethtool_cmd){.cmd = ETHTOOL_GSET};
+	say_result("speed", ioctl(fd, SIOCETHTOOL, &r));
 	memcpy(r.ifr_name, "none0", 6);
 	say_result("no such", ioctl(fd, SIOCGIFMTU, &r));
 	must(close(fd) == 0);

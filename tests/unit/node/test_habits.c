@@ -139,6 +139,17 @@ static void siblings_wait_longer_and_longer_until_one_gains(void **state)
 	assert_false(habits_siblings_lose(&h, 7, "grep", 11 * s));
 }
 
+static void siblings_tell_how_long_they_take(void **state)
+{
+	static struct habits h;
+
+	habits_note_sibling_end(&h, 7, "bzip2", 40000);
+	habits_note_sibling(&h, 7, "bzip2", false, 1);
+	habits_note_sibling_end(&h, 7, "bzip2", 80000);
+	assert_in_range(habits_siblings_took(&h, 7, "bzip2"), 50000, 50010);
+	assert_int_equal(habits_siblings_took(&h, 8, "bzip2"), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -149,6 +160,7 @@ int main(void)
 	    cmocka_unit_test(a_start_shrinks_until_it_shows_again),
 	    cmocka_unit_test(loading_is_known_of_the_same_script),
 	    cmocka_unit_test(siblings_wait_longer_and_longer_until_one_gains),
+	    cmocka_unit_test(siblings_tell_how_long_they_take),
 	    cmocka_unit_test(many_programs_need_no_more_room),
 	};
 

@@ -71,7 +71,7 @@ static void at_home(unsigned ms, unsigned reads, bool input_open)
 	run.host[0] = '\0';
 	run.looked_us += (uint64_t)ms * MS;
 	counted = (struct policy_io){.reads = before.reads + reads, .reads_files = input_open};
-	start_note_reads(&run, &before, &counted, ms * NSEC_PER_MSEC);
+	start_note_reads(&run, &before, &counted, ms * NSEC_PER_MSEC, 0);
 	start_note_home(&run);
 }
 
@@ -126,6 +126,73 @@ static void a_reader_of_one_file_loads_nothing(void **state)
 	at_home(10, 300, true);
 	at_home(10, 300, true); /* its work has begun */
 	assert_false(start_goes_on(&run));
+}
+
+static void with_a_pipe(uint64_t read_bytes, uint64_t grown)
+{
+	struct policy_io before = counted;
+
+	run.looked_us += 10ULL * MS;
+	counted = (struct policy_io){
+	    .reads = before.reads + 30, .read_bytes = before.read_bytes + read_bytes, .reads_others = true};
+	start_note_reads(&run, &before, &counted, 10 * NSEC_PER_MSEC, run.start.rss + grown);
+}
+
+static void a_worker_loads_while_it_grows_by_what_it_reads(void **state)
+{
+	begins('a');
+	for (int i = 0; i < 20; i++)
+		with_a_pipe(200000, 500000);
+	assert_true(start_goes_on(&run));
+	with_a_pipe(200000, 4096); /* a filter */
+	assert_false(start_goes_on(&run));
+	assert_true(start_was_long(&run));
+}
+
+static bool like_loses(void)
+{
+	return habits_like_loses(me.habits, run.family, &run.program, clock_mono_ns());
+}
+
+static void its_like_learns_from_its_work_but_not_from_its_start(void **state)
+{
+	begins('a');
+	run.balanced = true;
+	away(300, 100, COSTLY / 3);
+	call_rate_note_end(&run);
+	at_home(0, 0, false);
+	assert_true(start_was_cut(&run));
+	assert_false(like_loses());
+	at_home(4000, 0, false);
+	another_stay();
+	second_away(300, COSTLY);
+	begins('b');
+	assert_true(like_loses());
+}
+
+static void a_spin_costs_nothing(void **state)
+{
+	begins('a');
+	told.polls += COSTLY;
+	second_away(500, COSTLY + 100);
+	assert_int_equal(ends(), 2 * (100 + 4 * 100));
+}
+
+static void who_keeps_coming_home_for_one_reason_stays(void **state)
+{
+	begins('a');
+	run.balanced = true;
+	for (int i = 0; i < 3; i++) /* as a runtime sets itself up */
+		returns_note(&run, REASON_CALL_HOME, NSEC_PER_SEC);
+	at_home(1000, 0, false);
+	returns_note(&run, REASON_CALL_HOME, NSEC_PER_SEC);
+	returns_note(&run, REASON_CALL_HOME, 60 * NSEC_PER_SEC);
+	returns_note(&run, REASON_CALL_HOME, NSEC_PER_SEC);
+	returns_note(&run, REASON_SHARED_MEMORY, NSEC_PER_SEC);
+	returns_note(&run, REASON_REQUESTED, NSEC_PER_SEC);
+	assert_false(returns_keep_home(&run) || like_loses());
+	returns_note(&run, REASON_SHARED_MEMORY, NSEC_PER_SEC);
+	assert_true(returns_keep_home(&run) && like_loses());
 }
 
 static void reading_file_after_file_for_ever_is_work(void **state)
@@ -431,6 +498,10 @@ int main(void)
 	    cmocka_unit_test_setup(modules_are_many_reads_without_an_input, forget_habits),
 	    cmocka_unit_test_setup(a_reader_of_one_file_loads_nothing, forget_habits),
 	    cmocka_unit_test_setup(reading_file_after_file_for_ever_is_work, forget_habits),
+	    cmocka_unit_test_setup(a_worker_loads_while_it_grows_by_what_it_reads, forget_habits),
+	    cmocka_unit_test_setup(its_like_learns_from_its_work_but_not_from_its_start, forget_habits),
+	    cmocka_unit_test_setup(a_spin_costs_nothing, forget_habits),
+	    cmocka_unit_test_setup(who_keeps_coming_home_for_one_reason_stays, forget_habits),
 	    cmocka_unit_test_setup(a_costly_start_keeps_later_runs_at_home_for_as_long, forget_habits),
 	    cmocka_unit_test_setup(later_calls_are_work, forget_habits),
 	    cmocka_unit_test_setup(a_stay_by_order_is_no_start, forget_habits),

@@ -152,11 +152,11 @@ static uint64_t stay_ms(uint32_t calls, uint64_t rss, uint32_t flags)
 	return ms;
 }
 
-static void a_guest_that_hardly_computes_need_not_stay_its_time(void **state)
+static void a_guest_that_loses_need_not_stay_its_time(void **state)
 {
 	assert_in_range(stay_ms(50000, MIB, POLICY_PROC_CHOSEN), 100, 1500);
 	assert_in_range(stay_ms(50000, MIB, 0), 2900, 4500); /* its user has sent it */
-	assert_in_range(stay_ms(20000, MIB, POLICY_PROC_CHOSEN), 2900, 4500);
+	assert_in_range(stay_ms(20000, MIB, POLICY_PROC_CHOSEN), 500, 1500);
 	/* Its memory may be why its calls are slow. */
 	assert_in_range(stay_ms(50000, 256 * MIB, POLICY_PROC_CHOSEN), 2900, 4500);
 }
@@ -239,7 +239,7 @@ int main(void)
 	    cmocka_unit_test(a_calling_guest_returns_when_home_is_free),
 	    cmocka_unit_test(slow_calls_count_for_more),
 	    cmocka_unit_test(a_call_bound_guest_returns_to_a_busy_home),
-	    cmocka_unit_test(a_guest_that_hardly_computes_need_not_stay_its_time),
+	    cmocka_unit_test(a_guest_that_loses_need_not_stay_its_time),
 	    cmocka_unit_test(a_later_stay_that_loses_is_no_longer_than_the_first),
 	    cmocka_unit_test(a_guest_that_begins_to_call_goes_home_soon),
 	};

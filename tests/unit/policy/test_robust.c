@@ -163,6 +163,11 @@ static void random_event(struct policy_event *ev)
 	case POLICY_EV_PEER_LEFT:
 		name(ev->peer.name);
 		break;
+	case POLICY_EV_BEGIN:
+		ev->place.sampled_milli = (uint32_t)number();
+		ev->place.rss = number();
+		ev->place.work_us = number();
+		__attribute__((fallthrough));
 	case POLICY_EV_PLACE:
 		ev->place.bytes = number();
 		ev->place.not_here = rnd() % 2;
@@ -177,6 +182,14 @@ static void random_event(struct policy_event *ev)
 	case POLICY_EV_SPEED:
 		name(ev->speed.name);
 		ev->speed.mib = (uint32_t)number();
+		break;
+	case POLICY_EV_TRIP:
+		name(ev->trip.name);
+		ev->trip.us = (uint32_t)number();
+		break;
+	case POLICY_EV_FLOW:
+		id(&ev->flow.id);
+		ev->flow.kib = (uint32_t)number();
 		break;
 	case POLICY_EV_MISFIT:
 	case POLICY_EV_BARRED:

@@ -59,6 +59,27 @@ static void same_seed_same_bytes(void **state)
 	free(c);
 }
 
+static bool one_of_two_moves(const char *job, const char *model)
+{
+	char text[300];
+	struct sim_result r;
+
+	(void)snprintf(text, sizeof(text),
+		       "[nodes]\ncount = 2\n[jobs]\narrive = once 2\nhome = 1\nwork = 30\n%s\n[model]\n%s\n", job,
+		       model);
+	r = run(text, "policy-move", 1);
+	sim_result_release(&r);
+	return r.moves > 0;
+}
+
+static void links_are_priced(void **state)
+{
+	assert_true(one_of_two_moves("calls = 3000", "trip_us = 10"));
+	assert_false(one_of_two_moves("calls = 3000", "trip_us = 300"));
+	assert_true(one_of_two_moves("stream = 50M", ""));
+	assert_false(one_of_two_moves("stream = 300M", ""));
+}
+
 static void no_job_is_lost(void **state)
 {
 	unsigned i, seed;
@@ -366,6 +387,7 @@ int main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(same_seed_same_bytes),
 	    cmocka_unit_test(no_job_is_lost),
+	    cmocka_unit_test(links_are_priced),
 	    cmocka_unit_test(files_do_not_keep_a_job_at_home),
 	    cmocka_unit_test(policy_beats_static_ones),
 	    cmocka_unit_test(crowd_spreads),

@@ -176,6 +176,11 @@ static void check_applied(struct guest *g, const struct made *m, const uint8_t *
 			assert_memory_equal(g->bytes + off + 16, before + off + 16, 8);
 			continue;
 		}
+		if (a->kind == ARG_IFCONF || a->kind == ARG_ETHTOOL) {
+			off += a->kind == ARG_IFCONF ? IFCONF_BUF : IFREQ_DATA;
+			assert_memory_equal(g->bytes + off, before + off, 8);
+			continue;
+		}
 		if (a->rule == RULE_INTR || (failed && a->rule != RULE_ALWAYS) || (failed && a->kind == ARG_CAPS))
 			written = false;
 		if (written)

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A guest that waits for a message by asking again and again, as the ranks of MPI do. */
+#ifndef GODWIT_GUEST_SPINS_H
+#define GODWIT_GUEST_SPINS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct guest_thread;
+
+struct spin { /* of one thread */
+	unsigned polls; /* in a row that have found nothing */
+	uint64_t cpu_ns; /* of the guest, at the last one */
+};
+
+struct spins { /* of the guest, since it came */
+	bool ended; /* one has, by what it waited for */
+	uint64_t calls, ns;
+};
+
+/* Home has answered its call. True: that was a part of a spin, so the guest has lost nothing by it. */
+bool spins_note(struct guest_thread *g, int64_t ret);
+
+#endif

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What calls, bytes and moves cost on the link to a node.
+ * Promise: what has been measured of a link counts, and the parameters stand in for the rest. Must not: know loads.
+ */
+#include "internal.h"
+
+#define MOVE_TRIPS 10 /* round trips of a move: offer, handshake, image and first pages */
+
+static uint64_t trip_us(const struct policy *p, const struct hot *h)
+{
+	return h ? p->cold[h - p->hot].trip_us : 0;
+}
+
+/* With call_us 0, the administrator says that calls cost nothing. */
+static uint64_t call_us(const struct policy *p, const struct hot *h)
+{
+	return p->par.call_us ? p->par.call_us + trip_us(p, h) : 0;
+}
+
+uint64_t policy_call_us(const struct policy *p, const char *node)
+{
+	uint32_t slot = node_find(p, node);
+
+	return call_us(p, slot == NONE ? NULL : &p->hot[slot]);
+}
+
+uint32_t policy_calls_counted(const struct policy_params *par, uint32_t calls, uint32_t took_us)
+{
+	uint64_t n = calls;
+
+	if (par->call_us && took_us > par->call_us)
+		n = n * took_us / par->call_us;
+	return n < UINT32_MAX ? (uint32_t)n : UINT32_MAX;
+}
+
+/* A guest's calls have been timed on its link to home, and counted by that. */
+uint64_t calls_slow(const struct policy *p, const struct proc *pr, const struct hot *host)
+{
+	uint32_t cpu = pr->last.cpu_milli ? pr->last.cpu_milli : 1;
+	uint64_t v;
+
+	if (!pr->last.calls || pr->last.flags & POLICY_PROC_CPU)
+		return 0;
+	v = pr->last.calls * call_us(p, pr->home_hash ? NULL : host) / cpu;
+	return v < SLOW_MAX ? v : SLOW_MAX;
+}
+
+uint64_t travel_us(const struct policy *p, const struct hot *h, uint64_t bytes)
+{
+	bool measured = h && p->now / (1000 * MS) < h->link_until_s;
+
+	return (bytes >> 10) * 1000 / (measured ? h->link_mib : p->par.bandwidth_mib) * 1000 / 1024;
+}
+
+/* Bytes travel while it computes, so the slower of the two decides. */
+uint64_t slow_away(const struct policy *p, const struct proc *pr, const struct hot *host, uint64_t demand_milli)
+{
+	uint64_t computes = slow_there(host, demand_milli) + calls_slow(p, pr, host);
+	uint64_t flows = pr->last.flags & POLICY_PROC_CPU ? 0 : travel_us(p, host, (uint64_t)pr->flow_kib << 10) / 1000;
+
+	return computes > flows ? computes : flows < SLOW_MAX ? flows : SLOW_MAX;
+}
+
+/* The process runs on while its memory travels, and waits only for the pages that it needs before they have come. */
+uint64_t move_cost_us(const struct policy *p, uint64_t rss, const struct hot *to)
+{
+	return p->par.move_fixed_ms * 1000ULL + MOVE_TRIPS * trip_us(p, to) + (rss >> 20) * p->par.carry_us +
+	       travel_us(p, to, rss) / 100 * p->par.wait_percent;
+}
