@@ -34,7 +34,8 @@ class Browser:
             [find(), '--headless=new', '--remote-debugging-pipe', '--no-sandbox', '--disable-gpu', '--hide-scrollbars', '--disable-dev-shm-usage', '--no-first-run',
              '--disable-background-networking', '--disable-component-update', '--disable-sync', '--proxy-server=127.0.0.1:9',
              '--proxy-bypass-list=127.0.0.1;localhost', f'--user-data-dir={self.profile}', f'--window-size={width},{height}', 'about:blank'],
-            preexec_fn=streams, close_fds=False, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            preexec_fn=streams, close_fds=False, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+            env=dict(os.environ, TMPDIR=self.profile))  # a browser that is killed leaves its socket there
         os.close(theirs_in)
         os.close(theirs_out)
         self.number, self.rest, self.session = 0, b'', None
