@@ -25,7 +25,7 @@ import promises
 
 NOBODY = 65534
 PAUSE = 0.2      # seconds between two moves of a process
-TIMES = 8        # a module that was too quick for LEAST moves is run again, and moved more often
+TIMES = 100      # a module that was too quick for LEAST moves is run again, and moved more often
 LEAST = 2        # moves of each module
 MEAN = 8         # moves of all modules together, divided by their number
 BUDGET = 600     # seconds for one run of a module
