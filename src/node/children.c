@@ -112,6 +112,17 @@ void children_expect_more(struct tracked *child)
 	}
 }
 
+static void end_watch(struct node *n, struct tracked *t, void *family)
+{
+	if (t->family == *(pid_t *)family)
+		children_forget(t);
+}
+
+void children_expect_none(struct tracked *child)
+{
+	tracked_each(child->node, end_watch, &child->family);
+}
+
 void children_forget(struct tracked *t)
 {
 	loop_remove(take_ptr(t->watch.timer));

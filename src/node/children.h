@@ -19,6 +19,7 @@ struct children_watch {
 bool children_exist(const struct tracked *t);
 void children_place(struct tracked *t); /* those that are new join its family, and look for their place */
 void children_expect_more(struct tracked *child); /* more like it may follow: its ancestors are watched for a while */
+void children_expect_none(struct tracked *child); /* it was not worth its move: its family is watched no longer */
 void children_forget(struct tracked *t);
 
 #endif

@@ -225,6 +225,23 @@ void habits_note_like(struct habits *h, pid_t family, const struct program *p, b
 		note_try(h, like_of(family, p), costly, now_ns);
 }
 
+/* Those that left together count as one try. */
+void habits_note_like_start(struct habits *h, pid_t family, const struct program *p, uint64_t start_us, uint64_t now_ns)
+{
+	struct habit_siblings *is = p->all ? make_group(h, like_of(family, p)) : NULL;
+
+	if (!is)
+		return;
+	if (is->start_us && start_us > is->start_us + SHORT_START_US)
+		note_try(h, is->of, true, now_ns);
+	is->start_us = MAX(is->start_us, start_us);
+}
+
+uint64_t habits_like_start(const struct habits *h, pid_t family, const struct program *p)
+{
+	return p->all ? find_group(h, like_of(family, p)).start_us : 0;
+}
+
 bool habits_like_loses(const struct habits *h, pid_t family, const struct program *p, uint64_t now_ns)
 {
 	return p->all && now_ns < find_group(h, like_of(family, p)).until_ns;

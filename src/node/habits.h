@@ -32,6 +32,7 @@ struct habit_siblings {
 	uint64_t of; /* 0: free */
 	uint64_t until_ns, pause_ns; /* so long they stay at home */
 	uint64_t cpu_us; /* that they took; 0: none has ended */
+	uint64_t start_us; /* CPU time that they spend at home first, as one has come back in its start; 0: none has */
 };
 
 struct habits {
@@ -70,6 +71,10 @@ void habits_note_sibling_end(struct habits *h, pid_t family, const char *comm, u
 uint64_t habits_siblings_took(const struct habits *h, pid_t family, const char *comm); /* CPU time, us; 0: not known */
 /* The same for processes that are past their start. The parts of a job often have one name, but not the same words. */
 void habits_note_like(struct habits *h, pid_t family, const struct program *p, bool costly, uint64_t now_ns);
+/* One has come home in its start, which lasts until start_us at least. If that happens again, they lose by leaving. */
+void habits_note_like_start(struct habits *h, pid_t family, const struct program *p, uint64_t start_us,
+			    uint64_t now_ns);
+uint64_t habits_like_start(const struct habits *h, pid_t family, const struct program *p);
 bool habits_like_loses(const struct habits *h, pid_t family, const struct program *p, uint64_t now_ns);
 
 #endif

@@ -99,8 +99,9 @@ static void count_at(struct tracked *t, const char *at, bool ended, uint32_t gon
 static void tell_placed(struct tracked *t, const char *at, bool ended)
 {
 	const struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
+	bool told = !ended && t->placement.chosen_in_ns == t->node->sampler.last_ns;
 
-	count_at(t, at, ended, p && !(ended && t->host[0]) ? p->load_milli : 0);
+	count_at(t, at, ended, p && !told && !(ended && t->host[0]) ? p->load_milli : 0);
 }
 
 /* That node's load includes it from now on. If we counted it as well, the next program would find the node full. */
@@ -121,6 +122,19 @@ static void uncount_stayer(struct tracked *t, bool target_fault)
 	at[0] = '\0';
 }
 
+/* The next sample would tell that too late for dozens of its siblings. */
+static void note_short_task(struct tracked *t)
+{
+	struct habits *h = t->node->habits;
+
+	if (!t->balanced || t->family == t->pid || t->shepherd->fate != HELPER_END_DONE ||
+	    tracked_age_us(t) >= WORTH_US)
+		return;
+	habits_note_sibling_end(h, t->family, t->comm, tracked_age_us(t));
+	if (habits_siblings_took(h, t->family, t->comm) < WORTH_US)
+		children_expect_none(t);
+}
+
 void placement_ends_away(struct tracked *t)
 {
 	bool computed = t->shepherd->cpu_milli >= policy_params(t->node->policy)->idle_percent * 10;
@@ -128,6 +142,7 @@ void placement_ends_away(struct tracked *t)
 
 	if (t->host[0] && (computed || expected || !strcmp(t->placement.counted_at, t->host)))
 		tell_placed(t, t->host, true);
+	note_short_task(t);
 }
 
 void placement_leaves(struct tracked *t)
@@ -175,6 +190,16 @@ static uint64_t size_at_look(const struct tracked *t)
 	return (uint64_t)t->placement.look.pages * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
+/* 0: there is nothing to go by. */
+static uint64_t work_left_us(const struct tracked *t)
+{
+	uint64_t took = habits_siblings_took(t->node->habits, t->family, t->comm), age = tracked_age_us(t);
+
+	if (tracked_known(t) || start_was_long(t))
+		return tracked_expected_us(t);
+	return took > age ? took - age : 0;
+}
+
 /* The node that the wish means; "" when it is this one. */
 static void begin_resolve(struct node *n, struct tracked *t, char to[static NODE_NAME_MAX + 1])
 {
@@ -191,11 +216,12 @@ static void begin_resolve(struct node *n, struct tracked *t, char to[static NODE
 	ev.place.rss = size_at_look(t);
 	ev.place.bytes = MAX(NODE_BEGUN_BYTES, ev.place.rss);
 	ev.place.sampled_milli = p ? p->load_milli : 0;
-	ev.place.work_us = tracked_known(t) || start_was_long(t) ? tracked_expected_us(t) : 0;
+	ev.place.work_us = work_left_us(t);
 	to[0] = '\0';
 	if (policy_event(n, &ev, &v) == 0)
 		(void)snprintf(strcmp(v.to, n->name) ? to : t->placement.counted_at, NODE_NAME_MAX + 1, "%s", v.to);
 	t->placement.offer_milli = v.offer_milli;
+	t->placement.chosen_in_ns = n->sampler.last_ns;
 }
 
 /* CPU time of all its threads; 0: it has ended. */

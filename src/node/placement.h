@@ -37,6 +37,7 @@ struct placement {
 	struct loop_watch *age_timer; /* for looked_us, once it has its place and until samples tell */
 	char counted_at[NODE_NAME_MAX + 1]; /* the policy has chosen that node for it, where it still is; "": none */
 	uint32_t offer_milli; /* for that node */
+	uint64_t chosen_in_ns; /* the time of the sample from which the policy took its load then */
 	char begun[NODE_NAME_MAX + 1]; /* the wish once more, for a program that the one begun executes; "": none */
 	unsigned again;
 	bool last_move; /* the last one that was ordered for it was a placement */

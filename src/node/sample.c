@@ -26,6 +26,7 @@
 #define AGENT_MOST (32ULL << 20) /* bytes */
 #define LIMITS_EVERY 10 /* samples between two looks at the limits */
 #define WAITS_NS (5 * NSEC_PER_SEC) /* between two looks at the threads of a process */
+#define THREADS_YOUNG_US 3000000 /* of CPU time; until then, totals stand in for what no earlier sample has */
 #define THREADS_BUSY_MILLI 50 /* of a CPU: for less, the threads of a process are not looked at one by one */
 #define WAITS_THREADS 256 /* of more, these stand for all */
 #define SLEEPS 8 /* samples that found a process asleep; then one in 4 looks at it, */
@@ -486,11 +487,11 @@ static bool threads_sum(pid_t pid, uint64_t *ret_run_ns, uint64_t *ret_wait_ns)
  * its totals along, and not all are looked at. So they tell only how waiting compares with running. */
 static uint32_t threads_wait(struct sample_proc *p, uint32_t least)
 {
-	uint64_t run = p->threads_run_ns, wait = p->threads_wait_ns, milli;
+	uint64_t run = p->threads_run_ns, wait = run ? p->threads_wait_ns : 0, milli;
 
 	p->threads_run_ns = 0;
 	if (p->cpu_milli < THREADS_BUSY_MILLI || !threads_sum(p->pid, &p->threads_run_ns, &p->threads_wait_ns) ||
-	    !run || p->threads_run_ns <= run || p->threads_wait_ns < wait)
+	    (!run && p->cpu_us > THREADS_YOUNG_US) || p->threads_run_ns <= run || p->threads_wait_ns < wait)
 		return least;
 	milli = (uint64_t)per_mille(p->threads_wait_ns - wait, p->threads_run_ns - run) * p->cpu_milli / 1000;
 	return (uint32_t)MAX(least, MIN(milli, (uint64_t)p->threads * 1000));

@@ -39,12 +39,17 @@ bool start_is_loading(const struct tracked *t)
 }
 
 /* One that has come home in the midst of it needs a while more. */
+static uint64_t retry_us(const struct start *s)
+{
+	return s->end_us + MAX(s->end_us / 2, s->away.seconds ? RETRY_LEAST_US : 0);
+}
+
 bool start_is_remembered(const struct tracked *t)
 {
-	const struct start *s = &t->start;
-	uint64_t more_us = MAX(s->end_us / 2, s->away.seconds ? RETRY_LEAST_US : 0);
+	const struct habits *h = t->node->habits;
+	uint64_t others_us = MAX(habits_start(h, &t->program), habits_like_start(h, t->family, &t->program));
 
-	return tracked_age_us(t) < MAX(habits_start(t->node->habits, &t->program), s->end_us + more_us);
+	return tracked_age_us(t) < MAX(others_us, retry_us(&t->start));
 }
 
 bool start_goes_on(const struct tracked *t)
@@ -114,7 +119,13 @@ void start_note_cheap(struct tracked *t, const struct away_sums *second)
 
 void start_note_home(struct tracked *t)
 {
-	t->start.came_home |= t->start.away.seconds && had_no_cheap_second(t);
+	struct start *s = &t->start;
+
+	if (!s->away.seconds || !had_no_cheap_second(t) || s->told_us == s->end_us)
+		return;
+	s->came_home = true;
+	s->told_us = s->end_us;
+	habits_note_like_start(t->node->habits, t->family, &t->program, retry_us(s), clock_mono_ns());
 }
 
 bool start_note_call(struct tracked *t)

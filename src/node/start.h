@@ -17,6 +17,7 @@ struct start {
 	uint64_t rss; /* at that count */
 	struct away_sums away; /* its first seconds on hosts, if those cost more than it computed */
 	uint64_t end_us; /* its CPU time at the end of those */
+	uint64_t told_us; /* end_us, as its like knows it */
 	uint64_t over_us; /* at the beginning of its first cheap second */
 	bool came_home; /* before it had a cheap second */
 };

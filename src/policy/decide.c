@@ -430,8 +430,9 @@ static bool begin_pays(const struct policy *p, const struct policy_event *ev, ui
 
 	if (load_leaves_room(p, others) && there * (100 + ALONE_GAIN_PERCENT) > here * 100)
 		return false;
+	/* What it computes there is gained twice: by itself, and by those that it leaves behind. */
 	return !ev->place.work_us ||
-	       ev->place.work_us > move_cost_us(p, ev->place.rss < BYTES_MAX ? ev->place.rss : BYTES_MAX, h);
+	       ev->place.work_us > move_cost_us(p, ev->place.rss < BYTES_MAX ? ev->place.rss : BYTES_MAX, h) / 2;
 }
 
 /* Reference: MOSIX's choice of the best node with reservations: random among the least loaded, and what was chosen
@@ -471,6 +472,8 @@ void place(struct policy *p, const struct policy_event *ev, struct policy_action
 		memcpy(a->place.to, p->self.name, sizeof(a->place.to));
 	else
 		return;
+	if (begun && slot != NONE) /* its sibling, which asks next, is about to have this CPU */
+		p->placed_gone += ev->place.sampled_milli;
 	move_place(p, token, slot);
 	load_publish(p);
 }

@@ -201,7 +201,7 @@ static uint64_t load_steady(const struct policy *p)
 
 	for (i = 0; i < p->procs.high; i++)
 		if (p->proc[i].used && !p->proc[i].moving && proc_check(p, &p->proc[i], STEADY_SKIP, NULL, NULL) == 0)
-			sum += p->proc[i].last.demand_milli;
+			sum += demand_q(&p->proc[i]) / SCALE;
 	return sum;
 }
 

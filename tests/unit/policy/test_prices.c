@@ -130,6 +130,22 @@ static void a_new_program_stays_while_home_has_a_cpu_for_it(void **state)
 	cluster_free(c);
 }
 
+static void of_two_that_end_their_start_together_one_leaves(void **state)
+{
+	struct cluster *c = cluster_pair();
+
+	for (unsigned i = 0; i < 2; i++) {
+		struct sim_proc *worker = &c->proc[cluster_proc(c, 0)];
+
+		worker->flags = 0;
+		worker->demand_milli = 1100;
+	}
+	cluster_run(c, 5000);
+	assert_true(begins_away(c, 1000, MIB, 0));
+	assert_false(begins_away(c, 1000, MIB, 0));
+	cluster_free(c);
+}
+
 static void a_short_task_stays_if_its_move_takes_longer(void **state)
 {
 	for (uint32_t mib = 10; mib <= 1000; mib *= 100) {
@@ -138,7 +154,7 @@ static void a_short_task_stays_if_its_move_takes_longer(void **state)
 		c->proc[cluster_proc(c, 0)].flags = 0;
 		cluster_run(c, 5000);
 		measure_link(c, "n1", 100, mib);
-		assert_int_equal(begins_away(c, 0, 40 * MIB, 300000), mib == 1000);
+		assert_int_equal(begins_away(c, 0, 40 * MIB, 200000), mib == 1000);
 		cluster_free(c);
 	}
 }
@@ -174,6 +190,7 @@ int main(void)
 	    cmocka_unit_test(a_large_worker_leaves_with_the_small_ones),
 	    cmocka_unit_test(a_lone_process_leaves_only_for_a_much_better_node),
 	    cmocka_unit_test(a_new_program_stays_while_home_has_a_cpu_for_it),
+	    cmocka_unit_test(of_two_that_end_their_start_together_one_leaves),
 	    cmocka_unit_test(a_short_task_stays_if_its_move_takes_longer),
 	    cmocka_unit_test(what_has_lost_before_stays),
 	};
