@@ -125,7 +125,7 @@ cached() { on n2 sh -c 'for p in $(cat "$1/cgroup.procs"); do cat /proc/$p/smaps
 wait_for "its agent caches them" 60 cached
 sanitized() { grep -q __asan_init "$bin/godwitd"; }
 sanitized && owners=90 || owners=130 # MiB; sanitized daemons have the difference
-grow owners n2 10 $owners 0.08 # for one that grew faster, the daemon would rightly make room ahead
+grow owners n2 10 "$owners" 0.08 # for one that grew faster, the daemon would rightly make room ahead
 : >"$work/owners/go"
 wait_for "the owner gets that memory" 60 grep -q grown "$work/owners/out"
 is "and the guest stays" "n2 0" "$(place n1 "$reader") $(grep -c "guest $reader .* is sent home" "$dir/n2/log")"
