@@ -5,6 +5,7 @@
  */
 #include "internal.h"
 
+#define EARLY_US 1000000
 #define MOVE_TRIPS 10 /* round trips of a move: offer, handshake, image and first pages */
 
 static uint64_t trip_us(const struct policy *p, const struct hot *h)
@@ -62,9 +63,12 @@ uint64_t slow_away(const struct policy *p, const struct proc *pr, const struct h
 	return computes > flows ? computes : flows < SLOW_MAX ? flows : SLOW_MAX;
 }
 
-/* The process runs on while its memory travels, and waits only for the pages that it needs before they have come. */
+/* The process runs on while its memory travels, and waits only for the pages that it needs before they have come. But
+ * it does not get far without the rest. */
 uint64_t move_cost_us(const struct policy *p, uint64_t rss, const struct hot *to)
 {
+	uint64_t travel = travel_us(p, to, rss), early = travel < EARLY_US ? travel : EARLY_US;
+
 	return p->par.move_fixed_ms * 1000ULL + MOVE_TRIPS * trip_us(p, to) + (rss >> 20) * p->par.carry_us +
-	       travel_us(p, to, rss) / 100 * p->par.wait_percent;
+	       early * p->par.wait_percent / 100 + travel - early;
 }

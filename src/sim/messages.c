@@ -261,11 +261,11 @@ static void move_done(struct sim *s, const struct offer *o, bool ok, bool target
 
 static double move_seconds(const struct sim *s, const struct job *j)
 {
-	double mib = (double)j->rss / (1 << 20);
+	double mib = (double)j->rss / (1 << 20), travel = mib / number(&s->sc.model.bandwidth_mib);
 	double us = MOVE_TRIPS * number(&s->sc.model.trip_us) + mib * number(&s->sc.model.carry_us);
 
-	return number(&s->sc.model.move_ms) * 1e-3 + us * 1e-6 +
-	       mib / number(&s->sc.model.bandwidth_mib) * number(&s->sc.model.wait_percent) / 100;
+	return number(&s->sc.model.move_ms) * 1e-3 + us * 1e-6 + travel -
+	       (travel < 1 ? travel : 1) * (1 - number(&s->sc.model.wait_percent) / 100);
 }
 
 static void tell_speed(struct sim *s, uint32_t node, uint32_t other)

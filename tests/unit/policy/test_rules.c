@@ -101,7 +101,7 @@ static void a_move_that_costs_more_than_it_saves_is_not_made(void **state)
 	unsigned a = cluster_proc(c, 0), b = cluster_proc(c, 0);
 
 	c->proc[a].flags = 0;
-	c->proc[b].rss = 1 * GIB; /* about 5 s: worth it once it has used about as much */
+	c->proc[b].rss = 1 * GIB; /* about 10 s: worth it once it has used about as much */
 	cluster_run(c, 8000);
 	assert_true(cluster_has_reason(c, b, POLICY_WHY_COST, "n1"));
 	assert_int_equal(cluster_moves(c), 0);
@@ -117,14 +117,14 @@ static void a_slow_link_makes_a_move_dear_for_a_while(void **state)
 	unsigned a = cluster_proc(c, 0), b = cluster_proc(c, 0);
 
 	c->proc[a].flags = c->proc[b].flags = 0;
-	c->proc[b].rss = 2 * GIB;
+	c->proc[b].rss = 1 * GIB;
 	cluster_run(c, 3000);
 	cluster_event(c, 0, &(struct policy_event){.type = POLICY_EV_SPEED, .speed = {"n1", 1}});
 	c->proc[b].flags = POLICY_PROC_FAMILY;
 	cluster_run(c, 890000);
 	assert_true(cluster_has_reason(c, b, POLICY_WHY_COST, "n1"));
 	assert_int_equal(cluster_moves(c), 0);
-	cluster_run(c, 60000);
+	cluster_run(c, 30000);
 	assert_int_equal(c->proc[b].node, 1);
 	cluster_free(c);
 }
