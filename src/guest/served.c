@@ -158,10 +158,12 @@ void served_trip(struct agent *a, uint64_t ns)
 /* A thread that sleeps beside others, as for a timer, keeps none of them from computing. */
 void served_untimed(const struct guest_thread *g)
 {
+	const struct agent_call *c = &g->call;
 	struct served *s = g->a->served;
+	bool quick = clock_mono_ns() - c->since_ns < 2 * s->untimed.trip_ns;
 
-	s->untimed.n += g->a->threads_n == 1 ||
-			(!sysc_waits(g->call.nr) && clock_mono_ns() - g->call.since_ns < 2 * s->untimed.trip_ns);
+	s->untimed.n += g->a->threads_n == 1 || sysc_polls(c->nr, c->args) ||
+			(quick && (!sysc_waits(c->nr) || sysc_transfer(c->nr).reads));
 }
 
 static void on_send(void *arg)
@@ -325,7 +327,7 @@ int served_tell_counts(struct agent *a)
 uint64_t served_call_us(struct agent *a, uint64_t timed_us)
 {
 	struct served *s = a->served;
-	uint64_t each = MAX(timed_us, TRIP_US), trip = s->untimed.trip_ns / NSEC_PER_USEC;
+	uint64_t each = MAX(timed_us, TRIP_US), trip = TRIP_US + s->untimed.trip_ns / NSEC_PER_USEC;
 	uint64_t n = s->untimed.n - s->untimed.counted, all = a->seq - a->spins.calls - s->untimed.seq;
 
 	s->untimed.counted = s->untimed.n;

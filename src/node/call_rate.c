@@ -22,6 +22,7 @@
 #define LAST_LEAST_NS (200 * NSEC_PER_MSEC) /* of the rest of a stay */
 #define POLLS_MOST 50 /* calls in a second */
 #define SPIN_POLLS 4 /* for each other call; further ones are a spin, unless the host says that they have cost time */
+#define TALKS_PART 4 /* who polls in this part of its calls talks to others, and looks up no files */
 #define FORGET_MINUTES 6
 #define FEW 8 /* calls that make up less than this part of a cost are not its cause: the network or a busy home is */
 #define WAITS_NS (120 * NSEC_PER_SEC) /* so long such a cost counts for later runs */
@@ -111,7 +112,8 @@ static void note_second(struct tracked *t)
 				   .cpu_us = growth(was.cpu_us, h->told.cpu_us),
 				   .seconds = 1};
 	uint64_t lost = price_us(t) ? growth(was.cost_us, h->told.cost_us) / price_us(t) : 0, rate;
-	bool many_calls = rate_of(second.calls, second.cpu_us) * FEW > break_even(t);
+	bool talks = growth(was.polls, h->told.polls) * TALKS_PART > growth(was.calls, h->told.calls);
+	bool may_be_start = !talks && rate_of(second.calls, second.cpu_us) * FEW > break_even(t);
 
 	h->noted = h->told;
 	second.trips = MAX(forwarded, lost);
@@ -122,7 +124,7 @@ static void note_second(struct tracked *t)
 		habits_note_sibling(t->node->habits, t->family, t->comm, rate > break_even(t), clock_mono_ns());
 	if (rate <= break_even(t))
 		start_note_cheap(t, &second);
-	if (rate <= break_even(t) || !many_calls || !start_note_costly(t, &second)) {
+	if (rate <= break_even(t) || !may_be_start || !start_note_costly(t, &second)) {
 		note_work(t, &second);
 		if (t->balanced)
 			habits_note_like(t->node->habits, t->family, &t->program, rate > break_even(t),

@@ -110,6 +110,15 @@ static void set_place(struct tracked *t, const char *host)
 	t->node->families_dirty = true;
 }
 
+/* Its host is free now, and asks for the next one before a sample could tell what this stay has shown. */
+static void note_return(struct tracked *t, unsigned reason)
+{
+	if (t->shepherd)
+		call_rate_note_end(t);
+	start_note_home(t);
+	returns_note(t, reason, clock_mono_ns() - t->arrived_ns);
+}
+
 /* Notes where the process is, whoever said so. True: it was elsewhere before. */
 static bool note_place(struct tracked *t, struct wire_bytes host, unsigned reason, const char *why, uint64_t freeze_us)
 {
@@ -122,7 +131,7 @@ static bool note_place(struct tracked *t, struct wire_bytes host, unsigned reaso
 		return false;
 	lives_known(t); /* a child that was born on a host has no record until it moves */
 	if (!name[0])
-		returns_note(t, reason, clock_mono_ns() - t->arrived_ns);
+		note_return(t, reason);
 	set_place(t, name);
 	t->moves++;
 	if (!name[0])

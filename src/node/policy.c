@@ -243,6 +243,15 @@ static void auto_done(struct node *n, void *arg, const struct move_result *r)
 	free(am);
 }
 
+/* The flags by which stays, its own and those of its like, keep it at home. */
+static uint32_t lessons(const struct tracked *t)
+{
+	bool like_lost = habits_like_loses(t->node->habits, t->family, &t->program, clock_mono_ns());
+
+	return (start_goes_on(t) ? POLICY_PROC_STARTING : 0) | (returns_keep_home(t) ? POLICY_PROC_RETURNS : 0) |
+	       (like_lost ? POLICY_PROC_LIKE_LOST : 0);
+}
+
 static void do_move(struct node *n, const struct policy_action *a)
 {
 	bool pays = a->move.motive == POLICY_BALANCE || a->move.motive == POLICY_GO_HOME;
@@ -266,6 +275,10 @@ static void do_move(struct node *n, const struct policy_action *a)
 		return;
 	}
 	t = tracked_find(n, (pid_t)a->move.id.pid);
+	if (t && pays && t->treat != TREAT_CPU && lessons(t)) { /* learnt since the policy's last sample */
+		move_done_event(n, &a->move.id, a->move.to, NULL, REASON_NO_BETTER);
+		return;
+	}
 	am = t && t->start_time == a->move.id.start_time ? calloc(1, sizeof(*am)) : NULL;
 	if (!am) {
 		move_done_event(n, &a->move.id, a->move.to, NULL, REASON_NO_SUCH_PROCESS);
@@ -408,11 +421,8 @@ static void process_event(struct node *n, struct tracked *t, void *arg)
 	policy_process_id(n, t, &ev.process.id);
 	if (t->confined && ev.now_ns >= t->not_before_ns)
 		t->confined = 0;
-	ev.process.flags = POLICY_PROC_FAMILY | treat_flag(t->treat) | (start_goes_on(t) ? POLICY_PROC_STARTING : 0) |
+	ev.process.flags = POLICY_PROC_FAMILY | treat_flag(t->treat) | lessons(t) |
 			   (policy_streams(policy_params(n->policy), t->bytes_per_s) ? POLICY_PROC_STREAMS : 0) |
-			   (returns_keep_home(t) ? POLICY_PROC_RETURNS : 0) |
-			   (habits_like_loses(n->habits, t->family, &t->program, ev.now_ns) ? POLICY_PROC_LIKE_LOST
-											    : 0) |
 			   (t->move || ev.now_ns < t->not_before_ns ? POLICY_PROC_BUSY : 0);
 	ev.process.confined = t->confined ? t->confined : admission_keeps(n, t->comm) ? REASON_PROGRAM : REASON_NONE;
 	ev.process.cpu_milli = p->cpu_milli;

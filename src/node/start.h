@@ -37,7 +37,7 @@ void start_uncounted(struct tracked *t); /* no further count will come */
 /* A second on a host has cost more than it computed, and is not yet in t->stays. True: it was a part of its start. */
 bool start_note_costly(struct tracked *t, const struct away_sums *second);
 void start_note_cheap(struct tracked *t, const struct away_sums *second); /* likewise, one that has not */
-void start_note_home(struct tracked *t); /* a sample has found it there */
+void start_note_home(struct tracked *t); /* it is there */
 bool start_note_call(struct tracked *t); /* one has brought it home. True: that was a part of its start */
 
 /* What of t->stays says nothing of the program's work: a long and costly start that it has outlived, or else 0. */

@@ -170,6 +170,15 @@ static void its_like_learns_from_its_work_but_not_from_its_start(void **state)
 	assert_true(like_loses());
 }
 
+static void who_talks_much_is_past_its_start(void **state)
+{
+	begins('a');
+	run.balanced = true;
+	told.polls += COSTLY / 3;
+	second_away(300, COSTLY);
+	assert_true(like_loses());
+}
+
 static void a_spin_costs_nothing(void **state)
 {
 	begins('a');
@@ -500,6 +509,7 @@ int main(void)
 	    cmocka_unit_test_setup(reading_file_after_file_for_ever_is_work, forget_habits),
 	    cmocka_unit_test_setup(a_worker_loads_while_it_grows_by_what_it_reads, forget_habits),
 	    cmocka_unit_test_setup(its_like_learns_from_its_work_but_not_from_its_start, forget_habits),
+	    cmocka_unit_test_setup(who_talks_much_is_past_its_start, forget_habits),
 	    cmocka_unit_test_setup(a_spin_costs_nothing, forget_habits),
 	    cmocka_unit_test_setup(who_keeps_coming_home_for_one_reason_stays, forget_habits),
 	    cmocka_unit_test_setup(a_costly_start_keeps_later_runs_at_home_for_as_long, forget_habits),
