@@ -6,8 +6,8 @@
  * Many programs look up thousands of files while they start, as Python does to import a large package, and then only
  * compute. Runtimes set themselves up by calls that a host cannot make. Home learns of that in two ways:
  *
- * - At home the kernel counts reads, but no names. Many reads mean many files, if it has no input open or
- *   grows by what it reads.
+ * - At home the kernel counts reads, but no names. Many reads mean many files, if it has no input open, or a
+ *   pipe while it grows by what it reads.
  * - On a host every trip is counted. What a young program costs until its first cheap second says nothing of the rest
  *   of it. The next run stays at home for that long instead.
  */
@@ -84,7 +84,8 @@ void start_note_reads(struct tracked *t, const struct policy_io *before, const s
 {
 	struct start *s = &t->start;
 	uint64_t least = MAX(ns / (s->loads ? LOADING_LULL_NS : LOADING_READ_NS), 1);
-	bool keeps = rss > s->rss && (rss - s->rss) * KEEPS_PART >= now->read_bytes - before->read_bytes;
+	bool keeps = now->reads_others && rss > s->rss &&
+		     (rss - s->rss) * KEEPS_PART >= now->read_bytes - before->read_bytes;
 
 	s->rss = rss;
 	s->loads = now->reads >= before->reads + least && (keeps || !has_input(now) || !has_input(before));

@@ -133,8 +133,10 @@ static void with_a_pipe(uint64_t read_bytes, uint64_t grown)
 	struct policy_io before = counted;
 
 	run.looked_us += 10ULL * MS;
-	counted = (struct policy_io){
-	    .reads = before.reads + 30, .read_bytes = before.read_bytes + read_bytes, .reads_others = true};
+	counted = (struct policy_io){.reads = before.reads + 30,
+				     .read_bytes = before.read_bytes + read_bytes,
+				     .reads_others = true,
+				     .reads_files = true};
 	start_note_reads(&run, &before, &counted, 10 * NSEC_PER_MSEC, run.start.rss + grown);
 }
 
