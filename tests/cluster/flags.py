@@ -51,6 +51,15 @@ CASES = {
 }
 
 
+def moves_at_last(y: Yard, g: asked.Asked, host: str) -> None:
+    """One of the many signals may cut a move short, and bring the process home."""
+    def is_there() -> bool:
+        r, _, _, _, why = y.move(g.p.pid, host)
+        assert r == 0 or 'a signal brings' in why, f'it is not moved: {why}'
+        return r == 0 or host == 'home'
+    promises.wait_until(f'a move to {host}', is_there, 60, y.pump)
+
+
 def one(y: Yard, call: str) -> None:
     with asked.Asked(y, ['/usr/bin/python3', '-IS', '-c', GUEST], 'h1') as g:
         g(f'prepare({call})')
@@ -62,7 +71,7 @@ def one(y: Yard, call: str) -> None:
         for host in 'h2', 'home', 'h1':
             waits = 0 if host == 'h1' else g.waits()
             promises.wait_until('it goes on', lambda: host == 'h1' or g.waits() > waits + 200, 60, y.pump)
-            g.move(host)
+            moves_at_last(y, g, host)
         os.kill(g.p.pid, signal.SIGUSR2)
         assert g.end() == 0, 'calls between signals and moves are wrong'
 
