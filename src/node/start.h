@@ -25,8 +25,8 @@ struct start {
 bool start_is_loading(const struct tracked *t); /* it is seen to go through its modules */
 bool start_is_remembered(const struct tracked *t); /* a stay, of it or of an earlier run, was costly at this age */
 bool start_goes_on(const struct tracked *t); /* either */
-bool start_is_setting_up(
-    const struct tracked *t); /* it is so young that a call which brings it home is a part of that */
+/* It is so young that a call which brings it home is a part of that. */
+bool start_is_setting_up(const struct tracked *t);
 bool start_was_long(const struct tracked *t); /* it is young, and has gone through many modules */
 bool start_was_cut(const struct tracked *t); /* it is young, and its start has brought it home */
 

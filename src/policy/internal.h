@@ -29,8 +29,8 @@
 #define PLACE_IS_HOME                                                                                \
 	(1ULL << POLICY_WHY_IO_BOUND | 1ULL << POLICY_WHY_CALL_BOUND | 1ULL << POLICY_WHY_STARTING | \
 	 1ULL << POLICY_WHY_RETURNS | 1ULL << POLICY_WHY_LIKE_LOST)
-#define ALONE_GAIN_PERCENT \
-	50 /* for less, nothing leaves a home that has a CPU for it: loads and speeds are not so exact */
+/* For less, nothing leaves a home that has a CPU for it: loads and speeds are not so exact. */
+#define ALONE_GAIN_PERCENT 50
 #define LOOK_MAX 256 /* nodes compared for one decision; and processes, where that is dear */
 #define TRIES 4 /* targets looked at before a decision is put off to the next tick */
 
