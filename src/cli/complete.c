@@ -8,9 +8,9 @@
  */
 #include <ctype.h>
 #include <string.h>
-#include "cli.h"
-#include "client.h"
-#include "out.h"
+#include "cli/core/cli.h"
+#include "cli/core/client.h"
+#include "cli/core/out.h"
 #include "sandbox/sandbox.h"
 
 #define WORDS_MAX 256

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include "cli.h"
+#include "cli/core/cli.h"
 
 /* Text with the characters escaped that mean something to scdoc. */
 static void man_text(const char *text)
@@ -83,7 +83,7 @@ static void man_exits(void)
 	(void)printf("*%d*\n\t", number); \
 	man_text(text);                   \
 	(void)printf("\n\n");
-#include "exits.def"
+#include "cli/core/exits.def"
 #undef EXIT
 }
 

@@ -5,8 +5,8 @@
  */
 #include <errno.h>
 #include <string.h>
-#include "cli.h"
-#include "out.h"
+#include "cli/core/cli.h"
+#include "cli/core/out.h"
 
 #define HELP_WIDTH 79
 
@@ -106,7 +106,7 @@ void cli_help_overview(FILE *f)
 #define EXIT(number, name, text)              \
 	(void)fprintf(f, "  %-3d  ", number); \
 	print_text(f, text, 7, 7);
-#include "exits.def"
+#include "cli/core/exits.def"
 #undef EXIT
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The program godwit: see cli.h. Must not: contain anything but main(), so that tests can link the rest. */
-#include "cli.h"
+/* The program godwit: see core/cli.h. Must not: contain anything but main(), so that tests can link the rest. */
+#include "cli/core/cli.h"
 
 int main(int argc, char **argv)
 {

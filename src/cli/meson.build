@@ -7,16 +7,16 @@ foreach kind : ['html', 'css', 'js']
 endforeach
 variables = custom_target('variables_built_in.c', input : ['../node/embed.py', '../../docs/variables.conf'], output : 'variables_built_in.c',
   capture : true, command : [python, '@INPUT0@', '@INPUT1@', 'variables_built_in'])
-cli_lib = static_library('cli', web_page, variables, files('signal_process.c', 'web.c', 'web_judge.c'),
-  files('attend.c', 'cli.c', 'client.c', 'clients.c', 'complete.c', 'doctor.c', 'doctor_units.c', 'events.c', 'exec.c', 'exec_broker.c', 'exec_signals.c', 'exec_streams.c', 'feed.c',
-    'help.c', 'init.c', 'join.c', 'leave.c',
-    'left.c', 'log.c', 'make.c', 'make_jobs.c', 'make_nodes.c', 'make_progress.c', 'make_recipes.c', 'make_report.c', 'make_stays.c', 'make_tool.c',
-    'metrics.c', 'migrate.c', 'node.c', 'nodes.c', 'nproc.c',
-    'out.c', 'parse.c', 'pin.c', 'ps.c', 'reason.c', 'recipe.c', 'recipe_cc.c', 'recipe_failed.c', 'recipe_held.c', 'recipe_shared.c', 'recipe_system.c', 'inherited.c', 'report.c', 'retry.c', 'writers.c', 'run.c', 'run_environment.c', 'sandbox_down.c', 'sandbox_fault.c', 'sandbox_init.c',
-    'sandbox_on.c', 'sandbox_status.c', 'sandbox_up.c', 'sim.c', 'status.c', 'token.c', 'top.c', 'top_draw.c', 'top_hour.c',
-    'top_keys.c', 'top_nodes.c', 'top_orders.c', 'top_pen.c', 'top_plain.c', 'top_print.c', 'top_processes.c', 'top_requests.c', 'top_rows.c',
-    'top_texts.c', 'trace.c', 'trace_watch.c',
-    'variables.c', 'verbs.c', 'where.c', 'why.c'),
+cli_lib = static_library('cli', web_page, variables, files('core/signal_process.c', 'web/web.c', 'web/access.c'),
+  files('process/attend.c', 'core/cli.c', 'core/client.c', 'admin/clients.c', 'complete.c', 'admin/doctor.c', 'admin/doctor_units.c', 'core/events.c', 'exec/exec.c', 'exec/broker.c', 'exec/signals.c', 'exec/streams.c', 'core/feed.c',
+    'help.c', 'admin/init.c', 'admin/join.c', 'admin/leave.c',
+    'admin/left.c', 'process/log.c', 'make/make.c', 'make/jobs.c', 'make/nodes.c', 'make/progress.c', 'make/recipes.c', 'make/report.c', 'make/stays.c', 'make/tool.c',
+    'process/metrics.c', 'process/migrate.c', 'admin/node.c', 'process/nodes.c', 'process/nproc.c',
+    'core/out.c', 'core/parse.c', 'process/pin.c', 'process/ps.c', 'core/reason.c', 'make/recipe.c', 'make/recipe_cc.c', 'make/recipe_failed.c', 'make/recipe_held.c', 'make/recipe_shared.c', 'make/recipe_system.c', 'process/inherited.c', 'process/report.c', 'process/retry.c', 'process/writers.c', 'process/run.c', 'process/run_environment.c', 'sandbox/down.c', 'sandbox/fault.c', 'sandbox/init.c',
+    'sandbox/on.c', 'sandbox/status.c', 'sandbox/up.c', 'sim.c', 'process/status.c', 'admin/token.c', 'top/top.c', 'top/draw.c', 'top/hour.c',
+    'top/keys.c', 'top/nodes.c', 'top/orders.c', 'top/pen.c', 'top/plain.c', 'top/print.c', 'top/processes.c', 'top/requests.c', 'top/rows.c',
+    'top/texts.c', 'process/trace.c', 'core/trace_watch.c',
+    'process/variables.c', 'verbs.c', 'process/where.c', 'process/why.c'),
   include_directories : src_inc, dependencies : [base_dep, exec_dep, cli_jansson_dep, curses_dep, m_dep, sim_dep, sandbox_dep])
 cli_dep = declare_dependency(link_with : cli_lib, include_directories : src_inc, dependencies : [base_dep, exec_dep, cli_jansson_dep, curses_dep, m_dep, sim_dep, sandbox_dep])
 # Linked statically it starts in two thirds of the time: much of what `godwit exec` takes, docs/measurements.md.

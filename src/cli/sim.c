@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include "cli.h"
+#include "cli/core/cli.h"
 #include "sim/sim.h"
 
 #define SEED_MAX 5e15 /* --compare draws seeds of 52 bits, and names one that fails */

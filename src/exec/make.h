@@ -37,7 +37,7 @@ enum make_stay {
 #define MAKE_TEXT_MAX 2048
 #define MAKE_PROGRAMS 4096 /* bytes of a list of programs: make_rule.h */
 
-/* What recipes have found out about a node: cli/recipe_shared.c. */
+/* What recipes have found out about a node: cli/make/recipe_shared.c. */
 struct make_known {
 	char shared[512]; /* the highest directory that it shares, or "" */
 	uint32_t far; /* it does not share that, but uses it over the network: far.h */

@@ -19,10 +19,10 @@
 #include <cmocka.h>
 #include "base/clock.h"
 #include "base/file.h"
-#include "cli/cli.h"
-#include "cli/client.h"
-#include "cli/out.h"
-#include "cli/reason.h"
+#include "cli/core/cli.h"
+#include "cli/core/client.h"
+#include "cli/core/out.h"
+#include "cli/core/reason.h"
 #include "sandbox/sandbox.h"
 
 static char *manual_text;
@@ -602,7 +602,7 @@ static bool documented(int code)
 #define EXIT(number, name, text) \
 	if (code == (number))    \
 		return true;
-#include "cli/exits.def"
+#include "cli/core/exits.def"
 #undef EXIT
 	return false;
 }

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* How many recipes a node may have, and which is best: src/cli/make_nodes.c. */
+/* How many recipes a node may have, and which is best: src/cli/make/nodes.c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
-#include "cli/client.h"
-#include "cli/make.h"
+#include "cli/core/client.h"
+#include "cli/make/make.h"
 
 #define S NSEC_PER_SEC
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which files a failed command may have missed: src/cli/recipe_failed.c, src/exec/fresh.c. */
+/* Which files a failed command may have missed: src/cli/make/recipe_failed.c, src/exec/fresh.c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "cli/recipe.h"
+#include "cli/make/recipe.h"
 #include "exec/fresh.h"
 #include "exec/make.h"
 

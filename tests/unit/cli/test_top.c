@@ -11,7 +11,7 @@
 #include <string.h>
 #include <cmocka.h>
 #include "base/cleanup.h"
-#include "cli/top.h"
+#include "cli/top/top.h"
 
 static const char *dir; /* of the files */
 

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * godwit run: registers this process as the root of a family and becomes the command.
+ * Promise: the command is this process, with its descriptors, signals and own variables untouched, or with --retry or
+ * --report a child; no daemon is no obstacle. Must not: wait for anything but the daemon's answers, which are prompt
+ * also where the command is to wait for its turn.
+ */
+#include <errno.h>
+#include <string.h>
+#include "base/clock.h"
+#include "cli/core/cli.h"
+#include "cli/core/client.h"
+#include "cli/core/out.h"
+#include "cli/core/reason.h"
+#include "retry.h"
+#include "run_environment.h"
+#include "wire/wire.h"
+
+#define REGISTER_SECONDS 5
+#define RETRY_MAX 1000
+#define TURN_NS (90 * NSEC_PER_SEC) /* longer than a daemon lets anybody wait; for one that forgets since when */
+
+/* As it was typed, for the history; bytes that are no UTF-8 become '?'. */
+static json_t *command_line(char **argv)
+{
+	json_t *v = NULL;
+	char text[256];
+	size_t n = 0;
+
+	for (; *argv && n < sizeof(text); argv++)
+		n += (size_t)snprintf(text + n, sizeof(text) - n, "%s%s", n ? " " : "", *argv);
+	n = strlen(text);
+	for (size_t cut = 0; !v && cut < 4 && cut <= n; cut++) /* the last character may be there in part */
+		v = json_stringn(text, n - cut);
+	for (size_t i = 0; !v && i < n; i++)
+		text[i] = (char)(text[i] & 0x80 ? '?' : text[i]);
+	return v ? v : json_stringn(text, n);
+}
+
+static int register_self(struct cli *cx, uint64_t patience, pid_t lost, json_t **ret, struct err *e)
+{
+	const char *node = cli_value(cx, "node");
+	json_t *params = json_object();
+
+	/* no pid: the daemon takes it from the socket, where it is right also across pid namespaces */
+	if (params && node)
+		(void)json_object_set_new(params, "node", json_string(node));
+	if (params && cli_given(cx, "home"))
+		(void)json_object_set_new(params, "home", json_true());
+	if (params && cli_given(cx, "pin"))
+		(void)json_object_set_new(params, "pin", json_true());
+	if (params && cli_given(cx, "treat"))
+		(void)json_object_set_new(params, "treat", json_string(cli_value(cx, "treat")));
+	if (params && patience)
+		(void)json_object_set_new(params, "patience", json_integer((json_int_t)patience));
+	if (params && cli_given(cx, "report"))
+		(void)json_object_set_new(params, "report", json_true());
+	if (params && lost)
+		(void)json_object_set_new(params, "retry_of", json_integer(lost));
+	if (params)
+		(void)json_object_set_new(params, "command", command_line(cx->argv));
+	return client_ask(cx->at, "Register", params, REGISTER_SECONDS, ret, e);
+}
+
+static void warn(const json_t *reply)
+{
+	_cleanup_free_ char *node = out_safe(out_str(reply, "node")), *why = out_safe(out_str(reply, "warning"));
+
+	(void)fprintf(stderr, "godwit: the program runs here, not on %s: %s\n", node ? node : "?", why ? why : "?");
+}
+
+/* Becomes the command. Returns only when that fails, with the exit code. */
+static int begin(struct cli *cx, pid_t lost)
+{
+	_cleanup_json_ json_t *reply = NULL;
+	uint64_t until = clock_mono_ns() + TURN_NS, patience = 0;
+	struct err e = {0};
+	int r;
+
+	if (cli_given(cx, "node") && cli_given(cx, "home"))
+		(void)err_set(&e, -EINVAL, "run: --node and --home exclude each other");
+	else if (cli_given(cx, "patience") && cli_seconds(cli_value(cx, "patience"), &patience, &e) == 0 &&
+		 (patience < PATIENCE_MIN || patience > PATIENCE_MAX))
+		(void)err_set(&e, -EINVAL, "run: --patience is a time between 10s and 7d");
+	if (e.code) {
+		(void)cli_fail(&e);
+		return CLI_SELF;
+	}
+	do {
+		json_decref(take_ptr(reply));
+		r = register_self(cx, patience, lost, &reply, &e);
+	} while (r == 0 && json_is_true(json_object_get(reply, "again")) && clock_mono_ns() < until);
+	/* who asked for a certain node wants to know that it cannot be had; everybody else wants the program to run */
+	if (r < 0 && cli_given(cx, "node") && e.reason != CLI_REASON_NO_DAEMON) {
+		(void)cli_fail(&e);
+		return CLI_SELF;
+	}
+	if (r < 0)
+		(void)fprintf(stderr, "godwit: %s; the program runs here and stays here\n", e.text);
+	else if (json_object_get(reply, "warning"))
+		warn(reply);
+	return cli_exec(cx->argv);
+}
+
+int verb_run(struct cli *cx)
+{
+	struct err e = {0};
+	double again = 0;
+
+	if ((cli_given(cx, "retry") &&
+	     cli_number(cli_value(cx, "retry"), "number of tries", 0, RETRY_MAX, &again, &e) < 0) ||
+	    run_environment(cx, &e) < 0) {
+		(void)cli_fail(&e);
+		return CLI_SELF;
+	}
+	if ((again >= 1 || cli_given(cx, "patience")) &&
+	    client_needs_newer(cx->at, again >= 1 ? "retry" : "patience", &e) < 0)
+		(void)fprintf(stderr, "godwit: %s; the program runs without that\n", e.text);
+	return again >= 1 || cli_given(cx, "report") ? retry_until_done(cx, (unsigned)again, begin) : begin(cx, 0);
+}
