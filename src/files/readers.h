@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Who reads how much of which node: godwitd hears of it, and may draw the process there (src/node/locality.c).
+ * Who reads how much of which node: godwitd hears of it, and may draw the process there (src/node/balance/locality.c).
  * Must not: look at the reader in /proc. It may hold a lock there while it waits for us.
  */
 #ifndef GODWIT_FILES_READERS_H

@@ -262,7 +262,7 @@ static bool has_time(uint64_t *until)
 }
 
 /* Where guests have all the memory that they may have, a page for this is refused; godwitd sends guests home then and
- * raises the limit by what that takes (src/node/guest_memory.c). */
+ * raises the limit by what that takes (src/node/host/guest_memory.c). */
 bool agent_bear_shortage(uint64_t *until)
 {
 	if (!has_time(until))

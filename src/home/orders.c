@@ -582,7 +582,7 @@ int shepherd_greet(struct shepherd *s, int helper, uint64_t link_id)
 	return r == -EPIPE || r == -ECONNRESET ? 0 : r; /* on_helper() is next */
 }
 
-/* The daemon may not know us, and then takes the next connection: node/roster.c. */
+/* The daemon may not know us, and then takes the next connection: node/move/roster.c. */
 static void prove_rights(int connection)
 {
 	pid_t pid;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A host that is short of memory or shuts down sends its guest home past both daemons, and SIGTERM calls it home. The
- * process itself needs neither, so godwitd is asked whether it fits (node/homecoming.c).
+ * process itself needs neither, so godwitd is asked whether it fits (node/move/homecoming.c).
  * Promise: a guest that its host holds for that is moved or let go in time, whatever godwitd does. Without an answer,
  * godwitd's last word holds. Must not: delay a process that needs home for a call or a signal.
  *

@@ -19,54 +19,54 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "absent.h"
-#include "accounts.h"
-#include "address.h"
+#include "node/cluster/absent.h"
+#include "node/process/accounts.h"
+#include "node/cluster/address.h"
 #include "base/fault.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/oom.h"
 #include "base/prompt.h"
 #include "base/sock.h"
-#include "admission.h"
-#include "clients.h"
-#include "cluster.h"
-#include "compress.h"
-#include "config.h"
-#include "drain.h"
-#include "evict.h"
-#include "exec.h"
-#include "exchange.h"
-#include "guest_memory.h"
-#include "helpers.h"
-#include "homecoming.h"
-#include "interface.h"
-#include "day.h"
-#include "job_limits.h"
-#include "join.h"
-#include "launcher.h"
-#include "lives.h"
-#include "lookup.h"
-#include "members.h"
-#include "methods.h"
-#include "metrics.h"
-#include "moves.h"
-#include "node.h"
-#include "offers.h"
-#include "peer_calls.h"
-#include "peers.h"
-#include "turns.h"
-#include "policy.h"
-#include "processes.h"
-#include "questions.h"
-#include "record.h"
-#include "relink.h"
-#include "roster.h"
-#include "speed.h"
-#include "state.h"
-#include "there.h"
-#include "token.h"
-#include "trial.h"
+#include "node/host/admission.h"
+#include "node/cluster/clients.h"
+#include "node/report/overview.h"
+#include "node/core/compress.h"
+#include "node/core/config.h"
+#include "node/host/drain.h"
+#include "node/host/evict.h"
+#include "node/host/exec.h"
+#include "node/balance/exchange.h"
+#include "node/host/guest_memory.h"
+#include "node/move/helpers.h"
+#include "node/move/homecoming.h"
+#include "node/api/interface.h"
+#include "node/report/day.h"
+#include "node/process/job_limits.h"
+#include "node/cluster/join.h"
+#include "node/core/launcher.h"
+#include "node/report/lifecycle.h"
+#include "node/core/lookup.h"
+#include "node/cluster/members.h"
+#include "node/api/methods.h"
+#include "node/report/metrics.h"
+#include "node/move/moves.h"
+#include "node/core/node.h"
+#include "node/host/offers.h"
+#include "node/cluster/peer_calls.h"
+#include "node/cluster/peers.h"
+#include "node/balance/start_queue.h"
+#include "node/balance/policy.h"
+#include "node/process/processes.h"
+#include "node/cluster/questions.h"
+#include "node/balance/record.h"
+#include "node/move/relink.h"
+#include "node/move/roster.h"
+#include "node/balance/speed.h"
+#include "node/core/state.h"
+#include "node/report/explain.h"
+#include "node/cluster/token.h"
+#include "node/report/trial.h"
 
 #define SAMPLE_NS NSEC_PER_SEC
 
@@ -97,10 +97,10 @@ void node_exit(struct node *n)
 
 	moves_free(n);
 	offers_free(n);
-	cluster_free(n);
+	overview_free(n);
 	questions_free(n);
 	peer_calls_free(n);
-	turns_free(n);
+	start_queue_free(n);
 	exec_free(n);
 	clients_forget(n);
 	tokens_free(n);
@@ -162,10 +162,10 @@ static void on_second(void *arg)
 	address_second(n);
 	families_step(n);
 	accounts_second(n);
-	lives_second(n);
+	lifecycle_second(n);
 	day_second(n);
-	there_second(n);
-	cluster_second(n);
+	explain_second(n);
+	overview_second(n);
 	admission_second(n);
 	drain_second(n);
 	homecoming_second(n);
@@ -300,7 +300,7 @@ static int open_sockets(struct node *n, struct err *e)
 	r = control_open(n->loop, path, node_methods, n, n->uid, interface_text, &n->control, e);
 	if (r < 0)
 		return r;
-	/* Everybody may connect: a helper that has dropped to its user comes back through here. helpers.c says who is
+	/* Everybody may connect: a helper that has dropped to its user comes back through here. move/helpers.c says who is
 	 * believed. */
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", n->cfg.run_dir);
 	n->helper_fd = sock_listen_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, 0666, e);
@@ -386,7 +386,7 @@ static int start_daemon(struct node *n, struct err *e)
 		return err_set(e, r, "/proc cannot be read");
 	if (policy_open(n, e) < 0)
 		return e->code;
-	lives_open(n);
+	lifecycle_open(n);
 	day_open(n);
 	families_load(n);
 	if (helpers_open(n, e) < 0)
@@ -410,17 +410,17 @@ static void stop_daemon(struct node *n)
 	join_free(n);
 	moves_free(n);
 	offers_free(n);
-	cluster_free(n);
+	overview_free(n);
 	questions_free(n);
 	peer_calls_free(n);
-	turns_free(n);
+	start_queue_free(n);
 	exec_free(n);
 	peers_close(n);
 	launcher_close(n);
 	guest_memory_close(n);
 	helpers_close(n);
 	families_free(n);
-	lives_close(n);
+	lifecycle_close(n);
 	accounts_free(n);
 	day_close(n);
 	metrics_close(n);

@@ -1,12 +1,12 @@
-interface_c = custom_target('interface.c', input : ['embed.py', 'org.godwit.varlink'], output : 'interface.c', capture : true,
+interface_c = custom_target('interface.c', input : ['embed.py', 'api/org.godwit.varlink'], output : 'interface.c', capture : true,
   command : [python, '@INPUT0@', '@INPUT1@', 'interface_text'])
 node_deps = [base_dep, wire_dep, link_dep, syscalls_dep, policy_dep, jansson_dep, capng_dep, inih_dep]
 node_lib = static_library('node', interface_c, files(
-    'absent.c', 'accounts.c', 'address.c', 'answers.c', 'peer_calls.c', 'placement.c', 'children.c', 'start.c', 'turns.c', 'call_counts.c', 'call_rate.c', 'clients.c', 'cluster.c', 'compress.c', 'config.c', 'conns.c', 'control.c', 'day.c', 'direct.c', 'doctor.c', 'doctor_probes.c', 'finding.c', 'drain.c', 'evict.c', 'exchange.c', 'exec.c',
-    'processes.c', 'processors.c', 'users.c', 'helpers.c', 'history.c', 'habits.c', 'homecoming.c', 'hook.c', 'job.c', 'job_limits.c', 'join.c', 'json.c', 'launcher.c', 'lives.c', 'locality.c', 'looks.c', 'lookup.c', 'members.c', 'methods.c', 'methods_cluster.c', 'methods_day.c', 'methods_exec.c',
-    'methods_history.c', 'methods_membership.c', 'methods_move.c', 'methods_process.c', 'moves.c', 'move_count.c', 'move_offer.c', 'nodeset.c', 'offers.c', 'admission.c', 'peers.c', 'policy.c',
-    'questions.c', 'reach.c', 'record.c', 'relink.c', 'returns.c', 'roster.c', 'move_requests.c', 'growth.c', 'guest_memory.c', 'memcg_event.c', 'sample.c', 'say.c', 'settings.c', 'shared_pages.c', 'speed.c', 'state.c', 'there.c', 'token.c', 'trial.c', 'token_text.c', 'random.c',
-    'usage.c', 'words.c', 'writes_lost.c', 'metrics.c', 'metrics_http.c'),
+    'cluster/absent.c', 'process/accounts.c', 'cluster/address.c', 'report/summary.c', 'cluster/peer_calls.c', 'balance/placement.c', 'process/children.c', 'process/start.c', 'balance/start_queue.c', 'process/call_counts.c', 'process/call_rate.c', 'cluster/clients.c', 'report/overview.c', 'core/compress.c', 'core/config.c', 'cluster/conns.c', 'core/control.c', 'report/day.c', 'host/direct.c', 'report/doctor.c', 'report/doctor_probes.c', 'report/finding.c', 'host/drain.c', 'host/evict.c', 'balance/exchange.c', 'host/exec.c',
+    'process/processes.c', 'api/processors.c', 'core/users.c', 'move/helpers.c', 'report/history.c', 'process/estimates.c', 'move/homecoming.c', 'report/hook.c', 'process/job.c', 'process/job_limits.c', 'cluster/join.c', 'core/json.c', 'core/launcher.c', 'report/lifecycle.c', 'balance/locality.c', 'process/looks.c', 'core/lookup.c', 'cluster/members.c', 'api/methods.c', 'api/methods_cluster.c', 'api/methods_day.c', 'api/methods_exec.c',
+    'api/methods_history.c', 'api/methods_membership.c', 'api/methods_move.c', 'api/methods_process.c', 'move/moves.c', 'move/move_count.c', 'move/move_offer.c', 'cluster/nodeset.c', 'host/offers.c', 'host/admission.c', 'cluster/peers.c', 'balance/policy.c',
+    'cluster/questions.c', 'cluster/reach.c', 'balance/record.c', 'move/relink.c', 'balance/returns.c', 'move/roster.c', 'move/move_requests.c', 'host/growth.c', 'host/guest_memory.c', 'host/memcg_event.c', 'process/sample.c', 'process/tty_notice.c', 'core/settings.c', 'process/shared_pages.c', 'balance/speed.c', 'core/state.c', 'report/explain.c', 'cluster/token.c', 'report/trial.c', 'cluster/token_text.c', 'core/random.c',
+    'process/usage.c', 'core/words.c', 'api/writes_lost.c', 'report/metrics.c', 'report/metrics_http.c'),
   dependencies : node_deps, include_directories : src_inc)
 node_dep = declare_dependency(link_with : node_lib, dependencies : node_deps, include_directories : src_inc)
 programs += {'godwitd': {'sources': files('main.c'), 'deps': [node_dep]}}

@@ -10,7 +10,7 @@
 #include <string.h>
 #include "internal.h"
 
-#define DAEMON_NODES 1024 /* as src/node/policy.c has them */
+#define DAEMON_NODES 1024 /* as src/node/balance/policy.c has them */
 #define DAEMON_PROCESSES 2048
 #define NODE_BYTES 450 /* of a policy, for each known node; see policy.h */
 #define PROCESS_BYTES 260

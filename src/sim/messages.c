@@ -15,7 +15,7 @@
 
 #define ENTRY_BYTES 72 /* of node_entry on the wire, without the characters of its three strings */
 #define FRAME_BYTES 13 /* head, reply, number of entries */
-#define OFFER_NS (8 * SECOND) /* a silent target counts as failed then: src/node/moves.c */
+#define OFFER_NS (8 * SECOND) /* a silent target counts as failed then: src/node/move/moves.c */
 #define RESEND_NS (200 * MSEC)
 
 uint32_t node_of(const struct sim *s, const char *name)

@@ -6,7 +6,7 @@
  */
 #include <sys/wait.h>
 #include "lib/daemon.h"
-#include "node/conns.h"
+#include "node/cluster/conns.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 

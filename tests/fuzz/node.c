@@ -11,7 +11,7 @@
  */
 #include <sched.h>
 #include "lib/daemon.h"
-#include "node/conns.h"
+#include "node/cluster/conns.h"
 
 struct sample {
 	struct wire_msg msg;

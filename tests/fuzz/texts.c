@@ -15,9 +15,9 @@
 #include "client/key.h"
 #include "image/maps.h"
 #include "image/procfs.h"
-#include "node/control.h"
-#include "node/node.h"
-#include "node/token_text.h"
+#include "node/core/control.h"
+#include "node/core/node.h"
+#include "node/cluster/token_text.h"
 #include "sim/sim.h"
 
 static void note(void *arg, const char *file, unsigned line, const char *sentence, bool warning)

@@ -19,5 +19,5 @@ shared_module('no-force-reads', 'no-force.c', c_args : '-DREADS', name_prefix : 
 shared_module('per-cpu', 'per-cpu.c', name_prefix : '', override_options : ['b_sanitize=none'])
 # A daemon that speaks the next version of the protocol: only these files know the number.
 godwitd_next = executable('godwitd-next',
-  files('../../src/node/main.c', '../../src/node/conns.c', '../../src/node/peers.c', '../../src/node/join.c', '../../src/wire/wire.c'),
+  files('../../src/node/main.c', '../../src/node/cluster/conns.c', '../../src/node/cluster/peers.c', '../../src/node/cluster/join.c', '../../src/wire/wire.c'),
   c_args : ['-DWIRE_PROTOCOL=2'], dependencies : [node_dep])

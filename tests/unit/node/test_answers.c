@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <cmocka.h>
-#include "node/answers.h"
+#include "node/report/summary.h"
 
 #define N1 "{'name':'n1','self':true,'state':'up','cpus':4,'programs':%s,'silent_s':0}"
 #define N3 "{'name':'n3','state':'up','cpus':4,'programs':1,'silent_s':%s}"
@@ -44,7 +44,7 @@ static json_t *view_of(const char *nodes, const char *processes, const char *eve
 /* The i-th answer is that; more NULL: whatever. */
 static void expect(json_t *view, size_t i, const char *text, const char *more)
 {
-	json_t *answers = answers_make(view), *a = json_array_get(answers, i);
+	json_t *answers = summary_make(view), *a = json_array_get(answers, i);
 
 	assert_int_equal(json_array_size(answers), 3);
 	assert_string_equal(json_string_value(json_object_get(a, "text")), text);

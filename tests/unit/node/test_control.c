@@ -16,7 +16,7 @@
 #include "base/clock.h"
 #include "base/loop.h"
 #include "base/sock.h"
-#include "node/control.h"
+#include "node/core/control.h"
 
 static void complete_messages_are_found(void **state)
 {

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "../../../src/node/day.h"
+#include "node/report/day.h"
 
 #define BEGIN (1000000LL * DAY_POINT_S)
 

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
-#include "node/growth.h"
+#include "node/host/growth.h"
 
 #define MIB (INT64_C(1) << 20)
 #define STEP_MS 100

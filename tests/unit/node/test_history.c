@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "base/file.h"
-#include "node/history.h"
+#include "node/report/history.h"
 
 #define SECOND 1000000ULL
 #define NOW (1000000 * SECOND)

@@ -14,7 +14,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 #include "base/file.h"
-#include "node/job.h"
+#include "node/process/job.h"
 
 static char root[] = "/tmp/godwit-job-XXXXXX";
 

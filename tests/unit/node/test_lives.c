@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <time.h>
 #include "lib/daemon.h"
-#include "node/json.h"
+#include "node/core/json.h"
 #include <cmocka.h>
 
 static time_t clock_wrong_by;
@@ -26,7 +26,7 @@ int clock_gettime(clockid_t id, struct timespec *ts)
 static int setup(void **state)
 {
 	daemon_up();
-	lives_open(&me);
+	lifecycle_open(&me);
 	return 0;
 }
 
@@ -51,7 +51,7 @@ static pid_t child(void)
 /* The last event of the process is this one. */
 static json_t *last(pid_t pid)
 {
-	const struct history *h = lives_history(&me);
+	const struct history *h = lifecycle_history(&me);
 
 	for (size_t i = history_count(h); i-- > 0;)
 		if (history_at(h, i)->pid == pid)
@@ -84,7 +84,7 @@ static struct tracked *begin(pid_t pid)
 	struct tracked *t = tracked_get(&me, pid, NULL);
 
 	assert_non_null(t);
-	lives_begun(t, "sh \x1b[31m <b>", 0);
+	lifecycle_begun(t, "sh \x1b[31m <b>", 0);
 	assert_true(is(pid, "begun"));
 	return t;
 }
@@ -107,9 +107,9 @@ static void an_end_is_told_with_its_status(void **state)
 	size_t events;
 
 	(void)begin(pid);
-	events = history_count(lives_history(&me));
-	lives_begun(tracked_find(&me, pid), "again \x1b[31m <b>", 0); /* no second beginning, but a new name */
-	assert_int_equal(history_count(lives_history(&me)), events);
+	events = history_count(lifecycle_history(&me));
+	lifecycle_begun(tracked_find(&me, pid), "again \x1b[31m <b>", 0); /* no second beginning, but a new name */
+	assert_int_equal(history_count(lifecycle_history(&me)), events);
 	assert_int_equal(kill(pid, SIGTERM), 0);
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
 	await(pid, "ended");
@@ -153,7 +153,7 @@ static void a_lost_host(void **state)
 
 	moves_place(t, wire_str("n2"), REASON_BALANCED);
 	assert_true(is(pid, "moved"));
-	lives_lost(&me, pid, REASON_LINK_LOST, "n2 was silent");
+	lifecycle_lost(&me, pid, REASON_LINK_LOST, "n2 was silent");
 	assert_true(is(pid, "lost"));
 	assert_int_equal(kill(pid, SIGKILL), 0);
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
@@ -170,7 +170,7 @@ static void what_a_restart_has_missed(void **state)
 
 	(void)begin(stays);
 	(void)begin(goes);
-	lives_close(&me);
+	lifecycle_close(&me);
 	assert_int_equal(kill(goes, SIGKILL), 0);
 	assert_int_equal(waitpid(goes, NULL, 0), goes);
 	(void)snprintf(path, sizeof(path), "%s/history", daemon_dir);
@@ -182,7 +182,7 @@ static void what_a_restart_has_missed(void **state)
 			    "\"node\":\"n2\"}\n",
 			    (unsigned long long)(clock_real_ns() / 1000 - (uint64_t)(up.tv_sec + 9) * 1000000)) > 0);
 	assert_int_equal(fclose(f), 0);
-	lives_open(&me);
+	lifecycle_open(&me);
 	assert_true(is(goes, "ended"));
 	assert_true(is(stays, "begun"));
 	assert_true(is(4194303, "lost") || up.tv_sec > 29 * 24 * 3600); /* older events are forgotten */

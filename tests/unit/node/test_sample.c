@@ -15,7 +15,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 #include "base/clock.h"
-#include "node/sample.h"
+#include "node/process/sample.h"
 
 static void schedstat_is_parsed(void **state)
 {

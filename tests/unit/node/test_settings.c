@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <cmocka.h>
-#include "node/settings.h"
+#include "node/core/settings.h"
 
 static char dir[] = "/tmp/godwit-settings-XXXXXX", path[64], drop_dir[80];
 

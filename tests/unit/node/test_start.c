@@ -8,7 +8,7 @@
 #include <sys/wait.h>
 #include "lib/daemon.h"
 #include <cmocka.h>
-#include "node/there.h"
+#include "node/report/explain.h"
 
 #define MS 1000 /* in us of CPU time */
 #define COSTLY 50000 /* trips in a second */
@@ -153,7 +153,7 @@ static void a_worker_loads_while_it_grows_by_what_it_reads(void **state)
 
 static bool like_loses(void)
 {
-	return habits_like_loses(me.habits, run.family, &run.program, clock_mono_ns());
+	return estimates_like_loses(me.habits, run.family, &run.program, clock_mono_ns());
 }
 
 static void its_like_learns_from_its_work_but_not_from_its_start(void **state)
@@ -235,7 +235,7 @@ static void a_costly_start_keeps_later_runs_at_home_for_as_long(void **state)
 	assert_false(start_goes_on(&run));
 	second_away(1000, CHEAP);
 	(void)ends();
-	assert_int_equal(habits_start(me.habits, &run.program), 600 * MS * 7 / 8);
+	assert_int_equal(estimates_start(me.habits, &run.program), 600 * MS * 7 / 8);
 }
 
 static void later_calls_are_work(void **state)
@@ -243,7 +243,7 @@ static void later_calls_are_work(void **state)
 	costly_start();
 	second_away(1000, COSTLY);
 	assert_int_equal(ends(), (CHEAP + COSTLY) / 2);
-	assert_int_equal(habits_start(me.habits, &run.program), 600 * MS);
+	assert_int_equal(estimates_start(me.habits, &run.program), 600 * MS);
 }
 
 static void a_stay_by_order_is_no_start(void **state)
@@ -254,7 +254,7 @@ static void a_stay_by_order_is_no_start(void **state)
 	second_away(1000, CHEAP);
 	second_away(1000, CHEAP);
 	assert_true(ends() > COSTLY / 2);
-	assert_int_equal(habits_start(me.habits, &run.program), 0);
+	assert_int_equal(estimates_start(me.habits, &run.program), 0);
 }
 
 static void one_costly_second_counts_only_if_it_came_home(void **state)
@@ -268,7 +268,7 @@ static void one_costly_second_counts_only_if_it_came_home(void **state)
 		assert_true(start_goes_on(&run));
 		second_away(1000, CHEAP);
 		(void)ends();
-		assert_int_equal(habits_start(me.habits, &run.program), home ? 400 * MS : 0);
+		assert_int_equal(estimates_start(me.habits, &run.program), home ? 400 * MS : 0);
 	}
 }
 
@@ -435,8 +435,8 @@ static void a_named_node_gets_one_with_an_endless_start_too(void **state)
 	struct tracked *t = tracked_child();
 
 	assert_in_range(looks_until_it_leaves(t), 1, 99);
-	habits_note(me.habits, &t->program, 1, NULL);
-	habits_note_start(me.habits, &t->program, 100000 * MS);
+	estimates_note(me.habits, &t->program, 1, NULL);
+	estimates_note_start(me.habits, &t->program, 100000 * MS);
 	assert_int_equal(looks_until_it_leaves(t), 100);
 }
 
@@ -481,7 +481,7 @@ static const char *why_not_n2(void)
 	static char text[300];
 	const struct policy_reason r = {.why = POLICY_WHY_NODE_LOADED, .node = "n2"};
 
-	there_why(&me, &r, text, sizeof(text));
+	explain_why(&me, &r, text, sizeof(text));
 	return text;
 }
 

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
-#include "node/usage.h"
+#include "node/process/usage.h"
 
 #define START (1000 * NSEC_PER_SEC)
 

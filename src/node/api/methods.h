@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The methods of org.godwit, as docs/control-interface.md describes them. Each answers its request, now or later.
+ */
+#ifndef GODWIT_NODE_METHODS_H
+#define GODWIT_NODE_METHODS_H
+
+#include <jansson.h>
+#include "node/core/control.h"
+
+struct node;
+struct helper;
+struct request;
+struct tracked;
+
+extern const struct control_method node_methods[];
+
+/* methods_membership.c */
+void method_init(struct request *req);
+void method_token(struct request *req);
+void method_token_withdraw(struct request *req);
+void method_join(struct request *req);
+void method_address(struct request *req);
+void method_forget(struct request *req);
+void method_meet(struct request *req);
+/* methods_cluster.c */
+struct departure *departure_new(void); /* NULL: out of memory */
+void method_leave(struct request *req);
+void leave_check(struct node *n); /* goes on with Leave when nothing is away or here any more */
+void method_nodes(struct request *req);
+void method_node_set(struct request *req);
+void method_status(struct request *req);
+json_t *nodes_json(struct node *n); /* as Nodes lists them */
+/* report/metrics.c */
+void method_metrics(struct request *req);
+/* report/overview.c */
+void method_cluster(struct request *req);
+/* methods_process.c */
+void method_processes(struct request *req);
+void method_where(struct request *req);
+void method_register(struct request *req);
+void method_pin(struct request *req);
+void method_treat(struct request *req);
+/* The process, if the caller may move it; NULL: req has been answered. */
+struct tracked *method_target(struct request *req, int pid);
+/* Rows of Processes. */
+json_t *method_tracked(const struct node *n, struct tracked *t);
+json_t *method_guest(const struct node *n, const struct helper *h);
+json_t *method_usage(const struct node *n, const struct tracked *t); /* what it has used lately */
+/* balance/locality.c */
+void method_reads(struct request *req);
+void method_processors(struct request *req);
+void method_writes_lost(struct request *req);
+/* methods_history.c */
+void method_history(struct request *req);
+/* methods_day.c */
+void method_day(struct request *req);
+/* cluster/clients.c */
+void method_client_add(struct request *req);
+void method_clients(struct request *req);
+void method_client_remove(struct request *req);
+/* methods_exec.c */
+void method_place(struct request *req);
+void method_exec_open(struct request *req);
+void method_patience(struct request *req);
+/* methods_move.c */
+void method_why(struct request *req);
+void method_migrate(struct request *req);
+void method_trace(struct request *req);
+
+#endif

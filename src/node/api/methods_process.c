@@ -1,0 +1,331 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Methods about processes that move nothing: Processes, Where, Register, Pin, Treat.
+ * Promise: the command line of a process is shown only as far as /proc shows it to everybody. Must not: start a move.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include "base/file.h"
+#include "node/host/admission.h"
+#include "node/core/config.h"
+#include "node/move/helpers.h"
+#include "node/core/json.h"
+#include "node/report/lifecycle.h"
+#include "methods.h"
+#include "node/move/moves.h"
+#include "node/core/node.h"
+#include "node/cluster/peers.h"
+#include "node/balance/start_queue.h"
+#include "node/process/processes.h"
+#include "node/cluster/reach.h"
+#include "node/report/explain.h"
+#include "node/process/usage.h"
+#include "node/core/users.h"
+
+#define COMMAND_MAX 256
+#define RATES_NS (5 * NSEC_PER_SEC) /* a shepherd reports within four seconds, unless nothing changes */
+
+/* argv with spaces between, or [comm] for one that has none. */
+static json_t *command_of(pid_t pid, const char *comm)
+{
+	char path[40], text[COMMAND_MAX];
+	ssize_t n, i;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", pid);
+	n = file_read_small(path, text, sizeof(text));
+	if (n <= 0) {
+		(void)snprintf(text, sizeof(text), "[%s]", comm);
+		return json_text(text);
+	}
+	for (i = 0; i < n; i++)
+		if (!text[i])
+			text[i] = ' ';
+	while (n > 0 && text[n - 1] == ' ')
+		text[--n] = '\0';
+	return json_text(text);
+}
+
+/* The one thing to say about a process: why it does not move, or why it came home; or that it cannot be reached. */
+static unsigned reason_of(const struct node *n, const struct tracked *t)
+{
+	char text[ERR_TEXT_MAX];
+
+	if (reach_host(n, t, text, sizeof(text)) != HOST_ANSWERS)
+		return REASON_NODE_UNREACHABLE;
+	if (t->treat == TREAT_ALONE)
+		return REASON_PINNED;
+	if (t->treat == TREAT_IO)
+		return REASON_IO_BOUND;
+	if (tracked_confined(t))
+		return tracked_confined(t);
+	if (t->host[0])
+		return REASON_NONE;
+	if (admission_keeps(n, t->comm))
+		return REASON_PROGRAM;
+	return t->last_home_reason ? t->last_home_reason : t->family ? REASON_NONE : REASON_NOT_FAMILY;
+}
+
+json_t *method_usage(const struct node *n, const struct tracked *t)
+{
+	const struct usage *u = &t->usage;
+
+	/* All its I/O is made at home. */
+	return json_pack("{s:f, s:f, s:[{s:s, s:f, s:f}]}", "cpu", usage_rate(u, u->cpu_us) / 1e6, "calls_per_s",
+			 usage_rate(u, u->calls), "io", "node", n->name, "sent_per_s", usage_rate(u, u->sent),
+			 "received_per_s", usage_rate(u, u->received));
+}
+
+/* Of a process that is away, /proc shows how its deputy is held. */
+static const char *state_of(const struct tracked *t, const struct sample_proc *p)
+{
+	bool away = t->host[0];
+
+	if (t->move && !move_is_dry_run(t))
+		return "moving";
+	if (away ? t->shepherd && t->shepherd->stopped : p && p->state == 'T')
+		return "stopped";
+	return away ? "away" : "home";
+}
+
+json_t *method_tracked(const struct node *n, struct tracked *t)
+{
+	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
+	const struct helper *h = t->shepherd;
+	unsigned reason = reason_of(n, t);
+	bool away = t->host[0], works = away && h && clock_mono_ns() < h->figures_ns + RATES_NS;
+	char comm[sizeof(t->comm)], why[ERR_TEXT_MAX];
+	json_t *row;
+
+	if (reach_host(n, t, why, sizeof(why)) == HOST_ANSWERS)
+		(void)snprintf(why, sizeof(why), "%s", reason ? reason_sentence(reason) : "");
+	tracked_comm(t, comm);
+	row = json_pack(
+	    "{s:i, s:I, s:o, s:s, s:s, s:s, s:i, s:b, s:s, s:f, s:I, s:I, s:i, s:f, s:s, s:o, s:o, s:o, s:o}", "pid",
+	    t->pid, "uid", (json_int_t)t->ruid, "user", json_text(user_to_show(t->ruid).name), "home", n->name, "node",
+	    tracked_place(n, t), "state", state_of(t, p), "family", t->family, "pinned", t->treat == TREAT_ALONE,
+	    "treat", treat_word(t->treat), "cpu",
+	    (works        ? h->cpu_milli
+	     : p && !away ? p->cpu_milli
+			  : 0) /
+		1000.0,
+	    "cpu_us", (json_int_t)(p ? p->cpu_us : 0) + (json_int_t)t->away_cpu_us, "memory",
+	    (json_int_t)(away && h ? h->rss
+			 : p       ? p->rss
+				   : 0),
+	    "moves", (int)t->moves, "calls_per_s", (double)(works ? h->calls_per_s : 0), "reason", reason_word(reason),
+	    "why", json_text(why), "comm", json_text(comm), "command", command_of(t->pid, comm), "usage",
+	    method_usage(n, t));
+	explain_tracked(n, t, row);
+	return row;
+}
+
+json_t *method_guest(const struct node *n, const struct helper *h)
+{
+	json_t *row = json_pack(
+	    "{s:I, s:i, s:o, s:s, s:s, s:s, s:i, s:b, s:s, s:f, s:I, s:I, s:i, s:f, s:s, s:s, s:o, s:o, s:n}", "pid",
+	    (json_int_t)h->pid, "uid", -1, "user", json_text(h->user), "home", h->home, "node", n->name, "state",
+	    h->stopped ? "stopped" : "guest", "family", 0, "pinned", h->treat == TREAT_ALONE, "treat",
+	    treat_word(h->treat), "cpu", h->cpu_milli / 1000.0, "cpu_us", (json_int_t)h->cpu_us, "memory",
+	    (json_int_t)h->rss, "moves", 1, "calls_per_s", (double)h->calls_per_s, "reason", "-", "why", "", "comm",
+	    json_text(h->comm), "command", json_text(h->comm), "usage");
+
+	explain_guest(n, h, row);
+	return row;
+}
+
+static void list_tracked(struct node *n, struct tracked *t, void *arg)
+{
+	if (!tracked_ended_unseen(t))
+		(void)json_array_append_new(arg, method_tracked(n, t));
+}
+
+/* Processes that may be moved by hand: everything that is neither the kernel's nor ours. */
+static void list_others(struct node *n, json_t *list)
+{
+	struct sample_proc *p;
+	struct tracked t;
+	uid_t uids[4];
+	gid_t gids[4];
+	size_t i;
+
+	for (i = 0; i < n->sampler.n_procs; i++) {
+		p = &n->sampler.procs[i];
+		if (p->kernel || sample_is_unmovable(p->comm) || p->pid == 1 || proc_has_ended(p->state, p->threads) ||
+		    tracked_find(n, p->pid))
+			continue;
+		if (p->uid == (uid_t)-1 && proc_read_uids(p->pid, uids, gids) == 0)
+			p->uid = uids[0];
+		if (p->uid == (uid_t)-1) /* it has ended since the sample */
+			continue;
+		t = (struct tracked){.pid = p->pid, .ruid = p->uid};
+		(void)snprintf(t.comm, sizeof(t.comm), "%s", p->comm);
+		(void)json_array_append_new(list, method_tracked(n, &t));
+	}
+}
+
+void method_processes(struct request *req)
+{
+	struct node *n = req->data;
+	const struct helper *h;
+	bool all = false;
+	json_t *list;
+
+	if (req_bool(req, "all", false, &all) < 0)
+		return;
+	list = json_array();
+	tracked_each(n, list_tracked, list);
+	for (h = n->helpers; h; h = h->next)
+		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns)
+			(void)json_array_append_new(list, method_guest(n, h));
+	if (all)
+		list_others(n, list);
+	req_reply(req, json_pack("{s:s, s:o}", "node", n->name, "processes", list));
+}
+
+void method_where(struct request *req)
+{
+	struct node *n = req->data;
+	const struct tracked *t;
+	struct proc_stat st;
+	struct err e = {0};
+	int64_t pid;
+
+	if (req_int(req, "pid", true, 1, INT32_MAX, &pid) < 0)
+		return;
+	t = tracked_find(n, (pid_t)pid);
+	if (process_read_named(n, (pid_t)pid, &st, &e) < 0) {
+		req_refuse(req, e.reason, "%s", e.text);
+		return;
+	}
+	if (t && t->start_time != st.start_time)
+		t = NULL;
+	req_reply(req, json_pack("{s:I, s:s, s:s, s:s}", "pid", (json_int_t)pid, "home", n->name, "node",
+				 t ? tracked_place(n, t) : n->name, "state",
+				 t && t->move && !move_is_dry_run(t) ? "moving"
+				 : t && t->host[0]                   ? "away"
+								     : "home"));
+}
+
+/* The process, if the caller may move it; otherwise req has been answered. */
+struct tracked *method_target(struct request *req, pid_t pid)
+{
+	struct node *n = req->data;
+	struct err e = {0};
+	int64_t start = 0;
+	uid_t uids[4];
+	gid_t gids[4];
+
+	if (req_int(req, "start", false, 0, INT64_MAX, &start) < 0)
+		return NULL;
+	/* Rights as they are now, not as they were when the process became known: it may have changed its user. */
+	if (proc_read_uids(pid, uids, gids) < 0) {
+		req_refuse(req, REASON_NO_SUCH_PROCESS, "there is no process %d on this node%s", pid,
+			   sampler_hides(&n->sampler));
+		return NULL;
+	}
+	if (!req_may_kill(req, uids[0], uids[2])) {
+		req_refuse(req, REASON_NOT_PERMITTED, "process %d belongs to another user", pid);
+		return NULL;
+	}
+	struct tracked *t = tracked_get(n, pid, &e);
+
+	if (!t) {
+		req_refuse_err(req, &e);
+		return NULL;
+	}
+	if (start && t->start_time != (uint64_t)start) {
+		req_refuse(req, REASON_NO_SUCH_PROCESS, "the process has ended; %d is another one now", pid);
+		return NULL;
+	}
+	t->ruid = uids[0];
+	t->suid = uids[2];
+	return t;
+}
+
+static int req_treat(struct request *req, const char *name, bool needed, enum process_treat *ret)
+{
+	const char *word = NULL;
+	int r = req_string(req, name, needed, NODE_NAME_MAX, &word);
+
+	if (r < 0 || !word)
+		return r;
+	r = treat_find(word, ret);
+	if (r < 0)
+		req_invalid(req, name);
+	return r;
+}
+
+/* The policy hears of it with the next sample, and the host a second later. */
+static void set_treat(struct request *req, pid_t pid, enum process_treat treat, bool only_unpin)
+{
+	struct node *n = req->data;
+	struct tracked *t = method_target(req, pid);
+
+	if (!t)
+		return;
+	family_find(t); /* or it would inherit its parent's treatment afterwards */
+	if (!only_unpin || t->treat == TREAT_ALONE)
+		t->treat = treat;
+	families_save_soon(n);
+	req_reply(req, NULL);
+}
+
+void method_treat(struct request *req)
+{
+	enum process_treat treat = TREAT_AUTO;
+	int64_t pid = req->pid;
+
+	if (req_int(req, "pid", false, 1, INT32_MAX, &pid) == 0 && req_treat(req, "as", true, &treat) == 0)
+		set_treat(req, (pid_t)pid, treat, false);
+}
+
+void method_register(struct request *req)
+{
+	struct node *n = req->data;
+	int64_t pid = req->pid;
+	const char *node = NULL;
+	enum process_treat treat = TREAT_AUTO;
+	const char *command = "", *wish;
+	bool pin = false, home = false, report = false;
+	int64_t patience = 0, retry_of = 0;
+	struct tracked *t;
+
+	if (req_int(req, "pid", false, 1, INT32_MAX, &pid) < 0 || req_bool(req, "pin", false, &pin) < 0 ||
+	    req_bool(req, "home", false, &home) < 0 || req_string(req, "node", false, NODE_NAME_MAX, &node) < 0 ||
+	    req_string(req, "command", false, CONTROL_REQUEST_MAX, &command) < 0 ||
+	    req_int(req, "patience", false, PATIENCE_MIN, PATIENCE_MAX, &patience) < 0 ||
+	    req_int(req, "retry_of", false, 1, INT32_MAX, &retry_of) < 0 ||
+	    req_treat(req, "treat", false, &treat) < 0 || req_bool(req, "report", false, &report) < 0)
+		return;
+	if (pin)
+		treat = TREAT_ALONE;
+	if (node && strcmp(node, "best") != 0 && strcmp(node, "home") != 0 && strcmp(node, n->name) != 0 &&
+	    !policy_node_find(n->policy, node, &(struct policy_node_view){0})) {
+		req_refuse(req, REASON_NO_SUCH_NODE, "no node named %s is known", node);
+		return;
+	}
+	t = method_target(req, (pid_t)pid);
+	if (!t)
+		return;
+	wish = home ? "" : node ? node : treat == TREAT_ALONE || treat == TREAT_IO ? "" : "best";
+	if (!strcmp(wish, "home") || !strcmp(wish, n->name) || !n->keys)
+		wish = "";
+	families_register(t, treat);
+	t->patience = (uint32_t)patience;
+	lifecycle_begun(t, command, (pid_t)retry_of);
+	if (report && lifecycle_history(n)) {
+		accounts_open(t);
+		family_take_leader(t);
+	}
+	start_queue_ask(req, t, wish);
+}
+
+void method_pin(struct request *req)
+{
+	bool pinned = false;
+	int64_t pid;
+
+	if (req_int(req, "pid", true, 1, INT32_MAX, &pid) == 0 && req_bool(req, "pinned", true, &pinned) == 0)
+		set_treat(req, (pid_t)pid, pinned ? TREAT_ALONE : TREAT_AUTO, !pinned);
+}

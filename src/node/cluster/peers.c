@@ -1,0 +1,585 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The daemons of other nodes: who they are, what they say, whether they can be reached.
+ * Promise: what a peer sends ends at worst its own connection; who waited for one that fails is told. Must not: call
+ * into moves, offers or the policy from within peer_send().
+ *
+ * Each side may open one connection, so two nodes may have two between them. Messages go out on our own, else on the
+ * other's.
+ */
+#include "node/core/config.h"
+#include "conns.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+#include "absent.h"
+#include "address.h"
+#include "base/log.h"
+#include "node/host/exec.h"
+#include "node/core/lookup.h"
+#include "members.h"
+#include "node/move/move_requests.h"
+#include "node/move/moves.h"
+#include "nodeset.h"
+#include "peers.h"
+#include "node/host/offers.h"
+#include "peer_calls.h"
+#include "node/balance/policy.h"
+#include "questions.h"
+#include "node/core/random.h"
+#include "reach.h"
+
+#define PEERS_MAX 4096
+#define WAITING_MAX (1U << 20) /* bytes of messages that wait for a connection */
+#define PING_EVERY_NS (5 * NSEC_PER_SEC)
+#define RTT_EVERY_NS (60 * NSEC_PER_SEC) /* a node that is heard is pinged only for the time that it takes */
+#define SILENT_NS (12 * NSEC_PER_SEC)
+#define MOVED_NS (3 * NSEC_PER_SEC)
+#define BACKOFF_NS (NSEC_PER_SEC / 2)
+#define BACKOFF_MAX_NS (30 * NSEC_PER_SEC)
+#define LOOKUP_FROM 3 /* failures: then its name is asked for, too */
+#define LOOKUP_AHEAD_NS (2 * NSEC_PER_SEC) /* of a pause's end, or gossip might take each turn for the old address */
+
+static const char *const trouble_words[] = {"up", "unreachable", "version", "key"};
+
+_Static_assert(ARRAY_SIZE(trouble_words) == PEER_TROUBLE__MAX, "each trouble has a word");
+
+const char *peer_trouble_word(enum peer_trouble t)
+{
+	return trouble_words[t];
+}
+
+int conn_other_version(const struct node *n, const char *name, unsigned theirs, struct err *e)
+{
+	return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT,
+			  "%s speaks version %u of the protocol and %s version %u: install the same Godwit on both",
+			  name, theirs, n->name, WIRE_PROTOCOL);
+}
+
+int conn_other_key(const char *name, struct err *e)
+{
+	return err_reason(
+	    e, REASON_NODE_KEY, -EKEYREJECTED,
+	    "%s does not belong to this cluster: godwit leave there, then godwit join with a token from here", name);
+}
+
+/* Notes why a peer cannot be used, and tells everyone who waited for it. */
+void peer_failed(struct peer *p, enum peer_trouble trouble, const struct err *e)
+{
+	struct node *n = p->node;
+	struct policy_event ev = {.type = POLICY_EV_PEER_FAILED, .now_ns = clock_mono_ns()};
+	uint64_t wait = BACKOFF_NS << (p->failures < 6 ? p->failures : 6);
+	struct err told = *e;
+
+	if (p->trouble != trouble)
+		log_info("node %s: %s", p->name, e->text);
+	p->trouble = trouble;
+	p->error = e->code;
+	p->failures++;
+	p->not_before_ns = clock_mono_ns() + (wait < BACKOFF_MAX_NS ? wait : BACKOFF_MAX_NS);
+	(void)snprintf(p->sentence, sizeof(p->sentence), "%s", e->text);
+	buf_release(&p->waiting);
+	(void)snprintf(ev.peer.name, sizeof(ev.peer.name), "%s", p->name);
+	if (trouble == PEER_UNREACHABLE)
+		(void)err_prefix(&told, "%s cannot be reached", p->name);
+	moves_peer_lost(n, p, &told);
+	move_requests_peer_lost(n, p);
+	offers_peer_lost(n, p);
+	peer_calls_peer_lost(n, p, &told);
+	(void)policy_event(n, &ev, NULL);
+}
+
+static int append_frame(struct buf *out, const struct buf *frame, struct err *e)
+{
+	int r = buf_append(out, buf_head(frame), frame->len);
+
+	return r < 0 ? err_set(e, r, "too much waits to be sent") : 0;
+}
+
+/* ---- peers ------------------------------------------------------------------------------------------------------ */
+
+struct peer *peer_find(const struct node *n, const char *name)
+{
+	struct peer *p;
+
+	for (p = n->peers; p && strcmp(p->name, name) != 0; p = p->next)
+		;
+	return p;
+}
+
+struct peer *peer_get(struct node *n, const char *name, const char *address, uint16_t port)
+{
+	struct peer *p = peer_find(n, name);
+
+	if (!config_name_ok(name) || !strcmp(name, n->name))
+		return NULL;
+	if (!p && n->n_peers < PEERS_MAX) {
+		p = calloc(1, sizeof(*p));
+		if (!p)
+			return NULL;
+		*p = (struct peer){.next = n->peers, .node = n};
+		(void)snprintf(p->name, sizeof(p->name), "%s", name);
+		buf_init(&p->waiting, WAITING_MAX);
+		n->peers = p;
+		n->n_peers++;
+	}
+	if (p && *address && port && (strcmp(p->address, address) != 0 || p->port != port)) {
+		if (p->port)
+			exec_note_address(n);
+		(void)snprintf(p->address, sizeof(p->address), "%s", address);
+		p->port = port;
+		p->not_before_ns = 0; /* it has moved: what failed before says nothing */
+		p->moved_ns = clock_mono_ns();
+		reach_anew(p);
+	}
+	return p;
+}
+
+void peer_drop(struct peer *p)
+{
+	struct node *n = p->node;
+	struct peer **q;
+
+	for (q = &n->peers; *q != p; q = &(*q)->next)
+		;
+	*q = p->next;
+	n->n_peers--;
+	if (p->out)
+		conn_free(p->out);
+	if (p->in)
+		conn_free(p->in);
+	if (p->reach.probe)
+		conn_free(p->reach.probe);
+	buf_release(&p->waiting);
+	free(p);
+}
+
+bool peer_connected(const struct peer *p)
+{
+	return (p->out && p->out->state == CONN_OPEN) || (p->in && p->in->state == CONN_OPEN);
+}
+
+static int dial_peer(struct peer *p, const char *address, struct err *e)
+{
+	p->out = conn_dial(p->node, address, p->port, e);
+	if (!p->out)
+		return e->code;
+	p->out->peer = p;
+	return 0;
+}
+
+int peer_send(struct peer *p, const struct buf *frame, struct err *e)
+{
+	struct conn *c = p->out && p->out->state == CONN_OPEN ? p->out
+			 : p->in && p->in->state == CONN_OPEN ? p->in
+							      : NULL;
+	struct err unused;
+
+	e = e ? e : &unused;
+	if (!frame)
+		return err_reason(e, REASON_INTERNAL, -EMSGSIZE, "a message to %s does not fit", p->name);
+	if (c) {
+		/* A broken connection is found by its event, so that nothing is reported from within here. */
+		if (append_frame(link_out(c->link), frame, e) < 0)
+			return e->code;
+		(void)!conn_flush(c, NULL);
+		return 0;
+	}
+	if (!p->out && clock_mono_ns() < p->not_before_ns)
+		return err_reason(e,
+				  p->trouble == PEER_VERSION ? REASON_NODE_VERSION
+				  : p->trouble == PEER_KEY   ? REASON_NODE_KEY
+							     : REASON_NODE_UNREACHABLE,
+				  -EHOSTUNREACH, "%s cannot be reached: %s", p->name, p->sentence);
+	if (append_frame(&p->waiting, frame, e) < 0)
+		return e->code;
+	if (p->out)
+		return 0;
+	if (dial_peer(p, p->address, e) == 0)
+		return 0;
+	buf_clear(&p->waiting);
+	p->trouble = PEER_UNREACHABLE;
+	p->error = e->code;
+	(void)snprintf(p->sentence, sizeof(p->sentence), "%s", e->text);
+	e->reason = REASON_NODE_UNREACHABLE;
+	return e->code;
+}
+
+void peer_ping(struct peer *p)
+{
+	struct wire_peer_ping m = {.id = random_id(), .time_ns = clock_real_ns()};
+
+	p->not_before_ns = 0;
+	p->ping_ns = clock_mono_ns();
+	p->ping_id = m.id;
+	(void)!peer_send(p, NODE_FRAME(p->node, peer_ping, &m), NULL);
+}
+
+/* ---- messages --------------------------------------------------------------------------------------------------- */
+
+/* A greeting makes a connection one of a peer. */
+static void on_accept(struct peer *p, const struct wire_peer_accept *m)
+{
+	if (!doctor_accepted(p, m->mig))
+		moves_accept(p->node, p, m);
+}
+
+static void on_refuse(struct peer *p, const struct wire_peer_refuse *m)
+{
+	if (!doctor_refused(p, m))
+		moves_refuse(p->node, p, m);
+}
+
+static int on_turned_away(struct conn *c, const struct wire_peer_hello *m, struct err *e)
+{
+	const char *name = link_peer_name(c->link);
+
+	if (c->peer && !strcmp(c->peer->name, name))
+		c->peer->turned_away_ns = clock_mono_ns();
+	if (wire_str_equal(m->cluster, CONN_UNVOUCHED))
+		return err_reason(e, REASON_NODE_KEY, -EKEYREJECTED,
+				  "%s has not heard that this node has joined: start a node that knows both, or godwit "
+				  "leave here, then godwit join with a token from there",
+				  name);
+	return err_reason(
+	    e, REASON_NODE_KEY, -EKEYREJECTED,
+	    "%s says that this node was removed from the cluster: godwit leave here, then godwit join with a new token",
+	    name);
+}
+
+static int on_hello(struct conn *c, const struct wire_peer_hello *m, struct err *e)
+{
+	struct node *n = c->node;
+	struct wire_list list = m->self;
+	struct wire_node_entry self;
+	char name[NODE_NAME_MAX + 1], address[NODE_NAME_MAX + 1];
+	struct err moved = {0};
+	bool elsewhere;
+	struct peer *p;
+
+	if (m->protocol != WIRE_PROTOCOL)
+		return conn_other_version(n, link_peer_name(c->link), m->protocol, e);
+	if (wire_str_equal(m->cluster, CONN_REMOVED) || wire_str_equal(m->cluster, CONN_UNVOUCHED))
+		return on_turned_away(c, m, e);
+	if (!wire_str_equal(m->cluster, keys_fingerprint(n->keys)))
+		return conn_other_key(link_peer_name(c->link), e);
+	if (!wire_node_entry_next(&list, &self) || !wire_str_equal(self.name, link_peer_name(c->link)))
+		return err_reason(e, REASON_PROTOCOL, -EPROTO, "%s gives another name than its certificate",
+				  link_peer_name(c->link));
+	wire_str_copy(name, sizeof(name), self.name);
+	wire_str_copy(address, sizeof(address), self.address);
+	if (!strcmp(name, n->name))
+		return err_reason(e, REASON_NODE_UNREACHABLE, -EADDRINUSE,
+				  "%s, which is this node itself, answers there", name);
+	if (c->peer && strcmp(c->peer->name, name) != 0)
+		return err_reason(e, REASON_PROTOCOL, -EADDRINUSE, "%s answers where %s should", name, c->peer->name);
+	p = c->peer ? c->peer : peer_find(n, name);
+	elsewhere = p && strcmp(p->address, address) != 0;
+	p = peer_get(n, name, address, self.port);
+	if (!p)
+		return err_reason(e, REASON_PROTOCOL, -EPROTO, "%s is no name for another node", name);
+	(void)err_reason(&moved, REASON_NODE_UNREACHABLE, -ENETRESET, "%s has got another address; try again", name);
+	while (elsewhere && !c->peer && (p->out || p->in))
+		conn_fail(p->out ? p->out : p->in, &moved); /* it leads to where the node was */
+	if (!c->peer && p->in)
+		conn_free(p->in); /* it has opened a newer one */
+	if (!c->peer)
+		p->in = c;
+	if (!peer_connected(p))
+		reach_anew(p); /* it has been away, and may have changed */
+	c->peer = p;
+	c->state = CONN_OPEN;
+	loop_remove(take_ptr(c->deadline));
+	p->heard_ns = clock_mono_ns();
+	p->ping_id = 0;
+	p->left = false;
+	if (p->trouble != PEER_FINE)
+		log_info("node %s is reached again", p->name);
+	p->trouble = PEER_FINE;
+	p->failures = 0;
+	p->sentence[0] = '\0';
+	wire_str_copy(p->version, sizeof(p->version), self.version);
+	if (p->waiting.len > 0 && append_frame(link_out(c->link), &p->waiting, e) < 0)
+		return e->code;
+	buf_release(&p->waiting);
+	p->knows_newer = self.state & WIRE_STATE_NEWER;
+	if (!c->came)
+		reach_found(p, NULL);
+	conn_has_met(c, NULL);
+	members_greet(p);
+	policy_entry(n, &self, p->name);
+	return 0;
+}
+
+static void on_gossip(struct peer *p, const struct wire_peer_gossip *m)
+{
+	struct node *n = p->node;
+	const struct policy_node *window[POLICY_WINDOW_MAX];
+	struct wire_node_entry *entries, one;
+	struct wire_peer_gossip answer = {.reply = 0};
+	struct wire_list list = m->entries;
+	unsigned i, k;
+
+	while (wire_node_entry_next(&list, &one))
+		policy_entry(n, &one, p->name);
+	if (!m->reply)
+		return;
+	k = policy_freshest(n, window, policy_window_size(n->policy));
+	entries = calloc(k ? k : 1, sizeof(*entries));
+	if (!entries)
+		return;
+	for (i = 0; i < k; i++)
+		policy_to_wire(window[i], &entries[i]);
+	answer.entries = (struct wire_list){.items = entries, .count = k};
+	(void)!peer_send(p, NODE_FRAME(n, peer_gossip, &answer), NULL);
+	free(entries);
+}
+
+uint64_t peer_trip_ns(const struct peer *p)
+{
+	const struct conn *c = p->out && p->out->state == CONN_OPEN ? p->out : p->in;
+
+	return c && c->state == CONN_OPEN ? link_trip_ns(c->link) : 0;
+}
+
+static void on_ping(struct peer *p, const struct wire_peer_ping *m)
+{
+	struct wire_peer_pong a = {.id = m->id, .time_ns = clock_real_ns()};
+
+	(void)!peer_send(p, NODE_FRAME(p->node, peer_pong, &a), NULL);
+}
+
+static void on_pong(struct peer *p, const struct wire_peer_pong *m)
+{
+	uint64_t now = clock_mono_ns();
+
+	if (!m->id || m->id != p->ping_id)
+		return;
+	p->ping_id = 0;
+	p->pong_ns = now;
+	p->rtt_ns = now - p->ping_ns;
+	p->skew_ns = (int64_t)(m->time_ns + p->rtt_ns / 2 - clock_real_ns());
+}
+
+void peer_has_left(struct peer *p)
+{
+	struct policy_event ev = {.type = POLICY_EV_PEER_LEFT, .now_ns = clock_mono_ns()};
+
+	log_info("node %s leaves the cluster", p->name);
+	p->left = true;
+	exec_close(p->node);
+	(void)snprintf(ev.peer.name, sizeof(ev.peer.name), "%s", p->name);
+	(void)policy_event(p->node, &ev, NULL);
+}
+
+/* The connection is closed by the one that leaves. */
+static void on_leave(struct peer *p, const uint8_t *key)
+{
+	members_note(p->node, p->name, key, MEMBER_LEFT);
+	peer_has_left(p);
+}
+
+#define ON(NAME, name, call)                                                                        \
+	case WIRE_##NAME: {                                                                         \
+		struct wire_##name m;                                                               \
+                                                                                                    \
+		if (wire_##name##_decode(&m, body, h->length) < 0)                                  \
+			return err_reason(e, REASON_PROTOCOL, -EPROTO, "a damaged %s came", #NAME); \
+		call;                                                                               \
+		return 0;                                                                           \
+	}
+
+int peers_frame(struct conn *c, const struct wire_header *h, const uint8_t *body, struct err *e)
+{
+	struct node *n = c->node;
+	struct peer *p = c->peer;
+
+	if (h->type == WIRE_PEER_HELLO && c->state != CONN_OPEN) {
+		struct wire_peer_hello m;
+
+		if (wire_peer_hello_decode(&m, body, h->length) < 0)
+			return err_reason(e, REASON_PROTOCOL, -EPROTO, "a damaged greeting came");
+		return on_hello(c, &m, e);
+	}
+	if (c->state != CONN_OPEN)
+		return err_reason(e, REASON_PROTOCOL, -EPROTO, "%s came before the greeting", wire_type_name(h->type));
+	p->heard_ns = clock_mono_ns();
+	switch (h->type) {
+		ON(PEER_GOSSIP, peer_gossip, on_gossip(p, &m))
+		ON(PEER_OFFER, peer_offer, offers_offer(n, p, &m))
+		ON(PEER_JOB, peer_job, offers_job(n, p, &m))
+		ON(PEER_ACCEPT, peer_accept, on_accept(p, &m))
+		ON(PEER_REFUSE, peer_refuse, on_refuse(p, &m))
+		ON(PEER_CANCEL, peer_cancel, offers_cancel(n, p, &m))
+		ON(PEER_MOVE_REQUEST, peer_move_request, move_request_came(n, p, &m))
+		ON(PEER_MOVE_RESULT, peer_move_result, move_request_answered(n, p, &m))
+		ON(PEER_NODE_SET, peer_node_set, nodeset_order(n, p, &m))
+		ON(PEER_NODE_SET_RESULT, peer_node_set_result, nodeset_result(n, p, &m))
+		ON(PEER_ASK, peer_ask, question_came(n, p, &m))
+		ON(PEER_ANSWER, peer_answer, question_answered(n, p, &m))
+		ON(PEER_EXEC_OPEN, peer_exec_open, exec_open(n, p, &m))
+		ON(PEER_EXEC_READY, peer_exec_ready, exec_ready(n, p, &m))
+		ON(PEER_REACH_ASK, peer_reach_ask, reach_probe(p))
+		ON(PEER_REACH, peer_reach, reach_told(p, &m))
+		ON(PEER_MEMBERS_HASH, peer_members_hash, members_hash(p, m.hash))
+		ON(PEER_MEMBERS_ASK, peer_members_ask, members_asked(p))
+		ON(PEER_MEMBERS, peer_members, members_told(p, &m))
+		ON(PEER_LEAVE, peer_leave, on_leave(p, link_peer_key(c->link)))
+		ON(PEER_PING, peer_ping, on_ping(p, &m))
+		ON(PEER_PONG, peer_pong, on_pong(p, &m))
+	default:
+		return err_reason(e, REASON_PROTOCOL, -EPROTO, "%s is no message between daemons",
+				  wire_type_name(h->type));
+	}
+}
+
+void peers_close(struct node *n)
+{
+	loop_remove(take_ptr(n->listen_watch));
+	if (n->listen_fd >= 0)
+		(void)close(take_fd(&n->listen_fd));
+	while (n->conns)
+		conn_free(n->conns);
+	while (n->peers)
+		peer_drop(n->peers);
+	absent_free(n);
+}
+
+/* Ends a peer's connections because it has fallen silent. */
+static void drop_silent(struct node *n, const char *name)
+{
+	struct err e = {0};
+	struct peer *p;
+
+	(void)err_reason(&e, REASON_NODE_UNREACHABLE, -ETIMEDOUT, "%s has fallen silent", name);
+	while ((p = peer_find(n, name)) && (p->out || p->in))
+		conn_fail(p->in ? p->in : p->out, &e);
+}
+
+/* Of those that could not be used, the one whose pause has been over for longest. Gossip would come to it by chance
+ * only, which may take minutes, and what was wrong may be mended. */
+static struct peer *to_try(const struct node *n, uint64_t now)
+{
+	struct peer *p, *best = NULL;
+
+	for (p = n->peers; p; p = p->next)
+		if (p->trouble != PEER_FINE && !p->left && p->port && !p->out && !p->in && now >= p->not_before_ns &&
+		    (!best || p->not_before_ns < best->not_before_ns))
+			best = p;
+	return best;
+}
+
+/* Each second time its name is asked for first: it may be in another place than it was. */
+static bool ask_name(struct peer *p, uint64_t now)
+{
+	if (p->failures < LOOKUP_FROM || p->failures % 2 == 0 || address_is_loopback(p->address) ||
+	    !lookup_start(p->node, p->name))
+		return false;
+	p->not_before_ns = now + BACKOFF_MAX_NS; /* the answer comes before */
+	return true;
+}
+
+static void try_at(struct peer *p, const char *address)
+{
+	struct err e = {0};
+
+	if (dial_peer(p, address, &e) < 0)
+		peer_failed(p, PEER_UNREACHABLE, &e);
+}
+
+/* A node whose address this one has got may have got the address of this one. */
+static const char *likely_address(const struct peer *p)
+{
+	const struct node *n = p->node;
+
+	return *n->old_address && p->port == n->port && !strcmp(p->address, n->address) && p->error == -EADDRINUSE
+		   ? n->old_address
+		   : p->address;
+}
+
+/* One in a second: attempts to reach many silent nodes must not take the places of connections that come in. */
+static void try_again(struct node *n, uint64_t now)
+{
+	char name[ADDRESS_MAX], found[ADDRESS_MAX];
+	struct peer *p;
+
+	if (!n->keys)
+		return;
+	if (lookup_ended(n, name, found)) {
+		p = peer_find(n, name);
+		if (p && !p->out && !p->in)
+			try_at(p, *found && !address_is_loopback(found) ? found : likely_address(p));
+		return;
+	}
+	p = to_try(n, now + LOOKUP_AHEAD_NS);
+	if (p && !ask_name(p, now) && now >= p->not_before_ns)
+		try_at(p, likely_address(p));
+}
+
+/* What is sent from an address that this machine has lost reaches nobody. */
+static struct conn *from_lost_address(const struct node *n)
+{
+	char own[ADDRESS_MAX];
+	struct conn *c;
+
+	for (c = n->conns; c; c = c->next)
+		if (c->peer && c->state == CONN_OPEN && address_bound(link_fd(c->link), own) == 0 &&
+		    address_kind(own) != ADDRESS_OWN)
+			return c;
+	return NULL;
+}
+
+void peers_new_address(struct node *n)
+{
+	struct err e = {0};
+	struct conn *c;
+	struct peer *p;
+
+	(void)err_reason(&e, REASON_NODE_UNREACHABLE, -ENETRESET, "this node has got another address");
+	exec_note_address(n);
+	while ((c = from_lost_address(n)))
+		conn_fail(c, &e);
+	for (p = n->peers; p; p = p->next) {
+		reach_anew(p);
+		if (!p->left && !peer_connected(p))
+			peer_ping(p);
+	}
+}
+
+/* A connection that stands may lead to where the node was until just now: then it need not be silent for long. */
+static bool is_silent(const struct peer *p, uint64_t now)
+{
+	return now > p->heard_ns + SILENT_NS || (p->moved_ns > p->heard_ns && now > p->moved_ns + MOVED_NS);
+}
+
+static bool is_to_be_pinged(const struct peer *p, uint64_t now)
+{
+	return !p->ping_id && (now > p->heard_ns + PING_EVERY_NS || p->moved_ns > p->heard_ns || !p->rtt_ns ||
+			       now > p->ping_ns + RTT_EVERY_NS);
+}
+
+void peers_step(struct node *n)
+{
+	uint64_t now = clock_mono_ns();
+	char name[NODE_NAME_MAX + 1];
+	struct peer *p, *next;
+
+	for (p = n->peers; p; p = next) {
+		next = p->next;
+		if (p->left && !p->out && !p->in) {
+			peer_drop(p);
+		} else if (peer_connected(p) && is_to_be_pinged(p, now)) {
+			peer_ping(p);
+		} else if (peer_connected(p) && is_silent(p, now)) {
+			memcpy(name, p->name, sizeof(name));
+			drop_silent(n, name);
+			return; /* callbacks may have dropped any of them: the rest has its turn in a second */
+		}
+	}
+	try_again(n, now);
+	reach_second(n);
+}

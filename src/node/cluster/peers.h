@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The daemons of other nodes. */
+#ifndef GODWIT_NODE_PEERS_H
+#define GODWIT_NODE_PEERS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include "base/buf.h"
+#include "base/err.h"
+#include "policy/policy.h"
+#include "node/core/config.h"
+#include "node/report/doctor.h"
+#include "reach.h"
+
+struct buf;
+struct conn;
+struct node;
+
+enum peer_trouble { PEER_FINE, PEER_UNREACHABLE, PEER_VERSION, PEER_KEY, PEER_TROUBLE__MAX };
+
+struct peer {
+	struct peer *next;
+	struct node *node;
+	char name[NODE_NAME_MAX + 1], address[NODE_NAME_MAX + 1];
+	uint16_t port;
+	struct conn *out, *in; /* NULL: none; `out` is the one that we opened */
+	enum peer_trouble trouble;
+	char sentence[ERR_TEXT_MAX];
+	int error; /* -errno of that */
+	unsigned failures;
+	uint64_t not_before_ns; /* no attempt before */
+	uint64_t heard_ns; /* last message */
+	uint64_t turned_away_ns; /* when it last answered that our key does not count */
+	uint64_t moved_ns; /* when it got another address */
+	uint64_t ping_ns, pong_ns; /* last of each, CLOCK_MONOTONIC */
+	uint64_t ping_id;
+	uint64_t rtt_ns; /* of the last ping, 0: none yet */
+	int64_t skew_ns; /* its CLOCK_REALTIME less ours */
+	char version[POLICY_VERSION_MAX + 1];
+	struct buf waiting; /* frames for the connection that is being opened */
+	bool left; /* it said goodbye */
+	bool knows_newer; /* messages after version 0.1.0: WIRE_STATE_NEWER */
+	struct reach reach;
+	struct doctor_offer offer;
+};
+
+int peers_listen(struct node *n, struct err *e) _must_check_;
+void peers_close(struct node *n);
+void peers_step(struct node *n); /* once a second: pings, dead connections, forgotten nodes */
+void peers_new_address(struct node *n); /* connections from the old one are closed and made anew */
+struct peer *peer_find(const struct node *n, const char *name);
+struct peer *peer_get(struct node *n, const char *name, const char *address, uint16_t port); /* NULL: no memory */
+/* Sends one frame (NULL: -EMSGSIZE) now, or as soon as a connection is there. A connection that fails takes its
+ * messages with it and is reported, later and from the loop, to moves_peer_lost() and offers_peer_lost(). -errno with e
+ * when it is hopeless at once. */
+int peer_send(struct peer *p, const struct buf *frame, struct err *e) _must_check_;
+bool peer_connected(const struct peer *p);
+uint64_t peer_trip_ns(const struct peer *p); /* the network's shortest round trip lately; 0: not known */
+void peer_ping(struct peer *p); /* connects if need be, whatever the backoff says */
+const char *peer_trouble_word(enum peer_trouble t);
+void peer_has_left(struct peer *p); /* by its own word, or by the list of members */
+void peer_drop(struct peer *p); /* forgets it and closes its connections */
+
+#endif

@@ -1,0 +1,744 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Connections of shepherds and agents, and the figures that they report.
+ * Promise: what they say rebuilds the daemon's tables after a restart; a helper that says something else than
+ * messages.def allows is cut off. Must not: take the word of a process that is neither root's nor was started by the
+ * launcher.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <unistd.h>
+#include "base/fault.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/sock.h"
+#include "syscalls/syscalls.h"
+#include "node/process/call_rate.h"
+#include "node/host/evict.h"
+#include "node/core/control.h"
+#include "helpers.h"
+#include "node/process/job_limits.h"
+#include "node/core/json.h"
+#include "node/report/lifecycle.h"
+#include "node/report/metrics.h"
+#include "move_requests.h"
+#include "node/cluster/members.h"
+#include "moves.h"
+#include "node/host/direct.h"
+#include "node/core/node.h"
+#include "node/host/offers.h"
+#include "node/balance/policy.h"
+#include "node/process/processes.h"
+#include "relink.h"
+#include "roster.h"
+
+#define HELLO_NS (3 * NSEC_PER_SEC)
+#define HELPERS_MAX 8192
+#define MESSAGE_MAX (64 * 1024)
+#define CALL_US_MAX (60U * 1000 * 1000)
+
+struct trace {
+	struct trace *next;
+	struct helper *helper;
+	struct request *req;
+	bool all;
+};
+
+static void trace_end(struct trace *t, unsigned reason, const char *sentence);
+
+static void helper_free(struct helper *h)
+{
+	struct helper **p;
+
+	for (p = &h->node->helpers; *p != h; p = &(*p)->next)
+		;
+	*p = h->next;
+	loop_remove(h->watch);
+	loop_remove(h->deadline);
+	(void)close(h->fd);
+	free(h->counts);
+	free(h->direct);
+	free(h->served);
+	free(h);
+}
+
+static bool has_guest(const struct helper *h, pid_t pid, pid_t ppid)
+{
+	return h->guest ? h->guest == pid : h->os_pid == ppid;
+}
+
+/* A guest outlives its agent by some milliseconds. A sample in those would tell other nodes of its load for seconds. */
+static void note_guest_dying(const struct helper *h)
+{
+	struct sampler *s = &h->node->sampler;
+
+	for (size_t i = 0; i < s->n_procs; i++)
+		s->procs[i].dying |= has_guest(h, s->procs[i].pid, s->procs[i].ppid);
+}
+
+/* The connection has ended: with it the helper, as far as anybody can tell. */
+static void helper_lost(struct helper *h)
+{
+	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
+
+	while (h->traces)
+		trace_end(h->traces, REASON_NO_SUCH_PROCESS, "the process is not shepherded any more");
+	if (h->greeted && h->kind == HELPER_SHEPHERD) {
+		lifecycle_shepherd_gone(h);
+		moves_helper_lost(h);
+	} else if (h->greeted) {
+		/* It left before the answer to our wish came: then this is the answer. */
+		if (h->evicting)
+			move_request_done(h->node, h, true, REASON_NONE);
+		if (h->arrived_ns) {
+			(void)snprintf(ev.id.home, sizeof(ev.id.home), "%s", h->home);
+			ev.id.pid = h->pid;
+			note_guest_dying(h);
+			offers_guest_gone(h);
+			(void)policy_event(h->node, &ev, NULL);
+			log_info("guest %lld of %s has gone", (long long)h->pid, h->home);
+		}
+		offers_helper_lost(h);
+	}
+	helper_free(h);
+}
+
+struct helper *helper_find_agent(const struct node *n, const char *home, int64_t pid)
+{
+	struct helper *h;
+
+	for (h = n->helpers; h; h = h->next)
+		if (h->greeted && h->kind == HELPER_AGENT && h->pid == pid && !strcmp(h->home, home))
+			return h;
+	return NULL;
+}
+
+struct helper *helper_find_guest(const struct node *n, pid_t pid, pid_t ppid)
+{
+	struct helper *h;
+
+	for (h = n->helpers; h; h = h->next)
+		if (h->greeted && h->kind == HELPER_AGENT && has_guest(h, pid, ppid))
+			return h;
+	return NULL;
+}
+
+struct helper *helper_find_guest_here(const struct node *n, pid_t pid)
+{
+	struct proc_stat st;
+	struct helper *h = proc_read_stat(pid, &st) == 0 ? helper_find_guest(n, pid, st.ppid) : NULL;
+
+	return h && h->arrived_ns ? h : NULL;
+}
+
+struct helper *helper_find_forked(const struct node *n, uint64_t link_id)
+{
+	struct helper *h;
+
+	for (h = n->helpers; h; h = h->next)
+		if (h->greeted && h->forked && h->kind == HELPER_AGENT && h->link_id == link_id)
+			return h;
+	return NULL;
+}
+
+struct helper *helper_find_mig(const struct node *n, enum helper_kind kind, uint64_t mig)
+{
+	struct helper *h;
+
+	for (h = n->helpers; h; h = h->next)
+		if (h->greeted && h->kind == kind && h->mig == mig)
+			return h;
+	return NULL;
+}
+
+struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_t os_pid)
+{
+	struct helper *h;
+
+	for (h = n->helpers; h; h = h->next)
+		if (h->greeted && h->kind == kind && h->os_pid == os_pid)
+			return h;
+	return NULL;
+}
+
+unsigned helpers_guests(const struct node *n)
+{
+	const struct helper *h;
+	unsigned k = 0;
+
+	for (h = n->helpers; h; h = h->next)
+		k += h->greeted && h->kind == HELPER_AGENT && h->arrived_ns;
+	return k;
+}
+
+int helper_send(struct helper *h, const struct buf *frame, int fd)
+{
+	ssize_t k;
+
+	if (!frame)
+		return -EMSGSIZE;
+	k = sock_send_fd(h->fd, buf_head(frame), frame->len, fd);
+	return k < 0 ? (int)k : 0;
+}
+
+bool agent_knows(const struct helper *h, unsigned type)
+{
+	return type <= MAX(h->newest_order, WIRE_HELPER_NICE); /* the highest of version 0.1.0 */
+}
+
+void helpers_tell_agents(struct node *n, unsigned type, const struct buf *frame)
+{
+	for (struct helper *h = n->helpers; h; h = h->next)
+		if (h->greeted && h->kind == HELPER_AGENT && agent_knows(h, type))
+			(void)!helper_send(h, frame, -1);
+}
+
+/* ---- traces ----------------------------------------------------------------------------------------------------- */
+
+static void trace_order(struct helper *h)
+{
+	struct wire_helper_trace_on m = {.on = h->traces != NULL};
+
+	for (const struct trace *t = h->traces; t; t = t->next)
+		m.on = t->all ? TRACE_SERVED : m.on;
+	(void)!helper_send(h, NODE_FRAME(h->node, helper_trace_on, &m), -1);
+}
+
+/* Takes it off its helper; the request is still to be answered. */
+static struct request *trace_take(struct trace *t)
+{
+	struct request *req = t->req;
+	struct trace **p;
+
+	for (p = &t->helper->traces; *p != t; p = &(*p)->next)
+		;
+	*p = t->next;
+	free(t);
+	req->gone = NULL;
+	return req;
+}
+
+static void trace_end(struct trace *t, unsigned reason, const char *sentence)
+{
+	req_refuse(trace_take(t), reason, "%s", sentence);
+}
+
+static void trace_gone(struct request *req, void *arg)
+{
+	struct trace *t = arg;
+	struct helper *h = t->helper;
+
+	req_reply(trace_take(t), NULL);
+	trace_order(h);
+}
+
+int helper_trace(struct helper *h, struct request *req, bool all, struct err *e)
+{
+	struct trace *t = calloc(1, sizeof(*t));
+
+	if (!t)
+		return err_set(e, -ENOMEM, "out of memory");
+	*t = (struct trace){.next = h->traces, .helper = h, .req = req, .all = all};
+	h->traces = t;
+	trace_order(h);
+	req->gone = trace_gone;
+	req->gone_arg = t;
+	return 0;
+}
+
+/* by: enum served_by; 0: home. */
+static void on_trace(struct helper *h, const struct wire_helper_trace *m, unsigned by)
+{
+	const char *served = !by ? "home" : by == SERVED_DIRECT ? "direct" : "kept";
+	struct trace *t;
+	char line[1001];
+
+	wire_str_copy(line, sizeof(line), m->line);
+	for (t = h->traces; t; t = t->next) {
+		if (!by || t->all)
+			req_continue(t->req, json_pack("{s:I, s:I, s:o, s:s}", "time_ns", (json_int_t)m->time_ns, "us",
+						       (json_int_t)m->us, "line", json_text(line), "served", served));
+	}
+}
+
+static void on_served_call(struct helper *h, const struct wire_helper_served_call *m)
+{
+	on_trace(h, &(struct wire_helper_trace){.time_ns = m->time_ns, .line = m->line}, m->by);
+}
+
+/* ---- messages --------------------------------------------------------------------------------------------------- */
+
+static void greet_shepherd(struct helper *h)
+{
+	struct node *n = h->node;
+	struct tracked *t = tracked_get(n, (pid_t)h->pid, NULL);
+
+	if (!t || (h->start_time && t->start_time != h->start_time) || (t->shepherd && t->shepherd != h)) {
+		log_warn("shepherd %d is for process %lld, which is not there or has another", h->os_pid,
+			 (long long)h->pid);
+		h->pid = 0;
+		return;
+	}
+	t->shepherd = h;
+	h->terminal = tty_notice_address_of(t->pid);
+	family_find(t);
+	tracked_tell_shepherd(t);
+	(void)!helper_send(h, NODE_FRAME(n, helper_say_served, &(struct wire_helper_say_served){0}), -1);
+	(void)!helper_send(h, NODE_FRAME(n, helper_say_speed, &(struct wire_helper_say_speed){0}), -1);
+	(void)!helper_send(h, NODE_FRAME(n, helper_say_silence, &(struct wire_helper_say_silence){0}), -1);
+	(void)!helper_send(h, NODE_FRAME(n, helper_say_writes_lost, &(struct wire_helper_say_writes_lost){0}), -1);
+	homecoming_greet(h);
+	if (h->state == HELPER_AWAY) {
+		(void)snprintf(t->host, sizeof(t->host), "%s", h->host);
+		if (!h->forked)
+			lifecycle_known(t);
+	}
+	moves_helper_hello(h);
+}
+
+static int on_hello(struct helper *h, const uint8_t *body, size_t len)
+{
+	struct wire_helper_hello m;
+
+	if (h->greeted || h->waits || wire_helper_hello_decode(&m, body, len) < 0 ||
+	    (m.kind != HELPER_SHEPHERD && m.kind != HELPER_AGENT))
+		return -EPROTO;
+	h->greeted = true;
+	h->kind = (enum helper_kind)m.kind;
+	h->treat = h->kind == HELPER_SHEPHERD ? TREAT__MAX : TREAT_AUTO;
+	h->patience = LINK_PATIENCE_NS / NSEC_PER_SEC;
+	h->lends = true;
+	h->state = m.state;
+	h->pid = m.pid;
+	h->start_time = h->kind == HELPER_SHEPHERD ? m.start_time : 0;
+	h->newest_order = h->kind == HELPER_AGENT ? m.start_time : 0;
+	h->mig = m.mig;
+	h->link_id = m.link_id;
+	h->links = (struct relink_links){.known = m.state != HELPER_AWAY || m.link_id, .present = m.link_id};
+	wire_str_copy(h->home, sizeof(h->home), m.home);
+	wire_str_copy(h->host, sizeof(h->host), m.host);
+	loop_remove(take_ptr(h->deadline));
+	roster_greeted(h);
+	log_debug("%s %d greets, process %lld", h->kind == HELPER_AGENT ? "agent" : "shepherd", h->os_pid,
+		  (long long)h->pid);
+	if (h->kind == HELPER_SHEPHERD) {
+		greet_shepherd(h);
+		members_check_helper(h);
+		return h->pid ? 0 : -ESRCH;
+	}
+	if (h->state == HELPER_AWAY)
+		h->arrived_ns = clock_mono_ns();
+	if (agent_knows(h, WIRE_HELPER_SAY_SPINS))
+		(void)!helper_send(h, NODE_FRAME(h->node, helper_say_spins, &(struct wire_helper_say_spins){0}), -1);
+	members_check_helper(h);
+	offers_helper_hello(h);
+	return 0;
+}
+
+static void take_counts(struct helper *h, struct wire_list list)
+{
+	struct helper_count *counts = list.count ? calloc(list.count, sizeof(*counts)) : NULL;
+	struct wire_call_count c;
+	size_t k = 0;
+
+	if (!counts)
+		return;
+	while (wire_call_count_next(&list, &c)) /* counts the list down */
+		counts[k++] = (struct helper_count){
+		    .nr = c.nr, .forwarded = c.forwarded, .brought_home = c.brought_home};
+	free(h->counts);
+	h->counts = counts;
+	h->n_counts = k;
+}
+
+static void on_served(struct helper *h, struct wire_helper_served *m)
+{
+	struct wire_served_count *counts = m->counts.count ? calloc(m->counts.count, sizeof(*counts)) : NULL;
+
+	h->cost_us = m->cost_us;
+	if (!counts)
+		return;
+	free(h->served);
+	h->served = counts;
+	for (h->n_served = 0; m->counts.count && wire_served_count_next(&m->counts, &counts[h->n_served]);)
+		h->n_served++;
+}
+
+static uint64_t kept_calls(const struct helper *h)
+{
+	uint64_t n = 0;
+
+	for (size_t i = 0; i < h->n_served; i++)
+		n += h->served[i].kept;
+	return n;
+}
+
+static uint64_t forwarded_polls(const struct helper *h)
+{
+	uint64_t n = 0;
+
+	for (size_t i = 0; i < h->n_counts; i++)
+		n += sysc_polls(h->counts[i].nr, NULL) ? h->counts[i].forwarded : 0;
+	return n;
+}
+
+static void on_status(struct helper *h, const struct wire_helper_status *m)
+{
+	uint64_t now = clock_mono_ns(), dt = now - h->figures_ns;
+	struct away_totals totals = {.ns = now,
+				     .cpu_us = m->cpu_us,
+				     .calls = m->calls,
+				     .bytes = m->bytes_in + m->bytes_out,
+				     .cost_us = h->cost_us,
+				     .kept = kept_calls(h)};
+	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
+
+	if (t && !h->figures_ns && h->state == HELPER_AWAY) /* it has used all that before this daemon began */
+		t->usage = (struct usage){0};
+	if (dt >= NSEC_PER_SEC / 4) {
+		h->cpu_milli = h->figures_ns && m->cpu_us >= h->figures_cpu_us
+				   ? (uint32_t)((m->cpu_us - h->figures_cpu_us) * 1000000 / dt)
+				   : 0;
+		h->calls_per_s = h->figures_ns && m->calls >= h->figures_calls
+				     ? (uint32_t)((m->calls - h->figures_calls) * NSEC_PER_SEC / dt)
+				     : 0;
+		h->spin_milli = h->figures_ns && h->spun_us >= h->figures_spun_us
+				    ? (uint32_t)MIN((h->spun_us - h->figures_spun_us) * 1000000 / dt, 1000)
+				    : 0;
+		h->figures_spun_us = h->spun_us;
+		h->figures_calls = m->calls;
+		h->figures_ns = now;
+		h->figures_cpu_us = m->cpu_us;
+	}
+	h->cpu_us = m->cpu_us;
+	h->rss = m->rss;
+	h->calls = m->calls;
+	h->bytes_in = m->bytes_in;
+	h->bytes_out = m->bytes_out;
+	h->state = m->state;
+	h->stopped = m->stopped;
+	if (h->kind == HELPER_AGENT) {
+		h->treat = m->treat < TREAT__MAX ? m->treat : TREAT_AUTO;
+		h->call_us = m->call_us < CALL_US_MAX ? (uint32_t)m->call_us : CALL_US_MAX;
+	}
+	take_counts(h, m->counts);
+	totals.polls = forwarded_polls(h);
+	metrics_calls(h);
+	if (h->kind == HELPER_AGENT && m->last_home_reason == REASON_EVICTED && !h->home_reason)
+		evict_note_unwanted(h->node, h);
+	h->home_reason = m->last_home_reason;
+	if (t && m->last_home_reason == REASON_CALL_HOME)
+		call_counts_note_home(t, h);
+	if (t) {
+		uint64_t more_us = m->cpu_us > t->away_cpu_us ? m->cpu_us - t->away_cpu_us : 0;
+
+		accounts_away(t, more_us);
+		t->looked_us += more_us; /* no sample follows the last figures of a process that ends */
+		t->away_cpu_us = m->cpu_us;
+		t->away_cpu_sys_us = m->cpu_sys_us;
+	}
+	if (t && t->shepherd == h && m->state == HELPER_AWAY)
+		call_rate_note_away(t, &totals);
+	else if (t && t->shepherd == h) /* while t still says who has sent it away */
+		call_rate_note_end(t);
+	if (h->kind == HELPER_AGENT) {
+		bool came = !h->arrived_ns;
+
+		offers_helper_status(h);
+		if (came && h->arrived_ns) {
+			roster_note(h); /* now with its guest's names */
+			call_rate_tell_crowding(h);
+		}
+		if (!came && h->figures_ns == now)
+			policy_guest_figures(h);
+	} else if (t && !t->move && m->state == HELPER_AWAY) { /* why it is at home, HELPER_ENDED says next */
+		moves_place(t, m->host, REASON_NONE);
+		if (t->host[0])
+			job_limits_look(t);
+	}
+}
+
+/* What a shepherd says of a lost process names it first, which its owner has been told already. */
+static const char *why_lost(const char *sentence)
+{
+	static const char before[] = "ended by SIGKILL: ";
+	const char *why = strstr(sentence, before);
+
+	return why ? why + strlen(before) : sentence;
+}
+
+static void on_ended(struct helper *h, const struct wire_helper_ended *m)
+{
+	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
+	pid_t pid = h->pid ? (pid_t)h->pid : h->gone;
+	char sentence[ERR_TEXT_MAX];
+
+	wire_str_copy(sentence, sizeof(sentence), m->sentence);
+	if (m->process == HELPER_END_LOST && h->kind == HELPER_AGENT &&
+	    !h->arrived_ns) /* its home knows what follows */
+		log_line(h->home[0] ? LOG_INFO_ : LOG_DEBUG_, "process %lld of %s has not arrived: %s",
+			 (long long)h->pid, h->home, sentence);
+	else if (m->process == HELPER_END_LOST)
+		log_warn("process %lld was lost: %s", (long long)h->pid, sentence);
+	else
+		log_debug("%s of %lld ends: %s", h->kind == HELPER_AGENT ? "agent" : "shepherd", (long long)h->pid,
+			  sentence);
+	h->fate = m->process;
+	if (t && t->shepherd == h)
+		call_rate_note_end(t);
+	if (h->kind == HELPER_SHEPHERD && m->process == HELPER_END_LOST)
+		lifecycle_lost(h->node, pid, m->reason, why_lost(sentence));
+	else if (h->kind == HELPER_SHEPHERD && m->process == HELPER_END_DONE)
+		lifecycle_exited(h->node, pid);
+	if (t && m->process == HELPER_END_HOME) {
+		h->home_reason = m->reason;
+		if (m->reason == REASON_EXEC)
+			tracked_other_program(t);
+		if (!t->move)
+			moves_place(t, wire_str(""), m->reason);
+	}
+}
+
+static void on_writes_lost(struct helper *h, const struct wire_helper_writes_lost *m)
+{
+	const struct tracked *t = tracked_find(h->node, (pid_t)h->pid);
+	char sentence[ERR_TEXT_MAX];
+
+	wire_str_copy(sentence, sizeof(sentence), m->sentence);
+	if (t)
+		lifecycle_writes_lost(h->node, t->pid, t->ruid, t->comm, sentence);
+}
+
+static void on_speed(struct helper *h, const struct wire_helper_speed *m)
+{
+	struct policy_event ev = {.type = POLICY_EV_SPEED, .now_ns = clock_mono_ns(), .speed.mib = m->mib};
+	const struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
+
+	if (t || h->kind == HELPER_AGENT)
+		(void)snprintf(ev.speed.name, sizeof(ev.speed.name), "%s", t ? t->host : h->home);
+	if (!ev.speed.name[0] || policy_event(h->node, &ev, NULL) < 0)
+		return;
+	if (m->mib < policy_params(h->node->policy)->bandwidth_mib / 2)
+		log_info("memory travels between here and %s at only %u MiB/s, so large processes move later",
+			 ev.speed.name, m->mib);
+}
+
+static int on_forked(struct helper *maker, const struct wire_helper_forked *m, int fd);
+
+/* Decodes a message and hands it on. An error ends the connection; -ESRCH: its process has gone, which is logged. */
+static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body, size_t len, int fd)
+{
+	union {
+		struct wire_helper_prepared prepared;
+		struct wire_helper_moved moved;
+		struct wire_helper_status status;
+		struct wire_helper_ended ended;
+		struct wire_helper_trace trace;
+		struct wire_helper_served served;
+		struct wire_helper_served_call served_call;
+		struct wire_helper_forked forked;
+		struct wire_helper_opener opener;
+		struct wire_helper_speed speed;
+		struct wire_helper_spins spins;
+		struct wire_helper_silence silence;
+		struct wire_helper_measured measured;
+		struct wire_helper_room_ask room_ask;
+		struct wire_helper_writes_lost writes_lost;
+	} m;
+
+	if (type == WIRE_HELPER_HELLO)
+		return on_hello(h, body, len);
+	if (type == WIRE_HELPER_AGAIN && !h->greeted)
+		return relink_ask(h, body, len);
+	if (!h->greeted || !(wire_type_from(type) & WIRE_FROM_HELPER))
+		return -EPROTO;
+	if (type == WIRE_HELPER_PREPARED && h->kind == HELPER_AGENT &&
+	    wire_helper_prepared_decode(&m.prepared, body, len) == 0)
+		offers_helper_prepared(h, &m.prepared);
+	else if (type == WIRE_HELPER_MOVED && h->kind == HELPER_SHEPHERD &&
+		 wire_helper_moved_decode(&m.moved, body, len) == 0)
+		moves_helper_moved(h, &m.moved);
+	else if (type == WIRE_HELPER_STATUS && wire_helper_status_decode(&m.status, body, len) == 0)
+		on_status(h, &m.status);
+	else if (type == WIRE_HELPER_ENDED && wire_helper_ended_decode(&m.ended, body, len) == 0)
+		on_ended(h, &m.ended);
+	else if (type == WIRE_HELPER_TRACE && wire_helper_trace_decode(&m.trace, body, len) == 0)
+		on_trace(h, &m.trace, 0);
+	else if (type == WIRE_HELPER_SERVED && wire_helper_served_decode(&m.served, body, len) == 0)
+		on_served(h, &m.served);
+	else if (type == WIRE_HELPER_SERVED_CALL && wire_helper_served_call_decode(&m.served_call, body, len) == 0)
+		on_served_call(h, &m.served_call);
+	else if (type == WIRE_HELPER_SPEED && wire_helper_speed_decode(&m.speed, body, len) == 0)
+		on_speed(h, &m.speed);
+	else if (type == WIRE_HELPER_SPINS && wire_helper_spins_decode(&m.spins, body, len) == 0)
+		h->spun_us = m.spins.us;
+	else if (type == WIRE_HELPER_SILENCE && wire_helper_silence_decode(&m.silence, body, len) == 0)
+		h->silent_since_ns = m.silence.ms ? clock_mono_ns() - m.silence.ms * NSEC_PER_MSEC : 0;
+	else if (type == WIRE_HELPER_WRITES_LOST && h->kind == HELPER_SHEPHERD &&
+		 wire_helper_writes_lost_decode(&m.writes_lost, body, len) == 0)
+		on_writes_lost(h, &m.writes_lost);
+	else if (type == WIRE_HELPER_ROOM_ASK && h->kind == HELPER_SHEPHERD &&
+		 wire_helper_room_ask_decode(&m.room_ask, body, len) == 0)
+		homecoming_asked(h, &m.room_ask);
+	else if (type == WIRE_HELPER_MEASURED && h->kind == HELPER_SHEPHERD &&
+		 wire_helper_measured_decode(&m.measured, body, len) == 0)
+		moves_helper_measured(h, &m.measured);
+	else if (type == WIRE_HELPER_OPENER && h->kind == HELPER_AGENT && fd >= 0 &&
+		 wire_helper_opener_decode(&m.opener, body, len) == 0)
+		direct_start_opener(h, &m.opener, fd);
+	else if (type == WIRE_HELPER_FORKED && fd >= 0 && wire_helper_forked_decode(&m.forked, body, len) == 0)
+		return on_forked(h, &m.forked, fd);
+	else
+		return -EPROTO;
+	return 0;
+}
+
+/* ---- connections ------------------------------------------------------------------------------------------------ */
+
+static void helper_event(void *arg, int fd, uint32_t events)
+{
+	static uint8_t
+	    bytes[MESSAGE_MAX]; /* one thread, and no callback reads another message while one is looked at */
+	struct helper *h = arg;
+	_cleanup_close_ int passed = -1;
+	struct wire_header head;
+	ssize_t k = sock_recv_fd(fd, bytes, sizeof(bytes), &passed);
+	int r = -EPROTO;
+
+	if (k == -EAGAIN || k == -EINTR)
+		return;
+	/* A helper that ends with an order of ours unread: the kernel says so first, unix(7), and only then gives the
+	 * helper's last words. */
+	if (k == -ECONNRESET && !h->reset) {
+		h->reset = true;
+		return;
+	}
+	if (k <= 0 && k != -EMSGSIZE) {
+		helper_lost(h);
+		return;
+	}
+	if (k >= WIRE_HEADER_SIZE && wire_header_decode(bytes, &head) >= 0 &&
+	    head.length == (size_t)k - WIRE_HEADER_SIZE)
+		r = dispatch_message(h, head.type, bytes + WIRE_HEADER_SIZE, head.length, passed);
+	if (r < 0 && r != -ESRCH)
+		log_warn("helper %d sent something unexpected; its connection is closed", h->os_pid);
+	if (r < 0)
+		helper_lost(h);
+}
+
+static void hello_late(void *arg)
+{
+	struct helper *h = arg;
+
+	h->deadline = loop_read_first(h->node->loop, h->fd);
+	if (!h->deadline)
+		helper_lost(h);
+}
+
+/* A connection that may become a helper. -errno: it stays the caller's. */
+static int helper_add(struct node *n, int fd, pid_t pid, uint64_t hello_ns, struct helper **ret)
+{
+	struct helper *h = calloc(1, sizeof(*h));
+
+	if (!h)
+		return -ENOMEM;
+	*h = (struct helper){.next = n->helpers, .node = n, .fd = fd, .os_pid = pid};
+	h->watch = loop_add_fd(n->loop, fd, EPOLLIN, helper_event, h);
+	h->deadline = loop_add_timer(n->loop, clock_mono_ns() + hello_ns, hello_late, h);
+	if (!h->watch || !h->deadline) {
+		loop_remove(h->watch);
+		loop_remove(h->deadline);
+		free(h);
+		return -ENOMEM;
+	}
+	n->helpers = h;
+	*ret = h;
+	return 0;
+}
+
+static bool helpers_full(const struct node *n)
+{
+	const struct helper *h;
+	unsigned k = 0;
+
+	for (h = n->helpers; h; h = h->next)
+		k++;
+	return k >= HELPERS_MAX;
+}
+
+/* The helper of a process that this one's has made away from home. Its pid is the maker's word: as trustworthy. */
+static int on_forked(struct helper *maker, const struct wire_helper_forked *m, int fd)
+{
+	struct helper *h;
+	int own;
+
+	if (m->helper <= 1 || m->helper > INT32_MAX || m->guest < 0 || m->guest > INT32_MAX)
+		return -EPROTO;
+	own = helpers_full(maker->node) ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 3);
+	if (own < 0 || fcntl(own, F_SETFL, O_NONBLOCK) < 0 ||
+	    helper_add(maker->node, own, (pid_t)m->helper, LINK_FIRST_NS, &h) < 0) {
+		log_warn("helper %lld has no connection: too many of them", (long long)m->helper);
+		if (own >= 0)
+			(void)close(own);
+		return 0; /* it tries to connect by itself */
+	}
+	h->forked = true;
+	h->link_id = m->link_id;
+	h->guest = (pid_t)m->guest;
+	(void)snprintf(h->comm, sizeof(h->comm), "%s", maker->comm);
+	(void)snprintf(h->user, sizeof(h->user), "%s", maker->user);
+	return 0;
+}
+
+static void helper_accept(void *arg, int fd, uint32_t events)
+{
+	struct node *n = arg;
+	_cleanup_close_ int s = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	struct err e = {0};
+	struct helper *h;
+	pid_t pid;
+	uid_t uid;
+	gid_t gid;
+
+	if (s < 0 || sock_peer_cred(s, &pid, &uid, &gid) < 0)
+		return;
+	if (helpers_full(n) || (uid != 0 && uid != n->uid && roster_check(n, pid, &e) < 0)) {
+		if (e.code && roster_is_like_shepherd(pid)) /* its signal follows, and it connects again */
+			log_some(LOG_INFO_, "process %d looks like a shepherd, but has yet to prove that", pid);
+		else
+			log_some(LOG_WARN_, "refused a helper's connection from process %d, user id %u: %s", pid, uid,
+				 e.code ? e.text : "there are too many helpers");
+		return;
+	}
+	if (helper_add(n, s, pid, HELLO_NS, &h) == 0)
+		(void)take_fd(&s);
+}
+
+int helpers_open(struct node *n, struct err *e)
+{
+	roster_open(n);
+	n->helper_watch = loop_add_fd(n->loop, n->helper_fd, EPOLLIN, helper_accept, n);
+	return n->helper_watch ? 0 : err_set(e, -ENOMEM, "out of memory");
+}
+
+/* At the daemon's end: helpers go on without it, so nothing is reported. */
+void helpers_close(struct node *n)
+{
+	loop_remove(take_ptr(n->helper_watch));
+	while (n->helpers) {
+		struct tracked *t = tracked_find(n, n->helpers->pid);
+
+		if (t && t->shepherd == n->helpers)
+			t->shepherd = NULL;
+		while (n->helpers->traces)
+			trace_end(n->helpers->traces, REASON_NO_DAEMON, "the daemon ends");
+		helper_free(n->helpers);
+	}
+	roster_close(n);
+}

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Shepherds and agents, as the daemon knows them. */
+#ifndef GODWIT_NODE_HELPERS_H
+#define GODWIT_NODE_HELPERS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+#include "base/err.h"
+#include "wire/wire.h"
+#include "node/core/config.h"
+#include "node/process/call_rate.h"
+#include "relink.h"
+#include "node/process/tty_notice.h"
+
+struct buf;
+struct eviction;
+struct loop_watch;
+struct node;
+struct request;
+struct trace;
+
+struct helper_count {
+	uint16_t nr;
+	uint64_t forwarded, brought_home;
+};
+
+struct helper {
+	struct helper *next;
+	struct node *node;
+	struct loop_watch *watch, *deadline;
+	int fd;
+	pid_t os_pid;
+	bool greeted;
+	enum helper_kind kind;
+	unsigned state; /* enum helper_state */
+	int64_t pid; /* at home; 0: of a shepherd whose process has gone */
+	pid_t gone; /* its number then */
+	struct say_address terminal; /* of a shepherd's process, as of its greeting */
+	uint64_t start_time;
+	char home[NODE_NAME_MAX + 1], host[NODE_NAME_MAX + 1];
+	char comm[16], user[65]; /* of a guest, from its offer */
+	uint64_t mig, link_id;
+	struct relink_links links; /* a shepherd's */
+	uint64_t arrived_ns;
+	uint64_t left_ns; /* when its guest went to another host, which still fetches memory here; 0: it has not */
+	/* figures */
+	uint64_t cpu_us, rss, calls, bytes_in, bytes_out;
+	uint32_t cpu_milli, calls_per_s;
+	uint64_t cost_us; /* a shepherd's: what calls have taken from its guest (SERVED) */
+	struct away_totals told, noted; /* a shepherd's: the latest, and those that process/call_rate.c has learnt from */
+	struct away_sums stay; /* what those amount to, apart from its program's start */
+	uint32_t call_us; /* agent's: how long one takes that does not sleep */
+	uint64_t newest_order; /* agent's: agent_knows() */
+	uint32_t crowding; /* agent's: what it was told last */
+	uint64_t spun_us, figures_spun_us; /* agent's: HELPER_SPINS, */
+	uint32_t spin_milli; /* and as a share of its guest's time */
+	uint32_t demand_milli; /* a guest's, over the last sample: also the time that it waited for a CPU */
+	uint32_t waits_milli; /* a guest's: share of its time in which it was ready but had no CPU */
+	bool waits_known;
+	bool metered; /* a shepherd's: its counts so far are in the metrics */
+	uint64_t metered_data, metered_other, metered_home;
+	uint64_t silent_since_ns; /* a shepherd's link; 0: it is not silent, or the shepherd is too old to say */
+	uint64_t figures_ns, figures_cpu_us, figures_calls;
+	struct helper_count *counts;
+	size_t n_counts;
+	struct wire_served_count *served;
+	size_t n_served;
+	struct trace *traces; /* clients that look on */
+	pid_t guest; /* of an agent that was forked: the guest, which is not its child; else 0 */
+	bool chosen; /* an agent's: a policy has sent its guest for its speed */
+	bool forked; /* it waits for a link that no offer knows of */
+	bool waits; /* not a helper's own connection, but one on which it waits for the other end of its link: relink.c
+		     */
+	bool reset; /* one ECONNRESET has been passed over */
+	bool stopped; /* by job control */
+	unsigned home_reason; /* a shepherd's: why its process comes home, or stays there; 0: it has not said */
+	unsigned fate; /* what it has said of its process at its own end, HELPER_END_*; 0: nothing yet */
+	uint8_t treat; /* enum process_treat: a guest's; of a shepherd what it was told, TREAT__MAX before that */
+	bool lends; /* a shepherd: hosts answer for files */
+	char *direct; /* a shepherd's: [files] direct, as it was told; owned */
+	uint32_t patience; /* a shepherd's: seconds that it was told, or waits by itself */
+	bool evicting; /* its home was asked to take it away */
+	char evict_to[NODE_NAME_MAX + 1];
+	uint64_t evict_ns;
+	unsigned stuck; /* why it was not taken away then */
+	char no_place[160]; /* what its home has said then, if no node has the memory; else "" */
+	struct eviction *eviction; /* an administrator waits for that; NULL: none */
+	uint64_t relieve_ns; /* it was sent home for want of memory; 0: never */
+};
+
+int helpers_open(struct node *n, struct err *e) _must_check_;
+void helpers_close(struct node *n);
+struct helper *helper_find_agent(const struct node *n, const char *home, int64_t pid);
+struct helper *helper_find_guest(const struct node *n, pid_t pid, pid_t ppid); /* the agent of this process */
+struct helper *helper_find_guest_here(const struct node *n, pid_t pid); /* the same for a number that top shows */
+struct helper *helper_find_forked(const struct node *n, uint64_t link_id); /* whose link this is */
+struct helper *helper_find_mig(const struct node *n, enum helper_kind kind, uint64_t mig);
+struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_t os_pid);
+/* Sends one frame (NULL: -EMSGSIZE), with fd when >= 0, which stays the caller's. -errno; the helper is then lost,
+ * which its connection will tell. */
+int helper_send(struct helper *h, const struct buf *frame, int fd) _must_check_;
+/* An agent may be older than this daemon, and an order of a type that it does not know ends its guest. */
+bool agent_knows(const struct helper *h, unsigned type);
+void helpers_tell_agents(struct node *n, unsigned type, const struct buf *frame);
+unsigned helpers_guests(const struct node *n); /* guests that run here */
+/* From now on req is answered with each forwarded call; all: also with those that the host serves. An error leaves req
+ * to the caller. */
+int helper_trace(struct helper *h, struct request *req, bool all, struct err *e) _must_check_;
+
+#endif

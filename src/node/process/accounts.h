@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Where a family of `godwit run --report` has computed, and why at home.
+ * Promise: other families cost one look at an empty list. Must not: outlive the daemon, or change a decision.
+ */
+#ifndef GODWIT_NODE_ACCOUNTS_H
+#define GODWIT_NODE_ACCOUNTS_H
+
+#include <jansson.h>
+#include <stdint.h>
+#include <sys/types.h>
+#include "node/core/config.h"
+
+struct node;
+struct tracked;
+
+struct charged { /* of one process */
+	uint64_t home_us; /* so much of its CPU time at home is in the account */
+	char host[NODE_NAME_MAX + 1]; /* its last one, whose last figures come after the process */
+};
+
+/* For a root whose parent waits for it, and for nothing else. To repeat it does nothing. */
+void accounts_open(struct tracked *root);
+void accounts_second(struct node *n); /* after each sample */
+void accounts_away(struct tracked *t, uint64_t us); /* with all figures of its host: it has used so much more */
+/* At the end of a root: the field "report" of its last event, or NULL if it has no account. */
+json_t *accounts_close(struct node *n, pid_t root);
+/* Adds the sentences and sums to an event's report, which the history does not store. */
+void accounts_explain(json_t *event);
+void accounts_free(struct node *n);
+
+#endif

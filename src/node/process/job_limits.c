@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Processors: each host gets a part of the job's limit, by the number of the job's guests that it has; its kernel holds
+ * them to it (src/launch/jobs.c). Memory: guests come home while they have more together than the job has left, and
+ * here the kernel does what the limit is for.
+ * Promise: a host that has missed its part is told again within AGAIN_NS. Must not: change the job's own control group.
+ */
+#include "job_limits.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "node/move/helpers.h"
+#include "node/move/moves.h"
+#include "node/core/node.h"
+#include "node/cluster/peers.h"
+#include "shared_pages.h"
+
+#define AGAIN_NS (10 * NSEC_PER_SEC)
+#define LOOK_NS (4 * NSEC_PER_SEC)
+#define GREW_NS (600 * NSEC_PER_SEC) /* at home, for who had more memory than it may */
+
+/* ---- processors -------------------------------------------------------------------------------------------------- */
+
+struct guests {
+	struct tracked **v;
+	size_t n;
+};
+
+static void gather_limits(struct node *n, struct tracked *t, void *arg)
+{
+	struct guests *g = arg;
+
+	if (!t->host[0] || !t->job.name[0])
+		return;
+	if (g->v)
+		g->v[g->n] = t;
+	g->n++;
+}
+
+static int by_job_and_host(const void *a, const void *b)
+{
+	const struct tracked *x = *(struct tracked *const *)a, *y = *(struct tracked *const *)b;
+	int r = strcmp(x->job.name, y->job.name);
+
+	return r ? r : strcmp(x->host, y->host);
+}
+
+/* All that are away and have a limit, in that order; none if there is no memory. The caller frees v. */
+static struct guests limited_guests(struct node *n)
+{
+	struct guests g = {0};
+
+	tracked_each(n, gather_limits, &g);
+	g = (struct guests){.v = g.n ? calloc(g.n, sizeof(struct tracked *)) : NULL};
+	if (!g.v)
+		return g;
+	tracked_each(n, gather_limits, &g);
+	qsort(g.v, g.n, sizeof(struct tracked *), by_job_and_host);
+	return g;
+}
+
+static uint32_t part_of(const struct job *j, size_t there, size_t all)
+{
+	return (uint32_t)((uint64_t)j->cpu_milli * there / all);
+}
+
+static void tell_limits(struct peer *p, uint64_t mig, const struct job *j, uint32_t part)
+{
+	struct wire_peer_job w = {.mig = mig, .job = wire_str(j->name), .cpu_milli = part};
+
+	if (p && p->knows_newer)
+		(void)!peer_send(p, NODE_FRAME(p->node, peer_job, &w), NULL);
+}
+
+void job_limits_offer(struct tracked *t, struct peer *p, uint64_t mig)
+{
+	size_t there = 1, all = 1;
+	struct guests g;
+
+	job_find(&t->job, t->node->name, t->pid);
+	if (!t->job.name[0])
+		return;
+	g = limited_guests(t->node);
+	for (size_t i = 0; i < g.n; i++) {
+		if (g.v[i] == t || strcmp(g.v[i]->job.name, t->job.name) != 0)
+			continue;
+		all++;
+		there += strcmp(g.v[i]->host, p->name) == 0;
+	}
+	free(g.v);
+	tell_limits(p, mig, &t->job, part_of(&t->job, there, all));
+}
+
+/* v: the n guests of one job. */
+static void share_out(struct node *node, struct tracked **v, size_t n)
+{
+	uint64_t now = clock_mono_ns();
+
+	for (size_t first = 0, end; first < n; first = end) {
+		struct tracked *t = v[first];
+		uint32_t part;
+
+		for (end = first + 1; end < n && strcmp(v[end]->host, t->host) == 0;)
+			end++;
+		part = part_of(&t->job, end - first, n);
+		if (part == t->job_told.cpu_milli && now - t->job_told.ns < AGAIN_NS && t->arrived_ns < t->job_told.ns)
+			continue;
+		tell_limits(peer_find(node, t->host), 0, &t->job, part);
+		for (size_t i = first; i < end; i++) {
+			v[i]->job_told.cpu_milli = part;
+			v[i]->job_told.ns = now;
+		}
+	}
+}
+
+/* ---- memory ------------------------------------------------------------------------------------------------------ */
+
+/* Until its memory has followed it, the deputy has that too, and the job's group counts it. What it would share with
+ * its parent counts only there: to bring it home for that would make it real. */
+static uint64_t only_away(const struct tracked *t)
+{
+	uint64_t all = t->shepherd->rss, here = 0;
+	struct proc_stat st;
+
+	if (proc_read_stat(t->pid, &st) == 0 && st.rss_pages > 0)
+		here = (uint64_t)st.rss_pages * (uint64_t)t->node->sampler.page_size;
+	here += shared_pages_with_parent(t);
+	return all > here ? all - here : 0;
+}
+
+struct sum {
+	uint64_t group, bytes;
+	bool exact; /* else at most that, for which no file is read */
+};
+
+static void add_memory(struct node *n, struct tracked *t, void *arg)
+{
+	struct sum *s = arg;
+
+	if (t->host[0] && t->shepherd && t->job.memory_group == s->group)
+		s->bytes += s->exact ? only_away(t) : t->shepherd->rss;
+}
+
+static uint64_t memory_away(const struct tracked *t, bool exact)
+{
+	struct sum s = {.group = t->job.memory_group, .exact = exact};
+
+	tracked_each(t->node, add_memory, &s);
+	return s.bytes;
+}
+
+void job_limits_look(struct tracked *t)
+{
+	struct node *n = t->node;
+	struct err e = {0};
+
+	job_find(&t->job, n->name, t->pid);
+	t->job_looked_ns = clock_mono_ns();
+	if (!t->shepherd || !t->job.memory_group || memory_away(t, false) <= t->job.memory ||
+	    memory_away(t, true) <= t->job.memory)
+		return;
+	if (t->homecoming.refused && homecoming_check(t, MOVE_GREW, NULL) < 0) /* that was logged the first time */
+		return;
+	log_info("process %d (%s) comes home: with its %llu MiB, its job has more memory than it may", t->pid, t->comm,
+		 (unsigned long long)t->shepherd->rss >> 20);
+	t->not_before_ns = clock_mono_ns() + GREW_NS;
+	if (!move_start(n, t, n->name, false, MOVE_GREW, NULL, NULL, &e))
+		log_info("process %d (%s) stays on %s: %s", t->pid, t->comm, t->host, e.text);
+}
+
+/* ---- each second ------------------------------------------------------------------------------------------------- */
+
+/* A guest that sleeps has no new figures, but its job may have grown. */
+static void look_again(struct node *n, struct tracked *t, void *arg)
+{
+	if (t->host[0] && !t->move && (t->job.memory_group || t->job.name[0]) &&
+	    clock_mono_ns() - t->job_looked_ns > LOOK_NS)
+		job_limits_look(t);
+}
+
+void job_limits_second(struct node *n)
+{
+	struct guests g;
+
+	tracked_each(n, look_again, NULL);
+	g = limited_guests(n);
+	for (size_t first = 0, end; first < g.n; first = end) {
+		for (end = first + 1; end < g.n && strcmp(g.v[end]->job.name, g.v[first]->job.name) == 0;)
+			end++;
+		share_out(n, g.v + first, end - first);
+	}
+	free(g.v);
+}

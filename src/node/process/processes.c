@@ -1,0 +1,587 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The processes of this home that Godwit cares for: registered roots, their descendants, and what was moved by hand.
+ * Promise: a process is known by pid and start time, so that a pid that is used again is another process; membership of
+ * a family outlives its root and a restart of the daemon. Must not: start a move.
+ */
+#include <assert.h>
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+#include "base/file.h"
+#include "base/log.h"
+#include "base/threads.h"
+#include "node/host/admission.h"
+#include "call_rate.h"
+#include "estimates.h"
+#include "node/host/direct.h"
+#include "node/move/helpers.h"
+#include "node/core/json.h"
+#include "node/move/moves.h"
+#include "node/report/lifecycle.h"
+#include "node/core/node.h"
+#include "processes.h"
+#include "node/balance/start_queue.h"
+#include "node/balance/placement.h"
+#include "node/balance/policy.h"
+#include "usage.h"
+
+#define ANCESTORS_MOST 32 /* that were all born since the last sample */
+#define SEEN_NS                                                                                               \
+	(10 * NSEC_PER_SEC) /* for which it is shown what confines a process, unless the balancer looks again \
+			     */
+#define SAVE_EVERY_NS (5 * NSEC_PER_SEC)
+
+struct processes {
+	struct tracked *by_pid[256];
+	uint64_t saved_ns; /* families.json */
+};
+
+struct processes *processes_new(void)
+{
+	return calloc(1, sizeof(struct processes));
+}
+
+static struct tracked **bucket_of(struct node *n, pid_t pid)
+{
+	return &n->processes->by_pid[(unsigned)pid % ARRAY_SIZE(n->processes->by_pid)];
+}
+
+struct tracked *tracked_find(const struct node *n, pid_t pid)
+{
+	struct tracked *t;
+
+	for (t = n->processes->by_pid[(unsigned)pid % ARRAY_SIZE(n->processes->by_pid)]; t && t->pid != pid;
+	     t = t->next)
+		;
+	return t;
+}
+
+void tracked_read_user(struct tracked *t)
+{
+	uid_t uids[4];
+	gid_t gids[4];
+
+	if (proc_read_uids(t->pid, uids, gids) < 0) /* gone: the next sample says so */
+		return;
+	t->ruid = uids[0];
+	t->suid = uids[2];
+}
+
+static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_time, const char *comm)
+{
+	struct tracked *t = calloc(1, sizeof(*t)), **b = bucket_of(n, pid);
+
+	if (!t)
+		return NULL;
+	*t = (struct tracked){.next = *b,
+			      .pid = pid,
+			      .start_time = start_time,
+			      .ruid = (uid_t)-1,
+			      .suid = (uid_t)-1,
+			      .node = n,
+			      .away_cpu_us = lifecycle_away_us(n, pid, start_time),
+			      .arrived_ns = clock_mono_ns()};
+	tracked_read_user(t);
+	(void)snprintf(t->comm, sizeof(t->comm), "%.15s", comm);
+	*b = t;
+	return t;
+}
+
+/* Nobody finds it any more when its move and its turn end, so that nothing new can begin for it. */
+static void tracked_free(struct tracked *t)
+{
+	struct tracked **p;
+
+	for (p = bucket_of(t->node, t->pid); *p != t; p = &(*p)->next)
+		;
+	*p = t->next;
+	moves_process_gone(t);
+	start_queue_forget(t);
+	placement_forget(t);
+	children_forget(t);
+	if (t->family)
+		call_rate_remember(t);
+	free(t->say);
+	free(t->call_counts.v);
+	if (t->shepherd) { /* it says HELPER_ENDED by itself */
+		t->shepherd->gone = t->pid;
+		t->shepherd->pid = 0;
+	}
+	free(t);
+}
+
+int process_read_named(const struct node *n, pid_t pid, struct proc_stat *ret, struct err *e)
+{
+	if (pid <= 0 || proc_read_stat(pid, ret) < 0)
+		return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "there is no process %d on this node%s", pid,
+				  sampler_hides(&n->sampler));
+	pid = ret->num_threads > 1 ? thread_process(pid) : pid;
+	return pid == ret->pid
+		   ? 0
+		   : err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "%d is a thread; its process is %d", ret->pid, pid);
+}
+
+struct tracked *tracked_get(struct node *n, pid_t pid, struct err *e)
+{
+	struct tracked *t = tracked_find(n, pid);
+	struct proc_stat st;
+
+	if (process_read_named(n, pid, &st, e) < 0)
+		return NULL;
+	if (t && t->start_time == st.start_time)
+		return t;
+	if (t)
+		tracked_free(t);
+	t = tracked_new(n, pid, st.start_time, st.comm);
+	if (!t)
+		(void)err_set(e, -ENOMEM, "out of memory");
+	return t;
+}
+
+void tracked_each(struct node *n, void (*fn)(struct node *n, struct tracked *t, void *arg), void *arg)
+{
+	struct tracked *t, *next;
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(n->processes->by_pid); i++) {
+		for (t = n->processes->by_pid[i]; t; t = next) {
+			next = t->next;
+			fn(n, t, arg);
+		}
+	}
+}
+
+const char *tracked_place(const struct node *n, const struct tracked *t)
+{
+	return t->host[0] ? t->host : n->name;
+}
+
+/* ---- how they want to be treated ----------------------------------------------------------------------------- */
+
+static const char *const treat_words[] = {"auto", "cpu", "io", "alone"};
+
+static_assert(ARRAY_SIZE(treat_words) == TREAT__MAX, "each way has a word");
+
+const char *treat_word(enum process_treat treat)
+{
+	return treat < TREAT__MAX ? treat_words[treat] : "?";
+}
+
+int treat_find(const char *word, enum process_treat *ret)
+{
+	for (unsigned i = 0; i < TREAT__MAX; i++) {
+		if (!strcmp(treat_words[i], word)) {
+			*ret = (enum process_treat)i;
+			return 0;
+		}
+	}
+	return -ENOENT;
+}
+
+enum process_treat tracked_treat(const struct tracked *t)
+{
+	if (admission_keeps(t->node, t->comm))
+		return TREAT_ALONE;
+	return t->family || t->treat == TREAT_IO ? t->treat : TREAT_ALONE;
+}
+
+/* The shepherd says it to the host, and once more to each host that comes after. */
+void tracked_tell_shepherd(struct tracked *t)
+{
+	struct helper *h = t->shepherd;
+	struct wire_helper_treat m = {.treat = (uint8_t)tracked_treat(t)};
+	struct wire_helper_patience p = {.seconds = t->patience ? t->patience : t->node->settings.node_patience};
+	struct wire_helper_files f = {.lend = t->node->settings.files_lend};
+
+	if (h)
+		direct_tell(h);
+	if (h && h->lends != f.lend && helper_send(h, NODE_FRAME(t->node, helper_files, &f), -1) == 0)
+		h->lends = f.lend;
+	if (h && h->patience != p.seconds && helper_send(h, NODE_FRAME(t->node, helper_patience, &p), -1) == 0)
+		h->patience = p.seconds;
+	if (h && h->treat != m.treat && helper_send(h, NODE_FRAME(t->node, helper_treat, &m), -1) == 0)
+		h->treat = m.treat;
+}
+
+/* ---- once a second ------------------------------------------------------------------------------------------ */
+
+static void join_family(struct tracked *t, const struct tracked *above)
+{
+	t->family = above->family;
+	if (t->treat == TREAT_AUTO) /* else its user has been quicker */
+		t->treat = above->treat;
+	t->patience = above->patience;
+	t->placement.last_move = above->placement.last_move; /* it may have been born where that one was placed */
+	t->node->families_dirty = true;
+}
+
+void family_find(struct tracked *t)
+{
+	const struct tracked *above = NULL;
+	struct proc_stat st;
+	int depth = 0;
+
+	if (t->family || proc_read_stat(t->pid, &st) < 0)
+		return;
+	while (!(above && above->family) && st.ppid > 1 && depth++ < ANCESTORS_MOST &&
+	       proc_read_stat(st.ppid, &st) == 0) {
+		above = tracked_find(t->node, st.pid);
+		above = above && above->start_time == st.start_time ? above : NULL;
+	}
+	if (above && above->family && !sample_is_godwit(t->comm))
+		join_family(t, above);
+}
+
+struct tracked *family_child(struct tracked *above, pid_t pid)
+{
+	struct tracked *t = tracked_get(above->node, pid, NULL);
+
+	if (t)
+		join_family(t, above);
+	return t;
+}
+
+/* Takes over the family of its parent, when that is in one, and how it wants to be treated. True when something
+ * changed. */
+static bool inherit_family(struct node *n, struct sample_proc *p)
+{
+	const struct tracked *above;
+	struct sample_proc *parent;
+	struct tracked *t;
+	bool begins;
+
+	if (p->family || p->kernel || p->godwit || p->ppid <= 1)
+		return false;
+	parent = sampler_find(&n->sampler, p->ppid);
+	if (!parent || !parent->family)
+		return false;
+	t = tracked_find(n, p->pid);
+	begins = !t && !p->measured;
+	if (!t)
+		t = tracked_new(n, p->pid, p->start_time, p->comm);
+	if (!t)
+		return false;
+	above = tracked_find(n, parent->pid);
+	if (above)
+		join_family(t, above);
+	t->family = p->family = parent->family;
+	n->families_dirty = true;
+	if (begins)
+		placement_child(t);
+	return true;
+}
+
+/* Its parent has ended, and init or a subreaper of another session has it now. */
+static bool is_orphan(struct node *n, const struct sample_proc *p)
+{
+	const struct sample_proc *parent = sampler_find(&n->sampler, p->ppid);
+
+	return p->ppid == 1 || (parent && parent->session != p->session);
+}
+
+/* After system("worker &"), the shell in between is gone before any sample. The worker is still in its process group.
+ */
+static void adopt_orphan(struct node *n, const struct sample_proc *p)
+{
+	struct tracked *leader = p->measured || p->godwit || p->pgrp == p->pid ? NULL : tracked_find(n, p->pgrp);
+	struct tracked *t = leader ? tracked_find(n, p->pid) : NULL;
+	bool begins = !t;
+
+	if (!leader || !leader->family || leader->shares_group || (t && t->family) ||
+	    p->start_time < MAX(leader->start_time, leader->registered) || !is_orphan(n, p))
+		return;
+	t = family_child(leader, p->pid);
+	if (t && begins)
+		placement_child(t);
+}
+
+bool tracked_look(struct tracked *t, uint64_t cpu_us)
+{
+	struct program is;
+	bool other;
+
+	if (!program_read(t->pid, t->ruid, &is))
+		return false;
+	other = t->program.all && t->program.all != is.all;
+	if (other) {
+		call_rate_remember(t);
+		t->program_us = t->looked_us;
+		t->stays = (struct away_sums){0};
+		t->start = (struct start){0};
+		t->returns = (struct returns){0};
+	}
+	t->program = is;
+	if (cpu_us > t->looked_us)
+		t->looked_us = cpu_us;
+	return other;
+}
+
+uint64_t tracked_age_us(const struct tracked *t)
+{
+	return t->looked_us - t->program_us;
+}
+
+bool tracked_known(const struct tracked *t)
+{
+	return estimates_expect(t->node->habits, &t->program) > 0;
+}
+
+uint64_t tracked_expected_us(const struct tracked *t)
+{
+	uint64_t took = estimates_expect(t->node->habits, &t->program), age = tracked_age_us(t);
+
+	return took > 2 * age ? took - age : age;
+}
+
+void tracked_comm(const struct tracked *t, char ret[static 16])
+{
+	struct proc_stat st;
+
+	(void)snprintf(ret, 16, "%.15s", proc_read_stat(t->pid, &st) == 0 ? st.comm : t->comm);
+}
+
+bool tracked_ended_unseen(const struct tracked *t)
+{
+	return !t->host[0] && !t->shepherd && !sampler_find(&t->node->sampler, t->pid) && kill(t->pid, 0) < 0 &&
+	       errno == ESRCH;
+}
+
+void tracked_note_confined(struct tracked *t, unsigned reason)
+{
+	t->seen_confined = reason;
+	t->seen_ns = clock_mono_ns();
+}
+
+unsigned tracked_confined(const struct tracked *t)
+{
+	return t->seen_confined && (t->confined || clock_mono_ns() < t->seen_ns + SEEN_NS) ? t->seen_confined : 0;
+}
+
+void tracked_other_program(struct tracked *t)
+{
+	tracked_read_user(t);
+	(void)tracked_look(t, t->looked_us);
+	usage_clear(&t->usage);
+	t->calls_away_ns = t->calls_home = t->bytes_per_s = 0;
+}
+
+/* Another name is another program, unless the process has only given itself a name. What it does at home is not
+ * forwarded. */
+static void note_usage(struct node *n, struct tracked *t, const struct sample_proc *p)
+{
+	struct usage_totals now = {.cpu_us = p->cpu_us + t->away_cpu_us};
+
+	if (t->shepherd) {
+		now.calls = t->shepherd->calls;
+		now.sent = t->shepherd->bytes_in;
+		now.received = t->shepherd->bytes_out;
+	}
+	usage_add(&t->usage, &now, n->sampler.last_ns);
+	if (now.cpu_us > t->looked_us)
+		t->looked_us = now.cpu_us;
+	if (!t->host[0])
+		start_note_home(t);
+	if (t->family && t->ruid == 0) /* it may become another user without another program */
+		tracked_read_user(t);
+	if (strcmp(t->comm, p->comm) != 0)
+		tracked_other_program(t);
+	else if (t->family && !t->program.all)
+		(void)tracked_look(t, now.cpu_us);
+}
+
+/* Ends the record of a process that has gone, and refreshes those that are there. */
+static void refresh_process(struct node *n, struct tracked *t, void *arg)
+{
+	struct sample_proc *p = sampler_find(&n->sampler, t->pid);
+	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
+
+	/* Somebody has asked about it, and no more. */
+	if (!t->family && !t->shepherd && !t->move && !t->moves && !t->say && t->treat == TREAT_AUTO &&
+	    clock_mono_ns() > t->arrived_ns + NSEC_PER_SEC) {
+		tracked_free(t);
+		return;
+	}
+	if (p && p->start_time == t->start_time && !proc_has_ended(p->state, p->threads)) {
+		p->family = t->family;
+		note_usage(n, t, p);
+		tracked_tell_shepherd(t);
+		(void)snprintf(t->comm, sizeof(t->comm), "%s", p->comm);
+		return;
+	}
+	/* Whether it has ended or was lost, its shepherd says a moment later. */
+	if (t->host[0] && t->shepherd && t->shepherd->fate < HELPER_END_DONE)
+		return;
+	/* A process that was registered since the sample is not in it yet. */
+	if (!p && kill(t->pid, 0) == 0 && t->arrived_ns > n->sampler.last_ns)
+		return;
+	placement_ends_here(t);
+	policy_process_id(n, t, &ev.id);
+	(void)policy_event(n, &ev, NULL);
+	n->families_dirty |= t->family != 0;
+	tracked_free(t);
+}
+
+void families_step(struct node *n)
+{
+	bool changed;
+	size_t i;
+
+	for (i = 0; i < n->sampler.n_procs; i++) /* while a leader that has just ended is still known */
+		adopt_orphan(n, &n->sampler.procs[i]);
+	tracked_each(n, refresh_process, NULL);
+	/* Pids mostly ascend from parent to child, so that one walk finds nearly all; after a wrap it takes another. */
+	do {
+		changed = false;
+		for (i = 0; i < n->sampler.n_procs; i++)
+			changed |= inherit_family(n, &n->sampler.procs[i]);
+	} while (changed);
+	families_save(n);
+}
+
+/* ---- registration --------------------------------------------------------------------------------------------- */
+
+void families_register(struct tracked *t, enum process_treat treat)
+{
+	struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
+	struct tracked *leader = tracked_find(t->node, getpgid(t->pid));
+	char comm[sizeof(t->comm)];
+
+	tracked_comm(t, comm); /* its record may be older than its execve of godwit */
+	memcpy(t->comm, comm, sizeof(comm));
+	if (leader && leader != t)
+		leader->shares_group = true;
+	t->registered = clock_boot_ns() / (NSEC_PER_SEC / (uint64_t)t->node->sampler.tick_hz);
+	t->family = t->pid;
+	t->treat = treat;
+	if (p && p->start_time == t->start_time)
+		p->family = t->pid;
+	families_save_soon(t->node);
+}
+
+void family_take_leader(struct tracked *root)
+{
+	struct proc_stat st;
+	struct tracked *leader = proc_read_stat(root->pid, &st) == 0 && st.pgrp == st.ppid
+				     ? tracked_get(root->node, st.ppid, NULL)
+				     : NULL;
+
+	if (!leader || leader->ruid != root->ruid)
+		return;
+	join_family(leader, root);
+	leader->registered = root->registered;
+	leader->shares_group = false;
+}
+
+/* ---- what a restart must not forget ---------------------------------------------------------------------------- */
+
+static void families_path(const struct node *n, char *buf, size_t cap)
+{
+	(void)snprintf(buf, cap, "%s/families.json", n->cfg.state_dir);
+}
+
+/* Start times count from the boot: another boot makes all of them worthless. */
+static void boot_id(char *buf, size_t cap)
+{
+	if (file_read_small("/proc/sys/kernel/random/boot_id", buf, cap) < 0)
+		buf[0] = '\0';
+	buf[strcspn(buf, "\n")] = '\0';
+}
+
+static void save_one(struct node *n, struct tracked *t, void *arg)
+{
+	if (t->family || t->treat != TREAT_AUTO)
+		(void)json_array_append_new(arg,
+					    json_pack("{s:i, s:I, s:i, s:s, s:i, s:I, s:b}", "pid", t->pid, "start",
+						      (json_int_t)t->start_time, "family", t->family, "treat",
+						      treat_word(t->treat), "patience", (int)t->patience, "registered",
+						      (json_int_t)t->registered, "shares_group", t->shares_group));
+}
+
+void families_save(struct node *n)
+{
+	char path[300], boot[64];
+	_cleanup_free_ char *text = NULL;
+	json_t *list, *doc;
+
+	/* A make -j changes its family all the time; what the last seconds brought is found again by the parents. */
+	if (!n->families_dirty || clock_mono_ns() < n->processes->saved_ns + SAVE_EVERY_NS)
+		return;
+	n->families_dirty = false;
+	n->processes->saved_ns = clock_mono_ns();
+	list = json_array();
+	tracked_each(n, save_one, list);
+	boot_id(boot, sizeof(boot));
+	doc = json_pack("{s:s, s:o}", "boot", boot, "processes", list);
+	text = doc ? json_dumps(doc, JSON_COMPACT) : NULL;
+	json_decref(doc);
+	families_path(n, path, sizeof(path));
+	if (text && file_write_until_boot(path, text, strlen(text), 0600) < 0)
+		log_debug("%s could not be written", path);
+}
+
+static void load_one(struct node *n, const json_t *v)
+{
+	pid_t pid = (pid_t)json_get_int(v, "pid", 0);
+	struct proc_stat st;
+	struct tracked *t;
+	char word[16] = "";
+
+	if (pid <= 1 || proc_read_stat(pid, &st) < 0 || st.start_time != (uint64_t)json_get_int(v, "start", -1))
+		return;
+	t = tracked_get(n, pid, NULL);
+	if (!t)
+		return;
+	t->family = (pid_t)json_get_int(v, "family", 0);
+	json_get_text(v, "treat", word, sizeof(word));
+	if (treat_find(word, &t->treat) < 0)
+		t->treat = TREAT_AUTO;
+	t->patience = (uint32_t)json_get_int(v, "patience", 0);
+	t->registered = (uint64_t)json_get_int(v, "registered", 0);
+	t->shares_group = json_is_true(json_object_get(v, "shares_group"));
+}
+
+void families_load(struct node *n)
+{
+	char path[300], boot[64], saved[64] = "";
+	_cleanup_free_ char *text = NULL;
+	json_t *doc, *v;
+	size_t i;
+
+	families_path(n, path, sizeof(path));
+	if (file_read_all(path, 16 << 20, &text, NULL) < 0)
+		return;
+	doc = json_loads(text, 0, NULL);
+	boot_id(boot, sizeof(boot));
+	json_get_text(doc, "boot", saved, sizeof(saved));
+	if (doc && !strcmp(boot, saved)) {
+		json_array_foreach(json_object_get(doc, "processes"), i, v) load_one(n, v);
+	}
+	json_decref(doc);
+}
+
+static void free_one(struct node *n, struct tracked *t, void *arg)
+{
+	tracked_free(t);
+}
+
+void families_free(struct node *n)
+{
+	tracked_each(n, free_one, NULL);
+}
+
+void families_save_soon(struct node *n)
+{
+	n->families_dirty = true;
+	n->processes->saved_ns = 0;
+}
+
+void families_save_now(struct node *n)
+{
+	n->processes->saved_ns = 0;
+	families_save(n);
+}

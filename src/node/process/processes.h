@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The processes of this home that Godwit looks after, and their families. */
+#ifndef GODWIT_NODE_PROCESSES_H
+#define GODWIT_NODE_PROCESSES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+#include "base/err.h"
+#include "policy/policy.h"
+#include "wire/wire.h"
+#include "call_rate.h"
+#include "node/core/config.h"
+#include "estimates.h"
+#include "node/move/homecoming.h"
+#include "accounts.h"
+#include "call_counts.h"
+#include "job.h"
+#include "node/balance/locality.h"
+#include "children.h"
+#include "node/balance/placement.h"
+#include "node/balance/returns.h"
+#include "start.h"
+#include "usage.h"
+
+struct helper;
+struct loop_watch;
+struct move;
+struct node;
+
+/* A process at home that Godwit cares for: of a family, or touched by hand. Lives until the process has gone. */
+struct tracked {
+	struct tracked *next;
+	pid_t pid;
+	uint64_t start_time;
+	pid_t family; /* pid of the root; 0: moved by hand only */
+	uint64_t registered; /* as a root, in the ticks of start_time; 0: it was not */
+	bool shares_group; /* a root of another family is in the process group that it leads */
+	uid_t ruid, suid;
+	char comm[16];
+	enum process_treat treat;
+	uint32_t patience; /* seconds; 0: as the node's setting */
+	char host[NODE_NAME_MAX + 1]; /* where it computes; "": at home */
+	struct helper *shepherd; /* NULL: none */
+	struct move *move; /* NULL: none under way */
+	uint64_t arrived_ns; /* at its present place */
+	unsigned there_reason; /* why it came there; as of: */
+	uint64_t there_ns;
+	unsigned moves;
+	/* automatic moves that fail wait longer and longer */
+	unsigned failures;
+	uint64_t not_before_ns;
+	unsigned confined; /* reason that a shepherd gave to the balancer, which waits until not_before_ns; 0: none */
+	unsigned seen_confined; /* the same at the last look, whoever has asked for that; as of: */
+	uint64_t seen_ns;
+	unsigned last_home_reason;
+	struct call_counts call_counts;
+	unsigned stuck; /* why it could not be brought home when that was tried last, 0: it was not */
+	struct homecoming homecoming;
+	struct charged charged;
+	struct usage usage; /* lately; since the last exec that was seen */
+	/* calls for a second of CPU time */
+	uint64_t calls_away, calls_away_ns; /* forwarded, and when that was seen; 0: never, of this program */
+	uint64_t call_us; /* policy_call_us() of its last host; 0: it has had none */
+	uint64_t calls_away_age_us; /* its tracked_age_us() then */
+	struct away_sums stays; /* of all seconds that its program was away */
+	struct start start;
+	struct returns returns;
+	bool balanced; /* it is where it is by the policy's choice */
+	uint64_t calls_home; /* that it would forward, by what it reads and writes at home */
+	uint64_t bytes_per_s; /* that it has read and written lately, in a second of CPU time */
+	pid_t stand_in; /* is on its way to this one's host (balance/exchange.c); 0: none */
+	struct policy_io io; /* that in all, */
+	uint64_t io_cpu_us; /* and its CPU time then */
+	uint64_t io_asked_us; /* its CPU time when the question was asked */
+	uint64_t away_cpu_us, away_cpu_sys_us; /* CPU time used on hosts, as the shepherds said */
+	struct job job; /* while it is away: job_limits.c */
+	uint64_t job_looked_ns;
+	struct { /* to its host, of what the job's guests may use there */
+		uint32_t cpu_milli;
+		uint64_t ns;
+	} job_told;
+	struct locality locality;
+	struct program program; /* what it executed when that was looked at last */
+	uint64_t program_us, looked_us; /* its CPU time when that began, and as known last */
+	uint64_t turn_ns; /* since when it waits for its turn; 0: it does not */
+	struct children_watch watch;
+	struct placement placement;
+	char *say; /* tty_notice.c: lines that wait; NULL: none */
+	uint64_t say_asked_ns;
+	struct node *node;
+};
+
+struct proc_stat;
+
+struct processes *processes_new(void); /* NULL: out of memory */
+struct tracked *tracked_find(const struct node *n, pid_t pid);
+uint64_t tracked_age_us(const struct tracked *t); /* CPU time of its present program, as known last */
+/* The process's record; made when there is none. NULL with e: no such process, or no memory. */
+struct tracked *tracked_get(struct node *n, pid_t pid, struct err *e);
+/* The stat of a process that a user has named: the id of a thread is refused. */
+int process_read_named(const struct node *n, pid_t pid, struct proc_stat *ret, struct err *e) _must_check_;
+/* Calls fn for each; fn may free the one that it is given. */
+void tracked_each(struct node *n, void (*fn)(struct node *n, struct tracked *t, void *arg), void *arg);
+void families_step(struct node *n); /* after each sample: descendants, ended processes, events for the policy */
+void families_register(struct tracked *t, enum process_treat treat); /* it becomes the root of a family */
+/* If the root's parent leads their process group, it joins the family, so that orphans are found by that group. */
+void family_take_leader(struct tracked *root);
+void family_find(
+    struct tracked *t); /* it joins that of an ancestor now, if it has none, instead of at the next sample */
+struct tracked *family_child(struct tracked *above, pid_t pid); /* joins the family; NULL: it has ended, or no memory */
+/* It has used so much CPU time, on all nodes. True: it executes another program than when that was asked last; what the
+ * old one took is remembered. */
+bool tracked_look(struct tracked *t, uint64_t cpu_us);
+bool tracked_known(const struct tracked *t); /* is it remembered what its program took before? */
+/* CPU time that it is expected to need yet: what its program took before says more than its age, as long as it is
+ * young. */
+uint64_t tracked_expected_us(const struct tracked *t);
+void tracked_comm(const struct tracked *t, char ret[static 16]); /* as it is now; t->comm is that of the last sample */
+bool tracked_ended_unseen(const struct tracked *t); /* it has come and gone since the last sample */
+void tracked_note_confined(struct tracked *t, unsigned reason); /* what a move or a dry run has found; 0: nothing */
+unsigned tracked_confined(const struct tracked *t); /* the reason to show; 0: none was found lately */
+const char *treat_word(enum process_treat treat);
+int treat_find(const char *word, enum process_treat *ret) _must_check_; /* -ENOENT */
+/* How its host is to treat it: one that moves by hand only is left alone. */
+enum process_treat tracked_treat(const struct tracked *t);
+void tracked_tell_shepherd(struct tracked *t); /* the settings that it lacks, if there is one */
+void tracked_read_user(struct tracked *t); /* anew: it may have changed */
+void tracked_other_program(struct tracked *t); /* it has executed one: nothing is known of that yet */
+void families_load(struct node *n); /* after a restart */
+void families_save(struct node *n); /* when dirty */
+void families_save_soon(struct node *n); /* with the next sample: for a root or a pin, of which no parent would tell */
+void families_save_now(struct node *n); /* however lately that was done */
+void families_free(struct node *n);
+const char *tracked_place(const struct node *n, const struct tracked *t); /* node name where it computes */
+
+#endif

@@ -1,0 +1,361 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What is told of a process beside its figures: why it is where it is, since when, and what it waits for.
+ * Promise: sentences with the numbers that count, in people's units. Must not: decide; the reasons are the policy's.
+ */
+#include <stdio.h>
+#include <string.h>
+#include "base/say.h"
+#include "node/host/admission.h"
+#include "node/process/call_rate.h"
+#include "node/move/helpers.h"
+#include "node/core/json.h"
+#include "lifecycle.h"
+#include "node/api/methods.h"
+#include "node/move/moves.h"
+#include "node/core/node.h"
+#include "explain.h"
+#include "node/cluster/peers.h"
+#include "node/balance/policy.h"
+#include "node/process/processes.h"
+#include "node/cluster/reach.h"
+
+#define BACK_NS (5 * NSEC_PER_SEC) /* for so long it is said what has brought a process home */
+#define NEW_NS (10 * NSEC_PER_SEC) /* one that has hardly computed for longer has not just begun */
+#define LITTLE_MILLI 50 /* of a processor */
+#define WIDE_MILLI 500 /* more than its node has */
+
+/* "n1 has 4.6 programs for its 4 processors" */
+static void put_load(const struct policy_node *v, const char *who, uint64_t load_milli, char *buf, size_t cap)
+{
+	uint64_t programs = policy_programs(load_milli, v->cpus_milli, v->speed);
+
+	(void)snprintf(buf, cap, "%s has %s program%s for its %s%sprocessor%s", who, say_milli(programs).s,
+		       programs >= 950 && programs < 1050 ? "" : "s",
+		       v->cpus_milli == 1000 ? "" : say_milli(v->cpus_milli).s, v->cpus_milli == 1000 ? "" : " ",
+		       v->cpus_milli == 1000 ? "" : "s");
+}
+
+/* The node that a reason is about, and its name. */
+static const struct policy_node *node_of_reason(const struct node *n, const struct policy_reason *r)
+{
+	struct policy_node_view v;
+
+	return r->node[0] && policy_node_find(n->policy, r->node, &v) ? v.node : policy_self(n->policy);
+}
+
+/* As that node was judged: guests count before its own samples show them. */
+static void put_expected_load(const struct node *n, const char *name, char *buf, size_t cap)
+{
+	struct policy_node_view v;
+
+	if (policy_node_find(n->policy, name, &v))
+		put_load(v.node, v.expected_milli > v.node->export_milli ? "with those on their way, it" : "it",
+			 v.expected_milli, buf, cap);
+}
+
+#define CALLS_TAKE "judging by its past, it would wait for calls at least %s times as long as it computes"
+
+/* The value is no number of trips: a slow one counts for many. */
+static struct said say_calls_times(const struct policy_reason *r)
+{
+	return say_milli(r->threshold > 0 && r->value > r->threshold ? (uint64_t)(r->value * 10 / r->threshold) * 100
+								     : 1000);
+}
+
+void explain_why(const struct node *n, const struct policy_reason *r, char *buf, size_t cap)
+{
+	const struct policy_why_info *info = policy_why_info(r->why);
+	uint64_t is = r->value > 0 ? (uint64_t)r->value : 0, needed = r->threshold > 0 ? (uint64_t)r->threshold : 0;
+	const struct policy_node *v = node_of_reason(n, r);
+	char load[200];
+
+	put_load(v, "it", v->load_milli, load, sizeof(load)); /* the name of the node stands before it */
+	switch (r->why) {
+	case POLICY_WHY_LOW_LOAD:
+		put_load(v, n->name, is, load, sizeof(load));
+		(void)snprintf(buf, cap, "%s; moving pays from %s on", load, say_milli(policy_moves_from(n->policy)).s);
+		break;
+	case POLICY_WHY_CALL_BOUND:
+		(void)snprintf(buf, cap, "its place is at home: " CALLS_TAKE, say_calls_times(r).s);
+		break;
+	case POLICY_WHY_RESIDENCE:
+		(void)snprintf(buf, cap, "it came here %s ago, and stays for %s at least", say_us(is * 1000).s,
+			       say_us(needed * 1000).s);
+		break;
+	case POLICY_WHY_YOUNG:
+		(void)snprintf(buf, cap, "it has computed for %s; from %s on it may move", say_us(is * 1000).s,
+			       say_us(needed * 1000).s);
+		break;
+	case POLICY_WHY_IDLE:
+		(void)snprintf(buf, cap, "it wants a processor %s of the time; from %s on it may move",
+			       say_percent((uint32_t)is).s, say_percent((uint32_t)needed).s);
+		break;
+	case POLICY_WHY_INTERVAL:
+		(void)snprintf(buf, cap, "another process has left %s ago; the next one goes after %s",
+			       say_us(is * 1000).s, say_us(needed * 1000).s);
+		break;
+	case POLICY_WHY_NODE_MEMORY:
+		(void)snprintf(buf, cap, "the node has not enough free memory: %s to spare, %s needed",
+			       say_bytes(is << 20).s, say_bytes(needed << 20).s);
+		break;
+	case POLICY_WHY_NODE_LOADED:
+	case POLICY_WHY_REVERSED:
+		put_expected_load(n, r->node, load, sizeof(load));
+		(void)snprintf(buf, cap, "%s: with one more, it would be about as busy as this node, or busier", load);
+		break;
+	case POLICY_WHY_CROWDED: /* with those that are on their way */
+		put_load(v, "it", v->export_milli, load, sizeof(load));
+		(void)snprintf(buf, cap, "%s: the process is better off where it is", load);
+		break;
+	case POLICY_WHY_NO_GAIN:
+		if (r->value < 0)
+			(void)snprintf(buf, cap, "it would be slower there, its calls home included");
+		else
+			(void)snprintf(buf, cap, "it would be %llu%% faster there, which is too little",
+				       (unsigned long long)is);
+		break;
+	case POLICY_WHY_COST:
+		(void)snprintf(buf, cap, "moving costs it %s, and would save %s", say_us(is).s, say_us(needed).s);
+		break;
+	case POLICY_WHY_NODE_DEAD:
+		(void)snprintf(buf, cap, "the node has not been heard of for %s", say_us(is * 1000).s);
+		break;
+	case POLICY_WHY_NODE_REFUSED:
+		(void)snprintf(buf, cap, "the node has just refused a process, and is asked again in %s",
+			       say_us(needed * 1000).s);
+		break;
+	case POLICY_WHY_FAILED_LATELY:
+		(void)snprintf(buf, cap, "a move of it has just failed: %s", reason_sentence((unsigned)is));
+		break;
+	default:
+		(void)snprintf(buf, cap, "%s", info ? info->sentence : "the policy is against it");
+	}
+}
+
+double explain_gain(const struct node *n, const struct tracked *t, const char *from, const char *to)
+{
+	const struct sample_proc *p = t->host[0] ? NULL : sampler_find(&n->sampler, t->pid);
+	const struct helper *h = t->host[0] ? t->shepherd : NULL;
+	uint32_t cpu = p ? p->cpu_milli : h ? h->cpu_milli : 0, demand = p ? p->load_milli : cpu;
+
+	if (!demand) /* what does not compute gets no faster */
+		return 0;
+	return policy_gain(n->policy, from, to, demand, cpu, h ? h->calls_per_s : tracked_calls(t, cpu)) / 1000.0;
+}
+
+/* To the policy, a shell that has waited for hours is young. */
+static bool only_waits(const struct node *n, const struct tracked *t)
+{
+	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
+
+	return p && p->load_milli < LITTLE_MILLI && clock_mono_ns() > t->arrived_ns + NEW_NS;
+}
+
+/* Reason number of what the policy says first, with its sentence. */
+static unsigned why_policy(const struct node *n, const struct tracked *t, char *buf, size_t cap)
+{
+	struct policy_reason r = {.why = 0};
+	struct policy_id id;
+
+	policy_process_id(n, t, &id);
+	if (!n->keys)
+		return REASON_NO_CLUSTER;
+	if (policy_why_first(n->policy, &id, &r) < 0)
+		return REASON_YOUNG; /* it has not been measured yet */
+	if (r.why == POLICY_WHY_CONFINED || r.why == POLICY_WHY_FAILED_LATELY)
+		return r.value ? (unsigned)r.value : REASON_BUSY;
+	if (r.why == POLICY_WHY_YOUNG && only_waits(n, t))
+		return REASON_IDLE;
+	if (r.why == POLICY_WHY_NO_GAIN)
+		(void)snprintf(buf, cap, "no node would make it faster");
+	else if (r.why == POLICY_WHY_CALL_BOUND)
+		(void)snprintf(buf, cap, CALLS_TAKE, say_calls_times(&r).s);
+	else
+		explain_why(n, &r, buf, cap);
+	return r.why == POLICY_WHY_CALL_BOUND ? REASON_IO_BOUND : policy_reason_number(r.why);
+}
+
+bool explain_is_too_wide(const struct node *n, const struct tracked *t)
+{
+	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
+
+	return p && !t->host[0] && p->threads > 1 && p->load_milli >= n->sampler.cpus_milli + WIDE_MILLI;
+}
+
+static unsigned why_home(const struct node *n, const struct tracked *t, char *buf, size_t cap)
+{
+	bool just_back = t->moves && t->arrived_ns && clock_mono_ns() < t->arrived_ns + BACK_NS;
+	unsigned reason;
+
+	if (t->treat == TREAT_IO)
+		return REASON_IO_BOUND;
+	if (tracked_confined(t))
+		return tracked_confined(t);
+	if (admission_keeps(n, t->comm))
+		return REASON_PROGRAM;
+	if (!t->family)
+		return REASON_NOT_FAMILY;
+	if (just_back && reason_kind(t->last_home_reason) == REASON_KIND_call)
+		return t->last_home_reason;
+	reason = why_policy(n, t, buf, cap);
+	if (reason != REASON_NO_BETTER || !explain_is_too_wide(n, t))
+		return reason;
+	buf[0] = '\0';
+	return REASON_MANY_THREADS;
+}
+
+unsigned explain_stays_for(const struct node *n, const struct tracked *t)
+{
+	char sentence[ERR_TEXT_MAX];
+
+	return t->treat == TREAT_ALONE ? REASON_PINNED : why_home(n, t, sentence, sizeof(sentence));
+}
+
+bool explain_by_loads(const struct node *n, const struct tracked *t)
+{
+	char sentence[ERR_TEXT_MAX];
+	unsigned reason;
+
+	if (!t->family || t->treat == TREAT_ALONE || t->treat == TREAT_IO || admission_keeps(n, t->comm))
+		return false;
+	reason = why_policy(n, t, sentence, sizeof(sentence));
+	return reason == REASON_LOW_LOAD || reason == REASON_NO_BETTER || reason == REASON_NOT_CHOSEN ||
+	       reason_kind(reason) == REASON_KIND_node;
+}
+
+/* A reason's own sentence tells why a process is to leave a place; these tell how it came to its host. */
+static void put_came(unsigned reason, char *buf, size_t cap)
+{
+	static const struct {
+		unsigned reason;
+		const char *sentence;
+	} came[] = {
+	    {REASON_REQUESTED, "it was moved by hand"},
+	    {REASON_BALANCED, "Godwit sent it there to share the load"},
+	    {REASON_EVICTED, "the node where it was before was drained, or needed the room"},
+	    {REASON_HOST_MEMORY, "the node where it was before ran short of memory"},
+	    {REASON_LEAVING, "the node where it was before has left the cluster"},
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(came); i++)
+		if (came[i].reason == reason)
+			(void)snprintf(buf, cap, "%s", came[i].sentence);
+}
+
+static json_t *why_json(unsigned reason, const char *sentence)
+{
+	return json_pack("{s:s, s:s, s:s, s:o}", "reason", reason_word(reason), "kind",
+			 reason_kind_name(reason_kind(reason)), "short", reason_why_there(reason), "sentence",
+			 json_text(*sentence ? sentence
+				   : reason  ? reason_sentence(reason)
+					     : ""));
+}
+
+static json_t *share_or_null(bool known, double v)
+{
+	return known ? json_real(v < 1 ? v : 1) : json_null();
+}
+
+/* Of one that is away, as the history has it; looked up once for each place. */
+static unsigned why_away(const struct node *n, struct tracked *t)
+{
+	const struct history *h = lifecycle_history(n);
+
+	if (t->there_ns == t->arrived_ns)
+		return t->there_reason;
+	t->there_ns = t->arrived_ns;
+	t->there_reason = REASON_NONE;
+	for (size_t i = h ? history_count(h) : 0; i-- > 0;) {
+		const struct history_line *line = history_at(h, i);
+		char what[16] = "", reason[32] = "";
+		json_t *event;
+
+		if (line->pid != t->pid || line->start != t->start_time)
+			continue;
+		event = json_loadb(line->text, line->len, 0, NULL);
+		json_get_text(event, "event", what, sizeof(what));
+		json_get_text(event, "reason", reason, sizeof(reason));
+		json_decref(event);
+		if (strcmp(what, "moved") != 0)
+			continue;
+		t->there_reason = reason_find(reason);
+		break;
+	}
+	return t->there_reason;
+}
+
+void explain_tracked(const struct node *n, struct tracked *t, json_t *row)
+{
+	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
+	bool away = t->host[0], known = !away && p && p->waits_known;
+	uint64_t there_s = t->arrived_ns ? (clock_mono_ns() - t->arrived_ns) / NSEC_PER_SEC : 0;
+	char sentence[ERR_TEXT_MAX] = "";
+	enum reach_host host = reach_host(n, t, sentence, sizeof(sentence));
+	unsigned reason;
+	json_t *why;
+
+	if (host != HOST_ANSWERS)
+		reason = REASON_NODE_UNREACHABLE;
+	else if (t->treat == TREAT_ALONE)
+		reason = REASON_PINNED;
+	else
+		reason = away ? why_away(n, t) : why_home(n, t, sentence, sizeof(sentence));
+	if (away)
+		put_came(reason, sentence, sizeof(sentence));
+	why = why_json(reason, sentence);
+	if (reason == REASON_BUSY && t->move) /* not: a move just failed */
+		(void)json_object_set_new(why, "short",
+					  json_string(move_is_dry_run(t) ? "being examined" : "is moving"));
+	(void)json_object_set_new(row, "start", json_integer((json_int_t)t->start_time));
+	(void)json_object_set_new(row, "there_s", json_integer((json_int_t)there_s));
+	if (host == HOST_SILENT)
+		(void)json_object_set_new(row, "kept_until", json_integer(reach_kept_until(n, t)));
+	(void)json_object_set_new(row, "why_there", why);
+	(void)json_object_set_new(row, "waits", share_or_null(known, known ? p->waits_milli / 1000.0 : 0));
+	(void)json_object_set_new(row, "waits_home", share_or_null(!away, 0));
+}
+
+/* Share of its time in which a guest waits for calls that its home makes: at least, as of those that may sleep nobody
+ * can say what they wait for. */
+static double waits_home(const struct node *n, const struct helper *h)
+{
+	const struct peer *home = peer_find(n, h->home);
+	uint64_t us = policy_params(n->policy)->call_us;
+
+	us = h->call_us > us ? h->call_us : us;
+	us = home && home->rtt_ns / NSEC_PER_USEC > us ? home->rtt_ns / NSEC_PER_USEC : us;
+	return (double)h->calls_per_s * (double)us / 1e6;
+}
+
+void explain_guest(const struct node *n, const struct helper *h, json_t *row)
+{
+	char sentence[200];
+
+	(void)snprintf(sentence, sizeof(sentence), "it is a guest, and %s decides about it", h->home);
+	(void)json_object_set_new(row, "start", json_integer((json_int_t)h->start_time));
+	(void)json_object_set_new(row, "there_s",
+				  json_integer((json_int_t)((clock_mono_ns() - h->arrived_ns) / NSEC_PER_SEC)));
+	(void)json_object_set_new(row, "why_there", why_json(REASON_GUEST, sentence));
+	(void)json_object_set_new(row, "waits", share_or_null(h->waits_known, h->waits_milli / 1000.0));
+	(void)json_object_set_new(row, "waits_home", share_or_null(true, waits_home(n, h)));
+}
+
+/* After each sample, on the node where a process computes. */
+void explain_second(struct node *n)
+{
+	for (size_t i = 0; i < n->sampler.n_procs; i++) {
+		struct sample_proc *p = &n->sampler.procs[i];
+		const struct tracked *t = p->godwit || p->kernel ? NULL : tracked_find(n, p->pid);
+		struct helper *h = t || !p->load_milli || p->godwit || p->kernel
+				       ? NULL
+				       : helper_find_guest(n, p->pid, p->ppid);
+
+		if ((t && !t->host[0]) || h)
+			sampler_waits(&n->sampler, p);
+		if (h) {
+			h->waits_known = p->waits_known;
+			h->waits_milli = p->waits_milli;
+		}
+	}
+}
