@@ -335,7 +335,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		fetch_futex_word(a, args);
 	buf_clear(&a->segments);
 	if (nr == SYS_restart_syscall && was_begun(g, nr)) {
-		/* It was interrupted at home before it left, and home cannot tell which call it is: home/restart.c. The
+		/* It was interrupted at home before it left, and home cannot tell which call it is: home/core/restart.c. The
 		 * registers still are that call's; poll() is the one that reads its array again. */
 		if (args[1] > POLL_MAX || sysc_request(SYS_poll, args, &mem, &a->segments) != SYSC_FORWARD)
 			buf_clear(&a->segments);

@@ -6,7 +6,7 @@
  * lost time otherwise, as those of a paused virtual machine do, ours crawl until they are caught up with.
  * Must not: answer clocks that only home knows (CPU time of the process; the raw, TAI and coarse clocks, which
  * differ from the others by what only home's kernel knows). time(2) reads a coarse clock, so home has to say once for
- * each second that it has begun. It also says how to compute the coarse monotonic clock (src/home/coarse.c).
+ * each second that it has begun. It also says how to compute the coarse monotonic clock (src/home/cache/coarse_clock.c).
  * raw_clock.c goes on from home's readings of the raw clock.
  *
  * Where this host's kernel trusts the processor's counter, so do we: the guest computes the time from it by the numbers

@@ -4,7 +4,7 @@
  * same way behind them, so that nobody can see that they were not done yet.
  *
  * So are writes into a pipe or a terminal, as far as home has said that it has room (PIPE_ROOM,
- * src/home/pipe_writes.c). That holds until the guest's next call at home, or its next signal or reply, by which it
+ * src/home/loan/pipe_writes.c). That holds until the guest's next call at home, or its next signal or reply, by which it
  * may learn that the reader has gone.
  *
  * Promise: writes go home in their order. Must not: let a window take more than a pipe has room for.

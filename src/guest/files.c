@@ -4,7 +4,7 @@
  * Promise: no byte is given out that home would not show at the same moment; what is written is there before anybody
  * can learn of it. Must not: answer for a descriptor that anybody else reads by, or go on when home may be gone.
  *
- * Home keeps others from writing the file (a read lease, src/home/file_reads.c) and says so by FILE_KEPT, at an open()
+ * Home keeps others from writing the file (a read lease, src/home/loan/read.c) and says so by FILE_KEPT, at an open()
  * or at the third read in a row. From then on the descriptor's position is ours, and what is read comes ahead of the
  * guest. Before a call that may move, close or share the descriptor, home gets it back (FILE_BACK) with its position;
  * so it does when somebody wants to write the file, who waits for that, when the guest has not read it for a second,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A read or a write of a whole array, as NumPy makes it. Its bytes travel in parts, and the shepherd reads or writes
- * the file (src/home/long_calls.c). To the rest of the agent it is a call at home: signals and moves wait for it.
+ * the file (src/home/loan/long_calls.c). To the rest of the agent it is a call at home: signals and moves wait for it.
  * Promise: a call that home refuses has had no effect that making it again would repeat. Must not: have two under way,
  * or more than a few parts in memory.
  */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Compilers, interpreters and loaders try the same few directories for name after name. Home lists a directory that
- * paths keep leading through, and says with later replies whether it still is as listed (src/home/paths.c).
+ * paths keep leading through, and says with later replies whether it still is as listed (src/home/cache/dentries.c).
  * Promise: a walk is vouched for only if home's last word covers each of its steps. Must not: follow a symbolic link,
  * or say how long that word holds, which is for names.c.
  *

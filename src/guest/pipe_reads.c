@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Reads of a pipe, from a copy that home has sent of what follows in it (src/home/pipe_reads.c).
+ * Reads of a pipe, from a copy that home has sent of what follows in it (src/home/loan/pipe_reads.c).
  * Promise: home has taken out of the pipe what the guest has read, before it makes another call of the guest. Must not:
  * answer a read that the copy does not fill. Only home knows whether that is short, waits, or finds the end.
  *

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A named semaphore (sem_open(3)) is a page that the guest may not touch. Each instruction that tries is made at home
- * (src/home/semaphores.c), and so is each wait and wake: calls.c.
+ * (src/home/memory/semaphores.c), and so is each wait and wake: calls.c.
  * Home's answers bring the words of some, and one of them serves the loads that follow at once (moment.h).
  * Promise: such an instruction is made once, and behind all that the guest has written. Must not: let a thread go on,
  * begin a handler or give its image while home's answer is due.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * While home lends signals (home/signal_loan.c), none of them comes. The guest blocks and unblocks them and sets their
+ * While home lends signals (home/loan/signals.c), none of them comes. The guest blocks and unblocks them and sets their
  * handlers here, mostly by a window (windows.c).
  * Promise: home has the outcome within SIGNALS_TERM_NS, and before it hears of a call, a fault or an image. Must not:
  * answer a change that does more than the next one undoes: to ignore a signal discards it, and the action of SIGCHLD

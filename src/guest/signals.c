@@ -113,7 +113,7 @@ bool signals_can_wait(const struct guest_thread *g)
 	return !s;
 }
 
-/* A home of version 0.1.0 does not notice a flood. Others do: check_flood() in home/signals.c. */
+/* A home of version 0.1.0 does not notice a flood. Others do: check_flood() in home/signal/signals.c. */
 static int flee_flood(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	int r;

@@ -1,40 +1,40 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * godwit-shepherd: started by the launcher for one process; ends when the process is home again or has ended.
- * Promise: it has the process's user, CAP_SYS_PTRACE, CAP_KILL, CAP_SYS_NICE, and for leases.c CAP_LEASE and
+ * Promise: it has the process's user, CAP_SYS_PTRACE, CAP_KILL, CAP_SYS_NICE, and for memory/leases.c CAP_LEASE and
  * CAP_CHECKPOINT_RESTORE, and nothing else before it reads the
  * first byte of a peer. Must not: be started by hand.
  */
-#include "alone.h"
-#include "coarse.h"
-#include "direct.h"
-#include "files.h"
-#include "leases.h"
-#include "mailbox.h"
-#include "mappings.h"
+#include "home/memory/exclusive_shm.h"
+#include "home/cache/coarse_clock.h"
+#include "home/loan/direct.h"
+#include "home/loan/file.h"
+#include "home/memory/leases.h"
+#include "home/core/mailbox.h"
+#include "home/memory/mappings.h"
 #include "orders.h"
-#include "others.h"
-#include "procfs.h"
+#include "home/task/remote_memory.h"
+#include "home/task/procfs.h"
 #include "step.h"
-#include "end.h"
-#include "fork.h"
-#include "heartbeat.h"
-#include "ignored_signals.h"
-#include "postcopy.h"
-#include "precopy.h"
-#include "retry.h"
-#include "semaphores.h"
-#include "served.h"
-#include "signal_loan.h"
-#include "signals.h"
-#include "terminal.h"
-#include "twins.h"
-#include "maxrss.h"
-#include "names.h"
-#include "next_host.h"
-#include "owners.h"
-#include "per_cpu.h"
-#include "unmapped.h"
+#include "home/core/end.h"
+#include "home/task/fork.h"
+#include "home/core/heartbeat.h"
+#include "home/signal/ignored_signals.h"
+#include "home/move/postcopy.h"
+#include "home/move/precopy.h"
+#include "home/move/retry.h"
+#include "home/memory/semaphores.h"
+#include "home/core/stats.h"
+#include "home/loan/signals.h"
+#include "home/signal/signals.h"
+#include "home/loan/terminal.h"
+#include "home/memory/dedup.h"
+#include "home/task/maxrss.h"
+#include "home/cache/attributes.h"
+#include "home/move/next_host.h"
+#include "home/cache/idmap.h"
+#include "home/move/per_cpu.h"
+#include "home/memory/unmapped.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -46,16 +46,16 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "../base/clock.h"
-#include "../base/env.h"
-#include "../base/file.h"
-#include "../base/log.h"
-#include "../base/prompt.h"
-#include "../base/zygote.h"
-#include "../image/force.h"
-#include "../image/rights.h"
-#include "../link/link.h"
-#include "../wire/reasons.h"
+#include "base/clock.h"
+#include "base/env.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/prompt.h"
+#include "base/zygote.h"
+#include "image/force.h"
+#include "image/rights.h"
+#include "link/link.h"
+#include "wire/reasons.h"
 
 #define ORDER_NS (30 * NSEC_PER_SEC)
 
@@ -93,7 +93,7 @@ static int become_user_of(pid_t pid)
 /* Only a process that waits for this one needs it at home whatever that takes. */
 static void call_home(struct shepherd *s)
 {
-	if (others_is_waiting(loop_signal_sender(s->loop)))
+	if (remote_memory_is_waiting(loop_signal_sender(s->loop)))
 		shepherd_want_home_now(s, REASON_LEAVING);
 	else
 		room_called(s);
@@ -150,17 +150,17 @@ int shepherd_begin(struct shepherd *s)
 
 static bool make_parts(struct shepherd *s)
 {
-	return (s->alone = alone_new()) && (s->birth = calloc(1, sizeof(*s->birth))) && (s->coarse = coarse_new()) &&
+	return (s->alone = exclusive_shm_new()) && (s->birth = calloc(1, sizeof(*s->birth))) && (s->coarse = coarse_clock_new()) &&
 	       (s->direct = direct_new()) && (s->ending = end_new()) && (s->files = files_new()) &&
 	       (s->heartbeat = heartbeat_new()) && (s->ignored = ignored_new()) && (s->leases = leases_new()) &&
 	       (s->mailbox = mailbox_new()) && (s->mappings = mappings_new()) && (s->maxrss = maxrss_new()) &&
-	       (s->names = names_new()) && (s->next_host = next_host_new()) && (s->orders = orders_new()) &&
+	       (s->names = attributes_new()) && (s->next_host = next_host_new()) && (s->orders = orders_new()) &&
 	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
 	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) &&
-	       (s->semaphores = semaphores_new()) && (s->served = served_new()) &&
+	       (s->semaphores = semaphores_new()) && (s->served = stats_new()) &&
 	       (s->signal_loan = signal_loan_new()) && (s->signals = signals_new()) && (s->terminal = terminal_new()) &&
-	       (s->twins = twins_new(s->run_dir)) && (s->per_cpu = per_cpu_new()) && (s->unmapped = unmapped_new()) &&
-	       (s->owners = owners_new()) && (s->wish = calloc(1, sizeof(*s->wish)));
+	       (s->twins = dedup_new(s->run_dir)) && (s->per_cpu = per_cpu_new()) && (s->unmapped = unmapped_new()) &&
+	       (s->owners = idmap_new()) && (s->wish = calloc(1, sizeof(*s->wish)));
 }
 
 static jmp_buf outermost;
@@ -218,8 +218,8 @@ int main(int argc, char **argv)
 	prompt_raise(0, NULL);
 	/* helper.sock is root's and the daemon's: connect before the privilege goes. */
 	shepherd_connect_helper(&s);
-	alone_look(&s);
-	alone_watch(&s);
+	exclusive_shm_look(&s);
+	exclusive_shm_watch(&s);
 	force_probe();
 	r = become_user_of(s.pid);
 	if (r < 0)

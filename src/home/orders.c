@@ -5,22 +5,22 @@
  * depend on godwitd for anything that the process needs while it is away.
  */
 #include "orders.h"
-#include "deputy.h"
-#include "direct.h"
-#include "files.h"
-#include "late_errors.h"
-#include "leave.h"
-#include "link.h"
-#include "next_host.h"
-#include "postcopy.h"
-#include "precopy.h"
-#include "relay.h"
-#include "rest.h"
-#include "served.h"
+#include "home/core/deputy.h"
+#include "home/loan/direct.h"
+#include "home/loan/file.h"
+#include "home/loan/late_errors.h"
+#include "home/move/leave.h"
+#include "home/core/link.h"
+#include "home/move/next_host.h"
+#include "home/move/postcopy.h"
+#include "home/move/precopy.h"
+#include "home/move/relay.h"
+#include "home/move/linger.h"
+#include "home/core/stats.h"
 #include "step.h"
-#include "tell.h"
-#include "young.h"
-#include "heartbeat.h"
+#include "home/core/tty_notice.h"
+#include "home/task/preexec.h"
+#include "home/core/heartbeat.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -30,13 +30,13 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#include "../base/clock.h"
-#include "../base/fault.h"
-#include "../base/freezer.h"
-#include "../base/log.h"
-#include "../base/sock.h"
-#include "../image/handover.h"
-#include "../wire/reasons.h"
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/freezer.h"
+#include "base/log.h"
+#include "base/sock.h"
+#include "image/handover.h"
+#include "wire/reasons.h"
 
 #define RECONNECT_NS (500 * NSEC_PER_MSEC)
 #define LINGER_NS (10 * NSEC_PER_SEC)
@@ -78,7 +78,7 @@ void orders_forget(struct shepherd *s)
 {
 	s->orders->watch = NULL; /* its epoll is the maker's, too */
 	disconnect(s->orders);
-	served_forget(s);
+	stats_forget(s);
 }
 
 int orders_connection(const struct shepherd *s)
@@ -279,7 +279,7 @@ void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, cons
 	if (how == HELPER_END_HOME) {
 		if (s->orders->helper >= 0)
 			(void)close(s->orders->helper); /* nobody has to wait for what is left to do */
-		rest_finish(s);
+		linger_finish(s);
 	}
 	if (s->link && how != HELPER_END_LOST && link_is_backed_up(s->link))
 		linger(s->link);
@@ -369,7 +369,7 @@ static void keep_order(struct shepherd *s, struct buf *order)
 
 bool orders_may_precopy(const struct shepherd *s)
 {
-	return !young_any(s) && s->link && !s->lent && !s->shares;
+	return !preexec_any(s) && s->link && !s->lent && !s->shares;
 }
 
 /* A process that has not got all its memory yet would stand still for the rest of it. However long that takes: the
@@ -379,7 +379,7 @@ static bool put_off(struct shepherd *s, const struct wire_helper_move *m, struct
 {
 	bool overtakes = next_host_order(s) && next_host_order(s) != m->mig;
 
-	if (m->dry_run || (!young_any(s) && !postcopy_under_way(s) && !overtakes && !next_host_is_awaited(s)))
+	if (m->dry_run || (!preexec_any(s) && !postcopy_under_way(s) && !overtakes && !next_host_is_awaited(s)))
 		return false;
 	if (overtakes)
 		next_host_drop(s);
@@ -461,7 +461,7 @@ static int set_trace(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	s->trace = m.on;
-	return served_trace(s, m.on == TRACE_SERVED);
+	return stats_trace(s, m.on == TRACE_SERVED);
 }
 
 static int tell_sentence(struct shepherd *s, const uint8_t *body, size_t n)
@@ -473,7 +473,7 @@ static int tell_sentence(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	(void)!wire_str_copy(text, sizeof(text), m.sentence);
-	tell_owner(s->pid, "%s", text);
+	tty_notice_owner(s->pid, "%s", text);
 	if (!s->host[0])
 		shepherd_end(s, HELPER_END_HOME, REASON_NONE, "process %d stays home", s->pid);
 	return 0;
@@ -504,7 +504,7 @@ static const struct order {
 } orders[] = {
     {WIRE_HELPER_MOVE, note_move},
     {WIRE_HELPER_TRACE_ON, set_trace},
-    {WIRE_HELPER_SAY_SERVED, served_wanted},
+    {WIRE_HELPER_SAY_SERVED, stats_wanted},
     {WIRE_HELPER_SAY_SPEED, want_speed},
     {WIRE_HELPER_SAY_SILENCE, want_silence},
     {WIRE_HELPER_SAY_WRITES_LOST, want_writes_lost},

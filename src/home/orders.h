@@ -3,7 +3,7 @@
 #ifndef GODWIT_HOME_ORDERS_H
 #define GODWIT_HOME_ORDERS_H
 
-#include "shepherd.h"
+#include "home/core/shepherd.h"
 
 /* Where an order to move waits. */
 enum order_place {

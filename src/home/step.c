@@ -17,20 +17,20 @@
  * Must not: wait for an event.
  */
 #include "step.h"
-#include "retry.h"
-#include "comehome.h"
-#include "deputy.h"
-#include "end.h"
-#include "files.h"
-#include "jobctl.h"
-#include "link.h"
-#include "next_host.h"
+#include "home/move/retry.h"
+#include "home/move/comehome.h"
+#include "home/core/deputy.h"
+#include "home/core/end.h"
+#include "home/loan/file.h"
+#include "home/signal/jobctl.h"
+#include "home/core/link.h"
+#include "home/move/next_host.h"
 #include "orders.h"
-#include "postcopy.h"
-#include "young.h"
-#include "precopy.h"
+#include "home/move/postcopy.h"
+#include "home/task/preexec.h"
+#include "home/move/precopy.h"
 
-#include "../wire/reasons.h"
+#include "wire/reasons.h"
 
 static bool news_taken; /* since the loop's last event */
 static size_t news_turn; /* the thread to ask first, modulo their number */
@@ -104,7 +104,7 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 		return STEP_HOME;
 	if (s->precopy->state == PRECOPY_READY && !s->precopy->asked && !s->lent && s->link && !next_host_order(s))
 		return STEP_ORDERED;
-	if (orders_has(s, ORDER_PUT_OFF) && !postcopy_under_way(s) && !young_any(s) && !next_host_is_awaited(s))
+	if (orders_has(s, ORDER_PUT_OFF) && !postcopy_under_way(s) && !preexec_any(s) && !next_host_is_awaited(s))
 		return STEP_PUT_OFF;
 	if (s->wish->room.stays && s->link && !s->lent && s->precopy->state == PRECOPY_NONE && !next_host_order(s))
 		return STEP_STAY;
@@ -137,7 +137,7 @@ static void look_at_children(struct shepherd *s)
 {
 	bool any = s->children;
 
-	if (young_look(s) < 0)
+	if (preexec_look(s) < 0)
 		deputy_lost(s, "a child that it has just made cannot be looked after");
 	if (s->link && any)
 		(void)!shepherd_send(s);

@@ -3,8 +3,8 @@
 #ifndef GODWIT_HOME_STEP_H
 #define GODWIT_HOME_STEP_H
 
-#include "room.h"
-#include "shepherd.h"
+#include "home/move/room.h"
+#include "home/core/shepherd.h"
 
 /* That the process must come home. Only step.c writes it. */
 struct wish {

@@ -124,7 +124,7 @@ static bool has_own_filter(const char *status)
 	       number(status, "NoNewPrivs", 10) > number_of(getpid(), "NoNewPrivs");
 }
 
-/* A shepherd traces a process at home only until a call has ended: src/home/rest.c. */
+/* A shepherd traces a process at home only until a call has ended: src/home/move/linger.c. */
 static void check_tracer(struct inspect *x, pid_t tracer)
 {
 	struct proc_stat st = {0};

@@ -3,7 +3,7 @@
 #ifndef GODWIT_HOME_MAILBOX_CODE_H
 #define GODWIT_HOME_MAILBOX_CODE_H
 
-#include "../../image/x86_64/regs.h"
+#include "image/x86_64/regs.h"
 
 #define MAILBOX_ROWS 63 /* a slot fills a page */
 #define MAILBOX_POSTED 1 /* of `state`; 0: all calls are made */

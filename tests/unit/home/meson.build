@@ -1,5 +1,5 @@
 # The shepherd is a program; its files are tested one at a time, with the test in the place of the others.
-foreach t, others : {'end' : [], 'link' : files('../../../src/home/freeze_guest.c'), 'step' : []}
+foreach t, others : {'end' : [], 'link' : files('../../../src/home/move/freeze_guest.c'), 'step' : []}
   test('home-' + t, executable('test_home_' + t, 'test_' + t + '.c', '../../../src/home' / t + '.c', others,
     dependencies : [image_dep, syscalls_dep, cmocka_dep]),
     suite : 'unit', timeout : 30)

@@ -12,22 +12,22 @@
 #include <unistd.h>
 #include <cmocka.h>
 
-#include "../../../src/home/comehome.h"
-#include "../../../src/home/deputy.h"
-#include "../../../src/home/direct.h"
-#include "../../../src/home/exec.h"
-#include "../../../src/home/files.h"
-#include "../../../src/home/fork.h"
-#include "../../../src/home/late_errors.h"
-#include "../../../src/home/leases.h"
-#include "../../../src/home/link.h"
-#include "../../../src/home/names.h"
+#include "home/move/comehome.h"
+#include "home/core/deputy.h"
+#include "home/loan/direct.h"
+#include "home/task/exec.h"
+#include "home/loan/file.h"
+#include "home/task/fork.h"
+#include "home/loan/late_errors.h"
+#include "home/memory/leases.h"
+#include "home/core/link.h"
+#include "home/cache/attributes.h"
 #include "../../../src/home/orders.h"
-#include "../../../src/home/postcopy.h"
+#include "home/move/postcopy.h"
 #include "../../../src/home/step.h"
-#include "../../../src/home/tell.h"
-#include "../../../src/home/terminal.h"
-#include "../../../src/home/young.h"
+#include "home/core/tty_notice.h"
+#include "home/loan/terminal.h"
+#include "home/task/preexec.h"
 
 static struct {
 	char did[200];
@@ -68,7 +68,7 @@ void exec_await(struct shepherd *s)
 		process_executed(s);
 }
 
-int young_leave(struct shepherd *s)
+int preexec_leave(struct shepherd *s)
 {
 	did("children");
 	if (now.link_fails)
@@ -76,7 +76,7 @@ int young_leave(struct shepherd *s)
 	return 0;
 }
 
-void tell_lost(const struct shepherd *s, const char *why)
+void tty_notice_lost(const struct shepherd *s, const char *why)
 {
 	did(why);
 }
@@ -124,7 +124,7 @@ void fork_end_unlinked(struct shepherd *s)
 {
 }
 
-void names_let_go(struct names *n)
+void attributes_let_go(struct names *n)
 {
 }
 

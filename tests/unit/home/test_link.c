@@ -10,35 +10,35 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "../../../src/home/alone.h"
-#include "../../../src/home/calls.h"
-#include "../../../src/home/comehome.h"
-#include "../../../src/home/cpu_faults.h"
-#include "../../../src/home/deputy.h"
-#include "../../../src/home/direct.h"
-#include "../../../src/home/file_pages.h"
-#include "../../../src/home/files.h"
-#include "../../../src/home/fork.h"
-#include "../../../src/home/freeze_guest.h"
-#include "../../../src/home/heartbeat.h"
-#include "../../../src/home/link.h"
-#include "../../../src/home/maxrss.h"
-#include "../../../src/home/names.h"
-#include "../../../src/home/next_host.h"
-#include "../../../src/home/partial_io.h"
-#include "../../../src/home/pipe_reads.h"
-#include "../../../src/home/postcopy.h"
-#include "../../../src/home/precopy.h"
-#include "../../../src/home/procfs.h"
-#include "../../../src/home/semaphores.h"
-#include "../../../src/home/served.h"
-#include "../../../src/home/signals.h"
-#include "../../../src/home/twins.h"
-#include "../../../src/home/signal_loan.h"
-#include "../../../src/home/unmapped.h"
+#include "home/memory/exclusive_shm.h"
+#include "home/core/calls.h"
+#include "home/move/comehome.h"
+#include "home/signal/cpu_faults.h"
+#include "home/core/deputy.h"
+#include "home/loan/direct.h"
+#include "home/memory/file_pages.h"
+#include "home/loan/file.h"
+#include "home/task/fork.h"
+#include "home/move/freeze_guest.h"
+#include "home/core/heartbeat.h"
+#include "home/core/link.h"
+#include "home/task/maxrss.h"
+#include "home/cache/attributes.h"
+#include "home/move/next_host.h"
+#include "home/core/partial_io.h"
+#include "home/loan/pipe_reads.h"
+#include "home/move/postcopy.h"
+#include "home/move/precopy.h"
+#include "home/task/procfs.h"
+#include "home/memory/semaphores.h"
+#include "home/core/stats.h"
+#include "home/signal/signals.h"
+#include "home/memory/dedup.h"
+#include "home/loan/signals.h"
+#include "home/memory/unmapped.h"
 #include "../../../src/home/step.h"
-#include "../../../src/home/threads.h"
-#include "../../../src/home/young.h"
+#include "home/task/threads.h"
+#include "home/task/preexec.h"
 
 static struct {
 	char did[400], end[300];
@@ -117,7 +117,7 @@ int next_host_pass_on(struct shepherd *s, const struct wire_header *h, const uin
 	}
 HANDLER(call_begin, "begin")
 HANDLER(call_refuse, "refuse")
-HANDLER(young_call_at_end, "young call")
+HANDLER(preexec_call_at_end, "young call")
 HANDLER(file_pages_give, "file pages")
 HANDLER(heartbeat_answered, "pong")
 HANDLER(maxrss_told, "peak")
@@ -129,11 +129,11 @@ HANDLER(thread_born, "born")
 HANDLER(thread_end, "unborn")
 HANDLER(fork_end, "forked")
 HANDLER(fork_released, "released")
-HANDLER(young_masks, "young masks")
-HANDLER(young_action, "young action")
-HANDLER(young_grows, "young grows")
-HANDLER(young_peak, "young peak")
-HANDLER(young_gone, "young gone")
+HANDLER(preexec_masks, "young masks")
+HANDLER(preexec_action, "young action")
+HANDLER(preexec_grows, "young grows")
+HANDLER(preexec_peak, "young peak")
+HANDLER(preexec_gone, "young gone")
 HANDLER(procfs_told, "view")
 HANDLER(unmapped_told, "unmapped")
 HANDLER(semaphore_access, "semaphore")
@@ -164,20 +164,20 @@ HANDLER(long_called, "long call")
 HANDLER(long_asked, "long asked")
 HANDLER(long_part, "long part")
 HANDLER(file_closed, "file closed")
-HANDLER(twin_asked, "twin")
-HANDLER(served_told, "served")
-HANDLER(served_call_told, "served call")
+HANDLER(dedup_asked, "twin")
+HANDLER(stats_told, "served")
+HANDLER(stats_call_told, "served call")
 HANDLER(file_served, "file served")
-HANDLER(names_wanted, "names wanted")
-HANDLER(names_done, "names done")
+HANDLER(attributes_wanted, "names wanted")
+HANDLER(attributes_done, "names done")
 HANDLER(file_given_back, "file back")
 HANDLER(direct_content, "direct content")
 HANDLER(direct_given_back, "direct back")
-HANDLER(alone_written, "mapped")
+HANDLER(exclusive_shm_written, "mapped")
 HANDLER(signals_failed, "failed")
 HANDLER(cpu_fault_arrives, "trap")
 
-int served_tell_host(struct shepherd *s)
+int stats_tell_host(struct shepherd *s)
 {
 	return 0;
 }
@@ -240,7 +240,7 @@ UNUSED(int, postcopy_watch, struct shepherd *s)
 UNUSED(bool, deputy_ends, const struct shepherd *s)
 UNUSED(bool, deputy_obeys_end, struct shepherd *s)
 UNUSED(int, postcopy_drop, struct shepherd *s)
-UNUSED(void, alone_attend, struct shepherd *s)
+UNUSED(void, exclusive_shm_attend, struct shepherd *s)
 
 #define NOTHING(name, ...)     \
 	void name(__VA_ARGS__) \

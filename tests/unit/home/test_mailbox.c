@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "../../../src/home/mailbox.c" /* NOLINT(bugprone-suspicious-include): its memory is ours here */
+#include "home/core/mailbox.c" /* NOLINT(bugprone-suspicious-include): its memory is ours here */
 
 #define VDSO_CALL 0x7000
 #define MASK 0x500
@@ -37,13 +37,13 @@ struct user_regs_struct deputy_asleep(const struct deputy *d)
 	return (struct user_regs_struct){.rip = VDSO_CALL, .rax = SYS_pause};
 }
 
-size_t owed_list(const struct shepherd *s, const struct owed_call **ret)
+size_t deferred_list(const struct shepherd *s, const struct owed_call **ret)
 {
 	*ret = NULL;
 	return 0;
 }
 
-void owed_paid(struct shepherd *s, size_t n)
+void deferred_paid(struct shepherd *s, size_t n)
 {
 	assert_int_equal(n, 0);
 }

@@ -8,19 +8,19 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "../../../src/home/comehome.h"
-#include "../../../src/home/deputy.h"
-#include "../../../src/home/end.h"
-#include "../../../src/home/files.h"
-#include "../../../src/home/jobctl.h"
-#include "../../../src/home/link.h"
-#include "../../../src/home/next_host.h"
+#include "home/move/comehome.h"
+#include "home/core/deputy.h"
+#include "home/core/end.h"
+#include "home/loan/file.h"
+#include "home/signal/jobctl.h"
+#include "home/core/link.h"
+#include "home/move/next_host.h"
 #include "../../../src/home/orders.h"
-#include "../../../src/home/postcopy.h"
-#include "../../../src/home/precopy.h"
-#include "../../../src/home/retry.h"
+#include "home/move/postcopy.h"
+#include "home/move/precopy.h"
+#include "home/move/retry.h"
 #include "../../../src/home/step.h"
-#include "../../../src/home/young.h"
+#include "home/task/preexec.h"
 #include "../../../src/wire/reasons.h"
 
 static struct {
@@ -87,7 +87,7 @@ int files_before_sleep(struct shepherd *s)
 	return 0;
 }
 
-int young_look(struct shepherd *s)
+int preexec_look(struct shepherd *s)
 {
 	(void)s;
 	return 0;

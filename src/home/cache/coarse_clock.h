@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* CLOCK_MONOTONIC_COARSE, for a guest that reads it. */
+#ifndef GODWIT_HOME_COARSE_H
+#define GODWIT_HOME_COARSE_H
+
+#include "home/core/shepherd.h"
+
+struct coarse *coarse_clock_new(void); /* NULL: out of memory */
+int coarse_clock_tell(struct shepherd *s, const struct wire_call *call) _must_check_; /* before the call's REPLY */
+void coarse_clock_catch_up(const struct shepherd *s); /* before a guest that has stopped goes on elsewhere */
+
+#endif

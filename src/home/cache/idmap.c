@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * In a user namespace of its own, a process sees other ids than we do: user_namespaces(7).
+ * Promise: an id is the one that the kernel would tell the process, or none is given. Must not: keep a map that is
+ * yet to be written.
+ *
+ * A process comes home for unshare() and setns(), and a map is written only once. So one look is enough.
+ */
+#include "idmap.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/file.h"
+
+#define RANGES 8 /* the tools for containers write up to three */
+
+struct id_map {
+	struct id_range {
+		uint32_t inside, outside, count;
+	} v[RANGES];
+	size_t n;
+	uint32_t overflow; /* stands for any id that is not mapped */
+};
+
+struct owners {
+	enum { OWNERS_UNKNOWN, OWNERS_SAME, OWNERS_MAPPED } state;
+	struct id_map uids, gids;
+};
+
+struct owners *idmap_new(void)
+{
+	return calloc(1, sizeof(struct owners));
+}
+
+bool idmap_are_ours(pid_t pid)
+{
+	struct stat ours, its;
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/ns/user", pid);
+	if (stat("/proc/self/ns/user", &ours) < 0)
+		return errno == ENOENT; /* a kernel without */
+	return stat(path, &its) == 0 && its.st_ino == ours.st_ino;
+}
+
+/* kind: "uid" or "gid" */
+static bool read_map(pid_t pid, const char *kind, struct id_map *ret)
+{
+	char path[40], text[(RANGES + 1) * 34];
+	struct id_range r;
+	int used;
+
+	(void)snprintf(path, sizeof(path), "/proc/sys/kernel/overflow%s", kind);
+	if (file_read_small(path, text, sizeof(text)) < 0 || sscanf(text, "%" SCNu32, &ret->overflow) != 1)
+		return false;
+	(void)snprintf(path, sizeof(path), "/proc/%d/%s_map", pid, kind);
+	if (file_read_small(path, text, sizeof(text)) < 0)
+		return false;
+	ret->n = 0;
+	for (const char *p = text;
+	     sscanf(p, "%" SCNu32 " %" SCNu32 " %" SCNu32 "%n", &r.inside, &r.outside, &r.count, &used) == 3;
+	     p += used) {
+		if (ret->n == RANGES)
+			return false;
+		ret->v[ret->n++] = r;
+	}
+	return ret->n;
+}
+
+bool idmap_are_known(const struct shepherd *s)
+{
+	struct owners *o = s->owners;
+
+	if (o->state != OWNERS_UNKNOWN)
+		return true;
+	if (idmap_are_ours(s->pid))
+		o->state = OWNERS_SAME;
+	else if (read_map(s->pid, "uid", &o->uids) && read_map(s->pid, "gid", &o->gids))
+		o->state = OWNERS_MAPPED;
+	return o->state != OWNERS_UNKNOWN;
+}
+
+static uint32_t map_id(const struct id_map *m, uint32_t id)
+{
+	for (const struct id_range *r = m->v; r < m->v + m->n; r++) {
+		if (id - r->outside < r->count)
+			return r->inside + (id - r->outside);
+	}
+	return m->overflow;
+}
+
+/* We see the overflow id both for its real owner and for ids that nobody has mapped, as on an id-mapped mount. */
+static bool is_ambiguous(const struct id_map *m, uint32_t id)
+{
+	return id == m->overflow && map_id(m, id) != id;
+}
+
+bool idmap_map(const struct shepherd *s, uid_t *uid, gid_t *gid)
+{
+	const struct owners *o = s->owners;
+
+	if (!idmap_are_known(s))
+		return false;
+	if (o->state == OWNERS_SAME)
+		return true;
+	if (is_ambiguous(&o->uids, *uid) || is_ambiguous(&o->gids, *gid))
+		return false;
+	*uid = map_id(&o->uids, *uid);
+	*gid = map_id(&o->gids, *gid);
+	return true;
+}
+
+static const struct id_map *map_of_line(const struct owners *o, const char *line)
+{
+	if (strncmp(line, "Uid:", 4) == 0)
+		return &o->uids;
+	return strncmp(line, "Gid:", 4) == 0 || strncmp(line, "Groups:", 7) == 0 ? &o->gids : NULL;
+}
+
+int idmap_map_status(const struct shepherd *s, char **text)
+{
+	const struct id_map *m = NULL;
+	struct buf out;
+	int r = 0;
+
+	if (!idmap_are_known(s))
+		return -EOPNOTSUPP;
+	if (s->owners->state == OWNERS_SAME)
+		return 0;
+	buf_init(&out, 0);
+	for (char *p = *text; r == 0 && *p;) {
+		if (p == *text || p[-1] == '\n')
+			m = map_of_line(s->owners, p);
+		if (m && *p >= '0' && *p <= '9')
+			r = buf_printf(&out, "%" PRIu32, map_id(m, (uint32_t)strtoul(p, &p, 10)));
+		else
+			r = buf_append(&out, p++, 1);
+	}
+	if (r == 0)
+		r = buf_append(&out, "", 1);
+	if (r < 0) {
+		buf_release(&out);
+		return r;
+	}
+	free(*text);
+	*text = (char *)out.data;
+	return 0;
+}

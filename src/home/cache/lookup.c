@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A call by the deputy costs twenty times as much as one of our own, so we look at directories for it.
+ * Promise: nothing here takes entries from a descriptor unless it says so. Must not: be used on a file system for
+ * which file_leases_tell_all() is false, but for lookup_at(): others may ask a server, or change behind their ctime.
+ */
+#include "lookup.h"
+
+#include <stdio.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+bool lookup_at(int fd, const char *name, uint32_t mask, struct statx *ret)
+{
+	return statx(fd, name, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC, mask, ret) ==
+	       0;
+}
+
+bool lookup_is_open(int fd)
+{
+	return faccessat(fd, ".", X_OK, AT_EACCESS) == 0;
+}
+
+/* Files get their times from the coarse clock, some in whole seconds: two changes within one tick look like one. */
+bool lookup_settled(int fd, struct statx *ret)
+{
+	struct timespec now;
+
+	if (clock_gettime(CLOCK_REALTIME_COARSE, &now) < 0 || !lookup_at(fd, "", STATX_BASIC_STATS, ret))
+		return false;
+	return ret->stx_ctime.tv_sec < now.tv_sec ||
+	       (ret->stx_ctime.tv_sec == now.tv_sec && ret->stx_ctime.tv_nsec && ret->stx_ctime.tv_nsec < now.tv_nsec);
+}
+
+bool lookup_notes_reading(int fd, bool directory, bool due)
+{
+	struct statvfs fs;
+
+	if (fstatvfs(fd, &fs) < 0)
+		return true;
+	if (fs.f_flag & (ST_NOATIME | ST_RDONLY | (directory ? ST_NODIRATIME : 0)))
+		return false;
+	return due || !(fs.f_flag & ST_RELATIME);
+}
+
+bool lookup_same_ctime(const struct statx *a, const struct statx *b)
+{
+	return a->stx_ctime.tv_sec == b->stx_ctime.tv_sec && a->stx_ctime.tv_nsec == b->stx_ctime.tv_nsec;
+}
+
+ssize_t lookup_list(int fd, uint8_t *to, size_t cap)
+{
+	for (size_t n = 0;;) {
+		ssize_t got = getdents64(fd, to + n, cap - n);
+
+		if (got <= 0)
+			return got < 0 ? -1 : (ssize_t)n;
+		n += (size_t)got;
+	}
+}
+
+/* An entry that does not fit is EINVAL, and stays the next. */
+bool lookup_at_end(int fd)
+{
+	char room;
+
+	return getdents64(fd, &room, sizeof(room)) == 0;
+}
+
+bool lookup_same_tree(pid_t pid)
+{
+	struct statx ours, its;
+	char root[40];
+
+	(void)snprintf(root, sizeof(root), "/proc/%d/root/", pid);
+	return lookup_at(AT_FDCWD, "/", STATX_INO | STATX_MNT_ID, &ours) &&
+	       lookup_at(AT_FDCWD, root, STATX_INO | STATX_MNT_ID, &its) && ours.stx_mnt_id == its.stx_mnt_id &&
+	       ours.stx_ino == its.stx_ino;
+}
+
+bool lookup_same_root(pid_t pid)
+{
+	char path[40], root[2];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/root", pid);
+	return readlink(path, root, sizeof(root)) == 1;
+}
+
+/* Of a directory that was removed, the link has its last path and " (deleted)". */
+void lookup_at_cwd(pid_t pid, char ret[PATH_MAX])
+{
+	char link[40], path[PATH_MAX];
+	ssize_t n;
+
+	(void)snprintf(link, sizeof(link), "/proc/%d/cwd", pid);
+	n = readlink(link, path, sizeof(path));
+	path[n > 0 && n < PATH_MAX ? n : 0] = '\0';
+	(void)stpcpy(ret, strstr(path, " (deleted)") || !lookup_same_root(pid) ? "" : path);
+}

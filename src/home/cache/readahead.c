@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Files that the guest reads without a lease: the bytes that follow serve only the calls that come at once
+ * (src/guest/file_scans.c). The loan is that of a written file, whose position stays here unless we tell it.
+ * Promise: all bytes of a part were in the file at one moment. Must not: read a file whose reads have effects, as in
+ * /proc, or one of NFS or FUSE, which may wait while the link falls silent.
+ */
+#include "home/loan/lent.h"
+#include "home/memory/exclusive_shm.h"
+#include "home/core/deputy.h"
+#include "home/loan/direct.h"
+#include "home/core/link.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fiemap.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "base/file.h"
+
+#define WORTH_BYTES (64 << 10)
+#define ZFS_MAGIC 0x2fc12fc1 /* ZFS_SUPER_MAGIC in include/sys/fs/zfs.h of OpenZFS */
+
+/* Besides those that have leases. */
+static const uint32_t unleased[] = {ZFS_MAGIC, F2FS_SUPER_MAGIC, SQUASHFS_MAGIC, EROFS_SUPER_MAGIC_V1};
+
+/* An overlay hides the type of its layers. But it passes this question on to the one that has the file's content
+ * (ovl_fiemap() in fs/overlayfs/inode.c), and NFS and FUSE do not know it. */
+static bool has_extents(int fd)
+{
+	return ioctl(fd, FS_IOC_FIEMAP, &(struct fiemap){.fm_length = 1}) == 0;
+}
+
+static bool may_be_local(uint32_t type)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(unleased); i++) {
+		if (type == unleased[i])
+			return true;
+	}
+	return type == OVERLAYFS_SUPER_MAGIC || file_system_type_is_plain(type);
+}
+
+static bool is_local(int fd)
+{
+	struct statfs fs;
+
+	return fstatfs(fd, &fs) == 0 && may_be_local((uint32_t)fs.f_type) &&
+	       (fs.f_type != OVERLAYFS_SUPER_MAGIC || has_extents(fd));
+}
+
+static bool may_scan(struct shepherd *s, int fd)
+{
+	return !direct_forbids_ahead(s) && !direct_may_follow(s, fd);
+}
+
+int scans_offer_written(struct deputy *d, int fd)
+{
+	if (d->call.m.nr != SYS_pread64 && d->s->host_knows < HOST_KNOWS_POSITIONS)
+		return 0;
+	return may_scan(d->s, fd) ? writes_offer_ahead(d, fd) : 0;
+}
+
+int scans_offer_read(struct deputy *d, int fd, bool own_position)
+{
+	struct shepherd *s = d->s;
+	struct wire_file_scan m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .file = s->files->last + 1};
+	struct shepherd_file f = {.fd = fd, .written = true, .only_scanned = true};
+	_cleanup_close_ int own = -1;
+	struct stat st;
+
+	if (s->host_knows < HOST_KNOWS_SCANS || (!own_position && d->call.m.nr != SYS_pread64) ||
+	    !may_be_local(files_system_of(s, fd)) || !may_scan(s, fd))
+		return 0;
+	f.own = own = proc_copy_fd(s->pid, fd);
+	f.position = own_position ? POSITION_OWN : POSITION_UNKNOWN;
+	if (own < 0 || !is_local(own) || (fcntl(own, F_GETFL) & (O_ACCMODE | O_DIRECT)) != O_RDONLY ||
+	    fstat(own, &st) < 0 || st.st_size < WORTH_BYTES || exclusive_shm_has_file(s, &st) || !lent_add(s, f))
+		return 0;
+	(void)take_fd(&own);
+	return wire_file_scan_encode(&m, link_out(s->link)) < 0 ? -ENOMEM : lent_tell_inode(s, &st, 0);
+}
+
+/* A writer may change first what we have read already, and then what comes later. Bytes that are the same in a second
+ * read were all there in between. */
+bool scans_are_unchanged(struct shepherd *s, const struct shepherd_file *f, uint64_t at, struct wire_bytes read)
+{
+	static_assert(sizeof(s->page_buffer) >= WIRE_FILE_CONTENT_CONTENT_MAX, "for the second read");
+
+	return pread(f->own, s->page_buffer, read.len, (off_t)at) == read.len &&
+	       !memcmp(read.data, s->page_buffer, read.len);
+}

@@ -1,0 +1,291 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Calls that a move has cut short: a write() to a pipe that was to take all, and has taken a part.
+ * Promise: the program sees what it would have seen without the move: the call returns when all is done, or when the
+ * kernel has a reason of its own to end it. Must not: do any part twice; hold up the process for it, or its next move
+ * for longer than the call lasts.
+ *
+ * The stop that a move needs makes the kernel return how much was done. That is noted in d->part. On a host the call is
+ * made again, and the deputy does only what is left. At home the task goes on with the rest of it, traced, as its last
+ * result is not the whole one; this program has said then that the process is home, and stays for that: move/linger.c.
+ */
+#include "partial_io.h"
+#include "deputy.h"
+#include "home/loan/lent.h"
+#include "home/signal/ignored_signals.h"
+
+#include <errno.h>
+#include <linux/major.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "base/file.h"
+
+static int read_memory(void *ctx, uint64_t addr, void *p, size_t n)
+{
+	return tracee_read(ctx, addr, p, n);
+}
+
+static int next_piece(struct deputy *d, unsigned nr, const uint64_t args[6], uint64_t done, struct sysc_piece *ret)
+{
+	const struct sysc_memory mem = {read_memory, NULL, &d->t};
+
+	return sysc_rest(nr, args, done, &mem, ret);
+}
+
+static bool is_stream_socket(const struct shepherd *s, int fd)
+{
+	_cleanup_close_ int copy = proc_copy_fd(s->pid, fd);
+	int type = 0;
+	socklen_t n = sizeof(type);
+
+	return copy >= 0 && getsockopt(copy, SOL_SOCKET, SO_TYPE, &type, &n) == 0 && type == SOCK_STREAM;
+}
+
+/* Under SO_PEEK_OFF each peek moves the next one on, so the call returns what it has. */
+static bool begins_anew(const struct shepherd *s, unsigned nr, const uint64_t args[6], int64_t ret)
+{
+	_cleanup_close_ int copy = -1;
+	int offset;
+	socklen_t n = sizeof(offset);
+
+	if (!sysc_begins_anew(nr, args, ret))
+		return false;
+	if (nr != SYS_recvfrom)
+		return true;
+	copy = proc_copy_fd(s->pid, (int)args[0]);
+	return getsockopt(copy, SOL_SOCKET, SO_PEEK_OFF, &offset, &n) < 0 || offset < 0;
+}
+
+/* Would the kernel have gone on with the call, on this descriptor? */
+static bool goes_on(const struct shepherd *s, unsigned nr, const uint64_t args[6])
+{
+	enum sysc_on on = sysc_goes_on(nr, args);
+	char path[50];
+	struct stat st;
+
+	if (on == SYSC_ON_NOTHING)
+		return false;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, (int)args[sysc_target(nr)]);
+	if (stat(path, &st) < 0)
+		return false;
+	if (on == SYSC_ON_ANY) /* into a pipe goes what has come and fits; the rest would wait, perhaps for ever */
+		return !S_ISFIFO(st.st_mode);
+	if (on == SYSC_ON_SOCKET)
+		return S_ISSOCK(st.st_mode) && is_stream_socket(s, (int)args[0]);
+	if (on == SYSC_ON_SOURCE)
+		return S_ISCHR(st.st_mode) && major(st.st_rdev) == MEM_MAJOR; /* /dev/zero and its like */
+	return S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode);
+}
+
+bool partial_gathers(const struct deputy *d)
+{
+	int fd = (int)d->call.m.args[0], least = 0;
+	mode_t type = d->call.m.nr == SYS_read ? lent_type(d->s, fd) : 0;
+	_cleanup_close_ int copy = -1;
+	struct termios mode;
+
+	if (type != S_IFSOCK && type != S_IFCHR)
+		return false;
+	copy = proc_copy_fd(d->s->pid, fd);
+	if (type == S_IFSOCK)
+		return getsockopt(copy, SOL_SOCKET, SO_RCVLOWAT, &least, &(socklen_t){sizeof(least)}) == 0 && least > 1;
+	return tcgetattr(copy, &mode) == 0 && !(mode.c_lflag & ICANON) && mode.c_cc[VMIN] > 1;
+}
+
+/* args: as they are in the task's memory now; own: as the process has given them. */
+static bool note_partial(struct deputy *d, unsigned nr, const uint64_t args[6], const uint64_t own[6], uint64_t done)
+{
+	struct sysc_piece piece;
+
+	if (!done || !goes_on(d->s, nr, own) || next_piece(d, nr, args, done, &piece) <= 0)
+		return false;
+	d->part.bytes = done;
+	d->part.nr = nr;
+	memcpy(d->part.args, own, sizeof(d->part.args));
+	return true;
+}
+
+void partial_freeze(struct deputy *d)
+{
+	struct user_regs_struct *g = &d->image->regs;
+	const uint64_t args[6] = REG_ARGS(g);
+
+	d->part.bytes = 0;
+	if ((int64_t)REG_CALL(g) < 0 || (int64_t)REG_RESULT(g) <= 0 || d->s->head.stopped)
+		return;
+	if (begins_anew(d->s, (unsigned)REG_CALL(g), args, (int64_t)REG_RESULT(g)))
+		REG_RESULT(g) = (uint64_t)-ERESTARTNOINTR_;
+	else if (REG_CALL(g) == SYS_rt_sigtimedwait && ignored_came(d, (int)REG_RESULT(g)))
+		REG_RESULT(g) = (uint64_t)-ERESTARTNOHAND_;
+	else
+		(void)!note_partial(d, (unsigned)REG_CALL(g), args, args, REG_RESULT(g));
+}
+
+void partial_for_host(struct deputy *d)
+{
+	if (d->part.bytes)
+		REG_RESULT(&d->image->regs) = (uint64_t)-ERESTARTNOINTR_;
+}
+
+void partial_for_home(const struct deputy *d, struct user_regs_struct *regs)
+{
+	if (d->part.bytes && REG_CALL(regs) == d->part.nr && image_is_restart((int64_t)REG_RESULT(regs)))
+		REG_RESULT(regs) = d->part.bytes;
+}
+
+void partial_forget(struct deputy *d)
+{
+	if (d->part.nr != d->call.m.nr || memcmp(d->part.args, d->call.m.args, sizeof(d->part.args)) != 0)
+		d->part.bytes = 0;
+}
+
+int partial_take_up(struct deputy *d)
+{
+	d->call.had = d->call.sum = d->part.bytes;
+	d->part.bytes = 0;
+	memcpy(d->call.whole, d->call.args, sizeof(d->call.whole));
+	return d->call.sum ? partial_next(d) : 1;
+}
+
+int partial_next(struct deputy *d)
+{
+	struct sysc_piece piece;
+	int r = next_piece(d, d->call.m.nr, d->call.whole, d->call.sum, &piece);
+
+	if (r <= 0)
+		return 0;
+	d->call.nr = piece.nr;
+	d->call.piece = piece.len;
+	memcpy(d->call.args, piece.args, sizeof(d->call.args));
+	return 1;
+}
+
+bool partial_add(struct deputy *d, int64_t *ret)
+{
+	bool whole = *ret > 0 && (uint64_t)*ret == d->call.piece;
+
+	if (!d->call.sum)
+		return false;
+	d->call.sum += *ret > 0 ? (uint64_t)*ret : 0;
+	*ret = (int64_t)d->call.sum;
+	return whole;
+}
+
+bool partial_after(struct deputy *d, int64_t ret)
+{
+	bool ours = (d->call.met & CALL_MET_HANDLER) || ((d->call.met & CALL_MET_ASIDE) && ret > 0);
+
+	if ((!ours && (ret != -EINTR || d->call.cut || (d->call.met & CALL_MET_ASIDE))) ||
+	    ignored_waiting(d) < (ours ? 0 : 1))
+		return false;
+	d->call.undisturbed = true;
+	if (sysc_did_nothing(d->call.m.nr, ret))
+		return true; /* as it is */
+	if (ret <= 0 || !goes_on(d->s, d->call.m.nr, d->call.m.args))
+		return false;
+	d->call.sum = (uint64_t)ret;
+	if (partial_next(d))
+		return true;
+	d->call.sum = 0;
+	return false;
+}
+
+void partial_cut(struct deputy *d, int64_t *ret)
+{
+	/* An error that is the call's own is for the next one to find. */
+	bool ended = *ret < 0 && *ret != -EINTR && !image_is_restart(*ret);
+	bool whole = partial_add(d, ret);
+
+	if (*ret <= 0 || d->signal || d->call.cut || (ended && !whole))
+		return;
+	if (begins_anew(d->s, d->call.m.nr, d->call.m.args, *ret))
+		*ret = -ERESTARTNOINTR_;
+	else
+		(void)!note_partial(d, d->call.m.nr, d->call.whole, d->call.m.args, (uint64_t)*ret);
+}
+
+/* At home: has the task do the next piece with its own instruction. 0: there is none. */
+static int go_on(struct deputy *d)
+{
+	struct user_regs_struct regs = d->image->regs;
+	struct sysc_piece piece;
+	int r = next_piece(d, d->part.nr, d->part.args, d->part.bytes, &piece);
+
+	if (r <= 0)
+		return 0;
+	d->call.piece = piece.len;
+	regs_set_call(&regs, REG_IP(&regs) - SYSCALL_SIZE, piece.nr, piece.args);
+	r = tracee_set_regs(&d->t, &regs);
+	if (r == 0)
+		r = ignored_block(d);
+	if (r == 0)
+		r = tracee_resume(&d->t, TRACEE_TO_SYSCALL, 0);
+	return r < 0 ? r : 1;
+}
+
+int partial_begin(struct deputy *d, const struct user_regs_struct *regs, uint64_t deadline)
+{
+	int r;
+
+	if (!d->part.bytes || REG_RESULT(regs) != d->part.bytes || d->signal || d->t.stop == TRACEE_GROUP)
+		return 0;
+	r = tracee_settle(&d->t, regs, deadline);
+	ignored_forget(d->s); /* it may have changed its mind at home */
+	/* Its registers are those of the piece: it must not go on with them. */
+	if (r == 0)
+		r = tracee_exitkill(&d->t, true);
+	if (r < 0)
+		return r;
+	d->image->regs = *regs;
+	r = go_on(d);
+	if (r > 0)
+		d->state = DEPUTY_FINISHES;
+	return r;
+}
+
+/* The process has the call's result, and goes on alone. sig: it stands before that one. */
+static void let_go(struct deputy *d, int sig)
+{
+	struct user_regs_struct regs = d->image->regs;
+
+	REG_RESULT(&regs) = d->part.bytes;
+	if (tracee_set_regs(&d->t, &regs) == 0)
+		(void)!tracee_detach(&d->t, sig);
+	d->state = DEPUTY_NONE;
+}
+
+void partial_stopped(struct deputy *d)
+{
+	struct user_regs_struct regs;
+	int64_t ret;
+	int r = 0;
+
+	switch (d->t.stop) {
+	case TRACEE_ENDED:
+		tracee_let_end(&d->t);
+		d->state = DEPUTY_NONE;
+		break;
+	case TRACEE_EXIT:
+		r = tracee_get_regs(&d->t, &regs);
+		ret = (int64_t)REG_RESULT(&regs);
+		if (r == 0 && ret > 0)
+			d->part.bytes += (uint64_t)ret;
+		if (r < 0 || ret <= 0 || (uint64_t)ret != d->call.piece || go_on(d) <= 0)
+			let_go(d, 0);
+		break;
+	case TRACEE_SIGNAL: /* before the piece was begun */
+	case TRACEE_GROUP:
+		let_go(d, d->t.stop == TRACEE_SIGNAL ? d->t.sig : 0);
+		break;
+	default:
+		(void)!tracee_resume(&d->t, TRACEE_TO_SYSCALL, 0);
+		break;
+	}
+}

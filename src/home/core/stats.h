@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Calls that hosts have served for the process. */
+#ifndef GODWIT_HOME_SERVED_H
+#define GODWIT_HOME_SERVED_H
+
+#include "shepherd.h"
+
+struct served *stats_new(void); /* NULL: out of memory */
+void stats_forget(struct shepherd *s); /* in the shepherd of a child */
+void stats_note_read(struct shepherd *s, uint64_t since_ns); /* a read for the guest has ended, which began then */
+int stats_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SERVED */
+int stats_call_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SERVED_CALL */
+int stats_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_SAY_SERVED */
+int stats_trace(struct shepherd *s, bool on) _must_check_; /* godwitd wants a line for each, or no longer */
+int stats_tell_host(struct shepherd *s) _must_check_; /* the process has another one */
+
+#endif

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A line for who looks at the process's terminal.
+ * Promise: it takes a second at most, also where the terminal is stopped; what is in it sends no control sequence. Must
+ * not: write to anything but a terminal, as a file or a pipe belongs to the program alone.
+ */
+#include "tty_notice.h"
+#include "timed_write.h"
+
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+
+#define ANCESTORS_MAX 16
+
+/* The descriptor itself: who has become another user may not open the terminal again. device 0: any terminal. */
+static int copy_terminal(pid_t pid, int number, dev_t device)
+{
+	mode_t type = proc_fd_type(pid, number); /* to close the copy of a file may take long */
+	_cleanup_close_ int fd = type == S_IFCHR || (!type && !device) ? proc_copy_fd(pid, number) : -1;
+	struct stat st;
+
+	if (fd < 0 || !isatty(fd) || (device && (fstat(fd, &st) < 0 || st.st_rdev != device)))
+		return -1;
+	return proc_fd_is_read_only(pid, number) ? -1 : take_fd(&fd);
+}
+
+/* Its standard error, or else its controlling terminal, as it or an ancestor in its session has that open. */
+static int find_terminal(pid_t pid)
+{
+	int fd = copy_terminal(pid, STDERR_FILENO, 0);
+	struct proc_stat own, st;
+
+	if (fd >= 0 || proc_read_stat(pid, &own) < 0 || !own.tty_nr)
+		return fd;
+	for (int i = 0; i < ANCESTORS_MAX && proc_read_stat(pid, &st) == 0 && st.session == own.session; i++) {
+		for (int number = STDERR_FILENO; number >= STDIN_FILENO; number--)
+			if ((fd = copy_terminal(pid, number, (unsigned)own.tty_nr)) >= 0)
+				return fd;
+		pid = st.ppid;
+	}
+	return -1;
+}
+
+void tty_notice_owner(pid_t pid, const char *fmt, ...)
+{
+	_cleanup_close_ int fd = find_terminal(pid);
+	struct pollfd room = {.fd = fd, .events = POLLOUT};
+	char text[600] = "\r\ngodwit: ";
+	size_t n = strlen(text), begin = n;
+	va_list ap;
+
+	if (fd < 0 || poll(&room, 1, 0) != 1 || !(room.revents & POLLOUT))
+		return;
+	va_start(ap, fmt);
+	(void)vsnprintf(text + n, sizeof(text) - n - 2, fmt, ap);
+	va_end(ap);
+	for (n = strlen(text); begin < n; begin++)
+		if ((unsigned char)text[begin] < ' ' || (unsigned char)text[begin] >= 0x7f)
+			text[begin] = '?';
+	memcpy(text + n, "\r\n", sizeof("\r\n"));
+	(void)timed_write(fd, text, n + 2, NSEC_PER_SEC);
+}
+
+void tty_notice_lost(const struct shepherd *s, const char *why)
+{
+	struct proc_stat st, parent;
+
+	/* `godwit run --retry` tells it by itself. */
+	if (proc_read_stat(s->pid, &st) == 0 && proc_read_stat(st.ppid, &parent) == 0 && !strcmp(parent.comm, "godwit"))
+		return;
+	tty_notice_owner(s->pid, "%s (process %d) was lost with %s: %s. `godwit run --retry 3` begins such a program again.",
+		   s->facts.comm, s->pid, s->host, why);
+}
+
+void tty_notice_silent(const struct shepherd *s, uint64_t silent_ns, uint64_t patience_ns)
+{
+	char silent[CLOCK_WORDS_MAX], patience[CLOCK_WORDS_MAX];
+
+	tty_notice_owner(
+	    s->pid,
+	    "%s, where %s (process %d) computes, has been silent for %s. Godwit waits %s in all; then the process "
+	    "is lost. Check that machine and the network. If it is gone for good, `sudo godwit node forget %s` "
+	    "ends the wait.",
+	    s->host, s->facts.comm, s->pid, clock_words(silent, silent_ns), clock_words(patience, patience_ns),
+	    s->host);
+}
+
+void tty_notice_heard_again(const struct shepherd *s)
+{
+	tty_notice_owner(s->pid, "%s answers again; %s (process %d) goes on", s->host, s->facts.comm, s->pid);
+}

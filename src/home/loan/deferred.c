@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Calls that the host has answered and the deputy has yet to make; see deferred.h. */
+#include "deferred.h"
+#include "home/core/deputy.h"
+#include "lent.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+int deferred_add(struct shepherd *s, struct owed_call call)
+{
+	struct owed_call *v = reallocarray(s->files->owed, s->files->owed_n + 1, sizeof(*v));
+
+	if (!v)
+		return -ENOMEM;
+	s->files->owed = v;
+	v[s->files->owed_n++] = call;
+	return 0;
+}
+
+int deferred_make(struct deputy *d)
+{
+	struct shepherd *s = d->s;
+	bool masked = d->t.masked;
+	int64_t v;
+	int r = 0;
+
+	if (!s->files->owed_n)
+		return 0;
+	if (!masked)
+		r = tracee_mask_all(&d->t);
+	while (r == 0 && s->files->owed_n) {
+		struct owed_call c = s->files->owed[0];
+
+		deferred_paid(s, 1);
+		r = tracee_syscall(&d->t, &v, c.nr, (uint64_t)c.fd, c.more[0], c.more[1], 0, 0, 0);
+	}
+	return r < 0 || masked ? r : tracee_unmask(&d->t);
+}
+
+bool deferred_names(const struct shepherd *s, int fd)
+{
+	for (size_t i = 0; i < s->files->owed_n; i++) {
+		if (s->files->owed[i].fd == fd)
+			return true;
+	}
+	return false;
+}
+
+size_t deferred_list(const struct shepherd *s, const struct owed_call **ret)
+{
+	*ret = s->files->owed;
+	return s->files->owed_n;
+}
+
+void deferred_paid(struct shepherd *s, size_t n)
+{
+	s->files->owed_n -= n;
+	s->files->owed_is_due &= s->files->owed_n > 0;
+	if (n)
+		memmove(s->files->owed, s->files->owed + n, s->files->owed_n * sizeof(struct owed_call));
+}
+
+int deferred_make_soon(struct shepherd *s)
+{
+	struct deputy *d;
+	int r;
+
+	if (!s->files->owed_n || shepherd_moves(s))
+		return 0;
+	d = deputy_borrow(s, &r);
+	if (d)
+		r = deferred_make(d);
+	return r < 0 || !d ? r : deputy_give_back(d);
+}

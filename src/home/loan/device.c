@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Devices for which a host answers by itself (src/guest/devices.c). They go by their numbers, which are Linux's own:
+ * devlist[] in drivers/char/mem.c.
+ * Promise: only what the descriptor's mode permits is offered. Must not: keep any state; nothing is lent.
+ */
+#include "lent.h"
+#include "home/core/deputy.h"
+
+#include <fcntl.h>
+#include <linux/major.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "base/file.h"
+
+static const struct device {
+	unsigned minor;
+	enum device_gives gives;
+	bool takes;
+} devices[] = {
+    {3, DEVICE_GIVES_END, true}, /* null */
+    {5, DEVICE_GIVES_ZEROS, true},
+    {8, DEVICE_GIVES_RANDOM, false}, /* what is written goes into home's pool */
+    {9, DEVICE_GIVES_RANDOM, false},
+};
+
+static const struct device *device_at(const struct shepherd *s, int fd)
+{
+	struct stat st;
+	char path[60];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
+	if (stat(path, &st) < 0 || !S_ISCHR(st.st_mode) || major(st.st_rdev) != MEM_MAJOR)
+		return NULL;
+	for (size_t i = 0; i < ARRAY_SIZE(devices); i++) {
+		if (devices[i].minor == minor(st.st_rdev))
+			return &devices[i];
+	}
+	return NULL;
+}
+
+int devices_offer(struct deputy *d, int fd)
+{
+	struct shepherd *s = d->s;
+	const struct device *device = s->host_knows >= HOST_KNOWS_DEVICES ? device_at(s, fd) : NULL;
+	_cleanup_close_ int same = device ? proc_copy_fd(s->pid, fd) : -1;
+	int mode = same < 0 ? O_ACCMODE : fcntl(same, F_GETFL) & O_ACCMODE, r;
+	struct wire_file_device m = {.seq = d->call.m.seq, .fd = (uint32_t)fd};
+
+	if (mode == O_ACCMODE)
+		return 0;
+	m.takes = mode != O_RDONLY && device->takes;
+	m.gives = mode != O_WRONLY ? device->gives : DEVICE_GIVES_NOTHING;
+	lent_count_anew(s, fd); /* the host forgets it at each fork */
+	r = wire_file_device_encode(&m, link_out(s->link));
+	return r < 0 ? r : 1;
+}

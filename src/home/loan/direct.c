@@ -1,0 +1,531 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Direct files: the host opens the file that the deputy has open, and the guest uses it there (wire/direct.h). Of a
+ * temporary file, which nobody else can reach, the host gets the content.
+ * Promise: only an open file is offered whose position no other process has. A process that is killed has not ended
+ * for anybody, nor lost its locks, while its guest may still write. Must not: let a write be ahead (write.c)
+ * while the guest has a file by which it could be seen to overtake that write.
+ *
+ * So the two take turns: whichever has cost TURN trips gets the other's files back.
+ *
+ * On a loose file system the host is another client. Home flushes the file before it offers it, and asks the server
+ * anew when it has it back; it offers none that the process has locked, mapped or opened twice.
+ */
+#include "direct_table.h"
+#include "home/core/deputy.h"
+#include "file.h"
+#include "late_errors.h"
+#include "deferred.h"
+#include "home/core/link.h"
+#include "home/cache/idmap.h"
+#include "temporary.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/quota.h"
+#include "base/sock.h"
+
+#define FIRST 2 /* calls by which it is looked what a descriptor stands for: one before file.c does */
+#define SELDOM 65536
+#define TURN 64
+#define SMALL (64 << 10) /* a file that is only read, and no larger, is not worth opening twice */
+#define TEMPORARY_SMALL (4U << 20) /* so much of a temporary file is sent at once */
+#define TRIP_BYTES (32U << 10) /* and so much more for each call that it has cost, in whose time that travels */
+#define WORTH_NS (2 * NSEC_PER_MSEC) /* a file that was away so long is offered again at once */
+
+struct direct *direct_new(void)
+{
+	struct direct *all = calloc(1, sizeof(*all));
+
+	if (!all)
+		return NULL;
+	all->fuse_as_nfs = fault_point(FAULT_SHEP_FUSE) < 0;
+	all->unwatched = fault_point(FAULT_SHEP_UNWATCHED) < 0;
+	return all;
+}
+
+void direct_forget(struct shepherd *s)
+{
+	struct direct *all = s->direct;
+
+	for (size_t i = 0; i < all->n; i++) {
+		(void)close(all->v[i].own); /* a maker's shepherd keeps its lease */
+		temporary_release(&all->v[i].back);
+	}
+	all->n = all->passed = 0;
+	all->wants_turn = false;
+	memset(all->hosts, 0, sizeof(all->hosts));
+	memset(all->numbers, 0, sizeof(all->numbers));
+	temporary_forget(s);
+}
+
+struct direct_host *direct_find_host(const struct shepherd *s, const struct link *link)
+{
+	for (size_t i = 0; link && i < ARRAY_SIZE(s->direct->hosts); i++) {
+		if (s->direct->hosts[i].link == link)
+			return &s->direct->hosts[i];
+	}
+	return NULL;
+}
+
+void direct_hello(struct shepherd *s, const struct link *link, const uint8_t *boot)
+{
+	struct direct_host *hosts = s->direct->hosts, *next = &hosts[direct_find_host(s, s->link) == hosts];
+	struct direct_host *earlier = direct_find_host(s, link); /* a link that lay at the same address */
+	char ours[DIRECT_BOOT + 1];
+
+	if (earlier)
+		earlier->link = NULL;
+	*next = (struct direct_host){.link = boot ? link : NULL,
+				     .same_kernel = boot && direct_boot(ours) == 0 && !memcmp(boot, ours, DIRECT_BOOT)};
+}
+
+static struct direct_disk *disk_of(struct direct_host *host, const struct direct_file *f)
+{
+	return f->kind == DIRECT_TEMPORARY ? &host->temporary : &host->disks[f->st.st_dev % ARRAY_SIZE(host->disks)];
+}
+
+static struct direct_file *find_by_id(struct direct *all, uint32_t id)
+{
+	for (size_t i = 0; i < all->n; i++) {
+		if (all->v[i].id == id)
+			return &all->v[i];
+	}
+	return NULL;
+}
+
+bool direct_has_number(const struct direct *all, int fd)
+{
+	for (size_t i = 0; i < all->n; i++) {
+		for (size_t k = 0; k < all->v[i].numbers_n; k++) {
+			if (all->v[i].numbers[k] == fd)
+				return true;
+		}
+	}
+	return false;
+}
+
+static bool is_written(const struct direct_file *f)
+{
+	return f->kind != DIRECT_TEMPORARY && (f->flags & O_ACCMODE) != O_RDONLY;
+}
+
+bool direct_is_written(const struct shepherd *s)
+{
+	for (size_t i = 0; i < s->direct->n; i++) {
+		if (is_written(&s->direct->v[i]))
+			return true;
+	}
+	return false;
+}
+
+/* Nobody sees a temporary file, and a read of a loose one may miss the writes of other nodes anyway. */
+static bool may_overtake(const struct direct_file *f)
+{
+	return f->kind == DIRECT_LOOSE ? is_written(f) : f->kind != DIRECT_TEMPORARY;
+}
+
+static bool any_may_overtake(const struct direct *all)
+{
+	for (size_t i = 0; i < all->n; i++) {
+		if (may_overtake(&all->v[i]))
+			return true;
+	}
+	return false;
+}
+
+bool direct_forbids_ahead(const struct shepherd *s)
+{
+	return any_may_overtake(s->direct) || s->direct->wants_turn;
+}
+
+static int recall_file(struct shepherd *s, struct direct_file *f)
+{
+	bool again = f->recalled;
+
+	f->recalled = true;
+	return again ? 0 : wire_direct_recall_encode(&(struct wire_direct_recall){.file = f->id}, link_out(s->link));
+}
+
+/* ---- offering -------------------------------------------------------------------------------------------------- */
+
+static int send_offer(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m)
+{
+	struct wire_direct_number numbers[DIRECT_NUMBERS];
+	struct direct *all = d->s->direct;
+	int r;
+
+	for (size_t i = 0; i < f->numbers_n; i++)
+		numbers[i].fd = (uint32_t)f->numbers[i];
+	f->id = m->file = ++all->last;
+	f->since_ns = clock_mono_ns();
+	m->seq = d->call.m.seq;
+	m->kind = (uint8_t)f->kind;
+	m->uid = getuid();
+	m->flags = (uint32_t)f->flags;
+	m->numbers = (struct wire_list){.items = numbers, .count = (uint32_t)f->numbers_n};
+	m->attributes = (struct wire_bytes){(void *)&f->st, sizeof(f->st)};
+	all->v[all->n++] = *f;
+	f->own = -1;
+	r = wire_direct_offer_encode(m, link_out(d->s->link));
+	return r < 0 ? r : 1;
+}
+
+/* By fscrypt. The host would keep it as plain text. */
+static bool is_encrypted(int fd)
+{
+	struct statx x;
+
+	return statx(fd, "", AT_EMPTY_PATH, 0, &x) < 0 || (x.stx_attributes & STATX_ATTR_ENCRYPTED);
+}
+
+/* The lease is only granted if the file is not open in another way, and tells when somebody opens it by /proc. Its
+ * signal would follow an F_SETOWN or F_SETSIG of the process. */
+static int offer_temporary(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m, unsigned trips)
+{
+	uint64_t size = (uint64_t)f->st.st_size;
+	int own = f->own, r;
+
+	if (size > DIRECT_TEMPORARY_MOST / 2 || size > TEMPORARY_SMALL + (uint64_t)trips * TRIP_BYTES ||
+	    !direct_has_room(own, DIRECT_TEMPORARY_MOST) || quota_applies(own) || is_encrypted(own) ||
+	    fcntl(own, F_GETOWN) || fcntl(own, F_GETSIG) || fcntl(own, F_SETLEASE, F_WRLCK) < 0)
+		return 0;
+	r = send_offer(d, f, m);
+	if (r > 0)
+		r = temporary_send(d->s, m->file, own, size);
+	return r < 0 ? r : 1;
+}
+
+/* An fsync() on the host knows nothing of this kernel's cache. */
+static bool flush_for_host(const struct direct_file *f)
+{
+	bool written = (f->flags & O_ACCMODE) != O_RDONLY && f->st.st_size;
+
+	return !(f->kind == DIRECT_LOOSE || (f->kind == DIRECT_COHERENT && written)) || fsync(f->own) == 0;
+}
+
+static int offer_named(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m)
+{
+	struct shepherd *s = d->s;
+	struct direct_id id;
+	char path[PATH_MAX];
+
+	if (!direct_read_path(f, path) || (f->kind == DIRECT_LOOSE && !direct_is_named_loose(s->direct, path)) ||
+	    !flush_for_host(f) || direct_id_read(&id, f->own, s->pid) < 0)
+		return 0;
+	m->id = (struct wire_bytes){(void *)&id, sizeof(id)};
+	m->path = wire_str(path);
+	/* NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): the caller is done with the offer */
+	return send_offer(d, f, m);
+}
+
+bool direct_is_single(const struct shepherd *s, int fd)
+{
+	return (unsigned)fd < SYSC_DIRECT_FDS && s->direct->numbers[fd].has == NUMBER_SINGLE;
+}
+
+bool direct_is_own(const struct shepherd *s, int fd)
+{
+	return (unsigned)fd < SYSC_DIRECT_FDS && s->direct->numbers[fd].has != NUMBER_OLD;
+}
+
+bool direct_needs_stop(const struct shepherd *s)
+{
+	return s->spares;
+}
+
+/* The descriptor is looked at again at its next call. */
+static void look_again(struct direct *all, int fd, unsigned trips)
+{
+	all->numbers[fd].enough = trips ? trips : 1;
+	all->numbers[fd].uses = all->numbers[fd].enough - 1;
+}
+
+/* trips: that the descriptor has cost; 0: it has just been opened. */
+static int offer_file(struct deputy *d, int fd, struct direct_file *f, unsigned trips)
+{
+	struct wire_direct_offer m = {0};
+	struct shepherd *s = d->s;
+	unsigned *skip;
+	int r;
+
+	if (s->late_errors) /* only a call at home can report one */
+		return 0;
+	if (s->direct->n == DIRECT_FILES || !direct_look_at(s, fd, f) || !idmap_map(s, &f->st.st_uid, &f->st.st_gid))
+		return 0;
+	if (f->kind == DIRECT_TEMPORARY
+		? !trips
+		: (f->flags & O_ACCMODE) == O_RDONLY && f->st.st_size <= SMALL && trips <= FIRST)
+		return 0;
+	skip = &disk_of(direct_find_host(s, s->link), f)->skip;
+	if (*skip) {
+		--*skip;
+		return 0;
+	}
+	if (f->kind == DIRECT_TEMPORARY ? files_is_lent(s, fd) : may_overtake(f) && files_any_ahead(s)) {
+		if (trips < TURN)
+			return 0;
+		s->direct->wants_turn = true;
+		look_again(s->direct, fd, trips);
+		r = files_recall_ahead(s);
+		return r < 0 ? r : 1;
+	}
+	if (!direct_is_free(s, fd, f) || !direct_read_position(s, f, &m.position))
+		return 0;
+	return f->kind == DIRECT_TEMPORARY ? offer_temporary(d, f, &m, trips) : offer_named(d, f, &m);
+}
+
+static int try_offer(struct deputy *d, int fd, unsigned trips)
+{
+	struct direct_file f = {.own = -1};
+	int r;
+
+	if (trips >= TURN)
+		d->s->direct->wants_turn = false;
+	r = offer_file(d, fd, &f, trips);
+	if (f.own >= 0)
+		(void)close(f.own);
+	return r;
+}
+
+static int note_use(struct deputy *d, int fd, bool writes)
+{
+	struct direct *all = d->s->direct;
+	struct direct_number *of = &all->numbers[fd];
+	unsigned trips = of->enough ? of->enough : FIRST;
+	int r = 0;
+
+	if (direct_has_number(all, fd))
+		return 1;
+	if (++of->uses >= trips) {
+		of->uses = 0;
+		of->enough = trips < SELDOM ? 2 * trips : SELDOM;
+		r = try_offer(d, fd, trips);
+	}
+	if (r != 0 || !writes || !direct_forbids_ahead(d->s))
+		return r;
+	if (++all->passed < TURN)
+		return 1;
+	all->passed = 0;
+	all->wants_turn = false;
+	for (size_t i = 0; r == 0 && i < all->n; i++)
+		r = may_overtake(&all->v[i]) ? recall_file(d->s, &all->v[i]) : 0;
+	return r < 0 ? r : 1;
+}
+
+static void note_shared(struct direct *all)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(all->numbers); i++)
+		all->numbers[i].has = NUMBER_OLD;
+}
+
+void direct_before(struct deputy *d)
+{
+	const struct wire_call *m = &d->call.m;
+
+	if (m->nr == SYS_close_range || sysc_leaves(m->nr, m->args, INT_MIN) != SYSC_LEAVES_NOTHING)
+		return;
+	d->s->direct->spread_ns = clock_mono_ns();
+	note_shared(d->s->direct);
+}
+
+static void note_double(struct direct *all, uint64_t from, int64_t to)
+{
+	bool known = (uint32_t)from < SYSC_DIRECT_FDS && all->numbers[(uint32_t)from].has != NUMBER_OLD;
+
+	if (known)
+		all->numbers[(uint32_t)from].has = NUMBER_DOUBLED;
+	if (to < SYSC_DIRECT_FDS)
+		all->numbers[to] = (struct direct_number){.has = known ? NUMBER_DOUBLED : NUMBER_OLD};
+}
+
+int direct_offer(struct deputy *d, int64_t ret)
+{
+	const struct wire_call *m = &d->call.m;
+	struct shepherd *s = d->s;
+	struct direct *all = s->direct;
+	bool able = all->allowed && !s->shares && !shepherd_moves(s) && direct_find_host(s, s->link);
+	const struct sysc_transfer t = sysc_transfer_made(m->nr, m->args);
+
+	if (ret < 0)
+		return 0;
+	if ((t.reads || t.writes) && !t.flags) {
+		if (able && (uint32_t)m->args[0] < SYSC_DIRECT_FDS)
+			return note_use(d, (int)m->args[0], t.writes);
+		return direct_has_number(all, (int)m->args[0]) || (t.writes && any_may_overtake(all));
+	}
+	switch (m->nr) {
+	case SYS_open:
+	case SYS_openat:
+	case SYS_openat2:
+	case SYS_creat:
+		if (ret >= SYSC_DIRECT_FDS)
+			return 0;
+		all->numbers[ret] = (struct direct_number){.has = d->call.begun_ns > all->spread_ns ? NUMBER_SINGLE
+												    : NUMBER_OLD};
+		return able ? try_offer(d, (int)ret, 0) : 0;
+	case SYS_fcntl:
+		if ((int)m->args[1] != F_DUPFD && (int)m->args[1] != F_DUPFD_CLOEXEC)
+			return 0;
+		__attribute__((fallthrough));
+	case SYS_dup:
+	case SYS_dup2:
+	case SYS_dup3:
+		note_double(all, m->args[0], ret);
+		return 0;
+	case SYS_recvmsg:
+		note_shared(all);
+		return 0;
+	default:
+		return 0;
+	}
+}
+
+/* ---- getting them back ----------------------------------------------------------------------------------------- */
+
+int direct_allow(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct direct *all = s->direct;
+	struct wire_helper_direct m;
+	int r = wire_helper_direct_decode(&m, body, n);
+	bool same;
+
+	if (r < 0)
+		return r;
+	same = all->allowed == !!m.allowed && wire_str_equal(m.loose, all->loose);
+	all->allowed = m.allowed;
+	(void)!wire_str_copy(all->loose, sizeof(all->loose), m.loose);
+	if (same || !all->n)
+		return 0;
+	for (size_t i = 0; r == 0 && i < all->n; i++)
+		r = recall_file(s, &all->v[i]);
+	return r < 0 ? r : shepherd_send(s);
+}
+
+void direct_broken(struct shepherd *s)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < s->direct->n; i++) {
+		struct direct_file *f = &s->direct->v[i];
+
+		if (f->kind == DIRECT_TEMPORARY && fcntl(f->own, F_GETLEASE) != F_WRLCK)
+			any |= recall_file(s, f) == 0;
+	}
+	if (any)
+		(void)!shepherd_send(s);
+}
+
+int direct_content(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_direct_content m;
+	struct direct_file *f;
+	int r = wire_direct_content_decode(&m, body, n);
+
+	f = r < 0 ? NULL : find_by_id(s->direct, m.file);
+	if (!f || f->kind != DIRECT_TEMPORARY || m.at > INT64_MAX - DIRECT_PIECE)
+		return -EPROTO;
+	s->bytes_in += m.content.len;
+	temporary_put(s, f->own, &f->back, m.content, m.at);
+	return 0;
+}
+
+/* A client that finds a file changed drops its pages, but that of NFS does not while the file is open for writing:
+ * nfs_update_inode() in fs/nfs/inode.c. It would give their old bytes, and write them back with the next new one. */
+static void forget_cached(const struct shepherd *s, const struct direct_file *f)
+{
+	struct direct_id id;
+
+	if (f->kind != DIRECT_LOOSE)
+		return;
+	(void)!direct_id_read(&id, f->own, s->pid);
+	if (is_written(f))
+		(void)posix_fadvise(f->own, 0, 0, POSIX_FADV_DONTNEED);
+}
+
+static int take_back_used(struct shepherd *s, struct direct_file *f, const struct wire_direct_back *m)
+{
+	struct stat st;
+	int r = 0;
+
+	if (f->kind == DIRECT_TEMPORARY) {
+		if (m->attributes.len != sizeof(st))
+			return -EPROTO;
+		memcpy(&st, m->attributes.data, sizeof(st));
+		temporary_finish(s, f->own, &f->back, &st, m->position);
+		temporary_replace_soon(s, &f->back, f->numbers, f->numbers_n);
+	} else if (lseek(f->own, (off_t)m->position, SEEK_SET) < 0) {
+		r = -errno;
+	}
+	forget_cached(s, f);
+	if (m->error)
+		late_errors_note(s, f->numbers[0], wire_errno(m->error));
+	for (size_t i = 0; f->kind != DIRECT_TEMPORARY && i < f->numbers_n; i++) {
+		struct direct_number *of = &s->direct->numbers[f->numbers[i]];
+
+		if (f->recalled || clock_mono_ns() - f->since_ns >= WORTH_NS)
+			*of = (struct direct_number){.has = of->has, .enough = f->recalled ? TURN : FIRST};
+	}
+	return r;
+}
+
+/* A file system that the host does not have is offered less and less often. */
+static void note_answer(struct shepherd *s, const struct direct_file *f, enum direct_how how)
+{
+	struct direct_host *host = direct_find_host(s, s->link);
+	struct direct_disk *disk;
+
+	if (!host || how == DIRECT_NOT_NOW)
+		return;
+	if (how == DIRECT_NEVER)
+		host->link = NULL;
+	disk = disk_of(host, f);
+	disk->refused = how != DIRECT_NOT_THERE ? 0 : disk->refused + (disk->refused < 20);
+	disk->skip = (1U << disk->refused) / 16;
+}
+
+int direct_given_back(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_direct_back m;
+	struct direct_file *f;
+	int r = wire_direct_back_decode(&m, body, n);
+
+	f = r < 0 ? NULL : find_by_id(s->direct, m.file);
+	if (!f || m.how >= DIRECT_HOW__MAX)
+		return -EPROTO;
+	note_answer(s, f, m.how);
+	if (m.how == DIRECT_USED)
+		r = take_back_used(s, f, &m);
+	if (m.how == DIRECT_CLOSED)
+		r = deferred_add(s, (struct owed_call){.nr = SYS_close, .fd = f->numbers[0]});
+	if (f->kind == DIRECT_TEMPORARY)
+		(void)fcntl(f->own, F_SETLEASE, F_UNLCK);
+	(void)close(f->own);
+	temporary_release(&f->back);
+	*f = s->direct->v[--s->direct->n];
+	return r;
+}
+
+void direct_await_end(struct shepherd *s)
+{
+	uint64_t deadline = clock_mono_ns() + FILE_SILENT_NS;
+	int fd = link_fd(s->link);
+	ssize_t n = 1;
+
+	while (n != 0 && sock_wait(fd, POLLIN, deadline) > 0) {
+		n = recv(fd, s->page_buffer, sizeof(s->page_buffer), MSG_DONTWAIT);
+		if (n < 0 && errno != EAGAIN && errno != EINTR)
+			break;
+	}
+	for (size_t i = 0; i < s->direct->n; i++)
+		forget_cached(s, &s->direct->v[i]);
+}

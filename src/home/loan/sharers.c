@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Has another process got a file that the guest has open, and so its position? The kernel does not tell, so we look at
+ * each descriptor of the node, for some 6 us. The guest's call waits meanwhile.
+ * Promise: in doubt it has. The first search is short. The next waits until the last is paid for: by trips that have
+ * cost as much, or by fifty times its time. Must not: stop any process for it.
+ */
+#include "sharers.h"
+#include "home/core/deputy.h"
+#include "lent.h"
+#include "pipe_ends.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/kcmp.h>
+#include <linux/sockios.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/threads.h"
+
+#define FIRST_LOOK 5000 /* descriptors; the `.` and `..` of each process count, too */
+#define WHOLE_LOOK 200000
+#define LOOK_NS (2 * NSEC_PER_SEC) /* on a busy node; the link is taken for broken after six */
+#define SENT_LOOK_NS (200 * NSEC_PER_MSEC) /* the process may stand still meanwhile */
+#define KTHREADD 2 /* the pid of the maker of kernel threads, but not in a container */
+#define LOOK_SHARE 50
+#define TRIP_NS (100 * NSEC_PER_USEC)
+
+bool sharers_call_passes(const struct deputy *d)
+{
+	struct msghdr m;
+
+	if (d->call.m.nr == SYS_sendmmsg)
+		return true;
+	if (d->call.m.nr != SYS_sendmsg || d->call.args[1] < d->call.base ||
+	    d->call.args[1] - d->call.base > d->image_size - sizeof(m))
+		return false;
+	memcpy(&m, d->local + (d->call.args[1] - d->call.base), sizeof(m));
+	return m.msg_controllen > 0;
+}
+
+/* A descriptor in a message is in nobody's table. Until it is received, the message counts as its socket's output. */
+static bool has_sent_unread(const struct shepherd *s, int fd)
+{
+	_cleanup_close_ int same = -1;
+	socklen_t len = sizeof(int);
+	int domain, unread;
+
+	if (lent_type(s, fd) != S_IFSOCK)
+		return false;
+	same = proc_copy_fd(s->pid, fd);
+	return getsockopt(same, SOL_SOCKET, SO_DOMAIN, &domain, &len) == 0 && domain == AF_UNIX &&
+	       ioctl(same, SIOCOUTQ, &unread) == 0 && unread > 0;
+}
+
+static bool has_any_unread(const struct shepherd *s)
+{
+	_cleanup_closedir_ DIR *dir = NULL;
+	struct dirent *e;
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo", s->pid);
+	dir = opendir(path);
+	while (dir && (e = readdir(dir))) {
+		if (e->d_name[0] != '.' && has_sent_unread(s, (int)strtol(e->d_name, NULL, 10)))
+			return true;
+	}
+	return !dir;
+}
+
+/* Before it left, the process may have sent descriptors of which we know nothing. */
+static bool may_be_on_their_way(const struct shepherd *s)
+{
+	return s->files->sharers.passed || has_any_unread(s);
+}
+
+static DIR *open_table(pid_t pid, const char *name)
+{
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
+	return opendir(path);
+}
+
+/* Linux 5.6 tells how many wait in a socket. True also where nobody may look, except for init. */
+static bool table_awaits_descriptors(pid_t pid, pid_t tid)
+{
+	_cleanup_closedir_ DIR *dir = open_table(tid, "fdinfo");
+	char path[60], text[200];
+	const struct dirent *e;
+	const char *count;
+
+	if (!dir)
+		return pid != 1 && errno != ENOENT && errno != ESRCH;
+	while ((e = readdir(dir))) {
+		(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%.12s", tid, e->d_name);
+		count = file_read_small(path, text, sizeof(text)) > 0 ? strstr(text, "\nscm_fds:") : NULL;
+		if (count && strtol(count + strlen("\nscm_fds:"), NULL, 10))
+			return true;
+	}
+	return false;
+}
+
+bool sharers_may_have_sent(const struct shepherd *s)
+{
+	_cleanup_closedir_ DIR *all = NULL;
+	uint64_t deadline = clock_mono_ns() + SENT_LOOK_NS;
+	const struct dirent *e;
+
+	if (!has_any_unread(s))
+		return false;
+	all = opendir("/proc");
+	while (all && (e = readdir(all))) {
+		_cleanup_thread_walk_ struct thread_walk w = {.pid = (pid_t)strtol(e->d_name, NULL, 10)};
+
+		for (pid_t tid; w.pid > 0 && (tid = thread_walk_next_table(&w));) {
+			if (table_awaits_descriptors(w.pid, tid) || clock_mono_ns() > deadline)
+				return true;
+		}
+	}
+	return !all;
+}
+
+static bool is_the_copy(const struct sharers_question *q, int other)
+{
+	if (q->copy && *q->copy < 0)
+		*q->copy = other;
+	return q->copy && *q->copy == other;
+}
+
+/* True also where nobody may look, except for init. */
+static bool is_same(const struct shepherd *s, const struct sharers_question *q, pid_t pid, pid_t tid, long other)
+{
+	long r = syscall(SYS_kcmp, s->pid, tid, KCMP_FILE, (unsigned long)q->fd, other);
+
+	if (r != 0)
+		return r < 0 && pid != 1 && errno != EBADF && errno != ESRCH;
+	return pid != s->pid || (other != q->fd && !is_the_copy(q, (int)other));
+}
+
+struct search {
+	const struct shepherd *s;
+	struct sharers_question q;
+	int64_t left; /* descriptors; below 0 it has given up */
+	uint64_t deadline_ns;
+	bool machine; /* not a container */
+};
+
+static bool goes_on(struct search *x, int64_t descriptors)
+{
+	x->left -= descriptors;
+	return x->left >= 0 && clock_mono_ns() < x->deadline_ns;
+}
+
+/* Only its own user may list the `fd` of a process; for `fdinfo` CAP_SYS_PTRACE is enough (Linux 5.14). init may be
+ * closed even to us. True also if the search gives up. */
+static bool thread_has_it(struct search *x, pid_t pid, pid_t tid)
+{
+	_cleanup_closedir_ DIR *links = x->q.pipe ? open_table(tid, "fd") : NULL;
+	_cleanup_closedir_ DIR *numbers = links || (pid == 1 && x->machine) ? NULL : open_table(tid, "fdinfo");
+	struct dirent *e;
+
+	if (!links && !numbers)
+		return pid != 1 && errno != ENOENT && errno != ESRCH;
+	while ((e = readdir(links ? links : numbers))) {
+		int has;
+
+		if (!goes_on(x, 1))
+			return true;
+		if (e->d_name[0] == '.')
+			continue;
+		has = links ? pipe_is_end_at(dirfd(links), e->d_name, x->q.pipe, x->q.end) : -EACCES;
+		if (!links && x->q.pipe && x->q.pipe->st_uid != geteuid()) /* its owner may have opened it anew */
+			has = pipe_is_end_in(dirfd(numbers), e->d_name, x->q.pipe, x->q.end);
+		if (has < 0 ? is_same(x->s, &x->q, pid, tid, strtol(e->d_name, NULL, 10)) : has)
+			return true;
+	}
+	return false;
+}
+
+/* The kernel's own threads, of which a large machine has a thousand, share one empty table: kernel/kthread.c. */
+static bool is_kernel_thread(pid_t pid)
+{
+	return syscall(SYS_kcmp, KTHREADD, pid, KCMP_FILES, 0UL, 0UL) == 0;
+}
+
+/* A machine's init has many descriptors and no file of a program, but a container's may be a script. */
+static bool process_has_it(struct search *x, pid_t pid)
+{
+	_cleanup_thread_walk_ struct thread_walk w = {.pid = pid};
+
+	if (x->machine && (pid == 1 ? !x->q.pipe : is_kernel_thread(pid)))
+		return false;
+	for (pid_t tid; (tid = thread_walk_next_table(&w));) {
+		if (thread_has_it(x, pid, tid))
+			return true;
+	}
+	return false;
+}
+
+static bool is_sharer(struct search *x, pid_t pid)
+{
+	return pid > 0 && pid != getpid() && !(x->q.duplicates && pid == x->s->pid) && process_has_it(x, pid) &&
+	       !(goes_on(x, 0) && idle_ancestors_excuse(x->q.but, pid));
+}
+
+/* Where it has ended: at a sharer, or as it has given up; 0: at the end. The likeliest ones come first. */
+static pid_t search_all(struct search *x, pid_t last)
+{
+	_cleanup_closedir_ DIR *proc = opendir("/proc");
+	struct proc_stat st;
+	struct dirent *e;
+
+	if (!proc || proc_read_stat(x->s->pid, &st) < 0)
+		return x->s->pid;
+	if (is_sharer(x, last))
+		return last;
+	if (is_sharer(x, st.ppid))
+		return st.ppid;
+	while ((e = readdir(proc))) {
+		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
+
+		if (is_sharer(x, pid))
+			return pid;
+	}
+	return 0;
+}
+
+bool sharers_may_look(const struct shepherd *s)
+{
+	return clock_mono_ns() >= s->files->sharers.look_ns;
+}
+
+void sharers_note_trip(struct deputy *d)
+{
+	struct sharers *all = &d->s->files->sharers;
+
+	all->look_ns -= MIN(all->look_ns, TRIP_NS * LOOK_SHARE);
+	all->passed |= sharers_call_passes(d);
+}
+
+static enum sharers_answer give_up(struct shepherd *s, bool whole)
+{
+	s->files->sharers.crowd = whole ? CROWD_TOO_LARGE : CROWD_LARGE;
+	if (!whole)
+		return SHARERS_LATER;
+	log_info("process %d: more than %d descriptors are open on this node, so its pipes and old files cost a trip "
+		 "for each call",
+		 s->pid, WHOLE_LOOK);
+	return SHARERS_SOME;
+}
+
+static enum sharers_answer put_off(const struct shepherd *s)
+{
+	log_info("process %d: this node is too busy to search its descriptors, so its pipes and old files cost a trip "
+		 "for each call until the next try",
+		 s->pid);
+	return SHARERS_LATER;
+}
+
+enum sharers_answer sharers_find(struct shepherd *s, struct sharers_question q)
+{
+	struct sharers *all = &s->files->sharers;
+	bool whole = q.urgent || all->crowd == CROWD_LARGE;
+	struct search x = {s, q, whole ? WHOLE_LOOK : FIRST_LOOK, clock_mono_ns() + LOOK_NS, proc_shows_machine()};
+	uint64_t used;
+	pid_t found;
+
+	if (!q.urgent && !sharers_may_look(s))
+		return SHARERS_LATER;
+	if (all->crowd == CROWD_TOO_LARGE || may_be_on_their_way(s))
+		return SHARERS_SOME;
+	used = clock_cpu_ns();
+	found = search_all(&x, all->last);
+	all->look_ns = clock_mono_ns() + (clock_cpu_ns() - used) * LOOK_SHARE;
+	if (!found)
+		return SHARERS_NONE;
+	if (!goes_on(&x, 0))
+		return x.left < 0 ? give_up(s, whole) : put_off(s);
+	all->last = found;
+	return SHARERS_SOME;
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Other processes that have a file or a pipe of the guest. */
+#ifndef GODWIT_HOME_SHARERS_H
+#define GODWIT_HOME_SHARERS_H
+
+#include <sys/stat.h>
+
+#include "home/core/shepherd.h"
+#include "idle_ancestors.h"
+
+struct sharers {
+	enum { CROWD_SMALL, CROWD_LARGE, CROWD_TOO_LARGE } crowd; /* the descriptors of this node, as far as is known */
+	uint64_t look_ns; /* by then the last search is paid for */
+	pid_t last; /* whom that has found; 0: nobody */
+	bool passed; /* the guest has sent descriptors while it was away, which may not have been received yet */
+};
+
+/* Does any other descriptor stand for the open file at `fd`? Those of the shepherd do not count. */
+struct sharers_question {
+	int fd;
+	bool duplicates; /* nor do the process's own */
+	int *copy; /* nor does one of these, whose number it gets in place of -1; may be NULL */
+	struct waiters *but; /* nor those of these; may be NULL */
+	const struct stat *pipe; /* not NULL: fd is of this pipe, and whoever has opened its `end` anew counts, too */
+	mode_t end;
+	bool urgent; /* worth a whole search at once */
+};
+
+enum sharers_answer {
+	SHARERS_NONE,
+	SHARERS_SOME, /* or it cannot be found out */
+	SHARERS_LATER, /* a search is too dear just now */
+};
+
+enum sharers_answer sharers_find(struct shepherd *s, struct sharers_question q);
+bool sharers_may_look(const struct shepherd *s); /* false: the answer would be SHARERS_LATER */
+void sharers_note_trip(struct deputy *d); /* the deputy has made its call */
+/* Is something unread that it has sent by an open Unix socket, while descriptors wait in some socket of the node? */
+bool sharers_may_have_sent(const struct shepherd *s);
+bool sharers_call_passes(const struct deputy *d); /* may its call send descriptors in a message? */
+
+#endif

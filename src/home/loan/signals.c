@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * zsh blocks SIGCHLD around each command, gnuplot sets a handler around each expression, and sort blocks its signals
+ * while it makes or removes a file. So home lends the signals of a guest that makes many such changes. The deputy
+ * blocks them, and the host answers the changes (guest/signal_loan.c). The host ends the loan soon, and before the
+ * guest's next call here. Promise: a signal that comes meanwhile waits in the kernel, and acts as if it had been sent
+ * when the loan ended. Must not: lend a signal that waits already, or while the guest could tell without a call that
+ * one was sent: by another thread, a direct file or a timer of its own.
+ *
+ * A stop of the deputy would cost what a loan saves. So it changes its mask by itself, around a posted call.
+ *
+ *         it blocks them behind a call          SIGNALS_LENT        SIGNALS_BACK
+ *   NONE -----------------------------> READY --------------> OUT --------------> BACK
+ *    ^------------------------------------'----------------------------------------'
+ *         it unblocks them before the next call, or we stop it and do so
+ */
+#include "signals.h"
+#include "home/signal/actions.h"
+#include "home/core/buffers.h"
+#include "home/core/deputy.h"
+#include "direct.h"
+#include "file.h"
+#include "home/core/link.h"
+#include "home/core/mailbox.h"
+#include "home/signal/signals.h"
+#include "home/task/threads.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/syscall.h>
+#include <sys/time.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+
+/* Credit is counted in other trips, each of which takes one: a loan costs about a quarter of a trip. */
+#define CHANGE_WORTH 4U
+#define ENOUGH_LEAST (16 * CHANGE_WORTH) /* a program's start has fewer changes */
+#define ENOUGH_MOST (256 * CHANGE_WORTH)
+#define SPARE 64U /* so much more is saved up */
+#define ALARM_SECONDS 2 /* so far off an alarm must be; no loan should last that long */
+
+struct signal_loan {
+	enum { LOAN_NONE, LOAN_READY, LOAN_OUT, LOAN_BACK } state;
+	uint64_t mask; /* the guest's own, as far as we know; in LOAN_NONE, the deputy has it */
+	uint64_t lent; /* in LOAN_OUT and LOAN_BACK; a bit for each signal */
+	uint64_t named; /* by the last changes in a row */
+	uint64_t caught; /* when we last looked */
+	uint64_t answered_ns; /* its last call */
+	unsigned credit, enough; /* that it has, and needs for a loan */
+	bool paid; /* the last loan has saved trips, and delayed no signal */
+};
+
+void signal_loan_forget(struct shepherd *s)
+{
+	*s->signal_loan = (struct signal_loan){.enough = ENOUGH_LEAST};
+}
+
+struct signal_loan *signal_loan_new(void)
+{
+	struct signal_loan *l = calloc(1, sizeof(*l));
+
+	if (l)
+		l->enough = ENOUGH_LEAST;
+	return l;
+}
+
+bool signal_loan_is_out(const struct shepherd *s)
+{
+	return s->signal_loan->state == LOAN_OUT;
+}
+
+bool signal_loan_lingers(const struct shepherd *s)
+{
+	return s->signal_loan->state == LOAN_READY || s->signal_loan->state == LOAN_BACK;
+}
+
+/* ---- whether it pays -------------------------------------------------------------------------------------------- */
+
+static bool is_change(const struct wire_call *m)
+{
+	return (m->nr == SYS_rt_sigprocmask || m->nr == SYS_rt_sigaction) && m->args[1];
+}
+
+static uint64_t bit_of(uint64_t sig)
+{
+	return sig - 1 < 64 ? 1ULL << (sig - 1) : 0;
+}
+
+static uint64_t named_by(const struct deputy *d)
+{
+	uint64_t at = d->call.args[1] - d->call.base, set = 0;
+
+	if (d->call.m.nr == SYS_rt_sigaction)
+		return bit_of(d->call.m.args[0]);
+	if (at < d->image_size && d->image_size - at >= sizeof(set))
+		memcpy(&set, d->local + at, sizeof(set));
+	return set;
+}
+
+static void earn_credit(struct signal_loan *l, uint64_t changes)
+{
+	l->credit = (unsigned)MIN(l->credit + changes * CHANGE_WORTH, l->enough + SPARE);
+}
+
+/* A change that comes late would have missed the loan. */
+static void note_call(struct deputy *d, int64_t ret)
+{
+	struct signal_loan *l = d->s->signal_loan;
+	bool changed = is_change(&d->call.m) && ret == 0;
+
+	l->named = changed ? l->named | named_by(d) : 0;
+	if (changed && d->call.begun_ns < l->answered_ns + SIGNALS_TERM_NS)
+		earn_credit(l, 1);
+	else
+		l->credit -= l->credit > 0;
+	l->answered_ns = clock_mono_ns();
+}
+
+static void wait_longer(struct signal_loan *l)
+{
+	l->enough = MIN(2 * l->enough, ENOUGH_MOST);
+	l->credit = 0;
+	l->paid = false;
+}
+
+void signal_loan_has_delayed(struct shepherd *s)
+{
+	wait_longer(s->signal_loan);
+}
+
+/* ---- lending ---------------------------------------------------------------------------------------------------- */
+
+static bool may_lend(struct shepherd *s)
+{
+	return s->host_knows >= HOST_KNOWS_SIGNALS && s->threads_n == 1 && !s->children && !shepherd_moves(s) &&
+	       files_are_lent(s) && !direct_forbids_ahead(s);
+}
+
+/* Not a read: it may bring the copy of a pipe, to which home adds what has come later. */
+static bool may_bring_loan(const struct deputy *d)
+{
+	unsigned nr = d->call.m.nr;
+
+	return (nr == SYS_close || sysc_has_path(nr) || !sysc_may_block(nr)) && !actions_are_wanted(d);
+}
+
+void signal_loan_plan(struct deputy *d)
+{
+	struct signal_loan *l = d->s->signal_loan;
+
+	d->call.loan = (struct loan_steps){.resets = signal_loan_lingers(d->s), .mask = l->mask};
+	if (d->call.loan.resets)
+		l->state = LOAN_NONE;
+	d->call.loan.lends = l->credit >= l->enough && may_lend(d->s) && may_bring_loan(d);
+	if (d->call.loan.lends)
+		d->call.loan.signals = l->caught | l->named | (is_change(&d->call.m) ? named_by(d) : 0);
+}
+
+void signal_loan_blocked(struct deputy *d)
+{
+	struct signal_loan *l = d->s->signal_loan;
+
+	if (!d->call.loan.lends)
+		return;
+	l->state = LOAN_READY;
+	l->mask = mailbox_own_mask(d);
+}
+
+/* True also if that cannot be found out. */
+static bool has_timer(const struct deputy *d)
+{
+	const struct itimerval alarm = mailbox_alarm(d);
+	char path[40], text[8];
+
+	/* One that has expired reads as none, and is set again only when its signal is taken: kernel/time/itimer.c. */
+	if (timerisset(&alarm.it_value) ? alarm.it_value.tv_sec < ALARM_SECONDS : timerisset(&alarm.it_interval))
+		return true;
+	(void)snprintf(path, sizeof(path), "/proc/%d/timers", d->s->pid);
+	return file_read_small(path, text, sizeof(text)) != 0;
+}
+
+/* 0: the loan would not be safe. Signals that are not lent have no handler, and end or stop the process at once.
+ * What comes with the REPLY may tell that a signal was sent. So we look for those that wait only now. */
+static uint64_t choose_signals(const struct deputy *d)
+{
+	struct signal_loan *l = d->s->signal_loan;
+	uint64_t all = (d->call.loan.signals | l->mask) & ~NEVER_BLOCKED;
+	struct inspect now;
+
+	if (has_timer(d) || inspect_signals(d->t.pid, &now) < 0 || (now.sig_waiting & ~l->mask)) {
+		wait_longer(l);
+		return 0;
+	}
+	l->caught = now.sig_caught;
+	return now.sig_caught & ~all ? 0 : all & ~now.sig_waiting;
+}
+
+int signal_loan_offer(struct deputy *d, int64_t ret)
+{
+	struct signal_loan *l = d->s->signal_loan;
+	struct wire_signals_lent m = {.seq = d->call.m.seq, .mask = l->mask};
+
+	note_call(d, ret);
+	if (l->state == LOAN_READY && may_lend(d->s) && mailbox_attended(d))
+		m.signals = choose_signals(d);
+	if (!m.signals)
+		return 0;
+	if (l->paid)
+		l->enough = ENOUGH_LEAST;
+	l->state = LOAN_OUT;
+	l->lent = m.signals;
+	return wire_signals_lent_encode(&m, link_out(d->s->link));
+}
+
+/* ---- taking back ------------------------------------------------------------------------------------------------ */
+
+int signal_loan_unblock(struct deputy *d)
+{
+	struct signal_loan *l = d->s->signal_loan;
+	struct inspect now;
+
+	if (!signal_loan_lingers(d->s))
+		return 0;
+	if (l->state == LOAN_BACK && (inspect_signals(d->t.pid, &now) < 0 || (now.sig_waiting & l->lent)))
+		wait_longer(l);
+	l->state = LOAN_NONE;
+	if (!d->t.masked)
+		return tracee_set_mask(&d->t, l->mask);
+	d->t.saved_mask = l->mask;
+	return 0;
+}
+
+static int stop_deputy(struct deputy *d)
+{
+	int r = deputy_stop(d);
+
+	if (r == 0) /* if it stood already */
+		r = signal_loan_unblock(d);
+	return r < 0 ? r : tracee_mask_all(&d->t);
+}
+
+int signal_loan_settle(struct shepherd *s)
+{
+	int r;
+
+	if (!signal_loan_lingers(s))
+		return 0;
+	r = stop_deputy(s->threads[0]);
+	return r < 0 || shepherd_moves(s) ? r : deputy_give_back(s->threads[0]);
+}
+
+static int take_actions(struct deputy *d, struct wire_signals_back *m, uint64_t lent)
+{
+	struct wire_signal_action x;
+	int r = stop_deputy(d);
+
+	while (r == 0 && wire_signal_action_next(&m->actions, &x)) {
+		const struct sigframe_action action = {x.handler, x.flags, x.restorer, x.mask};
+
+		r = bit_of(x.signo) & lent ? signals_set_action(d, (int)x.signo, action) : -EPROTO;
+	}
+	return r < 0 || shepherd_moves(d->s) ? r : deputy_give_back(d);
+}
+
+int signal_loan_given_back(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct signal_loan *l = s->signal_loan;
+	struct wire_signals_back m;
+
+	if (wire_signals_back_decode(&m, body, n) < 0 || l->state != LOAN_OUT || ((m.mask ^ l->mask) & ~l->lent))
+		return -EPROTO;
+	l->state = LOAN_BACK;
+	l->mask = m.mask;
+	l->paid = m.changes > 0;
+	earn_credit(l, m.changes);
+	if (m.actions.count)
+		return take_actions(s->threads[0], &m, l->lent);
+	return mailbox_attended(s->threads[0]) ? 0 : signal_loan_settle(s);
+}

@@ -1,0 +1,348 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Writes that the host has answered. Each is made here, in its turn, by the guest's own open file.
+ * Promise: the host may answer only while there is much room, so that a write cannot fail. What fails all the same is
+ * a late error (late_errors.c). Must not: let it answer for a file with a limit or O_SYNC, or near its quota.
+ */
+#include "lent.h"
+#include "home/memory/exclusive_shm.h"
+#include "home/core/deputy.h"
+#include "direct.h"
+#include "late_errors.h"
+#include "home/core/link.h"
+#include "deferred.h"
+#include "pipe_ends.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/quota.h"
+#include "wire/direct.h"
+
+#define ROOM_LOOK (8ULL << 20) /* bytes written between two looks, to all files together */
+
+bool writes_have_space(int fd, uint64_t bytes)
+{
+	return direct_has_room(fd, bytes) && quota_left(fd) >= bytes + DIRECT_ROOM;
+}
+
+/* An ordinary file, which nothing keeps from growing. */
+bool writes_cannot_fail(const struct shepherd *s, int fd, struct stat *st)
+{
+	struct rlimit limit;
+	int flags = fcntl(fd, F_GETFL);
+
+	return flags >= 0 && (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_DIRECT | O_SYNC | O_DSYNC | O_PATH)) &&
+	       fstat(fd, st) == 0 && S_ISREG(st->st_mode) && !(st->st_mode & (S_ISUID | S_ISGID)) &&
+	       file_leases_tell_all(fd) && writes_have_space(fd, 0) &&
+	       prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 && limit.rlim_cur == RLIM_INFINITY &&
+	       !exclusive_shm_has_file(s, st) && !(s->files->group_is_full && file_is_in_memory(fd));
+}
+
+/* True: the host is to hear of it as number s->files->last. */
+static bool lend_written(struct shepherd *s, int fd, struct stat *ret)
+{
+	_cleanup_close_ int own = !late_errors_have(s, fd) && lent_is_plain(s, fd) ? proc_copy_fd(s->pid, fd) : -1;
+
+	if (own < 0 || !writes_cannot_fail(s, own, ret) ||
+	    !lent_add(
+		s, (struct shepherd_file){.fd = fd, .own = own, .written = true, .in_memory = file_is_in_memory(own)}))
+		return false;
+	(void)take_fd(&own);
+	return true;
+}
+
+/* A program seldom reads its standard output. */
+static int tell_inode(struct shepherd *s, const struct stat *st)
+{
+	const struct shepherd_file *f = lent_by_id(s, s->files->last);
+
+	if (f->fd == STDOUT_FILENO || f->fd == STDERR_FILENO)
+		return 0;
+	return lent_tell_inode(
+	    s, st, (uint64_t)(fcntl(f->own, F_GETFL) & O_APPEND ? st->st_size : lseek(f->own, 0, SEEK_CUR)));
+}
+
+/* A database that exists is mostly read, and O_TMPFILE is for direct.c. */
+static bool opens_to_write(uint64_t flags)
+{
+	if (flags & (O_PATH | O_DIRECTORY))
+		return false;
+	return (flags & O_ACCMODE) == O_WRONLY ||
+	       ((flags & O_ACCMODE) == O_RDWR && (flags & (O_EXCL | O_TRUNC | O_APPEND)));
+}
+
+int writes_offer_new(struct deputy *d, int fd, uint64_t flags)
+{
+	struct shepherd *s = d->s;
+	struct stat st;
+	struct wire_file_new m = {.seq = d->call.m.seq,
+				  .fd = (uint32_t)fd,
+				  .file = s->files->last + 1,
+				  .attributes = {(void *)&st, sizeof(st)}};
+
+	if (s->host_knows < HOST_KNOWS_NEW || !opens_to_write(flags) || direct_forbids_ahead(s) ||
+	    !lend_written(s, fd, &st))
+		return 0;
+	lent_show_attributes(s, &st);
+	return wire_file_new_encode(&m, link_out(s->link)) < 0 ? -ENOMEM : tell_inode(s, &st);
+}
+
+int writes_offer_ahead(struct deputy *d, int fd)
+{
+	struct wire_file_ahead m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .file = d->s->files->last + 1};
+	struct stat st;
+
+	if (!lend_written(d->s, fd, &st))
+		return 0;
+	return wire_file_ahead_encode(&m, link_out(d->s->link)) < 0 || tell_inode(d->s, &st) < 0 ? -ENOMEM : 1;
+}
+
+int writes_offer(struct deputy *d, int fd)
+{
+	struct shepherd *s = d->s;
+	mode_t type;
+	int r;
+
+	if (!lent_used_often(s, fd, &type))
+		return 0;
+	r = type == S_IFCHR ? devices_offer(d, fd) : 0;
+	if (r != 0)
+		return r < 0 ? r : 0;
+	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_ROOM && pipe_may_be_lent(d, false))
+		pipe_writes_add(s, &s->files->pipes, fd);
+	if (type == S_IFCHR && s->host_knows >= HOST_KNOWS_ROOM && pipe_may_be_lent(d, false) &&
+	    pipe_writes_add_terminal(s, &s->files->pipes, fd))
+		lent_count_anew(s, fd);
+	return type == S_IFREG && writes_offer_ahead(d, fd) < 0 ? -ENOMEM : 0;
+}
+
+/* A call that may share the descriptor, or change its flags, ends the loan. So one look is enough. */
+static void look_at_sharers(struct shepherd *s, struct shepherd_file *f)
+{
+	enum sharers_answer others = SHARERS_SOME;
+
+	if (!(fcntl(f->own, F_GETFL) & O_APPEND))
+		others = direct_is_single(s, f->fd) ? SHARERS_NONE : sharers_find(s, (struct sharers_question){f->fd});
+	if (others != SHARERS_LATER)
+		f->position = others == SHARERS_NONE ? POSITION_OWN : POSITION_SHARED;
+}
+
+int writes_tell_position(struct deputy *d)
+{
+	const struct wire_call *call = &d->call.m;
+	const struct sysc_transfer t = sysc_transfer(call->nr);
+	struct wire_file_position m = {.seq = call->seq};
+	struct shepherd *s = d->s;
+	struct shepherd_file *f;
+	off_t at;
+
+	if (s->host_knows < HOST_KNOWS_POSITIONS || !(call->nr == SYS_lseek || ((t.reads || t.writes) && !t.at)))
+		return 0;
+	f = lent_by_fd(s, (int)call->args[0]);
+	if (!f || !f->written || f->own < 0 || f->recalled_ns)
+		return 0;
+	if (f->position == POSITION_UNKNOWN && !t.writes)
+		look_at_sharers(s, f);
+	at = f->position == POSITION_OWN ? lseek(f->own, 0, SEEK_CUR) : -1;
+	m.file = f->id;
+	m.position = (uint64_t)at;
+	return at < 0 ? 0 : wire_file_position_encode(&m, link_out(s->link));
+}
+
+bool files_any_ahead(const struct shepherd *s)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < s->files->n; i++)
+		any |= s->files->v[i].written;
+	for (size_t i = 0; i < ARRAY_SIZE(s->files->pipes.v); i++)
+		any |= s->files->pipes.v[i].state != PIPE_NONE;
+	return any;
+}
+
+/* A file may stay lent for hours. Its disk may fill meanwhile, or its writers may close it. And a host that has fallen
+ * silent cannot give back what is not read any more. */
+static bool may_stay_lent(const struct shepherd *s, const struct shepherd_file *f)
+{
+	struct stat st;
+
+	if (!f->written)
+		return clock_mono_ns() < s->heard_ns + FILE_TERM_NS;
+	return f->only_scanned ? !reads_could_lease(s, f->fd) : writes_cannot_fail(s, f->own, &st);
+}
+
+int files_review(struct shepherd *s)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < s->files->n; i++) {
+		struct shepherd_file *f = &s->files->v[i];
+
+		if (f->recalled_ns || may_stay_lent(s, f))
+			continue;
+		if (f->only_scanned)
+			lent_count_anew(s, f->fd);
+		r = lent_recall(s, f);
+	}
+	return r;
+}
+
+int files_recall_ahead(struct shepherd *s)
+{
+	int r = 0;
+
+	s->files->pipes.recalled = true; /* their room ends with each call */
+	for (size_t i = 0; r == 0 && i < s->files->n; i++)
+		r = s->files->v[i].written && !s->files->v[i].recalled_ns ? lent_recall(s, &s->files->v[i]) : 0;
+	return r;
+}
+
+/* Pages of tmpfs count against the control group of whoever makes them, for as long as the file lives. So the deputy
+ * makes those that we are about to write. While it moves, or if it fails, they count against ours. */
+int writes_make_pages(struct shepherd *s, int fd, uint64_t at, uint64_t bytes)
+{
+	int64_t v = 0;
+	int r;
+	struct deputy *d = deputy_borrow(s, &r);
+
+	if (d)
+		r = tracee_syscall(&d->t, &v, SYS_fallocate, (uint64_t)fd, FALLOC_FL_KEEP_SIZE, at, bytes, 0, 0);
+	if (r >= 0 && d)
+		r = deputy_give_back(d);
+	s->files->group_is_full |= v == -ENOMEM;
+	return r < 0 ? r : v == -ENOMEM;
+}
+
+static int make_pages(struct shepherd *s, const struct shepherd_file *f, const struct wire_file_write *m)
+{
+	bool appends = fcntl(f->own, F_GETFL) & O_APPEND;
+	struct stat st;
+	uint64_t at;
+
+	if (shepherd_moves(s) || fstat(f->own, &st) < 0)
+		return 0;
+	at = appends ? (uint64_t)st.st_size : m->placed ? m->at : (uint64_t)lseek(f->own, 0, SEEK_CUR);
+	if (at == (uint64_t)st.st_size && at % IMAGE_PAGE && at % IMAGE_PAGE + m->content.len <= IMAGE_PAGE)
+		return 0;
+	return writes_make_pages(s, f->fd, at, m->content.len);
+}
+
+/* All of it, or an error. */
+static int write_all(int fd, const struct wire_file_write *m)
+{
+	for (uint32_t done = 0; done < m->content.len;) {
+		const uint8_t *p = m->content.data + done;
+		size_t n = m->content.len - done;
+		ssize_t wrote = m->placed ? pwrite(fd, p, n, (off_t)(m->at + done)) : write(fd, p, n);
+
+		if (wrote <= 0)
+			return wrote < 0 ? -errno : -ENOSPC;
+		done += (uint32_t)wrote;
+	}
+	return 0;
+}
+
+/* What the host has answered since is dropped, and the guest hears of the error at its next such call. */
+static int take_back(struct shepherd *s, struct shepherd_file *f, int error)
+{
+	int r;
+
+	if (error) {
+		(void)close(take_fd(&f->own));
+		late_errors_note(s, f->fd, error);
+	}
+	if (f->recalled_ns)
+		return 0;
+	r = lent_recall(s, f);
+	return r < 0 ? r : shepherd_send(s);
+}
+
+/* Who hears from the guest by a write is to find closed what it has closed. If more has come, that is most likely a
+ * call, with which the deputy does it anyway, and at less cost. */
+static int close_first(struct shepherd *s)
+{
+	s->files->owed_is_due = s->files->owed_n && link_pending(s->link);
+	return s->files->owed_is_due ? 0 : deferred_make_soon(s);
+}
+
+int file_written(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_file_write m;
+	struct shepherd_file *f;
+	int r = close_first(s);
+
+	if (r < 0)
+		return r;
+	f = wire_file_write_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.file);
+	if (!f || !f->written)
+		return -EPROTO;
+	s->bytes_in += m.content.len;
+	if (f->own < 0) /* an earlier one has failed, and the host does not know yet */
+		return 0;
+	r = f->in_memory ? make_pages(s, f, &m) : 0;
+	if (r > 0) /* what the host has answered must be written; further writes are the deputy's, and fail */
+		r = take_back(s, f, 0);
+	if (r < 0)
+		return r;
+	r = write_all(f->own, &m);
+	f->bytes += m.content.len + (m.placed ? DIRECT_JUMP : 0);
+	lent_note_used(s, f->fd, m.content.len);
+	if (r < 0)
+		return take_back(s, f, r);
+	if (f->bytes < ROOM_LOOK / s->files->n)
+		return 0;
+	f->bytes = 0;
+	return writes_have_space(f->own, 0) ? 0 : take_back(s, f, 0);
+}
+
+int file_positioned(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_file_seek m;
+	struct shepherd_file *f = wire_file_seek_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.file);
+
+	if (f && f->waiters.n)
+		return reads_position_told(s, f, m.position);
+	if (!f || !f->written)
+		return -EPROTO;
+	f->bytes += DIRECT_JUMP;
+	return f->own < 0 || lseek(f->own, (off_t)m.position, SEEK_SET) >= 0 ? 0 : take_back(s, f, -errno);
+}
+
+void files_end_writes(struct shepherd *s)
+{
+	pipe_writes_close(s, &s->files->pipes);
+}
+
+int files_before_sleep(struct shepherd *s)
+{
+	int r = s->files->owed_is_due && s->link ? close_first(s) : 0;
+
+	return r < 0 ? r : pipe_writes_tell_more(s, &s->files->pipes);
+}
+
+int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_pipe_write m;
+	int r = wire_pipe_write_decode(&m, body, n), lost = 0;
+
+	if (r == 0)
+		r = close_first(s);
+	if (r < 0)
+		return r;
+	s->bytes_in += m.content.len;
+	r = pipe_writes_make(s, &s->files->pipes, &m, &lost);
+	if (r == 0)
+		lent_note_used(s, (int)m.fd, m.content.len);
+	if (lost)
+		late_errors_note(s, (int)m.fd, lost);
+	return r;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which file the deputy has mapped or reads, for a host that may have the same. */
+#ifndef GODWIT_HOME_TWINS_H
+#define GODWIT_HOME_TWINS_H
+
+#include "home/core/shepherd.h"
+
+struct twins *dedup_new(const char *run_dir); /* as root. NULL: out of memory */
+/* While the process still runs at home: names its programs and libraries to the host, as far as their digests are
+ * known. *ret: their numbers, up to a 0. They hold until dedup_unannounce(). */
+int dedup_announce(struct shepherd *s, struct link *link, const uint32_t **ret) _must_check_;
+/* The process is frozen, and s->maps are its own. Are those files still what the host takes them for? */
+int dedup_check_announced(struct shepherd *s, struct err *e) _must_check_;
+void dedup_unannounce(struct shepherd *s);
+int dedup_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* TWIN_ASK */
+/* FILE_TWIN instead of this FILE_KEPT. own: our descriptor of the file at `path`, whose attributes are st.
+ * 1: it is on its way; 0: the host is to get the content from us. */
+int dedup_offer(struct shepherd *s, const struct wire_file_kept *like, int own, const char *path,
+	       const struct stat *st) _must_check_;
+void dedup_missed(struct shepherd *s); /* the host has asked for the content after all */
+
+#endif

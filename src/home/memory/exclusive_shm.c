@@ -1,0 +1,511 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Shared memory of the process that was made with a descriptor, which others may have, too; and small files that it
+ * writes by shared mappings.
+ * Promise: they are only called the process's own when nobody else has them mapped or open. Who opens such a file while
+ * the process is away waits until it is home, which takes some ms; and is refused when that takes HELD_NS. Must not:
+ * cost a process anything that has no such memory; open such a file ourselves, as we would wait for ourselves.
+ *
+ * Others can come to have them by a fork() of the process, or by opening the file, of which fanotify(7) tells. The
+ * guest writes on its host, and home's file follows before anybody can see what came of it (src/guest/alone.c).
+ *
+ * Nobody is held up at a JVM's file of statistics. Each JVM that starts opens those of all others, to try the flock()
+ * that the deputy's mapping keeps. Only their own JVM writes them, and jps and jstat read them as they are at home.
+ */
+#include "exclusive_shm.h"
+#include "home/core/deputy.h"
+#include "home/loan/sharers.h"
+#include "home/step.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/fs.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/fanotify.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/threads.h"
+#include "base/log.h"
+#include "image/alone.h"
+#include "wire/reasons.h"
+
+#define MEMFD "/memfd:" /* what the kernel calls such memory, on a file system where nobody else can make a name */
+#define UNREAD "a message that it has sent by a Unix socket is still unread, and may pass that on"
+#define JAVA_DIRECTORY "hsperfdata_" /* and the name of the user */
+#define FILES_MOST 256 /* Node.js has a ring for each worker thread */
+#define HELD_NS (45 * NSEC_PER_SEC) /* as for a lease, /proc/sys/fs/lease-break-time */
+
+/* A file, or memory by a descriptor, that the process may have alone. */
+struct shepherd_alone_file {
+	uint32_t file; /* its number in `maps` */
+	uint32_t major, minor; /* as stat(2) tells them, which on Btrfs /proc/PID/maps does not */
+	uint64_t ino;
+	bool ring; /* its descriptor gives no way to its memory */
+};
+
+struct alone {
+	struct shepherd_alone_file v[FILES_MOST];
+	size_t n;
+	uint64_t since; /* who has begun later was not looked at: clock ticks after boot */
+	pid_t other; /* has one of them, too; 0: nobody is known */
+	enum { NO_OBSTACLE, TOO_MANY, TOO_LARGE, MAY_BE_SENT } obstacle; /* why one was not chosen */
+	int fan; /* tells who opens one; 0: there is no such file */
+	struct loop_watch *watch;
+	struct buf held; /* an int for each who waits for the process to be home */
+	uint64_t held_ns; /* since when the first of them does */
+	struct loop_watch *late;
+};
+
+struct alone *exclusive_shm_new(void)
+{
+	return calloc(1, sizeof(struct alone));
+}
+
+/* ---- whose it is ------------------------------------------------------------------------------------------------ */
+
+static bool is_local(const char *path)
+{
+	_cleanup_close_ int fd = open(path, O_PATH | O_CLOEXEC);
+
+	return file_system_is_plain(fd);
+}
+
+/* VMA_NAMELESS for a memfd or a ring, with VMA_FILED for a file; else 0. */
+static uint32_t kind_of(const struct image_maps *m, const struct image_vma *v, const char *path, struct statx *st)
+{
+	char name[sizeof(MEMFD)];
+	uint64_t memory;
+
+	if (!alone_find_device(&memory) || statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_BASIC_STATS, st) < 0)
+		return 0;
+	if (v->flags & VMA_RING)
+		return VMA_NAMELESS;
+	if (m->files[v->file - 1].dev == memory)
+		return readlink(path, name, sizeof(name)) == sizeof(name) && !memcmp(name, MEMFD, sizeof(name) - 1)
+			   ? VMA_NAMELESS
+			   : 0;
+	return S_ISREG(st->stx_mode) && is_local(path) &&
+		       v->offset + (v->end - v->start) <= ((st->stx_size + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1))
+		   ? VMA_NAMELESS | VMA_FILED
+		   : 0;
+}
+
+static bool is_java_statistics(const struct shepherd *s, const struct image_vma *v, const char *link)
+{
+	char name[PATH_MAX], magic[sizeof(ALONE_JAVA_MAGIC) - 1];
+
+	return strstr(maps_link_name(link, name, sizeof(name)), "/" JAVA_DIRECTORY) &&
+	       maps_read_head(s->pid, v, magic, sizeof(magic)) && !memcmp(magic, ALONE_JAVA_MAGIC, sizeof(magic));
+}
+
+/* From now on whoever opens it is held up. */
+static bool hold_openers(struct shepherd *s, const char *path)
+{
+	if (!s->alone->fan) {
+		int fd = fanotify_init(FAN_CLASS_CONTENT | FAN_CLOEXEC | FAN_NONBLOCK,
+				       O_RDONLY | O_LARGEFILE | O_CLOEXEC);
+
+		if (fd < 0)
+			return false;
+		s->alone->fan = fd;
+	}
+	return fanotify_mark(s->alone->fan, FAN_MARK_ADD, FAN_OPEN_PERM, AT_FDCWD, path) == 0;
+}
+
+static struct shepherd_alone_file *find_file(struct shepherd *s, uint32_t file)
+{
+	for (size_t i = 0; i < s->alone->n; i++) {
+		if (s->alone->v[i].file == file)
+			return &s->alone->v[i];
+	}
+	return NULL;
+}
+
+static bool is_it(const struct shepherd_alone_file *f, const struct statx *st)
+{
+	return f->ino == st->stx_ino && f->major == st->stx_dev_major && f->minor == st->stx_dev_minor;
+}
+
+static void take_back(struct shepherd *s, const struct shepherd_alone_file *f)
+{
+	s->maps.files[f->file - 1].flags = 0;
+}
+
+/* Marks what may be the process's own, until the contrary is known. A segment of System V may have the same number as a
+ * memfd, as may the files of two Btrfs subvolumes; and a file may end within one of its mappings. */
+static void choose_files(struct shepherd *s)
+{
+	const struct image_maps *m = &s->maps;
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < 2 * m->n; i++) {
+		bool first = i < m->n;
+		const struct image_vma *v = &m->v[first ? i : i - m->n];
+		struct shepherd_alone_file *f = v->file ? find_file(s, v->file) : NULL;
+		struct statx st;
+		char path[MAPS_LINK_SIZE];
+		uint32_t kind;
+
+		if (!(v->flags & VMA_SHARED) || (v->flags & (VMA_NAMELESS | VMA_VVAR | VMA_SEMAPHORE)) || !v->file ||
+		    (first ? f || !(v->prot & PROT_WRITE) : !f))
+			continue;
+		if (first && s->alone->n == FILES_MOST) {
+			s->alone->obstacle = TOO_MANY;
+			continue;
+		}
+		maps_link(path, s->pid, v);
+		kind = kind_of(m, v, path, &st);
+		bytes += !first && (kind & VMA_FILED) ? v->end - v->start : 0;
+		if (bytes > ALONE_FILED_MAX || ((kind & VMA_FILED) && v->end - v->start > ALONE_FILED_MAX)) {
+			s->alone->obstacle = TOO_LARGE;
+			kind = 0;
+		}
+		if (!first && (!kind || !is_it(f, &st))) {
+			take_back(s, f);
+		} else if (first && kind &&
+			   (!(kind & VMA_FILED) || is_java_statistics(s, v, path) || hold_openers(s, path))) {
+			s->alone->v[s->alone->n++] = (struct shepherd_alone_file){.file = v->file,
+										  .major = st.stx_dev_major,
+										  .minor = st.stx_dev_minor,
+										  .ino = st.stx_ino,
+										  .ring = v->flags & VMA_RING};
+			m->files[v->file - 1].flags = kind;
+		}
+	}
+}
+
+static void note_other(struct shepherd *s, const struct shepherd_alone_file *f, pid_t pid)
+{
+	if (pid != s->pid)
+		s->alone->other = pid;
+	take_back(s, f);
+}
+
+/* Its private mappings show what is written into the memory as well. */
+static void look_at_mappings(struct shepherd *s, pid_t pid)
+{
+	_cleanup_thread_walk_ struct thread_walk w = {.pid = pid};
+	struct image_maps m;
+
+	maps_init(&m);
+	/* A thread that has ended has none. */
+	for (pid_t tid; !m.n && (tid = thread_walk_next(&w));)
+		(void)!maps_read(&m, tid, false, NULL);
+	for (size_t i = 0; i < m.n * s->alone->n; i++) {
+		const struct image_vma *v = &m.v[i / s->alone->n];
+		const struct shepherd_alone_file *f = &s->alone->v[i % s->alone->n];
+
+		if (v->file && (pid != s->pid || !(v->flags & VMA_SHARED)) &&
+		    m.files[v->file - 1].ino == s->maps.files[f->file - 1].ino &&
+		    m.files[v->file - 1].dev == s->maps.files[f->file - 1].dev)
+			note_other(s, f, pid);
+	}
+	maps_release(&m);
+}
+
+/* The process's own descriptors of memory count, too: what is read and written by them is at home. -errno if nobody may
+ * look. */
+static int look_at_table(struct shepherd *s, pid_t pid, pid_t tid)
+{
+	_cleanup_closedir_ DIR *dir = NULL;
+	const struct dirent *d;
+	char path[40];
+	struct statx st;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", tid);
+	dir = opendir(path);
+	if (!dir)
+		return -errno;
+	while ((d = readdir(dir))) {
+		if (*d->d_name == '.' ||
+		    statx(dirfd(dir), d->d_name, AT_STATX_DONT_SYNC, STATX_INO, &st) < 0) /* asks no file server */
+			continue;
+		for (size_t i = 0; i < s->alone->n; i++) {
+			const struct shepherd_alone_file *f = &s->alone->v[i];
+
+			if (is_it(f, &st) &&
+			    (pid != s->pid || !(f->ring || (s->maps.files[f->file - 1].flags & VMA_FILED))))
+				note_other(s, f, pid);
+		}
+	}
+	return 0;
+}
+
+static int look_at_descriptors(struct shepherd *s, pid_t pid)
+{
+	_cleanup_thread_walk_ struct thread_walk w = {.pid = pid};
+	int r = 0;
+
+	for (pid_t tid; (tid = thread_walk_next_table(&w));) {
+		if (look_at_table(s, pid, tid) == -EACCES)
+			r = -EACCES;
+	}
+	return r;
+}
+
+/* A descriptor in an unread message is in nobody's table, and its receiver opens nothing. So this comes before a search
+ * of the tables. */
+static bool may_be_sent(struct shepherd *s)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < s->alone->n; i++)
+		any |= !s->alone->v[i].ring && s->maps.files[s->alone->v[i].file - 1].flags;
+	if (!any || !sharers_may_have_sent(s))
+		return false;
+	s->alone->obstacle = MAY_BE_SENT;
+	return true;
+}
+
+void exclusive_shm_look(struct shepherd *s)
+{
+	_cleanup_closedir_ DIR *dir = NULL;
+	const struct dirent *d;
+	struct proc_stat st;
+
+	if (!maps_may_write_shared(s->pid) || proc_read_stat(getpid(), &st) < 0 ||
+	    maps_read(&s->maps, s->pid, false, NULL) < 0)
+		return;
+	s->alone->since = st.start_time;
+	choose_files(s);
+	dir = s->alone->n && !may_be_sent(s) ? opendir("/proc") : NULL;
+	for (size_t i = 0; !dir && i < s->alone->n; i++)
+		take_back(s, &s->alone->v[i]);
+	while (dir && (d = readdir(dir))) {
+		pid_t pid = (pid_t)strtol(d->d_name, NULL, 10);
+
+		if (pid <= 0)
+			continue;
+		(void)!look_at_descriptors(s, pid);
+		look_at_mappings(s, pid);
+	}
+}
+
+static bool has_files(const struct shepherd *s)
+{
+	for (size_t i = 0; i < s->alone->n; i++) {
+		if (s->maps.files[s->alone->v[i].file - 1].flags & VMA_FILED)
+			return true;
+	}
+	return false;
+}
+
+int exclusive_shm_still(struct shepherd *s, struct err *e)
+{
+	_cleanup_closedir_ DIR *dir = has_files(s) ? opendir("/proc") : NULL;
+	struct pollfd question = {.fd = s->alone->fan, .events = POLLIN};
+	const struct dirent *d;
+	struct proc_stat st;
+
+	if (!has_files(s)) {
+		exclusive_shm_drop(s); /* they have others, or are unmapped */
+		return 0;
+	}
+	if (s->alone->fan && poll(&question, 1, 0) != 0)
+		return err_reason(e, REASON_SHARED_MEMORY, -EAGAIN,
+				  "process %d (%s) stays home: somebody opens a file that it has mapped", s->pid,
+				  s->facts.comm);
+	if (may_be_sent(s))
+		return err_reason(e, REASON_SHARED_MEMORY, -EAGAIN,
+				  "process %d (%s) stays home: it has a file mapped for writing; " UNREAD, s->pid,
+				  s->facts.comm);
+	s->alone->other = 0;
+	while (dir && !s->alone->other && (d = readdir(dir))) {
+		pid_t pid = (pid_t)strtol(d->d_name, NULL, 10);
+
+		if (pid <= 0 || pid == s->pid || proc_read_stat(pid, &st) < 0 || st.start_time < s->alone->since)
+			continue;
+		if (look_at_descriptors(s, pid) == -EACCES && st.ppid == s->pid)
+			s->alone->other = pid;
+	}
+	if (dir && !s->alone->other)
+		return 0;
+	return err_reason(
+	    e, REASON_SHARED_MEMORY, -EAGAIN,
+	    "process %d (%s) stays home: process %d, which has just begun, may have a file that it has mapped", s->pid,
+	    s->facts.comm, s->alone->other);
+}
+
+void exclusive_shm_say_more(const struct shepherd *s, struct err *e)
+{
+	pid_t other = s->alone->other ? s->alone->other : s->facts.shares_with;
+	struct proc_stat st;
+	size_t n = strlen(e->text);
+
+	if (e->reason != REASON_SHARED_MEMORY)
+		return;
+	if (other && proc_read_stat(other, &st) == 0)
+		(void)snprintf(e->text + n, sizeof(e->text) - n, "; process %d (%s) has it, too", st.pid, st.comm);
+	else if (s->alone->obstacle == MAY_BE_SENT && !strstr(e->text, UNREAD))
+		(void)snprintf(e->text + n, sizeof(e->text) - n, "; " UNREAD);
+	else if (s->alone->obstacle == TOO_MANY)
+		(void)snprintf(e->text + n, sizeof(e->text) - n, "; only %d shared files and io_uring rings can move",
+			       FILES_MOST);
+	else if (s->alone->obstacle == TOO_LARGE)
+		(void)snprintf(e->text + n, sizeof(e->text) - n,
+			       "; only %d KiB of files can move that are mapped for writing",
+			       (int)(ALONE_FILED_MAX >> 10));
+}
+
+/* ---- while it is away ------------------------------------------------------------------------------------------- */
+
+bool exclusive_shm_has_file(const struct shepherd *s, const struct stat *st)
+{
+	for (size_t i = 0; i < s->alone->n; i++) {
+		const struct shepherd_alone_file *f = &s->alone->v[i];
+
+		if (f->ino == st->st_ino && f->major == major(st->st_dev) && f->minor == minor(st->st_dev))
+			return true;
+	}
+	return false;
+}
+
+/* -1: the call writes by none. */
+static int written_descriptor(const struct wire_call *m)
+{
+	if (m->nr == SYS_ioctl && ((uint32_t)m->args[1] == FICLONE || (uint32_t)m->args[1] == FICLONERANGE))
+		return (int)m->args[0];
+	return sysc_transfer(m->nr).writes || sysc_stores(m->nr) ? (int)m->args[sysc_target(m->nr)] : -1;
+}
+
+bool exclusive_shm_is_written(const struct deputy *d)
+{
+	struct stat st;
+	char path[60];
+	int fd;
+
+	if (!has_files(d->s))
+		return false;
+	fd = written_descriptor(&d->call.m);
+	if (fd < 0)
+		return sharers_call_passes(d);
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", d->s->pid, fd);
+	return stat(path, &st) == 0 && exclusive_shm_has_file(d->s, &st);
+}
+
+int exclusive_shm_written(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_file_mapped m;
+	struct wire_page_run run;
+	size_t at = 0;
+	int r = wire_file_mapped_decode(&m, body, n);
+
+	while (r == 0 && wire_page_run_next(&m.runs, &run)) {
+		const struct image_vma *v = maps_find(&s->maps, run.addr);
+		uint64_t bytes = run.pages * IMAGE_PAGE;
+
+		if (!v || !(v->flags & VMA_FILED) || (run.addr & (IMAGE_PAGE - 1)) ||
+		    run.pages > ALONE_FILED_MAX / IMAGE_PAGE || bytes > v->end - run.addr || bytes > m.content.len - at)
+			return -EPROTO;
+		/* It fails where somebody has cut off the file, and the process would get a SIGBUS. */
+		(void)!tracee_write(main_tracee(s), run.addr, m.content.data + at, bytes);
+		at += bytes;
+	}
+	return r;
+}
+
+static void answer_opener(struct shepherd *s, int fd, bool may)
+{
+	struct fanotify_response r = {.fd = fd, .response = may ? FAN_ALLOW : FAN_DENY};
+
+	(void)!write(s->alone->fan, &r, sizeof(r));
+	(void)close(fd);
+}
+
+/* Somebody else has the files now. */
+static void share_all(struct shepherd *s)
+{
+	for (size_t i = 0; i < s->alone->n; i++) {
+		if (s->maps.files[s->alone->v[i].file - 1].flags & VMA_FILED)
+			take_back(s, &s->alone->v[i]);
+	}
+}
+
+/* The guest may be the one who asks. True: somebody else does, and waits. */
+static bool hear_questions(struct shepherd *s)
+{
+	struct fanotify_event_metadata q;
+	bool others = false;
+
+	while (s->alone->fan && read(s->alone->fan, &q, sizeof(q)) == sizeof(q)) {
+		if (q.fd < 0)
+			continue;
+		if (q.pid != s->pid && !s->host[0])
+			share_all(s);
+		if (q.pid == s->pid || !s->host[0] || buf_append(&s->alone->held, &q.fd, sizeof(q.fd)) < 0) {
+			answer_opener(s, q.fd, q.pid == s->pid || !s->host[0]);
+			continue;
+		}
+		others = true;
+		if (s->alone->held.len > sizeof(q.fd))
+			continue;
+		s->alone->held_ns = clock_mono_ns();
+		log_info("process %d is wanted at home: process %d opens a file that it has mapped", s->pid, q.pid);
+	}
+	return others;
+}
+
+void exclusive_shm_attend(struct shepherd *s)
+{
+	struct buf *held = &s->alone->held;
+
+	(void)hear_questions(s);
+	if (!held->len || clock_mono_ns() < s->alone->held_ns + HELD_NS)
+		return;
+	log_warn("process %d does not come home: who opens a file that it has mapped is refused", s->pid);
+	for (int fd; held->len; buf_consume(held, sizeof(fd))) {
+		memcpy(&fd, buf_head(held), sizeof(fd));
+		answer_opener(s, fd, false);
+	}
+}
+
+static void on_late(void *arg)
+{
+	struct shepherd *s = arg;
+
+	s->alone->late = NULL;
+	exclusive_shm_attend(s);
+}
+
+static void on_question(void *arg, int fd, uint32_t events)
+{
+	struct shepherd *s = arg;
+
+	(void)fd;
+	(void)events;
+	if (!hear_questions(s))
+		return;
+	loop_remove(s->alone->late);
+	s->alone->late = loop_add_timer(s->loop, s->alone->held_ns + HELD_NS, on_late, s);
+	shepherd_want_home_now(s, REASON_SHARED_MEMORY);
+}
+
+void exclusive_shm_watch(struct shepherd *s)
+{
+	if (!s->alone->fan)
+		return;
+	s->alone->watch = loop_add_fd(s->loop, s->alone->fan, EPOLLIN, on_question, s);
+	if (!s->alone->watch) { /* nobody would be answered */
+		share_all(s);
+		exclusive_shm_drop(s);
+	}
+}
+
+void exclusive_shm_drop(struct shepherd *s)
+{
+	loop_remove(take_ptr(s->alone->watch));
+	if (s->alone->fan)
+		(void)close(s->alone->fan); /* the kernel lets all go on */
+	s->alone->fan = 0;
+}

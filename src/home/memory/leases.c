@@ -1,0 +1,334 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Files that the process maps shared and only reads: on a host it would never see what others write there.
+ * Promise: as long as it is away nobody can write them; who wants to is held up by the kernel until it is home, which
+ * takes some ms. Must not: hold a lease on a file that nobody needs on a host any more, once the process is home.
+ *
+ * A read lease, fcntl(2), is only given while nobody has the file open for writing, or mapped so; and an open() for
+ * writing waits until it is given back, of which SIGIO tells.
+ */
+#include "leases.h"
+#include "exclusive_shm.h"
+#include "nscd.h"
+#include "home/step.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/log.h"
+#include "image/twin.h"
+#include "wire/reasons.h"
+
+#define FILE_SEVERAL UINT32_MAX /* it has been mapped by ways that give it different numbers */
+
+/* A file that nobody can write as long as the descriptor is open. */
+struct shepherd_lease {
+	int fd;
+	dev_t dev;
+	ino_t ino;
+	uint32_t file; /* in s->maps; 0: it has not been mapped */
+};
+
+struct leases {
+	struct shepherd_lease *v;
+	size_t n;
+	uint32_t *caches; /* files in s->maps that are nscd's */
+	size_t caches_n;
+};
+
+struct leases *leases_new(void)
+{
+	return calloc(1, sizeof(struct leases));
+}
+
+/* Files that are always written, and whose readers expect them to be old. Nearly every program has one of them where
+ * they are in use. */
+static const char *const may_be_old[] = {
+    /* SSSD's cache of users and groups: each entry says until when it holds, and whether the file has been replaced its
+     * readers ask fstat(2). What does not look right they ask the daemon. */
+    "/var/lib/sss/mc/",
+};
+
+/* A memfd, or memory without a file: its writers do not count as such. */
+static bool is_memory(const struct stat *st)
+{
+	_cleanup_close_ int fd = memfd_create("godwit", MFD_CLOEXEC);
+	struct stat own;
+
+	return fd < 0 || fstat(fd, &own) < 0 || own.st_dev == st->st_dev;
+}
+
+/* Only root may write it. Such files are replaced, and not written, when a package is upgraded. */
+static bool is_systems(const struct stat *st)
+{
+	return st->st_uid == 0 && !(st->st_mode & (S_IWGRP | S_IWOTH));
+}
+
+/* No lease is given, whether somebody writes the file or not: the file system has none, or we lack CAP_LEASE, which the
+ * launcher's unit of version 0.1.0 does not leave us. NFS has one only while its server lends the file. */
+static bool gives_none(int fd, int error)
+{
+	struct statfs fs;
+
+	return error == -EACCES || error == -EINVAL ||
+	       (error == -EAGAIN && fstatfs(fd, &fs) == 0 && fs.f_type == NFS_SUPER_MAGIC);
+}
+
+/* It gives a lease although the file is mapped for writing, once the writer has closed its descriptor. */
+static bool is_on_overlay(int fd)
+{
+	struct statfs fs;
+
+	return fstatfs(fd, &fs) == 0 && fs.f_type == OVERLAYFS_SUPER_MAGIC;
+}
+
+static size_t find_lease(const struct shepherd *s, const struct stat *st)
+{
+	for (size_t i = 0; i < s->leases->n; i++) {
+		if (s->leases->v[i].dev == st->st_dev && s->leases->v[i].ino == st->st_ino)
+			return i;
+	}
+	return LEASE_NONE;
+}
+
+bool leases_has(const struct shepherd *s, const struct stat *st)
+{
+	return find_lease(s, st) != LEASE_NONE;
+}
+
+static bool is_cache(const struct leases *all, uint32_t file)
+{
+	for (size_t i = 0; i < all->caches_n; i++) {
+		if (all->caches[i] == file)
+			return true;
+	}
+	return false;
+}
+
+int leases_note_file(struct shepherd *s, size_t lease, uint32_t file)
+{
+	struct leases *all = s->leases;
+
+	if (lease < all->n) {
+		all->v[lease].file = all->v[lease].file && all->v[lease].file != file ? FILE_SEVERAL : file;
+	} else if (lease == LEASE_NSCD && !is_cache(all, file)) {
+		uint32_t *caches = reallocarray(all->caches, all->caches_n + 1, sizeof(*caches));
+
+		if (!caches)
+			return -ENOMEM;
+		all->caches = caches;
+		caches[all->caches_n++] = file;
+	}
+	return 0;
+}
+
+void leases_fit_page(const struct shepherd *s, const struct image_vma *v, uint64_t addr, uint8_t *page)
+{
+	if (addr == v->start && !v->offset && (v->flags & VMA_SHARED) && is_cache(s->leases, v->file))
+		nscd_close_cache(page);
+}
+
+static bool may_be_cache(const char *link)
+{
+	char name[PATH_MAX];
+
+	return nscd_is_place(maps_link_name(link, name, sizeof(name)));
+}
+
+/* Only nscd may open its caches. The process has got a descriptor from it. */
+static bool holds_cache(const struct shepherd *s, int fd, const char *link)
+{
+	_cleanup_close_ int copy = may_be_cache(link) ? proc_copy_fd(s->pid, fd) : -1;
+	struct nscd_head h;
+
+	return copy >= 0 && pread(copy, &h, sizeof(h), 0) == sizeof(h) && nscd_is_head(&h);
+}
+
+static bool maps_cache(const struct shepherd *s, const struct image_vma *v, const char *link)
+{
+	struct nscd_head h;
+
+	return may_be_cache(link) && maps_read_head(s->pid, v, &h, sizeof(h)) && nscd_is_head(&h);
+}
+
+static int lease_by_path(struct shepherd *s, const char *path, size_t *ret)
+{
+	_cleanup_close_ int fd = -1;
+	struct shepherd_lease *v;
+	char text[PATH_MAX];
+	const char *name = proc_path_inside(s->pid, maps_link_name(path, text, sizeof(text)));
+	struct stat st;
+	int r;
+
+	*ret = LEASE_NONE;
+	for (size_t i = 0; i < ARRAY_SIZE(may_be_old); i++) {
+		if (strncmp(name, may_be_old[i], strlen(may_be_old[i])) == 0)
+			return 0;
+	}
+	if (stat(path, &st) == 0 && exclusive_shm_has_file(s, &st)) /* to open it we would wait for ourselves */
+		return -EBUSY;
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return -errno;
+	*ret = find_lease(s, &st);
+	if (*ret != LEASE_NONE)
+		return 0;
+	if (is_memory(&st))
+		return -EBUSY;
+	if (!(is_systems(&st) && twin_name(name)) && is_on_overlay(fd)) /* in a container, most programs are root's */
+		return -EOPNOTSUPP;
+	if (fcntl(fd, F_SETLEASE, F_RDLCK) < 0) {
+		r = -errno;
+		return is_systems(&st) && gives_none(fd, r) ? 0 : r;
+	}
+	v = reallocarray(s->leases->v, s->leases->n + 1, sizeof(*v));
+	if (!v)
+		return -ENOMEM;
+	s->leases->v = v;
+	*ret = s->leases->n;
+	v[s->leases->n++] = (struct shepherd_lease){.fd = take_fd(&fd), .dev = st.st_dev, .ino = st.st_ino};
+	return 0;
+}
+
+int leases_take(struct shepherd *s, int fd, size_t *ret)
+{
+	char link[60];
+
+	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
+	*ret = LEASE_NSCD;
+	return holds_cache(s, fd, link) ? 0 : lease_by_path(s, link, ret);
+}
+
+/* By a mapping of our own, as stat(2) tells another device than /proc/PID/maps on Btrfs and overlayfs. */
+static bool is_file_of(const struct shepherd *s, const struct image_vma *v, const char *path)
+{
+	_cleanup_(maps_release) struct image_maps ours = {0};
+	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	void *p = fd < 0 ? MAP_FAILED : mmap(NULL, IMAGE_PAGE, PROT_NONE, MAP_PRIVATE, fd, 0);
+	const struct image_vma *mine;
+
+	if (p == MAP_FAILED)
+		return false;
+	mine = maps_read(&ours, getpid(), false, NULL) == 0 ? maps_find(&ours, (uintptr_t)p) : NULL;
+	(void)munmap(p, IMAGE_PAGE);
+	return mine && mine->file && ours.files[mine->file - 1].dev == s->maps.files[v->file - 1].dev &&
+	       ours.files[mine->file - 1].ino == s->maps.files[v->file - 1].ino;
+}
+
+/* To follow a link in map_files takes CAP_CHECKPOINT_RESTORE of the machine, which few containers have. But it can be
+ * read, and programs with a locale map a file of the C library in this way. */
+static int lease_by_name(struct shepherd *s, const struct image_vma *v, const char *link, size_t *ret)
+{
+	char path[PATH_MAX + 40], name[PATH_MAX];
+	_cleanup_close_ int fd = -1;
+	struct stat st;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", s->pid,
+		       proc_path_inside(s->pid, maps_link_name(link, name, sizeof(name))));
+	fd = open(path, O_PATH | O_CLOEXEC);
+	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
+		return -EPERM;
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	return is_file_of(s, v, path) ? lease_by_path(s, path, ret) : -EPERM;
+}
+
+int leases_take_all(struct shepherd *s, struct err *e)
+{
+	for (size_t i = 0; i < s->maps.n; i++) {
+		const struct image_vma *v = &s->maps.v[i];
+		char path[MAPS_LINK_SIZE], name[ERR_TEXT_MAX / 2];
+		size_t lease = LEASE_NSCD;
+		int r;
+
+		if (!(v->flags & VMA_SHARED) || !v->file ||
+		    (v->flags & (VMA_VDSO | VMA_VVAR | VMA_NAMELESS | VMA_SEMAPHORE)))
+			continue;
+		maps_link(path, s->pid, v);
+		r = maps_cache(s, v, path) ? 0 : lease_by_path(s, path, &lease);
+		if (r == -EPERM)
+			r = lease_by_name(s, v, path, &lease);
+		if (r == 0)
+			r = leases_note_file(s, lease, v->file);
+		if (r == -ENOENT) /* it has changed; there is another look when it stands */
+			continue;
+		if (r < 0)
+			return err_reason(e, REASON_SHARED_MEMORY, -EBUSY,
+					  "process %d (%s) stays home: it maps %s for reading, %s%s", s->pid,
+					  s->facts.comm, maps_link_name(path, name, sizeof(name)),
+					  r == -EAGAIN || r == -EBUSY ? "which others may write"
+								      : "and whether others write it cannot be known: ",
+					  r == -EAGAIN || r == -EBUSY ? "" : strerror(-r));
+	}
+	return 0;
+}
+
+void leases_drop(struct shepherd *s)
+{
+	while (s->leases->n)
+		(void)close(s->leases->v[--s->leases->n].fd);
+}
+
+void leases_drop_unmapped(struct shepherd *s)
+{
+	_cleanup_free_ bool *mapped = s->leases->n ? calloc(s->maps.files_n + 1, sizeof(*mapped)) : NULL;
+	size_t n = 0;
+
+	if (!mapped)
+		return;
+	for (size_t i = 0; i < s->maps.n; i++)
+		mapped[s->maps.v[i].file] |= s->maps.v[i].file && (s->maps.v[i].flags & VMA_SHARED);
+	for (size_t i = 0; i < s->leases->n; i++) {
+		const struct shepherd_lease *l = &s->leases->v[i];
+
+		if (l->file > s->maps.files_n || mapped[l->file])
+			s->leases->v[n++] = *l;
+		else
+			(void)close(l->fd);
+	}
+	s->leases->n = n;
+}
+
+/* The signal for a lease goes to who has taken it. */
+int leases_inherit(struct shepherd *s)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < s->leases->n; i++) {
+		char path[40];
+		int fd;
+
+		(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", s->leases->v[i].fd);
+		fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+		if (fd < 0 || fcntl(fd, F_SETLEASE, F_RDLCK) < 0)
+			r = -errno;
+		(void)close(s->leases->v[i].fd);
+		s->leases->v[i].fd = fd;
+	}
+	return r;
+}
+
+bool leases_any_broken(const struct shepherd *s)
+{
+	for (size_t i = 0; i < s->leases->n; i++) {
+		if (fcntl(s->leases->v[i].fd, F_GETLEASE) != F_RDLCK)
+			return true;
+	}
+	return false;
+}
+
+void leases_broken(struct shepherd *s)
+{
+	if (!s->host[0] || !leases_any_broken(s))
+		return;
+	log_info("process %d is wanted at home: somebody opens a file for writing that it maps", s->pid);
+	shepherd_want_home_now(s, REASON_SHARED_MEMORY);
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Files that the guest has unmapped, and the deputy still maps. */
+#ifndef GODWIT_HOME_UNMAPPED_H
+#define GODWIT_HOME_UNMAPPED_H
+
+#include "home/core/shepherd.h"
+
+struct unmapped *unmapped_new(void); /* NULL: out of memory */
+void unmapped_forget_maker(struct shepherd *s); /* we are the shepherd of a child now */
+void unmapped_forget(struct shepherd *s); /* the deputy is about to map a file, perhaps where the guest had none */
+int unmapped_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* UNMAPPED */
+/* Its call is for home if the guest still maps the file. It waits for the host to say so, and begins anew; the second
+ * time it is taken home. */
+int unmapped_ask_for_call(struct deputy *d) _must_check_;
+void unmapped_ask_for_lease(
+    struct shepherd *s); /* SIGIO: the process comes home if it maps what somebody would write */
+bool unmapped_needs_stop(const struct shepherd *s); /* there is work for unmapped_drop() */
+int unmapped_drop(struct deputy *d) _must_check_; /* the deputy stands, and unmaps them too */
+int unmapped_drop_soon(struct shepherd *s) _must_check_; /* the same, by any deputy that is not in a call */
+
+#endif

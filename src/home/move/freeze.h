@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Brings the process at home to a stop, and all its threads into the list; on failure it is to be given back all the
+ * same.
+ */
+#ifndef GODWIT_HOME_FREEZE_H
+#define GODWIT_HOME_FREEZE_H
+
+#include "home/core/shepherd.h"
+
+int freeze_process(struct shepherd *s, struct err *e) _must_check_;
+/* Notes what the image needs of them, and leaves them as they were. */
+int freeze_take(struct shepherd *s, struct err *e) _must_check_;
+/* A thread that has yet to stop becomes DEPUTY_LATE: let go now, it would find its call cut short, or our registers. */
+void freeze_give_back(struct shepherd *s);
+void freeze_give_back_late(struct shepherd *s); /* those of them that stand by now */
+/* Lets threads go on that stand inside the vdso, by maps that are true now, until they stand elsewhere. 0: there was
+ * none; 1: the process may be another one now. -errno with e. */
+int freeze_outside_vdso(struct shepherd *s, struct err *e) _must_check_;
+/* Lets one thread go, with these registers and its own priority, which its children would inherit. */
+int freeze_leave(struct deputy *d, const struct user_regs_struct *regs, uint64_t deadline) _must_check_;
+
+#endif

@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The first step of each move from a host. */
+#ifndef GODWIT_HOME_FREEZE_GUEST_H
+#define GODWIT_HOME_FREEZE_GUEST_H
+
+#include "home/core/shepherd.h"
+
+/* FREEZE or one of its like, and all that comes before the image: settles the call, serves what is still on its way. */
+int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e) _must_check_;
+
+#endif

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* From home to a host. */
+#ifndef GODWIT_HOME_LEAVE_H
+#define GODWIT_HOME_LEAVE_H
+
+#include "home/core/shepherd.h"
+
+/* 0, or the process goes on at home and e says why. */
+int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e) _must_check_;
+int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
+		       enum host_knows *ret_knows, struct err *e) _must_check_;
+/* The host is too old for what the process has. what: as "has locked memory". Returns the error. */
+int shepherd_refuse_version(const struct shepherd *s, const char *what, struct err *e);
+#define GUARDS_WORDS "guards pages by MADV_GUARD_INSTALL"
+/* An answer of the agent that builds: 0 if it is the one that is wanted. It may be IMAGE_FAIL instead. */
+int shepherd_judge_built(const struct wire_header *h, const uint8_t *body, unsigned wanted, struct err *e) _must_check_;
+/* Waits for IMAGE_READY, sends GO on the link, and waits for STARTED; the second without the first. */
+int shepherd_start_guest(struct shepherd *s, struct link *link, struct err *e) _must_check_;
+int shepherd_go(struct shepherd *s, struct link *link, struct err *e) _must_check_;
+void shepherd_note_host(struct shepherd *s, const struct wire_helper_move *order); /* the process is there now */
+/* The next frame of a link whose other end is an agent; dead links are an error. */
+int shepherd_recv(struct link *link, struct wire_header *h, const uint8_t **body, uint64_t deadline_ns,
+		  struct err *e) _must_check_;
+
+#endif

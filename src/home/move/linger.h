@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The process is home, but some of its threads cannot be let go yet. */
+#ifndef GODWIT_HOME_REST_H
+#define GODWIT_HOME_REST_H
+
+#include "home/core/shepherd.h"
+
+void linger_finish(struct shepherd *s); /* waits for those, and lets them go */
+
+#endif

@@ -1,0 +1,333 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Pre-copy, at home: a big process that was told to come home runs on while most of its memory arrives in the deputy,
+ * where it belongs; then it stands still only for what has changed since.
+ * Promise: the deputy makes calls meanwhile, and what they write into its memory the guest has, too; whatever goes
+ * wrong, the process comes home as if nothing had been sent. Must not: keep a guest waiting that needs home itself.
+ *
+ * What the deputy has is right only together with the image, which names each page that is to stay: src/image/build.c.
+ *
+ * Post-copy cannot serve here: somebody would have to answer the process's page faults, also those inside of calls,
+ * and an ordinary user's process may not have that. To make room for the pages, a call of the deputy that only waits
+ * is interrupted and made again; any other is waited for, a second at most. A buffer of such a call is not
+ * overwritten.
+ */
+#include "precopy.h"
+#include "home/core/buffers.h"
+#include "home/core/deputy.h"
+#include "home/task/exec.h"
+#include "home/core/link.h"
+#include "home/memory/mappings.h"
+#include "postcopy.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "image/precopy_room.h"
+#include "wire/reasons.h"
+
+/* So long it waits for a deputy: a call that writes to a disk or a pipe may last, and is not interrupted for this. */
+#define ROOM_NS NSEC_PER_SEC
+#define TRIES 20 /* several calls may be using that memory, in turn */
+#define UNDER_WAY 2 /* requests at least, so that the host always has one */
+
+static void request_pages(struct shepherd *s)
+{
+	for (; s->precopy->asked < UNDER_WAY + s->precopy->depth.bytes / CAPTURE_BATCH; s->precopy->asked++) {
+		if (wire_precopy_next_encode(&(struct wire_precopy_next){0}, link_out(s->link)) < 0)
+			deputy_lost(s, "out of memory");
+	}
+	(void)!shepherd_send(s);
+}
+
+bool precopy_begin(struct shepherd *s)
+{
+	if (s->precopy->state == PRECOPY_READY)
+		return false;
+	if (s->precopy->state != PRECOPY_NONE)
+		return true;
+	/* The host's figure may be from before it had all. */
+	if ((s->rss < CAPTURE_BIG_BYTES && s->facts.dirty_bytes < CAPTURE_BIG_BYTES) ||
+	    (postcopy_under_way(s) && !postcopy_hold(s)) ||
+	    wire_precopy_encode(&(struct wire_precopy){0}, link_out(s->link)) < 0)
+		return false;
+	s->precopy->state = PRECOPY_ASKED;
+	maps_release(&s->precopy->files); /* the host makes a new list */
+	if (!mappings_are_known(s))
+		mappings_read_soon(s);
+	prompt_hurry(&s->relaxed, true);
+	(void)!shepherd_send(s);
+	return true;
+}
+
+/* Whose call uses something of [at, end) at the guest's own address: the first such piece. Not asked of `but`. NULL:
+ * nobody's. */
+static struct deputy *next_use(const struct shepherd *s, const struct deputy *but, uint64_t at, uint64_t end,
+			       uint64_t *ret_start, uint64_t *ret_end)
+{
+	struct deputy *by = NULL;
+	uint64_t start, until;
+
+	*ret_start = *ret_end = end;
+	for (size_t i = 0; i < s->threads_n; i++) {
+		if (s->threads[i] == but || !buffers_in_place(s->threads[i], &start, &until) || start >= *ret_start ||
+		    until <= at)
+			continue;
+		*ret_start = start > at ? start : at;
+		*ret_end = until < end ? until : end;
+		by = s->threads[i];
+	}
+	return by;
+}
+
+/* What the call of this deputy, which stands aside, will use when it is made again. */
+static int save_used(struct deputy *d, struct buf *to)
+{
+	uint64_t start, end;
+	uint8_t *p;
+
+	if (!buffers_in_place(d, &start, &end) || start == end)
+		return 0;
+	p = buf_reserve(to, end - start);
+	if (!p)
+		return -ENOMEM;
+	if (tracee_read(&d->t, start, p, end - start) < 0)
+		return -EFAULT;
+	buf_commit(to, end - start);
+	return 0;
+}
+
+static int restore_used(struct deputy *d, const struct buf *from)
+{
+	uint64_t start, end;
+
+	return from->len && buffers_in_place(d, &start, &end) ? tracee_write(&d->t, start, buf_head(from), from->len)
+							      : 0;
+}
+
+static int replace_mapping(struct shepherd *s, struct deputy *d, struct builder *b, const struct image_vma *v,
+			   struct err *e)
+{
+	uint64_t start, end;
+	struct deputy *other = next_use(s, d, v->start, v->end, &start, &end);
+
+	if (other)
+		return deputy_ask_aside(other) < 0 ? -EIO : -EBUSY;
+	if (buffers_scratch_is_used(s, v->start, v->end))
+		return err_set(e, -EEXIST, "a call of the deputy uses memory at the same address");
+	buffers_forget_scratch(s, v->start, v->end);
+	return precopy_room_make(b, v, e);
+}
+
+/* The host may have listed its memory before it had the REPLY. Unless it is of 0.1.0, it sends nothing ahead there. */
+int precopy_mapped(struct shepherd *s, const struct image_vma *v)
+{
+	bool early = s->precopy->state == PRECOPY_ASKED || s->precopy->state == PRECOPY_WAITS;
+
+	return early && s->host_knows >= HOST_KNOWS_SOON ? maps_replace(&s->precopy->files, v) : 0;
+}
+
+/* The host's list, without the places of those files. */
+static int list_places(const struct shepherd *s, struct wire_list vmas, struct image_maps *ret)
+{
+	const struct image_maps *files = &s->precopy->files;
+	struct wire_vma v;
+	int r = 0;
+
+	while (r == 0 && wire_vma_next(&vmas, &v)) {
+		size_t i = maps_above(files->v, files->n, sizeof(*files->v), v.start);
+
+		if ((v.start | v.end) & (IMAGE_PAGE - 1) || v.start >= v.end || v.end > IMAGE_TASK_END)
+			return -EPROTO;
+		for (uint64_t at = v.start; r == 0 && at < v.end; i++) {
+			uint64_t until = i < files->n ? MIN(files->v[i].start, v.end) : v.end;
+
+			if (at < until)
+				r = maps_append(ret, &(struct image_vma){at, until, 0, v.prot, v.flags, 0});
+			at = i < files->n ? files->v[i].end : v.end;
+		}
+	}
+	return r;
+}
+
+/* Places for the pages in the deputy. */
+static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, struct err *e)
+{
+	_cleanup_(buf_release) struct buf used = {0};
+	_cleanup_(maps_release) struct image_maps places = {0};
+	const struct image_maps *own;
+	struct builder b;
+	bool replaced = false;
+	int r, back;
+	struct deputy *d = deputy_borrow(s, &r);
+
+	if (!d)
+		return r < 0 ? r : -EBUSY;
+	maps_release(&s->precopy->room); /* of an earlier try, or of postcopy_hold() if the last page came meanwhile */
+	r = builder_init_deputy(&b, &d->t, &s->maps);
+	b.keeps = !s->guarded;
+	own = r == 0 ? mappings_now(s, e) : NULL;
+	if (r == 0)
+		r = own ? builder_set_current(&b, own, e) : -EIO;
+	if (r == 0)
+		r = save_used(d, &used);
+	if (r == 0)
+		r = list_places(s, m->vmas, &places);
+	for (size_t i = 0; r == 0 && i < places.n; i++) {
+		r = replace_mapping(s, d, &b, &places.v[i], e);
+		replaced |= r != 1 && r != -EBUSY;
+		if (r >= 0)
+			r = maps_append(&s->precopy->room, &places.v[i]);
+	}
+	builder_release(&b);
+	back = restore_used(d, &used);
+	if (back == 0)
+		back = deputy_give_back(d);
+	if (back < 0)
+		deputy_lost(s, "the deputy cannot be resumed");
+	if (replaced && r == 0)
+		mappings_read_soon(s);
+	else if (replaced) /* the next try cannot wait for that: a call stands aside only for a moment */
+		mappings_forget(s);
+	return r < 0 || !replaced ? r : maps_read(&s->maps, s->pid, false, NULL);
+}
+
+static void end_wait(struct shepherd *s, enum precopy_state next)
+{
+	loop_remove(s->precopy->late);
+	s->precopy->late = NULL;
+	buf_release(&s->precopy->vmas);
+	maps_release(&s->precopy->files);
+	s->precopy->state = next;
+}
+
+void precopy_forget(struct shepherd *s)
+{
+	end_wait(s, PRECOPY_NONE);
+	maps_release(&s->precopy->room);
+	*s->precopy = (struct precopy){0};
+}
+
+static void on_late(void *arg)
+{
+	struct shepherd *s = arg;
+
+	s->precopy->late = NULL;
+	if (clock_mono_ns() < s->postcopy->dropped.ns + ROOM_NS) /* its old memory is still going */
+		s->precopy->late = loop_add_timer(s->loop, clock_mono_ns() + ROOM_NS, on_late, s);
+	if (s->precopy->late)
+		return;
+	log_info("process %d stands still for all its memory: there is no room for it at home yet", s->pid);
+	end_wait(s, PRECOPY_READY);
+}
+
+void precopy_make_room(struct shepherd *s)
+{
+	struct wire_precopy_vmas m;
+	struct err e = {0};
+	int r;
+
+	/* Old memory must not be dropped after pages have come. */
+	if (s->precopy->state != PRECOPY_WAITS || shepherd_moves(s) || s->precopy->tries >= TRIES ||
+	    mappings_are_coming(s) || s->postcopy->drop)
+		return;
+	r = wire_precopy_vmas_decode(&m, buf_head(&s->precopy->vmas), s->precopy->vmas.len);
+	if (r == 0)
+		r = make_room(s, &m, &e);
+	if (r == -EBUSY) {
+		s->precopy->tries++;
+		return;
+	}
+	if (r < 0) { /* on_late() goes on */
+		log_info("process %d: no room for its memory at home: %s", s->pid, e.code ? e.text : strerror(-r));
+		s->precopy->tries = TRIES;
+		return;
+	}
+	end_wait(s, PRECOPY_COMES);
+	s->precopy->kept = true;
+	request_pages(s);
+}
+
+/* The deputy has the places, and most of what belongs there. Not if the guest has moved it: then the order waits until
+ * all has come to the host, which has been told nothing else. */
+static void come_to_own(struct shepherd *s, bool can)
+{
+	s->precopy->state = can ? PRECOPY_COMES : PRECOPY_NONE;
+	s->precopy->kept = can;
+	s->postcopy->changed |= !can;
+	if (can && !shepherd_moves(s))
+		request_pages(s);
+}
+
+int precopy_vmas(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_precopy_vmas m;
+	int r = wire_precopy_vmas_decode(&m, body, n);
+
+	if (r < 0 || s->precopy->state != PRECOPY_ASKED)
+		return -EPROTO;
+	s->precopy->state = PRECOPY_READY; /* and there is nothing */
+	if (s->postcopy->kept) {
+		come_to_own(s, m.vmas.count > 0);
+		return 0;
+	}
+	if (!m.vmas.count || shepherd_moves(s))
+		return 0;
+	s->precopy->late = loop_add_timer(s->loop, clock_mono_ns() + ROOM_NS, on_late, s);
+	if (!s->precopy->late || buf_append(&s->precopy->vmas, body, n) < 0)
+		deputy_lost(s, "out of memory");
+	s->precopy->state = PRECOPY_WAITS;
+	precopy_make_room(s);
+	return 0;
+}
+
+/* A call that is under way has its own view of what it uses: the host sends those pages again when it ends. */
+static int write_around(struct shepherd *s, uint64_t addr, const uint8_t *data, size_t n)
+{
+	uint64_t end = addr + n, at = addr, used, used_end;
+	int r = 0;
+
+	while (r == 0 && at < end) {
+		(void)next_use(s, NULL, at, end, &used, &used_end);
+		r = used > at ? tracee_write(main_tracee(s), at, data + (at - addr), used - at) : 0;
+		at = used_end;
+	}
+	return r;
+}
+
+int precopy_pages(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	static const uint8_t zeros[64 * IMAGE_PAGE];
+	struct wire_precopy_pages m;
+	int r = wire_precopy_pages_decode(&m, body, n);
+
+	if (r < 0 || !s->precopy->asked || (m.addr & (IMAGE_PAGE - 1)) || m.pages > sizeof(zeros) / IMAGE_PAGE ||
+	    (!m.zero && m.data.len != m.pages * IMAGE_PAGE))
+		return -EPROTO;
+	/* The memory may be another program's by now. */
+	if (exec_under_way(s) || write_around(s, m.addr, m.zero ? zeros : m.data.data, m.pages * IMAGE_PAGE) < 0) {
+		s->precopy->kept = false; /* the image will have it */
+		s->postcopy->changed = s->postcopy->kept; /* and all the rest */
+	}
+	s->precopy->bytes += m.data.len;
+	depth_note(&s->precopy->depth, s->link, m.pages * IMAGE_PAGE, clock_mono_ns());
+	return s->precopy->kept || !shepherd_moves(s) ? 0 : -EIO; /* the image that is on its way relies on it */
+}
+
+int precopy_part(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_precopy_part m;
+	int r = wire_precopy_part_decode(&m, body, n);
+
+	if (r < 0 || !s->precopy->asked)
+		return -EPROTO;
+	s->precopy->asked--;
+	if (m.done || !s->precopy->kept)
+		s->precopy->state = PRECOPY_READY;
+	if (s->precopy->state == PRECOPY_COMES && !shepherd_moves(s))
+		request_pages(s);
+	return 0;
+}

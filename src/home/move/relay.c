@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * From one host to another: the image of the first is passed on to the second.
+ * Promise: the first host keeps the guest until the second runs it. Must not: look into the pages.
+ *
+ * The way by home costs a second link and home's CPU time. In return the first agent knows nothing of the
+ * second. The daemon first orders the guest to where it is: that order is answered when all its memory is there.
+ */
+#include "relay.h"
+#include "retry.h"
+#include "comehome.h"
+#include "home/core/deputy.h"
+#include "leave.h"
+#include "home/core/link.h"
+#include "next_host.h"
+#include "home/orders.h"
+#include "postcopy.h"
+#include "precopy.h"
+#include "home/signal/jobctl.h"
+#include "home/loan/terminal.h"
+#include "home/task/threads.h"
+#include "freeze_guest.h"
+#include "home/signal/signals.h"
+#include "home/step.h"
+#include "home/task/maxrss.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "image/guards.h"
+#include "wire/reasons.h"
+
+#define STALL_NS (30 * NSEC_PER_SEC)
+#define PIECE (64U << 10) /* goes on at once, so that both links carry the image at the same time */
+#define WAITS_MOST (2U << 20) /* bytes, for a second link that is slower */
+
+static int pass_on(struct link *to, const struct wire_header *h, const uint8_t *body, struct err *e)
+{
+	int r = wire_pass_on(h, body, link_out(to));
+
+	if (r < 0 || link_out(to)->len < PIECE)
+		return r;
+	if (link_out(to)->len > WAITS_MOST)
+		return link_flush_wait(to, clock_mono_ns() + STALL_NS, e);
+	r = link_flush(to, e);
+	return r == -EAGAIN ? 0 : r;
+}
+
+static void next_part(struct shepherd *s, struct wire_header *h, const uint8_t **body)
+{
+	int r;
+
+	do {
+		shepherd_recv_from(s, s->link, h, body);
+		r = shepherd_frame(s, h, *body);
+	} while (r > 0);
+	if (r < 0)
+		shepherd_refuse(s, h, r);
+}
+
+/* Reads the image to its end even when the second link fails: the first must stay usable. */
+static int relay_image(struct shepherd *s, struct link *to, enum host_knows knows, bool *ret_left, struct err *e)
+{
+	struct capture c = {.t = main_tracee(s), .maps = &s->maps};
+	struct wire_header h;
+	const uint8_t *body;
+	int result = 0;
+
+	do {
+		next_part(s, &h, &body);
+		s->move_bytes += h.length;
+		*ret_left |= h.type == WIRE_IMAGE_LATER;
+		/* The guest may have made them on its present host. */
+		if (result == 0 && knows < HOST_KNOWS_GUARDS && h.type == WIRE_IMAGE_VMAS &&
+		    guards_in_message(body, h.length))
+			result = shepherd_refuse_version(s, GUARDS_WORDS, e);
+		/* Only home has the true vdso. */
+		if (result == 0 && h.type == WIRE_IMAGE_END)
+			result = capture_send_range(&c, s->maps.vdso_start, s->maps.vdso_end, to, e);
+		if (result == 0)
+			result = pass_on(to, &h, body, e);
+	} while (h.type != WIRE_IMAGE_END);
+	if (result == 0)
+		result = link_flush_wait(to, clock_mono_ns() + STALL_NS, e);
+	if (result == 0 && fault_point(FAULT_SHEP_RELAYED) < 0)
+		result = err_reason(e, REASON_FAULT, -EIO, "fault point shep-relayed");
+	return result;
+}
+
+/* Signals have come while the link was made. The present host can still have them; in the move they would bring the
+ * process home. Afterwards idle deputies stand, and take no more. */
+static void hand_over_signals(struct shepherd *s)
+{
+	for (s->mail = true; s->mail;)
+		deputy_read_mail(s);
+	for (size_t i = 0; i < s->threads_n; i++) {
+		struct deputy *d = s->threads[i];
+
+		if (tracee_stands_before(&d->t) && tracee_poll(&d->t) > 0)
+			s->stopped = d;
+		while (s->stopped)
+			deputy_look(take_ptr(s->stopped));
+		/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): no thread is NULL */
+		if (d->state == DEPUTY_IDLE)
+			(void)!deputy_stop(d); /* if it fails, so does the move */
+	}
+}
+
+/* On a host it would run on before the signal has come: home is where it can go now. */
+static int take_home_for_signal(struct shepherd *s, struct err *e)
+{
+	int r = err_reason(e, REASON_SIGNAL, -EAGAIN, "a signal brings process %d home", s->pid);
+
+	shepherd_say_moved(s, e, 0);
+	shepherd_want_home(s, REASON_SIGNAL, 0);
+	shepherd_take_home(s, REASON_SIGNAL);
+	return r;
+}
+
+/* Every agent takes RESUME after an image, and FREEZE_ON asks for the smallest. */
+int shepherd_let_stay(struct shepherd *s, struct err *e)
+{
+	int r;
+
+	hand_over_signals(s);
+	s->lets_signal_in = false;
+	r = shepherd_freeze_guest(s, WIRE_FREEZE_ON, e);
+	if (r < 0)
+		return r;
+	if (s->lets_signal_in)
+		return take_home_for_signal(s, e);
+	shepherd_drain_image(s);
+	s->state = SHEPHERD_RUNS;
+	s->heard_ns = clock_mono_ns();
+	s->postcopy->drop |= s->precopy->kept;
+	precopy_forget(s);
+	if (wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
+		deputy_lost(s, "out of memory");
+	(void)!shepherd_send(s);
+	if (!threads_signal_held(s) && !shepherd_home_now(s) && deputy_idle_all(s) < 0)
+		deputy_lost(s, "the deputy cannot be resumed");
+	return 0;
+}
+
+int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
+{
+	_cleanup_link_ struct link *to = NULL;
+	enum host_knows knows;
+	bool left = false;
+	int r = next_host_link(s, order, &to, &knows, e);
+
+	if (r != 0)
+		return r;
+	hand_over_signals(s);
+	s->lets_signal_in = false;
+	r = shepherd_freeze_guest(s, WIRE_FREEZE_ON, e);
+	if (r < 0)
+		return r;
+	if (s->lets_signal_in)
+		return take_home_for_signal(s, e);
+	link_be_impatient(to, true); /* a target that falls silent must not hold a frozen guest */
+	r = relay_image(s, to, knows, &left, e);
+	if (r == 0)
+		r = shepherd_start_guest(s, to, e);
+	s->state = SHEPHERD_RUNS;
+	s->heard_ns = clock_mono_ns();
+	s->postcopy->drop |= s->precopy->kept; /* this order has overtaken one to come home */
+	precopy_forget(s);
+	if (r < 0) {
+		if (wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
+			deputy_lost(s, "out of memory");
+		(void)!shepherd_send(s);
+	} else {
+		struct link *from = s->link;
+
+		loop_remove(s->link_watch);
+		s->link = take_ptr(to);
+		s->host_knows = knows;
+		terminal_moved_on(s);
+		for (size_t i = 0; i < s->threads_n; i++) {
+			s->threads[i]->signals_given = s->threads[i]->signals_answered = 0;
+			s->threads[i]->nice_told = -1;
+			signals_do_not_count(s->threads[i]); /* the time of a move is not a handler's */
+		}
+		if (!left) {
+			shepherd_kill_guest(from);
+			link_free(from);
+		} else if (postcopy_keep_host(s, from) < 0) {
+			deputy_lost(s, "out of memory");
+		}
+		shepherd_note_host(s, order);
+		maxrss_moved_on(s);
+		if (jobctl_tell_again(s) < 0)
+			deputy_lost(s, "out of memory");
+		/* What the first host wished for is done; what the guest itself needs it will ask for again. */
+		if (s->retry->timer && !threads_signal_held(s))
+			retry_drop_wish(s);
+		retry_forget(s);
+	}
+	/* Held at a signal, or called home meanwhile: then home is next. */
+	if (!threads_signal_held(s) && !shepherd_home_now(s) && deputy_idle_all(s) < 0)
+		deputy_lost(s, "the deputy cannot be resumed");
+	if (r == 0)
+		shepherd_watch_link(s);
+	return r;
+}

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A coming home that failed is tried again.
+ * Promise: a signal that is held, and a guest that waits for home, are never forgotten: the pauses between the tries
+ * grow, and after a minute it is decided. Then a guest that can go on without home stays where it is, and one that
+ * cannot is ended by SIGKILL, with a sentence in the log. Must not: repeat what godwitd has ordered; its giver was told
+ * that it failed.
+ *
+ * Between two tries the guest runs. While a signal is held the deputy stands still, so that no second one can take its
+ * place, and a call of the guest waits for the next try: the kernel would have delivered the signal before it.
+ */
+#include "retry.h"
+#include "home/core/deputy.h"
+#include "home/memory/leases.h"
+#include "home/task/threads.h"
+#include "home/step.h"
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/log.h"
+#include "wire/reasons.h"
+
+#define FIRST_NS (100 * NSEC_PER_MSEC)
+#define PAUSE_MAX_NS (5 * NSEC_PER_SEC)
+#define THAW_LOOK_NS (500 * NSEC_PER_MSEC)
+#define LIMIT_NS (60 * NSEC_PER_SEC)
+
+void retry_forget(struct shepherd *s)
+{
+	loop_remove(s->retry->timer);
+	s->retry->timer = NULL;
+	s->retry->failed = 0;
+	s->retry->since_ns = 0;
+}
+
+static void on_pause_end(void *arg)
+{
+	struct shepherd *s = arg;
+
+	s->retry->timer = NULL; /* home is possible again: step.c */
+}
+
+static void begin_pause(struct shepherd *s, uint64_t ns)
+{
+	s->retry->timer = loop_add_timer(s->loop, clock_mono_ns() + ns, on_pause_end, s);
+	if (!s->retry->timer)
+		deputy_lost(s, "out of memory");
+}
+
+/* A guest whose host or home wants it away can go on as well; one that needs home itself cannot. A host that remains
+ * short of memory asks again, and its kernel has the last word. */
+static bool can_stay(const struct shepherd *s)
+{
+	unsigned reason = s->wish->reason;
+
+	return !threads_signal_held(s) && (s->wish->optional || reason == REASON_EVICTED || reason == REASON_LEAVING ||
+					   reason == REASON_HOST_MEMORY || reason == REASON_LIMIT);
+}
+
+void retry_drop_wish(struct shepherd *s)
+{
+	shepherd_drop_wish(s);
+	leases_broken(s); /* the kernel tells of a writer only once, perhaps while that wish stood */
+}
+
+static void give_up(struct shepherd *s, const struct err *why)
+{
+	char text[ERR_TEXT_MAX + 40];
+
+	retry_forget(s);
+	if (!can_stay(s)) {
+		(void)snprintf(text, sizeof(text), "it cannot be taken home: %s", why->text);
+		deputy_lost(s, text);
+	}
+	log_warn("process %d stays on %s, although %s: %s", s->pid, s->host, reason_sentence(s->wish->reason),
+		 why->text);
+	retry_drop_wish(s);
+}
+
+void retry_later(struct shepherd *s, const struct err *why)
+{
+	uint64_t now = clock_mono_ns(), pause = FIRST_NS << (s->retry->failed < 16 ? s->retry->failed : 16);
+
+	loop_remove(s->retry->timer);
+	s->retry->timer = NULL;
+	if (!s->wish->stands)
+		return;
+	if (!s->retry->since_ns)
+		s->retry->since_ns = now;
+	s->retry->failed++;
+	if (now - s->retry->since_ns > LIMIT_NS || fault_point(FAULT_SHEP_AGAIN) < 0) {
+		give_up(s, why);
+		return;
+	}
+	begin_pause(s, pause < PAUSE_MAX_NS ? pause : PAUSE_MAX_NS);
+}
+
+void retry_after_thaw(struct shepherd *s)
+{
+	retry_forget(s);
+	if (s->wish->stands)
+		begin_pause(s, THAW_LOOK_NS);
+}

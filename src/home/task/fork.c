@@ -1,0 +1,543 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The guest forks: its deputy does so first, and the child gets a shepherd of its own, which we fork for it.
+ * Promise: the child is a real child of the process, with the pid that fork() returns; until the host has said that it
+ * has it too, it sleeps with all its signals blocked, and if the host cannot have it, it is taken back with all that
+ * its parent could have noticed. Must not: let a process that was not born on the host be seen to have lived.
+ *
+ *   we (FORKED, REPLY)  ->  agent: the guest forks, an agent of its own is made for the child
+ *   agent (FORK_END)    ->  we: a word to the new shepherd, which links itself to the new agent, GO, STARTED
+ */
+#include "fork.h"
+#include "home/core/buffers.h"
+#include "home/core/calls.h"
+#include "home/core/deputy.h"
+#include "home/loan/direct.h"
+#include "home/loan/file.h"
+#include "home/loan/late_errors.h"
+#include "home/memory/leases.h"
+#include "home/move/leave.h"
+#include "home/core/link.h"
+#include "home/core/mailbox.h"
+#include "home/memory/mappings.h"
+#include "home/orders.h"
+#include "home/move/precopy.h"
+#include "home/step.h"
+#include "home/loan/signals.h"
+#include "home/loan/terminal.h"
+#include "threads.h"
+#include "preexec.h"
+#include "home/move/postcopy.h"
+#include "home/move/retry.h"
+#include "home/core/heartbeat.h"
+#include "maxrss.h"
+#include "home/cache/attributes.h"
+#include "home/move/next_host.h"
+#include "home/memory/unmapped.h"
+
+#include <errno.h>
+#include <linux/sched.h>
+#include <poll.h>
+#include <sched.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/sock.h"
+#include "image/handover.h"
+#include "wire/reasons.h"
+
+#define STEP_NS (30 * NSEC_PER_SEC) /* a process that has just been made must come to run, where many do */
+#define KNOCK_NS NSEC_PER_SEC
+#define AGAIN_MS 5 /* its agent's greeting may still be on its way to the host's daemon */
+#define FORK_FLAGS \
+	((uint64_t)(CLONE_FS | CLONE_FILES | CLONE_SYSVSEM | CLONE_IO | CLONE_CLEAR_SIGHAND | CLONE_PIDFD | CSIGNAL))
+
+bool fork_permitted(uint64_t flags)
+{
+	return !(flags & ~(FORK_FLAGS | CLONE_VFORK));
+}
+
+struct shepherd_child **fork_child(struct shepherd *s, int64_t pid)
+{
+	struct shepherd_child **p = &s->children;
+
+	while (*p && (*p)->pid != pid)
+		p = &(*p)->next;
+	return p;
+}
+
+void fork_forget(struct shepherd *s, struct shepherd_child **p)
+{
+	struct shepherd_child *c = *p;
+
+	*p = c->next;
+	s->lent -= c->keeps;
+	preexec_release(c);
+	if (c->fd >= 0)
+		(void)close(c->fd);
+	free(c);
+}
+
+/* ---- the new shepherd ----------------------------------------------------------------------------------------- */
+
+static int let_go(struct shepherd *s)
+{
+	struct deputy *d = s->threads[0];
+	int r = deputy_stop(d);
+
+	d->unborn = false;
+	return r < 0 ? r : deputy_idle(d);
+}
+
+static int link_up(struct shepherd *s, struct err *e)
+{
+	const struct wire_helper_move order = {.mig = s->birth->mig,
+					       .host = wire_str(s->host),
+					       .address = wire_str(s->address),
+					       .port = s->port,
+					       .link_id = s->birth->link_id,
+					       .psk = {s->birth->psk, sizeof(s->birth->psk)}};
+	uint64_t deadline = clock_mono_ns() + LINK_FIRST_NS;
+	int r;
+
+	while ((r = shepherd_open_link(s, &order, &s->link, &s->host_knows, e)) < 0 && clock_mono_ns() < deadline) {
+		e->code = 0;
+		(void)poll(NULL, 0, AGAIN_MS);
+	}
+	return r;
+}
+
+static int begin_guest(struct shepherd *s, struct err *e)
+{
+	int r = link_up(s, e);
+
+	if (r == 0 && fault_point(FAULT_SHEP_BIRTH) < 0)
+		r = err_set(e, -EIO, "fault point shep-birth");
+	return r < 0 ? r : shepherd_go(s, s->link, e);
+}
+
+/* *ret: the host's error. False: our maker's shepherd has ended, or says nothing. */
+static bool take_word(struct shepherd *s, int *ret)
+{
+	_cleanup_close_ int fd = s->birth->word;
+
+	s->birth->word = 0;
+	loop_remove(take_ptr(s->birth->watch));
+	return sock_wait(fd, POLLIN, clock_mono_ns() + LINK_FIRST_NS) > 0 &&
+	       recv(fd, ret, sizeof(*ret), MSG_DONTWAIT) == sizeof(*ret);
+}
+
+/* Its agent would wait for the link until its deadline, and with it a maker that has lent the process its memory. */
+void fork_end_unlinked(struct shepherd *s)
+{
+	struct err e = {0};
+	int error;
+
+	if (s->birth->word && take_word(s, &error) && !error && link_up(s, &e) == 0)
+		shepherd_kill_guest(s->link);
+}
+
+/* The host has it, or cannot. */
+static void on_word(void *arg, int fd, uint32_t events)
+{
+	struct shepherd *s = arg;
+	struct err e = {0};
+	int error;
+
+	(void)fd;
+	(void)events;
+	if (!take_word(s, &error))
+		deputy_lost(s, "its maker was lost in the midst of its birth");
+	if (error) {
+		(void)kill(s->pid, SIGKILL);
+		process_ended(s);
+	}
+	if (begin_guest(s, &e) < 0)
+		deputy_lost_for(s, e.reason == REASON_HOST_KILLED ? e.reason : REASON_LINK_LOST, e.text);
+	if (let_go(s) < 0)
+		deputy_lost(s, "the deputy cannot be resumed");
+	shepherd_watch_link(s);
+	shepherd_say_status(s);
+}
+
+/* What was our maker's only, and must not be used: nor may its link be told goodbye. */
+static void forget_maker(struct shepherd *s, bool stale)
+{
+	while (s->children)
+		fork_forget(s, &s->children);
+	link_forget(take_ptr(s->link));
+	s->link_watch = NULL;
+	s->news = false;
+	mappings_forget(s);
+	next_host_forget(s);
+	orders_forget(s);
+	heartbeat_forget(s);
+	loop_free(s->loop);
+	s->loop = NULL;
+	s->precopy->late = NULL;
+	memset(s->counts, 0, sizeof(s->counts));
+	signals_forget_actions(s); /* it may have been made without */
+	*s->retry = (struct retry){0};
+	*s->wish = (struct wish){0};
+	end_forget(s);
+	mailbox_forget(s);
+	maxrss_forget(s);
+	files_forget(s);
+	late_errors_forget(s);
+	terminal_forget(s);
+	direct_forget(s);
+	attributes_forget(s);
+	signal_loan_forget(s);
+	unmapped_forget_maker(s);
+	s->postcopy->dropped.pause = NULL;
+	s->postcopy->dropped.at = s->postcopy->dropped.ns = 0;
+	s->postcopy->drop |= stale || s->precopy->kept;
+	precopy_forget(s);
+	s->calls = s->bytes_in = s->bytes_out = s->rss = s->cpu_us = s->cpu_sys_us = 0;
+	s->state = SHEPHERD_RUNS;
+	s->lets_signal_in = s->trace = s->status_due = false;
+	s->head.used = (struct image_cpu){0};
+	s->head.stopped = false;
+}
+
+/* What its deputy has from its maker's. */
+struct place {
+	struct user_regs_struct idle_regs;
+	uint64_t scratch, size;
+};
+
+/* All that we know of the process is right for its child, too, but for what is a process's own. */
+static int adopt_child(struct shepherd *s, const struct tracee *t, const struct place *at)
+{
+	struct proc_stat st;
+	struct deputy *d;
+	int r = proc_read_stat(t->pid, &st);
+
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < s->threads_n; i++) /* its timer was the old loop's */
+		s->threads[i]->signal_timer = NULL;
+	threads_clear(s);
+	d = threads_add(s, t->pid);
+	if (!d)
+		return -ENOMEM;
+	d->t = *t;
+	d->idle_regs = at->idle_regs;
+	d->scratch = at->scratch;
+	d->scratch_size = at->size;
+	d->unborn = true;
+	s->pid = t->pid;
+	s->start_time = st.start_time;
+	s->facts.inner_pid = t->pid;
+	return 0;
+}
+
+static void become_child_shepherd(struct shepherd *s, const struct place *at, bool shares, const struct tracee *t,
+				  int fd, int helper) __attribute__((noreturn));
+static void become_child_shepherd(struct shepherd *s, const struct place *at, bool shares, const struct tracee *t,
+				  int fd, int helper)
+{
+	int r;
+
+	prompt_forked(&s->relaxed);
+	s->shares = shares;
+	s->birth->word = fd;
+	r = loop_new(&s->loop);
+	if (r == 0)
+		r = shepherd_begin(s);
+	if (r == 0)
+		r = adopt_child(s, t, at);
+	if (r == 0)
+		r = shepherd_greet(s, helper, s->birth->link_id);
+	if (r == 0 && leases_inherit(s) < 0)
+		shepherd_want_home(s, REASON_SHARED_MEMORY, 0);
+	if (r == 0) {
+		s->birth->watch = loop_add_fd(s->loop, fd, EPOLLIN, on_word, s);
+		r = s->birth->watch ? 0 : -ENOMEM;
+	}
+	if (r < 0) {
+		(void)kill(t->pid, SIGKILL);
+		log_error("process %d has no shepherd: %s", t->pid, strerror(-r));
+		_exit(1);
+	}
+	/* Either fails when it has just been killed. */
+	if (tracee_hold_end(main_tracee(s)) < 0 || deputy_idle(s->threads[0]) < 0)
+		deputy_lost(s, "the deputy cannot be resumed");
+	shepherd_unwind(); /* else each generation would stand on the stack of all earlier ones */
+}
+
+/* ---- the old one ---------------------------------------------------------------------------------------------- */
+
+static int say_forked(struct deputy *d, pid_t pid)
+{
+	struct shepherd *s = d->s;
+	struct wire_forked m = {.seq = d->call.m.seq,
+				.tid = d->t.pid,
+				.pid = pid,
+				.mig = s->birth->mig,
+				.link_id = s->birth->link_id,
+				.psk = {s->birth->psk, sizeof(s->birth->psk)}};
+	int r = wire_forked_encode(&m, link_out(s->link));
+
+	return r < 0 ? r : shepherd_send(s);
+}
+
+static int say_pidfd(struct deputy *d, int fd)
+{
+	struct wire_fork_pidfd m = {.seq = d->call.m.seq, .tid = d->t.pid, .fd = (uint32_t)fd};
+
+	return fd < 0 ? 0 : wire_fork_pidfd_encode(&m, link_out(d->s->link));
+}
+
+/* Only clone3(2) makes a process without handlers. *pidfd is only set with CLONE_PIDFD. */
+static int make_process(struct deputy *d, uint64_t flags, int64_t *pid, int *pidfd)
+{
+	struct clone_args args = {.flags = flags & ~(uint64_t)CSIGNAL, .exit_signal = flags & CSIGNAL};
+	uint64_t at = 0;
+	int r = flags & (CLONE_CLEAR_SIGHAND | CLONE_PIDFD) ? buffers_aside(d, &at) : 0;
+
+	if (flags & CLONE_PIDFD)
+		args.pidfd = at + sizeof(args);
+	if (r == 0)
+		r = tracee_mask_all(&d->t);
+	if (r == 0 && (flags & CLONE_CLEAR_SIGHAND))
+		r = tracee_write(&d->t, at, &args, sizeof(args));
+	if (r == 0)
+		r = flags & CLONE_CLEAR_SIGHAND ? tracee_fork_as(&d->t, pid, at, sizeof(args))
+						: tracee_fork(&d->t, pid, flags, args.pidfd);
+	/* That fails only if the maker has just been killed, and its child is to live all the same. */
+	if (r == 0 && *pid > 0 && args.pidfd)
+		(void)!tracee_read(&d->t, args.pidfd, pidfd, sizeof(*pidfd));
+	return r;
+}
+
+/* The new task is traced by us, and is to sleep. -ESRCH: somebody has killed it already. */
+static int take_child(struct deputy *d, struct tracee *child)
+{
+	struct user_regs_struct regs = deputy_asleep(d);
+	int r;
+
+	tracee_init_child(child, d->t.child, &d->t);
+	r = tracee_wait(child, clock_mono_ns() + STEP_NS);
+	if (r == 0 && child->stop == TRACEE_ENDED)
+		r = -ESRCH;
+	return r < 0 ? r : tracee_set_regs(child, &regs);
+}
+
+/* A signal for the process group may have come just before the fork. Unblocked, it would have put that off:
+ * copy_process() in kernel/fork.c. */
+static bool has_missed_signal(const struct deputy *d, const struct tracee *child)
+{
+	uint64_t sent = tracee_sent_signals(&d->t) & ~d->t.saved_mask;
+
+	for (size_t i = 0; i < d->s->threads_n; i++) { /* another thread may have taken one that ends jobs */
+		int sig = tracee_stands_before(&d->s->threads[i]->t);
+
+		if (sig == SIGHUP || sig == SIGINT || sig == SIGQUIT || sig == SIGTERM)
+			sent |= 1ULL << (sig - 1);
+	}
+	return sent && (sent & ~tracee_sent_signals(child));
+}
+
+int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct shepherd_child *c)
+{
+	const struct place at = {of->idle_regs, of->scratch, of->scratch_size};
+	struct tracee t = *child;
+	struct shepherd *s = of->s;
+	bool shares = c->shares;
+	struct handover h;
+	struct err e = {0};
+	int r;
+
+	if (getrandom(s->birth, offsetof(struct birth, watch), 0) != offsetof(struct birth, watch))
+		return -EIO;
+	r = handover_fork(&t, &h, &e);
+	if (r < 0) {
+		if (r != -ESRCH) /* else somebody has killed it */
+			log_warn("%s", e.text);
+		return r;
+	}
+	if (h.new_process) {
+		forget_maker(s, c->stale); /* first: a file that the maker closes next must not stay open here */
+		handover_confirm(&h);
+		become_child_shepherd(s, &at, shares, &t, h.fd, h.daemon);
+	}
+	*child = t;
+	c->fd = h.fd;
+	handover_introduce(&h, orders_connection(s), 0, 0);
+	return 0;
+}
+
+/* The parent must not notice: it neither has a dead child nor was told of one. The deputy stands, all is blocked. */
+static int take_back(struct deputy *d, const struct shepherd_child *c)
+{
+	uint64_t at, set = c->signal ? 1ULL << (c->signal - 1) : 0, zero[2] = {0};
+	bool tell = c->signal && !c->told;
+	int64_t v = 0;
+	int r = buffers_aside(d, &at);
+
+	(void)kill(c->pid, SIGKILL);
+	if (r == 0)
+		r = tracee_mask_all(&d->t);
+	if (r == 0)
+		r = tracee_syscall(&d->t, &v, SYS_wait4, (uint64_t)c->pid, 0, 0x40000000 /* __WALL */, 0, 0, 0);
+	if (r == 0 && c->pidfd >= 0)
+		r = tracee_syscall(&d->t, &v, SYS_close, (uint64_t)c->pidfd, 0, 0, 0, 0, 0);
+	if (r == 0 && tell)
+		r = tracee_write(&d->t, at, &set, sizeof(set));
+	if (r == 0 && tell)
+		r = tracee_write(&d->t, at + 16, zero, sizeof(zero));
+	if (r == 0 && tell)
+		r = tracee_syscall(&d->t, &v, SYS_rt_sigtimedwait, at, 0, at + 16, sizeof(set), 0, 0);
+	return r;
+}
+
+/* By its maker's shepherd, where the host knows how to; else by one of its own. */
+static int bring_up(struct deputy *d, struct tracee *child, struct shepherd_child *c)
+{
+	int r = preexec_begin(d, child, c);
+
+	if (r != 0)
+		return r < 0 ? r : 0;
+	r = fork_give_shepherd(d, child, c);
+	return r < 0 ? r : say_forked(d, c->pid);
+}
+
+/* A child that lives on needs a connection of its own, and would be lost without one. */
+static bool host_takes_connections(struct shepherd *s)
+{
+	_cleanup_close_ int fd = -1;
+
+	if (s->address[0] && s->address_in_doubt) {
+		fd = sock_connect_tcp(s->address, s->port, clock_mono_ns() + KNOCK_NS, NULL);
+		s->address_in_doubt = fd < 0;
+	}
+	return s->address[0] && !s->address_in_doubt;
+}
+
+int fork_process(struct deputy *d)
+{
+	uint64_t flags = d->call.m.args[0];
+	struct shepherd *s = d->s;
+	struct shepherd_child *c;
+	bool told = tracee_signal_waits(&d->t) && inspect_pending(d->t.pid, (int)(flags & CSIGNAL));
+	struct tracee child;
+	int64_t pid = 0;
+	int pidfd = -1, idle, r;
+
+	if (!handover_may_introduce(orders_connection(s)) || !host_takes_connections(s))
+		return call_take_home(d, REASON_FORK);
+	c = calloc(1, sizeof(*c));
+	if (!c)
+		return -ENOMEM;
+	r = make_process(d, flags & FORK_FLAGS, &pid, &pidfd);
+	if (r < 0 || pid < 0) {
+		free(c);
+		if (r == 0)
+			r = deputy_idle(d);
+		return r < 0 ? r : call_answer(d, pid);
+	}
+	*c = (struct shepherd_child){.told = told,
+				     .next = s->children,
+				     .pid = (pid_t)pid,
+				     .maker = d->t.pid,
+				     .fd = -1,
+				     .pidfd = pidfd,
+				     .signal = (int)(flags & CSIGNAL),
+				     .shares = flags & CLONE_VFORK,
+				     .stale = !(flags & CLONE_VFORK) && (s->postcopy->drop || s->precopy->kept),
+				     .keeps = flags & CLONE_VFORK};
+	s->children = c;
+	s->lent += c->keeps;
+	r = take_child(d, &child);
+	if (r == 0)
+		r = has_missed_signal(d, &child) || fault_point(FAULT_SHEP_FORK) < 0 ? -EAGAIN : bring_up(d, &child, c);
+	if (r < 0) { /* before the host has heard of it; it may be ours still */
+		(void)kill(c->pid, SIGKILL);
+		while (child.stop != TRACEE_ENDED && tracee_wait(&child, clock_mono_ns() + STEP_NS) == 0)
+			;
+		r = take_back(d, c);
+		fork_forget(s, &s->children);
+		tracee_release(&child);
+		return r < 0 ? r : call_take_home(d, REASON_FORK);
+	}
+	tracee_release(&child);
+	idle = deputy_idle(d);
+	r = say_pidfd(d, pidfd);
+	if (r == 0) /* also if the maker has just been killed: its child waits to be made on the host */
+		r = call_answer(d, pid);
+	return idle < 0 ? idle : r;
+}
+
+int fork_end(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct shepherd_child **p, *c;
+	struct wire_fork_end m;
+	struct deputy *d;
+	int error, r = wire_fork_end_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	p = fork_child(s, m.pid);
+	c = *p;
+	if (!c && m.error) /* it was young, and has just been killed here */
+		return 0;
+	if (!c || (c->young ? !m.error : c->fd < 0) || m.error > 0 || m.error < -4095)
+		return -EPROTO;
+	error = (int)m.error;
+	c->told = error && inspect_pending(c->maker, c->signal);
+	if (!c->young)
+		(void)!send(c->fd, &error, sizeof(error), MSG_NOSIGNAL);
+	if (!error) {
+		(void)close(take_fd(&c->fd));
+		if (!c->shares)
+			fork_forget(s, p);
+		return 0;
+	}
+	if (c->grown) { /* its shepherd ends it */
+		log_error("process %d was lost and is ended by SIGKILL: its host could not give it an agent: %s",
+			  c->pid, strerror(-error));
+		fork_forget(s, p);
+		return 0;
+	}
+	if (s->state == SHEPHERD_ENDS) { /* there is no maker any more who might notice */
+		if (c->young)
+			preexec_kill(c);
+		fork_forget(s, p);
+		return 0;
+	}
+	d = threads_find(s, c->maker);
+	r = d ? deputy_stop(d) : -EPROTO;
+	if (r == 0) /* the signal for its end must find all blocked */
+		r = tracee_mask_all(&d->t);
+	if (c->young)
+		preexec_kill(c);
+	if (r == 0)
+		r = take_back(d, c);
+	fork_forget(s, p);
+	return r < 0 || shepherd_moves(s) ? r : deputy_idle(d);
+}
+
+int fork_released(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct shepherd_child **p;
+	struct wire_fork_released m;
+	int r = wire_fork_released_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	p = fork_child(s, m.pid);
+	if (!*p || !(*p)->shares || (*p)->fd >= 0)
+		return -EPROTO;
+	fork_forget(s, p);
+	return 0;
+}

@@ -1,0 +1,629 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The guest opens and reads files of /proc that tell of itself.
+ * Promise: the deputy has the true file, so that all but its content is what it is at home, and the process may take it
+ * along and come home with it; what is read of it while the process is away is the guest's. What cannot be known from
+ * afar (the table in src/image/procfs.c) is opened at home. Must not: give out what tells of the deputy.
+ *
+ * Such a file is known by where /proc/PID/fd leads to, after it was opened, and before each read once there is one: the
+ * way to it, a link or a directory in between, and what became of its descriptor since make no difference. A read from
+ * its beginning asks the host (VIEW_ASK, VIEW_TELL), while the deputy stands; further ones go on in the text that was
+ * made then, as the kernel does, by whichever descriptor of that open file. The position is the kernel's own. If the
+ * process is to move meanwhile, the call has not been begun, and is made again.
+ *
+ * Arguments and environment are memory of the process: the deputy gets what the guest has there, and makes the call.
+ * Of another process that is away, stat and status get its state from its shepherd (task_state.c), and no tracer. If
+ * that does not answer within a second, they are the kernel's.
+ */
+#include "procfs.h"
+#include "home/core/buffers.h"
+#include "home/core/calls.h"
+#include "home/core/deputy.h"
+#include "home/core/link.h"
+#include "home/cache/idmap.h"
+#include "task_state.h"
+#include "threads.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/kcmp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/file.h"
+#include "image/procfs_live.h"
+#include "wire/reasons.h"
+
+#define LOOK_NS (20 * NSEC_PER_MSEC) /* whether who was asked for a state is still there */
+#define STATE_NS NSEC_PER_SEC
+
+/* What was made of one of its files of /proc for the guest, who has read it up to pos. Empty and not ended: none. */
+struct shepherd_view {
+	int fd; /* by which it was read; it may have been closed */
+	struct view of;
+	uint64_t pos;
+	struct buf text;
+	bool ended; /* it has been read to its end, which is where the descriptor still stands */
+};
+
+struct procfs {
+	struct shepherd_view views[16];
+	unsigned next; /* is given up next */
+	int states_fd; /* task_state_listen() */
+	struct loop_watch *look; /* while a state is waited for */
+};
+
+/* The file of /proc that a thread's call reads, if it is one that tells of the process. */
+struct deputy_view {
+	bool moves; /* the read moves the position */
+	int fd;
+	uint64_t pos;
+	struct view of;
+};
+
+struct deputy_view *procfs_new_thread(void)
+{
+	return calloc(1, sizeof(struct deputy_view));
+}
+
+struct procfs *procfs_new(void)
+{
+	_cleanup_free_ struct procfs *p = calloc(1, sizeof(*p));
+
+	if (p)
+		p->states_fd = task_state_listen();
+	return p && p->states_fd >= 0 ? take_ptr(p) : NULL;
+}
+
+static bool opens(unsigned nr)
+{
+	return nr == SYS_open || nr == SYS_creat || nr == SYS_openat || nr == SYS_openat2;
+}
+
+static bool takes_descriptors(unsigned nr)
+{
+	return nr == SYS_recvmsg || nr == SYS_recvmmsg || nr == SYS_pidfd_getfd;
+}
+
+/* ---- the texts that are kept ----------------------------------------------------------------------------------- */
+
+static bool is_used(const struct shepherd_view *k)
+{
+	return k->text.len || k->ended;
+}
+
+static bool same_view(const struct view *a, const struct view *b)
+{
+	return a->kind == b->kind && a->pid == b->pid && a->tid == b->tid;
+}
+
+static bool leads_to(const struct shepherd *s, int fd, const struct view *v)
+{
+	struct view now;
+
+	return view_of_descriptor(s->pid, fd, &now) == 0 && same_view(&now, v);
+}
+
+static bool are_duplicates(const struct shepherd *s, int fd, int other)
+{
+	return syscall(SYS_kcmp, s->pid, s->pid, KCMP_FILE, (unsigned long)fd, (unsigned long)other) == 0;
+}
+
+/* What is known of a descriptor that stands there. One that stands just where a closed one stood is taken for its
+ * duplicate: to be sure, we would have to keep the file open. */
+static struct shepherd_view *find_view(struct shepherd *s, int fd, const struct view *v, uint64_t pos)
+{
+	struct shepherd_view *duplicate = NULL, *closed = NULL;
+
+	for (size_t i = 0; pos && i < ARRAY_SIZE(s->procfs->views); i++) {
+		struct shepherd_view *k = &s->procfs->views[i];
+
+		if (!is_used(k) || !same_view(&k->of, v) || k->pos != pos)
+			continue;
+		if (k->fd == fd)
+			return k;
+		if (are_duplicates(s, k->fd, fd))
+			duplicate = k;
+		else if (!leads_to(s, k->fd, v))
+			closed = k;
+	}
+	if (duplicate || !closed)
+		return duplicate;
+	closed->fd = fd;
+	return closed;
+}
+
+static void forget_view(struct shepherd_view *k)
+{
+	buf_release(&k->text);
+	k->ended = false;
+}
+
+/* A file that was just opened is nobody's duplicate. */
+static void forget_closed(struct shepherd *s, int fd, const struct view *v)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++) {
+		struct shepherd_view *k = &s->procfs->views[i];
+
+		if (is_used(k) && same_view(&k->of, v) && (k->fd == fd || !leads_to(s, k->fd, v)))
+			forget_view(k);
+	}
+}
+
+/* Room for a descriptor: its own, an empty one, that of a closed file with its number, or one whose text has been
+ * read; at last somebody's. */
+static struct shepherd_view *claim_view(struct shepherd *s, int fd, const struct view *v)
+{
+	struct shepherd_view *best = &s->procfs->views[s->procfs->next++ % ARRAY_SIZE(s->procfs->views)];
+	unsigned good = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++) {
+		struct shepherd_view *k = &s->procfs->views[i];
+		unsigned is = !is_used(k) ? 3 : k->fd != fd ? k->ended : same_view(&k->of, v) ? 4 : 2;
+
+		if (is > good) {
+			good = is;
+			best = k;
+		}
+	}
+	forget_view(best);
+	/* Together the others have no more room than one may have. */
+	for (size_t i = 0, sum = 0; i < ARRAY_SIZE(s->procfs->views); i++) {
+		sum += s->procfs->views[i].text.len;
+		if (sum > VIEW_TEXT_MAX)
+			forget_view(&s->procfs->views[i]);
+	}
+	best->fd = fd;
+	best->of = *v;
+	return best;
+}
+
+/* ---- opened ---------------------------------------------------------------------------------------------------- */
+
+static int close_again(struct deputy *d, int64_t fd)
+{
+	int64_t v;
+	int r = deputy_stop(d);
+
+	if (r == 0)
+		r = tracee_mask_all(&d->t);
+	if (r == 0)
+		r = tracee_syscall(&d->t, &v, SYS_close, (uint64_t)fd, 0, 0, 0, 0, 0);
+	return r == 0 ? tracee_unmask(&d->t) : r;
+}
+
+int procfs_opened(struct deputy *d, int64_t ret)
+{
+	struct shepherd *s = d->s;
+	struct view v;
+	int r;
+
+	if (ret >= 0 && takes_descriptors(d->call.m.nr))
+		s->facts.views = true;
+	if (ret < 0 || !opens(d->call.m.nr))
+		return 0;
+	r = view_of_descriptor(s->pid, (int)ret, &v);
+	if (r == -EBADF) /* another thread was quick */
+		return 0;
+	if (r == 0 && v.kind != VIEW_HOME) {
+		s->facts.views |= v.kind != VIEW_RIGHT;
+		forget_closed(s, (int)ret, &v);
+		return 0;
+	}
+	r = close_again(d, ret);
+	return r < 0 ? r : 1;
+}
+
+/* ---- read ------------------------------------------------------------------------------------------------------ */
+
+bool procfs_concerns(struct deputy *d)
+{
+	const struct sysc_transfer t = sysc_transfer(d->call.m.nr);
+
+	/* A write matters where even home would not read. */
+	if (!d->s->facts.views || (!t.reads && !t.writes))
+		return false;
+	d->view->fd = (int)d->call.m.args[0];
+	/* Where nobody may look, home has the answer. */
+	if (view_of_descriptor(d->s->pid, d->view->fd, &d->view->of) < 0)
+		d->view->of.kind = VIEW_HOME;
+	return d->view->of.kind == VIEW_HOME || (t.reads && d->view->of.kind != VIEW_RIGHT);
+}
+
+/* The text, from where it is to be read, to where the guest wants it. */
+static int scatter_text(struct deputy *d, const uint8_t *p, uint64_t n, uint64_t *ret)
+{
+	bool vector = sysc_transfer(d->call.m.nr).vector;
+	uint64_t at = d->call.args[1] - d->scratch, count = vector ? d->call.args[2] : 1;
+	int r = 0;
+
+	*ret = 0;
+	for (uint64_t i = 0; r == 0 && n && i < count; i++) {
+		struct iovec v = {(void *)(uintptr_t)d->call.args[1], d->call.args[2]};
+		uint64_t part;
+
+		if (vector && (at > d->image_size || (i + 1) * sizeof(v) > d->image_size - at))
+			return -EPROTO;
+		if (vector)
+			memcpy(&v, d->local + at + i * sizeof(v), sizeof(v));
+		part = v.iov_len < n ? v.iov_len : n;
+		r = part ? tracee_write(&d->t, (uint64_t)(uintptr_t)v.iov_base, p, part) : 0;
+		p += part;
+		n -= part;
+		*ret += part;
+	}
+	return r;
+}
+
+/* ESRCH: whom the file is of has ended. EBADF: another thread has closed or replaced the descriptor. */
+static int seek_descriptor(struct deputy *d, uint64_t pos)
+{
+	int64_t v = 0;
+	int r = tracee_mask_all(&d->t);
+
+	if (r == 0)
+		r = tracee_syscall(&d->t, &v, SYS_lseek, (uint64_t)d->view->fd, pos, SEEK_SET, 0, 0, 0);
+	if (r == 0)
+		r = tracee_unmask(&d->t);
+	if (r < 0 || v == (int64_t)pos)
+		return r;
+	return v == -ESRCH || view_is_theirs(d->view->of.kind) ? ESRCH : EBADF;
+}
+
+static int deliver_view(struct deputy *d, struct shepherd_view *k)
+{
+	uint64_t rest = d->view->pos < k->text.len ? k->text.len - d->view->pos : 0, n = 0;
+	int r = buffers_place(d);
+
+	if (r == -ENOMEM)
+		return call_take_home(d, REASON_CALL_HOME);
+	if (r == 0)
+		r = scatter_text(d, rest ? buf_head(&k->text) + d->view->pos : NULL, rest, &n);
+	if (r == 0 && n && d->view->moves)
+		r = seek_descriptor(d, d->view->pos + n);
+	if (d->t.stop == TRACEE_ENDED)
+		process_ended(d->s);
+	if (r != 0)
+		return r < 0 ? r : call_finish(d, -r);
+	k->pos = d->view->pos + n;
+	if (!n) {
+		buf_release(&k->text);
+		k->ended = true;
+	}
+	return call_finish(d, (int64_t)n);
+}
+
+/* The thread that the file is of. */
+static pid_t subject_thread(const struct deputy *d)
+{
+	return (pid_t)(d->view->of.tid ? d->view->of.tid : d->view->of.pid);
+}
+
+static int ask_host(struct deputy *d)
+{
+	const struct image_mm *mm = &d->s->facts.mm;
+	struct wire_view_ask m = {.seq = d->call.m.seq,
+				  .tid = d->call.m.tid,
+				  .about = subject_thread(d),
+				  .whole = !d->view->of.tid,
+				  .kind = (uint8_t)d->view->of.kind};
+	int r;
+
+	if (m.kind == VIEW_ARGUMENTS) {
+		m.addr = mm->arg_start;
+		m.bytes = mm->env_end - mm->arg_start;
+	}
+	if (fault_point(FAULT_SHEP_VIEW) < 0 ||
+	    (m.kind == VIEW_ARGUMENTS && (mm->env_end <= mm->arg_start || m.bytes > VIEW_ARGUMENTS_MAX)))
+		return call_take_home(d, REASON_CALL_HOME);
+	r = wire_view_ask_encode(&m, link_out(d->s->link));
+	if (r < 0)
+		return r;
+	d->call.phase = CALL_ASKS;
+	d->state = DEPUTY_HELD;
+	return shepherd_send(d->s);
+}
+
+/* ---- of another process ---------------------------------------------------------------------------------------- */
+
+static int leave_to_kernel(struct deputy *d)
+{
+	struct procfs *p = d->s->procfs;
+
+	for (size_t i = 0; i < ARRAY_SIZE(p->views); i++) {
+		if (p->views[i].fd == d->view->fd)
+			forget_view(&p->views[i]);
+	}
+	return call_start(d);
+}
+
+static int deliver_state(struct deputy *d, char state)
+{
+	struct shepherd_view *k = claim_view(d->s, d->view->fd, &d->view->of);
+	_cleanup_free_ char *text = NULL;
+
+	/* We may see more than the process. So not by its descriptor, which may be any file by now, and only of what is
+	 * still its user's guest. */
+	if (view_text(&k->of, k->of.kind, &text) < 0 || !task_state_known(subject_thread(d)) ||
+	    (k->of.kind == VIEW_THEIR_STATUS && idmap_map_status(d->s, &text) < 0) ||
+	    view_with_state(k->of.kind, text, state, &k->text) < 0)
+		return leave_to_kernel(d);
+	return deliver_view(d, k);
+}
+
+static bool waits_for_state(const struct deputy *d)
+{
+	return d->call.phase == CALL_ASKS && view_is_theirs(d->view->of.kind);
+}
+
+/* state 0: there is no answer. */
+static void go_on_with(struct deputy *d, char state)
+{
+	int r;
+
+	d->call.phase = CALL_NONE;
+	r = call_stand(d);
+	if (r == 0)
+		r = state ? deliver_state(d, state) : leave_to_kernel(d);
+	if (call_conclude(d, r) < 0)
+		deputy_lost(d->s, "the deputy cannot read a file of /proc");
+}
+
+static void on_state(void *arg, int fd, uint32_t events)
+{
+	char state = 0;
+	struct deputy *d = task_state_take(arg, fd, &state);
+
+	if (d && waits_for_state(d))
+		go_on_with(d, state);
+}
+
+static void on_look(void *arg)
+{
+	struct shepherd *s = arg;
+	struct deputy *given_up = NULL;
+	bool any = false;
+
+	for (size_t i = 0; i < s->threads_n; i++) {
+		struct deputy *d = s->threads[i];
+
+		if (!waits_for_state(d))
+			continue;
+		any = true;
+		if (clock_mono_ns() - d->call.begun_ns > STATE_NS || !task_state_known(subject_thread(d)))
+			given_up = d;
+	}
+	s->procfs->look = any ? loop_add_timer(s->loop, clock_mono_ns() + LOOK_NS, on_look, s) : NULL;
+	if (any && !s->procfs->look)
+		deputy_lost(s, "out of memory");
+	if (given_up)
+		go_on_with(given_up, 0);
+}
+
+/* What the kernel has begun to tell, it tells to the end. */
+static int ask_state(struct deputy *d)
+{
+	struct procfs *p = d->s->procfs;
+
+	if (d->view->pos || !task_state_ask(d, subject_thread(d)))
+		return leave_to_kernel(d);
+	if (!p->look)
+		p->look = loop_add_timer(d->s->loop, clock_mono_ns() + LOOK_NS, on_look, d->s);
+	d->call.phase = CALL_ASKS;
+	d->state = DEPUTY_HELD;
+	return p->look ? 0 : -ENOMEM;
+}
+
+int procfs_watch(struct shepherd *s)
+{
+	s->procfs->look = NULL;
+	return loop_add_fd(s->loop, s->procfs->states_fd, EPOLLIN, on_state, s) ? 0 : -ENOMEM;
+}
+
+/* ---- the call -------------------------------------------------------------------------------------------------- */
+
+int procfs_begin(struct deputy *d)
+{
+	const uint64_t *args = d->call.m.args;
+	const struct sysc_transfer t = sysc_transfer(d->call.m.nr);
+	struct shepherd_view *k;
+	struct proc_fd info;
+
+	d->call.begun_ns = clock_mono_ns();
+	if (d->view->of.kind == VIEW_HOME || proc_read_fd(d->s->pid, d->view->fd, &info) < 0 ||
+	    (t.flags && (args[5] || args[3] == ~0ULL)))
+		return call_take_home(d, REASON_CALL_HOME);
+	d->view->pos = info.position;
+	/* An error, or nothing to do: the kernel says so. */
+	if ((info.flags & O_ACCMODE) == O_WRONLY || (info.flags & O_PATH) || !args[2] || (t.at && (int64_t)args[3] < 0))
+		return call_start(d);
+	d->view->moves = !t.at;
+	if (t.at)
+		d->view->pos = args[3];
+	if (d->view->of.kind == VIEW_ARGUMENTS)
+		return ask_host(d);
+	k = find_view(d->s, d->view->fd, &d->view->of, d->view->pos);
+	if (k)
+		return deliver_view(d, k);
+	return view_is_theirs(d->view->of.kind) ? ask_state(d) : ask_host(d);
+}
+
+/* ---- the answer ------------------------------------------------------------------------------------------------ */
+
+static char *copy_string(struct wire_bytes b)
+{
+	char *p = malloc((size_t)b.len + 1);
+
+	if (p) {
+		memcpy(p, b.data, b.len);
+		p[b.len] = '\0';
+	}
+	return p;
+}
+
+/* A thread that waits for its deputy does not run, whatever it does on its host. */
+static bool thread_runs(const struct deputy *d, const struct wire_view_tell *m)
+{
+	struct deputy *of = threads_find(d->s, subject_thread(d));
+
+	return of == d || (m->running && of && of->state != DEPUTY_BUSY);
+}
+
+static int compose_view(struct deputy *d, const struct wire_view_tell *m, struct buf *out)
+{
+	struct shepherd *s = d->s;
+	const struct view *v = &d->view->of;
+	bool figures = v->kind == VIEW_STAT || v->kind == VIEW_STATM || v->kind == VIEW_STATUS;
+	_cleanup_free_ char *text = copy_string(m->text), *status = copy_string(m->status), *own = NULL, *maps = NULL;
+	struct view_host host = {
+	    .status = status, .running = thread_runs(d, m), .used = {m->cpu_user_ns, m->cpu_sys_ns}};
+	struct view_sizes sizes;
+	int r;
+
+	if (!text || !status)
+		return -ENOMEM;
+	if (v->kind == VIEW_ROLLUP)
+		return buf_append(out, text, m->text.len);
+	r = view_text(v, v->kind == VIEW_SMAPS ? VIEW_SMAPS : VIEW_MAPS, &maps);
+	if (r == 0)
+		r = view_maps(text, maps, s->maps.vdso_start, s->maps.vdso_end, figures ? NULL : out, &sizes);
+	if (r == 0 && figures)
+		r = view_text(v, v->kind, &own);
+	if (r == 0 && v->kind == VIEW_STATUS)
+		r = idmap_map_status(s, &own);
+	return r < 0 || !figures ? r : view_figures(v->kind, own, &host, &sizes, out);
+}
+
+static int answer_read(struct deputy *d, const struct wire_view_tell *m)
+{
+	const struct image_mm *mm = &d->s->facts.mm;
+	struct shepherd_view *k;
+	int r;
+
+	if (m->error)
+		return call_take_home(d, REASON_CALL_HOME);
+	if (d->view->of.kind == VIEW_ARGUMENTS) {
+		if (m->text.len != mm->env_end - mm->arg_start)
+			return -EPROTO;
+		r = tracee_write(&d->t, mm->arg_start, m->text.data, m->text.len);
+		return r < 0 ? call_take_home(d, REASON_CALL_HOME) : call_start(d);
+	}
+	if (!leads_to(d->s, d->view->fd, &d->view->of)) /* another thread has closed or replaced it meanwhile */
+		return procfs_concerns(d) ? procfs_begin(d) : call_start(d);
+	k = claim_view(d->s, d->view->fd, &d->view->of);
+	r = compose_view(d, m, &k->text);
+	if (r < 0) {
+		buf_release(&k->text);
+		return call_take_home(d, REASON_CALL_HOME);
+	}
+	return deliver_view(d, k);
+}
+
+int procfs_told(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_view_tell m;
+	struct deputy *d;
+	int r = wire_view_tell_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	if (!m.tid)
+		task_state_told(&m);
+	d = threads_find(s, (pid_t)m.tid);
+	/* A move may have come between. */
+	if (!d || d->call.phase != CALL_ASKS || d->call.m.seq != m.seq || waits_for_state(d))
+		return 0;
+	d->call.phase = CALL_NONE;
+	r = call_stand(d);
+	return call_conclude(d, r == 0 ? answer_read(d, &m) : r);
+}
+
+/* ---- from home, and home again --------------------------------------------------------------------------------- */
+
+static void note_end(struct shepherd *s, int fd)
+{
+	struct shepherd_view *k;
+	struct view v;
+	struct proc_fd info;
+
+	if (view_of_descriptor(s->pid, fd, &v) < 0 || v.kind < VIEW_MAPS || v.kind > VIEW_STATUS ||
+	    proc_read_fd(s->pid, fd, &info) < 0 || !info.position)
+		return;
+	k = claim_view(s, fd, &v);
+	k->pos = info.position;
+	k->ended = true;
+}
+
+static void each_descriptor(struct shepherd *s, void (*fn)(struct shepherd *s, int fd))
+{
+	_cleanup_closedir_ DIR *dir = NULL;
+	struct dirent *d;
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", s->pid);
+	dir = opendir(path);
+	while (dir && (d = readdir(dir))) {
+		if (d->d_name[0] != '.')
+			fn(s, (int)strtol(d->d_name, NULL, 10));
+	}
+}
+
+static void forget_views(struct shepherd *s)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++)
+		forget_view(&s->procfs->views[i]);
+}
+
+/* One that was read in part would not be allowed to leave. */
+void procfs_leave_home(struct shepherd *s)
+{
+	forget_views(s);
+	if (s->facts.views)
+		each_descriptor(s, note_end);
+}
+
+/* The kernel has kept what is left of the text at the position: of the deputy's. */
+static void go_on_at_home(struct shepherd *s, int fd)
+{
+	struct tracee *t = main_tracee(s);
+	struct shepherd_view *k;
+	struct view v;
+	struct buf now, old;
+	struct proc_fd info;
+	int64_t at;
+
+	if (view_of_descriptor(s->pid, fd, &v) < 0 || v.kind == VIEW_RIGHT || proc_read_fd(s->pid, fd, &info) < 0)
+		return;
+	k = find_view(s, fd, &v, info.position);
+	if (!k)
+		return;
+	buf_init(&now, 0);
+	buf_init(&old, 0);
+	if (view_read(&v, true, &now) == 0 && buf_append(&now, "", 1) == 0 &&
+	    buf_append(&old, buf_head(&k->text), k->text.len) == 0 && buf_append(&old, "", 1) == 0) {
+		uint64_t pos = k->ended ? now.len - 1
+					: view_position(v.kind, (char *)buf_head(&old), info.position,
+							(char *)buf_head(&now));
+
+		if (tracee_syscall(t, &at, SYS_lseek, (uint64_t)fd, 0, SEEK_SET, 0, 0, 0) == 0)
+			(void)!tracee_syscall(t, &at, SYS_lseek, (uint64_t)fd, pos, SEEK_SET, 0, 0, 0);
+	}
+	buf_release(&now);
+	buf_release(&old);
+	forget_view(k); /* its duplicates have moved with it */
+}
+
+void procfs_come_home(struct shepherd *s)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < ARRAY_SIZE(s->procfs->views); i++)
+		any |= is_used(&s->procfs->views[i]);
+	if (any)
+		each_descriptor(s, go_on_at_home);
+}
