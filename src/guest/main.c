@@ -3,26 +3,26 @@
  * godwit-agent: takes one order from godwitd, and looks after one guest until it leaves or ends.
  * Promise: ends, and the guest with it, when the link is lost or no process comes. Must not: be started by hand.
  */
-#include "actions.h"
-#include "alone.h"
-#include "clock.h"
-#include "cpu.h"
-#include "family.h"
-#include "file_pages.h"
-#include "files.h"
-#include "futex_timeout.h"
-#include "heartbeat.h"
-#include "link.h"
-#include "look_ahead.h"
-#include "mappings.h"
-#include "nice.h"
+#include "guest/signal/actions.h"
+#include "guest/memory/exclusive_shm.h"
+#include "guest/time/clock.h"
+#include "guest/time/cputime.h"
+#include "guest/task/family.h"
+#include "guest/memory/file_pages.h"
+#include "guest/loan/file.h"
+#include "guest/time/futex_timeout.h"
+#include "guest/core/heartbeat.h"
+#include "guest/core/link.h"
+#include "guest/move/look_ahead.h"
+#include "guest/memory/mappings.h"
+#include "guest/task/nice.h"
 #include "orders.h"
-#include "postcopy.h"
-#include "semaphores.h"
-#include "served.h"
+#include "guest/move/postcopy.h"
+#include "guest/memory/semaphores.h"
+#include "guest/core/stats.h"
 #include "step.h"
-#include "stops.h"
-#include "twins.h"
+#include "guest/task/stops.h"
+#include "guest/memory/dedup.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -31,12 +31,12 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 
-#include "../base/clock.h"
-#include "../base/env.h"
-#include "../base/log.h"
-#include "../base/prompt.h"
-#include "../base/oom.h"
-#include "../base/zygote.h"
+#include "base/clock.h"
+#include "base/env.h"
+#include "base/log.h"
+#include "base/prompt.h"
+#include "base/oom.h"
+#include "base/zygote.h"
 
 static pid_t launcher;
 
@@ -86,13 +86,13 @@ static bool make_parts(struct agent *a)
 	if (!a->postcopy)
 		return false;
 	a->postcopy->uffd = -1;
-	return (a->actions = actions_new(NULL)) && (a->alone = alone_new()) &&
+	return (a->actions = actions_new(NULL)) && (a->alone = exclusive_shm_new()) &&
 	       (a->clock = calloc(1, sizeof(*a->clock))) && (a->cpu_time = agent_cpu_new()) &&
 	       (a->family = calloc(1, sizeof(*a->family))) && (a->file_pages = file_pages_new()) &&
 	       (a->files = files_new()) && (a->heartbeat = heartbeat_new()) && (a->link_end = agent_link_new()) &&
 	       (a->look_ahead = look_ahead_new()) && (a->mappings = mappings_new()) && (a->nice = nice_new()) &&
-	       (a->orders = orders_new()) && (a->semaphores = semaphores_new()) && (a->served = served_new()) &&
-	       (a->twins = twins_new()) && (a->waits = calloc(1, sizeof(*a->waits)));
+	       (a->orders = orders_new()) && (a->semaphores = semaphores_new()) && (a->served = stats_new()) &&
+	       (a->twins = dedup_new()) && (a->waits = calloc(1, sizeof(*a->waits)));
 }
 
 static jmp_buf outermost;

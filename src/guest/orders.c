@@ -4,33 +4,33 @@
  * Promise: a guest that runs survives a godwitd that is restarted. Must not: accept a second guest.
  */
 #include "orders.h"
-#include "calls.h"
-#include "cpu.h"
-#include "cpu_hiding.h"
-#include "family.h"
-#include "files.h"
-#include "link.h"
-#include "nice.h"
-#include "postcopy.h"
-#include "prepare.h"
-#include "served.h"
-#include "stops.h"
-#include "threads.h"
-#include "futex_timeout.h"
+#include "guest/core/forward.h"
+#include "guest/time/cputime.h"
+#include "guest/task/cpu_hiding.h"
+#include "guest/task/family.h"
+#include "guest/loan/file.h"
+#include "guest/core/link.h"
+#include "guest/task/nice.h"
+#include "guest/move/postcopy.h"
+#include "guest/move/prepare.h"
+#include "guest/core/stats.h"
+#include "guest/task/stops.h"
+#include "guest/core/threads.h"
+#include "guest/time/futex_timeout.h"
 
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "../base/clock.h"
-#include "../base/fault.h"
-#include "../base/file.h"
-#include "../base/log.h"
-#include "../base/sock.h"
-#include "../image/ending.h"
-#include "../image/inspect.h"
-#include "../wire/reasons.h"
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/sock.h"
+#include "image/ending.h"
+#include "image/inspect.h"
+#include "wire/reasons.h"
 
 #define RECONNECT_NS (500 * NSEC_PER_MSEC)
 #define MESSAGE_MAX 65536
@@ -65,7 +65,7 @@ void orders_forget(struct agent *a)
 	a->orders->early = 0;
 	a->orders->unwanted = false;
 	a->evicted = REASON_NONE;
-	served_forget_maker(a);
+	stats_forget_maker(a);
 }
 
 int orders_connection(const struct agent *a)
@@ -181,11 +181,11 @@ void agent_say_status(struct agent *a)
 		return;
 	if (a->answered)
 		a->orders->call_us = a->answered_ns / a->answered / NSEC_PER_USEC;
-	call_us = served_call_us(a, a->orders->call_us);
+	call_us = stats_call_us(a, a->orders->call_us);
 	struct wire_helper_status m = {.pid = a->home_pid,
 				       .host = wire_str(a->orders->host),
 				       .state = HELPER_AWAY,
-				       .calls = a->seq - a->spins.calls + served_as_calls(a, call_us),
+				       .calls = a->seq - a->spins.calls + stats_as_calls(a, call_us),
 				       .call_us = call_us,
 				       .last_home_reason = a->orders->unwanted ? REASON_EVICTED : 0,
 				       .treat = treat_here(a),
@@ -356,7 +356,7 @@ static void on_helper(void *arg, int fd, uint32_t events)
 	} else if (r == 0 && h.type == WIRE_HELPER_SAY_SPINS) {
 		a->orders->wants_spins = true;
 	} else if (r == 0 && h.type == WIRE_HELPER_CROWDING) {
-		r = served_crowding_told(a, msg + WIRE_HEADER_SIZE, h.length);
+		r = stats_crowding_told(a, msg + WIRE_HEADER_SIZE, h.length);
 	} else if (r == 0 && h.type == WIRE_HELPER_GIVE_UP) {
 		agent_end(a, 1, "its home was removed from the cluster");
 	}

@@ -3,7 +3,7 @@
 #ifndef GODWIT_GUEST_ORDERS_H
 #define GODWIT_GUEST_ORDERS_H
 
-#include "agent.h"
+#include "guest/core/agent.h"
 
 struct orders *orders_new(void); /* NULL: out of memory */
 void orders_connect(void *arg); /* the agent; tries until godwitd is there */

@@ -18,17 +18,17 @@
  * Must not: wait for an event, but for that sleep.
  */
 #include "step.h"
-#include "direct.h"
-#include "files.h"
-#include "hold.h"
-#include "leave.h"
-#include "link.h"
+#include "guest/loan/direct.h"
+#include "guest/loan/file.h"
+#include "guest/task/suspend.h"
+#include "guest/move/leave.h"
+#include "guest/core/link.h"
 #include "orders.h"
-#include "threads.h"
-#include "turns.h"
-#include "young.h"
-#include "stops.h"
-#include "unmapped.h"
+#include "guest/core/threads.h"
+#include "guest/task/fork_lock.h"
+#include "guest/task/preexec.h"
+#include "guest/task/stops.h"
+#include "guest/memory/unmapped.h"
 
 /* While a deputy has a call, the stop follows the answer: a killable wait cannot be interrupted. */
 static bool all_stand(const struct agent *a)
@@ -45,7 +45,7 @@ static bool all_stand(const struct agent *a)
 
 enum agent_next agent_next(const struct agent *a)
 {
-	if (young_standing(a))
+	if (preexec_standing(a))
 		return STEP_YOUNG;
 	if (a->stops)
 		return STEP_STOPS;
@@ -78,7 +78,7 @@ void agent_step(void *arg)
 	while ((next = agent_next(a)) != STEP_NOTHING) {
 		switch (next) {
 		case STEP_YOUNG:
-			if (young_hand_on(young_standing(a)) < 0)
+			if (preexec_hand_on(preexec_standing(a)) < 0)
 				agent_end(a, 1, "a process that the guest has made cannot be given an agent");
 			break;
 		case STEP_STOPS:
@@ -95,7 +95,7 @@ void agent_step(void *arg)
 			a->births = false;
 			if (threads_next_birth(a) < 0)
 				agent_end(a, 1, "a thread or process could not be made");
-			turns_go_on(a);
+			fork_lock_go_on(a);
 			break;
 		case STEP_NEWS:
 			if (tracee_any_news())
@@ -112,7 +112,7 @@ void agent_step(void *arg)
 			break;
 		case STEP_HOLD:
 			a->hold_due = false;
-			hold_look(a);
+			suspend_look(a);
 			break;
 		case STEP_LATER:
 			agent_read_later(a);

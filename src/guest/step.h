@@ -3,7 +3,7 @@
 #ifndef GODWIT_GUEST_STEP_H
 #define GODWIT_GUEST_STEP_H
 
-#include "agent.h"
+#include "guest/core/agent.h"
 
 enum agent_next {
 	STEP_NOTHING,

@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../
 import promises
 
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
-LOCK_BIRTH = 2  # src/guest/family.c
+LOCK_BIRTH = 2  # src/guest/task/family.c
 PRELUDE = '''
 import signal, sys, threading, time
 heard = []

@@ -546,7 +546,7 @@ static void any_actions(void)
 	work_together(some);
 }
 
-/* A birth may have to wait on the host, when home has made it already: src/guest/turns.c. */
+/* A birth may have to wait on the host, when home has made it already: src/guest/task/fork_lock.c. */
 static void births_and_mappings(void)
 {
 	work_together((action *const[]){talk, run_program, fork_child, show_page});

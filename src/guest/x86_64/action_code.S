@@ -9,7 +9,7 @@
  */
 #include <asm/unistd.h>
 
-#include "../../image/x86_64/flags.h"
+#include "image/x86_64/flags.h"
 
 #define HERE 0xf00
 #define TABLE (0x2000 - HERE) /* the scratch pages behind the stub, seen from here */

@@ -4,8 +4,8 @@
 #define GODWIT_GUEST_ACTION_CODE_H
 
 #include <sys/syscall.h>
-#include "../../image/x86_64/regs.h"
-#include "../../image/x86_64/sigframe.h"
+#include "image/x86_64/regs.h"
+#include "image/x86_64/sigframe.h"
 
 #define ACTION_CODE_AT 0xf00 /* in the first page of the clocks' stub */
 #define ACTION_TABLE_OPEN 0x6e6f697463616477ULL /* what no frame of a signal leaves in its place */

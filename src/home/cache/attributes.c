@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Answers to the questions that the guest is likely to ask next, which go with a reply (src/guest/names.c).
+ * Answers to the questions that the guest is likely to ask next, which go with a reply (src/guest/cache/attributes.c).
  * Promise: the deputy would have got each of them, and all at one moment after its call. Must not: look for a process
  * that may see less than we do, or see it otherwise.
  *

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The host finds names in its copies of listings (src/guest/paths.c). We say which of those are still true.
+ * The host finds names in its copies of listings (src/guest/cache/dentries.c). We say which of those are still true.
  * Promise: a directory is called reached only if its name leads to it now and the process may search it; and unchanged
  * only if no name in it has come or gone. Must not: make anybody wait, or keep a file system busy that the process does
  * not keep busy itself: so only directories on the mounts of its root, its working directory and its program are

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Files that the guest reads without a lease: the bytes that follow serve only the calls that come at once
- * (src/guest/file_scans.c). The loan is that of a written file, whose position stays here unless we tell it.
+ * (src/guest/cache/readahead.c). The loan is that of a written file, whose position stays here unless we tell it.
  * Promise: all bytes of a part were in the file at one moment. Must not: read a file whose reads have effects, as in
  * /proc, or one of NFS or FUSE, which may wait while the link falls silent.
  */

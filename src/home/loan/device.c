@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Devices for which a host answers by itself (src/guest/devices.c). They go by their numbers, which are Linux's own:
+ * Devices for which a host answers by itself (src/guest/loan/device.c). They go by their numbers, which are Linux's own:
  * devlist[] in drivers/char/mem.c.
  * Promise: only what the descriptor's mode permits is offered. Must not: keep any state; nothing is lent.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A read or a write of a file that is too long for one message (src/guest/long_calls.c). We make it in parts, by the
+ * A read or a write of a file that is too long for one message (src/guest/loan/long_calls.c). We make it in parts, by the
  * guest's own open file; the deputy has no share in it, and home needs no memory for it.
  * Promise: the call does all that the kernel would have done, or is refused, and the process makes it at home. Must
  * not: make one by a position that another process shares, or that appends, as those rely on one whole call.

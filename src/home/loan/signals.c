@@ -2,7 +2,7 @@
 /*
  * zsh blocks SIGCHLD around each command, gnuplot sets a handler around each expression, and sort blocks its signals
  * while it makes or removes a file. So home lends the signals of a guest that makes many such changes. The deputy
- * blocks them, and the host answers the changes (guest/signal_loan.c). The host ends the loan soon, and before the
+ * blocks them, and the host answers the changes (guest/loan/signals.c). The host ends the loan soon, and before the
  * guest's next call here. Promise: a signal that comes meanwhile waits in the kernel, and acts as if it had been sent
  * when the loan ended. Must not: lend a signal that waits already, or while the guest could tell without a call that
  * one was sent: by another thread, a direct file or a timer of its own.

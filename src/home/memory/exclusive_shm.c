@@ -7,7 +7,7 @@
  * cost a process anything that has no such memory; open such a file ourselves, as we would wait for ourselves.
  *
  * Others can come to have them by a fork() of the process, or by opening the file, of which fanotify(7) tells. The
- * guest writes on its host, and home's file follows before anybody can see what came of it (src/guest/alone.c).
+ * guest writes on its host, and home's file follows before anybody can see what came of it (src/guest/memory/exclusive_shm.c).
  *
  * Nobody is held up at a JVM's file of statistics. Each JVM that starts opens those of all others, to try the flock()
  * that the deputy's mapping keeps. Only their own JVM writes them, and jps and jstat read them as they are at home.

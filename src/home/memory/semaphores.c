@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A named semaphore (sem_open(3)) never leaves home. We map it too, and make there each instruction by which the guest
- * uses it (src/guest/semaphores.c). The deputy waits and wakes for the guest. So it does not matter who else has it.
+ * uses it (src/guest/memory/semaphores.c). The deputy waits and wakes for the guest. So it does not matter who else has it.
  * Promise: each SEMAPHORE_ACCESS is atomic, and is answered also while the process moves. Must not: touch other memory
  * for a host, or let a process that is stopped change a semaphore.
  */

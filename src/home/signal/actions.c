@@ -2,7 +2,7 @@
 /*
  * Interpreters and runtimes ask for the action of one signal after the other, when they start or end. So a deputy that
  * answers such a question at its mailbox asks its kernel about the next signals, too, and the host keeps the answers
- * (guest/actions.c).
+ * (guest/signal/actions.c).
  * Promise: they are true when the call returns. Must not: do so for a process with threads, where another may change an
  * action meanwhile.
  */

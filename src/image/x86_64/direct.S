@@ -4,7 +4,7 @@
  * Registers are those of the `syscall` instruction, and rcx has the flags and the way back (flags.h). The kernel's
  * own table says which descriptors are direct: on any other the call fails. What has failed goes on to the windows.
  * Promise: whoever finds a thread in here can undo or finish its call: direct_leave_stub(). Must not: move the stack
- * pointer, or touch the red zone. A call that may have been cut short traps, and the agent decides (guest/direct_short.c).
+ * pointer, or touch the red zone. A call that may have been cut short traps, and the agent decides (guest/loan/direct_short.c).
  *
  * It first touches the pages of a buffer that may have to come from home. A stop or a signal ends the wait for a page
  * only in an instruction. In a call it makes the kernel spin, and under a CPU quota the agent then never gets to run.

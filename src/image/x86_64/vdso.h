@@ -29,7 +29,7 @@ struct vdso_clock {
 #define VDSO_COARSE_LEAST 3 /* no clock's: MONOTONIC_COARSE shows at least this; 0: only home knows that clock */
 #define VDSO_UNTIL 2 /* no clock's: from at[VDSO_UNTIL].sec of the counter on, the numbers do not count; 0: never */
 #define VDSO_POINTS 246 /* that the page has room for */
-	/* For the kernel to read: points in time until which threads wait (src/guest/futex_realtime.c). */
+	/* For the kernel to read: points in time until which threads wait (src/guest/time/futex_realtime.c). */
 	struct {
 		int64_t sec, nsec;
 	} point[VDSO_POINTS];

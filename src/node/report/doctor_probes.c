@@ -189,7 +189,7 @@ static void probe_ptrace(struct node *n, struct finding *f)
 		set_finding(f, OK, "", "processes can be traced");
 }
 
-/* Each guest has one of each kind (src/guest/prepare.c, fence.c). */
+/* Each guest has one of each kind (src/guest/move/prepare.c, fence.c). */
 static void probe_namespaces(struct node *n, struct finding *f)
 {
 	static const char *const kinds[] = {"pid", "mnt", "net", "ipc", "uts"};
@@ -252,7 +252,7 @@ static void probe_time_namespace(struct node *n, struct finding *f)
 		set_finding(f, OK, "", "guests wait until a point in time here");
 }
 
-/* Commit cce436aafc2a of Linux is missing: src/guest/calls.c, agent_answer_again(). Only a race could show it, so this
+/* Commit cce436aafc2a of Linux is missing: src/guest/core/forward.c, agent_answer_again(). Only a race could show it, so this
  * knows the stable releases that have it. Debian tells the release in uts.version, of which uts.release is silent. */
 static bool may_lose_answers(void)
 {

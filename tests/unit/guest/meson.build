@@ -1,10 +1,10 @@
 # The agent is a program; its files are tested one at a time, with the test in the place of the others.
-test('guest-clock', executable('test_guest_clock', 'test_clock.c', '../../../src/guest/clock.c', dependencies : [image_dep, syscalls_dep, cmocka_dep]),
+test('guest-clock', executable('test_guest_clock', 'test_clock.c', '../../../src/guest/time/clock.c', dependencies : [image_dep, syscalls_dep, cmocka_dep]),
   suite : 'unit', timeout : 30)
-test('guest-waits', executable('test_guest_waits', 'test_waits.c', '../../../src/guest/futex_timeout.c', dependencies : [image_dep, syscalls_dep, cmocka_dep]),
+test('guest-waits', executable('test_guest_waits', 'test_waits.c', '../../../src/guest/time/futex_timeout.c', dependencies : [image_dep, syscalls_dep, cmocka_dep]),
   suite : 'unit', timeout : 30)
-test('guest-link', executable('test_guest_link', 'test_link.c', '../../../src/guest/link.c', '../../../src/guest/step.c',
+test('guest-link', executable('test_guest_link', 'test_link.c', '../../../src/guest/core/link.c', '../../../src/guest/step.c',
   dependencies : [image_dep, syscalls_dep, cmocka_dep]), suite : 'unit', timeout : 30)
-test('guest-cache', executable('test_guest_cache', 'test_cache.c', '../../../src/guest/cache.c', dependencies : [base_dep, cmocka_dep]), suite : 'unit', timeout : 30)
-test('guest-streams', executable('test_guest_streams', 'test_streams.c', '../../../src/guest/streams.c', '../../../src/guest/pace.c',
+test('guest-cache', executable('test_guest_cache', 'test_cache.c', '../../../src/guest/loan/blocks.c', dependencies : [base_dep, cmocka_dep]), suite : 'unit', timeout : 30)
+test('guest-streams', executable('test_guest_streams', 'test_streams.c', '../../../src/guest/core/affinity.c', '../../../src/guest/stub/pace.c',
   dependencies : [image_dep, syscalls_dep, cmocka_dep]), suite : 'unit', timeout : 30)

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "../../../src/guest/cache.h"
+#include "guest/loan/blocks.h"
 
 #define SLOTS 512U
 #define PIECE 50000U
@@ -24,25 +24,25 @@ static void put_bytes(struct cache *c, struct cache_place p, size_t n, enum cach
 
 	for (size_t i = 0; i < n; i++)
 		piece[i] = byte_of((struct cache_place){p.file, p.at + i});
-	cache_put(c, p, piece, n, takes);
+	blocks_put(c, p, piece, n, takes);
 }
 
 /* Goes through a file as a guest does, and offers what is missing. Returns the percentage that was there. */
 static unsigned go_through(struct cache *c, uint64_t inode, uint64_t blocks, enum cache_takes takes)
 {
-	struct cache_place p = {cache_name(1, inode)};
+	struct cache_place p = {blocks_name(1, inode)};
 	uint64_t size = blocks * CACHE_BLOCK, found = 0;
 	static uint8_t got[PIECE];
 
 	for (size_t n; p.at < size; p.at += n) {
 		bool there;
 
-		n = cache_run(c, p, size - p.at < PIECE ? size - p.at : PIECE, &there);
+		n = blocks_run(c, p, size - p.at < PIECE ? size - p.at : PIECE, &there);
 		if (!there) {
 			put_bytes(c, p, n, takes);
 			continue;
 		}
-		cache_get(c, p, got, n);
+		blocks_get(c, p, got, n);
 		assert_int_equal(got[0], byte_of(p));
 		assert_int_equal(got[n - 1], byte_of((struct cache_place){p.file, p.at + n - 1}));
 		found += n;
@@ -52,13 +52,13 @@ static unsigned go_through(struct cache *c, uint64_t inode, uint64_t blocks, enu
 
 static int make_cache(void **state)
 {
-	*state = cache_new((uint64_t)SLOTS * CACHE_BLOCK);
+	*state = blocks_new((uint64_t)SLOTS * CACHE_BLOCK);
 	return *state ? 0 : -1;
 }
 
 static int free_cache(void **state)
 {
-	cache_free(*state);
+	blocks_free(*state);
 	return 0;
 }
 
@@ -75,17 +75,17 @@ static void test_what_is_taken(void **state)
 
 static void test_ranges_in_a_block(void **state)
 {
-	uint64_t file = cache_name(1, 1);
+	uint64_t file = blocks_name(1, 1);
 	bool there;
 
 	put_bytes(*state, (struct cache_place){file, 0}, 100, CACHE_TAKES_ALL);
 	put_bytes(*state, (struct cache_place){file, 500}, 100, CACHE_TAKES_ALL);
 	put_bytes(*state, (struct cache_place){file, 400}, 100, CACHE_TAKES_NONE);
-	assert_int_equal(cache_run(*state, (struct cache_place){file, 0}, 1000, &there), 400);
+	assert_int_equal(blocks_run(*state, (struct cache_place){file, 0}, 1000, &there), 400);
 	assert_false(there);
-	assert_int_equal(cache_run(*state, (struct cache_place){file, 450}, 1000, &there), 150);
+	assert_int_equal(blocks_run(*state, (struct cache_place){file, 450}, 1000, &there), 150);
 	assert_true(there);
-	assert_int_equal(cache_run(*state, (struct cache_place){file, 600}, 1 << 20, &there), 1 << 20);
+	assert_int_equal(blocks_run(*state, (struct cache_place){file, 600}, 1 << 20, &there), 1 << 20);
 	assert_false(there);
 }
 

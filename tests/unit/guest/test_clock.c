@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #include "../../../src/base/clock.h"
-#include "../../../src/guest/clock.h"
-#include "../../../src/guest/memory.h"
+#include "guest/time/clock.h"
+#include "guest/core/memory.h"
 
 #define NS ((int64_t)NSEC_PER_SEC)
 #define MS ((int64_t)NSEC_PER_MSEC)

@@ -8,41 +8,41 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "../../../src/guest/abilities.h"
-#include "../../../src/guest/actions.h"
-#include "../../../src/guest/arrive.h"
-#include "../../../src/guest/barriers.h"
-#include "../../../src/guest/calls.h"
-#include "../../../src/guest/clock.h"
-#include "../../../src/guest/direct.h"
-#include "../../../src/guest/file_pages.h"
-#include "../../../src/guest/files.h"
-#include "../../../src/guest/heartbeat.h"
-#include "../../../src/guest/hold.h"
-#include "../../../src/guest/jobctl.h"
-#include "../../../src/guest/leave.h"
-#include "../../../src/guest/link.h"
-#include "../../../src/guest/long_calls.h"
-#include "../../../src/guest/look_ahead.h"
-#include "../../../src/guest/map.h"
-#include "../../../src/guest/names.h"
-#include "../../../src/guest/nice.h"
-#include "../../../src/guest/postcopy.h"
-#include "../../../src/guest/precopy.h"
-#include "../../../src/guest/procfs.h"
-#include "../../../src/guest/semaphores.h"
-#include "../../../src/guest/served.h"
-#include "../../../src/guest/signals.h"
+#include "guest/task/abilities.h"
+#include "guest/signal/actions.h"
+#include "guest/move/arrive.h"
+#include "guest/task/barriers.h"
+#include "guest/core/forward.h"
+#include "guest/time/clock.h"
+#include "guest/loan/direct.h"
+#include "guest/memory/file_pages.h"
+#include "guest/loan/file.h"
+#include "guest/core/heartbeat.h"
+#include "guest/task/suspend.h"
+#include "guest/signal/jobctl.h"
+#include "guest/move/leave.h"
+#include "guest/core/link.h"
+#include "guest/loan/long_calls.h"
+#include "guest/move/look_ahead.h"
+#include "guest/memory/map.h"
+#include "guest/cache/attributes.h"
+#include "guest/task/nice.h"
+#include "guest/move/postcopy.h"
+#include "guest/move/precopy.h"
+#include "guest/task/procfs.h"
+#include "guest/memory/semaphores.h"
+#include "guest/core/stats.h"
+#include "guest/signal/signals.h"
 #include "../../../src/guest/orders.h"
-#include "../../../src/guest/twins.h"
-#include "../../../src/guest/signal_loan.h"
-#include "../../../src/guest/unmapped.h"
+#include "guest/memory/dedup.h"
+#include "guest/loan/signals.h"
+#include "guest/memory/unmapped.h"
 #include "../../../src/guest/step.h"
-#include "../../../src/guest/stops.h"
-#include "../../../src/guest/threads.h"
-#include "../../../src/guest/turns.h"
-#include "../../../src/guest/young.h"
-#include "../../../src/guest/young_calls.h"
+#include "guest/task/stops.h"
+#include "guest/core/threads.h"
+#include "guest/task/fork_lock.h"
+#include "guest/task/preexec.h"
+#include "guest/task/preexec_calls.h"
 
 static struct {
 	char did[400], end[400];
@@ -106,23 +106,23 @@ bool link_pending(const struct link *l)
 	}
 HANDLER(agent_page_reply, "page")
 HANDLER(postcopy_reply, "page")
-HANDLER(twin_told, "twin")
-HANDLER(twin_soon, "twin")
-HANDLER(names_offered, "names offered")
+HANDLER(dedup_told, "twin")
+HANDLER(dedup_soon, "twin")
+HANDLER(attributes_offered, "names offered")
 HANDLER(seeks_offered, "seeks offered")
 HANDLER(opens_cloexec_offered, "cloexec offered")
 HANDLER(agent_clock_coarse, "coarse")
-HANDLER(names_told, "names")
-HANDLER(names_cwd_told, "names")
-HANDLER(served_trace, "trace")
+HANDLER(attributes_told, "names")
+HANDLER(attributes_cwd_told, "names")
+HANDLER(stats_trace, "trace")
 HANDLER(signal_arrives, "signal")
 HANDLER(jobctl_halt, "halt")
 HANDLER(agent_mapped, "mapped")
 HANDLER(fork_told, "forked")
 HANDLER(fork_young, "young")
-HANDLER(young_wanted, "wanted")
-HANDLER(young_grown, "grown")
-HANDLER(young_gone, "gone")
+HANDLER(preexec_wanted, "wanted")
+HANDLER(preexec_grown, "grown")
+HANDLER(preexec_gone, "gone")
 HANDLER(nice_told, "nice")
 HANDLER(procfs_asked, "view")
 HANDLER(unmapped_offered, "unmapped offered")
@@ -151,7 +151,7 @@ int orders_evict(struct agent *unused)
 	return 0;
 }
 
-void hold_look(struct agent *unused)
+void suspend_look(struct agent *unused)
 {
 }
 
@@ -182,10 +182,10 @@ HANDLER(file_position, "position")
 HANDLER(long_offered, "long offered")
 HANDLER(barriers_offered, "barriers offered")
 HANDLER(actions_told, "actions")
-HANDLER(young_listings_offered, "listings offered")
+HANDLER(preexec_listings_offered, "listings offered")
 HANDLER(abilities_mempolicy_offered, "mempolicy offered")
 HANDLER(abilities_limits_offered, "limits offered")
-HANDLER(young_more_offered, "more offered")
+HANDLER(preexec_more_offered, "more offered")
 HANDLER(fork_pidfds_offered, "pidfds offered")
 HANDLER(fork_pidfd_told, "pidfd")
 HANDLER(long_refused, "long refused")
@@ -204,7 +204,7 @@ HANDLER(arrive_go, "go")
 HANDLER(heartbeat_answer, "pong")
 HANDLER(heartbeat_set_patience, "patience")
 
-void served_waited(struct agent *a, uint64_t ns)
+void stats_waited(struct agent *a, uint64_t ns)
 {
 }
 
@@ -285,7 +285,7 @@ void agent_take_stops(struct agent *a)
 	did("stands");
 }
 
-int young_hand_on(struct guest_young *y)
+int preexec_hand_on(struct guest_young *y)
 {
 	y->a->young = NULL;
 	did("agent");
@@ -359,7 +359,7 @@ NOTHING(link_set_accept, struct link *l, unsigned from)
 NOTHING(link_offer_compression, struct link *l, const char *run_dir)
 NOTHING(link_forget, struct link *l)
 NOTHING(heartbeat_begin, A)
-NOTHING(turns_go_on, A)
+NOTHING(fork_lock_go_on, A)
 NOTHING(files_before_message, A)
 
 static struct agent *running(void)

@@ -9,8 +9,8 @@
 
 #include "../../../src/base/cpu_numbers.h"
 #include "../../../src/base/file.h"
-#include "../../../src/guest/pace.h"
-#include "../../../src/guest/streams.h"
+#include "guest/stub/pace.h"
+#include "guest/core/affinity.h"
 
 #define MS NSEC_PER_MSEC
 #define FAST (400 << 10) /* bytes in a millisecond */
@@ -76,11 +76,11 @@ static int stream(uint64_t bytes, char state, int call_every_ms)
 {
 	guest = (struct proc_stat){.state = state, .processor = OURS};
 	left = 0;
-	streams_begin(&agent);
+	affinity_begin(&agent);
 	for (int ms = 0; ms < 50; ms++, now += MS) {
 		if (ms % call_every_ms == 0)
-			streams_note_call(&agent, 77);
-		streams_note_speed(&agent, bytes, MS);
+			affinity_note_call(&agent, 77);
+		affinity_note_speed(&agent, bytes, MS);
 	}
 	return left;
 }
@@ -98,7 +98,7 @@ static void it_comes_back_for_calls_when_the_stream_is_over(void **state)
 	(void)stream(FAST, 'R', 2);
 	assert_int_equal(near_fd, -1);
 	now += 10 * MS;
-	streams_note_call(&agent, 77);
+	affinity_note_call(&agent, 77);
 	assert_int_equal(near_fd, LISTENER);
 }
 

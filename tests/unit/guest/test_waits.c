@@ -18,10 +18,10 @@
 
 #include "../../../src/base/clock.h"
 #include "../../../src/base/file.h"
-#include "../../../src/guest/clock.h"
-#include "../../../src/guest/futex_realtime.h"
-#include "../../../src/guest/futex_timeout.h"
-#include "../../../src/guest/threads.h"
+#include "guest/time/clock.h"
+#include "guest/time/futex_realtime.h"
+#include "guest/time/futex_timeout.h"
+#include "guest/core/threads.h"
 
 #define US ((int64_t)NSEC_PER_USEC)
 #define MS ((int64_t)NSEC_PER_MSEC)

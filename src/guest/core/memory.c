@@ -1,0 +1,296 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The agent's access to the guest's memory.
+ * Promise: a page that still has to come from home is fetched first, so that the agent never waits for itself.
+ * Must not: be used before the guest was built.
+ */
+#include "memory.h"
+#include "guest/memory/file_pages.h"
+#include "link.h"
+#include "guest/memory/mappings.h"
+#include "guest/move/postcopy.h"
+#include "threads.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#include "base/clock.h"
+#include "image/pages.h"
+
+#define SHORT_NS (4 * NSEC_PER_SEC) /* so long a page is waited for that the host has not at the moment */
+#define SHORT_LOOK_MS 5
+#define ARGUMENT_BYTES 256 /* strings are read in such pieces */
+
+bool agent_in_file_range(const struct agent *a, uint64_t addr, uint64_t len)
+{
+	/* What the guest has unmapped or covered since is found out below. */
+	for (uint64_t p = addr & ~(IMAGE_PAGE - 1); p < addr + len; p += IMAGE_PAGE) {
+		const struct image_vma *v = maps_find(&a->b.target, p);
+
+		if (v && v->file)
+			return true;
+		/* Skip to the end of what was found; gaps are walked page by page, calls' buffers are short. */
+		if (v)
+			p = v->end - IMAGE_PAGE;
+	}
+	return false;
+}
+
+bool agent_has_kind(const struct agent *a, uint32_t flags, uint64_t start, uint64_t end)
+{
+	/* What the guest has unmapped since may still be listed; new there can be none. */
+	for (size_t i = 0; i < a->b.target.n; i++) {
+		const struct image_vma *v = &a->b.target.v[i];
+
+		if ((v->flags & flags) && v->start < end && start < v->end)
+			return true;
+	}
+	return false;
+}
+
+/* A read by /proc/PID/mem gets a page back from swap, and fails at once for one that we would have to give. */
+bool agent_has_page(struct agent *a, uint64_t addr)
+{
+	uint8_t byte;
+
+	return pages_resident(a->pagemap, addr) == 1 || tracee_read_present(main_tracee(a), addr, &byte, 1) == 0;
+}
+
+/* What came from files, and what of it is left. */
+static int refresh_maps(struct agent *a)
+{
+	struct image_maps now;
+	int r;
+
+	maps_init(&now);
+	r = mappings_read(a, &now);
+	if (r < 0) {
+		maps_release(&now);
+		return r;
+	}
+	maps_release(&a->b.target);
+	a->b.target = now;
+	a->files_covered = false;
+	return 0;
+}
+
+int agent_check_file_ranges(struct agent *a)
+{
+	return a->files_covered ? refresh_maps(a) : 0;
+}
+
+/* An earlier request that includes the page may not bring it. Then it gets one of its own. */
+static int await_page(struct agent *a, uint64_t addr)
+{
+	bool earlier;
+	int r;
+
+	do {
+		earlier = file_page_is_awaited(a, addr);
+		r = agent_request_pages(a, addr);
+		while (r == 0 && file_page_is_awaited(a, addr))
+			agent_await_page(a);
+	} while (r == 0 && earlier && !agent_has_page(a, addr));
+	return r;
+}
+
+static int fetch_page(struct agent *a, uint64_t addr)
+{
+	const struct image_vma *v;
+	int r = await_page(a, addr);
+
+	if (r < 0 || agent_has_page(a, addr))
+		return r < 0 ? r : 0;
+	/* Beyond the end of its file, where the kernel would say the same; or there is something else by now. */
+	r = refresh_maps(a);
+	v = maps_find(&a->b.target, addr);
+	return r < 0 ? r : v && v->file ? -EFAULT : 0;
+}
+
+static int make_present(struct agent *a, uint64_t addr, size_t n)
+{
+	if (!n || addr + n < addr || addr + n > IMAGE_TASK_END)
+		return n ? -EFAULT : 0;
+	if (a->files_covered && agent_in_file_range(a, addr, n) && refresh_maps(a) < 0)
+		return -EFAULT;
+	postcopy_present(a, addr, n);
+	if (!agent_in_file_range(a, addr, n))
+		return 0;
+	for (uint64_t p = addr & ~(IMAGE_PAGE - 1); p < addr + n; p += IMAGE_PAGE) {
+		const struct image_vma *v = maps_find(&a->b.target, p);
+		int r = v && v->file && !agent_has_page(a, p) ? fetch_page(a, p) : 0;
+
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+void agent_mem_fetch(struct agent *a, uint64_t addr, size_t n)
+{
+	(void)make_present(a, addr, n);
+}
+
+/* Where the guest reaches memory by an address: the mapping there, or the stack that grows down to it. When we make it
+ * grow, the kernel goes by our limit and not by the guest's: acct_stack_growth() in mm/vma.c. */
+static const struct image_vma *mapping_for(const struct agent *a, uint64_t addr)
+{
+	const struct image_maps *m = &a->b.target;
+
+	for (size_t i = 0; i < m->n; i++) {
+		const struct image_vma *v = &m->v[i];
+
+		if (addr >= v->end)
+			continue;
+		if (addr >= v->start)
+			return v;
+		return (v->flags & VMA_GROWSDOWN) && v->end - (addr & ~(IMAGE_PAGE - 1)) <= a->b.head.limit_stack
+			   ? v
+			   : NULL;
+	}
+	return NULL;
+}
+
+/* May the guest do one of these things with all of the bytes? */
+static bool allows_access(struct agent *a, uint64_t addr, size_t n, uint32_t prot)
+{
+	const struct image_vma *v;
+
+	if (refresh_maps(a) < 0)
+		return false;
+	for (uint64_t at = addr; at < addr + n; at = v->end) {
+		v = mapping_for(a, at);
+		if (!v || !(v->prot & prot))
+			return false;
+	}
+	return true;
+}
+
+/* Where the kernel is older than that, only memory that cannot even be read is found. */
+static bool seems_writable(struct agent *a, uint64_t addr, size_t n)
+{
+	uint64_t last = addr + n - 1;
+	uint8_t byte;
+
+	return make_present(a, last, 1) == 0 && tracee_read_allowed(main_tracee(a), last, &byte, 1) == 0;
+}
+
+int agent_query_mapping(struct agent *a, uint64_t addr, struct image_vma *ret)
+{
+	if (a->maps_fd < 0)
+		a->maps_fd = maps_query_open(main_tracee(a)->pid);
+	return a->maps_fd < 0 ? a->maps_fd : maps_query(a->maps_fd, addr, NULL, ret);
+}
+
+/* Moves *at behind the writable mapping that it lies in. */
+static int pass_writable(struct agent *a, uint64_t *at)
+{
+	struct image_vma v;
+	int r = agent_query_mapping(a, *at, &v);
+
+	if (r < 0 || v.start > *at || !(v.prot & PROT_WRITE))
+		return r < 0 ? r : -ENOENT;
+	*at = v.end;
+	return 0;
+}
+
+bool agent_mem_writable(void *ctx, uint64_t addr, size_t n)
+{
+	struct agent *a = ctx;
+	uint64_t at = addr, end = addr + n;
+	int r = 0;
+
+	if (end < addr || end > IMAGE_TASK_END)
+		return false;
+	while (r == 0 && at < end)
+		r = pass_writable(a, &at);
+	/* No such mapping, unless it is a stack that is yet to grow. */
+	return r == 0 || (r == -ENOTTY && seems_writable(a, addr, n)) || allows_access(a, addr, n, PROT_WRITE);
+}
+
+/* The kernel's way from one process to another knows neither a stack that is yet to grow, nor that x86 can read what
+ * may only be written or executed. So where it refuses, the mappings decide. */
+int agent_mem_read(void *ctx, uint64_t addr, void *p, size_t n)
+{
+	struct agent *a = ctx;
+
+	if (make_present(a, addr, n) < 0)
+		return -EFAULT;
+	if (tracee_read_allowed(main_tracee(a), addr, p, n) == 0)
+		return 0;
+	return allows_access(a, addr, n, PROT_READ | PROT_WRITE | PROT_EXEC) ? tracee_read(main_tracee(a), addr, p, n)
+									     : -EFAULT;
+}
+
+static struct {
+	uint64_t addr;
+	size_t n;
+	uint8_t bytes[ARGUMENT_BYTES];
+} argument; /* that was read last */
+
+void agent_forget_arguments(void)
+{
+	argument.n = 0;
+}
+
+int agent_read_argument(void *ctx, uint64_t addr, void *p, size_t n)
+{
+	int r;
+
+	if (n && addr == argument.addr && n <= argument.n) {
+		memcpy(p, argument.bytes, n);
+		return 0;
+	}
+	r = agent_mem_read(ctx, addr, p, n);
+	if (r < 0 || !n || n > sizeof(argument.bytes))
+		return r;
+	argument.addr = addr;
+	argument.n = n;
+	memcpy(argument.bytes, p, n);
+	return 0;
+}
+
+static bool has_time(uint64_t *until)
+{
+	uint64_t now = clock_mono_ns();
+
+	if (!*until)
+		*until = now + SHORT_NS;
+	return now < *until;
+}
+
+/* Where guests have all the memory that they may have, a page for this is refused; godwitd sends guests home then and
+ * raises the limit by what that takes (src/node/host/guest_memory.c). */
+bool agent_bear_shortage(uint64_t *until)
+{
+	if (!has_time(until))
+		return false;
+	(void)poll(NULL, 0, SHORT_LOOK_MS);
+	return true;
+}
+
+bool agent_may_retry(int error, uint64_t *until)
+{
+	return error == -ENOMEM ? agent_bear_shortage(until) : error == -EAGAIN && has_time(until);
+}
+
+int agent_mem_write(void *ctx, uint64_t addr, const void *p, size_t n)
+{
+	struct agent *a = ctx;
+	uint64_t until = 0;
+
+	if (make_present(a, addr, n) < 0)
+		return -EFAULT;
+	while (tracee_write_allowed(main_tracee(a), addr, p, n) < 0) {
+		if (!allows_access(a, addr, n, PROT_WRITE))
+			return -EFAULT;
+		if (tracee_write(main_tracee(a), addr, p, n) == 0)
+			return 0;
+		/* That may have made the stack grow, by a page that post-copy has to give. */
+		if (make_present(a, addr, n) < 0 || !agent_bear_shortage(&until))
+			return -EFAULT;
+	}
+	return 0;
+}

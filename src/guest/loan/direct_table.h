@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What direct.c and direct_*.c share: the guest's direct files. */
+#ifndef GODWIT_GUEST_DIRECT_TABLE_H
+#define GODWIT_GUEST_DIRECT_TABLE_H
+
+#include <sys/stat.h>
+
+#include "wire/direct.h"
+#include "direct.h"
+
+struct direct_file {
+	uint32_t id; /* home's number for it */
+	enum direct_kind kind;
+	enum { FILE_COMES, FILE_IS_USED, FILE_IS_DUE } state;
+	int own; /* our descriptor of the same open file */
+	int numbers[DIRECT_NUMBERS]; /* the guest's */
+	size_t numbers_n;
+	int flags; /* as F_GETFL gives them; F_SETFL takes the file home */
+	bool writes;
+	bool unsettled; /* a loose one that may change although its times do not */
+	uint64_t seq, position; /* of the offer */
+	struct stat home; /* as home saw it then; size and times of a temporary one are kept up to date */
+	struct timespec seen; /* the mtime here that those stand for */
+	uint64_t seen_ns; /* when that was last so */
+};
+
+struct direct {
+	struct direct_file v[DIRECT_FILES];
+	size_t n;
+	int opener; /* -1: not asked for yet */
+	bool no_opener, told_no_temporary;
+	uint64_t pause_ns, again_ns; /* the last one was too slow: for so long, and until then, no other is asked for */
+	int plug;
+	bool stale[SYSC_DIRECT_FDS];
+	size_t stale_n;
+	bool closing; /* the threads are interrupted, for the files that are due */
+	struct loop_watch *look;
+};
+
+/* direct.c. An `id` is that of a call in which a thread waits. */
+struct direct_file *direct_by_number(struct direct *all, int fd);
+struct direct_file *direct_by_id(struct direct *all, uint32_t id);
+void direct_set_gate(struct agent *a);
+bool direct_close_gate(struct agent *a, const struct guest_thread *caller);
+int direct_put_at(struct agent *a, uint64_t id, int fd, int number) _must_check_;
+int direct_plug_stale(struct agent *a, uint64_t id) _must_check_;
+int direct_attributes(const struct agent *a, struct direct_file *f, struct stat *ret) _must_check_;
+bool direct_look_soon(struct agent *a); /* false: out of memory */
+void direct_make_due(struct agent *a, struct direct_file *f);
+int direct_send_back(struct agent *a, struct direct_file *f, enum direct_how how, uint64_t id) _must_check_;
+int direct_send_back_due(struct agent *a, uint64_t id) _must_check_;
+void direct_forget_cached(const struct direct_file *f);
+void direct_remove(struct agent *a, struct direct_file *f); /* another takes its place */
+
+/* direct_calls.c */
+bool direct_needs_home(const struct direct_file *f, unsigned nr, const uint64_t args[6]);
+
+#endif

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reads and writes that are too long for one message. */
+#ifndef GODWIT_GUEST_LONG_CALLS_H
+#define GODWIT_GUEST_LONG_CALLS_H
+
+#include <linux/seccomp.h>
+
+#include "guest/core/threads.h"
+
+/* Of a call that no CALL can carry. 1: it is on its way, or held; 0: only home can make it. */
+int long_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+int64_t long_call_replied(struct guest_thread *g, int64_t ret); /* at each REPLY; returns the call's result */
+
+int long_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LONG_OFFER */
+int long_refused(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LONG_REFUSED */
+int long_asked(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LONG_ASK */
+int long_part(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LONG_PART */
+int long_call_written(const struct agent *a); /* the descriptor of the long write that is under way, or -1 */
+/* 1: the call waits for a long one, as it would disturb that or leave a hole if the process ended. */
+int long_call_holds(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+
+#endif

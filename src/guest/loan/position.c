@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The position of a file without a lease. It is home's, and may be shared. If it is not, home tells it
+ * (FILE_POSITION), and the guest seeks and reads without a trip: Fortran opens even its input for writing.
+ * The position of a file with a lease is ours. If others share it (FILE_SHARED), home is kept up to date.
+ * Promise: home has the position before it writes there or makes any call. Must not: take one that a call or a write
+ * of another thread may have changed since.
+ */
+#include "lent.h"
+#include "guest/core/forward.h"
+#include "guest/core/link.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+
+#define TELL_NS (10 * NSEC_PER_MSEC)
+
+int seeks_offered(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_seek_offer m;
+
+	a->files->seeks = true;
+	return wire_seek_offer_decode(&m, body, n);
+}
+
+int file_position(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_file_position m;
+	struct guest_file *f;
+	int r = wire_file_position_decode(&m, body, n);
+
+	f = r < 0 ? NULL : lent_by_id(a, m.file);
+	if (!f)
+		return r;
+	if (!f->written || !a->files->seeks)
+		return -EPROTO;
+	if (m.position > AT_MOST || lent_has_written_since(a, m.seq) || lent_is_in_use(a, m.seq, f->fd, false))
+		return 0;
+	f->position = f->told = m.position;
+	f->has_position = true;
+	return 0;
+}
+
+static int send_seek(struct agent *a, struct guest_file *f, uint64_t position)
+{
+	writes_note_jump(a, f, position);
+	f->cached.at = position;
+	return wire_file_seek_encode(&(struct wire_file_seek){.file = f->id, .position = position}, link_out(a->link));
+}
+
+int positions_set(struct agent *a, struct guest_file *f, uint64_t position)
+{
+	f->position = f->told = position;
+	return send_seek(a, f, position);
+}
+
+int positions_tell(struct agent *a, struct guest_file *f)
+{
+	if (f->shared)
+		reads_end(a, f);
+	if (!(f->has_position || f->shared) || f->position == f->told)
+		return 0;
+	return positions_set(a, f, f->position);
+}
+
+int file_shared(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_file_shared m;
+	int r = wire_file_shared_decode(&m, body, n);
+	struct guest_file *f = r < 0 ? NULL : lent_by_id(a, m.file);
+
+	if (!f) /* it was refused */
+		return r;
+	f->shared = true;
+	return f->written ? -EPROTO : 0;
+}
+
+/* The window closes, so the guest's next read sets the timer again. */
+static void on_tell(void *arg)
+{
+	struct agent *a = arg;
+
+	a->files->tell = NULL;
+	for (size_t i = 0; i < a->files->n; i++) {
+		if (a->files->v[i]->shared && positions_tell(a, a->files->v[i]) < 0)
+			agent_end(a, 1, "out of memory");
+	}
+	(void)agent_send(a);
+}
+
+bool positions_tell_soon(struct agent *a)
+{
+	if (!a->files->tell)
+		a->files->tell = loop_add_timer(a->loop, clock_mono_ns() + TELL_NS, on_tell, a);
+	return a->files->tell;
+}
+
+bool positions_are_movable(const struct agent *a, const struct guest_file *f)
+{
+	return a->files->seeks && !f->pipe.heard_ns && !f->device.is;
+}
+
+/* If others may share the position, the seek goes home in its turn, as a write does. */
+int positions_move(struct agent *a, struct guest_file *f, uint64_t to)
+{
+	if (f->has_position) {
+		f->position = to;
+		return 0;
+	}
+	f->trial -= f->trial > 0;
+	a->files->wrote_ns = clock_mono_ns();
+	return send_seek(a, f, to);
+}
+
+int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
+{
+	int whence = (int)req->data.args[2], r;
+	uint64_t to = req->data.args[1];
+	bool between_writes = a->files->writes && f->in_window;
+
+	if (!positions_are_movable(a, f) || !(whence == SEEK_SET || (whence == SEEK_CUR && f->has_position)))
+		return 0;
+	r = writes_end(a);
+	to += whence == SEEK_CUR ? f->position : 0;
+	if (r < 0 || to > AT_MOST || (r = positions_move(a, f, to)) < 0)
+		return r;
+	if (between_writes)
+		writes_begin(a, req, f);
+	r = agent_answer(a, req->id, (int64_t)to, 0);
+	writes_send_soon(a);
+	return r < 0 ? r : 1;
+}

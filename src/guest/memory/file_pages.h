@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Page faults of the guest in memory that comes from files. */
+#ifndef GODWIT_GUEST_FILE_PAGES_H
+#define GODWIT_GUEST_FILE_PAGES_H
+
+#include "guest/core/agent.h"
+
+struct file_pages *file_pages_new(void); /* NULL: out of memory */
+void file_pages_forget_maker(struct agent *a); /* in the agent of a child: no answer is for us */
+void agent_on_fault(void *arg, int fd, uint32_t events);
+/* Every fault that still waits is made again: another agent may have taken it, and ended. */
+void agent_fault_again(struct agent *a);
+/* Copies one run into the guest; pages that are there or whose range is gone are left out. -EAGAIN: its mappings are
+ * just changing, the descriptor may have news of that; -ENOMEM. Both may be tried again with the whole run. */
+int agent_install(int uffd, uint64_t mode, uint64_t addr, const uint8_t *data, size_t n) _must_check_;
+/* 0: home will answer; 1: this node had the page. */
+int agent_request_pages(struct agent *a, uint64_t addr) _must_check_;
+bool file_page_is_awaited(struct agent *a, uint64_t addr); /* home has been asked for it, and has yet to answer */
+int agent_page_reply(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+/* A young process ends: pages that are on their way to it go nowhere. */
+void file_pages_forget(struct agent *a);
+
+#endif

@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The guest maps a file.
+ * Promise: home's deputy maps it first, at the address that the guest will have it at, so that errors are those of
+ * home's kernel; and wherever the guest has a file's range, the deputy has the same file at the same place. Whatever
+ * cannot be done so, the guest does at home. Must not: let a page of the range be touched before its faults come to us.
+ *
+ * The deputy may have files where the guest has something else: only ranges of the guest are ever asked for. So what
+ * the guest unmaps or covers by itself can be told later (unmapped.c), and a mapping that only home has made is no
+ * harm.
+ */
+#include "map.h"
+#include "guest/core/forward.h"
+#include "mappings.h"
+#include "guest/core/memory.h"
+#include "guest/move/postcopy.h"
+#include "guest/move/start.h"
+#include "guest/core/threads.h"
+#include "dedup.h"
+#include "guest/task/family.h"
+#include "guest/task/stops.h"
+#include "unmapped.h"
+
+#include <errno.h>
+#include <linux/userfaultfd.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/syscall.h>
+
+#include "base/fault.h"
+#include "wire/reasons.h"
+
+#define HINT_MIN 0x10000ULL
+#define STACK_GAP (1ULL << 20) /* the kernel keeps it free below what grows down */
+#define STACK_ROOM ((uint64_t)128 << 20) /* at least; arch/x86/mm/mmap.c */
+#define STACK_ROOM_MAX ((uint64_t)16 << 30)
+#define SPREAD ((uint64_t)2 << 40) /* more than mappings begin apart from each other by chance */
+#define ROOM_STEPS 16 /* a search nearby passes so many mappings; a full list allows one such search per so many */
+#define MAP_FIXED_NOREPLACE_ 0x100000U
+/* Home must have no memory by them; the guest gets its pages when it touches them. */
+#define NOT_FORWARDED ((uint64_t)(MAP_FIXED_NOREPLACE_ | MAP_POPULATE | MAP_NONBLOCK))
+
+static struct { /* where to look for room without reading all mappings, and how often that may still be done */
+	uint64_t below;
+	size_t times;
+} nearby;
+
+static bool any_pending(const struct agent *a, uint64_t start, uint64_t end)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		const struct agent_call *c = &a->threads[i]->call;
+
+		if (c->phase == CALL_AT_HOME && c->nr == SYS_mmap && start < c->args[0] + c->args[1] &&
+		    c->args[0] < end)
+			return true;
+	}
+	return false;
+}
+
+bool agent_map_pending(const struct agent *a, uint64_t addr)
+{
+	return any_pending(a, addr, addr + 1);
+}
+
+/* Where mappings begin, from above: at the highest one that is not the stack's or the vdso's. */
+static uint64_t mmap_base(const struct agent *a, const struct image_maps *m)
+{
+	const struct image_vma *stack = maps_find(m, a->b.head.mm.start_stack);
+	uint64_t room = a->b.head.limit_stack, limit = IMAGE_TASK_END, highest = 0;
+
+	room = room < STACK_ROOM ? STACK_ROOM : room > STACK_ROOM_MAX ? STACK_ROOM_MAX : room;
+	if (stack && stack->start > room)
+		limit = stack->start - room;
+	for (size_t i = 0; i < m->n && m->v[i].end <= limit; i++) {
+		if (m->v[i].end < a->b.head.vdso_start || m->v[i].start > a->b.head.vdso_end)
+			highest = m->v[i].end;
+	}
+	return highest + SPREAD > limit ? highest : limit;
+}
+
+static bool hint_fits(const struct image_maps *m, uint64_t hint, uint64_t len)
+{
+	if (hint < HINT_MIN || hint + len > IMAGE_TASK_END || !maps_free(m, hint, hint + len))
+		return false;
+	for (size_t i = 0; i < m->n; i++) {
+		if ((m->v[i].flags & VMA_GROWSDOWN) && m->v[i].start >= hint + len &&
+		    m->v[i].start - (hint + len) < STACK_GAP)
+			return false;
+	}
+	return true;
+}
+
+/* Room at the last address that was chosen, or a little below. To read all mappings each time would take a program with
+ * hundreds of libraries longer than all else. Now and then they are read all the same, so that places further up are
+ * used again: the deputy keeps what the guest has unmapped for a while, unless it is covered. 0: none was found. */
+static uint64_t room_nearby(struct agent *a, uint64_t len)
+{
+	uint64_t end = nearby.below;
+
+	for (int i = 0; nearby.times && i < ROOM_STEPS && end >= len + HINT_MIN; i++) {
+		struct image_vma v;
+
+		if (agent_query_mapping(a, end - len, &v) < 0 || any_pending(a, end - len, end))
+			return 0;
+		if (v.start >= end) {
+			nearby.times--;
+			nearby.below = end;
+			return end - len;
+		}
+		end = v.start;
+	}
+	return 0;
+}
+
+/* The address that the guest's mapping will have. 0: home has to say. */
+static int choose_address(struct guest_thread *g, const uint64_t args[6], uint64_t len, uint64_t *ret)
+{
+	struct agent *a = g->a;
+	struct image_maps m;
+	uint64_t hint = (args[0] + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
+	bool fixed = args[3] & (MAP_FIXED | MAP_FIXED_NOREPLACE_);
+	int r;
+
+	*ret = args[0];
+	if (fixed && (hint != args[0] || hint < HINT_MIN || hint > IMAGE_TASK_END - len))
+		return 0;
+	if (fixed && !(args[3] & MAP_FIXED_NOREPLACE_))
+		return 1;
+	if (!fixed && !hint && (*ret = room_nearby(a, len)) != 0)
+		return 1;
+	maps_init(&m);
+	r = maps_read(&m, main_tracee(a)->pid, false, NULL);
+	/* What others of its threads are about to map is not free either. */
+	for (size_t i = 0; r == 0 && i < a->threads_n; i++) {
+		const struct agent_call *c = &a->threads[i]->call;
+
+		if (c->phase == CALL_AT_HOME && c->nr == SYS_mmap)
+			r = maps_replace(&m, &(struct image_vma){.start = c->args[0], .end = c->args[0] + c->args[1]});
+	}
+	if (r == 0 && fixed) {
+		r = maps_free(&m, hint, hint + len);
+	} else if (r == 0 && hint_fits(&m, hint, len)) {
+		*ret = hint;
+		r = 1;
+	} else if (r == 0) {
+		*ret = maps_find_below(&m, mmap_base(a, &m), len);
+		nearby.below = *ret + len;
+		nearby.times = m.n / ROOM_STEPS;
+		r = *ret != 0;
+	}
+	maps_release(&m);
+	return r;
+}
+
+int agent_map_begin(struct guest_thread *g, const struct seccomp_notif *req)
+{
+	struct seccomp_notif call = *req;
+	uint64_t args[6], len, at;
+	int r;
+
+	memcpy(args, req->data.args, sizeof(args));
+	len = (args[1] + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
+	/* Arguments that the kernel refuses anyhow, and places in a file beyond what fits into our offsets. What a
+	 * child maps into its maker's memory, the maker's home would not have. */
+	if (!len || args[1] > IMAGE_TASK_END || (args[5] & (IMAGE_PAGE - 1)) || args[5] >> BUILD_FILE_SHIFT ||
+	    (args[5] + len) >> BUILD_FILE_SHIFT || g->a->family->shares || !agent_own_call(g->a))
+		return 0;
+	r = choose_address(g, args, len, &at);
+	if (r <= 0)
+		return r;
+	if (postcopy_absent(g->a, at, len)) /* home's memory there is about to go */
+		postcopy_finish(g->a);
+	r = capture_ahead_without(&g->a->precopy, at, at + len);
+	if (r < 0)
+		return r;
+	call.data.args[0] = at;
+	call.data.args[1] = len;
+	call.data.args[3] = (args[3] & ~NOT_FORWARDED) | MAP_FIXED;
+	r = agent_forward(g, &call);
+	g->call.replaces = (args[3] & MAP_FIXED) && !(args[3] & MAP_FIXED_NOREPLACE_);
+	return r < 0 ? r : 1;
+}
+
+int agent_mapped(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct guest_thread *g;
+	struct wire_mapped m;
+	int r = wire_mapped_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	g = thread_of_tid(a, m.tid);
+	if (!g || g->call.phase != CALL_AT_HOME || g->call.seq != m.seq || g->call.nr != SYS_mmap || !m.file ||
+	    m.file >> BUILD_FILE_BITS)
+		return -EPROTO;
+	g->call.file = m.file;
+	dedup_forget(a, m.file);
+	return 0;
+}
+
+/* One call of the guest; *ret < 0 is the kernel's error. */
+static int inject_call(struct guest_thread *g, int *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2,
+		       uint64_t a3, uint64_t a4, uint64_t a5)
+{
+	int64_t v = 0;
+	int r = tracee_syscall(&g->t, &v, nr, a0, a1, a2, a3, a4, a5);
+
+	*ret = v < 0 && v > -4096 ? (int)v : 0;
+	return r;
+}
+
+/* Maps the range and has its faults come to us. While there are other threads it cannot be touched in between: one that
+ * tries would stop at a fault, and have it at home. */
+static int map_range(struct guest_thread *g, int *ret)
+{
+	struct agent *a = g->a;
+	const struct agent_call *c = &g->call;
+	uint64_t prot = c->args[2] & (PROT_READ | PROT_WRITE | PROT_EXEC);
+	uint64_t offset = ((uint64_t)c->file << BUILD_FILE_SHIFT) | c->args[5];
+	uint64_t flags = MAP_PRIVATE | (c->args[3] & MAP_NORESERVE) | (c->replaces ? MAP_FIXED : MAP_FIXED_NOREPLACE_);
+	bool alone = a->threads_n == 1, mapped;
+	struct uffdio_register reg = {
+	    .range = {c->args[0], c->args[1]},
+	    .mode = UFFDIO_REGISTER_MODE_MISSING | (a->track ? UFFDIO_REGISTER_MODE_WP : 0),
+	};
+	int ignored, r = 0;
+
+	*ret = fault_point(FAULT_GUEST_MAP) < 0 ? -ENOMEM : 0;
+	if (*ret == 0)
+		r = inject_call(g, ret, SYS_mmap, c->args[0], c->args[1], alone ? prot : PROT_NONE, flags,
+				(uint64_t)a->b.memfd, offset);
+	mapped = r == 0 && *ret == 0;
+	if (mapped && ioctl(a->uffd, UFFDIO_REGISTER, &reg) < 0)
+		*ret = -errno;
+	if (r == 0 && *ret == 0 && !alone)
+		r = inject_call(g, ret, SYS_mprotect, c->args[0], c->args[1], prot, 0, 0, 0);
+	/* Home has the file there: nothing of another one may be left here. */
+	if (r == 0 && *ret < 0 && (mapped || c->replaces))
+		r = inject_call(g, &ignored, SYS_munmap, c->args[0], c->args[1], 0, 0, 0, 0);
+	return r;
+}
+
+static int map_here(struct guest_thread *g)
+{
+	struct agent *a = g->a;
+	const struct agent_call *c = &g->call;
+	struct user_regs_struct regs;
+	int error = 0, r = agent_take_out(g, g->call.id);
+
+	if (r == 0)
+		r = tracee_get_regs(&g->t, &regs);
+	if (r < 0)
+		return r;
+	g->t.syscall_ip = agent_own_call(a);
+	g->t.meanwhile = a->postcopy->watch ? postcopy_meanwhile : NULL;
+	g->t.meanwhile_arg = a;
+	r = map_range(g, &error);
+	g->t.meanwhile = NULL;
+	g->t.syscall_ip = 0;
+	if (r == 0)
+		r = maps_replace(&a->b.target, &(struct image_vma){.start = c->args[0],
+								   .end = c->args[0] + c->args[1],
+								   .offset = c->args[5],
+								   .file = error < 0 ? 0 : c->file});
+	if (r == 0 && error == 0)
+		r = missing_cut(&a->b.brought, c->args[0], c->args[0] + c->args[1]);
+	if (r < 0)
+		return r;
+	REG_RESULT(&regs) = c->args[0];
+	if (error < 0) { /* the call is made again: here, if another thread took the place meanwhile; else at home */
+		REG_NEXT(&regs) = REG_CALL(&regs);
+		REG_IP(&regs) -= SYSCALL_SIZE;
+	}
+	REG_CALL(&regs) = REG_NO_CALL;
+	r = tracee_set_regs(&g->t, &regs);
+	if (r == 0 && error < 0 && error != -EEXIST)
+		r = agent_bring_home(a, g, REASON_CALL_HOME, SYS_mmap, sysc_name(SYS_mmap));
+	return r;
+}
+
+int agent_map_end(struct guest_thread *g, int64_t ret)
+{
+	struct agent *a = g->a;
+	struct uffdio_range range = {g->call.args[0], g->call.args[1]};
+	int r;
+
+	if (ret >= 0 && ((uint64_t)ret != g->call.args[0] || !g->call.file))
+		return -EPROTO;
+	mappings_note_file(a);
+	unmapped_note_file(a);
+	r = ret < 0 ? agent_answer(a, g->call.id, ret, 0) : map_here(g);
+	/* Faults that came meanwhile come again. */
+	(void)ioctl(a->uffd, UFFDIO_WAKE, &range);
+	if (ret < 0)
+		return r;
+	if (r < 0 && g->t.stop != TRACEE_ENDED)
+		return r;
+	agent_note_stop(g);
+	return 0;
+}

@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A named semaphore (sem_open(3)) is a page that the guest may not touch. Each instruction that tries is made at home
+ * (src/home/memory/semaphores.c), and so is each wait and wake: core/forward.c.
+ * Home's answers bring the words of some, and one of them serves the loads that follow at once (cache/epoch.h).
+ * Promise: such an instruction is made once, and behind all that the guest has written. Must not: let a thread go on,
+ * begin a handler or give its image while home's answer is due.
+ */
+#include "semaphores.h"
+#include "exclusive_shm.h"
+#include "guest/core/forward.h"
+#include "guest/time/clock.h"
+#include "guest/loan/file.h"
+#include "guest/core/link.h"
+#include "guest/core/memory.h"
+#include "guest/cache/epoch.h"
+#include "guest/cache/attributes.h"
+#include "guest/core/stats.h"
+#include "guest/loan/signals.h"
+#include "guest/task/stops.h"
+#include "guest/core/threads.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+
+#include "base/clock.h"
+#include "wire/reasons.h"
+
+#define LOST_MOST 64 /* swaps in a row; processes at home are quicker, and might win for ever */
+#define STOP_NS (25 * NSEC_PER_USEC) /* for the fault and the switches, which no clock of ours sees */
+#define NEXT_NS (100 * NSEC_PER_USEC) /* an access seldom comes alone */
+
+struct semaphores {
+	struct wire_semaphore_word v[WIRE_SEMAPHORE_WORDS_SEMAPHORES_MAX];
+	size_t n;
+	struct moment moment; /* its time is that of the question, as another thread may have written since */
+	uint64_t came_ns;
+};
+
+struct semaphores *semaphores_new(void)
+{
+	return calloc(1, sizeof(struct semaphores));
+}
+
+struct sysc_range semaphores_span(const struct agent *a)
+{
+	const struct image_maps *m = &a->b.target;
+	struct sysc_range span = {0};
+
+	for (size_t i = 0; i < m->n; i++) {
+		if (m->v[i].flags & VMA_SEMAPHORE)
+			span = (struct sysc_range){span.end ? span.start : m->v[i].start, m->v[i].end};
+	}
+	return span;
+}
+
+bool semaphores_have(const struct agent *a, uint64_t addr)
+{
+	const struct image_vma *v = maps_find(&a->b.target, addr);
+
+	return v && (v->flags & VMA_SEMAPHORE);
+}
+
+static bool closes_one(const struct agent *a, unsigned nr, const uint64_t args[6])
+{
+	return nr == SYS_munmap && args[0] % IMAGE_PAGE == 0 && args[1] - 1 < IMAGE_PAGE && semaphores_have(a, args[0]);
+}
+
+bool semaphores_are_remapped(const struct agent *a, unsigned nr, const uint64_t args[6])
+{
+	const struct image_maps *m = &a->b.target;
+	const struct image_vma *v = m->v + maps_above(m->v, m->n, sizeof(*v), args[0]);
+
+	for (; v < m->v + m->n && sysc_touches(nr, args, &(struct sysc_range){v->start, v->end}); v++) {
+		if (v->flags & VMA_SEMAPHORE)
+			return !closes_one(a, nr, args);
+	}
+	return false;
+}
+
+void semaphores_note_call(struct agent *a, unsigned nr, const uint64_t args[6])
+{
+	struct image_maps *m = &a->b.target;
+
+	if (closes_one(a, nr, args)) /* it stays listed for a while, as any file that is unmapped */
+		m->v[maps_above(m->v, m->n, sizeof(*m->v), args[0])].flags &= ~(uint32_t)VMA_SEMAPHORE;
+}
+
+/* As before a call. 1: only home can keep the order. */
+static int settle(struct agent *a)
+{
+	int r = exclusive_shm_tell(a);
+
+	if (r == 0)
+		r = files_settle(a, SYS_futex, (const uint64_t[6]){UINT64_MAX});
+	if (r == 0)
+		r = attributes_flush(a);
+	return r != 0 ? r : signal_loan_end(a);
+}
+
+static int ask_home(struct guest_thread *g)
+{
+	const struct access *x = &g->access;
+	struct agent *a = g->a;
+	struct wire_semaphore_access m = {.tid = g->image->tid,
+					  .op = (uint8_t)x->op,
+					  .bytes = (uint8_t)x->bytes,
+					  .addr = x->addr,
+					  .operand = x->operand,
+					  .expected = x->expected};
+	int r = wire_semaphore_access_encode(&m, link_out(a->link));
+
+	g->phase = THREAD_ACCESSES;
+	g->access_ns = clock_mono_ns();
+	loop_expect(a->loop, AGENT_REPLY_NS);
+	return r < 0 ? r : agent_send(a);
+}
+
+static bool decode_fault(struct guest_thread *g)
+{
+	uint8_t code[ACCESS_CODE_BYTES];
+	struct user_regs_struct regs;
+
+	return tracee_get_regs(&g->t, &regs) == 0 && agent_mem_read(g->a, REG_IP(&regs), code, sizeof(code)) == 0 &&
+	       access_decode(code, &regs, &g->access) && g->access.addr == (uintptr_t)g->t.info.si_addr &&
+	       g->access.addr % g->access.bytes == 0;
+}
+
+static int complete_access(struct guest_thread *g, uint64_t old)
+{
+	struct user_regs_struct regs;
+	int r = tracee_get_regs(&g->t, &regs);
+
+	if (r == 0) {
+		access_complete(&g->access, old, &regs);
+		r = tracee_set_regs(&g->t, &regs);
+	}
+	return r == -ESRCH ? 0 : r; /* its end follows */
+}
+
+/* The fault is over, or comes again. */
+static void go_on(struct guest_thread *g)
+{
+	g->phase = THREAD_GOES;
+	g->t.stop = TRACEE_EVENT;
+	agent_note_stop(g);
+	stats_waited(g->a, STOP_NS);
+	loop_expect(g->a->loop, NEXT_NS);
+}
+
+/* A value might show the guest that a signal was sent, which waits while signals are lent. */
+static bool words_hold(const struct agent *a)
+{
+	const struct semaphores *told = a->semaphores;
+
+	return files_are_undisturbed(a, &told->moment) && clock_mono_ns() - told->came_ns <= MOMENT_NS &&
+	       !a->threads[0]->loan.signals;
+}
+
+/* Home has read each semaphore at another moment, and all else that it has said is older. */
+static bool load_here(struct agent *a, const struct access *x, uint64_t *ret)
+{
+	struct semaphores *told = a->semaphores;
+	const struct wire_semaphore_word *w = told->v;
+	uint64_t word;
+
+	while (w < told->v + told->n && x->addr - w->addr >= 2 * sizeof(w->first))
+		w++;
+	if (x->op != ACCESS_LOAD || w == told->v + told->n || !words_hold(a))
+		return false;
+	word = x->addr - w->addr < sizeof(word) ? w->first : w->second;
+	*ret = x->bytes == sizeof(word) ? word : (uint32_t)(word >> x->addr % sizeof(word) * CHAR_BIT);
+	told->v[0] = *w;
+	told->n = 1;
+	told->moment.news = ++a->news;
+	return true;
+}
+
+static int leave_to_home(struct guest_thread *g)
+{
+	g->swaps_lost = 0;
+	return agent_bring_home(g->a, g, REASON_SHARED_MEMORY, 0, "it uses a semaphore in a way that needs home");
+}
+
+static int make_access(struct guest_thread *g)
+{
+	struct agent *a = g->a;
+	uint64_t word;
+	int r;
+
+	scans_close_window(a);
+	if (a->home_asked || g->swaps_lost >= LOST_MOST || !decode_fault(g))
+		return leave_to_home(g);
+	if (load_here(a, &g->access, &word)) {
+		go_on(g);
+		return complete_access(g, word);
+	}
+	r = settle(a);
+	return r < 0 ? r : r > 0 ? leave_to_home(g) : ask_home(g);
+}
+
+int semaphore_fault(struct guest_thread *g)
+{
+	int r;
+
+	if (g->t.stop != TRACEE_SIGNAL || g->t.sig != SIGSEGV || g->t.info.si_code != SEGV_ACCERR ||
+	    !semaphores_have(g->a, (uintptr_t)g->t.info.si_addr))
+		return 0;
+	loop_arrived(g->a->loop, 0);
+	r = make_access(g);
+	return r < 0 ? r : 1;
+}
+
+int semaphore_accessed(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_semaphore_accessed m;
+	struct guest_thread *g = wire_semaphore_accessed_decode(&m, body, n) < 0 ? NULL : thread_of_tid(a, m.tid);
+	int r;
+
+	if (!g || g->phase != THREAD_ACCESSES)
+		return -EPROTO;
+	loop_arrived(a->loop, 0);
+	agent_clock_heard(a, m.home_mono_ns);
+	stats_trip(a, clock_mono_ns() - g->access_ns);
+	if (m.made && g->access.op == ACCESS_SWAP)
+		g->swaps_lost = access_has_failed(&g->access, m.old) ? g->swaps_lost + 1 : 0;
+	go_on(g);
+	r = m.made ? complete_access(g, m.old) : 0;
+	return r < 0 ? r : files_end_pipes(a);
+}
+
+int semaphore_words(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_semaphore_words m;
+	const struct guest_thread *g = wire_semaphore_words_decode(&m, body, n) < 0 ? NULL : thread_of_tid(a, m.tid);
+	struct semaphores *told = a->semaphores;
+
+	if (!g)
+		return -EPROTO;
+	for (told->n = 0; told->n < ARRAY_SIZE(told->v) && wire_semaphore_word_next(&m.semaphores, &told->v[told->n]);)
+		told->n++;
+	told->came_ns = clock_mono_ns();
+	told->moment = (struct moment){
+	    .news = a->news, .seq = a->seq, .ns = g->phase == THREAD_ACCESSES ? g->access_ns : g->call.since_ns};
+	a->news--; /* they are news only once they are used; the answer that follows takes this number */
+	return 0;
+}

@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The guest leaves: it is frozen, and its image is given.
+ * Promise: an image is only given while home waits for it. Must not: end the guest; KILL does, or the end of the agent.
+ */
+#include "leave.h"
+#include "guest/memory/absent_pages.h"
+#include "guest/memory/exclusive_shm.h"
+#include "binding.h"
+#include "guest/time/cputime.h"
+#include "guest/stub/detours.h"
+#include "guest/loan/direct.h"
+#include "guest/loan/file.h"
+#include "guest/core/heartbeat.h"
+#include "guest/memory/mappings.h"
+#include "guest/cache/attributes.h"
+#include "postcopy.h"
+#include "guest/core/registers.h"
+#include "guest/core/stats.h"
+#include "guest/task/stops.h"
+#include "guest/core/threads.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/syscall.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/file.h"
+#include "base/prompt.h"
+#include "image/capture.h"
+#include "image/sparse.h"
+
+static int capture_threads(struct agent *a, struct err *e)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < a->threads_n; i++) {
+		struct guest_thread *g = a->threads[i];
+
+		r = capture_thread(&g->t, g->image, e);
+		if (r < 0)
+			return r;
+		cpu_drop_spare_sets(g->image->xstate, &a->home_cpu); /* a home of an older version would refuse them */
+		r = registers_for_home(g, &g->image->regs);
+		if (r == 0)
+			r = binding_leaves(g);
+	}
+	return r;
+}
+
+static int send_image(struct agent *a, struct capture *c, struct err *e)
+{
+	struct image_threads threads = {.v = calloc(a->threads_n, sizeof(struct image_thread *)), .n = a->threads_n};
+	int r;
+
+	if (!threads.v)
+		return err_set(e, -ENOMEM, "out of memory");
+	agent_cpu_note(a);
+	for (size_t i = 0; i < threads.n; i++)
+		threads.v[i] = a->threads[i]->image;
+	c->patience_ns = heartbeat_frozen_ns(a); /* to give up is to lose the process */
+	r = capture_send(c, &a->b.head, &threads, a->link, e);
+	free(threads.v);
+	return r;
+}
+
+/* held: home has what did not come here, and what was not written since. */
+static int capture_guest(struct agent *a, bool held, struct err *e)
+{
+	struct tracee *t = main_tracee(a);
+	struct image_head *h = &a->b.head;
+	struct image_maps m;
+	struct capture c = {.t = t, .maps = &m, .pagemap_fd = a->pagemap, .track = a->track, .batch = a->batch};
+	struct proc_stat st;
+	int64_t brk;
+	int r;
+
+	maps_init(&m);
+	r = capture_threads(a, e);
+	if (r == 0)
+		r = direct_close_stale(a);
+	if (r == 0)
+		r = absent_clear(a);
+	if (r == 0)
+		r = detours_remove(a);
+	if (r == 0)
+		r = mappings_read_frozen(a, &m, e);
+	if (r == 0 && held)
+		postcopy_mark_intact(a, &m);
+	if (r == 0 && !t->syscall_ip)
+		r = tracee_find_syscall(t, h->vdso_start, h->vdso_end);
+	if (r == 0)
+		r = tracee_syscall(t, &brk, SYS_brk, 0, 0, 0, 0, 0, 0);
+	if (r == 0) {
+		h->mm.brk = (uint64_t)brk;
+		sparse_mark(&m, t->pid, a->pagemap);
+		c.brought = a->track ? NULL : &a->b.brought;
+		c.unguarded = !mappings_may_be_guarded(a);
+		c.ahead = a->freeze == WIRE_FREEZE_KEPT ? &a->precopy : NULL;
+		c.held = held ? &a->postcopy->missing : NULL;
+		if (proc_read_stat(t->pid, &st) == 0)
+			h->bytes = (uint64_t)st.rss_pages * IMAGE_PAGE;
+		c.postcopy = a->freeze == WIRE_FREEZE_ON && h->bytes >= CAPTURE_BIG_BYTES;
+		r = send_image(a, &c, e);
+	}
+	if (r < 0 && e && !e->code)
+		(void)err_set(e, r, "the guest cannot be taken apart: %s", strerror(-r));
+	maps_release(&a->postcopy->left);
+	a->postcopy->left = m;
+	return r;
+}
+
+void agent_give_image(struct agent *a)
+{
+	struct err e = {0};
+	bool held;
+	int r;
+
+	for (size_t i = 0; i < a->threads_n; i++)
+		registers_fetch_section(a->threads[i]);
+	held = a->freeze == WIRE_FREEZE_HELD && postcopy_hold(a);
+	if (!held)
+		postcopy_finish(a);
+	r = attributes_give_back(a);
+	if (r == 0)
+		r = direct_give_back(a);
+	if (r == 0)
+		r = files_give_back(a);
+	if (r == 0)
+		r = agent_tell_peak(a);
+	if (r == 0)
+		r = stats_tell_counts(a);
+	if (r == 0) /* another host would not know what home has missed */
+		r = exclusive_shm_tell(a);
+	if (r == 0)
+		r = capture_guest(a, held, &e);
+	if (r < 0)
+		agent_end(a, 1, "the image could not be given: %s", e.code ? e.text : strerror(-r));
+	if (fault_point(FAULT_GUEST_IMAGE_SENT) < 0)
+		agent_end(a, 1, "fault point guest-image-sent");
+	a->link_heard_ns = clock_mono_ns(); /* sending may have taken long */
+	a->freeze = 0;
+	a->home_asked = false;
+	for (size_t i = 0; i < a->threads_n; i++) {
+		a->threads[i]->settled = 0;
+		a->threads[i]->reissue.place = REISSUE_NONE;
+	}
+	a->state = AGENT_FROZEN;
+}
+
+void agent_freeze(struct agent *a, uint16_t how)
+{
+	a->freeze = how;
+	a->files_news = true;
+	for (size_t i = 0; i < a->threads_n; i++) {
+		struct guest_thread *g = a->threads[i];
+
+		prompt_raise(g->t.pid, NULL);
+		if (g->t.stop == TRACEE_RUNNING && g->phase != THREAD_LEAVES && tracee_interrupt(&g->t) < 0) {
+			agent_on_stop(a);
+			break;
+		}
+	}
+}

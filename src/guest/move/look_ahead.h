@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the agent does for a move while the guest still runs: FREEZE_SOON and PRECOPY. */
+#ifndef GODWIT_GUEST_LOOK_AHEAD_H
+#define GODWIT_GUEST_LOOK_AHEAD_H
+
+#include "guest/core/agent.h"
+
+struct look_ahead *look_ahead_new(void); /* NULL: out of memory */
+void look_ahead_forget(struct agent *a); /* in the agent of a child */
+int look_ahead_begin(struct agent *a, const struct wire_header *h, const uint8_t *body) _must_check_;
+int look_ahead_finish(struct agent *a) _must_check_; /* at once, if one has begun */
+
+#endif

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Instructions of the guest that fail. */
+#ifndef GODWIT_GUEST_CPU_FAULTS_H
+#define GODWIT_GUEST_CPU_FAULTS_H
+
+#include "guest/core/threads.h"
+
+int cpu_fault_prepare(struct agent *a, struct err *e) _must_check_; /* before the filter is installed */
+/* The thread stands before a signal of the kernel here. 1: home is asked, and it goes on standing; 0: the instruction
+ * is to be made again at home. */
+int cpu_fault_ask(struct guest_thread *g) _must_check_;
+int cpu_fault_ask_again(struct guest_thread *g) _must_check_; /* home may have passed over the first time */
+bool cpu_fault_is(const struct guest_thread *g, const struct guest_signal *s); /* has home sent that for it? */
+/* For a struct trap_code, whose arg is the agent. The processor has read the instruction just now, so its bytes are
+ * there unless somebody has taken them away since. */
+bool cpu_fault_code_at(void *arg, uint64_t addr, uint8_t *ret);
+
+#endif

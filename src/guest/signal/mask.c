@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Shells ask for their signal mask before each line that they read, and libraries block what is blocked already.
+ * Promise: a call is answered here only when home has said the mask before, and nothing can have changed it since. Must
+ * not: answer a change, unless home has lent those signals (loan/signals.c). What it lets in comes before it returns,
+ * and what it keeps out may be on its way here.
+ */
+#include "mask.h"
+#include "guest/core/forward.h"
+#include "guest/core/memory.h"
+#include "guest/loan/signals.h"
+#include "guest/core/threads.h"
+#include "guest/stub/windows.h"
+
+#include <signal.h>
+#include <sys/syscall.h>
+
+/* Notes which bits the call keeps, and which it adds. False: home knows what becomes of such a call. */
+static bool note_change(struct guest_thread *g, const __u64 *args)
+{
+	int how = args[1] ? (int)args[0] : SIG_BLOCK;
+	uint64_t set = 0;
+
+	if (args[3] != KERNEL_SIGSET_BYTES || (args[1] && agent_mem_read(g->a, args[1], &set, sizeof(set)) < 0))
+		return false;
+	g->mask.keeps = how == SIG_BLOCK ? ~0ULL : how == SIG_UNBLOCK ? ~set : 0;
+	g->mask.adds = how == SIG_UNBLOCK ? 0 : set & ~NEVER_BLOCKED;
+	return how == SIG_BLOCK || how == SIG_UNBLOCK || how == SIG_SETMASK;
+}
+
+static uint64_t mask_after(const struct guest_thread *g)
+{
+	return (g->mask.set & g->mask.keeps) | g->mask.adds;
+}
+
+int mask_call(struct guest_thread *g, const struct seccomp_notif *req)
+{
+	const __u64 *args = req->data.args;
+	uint64_t mask = g->mask.set;
+	int r;
+
+	if (req->data.nr != SYS_rt_sigprocmask)
+		return 0;
+	if (!note_change(g, args)) {
+		g->mask.state = MASK_UNKNOWN;
+		return 0;
+	}
+	if (g->mask.state != MASK_KNOWN || ((mask_after(g) ^ mask) & ~g->loan.signals)) {
+		g->mask.state = g->mask.state == MASK_KNOWN || !g->mask.keeps ? MASK_SET
+				: args[2]                                     ? MASK_ASKED
+									      : MASK_UNKNOWN;
+		return 0;
+	}
+	/* A shell asks for each line that it reads, and direct files bring no windows. */
+	r = !args[1] && g->a->direct && g->a->threads_n == 1 && !g->a->maker ? windows_prepare(g, req) : 0;
+	if (r != 0)
+		return r;
+	if (args[2] && agent_mem_write(g->a, args[2], &mask, sizeof(mask)) < 0)
+		return 0;
+	g->mask.set = mask_after(g);
+	g->loan.changes += g->mask.set != mask;
+	signal_loan_show(g, req);
+	r = agent_answer(g->a, req->id, 0, 0);
+	return r < 0 ? r : 1;
+}
+
+void mask_replied(struct guest_thread *g, int64_t ret)
+{
+	if (g->call.nr == SYS_rt_sigreturn)
+		g->mask.state = MASK_UNKNOWN;
+	if (g->call.nr != SYS_rt_sigprocmask || g->mask.state == MASK_UNKNOWN)
+		return;
+	if (ret == 0 && g->mask.state == MASK_ASKED)
+		ret = agent_mem_read(g->a, g->call.args[2], &g->mask.set, sizeof(g->mask.set));
+	g->mask.set = mask_after(g);
+	g->mask.state = ret == 0 ? MASK_KNOWN : MASK_UNKNOWN;
+}
+
+void mask_forget(struct guest_thread *g)
+{
+	g->mask.state = MASK_UNKNOWN;
+	(void)window_close_signals(g->a, NULL);
+}

@@ -1,0 +1,270 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Puts detours into the guest's code and takes them out again: src/image/x86_64/detour.h. They lead to the windows,
+ * or to the table of actions.
+ * Promise: no image, and no frame of a signal, shows anything of them. Must not: change code that the program may
+ * write itself, or that is not of an ELF file.
+ */
+#include "detours.h"
+#include "guest/loan/direct.h"
+#include "guest/memory/mappings.h"
+#include "guest/core/memory.h"
+#include "windows.h"
+#include "guest/task/family.h"
+#include "guest/x86_64/action_code.h"
+
+#include <elf.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "image/x86_64/detour.h"
+#include "image/x86_64/direct.h"
+#include "image/x86_64/flags.h"
+
+#define SEGMENTS_MOST 64 /* of an ELF file; linkers make about 15 */
+
+struct detours {
+	struct detour v[16]; /* one without a trampoline is a site that cannot have one */
+	size_t n;
+};
+
+/* That of direct files, which goes on to that of the windows. */
+static uint64_t stub_of(const struct agent *a)
+{
+	return a->b.copy.stub + DIRECT_STUB_AT;
+}
+
+static bool write_stubs(const struct agent *a)
+{
+	return pwrite(a->memfd, flags_code, flags_code_marks.end, FLAGS_CODE_AT) == flags_code_marks.end &&
+	       pwrite(a->memfd, direct_stub, direct_stub_marks.end, DIRECT_STUB_AT) == direct_stub_marks.end &&
+	       pwrite(a->memfd, window_stub, window_stub_marks.end, WINDOW_STUB_AT) == window_stub_marks.end &&
+	       pwrite(a->memfd, action_code, action_code_marks.end, ACTION_CODE_AT) == action_code_marks.end;
+}
+
+/* False: it is in neither. */
+static bool leave_stubs(struct agent *a, struct user_regs_struct *regs, struct window *table)
+{
+	struct direct_saved saved = {0};
+
+	/* Only a thread whose memory has gone, and that never runs again, finds nothing there. */
+	if (direct_has_saved(REG_IP(regs), stub_of(a)))
+		(void)!tracee_read(main_tracee(a), REG_SP(regs) - DIRECT_SAVED_BELOW, &saved, sizeof(saved));
+	if (direct_has_result(regs, stub_of(a)) &&
+	    direct_take_back_short(a, (unsigned)saved.nr,
+				   (const uint64_t[6]){REG_ARG0(regs), saved.args[0], saved.args[1], REG_ARG3(regs)},
+				   REG_RESULT(regs)))
+		REG_RESULT(regs) = (uint64_t)-EAGAIN;
+	return direct_leave_stub(regs, stub_of(a), &saved) ||
+	       detour_leave_stub(regs, a->b.copy.stub + WINDOW_STUB_AT, table);
+}
+
+/* Where a detour for that call leads. */
+static uint64_t entry_for(const struct agent *a, uint32_t nr)
+{
+	return a->b.copy.stub + (nr == SYS_rt_sigaction && a->b.copy.scratch ? FLAGS_ACTIONS_AT : FLAGS_CODE_AT);
+}
+
+static bool leave_code(struct agent *a, struct user_regs_struct *regs, struct window *table)
+{
+	if (!leave_stubs(a, regs, table) && !action_leave_code(regs, a->b.copy.stub + ACTION_CODE_AT) &&
+	    !flags_leave_code(regs, a->b.copy.stub + FLAGS_CODE_AT))
+		return false;
+	flags_put_back(regs);
+	return true;
+}
+
+/* The guest may have unloaded the library. */
+static bool is_there(struct agent *a, const struct patch *p)
+{
+	uint8_t now[sizeof(p->now)];
+
+	return p->n && agent_has_page(a, p->at) && tracee_read(main_tracee(a), p->at, now, p->n) == 0 &&
+	       memcmp(now, p->now, p->n) == 0;
+}
+
+static const struct detour *detour_at(struct agent *a, uint64_t ip)
+{
+	for (size_t i = 0; i < a->detours->n; i++) {
+		const struct detour *d = &a->detours->v[i];
+
+		if (detour_has(d, ip) && is_there(a, &d->trampoline))
+			return d;
+	}
+	return NULL;
+}
+
+/* Does the segment that v maps end before this address? The rest of its last page is nobody's. */
+static bool is_behind_code(struct agent *a, const struct image_maps *m, const struct image_vma *v, uint64_t at)
+{
+	uint64_t offset = v->offset + (at - v->start);
+	const struct image_vma *first = v;
+	Elf64_Phdr parts[SEGMENTS_MOST];
+	Elf64_Ehdr file;
+
+	while (first > m->v && first->offset && first[-1].file == v->file)
+		first--;
+	if (first->offset || agent_mem_read(a, first->start, &file, sizeof(file)) < 0 ||
+	    memcmp(file.e_ident, ELFMAG, SELFMAG) != 0 || file.e_phentsize != sizeof(*parts) ||
+	    file.e_phnum > SEGMENTS_MOST ||
+	    agent_mem_read(a, first->start + file.e_phoff, parts, file.e_phnum * sizeof(*parts)) < 0)
+		return false;
+	for (const Elf64_Phdr *p = parts; p < parts + file.e_phnum; p++) {
+		if (p->p_type == PT_LOAD && (p->p_flags & PF_X) && p->p_offset + p->p_memsz > offset)
+			return false;
+	}
+	return true;
+}
+
+static bool plan_in(struct agent *a, const struct image_maps *m, struct detour *d, uint32_t nr)
+{
+	const struct image_vma *v = maps_find(m, d->call);
+	uint64_t from = d->call - DETOUR_AROUND, to = d->call + DETOUR_AROUND;
+	struct patch *t = &d->trampoline;
+	uint8_t code[2 * DETOUR_AROUND];
+
+	if (!v || !v->file || v->prot != (PROT_READ | PROT_EXEC))
+		return false;
+	t->at = v->end - DETOUR_TRAMPOLINE;
+	for (size_t i = 0; i < a->detours->n; i++)
+		t->at -= a->detours->v[i].trampoline.at == t->at ? DETOUR_TRAMPOLINE : 0;
+	from = from > v->start ? from : v->start;
+	to = to < t->at ? to : t->at;
+	return from < to && is_behind_code(a, m, v, t->at) &&
+	       agent_mem_read(a, t->at, t->was, DETOUR_TRAMPOLINE) == 0 &&
+	       agent_mem_read(a, from, code, to - from) == 0 &&
+	       detour_plan(d, code, from, to - from, entry_for(a, nr), nr);
+}
+
+static bool plan_detour(struct agent *a, struct detour *d, uint32_t nr)
+{
+	struct image_maps m;
+	bool found;
+
+	maps_init(&m);
+	found = mappings_read(a, &m) == 0 && plan_in(a, &m, d, nr);
+	maps_release(&m);
+	return found;
+}
+
+/* Other threads may run, and must not see half of each instruction. One that meets the trap is put right at its stop.
+ */
+static int write_site(struct agent *a, const struct patch *p, const uint8_t *bytes)
+{
+	int r = tracee_write(main_tracee(a), p->at, &(uint8_t){DETOUR_TRAP}, 1);
+
+	if (r < 0)
+		return r;
+	r = tracee_write(main_tracee(a), p->at + 1, bytes + 1, p->n - 1U);
+	return r < 0 ? r : tracee_write(main_tracee(a), p->at, bytes, 1);
+}
+
+static int install_detour(struct agent *a, const struct detour *d)
+{
+	int r = tracee_write(main_tracee(a), d->trampoline.at, d->trampoline.now, d->trampoline.n);
+
+	for (size_t i = 0; r == 0 && i < DETOUR_HOPS; i++)
+		r = tracee_write(main_tracee(a), d->hop[i].at, d->hop[i].now, d->hop[i].n);
+	return r < 0 ? r : write_site(a, &d->site, d->site.now);
+}
+
+bool detour_add(struct agent *a, uint64_t ip, uint32_t nr)
+{
+	const struct detour none = {.call = ip - SYSCALL_SIZE};
+	struct detour d = none;
+
+	if (!a->detours && write_stubs(a))
+		a->detours = calloc(1, sizeof(*a->detours));
+	if (!a->detours)
+		return false;
+	for (size_t i = 0; i < a->detours->n; i++) {
+		if (a->detours->v[i].call == d.call || detour_has(&a->detours->v[i], ip))
+			return a->detours->v[i].trampoline.n;
+	}
+	if (a->detours->n == ARRAY_SIZE(a->detours->v))
+		return false;
+	if (!plan_detour(a, &d, nr)) {
+		log_info("guest %d has no room in its code for a detour: the agent answers each such call",
+			 a->home_pid);
+		a->detours->v[a->detours->n++] = none;
+		return false;
+	}
+	a->detours->v[a->detours->n++] = d;
+	return install_detour(a, &d) == 0;
+}
+
+bool detour_returns_to(const struct agent *a, uint64_t ip)
+{
+	for (size_t i = 0; a->detours && i < a->detours->n; i++) {
+		if (detour_has(&a->detours->v[i], ip))
+			return true;
+	}
+	return false;
+}
+
+int detours_stopped(struct guest_thread *g)
+{
+	bool failed = g->t.stop == TRACEE_SIGNAL || g->t.stop == TRACEE_STEP;
+	struct user_regs_struct regs;
+	struct agent *a = g->a;
+
+	direct_stopped(a);
+	/* With a fault that is still to be told it stops once more, in the same place. */
+	if (!a->detours || (!failed && (g->t.stop != TRACEE_EVENT || tracee_fault_waits(&g->t))) ||
+	    tracee_get_regs(&g->t, &regs) < 0)
+		return 0;
+	if (!leave_code(a, &regs, windows_table(a))) {
+		const struct detour *d = detour_at(a, REG_IP(&regs));
+
+		if (!d)
+			return 0;
+		REG_IP(&regs) = detour_to_call(d, REG_IP(&regs));
+	}
+	g->t.stop = TRACEE_EVENT;
+	return tracee_set_regs(&g->t, &regs);
+}
+
+void detours_hide(struct agent *a, struct user_regs_struct *regs)
+{
+	const struct detour *d;
+
+	if (!a->detours)
+		return;
+	(void)leave_code(a, regs, NULL); /* a young process gets its agent wherever it stands */
+	d = detour_at(a, REG_IP(regs));
+	if (d)
+		detour_hide(d, regs);
+}
+
+static int restore_patch(struct agent *a, const struct patch *p)
+{
+	return is_there(a, p) ? tracee_write(main_tracee(a), p->at, p->was, p->n) : 0;
+}
+
+static int uninstall_detour(struct agent *a, const struct detour *d)
+{
+	int r;
+
+	if (!is_there(a, &d->trampoline))
+		return 0;
+	r = is_there(a, &d->site) ? write_site(a, &d->site, d->site.was) : 0;
+	if (a->family->shares) /* threads of its maker may be on the rest of the way */
+		return r;
+	for (size_t i = 0; r == 0 && i < DETOUR_HOPS; i++)
+		r = restore_patch(a, &d->hop[i]);
+	return r < 0 ? r : restore_patch(a, &d->trampoline);
+}
+
+int detours_remove(struct agent *a)
+{
+	_cleanup_free_ struct detours *all = take_ptr(a->detours);
+	int r = 0;
+
+	for (size_t i = 0; all && r == 0 && i < all->n; i++)
+		r = uninstall_detour(a, &all->v[i]);
+	return r;
+}

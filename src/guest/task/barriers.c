@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * .NET asks for a barrier in all its threads at each garbage collection, and liburcu at each update. Only the host's
+ * kernel can make one. Only home's knows whether the process has registered for that.
+ * Promise: the first barrier of a stay gets home's answer; the others make no trip. Must not: let one succeed that
+ * would fail at home.
+ *
+ * Every guest is registered here. That is free while it has one thread, and waits for other processors later. A child
+ * inherits it, and only execve(2) undoes it: kernel/sched/membarrier.c.
+ */
+#include "barriers.h"
+#include "guest/core/forward.h"
+#include "guest/core/threads.h"
+
+#include <linux/membarrier.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "wire/reasons.h"
+
+static enum {
+	BARRIERS_AT_HOME, /* the process has to go there for one */
+	BARRIERS_ASKED, /* home says whether it has registered */
+	BARRIERS_HERE, /* it has */
+} barriers;
+
+/* It fails only where barriers_offered() finds none. */
+void barriers_register(void)
+{
+	(void)syscall(SYS_membarrier, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED, 0, 0);
+}
+
+int barriers_offered(struct agent *a, const uint8_t *body, size_t n)
+{
+	long kinds = syscall(SYS_membarrier, MEMBARRIER_CMD_QUERY, 0, 0);
+	struct wire_barrier_offer m;
+
+	barriers = kinds > 0 && (kinds & MEMBARRIER_CMD_PRIVATE_EXPEDITED) ? BARRIERS_ASKED : BARRIERS_AT_HOME;
+	return wire_barrier_offer_decode(&m, body, n);
+}
+
+static bool is_barrier(uint64_t command, uint64_t flags)
+{
+	return (int)command == MEMBARRIER_CMD_PRIVATE_EXPEDITED && !(unsigned)flags;
+}
+
+int barriers_call(struct guest_thread *g, const struct seccomp_notif *req)
+{
+	struct agent *a = g->a;
+	int r;
+
+	if (barriers == BARRIERS_HERE && is_barrier(req->data.args[0], req->data.args[1]))
+		return agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+	if (barriers != BARRIERS_AT_HOME)
+		return agent_forward(g, req);
+	r = agent_bring_home(a, g, REASON_CALL_HOME, SYS_membarrier, sysc_name(SYS_membarrier));
+	return r < 0 ? r : agent_take_back(g, req->id);
+}
+
+int barriers_replied(struct guest_thread *g, int64_t ret)
+{
+	if (ret != 0 || !is_barrier(g->call.args[0], g->call.args[1]))
+		return agent_answer(g->a, g->call.id, ret, 0);
+	barriers = BARRIERS_HERE;
+	return agent_answer(g->a, g->call.id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+}

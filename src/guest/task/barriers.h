@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Memory barriers in all threads of the guest: membarrier(2). */
+#ifndef GODWIT_GUEST_BARRIERS_H
+#define GODWIT_GUEST_BARRIERS_H
+
+#include "guest/core/agent.h"
+
+void barriers_register(void); /* in the task that will be the guest */
+int barriers_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* BARRIER_OFFER */
+int barriers_call(struct guest_thread *g,
+		  const struct seccomp_notif *req) _must_check_; /* any that the table forwards */
+/* Answers the thread's call, to which home has said `ret`. */
+int barriers_replied(struct guest_thread *g, int64_t ret) _must_check_;
+
+#endif

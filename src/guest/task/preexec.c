@@ -1,0 +1,571 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A process that the guest has made here is young at first: its maker's agent and shepherd look after it, over their
+ * link. Most execute a program or end within a millisecond.
+ *
+ * Promise: a young process does what it would do with an agent of its own; what only that can do for it waits until it
+ * has one. Must not: keep it from signals for longer than YOUNG_LOOKS * YOUNG_NS and what the helpers take to begin,
+ * which includes the wait for a daemon that restarts.
+ *
+ * One that was made by fork() has a memory of its own. Pages of files that its maker had not touched come from where
+ * the maker has them at home; before that changes there, it gets its own agent.
+ *
+ *   LIVES --> it makes a call that is in the table as early --> CALL, REPLY
+ *         --> execve(), exit() --> ENDS
+ *         --> any other call, a fault, or time --> GROWS --> GROWN --> STANDS --> fork_give_agent()
+ */
+#include "preexec.h"
+#include "preexec_calls.h"
+#include "guest/signal/action_table.h"
+#include "guest/signal/actions.h"
+#include "guest/core/forward.h"
+#include "guest/time/clock.h"
+#include "guest/memory/file_pages.h"
+#include "guest/core/link.h"
+#include "guest/core/memory.h"
+#include "guest/orders.h"
+#include "guest/core/threads.h"
+#include "family.h"
+#include "stops.h"
+#include "guest/core/registers.h"
+#include "guest/time/cputime.h"
+
+#include <errno.h>
+#include <linux/sched.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "image/handover.h"
+#include "image/pages.h"
+
+#define YOUNG_NS (50 * NSEC_PER_MSEC)
+#define YOUNG_LOOKS 10 /* as long as it makes calls */
+
+struct guest_young *preexec_find(struct agent *a, pid_t pid)
+{
+	struct guest_young *y = a->young;
+
+	while (y && preexec_thread(y)->t.pid != pid)
+		y = y->next;
+	return y;
+}
+
+static struct guest_young *find_at_home(struct agent *a, int64_t pid)
+{
+	struct guest_young *y = a->young;
+
+	while (y && y->fork.pid != pid)
+		y = y->next;
+	return y;
+}
+
+static bool has_memory(const struct guest_young *y)
+{
+	return y->a->uffd != y->a->maker->uffd;
+}
+
+static void free_young(struct guest_young *y)
+{
+	struct agent *c = y->a;
+
+	file_pages_forget(c);
+	if (has_memory(y)) {
+		loop_remove(y->faults);
+		(void)close(c->uffd);
+		(void)close(c->pagemap);
+	}
+	if (c->maps_fd >= 0)
+		(void)close(c->maps_fd);
+	while (c->threads_n)
+		thread_remove(c->threads[0]);
+	free(c->threads);
+	free(c->actions);
+	free(c->poisoned);
+	maps_release(&c->b.target);
+	buf_release(&c->segments);
+	buf_release(&c->later);
+	free(c);
+	free(y);
+}
+
+static bool any_has_memory(const struct agent *a)
+{
+	const struct guest_young *y = a->young;
+
+	while (y && !has_memory(y))
+		y = y->next;
+	return y;
+}
+
+void preexec_hide_windows(struct agent *a)
+{
+	if (!a->clock->page || !a->clock->page->windows)
+		return;
+	a->family->windows = a->clock->page->windows;
+	a->clock->page->windows = 0;
+}
+
+void preexec_show_windows(struct agent *a)
+{
+	if (!a->family->windows || any_has_memory(a))
+		return;
+	a->clock->page->windows = a->family->windows;
+	a->family->windows = 0;
+}
+
+/* It has ended, or has another agent: who has lent it memory goes on. */
+static void forget_young(struct guest_young *y)
+{
+	struct agent *a = y->a->maker;
+	struct guest_young **p = &a->young;
+	struct guest_thread *lender = y->lender;
+
+	while (*p != y)
+		p = &(*p)->next;
+	*p = y->next;
+	loop_remove(y->timer);
+	action_table_close(y);
+	free_young(y);
+	preexec_show_windows(a);
+	a->births = true; /* for those whose calls were put off */
+	if (!lender)
+		return;
+	lender->phase = THREAD_GOES;
+	a->family->held--;
+	agent_note_stop(lender);
+}
+
+/* Nothing of it is left here when its maker goes on. */
+static int reap_young(struct guest_young *y, bool kills)
+{
+	struct guest_thread *g = preexec_thread(y);
+	struct agent *a = y->a->maker;
+	uint64_t deadline = clock_mono_ns() + AGENT_STEP_NS;
+	int r = 0;
+
+	if (kills)
+		(void)kill(g->t.pid, SIGKILL);
+	while (r == 0 && g->t.stop != TRACEE_ENDED)
+		r = tracee_wait(&g->t, deadline);
+	family_give_back(a, y->fork.slot);
+	forget_young(y);
+	return r;
+}
+
+static int say_fork_end(struct agent *a, int64_t pid, int error)
+{
+	int r = wire_fork_end_encode(&(struct wire_fork_end){.pid = pid, .error = error}, link_out(a->link));
+
+	return r < 0 ? r : agent_send(a);
+}
+
+/* It ends here, and home does not know that yet. */
+static int lose_young(struct guest_young *y)
+{
+	struct wire_young_gone m = {.pid = y->fork.pid};
+	struct agent *a = y->a->maker;
+	int r = 0;
+
+	if (y->phase == YOUNG_LIVES || y->phase == YOUNG_GROWS)
+		r = wire_young_gone_encode(&m, link_out(a->link)) < 0 ? -ENOMEM : agent_send(a);
+	else if (y->phase != YOUNG_ENDS) /* it has its shepherd, which waits for a word */
+		r = say_fork_end(a, m.pid, -ESRCH);
+	return r < 0 ? r : reap_young(y, preexec_thread(y)->t.stop != TRACEE_ENDED);
+}
+
+/* Any step may fail for one that has just been killed here, as for lack of memory. Its maker need not end with it. */
+static int spare_maker(struct agent *a, int64_t pid, int r)
+{
+	struct guest_young *y = r < 0 && r != -EPROTO ? find_at_home(a, pid) : NULL;
+
+	if (y && r != -ESRCH)
+		log_warn("process %d cannot be looked after, and is ended: %s", y->fork.pid, strerror(-r));
+	return y ? lose_young(y) : r;
+}
+
+/* ---- growing ---------------------------------------------------------------------------------------------------- */
+
+static void fail_agent(struct agent *a, int r) __attribute__((noreturn));
+static void fail_agent(struct agent *a, int r)
+{
+	agent_end(a, 1, "a process that the guest has made cannot be looked after: %s", strerror(-r));
+}
+
+static int ask_to_grow(struct guest_young *y)
+{
+	struct wire_signal_action owed[_NSIG];
+	struct wire_young_grows m = {.pid = y->fork.pid, .actions = {.items = owed}};
+	int r;
+
+	if (y->phase != YOUNG_LIVES)
+		return 0;
+	y->phase = YOUNG_GROWS;
+	action_table_close(y);
+	for (uint32_t sig = 1; sig <= (uint32_t)SIGRTMAX; sig++) {
+		const struct sigframe_action *x = action_of(y->a, sig);
+
+		if (y->owed >> (sig - 1) & 1)
+			owed[m.actions.count++] = (struct wire_signal_action){sig, x->handler, x->flags, x->restorer,
+									      x->mask};
+	}
+	r = preexec_settle_mask(y);
+	if (r == 0)
+		r = wire_young_grows_encode(&m, link_out(y->a->link));
+	return r < 0 ? r : agent_send(y->a->maker);
+}
+
+int preexec_needs_agent(struct agent *a)
+{
+	struct guest_young *y = find_at_home(a->maker, a->home_pid);
+
+	return y ? ask_to_grow(y) : 0;
+}
+
+int preexec_make_way(struct agent *a)
+{
+	int r = 0;
+
+	for (struct guest_young *y = a->young; r == 0 && y; y = y->next)
+		r = has_memory(y) ? ask_to_grow(y) : 0;
+	return r < 0 ? r : any_has_memory(a);
+}
+
+/* On a busy machine it may take its time to come to its program. */
+static void on_age(void *arg)
+{
+	struct guest_young *y = arg;
+	struct agent *a = y->a->maker;
+	int r;
+
+	y->timer = NULL;
+	if (y->calls != y->calls_seen && ++y->looks < YOUNG_LOOKS)
+		y->timer = loop_add_timer(a->loop, clock_mono_ns() + YOUNG_NS, on_age, y);
+	y->calls_seen = y->calls;
+	r = y->timer ? 0 : ask_to_grow(y);
+	if (r < 0)
+		fail_agent(y->a->maker, r);
+}
+
+int preexec_wanted(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_young_wanted m;
+	struct guest_young *y;
+	int r = wire_young_wanted_decode(&m, body, n);
+
+	y = r == 0 ? find_at_home(a, m.pid) : NULL;
+	return y ? ask_to_grow(y) : r;
+}
+
+static void on_daemon_time(void *arg)
+{
+	struct guest_young *y = arg;
+
+	y->timer = NULL;
+	y->phase = YOUNG_STANDS;
+}
+
+static bool waits_for_daemon(struct guest_young *y)
+{
+	struct agent *a = y->a->maker;
+	uint64_t now = clock_mono_ns();
+
+	if (!y->daemon_ns)
+		y->daemon_ns = now + HANDOVER_DAEMON_NS;
+	if (handover_may_introduce(orders_connection(a)) || now >= y->daemon_ns)
+		return false;
+	loop_remove(y->timer);
+	y->timer = loop_add_timer(a->loop, now + HANDOVER_LOOK_NS, on_daemon_time, y);
+	if (y->timer)
+		y->phase = YOUNG_WAITS;
+	return y->timer;
+}
+
+int preexec_hand_on(struct guest_young *y)
+{
+	int64_t pid = y->fork.pid;
+	struct agent *a = y->a->maker;
+	struct guest_thread *g = preexec_thread(y);
+	struct user_regs_struct regs;
+	int64_t code;
+	int r;
+
+	if (waits_for_daemon(y))
+		return 0;
+	r = agent_interrupted(g, &regs, &code);
+	if (r == 0)
+		r = fork_give_agent(y, &regs);
+	if (r < 0) {
+		log_warn("process %d has no agent: %s", y->fork.pid, strerror(-r));
+		(void)kill(g->t.pid, SIGKILL);
+		family_give_back(a, y->fork.slot);
+	}
+	if (r == 0)
+		y->lender = NULL; /* waits for the new agent now */
+	forget_young(y);
+	return say_fork_end(a, pid, r);
+}
+
+static int come_to_stop(struct guest_young *y)
+{
+	struct guest_thread *g = preexec_thread(y);
+	uint64_t id = g->call.phase == CALL_AT_HOME ? g->call.id : y->held;
+	bool in_call = g->call.phase == CALL_AT_HOME || y->held;
+	int r;
+
+	if (g->t.stop == TRACEE_RUNNING && !in_call) /* preexec_stops() sees it, or its next call comes first */
+		return tracee_interrupt(&g->t);
+	r = g->t.stop == TRACEE_RUNNING ? agent_take_out(g, id) : 0;
+	g->call.phase = CALL_NONE;
+	y->held = 0;
+	y->phase = YOUNG_STANDS;
+	return r;
+}
+
+int preexec_grown(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_young_grown m;
+	struct guest_young *y;
+	int r = wire_young_grown_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	y = find_at_home(a, m.pid);
+	if (!y) /* it has just been killed here */
+		return say_fork_end(a, m.pid, -ESRCH);
+	if (y->phase != YOUNG_GROWS || m.psk.len > sizeof(y->fork.psk))
+		return -EPROTO;
+	y->phase = YOUNG_GROWN;
+	y->fork.mig = m.mig;
+	y->fork.link_id = m.link_id;
+	y->fork.psk_len = m.psk.len;
+	memcpy(y->fork.psk, m.psk.data, m.psk.len);
+	return spare_maker(a, m.pid, come_to_stop(y));
+}
+
+void preexec_inherit(struct agent *a, struct guest_young *y)
+{
+	if (has_memory(y))
+		a->family->forked_uffd = y->a->uffd;
+	maps_release(&a->b.target);
+	a->b.target = y->a->b.target;
+	maps_init(&y->a->b.target);
+	free(a->actions);
+	a->actions = take_ptr(y->a->actions);
+	a->poisoned = take_ptr(y->a->poisoned);
+	a->poisoned_n = y->a->poisoned_n;
+	a->young = NULL;
+}
+
+/* ---- its end ---------------------------------------------------------------------------------------------------- */
+
+int preexec_gone(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct agent_call *c;
+	struct wire_young_gone m;
+	struct guest_young *y;
+	int r = wire_young_gone_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	fork_cancel(a, m.pid);
+	y = find_at_home(a, m.pid);
+	if (!y)
+		return 0;
+	c = &preexec_thread(y)->call;
+	if (y->lender || c->phase != CALL_AT_HOME || sysc_row(c->nr)->cls != SYSC_EXIT)
+		return reap_young(y, true);
+	y->phase = YOUNG_ENDS; /* nobody waits for that: preexec_stops() */
+	c->phase = CALL_NONE; /* if it was killed at home first, an older shepherd may yet give this call back */
+	return agent_answer(y->a, c->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+}
+
+static int handle_stop(struct guest_young *y)
+{
+	int r;
+
+	if (preexec_thread(y)->t.stop == TRACEE_ENDED)
+		return lose_young(y);
+	r = agent_answer_again(preexec_thread(y));
+	if (r < 0 || preexec_thread(y)->t.stop == TRACEE_ENDED)
+		return r < 0 ? r : -ESRCH;
+	/* Asked to stop just as an instruction failed. That signal would end it while it passes to another tracer. */
+	if (preexec_thread(y)->t.stop == TRACEE_EVENT && tracee_fault_waits(&preexec_thread(y)->t))
+		return tracee_resume(&preexec_thread(y)->t, TRACEE_CONT, 0);
+	if (y->phase == YOUNG_GROWN)
+		y->phase = YOUNG_STANDS;
+	return ask_to_grow(y); /* for a fault, which its own agent will see again */
+}
+
+void preexec_stops(struct agent *a)
+{
+	struct guest_young *next;
+	int r;
+
+	for (struct guest_young *y = a->young; y; y = next) {
+		pid_t pid = y->fork.pid;
+
+		next = y->next;
+		r = tracee_poll(&preexec_thread(y)->t) > 0 ? spare_maker(a, pid, handle_stop(y)) : 0;
+		if (r < 0)
+			fail_agent(a, r);
+	}
+}
+
+/* ---- calls ------------------------------------------------------------------------------------------------------ */
+
+static int dispatch_call(struct guest_young *y, const struct seccomp_notif *req)
+{
+	struct guest_thread *g = preexec_thread(y);
+	int r;
+
+	y->calls++;
+	action_table_close(y);
+	if (y->phase == YOUNG_GROWN) { /* it was told to stop */
+		r = agent_take_out(g, req->id);
+		y->phase = YOUNG_STANDS;
+		return r;
+	}
+	r = y->phase == YOUNG_GROWS || agent_is_compat(req) ? 0 : preexec_serve(y, req);
+	if (r != 0)
+		return r < 0 ? r : 0;
+	y->held = req->id;
+	return ask_to_grow(y);
+}
+
+void preexec_take_call(struct guest_young *y, const struct seccomp_notif *req)
+{
+	struct agent *a = y->a->maker;
+	int r;
+
+	preexec_thread(y)->answer.id = req->id;
+	r = spare_maker(a, y->fork.pid, dispatch_call(y, req));
+	if (r < 0)
+		fail_agent(a, r);
+}
+
+static int take_reply(struct guest_young *y, const struct wire_reply *m)
+{
+	const struct agent_call *c = &preexec_thread(y)->call;
+	struct wire_reply its = *m;
+
+	if (c->nr == SYS_rt_sigaction && m->ret == 0)
+		action_learn(y->a->maker, c->args[0], y->action_change, m->segments);
+	if (c->nr == SYS_rt_sigaction && y->asks_more)
+		its.segments.len = 0;
+	return agent_replied(preexec_thread(y), &its);
+}
+
+int preexec_reply(struct agent *a, const struct wire_reply *m)
+{
+	struct guest_young *y = find_at_home(a, m->tid);
+	struct guest_thread *g = y ? preexec_thread(y) : NULL;
+
+	if (!g || g->call.phase != CALL_AT_HOME || m->seq != g->call.seq)
+		return 0; /* to what nobody waits for */
+	if (m->ret != 0 || !sysc_begins_program(g->call.nr, g->call.args))
+		return spare_maker(a, m->tid, take_reply(y, m));
+	y->phase = YOUNG_ENDS; /* the program runs at home */
+	return reap_young(y, true);
+}
+
+/* ---- its birth -------------------------------------------------------------------------------------------------- */
+
+static int copy_maps(struct image_maps *to, const struct image_maps *from)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < from->n; i++)
+		r = maps_append(to, &from->v[i]);
+	return r;
+}
+
+static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, const struct tracee *child)
+{
+	struct agent *c = malloc(sizeof(*c));
+	struct guest_thread *g;
+
+	if (!c)
+		return NULL;
+	*c = *a;
+	c->maker = a;
+	c->actions = actions_new(a->actions);
+	c->maps_fd = -1;
+	c->young = NULL;
+	c->threads = NULL;
+	c->threads_n = 0;
+	c->home_pid = f->pid;
+	c->birth = NULL;
+	c->freeze = 0;
+	c->stops = c->births = c->home_asked = false;
+	c->files = NULL;
+	c->poisoned = NULL;
+	c->poisoned_n = 0;
+	maps_init(&c->b.target);
+	buf_init(&c->segments, 0);
+	buf_init(&c->later, 0);
+	g = thread_add(c, f->pid, child->pid);
+	if (g && c->actions && copy_maps(&c->b.target, &a->b.target) == 0) {
+		g->t = *child;
+		g->t.mem_fd = -1;
+		g->image->tid_address = f->flags & CLONE_CHILD_CLEARTID ? f->child_tid : 0;
+		return c;
+	}
+	while (c->threads_n)
+		thread_remove(c->threads[0]);
+	free(c->threads);
+	free(c->actions);
+	maps_release(&c->b.target);
+	free(c);
+	return NULL;
+}
+
+int preexec_begin(struct guest_thread *g, const struct guest_fork *f, const struct tracee *child,
+		const struct user_regs_struct *regs)
+{
+	struct guest_young *y = calloc(1, sizeof(*y));
+	struct agent *a = g->a;
+	int r;
+
+	if (!y)
+		return -ENOMEM;
+	y->a = copy_agent(a, f, child);
+	if (!y->a) {
+		free(y);
+		return -ENOMEM;
+	}
+	if (!(f->flags & CLONE_VM) && a->uffd >= 0) {
+		y->a->uffd = y->a->b.uffd = a->family->forked_uffd;
+		a->family->forked_uffd = -1;
+		y->a->pagemap = pages_open(child->pid);
+		y->faults = loop_add_fd(a->loop, y->a->uffd, EPOLLIN, agent_on_fault, y->a);
+	}
+	if (f->flags & CLONE_CLEAR_SIGHAND)
+		actions_forget(y->a);
+	else
+		actions_forget_since(y->a, f->actions);
+	y->fork = *f;
+	y->mask = f->mask;
+	y->timer = loop_add_timer(a->loop, clock_mono_ns() + YOUNG_NS, on_age, y);
+	family_adopt(a, f->slot, child->pid); /* any agent of the family may take its first call */
+	r = y->timer && (y->faults || !has_memory(y)) ? tracee_set_regs(&preexec_thread(y)->t, regs) : -ENOMEM;
+	if (r == 0)
+		r = tracee_resume(&preexec_thread(y)->t, TRACEE_CONT, 0);
+	if (r < 0) {
+		loop_remove(y->timer);
+		free_young(y);
+		return r;
+	}
+	y->next = a->young;
+	a->young = y;
+	if (f->flags & CLONE_VFORK) {
+		y->lender = g;
+		g->phase = THREAD_LENDS;
+		g->child = f->pid;
+		a->family->held++;
+	}
+	return 0;
+}

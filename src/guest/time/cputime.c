@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * CPU time, and beside it the size that getrusage(2) tells. Home's kernel counts what the deputy uses; what the guest
+ * uses on hosts is added to its answers here. Promise: the sum never goes backwards, wherever on hosts the process
+ * goes: what was used on earlier hosts comes with the image and goes on with it. Must not: count what building the
+ * guest took.
+ *
+ * The time of a process or thread comes from its CPU clock and is exact. How much of it was spent in the kernel, is
+ * told in clock ticks; each tick is taken out of what the clock has gone on by, so that the two parts together are
+ * always what the clock says, and none of them ever becomes less.
+ */
+#include "cputime.h"
+#include "guest/stub/footprint.h"
+#include "guest/core/memory.h"
+#include "guest/core/threads.h"
+#include "guest/move/postcopy.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+
+/* Clock ids that name a task, linux/posix-timers.h: bits 0 and 1 which clock, bit 2 a thread's, above that ~pid. */
+enum { CLOCK_PROF, CLOCK_VIRT, CLOCK_SCHED, CLOCK_FD };
+#define CLOCK_OF_THREAD 4
+#define STARVES_NS (4 * NSEC_PER_MSEC)
+#define LOOKED_AT 16 /* threads, to find one that wants to run */
+
+struct cpu_time {
+	struct image_cpu seen; /* of the guest's CPU time here, what b.head.used has already */
+	uint64_t looked_ns, ran_ns; /* when agent_cpu_starves() last looked, and what the guest had used by then */
+	struct { /* home's part of a clock, or of getrusage() */
+		uint64_t seq; /* of the call that has read it; 0: none has */
+		int id;
+		int64_t v[2];
+		struct rusage usage;
+	} home;
+};
+
+struct cpu_time *agent_cpu_new(void)
+{
+	return calloc(1, sizeof(struct cpu_time));
+}
+
+void agent_cpu_forget(struct agent *a)
+{
+	*a->cpu_time = (struct cpu_time){0};
+}
+
+void agent_cpu_look_anew(struct agent *a)
+{
+	a->cpu_time->looked_ns = clock_mono_ns();
+}
+
+/* Brings the total to what the task has used by now: all ns, sys of them in the kernel. */
+static void account_time(struct image_cpu *total, struct image_cpu *seen, uint64_t all, uint64_t sys)
+{
+	uint64_t before = seen->user + seen->sys;
+	uint64_t more = all > before ? all - before : 0;
+	uint64_t more_sys = sys > seen->sys ? sys - seen->sys : 0;
+
+	more_sys = more_sys < more ? more_sys : more;
+	seen->sys += more_sys;
+	seen->user += more - more_sys;
+	total->sys += more_sys;
+	total->user += more - more_sys;
+}
+
+uint64_t agent_cpu_clock(const struct agent *a)
+{
+	struct timespec ts;
+
+	if (clock_gettime((clockid_t)(~(unsigned)a->threads[0]->t.pid << 3 | CLOCK_SCHED), &ts) < 0)
+		return 0;
+	return (uint64_t)ts.tv_sec * NSEC_PER_SEC + (uint64_t)ts.tv_nsec;
+}
+
+static void count_by_stat(struct agent *a, struct image_cpu *total, const struct proc_stat *st)
+{
+	uint64_t all = agent_cpu_clock(a);
+
+	if (all)
+		account_time(total, &a->cpu_time->seen, all, st->stime * clock_tick_ns());
+}
+
+static void count_process(struct agent *a, struct image_cpu *total)
+{
+	struct proc_stat st;
+
+	if (proc_read_stat(main_tracee(a)->pid, &st) == 0)
+		count_by_stat(a, total, &st);
+}
+
+static bool wants_to_run(struct agent *a)
+{
+	struct proc_stat st;
+
+	for (size_t i = 0; i < a->threads_n && i < LOOKED_AT; i++) {
+		const struct tracee *t = &a->threads[i]->t;
+
+		if (t->stop == TRACEE_RUNNING && proc_read_thread_stat(main_tracee(a)->pid, t->pid, &st) == 0 &&
+		    st.state == 'R')
+			return true;
+	}
+	return false;
+}
+
+bool agent_cpu_starves(struct agent *a, uint64_t now_ns)
+{
+	uint64_t passed = now_ns - a->cpu_time->looked_ns, ran;
+
+	if (passed < STARVES_NS)
+		return false;
+	ran = agent_cpu_clock(a) - a->cpu_time->ran_ns;
+	a->cpu_time->looked_ns = now_ns;
+	a->cpu_time->ran_ns += ran;
+	return ran < passed / 2 && wants_to_run(a);
+}
+
+/* A thread's clock can be read by its own process only; schedstat has the same, but for a thread that runs just now: as
+ * of the last tick. */
+static void count_thread(struct guest_thread *g, struct image_cpu *total)
+{
+	char path[60], text[64];
+	struct proc_stat st;
+	uint64_t all;
+
+	if (proc_read_thread_stat(main_tracee(g->a)->pid, g->t.pid, &st) < 0)
+		return;
+	all = (st.utime + st.stime) * clock_tick_ns();
+	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/schedstat", main_tracee(g->a)->pid, g->t.pid);
+	if (file_read_small(path, text, sizeof(text)) > 0)
+		(void)sscanf(text, "%" SCNu64, &all);
+	account_time(total, &g->cpu_seen, all, st.stime * clock_tick_ns());
+}
+
+void agent_cpu_begin(struct agent *a)
+{
+	struct image_cpu built = {0};
+
+	count_process(a, &built);
+	for (size_t i = 0; i < a->threads_n; i++)
+		count_thread(a->threads[i], &built);
+}
+
+struct agent_use agent_use(struct agent *a)
+{
+	struct agent_use use = {0};
+	struct proc_stat st;
+
+	if (proc_read_stat(main_tracee(a)->pid, &st) == 0) {
+		use.rss = (uint64_t)st.rss_pages * IMAGE_PAGE;
+		use.size = st.vsize;
+		if (a->state == AGENT_RUNNING)
+			count_by_stat(a, &a->b.head.used, &st);
+	}
+	use.cpu_us = (a->b.head.used.user + a->b.head.used.sys) / NSEC_PER_USEC;
+	return use;
+}
+
+void agent_cpu_note(struct agent *a)
+{
+	count_process(a, &a->b.head.used);
+	for (size_t i = 0; i < a->threads_n; i++)
+		count_thread(a->threads[i], &a->threads[i]->image->used);
+}
+
+static const struct image_cpu *used_by_process(struct agent *a)
+{
+	count_process(a, &a->b.head.used);
+	return &a->b.head.used;
+}
+
+static const struct image_cpu *used_by_thread(struct guest_thread *g)
+{
+	count_thread(g, &g->image->used);
+	return &g->image->used;
+}
+
+struct image_cpu agent_cpu_used(struct agent *a, struct guest_thread *g)
+{
+	return g ? *used_by_thread(g) : *used_by_process(a);
+}
+
+/* v: seconds and their parts, of which a second has per_second. */
+static void add_ns(int64_t v[2], uint64_t ns, int64_t per_second)
+{
+	v[0] += (int64_t)(ns / NSEC_PER_SEC);
+	v[1] += (int64_t)(ns % NSEC_PER_SEC) / ((int64_t)NSEC_PER_SEC / per_second);
+	if (v[1] >= per_second) {
+		v[0]++;
+		v[1] -= per_second;
+	}
+}
+
+uint64_t agent_peak(struct agent *a)
+{
+	uint64_t most = footprint_look(a);
+
+	/* What is still to come it will have soon. */
+	return a->postcopy->missing.n && most < a->b.head.bytes ? a->b.head.bytes : most;
+}
+
+static int put_usage(struct guest_thread *g, int who, struct rusage u, uint64_t at)
+{
+	const struct image_cpu *c = who == RUSAGE_SELF ? used_by_process(g->a) : used_by_thread(g);
+	int64_t user[2] = {u.ru_utime.tv_sec, u.ru_utime.tv_usec}, sys[2] = {u.ru_stime.tv_sec, u.ru_stime.tv_usec};
+
+	add_ns(user, c->user, 1000000);
+	add_ns(sys, c->sys, 1000000);
+	u.ru_utime = (struct timeval){user[0], user[1]};
+	u.ru_stime = (struct timeval){sys[0], sys[1]};
+	u.ru_maxrss = MAX(u.ru_maxrss, (long)(agent_peak(g->a) >> 10));
+	return agent_mem_write(g->a, at, &u, sizeof(u));
+}
+
+static int add_usage(struct guest_thread *g, int who, uint64_t at)
+{
+	struct cpu_time *t = g->a->cpu_time;
+	struct rusage u;
+
+	if (who != RUSAGE_SELF && who != RUSAGE_THREAD)
+		return 0;
+	if (agent_mem_read(g->a, at, &u, sizeof(u)) < 0)
+		return -EFAULT;
+	if (!g->a->maker && g->a->threads_n == 1) { /* else another may have got a later one: note_home() */
+		t->home.seq = g->call.seq;
+		t->home.usage = u;
+	}
+	return put_usage(g, who, u, at);
+}
+
+static int add_times(struct guest_thread *g, uint64_t at)
+{
+	const struct image_cpu *c = used_by_process(g->a);
+	int64_t v[2];
+
+	if (!at)
+		return 0;
+	if (agent_mem_read(g->a, at, v, sizeof(v)) < 0)
+		return -EFAULT;
+	v[0] += (int64_t)clock_ticks(c->user);
+	v[1] += (int64_t)clock_ticks(c->sys);
+	return agent_mem_write(g->a, at, v, sizeof(v));
+}
+
+/* Whose CPU time the clock tells; NULL: not the guest's. */
+static const struct image_cpu *used_by_clock(struct guest_thread *g, int id)
+{
+	pid_t pid = (pid_t)(~(unsigned)id >> 3);
+	struct guest_thread *t;
+
+	if (id == CLOCK_PROCESS_CPUTIME_ID)
+		return used_by_process(g->a);
+	if (id == CLOCK_THREAD_CPUTIME_ID)
+		return used_by_thread(g);
+	if (id >= 0 || (id & 3) == CLOCK_FD)
+		return NULL;
+	if (id & CLOCK_OF_THREAD) {
+		t = pid ? thread_of_tid(g->a, pid) : g;
+		return t ? used_by_thread(t) : NULL;
+	}
+	return !pid || pid == g->a->home_pid || pid == g->image->tid ? used_by_process(g->a) : NULL;
+}
+
+/* Home may answer two threads in another order than that of their readings. */
+static void note_home(struct guest_thread *g, int id, const int64_t v[2])
+{
+	struct cpu_time *t = g->a->cpu_time;
+	bool behind = v[0] != t->home.v[0] ? v[0] < t->home.v[0] : v[1] < t->home.v[1];
+
+	if (id != CLOCK_PROCESS_CPUTIME_ID || id != t->home.id || !behind)
+		memcpy(t->home.v, v, sizeof(t->home.v));
+	t->home.id = id;
+	t->home.seq = g->call.seq;
+}
+
+static int add_clock(struct guest_thread *g, int id, uint64_t at)
+{
+	const struct image_cpu *c = used_by_clock(g, id);
+	unsigned which = id < 0 ? (unsigned)id & 3 : CLOCK_SCHED;
+	int64_t v[2];
+
+	if (!c)
+		return 0;
+	if (agent_mem_read(g->a, at, v, sizeof(v)) < 0)
+		return -EFAULT;
+	if (!g->a->maker)
+		note_home(g, id, v);
+	add_ns(v, c->user + (which == CLOCK_VIRT ? 0 : c->sys), (int64_t)NSEC_PER_SEC);
+	return agent_mem_write(g->a, at, v, sizeof(v));
+}
+
+/* As user and system time together, but without a look into /proc. */
+static uint64_t all_of_process(const struct agent *a)
+{
+	const struct image_cpu *used = &a->b.head.used, *seen = &a->cpu_time->seen;
+
+	return used->user + used->sys + MAX(agent_cpu_clock(a), seen->user + seen->sys) - seen->user - seen->sys;
+}
+
+static int repeat_clock(struct guest_thread *g, int id, uint64_t at)
+{
+	const struct image_cpu *c = id == CLOCK_THREAD_CPUTIME_ID ? used_by_thread(g) : NULL;
+	int64_t v[2];
+
+	memcpy(v, g->a->cpu_time->home.v, sizeof(v));
+	add_ns(v, c ? c->user + c->sys : all_of_process(g->a), (int64_t)NSEC_PER_SEC);
+	return agent_mem_write(g->a, at, v, sizeof(v));
+}
+
+/* Ruby reads the clock twice for each step of its garbage collector. Fortran's cpu_time() is getrusage(). */
+bool agent_cpu_repeat(struct guest_thread *g, unsigned nr, const uint64_t args[6])
+{
+	const struct agent *a = g->a;
+	int id = (int)args[0];
+
+	if (a->maker || !a->seq || a->cpu_time->home.seq != a->seq || g->call.seq != a->seq || g->call.nr != nr ||
+	    g->call.args[0] != args[0])
+		return false;
+	if (nr == SYS_getrusage)
+		return put_usage(g, id, a->cpu_time->home.usage, args[1]) == 0;
+	return (id == CLOCK_PROCESS_CPUTIME_ID || id == CLOCK_THREAD_CPUTIME_ID) && repeat_clock(g, id, args[1]) == 0;
+}
+
+int agent_cpu_add(struct guest_thread *g)
+{
+	const uint64_t *args = g->call.args;
+
+	switch (g->call.nr) {
+	case SYS_getrusage:
+		return add_usage(g, (int)args[0], args[1]);
+	case SYS_times:
+		return add_times(g, args[0]);
+	case SYS_clock_gettime:
+		return add_clock(g, (int)args[0], args[1]);
+	default:
+		return 0;
+	}
+}
