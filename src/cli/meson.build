@@ -1,3 +1,20 @@
+cli_sources = files(
+  'complete.c', 'help.c', 'sim.c', 'verbs.c',
+  'admin/clients.c', 'admin/doctor.c', 'admin/doctor_units.c', 'admin/init.c', 'admin/join.c', 'admin/leave.c', 'admin/left.c',
+    'admin/node.c', 'admin/token.c',
+  'core/cli.c', 'core/client.c', 'core/events.c', 'core/feed.c', 'core/out.c', 'core/parse.c', 'core/reason.c', 'core/signal_process.c',
+    'core/trace_watch.c',
+  'exec/broker.c', 'exec/exec.c', 'exec/signals.c', 'exec/streams.c',
+  'make/jobs.c', 'make/make.c', 'make/nodes.c', 'make/progress.c', 'make/recipe.c', 'make/recipe_cc.c', 'make/recipe_failed.c',
+    'make/recipe_held.c', 'make/recipe_shared.c', 'make/recipe_system.c', 'make/recipes.c', 'make/report.c', 'make/stays.c', 'make/tool.c',
+  'process/attend.c', 'process/inherited.c', 'process/log.c', 'process/metrics.c', 'process/migrate.c', 'process/nodes.c',
+    'process/nproc.c', 'process/pin.c', 'process/ps.c', 'process/report.c', 'process/retry.c', 'process/run.c', 'process/run_environment.c',
+    'process/status.c', 'process/trace.c', 'process/variables.c', 'process/where.c', 'process/why.c', 'process/writers.c',
+  'sandbox/down.c', 'sandbox/fault.c', 'sandbox/init.c', 'sandbox/on.c', 'sandbox/status.c', 'sandbox/up.c',
+  'top/draw.c', 'top/hour.c', 'top/keys.c', 'top/nodes.c', 'top/orders.c', 'top/pen.c', 'top/plain.c', 'top/print.c', 'top/processes.c',
+    'top/requests.c', 'top/rows.c', 'top/texts.c', 'top/top.c',
+  'web/access.c', 'web/web.c',
+)
 m_dep = cc.find_library('m', required : false)
 curses_dep = dependency('ncursesw', static : get_option('b_sanitize') == 'none')
 web_page = []
@@ -7,16 +24,7 @@ foreach kind : ['html', 'css', 'js']
 endforeach
 variables = custom_target('variables_built_in.c', input : ['../node/embed.py', '../../docs/variables.conf'], output : 'variables_built_in.c',
   capture : true, command : [python, '@INPUT0@', '@INPUT1@', 'variables_built_in'])
-cli_lib = static_library('cli', web_page, variables, files('core/signal_process.c', 'web/web.c', 'web/access.c'),
-  files('process/attend.c', 'core/cli.c', 'core/client.c', 'admin/clients.c', 'complete.c', 'admin/doctor.c', 'admin/doctor_units.c', 'core/events.c', 'exec/exec.c', 'exec/broker.c', 'exec/signals.c', 'exec/streams.c', 'core/feed.c',
-    'help.c', 'admin/init.c', 'admin/join.c', 'admin/leave.c',
-    'admin/left.c', 'process/log.c', 'make/make.c', 'make/jobs.c', 'make/nodes.c', 'make/progress.c', 'make/recipes.c', 'make/report.c', 'make/stays.c', 'make/tool.c',
-    'process/metrics.c', 'process/migrate.c', 'admin/node.c', 'process/nodes.c', 'process/nproc.c',
-    'core/out.c', 'core/parse.c', 'process/pin.c', 'process/ps.c', 'core/reason.c', 'make/recipe.c', 'make/recipe_cc.c', 'make/recipe_failed.c', 'make/recipe_held.c', 'make/recipe_shared.c', 'make/recipe_system.c', 'process/inherited.c', 'process/report.c', 'process/retry.c', 'process/writers.c', 'process/run.c', 'process/run_environment.c', 'sandbox/down.c', 'sandbox/fault.c', 'sandbox/init.c',
-    'sandbox/on.c', 'sandbox/status.c', 'sandbox/up.c', 'sim.c', 'process/status.c', 'admin/token.c', 'top/top.c', 'top/draw.c', 'top/hour.c',
-    'top/keys.c', 'top/nodes.c', 'top/orders.c', 'top/pen.c', 'top/plain.c', 'top/print.c', 'top/processes.c', 'top/requests.c', 'top/rows.c',
-    'top/texts.c', 'process/trace.c', 'core/trace_watch.c',
-    'process/variables.c', 'verbs.c', 'process/where.c', 'process/why.c'),
+cli_lib = static_library('cli', web_page, variables, cli_sources,
   include_directories : src_inc, dependencies : [base_dep, exec_dep, cli_jansson_dep, curses_dep, m_dep, sim_dep, sandbox_dep])
 cli_dep = declare_dependency(link_with : cli_lib, include_directories : src_inc, dependencies : [base_dep, exec_dep, cli_jansson_dep, curses_dep, m_dep, sim_dep, sandbox_dep])
 # Linked statically it starts in two thirds of the time: much of what `godwit exec` takes, docs/measurements.md.
