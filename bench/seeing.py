@@ -18,7 +18,7 @@ from collections.abc import Callable
 
 import measure
 
-sys.path.append(os.path.join(measure.HERE, '../tests/cluster'))
+sys.path.append(os.path.join(measure.HERE, '../tests/cluster/cli'))
 import web
 from idle import child, cpu_ns, rss_kib
 

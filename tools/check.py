@@ -10,7 +10,7 @@ not: know what a test is about.
 A test is
   - what `meson introspect --tests` lists (named unit/NAME),
   - every executable file in tests/lint (lint/NAME); they use the processors that the last cluster tests leave idle,
-  - every executable *.sh or *.py in tests/cluster (cluster/NAME), some at once: each looks only at what is its own, and judges
+  - every executable *.sh or *.py below tests/cluster (cluster/FOLDER/NAME), some at once: each looks only at what is its own, and judges
     no speed that others can take from it. Among its first 40 lines, `# check: timeout SECONDS` replaces the usual one; who may
     take longest begins first. `# check: alone` has it run after all others, by itself,
   - likewise in tests/apps (apps/NAME), for `./check apps` and `./check full` only.
@@ -21,6 +21,7 @@ import argparse
 import concurrent.futures
 import contextlib
 import ctypes
+import glob
 import json
 import os
 import re
@@ -53,12 +54,10 @@ AGAIN = 2            # times that a failed test must pass alone to count as unst
 AGAIN_MOST = 5       # that many failures have another reason than bad luck
 SKIP = 77
 FULL = {'GODWIT_FULL': '1'}
-# Programs in tests/cluster that tests use. New ones belong into tests/lib.
-HELPERS = {'control.py', 'fake-helper.py'}
 LINTS_THAT_WAIT = {'driver'}  # the others only compute, and need no processor to be free
 LONG = {'lint/driver', 'lint/cppcheck', 'lint/shell', 'lint/headers', 'unit/sim-run'}  # they begin before their like
 # In their long form these take many minutes, much of it by the clock, and begin before all others.
-LONGEST = {'apps/torture', 'cluster/mover', 'cluster/frozen', 'cluster/ushering', 'cluster/events'}
+LONGEST = {'apps/torture', 'cluster/move/mover', 'cluster/move/frozen', 'cluster/balance/ushering', 'cluster/node/events'}
 PR_SET_CHILD_SUBREAPER = 36
 
 
@@ -313,9 +312,9 @@ def lint_tests():
 def cluster_tests(build, prefix='cluster', full=False, folder='cluster', slow=1):
     """slow: times the usual time limits."""
     folder = os.path.join(TOP, 'tests', folder)
-    for name in sorted(listing(folder)):
+    for name in sorted(glob.glob('*/*' if folder.endswith('cluster') else '*', root_dir=folder)):
         path = os.path.join(folder, name)
-        if not name.endswith(('.sh', '.py')) or name in HELPERS or not os.access(path, os.X_OK):
+        if not name.endswith(('.sh', '.py')) or not os.access(path, os.X_OK):
             continue
         with open(path) as f:
             head = ''.join(f.readlines()[:40])

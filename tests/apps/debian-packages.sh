@@ -8,8 +8,8 @@
 # check: timeout 3600
 set -u
 names=${*:2}
-# shellcheck source=tests/cluster/lib.sh
-. "$(dirname "$0")/../cluster/lib.sh" debian-packages.sh "${1-}"
+# shellcheck source=tests/lib/lib.sh
+. "$(dirname "$0")/../lib/lib.sh" debian-packages.sh "${1-}"
 
 # what it is here for, what its tests or its build print when they have run
 table='
@@ -48,7 +48,7 @@ tree() { dpkg-deb --fsys-tarfile "$1" | tar --full-time --numeric-owner -tvf -; 
 done=0
 for name in $names; do
 	if ! python3 -c 'import sys; sys.path.insert(0, sys.argv[1]); import sources; sources.unpack(*sys.argv[2:])' \
-		"$here/../lib" "$name" "$work/$name" 2>"$work/said" || ! (cd "$work/$name" && dpkg-checkbuilddeps) 2>>"$work/said"; then
+		"$lib" "$name" "$work/$name" 2>"$work/said" || ! (cd "$work/$name" && dpkg-checkbuilddeps) 2>>"$work/said"; then
 		echo "skip: $name: $(tail -n 1 "$work/said")"
 		continue
 	fi

@@ -4,8 +4,8 @@
 # More ranks than home has processors start under godwit run, move, and give the result that they give without it.
 # GODWIT_MPI="DIR...": also the implementations that are installed under these prefixes.
 set -u
-# shellcheck source=tests/cluster/lib.sh
-. "$(dirname "$0")/../cluster/lib.sh" mpi.sh
+# shellcheck source=tests/lib/lib.sh
+. "$(dirname "$0")/../lib/lib.sh" mpi.sh
 command -v mpicc.openmpi >/dev/null || { echo "mpi.sh: Open MPI is not installed; skipped"; exit 77; }
 
 has_pids() { test -s "$1.0" -a -s "$1.1" -a -s "$1.2"; }

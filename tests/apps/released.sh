@@ -24,8 +24,8 @@ if [ -z "${GODWIT_RELEASE-}" ]; then
 	exit $status
 fi
 arguments=("${@:2}")
-# shellcheck source=tests/cluster/lib.sh
-. "$(dirname "$0")/../cluster/lib.sh" released.sh "${1-}"
+# shellcheck source=tests/lib/lib.sh
+. "$(dirname "$0")/../lib/lib.sh" released.sh "${1-}"
 
 release=$GODWIT_RELEASE
 tree=$bin/../tests/released-$release # kept for the next run
@@ -33,13 +33,13 @@ old=$tree/build/src
 
 # The first release's proc-threads gets today's check of /proc/self/maps: the released one fails without any move if mappings merge between two reads.
 build_release() {
-	rm -rf "$tree" && mkdir -p "$tree" && git -C "$here/../.." archive "$release" | tar -x -C "$tree" &&
+	rm -rf "$tree" && mkdir -p "$tree" && git -C "$lib/../.." archive "$release" | tar -x -C "$tree" &&
 		sed -i 's/from >= last/to > last/' "$tree/tests/programs/proc-threads.c" &&
 		meson setup "$tree/build" "$tree" && ninja -C "$tree/build" -t targets all >"$tree/targets" &&
 		sed -En 's,^((src|tests/(programs|lib))/.*): c_LINKER$,\1,p' "$tree/targets" | xargs ninja -C "$tree/build" && : >"$tree/built"
 }
 if [ ! -e "$tree/built" ]; then
-	git -C "$here" cat-file -e "$release^{commit}" 2>/dev/null || { echo "released.sh: git does not have commit $release; skipped"; exit 77; }
+	git -C "$lib" cat-file -e "$release^{commit}" 2>/dev/null || { echo "released.sh: git does not have commit $release; skipped"; exit 77; }
 	build_release >"$work/build.log" 2>&1 || { bad "the released version cannot be built: $(tail "$work/build.log")"; exit 1; }
 fi
 
@@ -131,7 +131,7 @@ is "and it ends well" 0 "$(cat "$work/flood/status")"
 
 for node in n1 n3; do
 	[ -e "$work/new-$node" ] || [ "$release" != $first ] && home=() || home=(--released-home)
-	if on $node env GODWIT_BUILD="$tree/build" "$python" "$here/../lib/moved_by_daemon.py" "${home[@]}" "${arguments[@]}"; then
+	if on $node env GODWIT_BUILD="$tree/build" "$python" "$lib/moved_by_daemon.py" "${home[@]}" "${arguments[@]}"; then
 		ok "programs whose home is $node"
 	else
 		bad "programs whose home is $node"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The guest of tests/cluster/files.py, file-questions.py, writes.py and scans.py, and two ways to change a file at home."""
+"""The guest of tests/cluster/loan/files.py, file-questions.py, writes.py and scans.py, and two ways to change a file at home."""
 import os
 import sys
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* For tests/cluster/flags.py: system calls by an instruction of its own, with each pattern of flags in turn. */
+/* For tests/cluster/call/flags.py: system calls by an instruction of its own, with each pattern of flags in turn. */
 #include <stdint.h>
 
 #define ARITHMETIC 0x8d5UL

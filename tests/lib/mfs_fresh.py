@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The steps of tests/cluster/mfs-fresh.sh, which run in its nodes. A step prints what is wrong."""
+"""The steps of tests/cluster/files/mfs-fresh.sh, which run in its nodes. A step prints what is wrong."""
 import contextlib
 import fcntl
 import os

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""tests/cluster/programs.py on a node of a sandbox: its daemon moves the programs, among all nodes.
+"""tests/cluster/move/programs.py on a node of a sandbox: its daemon moves the programs, among all nodes.
 
   moved_by_daemon.py [--released-home] [--seed N] [NAME...]
 
@@ -11,7 +11,7 @@ import os
 import select
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../cluster'))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../cluster/move'))
 import control
 import programs
 import promises

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Promise: a signal that a thread raises or unblocks is handled before that call returns, whatever the other threads
- * are doing. tests/cluster/stops-moves.py stops and continues the process meanwhile.
+ * are doing. tests/cluster/signal/stops-moves.py stops and continues the process meanwhile.
  * Proves: tgkill rt_sigprocmask rt_sigreturn
  */
 #include <pthread.h>

@@ -23,7 +23,7 @@
  *
  * A signal cannot be handed over while the guest is frozen. So a SIGCONT that meets a move leaves its threads in the
  * fourth row until the move has ended, one way or the other, and every deputy becomes idle again. A guest that is built
- * meanwhile is built stopped. tests/cluster/stops-moves.py lets stops and continuations meet the steps of a move.
+ * meanwhile is built stopped. tests/cluster/signal/stops-moves.py lets stops and continuations meet the steps of a move.
  */
 #include "jobctl.h"
 #include "home/core/calls.h"

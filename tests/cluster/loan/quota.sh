@@ -1,0 +1,61 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A host with a tight CPU quota: signals find a guest in calls on a direct file whose buffers have yet to come from home.
+# A thread that spun there in the kernel would use up the quota, and leave none to the agent.
+# shellcheck disable=SC2016 # expanded in the nodes
+set -u
+# shellcheck source=tests/lib/lib.sh
+. "$(dirname "$0")/../../lib/lib.sh" quota.sh
+
+job='import mmap, os, signal, sys, zlib
+PART, PARTS = 256 << 10, 96
+how, f = sys.argv[1], open(sys.argv[2], "rb")
+mapped = memoryview(mmap.mmap(f.fileno(), 0, access=mmap.ACCESS_COPY))
+memory = memoryview(bytearray(b"old") * (PART * PARTS if how == "read" else 1))
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+os.write(1, b"ready\n")
+signal.sigwait([signal.SIGUSR1])
+fd = os.open(".", os.O_TMPFILE | os.O_RDWR)
+for i in range(100): os.write(fd, b"%4000d" % i)
+os.write(1, b"open\n")
+signal.sigwait([signal.SIGUSR1])
+signal.signal(signal.SIGALRM, lambda *_: None)
+signal.setitimer(signal.ITIMER_REAL, 0.02, 0.02)
+for at in (i * 37 % PARTS * PART for i in range(PARTS)):
+    if how == "write": os.write(fd, mapped[at:at + PART])
+    if how == "vector": os.writev(fd, [b"", mapped[at:at + 5], mapped[at + 5:at + PART]])
+    if how == "read": os.lseek(fd, 0, 0), os.readv(fd, [memory[3 * at:3 * at + PART]])
+signal.setitimer(signal.ITIMER_REAL, 0)
+os.write(1, b"done\n")
+print(zlib.crc32(os.pread(fd, 1 << 30, 0)), zlib.crc32(memory))'
+
+# takes_steps NAME HOW [HOST]
+takes_steps() {
+	start "$1" n1 -u games env -C "$work/$1" "$python" -IS -c "$job" "$2" "$work/input"
+	wait_quietly 60 grep -q ready "$work/$1/out" || bad "$1 does not get ready"
+	[ -z "${3-}" ] || on n1 godwit migrate "$pid" "$3" >/dev/null 2>&1 || bad "$1 does not move"
+	on n1 kill -USR1 "$pid"
+	wait_quietly 60 grep -q open "$work/$1/out" || bad "$1 does not open its file"
+	[ -z "${3-}" ] || has "$1: the host has its file" /var/tmp/ "$(on n2 sh -c 'readlink /proc/[0-9]*/fd/*')"
+	on n1 kill -USR1 "$pid"
+	wait_for "$1: its calls are done" 40 grep -q 'done' "$work/$1/out"
+	godwit sandbox cpu n2 1 >/dev/null 2>&1
+}
+
+case $(stat -fc %T "$work") in ext2/ext3 | xfs | btrfs) ;; *) echo "quota.sh: no temporary file of $work would live on a host; skipped" && exit 77 ;; esac
+head -c 24M /dev/urandom >"$work/input"
+up 2
+expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'
+for node in n1 n2; do
+	on $node sh -c 'printf "[files]\ndirect = yes\n" >/run/godwit-state/godwit.conf; godwit node reload' >/dev/null
+done
+for how in write vector read; do
+	takes_steps "$how-at-home" $how
+	wait_quietly 60 test -s "$work/$how-at-home/status"
+	cp "$work/$how-at-home/out" "$work/$how.want"
+	godwit sandbox cpu n2 0.1 >/dev/null 2>&1 || { echo "quota.sh: a node cannot be given a quota here; skipped"; exit 77; }
+	takes_steps $how $how n2
+	ended $how
+done
+result

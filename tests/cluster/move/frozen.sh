@@ -1,0 +1,91 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+# check: timeout 900
+#
+# A job is frozen at home for longer than its patience, as by `systemctl freeze`. It is refused a move at once, and goes on after the thaw.
+# So do jobs whose shepherds stand still for that long, as they do for a stalled disk.
+# GODWIT_FULL=1: also for longer than the five minutes that a step of its deputy may take.
+set -u
+# shellcheck source=tests/lib/lib.sh
+. "$(dirname "$0")/../../lib/lib.sh" frozen.sh
+
+# Its calls are too rare for a mailbox, so its shepherd waits for each.
+calls='import os, sys, time
+print("begins", flush=True)
+while not os.path.exists(sys.argv[1] + "/stop"):
+    until = time.monotonic() + 1
+    while time.monotonic() < until: pass
+print("ends")'
+freezes='import sys
+sys.path.insert(0, sys.argv[1])
+import freezer
+with freezer.frozen(int(sys.argv[2]), int(sys.argv[3])):
+    print("frozen", flush=True)
+    open(sys.argv[4]).read()'
+
+is_after() { [ "$SECONDS" -gt "$1" ]; }
+
+with_version() {
+	local deputy
+	python3 -c 'import sys; sys.path.insert(0, sys.argv[1]); import freezer; sys.exit(not freezer.mount_of(int(sys.argv[2])))' "$lib" "$1" ||
+		{ echo "not tried, as this machine has no freezer of version $1"; return; }
+	up 2
+	printf 'begins\nends\n' >"$work/job.want"
+	start job n1 godwit run --home --pin --patience 10s "$python" -IS -c "$calls" "$work/job"
+	wait_for "it has begun" 60 test -s "$work/job/out"
+	deputy=$(pgrep -f "^$python .*$work/job\$")
+	on n1 godwit migrate "$pid" n2 || bad "it does not move"
+	mkfifo "$work/thaw"
+	python3 -c "$freezes" "$lib" "$deputy" "$1" "$work/thaw" >"$work/frozen" &
+	wait_for "it is frozen" 60 test -s "$work/frozen"
+	wait_for "its patience is over" 600 is_after $((SECONDS + (${GODWIT_FULL:-0} ? 320 : 16)))
+	says "it is not moved" 3 "control group is frozen" on n1 godwit migrate "$pid" home
+	: >"$work/thaw"
+	wait $!
+	is "it is still away" n2 "$(place n1 "$pid")"
+	let_end job
+}
+
+# One waits in a call, and one for room on the link. The threads of the third make a further call every three seconds. TCP's own time limit is twice the patience.
+writes='import os, sys
+print("begins", flush=True)
+with open(sys.argv[1] + "/f", "w+b", 0) as f:
+    block, n = os.urandom(1 << 16), 0
+    while not (n % 1000 == 0 and os.path.exists(sys.argv[1] + "/stop")): n += os.pwrite(f.fileno(), block, n % 100 << 16) > 0
+    print("ends" if f.read() == block * 100 else "wrong")'
+threads='import os, sys, threading, time
+def ask(i):
+    while not os.path.exists(sys.argv[1] + "/stop"):
+        threading.Event().wait((3 * i - time.monotonic()) % 45)
+for i in range(15): threading.Thread(target=ask, args=(i,), daemon=True).start()
+print("begins", flush=True)
+while not os.path.exists(sys.argv[1] + "/stop"): threading.Event().wait(1)
+print("ends")'
+stalled() {
+	local name
+	up 2
+	for name in calls threads writes; do
+		printf 'begins\nends\n' >"$work/$name.want"
+		start $name n1 ionice -c 3 godwit run --home --pin --patience 15s "$python" -IS -c "${!name}" "$work/$name"
+		wait_for "$name has begun" 60 test -s "$work/$name/out"
+		on n1 godwit migrate "$pid" n2 || bad "it does not move"
+	done
+	expect_soon "it writes ahead" n1 Why "{\"pid\":$pid}" 'any(c["kept"] for c in r["calls"])'
+	is "its shepherd is as nice to the disk" idle "$(on n1 sh -c "ionice -p \$(awk '/TracerPid/ { print \$2 }' /proc/$pid/status)")"
+	on n1 pkill -STOP -x godwit-shepherd
+	logs "the host says why it waits" n2 "waits for its shepherd on n1"
+	godwit sandbox kill n1 daemon
+	wait_for "their patience is over" 600 is_after $((SECONDS + 30))
+	says "a new daemon does not call home empty" 5 "have not reported" on n1 godwit node drain --timeout 1s
+	on n1 pkill -CONT -x godwit-shepherd
+	let_end calls
+	let_end threads
+	let_end writes
+}
+version_1() { with_version 1; }
+version_2() { with_version 2; }
+
+aside version_1
+aside version_2
+stalled
+result

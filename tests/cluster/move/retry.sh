@@ -1,0 +1,77 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# godwit run --retry begins a command again whichever of its processes was lost, and never beside what is left of the last try.
+# shellcheck disable=SC2016 # expanded in the node
+set -u
+# shellcheck source=tests/lib/lib.sh
+. "$(dirname "$0")/../../lib/lib.sh" retry.sh
+
+AT_ONCE=8
+# Each script gets its directory. It says "again" in its second try, and touches "there" when its process is on n2.
+again='mkdir "$0/tried" 2>/dev/null || { echo again; exit; }'
+retried() {
+	start "$1" n1 godwit run --home --retry 1 sh -c "$again; $2" "$work/$1"
+	echo again >"$work/$1.want"
+}
+
+up 2
+echo "# without a loss"
+says "a caller that ignores SIGCHLD" 7 "ignored" on n1 timeout 20 perl -e '$SIG{CHLD} = "IGNORE";
+	exec qw(godwit run --retry 1), @ARGV' "$python" -c 'import signal; signal.getsignal(17) == signal.SIG_IGN and print("ignored"); exit(7)'
+start killed n1 godwit run --home --retry 1 sleep 1001
+wait_for "the command runs" 20 on n1 pgrep -fx 'sleep 1001'
+on n1 kill -KILL "$pid"
+wait_for "SIGKILL ends it with godwit" 20 on n1 sh -c '! pgrep -fx "sleep 1001"'
+
+says "a command that was not begun" 125 "no node named n9" on n1 timeout 2 godwit run --retry 1 --node n9 true
+
+echo "# a host is lost"
+start told n1 godwit run --home --retry 1 sh -c "$again"'; sleep 1000 & until godwit migrate $! n2 >/dev/null; do :; done
+	: >"$0/there"; wait $!; : >"$0/survived"; exec sleep 1000' "$work/told"
+told=$pid
+names=()
+for i in $(seq $AT_ONCE); do
+	retried "child$i" 'sleep 1000 & until godwit migrate $! n2 >/dev/null; do :; done; : >"$0/there"; wait $!'
+	names+=("child$i")
+done
+retried born "exec $python -IS -c 'import os, signal, sys
+move = lambda pid, to: os.system(f\"until godwit migrate {pid} {to} >/dev/null; do :; done\")
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+move(os.getpid(), \"n2\")
+child = os.fork() or os.kill(os.getppid(), signal.SIGUSR1) or signal.pause()
+signal.sigwait([signal.SIGUSR1])
+move(os.getpid(), \"home\")
+open(sys.argv[1] + \"/there\", \"w\").close()
+sys.exit(os.waitpid(child, 0)[1])' \"\$0\""
+start wrapper n1 bash -c '(until [ -e "$0/tried" ]; do :; done; sleep 1002 &) & exec "$@"' "$work/wrapper" godwit run --home --retry 1 sh -c 'mkdir "$0/tried" 2>/dev/null ||
+	{ pgrep -cfx "sleep 1003"; pgrep -cfx "sleep 1002"; pkill -fx "sleep 1002"; pgrep -cx godwit-execd; exit; }
+	godwit exec --dir / --node n2 true; until pgrep -fx "sleep 1002" >/dev/null; do :; done
+	(sleep 1003 &); setsid sleep 1003 & until godwit migrate $$ n2 >/dev/null; do :; done; : >"$0/there"; wait' "$work/wrapper"
+printf '0\n1\n1\n' >"$work/wrapper.want"
+names+=(born wrapper)
+for name in told "${names[@]}"; do wait_quietly 60 test -e "$work/$name/there" || bad "$name does not get to n2"; done
+godwit sandbox kill n2 all
+for name in "${names[@]}"; do ended "$name"; done
+wait_for "a script goes on without its child" 60 test -e "$work/told/survived"
+on n1 kill "$told"
+wait_quietly 60 test -s "$work/told/status"
+is "it does not begin again after SIGTERM" "143 " "$(cat "$work/told/status") $(cat "$work/told/out")"
+
+echo "# stopped and continued by its pid"
+# shellcheck disable=SC2016 # expanded in the node
+start paused n1 setsid -w "$python" -c 'import os, subprocess, sys; sys.exit(subprocess.call(sys.argv[1:], preexec_fn=os.setpgrp))' \
+	godwit run --home --retry 1 sh -c 'echo $$ >"$0/own"; kill -TSTP $$; echo goes on' "$work/paused"
+echo "goes on" >"$work/paused.want"
+is_stopped() { on n1 ps -o state= -p "$(cat "$work/paused/own")" | grep -q T; }
+wait_for "it stops" 60 is_stopped
+on n1 kill -CONT "$(cat "$work/paused/own")"
+ended paused
+
+echo "# without a daemon"
+says "it says why it does not try again" 1 "does not begin again" godwit --at "$work/nobody.sock" run --retry 1 false
+
+echo "# without a history"
+on n1 sh -c "printf '[history]\nsize = 0\n' >/run/godwit-state/godwit.conf; godwit node reload" >/dev/null
+wait_for "it says that it cannot know" 30 on n1 sh -c 'godwit run --retry 1 false 2>&1 | grep -F "see [history] size"'
+result

@@ -1,0 +1,122 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A guest that asks for the actions of all signals makes few trips, and gets what home's kernel has.
+
+  actions.py [CASE...]
+"""
+import os
+import signal
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../lib'))
+import asked
+import promises
+from yard import Yard
+
+RESETHAND = 0x80000000
+GUEST = '''
+import ctypes, os, signal, sys, threading
+libc, Action = ctypes.CDLL(None), ctypes.c_ulong * 4
+def action(sig):
+    old = Action()
+    assert libc.syscall(13, sig, None, old, 8) == 0
+    return tuple(old)
+def actions(signals=range(1, 65)):
+    return {sig: action(sig) for sig in signals}
+def handle(sig, more=0):
+    signal.signal(sig, lambda *_: 0)
+    handler, flags, restorer, _ = action(sig)
+    assert libc.syscall(13, sig, Action(handler, flags | more, restorer, sig << 32), None, 8) == 0
+def reset_in_child(signals, old):
+    "As Go does it, or with `old` as libuv. The child must find its struct as it was."
+    default = Action()
+    if not (pid := libc.syscall(57)):
+        libc.syscall(231, any(libc.syscall(13, sig, default, old, 8) or any(default) for sig in signals))
+    return os.waitpid(pid, 0)[1]
+for sig in 1, 10, 17, 40, 64:
+    handle(sig)
+signal.signal(41, signal.SIG_IGN)
+''' + asked.ANSWERS
+
+
+def guest(y: Yard) -> asked.Asked:
+    return asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], 'home')
+
+
+def few_trips(y: Yard) -> None:
+    with guest(y) as g:
+        want, before = g('actions()'), 0
+        for host, order in ('h1', 'range(1, 65)'), ('h2', 'range(64, 0, -1)'):
+            g.move(host)
+            assert g(f'actions({order})') == want
+            trips = g.made_at_home()['rt_sigaction'] - before
+            assert trips == 1, f'{trips} trips'
+            before += trips
+
+
+def few_switches(y: Yard) -> None:
+    """To the agent. All questions in a row cost no more of them than a few."""
+    def waits(what: str) -> int:
+        before = g.waits()
+        g(what)
+        return g.waits() - before
+    with guest(y) as g:
+        g.move('h1')
+        g('actions()')
+        more = min(waits('len(actions())') for _ in range(5)) - min(waits('0') for _ in range(5))
+        assert more < 16, f'64 questions make it wait {more} times'
+
+
+def changed(y: Yard) -> None:
+    """By the guest, and by home's kernel."""
+    with guest(y) as g:
+        g(f'handle({signal.SIGUSR2:d}, {RESETHAND})')
+        g.move('h1')
+        first = g('actions()')
+        g(f'handle(50), signal.raise_signal({signal.SIGUSR2:d})')
+        away = g('actions()')
+        assert g.has_stayed()
+        g.move('home')
+        assert away == g('actions()') and {sig for sig in away if away[sig] != first[sig]} == {signal.SIGUSR2, 50}
+
+
+def with_a_thread(y: Yard) -> None:
+    with guest(y) as g:
+        g('threading.Thread(target=threading.Event().wait, daemon=True).start()')
+        want = g('actions()')
+        g.move('h1')
+        assert g('actions()') == want and g.made_at_home()['rt_sigaction'] == len(want)
+
+
+def taught_by_children(y: Yard) -> None:
+    """What they overwrite is their maker's, whose next child then needs no trip for it."""
+    with guest(y) as g:
+        g('threading.Thread(target=threading.Event().wait, daemon=True).start()')
+        want = g('actions(range(36, 46))')
+        for host, old in ('h1', 'None'), ('h2', 'Action()'):
+            g.move(host)
+            before = g.made_at_home()['rt_sigaction']
+            assert g(f'[reset_in_child([sig], {old}) for sig in 3 * [*range(36, 46)]]') == [0] * 30
+            children = g.made_at_home()['rt_sigaction']
+            assert children - before < 20, f'thirty children make {children - before} trips for ten signals'
+            assert g('actions(range(36, 46))') == want and g.made_at_home()['rt_sigaction'] == children
+
+
+def older_host(y: Yard) -> None:
+    with guest(y) as g:
+        want = g('actions()')
+        y.send('fault agent guest-guards:1')
+        g.move('h1')
+        y.send('fault agent -')
+        assert g('actions()') == want and g.made_at_home()['rt_sigaction'] == len(want)
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (few_trips, few_switches, changed, with_a_thread, taught_by_children, older_host)}
+
+
+def run(argv: list[str]) -> None:
+    y = promises.start_yard()
+    promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in promises.names_of(argv) or CASES])
+
+
+promises.main(run)
