@@ -27,7 +27,6 @@
 #include "home/core/stats.h"
 #include "home/loan/signals.h"
 #include "home/signal/signals.h"
-#include "home/loan/terminal.h"
 #include "home/memory/dedup.h"
 #include "home/task/maxrss.h"
 #include "home/cache/attributes.h"
@@ -158,7 +157,7 @@ static bool make_parts(struct shepherd *s)
 	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
 	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) &&
 	       (s->semaphores = semaphores_new()) && (s->served = stats_new()) &&
-	       (s->signal_loan = signal_loan_new()) && (s->signals = signals_new()) && (s->terminal = terminal_new()) &&
+	       (s->signal_loan = signal_loan_new()) && (s->signals = signals_new()) &&
 	       (s->twins = dedup_new(s->run_dir)) && (s->per_cpu = per_cpu_new()) && (s->unmapped = unmapped_new()) &&
 	       (s->owners = idmap_new()) && (s->wish = calloc(1, sizeof(*s->wish)));
 }

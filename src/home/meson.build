@@ -5,7 +5,7 @@ home_sources = files(
     'core/restart.c', 'core/stats.c', 'core/timed_write.c', 'core/tty_notice.c',
   'loan/deferred.c', 'loan/device.c', 'loan/direct.c', 'loan/direct_check.c', 'loan/far_writes.c', 'loan/file.c', 'loan/file_systems.c',
     'loan/idle_ancestors.c', 'loan/late_errors.c', 'loan/long_calls.c', 'loan/pipe_ends.c', 'loan/pipe_reads.c', 'loan/pipe_writes.c',
-    'loan/read.c', 'loan/sharers.c', 'loan/signals.c', 'loan/temporary.c', 'loan/terminal.c', 'loan/write.c',
+    'loan/read.c', 'loan/sharers.c', 'loan/signals.c', 'loan/temporary.c', 'loan/write.c',
   'memory/dedup.c', 'memory/exclusive_shm.c', 'memory/file_pages.c', 'memory/leases.c', 'memory/map.c', 'memory/mappings.c',
     'memory/nscd.c', 'memory/semaphores.c', 'memory/unmapped.c',
   'move/comehome.c', 'move/freeze.c', 'move/freeze_guest.c', 'move/leave.c', 'move/linger.c', 'move/next_host.c', 'move/per_cpu.c',

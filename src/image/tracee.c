@@ -365,7 +365,6 @@ int tracee_resume(struct tracee *t, enum tracee_resume how, int sig)
 	int r = tracee_end_is_held(t) ? -ESRCH : request(requests[how], t, 0, (uintptr_t)given);
 
 	if (r == 0) {
-		t->given = given;
 		if (t->sigstop == SIGSTOP_DUE)
 			t->sigstop = SIGSTOP_TAKEN;
 		t->stop = TRACEE_RUNNING;

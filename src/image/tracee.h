@@ -37,7 +37,6 @@ struct tracee {
 	pid_t pid;
 	enum tracee_stop stop;
 	int sig;
-	int given; /* the signal with which it was last resumed, or 0 */
 	int status;
 	siginfo_t info;
 	uint64_t stops; /* that were seen */

@@ -82,11 +82,6 @@ bool sysc_asks_rest(unsigned nr, const uint64_t args[6])
 	return nr == SYS_ioctl && (uint32_t)args[1] == FIONREAD;
 }
 
-bool sysc_asks_readiness(unsigned nr, const uint64_t args[6])
-{
-	return nr == SYS_poll && (uint32_t)args[1] == 1 && !(int)args[2];
-}
-
 bool sysc_alters(unsigned nr)
 {
 	const struct sysc_row *row = sysc_row(nr);

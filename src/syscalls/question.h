@@ -34,7 +34,6 @@ struct sysc_question {
 struct sysc_question sysc_question(unsigned nr, const uint64_t args[6]);
 bool sysc_asks_terminal(unsigned nr, const uint64_t args[6]); /* isatty(3), of any C library */
 bool sysc_asks_rest(unsigned nr, const uint64_t args[6]); /* FIONREAD: how many bytes can be read */
-bool sysc_asks_readiness(unsigned nr, const uint64_t args[6]); /* poll(2) of one descriptor, which does not wait */
 bool sysc_alters(unsigned nr); /* may the process be let in elsewhere after the call? */
 bool sysc_enters(unsigned nr); /* may it have another working directory? */
 /* The bytes in the answer of a call that writes one buffer, and in *n how many; NULL: it is no such answer. */

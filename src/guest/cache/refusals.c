@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Python's click asks for each line whether its output is a terminal, and CMake asks that of its input for each
- * command. An open file that is none never becomes one. Go offers each file that it opens to epoll, which takes no
- * ordinary file: do_epoll_ctl() in fs/eventpoll.c.
+ * command. An open file that is none never becomes one.
  * Promise: an error is repeated only until a call that may close or replace the descriptor. Must not: keep the
  * settings of a terminal, which others change.
  */
@@ -24,11 +23,6 @@ static unsigned bit_of_question(unsigned nr, const uint64_t args[6])
 	return sysc_asks_terminal(nr, args) && (uint32_t)args[0] <= STDERR_FILENO ? 1U << (uint32_t)args[0] : 0;
 }
 
-static bool adds_to_epoll(unsigned nr, const uint64_t args[6])
-{
-	return nr == SYS_epoll_ctl && (int)args[1] == EPOLL_CTL_ADD;
-}
-
 void refusals_note_call(struct agent *a, unsigned nr, const uint64_t args[6])
 {
 	struct files *all = a->files;
@@ -37,31 +31,19 @@ void refusals_note_call(struct agent *a, unsigned nr, const uint64_t args[6])
 		if (sysc_leaves(nr, args, fd) == SYSC_LEAVES_NOTHING)
 			all->no_terminals &= ~(1U << fd);
 	}
-	if (all->epoll.is_open && sysc_leaves(nr, args, all->epoll.fd) == SYSC_LEAVES_NOTHING)
-		all->epoll.is_open = false;
-}
-
-static bool epoll_refuses(struct agent *a, const uint64_t args[6])
-{
-	const struct guest_file *f = lent_by_fd(a, (int)args[2]);
-	struct epoll_event event;
-
-	return a->files->epoll.is_open && a->files->epoll.fd == (int)args[0] && f && !f->touched &&
-	       lent_is_always_ready(f) && agent_mem_read(a, args[3], &event, sizeof(event)) == 0;
 }
 
 int refusals_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	const uint64_t *args = (const uint64_t *)req->data.args;
 	unsigned nr = (unsigned)req->data.nr, bit = bit_of_question(nr, args);
-	bool adds = adds_to_epoll(nr, args);
 	int r;
 
-	if (adds ? !epoll_refuses(g->a, args) : !(g->a->files->no_terminals & bit)) {
-		g->fd_may_change = (bit || adds) && lent_is_in_use(g->a, 0, (int)args[0], true);
+	if (!(g->a->files->no_terminals & bit)) {
+		g->fd_may_change = bit && lent_is_in_use(g->a, 0, (int)args[0], true);
 		return 0;
 	}
-	r = agent_answer(g->a, req->id, adds ? -EPERM : -ENOTTY, 0);
+	r = agent_answer(g->a, req->id, -ENOTTY, 0);
 	return r < 0 ? r : 1;
 }
 
@@ -74,8 +56,4 @@ void refusals_replied(struct guest_thread *g, int64_t ret)
 		return;
 	if (ret == -ENOTTY)
 		all->no_terminals |= bit_of_question(g->call.nr, g->call.args);
-	if (ret == -EPERM && adds_to_epoll(g->call.nr, g->call.args)) {
-		all->epoll.is_open = true;
-		all->epoll.fd = (int)g->call.args[0];
-	}
 }

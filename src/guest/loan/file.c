@@ -91,12 +91,6 @@ struct guest_file *lent_by_id(const struct agent *a, uint32_t id)
 	return NULL;
 }
 
-/* Files of /mfs can be polled, as all of FUSE. Nor do we know the file system of one that is only scanned. */
-bool lent_is_always_ready(const struct guest_file *f)
-{
-	return has_id(f) && f->direct < 0 && !f->only_scanned;
-}
-
 bool files_is_kept(const struct agent *a, int fd)
 {
 	const struct guest_file *f = lent_by_fd(a, fd);
@@ -169,8 +163,6 @@ int lent_give_back(struct agent *a, struct guest_file *f)
 	reads_end(a, f);
 	scans_close_window(a);
 	r = files_flush(a); /* who waits for this file finds all that the guest wrote before its last read */
-	if (r == 0)
-		r = opens_settle(a, f);
 	m.moved = f->position != f->told;
 	m.position = f->position;
 	forget_file(a, f);
@@ -272,9 +264,7 @@ int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
 						    : f->written && sysc_leaves(nr, args, f->fd) != SYSC_LEAVES_ALL;
 		if (f->written && sysc_leaves(nr, args, f->fd) > SYSC_LEAVES_POSITION)
 			f->cached.at = PLACE_UNKNOWN;
-		if (opens_settle(a, f) < 0)
-			r = -ENOMEM;
-		else if (f->pipe.heard_ns || ends || needs_it_home(f, nr, args) || opens_trial_ends_by(f, nr, args))
+		if (f->pipe.heard_ns || ends || needs_it_home(f, nr, args) || opens_trial_ends_by(f, nr, args))
 			r = lent_give_back(a, f);
 		else if ((r = positions_tell(a, f)) == 0 && f->has_position)
 			f->has_position = sysc_leaves(nr, args, f->fd) <= SYSC_LEAVES_POSITION;
@@ -352,28 +342,6 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 	return r != 0 ? r : opens_serve(g->a, req, f);
 }
 
-/* Haskell asks before each read and write whether it would have to wait. On an ordinary file it never would. */
-static int serve_poll(struct agent *a, const struct seccomp_notif *req)
-{
-	const uint64_t *args = (const uint64_t *)req->data.args;
-	const struct guest_file *f;
-	struct pollfd p;
-	int r;
-
-	if (!sysc_asks_readiness((unsigned)req->data.nr, args) || !a->files->n ||
-	    agent_mem_read(a, args[0], &p, sizeof(p)) < 0 || !(f = lent_by_fd(a, p.fd)))
-		return 0;
-	if (f->pipe.sure)
-		r = p.events == POLLOUT ? writes_have_room(a, f) : 0;
-	else
-		r = lent_is_always_ready(f) && (p.events == POLLOUT || p.events == POLLIN);
-	p.revents = p.events;
-	if (r <= 0 || agent_mem_write(a, args[0], &p, sizeof(p)) < 0)
-		return MIN(r, 0);
-	r = agent_answer(a, req->id, 1, 0);
-	return r < 0 ? r : 1;
-}
-
 /* Is it one that windows are good for? */
 static bool is_small(const struct seccomp_notif *req, const struct guest_file *f)
 {
@@ -399,8 +367,6 @@ int files_call(struct guest_thread *g, const struct seccomp_notif *req)
 		r = pipe_reads_call(g, req);
 		if (r == 0)
 			r = opens_serve_path(a, req);
-		if (r == 0)
-			r = serve_poll(a, req);
 		a->files->served += r > 0;
 		return r;
 	}

@@ -39,7 +39,6 @@ int file_ahead(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* 
 int file_new(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_NEW */
 int seeks_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* SEEK_OFFER */
 int opens_cloexec_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* CLOEXEC_OFFER */
-int opens_nonblock_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* NONBLOCK_OFFER */
 int file_path(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_PATH */
 int file_attributes(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_ATTRIBUTES */
 int file_copy(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_COPY */
@@ -51,8 +50,6 @@ int file_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /
 int file_inode(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_INODE */
 int file_same(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_SAME */
 int pipe_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_CONTENT */
-int pipe_pages_ignored(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_PAGES */
-int pipe_sure(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_SURE */
 int pipe_room(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_ROOM */
 int file_recalled(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_RECALL */
 

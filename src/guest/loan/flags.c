@@ -28,7 +28,6 @@
 /* Flags of open() that the file keeps, and those that it does not: do_dentry_open() in fs/open.c. */
 #define FLAGS_KEPT (O_ACCMODE | O_APPEND | O_NONBLOCK | O_NOFOLLOW | O_NOATIME | LARGE_FILE)
 #define FLAGS_SPENT (O_CREAT | O_EXCL | O_NOCTTY | O_TRUNC | O_CLOEXEC)
-#define FLAGS_SET (O_APPEND | O_NONBLOCK | O_DIRECT | O_NOATIME | O_ASYNC) /* by F_SETFL: setfl() in fs/fcntl.c */
 
 void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq)
 {
@@ -147,36 +146,6 @@ int opens_serve_path(struct agent *a, const struct seccomp_notif *req)
 	return answer_call(a, req, all->path.len);
 }
 
-int opens_nonblock_offered(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_nonblock_offer m;
-
-	a->files->nonblock = true;
-	return wire_nonblock_offer_decode(&m, body, n);
-}
-
-/* Ruby takes O_NONBLOCK from each file, and Go sets it for a moment. It has no effect on an ordinary one. */
-static int set_flags(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
-{
-	int changed = (f->flags ^ (int)req->data.args[2]) & FLAGS_SET;
-
-	if (!a->files->nonblock || f->direct >= 0 || (changed & ~O_NONBLOCK))
-		return 0;
-	f->flags ^= changed;
-	f->nonblock_owed ^= changed != 0;
-	return answer_call(a, req, 0);
-}
-
-int opens_settle(struct agent *a, struct guest_file *f)
-{
-	struct wire_file_nonblock m = {.file = f->id, .on = (f->flags & O_NONBLOCK) != 0};
-
-	if (!f->nonblock_owed)
-		return 0;
-	f->nonblock_owed = false;
-	return wire_file_nonblock_encode(&m, link_out(a->link));
-}
-
 int opens_cloexec_offered(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_cloexec_offer m;
@@ -205,8 +174,6 @@ static int serve_flags(struct agent *a, const struct seccomp_notif *req, struct 
 	if (req->data.nr == SYS_ioctl)
 		return a->files->cloexec ? set_cloexec(a, req, f) : 0;
 	switch (req->data.args[1]) {
-	case F_SETFL:
-		return set_flags(a, req, f);
 	case F_GETFL:
 		return answer_call(a, req, f->flags);
 	case F_GETFD:

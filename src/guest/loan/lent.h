@@ -30,7 +30,6 @@ struct guest_file {
 	uint32_t id; /* home's number for it */
 	bool touched; /* home has made calls by the descriptor, which may have locked the file or moved a written one */
 	int flags; /* as F_GETFL gives them after the open(); 0: not known */
-	bool nonblock_owed; /* home has the other O_NONBLOCK */
 	bool cloexec; /* of the descriptor; known like those flags */
 	unsigned trial; /* writes that are to follow at once, or it goes back: flags.c */
 	unsigned streak; /* small calls in a row */
@@ -41,8 +40,7 @@ struct guest_file {
 	unsigned asks; /* FILE_ASK without an answer yet, of a file that is written */
 	struct {
 		uint64_t written, until, most; /* room, as in PIPE_ROOM */
-		uint64_t heard_ns; /* 0: it is neither a pipe nor a terminal */
-		bool sure; /* PIPE_SURE */
+		uint64_t heard_ns; /* 0: it is no pipe */
 	} pipe;
 	struct guest_device device; /* such a file is `written`, and home does not know that we have it */
 	uint64_t position, told; /* of the descriptor; as home has it */
@@ -109,7 +107,6 @@ struct files {
 	bool seeks; /* home takes FILE_SEEK */
 	bool long_calls; /* and LONG_CALL */
 	bool cloexec; /* and NAMES_CLOEXEC */
-	bool nonblock; /* and FILE_NONBLOCK */
 	struct {
 		uint32_t file, mask;
 		uint8_t attributes[WIRE_FILE_STATX_ATTRIBUTES_MAX];
@@ -129,10 +126,6 @@ struct files {
 	uint64_t jumped; /* bytes of disk that writes at other places may have taken */
 	uint64_t served; /* calls that were answered, and home was not told of */
 	unsigned no_terminals; /* cache/refusals.c: a bit for each descriptor */
-	struct {
-		bool is_open;
-		int fd;
-	} epoll; /* that has last refused a file */
 	bool locks; /* closing any descriptor of a file takes the process's locks from it: fcntl_locking(2) */
 	uint64_t spread; /* the last CALL that may have given descriptors to others */
 	struct term {
@@ -155,7 +148,6 @@ bool lent_has_written_since(const struct agent *a, uint64_t seq); /* ahead, sinc
 /* The thread whose call `seq` is at home, and the last one that has gone there; or NULL. */
 const struct guest_thread *lent_last_caller(const struct agent *a, uint64_t seq);
 bool lent_may_take(const struct agent *a, uint64_t seq, uint32_t fd, bool written); /* what home offers behind that */
-bool lent_is_always_ready(const struct guest_file *f); /* an ordinary file, for which the kernel cannot wait */
 int lent_give_back(struct agent *a, struct guest_file *f) _must_check_; /* frees it */
 bool lent_look_soon(struct agent *a); /* at leases and open windows. False: out of memory */
 bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes); /* notes a pread(): is it one of a row? */
@@ -179,7 +171,6 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 int devices_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		  const struct sysc_transfer *t);
 void writes_begin(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* opens the window */
-int writes_have_room(struct agent *a, const struct guest_file *f) _must_check_; /* a pipe; 1: poll(2) would say so */
 int writes_end(struct agent *a) _must_check_; /* as files_flush(), but nothing is sent yet */
 void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
 void writes_note_jump(struct agent *a, struct guest_file *f, uint64_t to); /* a seek, or a pwrite() */
@@ -199,7 +190,6 @@ uint64_t cached_run(const struct agent *a, const struct guest_file *f, uint64_t 
 int cached_ask(struct agent *a, const struct guest_file *f, uint64_t at, uint32_t bytes) _must_check_;
 int pipe_reads_call(struct guest_thread *g, const struct seccomp_notif *req);
 int pipe_reads_end(struct agent *a) _must_check_; /* of the loan; that goes with what is sent next */
-int opens_settle(struct agent *a, struct guest_file *f) _must_check_; /* before home may look at its flags */
 int opens_serve_path(struct agent *a, const struct seccomp_notif *req) _must_check_; /* 1: it is answered */
 int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* any other call */
 void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq); /* it is lent behind that CALL */

@@ -3,7 +3,7 @@
  * Writes are answered when they are on their way (FILE_AHEAD, FILE_WRITE). All that the guest can tell anybody goes the
  * same way behind them, so that nobody can see that they were not done yet.
  *
- * So are writes into a pipe or a terminal, as far as home has said that it has room (PIPE_ROOM,
+ * So are writes into a pipe, as far as home has said that it has room (PIPE_ROOM,
  * src/home/loan/pipe_writes.c). That holds until the guest's next call at home, or its next signal or reply, by which it
  * may learn that the reader has gone.
  *
@@ -169,13 +169,6 @@ int files_flush(struct agent *a)
 	return r;
 }
 
-int writes_have_room(struct agent *a, const struct guest_file *f)
-{
-	int r = files_flush(a);
-
-	return r < 0 ? r : write_most(f) >= PIPE_BUF;
-}
-
 static void on_flush(void *arg);
 
 static int64_t position_behind(const struct guest_file *f, struct window_writes all)
@@ -322,26 +315,6 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	else
 		writes_send_soon(a);
 	return r < 0 ? r : 1;
-}
-
-int pipe_pages_ignored(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_pipe_pages m;
-
-	(void)a;
-	return wire_pipe_pages_decode(&m, body, n);
-}
-
-int pipe_sure(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_pipe_sure m;
-	struct guest_file *f;
-	int r = wire_pipe_sure_decode(&m, body, n);
-
-	f = r < 0 ? NULL : lent_by_fd(a, (int)m.fd);
-	if (f)
-		f->pipe.sure = true;
-	return r;
 }
 
 int pipe_room(struct agent *a, const uint8_t *body, size_t n)

@@ -29,7 +29,7 @@ struct window_member {
 struct window_offer {
 	size_t room;
 	int64_t position; /* of the call's descriptor, or WINDOW_UNPLACED */
-	bool pipe; /* one of its descriptors is of a pipe or a terminal */
+	bool pipe; /* one of its descriptors is of a pipe */
 	const struct window_member *members; /* of two with the same lowest bits one is left out, never the caller's */
 	size_t members_n;
 };

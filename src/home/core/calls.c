@@ -8,7 +8,7 @@
  *   NONE ----------------> MADE ----------------> DONE ----------------> NONE
  *    | ^                     ^--------------------'
  *    v |                          made again
- *   WAITS  the process is stopped, has to make the call at home, or is ahead of its terminal: loan/terminal.c
+ *   WAITS  the process is stopped, or has to make the call at home
  *   ASKS   a file of /proc tells of the process: task/procfs.c
  *   ASKS_MAPS  it concerns a file that the guest may have unmapped: memory/unmapped.c
  *
@@ -42,7 +42,6 @@
 #include "home/step.h"
 #include "home/signal/jobctl.h"
 #include "home/loan/temporary.h"
-#include "home/loan/terminal.h"
 #include "home/task/threads.h"
 #include "home/signal/ignored_signals.h"
 #include "home/task/procfs.h"
@@ -328,10 +327,6 @@ static int dispatch_call(struct deputy *d)
 		return -EPROTO;
 	if (sysc_is_exception(m->nr, m->args))
 		return call_take_home(d, REASON_CALL_HOME);
-	if (terminal_holds_call(d)) {
-		d->call.phase = CALL_WAITS;
-		return d->t.stop == TRACEE_RUNNING ? 0 : deputy_idle(d);
-	}
 	direct_before(d);
 	stale = ignored_needs_drop(d);
 	r = get_ready(d, stale || d->call.precedes);

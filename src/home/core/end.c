@@ -25,7 +25,6 @@
 #include "home/move/postcopy.h"
 #include "home/step.h"
 #include "tty_notice.h"
-#include "home/loan/terminal.h"
 #include "home/task/preexec.h"
 
 #include <errno.h>
@@ -214,7 +213,6 @@ static void say_executed(struct shepherd *s)
 void end_run(struct shepherd *s)
 {
 	struct ending *e = s->ending;
-	bool direct;
 	int status;
 
 	attributes_let_go(s->names); /* who learns of the end may unmount its working directory next */
@@ -231,14 +229,10 @@ void end_run(struct shepherd *s)
 	}
 	e->fate = FATE_EXITED;
 	late_errors_tell_owner(s);
-	direct = s->link && direct_is_written(s);
-	if (direct || terminal_holds_end(s)) { /* nobody is to learn of its end while it still writes */
+	if (s->link && direct_is_written(s)) { /* nobody is to learn of its end while it still writes */
 		leave_host(s);
-		if (direct)
-			direct_await_end(s);
-		close_copies(s); /* writers of its mapped files are not to wait for its terminal */
-		if (terminal_holds_end(s))
-			terminal_drain(s);
+		direct_await_end(s);
+		close_copies(s);
 		reap_threads(s);
 	} else {
 		reap_threads(s);

@@ -180,7 +180,6 @@ static const struct message {
     {WIRE_PIPE_TAKEN, RUNS | MOVES, pipe_taken},
     {WIRE_PIPE_WRITE, RUNS | MOVES, pipe_written},
     {WIRE_FILE_WRITE, RUNS | MOVES, file_written},
-    {WIRE_FILE_NONBLOCK, RUNS | MOVES, file_nonblock},
     {WIRE_FILE_SEEK, RUNS | MOVES, file_positioned},
     {WIRE_FILE_ASK, RUNS | MOVES, file_asked},
     {WIRE_FILE_GUESS, RUNS | MOVES, file_guessed},

@@ -151,7 +151,6 @@ struct shepherd {
 	struct signal_loan *signal_loan;
 	struct signals *signals;
 	struct spare *spares;
-	struct terminal *terminal;
 	struct per_cpu *per_cpu;
 	struct twins *twins;
 	struct owners *owners;

@@ -325,19 +325,6 @@ int lent_set_position(const struct shepherd *s, int fd, uint64_t position)
 	return lseek(same, (off_t)position, SEEK_SET) < 0 ? -errno : 0;
 }
 
-int file_nonblock(struct shepherd *s, const uint8_t *body, size_t n)
-{
-	struct wire_file_nonblock m;
-	const struct shepherd_file *f = wire_file_nonblock_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.file);
-	_cleanup_close_ int same = f ? proc_copy_fd(s->pid, f->fd) : -EPROTO;
-	int on;
-
-	if (same < 0)
-		return same;
-	on = m.on;
-	return ioctl(same, FIONBIO, &on) < 0 ? -errno : 0;
-}
-
 int file_given_back(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct shepherd_file *f;

@@ -28,7 +28,6 @@ int files_before_sleep(struct shepherd *s) _must_check_;
 void files_forget(struct shepherd *s); /* closes our copies: at the end, and in the shepherd of a child */
 
 int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */
-int file_nonblock(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_NONBLOCK */
 int file_positioned(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_SEEK */
 int pipe_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* PIPE_WRITE */
 int file_served(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_SERVED */

@@ -13,7 +13,6 @@
 #include "direct.h"
 #include "home/core/link.h"
 #include "home/orders.h"
-#include "terminal.h"
 #include "home/task/threads.h"
 
 #include <errno.h>
@@ -91,7 +90,7 @@ static int ask_ahead(struct shepherd *s, struct long_call *c)
 /* Would the deputy have something else to do first? */
 static bool is_behind(struct shepherd *s, int fd)
 {
-	return deferred_names(s, fd) || s->late_errors || direct_needs_stop(s) || terminal_holds_calls(s);
+	return deferred_names(s, fd) || s->late_errors || direct_needs_stop(s);
 }
 
 static bool suits_write(const struct shepherd *s, const struct long_call *c, struct stat *ret)

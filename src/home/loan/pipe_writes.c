@@ -10,15 +10,12 @@
  *
  * An ordinary pipe holds less than a program writes during a trip. So one that carries a stream is enlarged.
  * One whose reader lags is doubled, as writes that come together may leave pages half empty.
- *
- * A terminal gets room in the same way, but cannot keep that promise: terminal.c does the writing and the waiting.
  */
 #include "pipe_writes.h"
 #include "home/core/deputy.h"
 #include "lent.h"
 #include "home/core/link.h"
 #include "pipe_ends.h"
-#include "terminal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -38,8 +35,6 @@
 #define IDLE_MOST 64 /* calls; telling the room costs each of them some 10 us */
 #define SMALL_PAGES 32 /* an ordinary pipe that was doubled once */
 #define FULL_NS (4 * NSEC_PER_SEC) /* the link is taken for broken after six */
-#define TERMINAL_ROOM (64U << 10) /* so far the guest may be ahead of its terminal */
-#define THREADS_ROOM (16U << 10) /* the same with threads, whose handlers wait until that is written */
 
 /* With O_DIRECT each write is a packet: pipe(2). */
 static bool writes_packets(const struct shepherd *s, int fd)
@@ -72,22 +67,6 @@ static struct shepherd_pipe *find_free(struct pipe_writes *all)
 	return NULL;
 }
 
-/* There is one backlog, and so one terminal. */
-bool pipe_writes_add_terminal(struct shepherd *s, struct pipe_writes *all, int fd)
-{
-	struct shepherd_pipe *p = find_free(all);
-	unsigned device = p ? terminal_device(s, fd) : 0;
-
-	for (size_t i = 0; i < ARRAY_SIZE(all->v); i++) {
-		if (all->v[i].state != PIPE_NONE && all->v[i].terminal && all->v[i].terminal != device)
-			return false;
-	}
-	if (device)
-		*p = (struct shepherd_pipe){
-		    .fd = fd, .state = PIPE_TOLD, .terminal = device, .may_read = terminal_may_be_own(s)};
-	return device;
-}
-
 void pipe_writes_add(struct shepherd *s, struct pipe_writes *all, int fd)
 {
 	_cleanup_close_ int own = -1;
@@ -118,7 +97,7 @@ static uint64_t room_in_use(const struct shepherd_pipe *p, bool spliced)
 
 static bool is_same_pipe(const struct shepherd_pipe *p, const struct shepherd_pipe *other)
 {
-	return other == p || (other->state != PIPE_NONE && !p->terminal && !other->terminal && other->ino == p->ino);
+	return other == p || (other->state != PIPE_NONE && other->ino == p->ino);
 }
 
 /* Descriptors of one pipe, as after 2>&1, share its room. What one was granted cannot be taken back. */
@@ -155,7 +134,6 @@ void pipe_writes_note(struct pipe_writes *all, const struct wire_call *call)
 
 	all->seq = call->seq;
 	all->splices |= splices;
-	all->polls |= sysc_asks_readiness(call->nr, call->args);
 	all->recalled = false;
 	for (struct shepherd_pipe *p = all->v; p < all->v + ARRAY_SIZE(all->v); p++) {
 		if (p->state == PIPE_NONE)
@@ -200,20 +178,9 @@ void pipe_writes_close(const struct shepherd *s, struct pipe_writes *all)
 	}
 }
 
-static uint64_t terminal_room(const struct shepherd *s, const struct shepherd_pipe *p)
-{
-	if (terminal_device(s, p->fd) != p->terminal)
-		return 0;
-	if (s->threads_n == 1)
-		return TERMINAL_ROOM;
-	return p->may_read ? 0 : THREADS_ROOM;
-}
-
 /* The room that it has while it is empty; 0: it is to get none. more: bytes that the deputy has just written. */
 static uint64_t size_now(struct shepherd *s, struct shepherd_pipe *p, uint64_t more)
 {
-	if (p->terminal)
-		return terminal_room(s, p);
 	if (!idle_ancestors_sleep(&p->waiters) || open_pipe(s, p) < 0 || !has_reader(p->own))
 		return 0;
 	(void)pipe_note_stream(p->own, &p->streamed, more);
@@ -236,8 +203,6 @@ int pipe_writes_tell(const struct deputy *d, struct pipe_writes *all, int64_t re
 		close_pipe(p);
 		p->state = size ? PIPE_TOLD : PIPE_NONE;
 		r = size ? tell_room(d->s, all, p, size, p->used) : 0;
-		if (r == 0 && size && all->polls && !p->terminal && d->s->host_knows >= HOST_KNOWS_HINTS)
-			r = wire_pipe_sure_encode(&(struct wire_pipe_sure){(uint32_t)p->fd}, link_out(d->s->link));
 	}
 	return r;
 }
@@ -317,8 +282,6 @@ int pipe_writes_make(struct shepherd *s, struct pipe_writes *all, const struct w
 	p->written += pipe_room_for(m->content.len);
 	if (p->state == PIPE_TOLD)
 		p->state = PIPE_WRITTEN;
-	if (p->terminal)
-		return terminal_write(s, p->fd, m->content);
 	*ret_lost = write_pipe(s, all, p, m->content);
 	all->recalled |= *ret_lost != 0; /* only a write of the deputy can report that */
 	return 0;

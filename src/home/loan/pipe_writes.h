@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Pipes and terminals into which the guest writes without waiting for home. */
+/* Pipes into which the guest writes without waiting for home. */
 #ifndef GODWIT_HOME_PIPE_WRITES_H
 #define GODWIT_HOME_PIPE_WRITES_H
 
@@ -16,9 +16,7 @@ struct shepherd_pipe {
 		PIPE_WRITTEN, /* the host has used room, and is due to hear how much is left */
 		PIPE_OPEN, /* the same, and more may follow at once: `own` and `used` are valid */
 	} state;
-	unsigned terminal; /* its device; 0: it is a pipe */
-	bool may_read; /* that terminal: another of its threads may be the one that empties it */
-	ino_t ino; /* of a pipe, which may have several descriptors */
+	ino_t ino; /* it may have several descriptors */
 	struct waiters waiters; /* that have it, too */
 	int own;
 	uint64_t used; /* of its room, at most */
@@ -31,15 +29,12 @@ struct shepherd_pipe {
 struct pipe_writes {
 	struct shepherd_pipe v[4];
 	uint64_t seq; /* of the last call that has come */
-	bool polls; /* the guest asks whether a descriptor is ready */
 	bool splices; /* it has called sendfile(), splice() or tee() */
 	bool recalled; /* none gets room any more, and the next call ends them all */
 };
 
 /* The guest often writes by this descriptor, which is of a pipe. */
 void pipe_writes_add(struct shepherd *s, struct pipe_writes *all, int fd);
-/* The guest often writes by this descriptor of a device. False: its writes stay trips. */
-bool pipe_writes_add_terminal(struct shepherd *s, struct pipe_writes *all, int fd);
 bool pipe_writes_have(const struct pipe_writes *all, int fd);
 /* This call has come, so the host has no room any more. Forgets the pipes that it may change. */
 void pipe_writes_note(struct pipe_writes *all, const struct wire_call *call);

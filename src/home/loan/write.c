@@ -119,9 +119,6 @@ int writes_offer(struct deputy *d, int fd)
 		return r < 0 ? r : 0;
 	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_ROOM && pipe_may_be_lent(d, false))
 		pipe_writes_add(s, &s->files->pipes, fd);
-	if (type == S_IFCHR && s->host_knows >= HOST_KNOWS_ROOM && pipe_may_be_lent(d, false) &&
-	    pipe_writes_add_terminal(s, &s->files->pipes, fd))
-		lent_count_anew(s, fd);
 	return type == S_IFREG && writes_offer_ahead(d, fd) < 0 ? -ENOMEM : 0;
 }
 

@@ -29,7 +29,6 @@
 #include "home/task/procfs.h"
 #include "freeze_guest.h"
 #include "home/loan/temporary.h"
-#include "home/loan/terminal.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -341,7 +340,7 @@ static int leave_threads(struct shepherd *s, struct builder *b, bool cloning, ui
 }
 
 /* Once all are settled the process goes on rightly, whatever becomes of us. */
-static int let_go(struct shepherd *s, struct builder *b, unsigned reason)
+static int let_go(struct shepherd *s, struct builder *b)
 {
 	uint64_t deadline = clock_mono_ns() + LEAVE_NS;
 	int r = 0;
@@ -349,11 +348,6 @@ static int let_go(struct shepherd *s, struct builder *b, unsigned reason)
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = tracee_settle(&s->threads[i]->t, &image_threads_find(&b->threads, s->threads[i]->t.pid)->regs,
 				  deadline);
-	if (reason == REASON_GUEST_FAULT) /* its crash may close the terminal */
-		terminal_drain(s);
-	else
-		terminal_settle(s);
-	deadline = clock_mono_ns() + LEAVE_NS;
 	follow_if_failed(s);
 	/* The child of clone() may trace the other threads, as LeakSanitizer's does. It cannot while we do. */
 	if (r == 0)
@@ -431,7 +425,7 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 	if (fault_point(FAULT_SHEP_KILL_SENT) < 0)
 		deputy_lost(s, "fault point shep-kill-sent");
 	leases_drop(s); /* it may have come to open such a file, and may not wait */
-	r = let_go(s, b, reason);
+	r = let_go(s, b);
 	if (r < 0 && r != -ESRCH)
 		deputy_lost(s, "the process cannot be let go at home");
 	freeze_ns = clock_mono_ns() - s->frozen_ns;

@@ -17,7 +17,6 @@
 #include "postcopy.h"
 #include "precopy.h"
 #include "home/signal/jobctl.h"
-#include "home/loan/terminal.h"
 #include "home/task/threads.h"
 #include "freeze_guest.h"
 #include "home/signal/signals.h"
@@ -178,7 +177,6 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 		loop_remove(s->link_watch);
 		s->link = take_ptr(to);
 		s->host_knows = knows;
-		terminal_moved_on(s);
 		for (size_t i = 0; i < s->threads_n; i++) {
 			s->threads[i]->signals_given = s->threads[i]->signals_answered = 0;
 			s->threads[i]->nice_told = -1;

@@ -24,7 +24,6 @@
 #include "home/move/precopy.h"
 #include "home/step.h"
 #include "home/loan/signals.h"
-#include "home/loan/terminal.h"
 #include "threads.h"
 #include "preexec.h"
 #include "home/move/postcopy.h"
@@ -193,7 +192,6 @@ static void forget_maker(struct shepherd *s, bool stale)
 	maxrss_forget(s);
 	files_forget(s);
 	late_errors_forget(s);
-	terminal_forget(s);
 	direct_forget(s);
 	attributes_forget(s);
 	signal_loan_forget(s);

@@ -4,7 +4,6 @@
 
   file-questions.py [CASE...]
 """
-import errno
 import itertools
 import os
 import sys
@@ -87,25 +86,7 @@ def close_on_exec(y: Yard) -> None:
                     g.move('h1')
         inherited = 'os.system(f"test -e /proc/self/fd/{fd}") >> 8'
         assert g(f'[({marked}, {inherited}) for fd in [c.open(b"f", 0)]]') == [(0, 0, 1, 1)]
-
-
-def as_runtimes_open(y: Yard) -> None:
-    """What Go, Ruby and Python do to each new descriptor needs no trip. Home has the flags when it matters."""
-    with guest(y) as g:
-        anew(f'{g.dir}/f', 'text')
-        g('globals().update(c=ctypes.CDLL(None, use_errno=True), event=bytes(12), get=lambda fd: fcntl.fcntl(fd, fcntl.F_GETFL) & 0o4000)')
-        g('globals().update(poll=c.epoll_create1(0), add=lambda fd: c.epoll_ctl(poll, 1, fd, event) and ctypes.get_errno())')
-        steps = 'c.fcntl(fd, fcntl.F_SETFL, 0o4000), get(fd), add(fd), c.ioctl(fd, 0x5451), os.get_inheritable(fd)'  # FIOCLEX
-        before = g.made_at_home()
-        assert g(f'{{({steps}, os.read(fd, 9), os.close(fd)) for _ in range(100) for fd in [c.open(b"f", 0)]}}') == {
-            (0, os.O_NONBLOCK, errno.EPERM, 0, False, b'text', None)}
-        more = g.made_at_home() - before
-        assert more['fcntl'] + more['ioctl'] + more['epoll_ctl'] + more['close'] < 10, more
-        for then, mode in itertools.product(('get(os.dup(fd))', 'os.fsync(fd) or get(fd)'), (os.O_RDONLY, os.O_WRONLY)):
-            for opened, to in (0, os.O_NONBLOCK), (os.O_NONBLOCK, 0):
-                assert g(f'[c.fcntl(fd, fcntl.F_SETFL, {to}) or {then} for fd in [c.open(b"f", {mode | opened})]]') == [to]
-        assert g('add(os.pipe()[0])') == 0
-        assert g('[(add(fd), os.close(poll), add(fd)) for fd in [c.open(b"f", 0)]]') == [(errno.EPERM, None, errno.EBADF)]
+        assert g(f'[(c.ioctl(fd, 0x5451), {inherited}) for fd in [c.open(b"f", 0)]]') == [(0, 1)]  # FIOCLEX
 
 
 def asked_again(y: Yard) -> None:
@@ -173,7 +154,7 @@ def rest(y: Yard) -> None:
         assert g('globals().update(fd=os.open("f", 0)) or rest()') == 7
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (small_files, statx, close_on_exec, as_runtimes_open, asked_again, own_path, other_owners, rest)}
+CASES = {c.__name__.replace('_', '-'): c for c in (small_files, statx, close_on_exec, asked_again, own_path, other_owners, rest)}
 
 
 def run(argv: list[str]) -> None:

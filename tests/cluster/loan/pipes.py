@@ -358,12 +358,9 @@ def read_last(y: Yard) -> None:
 
 
 def polled(y: Yard) -> None:
-    """The host says that there is room only while there is."""
+    """poll() tells of room only while there is some, although writes are ahead."""
     with piped(y) as (g, pipe):
-        before = g.made_at_home()
-        assert g('polls_first(out, 2000)') == 2000 and g('polls_first(os.open("f", os.O_WRONLY | os.O_CREAT), 2000)') == 2000
-        assert (g.made_at_home() - before)['poll'] < 1000
-        lines = 2000 + g('polls_first(out, 10 ** 6)')
+        lines = g('polls_first(out, 10 ** 6)')
         assert lines < 10 ** 6 and len(pipe.read(1 << 24)) == 8 * lines
 
 

@@ -26,7 +26,6 @@
 #include "home/move/postcopy.h"
 #include "../../../src/home/step.h"
 #include "home/core/tty_notice.h"
-#include "home/loan/terminal.h"
 #include "home/task/preexec.h"
 
 static struct {
@@ -92,15 +91,6 @@ bool direct_is_written(const struct shepherd *s)
 }
 
 void direct_await_end(struct shepherd *s)
-{
-}
-
-bool terminal_holds_end(const struct shepherd *s)
-{
-	return false;
-}
-
-void terminal_drain(struct shepherd *s)
 {
 }
 
