@@ -11,13 +11,12 @@ guest_sources = files(
     'memory/map.c', 'memory/mappings.c', 'memory/semaphores.c', 'memory/unmapped.c',
   'move/arrive.c', 'move/binding.c', 'move/fence.c', 'move/leave.c', 'move/look_ahead.c', 'move/postcopy.c', 'move/precopy.c',
     'move/prepare.c', 'move/start.c',
-  'signal/action_table.c', 'signal/actions.c', 'signal/cpu_faults.c', 'signal/jobctl.c', 'signal/mask.c', 'signal/signals.c',
+  'signal/actions.c', 'signal/cpu_faults.c', 'signal/jobctl.c', 'signal/mask.c', 'signal/signals.c',
   'stub/detours.c', 'stub/footprint.c', 'stub/pace.c', 'stub/windows.c',
   'task/abilities.c', 'task/barriers.c', 'task/cpu_hiding.c', 'task/family.c', 'task/fork.c', 'task/fork_lock.c', 'task/nice.c',
     'task/preexec.c', 'task/preexec_calls.c', 'task/procfs.c', 'task/stops.c', 'task/suspend.c',
   'time/clock.c', 'time/cputime.c', 'time/futex_realtime.c', 'time/futex_restart.c', 'time/futex_timeout.c', 'time/raw_clock.c',
     'time/sleeps.c',
-  'x86_64/action_code.S',
 )
 programs += {'godwit-agent' : {
   'sources' : guest_sources,

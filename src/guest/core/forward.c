@@ -12,7 +12,6 @@
  */
 #include "forward.h"
 #include "guest/task/abilities.h"
-#include "guest/signal/action_table.h"
 #include "guest/signal/actions.h"
 #include "guest/memory/allocations.h"
 #include "guest/memory/exclusive_shm.h"
@@ -362,8 +361,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		r = nr == SYS_rt_sigreturn ? signal_return(g, req) : thread_call(g, req);
 	if (r == 0)
 		r = signal_loan_call(g, req);
-	if (r == 0 && (r = action_call(g, req)) > 0)
-		action_table_expect(g, req);
+	if (r == 0)
+		r = action_call(g, req);
 	if (r == 0)
 		r = mask_call(g, req);
 	if (r == 0)
@@ -519,7 +518,6 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 	g->answer.id = req->id;
 	affinity_note_call(a, g->t.pid);
 	scans_close_window(a);
-	action_table_note_call(g, req);
 	if (agent_is_compat(req)) {
 		if (take_compat_call(g, req) < 0)
 			agent_end(a, 1, "a 32-bit call cannot be served");

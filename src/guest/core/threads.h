@@ -122,8 +122,6 @@ struct guest_thread {
 	struct sigframe_action action; /* that its rt_sigaction(2) sets, if it does: signal/actions.c */
 	bool sets;
 	uint64_t action_change; /* the last of that action when the call went home */
-	unsigned questions; /* about actions, in a row; and whether more find a table: signal/action_table.c */
-	bool has_table;
 	struct { /* its last relative wait that a stop has interrupted: time/futex_restart.c */
 		uint64_t ip; /* behind the call; 0: none */
 		bool stands; /* it is in that stop */

@@ -102,14 +102,6 @@ bool action_is_known(const struct agent *a, unsigned sig)
 	return a->actions->of[sig].known;
 }
 
-bool action_is_asked(const struct agent *a, const struct seccomp_notif *req)
-{
-	const __u64 *args = req->data.args;
-
-	return req->data.nr == SYS_rt_sigaction && !args[1] && args[0] - 1 < (uint64_t)SIGRTMAX &&
-	       action_is_known(a, (unsigned)args[0]);
-}
-
 static bool is_fixed(uint64_t sig)
 {
 	return sig == SIGKILL || sig == SIGSTOP;

@@ -14,8 +14,6 @@
 struct actions *actions_new(const struct actions *of);
 const struct sigframe_action *action_of(const struct agent *a, unsigned sig); /* as it was set last */
 bool action_is_known(const struct agent *a, unsigned sig);
-/* Does the call only ask for an action, and for one that is known? */
-bool action_is_asked(const struct agent *a, const struct seccomp_notif *req);
 bool action_discards(const struct agent *a, unsigned sig); /* to set it drops such a signal that waits */
 /* Does this action make no difference to a deputy that blocks the signal? */
 bool action_can_wait(const struct agent *a, unsigned sig, const struct sigframe_action *x);

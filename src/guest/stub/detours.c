@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Puts detours into the guest's code and takes them out again: src/image/x86_64/detour.h. They lead to the windows,
- * or to the table of actions.
+ * Puts detours into the guest's code and takes them out again: src/image/x86_64/detour.h. They lead to the windows.
  * Promise: no image, and no frame of a signal, shows anything of them. Must not: change code that the program may
  * write itself, or that is not of an ELF file.
  */
@@ -11,7 +10,6 @@
 #include "guest/core/memory.h"
 #include "windows.h"
 #include "guest/task/family.h"
-#include "guest/x86_64/action_code.h"
 
 #include <elf.h>
 #include <errno.h>
@@ -42,8 +40,7 @@ static bool write_stubs(const struct agent *a)
 {
 	return pwrite(a->memfd, flags_code, flags_code_marks.end, FLAGS_CODE_AT) == flags_code_marks.end &&
 	       pwrite(a->memfd, direct_stub, direct_stub_marks.end, DIRECT_STUB_AT) == direct_stub_marks.end &&
-	       pwrite(a->memfd, window_stub, window_stub_marks.end, WINDOW_STUB_AT) == window_stub_marks.end &&
-	       pwrite(a->memfd, action_code, action_code_marks.end, ACTION_CODE_AT) == action_code_marks.end;
+	       pwrite(a->memfd, window_stub, window_stub_marks.end, WINDOW_STUB_AT) == window_stub_marks.end;
 }
 
 /* False: it is in neither. */
@@ -63,15 +60,9 @@ static bool leave_stubs(struct agent *a, struct user_regs_struct *regs, struct w
 	       detour_leave_stub(regs, a->b.copy.stub + WINDOW_STUB_AT, table);
 }
 
-/* Where a detour for that call leads. */
-static uint64_t entry_for(const struct agent *a, uint32_t nr)
-{
-	return a->b.copy.stub + (nr == SYS_rt_sigaction && a->b.copy.scratch ? FLAGS_ACTIONS_AT : FLAGS_CODE_AT);
-}
-
 static bool leave_code(struct agent *a, struct user_regs_struct *regs, struct window *table)
 {
-	if (!leave_stubs(a, regs, table) && !action_leave_code(regs, a->b.copy.stub + ACTION_CODE_AT) &&
+	if (!leave_stubs(a, regs, table) &&
 	    !flags_leave_code(regs, a->b.copy.stub + FLAGS_CODE_AT))
 		return false;
 	flags_put_back(regs);
@@ -137,7 +128,7 @@ static bool plan_in(struct agent *a, const struct image_maps *m, struct detour *
 	return from < to && is_behind_code(a, m, v, t->at) &&
 	       agent_mem_read(a, t->at, t->was, DETOUR_TRAMPOLINE) == 0 &&
 	       agent_mem_read(a, from, code, to - from) == 0 &&
-	       detour_plan(d, code, from, to - from, entry_for(a, nr), nr);
+	       detour_plan(d, code, from, to - from, a->b.copy.stub + FLAGS_CODE_AT, nr);
 }
 
 static bool plan_detour(struct agent *a, struct detour *d, uint32_t nr)

@@ -16,7 +16,6 @@
  */
 #include "preexec.h"
 #include "preexec_calls.h"
-#include "guest/signal/action_table.h"
 #include "guest/signal/actions.h"
 #include "guest/core/forward.h"
 #include "guest/time/clock.h"
@@ -128,7 +127,6 @@ static void forget_young(struct guest_young *y)
 		p = &(*p)->next;
 	*p = y->next;
 	loop_remove(y->timer);
-	action_table_close(y);
 	free_young(y);
 	preexec_show_windows(a);
 	a->births = true; /* for those whose calls were put off */
@@ -204,7 +202,6 @@ static int ask_to_grow(struct guest_young *y)
 	if (y->phase != YOUNG_LIVES)
 		return 0;
 	y->phase = YOUNG_GROWS;
-	action_table_close(y);
 	for (uint32_t sig = 1; sig <= (uint32_t)SIGRTMAX; sig++) {
 		const struct sigframe_action *x = action_of(y->a, sig);
 
@@ -423,7 +420,6 @@ static int dispatch_call(struct guest_young *y, const struct seccomp_notif *req)
 	int r;
 
 	y->calls++;
-	action_table_close(y);
 	if (y->phase == YOUNG_GROWN) { /* it was told to stop */
 		r = agent_take_out(g, req->id);
 		y->phase = YOUNG_STANDS;

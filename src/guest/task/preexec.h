@@ -27,8 +27,6 @@ struct guest_young {
 	uint64_t action_change; /* during rt_sigaction(2): action_last_change() before the call */
 	bool asks_more; /* we have asked for the old action, and it has not */
 	unsigned writes; /* that it has tried to make */
-	unsigned action_calls; /* that the agent has answered; and whether more find a table: signal/action_table.c */
-	bool has_table;
 	uint64_t held; /* the call that waits until it has an agent; 0: none */
 	uint64_t daemon_ns; /* until when it may be in YOUNG_WAITS; 0: it has not been */
 	enum young_phase phase;

@@ -10,7 +10,6 @@
  */
 #include "preexec_calls.h"
 #include "abilities.h"
-#include "guest/signal/action_table.h"
 #include "guest/signal/actions.h"
 #include "guest/core/forward.h"
 #include "guest/time/cputime.h"
@@ -192,8 +191,6 @@ int preexec_serve(struct guest_young *y, const struct seccomp_notif *req)
 		return 0;
 	if (req->data.nr == SYS_rt_sigprocmask)
 		r = change_mask(y, req);
-	if (action_is_asked(y->a, req))
-		action_table_open(y, req); /* at a question, which changes nothing behind the table's back */
 	if (req->data.nr == SYS_rt_sigaction)
 		r = change_action(y, req);
 	if (r == 0 && changes_owed(y, req) && !offered)

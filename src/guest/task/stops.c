@@ -5,7 +5,6 @@
  * home waits for the image, or job control has stopped the process.
  */
 #include "stops.h"
-#include "guest/signal/action_table.h"
 #include "guest/signal/actions.h"
 #include "guest/core/forward.h"
 #include "guest/signal/cpu_faults.h"
@@ -167,7 +166,6 @@ static void thread_stopped(struct guest_thread *g)
 {
 	struct agent *a = g->a;
 
-	action_table_note_stop(g);
 	if (agent_answer_again(g) < 0)
 		agent_end(a, 1, "guest %d cannot be given an answer again", a->home_pid);
 	if (futex_realtime_stopped(g) < 0 || sleep_stopped(g) < 0)

@@ -9,42 +9,33 @@
 #include "flags.h"
 
 #define DIRECT_STUB (0x600 - FLAGS_CODE_AT) /* seen from here */
-#define ACTION_CODE (0xf00 - FLAGS_CODE_AT)
-#define ENTRY_SIZE (FLAGS_ACTIONS_AT - FLAGS_CODE_AT)
 #define DONE (FLAGS_DONE_AT - FLAGS_CODE_AT)
 #define CALL (FLAGS_CALL_AT - FLAGS_CODE_AT)
 #define INTERRUPT 0x200 /* a program always has that flag */
 #define OVERFLOW 0x800
-
-.macro entry name, stub
-.L\name:
-	mov	%rax, %r11
-.L\name\()_rax_aside:
-	lahf
-	seto	%al
-	movzwl	%ax, %eax
-	bswap	%rax
-	lea	(%rcx, %rax), %rcx
-	mov	%r11, %rax
-.L\name\()_rax_back:
-	mov	%rdi, %r11
-.L\name\()_rdi_aside:
-	lea	.Lcode(%rip), %rdi	/* a multiple of four */
-	scasb
-	test	$2, %dil
-	mov	%r11, %rdi
-	jnz	.Lcode+CALL		/* it has gone down: the kernel is to make the call */
-	jmp	.Lcode+\stub
-	.org	.L\name + ENTRY_SIZE
-.endm
 
 	.section .rodata
 	.globl flags_code
 	.hidden flags_code
 flags_code:
 .Lcode:
-	entry	files, DIRECT_STUB
-	entry	actions, ACTION_CODE
+	mov	%rax, %r11
+.Lrax_aside:
+	lahf
+	seto	%al
+	movzwl	%ax, %eax
+	bswap	%rax
+	lea	(%rcx, %rax), %rcx
+	mov	%r11, %rax
+.Lrax_back:
+	mov	%rdi, %r11
+.Lrdi_aside:
+	lea	.Lcode(%rip), %rdi	/* a multiple of four */
+	scasb
+	test	$2, %dil
+	mov	%r11, %rdi
+	jnz	.Lcode+CALL		/* it has gone down: the kernel is to make the call */
+	jmp	.Lcode+DIRECT_STUB
 
 	.org	.Lcode + DONE
 	add	$2, %rcx
@@ -73,7 +64,7 @@ flags_code:
 	.globl flags_code_marks
 	.hidden flags_code_marks
 flags_code_marks:
-	.short	.Lfiles_rax_aside - .Lcode, .Lfiles_rax_back - .Lcode, .Lfiles_rdi_aside - .Lcode
+	.short	.Lrax_aside - .Lcode, .Lrax_back - .Lcode, .Lrdi_aside - .Lcode
 	.short	.Lresult_aside - .Lcode, .Lresult_back - .Lcode, .Lend - .Lcode
 
 	.section .note.GNU-stack, "", @progbits

@@ -10,7 +10,6 @@
 
 /* In the first page of the clocks' stub. */
 #define FLAGS_CODE_AT 0x500 /* leads to the stub of direct files */
-#define FLAGS_ACTIONS_AT 0x540 /* leads to the table of actions */
 #define FLAGS_DONE_AT 0x580 /* where a stub goes that has answered the call */
 #define FLAGS_CALL_AT 0x584 /* and one that has not */
 
@@ -21,7 +20,7 @@
 
 extern const uint8_t flags_code[] __attribute__((visibility("hidden")));
 extern const struct flags_marks {
-	uint16_t rax_aside, rax_back, rdi_aside; /* in either entry: from where on r11 stands in for a register */
+	uint16_t rax_aside, rax_back, rdi_aside; /* on the way in: from where on r11 stands in for a register */
 	uint16_t result_aside, result_back, end;
 } flags_code_marks __attribute__((visibility("hidden")));
 

@@ -17,14 +17,14 @@ static_assert(DIRECT_STUB_AT == 0x600, "as flags.S has it");
 bool flags_leave_code(struct user_regs_struct *regs, uint64_t code)
 {
 	const struct flags_marks *m = &flags_code_marks;
-	uint64_t at = regs->rip - code, in_entry = at % (FLAGS_ACTIONS_AT - FLAGS_CODE_AT);
+	uint64_t at = regs->rip - code;
 	bool enters = at < FLAGS_DONE_AT - FLAGS_CODE_AT;
 
 	if (at >= m->end)
 		return false;
-	if (enters ? in_entry >= m->rax_aside && in_entry < m->rax_back : at >= m->result_aside && at < m->result_back)
+	if (enters ? at >= m->rax_aside && at < m->rax_back : at >= m->result_aside && at < m->result_back)
 		regs->rax = regs->r11;
-	if (enters && in_entry >= m->rdi_aside)
+	if (enters && at >= m->rdi_aside)
 		regs->rdi = regs->r11;
 	regs->rip = regs->rcx + (at == FLAGS_DONE_AT - FLAGS_CODE_AT ? SYSCALL_SIZE : 0);
 	return true;

@@ -467,7 +467,7 @@ window_stub:
 .Luser_end:
 	.quad	0x7ffffffff000		/* TASK_SIZE_MAX with four levels of page tables */
 .Lend:
-	.org	.Lstub + 0x700		/* the assembler refuses a stub that reaches ACTION_CODE_AT */
+	.org	.Lstub + 0x800		/* the assembler refuses a stub that outgrows its page */
 
 	.balign 2
 	.globl window_stub_marks

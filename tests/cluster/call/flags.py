@@ -46,7 +46,6 @@ CASES = {
     'read': '8, READ, os.open("f", os.O_RDONLY), BUFFER, 8, 0',
     'write': '8, WRITE, os.open("out", os.O_WRONLY | os.O_CREAT), BUFFER, 8, 0',
     'direct': '8, PREAD, temporary(), BUFFER, 8, 0',
-    'action-table': '0, SIGACTION, signal.SIGFPE, 0, BUFFER, 8',
     'signal-loan': '0, SIGPROCMASK, signal.SIG_BLOCK, USR1, BUFFER, 8',
 }
 

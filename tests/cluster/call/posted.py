@@ -188,12 +188,6 @@ def without_stops(y):
     assert slept < CALLS * 1.2, f'the deputy has slept {slept} times for {CALLS} calls'
 
 
-def spawns(y):
-    """Up to glibc 2.37 each child makes 124 calls about the actions of signals."""
-    slept = sleeps_between(y, SPAWNS, lambda pid: y.helpers(pid)[1])
-    assert slept < CHILDREN * 70, f'the agent has slept {slept} times for {CHILDREN} children'
-
-
 def stay_young(y: Yard, text: str) -> None:
     """On a busy machine some grow old enough for helpers of their own."""
     y.ended.clear()

@@ -54,19 +54,6 @@ def few_trips(y: Yard) -> None:
             before += trips
 
 
-def few_switches(y: Yard) -> None:
-    """To the agent. All questions in a row cost no more of them than a few."""
-    def waits(what: str) -> int:
-        before = g.waits()
-        g(what)
-        return g.waits() - before
-    with guest(y) as g:
-        g.move('h1')
-        g('actions()')
-        more = min(waits('len(actions())') for _ in range(5)) - min(waits('0') for _ in range(5))
-        assert more < 16, f'64 questions make it wait {more} times'
-
-
 def changed(y: Yard) -> None:
     """By the guest, and by home's kernel."""
     with guest(y) as g:
@@ -111,7 +98,7 @@ def older_host(y: Yard) -> None:
         assert g('actions()') == want and g.made_at_home()['rt_sigaction'] == len(want)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (few_trips, few_switches, changed, with_a_thread, taught_by_children, older_host)}
+CASES = {c.__name__.replace('_', '-'): c for c in (few_trips, changed, with_a_thread, taught_by_children, older_host)}
 
 
 def run(argv: list[str]) -> None:
