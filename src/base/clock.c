@@ -38,11 +38,6 @@ uint64_t clock_slept_ns(void)
 	return boot > mono ? boot - mono : 0;
 }
 
-uint64_t clock_raw_ns(void)
-{
-	return read_ns(CLOCK_MONOTONIC_RAW);
-}
-
 uint64_t clock_cpu_ns(void)
 {
 	return read_ns(CLOCK_THREAD_CPUTIME_ID);

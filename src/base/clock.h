@@ -16,7 +16,6 @@ uint64_t clock_mono_ns(void); /* CLOCK_MONOTONIC */
 uint64_t clock_real_ns(void); /* CLOCK_REALTIME */
 uint64_t clock_boot_ns(void); /* CLOCK_BOOTTIME */
 uint64_t clock_slept_ns(void); /* how long the machine has been suspended since its start, within a moment */
-uint64_t clock_raw_ns(void); /* CLOCK_MONOTONIC_RAW */
 uint64_t clock_cpu_ns(void); /* CLOCK_THREAD_CPUTIME_ID */
 
 /* Milliseconds from now to the deadline (CLOCK_MONOTONIC ns), rounded up, 0 when past; fits poll(). */

@@ -15,8 +15,7 @@ guest_sources = files(
   'stub/detours.c', 'stub/footprint.c', 'stub/pace.c', 'stub/windows.c',
   'task/abilities.c', 'task/barriers.c', 'task/cpu_hiding.c', 'task/family.c', 'task/fork.c', 'task/fork_lock.c', 'task/nice.c',
     'task/preexec.c', 'task/preexec_calls.c', 'task/procfs.c', 'task/stops.c', 'task/suspend.c',
-  'time/clock.c', 'time/cputime.c', 'time/futex_realtime.c', 'time/futex_restart.c', 'time/futex_timeout.c', 'time/raw_clock.c',
-    'time/sleeps.c',
+  'time/clock.c', 'time/cputime.c', 'time/futex_realtime.c', 'time/futex_restart.c', 'time/futex_timeout.c', 'time/sleeps.c',
 )
 programs += {'godwit-agent' : {
   'sources' : guest_sources,

@@ -32,7 +32,6 @@
 #include "guest/cache/attributes.h"
 #include "guest/move/postcopy.h"
 #include "guest/move/precopy.h"
-#include "guest/time/raw_clock.h"
 #include "registers.h"
 #include "guest/memory/semaphores.h"
 #include "stats.h"
@@ -394,7 +393,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 			return agent_answer(a, req->id, ret, 0);
 		if (nr == SYS_membarrier)
 			return barriers_call(g, req);
-		if (agent_cpu_repeat(g, nr, args) || raw_clock_repeat(g, nr, args))
+		if (agent_cpu_repeat(g, nr, args))
 			return agent_answer(a, req->id, 0, 0);
 		if (sysc_begins_program(nr, args)) {
 			/* When it succeeds, nobody asks us any more. With several threads it is done at home. */
@@ -606,8 +605,6 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 		action_replied(g, ret, &a->segments);
 	if (r == 0 && ret >= 0)
 		r = agent_cpu_add(g);
-	if (r == 0 && ret >= 0)
-		r = raw_clock_replied(g);
 	reads_note_reply(a);
 	mask_replied(g, m->ret);
 	refusals_replied(g, ret);

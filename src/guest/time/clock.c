@@ -7,7 +7,6 @@
  * Must not: answer clocks that only home knows (CPU time of the process; the raw, TAI and coarse clocks, which
  * differ from the others by what only home's kernel knows). time(2) reads a coarse clock, so home has to say once for
  * each second that it has begun. It also says how to compute the coarse monotonic clock (src/home/cache/coarse_clock.c).
- * raw_clock.c goes on from home's readings of the raw clock.
  *
  * Where this host's kernel trusts the processor's counter, so do we: the guest computes the time from it by the numbers
  * in its stub (src/image/x86_64/clock.S), and a call is answered from the same numbers, so that the two can be mixed.
