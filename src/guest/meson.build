@@ -1,7 +1,6 @@
 guest_sources = files(
   'main.c', 'orders.c', 'step.c',
-  'cache/answers.c', 'cache/attributes.c', 'cache/cpu_list.c', 'cache/cwd.c', 'cache/dentries.c', 'cache/directories.c', 'cache/epoch.c',
-    'cache/listing.c', 'cache/readahead.c', 'cache/refusals.c', 'cache/zone.c',
+  'cache/answers.c', 'cache/attributes.c', 'cache/dentries.c', 'cache/epoch.c', 'cache/readahead.c', 'cache/refusals.c',
   'core/affinity.c', 'core/forward.c', 'core/heartbeat.c', 'core/iovec.c', 'core/link.c', 'core/memory.c', 'core/registers.c',
     'core/spins.c', 'core/stats.c', 'core/threads.c',
   'loan/blocks.c', 'loan/content.c', 'loan/device.c', 'loan/direct.c', 'loan/direct_calls.c', 'loan/direct_offers.c', 'loan/direct_short.c',

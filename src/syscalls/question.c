@@ -36,8 +36,6 @@ static const struct shape {
     {SYS_faccessat2, SYSC_ASKS_ACCESS, 0, 1, NO, NO, 3, 2, 0, AT_EACCESS | AT_SYMLINK_NOFOLLOW},
     {SYS_open, SYSC_ASKS_OPEN, NO, 0, NO, NO, 1, NO, 0, OPEN_FLAGS},
     {SYS_openat, SYSC_ASKS_OPEN, 0, 1, NO, NO, 2, NO, 0, OPEN_FLAGS},
-    {SYS_getdents64, SYSC_ASKS_ENTRIES, 0, NO, 1, 2, NO, NO, 0, 0},
-    {SYS_getcwd, SYSC_ASKS_CWD, NO, NO, 0, 1, NO, NO, 0, 0},
 };
 
 static uint64_t argument(const uint64_t args[6], int i, uint64_t otherwise)
@@ -57,7 +55,7 @@ static struct sysc_question read_question(const struct shape *s, const uint64_t 
 				  .mode = mode,
 				  .mask = s->asks == SYSC_ASKS_STATX ? mode : STATX_BASIC_STATS};
 
-	if ((flags & ~s->permitted) || (int32_t)q.size <= 0 || (s->path == NO ? s->fd != NO && q.fd < 0 : !q.path) ||
+	if ((flags & ~s->permitted) || (int32_t)q.size <= 0 || (s->path == NO ? q.fd < 0 : !q.path) ||
 	    (q.mask & STATX__RESERVED) || (s->asks == SYSC_ASKS_ACCESS && (mode & ~(uint32_t)(R_OK | W_OK | X_OK))))
 		return (struct sysc_question){0};
 	return q;

@@ -15,8 +15,6 @@ enum sysc_asks {
 	SYSC_ASKS_LINK, /* readlink(2) */
 	SYSC_ASKS_ACCESS,
 	SYSC_ASKS_OPEN, /* for reading */
-	SYSC_ASKS_ENTRIES, /* getdents64(2) */
-	SYSC_ASKS_CWD, /* getcwd(2) */
 };
 
 struct sysc_question {
@@ -24,7 +22,7 @@ struct sysc_question {
 	int fd; /* where the path begins, which may be AT_FDCWD; without a path, what the call is about */
 	uint64_t path; /* its address; 0: there is none */
 	uint64_t out; /* where the answer goes */
-	uint32_t size; /* of that, for a link, entries and the working directory */
+	uint32_t size; /* of that, for a link */
 	uint32_t flags; /* O_ of an open(), else AT_ */
 	uint32_t mode; /* of access(2) */
 	uint32_t mask; /* what statx(2) would be asked for */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What both ends of a link must agree on for NAMES_WANT, NAMES and NAMES_DONE. */
+/* What both ends of a link must agree on for NAMES_WANT and NAMES. */
 #ifndef GODWIT_WIRE_NAMES_H
 #define GODWIT_WIRE_NAMES_H
 
@@ -11,11 +11,9 @@
 
 /* The bounds of messages.def */
 #define NAMES_LEARN_MOST 16U
-#define NAMES_WISHES_MOST 48U
-#define NAMES_FACTS_MOST 96U
-#define NAMES_DEEDS_MOST 32U
+#define NAMES_WISHES_MOST 32U
+#define NAMES_FACTS_MOST NAMES_WISHES_MOST
 #define NAMES_LISTING_MOST 65536U
-#define NAMES_OPENED_MOST 32768U /* what readdir(3) asks for at once */
 
 /* Directories on the guest's paths have numbers, which the host gives out; a set of them is a u64. */
 #define NAMES_SLOTS 64
@@ -26,26 +24,9 @@ static inline uint64_t names_bit(unsigned slot)
 	return 1ULL << slot;
 }
 
-/* A field `at` is a descriptor of the guest or, below 0, such a directory. */
-static inline int32_t names_at(unsigned slot)
-{
-	return -1 - (int32_t)slot;
-}
-
-static inline unsigned names_slot(int32_t at)
-{
-	return (unsigned)(-1 - at);
-}
-
-enum names_deed { NAMES_CLOSE = 1, NAMES_DUP, NAMES_DUP_CLOEXEC, NAMES_REWIND, NAMES_CLOEXEC, NAMES_DEED__MAX };
-
-/* What programs tell apart when they go through a directory; "." and ".." are of no kind. */
-enum names_kind { NAMES_DIRECTORIES = 1, NAMES_FILES = 2, NAMES_OTHERS = 4 };
-
 struct names_entry {
 	const char *name;
 	uint8_t type; /* DT_ */
-	uint8_t kind;
 	size_t next; /* where the following one begins */
 };
 
@@ -67,9 +48,6 @@ static inline bool names_entry(const uint8_t *entries, size_t n, size_t at, stru
 		return false;
 	e->name = (const char *)entries + at + head;
 	e->type = entries[at + offsetof(struct dirent64, d_type)];
-	e->kind = e->type == DT_REG   ? NAMES_FILES
-		  : e->type != DT_DIR ? NAMES_OTHERS
-				      : !names_is_dots(e->name) * NAMES_DIRECTORIES;
 	e->next = at + len;
 	return true;
 }

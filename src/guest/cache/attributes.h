@@ -10,14 +10,11 @@ int attributes_call(struct guest_thread *g, const struct seccomp_notif *req) _mu
 void attributes_missed(struct agent *a); /* but for this one, on a direct file */
 /* This call is next for home, with the agent's present `seq`: says what goes before it. */
 int attributes_settle(struct agent *a, const struct seccomp_notif *req) _must_check_;
-void attributes_replied(struct guest_thread *g, int64_t ret, const struct buf *answer);
+void attributes_replied(struct guest_thread *g, int64_t ret);
 void attributes_forget_inode(struct agent *a, uint64_t inode); /* the guest changes its attributes */
-/* These go with what is sent next. */
-int attributes_flush(struct agent *a) _must_check_; /* home is to close and copy what the guest has */
-int attributes_give_back(struct agent *a) _must_check_; /* and to have all positions as the guest does, which leaves */
+int attributes_give_back(struct agent *a) _must_check_; /* the guest leaves; goes with what is sent next */
 
 int attributes_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* NAMES_OFFER */
 int attributes_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* NAMES */
-int attributes_cwd_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* NAMES_CWD */
 
 #endif

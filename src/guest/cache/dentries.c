@@ -12,21 +12,23 @@
 
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
+
+#include "wire/names.h"
 
 #define PATIENCE_LEAST 3U
 #define PATIENCE_MOST 4096U
 #define RECENT 16 /* wants, within which a directory was walked through that is in use */
 #define IN_VAIN 32U /* wants without a trip saved, after which only so many in each ROUND are made */
 #define ROUND 512U
-#define AT_OPEN 8U /* so many directories are wanted when they are opened, after the guest has looked into one */
 #define EARLY_COST 2U /* trips saved, for which one new directory is wanted at its first miss */
 #define SAVED_MOST 16U
 
 struct directory {
 	uint8_t parent;
 	char name[NAME_MAX + 1];
-	struct listing listing;
+	struct buf listing; /* as getdents64(2) gives it */
 	unsigned misses, patience; /* walks that have lacked it or its listing; after so many home is asked */
 	uint64_t walk, want; /* the last walk through it, and the number of wants by then */
 };
@@ -41,8 +43,6 @@ struct paths {
 	unsigned way_n;
 	uint64_t walks, wants;
 	unsigned in_vain, saved;
-	uint64_t opened; /* the bit of the last directory that the guest has opened */
-	unsigned at_open;
 };
 
 struct paths *dentries_new(void)
@@ -67,7 +67,7 @@ static uint64_t with_children(const struct paths *p, uint64_t set)
 static void lose_listings(struct paths *p, uint64_t set)
 {
 	for (uint64_t left = set & p->listed; left; left &= left - 1)
-		listing_clear(&p->v[__builtin_ctzll(left)].listing);
+		buf_release(&p->v[__builtin_ctzll(left)].listing);
 	p->listed &= ~set;
 }
 
@@ -111,6 +111,21 @@ static int add_child(struct paths *p, unsigned parent, const char *name)
 	return slot;
 }
 
+static int listing_type(const struct buf *entries, const char *name)
+{
+	int type = LISTING_ABSENT;
+	struct names_entry e;
+
+	for (size_t at = 0; names_entry(buf_head(entries), entries->len, at, &e); at = e.next) {
+		if (strcasecmp(e.name, name) != 0)
+			continue;
+		if (strcmp(e.name, name) == 0)
+			return e.type;
+		type = DT_UNKNOWN; /* XFS can be made to ignore the case of ASCII letters */
+	}
+	return type;
+}
+
 static int type_in(const struct paths *p, unsigned parent, const char *name, int child)
 {
 	if (child >= 0 && (p->vouched & names_bit((unsigned)child)))
@@ -142,7 +157,7 @@ static bool enter(struct paths *p, unsigned *at, const char *name, struct path_e
 
 struct path_end dentries_walk(struct paths *p, char *path)
 {
-	struct path_end end = {.at = PATHS_NOWHERE, .type = DT_UNKNOWN, .vouched = true};
+	struct path_end end = {.slot = PATHS_NOWHERE, .type = DT_UNKNOWN, .vouched = true};
 	unsigned at = *path == '/' ? NAMES_ROOT : NAMES_CWD;
 	char *name = path;
 
@@ -154,37 +169,12 @@ struct path_end dentries_walk(struct paths *p, char *path)
 		if (slash - name > NAME_MAX || (*name && strcmp(name, ".") != 0 && !enter(p, &at, name, &end)))
 			return end;
 	}
-	end.entered = !*name || strcmp(name, ".") == 0;
 	if (!*name || strlen(name) > NAME_MAX || names_is_dots(name))
 		return end;
-	end.at = names_at(at);
+	end.slot = (uint8_t)at;
 	end.name = name;
 	end.type = type_in(p, at, name, find_child(p, at, name));
 	return end;
-}
-
-/* ls, rsync and os.walk list a directory, and then ask about its entries by their whole paths. ripgrep looks in each
- * for .gitignore. */
-void dentries_note_open(struct paths *p, const struct path_end *end)
-{
-	struct path_end below = *end;
-	unsigned at = end->entered ? p->way[p->way_n - 1] : names_slot(end->at);
-
-	if (!end->entered && (end->at == PATHS_NOWHERE || !enter(p, &at, end->name, &below)))
-		return;
-	p->opened = names_bit(at);
-	if (!p->at_open)
-		return;
-	p->at_open--;
-	p->in_vain = MIN(p->in_vain, IN_VAIN - 1);
-	if (p->v[at].patience == PATIENCE_LEAST)
-		p->v[at].misses = PATIENCE_LEAST;
-}
-
-void dentries_note_other(struct paths *p)
-{
-	if (p->opened & names_bit(p->way[p->way_n - 1]))
-		p->at_open = AT_OPEN;
 }
 
 void dentries_leave(struct paths *p)
@@ -208,11 +198,6 @@ void dentries_served(struct paths *p)
 	}
 	p->in_vain = 0;
 	p->saved += p->saved < SAVED_MOST;
-}
-
-struct listing *dentries_listing(struct paths *p, int32_t at)
-{
-	return &p->v[names_slot(at)].listing;
 }
 
 /* A guest that goes from one directory to the next would otherwise miss each three times. */
@@ -270,7 +255,7 @@ void dentries_told(struct paths *p, struct wire_names *m)
 	while (wire_names_listing_next(&m->listings, &one)) {
 		if (one.slot >= NAMES_SLOTS || !(p->checked & ~p->listed & names_bit(one.slot)))
 			continue;
-		if (buf_append(&p->v[one.slot].listing.entries, one.entries.data, one.entries.len) == 0)
+		if (buf_append(&p->v[one.slot].listing, one.entries.data, one.entries.len) == 0)
 			p->listed |= names_bit(one.slot);
 	}
 	lose_listings(p, p->checked & ~m->listed);

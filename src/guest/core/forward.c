@@ -609,7 +609,7 @@ int agent_replied(struct guest_thread *g, const struct wire_reply *m)
 	mask_replied(g, m->ret);
 	refusals_replied(g, ret);
 	answers_replied(g, r < 0 ? r : ret, &a->segments);
-	attributes_replied(g, r < 0 ? r : ret, &a->segments);
+	attributes_replied(g, r < 0 ? r : ret);
 	if (r == -EFAULT)
 		ret = -EFAULT;
 	else if (r < 0)

@@ -124,8 +124,6 @@ int heartbeat_answer(struct agent *a, const uint8_t *body, size_t n)
 	r = files_tell_served(a);
 	if (r == 0)
 		r = stats_tell(a);
-	if (r == 0)
-		r = attributes_flush(a);
 	if (r == 0 && a->state == AGENT_RUNNING)
 		r = exclusive_shm_tell(a);
 	if (r >= 0)

@@ -216,7 +216,6 @@ static const struct message ordinary[] = {
     {WIRE_SIGNALS_LENT, AGENT_RUNNING, AGENT_RUNNING, .body = signal_loan_begin},
     {WIRE_COARSE_CLOCK, AGENT_RUNNING, AGENT_RUNNING, .body = agent_clock_coarse},
     {WIRE_NAMES, AGENT_RUNNING, AGENT_RUNNING, .body = attributes_told},
-    {WIRE_NAMES_CWD, AGENT_RUNNING, AGENT_RUNNING, .body = attributes_cwd_told},
     {WIRE_FILE_KEPT, AGENT_RUNNING, AGENT_RUNNING, .body = file_kept},
     {WIRE_FILE_DIRECT, AGENT_RUNNING, AGENT_RUNNING, .body = file_direct},
     {WIRE_FILE_PATH, AGENT_RUNNING, AGENT_RUNNING, .body = file_path},

@@ -158,9 +158,7 @@ int opens_cloexec_offered(struct agent *a, const uint8_t *body, size_t n)
  * execve(). */
 static int set_cloexec(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
-	struct wire_names_deed deed = {NAMES_CLOEXEC, (uint32_t)f->fd};
-	struct wire_names_done m = {.deeds = {.items = &deed, .count = 1}};
-	int r = f->cloexec ? 0 : wire_names_done_encode(&m, link_out(a->link));
+	int r = f->cloexec ? 0 : wire_file_cloexec_encode(&(struct wire_file_cloexec){(uint32_t)f->fd}, link_out(a->link));
 
 	f->cloexec = true;
 	return r < 0 ? r : answer_call(a, req, 0);

@@ -95,8 +95,6 @@ static int settle(struct agent *a)
 
 	if (r == 0)
 		r = files_settle(a, SYS_futex, (const uint64_t[6]){UINT64_MAX});
-	if (r == 0)
-		r = attributes_flush(a);
 	return r != 0 ? r : signal_loan_end(a);
 }
 

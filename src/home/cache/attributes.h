@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the host is told ahead about names and directories, and what it has done with descriptors of directories. */
+/* What the host is told ahead about names and directories. */
 #ifndef GODWIT_HOME_NAMES_H
 #define GODWIT_HOME_NAMES_H
 
@@ -12,6 +12,6 @@ void attributes_let_go(struct names *n); /* of all directories, which keep their
 int attributes_tell(struct deputy *d, int64_t ret) _must_check_;
 
 int attributes_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* NAMES_WANT */
-int attributes_done(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* NAMES_DONE */
+int attributes_done(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_CLOEXEC */
 
 #endif

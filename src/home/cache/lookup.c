@@ -64,14 +64,6 @@ ssize_t lookup_list(int fd, uint8_t *to, size_t cap)
 	}
 }
 
-/* An entry that does not fit is EINVAL, and stays the next. */
-bool lookup_at_end(int fd)
-{
-	char room;
-
-	return getdents64(fd, &room, sizeof(room)) == 0;
-}
-
 bool lookup_same_tree(pid_t pid)
 {
 	struct statx ours, its;
@@ -89,16 +81,4 @@ bool lookup_same_root(pid_t pid)
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/root", pid);
 	return readlink(path, root, sizeof(root)) == 1;
-}
-
-/* Of a directory that was removed, the link has its last path and " (deleted)". */
-void lookup_at_cwd(pid_t pid, char ret[PATH_MAX])
-{
-	char link[40], path[PATH_MAX];
-	ssize_t n;
-
-	(void)snprintf(link, sizeof(link), "/proc/%d/cwd", pid);
-	n = readlink(link, path, sizeof(path));
-	path[n > 0 && n < PATH_MAX ? n : 0] = '\0';
-	(void)stpcpy(ret, strstr(path, " (deleted)") || !lookup_same_root(pid) ? "" : path);
 }

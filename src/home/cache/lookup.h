@@ -19,9 +19,7 @@ bool lookup_notes_reading(int fd, bool directory, bool due);
 bool lookup_same_ctime(const struct statx *a, const struct statx *b);
 /* Reads on to its end. The number of bytes; -1: they do not fit, or cannot be read. */
 ssize_t lookup_list(int fd, uint8_t *to, size_t cap);
-bool lookup_at_end(int fd); /* getdents64(2) would give nothing more */
 bool lookup_same_tree(pid_t pid); /* it has our root directory and our mounts */
 bool lookup_same_root(pid_t pid); /* it has not called chroot(2), so /proc shows it the same paths as us */
-void lookup_at_cwd(pid_t pid, char ret[PATH_MAX]); /* its path; empty if it was removed, or in a chroot */
 
 #endif

@@ -190,7 +190,7 @@ static const struct message {
     {WIRE_LONG_ASK, RUNS | MOVES, long_asked},
     {WIRE_LONG_PART, RUNS | MOVES, long_part},
     {WIRE_NAMES_WANT, RUNS | MOVES, attributes_wanted},
-    {WIRE_NAMES_DONE, RUNS | MOVES, attributes_done},
+    {WIRE_FILE_CLOEXEC, RUNS | MOVES, attributes_done},
     {WIRE_DIRECT_CONTENT, RUNS | MOVES, direct_content},
     {WIRE_DIRECT_BACK, RUNS | MOVES, direct_given_back},
     {WIRE_GUEST_PEAK, RUNS | MOVES, maxrss_told},

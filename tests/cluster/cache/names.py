@@ -54,43 +54,6 @@ def scan(path):
     fd = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
     try: return [(name, told(tried(os.lstat, name, dir_fd=fd))) for name in os.listdir(fd)]
     finally: os.close(fd)
-def entries(fd, size):
-    n, at, names = raw(217, fd, room, size), 0, []
-    got = ctypes.string_at(room, max(n, 0))
-    while at < n:
-        names.append(got[at:got.index(0, at + 19)])
-        at += got[at + 16] + 256 * got[at + 17]
-    return n, names
-def in_child(fd):
-    pid = os.fork()
-    if not pid: os._exit(len(entries(fd, 32768)[1]))
-    return os.waitpid(pid, 0)[1]
-mine = []
-def juggle(seed, steps):
-    """What programs do with descriptors of directories, in any order."""
-    pick, said = lambda n, r=_random.Random(seed): int(r.random() * n), []
-    for _ in range(steps):
-        what, fd = pick(100) if mine else 0, mine[-1 - pick(len(mine)) * pick(2)] if mine else 0
-        if what < 40 and len(mine) > 9: what = 40
-        if what < 40:
-            flags = os.O_DIRECTORY | os.O_CLOEXEC * pick(2) | os.O_NONBLOCK * pick(2)
-            got = (raw(257, -100, (b'a', b'a/b', b'a/b/c')[pick(3)], flags) if what < 12 else raw(257, fd, (b'b', b'c', b'f')[pick(3)], flags)
-                   if what < 18 else raw(2, b'a/f', 0) if what < 20 else raw(32, fd) if what < 24 else raw(72, fd, 1030 * pick(2), pick(12)))
-            mine.extend([got] * (got >= 0))
-            if what < 10: got = got, entries(got, 32768)
-        elif what < 65: got = mine.remove(fd), raw(3, fd)
-        elif what < 75: got = entries(fd, (32768, 32768, 80, 8)[pick(4)])
-        elif what < 85: got = raw(72, fd, 1), raw(72, fd, 3)
-        elif what < 88: got = raw(72, fd, 2, pick(2))
-        elif what < 94: got = told(os.fstat(fd)), told(tried(os.lstat, 'f', dir_fd=fd))
-        elif what < 95: got = raw(72, fd, 4, os.O_NONBLOCK * pick(2))
-        elif what < 96: got = raw(8, fd, 0, 0)
-        elif what < 97: got = tried(os.lseek, fd, 0, 1) % (2 ** 63 - 2 ** 31)  # Btrfs has two numbers for the end
-        elif what < 98: got = raw(33, fd, mine[pick(len(mine))])
-        elif what < 99: got = sorted(os.listdir('/proc/self/fd'))
-        else: got = in_child(fd) if not pick(4) else 0
-        said.append((what, fd, got))
-    return said
 def wander(top, seed, steps):
     """Through a tree with the names p, q and r, by paths of any shape."""
     pick, said = lambda n, r=_random.Random(seed): int(r.random() * n), [os.chdir(top)]
@@ -107,45 +70,19 @@ def wander(top, seed, steps):
         else: got = tried(os.readlink, path)
         said.append((what, path, got))
     return said
-def count_processors(seed, steps):
-    """As the C library does, with other things now and then in between."""
-    pick, said = lambda n, r=_random.Random(seed): int(r.random() * n), []
-    def other(fd):
-        what = pick(60)
-        if what < 3 and len(mine) < 9:
-            mine.append(raw(32, (fd, *mine)[pick(len(mine) + 1)]) if what == 0 else os.open(('a', 'a/f')[what - 1], os.O_RDONLY))
-            mine[-1] < 0 and mine.pop()
-        elif what < 6 and mine: os.close(mine.pop(pick(len(mine))))
-        elif what == 6: return tried(os.read, fd, 1)
-        elif what == 7: return tried(os.lseek, fd, 0, 1), raw(72, fd, 1)
-        elif what == 8: return tried(os.read, fd, 99)
-        return mine[:]
-    for _ in range(steps):
-        fd = os.open('/sys/devices/system/cpu/online', os.O_RDONLY)
-        said.append((fd, other(fd), pick(9) and os.read(fd, 1024), other(fd), os.close(fd), other(fd)))
-    return said
 def watch(path, rounds):
     """(clock, the times of all entries in their order); every other round it first only computes for a while."""
-    seen, fd = [], os.open(path, os.O_RDONLY | os.O_DIRECTORY)
+    seen, names = [], [f'{path}/{name}' for name in os.listdir(path)]
     for i in range(rounds):
-        names = os.listdir(fd)
-        times = [os.lstat(name, dir_fd=fd).st_mtime_ns for name in names[:3]]
+        times = [os.lstat(name).st_mtime_ns for name in names[:3]]
         end = time.monotonic_ns() + i % 2 * 3000000
         while time.monotonic_ns() < end: pass
-        seen.append((end, times, [os.lstat(name, dir_fd=fd).st_mtime_ns for name in names[3:]]))
+        seen.append((end, times, [os.lstat(name).st_mtime_ns for name in names[3:]]))
     return seen
 def ponder(path, rounds):
     """Asks about the name again and again, with a millisecond of work and no clock in between."""
     return [(sum(range(steps)), tried(os.readlink, path)) for _ in range(rounds)] and 0
 begun = time.process_time(); sum(range(200000)); steps = int(200 / (time.process_time() - begun))
-def climb(top, depth, keep):
-    """Down and up again by "..", as find does; with `keep` all descriptors stay open, as in tar."""
-    said, fds = [], [os.open(top, os.O_DIRECTORY)]
-    for name in ['d'] * depth + ['..'] * depth:
-        fds.append(os.open(name, os.O_DIRECTORY, dir_fd=fds[-1]))
-        said.append((fds[-1], entries(fds[-1], 32768), told(os.lstat('d', dir_fd=fds[-1])), entries(fds[-1], 32768)))
-        if not keep: os.close(fds.pop(0))
-    return said + [os.close(fd) for fd in fds]
 def sizes(*paths):
     return [os.stat(p).st_size for p in paths for _ in range(3)][-1]
 ''' + asked.ANSWERS
@@ -336,58 +273,6 @@ def no_clock(y: Yard) -> None:
         promises.wait_until('few trips', lambda: 10 <= g.trips('ponder("a/b/none", 200)', 'readlink') < 100, 30)
 
 
-def time_zone(y: Yard) -> None:
-    """The C library asks for it again and again. The guest sees a new one after any trip, and soon without one."""
-    with scene(y, 'home') as (top, g):
-        def set_zone(name: str) -> int:
-            os.symlink(f'/a/b/{name}', f'{top}/etc/new')
-            os.rename(f'{top}/etc/new', f'{top}/etc/localtime')
-            return os.stat(f'{top}/a/b/{name}').st_ino
-        os.mkdir(f'{top}/etc')
-        set_zone('f')
-        g('os.chroot(".")')
-        g.move('h1')
-        assert g.trips('[(time.time(), os.stat("/etc/localtime")) for _ in range(1000)] and 0', 'stat', 'newfstatat') < 100
-        for name in 'gh':
-            inode = set_zone(name)
-            assert g('os.stat("/etc/localtime").st_ino, os.lstat("/etc/localtime").st_size') == (inode, 6)
-        g.begin(f'open("begun", "w").close(), next(0 for _ in iter(int, 1) if os.stat("/etc/localtime").st_ino != {inode})')
-        promises.wait_until('it has begun', lambda: os.path.exists(f'{top}/begun'), 30, y.pump)
-        set_zone('i')
-        assert g.end() == (None, 0) and g.has_stayed()
-
-
-def processors(y: Yard) -> None:
-    """Numbers and positions are those of home, although the deputy keeps the list of processors open."""
-    seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
-    print(f'seed {seed}')
-    with scene(y, 'h1', 'home') as (_, g, twin):
-        for i in range(4):
-            what = f'count_processors({seed + i}, 500)'
-            same(what, g(what), twin(what))
-            assert g.trips('[os.cpu_count() for _ in range(1000)] and 0', 'openat', 'read', 'close') < 100
-            for who in (g, twin) if i == 1 else ():
-                who('_thread.start_new_thread(time.sleep, (3600,)) and 0')
-
-
-def new_processor(y: Yard) -> None:
-    """A guest that does nothing but count them is moved in the middle of that, and sees a new one."""
-    with scene(y, 'home') as (top, g):
-        os.makedirs(f'{top}/sys/devices/system/cpu')
-        with open(f'{top}/sys/devices/system/cpu/online', 'wb', buffering=0) as online:  # so that it gets no lease
-            online.write(b'0-6\n')
-            was = g('os.chroot("."), os.cpu_count(), os.close(fd := os.dup(0)), fd')
-            assert was[1] == 7
-            g.begin('open("begun", "w").close(), next(n for n in iter(os.cpu_count, 0) if n != 7), os.close(fd := os.dup(0)), fd')
-            promises.wait_until('it has begun', lambda: os.path.exists(f'{top}/begun'), 30, y.pump)
-            for host in ('h1', 'h2', 'home') * 5 + ('h1',):
-                g.move(host)
-            before = g.waits()
-            promises.wait_until('it counts there', lambda: g.waits() > before + 1000, 30, y.pump)
-            os.pwrite(online.fileno(), b'7', 2)
-            assert g.end() == (None, 8, *was[2:])
-
-
 def silent(y):
     """Nobody waits for a host that is silent, and afterwards its guest sees what has changed."""
     with scene(y, 'h1', 'home') as (top, g, twin):
@@ -405,30 +290,14 @@ def silent(y):
         same('afterwards', g.end(), twin(f'look({NAMES})'))
 
 
-def descriptors(y):
-    """Numbers, flags and positions are those of home, whatever is done with descriptors of directories, and wherever."""
-    seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
-    print(f'seed {seed}')
-    with scene(y, 'h1', 'home') as (_, g, twin):
-        rounds = 60 if FULL else 4
-        for i in range(rounds):
-            for who in (g, twin) if i == rounds * 3 // 4 else ():
-                who('_thread.start_new_thread(time.sleep, (3600,)) and 0')
-            what = f'juggle({seed + i}, 500)'
-            same(what, g(what), twin(what))
-            g.move(('h2', 'home', 'h1')[i % 3])
-
-
 def beyond_tables(y):
-    """More directories, longer paths and higher descriptors than a host keeps track of."""
+    """More directories and longer paths than a host keeps track of."""
     with scene(y, 'h1', 'home') as (top, g, twin):
         places = [f'p{i % 12}/q{i}' for i in range(100)] + ['/'.join('d' * depth) for depth in (30, 63, 64, 65, 140)]
         for place in places + ['d/' * 142]:
             os.makedirs(f'{top}/{place}', exist_ok=True)
         for place, _, _ in os.walk(top):
             os.utime(place, (time.time() + 3600, 1e9))
-        for keep in False, True:
-            same('climbing', g(f'climb("d", 140, {keep})'), twin(f'climb("d", 140, {keep})'))
         rng = random.Random(1)
         for _ in range(12 if FULL else 3):
             warm(g, [f'{places[0]}/x'])
@@ -438,16 +307,6 @@ def beyond_tables(y):
                 name = f'{top}/{place}/{rng.randrange(3)}'
                 os.unlink(name) if os.path.islink(name) else os.symlink(place, name)
         assert g.has_stayed()
-
-
-def temporary(y):
-    """The number of a temporary file, which the host closes by itself, is the next that a copy gets."""
-    y.send('direct yes')
-    with scene(y, 'h1') as (_, g):
-        got = g('[(sum(os.write(t, b"x") for _ in range(50)), [(os.close(os.dup(fd)), os.close(t), os.dup(fd) - t)[2] '
-                'for fd in [os.open("a", os.O_DIRECTORY)]]) for _ in range(5) for t in [os.open(".", os.O_TMPFILE | os.O_RDWR)]]')
-    y.send('direct no')
-    assert got == [(50, [0])] * 5, got
 
 
 def full_table(y):
@@ -496,7 +355,7 @@ def unread(y):
 
 
 def let_go(y):
-    """A file system that it has looked into can be unmounted; a directory that it has closed is closed soon without another call."""
+    """A file system that it has looked into can be unmounted."""
     with scene(y, 'h1') as (top, g):
         subprocess.run(['mount', '-t', 'tmpfs', 'none', f'{top}/a/b/c'], check=True)
         try:
@@ -505,11 +364,6 @@ def let_go(y):
             assert not subprocess.run(['umount', f'{top}/a/b/c']).returncode, 'it is busy'
         finally:
             subprocess.run(['umount', '-lq', f'{top}/a/b/c'])
-        held = f'/proc/{g.p.pid}/fd'
-        before = len(os.listdir(held))
-        g.begin('[os.close(fd) for fd in [os.open("a", os.O_DIRECTORY)] if not os.mkdir("begun")] and all(iter(lambda: 1, 0))')
-        promises.wait_until('it has begun', lambda: os.path.exists(f'{top}/begun'), 60, y.pump)
-        promises.wait_until('it is closed', lambda: len(os.listdir(held)) == before, 60, y.pump)
 
 
 def left(y):
@@ -540,42 +394,13 @@ def held_by(pid):
 
 
 def trips(y):
-    """A listing with all its attributes takes a trip or two; where the node's configuration says so, all calls go home."""
+    """Names that are not there take few trips; where the node's configuration says so, all calls go home."""
     with scene(y, 'h1') as (_, g):
-        calls = 'openat', 'getdents64', 'newfstatat', 'fstat', 'fcntl', 'close'
-        what = '[scan("a/b") for _ in range(10)] and 0'
-        promises.wait_until('few trips', lambda: g.trips(what, *calls) < 80, 30)
+        what = '[tried(opens, f"a/b/{i}") for i in range(150)] and 0'
+        promises.wait_until('few trips', lambda: g.trips(what, 'openat') < 80, 30)
         y.send(f'lend {g.p.pid} 0')
         y.helpers(g.p.pid)
-        promises.wait_until('all calls go home', lambda: g.trips(what, *calls) >= 150, 60)
-
-
-def sorted_names(y: Yard) -> None:
-    """Who sorts the names first needs few trips, too; and so does one who then takes the directory's order again."""
-    with scene(y, 'h1', 'home') as (top, g, twin):
-        for i in random.sample(range(300), 300):
-            with open(f'{top}/a/b/c/{i}', 'w') as f:
-                f.write('x' * i)
-        for order in 'sorted', 'list', 'sorted':
-            what = f'[(name, os.lstat("a/b/c/" + name).st_size) for name in {order}(os.listdir("a/b/c"))]'
-            promises.wait_until(f'few trips, {order}', lambda what=what: g.trips(what, 'newfstatat') < 100, 30)
-            same(order, g(what), twin(what))
-
-
-def mostly_sorted(y: Yard) -> None:
-    """A directory's own order that ascends for long is not taken for sorting. tmpfs lists files by their age, in either direction."""
-    names = [f'{i:03}.{end}' for end in ('out', 'log') for i in range(200)]
-    with scene(y, 'h1') as (top, g), contextlib.ExitStack() as stack:
-        top += '/a/b/c'
-        subprocess.run(['mount', '-t', 'tmpfs', 'none', top], check=True)
-        stack.callback(subprocess.run, ['umount', '-l', top], check=True)
-        g(f'os.chdir("{top}")')
-        for way, made in ('up', names), ('down', names[::-1]):
-            os.mkdir(f'{top}/{way}')
-            for name in made:
-                open(f'{top}/{way}/{name}', 'w').close()
-            what = f'[os.lstat("{way}/" + name) for name in os.listdir("{way}")] and 0'
-            promises.wait_until(f'few trips, {way}', lambda what=what: g.trips(what, 'newfstatat') < 130, 30)
+        promises.wait_until('all calls go home', lambda: g.trips(what, 'openat') >= 150, 60)
 
 
 def deep_path(y: Yard) -> None:
@@ -609,22 +434,6 @@ def no_directory(y: Yard) -> None:
         assert g(what) == {(-errno.ENOTDIR, -errno.ENOTDIR)}
 
 
-def walks(y: Yard) -> None:
-    """Who looks for the same names in each directory that it opens makes few trips for them, also if it changes into each."""
-    with scene(y, 'h1', 'home') as (top, g, twin):
-        for i in range(100):
-            os.makedirs(f'{top}/w/{i}')
-            os.mknod(f'{top}/w/{i}/{i % 3}')
-        for open_it, within, leave in ('opens(d, os.O_DIRECTORY)', 'd', '0'), ('opens(d + "/", os.O_DIRECTORY)', 'd', '0'), \
-                                      ('os.chdir(d), opens(".", os.O_DIRECTORY)', '"."', 'os.chdir("../..")'):
-            what = f'[({open_it}, [tried(os.readlink, {within} + n) for n in ("/0", "/1", "/2")], {leave}) for i in range(100) for d in [f"w/{{i}}"]]'
-            promises.wait_until(f'few trips: {open_it}', lambda what=what: g.trips(what, 'readlink') < 50, 30)
-            same(open_it, g(what), twin(what))
-        what = '[told(os.lstat(f"w/{d}/{name}")) for d in os.listdir("w") for name in os.listdir(f"w/{d}")]'
-        promises.wait_until('the attributes come with the open', lambda: g.trips(what, 'newfstatat') < 50, 30)
-        same('attributes', g(what), twin(what))
-
-
 def any_path(y: Yard) -> None:
     """Random questions about a random tree have home's answers, also where the user may not search or read."""
     seed = int(os.environ.get('GODWIT_SEED', random.randrange(1 << 30)))
@@ -651,34 +460,6 @@ def any_path(y: Yard) -> None:
         assert g.has_stayed()
 
 
-def working_directory(y: Yard) -> None:
-    """getcwd() needs few trips, and misses no change of the path, whoever makes it."""
-    what = '[(tried(os.readlink, "none"), cwd(), cwd(), cwd(3)) for _ in range(3)]'
-    with scene(y, 'h1', 'home') as (top, g, twin), contextlib.ExitStack() as stack:
-        def after(change: str, *who: Guest) -> None:
-            g(what)
-            for one in who:
-                one(change)
-            same(change, g(what), twin(what))
-        promises.wait_until('few trips', lambda: g.trips('[cwd() for _ in range(200)] and 0', 'getcwd') < 50, 30)
-        subprocess.run(['mount', '-t', 'tmpfs', 'none', f'{top}/a/b/c'], check=True)
-        stack.callback(subprocess.run, ['umount', '-lq', f'{top}/a/b/c'])
-        os.makedirs(f'{top}/a/b/c/d/e')
-        after('os.chdir("a/b/c/d/e")', g, twin)
-        after('os.rename("../e", "../e (deleted)")', twin)
-        after('os.rename("../e (deleted)", "../e")', twin)
-        after('os.rmdir("../e")', twin)
-        after('os.chdir("..")', g, twin)
-        after(f'libc.umount2(b"{top}/a/b/c", 2)', twin)
-        after(f'os.chdir("{top}/a")', g, twin)
-        assert g.has_stayed()
-        for change in 'os.chroot("..")', 'os.chroot("b")':
-            g.move('home')
-            g(change), twin(change)
-            g.move('h1')
-            same(change, g(what), twin(what))
-
-
 def beside_program(y: Yard) -> None:
     """The mount of its program is as good as that of its working directory."""
     with scene(y) as (top,), contextlib.ExitStack() as stack:
@@ -690,10 +471,9 @@ def beside_program(y: Yard) -> None:
         assert g(f'os.readlink("{top}/a/new")') == 'there'
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, by_group, two_flags, own_writes, one_moment, no_clock, time_zone, processors,
-                                                   new_processor, silent, descriptors, beyond_tables, temporary, full_table, above_limit, removed, unread,
-                                                   let_go, left, trips, sorted_names, mostly_sorted,
-                                                   deep_path, exists, no_directory, walks, any_path, working_directory, beside_program)}
+CASES = {c.__name__.replace('_', '-'): c for c in (changes, own_state, rights, by_group, two_flags, own_writes, one_moment, no_clock, silent, beyond_tables,
+                                                   full_table, above_limit, removed, unread, let_go, left, trips, deep_path, exists, no_directory, any_path,
+                                                   beside_program)}
 
 
 def run(argv):

@@ -120,15 +120,6 @@ for i in range(5):
     if pid == 0: c._exit(7 + c.stat(b"/", room))
     print(os.waitpid(pid, 0)[1])
 '''
-SPAWNS = f'''
-def spawn(): os.waitpid(os.posix_spawn("/bin/true", ["true"], {{}}), 0)
-pause()
-warm()
-spawn()
-pause()
-for i in range({CHILDREN}): spawn()
-pause()
-'''
 # The maker reads by a window before and after each child; the last child reads on.
 FORKS_WITH_WINDOW = f'''
 with open("text", "w") as f: f.write("".join("%05d" % i for i in range(9000)))
@@ -243,7 +234,6 @@ def run(argv):
         ('signals', lambda: promises.there_and_back(y, python(SIGNALS), 0)),
         ('sleeps in memory that was protected', lambda: promises.there_and_back(y, python(PROTECTED), 0)),
         ('a call that the agent answers', lambda: stays_on_its_processor(y)),
-        ('posix_spawn', lambda: spawns(y)),
         ('threads that have ended', lambda: threads_leave_nothing(y)),
         ('killed with threads', lambda: killed_with_threads(y)),
         ('a call ends with all other threads', lambda: promises.there_and_back(y, python(THREADS_END), 0)),

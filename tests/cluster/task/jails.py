@@ -65,9 +65,9 @@ def with_other_ids(y: Yard) -> asked.Asked:
 
 
 def owners(y: Yard) -> None:
-    """Of lent, direct and temporary files, of names that come ahead, and in the status of itself."""
+    """Of lent, direct and temporary files, of cached names, and in the status of itself."""
     asks = ('[(owner(os.fstat(fd := os.open(f"d/{i}", 0))), os.close(fd)) for i in range(30)]', '[owner_by_statx(f"d/{i}") for i in range(30)]',
-            '[owner(os.lstat(f"d/{name}")) for name in os.listdir("d") * 3]', 'ids_in("/proc/self/status")',
+            '[owner(os.lstat(f"d/{name}")) for name in sorted(os.listdir("d") * 3)]', 'ids_in("/proc/self/status")',
             'owners_after_use("d/0", 0)', 'owners_after_use("d", os.O_TMPFILE)')
     with with_other_ids(y) as g:
         at_home = [g(ask) for ask in asks]
@@ -82,7 +82,7 @@ def few_trips(y: Yard) -> None:
     with with_other_ids(y) as g:
         def are_few() -> bool:
             before = g.made_at_home()
-            g('[os.lstat(f"d/{name}") for name in os.listdir("d")] and 0')
+            g('[os.lstat("d/0") for _ in range(300)] and 0')
             return (g.made_at_home() - before)['newfstatat'] < 100
         g.move('h1')
         promises.wait_until('few trips', are_few, 20, y.pump)
