@@ -177,19 +177,15 @@ bool sysc_is_passive(unsigned nr)
 	return row && (row->detail->waits || row->detail->receives);
 }
 
-enum sysc_early sysc_is_early(unsigned nr, const uint64_t args[6])
+bool sysc_is_early(unsigned nr, const uint64_t args[6])
 {
 	const struct sysc_row *row = sysc_row(nr);
 	const struct sysc_case *c;
 
 	if (!row || (row->detail->writes && args[2] > PIPE_BUF))
-		return SYSC_NOT_EARLY;
-	if (nr == SYS_fcntl && args[1] >> 32) /* an older home compares all 64 bits */
-		return SYSC_NOT_EARLY;
+		return false;
 	(void)sysc_decide(row, args, &c);
-	if (row->detail->offered || (c && c->offered))
-		return SYSC_EARLY_IF_OFFERED;
-	return row->detail->early || (c && c->early) ? SYSC_EARLY : SYSC_NOT_EARLY;
+	return row->detail->early || (c && c->early);
 }
 
 /* A negative number names the clock of a process or of a descriptor, which may go: clock_getres(2). */
@@ -361,7 +357,7 @@ bool sysc_is_newer(unsigned nr, const uint64_t args[6])
 	const struct sysc_row *row = sysc_row(nr);
 	const struct sysc_case *c = NULL;
 
-	return row && sysc_decide(row, args, &c) == SYSC_FORWARD && c && c->newer;
+	return row && sysc_decide(row, args, &c) == SYSC_FORWARD && (row->detail->newer || (c && c->newer));
 }
 
 enum sysc_leaves sysc_leaves(unsigned nr, const uint64_t args[6], int fd)

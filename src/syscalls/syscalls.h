@@ -232,11 +232,10 @@ bool sysc_polls(unsigned nr, const uint64_t args[6]);
 bool sysc_did_nothing(unsigned nr, int64_t ret); /* it gave EINTR, and may be made again */
 bool sysc_is_passive(unsigned nr); /* it only waits for others, or receives from them */
 
-enum sysc_early { SYSC_NOT_EARLY, SYSC_EARLY, SYSC_EARLY_IF_OFFERED };
 /* Does a process that was forked away from home make the call there before it has helpers of its own? Such a call
  * needs nothing but the process's own state at home, does not sleep for long, and is the same with signals
  * blocked. Home sees to that for a write. */
-enum sysc_early sysc_is_early(unsigned nr, const uint64_t args[6]);
+bool sysc_is_early(unsigned nr, const uint64_t args[6]);
 /* Does a thread get the same answer each time? Until it makes a call for which sysc_unfixes() holds. */
 bool sysc_is_fixed(unsigned nr, const uint64_t args[6]);
 bool sysc_unfixes(unsigned nr);

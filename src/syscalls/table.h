@@ -120,7 +120,7 @@ struct sysc_case {
 	uint8_t nconds;
 	struct sysc_cond cond[3];
 	const struct sysc_arg *arg[6]; /* NULL: as in the row */
-	bool early, offered, newer; /* besides the flags of its row */
+	bool early, newer; /* besides the flags of its row */
 };
 
 struct sysc_detail {
@@ -128,7 +128,7 @@ struct sysc_detail {
 	uint8_t nargs;
 	uint8_t own_mask; /* 1 + index of the argument with the signal mask that it sleeps with; 0: it has none */
 	/* The flags, which syscalls.tbl explains. */
-	bool block, range, allocates, counted, reads, writes, waits, receives, spreads, early, offered, fixed, unfixes,
+	bool block, range, allocates, counted, reads, writes, waits, receives, spreads, early, newer, fixed, unfixes,
 	    alters, enters, signals, stores, splices;
 	uint16_t ncases;
 	const struct sysc_case *cases;

@@ -60,43 +60,6 @@ bool wire_str_equal(struct wire_bytes s, const char *text);
 /* The field `error` of a message that tells of a failure, as a negative errno: -EIO when it is none. */
 int wire_errno(int64_t error);
 
-/* What an agent understands, as a byte behind the xlayout of its LINK_HELLO; those of version 0.1.0 have no xlayout. */
-#define LINK_KNOWS_FILES 1U /* FILE_KEPT and YOUNG */
-#define LINK_KNOWS_DIRECT 2U /* FILE_DIRECT */
-#define LINK_KNOWS_NAMES 4U /* NAMES_OFFER */
-#define LINK_KNOWS_PIPES 8U /* PIPE_PAGES */
-#define LINK_KNOWS_NEW 16U /* FILE_NEW */
-#define LINK_KNOWS_TERMINALS 32U /* PIPE_PAGES may be of one */
-#define LINK_KNOWS_SOON 64U /* FREEZE_SOON */
-#define LINK_KNOWS_CONTENT 128U /* PIPE_CONTENT; more than 16 KiB in FILE_KEPT */
-/* A second byte follows the boot id. */
-#define LINK_KNOWS_TWINS 256U /* FILE_TWIN */
-#define LINK_KNOWS_SEEKS 512U /* SEEK_OFFER */
-#define LINK_KNOWS_POSITIONS 1024U /* FILE_POSITION */
-#define LINK_KNOWS_LONG 2048U /* LONG_OFFER */
-#define LINK_KNOWS_COARSE 4096U /* COARSE_CLOCK */
-#define LINK_KNOWS_DEVICES 8192U /* FILE_DEVICE */
-#define LINK_KNOWS_ROOM 16384U /* PIPE_ROOM and FILE_SHARED */
-#define LINK_KNOWS_SCANS 32768U /* FILE_SCAN */
-/* And a third byte. */
-#define LINK_KNOWS_BARRIERS 65536U /* BARRIER_OFFER */
-#define LINK_KNOWS_ACTIONS 131072U /* ACTIONS */
-#define LINK_KNOWS_PIDFDS 262144U /* PIDFD_OFFER */
-#define LINK_KNOWS_CLOEXEC 524288U /* CLOEXEC_OFFER */
-#define LINK_KNOWS_STATX 1048576U /* FILE_STATX */
-#define LINK_KNOWS_UNMAPPED 2097152U /* UNMAPPED_OFFER */
-#define LINK_KNOWS_SIGNALS 4194304U /* SIGNALS_LENT */
-#define LINK_KNOWS_SEMAPHORES 8388608U /* VMA_SEMAPHORE and LISTING_OFFER */
-/* And a fourth. */
-#define LINK_KNOWS_MEMPOLICY 16777216U /* MEMPOLICY_OFFER */
-#define LINK_KNOWS_LIMITS 33554432U /* LIMITS_OFFER */
-#define LINK_KNOWS_EARLY 67108864U /* EARLY_OFFER */
-#define LINK_KNOWS_HINTS 134217728U /* FILE_PATH, FILE_ATTRIBUTES, NONBLOCK_OFFER, PIPE_SURE, TWIN_SOON */
-#define LINK_KNOWS_COPIES 268435456U /* FILE_COPY */
-#define LINK_KNOWS_GUESSES 536870912U /* FILE_INODE */
-#define LINK_KNOWS_PROGRAMS 1073741824U /* TWIN before IMAGE_AHEAD */
-#define LINK_KNOWS_ALL (2 * LINK_KNOWS_PROGRAMS - 1)
-
 enum device_gives { DEVICE_GIVES_NOTHING, DEVICE_GIVES_END, DEVICE_GIVES_ZEROS, DEVICE_GIVES_RANDOM };
 
 #define LONG_PART_BYTES WIRE_LONG_PART_CONTENT_MAX /* of each but the last */

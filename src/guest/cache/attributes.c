@@ -85,13 +85,10 @@ struct names {
 	unsigned twice; /* not 0: it tends to ask twice in a row */
 };
 
-int attributes_offered(struct agent *a, const uint8_t *body, size_t n)
+int attributes_begin(struct agent *a)
 {
-	struct wire_names_offer m;
-	int r = wire_names_offer_decode(&m, body, n);
-
-	if (r < 0 || a->names)
-		return r;
+	if (a->names)
+		return 0;
 	a->names = calloc(1, sizeof(*a->names));
 	if (!a->names || !(a->names->paths = dentries_new()))
 		return -ENOMEM;

@@ -14,7 +14,7 @@ void attributes_replied(struct guest_thread *g, int64_t ret);
 void attributes_forget_inode(struct agent *a, uint64_t inode); /* the guest changes its attributes */
 int attributes_give_back(struct agent *a) _must_check_; /* the guest leaves; goes with what is sent next */
 
-int attributes_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* NAMES_OFFER */
+int attributes_begin(struct agent *a) _must_check_; /* home takes NAMES_WANT */
 int attributes_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* NAMES */
 
 #endif

@@ -24,6 +24,7 @@
 #include "image/x86_64/sigframe.h"
 #include "link/link.h"
 #include "syscalls/syscalls.h"
+#include "wire/hello.h"
 #include "spins.h"
 
 /* The kernel notes what is written, Linux 6.7: WP_HUGETLBFS_SHMEM, WP_UNPOPULATED and WP_ASYNC of linux/userfaultfd.h
@@ -84,7 +85,7 @@ struct agent {
 	struct link *link;
 	uint64_t link_heard_ns, link_heard_bytes;
 	struct spins spins;
-	bool lasts; /* home knows how to go on by another connection */
+	enum link_version version;
 	bool relaxed; /* prompt_hurry() */
 	uint64_t news; /* messages of home by which the guest may have learned anything: cache/epoch.h */
 	uint64_t seq; /* of the last CALL */
@@ -121,7 +122,7 @@ struct agent {
 	struct link_end *link_end;
 	struct look_ahead *look_ahead;
 	struct mappings *mappings;
-	struct names *names; /* NULL: home has not offered any */
+	struct names *names; /* NULL: home tells none */
 	struct nice *nice;
 	struct orders *orders;
 	struct agent_postcopy *postcopy;

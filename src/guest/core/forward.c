@@ -273,7 +273,7 @@ static bool touches_kept(const struct agent *a, unsigned nr, const uint64_t args
 /* Where the call is made. If that is at home, a->segments has its buffers. */
 static enum sysc_class place_call(struct agent *a, unsigned nr, const uint64_t args[6], const struct sysc_memory *mem)
 {
-	if (touches_kept(a, nr, args) || !abilities_allow(nr, args) || (!a->lasts && sysc_is_newer(nr, args)))
+	if (touches_kept(a, nr, args) || abilities_lack(nr) || (a->version < LINK_LOANS && sysc_is_newer(nr, args)))
 		return SYSC_HOME;
 	if (nr == SYS_futex && semaphores_have(a, args[0]))
 		return sysc_request_semaphore(nr, args, mem, &a->segments);
@@ -419,7 +419,7 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 		return r < 0 ? r : agent_forward(g, req);
 	case SYSC_NATIVE:
 		/* A home of version 0.1.0 could never remove the guard. So answers a kernel that has none. */
-		if (nr == SYS_madvise && guards_are_made_by(args[2]) && !a->lasts)
+		if (nr == SYS_madvise && guards_are_made_by(args[2]) && a->version < LINK_LASTING)
 			return agent_answer(a, req->id, -EINVAL, 0);
 		if (allocation_needs_home(nr, args))
 			reason = REASON_HOST_MEMORY;

@@ -88,7 +88,7 @@ static bool is_calm(const struct agent *a)
 
 int agent_tell_peak(struct agent *a)
 {
-	struct wire_guest_peak m = {.bytes = a->lasts ? agent_peak(a) : 0}; /* who knows the one knows the other */
+	struct wire_guest_peak m = {.bytes = a->version >= LINK_LASTING ? agent_peak(a) : 0};
 
 	if (m.bytes <= a->heartbeat->peak_told)
 		return 0;

@@ -40,6 +40,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/fault.h"
@@ -140,8 +141,20 @@ static int note_lasts(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_link_lasts m;
 
-	a->lasts = true;
+	a->version = MAX(a->version, LINK_LASTING);
 	return wire_link_lasts_decode(&m, body, n);
+}
+
+static int note_version(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_link_version m;
+
+	if (wire_link_version_decode(&m, body, n) < 0 || m.version < LINK_LOANS || m.version > LINK_NEWEST)
+		return -EPROTO;
+	a->version = m.version;
+	barriers_begin();
+	unmapped_begin();
+	return attributes_begin(a);
 }
 
 static int send_precopy(struct agent *a, const uint8_t *body, size_t n)
@@ -193,17 +206,7 @@ static const struct message urgent[] = {
     {WIRE_SERVED_TRACE, AGENT_RECEIVING, AGENT_FROZEN, .body = stats_trace},
     {WIRE_LINK_PING, AGENT_IDLE, AGENT_FROZEN, .body = heartbeat_answer},
     {WIRE_LINK_LASTS, AGENT_RECEIVING, AGENT_FROZEN, .body = note_lasts},
-    {WIRE_NAMES_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = attributes_offered},
-    {WIRE_SEEK_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = seeks_offered},
-    {WIRE_LONG_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = long_offered},
-    {WIRE_BARRIER_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = barriers_offered},
-    {WIRE_PIDFD_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = fork_pidfds_offered},
-    {WIRE_MEMPOLICY_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = abilities_mempolicy_offered},
-    {WIRE_LIMITS_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = abilities_limits_offered},
-    {WIRE_EARLY_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = preexec_more_offered},
-    {WIRE_LISTING_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = preexec_listings_offered},
-    {WIRE_CLOEXEC_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = opens_cloexec_offered},
-    {WIRE_UNMAPPED_OFFER, AGENT_RECEIVING, AGENT_FROZEN, .body = unmapped_offered},
+    {WIRE_LINK_VERSION, AGENT_RECEIVING, AGENT_FROZEN, .body = note_version},
     {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},
     {WIRE_KILL, AGENT_IDLE, AGENT_FROZEN, .body = guest_has_left},
 };

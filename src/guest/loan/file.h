@@ -37,8 +37,6 @@ int file_twin(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* F
 int file_scan(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_SCAN */
 int file_ahead(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_AHEAD */
 int file_new(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_NEW */
-int seeks_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* SEEK_OFFER */
-int opens_cloexec_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* CLOEXEC_OFFER */
 int file_path(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_PATH */
 int file_attributes(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_ATTRIBUTES */
 int file_copy(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_COPY */

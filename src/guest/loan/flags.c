@@ -146,14 +146,6 @@ int opens_serve_path(struct agent *a, const struct seccomp_notif *req)
 	return answer_call(a, req, all->path.len);
 }
 
-int opens_cloexec_offered(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_cloexec_offer m;
-
-	a->files->cloexec = true;
-	return wire_cloexec_offer_decode(&m, body, n);
-}
-
 /* As gawk, Tcl, ffmpeg and binutils do after each open(). Home sets the flag before the next call, so before any
  * execve(). */
 static int set_cloexec(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
@@ -170,14 +162,14 @@ static int serve_flags(struct agent *a, const struct seccomp_notif *req, struct 
 	if (!f->flags || f->touched) /* ioctl(FIONBIO) and F_SETFD need not take the file home */
 		return 0;
 	if (req->data.nr == SYS_ioctl)
-		return a->files->cloexec ? set_cloexec(a, req, f) : 0;
+		return set_cloexec(a, req, f);
 	switch (req->data.args[1]) {
 	case F_GETFL:
 		return answer_call(a, req, f->flags);
 	case F_GETFD:
 		return answer_call(a, req, f->cloexec ? FD_CLOEXEC : 0);
 	case F_SETFD:
-		return req->data.args[2] == FD_CLOEXEC && a->files->cloexec ? set_cloexec(a, req, f) : 0;
+		return req->data.args[2] == FD_CLOEXEC ? set_cloexec(a, req, f) : 0;
 	default:
 		return 0;
 	}
@@ -193,7 +185,7 @@ static int serve_seek(struct agent *a, const struct seccomp_notif *req, struct g
 		return 0;
 	if (whence == SEEK_CUR)
 		return answer_call(a, req, (int64_t)f->position);
-	if (whence != SEEK_END || !a->files->seeks || size > AT_MOST || !attributes_hold(a, f))
+	if (whence != SEEK_END || size > AT_MOST || !attributes_hold(a, f))
 		return 0;
 	r = positions_set(a, f, size);
 	if (r == 0)

@@ -104,9 +104,6 @@ struct files {
 	struct guest_file *writes; /* has opened the window for writing; NULL: it is closed */
 	bool mixed; /* that takes other descriptors, too */
 	uint64_t written; /* bytes of all answered writes */
-	bool seeks; /* home takes FILE_SEEK */
-	bool long_calls; /* and LONG_CALL */
-	bool cloexec; /* and NAMES_CLOEXEC */
 	struct {
 		uint32_t file, mask;
 		uint8_t attributes[WIRE_FILE_STATX_ATTRIBUTES_MAX];
@@ -174,7 +171,7 @@ void writes_begin(struct agent *a, const struct seccomp_notif *req, struct guest
 int writes_end(struct agent *a) _must_check_; /* as files_flush(), but nothing is sent yet */
 void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
 void writes_note_jump(struct agent *a, struct guest_file *f, uint64_t to); /* a seek, or a pwrite() */
-bool positions_are_movable(const struct agent *a, const struct guest_file *f); /* of a written file, without a trip */
+bool positions_are_movable(const struct guest_file *f); /* of a written file, without a trip */
 int positions_move(struct agent *a, struct guest_file *f, uint64_t to) _must_check_; /* the guest has done so */
 int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f);
 int positions_tell(struct agent *a, struct guest_file *f) _must_check_; /* goes with what is sent next */

@@ -33,14 +33,6 @@ struct long_call {
 	struct places places;
 };
 
-int long_offered(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_long_offer m;
-
-	a->files->long_calls = true;
-	return wire_long_offer_decode(&m, body, n);
-}
-
 /* The call is decided anew, as one that fits a CALL. 1. */
 static int ask_for_less(struct guest_thread *g, struct seccomp_notif req)
 {
@@ -85,7 +77,7 @@ int long_call(struct guest_thread *g, const struct seccomp_notif *req)
 	if (req->data.nr == SYS_recvfrom && req->data.args[2] > LONG_LEAST &&
 	    !(req->data.args[3] & (MSG_WAITALL | MSG_TRUNC)))
 		return ask_for_less(g, *req);
-	if (!(t.reads || t.writes) || t.flags || !a->files->long_calls)
+	if (!(t.reads || t.writes) || t.flags || a->version < LINK_LOANS)
 		return 0;
 	if (a->files->long_call)
 		return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);

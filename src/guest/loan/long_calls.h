@@ -11,7 +11,6 @@
 int long_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
 int64_t long_call_replied(struct guest_thread *g, int64_t ret); /* at each REPLY; returns the call's result */
 
-int long_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LONG_OFFER */
 int long_refused(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LONG_REFUSED */
 int long_asked(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LONG_ASK */
 int long_part(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LONG_PART */

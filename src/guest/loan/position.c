@@ -17,14 +17,6 @@
 
 #define TELL_NS (10 * NSEC_PER_MSEC)
 
-int seeks_offered(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_seek_offer m;
-
-	a->files->seeks = true;
-	return wire_seek_offer_decode(&m, body, n);
-}
-
 int file_position(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_file_position m;
@@ -34,7 +26,7 @@ int file_position(struct agent *a, const uint8_t *body, size_t n)
 	f = r < 0 ? NULL : lent_by_id(a, m.file);
 	if (!f)
 		return r;
-	if (!f->written || !a->files->seeks)
+	if (!f->written)
 		return -EPROTO;
 	if (m.position > AT_MOST || lent_has_written_since(a, m.seq) || lent_is_in_use(a, m.seq, f->fd, false))
 		return 0;
@@ -97,9 +89,9 @@ bool positions_tell_soon(struct agent *a)
 	return a->files->tell;
 }
 
-bool positions_are_movable(const struct agent *a, const struct guest_file *f)
+bool positions_are_movable(const struct guest_file *f)
 {
-	return a->files->seeks && !f->pipe.heard_ns && !f->device.is;
+	return !f->pipe.heard_ns && !f->device.is;
 }
 
 /* If others may share the position, the seek goes home in its turn, as a write does. */
@@ -120,7 +112,7 @@ int positions_seek(struct agent *a, const struct seccomp_notif *req, struct gues
 	uint64_t to = req->data.args[1];
 	bool between_writes = a->files->writes && f->in_window;
 
-	if (!positions_are_movable(a, f) || !(whence == SEEK_SET || (whence == SEEK_CUR && f->has_position)))
+	if (!positions_are_movable(f) || !(whence == SEEK_SET || (whence == SEEK_CUR && f->has_position)))
 		return 0;
 	r = writes_end(a);
 	to += whence == SEEK_CUR ? f->position : 0;

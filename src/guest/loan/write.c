@@ -135,7 +135,7 @@ static int put_window(struct agent *a, struct window_writes *all)
 	while (r == 0 && window_next_write(all, &w)) {
 		struct guest_file *f = lent_by_fd(a, w.fd);
 
-		if (w.seeks && f && f->in_window && positions_are_movable(a, f))
+		if (w.seeks && f && f->in_window && positions_are_movable(f))
 			r = positions_move(a, f, w.at);
 		/* Only a guest that has scribbled on the window names another file or place. */
 		if (!w.content.len || !f || !f->in_window || (f->pipe.heard_ns && w.placed) || w.at > AT_MOST)
@@ -249,7 +249,7 @@ static void choose_members(struct agent *a, const struct guest_file *opener, str
 		f->in_window = f == opener || (suits && !alone && f->fd != long_call_written(a));
 		o->pipe |= f->in_window && f->pipe.heard_ns;
 		if (f->in_window)
-			to[o->members_n++] = (struct window_member){f->fd, seeks && positions_are_movable(a, f)};
+			to[o->members_n++] = (struct window_member){f->fd, seeks && positions_are_movable(f)};
 	}
 	a->files->mixed = o->members_n > 1;
 }

@@ -29,13 +29,10 @@ static struct {
 	pid_t pid; /* whose they were, as a child's agent inherits this; 0: a file has been mapped since */
 } unmapped;
 
-int unmapped_offered(struct agent *a, const uint8_t *body, size_t n)
+void unmapped_begin(void)
 {
-	struct wire_unmapped_offer m;
-
 	unmapped.state = LOOKS_LATER;
 	unmapped.looked_ns = clock_mono_ns();
-	return wire_unmapped_offer_decode(&m, body, n);
 }
 
 int unmapped_asked(struct agent *a, const uint8_t *body, size_t n)

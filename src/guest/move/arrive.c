@@ -30,17 +30,14 @@
 int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_link_hello m;
-	struct { /* also says that we know of guards */
+	struct {
 		struct cpu_layout here;
 		struct agent_hello more;
-	} us = {.more = {.knows = LINK_KNOWS_ALL & UINT8_MAX,
-			 .knows_more = {LINK_KNOWS_ALL >> CHAR_BIT & UINT8_MAX,
-					LINK_KNOWS_ALL >> 2 * CHAR_BIT & UINT8_MAX, LINK_KNOWS_ALL >> 3 * CHAR_BIT},
-			 .cpus = {cpu_numbers_allowed(), cpu_numbers_have_cid()}}};
+	} us = {.more = {.version = LINK_NEWEST, .cpus = {cpu_numbers_allowed(), cpu_numbers_have_cid()}}};
 	char boot[DIRECT_BOOT + 1];
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL,
 				       .mig = a->mig,
-				       .xlayout = {(const void *)&us, sizeof(us.here) + sizeof(us.more.knows)}};
+				       .xlayout = {(const void *)&us, sizeof(us.here) + sizeof(us.more)}};
 	int r = wire_link_hello_decode(&m, body, n);
 
 	if (r < 0 || m.protocol != WIRE_PROTOCOL || m.mig != a->mig || m.xlayout.len != sizeof(a->home_cpu))
@@ -52,10 +49,8 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 		agent_end(a, 1, "fault point guest-hello");
 	a->state = a->family->born ? AGENT_READY : AGENT_RECEIVING;
 	cpu_layout_here(&us.here);
-	if (direct_boot(boot) == 0) {
+	if (direct_boot(boot) == 0)
 		memcpy(us.more.boot, boot, sizeof(us.more.boot));
-		mine.xlayout.len = sizeof(us.here) + sizeof(us.more);
-	}
 	if (fault_point(FAULT_GUEST_BOOT) < 0)
 		us.more.boot[0] ^= 1;
 	if (fault_point(FAULT_GUEST_GUARDS) < 0)
@@ -137,7 +132,7 @@ int arrive_go(struct agent *a, const uint8_t *body, size_t n)
 	agent_say_status(a);
 	if (r == 0 && fault_point(FAULT_GUEST_STARTED) < 0)
 		agent_end(a, 1, "fault point guest-started");
-	if (r == 0 && a->lasts)
+	if (r == 0 && a->version >= LINK_LASTING)
 		r = agent_link_last(a);
 	if (r == 0)
 		r = wire_started_encode(&(struct wire_started){0}, link_out(a->link));

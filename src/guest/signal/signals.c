@@ -118,7 +118,7 @@ static int flee_flood(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	int r;
 
-	if (g->starved < STARVED_MOST || g->a->lasts)
+	if (g->starved < STARVED_MOST || g->a->version >= LINK_LASTING)
 		return 0;
 	g->starved = 0;
 	r = agent_bring_home(g->a, g, REASON_SIGNAL, 0, "signals leave it no time");

@@ -24,19 +24,17 @@ static enum {
 	BARRIERS_HERE, /* it has */
 } barriers;
 
-/* It fails only where barriers_offered() finds none. */
+/* It fails only where barriers_begin() finds none. */
 void barriers_register(void)
 {
 	(void)syscall(SYS_membarrier, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED, 0, 0);
 }
 
-int barriers_offered(struct agent *a, const uint8_t *body, size_t n)
+void barriers_begin(void)
 {
 	long kinds = syscall(SYS_membarrier, MEMBARRIER_CMD_QUERY, 0, 0);
-	struct wire_barrier_offer m;
 
 	barriers = kinds > 0 && (kinds & MEMBARRIER_CMD_PRIVATE_EXPEDITED) ? BARRIERS_ASKED : BARRIERS_AT_HOME;
-	return wire_barrier_offer_decode(&m, body, n);
 }
 
 static bool is_barrier(uint64_t command, uint64_t flags)

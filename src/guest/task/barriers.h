@@ -6,7 +6,7 @@
 #include "guest/core/agent.h"
 
 void barriers_register(void); /* in the task that will be the guest */
-int barriers_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* BARRIER_OFFER */
+void barriers_begin(void); /* home takes the call */
 int barriers_call(struct guest_thread *g,
 		  const struct seccomp_notif *req) _must_check_; /* any that the table forwards */
 /* Answers the thread's call, to which home has said `ret`. */

@@ -64,20 +64,10 @@
 #define HERE \
 	((uint64_t)(CLONE_SETTLS | CLONE_PARENT_SETTID | CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID | CLONE_DETACHED))
 
-static bool pidfds; /* home makes them */
-
-int fork_pidfds_offered(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_pidfd_offer m;
-
-	pidfds = true;
-	return wire_pidfd_offer_decode(&m, body, n);
-}
-
 /* Home's kernel knows what becomes of the other cases: most fail. */
 static bool may_have_pidfd(struct agent *a, const struct guest_fork *f)
 {
-	return pidfds && !(f->flags & (CLONE_PARENT_SETTID | CLONE_DETACHED | CLONE_FILES)) &&
+	return a->version >= LINK_LOANS && !(f->flags & (CLONE_PARENT_SETTID | CLONE_DETACHED | CLONE_FILES)) &&
 	       agent_mem_writable(a, f->pidfd_at, sizeof(f->pidfd));
 }
 

@@ -26,25 +26,6 @@
 #define HARDLY_NS (5 * NSEC_PER_MSEC) /* of processor time */
 #define WRITES_MOST 16 /* each is a trip; with an agent of its own it would write ahead */
 
-static bool listings; /* home makes them for a young process, which may close all that /proc/self/fd shows */
-static bool offered; /* home takes YOUNG_ACTION, and the calls with the flag `offered` */
-
-int preexec_listings_offered(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_listing_offer m;
-
-	listings = true;
-	return wire_listing_offer_decode(&m, body, n);
-}
-
-int preexec_more_offered(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_early_offer m;
-
-	offered = true;
-	return wire_early_offer_decode(&m, body, n);
-}
-
 int preexec_settle_mask(const struct guest_young *y)
 {
 	struct wire_young_mask m = {.pid = y->fork.pid, .mask = y->mask};
@@ -140,11 +121,7 @@ static int prepare_write(struct guest_young *y)
 
 static bool is_early(struct guest_young *y, unsigned nr, const uint64_t args[6])
 {
-	enum sysc_early early = sysc_is_early(nr, args);
-
-	if (!early || (early == SYSC_EARLY_IF_OFFERED && !offered) || !abilities_allow(nr, args))
-		return false;
-	return nr == SYS_getdents64 ? listings : nr != SYS_write || ++y->writes <= WRITES_MOST;
+	return sysc_is_early(nr, args) && (!sysc_transfer(nr).writes || ++y->writes <= WRITES_MOST);
 }
 
 static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
@@ -193,8 +170,6 @@ int preexec_serve(struct guest_young *y, const struct seccomp_notif *req)
 		r = change_mask(y, req);
 	if (req->data.nr == SYS_rt_sigaction)
 		r = change_action(y, req);
-	if (r == 0 && changes_owed(y, req) && !offered)
-		return 0;
 	if (r == 0 && changes_owed(y, req))
 		r = settle_action(y, (unsigned)req->data.args[0]);
 	if (r == 0)

@@ -42,7 +42,7 @@ int coarse_clock_tell(struct shepherd *s, const struct wire_call *call)
 	bool asks = call->nr == SYS_clock_gettime && (clockid_t)call->args[0] == CLOCK_MONOTONIC_COARSE;
 	struct wire_coarse_clock m;
 
-	if (s->host_knows < HOST_KNOWS_COARSE || !(asks || s->coarse->told_ns))
+	if (s->version < LINK_LASTING || !(asks || s->coarse->told_ns))
 		return 0;
 	m.ns = ask_clock(clock_gettime);
 	if (m.ns == s->coarse->told_ns && !asks) /* who asks may be on another host by now */

@@ -63,8 +63,6 @@ static bool may_scan(struct shepherd *s, int fd)
 
 int scans_offer_written(struct deputy *d, int fd)
 {
-	if (d->call.m.nr != SYS_pread64 && d->s->host_knows < HOST_KNOWS_POSITIONS)
-		return 0;
 	return may_scan(d->s, fd) ? writes_offer_ahead(d, fd) : 0;
 }
 
@@ -76,7 +74,7 @@ int scans_offer_read(struct deputy *d, int fd, bool own_position)
 	_cleanup_close_ int own = -1;
 	struct stat st;
 
-	if (s->host_knows < HOST_KNOWS_SCANS || (!own_position && d->call.m.nr != SYS_pread64) ||
+	if ((!own_position && d->call.m.nr != SYS_pread64) ||
 	    !may_be_local(files_system_of(s, fd)) || !may_scan(s, fd))
 		return 0;
 	f.own = own = proc_copy_fd(s->pid, fd);

@@ -78,15 +78,15 @@ void shepherd_clocks(uint64_t *mono, uint64_t *real, uint64_t *boot)
 /* Both ends wait for the same time. */
 uint64_t heartbeat_patience_ns(const struct shepherd *s)
 {
-	return s->heartbeat->patience && s->host_knows >= HOST_KNOWS_GUARDS ? s->heartbeat->patience * NSEC_PER_SEC
+	return s->heartbeat->patience && s->version >= LINK_LASTING ? s->heartbeat->patience * NSEC_PER_SEC
 									    : LINK_PATIENCE_NS;
 }
 
-int heartbeat_say_patience(struct shepherd *s, struct link *to, enum host_knows knows)
+int heartbeat_say_patience(struct shepherd *s, struct link *to, enum link_version version)
 {
 	struct wire_link_patience m = {.seconds = s->heartbeat->patience};
 
-	if (!s->heartbeat->patience || knows < HOST_KNOWS_GUARDS)
+	if (!s->heartbeat->patience || version < LINK_LASTING)
 		return 0;
 	link_be_patient(to, m.seconds * NSEC_PER_SEC);
 	return wire_link_patience_encode(&m, link_out(to));
@@ -402,5 +402,5 @@ int heartbeat_set_patience(struct shepherd *s, const uint8_t *body, size_t n)
 		return r;
 	s->heartbeat->patience = m.seconds;
 	heartbeat_soon(s);
-	return s->link ? heartbeat_say_patience(s, s->link, s->host_knows) : 0;
+	return s->link ? heartbeat_say_patience(s, s->link, s->version) : 0;
 }

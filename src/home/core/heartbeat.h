@@ -14,7 +14,7 @@ int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n) _must_
 int heartbeat_set_treat(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_TREAT */
 int heartbeat_set_patience(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_PATIENCE */
 /* With the next message, if that host knows of it. -errno */
-int heartbeat_say_patience(struct shepherd *s, struct link *to, enum host_knows knows);
+int heartbeat_say_patience(struct shepherd *s, struct link *to, enum link_version version);
 /* We wait for the host outside of the loop, which is no standstill of ours. */
 void heartbeat_awaits_host(struct shepherd *s, uint64_t since_ns);
 void heartbeat_heard_nothing(struct shepherd *s, uint64_t since_ns); /* in such a wait for a message */

@@ -23,6 +23,7 @@
 #include "image/inspect.h"
 #include "image/x86_64/sigframe.h"
 #include "link/link.h"
+#include "wire/hello.h"
 #include "syscalls/syscalls.h"
 
 /* Decides what the host may send: link.c
@@ -36,44 +37,6 @@ enum shepherd_state {
 	SHEPHERD_MOVES, /* the host's image is on its way, or about to be */
 	SHEPHERD_ENDS,
 	SHEPHERD_STATE__MAX
-};
-
-/* What a host's version of Godwit understands. Each knows all that the earlier ones do. */
-enum host_knows {
-	HOST_KNOWS_BASICS, /* version 0.1.0 */
-	HOST_KNOWS_GUARDS, /* guard pages, locked and shared memory, LINK_PATIENCE, LINK_LASTS, FREEZE_HELD */
-	HOST_KNOWS_FILES, /* FILE_KEPT, YOUNG */
-	HOST_KNOWS_DIRECT, /* FILE_DIRECT */
-	HOST_KNOWS_NAMES, /* NAMES_OFFER */
-	HOST_KNOWS_PIPES, /* PIPE_PAGES, which is not sent */
-	HOST_KNOWS_NEW, /* FILE_NEW */
-	HOST_KNOWS_TERMINALS, /* PIPE_PAGES may be of one */
-	HOST_KNOWS_SOON, /* FREEZE_SOON */
-	HOST_KNOWS_CONTENT, /* PIPE_CONTENT; more than 16 KiB in FILE_KEPT */
-	HOST_KNOWS_TWINS, /* FILE_TWIN */
-	HOST_KNOWS_SEEKS, /* SEEK_OFFER */
-	HOST_KNOWS_POSITIONS, /* FILE_POSITION */
-	HOST_KNOWS_LONG, /* LONG_OFFER */
-	HOST_KNOWS_COARSE, /* COARSE_CLOCK */
-	HOST_KNOWS_DEVICES, /* FILE_DEVICE */
-	HOST_KNOWS_ROOM, /* PIPE_ROOM, FILE_SHARED */
-	HOST_KNOWS_SCANS, /* FILE_SCAN */
-	HOST_KNOWS_BARRIERS, /* BARRIER_OFFER */
-	HOST_KNOWS_ACTIONS, /* ACTIONS */
-	HOST_KNOWS_PIDFDS, /* PIDFD_OFFER */
-	HOST_KNOWS_CLOEXEC, /* CLOEXEC_OFFER */
-	HOST_KNOWS_STATX, /* FILE_STATX */
-	HOST_KNOWS_UNMAPPED, /* UNMAPPED_OFFER */
-	HOST_KNOWS_SIGNALS, /* SIGNALS_LENT */
-	HOST_KNOWS_SEMAPHORES, /* VMA_SEMAPHORE, LISTING_OFFER */
-	HOST_KNOWS_MEMPOLICY, /* MEMPOLICY_OFFER */
-	HOST_KNOWS_LIMITS, /* LIMITS_OFFER */
-	HOST_KNOWS_EARLY, /* EARLY_OFFER */
-	HOST_KNOWS_HINTS, /* FILE_PATH, FILE_ATTRIBUTES, NONBLOCK_OFFER, PIPE_SURE, TWIN_SOON */
-	HOST_KNOWS_COPIES, /* FILE_COPY */
-	HOST_KNOWS_GUESSES, /* FILE_INODE */
-	HOST_KNOWS_PROGRAMS, /* TWIN before IMAGE_AHEAD */
-	HOST_KNOWS__MAX
 };
 
 struct shepherd_counts { /* per call number */
@@ -104,7 +67,7 @@ struct shepherd {
 	bool address_in_doubt; /* the link has needed another connection, which the host may have opened */
 	uint16_t port;
 	struct link *link; /* to the present host, NULL at home */
-	enum host_knows host_knows; /* of that host, also while the guest moves on to another */
+	enum link_version version; /* of that link, also while the guest moves on to another */
 	struct loop_watch *link_watch;
 	uint64_t heard_ns;
 	bool relaxed; /* prompt_hurry() */

@@ -121,7 +121,7 @@ static int send_trace(struct shepherd *s)
 {
 	int r;
 
-	if (!s->link || s->host_knows < HOST_KNOWS_FILES)
+	if (!s->link || s->version < LINK_LASTING)
 		return 0;
 	r = wire_served_trace_encode(&(struct wire_served_trace){.on = s->served->traced}, link_out(s->link));
 	return r < 0 ? r : shepherd_send(s);

@@ -44,7 +44,7 @@ static const struct device *device_at(const struct shepherd *s, int fd)
 int devices_offer(struct deputy *d, int fd)
 {
 	struct shepherd *s = d->s;
-	const struct device *device = s->host_knows >= HOST_KNOWS_DEVICES ? device_at(s, fd) : NULL;
+	const struct device *device = device_at(s, fd);
 	_cleanup_close_ int same = device ? proc_copy_fd(s->pid, fd) : -1;
 	int mode = same < 0 ? O_ACCMODE : fcntl(same, F_GETFL) & O_ACCMODE, r;
 	struct wire_file_device m = {.seq = d->call.m.seq, .fd = (uint32_t)fd};

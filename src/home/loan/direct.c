@@ -77,7 +77,7 @@ struct direct_host *direct_find_host(const struct shepherd *s, const struct link
 	return NULL;
 }
 
-void direct_hello(struct shepherd *s, const struct link *link, const uint8_t *boot)
+void direct_hello(struct shepherd *s, const struct link *link, const char *boot)
 {
 	struct direct_host *hosts = s->direct->hosts, *next = &hosts[direct_find_host(s, s->link) == hosts];
 	struct direct_host *earlier = direct_find_host(s, link); /* a link that lay at the same address */

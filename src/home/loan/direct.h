@@ -8,7 +8,7 @@
 struct direct *direct_new(void); /* NULL: out of memory */
 void direct_forget(struct shepherd *s); /* closes our copies: at the end, and in the shepherd of a child */
 /* The agent at the other end of this link knows direct files, and runs on that kernel; NULL: it knows none. */
-void direct_hello(struct shepherd *s, const struct link *link, const uint8_t *boot);
+void direct_hello(struct shepherd *s, const struct link *link, const char *boot);
 bool direct_is_single(const struct shepherd *s, int fd); /* surely no other descriptor has that open file */
 bool direct_is_own(const struct shepherd *s, int fd); /* surely no other process has */
 bool direct_needs_stop(const struct shepherd *s); /* the next call is to be injected */

@@ -45,7 +45,7 @@ bool files_are_lent(struct shepherd *s)
 {
 	if (s->files->able == FILES_UNKNOWN)
 		s->files->able = leases_suffice() ? FILES_ABLE : FILES_UNABLE;
-	return s->host_knows >= HOST_KNOWS_FILES && !s->shares && !s->files->kept && s->files->able == FILES_ABLE;
+	return s->version >= LINK_LOANS && !s->shares && !s->files->kept && s->files->able == FILES_ABLE;
 }
 
 struct shepherd_file *lent_by_id(struct shepherd *s, uint32_t id)
@@ -113,7 +113,7 @@ bool lent_is_plain(const struct shepherd *s, int fd)
 
 void lent_show_attributes(struct shepherd *s, struct stat *st)
 {
-	if (!idmap_map(s, &st->st_uid, &st->st_gid) && s->host_knows >= HOST_KNOWS_NEW)
+	if (!idmap_map(s, &st->st_uid, &st->st_gid))
 		st->st_mode = 0;
 }
 
@@ -191,7 +191,7 @@ int lent_tell_inode(struct shepherd *s, const struct stat *st, uint64_t position
 {
 	const struct wire_file_inode m = {s->files->last, st->st_dev, st->st_ino, position};
 
-	return s->host_knows < HOST_KNOWS_GUESSES ? 0 : wire_file_inode_encode(&m, link_out(s->link));
+	return wire_file_inode_encode(&m, link_out(s->link));
 }
 
 int lent_recall(struct shepherd *s, struct shepherd_file *f)

@@ -99,7 +99,7 @@ void pipe_reads_add(struct deputy *d, int fd, int64_t got)
 	struct waiters waiters;
 	struct pipe_reads *p;
 
-	if (s->host_knows < HOST_KNOWS_CONTENT || !pipe_may_be_lent(d, true) || !is_own_stream(s, fd, got, &waiters))
+	if (!pipe_may_be_lent(d, true) || !is_own_stream(s, fd, got, &waiters))
 		return;
 	lent_count_anew(s, fd); /* for when it is forgotten, as at each fork */
 	pipe_reads_forget(s);
@@ -184,7 +184,7 @@ int pipe_reads_offer(struct deputy *d, int64_t got)
 	struct wire_bytes content;
 
 	if (!got || !pipe_reads_have(s, (int)m->args[0]) || s->files->loan_crossed ||
-	    s->host_knows < HOST_KNOWS_CONTENT || !pipe_may_be_lent(d, true))
+	    !pipe_may_be_lent(d, true))
 		return 0;
 	/* The pipe is about to be enlarged. Then it may hold enough for reads that no loan has served. */
 	if (p->streamed < PIPE_STREAM_BYTES && p->streamed + (uint64_t)got >= PIPE_STREAM_BYTES)

@@ -125,7 +125,7 @@ static bool seems_on_host(const struct shepherd *s, const char *path)
 	char part[80];
 
 	(void)snprintf(part, sizeof(part), "/mfs/.%s/", s->host);
-	return s->host_knows >= HOST_KNOWS_DIRECT && strstr(path, part);
+	return strstr(path, part);
 }
 
 /* The lease is the executor's on the host, and the agent looks at it itself. */
@@ -155,7 +155,7 @@ static struct wire_bytes first_content(struct shepherd *s, int own, uint64_t pos
 	ssize_t n;
 
 	if (bytes > SMALL) {
-		bytes = s->host_knows >= HOST_KNOWS_CONTENT && *first >= SMALL ? MIN(bytes, *first) : 0;
+		bytes = *first >= SMALL ? MIN(bytes, *first) : 0;
 		*first -= *first / FIRST_FADES;
 	}
 	n = bytes ? pread(own, s->page_buffer, bytes, (off_t)position) : 0;
@@ -182,7 +182,7 @@ static int tell_statx(struct shepherd *s, uint32_t file, int own)
 	struct statx x;
 	struct wire_file_statx m = {.file = file, .mask = s->files->statx_mask, .attributes = {(void *)&x, sizeof(x)}};
 
-	if (!m.mask || s->host_knows < HOST_KNOWS_STATX || statx(own, "", AT_EMPTY_PATH, m.mask, &x) < 0 ||
+	if (!m.mask || statx(own, "", AT_EMPTY_PATH, m.mask, &x) < 0 ||
 	    !idmap_map(s, &x.stx_uid, &x.stx_gid))
 		return 0;
 	return wire_file_statx_encode(&m, link_out(s->link));
@@ -192,7 +192,7 @@ static int tell_path(struct shepherd *s, uint32_t file, const char *path)
 {
 	struct wire_file_path m = {.file = file, .path = {(const uint8_t *)path, (uint32_t)strlen(path)}};
 
-	if (!s->files->asks_paths || s->host_knows < HOST_KNOWS_HINTS || !m.path.len ||
+	if (!s->files->asks_paths || !m.path.len ||
 	    m.path.len > WIRE_FILE_PATH_PATH_MAX)
 		return 0;
 	return wire_file_path_encode(&m, link_out(s->link));
@@ -253,7 +253,7 @@ int reads_tell_attributes(struct shepherd *s, int fd)
 	struct stat st;
 	struct wire_file_attributes m = {.attributes = {(void *)&st, sizeof(st)}};
 
-	if (s->host_knows < HOST_KNOWS_HINTS || !f || f->written || f->own < 0 || fstat(f->own, &st) < 0)
+	if (!f || f->written || f->own < 0 || fstat(f->own, &st) < 0)
 		return 0;
 	m.file = f->id;
 	lent_show_attributes(s, &st);
@@ -276,12 +276,12 @@ static int lend_old(struct deputy *d, int fd, bool single)
 	struct waiters waiters = {0};
 	uint32_t last = s->files->last;
 	int copy = -1, r;
-	const struct sharers_question q = {fd, .copy = s->host_knows >= HOST_KNOWS_COPIES ? &copy : NULL,
+	const struct sharers_question q = {fd, .copy = &copy,
 					   .but = &waiters};
 	enum sharers_answer others;
 	uint64_t position;
 
-	if (!single && s->host_knows >= HOST_KNOWS_ROOM)
+	if (!single)
 		waiters = idle_ancestors_find(s->pid);
 	others = single ? SHARERS_NONE : sharers_find(s, q);
 	if (others == SHARERS_LATER || (copy >= 0 && files_is_lent(s, copy)) || !may_open_old(s, fd, &position))

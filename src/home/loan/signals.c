@@ -136,7 +136,7 @@ void signal_loan_has_delayed(struct shepherd *s)
 
 static bool may_lend(struct shepherd *s)
 {
-	return s->host_knows >= HOST_KNOWS_SIGNALS && s->threads_n == 1 && !s->children && !shepherd_moves(s) &&
+	return s->threads_n == 1 && !s->children && !shepherd_moves(s) &&
 	       files_are_lent(s) && !direct_forbids_ahead(s);
 }
 

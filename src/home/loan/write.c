@@ -89,7 +89,7 @@ int writes_offer_new(struct deputy *d, int fd, uint64_t flags)
 				  .file = s->files->last + 1,
 				  .attributes = {(void *)&st, sizeof(st)}};
 
-	if (s->host_knows < HOST_KNOWS_NEW || !opens_to_write(flags) || direct_forbids_ahead(s) ||
+	if (!opens_to_write(flags) || direct_forbids_ahead(s) ||
 	    !lend_written(s, fd, &st))
 		return 0;
 	lent_show_attributes(s, &st);
@@ -117,7 +117,7 @@ int writes_offer(struct deputy *d, int fd)
 	r = type == S_IFCHR ? devices_offer(d, fd) : 0;
 	if (r != 0)
 		return r < 0 ? r : 0;
-	if (type == S_IFIFO && s->host_knows >= HOST_KNOWS_ROOM && pipe_may_be_lent(d, false))
+	if (type == S_IFIFO && pipe_may_be_lent(d, false))
 		pipe_writes_add(s, &s->files->pipes, fd);
 	return type == S_IFREG && writes_offer_ahead(d, fd) < 0 ? -ENOMEM : 0;
 }
@@ -142,7 +142,7 @@ int writes_tell_position(struct deputy *d)
 	struct shepherd_file *f;
 	off_t at;
 
-	if (s->host_knows < HOST_KNOWS_POSITIONS || !(call->nr == SYS_lseek || ((t.reads || t.writes) && !t.at)))
+	if (!(call->nr == SYS_lseek || ((t.reads || t.writes) && !t.at)))
 		return 0;
 	f = lent_by_fd(s, (int)call->args[0]);
 	if (!f || !f->written || f->own < 0 || f->recalled_ns)

@@ -162,7 +162,7 @@ int semaphores_tell(struct shepherd *s, int64_t tid)
 	struct wire_semaphore_word v[ARRAY_SIZE(all->used)];
 	struct wire_semaphore_words m = {.tid = tid, .semaphores = {.items = v}};
 
-	if (!all->answers || s->host_knows < HOST_KNOWS_SEMAPHORES || s->state != SHEPHERD_RUNS ||
+	if (!all->answers || s->state != SHEPHERD_RUNS ||
 	    !threads_find(s, (pid_t)tid) || !files_are_lent(s))
 		return 0;
 	all->answers--;

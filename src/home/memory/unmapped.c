@@ -226,7 +226,7 @@ int unmapped_told(struct shepherd *s, const uint8_t *body, size_t n)
 
 static bool can_ask(const struct shepherd *s)
 {
-	return s->host_knows >= HOST_KNOWS_UNMAPPED && may_drop(s);
+	return s->version >= LINK_LOANS && may_drop(s);
 }
 
 int unmapped_ask_for_call(struct deputy *d)

@@ -38,6 +38,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -55,7 +56,6 @@
 #include "wire/hello.h"
 #include "wire/reasons.h"
 
-#define HELLO_AT(field) (sizeof(struct cpu_layout) + offsetof(struct agent_hello, field))
 #define CONNECT_NS (5 * NSEC_PER_SEC)
 #define BUSY_NS (20 * NSEC_PER_MSEC)
 #define DRY_WAIT_NS (50 * NSEC_PER_MSEC)
@@ -106,12 +106,12 @@ static bool has_mapping(const struct shepherd *s, uint32_t flag)
 /* Version 0.1.0 would map guarded pages as ones that nobody may touch, but lose the process when a thread begins with a
  * guard; and it would take the marks of locked and of shared memory for a fault of the image. Its LINK_HELLO has no
  * xlayout. */
-static const char *unknown_to_host(const struct shepherd *s, enum host_knows knows)
+static const char *unknown_to_host(const struct shepherd *s, enum link_version version)
 {
-	if (knows < HOST_KNOWS_SEMAPHORES && has_mapping(s, VMA_SEMAPHORE))
-		return "has a named semaphore";
-	if (knows >= HOST_KNOWS_GUARDS)
+	if (version >= LINK_LASTING)
 		return NULL;
+	if (has_mapping(s, VMA_SEMAPHORE))
+		return "has a named semaphore";
 	if (s->guarded)
 		return GUARDS_WORDS;
 	if (has_mapping(s, VMA_LOCKED))
@@ -125,9 +125,9 @@ int shepherd_refuse_version(const struct shepherd *s, const char *what, struct e
 			  "process %d %s, which the version of Godwit there does not know", s->pid, what);
 }
 
-static int host_may_have(struct shepherd *s, enum host_knows knows, struct err *e)
+static int host_may_have(struct shepherd *s, enum link_version version, struct err *e)
 {
-	const char *what = unknown_to_host(s, knows);
+	const char *what = unknown_to_host(s, version);
 
 	/* A child that was made there has only what its maker has. */
 	if (s->threads_n && s->threads[0]->unborn)
@@ -135,61 +135,33 @@ static int host_may_have(struct shepherd *s, enum host_knows knows, struct err *
 	return what ? shepherd_refuse_version(s, what, e) : per_cpu_check(s, e);
 }
 
-static_assert(LINK_KNOWS_ALL + 1 == 1U << (HOST_KNOWS__MAX - HOST_KNOWS_FILES), "one bit for each");
-
-static unsigned byte_at(struct wire_bytes b, size_t at)
+/* What the agent has left out is 0 in *ret. */
+static enum link_version read_hello(const struct wire_link_hello *m, struct agent_hello *ret)
 {
-	return at < b.len ? b.data[at] : 0;
+	*ret = (struct agent_hello){0};
+	if (m->xlayout.len > sizeof(struct cpu_layout))
+		memcpy(ret, m->xlayout.data + sizeof(struct cpu_layout),
+		       MIN(m->xlayout.len - sizeof(struct cpu_layout), sizeof(*ret)));
+	if (!m->xlayout.len)
+		return LINK_PLAIN;
+	return ret->of_0_1_1 ? LINK_LASTING : MIN(MAX(ret->version, LINK_LASTING), LINK_NEWEST);
 }
 
-/* An agent says it by the length of its xlayout, and by four bytes behind that: LINK_KNOWS_*, in the same order. */
-static enum host_knows knowledge_of(const struct wire_link_hello *m)
+static int say_version(struct link *link, enum link_version version)
 {
-	size_t first = HELLO_AT(knows), second = HELLO_AT(knows_more);
-	unsigned bits = byte_at(m->xlayout, first) | byte_at(m->xlayout, second) << CHAR_BIT |
-			byte_at(m->xlayout, second + 1) << 2 * CHAR_BIT |
-			byte_at(m->xlayout, second + 2) << 3 * CHAR_BIT;
-	enum host_knows knows = HOST_KNOWS_GUARDS;
+	int r = version >= LINK_LASTING ? wire_link_lasts_encode(&(struct wire_link_lasts){0}, link_out(link)) : 0;
 
-	for (; knows + 1 < HOST_KNOWS__MAX && (bits & 1); bits >>= 1)
-		knows++;
-	return m->xlayout.len ? knows : HOST_KNOWS_BASICS;
+	if (r < 0 || version < LINK_LOANS)
+		return r;
+	return wire_link_version_encode(&(struct wire_link_version){version}, link_out(link));
 }
 
-static struct wire_bytes cpus_of(const struct wire_link_hello *m)
-{
-	size_t at = HELLO_AT(cpus);
-
-	return m->xlayout.len > at ? (struct wire_bytes){m->xlayout.data + at, m->xlayout.len - at}
-				   : (struct wire_bytes){0};
-}
-
-/* What we understand, as far as the host would use it. These messages have no body. */
-static int send_offers(struct link *link, enum host_knows knows)
-{
-	static const struct {
-		enum host_knows from;
-		enum wire_type type;
-	} offers[] = {
-	    {HOST_KNOWS_GUARDS, WIRE_LINK_LASTS},        {HOST_KNOWS_NAMES, WIRE_NAMES_OFFER},
-	    {HOST_KNOWS_SEEKS, WIRE_SEEK_OFFER},         {HOST_KNOWS_LONG, WIRE_LONG_OFFER},
-	    {HOST_KNOWS_BARRIERS, WIRE_BARRIER_OFFER},   {HOST_KNOWS_PIDFDS, WIRE_PIDFD_OFFER},
-	    {HOST_KNOWS_CLOEXEC, WIRE_CLOEXEC_OFFER},    {HOST_KNOWS_UNMAPPED, WIRE_UNMAPPED_OFFER},
-	    {HOST_KNOWS_SEMAPHORES, WIRE_LISTING_OFFER}, {HOST_KNOWS_MEMPOLICY, WIRE_MEMPOLICY_OFFER},
-	    {HOST_KNOWS_LIMITS, WIRE_LIMITS_OFFER},      {HOST_KNOWS_EARLY, WIRE_EARLY_OFFER},
-	};
-	int r = 0;
-
-	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(offers) && offers[i].from <= knows; i++)
-		r = wire_pass_on(&(struct wire_header){.type = (uint16_t)offers[i].type}, NULL, link_out(link));
-	return r;
-}
-
-static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, enum host_knows *ret, struct err *e)
+static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, enum link_version *ret, struct err *e)
 {
 	struct cpu_layout here;
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL, .mig = mig, .xlayout = {(void *)&here, sizeof(here)}};
 	struct wire_link_hello theirs;
+	struct agent_hello agent;
 	uint64_t deadline = answer_deadline(s);
 	struct wire_header h;
 	const uint8_t *body;
@@ -209,16 +181,16 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, e
 	if (theirs.protocol != WIRE_PROTOCOL)
 		return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT, "the agent speaks protocol %u, we speak %u",
 				  theirs.protocol, WIRE_PROTOCOL);
-	*ret = knowledge_of(&theirs);
-	per_cpu_hello(s, cpus_of(&theirs));
-	direct_hello(s, link, theirs.xlayout.len >= HELLO_AT(knows_more) ? theirs.xlayout.data + HELLO_AT(boot) : NULL);
-	if (heartbeat_say_patience(s, link, *ret) < 0 || send_offers(link, *ret) < 0)
+	*ret = read_hello(&theirs, &agent);
+	per_cpu_hello(s, agent.cpus);
+	direct_hello(s, link, *ret >= LINK_LOANS && agent.boot[0] ? agent.boot : NULL);
+	if (heartbeat_say_patience(s, link, *ret) < 0 || say_version(link, *ret) < 0)
 		return err_set(e, -ENOMEM, "out of memory");
 	return host_may_have(s, *ret, e);
 }
 
 int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
-		       enum host_knows *ret_knows, struct err *e)
+		       enum link_version *ret_version, struct err *e)
 {
 	uint64_t deadline = answer_deadline(s);
 	_cleanup_link_ struct link *link = NULL;
@@ -246,7 +218,7 @@ int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order,
 	link_be_patient(link, LINK_PATIENCE_NS);
 	r = link_handshake_wait(link, deadline, e);
 	if (r == 0)
-		r = exchange_hello(s, link, order->mig, ret_knows, e);
+		r = exchange_hello(s, link, order->mig, ret_version, e);
 	if (r < 0)
 		return r;
 	*ret = take_ptr(link);
@@ -429,7 +401,7 @@ static int announce_memory(struct shepherd *s, struct link *link, struct err *e)
 	tracee_release(&t);
 	s->guarded = c.guarded;
 	if (r == 0)
-		r = host_may_have(s, s->host_knows, e);
+		r = host_may_have(s, s->version, e);
 	if (r == 0)
 		r = link_flush_wait(link, clock_mono_ns() + MOVE_NS, e);
 	return r < 0 ? r : await_built(link, WIRE_IMAGE_AHEAD_DONE, e);
@@ -460,7 +432,7 @@ static int send_process(struct shepherd *s, struct link *link, struct err *e)
 	free(threads.v);
 	s->guarded = c.guarded;
 	if (r == 0)
-		r = host_may_have(s, s->host_knows, e);
+		r = host_may_have(s, s->version, e);
 	s->move_bytes = c.bytes;
 	if (r == 0 && c.left) {
 		s->move_bytes = s->rss = s->facts.dirty_bytes;
@@ -583,7 +555,7 @@ static int leave_inspected(struct shepherd *s, const struct wire_helper_move *or
 	s->guarded = false;
 	r = take_shared_files(s, e);
 	if (r == 0)
-		r = shepherd_open_link(s, order, &link, &s->host_knows, e);
+		r = shepherd_open_link(s, order, &link, &s->version, e);
 	if (r == 0 && fault_point(FAULT_SHEP_CONNECTED) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-connected");
 	if (r == 0)

@@ -8,7 +8,7 @@
 /* 0, or the process goes on at home and e says why. */
 int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e) _must_check_;
 int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
-		       enum host_knows *ret_knows, struct err *e) _must_check_;
+		       enum link_version *ret_version, struct err *e) _must_check_;
 /* The host is too old for what the process has. what: as "has locked memory". Returns the error. */
 int shepherd_refuse_version(const struct shepherd *s, const char *what, struct err *e);
 #define GUARDS_WORDS "guards pages by MADV_GUARD_INSTALL"

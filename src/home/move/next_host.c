@@ -28,7 +28,7 @@ struct next_host {
 	enum { ANSWER_NONE, ANSWER_AWAITED, ANSWER_COMES } answer; /* of the present host */
 	uint64_t mig;
 	struct link *link;
-	enum host_knows knows;
+	enum link_version version;
 	struct loop_watch *watch, *late;
 	struct err error;
 };
@@ -154,7 +154,7 @@ static int begin_layout(struct shepherd *s, struct err *e)
 	return 1;
 }
 
-static int take_link(struct shepherd *s, struct link **ret, enum host_knows *ret_knows, struct err *e)
+static int take_link(struct shepherd *s, struct link **ret, enum link_version *ret_version, struct err *e)
 {
 	struct next_host *n = s->next_host;
 	int r = n->error.code;
@@ -164,7 +164,7 @@ static int take_link(struct shepherd *s, struct link **ret, enum host_knows *ret
 	else if (fault_point(FAULT_SHEP_LAID_OUT) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-laid-out");
 	if (r == 0) {
-		*ret_knows = n->knows;
+		*ret_version = n->version;
 		*ret = take_ptr(n->link);
 	}
 	next_host_drop(s);
@@ -172,19 +172,19 @@ static int take_link(struct shepherd *s, struct link **ret, enum host_knows *ret
 }
 
 int next_host_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
-		   enum host_knows *ret_knows, struct err *e)
+		   enum link_version *ret_version, struct err *e)
 {
 	struct next_host *n = s->next_host;
 	int r;
 
 	if (n->state == NEXT_DONE)
-		return take_link(s, ret, ret_knows, e);
-	r = shepherd_open_link(s, order, &n->link, &n->knows, e);
+		return take_link(s, ret, ret_version, e);
+	r = shepherd_open_link(s, order, &n->link, &n->version, e);
 	if (r < 0)
 		return r;
 	n->mig = order->mig;
 	/* A guest that runs on may come by something that version 0.1.0 cannot have. */
-	if (s->host_knows < HOST_KNOWS_SOON || n->knows < HOST_KNOWS_GUARDS)
-		return take_link(s, ret, ret_knows, e);
+	if (s->version < LINK_LASTING || n->version < LINK_LASTING)
+		return take_link(s, ret, ret_version, e);
 	return begin_layout(s, e);
 }

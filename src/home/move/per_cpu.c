@@ -42,15 +42,13 @@ struct per_cpu *per_cpu_new(void)
 	return calloc(1, sizeof(struct per_cpu));
 }
 
-void per_cpu_hello(struct shepherd *s, struct wire_bytes told)
+void per_cpu_hello(struct shepherd *s, struct link_cpus host)
 {
 	struct per_cpu *c = s->per_cpu;
-	struct link_cpus host;
 
 	c->latest = NUMBERS_FIT;
-	if (told.len < sizeof(host))
+	if (!host.end) /* it has not said */
 		return;
-	memcpy(&host, told.data, sizeof(host));
 	if (host.end > cpu_numbers_possible())
 		c->latest = NUMBERS_HIGHER;
 	else if (!host.has_cid && cpu_numbers_have_cid())

@@ -263,7 +263,7 @@ bool postcopy_hold(struct shepherd *s)
 	const struct image_maps *own;
 	bool holds;
 
-	if (!s->postcopy->kept || s->postcopy->changed || s->guarded || s->host_knows < HOST_KNOWS_GUARDS)
+	if (!s->postcopy->kept || s->postcopy->changed || s->guarded || s->version < LINK_LASTING)
 		return false;
 	maps_release(&s->precopy->room);
 	own = mappings_now(s, NULL);

@@ -127,7 +127,7 @@ int precopy_mapped(struct shepherd *s, const struct image_vma *v)
 {
 	bool early = s->precopy->state == PRECOPY_ASKED || s->precopy->state == PRECOPY_WAITS;
 
-	return early && s->host_knows >= HOST_KNOWS_SOON ? maps_replace(&s->precopy->files, v) : 0;
+	return early && s->version >= LINK_LASTING ? maps_replace(&s->precopy->files, v) : 0;
 }
 
 /* The host's list, without the places of those files. */

@@ -60,7 +60,7 @@ static void next_part(struct shepherd *s, struct wire_header *h, const uint8_t *
 }
 
 /* Reads the image to its end even when the second link fails: the first must stay usable. */
-static int relay_image(struct shepherd *s, struct link *to, enum host_knows knows, bool *ret_left, struct err *e)
+static int relay_image(struct shepherd *s, struct link *to, enum link_version version, bool *ret_left, struct err *e)
 {
 	struct capture c = {.t = main_tracee(s), .maps = &s->maps};
 	struct wire_header h;
@@ -72,7 +72,7 @@ static int relay_image(struct shepherd *s, struct link *to, enum host_knows know
 		s->move_bytes += h.length;
 		*ret_left |= h.type == WIRE_IMAGE_LATER;
 		/* The guest may have made them on its present host. */
-		if (result == 0 && knows < HOST_KNOWS_GUARDS && h.type == WIRE_IMAGE_VMAS &&
+		if (result == 0 && version < LINK_LASTING && h.type == WIRE_IMAGE_VMAS &&
 		    guards_in_message(body, h.length))
 			result = shepherd_refuse_version(s, GUARDS_WORDS, e);
 		/* Only home has the true vdso. */
@@ -146,9 +146,9 @@ int shepherd_let_stay(struct shepherd *s, struct err *e)
 int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
 	_cleanup_link_ struct link *to = NULL;
-	enum host_knows knows;
+	enum link_version version;
 	bool left = false;
-	int r = next_host_link(s, order, &to, &knows, e);
+	int r = next_host_link(s, order, &to, &version, e);
 
 	if (r != 0)
 		return r;
@@ -160,7 +160,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 	if (s->lets_signal_in)
 		return take_home_for_signal(s, e);
 	link_be_impatient(to, true); /* a target that falls silent must not hold a frozen guest */
-	r = relay_image(s, to, knows, &left, e);
+	r = relay_image(s, to, version, &left, e);
 	if (r == 0)
 		r = shepherd_start_guest(s, to, e);
 	s->state = SHEPHERD_RUNS;
@@ -176,7 +176,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 
 		loop_remove(s->link_watch);
 		s->link = take_ptr(to);
-		s->host_knows = knows;
+		s->version = version;
 		for (size_t i = 0; i < s->threads_n; i++) {
 			s->threads[i]->signals_given = s->threads[i]->signals_answered = 0;
 			s->threads[i]->nice_told = -1;

@@ -108,7 +108,7 @@ static int link_up(struct shepherd *s, struct err *e)
 	uint64_t deadline = clock_mono_ns() + LINK_FIRST_NS;
 	int r;
 
-	while ((r = shepherd_open_link(s, &order, &s->link, &s->host_knows, e)) < 0 && clock_mono_ns() < deadline) {
+	while ((r = shepherd_open_link(s, &order, &s->link, &s->version, e)) < 0 && clock_mono_ns() < deadline) {
 		e->code = 0;
 		(void)poll(NULL, 0, AGAIN_MS);
 	}

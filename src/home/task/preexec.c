@@ -69,7 +69,7 @@ int preexec_begin(struct deputy *maker, const struct tracee *t, struct shepherd_
 	struct deputy *d;
 	int r;
 
-	if (s->host_knows < HOST_KNOWS_FILES || (!c->shares && maker->call.m.args[1] != FORK_MAY_BE_YOUNG))
+	if (s->version < LINK_LASTING || (!c->shares && maker->call.m.args[1] != FORK_MAY_BE_YOUNG))
 		return 0;
 	d = calloc(1, sizeof(*d));
 	if (!d)
