@@ -3,13 +3,15 @@
  * godwit-agent: takes one order from godwitd, and looks after one guest until it leaves or ends.
  * Promise: ends, and the guest with it, when the link is lost or no process comes. Must not: be started by hand.
  */
+#include "guest/cache/epoch.h"
 #include "guest/signal/actions.h"
+#include "guest/cache/cache.h"
+#include "guest/loan/loans.h"
 #include "guest/memory/exclusive_shm.h"
 #include "guest/time/clock.h"
 #include "guest/time/cputime.h"
 #include "guest/task/family.h"
 #include "guest/memory/file_pages.h"
-#include "guest/loan/file.h"
 #include "guest/time/futex_timeout.h"
 #include "guest/core/heartbeat.h"
 #include "guest/core/link.h"
@@ -89,7 +91,8 @@ static bool make_parts(struct agent *a)
 	return (a->actions = actions_new(NULL)) && (a->alone = exclusive_shm_new()) &&
 	       (a->clock = calloc(1, sizeof(*a->clock))) && (a->cpu_time = agent_cpu_new()) &&
 	       (a->family = calloc(1, sizeof(*a->family))) && (a->file_pages = file_pages_new()) &&
-	       (a->files = files_new()) && (a->heartbeat = heartbeat_new()) && (a->link_end = agent_link_new()) &&
+	       (a->cache = cache_new()) && (a->epoch = calloc(1, sizeof(*a->epoch))) && (a->loans = loans_new()) &&
+	       (a->heartbeat = heartbeat_new()) && (a->link_end = agent_link_new()) &&
 	       (a->look_ahead = look_ahead_new()) && (a->mappings = mappings_new()) && (a->nice = nice_new()) &&
 	       (a->orders = orders_new()) && (a->semaphores = semaphores_new()) && (a->served = stats_new()) &&
 	       (a->twins = dedup_new()) && (a->waits = calloc(1, sizeof(*a->waits)));

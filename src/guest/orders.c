@@ -5,10 +5,10 @@
  */
 #include "orders.h"
 #include "guest/core/forward.h"
+#include "guest/loan/loans.h"
 #include "guest/time/cputime.h"
 #include "guest/task/cpu_hiding.h"
 #include "guest/task/family.h"
-#include "guest/loan/file.h"
 #include "guest/core/link.h"
 #include "guest/task/nice.h"
 #include "guest/move/postcopy.h"
@@ -155,7 +155,7 @@ static int say_prepared(struct agent *a, const struct err *drawback, const struc
 /* The calls of a guest do not count against its stay while the files that it reads here would cost more at home. */
 static uint8_t treat_here(struct agent *a)
 {
-	bool drawn = files_direct_bytes(a) / TRIP_BYTES > a->answered;
+	bool drawn = loans_direct_bytes(a) / TRIP_BYTES > a->answered;
 
 	return drawn && a->treat == TREAT_AUTO ? TREAT_CPU : a->treat;
 }

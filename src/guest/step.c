@@ -9,7 +9,7 @@
  *   STEP_EVICT  godwitd wants the guest gone; it may have said so during a move that has failed
  *   STEP_BIRTH  a thread, a process or a mapping may be made that had to wait for another
  *   STEP_NEWS   a thread may have stopped while another was waited for
- *   STEP_FILES  who waits for a file's content may go on
+ *   STEP_LOANS  who waits for a loan or its content may go on
  *   STEP_MAPS   home is to hear which files the guest has unmapped
  *   STEP_HOLD   the machine is about to sleep
  *   STEP_LATER  a message came while a page was waited for
@@ -18,11 +18,12 @@
  * Must not: wait for an event, but for that sleep.
  */
 #include "step.h"
-#include "guest/loan/direct.h"
-#include "guest/loan/file.h"
+#include "dispatch.h"
+#include "guest/loan/loans.h"
 #include "guest/task/suspend.h"
 #include "guest/move/leave.h"
 #include "guest/core/link.h"
+#include "messages.h"
 #include "orders.h"
 #include "guest/core/threads.h"
 #include "guest/task/fork_lock.h"
@@ -57,8 +58,8 @@ enum agent_next agent_next(const struct agent *a)
 		return STEP_BIRTH;
 	if (tracee_news_missed())
 		return STEP_NEWS;
-	if (a->files_news)
-		return STEP_FILES;
+	if (a->loans_news)
+		return STEP_LOANS;
 	if (unmapped_is_due())
 		return STEP_MAPS;
 	if (a->hold_due && !a->young)
@@ -101,10 +102,10 @@ void agent_step(void *arg)
 			if (tracee_any_news())
 				agent_on_stop(a);
 			break;
-		case STEP_FILES:
-			if (direct_go_on(a) < 0)
+		case STEP_LOANS:
+			if (loans_go_on(a) < 0)
 				agent_end(a, 1, "a file cannot be given back");
-			files_go_on(a);
+			agent_take_waiting(a);
 			break;
 		case STEP_MAPS:
 			if (unmapped_tell(a) < 0)

@@ -6,9 +6,9 @@
  * first byte of a peer. Must not: be started by hand.
  */
 #include "home/memory/exclusive_shm.h"
-#include "home/cache/coarse_clock.h"
-#include "home/loan/direct.h"
-#include "home/loan/file.h"
+#include "home/cache/cache.h"
+#include "home/loan/loans.h"
+#include "home/time/coarse_clock.h"
 #include "home/memory/leases.h"
 #include "home/core/mailbox.h"
 #include "home/memory/mappings.h"
@@ -29,9 +29,8 @@
 #include "home/signal/signals.h"
 #include "home/memory/dedup.h"
 #include "home/task/maxrss.h"
-#include "home/cache/attributes.h"
 #include "home/move/next_host.h"
-#include "home/cache/idmap.h"
+#include "home/core/idmap.h"
 #include "home/move/per_cpu.h"
 #include "home/memory/unmapped.h"
 
@@ -108,8 +107,7 @@ static void on_signal(void *arg, int signo)
 		s->mail = true;
 	else if (signo == SIGIO) {
 		unmapped_ask_for_lease(s);
-		files_broken(s);
-		direct_broken(s);
+		loans_broken(s);
 	} else if (s->host[0])
 		call_home(s);
 	else
@@ -149,15 +147,14 @@ int shepherd_begin(struct shepherd *s)
 
 static bool make_parts(struct shepherd *s)
 {
-	return (s->alone = exclusive_shm_new()) && (s->birth = calloc(1, sizeof(*s->birth))) && (s->coarse = coarse_clock_new()) &&
-	       (s->direct = direct_new()) && (s->ending = end_new()) && (s->files = files_new()) &&
-	       (s->heartbeat = heartbeat_new()) && (s->ignored = ignored_new()) && (s->leases = leases_new()) &&
-	       (s->mailbox = mailbox_new()) && (s->mappings = mappings_new()) && (s->maxrss = maxrss_new()) &&
-	       (s->names = attributes_new()) && (s->next_host = next_host_new()) && (s->orders = orders_new()) &&
+	return (s->alone = exclusive_shm_new()) && (s->birth = calloc(1, sizeof(*s->birth))) &&
+	       (s->coarse = coarse_clock_new()) && (s->cache = cache_new()) && (s->ending = end_new()) &&
+	       (s->loans = loans_new()) && (s->heartbeat = heartbeat_new()) && (s->ignored = ignored_new()) &&
+	       (s->leases = leases_new()) && (s->mailbox = mailbox_new()) && (s->mappings = mappings_new()) &&
+	       (s->maxrss = maxrss_new()) && (s->next_host = next_host_new()) && (s->orders = orders_new()) &&
 	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
 	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) &&
-	       (s->semaphores = semaphores_new()) && (s->served = stats_new()) &&
-	       (s->signal_loan = signal_loan_new()) && (s->signals = signals_new()) &&
+	       (s->semaphores = semaphores_new()) && (s->served = stats_new()) && (s->signals = signals_new()) &&
 	       (s->twins = dedup_new(s->run_dir)) && (s->per_cpu = per_cpu_new()) && (s->unmapped = unmapped_new()) &&
 	       (s->owners = idmap_new()) && (s->wish = calloc(1, sizeof(*s->wish)));
 }

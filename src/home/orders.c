@@ -6,9 +6,8 @@
  */
 #include "orders.h"
 #include "home/core/deputy.h"
-#include "home/loan/direct.h"
-#include "home/loan/file.h"
 #include "home/loan/late_errors.h"
+#include "home/loan/loans.h"
 #include "home/move/leave.h"
 #include "home/core/link.h"
 #include "home/move/next_host.h"
@@ -494,7 +493,7 @@ static int set_lending(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_helper_files m;
 	int r = wire_helper_files_decode(&m, body, n);
 
-	return r < 0 ? r : files_allow(s, m.lend);
+	return r < 0 ? r : loans_allow(s, m.lend);
 }
 
 /* What godwitd may send. A newer one may send more, which is passed over. */
@@ -514,7 +513,7 @@ static const struct order {
     {WIRE_HELPER_TELL, tell_sentence},
     {WIRE_HELPER_GIVE_UP, give_up_host},
     {WIRE_HELPER_FILES, set_lending},
-    {WIRE_HELPER_DIRECT, direct_allow},
+    {WIRE_HELPER_DIRECT, loans_allow_direct},
     {WIRE_HELPER_PATIENCE, heartbeat_set_patience},
 };
 

@@ -17,14 +17,15 @@
  * Must not: wait for an event.
  */
 #include "step.h"
+#include "home/loan/loans.h"
 #include "home/move/retry.h"
 #include "home/move/comehome.h"
 #include "home/core/deputy.h"
 #include "home/core/end.h"
-#include "home/loan/file.h"
 #include "home/signal/jobctl.h"
 #include "home/core/link.h"
 #include "home/move/next_host.h"
+#include "messages.h"
 #include "orders.h"
 #include "home/move/postcopy.h"
 #include "home/task/preexec.h"
@@ -205,7 +206,7 @@ void shepherd_step(void *arg)
 		}
 	}
 	jobctl_wake(s);
-	if (files_before_sleep(s) < 0)
+	if (loans_before_sleep(s) < 0)
 		deputy_lost(s, "its files cannot be looked after");
 	if (has_news(s) || (s->link && link_pending(s->link)))
 		loop_come_back(s->loop);

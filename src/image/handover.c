@@ -53,7 +53,8 @@ static bool has_ended(pid_t pid)
 	return proc_read_stat(pid, &st) < 0 || st.state == 'Z' || st.state == 'X';
 }
 
-/* A shepherd that was ordered to move the process may have come first. It sees a deputy, and lets go: home/move/freeze.c. */
+/* A shepherd that was ordered to move the process may have come first. It sees a deputy, and lets go:
+ * home/move/freeze.c. */
 static int seize(struct tracee *t)
 {
 	uint64_t deadline = clock_mono_ns() + STEP_NS / 2;

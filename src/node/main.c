@@ -300,8 +300,8 @@ static int open_sockets(struct node *n, struct err *e)
 	r = control_open(n->loop, path, node_methods, n, n->uid, interface_text, &n->control, e);
 	if (r < 0)
 		return r;
-	/* Everybody may connect: a helper that has dropped to its user comes back through here. move/helpers.c says who is
-	 * believed. */
+	/* Everybody may connect: a helper that has dropped to its user comes back through here. move/helpers.c says who
+	 * is believed. */
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", n->cfg.run_dir);
 	n->helper_fd = sock_listen_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, 0666, e);
 	if (n->helper_fd < 0)

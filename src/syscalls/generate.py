@@ -24,14 +24,23 @@ NESTED = {"iovin": "IOV_IN", "iovout": "IOV_OUT", "msgin": "MSG_IN", "msgout": "
 WITH_LENGTH = {"iovin", "iovout", "mmsgin", "fdset", "caps"}
 SHOWS = ["none", "bytes", "ints", "time"]
 RULES = {"always": "ALWAYS", "ok": "OK", "pos": "POS", "intr": "INTR", "ret": "RET", "soft": "ALWAYS"}
-FLAGS = {"block", "range", "allocates", "counted", "reads", "writes", "waits", "receives", "spreads", "early", "newer", "fixed", "unfixes", "alters", "enters",
-         "signals", "stores", "splices"}
+FLAGS = {"block", "range", "allocates", "counted", "reads", "writes", "waits", "receives", "spreads", "early", "newer", "stable", "unsettles",
+         "current", "alters", "enters", "signals", "stores", "splices"}
 CASE_FLAGS = {"early", "newer"}
 NAME = r"[a-z_][a-z0-9_]*"
 
 
 class Bad(Exception):
     pass
+
+
+def read_flags(text: str, known: set[str]) -> tuple[set[str], str]:
+    """The flags, and the name of the meaning in C. The compiler refuses one that meaning.h lacks."""
+    meanings = [w[3:] for w in text.split() if re.fullmatch(f"is={NAME}", w)]
+    flags = set(text.split()) - {f"is={m}" for m in meanings[:1]}
+    if flags - known:
+        raise Bad(f"unknown flags {sorted(flags - known)}")
+    return flags, "SYSC_IS_" + (meanings[0].upper() if meanings else "OTHER")
 
 
 class Arg:
@@ -121,9 +130,8 @@ class Arg:
 class Case:
     def __init__(self, row, text):
         head, _, flags = text.partition(";")
-        words, self.flags = head.split(), set(flags.split())
-        if self.flags - CASE_FLAGS:
-            raise Bad(f"unknown flags {sorted(self.flags - CASE_FLAGS)}")
+        words = head.split()
+        self.flags, self.meaning = read_flags(flags, CASE_FLAGS)
         names = [a.name for a in row.args]
         self.conds = []
         for text in words.pop(0).split(","):
@@ -172,9 +180,7 @@ class Row:
             raise Bad(f"unknown class '{words[2]}'")
         if self.restart not in RESTARTS:
             raise Bad(f"unknown restart class '{self.restart}'")
-        self.flags = set(flags.split())
-        if self.flags - FLAGS:
-            raise Bad(f"unknown flags {sorted(self.flags - FLAGS)}")
+        self.flags, self.meaning = read_flags(flags, FLAGS)
         self.args = [Arg(t) for t in words[4:]]
         if len(self.args) > 6 or len({a.name for a in self.args}) != len(self.args):
             raise Bad("at most six arguments, each name once")
@@ -240,7 +246,7 @@ def emit_cases(row, out):
         cls = ("CASE_" if case.cls in CASE_CLASSES else "SYSC_") + case.cls.upper()
         conds = ", ".join(f"{{{a}, {w}, {m:#x}, {v:#x}}}" for a, w, m, v, _ in case.conds)
         over = ", ".join(f"[{i}] = &arg_{row.nr}_{k}_{i}" for i in sorted(case.over))
-        flags = "".join(f", .{flag} = true" for flag in sorted(case.flags))
+        flags = "".join(f", .{flag} = true" for flag in sorted(case.flags)) + f", .is = {case.meaning}"
         out.append(f'\t{{"{case.symbol}", {cls}, {len(case.conds)}, {{{conds}}}, {{{over}}}{flags}}},')
     out.append("};")
 
@@ -253,7 +259,7 @@ def emit_c(rows):
         otherwise = (row.otherwise or row.cls).upper()
         cases = f".ncases = {len(row.cases)}, .cases = cases_{row.nr}" if row.cases else ".ncases = 0"
         args = ", ".join(a.emit() for a in row.args)
-        flags = "".join(f", .{flag} = true" for flag in sorted(row.flags))
+        flags = "".join(f", .{flag} = true" for flag in sorted(row.flags)) + f", .is = {row.meaning}"
         out.append(f"static const struct sysc_detail detail_{row.nr} = {{SYSC_{otherwise}, {len(row.args)}, "
                    f"{row.own_mask()}, {cases}, .arg = {{{args}}}{flags}}};")
     out += ["", "const struct sysc_row sysc_rows[] = {"]

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 
 #include "table.h"
 
@@ -47,6 +48,25 @@ int sysc_number(const char *name)
 			return (int)nr;
 	}
 	return -1;
+}
+
+enum sysc_meaning sysc_is(unsigned nr, const uint64_t args[6])
+{
+	const struct sysc_row *row = sysc_row(nr);
+	const struct sysc_case *c = NULL;
+
+	if (!row)
+		return SYSC_IS_OTHER;
+	if (!row->detail->is)
+		(void)sysc_decide(row, args, &c);
+	return c ? c->is : row->detail->is;
+}
+
+bool sysc_ends_process(unsigned nr, const uint64_t args[6], bool last_thread)
+{
+	enum sysc_meaning is = sysc_is(nr, args);
+
+	return is == SYSC_IS_EXIT_PROCESS || (is == SYSC_IS_EXIT_THREAD && last_thread);
 }
 
 bool sysc_made_by_host(unsigned nr)
@@ -189,18 +209,18 @@ bool sysc_is_early(unsigned nr, const uint64_t args[6])
 }
 
 /* A negative number names the clock of a process or of a descriptor, which may go: clock_getres(2). */
-bool sysc_is_fixed(unsigned nr, const uint64_t args[6])
+bool sysc_is_stable(unsigned nr, const uint64_t args[6])
 {
 	const struct sysc_row *row = sysc_row(nr);
 
-	return row && row->detail->fixed && (nr != SYS_clock_getres || (int)args[0] >= 0);
+	return row && row->detail->stable && (nr != SYS_clock_getres || (int)args[0] >= 0);
 }
 
-bool sysc_unfixes(unsigned nr)
+bool sysc_unsettles(unsigned nr)
 {
 	const struct sysc_row *row = sysc_row(nr);
 
-	return row && row->detail->unfixes;
+	return row && row->detail->unsettles;
 }
 
 unsigned sysc_nargs(unsigned nr)
@@ -403,15 +423,20 @@ bool sysc_names(unsigned nr, const uint64_t args[6], int fd)
 	return false;
 }
 
-bool sysc_has_path(unsigned nr)
+int sysc_path_argument(unsigned nr)
 {
 	const struct sysc_row *row = sysc_row(nr);
 
-	for (unsigned i = 0; row && i < row->detail->nargs; i++) {
+	for (int i = 0; row && i < row->detail->nargs; i++) {
 		if (row->detail->arg[i].kind == ARG_PATH)
-			return true;
+			return i;
 	}
-	return false;
+	return -1;
+}
+
+bool sysc_has_path(unsigned nr)
+{
+	return sysc_path_argument(nr) >= 0;
 }
 
 static bool find_shown(unsigned nr, const uint64_t args[6], unsigned show, uint64_t *ret)
@@ -430,6 +455,13 @@ static bool find_shown(unsigned nr, const uint64_t args[6], unsigned show, uint6
 bool sysc_opens(unsigned nr, const uint64_t args[6], uint64_t *ret_flags)
 {
 	return sysc_has_path(nr) && find_shown(nr, args, SHOW_OFLAGS, ret_flags);
+}
+
+bool sysc_awaits_child(unsigned nr, const uint64_t args[6])
+{
+	uint64_t options;
+
+	return find_shown(nr, args, SHOW_WAITOPTS, &options) && !(options & WNOHANG);
 }
 
 bool sysc_sets_id_bit(unsigned nr, const uint64_t args[6])

@@ -7,6 +7,7 @@
 
 #define LARGE_FILE 0100000 /* O_LARGEFILE, which the C library's header makes 0 */
 
+/* The numbers travel in ANSWERS. */
 enum sysc_asks {
 	SYSC_ASKS_NOTHING, /* another call; or one whose arguments the kernel might refuse before it looks at the name
 			    */
@@ -22,7 +23,7 @@ struct sysc_question {
 	int fd; /* where the path begins, which may be AT_FDCWD; without a path, what the call is about */
 	uint64_t path; /* its address; 0: there is none */
 	uint64_t out; /* where the answer goes */
-	uint32_t size; /* of that, for a link */
+	uint32_t size; /* of that */
 	uint32_t flags; /* O_ of an open(), else AT_ */
 	uint32_t mode; /* of access(2) */
 	uint32_t mask; /* what statx(2) would be asked for */
@@ -30,8 +31,6 @@ struct sysc_question {
 
 /* The same form for all such calls. */
 struct sysc_question sysc_question(unsigned nr, const uint64_t args[6]);
-bool sysc_asks_terminal(unsigned nr, const uint64_t args[6]); /* isatty(3), of any C library */
-bool sysc_asks_rest(unsigned nr, const uint64_t args[6]); /* FIONREAD: how many bytes can be read */
 bool sysc_alters(unsigned nr); /* may the process be let in elsewhere after the call? */
 bool sysc_enters(unsigned nr); /* may it have another working directory? */
 /* The bytes in the answer of a call that writes one buffer, and in *n how many; NULL: it is no such answer. */

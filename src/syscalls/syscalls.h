@@ -18,6 +18,7 @@
 #include <stdint.h>
 #include <stddef.h>
 #include <sys/types.h>
+#include "meaning.h"
 #include "../base/buf.h"
 
 enum sysc_class {
@@ -124,7 +125,9 @@ bool sysc_allocates(unsigned nr);
 
 bool sysc_names(unsigned nr, const uint64_t args[6], int fd); /* is that descriptor one of its arguments? */
 bool sysc_has_path(unsigned nr);
+int sysc_path_argument(unsigned nr); /* the first; -1: it has none */
 bool sysc_opens(unsigned nr, const uint64_t args[6], uint64_t *ret_flags); /* a path, with flags that are an argument */
+bool sysc_awaits_child(unsigned nr, const uint64_t args[6]); /* for as long as it takes */
 bool sysc_sets_id_bit(unsigned nr, const uint64_t args[6]); /* set-user-ID or set-group-ID, as by chmod(); no open() */
 
 /* What makes the filter of one guest differ from another's. */
@@ -236,9 +239,9 @@ bool sysc_is_passive(unsigned nr); /* it only waits for others, or receives from
  * needs nothing but the process's own state at home, does not sleep for long, and is the same with signals
  * blocked. Home sees to that for a write. */
 bool sysc_is_early(unsigned nr, const uint64_t args[6]);
-/* Does a thread get the same answer each time? Until it makes a call for which sysc_unfixes() holds. */
-bool sysc_is_fixed(unsigned nr, const uint64_t args[6]);
-bool sysc_unfixes(unsigned nr);
+/* Does a thread get the same answer each time? Until it makes a call for which sysc_unsettles() holds. */
+bool sysc_is_stable(unsigned nr, const uint64_t args[6]);
+bool sysc_unsettles(unsigned nr);
 unsigned sysc_nargs(unsigned nr);
 
 /* True when the call may sleep until a handler cuts it off, and does so with the signal mask that the thread has

@@ -121,6 +121,7 @@ struct sysc_case {
 	struct sysc_cond cond[3];
 	const struct sysc_arg *arg[6]; /* NULL: as in the row */
 	bool early, newer; /* besides the flags of its row */
+	uint8_t is; /* enum sysc_meaning */
 };
 
 struct sysc_detail {
@@ -128,8 +129,9 @@ struct sysc_detail {
 	uint8_t nargs;
 	uint8_t own_mask; /* 1 + index of the argument with the signal mask that it sleeps with; 0: it has none */
 	/* The flags, which syscalls.tbl explains. */
-	bool block, range, allocates, counted, reads, writes, waits, receives, spreads, early, newer, fixed, unfixes,
-	    alters, enters, signals, stores, splices;
+	bool block, range, allocates, counted, reads, writes, waits, receives, spreads, early, newer, stable, unsettles,
+	    current, alters, enters, signals, stores, splices;
+	uint8_t is; /* enum sysc_meaning; of a row without one, the case decides */
 	uint16_t ncases;
 	const struct sysc_case *cases;
 	struct sysc_arg arg[6];

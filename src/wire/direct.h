@@ -4,7 +4,7 @@
  * Promise: two files of one name that are not the same are told apart. Must not: go by fsid or file handles, which
  * FUSE makes equal for different files.
  *
- *   deputy opens --> shepherd --DIRECT_OFFER--> agent --DIRECT_OPEN--> opener, which is the user on the host
+ *   deputy opens --> shepherd ---LOAN_GRANT---> agent --DIRECT_OPEN--> opener, which is the user on the host
  *                                                 `<------ the file ------'
  */
 #ifndef GODWIT_WIRE_DIRECT_H
@@ -15,7 +15,6 @@
 #include <sys/types.h>
 #include "../base/err.h"
 
-#define DIRECT_NUMBERS 4 /* descriptors of one open file */
 #define DIRECT_FILES 64 /* of one process */
 #define DIRECT_BOOT 36 /* characters of a kernel's boot id */
 #define DIRECT_PIECE (256U << 10) /* DIRECT_CONTENT */
@@ -32,16 +31,6 @@ enum direct_kind {
 	DIRECT_LOOSE, /* only when that has flushed it, and the file is opened anew: NFS */
 	DIRECT_TEMPORARY, /* it has no name, and the host has its content */
 	DIRECT_KIND__MAX
-};
-
-/* DIRECT_BACK */
-enum direct_how {
-	DIRECT_USED,
-	DIRECT_CLOSED, /* a temporary one, by its only descriptor: home is to do the same */
-	DIRECT_NOT_NOW, /* another thread is at it */
-	DIRECT_NOT_THERE, /* the host cannot open it, or finds another file */
-	DIRECT_NEVER, /* it opens no files for this guest */
-	DIRECT_HOW__MAX
 };
 
 struct direct_id {

@@ -3,7 +3,7 @@
  * Tickets: a guest reads a file of /mfs that lies on its own host. The executor there has that file open, with the
  * user's rights. It gives its descriptor to who shows the ticket, which goes round by home:
  *
- *   executor --FILES_TICKET--> godwit-files --TICKET_IOCTL--> shepherd --FILE_DIRECT--> agent --socket--> executor
+ *   executor --FILES_TICKET--> godwit-files --TICKET_IOCTL--> shepherd --LOAN_GRANT--> agent --socket--> executor
  *
  * Promise: only who has the file open gets a ticket, and it is worth nothing once the file is closed.
  */

@@ -90,7 +90,7 @@ static inline uint64_t pipe_write_within(uint64_t room)
 /* So long after home's last LINK_PING an agent reads such files; then home may have let somebody write them. */
 #define FILE_TERM_NS (10 * NSEC_PER_SEC)
 #define SIGNALS_TERM_NS (10 * NSEC_PER_MSEC) /* so long a host keeps lent signals, and one may wait */
-#define FILE_LINK "/proc/self/fd/%d" /* whose text FILE_PATH tells */
+#define FILE_LINK "/proc/self/fd/%d" /* whose text ANSWERS tells */
 #define FILE_LINK_SIZE 40
 #define FILE_OFTEN 3 /* reads or writes by a descriptor, after which home looks whether it can lend the file */
 

@@ -21,3 +21,14 @@ shared_module('per-cpu', 'per-cpu.c', name_prefix : '', override_options : ['b_s
 godwitd_next = executable('godwitd-next',
   files('../../src/node/main.c', '../../src/node/cluster/conns.c', '../../src/node/cluster/peers.c', '../../src/node/cluster/join.c', '../../src/wire/wire.c'),
   c_args : ['-DWIRE_PROTOCOL=2'], dependencies : [node_dep])
+# Agents without a folder, or without both: tests/cluster/loan/without.py.
+foreach name, without : {'loans' : ['loan'], 'cache' : ['cache'], 'both' : ['loan', 'cache']}
+  kept = []
+  foreach source : guest_sources
+    if fs.name(fs.parent(source)) not in without or fs.name(source) == 'epoch.c'
+      kept += source
+    endif
+  endforeach
+  executable('agent-without-' + name, 'loan' in without ? 'no-loans.c' : [], 'cache' in without ? 'no-cache.c' : [],
+    objects : built['godwit-agent'].extract_objects(kept), dependencies : programs['godwit-agent']['deps'], include_directories : src_inc)
+endforeach

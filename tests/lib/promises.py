@@ -45,10 +45,10 @@ def env(**more):
     return e
 
 
-def start_yard():
+def start_yard(programs=f'{yard.BUILD}/src'):
     inherited = dict(os.environ, TMPDIR=tempfile.gettempdir())
     inherited.update([MARK.split('=')])
-    return yard.Yard(env=inherited)
+    return yard.Yard(env=inherited, programs=programs)
 
 
 def parts_of_test():

@@ -17,9 +17,9 @@ class Lost(Exception):
 
 
 class Yard:
-    def __init__(self, env=None):
+    def __init__(self, env=None, programs=f'{BUILD}/src'):
         self.log = open(os.environ['YARD_LOG'], 'ab+') if 'YARD_LOG' in os.environ else tempfile.TemporaryFile('ab+')
-        self.p = subprocess.Popen([f'{BUILD}/tests/lib/yard', '--bin', f'{BUILD}/src'], stdin=subprocess.PIPE,
+        self.p = subprocess.Popen([f'{BUILD}/tests/lib/yard', '--bin', programs], stdin=subprocess.PIPE,
                                   stdout=subprocess.PIPE, stderr=self.log, env=env)
         self.buf = b''
         self.lines = []

@@ -41,7 +41,7 @@ static void on_usr2(int sig, siginfo_t *info, void *context)
 
 static void on_segv(int sig)
 {
-	char here;
+	char here = 0;
 
 	(void)sig;
 	overflows += inside(&here);

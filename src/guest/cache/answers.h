@@ -1,27 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Answers of home that cannot change. */
-#ifndef GODWIT_GUEST_FIXED_H
-#define GODWIT_GUEST_FIXED_H
+/* Stored replies, by the question that they answer. */
+#ifndef GODWIT_GUEST_CACHE_ANSWERS_H
+#define GODWIT_GUEST_CACHE_ANSWERS_H
 
-#include "guest/core/agent.h"
+#include "epoch.h"
+#include "guest/core/threads.h"
+#include "syscalls/question.h"
 
-/* One that a thread has got. */
-struct fixed_answer {
-	uint64_t args[6];
-	int64_t ret;
-	uint16_t nr, bytes;
-	bool known;
-	uint8_t segments[160]; /* of the REPLY: some thirty groups */
-};
-
-struct fixed_answers {
-	struct fixed_answer v[8];
-	unsigned next; /* to be replaced */
-};
-
-/* 1: the call is answered as it was before; 0: it is home's. */
-int answers_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
-/* Home has answered the call that the thread is in. */
-void answers_replied(struct guest_thread *g, int64_t ret, const struct buf *segments);
+struct answers *answers_new(void); /* NULL: out of memory */
+void answers_note_call(struct answers *all, const struct guest_thread *g, const struct seccomp_notif *req);
+int answers_serve(struct answers *all, struct guest_thread *g, const struct seccomp_notif *req,
+		  const struct sysc_question *q) _must_check_;
+void answers_replied(struct answers *all, const struct guest_thread *g, int64_t ret, const struct buf *segments);
+int answers_told(struct answers *all, struct agent *a, const uint8_t *body, size_t n) _must_check_; /* ANSWERS */
+const struct stat *answers_stat(const struct answers *all, const struct agent *a, int fd); /* NULL: none is current */
+void answers_forget_inode(struct answers *all, uint64_t inode);
 
 #endif

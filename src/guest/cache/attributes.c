@@ -5,18 +5,13 @@
  *
  * When the agent forwards a lookup, it asks home to prefetch the next ones (NAMES_WANT): whether the directories on the
  * guest's paths are unchanged, and the attributes of the names that it keeps asking about. Home answers just before its
- * reply (NAMES), with what was all true at one moment after the call.
- *
- * It is as if the guest had made its next calls at that moment. The guest could tell the difference only by news from
- * home, by others' answers to what it has done meanwhile, or by its clock. So home's word holds until any message
- * comes, until the guest makes any call that may have an effect, and for a moment at most (epoch.c).
+ * reply (NAMES), with what was all true at one moment after the call. That holds for the epoch.
  */
 #include "attributes.h"
+#include "guest/core/answer.h"
 #include "guest/memory/exclusive_shm.h"
 #include "guest/core/forward.h"
 #include "guest/time/clock.h"
-#include "guest/loan/direct.h"
-#include "guest/loan/file.h"
 #include "guest/core/memory.h"
 #include "epoch.h"
 #include "dentries.h"
@@ -32,9 +27,9 @@
 #include <sys/sysmacros.h>
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "syscalls/question.h"
 #include "wire/names.h"
-#include "base/file.h"
 
 #define PATH_PIECE 256U
 #define FAVOURITES (NAMES_LEARN_MOST + 4) /* realpath() asks about each directory of a path */
@@ -59,9 +54,8 @@ struct favourite {
 struct names {
 	struct paths *paths;
 
-	struct { /* the last question */
+	struct { /* the last question; with `id` 0 there was none */
 		uint64_t id; /* of its notification */
-		struct sysc_question q;
 		char path[PATH_MAX];
 		struct path_end end;
 	} asked;
@@ -70,9 +64,7 @@ struct names {
 		uint32_t mask;
 	} wanted;
 	struct { /* home's word */
-		struct moment moment;
-		uint64_t home_ns; /* the same by home's clock: it may have been long on its way */
-		bool acted; /* the guest has done something since that others may notice */
+		struct stamp stamp;
 		struct fact facts[NAMES_FACTS_MOST];
 		size_t facts_n;
 	} word;
@@ -85,32 +77,21 @@ struct names {
 	unsigned twice; /* not 0: it tends to ask twice in a row */
 };
 
-int attributes_begin(struct agent *a)
+struct names *attributes_new(void)
 {
-	if (a->names)
-		return 0;
-	a->names = calloc(1, sizeof(*a->names));
-	if (!a->names || !(a->names->paths = dentries_new()))
-		return -ENOMEM;
-	a->names->mask = STATX_BASIC_STATS;
-	return 0;
+	_cleanup_free_ struct names *n = calloc(1, sizeof(*n));
+
+	if (!n || !(n->paths = dentries_new()))
+		return NULL;
+	n->mask = STATX_BASIC_STATS;
+	return take_ptr(n);
 }
 
-/* A young process has its maker's, which are not about it. */
-static struct names *names_of(const struct agent *a)
+/* What the guest does by a mapping needs no call. */
+static bool word_holds(const struct names *n, const struct agent *a)
 {
-	return a->maker ? NULL : a->names;
-}
-
-static bool word_holds(const struct agent *a)
-{
-	const struct names *n = a->names;
-	int64_t here = (int64_t)(clock_mono_ns() - n->word.moment.ns);
-	int64_t there = agent_clock_now(a, CLOCK_MONOTONIC) - (int64_t)n->word.home_ns;
-
-	/* What the guest does by a mapping or a direct file needs no call. */
-	return epoch_is_last(a, &n->word.moment) && !n->word.acted && !exclusive_shm_needs_order(a) && !direct_is_seen(a) &&
-	       epoch_is_recent(a, MAX(here, there), MOMENT_NS);
+	return epoch_holds(a->epoch, &n->word.stamp, EPOCH_FOR_ANSWERS, clock_mono_ns(), agent_clock_is_unread(a)) &&
+	       !exclusive_shm_needs_order(a);
 }
 
 static bool is_stat(const struct sysc_question *q)
@@ -141,10 +122,10 @@ static bool opens_directory(const struct sysc_question *q)
 }
 
 /* Only paths from the root or the working directory are known. */
-static struct path_end find_end(struct agent *a, const struct sysc_question *q, char path[PATH_MAX])
+static struct path_end find_end(struct names *n, struct agent *a, const struct sysc_question *q, char path[PATH_MAX])
 {
 	if (read_path(a, q->path, path) && (*path == '/' || (*path && q->fd == AT_FDCWD)))
-		return dentries_walk(a->names->paths, path);
+		return dentries_walk(n->paths, path);
 	return (struct path_end){.slot = PATHS_NOWHERE, .type = DT_UNKNOWN};
 }
 
@@ -183,7 +164,7 @@ static void note_stat(struct names *n, const struct path_end *end, uint64_t seq)
 	set_favourite(old, end, seq);
 }
 
-static int put_stat(struct agent *a, uint64_t to, const struct statx *x)
+static struct stat stat_of(const struct statx *x)
 {
 	struct stat st;
 
@@ -201,133 +182,88 @@ static int put_stat(struct agent *a, uint64_t to, const struct statx *x)
 	st.st_atim = file_time(x->stx_atime);
 	st.st_mtim = file_time(x->stx_mtime);
 	st.st_ctim = file_time(x->stx_ctime);
-	return agent_mem_write(a, to, &st, sizeof(st));
+	return st;
 }
 
-static bool serve_stat(struct agent *a, const struct sysc_question *q, const struct path_end *end)
+/* NULL: home has told none that answer the question. */
+static const struct statx *find_attributes(const struct names *n, const struct sysc_question *q,
+					   const struct path_end *end)
 {
-	const struct names *n = a->names;
-
+	if (end->slot == PATHS_NOWHERE ||
+	    (q->asks == SYSC_ASKS_STATX ? q->mask != n->wanted.mask : STATX_BASIC_STATS & ~n->wanted.mask))
+		return NULL;
 	for (const struct fact *f = n->word.facts; f < n->word.facts + n->word.facts_n; f++) {
-		const struct statx *x = &f->attributes;
-
-		if (f->slot != end->slot || strcmp(f->name, end->name) != 0)
-			continue;
-		if (S_ISLNK(x->stx_mode) && !(q->flags & AT_SYMLINK_NOFOLLOW))
-			return false;
-		if (q->asks == SYSC_ASKS_STATX)
-			return q->mask == n->wanted.mask && agent_mem_write(a, q->out, x, sizeof(*x)) == 0;
-		return (n->wanted.mask & STATX_BASIC_STATS) == STATX_BASIC_STATS && put_stat(a, q->out, x) == 0;
+		if (f->slot == end->slot && strcmp(f->name, end->name) == 0)
+			return S_ISLNK(f->attributes.stx_mode) && !(q->flags & AT_SYMLINK_NOFOLLOW) ? NULL
+												    : &f->attributes;
 	}
-	return false;
+	return NULL;
 }
 
-/* False: home knows. */
-static bool serve_question(struct agent *a, const struct sysc_question *q, const struct path_end *end, int64_t *ret)
+/* False: home knows. x may come to point to *st. */
+static bool find_answer(const struct names *n, const struct sysc_question *q, struct answer *x, struct stat *st)
 {
-	if (!end->vouched || !word_holds(a))
-		return false;
-	*ret = end->type == LISTING_ABSENT ? -ENOENT : -ENOTDIR;
+	const struct path_end *end = &n->asked.end;
+	const struct statx *found;
+
 	if (end->type == LISTING_ABSENT || end->type == PATHS_THROUGH_FILE ||
-	    (end->type == DT_REG && opens_directory(q)))
-		return q->asks != SYSC_ASKS_OPEN || a->names->spare;
-	*ret = -EINVAL;
-	if (q->asks == SYSC_ASKS_LINK)
+	    (end->type == DT_REG && opens_directory(q))) {
+		x->ret = end->type == LISTING_ABSENT ? -ENOENT : -ENOTDIR;
+		return q->asks != SYSC_ASKS_OPEN || n->spare;
+	}
+	if (q->asks == SYSC_ASKS_LINK) {
+		x->ret = -EINVAL;
 		return end->type != DT_UNKNOWN && end->type != DT_LNK;
-	*ret = 0;
+	}
 	if (q->asks == SYSC_ASKS_ACCESS) /* a directory may be the root of a mount that lets nobody in */
 		return q->mode == F_OK && end->type == DT_REG;
-	return is_stat(q) && end->slot != PATHS_NOWHERE && serve_stat(a, q, end);
+	found = is_stat(q) ? find_attributes(n, q, end) : NULL;
+	if (found)
+		*st = stat_of(found);
+	x->out = q->asks == SYSC_ASKS_STATX ? (struct answer_out){q->out, found, sizeof(*found)}
+					    : (struct answer_out){q->out, st, sizeof(*st)};
+	return found;
 }
 
-static bool take_question(struct agent *a, const struct sysc_question *q, const struct seccomp_notif *req, int64_t *ret)
+int attributes_serve(struct names *n, struct agent *a, const struct seccomp_notif *req, const struct sysc_question *q)
 {
-	struct names *n = a->names;
 	const struct path_end *end = &n->asked.end;
+	struct answer x = {0};
+	struct stat st;
 
 	n->asked.id = req->id;
-	n->asked.q = *q;
-	n->asked.end = find_end(a, q, n->asked.path);
+	n->asked.end = find_end(n, a, q, n->asked.path);
 	if (is_stat(q) && end->slot != PATHS_NOWHERE && end->type != LISTING_ABSENT) {
 		n->mask = q->mask;
 		note_stat(n, end, a->seq);
 	}
-	if (!serve_question(a, q, end, ret))
-		return false;
+	if (!end->vouched || !word_holds(n, a) || !find_answer(n, q, &x, &st))
+		return CALL_PASSES;
 	dentries_served(n->paths);
-	return true;
+	return answer_give(a, req->id, &x);
 }
 
 /* ---- other calls ----------------------------------------------------------------------------------------------- */
 
-void attributes_forget_inode(struct agent *a, uint64_t inode)
+void attributes_forget_inode(struct names *n, uint64_t inode)
 {
-	struct names *n = names_of(a);
-
-	for (size_t i = 0; n && i < n->word.facts_n; i++) {
+	for (size_t i = 0; i < n->word.facts_n; i++) {
 		if (n->word.facts[i].attributes.stx_ino == inode)
 			n->word.facts[i].slot = PATHS_NOWHERE;
 	}
 }
 
-/* A file under a lease has no news, and nobody notices that it is read. */
-static bool has_no_effect(const struct agent *a, unsigned nr, const uint64_t args[6])
+static bool frees_number(const struct names *n, enum sysc_meaning is, const uint64_t args[6])
 {
-	static const unsigned calls[] = {SYS_read,  SYS_pread64, SYS_readv,     SYS_lseek,
-					 SYS_ioctl, SYS_fcntl,   SYS_fadvise64, SYS_close};
-
-	for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
-		if (calls[i] == nr)
-			return files_is_kept(a, (int)args[0]);
-	}
-	return false;
+	return is == SYSC_IS_CLOSE && (uint32_t)args[0] < n->allowed;
 }
 
-static bool frees_number(const struct names *n, unsigned nr, const uint64_t args[6])
+/* Only home gives out numbers, and its reply counts then. */
+void attributes_note_call(struct names *n, const struct agent *a, const struct seccomp_notif *req)
 {
-	return nr == SYS_close && (uint32_t)args[0] < n->allowed;
-}
-
-static void note_other_call(struct agent *a, unsigned nr, const uint64_t args[6])
-{
-	struct names *n = a->names;
-
-	if (sysc_enters(nr))
+	if (sysc_enters((unsigned)req->data.nr))
 		dentries_leave(n->paths);
-	if (!has_no_effect(a, nr, args)) {
-		n->word.acted = true;
-		n->spare = false;
-	} else if (nr == SYS_close) {
-		n->spare = a->threads_n == 1 && frees_number(n, nr, args);
-	}
-}
-
-int attributes_call(struct guest_thread *g, const struct seccomp_notif *req)
-{
-	const uint64_t *args = (const uint64_t *)req->data.args;
-	struct agent *a = g->a;
-	struct sysc_question q;
-	int64_t ret;
-	int r;
-
-	if (!names_of(a) || req->data.nr == SYS_clock_gettime || req->data.nr == SYS_gettimeofday ||
-	    req->data.nr == SYS_time)
-		return 0;
-	q = sysc_question((unsigned)req->data.nr, args);
-	if (!q.asks)
-		note_other_call(a, (unsigned)req->data.nr, args);
-	if (!q.asks || !take_question(a, &q, req, &ret))
-		return 0;
-	r = agent_answer(a, req->id, ret, 0);
-	return r < 0 ? r : 1;
-}
-
-void attributes_missed(struct agent *a)
-{
-	struct names *n = names_of(a);
-
-	if (n)
-		n->word.acted = true;
+	n->spare |= a->threads_n == 1 && frees_number(n, call_is(req), call_args(req));
 }
 
 /* ---- what goes home -------------------------------------------------------------------------------------------- */
@@ -342,9 +278,8 @@ static void wish_for(struct wishes *w, uint8_t slot, const char *name)
 	w->v[w->n++] = (struct wire_names_wish){slot, wire_str(name)};
 }
 
-static void wish_for_favourites(const struct agent *a, struct wishes *w)
+static void wish_for_favourites(const struct names *n, const struct agent *a, struct wishes *w)
 {
-	const struct names *n = a->names;
 	const struct path_end *end = &n->asked.end;
 
 	if (n->twice && end->slot != PATHS_NOWHERE && is_about(&n->last, end))
@@ -355,9 +290,8 @@ static void wish_for_favourites(const struct agent *a, struct wishes *w)
 	}
 }
 
-static int send_want(struct agent *a)
+static int send_want(struct names *n, struct agent *a)
 {
-	struct names *n = a->names;
 	struct wire_names_directory learn[NAMES_LEARN_MOST];
 	struct wire_names_want m = {.seq = a->seq, .mask = n->mask};
 	struct wishes w;
@@ -367,56 +301,49 @@ static int send_want(struct agent *a)
 	if (!dentries_want(n->paths, &m, learn))
 		return 0;
 	w.n = 0;
-	wish_for_favourites(a, &w);
+	wish_for_favourites(n, a, &w);
 	m.wishes = (struct wire_list){.items = w.v, .count = w.n};
 	return wire_names_want_encode(&m, link_out(a->link));
 }
 
 /* Who waits for the process to end may unmount its working directory next. */
-static int let_go(struct agent *a)
+int attributes_let_go(struct names *n, struct agent *a)
 {
-	struct names *n = a->names;
-
 	if (!n->wanted.seq)
 		return 0;
 	n->wanted.seq = 0;
 	return wire_names_want_encode(&(struct wire_names_want){0}, link_out(a->link));
 }
 
-int attributes_settle(struct agent *a, const struct seccomp_notif *req)
+int attributes_before_trip(struct names *n, struct agent *a, const struct seccomp_notif *req)
 {
-	struct names *n = names_of(a);
+	unsigned nr = (unsigned)req->data.nr;
 
-	if (!n)
-		return 0;
-	n->word.acted = false;
-	if (req->data.nr == SYS_exit_group || (req->data.nr == SYS_exit && a->threads_n == 1) ||
-	    sysc_begins_program((unsigned)req->data.nr, (const uint64_t *)req->data.args))
-		return let_go(a);
-	return n->asked.q.asks && n->asked.id == req->id ? send_want(a) : 0;
-}
-
-int attributes_give_back(struct agent *a)
-{
-	struct names *n = names_of(a);
-
-	if (!n)
-		return 0;
-	n->word.acted = true;
-	return let_go(a);
+	if (sysc_ends_process(nr, call_args(req), a->threads_n == 1) || sysc_begins_program(nr, call_args(req)))
+		return attributes_let_go(n, a);
+	return n->asked.id && n->asked.id == req->id ? send_want(n, a) : 0;
 }
 
 /* ---- what home says -------------------------------------------------------------------------------------------- */
 
-int attributes_told(struct agent *a, const uint8_t *body, size_t len)
+/* By our clock. Home's word may have been long on its way. */
+static uint64_t when_said(const struct agent *a, uint64_t home_mono_ns)
 {
-	struct names *n = a->names;
+	int64_t age = agent_clock_now(a, CLOCK_MONOTONIC) - (int64_t)home_mono_ns;
+
+	return clock_mono_ns() - (uint64_t)MAX(age, 0);
+}
+
+int attributes_told(struct names *n, struct agent *a, const uint8_t *body, size_t len)
+{
+	const struct guest_thread *g;
 	struct wire_names_fact one;
 	struct wire_names m;
 
-	if (!n || wire_names_decode(&m, body, len) < 0)
+	if (wire_names_decode(&m, body, len) < 0)
 		return -EPROTO;
-	if (m.seq != a->seq || m.seq != n->wanted.seq) /* another thread has made a call since */
+	g = threads_last_caller(a, m.seq);
+	if (!g || m.seq != n->wanted.seq) /* another thread has made a call since */
 		return 0;
 	dentries_told(n->paths, &m);
 	for (n->word.facts_n = 0; wire_names_fact_next(&m.facts, &one); n->word.facts_n++) {
@@ -428,21 +355,16 @@ int attributes_told(struct agent *a, const uint8_t *body, size_t len)
 		f->slot = one.slot;
 		memcpy(&f->attributes, one.attributes.data, sizeof(f->attributes));
 	}
-	n->word.moment = epoch_begin(a, true);
-	n->word.home_ns = m.home_mono_ns;
-	n->word.acted |= direct_is_seen(a); /* also when it has gone back since */
+	n->word.stamp = epoch_stamp(a->epoch, g->effects, when_said(a, m.home_mono_ns));
+	agent_clock_watch_alone(a);
 	return 0;
 }
 
-void attributes_replied(struct guest_thread *g, int64_t ret)
+void attributes_replied(struct names *n, const struct guest_thread *g, int64_t ret)
 {
-	struct names *n = names_of(g->a);
 	bool alone = g->a->threads_n == 1 && g->call.seq == g->a->seq; /* all the while */
-	enum sysc_asks asks;
+	enum sysc_asks asks = sysc_question(g->call.nr, g->call.args).asks;
 
-	if (!n)
-		return;
-	asks = sysc_question(g->call.nr, g->call.args).asks;
 	if (sysc_sets_limit(g->call.nr, g->call.args))
 		n->allowed = 0;
 	if (asks == SYSC_ASKS_OPEN && alone)
@@ -450,5 +372,5 @@ void attributes_replied(struct guest_thread *g, int64_t ret)
 	if (asks == SYSC_ASKS_OPEN)
 		n->spare = alone && (ret == -ENOENT || ret == -ENOTDIR);
 	else if (!asks)
-		n->spare = alone && ret == 0 && frees_number(n, g->call.nr, g->call.args);
+		n->spare = alone && ret == 0 && frees_number(n, g->call.is, g->call.args);
 }

@@ -1,32 +1,78 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * The host answers some calls from what was true at home a moment ago. It is as if the guest had made them then, and
- * had lost its processor afterwards. Only news from home or a clock could tell it otherwise.
- * Promise: what is older than a trip goes only to a guest that has read no clock since. Must not: know what was said,
- * or what the guest has done meanwhile that others could notice.
- */
+/* See epoch.h. */
 #include "epoch.h"
-#include "guest/time/clock.h"
 
-/* Other threads may learn the time from waits that we do not hear of. */
-static bool has_one_thread(const struct agent *a)
+#include "base/clock.h"
+
+#define TRIP_NS (300 * NSEC_PER_USEC) /* a question would take as long */
+/* The end also for a guest that asks again and again until something changes, or counts time without a clock. */
+#define BLIND_NS (10 * NSEC_PER_MSEC)
+
+static const struct {
+	uint64_t seen, blind;
+} lifetimes[EPOCH_USE__MAX] = {
+    [EPOCH_FOR_ANSWERS] = {TRIP_NS, BLIND_NS},
+    [EPOCH_FOR_READAHEAD] = {2300 * NSEC_PER_USEC, BLIND_NS}, /* from the question on */
+    [EPOCH_FOR_SEMAPHORES] = {TRIP_NS, TRIP_NS}, /* others wait for the guest to see a change */
+};
+
+void epoch_note(struct epoch *e, enum epoch_event event)
 {
-	return a->threads_n == 1;
+	switch (event) {
+	case EPOCH_NEWS:
+		e->news++;
+		e->foretold = false;
+		break;
+	case EPOCH_RIDER:
+	case EPOCH_REPLY:
+		e->news += !e->foretold;
+		e->foretold &= event == EPOCH_RIDER;
+		break;
+	case EPOCH_QUESTION:
+		e->questions++;
+		break;
+	case EPOCH_EFFECT:
+		e->effects++;
+		break;
+	case EPOCH_WAY_OPENS:
+	case EPOCH_WAY_CLOSES:
+		e->effects++;
+		e->ways += event == EPOCH_WAY_OPENS ? 1U : -1U;
+		break;
+	default:
+		break;
+	}
 }
 
-struct moment epoch_begin(struct agent *a, bool reply)
+struct stamp epoch_stamp(struct epoch *e, uint64_t effects, uint64_t ns)
 {
-	if (has_one_thread(a))
-		agent_clock_watch(a);
-	return (struct moment){.news = a->news + reply, .seq = a->seq, .ns = clock_mono_ns()};
+	e->foretold = true;
+	return (struct stamp){e->news, e->questions, effects, ns};
 }
 
-bool epoch_is_last(const struct agent *a, const struct moment *m)
+struct stamp epoch_begin(struct epoch *e, uint64_t ns)
 {
-	return m->news == a->news && m->seq == a->seq;
+	epoch_note(e, EPOCH_NEWS);
+	return (struct stamp){e->news, e->questions, e->effects, ns};
 }
 
-bool epoch_is_recent(const struct agent *a, int64_t age_ns, int64_t seen_ns)
+void epoch_renew(struct epoch *e, struct stamp *s)
 {
-	return age_ns <= seen_ns || (age_ns <= MOMENT_UNSEEN_NS && has_one_thread(a) && a->clock->unread);
+	epoch_note(e, EPOCH_NEWS);
+	s->news = s->news ? e->news : 0;
+}
+
+bool epoch_is_last(const struct epoch *e, const struct stamp *s)
+{
+	return s->news && s->news == e->news && s->questions == e->questions && s->effects == e->effects && !e->ways;
+}
+
+uint64_t epoch_lifetime(enum epoch_use use, bool blind)
+{
+	return blind ? lifetimes[use].blind : lifetimes[use].seen;
+}
+
+bool epoch_holds(const struct epoch *e, const struct stamp *s, enum epoch_use use, uint64_t now, bool blind)
+{
+	return epoch_is_last(e, s) && now - s->ns <= epoch_lifetime(use, blind);
 }

@@ -2,13 +2,13 @@
 /*
  * The agent: looks after one guest on a host. Shared state of its files.
  *
- * DOC: Theory of Operation. godwitd orders the agent to prepare; move/prepare.c makes the guest's namespaces and a child
- * that will become the guest. The link arrives as a file descriptor; the image that comes through it is put into the
- * child (src/image/build), move/start.c fences it with the seccomp filter and, at GO, lets it run. From then on one loop
- * serves system calls (forward.c, memory/map.c), page faults (memory/file_pages.c), the link (link.c) and stops of the guest (task/stops.c).
- * All that an agent can do besides is to freeze the guest and give its image; who takes it is not its business. Must
- * not: touch memory of the guest that it may have to supply itself (memory.c makes it present first), nor let the guest
- * run when the link is gone.
+ * DOC: Theory of Operation. godwitd orders the agent to prepare; move/prepare.c makes the guest's namespaces and a
+ * child that will become the guest. The link arrives as a file descriptor; the image that comes through it is put into
+ * the child (src/image/build), move/start.c fences it with the seccomp filter and, at GO, lets it run. From then on one
+ * loop serves system calls (dispatch.c), page faults (memory/file_pages.c), the link (messages.c) and stops of the
+ * guest (task/stops.c). All that an agent can do besides is to freeze the guest and give its image; who takes it is not
+ * its business. Must not: touch memory of the guest that it may have to supply itself (memory.c makes it present
+ * first), nor let the guest run when the link is gone.
  */
 #ifndef GODWIT_GUEST_AGENT_H
 #define GODWIT_GUEST_AGENT_H
@@ -78,7 +78,8 @@ struct agent {
 	bool files_covered; /* by memory that a userfaultfd watches, perhaps: agent_check_file_ranges() */
 	uint8_t *batch; /* for the image; allocated early, as a host that sends a guest home may have no memory left */
 	struct cpu_layout home_cpu; /* the layout of frames */
-	struct sysc_range kept[3]; /* changed at home only: vdso and vvar's place; what memory/exclusive_shm.c and stub/windows.c add */
+	struct sysc_range kept[3]; /* changed at home only: vdso and vvar's place; what memory/exclusive_shm.c and
+				      stub/windows.c add */
 	unsigned kept_n;
 	struct capture_ahead precopy; /* what home has of the guest's memory */
 
@@ -87,7 +88,6 @@ struct agent {
 	struct spins spins;
 	enum link_version version;
 	bool relaxed; /* prompt_hurry() */
-	uint64_t news; /* messages of home by which the guest may have learned anything: cache/epoch.h */
 	uint64_t seq; /* of the last CALL */
 	struct buf segments; /* of the call at hand */
 	uint64_t answered_ns, answered; /* calls that do not sleep, since godwitd was last told */
@@ -100,29 +100,29 @@ struct agent {
 	bool births; /* a birth or a mapping is over: who waits for its turn may be next */
 	unsigned evicted; /* why godwitd wants the guest gone, until it runs and home can be asked; or 0 */
 	bool hold_due; /* the machine is about to sleep: task/suspend.c */
-	bool files_news; /* who waits for the content of a file may go on */
+	bool loans_news; /* who waits for a loan or its content may go on */
 	struct buf later; /* messages that came while a page was waited for, one after the other */
 
 	struct guest_thread *birth; /* the one that is about to make a thread; NULL: none */
 	struct guest_young *young; /* processes that it has made, and that have no agent yet */
-	/* Not NULL: this is the copy for a young process, which shares all parts with its maker's but `actions` and
-	 * `files`. */
+	/* Not NULL: this is the copy for a young process, which shares all parts with its maker's but `actions`.
+	 * It has no loans, and no cached answers. */
 	struct agent *maker;
 
 	struct actions *actions;
 	struct alone *alone;
+	struct cache *cache;
 	struct agent_clock *clock;
 	struct cpu_time *cpu_time;
 	struct detours *detours; /* NULL: none were needed yet */
-	struct direct *direct; /* NULL: none were offered yet */
+	struct epoch *epoch;
 	struct agent_family *family;
 	struct file_pages *file_pages;
-	struct files *files; /* NULL for a young process */
 	struct heartbeat *heartbeat;
 	struct link_end *link_end;
+	struct loans *loans;
 	struct look_ahead *look_ahead;
 	struct mappings *mappings;
-	struct names *names; /* NULL: home tells none */
 	struct nice *nice;
 	struct orders *orders;
 	struct agent_postcopy *postcopy;
@@ -132,6 +132,16 @@ struct agent {
 	struct agent_waits *waits;
 	struct windows *windows; /* NULL: none were needed yet */
 };
+
+static inline const uint64_t *call_args(const struct seccomp_notif *req)
+{
+	return (const uint64_t *)req->data.args;
+}
+
+static inline enum sysc_meaning call_is(const struct seccomp_notif *req)
+{
+	return sysc_is((unsigned)req->data.nr, call_args(req));
+}
 
 /* main.c */
 int agent_begin(struct agent *a) _must_check_; /* signals and deadlines, in a new loop */

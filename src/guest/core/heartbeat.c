@@ -6,13 +6,12 @@
  * Must not: wait for a page, as LINK_PING is answered while another one is waited for.
  */
 #include "heartbeat.h"
+#include "guest/loan/loans.h"
 #include "guest/memory/exclusive_shm.h"
 #include "guest/time/clock.h"
 #include "guest/time/cputime.h"
-#include "guest/loan/file.h"
 #include "guest/time/futex_timeout.h"
 #include "link.h"
-#include "guest/cache/attributes.h"
 #include "guest/task/nice.h"
 #include "guest/orders.h"
 #include "guest/move/postcopy.h"
@@ -25,7 +24,6 @@
 #include <sys/param.h>
 
 #include "base/clock.h"
-#include "base/file.h"
 #include "base/log.h"
 #include "base/prompt.h"
 
@@ -117,11 +115,11 @@ int heartbeat_answer(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	agent_clock_sample(a, m.home_mono_ns, m.home_real_ns, m.home_boot_ns);
-	files_heard(a, m.home_mono_ns);
+	loans_note_home(a, m.home_mono_ns);
 	futex_timeout_look(a);
 	nice_look(a);
 	a->treat = m.treat;
-	r = files_tell_served(a);
+	r = loans_event(a, LOANS_PING);
 	if (r == 0)
 		r = stats_tell(a);
 	if (r == 0 && a->state == AGENT_RUNNING)
@@ -154,7 +152,7 @@ static void on_silence(void *arg)
 	if (now > next) /* it sends LINK_PING every few seconds */
 		agent_end(a, 1, "nothing was heard from %s for %s", a->home, clock_words(words, patience));
 	if (a->state == AGENT_RUNNING)
-		files_log_term(a);
+		loans_log_term(a);
 	(void)link_look(a->link); /* what comes of it is found by agent_next() */
 	look = now + (link_searches(a->link) ? link_search_ns(a->link) : LOOK_NS);
 	a->heartbeat->silence = loop_add_timer(a->loop,

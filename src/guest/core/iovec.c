@@ -44,32 +44,26 @@ bool iovecs_are_writable(struct agent *a, const struct places *p)
 	return true;
 }
 
-static int copy_bytes(struct agent *a, const struct places *p, uint64_t done, uint8_t *ours, uint64_t n, bool to_guest)
+int iovecs_copy(struct agent *a, const struct places *p, uint64_t done, struct iovec ours, iovec_fn copy)
 {
 	int r = 0;
 
-	for (const struct iovec *v = p->v; r == 0 && n; v++) {
-		uint64_t at = (uintptr_t)v->iov_base + done, part;
+	for (const struct iovec *v = p->v; r == 0 && ours.iov_len; v++) {
+		uint64_t part;
 
 		if (done >= v->iov_len) {
 			done -= v->iov_len;
 			continue;
 		}
-		part = MIN(v->iov_len - done, n);
-		r = to_guest ? agent_mem_write(a, at, ours, part) : agent_mem_read(a, at, ours, part);
-		ours += part;
-		n -= part;
+		part = MIN(v->iov_len - done, ours.iov_len);
+		r = copy(a, (uintptr_t)v->iov_base + done, ours.iov_base, part);
+		ours = (struct iovec){(uint8_t *)ours.iov_base + part, ours.iov_len - part};
 		done = 0;
 	}
 	return r;
 }
 
-int iovecs_put(struct agent *a, const struct places *p, uint64_t done, const void *from, uint64_t n)
-{
-	return copy_bytes(a, p, done, (uint8_t *)from, n, true);
-}
-
 int iovecs_get(struct agent *a, const struct places *p, uint64_t done, void *to, uint64_t n)
 {
-	return copy_bytes(a, p, done, to, n, false);
+	return iovecs_copy(a, p, done, (struct iovec){to, n}, agent_mem_read);
 }

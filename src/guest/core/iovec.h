@@ -18,7 +18,9 @@ struct places {
 bool iovecs_of(struct agent *a, const __u64 args[6], bool vector, struct places *ret); /* false: home's to judge */
 bool iovecs_are_writable(struct agent *a, const struct places *p);
 /* The call's n bytes from `done` on, which it must have. -EFAULT. */
-int iovecs_put(struct agent *a, const struct places *p, uint64_t done, const void *from, uint64_t n) _must_check_;
 int iovecs_get(struct agent *a, const struct places *p, uint64_t done, void *to, uint64_t n) _must_check_;
+typedef int (*iovec_fn)(void *agent, uint64_t addr, void *p, size_t n);
+/* The same in either direction, by a function for one buffer. */
+int iovecs_copy(struct agent *a, const struct places *p, uint64_t done, struct iovec ours, iovec_fn copy) _must_check_;
 
 #endif

@@ -5,6 +5,7 @@
  * Must not: change an answer; look at the guest's memory unless somebody traces it.
  */
 #include "stats.h"
+#include "guest/loan/loans.h"
 #include "link.h"
 #include "memory.h"
 #include "guest/move/postcopy.h"
@@ -73,7 +74,7 @@ void stats_forget_maker(struct agent *a)
 
 static void keep_input(struct agent *a, const struct seccomp_notif *req)
 {
-	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, a};
+	const struct sysc_memory mem = {agent_mem_read, NULL, a};
 	const struct sysc_row *row = sysc_row((unsigned)req->data.nr);
 	struct buf *in = &a->served->input;
 
@@ -87,7 +88,7 @@ void stats_begin(struct agent *a, const struct seccomp_notif *req)
 {
 	keep_input(a, req);
 	a->served->call = (__typeof__(a->served->call)){.req = req, .by = SERVED_KEPT};
-	if (a->direct && !a->served->io_known)
+	if (loans_have_direct(a) && !a->served->io_known)
 		a->served->io_known = proc_read_io(main_tracee(a)->pid, &a->served->io) == 0;
 }
 
@@ -96,16 +97,16 @@ void stats_directly(struct agent *a)
 	a->served->call.by = SERVED_DIRECT;
 }
 
-void stats_answer(struct agent *a, uint64_t id, int64_t ret, uint32_t flags)
+void stats_answer(struct agent *a, uint64_t id, const struct answer *x)
 {
 	struct served *s = a->served;
 
-	if (!s->call.req || s->call.req->id != id || image_is_restart(ret))
+	if (!s->call.req || s->call.req->id != id || image_is_restart(x->ret))
 		return;
 	s->call.answered = true;
-	s->call.passed = flags & SECCOMP_USER_NOTIF_FLAG_CONTINUE;
-	s->call.ret = ret;
-	if (s->call.passed)
+	s->call.passed = x->from == ANSWER_OF_KERNEL;
+	s->call.ret = x->ret;
+	if (x->from != ANSWER_OF_AGENT)
 		stats_directly(a);
 }
 

@@ -3,14 +3,14 @@
 #ifndef GODWIT_GUEST_SERVED_H
 #define GODWIT_GUEST_SERVED_H
 
-#include "threads.h"
+#include "answer.h"
 
 struct served *stats_new(void); /* NULL: out of memory */
 void stats_forget_maker(struct agent *a); /* in the agent of a child */
 
 /* Around the decision what becomes of a call. One that is answered in between, and not by home, counts. */
 void stats_begin(struct agent *a, const struct seccomp_notif *req);
-void stats_answer(struct agent *a, uint64_t id, int64_t ret, uint32_t flags);
+void stats_answer(struct agent *a, uint64_t id, const struct answer *x);
 void stats_directly(struct agent *a); /* by a file that this node has itself; else it counts as kept */
 int stats_end(struct guest_thread *g) _must_check_;
 /* The guest has read or written so much by a window, in calls that nobody has seen. */

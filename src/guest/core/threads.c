@@ -14,10 +14,11 @@
  *   GOES --> STACKLESS --> GOES, with another signal, or home
  */
 #include "threads.h"
+#include "answer.h"
 #include "forward.h"
+#include "guest/signal/signals.h"
 #include "link.h"
 #include "memory.h"
-#include "guest/signal/signals.h"
 #include "guest/task/family.h"
 
 #include <errno.h>
@@ -127,7 +128,7 @@ static uint64_t thread_flags(struct guest_thread *g, const struct seccomp_notif 
 	uint64_t size = req->data.args[1];
 	uint32_t word;
 
-	if (req->data.nr == SYS_clone) {
+	if (call_is(req) == SYSC_IS_CLONE) {
 		c.flags = req->data.args[0];
 		c.child_tid = req->data.args[3];
 	} else if (size < CLONE_ARGS_SIZE_VER0 || size > IMAGE_PAGE ||
@@ -197,36 +198,25 @@ int thread_call(struct guest_thread *g, const struct seccomp_notif *req)
 	struct agent *a = g->a;
 	int r;
 
-	/* Whatever it was to make, the call is over. */
-	r = thread_not_made(g);
-	if (r < 0)
-		return r;
-	switch (req->data.nr) {
-	case SYS_fork:
-	case SYS_vfork:
-		return fork_begin(g, req);
-	case SYS_clone:
-	case SYS_clone3:
-		r = begin_thread(g, req);
-		return r != 0 ? r : fork_begin(g, req);
-	case SYS_set_tid_address:
+	switch (call_is(req)) {
+	case SYSC_IS_CLONE:
+	case SYSC_IS_FORK:
+		r = sysc_nargs((unsigned)req->data.nr) ? begin_thread(g, req) : CALL_PASSES; /* fork(2) has no flags */
+		return r != CALL_PASSES ? r : fork_begin(g, req);
+	case SYSC_IS_SET_TID_ADDRESS:
 		g->image->tid_address = req->data.args[0];
 		if (g->image->tid_address) /* a child of vfork() may be killed, and its maker wait for the word */
 			agent_mem_fetch(a, g->image->tid_address, sizeof(uint32_t));
-		r = agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
-		return r < 0 ? r : 1;
-	case SYS_exit:
+		return answer_by_kernel(a, req->id);
+	case SYSC_IS_EXIT_THREAD:
 		if (a->threads_n == 1)
 			return 0;
 		if (g == a->threads[0]) {
 			/* The process goes on without its main thread: that is done at home. */
-			r = agent_bring_home(a, g, REASON_CALL_HOME, SYS_exit, sysc_name(SYS_exit));
-			if (r == 0)
-				r = agent_take_back(g, req->id);
-		} else {
-			fetch_for_exit(g);
-			r = agent_forward(g, req);
+			return agent_leave_to_home(g, req, REASON_CALL_HOME);
 		}
+		fetch_for_exit(g);
+		r = agent_forward(g, req);
 		return r < 0 ? r : 1;
 	default:
 		return 0;
@@ -293,13 +283,13 @@ int thread_made(struct guest_thread *g, int64_t tid)
 		r = thread_next_id(g->a, (pid_t)tid);
 	g->phase = THREAD_MAKES;
 	g->child = (pid_t)tid;
-	return r < 0 ? make_at_home(g, r) : agent_answer(g->a, g->call.id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+	return r < 0 ? make_at_home(g, r) : answer_error(answer_by_kernel(g->a, g->call.id));
 }
 
 int thread_ended_at_home(struct guest_thread *g)
 {
 	g->phase = THREAD_LEAVES;
-	return agent_answer(g->a, g->call.id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+	return answer_error(answer_by_kernel(g->a, g->call.id));
 }
 
 int thread_not_made(struct guest_thread *g)
@@ -408,4 +398,24 @@ int threads_build(struct agent *a, struct err *e)
 		r = build_one(a, a->b.threads.v[i], e);
 	image_threads_release(&a->b.threads);
 	return r;
+}
+
+bool threads_may_change(const struct agent *a, uint64_t seq, int fd, enum sysc_leaves least)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		const struct agent_call *c = &a->threads[i]->call;
+
+		if (c->phase == CALL_AT_HOME && c->seq != seq && sysc_leaves(c->nr, c->args, fd) >= least)
+			return true;
+	}
+	return false;
+}
+
+const struct guest_thread *threads_last_caller(const struct agent *a, uint64_t seq)
+{
+	for (size_t i = 0; seq == a->seq && i < a->threads_n; i++) {
+		if (a->threads[i]->call.phase == CALL_AT_HOME && a->threads[i]->call.seq == seq)
+			return a->threads[i];
+	}
+	return NULL;
 }

@@ -4,7 +4,6 @@
 #define GODWIT_GUEST_THREADS_H
 
 #include "agent.h"
-#include "guest/cache/answers.h"
 #include "guest/task/fork.h"
 
 #include "image/x86_64/access.h"
@@ -62,6 +61,7 @@ struct agent_call {
 	uint64_t since_ns, since_boot_ns;
 	unsigned nr;
 	uint64_t args[6];
+	enum sysc_meaning is;
 	bool met_lease; /* a file went back meanwhile, perhaps because this call has met home's lease on it */
 	bool replaces; /* mmap: what lies there goes */
 	uint32_t file; /* mmap: home's number for it; 0: not told yet */
@@ -96,14 +96,6 @@ struct guest_mask {
 	uint64_t keeps, adds; /* bits, by its last rt_sigprocmask() */
 };
 
-/* loan/signals.c */
-struct guest_loan {
-	uint64_t signals; /* as in a mask; 0: there is no loan */
-	uint32_t actions; /* bit n: home lacks that of signal n */
-	uint32_t changes;
-	struct loop_watch *timer;
-};
-
 /* One thread of the guest. */
 struct guest_thread {
 	struct agent *a;
@@ -127,7 +119,8 @@ struct guest_thread {
 		bool stands; /* it is in that stop */
 	} futex;
 	uint64_t slept_at; /* behind the call of its last sleep on this host: time/sleeps.c; 0: none */
-	bool fd_may_change; /* cache/refusals.c: at its last question, a call was at home that may replace the descriptor */
+	bool fd_may_change; /* cache/answers.c: at its last question, a call was at home that may replace the descriptor
+			     */
 	enum { STACK_UNKNOWN, STACK_TOLD, STACK_SET } stack_is; /* as its last handler began; by sigaltstack(2) since */
 	struct sigframe_stack stack; /* the alternate one, while STACK_TOLD */
 	unsigned starved; /* returns from handlers in a row at which the next handler began at once */
@@ -157,8 +150,7 @@ struct guest_thread {
 	uint64_t fault_page; /* of a file, for which it has waited last */
 	struct spin spin;
 	struct guest_mask mask;
-	struct guest_loan loan; /* only the first thread has one */
-	struct fixed_answers fixed;
+	uint64_t effects; /* of the epoch, when it last asked home something */
 	int64_t settled; /* restart code of the call that the freeze cut off; 0 = none */
 	struct { /* the call that it makes again because a move interrupted it */
 		enum reissue_place place;
@@ -183,6 +175,10 @@ static inline struct tracee *main_tracee(struct agent *a)
 struct guest_thread *thread_add(struct agent *a, pid_t tid, pid_t pid); /* pid: as we see it. NULL: out of memory */
 struct guest_thread *thread_find(struct agent *a, pid_t pid);
 struct guest_thread *thread_of_tid(struct agent *a, int64_t tid); /* as home knows it */
+/* Is a call other than `seq` at home that may do so much to the descriptor, or more? */
+bool threads_may_change(const struct agent *a, uint64_t seq, int fd, enum sysc_leaves least);
+/* The thread whose call `seq` is at home, and the last one that has gone there; or NULL. */
+const struct guest_thread *threads_last_caller(const struct agent *a, uint64_t seq);
 void thread_remove(struct guest_thread *g); /* frees it */
 /* The calls that make or end a thread. 1: was one of them. */
 int thread_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;

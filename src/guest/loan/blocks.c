@@ -28,7 +28,7 @@ struct entry {
 	uint32_t from, to;
 };
 
-struct cache {
+struct blocks {
 	uint32_t slots, used;
 	uint32_t hand; /* the slot that is displaced next */
 	uint32_t contests; /* how often a block has wanted the place of another */
@@ -38,22 +38,22 @@ struct cache {
 	uint8_t *blocks; /* writable as far as they are used */
 };
 
-static size_t entries_of(const struct cache *c)
+static size_t entries_of(const struct blocks *c)
 {
 	return (size_t)c->slots * ENTRIES_PER_SLOT;
 }
 
-static size_t index_bytes(const struct cache *c)
+static size_t index_bytes(const struct blocks *c)
 {
 	return roundup(entries_of(c) * sizeof(*c->table) + c->slots * sizeof(*c->owners), CACHE_BLOCK);
 }
 
-static size_t mapping_bytes(const struct cache *c)
+static size_t mapping_bytes(const struct blocks *c)
 {
 	return index_bytes(c) + (size_t)c->slots * CACHE_BLOCK;
 }
 
-void blocks_free(struct cache *c)
+void blocks_free(struct blocks *c)
 {
 	if (c && c->table != MAP_FAILED)
 		(void)munmap(c->table, mapping_bytes(c));
@@ -61,9 +61,9 @@ void blocks_free(struct cache *c)
 }
 
 /* No huge pages: the kernel would take time to find them, and split each for MADV_FREE. */
-struct cache *blocks_new(uint64_t bytes)
+struct blocks *blocks_new(uint64_t bytes)
 {
-	struct cache *c = calloc(1, sizeof(*c));
+	struct blocks *c = calloc(1, sizeof(*c));
 
 	if (!c)
 		return NULL;
@@ -88,7 +88,7 @@ uint64_t blocks_name(uint64_t device, uint64_t inode)
 	return (inode + device * golden) * golden | 1;
 }
 
-static struct entry *entry_of(const struct cache *c, struct cache_place p)
+static struct entry *entry_of(const struct blocks *c, struct cache_place p)
 {
 	return &c->table[(((p.file >> 32) * entries_of(c) >> 32) + p.at / CACHE_BLOCK) % entries_of(c)];
 }
@@ -98,12 +98,12 @@ static uint32_t tag_of(struct cache_place p)
 	return (uint32_t)(p.file + p.at / CACHE_BLOCK);
 }
 
-static uint8_t *slot_bytes(const struct cache *c, uint32_t slot)
+static uint8_t *slot_bytes(const struct blocks *c, uint32_t slot)
 {
 	return c->blocks + (size_t)(slot - 1) * CACHE_BLOCK;
 }
 
-void blocks_rest(struct cache *c)
+void blocks_rest(struct blocks *c)
 {
 	for (uint32_t i = 0, n; i < c->held_n; i += n) {
 		for (n = 1; i + n < c->held_n && c->held[i + n] == c->held[i] + n;)
@@ -114,7 +114,7 @@ void blocks_rest(struct cache *c)
 }
 
 /* Gets the pages before they are written, as a page fault might wait for memory. False: there is none. */
-static bool hold_slot(struct cache *c, uint32_t slot)
+static bool hold_slot(struct blocks *c, uint32_t slot)
 {
 	for (uint32_t i = c->held_n; i-- > 0;) {
 		if (c->held[i] == slot)
@@ -129,13 +129,13 @@ static bool hold_slot(struct cache *c, uint32_t slot)
 	return false;
 }
 
-static bool may_displace(struct cache *c)
+static bool may_displace(struct blocks *c)
 {
 	return c->contests++ / RUN % RUNS == RUNS - 1;
 }
 
 /* 0: there is none. */
-static uint32_t take_slot(struct cache *c)
+static uint32_t take_slot(struct blocks *c)
 {
 	if (c->used < c->slots)
 		return mprotect(slot_bytes(c, c->used + 1), CACHE_BLOCK, PROT_READ | PROT_WRITE) < 0 ? 0 : ++c->used;
@@ -147,7 +147,7 @@ static uint32_t take_slot(struct cache *c)
 }
 
 /* A block counts as offered with its first byte. */
-static void offer_block(struct cache *c, struct entry *e, uint32_t tag, enum cache_takes takes)
+static void offer_block(struct blocks *c, struct entry *e, uint32_t tag, enum cache_takes takes)
 {
 	bool known = e->tag == tag;
 
@@ -161,7 +161,7 @@ static void offer_block(struct cache *c, struct entry *e, uint32_t tag, enum cac
 		c->owners[e->slot - 1] = (uint32_t)(e - c->table);
 }
 
-static void put_in_block(struct cache *c, struct entry *e, uint32_t from, const uint8_t *bytes, uint32_t n)
+static void put_in_block(struct blocks *c, struct entry *e, uint32_t from, const uint8_t *bytes, uint32_t n)
 {
 	bool apart = from > e->to || from + n < e->from;
 
@@ -174,7 +174,7 @@ static void put_in_block(struct cache *c, struct entry *e, uint32_t from, const 
 	e->from = apart ? from : MIN(e->from, from);
 }
 
-void blocks_put(struct cache *c, struct cache_place p, const uint8_t *bytes, size_t n, enum cache_takes takes)
+void blocks_put(struct blocks *c, struct cache_place p, const uint8_t *bytes, size_t n, enum cache_takes takes)
 {
 	for (size_t part; n; n -= part, bytes += part, p.at += part) {
 		struct entry *e = entry_of(c, p);
@@ -189,7 +189,7 @@ void blocks_put(struct cache *c, struct cache_place p, const uint8_t *bytes, siz
 }
 
 /* As blocks_run(), within one block. */
-static size_t run_in_block(const struct cache *c, struct cache_place p, bool *ret_there)
+static size_t run_in_block(const struct blocks *c, struct cache_place p, bool *ret_there)
 {
 	const struct entry *e = entry_of(c, p);
 	uint32_t at = p.at % CACHE_BLOCK;
@@ -199,7 +199,7 @@ static size_t run_in_block(const struct cache *c, struct cache_place p, bool *re
 	return (*ret_there ? e->to : ahead ? e->from : CACHE_BLOCK) - at;
 }
 
-size_t blocks_run(const struct cache *c, struct cache_place p, size_t most, bool *ret_there)
+size_t blocks_run(const struct blocks *c, struct cache_place p, size_t most, bool *ret_there)
 {
 	size_t n = run_in_block(c, p, ret_there);
 
@@ -214,7 +214,7 @@ size_t blocks_run(const struct cache *c, struct cache_place p, size_t most, bool
 	return MIN(n, most);
 }
 
-void blocks_get(const struct cache *c, struct cache_place p, uint8_t *to, size_t n)
+void blocks_get(const struct blocks *c, struct cache_place p, uint8_t *to, size_t n)
 {
 	for (size_t part; n; n -= part, to += part, p.at += part) {
 		uint32_t from = p.at % CACHE_BLOCK;

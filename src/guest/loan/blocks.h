@@ -9,7 +9,7 @@
 
 #define CACHE_BLOCK (64U << 10)
 
-struct cache;
+struct blocks;
 
 struct cache_place {
 	uint64_t file; /* blocks_name() */
@@ -23,13 +23,13 @@ enum cache_takes {
 	CACHE_TAKES_ALL,
 };
 
-struct cache *blocks_new(uint64_t bytes); /* NULL: out of memory. A child of fork() cannot use it */
-void blocks_free(struct cache *c);
+struct blocks *blocks_new(uint64_t bytes); /* NULL: out of memory. A child of fork() cannot use it */
+void blocks_free(struct blocks *c);
 uint64_t blocks_name(uint64_t device, uint64_t inode); /* never 0 */
-void blocks_put(struct cache *c, struct cache_place p, const uint8_t *bytes, size_t n, enum cache_takes takes);
+void blocks_put(struct blocks *c, struct cache_place p, const uint8_t *bytes, size_t n, enum cache_takes takes);
 /* Of the next `most` bytes, so many in a row are all there, or all missing. */
-size_t blocks_run(const struct cache *c, struct cache_place p, size_t most, bool *ret_there);
-void blocks_get(const struct cache *c, struct cache_place p, uint8_t *to, size_t n); /* blocks_run() has found them */
-void blocks_rest(struct cache *c); /* the kernel may now take what was put last, too */
+size_t blocks_run(const struct blocks *c, struct cache_place p, size_t most, bool *ret_there);
+void blocks_get(const struct blocks *c, struct cache_place p, uint8_t *to, size_t n); /* blocks_run() has found them */
+void blocks_rest(struct blocks *c); /* the kernel may now take what was put last, too */
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * /dev/null, /dev/zero, /dev/random and /dev/urandom are the same on every machine, and have no state that anybody
- * could see. Home says which descriptor stands for one (FILE_DEVICE). That holds until a call may close or replace it.
+ * could see. Home says which descriptor stands for one. That holds until a call may close or replace it.
  * Promise: a call gets what home could have given. Must not: send home anything for it, not even at the end.
  */
 #include "lent.h"
@@ -14,19 +14,6 @@
 
 #define PIECE (256U << 10)
 #define READ_MOST (16U << 20) /* a signal could end a longer one */
-
-int file_device(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_file_device m;
-	struct guest_file *f;
-
-	if (wire_file_device_decode(&m, body, n) < 0 || m.gives > DEVICE_GIVES_RANDOM)
-		return -EPROTO;
-	f = lent_may_take(a, m.seq, m.fd, true) ? lent_new(a, m.fd, true) : NULL;
-	if (f)
-		f->device = (struct guest_device){.is = true, .takes = m.takes, .gives = m.gives};
-	return 0;
-}
 
 static bool fill_places(struct agent *a, const struct places *p, enum device_gives gives)
 {
@@ -41,7 +28,7 @@ static bool fill_places(struct agent *a, const struct places *p, enum device_giv
 	for (uint64_t done = 0, n; done < p->bytes; done += n) {
 		n = MIN(p->bytes - done, most);
 		if ((gives == DEVICE_GIVES_RANDOM && getrandom(piece, n, GRND_NONBLOCK) != (ssize_t)n) ||
-		    iovecs_put(a, p, done, piece, n) < 0)
+		    answer_write(a, (struct answer_out){done, piece, n, p}) < 0)
 			return false;
 	}
 	return true;
@@ -65,6 +52,5 @@ int devices_serve(struct guest_thread *g, const struct seccomp_notif *req, struc
 		p.bytes = 0;
 	if (t->reads && p.bytes && (p.bytes > READ_MOST || !fill_places(a, &p, d->gives)))
 		return 0;
-	r = agent_answer(a, req->id, (int64_t)p.bytes, 0);
-	return r < 0 ? r : 1;
+	return answer_value(a, req->id, (int64_t)p.bytes);
 }

@@ -8,7 +8,7 @@
  * The guest makes its calls in a stub (image/x86_64/direct.S) while the gate, a word in its page of the clocks, is
  * open. From places without a detour it asks us, and we let it go on. A file goes back in these steps:
  *
- *   due ---> the gate is closed and the threads are interrupted ---> each has stopped or waits for us: DIRECT_BACK
+ *   due ---> the gate is closed and the threads are interrupted ---> each has stopped or waits for us: LOAN_RETURN
  *       ---> its numbers are stale ---> at the guest's next call they get a plug, and the gate opens
  *
  * The kernel lets us replace a descriptor of a guest only while it waits in a call, and it cannot close one then. On a
@@ -17,7 +17,6 @@
 #include "direct_table.h"
 #include "guest/core/forward.h"
 #include "guest/time/clock.h"
-#include "file.h"
 #include "guest/task/suspend.h"
 #include "guest/core/link.h"
 #include "guest/move/start.h"
@@ -44,56 +43,32 @@
 #define LOOK_TEMPORARY_NS (100 * NSEC_PER_MSEC) /* in so long a guest writes less than DIRECT_ROOM */
 #define END_NS (5 * NSEC_PER_SEC)
 
-static bool has_number(const struct direct_file *f, int fd)
+struct direct_file *direct_by_number(const struct agent *a, int fd)
 {
-	for (size_t i = 0; i < f->numbers_n; i++) {
-		if (f->numbers[i] == fd)
-			return true;
-	}
-	return false;
+	struct loan *l = loan_by_fd(&a->loans->table, LOANS_DIRECT, fd);
+
+	return l && l->state != LOAN_OFFERED ? direct_of(l) : NULL;
 }
 
-struct direct_file *direct_by_number(struct direct *all, int fd)
+bool loans_have_direct(const struct agent *a)
 {
-	for (size_t i = 0; i < all->n; i++) {
-		if (all->v[i].state != FILE_COMES && has_number(&all->v[i], fd))
-			return &all->v[i];
-	}
-	return NULL;
-}
-
-struct direct_file *direct_by_id(struct direct *all, uint32_t id)
-{
-	for (size_t i = 0; all && i < all->n; i++) {
-		if (all->v[i].id == id)
-			return &all->v[i];
-	}
-	return NULL;
-}
-
-bool direct_is_seen(const struct agent *a)
-{
-	for (size_t i = 0; a->direct && i < a->direct->n; i++) {
-		if (a->direct->v[i].kind != DIRECT_TEMPORARY)
-			return true;
-	}
-	return false;
+	return a->loans->direct;
 }
 
 /* ---- the guest's table ----------------------------------------------------------------------------------------- */
 
-void direct_memory_arrived(struct agent *a)
+void loans_memory_arrived(struct agent *a)
 {
-	if (a->direct && a->clock->page->direct == DIRECT_GATE_ARRIVING)
+	if (a->loans->direct && a->clock->page->direct == DIRECT_GATE_ARRIVING)
 		__atomic_store_n(&a->clock->page->direct, DIRECT_GATE_OPEN, __ATOMIC_SEQ_CST);
 }
 
 void direct_set_gate(struct agent *a)
 {
-	const struct direct *all = a->direct;
+	const struct direct *all = a->loans->direct;
 	enum direct_gate gate = a->postcopy->watch ? DIRECT_GATE_ARRIVING : DIRECT_GATE_OPEN;
 
-	if (!all->n || all->stale_n || all->closing)
+	if (!direct_count(a) || all->stale_n || all->closing)
 		gate = DIRECT_GATE_CLOSED;
 	__atomic_store_n(&a->clock->page->direct, gate, __ATOMIC_SEQ_CST);
 }
@@ -111,15 +86,15 @@ int direct_put_at(struct agent *a, uint64_t id, int fd, int number)
 
 static void make_stale(struct direct *all, const struct direct_file *f)
 {
-	for (size_t i = 0; i < f->numbers_n; i++) {
-		all->stale_n += !all->stale[f->numbers[i]];
-		all->stale[f->numbers[i]] = true;
+	for (size_t i = 0; i < f->loan.fds_n; i++) {
+		all->stale_n += !all->stale[f->loan.fds[i]];
+		all->stale[f->loan.fds[i]] = true;
 	}
 }
 
 int direct_plug_stale(struct agent *a, uint64_t id)
 {
-	struct direct *all = a->direct;
+	struct direct *all = a->loans->direct;
 
 	for (int fd = 0; all->stale_n; fd++) {
 		int r = all->stale[fd] ? direct_put_at(a, id, all->plug, fd) : 0;
@@ -137,7 +112,10 @@ int direct_plug_stale(struct agent *a, uint64_t id)
 void direct_remove(struct agent *a, struct direct_file *f)
 {
 	(void)close(f->own);
-	*f = a->direct->v[--a->direct->n];
+	if (f->loan.kind == LOAN_DIRECT)
+		epoch_note(a->epoch, EPOCH_WAY_CLOSES);
+	loan_remove(&a->loans->table, &f->loan);
+	free(f);
 	agent_note_lease(a);
 	direct_set_gate(a);
 }
@@ -224,7 +202,7 @@ static int send_content(struct agent *a, const struct direct_file *f)
 			ssize_t n = read_piece(f->own, piece,
 					       end - at < DIRECT_PIECE ? (size_t)(end - at) : DIRECT_PIECE, at);
 			struct wire_direct_content m = {
-			    .file = f->id, .at = (uint64_t)at, .content = {piece, (uint32_t)n}};
+			    .file = f->loan.id, .at = (uint64_t)at, .content = {piece, (uint32_t)n}};
 			int r = n > 0 ? wire_direct_content_encode(&m, link_out(a->link)) : -EIO;
 
 			if (r < 0)
@@ -275,41 +253,45 @@ static void check_content(struct agent *a, const struct direct_file *f)
 }
 
 /* id: of a call that a thread waits in, or 0. With one, the file is closed on this node when home hears of it. */
-int direct_send_back(struct agent *a, struct direct_file *f, enum direct_how how, uint64_t id)
+int direct_send_back(struct agent *a, struct direct_file *f, enum loan_how how, uint64_t id)
 {
-	struct wire_direct_back m = {.file = f->id, .how = how};
+	struct loan_tags tags = {0};
+	uint32_t loan = f->loan.id;
+	uint64_t position = 0;
 	struct stat st;
 	int r;
 
-	make_stale(a->direct, f);
+	make_stale(a->loans->direct, f);
 	direct_set_gate(a);
 	r = id ? direct_plug_stale(a, id) : 0;
 	if (r == 0)
-		r = read_position(a, f->own, &m.position);
-	if (r == 0 && f->kind == DIRECT_TEMPORARY && how == DIRECT_USED) {
+		r = read_position(a, f->own, &position);
+	loan_set(&tags, LOAN_TAG_POSITION, position);
+	if (r == 0 && f->kind == DIRECT_TEMPORARY && how == LOAN_USED) {
 		r = direct_attributes(a, f, &st);
-		m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
+		loan_set_data(&tags, LOAN_TAG_STAT, &st, sizeof(st));
 		if (r == 0)
 			r = send_content(a, f);
 		if (r < 0)
 			lose_content(a, r);
 		check_content(a, f);
 	}
-	m.error = flush_file(f);
+	loan_set(&tags, LOAN_TAG_ERROR, (uint64_t)flush_file(f));
 	direct_remove(a, f);
-	return r < 0 ? r : wire_direct_back_encode(&m, link_out(a->link));
+	return r < 0 ? r : loan_put_return(link_out(a->link), loan, how, &tags);
 }
 
 int direct_send_back_due(struct agent *a, uint64_t id)
 {
-	struct direct *all = a->direct;
+	struct direct *all = a->loans->direct;
+	struct direct_file *f;
 	int r = 0;
 
-	for (size_t i = all->n; r == 0 && i-- > 0;) {
-		if (all->v[i].state == FILE_IS_DUE)
-			r = direct_send_back(a, &all->v[i], DIRECT_USED, id);
+	for (size_t i = 0; r == 0 && (f = direct_next(a, &i));) {
+		if (f->loan.state == LOAN_RECALLED)
+			r = direct_send_back(a, f, LOAN_USED, id);
 	}
-	a->files_news |= all->closing && a->threads_n > 1; /* for the calls that were held */
+	a->loans_news |= all->closing && a->threads_n > 1; /* for the calls that were held */
 	all->closing = false;
 	direct_set_gate(a);
 	return r;
@@ -324,9 +306,9 @@ static bool may_be_in_file(const struct guest_thread *g)
 /* True: no thread is in a call on a direct file, or can begin one. caller: waits for our answer; or NULL. */
 bool direct_close_gate(struct agent *a, const struct guest_thread *caller)
 {
-	bool first = !a->direct->closing, quiet = true;
+	bool first = !a->loans->direct->closing, quiet = true;
 
-	a->direct->closing = true;
+	a->loans->direct->closing = true;
 	direct_set_gate(a);
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i];
@@ -342,24 +324,30 @@ bool direct_close_gate(struct agent *a, const struct guest_thread *caller)
 
 void direct_make_due(struct agent *a, struct direct_file *f)
 {
-	if (f->state == FILE_COMES)
+	if (f->loan.state == LOAN_OFFERED)
 		return;
-	f->state = FILE_IS_DUE;
+	f->loan.state = LOAN_RECALLED;
 	agent_note_lease(a);
 	(void)direct_close_gate(a, NULL);
-	a->files_news = true;
+	a->loans_news = true;
+}
+
+int direct_recall(struct agent *a, struct loan *l)
+{
+	direct_make_due(a, direct_of(l));
+	return 0;
 }
 
 void direct_stopped(struct agent *a)
 {
-	a->files_news |= a->direct && a->direct->closing;
+	a->loans_news |= a->loans->direct && a->loans->direct->closing;
 }
 
-int direct_go_on(struct agent *a)
+int loans_go_on(struct agent *a)
 {
 	int r;
 
-	if (!a->direct || !a->direct->closing || !direct_close_gate(a, NULL))
+	if (!a->loans->direct || !a->loans->direct->closing || !direct_close_gate(a, NULL))
 		return 0;
 	for (size_t i = 0; i < a->threads_n; i++) {
 		const struct guest_thread *g = a->threads[i];
@@ -375,16 +363,18 @@ int direct_go_on(struct agent *a)
 
 int direct_give_back(struct agent *a)
 {
-	if (!a->direct)
+	struct direct_file *f;
+
+	if (!a->loans->direct)
 		return 0;
-	for (size_t i = 0; i < a->direct->n; i++)
-		a->direct->v[i].state = FILE_IS_DUE;
+	for (size_t i = 0; (f = direct_next(a, &i));)
+		f->loan.state = LOAN_RECALLED;
 	return direct_send_back_due(a, 0);
 }
 
 int direct_close_stale(struct agent *a)
 {
-	struct direct *all = a->direct;
+	struct direct *all = a->loans->direct;
 	struct tracee *t = main_tracee(a);
 	uint64_t ip = t->syscall_ip;
 	int64_t v;
@@ -404,36 +394,38 @@ static void on_look(void *arg);
 
 bool direct_look_soon(struct agent *a)
 {
-	struct direct *all = a->direct;
-	bool temporary = false;
+	struct direct *all = a->loans->direct;
+	bool temporary = loan_count(&a->loans->table, LOANS_OF(LOAN_TEMPORARY));
 
-	for (size_t i = 0; i < all->n; i++)
-		temporary |= all->v[i].kind == DIRECT_TEMPORARY;
 	loop_remove(all->look);
 	all->look = loop_add_timer(a->loop, clock_mono_ns() + (temporary ? LOOK_TEMPORARY_NS : LOOK_NS), on_look, a);
 	return all->look;
 }
 
-void direct_mind_term(struct agent *a)
+/* A process that home may have given up must not go on writing. */
+void loans_mind_term(struct agent *a)
 {
-	for (size_t i = 0; a->direct && i < a->direct->n && !files_in_term(a); i++)
-		if (a->direct->v[i].kind != DIRECT_TEMPORARY)
-			direct_make_due(a, &a->direct->v[i]);
+	struct agent *all = a->maker ? a->maker : a;
+	struct direct_file *f;
+
+	for (size_t i = 0; (f = direct_next(all, &i)) && !term_lasts(all);) {
+		if (loan_ends_at(f->loan.kind, LOAN_AT_TERM))
+			direct_make_due(all, f);
+	}
 }
 
 /* Temporary files must not outgrow this node. */
 static void on_look(void *arg)
 {
 	struct agent *a = arg;
-	struct direct *all = a->direct;
+	struct direct *all = a->loans->direct;
+	struct direct_file *f;
 	uint64_t bytes = 0;
 	struct stat st;
 
 	all->look = NULL;
-	direct_mind_term(a);
-	for (size_t i = 0; i < all->n; i++) {
-		struct direct_file *f = &all->v[i];
-
+	loans_mind_term(a);
+	for (size_t i = 0; (f = direct_next(a, &i));) {
 		if (f->kind != DIRECT_TEMPORARY)
 			continue;
 		check_content(a, f);
@@ -443,37 +435,37 @@ static void on_look(void *arg)
 		else
 			bytes += (uint64_t)st.st_size;
 	}
-	if (all->n && !direct_look_soon(a))
+	if (direct_count(a) && !direct_look_soon(a))
 		agent_end(a, 1, "out of memory");
 }
 
-void direct_end(struct agent *a)
+void loans_end(struct agent *a)
 {
 	uint64_t deadline = clock_mono_ns() + END_NS;
+	struct direct_file *f;
 
-	if (!direct_is_seen(a))
+	if (!loan_count(&a->loans->table, LOANS_OF(LOAN_DIRECT)))
 		return;
 	(void)kill(main_tracee(a)->pid, SIGKILL);
 	for (size_t i = a->threads_n; i-- > 0;) { /* the main thread's end is told last */
 		while (a->threads[i]->t.stop != TRACEE_ENDED && tracee_wait(&a->threads[i]->t, deadline) == 0)
 			;
 	}
-	for (size_t i = 0; i < a->direct->n; i++) {
-		(void)flush_file(&a->direct->v[i]);
-		(void)close(a->direct->v[i].own);
+	for (size_t i = 0; (f = direct_next(a, &i));) {
+		(void)flush_file(f);
+		(void)close(f->own);
 	}
 }
 
-void direct_forget(struct agent *a)
+void direct_forget(struct loans *of_maker)
 {
-	_cleanup_free_ struct direct *all = take_ptr(a->direct);
+	_cleanup_free_ struct direct *all = take_ptr(of_maker->direct);
+	struct loan *l;
 
-	if (a->clock->page)
-		a->clock->page->direct = DIRECT_GATE_CLOSED;
 	if (!all)
 		return;
-	for (size_t i = 0; i < all->n; i++)
-		(void)close(all->v[i].own);
+	for (size_t i = 0; (l = loan_next(&of_maker->table, LOANS_DIRECT, &i));)
+		(void)close(direct_of(l)->own);
 	(void)close(all->opener);
 	(void)close(all->plug);
 }

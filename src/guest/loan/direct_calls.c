@@ -5,6 +5,7 @@
  * that this node's disk is full.
  */
 #include "direct_table.h"
+#include "events.h"
 #include "guest/core/forward.h"
 #include "guest/time/clock.h"
 #include "guest/stub/detours.h"
@@ -24,86 +25,75 @@
 #include "syscalls/question.h"
 
 #define FETCHED_MOST ((size_t)16 << 20) /* as of a call that goes home */
-#define FICLONERANGE_ 0x4020940d /* names its source in memory */
-
-/* Calls on a direct file that the host's kernel makes, besides those that read and write. */
-static const unsigned asked_calls[] = {SYS_fsync, SYS_fdatasync, SYS_fadvise64};
 
 static bool is_of_stub(unsigned nr, const uint64_t args[6])
 {
-	return (nr < 32 && (SYSC_DIRECT_CALLS >> nr & 1)) || sysc_asks_terminal(nr, args);
+	return (nr < 32 && (SYSC_DIRECT_CALLS >> nr & 1)) || sysc_is(nr, args) == SYSC_IS_ISATTY;
 }
 
-static bool is_asked(const struct direct_file *f, unsigned nr, const uint64_t args[6])
+/* Calls on a direct file that the host's kernel makes, besides those of the stub. */
+static bool is_asked(const struct direct_file *f, const struct seccomp_notif *req)
 {
-	const struct sysc_transfer t = sysc_transfer_made(nr, args);
+	const struct sysc_transfer t = sysc_transfer_made((unsigned)req->data.nr, call_args(req));
+	bool named = f->kind != DIRECT_TEMPORARY;
 
-	/* It may get a name later, on home's disk. And the guest's call would take the error that we look for. */
-	if (f->kind == DIRECT_TEMPORARY && (nr == SYS_fsync || nr == SYS_fdatasync))
-		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(asked_calls); i++) {
-		if (asked_calls[i] == nr)
-			return true;
-	}
-	return !t.flags && (t.reads || (t.writes && f->kind != DIRECT_TEMPORARY)); /* that may lack room */
+	/* A temporary one may get a name later, on home's disk. And the guest's call would take the error that we look
+	 * for. */
+	if (call_is(req) == SYSC_IS_SYNC_FILE)
+		return named;
+	return call_is(req) == SYSC_IS_ADVISE || (!t.flags && (t.reads || (t.writes && named))); /* it may lack room */
 }
 
-static bool is_of_descriptor(unsigned nr, const uint64_t args[6])
+static bool is_of_descriptor(enum sysc_meaning is)
 {
-	return nr == SYS_fcntl && (args[1] == F_GETFD || args[1] == F_SETFD || args[1] == F_GETFL);
+	return is == SYSC_IS_GET_CLOEXEC || is == SYSC_IS_SET_CLOEXEC || is == SYSC_IS_GET_FLAGS;
 }
 
 /* Home's kernel cannot flush our cache. And our writes, which are not root's, would clear a set-ID bit. */
 static bool concerns_writes(const struct direct_file *f, unsigned nr, const uint64_t args[6])
 {
-	if (nr == SYS_sync || nr == SYS_syncfs)
+	if (sysc_is(nr, args) == SYSC_IS_SYNC_ALL)
 		return f->kind == DIRECT_COHERENT || f->kind == DIRECT_LOOSE;
 	return sysc_sets_id_bit(nr, args);
 }
 
 /* May the call, made at home, use the position or see other content than the host has? */
-bool direct_needs_home(const struct direct_file *f, unsigned nr, const uint64_t args[6])
+bool direct_needs_home(const struct agent *a, const struct direct_file *f, unsigned nr, const uint64_t args[6])
 {
-	const struct sysc_row *row = sysc_row(nr);
 	bool apart = f->kind == DIRECT_LOOSE || f->kind == DIRECT_TEMPORARY; /* home has not the same content */
+	enum sysc_meaning is = sysc_is(nr, args);
 
-	if (row && row->cls == SYSC_EXIT)
-		return f->kind != DIRECT_TEMPORARY && (f->writes || nr == SYS_exit_group);
-	if (apart && (nr == SYS_linkat || (nr == SYS_ioctl && (uint32_t)args[1] == FICLONERANGE_)))
+	if (loan_ends_at(f->loan.kind, loan_events_of_call(&f->loan, nr, args, a->threads_n == 1)))
 		return true;
-	if (f->kind == DIRECT_LOOSE && (sysc_has_path(nr) || nr == SYS_recvmsg)) /* it may lead to this file */
+	if (is == SYSC_IS_EXIT_THREAD)
+		return f->kind != DIRECT_TEMPORARY && f->writes;
+	if (apart && (is == SYSC_IS_LINK || is == SYSC_IS_CLONE_RANGE))
 		return true;
-	if (f->writes && concerns_writes(f, nr, args))
+	if (f->kind == DIRECT_LOOSE &&
+	    (sysc_has_path(nr) || is == SYSC_IS_TAKE_DESCRIPTORS)) /* it may lead to this file */
 		return true;
-	for (size_t i = 0; i < f->numbers_n; i++) {
-		int fd = f->numbers[i];
-
-		if (sysc_leaves(nr, args, fd) != SYSC_LEAVES_ALL ||
-		    (apart && sysc_names(nr, args, fd) && !is_of_descriptor(nr, args)))
+	for (size_t i = 0; apart && !is_of_descriptor(is) && i < f->loan.fds_n; i++) {
+		if (sysc_names(nr, args, f->loan.fds[i]))
 			return true;
 	}
-	return false;
+	return f->writes && concerns_writes(f, nr, args);
 }
 
 /* Where fstat() is to put the attributes; 0: it is another call. */
-static uint64_t attributes_at(struct agent *a, unsigned nr, const uint64_t args[6])
+static uint64_t attributes_at(struct agent *a, const struct seccomp_notif *req)
 {
-	char first;
+	const struct sysc_question q = sysc_question((unsigned)req->data.nr, call_args(req));
+	char first = '\0';
 
-	if (nr == SYS_fstat)
-		return args[1];
-	if (nr != SYS_newfstatat || args[3] != AT_EMPTY_PATH || agent_mem_read(a, args[1], &first, 1) < 0 || first)
+	if (q.asks != SYSC_ASKS_STAT || q.flags != AT_EMPTY_PATH ||
+	    (q.path && agent_mem_read(a, q.path, &first, 1) < 0))
 		return 0;
-	return args[2];
+	return first ? 0 : q.out;
 }
 
-static int answer_call(struct agent *a, uint64_t id, int64_t ret, uint32_t flags)
+static int answer_call(struct agent *a, uint64_t id, int64_t ret)
 {
-	int r;
-
-	stats_directly(a);
-	r = agent_answer(a, id, ret, flags);
-	return r < 0 ? r : 1;
+	return answer_give(a, id, &(struct answer){.ret = ret, .from = ANSWER_OF_DIRECT_FILE});
 }
 
 /* As the stub does, and for its reason. We hear nobody else meanwhile, hence the bound. */
@@ -130,14 +120,16 @@ static void fetch_buffers(struct agent *a, unsigned nr, const uint64_t args[6])
 static int let_through(struct agent *a, const struct seccomp_notif *req)
 {
 	fetch_buffers(a, (unsigned)req->data.nr, (const uint64_t *)req->data.args);
-	return answer_call(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+	return answer_by_kernel(a, req->id);
 }
 
 static bool has_room(const struct direct_file *f, unsigned nr, const uint64_t args[6])
 {
-	if (f->kind != DIRECT_TEMPORARY || (nr != SYS_write && nr != SYS_pwrite64 && nr != SYS_writev))
+	const struct sysc_transfer t = sysc_transfer(nr);
+
+	if (f->kind != DIRECT_TEMPORARY || !t.writes)
 		return true;
-	return direct_has_room(f->own, nr == SYS_writev || args[2] > INT32_MAX ? INT32_MAX : args[2]);
+	return direct_has_room(f->own, t.vector || args[2] > INT32_MAX ? INT32_MAX : args[2]);
 }
 
 /* The guest was not in the stub yet. 0: home is to make the call. */
@@ -147,14 +139,15 @@ static int serve_transfer(struct agent *a, const struct seccomp_notif *req, cons
 
 	if (!a->young && !a->family->held) /* young processes have our list, and a child of vfork() the code */
 		(void)detour_add(a, req->data.instruction_pointer, nr);
-	if (nr == SYS_ioctl)
-		return answer_call(a, req->id, -ENOTTY, 0);
+	if (call_is(req) == SYSC_IS_ISATTY)
+		return answer_call(a, req->id, -ENOTTY);
 	return has_room(f, nr, (const uint64_t *)req->data.args) ? let_through(a, req) : 0;
 }
 
-/* 1: it is answered. came_open: the gate was open, so a call that comes from a detour has failed in the stub. */
-static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, struct direct_file *f, bool came_open)
+/* If the gate was open, a call that comes from a detour has failed in the stub. */
+int direct_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l)
 {
+	struct direct_file *f = direct_of(l);
 	const uint64_t *args = (const uint64_t *)req->data.args;
 	unsigned nr = (unsigned)req->data.nr;
 	struct agent *a = g->a;
@@ -163,70 +156,71 @@ static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, s
 	int r;
 
 	if (is_of_stub(nr, args)) {
-		r = came_open && detour_returns_to(a, req->data.instruction_pointer) ? 0 : serve_transfer(a, req, f);
+		r = a->loans->direct->came_open && detour_returns_to(a, req->data.instruction_pointer)
+			? 0
+			: serve_transfer(a, req, f);
 		if (r == 0)
-			f->state = FILE_IS_DUE;
+			f->loan.state = LOAN_RECALLED;
 		return r;
 	}
-	if (nr == SYS_fcntl && args[1] == F_GETFL)
-		return answer_call(a, req->id, f->flags, 0);
-	if (is_asked(f, nr, args))
+	if (call_is(req) == SYSC_IS_GET_FLAGS)
+		return answer_call(a, req->id, f->flags);
+	if (is_asked(f, req))
 		return let_through(a, req);
 	/* A network file system may wait with the attributes for another thread, which waits for a page. */
-	to = f->kind == DIRECT_TEMPORARY || a->threads_n == 1 ? attributes_at(a, nr, args) : 0;
-	if (to && direct_attributes(a, f, &st) == 0 && agent_mem_write(a, to, &st, sizeof(st)) == 0)
-		return answer_call(a, req->id, 0, 0);
-	if (nr != SYS_close || f->numbers_n > 1)
+	to = f->kind == DIRECT_TEMPORARY || a->threads_n == 1 ? attributes_at(a, req) : 0;
+	if (to && direct_attributes(a, f, &st) == 0)
+		return answer_give(a, req->id, &(struct answer){0, {to, &st, sizeof(st)}, ANSWER_OF_DIRECT_FILE});
+	if (call_is(req) != SYSC_IS_CLOSE || f->loan.fds_n > 1)
 		return 0;
 	/* A thread that uses it just now cannot rely on anything. Home might refuse the call, and has no content. */
 	if (f->kind != DIRECT_TEMPORARY)
-		return direct_send_back(a, f, DIRECT_USED, req->id);
-	r = direct_send_back(a, f, DIRECT_CLOSED, req->id);
-	return r < 0 ? r : answer_call(a, req->id, 0, 0);
+		return direct_send_back(a, f, LOAN_USED, req->id);
+	r = direct_send_back(a, f, LOAN_CLOSED, req->id);
+	return r < 0 ? r : answer_call(a, req->id, 0);
 }
 
-/* 1: the call is held, as other threads may still be in the files that are due. */
+/* The call is held if other threads may still be in the files that are due. */
 static int settle_files(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
-	bool due = a->direct->closing;
+	bool due = a->loans->direct->closing;
+	const struct direct_file *f;
 
-	for (size_t i = 0; i < a->direct->n; i++)
-		due |= a->direct->v[i].state == FILE_IS_DUE;
+	for (size_t i = 0; (f = direct_next(a, &i));)
+		due |= f->loan.state == LOAN_RECALLED;
 	if (!due)
 		return 0;
 	if (direct_close_gate(a, g))
 		return direct_send_back_due(a, req->id);
-	g->call.phase = CALL_NEEDS_TURN;
-	g->held = *req;
-	g->held_done = 0;
-	return 1;
+	return answer_later(g, CALL_NEEDS_TURN, req, 0);
 }
 
-int direct_call(struct guest_thread *g, const struct seccomp_notif *req)
+int direct_before_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
-	const uint64_t *args = (const uint64_t *)req->data.args;
 	struct agent *a = g->a;
-	struct direct *all = a->direct;
-	struct direct_file *f;
-	bool came_open;
 	int r;
 
-	if (!all || (!all->n && !all->stale_n && !all->closing))
-		return 0;
-	came_open = a->clock->page->direct && g->held.id != req->id;
+	if (!a->loans->direct)
+		return CALL_PASSES;
+	a->loans->direct->came_open = a->clock->page->direct && g->held.id != req->id;
 	r = settle_files(g, req);
-	if (r == 0)
+	if (r == CALL_PASSES)
 		r = direct_plug_stale(a, req->id);
 	direct_set_gate(a);
-	f = direct_by_number(all, (int)args[0]);
-	if (r == 0 && f)
-		r = serve_call(g, req, f, came_open);
-	if (r != 0)
-		return r;
-	for (size_t i = 0; i < all->n; i++) {
-		if (all->v[i].state == FILE_IS_USED && direct_needs_home(&all->v[i], (unsigned)req->data.nr, args))
-			all->v[i].state = FILE_IS_DUE;
+	return r;
+}
+
+int direct_before_home(struct guest_thread *g, const struct seccomp_notif *req)
+{
+	struct agent *a = g->a;
+	struct direct_file *f;
+
+	if (!a->loans->direct)
+		return CALL_PASSES;
+	for (size_t i = 0; (f = direct_next(a, &i));) {
+		if (f->loan.state == LOAN_HELD && direct_needs_home(a, f, (unsigned)req->data.nr, call_args(req)))
+			f->loan.state = LOAN_RECALLED;
 	}
 	return settle_files(g, req);
 }

@@ -50,10 +50,10 @@ static bool may_be_end(const struct agent *a, const struct direct_file *f, off_t
 		(uint64_t)st.st_ctim.tv_sec * NSEC_PER_SEC + (uint64_t)st.st_ctim.tv_nsec + GROWN_NS > clock_real_ns());
 }
 
-bool direct_take_back_short(struct agent *a, unsigned nr, const uint64_t args[6], uint64_t done)
+bool loans_take_back_short(struct agent *a, unsigned nr, const uint64_t args[6], uint64_t done)
 {
 	const struct sysc_transfer t = sysc_transfer(nr);
-	struct direct_file *f = a->direct ? direct_by_number(a->direct, (int)args[0]) : NULL;
+	struct direct_file *f = a->maker ? NULL : direct_by_number(a, (int)args[0]);
 
 	if (!f || !(t.reads || t.writes) || !done || done >= CALL_MOST || done >= bytes_asked(a, t.vector, args))
 		return false;

@@ -7,14 +7,12 @@
 
 #include "wire/direct.h"
 #include "direct.h"
+#include "lent.h"
 
 struct direct_file {
-	uint32_t id; /* home's number for it */
+	struct loan loan;
 	enum direct_kind kind;
-	enum { FILE_COMES, FILE_IS_USED, FILE_IS_DUE } state;
 	int own; /* our descriptor of the same open file */
-	int numbers[DIRECT_NUMBERS]; /* the guest's */
-	size_t numbers_n;
 	int flags; /* as F_GETFL gives them; F_SETFL takes the file home */
 	bool writes;
 	bool unsettled; /* a loose one that may change although its times do not */
@@ -25,21 +23,34 @@ struct direct_file {
 };
 
 struct direct {
-	struct direct_file v[DIRECT_FILES];
-	size_t n;
 	int opener; /* -1: not asked for yet */
 	bool no_opener, told_no_temporary;
 	uint64_t pause_ns, again_ns; /* the last one was too slow: for so long, and until then, no other is asked for */
 	int plug;
 	bool stale[SYSC_DIRECT_FDS];
 	size_t stale_n;
+	bool came_open; /* the gate, when the call at hand came */
 	bool closing; /* the threads are interrupted, for the files that are due */
 	struct loop_watch *look;
 };
 
+static inline struct direct_file *direct_of(struct loan *l) /* or NULL */
+{
+	return (struct direct_file *)l;
+}
+
+static inline struct direct_file *direct_next(const struct agent *a, size_t *cursor) /* loan_next() */
+{
+	return direct_of(loan_next(&a->loans->table, LOANS_DIRECT, cursor));
+}
+
+static inline size_t direct_count(const struct agent *a)
+{
+	return loan_count(&a->loans->table, LOANS_DIRECT);
+}
+
 /* direct.c. An `id` is that of a call in which a thread waits. */
-struct direct_file *direct_by_number(struct direct *all, int fd);
-struct direct_file *direct_by_id(struct direct *all, uint32_t id);
+struct direct_file *direct_by_number(const struct agent *a, int fd); /* NULL: none, or its content is still to come */
 void direct_set_gate(struct agent *a);
 bool direct_close_gate(struct agent *a, const struct guest_thread *caller);
 int direct_put_at(struct agent *a, uint64_t id, int fd, int number) _must_check_;
@@ -47,12 +58,12 @@ int direct_plug_stale(struct agent *a, uint64_t id) _must_check_;
 int direct_attributes(const struct agent *a, struct direct_file *f, struct stat *ret) _must_check_;
 bool direct_look_soon(struct agent *a); /* false: out of memory */
 void direct_make_due(struct agent *a, struct direct_file *f);
-int direct_send_back(struct agent *a, struct direct_file *f, enum direct_how how, uint64_t id) _must_check_;
+int direct_send_back(struct agent *a, struct direct_file *f, enum loan_how how, uint64_t id) _must_check_;
 int direct_send_back_due(struct agent *a, uint64_t id) _must_check_;
 void direct_forget_cached(const struct direct_file *f);
-void direct_remove(struct agent *a, struct direct_file *f); /* another takes its place */
+void direct_remove(struct agent *a, struct direct_file *f); /* frees it */
 
 /* direct_calls.c */
-bool direct_needs_home(const struct direct_file *f, unsigned nr, const uint64_t args[6]);
+bool direct_needs_home(const struct agent *a, const struct direct_file *f, unsigned nr, const uint64_t args[6]);
 
 #endif

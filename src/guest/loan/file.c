@@ -4,27 +4,17 @@
  * Promise: no byte is given out that home would not show at the same moment; what is written is there before anybody
  * can learn of it. Must not: answer for a descriptor that anybody else reads by, or go on when home may be gone.
  *
- * Home keeps others from writing the file (a read lease, src/home/loan/read.c) and says so by FILE_KEPT, at an open()
- * or at the third read in a row. From then on the descriptor's position is ours, and what is read comes ahead of the
- * guest. Before a call that may move, close or share the descriptor, home gets it back (FILE_BACK) with its position;
- * so it does when somebody wants to write the file, who waits for that, when the guest has not read it for a second,
- * and when the guest leaves. read.c, cache/readahead.c, write.c, position.c and flags.c answer the
- * calls.
+ * Home keeps others from writing a file that is read (a lease, src/home/loan/read.c). It lends one at its open(), or at
+ * the third read in a row. From then on the descriptor's position is ours, and the content comes ahead of the guest.
+ * Besides at the events of wire/loans.def, the file goes back when the guest has not read it for a second. read.c,
+ * readahead.c, write.c, position.c, device.c and flags.c answer the calls.
  *
- * The guest may have one copy of the descriptor (FILE_COPY). A call by that gives the file back in the same way.
+ * The content may also come from a cache (revalidate.c), or from an equal system file of this node (memory/dedup.c).
+ * A file of /mfs may lie on this node. We read that by the executor's own open file, whose lease says for how long.
  *
- * A direct file (FILE_DIRECT) lies on this node. We read it by the executor's own open file, whose lease says for how
- * long: once somebody wants to write it, home gets it back.
- *
- * Content that has been here once may come from a cache (revalidate.c).
- *
- * Of a system file (FILE_TWIN) this node may have an equal one. Then the content comes from that, under home's lease.
- *
- * A guest that makes many small calls in a row gets a window (stub/windows.c). One for reading is closed before anything
- * else is done with its descriptor. The one for writing serves all files, and is emptied before home hears anything
- * else.
- *
- * A host that hears nothing any more gives up by itself: home lets writers go on after FILE_TERM_NS and a bit.
+ * A guest that makes many small calls in a row gets a window (stub/windows.c). One for reading is closed before
+ * anything else is done with its descriptor. The one for writing serves all files, and is emptied before home hears
+ * anything else.
  */
 #include "lent.h"
 #include "guest/core/forward.h"
@@ -63,86 +53,9 @@
 #define ROW 4 /* so many of them are worth asking ahead */
 #define LOOK_NS NSEC_PER_SEC /* so long one stays open for reading; home waits for two seconds beyond the term */
 
-struct files *files_new(void)
-{
-	return calloc(1, sizeof(struct files));
-}
-
-struct guest_file *lent_by_fd(const struct agent *a, int fd)
-{
-	for (size_t i = 0; i < a->files->n; i++) {
-		if (a->files->v[i]->fd == fd)
-			return a->files->v[i];
-	}
-	return NULL;
-}
-
-static bool has_id(const struct guest_file *f)
-{
-	return !f->pipe.heard_ns && !f->device.is;
-}
-
-struct guest_file *lent_by_id(const struct agent *a, uint32_t id)
-{
-	for (size_t i = 0; i < a->files->n; i++) {
-		if (a->files->v[i]->id == id && has_id(a->files->v[i]))
-			return a->files->v[i];
-	}
-	return NULL;
-}
-
-bool files_is_kept(const struct agent *a, int fd)
-{
-	const struct guest_file *f = lent_by_fd(a, fd);
-
-	return f && !f->written && f->direct < 0;
-}
-
-/* Home's word may have been long on its way, so the quickest one says best what its clock shows. */
-void files_heard(struct agent *a, uint64_t home_mono_ns)
-{
-	struct term *t = &a->files->term;
-	int64_t offset = (int64_t)(home_mono_ns - clock_boot_ns());
-
-	if (!t->until || offset > t->offset)
-		t->offset = offset;
-	t->until = home_mono_ns + FILE_TERM_NS;
-}
-
-/* If home's clock has stood still, as that of a paused virtual machine does, all its words seem late. Only an answer
- * proves that they are not. */
-void files_answered(struct agent *a, uint64_t asked_boot_ns, uint64_t home_mono_ns)
-{
-	struct term *t = &a->files->term;
-	int64_t most = (int64_t)(home_mono_ns - asked_boot_ns);
-
-	if (most < t->offset)
-		t->offset = most;
-}
-
-bool files_in_term(const struct agent *a)
-{
-	return clock_boot_ns() + (uint64_t)a->files->term.offset < a->files->term.until;
-}
-
-void files_log_term(struct agent *a)
-{
-	struct term *t = &a->files->term;
-	bool over = t->until && !files_in_term(a);
-
-	if (over && !t->logged)
-		log_info("guest %d uses no lent or direct file: %s has been silent or late for %u s", a->home_pid,
-			 a->home, (unsigned)(FILE_TERM_NS / NSEC_PER_SEC));
-	t->logged = over;
-}
-
 static void forget_file(struct agent *a, struct guest_file *f)
 {
-	size_t i = 0;
-
-	while (a->files->v[i] != f)
-		i++;
-	a->files->v[i] = a->files->v[--a->files->n];
+	loan_remove(&a->loans->table, &f->loan);
 	if (f->content.ring)
 		content_release(a, &f->content);
 	if (f->content.whole > RING_BYTES) /* rings_trim() */
@@ -151,35 +64,35 @@ static void forget_file(struct agent *a, struct guest_file *f)
 	cleanup_closep(&f->twin.fd);
 	free(f);
 	agent_note_lease(a);
-	a->files_news = true; /* for those that wait for content */
+	a->loans_news = true; /* for those that wait for content */
 }
 
-int lent_give_back(struct agent *a, struct guest_file *f)
+int file_give_back(struct agent *a, struct loan *l)
 {
-	struct wire_file_back m = {.file = f->id};
-	bool lent = has_id(f);
+	struct guest_file *f = file_of(l);
+	struct loan_tags tags = {0};
+	uint32_t id = l->id;
 	int r;
 
 	reads_end(a, f);
 	scans_close_window(a);
-	r = files_flush(a); /* who waits for this file finds all that the guest wrote before its last read */
-	m.moved = f->position != f->told;
-	m.position = f->position;
+	r = writes_flush(a); /* who waits for this file finds all that the guest wrote before its last read */
+	if (f->position != f->told)
+		loan_set(&tags, LOAN_TAG_POSITION, f->position);
 	forget_file(a, f);
-	return r < 0 || !lent ? r : wire_file_back_encode(&m, link_out(a->link));
+	return r < 0 || !id ? r : loan_put_return(link_out(a->link), id, LOAN_USED, &tags);
 }
 
 static bool is_leased(const struct agent *a, const struct guest_file *f)
 {
-	return f->direct >= 0 ? fcntl(f->direct, F_GETLEASE) == F_RDLCK : files_in_term(a);
+	return f->direct >= 0 ? fcntl(f->direct, F_GETLEASE) == F_RDLCK : term_lasts(a);
 }
 
-void files_before_message(struct agent *a)
+void lent_before_message(struct agent *a)
 {
-	scans_close_window(a);
-	for (size_t i = 0; i < a->files->n; i++) {
-		struct guest_file *f = a->files->v[i];
+	struct guest_file *f;
 
+	for (size_t i = 0; (f = lent_next(a, LOANS_OF(LOAN_READ), &i));) {
 		if (f->window && f->direct >= 0 && !is_leased(a, f))
 			reads_end(a, f);
 	}
@@ -189,90 +102,57 @@ void files_before_message(struct agent *a)
 static void on_look(void *arg)
 {
 	struct agent *a = arg;
+	struct guest_file *f;
 	bool direct = false;
 
-	for (size_t i = a->files->n; i-- > 0;) {
-		struct guest_file *f = a->files->v[i];
-
+	for (size_t i = 0; (f = lent_next(a, LOANS_OF(LOAN_READ), &i));) {
 		reads_end(a, f);
 		direct |= f->direct >= 0;
-		if (f->direct >= 0 && !is_leased(a, f) && lent_give_back(a, f) < 0)
+		if (f->direct >= 0 && !is_leased(a, f) && file_give_back(a, &f->loan) < 0)
 			agent_end(a, 1, "out of memory");
 	}
 	rings_trim(a);
-	if (a->files->cache)
-		blocks_rest(a->files->cache);
-	a->files->look = direct ? loop_add_timer(a->loop, clock_mono_ns() + LOOK_NS, on_look, a) : NULL;
+	if (a->loans->cache)
+		blocks_rest(a->loans->cache);
+	a->loans->look = direct ? loop_add_timer(a->loop, clock_mono_ns() + LOOK_NS, on_look, a) : NULL;
 }
 
 bool lent_look_soon(struct agent *a)
 {
-	if (!a->files->look)
-		a->files->look = loop_add_timer(a->loop, clock_mono_ns() + LOOK_NS, on_look, a);
-	return a->files->look;
+	if (!a->loans->look)
+		a->loans->look = loop_add_timer(a->loop, clock_mono_ns() + LOOK_NS, on_look, a);
+	return a->loans->look;
 }
 
-int files_end_pipes(struct agent *a)
+/* What the call may do to the file at home. */
+static void note_trip(struct guest_file *f, const struct seccomp_notif *req, unsigned events)
 {
-	int r = a->files ? files_flush(a) : 0;
+	bool moves = events & (LOAN_AT_SEEK | LOAN_AT_CLOSE), leased = f->loan.kind == LOAN_READ;
 
-	if (r == 0 && a->files && a->files->pipe.content.ring) {
-		r = pipe_reads_end(a);
-		(void)agent_send(a); /* the guest may never make another call */
-	}
-	for (size_t i = a->files ? a->files->n : 0; r == 0 && i-- > 0;)
-		r = a->files->v[i]->pipe.heard_ns ? lent_give_back(a, a->files->v[i]) : 0;
-	return r;
+	if ((int)req->data.args[0] == f->loan.fd)
+		f->touched |= !sysc_question((unsigned)req->data.nr, call_args(req)).asks;
+	else
+		f->touched |= !leased && (moves || (events & LOAN_AT_POSITION));
+	if (!leased && moves)
+		f->cached.at = PLACE_UNKNOWN;
 }
 
-int files_give_back(struct agent *a)
+int file_sync(struct agent *a, struct loan *l, const struct seccomp_notif *req, unsigned *events)
 {
-	int r = pipe_reads_end(a);
+	struct guest_file *f = file_of(l);
+	int r;
 
-	while (r == 0 && a->files->n)
-		r = lent_give_back(a, a->files->v[0]);
-	return r < 0 ? r : agent_send(a);
-}
-
-/* Home has the position of a file that is written, and of one that is read only by pread(), as a database is. */
-static bool needs_it_home(const struct guest_file *f, unsigned nr, const uint64_t args[6])
-{
-	enum sysc_leaves leaves = sysc_leaves(nr, args, f->fd);
-
-	if (f->written)
-		return leaves > SYSC_LEAVES_OPEN;
-	if (f->copy >= 0)
-		leaves = MAX(leaves, sysc_leaves(nr, args, f->copy));
-	return leaves > (f->position == f->told && !f->window ? SYSC_LEAVES_POSITION : SYSC_LEAVES_ALL);
-}
-
-int files_settle(struct agent *a, unsigned nr, const uint64_t args[6])
-{
-	/* Its parent is to find no lock or lease that the shepherd still holds. */
-	bool ends = nr == SYS_exit_group || (nr == SYS_exit && a->threads_n == 1);
-	int r = 0;
-
-	if (!a->files)
+	if (req)
+		note_trip(f, req, *events);
+	if (req && opens_trial_ends_by(f, (unsigned)req->data.nr, call_args(req)))
+		*events |= LOAN_AT_TRIAL;
+	/* Home has the position of one that is read only by pread(), as a database is. */
+	if (f->position == f->told && !f->window)
+		*events &= ~(unsigned)LOAN_AT_POSITION;
+	if (loan_ends_at(l->kind, *events))
 		return 0;
-	r = files_flush(a);
-	if (r == 0)
-		r = pipe_reads_end(a);
-	for (size_t i = a->files->n; r == 0 && i-- > 0;) {
-		struct guest_file *f = a->files->v[i];
-
-		f->touched |= (int)args[0] == f->fd ? !sysc_question(nr, args).asks
-						    : f->written && sysc_leaves(nr, args, f->fd) != SYSC_LEAVES_ALL;
-		if (f->written && sysc_leaves(nr, args, f->fd) > SYSC_LEAVES_POSITION)
-			f->cached.at = PLACE_UNKNOWN;
-		if (f->pipe.heard_ns || ends || needs_it_home(f, nr, args) || opens_trial_ends_by(f, nr, args))
-			r = lent_give_back(a, f);
-		else if ((r = positions_tell(a, f)) == 0 && f->has_position)
-			f->has_position = sysc_leaves(nr, args, f->fd) <= SYSC_LEAVES_POSITION;
-	}
-	a->files->locks |= nr == SYS_fcntl && (args[1] == F_SETLK || args[1] == F_SETLKW);
-	/* A child may have what home has opened, but not told yet. */
-	if (sysc_leaves(nr, args, -1) == SYSC_LEAVES_NOTHING)
-		a->files->spread = a->seq;
+	r = positions_tell(a, f);
+	f->has_position &= !(*events & LOAN_AT_SEEK);
 	return r;
 }
 
@@ -287,171 +167,102 @@ bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes)
 	return f->row == ROW;
 }
 
-bool files_are_undisturbed(const struct agent *a, const struct moment *m)
-{
-	return !direct_is_seen(a) && !a->files->writes && a->files->wrote_ns < m->ns && epoch_is_last(a, m);
-}
-
-int lent_wait_for(struct guest_thread *g, enum call_phase phase, const struct seccomp_notif *req, uint64_t done)
-{
-	g->call.phase = phase;
-	g->held = *req;
-	g->held_done = done;
-	return 1;
-}
-
 /* The answer needs nobody, and the news travels with what is sent next. */
 static int serve_close(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
 {
 	struct agent *a = g->a;
-	struct wire_file_closed m = {.file = f->id};
+	uint32_t id = f->loan.id;
 	int r;
 
-	if (f->touched || a->files->locks)
-		return 0;
+	if (f->touched || a->loans->locks)
+		return CALL_PASSES;
 	forget_file(a, f);
-	r = files_flush(a);
+	r = writes_flush(a);
 	if (r == 0)
-		r = wire_file_closed_encode(&m, link_out(a->link));
-	if (r == 0)
-		r = agent_answer(a, req->id, 0, 0);
-	return r < 0 ? r : 1;
+		r = loan_put_return(link_out(a->link), id, LOAN_CLOSED, NULL);
+	return r < 0 ? r : answer_value(a, req->id, 0);
 }
 
-static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
+static int serve_leased(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
+			const struct sysc_transfer *t)
 {
-	unsigned nr = (unsigned)req->data.nr;
-	const struct sysc_transfer t = sysc_transfer_made(nr, (const uint64_t *)req->data.args);
+	if (t->reads && !t->flags)
+		return reads_serve(g, req, f, t);
+	switch (call_is(req)) {
+	case SYSC_IS_CLOSE:
+		return serve_close(g, req, f);
+	case SYSC_IS_SEEK:
+		return reads_seek(g, req, f);
+	case SYSC_IS_UNREAD:
+		return reads_tell_rest(g, req, f);
+	default:
+		return opens_serve(g->a, req, f);
+	}
+}
+
+static int serve_call(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
+		      const struct sysc_transfer *t)
+{
 	int r;
 
-	if (f->device.is)
-		return devices_serve(g, req, f, &t);
-	if (t.writes && !t.flags && f->written && !f->only_scanned)
-		return writes_serve(g, req, f, &t);
-	if (t.reads && !t.flags && !f->written)
-		return reads_serve(g, req, f, &t);
-	if (t.reads && !t.flags && (t.at || f->has_position))
-		return scans_serve(g, req, f, &t);
-	if (nr == SYS_close && !f->written)
-		return serve_close(g, req, f);
-	if (nr == SYS_lseek && !f->written)
-		return reads_seek(g, req, f);
-	if (sysc_asks_rest(nr, (const uint64_t *)req->data.args) && !f->written)
-		return reads_tell_rest(g, req, f);
-	r = nr == SYS_lseek ? positions_seek(g->a, req, f) : 0;
-	return r != 0 ? r : opens_serve(g->a, req, f);
+	if (f->loan.kind == LOAN_READ)
+		return serve_leased(g, req, f, t);
+	if (f->loan.kind == LOAN_DEVICE)
+		return devices_serve(g, req, f, t);
+	if (t->writes && !t->flags && f->loan.kind != LOAN_SCAN)
+		return writes_serve(g, req, f, t);
+	if (t->reads && !t->flags && (t->at || f->has_position))
+		return scans_serve(g, req, f, t);
+	r = call_is(req) == SYSC_IS_SEEK ? positions_seek(g->a, req, f) : CALL_PASSES;
+	return r != CALL_PASSES ? r : opens_serve(g->a, req, f);
 }
 
 /* Is it one that windows are good for? */
 static bool is_small(const struct seccomp_notif *req, const struct guest_file *f)
 {
-	int nr = req->data.nr;
+	const struct sysc_transfer t = sysc_transfer((unsigned)req->data.nr);
+	enum sysc_meaning is = call_is(req);
+	bool leased = f->loan.kind == LOAN_READ;
 
-	if (nr == SYS_lseek && f->written)
+	if (is == SYSC_IS_SEEK && !leased)
 		return f->written_at && req->data.args[2] <= SEEK_CUR;
-	if (nr == SYS_lseek || nr == SYS_ioctl)
-		return !f->written;
-	if (nr == SYS_readv || nr == SYS_writev)
-		return f->written == (nr == SYS_writev);
-	return (nr == SYS_read || nr == SYS_pread64 || (f->written && (nr == SYS_write || nr == SYS_pwrite64))) &&
-	       req->data.args[2] <= SMALL;
+	if (is == SYSC_IS_SEEK || is == SYSC_IS_ISATTY || is == SYSC_IS_UNREAD)
+		return leased;
+	if (t.vector)
+		return !t.at && leased == t.reads;
+	return (t.reads || (t.writes && !leased)) && req->data.args[2] <= SMALL;
 }
 
-int files_call(struct guest_thread *g, const struct seccomp_notif *req)
+static unsigned events_by_time(struct agent *a, const struct guest_file *f)
 {
+	if (f->loan.kind != LOAN_READ)
+		return opens_trial_has_expired(f) ? LOAN_AT_TRIAL : 0;
+	return is_leased(a, f) && (!f->shared || positions_tell_soon(a)) ? 0 : LOAN_AT_TERM;
+}
+
+int file_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l)
+{
+	const struct sysc_transfer t = sysc_transfer_made((unsigned)req->data.nr, call_args(req));
+	struct guest_file *f = file_of(l);
 	struct agent *a = g->a;
-	struct guest_file *f = lent_by_fd(a, (int)req->data.args[0]);
 	int r;
 
-	if (!f) {
-		r = pipe_reads_call(g, req);
-		if (r == 0)
-			r = opens_serve_path(a, req);
-		a->files->served += r > 0;
-		return r;
-	}
-	if (f->written ? opens_trial_has_expired(f) : !is_leased(a, f) || (f->shared && !positions_tell_soon(a)))
-		return lent_give_back(a, f);
+	if (loan_ends_at(l->kind, events_by_time(a, f)))
+		return file_give_back(a, l);
 	reads_end(a, f);
 	if (f->direct >= 0)
 		stats_directly(a);
+	if (f->direct >= 0 && t.reads) /* its lease is not home's */
+		epoch_note(a->epoch, EPOCH_EFFECT);
 	if (!is_small(req, f))
 		f->streak = 0;
 	else if (f->streak < OFTEN)
 		f->streak++;
 	r = f->streak == OFTEN || (f->streak >= 2 && f->size > f->position + LONG) ? windows_prepare(g, req) : 0;
-	if (r == 0)
-		r = serve_call(g, req, f);
-	a->files->served += r > 0;
-	return r;
-}
-
-uint64_t files_direct_bytes(struct agent *a)
-{
-	uint64_t bytes = a->files->direct_bytes;
-
-	a->files->direct_bytes = 0;
-	return bytes;
-}
-
-int files_tell_served(struct agent *a)
-{
-	struct wire_file_served m = {.calls = a->files->served};
-
-	a->files->served = 0;
-	return m.calls ? wire_file_served_encode(&m, link_out(a->link)) : 0;
-}
-
-/* The kernel numbers the calls in their order. */
-static struct guest_thread *whose_turn(const struct agent *a)
-{
-	struct guest_thread *first = NULL;
-
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
-
-		if (g->call.phase == CALL_NEEDS_TURN && (!first || (int64_t)(g->held.id - first->held.id) < 0))
-			first = g;
-	}
-	return first;
-}
-
-void files_go_on(struct agent *a)
-{
-	struct guest_thread *first = whose_turn(a);
-
-	a->files_news = false;
-	if (first) /* or two threads that make long calls would keep a third waiting for ever */
-		agent_take_held(first);
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
-
-		if (g->call.phase == CALL_NEEDS_CONTENT || g->call.phase == CALL_NEEDS_TURN)
-			agent_take_held(g);
-	}
+	return r != CALL_PASSES ? r : serve_call(g, req, f, &t);
 }
 
 /* ---- what home says -------------------------------------------------------------------------------------------- */
-
-static int refuse_file(struct agent *a, uint32_t id)
-{
-	int r = wire_file_back_encode(&(struct wire_file_back){.file = id}, link_out(a->link));
-
-	agent_note_lease(a);
-	return r < 0 ? r : agent_send(a);
-}
-
-bool lent_is_in_use(const struct agent *a, uint64_t seq, int fd, bool written)
-{
-	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct agent_call *c = &a->threads[i]->call;
-
-		if (c->phase == CALL_AT_HOME && c->seq != seq &&
-		    sysc_leaves(c->nr, c->args, fd) > (written ? SYSC_LEAVES_OPEN : SYSC_LEAVES_ALL))
-			return true;
-	}
-	return false;
-}
 
 bool lent_has_written_since(const struct agent *a, uint64_t seq)
 {
@@ -459,209 +270,109 @@ bool lent_has_written_since(const struct agent *a, uint64_t seq)
 		const struct agent_call *c = &a->threads[i]->call;
 
 		if (c->phase == CALL_AT_HOME && c->seq == seq)
-			return a->files->wrote_ns >= c->since_ns;
+			return a->loans->wrote_ns >= c->since_ns;
 	}
 	return true;
 }
 
-const struct guest_thread *lent_last_caller(const struct agent *a, uint64_t seq)
+struct guest_file *lent_new(struct agent *a, struct loan l)
 {
-	for (size_t i = 0; seq == a->seq && i < a->threads_n; i++) {
-		if (a->threads[i]->call.phase == CALL_AT_HOME && a->threads[i]->call.seq == seq)
-			return a->threads[i];
-	}
-	return NULL;
-}
+	_cleanup_free_ struct guest_file *f = loan_count(&a->loans->table, LOANS_FILES) < FILES_MOST
+						  ? calloc(1, sizeof(*f))
+						  : NULL;
 
-/* NULL: there is no room for it. */
-struct guest_file *lent_new(struct agent *a, uint32_t fd, bool written)
-{
-	bool fits = fd <= INT_MAX && a->files->n < FILES_MOST;
-	struct guest_file **v = fits ? reallocarray(a->files->v, a->files->n + 1, sizeof(struct guest_file *)) : NULL;
-	struct guest_file *f = v ? calloc(1, sizeof(*f)) : NULL;
-
-	if (v)
-		a->files->v = v;
-	if (f && !written && !(f->content.ring = ring_take(a, RING_BYTES)))
-		free(take_ptr(f));
 	if (!f)
 		return NULL;
-	f->fd = (int)fd;
-	f->direct = f->twin.fd = f->copy = -1;
-	f->written = written;
-	v[a->files->n++] = f;
-	return f;
-}
-
-bool lent_may_take(const struct agent *a, uint64_t seq, uint32_t fd, bool written)
-{
-	return seq >= a->files->spread && !lent_by_fd(a, (int)fd) && !lent_is_in_use(a, seq, (int)fd, written);
-}
-
-/* NULL: it was refused. */
-static struct guest_file *add_file(struct agent *a, uint64_t seq, uint32_t fd, uint32_t id, bool written, int *ret)
-{
-	const struct wire_file_copy *copy = a->files->copy.file == id ? &a->files->copy : NULL;
-	bool wanted = lent_may_take(a, seq, fd, written) && !lent_by_id(a, id) &&
-		      (!copy || lent_may_take(a, seq, copy->fd, false)) && (written || reads_watch_idle(a));
-	struct guest_file *f = wanted ? lent_new(a, fd, written) : NULL;
-
-	*ret = f ? 0 : refuse_file(a, id);
-	if (!f)
-		return NULL;
-	f->id = id;
-	f->copy = copy ? (int)copy->fd : -1;
-	opens_note(a, f, seq);
-	return f;
-}
-
-static void note_attributes(struct agent *a, struct guest_file *f, const uint8_t *attributes)
-{
-	memcpy(f->attributes, attributes, sizeof(f->attributes));
-	f->moment = epoch_begin(a, true);
-}
-
-static void begin_kept(struct agent *a, struct guest_file *f, uint64_t position, const uint8_t *attributes)
-{
-	f->position = f->told = position;
+	f->loan = l;
+	f->direct = f->twin.fd = -1;
 	f->used_ns = clock_mono_ns();
-	content_begin(&f->content, position);
-	note_attributes(a, f, attributes);
-	f->size = (uint64_t)((const struct stat *)f->attributes)->st_size;
+	if (loan_add(&a->loans->table, &f->loan) < 0)
+		return NULL;
+	if (l.kind == LOAN_READ && !(f->content.ring = ring_take(a, RING_BYTES))) {
+		loan_remove(&a->loans->table, &f->loan);
+		return NULL;
+	}
+	return take_ptr(f);
 }
 
-int file_kept(struct agent *a, const uint8_t *body, size_t n)
+/* May another thread have moved, closed or shared it since the call that it follows from? */
+static bool is_contested(const struct agent *a, const struct loan_grant *m)
 {
-	struct wire_file_kept m;
-	struct guest_file *f;
-	int r = wire_file_kept_decode(&m, body, n);
+	const struct loan *l = &m->loan;
 
-	if (r < 0 || m.attributes.len != sizeof(f->attributes) || m.position > INT64_MAX)
-		return -EPROTO;
-	f = add_file(a, m.seq, m.fd, m.file, false, &r);
-	if (!f)
-		return r;
-	begin_kept(a, f, m.position, m.attributes.data);
-	f->content.asked += m.content.len;
-	content_add(&f->content, m.position, m.content.data, m.content.len);
-	return 0;
+	return m->seq < a->loans->spread ||
+	       threads_may_change(a, m->seq, l->fd,
+				  l->kind == LOAN_READ ? SYSC_LEAVES_POSITION : SYSC_LEAVES_NOTHING) ||
+	       (l->copy >= 0 && (loan_by_fd(&a->loans->table, LOANS_ALL, l->copy) ||
+				 threads_may_change(a, m->seq, l->copy, SYSC_LEAVES_POSITION)));
 }
 
-int file_copy(struct agent *a, const uint8_t *body, size_t n)
-{
-	return wire_file_copy_decode(&a->files->copy, body, n);
-}
-
-int file_attributes(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_file_attributes m;
-	struct guest_file *f;
-
-	if (wire_file_attributes_decode(&m, body, n) < 0 || m.attributes.len != sizeof(f->attributes))
-		return -EPROTO;
-	f = lent_by_id(a, m.file);
-	if (!f || f->written)
-		return 0;
-	note_attributes(a, f, m.attributes.data);
-	if (a->files->statx.file == f->id) /* these are of the old moment */
-		a->files->statx.mask = 0;
-	if (a->files->path.file == f->id)
-		a->files->path.len = 0;
-	return 0;
-}
-
-int file_twin(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_file_twin m;
-	struct guest_file *f;
-	int r = wire_file_twin_decode(&m, body, n);
-
-	if (r < 0 || m.attributes.len != sizeof(f->attributes) || m.position > INT64_MAX)
-		return -EPROTO;
-	f = add_file(a, m.seq, m.fd, m.file, false, &r);
-	if (!f)
-		return r;
-	begin_kept(a, f, m.position, m.attributes.data);
-	f->twin = dedup_open(a, m.path, f->size, m.digest, TWIN_OPENED_MOST);
-	return 0;
-}
-
-int file_direct(struct agent *a, const uint8_t *body, size_t n)
+/* A file of /mfs that lies on this node; or -errno. */
+static int redeem_ticket(struct agent *a, struct wire_bytes given, uint64_t *ret_size)
 {
 	_cleanup_close_ int fd = -1;
-	struct wire_file_direct m;
 	struct ticket ticket;
-	struct guest_file *f;
 	struct stat st;
-	int r = wire_file_direct_decode(&m, body, n);
 
-	if (r < 0 || m.attributes.len != sizeof(f->attributes) || m.pass.len != sizeof(ticket) ||
-	    m.position > INT64_MAX)
+	if (given.len != sizeof(ticket))
 		return -EPROTO;
-	memcpy(&ticket, m.pass.data, sizeof(ticket));
+	memcpy(&ticket, given.data, sizeof(ticket));
 	fd = ticket_redeem(&ticket, clock_mono_ns() + TICKET_NS);
-	if (fd < 0)
+	if (fd < 0) {
 		log_some(LOG_INFO_, "guest %d reads a file of this node by way of its home: %s", a->home_pid,
 			 strerror(-fd));
-	if (fd < 0 || fstat(fd, &st) < 0 || !lent_look_soon(a))
-		return refuse_file(a, m.file);
-	f = add_file(a, m.seq, m.fd, m.file, false, &r);
-	if (!f)
-		return r;
-	begin_kept(a, f, m.position, m.attributes.data);
-	f->size = (uint64_t)st.st_size;
-	f->direct = take_fd(&fd);
-	return 0;
+		return fd;
+	}
+	if (fstat(fd, &st) < 0 || !lent_look_soon(a))
+		return -EIO;
+	*ret_size = (uint64_t)st.st_size;
+	return take_fd(&fd);
 }
 
-int file_ahead(struct agent *a, const uint8_t *body, size_t n)
+static void begin_reading(struct agent *a, struct guest_file *f, const struct loan_tags *t)
 {
-	struct wire_file_ahead m;
-	int r = wire_file_ahead_decode(&m, body, n);
+	struct wire_bytes content = t->data[LOAN_TAG_CONTENT];
 
-	if (r < 0)
-		return r;
-	(void)add_file(a, m.seq, m.fd, m.file, true, &r);
-	return r;
+	f->position = f->told = t->value[LOAN_TAG_POSITION];
+	f->shared = loan_has(t, LOAN_TAG_SHARED);
+	f->notes_read = loan_has(t, LOAN_TAG_NOTES_READ);
+	f->inode = t->value[LOAN_TAG_NOTES_READ];
+	content_begin(&f->content, f->position);
+	f->content.asked += content.len;
+	if (content.len)
+		content_add(&f->content, f->position, content.data, content.len);
+	if (loan_has(t, LOAN_TAG_DIGEST))
+		f->twin = dedup_open(a, t->data[LOAN_TAG_PATH], f->size, t->data[LOAN_TAG_DIGEST], TWIN_OPENED_MOST);
 }
 
-int file_scan(struct agent *a, const uint8_t *body, size_t n)
+int file_take(struct agent *a, const struct loan_grant *m)
 {
-	struct wire_file_scan m;
-	int r = wire_file_scan_decode(&m, body, n);
-	struct guest_file *f = r < 0 ? NULL : add_file(a, m.seq, m.fd, m.file, true, &r);
-
-	if (f)
-		f->only_scanned = true;
-	return r;
-}
-
-int file_new(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_file_new m;
+	const struct loan_tags *t = &m->tags;
+	enum loan_kind kind = m->loan.kind;
+	uint64_t size = t->value[LOAN_TAG_SIZE];
+	_cleanup_close_ int direct = -1;
 	struct guest_file *f;
-	int r = wire_file_new_decode(&m, body, n);
 
-	if (r < 0 || m.attributes.len != sizeof(f->attributes))
+	if (m->loan.fds_n != 1 || !m->loan.id != (kind == LOAN_DEVICE) ||
+	    t->value[LOAN_TAG_GIVES] > DEVICE_GIVES_RANDOM)
 		return -EPROTO;
-	f = add_file(a, m.seq, m.fd, m.file, true, &r);
+	if (is_contested(a, m) || (kind == LOAN_READ && !reads_watch_idle(a)))
+		return LOAN_NOT_NOW;
+	if (kind == LOAN_READ && loan_has(t, LOAN_TAG_TICKET) &&
+	    (direct = redeem_ticket(a, t->data[LOAN_TAG_TICKET], &size)) < 0)
+		return LOAN_NOT_THERE;
+	f = lent_new(a, m->loan);
 	if (!f)
-		return r;
-	note_attributes(a, f, m.attributes.data);
-	if (lent_has_written_since(a, m.seq)) /* another thread, perhaps to this file */
-		f->moment.news = 0;
-	opens_begin_trial(f);
-	return 0;
-}
-
-int file_recalled(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_file_recall m;
-	struct guest_file *f;
-	int r = wire_file_recall_decode(&m, body, n);
-
-	f = r < 0 ? NULL : lent_by_id(a, m.file);
-	if (f)
-		r = lent_give_back(a, f);
-	return r < 0 ? r : agent_send(a); /* that it was closed may still wait */
+		return LOAN_NOT_NOW;
+	f->size = size;
+	f->direct = take_fd(&direct);
+	f->device = (struct guest_device){loan_has(t, LOAN_TAG_TAKES), t->value[LOAN_TAG_GIVES]};
+	f->trial = kind == LOAN_WRITE && loan_has(t, LOAN_TAG_TRIAL) ? FILE_OFTEN : 0;
+	if (loan_has(t, LOAN_TAG_INODE))
+		f->cached = (struct cache_place){blocks_name(t->value[LOAN_TAG_DEVICE], t->value[LOAN_TAG_INODE]),
+						 kind == LOAN_WRITE ? t->value[LOAN_TAG_POSITION] : 0};
+	opens_note(a, f, m->seq);
+	if (kind == LOAN_READ)
+		begin_reading(a, f, t);
+	return LOAN_USED;
 }

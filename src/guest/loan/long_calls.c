@@ -37,8 +37,8 @@ struct long_call {
 static int ask_for_less(struct guest_thread *g, struct seccomp_notif req)
 {
 	req.data.args[2] = AT_ONCE;
-	g->a->files_news = true;
-	return lent_wait_for(g, CALL_NEEDS_TURN, &req, 0);
+	g->a->loans_news = true;
+	return answer_later(g, CALL_NEEDS_TURN, &req, 0);
 }
 
 static int ask_ahead(struct agent *a, struct long_call *c)
@@ -68,32 +68,32 @@ static int begin_call(struct guest_thread *g, const struct seccomp_notif *req, s
 	return r < 0 ? r : 1;
 }
 
-int long_call(struct guest_thread *g, const struct seccomp_notif *req)
+int loans_serve_long(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	const struct sysc_transfer t = sysc_transfer((unsigned)req->data.nr);
 	_cleanup_free_ struct long_call *c = NULL;
 	struct agent *a = g->a;
 
-	if (req->data.nr == SYS_recvfrom && req->data.args[2] > LONG_LEAST &&
+	if (call_is(req) == SYSC_IS_RECEIVE && req->data.args[2] > LONG_LEAST &&
 	    !(req->data.args[3] & (MSG_WAITALL | MSG_TRUNC)))
 		return ask_for_less(g, *req);
 	if (!(t.reads || t.writes) || t.flags || a->version < LINK_LOANS)
 		return 0;
-	if (a->files->long_call)
-		return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
+	if (a->loans->long_call)
+		return answer_later(g, CALL_NEEDS_TURN, req, 0);
 	c = calloc(1, sizeof(*c));
 	if (!c || !iovecs_of(a, req->data.args, t.vector, &c->places) || c->places.bytes <= LONG_LEAST ||
 	    (t.reads && !iovecs_are_writable(a, &c->places)))
 		return 0;
 	c->fd = (int)req->data.args[0];
 	c->writes = t.writes;
-	a->files->long_call = take_ptr(c);
-	return begin_call(g, req, a->files->long_call);
+	a->loans->long_call = take_ptr(c);
+	return begin_call(g, req, a->loans->long_call);
 }
 
 int long_call_written(const struct agent *a)
 {
-	const struct long_call *c = a->files ? a->files->long_call : NULL;
+	const struct long_call *c = a->loans->long_call;
 
 	return c && c->writes ? c->fd : -1;
 }
@@ -102,35 +102,35 @@ int long_call_written(const struct agent *a)
  * which descriptors are copies of `fd`. */
 static bool disturbs_write(unsigned nr, const uint64_t args[6], int fd)
 {
-	if ((nr == SYS_lseek && (uint32_t)args[2] >= SEEK_END) ||
-	    (nr == SYS_fcntl && (uint32_t)args[1] == F_SETFL && (args[2] & O_APPEND)))
+	if ((sysc_is(nr, args) == SYSC_IS_SEEK && (uint32_t)args[2] >= SEEK_END) ||
+	    (sysc_is(nr, args) == SYSC_IS_SET_FLAGS && (args[2] & O_APPEND)))
 		return true;
 	return sysc_names(nr, args, fd) && (sysc_transfer(nr).writes || sysc_leaves(nr, args, fd) != SYSC_LEAVES_ALL);
 }
 
 int long_call_holds(struct guest_thread *g, const struct seccomp_notif *req)
 {
-	const struct long_call *c = g->a->files ? g->a->files->long_call : NULL;
+	const struct long_call *c = g->a->loans->long_call;
 	const uint64_t *args = (const uint64_t *)req->data.args;
 
 	if (!c || !(c->writes ? disturbs_write((unsigned)req->data.nr, args, c->fd)
-			      : req->data.nr == SYS_lseek && (int)args[0] == c->fd))
+			      : call_is(req) == SYSC_IS_SEEK && (int)args[0] == c->fd))
 		return 0;
-	return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
+	return answer_later(g, CALL_NEEDS_TURN, req, 0);
 }
 
 /* NULL: it is over. */
 static struct long_call *call_of(const struct agent *a, uint64_t seq)
 {
-	struct long_call *c = a->files ? a->files->long_call : NULL;
+	struct long_call *c = a->loans->long_call;
 
 	return c && c->seq == seq ? c : NULL;
 }
 
 static void end_call(struct agent *a)
 {
-	free(take_ptr(a->files->long_call));
-	a->files_news = true; /* for the next one */
+	free(take_ptr(a->loans->long_call));
+	a->loans_news = true; /* for the next one */
 }
 
 int64_t long_call_replied(struct guest_thread *g, int64_t ret)
@@ -154,7 +154,8 @@ int long_refused(struct agent *a, const uint8_t *body, size_t n)
 	if (!g)
 		return -EPROTO;
 	end_call(a);
-	if (m.stream && g->call.nr == SYS_read)
+	if (m.stream && sysc_transfer(g->call.nr).reads && !sysc_transfer(g->call.nr).vector &&
+	    !sysc_transfer(g->call.nr).at)
 		return ask_for_less(g, g->held);
 	g->call.phase = CALL_NONE;
 	r = a->freeze ? 0 : agent_bring_home(a, g, REASON_CALL_HOME, g->call.nr, sysc_name(g->call.nr));
@@ -197,7 +198,8 @@ int long_part(struct agent *a, const uint8_t *body, size_t n)
 	r = buf_append(&a->segments, m.content.data, m.content.len);
 	if (r < 0)
 		return r;
-	c->failed = c->failed || iovecs_put(a, &c->places, c->done, buf_head(&a->segments), m.content.len) < 0;
+	c->failed = c->failed || answer_write(a, (struct answer_out){c->done, buf_head(&a->segments), m.content.len,
+								     &c->places}) < 0;
 	c->done += m.content.len;
 	return ask_ahead(a, c);
 }

@@ -7,8 +7,6 @@
 
 #include "guest/core/threads.h"
 
-/* Of a call that no CALL can carry. 1: it is on its way, or held; 0: only home can make it. */
-int long_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
 int64_t long_call_replied(struct guest_thread *g, int64_t ret); /* at each REPLY; returns the call's result */
 
 int long_refused(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LONG_REFUSED */

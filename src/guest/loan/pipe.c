@@ -31,14 +31,14 @@ static struct window_view view_of(const struct pipe_loan *p)
 
 static void note_position(struct agent *a, struct pipe_loan *p, uint64_t position)
 {
-	stats_window(a, SYS_read, p->fd, position - p->position, false);
+	stats_window(a, SYS_read, p->loan.fd, position - p->position, false);
 	p->position = position;
 }
 
 static void close_window(struct agent *a, struct pipe_loan *p)
 {
 	if (p->window)
-		note_position(a, p, window_position(a, p->fd));
+		note_position(a, p, window_position(a, p->loan.fd));
 	p->window = false;
 }
 
@@ -47,13 +47,13 @@ static void move_window(struct agent *a, struct pipe_loan *p)
 	struct window_view v;
 	uint64_t position;
 
-	if (!p->window || !window_hold(a, p->fd, &position)) {
+	if (!p->window || !window_hold(a, p->loan.fd, &position)) {
 		close_window(a, p);
 		return;
 	}
 	note_position(a, p, position);
 	v = view_of(p);
-	window_show_next(a, p->fd, &v);
+	window_show_next(a, p->loan.fd, &v);
 }
 
 /* A writer that gets room finds all that the guest wrote before it made that room. */
@@ -74,19 +74,18 @@ static int ask_for_more(struct agent *a, struct pipe_loan *p)
 	return r < 0 ? r : agent_send(a);
 }
 
-int pipe_reads_end(struct agent *a)
+int pipe_reads_give_back(struct agent *a, struct loan *l)
 {
-	struct pipe_loan *p = &a->files->pipe;
+	struct pipe_loan *p = &a->loans->pipe;
 	int r;
 
-	if (!p->content.ring)
-		return 0;
 	close_window(a, p);
 	r = put_taken(a, p, true);
 	loop_remove(p->pace.timer);
 	content_release(a, &p->content);
+	loan_remove(&a->loans->table, l);
 	*p = (struct pipe_loan){.reads = p->reads};
-	a->files_news = true; /* for a read that waits */
+	a->loans_news = true; /* for a read that waits */
 	return r;
 }
 
@@ -94,7 +93,7 @@ int pipe_reads_end(struct agent *a)
 static void on_stride(void *arg)
 {
 	struct agent *a = arg;
-	struct pipe_loan *p = &a->files->pipe;
+	struct pipe_loan *p = &a->loans->pipe;
 	uint64_t bytes;
 
 	p->pace.timer = NULL;
@@ -111,13 +110,11 @@ static void on_stride(void *arg)
 static int answer_call(struct agent *a, const struct seccomp_notif *req, struct pipe_loan *p, int64_t ret)
 {
 	const struct window_view v = view_of(p);
-	int r;
 
 	if (!p->pace.timer && !pace_set(&p->pace, a->loop, PACE_FASTEST_NS, on_stride, a))
 		return -ENOMEM;
 	p->window = window_show(a, req, &v, p->position);
-	r = agent_answer(a, req->id, ret, 0);
-	return r < 0 ? r : 1;
+	return answer_value(a, req->id, ret);
 }
 
 /* The writer of a stream is likely to have filled the pipe again. A new loan would begin small, and a trip would also
@@ -132,13 +129,13 @@ static int wait_for_content(struct guest_thread *g, const struct seccomp_notif *
 {
 	int r = p->position > p->content.begin ? ask_for_more(g->a, p) : 0;
 
-	return r < 0 ? r : lent_wait_for(g, CALL_NEEDS_CONTENT, req, 0);
+	return r < 0 ? r : answer_later(g, CALL_NEEDS_CONTENT, req, 0);
 }
 
-static int serve_read(struct guest_thread *g, const struct seccomp_notif *req, struct pipe_loan *p)
+static int serve_read(struct guest_thread *g, const struct seccomp_notif *req, struct pipe_loan *p, bool vector)
 {
 	static struct places to;
-	uint64_t bytes = iovecs_of(g->a, req->data.args, req->data.nr == SYS_readv, &to) ? to.bytes : 0;
+	uint64_t bytes = iovecs_of(g->a, req->data.args, vector, &to) ? to.bytes : 0;
 	int r;
 
 	if (!bytes)
@@ -151,7 +148,7 @@ static int serve_read(struct guest_thread *g, const struct seccomp_notif *req, s
 	for (uint64_t done = 0; done < bytes;) {
 		struct iovec here = content_span(&p->content, p->position + done, p->position + bytes);
 
-		if (iovecs_put(g->a, &to, done, here.iov_base, here.iov_len) < 0)
+		if (answer_write(g->a, (struct answer_out){done, here.iov_base, here.iov_len, &to}) < 0)
 			return 0; /* home knows what such a read gives */
 		done += here.iov_len;
 	}
@@ -159,38 +156,39 @@ static int serve_read(struct guest_thread *g, const struct seccomp_notif *req, s
 	return answer_call(g->a, req, p, (int64_t)bytes);
 }
 
-int pipe_reads_call(struct guest_thread *g, const struct seccomp_notif *req)
+int pipe_reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l)
 {
-	const uint64_t *args = (const uint64_t *)req->data.args;
-	struct pipe_loan *p = &g->a->files->pipe;
+	const struct sysc_transfer t = sysc_transfer((unsigned)req->data.nr);
+	struct pipe_loan *p = &g->a->loans->pipe;
 
-	if (!p->content.ring || (int)args[0] != p->fd)
-		return 0;
 	close_window(g->a, p);
-	if (req->data.nr == SYS_read || req->data.nr == SYS_readv)
-		return serve_read(g, req, p);
+	epoch_note(g->a->epoch, EPOCH_EFFECT); /* its writer gets room */
+	if (t.reads && !t.at)
+		return serve_read(g, req, p, t.vector);
 	/* bash asks both before each line. */
-	if (req->data.nr == SYS_lseek && args[2] <= SEEK_END)
+	if (call_is(req) == SYSC_IS_SEEK && req->data.args[2] <= SEEK_END)
 		return answer_call(g->a, req, p, -ESPIPE);
-	return sysc_asks_terminal((unsigned)req->data.nr, args) ? answer_call(g->a, req, p, -ENOTTY) : 0;
+	return call_is(req) == SYSC_IS_ISATTY ? answer_call(g->a, req, p, -ENOTTY) : CALL_PASSES;
 }
 
 static int begin_loan(struct agent *a, struct pipe_loan *p, uint64_t seq)
 {
-	const struct guest_thread *caller = lent_last_caller(a, seq);
+	const struct guest_thread *caller = threads_last_caller(a, seq);
 
 	if (p->content.ring)
 		return -EPROTO;
-	p->content.ring = caller && lent_look_soon(a) ? ring_take(a, RING_BYTES) : NULL;
-	p->fd = caller ? (int)caller->call.args[0] : -1;
+	p->loan = loan_of(LOAN_PIPE_IN, 0, caller ? (int)caller->call.args[0] : -1);
+	if (caller && lent_look_soon(a) && loan_add(&a->loans->table, &p->loan) == 0 &&
+	    !(p->content.ring = ring_take(a, RING_BYTES)))
+		loan_remove(&a->loans->table, &p->loan);
 	p->seq = seq;
 	p->asks = 1;
 	return p->content.ring ? 0 : wire_pipe_taken_encode(&(struct wire_pipe_taken){.last = true}, link_out(a->link));
 }
 
-int pipe_content(struct agent *a, const uint8_t *body, size_t n)
+int pipe_reads_content(struct agent *a, const uint8_t *body, size_t n)
 {
-	struct pipe_loan *p = &a->files->pipe;
+	struct pipe_loan *p = &a->loans->pipe;
 	struct wire_pipe_content m;
 	int r = wire_pipe_content_decode(&m, body, n);
 
@@ -204,6 +202,6 @@ int pipe_content(struct agent *a, const uint8_t *body, size_t n)
 	p->content.asked += m.content.len;
 	content_add(&p->content, m.at, m.content.data, m.content.len);
 	move_window(a, p);
-	a->files_news = true;
+	a->loans_news = true;
 	return 0;
 }

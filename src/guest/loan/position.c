@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The position of a file without a lease. It is home's, and may be shared. If it is not, home tells it
- * (FILE_POSITION), and the guest seeks and reads without a trip: Fortran opens even its input for writing.
- * The position of a file with a lease is ours. If others share it (FILE_SHARED), home is kept up to date.
+ * (LOAN_SYNC), and the guest seeks and reads without a trip: Fortran opens even its input for writing.
+ * The position of a file with a lease is ours. If others share it, home is kept up to date.
  * Promise: home has the position before it writes there or makes any call. Must not: take one that a call or a write
  * of another thread may have changed since.
  */
@@ -17,29 +17,32 @@
 
 #define TELL_NS (10 * NSEC_PER_MSEC)
 
-int file_position(struct agent *a, const uint8_t *body, size_t n)
+int positions_told(struct agent *a, const uint8_t *body, size_t n)
 {
-	struct wire_file_position m;
+	struct wire_loan_sync m;
 	struct guest_file *f;
-	int r = wire_file_position_decode(&m, body, n);
+	int r = wire_loan_sync_decode(&m, body, n);
 
-	f = r < 0 ? NULL : lent_by_id(a, m.file);
+	f = r < 0 || m.what != LOAN_SYNC_POSITION ? NULL : lent_by_id(a, m.loan);
 	if (!f)
 		return r;
-	if (!f->written)
+	if (f->loan.kind == LOAN_READ)
 		return -EPROTO;
-	if (m.position > AT_MOST || lent_has_written_since(a, m.seq) || lent_is_in_use(a, m.seq, f->fd, false))
+	if (m.value > AT_MOST || lent_has_written_since(a, m.seq) ||
+	    threads_may_change(a, m.seq, f->loan.fd, SYSC_LEAVES_POSITION))
 		return 0;
-	f->position = f->told = m.position;
+	f->position = f->told = m.value;
 	f->has_position = true;
 	return 0;
 }
 
 static int send_seek(struct agent *a, struct guest_file *f, uint64_t position)
 {
+	const struct wire_loan_sync m = {.loan = f->loan.id, .what = LOAN_SYNC_POSITION, .value = position};
+
 	writes_note_jump(a, f, position);
 	f->cached.at = position;
-	return wire_file_seek_encode(&(struct wire_file_seek){.file = f->id, .position = position}, link_out(a->link));
+	return wire_loan_sync_encode(&m, link_out(a->link));
 }
 
 int positions_set(struct agent *a, struct guest_file *f, uint64_t position)
@@ -57,26 +60,15 @@ int positions_tell(struct agent *a, struct guest_file *f)
 	return positions_set(a, f, f->position);
 }
 
-int file_shared(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_file_shared m;
-	int r = wire_file_shared_decode(&m, body, n);
-	struct guest_file *f = r < 0 ? NULL : lent_by_id(a, m.file);
-
-	if (!f) /* it was refused */
-		return r;
-	f->shared = true;
-	return f->written ? -EPROTO : 0;
-}
-
 /* The window closes, so the guest's next read sets the timer again. */
 static void on_tell(void *arg)
 {
 	struct agent *a = arg;
+	struct guest_file *f;
 
-	a->files->tell = NULL;
-	for (size_t i = 0; i < a->files->n; i++) {
-		if (a->files->v[i]->shared && positions_tell(a, a->files->v[i]) < 0)
+	a->loans->tell = NULL;
+	for (size_t i = 0; (f = lent_next(a, LOANS_OF(LOAN_READ), &i));) {
+		if (f->shared && positions_tell(a, f) < 0)
 			agent_end(a, 1, "out of memory");
 	}
 	(void)agent_send(a);
@@ -84,14 +76,14 @@ static void on_tell(void *arg)
 
 bool positions_tell_soon(struct agent *a)
 {
-	if (!a->files->tell)
-		a->files->tell = loop_add_timer(a->loop, clock_mono_ns() + TELL_NS, on_tell, a);
-	return a->files->tell;
+	if (!a->loans->tell)
+		a->loans->tell = loop_add_timer(a->loop, clock_mono_ns() + TELL_NS, on_tell, a);
+	return a->loans->tell;
 }
 
 bool positions_are_movable(const struct guest_file *f)
 {
-	return !f->pipe.heard_ns && !f->device.is;
+	return f->loan.kind != LOAN_PIPE_OUT && f->loan.kind != LOAN_DEVICE;
 }
 
 /* If others may share the position, the seek goes home in its turn, as a write does. */
@@ -102,7 +94,7 @@ int positions_move(struct agent *a, struct guest_file *f, uint64_t to)
 		return 0;
 	}
 	f->trial -= f->trial > 0;
-	a->files->wrote_ns = clock_mono_ns();
+	writes_note_effect(a);
 	return send_seek(a, f, to);
 }
 
@@ -110,7 +102,7 @@ int positions_seek(struct agent *a, const struct seccomp_notif *req, struct gues
 {
 	int whence = (int)req->data.args[2], r;
 	uint64_t to = req->data.args[1];
-	bool between_writes = a->files->writes && f->in_window;
+	bool between_writes = a->loans->writes && f->in_window;
 
 	if (!positions_are_movable(f) || !(whence == SEEK_SET || (whence == SEEK_CUR && f->has_position)))
 		return 0;
@@ -120,7 +112,7 @@ int positions_seek(struct agent *a, const struct seccomp_notif *req, struct gues
 		return r;
 	if (between_writes)
 		writes_begin(a, req, f);
-	r = agent_answer(a, req->id, (int64_t)to, 0);
+	r = answer_error(answer_value(a, req->id, (int64_t)to));
 	writes_send_soon(a);
 	return r < 0 ? r : 1;
 }

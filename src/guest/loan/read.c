@@ -3,13 +3,13 @@
  * Reads of a file that home has lent (file.c), from content that is fetched ahead of the guest.
  * Promise: a read gets all that the file has for it, as at home. A file that is not read is back within a second,
  * as its lease fails every writer that opens with O_NONBLOCK. Must not: ask whether the lease still holds, which
- * files_call() has done.
+ * file_serve() has done.
  */
 #include "lent.h"
 #include "guest/core/forward.h"
 #include "guest/core/link.h"
 #include "guest/core/memory.h"
-#include "guest/cache/attributes.h"
+#include "guest/cache/cache.h"
 #include "guest/core/stats.h"
 #include "guest/core/affinity.h"
 
@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/file.h"
 
 #define PIECE (256U << 10) /* asked for at once */
 #define TRIP_MOST RING_BYTES /* a longer pread() comes in pieces, which home sends while the host copies */
@@ -45,7 +44,7 @@ static int read_direct(struct agent *a, struct guest_file *f, uint64_t until)
 			return -EIO;
 		}
 		c->end += (uint64_t)got;
-		a->files->direct_bytes += (uint64_t)got;
+		a->loans->direct_bytes += (uint64_t)got;
 	}
 	return 0;
 }
@@ -100,14 +99,14 @@ static uint64_t note_position(struct agent *a, struct guest_file *f, uint64_t po
 	uint64_t bytes = position > f->position ? position - f->position : 0;
 
 	f->position = position;
-	stats_window(a, SYS_read, f->fd, bytes, f->direct >= 0);
+	stats_window(a, SYS_read, f->loan.fd, bytes, f->direct >= 0);
 	return bytes;
 }
 
 void reads_end(struct agent *a, struct guest_file *f)
 {
 	if (f->window)
-		(void)note_position(a, f, window_position(a, f->fd));
+		(void)note_position(a, f, window_position(a, f->loan.fd));
 	f->window = false;
 }
 
@@ -120,16 +119,16 @@ static uint64_t move_window(struct agent *a, struct guest_file *f)
 	struct window_view v;
 	int r;
 
-	if (!f->window || !window_hold(a, f->fd, &position))
+	if (!f->window || !window_hold(a, f->loan.fd, &position))
 		return 0;
 	bytes = note_position(a, f, position);
 	if (!bytes || !content_reaches(c, position)) {
-		window_show_next(a, f->fd, NULL);
+		window_show_next(a, f->loan.fd, NULL);
 		return 0;
 	}
 	until = content_plan(c, position, 0, f->size);
 	v = content_view(c, f->size, f->size);
-	window_show_next(a, f->fd, &v);
+	window_show_next(a, f->loan.fd, &v);
 	r = fetch_until(a, f, until);
 	if (r < 0 && r != -EIO)
 		agent_end(a, 1, "out of memory");
@@ -139,16 +138,17 @@ static uint64_t move_window(struct agent *a, struct guest_file *f)
 static void on_stride(void *arg)
 {
 	struct agent *a = arg;
-	struct pace *p = &a->files->reading;
+	struct pace *p = &a->loans->reading;
 	uint64_t most = 0;
+	struct guest_file *f;
 	bool open = false;
 
 	p->timer = NULL;
-	for (size_t i = 0; i < a->files->n; i++) {
-		uint64_t bytes = move_window(a, a->files->v[i]);
+	for (size_t i = 0; (f = lent_next(a, LOANS_OF(LOAN_READ), &i));) {
+		uint64_t bytes = move_window(a, f);
 
 		most = MAX(most, bytes);
-		open |= a->files->v[i]->window;
+		open |= f->window;
 	}
 	affinity_note_speed(a, most, p->every_ns);
 	if (open && p->every_ns < STRIDE_NS) /* if that fails, the guest calls at the end of its window */
@@ -158,11 +158,10 @@ static void on_stride(void *arg)
 /* Trips come in groups, and each reply would wait behind what is fetched. So that is done when the group is over. */
 void reads_note_reply(struct agent *a)
 {
-	if (a->files)
-		pace_shift(&a->files->reading);
+	pace_shift(&a->loans->reading);
 }
 
-int file_content(struct agent *a, const uint8_t *body, size_t n)
+int reads_content(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_file_content m;
 	struct guest_file *f;
@@ -174,17 +173,16 @@ int file_content(struct agent *a, const uint8_t *body, size_t n)
 	if (!f) /* given back meanwhile */
 		return 0;
 	cached_note_read(a, f, m.at, m.content);
-	if (f->written)
+	if (f->loan.kind != LOAN_READ)
 		return scans_content(a, f, m.content);
 	if (!m.content.len) /* home will say what is wrong */
-		return lent_give_back(a, f);
-	a->news--; /* nobody has changed these bytes since the file was lent */
+		return file_give_back(a, &f->loan);
 	content_add(&f->content, m.at, m.content.data, m.content.len);
-	a->files_news = true;
+	a->loans_news = true;
 	return 0;
 }
 
-int file_same(struct agent *a, const uint8_t *body, size_t n)
+int reads_same(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_file_same m;
 	int r = wire_file_same_decode(&m, body, n);
@@ -192,12 +190,11 @@ int file_same(struct agent *a, const uint8_t *body, size_t n)
 
 	if (!f)
 		return r;
-	if (f->written)
+	if (f->loan.kind != LOAN_READ)
 		return scans_content(a, f, (struct wire_bytes){NULL, m.bytes});
-	a->news--;
 	if (m.round == f->content.round) /* else the ring may have other bytes there by now */
 		content_confirm(&f->content, m.at, m.bytes);
-	a->files_news = true;
+	a->loans_news = true;
 	return 0;
 }
 
@@ -207,7 +204,7 @@ static int copy_content(struct agent *a, const struct content *c, const struct p
 {
 	while (*done < want && from + *done >= c->begin && from + *done < c->end) {
 		struct iovec here = content_span(c, from + *done, MIN(from + want, c->end));
-		int r = iovecs_put(a, p, *done, here.iov_base, here.iov_len);
+		int r = answer_write(a, (struct answer_out){*done, here.iov_base, here.iov_len, p});
 
 		if (r < 0)
 			return r;
@@ -219,7 +216,7 @@ static int copy_content(struct agent *a, const struct content *c, const struct p
 static bool any_reads(const struct agent *a, const struct guest_file *f, enum call_phase phase)
 {
 	for (size_t i = 0; i < a->threads_n; i++) {
-		if (a->threads[i]->call.phase == phase && (int)a->threads[i]->held.data.args[0] == f->fd)
+		if (a->threads[i]->call.phase == phase && (int)a->threads[i]->held.data.args[0] == f->loan.fd)
 			return true;
 	}
 	return false;
@@ -230,20 +227,17 @@ static void on_idle_look(void *arg)
 {
 	struct agent *a = arg;
 	uint64_t now = clock_mono_ns();
+	struct guest_file *f;
 	bool kept = false;
 	int r = 0;
 
-	a->files->idle = NULL;
-	for (size_t i = a->files->n; r == 0 && i-- > 0;) {
-		struct guest_file *f = a->files->v[i];
-
-		if (f->written)
-			continue;
+	a->loans->idle = NULL;
+	for (size_t i = 0; r == 0 && (f = lent_next(a, LOANS_OF(LOAN_READ), &i));) {
 		reads_end(a, f);
 		if (now < f->used_ns + IDLE_NS || any_reads(a, f, CALL_NEEDS_CONTENT))
 			kept = true;
 		else
-			r = lent_give_back(a, f);
+			r = file_give_back(a, &f->loan);
 	}
 	if (r < 0 || (kept && !reads_watch_idle(a)))
 		agent_end(a, 1, "out of memory");
@@ -253,9 +247,9 @@ static void on_idle_look(void *arg)
 
 bool reads_watch_idle(struct agent *a)
 {
-	if (!a->files->idle)
-		a->files->idle = loop_add_timer(a->loop, clock_mono_ns() + IDLE_LOOK_NS, on_idle_look, a);
-	return a->files->idle;
+	if (!a->loans->idle)
+		a->loans->idle = loop_add_timer(a->loop, clock_mono_ns() + IDLE_LOOK_NS, on_idle_look, a);
+	return a->loans->idle;
 }
 
 /* The rest of such a read comes from the same position. */
@@ -265,7 +259,7 @@ static bool is_half_read(const struct agent *a, const struct guest_file *f)
 		const struct guest_thread *g = a->threads[i];
 		const uint64_t *args = (const uint64_t *)g->held.data.args;
 
-		if (g->call.phase == CALL_NEEDS_CONTENT && (int)args[0] == f->fd &&
+		if (g->call.phase == CALL_NEEDS_CONTENT && (int)args[0] == f->loan.fd &&
 		    !sysc_transfer_made((unsigned)g->held.data.nr, args).at)
 			return true;
 	}
@@ -281,21 +275,18 @@ static void begin_reading(struct agent *a, const struct seccomp_notif *req, stru
 	    !content_reaches(&f->content, at) || !lent_look_soon(a))
 		return;
 	f->window = window_show(a, req, &v, f->position);
-	if (f->window && req->data.nr == SYS_pread64) /* if it reads on, we hear of it next there */
+	if (f->window && sysc_transfer((unsigned)req->data.nr).at) /* if it reads on, we hear of it next there */
 		f->read_to = v.end;
 	if (f->window && !v.last)
-		(void)pace_set(&a->files->reading, a->loop, PACE_FASTEST_NS, on_stride, a);
+		(void)pace_set(&a->loans->reading, a->loop, PACE_FASTEST_NS, on_stride, a);
 }
 
 /* For a call that a window could have answered, too. */
 int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret)
 {
-	int r;
-
 	f->used_ns = clock_mono_ns();
 	begin_reading(a, req, f, at);
-	r = agent_answer(a, req->id, ret, 0);
-	return r < 0 ? r : 1;
+	return answer_value(a, req->id, ret);
 }
 
 /* Has what a pread() wants been asked for, or is it worth that? */
@@ -324,7 +315,7 @@ static void note_jump(struct agent *a, struct guest_file *f, uint64_t from, bool
 
 	f->jumps += jumps;
 	if (jumps && !placed && !c->whole && !lies_here(f)) /* it waits for a trip, which a pread() makes as a call */
-		a->files->served += SERVED_PER_TRIP;
+		a->loans->served += SERVED_PER_TRIP;
 	if (back && !c->whole && f->jumps > f->size / JUMP_BYTES && !content_keep_all(a, c, f->size))
 		f->jumps = 0;
 }
@@ -333,26 +324,21 @@ static int serve_look_ahead(struct agent *a, const struct seccomp_notif *req, st
 			    const struct places *p, uint64_t from, uint64_t want)
 {
 	uint64_t done = 0;
-	int r;
 
 	f->read_to = from + want;
 	if (copy_content(a, &f->content, p, from, want, &done) < 0 || done < want)
 		return 0;
-	r = agent_answer(a, req->id, (int64_t)done, 0);
-	return r < 0 ? r : 1;
+	return answer_value(a, req->id, (int64_t)done);
 }
 
 /* Home reads ahead without a trace, and sets the access time when it hears of the guest's first read. */
 static int note_begun(struct agent *a, struct guest_file *f)
 {
-	const struct stat *st = (const struct stat *)f->attributes;
-
 	f->begun = true;
-	if (file_access_is_due(st->st_atim, st->st_mtim, st->st_ctim)) {
-		f->moment.news = 0;
-		attributes_forget_inode(a, st->st_ino);
-	}
-	return f->direct >= 0 ? 0 : wire_file_ask_encode(&(struct wire_file_ask){.file = f->id}, link_out(a->link));
+	if (f->notes_read)
+		cache_forget_inode(a, f->inode);
+	return f->direct >= 0 ? 0
+			      : wire_file_ask_encode(&(struct wire_file_ask){.file = f->loan.id}, link_out(a->link));
 }
 
 int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
@@ -384,7 +370,7 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		 (any_reads(a, f, CALL_NEEDS_CONTENT) || !is_near(f, from, want, g->held.id == req->id)))
 		return 0;
 	if (any_reads(a, f, CALL_NEEDS_CONTENT))
-		return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
+		return answer_later(g, CALL_NEEDS_TURN, req, 0);
 	do {
 		if (copy_content(a, c, &p, from, want, &done) < 0)
 			return 0; /* home knows what such a read gives */
@@ -393,15 +379,14 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 			return r == -EIO ? 0 : r;
 	} while (done < want && lies_here(f));
 	if (done < want)
-		return lent_wait_for(g, CALL_NEEDS_CONTENT, req, done);
+		return answer_later(g, CALL_NEEDS_CONTENT, req, done);
 	if (t->at)
 		f->read_to = from + done;
 	else
 		f->position += done;
 	if (!t->vector || !t->at)
 		return reads_answer(a, req, f, from + done, (int64_t)done);
-	r = agent_answer(a, req->id, (int64_t)done, 0);
-	return r < 0 ? r : 1;
+	return answer_value(a, req->id, (int64_t)done);
 }
 
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
@@ -409,7 +394,7 @@ int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct g
 	int64_t to = (int64_t)req->data.args[1], base;
 
 	if (is_half_read(g->a, f))
-		return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
+		return answer_later(g, CALL_NEEDS_TURN, req, 0);
 	switch ((int)req->data.args[2]) {
 	case SEEK_SET:
 		base = 0;
@@ -436,8 +421,8 @@ int reads_tell_rest(struct guest_thread *g, const struct seccomp_notif *req, str
 	uint32_t rest = (uint32_t)(f->size - f->position);
 
 	if (is_half_read(g->a, f))
-		return lent_wait_for(g, CALL_NEEDS_TURN, req, 0);
-	if (agent_mem_write(g->a, req->data.args[2], &rest, sizeof(rest)) < 0)
+		return answer_later(g, CALL_NEEDS_TURN, req, 0);
+	if (answer_write(g->a, (struct answer_out){req->data.args[2], &rest, sizeof(rest)}) < 0)
 		return 0;
 	return reads_answer(g->a, req, f, f->position, 0);
 }

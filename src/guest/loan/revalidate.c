@@ -23,18 +23,6 @@
 #define MEMORY_PART 16 /* of the host's, for each guest */
 #define BYTES_MOST (4ULL << 30)
 
-int file_inode(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_file_inode m;
-	int r = wire_file_inode_decode(&m, body, n);
-	struct guest_file *f = r < 0 ? NULL : lent_by_id(a, m.file);
-
-	a->news--; /* the guest learns nothing of it */
-	if (f)
-		f->cached = (struct cache_place){blocks_name(m.device, m.inode), m.position};
-	return r;
-}
-
 /* A kernel that does not overcommit would count the cache against its limit for good: overcommit-accounting.rst. */
 static bool may_cache(void)
 {
@@ -48,10 +36,10 @@ static void begin_cache(struct agent *a)
 {
 	struct sysinfo host;
 
-	a->files->cache_tried = true;
+	a->loans->cache_tried = true;
 	if (may_cache() && sysinfo(&host) == 0)
-		a->files->cache = blocks_new(MIN(host.totalram * host.mem_unit / MEMORY_PART, BYTES_MOST));
-	if (!a->files->cache)
+		a->loans->cache = blocks_new(MIN(host.totalram * host.mem_unit / MEMORY_PART, BYTES_MOST));
+	if (!a->loans->cache)
 		log_info("guest %d gets no cache of files: this node has no memory for one, or does not overcommit",
 			 a->home_pid);
 }
@@ -60,7 +48,7 @@ static void begin_cache(struct agent *a)
 static void keep_bytes(struct agent *a, const struct guest_file *f, uint64_t at, struct wire_bytes b,
 		       enum cache_takes if_fast)
 {
-	struct files *all = a->files;
+	struct loans *all = a->loans;
 	uint64_t first = at < CACHE_BLOCK ? CACHE_BLOCK - at : 0;
 	enum cache_takes takes;
 
@@ -71,7 +59,7 @@ static void keep_bytes(struct agent *a, const struct guest_file *f, uint64_t at,
 		begin_cache(a);
 	if (all->cache && lent_look_soon(a)) /* that calls blocks_rest() */
 		blocks_put(all->cache, (struct cache_place){f->cached.file, at + first}, b.data + first, b.len - first,
-			  takes);
+			   takes);
 }
 
 void cached_note_read(struct agent *a, const struct guest_file *f, uint64_t at, struct wire_bytes content)
@@ -91,9 +79,9 @@ void cached_note_write(struct agent *a, struct guest_file *f, const struct wire_
 uint64_t cached_run(const struct agent *a, const struct guest_file *f, uint64_t at, uint64_t most, bool *ret_there)
 {
 	*ret_there = false;
-	if (!a->files->cache || !f->cached.file)
+	if (!a->loans->cache || !f->cached.file)
 		return most;
-	return blocks_run(a->files->cache, (struct cache_place){f->cached.file, at}, most, ret_there);
+	return blocks_run(a->loans->cache, (struct cache_place){f->cached.file, at}, most, ret_there);
 }
 
 static bool make_guess(const struct agent *a, const struct guest_file *f, uint64_t at, uint64_t until,
@@ -104,8 +92,8 @@ static bool make_guess(const struct agent *a, const struct guest_file *f, uint64
 
 	for (; at < until; at += parts[n++].iov_len) {
 		parts[n] = content_span(&f->content, at, until);
-		blocks_get(a->files->cache, (struct cache_place){f->cached.file, at}, parts[n].iov_base,
-			  parts[n].iov_len);
+		blocks_get(a->loans->cache, (struct cache_place){f->cached.file, at}, parts[n].iov_base,
+			   parts[n].iov_len);
 	}
 	return checksum_make(parts, n, ret);
 }
@@ -113,7 +101,7 @@ static bool make_guess(const struct agent *a, const struct guest_file *f, uint64
 int cached_ask(struct agent *a, const struct guest_file *f, uint64_t at, uint32_t bytes)
 {
 	struct checksum sum;
-	const struct wire_file_guess m = {.file = f->id,
+	const struct wire_file_guess m = {.file = f->loan.id,
 					  .at = at,
 					  .bytes = bytes,
 					  .round = f->content.round,
@@ -122,7 +110,7 @@ int cached_ask(struct agent *a, const struct guest_file *f, uint64_t at, uint32_
 	int r;
 
 	if (cached_run(a, f, at, bytes, &there) < bytes || !there || !make_guess(a, f, at, at + bytes, &sum))
-		return wire_file_ask_encode(&(struct wire_file_ask){f->id, at, bytes}, link_out(a->link));
+		return wire_file_ask_encode(&(struct wire_file_ask){f->loan.id, at, bytes}, link_out(a->link));
 	r = wire_file_guess_encode(&m, link_out(a->link));
 	return r < 0 ? r : agent_send(a); /* home checks this one while we make the next */
 }

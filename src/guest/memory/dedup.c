@@ -148,7 +148,7 @@ static struct twin_file find_here(const struct agent *a, struct wire_bytes path,
 }
 
 struct twin_file dedup_open(const struct agent *a, struct wire_bytes path, uint64_t size, struct wire_bytes digest,
-			   off_t most)
+			    off_t most)
 {
 	struct twin_file t = {.fd = -1};
 	uint8_t ours[TWIN_DIGEST];

@@ -13,7 +13,7 @@ struct twin_file {
 
 /* path, size and digest: as home has told them. most: as for twin_digest(). */
 struct twin_file dedup_open(const struct agent *a, struct wire_bytes path, uint64_t size, struct wire_bytes digest,
-			   off_t most);
+			    off_t most);
 /* False: there is none, or it has changed and is closed now. */
 bool dedup_read(const struct agent *a, struct twin_file *t, uint64_t at, void *to, size_t n);
 /* Puts the page at addr of this mapping into the guest, and those around it. 1: done; 0: home has to give it, and may

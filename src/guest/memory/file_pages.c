@@ -16,8 +16,8 @@
 #include "file_pages.h"
 #include "absent_pages.h"
 #include "guest/core/forward.h"
-#include "guest/loan/file.h"
 #include "guest/core/link.h"
+#include "guest/loan/loans.h"
 #include "map.h"
 #include "guest/core/memory.h"
 #include "guest/core/stats.h"
@@ -112,7 +112,7 @@ static int ask_home(struct agent *a, uint64_t start, uint64_t end, bool ahead)
 		p->asked = v;
 		p->asked_room = room;
 	}
-	r = a->files ? files_flush(a) : 0;
+	r = loans_event(a, LOANS_SPEAK);
 	if (r == 0)
 		r = wire_page_request_encode(&m, link_out(a->link));
 	if (r == 0)

@@ -10,6 +10,7 @@
  * harm.
  */
 #include "map.h"
+#include "guest/core/answer.h"
 #include "guest/core/forward.h"
 #include "mappings.h"
 #include "guest/core/memory.h"
@@ -51,7 +52,7 @@ static bool any_pending(const struct agent *a, uint64_t start, uint64_t end)
 	for (size_t i = 0; i < a->threads_n; i++) {
 		const struct agent_call *c = &a->threads[i]->call;
 
-		if (c->phase == CALL_AT_HOME && c->nr == SYS_mmap && start < c->args[0] + c->args[1] &&
+		if (c->phase == CALL_AT_HOME && c->is == SYSC_IS_MAP && start < c->args[0] + c->args[1] &&
 		    c->args[0] < end)
 			return true;
 	}
@@ -135,7 +136,7 @@ static int choose_address(struct guest_thread *g, const uint64_t args[6], uint64
 	for (size_t i = 0; r == 0 && i < a->threads_n; i++) {
 		const struct agent_call *c = &a->threads[i]->call;
 
-		if (c->phase == CALL_AT_HOME && c->nr == SYS_mmap)
+		if (c->phase == CALL_AT_HOME && c->is == SYSC_IS_MAP)
 			r = maps_replace(&m, &(struct image_vma){.start = c->args[0], .end = c->args[0] + c->args[1]});
 	}
 	if (r == 0 && fixed) {
@@ -191,7 +192,7 @@ int agent_mapped(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	g = thread_of_tid(a, m.tid);
-	if (!g || g->call.phase != CALL_AT_HOME || g->call.seq != m.seq || g->call.nr != SYS_mmap || !m.file ||
+	if (!g || g->call.phase != CALL_AT_HOME || g->call.seq != m.seq || g->call.is != SYSC_IS_MAP || !m.file ||
 	    m.file >> BUILD_FILE_BITS)
 		return -EPROTO;
 	g->call.file = m.file;
@@ -289,7 +290,7 @@ int agent_map_end(struct guest_thread *g, int64_t ret)
 		return -EPROTO;
 	mappings_note_file(a);
 	unmapped_note_file(a);
-	r = ret < 0 ? agent_answer(a, g->call.id, ret, 0) : map_here(g);
+	r = ret < 0 ? answer_error(answer_value(a, g->call.id, ret)) : map_here(g);
 	/* Faults that came meanwhile come again. */
 	(void)ioctl(a->uffd, UFFDIO_WAKE, &range);
 	if (ret < 0)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A named semaphore (sem_open(3)) is a page that the guest may not touch. Each instruction that tries is made at home
- * (src/home/memory/semaphores.c), and so is each wait and wake: core/forward.c.
+ * (src/home/memory/semaphores.c), and so is each wait and wake: dispatch.c.
  * Home's answers bring the words of some, and one of them serves the loads that follow at once (cache/epoch.h).
  * Promise: such an instruction is made once, and behind all that the guest has written. Must not: let a thread go on,
  * begin a handler or give its image while home's answer is due.
@@ -9,14 +9,12 @@
 #include "semaphores.h"
 #include "exclusive_shm.h"
 #include "guest/core/forward.h"
+#include "guest/loan/loans.h"
 #include "guest/time/clock.h"
-#include "guest/loan/file.h"
 #include "guest/core/link.h"
 #include "guest/core/memory.h"
 #include "guest/cache/epoch.h"
-#include "guest/cache/attributes.h"
 #include "guest/core/stats.h"
-#include "guest/loan/signals.h"
 #include "guest/task/stops.h"
 #include "guest/core/threads.h"
 
@@ -35,8 +33,7 @@
 struct semaphores {
 	struct wire_semaphore_word v[WIRE_SEMAPHORE_WORDS_SEMAPHORES_MAX];
 	size_t n;
-	struct moment moment; /* its time is that of the question, as another thread may have written since */
-	uint64_t came_ns;
+	struct stamp stamp;
 };
 
 struct semaphores *semaphores_new(void)
@@ -93,9 +90,7 @@ static int settle(struct agent *a)
 {
 	int r = exclusive_shm_tell(a);
 
-	if (r == 0)
-		r = files_settle(a, SYS_futex, (const uint64_t[6]){UINT64_MAX});
-	return r != 0 ? r : signal_loan_end(a);
+	return r != 0 ? r : loans_before_trip(a, NULL);
 }
 
 static int ask_home(struct guest_thread *g)
@@ -110,6 +105,7 @@ static int ask_home(struct guest_thread *g)
 					  .expected = x->expected};
 	int r = wire_semaphore_access_encode(&m, link_out(a->link));
 
+	agent_note_question(g);
 	g->phase = THREAD_ACCESSES;
 	g->access_ns = clock_mono_ns();
 	loop_expect(a->loop, AGENT_REPLY_NS);
@@ -153,8 +149,7 @@ static bool words_hold(const struct agent *a)
 {
 	const struct semaphores *told = a->semaphores;
 
-	return files_are_undisturbed(a, &told->moment) && clock_mono_ns() - told->came_ns <= MOMENT_NS &&
-	       !a->threads[0]->loan.signals;
+	return epoch_holds(a->epoch, &told->stamp, EPOCH_FOR_SEMAPHORES, clock_mono_ns(), false) && !loans_signals(a);
 }
 
 /* Home has read each semaphore at another moment, and all else that it has said is older. */
@@ -172,7 +167,7 @@ static bool load_here(struct agent *a, const struct access *x, uint64_t *ret)
 	*ret = x->bytes == sizeof(word) ? word : (uint32_t)(word >> x->addr % sizeof(word) * CHAR_BIT);
 	told->v[0] = *w;
 	told->n = 1;
-	told->moment.news = ++a->news;
+	epoch_renew(a->epoch, &told->stamp);
 	return true;
 }
 
@@ -186,9 +181,10 @@ static int make_access(struct guest_thread *g)
 {
 	struct agent *a = g->a;
 	uint64_t word;
-	int r;
+	int r = loans_event(a, LOANS_CALL);
 
-	scans_close_window(a);
+	if (r < 0)
+		return r;
 	if (a->home_asked || g->swaps_lost >= LOST_MOST || !decode_fault(g))
 		return leave_to_home(g);
 	if (load_here(a, &g->access, &word)) {
@@ -226,7 +222,7 @@ int semaphore_accessed(struct agent *a, const uint8_t *body, size_t n)
 		g->swaps_lost = access_has_failed(&g->access, m.old) ? g->swaps_lost + 1 : 0;
 	go_on(g);
 	r = m.made ? complete_access(g, m.old) : 0;
-	return r < 0 ? r : files_end_pipes(a);
+	return r < 0 ? r : loans_event(a, LOANS_SIGNAL);
 }
 
 int semaphore_words(struct agent *a, const uint8_t *body, size_t n)
@@ -239,9 +235,6 @@ int semaphore_words(struct agent *a, const uint8_t *body, size_t n)
 		return -EPROTO;
 	for (told->n = 0; told->n < ARRAY_SIZE(told->v) && wire_semaphore_word_next(&m.semaphores, &told->v[told->n]);)
 		told->n++;
-	told->came_ns = clock_mono_ns();
-	told->moment = (struct moment){
-	    .news = a->news, .seq = a->seq, .ns = g->phase == THREAD_ACCESSES ? g->access_ns : g->call.since_ns};
-	a->news--; /* they are news only once they are used; the answer that follows takes this number */
+	told->stamp = epoch_stamp(a->epoch, g->effects, clock_mono_ns());
 	return 0;
 }

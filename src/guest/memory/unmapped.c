@@ -89,7 +89,7 @@ static int list_needed(struct agent *a, struct image_maps *ret)
 	for (size_t i = 0; r == 0 && i < a->threads_n; i++) {
 		const struct agent_call *c = &a->threads[i]->call;
 
-		if (c->phase == CALL_AT_HOME && c->nr == SYS_mmap)
+		if (c->phase == CALL_AT_HOME && c->is == SYSC_IS_MAP)
 			r = maps_replace(ret, &(struct image_vma){.start = c->args[0], .end = c->args[0] + c->args[1]});
 	}
 	return r;

@@ -4,11 +4,11 @@
  * Promise: home hears why an image cannot be built. Must not: let the guest run before GO.
  */
 #include "arrive.h"
+#include "guest/loan/loans.h"
 #include "guest/time/clock.h"
 #include "guest/time/cputime.h"
 #include "guest/task/family.h"
 #include "guest/memory/file_pages.h"
-#include "guest/loan/file.h"
 #include "guest/core/link.h"
 #include "guest/orders.h"
 #include "postcopy.h"
@@ -119,7 +119,7 @@ int arrive_go(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	agent_clock_sample(a, m.home_mono_ns, m.home_real_ns, m.home_boot_ns);
-	files_heard(a, m.home_mono_ns);
+	loans_note_home(a, m.home_mono_ns);
 	if (fault_point(FAULT_GUEST_GO) < 0)
 		agent_end(a, 1, "fault point guest-go");
 	if (a->family->born) {

@@ -4,16 +4,15 @@
  * Promise: an image is only given while home waits for it. Must not: end the guest; KILL does, or the end of the agent.
  */
 #include "leave.h"
+#include "guest/cache/cache.h"
+#include "guest/loan/loans.h"
 #include "guest/memory/absent_pages.h"
 #include "guest/memory/exclusive_shm.h"
 #include "binding.h"
 #include "guest/time/cputime.h"
 #include "guest/stub/detours.h"
-#include "guest/loan/direct.h"
-#include "guest/loan/file.h"
 #include "guest/core/heartbeat.h"
 #include "guest/memory/mappings.h"
-#include "guest/cache/attributes.h"
 #include "postcopy.h"
 #include "guest/core/registers.h"
 #include "guest/core/stats.h"
@@ -79,7 +78,7 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 	maps_init(&m);
 	r = capture_threads(a, e);
 	if (r == 0)
-		r = direct_close_stale(a);
+		r = loans_event(a, LOANS_SAVED);
 	if (r == 0)
 		r = absent_clear(a);
 	if (r == 0)
@@ -122,11 +121,9 @@ void agent_give_image(struct agent *a)
 	held = a->freeze == WIRE_FREEZE_HELD && postcopy_hold(a);
 	if (!held)
 		postcopy_finish(a);
-	r = attributes_give_back(a);
+	r = cache_leave(a);
 	if (r == 0)
-		r = direct_give_back(a);
-	if (r == 0)
-		r = files_give_back(a);
+		r = loans_event(a, LOANS_MOVE);
 	if (r == 0)
 		r = agent_tell_peak(a);
 	if (r == 0)
@@ -152,7 +149,7 @@ void agent_give_image(struct agent *a)
 void agent_freeze(struct agent *a, uint16_t how)
 {
 	a->freeze = how;
-	a->files_news = true;
+	a->loans_news = true;
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i];
 

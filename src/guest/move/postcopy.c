@@ -12,7 +12,7 @@
  * over what was unmapped. Documentation/admin-guide/mm/userfaultfd.rst of the kernel.
  */
 #include "postcopy.h"
-#include "guest/loan/direct.h"
+#include "guest/loan/loans.h"
 #include "guest/time/cputime.h"
 #include "guest/memory/file_pages.h"
 #include "guest/memory/huge_pages.h"
@@ -166,7 +166,7 @@ static void end_postcopy(struct agent *a)
 	loop_remove(a->postcopy->watch);
 	loop_remove(a->postcopy->quiet);
 	a->postcopy->watch = a->postcopy->quiet = NULL;
-	direct_memory_arrived(a);
+	loans_memory_arrived(a);
 	buf_release(&a->postcopy->asked);
 	(void)close(a->postcopy->uffd);
 	a->postcopy->uffd = -1;

@@ -215,7 +215,7 @@ int precopy_begin(struct agent *a, const struct image_maps *maps)
 	for (size_t i = 0; r == 0 && i < a->threads_n; i++) { /* files that are about to be mapped */
 		const struct agent_call *call = &a->threads[i]->call;
 
-		if (call->phase == CALL_AT_HOME && call->nr == SYS_mmap)
+		if (call->phase == CALL_AT_HOME && call->is == SYSC_IS_MAP)
 			r = capture_ahead_without(&a->precopy, call->args[0], call->args[0] + call->args[1]);
 	}
 	a->files_covered = true;

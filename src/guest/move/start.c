@@ -5,6 +5,7 @@
  * Must not: inject anything into a guest whose filter is in force, but calls that the filter leaves native.
  */
 #include "start.h"
+#include "guest/dispatch.h"
 #include "guest/task/abilities.h"
 #include "guest/memory/exclusive_shm.h"
 #include "guest/core/forward.h"

@@ -8,6 +8,7 @@
  * SIGNAL tells. With one answer home may tell the others (ACTIONS).
  */
 #include "actions.h"
+#include "guest/core/answer.h"
 #include "guest/core/forward.h"
 #include "guest/core/memory.h"
 #include "guest/core/threads.h"
@@ -102,14 +103,14 @@ bool action_is_known(const struct agent *a, unsigned sig)
 	return a->actions->of[sig].known;
 }
 
-static bool is_fixed(uint64_t sig)
+bool action_may_change(uint64_t sig)
 {
-	return sig == SIGKILL || sig == SIGSTOP;
+	return sig != SIGKILL && sig != SIGSTOP;
 }
 
 bool action_can_wait(const struct agent *a, unsigned sig, const struct sigframe_action *x)
 {
-	return !is_fixed(sig) && action_is_known(a, sig) && is_ignore(x) == is_ignore(action_of(a, sig)) &&
+	return action_may_change(sig) && action_is_known(a, sig) && is_ignore(x) == is_ignore(action_of(a, sig)) &&
 	       !(x->flags & ~ACTION_FLAGS_KEPT);
 }
 
@@ -141,21 +142,17 @@ int action_change(struct guest_thread *g, const struct seccomp_notif *req)
 	unsigned sig = (unsigned)args[0];
 	struct agent *a = g->a;
 	struct sigframe_action new;
-	int r;
 
 	if (args[0] < 1 || args[0] > SIGRTMAX || args[3] != KERNEL_SIGSET_BYTES || !args[1] ||
 	    agent_mem_read(a, args[1], &new, sizeof(new)) < 0)
 		return 0;
-	if (is_fixed(sig)) {
-		r = agent_answer(a, req->id, -EINVAL, 0);
-		return r < 0 ? r : 2;
-	}
+	if (!action_may_change(sig))
+		return answer_value(a, req->id, -EINVAL);
 	if (!action_can_wait(a, sig, &new) ||
-	    (args[2] && agent_mem_write(a, args[2], action_of(a, sig), sizeof(new)) < 0))
+	    (args[2] && answer_write(a, (struct answer_out){args[2], action_of(a, sig), sizeof(new)}) < 0))
 		return 0;
 	(void)action_note(a, sig, &new);
-	r = agent_answer(a, req->id, 0, 0);
-	return r < 0 ? r : 1;
+	return answer_value(a, req->id, 0);
 }
 
 int action_call(struct guest_thread *g, const struct seccomp_notif *req)
@@ -167,17 +164,16 @@ int action_call(struct guest_thread *g, const struct seccomp_notif *req)
 	struct guest_action *known;
 	int r;
 
-	if (req->data.nr != SYS_rt_sigaction || args[0] < 1 || args[0] > SIGRTMAX || args[3] != KERNEL_SIGSET_BYTES)
+	if (call_is(req) != SYSC_IS_SIGACTION || args[0] < 1 || args[0] > SIGRTMAX || args[3] != KERNEL_SIGSET_BYTES)
 		return 0;
 	known = &a->actions->of[args[0]];
 	if (v.at && agent_mem_read(a, v.at, &v.action, sizeof(v.action)) < 0)
 		return 0;
-	if (known->known && (!v.at || (!memcmp(&v.action, &known->action, sizeof(v.action)) && !is_fixed(args[0]) &&
-				       !may_discard((int)args[0], &v.action)))) {
-		r = args[2] ? agent_mem_write(a, args[2], &known->action, sizeof(known->action)) : 0;
-		if (r == 0)
-			r = agent_answer(a, req->id, 0, 0);
-		return r == -EFAULT ? 0 : r < 0 ? r : 1;
+	if (known->known && (!v.at || (!memcmp(&v.action, &known->action, sizeof(v.action)) &&
+				       action_may_change(args[0]) && !may_discard((int)args[0], &v.action)))) {
+		return answer_give(
+		    a, req->id,
+		    &(struct answer){.out = {args[2], &known->action, args[2] ? sizeof(known->action) : 0}});
 	}
 	buf_clear(&a->segments);
 	if (sysc_request(SYS_rt_sigaction, args, &mem, &a->segments) != SYSC_FORWARD)
@@ -198,7 +194,7 @@ void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answe
 	struct sigframe_action old;
 	const struct sysc_memory mem = {NULL, write_home, &old, NULL};
 
-	if (g->call.nr != SYS_rt_sigaction || ret != 0 || g->call.args[0] < 1 || g->call.args[0] > SIGRTMAX)
+	if (g->call.is != SYSC_IS_SIGACTION || ret != 0 || g->call.args[0] < 1 || g->call.args[0] > SIGRTMAX)
 		return;
 	known = &g->a->actions->of[g->call.args[0]];
 	known->known = false;
@@ -224,7 +220,7 @@ int actions_told(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
-	if (c->phase != CALL_AT_HOME || c->seq != m.seq || c->nr != SYS_rt_sigaction)
+	if (c->phase != CALL_AT_HOME || c->seq != m.seq || c->is != SYSC_IS_SIGACTION)
 		return -EPROTO;
 	while (wire_signal_action_next(&m.actions, &one)) {
 		if (one.signo < 1 || one.signo > SIGRTMAX)

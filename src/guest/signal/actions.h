@@ -14,6 +14,7 @@
 struct actions *actions_new(const struct actions *of);
 const struct sigframe_action *action_of(const struct agent *a, unsigned sig); /* as it was set last */
 bool action_is_known(const struct agent *a, unsigned sig);
+bool action_may_change(uint64_t sig);
 bool action_discards(const struct agent *a, unsigned sig); /* to set it drops such a signal that waits */
 /* Does this action make no difference to a deputy that blocks the signal? */
 bool action_can_wait(const struct agent *a, unsigned sig, const struct sigframe_action *x);
@@ -23,8 +24,8 @@ bool action_may_be_lent(const struct agent *a, unsigned sig); /* and does that n
 bool action_note(struct agent *a, unsigned sig, const struct sigframe_action *action);
 /* rt_sigaction(2). 1: is answered, or on its way to home; 0: another call. */
 int action_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
-/* The same for a young process, if it makes no difference to home yet. 1: is answered, and home will have to know;
- * 2: is refused, as any kernel would. */
+/* The same for a young process, if it makes no difference to home yet. Home will have to know of one that is answered,
+ * unless the signal's action cannot change. */
 int action_change(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
 /* Home's answer to it. */
 void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answer);

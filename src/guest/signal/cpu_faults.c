@@ -15,8 +15,8 @@
 #include "guest/core/registers.h"
 #include "guest/core/link.h"
 #include "guest/core/memory.h"
-#include "guest/loan/signals.h"
 #include "guest/core/threads.h"
+#include "guest/loan/loans.h"
 #include "guest/task/family.h"
 
 #include <errno.h>
@@ -137,7 +137,7 @@ static int say_fault(struct guest_thread *g)
 	struct wire_guest_fault m = {.tid = g->image->tid,
 				     .signals = g->signals_seen,
 				     .info = {(const uint8_t *)&g->trap.info, sizeof(g->trap.info)}};
-	int r = signal_loan_end(g->a);
+	int r = loans_event(g->a, LOANS_FAULT);
 
 	if (r == 0)
 		r = wire_guest_fault_encode(&m, link_out(g->a->link));

@@ -6,10 +6,11 @@
  * and what it keeps out may be on its way here.
  */
 #include "mask.h"
+#include "guest/core/answer.h"
 #include "guest/core/forward.h"
 #include "guest/core/memory.h"
-#include "guest/loan/signals.h"
 #include "guest/core/threads.h"
+#include "guest/loan/loans.h"
 #include "guest/stub/windows.h"
 
 #include <signal.h>
@@ -39,36 +40,34 @@ int mask_call(struct guest_thread *g, const struct seccomp_notif *req)
 	uint64_t mask = g->mask.set;
 	int r;
 
-	if (req->data.nr != SYS_rt_sigprocmask)
+	if (call_is(req) != SYSC_IS_SIGMASK)
 		return 0;
 	if (!note_change(g, args)) {
 		g->mask.state = MASK_UNKNOWN;
 		return 0;
 	}
-	if (g->mask.state != MASK_KNOWN || ((mask_after(g) ^ mask) & ~g->loan.signals)) {
+	if (g->mask.state != MASK_KNOWN || ((mask_after(g) ^ mask) & ~loans_signals(g->a))) {
 		g->mask.state = g->mask.state == MASK_KNOWN || !g->mask.keeps ? MASK_SET
 				: args[2]                                     ? MASK_ASKED
 									      : MASK_UNKNOWN;
 		return 0;
 	}
 	/* A shell asks for each line that it reads, and direct files bring no windows. */
-	r = !args[1] && g->a->direct && g->a->threads_n == 1 && !g->a->maker ? windows_prepare(g, req) : 0;
+	r = !args[1] && loans_have_direct(g->a) && g->a->threads_n == 1 && !g->a->maker ? windows_prepare(g, req) : 0;
 	if (r != 0)
 		return r;
-	if (args[2] && agent_mem_write(g->a, args[2], &mask, sizeof(mask)) < 0)
+	if (args[2] && answer_write(g->a, (struct answer_out){args[2], &mask, sizeof(mask)}) < 0)
 		return 0;
 	g->mask.set = mask_after(g);
-	g->loan.changes += g->mask.set != mask;
-	signal_loan_show(g, req);
-	r = agent_answer(g->a, req->id, 0, 0);
-	return r < 0 ? r : 1;
+	loans_show_signals(g, req, g->mask.set != mask);
+	return answer_value(g->a, req->id, 0);
 }
 
 void mask_replied(struct guest_thread *g, int64_t ret)
 {
-	if (g->call.nr == SYS_rt_sigreturn)
+	if (g->call.is == SYSC_IS_SIGRETURN)
 		g->mask.state = MASK_UNKNOWN;
-	if (g->call.nr != SYS_rt_sigprocmask || g->mask.state == MASK_UNKNOWN)
+	if (g->call.is != SYSC_IS_SIGMASK || g->mask.state == MASK_UNKNOWN)
 		return;
 	if (ret == 0 && g->mask.state == MASK_ASKED)
 		ret = agent_mem_read(g->a, g->call.args[2], &g->mask.set, sizeof(g->mask.set));

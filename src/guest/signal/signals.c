@@ -10,11 +10,11 @@
  *    |                                      `--- another SIGNAL, or a move: it will fail again ---------> NONE
  *    `--- REPLY to rt_sigreturn() ---> RETURNS --- the thread stands, and gets the frame's registers ---> NONE
  */
-#include "signals.h"
 #include "actions.h"
+#include "guest/core/answer.h"
 #include "guest/core/forward.h"
+#include "guest/loan/loans.h"
 #include "guest/time/clock.h"
-#include "guest/loan/file.h"
 #include "guest/core/link.h"
 #include "mask.h"
 #include "guest/core/memory.h"
@@ -22,6 +22,7 @@
 #include "cpu_faults.h"
 #include "guest/task/stops.h"
 #include "guest/core/registers.h"
+#include "signals.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -101,7 +102,7 @@ int signal_arrives(struct agent *a, const uint8_t *body, size_t n)
 		action_forget(a, signo);
 	agent_clock_heard(a, m.home_mono_ns);
 	r = queue_signal(g, s);
-	return r < 0 ? r : files_end_pipes(a);
+	return r < 0 ? r : loans_event(a, LOANS_SIGNAL);
 }
 
 bool signals_can_wait(const struct guest_thread *g)

@@ -5,7 +5,7 @@
  * write itself, or that is not of an ELF file.
  */
 #include "detours.h"
-#include "guest/loan/direct.h"
+#include "guest/loan/loans.h"
 #include "guest/memory/mappings.h"
 #include "guest/core/memory.h"
 #include "windows.h"
@@ -52,9 +52,9 @@ static bool leave_stubs(struct agent *a, struct user_regs_struct *regs, struct w
 	if (direct_has_saved(REG_IP(regs), stub_of(a)))
 		(void)!tracee_read(main_tracee(a), REG_SP(regs) - DIRECT_SAVED_BELOW, &saved, sizeof(saved));
 	if (direct_has_result(regs, stub_of(a)) &&
-	    direct_take_back_short(a, (unsigned)saved.nr,
-				   (const uint64_t[6]){REG_ARG0(regs), saved.args[0], saved.args[1], REG_ARG3(regs)},
-				   REG_RESULT(regs)))
+	    loans_take_back_short(a, (unsigned)saved.nr,
+				  (const uint64_t[6]){REG_ARG0(regs), saved.args[0], saved.args[1], REG_ARG3(regs)},
+				  REG_RESULT(regs)))
 		REG_RESULT(regs) = (uint64_t)-EAGAIN;
 	return direct_leave_stub(regs, stub_of(a), &saved) ||
 	       detour_leave_stub(regs, a->b.copy.stub + WINDOW_STUB_AT, table);
@@ -62,8 +62,7 @@ static bool leave_stubs(struct agent *a, struct user_regs_struct *regs, struct w
 
 static bool leave_code(struct agent *a, struct user_regs_struct *regs, struct window *table)
 {
-	if (!leave_stubs(a, regs, table) &&
-	    !flags_leave_code(regs, a->b.copy.stub + FLAGS_CODE_AT))
+	if (!leave_stubs(a, regs, table) && !flags_leave_code(regs, a->b.copy.stub + FLAGS_CODE_AT))
 		return false;
 	flags_put_back(regs);
 	return true;
@@ -203,7 +202,6 @@ int detours_stopped(struct guest_thread *g)
 	struct user_regs_struct regs;
 	struct agent *a = g->a;
 
-	direct_stopped(a);
 	/* With a fault that is still to be told it stops once more, in the same place. */
 	if (!a->detours || (!failed && (g->t.stop != TRACEE_EVENT || tracee_fault_waits(&g->t))) ||
 	    tracee_get_regs(&g->t, &regs) < 0)

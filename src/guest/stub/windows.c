@@ -10,6 +10,7 @@
  * Must not: believe what the guest has written into the table; open one while another process has the memory.
  */
 #include "windows.h"
+#include "guest/core/answer.h"
 #include "guest/core/forward.h"
 #include "detours.h"
 #include "guest/move/start.h"
@@ -158,8 +159,10 @@ uint64_t windows_resident(const struct agent *a)
 static int hand_over(struct agent *a, uint64_t id)
 {
 	_cleanup_close_ int fd = take_fd(&a->windows->fd);
-	struct seccomp_notif_addfd add = {
-	    .id = suspend_present_id(a, id), .flags = SECCOMP_ADDFD_FLAG_SETFD, .srcfd = (uint32_t)fd, .newfd = GUEST_FD};
+	struct seccomp_notif_addfd add = {.id = suspend_present_id(a, id),
+					  .flags = SECCOMP_ADDFD_FLAG_SETFD,
+					  .srcfd = (uint32_t)fd,
+					  .newfd = GUEST_FD};
 
 	if (ioctl(a->notify, SECCOMP_IOCTL_NOTIF_ADDFD, &add) < 0)
 		return -errno;

@@ -9,6 +9,7 @@
  * inherits it, and only execve(2) undoes it: kernel/sched/membarrier.c.
  */
 #include "barriers.h"
+#include "guest/core/answer.h"
 #include "guest/core/forward.h"
 #include "guest/core/threads.h"
 
@@ -44,21 +45,20 @@ static bool is_barrier(uint64_t command, uint64_t flags)
 
 int barriers_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
-	struct agent *a = g->a;
 	int r;
 
 	if (barriers == BARRIERS_HERE && is_barrier(req->data.args[0], req->data.args[1]))
-		return agent_answer(a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
-	if (barriers != BARRIERS_AT_HOME)
-		return agent_forward(g, req);
-	r = agent_bring_home(a, g, REASON_CALL_HOME, SYS_membarrier, sysc_name(SYS_membarrier));
-	return r < 0 ? r : agent_take_back(g, req->id);
+		return answer_by_kernel(g->a, req->id);
+	if (barriers == BARRIERS_AT_HOME)
+		return CALL_PASSES;
+	r = agent_forward(g, req);
+	return r < 0 ? r : CALL_WAITS;
 }
 
 int barriers_replied(struct guest_thread *g, int64_t ret)
 {
 	if (ret != 0 || !is_barrier(g->call.args[0], g->call.args[1]))
-		return agent_answer(g->a, g->call.id, ret, 0);
+		return answer_error(answer_value(g->a, g->call.id, ret));
 	barriers = BARRIERS_HERE;
-	return agent_answer(g->a, g->call.id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+	return answer_error(answer_by_kernel(g->a, g->call.id));
 }

@@ -7,6 +7,7 @@
 #include "family.h"
 #include "guest/core/forward.h"
 #include "guest/core/threads.h"
+#include "guest/dispatch.h"
 #include "preexec.h"
 
 #include <errno.h>
@@ -207,7 +208,7 @@ int family_receive(struct agent *a, int fd, struct seccomp_notif *req)
 		r = 1;
 	if (several)
 		drop_lock(a, LOCK_RECEIVE);
-	if (req->data.nr == SYS_rt_sigaction) /* as the kernel does; both nodes keep tables by this number */
+	if (call_is(req) == SYSC_IS_SIGACTION) /* as the kernel does; both nodes keep tables by this number */
 		req->data.args[0] = (uint32_t)req->data.args[0];
 	/* Once we are the last one, only we can make another. */
 	a->family->several = __atomic_load_n(a->family->agents, __ATOMIC_SEQ_CST) > 1;

@@ -11,18 +11,20 @@
  * returns, and gives the child's: mm/userfaultfd.c, dup_userfaultfd().
  */
 #include "fork.h"
+#include "guest/cache/cache.h"
+#include "guest/cache/epoch.h"
+#include "guest/core/answer.h"
+#include "guest/loan/loans.h"
 #include "guest/signal/actions.h"
 #include "guest/core/forward.h"
-#include "guest/loan/direct.h"
 #include "guest/memory/file_pages.h"
-#include "guest/loan/file.h"
+#include "guest/signal/signals.h"
 #include "guest/stub/footprint.h"
 #include "guest/core/link.h"
 #include "guest/move/look_ahead.h"
 #include "guest/memory/mappings.h"
 #include "guest/core/memory.h"
 #include "guest/move/postcopy.h"
-#include "guest/signal/signals.h"
 #include "guest/move/start.h"
 #include "guest/core/threads.h"
 #include "fork_lock.h"
@@ -394,9 +396,10 @@ static int adopt_child(struct agent *a, const struct guest_fork *f, const struct
 	a->state = AGENT_PREPARED;
 	buf_clear(&a->segments);
 	buf_clear(&a->later);
-	a->names = NULL;
-	a->files = files_new();
-	return a->files ? 0 : -ENOMEM;
+	a->epoch->ways = 0;
+	a->cache = cache_new();
+	a->loans = loans_after_fork(a->loans);
+	return a->cache && a->loans ? 0 : -ENOMEM;
 }
 
 /* In the new process: we are the child's agent from now on. */
@@ -428,7 +431,7 @@ static void become_child_agent(struct agent *a, const struct guest_fork *f, cons
 	if (r == 0) {
 		windows_forget(a);
 		footprint_forget();
-		direct_forget(a);
+		r = loans_event(a, LOANS_FORK);
 	}
 	if (r == 0)
 		r = agent_begin(a);
@@ -537,9 +540,9 @@ int fork_give_agent(struct guest_young *y, const struct user_regs_struct *regs)
 static void tell_maker(struct agent *a, const struct guest_fork *f)
 {
 	if (f->flags & CLONE_PARENT_SETTID)
-		(void)!agent_mem_write(a, f->parent_tid, &f->pid, sizeof(f->pid));
+		(void)!answer_write(a, (struct answer_out){f->parent_tid, &f->pid, sizeof(f->pid)});
 	if (f->flags & CLONE_PIDFD)
-		(void)!agent_mem_write(a, f->pidfd_at, &f->pidfd, sizeof(f->pidfd));
+		(void)!answer_write(a, (struct answer_out){f->pidfd_at, &f->pidfd, sizeof(f->pidfd)});
 }
 
 static int make_child(struct guest_thread *g, const struct guest_fork *f, const struct user_regs_struct *regs)

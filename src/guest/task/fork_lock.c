@@ -8,6 +8,7 @@
 #include "fork_lock.h"
 #include "guest/core/forward.h"
 #include "guest/core/threads.h"
+#include "guest/dispatch.h"
 #include "preexec.h"
 
 #include <sys/mman.h>
@@ -15,7 +16,7 @@
 
 static bool is_mapping(const struct seccomp_notif *req)
 {
-	return req->data.nr == SYS_mmap;
+	return call_is(req) == SYSC_IS_MAP;
 }
 
 /* The place that we have chosen for the other's file is free here until home has answered, so anonymous memory may get
@@ -24,7 +25,7 @@ static bool covers(const struct seccomp_notif *req, const struct agent_call *oth
 {
 	const __u64 *args = req->data.args;
 
-	return other->phase == CALL_AT_HOME && other->nr == SYS_mmap && (args[3] & MAP_FIXED) &&
+	return other->phase == CALL_AT_HOME && other->is == SYSC_IS_MAP && (args[3] & MAP_FIXED) &&
 	       args[0] < other->args[0] + other->args[1] && other->args[0] < args[0] + args[1];
 }
 
@@ -35,7 +36,7 @@ static bool goes_first(const struct guest_thread *other, const struct seccomp_no
 		return is_mapping(&other->held) != is_mapping(req) && (int64_t)(other->held.id - req->id) < 0;
 	if (is_mapping(req))
 		return other->fork.active || covers(req, &other->call);
-	return other->call.phase == CALL_AT_HOME && other->call.nr == SYS_mmap;
+	return other->call.phase == CALL_AT_HOME && other->call.is == SYSC_IS_MAP;
 }
 
 int fork_lock_wait(struct guest_thread *g, const struct seccomp_notif *req)

@@ -15,6 +15,8 @@
  *         --> any other call, a fault, or time --> GROWS --> GROWN --> STANDS --> fork_give_agent()
  */
 #include "preexec.h"
+#include "guest/core/answer.h"
+#include "guest/dispatch.h"
 #include "preexec_calls.h"
 #include "guest/signal/actions.h"
 #include "guest/core/forward.h"
@@ -377,7 +379,7 @@ int preexec_gone(struct agent *a, const uint8_t *body, size_t n)
 		return reap_young(y, true);
 	y->phase = YOUNG_ENDS; /* nobody waits for that: preexec_stops() */
 	c->phase = CALL_NONE; /* if it was killed at home first, an older shepherd may yet give this call back */
-	return agent_answer(y->a, c->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
+	return answer_error(answer_by_kernel(y->a, c->id));
 }
 
 static int handle_stop(struct guest_young *y)
@@ -448,9 +450,9 @@ static int take_reply(struct guest_young *y, const struct wire_reply *m)
 	const struct agent_call *c = &preexec_thread(y)->call;
 	struct wire_reply its = *m;
 
-	if (c->nr == SYS_rt_sigaction && m->ret == 0)
+	if (c->is == SYSC_IS_SIGACTION && m->ret == 0)
 		action_learn(y->a->maker, c->args[0], y->action_change, m->segments);
-	if (c->nr == SYS_rt_sigaction && y->asks_more)
+	if (c->is == SYSC_IS_SIGACTION && y->asks_more)
 		its.segments.len = 0;
 	return agent_replied(preexec_thread(y), &its);
 }
@@ -497,7 +499,6 @@ static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, con
 	c->birth = NULL;
 	c->freeze = 0;
 	c->stops = c->births = c->home_asked = false;
-	c->files = NULL;
 	c->poisoned = NULL;
 	c->poisoned_n = 0;
 	maps_init(&c->b.target);
@@ -520,7 +521,7 @@ static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, con
 }
 
 int preexec_begin(struct guest_thread *g, const struct guest_fork *f, const struct tracee *child,
-		const struct user_regs_struct *regs)
+		  const struct user_regs_struct *regs)
 {
 	struct guest_young *y = calloc(1, sizeof(*y));
 	struct agent *a = g->a;

@@ -10,6 +10,7 @@
  */
 #include "preexec_calls.h"
 #include "abilities.h"
+#include "guest/core/answer.h"
 #include "guest/signal/actions.h"
 #include "guest/core/forward.h"
 #include "guest/time/cputime.h"
@@ -42,19 +43,19 @@ static int change_mask(struct guest_young *y, const struct seccomp_notif *req)
 
 	if (args[3] != sizeof(set) || (args[1] && args[0] > SIG_SETMASK) ||
 	    (args[1] && agent_mem_read(c, args[1], &set, sizeof(set)) < 0) ||
-	    (args[2] && agent_mem_write(c, args[2], &old, sizeof(old)) < 0))
+	    (args[2] && answer_write(c, (struct answer_out){args[2], &old, sizeof(old)}) < 0))
 		return 0;
 	if (args[1])
 		y->mask = args[0] == SIG_BLOCK ? old | set : args[0] == SIG_UNBLOCK ? old & ~set : set;
 	y->mask &= ~NEVER_BLOCKED;
-	return agent_answer(c, req->id, 0, 0) < 0 ? -EIO : 1;
+	return answer_value(c, req->id, 0);
 }
 
 static int change_action(struct guest_young *y, const struct seccomp_notif *req)
 {
 	int r = action_change(preexec_thread(y), req);
 
-	if (r == 1)
+	if (r == CALL_ANSWERED && action_may_change(req->data.args[0]))
 		y->owed |= 1ULL << (req->data.args[0] - 1);
 	return r;
 }
@@ -67,7 +68,7 @@ static int call_action(struct guest_young *y, const struct seccomp_notif *req)
 	int r;
 
 	y->asks_more = false;
-	if (req->data.nr != SYS_rt_sigaction || args[0] - 1 >= (uint64_t)SIGRTMAX)
+	if (call_is(req) != SYSC_IS_SIGACTION || args[0] - 1 >= (uint64_t)SIGRTMAX)
 		return 0;
 	y->action_change = action_last_change(y->a, (unsigned)args[0]);
 	if (!args[2] && !action_is_known(y->a, (unsigned)args[0]))
@@ -126,7 +127,7 @@ static bool is_early(struct guest_young *y, unsigned nr, const uint64_t args[6])
 
 static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
 {
-	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, y->a, agent_mem_writable};
+	const struct sysc_memory mem = {agent_mem_read, NULL, y->a, agent_mem_writable};
 	const uint64_t *args = (const uint64_t *)req->data.args;
 	unsigned nr = (unsigned)req->data.nr;
 	bool begins = sysc_begins_program(nr, args);
@@ -148,13 +149,13 @@ static bool changes_owed(const struct guest_young *y, const struct seccomp_notif
 {
 	const __u64 *args = req->data.args;
 
-	return req->data.nr == SYS_rt_sigaction && args[1] && args[0] - 1 < (uint64_t)SIGRTMAX &&
+	return call_is(req) == SYSC_IS_SIGACTION && args[1] && args[0] - 1 < (uint64_t)SIGRTMAX &&
 	       (y->owed >> (args[0] - 1) & 1);
 }
 
 static bool changes_signals(const struct seccomp_notif *req)
 {
-	return (req->data.nr == SYS_rt_sigprocmask || req->data.nr == SYS_rt_sigaction) && req->data.args[1];
+	return (call_is(req) == SYSC_IS_SIGMASK || call_is(req) == SYSC_IS_SIGACTION) && req->data.args[1];
 }
 
 int preexec_serve(struct guest_young *y, const struct seccomp_notif *req)
@@ -166,9 +167,9 @@ int preexec_serve(struct guest_young *y, const struct seccomp_notif *req)
 		return forward_exit(y, req);
 	if (changes_signals(req) && agent_cpu_clock(y->a) > HARDLY_NS)
 		return 0;
-	if (req->data.nr == SYS_rt_sigprocmask)
+	if (call_is(req) == SYSC_IS_SIGMASK)
 		r = change_mask(y, req);
-	if (req->data.nr == SYS_rt_sigaction)
+	if (call_is(req) == SYSC_IS_SIGACTION)
 		r = change_action(y, req);
 	if (r == 0 && changes_owed(y, req))
 		r = settle_action(y, (unsigned)req->data.args[0]);

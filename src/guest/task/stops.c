@@ -5,14 +5,16 @@
  * home waits for the image, or job control has stopped the process.
  */
 #include "stops.h"
+#include "guest/core/answer.h"
+#include "guest/loan/loans.h"
 #include "guest/signal/actions.h"
 #include "guest/core/forward.h"
 #include "guest/signal/cpu_faults.h"
 #include "guest/move/binding.h"
 #include "cpu_hiding.h"
+#include "guest/signal/signals.h"
 #include "guest/stub/detours.h"
 #include "family.h"
-#include "guest/loan/file.h"
 #include "guest/time/futex_realtime.h"
 #include "guest/time/futex_restart.h"
 #include "guest/core/link.h"
@@ -20,7 +22,6 @@
 #include "guest/move/postcopy.h"
 #include "guest/move/precopy.h"
 #include "guest/memory/semaphores.h"
-#include "guest/signal/signals.h"
 #include "guest/time/sleeps.h"
 #include "guest/move/start.h"
 #include "guest/core/threads.h"
@@ -174,7 +175,7 @@ static void thread_stopped(struct guest_thread *g)
 		agent_end(a, 1, "guest %d cannot be told about the CPU", a->home_pid);
 	if (binding_stopped(g) < 0)
 		agent_end(a, 1, "the saved registers of guest %d cannot be fitted to this CPU", a->home_pid);
-	if (detours_stopped(g) < 0 || files_flush(a) < 0)
+	if (detours_stopped(g) < 0 || loans_event(a, LOANS_STOP) < 0)
 		agent_end(a, 1, "a read or write of guest %d cannot be brought to an end", a->home_pid);
 	switch (g->t.stop) {
 	case TRACEE_ENDED:

@@ -6,6 +6,7 @@
  * Promise: the other parts notice nothing but the time. Must not: handle any other event meanwhile.
  */
 #include "suspend.h"
+#include "guest/core/answer.h"
 #include "guest/core/forward.h"
 #include "family.h"
 #include "guest/core/heartbeat.h"

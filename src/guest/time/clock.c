@@ -6,7 +6,7 @@
  * lost time otherwise, as those of a paused virtual machine do, ours crawl until they are caught up with.
  * Must not: answer clocks that only home knows (CPU time of the process; the raw, TAI and coarse clocks, which
  * differ from the others by what only home's kernel knows). time(2) reads a coarse clock, so home has to say once for
- * each second that it has begun. It also says how to compute the coarse monotonic clock (src/home/cache/coarse_clock.c).
+ * each second that it has begun. It also says how to compute the coarse monotonic clock (src/home/time/coarse_clock.c).
  *
  * Where this host's kernel trusts the processor's counter, so do we: the guest computes the time from it by the numbers
  * in its stub (src/image/x86_64/clock.S), and a call is answered from the same numbers, so that the two can be mixed.
@@ -16,6 +16,7 @@
  * of a function of another kernel.
  */
 #include "clock.h"
+#include "guest/core/answer.h"
 #include "guest/core/memory.h"
 
 #include <errno.h>
@@ -323,13 +324,13 @@ int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64
 	*ret = 0;
 	switch (nr) {
 	case SYS_clock_gettime:
-		if (agent_mem_write(a, at, pair, sizeof(pair)) < 0)
+		if (answer_write(a, (struct answer_out){at, pair, sizeof(pair)}) < 0)
 			*ret = -EFAULT;
 		return 0;
 	case SYS_gettimeofday:
 		pair[1] /= 1000;
-		if ((at && agent_mem_write(a, at, pair, sizeof(pair)) < 0) ||
-		    (args[1] && agent_mem_write(a, args[1], zone, sizeof(zone)) < 0))
+		if ((at && answer_write(a, (struct answer_out){at, pair, sizeof(pair)}) < 0) ||
+		    (args[1] && answer_write(a, (struct answer_out){args[1], zone, sizeof(zone)}) < 0))
 			*ret = -EFAULT;
 		return 0;
 	default:
@@ -342,7 +343,8 @@ int agent_clock_time(struct agent *a, uint64_t at, int64_t *ret)
 	int64_t now = agent_clock_now(a, CLOCK_REALTIME);
 
 	*ret = now / (int64_t)NSEC_PER_SEC;
-	if (now < 0 || *ret != a->clock->second || (at && agent_mem_write(a, at, ret, sizeof(*ret)) < 0))
+	if (now < 0 || *ret != a->clock->second ||
+	    (at && answer_write(a, (struct answer_out){at, ret, sizeof(*ret)}) < 0))
 		return -ENOSYS;
 	agent_clock_note_read(a);
 	return 0;
@@ -365,7 +367,6 @@ int agent_clock_coarse(struct agent *a, const uint8_t *body, size_t n)
 	struct wire_coarse_clock m;
 	int r = wire_coarse_clock_decode(&m, body, n);
 
-	a->news--; /* the REPLY that follows tells more */
 	if (r < 0 || !c->known)
 		return r;
 	agent_clock_heard(a, m.ns); /* the fine clock is never the earlier one */

@@ -37,6 +37,19 @@ void agent_clock_sample(struct agent *a, uint64_t mono, uint64_t real, uint64_t 
 void agent_clock_heard(struct agent *a, uint64_t mono);
 /* The guest has to ask us for its next reading. */
 void agent_clock_watch(struct agent *a);
+
+/* Other threads may learn the time from waits that we do not hear of. So only one that is alone is watched. */
+static inline void agent_clock_watch_alone(struct agent *a)
+{
+	if (a->threads_n == 1)
+		agent_clock_watch(a);
+}
+
+static inline bool agent_clock_is_unread(const struct agent *a)
+{
+	return a->threads_n == 1 && a->clock->unread;
+}
+
 void agent_clock_watch_from(struct agent *a, uint64_t ns); /* only for one after that time of ours */
 void agent_clock_note_read(struct agent *a); /* it has read one, which ends the watch */
 int agent_clock_coarse(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* COARSE_CLOCK */

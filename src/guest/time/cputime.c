@@ -10,6 +10,7 @@
  * always what the clock says, and none of them ever becomes less.
  */
 #include "cputime.h"
+#include "guest/core/answer.h"
 #include "guest/stub/footprint.h"
 #include "guest/core/memory.h"
 #include "guest/core/threads.h"
@@ -220,7 +221,7 @@ static int put_usage(struct guest_thread *g, int who, struct rusage u, uint64_t 
 	u.ru_utime = (struct timeval){user[0], user[1]};
 	u.ru_stime = (struct timeval){sys[0], sys[1]};
 	u.ru_maxrss = MAX(u.ru_maxrss, (long)(agent_peak(g->a) >> 10));
-	return agent_mem_write(g->a, at, &u, sizeof(u));
+	return answer_write(g->a, (struct answer_out){at, &u, sizeof(u)});
 }
 
 static int add_usage(struct guest_thread *g, int who, uint64_t at)
@@ -250,7 +251,7 @@ static int add_times(struct guest_thread *g, uint64_t at)
 		return -EFAULT;
 	v[0] += (int64_t)clock_ticks(c->user);
 	v[1] += (int64_t)clock_ticks(c->sys);
-	return agent_mem_write(g->a, at, v, sizeof(v));
+	return answer_write(g->a, (struct answer_out){at, v, sizeof(v)});
 }
 
 /* Whose CPU time the clock tells; NULL: not the guest's. */
@@ -297,7 +298,7 @@ static int add_clock(struct guest_thread *g, int id, uint64_t at)
 	if (!g->a->maker)
 		note_home(g, id, v);
 	add_ns(v, c->user + (which == CLOCK_VIRT ? 0 : c->sys), (int64_t)NSEC_PER_SEC);
-	return agent_mem_write(g->a, at, v, sizeof(v));
+	return answer_write(g->a, (struct answer_out){at, v, sizeof(v)});
 }
 
 /* As user and system time together, but without a look into /proc. */
@@ -315,7 +316,7 @@ static int repeat_clock(struct guest_thread *g, int id, uint64_t at)
 
 	memcpy(v, g->a->cpu_time->home.v, sizeof(v));
 	add_ns(v, c ? c->user + c->sys : all_of_process(g->a), (int64_t)NSEC_PER_SEC);
-	return agent_mem_write(g->a, at, v, sizeof(v));
+	return answer_write(g->a, (struct answer_out){at, v, sizeof(v)});
 }
 
 /* Ruby reads the clock twice for each step of its garbage collector. Fortran's cpu_time() is getrusage(). */

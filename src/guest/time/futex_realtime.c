@@ -13,6 +13,7 @@
  * thread is interrupted, and what it makes again is reckoned anew.
  */
 #include "futex_realtime.h"
+#include "guest/core/answer.h"
 #include "guest/core/forward.h"
 #include "clock.h"
 #include "guest/core/memory.h"

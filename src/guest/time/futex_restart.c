@@ -57,5 +57,5 @@ int futex_restart_resumes(struct guest_thread *g)
 
 bool futex_restart_is_ours(const struct guest_thread *g, const struct seccomp_notif *req)
 {
-	return req->data.nr == SYS_restart_syscall && req->data.instruction_pointer == g->futex.ip;
+	return call_is(req) == SYSC_IS_RESTART && req->data.instruction_pointer == g->futex.ip;
 }

@@ -6,6 +6,7 @@
  * signal's frame; sleep for a guest with one thread, which can only be waiting for news from home (cache/epoch.c).
  */
 #include "sleeps.h"
+#include "guest/core/answer.h"
 #include "guest/core/forward.h"
 #include "guest/core/memory.h"
 #include "guest/core/threads.h"
@@ -32,14 +33,12 @@ static bool is_short(struct agent *a, const struct seccomp_notif *req)
 int sleep_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	/* The freezer of a control group has interrupted it, without a stop. */
-	bool again = req->data.nr == SYS_restart_syscall && req->data.instruction_pointer == g->slept_at;
-	int r;
+	bool again = call_is(req) == SYSC_IS_RESTART && req->data.instruction_pointer == g->slept_at;
 
 	if (g->reissue.place != REISSUE_NONE || !(again || (g->a->threads_n > 1 && is_short(g->a, req))))
 		return 0;
 	g->slept_at = req->data.instruction_pointer;
-	r = agent_answer(g->a, req->id, 0, SECCOMP_USER_NOTIF_FLAG_CONTINUE);
-	return r < 0 ? r : 1;
+	return answer_by_kernel(g->a, req->id);
 }
 
 /* No sleep that home makes ends with this code. */

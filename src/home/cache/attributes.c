@@ -9,12 +9,11 @@
  */
 #include "attributes.h"
 #include "home/core/deputy.h"
-#include "home/loan/file.h"
-#include "home/loan/deferred.h"
 #include "home/core/link.h"
-#include "lookup.h"
-#include "idmap.h"
+#include "home/core/lookup.h"
+#include "home/core/idmap.h"
 #include "dentries.h"
+#include "home/loan/loans.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -42,6 +41,7 @@ struct eyes {
 struct names {
 	struct buf want; /* the body of the last NAMES_WANT, until it is answered */
 	struct eyes *eyes;
+	struct loop *loop;
 	struct loop_watch *idle;
 	bool asked; /* since that was set */
 };
@@ -78,11 +78,11 @@ void attributes_let_go(struct names *n)
 	free(e);
 }
 
-void attributes_forget(struct shepherd *s)
+void attributes_forget(struct names *n)
 {
-	attributes_let_go(s->names);
-	buf_clear(&s->names->want);
-	s->names->idle = NULL;
+	attributes_let_go(n);
+	buf_clear(&n->want);
+	n->idle = NULL;
 }
 
 static bool has_our_user(const struct shepherd *s)
@@ -139,24 +139,22 @@ static bool has_our_label(const struct eyes *e)
 
 static void on_idle(void *arg)
 {
-	struct shepherd *s = arg;
-	struct names *n = s->names;
+	struct names *n = arg;
 
-	n->idle = n->asked ? loop_add_timer(s->loop, clock_mono_ns() + IDLE_NS, on_idle, s) : NULL;
+	n->idle = n->asked ? loop_add_timer(n->loop, clock_mono_ns() + IDLE_NS, on_idle, n) : NULL;
 	n->asked = false;
 	if (!n->idle)
 		attributes_let_go(n);
 }
 
 /* A process that is being born has a copy of what we hold, and one of vfork() can tell the guest news by memory. */
-static bool may_look(struct shepherd *s)
+static bool may_look(struct names *n, struct shepherd *s)
 {
-	struct names *n = s->names;
-
-	if (shepherd_moves(s) || s->children || s->lent || !files_are_lent(s))
+	if (shepherd_moves(s) || s->children || s->lent || !loans_are_allowed(s))
 		return false;
+	n->loop = s->loop;
 	if (!n->idle)
-		n->idle = loop_add_timer(s->loop, clock_mono_ns() + IDLE_NS, on_idle, s);
+		n->idle = loop_add_timer(s->loop, clock_mono_ns() + IDLE_NS, on_idle, n);
 	if (n->idle && !n->eyes)
 		n->eyes = open_eyes(s);
 	n->asked = true;
@@ -175,8 +173,8 @@ static void add_fact(struct sight *v, uint8_t slot, int fd, const struct statx *
 {
 	uint32_t i = v->m.facts.count;
 
-	if (i == NAMES_FACTS_MOST || wire_str_copy(v->seen[i].name, sizeof(v->seen[i].name), name) < 0 ||
-	    !name.len || strchr(v->seen[i].name, '/') || names_is_dots(v->seen[i].name) ||
+	if (i == NAMES_FACTS_MOST || wire_str_copy(v->seen[i].name, sizeof(v->seen[i].name), name) < 0 || !name.len ||
+	    strchr(v->seen[i].name, '/') || names_is_dots(v->seen[i].name) ||
 	    !lookup_at(fd, v->seen[i].name, v->want.mask, &v->seen[i].x) || !is_on(&v->seen[i].x, directory))
 		return;
 	v->seen[i].fd = fd;
@@ -231,49 +229,44 @@ static void map_owners(const struct shepherd *s, struct sight *v)
 
 static bool removes_directory(const struct wire_call *m)
 {
-	return m->nr == SYS_rmdir || (m->nr == SYS_unlinkat && (m->args[2] & AT_REMOVEDIR));
+	return call_is(m) == SYSC_IS_RMDIR || (call_is(m) == SYSC_IS_UNLINK && (m->args[2] & AT_REMOVEDIR));
 }
 
-int attributes_tell(struct deputy *d, int64_t ret)
+void attributes_note_call(struct names *n, const struct deputy *d, int64_t ret)
 {
-	struct shepherd *s = d->s;
-	struct names *n = s->names;
-	static struct sight v;
-
 	if (sysc_alters(d->call.m.nr))
 		attributes_let_go(n);
 	if (n->eyes && n->eyes->paths && sysc_enters(d->call.m.nr))
 		dentries_close_all(n->eyes->paths);
 	if (n->eyes && n->eyes->paths && ret == 0 && removes_directory(&d->call.m))
 		dentries_close_removed(n->eyes->paths);
+}
+
+const struct wire_names *attributes_look(struct names *n, struct deputy *d)
+{
+	struct shepherd *s = d->s;
+	static struct sight v;
+
 	if (!n->want.len || wire_names_want_decode(&v.want, buf_head(&n->want), n->want.len) < 0 ||
 	    v.want.seq != d->call.m.seq)
-		return 0;
+		return NULL;
 	buf_clear(&n->want); /* its bytes stay */
-	if (image_is_restart(ret) || !may_look(s))
-		return 0;
+	if (!may_look(n, s))
+		return NULL;
 	v.eyes = n->eyes;
 	v.m = (struct wire_names){.seq = v.want.seq, .facts.items = v.facts};
 	take_sight(&v);
 	map_owners(s, &v);
-	return wire_names_encode(&v.m, link_out(s->link));
+	return &v.m;
 }
 
-int attributes_wanted(struct shepherd *s, const uint8_t *body, size_t n)
+int attributes_wanted(struct names *n, const uint8_t *body, size_t len)
 {
 	struct wire_names_want m;
-	int r = wire_names_want_decode(&m, body, n);
+	int r = wire_names_want_decode(&m, body, len);
 
-	buf_clear(&s->names->want);
+	buf_clear(&n->want);
 	if (r == 0 && !m.seq)
-		attributes_let_go(s->names);
-	return r < 0 || !m.seq ? r : buf_append(&s->names->want, body, n);
-}
-
-int attributes_done(struct shepherd *s, const uint8_t *body, size_t n)
-{
-	struct wire_file_cloexec m;
-	int r = wire_file_cloexec_decode(&m, body, n);
-
-	return r < 0 ? r : deferred_add(s, (struct owed_call){SYS_fcntl, (int)m.fd, {F_SETFD, FD_CLOEXEC}});
+		attributes_let_go(n);
+	return r < 0 || !m.seq ? r : buf_append(&n->want, body, len);
 }

@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the host is told ahead about names and directories. */
-#ifndef GODWIT_HOME_NAMES_H
-#define GODWIT_HOME_NAMES_H
+/* Answers about names. The functions are those of cache.h. */
+#ifndef GODWIT_HOME_CACHE_ATTRIBUTES_H
+#define GODWIT_HOME_CACHE_ATTRIBUTES_H
 
-#include "home/core/shepherd.h"
+#include "home/core/deputy.h"
 
 struct names *attributes_new(void); /* NULL: out of memory */
-void attributes_forget(struct shepherd *s); /* in the shepherd of a child: all is its maker's */
-void attributes_let_go(struct names *n); /* of all directories, which keep their file system busy */
-/* The deputy has made a call with this result, and its REPLY is next. */
-int attributes_tell(struct deputy *d, int64_t ret) _must_check_;
-
-int attributes_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* NAMES_WANT */
-int attributes_done(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_CLOEXEC */
+void attributes_forget(struct names *n);
+void attributes_let_go(struct names *n);
+void attributes_note_call(struct names *n, const struct deputy *d, int64_t ret); /* each that the deputy has made */
+/* What the host wants with the reply to this call, valid until the next; NULL: nothing can be told. */
+const struct wire_names *attributes_look(struct names *n, struct deputy *d);
+int attributes_wanted(struct names *n, const uint8_t *body, size_t len) _must_check_;
 
 #endif

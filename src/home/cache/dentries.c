@@ -11,7 +11,7 @@
  * or rename end with EINTR.
  */
 #include "dentries.h"
-#include "lookup.h"
+#include "home/core/lookup.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -231,7 +231,7 @@ static ssize_t list_directory(struct paths *p, unsigned slot)
 }
 
 void dentries_learn(struct paths *p, const struct wire_names_want *want, struct wire_names *m,
-		 struct wire_names_listing *listings)
+		    struct wire_names_listing *listings)
 {
 	struct wire_list cursor = want->learn;
 	struct wire_names_directory asked;

@@ -12,7 +12,7 @@ void dentries_free(struct paths *p); /* NULL is legal */
 /* Closes those that the host has no more, and opens and lists those that it asks for. `listings` has room for
  * NAMES_LEARN_MOST; their entries last until the next time. */
 void dentries_learn(struct paths *p, const struct wire_names_want *want, struct wire_names *m,
-		 struct wire_names_listing *listings);
+		    struct wire_names_listing *listings);
 /* Which of them the process reaches as before, and which have the same entries ever since they were listed. */
 void dentries_check(struct paths *p, uint64_t set, struct wire_names *m);
 void dentries_close_all(struct paths *p);

@@ -2,7 +2,7 @@
 /*
  * Calls of the guest, run by the deputy.
  * Promise: each is run once and answered once; a call that a move interrupts is either finished or told to be made
- * again, with the code that the kernel gave. Must not: run a call that the table does not permit a guest.
+ * again, with the code that the kernel gave. Must not: decide which calls are permitted; dispatch.c does.
  *
  *             entered         the kernel answers         REPLY
  *   NONE ----------------> MADE ----------------> DONE ----------------> NONE
@@ -19,11 +19,11 @@
  */
 #include "calls.h"
 #include "buffers.h"
-#include "home/cache/coarse_clock.h"
+#include "home/cache/cache.h"
+#include "home/loan/loans.h"
+#include "home/time/coarse_clock.h"
 #include "deputy.h"
-#include "home/loan/direct.h"
 #include "home/task/exec.h"
-#include "home/loan/file.h"
 #include "home/loan/late_errors.h"
 #include "home/loan/deferred.h"
 #include "home/task/fork.h"
@@ -33,7 +33,6 @@
 #include "home/memory/map.h"
 #include "home/orders.h"
 #include "home/task/maxrss.h"
-#include "home/cache/attributes.h"
 #include "partial_io.h"
 #include "restart.h"
 #include "home/memory/semaphores.h"
@@ -41,7 +40,6 @@
 #include "home/signal/signals.h"
 #include "home/step.h"
 #include "home/signal/jobctl.h"
-#include "home/loan/temporary.h"
 #include "home/task/threads.h"
 #include "home/signal/ignored_signals.h"
 #include "home/task/procfs.h"
@@ -100,29 +98,9 @@ void call_count(struct shepherd *s, const struct wire_call *m)
 	heartbeat_soon(s);
 }
 
-static bool makes_thread(const struct wire_call *m)
+bool call_makes_thread(const struct wire_call *m)
 {
 	return (m->args[0] & IMAGE_THREAD_FLAGS) == IMAGE_THREAD_FLAGS;
-}
-
-/* The table's verdict, and the one call that is permitted only while the deputy has something to take up. */
-static int check_permitted(struct deputy *d)
-{
-	const struct wire_call *m = &d->call.m;
-	int r;
-
-	if (m->nr == SYS_clone)
-		return makes_thread(m) || fork_permitted(m->args[0]) ? 0 : -EPERM;
-	if (m->nr == SYS_rt_sigreturn || sysc_is_exception(m->nr, m->args)) /* the deputy makes neither */
-		return 0;
-	if (m->nr == SYS_restart_syscall)
-		return m->reissue && d->restart.live && d->restart.nr == m->nr ? 0 : -EPERM;
-	/* The kernel would end the other threads, and the main one could change under our hands. */
-	if (sysc_begins_program(m->nr, m->args) && d->s->threads_n > 1)
-		return -EPERM;
-	r = sysc_suits_semaphore(m->nr, m->args) && semaphores_have(d->s, m->args[0]) ? 0
-										      : sysc_permitted(m->nr, m->args);
-	return r < 0 ? r : sysc_covered(m->nr, m->args, m->segments.data, m->segments.len);
 }
 
 int call_entered(struct deputy *d)
@@ -247,7 +225,7 @@ int call_interrupted(struct deputy *d)
 /* A deputy forks with all signals blocked. One that has come for its process group would miss the child. */
 static bool signal_precedes_fork(const struct deputy *d)
 {
-	return d->call.m.nr == SYS_clone && !makes_thread(&d->call.m) && tracee_signal_waits(&d->t);
+	return call_is(&d->call.m) == SYSC_IS_CLONE && !call_makes_thread(&d->call.m) && tracee_signal_waits(&d->t);
 }
 
 int call_stand(struct deputy *d)
@@ -286,127 +264,6 @@ int call_conclude(struct deputy *d, int r)
 	return r < 0 ? r : 0;
 }
 
-/* Does the kernel look for the last time how much memory it had, or tell what the present host cannot know? */
-static bool needs_peak(const struct deputy *d)
-{
-	const struct wire_call *m = &d->call.m;
-
-	return m->nr == SYS_exit_group || (m->nr == SYS_exit && d->s->threads_n == 1) ||
-	       sysc_begins_program(m->nr, m->args) || sysc_aborts(m->nr, m->args) ||
-	       (m->nr == SYS_getrusage && maxrss_host_lacks(d->s));
-}
-
-/* As call_stand(); but a deputy that waits at its mailbox for such a call runs on. */
-static int get_ready(struct deputy *d, bool needs_stop)
-{
-	bool may = mailbox_suits(d) && !needs_stop && !direct_needs_stop(d->s) && !unmapped_needs_stop(d->s) &&
-		   buffers_have_room(d) && !procfs_concerns(d);
-	int r;
-
-	d->call.by_mail = may && mailbox_attended(d);
-	if (d->call.by_mail)
-		return 0;
-	r = call_stand(d);
-	if (r != 0 || !may || d->call.cut)
-		return r;
-	r = mailbox_prepare(d);
-	d->call.by_mail = r > 0;
-	return r < 0 ? r : 0;
-}
-
-static int dispatch_call(struct deputy *d)
-{
-	const struct wire_call *m = &d->call.m;
-	struct shepherd *s = d->s;
-	bool stale;
-	int r;
-
-	d->call.cut = false;
-	d->call.precedes = signals_take_retry(d) && !sysc_may_block(m->nr);
-	if (m->nr == SYS_exit && s->threads_n > 1 && d == s->threads[0])
-		return -EPROTO;
-	if (sysc_is_exception(m->nr, m->args))
-		return call_take_home(d, REASON_CALL_HOME);
-	direct_before(d);
-	stale = ignored_needs_drop(d);
-	r = get_ready(d, stale || d->call.precedes);
-	if (r == 0 && d->call.by_mail) {
-		r = call_start(d);
-		if (r != -EACCES) /* see map_is_cut() */
-			return call_conclude(d, r);
-		r = get_ready(d, true);
-	}
-	if (r == 0)
-		r = deferred_make(d);
-	if (r == 0)
-		r = unmapped_drop(d);
-	if (r == 0)
-		temporary_replace(d);
-	if (r == 0 && stale)
-		r = ignored_drop(d);
-	if (r == 0 && needs_peak(d))
-		r = maxrss_count(d);
-	if (r == 0 && m->nr == SYS_clone)
-		r = makes_thread(m) ? thread_create(d) : fork_process(d);
-	else if (r == 0 && m->nr == SYS_exit && s->threads_n > 1)
-		r = thread_exit(d, (int64_t)m->args[0]);
-	else if (r == 0 && m->nr == SYS_rt_sigreturn)
-		r = signals_return(d);
-	else if (r == 0 && m->nr == SYS_mmap)
-		r = deputy_map(d);
-	else if (r == 0)
-		r = procfs_concerns(d) ? procfs_begin(d) : call_start(d);
-	return call_conclude(d, r);
-}
-
-int call_begin(struct shepherd *s, const uint8_t *body, size_t n)
-{
-	struct wire_call m;
-	struct deputy *d;
-	int r = wire_call_decode(&m, body, n);
-
-	if (r < 0)
-		return r;
-	loop_arrived(s->loop, 0);
-	d = threads_find(s, (pid_t)m.tid);
-	if (!d) {
-		r = preexec_call(s, &m);
-		return r < 0 ? r : shepherd_send(s);
-	}
-	if (d->state == DEPUTY_NONE || d->state == DEPUTY_BUSY || call_waits(d))
-		return -EPROTO;
-	/* The body is the link's, and gone with its next frame. */
-	buf_clear(&d->segments);
-	r = m.segments.len ? buf_append(&d->segments, m.segments.data, m.segments.len) : 0;
-	m.segments.data = buf_head(&d->segments);
-	d->call.m = m;
-	d->call.begun_ns = clock_mono_ns();
-	d->call.question = 0;
-	d->call.had = d->call.sum = 0; /* not every call has buffers placed */
-	d->signals_answered = m.signals;
-	partial_forget(d);
-	if (r == 0)
-		r = check_permitted(d);
-	if (r == 0 && fault_point(FAULT_SHEP_CALL) < 0)
-		deputy_lost(s, "fault point shep-call");
-	if (r < 0)
-		return r;
-	call_count(s, &m);
-	files_note_call(d);
-	if (m.nr == SYS_rt_sigaction)
-		signals_forget_action(s, m.args[0]);
-	if (m.nr == SYS_sigaltstack)
-		signals_forget_stack(d);
-	return dispatch_call(d);
-}
-
-int call_at_last(struct deputy *d)
-{
-	d->call.phase = CALL_NONE;
-	d->state = DEPUTY_PARKED;
-	return dispatch_call(d);
-}
-
 int call_give_back(struct deputy *d)
 {
 	return call_waits(d) ? call_answer(d, -ERESTARTNOINTR_) : 0;
@@ -441,15 +298,10 @@ static bool may_let_signal_in(const struct deputy *d, int64_t ret)
 		return false;
 	if (d->signal || tracee_signal_waits(&d->t))
 		return true;
-	switch (d->call.m.nr) {
-	case SYS_rt_sigprocmask:
-	case SYS_rt_sigreturn:
-	case SYS_kill:
-	case SYS_tkill:
-	case SYS_tgkill:
-	case SYS_rt_sigqueueinfo:
-	case SYS_rt_tgsigqueueinfo:
-	case SYS_pidfd_send_signal:
+	switch (call_is(&d->call.m)) {
+	case SYSC_IS_SIGMASK:
+	case SYSC_IS_SIGRETURN:
+	case SYSC_IS_SEND_SIGNAL:
 		return true;
 	default:
 		return ret == -EPIPE || ret == -EFBIG || ret == -EINTR || image_is_restart(ret);
@@ -474,12 +326,14 @@ static int park(struct deputy *d)
 int call_finish(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
+	struct described file;
 	struct wire_bytes out;
 	uint64_t given = d->signals_given, ignored = d->signals_ignored;
 	unsigned reason = 0;
 	int r;
 
-	if (d->call.m.nr == SYS_rt_sigaction) /* for another thread's signal we may have asked while it was under way */
+	if (call_is(&d->call.m) ==
+	    SYSC_IS_SIGACTION) /* for another thread's signal we may have asked while it was under way */
 		signals_forget_action(s, d->call.m.args[0]);
 	if (exec_returned(d, ret))
 		reason = REASON_EXEC;
@@ -494,7 +348,7 @@ int call_finish(struct deputy *d, int64_t ret)
 		return call_take_home(d, reason);
 	if (reason)
 		ret = -ERESTARTNOINTR_;
-	if (d->call.m.nr == SYS_rt_sigaction && ret == 0) {
+	if (call_is(&d->call.m) == SYSC_IS_SIGACTION && ret == 0) {
 		r = ignored_changed(d);
 		if (r < 0)
 			return r;
@@ -538,9 +392,9 @@ int call_finish(struct deputy *d, int64_t ret)
 	if (s->trace)
 		shepherd_say_call(s, &d->call.m, d->call.begun_ns, ret, out);
 	signals_note_answer(d, ret);
-	r = files_offer(d, ret);
+	r = loans_offer(d, ret, &file);
 	if (r == 0)
-		r = attributes_tell(d, ret);
+		r = cache_tell(d, ret, &file);
 	if (r == 0)
 		r = signal_loan_offer(d, ret);
 	if (r == 0)

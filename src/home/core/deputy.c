@@ -20,6 +20,7 @@
  * close_range() or dup2(), and each signal is seen before it acts.
  */
 #include "deputy.h"
+#include "home/dispatch.h"
 #include "home/signal/actions.h"
 #include "buffers.h"
 #include "calls.h"

@@ -114,7 +114,8 @@ struct deputy {
 	} restart;
 
 	int nice_told; /* to the present host; -1: nothing */
-	bool stood; /* the process was stopped, and this thread has not taken yet what signals have waited: signal/jobctl.c */
+	bool stood; /* the process was stopped, and this thread has not taken yet what signals have waited:
+		       signal/jobctl.c */
 	bool unborn; /* not on the host yet: all signals are blocked */
 	uint64_t signals_given; /* handed over to its thread on the present host */
 	uint64_t signals_answered; /* of those, which it had at its last call or fault */

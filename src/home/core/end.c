@@ -11,16 +11,15 @@
  *     `---------------> EXECUTED --'
  */
 #include "end.h"
+#include "home/cache/cache.h"
+#include "home/loan/loans.h"
 #include "home/move/comehome.h"
 #include "deputy.h"
-#include "home/loan/direct.h"
 #include "home/task/exec.h"
-#include "home/loan/file.h"
 #include "home/task/fork.h"
 #include "home/loan/late_errors.h"
 #include "home/memory/leases.h"
 #include "link.h"
-#include "home/cache/attributes.h"
 #include "home/orders.h"
 #include "home/move/postcopy.h"
 #include "home/step.h"
@@ -113,8 +112,7 @@ void process_executed(struct shepherd *s)
 /* Whoever learns of the end may lock, execute or unmount its files next. */
 static void close_copies(struct shepherd *s)
 {
-	files_forget(s);
-	direct_forget(s);
+	loans_forget(s);
 	if (!preexec_any(s)) /* their shepherds inherit them */
 		leases_drop(s);
 }
@@ -215,7 +213,7 @@ void end_run(struct shepherd *s)
 	struct ending *e = s->ending;
 	int status;
 
-	attributes_let_go(s->names); /* who learns of the end may unmount its working directory next */
+	cache_let_go(s); /* who learns of the end may unmount its working directory next */
 	if (e->fate == FATE_LOST) {
 		e->fate = FATE_KILL;
 		if (!deputy_ends(s))
@@ -229,9 +227,9 @@ void end_run(struct shepherd *s)
 	}
 	e->fate = FATE_EXITED;
 	late_errors_tell_owner(s);
-	if (s->link && direct_is_written(s)) { /* nobody is to learn of its end while it still writes */
+	if (s->link && loans_hold_end(s)) { /* nobody is to learn of its end while it still writes */
 		leave_host(s);
-		direct_await_end(s);
+		loans_await_end(s);
 		close_copies(s);
 		reap_threads(s);
 	} else {

@@ -10,8 +10,8 @@
  */
 #include "heartbeat.h"
 #include "deputy.h"
-#include "home/loan/file.h"
 #include "home/loan/deferred.h"
+#include "home/loan/loans.h"
 #include "home/task/limit.h"
 #include "link.h"
 #include "home/move/next_host.h"
@@ -79,7 +79,7 @@ void shepherd_clocks(uint64_t *mono, uint64_t *real, uint64_t *boot)
 uint64_t heartbeat_patience_ns(const struct shepherd *s)
 {
 	return s->heartbeat->patience && s->version >= LINK_LASTING ? s->heartbeat->patience * NSEC_PER_SEC
-									    : LINK_PATIENCE_NS;
+								    : LINK_PATIENCE_NS;
 }
 
 int heartbeat_say_patience(struct shepherd *s, struct link *to, enum link_version version)
@@ -291,7 +291,7 @@ static void send_ping(void *arg)
 	if (!s->heartbeat->search)
 		check_connections(s);
 	shepherd_clocks(&m.home_mono_ns, &m.home_real_ns, &m.home_boot_ns);
-	if (wire_link_ping_encode(&m, link_out(s->link)) < 0 || files_review(s) < 0)
+	if (wire_link_ping_encode(&m, link_out(s->link)) < 0 || loans_review(s) < 0)
 		deputy_lost(s, "out of memory");
 	tell_nice(s);
 	take_io_priority(s);

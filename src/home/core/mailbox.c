@@ -70,22 +70,9 @@ enum verdict {
 
 /* Calls that are not simply made and answered. Those that send a signal may send it to another thread, from which the
  * caller has to take it. */
-static const struct {
-	unsigned nr;
-	enum verdict verdict;
-} exceptions[] = {
-    {SYS_sigaltstack, INJECTS},
-    {SYS_getrusage, INJECTS},
-    {SYS_rt_sigtimedwait, INJECTS},
-    {SYS_kill, INJECTS},
-    {SYS_tkill, INJECTS},
-    {SYS_tgkill, INJECTS},
-    {SYS_rt_sigqueueinfo, INJECTS},
-    {SYS_rt_tgsigqueueinfo, INJECTS},
-    {SYS_pidfd_send_signal, INJECTS},
-    {SYS_setuid, CHANGES_RIGHTS},
-    {SYS_setreuid, CHANGES_RIGHTS},
-    {SYS_setresuid, CHANGES_RIGHTS},
+static const enum verdict exceptions[SYSC_IS__MAX] = {
+    [SYSC_IS_SIGSTACK] = INJECTS,    [SYSC_IS_USAGE] = INJECTS,          [SYSC_IS_SIGWAIT] = INJECTS,
+    [SYSC_IS_SEND_SIGNAL] = INJECTS, [SYSC_IS_SET_UID] = CHANGES_RIGHTS,
 };
 
 struct mailbox *mailbox_new(void)
@@ -136,12 +123,10 @@ static enum verdict judge_call(const struct wire_call *m)
 {
 	const struct sysc_row *row = sysc_row(m->nr);
 
-	for (size_t i = 0; i < ARRAY_SIZE(exceptions); i++) {
-		if (exceptions[i].nr == m->nr)
-			return exceptions[i].verdict;
-	}
+	if (exceptions[call_is(m)] != POSTS)
+		return exceptions[call_is(m)];
 	/* The agent answers most clocks; the others are ordinary calls. */
-	if (!row || (row->cls != SYSC_FORWARD && m->nr != SYS_clock_gettime) || m->reissue ||
+	if (!row || (row->cls != SYSC_FORWARD && call_is(m) != SYSC_IS_CLOCK) || m->reissue ||
 	    sysc_begins_program(m->nr, m->args))
 		return INJECTS;
 	/* A mask of the call's own is in force only until the deputy's next instruction. */

@@ -11,7 +11,6 @@
  */
 #include "partial_io.h"
 #include "deputy.h"
-#include "home/loan/lent.h"
 #include "home/signal/ignored_signals.h"
 
 #include <errno.h>
@@ -87,7 +86,7 @@ static bool goes_on(const struct shepherd *s, unsigned nr, const uint64_t args[6
 bool partial_gathers(const struct deputy *d)
 {
 	int fd = (int)d->call.m.args[0], least = 0;
-	mode_t type = d->call.m.nr == SYS_read ? lent_type(d->s, fd) : 0;
+	mode_t type = d->call.m.nr == SYS_read ? proc_fd_type(d->s->pid, fd) : 0;
 	_cleanup_close_ int copy = -1;
 	struct termios mode;
 

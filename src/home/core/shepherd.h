@@ -2,18 +2,20 @@
 /*
  * The shepherd: looks after one process of this node that is away, or about to leave. Shared state of its files.
  *
- * DOC: Theory of Operation. The shepherd seizes the process, sends its user context to an agent (move/leave.c) and turns it
- * into the deputy (deputy.c): the same task, without its memory, that sleeps in pause() with its own signal mask. Calls
- * of the guest come over the link and are run by the deputy (calls.c); pages of files are read from its mappings
- * (memory/file_pages.c), to which those are added that the guest makes (memory/map.c). When a signal wants to be delivered, when the
- * guest needs home, or when godwitd says so, the image comes back into the deputy (move/comehome.c), or goes on to another
- * host (move/relay.c). A program that the guest executes begins at home, without an image (task/exec.c). Each event of the deputy
- * is a stop that only this program sees. Must not: drop the deputy's memory before STARTED; let the deputy run with
- * registers that are not its own; keep a process whose link is lost.
+ * DOC: Theory of Operation. The shepherd seizes the process, sends its user context to an agent (move/leave.c) and
+ * turns it into the deputy (deputy.c): the same task, without its memory, that sleeps in pause() with its own signal
+ * mask. Calls of the guest come over the link and are run by the deputy (calls.c); pages of files are read from its
+ * mappings (memory/file_pages.c), to which those are added that the guest makes (memory/map.c). When a signal wants to
+ * be delivered, when the guest needs home, or when godwitd says so, the image comes back into the deputy
+ * (move/comehome.c), or goes on to another host (move/relay.c). A program that the guest executes begins at home,
+ * without an image (task/exec.c). Each event of the deputy is a stop that only this program sees. Must not: drop the
+ * deputy's memory before STARTED; let the deputy run with registers that are not its own; keep a process whose link is
+ * lost.
  */
 #ifndef GODWIT_HOME_SHEPHERD_H
 #define GODWIT_HOME_SHEPHERD_H
 
+#include <sys/stat.h>
 #include <sys/epoll.h>
 #include <sys/stat.h>
 #include "base/loop.h"
@@ -23,10 +25,11 @@
 #include "image/inspect.h"
 #include "image/x86_64/sigframe.h"
 #include "link/link.h"
+#include "syscalls/syscalls.h"
 #include "wire/hello.h"
 #include "syscalls/syscalls.h"
 
-/* Decides what the host may send: link.c
+/* Decides what the host may send: messages.c
  *
  *          FREEZE               the image has gone on, or RESUME
  *   RUNS ----------> MOVES ---------------------------------------> RUNS
@@ -37,6 +40,13 @@ enum shepherd_state {
 	SHEPHERD_MOVES, /* the host's image is on its way, or about to be */
 	SHEPHERD_ENDS,
 	SHEPHERD_STATE__MAX
+};
+
+/* A file that is lent, as it was just now: from loan/ for cache/. */
+struct described {
+	int fd; /* the guest's; -1: there is none */
+	int own; /* ours, by which it can be looked at again; -1: none. Not owned */
+	struct stat st;
 };
 
 struct shepherd_counts { /* per call number */
@@ -91,18 +101,17 @@ struct shepherd {
 
 	struct alone *alone;
 	struct birth *birth;
+	struct cache *cache;
 	struct coarse *coarse;
-	struct direct *direct;
 	struct ending *ending;
-	struct files *files;
 	struct heartbeat *heartbeat;
 	struct ignored *ignored;
 	struct late_error *late_errors; /* NULL: none */
 	struct leases *leases;
+	struct loans *loans;
 	struct mailbox *mailbox;
 	struct mappings *mappings;
 	struct maxrss *maxrss;
-	struct names *names;
 	struct next_host *next_host;
 	struct orders *orders;
 	struct postcopy *postcopy;
@@ -111,7 +120,6 @@ struct shepherd {
 	struct retry *retry;
 	struct semaphores *semaphores;
 	struct served *served;
-	struct signal_loan *signal_loan;
 	struct signals *signals;
 	struct spare *spares;
 	struct per_cpu *per_cpu;
@@ -124,6 +132,11 @@ struct shepherd {
 static inline bool shepherd_moves(const struct shepherd *s)
 {
 	return s->state == SHEPHERD_MOVES;
+}
+
+static inline enum sysc_meaning call_is(const struct wire_call *m)
+{
+	return sysc_is(m->nr, m->args);
 }
 
 /* main.c */

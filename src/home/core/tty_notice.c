@@ -75,8 +75,9 @@ void tty_notice_lost(const struct shepherd *s, const char *why)
 	/* `godwit run --retry` tells it by itself. */
 	if (proc_read_stat(s->pid, &st) == 0 && proc_read_stat(st.ppid, &parent) == 0 && !strcmp(parent.comm, "godwit"))
 		return;
-	tty_notice_owner(s->pid, "%s (process %d) was lost with %s: %s. `godwit run --retry 3` begins such a program again.",
-		   s->facts.comm, s->pid, s->host, why);
+	tty_notice_owner(s->pid,
+			 "%s (process %d) was lost with %s: %s. `godwit run --retry 3` begins such a program again.",
+			 s->facts.comm, s->pid, s->host, why);
 }
 
 void tty_notice_silent(const struct shepherd *s, uint64_t silent_ns, uint64_t patience_ns)

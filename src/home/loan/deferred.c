@@ -10,12 +10,12 @@
 
 int deferred_add(struct shepherd *s, struct owed_call call)
 {
-	struct owed_call *v = reallocarray(s->files->owed, s->files->owed_n + 1, sizeof(*v));
+	struct owed_call *v = reallocarray(s->loans->owed, s->loans->owed_n + 1, sizeof(*v));
 
 	if (!v)
 		return -ENOMEM;
-	s->files->owed = v;
-	v[s->files->owed_n++] = call;
+	s->loans->owed = v;
+	v[s->loans->owed_n++] = call;
 	return 0;
 }
 
@@ -26,12 +26,12 @@ int deferred_make(struct deputy *d)
 	int64_t v;
 	int r = 0;
 
-	if (!s->files->owed_n)
+	if (!s->loans->owed_n)
 		return 0;
 	if (!masked)
 		r = tracee_mask_all(&d->t);
-	while (r == 0 && s->files->owed_n) {
-		struct owed_call c = s->files->owed[0];
+	while (r == 0 && s->loans->owed_n) {
+		struct owed_call c = s->loans->owed[0];
 
 		deferred_paid(s, 1);
 		r = tracee_syscall(&d->t, &v, c.nr, (uint64_t)c.fd, c.more[0], c.more[1], 0, 0, 0);
@@ -41,8 +41,8 @@ int deferred_make(struct deputy *d)
 
 bool deferred_names(const struct shepherd *s, int fd)
 {
-	for (size_t i = 0; i < s->files->owed_n; i++) {
-		if (s->files->owed[i].fd == fd)
+	for (size_t i = 0; i < s->loans->owed_n; i++) {
+		if (s->loans->owed[i].fd == fd)
 			return true;
 	}
 	return false;
@@ -50,16 +50,16 @@ bool deferred_names(const struct shepherd *s, int fd)
 
 size_t deferred_list(const struct shepherd *s, const struct owed_call **ret)
 {
-	*ret = s->files->owed;
-	return s->files->owed_n;
+	*ret = s->loans->owed;
+	return s->loans->owed_n;
 }
 
 void deferred_paid(struct shepherd *s, size_t n)
 {
-	s->files->owed_n -= n;
-	s->files->owed_is_due &= s->files->owed_n > 0;
+	s->loans->owed_n -= n;
+	s->loans->owed_is_due &= s->loans->owed_n > 0;
 	if (n)
-		memmove(s->files->owed, s->files->owed + n, s->files->owed_n * sizeof(struct owed_call));
+		memmove(s->loans->owed, s->loans->owed + n, s->loans->owed_n * sizeof(struct owed_call));
 }
 
 int deferred_make_soon(struct shepherd *s)
@@ -67,7 +67,7 @@ int deferred_make_soon(struct shepherd *s)
 	struct deputy *d;
 	int r;
 
-	if (!s->files->owed_n || shepherd_moves(s))
+	if (!s->loans->owed_n || shepherd_moves(s))
 		return 0;
 	d = deputy_borrow(s, &r);
 	if (d)

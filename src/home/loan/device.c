@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Devices for which a host answers by itself (src/guest/loan/device.c). They go by their numbers, which are Linux's own:
- * devlist[] in drivers/char/mem.c.
- * Promise: only what the descriptor's mode permits is offered. Must not: keep any state; nothing is lent.
+ * Devices for which a host answers by itself (src/guest/loan/device.c). They go by their numbers, which are Linux's
+ * own: devlist[] in drivers/char/mem.c. Promise: only what the descriptor's mode permits is offered. Must not: keep any
+ * state, as such a loan has no id.
  */
 #include "lent.h"
 #include "home/core/deputy.h"
@@ -47,13 +47,16 @@ int devices_offer(struct deputy *d, int fd)
 	const struct device *device = device_at(s, fd);
 	_cleanup_close_ int same = device ? proc_copy_fd(s->pid, fd) : -1;
 	int mode = same < 0 ? O_ACCMODE : fcntl(same, F_GETFL) & O_ACCMODE, r;
-	struct wire_file_device m = {.seq = d->call.m.seq, .fd = (uint32_t)fd};
+	const struct loan l = loan_of(LOAN_DEVICE, 0, fd);
+	struct loan_tags tags = {0};
 
 	if (mode == O_ACCMODE)
 		return 0;
-	m.takes = mode != O_RDONLY && device->takes;
-	m.gives = mode != O_WRONLY ? device->gives : DEVICE_GIVES_NOTHING;
+	if (mode != O_RDONLY && device->takes)
+		loan_set(&tags, LOAN_TAG_TAKES, 0);
+	if (mode != O_WRONLY)
+		loan_set(&tags, LOAN_TAG_GIVES, device->gives);
 	lent_count_anew(s, fd); /* the host forgets it at each fork */
-	r = wire_file_device_encode(&m, link_out(s->link));
+	r = loan_grant(d, &l, &tags);
 	return r < 0 ? r : 1;
 }

@@ -13,11 +13,11 @@
  */
 #include "direct_table.h"
 #include "home/core/deputy.h"
-#include "file.h"
+#include "lent.h"
 #include "late_errors.h"
 #include "deferred.h"
 #include "home/core/link.h"
-#include "home/cache/idmap.h"
+#include "home/core/idmap.h"
 #include "temporary.h"
 
 #include <errno.h>
@@ -42,6 +42,19 @@
 #define TRIP_BYTES (32U << 10) /* and so much more for each call that it has cost, in whose time that travels */
 #define WORTH_NS (2 * NSEC_PER_MSEC) /* a file that was away so long is offered again at once */
 
+static struct direct_file *next_file(const struct shepherd *s, size_t *cursor)
+{
+	return (struct direct_file *)loan_next(&s->loans->table, LOANS_DIRECT, cursor);
+}
+
+static void remove_file(struct shepherd *s, struct direct_file *f)
+{
+	(void)close(f->own);
+	temporary_release(&f->back);
+	loan_remove(&s->loans->table, &f->loan);
+	free(f);
+}
+
 struct direct *direct_new(void)
 {
 	struct direct *all = calloc(1, sizeof(*all));
@@ -55,13 +68,12 @@ struct direct *direct_new(void)
 
 void direct_forget(struct shepherd *s)
 {
-	struct direct *all = s->direct;
+	struct direct *all = s->loans->direct;
+	struct direct_file *f;
 
-	for (size_t i = 0; i < all->n; i++) {
-		(void)close(all->v[i].own); /* a maker's shepherd keeps its lease */
-		temporary_release(&all->v[i].back);
-	}
-	all->n = all->passed = 0;
+	for (size_t i = 0; (f = next_file(s, &i));)
+		remove_file(s, f); /* a maker's shepherd keeps its lease */
+	all->passed = 0;
 	all->wants_turn = false;
 	memset(all->hosts, 0, sizeof(all->hosts));
 	memset(all->numbers, 0, sizeof(all->numbers));
@@ -70,16 +82,16 @@ void direct_forget(struct shepherd *s)
 
 struct direct_host *direct_find_host(const struct shepherd *s, const struct link *link)
 {
-	for (size_t i = 0; link && i < ARRAY_SIZE(s->direct->hosts); i++) {
-		if (s->direct->hosts[i].link == link)
-			return &s->direct->hosts[i];
+	for (size_t i = 0; link && i < ARRAY_SIZE(s->loans->direct->hosts); i++) {
+		if (s->loans->direct->hosts[i].link == link)
+			return &s->loans->direct->hosts[i];
 	}
 	return NULL;
 }
 
-void direct_hello(struct shepherd *s, const struct link *link, const char *boot)
+void loans_hello(struct shepherd *s, const struct link *link, const char *boot)
 {
-	struct direct_host *hosts = s->direct->hosts, *next = &hosts[direct_find_host(s, s->link) == hosts];
+	struct direct_host *hosts = s->loans->direct->hosts, *next = &hosts[direct_find_host(s, s->link) == hosts];
 	struct direct_host *earlier = direct_find_host(s, link); /* a link that lay at the same address */
 	char ours[DIRECT_BOOT + 1];
 
@@ -94,24 +106,9 @@ static struct direct_disk *disk_of(struct direct_host *host, const struct direct
 	return f->kind == DIRECT_TEMPORARY ? &host->temporary : &host->disks[f->st.st_dev % ARRAY_SIZE(host->disks)];
 }
 
-static struct direct_file *find_by_id(struct direct *all, uint32_t id)
+bool direct_has_number(const struct shepherd *s, int fd)
 {
-	for (size_t i = 0; i < all->n; i++) {
-		if (all->v[i].id == id)
-			return &all->v[i];
-	}
-	return NULL;
-}
-
-bool direct_has_number(const struct direct *all, int fd)
-{
-	for (size_t i = 0; i < all->n; i++) {
-		for (size_t k = 0; k < all->v[i].numbers_n; k++) {
-			if (all->v[i].numbers[k] == fd)
-				return true;
-		}
-	}
-	return false;
+	return loan_by_fd(&s->loans->table, LOANS_DIRECT, fd);
 }
 
 static bool is_written(const struct direct_file *f)
@@ -119,10 +116,12 @@ static bool is_written(const struct direct_file *f)
 	return f->kind != DIRECT_TEMPORARY && (f->flags & O_ACCMODE) != O_RDONLY;
 }
 
-bool direct_is_written(const struct shepherd *s)
+bool loans_hold_end(const struct shepherd *s)
 {
-	for (size_t i = 0; i < s->direct->n; i++) {
-		if (is_written(&s->direct->v[i]))
+	const struct direct_file *f;
+
+	for (size_t i = 0; (f = next_file(s, &i));) {
+		if (is_written(f))
 			return true;
 	}
 	return false;
@@ -134,10 +133,12 @@ static bool may_overtake(const struct direct_file *f)
 	return f->kind == DIRECT_LOOSE ? is_written(f) : f->kind != DIRECT_TEMPORARY;
 }
 
-static bool any_may_overtake(const struct direct *all)
+static bool any_may_overtake(const struct shepherd *s)
 {
-	for (size_t i = 0; i < all->n; i++) {
-		if (may_overtake(&all->v[i]))
+	const struct direct_file *f;
+
+	for (size_t i = 0; (f = next_file(s, &i));) {
+		if (may_overtake(f))
 			return true;
 	}
 	return false;
@@ -145,38 +146,31 @@ static bool any_may_overtake(const struct direct *all)
 
 bool direct_forbids_ahead(const struct shepherd *s)
 {
-	return any_may_overtake(s->direct) || s->direct->wants_turn;
-}
-
-static int recall_file(struct shepherd *s, struct direct_file *f)
-{
-	bool again = f->recalled;
-
-	f->recalled = true;
-	return again ? 0 : wire_direct_recall_encode(&(struct wire_direct_recall){.file = f->id}, link_out(s->link));
+	return any_may_overtake(s) || s->loans->direct->wants_turn;
 }
 
 /* ---- offering -------------------------------------------------------------------------------------------------- */
 
-static int send_offer(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m)
+/* 1: it is on its way, and f->own is the loan's. */
+static int send_offer(struct deputy *d, struct direct_file *f, struct loan_tags *t)
 {
-	struct wire_direct_number numbers[DIRECT_NUMBERS];
-	struct direct *all = d->s->direct;
+	struct direct_file *lent = malloc(sizeof(*lent));
 	int r;
 
-	for (size_t i = 0; i < f->numbers_n; i++)
-		numbers[i].fd = (uint32_t)f->numbers[i];
-	f->id = m->file = ++all->last;
+	f->loan.kind = f->kind == DIRECT_TEMPORARY ? LOAN_TEMPORARY : LOAN_DIRECT;
 	f->since_ns = clock_mono_ns();
-	m->seq = d->call.m.seq;
-	m->kind = (uint8_t)f->kind;
-	m->uid = getuid();
-	m->flags = (uint32_t)f->flags;
-	m->numbers = (struct wire_list){.items = numbers, .count = (uint32_t)f->numbers_n};
-	m->attributes = (struct wire_bytes){(void *)&f->st, sizeof(f->st)};
-	all->v[all->n++] = *f;
+	if (lent)
+		*lent = *f;
+	if (!lent || !loan_enter(d->s, &lent->loan)) {
+		free(lent);
+		return 0;
+	}
 	f->own = -1;
-	r = wire_direct_offer_encode(m, link_out(d->s->link));
+	loan_set(t, LOAN_TAG_SHARING, f->kind);
+	loan_set(t, LOAN_TAG_UID, getuid());
+	loan_set(t, LOAN_TAG_FLAGS, (uint32_t)f->flags);
+	loan_set_data(t, LOAN_TAG_STAT, &f->st, sizeof(f->st));
+	r = loan_grant(d, &lent->loan, t);
 	return r < 0 ? r : 1;
 }
 
@@ -190,7 +184,7 @@ static bool is_encrypted(int fd)
 
 /* The lease is only granted if the file is not open in another way, and tells when somebody opens it by /proc. Its
  * signal would follow an F_SETOWN or F_SETSIG of the process. */
-static int offer_temporary(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m, unsigned trips)
+static int offer_temporary(struct deputy *d, struct direct_file *f, struct loan_tags *t, unsigned trips)
 {
 	uint64_t size = (uint64_t)f->st.st_size;
 	int own = f->own, r;
@@ -199,9 +193,12 @@ static int offer_temporary(struct deputy *d, struct direct_file *f, struct wire_
 	    !direct_has_room(own, DIRECT_TEMPORARY_MOST) || quota_applies(own) || is_encrypted(own) ||
 	    fcntl(own, F_GETOWN) || fcntl(own, F_GETSIG) || fcntl(own, F_SETLEASE, F_WRLCK) < 0)
 		return 0;
-	r = send_offer(d, f, m);
-	if (r > 0)
-		r = temporary_send(d->s, m->file, own, size);
+	r = send_offer(d, f, t);
+	if (r == 0)
+		(void)fcntl(own, F_SETLEASE, F_UNLCK);
+	if (r <= 0)
+		return r;
+	r = temporary_send(d->s, d->s->loans->last, own, size);
 	return r < 0 ? r : 1;
 }
 
@@ -213,32 +210,32 @@ static bool flush_for_host(const struct direct_file *f)
 	return !(f->kind == DIRECT_LOOSE || (f->kind == DIRECT_COHERENT && written)) || fsync(f->own) == 0;
 }
 
-static int offer_named(struct deputy *d, struct direct_file *f, struct wire_direct_offer *m)
+static int offer_named(struct deputy *d, struct direct_file *f, struct loan_tags *t)
 {
 	struct shepherd *s = d->s;
 	struct direct_id id;
 	char path[PATH_MAX];
 
-	if (!direct_read_path(f, path) || (f->kind == DIRECT_LOOSE && !direct_is_named_loose(s->direct, path)) ||
+	if (!direct_read_path(f, path) || (f->kind == DIRECT_LOOSE && !direct_is_named_loose(s->loans->direct, path)) ||
 	    !flush_for_host(f) || direct_id_read(&id, f->own, s->pid) < 0)
 		return 0;
-	m->id = (struct wire_bytes){(void *)&id, sizeof(id)};
-	m->path = wire_str(path);
+	loan_set_data(t, LOAN_TAG_IDENTITY, &id, sizeof(id));
+	loan_set_data(t, LOAN_TAG_PATH, path, strlen(path));
 	/* NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): the caller is done with the offer */
-	return send_offer(d, f, m);
+	return send_offer(d, f, t);
 }
 
 bool direct_is_single(const struct shepherd *s, int fd)
 {
-	return (unsigned)fd < SYSC_DIRECT_FDS && s->direct->numbers[fd].has == NUMBER_SINGLE;
+	return (unsigned)fd < SYSC_DIRECT_FDS && s->loans->direct->numbers[fd].has == NUMBER_SINGLE;
 }
 
 bool direct_is_own(const struct shepherd *s, int fd)
 {
-	return (unsigned)fd < SYSC_DIRECT_FDS && s->direct->numbers[fd].has != NUMBER_OLD;
+	return (unsigned)fd < SYSC_DIRECT_FDS && s->loans->direct->numbers[fd].has != NUMBER_OLD;
 }
 
-bool direct_needs_stop(const struct shepherd *s)
+bool loans_need_stop(const struct shepherd *s)
 {
 	return s->spares;
 }
@@ -253,14 +250,16 @@ static void look_again(struct direct *all, int fd, unsigned trips)
 /* trips: that the descriptor has cost; 0: it has just been opened. */
 static int offer_file(struct deputy *d, int fd, struct direct_file *f, unsigned trips)
 {
-	struct wire_direct_offer m = {0};
+	struct loan_tags tags = {0};
+	uint64_t position;
 	struct shepherd *s = d->s;
 	unsigned *skip;
 	int r;
 
 	if (s->late_errors) /* only a call at home can report one */
 		return 0;
-	if (s->direct->n == DIRECT_FILES || !direct_look_at(s, fd, f) || !idmap_map(s, &f->st.st_uid, &f->st.st_gid))
+	if (loan_count(&s->loans->table, LOANS_DIRECT) == DIRECT_FILES || !direct_look_at(s, fd, f) ||
+	    !idmap_map(s, &f->st.st_uid, &f->st.st_gid))
 		return 0;
 	if (f->kind == DIRECT_TEMPORARY
 		? !trips
@@ -274,23 +273,24 @@ static int offer_file(struct deputy *d, int fd, struct direct_file *f, unsigned 
 	if (f->kind == DIRECT_TEMPORARY ? files_is_lent(s, fd) : may_overtake(f) && files_any_ahead(s)) {
 		if (trips < TURN)
 			return 0;
-		s->direct->wants_turn = true;
-		look_again(s->direct, fd, trips);
+		s->loans->direct->wants_turn = true;
+		look_again(s->loans->direct, fd, trips);
 		r = files_recall_ahead(s);
 		return r < 0 ? r : 1;
 	}
-	if (!direct_is_free(s, fd, f) || !direct_read_position(s, f, &m.position))
+	if (!direct_is_free(s, fd, f) || !direct_read_position(s, f, &position))
 		return 0;
-	return f->kind == DIRECT_TEMPORARY ? offer_temporary(d, f, &m, trips) : offer_named(d, f, &m);
+	loan_set(&tags, LOAN_TAG_POSITION, position);
+	return f->kind == DIRECT_TEMPORARY ? offer_temporary(d, f, &tags, trips) : offer_named(d, f, &tags);
 }
 
 static int try_offer(struct deputy *d, int fd, unsigned trips)
 {
-	struct direct_file f = {.own = -1};
+	struct direct_file f = {.loan.copy = -1, .own = -1};
 	int r;
 
 	if (trips >= TURN)
-		d->s->direct->wants_turn = false;
+		d->s->loans->direct->wants_turn = false;
 	r = offer_file(d, fd, &f, trips);
 	if (f.own >= 0)
 		(void)close(f.own);
@@ -299,12 +299,13 @@ static int try_offer(struct deputy *d, int fd, unsigned trips)
 
 static int note_use(struct deputy *d, int fd, bool writes)
 {
-	struct direct *all = d->s->direct;
+	struct direct *all = d->s->loans->direct;
 	struct direct_number *of = &all->numbers[fd];
 	unsigned trips = of->enough ? of->enough : FIRST;
+	struct direct_file *f;
 	int r = 0;
 
-	if (direct_has_number(all, fd))
+	if (direct_has_number(d->s, fd))
 		return 1;
 	if (++of->uses >= trips) {
 		of->uses = 0;
@@ -317,8 +318,8 @@ static int note_use(struct deputy *d, int fd, bool writes)
 		return 1;
 	all->passed = 0;
 	all->wants_turn = false;
-	for (size_t i = 0; r == 0 && i < all->n; i++)
-		r = may_overtake(&all->v[i]) ? recall_file(d->s, &all->v[i]) : 0;
+	for (size_t i = 0; r == 0 && (f = next_file(d->s, &i));)
+		r = may_overtake(f) ? loan_recall(d->s, &f->loan) : 0;
 	return r < 0 ? r : 1;
 }
 
@@ -328,14 +329,14 @@ static void note_shared(struct direct *all)
 		all->numbers[i].has = NUMBER_OLD;
 }
 
-void direct_before(struct deputy *d)
+void loans_before_call(struct deputy *d)
 {
 	const struct wire_call *m = &d->call.m;
 
-	if (m->nr == SYS_close_range || sysc_leaves(m->nr, m->args, INT_MIN) != SYSC_LEAVES_NOTHING)
+	if (call_is(m) == SYSC_IS_CLOSE_RANGE || sysc_leaves(m->nr, m->args, INT_MIN) != SYSC_LEAVES_NOTHING)
 		return;
-	d->s->direct->spread_ns = clock_mono_ns();
-	note_shared(d->s->direct);
+	d->s->loans->direct->spread_ns = clock_mono_ns();
+	note_shared(d->s->loans->direct);
 }
 
 static void note_double(struct direct *all, uint64_t from, int64_t to)
@@ -352,7 +353,7 @@ int direct_offer(struct deputy *d, int64_t ret)
 {
 	const struct wire_call *m = &d->call.m;
 	struct shepherd *s = d->s;
-	struct direct *all = s->direct;
+	struct direct *all = s->loans->direct;
 	bool able = all->allowed && !s->shares && !shepherd_moves(s) && direct_find_host(s, s->link);
 	const struct sysc_transfer t = sysc_transfer_made(m->nr, m->args);
 
@@ -361,28 +362,20 @@ int direct_offer(struct deputy *d, int64_t ret)
 	if ((t.reads || t.writes) && !t.flags) {
 		if (able && (uint32_t)m->args[0] < SYSC_DIRECT_FDS)
 			return note_use(d, (int)m->args[0], t.writes);
-		return direct_has_number(all, (int)m->args[0]) || (t.writes && any_may_overtake(all));
+		return direct_has_number(s, (int)m->args[0]) || (t.writes && any_may_overtake(s));
 	}
-	switch (m->nr) {
-	case SYS_open:
-	case SYS_openat:
-	case SYS_openat2:
-	case SYS_creat:
+	switch (call_is(m)) {
+	case SYSC_IS_OPEN:
 		if (ret >= SYSC_DIRECT_FDS)
 			return 0;
 		all->numbers[ret] = (struct direct_number){.has = d->call.begun_ns > all->spread_ns ? NUMBER_SINGLE
 												    : NUMBER_OLD};
 		return able ? try_offer(d, (int)ret, 0) : 0;
-	case SYS_fcntl:
-		if ((int)m->args[1] != F_DUPFD && (int)m->args[1] != F_DUPFD_CLOEXEC)
-			return 0;
-		__attribute__((fallthrough));
-	case SYS_dup:
-	case SYS_dup2:
-	case SYS_dup3:
+	case SYSC_IS_DUP:
+	case SYSC_IS_REPLACE:
 		note_double(all, m->args[0], ret);
 		return 0;
-	case SYS_recvmsg:
+	case SYSC_IS_TAKE_DESCRIPTORS:
 		note_shared(all);
 		return 0;
 	default:
@@ -392,9 +385,9 @@ int direct_offer(struct deputy *d, int64_t ret)
 
 /* ---- getting them back ----------------------------------------------------------------------------------------- */
 
-int direct_allow(struct shepherd *s, const uint8_t *body, size_t n)
+int loans_allow_direct(struct shepherd *s, const uint8_t *body, size_t n)
 {
-	struct direct *all = s->direct;
+	struct direct *all = s->loans->direct;
 	struct wire_helper_direct m;
 	int r = wire_helper_direct_decode(&m, body, n);
 	bool same;
@@ -404,22 +397,20 @@ int direct_allow(struct shepherd *s, const uint8_t *body, size_t n)
 	same = all->allowed == !!m.allowed && wire_str_equal(m.loose, all->loose);
 	all->allowed = m.allowed;
 	(void)!wire_str_copy(all->loose, sizeof(all->loose), m.loose);
-	if (same || !all->n)
+	if (same || !loan_count(&s->loans->table, LOANS_DIRECT))
 		return 0;
-	for (size_t i = 0; r == 0 && i < all->n; i++)
-		r = recall_file(s, &all->v[i]);
+	r = loans_recall(s, LOANS_DIRECT);
 	return r < 0 ? r : shepherd_send(s);
 }
 
 void direct_broken(struct shepherd *s)
 {
+	struct direct_file *f;
 	bool any = false;
 
-	for (size_t i = 0; i < s->direct->n; i++) {
-		struct direct_file *f = &s->direct->v[i];
-
+	for (size_t i = 0; (f = next_file(s, &i));) {
 		if (f->kind == DIRECT_TEMPORARY && fcntl(f->own, F_GETLEASE) != F_WRLCK)
-			any |= recall_file(s, f) == 0;
+			any |= loan_recall(s, &f->loan) == 0;
 	}
 	if (any)
 		(void)!shepherd_send(s);
@@ -431,8 +422,8 @@ int direct_content(struct shepherd *s, const uint8_t *body, size_t n)
 	struct direct_file *f;
 	int r = wire_direct_content_decode(&m, body, n);
 
-	f = r < 0 ? NULL : find_by_id(s->direct, m.file);
-	if (!f || f->kind != DIRECT_TEMPORARY || m.at > INT64_MAX - DIRECT_PIECE)
+	f = r < 0 ? NULL : (struct direct_file *)loan_by_id(&s->loans->table, LOANS_OF(LOAN_TEMPORARY), m.file);
+	if (!f || m.at > INT64_MAX - DIRECT_PIECE)
 		return -EPROTO;
 	s->bytes_in += m.content.len;
 	temporary_put(s, f->own, &f->back, m.content, m.at);
@@ -452,73 +443,70 @@ static void forget_cached(const struct shepherd *s, const struct direct_file *f)
 		(void)posix_fadvise(f->own, 0, 0, POSIX_FADV_DONTNEED);
 }
 
-static int take_back_used(struct shepherd *s, struct direct_file *f, const struct wire_direct_back *m)
+static int take_back_used(struct shepherd *s, struct direct_file *f, const struct loan_tags *t)
 {
+	uint64_t position = t->value[LOAN_TAG_POSITION];
+	bool recalled = f->loan.state == LOAN_RECALLED;
 	struct stat st;
 	int r = 0;
 
 	if (f->kind == DIRECT_TEMPORARY) {
-		if (m->attributes.len != sizeof(st))
+		if (t->data[LOAN_TAG_STAT].len != sizeof(st))
 			return -EPROTO;
-		memcpy(&st, m->attributes.data, sizeof(st));
-		temporary_finish(s, f->own, &f->back, &st, m->position);
-		temporary_replace_soon(s, &f->back, f->numbers, f->numbers_n);
-	} else if (lseek(f->own, (off_t)m->position, SEEK_SET) < 0) {
+		memcpy(&st, t->data[LOAN_TAG_STAT].data, sizeof(st));
+		temporary_finish(s, f->own, &f->back, &st, position);
+		temporary_replace_soon(s, &f->back, f->loan.fds, f->loan.fds_n);
+	} else if (lseek(f->own, (off_t)position, SEEK_SET) < 0) {
 		r = -errno;
 	}
 	forget_cached(s, f);
-	if (m->error)
-		late_errors_note(s, f->numbers[0], wire_errno(m->error));
-	for (size_t i = 0; f->kind != DIRECT_TEMPORARY && i < f->numbers_n; i++) {
-		struct direct_number *of = &s->direct->numbers[f->numbers[i]];
+	if (t->value[LOAN_TAG_ERROR])
+		late_errors_note(s, f->loan.fds[0], wire_errno((int64_t)t->value[LOAN_TAG_ERROR]));
+	for (size_t i = 0; f->kind != DIRECT_TEMPORARY && i < f->loan.fds_n; i++) {
+		struct direct_number *of = &s->loans->direct->numbers[f->loan.fds[i]];
 
-		if (f->recalled || clock_mono_ns() - f->since_ns >= WORTH_NS)
-			*of = (struct direct_number){.has = of->has, .enough = f->recalled ? TURN : FIRST};
+		if (recalled || clock_mono_ns() - f->since_ns >= WORTH_NS)
+			*of = (struct direct_number){.has = of->has, .enough = recalled ? TURN : FIRST};
 	}
 	return r;
 }
 
 /* A file system that the host does not have is offered less and less often. */
-static void note_answer(struct shepherd *s, const struct direct_file *f, enum direct_how how)
+static void note_answer(struct shepherd *s, const struct direct_file *f, enum loan_how how)
 {
 	struct direct_host *host = direct_find_host(s, s->link);
 	struct direct_disk *disk;
 
-	if (!host || how == DIRECT_NOT_NOW)
+	if (!host || how == LOAN_NOT_NOW)
 		return;
-	if (how == DIRECT_NEVER)
+	if (how == LOAN_NEVER)
 		host->link = NULL;
 	disk = disk_of(host, f);
-	disk->refused = how != DIRECT_NOT_THERE ? 0 : disk->refused + (disk->refused < 20);
+	disk->refused = how != LOAN_NOT_THERE ? 0 : disk->refused + (disk->refused < 20);
 	disk->skip = (1U << disk->refused) / 16;
 }
 
-int direct_given_back(struct shepherd *s, const uint8_t *body, size_t n)
+int direct_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t)
 {
-	struct wire_direct_back m;
-	struct direct_file *f;
-	int r = wire_direct_back_decode(&m, body, n);
+	struct direct_file *f = (struct direct_file *)l;
+	int r = 0;
 
-	f = r < 0 ? NULL : find_by_id(s->direct, m.file);
-	if (!f || m.how >= DIRECT_HOW__MAX)
-		return -EPROTO;
-	note_answer(s, f, m.how);
-	if (m.how == DIRECT_USED)
-		r = take_back_used(s, f, &m);
-	if (m.how == DIRECT_CLOSED)
-		r = deferred_add(s, (struct owed_call){.nr = SYS_close, .fd = f->numbers[0]});
+	note_answer(s, f, how);
+	if (how == LOAN_USED)
+		r = take_back_used(s, f, t);
+	if (how == LOAN_CLOSED)
+		r = deferred_add(s, (struct owed_call){.nr = SYS_close, .fd = l->fd});
 	if (f->kind == DIRECT_TEMPORARY)
 		(void)fcntl(f->own, F_SETLEASE, F_UNLCK);
-	(void)close(f->own);
-	temporary_release(&f->back);
-	*f = s->direct->v[--s->direct->n];
+	remove_file(s, f);
 	return r;
 }
 
-void direct_await_end(struct shepherd *s)
+void loans_await_end(struct shepherd *s)
 {
 	uint64_t deadline = clock_mono_ns() + FILE_SILENT_NS;
 	int fd = link_fd(s->link);
+	struct direct_file *f;
 	ssize_t n = 1;
 
 	while (n != 0 && sock_wait(fd, POLLIN, deadline) > 0) {
@@ -526,6 +514,6 @@ void direct_await_end(struct shepherd *s)
 		if (n < 0 && errno != EAGAIN && errno != EINTR)
 			break;
 	}
-	for (size_t i = 0; i < s->direct->n; i++)
-		forget_cached(s, &s->direct->v[i]);
+	for (size_t i = 0; (f = next_file(s, &i));)
+		forget_cached(s, f);
 }

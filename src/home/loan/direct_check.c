@@ -4,7 +4,7 @@
  * Promise: what cannot be found out counts against it. Must not: change the file, or tell the host anything.
  */
 #include "direct_table.h"
-#include "file.h"
+#include "lent.h"
 #include "sharers.h"
 
 #include <dirent.h>
@@ -45,7 +45,7 @@ bool direct_read_path(const struct direct_file *f, char ret[static PATH_MAX])
 
 static bool hosts_write_there(const struct shepherd *s, uint64_t type)
 {
-	return direct_may_write(type) || (s->direct->fuse_as_nfs && direct_kind_of(type) == DIRECT_LOOSE);
+	return direct_may_write(type) || (s->loans->direct->fuse_as_nfs && direct_kind_of(type) == DIRECT_LOOSE);
 }
 
 /* Only then do we take a copy of the descriptor: file_systems.c. */
@@ -56,7 +56,7 @@ static bool file_system_suits(const struct shepherd *s, int fd)
 
 	if (kind != DIRECT_LOOSE)
 		return kind != DIRECT_NONE;
-	return s->direct->loose[0] && (hosts_write_there(s, type) || proc_fd_is_read_only(s->pid, fd));
+	return s->loans->direct->loose[0] && (hosts_write_there(s, type) || proc_fd_is_read_only(s->pid, fd));
 }
 
 static bool host_may_write(const struct shepherd *s, const struct direct_file *f, uint64_t type)
@@ -76,8 +76,9 @@ static bool host_may_close(const struct shepherd *s, const struct direct_file *f
 {
 	char path[PATH_MAX];
 
-	return s->direct->unwatched || (!direct_find_host(s, s->link)->same_kernel && direct_read_path(f, path) &&
-					direct_is_named_loose(s->direct, path));
+	return s->loans->direct->unwatched ||
+	       (!direct_find_host(s, s->link)->same_kernel && direct_read_path(f, path) &&
+		direct_is_named_loose(s->loans->direct, path));
 }
 
 static enum direct_kind kind_of(const struct shepherd *s, const struct direct_file *f, uint64_t type)
@@ -94,7 +95,7 @@ static enum direct_kind kind_of(const struct shepherd *s, const struct direct_fi
 	if (kind == DIRECT_LOCAL)
 		return direct_find_host(s, s->link)->same_kernel ? kind : DIRECT_NONE;
 	/* Two clients would write behind the same end. */
-	return kind == DIRECT_LOOSE && (!s->direct->loose[0] || (f->flags & O_APPEND)) ? DIRECT_NONE : kind;
+	return kind == DIRECT_LOOSE && (!s->loans->direct->loose[0] || (f->flags & O_APPEND)) ? DIRECT_NONE : kind;
 }
 
 bool direct_look_at(struct shepherd *s, int fd, struct direct_file *f)
@@ -115,7 +116,7 @@ bool direct_look_at(struct shepherd *s, int fd, struct direct_file *f)
 bool direct_may_follow(struct shepherd *s, int fd)
 {
 	struct direct_file f = {.own = -1};
-	bool may = s->direct->allowed && direct_find_host(s, s->link) && direct_look_at(s, fd, &f);
+	bool may = s->loans->direct->allowed && direct_find_host(s, s->link) && direct_look_at(s, fd, &f);
 
 	cleanup_closep(&f.own);
 	return may;
@@ -129,8 +130,8 @@ static bool find_numbers(const struct shepherd *s, int fd, struct direct_file *f
 	struct stat st;
 	char path[40];
 
-	f->numbers[f->numbers_n++] = fd;
-	if (s->direct->numbers[fd].has == NUMBER_SINGLE && f->kind != DIRECT_LOOSE)
+	f->loan.fds[f->loan.fds_n++] = fd;
+	if (s->loans->direct->numbers[fd].has == NUMBER_SINGLE && f->kind != DIRECT_LOOSE)
 		return true;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd", s->pid);
 	dir = opendir(path);
@@ -140,10 +141,10 @@ static bool find_numbers(const struct shepherd *s, int fd, struct direct_file *f
 		if (e->d_name[0] == '.' || other == fd)
 			continue;
 		r = syscall(SYS_kcmp, s->pid, s->pid, KCMP_FILE, (unsigned long)fd, other);
-		if (r < 0 || (r == 0 && (other >= SYSC_DIRECT_FDS || f->numbers_n == DIRECT_NUMBERS)))
+		if (r < 0 || (r == 0 && (other >= SYSC_DIRECT_FDS || f->loan.fds_n == LOAN_FDS)))
 			return false;
 		if (r == 0)
-			f->numbers[f->numbers_n++] = (int)other;
+			f->loan.fds[f->loan.fds_n++] = (int)other;
 		else if (f->kind == DIRECT_LOOSE && fstatat(dirfd(dir), e->d_name, &st, 0) == 0 &&
 			 st.st_ino == f->st.st_ino && st.st_dev == f->st.st_dev)
 			return false;
@@ -165,7 +166,7 @@ bool direct_read_position(const struct shepherd *s, const struct direct_file *f,
 {
 	struct proc_fd info;
 
-	if (proc_read_fd(s->pid, f->numbers[0], &info) < 0)
+	if (proc_read_fd(s->pid, f->loan.fds[0], &info) < 0)
 		return false;
 	*ret = info.position;
 	return !info.locked || (f->kind != DIRECT_LOOSE && fcntl(f->own, F_GETLEASE) == F_UNLCK);
@@ -177,8 +178,8 @@ static bool may_be_from_outside(const struct shepherd *s, const struct direct_fi
 	bool standard = false;
 	struct proc_stat st;
 
-	for (size_t i = 0; i < f->numbers_n; i++)
-		standard |= f->numbers[i] <= STDERR_FILENO;
+	for (size_t i = 0; i < f->loan.fds_n; i++)
+		standard |= f->loan.fds[i] <= STDERR_FILENO;
 	return standard && (proc_read_stat(s->pid, &st) < 0 || !st.ppid);
 }
 
@@ -186,8 +187,8 @@ bool direct_is_free(struct shepherd *s, int fd, struct direct_file *f)
 {
 	if (!find_numbers(s, fd, f))
 		return false;
-	for (size_t i = 0; i < f->numbers_n; i++) {
-		if (files_is_lent(s, f->numbers[i]) || direct_has_number(s->direct, f->numbers[i]))
+	for (size_t i = 0; i < f->loan.fds_n; i++) {
+		if (files_is_lent(s, f->loan.fds[i]) || direct_has_number(s, f->loan.fds[i]))
 			return false;
 	}
 	if ((f->kind == DIRECT_LOOSE || f->kind == DIRECT_TEMPORARY) && may_be_mapped(s, &f->st))

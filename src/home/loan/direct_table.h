@@ -7,20 +7,18 @@
 #include <sys/stat.h>
 
 #include "direct.h"
+#include "lent.h"
 #include "temporary.h"
 
 #include "wire/direct.h"
 
 struct direct_file {
-	uint32_t id;
+	struct loan loan;
 	enum direct_kind kind;
 	int own; /* our descriptor of the same open file; that of a temporary one has a lease */
 	struct temporary_return back;
-	int numbers[DIRECT_NUMBERS]; /* the process's */
-	size_t numbers_n;
 	int flags;
 	struct stat st;
-	bool recalled;
 	uint64_t since_ns;
 };
 
@@ -49,9 +47,6 @@ struct direct {
 	bool fuse_as_nfs; /* for tests on a kernel without NFS */
 	bool unwatched; /* for tests on one kernel: host_may_close() */
 	struct direct_host hosts[2];
-	struct direct_file v[DIRECT_FILES];
-	size_t n;
-	uint32_t last;
 	struct direct_number numbers[SYSC_DIRECT_FDS];
 	uint64_t spread_ns; /* when the last call began that may have given descriptors to others */
 	unsigned passed; /* writes that might have been ahead, were it not for direct files */
@@ -59,7 +54,7 @@ struct direct {
 };
 
 struct direct_host *direct_find_host(const struct shepherd *s, const struct link *link); /* NULL: it opens no files */
-bool direct_has_number(const struct direct *all, int fd);
+bool direct_has_number(const struct shepherd *s, int fd);
 
 /* Fills in all that one look at the open file tells. False: it is not for a host. */
 bool direct_look_at(struct shepherd *s, int fd, struct direct_file *f);

@@ -18,6 +18,8 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "syscalls/meaning.h"
+#include "syscalls/syscalls.h"
 
 #define STAGES_MOST 16
 #define SUBSTITUTED 63 /* the descriptor that bash gives to the first <(...) of a command */
@@ -36,16 +38,15 @@ static bool sleeps_in_wait(pid_t pid)
 static bool is_in_wait(pid_t pid)
 {
 	char path[40], text[200];
-	uint64_t third, fourth;
+	uint64_t args[6] = {0};
 	int nr;
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", pid);
 	if (file_read_small(path, text, sizeof(text)) < 0)
 		return sleeps_in_wait(pid);
-	if (sscanf(text, "%d %*x %*x %" SCNx64 " %" SCNx64, &nr, &third, &fourth) != 3)
+	if (sscanf(text, "%d %*x %*x %" SCNx64 " %" SCNx64, &nr, &args[2], &args[3]) != 3)
 		return false;
-	return nr == SYS_rt_sigsuspend || (nr == SYS_wait4 && !(third & WNOHANG)) ||
-	       (nr == SYS_waitid && !(fourth & WNOHANG));
+	return sysc_is((unsigned)nr, args) == SYSC_IS_SIGSUSPEND || sysc_awaits_child((unsigned)nr, args);
 }
 
 static uint64_t number_behind(const char *text, const char *key)

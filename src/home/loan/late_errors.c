@@ -3,8 +3,8 @@
  * Errors of writes that the guest has been told were done, as after a disk has broken.
  * Promise: each is logged, and told once more: by the descriptor's next write, fsync or close, as on NFS, or else on
  * the owner's terminal and in the history. In that case the process does not end with status 0, wherever it ends
- * (task/follow.c). A write that fails for one writes nothing. Must not: fail a call on another file that has got the same
- * number.
+ * (task/follow.c). A write that fails for one writes nothing. Must not: fail a call on another file that has got the
+ * same number.
  */
 #include "late_errors.h"
 #include "home/core/deputy.h"
@@ -65,9 +65,9 @@ void late_errors_tell_daemon(struct shepherd *s)
 static void tell(struct shepherd *s, int fd, int error)
 {
 	unreported.any = true;
-	tty_notice_owner(s->pid,
-		   "some of what %s (process %d) wrote to descriptor %d on %s is lost: %s; it ends with a failure",
-		   s->facts.comm, s->pid, fd, s->host, strerror(-error));
+	tty_notice_owner(
+	    s->pid, "some of what %s (process %d) wrote to descriptor %d on %s is lost: %s; it ends with a failure",
+	    s->facts.comm, s->pid, fd, s->host, strerror(-error));
 	if (!unreported.for_daemon[0])
 		(void)snprintf(unreported.for_daemon, sizeof(unreported.for_daemon),
 			       "some of what it wrote to descriptor %d is lost: %s", fd, strerror(-error));
@@ -100,7 +100,7 @@ void late_errors_note(struct shepherd *s, int fd, int error)
 
 static bool ends_process(const struct deputy *d)
 {
-	return d->call.m.nr == SYS_exit_group || (d->call.m.nr == SYS_exit && d->s->threads_n == 1);
+	return sysc_ends_process(d->call.m.nr, d->call.m.args, d->s->threads_n == 1);
 }
 
 /* Calls that close a descriptor and report no error of that: dup(2), close_range(2). */
@@ -108,11 +108,10 @@ static bool closes_silently(const struct deputy *d, uint32_t fd)
 {
 	const uint64_t *args = d->call.m.args;
 
-	switch (d->call.m.nr) {
-	case SYS_dup2:
-	case SYS_dup3:
+	switch (call_is(&d->call.m)) {
+	case SYSC_IS_REPLACE:
 		return (uint32_t)args[1] == fd && (uint32_t)args[0] != fd;
-	case SYS_close_range:
+	case SYSC_IS_CLOSE_RANGE:
 		return (uint32_t)args[0] <= fd && fd <= (uint32_t)args[1] && !(args[2] & CLOSE_RANGE_CLOEXEC);
 	default:
 		return ends_process(d);
@@ -138,11 +137,11 @@ void late_errors_before(struct deputy *d)
 /* A write that another thread had under way when the error came has done its work. */
 static bool reports(const struct deputy *d, int64_t ret)
 {
-	unsigned nr = d->call.m.nr;
+	enum sysc_meaning is = call_is(&d->call.m);
 
-	if (nr == SYS_close) /* the descriptor is gone even if it fails */
+	if (is == SYSC_IS_CLOSE) /* the descriptor is gone even if it fails */
 		return !image_is_restart(ret);
-	return ret == 0 && (sysc_transfer(nr).writes || nr == SYS_fsync || nr == SYS_fdatasync);
+	return ret == 0 && (sysc_transfer(d->call.m.nr).writes || is == SYSC_IS_SYNC_FILE);
 }
 
 int64_t late_errors_result(struct deputy *d, int64_t ret)

@@ -1,22 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What is lent to the host: for file.c and the parts that are named below. */
+/* What the files of this folder share. */
 #ifndef GODWIT_HOME_LENT_H
 #define GODWIT_HOME_LENT_H
 
+#include "loans.h"
+#include "wire/loan_messages.h"
 #include <sys/types.h>
 
 #include "file_systems.h"
-#include "file.h"
+#include "lent.h"
 #include "deferred.h"
 #include "pipe_writes.h"
 #include "sharers.h"
 
-/* A file whose calls the host answers. */
+#define LOANS_FILES (LOANS_OF(LOAN_READ) | LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN))
+#define FILE_SILENT_NS (FILE_TERM_NS + 2 * NSEC_PER_SEC) /* by then a silent host has stopped using a file */
+
+/* A loan of LOANS_FILES. A "written" one is any without a lease. */
 struct shepherd_file {
-	uint32_t id;
-	int fd; /* the guest's */
-	bool written; /* it has no lease: the host answers writes and scans */
-	bool only_scanned; /* such a one that is not open for writing */
+	struct loan loan;
 	bool notes_reading; /* the first read sets its access time */
 	bool twin; /* the host is to read its own file, and has not asked for ours yet */
 	bool in_memory; /* a written one is on tmpfs */
@@ -45,19 +47,20 @@ struct shepherd_wanted {
 	uint64_t until_ns;
 };
 
-struct files {
+struct loans {
+	struct loan_table table;
+	uint32_t last; /* id */
+	struct direct *direct;
+	struct signal_loan *signals;
+	struct described described; /* by the call at hand */
 	enum { FILES_UNKNOWN, FILES_ABLE, FILES_UNABLE } able;
+	bool sets_positions; /* we are known to get copies of its descriptors */
 	bool kept; /* by the node's configuration */
 	bool group_is_full; /* its control group has once had no memory for a file on tmpfs */
-	struct shepherd_file *v;
-	size_t n;
 	struct owed_call *owed; /* in their order */
 	size_t owed_n;
 	bool owed_is_due; /* a write has gone ahead of them */
-	uint32_t last;
 	uint32_t first_bytes; /* of a file, which the guest is likely to read */
-	uint32_t statx_mask; /* with which it last asked about a lent file; 0: it does not */
-	bool asks_paths; /* it has read the link of a lent file in /proc, and got what we see */
 	struct loop_watch *late;
 	struct shepherd_uses *uses; /* by the lowest bits of the descriptor */
 	size_t uses_n;
@@ -70,31 +73,64 @@ struct files {
 	struct file_systems file_systems;
 };
 
+static inline struct shepherd_file *file_of(struct loan *l) /* or NULL */
+{
+	return (struct shepherd_file *)l;
+}
+
+static inline struct shepherd_file *lent_by_id(const struct shepherd *s, uint32_t id)
+{
+	return file_of(loan_by_id(&s->loans->table, LOANS_FILES, id));
+}
+
+static inline struct shepherd_file *lent_by_fd(const struct shepherd *s, int fd)
+{
+	return file_of(loan_by_fd(&s->loans->table, LOANS_FILES, fd));
+}
+
+static inline struct shepherd_file *lent_next(const struct shepherd *s, unsigned kinds,
+					      size_t *cursor) /* loan_next() */
+{
+	return file_of(loan_next(&s->loans->table, kinds, cursor));
+}
+
+/* loans.c */
+bool loan_enter(struct shepherd *s, struct loan *l); /* gives it its id. False: it has no place in the table */
+int loan_grant(struct deputy *d, const struct loan *l, const struct loan_tags *t) _must_check_; /* before the REPLY */
+int loan_recall(struct shepherd *s, struct loan *l) _must_check_; /* once; goes with what is sent next */
+int loans_recall(struct shepherd *s, unsigned kinds) _must_check_;
+
 /* file.c */
-struct shepherd_file *lent_by_id(struct shepherd *s, uint32_t id);
-bool lent_add(struct shepherd *s, struct shepherd_file f); /* its id is s->files->last; false: out of memory */
-struct shepherd_file *lent_by_fd(const struct shepherd *s, int fd);
+struct shepherd_file *lent_add(struct shepherd *s, struct shepherd_file f); /* NULL: it cannot be lent */
+bool files_is_lent(const struct shepherd *s, int fd); /* the deputy's position or descriptor may be out of date */
+uint32_t files_system_of(const struct shepherd *s, int fd); /* as file_systems_type() */
+int files_offer(struct deputy *d, int64_t ret) _must_check_;
+int files_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t) _must_check_;
+int file_served(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_SERVED */
+void files_forget(struct shepherd *s);
 void lent_give_up(struct shepherd_file *f);
-void lent_remove(struct shepherd *s, struct shepherd_file *f); /* gives it up; another takes its place */
-int lent_tell_inode(struct shepherd *s, const struct stat *st, uint64_t position) _must_check_; /* of the last loan */
-int lent_recall(struct shepherd *s, struct shepherd_file *f) _must_check_;
+void lent_remove(struct shepherd *s, struct shepherd_file *f); /* gives it up, and frees it */
+void lent_tag_inode(struct loan_tags *t, const struct stat *st); /* so that the host may cache its content */
 int lent_set_position(const struct shepherd *s, int fd, uint64_t position) _must_check_;
 mode_t lent_type(const struct shepherd *s, int fd); /* its bits of S_IFMT; 0: not known */
 bool lent_is_plain(const struct shepherd *s, int fd); /* as file_system_is_plain(), without touching the file */
-void lent_show_attributes(struct shepherd *s, struct stat *st); /* as the guest would see them; else without a mode */
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type);
 void lent_count_anew(struct shepherd *s, int fd); /* lent_used_often() begins at its first call again */
 void lent_note_used(struct shepherd *s, int fd, uint64_t bytes); /* on the host */
 
 /* read.c */
-int reads_lend(struct deputy *d, int fd, int copy, uint64_t position) _must_check_; /* copy: of fd, or -1 */
-int reads_tell_attributes(struct shepherd *s, int fd) _must_check_; /* if that is lent for reading */
+/* `like` has the descriptor, its copy, begun_at and the waiters. 1: it is lent. */
+int reads_lend(struct deputy *d, struct shepherd_file like) _must_check_;
+void reads_describe(struct shepherd *s, int fd); /* if that is lent for reading */
 int reads_offer_old(struct deputy *d, int fd, int64_t got) _must_check_; /* one that was not lent at its open() */
 int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position) _must_check_;
 bool reads_could_lease(const struct shepherd *s, int fd);
 void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
+void reads_broken(struct shepherd *s); /* SIGIO */
+int file_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_ASK */
+int file_guessed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_GUESS */
 
-/* cache/readahead.c */
+/* readahead.c */
 int scans_offer_written(struct deputy *d, int fd) _must_check_; /* if it is open for writing. 1: it is offered */
 int scans_offer_read(struct deputy *d, int fd, bool own_position) _must_check_; /* one that has got no lease */
 bool scans_are_unchanged(struct shepherd *s, const struct shepherd_file *f, uint64_t at, struct wire_bytes read);
@@ -108,11 +144,24 @@ int writes_offer(struct deputy *d, int fd) _must_check_;
 int writes_offer_ahead(struct deputy *d, int fd) _must_check_; /* 1: it is offered */
 int writes_tell_position(struct deputy *d) _must_check_; /* behind a call that has succeeded */
 int writes_offer_new(struct deputy *d, int fd, uint64_t flags) _must_check_; /* at its open() */
+int writes_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position) _must_check_;
+bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by some descriptor? */
+int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */
+int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */
+int pipe_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* PIPE_WRITE */
+
+/* signals.c */
+struct signal_loan *signal_loan_new(void); /* NULL: out of memory */
+void signal_loan_forget(struct shepherd *s);
+int signal_loan_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t) _must_check_;
 
 /* device.c */
 int devices_offer(struct deputy *d, int fd) _must_check_; /* 1: it is offered */
 
 /* long_calls.c */
 void long_call_forget(struct shepherd *s);
+int long_called(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LONG_CALL */
+int long_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LONG_ASK */
+int long_part(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LONG_PART */
 
 #endif

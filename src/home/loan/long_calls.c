@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A read or a write of a file that is too long for one message (src/guest/loan/long_calls.c). We make it in parts, by the
- * guest's own open file; the deputy has no share in it, and home needs no memory for it.
- * Promise: the call does all that the kernel would have done, or is refused, and the process makes it at home. Must
- * not: make one by a position that another process shares, or that appends, as those rely on one whole call.
+ * A read or a write of a file that is too long for one message (src/guest/loan/long_calls.c). We make it in parts, by
+ * the guest's own open file; the deputy has no share in it, and home needs no memory for it. Promise: the call does all
+ * that the kernel would have done, or is refused, and the process makes it at home. Must not: make one by a position
+ * that another process shares, or that appends, as those rely on one whole call.
  *
  * The position moves to the call's end at once, so that other threads read behind it. It moves back if the
  * call ends early.
@@ -38,9 +38,9 @@ struct long_call {
 
 void long_call_forget(struct shepherd *s)
 {
-	if (s->files->long_call)
-		cleanup_closep(&s->files->long_call->own);
-	free(take_ptr(s->files->long_call));
+	if (s->loans->long_call)
+		cleanup_closep(&s->loans->long_call->own);
+	free(take_ptr(s->loans->long_call));
 }
 
 static int refuse_call(struct shepherd *s, uint64_t seq, bool stream)
@@ -90,7 +90,7 @@ static int ask_ahead(struct shepherd *s, struct long_call *c)
 /* Would the deputy have something else to do first? */
 static bool is_behind(struct shepherd *s, int fd)
 {
-	return deferred_names(s, fd) || s->late_errors || direct_needs_stop(s);
+	return deferred_names(s, fd) || s->late_errors || loans_need_stop(s);
 }
 
 static bool suits_write(const struct shepherd *s, const struct long_call *c, struct stat *ret)
@@ -135,7 +135,7 @@ static int begin_call(struct shepherd *s, struct long_call *c)
 	mode_t type = lent_type(s, fd);
 	struct stat st;
 
-	if (type != S_IFREG || shepherd_moves(s) || !files_are_lent(s) || is_behind(s, fd))
+	if (type != S_IFREG || shepherd_moves(s) || !loans_are_allowed(s) || is_behind(s, fd))
 		return refuse_call(s, c->m.seq, type == S_IFIFO || type == S_IFSOCK);
 	c->own = lent_is_plain(s, fd) ? proc_copy_fd(s->pid, fd) : -1;
 	if (c->own < 0 || !suits_call(s, c, fd, &st) || !find_place(c, (uint64_t)st.st_size))
@@ -155,12 +155,12 @@ int long_called(struct shepherd *s, const uint8_t *body, size_t n)
 	struct long_call *c;
 	int r;
 
-	if (wire_long_call_decode(&m, body, n) < 0 || s->files->long_call || !m.bytes || m.bytes > INT32_MAX)
+	if (wire_long_call_decode(&m, body, n) < 0 || s->loans->long_call || !m.bytes || m.bytes > INT32_MAX)
 		return -EPROTO;
 	is = sysc_transfer(m.nr);
 	if (!(is.reads || is.writes) || is.flags || !threads_find(s, (pid_t)m.tid))
 		return -EPROTO;
-	c = s->files->long_call = malloc(sizeof(*c));
+	c = s->loans->long_call = malloc(sizeof(*c));
 	if (!c)
 		return refuse_call(s, m.seq, false);
 	*c = (struct long_call){.m = {.seq = m.seq, .tid = m.tid, .nr = m.nr},
@@ -176,7 +176,7 @@ int long_called(struct shepherd *s, const uint8_t *body, size_t n)
 /* NULL: it is over, and the host does not know yet. */
 static struct long_call *call_of(const struct shepherd *s, uint64_t seq)
 {
-	return s->files->long_call && s->files->long_call->m.seq == seq ? s->files->long_call : NULL;
+	return s->loans->long_call && s->loans->long_call->m.seq == seq ? s->loans->long_call : NULL;
 }
 
 /* Appends a LONG_PART. Returns its bytes, or -errno. */

@@ -115,7 +115,7 @@ bool pipe_may_be_lent(const struct deputy *d, bool to_read)
 {
 	const struct shepherd *s = d->s;
 
-	if (d->call.m.seq != s->files->pipes.seq)
+	if (d->call.m.seq != s->loans->pipes.seq)
 		return false;
 	for (size_t i = 0; i < s->threads_n; i++) {
 		const struct deputy *other = s->threads[i];
@@ -124,7 +124,7 @@ bool pipe_may_be_lent(const struct deputy *d, bool to_read)
 		if (other == d || (other->state != DEPUTY_BUSY && other->call.phase == CALL_NONE))
 			continue;
 		if (!sysc_is_passive(m->nr) ||
-		    (to_read && m->nr == SYS_read && lent_type(s, (int)m->args[0]) == S_IFIFO))
+		    (to_read && sysc_transfer(m->nr).reads && lent_type(s, (int)m->args[0]) == S_IFIFO))
 			return false;
 	}
 	return true;

@@ -4,8 +4,8 @@
  * stay in the pipe until the host says that the guest has read them (PIPE_TAKEN). The loan ends before the guest's next
  * call at home.
  * Promise: whenever the deputy makes a call or the process moves, the pipe holds exactly what the guest has not read.
- * Must not: lend from a pipe that another process can read, unless that only waits for the guest (idle_ancestors.c); keep it
- * open between two loans.
+ * Must not: lend from a pipe that another process can read, unless that only waits for the guest (idle_ancestors.c);
+ * keep it open between two loans.
  *
  * tee(2) looks into a pipe, but always from its first byte. So the copy goes through a pipe of our own, from which we
  * drop what the host has already. Only references to pages move for that.
@@ -48,7 +48,7 @@ struct pipe_reads {
 
 void pipe_reads_forget(struct shepherd *s)
 {
-	_cleanup_free_ struct pipe_reads *p = take_ptr(s->files->pipe_reads);
+	_cleanup_free_ struct pipe_reads *p = take_ptr(s->loans->pipe_reads);
 
 	if (!p)
 		return;
@@ -60,16 +60,16 @@ void pipe_reads_forget(struct shepherd *s)
 
 bool pipe_reads_have(const struct shepherd *s, int fd)
 {
-	return s->files->pipe_reads && s->files->pipe_reads->fd == fd;
+	return s->loans->pipe_reads && s->loans->pipe_reads->fd == fd;
 }
 
 void pipe_reads_note(struct deputy *d)
 {
-	struct pipe_reads *p = d->s->files->pipe_reads;
+	struct pipe_reads *p = d->s->loans->pipe_reads;
 
 	if (p && p->loan.own >= 0 && d->s->threads_n > 1) {
 		(void)close(take_fd(&p->loan.own));
-		d->s->files->loan_crossed = true;
+		d->s->loans->loan_crossed = true;
 	}
 	if (p && (p->shared || p->waiters.woken || p->loan.own >= 0 ||
 		  sysc_leaves(d->call.m.nr, d->call.m.args, p->fd) == SYSC_LEAVES_NOTHING))
@@ -103,7 +103,7 @@ void pipe_reads_add(struct deputy *d, int fd, int64_t got)
 		return;
 	lent_count_anew(s, fd); /* for when it is forgotten, as at each fork */
 	pipe_reads_forget(s);
-	p = s->files->pipe_reads = malloc(sizeof(*p));
+	p = s->loans->pipe_reads = malloc(sizeof(*p));
 	if (!p)
 		return;
 	*p = (struct pipe_reads){.fd = fd, .copy = {-1, -1}, .waiters = waiters, .loan.own = -1};
@@ -157,7 +157,7 @@ static struct wire_bytes next_content(struct shepherd *s, struct pipe_reads *p)
 	static_assert(sizeof(s->page_buffer) >= PIPE_STREAM_BYTES, "room for all that may be ahead");
 	p->ahead = MIN(MAX(MAX(p->ahead, least), p->loan.taken / 2), PIPE_STREAM_BYTES - PIPE_PAGE);
 	/* Looking costs the same for little as for much. */
-	if (has > p->ahead - p->ahead / 8 || p->shared || shepherd_moves(s) || !files_are_lent(s) ||
+	if (has > p->ahead - p->ahead / 8 || p->shared || shepherd_moves(s) || !loans_are_allowed(s) ||
 	    !idle_ancestors_sleep(&p->waiters))
 		return (struct wire_bytes){0};
 	most = p->loan.sent ? p->ahead - has : MIN(p->ahead, MAX(PIECE, least));
@@ -179,12 +179,11 @@ int pipe_reads_offer(struct deputy *d, int64_t got)
 {
 	const struct wire_call *m = &d->call.m;
 	struct shepherd *s = d->s;
-	struct pipe_reads *p = s->files->pipe_reads;
-	uint64_t asked = m->nr == SYS_read ? m->args[2] : (uint64_t)got;
+	struct pipe_reads *p = s->loans->pipe_reads;
+	uint64_t asked = sysc_transfer(m->nr).vector ? (uint64_t)got : m->args[2];
 	struct wire_bytes content;
 
-	if (!got || !pipe_reads_have(s, (int)m->args[0]) || s->files->loan_crossed ||
-	    !pipe_may_be_lent(d, true))
+	if (!got || !pipe_reads_have(s, (int)m->args[0]) || s->loans->loan_crossed || !pipe_may_be_lent(d, true))
 		return 0;
 	/* The pipe is about to be enlarged. Then it may hold enough for reads that no loan has served. */
 	if (p->streamed < PIPE_STREAM_BYTES && p->streamed + (uint64_t)got >= PIPE_STREAM_BYTES)
@@ -220,12 +219,12 @@ static void end_loan(struct pipe_reads *p)
 
 int pipe_taken(struct shepherd *s, const uint8_t *body, size_t n)
 {
-	struct pipe_reads *p = s->files->pipe_reads;
+	struct pipe_reads *p = s->loans->pipe_reads;
 	struct wire_pipe_taken m;
 	int r = wire_pipe_taken_decode(&m, body, n);
 
-	if (r == 0 && s->files->loan_crossed && m.last && !m.bytes) {
-		s->files->loan_crossed = false;
+	if (r == 0 && s->loans->loan_crossed && m.last && !m.bytes) {
+		s->loans->loan_crossed = false;
 		return 0;
 	}
 	if (r < 0 || !p || p->loan.own < 0 || m.bytes > p->loan.sent - p->loan.taken)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Writing ahead into pipes. The guest is the only writer that is awake (idle_ancestors.c), so the room that a pipe has stays
- * free until it is used. The host answers writes that fit (PIPE_ROOM), and all others are calls of the deputy.
+ * Writing ahead into pipes. The guest is the only writer that is awake (idle_ancestors.c), so the room that a pipe has
+ * stays free until it is used. The host answers writes that fit (PIPE_ROOM), and all others are calls of the deputy.
  * Promise: a write that was answered never has to wait, so signals, stops and moves need not know of it.
  * Must not: keep the pipe open for longer than a row of writes, as its reader waits for the end.
  *
@@ -128,8 +128,7 @@ static bool has_reader(int own)
 void pipe_writes_note(struct pipe_writes *all, const struct wire_call *call)
 {
 	/* Calls are refused unseen during a move; and flags can be set by a duplicate. */
-	bool unknown = call->seq != all->seq + 1 || all->recalled ||
-		       (call->nr == SYS_fcntl && call->args[1] == F_SETFL);
+	bool unknown = call->seq != all->seq + 1 || all->recalled || call_is(call) == SYSC_IS_SET_FLAGS;
 	bool splices = sysc_splices(call->nr);
 
 	all->seq = call->seq;
@@ -164,7 +163,7 @@ static int open_pipe(const struct shepherd *s, struct shepherd_pipe *p)
 	p->own = pipe_open_end(s, p->fd, O_WRONLY);
 	if (p->own < 0)
 		return p->own;
-	p->used = room_in_use(p, s->files->pipes.splices);
+	p->used = room_in_use(p, s->loans->pipes.splices);
 	p->state = PIPE_OPEN;
 	return 0;
 }

@@ -5,8 +5,8 @@
  * back: a trip, or 12 s if the host is silent. Must not: lend a file by a descriptor that another process may use, as
  * its position is with the host; or one of a file system whose leases do not tell of all writers.
  *
- * Processes that only wait for the guest may have the descriptor (idle_ancestors.c). They go on when it is killed, and then
- * the host can tell nothing any more. So it keeps telling the position of such a file (FILE_SHARED).
+ * Processes that only wait for the guest may have the descriptor (idle_ancestors.c). They go on when it is killed, and
+ * then the host can tell nothing any more. So it keeps telling the position of such a file (LOAN_TAG_SHARED).
  *
  * The kernel keeps writers waiting (a read lease, fcntl(2)) and tells us by SIGIO. It would let them go on by itself
  * after /proc/sys/fs/lease-break-time.
@@ -16,8 +16,8 @@
 #include "home/core/deputy.h"
 #include "direct.h"
 #include "home/core/link.h"
-#include "home/cache/lookup.h"
-#include "home/cache/idmap.h"
+#include "home/core/lookup.h"
+#include "home/core/idmap.h"
 #include "pipe_reads.h"
 #include "home/core/stats.h"
 #include "home/memory/dedup.h"
@@ -36,16 +36,17 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "image/twin.h"
 #include "link/checksum.h"
 #include "wire/ticket.h"
 
 #define SMALL (16U << 10) /* such a file goes with its loan, whatever the guest has read of others */
-#define FIRST_MOST WIRE_FILE_KEPT_CONTENT_MAX
+#define FIRST_MOST LOAN_CONTENT_MOST
 #define WANTED_NS (10 * NSEC_PER_SEC) /* a client of NFS 3 tries again after five: NFS_JUKEBOX_RETRY_TIME */
 #define FIRST_FADES 16 /* by this part with each larger file */
 
 /* Takes the place that is free soonest. */
-static void note_wanted(struct files *all, int own)
+static void note_wanted(struct loans *all, int own)
 {
 	struct shepherd_wanted *w = all->wanted;
 	struct stat st;
@@ -57,7 +58,7 @@ static void note_wanted(struct files *all, int own)
 }
 
 /* A writer that does not wait, as a file server does not, tries again later. It would meet a new lease each time. */
-static bool is_wanted(const struct files *all, const struct stat *st)
+static bool is_wanted(const struct loans *all, const struct stat *st)
 {
 	for (const struct shepherd_wanted *w = all->wanted; w < all->wanted + ARRAY_SIZE(all->wanted); w++) {
 		if (w->ino == st->st_ino && w->dev == st->st_dev && w->changed.tv_sec == st->st_ctim.tv_sec &&
@@ -73,7 +74,7 @@ static int take_lease(const struct shepherd *s, const char *path, struct stat *s
 	_cleanup_close_ int fd = -1;
 
 	if (stat(path, st) < 0 || !S_ISREG(st->st_mode) || !st->st_size || exclusive_shm_has_file(s, st) ||
-	    is_wanted(s->files, st))
+	    is_wanted(s->loans, st))
 		return -EINVAL;
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOATIME);
 	*quiet = fd >= 0;
@@ -129,28 +130,32 @@ static bool seems_on_host(const struct shepherd *s, const char *path)
 }
 
 /* The lease is the executor's on the host, and the agent looks at it itself. */
-static int lend_direct(struct shepherd *s, const struct wire_file_kept *like)
+static int lend_direct(struct deputy *d, struct shepherd_file like, struct loan_tags *t)
 {
-	_cleanup_close_ int same = proc_copy_fd(s->pid, (int)like->fd);
-	struct wire_file_direct m = {.seq = like->seq, .fd = like->fd, .position = like->position};
+	struct shepherd *s = d->s;
+	_cleanup_close_ int same = proc_copy_fd(s->pid, like.loan.fd);
+	struct shepherd_file *f;
 	struct ticket ticket;
 	struct stat st;
+	int r;
 
+	like.own = -1;
 	if (same < 0 || fstat(same, &st) < 0 || !S_ISREG(st.st_mode) || ioctl(same, TICKET_IOCTL, &ticket) < 0 ||
-	    !lent_add(s, (struct shepherd_file){.fd = (int)like->fd, .own = -1}))
+	    !(f = lent_add(s, like)))
 		return 0;
-	m.file = s->files->last;
-	lent_show_attributes(s, &st);
-	m.attributes = (struct wire_bytes){(void *)&st, sizeof(st)};
-	m.pass = (struct wire_bytes){(void *)&ticket, sizeof(ticket)};
-	return wire_file_direct_encode(&m, link_out(s->link));
+	s->loans->described = (struct described){f->loan.fd, -1, st};
+	if (file_access_is_due(st.st_atim, st.st_mtim, st.st_ctim))
+		loan_set(t, LOAN_TAG_NOTES_READ, st.st_ino);
+	loan_set_data(t, LOAN_TAG_TICKET, &ticket, sizeof(ticket));
+	r = loan_grant(d, &f->loan, t);
+	return r < 0 ? r : 1;
 }
 
 /* Of a larger file goes as much as the guest has lately asked for at the beginning of others. We do not hear whether
  * it reads what it gets unasked, so that amount fades until it asks again. */
 static struct wire_bytes first_content(struct shepherd *s, int own, uint64_t position, uint64_t size)
 {
-	uint32_t *first = &s->files->first_bytes;
+	uint32_t *first = &s->loans->first_bytes;
 	uint64_t bytes = size > position ? size - position : 0;
 	ssize_t n;
 
@@ -163,163 +168,141 @@ static struct wire_bytes first_content(struct shepherd *s, int own, uint64_t pos
 }
 
 /* For a file that we can read without a trace. */
-static int send_content(struct shepherd *s, struct wire_file_kept *m, const char *path, const struct stat *st)
+static void tag_content(struct shepherd *s, struct shepherd_file *f, const char *path, const struct stat *st,
+			struct loan_tags *t)
 {
-	struct shepherd_file *f = lent_by_id(s, m->file);
-	int r = (uint64_t)st->st_size > m->position + SMALL ? dedup_offer(s, m, f->own, path, st) : 0;
+	static uint8_t digest[TWIN_DIGEST];
+	const char *twin = (uint64_t)st->st_size > f->begun_at + SMALL ? dedup_offer(s, f->own, path, st, digest)
+								       : NULL;
+	struct wire_bytes content;
 
-	f->twin = r > 0;
-	if (r != 0)
-		return r < 0 ? r : 0;
-	m->content = first_content(s, f->own, m->position, (uint64_t)st->st_size);
-	s->bytes_out += m->content.len;
-	return wire_file_kept_encode(m, link_out(s->link));
+	f->twin = twin;
+	if (twin) {
+		loan_set_data(t, LOAN_TAG_PATH, twin, strlen(twin));
+		loan_set_data(t, LOAN_TAG_DIGEST, digest, sizeof(digest));
+		return;
+	}
+	content = first_content(s, f->own, f->begun_at, (uint64_t)st->st_size);
+	s->bytes_out += content.len;
+	loan_set_data(t, LOAN_TAG_CONTENT, content.data, content.len);
 }
 
-/* Rust and libuv ask by statx(2) where others use fstat(2). */
-static int tell_statx(struct shepherd *s, uint32_t file, int own)
-{
-	struct statx x;
-	struct wire_file_statx m = {.file = file, .mask = s->files->statx_mask, .attributes = {(void *)&x, sizeof(x)}};
-
-	if (!m.mask || statx(own, "", AT_EMPTY_PATH, m.mask, &x) < 0 ||
-	    !idmap_map(s, &x.stx_uid, &x.stx_gid))
-		return 0;
-	return wire_file_statx_encode(&m, link_out(s->link));
-}
-
-static int tell_path(struct shepherd *s, uint32_t file, const char *path)
-{
-	struct wire_file_path m = {.file = file, .path = {(const uint8_t *)path, (uint32_t)strlen(path)}};
-
-	if (!s->files->asks_paths || !m.path.len ||
-	    m.path.len > WIRE_FILE_PATH_PATH_MAX)
-		return 0;
-	return wire_file_path_encode(&m, link_out(s->link));
-}
-
-static int tell_copy(struct shepherd *s, uint32_t file, int copy)
-{
-	const struct wire_file_copy m = {.file = file, .fd = (uint32_t)copy};
-
-	return copy < 0 ? 0 : wire_file_copy_encode(&m, link_out(s->link));
-}
-
-int reads_lend(struct deputy *d, int fd, int copy, uint64_t position)
+static int lend_leased(struct deputy *d, struct shepherd_file like, const char *link, const char *path,
+		       struct loan_tags *t)
 {
 	struct shepherd *s = d->s;
-	struct wire_file_kept m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .position = position};
-	struct stat st, shown;
-	char link[60], path[PATH_MAX];
-	bool quiet, noted;
-	ssize_t n;
-	int own, r;
+	struct shepherd_file *f;
+	struct stat st;
+	bool quiet;
+	int r;
 
+	like.own = take_lease(s, link, &st, &quiet);
+	if (like.own < 0)
+		return 0;
+	like.notes_reading = lookup_notes_reading(like.own, false,
+						  file_access_is_due(st.st_atim, st.st_mtim, st.st_ctim));
+	f = lent_add(s, like);
+	if (!f) {
+		(void)close(like.own);
+		return 0;
+	}
+	s->loans->described = (struct described){f->loan.fd, f->own, st};
+	loan_set(t, LOAN_TAG_SIZE, (uint64_t)st.st_size);
+	if (f->notes_reading)
+		loan_set(t, LOAN_TAG_NOTES_READ, st.st_ino);
+	if (quiet || !f->notes_reading)
+		tag_content(s, f, path, &st, t);
+	if (st.st_size > SMALL && !f->twin)
+		lent_tag_inode(t, &st);
+	r = loan_grant(d, &f->loan, t);
+	return r < 0 ? r : 1;
+}
+
+int reads_lend(struct deputy *d, struct shepherd_file like)
+{
+	struct shepherd *s = d->s;
+	struct loan_tags tags = {0};
+	char link[60], path[PATH_MAX];
+	int fd = like.loan.fd;
+	ssize_t n;
+
+	like.told = like.begun_at;
+	loan_set(&tags, LOAN_TAG_POSITION, like.begun_at);
+	if (like.waiters.n)
+		loan_set(&tags, LOAN_TAG_SHARED, 0);
 	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
 	n = readlink(link, path, sizeof(path) - 1);
 	path[n < 0 ? 0 : n] = '\0';
 	if (seems_on_host(s, path))
-		return copy < 0 ? lend_direct(s, &m) : 0;
+		return like.loan.copy < 0 ? lend_direct(d, like, &tags) : 0;
 	if (!lent_is_plain(s, fd))
 		return 0;
-	if (!s->files->last && !can_set_position(s, fd)) {
-		s->files->able = FILES_UNABLE;
+	if (!s->loans->sets_positions && !can_set_position(s, fd)) {
+		s->loans->able = FILES_UNABLE;
 		return 0;
 	}
-	own = take_lease(s, link, &st, &quiet);
-	if (own < 0)
-		return 0;
-	noted = lookup_notes_reading(own, false, file_access_is_due(st.st_atim, st.st_mtim, st.st_ctim));
-	if (!lent_add(s, (struct shepherd_file){.fd = fd, .own = own, .notes_reading = noted, .begun_at = position})) {
-		(void)close(own);
-		return 0;
-	}
-	m.file = s->files->last;
-	shown = st;
-	lent_show_attributes(s, &shown);
-	if (shown.st_mode && (tell_statx(s, m.file, own) < 0 || tell_path(s, m.file, path) < 0))
-		return -ENOMEM;
-	if (tell_copy(s, m.file, copy) < 0)
-		return -ENOMEM;
-	m.attributes = (struct wire_bytes){(void *)&shown, sizeof(shown)};
-	r = quiet || !noted ? send_content(s, &m, path, &st) : wire_file_kept_encode(&m, link_out(s->link));
-	return r < 0 || st.st_size <= SMALL || lent_by_id(s, m.file)->twin ? r : lent_tell_inode(s, &st, 0);
+	s->loans->sets_positions = true;
+	return lend_leased(d, like, link, path, &tags);
 }
 
 /* Java asks for the size of a file at each read of text that is not all ASCII. */
-int reads_tell_attributes(struct shepherd *s, int fd)
+void reads_describe(struct shepherd *s, int fd)
 {
 	const struct shepherd_file *f = lent_by_fd(s, fd);
 	struct stat st;
-	struct wire_file_attributes m = {.attributes = {(void *)&st, sizeof(st)}};
 
-	if (!f || f->written || f->own < 0 || fstat(f->own, &st) < 0)
-		return 0;
-	m.file = f->id;
-	lent_show_attributes(s, &st);
-	return wire_file_attributes_encode(&m, link_out(s->link));
-}
-
-/* The file that was lent last. */
-static int tell_shared(struct shepherd *s, const struct waiters *waiters, uint64_t position)
-{
-	struct shepherd_file *f = lent_by_id(s, s->files->last);
-
-	f->waiters = *waiters;
-	f->told = position;
-	return wire_file_shared_encode(&(struct wire_file_shared){.file = f->id}, link_out(s->link));
+	if (f && f->loan.kind == LOAN_READ && f->own >= 0 && fstat(f->own, &st) == 0)
+		s->loans->described = (struct described){fd, f->own, st};
 }
 
 static int lend_old(struct deputy *d, int fd, bool single)
 {
 	struct shepherd *s = d->s;
-	struct waiters waiters = {0};
-	uint32_t last = s->files->last;
-	int copy = -1, r;
-	const struct sharers_question q = {fd, .copy = &copy,
-					   .but = &waiters};
+	struct shepherd_file like = {.loan = loan_of(LOAN_READ, 0, fd)};
+	const struct sharers_question q = {fd, .copy = &like.loan.copy, .but = &like.waiters};
 	enum sharers_answer others;
-	uint64_t position;
+	int r;
 
 	if (!single)
-		waiters = idle_ancestors_find(s->pid);
+		like.waiters = idle_ancestors_find(s->pid);
 	others = single ? SHARERS_NONE : sharers_find(s, q);
-	if (others == SHARERS_LATER || (copy >= 0 && files_is_lent(s, copy)) || !may_open_old(s, fd, &position))
+	if (others == SHARERS_LATER || (like.loan.copy >= 0 && files_is_lent(s, like.loan.copy)) ||
+	    !may_open_old(s, fd, &like.begun_at))
 		return 0;
-	r = others == SHARERS_NONE ? reads_lend(d, fd, copy, position) : 0;
-	if (r == 0 && s->files->last == last)
-		return scans_offer_read(d, fd, others == SHARERS_NONE && !waiters.n && copy < 0);
-	return r < 0 || !waiters.n ? r : tell_shared(s, &waiters, position);
+	r = others == SHARERS_NONE ? reads_lend(d, like) : 0;
+	if (r != 0)
+		return r < 0 ? r : 0;
+	return scans_offer_read(d, fd, others == SHARERS_NONE && !like.waiters.n && like.loan.copy < 0);
 }
 
 int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position)
 {
-	int r = lent_set_position(s, f->fd, position);
+	int r = lent_set_position(s, f->loan.fd, position);
 
 	f->told = position;
 	if (r < 0 || f->recalled_ns || idle_ancestors_sleep(&f->waiters))
 		return r;
-	r = lent_recall(s, f);
+	r = loan_recall(s, &f->loan);
 	return r < 0 ? r : shepherd_send(s);
 }
 
 /* False also if that cannot be found out. */
 static bool is_where_told(const struct shepherd *s, const struct shepherd_file *f)
 {
-	_cleanup_close_ int same = proc_copy_fd(s->pid, f->fd);
+	_cleanup_close_ int same = proc_copy_fd(s->pid, f->loan.fd);
 
 	return same >= 0 && lseek(same, 0, SEEK_CUR) == (off_t)f->told;
 }
 
-int files_check_shared(struct shepherd *s)
+/* A file whose position a waiter has moved is recalled. */
+int loans_before_news(struct shepherd *s)
 {
+	struct shepherd_file *f;
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < s->files->n; i++) {
-		struct shepherd_file *f = &s->files->v[i];
-
+	for (size_t i = 0; r == 0 && (f = lent_next(s, LOANS_OF(LOAN_READ), &i));) {
 		if (f->waiters.n && !f->recalled_ns && !is_where_told(s, f))
-			r = lent_recall(s, f);
+			r = loan_recall(s, &f->loan);
 	}
 	return r;
 }
@@ -348,14 +331,14 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 /* By the guest's own open file, so that the kernel sets the access time as it would have. */
 static void note_reading(const struct shepherd *s, const struct shepherd_file *f)
 {
-	_cleanup_close_ int same = f->notes_reading ? proc_copy_fd(s->pid, f->fd) : -1;
+	_cleanup_close_ int same = f->notes_reading ? proc_copy_fd(s->pid, f->loan.fd) : -1;
 	char byte;
 
 	if (same >= 0)
 		(void)!pread(same, &byte, 1, 0);
 	else if (f->notes_reading)
 		log_some(LOG_WARN_, "process %d: the access time of the file at descriptor %d cannot be set: %s",
-			 s->pid, f->fd, strerror(-same));
+			 s->pid, f->loan.fd, strerror(-same));
 }
 
 /* Appends FILE_CONTENT. *ret: its bytes, where they wait to be sent; none if they cannot be read. */
@@ -373,7 +356,7 @@ static int put_content(struct shepherd *s, const struct shepherd_file *f, struct
 
 	if (shepherd_moves(s)) /* the host gives the file back */
 		m.bytes = 0;
-	if (f->written && fstat(f->own, &st) == 0) /* the host does not know where such a file ends */
+	if (f->loan.kind != LOAN_READ && fstat(f->own, &st) == 0) /* the host does not know where such a file ends */
 		m.bytes = m.at < (uint64_t)st.st_size ? (uint32_t)MIN(m.bytes, (uint64_t)st.st_size - m.at) : 0;
 	r = wire_file_content_encode_reserve(&answer, m.bytes, out, &to);
 	if (r < 0)
@@ -381,7 +364,7 @@ static int put_content(struct shepherd *s, const struct shepherd_file *f, struct
 	*ret = (struct wire_bytes){to, m.bytes};
 	since_ns = clock_mono_ns();
 	got = pread(f->own, to, m.bytes, (off_t)m.at) == m.bytes &&
-	      (!f->written || scans_are_unchanged(s, f, m.at, *ret));
+	      (f->loan.kind == LOAN_READ || scans_are_unchanged(s, f, m.at, *ret));
 	stats_note_read(s, since_ns);
 	if (got)
 		return 0;
@@ -418,8 +401,8 @@ static int answer_ask(struct shepherd *s, const struct wire_file_ask *m, const s
 	if (f->twin)
 		dedup_missed(s);
 	f->twin = false;
-	if (!f->written && m->at <= FIRST_MOST)
-		s->files->first_bytes = (uint32_t)MIN(MAX(s->files->first_bytes, 2 * (m->at + m->bytes)), FIRST_MOST);
+	if (f->loan.kind == LOAN_READ && m->at <= FIRST_MOST)
+		s->loans->first_bytes = (uint32_t)MIN(MAX(s->loans->first_bytes, 2 * (m->at + m->bytes)), FIRST_MOST);
 	r = put_content(s, f, *m, &content);
 	if (r < 0)
 		return r;
@@ -448,33 +431,15 @@ int file_guessed(struct shepherd *s, const uint8_t *body, size_t n)
 	return answer_ask(s, &(struct wire_file_ask){m.file, m.at, m.bytes}, &m);
 }
 
-/* Others hear of it by calls of the guest, which come behind. */
-int file_closed(struct shepherd *s, const uint8_t *body, size_t n)
-{
-	struct shepherd_file *f;
-	struct wire_file_closed m;
-	int r = wire_file_closed_decode(&m, body, n);
-
-	f = r < 0 ? NULL : lent_by_id(s, m.file);
-	if (!f)
-		return -EPROTO;
-	r = deferred_add(s, (struct owed_call){.nr = SYS_close, .fd = f->fd});
-	if (r < 0)
-		return r;
-	lent_remove(s, f);
-	return 0;
-}
-
 static void on_silence(void *arg)
 {
 	struct shepherd *s = arg;
 	uint64_t now = clock_mono_ns(), next = 0;
+	struct shepherd_file *f;
 
-	s->files->late = NULL;
-	for (size_t i = 0; i < s->files->n; i++) {
-		struct shepherd_file *f = &s->files->v[i];
-
-		if (f->own < 0 || f->written || !f->recalled_ns)
+	s->loans->late = NULL;
+	for (size_t i = 0; (f = lent_next(s, LOANS_OF(LOAN_READ), &i));) {
+		if (f->own < 0 || !f->recalled_ns)
 			continue;
 		if (now >= f->recalled_ns + FILE_SILENT_NS)
 			lent_give_up(f); /* the host does not read it any more, whatever has become of it */
@@ -482,26 +447,25 @@ static void on_silence(void *arg)
 			next = f->recalled_ns;
 	}
 	if (next)
-		s->files->late = loop_add_timer(s->loop, next + FILE_SILENT_NS, on_silence, s);
+		s->loans->late = loop_add_timer(s->loop, next + FILE_SILENT_NS, on_silence, s);
 }
 
 void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f)
 {
-	if (!s->files->late)
-		s->files->late = loop_add_timer(s->loop, f->recalled_ns + FILE_SILENT_NS, on_silence, s);
+	if (!s->loans->late)
+		s->loans->late = loop_add_timer(s->loop, f->recalled_ns + FILE_SILENT_NS, on_silence, s);
 }
 
-void files_broken(struct shepherd *s)
+void reads_broken(struct shepherd *s)
 {
+	struct shepherd_file *f;
 	bool any = false;
 
-	for (size_t i = 0; s->link && i < s->files->n; i++) {
-		struct shepherd_file *f = &s->files->v[i];
-
-		if (f->own < 0 || f->written || f->recalled_ns || fcntl(f->own, F_GETLEASE) == F_RDLCK)
+	for (size_t i = 0; s->link && (f = lent_next(s, LOANS_OF(LOAN_READ), &i));) {
+		if (f->own < 0 || f->recalled_ns || fcntl(f->own, F_GETLEASE) == F_RDLCK)
 			continue;
-		note_wanted(s->files, f->own);
-		any |= lent_recall(s, f) == 0;
+		note_wanted(s->loans, f->own);
+		any |= loan_recall(s, &f->loan) == 0;
 	}
 	if (any)
 		(void)!shepherd_send(s);

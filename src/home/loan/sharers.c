@@ -38,13 +38,13 @@
 #define LOOK_SHARE 50
 #define TRIP_NS (100 * NSEC_PER_USEC)
 
-bool sharers_call_passes(const struct deputy *d)
+bool loans_call_passes(const struct deputy *d)
 {
 	struct msghdr m;
 
-	if (d->call.m.nr == SYS_sendmmsg)
+	if (call_is(&d->call.m) == SYSC_IS_SEND_MESSAGES)
 		return true;
-	if (d->call.m.nr != SYS_sendmsg || d->call.args[1] < d->call.base ||
+	if (call_is(&d->call.m) != SYSC_IS_SEND_MESSAGE || d->call.args[1] < d->call.base ||
 	    d->call.args[1] - d->call.base > d->image_size - sizeof(m))
 		return false;
 	memcpy(&m, d->local + (d->call.args[1] - d->call.base), sizeof(m));
@@ -83,7 +83,7 @@ static bool has_any_unread(const struct shepherd *s)
 /* Before it left, the process may have sent descriptors of which we know nothing. */
 static bool may_be_on_their_way(const struct shepherd *s)
 {
-	return s->files->sharers.passed || has_any_unread(s);
+	return s->loans->sharers.passed || has_any_unread(s);
 }
 
 static DIR *open_table(pid_t pid, const char *name)
@@ -113,7 +113,7 @@ static bool table_awaits_descriptors(pid_t pid, pid_t tid)
 	return false;
 }
 
-bool sharers_may_have_sent(const struct shepherd *s)
+bool loans_may_have_sent(const struct shepherd *s)
 {
 	_cleanup_closedir_ DIR *all = NULL;
 	uint64_t deadline = clock_mono_ns() + SENT_LOOK_NS;
@@ -240,20 +240,20 @@ static pid_t search_all(struct search *x, pid_t last)
 
 bool sharers_may_look(const struct shepherd *s)
 {
-	return clock_mono_ns() >= s->files->sharers.look_ns;
+	return clock_mono_ns() >= s->loans->sharers.look_ns;
 }
 
 void sharers_note_trip(struct deputy *d)
 {
-	struct sharers *all = &d->s->files->sharers;
+	struct sharers *all = &d->s->loans->sharers;
 
 	all->look_ns -= MIN(all->look_ns, TRIP_NS * LOOK_SHARE);
-	all->passed |= sharers_call_passes(d);
+	all->passed |= loans_call_passes(d);
 }
 
 static enum sharers_answer give_up(struct shepherd *s, bool whole)
 {
-	s->files->sharers.crowd = whole ? CROWD_TOO_LARGE : CROWD_LARGE;
+	s->loans->sharers.crowd = whole ? CROWD_TOO_LARGE : CROWD_LARGE;
 	if (!whole)
 		return SHARERS_LATER;
 	log_info("process %d: more than %d descriptors are open on this node, so its pipes and old files cost a trip "
@@ -272,7 +272,7 @@ static enum sharers_answer put_off(const struct shepherd *s)
 
 enum sharers_answer sharers_find(struct shepherd *s, struct sharers_question q)
 {
-	struct sharers *all = &s->files->sharers;
+	struct sharers *all = &s->loans->sharers;
 	bool whole = q.urgent || all->crowd == CROWD_LARGE;
 	struct search x = {s, q, whole ? WHOLE_LOOK : FIRST_LOOK, clock_mono_ns() + LOOK_NS, proc_shows_machine()};
 	uint64_t used;

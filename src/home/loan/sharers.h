@@ -35,8 +35,5 @@ enum sharers_answer {
 enum sharers_answer sharers_find(struct shepherd *s, struct sharers_question q);
 bool sharers_may_look(const struct shepherd *s); /* false: the answer would be SHARERS_LATER */
 void sharers_note_trip(struct deputy *d); /* the deputy has made its call */
-/* Is something unread that it has sent by an open Unix socket, while descriptors wait in some socket of the node? */
-bool sharers_may_have_sent(const struct shepherd *s);
-bool sharers_call_passes(const struct deputy *d); /* may its call send descriptors in a message? */
 
 #endif

@@ -9,17 +9,17 @@
  *
  * A stop of the deputy would cost what a loan saves. So it changes its mask by itself, around a posted call.
  *
- *         it blocks them behind a call          SIGNALS_LENT        SIGNALS_BACK
+ *         it blocks them behind a call          LOAN_GRANT          LOAN_RETURN
  *   NONE -----------------------------> READY --------------> OUT --------------> BACK
  *    ^------------------------------------'----------------------------------------'
  *         it unblocks them before the next call, or we stop it and do so
  */
 #include "signals.h"
+#include "lent.h"
 #include "home/signal/actions.h"
 #include "home/core/buffers.h"
 #include "home/core/deputy.h"
 #include "direct.h"
-#include "file.h"
 #include "home/core/link.h"
 #include "home/core/mailbox.h"
 #include "home/signal/signals.h"
@@ -44,6 +44,7 @@
 #define ALARM_SECONDS 2 /* so far off an alarm must be; no loan should last that long */
 
 struct signal_loan {
+	struct loan loan; /* in the table while it is out */
 	enum { LOAN_NONE, LOAN_READY, LOAN_OUT, LOAN_BACK } state;
 	uint64_t mask; /* the guest's own, as far as we know; in LOAN_NONE, the deputy has it */
 	uint64_t lent; /* in LOAN_OUT and LOAN_BACK; a bit for each signal */
@@ -56,7 +57,7 @@ struct signal_loan {
 
 void signal_loan_forget(struct shepherd *s)
 {
-	*s->signal_loan = (struct signal_loan){.enough = ENOUGH_LEAST};
+	*s->loans->signals = (struct signal_loan){.enough = ENOUGH_LEAST};
 }
 
 struct signal_loan *signal_loan_new(void)
@@ -70,19 +71,19 @@ struct signal_loan *signal_loan_new(void)
 
 bool signal_loan_is_out(const struct shepherd *s)
 {
-	return s->signal_loan->state == LOAN_OUT;
+	return s->loans->signals->state == LOAN_OUT;
 }
 
 bool signal_loan_lingers(const struct shepherd *s)
 {
-	return s->signal_loan->state == LOAN_READY || s->signal_loan->state == LOAN_BACK;
+	return s->loans->signals->state == LOAN_READY || s->loans->signals->state == LOAN_BACK;
 }
 
 /* ---- whether it pays -------------------------------------------------------------------------------------------- */
 
 static bool is_change(const struct wire_call *m)
 {
-	return (m->nr == SYS_rt_sigprocmask || m->nr == SYS_rt_sigaction) && m->args[1];
+	return (call_is(m) == SYSC_IS_SIGMASK || call_is(m) == SYSC_IS_SIGACTION) && m->args[1];
 }
 
 static uint64_t bit_of(uint64_t sig)
@@ -94,7 +95,7 @@ static uint64_t named_by(const struct deputy *d)
 {
 	uint64_t at = d->call.args[1] - d->call.base, set = 0;
 
-	if (d->call.m.nr == SYS_rt_sigaction)
+	if (call_is(&d->call.m) == SYSC_IS_SIGACTION)
 		return bit_of(d->call.m.args[0]);
 	if (at < d->image_size && d->image_size - at >= sizeof(set))
 		memcpy(&set, d->local + at, sizeof(set));
@@ -109,7 +110,7 @@ static void earn_credit(struct signal_loan *l, uint64_t changes)
 /* A change that comes late would have missed the loan. */
 static void note_call(struct deputy *d, int64_t ret)
 {
-	struct signal_loan *l = d->s->signal_loan;
+	struct signal_loan *l = d->s->loans->signals;
 	bool changed = is_change(&d->call.m) && ret == 0;
 
 	l->named = changed ? l->named | named_by(d) : 0;
@@ -129,15 +130,15 @@ static void wait_longer(struct signal_loan *l)
 
 void signal_loan_has_delayed(struct shepherd *s)
 {
-	wait_longer(s->signal_loan);
+	wait_longer(s->loans->signals);
 }
 
 /* ---- lending ---------------------------------------------------------------------------------------------------- */
 
 static bool may_lend(struct shepherd *s)
 {
-	return s->threads_n == 1 && !s->children && !shepherd_moves(s) &&
-	       files_are_lent(s) && !direct_forbids_ahead(s);
+	return s->threads_n == 1 && !s->children && !shepherd_moves(s) && loans_are_allowed(s) &&
+	       !direct_forbids_ahead(s);
 }
 
 /* Not a read: it may bring the copy of a pipe, to which home adds what has come later. */
@@ -145,12 +146,13 @@ static bool may_bring_loan(const struct deputy *d)
 {
 	unsigned nr = d->call.m.nr;
 
-	return (nr == SYS_close || sysc_has_path(nr) || !sysc_may_block(nr)) && !actions_are_wanted(d);
+	return (call_is(&d->call.m) == SYSC_IS_CLOSE || sysc_has_path(nr) || !sysc_may_block(nr)) &&
+	       !actions_are_wanted(d);
 }
 
 void signal_loan_plan(struct deputy *d)
 {
-	struct signal_loan *l = d->s->signal_loan;
+	struct signal_loan *l = d->s->loans->signals;
 
 	d->call.loan = (struct loan_steps){.resets = signal_loan_lingers(d->s), .mask = l->mask};
 	if (d->call.loan.resets)
@@ -162,7 +164,7 @@ void signal_loan_plan(struct deputy *d)
 
 void signal_loan_blocked(struct deputy *d)
 {
-	struct signal_loan *l = d->s->signal_loan;
+	struct signal_loan *l = d->s->loans->signals;
 
 	if (!d->call.loan.lends)
 		return;
@@ -187,7 +189,7 @@ static bool has_timer(const struct deputy *d)
  * What comes with the REPLY may tell that a signal was sent. So we look for those that wait only now. */
 static uint64_t choose_signals(const struct deputy *d)
 {
-	struct signal_loan *l = d->s->signal_loan;
+	struct signal_loan *l = d->s->loans->signals;
 	uint64_t all = (d->call.loan.signals | l->mask) & ~NEVER_BLOCKED;
 	struct inspect now;
 
@@ -201,26 +203,32 @@ static uint64_t choose_signals(const struct deputy *d)
 
 int signal_loan_offer(struct deputy *d, int64_t ret)
 {
-	struct signal_loan *l = d->s->signal_loan;
-	struct wire_signals_lent m = {.seq = d->call.m.seq, .mask = l->mask};
+	struct signal_loan *l = d->s->loans->signals;
+	struct loan_tags tags = {0};
+	uint64_t signals = 0;
 
 	note_call(d, ret);
 	if (l->state == LOAN_READY && may_lend(d->s) && mailbox_attended(d))
-		m.signals = choose_signals(d);
-	if (!m.signals)
+		signals = choose_signals(d);
+	if (!signals)
+		return 0;
+	l->loan = loan_of(LOAN_SIGNALS, 0, -1);
+	if (!loan_enter(d->s, &l->loan))
 		return 0;
 	if (l->paid)
 		l->enough = ENOUGH_LEAST;
 	l->state = LOAN_OUT;
-	l->lent = m.signals;
-	return wire_signals_lent_encode(&m, link_out(d->s->link));
+	l->lent = signals;
+	loan_set(&tags, LOAN_TAG_SIGNALS, signals);
+	loan_set(&tags, LOAN_TAG_MASK, l->mask);
+	return loan_grant(d, &l->loan, &tags);
 }
 
 /* ---- taking back ------------------------------------------------------------------------------------------------ */
 
 int signal_loan_unblock(struct deputy *d)
 {
-	struct signal_loan *l = d->s->signal_loan;
+	struct signal_loan *l = d->s->loans->signals;
 	struct inspect now;
 
 	if (!signal_loan_lingers(d->s))
@@ -253,31 +261,36 @@ int signal_loan_settle(struct shepherd *s)
 	return r < 0 || shepherd_moves(s) ? r : deputy_give_back(s->threads[0]);
 }
 
-static int take_actions(struct deputy *d, struct wire_signals_back *m, uint64_t lent)
+static int take_actions(struct deputy *d, struct wire_bytes actions, uint64_t lent)
 {
-	struct wire_signal_action x;
+	struct loan_action x;
 	int r = stop_deputy(d);
 
-	while (r == 0 && wire_signal_action_next(&m->actions, &x)) {
-		const struct sigframe_action action = {x.handler, x.flags, x.restorer, x.mask};
-
-		r = bit_of(x.signo) & lent ? signals_set_action(d, (int)x.signo, action) : -EPROTO;
+	for (size_t at = 0; r == 0 && at < actions.len; at += sizeof(x)) {
+		memcpy(&x, actions.data + at, sizeof(x));
+		r = bit_of(x.signo) & lent
+			? signals_set_action(d, (int)x.signo,
+					     (struct sigframe_action){x.handler, x.flags, x.restorer, x.mask})
+			: -EPROTO;
 	}
 	return r < 0 || shepherd_moves(d->s) ? r : deputy_give_back(d);
 }
 
-int signal_loan_given_back(struct shepherd *s, const uint8_t *body, size_t n)
+int signal_loan_returned(struct shepherd *s, struct loan *loan, enum loan_how how, const struct loan_tags *t)
 {
-	struct signal_loan *l = s->signal_loan;
-	struct wire_signals_back m;
+	struct signal_loan *l = s->loans->signals;
+	struct wire_bytes actions = t->data[LOAN_TAG_ACTIONS];
+	uint64_t mask = how == LOAN_USED ? t->value[LOAN_TAG_MASK] : l->mask;
+	uint32_t changes = (uint32_t)t->value[LOAN_TAG_CHANGES];
 
-	if (wire_signals_back_decode(&m, body, n) < 0 || l->state != LOAN_OUT || ((m.mask ^ l->mask) & ~l->lent))
+	if (((mask ^ l->mask) & ~l->lent) || actions.len % sizeof(struct loan_action))
 		return -EPROTO;
+	loan_remove(&s->loans->table, loan);
 	l->state = LOAN_BACK;
-	l->mask = m.mask;
-	l->paid = m.changes > 0;
-	earn_credit(l, m.changes);
-	if (m.actions.count)
-		return take_actions(s->threads[0], &m, l->lent);
+	l->mask = mask;
+	l->paid = changes > 0;
+	earn_credit(l, changes);
+	if (actions.len)
+		return take_actions(s->threads[0], actions, l->lent);
 	return mailbox_attended(s->threads[0]) ? 0 : signal_loan_settle(s);
 }

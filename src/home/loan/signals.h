@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Signals whose mask and action the guest changes on its host. */
+/* What the deputy has to do for signals whose mask and action the guest changes on its host. */
 #ifndef GODWIT_HOME_SIGNAL_LOAN_H
 #define GODWIT_HOME_SIGNAL_LOAN_H
 
 #include "home/core/shepherd.h"
 
-struct signal_loan *signal_loan_new(void); /* NULL: out of memory */
-void signal_loan_forget(struct shepherd *s); /* in the shepherd of a child */
 void signal_loan_plan(struct deputy *d); /* its call is about to be posted: fills d->call.loan */
 void signal_loan_blocked(struct deputy *d); /* it has made that call, and the REPLY may come with a loan */
 int signal_loan_offer(struct deputy *d, int64_t ret) _must_check_; /* its call has this result, and the REPLY is next */
 bool signal_loan_is_out(const struct shepherd *s);
-int signal_loan_given_back(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SIGNALS_BACK */
 void signal_loan_has_delayed(struct shepherd *s); /* a signal has waited for its end */
 
 /* Does the deputy block signals that are not lent? Then no handler of the loop may return before signal_loan_settle(),

@@ -22,6 +22,7 @@
 
 #include "base/log.h"
 #include "wire/direct.h"
+#include "wire/loan_table.h"
 #include "wire/reasons.h"
 
 #define ZERO_IN_ELF 9 /* e_ident[EI_PAD] of the vdso, for an empty name */
@@ -29,7 +30,7 @@
 struct spare {
 	struct spare *next;
 	int fd;
-	int numbers[DIRECT_NUMBERS];
+	int numbers[LOAN_FDS];
 	size_t numbers_n;
 };
 

@@ -44,31 +44,36 @@ bool writes_cannot_fail(const struct shepherd *s, int fd, struct stat *st)
 	       fstat(fd, st) == 0 && S_ISREG(st->st_mode) && !(st->st_mode & (S_ISUID | S_ISGID)) &&
 	       file_leases_tell_all(fd) && writes_have_space(fd, 0) &&
 	       prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 && limit.rlim_cur == RLIM_INFINITY &&
-	       !exclusive_shm_has_file(s, st) && !(s->files->group_is_full && file_is_in_memory(fd));
+	       !exclusive_shm_has_file(s, st) && !(s->loans->group_is_full && file_is_in_memory(fd));
 }
 
-/* True: the host is to hear of it as number s->files->last. */
-static bool lend_written(struct shepherd *s, int fd, struct stat *ret)
+/* 1: it is lent. trial: the call has opened it. */
+static int lend_written(struct deputy *d, int fd, bool trial)
 {
+	struct shepherd *s = d->s;
 	_cleanup_close_ int own = !late_errors_have(s, fd) && lent_is_plain(s, fd) ? proc_copy_fd(s->pid, fd) : -1;
+	struct shepherd_file like = {.loan = loan_of(LOAN_WRITE, 0, fd), .own = own}, *f;
+	struct loan_tags tags = {0};
+	struct stat st;
 
-	if (own < 0 || !writes_cannot_fail(s, own, ret) ||
-	    !lent_add(
-		s, (struct shepherd_file){.fd = fd, .own = own, .written = true, .in_memory = file_is_in_memory(own)}))
-		return false;
-	(void)take_fd(&own);
-	return true;
-}
-
-/* A program seldom reads its standard output. */
-static int tell_inode(struct shepherd *s, const struct stat *st)
-{
-	const struct shepherd_file *f = lent_by_id(s, s->files->last);
-
-	if (f->fd == STDOUT_FILENO || f->fd == STDERR_FILENO)
+	if (own < 0 || !writes_cannot_fail(s, own, &st))
 		return 0;
-	return lent_tell_inode(
-	    s, st, (uint64_t)(fcntl(f->own, F_GETFL) & O_APPEND ? st->st_size : lseek(f->own, 0, SEEK_CUR)));
+	like.in_memory = file_is_in_memory(own);
+	f = lent_add(s, like);
+	if (!f)
+		return 0;
+	(void)take_fd(&own);
+	if (trial) {
+		loan_set(&tags, LOAN_TAG_TRIAL, 0);
+		s->loans->described = (struct described){fd, f->own, st};
+	}
+	if (fd != STDOUT_FILENO && fd != STDERR_FILENO) { /* a program seldom reads those */
+		lent_tag_inode(&tags, &st);
+		loan_set(&tags, LOAN_TAG_POSITION,
+			 (uint64_t)(fcntl(f->own, F_GETFL) & O_APPEND ? st.st_size : lseek(f->own, 0, SEEK_CUR)) &
+			     INT64_MAX);
+	}
+	return loan_grant(d, &f->loan, &tags) < 0 ? -ENOMEM : 1;
 }
 
 /* A database that exists is mostly read, and O_TMPFILE is for direct.c. */
@@ -82,28 +87,12 @@ static bool opens_to_write(uint64_t flags)
 
 int writes_offer_new(struct deputy *d, int fd, uint64_t flags)
 {
-	struct shepherd *s = d->s;
-	struct stat st;
-	struct wire_file_new m = {.seq = d->call.m.seq,
-				  .fd = (uint32_t)fd,
-				  .file = s->files->last + 1,
-				  .attributes = {(void *)&st, sizeof(st)}};
-
-	if (!opens_to_write(flags) || direct_forbids_ahead(s) ||
-	    !lend_written(s, fd, &st))
-		return 0;
-	lent_show_attributes(s, &st);
-	return wire_file_new_encode(&m, link_out(s->link)) < 0 ? -ENOMEM : tell_inode(s, &st);
+	return opens_to_write(flags) && !direct_forbids_ahead(d->s) ? lend_written(d, fd, true) : 0;
 }
 
 int writes_offer_ahead(struct deputy *d, int fd)
 {
-	struct wire_file_ahead m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .file = d->s->files->last + 1};
-	struct stat st;
-
-	if (!lend_written(d->s, fd, &st))
-		return 0;
-	return wire_file_ahead_encode(&m, link_out(d->s->link)) < 0 || tell_inode(d->s, &st) < 0 ? -ENOMEM : 1;
+	return lend_written(d, fd, false);
 }
 
 int writes_offer(struct deputy *d, int fd)
@@ -118,7 +107,7 @@ int writes_offer(struct deputy *d, int fd)
 	if (r != 0)
 		return r < 0 ? r : 0;
 	if (type == S_IFIFO && pipe_may_be_lent(d, false))
-		pipe_writes_add(s, &s->files->pipes, fd);
+		pipe_writes_add(s, &s->loans->pipes, fd);
 	return type == S_IFREG && writes_offer_ahead(d, fd) < 0 ? -ENOMEM : 0;
 }
 
@@ -128,7 +117,8 @@ static void look_at_sharers(struct shepherd *s, struct shepherd_file *f)
 	enum sharers_answer others = SHARERS_SOME;
 
 	if (!(fcntl(f->own, F_GETFL) & O_APPEND))
-		others = direct_is_single(s, f->fd) ? SHARERS_NONE : sharers_find(s, (struct sharers_question){f->fd});
+		others = direct_is_single(s, f->loan.fd) ? SHARERS_NONE
+							 : sharers_find(s, (struct sharers_question){f->loan.fd});
 	if (others != SHARERS_LATER)
 		f->position = others == SHARERS_NONE ? POSITION_OWN : POSITION_SHARED;
 }
@@ -137,32 +127,30 @@ int writes_tell_position(struct deputy *d)
 {
 	const struct wire_call *call = &d->call.m;
 	const struct sysc_transfer t = sysc_transfer(call->nr);
-	struct wire_file_position m = {.seq = call->seq};
+	struct wire_loan_sync m = {.seq = call->seq, .what = LOAN_SYNC_POSITION};
 	struct shepherd *s = d->s;
 	struct shepherd_file *f;
 	off_t at;
 
-	if (!(call->nr == SYS_lseek || ((t.reads || t.writes) && !t.at)))
+	if (!(call_is(call) == SYSC_IS_SEEK || ((t.reads || t.writes) && !t.at)))
 		return 0;
 	f = lent_by_fd(s, (int)call->args[0]);
-	if (!f || !f->written || f->own < 0 || f->recalled_ns)
+	if (!f || f->loan.kind == LOAN_READ || f->own < 0 || f->recalled_ns)
 		return 0;
 	if (f->position == POSITION_UNKNOWN && !t.writes)
 		look_at_sharers(s, f);
 	at = f->position == POSITION_OWN ? lseek(f->own, 0, SEEK_CUR) : -1;
-	m.file = f->id;
-	m.position = (uint64_t)at;
-	return at < 0 ? 0 : wire_file_position_encode(&m, link_out(s->link));
+	m.loan = f->loan.id;
+	m.value = (uint64_t)at;
+	return at < 0 ? 0 : wire_loan_sync_encode(&m, link_out(s->link));
 }
 
 bool files_any_ahead(const struct shepherd *s)
 {
-	bool any = false;
+	bool any = loan_count(&s->loans->table, LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN));
 
-	for (size_t i = 0; i < s->files->n; i++)
-		any |= s->files->v[i].written;
-	for (size_t i = 0; i < ARRAY_SIZE(s->files->pipes.v); i++)
-		any |= s->files->pipes.v[i].state != PIPE_NONE;
+	for (size_t i = 0; i < ARRAY_SIZE(s->loans->pipes.v); i++)
+		any |= s->loans->pipes.v[i].state != PIPE_NONE;
 	return any;
 }
 
@@ -172,35 +160,30 @@ static bool may_stay_lent(const struct shepherd *s, const struct shepherd_file *
 {
 	struct stat st;
 
-	if (!f->written)
+	if (f->loan.kind == LOAN_READ)
 		return clock_mono_ns() < s->heard_ns + FILE_TERM_NS;
-	return f->only_scanned ? !reads_could_lease(s, f->fd) : writes_cannot_fail(s, f->own, &st);
+	return f->loan.kind == LOAN_SCAN ? !reads_could_lease(s, f->loan.fd) : writes_cannot_fail(s, f->own, &st);
 }
 
-int files_review(struct shepherd *s)
+int loans_review(struct shepherd *s)
 {
+	struct shepherd_file *f;
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < s->files->n; i++) {
-		struct shepherd_file *f = &s->files->v[i];
-
+	for (size_t i = 0; r == 0 && (f = lent_next(s, LOANS_FILES, &i));) {
 		if (f->recalled_ns || may_stay_lent(s, f))
 			continue;
-		if (f->only_scanned)
-			lent_count_anew(s, f->fd);
-		r = lent_recall(s, f);
+		if (f->loan.kind == LOAN_SCAN)
+			lent_count_anew(s, f->loan.fd);
+		r = loan_recall(s, &f->loan);
 	}
 	return r;
 }
 
 int files_recall_ahead(struct shepherd *s)
 {
-	int r = 0;
-
-	s->files->pipes.recalled = true; /* their room ends with each call */
-	for (size_t i = 0; r == 0 && i < s->files->n; i++)
-		r = s->files->v[i].written && !s->files->v[i].recalled_ns ? lent_recall(s, &s->files->v[i]) : 0;
-	return r;
+	s->loans->pipes.recalled = true; /* their room ends with each call */
+	return loans_recall(s, LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN));
 }
 
 /* Pages of tmpfs count against the control group of whoever makes them, for as long as the file lives. So the deputy
@@ -215,7 +198,7 @@ int writes_make_pages(struct shepherd *s, int fd, uint64_t at, uint64_t bytes)
 		r = tracee_syscall(&d->t, &v, SYS_fallocate, (uint64_t)fd, FALLOC_FL_KEEP_SIZE, at, bytes, 0, 0);
 	if (r >= 0 && d)
 		r = deputy_give_back(d);
-	s->files->group_is_full |= v == -ENOMEM;
+	s->loans->group_is_full |= v == -ENOMEM;
 	return r < 0 ? r : v == -ENOMEM;
 }
 
@@ -230,7 +213,7 @@ static int make_pages(struct shepherd *s, const struct shepherd_file *f, const s
 	at = appends ? (uint64_t)st.st_size : m->placed ? m->at : (uint64_t)lseek(f->own, 0, SEEK_CUR);
 	if (at == (uint64_t)st.st_size && at % IMAGE_PAGE && at % IMAGE_PAGE + m->content.len <= IMAGE_PAGE)
 		return 0;
-	return writes_make_pages(s, f->fd, at, m->content.len);
+	return writes_make_pages(s, f->loan.fd, at, m->content.len);
 }
 
 /* All of it, or an error. */
@@ -255,11 +238,11 @@ static int take_back(struct shepherd *s, struct shepherd_file *f, int error)
 
 	if (error) {
 		(void)close(take_fd(&f->own));
-		late_errors_note(s, f->fd, error);
+		late_errors_note(s, f->loan.fd, error);
 	}
 	if (f->recalled_ns)
 		return 0;
-	r = lent_recall(s, f);
+	r = loan_recall(s, &f->loan);
 	return r < 0 ? r : shepherd_send(s);
 }
 
@@ -267,8 +250,8 @@ static int take_back(struct shepherd *s, struct shepherd_file *f, int error)
  * call, with which the deputy does it anyway, and at less cost. */
 static int close_first(struct shepherd *s)
 {
-	s->files->owed_is_due = s->files->owed_n && link_pending(s->link);
-	return s->files->owed_is_due ? 0 : deferred_make_soon(s);
+	s->loans->owed_is_due = s->loans->owed_n && link_pending(s->link);
+	return s->loans->owed_is_due ? 0 : deferred_make_soon(s);
 }
 
 int file_written(struct shepherd *s, const uint8_t *body, size_t n)
@@ -280,7 +263,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	f = wire_file_write_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.file);
-	if (!f || !f->written)
+	if (!f || f->loan.kind == LOAN_READ)
 		return -EPROTO;
 	s->bytes_in += m.content.len;
 	if (f->own < 0) /* an earlier one has failed, and the host does not know yet */
@@ -292,38 +275,29 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 		return r;
 	r = write_all(f->own, &m);
 	f->bytes += m.content.len + (m.placed ? DIRECT_JUMP : 0);
-	lent_note_used(s, f->fd, m.content.len);
+	lent_note_used(s, f->loan.fd, m.content.len);
 	if (r < 0)
 		return take_back(s, f, r);
-	if (f->bytes < ROOM_LOOK / s->files->n)
+	if (f->bytes < ROOM_LOOK / s->loans->table.n)
 		return 0;
 	f->bytes = 0;
 	return writes_have_space(f->own, 0) ? 0 : take_back(s, f, 0);
 }
 
-int file_positioned(struct shepherd *s, const uint8_t *body, size_t n)
+int writes_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position)
 {
-	struct wire_file_seek m;
-	struct shepherd_file *f = wire_file_seek_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.file);
-
-	if (f && f->waiters.n)
-		return reads_position_told(s, f, m.position);
-	if (!f || !f->written)
+	if (f->loan.kind == LOAN_READ)
 		return -EPROTO;
 	f->bytes += DIRECT_JUMP;
-	return f->own < 0 || lseek(f->own, (off_t)m.position, SEEK_SET) >= 0 ? 0 : take_back(s, f, -errno);
+	return f->own < 0 || lseek(f->own, (off_t)position, SEEK_SET) >= 0 ? 0 : take_back(s, f, -errno);
 }
 
-void files_end_writes(struct shepherd *s)
+/* Closes what a write has left to a call that did not come, and tells the room of the pipes that were written. */
+int loans_before_sleep(struct shepherd *s)
 {
-	pipe_writes_close(s, &s->files->pipes);
-}
+	int r = s->loans->owed_is_due && s->link ? close_first(s) : 0;
 
-int files_before_sleep(struct shepherd *s)
-{
-	int r = s->files->owed_is_due && s->link ? close_first(s) : 0;
-
-	return r < 0 ? r : pipe_writes_tell_more(s, &s->files->pipes);
+	return r < 0 ? r : pipe_writes_tell_more(s, &s->loans->pipes);
 }
 
 int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)
@@ -336,7 +310,7 @@ int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	s->bytes_in += m.content.len;
-	r = pipe_writes_make(s, &s->files->pipes, &m, &lost);
+	r = pipe_writes_make(s, &s->loans->pipes, &m, &lost);
 	if (r == 0)
 		lent_note_used(s, (int)m.fd, m.content.len);
 	if (lost)

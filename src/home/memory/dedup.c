@@ -191,28 +191,15 @@ int dedup_asked(struct shepherd *s, const uint8_t *body, size_t n)
 	return wire_twin_encode(&out, link_out(s->link)); /* goes with the pages that are asked for next */
 }
 
-int dedup_offer(struct shepherd *s, const struct wire_file_kept *like, int own, const char *path, const struct stat *st)
+const char *dedup_offer(struct shepherd *s, int own, const char *path, const struct stat *st, uint8_t *ret_digest)
 {
-	uint8_t digest[TWIN_DIGEST];
-	struct wire_file_twin m = {.seq = like->seq,
-				   .fd = like->fd,
-				   .file = like->file,
-				   .position = like->position,
-				   .attributes = like->attributes,
-				   .digest = {digest, sizeof(digest)}};
-	int r;
-
-	if (s->version < LINK_LASTING || s->twins->table < 0 || !name_of(s, path))
-		return 0;
+	if (s->twins->table < 0 || !name_of(s, path))
+		return NULL;
 	if (s->twins->skip) {
 		s->twins->skip--;
-		return 0;
+		return NULL;
 	}
-	if (twin_digest(s->twins->table, own, st, TWIN_OPENED_MOST, digest) < 0)
-		return 0;
-	m.path = wire_str(name_of(s, path));
-	r = wire_file_twin_encode(&m, link_out(s->link));
-	return r < 0 ? r : 1;
+	return twin_digest(s->twins->table, own, st, TWIN_OPENED_MOST, ret_digest) < 0 ? NULL : name_of(s, path);
 }
 
 void dedup_missed(struct shepherd *s)

@@ -13,10 +13,9 @@ int dedup_announce(struct shepherd *s, struct link *link, const uint32_t **ret) 
 int dedup_check_announced(struct shepherd *s, struct err *e) _must_check_;
 void dedup_unannounce(struct shepherd *s);
 int dedup_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* TWIN_ASK */
-/* FILE_TWIN instead of this FILE_KEPT. own: our descriptor of the file at `path`, whose attributes are st.
- * 1: it is on its way; 0: the host is to get the content from us. */
-int dedup_offer(struct shepherd *s, const struct wire_file_kept *like, int own, const char *path,
-	       const struct stat *st) _must_check_;
+/* Might the host have the file that is about to be lent? own: our descriptor of it, at `path`, with attributes st.
+ * Returns its name for the host, and TWIN_DIGEST bytes; NULL: the host is to get the content from us. */
+const char *dedup_offer(struct shepherd *s, int own, const char *path, const struct stat *st, uint8_t *ret_digest);
 void dedup_missed(struct shepherd *s); /* the host has asked for the content after all */
 
 #endif

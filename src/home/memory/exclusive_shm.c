@@ -7,14 +7,15 @@
  * cost a process anything that has no such memory; open such a file ourselves, as we would wait for ourselves.
  *
  * Others can come to have them by a fork() of the process, or by opening the file, of which fanotify(7) tells. The
- * guest writes on its host, and home's file follows before anybody can see what came of it (src/guest/memory/exclusive_shm.c).
+ * guest writes on its host, and home's file follows before anybody can see what came of it
+ * (src/guest/memory/exclusive_shm.c).
  *
  * Nobody is held up at a JVM's file of statistics. Each JVM that starts opens those of all others, to try the flock()
  * that the deputy's mapping keeps. Only their own JVM writes them, and jps and jstat read them as they are at home.
  */
 #include "exclusive_shm.h"
 #include "home/core/deputy.h"
-#include "home/loan/sharers.h"
+#include "home/loan/loans.h"
 #include "home/step.h"
 
 #include <dirent.h>
@@ -262,7 +263,7 @@ static bool may_be_sent(struct shepherd *s)
 
 	for (size_t i = 0; i < s->alone->n; i++)
 		any |= !s->alone->v[i].ring && s->maps.files[s->alone->v[i].file - 1].flags;
-	if (!any || !sharers_may_have_sent(s))
+	if (!any || !loans_may_have_sent(s))
 		return false;
 	s->alone->obstacle = MAY_BE_SENT;
 	return true;
@@ -374,7 +375,7 @@ bool exclusive_shm_has_file(const struct shepherd *s, const struct stat *st)
 /* -1: the call writes by none. */
 static int written_descriptor(const struct wire_call *m)
 {
-	if (m->nr == SYS_ioctl && ((uint32_t)m->args[1] == FICLONE || (uint32_t)m->args[1] == FICLONERANGE))
+	if (call_is(m) == SYSC_IS_CLONE_FILE || call_is(m) == SYSC_IS_CLONE_RANGE)
 		return (int)m->args[0];
 	return sysc_transfer(m->nr).writes || sysc_stores(m->nr) ? (int)m->args[sysc_target(m->nr)] : -1;
 }
@@ -389,7 +390,7 @@ bool exclusive_shm_is_written(const struct deputy *d)
 		return false;
 	fd = written_descriptor(&d->call.m);
 	if (fd < 0)
-		return sharers_call_passes(d);
+		return loans_call_passes(d);
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", d->s->pid, fd);
 	return stat(path, &st) == 0 && exclusive_shm_has_file(d->s, &st);
 }

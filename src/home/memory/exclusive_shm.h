@@ -18,7 +18,8 @@ bool exclusive_shm_has_file(const struct shepherd *s, const struct stat *st); /*
 bool exclusive_shm_is_written(const struct deputy *d);
 int exclusive_shm_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_MAPPED */
 void exclusive_shm_watch(struct shepherd *s); /* the loop runs */
-void exclusive_shm_attend(struct shepherd *s); /* now and then while it does not: who has waited for too long is refused */
+void exclusive_shm_attend(
+    struct shepherd *s); /* now and then while it does not: who has waited for too long is refused */
 void exclusive_shm_drop(struct shepherd *s); /* the process is home */
 
 #endif

@@ -10,7 +10,7 @@
 #include "home/core/buffers.h"
 #include "home/core/deputy.h"
 #include "leases.h"
-#include "home/cache/lookup.h"
+#include "home/core/lookup.h"
 #include "home/core/mailbox.h"
 #include "mappings.h"
 #include "home/move/per_cpu.h"
@@ -270,7 +270,7 @@ bool map_outlives_close(const struct deputy *d)
 	struct statx st;
 	char path[60];
 
-	if (d->call.m.nr != SYS_close || s->shares) /* the mappings of such a deputy end with its execve() */
+	if (call_is(&d->call.m) != SYSC_IS_CLOSE || s->shares) /* the mappings of such a deputy end with its execve() */
 		return false;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", d->t.pid, fd);
 	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_MODE | STATX_INO, &st) < 0 ||

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A named semaphore (sem_open(3)) never leaves home. We map it too, and make there each instruction by which the guest
- * uses it (src/guest/memory/semaphores.c). The deputy waits and wakes for the guest. So it does not matter who else has it.
- * Promise: each SEMAPHORE_ACCESS is atomic, and is answered also while the process moves. Must not: touch other memory
- * for a host, or let a process that is stopped change a semaphore.
+ * uses it (src/guest/memory/semaphores.c). The deputy waits and wakes for the guest. So it does not matter who else has
+ * it. Promise: each SEMAPHORE_ACCESS is atomic, and is answered also while the process moves. Must not: touch other
+ * memory for a host, or let a process that is stopped change a semaphore.
  */
 #include "semaphores.h"
 #include "home/core/calls.h"
-#include "home/loan/file.h"
 #include "home/core/link.h"
+#include "home/loan/loans.h"
 #include "home/step.h"
 #include "home/loan/deferred.h"
 #include "home/task/threads.h"
@@ -162,8 +162,7 @@ int semaphores_tell(struct shepherd *s, int64_t tid)
 	struct wire_semaphore_word v[ARRAY_SIZE(all->used)];
 	struct wire_semaphore_words m = {.tid = tid, .semaphores = {.items = v}};
 
-	if (!all->answers || s->state != SHEPHERD_RUNS ||
-	    !threads_find(s, (pid_t)tid) || !files_are_lent(s))
+	if (!all->answers || s->state != SHEPHERD_RUNS || !threads_find(s, (pid_t)tid) || !loans_are_allowed(s))
 		return 0;
 	all->answers--;
 	for (size_t i = 0; i < ARRAY_SIZE(all->used); i++) {
@@ -190,8 +189,9 @@ int semaphore_access(struct shepherd *s, const uint8_t *body, size_t n)
 		return -EPROTO;
 	loop_arrived(s->loop, 0);
 	call_count(s, &(struct wire_call){.nr = SYS_futex});
-	r = m.op == ACCESS_LOAD ? 0
-				: deferred_make_soon(s); /* who hears of it is to find closed what the guest has closed */
+	r = m.op == ACCESS_LOAD
+		? 0
+		: deferred_make_soon(s); /* who hears of it is to find closed what the guest has closed */
 	if (r < 0)
 		return r;
 	answer.tid = m.tid;

@@ -8,6 +8,7 @@
 #include "unmapped.h"
 #include "home/core/calls.h"
 #include "home/core/deputy.h"
+#include "home/dispatch.h"
 #include "leases.h"
 #include "home/core/link.h"
 #include "map.h"

@@ -6,14 +6,15 @@
  * home for.
  */
 #include "comehome.h"
+#include "home/loan/loans.h"
+#include "home/messages.h"
 #include "home/task/follow.h"
 #include "home/loan/late_errors.h"
 #include "home/memory/mappings.h"
 #include "retry.h"
 #include "home/core/calls.h"
-#include "home/cache/coarse_clock.h"
+#include "home/time/coarse_clock.h"
 #include "home/core/deputy.h"
-#include "home/loan/file.h"
 #include "home/loan/deferred.h"
 #include "freeze.h"
 #include "home/memory/leases.h"
@@ -28,7 +29,6 @@
 #include "home/step.h"
 #include "home/task/procfs.h"
 #include "freeze_guest.h"
-#include "home/loan/temporary.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -416,9 +416,8 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 		return;
 	}
 	procfs_come_home(s);
-	if (deferred_make(s->threads[0]) < 0)
+	if (loans_prepare_deputy(s->threads[0]) < 0)
 		deputy_lost(s, "the process cannot close a file");
-	temporary_replace(s->threads[0]);
 	if (maxrss_count(s->threads[0]) < 0)
 		deputy_lost(s, "the process makes no call");
 	shepherd_kill_guest(s->link);

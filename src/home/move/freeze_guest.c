@@ -5,6 +5,7 @@
  * goes on as if nothing had been asked. Must not: read the image.
  */
 #include "freeze_guest.h"
+#include "home/messages.h"
 #include "room.h"
 #include "home/core/calls.h"
 #include "comehome.h"

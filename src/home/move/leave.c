@@ -11,10 +11,10 @@
  * call was served.
  */
 #include "leave.h"
+#include "home/loan/loans.h"
 #include "home/memory/exclusive_shm.h"
-#include "home/cache/coarse_clock.h"
+#include "home/time/coarse_clock.h"
 #include "home/core/deputy.h"
-#include "home/loan/direct.h"
 #include "freeze.h"
 #include "home/memory/leases.h"
 #include "home/core/link.h"
@@ -183,7 +183,7 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, e
 				  theirs.protocol, WIRE_PROTOCOL);
 	*ret = read_hello(&theirs, &agent);
 	per_cpu_hello(s, agent.cpus);
-	direct_hello(s, link, *ret >= LINK_LOANS && agent.boot[0] ? agent.boot : NULL);
+	loans_hello(s, link, *ret >= LINK_LOANS && agent.boot[0] ? agent.boot : NULL);
 	if (heartbeat_say_patience(s, link, *ret) < 0 || say_version(link, *ret) < 0)
 		return err_set(e, -ENOMEM, "out of memory");
 	return host_may_have(s, *ret, e);

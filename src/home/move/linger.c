@@ -1,19 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The process is home, and godwitd knows it. The shepherd stays for threads that make the rest of a call
- * (core/partial_io.c), for those that are late for a move which was given up (freeze.c), and for a process that has lost
- * writes (task/follow.c).
- * Promise: it waits only as long as the thread itself does. Must not: hold up the other threads, or anybody else.
+ * (core/partial_io.c), for those that are late for a move which was given up (freeze.c), and for a process that has
+ * lost writes (task/follow.c). Promise: it waits only as long as the thread itself does. Must not: hold up the other
+ * threads, or anybody else.
  */
 #include "linger.h"
+#include "home/cache/cache.h"
+#include "home/loan/loans.h"
 #include "home/memory/exclusive_shm.h"
 #include "home/core/deputy.h"
-#include "home/loan/direct.h"
-#include "home/loan/file.h"
 #include "home/task/follow.h"
 #include "freeze.h"
 #include "home/memory/leases.h"
-#include "home/cache/attributes.h"
 #include "home/core/partial_io.h"
 
 #include <signal.h>
@@ -71,9 +70,8 @@ void linger_finish(struct shepherd *s)
 	if (any_left(s) || follow_step(s))
 		(void)prctl(PR_SET_NAME, SHEPHERD_REST_COMM);
 	if (follow_step(s)) { /* that may take days, in which the process closes its files */
-		files_forget(s);
-		direct_forget(s);
-		attributes_let_go(s->names);
+		loans_forget(s);
+		cache_let_go(s);
 	}
 	leases_drop(s);
 	exclusive_shm_drop(s);

@@ -6,8 +6,8 @@
  * Promise: each page is given as it was when the process left, until the agent has said that all is there; then the
  * other copy goes. Must not: give memory of another program that the deputy executes; hold up calls of the guest.
  *
- * The deputy writes nowhere into that memory but where a call has its buffer at the guest's own address (core/calls.c). Such
- * pages the guest has: it was read from there.
+ * The deputy writes nowhere into that memory but where a call has its buffer at the guest's own address (core/calls.c).
+ * Such pages the guest has: it was read from there.
  *
  * Pre-copy on the way out would need Linux 6.7, would send pages more than once, and would stop a process that
  * rewrites its memory for all of it. Home looks for the next page that is there, so the freeze walks no page table.

@@ -7,6 +7,7 @@
  * second. The daemon first orders the guest to where it is: that order is answered when all its memory is there.
  */
 #include "relay.h"
+#include "home/messages.h"
 #include "retry.h"
 #include "comehome.h"
 #include "home/core/deputy.h"

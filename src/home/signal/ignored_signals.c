@@ -115,8 +115,8 @@ bool ignored_surely(struct deputy *d, int sig)
 {
 	if (d->t.stop == TRACEE_SIGNAL && d->ignored_stop == d->t.stops)
 		return true;
-	return d->s->threads_n == 1 && d->call.m.nr != SYS_rt_sigaction && load_ignored_set(d->s, d->t.pid) == 0 &&
-	       (d->s->ignored->set & BIT(sig));
+	return d->s->threads_n == 1 && call_is(&d->call.m) != SYSC_IS_SIGACTION &&
+	       load_ignored_set(d->s, d->t.pid) == 0 && (d->s->ignored->set & BIT(sig));
 }
 
 void ignored_count(struct deputy *d)
@@ -145,7 +145,7 @@ bool ignored_came(struct deputy *d, int sig)
 static bool holds_back(const struct deputy *d, uint64_t bit)
 {
 	uint64_t besides = d->t.more | mailbox_blocks(d);
-	bool wants = d->state == DEPUTY_BUSY && d->call.m.nr == SYS_rt_sigtimedwait && !(besides & bit);
+	bool wants = d->state == DEPUTY_BUSY && call_is(&d->call.m) == SYSC_IS_SIGWAIT && !(besides & bit);
 	struct inspect now;
 
 	return !wants && inspect_signals(d->t.pid, &now) == 0 &&
@@ -166,8 +166,8 @@ bool ignored_needs_drop(struct deputy *by)
 	struct shepherd *s = by->s;
 	uint64_t sig = by->call.m.args[0];
 
-	if (s->threads_n == 1 || by->call.m.nr != SYS_rt_sigaction || !by->call.m.args[1] || !sig || sig >= _NSIG ||
-	    load_ignored_set(s, by->t.pid) < 0 || !(s->ignored->set & BIT(sig)))
+	if (s->threads_n == 1 || call_is(&by->call.m) != SYSC_IS_SIGACTION || !by->call.m.args[1] || !sig ||
+	    sig >= _NSIG || load_ignored_set(s, by->t.pid) < 0 || !(s->ignored->set & BIT(sig)))
 		return false;
 	for (size_t i = 0; i < s->threads_n; i++) {
 		if (s->threads[i] != by && holds_back(s->threads[i], BIT(sig)))

@@ -23,13 +23,15 @@
  *
  * A signal cannot be handed over while the guest is frozen. So a SIGCONT that meets a move leaves its threads in the
  * fourth row until the move has ended, one way or the other, and every deputy becomes idle again. A guest that is built
- * meanwhile is built stopped. tests/cluster/signal/stops-moves.py lets stops and continuations meet the steps of a move.
+ * meanwhile is built stopped. tests/cluster/signal/stops-moves.py lets stops and continuations meet the steps of a
+ * move.
  */
 #include "jobctl.h"
 #include "home/core/calls.h"
 #include "home/core/deputy.h"
-#include "home/loan/file.h"
 #include "home/core/link.h"
+#include "home/dispatch.h"
+#include "home/loan/loans.h"
 #include "signals.h"
 #include "home/core/heartbeat.h"
 
@@ -39,7 +41,7 @@
 
 int jobctl_tell_again(struct shepherd *s)
 {
-	int r = files_check_shared(s);
+	int r = loans_before_news(s);
 
 	if (r == 0)
 		r = wire_halt_encode(&(struct wire_halt){.stopped = s->head.stopped}, link_out(s->link));

@@ -21,9 +21,9 @@
 #include "home/core/buffers.h"
 #include "home/core/calls.h"
 #include "home/core/deputy.h"
-#include "home/loan/file.h"
 #include "home/core/link.h"
 #include "home/core/mailbox.h"
+#include "home/loan/loans.h"
 #include "home/step.h"
 #include "home/task/threads.h"
 #include "ignored_signals.h"
@@ -236,7 +236,7 @@ static bool is_for_first(const struct deputy *d)
 	case SIGCHLD: /* the thread that has made the child is preferred, which may just have reaped it */
 		if (info->si_code <= 0)
 			return info->si_code == SI_USER;
-		return d->call.m.nr != SYS_wait4 && d->call.m.nr != SYS_waitid && !is_child_of(d, info->si_pid);
+		return call_is(&d->call.m) != SYSC_IS_WAIT_CHILD && !is_child_of(d, info->si_pid);
 	default:
 		return info->si_code == SI_USER || info->si_code == SI_KERNEL;
 	}
@@ -295,7 +295,7 @@ static int send_signal(struct deputy *d, const struct sigframe_signal *sig)
 				.alt_sp = sig->stack.sp,
 				.alt_size = sig->stack.size,
 				.home_mono_ns = clock_mono_ns()};
-	int r = files_check_shared(d->s);
+	int r = loans_before_news(d->s);
 
 	if (r == 0)
 		r = wire_signal_encode(&m, link_out(d->s->link));
@@ -491,7 +491,7 @@ void signals_note_answer(struct deputy *d, int64_t ret)
 {
 	struct deputy_signals *own = d->signals;
 	bool crossed = d->signals_given != d->call.m.signals, refused = crossed && ret == -ERESTARTNOINTR_;
-	bool returns = d->call.m.nr == SYS_rt_sigreturn;
+	bool returns = call_is(&d->call.m) == SYSC_IS_SIGRETURN;
 
 	if (d->call.m.signals != own->retry_given) /* another handler has begun: the first may have jumped away */
 		own->retry = RETRY_NONE;

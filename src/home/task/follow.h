@@ -6,8 +6,8 @@
 #include "home/core/shepherd.h"
 
 void follow_if_failed(struct shepherd *s); /* its threads are about to be let go at home */
-/* Lets those threads go on that have stopped, but for the ones that move/linger.c looks after. False: the process is not
- * followed, or no longer. */
+/* Lets those threads go on that have stopped, but for the ones that move/linger.c looks after. False: the process is
+ * not followed, or no longer. */
 bool follow_step(struct shepherd *s);
 
 #endif

@@ -9,12 +9,12 @@
  *   agent (FORK_END)    ->  we: a word to the new shepherd, which links itself to the new agent, GO, STARTED
  */
 #include "fork.h"
+#include "home/cache/cache.h"
 #include "home/core/buffers.h"
 #include "home/core/calls.h"
 #include "home/core/deputy.h"
-#include "home/loan/direct.h"
-#include "home/loan/file.h"
 #include "home/loan/late_errors.h"
+#include "home/loan/loans.h"
 #include "home/memory/leases.h"
 #include "home/move/leave.h"
 #include "home/core/link.h"
@@ -30,7 +30,6 @@
 #include "home/move/retry.h"
 #include "home/core/heartbeat.h"
 #include "maxrss.h"
-#include "home/cache/attributes.h"
 #include "home/move/next_host.h"
 #include "home/memory/unmapped.h"
 
@@ -190,11 +189,9 @@ static void forget_maker(struct shepherd *s, bool stale)
 	end_forget(s);
 	mailbox_forget(s);
 	maxrss_forget(s);
-	files_forget(s);
+	loans_forget(s);
 	late_errors_forget(s);
-	direct_forget(s);
-	attributes_forget(s);
-	signal_loan_forget(s);
+	cache_forget(s);
 	unmapped_forget_maker(s);
 	s->postcopy->dropped.pause = NULL;
 	s->postcopy->dropped.at = s->postcopy->dropped.ns = 0;

@@ -21,6 +21,7 @@
 #include "home/core/deputy.h"
 #include "home/core/link.h"
 #include "home/memory/map.h"
+#include "home/messages.h"
 #include "home/step.h"
 #include "maxrss.h"
 #include "home/signal/signals.h"
@@ -338,9 +339,9 @@ static int finish_call(struct shepherd *s, struct shepherd_child *c, int64_t ret
 
 	if (sysc_begins_program(m->nr, m->args))
 		return finish_exec(s, c, ret);
-	if (m->nr == SYS_write && ret == -EPIPE)
+	if (sysc_transfer(m->nr).writes && ret == -EPIPE)
 		return finish_broken_write(s, c);
-	return m->nr == SYS_open || m->nr == SYS_openat ? finish_open(s, c, ret) : send_reply(c->young, ret);
+	return call_is(m) == SYSC_IS_OPEN ? finish_open(s, c, ret) : send_reply(c->young, ret);
 }
 
 /* All signals are blocked, so EINTR comes of our own interrupt: FUSE and SMB may answer it so. */
@@ -353,7 +354,7 @@ static bool has_result(const struct deputy *d, int64_t ret)
 static int handle_stop(struct shepherd *s, struct shepherd_child *c)
 {
 	struct tracee *t = &c->young->t;
-	bool asked = c->young->call.met & CALL_MET_ASIDE, writes = c->young->call.m.nr == SYS_write;
+	bool asked = c->young->call.met & CALL_MET_ASIDE, writes = sysc_transfer(c->young->call.m.nr).writes;
 	struct user_regs_struct regs;
 	pid_t pid = c->pid;
 	int r = 0;
@@ -453,7 +454,7 @@ int preexec_call(struct shepherd *s, const struct wire_call *m)
 	call_count(s, m);
 	if (has_signal(d)) /* at home it may act before the next call */
 		return grow_before_call(s, c);
-	if (m->nr == SYS_write && proc_fd_type(c->pid, (int)m->args[0]) != S_IFIFO)
+	if (sysc_transfer(m->nr).writes && proc_fd_type(c->pid, (int)m->args[0]) != S_IFIFO)
 		return grow_before_call(s, c);
 	return unless_killed(s, (pid_t)m->tid, inject_call(s, c));
 }

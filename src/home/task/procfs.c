@@ -20,7 +20,7 @@
 #include "home/core/calls.h"
 #include "home/core/deputy.h"
 #include "home/core/link.h"
-#include "home/cache/idmap.h"
+#include "home/core/idmap.h"
 #include "task_state.h"
 #include "threads.h"
 
@@ -78,16 +78,6 @@ struct procfs *procfs_new(void)
 	if (p)
 		p->states_fd = task_state_listen();
 	return p && p->states_fd >= 0 ? take_ptr(p) : NULL;
-}
-
-static bool opens(unsigned nr)
-{
-	return nr == SYS_open || nr == SYS_creat || nr == SYS_openat || nr == SYS_openat2;
-}
-
-static bool takes_descriptors(unsigned nr)
-{
-	return nr == SYS_recvmsg || nr == SYS_recvmmsg || nr == SYS_pidfd_getfd;
 }
 
 /* ---- the texts that are kept ----------------------------------------------------------------------------------- */
@@ -203,9 +193,9 @@ int procfs_opened(struct deputy *d, int64_t ret)
 	struct view v;
 	int r;
 
-	if (ret >= 0 && takes_descriptors(d->call.m.nr))
+	if (ret >= 0 && call_is(&d->call.m) == SYSC_IS_TAKE_DESCRIPTORS)
 		s->facts.views = true;
-	if (ret < 0 || !opens(d->call.m.nr))
+	if (ret < 0 || call_is(&d->call.m) != SYSC_IS_OPEN)
 		return 0;
 	r = view_of_descriptor(s->pid, (int)ret, &v);
 	if (r == -EBADF) /* another thread was quick */

@@ -5,7 +5,7 @@
  * not: keep it there.
  */
 #include "remote_memory.h"
-#include "home/cache/idmap.h"
+#include "home/core/idmap.h"
 
 #include <poll.h>
 #include <signal.h>

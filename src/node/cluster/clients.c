@@ -4,8 +4,8 @@
  * Promise: a key lets its holder have commands executed as the one user it was made for, and nothing else; before he
  * has proved that he knows it nothing is started for him; a damaged file lets nobody in. Must not: see a command.
  *
- *   kind C, TLS with the client's key; CLIENT_OPEN -> an executor is started (host/exec.c) -> CLIENT_READY -> the client
- *   comes again, as the executor's link
+ *   kind C, TLS with the client's key; CLIENT_OPEN -> an executor is started (host/exec.c) -> CLIENT_READY -> the
+ * client comes again, as the executor's link
  */
 #include <errno.h>
 #include <inttypes.h>

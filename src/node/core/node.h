@@ -35,7 +35,8 @@ struct node {
 	struct keys *keys; /* NULL: in no cluster */
 	char name[NODE_NAME_MAX + 1], address[NODE_NAME_MAX + 1];
 	char old_address[NODE_NAME_MAX + 1]; /* before its last change; "": there was none */
-	char given[NODE_NAME_MAX + 1]; /* address that its administrator wants it to have; "": what cluster/address.c finds */
+	char given[NODE_NAME_MAX +
+		   1]; /* address that its administrator wants it to have; "": what cluster/address.c finds */
 	bool given_far; /* it is not this machine's, but others get here by it */
 	bool given_unknown; /* the address is from version 0.1.0, which did not store that */
 	uint16_t port;
@@ -43,7 +44,8 @@ struct node {
 	bool stay, blocked, expelling, leaving;
 	bool expelled; /* it is blocked by `godwit node expel`, so the next daemon goes on with that */
 	unsigned drained; /* bits of enum drain_cause; 0: in service */
-	bool closed, kept; /* the policy was told that no guests are taken, and none of its own sent; see host/admission.c */
+	bool closed,
+	    kept; /* the policy was told that no guests are taken, and none of its own sent; see host/admission.c */
 
 	struct sampler sampler;
 	struct policy *policy; /* always there; in no cluster it knows this node only */

@@ -2,8 +2,8 @@
 /*
  * Taking this node out of service: guests leave, its own processes come home, and none goes away or comes.
  * Promise: it lasts until it is taken back or the machine starts anew, whatever becomes of the daemon; what has not
- * left yet can be told with its reason. Only what fits comes home (move/homecoming.c). Must not: end anything: what does not
- * leave in time goes on where it is.
+ * left yet can be told with its reason. Only what fits comes home (move/homecoming.c). Must not: end anything: what
+ * does not leave in time goes on where it is.
  */
 #include <errno.h>
 #include <fcntl.h>

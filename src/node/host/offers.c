@@ -363,7 +363,7 @@ static int admit_guest(struct node *n, const struct wire_peer_offer *w, struct c
 	if (v.accept)
 		return 0;
 	explain_why(n, &(struct policy_reason){.why = v.why, .value = v.value, .threshold = v.threshold}, text,
-		  sizeof(text));
+		    sizeof(text));
 	return err_reason(e, policy_reason_number(v.why), -EBUSY, "%s: %s", n->name, text);
 }
 

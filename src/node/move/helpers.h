@@ -49,7 +49,8 @@ struct helper {
 	uint64_t cpu_us, rss, calls, bytes_in, bytes_out;
 	uint32_t cpu_milli, calls_per_s;
 	uint64_t cost_us; /* a shepherd's: what calls have taken from its guest (SERVED) */
-	struct away_totals told, noted; /* a shepherd's: the latest, and those that process/call_rate.c has learnt from */
+	struct away_totals told,
+	    noted; /* a shepherd's: the latest, and those that process/call_rate.c has learnt from */
 	struct away_sums stay; /* what those amount to, apart from its program's start */
 	uint32_t call_us; /* agent's: how long one takes that does not sleep */
 	uint64_t newest_order; /* agent's: agent_knows() */

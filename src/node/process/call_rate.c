@@ -128,7 +128,7 @@ static void note_second(struct tracked *t)
 		note_work(t, &second);
 		if (t->balanced)
 			estimates_note_like(t->node->habits, t->family, &t->program, rate > break_even(t),
-					 clock_mono_ns());
+					    clock_mono_ns());
 	}
 	away_sums_add(&t->stays, &second);
 }

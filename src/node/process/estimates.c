@@ -226,7 +226,8 @@ void estimates_note_like(struct habits *h, pid_t family, const struct program *p
 }
 
 /* Those that left together count as one try. */
-void estimates_note_like_start(struct habits *h, pid_t family, const struct program *p, uint64_t start_us, uint64_t now_ns)
+void estimates_note_like_start(struct habits *h, pid_t family, const struct program *p, uint64_t start_us,
+			       uint64_t now_ns)
 {
 	struct habit_siblings *is = p->all ? make_group(h, like_of(family, p)) : NULL;
 

@@ -57,7 +57,8 @@ uint64_t estimates_expect(const struct habits *h, const struct program *p); /* C
 /* Of just these words: all that is begun by `python3 -c` has little in common. False: not known of a run that has
  * used so much CPU time. */
 bool estimates_trips(const struct habits *h, const struct program *p, uint64_t age_us, uint64_t *ret);
-/* After estimates_note(). start_us 0: it was past its start when it left, so the next run may leave a little earlier. */
+/* After estimates_note(). start_us 0: it was past its start when it left, so the next run may leave a little earlier.
+ */
 void estimates_note_start(struct habits *h, const struct program *p, uint64_t start_us);
 /* Of a script whatever its arguments are, and else of just these words. */
 uint64_t estimates_start(const struct habits *h, const struct program *p);
@@ -68,12 +69,13 @@ bool estimates_loads(const struct habits *h, const struct program *p);
 void estimates_note_sibling(struct habits *h, pid_t family, const char *comm, bool costly, uint64_t now_ns);
 bool estimates_siblings_lose(const struct habits *h, pid_t family, const char *comm, uint64_t now_ns);
 void estimates_note_sibling_end(struct habits *h, pid_t family, const char *comm, uint64_t cpu_us);
-uint64_t estimates_siblings_took(const struct habits *h, pid_t family, const char *comm); /* CPU time, us; 0: not known */
+uint64_t estimates_siblings_took(const struct habits *h, pid_t family,
+				 const char *comm); /* CPU time, us; 0: not known */
 /* The same for processes that are past their start. The parts of a job often have one name, but not the same words. */
 void estimates_note_like(struct habits *h, pid_t family, const struct program *p, bool costly, uint64_t now_ns);
 /* One has come home in its start, which lasts until start_us at least. If that happens again, they lose by leaving. */
 void estimates_note_like_start(struct habits *h, pid_t family, const struct program *p, uint64_t start_us,
-			    uint64_t now_ns);
+			       uint64_t now_ns);
 uint64_t estimates_like_start(const struct habits *h, pid_t family, const struct program *p);
 bool estimates_like_loses(const struct habits *h, pid_t family, const struct program *p, uint64_t now_ns);
 

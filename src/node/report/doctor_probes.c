@@ -252,8 +252,9 @@ static void probe_time_namespace(struct node *n, struct finding *f)
 		set_finding(f, OK, "", "guests wait until a point in time here");
 }
 
-/* Commit cce436aafc2a of Linux is missing: src/guest/core/forward.c, agent_answer_again(). Only a race could show it, so this
- * knows the stable releases that have it. Debian tells the release in uts.version, of which uts.release is silent. */
+/* Commit cce436aafc2a of Linux is missing: src/guest/core/forward.c, agent_answer_again(). Only a race could show it,
+ * so this knows the stable releases that have it. Debian tells the release in uts.version, of which uts.release is
+ * silent. */
 static bool may_lose_answers(void)
 {
 	static const unsigned mended[][3] = {{6, 1, 156}, {6, 6, 112}, {6, 12, 53}, {6, 17, 3}};

@@ -314,8 +314,9 @@ static void tell_lost(const struct life *l)
 	if (proc_read_stat(to.parent, &parent) == 0 && !strcmp(parent.comm, "godwit"))
 		return;
 	tty_notice_near(l->node, to,
-		 "%.*s (process %d) was lost: " SHEPHERD_WORDS ". `godwit run --retry 3` begins such a program again.",
-		 (int)MIN(strcspn(l->command, " "), 100), l->command, l->pid);
+			"%.*s (process %d) was lost: " SHEPHERD_WORDS
+			". `godwit run --retry 3` begins such a program again.",
+			(int)MIN(strcspn(l->command, " "), 100), l->command, l->pid);
 }
 
 static void note_ended(struct life *l)

@@ -30,7 +30,8 @@ void lifecycle_second(struct node *n);
 void lifecycle_begun(struct tracked *t, const char *command, pid_t retry_of);
 /* It is from before this daemon's start, and may have left the history: its end is to be told all the same. */
 void lifecycle_known(struct tracked *t);
-uint64_t lifecycle_away_us(const struct node *n, pid_t pid, uint64_t start); /* CPU time on hosts, also before a restart */
+uint64_t lifecycle_away_us(const struct node *n, pid_t pid,
+			   uint64_t start); /* CPU time on hosts, also before a restart */
 /* It has come to where it is now. reason: number of reasons.def; why: NULL for its sentence there; freeze_us: how long
  * it stood still, 0: not known */
 void lifecycle_placed(struct tracked *t, unsigned reason, const char *why, uint64_t freeze_us);

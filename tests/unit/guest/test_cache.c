@@ -18,7 +18,7 @@ static uint8_t byte_of(struct cache_place p)
 	return (uint8_t)(p.file / 2 + p.at % 251);
 }
 
-static void put_bytes(struct cache *c, struct cache_place p, size_t n, enum cache_takes takes)
+static void put_bytes(struct blocks *c, struct cache_place p, size_t n, enum cache_takes takes)
 {
 	static uint8_t piece[PIECE];
 
@@ -28,7 +28,7 @@ static void put_bytes(struct cache *c, struct cache_place p, size_t n, enum cach
 }
 
 /* Goes through a file as a guest does, and offers what is missing. Returns the percentage that was there. */
-static unsigned go_through(struct cache *c, uint64_t inode, uint64_t blocks, enum cache_takes takes)
+static unsigned go_through(struct blocks *c, uint64_t inode, uint64_t blocks, enum cache_takes takes)
 {
 	struct cache_place p = {blocks_name(1, inode)};
 	uint64_t size = blocks * CACHE_BLOCK, found = 0;

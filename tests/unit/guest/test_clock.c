@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "../../../src/base/clock.h"
+#include "guest/core/answer.h"
 #include "guest/time/clock.h"
 #include "guest/core/memory.h"
 
@@ -28,10 +29,9 @@ const char *cpu_counter_bad(void)
 	return bad;
 }
 
-int agent_mem_write(void *ctx, uint64_t addr, const void *p, size_t n)
+int answer_write(struct agent *a, struct answer_out out)
 {
-	(void)ctx;
-	memcpy((void *)addr, p, n);
+	memcpy((void *)out.to, out.data, out.bytes);
 	return 0;
 }
 

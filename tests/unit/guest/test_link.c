@@ -8,36 +8,36 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "guest/cache/cache.h"
+#include "guest/cache/epoch.h"
+#include "guest/dispatch.h"
+#include "guest/loan/loans.h"
+#include "guest/messages.h"
 #include "guest/task/abilities.h"
 #include "guest/signal/actions.h"
 #include "guest/move/arrive.h"
 #include "guest/task/barriers.h"
 #include "guest/core/forward.h"
 #include "guest/time/clock.h"
-#include "guest/loan/direct.h"
 #include "guest/memory/file_pages.h"
-#include "guest/loan/file.h"
 #include "guest/core/heartbeat.h"
 #include "guest/task/suspend.h"
 #include "guest/signal/jobctl.h"
+#include "guest/signal/signals.h"
 #include "guest/move/leave.h"
 #include "guest/core/link.h"
-#include "guest/loan/long_calls.h"
 #include "guest/move/look_ahead.h"
 #include "guest/memory/map.h"
-#include "guest/cache/attributes.h"
 #include "guest/task/nice.h"
 #include "guest/move/postcopy.h"
 #include "guest/move/precopy.h"
 #include "guest/task/procfs.h"
 #include "guest/memory/semaphores.h"
 #include "guest/core/stats.h"
-#include "guest/signal/signals.h"
-#include "../../../src/guest/orders.h"
+#include "guest/orders.h"
 #include "guest/memory/dedup.h"
-#include "guest/loan/signals.h"
 #include "guest/memory/unmapped.h"
-#include "../../../src/guest/step.h"
+#include "guest/step.h"
 #include "guest/task/stops.h"
 #include "guest/core/threads.h"
 #include "guest/task/fork_lock.h"
@@ -109,7 +109,6 @@ HANDLER(postcopy_reply, "page")
 HANDLER(dedup_told, "twin")
 HANDLER(dedup_soon, "twin")
 HANDLER(agent_clock_coarse, "coarse")
-HANDLER(attributes_told, "names")
 HANDLER(stats_trace, "trace")
 HANDLER(signal_arrives, "signal")
 HANDLER(jobctl_halt, "halt")
@@ -124,10 +123,21 @@ HANDLER(procfs_asked, "view")
 HANDLER(unmapped_asked, "unmapped asked")
 HANDLER(semaphore_accessed, "semaphore")
 HANDLER(semaphore_words, "words")
-HANDLER(signal_loan_begin, "signals lent")
 
-int signal_loan_end_now(struct agent *unused)
+int loans_event(struct agent *a, enum loans_event event)
 {
+	return 0;
+}
+
+int loans_message(struct agent *a, const struct wire_header *h, const uint8_t *body)
+{
+	did("loan");
+	return 0;
+}
+
+int cache_message(struct agent *a, const struct wire_header *h, const uint8_t *body)
+{
+	did("cache");
 	return 0;
 }
 
@@ -155,33 +165,8 @@ int unmapped_tell(struct agent *unused)
 	return 0;
 }
 
-HANDLER(file_kept, "file")
-HANDLER(file_direct, "file")
-HANDLER(file_twin, "file")
-HANDLER(file_copy, "file")
-HANDLER(file_statx, "file")
-HANDLER(file_path, "file")
-HANDLER(file_attributes, "file")
-HANDLER(file_inode, "file inode")
-HANDLER(file_same, "file same")
-HANDLER(pipe_content, "pipe content")
-HANDLER(file_shared, "shared")
-HANDLER(pipe_room, "room")
-HANDLER(file_ahead, "ahead")
-HANDLER(file_scan, "scan")
-HANDLER(file_new, "ahead")
-HANDLER(file_position, "position")
 HANDLER(actions_told, "actions")
 HANDLER(fork_pidfd_told, "pidfd")
-HANDLER(long_refused, "long refused")
-HANDLER(long_asked, "long asked")
-HANDLER(long_part, "long part")
-HANDLER(file_device, "device")
-HANDLER(file_content, "content")
-HANDLER(file_recalled, "recalled")
-HANDLER(direct_offered, "direct offer")
-HANDLER(direct_content, "direct content")
-HANDLER(direct_recalled, "direct recall")
 HANDLER(postcopy_announce, "later")
 HANDLER(postcopy_give, "give")
 HANDLER(arrive_hello, "hello")
@@ -195,11 +180,6 @@ void barriers_begin(void)
 
 void unmapped_begin(void)
 {
-}
-
-int attributes_begin(struct agent *a)
-{
-	return 0;
 }
 
 void stats_waited(struct agent *a, uint64_t ns)
@@ -262,18 +242,18 @@ uint64_t heartbeat_deadline(const struct agent *a)
 	return 1;
 }
 
-int direct_go_on(struct agent *a)
+int loans_go_on(struct agent *a)
 {
 	return 0;
 }
 
-void direct_end(struct agent *a)
+void loans_end(struct agent *a)
 {
 }
 
-void files_go_on(struct agent *a)
+void agent_take_waiting(struct agent *a)
 {
-	a->files_news = false;
+	a->loans_news = false;
 	did("files");
 }
 
@@ -296,12 +276,7 @@ void agent_on_stop(struct agent *a)
 	did("stops");
 }
 
-bool direct_is_seen(const struct agent *a)
-{
-	return false;
-}
-
-void direct_mind_term(struct agent *a)
+void loans_mind_term(struct agent *a)
 {
 }
 
@@ -344,6 +319,7 @@ UNUSED(int, link_new_psk, struct link **ret, int fd, bool server, const char *id
        struct err *e)
 UNUSED(int, link_handshake_wait, struct link *l, uint64_t deadline, struct err *e)
 UNUSED(int, link_fd, const struct link *l)
+UNUSED(struct buf *, link_out, struct link *l)
 UNUSED(uint32_t, link_events, const struct link *l)
 UNUSED(bool, link_look, struct link *l)
 UNUSED(bool, link_searches, const struct link *l)
@@ -358,16 +334,17 @@ NOTHING(link_offer_compression, struct link *l, const char *run_dir)
 NOTHING(link_forget, struct link *l)
 NOTHING(heartbeat_begin, A)
 NOTHING(fork_lock_go_on, A)
-NOTHING(files_before_message, A)
 
 static struct agent *running(void)
 {
 	static struct guest_thread g, *threads[] = {&g};
+	static struct epoch epoch;
 	static struct agent a;
 
 	memset(&now, 0, sizeof(now));
 	buf_release(&a.later);
 	a = (struct agent){.state = AGENT_RUNNING, .link = (struct link *)&now, .threads = threads, .threads_n = 1};
+	a.epoch = &epoch;
 	(void)strcpy(a.home, "desk");
 	g = (struct guest_thread){.t.stop = TRACEE_RUNNING};
 	return &a;

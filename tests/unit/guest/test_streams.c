@@ -7,8 +7,8 @@
 #include <sys/ioctl.h>
 #include <cmocka.h>
 
-#include "../../../src/base/cpu_numbers.h"
-#include "../../../src/base/file.h"
+#include "base/cpu_numbers.h"
+#include "base/file.h"
 #include "guest/stub/pace.h"
 #include "guest/core/affinity.h"
 

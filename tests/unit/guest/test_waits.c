@@ -16,8 +16,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "../../../src/base/clock.h"
-#include "../../../src/base/file.h"
+#include "base/clock.h"
+#include "base/file.h"
 #include "guest/time/clock.h"
 #include "guest/time/futex_realtime.h"
 #include "guest/time/futex_timeout.h"

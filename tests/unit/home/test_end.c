@@ -14,14 +14,13 @@
 
 #include "home/move/comehome.h"
 #include "home/core/deputy.h"
-#include "home/loan/direct.h"
 #include "home/task/exec.h"
-#include "home/loan/file.h"
 #include "home/task/fork.h"
+#include "home/cache/cache.h"
 #include "home/loan/late_errors.h"
+#include "home/loan/loans.h"
 #include "home/memory/leases.h"
 #include "home/core/link.h"
-#include "home/cache/attributes.h"
 #include "../../../src/home/orders.h"
 #include "home/move/postcopy.h"
 #include "../../../src/home/step.h"
@@ -85,20 +84,16 @@ void shepherd_kill_guest(struct link *link)
 	did("KILL");
 }
 
-bool direct_is_written(const struct shepherd *s)
+bool loans_hold_end(const struct shepherd *s)
 {
 	return false;
 }
 
-void direct_await_end(struct shepherd *s)
+void loans_await_end(struct shepherd *s)
 {
 }
 
-void direct_forget(struct shepherd *s)
-{
-}
-
-void files_forget(struct shepherd *s)
+void loans_forget(struct shepherd *s)
 {
 }
 
@@ -114,7 +109,7 @@ void fork_end_unlinked(struct shepherd *s)
 {
 }
 
-void attributes_let_go(struct names *n)
+void cache_let_go(struct shepherd *s)
 {
 }
 

@@ -10,23 +10,23 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "home/cache/cache.h"
+#include "home/dispatch.h"
+#include "home/loan/loans.h"
+#include "home/messages.h"
 #include "home/memory/exclusive_shm.h"
 #include "home/core/calls.h"
 #include "home/move/comehome.h"
 #include "home/signal/cpu_faults.h"
 #include "home/core/deputy.h"
-#include "home/loan/direct.h"
 #include "home/memory/file_pages.h"
-#include "home/loan/file.h"
 #include "home/task/fork.h"
 #include "home/move/freeze_guest.h"
 #include "home/core/heartbeat.h"
 #include "home/core/link.h"
 #include "home/task/maxrss.h"
-#include "home/cache/attributes.h"
 #include "home/move/next_host.h"
 #include "home/core/partial_io.h"
-#include "home/loan/pipe_reads.h"
 #include "home/move/postcopy.h"
 #include "home/move/precopy.h"
 #include "home/task/procfs.h"
@@ -36,7 +36,7 @@
 #include "home/memory/dedup.h"
 #include "home/loan/signals.h"
 #include "home/memory/unmapped.h"
-#include "../../../src/home/step.h"
+#include "home/step.h"
 #include "home/task/threads.h"
 #include "home/task/preexec.h"
 
@@ -97,8 +97,14 @@ int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e)
 	return 0;
 }
 
-void files_end_writes(struct shepherd *s)
+void loans_note_message(struct shepherd *s, enum wire_type type)
 {
+}
+
+int loans_message(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
+{
+	did("loan");
+	return now.error;
 }
 
 int next_host_pass_on(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
@@ -137,7 +143,6 @@ HANDLER(preexec_gone, "young gone")
 HANDLER(procfs_told, "view")
 HANDLER(unmapped_told, "unmapped")
 HANDLER(semaphore_access, "semaphore")
-HANDLER(signal_loan_given_back, "signals back")
 
 bool signal_loan_is_out(const struct shepherd *unused)
 {
@@ -153,25 +158,10 @@ int signal_loan_settle(struct shepherd *unused)
 {
 	return 0;
 }
-HANDLER(file_asked, "file asked")
-HANDLER(file_guessed, "file guessed")
-HANDLER(pipe_taken, "pipe taken")
-HANDLER(pipe_written, "pipe written")
-HANDLER(file_written, "file written")
-HANDLER(file_positioned, "file positioned")
-HANDLER(long_called, "long call")
-HANDLER(long_asked, "long asked")
-HANDLER(long_part, "long part")
-HANDLER(file_closed, "file closed")
 HANDLER(dedup_asked, "twin")
 HANDLER(stats_told, "served")
 HANDLER(stats_call_told, "served call")
-HANDLER(file_served, "file served")
-HANDLER(attributes_wanted, "names wanted")
-HANDLER(attributes_done, "names done")
-HANDLER(file_given_back, "file back")
-HANDLER(direct_content, "direct content")
-HANDLER(direct_given_back, "direct back")
+HANDLER(cache_wanted, "names wanted")
 HANDLER(exclusive_shm_written, "mapped")
 HANDLER(signals_failed, "failed")
 HANDLER(cpu_fault_arrives, "trap")

@@ -8,10 +8,12 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "home/loan/loans.h"
+#include "home/messages.h"
+#include "home/dispatch.h"
 #include "home/move/comehome.h"
 #include "home/core/deputy.h"
 #include "home/core/end.h"
-#include "home/loan/file.h"
 #include "home/signal/jobctl.h"
 #include "home/core/link.h"
 #include "home/move/next_host.h"
@@ -81,7 +83,7 @@ void jobctl_wake(struct shepherd *s)
 	(void)s;
 }
 
-int files_before_sleep(struct shepherd *s)
+int loans_before_sleep(struct shepherd *s)
 {
 	(void)s;
 	return 0;

@@ -51,7 +51,7 @@ static void agrees_with_table(void **state)
 		assert_int_equal(q.fd, fd);
 		assert_false(sysc_alters(nr) || sysc_enters(nr));
 	}
-	assert_int_equal(questions, 14);
+	assert_int_equal(questions, 12);
 }
 
 static void refused_or_changing(void **state)

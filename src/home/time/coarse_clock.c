@@ -39,7 +39,7 @@ static uint64_t ask_clock(int (*ask)(clockid_t, struct timespec *))
 
 int coarse_clock_tell(struct shepherd *s, const struct wire_call *call)
 {
-	bool asks = call->nr == SYS_clock_gettime && (clockid_t)call->args[0] == CLOCK_MONOTONIC_COARSE;
+	bool asks = call_is(call) == SYSC_IS_CLOCK && (clockid_t)call->args[0] == CLOCK_MONOTONIC_COARSE;
 	struct wire_coarse_clock m;
 
 	if (s->version < LINK_LASTING || !(asks || s->coarse->told_ns))

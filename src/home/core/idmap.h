@@ -3,7 +3,7 @@
 #ifndef GODWIT_HOME_OWNERS_H
 #define GODWIT_HOME_OWNERS_H
 
-#include "home/core/shepherd.h"
+#include "shepherd.h"
 
 struct owners *idmap_new(void);
 bool idmap_are_ours(pid_t pid); /* it has our user namespace */

@@ -3,13 +3,13 @@
  * A guest that goes through a file without a lease: one that somebody has open for writing, as a database or Fortran
  * does, or one on ZFS. What follows the bytes that it asks for serves only the calls that come at once.
  * Promise: it is as if the guest had made those calls at the moment when home read. Must not: use that content once the
- * guest may have learned or done anything else, or a clock could show it to be older than HOLDS_NS (epoch.c).
+ * guest may have learned or done anything else, or a clock could show it to be too old (cache/epoch.h).
  *
  * While the guest is quick, the next part is on its way. That is of a later moment, so the guest never goes back from
  * it. A window shows a part until the agent hears anything: a message, a call, or a reading of a clock that
  * would show the part to be too old.
  */
-#include "guest/loan/lent.h"
+#include "lent.h"
 #include "guest/core/forward.h"
 #include "guest/time/clock.h"
 #include "guest/task/family.h"
@@ -17,7 +17,6 @@
 #include "guest/core/memory.h"
 #include "guest/core/iovec.h"
 #include "guest/core/stats.h"
-#include "guest/loan/signals.h"
 #include "guest/core/affinity.h"
 
 #include <errno.h>
@@ -28,7 +27,8 @@
 
 #define PART_LEAST (32U << 10)
 #define PART_MOST (256U << 10)
-#define HOLDS_NS (2300 * NSEC_PER_USEC) /* from the question on; a later answer serves only the call that waited */
+#define HOLDS_NS epoch_lifetime(EPOCH_FOR_READAHEAD, false) /* a later answer serves only the call that waited */
+#define BLIND_NS epoch_lifetime(EPOCH_FOR_READAHEAD, true)
 #define QUICK_AHEAD 2 /* parts that the guest has gone through quickly, which are worth asking for the next */
 #define QUICK_MOST 8
 #define TIMED_PARTS 32 /* the clock is not watched while a part holds, so a quick guest seems to read none */
@@ -43,17 +43,17 @@ struct reading {
 
 void scans_close_window(struct agent *a)
 {
-	struct scan *s = a->files ? &a->files->scan : NULL;
+	struct scan *s = &a->loans->scan;
 	uint64_t position;
 
-	if (!s || !s->timer)
+	if (!s->timer)
 		return;
 	loop_remove(take_ptr(s->timer));
-	position = window_position(a, s->shown->fd);
+	position = window_position(a, s->shown->loan.fd);
 	if (!s->with_position)
 		return;
-	stats_window(a, SYS_read, s->shown->fd, position > s->shown->position ? position - s->shown->position : 0,
-		      false);
+	stats_window(a, SYS_read, s->shown->loan.fd, position > s->shown->position ? position - s->shown->position : 0,
+		     false);
 	s->shown->position = position;
 }
 
@@ -64,7 +64,7 @@ static void on_window_time(void *arg)
 
 static void open_window(struct agent *a, const struct seccomp_notif *req, struct guest_file *f)
 {
-	struct scan *s = &a->files->scan;
+	struct scan *s = &a->loans->scan;
 	const struct window_view v = {.ring = f->content.ring, .begin = s->now.at, .end = s->now.at + s->now.bytes};
 
 	if (a->threads_n > 1)
@@ -74,9 +74,9 @@ static void open_window(struct agent *a, const struct seccomp_notif *req, struct
 	if (!(s->with_position ? window_show(a, req, &v, f->position) : window_show_placed(a, req, &v)))
 		return;
 	s->shown = f;
-	s->timer = loop_add_timer(a->loop, s->now.asked_ns + MOMENT_UNSEEN_NS, on_window_time, a);
+	s->timer = loop_add_timer(a->loop, s->now.asked_ns + BLIND_NS, on_window_time, a);
 	if (!s->timer)
-		(void)window_position(a, f->fd);
+		(void)window_position(a, f->loan.fd);
 }
 
 static bool has_bytes(const struct scan_part *p, uint64_t at, uint64_t want)
@@ -86,15 +86,7 @@ static bool has_bytes(const struct scan_part *p, uint64_t at, uint64_t want)
 
 static bool is_recent(const struct agent *a, const struct scan_part *p)
 {
-	return epoch_is_recent(a, (int64_t)(clock_mono_ns() - p->asked_ns), HOLDS_NS);
-}
-
-/* What the guest gets now is news to all else that home has said. Its next reading of a clock comes to us again, so
- * what is too old for its last one must be dropped. */
-static struct moment tell_news(struct agent *a)
-{
-	a->news++;
-	return epoch_begin(a, false);
+	return clock_mono_ns() - p->asked_ns <= epoch_lifetime(EPOCH_FOR_READAHEAD, agent_clock_is_unread(a));
 }
 
 /* Whole records, so that the next part begins with one. */
@@ -115,16 +107,16 @@ static int ask_for_part(struct agent *a, struct guest_file *f, struct scan_part 
 
 static uint64_t life_ns(const struct scan *s)
 {
-	return s->timed ? HOLDS_NS : MOMENT_UNSEEN_NS;
+	return s->timed ? HOLDS_NS : BLIND_NS;
 }
 
 /* What a slow link brings too late, or a slow guest does not reach, only keeps the next part waiting. */
 static void note_fit(struct agent *a, uint64_t used)
 {
-	struct scan *s = &a->files->scan;
+	struct scan *s = &a->loans->scan;
 	uint64_t bytes = s->now.bytes, life, whole_ns, trip_ns;
 
-	if (!epoch_is_recent(a, MOMENT_UNSEEN_NS, HOLDS_NS))
+	if (!agent_clock_is_unread(a))
 		s->timed = TIMED_PARTS;
 	else
 		s->timed -= s->timed > 0;
@@ -139,7 +131,7 @@ static void note_fit(struct agent *a, uint64_t used)
 /* A part that is asked for ahead must last while the guest reads two, and have time to spare. */
 static void note_speed(struct agent *a, uint64_t at)
 {
-	struct scan *s = &a->files->scan;
+	struct scan *s = &a->loans->scan;
 	uint64_t took = clock_mono_ns() - s->entered_ns;
 
 	if (!is_recent(a, &s->now) || 3 * took > life_ns(s))
@@ -152,7 +144,7 @@ static void note_speed(struct agent *a, uint64_t at)
 static int wait_for_part(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	loop_expect(g->a->loop, HOLDS_NS / 2);
-	return lent_wait_for(g, CALL_NEEDS_CONTENT, req, 0);
+	return answer_later(g, CALL_NEEDS_CONTENT, req, 0);
 }
 
 /* Twice as much as the guest has come through while the last answer held. A filter that has written right after its
@@ -172,11 +164,11 @@ static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, s
 		      const struct reading *c)
 {
 	struct agent *a = g->a;
-	struct scan *s = &a->files->scan;
+	struct scan *s = &a->loans->scan;
 	uint64_t want = c->to.bytes, at = c->at;
-	uint64_t used = s->file == f->id && at > s->now.at ? at - s->now.at : 0;
-	int r = files_flush(a);
-	bool disturbed = s->file != f->id || !files_are_undisturbed(a, &s->moment);
+	uint64_t used = s->file == f->loan.id && at > s->now.at ? at - s->now.at : 0;
+	int r = writes_flush(a);
+	bool disturbed = s->file != f->loan.id || !epoch_is_last(a->epoch, &s->stamp);
 
 	if (!f->content.ring)
 		f->content.ring = ring_take(a, RING_BYTES);
@@ -188,10 +180,11 @@ static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, s
 		note_fit(a, used);
 		note_speed(a, at);
 	}
-	s->file = f->id;
+	s->file = f->loan.id;
 	s->call = req->id;
 	s->next = (struct scan_part){0};
-	s->moment = tell_news(a);
+	s->stamp = epoch_begin(a->epoch, clock_mono_ns());
+	agent_clock_watch_alone(a);
 	r = ask_for_part(a, f, &s->now, at, part_size(s, used, want, disturbed), want);
 	return r < 0 ? r : wait_for_part(g, req);
 }
@@ -199,27 +192,30 @@ static int begin_scan(struct guest_thread *g, const struct seccomp_notif *req, s
 static int answer_from_part(struct agent *a, const struct seccomp_notif *req, struct guest_file *f,
 			    const struct reading *c)
 {
-	struct scan *s = &a->files->scan;
+	struct scan *s = &a->loans->scan;
 	uint64_t want = c->to.bytes, at = c->at;
-	bool holds = files_are_undisturbed(a, &s->moment) && is_recent(a, &s->now);
-	struct moment m = tell_news(a);
-	int r = 0;
+	bool holds = epoch_is_last(a->epoch, &s->stamp) && is_recent(a, &s->now);
+	int r;
 
+	/* What the guest gets now is news to all else that home has said. Its next reading of a clock comes to us
+	 * again, so what is too old for its last one must be dropped. */
+	s->stamp.news = holds ? s->stamp.news : 0;
+	epoch_renew(a->epoch, &s->stamp);
+	agent_clock_watch_alone(a);
 	f->read_to = at + want;
-	s->moment.news = holds ? m.news : 0;
 	for (uint64_t done = 0; done < want;) {
 		struct iovec here = content_span(&f->content, at + done, at + want);
 
-		if (iovecs_put(a, &c->to, done, here.iov_base, here.iov_len) < 0)
+		if (answer_write(a, (struct answer_out){done, here.iov_base, here.iov_len, &c->to}) < 0)
 			return 0; /* home knows what such a read gives */
 		done += here.iov_len;
 	}
 	if (!c->is.at)
 		f->position += want;
-	holds = holds && files_are_undisturbed(a, &s->moment); /* a page of the buffer may have been fetched */
+	holds = holds && epoch_is_last(a->epoch, &s->stamp); /* a page of the buffer may have been fetched */
 	if (holds && !c->is.vector)
 		open_window(a, req, f);
-	r = agent_answer(a, req->id, (int64_t)want, 0);
+	r = answer_error(answer_value(a, req->id, (int64_t)want));
 	if (r == 0 && holds && s->quick >= QUICK_AHEAD && !s->next.asked_ns && !s->now.last)
 		r = ask_for_part(a, f, &s->next, s->now.at + s->now.bytes, PART_MOST, want);
 	return r < 0 ? r : 1;
@@ -227,7 +223,7 @@ static int answer_from_part(struct agent *a, const struct seccomp_notif *req, st
 
 static bool another_waits(const struct agent *a, const struct seccomp_notif *req)
 {
-	uint64_t call = a->files->scan.call;
+	uint64_t call = a->loans->scan.call;
 
 	for (size_t i = 0; call && call != req->id && i < a->threads_n; i++) {
 		if (a->threads[i]->call.phase == CALL_NEEDS_CONTENT && a->threads[i]->held.id == call)
@@ -239,7 +235,7 @@ static bool another_waits(const struct agent *a, const struct seccomp_notif *req
 /* The agent does not see the calls that a window answers. */
 static bool reads_on(const struct scan *s, struct guest_file *f, uint64_t at, uint64_t want)
 {
-	bool follows = s->file == f->id && at >= s->now.at && at <= s->now.at + s->now.bytes + NEAR;
+	bool follows = s->file == f->loan.id && at >= s->now.at && at <= s->now.at + s->now.bytes + NEAR;
 
 	return lent_reads_on(f, at, want) || (follows && f->row >= 0);
 }
@@ -248,21 +244,22 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		const struct sysc_transfer *t)
 {
 	struct agent *a = g->a;
-	struct scan *s = &a->files->scan;
+	struct scan *s = &a->loans->scan;
 	static struct reading c;
 	uint64_t want, at;
 	int r;
 
-	if (!t->at && (r = files_flush(a)) < 0) /* for the position */
+	if (!t->at && (r = writes_flush(a)) < 0) /* for the position */
 		return r;
 	if (!iovecs_of(a, req->data.args, t->vector, &c.to))
 		return 0;
 	c.is = *t;
 	c.at = at = t->at ? req->data.args[3] : f->position;
 	want = c.to.bytes;
-	if (f->pipe.heard_ns || a->family->held || !want || want > PART_MOST || at > AT_MOST || another_waits(a, req))
+	if (f->loan.kind == LOAN_PIPE_OUT || a->family->held || !want || want > PART_MOST || at > AT_MOST ||
+	    another_waits(a, req))
 		return 0;
-	if (s->file == f->id && s->call == req->id) {
+	if (s->file == f->loan.id && s->call == req->id) {
 		if (s->now.awaited)
 			return wait_for_part(g, req);
 		s->call = 0;
@@ -274,7 +271,7 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		f->row = -(int)(PART_MOST / 4096); /* the file ends before, is changing, or cannot be read */
 		return 0;
 	}
-	if (s->file == f->id && !s->now.awaited && files_are_undisturbed(a, &s->moment)) {
+	if (s->file == f->loan.id && !s->now.awaited && epoch_is_last(a->epoch, &s->stamp)) {
 		if (has_bytes(&s->next, at, want) && is_recent(a, &s->next)) {
 			if (s->next.awaited)
 				return wait_for_part(g, req);
@@ -291,16 +288,18 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 
 int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content)
 {
-	struct scan *s = &a->files->scan;
+	struct scan *s = &a->loans->scan;
 	struct scan_part *p = s->now.awaited ? &s->now : &s->next;
+	bool held = epoch_is_last(a->epoch, &s->stamp);
 
+	epoch_note(a->epoch, EPOCH_NEWS);
 	if (signal_loan_end_now(a) < 0) /* such bytes may tell the guest that a signal was sent */
 		return -ENOMEM;
 	if (!f->asks)
 		return -EPROTO;
 	loop_arrived(a->loop, 0);
-	a->files_news = true;
-	if (--f->asks || s->file != f->id || !p->awaited) /* a later question counts */
+	a->loans_news = true;
+	if (--f->asks || s->file != f->loan.id || !p->awaited) /* a later question counts */
 		return 0;
 	if (content.len > p->bytes)
 		return -EPROTO;
@@ -312,7 +311,7 @@ int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes conte
 	if (content.data)
 		content_add(&f->content, p->at, content.data, content.len);
 	/* What home has said before the first part is older than that. */
-	if (p == &s->now || s->moment.news + 1 == a->news)
-		s->moment.news = a->news;
+	if (p == &s->now || held)
+		epoch_renew(a->epoch, &s->stamp);
 	return 0;
 }

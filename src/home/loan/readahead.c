@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Files that the guest reads without a lease: the bytes that follow serve only the calls that come at once
- * (src/guest/cache/readahead.c). The loan is that of a written file, whose position stays here unless we tell it.
+ * (src/guest/loan/readahead.c). The loan is that of a written file, whose position stays here unless we tell it.
  * Promise: all bytes of a part were in the file at one moment. Must not: read a file whose reads have effects, as in
  * /proc, or one of NFS or FUSE, which may wait while the link falls silent.
  */
-#include "home/loan/lent.h"
+#include "lent.h"
 #include "home/memory/exclusive_shm.h"
 #include "home/core/deputy.h"
-#include "home/loan/direct.h"
+#include "direct.h"
 #include "home/core/link.h"
 
 #include <assert.h>
@@ -69,21 +69,23 @@ int scans_offer_written(struct deputy *d, int fd)
 int scans_offer_read(struct deputy *d, int fd, bool own_position)
 {
 	struct shepherd *s = d->s;
-	struct wire_file_scan m = {.seq = d->call.m.seq, .fd = (uint32_t)fd, .file = s->files->last + 1};
-	struct shepherd_file f = {.fd = fd, .written = true, .only_scanned = true};
+	struct shepherd_file f = {.loan = loan_of(LOAN_SCAN, 0, fd)}, *lent;
+	struct loan_tags tags = {0};
 	_cleanup_close_ int own = -1;
 	struct stat st;
 
-	if ((!own_position && d->call.m.nr != SYS_pread64) ||
+	if ((!own_position && !sysc_transfer_made(d->call.m.nr, d->call.m.args).at) ||
 	    !may_be_local(files_system_of(s, fd)) || !may_scan(s, fd))
 		return 0;
 	f.own = own = proc_copy_fd(s->pid, fd);
 	f.position = own_position ? POSITION_OWN : POSITION_UNKNOWN;
 	if (own < 0 || !is_local(own) || (fcntl(own, F_GETFL) & (O_ACCMODE | O_DIRECT)) != O_RDONLY ||
-	    fstat(own, &st) < 0 || st.st_size < WORTH_BYTES || exclusive_shm_has_file(s, &st) || !lent_add(s, f))
+	    fstat(own, &st) < 0 || st.st_size < WORTH_BYTES || exclusive_shm_has_file(s, &st) ||
+	    !(lent = lent_add(s, f)))
 		return 0;
 	(void)take_fd(&own);
-	return wire_file_scan_encode(&m, link_out(s->link)) < 0 ? -ENOMEM : lent_tell_inode(s, &st, 0);
+	lent_tag_inode(&tags, &st);
+	return loan_grant(d, &lent->loan, &tags);
 }
 
 /* A writer may change first what we have read already, and then what comes later. Bytes that are the same in a second

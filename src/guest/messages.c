@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The table of home's messages.
+ * Promise: one that comes in the wrong state ends the link, and the guest with it. Must not: let a handler run that
+ * may wait for a page, while another one does.
+ */
+#include "messages.h"
+#include "dispatch.h"
+#include "guest/cache/cache.h"
+#include "guest/cache/epoch.h"
+#include "guest/core/heartbeat.h"
+#include "guest/core/link.h"
+#include "guest/core/stats.h"
+#include "guest/loan/loans.h"
+#include "guest/memory/dedup.h"
+#include "guest/memory/file_pages.h"
+#include "guest/memory/map.h"
+#include "guest/memory/semaphores.h"
+#include "guest/memory/unmapped.h"
+#include "guest/move/arrive.h"
+#include "guest/move/leave.h"
+#include "guest/move/look_ahead.h"
+#include "guest/move/postcopy.h"
+#include "guest/move/precopy.h"
+#include "guest/signal/actions.h"
+#include "guest/signal/jobctl.h"
+#include "guest/signal/signals.h"
+#include "guest/task/barriers.h"
+#include "guest/task/nice.h"
+#include "guest/task/preexec.h"
+#include "guest/task/procfs.h"
+#include "guest/task/stops.h"
+#include "guest/time/clock.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/fault.h"
+#include "base/prompt.h"
+#include "wire/loan_messages.h"
+
+static int note_lasts(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_link_lasts m;
+
+	a->version = MAX(a->version, LINK_LASTING);
+	return wire_link_lasts_decode(&m, body, n);
+}
+
+static int note_version(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_link_version m;
+
+	if (wire_link_version_decode(&m, body, n) < 0 || m.version < LINK_LOANS || m.version > LINK_NEWEST)
+		return -EPROTO;
+	a->version = m.version;
+	barriers_begin();
+	unmapped_begin();
+	return 0;
+}
+
+/* A home of version 0.1.1 offers direct files whatever the version of the link is, until it hears this. */
+static int decline_offer(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct wire_direct_offer m;
+	int r = wire_direct_offer_decode(&m, body, n);
+
+	if (r == 0)
+		r = wire_direct_back_encode(&(struct wire_direct_back){.file = m.file, .how = LOAN_NEVER},
+					    link_out(a->link));
+	return r < 0 ? r : agent_send(a);
+}
+
+static int send_precopy(struct agent *a, const uint8_t *body, size_t n)
+{
+	prompt_hurry(&a->relaxed, true);
+	return precopy_next(a);
+}
+
+static int freeze_guest(struct agent *a, const struct wire_header *h, const uint8_t *body)
+{
+	int r = loans_event(a, LOANS_FREEZE);
+
+	if (r == 0)
+		r = look_ahead_finish(a);
+	if (r < 0)
+		return r;
+	if (fault_point(FAULT_GUEST_FREEZE) < 0)
+		agent_end(a, 1, "fault point guest-freeze");
+	prompt_hurry(&a->relaxed, true);
+	agent_freeze(a, h->type);
+	return 0;
+}
+
+static int resume_guest(struct agent *a, const uint8_t *body, size_t n)
+{
+	return agent_resume(a);
+}
+
+static int guest_has_left(struct agent *a, const uint8_t *body, size_t n)
+{
+	loans_end(a);
+	agent_end(a, 0, "guest %d has left", a->home_pid);
+}
+
+/* What home may send, from which state of the agent to which, and who handles it. */
+struct message {
+	enum wire_type type;
+	enum agent_state first, last;
+	enum epoch_event epoch; /* EPOCH_NEWS, unless the row says otherwise */
+	int (*body)(struct agent *a, const uint8_t *body, size_t n); /* or: */
+	int (*whole)(struct agent *a, const struct wire_header *h, const uint8_t *body);
+};
+
+/* These are handled also while another handler waits for a page, and so must not wait for one. */
+static const struct message urgent[] = {
+    {WIRE_PAGE_REPLY, AGENT_READY, AGENT_FROZEN, .body = agent_page_reply},
+    {WIRE_POSTCOPY_REPLY, AGENT_RUNNING, AGENT_FROZEN, .body = postcopy_reply},
+    {WIRE_TWIN, AGENT_RECEIVING, AGENT_FROZEN, .body = dedup_told},
+    {WIRE_TWIN_SOON, AGENT_READY, AGENT_FROZEN, .body = dedup_soon},
+    {WIRE_SERVED_TRACE, AGENT_RECEIVING, AGENT_FROZEN, .body = stats_trace},
+    {WIRE_LINK_PING, AGENT_IDLE, AGENT_FROZEN, .body = heartbeat_answer},
+    {WIRE_LINK_LASTS, AGENT_RECEIVING, AGENT_FROZEN, .body = note_lasts},
+    {WIRE_LINK_VERSION, AGENT_RECEIVING, AGENT_FROZEN, .body = note_version},
+    {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},
+    {WIRE_KILL, AGENT_IDLE, AGENT_FROZEN, .body = guest_has_left},
+};
+
+static const struct message ordinary[] = {
+    {WIRE_REPLY, AGENT_RUNNING, AGENT_RUNNING, EPOCH_REPLY, .body = agent_reply},
+    {WIRE_SEMAPHORE_ACCESSED, AGENT_RUNNING, AGENT_RUNNING, EPOCH_REPLY, .body = semaphore_accessed},
+    {WIRE_SEMAPHORE_WORDS, AGENT_RUNNING, AGENT_RUNNING, EPOCH_RIDER, .body = semaphore_words},
+    {WIRE_ACTIONS, AGENT_RUNNING, AGENT_RUNNING, .body = actions_told},
+    {WIRE_COARSE_CLOCK, AGENT_RUNNING, AGENT_RUNNING, EPOCH_RIDER, .body = agent_clock_coarse},
+    {WIRE_ANSWERS, AGENT_RUNNING, AGENT_RUNNING, EPOCH_RIDER, .whole = cache_message},
+    {WIRE_NAMES, AGENT_RUNNING, AGENT_RUNNING, EPOCH_RIDER, .whole = cache_message},
+    {WIRE_LOAN_GRANT, AGENT_RUNNING, AGENT_RUNNING, EPOCH_RIDER, .whole = loans_message},
+    {WIRE_LOAN_SYNC, AGENT_RUNNING, AGENT_RUNNING, EPOCH_RIDER, .whole = loans_message},
+    {WIRE_LOAN_RECALL, AGENT_RUNNING, AGENT_FROZEN, .whole = loans_message},
+    {WIRE_FILE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, EPOCH_QUIET, .whole = loans_message},
+    {WIRE_FILE_SAME, AGENT_RUNNING, AGENT_FROZEN, EPOCH_QUIET, .whole = loans_message},
+    {WIRE_PIPE_ROOM, AGENT_RUNNING, AGENT_FROZEN, .whole = loans_message},
+    {WIRE_PIPE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, .whole = loans_message},
+    {WIRE_DIRECT_CONTENT, AGENT_RUNNING, AGENT_RUNNING, .whole = loans_message},
+    {WIRE_LONG_REFUSED, AGENT_RUNNING, AGENT_RUNNING, .whole = loans_message},
+    {WIRE_LONG_ASK, AGENT_RUNNING, AGENT_RUNNING, .whole = loans_message},
+    {WIRE_LONG_PART, AGENT_RUNNING, AGENT_RUNNING, .whole = loans_message},
+    {WIRE_DIRECT_OFFER, AGENT_RUNNING, AGENT_RUNNING, .body = decline_offer},
+    {WIRE_SIGNAL, AGENT_RUNNING, AGENT_RUNNING, .body = signal_arrives},
+    {WIRE_HALT, AGENT_READY, AGENT_FROZEN, .body = jobctl_halt},
+    {WIRE_MAPPED, AGENT_RUNNING, AGENT_RUNNING, .body = agent_mapped},
+    {WIRE_FORKED, AGENT_RUNNING, AGENT_RUNNING, .body = fork_told},
+    {WIRE_FORK_PIDFD, AGENT_RUNNING, AGENT_RUNNING, .body = fork_pidfd_told},
+    {WIRE_YOUNG, AGENT_RUNNING, AGENT_RUNNING, .body = fork_young},
+    {WIRE_YOUNG_WANTED, AGENT_RUNNING, AGENT_RUNNING, .body = preexec_wanted},
+    {WIRE_YOUNG_GROWN, AGENT_RUNNING, AGENT_RUNNING, .body = preexec_grown},
+    {WIRE_YOUNG_GONE, AGENT_RUNNING, AGENT_RUNNING, .body = preexec_gone},
+    {WIRE_NICE, AGENT_RUNNING, AGENT_FROZEN, .body = nice_told},
+    {WIRE_UNMAPPED_ASK, AGENT_RECEIVING, AGENT_FROZEN, .body = unmapped_asked},
+    {WIRE_VIEW_ASK, AGENT_RUNNING, AGENT_FROZEN, .body = procfs_asked},
+    {WIRE_LINK_HELLO, AGENT_PREPARED, AGENT_PREPARED, .body = arrive_hello},
+    {WIRE_IMAGE_AHEAD, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},
+    {WIRE_IMAGE_BEGIN, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},
+    {WIRE_IMAGE_THREAD, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},
+    {WIRE_IMAGE_VMAS, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},
+    {WIRE_IMAGE_PAGES, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},
+    {WIRE_IMAGE_LATER, AGENT_RECEIVING, AGENT_RECEIVING, .body = postcopy_announce},
+    {WIRE_IMAGE_END, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},
+    {WIRE_GO, AGENT_READY, AGENT_READY, .body = arrive_go},
+    {WIRE_PRECOPY, AGENT_RUNNING, AGENT_RUNNING, .whole = look_ahead_begin},
+    {WIRE_PRECOPY_NEXT, AGENT_RUNNING, AGENT_RUNNING, .body = send_precopy},
+    {WIRE_FREEZE_SOON, AGENT_READY, AGENT_FROZEN, .whole = look_ahead_begin},
+    {WIRE_FREEZE, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
+    {WIRE_FREEZE_ON, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
+    {WIRE_FREEZE_KEPT, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
+    {WIRE_FREEZE_HELD, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
+    {WIRE_POSTCOPY_REQUEST, AGENT_FROZEN, AGENT_FROZEN, .body = postcopy_give},
+    {WIRE_RESUME, AGENT_RUNNING, AGENT_FROZEN, .body = resume_guest},
+};
+
+static void refuse_message(struct agent *a, const struct wire_header *h) __attribute__((noreturn));
+static void refuse_message(struct agent *a, const struct wire_header *h)
+{
+	static const char *const process[AGENT_STATE__MAX] = {
+	    [AGENT_IDLE] = "is not expected", [AGENT_PREPARED] = "is awaited", [AGENT_RECEIVING] = "arrives",
+	    [AGENT_READY] = "is ready",       [AGENT_RUNNING] = "runs",        [AGENT_FROZEN] = "stands still"};
+
+	agent_end(a, 1, "%s sends %s while the process %s", a->home, wire_type_name(h->type), process[a->state]);
+}
+
+/* Its row, whose handler is next. NULL: it is not in this table. */
+static const struct message *admit_message(struct agent *a, const struct wire_header *h, const struct message *table,
+					   size_t n)
+{
+	for (const struct message *m = table; m < table + n; m++) {
+		if (m->type != h->type)
+			continue;
+		if (a->state < m->first || a->state > m->last)
+			refuse_message(a, h);
+		epoch_note(a->epoch, m->epoch);
+		if (loans_event(a, LOANS_HEARD) < 0)
+			agent_end(a, 1, "out of memory");
+		return m;
+	}
+	return NULL;
+}
+
+static void check_handled(struct agent *a, const struct wire_header *h, int r)
+{
+	if (r < 0)
+		agent_end(a, 1, "message %s from %s is not understood: %s", wire_type_name(h->type), a->home,
+			  strerror(-r));
+}
+
+static bool handle_urgent(struct agent *a, const struct wire_header *h, const uint8_t *body)
+{
+	const struct message *m = admit_message(a, h, urgent, ARRAY_SIZE(urgent));
+
+	if (m)
+		check_handled(a, h, m->body(a, body, h->length));
+	return m;
+}
+
+static void handle_message(struct agent *a, const struct wire_header *h, const uint8_t *body)
+{
+	const struct message *m = admit_message(a, h, ordinary, ARRAY_SIZE(ordinary));
+
+	if (m)
+		check_handled(a, h, m->body ? m->body(a, body, h->length) : m->whole(a, h, body));
+	else if (!handle_urgent(a, h, body))
+		refuse_message(a, h);
+}
+
+/* Of all else that comes, the guest's memory may be in use for something else, and a signal must not overtake an
+ * answer. */
+void agent_handle_or_keep(struct agent *a, const struct wire_header *h, const uint8_t *body)
+{
+	if (handle_urgent(a, h, body))
+		return;
+	if (buf_append(&a->later, h, sizeof(*h)) < 0 || buf_append(&a->later, body, h->length) < 0)
+		agent_end(a, 1, "out of memory");
+}
+
+void agent_read(struct agent *a)
+{
+	struct wire_header h;
+	const uint8_t *body;
+
+	if (agent_receive(a, 0, &h, &body))
+		handle_message(a, &h, body);
+}
+
+void agent_read_later(struct agent *a)
+{
+	_cleanup_free_ uint8_t *body = NULL;
+	struct wire_header h;
+
+	memcpy(&h, buf_head(&a->later), sizeof(h));
+	body = malloc(h.length ? h.length : 1);
+	if (!body)
+		agent_end(a, 1, "out of memory");
+	memcpy(body, buf_head(&a->later) + sizeof(h), h.length);
+	buf_consume(&a->later, sizeof(h) + h.length);
+	handle_message(a, &h, body);
+}

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Takes a call of the guest, and decides who makes it: most go to the deputy as they are (core/calls.c).
+ * Promise: what the host has answered before is done first. Must not: run a call that the table does not permit a
+ * guest.
+ */
+#include "dispatch.h"
+#include "home/core/buffers.h"
+#include "home/core/calls.h"
+#include "home/core/link.h"
+#include "home/core/mailbox.h"
+#include "home/core/partial_io.h"
+#include "home/loan/loans.h"
+#include "home/memory/map.h"
+#include "home/memory/semaphores.h"
+#include "home/memory/unmapped.h"
+#include "home/signal/ignored_signals.h"
+#include "home/signal/signals.h"
+#include "home/task/fork.h"
+#include "home/task/maxrss.h"
+#include "home/task/preexec.h"
+#include "home/task/procfs.h"
+#include "home/task/threads.h"
+
+#include <errno.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "wire/reasons.h"
+
+/* The table's verdict, and the one call that is permitted only while the deputy has something to take up. */
+static int check_permitted(struct deputy *d)
+{
+	const struct wire_call *m = &d->call.m;
+	int r;
+
+	if (call_is(m) == SYSC_IS_CLONE)
+		return call_makes_thread(m) || fork_permitted(m->args[0]) ? 0 : -EPERM;
+	if (call_is(m) == SYSC_IS_SIGRETURN || sysc_is_exception(m->nr, m->args)) /* the deputy makes neither */
+		return 0;
+	if (call_is(m) == SYSC_IS_RESTART)
+		return m->reissue && d->restart.live && d->restart.nr == m->nr ? 0 : -EPERM;
+	/* The kernel would end the other threads, and the main one could change under our hands. */
+	if (sysc_begins_program(m->nr, m->args) && d->s->threads_n > 1)
+		return -EPERM;
+	r = sysc_suits_semaphore(m->nr, m->args) && semaphores_have(d->s, m->args[0]) ? 0
+										      : sysc_permitted(m->nr, m->args);
+	return r < 0 ? r : sysc_covered(m->nr, m->args, m->segments.data, m->segments.len);
+}
+
+/* Does the kernel look for the last time how much memory it had, or tell what the present host cannot know? */
+static bool needs_peak(const struct deputy *d)
+{
+	const struct wire_call *m = &d->call.m;
+
+	return sysc_ends_process(m->nr, m->args, d->s->threads_n == 1) || sysc_begins_program(m->nr, m->args) ||
+	       sysc_aborts(m->nr, m->args) || (call_is(m) == SYSC_IS_USAGE && maxrss_host_lacks(d->s));
+}
+
+/* As call_stand(); but a deputy that waits at its mailbox for such a call runs on. */
+static int get_ready(struct deputy *d, bool needs_stop)
+{
+	bool may = mailbox_suits(d) && !needs_stop && !loans_need_stop(d->s) && !unmapped_needs_stop(d->s) &&
+		   buffers_have_room(d) && !procfs_concerns(d);
+	int r;
+
+	d->call.by_mail = may && mailbox_attended(d);
+	if (d->call.by_mail)
+		return 0;
+	r = call_stand(d);
+	if (r != 0 || !may || d->call.cut)
+		return r;
+	r = mailbox_prepare(d);
+	d->call.by_mail = r > 0;
+	return r < 0 ? r : 0;
+}
+
+static int dispatch_call(struct deputy *d)
+{
+	const struct wire_call *m = &d->call.m;
+	struct shepherd *s = d->s;
+	bool stale;
+	int r;
+
+	d->call.cut = false;
+	d->call.precedes = signals_take_retry(d) && !sysc_may_block(m->nr);
+	if (call_is(m) == SYSC_IS_EXIT_THREAD && s->threads_n > 1 && d == s->threads[0])
+		return -EPROTO;
+	if (sysc_is_exception(m->nr, m->args))
+		return call_take_home(d, REASON_CALL_HOME);
+	loans_before_call(d);
+	stale = ignored_needs_drop(d);
+	r = get_ready(d, stale || d->call.precedes);
+	if (r == 0 && d->call.by_mail) {
+		r = call_start(d);
+		if (r != -EACCES) /* see map_is_cut() */
+			return call_conclude(d, r);
+		r = get_ready(d, true);
+	}
+	if (r == 0)
+		r = loans_prepare_deputy(d);
+	if (r == 0)
+		r = unmapped_drop(d);
+	if (r == 0 && stale)
+		r = ignored_drop(d);
+	if (r == 0 && needs_peak(d))
+		r = maxrss_count(d);
+	if (r == 0 && call_is(m) == SYSC_IS_CLONE)
+		r = call_makes_thread(m) ? thread_create(d) : fork_process(d);
+	else if (r == 0 && call_is(m) == SYSC_IS_EXIT_THREAD && s->threads_n > 1)
+		r = thread_exit(d, (int64_t)m->args[0]);
+	else if (r == 0 && call_is(m) == SYSC_IS_SIGRETURN)
+		r = signals_return(d);
+	else if (r == 0 && call_is(m) == SYSC_IS_MAP)
+		r = deputy_map(d);
+	else if (r == 0)
+		r = procfs_concerns(d) ? procfs_begin(d) : call_start(d);
+	return call_conclude(d, r);
+}
+
+int call_begin(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct wire_call m;
+	struct deputy *d;
+	int r = wire_call_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	loop_arrived(s->loop, 0);
+	d = threads_find(s, (pid_t)m.tid);
+	if (!d) {
+		r = preexec_call(s, &m);
+		return r < 0 ? r : shepherd_send(s);
+	}
+	if (d->state == DEPUTY_NONE || d->state == DEPUTY_BUSY || call_waits(d))
+		return -EPROTO;
+	/* The body is the link's, and gone with its next frame. */
+	buf_clear(&d->segments);
+	r = m.segments.len ? buf_append(&d->segments, m.segments.data, m.segments.len) : 0;
+	m.segments.data = buf_head(&d->segments);
+	d->call.m = m;
+	d->call.begun_ns = clock_mono_ns();
+	d->call.question = 0;
+	d->call.had = d->call.sum = 0; /* not every call has buffers placed */
+	d->signals_answered = m.signals;
+	partial_forget(d);
+	if (r == 0)
+		r = check_permitted(d);
+	if (r == 0 && fault_point(FAULT_SHEP_CALL) < 0)
+		deputy_lost(s, "fault point shep-call");
+	if (r < 0)
+		return r;
+	call_count(s, &m);
+	loans_note_call(d);
+	if (call_is(&m) == SYSC_IS_SIGACTION)
+		signals_forget_action(s, m.args[0]);
+	if (call_is(&m) == SYSC_IS_SIGSTACK)
+		signals_forget_stack(d);
+	return dispatch_call(d);
+}
+
+int call_at_last(struct deputy *d)
+{
+	d->call.phase = CALL_NONE;
+	d->state = DEPUTY_PARKED;
+	return dispatch_call(d);
+}

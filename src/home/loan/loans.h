@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Loans: state of the process that its host owns until it returns it. wire/loans.def has the kinds, and docs/loans.md
+ * their theory. The rest of the shepherd knows this header, and three about what loans ask of the deputy: deferred.h,
+ * late_errors.h and signals.h.
+ */
+#ifndef GODWIT_HOME_LOAN_LOANS_H
+#define GODWIT_HOME_LOAN_LOANS_H
+
+#include "home/core/deputy.h"
+
+struct loans *loans_new(void); /* NULL: out of memory */
+void loans_forget(struct shepherd *s); /* closes our copies: at the end, and in the shepherd of a child */
+/* The agent at the other end of this link runs on that kernel; NULL: it is to get no direct files. */
+void loans_hello(struct shepherd *s, const struct link *link, const char *boot);
+int loans_allow(struct shepherd *s, bool allowed) _must_check_; /* [files] lend; false recalls all */
+int loans_allow_direct(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_DIRECT */
+bool loans_are_allowed(struct shepherd *s); /* by that, by this machine and by the link; so are cached answers */
+
+void loans_note_call(struct deputy *d); /* it has just come */
+bool loans_need_stop(const struct shepherd *s); /* the next call is to be injected */
+void loans_before_call(struct deputy *d); /* it is about to be made */
+int loans_prepare_deputy(struct deputy *d) _must_check_; /* it stands, and catches up with what the host has done */
+/* The deputy has made its call with this result, and the REPLY is next: may the host answer for anything from now on?
+ * *ret_file: one that the guest is likely to ask about. */
+int loans_offer(struct deputy *d, int64_t ret, struct described *ret_file) _must_check_;
+
+void loans_note_message(struct shepherd *s, enum wire_type type); /* each, before it is handled */
+int loans_message(struct shepherd *s, const struct wire_header *h, const uint8_t *body) _must_check_;
+void loans_broken(struct shepherd *s); /* SIGIO: somebody wants a file that is lent */
+int loans_review(struct shepherd *s) _must_check_; /* now and then; recalls go with what is sent next */
+int loans_before_news(struct shepherd *s) _must_check_; /* before the guest hears anything that it has not asked for */
+int loans_before_sleep(struct shepherd *s) _must_check_; /* all messages that have come are handled */
+bool loans_hold_end(const struct shepherd *s); /* may the guest still write what others can read? */
+void loans_await_end(struct shepherd *s); /* it was sent KILL: until it has ended, or its term has */
+
+/* Is something unread that it has sent by an open Unix socket, while descriptors wait in some socket of the node? */
+bool loans_may_have_sent(const struct shepherd *s);
+bool loans_call_passes(const struct deputy *d); /* may its call send descriptors in a message? */
+
+#endif
