@@ -306,7 +306,7 @@ static void print_CPUS(const void *field, char *buf, size_t cap)
 
 static void print_BYTES(const void *field, char *buf, size_t cap)
 {
-	static const char units[] = "BKMGT";
+	static const char *const units[] = {"B", "K", "M", "G", "T"};
 	uint64_t v = *(const uint64_t *)field;
 	unsigned unit = 0;
 
@@ -314,7 +314,7 @@ static void print_BYTES(const void *field, char *buf, size_t cap)
 		v /= 1024;
 		unit++;
 	}
-	(void)snprintf(buf, cap, "%llu%.1s", (unsigned long long)v, v ? &units[unit] : "");
+	(void)snprintf(buf, cap, "%llu%s", (unsigned long long)v, v ? units[unit] : "");
 }
 
 #define print_MEMORY print_BYTES
