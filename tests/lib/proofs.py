@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Which program of tests/programs proves which row of the table of system calls.
 
-Promise: reads the opening comments ("Promise: ..." and "Proves: CALL...") and src/syscalls/syscalls.tbl, and nothing else.
+Promise: reads the opening comments ("Promise: ..." and "Proves: CALL..."), src/syscalls/syscalls.tbl and PAGES, and nothing else.
 Must not: need a build or root; tests/programs/PROOFS.md is made from it by tests/lint/proofs.
 """
 import functools
@@ -16,6 +16,8 @@ USED = ('forward', 'native', 'native_if', 'agent', 'exit')
 ALL_FORWARDED = 'all-that-are-forwarded'
 # Said by programs whose promise is about the processor alone.
 NONE = 'no-call'
+# They name the programs that test what a host does differently.
+PAGES = ('docs/guarantees.md', 'docs/what-moves.md', 'docs/differences.md')
 
 
 @functools.cache
@@ -55,9 +57,11 @@ def spells_out(name: str, call: str) -> bool:
 @functools.cache
 def always_away() -> set[str]:
     """Programs that need a run in which they leave home before every call, as nobody can count what they do on a host: for each call
-    that the host serves, the program that proves the fewest others; and those that docs/limits.md names."""
-    with open(os.path.join(TOP, 'docs/limits.md'), encoding='utf-8') as f:
-        found = set(re.findall(r'`([\w-]+)`', f.read())) & set(programs())
+    that the host serves, the program that proves the fewest others; and those that the pages of PAGES name."""
+    found = set()
+    for page in PAGES:
+        with open(os.path.join(TOP, page), encoding='utf-8') as f:
+            found |= set(re.findall(r'`([\w-]+)`', f.read())) & set(programs())
     for call, where in rows().items():
         proving = [name for name, (_, calls) in programs().items() if call in calls]
         if proving and where in USED and where != 'forward':

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What brings a guest home: each call that the table does there, and each thing of docs/limits.md that is no call of its own.
+"""What brings a guest home: each call that the table does there, and each thing of docs/what-moves.md that is no call of its own.
 
 It says what it says unmoved; it has come home by itself, once, for what it did, and can be moved again afterwards.
 

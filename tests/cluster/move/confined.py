@@ -55,7 +55,7 @@ def leave(): os.close(held.pop())
 VDSO = '''
 lo, hi = [int(x, 16) for line in open('/proc/self/maps') if '[vdso]' in line for x in line.split()[0].split('-')]
 '''
-AT_HOME = 'at home only'  # nobody can, or may (docs/limits.md), begin to do it on a host
+AT_HOME = 'at home only'  # nobody can, or may (docs/what-moves.md), begin to do it on a host
 STAYS = 'stays on a host'  # where it is allowed; the process is confined when it is home again
 
 # (reason's word, case, AT_HOME or STAYS): text that has enter() and, if it can end, leave()
