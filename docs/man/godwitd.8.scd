@@ -10,12 +10,12 @@ godwitd - the daemon of a node of a Godwit cluster
 
 # DESCRIPTION
 
-*godwitd* makes this machine a node: it keeps up with the other nodes, measures the load, decides which processes move where, and
+*godwitd* makes this machine a node: it stays in touch with the other nodes, measures the load, decides which processes move where, and
 answers *godwit*(1) on its control socket. It stays in the foreground and writes its log to standard error.
 
-It starts as root to prepare its directories and sockets, and then becomes an ordinary user without any capability. What needs
-privilege is done for it by *godwit-launcher*, which must run beside it; without it, no process moves. No data of moved processes
-passes through the daemon: it may be stopped, upgraded and started again while they run.
+It starts as root to prepare its directories and sockets, and then becomes an ordinary user without any capability. *godwit-launcher*(8)
+does the privileged work for it, so no process moves unless that runs too. No data of moved processes passes through the daemon, and you
+can stop, upgrade and restart it while they run.
 
 # OPTIONS
 
@@ -26,45 +26,46 @@ passes through the daemon: it may be stopped, upgraded and started again while t
 	Where the sockets are. Default: _/run/godwit_.
 
 *--name* NAME
-	How this node is called. Default: the host name. A member keeps the name under which it joined.
+	The node's name. Default: the host name. A member keeps the name under which it joined, and warns if this one differs.
 
 *--listen* ADDR[:PORT]
 	Where other nodes may connect. Default: all addresses, port 7117.
 
 *--advertise* ADDR
-	The address that other nodes are told. Default: what *godwit node address* was given, else the one from which this machine speaks to the others; the node follows its changes.
+	The address at which other nodes reach this machine. Default: the one set by *godwit node address*, or else the one from which this
+	machine connects to the others, kept up to date as it changes.
 
 *--cpus* F
-	Use no more than that many processors for Godwit. Default: what affinity and control groups allow.
+	Offer at most this many processors to the cluster. Default: what affinity and control groups allow.
 
 *--memory* BYTES
-	The same for memory.
+	Offer at most this much memory.
 
 *--user* USER
 	The user to become. Default: _godwit_ if there is one, else _nobody_.
 
 *--record* FILE
-	Write down what the policy sees and decides, for *godwit sim --replay*. Ends by itself after 64 MiB.
+	Record what the policy sees and decides, for *godwit sim --replay*. The recording ends after 64 MiB.
 
 *--ready-fd* N
-	Write to this descriptor when the daemon answers.
+	Write to this descriptor once the daemon is ready for requests.
 
 *--config* FILE
-	What the administrator has decided about this node; and FILE.d/NAME.conf. Default: _GODWIT_CONFIG_, else
-	_/etc/godwit/godwit.conf_, which need not be there.
+	Read the configuration from FILE and FILE.d/NAME.conf. Default: _$GODWIT_CONFIG_, or else
+	_/etc/godwit/godwit.conf_, which is optional.
 
 *--check-config*
-	Look at options and files, say what is wrong with file and line, and end; exit status 1 if something is.
+	Check the options and files, report each error with its file and line, and exit. The exit status is 1 if there is an error.
 
 *--show-config*
-	Write the configuration as it is in effect, with what each setting means, and end.
+	Print the configuration in effect, with the meaning of each setting, and exit.
 
 *--version*, *--help*
-	As usual.
+	Print the version or the usage.
 
 # SIGNALS
 
-*SIGHUP* has the configuration file read again, as *godwit node reload* does.
+*SIGHUP* reloads the configuration, as *godwit node reload* does.
 
 *SIGTERM* ends the daemon; guests and processes that are away go on, and the next daemon finds them again.
 
@@ -74,18 +75,18 @@ passes through the daemon: it may be stopped, upgraded and started again while t
 	The daemon and its helpers. Both may be restarted at any time; processes that are away and guests go on.
 
 *godwit-guests.service*
-	What other nodes have on this one. Limits of this unit hold for all guests and commands together:
+	Starts with the launcher, and holds the control group of what other nodes run here. Its limits apply to all guests and commands together:
 	*systemctl set-property godwit-guests.service CPUQuota=150% MemoryMax=8G*.
 
 *godwit-helpers.service*
-	Holds the shepherds and the other helpers, which outlive the launcher. *journalctl -u 'godwit\*'* shows the logs of all units.
+	Starts with the launcher, and holds the shepherds and the other helpers, which outlive the launcher. *journalctl -u 'godwit\*'* shows the logs of all units.
 
 *godwit-evacuate.service*
-	Before the machine is shut down, restarted or put into rescue mode: guests go home, and processes of this node that are away come home,
-	before sessions of users are ended. A process that does not fit at home goes to another node, or stays and is lost.
+	Starts with *godwitd*, and acts only when the machine shuts down, restarts or enters rescue mode. It sends guests home and brings this
+	node's processes home before user sessions end. A process that does not fit at home goes to another node, or stays and is lost.
 
 *godwit-sleep.service*
-	The same before the machine is suspended or hibernated.
+	Does the same before the machine suspends or hibernates; *sleep.target* wants it.
 
 # FILES
 
@@ -93,10 +94,11 @@ _/etc/godwit/godwit.conf_
 	The configuration, see *godwit.conf*(5).
 
 _/var/lib/godwit_
-	Keys, known nodes, and settings that survive a restart.
+	Keys, known nodes, settings that survive a restart, the _history_, and the loads of the last day (_day.json_). It belongs to the
+	daemon's user, with mode 0700.
 
 _/run/godwit_
-	Sockets.
+	The sockets: _control.sock_ for all users, and _helper.sock_, _exec.sock_ and _launcher.sock_ for Godwit's own programs.
 
 # SEE ALSO
 
