@@ -2,7 +2,7 @@ godwit-client(1)
 
 # NAME
 
-godwit-client - execute a command in a Godwit cluster from a machine outside of it
+godwit-client - run a command in a Godwit cluster from a machine outside it
 
 # SYNOPSIS
 
@@ -10,47 +10,95 @@ godwit-client - execute a command in a Godwit cluster from a machine outside of 
 
 # DESCRIPTION
 
-*godwit-client* connects to one node of a cluster and has the command executed there or, by way of it, on another node. The streams,
-signals, terminal and exit status of the command are those of *godwit-client*. This machine needs no daemon, no root and no open port.
+*godwit-client* connects to one node of a cluster, which runs the command or passes it to another node. The command uses the client's
+streams and terminal, and gets its signals. This machine needs no daemon, no root and no open port.
 
-The node's administrator makes the key by *godwit client add* (see *godwit*(1)), which says as which user the commands are executed.
-Whoever has the key can do so: store it in _~/.godwit-client_ with mode 0600.
+The node's administrator makes a key with *godwit client add* (see *godwit*(1)). Anyone who has the key can run commands as the user that it
+names, so store it in _~/.godwit-client_ with mode 0600. The client refuses a key file that other users can read. Lines that start with *#*
+are comments.
 
 # OPTIONS
 
 *--config* FILE
-	The key. Default: _$GODWIT_CLIENT_, else _~/.godwit-client_.
+	The file with the key. Default: _$GODWIT_CLIENT_, or else _~/.godwit-client_.
 
 *--node* NODE
-	Execute it on that node. Default: the one that has least to do.
+	Run the command on that node. Default: the best node, as *godwit exec* chooses it.
 
 *--dir* DIR
-	Begin in that directory of the cluster. Default: the home of the user there.
+	Start in that directory of the cluster. Default: the user's home directory there.
 
 *--env* NAME=VALUE
-	Give the command that variable, besides those that a login sets. May be repeated.
+	Give the command that variable. May be repeated.
 
 *--no-stdin*
-	The command's standard input is empty.
+	Give the command an empty standard input.
 
 *--no-tty*
-	No terminal there, also when there is one here.
+	Give the command no terminal, even if the client has one.
 
 *--version*, *--help*
-	As usual.
+	Print the version or the usage.
+
+# THE COMMAND'S ENVIRONMENT
+
+The command gets *HOME*, *USER*, *LOGNAME*, *SHELL*, *PATH* (_/usr/local/bin:/usr/bin:/bin_), the client's *TERM*, and the variables of *--env*.
+Its umask is 022, its niceness is 0, and its limits are those of the node's services.
+
+If standard input and output are terminals, the command gets a terminal of the same size. That terminal has the default settings, so it
+echoes even after a local *stty -echo*. Under *su -c* or *setsid*, the client does not read a terminal, because it is not its controlling
+one; use *su --pty*.
+
+# INPUT AND OUTPUT
+
+The client starts to read its input once the command has started. It reads up to 768 KiB ahead, or twice that through a second node, and
+does not give back what the command leaves unread.
+
+The client outlives its command until the output is written. If nobody reads the output, one signal ends the command, and a second one ends
+the client.
+
+Background processes that keep the command's output open make the client wait. During that wait, INT, TERM, HUP or QUIT ends the client and
+those processes. If the link is lost then, the client says so and returns the command's exit status. If the command ran on a second node
+and that node fails then, the output ends without a message.
+
+On a terminal, background processes are ended once the command has ended and they have been silent for 0.1 s. *--no-tty* avoids that.
+
+# SIGNALS
+
+The client forwards INT, TERM, HUP, QUIT, USR1, USR2, ALRM, TSTP and CONT. A signal from the terminal goes to the command's process group,
+and any other to the command alone.
+
+When a signal stops the command, the client stops too, and only TCP watches the connection meanwhile. When the client ends, the command and
+all its descendants end too. That takes 12 s if the client's machine vanishes or the client gets SIGSTOP.
+
+# WINDOWS
+
+_tools/build-windows-client_ in the sources builds a self-contained 64-bit program. It uses OpenSSL, because Windows' own TLS library has no
+pre-shared keys. The program is tested under Wine 8, except for its console mode, and has never run on real Windows. The client has been
+built only for Linux and Windows.
+
+The Windows client differs in these ways:
+
+- It reads the key from _%USERPROFILE%\\.godwit-client_, and does not check the file's permissions.
+- It forwards ^C and ^Break as SIGINT, and has no other signals. If a signal kills the command, the exit status is 128 plus its number.
+- It takes any error in writing the output, such as a full disk, for a reader that has gone, and does not report it.
+- It sends arguments as UTF-8 on Windows 10, version 1903, and newer. An older Windows sends them in its code page, and replaces other characters by *?*.
+- It does not forward changes of the window size.
+- Its reader sees the end of the output only when the client ends.
+- It immediately continues a command that a signal has stopped.
 
 # EXIT STATUS
 
-The command's own. If a signal ends the command, the same one ends *godwit-client*.
+The exit status is the command's own. If a signal ends the command, the same signal ends *godwit-client*.
 
 *125*
-	The command was not begun, the link was lost, or the output could not be written or the input read; the message says which.
+	The command did not start, the link was lost, or the client could not write its output or read its input; the message says which.
 
 *126*
 	The command cannot be executed.
 
 *127*
-	There is no such command.
+	The command was not found.
 
 # SEE ALSO
 
