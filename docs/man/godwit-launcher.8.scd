@@ -11,16 +11,16 @@ godwit-launcher, godwit-shepherd, godwit-agent, godwit-execd, godwit-executor, g
 # DESCRIPTION
 
 *godwit-launcher* is the only program of Godwit that stays root. It starts the other helpers when *godwitd*(8) asks, and accepts requests from
-the daemon's user alone. Nobody starts the others by hand:
+the daemon's user alone. You never start these helpers by hand:
 
 *godwit-shepherd*
-	makes, at home, the system calls of a process that computes on another node.
+	serves the system calls of a process that computes on another node, at its home.
 
 *godwit-agent*
 	looks after such a process on the node where it computes.
 
 *godwit-execd*, *godwit-executor*
-	the two ends of *godwit exec*.
+	are the two ends of *godwit exec*.
 
 *godwit-files*
 	shows the files of all nodes, and the state of the cluster as files.
@@ -31,7 +31,7 @@ the daemon's user alone. Nobody starts the others by hand:
 *godwit-hook*
 	calls the program that _[history] run_ of the configuration names, when a process has ended; see *godwit.conf*(5).
 
-Helpers outlive the launcher: it may be stopped, upgraded and started again while processes are away or guests are here.
+The helpers outlive the launcher, so you can stop, upgrade and restart it while processes are away or guests are here.
 
 # OPTIONS
 
@@ -42,14 +42,16 @@ Helpers outlive the launcher: it may be stopped, upgraded and started again whil
 	The user as whom *godwitd* runs. Default: _godwit_ if there is one, else _nobody_.
 
 *--exec* WHO
-	Whose commands other nodes may have executed here by *godwit exec*: *nobody*, *users* (the default) or *all*.
-	Root and the other system accounts count as *users* only if _/etc/godwit/exec.allow_ names them, one a line. The same rule holds for _/mfs_.
+	The users whose commands other nodes may run here with *godwit exec*: *nobody*, *users* (the default) or *all*.
+	Root and the other system accounts count as *users* only if _/etc/godwit/exec.allow_ names them, one per line. The same rule applies to
+	_/mfs_ and to direct files.
 
 *--tree* DIR
-	Where *godwit-files* shows the files of all nodes; its unit says _/mfs_. Without it *godwit-files* is not started. It needs _/dev/fuse_.
+	Where *godwit-files* shows the files of all nodes; the launcher's unit passes _/mfs_. Without this option, *godwit-files* is not started.
+	It needs _/dev/fuse_.
 
 *--version*, *--help*
-	As usual.
+	Print the version or the usage.
 
 # SEE ALSO
 

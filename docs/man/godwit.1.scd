@@ -10,15 +10,14 @@ godwit - several machines work as one: run, move and watch programs
 
 # DESCRIPTION
 
-The machines of a cluster (its nodes) share their processors and memory. A program that was started with *godwit run*, and any other
-process that you ask for, may be moved to another node while it runs, and back. What it sees stays as it was on the node where it was
-started, its home: process id, files, terminal, sockets, children, time.
+The machines of a cluster, its nodes, share their processors and memory. A program that you start with *godwit run* may move to another
+node and back while it runs, and you can move any other process of yours by hand. It keeps its process id, files, terminal, sockets,
+children and clocks.
 
-*godwit* asks the node's daemon, *godwitd*(8), over a socket. Data goes to standard output, everything else to standard error.
+The _home_ of a process is the node where it was started, and never changes. Its _host_ is the node where it computes now. A process that
+has left home is _away_, and is a _guest_ on its host. A process that may not leave home is _confined_; *godwit why* gives the reason.
 
-The words: the _home_ of a process is the node where it was started; it never changes. The _host_ is the node where it computes now. A
-process that computes elsewhere is _away_; on its host it is a _guest_. A process that may not leave home now is _confined_; *godwit
-why* says in words what confines it.
+*godwit* talks to the node's daemon, *godwitd*(8), over a socket. It prints data on standard output, and everything else on standard error.
 
 # COMMON OPTIONS
 
@@ -32,7 +31,7 @@ why* says in words what confines it.
 # ENVIRONMENT
 
 *GODWIT_SOCKET*
-	The control socket to use, or a node of the sandbox; as *--at*.
+	The control socket to use, or a node of the sandbox, as with *--at*.
 
 *GODWIT_RUN*
 	The runtime directory; its _control.sock_ is used. Default: _/run/godwit_.
@@ -44,7 +43,7 @@ why* says in words what confines it.
 	Where *godwit sandbox up* looks for the other programs.
 
 *NO_COLOR*
-	When set and not empty, no colours.
+	Turns colours off, if it is set and not empty.
 
 # FILES
 

@@ -2,7 +2,7 @@ godwit.conf(5)
 
 # NAME
 
-godwit.conf - what the administrator has decided about a node of a Godwit cluster
+godwit.conf - the configuration of a node of a Godwit cluster
 
 # SYNOPSIS
 
@@ -12,20 +12,20 @@ _/etc/godwit/godwit.conf.d/\*.conf_
 
 # DESCRIPTION
 
-*godwitd*(8) reads this file when it starts, and again for *godwit node reload*. It need not be there: each setting has a default, which
-stands behind its name below. The files in _godwit.conf.d_ are read afterwards, in the order of their names, and count more.
+*godwitd*(8) reads this file when it starts, and again for *godwit node reload*. The file is optional, because each setting has a default,
+which follows its name below. The files in _godwit.conf.d_ are read afterwards, in the order of their names, and override it.
 
-A line is *[section]*, _name_ = _value_, or a comment that begins with *#*. A list may go on in indented lines. Words of lists are patterns
-(*\**, *?*, *[a-z]*); one with *!* before it takes out what it matches.
+A line is *[section]*, _name_ = _value_, or a comment that begins with *#*. A list may continue on indented lines. The words of a list are
+patterns (*\**, *?*, *[a-z]*), and a pattern that starts with *!* excludes what it matches.
 
-*godwitd --check-config* tells each mistake with file and line. *godwitd --show-config* writes the configuration that is in effect.
+*godwitd --check-config* reports each error with its file and line. *godwitd --show-config* prints the configuration in effect.
 
 # SETTINGS
 
 @SETTINGS@
 # EXAMPLE
 
-Guests from everybody but root, 2 GiB of memory kept free, and all guests sent away while the owner is at a terminal:
+This node takes guests from everybody but root, keeps 2 GiB of memory free, and sends all guests away while the owner is at a terminal:
 
 ```
 [guests]
