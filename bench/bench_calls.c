@@ -204,24 +204,14 @@ static bool do_brk(struct calls *c, uint64_t n)
 	return ok;
 }
 
-static bool read_clock(clockid_t clock, uint64_t n)
+static bool do_clock(struct calls *c, uint64_t n)
 {
 	struct timespec t;
 	bool ok = true;
 
 	while (n--)
-		ok &= clock_gettime(clock, &t) == 0;
+		ok &= clock_gettime(CLOCK_MONOTONIC, &t) == 0;
 	return ok;
-}
-
-static bool do_clock(struct calls *c, uint64_t n)
-{
-	return read_clock(CLOCK_MONOTONIC, n);
-}
-
-static bool do_raw_clock(struct calls *c, uint64_t n)
-{
-	return read_clock(CLOCK_MONOTONIC_RAW, n);
 }
 
 static bool do_time(struct calls *c, uint64_t n)
@@ -404,16 +394,34 @@ static const struct {
 	const char *name;
 	bool (*run)(struct calls *c, uint64_t n);
 } measures[] = {
-    {"fork", do_fork},         {"spawn", do_spawn},         {"reset", do_reset},
-    {"getpid", do_getpid},     {"getppid", do_getppid},     {"sched_yield", do_yield},
-    {"mmap", do_mmap},         {"futex", do_futex},         {"brk", do_brk},
-    {"clock", do_clock},       {"time", do_time},           {"read", do_read},
-    {"write", do_write},       {"signal", do_signal},       {"mask", do_mask},
-    {"action", do_action},     {"raw-clock", do_raw_clock}, {"brief", do_brief_wait},
-    {"fault", do_fault},       {"stat", do_view},           {"maps", do_maps},
-    {"plain", do_plain},       {"until", do_until},         {"until-monotonic", do_until_monotonic},
-    {"mprotect", do_mprotect}, {"fstatat", do_fstatat},     {"openat", do_openat},
-    {"pipe", do_pipe},         {"socket", do_socket},
+    {"fork", do_fork},
+    {"spawn", do_spawn},
+    {"reset", do_reset},
+    {"getpid", do_getpid},
+    {"getppid", do_getppid},
+    {"sched_yield", do_yield},
+    {"mmap", do_mmap},
+    {"futex", do_futex},
+    {"brk", do_brk},
+    {"clock", do_clock},
+    {"time", do_time},
+    {"read", do_read},
+    {"write", do_write},
+    {"signal", do_signal},
+    {"mask", do_mask},
+    {"action", do_action},
+    {"brief", do_brief_wait},
+    {"fault", do_fault},
+    {"stat", do_view},
+    {"maps", do_maps},
+    {"plain", do_plain},
+    {"until", do_until},
+    {"until-monotonic", do_until_monotonic},
+    {"mprotect", do_mprotect},
+    {"fstatat", do_fstatat},
+    {"openat", do_openat},
+    {"pipe", do_pipe},
+    {"socket", do_socket},
 };
 
 /* Doubles the count until it lasts long enough, so that reading the clock does not count. */

@@ -3,9 +3,9 @@
  * The least that a guest's calls on files can cost: a command under a seccomp filter.
  *
  *   bench-filtered allow COMMAND...   the filter looks at an argument of each call and allows it, as for a direct file
- *   bench-filtered ask COMMAND...     calls on files go to a listener on the same processor, which lets them go on
- *   bench-filtered echo COMMAND...    as allow, but open, unlink and close go to that listener. For the first two it
- *                                     waits for an echo over a link, as only home can give a number or change a name
+ *   bench-filtered echo COMMAND...    as allow, but open, unlink and close go to a listener on the same processor,
+ *                                     which lets them go on. For the first two it waits for an echo over a link, as
+ *                                     only home can give a number or change a name
  *   bench-filtered masks COMMAND...   as echo, and a call that may unblock signals waits for one, too: a direct
  *                                     file may have told the guest of a signal that this call must deliver
  */
@@ -32,10 +32,6 @@
 #define ALLOW BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)
 
 static struct sock_filter allows[] = {LOAD(args[0]), ALLOW};
-/* Not read() and write(), which a window may answer inside of the guest. */
-static struct sock_filter asks[] = {
-    LOAD(nr),       ASK(SYS_openat),     ASK(SYS_close), ASK(SYS_fstat), ASK(SYS_newfstatat),
-    ASK(SYS_fcntl), ASK(SYS_getdents64), ALLOW};
 static struct sock_filter names[] = {
     LOAD(nr), ASK(SYS_openat), ASK(SYS_unlink), ASK(SYS_unlinkat), ASK(SYS_close), LOAD(args[0]), ALLOW};
 static struct sock_filter masks[] = {LOAD(nr),
@@ -88,7 +84,7 @@ static void make_trip(struct link *echo)
 		die("the echo has ended", NULL);
 }
 
-/* Returns in the child, or with -1. We are under the filter, too, and make none of its calls. echo may be NULL. */
+/* Returns in the child, or with -1. We are under the filter, too, and make none of its calls. */
 static int listen_to_child(struct sock_filter *code, size_t bytes, struct link *echo)
 {
 	int listener = install_filter(code, bytes, SECCOMP_FILTER_FLAG_NEW_LISTENER);
@@ -103,7 +99,7 @@ static int listen_to_child(struct sock_filter *code, size_t bytes, struct link *
 
 		if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) < 0 && errno != ENOENT && errno != EINTR)
 			return -1;
-		if (echo && call.data.nr != SYS_close)
+		if (call.data.nr != SYS_close)
 			make_trip(echo);
 		answer.id = call.id;
 		(void)ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &answer);
@@ -118,14 +114,12 @@ int main(int argc, char **argv)
 
 	if (strcmp(how, "allow") == 0) {
 		r = install_filter(allows, sizeof(allows), 0);
-	} else if (strcmp(how, "ask") == 0) {
-		r = listen_to_child(asks, sizeof(asks), NULL);
 	} else if (strcmp(how, "echo") == 0) {
 		r = listen_to_child(names, sizeof(names), start_echo());
 	} else if (strcmp(how, "masks") == 0) {
 		r = listen_to_child(masks, sizeof(masks), start_echo());
 	} else {
-		(void)fprintf(stderr, "usage: bench-filtered allow|ask|echo|masks COMMAND...\n");
+		(void)fprintf(stderr, "usage: bench-filtered allow|echo|masks COMMAND...\n");
 		return 2;
 	}
 	if (r == 0)

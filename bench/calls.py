@@ -8,7 +8,7 @@ forwarded  getppid on the host against bench-echo, which sends the frames of the
            one processor and deputy and shepherd on the other, once with all of them on one. Calls that do
            more are measured beside it, for information.
 files      MiB/s of reading and writing through the deputy and at home; for information
-waits      a futex wait until a point of CLOCK_REALTIME and of CLOCK_MONOTONIC that has passed, a brief one; the raw clock; mprotect; for information
+waits      a futex wait until a point of CLOCK_REALTIME and of CLOCK_MONOTONIC that has passed, a brief one; mprotect; for information
 births     processes that are made and awaited, on the host and at home in turn. The guest has one processor, and its agent
            the other, with home. Once more with the agent beside the guest, as Linux places them when nobody pins them.
 events     signals and faults that have a handler, changes of mask and handler, files of /proc/self, on the host and at home in turn; for information
@@ -191,7 +191,7 @@ def events(caller, results, a):
 
 def waits(caller, results, a):
     compared(caller, results, a, {'until': 'wait until a time of day that has passed', 'until-monotonic': 'the same by CLOCK_MONOTONIC',
-                                  'brief': 'a wait of 50 us by CLOCK_MONOTONIC', 'raw-clock': 'reading CLOCK_MONOTONIC_RAW',
+                                  'brief': 'a wait of 50 us by CLOCK_MONOTONIC',
                                   'mprotect': 'mprotect of a page that is so already'}, 1e3, 'us')
 
 

@@ -137,7 +137,6 @@ logging.basicConfig(level=logging.INFO, handlers=[logging.FileHandler('log', 'w'
 for i in range(100000):
     logging.info('step %d', i)
 '''
-IDLE_THREAD = 'import threading; threading.Thread(target=threading.Event().wait, daemon=True).start()'
 BOTH = '''
 import logging, os
 os.dup2(1, 2)
@@ -166,7 +165,6 @@ PROGRAMS = {
     'gawk into eight files': (['gawk', '{print > ("part" NR % 8)} END {print NR}', 'go', 'text'], None),
     'gawk into 96 files': (['gawk', '{print > ("part" NR % 96)} END {print NR}', 'go', 'text'], None),
     'cut into a pipe': (['cut', '-d ', '-f3-6', 'go', 'text'], 1.1),
-    'cut to a terminal': (['cut', '-d ', '-f3-6', 'go', 'short'], None),
     'gawk from a pipe': (['gawk', '{n += NF} END {print n}', 'go', '-'], None),
     'gawk from a pipe of another user': (['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups', 'gawk', '{n += NF} END {print n}', 'go', '-'], None),
     'gawk behind <(...)': (['bash', '-c', 'gawk "{n += NF} END {print n}" go <(cat text); echo done'], None),
@@ -192,8 +190,6 @@ PROGRAMS = {
     'python3 with a temporary file': (['python3', '-c', TEMPORARY], 1.25),
     'python3 logging to two files': (['python3', '-c', LOGGING], None),
     'python3 logging to a file and into a pipe': (['python3', '-c', CONSOLE], None),
-    'python3 logging to a file and to a terminal': (['python3', '-c', CONSOLE], None),
-    'python3 with an idle thread, logging to a file and to a terminal': (['python3', '-c', IDLE_THREAD + CONSOLE], None),
     'python3 with stdout and stderr into a pipe': (['python3', '-c', BOTH], None),
     'python3 writing records': (['python3', '-c', RECORDS], None),
     'python3 writing records into two files': (['python3', '-c', COLUMNS], None),
@@ -239,13 +235,6 @@ def wait_until_open(p: subprocess.Popen[bytes], path: str) -> int:
     raise measure.Failed(f'{p.args!r} does not open {path}')
 
 
-def open_sink(name: str) -> tuple[int, int] | None:
-    """The ends for reading and writing of what the program prints into; None: that is a file."""
-    if name.endswith('into a pipe'):
-        return os.pipe()
-    return os.openpty() if name.endswith('to a terminal') else None
-
-
 def start_source(directory: str, name: str) -> subprocess.Popen[bytes] | None:
     """What writes the program's input, at home; None: it reads files."""
     if 'from a pipe' not in name:
@@ -257,15 +246,15 @@ def once(yard, directory, name, host, direct=False):
     """(seconds, what it printed)"""
     # The FIFO has its writer first: gzip does not wait for one, and would find the end.
     with open(f'{directory}/printed', 'wb') as out, open(f'{directory}/go', 'r+b', buffering=0) as go:
-        argv, source, sink = PROGRAMS[name][0], start_source(directory, name), open_sink(name)
+        argv, source = PROGRAMS[name][0], start_source(directory, name)
+        sink = os.pipe() if name.endswith('into a pipe') else None
         if host in FLOORS:
             argv, host = [measure.program('bench-filtered'), FLOORS[host], *argv], None
         p = subprocess.Popen(argv, cwd=directory, stdin=source and source.stdout, stdout=sink[1] if sink else out,
                              env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
         if source:
             source.stdout.close()
-        # It stays at home. At the end of a terminal it complains of EIO.
-        reader = sink and subprocess.Popen(['cat'], stdin=sink[0], stdout=out, stderr=subprocess.DEVNULL)
+        reader = sink and subprocess.Popen(['cat'], stdin=sink[0], stdout=out)  # it stays at home
         for end in sink or ():
             os.close(end)
         if direct:

@@ -27,18 +27,6 @@ int f{0}(const char *s, struct stat *st) {{
 IMPORTS = '''open('go').readline()
 import argparse, asyncio, decimal, email.message, http.client, json, logging, sys, unittest, xml.dom.minidom
 print(len(sys.modules))'''
-WALK = '''import os
-print(sum(e.stat(follow_symlinks=False).st_size for top, _, _ in os.walk(open('go').read()) for e in os.scandir(top)))'''
-SORTED = '''import os, stat
-def size(path):
-    st = os.lstat(path)
-    return sum(size(f'{path}/{name}') for name in sorted(os.listdir(path))) if stat.S_ISDIR(st.st_mode) else st.st_size
-print(size(open('go').read()))'''
-PATHS = '''import os
-os.chdir(open('go').read())
-print(sum(len(os.path.relpath(f'{top}/{name}')) for top, _, names in os.walk('.') for name in names))'''
-FIND = 'use File::Find; open(GO, "go"); find(sub { $n++ if -f }, <GO>); print $n'
-GLOB = 'top=$(<go); for f in "$top"/**/*.h; do [ -f "$f" ] && n=$((n + 1)); done; echo $n'
 SPLIT = '''import tempfile
 place = tempfile.mkdtemp(dir='.')
 open('go').readline()
@@ -50,8 +38,6 @@ c, fd = ctypes.CDLL(None), os.open('large.c', os.O_RDONLY)
 print(sum(c.mmap(None, 4096, 1, 2, fd, 0) != -1 for _ in range(int(open('go').read()))))'''
 
 Program = tuple[list[str], str, float | None]  # what is run, what it is told, and the goal
-# At home, by these modes of bench-filtered: no agent can be faster, and no host that makes a trip for each open.
-FLOORS = {'with a listener that does nothing': 'ask', 'with a TLS echo for each open': 'echo'}
 
 
 def programs(tree: str) -> dict[str, Program]:
@@ -63,18 +49,11 @@ def programs(tree: str) -> dict[str, Program]:
         'cc1 of headers only': (compiler + ['headers.c'], '\n', None),
         'tar': (['tar', '-cPf', '-', '-T', 'go'], tree + '\n', 2),
         'find -name': (['find', '-files0-from', 'go', '-name', 'a*.h'], tree, 2),
-        'find -size': (['find', '-files0-from', 'go', '-size', '+100k'], tree, 2),
-        'grep -r': (['grep', '-rlf', 'go', tree], 'O_TMPFILE\n', None),
         'wc -l': (['wc', '-l', '--files0-from', 'go'], files, None),
         'python3 writing small files': (['python3', '-c', SPLIT], '\n', None),
         'python3 making 1000 mappings': (['python3', '-c', MAPS], '1000', None),
         'python3 making 10000 mappings': (['python3', '-c', MAPS], '10000', None),
         'python3 imports': (['python3', '-c', IMPORTS], '\n', None),
-        'python3 os.walk': (['python3', '-c', WALK], tree, None),
-        'python3 sorted walk': (['python3', '-c', SORTED], tree, None),
-        'python3 relpath': (['python3', '-c', PATHS], tree, None),
-        'perl File::Find': (['perl', '-e', FIND], tree, None),
-        'bash **': (['bash', '-O', 'globstar', '-c', GLOB], tree, None),
     }
 
 
@@ -96,8 +75,6 @@ def trips_of(yard: Yard, pid: int) -> dict[str, int]:
 def once(yard: Yard, directory: str, program: Program, host: str | None) -> tuple[float, int, dict[str, int]]:
     """(seconds, a hash of what it printed, trips by call)"""
     argv, line, _ = program
-    if host in FLOORS:
-        argv, host = [measure.program('bench-filtered'), FLOORS[host], *argv], None
     with tempfile.TemporaryFile() as out:
         p = subprocess.Popen(argv, cwd=directory, stdout=out, env={'PATH': '/usr/bin:/bin', 'LC_ALL': 'C'})
         ended = os.pidfd_open(p.pid)  # wait() with a time limit looks only now and then
@@ -121,7 +98,7 @@ def once(yard: Yard, directory: str, program: Program, host: str | None) -> tupl
 
 
 def bench() -> None:
-    a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], tree=('/usr/include', 'what tar, find, grep and wc go through'),
+    a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], tree=('/usr/include', 'what tar, find and wc go through'),
                           programs=('', 'names, with commas between; none: all'), direct=(0, '1: the host opens the files itself'),
                           functions=(300, 'in the file for cc1, of six lines each'), **network.OPTIONS)
     results = measure.Results(a.out)
@@ -133,7 +110,7 @@ def bench() -> None:
         try:
             for name, program in measure.chosen(programs(os.path.abspath(a.tree)), a.programs, ',').items():
                 expected = once(yard, directory, program, None)[1]  # and all is in home's memory from now on
-                times: dict[str | None, list[float]] = {where: [] for where in (None, 'n2', *FLOORS)}
+                times: dict[str | None, list[float]] = {where: [] for where in (None, 'n2')}
                 trips = []
                 for _, host in measure.turns(a.rounds, list(times)):
                     took, said, made = once(yard, directory, program, host)
@@ -143,8 +120,6 @@ def bench() -> None:
                     trips += [made] if host == 'n2' else []
                 results.row(f'{name}: on a host{", direct" if a.direct else ""} / at home', measure.ratios(times['n2'], times[None]),
                             target=1.05 if a.direct and program[2] else program[2])
-                for floor in FLOORS:
-                    results.row(f'{name}: {floor} / at home', measure.ratios(times[floor], times[None]))
                 results.row(f'{name}, at home', times[None], 's')
                 results.row(f'{name}: trips', [sum(made.values()) for made in trips])
                 most = sorted(((statistics.median(made.get(call, 0) for made in trips), call) for call in trips[0]), reverse=True)
