@@ -4,6 +4,10 @@
 
 Promise: both in turn, one after the other, by the same loop on the same node. The CPU time is that of the whole machine, so nothing
 else may run. Must not: count what it takes to enter a node, or a program that ended before its move.
+
+The program that computes is Perl, which reads the clock in a loop until its steps of less than 10 us add up to 130 ms. So the figure is
+the time in which it could not run, whatever the processor's speed. That time goes into preparing the move, the freeze, and Perl's end,
+when it asks for the actions of signals and the helpers end. `perf record -a -e sched:sched_switch` shows these phases.
 """
 import json
 import subprocess

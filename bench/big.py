@@ -3,6 +3,10 @@
 """The longest gap that a process sees when it is called home while its memory still follows it, makes calls while it leaves, or has very many mappings.
 
 Promise: a page that has changed on the way fails the bench. Must not: wait for the memory before it calls the process home.
+
+With very many mappings, the next host lays them out while the guest runs on, but a guest that makes calls meanwhile may have to wait.
+In a freeze, the kernel walks all mappings to list them, to find pages or guards, and to register them for page faults. A move needs two
+or three such walks. In a move home, both nodes walk at the same time.
 """
 import tempfile
 import time

@@ -5,6 +5,10 @@
 Promise: all ways build the same files at the same place in each round, one after the other, each checked for an exit code of 0;
 a competitor that has sent nothing to the other node is not quoted. Must not: keep anything of others in the tree: the sources
 come from Debian when they are needed, into the build directory.
+
+An ordinary user builds unmodified Lua and Redis from fresh copies, after one warm-up build of each kind. All output files are compared
+byte by byte. distcc (without pump mode) and icecream follow their manuals: `make -j4`, and one local compilation at a time.
+On eight nodes of a quarter of a processor, the serial steps of a build take four times as long. That alone exceeds the goal.
 """
 import contextlib
 import hashlib

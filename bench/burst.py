@@ -7,6 +7,9 @@ wrapper as pyenv, conda and nvm install them: a script that executes a second on
 same loop. Must not: judge a job that has failed.
 
 The one node also runs them with two jobs held on each processor. That is the best that placement can do, if it costs nothing.
+
+A burst of gcc loses its first moments on the host, until the compilers have moved. Each agent then needs some of the host's only
+processor, partly to copy the compiler's pages, which guests do not share.
 """
 import json
 import os

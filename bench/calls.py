@@ -12,6 +12,13 @@ waits      a futex wait until a point of CLOCK_REALTIME and of CLOCK_MONOTONIC t
 births     processes that are made and awaited, on the host and at home in turn. The guest has one processor, and its agent
            the other, with home. Once more with the agent beside the guest, as Linux places them when nobody pins them.
 events     signals and faults that have a handler, changes of mask and handler, files of /proc/self, on the host and at home in turn; for information
+
+The native calls also run at home under a filter that allows everything, and under one that reads an argument, to show what seccomp
+itself costs. That cost is why a futex wake is slower on a host: the kernel must run the filter for each call whose arguments it reads.
+A forwarded call needs six context switches, and the echo two; a chain of four processes that only pass the call on shows that floor.
+Calls that send a signal, sleep with a signal mask of their own or map a file cost more, as they also stop the deputy.
+A child uses its maker's shepherd, agent and link at first, and both nodes fork, so its time follows the cost of a wake-up. A child of
+fork with more than 2 MB takes longer than the one here: its deputy must touch as many pages before it ends, so that ru_maxrss is right.
 """
 import os
 import subprocess

@@ -4,6 +4,8 @@
 
 Programs of files.py run on a host. A Python with large dictionaries moves from home to a host, to another, and home; each
 time it then reads all its memory. The libraries alone show what compressing the programs' input costs and saves.
+
+At 1 Gbit/s the guest, both helpers and bench-cable need more than two processors, so on such a machine the gain varies.
 """
 import argparse
 import ctypes

@@ -3,6 +3,8 @@
 """What godwit exec costs: an empty command against ssh over a connection that is open already, and cat against a TLS stream.
 
 Promise: all go between the same two nodes of a sandbox, in turn. Must not: count what it takes to enter a node.
+
+Each empty command runs many times in a row, after one run that is not timed. ssh uses ControlMaster.
 """
 import os
 import shutil

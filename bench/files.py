@@ -8,6 +8,17 @@ and the time until its end counts. What it prints must be equal.
 Home and host behave as two machines without a shared file system, so only temporary files live on the host.
 With --direct 1 the host opens all files itself, as on a coherent shared file system that [files] direct names.
 Each program then has its output to itself, as after `>`: a descriptor that another process has too is never direct.
+
+The input is 70 MB of text, its first 60,000 lines, a table of 600,000 lines, a database of three times those rows, or one large file.
+What limits some of the programs:
+
+- Shepherd and agent need CPU time to encrypt and copy each MiB. For grep they just fit on a second processor.
+- sort sends 400 MB over the link, for which the helpers need more CPU time than sort itself. With direct files it still makes trips to
+  open, close and remove its files and to block signals meanwhile; FLOORS shows the least that those cost.
+- Of a file without a lease, the host drops the content at each write and each trip. SQLite makes a trip about every 400 pages of a
+  table, to read an inner page, and each read at a random place takes one.
+- Each call on a direct file passes the seccomp filter. For dash, which reads byte by byte, that alone exceeds the goal. A guest also
+  loses a fixed time on its opener, its first pages and home's search for other users of its output.
 """
 import contextlib
 import os

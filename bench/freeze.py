@@ -8,6 +8,11 @@ a fresh process that goes home -> host -> other host -> home through the yard, a
 by CRIU through a tmpfs, without a network. CRIU's freeze includes the start of `criu restore`; ours starts nothing, for
 shepherd and agent are there before it. The totals include everything on both sides.
 Promise: a page that has changed on the way fails the bench.
+
+A freeze includes the waits for pages after the move. Pages may still follow from one move when the next is ordered, and those waits
+count for the next. It also includes the machine's own pauses (pauses.py), unless a row says otherwise.
+The goals are 20 ms for memory that is rewritten in order, about 100 ms for 256 MiB that are rewritten at random, and otherwise less than
+CRIU. Debian 12's CRIU 3.17.1 does not run on Linux 6.18; it is then left out, and --criu can name a newer one.
 """
 import argparse
 import os

@@ -8,6 +8,9 @@ half of the mean, in an order drawn by the round; some make calls instead of com
 of N; of eight they alone keep their home busy for as long as one node needs for all). With more unlike jobs no assignment to quarters of
 a CPU could take as little time as one node does. The time is from the start of the first until the end of the last. A move is wasted
 when the job moved again or ended within three seconds.
+
+Sixteen jobs cannot reach the goal, even with perfect sharing and free moves: the last ones get only a quarter of a processor each, and
+no scheduler knows in advance which jobs are long.
 """
 import random
 import time

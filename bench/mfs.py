@@ -1,6 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""/mfs between two nodes of a sandbox: against sshfs, a TLS stream and the page cache; and a search that is drawn to its data."""
+"""/mfs between two nodes of a sandbox: against sshfs, a TLS stream and the page cache; and a search that is drawn to its data.
+
+A second read comes from the page cache, but up to Linux 7.3 FUSE caches in pages of 4 KiB, while ext4 uses large folios. So that read
+is also compared with one from tmpfs.
+"""
 import os
 import random
 import shlex
@@ -123,7 +127,7 @@ def many(box: measure.Sandbox, names: int, rounds: int, results: measure.Results
 
 
 def bench() -> None:
-    a = measure.arguments(__doc__, files=(10000, 'small files'), mib=(2048, 'to search; the large file is a quarter'),
+    a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], files=(10000, 'small files'), mib=(2048, 'to search; the large file is a quarter'),
                           names=(100000, 'in one directory'), parts=('small,large,search,many', 'with commas between'))
     parts = a.parts.split(',')
     if 'small' in parts and not shutil.which('sshfs'):

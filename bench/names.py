@@ -4,6 +4,9 @@
 
 Each program begins at home, where it waits for a line from a FIFO. In turn it is moved to a host or stays; then the line comes,
 and the time until its end counts. What it prints must be equal.
+
+A compiler loses a fixed time on its headers, also with direct files, so only a long compilation (--functions) meets the goal for those.
+tar and find show what it costs to walk a tree. They cannot meet their goal: at home, they spend less time on a file than one trip takes.
 """
 import os
 import select

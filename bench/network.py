@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A network between nodes that all have the address 127.0.0.1: this process and its children get a loopback that leads through bench-cable."""
+"""A network between nodes that all have the address 127.0.0.1: this process and its children get a loopback that leads through bench-cable.
+
+bench-cable itself adds about 50 us to a round trip, and needs some CPU time.
+"""
 import contextlib
 import ctypes
 import os

@@ -3,6 +3,9 @@
 """A Python pool, begun by godwit run on one of two one-processor nodes, against plain runs on one processor and on two.
 
 Promise: all ways in turn, by the same loop. Must not: judge a pool whose result is wrong.
+
+A pool gains if its tasks take a few milliseconds or more; `chunksize` makes tasks longer. Home cannot see the use of semaphores, so it
+tries each worker on a host, also if the tasks are shorter. Such a worker holds up the others while it has the lock of their queue.
 """
 import sys
 import tempfile
