@@ -309,7 +309,7 @@ const struct cli_verb cli_verbs[] = {
 	}, {
 		.name = "web", .args = "", .summary = "show the cluster as a page in a browser, and move processes there",
 		.text = "Prints an address for a browser on this machine. It serves once, so that nobody else can use it; the page stays open until "
-			"^C. What the page does, it does as the user who started this command. docs/web.md shows how to see it from another machine.",
+			"^C. What the page does, it does as the user who started this command. docs/monitoring.md shows how to see it from another machine.",
 		.options = OPTIONS({0, "port", "N", "TCP port on 127.0.0.1, from 1024 on (default: any that is free)"}),
 		.examples = EXAMPLES({"godwit web", "prints an address: open it"}, {"godwit web --port 7118", "a port that ssh -L can name"}),
 		.run = verb_web,
@@ -350,7 +350,7 @@ const struct cli_verb cli_verbs[] = {
 		.run = verb_node, .min_args = 1, .max_args = 2,
 	}, {
 		.name = "metrics", .args = "", .summary = "print the figures of this node for Prometheus",
-		.text = "The text format of Prometheus. The setting metrics of [node] has the daemon serve the same by HTTP; docs/metrics.md "
+		.text = "The text format of Prometheus. The setting metrics of [node] has the daemon serve the same by HTTP; docs/monitoring.md "
 			"lists them.",
 		.examples = EXAMPLES({"godwit metrics", "what the textfile collector of node-exporter takes, too"}),
 		.run = verb_metrics,
@@ -392,7 +392,7 @@ const struct cli_verb cli_verbs[] = {
 		.name = "client", .args = "add|list|remove [CLIENT]", .summary = "let machines outside of the cluster execute commands",
 		.text = "add prints one line, a secret, with which godwit-client on another machine has commands executed through this node, always "
 			"as the user of --user. list shows who has one. remove revokes it: it is refused from then on, and what it runs is "
-			"ended. Only root may. See docs/client.md.",
+			"ended. Only root may. See docs/remote-execution.md.",
 		.options = OPTIONS({0, "user", "USER", "add: as whom the commands are executed"},
 			{0, "expires", "TIME", "add: refuse it after that time, as 12h or 30d (default: never)"},
 			{0, "name", "TEXT", "add: a name for list"}, OPT_JSON),

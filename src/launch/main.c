@@ -184,7 +184,7 @@ static int run_launcher(struct launcher *l, struct err *e)
 	e->code = 0;
 	if (l->memory.v2 && !l->memory.unit && strstr(l->memory.dir, ".service"))
 		log_warn(UNIT_GUESTS " is not there: no limit or share of a unit holds for guests and commands of "
-				     "other nodes (docs/real-machines.md)");
+				     "other nodes (docs/operate.md)");
 	/* a launcher before us may have left some */
 	(void)!shares_sweep(&l->commands);
 	(void)!jobs_sweep(&l->jobs);

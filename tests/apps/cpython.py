@@ -47,7 +47,7 @@ test_zipfile test_zipimport test_zlib
 RIGHT = {
     # Wants an answer within 10 ms: less than a process stands still when it is moved.
     (r'test_epoll\.TestEPoll\.test_control_and_wait', ('failure',), 'then - now > 0.01'),
-    # Waits for a second, and for two at most. The timeout of epoll_wait restarts when the process leaves home: docs/limits.md.
+    # Waits for a second, and for two at most. The timeout of epoll_wait restarts when the process leaves home: docs/differences.md.
     (r'test_selectors\.(Epoll|Default)SelectorTestCase\.test_timeout', ('failure',), 'dt <= 2.0'),
     # Sets an alarm for 50 ms again and again. If it stands still twice for that long, a second alarm comes before it has turned them off.
     (r'test_socket\.InterruptedSendTimeoutTest\.\w+', ('error',), 'self.setAlarm(0)'),

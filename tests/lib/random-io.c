@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Uses a few files of its working directory in random ways (random-steps.h).
- * Promise: on one file system the output follows from the arguments alone. Must not: look at what docs/limits.md says
- * that a host shows otherwise.
+ * Promise: on one file system the output follows from the arguments alone. Must not: look at what a host shows
+ * otherwise, by docs/differences.md and docs/guarantees.md.
  */
 #include <dirent.h>
 #include <fcntl.h>
@@ -338,7 +338,7 @@ static void map(void)
 
 /* ---- descriptors ----------------------------------------------------------------------------------------------- */
 
-/* Only a guest itself may open with O_NONBLOCK what it has mapped: docs/limits.md. */
+/* Only a guest itself may open with O_NONBLOCK what it has mapped: docs/guarantees.md. */
 static int allowed(int flags)
 {
 	return is_child ? flags & ~O_NONBLOCK : flags;

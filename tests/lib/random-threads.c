@@ -370,7 +370,7 @@ static void wait_a_little(void)
 		;
 	while (how == 2 && ppoll(NULL, 0, &left, NULL) < 0)
 		;
-	must(now(clock) >= end - 200000); /* a host's clock may lag: docs/limits.md */
+	must(now(clock) >= end - 200000); /* a host's clock may lag: docs/differences.md */
 	(void)pthread_mutex_unlock(&mutex);
 }
 

@@ -167,7 +167,7 @@ static void change(struct mapping *m)
 		must(mprotect(m->at[from], n * PAGE, PROT_READ) == 0);
 		look(m, from, n);
 		must(mprotect(m->at[from], n * PAGE, RW) == 0);
-		m->whole = false; /* if it moves meanwhile: docs/limits.md */
+		m->whole = false; /* if it moves meanwhile: docs/differences.md */
 		return;
 	case 7:
 	case 8:

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Promise: A signal that was ignored when it came never reaches a handler that another thread sets afterwards.
- * A freeze may make an exception (limits.md), so only a run with an argument insists on it; the others show that the
- * wait ends with a result of its own.
+ * A freeze may make an exception (differences.md), so only a run with an argument insists on it; the others show that
+ * the wait ends with a result of its own.
  * Proves: rt_sigaction kill tgkill epoll_wait
  */
 #include <pthread.h>

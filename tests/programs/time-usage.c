@@ -17,7 +17,7 @@
 #include "promise.h"
 
 #define SIZE (16L << 20)
-/* docs/limits.md allows 2 MB less, and the kernel's own count lags by some pages for each processor. */
+/* docs/differences.md allows 2 MB less, and the kernel's own count lags by some pages for each processor. */
 #define LEAST_KB ((SIZE >> 10) - 3072)
 
 static void fill(void)

@@ -46,7 +46,7 @@ static void add_own_checks(const struct cli *cx, json_t *checks)
 	version = out_str(status, "version");
 	if (strcmp(version, GODWIT_VERSION) != 0)
 		doctor_add(checks, "version", "fail",
-			   "remove the older installation (\"upgrade\" in docs/real-machines.md), then restart "
+			   "remove the older installation (\"Upgrading\" in docs/operate.md), then restart "
 			   "godwit-launcher and godwitd",
 			   "godwitd is of version %s, but this command of " GODWIT_VERSION, version);
 	else

@@ -23,7 +23,7 @@
 #define ANSWER_MAX (256 * 1024)
 #define OWN_DIR "/etc/systemd/system/" /* the administrator's; it overrides all others */
 #define RESTART "systemctl daemon-reload && systemctl restart godwit-launcher godwitd"
-#define INSTALL "under \"Install\" in docs/real-machines.md"
+#define INSTALL "under \"Install\" in docs/install.md"
 
 enum unit { DAEMON, LAUNCHER, GUESTS, HELPERS, EVACUATE, SLEEP, N_OURS, SLEEP_TARGET = N_OURS, SESSIONS, N_UNITS };
 

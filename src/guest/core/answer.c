@@ -101,7 +101,7 @@ int answer_later(struct guest_thread *g, enum call_phase phase, const struct sec
  * (kernel/sched/completion.c, do_wait_for_common()). And a thread with an interrupt to come stops on its way out of the
  * call, before another instruction of its own. So if it was asked to stop when it was answered, its next stop is at the
  * end of that call, and ERESTARTSYS there is the lost answer. What freezes a task without a stop, as a suspend does, is
- * not seen here (docs/limits.md). */
+ * not seen here (docs/guarantees.md). */
 int agent_answer_again(struct guest_thread *g)
 {
 	struct user_regs_struct regs;

@@ -132,7 +132,7 @@ static void peer_finding(const struct doctor *d, const struct peer *p, json_t *l
 	else if (p->reach.failed || p->reach.told_error)
 		one_way(p, &f);
 	else if (p->offer.misfit[0])
-		set_finding(&f, WARN, "see \"Different CPUs\" in docs/real-machines.md",
+		set_finding(&f, WARN, "see \"Different CPUs\" in docs/configuration.md",
 			    "it takes no process from this node: %s", p->offer.misfit);
 	else if (p->skew_ns > SKEW_WARN_NS || p->skew_ns < -SKEW_WARN_NS)
 		check_clock_skew(p, &f);

@@ -37,7 +37,7 @@
 #include "trial.h"
 
 #define PIDS 4194304 /* what systemd sets; include/linux/threads.h, PID_MAX_LIMIT */
-#define CONTAINERS "in a container, see \"Nodes in containers\" in docs/real-machines.md"
+#define CONTAINERS "in a container, see docs/containers.md"
 
 #ifndef UFFD_USER_MODE_ONLY
 #define UFFD_USER_MODE_ONLY 1

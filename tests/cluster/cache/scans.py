@@ -25,7 +25,7 @@ from yard import Yard
 
 PAGES = 4000
 SYS_PIDFD_GETFD = 438
-HOLDS_NS = 2_300_000  # docs/limits.md
+HOLDS_NS = 2_300_000  # docs/differences.md
 
 
 def page(i: int) -> bytes:

@@ -6,7 +6,7 @@
 
 The kernel ends such a call at each stop, also at that of a move, after which it is made again. A signal that comes in between
 has come during the call: were the call made again after the handler, nothing would end it any more. At home the kernel leaves a
-moment between its decision to make the call again and the call, docs/limits.md: on a busy machine one of thousands of signals comes
+moment between its decision to make the call again and the call, docs/differences.md: on a busy machine one of thousands of signals comes
 in it, so one of them may be lost on each call, and another ends the call then.
 """
 import contextlib

@@ -30,7 +30,7 @@ MOST = 1000 if FULL else FEW
 FRESH = 200
 # Programs that wait for a driver of their own, or for ever.
 WITHOUT = {'heard'}
-# Those that count what holds only between moves: docs/limits.md.
+# Those that count what holds only between moves: docs/differences.md.
 SELDOM = {'signal-first'}
 
 

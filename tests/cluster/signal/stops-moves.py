@@ -136,7 +136,7 @@ def meet(y, way, point, stands, sent):
             for word in sent.split():
                 os.kill(p.pid, SIGNALS[word])
         moved = y.wait_line(f'moved {p.pid}', 60)
-        # On its way to another host, a signal that meets a call brings it home instead: docs/limits.md.
+        # On its way to another host, a signal that meets a call brings it home instead: docs/what-moves.md.
         home = way == ON and f'a signal brings process {p.pid} home' in moved
         assert home or bool(fails) == (moved.split()[3] != '0'), f'the move: {moved}'
         if sent.endswith('stop'):

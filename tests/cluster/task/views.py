@@ -31,7 +31,7 @@ def maps(t=None):
         lo, hi = (int(x, 16) for x in w[0].split('-'))
         yield lo, hi, w[1], int(w[2], 16), (w[5] if len(w) > 5 else '')
 def joined(lines):
-    # Neighbours of one file that look alike are one, as they may be in smaps away from home: docs/limits.md. Reading lets the heap grow.
+    # Neighbours of one file that look alike are one, as they may be in smaps away from home: docs/differences.md. Reading lets the heap grow.
     found = []
     for line in lines:
         span, mode, offset, rest = line.split(None, 3)
