@@ -6,6 +6,9 @@
  *
  * A child inherits the score, and also the lowest score that it may give itself: that which a process with
  * CAP_SYS_RESOURCE has written last. So the protection is ended while that capability is still there.
+ *
+ * Guests have the score 1000. Agents, commands of `godwit exec` and hooks have no protection, and systemd-oomd may kill
+ * those commands. A sandbox without CAP_SYS_RESOURCE keeps the order by giving all other processes 250.
  */
 #ifndef GODWIT_BASE_OOM_H
 #define GODWIT_BASE_OOM_H

@@ -2,6 +2,9 @@
 /*
  * What keeps a process at home, and the figures of a process that a move needs.
  * Promise: all reasons at once, each with a sentence that names the fact. Must not: stop or change the process.
+ *
+ * Only a frozen process shows ITIMER_VIRTUAL, ITIMER_PROF, x86 segments, MCL_FUTURE, PR_SET_MDWE, syscall user dispatch
+ * and a robust mutex, so a dry run misses these.
  */
 #ifndef GODWIT_IMAGE_INSPECT_H
 #define GODWIT_IMAGE_INSPECT_H

@@ -5,6 +5,10 @@
  * As many completions as submissions do not prove a ring idle: one request may complete many times. Nor does the kernel
  * show a ring of provided buffers, whose pages it has pinned. So only libuv's rings pass, which are known to have
  * neither. libuv makes one for each epoll descriptor, of a fixed size, and sends nothing but epoll_ctl(2) through it.
+ *
+ * A ring passes if it has 256 entries, no request in flight and no registered files or buffers, and the process has an
+ * epoll descriptor for each ring; at least one must have carried an epoll_ctl. Some versions of libuv, such as Julia
+ * 1.12's, have the kernel poll a second ring, which confines the process.
  */
 #include "io_uring.h"
 

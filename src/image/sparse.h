@@ -3,6 +3,9 @@
  * Vast and nearly empty address spaces, on Linux before 6.7. Without PAGEMAP_SCAN each page of a mapping has to be
  * asked for, which takes seconds for a TiB. Runtimes reserve that much, and sanitizers map a hundred times more.
  * Promise: what is only reserved is not searched. Must not: make a difference on a kernel with PAGEMAP_SCAN.
+ *
+ * Each GiB that is searched adds about 4 ms to a freeze. Empty anonymous mappings of 256 MiB or more that are not
+ * writable are skipped if the process has 16 GiB of them.
  */
 #ifndef GODWIT_IMAGE_SPARSE_H
 #define GODWIT_IMAGE_SPARSE_H

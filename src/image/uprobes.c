@@ -4,6 +4,9 @@
  * the process's own, where the kernel cannot take the breakpoint out again.
  * Promise: finds each page that differs from its file by breakpoints alone. Must not: open a file whose code is
  * unchanged.
+ *
+ * The comparison waits if the file's file system hangs. Some probes leave a page of the kernel behind, which counts as
+ * a device until the next execve.
  */
 #include "uprobes.h"
 

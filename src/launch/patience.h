@@ -4,6 +4,8 @@
  * Promise: while this watches, who needs a page beyond the limit sleeps instead of being killed, so that the daemon can
  * send guests home and raise the limit; when nobody does that for PATIENCE_NS, the kernel may end one after all, so
  * that nobody sleeps for ever. Must not: choose who that is.
+ *
+ * If the launcher has been killed as well as the daemon, the guest waits until one of them is back.
  */
 #ifndef GODWIT_LAUNCH_PATIENCE_H
 #define GODWIT_LAUNCH_PATIENCE_H

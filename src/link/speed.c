@@ -2,6 +2,8 @@
 /*
  * The best of several stretches counts, as a helper that waits for a processor makes a link seem slow.
  * Promise: in doubt the link is said to be faster than it is. Must not: be news for each stretch.
+ *
+ * Memory that compresses well makes a link seem faster. The daemons log a speed below half of bandwidth_mib.
  */
 #include "speed.h"
 

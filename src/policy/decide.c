@@ -3,6 +3,12 @@
  * Decisions of a tick: send guests away when told to, relieve memory, balance, let guests go home; and placement.
  * Promise: one target is looked for by load first, then the process that gains most there; luck decides among equal
  * targets, so that nodes with the same view do not all choose the same one. Must not: know a rule (judge.c).
+ *
+ * A host judges a guest that the balancer has sent every 0.3 s of its first second. On busy nodes about 70 % of a
+ * forwarded call is home's CPU time, so home does not send away a process that its calls would swamp. A shepherd polls
+ * for calls that come less than 200 us apart; the CPU that this keeps busy does not count as free for the guest's
+ * return. A node that is short of memory counts the swapped pages of a process at home, and a process is in transit
+ * until its last page has followed it.
  */
 #include <string.h>
 #include "internal.h"

@@ -6,6 +6,10 @@
  *
  * What a guest reads and writes is copied, encrypted and sent at one end, and received at the other. That hardly delays
  * the guest, but on a node without a free CPU it takes the time from all that compute there.
+ *
+ * The streaming process must exceed the threshold both in its last second and over its stay. The stand-in may lose at
+ * most min_gain_percent by its calls. Content in the host's cache does not count as carried; at home all reads and
+ * writes count, even of files that would be direct on a host.
  */
 #include "internal.h"
 

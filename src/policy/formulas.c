@@ -2,6 +2,9 @@
 /*
  * The published formulas, in integers.
  * Promise: the same result on every machine and with every compiler. Must not: use floating point.
+ *
+ * tests/unit/policy/test_members.c checks that the formulas for the ages hold within 20 % for 32 to 300 nodes, and for
+ * 1000 in `./check full`.
  */
 #include "internal.h"
 

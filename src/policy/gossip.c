@@ -6,6 +6,10 @@
  * is late himself waits longer for answers. Must not: send anything itself.
  * Reference: Amar, Barak, Drezner, Okun 2009; Barak and Shiloh 1985 for the idea; for questions and doubts of oneself
  * Das, Gupta, Motivala 2002 (SWIM) and Dadgar, Phillips, Currey 2018 (Lifeguard).
+ *
+ * A node waits longer for answers by as many intervals as its own ticks are late, and restarts the timeouts of its open
+ * probes after a stall. A node that stalls for 5 or 10 s is never declared dead. One that stalls for 30 s is dead to
+ * those that probed it five times, and alive to all within a second of its return.
  */
 #include <string.h>
 #include "internal.h"

@@ -3,6 +3,9 @@
  * The rules: may this node send, may that node take, does this process gain.
  * Promise: each rule stands here once; decisions and policy_why() both ask here, so that what is explained is what
  * is done. Must not: change anything.
+ *
+ * A crowded sender keeps one of max_moves free for memory and returning guests, and what it has sent since its last
+ * sample must need at most two seconds at bandwidth_mib.
  */
 #include "internal.h"
 

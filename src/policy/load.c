@@ -3,6 +3,12 @@
  * The two views of the node's own load, and what it says of itself.
  * Promise: the local view rises slowly and falls at once, the exported one the other way round; that pair keeps
  * nodes from sending too early and from being flooded. Must not: look at other nodes.
+ *
+ * The load of a process leaves the exported view at once if it ends when old enough to move, or if it is a guest that
+ * its home has ordered away. While the local view lags behind the last sample, a sender's load is the demand of its
+ * steady processes. If free memory fell in both of the last two samples, the node extrapolates over usher_ahead_ms plus
+ * the time of the move. Once it is short of memory, half the stall time or fault rate keeps it so, until
+ * reserve_percent would be free.
  */
 #include "internal.h"
 

@@ -3,6 +3,11 @@
  * What is known of the other nodes: merging of entries, their ageing, failures.
  * Promise: whatever a neighbour says, the table stays within its bound and no entry counts as newer than now.
  * Must not: decide who gets a process.
+ *
+ * The receiver of an accusation skips its probe if it has news of the accused that is newer than the accuser's and less
+ * than three intervals old. The accused clears itself with its next entry. If only one node got a forged entry, its
+ * next probe shows the lie to the victim. An incarnation more than 73 years ahead is accepted only from the node
+ * itself.
  */
 #include <errno.h>
 #include <string.h>

@@ -2,6 +2,10 @@
 /*
  * The processes of this node that the daemon watches.
  * Promise: measurements are bounded and smoothed (5p+3x)/8. Must not: know other nodes but a guest's home.
+ *
+ * A target whose Linux, Godwit or CPUs do not suit a process is passed over for that process for ten minutes, and one
+ * that bars its user for 20 s. The set has 64 bits, so in a larger cluster each refusal also rules out one in 64 of the
+ * other nodes.
  */
 #include <errno.h>
 #include <string.h>

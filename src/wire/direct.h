@@ -2,7 +2,7 @@
 /*
  * Direct files: what shepherd, agent and opener agree on. Is a file on one node the same as one on another?
  * Promise: two files of one name that are not the same are told apart. Must not: go by fsid or file handles, which
- * FUSE makes equal for different files.
+ * FUSE makes equal for different files. The opener compares the mount's source, the inode, the size and the times.
  *
  *   deputy opens --> shepherd ---LOAN_GRANT---> agent --DIRECT_OPEN--> opener, which is the user on the host
  *                                                 `<------ the file ------'

@@ -8,6 +8,8 @@
 
 First each is moved at random while its benchmark and a client that checks every reply ask it. Then the benchmark alone, at
 home and away in turn: requests in a second, and how many calls were made at home for each request, which explains them.
+Servers make many calls and compute little, so the balancer leaves them at home. Forced onto a host, they answer less than a
+tenth as many requests.
 """
 import itertools
 import os

@@ -4,6 +4,10 @@
  * Promise: of many that come at once, one starts it; it has nothing of this process: no descriptor, directory, terminal
  * or parent. Who takes the names where it would listen keeps nobody from having one. Must not: trust a socket whose
  * listener is somebody else.
+ *
+ * A broker inherits the hard limits and SCHED_IDLE of its first caller. So callers get different brokers if they differ
+ * in that policy, in their hard limits on CPU time or memory, or in a hard limit on descriptors below 1,024. Further
+ * control groups share one broker; any beyond that one exit as soon as they are idle.
  */
 #include <errno.h>
 #include <fcntl.h>

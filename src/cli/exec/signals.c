@@ -3,6 +3,11 @@
  * Signals and the terminal of godwit exec, while the command runs.
  * Promise: each signal reaches the command as it reached this process, alone or with its group; the terminal is left as
  * it was found. Must not: read or write the command's streams.
+ *
+ * When a key ends or stops the command, the job's other godwit execs forward the signal to their commands' process
+ * groups; one that has to wait 0.1 s for a processor forwards it to its command alone. Before godwit exec stops, it
+ * passes on what the command has printed, and waits up to 0.2 s for the reader. If the command has ended and a pager
+ * holds up its output, ^Z stops godwit exec itself.
  */
 #include <errno.h>
 #include <fcntl.h>

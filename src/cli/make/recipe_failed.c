@@ -3,6 +3,9 @@
  * Why has a command of a build failed on another node? Promise: what is said to be the node's own failure can be seen:
  * a file that is here and not there, no space there, SIGKILL. Must not: judge what the command means, or take longer
  * than a short command does.
+ *
+ * It looks for the files that the command line names, and for those of which the last 16 KB of output say "No such file
+ * or directory", "cannot find -lx" or "not found". A file that neither node has is an error of the makefile.
  */
 #include <errno.h>
 #include <fcntl.h>

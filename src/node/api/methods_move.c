@@ -2,6 +2,8 @@
 /*
  * Methods that move a process or look into one: Migrate, Why, Trace.
  * Promise: a client that goes away stops nothing but its own answer. Must not: know the steps of a move.
+ *
+ * To examine a process that has never moved, Why starts a shepherd that only inspects it, as a dry run does.
  */
 #include <errno.h>
 #include <stdio.h>

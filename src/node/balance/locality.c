@@ -4,6 +4,8 @@
  * the policy finds that it pays, the process moves to that node, where it reads those files directly.
  * Promise: it does not wait for the next second, in which a search may be over. Must not: move what the balancer would
  * have to leave alone.
+ *
+ * The move is priced at bandwidth_mib, or at the link's measured speed for a process at home.
  */
 #include "locality.h"
 

@@ -9,6 +9,9 @@
  * Where nobody has named a node, one that sleeps stays, and its children are looked at: a compiler's driver has others
  * compute for it. What is known to end soon, or to execute another program, stays, too. Once the sampler has measured a
  * process, its place is the policy's to decide, which waits until it has loaded its modules.
+ *
+ * Home and host stop counting a placed program as soon as it ends, even if no sample has seen it, so that one burst can
+ * follow another at once.
  */
 #include <errno.h>
 #include <signal.h>

@@ -6,6 +6,9 @@
  *
  *   kind C, TLS with the client's key; CLIENT_OPEN -> an executor is started (host/exec.c) -> CLIENT_READY -> the
  * client comes again, as the executor's link
+ *
+ * An eavesdropper can see the client's number in the preamble, but the number grants nothing. After the handshake the
+ * daemon reads a single message of 4 bytes.
  */
 #include <errno.h>
 #include <inttypes.h>

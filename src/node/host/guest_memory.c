@@ -20,6 +20,9 @@
  * While the host's own processes grow, the mark is higher by what they take until the biggest guest has left. The bound
  * is set anew with each sample. Free memory is looked at as often as needed, so that nobody who writes new
  * pages as fast as a CPU can gets from where it is to the mark unseen.
+ *
+ * The host's own processes are expected to take at most four times what they have taken lately, and the mark rises to
+ * half of the memory at most. So a program that merely starts on the host sends no guest home.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -4,6 +4,8 @@
  * Promise: who fills memory as fast as a CPU can is noticed when he comes to the mark, and when he waits at the limit.
  * Version 1 rings: an eventfd for a threshold of the usage, and for memory.oom_control. In version 2 memory.high does
  * without a bell: the kernel slows down whoever is above it, more and more. Must not: decide anything.
+ *
+ * In version 1, while cached files fill the group beyond the mark, the kernel wakes the daemon only at the bound.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -9,7 +9,7 @@
  * Until all of those are back, the tables would call their processes at home and this node empty. So clients wait.
  *
  * The shepherd of a child that was made away from home may never have reached a daemon. It proves its rights by a
- * signal, which its user may not send.
+ * signal, which its user may not send: that takes CAP_KILL. It must also have CAP_SYS_PTRACE.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -4,6 +4,10 @@
  * Promise: guessed a second after it has begun to compute, by the kernel's count of what it reads and writes; measured
  * when it has been away, which then counts for it, and for its program when that is begun again. Must not: wait for the
  * launcher, who alone may read those counts.
+ *
+ * A second with at most 50 calls, in which calls and computing fill less than idle_percent, does not count. Home
+ * subtracts the time in which it has read from a disk for the guest. A process with both files and sockets is judged by
+ * the size of its calls, as many programs inherit a socket that they never use.
  */
 #include <sys/param.h>
 #include "base/clock.h"

@@ -5,6 +5,8 @@
  * Must not: watch a process for longer than five seconds after the last sign of that.
  *
  * The daemon may not listen to the kernel's events of processes, so it reads the lists of children in /proc.
+ *
+ * A watch ends early if the tasks turn out to take less than 100 ms.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,6 +6,9 @@
  *
  * A program is known by its user and by the words of its command line: by all of them, and, for what was never begun
  * with just these, by the first two, which for an interpreter are itself and its script.
+ *
+ * Long runs count more in a program's average. A sibling loses if its calls take longer than its computing, for a
+ * second or for its whole stay. A second in which one gains ends the others' pause.
  */
 #ifndef GODWIT_NODE_HABITS_H
 #define GODWIT_NODE_HABITS_H

@@ -3,6 +3,9 @@
  * Sampling of /proc: see sample.h.
  * Promise: the cost of an idle machine is one small read per process and second; nothing stays open.
  * Must not: fail because a process ended or a kernel lacks a file; what is absent is taken as no limit or no load.
+ *
+ * The stall time is the kernel's pressure stall information for the machine, or for the version 2 control group that
+ * limits the node. Version 1 has none, which `godwit doctor` reports as kernel.pressure.
  */
 #include "sample.h"
 

@@ -10,6 +10,10 @@
  *   pipe while it grows by what it reads.
  * - On a host every trip is counted. What a young program costs until its first cheap second says nothing of the rest
  *   of it. The next run stays at home for that long instead.
+ *
+ * A start needs more than 1,250 calls per second of CPU time, where eight that the host answers count as one, and less
+ * than a quarter of them may be polls. A process that comes home in its start need not wait for residence_ms. Imports
+ * are not recognised if the standard input is a file, or after the program has slept through a sample.
  */
 #include <sys/param.h>
 #include "base/clock.h"

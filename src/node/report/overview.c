@@ -8,6 +8,9 @@
  *
  * A round asks all nodes at once and waits for them for WAIT_NS. One that has missed it is asked again, but not waited
  * for until it has answered; what it said last stands in for it, and after QUIET_NS the view says so.
+ *
+ * Before a round, the daemon finds out whether computing processes at home are confined, up to eight a second. It waits
+ * up to 0.7 s for that, too.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -3,6 +3,7 @@
 #
 # godwit-client and the gatekeeper node: a machine that is no node has commands executed, by a key; the gatekeeper itself executes
 # nothing; who has no key, or one that is over, is told so; and what he sends harms nobody.
+# If GODWIT_WINDOWS_CLIENT names the Windows client, it is tested under Wine: streams, exit codes, 64 MB each way, and its end.
 # check: timeout 650
 set -u
 # shellcheck source=tests/lib/lib.sh

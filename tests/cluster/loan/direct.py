@@ -5,6 +5,8 @@ the same content as at home, whatever the process does next.
 
 A guest does what it is asked by a FIFO, and says what came of it. Two bindfs mounts of one directory, one upon the other, stand for two
 clients of NFS: the guest has entered the lower one, and its host finds the upper one by that name.
+A fault point lets written files be direct on one kernel. `./check machines direct-nfs` covers NFS 3 and 4.2 with Linux 6.1 and
+6.12, and `direct-smb` covers Samba.
 
   direct.py [CASE...]
 """

@@ -3,6 +3,8 @@
 #
 # A host with a tight CPU quota: signals find a guest in calls on a direct file whose buffers have yet to come from home.
 # A thread that spun there in the kernel would use up the quota, and leave none to the agent.
+# Recent kernels, such as Linux 7.3, do not throttle such a thread. Fetching ahead misses a read into a private file mapping,
+# and what lies beyond 16 MiB of a buffer, or beyond 1 MiB of one to read into.
 # shellcheck disable=SC2016 # expanded in the nodes
 set -u
 # shellcheck source=tests/lib/lib.sh

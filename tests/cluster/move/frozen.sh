@@ -4,6 +4,8 @@
 #
 # A job is frozen at home for longer than its patience, as by `systemctl freeze`. It is refused a move at once, and goes on after the thaw.
 # So do jobs whose shepherds stand still for that long, as they do for a stalled disk.
+# A host waits beyond the patience for a stalled shepherd only with a patience of 15 s or more, two working daemons, no reset of the
+# connection, and a way to connect to home. If home's daemon restarts during a freeze, it may show the process as at home until the thaw.
 # GODWIT_FULL=1: also for longer than the five minutes that a step of its deputy may take.
 set -u
 # shellcheck source=tests/lib/lib.sh

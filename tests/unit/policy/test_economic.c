@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The opportunity-cost algorithm: its arithmetic, what it prefers, and that it comes to rest as soon as the classic
- * one. */
+/*
+ * The opportunity-cost algorithm: its arithmetic, what it prefers, and that it comes to rest as soon as the classic
+ * one.
+ *
+ * Equal machines reach equal loads with at most 25 % more moves and 50 % more time than by the classic rules. A machine
+ * with three times the speed gets 7 of 8 processes, and a process that makes many calls stays at home.
+ */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
