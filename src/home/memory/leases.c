@@ -67,10 +67,11 @@ static bool is_memory(const struct stat *st)
 	return fd < 0 || fstat(fd, &own) < 0 || own.st_dev == st->st_dev;
 }
 
-/* Only root may write it. Such files are replaced, and not written, when a package is upgraded. */
-static bool is_systems(const struct stat *st)
+/* In /usr or /opt, and only root may write it. Such files are replaced, and not written, when a package is upgraded.
+ * Elsewhere root does write what others map: journald's files, for one. */
+static bool is_packaged(const struct stat *st, const char *name)
 {
-	return st->st_uid == 0 && !(st->st_mode & (S_IWGRP | S_IWOTH));
+	return st->st_uid == 0 && !(st->st_mode & (S_IWGRP | S_IWOTH)) && twin_name(name);
 }
 
 /* No lease is given, whether somebody writes the file or not: the file system has none, or we lack CAP_LEASE, which the
@@ -184,11 +185,11 @@ static int lease_by_path(struct shepherd *s, const char *path, size_t *ret)
 		return 0;
 	if (is_memory(&st))
 		return -EBUSY;
-	if (!(is_systems(&st) && twin_name(name)) && is_on_overlay(fd)) /* in a container, most programs are root's */
+	if (!is_packaged(&st, name) && is_on_overlay(fd))
 		return -EOPNOTSUPP;
 	if (fcntl(fd, F_SETLEASE, F_RDLCK) < 0) {
 		r = -errno;
-		return is_systems(&st) && gives_none(fd, r) ? 0 : r;
+		return is_packaged(&st, name) && gives_none(fd, r) ? 0 : r;
 	}
 	v = reallocarray(s->leases->v, s->leases->n + 1, sizeof(*v));
 	if (!v)

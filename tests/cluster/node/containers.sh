@@ -66,6 +66,11 @@ refuses_guests "lacks CAP_SYS_ADMIN"
 keeps_promises "$some" inside
 says "users reach a daemon that was started with umask 077" 0 "docker -> n1" \
 	inside setpriv --reuid games --regid games --clear-groups sh -c "$moves_sleeper"
+inside install -m 644 /etc/passwd /run/journal
+says "without a lease, a shared mapping of a file that root may write keeps a process at home" 3 /run/journal \
+	inside setpriv --reuid games --regid games --clear-groups "$python" -IS -c 'import mmap, os, sys
+with open("/run/journal", "rb") as f: m = mmap.mmap(f.fileno(), 0, mmap.MAP_SHARED, mmap.PROT_READ)
+sys.exit(os.system(f"godwit migrate {os.getpid()} n1") >> 8)'
 says "the container's filter holds for a process that is away" 0 "n1 1" inside "$python" -IS -c 'import ctypes, os
 os.system(f"godwit migrate {os.getpid()} n1 >/dev/null")
 where = os.popen(f"godwit where {os.getpid()}").read().strip()
