@@ -208,6 +208,8 @@ int positions_tell(struct agent *a, struct guest_file *f) _must_check_; /* goes 
 int positions_set(struct agent *a, struct guest_file *f, uint64_t position) _must_check_; /* and tells it */
 int positions_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LOAN_SYNC */
 bool positions_tell_soon(struct agent *a); /* of shared files. False: out of memory */
+/* Tells them now: if the guest is killed, the next reader must not get input again whose output is written. */
+int positions_before_write(struct agent *a) _must_check_;
 int writes_put(struct agent *a) _must_check_; /* as writes_flush(), but the window stays open and nothing is sent yet */
 void cached_note_read(struct agent *a, const struct guest_file *f, uint64_t at, struct wire_bytes content);
 void cached_note_write(struct agent *a, struct guest_file *f,

@@ -40,7 +40,8 @@ static int send_seek(struct agent *a, struct guest_file *f, uint64_t position)
 {
 	const struct wire_loan_sync m = {.loan = f->loan.id, .what = LOAN_SYNC_POSITION, .value = position};
 
-	writes_note_jump(a, f, position);
+	if (f->loan.kind != LOAN_READ)
+		writes_note_jump(a, f, position);
 	f->cached.at = position;
 	return wire_loan_sync_encode(&m, link_out(a->link));
 }
@@ -61,17 +62,29 @@ int positions_tell(struct agent *a, struct guest_file *f)
 }
 
 /* The window closes, so the guest's next read sets the timer again. */
+static int tell_shared(struct agent *a)
+{
+	struct guest_file *f;
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && (f = lent_next(a, LOANS_OF(LOAN_READ), &i));)
+		r = f->shared ? positions_tell(a, f) : 0;
+	return r;
+}
+
 static void on_tell(void *arg)
 {
 	struct agent *a = arg;
-	struct guest_file *f;
 
 	a->loans->tell = NULL;
-	for (size_t i = 0; (f = lent_next(a, LOANS_OF(LOAN_READ), &i));) {
-		if (f->shared && positions_tell(a, f) < 0)
-			agent_end(a, 1, "out of memory");
-	}
+	if (tell_shared(a) < 0)
+		agent_end(a, 1, "out of memory");
 	(void)agent_send(a);
+}
+
+int positions_before_write(struct agent *a)
+{
+	return a->loans->tell ? tell_shared(a) : 0;
 }
 
 bool positions_tell_soon(struct agent *a)

@@ -76,8 +76,10 @@ void writes_note_jump(struct agent *a, struct guest_file *f, uint64_t to)
 
 static int put_written(struct agent *a, struct guest_file *f, const struct wire_file_write *m)
 {
-	int r = m->placed ? 0 : positions_tell(a, f);
+	int r = positions_before_write(a);
 
+	if (r == 0 && !m->placed)
+		r = positions_tell(a, f);
 	f->written_at = a->loans->written += m->content.len;
 	if (r < 0 || f->loan.kind == LOAN_DEVICE)
 		return r;

@@ -137,13 +137,13 @@ def closes(y: Yard) -> None:
 
 
 def killed(y: Yard) -> None:
-    """Home has the position of the file although the guest has made no call there."""
+    """Home has the position of the file as soon as it has the output, although the guest has made no call there."""
     with InScript(y, QUIET) as g:
         g.until_ahead()
         end = g.position() + 8 * ROW
         g.begin(f'relay({ROW}), spin()')
         g.await_output(end)
-        promises.wait_until('home has the position', lambda: g.position() == end, 3, y.pump)
+        assert g.position() == end, 'the next reader would get input again'
         os.kill(g.pid, signal.SIGKILL)
         g.at_end()
 
