@@ -1,7 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# A host with a tight CPU quota: signals find a guest in calls on a direct file whose buffers have yet to come from home.
+# A host with a CPU quota gives no direct files. It may get a tight one while a guest has such a file: then signals find
+# the guest in calls whose buffers have yet to come from home.
 # A thread that spun there in the kernel would use up the quota, and leave none to the agent.
 # Recent kernels, such as Linux 7.3, do not throttle such a thread. Fetching ahead misses a read into a private file mapping,
 # and what lies beyond 16 MiB of a buffer, or beyond 1 MiB of one to read into.
@@ -32,17 +33,25 @@ signal.setitimer(signal.ITIMER_REAL, 0)
 os.write(1, b"done\n")
 print(zlib.crc32(os.pread(fd, 1 << 30, 0)), zlib.crc32(memory))'
 
-# takes_steps NAME HOW [HOST]
+lift() { godwit sandbox cpu n2 4096 >/dev/null 2>&1; }
+host_files() { on n2 sh -c 'readlink /proc/[0-9]*/fd/*'; }
+
+# takes_steps NAME HOW [HOST]: the host gets its quota once the file is open, unless it has one
 takes_steps() {
 	start "$1" n1 -u games env -C "$work/$1" "$python" -IS -c "$job" "$2" "$work/input"
 	wait_quietly 60 grep -q ready "$work/$1/out" || bad "$1 does not get ready"
 	[ -z "${3-}" ] || on n1 godwit migrate "$pid" "$3" >/dev/null 2>&1 || bad "$1 does not move"
 	on n1 kill -USR1 "$pid"
 	wait_quietly 60 grep -q open "$work/$1/out" || bad "$1 does not open its file"
-	[ -z "${3-}" ] || has "$1: the host has its file" /var/tmp/ "$(on n2 sh -c 'readlink /proc/[0-9]*/fd/*')"
+	if [ "$1" = limited ]; then
+		has "$1: the host does not have its file" "none" "$(host_files | grep /var/tmp/ || echo none)"
+	elif [ -n "${3-}" ]; then
+		has "$1: the host has its file" /var/tmp/ "$(host_files)"
+		godwit sandbox cpu n2 0.1 >/dev/null 2>&1 || bad "$1: the host gets no quota"
+	fi
 	on n1 kill -USR1 "$pid"
 	wait_for "$1: its calls are done" 40 grep -q 'done' "$work/$1/out"
-	godwit sandbox cpu n2 1 >/dev/null 2>&1
+	lift
 }
 
 case $(stat -fc %T "$work") in ext2/ext3 | xfs | btrfs) ;; *) echo "quota.sh: no temporary file of $work would live on a host; skipped" && exit 77 ;; esac
@@ -52,12 +61,17 @@ expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x[
 for node in n1 n2; do
 	on $node sh -c 'printf "[files]\ndirect = yes\n" >/run/godwit-state/godwit.conf; godwit node reload' >/dev/null
 done
+godwit sandbox cpu n2 0.1 >/dev/null 2>&1 || { echo "quota.sh: a node cannot be given a quota here; skipped"; exit 77; }
+lift
 for how in write vector read; do
 	takes_steps "$how-at-home" $how
 	wait_quietly 60 test -s "$work/$how-at-home/status"
 	cp "$work/$how-at-home/out" "$work/$how.want"
-	godwit sandbox cpu n2 0.1 >/dev/null 2>&1 || { echo "quota.sh: a node cannot be given a quota here; skipped"; exit 77; }
 	takes_steps $how $how n2
 	ended $how
 done
+cp "$work/write.want" "$work/limited.want"
+godwit sandbox cpu n2 0.5 >/dev/null
+takes_steps limited write n2
+ended limited
 result
