@@ -10,6 +10,7 @@
 #include <sys/syscall.h>
 
 #include "../base/file.h"
+#include "../base/overcommit.h"
 #include "x86_64/batch_code.h"
 
 #define STUB_BATCH 0x10ULL /* the code that makes a batch of calls */
@@ -176,7 +177,7 @@ static const char *likely_cause(const char *what, int error, uint64_t addr, size
 {
 	if (strncmp(what, "mapping ", strlen("mapping ")) != 0 && strcmp(what, "changing protection") != 0)
 		return "";
-	if (error == ENOMEM && read_setting("/proc/sys/vm/overcommit_memory") == 2)
+	if (error == ENOMEM && !memory_is_overcommitted())
 		return "; that node has vm.overcommit_memory=2";
 	if (error == ENOMEM && mappings > read_setting("/proc/sys/vm/max_map_count") - 1) /* 0: not known */
 		return "; that node has a lower vm.max_map_count";

@@ -19,6 +19,7 @@
 
 #include "../base/file.h"
 #include "../base/freezer.h"
+#include "../base/overcommit.h"
 #include "../base/rlimits.h"
 #include "../base/threads.h"
 #include "../wire/reasons.h"
@@ -561,8 +562,9 @@ static void take_limits(struct inspect *x, pid_t pid, const char *status)
 	check_limit(x, "RLIMIT_DATA", x->limit_data, number(status, "VmData", 10));
 }
 
-static void check_uprobes(struct inspect *x, pid_t pid, const struct image_maps *m, int fd)
+void inspect_probes(pid_t pid, struct inspect *x, const struct image_maps *m)
 {
+	_cleanup_close_ int fd = pages_open(pid);
 	const struct image_vma *v = fd < 0 ? NULL : uprobes_find(pid, fd, m);
 	char link[MAPS_LINK_SIZE], name[120];
 
@@ -577,7 +579,7 @@ static void check_pages(struct inspect *x, pid_t pid, struct image_maps *m)
 	_cleanup_close_ int fd = pages_open(pid);
 	struct err too_vast = {0};
 
-	check_uprobes(x, pid, m, fd);
+	inspect_probes(pid, x, m);
 	if (fd >= 0 && sparse_check(fd, m, &too_vast) < 0)
 		add(x, REASON_ADDRESS_SPACE, "%s", too_vast.text);
 	else
@@ -641,6 +643,9 @@ static int check_beside_maps(struct inspect *x, pid_t pid, pid_t ppid, bool desc
 	/* A host would not know which files may not be executed. 32-bit programs have it too, and another reason. */
 	if ((x->personality & READ_IMPLIES_EXEC) && x->mm.start_stack > UINT32_MAX)
 		add(x, REASON_SETTING, "all its readable memory is executable (READ_IMPLIES_EXEC)");
+	/* A host would grant memory that it could not bring back. */
+	if (!memory_is_overcommitted())
+		add(x, REASON_SETTING, "its home has vm.overcommit_memory=2");
 	return 0;
 }
 

@@ -44,6 +44,8 @@ int inspect_process(pid_t pid, struct inspect *ret, struct image_maps *maps, str
 /* The same for a process that has been inspected and whose mappings are what they were: looks at all but these, which
  * is what takes long. */
 int inspect_again(pid_t pid, struct inspect *x, const struct image_maps *maps, struct err *e) _must_check_;
+/* Adds REASON_TRACED if its code has a breakpoint or uprobe. inspect_again() does not look for those. */
+void inspect_probes(pid_t pid, struct inspect *x, const struct image_maps *m);
 /* The same without a look at its descriptors, for a process that will be looked at again when it stands: whoever looks
  * holds the file for a moment, and a program could see that a pipe's end which it has just closed is open. */
 int inspect_running(pid_t pid, struct inspect *ret, struct image_maps *maps, struct err *e) _must_check_;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The parts of godwit recipe. Must not: be included outside of src/cli/recipe*.c and its test.
+ * The parts of godwit recipe. Must not: be included outside of src/cli/make/recipe*.c and its test.
  */
 #ifndef GODWIT_CLI_RECIPE_H
 #define GODWIT_CLI_RECIPE_H

@@ -18,26 +18,19 @@
 
 #include "base/file.h"
 #include "base/log.h"
+#include "base/overcommit.h"
 #include "link/checksum.h"
 
 #define MEMORY_PART 16 /* of the host's, for each guest */
 #define BYTES_MOST (4ULL << 30)
 
-/* A kernel that does not overcommit would count the cache against its limit for good: overcommit-accounting.rst. */
-static bool may_cache(void)
-{
-	char mode[8];
-
-	return file_read_small("/proc/sys/vm/overcommit_memory", mode, sizeof(mode)) > 0 && mode[0] != '2';
-}
-
-/* Once for each guest. */
+/* Once for each guest. A kernel that does not overcommit would count the cache against its limit for good. */
 static void begin_cache(struct agent *a)
 {
 	struct sysinfo host;
 
 	a->loans->cache_tried = true;
-	if (may_cache() && sysinfo(&host) == 0)
+	if (memory_is_overcommitted() && sysinfo(&host) == 0)
 		a->loans->cache = blocks_new(MIN(host.totalram * host.mem_unit / MEMORY_PART, BYTES_MOST));
 	if (!a->loans->cache)
 		log_info("guest %d gets no cache of files: this node has no memory for one, or does not overcommit",

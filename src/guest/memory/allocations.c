@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A kernel refuses an allocation that is larger than its machine's memory and swap, even if none of it is ever touched.
- * With vm.overcommit_memory=2 it refuses sooner: mm/util.c, __vm_enough_memory(). Home may well grant it.
+ * Home may well grant it: mm/util.c, __vm_enough_memory().
  * Promise: a large allocation does not fail for the size of the host, unless the guest cannot go home either. Must not:
  * touch memory.
  *

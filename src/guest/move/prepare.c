@@ -39,6 +39,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/overcommit.h"
 #include "wire/reasons.h"
 
 #define PREPARE_NS (5 * NSEC_PER_SEC)
@@ -231,6 +232,9 @@ int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e)
 
 	if (r < 0)
 		return r;
+	if (!memory_is_overcommitted())
+		return err_reason(e, REASON_NODE_NO_KERNEL, -ENOTSUP,
+				  "the host has vm.overcommit_memory=2, and might refuse memory that home would grant");
 	if (has_foreign_listener())
 		return err_set(e, -EBUSY,
 			       "a seccomp listener watches all processes of the host, and a guest needs its own; "

@@ -61,8 +61,6 @@
 #define DRY_WAIT_NS (50 * NSEC_PER_MSEC)
 #define ONE_WAIT_NS (500 * NSEC_PER_MSEC) /* as long as a freeze would wait for it */
 #define MOVE_NS (60 * NSEC_PER_SEC)
-#define FLAGS_BYTES (256U << 20) /* up to these two, smaps takes about 2 ms for each */
-#define FLAGS_MAPPINGS 1000
 #define PROGRAMS_MAX 8 /* that it may begin while it is being frozen */
 
 /* A move that is given up leaves the process where it is, but a child that was made on the host has no other place. */
@@ -246,18 +244,6 @@ static int take_shared_files(struct shepherd *s, struct err *e)
 	return r < 0 ? r : semaphores_take_all(s, e);
 }
 
-/* Only /proc/PID/smaps shows advice, and for it the kernel looks at every page: 9 ms for each GiB. A process that has
- * given advice for its children may well give more. */
-static bool flags_are_worth_reading(const struct shepherd *s)
-{
-	if (s->facts.dirty_bytes <= FLAGS_BYTES && s->maps.n <= FLAGS_MAPPINGS)
-		return true;
-	for (size_t i = 0; i < s->maps.n; i++)
-		if (s->maps.v[i].flags & (VMA_DONTFORK | VMA_WIPEONFORK) && !maps_is_random_state(&s->maps.v[i]))
-			return true;
-	return false;
-}
-
 /* Both have the same layout. */
 static bool same_flags(const struct image_maps *a, const struct image_maps *b)
 {
@@ -268,16 +254,16 @@ static bool same_flags(const struct image_maps *a, const struct image_maps *b)
 }
 
 /* The frozen process may differ from the one that was inspected while it ran: what it has opened or set since confines
- * it as well. */
+ * it as well. Only /proc/PID/smaps shows advice, and for it the kernel looks at every page: 9 ms for each GiB. */
 static int inspect_frozen(struct shepherd *s, struct err *e)
 {
-	bool same, with_flags = flags_are_worth_reading(s);
 	struct image_maps now;
+	bool same;
 	int r;
 
 	maps_init(&now);
-	r = maps_read(&now, s->pid, with_flags, e);
-	same = r == 0 && maps_same_layout(&now, &s->maps) && (!with_flags || same_flags(&now, &s->maps));
+	r = maps_read(&now, s->pid, true, e);
+	same = r == 0 && maps_same_layout(&now, &s->maps) && same_flags(&now, &s->maps);
 	maps_release(&now);
 	if (r < 0)
 		return r;
@@ -287,8 +273,10 @@ static int inspect_frozen(struct shepherd *s, struct err *e)
 		if (s->facts.reasons[i].reason == REASON_TRACED)
 			s->facts.reasons[i--] = s->facts.reasons[--s->facts.n];
 	}
-	if (r == 0)
+	if (r == 0) {
+		inspect_probes(s->pid, &s->facts, &s->maps);
 		r = refuse_if_confined(s, e);
+	}
 	if (r == 0 && !same)
 		r = take_shared_files(s, e);
 	if (r == 0 && same && !alone_with_memory(s->pid, &s->maps, &s->facts.shares_with))

@@ -26,6 +26,7 @@
 #include "base/file.h"
 #include "base/leases.h"
 #include "base/oom.h"
+#include "base/overcommit.h"
 #include "base/page_abilities.h"
 #include "doctor.h"
 #include "node/core/config.h"
@@ -352,13 +353,11 @@ static void probe_schedstat(struct node *n, struct finding *f)
 
 static void probe_overcommit(struct node *n, struct finding *f)
 {
-	char text[16];
-
-	if (file_read_small("/proc/sys/vm/overcommit_memory", text, sizeof(text)) > 0 && text[0] == '2')
+	if (!memory_is_overcommitted())
 		set_finding(
-		    f, WARN, "set vm.overcommit_memory to 0, or keep processes here by godwit node stay",
-		    "vm.overcommit_memory is 2: a process that allocates more on a host than this machine would grant "
-		    "cannot come back, and may be lost");
+		    f, WARN, "set vm.overcommit_memory to 0",
+		    "vm.overcommit_memory is 2: no process moves from or to this node, as two machines would not "
+		    "grant it the same memory");
 	else
 		set_finding(f, OK, "", "memory may be overcommitted");
 }

@@ -8,6 +8,7 @@ Home and host have one kernel here. A limit on the agent's address space stands 
 """
 import os
 import resource
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../lib'))
@@ -85,6 +86,21 @@ def small_host(y: Yard) -> None:
             assert g(f'{call}({LARGE // 2})') and g.has_stayed()
             assert g(f'{call}({LARGE})')
             has_come_home(y, g, call)
+
+
+def strict(y: Yard) -> None:
+    """A host that does not overcommit takes no guest."""
+    setting = '/proc/sys/vm/overcommit_memory'
+    with guest(y, 'h1') as g:
+        with open(f'{g.dir}/two', 'w') as f:
+            f.write('2\n')
+        subprocess.run(['mount', '--bind', f.name, setting], check=True)
+        try:
+            r, _, _, _, why = y.move(g.p.pid, 'h2')
+        finally:
+            subprocess.run(['umount', setting], check=True)
+        assert r != 0 and 'the host has vm.overcommit_memory=2' in why, (r, why)
+        g.move('h2')
 
 
 def beyond_the_machine(y: Yard) -> None:
@@ -196,7 +212,7 @@ def limit_from_outside(y: Yard) -> None:
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (granted, small_host, home_gives_up, no_way_home, beyond_the_machine, droppable, old_host,
-                                                   numa, no_futex2, grows_on_its_way, at_its_limit, limit_from_outside)}
+                                                   strict, numa, no_futex2, grows_on_its_way, at_its_limit, limit_from_outside)}
 
 
 def run(argv: list[str]) -> None:
@@ -204,4 +220,4 @@ def run(argv: list[str]) -> None:
     promises.each_case(y, [(name, lambda name=name: CASES[name](y)) for name in promises.names_of(argv) or CASES])
 
 
-promises.main(run)
+promises.main(run, apart=True)

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A host reads the flags of a guest's mappings before the freeze. What the guest changes afterwards comes home all the same."""
+"""Both ends look at a process's mappings before the freeze. What changes afterwards counts all the same."""
 import contextlib
+import ctypes
 import os
+import struct
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../lib'))
@@ -23,6 +25,7 @@ anew()
 big = b'x' * (64 << 20)
 ''' + asked.ANSWERS
 ADVICE = {'dc': 10, 'dd': 16, 'wf': 18}
+UPROBES, PERF_EVENT_OPEN = '/sys/bus/event_source/devices/uprobe/type', 298
 
 
 def flags_at(pid: int, address: int) -> list[str]:
@@ -61,9 +64,47 @@ def replaced(y: Yard) -> None:
     assert flags and 'wf' not in flags, flags
 
 
+def given_at_home(y: Yard) -> None:
+    """Also by a large process, whose flags take long to read."""
+    with asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], 'home') as g:
+        page, _ = g('page, globals().update(more=big * 4)')
+        with asked.laying_out(y, g, 'h1'):
+            assert g(f'c.madvise(page, PAGE, {ADVICE["wf"]})') == 0
+        assert y.wait_line(f'moved {g.p.pid}').split()[3] == '0', 'it does not move'
+        assert 'wf' in flags_at(promises.guest_of(y, g.p.pid), page)
+
+
+def probe(pid: int) -> int:
+    """The descriptor of a uprobe on its getppid()."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    at = ctypes.cast(libc.getppid, ctypes.c_void_p).value
+    with open('/proc/self/maps') as maps, open(UPROBES) as kind:
+        rows = [(*(int(x, 16) for x in w[0].split('-')), int(w[2], 16), w[-1]) for w in map(str.split, maps)]
+        offset, path = next((at - lo + offset, ctypes.create_string_buffer(name.encode())) for lo, hi, offset, name in rows if lo <= at < hi)
+        attr = struct.pack('IIQQQQQIIQQ', int(kind.read()), 112, 0, 0, 0, 0, 0, 0, 0, ctypes.addressof(path), offset)
+    fd = libc.syscall(PERF_EVENT_OPEN, ctypes.create_string_buffer(attr, 112), pid, -1, -1, 0)
+    assert fd >= 0, os.strerror(ctypes.get_errno())
+    return fd
+
+
+def probed(y: Yard) -> None:
+    """On a host, nobody would take the breakpoint out again."""
+    if not os.path.exists(UPROBES):
+        print('not tried, as this kernel has no uprobes:')
+        return
+    with asked.Asked(y, [sys.executable, '-IS', '-c', GUEST], 'home') as g:
+        with asked.laying_out(y, g, 'h1'):
+            fd = probe(g.p.pid)
+        answer = y.wait_line(f'moved {g.p.pid}')
+        os.close(fd)
+        assert 'uprobe' in answer, answer
+        assert g('os.getppid() > 0')
+
+
 def run(argv: list[str]) -> None:
     y = promises.start_yard()
-    promises.each_case(y, [*((f'given {flag}', lambda flag=flag: given(y, flag)) for flag in ADVICE), ('replaced', lambda: replaced(y))])
+    promises.each_case(y, [*((f'given {flag}', lambda flag=flag: given(y, flag)) for flag in ADVICE), ('replaced', lambda: replaced(y)),
+                           ('given-at-home', lambda: given_at_home(y)), ('probed', lambda: probed(y))])
 
 
 promises.main(run)

@@ -85,7 +85,10 @@ has "and pids as high as they are at home" "a process whose pid is 32768 or more
 on n2 umount /proc/sys/kernel/pid_max
 echo 2 >"$work/strict"
 on n2 mount --bind "$work/strict" /proc/sys/vm/overcommit_memory
-has "a strict home may lose processes" "vm.overcommit_memory is 2" "$(doctor)"
+has "a strict node moves no process" "vm.overcommit_memory is 2" "$(doctor)"
+start kept n2 sleep 600
+says "and none leaves it" 3 "its home has vm.overcommit_memory=2" on n2 godwit migrate "$pid" n1
+on n2 kill "$pid"
 on n2 umount /proc/sys/vm/overcommit_memory
 on n2 umount /proc/sys/user/max_user_namespaces /proc/sys/user/max_pid_namespaces
 on n2 mount -o remount,hidepid=2 /proc
