@@ -2,8 +2,8 @@
 /*
  * The parts of godwit exec, of which godwit make and its recipes use some. Must not: be included by other verbs.
  */
-#ifndef GODWIT_CLI_EXEC_H
-#define GODWIT_CLI_EXEC_H
+#ifndef GODWIT_CLI_EXEC_REMOTE_H
+#define GODWIT_CLI_EXEC_REMOTE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Directories of home that the guest's paths lead through. */
-#ifndef GODWIT_GUEST_PATHS_H
-#define GODWIT_GUEST_PATHS_H
+#ifndef GODWIT_GUEST_DENTRIES_H
+#define GODWIT_GUEST_DENTRIES_H
 
 #include "wire/names.h"
 #include "wire/wire.h"

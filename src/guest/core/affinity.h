@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* On which processor the agent works: the guest's for its calls, and another for a fast stream of data. */
-#ifndef GODWIT_GUEST_STREAMS_H
-#define GODWIT_GUEST_STREAMS_H
+#ifndef GODWIT_GUEST_AFFINITY_H
+#define GODWIT_GUEST_AFFINITY_H
 
 #include "agent.h"
 

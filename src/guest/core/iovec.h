@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Where a read of the guest puts what it gets, or a write takes it from. */
-#ifndef GODWIT_GUEST_PLACES_H
-#define GODWIT_GUEST_PLACES_H
+#ifndef GODWIT_GUEST_IOVEC_H
+#define GODWIT_GUEST_IOVEC_H
 
 #include <limits.h>
 #include <linux/types.h>

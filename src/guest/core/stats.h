@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Calls that are home's, but are served on this node: how many, which, and what they cost the guest. */
-#ifndef GODWIT_GUEST_SERVED_H
-#define GODWIT_GUEST_SERVED_H
+#ifndef GODWIT_GUEST_STATS_H
+#define GODWIT_GUEST_STATS_H
 
 #include "answer.h"
 

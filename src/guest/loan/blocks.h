@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The probable content of files, in memory that the kernel may take at any time. */
-#ifndef GODWIT_GUEST_CACHE_H
-#define GODWIT_GUEST_CACHE_H
+#ifndef GODWIT_GUEST_BLOCKS_H
+#define GODWIT_GUEST_BLOCKS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Files that the guest has mapped or reads, and that this node has as well. */
-#ifndef GODWIT_GUEST_TWINS_H
-#define GODWIT_GUEST_TWINS_H
+#ifndef GODWIT_GUEST_DEDUP_H
+#define GODWIT_GUEST_DEDUP_H
 
 #include "guest/core/agent.h"
 

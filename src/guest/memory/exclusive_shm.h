@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Files of home that the guest alone has, and writes by shared mappings. */
-#ifndef GODWIT_GUEST_ALONE_H
-#define GODWIT_GUEST_ALONE_H
+#ifndef GODWIT_GUEST_EXCLUSIVE_SHM_H
+#define GODWIT_GUEST_EXCLUSIVE_SHM_H
 
 #include "guest/core/agent.h"
 

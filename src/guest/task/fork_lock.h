@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Threads take turns at mapping files and at making processes. */
-#ifndef GODWIT_GUEST_TURNS_H
-#define GODWIT_GUEST_TURNS_H
+#ifndef GODWIT_GUEST_FORK_LOCK_H
+#define GODWIT_GUEST_FORK_LOCK_H
 
 #include "guest/core/agent.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A process that the guest has made here, before it has an agent of its own. */
-#ifndef GODWIT_GUEST_YOUNG_H
-#define GODWIT_GUEST_YOUNG_H
+#ifndef GODWIT_GUEST_PREEXEC_H
+#define GODWIT_GUEST_PREEXEC_H
 
 #include "fork.h"
 

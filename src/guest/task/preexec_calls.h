@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The calls that a young process makes without an agent of its own. */
-#ifndef GODWIT_GUEST_YOUNG_CALLS_H
-#define GODWIT_GUEST_YOUNG_CALLS_H
+#ifndef GODWIT_GUEST_PREEXEC_CALLS_H
+#define GODWIT_GUEST_PREEXEC_CALLS_H
 
 #include "preexec.h"
 

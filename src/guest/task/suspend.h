@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The guest stands still while its host is put to sleep. */
-#ifndef GODWIT_GUEST_HOLD_H
-#define GODWIT_GUEST_HOLD_H
+#ifndef GODWIT_GUEST_SUSPEND_H
+#define GODWIT_GUEST_SUSPEND_H
 
 #include "guest/core/agent.h"
 

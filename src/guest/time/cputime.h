@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* CPU time of the guest. */
-#ifndef GODWIT_GUEST_CPU_H
-#define GODWIT_GUEST_CPU_H
+#ifndef GODWIT_GUEST_CPUTIME_H
+#define GODWIT_GUEST_CPUTIME_H
 
 #include "guest/core/agent.h"
 

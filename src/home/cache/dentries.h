@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Directories that the guest's paths lead through. */
-#ifndef GODWIT_HOME_PATHS_H
-#define GODWIT_HOME_PATHS_H
+#ifndef GODWIT_HOME_DENTRIES_H
+#define GODWIT_HOME_DENTRIES_H
 
 #include <sys/stat.h>
 #include "wire/names.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* User and group ids as the process sees them. */
-#ifndef GODWIT_HOME_OWNERS_H
-#define GODWIT_HOME_OWNERS_H
+#ifndef GODWIT_HOME_IDMAP_H
+#define GODWIT_HOME_IDMAP_H
 
 #include "shepherd.h"
 

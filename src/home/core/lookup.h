@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Looking at directories in the deputy's place. */
-#ifndef GODWIT_HOME_LOOK_H
-#define GODWIT_HOME_LOOK_H
+#ifndef GODWIT_HOME_LOOKUP_H
+#define GODWIT_HOME_LOOKUP_H
 
 #include <limits.h>
 #include <stdbool.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Calls that hosts have served for the process. */
-#ifndef GODWIT_HOME_SERVED_H
-#define GODWIT_HOME_SERVED_H
+#ifndef GODWIT_HOME_STATS_H
+#define GODWIT_HOME_STATS_H
 
 #include "shepherd.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A line on the terminal of a process: see tty_notice.c. */
-#ifndef GODWIT_HOME_TELL_H
-#define GODWIT_HOME_TELL_H
+#ifndef GODWIT_HOME_TTY_NOTICE_H
+#define GODWIT_HOME_TTY_NOTICE_H
 
 #include "shepherd.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Calls on descriptors that the host has answered. The deputy makes them, in their order, before any other call. */
-#ifndef GODWIT_HOME_OWED_H
-#define GODWIT_HOME_OWED_H
+#ifndef GODWIT_HOME_DEFERRED_H
+#define GODWIT_HOME_DEFERRED_H
 
 #include "home/core/shepherd.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Ancestors of the guest that only wait for its end, as the shell of a script does. */
-#ifndef GODWIT_HOME_WAITERS_H
-#define GODWIT_HOME_WAITERS_H
+#ifndef GODWIT_HOME_IDLE_ANCESTORS_H
+#define GODWIT_HOME_IDLE_ANCESTORS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What the deputy has to do for signals whose mask and action the guest changes on its host. */
-#ifndef GODWIT_HOME_SIGNAL_LOAN_H
-#define GODWIT_HOME_SIGNAL_LOAN_H
+#ifndef GODWIT_HOME_LOAN_SIGNALS_H
+#define GODWIT_HOME_LOAN_SIGNALS_H
 
 #include "home/core/shepherd.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Which file the deputy has mapped or reads, for a host that may have the same. */
-#ifndef GODWIT_HOME_TWINS_H
-#define GODWIT_HOME_TWINS_H
+#ifndef GODWIT_HOME_DEDUP_H
+#define GODWIT_HOME_DEDUP_H
 
 #include "home/core/shepherd.h"
 

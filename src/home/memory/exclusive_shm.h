@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Shared memory and mapped files of the process that nobody else has. */
-#ifndef GODWIT_HOME_ALONE_H
-#define GODWIT_HOME_ALONE_H
+#ifndef GODWIT_HOME_EXCLUSIVE_SHM_H
+#define GODWIT_HOME_EXCLUSIVE_SHM_H
 
 #include "home/core/shepherd.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The process is home, but some of its threads cannot be let go yet. */
-#ifndef GODWIT_HOME_REST_H
-#define GODWIT_HOME_REST_H
+#ifndef GODWIT_HOME_LINGER_H
+#define GODWIT_HOME_LINGER_H
 
 #include "home/core/shepherd.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A process that was forked away from home, before it has helpers of its own. */
-#ifndef GODWIT_HOME_YOUNG_H
-#define GODWIT_HOME_YOUNG_H
+#ifndef GODWIT_HOME_PREEXEC_H
+#define GODWIT_HOME_PREEXEC_H
 
 #include "fork.h"
 

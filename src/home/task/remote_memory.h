@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Calls that work on another process. */
-#ifndef GODWIT_HOME_OTHERS_H
-#define GODWIT_HOME_OTHERS_H
+#ifndef GODWIT_HOME_REMOTE_MEMORY_H
+#define GODWIT_HOME_REMOTE_MEMORY_H
 
 #include "home/core/shepherd.h"
 

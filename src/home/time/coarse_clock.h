@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* CLOCK_MONOTONIC_COARSE, for a guest that reads it. */
-#ifndef GODWIT_HOME_COARSE_H
-#define GODWIT_HOME_COARSE_H
+#ifndef GODWIT_HOME_COARSE_CLOCK_H
+#define GODWIT_HOME_COARSE_CLOCK_H
 
 #include "home/core/shepherd.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* When `godwit run` may execute its program. */
-#ifndef GODWIT_NODE_TURNS_H
-#define GODWIT_NODE_TURNS_H
+#ifndef GODWIT_NODE_START_QUEUE_H
+#define GODWIT_NODE_START_QUEUE_H
 
 struct node;
 struct request;

@@ -10,8 +10,8 @@
  * Long runs count more in a program's average. A sibling loses if its calls take longer than its computing, for a
  * second or for its whole stay. A second in which one gains ends the others' pause.
  */
-#ifndef GODWIT_NODE_HABITS_H
-#define GODWIT_NODE_HABITS_H
+#ifndef GODWIT_NODE_ESTIMATES_H
+#define GODWIT_NODE_ESTIMATES_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Lines for the terminal of a process's owner. */
-#ifndef GODWIT_NODE_SAY_H
-#define GODWIT_NODE_SAY_H
+#ifndef GODWIT_NODE_TTY_NOTICE_H
+#define GODWIT_NODE_TTY_NOTICE_H
 
 #include <sys/types.h>
 #include "base/err.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Why a process is where it is. */
-#ifndef GODWIT_NODE_THERE_H
-#define GODWIT_NODE_THERE_H
+#ifndef GODWIT_NODE_EXPLAIN_H
+#define GODWIT_NODE_EXPLAIN_H
 
 #include <jansson.h>
 #include <stddef.h>

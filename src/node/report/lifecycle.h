@@ -5,8 +5,8 @@
  * came while the daemon or the machine was down; each event goes to the history and to those who follow it. Must not:
  * hold up anything: a history that cannot be kept costs the history alone.
  */
-#ifndef GODWIT_NODE_LIVES_H
-#define GODWIT_NODE_LIVES_H
+#ifndef GODWIT_NODE_LIFECYCLE_H
+#define GODWIT_NODE_LIFECYCLE_H
 
 #include <jansson.h>
 #include <stdint.h>

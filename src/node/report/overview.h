@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* One view of the processes of all nodes. */
-#ifndef GODWIT_NODE_CLUSTER_H
-#define GODWIT_NODE_CLUSTER_H
+#ifndef GODWIT_NODE_OVERVIEW_H
+#define GODWIT_NODE_OVERVIEW_H
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -3,8 +3,8 @@
  * The three answers with which every screen begins: is my work running, could it be faster, what just happened?
  * Promise: the only place where they are worded; pure, so that a test can give any cluster. Must not: ask the daemon.
  */
-#ifndef GODWIT_NODE_ANSWERS_H
-#define GODWIT_NODE_ANSWERS_H
+#ifndef GODWIT_NODE_SUMMARY_H
+#define GODWIT_NODE_SUMMARY_H
 
 #include <jansson.h>
 
