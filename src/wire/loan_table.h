@@ -13,7 +13,8 @@
 
 #define LOAN_FDS 4 /* descriptors of one open file */
 
-/* What may end a loan; a set of them is an unsigned. */
+/* What may end a loan; a set of them is an unsigned. Besides, a host returns a LOAN_READ of its own accord when the
+ * guest has not read the file for a second (guest/loan/read.c). */
 enum loan_event {
 	LOAN_AT_TRIP = 1 << 0, /* the guest asks home anything */
 	LOAN_AT_POSITION = 1 << 1, /* and that call may use the descriptor's position, */

@@ -87,7 +87,7 @@ static inline uint64_t pipe_write_within(uint64_t room)
 /* args[1] of the CALL for a new process: the host can look after it as a young one, although it has a memory of its
  * own. */
 #define FORK_MAY_BE_YOUNG 1U
-/* So long after home's last LINK_PING an agent reads such files; then home may have let somebody write them. */
+/* So long after home's last LINK_PING an agent reads lent files; then home may have let somebody write them. */
 #define FILE_TERM_NS (10 * NSEC_PER_SEC)
 #define SIGNALS_TERM_NS (10 * NSEC_PER_MSEC) /* so long a host keeps lent signals, and one may wait */
 #define FILE_LINK "/proc/self/fd/%d" /* whose text ANSWERS tells */

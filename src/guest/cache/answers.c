@@ -25,7 +25,8 @@
 #define ENTRIES 32
 #define DATA_MOST 1024 /* the bound of messages.def; some 250 groups */
 
-/* Stands for an id that a user namespace does not map, which another process may still do: user_namespaces(7). */
+/* Stands for an id that a user namespace does not map, which another process may still do: user_namespaces(7). So such
+ * an answer is not kept, and takes a trip each time. */
 static const uint32_t unmapped = 65534;
 
 struct key {

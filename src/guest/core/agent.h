@@ -4,7 +4,7 @@
  *
  * DOC: Theory of Operation. godwitd orders the agent to prepare; move/prepare.c makes the guest's namespaces and a
  * child that will become the guest. The link arrives as a file descriptor; the image that comes through it is put into
- * the child (src/image/build), move/start.c fences it with the seccomp filter and, at GO, lets it run. From then on one
+ * the child (image/build.h), move/start.c fences it with the seccomp filter and, at GO, lets it run. From then on one
  * loop serves system calls (dispatch.c), page faults (memory/file_pages.c), the link (messages.c) and stops of the
  * guest (task/stops.c). All that an agent can do besides is to freeze the guest and give its image; who takes it is not
  * its business. Must not: touch memory of the guest that it may have to supply itself (memory.c makes it present

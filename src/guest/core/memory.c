@@ -3,6 +3,9 @@
  * The agent's access to the guest's memory.
  * Promise: a page that still has to come from home is fetched first, so that the agent never waits for itself.
  * Must not: be used before the guest was built.
+ *
+ * Under the limit of a version 1 memory group, the page for a call's result may be refused. If it still is after
+ * SHORT_NS, the call fails with EFAULT.
  */
 #include "memory.h"
 #include "guest/memory/file_pages.h"

@@ -4,7 +4,8 @@
  * Promise: a program that works between its polls, or that polls for what never comes, pays for each of them. Must not:
  * change or delay an answer.
  *
- * The gaps are measured in CPU time, as ranks yield to each other on a crowded node.
+ * The gaps are measured in CPU time, as ranks yield to each other on a crowded node. Until one spin has ended with a
+ * ready descriptor, the polls count as ordinary calls.
  */
 #include "spins.h"
 #include "threads.h"

@@ -156,7 +156,8 @@ void stats_trip(struct agent *a, uint64_t ns)
 	stats_waited(a, counts ? ns : TRIP_US * NSEC_PER_USEC);
 }
 
-/* A thread that sleeps beside others, as for a timer, keeps none of them from computing. */
+/* A call that may sleep is not timed: it counts for TRIP_US and the link's shortest round trip. A thread that sleeps
+ * beside others, as for a timer, keeps none of them from computing. */
 void stats_untimed(const struct guest_thread *g)
 {
 	const struct agent_call *c = &g->call;

@@ -3,6 +3,8 @@
  * Calls that reach the agent while the guest has direct files (direct.c).
  * Promise: each is made on this node, or home has the files back that it could tell apart. Must not: tell the guest
  * that this node's disk is full.
+ *
+ * The agent answers nothing while it flushes a file to its server or waits for this node's disk.
  */
 #include "direct_table.h"
 #include "events.h"

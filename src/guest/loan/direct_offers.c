@@ -3,6 +3,9 @@
  * What home says about direct files (direct.c): it grants one, or sends the content of a temporary one.
  * Promise: an offer is taken before the reply that follows it, or refused. Must not: let the guest see an error of
  * ours.
+ *
+ * On a network file system, we drop our cached pages of a file that has changed within SETTLED_SECONDS, as neither
+ * client can tell reliably that the other has changed it.
  */
 #include "direct_table.h"
 #include "guest/memory/exclusive_shm.h"

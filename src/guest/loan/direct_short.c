@@ -6,6 +6,10 @@
  *
  * The call counts as not begun, and the file goes home. Home makes it anew, and writes the same bytes in the same
  * place.
+ *
+ * The guest still gets the short count if the write appends; if the process has threads and the call uses the file's
+ * position or reads a network file system; if the read began in the middle of a page; or if the file has changed within
+ * GROWN_NS.
  */
 #include "direct_table.h"
 #include "guest/core/memory.h"

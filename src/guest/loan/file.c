@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Files of home that the guest reads and writes here, without a trip for each call.
- * Promise: no byte is given out that home would not show at the same moment; what is written is there before anybody
- * can learn of it. Must not: answer for a descriptor that anybody else reads by, or go on when home may be gone.
+ * Promise: no byte of a leased file is given out that home would not show at the same moment (those of readahead.c may
+ * be up to 10 ms old); what is written is there before anybody can learn of it.
+ * Must not: answer for a descriptor that anybody else reads by, or go on when home may be gone.
  *
  * Home keeps others from writing a file that is read (a lease, src/home/loan/read.c). It lends one at its open(), or at
  * the third read in a row. From then on the descriptor's position is ours, and the content comes ahead of the guest.

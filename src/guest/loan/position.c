@@ -5,6 +5,8 @@
  * The position of a file with a lease is ours. If others share it, home is kept up to date.
  * Promise: home has the position before it writes there or makes any call. Must not: take one that a call or a write
  * of another thread may have changed since.
+ *
+ * SEEK_END is a trip. So is SEEK_CUR until home has told the position, which it never does with O_APPEND.
  */
 #include "lent.h"
 #include "guest/core/forward.h"

@@ -8,7 +8,9 @@
  * checksum with the question (FILE_GUESS). Home reads the file as ever, and answers FILE_SAME or with the content. So a
  * wrong guess takes no further trip.
  *
- * Storing bytes costs us about as much as receiving them. So on a fast network we store only what comes twice.
+ * Storing bytes costs us about as much as receiving them. So on a fast network we store only what comes twice. On a
+ * slow one we also store what the guest writes, except on standard output and error. Reads that are trips and mapped
+ * pages are not cached. The cache is the process's own, and is lost at a move.
  */
 #include "lent.h"
 #include "guest/core/link.h"

@@ -6,6 +6,9 @@
  * touch memory.
  *
  * The agent asks the kernel by making the same allocation itself. So it learns of MAP_DROPPABLE, too.
+ *
+ * A single brk() above the host's memory and swap still fails here. So may an allocation below SYSC_LARGE_BYTES under
+ * vm.overcommit_memory=2. A host with Linux 6.11 grants MAP_DROPPABLE even if home is older.
  */
 #include "allocations.h"
 

@@ -9,7 +9,7 @@
  * it here would change a program of another machine.
  *
  * Before a process leaves home, its shepherd names its programs and libraries, and the pages of them that it has used.
- * We copy those while it still runs there.
+ * We copy those while it still runs there. They take memory even if the guest never touches them.
  */
 #include "dedup.h"
 #include "file_pages.h"

@@ -12,6 +12,9 @@
  *
  * A guest that goes through a range in order gets pages ahead, as many as it has passed. So home reads and sends while
  * the guest computes. We hear of its progress only by a fault, at which it waits for one piece.
+ *
+ * Before Linux 6.7, every touched page of a private mapping counts as written if the mapping is or was writable, or has
+ * MAP_NORESERVE.
  */
 #include "file_pages.h"
 #include "absent_pages.h"

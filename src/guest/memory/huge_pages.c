@@ -4,6 +4,9 @@
  * them, a block at a time, where this machine would have given the guest huge pages (MADV_COLLAPSE, Linux 6.1).
  * Promise: the guest's memory grows by a seventh at most, and what it shares with a child stays shared.
  * Must not: touch a file's range, whose missing pages would become zeros; go on while the guest leaves.
+ *
+ * Joining begins STAY_NS after post-copy's last page, and stops if no huge page is free. Back at home, memory with
+ * MADV_HUGEPAGE may get small pages if it is sparse or lies in very many mappings (image/precopy.c).
  */
 #include "huge_pages.h"
 #include "guest/core/threads.h"

@@ -5,6 +5,10 @@
  * Home's answers bring the words of some, and one of them serves the loads that follow at once (cache/epoch.h).
  * Promise: such an instruction is made once, and behind all that the guest has written. Must not: let a thread go on,
  * begin a handler or give its image while home's answer is due.
+ *
+ * A sem_wait() or sem_post() takes two trips, or one right after another trip. A wait that sleeps takes two more, and a
+ * post that wakes one more. Futex calls and changes of mappings anywhere in semaphores_span() go to the agent. The
+ * futex2 calls fail on a semaphore with EFAULT.
  */
 #include "semaphores.h"
 #include "exclusive_shm.h"

@@ -10,6 +10,9 @@
  * behind the stub of the clocks, and the handler of another signal, which nobody else ever gets, begins. Before its
  * first instruction the thread stops, and gets its registers back. The address of that handler is that of the stub; it
  * is never run.
+ *
+ * Made again at home: an access beyond a file's end, under a protection key or near the vdso; an undefined instruction
+ * other than ud0, ud1 and ud2; a device instruction; an alignment check; and any fault beside a child of vfork().
  */
 #include "cpu_faults.h"
 #include "guest/core/registers.h"

@@ -3,6 +3,9 @@
  * Puts detours into the guest's code and takes them out again: src/image/x86_64/detour.h. They lead to the windows.
  * Promise: no image, and no frame of a signal, shows anything of them. Must not: change code that the program may
  * write itself, or that is not of an ELF file.
+ *
+ * A trampoline lies in the unused rest of the last page of the code. musl's libc.so has no room there, which only the
+ * host's log reports. After a detour, the copy of the flags in r11 may lack AC, ID, NT and TF.
  */
 #include "detours.h"
 #include "guest/loan/loans.h"

@@ -8,6 +8,9 @@
  * Promise: closing one is a single atomic step and waits for no thread: each call is before it, whole, or goes to the
  * agent.
  * Must not: believe what the guest has written into the table; open one while another process has the memory.
+ *
+ * preadv() and pwritev() have no window. Nor have the writes of a process that also writes a file by a shared mapping.
+ * Of two written files whose descriptors differ by a multiple of 256, only one has the window.
  */
 #include "windows.h"
 #include "guest/core/answer.h"

@@ -9,6 +9,9 @@
  * The guest makes the call at the stub's own instruction, with a word that the filter knows. What the kernel would
  * write into memory, we write: it may have to be fetched first. A userfaultfd tells of the fork before the call
  * returns, and gives the child's: mm/userfaultfd.c, dup_userfaultfd().
+ *
+ * A guest also goes home to make a thread or process if another birth in its family has taken more than a second
+ * (family.c).
  */
 #include "fork.h"
 #include "guest/cache/cache.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Home's clocks, without a round trip.
- * Promise: never ahead of home's true time, and CLOCK_MONOTONIC never steps back, also across moves (design: time),
+ * Promise: never ahead of home's true time, and CLOCK_MONOTONIC never steps back, also across moves,
  * whether the guest reads it by the vdso or by the call. Only a home that has slept sets it back. If home's clocks have
  * lost time otherwise, as those of a paused virtual machine do, ours crawl until they are caught up with.
  * Must not: answer clocks that only home knows (CPU time of the process; the raw, TAI and coarse clocks, which
@@ -14,6 +14,9 @@
  *
  * The host's own vdso with an offset would need a mapping of another size, and a guest could be frozen in the middle
  * of a function of another kernel.
+ *
+ * While the clocks crawl, each reading goes to the agent, and a sleep until a point in time ends late by their lead.
+ * Other traffic that delays home's messages by LEAD_NS makes them crawl, too.
  */
 #include "clock.h"
 #include "guest/core/answer.h"

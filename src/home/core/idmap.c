@@ -5,6 +5,9 @@
  * yet to be written.
  *
  * A process comes home for unshare() and setns(), and a map is written only once. So one look is enough.
+ *
+ * If a map is empty or has more than RANGES lines, each stat() is a trip, no file is direct, and the guest comes home
+ * to read its /proc/PID/status.
  */
 #include "idmap.h"
 

@@ -5,6 +5,9 @@
  *
  * For a sleep or a poll() the kernel leaves a restart block in the deputy, which takes the call up by
  * restart_syscall(2). The waits of epoll just fail with EINTR, so we keep their time.
+ *
+ * Some timeouts do begin anew: that of epoll_wait() on leaving home, that of epoll_pwait2() in both directions, and
+ * that of poll() or nanosleep() on coming home if its buffer lies in memory that was mapped or made writable on a host.
  */
 #include "restart.h"
 #include "buffers.h"

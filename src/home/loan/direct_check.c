@@ -2,6 +2,12 @@
 /*
  * Whether a file that the deputy has open can be a direct file (direct.c), and of which kind.
  * Promise: what cannot be found out counts against it. Must not: change the file, or tell the host anything.
+ *
+ * Whatever its file system, a file is not direct if its descriptor is SYSC_DIRECT_FDS or higher; if it is open for
+ * writing and is set-user-ID or set-group-ID, or the process has an RLIMIT_FSIZE; or if it is a standard stream of a
+ * process whose parent is outside the node's container. The host refuses it if the process has a writable shared
+ * mapping of a file other than a named semaphore or Java's statistics, or if an open there has lately been too slow
+ * (guest/loan/direct_offers.c).
  */
 #include "direct_table.h"
 #include "lent.h"

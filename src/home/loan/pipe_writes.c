@@ -10,6 +10,9 @@
  *
  * An ordinary pipe holds less than a program writes during a trip. So one that carries a stream is enlarged.
  * One whose reader lags is doubled, as writes that come together may leave pages half empty.
+ *
+ * After the guest's sendfile(), splice() or tee(), writes are trips until the reader has emptied the pipe. So are the
+ * first writes into a pipe above SMALL_PAGES that is not empty.
  */
 #include "pipe_writes.h"
 #include "home/core/deputy.h"

@@ -10,6 +10,11 @@
  *
  * The kernel keeps writers waiting (a read lease, fcntl(2)) and tells us by SIGIO. It would let them go on by itself
  * after /proc/sys/fs/lease-break-time.
+ *
+ * A fanotify mark cannot replace the lease: it misses truncate(2), holds up readers too, has no time limit, and needs
+ * CAP_SYS_ADMIN outside any user namespace.
+ *
+ * The process itself may have one copy of the descriptor. The host returns the file before a call by that copy.
  */
 #include "lent.h"
 #include "home/memory/exclusive_shm.h"

@@ -4,6 +4,9 @@
  * each descriptor of the node, for some 6 us. The guest's call waits meanwhile.
  * Promise: in doubt it has. The first search is short. The next waits until the last is paid for: by trips that have
  * cost as much, or by fifty times its time. Must not: stop any process for it.
+ *
+ * The search misses a descriptor in a message whose sender has closed its socket, and processes outside the node's
+ * container.
  */
 #include "sharers.h"
 #include "home/core/deputy.h"

@@ -4,6 +4,9 @@
  * Promise: no byte is lost then. The process gets a file in memory in its place, which cannot grow. If the file system
  * has shut down, it keeps its own file, which fails as it would have. Must not: give it a file that lacks a piece.
  * The host has given up its copy, so a piece that fits nowhere costs the process.
+ *
+ * The process notices that the file system has shut down only when the content comes home. Reads on the host do not
+ * advance the access time, and SEEK_HOLE may miss a range that fallocate() has reserved.
  */
 #include "temporary.h"
 #include "home/core/deputy.h"

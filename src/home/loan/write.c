@@ -3,6 +3,9 @@
  * Writes that the host has answered. Each is made here, in its turn, by the guest's own open file.
  * Promise: the host may answer only while there is much room, so that a write cannot fail. What fails all the same is
  * a late error (late_errors.c). Must not: let it answer for a file with a limit or O_SYNC, or near its quota.
+ *
+ * The page cache that we fill counts against our control group, not the job's. On tmpfs, writes that were answered may
+ * exceed the job's limit; later ones are trips until the process comes home.
  */
 #include "lent.h"
 #include "home/memory/exclusive_shm.h"

@@ -12,6 +12,10 @@
  *
  * Nobody is held up at a JVM's file of statistics. Each JVM that starts opens those of all others, to try the flock()
  * that the deputy's mapping keeps. Only their own JVM writes them, and jps and jstat read them as they are at home.
+ *
+ * Each shepherd needs a group of fanotify, so fs.fanotify.max_user_groups limits this to 128 processes of a home by
+ * default. An open() is also refused if more of them wait than we may have descriptors. A node in a container does not
+ * notice processes outside it that already have the file open.
  */
 #include "exclusive_shm.h"
 #include "home/core/deputy.h"

@@ -6,6 +6,9 @@
  *
  * A read lease, fcntl(2), is only given while nobody has the file open for writing, or mapped so; and an open() for
  * writing waits until it is given back, of which SIGIO tells.
+ *
+ * If the host is silent, a writer goes on after fs.lease-break-time, and the guest misses its writes until it is home.
+ * The leases of a process that ends while it has a young child may last a moment longer.
  */
 #include "leases.h"
 #include "exclusive_shm.h"

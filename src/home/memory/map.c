@@ -3,6 +3,10 @@
  * The guest maps a file: so does its deputy, from whose mapping the pages will come.
  * Promise: the deputy has the file at the guest's own address, or nothing has changed and the call is made when the
  * process is home. Must not: cover what the deputy itself needs; map what a host cannot stand in for.
+ *
+ * A guest comes home to truncate a file that it maps, and for any truncation by openat2(). But it keeps its pages if
+ * another process or a child of vfork() truncates the file, or if it names the file by a link of its own to
+ * /proc/self/fd.
  */
 #include "map.h"
 #include "exclusive_shm.h"

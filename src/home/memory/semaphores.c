@@ -4,6 +4,9 @@
  * uses it (src/guest/memory/semaphores.c). The deputy waits and wakes for the guest. So it does not matter who else has
  * it. Promise: each SEMAPHORE_ACCESS is atomic, and is answered also while the process moves. Must not: touch other
  * memory for a host, or let a process that is stopped change a semaphore.
+ *
+ * Any writable shared mapping of one page counts as a semaphore if its path says so (image/maps.c). If the file's size
+ * is not that of a sem_t, the process stays at home.
  */
 #include "semaphores.h"
 #include "home/core/calls.h"

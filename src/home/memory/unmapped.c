@@ -4,6 +4,9 @@
  * where the guest has no files, and the deputy follows. What it has told holds until the deputy maps the next file.
  * Promise: the deputy keeps each file that the guest, or a child that we look after, still maps. Must not: keep a call
  * or a writer waiting for a host that cannot tell.
+ *
+ * Writing a file that was mapped a moment ago costs a trip. It brings the guest home if that has just made a child, or
+ * if the trip takes WRITER_NS.
  */
 #include "unmapped.h"
 #include "home/core/calls.h"

@@ -7,6 +7,9 @@
  *
  * glibc registers every thread for such sequences, so that says nothing. But whoever has one describes it in an ELF
  * section of this name, for debuggers: tools/testing/selftests/rseq in Linux. strip(1) leaves the section.
+ *
+ * This misses sequences in generated code and in files that the user may not read. The files are read only before a
+ * move to such a host, so `godwit why` does not foresee the refusal.
  */
 #include "per_cpu.h"
 

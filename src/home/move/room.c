@@ -8,6 +8,8 @@
  *   MEASURES   waits for LINK_PONG, as a guest that outgrows its host is larger than its last figures say
  *   ASKED      waits for HELPER_ROOM
  *   ELSEWHERE  godwitd tries other nodes; waits for its order, or for HELPER_ROOM
+ *
+ * What a guest allocates during its move is not foreseen.
  */
 #include "room.h"
 #include "home/core/heartbeat.h"

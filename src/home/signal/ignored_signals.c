@@ -5,6 +5,9 @@
  * another thread sets meanwhile gets those that come after it, and no others.
  *
  * They are blocked for as long as the call lasts. SIGCONT is not: it does something also when it is ignored.
+ *
+ * Setting an action for one of them drops it in all threads, if it is pending. A handler that another thread sets may
+ * restart the call, which gives sockets and sigtimedwait() a new timeout.
  */
 #include "ignored_signals.h"
 #include "home/core/deputy.h"

@@ -7,6 +7,10 @@
  *
  *   we (FORKED, REPLY)  ->  agent: the guest forks, an agent of its own is made for the child
  *   agent (FORK_END)    ->  we: a word to the new shepherd, which links itself to the new agent, GO, STARTED
+ *
+ * A new child is lost if the host's daemon waits STEP_NS for its disk, if a daemon or helper has no descriptor left, if
+ * the host has no pid for four seconds, or if a firewall there has begun to block new connections. Its parent goes on,
+ * but may wait for STEP_NS.
  */
 #include "fork.h"
 #include "home/cache/cache.h"

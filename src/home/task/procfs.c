@@ -14,6 +14,9 @@
  * Arguments and environment are memory of the process: the deputy gets what the guest has there, and makes the call.
  * Of another process that is away, stat and status get its state from its shepherd (task_state.c), and no tracer. If
  * that does not answer within a second, they are the kernel's.
+ *
+ * If the process comes home in the midst of reading maps, a half-read line stays incomplete if its mapping has changed.
+ * During a move, a thread may see another in state t.
  */
 #include "procfs.h"
 #include "home/core/buffers.h"

@@ -3,6 +3,8 @@
  * Calls that work on the memory of another process, which may be away.
  * Promise: a guest that came home for such a call finds the other one at home, too, or as it is after a deadline. Must
  * not: keep it there.
+ *
+ * A reader at home cannot be made to wait: userfaultfd covers neither private file mappings nor /proc/PID/mem.
  */
 #include "remote_memory.h"
 #include "home/core/idmap.h"

@@ -7,6 +7,9 @@
  *
  * Promise: only shepherds of the same user are sent a signal, whoever names them. Must not: wait, or keep anything: all
  * that an answer needs travels with the question, and either may be lost.
+ *
+ * Other readers cannot be told. The kernel shows a task as running only if it spins, or if SCHED_DEADLINE holds it
+ * back, which also delays SIGKILL and breaks taskset(1).
  */
 #include "task_state.h"
 #include "home/core/link.h"
