@@ -378,7 +378,7 @@ int verb_cc(struct cli *cx)
 	}
 	memcpy(argv + n, cx->argv, (size_t)cx->argc * sizeof(*argv));
 	r.file = argv[0];
-	r.no_stdin = recipe_cc_may_leave(cx->argv, &r.rule);
+	r.no_stdin = !recipe_cc_is_opaque(argv) && recipe_cc_may_leave(cx->argv, &r.rule);
 	if (!r.no_stdin && exec_may_here(cx->at, &gatekeeper) == 0)
 		run_here(&r);
 	if (!ask_place(&r, cx->at))

@@ -40,6 +40,8 @@ bool recipe_same_system(const struct recipe *r, const char *entry, char *why, si
 /* recipe_cc.c: questions to the compiler and links stay here, as they are short or read what is in the caches here. So
  * does what writes where no node can. Fills top and outputs of an empty rule. */
 bool recipe_cc_may_leave(char **argv, struct make_rule *rule);
+/* Has the command a response file, a plugin or another word whose effect on another node cannot be told? */
+bool recipe_cc_is_opaque(char **argv);
 
 /* recipe_held.c: from now on, what is written to descriptors 1 and 2 waits; then it is said, or forgotten. */
 struct recipe_held {

@@ -37,6 +37,11 @@ static const char *const writing_options[] = {"-o",
 /* These have a part of any length before their '='. */
 static const char *const writing_families[] = {"-Wa,-a", "-fopt-info", "-fdump-"};
 
+/* With these, the words do not tell which files are written, or the result depends on the machine. */
+static const char *const opaque_options[] = {
+    "@",       "-fplugin", "-fpass-plugin", "-Xclang",       "-wrapper",    "-specs",
+    "--specs", "--config", "-march=native", "-mtune=native", "-mcpu=native"};
+
 static bool begins(const char *word, const char *with)
 {
 	return !strncmp(word, with, strlen(with));
@@ -90,6 +95,18 @@ static bool may_write(struct make_rule *rule, const char *cwd, const char *outpu
 		(void)snprintf(rule->top, sizeof(rule->top), "%s", cwd);
 	make_widen(rule->top, real);
 	return rule->top[1];
+}
+
+bool recipe_cc_is_opaque(char **argv)
+{
+	for (; *argv; argv++) {
+		if (begins(*argv, "-W") && strstr(*argv, ",@"))
+			return true;
+		for (size_t i = 0; i < ARRAY_SIZE(opaque_options); i++)
+			if (begins(*argv, opaque_options[i]))
+				return true;
+	}
+	return false;
 }
 
 bool recipe_cc_may_leave(char **argv, struct make_rule *rule)

@@ -148,6 +148,15 @@ compile_beside() { # until the other nodes have little enough load to get one
 wait_quietly 60 compile_beside
 is "an object beside the working directory" 4 "$(nm beside?.o | grep -c ' T f1')"
 elsewhere "is compiled on other nodes, too" places
+echo '-o /run/objects/listed.o' >words
+printf '#!/bin/sh\nuname -n >>opaque\nsleep 0.2\n' >notes
+chmod 755 notes
+# shellcheck disable=SC2016 # expanded in the node
+g sh -c 'for word in @words -Wp,@words -fplugin=p.so -Xclang -march=native; do
+	for i in 1 2 3 4; do GODWIT_CC=./notes godwit cc -c f1.c $word & done; wait; done
+	for i in 1 2 3 4; do GODWIT_CC="./notes @words" godwit cc -c f1.c & done; wait' </dev/null
+is "response files, plugins and -march=native stay here" "24 n1" "$(sort opaque | uniq -c | xargs)"
+says "an output that a response file names" 0 " T f1" g sh -c 'godwit cc -c f1.c @words && nm /run/objects/listed.o' </dev/null
 says "what is asked of the compiler" 0 "Free Software" g godwit cc --version
 says "without a daemon" 0 "" g env GODWIT_SOCKET=/nonexistent/socket godwit cc -c main.c
 
