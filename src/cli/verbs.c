@@ -195,7 +195,7 @@ const struct cli_verb cli_verbs[] = {
 			{0, "remote", "PATTERN", "commands that match may run elsewhere, whatever they do; may be repeated"},
 			{0, "report", "FILE", "write a page (HTML) that shows which command ran when and where"},
 			{0, "tool", "PROGRAM", "that program instead of make: another GNU make, or ninja"},
-			{0, "sync", NULL, "ask the file server instead of caches, where the nodes share files by NFS and the like"},
+			{0, "sync", NULL, "ask the file server instead of caches; the default in a directory on NFS, SMB or FUSE"},
 			{0, "no-stdin", NULL, "the build has no standard input; without that, a command that has one which it shares runs here"},
 			{0, "quiet", NULL, "no summary"}),
 		.examples = EXAMPLES({"godwit make", "as make -j with all nodes"},

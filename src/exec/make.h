@@ -62,7 +62,7 @@ struct make_note {
 };
 
 /* Parts of the coordinator's name; whoever knows it knows how the build is done. */
-#define MAKE_SYNCED "-sync" /* by --sync */
+#define MAKE_SYNCED "-sync" /* by --sync, or on NFS and the like */
 #define MAKE_OLDER "-older" /* ninja's jobserver is none that the makes below it know: they would end at once */
 #define MAKE_DIRECT "-direct" /* what stays by the rule needs no place: make starts it as if there were no godwit */
 

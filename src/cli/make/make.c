@@ -16,6 +16,7 @@
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
+#include <sys/vfs.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -26,9 +27,11 @@
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "cli/exec/remote.h"
+#include "exec/fresh.h"
 #include "exec/make.h"
 #include "make.h"
 #include "cli/core/out.h"
+#include "wire/direct.h"
 
 #define FIRST_SECONDS 3
 #define ANSWER_NS NSEC_PER_SEC /* from the first byte of an answer to its end */
@@ -211,6 +214,24 @@ static int settle(int status, uint64_t begun_ns)
 	return status ? status : W_EXITCODE(EX_IOERR, 0);
 }
 
+static bool is_cached_loosely(const char *path)
+{
+	struct statfs fs;
+
+	return statfs(path, &fs) == 0 && direct_kind_of((uint64_t)fs.f_type) == DIRECT_LOOSE;
+}
+
+/* The build may be in a directory that an argument names, as after -C. */
+static bool needs_sync(const struct cli *cx)
+{
+	struct named words = {.argv = cx->argv};
+
+	for (const char *path = "."; path; path = named_next(&words))
+		if (is_cached_loosely(path))
+			return true;
+	return cli_given(cx, "sync");
+}
+
 static int prepare(struct build *b, const char *tool, char ***ret_argv, char *name, size_t cap, struct err *e)
 {
 	char library[512];
@@ -229,7 +250,7 @@ static int prepare(struct build *b, const char *tool, char ***ret_argv, char *na
 	if (!*ret_argv)
 		return err_set(e, -ENOMEM, "out of memory");
 	(void)snprintf(name, cap, "godwit-make-%d-%016" PRIx64 "%s%s%s", getpid(), random_number,
-		       cli_given(b->cx, "sync") ? MAKE_SYNCED : "",
+		       needs_sync(b->cx) ? MAKE_SYNCED : "",
 		       b->is_make || make_jobs_suit_make(&b->tokens) ? "" : MAKE_OLDER,
 		       make_tokens_are_places(b) && !cli_given(b->cx, "remote") ? MAKE_DIRECT : "");
 	return make_tool_environment(library, name, e);

@@ -63,7 +63,7 @@ b: a
 	@cat a >b
 END
 	# b is newer than a; source than both
-	stale() { # OPTION...: what b says after the build
+	stale() { # DIRECTORY OPTION...: what b says after the build
 		(
 			cd "$work/served" && rm -f ../shared/held ../shared/ready where && echo old >a && echo old >b && echo new >source &&
 				touch -d '2020-01-01' a && touch -d '2020-01-02' b && chmod 666 a b source
@@ -71,15 +71,17 @@ END
 		for node in n1 n2 n3; do
 			on $node bindfs -o attr_timeout=600,entry_timeout=600,negative_timeout=0 "$work/served" "$work/nfs" 9>&-
 		done
-		g sh -c 'cd "$1" && shift && stat a b source >/dev/null && exec godwit make --quiet --remote "*" --local "*until*" "$@" -sj4' sh "$work/nfs" "$@" </dev/null \
+		g sh -c 'cd "$1" && stat a b source >/dev/null && cd "$2" && shift 2 && exec godwit make --quiet --remote "*" --local "*until*" "$@" -sj4' sh "$work/nfs" "$@" </dev/null \
 			>"$work/out" 2>"$work/err" || bad "the build fails: $(cat "$work/out" "$work/err")"
 		for node in n1 n2 n3; do on $node umount "$work/nfs"; done
 		cat "$work/served/b"
 	}
-	is "with it make sees what was made elsewhere" new "$(stale --sync)"
+	is "with it make sees what was made elsewhere" new "$(stale . --sync)"
 	elsewhere "which it was" "$work/served/where"
-	is "without it, make is deceived" old "$(stale)"
+	is "it is the default there" new "$(stale .)"
 	elsewhere "that was elsewhere, too" "$work/served/where"
+	is "also if only -C leads there" new "$(stale / -C "$work/nfs")"
+	elsewhere "and so was that" "$work/served/where"
 	for node in n1 n2 n3; do on $node umount /proc/sys/kernel/random/boot_id; done
 else
 	echo "skip: no bindfs"
