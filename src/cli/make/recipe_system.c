@@ -140,7 +140,14 @@ static const char *other_content(const struct recipe *r, const char *const *path
 	return here.text[i] == there.text[i] ? NULL : paths[line < n ? line : n - 1];
 }
 
-/* all: a file that only one of them has counts, too. */
+/* libstdc++ tests for it by __has_include, so that no compiler fails for lack of it. The other headers that libstdc++
+ * and glibc test for come in packages whose remaining files tell the versions apart. */
+static bool is_probed(const struct file *f)
+{
+	return !strcmp(f->name, "tbb/tbb.h");
+}
+
+/* all: any file that only one of them has counts, too. */
 static const char *first_difference(const struct recipe *r, const struct side *here, const struct side *there, bool all)
 {
 	const char *doubtful[WORDS_MAX], *found = NULL;
@@ -149,11 +156,12 @@ static const char *first_difference(const struct recipe *r, const struct side *h
 	while (!found && (i < here->n || k < there->n)) {
 		const struct file *x = &here->files[i], *y = &there->files[k];
 		int order = i == here->n ? 1 : k == there->n ? -1 : strcmp(x->name, y->name);
+		const struct file *first = order < 0 ? x : y;
 
 		i += order <= 0;
 		k += order >= 0;
 		if (order)
-			found = !all ? NULL : order < 0 ? x->path : y->path;
+			found = all || is_probed(first) ? first->path : NULL;
 		else if (strcmp(x->path, y->path) != 0 || strcmp(x->size, y->size) != 0)
 			found = x->path;
 		else if (strcmp(x->time, y->time) != 0)

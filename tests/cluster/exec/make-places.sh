@@ -75,6 +75,20 @@ on n2 rm /usr/include/version.h
 on n3 rm /usr/include/version.h /usr/local/include/version.h
 has "a header that only this node has" "/usr/include/version.h is not there" "$(spread >/dev/null; cat "$work/err")"
 is "fails no build" 6 "$(find . -name 'f?.o' | wc -l)"
+# A compiler does not fail for a header that the source only tests for, nor for a link that leads to another one.
+on n1 sh -c 'touch /usr/include/optional.h; echo here >/run/linked.h'
+for node in n2 n3; do on $node sh -c 'echo there >/run/linked.h'; done
+ln -s /run/linked.h linked.h
+printf '#include "linked.h"\n#if __has_include(<optional.h>)\nfound\n#endif\n' >tests.c
+printf 'all: f1.o f2.o f3.o f4.o f5.o f6.o\nf%%.o:\n\tgcc -E -P tests.c -o $@\n' >tests.mk
+results() { for f in f?.o; do xargs <"$f"; done | sort -u; }
+spread -f tests.mk >/dev/null
+is "an optional header and a linked one go unnoticed" there "$(results | grep -vx 'here found')"
+on n1 sh -c 'mkdir -p /usr/include/tbb && touch /usr/include/tbb/tbb.h'
+for node in n2 n3; do on $node rm -f /usr/include/tbb/tbb.h; done
+is "one that libstdc++ tests for keeps recipes here" "0 here found" "$(spread -f tests.mk) $(results)"
+has "and is named" "/usr/include/tbb/tbb.h is not the same there" "$(cat "$work/err")"
+on n1 rm /usr/include/tbb/tbb.h
 for node in n2 n3; do on $node sh -c 'echo >>/usr/bin/as'; done
 has "another assembler" "/usr/bin/as is not the same there" "$(spread >/dev/null; cat "$work/err")"
 for node in n1 n2 n3; do on $node umount -l /usr; done
