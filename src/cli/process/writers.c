@@ -6,6 +6,8 @@
  * - Whoever holds it open must have made no write at all meanwhile. /proc/PID/io counts those, also of the children
  *   that were waited for. So the shell of a script that only waits for us is no obstacle.
  * - /proc hides the files of other users, but a write lease is refused if anybody has the file open apart from us.
+ *   If other users may write to it, it has to be granted.
+ * - Nothing rules out another machine, so a file that machines share always has other writers.
  */
 #include "writers.h"
 
@@ -20,9 +22,11 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 #include "base/cleanup.h"
 #include "base/file.h"
+#include "exec/place.h"
 
 #define HOLDERS_MAX 64
 
@@ -151,23 +155,39 @@ static bool is_among(const struct holders *all, pid_t pid)
 	return false;
 }
 
-/* Two open files make sense only for writers that append. NFS refuses leases for reasons of its own. */
+/* 0: nobody else has the file open. -EAGAIN: somebody has. Other errors: Linux does not tell. */
+static int try_lease(int fd)
+{
+	sighandler_t before = signal(SIGIO, SIG_IGN);
+	int r = fcntl(fd, F_SETLEASE, F_WRLCK) < 0 ? -errno : 0;
+
+	(void)fcntl(fd, F_SETLEASE, F_UNLCK);
+	(void)signal(SIGIO, before);
+	return r;
+}
+
+/* Two open files make sense only for writers that append. */
 static bool has_hidden_appender(int fd)
 {
-	sighandler_t before;
 	off_t at = lseek(fd, 0, SEEK_CUR);
 	struct stat st;
-	bool refused;
 
 	if (!(fcntl(fd, F_GETFL) & O_APPEND))
 		return false;
 	if (fstat(fd, &st) < 0 || st.st_size != at) /* the last bytes are not ours */
 		return true;
-	before = signal(SIGIO, SIG_IGN);
-	refused = fcntl(fd, F_SETLEASE, F_WRLCK) < 0 && errno == EAGAIN;
-	(void)fcntl(fd, F_SETLEASE, F_UNLCK);
-	(void)signal(SIGIO, before);
-	return refused;
+	return try_lease(fd) == -EAGAIN;
+}
+
+/* On another machine, or of another user. The group's bits also bound what an ACL allows. */
+static bool may_have_strangers(int fd)
+{
+	struct statfs fs;
+	struct stat st;
+
+	if (fstatfs(fd, &fs) < 0 || fstat(fd, &st) < 0 || place_is_shared_type((uint64_t)fs.f_type))
+		return true;
+	return (st.st_uid != geteuid() || st.st_mode & (S_IWGRP | S_IWOTH)) && try_lease(fd) < 0;
 }
 
 bool writers_any(struct writers *w)
@@ -175,7 +195,7 @@ bool writers_any(struct writers *w)
 	char event[sizeof(struct inotify_event) * 4];
 	struct holders now;
 
-	if (!w)
+	if (!w || may_have_strangers(w->fd))
 		return true;
 	find_holders(w, &now);
 	if (w->before.unclear || now.unclear)

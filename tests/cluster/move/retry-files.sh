@@ -19,7 +19,7 @@ names=()
 with() {
 	mkdir "$work/$1"
 	printf '1\n2\n3\n' >"$work/$1/in"
-	start "$1" n1 env "PATH=$work:$PATH" bash -c 'cd "$0" && eval "$1"' "$work/$1" "$2"
+	start "$1" n1 env "PATH=$work:$PATH" bash -c 'cd "$0" && eval "$1"' "$work/$1" "$2" 7>&- 8>&-
 	names+=("$1")
 }
 # left NAME STATUS FILE LINES
@@ -39,6 +39,17 @@ with sibling '{ job "echo one" "echo two" & until [ -e own ]; do :; done; /bin/e
 with hidden 'job "echo one; until [ -e written ]; do :; done; echo more" "echo two" >>in'
 exec 8>>"$work/hidden/in" # outside of the node's pid namespace
 wait_quietly 60 grep -q one "$work/hidden/in" && echo other >&8 && : >"$work/hidden/written"
+# A reader keeps a lease from telling whether there is a writer, too.
+with common 'chmod 666 in; exec 6<in; job "echo one; until [ -e written ]; do :; done; echo more" "echo two" >>in 6<&-; exit'
+exec 7>>"$work/common/in"
+wait_quietly 60 grep -q one "$work/common/in" && echo other >&7 && : >"$work/common/written"
+with alone 'chmod 666 in; job "echo one" "echo two" >>in'
+if command -v bindfs >/dev/null && [ -e /dev/fuse ]; then # as NFS, whose other clients cannot be seen
+	mkdir "$work/server" "$work/client"
+	on n1 bindfs -o attr_timeout=0 "$work/server" "$work/client" 7>&- 8>&- 9>&-
+	with served 'job "echo one; until [ -e written ]; do :; done; [ -s ../client/log ] && echo more" "echo two" >>../client/log'
+	wait_quietly 60 grep -q one "$work/server/log" && echo other >>"$work/server/log" && : >"$work/served/written"
+fi
 with changed 'job "read -r; echo 1 >in" cat <in >got'
 with pipe 'cat in | job "read -r" cat >got'
 with unread 'cat in | job : cat >got'
@@ -68,7 +79,10 @@ left both 0 got "1 2 3"
 left visitor 0 in "1 2 3 one other two"
 left sibling 0 got "one other two"
 left hidden 0 in "1 2 3 one other more two"
-for name in visitor sibling hidden; do told $name "standard output (a file that others may have written to)"; done
+left common 0 in "1 2 3 one other more two"
+left alone 0 in "1 2 3 two"
+[ ! -d "$work/served" ] || left served 0 ../server/log "one other more two"
+for name in visitor sibling hidden common; do told $name "standard output (a file that others may have written to)"; done
 left changed 137 got ""
 told changed "does not begin again, as its standard input (a file) has been changed"
 left pipe 137 got ""
