@@ -14,6 +14,7 @@
 #include <unistd.h>
 #include "../base/file.h"
 #include "descriptors.h"
+#include "input.h"
 
 bool given_same_file(int a, int b)
 {
@@ -87,7 +88,7 @@ static int add_input(struct given *g, size_t *n)
 
 	if (fstat(0, &st) < 0)
 		return 0;
-	if (S_ISFIFO(st.st_mode)) {
+	if (input_can_be_counted()) {
 		d = (struct descriptor){.number = 0, .kind = DESCRIPTOR_PIPE};
 		return add(g, n, &d);
 	}

@@ -4,12 +4,15 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
+#include "../base/cleanup.h"
 #include "../wire/reasons.h"
 
 #define BIG_BYTES (1 << 20) /* of a pipe through which much goes: what may be ahead of the command */
@@ -40,18 +43,36 @@ void input_release(struct input *in)
 	buf_release(&in->ahead);
 }
 
+static bool is_stream_socket(void)
+{
+	int type = 0;
+
+	return getsockopt(0, SOL_SOCKET, SO_TYPE, &type, &(socklen_t){sizeof(type)}) == 0 && type == SOCK_STREAM;
+}
+
+bool input_can_be_counted(void)
+{
+	struct stat st;
+
+	return fstat(0, &st) == 0 && (S_ISFIFO(st.st_mode) || is_stream_socket());
+}
+
 void input_count(struct input *in)
 {
 	/* Each write is an event, also where bytes are left from before: EPOLLET of a pipe. */
 	struct epoll_event ev = {.events = EPOLLIN | EPOLLET};
-	struct stat st;
 
-	if (!in->open || fstat(0, &st) < 0 || !S_ISFIFO(st.st_mode))
+	if (!in->open || !input_can_be_counted())
 		return;
 	in->events = epoll_create1(EPOLL_CLOEXEC);
+	if (in->events < 0 || epoll_ctl(in->events, EPOLL_CTL_ADD, 0, &ev) < 0) {
+		close_copy(in);
+		return;
+	}
+	if (is_stream_socket())
+		return;
 	in->null = open("/dev/null", O_WRONLY | O_CLOEXEC);
-	if (in->events < 0 || in->null < 0 || epoll_ctl(in->events, EPOLL_CTL_ADD, 0, &ev) < 0 ||
-	    pipe2(in->copy, O_CLOEXEC | O_NONBLOCK) < 0)
+	if (in->null < 0 || pipe2(in->copy, O_CLOEXEC | O_NONBLOCK) < 0)
 		close_copy(in);
 	else
 		(void)fcntl(in->copy[1], F_SETPIPE_SZ, fcntl(0, F_GETPIPE_SZ));
@@ -98,6 +119,33 @@ static ssize_t look_at_pipe(struct input *in, void *p, size_t n)
 	return k;
 }
 
+/* The same of a socket. Its end or its error shows only when the command has read all that lies before. */
+static ssize_t look_at_socket(struct input *in, void *p, size_t n)
+{
+	size_t seen = in->ahead.len;
+	_cleanup_free_ char *all = malloc(seen + n);
+	struct epoll_event ev;
+	ssize_t there;
+
+	(void)epoll_wait(in->events, &ev, 1, 0);
+	in->more = false;
+	there = all ? recv(0, all, seen + n, MSG_PEEK | MSG_DONTWAIT) : -1;
+	if (there <= 0)
+		return there;
+	if ((size_t)there <= seen) {
+		errno = EAGAIN;
+		return -1;
+	}
+	in->more = (size_t)there == seen + n;
+	n = (size_t)there - seen;
+	memcpy(p, all + seen, n);
+	if (buf_append(&in->ahead, p, n) < 0) {
+		errno = ENOMEM;
+		return -1;
+	}
+	return (ssize_t)n;
+}
+
 /* Reads without waiting where the kernel can do that; where it cannot, after poll(2) that it need not. */
 static ssize_t read_some(int fd, void *p, size_t n)
 {
@@ -116,7 +164,7 @@ ssize_t input_read(struct input *in, void *p, size_t n)
 	if (in->credit < n)
 		n = (size_t)in->credit;
 	if (in->events >= 0)
-		r = look_at_pipe(in, p, n);
+		r = in->copy[0] >= 0 ? look_at_pipe(in, p, n) : look_at_socket(in, p, n);
 	else if (in->start >= 0)
 		r = pread(0, p, n, in->start + (off_t)in->sent);
 	else

@@ -209,6 +209,17 @@ says "output that cannot be written" 125 "cannot be written: No space left on de
 says "also much of it" 125 "cannot be written: No space left on device" g sh -c 'godwit exec --node n2 yes >/dev/full'
 cp "$reset_input" resets # the user may not see the tests
 says "input that breaks off" 125 "cannot be read: Connection reset by peer" g python3 resets godwit exec --node n2 wc -c
+cat >by-socket <<'END'
+import socket, subprocess, sys
+listener = socket.create_server(('127.0.0.1', 0))
+for ours, theirs in socket.socketpair(), (socket.create_connection(listener.getsockname()), listener.accept()[0]):
+    writer = subprocess.Popen(['seq', '500000'], stdout=ours)
+    ours.close()
+    subprocess.run(['sh', '-c', '"$@" true; "$@" sh -c "read -r x; echo \\$x"; "$@" head -c 2000000 | cksum; head -c 8; "$@" cksum',
+                    'sh', *sys.argv[1:]], stdin=theirs, check=True)
+    writer.wait()
+END
+is "of a socket only what the command has read" "$(g "$python" by-socket env)" "$(g "$python" by-socket godwit exec --node n2 2>&1)"
 says "a directory as input" 0 "cannot be read: Is a directory" g sh -c 'godwit exec --node n2 wc -c </'
 is "messages that cannot be written" end "$(g sh -c 'godwit exec --node n2 sh -c "seq 500000 >&2 && echo end" 2>/dev/full')"
 mkfifo -m 666 begins written
