@@ -15,6 +15,7 @@
 #include "../base/file.h"
 #include "descriptors.h"
 #include "input.h"
+#include "turns.h"
 
 bool given_same_file(int a, int b)
 {
@@ -45,16 +46,54 @@ static bool is_named(int fd, char *const argv[])
 	return false;
 }
 
+static bool parent_has(int fd)
+{
+	return syscall(SYS_kcmp, getpid(), getppid(), KCMP_FILE, fd, fd) == 0 || errno != EBADF;
+}
+
+static bool holds_lock(int fd)
+{
+	char path[48], text[1024];
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fdinfo/%d", fd);
+	return file_read_small(path, text, sizeof(text)) <= 0 || strstr(text, "\nlock:");
+}
+
 /* Was it opened for this command alone? What our parent has, too, was not, nor was a lock that is held by being open.
  */
 static bool is_ours(int fd)
 {
-	char path[48], text[1024];
+	return !parent_has(fd) && !holds_lock(fd);
+}
 
-	if (syscall(SYS_kcmp, getpid(), getppid(), KCMP_FILE, fd, fd) == 0 || errno != EBADF)
-		return false;
-	(void)snprintf(path, sizeof(path), "/proc/self/fdinfo/%d", fd);
-	return file_read_small(path, text, sizeof(text)) > 0 && !strstr(text, "\nlock:");
+/* Another node would write at an offset of its own, and so over what others write meanwhile. */
+static bool shares_offset(const struct descriptor *d)
+{
+	return S_ISREG(d->mode) && (d->flags & O_ACCMODE) != O_RDONLY && !(d->flags & O_APPEND) &&
+	       parent_has(d->number) && !turns_others_wait(d->number);
+}
+
+int given_explain_shared(int fd, struct err *e)
+{
+	return err_set(e, -EBUSY,
+		       "descriptor %d of the command is a file that others may write meanwhile, and another node would "
+		       "overwrite that (open it with %d>>FILE, or close it with %d>&-)",
+		       fd, fd, fd);
+}
+
+/* The descriptor of `flock [OPTION]... NUMBER`, or NULL. Its lock would end with the command. */
+static const char *locked_for_caller(char *const argv[])
+{
+	const char *slash = strrchr(*argv, '/'), *last = "";
+
+	if (strcmp(slash ? slash + 1 : *argv, "flock") != 0)
+		return NULL;
+	while (*++argv) {
+		last = *argv;
+		if (*last != '-' && last[strspn(last, "0123456789.")])
+			return NULL;
+	}
+	return *last && *last != '-' ? last : NULL;
 }
 
 static const char *what_is(int fd)
@@ -131,6 +170,11 @@ static int add_one(struct given *g, size_t *n, unsigned open, int fd, char *cons
 	d.needed = needed;
 	g->needed |= needed;
 	g->unsure |= !needed && same < 0;
+	if (r == 0 && same < 0 && shares_offset(&d)) {
+		if (!holds_lock(fd))
+			g->shared = fd;
+		return needed ? given_explain_shared(fd, e) : 0;
+	}
 	if (r == 0 && fd < DESCRIPTORS_END && *n < DESCRIPTORS_MAX)
 		r = add(g, n, &d);
 	else if (r == 0)
@@ -162,6 +206,9 @@ int given_find(struct given *ret, unsigned open, bool input, char *const argv[],
 	*ret = (struct given){.words = calloc(DESCRIPTORS_MAX + 1, sizeof(*ret->words))};
 	if (!ret->words)
 		return err_set(e, -ENOMEM, "out of memory");
+	if (locked_for_caller(argv))
+		return err_set(e, -EBUSY, "flock can lock descriptor %s for its caller only on this node",
+			       locked_for_caller(argv));
 	r = input ? add_input(ret, &n) : 0;
 	while (r == 0 && dir && (de = readdir(dir))) {
 		fd = *de->d_name == '.' ? -1 : (int)strtol(de->d_name, NULL, 10);

@@ -415,18 +415,23 @@ static enum exec_result bring_directory(struct exec_session *s, enum exec_result
 }
 
 /* Which node is the best is a matter of the moment. Whether the command runs must not be. */
-static bool runs_here_then(const struct cli *cx, const struct exec_session *s)
+static bool may_stay(const struct cli *cx, const struct exec_session *s)
 {
 	struct err unheard = {0};
 
-	return s->homebound && !s->dir && !cli_given(cx, "node") && !cli_given(cx, "from") &&
-	       exec_may_here(cx->at, &unheard) == 0;
+	return !s->dir && !cli_given(cx, "node") && !cli_given(cx, "from") && exec_may_here(cx->at, &unheard) == 0;
 }
 
 /* Nothing shows beforehand that a command will use a descriptor which its parent has open, too. */
 static void tell_of_descriptors(const struct exec_session *s)
 {
-	if (s->status && s->tail && (strstr(s->tail->text, strerror(EBADF)) || strstr(s->tail->text, "/dev/fd/")))
+	struct err e = {0};
+
+	if (!s->tail || !(strstr(s->tail->text, strerror(EBADF)) || strstr(s->tail->text, "/dev/fd/")))
+		return;
+	if (s->given.shared && given_explain_shared(s->given.shared, &e) < 0)
+		(void)fprintf(stderr, "godwit: %s; it was left out\n", e.text);
+	if (s->status)
 		(void)fprintf(stderr,
 			      "godwit: of the descriptors beyond 2, the command had only files that %s shares; "
 			      "if it needs another one, run it without godwit exec\n",
@@ -471,13 +476,15 @@ int verb_exec(struct cli *cx)
 	s.argv = cx->argv;
 	if (*s.node)
 		s.homebound = given_find(&s.given, s.open, s.open & ~s.null & ~s.tty & 1, s.argv, &e) < 0;
+	if (!s.homebound && s.given.shared && may_stay(cx, &s))
+		s.homebound = given_explain_shared(s.given.shared, &e) < 0;
 	if (s.given.unsure)
 		s.tail = &said;
 	r = !*s.node ? EXEC_HERE : s.homebound ? EXEC_NOT_BEGUN : exec_attempt(&s, &e);
 	if (cli_given(cx, "own-dir"))
 		r = bring_directory(&s, r, &e);
 	given_release(&s.given);
-	if (r == EXEC_NOT_BEGUN && runs_here_then(cx, &s)) {
+	if (r == EXEC_NOT_BEGUN && s.homebound && may_stay(cx, &s)) {
 		(void)fprintf(stderr, "godwit: %s; the command runs here%s\n", e.text,
 			      e.reason == CLI_REASON_DIRECTORY && !s.far
 				  ? " (--own-dir lets it use this directory over the network)"

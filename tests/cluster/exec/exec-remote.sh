@@ -203,6 +203,18 @@ says "a pipe that is given to a command" 125 "descriptor 63 of the command is a 
 says "a file that only this node has" 125 "n2: descriptor 3 is /run/games/lines, which cannot be opened there" g sh -c 'godwit exec --node n2 cat /dev/fd/3 3</run/games/lines'
 says "one that only shows when it is missed" 2 "had only files that n2 shares" \
 	g bash -c 'exec 5< <(echo x); echo "cat <&5" | godwit exec --node n2 sh; exit'
+cat >logs <<'END'
+echo "$1" >&3
+END
+writers='seq 8 | xargs -P 4 -n 1 godwit exec'
+says "writers that share an offset" 123 "open it with 3>>FILE" g sh -c "$writers --node n2 sh -c 'echo \$0 >&3' 3>log"
+says "also if no word shows it" 123 "it was left out" g sh -c "$writers --node n2 sh logs 3>log"
+says "or if a script does not wait" 125 "open it with 3>>FILE" g sh -c 'exec 3>log; godwit exec --node n2 sh -c "echo >&3" & wait $!'
+is "writers that take turns" "1 2 3 4" "$(g env --default-signal=INT sh -c 'exec 3>log; echo 1 >&3; godwit exec --node n2 sh logs 2
+	(godwit exec --node n2 sh -c "echo 3 >&3"; echo 4 >&3); cat log' 2>&1 | xargs)"
+is "writers that append" "1 2 3 4 5 6 7 8" "$(g sh -c "$writers --node n2 sh logs 3>>appended; sort appended" 2>&1 | xargs)"
+says "a lock for the caller" 125 "flock can lock descriptor 9 for its caller only on this node" g sh -c 'godwit exec --node n2 flock -w 1 9 9>>log'
+there "a lock for a command" 9 flock log echo 9
 says "here it can have them" 0 "x" g bash -c 'godwit exec --node n2 --or-local cat <(echo x)'
 is "a reader that goes ends the command as it would here" "y 141" "$(g bash -c 'godwit exec --node n2 yes | head -n 1; echo ${PIPESTATUS[0]}' | tr '\n' ' ' | sed 's/ $//')"
 says "output that cannot be written" 125 "cannot be written: No space left on device" g sh -c 'godwit exec --node n2 echo x >/dev/full'
@@ -385,6 +397,8 @@ crowd=$!
 wait_for "n2 is the better one" 30 g sh -c '[ "$(godwit exec uname -n)" = n2 ]'
 says "a command that needs it, where nobody has named a node" 0 "n1" g sh -c 'cd /run/only-here && godwit exec sed n /proc/sys/kernel/hostname'
 says "one that needs a pipe" 0 "x" g bash -c 'godwit exec cat <(echo x)'
+says "one that might write at a shared offset" 0 "n1" g sh -c 'xargs godwit exec uname -n </dev/null 3>log'
+says "one that locks for its caller" 1 "" g sh -c 'exec 9>>log; godwit exec flock 9; flock -n log true'
 says "but not when nodes are named" 125 "n2: the directory /run/only-here" g sh -c 'cd /run/only-here && godwit exec --from n2 ls'
 on n1 sh -c 'xargs kill </run/games/crowd'
 wait $crowd 2>/dev/null

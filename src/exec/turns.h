@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Whether those who share an open file with this process take turns at it, as the commands of a plain script do.
+ * Promise: in doubt, the answer is no. Must not: touch the file.
+ */
+#ifndef GODWIT_EXEC_TURNS_H
+#define GODWIT_EXEC_TURNS_H
+
+#include <stdbool.h>
+
+/* Besides this process, only its parent and further ancestors have it, and these do nothing until it has ended. */
+bool turns_others_wait(int fd);
+
+#endif
