@@ -203,6 +203,33 @@ def left_in_the_background():
     t.waits()
 
 
+def typed_ahead():
+    """Both lines are typed at once, and the command reads only the first."""
+    script = '"$@"; echo ended; read -r x; echo "next: $x"'
+    t = Terminal('sh', '-c', 'echo ready; read x', script=script)
+    check('it begins', t.until(b'ready'), t.text)
+    t.key(b'one\rtwo\r')
+    check('it ends', t.until(b'ended'), t.text)
+    t.key(b'three\r')
+    check('what it has not read is lost', t.until(b'next: three') and t.waits() == 0, t.text)
+    t = Terminal('--no-stdin', 'true', script='echo ready; read -r x; ' + script)
+    check('the script begins', t.until(b'ready'), t.text)
+    t.key(b'one\rtwo\r')
+    check('--no-stdin leaves it', t.until(b'next: two') and t.waits() == 0, t.text)
+
+
+def reader_left_behind():
+    on_n2 = [os.path.join(BIN, 'godwit'), 'sandbox', 'on', '--name', NAME, 'n2']
+    t = Terminal('bash', '-c', 'trap "" HUP; exec -a reader cat <&0 &', script='"$@"; echo ended $?; read -r x; echo "next: $x"; read -r')
+    check('the command ends', t.until(b'ended 0'), t.text)
+    t.key(b'line\r')
+    check('what is typed goes to the caller', t.until(b'next: line'), t.text)
+    reader = subprocess.run([*on_n2, 'pgrep', '-f', '^reader$|-a reader cat'], capture_output=True, text=True).stdout.split()
+    check('the reader waits until it is killed', reader and subprocess.run([*on_n2, 'kill', *reader]).returncode == 0)
+    t.key(b'\r')
+    t.waits()
+
+
 def behind_a_pager(by=('godwit', 'exec')):
     """The command has ended, and its output waits for the reader: all of it here, or a part there. A ^Z that crosses the news of that end is lost."""
     script = 'set -m; "$@" | (head -c1 >/dev/null; echo shown; read -r <&2; wc -c); echo stopped; fg'
@@ -285,7 +312,8 @@ def main():
         subprocess.run([*sandbox, 'up', '--name', NAME, '2'], check=True, stdout=subprocess.DEVNULL)
         os.chdir('/')
         for case in (a_terminal_there, keys, interrupt, size_changes, job_control, output_elsewhere, in_a_script, two_at_once, slow_terminal, errors_held,
-                     in_another_session, from_the_background, left_in_the_background, behind_a_pager, last_words, by_the_client):
+                     in_another_session, from_the_background, left_in_the_background, typed_ahead, reader_left_behind, behind_a_pager, last_words,
+                     by_the_client):
             print(f'# {case.__name__.replace("_", " ")}', flush=True)
             case()
     finally:

@@ -154,6 +154,26 @@ os.close(os.open("log", os.O_CREAT, 0o600))
 os.fchmod(fd, 0o644)' "$far" 2>&1; stat -c %a log log.1 | xargs)"
 is "a link of /proc that changes" "/usr /usr/share" "$(g godwit exec --node n2 sh -c 'for d in /usr /usr/share; do cd $d; godwit exec --node n1 readlink /run/mfs/n2/proc/$$/cwd; done' | xargs)"
 
+echo "# what does not work across nodes"
+for node in n1 n2; do on $node sh -c 'uname -n >/run/whose'; done
+ln -s /run/whose absolute
+is "an absolute link leads to a local file" n1 "$(g cat "$far/absolute")"
+says "a locked directory excludes local processes" 1 "" g flock "$far/mine" flock -n "$far/mine" true
+says "but not those of its node" 0 "" g flock "$far/mine" godwit exec --node n2 flock -n mine true
+says "a locked file does" 1 "" g flock "$far/new" godwit exec --node n2 flock -n new true
+install -m 755 -o games /bin/dash running
+overwrite='godwit exec --node n2 sh -c "true 1<>running"; exit'
+says "a program that runs on its own node cannot be overwritten" 2 "Text file busy" g godwit exec --node n2 ./running -c "$overwrite"
+says "one that runs from another node can" 0 "" g "$far/running" -c "$overwrite"
+is "inotify tells only of what this node does, and polling of all" "by-n1 by-n1 by-n2" "$(g "$python" -c 'import ctypes, os, subprocess, sys
+far, libc = sys.argv[1], ctypes.CDLL(None)
+os.mkdir(far)
+events = libc.inotify_init1(os.O_NONBLOCK)
+libc.inotify_add_watch(events, far.encode(), 0x100)  # IN_CREATE
+subprocess.run("godwit exec --node n2 mkdir watched/by-n2".split(), check=True)
+os.mkdir(far + "/by-n1")
+print(os.read(events, 4096)[16:].rstrip(bytes(1)).decode(), *sorted(os.listdir(far)))' "$far/watched" 2>&1)"
+
 echo "# a guest reads its host's files directly"
 head -c 8000000 /dev/urandom >big
 sum=$(sha256sum <big | cut -d ' ' -f 1)
