@@ -170,11 +170,8 @@ static int add_one(struct given *g, size_t *n, unsigned open, int fd, char *cons
 	d.needed = needed;
 	g->needed |= needed;
 	g->unsure |= !needed && same < 0;
-	if (r == 0 && same < 0 && shares_offset(&d)) {
-		if (!holds_lock(fd))
-			g->shared = fd;
-		return needed ? given_explain_shared(fd, e) : 0;
-	}
+	if (r == 0 && same < 0 && shares_offset(&d) && (needed || !holds_lock(fd)))
+		g->shared = fd;
 	if (r == 0 && fd < DESCRIPTORS_END && *n < DESCRIPTORS_MAX)
 		r = add(g, n, &d);
 	else if (r == 0)

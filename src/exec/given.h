@@ -14,13 +14,13 @@ struct given {
 	char **words; /* with a NULL at the end; NULL: there are none */
 	bool needed; /* some of these, or the command is not to begin */
 	bool unsure; /* the command may lack some, which it did not seem to need */
-	int shared; /* one of those: a file that others write at the same offset, and no lock; 0: there is none */
+	int shared; /* a file that others may write at the same offset, and not just a lock; 0: there is none */
 };
 
 /* open: those of 0, 1 and 2 that are (bits 1, 2, 4); input: 0 is a stream. argv: the command. -errno with e: it needs
  * what another node cannot have. */
 int given_find(struct given *ret, unsigned open, bool input, char *const argv[], struct err *e) _must_check_;
-/* Why the descriptor of given.shared is not passed on. Returns -errno. */
+/* Why a command with given.shared had better run here. Returns -errno. */
 int given_explain_shared(int fd, struct err *e);
 void given_release(struct given *g);
 bool given_same_file(int a, int b); /* the same open file, or the same pipe or terminal */

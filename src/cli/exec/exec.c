@@ -425,12 +425,8 @@ static bool may_stay(const struct cli *cx, const struct exec_session *s)
 /* Nothing shows beforehand that a command will use a descriptor which its parent has open, too. */
 static void tell_of_descriptors(const struct exec_session *s)
 {
-	struct err e = {0};
-
 	if (!s->tail || !(strstr(s->tail->text, strerror(EBADF)) || strstr(s->tail->text, "/dev/fd/")))
 		return;
-	if (s->given.shared && given_explain_shared(s->given.shared, &e) < 0)
-		(void)fprintf(stderr, "godwit: %s; it was left out\n", e.text);
 	if (s->status)
 		(void)fprintf(stderr,
 			      "godwit: of the descriptors beyond 2, the command had only files that %s shares; "

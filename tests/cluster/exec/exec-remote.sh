@@ -207,9 +207,7 @@ cat >logs <<'END'
 echo "$1" >&3
 END
 writers='seq 8 | xargs -P 4 -n 1 godwit exec'
-says "writers that share an offset" 123 "open it with 3>>FILE" g sh -c "$writers --node n2 sh -c 'echo \$0 >&3' 3>log"
-says "also if no word shows it" 123 "it was left out" g sh -c "$writers --node n2 sh logs 3>log"
-says "or if a script does not wait" 125 "open it with 3>>FILE" g sh -c 'exec 3>log; godwit exec --node n2 sh -c "echo >&3" & wait $!'
+is "a named node gets a descriptor that others might write" 1 "$(g sh -c 'exec 3>log; godwit exec --node n2 sh logs 1 & wait $!; cat log' 2>&1)"
 is "writers that take turns" "1 2 3 4" "$(g env --default-signal=INT sh -c 'exec 3>log; echo 1 >&3; godwit exec --node n2 sh logs 2
 	(godwit exec --node n2 sh -c "echo 3 >&3"; echo 4 >&3); cat log' 2>&1 | xargs)"
 is "writers that append" "1 2 3 4 5 6 7 8" "$(g sh -c "$writers --node n2 sh logs 3>>appended; sort appended" 2>&1 | xargs)"
@@ -398,6 +396,7 @@ wait_for "n2 is the better one" 30 g sh -c '[ "$(godwit exec uname -n)" = n2 ]'
 says "a command that needs it, where nobody has named a node" 0 "n1" g sh -c 'cd /run/only-here && godwit exec sed n /proc/sys/kernel/hostname'
 says "one that needs a pipe" 0 "x" g bash -c 'godwit exec cat <(echo x)'
 says "one that might write at a shared offset" 0 "n1" g sh -c 'xargs godwit exec uname -n </dev/null 3>log'
+is "writers that share an offset" "1 2 3 4 5 6 7 8" "$(g sh -c "$writers sh logs 3>log 2>/dev/null; sort log" | xargs)"
 says "one that locks for its caller" 1 "" g sh -c 'exec 9>>log; godwit exec flock 9; flock -n log true'
 says "but not when nodes are named" 125 "n2: the directory /run/only-here" g sh -c 'cd /run/only-here && godwit exec --from n2 ls'
 on n1 sh -c 'xargs kill </run/games/crowd'
