@@ -1,0 +1,141 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The exceptions of docs/guarantees.md that concern single calls occur on a host, and not at home.
+
+  call-exceptions.py [CASE...]
+"""
+import errno
+import os
+import resource
+import signal
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../lib'))
+import known_cases  # noqa: E402
+import promises  # noqa: E402
+from known_cases import as_at_home, as_documented  # noqa: E402
+from yard import Yard  # noqa: E402
+
+SYS_READ, SYS_POLL = 0, 7
+MANY, FEW = 4000, 2000  # entries of a poll()
+GUEST = '''
+import ctypes, mmap, resource, select, threading
+libc = ctypes.CDLL(None, use_errno=True)
+libc.lseek.restype, libc.valloc.restype = ctypes.c_long, ctypes.c_void_p
+PAGE = 4096
+resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+class Entry(ctypes.Structure):
+    _fields_ = ('fd', ctypes.c_int), ('events', ctypes.c_short), ('revents', ctypes.c_short)
+def beside(work):
+    """Returns the id of a thread that does it."""
+    global thread, results
+    results = []
+    thread = threading.Thread(target=lambda: results.append(work()))
+    thread.start()
+    return thread.native_id
+def result():
+    thread.join()
+    return results[0]
+def spawn_nothing():
+    """sched_setparam() brings the child home before its execve() fails."""
+    try: pid = os.posix_spawn('/no/such/program', ['program'], {}, scheduler=(None, os.sched_param(0)))
+    except OSError as e: return 'error', e.errno
+    return 'status', os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+def begin_poll(n):
+    global entries, ends
+    resource.setrlimit(resource.RLIMIT_NOFILE, (n, n))
+    ends = os.pipe()
+    entries = (Entry * n)(*[Entry(ends[0], select.POLLIN)] * n)
+    return beside(lambda: libc.poll(entries, n, -1))
+def change_and_end_poll():
+    entries[100].fd = -1
+    os.write(ends[1], b'x')
+    return result() == len(entries) and ('kept' if entries[100].fd == -1 else 'overwritten')
+def two_pages():
+    return libc.valloc(2 * PAGE)
+def protect(at):
+    assert libc.mprotect(ctypes.c_void_p(at), PAGE, mmap.PROT_READ) == 0
+def read_into(fd, at, n):
+    got = libc.read(fd, ctypes.c_void_p(at), n)
+    return got if got >= 0 else -ctypes.get_errno()
+def read_across():
+    """(result, position) of a read whose second page is read-only."""
+    with open('f', 'w+b', buffering=0) as f:
+        os.pwrite(f.fileno(), bytes(2 * PAGE), 0)
+        at = two_pages()
+        protect(at + PAGE)
+        return read_into(f.fileno(), at, 2 * PAGE), f.tell()
+def begin_read():
+    global buffer, ends
+    buffer, ends = two_pages(), os.pipe()
+    return beside(lambda: read_into(ends[0], buffer, 100))
+def protect_and_end_read():
+    """(result, what is left in the pipe)"""
+    protect(buffer)
+    os.write(ends[1], b'input')
+    got = result()
+    os.close(ends[1])
+    return got, os.read(ends[0], 100)
+def seek_in_parent(to):
+    return libc.lseek(os.open(f'/proc/{os.getppid()}/mem', os.O_RDONLY), ctypes.c_long(to), os.SEEK_SET)
+'''
+
+
+def answer(y: Yard, place: str, what: str) -> object:
+    with known_cases.guest(y, GUEST, place) as g:
+        return g(what)
+
+
+def disturbed(y: Yard, place: str, begin: str, call: int, end: str) -> object:
+    """One thread waits in the call, at home or by its deputy, when another one goes on."""
+    with known_cases.guest(y, GUEST, place) as g:
+        tid = g(begin)
+        promises.wait_until('the call waits', lambda: known_cases.waits_in(tid, call), 60, y.pump)
+        return g(end)
+
+
+def vfork_child(y: Yard) -> None:
+    """The child of posix_spawn() tells its parent of an error by a store."""
+    as_at_home(answer(y, 'home', 'spawn_nothing()'), ('error', errno.ENOENT))
+    as_documented(answer(y, 'h1', 'spawn_nothing()'), ('status', 127))
+
+
+def read_only_buffer(y: Yard) -> None:
+    """A host with Linux before 6.11 does not see in advance that a part of a buffer is read-only."""
+    as_at_home(answer(y, 'home', 'read_across()'), (4096, 4096))
+    if tuple(map(int, os.uname().release.split('.')[:2])) < (6, 11):
+        as_documented(answer(y, 'h1', 'read_across()'), (-errno.EFAULT, 8192))
+    else:
+        as_at_home(answer(y, 'h1', 'read_across()'), (4096, 4096))
+
+
+def protected_meanwhile(y: Yard) -> None:
+    """No host foresees that another thread makes the buffer read-only during the call."""
+    steps = 'begin_read()', SYS_READ, 'protect_and_end_read()'
+    as_at_home(disturbed(y, 'home', *steps), (-errno.EFAULT, b'input'))
+    as_documented(disturbed(y, 'h1', *steps), (-errno.EFAULT, b''))
+
+
+def large_poll(y: Yard) -> None:
+    """Where so many entries change, the whole array is written back."""
+    def change(place: str, entries: int) -> object:
+        return disturbed(y, place, f'begin_poll({entries})', SYS_POLL, 'change_and_end_poll()')
+
+    if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < MANY:
+        raise known_cases.Skipped(f'the hard limit on open files is below {MANY}')
+    as_at_home(change('home', MANY), 'kept')
+    as_at_home(change('h1', FEW), 'kept')
+    as_documented(change('h1', MANY), 'overwritten')
+
+
+def negative_offset(y: Yard) -> None:
+    """The result of this seek looks like one of the kernel's codes for a restart."""
+    as_at_home(answer(y, 'h1', 'seek_in_parent(-8192)'), -8192)
+    as_at_home(answer(y, 'home', 'seek_in_parent(-512)'), -1)  # the C library takes it for an error
+    with known_cases.guest(y, GUEST, 'h1') as g:
+        g.begin('seek_in_parent(-512)')
+        g.ask.close()
+        as_documented(g.p.finish(y.pump)[0], -signal.SIGSEGV)
+
+
+known_cases.main(vfork_child, read_only_buffer, protected_meanwhile, large_poll, negative_offset)
