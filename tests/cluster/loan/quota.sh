@@ -34,7 +34,7 @@ os.write(1, b"done\n")
 print(zlib.crc32(os.pread(fd, 1 << 30, 0)), zlib.crc32(memory))'
 
 lift() { godwit sandbox cpu n2 4096 >/dev/null 2>&1; }
-host_files() { on n2 sh -c 'readlink /proc/[0-9]*/fd/*'; }
+host_files() { on n2 sh -c 'readlink /proc/[0-9]*/fd/*' | grep '(deleted)$'; }
 
 # takes_steps NAME HOW [HOST]: the host gets its quota once the file is open, unless it has one
 takes_steps() {
