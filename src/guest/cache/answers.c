@@ -168,7 +168,7 @@ static bool may_stay(const struct guest_thread *g, const struct key *k, int64_t 
 	if (k->kind == KEY_ISATTY)
 		return ret == -ENOTTY && !g->fd_may_change && g->call.seq == g->a->seq;
 	return k->kind && ret >= 0 && ret != unmapped && out.len <= DATA_MOST &&
-	       !(out.len && memmem(out.data, out.len, &unmapped, sizeof(unmapped)));
+	       !(out.data && memmem(out.data, out.len, &unmapped, sizeof(unmapped)));
 }
 
 void answers_replied(struct answers *all, const struct guest_thread *g, int64_t ret, const struct buf *segments)
