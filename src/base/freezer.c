@@ -9,7 +9,8 @@
 #include "cgroup.h"
 #include "file.h"
 
-/* The file also tells of a frozen group above. */
+/* The file also tells of a frozen group above. Under version 1 a group stays FREEZING while a thread that the freezer
+ * has woken stands for its tracer. */
 static bool is_frozen(const char *groups, const char *controller)
 {
 	char path[PATH_MAX], text[256];
@@ -18,7 +19,9 @@ static bool is_frozen(const char *groups, const char *controller)
 	if (!cgroup_find(&g, groups, controller, CGROUP_ROOT))
 		return false;
 	(void)snprintf(path, sizeof(path), "%s/%s", g.dir, g.v1 ? "freezer.state" : "cgroup.events");
-	return file_read_small(path, text, sizeof(text)) > 0 && strstr(text, g.v1 ? "FROZEN" : "frozen 1");
+	if (file_read_small(path, text, sizeof(text)) <= 0)
+		return false;
+	return g.v1 ? !strstr(text, "THAWED") : strstr(text, "frozen 1") != NULL;
 }
 
 /* Where both versions are mounted, either can freeze it. */

@@ -22,9 +22,16 @@ static size_t batch_bytes(const struct capture *c)
 
 int send_flush(const struct capture *c, struct link *link, bool all, struct err *e)
 {
+	uint64_t since;
+	int r;
+
 	if (!all && link_out(link)->len < batch_bytes(c))
 		return 0;
-	return link_flush_wait(link, clock_mono_ns() + (c->patience_ns ? c->patience_ns : STALL_NS), e);
+	do { /* a receiver for which its daemon vouches only stands still */
+		since = clock_mono_ns();
+		r = link_flush_wait(link, since + (c->patience_ns ? c->patience_ns : STALL_NS), e);
+	} while (r == -ETIMEDOUT && link_vouched_ns(link) > since);
+	return r;
 }
 
 /* process_vm_readv() pins pages, and the kernel first copies those that a fork() has left shared: gup_must_unshare() in

@@ -37,12 +37,12 @@ def frozen(pid, version=1):
     own = f'{group}/godwit-check-{pid}'
 
     def is_frozen():
+        write(f'{own}/{orders}', freeze)  # version 1 misses a thread that it wakes, and that then stops for its tracer
         with open(f'{own}/{shows}') as f:
             return word in f.read()
     os.mkdir(own)
     try:
         write(f'{own}/cgroup.procs', str(pid))
-        write(f'{own}/{orders}', freeze)
         promises.wait_until('it is frozen', is_frozen, 60)
         yield
     finally:

@@ -356,26 +356,34 @@ void heartbeat_forget(struct shepherd *s)
 	    .patience = s->heartbeat->patience, .treat = s->heartbeat->treat, .io_priority = s->heartbeat->io_priority};
 }
 
-/* A deputy whose control group is frozen takes no step, so a call waits for the thaw as it would at home. Meanwhile
- * the host must hear from us, but no LINK_PING: that would let it keep lent files, whose writers we do not hear. */
+/* A deputy whose control group is frozen takes no step, so a call or a move waits for the thaw. The host of a running
+ * guest hears from us meanwhile, but no LINK_PING: that would let it keep lent files, whose writers we do not hear. In
+ * a move it may be unable to listen, and waits because our daemon vouches for us. */
 static bool awaits_thaw(void *arg, pid_t pid)
 {
 	struct shepherd *s = arg;
 	struct wire_nice m = {0};
 	struct err e;
 
-	if (s->state != SHEPHERD_RUNS || !s->link || !freezer_holds(pid))
+	if (s->state == SHEPHERD_ENDS || !s->link || !freezer_holds(pid))
 		return false;
 	s->heard_ns = s->heartbeat->due_ns = clock_mono_ns(); /* what the host says is read afterwards */
+	if (shepherd_moves(s))
+		return true;
 	(void)link_look(s->link);
 	if (wire_nice_encode(&m, link_out(s->link)) == 0) /* of no thread */
 		(void)!link_flush(s->link, &e);
 	return true;
 }
 
-void heartbeat_begin(struct shepherd *s)
+void heartbeat_wait_for_thaws(struct shepherd *s)
 {
 	tracee_set_excuse(awaits_thaw, s);
+}
+
+void heartbeat_begin(struct shepherd *s)
+{
+	heartbeat_wait_for_thaws(s);
 	s->heartbeat->slept_ns = clock_slept_ns();
 	watch_clock(s);
 	send_ping(s);

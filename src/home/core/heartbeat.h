@@ -6,6 +6,7 @@
 #include "shepherd.h"
 
 struct heartbeat *heartbeat_new(void); /* NULL: out of memory */
+void heartbeat_wait_for_thaws(struct shepherd *s); /* no wait for a frozen deputy times out from now on */
 void heartbeat_begin(struct shepherd *s); /* the process has its first link */
 void heartbeat_soon(struct shepherd *s); /* there is news: the next LINK_PING is due in a second at most */
 uint64_t heartbeat_at_once(struct shepherd *s); /* the next LINK_PING is due now; returns its id */

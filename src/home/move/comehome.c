@@ -44,7 +44,7 @@
 #include "base/sock.h"
 #include "wire/reasons.h"
 
-#define LEAVE_NS LINK_PATIENCE_NS /* to give up kills the process, which may be throttled or frozen */
+#define LEAVE_NS LINK_PATIENCE_NS /* to give up kills the process, which may be throttled */
 
 /* Changes with whatever a deputy does. */
 static uint64_t count_stops(const struct shepherd *s)

@@ -567,6 +567,7 @@ static int leave_inspected(struct shepherd *s, const struct wire_helper_move *or
 	shepherd_note_host(s, order);
 	for (size_t i = 0; i < s->threads_n; i++)
 		restart_leave(s->threads[i]);
+	heartbeat_wait_for_thaws(s);
 	r = deputy_make(s, e);
 	if (r < 0)
 		deputy_lost(s, e->text);

@@ -42,6 +42,7 @@ def needs_home_later():
     return c.unshare(0)
 '''
 SYS_WRITE, SYS_EXECVE, SYS_EPOLL_WAIT, SYS_OPENAT = 1, 59, 232, 257
+MOVES = ('shep-asked', 'home', 'h1'), ('shep-image-sent', 'home', 'h1'), ('shep-freeze-sent', 'h1', 'home'), ('shep-kill-sent', 'h1', 'home')
 
 
 def program(y: Yard, host: str) -> Asked:
@@ -109,21 +110,24 @@ def needs_home(y: Yard) -> None:
 
 
 def in_moves(y: Yard) -> None:
-    """Three are frozen where a shepherd that gave up would kill them."""
+    """They are frozen where a shepherd that gave up would kill them; in the long form, for longer than it waits for a step."""
     with contextlib.ExitStack() as programs:
         guests, shepherds = [], []
-        for point, start, goal in ('shep-asked', 'home', 'h1'), ('shep-image-sent', 'home', 'h1'), ('shep-kill-sent', 'h1', 'home'):
+        y.send('fault agent guest-track')  # no memory goes home ahead, so that a host cannot finish sending
+        for point, start, goal in MOVES:
             y.send(f'fault shepherd {point}:hold')
             guests.append(g := programs.enter_context(program(y, start)))
+            g('globals().update(ballast=os.urandom(32 << 20))')
             y.send(f'move {g.p.pid} {goal}')
             shepherds.append(await_hold(y, g.p.pid))
         y.send('fault shepherd -')
+        y.send('fault agent -')
         with contextlib.ExitStack() as pause:
             for g, shepherd in zip(guests, shepherds):
                 pause.enter_context(freezer.frozen(g.p.pid))
                 os.kill(shepherd, signal.SIGCONT)
-            let_pass(y, 43)
-        assert [g('1 + 1') for g in guests] == [2, 2, 2]
+            let_pass(y, 330 if os.environ.get('GODWIT_FULL') else 43)
+        assert [g('1 + 1') for g in guests] == [2] * len(guests)
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (slow_open, slow_exec, needs_home, in_moves)}
