@@ -88,6 +88,8 @@ static int dispatch_call(struct deputy *d)
 		return -EPROTO;
 	if (sysc_is_exception(m->nr, m->args))
 		return call_take_home(d, REASON_CALL_HOME);
+	if (signals_meet_call(d))
+		return call_take_home(d, REASON_SIGNAL);
 	loans_before_call(d);
 	stale = ignored_needs_drop(d);
 	r = get_ready(d, stale || d->call.precedes);

@@ -87,6 +87,8 @@ struct deputy_signals {
 	uint64_t mask_before; /* the thread's own, before the handler that was begun last */
 	struct sigframe_signal held_signal; /* SIGNAL_FRAMED: how its handler begins */
 	uint64_t held_mask; /* and with which mask */
+	int left; /* the last signal that was left to the kernel, for its default action */
+	uint64_t left_at; /* t.stops by then */
 };
 
 struct signals *signals_new(void)
@@ -605,15 +607,49 @@ static enum verdict disposition_of(const struct deputy *d, const struct inspect 
 	}
 }
 
+static bool sets_action(const struct deputy *d, int sig)
+{
+	return call_is(&d->call.m) == SYSC_IS_SIGACTION && d->call.m.args[1] && (int)d->call.m.args[0] == sig;
+}
+
+/* The kernel looks at the action of a signal only when the deputy runs again: kernel/signal.c, get_signal(). If another
+ * thread had set a handler by then, a deputy would run it. So where such a call meets a signal that ends or stops the
+ * process, whichever is second waits until the process is home. */
+static bool action_changes(const struct deputy *d, int sig)
+{
+	for (size_t i = 0; sig != SIGSTOP && i < d->s->threads_n; i++) {
+		const struct deputy *other = d->s->threads[i];
+
+		if (other != d && other->state == DEPUTY_BUSY && sets_action(other, sig))
+			return true;
+	}
+	return false;
+}
+
+bool signals_meet_call(const struct deputy *d)
+{
+	for (size_t i = 0; call_is(&d->call.m) == SYSC_IS_SIGACTION && i < d->s->threads_n; i++) {
+		const struct deputy *other = d->s->threads[i];
+		const struct deputy_signals *its = other->signals;
+
+		if (other != d && its->left && its->left_at == other->t.stops && sets_action(d, its->left))
+			return true;
+	}
+	return false;
+}
+
 static enum verdict judge_signal(struct deputy *d, int sig)
 {
+	enum verdict v;
+
 	if (sig == SIGKILL)
 		return FATAL;
 	if (ignored_surely(d, sig))
 		return IGNORED;
 	if (inspect_signals(d->t.pid, &d->s->facts) < 0)
 		return MATTERS;
-	return disposition_of(d, &d->s->facts, sig);
+	v = disposition_of(d, &d->s->facts, sig);
+	return (v == FATAL || v == STOPS) && action_changes(d, sig) ? MATTERS : v;
 }
 
 /* Of the signals that the thread would take now the kernel gives the lowest first. Is that one fatal? The thread's own
@@ -680,6 +716,10 @@ enum arrival signals_arrived(struct deputy *d)
 		d->signals_ignored += ignored;
 		if (v == IGNORED)
 			ignored_count(d);
+		if (v == FATAL || v == STOPS) {
+			d->signals->left = d->t.sig;
+			d->signals->left_at = d->t.stops;
+		}
 		mailbox_goes_on(d);
 		/* We drop what is ignored. By the time the kernel looked, another thread might have set a handler. */
 		r = tracee_resume(&d->t, d->state == DEPUTY_BUSY ? TRACEE_TO_SYSCALL : TRACEE_CONT,

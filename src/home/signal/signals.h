@@ -50,6 +50,7 @@ int signals_let_in(struct deputy *d) _must_check_;
 void signals_note_answer(struct deputy *d, int64_t ret);
 bool signals_await_retry(const struct deputy *d); /* its next call should be the one that was refused */
 bool signals_take_retry(struct deputy *d); /* its call has just come. Is it that one? */
+bool signals_meet_call(const struct deputy *d); /* it sets the action of a signal that another thread is taking */
 void signals_note_fault(struct deputy *d, const siginfo_t *info, bool refused); /* as signals_note_answer() */
 int signals_return(struct deputy *d) _must_check_; /* its CALL is rt_sigreturn() */
 int signals_failed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SIGNAL_FAILED */

@@ -33,6 +33,11 @@ def reset_in_child(signals, old):
     if not (pid := libc.syscall(57)):
         libc.syscall(231, any(libc.syscall(13, sig, default, old, 8) or any(default) for sig in signals))
     return os.waitpid(pid, 0)[1]
+def set_and_reset(sig):
+    handled, default = Action(*action(1)), Action()
+    while True:
+        libc.syscall(13, sig, handled, None, 8)
+        libc.syscall(13, sig, default, None, 8)
 for sig in 1, 10, 17, 40, 64:
     handle(sig)
 signal.signal(41, signal.SIG_IGN)
@@ -98,7 +103,24 @@ def older_host(y: Yard) -> None:
         assert g('actions()') == want and g.made_at_home()['rt_sigaction'] == len(want)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (few_trips, changed, with_a_thread, taught_by_children, older_host)}
+def set_as_it_arrives(y: Yard) -> None:
+    """One thread sets a handler while another takes the signal, whose default action an orphaned process group ignores."""
+    def sent_until_home() -> bool:
+        for _ in range(50):
+            os.kill(g.p.pid, signal.SIGTSTP)
+            y.pump(0.001)
+        assert g('1 + 1') == 2
+        return not y.helpers(g.p.pid)[1]
+    with guest(y) as g:
+        g('os.setpgid(0, os.getpgid(os.getppid())), os.setsid()')
+        g(f'signal.signal({signal.SIGTSTP:d}, signal.SIG_DFL).name')
+        g(f'threading.Thread(target=set_and_reset, args=[{signal.SIGTSTP:d}], daemon=True).start()')
+        for _ in range(10):
+            promises.wait_until('it leaves', lambda: y.move(g.p.pid, 'h1')[0] == 0, 60, y.pump)
+            promises.wait_until('a call meets the signal, and brings it home', sent_until_home, 60, y.pump)
+
+
+CASES = {c.__name__.replace('_', '-'): c for c in (few_trips, changed, with_a_thread, taught_by_children, older_host, set_as_it_arrives)}
 
 
 def run(argv: list[str]) -> None:
