@@ -492,7 +492,6 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 	struct err e = {0};
 
 	k->relay = s->relay;
-	k->sync = s->sync;
 	k->tty = s->tty != NULL;
 	k->far = s->far != NULL;
 	k->run = s->run;
@@ -510,7 +509,8 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 	if (take_given(k, s, tty, &e) < 0)
 		fail(k, EXEC_ERROR_PLACE, &e);
 	e = (struct err){0};
-	if (s->sync)
+	k->sync = s->sync || (!s->far && place_is_served_by(&s->place));
+	if (k->sync)
 		fresh_command(s->argv);
 	(void)umask(s->mask);
 	if (!note(k, NOTE_STARTS, 0, NULL)) { /* we were given up, and the caller may run it elsewhere */

@@ -145,6 +145,14 @@ int place_enter(const struct place *want, struct err *e)
 	return place_same(want, &here, entry, e);
 }
 
+bool place_is_served_by(const struct place *other)
+{
+	struct statfs fs;
+
+	return other->ino && !place_is_shared_type(other->fs_type) && statfs(".", &fs) == 0 &&
+	       direct_kind_of((uint64_t)fs.f_type) == DIRECT_LOOSE;
+}
+
 void place_written(void)
 {
 	_cleanup_close_ int fd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -44,6 +44,9 @@ int place_enter(const struct place *want, struct err *e) _must_check_;
 int place_same(const struct place *want, const struct place *here, const uint64_t entry[PLACE_ENTRIES],
 	       struct err *e) _must_check_;
 
+/* After place_enter(): is the other node the server of a file system of which this one may cache old names and times?
+ */
+bool place_is_served_by(const struct place *other);
 /* If the working directory is on a file system that machines share: what this node has written there is on the server,
  * also what close(2) does not wait for (mapped memory, and files of which a server has left the care to us). */
 void place_written(void);

@@ -82,6 +82,13 @@ END
 	elsewhere "that was elsewhere, too" "$work/served/where"
 	is "also if only -C leads there" new "$(stale / -C "$work/nfs")"
 	elsewhere "and so was that" "$work/served/where"
+	# n1 is the server.
+	on n1 mount --bind "$work/served" "$work/nfs"
+	on n2 bindfs -o attr_timeout=600,entry_timeout=600 "$work/served" "$work/nfs" 9>&-
+	on n2 stat "$work/nfs/source" >/dev/null
+	echo longer >"$work/served/source"
+	is "a command from the server sees what has changed there" 7 "$(g env -C "$work/nfs" godwit exec --node n2 stat -c %s source </dev/null)"
+	for node in n1 n2; do on $node umount "$work/nfs"; done
 	for node in n1 n2 n3; do on $node umount /proc/sys/kernel/random/boot_id; done
 else
 	echo "skip: no bindfs"
