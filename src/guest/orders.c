@@ -125,7 +125,7 @@ static int say_hello(struct agent *a)
 				      .state = a->state >= AGENT_RUNNING || a->family->born ? HELPER_AWAY
 											    : HELPER_PREPARING,
 				      .pid = a->home_pid,
-				      .start_time = WIRE_HELPER_SAY_SPINS,
+				      .start_time = WIRE_HELPER_NO_DIRECT,
 				      .home = wire_str(a->home),
 				      .host = wire_str(a->orders->host),
 				      .mig = a->mig,
@@ -357,6 +357,8 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		a->orders->wants_spins = true;
 	} else if (r == 0 && h.type == WIRE_HELPER_CROWDING) {
 		r = stats_crowding_told(a, msg + WIRE_HEADER_SIZE, h.length);
+	} else if (r == 0 && h.type == WIRE_HELPER_NO_DIRECT) {
+		loans_bar_direct(a);
 	} else if (r == 0 && h.type == WIRE_HELPER_GIVE_UP) {
 		agent_end(a, 1, "its home was removed from the cluster");
 	}

@@ -33,6 +33,7 @@
 #include "node/report/overview.h"
 #include "node/core/compress.h"
 #include "node/core/config.h"
+#include "node/host/direct.h"
 #include "node/host/drain.h"
 #include "node/host/evict.h"
 #include "node/host/exec.h"
@@ -167,6 +168,7 @@ static void on_second(void *arg)
 	explain_second(n);
 	overview_second(n);
 	admission_second(n);
+	direct_second(n);
 	drain_second(n);
 	homecoming_second(n);
 	job_limits_second(n);

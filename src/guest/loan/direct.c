@@ -68,9 +68,18 @@ void direct_set_gate(struct agent *a)
 	const struct direct *all = a->loans->direct;
 	enum direct_gate gate = a->postcopy->watch ? DIRECT_GATE_ARRIVING : DIRECT_GATE_OPEN;
 
-	if (!direct_count(a) || all->stale_n || all->closing)
+	if (!direct_count(a) || all->stale_n || all->closing || all->barred)
 		gate = DIRECT_GATE_CLOSED;
 	__atomic_store_n(&a->clock->page->direct, gate, __ATOMIC_SEQ_CST);
+}
+
+/* No thread is interrupted for this: node/host/direct.c has the reason. */
+void loans_bar_direct(struct agent *a)
+{
+	if (!a->loans->direct)
+		return;
+	a->loans->direct->barred = true;
+	direct_set_gate(a);
 }
 
 /* A thread waits in the call `id`. */

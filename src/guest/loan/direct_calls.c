@@ -187,10 +187,13 @@ static int settle_files(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
 	bool due = a->loans->direct->closing;
-	const struct direct_file *f;
+	struct direct_file *f;
 
-	for (size_t i = 0; (f = direct_next(a, &i));)
+	for (size_t i = 0; (f = direct_next(a, &i));) {
+		if (a->loans->direct->barred && f->loan.state == LOAN_HELD)
+			f->loan.state = LOAN_RECALLED;
 		due |= f->loan.state == LOAN_RECALLED;
+	}
 	if (!due)
 		return 0;
 	if (direct_close_gate(a, g))

@@ -183,7 +183,7 @@ int direct_take(struct agent *a, const struct loan_grant *m)
 		return -EPROTO;
 	/* What it writes by a mapping is told at each call, to keep the order. */
 	if (!a->clock->page || !agent_own_call(a) || exclusive_shm_needs_order(a) ||
-	    (!a->loans->direct && !make_direct(a)))
+	    (!a->loans->direct && !make_direct(a)) || a->loans->direct->barred)
 		return LOAN_NEVER;
 	if (!f || direct_count(a) == DIRECT_FILES || !term_lasts(a) || clock_mono_ns() < a->loans->direct->again_ns)
 		return LOAN_NOT_NOW;

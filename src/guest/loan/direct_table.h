@@ -25,6 +25,7 @@ struct direct_file {
 struct direct {
 	int opener; /* -1: not asked for yet */
 	bool no_opener, told_no_temporary;
+	bool barred; /* loans_bar_direct() */
 	uint64_t pause_ns, again_ns; /* the last one was too slow: for so long, and until then, no other is asked for */
 	int plug;
 	bool stale[SYSC_DIRECT_FDS];

@@ -49,6 +49,7 @@ void loans_show_signals(struct guest_thread *g, const struct seccomp_notif *req,
 /* Files that the guest or the agent uses by this host's kernel. */
 bool loans_have_direct(const struct agent *a); /* or has had */
 uint64_t loans_direct_bytes(struct agent *a); /* that the agent has read since this was asked last */
+void loans_bar_direct(struct agent *a); /* they go back at the guest's next call, and no others are taken */
 void loans_memory_arrived(struct agent *a); /* post-copy is over */
 /* A thread stands behind a call of the stub that has returned `done`. True: it is to make that call again. */
 bool loans_take_back_short(struct agent *a, unsigned nr, const uint64_t args[6], uint64_t done);

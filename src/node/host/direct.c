@@ -52,9 +52,31 @@ void direct_start_opener(struct helper *h, const struct wire_helper_opener *m, i
 
 	if (strcmp(h->node->settings.files_direct.text, "no") == 0)
 		return;
+	h->barred = false;
 	if (shares_quota_with_guests(h->os_pid))
 		log_some(LOG_INFO_, "a guest gets no direct files: this node's guests have a CPU quota; "
 				    "limit them by AllowedCPUs= or CPUWeight= instead");
 	else if (!launch_opener(h->node, h->user, m->uid, fd, on_launched, NULL, &e))
 		on_launched(h->node, NULL, 0, &e);
+}
+
+static bool may_have_files(const struct helper *h)
+{
+	return h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && !h->barred &&
+	       agent_knows(h, WIRE_HELPER_NO_DIRECT);
+}
+
+void direct_second(struct node *n)
+{
+	struct helper *h = n->helpers;
+
+	while (h && !may_have_files(h))
+		h = h->next;
+	if (!h || !shares_quota_with_guests(h->os_pid)) /* all agents are in one control group */
+		return;
+	for (; h; h = h->next) {
+		if (may_have_files(h))
+			h->barred = helper_send(h, NODE_FRAME(n, helper_no_direct, &(struct wire_helper_no_direct){0}),
+						-1) == 0;
+	}
 }

@@ -8,5 +8,7 @@
 void direct_tell(struct helper *shepherd); /* the setting, unless it knows it */
 /* HELPER_OPENER. fd stays the caller's; the agent learns of a refusal when that is closed. */
 void direct_start_opener(struct helper *agent, const struct wire_helper_opener *m, int fd);
+/* A quota may come while guests have direct files. */
+void direct_second(struct node *n);
 
 #endif

@@ -71,6 +71,7 @@ struct helper {
 	struct trace *traces; /* clients that look on */
 	pid_t guest; /* of an agent that was forked: the guest, which is not its child; else 0 */
 	bool chosen; /* an agent's: a policy has sent its guest for its speed */
+	bool barred; /* an agent's: it has had HELPER_NO_DIRECT since it asked for an opener */
 	bool forked; /* it waits for a link that no offer knows of */
 	bool waits; /* not a helper's own connection, but one on which it waits for the other end of its link: relink.c
 		     */

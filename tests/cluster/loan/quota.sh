@@ -1,8 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# A host with a CPU quota gives no direct files. It may get a tight one while a guest has such a file: then signals find
-# the guest in calls whose buffers have yet to come from home.
+# A host with a CPU quota gives no direct files. It may get a tight one while a guest has such a file, which goes home a second
+# later. Until then signals find the guest in calls whose buffers have yet to come from home.
 # A thread that spun there in the kernel would use up the quota, and leave none to the agent.
 # Recent kernels, such as Linux 7.3, do not throttle such a thread. Fetching ahead misses a read into a private file mapping,
 # and what lies beyond 16 MiB of a buffer, or beyond 1 MiB of one to read into.
@@ -22,7 +22,7 @@ signal.sigwait([signal.SIGUSR1])
 fd = os.open(".", os.O_TMPFILE | os.O_RDWR)
 for i in range(100): os.write(fd, b"%4000d" % i)
 os.write(1, b"open\n")
-signal.sigwait([signal.SIGUSR1])
+while not signal.sigtimedwait([signal.SIGUSR1], 0.2): os.pread(fd, 1, 0)
 signal.signal(signal.SIGALRM, lambda *_: None)
 signal.setitimer(signal.ITIMER_REAL, 0.02, 0.02)
 for at in (i * 37 % PARTS * PART for i in range(PARTS)):
@@ -36,6 +36,8 @@ print(zlib.crc32(os.pread(fd, 1 << 30, 0)), zlib.crc32(memory))'
 lift() { godwit sandbox cpu n2 4096 >/dev/null 2>&1; }
 host_files() { on n2 sh -c 'readlink /proc/[0-9]*/fd/*' | grep '(deleted)$'; }
 
+has_no_files() { ! host_files | grep -q /var/tmp/; }
+
 # takes_steps NAME HOW [HOST]: the host gets its quota once the file is open, unless it has one
 takes_steps() {
 	start "$1" n1 -u games env -C "$work/$1" "$python" -IS -c "$job" "$2" "$work/input"
@@ -48,6 +50,7 @@ takes_steps() {
 	elif [ -n "${3-}" ]; then
 		has "$1: the host has its file" /var/tmp/ "$(host_files)"
 		godwit sandbox cpu n2 0.1 >/dev/null 2>&1 || bad "$1: the host gets no quota"
+		[ "$1" != later ] || wait_for "$1: the file goes home" 60 has_no_files
 	fi
 	on n1 kill -USR1 "$pid"
 	wait_for "$1: its calls are done" 40 grep -q 'done' "$work/$1/out"
@@ -70,6 +73,9 @@ for how in write vector read; do
 	takes_steps $how $how n2
 	ended $how
 done
+cp "$work/write.want" "$work/later.want"
+takes_steps later write n2
+ended later
 cp "$work/write.want" "$work/limited.want"
 godwit sandbox cpu n2 0.5 >/dev/null
 takes_steps limited write n2
