@@ -22,4 +22,4 @@ def stopped(y: Yard, pid: int) -> Iterator[None]:
 
 def let_pass(y: Yard, seconds: float) -> None:
     until = time.monotonic() + seconds
-    promises.wait_until('the time is over', lambda: time.monotonic() > until, seconds + 60, y.pump)
+    promises.wait_until('the time is over', lambda: time.monotonic() > until, 60, y.pump)

@@ -6,7 +6,7 @@
 # So do jobs whose shepherds stand still for that long, as they do for a stalled disk.
 # A host waits beyond the patience for a stalled shepherd only with a patience of 15 s or more, two working daemons, no reset of the
 # connection, and a way to connect to home. If home's daemon restarts during a freeze, it may show the process as at home until the thaw.
-# GODWIT_FULL=1: also for longer than the five minutes that a step of its deputy may take.
+# GODWIT_FULL=1: also for longer than the five minutes that a step of its deputy may take, and in moves.
 set -u
 # shellcheck source=tests/lib/lib.sh
 . "$(dirname "$0")/../../lib/lib.sh" frozen.sh
@@ -27,10 +27,14 @@ with freezer.frozen(int(sys.argv[2]), int(sys.argv[3])):
 
 is_after() { [ "$SECONDS" -gt "$1" ]; }
 
+has_freezer() {
+	python3 -c 'import sys; sys.path.insert(0, sys.argv[1]); import freezer; sys.exit(not freezer.mount_of(int(sys.argv[2])))' "$lib" "$1" ||
+		{ echo "not tried, as this machine has no freezer of version $1"; return 1; }
+}
+
 with_version() {
 	local deputy
-	python3 -c 'import sys; sys.path.insert(0, sys.argv[1]); import freezer; sys.exit(not freezer.mount_of(int(sys.argv[2])))' "$lib" "$1" ||
-		{ echo "not tried, as this machine has no freezer of version $1"; return; }
+	has_freezer "$1" || return
 	up 2
 	printf 'begins\nends\n' >"$work/job.want"
 	start job n1 godwit run --home --pin --patience 10s "$python" -IS -c "$calls" "$work/job"
@@ -84,10 +88,61 @@ stalled() {
 	let_end threads
 	let_end writes
 }
+
+has_ballast='import os, sys, threading
+print("begins", flush=True)
+while not os.path.exists(sys.argv[1] + "/grow"): threading.Event().wait(0.1)
+ballast = os.urandom(32 << 20)
+print("grown", flush=True)
+while not os.path.exists(sys.argv[1] + "/stop"): threading.Event().wait(1)
+print("ends")'
+fault() { printf 'guest-track%s' "$1" >"$work/faults.new" && mv "$work/faults.new" "$work/faults"; } # no memory goes home ahead
+shepherd_of() { awk '/TracerPid/ { print $2 }' "/proc/$1/status"; }
+is_held() { grep -qs 'State:.T' "/proc/$(shepherd_of "$1")/status"; }
+
+# freeze_at POINT FROM TO: its shepherd goes on from that fault point when the job is frozen
+freeze_at() {
+	local deputy
+	printf 'begins\ngrown\nends\n' >"$work/$1.want"
+	fault ""
+	start "$1" n1 godwit run --home --pin "$python" -IS -c "$has_ballast" "$work/$1"
+	wait_for "$1: it has begun" 60 test -s "$work/$1/out"
+	deputy=$(pgrep -f "^$python .*$work/$1\$")
+	[ "$2" = home ] || on n1 godwit migrate "$pid" "$2" || bad "$1: it does not move"
+	: >"$work/$1/grow"
+	wait_for "$1: it has grown" 60 grep -q grown "$work/$1/out"
+	fault ",$1:hold"
+	on n1 godwit migrate "$pid" "$3" >/dev/null 2>&1 &
+	wait_for "$1: its shepherd stands" 60 is_held "$deputy"
+	mkfifo "$work/$1/thaw"
+	python3 -c "$freezes" "$lib" "$deputy" 1 "$work/$1/thaw" >"$work/$1/frozen" &
+	wait_for "$1: it is frozen" 60 test -s "$work/$1/frozen"
+	kill -CONT "$(shepherd_of "$deputy")"
+}
+
+in_moves() {
+	local point
+	has_freezer 1 || return
+	export GODWIT_FAULT_FILE=$work/faults
+	fault ""
+	up 2
+	freeze_at shep-asked home n2
+	freeze_at shep-image-sent home n2
+	freeze_at shep-freeze-sent n2 home # its host cannot finish sending
+	freeze_at shep-kill-sent n2 home
+	fault ""
+	wait_for "five minutes are over" 600 is_after $((SECONDS + 330))
+	for point in shep-asked shep-image-sent shep-freeze-sent shep-kill-sent; do
+		: >"$work/$point/thaw"
+		let_end $point
+	done
+}
+
 version_1() { with_version 1; }
 version_2() { with_version 2; }
 
 aside version_1
 aside version_2
+[ -z "${GODWIT_FULL-}" ] || aside in_moves
 stalled
 result

@@ -110,7 +110,7 @@ def needs_home(y: Yard) -> None:
 
 
 def in_moves(y: Yard) -> None:
-    """They are frozen where a shepherd that gave up would kill them; in the long form, for longer than it waits for a step."""
+    """They are frozen where a shepherd that gave up would kill them. frozen.sh does so for longer."""
     with contextlib.ExitStack() as programs:
         guests, shepherds = [], []
         y.send('fault agent guest-track')  # no memory goes home ahead, so that a host cannot finish sending
@@ -126,7 +126,7 @@ def in_moves(y: Yard) -> None:
             for g, shepherd in zip(guests, shepherds):
                 pause.enter_context(freezer.frozen(g.p.pid))
                 os.kill(shepherd, signal.SIGCONT)
-            let_pass(y, 330 if os.environ.get('GODWIT_FULL') else 43)
+            let_pass(y, 43)
         assert [g('1 + 1') for g in guests] == [2] * len(guests)
 
 
