@@ -159,6 +159,13 @@ const struct cli_verb cli_verbs[] = {
 			{"godwit run --node n2 ./simulate input", "compute on n2; files and host name stay those of this machine (see exec)"}),
 		.run = verb_run, .min_args = 1, .max_args = -1, .command = true,
 	}, {
+		.name = "adopt", .args = "PID...", .summary = "let the cluster move a program that runs already",
+		.text = "The process and its descendants, present and future, become a family, as if godwit run had started it. Nothing is "
+			"stopped or restarted. A descendant that godwit run has started keeps its own family.",
+		.examples = EXAMPLES({"godwit adopt 4711", "a job that was started without godwit run"},
+			{"godwit adopt $$", "all that this shell starts from now on"}),
+		.run = verb_adopt, .min_args = 1, .max_args = -1,
+	}, {
 		.name = "exec", .args = "COMMAND [ARGUMENT...]", .summary = "execute a command on another node",
 		.text = "The command is started over there, as the same user, in the same directory, with this environment, umask, limits and "
 			"niceness; its input and output, signals and the terminal are those of this command. What it opens it opens there: the "

@@ -18,6 +18,7 @@
 #include <unistd.h>
 #include "base/clock.h"
 #include "base/env.h"
+#include "base/family_mark.h"
 #include "base/settle.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
@@ -208,11 +209,14 @@ static int pack_besides(struct buf *b, const struct exec_session *s)
 
 static void read_limits(uint64_t v[static 2 * RLIM_NLIMITS])
 {
+	struct family_mark mark;
 	struct rlimit l;
 
 	for (int i = 0; i < RLIM_NLIMITS; i++) {
 		if (getrlimit((__rlimit_resource_t)i, &l) < 0)
 			l.rlim_cur = l.rlim_max = RLIM_INFINITY;
+		if (i == RLIMIT_LOCKS && family_mark_decode(l.rlim_cur, &mark)) /* it names a family of this node */
+			l.rlim_cur = l.rlim_max;
 		v[(size_t)2 * i] = l.rlim_cur;
 		v[(size_t)2 * i + 1] = l.rlim_max;
 	}

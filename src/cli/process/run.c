@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 #include "base/clock.h"
+#include "base/family_mark.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "cli/core/out.h"
@@ -69,6 +70,16 @@ static void warn(const json_t *reply)
 	(void)fprintf(stderr, "godwit: the program runs here, not on %s: %s\n", node ? node : "?", why ? why : "?");
 }
 
+static void take_mark(const json_t *reply)
+{
+	json_int_t mark = json_integer_value(json_object_get(reply, "mark"));
+
+	if (mark && family_mark_set(0, (uint64_t)mark) < 0)
+		(void)fputs("godwit: descendants that lose their parent may stay here, as file locks have a hard limit "
+			    "(ulimit -Hx)\n",
+			    stderr);
+}
+
 /* Becomes the command. Returns only when that fails, with the exit code. */
 static int begin(struct cli *cx, pid_t lost)
 {
@@ -99,6 +110,7 @@ static int begin(struct cli *cx, pid_t lost)
 		(void)fprintf(stderr, "godwit: %s; the program runs here and stays here\n", e.text);
 	else if (json_object_get(reply, "warning"))
 		warn(reply);
+	take_mark(reply);
 	return cli_exec(cx->argv);
 }
 

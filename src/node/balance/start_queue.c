@@ -53,8 +53,8 @@ static void turn_end(struct node *n, struct turn *q, bool again)
 		t->turn_ns = 0;
 		placement_begin(t, q->wish, warning != NULL);
 	}
-	req_reply(req, json_pack("{s:i, s:s, s:b, s:o*}", "pid", t->pid, "node", q->wish[0] ? q->wish : n->name,
-				 "again", again, "warning", warning));
+	req_reply(req, json_pack("{s:i, s:s, s:b, s:I, s:o*}", "pid", t->pid, "node", q->wish[0] ? q->wish : n->name,
+				 "again", again, "mark", (json_int_t)family_mark_of(t), "warning", warning));
 	free(q);
 }
 

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
+#include "base/family_mark.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/threads.h"
@@ -220,9 +221,34 @@ static void join_family(struct tracked *t, const struct tracked *above)
 	t->node->families_dirty = true;
 }
 
+static bool is_root_or_same(uid_t a, uid_t b)
+{
+	return a == b || !a || !b;
+}
+
+/* Anybody can copy a mark, so one that names another user's family makes a family of its own. */
+static void join_marked(struct tracked *t, const struct family_mark *m)
+{
+	const struct tracked *root = tracked_find(t->node, m->root);
+	struct tracked ended = {.family = m->root, .treat = m->treat};
+
+	if (m->patience >= PATIENCE_MIN && m->patience <= PATIENCE_MAX)
+		ended.patience = m->patience;
+	if (root && (root->start_time > t->start_time || !is_root_or_same(root->ruid, t->ruid)))
+		ended.family = t->pid;
+	join_family(t, root && root->family == ended.family ? root : &ended);
+}
+
+uint64_t family_mark_of(const struct tracked *root)
+{
+	static_assert(TREAT__MAX <= 4 && PATIENCE_MAX < 1 << 20, "they fit into a mark");
+	return family_mark_encode((struct family_mark){root->family, root->treat, root->patience});
+}
+
 void family_find(struct tracked *t)
 {
 	const struct tracked *above = NULL;
+	struct family_mark mark;
 	struct proc_stat st;
 	int depth = 0;
 
@@ -235,6 +261,8 @@ void family_find(struct tracked *t)
 	}
 	if (above && above->family && !sample_is_godwit(t->comm))
 		join_family(t, above);
+	else if (!sample_is_unmovable(t->comm) && family_mark_read(t->pid, &mark))
+		join_marked(t, &mark);
 }
 
 struct tracked *family_child(struct tracked *above, pid_t pid)
@@ -284,16 +312,39 @@ static bool is_orphan(struct node *n, const struct sample_proc *p)
 	return p->ppid == 1 || (parent && parent->session != p->session);
 }
 
-/* After system("worker &"), the shell in between is gone before any sample. The worker is still in its process group.
- */
+/* After system("worker &"), the shell in between is gone before any sample. The worker has the family's mark. */
+static void adopt_marked(struct node *n, struct sample_proc *p)
+{
+	struct family_mark mark;
+	struct tracked *t;
+	bool begins;
+
+	if (p->mark_read || p->family || p->kernel)
+		return;
+	p->mark_read = true;
+	if (sample_is_unmovable(p->comm) || !family_mark_read(p->pid, &mark))
+		return;
+	begins = !p->measured && !tracked_find(n, p->pid);
+	t = tracked_get(n, p->pid, NULL);
+	if (!t || t->family)
+		return;
+	join_marked(t, &mark);
+	p->family = t->family;
+	if (begins)
+		placement_child(t);
+}
+
+/* A caller of Register need not take a mark. Its orphans are found as long as they stay in its process group. */
 static void adopt_orphan(struct node *n, const struct sample_proc *p)
 {
 	struct tracked *leader = p->measured || p->godwit || p->pgrp == p->pid ? NULL : tracked_find(n, p->pgrp);
 	struct tracked *t = leader ? tracked_find(n, p->pid) : NULL;
+	struct family_mark mark;
 	bool begins = !t;
 
 	if (!leader || !leader->family || leader->shares_group || (t && t->family) ||
-	    p->start_time < MAX(leader->start_time, leader->registered) || !is_orphan(n, p))
+	    p->start_time < MAX(leader->start_time, leader->registered) || !is_orphan(n, p) ||
+	    family_mark_read(p->pid, &mark))
 		return;
 	t = family_child(leader, p->pid);
 	if (t && begins)
@@ -440,6 +491,8 @@ void families_step(struct node *n)
 		for (i = 0; i < n->sampler.n_procs; i++)
 			changed |= inherit_family(n, &n->sampler.procs[i]);
 	} while (changed);
+	for (i = 0; i < n->sampler.n_procs; i++)
+		adopt_marked(n, &n->sampler.procs[i]);
 	families_save(n);
 }
 

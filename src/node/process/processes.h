@@ -104,6 +104,7 @@ int process_read_named(const struct node *n, pid_t pid, struct proc_stat *ret, s
 void tracked_each(struct node *n, void (*fn)(struct node *n, struct tracked *t, void *arg), void *arg);
 void families_step(struct node *n); /* after each sample: descendants, ended processes, events for the policy */
 void families_register(struct tracked *t, enum process_treat treat); /* it becomes the root of a family */
+uint64_t family_mark_of(const struct tracked *root); /* base/family_mark.h */
 /* If the root's parent leads their process group, it joins the family, so that orphans are found by that group. */
 void family_take_leader(struct tracked *root);
 void family_find(

@@ -42,6 +42,7 @@ struct sample_proc {
 	bool waits_known;
 	/* Kept for processes.c */
 	pid_t family; /* root's pid, 0: none */
+	bool mark_read; /* base/family_mark.h */
 	uid_t uid; /* real; (uid_t)-1: not looked up */
 };
 
