@@ -159,6 +159,17 @@ const struct cli_verb cli_verbs[] = {
 			{"godwit run --node n2 ./simulate input", "compute on n2; files and host name stay those of this machine (see exec)"}),
 		.run = verb_run, .min_args = 1, .max_args = -1, .command = true,
 	}, {
+		.name = "auto", .args = "[on|off|default]", .summary = "let all your programs move, without godwit run",
+		.text = "After on, each of your processes on this node may move once it has computed for five seconds, however it was started: "
+			"by a shell, tmux, cron, ssh, a user service or Jupyter. Shells, editors, desktops and servers stay, and so does what spends a third "
+			"of its time in the kernel. A process that rests for a minute comes home again.\n\n"
+			"After off, those that are away come home, as far as they fit. default follows the administrator's setting, auto in [programs]. "
+			"Your choice lasts until you change it. Without a word, it says how things stand.\n\n"
+			"A process that is away is lost if its host dies. Use godwit pin for one that must stay, and godwit run for jobs that are short, or may have to wait for memory.",
+		.options = OPTIONS(OPT_JSON),
+		.examples = EXAMPLES({"godwit auto on", "once on each machine that you work on"}, {"godwit auto", "is it on?"}),
+		.run = verb_auto, .max_args = 1,
+	}, {
 		.name = "adopt", .args = "PID...", .summary = "let the cluster move a program that runs already",
 		.text = "The process and its descendants, present and future, become a family, as if godwit run had started it. Nothing is "
 			"stopped or restarted. A descendant that godwit run has started keeps its own family.",

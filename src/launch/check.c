@@ -14,13 +14,13 @@
 #include <unistd.h>
 #include "base/cleanup.h"
 #include "base/file.h"
+#include "base/system_account.h"
 #include "base/text.h"
 #include "base/threads.h"
 #include "wire/reasons.h"
 
 #define PF_KTHREAD_FLAG 0x00200000U /* linux/sched.h */
 #define LIST_MAX (1U << 20) /* bytes of a file that is read */
-#define UID_MIN_DEFAULT 1000 /* login.defs(5) */
 
 int check_target(int64_t pid, pid_t daemon, struct err *e)
 {
@@ -87,47 +87,6 @@ static int check_roots_file(const char *path, struct err *e)
 	if (st.st_uid != 0 || st.st_mode & (S_IWGRP | S_IWOTH))
 		return err_set(e, -EPERM, "%.100s is not root's, or others may write to it", path);
 	return 0;
-}
-
-uid_t login_defs_uid_min(const char *text)
-{
-	uid_t least = UID_MIN_DEFAULT;
-
-	for (; *text; text += strcspn(text, "\n")) {
-		unsigned long v;
-		char *end;
-
-		text += strspn(text, " \t\n");
-		if (strncmp(text, "UID_MIN", 7) != 0 || !strspn(text + 7, " \t"))
-			continue;
-		text += 7 + strspn(text + 7, " \t\"");
-		v = strtoul(text, &end, 0);
-		if (*text >= '0' && *text <= '9' && v < (uid_t)-1 && strchr(" \t\"\n", *end))
-			least = (uid_t)v;
-	}
-	return least;
-}
-
-static bool is_system_account(uid_t uid)
-{
-	/* Above UID_MAX are also people: those of systemd-homed and of directory services. */
-	static const struct {
-		uid_t first, last;
-	} reserved[] = {
-	    {60578, 60705}, /* systemd's greeters */
-	    {61184, 65535}, /* systemd's dynamic users, and nobody */
-	    {(uid_t)-2, (uid_t)-2}, /* nfsnobody */
-	};
-	_cleanup_free_ char *defs = NULL;
-	struct err e = {0};
-
-	for (size_t i = 0; i < ARRAY_SIZE(reserved); i++)
-		if (uid >= reserved[i].first && uid <= reserved[i].last)
-			return true;
-	if (text_read("/etc/login.defs", LIST_MAX, &defs, &e) < 0 &&
-	    text_read("/usr/etc/login.defs", LIST_MAX, &defs, &e) < 0)
-		return uid < UID_MIN_DEFAULT;
-	return uid < login_defs_uid_min(defs);
 }
 
 /* 1 if EXEC_ALLOW_FILE has the name, else 0; -errno with e if the file is there and cannot count. */

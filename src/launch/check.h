@@ -22,7 +22,6 @@ enum exec_users { EXEC_NOBODY, EXEC_USERS /* no system accounts */, EXEC_ALL, EX
 int exec_users_find(const char *word, enum exec_users *ret) _must_check_; /* -EINVAL */
 
 #define EXEC_ALLOW_FILE "/etc/godwit/exec.allow" /* names of the system accounts that count as users */
-uid_t login_defs_uid_min(const char *text); /* of the text of a login.defs(5) */
 
 /* daemon: its user id. Whether name and number belong together, the executor finds out itself. 0 or -EPERM with e. */
 int check_user(const char *user, uid_t uid, uid_t daemon, enum exec_users who, struct err *e) _must_check_;

@@ -162,6 +162,7 @@ static void on_second(void *arg)
 		measure_speed_again(n);
 	address_second(n);
 	families_step(n);
+	automatic_second(n);
 	accounts_second(n);
 	lifecycle_second(n);
 	day_second(n);
@@ -386,7 +387,7 @@ static int start_daemon(struct node *n, struct err *e)
 	r = sampler_step(&n->sampler, n->started_ns);
 	if (r < 0)
 		return err_set(e, r, "/proc cannot be read");
-	if (policy_open(n, e) < 0)
+	if (policy_open(n, e) < 0 || automatic_load(n, e) < 0)
 		return e->code;
 	lifecycle_open(n);
 	day_open(n);
@@ -422,6 +423,7 @@ static void stop_daemon(struct node *n)
 	guest_memory_close(n);
 	helpers_close(n);
 	families_free(n);
+	automatic_free(n);
 	lifecycle_close(n);
 	accounts_free(n);
 	day_close(n);

@@ -12,9 +12,9 @@ node_sources = files(
     'host/memcg_event.c', 'host/offers.c',
   'move/helpers.c', 'move/homecoming.c', 'move/move_count.c', 'move/move_offer.c', 'move/move_requests.c', 'move/moves.c', 'move/relink.c',
     'move/roster.c',
-  'process/accounts.c', 'process/call_counts.c', 'process/call_rate.c', 'process/children.c', 'process/estimates.c', 'process/job.c',
-    'process/job_limits.c', 'process/looks.c', 'process/processes.c', 'process/sample.c', 'process/shared_pages.c', 'process/start.c',
-    'process/tty_notice.c', 'process/usage.c',
+  'process/accounts.c', 'process/automatic.c', 'process/call_counts.c', 'process/call_rate.c', 'process/children.c', 'process/estimates.c',
+    'process/job.c', 'process/job_limits.c', 'process/looks.c', 'process/processes.c', 'process/sample.c', 'process/shared_pages.c',
+    'process/start.c', 'process/tty_notice.c', 'process/usage.c',
   'report/day.c', 'report/doctor.c', 'report/doctor_probes.c', 'report/explain.c', 'report/finding.c', 'report/history.c', 'report/hook.c',
     'report/lifecycle.c', 'report/metrics.c', 'report/metrics_http.c', 'report/overview.c', 'report/summary.c', 'report/trial.c',
 )

@@ -110,6 +110,7 @@ void cli_tell_left(const char *at, const char *what);
 
 /* The verbs, one file each. */
 int verb_run(struct cli *cx);
+int verb_auto(struct cli *cx);
 int verb_adopt(struct cli *cx);
 int verb_exec(struct cli *cx);
 int verb_make(struct cli *cx);

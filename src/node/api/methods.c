@@ -30,6 +30,7 @@ const struct control_method node_methods[] = {
     {"org.godwit.Why", method_why, ACCESS_ALL, false},
     {"org.godwit.Migrate", method_migrate, ACCESS_ALL, false},
     {"org.godwit.Register", method_register, ACCESS_ALL, false},
+    {"org.godwit.Auto", method_auto, ACCESS_ALL, false},
     {"org.godwit.Pin", method_pin, ACCESS_ALL, false},
     {"org.godwit.Treat", method_treat, ACCESS_ALL, false},
     {"org.godwit.Reads", method_reads, ACCESS_ADMIN, false},

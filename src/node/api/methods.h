@@ -47,6 +47,8 @@ struct tracked *method_target(struct request *req, int pid);
 json_t *method_tracked(const struct node *n, struct tracked *t);
 json_t *method_guest(const struct node *n, const struct helper *h);
 json_t *method_usage(const struct node *n, const struct tracked *t); /* what it has used lately */
+/* process/automatic.c */
+void method_auto(struct request *req);
 /* balance/locality.c */
 void method_reads(struct request *req);
 void method_processors(struct request *req);

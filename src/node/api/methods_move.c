@@ -228,7 +228,7 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	if (!t->host[0] && admission_keeps(n, t->comm))
 		(void)json_array_append_new(reasons, json_refusal(REASON_PROGRAM, NULL));
 	if (!t->family)
-		(void)json_array_append_new(reasons, json_refusal(REASON_NOT_FAMILY, NULL));
+		(void)json_array_append_new(reasons, json_refusal(automatic_reason(n, t), NULL));
 	if (explain_is_too_wide(n, t))
 		(void)json_array_append_new(reasons, json_refusal(REASON_MANY_THREADS, NULL));
 	policy_process_id(n, t, &id);

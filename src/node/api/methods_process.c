@@ -63,7 +63,7 @@ static unsigned reason_of(const struct node *n, const struct tracked *t)
 		return REASON_NONE;
 	if (admission_keeps(n, t->comm))
 		return REASON_PROGRAM;
-	return t->last_home_reason ? t->last_home_reason : t->family ? REASON_NONE : REASON_NOT_FAMILY;
+	return t->last_home_reason ? t->last_home_reason : t->family ? REASON_NONE : automatic_reason(n, t);
 }
 
 json_t *method_usage(const struct node *n, const struct tracked *t)

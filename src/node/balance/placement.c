@@ -507,7 +507,7 @@ void placement_again(struct tracked *t)
 		return;
 	if (t->placement.begun[0])
 		free(take_ptr(t->say)); /* that it has stayed here is not the last word */
-	if (t->placement.begun[0] || t->family)
+	if (t->placement.begun[0] || (t->family && !t->automatic.is))
 		begin_wish(t, t->placement.begun[0] ? t->placement.begun : "best", "");
 }
 

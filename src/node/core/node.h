@@ -84,6 +84,7 @@ struct node {
 	struct client_key *clients; /* cluster/clients.c */
 	uint32_t speed; /* POLICY_SPEED_STANDARD: the standard machine; as measured, see balance/speed.c */
 
+	struct choices *choices; /* process/automatic.c */
 	struct departure *departure; /* api/methods_cluster.c */
 	struct evictions *evictions;
 	struct exec_state *exec;

@@ -129,8 +129,8 @@ static void load_place(struct node *n, const json_t *doc)
 
 int state_check_readable(const struct node *n, struct err *e)
 {
-	static const char *const names[] = {"ca.crt",     "ca.key",       "node.crt",     "node.key",     "node.json",
-					    "peers.json", "members.json", "clients.json", "families.json"};
+	static const char *const names[] = {"ca.crt",     "ca.key",       "node.crt",     "node.key",      "node.json",
+					    "peers.json", "members.json", "clients.json", "families.json", "auto.json"};
 	char path[300];
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {

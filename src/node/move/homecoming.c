@@ -141,7 +141,7 @@ static void tell_shepherd(struct tracked *t, enum helper_room room, bool answers
 /* A move for the sake of speed needs the policy's reserve besides: move_count.c. */
 bool homecoming_judges(const struct tracked *t, enum move_cause cause)
 {
-	return (cause == MOVE_MUST || cause == MOVE_GREW) && t->host[0] && t->shepherd;
+	return (cause == MOVE_MUST || cause == MOVE_GREW || cause == MOVE_LET_GO) && t->host[0] && t->shepherd;
 }
 
 int homecoming_check(struct tracked *t, enum move_cause cause, struct err *e)

@@ -155,6 +155,7 @@ static const struct {
     [MOVE_PLACED] = {REASON_BALANCED, "the best node for a new program"},
     [MOVE_BALANCE] = {REASON_BALANCED, "it is faster there"},
     [MOVE_MUST] = {REASON_EVICTED, "a node was drained or needed the room"},
+    [MOVE_LET_GO] = {REASON_REQUESTED, "it has stopped computing, or godwit auto is off"},
     [MOVE_DATA] = {REASON_DATA, "most of what it reads lies there"},
     [MOVE_STAND_IN] = {REASON_BALANCED, "it changes places with a process that reads or writes much"},
     [MOVE_STREAMS] = {REASON_BALANCED, "it reads or writes much, and another process has taken its place"},

@@ -35,6 +35,7 @@ enum move_cause {
 	MOVE_DATA, /* to the node whose files it reads */
 	MOVE_STAND_IN, /* to the host of a process that streams, which then comes home */
 	MOVE_STREAMS, /* home, after its stand-in has left */
+	MOVE_LET_GO, /* home, as `godwit auto` is off, or it has stopped computing */
 	MOVE_GREW, /* home, as its job may have no more memory */
 };
 

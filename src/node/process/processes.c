@@ -214,11 +214,40 @@ void tracked_tell_shepherd(struct tracked *t)
 static void join_family(struct tracked *t, const struct tracked *above)
 {
 	t->family = above->family;
+	t->automatic = (struct automatic){.is = above->automatic.is};
 	if (t->treat == TREAT_AUTO) /* else its user has been quicker */
 		t->treat = above->treat;
 	t->patience = above->patience;
 	t->placement.last_move = above->placement.last_move; /* it may have been born where that one was placed */
 	t->node->families_dirty = true;
+}
+
+/* What `godwit auto` has taken passes its family on only to children that are born on a host. */
+static bool passes_family(const struct tracked *above, const struct tracked *child)
+{
+	return above->family && (!above->automatic.is || (child && child->host[0]));
+}
+
+static void tell_policy_gone(struct tracked *t)
+{
+	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
+
+	policy_process_id(t->node, t, &ev.id);
+	(void)policy_event(t->node, &ev, NULL);
+}
+
+void family_leave(struct tracked *t)
+{
+	struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
+
+	if (p)
+		p->family = 0;
+	t->family = 0;
+	t->automatic = (struct automatic){0};
+	t->not_before_ns = 0;
+	t->node->families_dirty = true;
+	placement_forget(t);
+	tell_policy_gone(t);
 }
 
 static bool is_root_or_same(uid_t a, uid_t b)
@@ -259,7 +288,7 @@ void family_find(struct tracked *t)
 		above = tracked_find(t->node, st.pid);
 		above = above && above->start_time == st.start_time ? above : NULL;
 	}
-	if (above && above->family && !sample_is_godwit(t->comm))
+	if (above && passes_family(above, t) && !sample_is_godwit(t->comm))
 		join_family(t, above);
 	else if (!sample_is_unmovable(t->comm) && family_mark_read(t->pid, &mark))
 		join_marked(t, &mark);
@@ -267,7 +296,7 @@ void family_find(struct tracked *t)
 
 struct tracked *family_child(struct tracked *above, pid_t pid)
 {
-	struct tracked *t = tracked_get(above->node, pid, NULL);
+	struct tracked *t = passes_family(above, NULL) ? tracked_get(above->node, pid, NULL) : NULL;
 
 	if (t)
 		join_family(t, above);
@@ -289,12 +318,14 @@ static bool inherit_family(struct node *n, struct sample_proc *p)
 	if (!parent || !parent->family)
 		return false;
 	t = tracked_find(n, p->pid);
+	above = tracked_find(n, parent->pid);
+	if (above && !passes_family(above, t))
+		return false;
 	begins = !t && !p->measured;
 	if (!t)
 		t = tracked_new(n, p->pid, p->start_time, p->comm);
 	if (!t)
 		return false;
-	above = tracked_find(n, parent->pid);
 	if (above)
 		join_family(t, above);
 	t->family = p->family = parent->family;
@@ -449,7 +480,6 @@ static void note_usage(struct node *n, struct tracked *t, const struct sample_pr
 static void refresh_process(struct node *n, struct tracked *t, void *arg)
 {
 	struct sample_proc *p = sampler_find(&n->sampler, t->pid);
-	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
 
 	/* Somebody has asked about it, and no more. */
 	if (!t->family && !t->shepherd && !t->move && !t->moves && !t->say && t->treat == TREAT_AUTO &&
@@ -471,8 +501,7 @@ static void refresh_process(struct node *n, struct tracked *t, void *arg)
 	if (!p && kill(t->pid, 0) == 0 && t->arrived_ns > n->sampler.last_ns)
 		return;
 	placement_ends_here(t);
-	policy_process_id(n, t, &ev.id);
-	(void)policy_event(n, &ev, NULL);
+	tell_policy_gone(t);
 	n->families_dirty |= t->family != 0;
 	tracked_free(t);
 }
@@ -510,6 +539,7 @@ void families_register(struct tracked *t, enum process_treat treat)
 		leader->shares_group = true;
 	t->registered = clock_boot_ns() / (NSEC_PER_SEC / (uint64_t)t->node->sampler.tick_hz);
 	t->family = t->pid;
+	t->automatic = (struct automatic){0};
 	t->treat = treat;
 	if (p && p->start_time == t->start_time)
 		p->family = t->pid;
@@ -548,11 +578,11 @@ static void boot_id(char *buf, size_t cap)
 static void save_one(struct node *n, struct tracked *t, void *arg)
 {
 	if (t->family || t->treat != TREAT_AUTO)
-		(void)json_array_append_new(arg,
-					    json_pack("{s:i, s:I, s:i, s:s, s:i, s:I, s:b}", "pid", t->pid, "start",
-						      (json_int_t)t->start_time, "family", t->family, "treat",
-						      treat_word(t->treat), "patience", (int)t->patience, "registered",
-						      (json_int_t)t->registered, "shares_group", t->shares_group));
+		(void)json_array_append_new(arg, json_pack("{s:i, s:I, s:i, s:s, s:i, s:I, s:b, s:b}", "pid", t->pid,
+							   "start", (json_int_t)t->start_time, "family", t->family,
+							   "treat", treat_word(t->treat), "patience", (int)t->patience,
+							   "registered", (json_int_t)t->registered, "shares_group",
+							   t->shares_group, "auto", t->automatic.is));
 }
 
 void families_save(struct node *n)
@@ -596,6 +626,7 @@ static void load_one(struct node *n, const json_t *v)
 	t->patience = (uint32_t)json_get_int(v, "patience", 0);
 	t->registered = (uint64_t)json_get_int(v, "registered", 0);
 	t->shares_group = json_is_true(json_object_get(v, "shares_group"));
+	t->automatic.is = json_is_true(json_object_get(v, "auto"));
 }
 
 void families_load(struct node *n)

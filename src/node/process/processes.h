@@ -14,6 +14,7 @@
 #include "estimates.h"
 #include "node/move/homecoming.h"
 #include "accounts.h"
+#include "automatic.h"
 #include "call_counts.h"
 #include "job.h"
 #include "node/balance/locality.h"
@@ -34,6 +35,7 @@ struct tracked {
 	pid_t pid;
 	uint64_t start_time;
 	pid_t family; /* pid of the root; 0: moved by hand only */
+	struct automatic automatic;
 	uint64_t registered; /* as a root, in the ticks of start_time; 0: it was not */
 	bool shares_group; /* a root of another family is in the process group that it leads */
 	uid_t ruid, suid;
@@ -104,6 +106,7 @@ int process_read_named(const struct node *n, pid_t pid, struct proc_stat *ret, s
 void tracked_each(struct node *n, void (*fn)(struct node *n, struct tracked *t, void *arg), void *arg);
 void families_step(struct node *n); /* after each sample: descendants, ended processes, events for the policy */
 void families_register(struct tracked *t, enum process_treat treat); /* it becomes the root of a family */
+void family_leave(struct tracked *t); /* it is at home, and moves only by hand from now on */
 uint64_t family_mark_of(const struct tracked *root); /* base/family_mark.h */
 /* If the root's parent leads their process group, it joins the family, so that orphans are found by that group. */
 void family_take_leader(struct tracked *root);

@@ -40,6 +40,10 @@ struct sample_proc {
 	uint64_t looked_ns, looked_run_ns, looked_wait_ns;
 	uint32_t waits_milli;
 	bool waits_known;
+	/* Kept for automatic.c: samples in a row in which it wanted a processor, and its times in ticks at one of them
+	 */
+	uint32_t busy;
+	uint64_t busy_utime, busy_stime;
 	/* Kept for processes.c */
 	pid_t family; /* root's pid, 0: none */
 	bool mark_read; /* base/family_mark.h */

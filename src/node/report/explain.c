@@ -195,7 +195,7 @@ static unsigned why_home(const struct node *n, const struct tracked *t, char *bu
 	if (admission_keeps(n, t->comm))
 		return REASON_PROGRAM;
 	if (!t->family)
-		return REASON_NOT_FAMILY;
+		return automatic_reason(n, t);
 	if (just_back && reason_kind(t->last_home_reason) == REASON_KIND_call)
 		return t->last_home_reason;
 	reason = why_policy(n, t, buf, cap);

@@ -20,6 +20,7 @@
 #include <cmocka.h>
 #include "base/file.h"
 #include "base/zygote.h"
+#include "base/system_account.h"
 #include "launch/check.h"
 #include "launch/group.h"
 #include "launch/io.h"

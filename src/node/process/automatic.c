@@ -1,0 +1,358 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Takes the processes that compute into families of their own, for the users who want that, and lets them go again.
+ * Promise: a process that does not compute costs nothing beyond its sample, and nothing about it is changed. Must not:
+ * take one for its parent's sake, unless it was born on a host.
+ *
+ * A user's choice outranks the setting [programs] auto. The choices are in auto.json:
+ * {"format": 1, "users": {"UID": true}}.
+ */
+#include "automatic.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "base/file.h"
+#include "base/system_account.h"
+#include "node/api/methods.h"
+#include "node/core/json.h"
+#include "node/core/node.h"
+#include "node/core/users.h"
+#include "node/move/moves.h"
+#include "processes.h"
+
+#define FORMAT 1
+#define FILE_MAX (16U << 20)
+#define BUSY_SAMPLES 5 /* in a row, in which it wants at least */
+#define BUSY_MILLI 700 /* of a processor */
+#define KERNEL_PART 3 /* a server under load, or a copy, spends more than this part of its time in the kernel */
+#define RESTS_NS (60 * NSEC_PER_SEC) /* if it computes for less than */
+#define RESTS_US 3000000 /* in that time, it is let go */
+#define ANSWER_NS (5 * NSEC_PER_SEC) /* for which the setting is not applied to a user anew */
+
+/* Names of shells, editors, desktops and servers. They may compute for a while, but somebody waits for each of their
+ * answers, and would lose more than a job with their host. */
+static const char *const residents[] = {
+    /* shells and terminals */
+    "sh",
+    "ash",
+    "bash",
+    "csh",
+    "dash",
+    "fish",
+    "ksh",
+    "mksh",
+    "nu",
+    "tcsh",
+    "xonsh",
+    "zsh",
+    "tmux*",
+    "screen",
+    "SCREEN",
+    "zellij",
+    "ssh",
+    "ssh-agent",
+    "mosh-*",
+    "*term",
+    "*terminal*",
+    "alacritty",
+    "foot",
+    "kitty",
+    "konsole",
+    "*rxvt*",
+    /* editors */
+    "code",
+    "codium",
+    "emacs*",
+    "gedit",
+    "gvim",
+    "hx",
+    "joe",
+    "kate",
+    "micro",
+    "nano",
+    "nvim",
+    "rstudio",
+    "soffice*",
+    "sublime_text",
+    "vi",
+    "vim",
+    "vim.*",
+    /* desktops */
+    "X",
+    "Xorg",
+    "Xvnc",
+    "Xtigervnc",
+    "Xwayland",
+    "chrome",
+    "chromium*",
+    "cinnamon",
+    "dbus-*",
+    "firefox*",
+    "gnome-*",
+    "Isolated Web Co",
+    "kwin*",
+    "pipewire*",
+    "plasmashell",
+    "pulseaudio",
+    "sway",
+    "thunderbird*",
+    "Web Content",
+    "xfce4-*",
+    "xfwm4",
+    /* servers */
+    "apache2",
+    "caddy",
+    "containerd*",
+    "dockerd",
+    "gunicorn*",
+    "httpd",
+    "jupyter*",
+    "mariadbd",
+    "memcached",
+    "mongod",
+    "mysqld",
+    "nginx",
+    "php-fpm*",
+    "postgres",
+    "redis-server",
+    "sshd*",
+    "systemd*",
+    "uvicorn",
+    "uwsgi",
+    "valkey-server",
+};
+
+struct choices {
+	json_t *users;
+	struct answer {
+		uid_t uid;
+		bool on;
+		uint64_t until_ns;
+	} answers[64];
+};
+
+/* ---- who wants it ------------------------------------------------------------------------------------------------ */
+
+static void choices_path(const struct node *n, char *buf, size_t cap)
+{
+	(void)snprintf(buf, cap, "%s/auto.json", n->cfg.state_dir);
+}
+
+int automatic_load(struct node *n, struct err *e)
+{
+	_cleanup_free_ char *text = NULL;
+	char path[300];
+	json_t *doc;
+	int r;
+
+	n->choices = calloc(1, sizeof(*n->choices));
+	if (!n->choices)
+		return err_set(e, -ENOMEM, "out of memory");
+	choices_path(n, path, sizeof(path));
+	r = file_read_all(path, FILE_MAX, &text, NULL);
+	if (r < 0 && r != -ENOENT)
+		return err_set(e, r, "%s cannot be read: %s", path, strerror(-r));
+	doc = r < 0 ? json_pack("{s:i, s:{}}", "format", FORMAT, "users") : json_loads(text, 0, NULL);
+	if (json_get_int(doc, "format", 0) == FORMAT && json_is_object(json_object_get(doc, "users")))
+		n->choices->users = json_incref(json_object_get(doc, "users"));
+	json_decref(doc);
+	return n->choices->users ? 0
+				 : err_set(e, -EINVAL,
+					   "%s is damaged or of a newer Godwit; if you delete it, users must "
+					   "repeat their \"godwit auto\"",
+					   path);
+}
+
+void automatic_free(struct node *n)
+{
+	if (n->choices)
+		json_decref(n->choices->users);
+	free(take_ptr(n->choices));
+}
+
+static int save_choices(const struct node *n, json_t *users)
+{
+	json_t *doc = json_pack("{s:i, s:O}", "format", FORMAT, "users", users);
+	_cleanup_free_ char *text = json_dumps(doc, JSON_COMPACT);
+	char path[300];
+
+	json_decref(doc);
+	choices_path(n, path, sizeof(path));
+	return text ? file_write_atomic(path, text, strlen(text), 0600) : -ENOMEM;
+}
+
+/* NULL: the user has not chosen. */
+static const json_t *choice_of(const struct node *n, uid_t uid)
+{
+	char key[16];
+
+	(void)snprintf(key, sizeof(key), "%u", uid);
+	return json_object_get(n->choices->users, key);
+}
+
+/* Who may be in a group that is excluded counts as a member. */
+static bool is_member(void *arg, const char *user, const char *group, bool excludes)
+{
+	struct err e = {0};
+	int r = user_in_group(user, group, &e);
+
+	return r < 0 ? excludes : r;
+}
+
+static bool setting_names(const struct node *n, uid_t uid)
+{
+	struct err e = {0};
+	struct user user;
+
+	return *n->settings.programs_auto.text && !is_system_account(uid) && user_by_uid(uid, &user, &e) == 0 &&
+	       words_match_user(&n->settings.programs_auto, user.name, is_member, NULL);
+}
+
+static bool is_on(const struct node *n, uid_t uid)
+{
+	struct answer *a = &n->choices->answers[uid % ARRAY_SIZE(n->choices->answers)];
+	const json_t *choice = choice_of(n, uid);
+
+	if (choice)
+		return json_is_true(choice);
+	if (a->uid != uid || clock_mono_ns() >= a->until_ns)
+		*a = (struct answer){uid, setting_names(n, uid), clock_mono_ns() + ANSWER_NS};
+	return a->on;
+}
+
+/* set: on, off, or default. */
+static int choose(struct node *n, uid_t uid, const char *set)
+{
+	json_t *users = json_copy(n->choices->users);
+	char key[16];
+	int r = users ? 0 : -ENOMEM;
+
+	(void)snprintf(key, sizeof(key), "%u", uid);
+	if (r == 0 && !strcmp(set, "default"))
+		(void)json_object_del(users, key);
+	else if (r == 0 && json_object_set_new(users, key, json_boolean(!strcmp(set, "on"))) < 0)
+		r = -ENOMEM;
+	if (r == 0)
+		r = save_choices(n, users);
+	json_decref(r < 0 ? users : n->choices->users);
+	if (r == 0)
+		n->choices->users = users;
+	return r;
+}
+
+void method_auto(struct request *req)
+{
+	struct node *n = req->data;
+	const char *set = NULL;
+	const json_t *choice;
+	int r;
+
+	if (req_string(req, "set", false, NODE_NAME_MAX, &set) < 0 || user_puts_off(req, method_auto))
+		return;
+	if (set && strcmp(set, "on") != 0 && strcmp(set, "off") != 0 && strcmp(set, "default") != 0) {
+		req_invalid(req, "set");
+		return;
+	}
+	r = set ? choose(n, req->uid, set) : 0;
+	if (r < 0) {
+		req_refuse(req, REASON_INTERNAL, "the choice cannot be stored in %s: %s", n->cfg.state_dir,
+			   strerror(-r));
+		return;
+	}
+	choice = choice_of(n, req->uid);
+	req_reply(req, json_pack("{s:s, s:b, s:b}", "node", n->name, "on",
+				 choice ? json_is_true(choice) : setting_names(n, req->uid), "chosen", choice != NULL));
+}
+
+/* ---- which processes --------------------------------------------------------------------------------------------- */
+
+static bool is_resident(const char *comm)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(residents); i++)
+		if (fnmatch(residents[i], comm, 0) == 0)
+			return true;
+	return false;
+}
+
+unsigned automatic_reason(const struct node *n, const struct tracked *t)
+{
+	return !is_on(n, t->ruid) ? REASON_NOT_FAMILY : is_resident(t->comm) ? REASON_RESIDENT : REASON_NOT_COMPUTING;
+}
+
+/* Each run of BUSY_SAMPLES is judged by itself, so that a program's start is not held against it. */
+static bool has_computed(struct sample_proc *p)
+{
+	struct proc_stat st;
+	uint64_t kernel, user;
+
+	p->busy = p->load_milli >= BUSY_MILLI ? p->busy + 1 : 0;
+	if (p->busy % (BUSY_SAMPLES - 1) != 1 || proc_read_stat(p->pid, &st) < 0)
+		return false;
+	kernel = st.stime - p->busy_stime;
+	user = st.utime - p->busy_utime;
+	p->busy_stime = st.stime;
+	p->busy_utime = st.utime;
+	return p->busy > 1 && user && kernel * KERNEL_PART <= user + kernel;
+}
+
+static void take(struct node *n, struct sample_proc *p)
+{
+	struct tracked *t;
+	uid_t uids[4];
+	gid_t gids[4];
+
+	if (sample_is_unmovable(p->comm) || is_resident(p->comm) || proc_read_uids(p->pid, uids, gids) < 0 ||
+	    !is_on(n, uids[0]))
+		return;
+	t = tracked_get(n, p->pid, NULL);
+	if (!t || t->family)
+		return;
+	t->family = p->family = t->pid;
+	t->automatic.is = true;
+	n->families_dirty = true;
+}
+
+static bool is_over(const struct node *n, struct tracked *t)
+{
+	struct automatic *a = &t->automatic;
+	uint64_t now = clock_mono_ns();
+
+	if (!a->program)
+		a->program = t->program.all;
+	if (!a->busy_ns || t->looked_us >= a->busy_us + RESTS_US) {
+		a->busy_ns = now;
+		a->busy_us = t->looked_us;
+	}
+	return now > a->busy_ns + RESTS_NS || a->program != t->program.all || !is_on(n, t->ruid);
+}
+
+/* One that home has no room for stays in its family, so that its host can still be rid of it. */
+static void let_go(struct node *n, struct tracked *t, void *arg)
+{
+	struct err e = {0};
+
+	if (!t->automatic.is || !is_over(n, t) || t->move)
+		return;
+	if (!t->host[0]) {
+		family_leave(t);
+	} else if (t->treat != TREAT_ALONE && clock_mono_ns() >= t->not_before_ns) {
+		t->not_before_ns = clock_mono_ns() + RESTS_NS;
+		(void)move_start(n, t, "", false, MOVE_LET_GO, NULL, NULL, &e);
+	}
+}
+
+void automatic_second(struct node *n)
+{
+	bool wanted = *n->settings.programs_auto.text || json_object_size(n->choices->users);
+
+	tracked_each(n, let_go, NULL);
+	for (size_t i = 0; wanted && i < n->sampler.n_procs; i++) {
+		struct sample_proc *p = &n->sampler.procs[i];
+
+		if (!p->family && !p->kernel && p->pid > 1 && has_computed(p))
+			take(n, p);
+	}
+}

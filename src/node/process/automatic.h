@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* `godwit auto`: processes that may move although `godwit run` has not started them. */
+#ifndef GODWIT_NODE_AUTOMATIC_H
+#define GODWIT_NODE_AUTOMATIC_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include "base/err.h"
+
+struct node;
+struct tracked;
+
+struct automatic { /* of one process */
+	bool is; /* it is in a family for that reason alone */
+	uint64_t program; /* that it executed then: struct program */
+	uint64_t busy_ns, busy_us; /* when it had last computed for a while, and its CPU time then */
+};
+
+int automatic_load(struct node *n, struct err *e) _must_check_; /* what users have chosen */
+void automatic_free(struct node *n);
+void automatic_second(struct node *n); /* after families_step() */
+unsigned automatic_reason(const struct node *n, const struct tracked *t); /* why it is in no family */
+
+#endif
