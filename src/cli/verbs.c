@@ -127,6 +127,9 @@ const struct cli_verb cli_verbs[] = {
 			"The command replaces godwit, so it is a direct child of the caller and the exit code is its own; 125 means that godwit "
 			"itself failed, 126 that the command cannot be executed, 127 that there is none. Without a daemon the command simply "
 			"runs here, and godwit says so once.\n\n"
+			"Start as many as you like. A job waits while no node has the memory for it, and goes to one that has; godwit ps and godwit why show for what "
+			"it waits, and Ctrl-C ends the wait. Its size is that of its largest process in earlier runs, unless --memory says it. Users take turns. "
+			"A job that no node is large enough for is refused with 125. An interactive shell never waits for memory, nor does a job with --node, --home or --pin, unless you ask.\n\n"
 			"When a host fails, the programs that it had are lost: a line on the terminal says within 15 s that the host is silent, and "
 			"another that they are lost when their patience has ended. With --retry the command is then begun "
 			"again from its start, in the same directory, at most N times; one that fails by itself is "
@@ -147,6 +150,10 @@ const struct cli_verb cli_verbs[] = {
 		.options = OPTIONS({'n', "node", "NODE", "start, and move to that node as soon as it runs"},
 			{0, "home", NULL, "start at home, whatever the load; it may be moved later"},
 			{0, "pin", NULL, "never move it or its children automatically"},
+			{0, "memory", "SIZE", "it will need that much on one node, as 2G (default: what it took before)"},
+			{0, "queue", NULL, "also wait for a free processor"},
+			{0, "cpus", "N", "as --queue, for N free processors on one node"},
+			{0, "now", NULL, "never wait, even if memory is short"},
 			{0, "treat", "HOW", "treat it and its children as cpu or io (see godwit treat)"},
 			{0, "patience", "TIME", "when it is away and the network gone, wait so long, as 2h (default: the node's setting, 5m)"},
 			{0, "report", NULL, "at the end, say where it has computed, what stayed here and why, and what to try next"},
@@ -155,6 +162,7 @@ const struct cli_verb cli_verbs[] = {
 			{0, "retry", "N", "begin it again, at most N times, when it was lost with its host"}),
 		.examples = EXAMPLES({"godwit run ./simulate input", "moves to where there is room, and so do its children"},
 			{"godwit run --wide parallel gzip ::: a.log b.log", "as many at once as the cluster has processors"},
+			{"godwit run --queue --memory 2G ./simulate input", "when a processor and that much memory are free"},
 			{"godwit run --retry 3 ./simulate input", "also when a machine is switched off"},
 			{"godwit run --node n2 ./simulate input", "compute on n2; files and host name stay those of this machine (see exec)"}),
 		.run = verb_run, .min_args = 1, .max_args = -1, .command = true,

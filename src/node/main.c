@@ -20,6 +20,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "node/cluster/absent.h"
+#include "node/balance/vacancies.h"
 #include "node/process/accounts.h"
 #include "node/cluster/address.h"
 #include "base/fault.h"
@@ -163,6 +164,7 @@ static void on_second(void *arg)
 	address_second(n);
 	families_step(n);
 	automatic_second(n);
+	start_queue_second(n);
 	accounts_second(n);
 	lifecycle_second(n);
 	day_second(n);
@@ -286,6 +288,8 @@ static bool make_parts(struct node *n)
 		    (n->launcher = launcher_new()) && (n->metrics = calloc(1, sizeof(*n->metrics))) &&
 		    (n->roster = roster_new()) && (n->owner = owner_new()) && (n->processes = processes_new()) &&
 		    (n->relink = relink_new()) && (n->room = calloc(1, sizeof(*n->room))) &&
+		    (n->choices = automatic_new()) && (n->claims = calloc(1, sizeof(*n->claims))) &&
+		    (n->queue = start_queue_new()) && (n->vacancies = vacancies_new()) &&
 		    (n->suspend = suspend_new()) && (n->trial = calloc(1, sizeof(*n->trial)));
 
 	if (made)
@@ -424,6 +428,7 @@ static void stop_daemon(struct node *n)
 	helpers_close(n);
 	families_free(n);
 	automatic_free(n);
+	vacancies_free(n);
 	lifecycle_close(n);
 	accounts_free(n);
 	day_close(n);

@@ -1,8 +1,8 @@
 node_sources = files(
   'api/methods.c', 'api/methods_cluster.c', 'api/methods_day.c', 'api/methods_exec.c', 'api/methods_history.c', 'api/methods_membership.c',
     'api/methods_move.c', 'api/methods_process.c', 'api/processors.c', 'api/writes_lost.c',
-  'balance/exchange.c', 'balance/locality.c', 'balance/placement.c', 'balance/policy.c', 'balance/record.c', 'balance/returns.c',
-    'balance/speed.c', 'balance/start_queue.c',
+  'balance/claims.c', 'balance/exchange.c', 'balance/locality.c', 'balance/placement.c', 'balance/policy.c', 'balance/record.c',
+    'balance/returns.c', 'balance/speed.c', 'balance/start_queue.c', 'balance/vacancies.c',
   'cluster/absent.c', 'cluster/address.c', 'cluster/clients.c', 'cluster/conns.c', 'cluster/join.c', 'cluster/members.c',
     'cluster/nodeset.c', 'cluster/peer_calls.c', 'cluster/peers.c', 'cluster/questions.c', 'cluster/reach.c', 'cluster/token.c',
     'cluster/token_text.c',
@@ -14,7 +14,7 @@ node_sources = files(
     'move/roster.c',
   'process/accounts.c', 'process/automatic.c', 'process/call_counts.c', 'process/call_rate.c', 'process/children.c', 'process/estimates.c',
     'process/job.c', 'process/job_limits.c', 'process/looks.c', 'process/processes.c', 'process/sample.c', 'process/shared_pages.c',
-    'process/start.c', 'process/tty_notice.c', 'process/usage.c',
+    'process/sizes.c', 'process/start.c', 'process/tty_notice.c', 'process/usage.c',
   'report/day.c', 'report/doctor.c', 'report/doctor_probes.c', 'report/explain.c', 'report/finding.c', 'report/history.c', 'report/hook.c',
     'report/lifecycle.c', 'report/metrics.c', 'report/metrics_http.c', 'report/overview.c', 'report/summary.c', 'report/trial.c',
 )

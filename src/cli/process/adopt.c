@@ -49,7 +49,8 @@ static int adopt(const struct cli *cx, pid_t pid, struct err *e)
 		(void)printf("process %d is in the family of %d already\n", pid, has.root);
 		return 0;
 	}
-	r = client_ask(cx->at, "Register", json_pack("{s:i, s:b}", "pid", pid, "home", true), ASK_SECONDS, &reply, e);
+	r = client_ask(cx->at, "Register", json_pack("{s:i, s:b, s:b}", "pid", pid, "home", true, "now", true),
+		       ASK_SECONDS, &reply, e);
 	if (r < 0)
 		return r;
 	mark = json_integer_value(json_object_get(reply, "mark"));

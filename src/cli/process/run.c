@@ -2,12 +2,10 @@
 /*
  * godwit run: registers this process as the root of a family and becomes the command.
  * Promise: the command is this process, with its descriptors, signals and own variables untouched, or with --retry or
- * --report a child; no daemon is no obstacle. Must not: wait for anything but the daemon's answers, which are prompt
- * also where the command is to wait for its turn.
+ * --report a child; no daemon is no obstacle. Must not: wait for anything but its turn: run_turn.c.
  */
 #include <errno.h>
 #include <string.h>
-#include "base/clock.h"
 #include "base/family_mark.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
@@ -15,11 +13,10 @@
 #include "cli/core/reason.h"
 #include "retry.h"
 #include "run_environment.h"
+#include "run_turn.h"
 #include "wire/wire.h"
 
-#define REGISTER_SECONDS 5
 #define RETRY_MAX 1000
-#define TURN_NS (90 * NSEC_PER_SEC) /* longer than a daemon lets anybody wait; for one that forgets since when */
 
 /* As it was typed, for the history; bytes that are no UTF-8 become '?'. */
 static json_t *command_line(char **argv)
@@ -38,7 +35,7 @@ static json_t *command_line(char **argv)
 	return v ? v : json_stringn(text, n);
 }
 
-static int register_self(struct cli *cx, uint64_t patience, pid_t lost, json_t **ret, struct err *e)
+static json_t *register_params(struct cli *cx, uint64_t patience, pid_t lost)
 {
 	const char *node = cli_value(cx, "node");
 	json_t *params = json_object();
@@ -60,7 +57,7 @@ static int register_self(struct cli *cx, uint64_t patience, pid_t lost, json_t *
 		(void)json_object_set_new(params, "retry_of", json_integer(lost));
 	if (params)
 		(void)json_object_set_new(params, "command", command_line(cx->argv));
-	return client_ask(cx->at, "Register", params, REGISTER_SECONDS, ret, e);
+	return params;
 }
 
 static void warn(const json_t *reply)
@@ -83,8 +80,8 @@ static void take_mark(const json_t *reply)
 /* Becomes the command. Returns only when that fails, with the exit code. */
 static int begin(struct cli *cx, pid_t lost)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	uint64_t until = clock_mono_ns() + TURN_NS, patience = 0;
+	_cleanup_json_ json_t *reply = NULL, *params = NULL;
+	uint64_t patience = 0;
 	struct err e = {0};
 	int r;
 
@@ -93,16 +90,14 @@ static int begin(struct cli *cx, pid_t lost)
 	else if (cli_given(cx, "patience") && cli_seconds(cli_value(cx, "patience"), &patience, &e) == 0 &&
 		 (patience < PATIENCE_MIN || patience > PATIENCE_MAX))
 		(void)err_set(&e, -EINVAL, "run: --patience is a time between 10s and 7d");
-	if (e.code) {
+	params = register_params(cx, patience, lost);
+	if (e.code || run_turn_params(cx, params, &e) < 0) {
 		(void)cli_fail(&e);
 		return CLI_SELF;
 	}
-	do {
-		json_decref(take_ptr(reply));
-		r = register_self(cx, patience, lost, &reply, &e);
-	} while (r == 0 && json_is_true(json_object_get(reply, "again")) && clock_mono_ns() < until);
+	r = run_turn_await(cx, params, &reply, &e);
 	/* who asked for a certain node wants to know that it cannot be had; everybody else wants the program to run */
-	if (r < 0 && cli_given(cx, "node") && e.reason != CLI_REASON_NO_DAEMON) {
+	if (r == -ECANCELED || (r < 0 && cli_given(cx, "node") && e.reason != CLI_REASON_NO_DAEMON)) {
 		(void)cli_fail(&e);
 		return CLI_SELF;
 	}
@@ -110,6 +105,10 @@ static int begin(struct cli *cx, pid_t lost)
 		(void)fprintf(stderr, "godwit: %s; the program runs here and stays here\n", e.text);
 	else if (json_object_get(reply, "warning"))
 		warn(reply);
+	else if (!json_object_get(reply, "mark") &&
+		 (json_object_get(params, "memory") || json_object_get(params, "cpus")))
+		(void)fputs("godwit: godwitd is too old for --memory and --queue; the program begins without them\n",
+			    stderr);
 	take_mark(reply);
 	return cli_exec(cx->argv);
 }

@@ -84,7 +84,7 @@ static void count_text(const struct top *t, char *buf, size_t cap)
 
 	json_array_foreach(json_object_get(t->view, "processes"), i, row)
 	{
-		if (!out_bool(row, "own") || out_bool(row, "silent") || !strcmp(out_str(row, "state"), "stopped"))
+		if (!out_bool(row, "own") || out_bool(row, "silent") || out_bool(row, "queued") || !strcmp(out_str(row, "state"), "stopped"))
 			continue;
 		all++;
 		away += top_is_away(row);

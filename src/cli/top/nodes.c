@@ -48,7 +48,7 @@ static void draw_bar(struct pen *p, int y, int x, int w, double programs, double
 
 static bool is_mine_on(const json_t *row, const char *node)
 {
-	return out_bool(row, "own") && !strcmp(out_str(row, "node"), node);
+	return out_bool(row, "own") && !out_bool(row, "queued") && !strcmp(out_str(row, "node"), node);
 }
 
 /* "►xz←n1" for one that is on the node, "xz→n2" for one that has just left it; false: it is neither. */

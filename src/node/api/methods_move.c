@@ -11,6 +11,7 @@
 #include <string.h>
 #include "base/file.h"
 #include "node/host/admission.h"
+#include "node/balance/start_queue.h"
 #include "node/core/config.h"
 #include "node/host/evict.h"
 #include "node/move/helpers.h"
@@ -216,6 +217,7 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	struct policy_id id;
 	bool movable = true;
 	const json_t *one;
+	unsigned waits;
 	size_t i;
 
 	json_array_foreach(reasons, i, one) if (!strcmp(json_string_value(json_object_get(one, "kind")), "confine"))
@@ -232,7 +234,10 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	if (explain_is_too_wide(n, t))
 		(void)json_array_append_new(reasons, json_refusal(REASON_MANY_THREADS, NULL));
 	policy_process_id(n, t, &id);
-	if (!t->host[0]) /* else its host decides */
+	waits = start_queue_why(t, text, sizeof(text));
+	if (waits)
+		(void)json_array_append_new(reasons, json_refusal(waits, text));
+	else if (!t->host[0]) /* else its host decides */
 		why_policy(n, &id, reasons);
 	tracked_comm(t, comm);
 	req_reply(req, json_pack("{s:i, s:o, s:s, s:s, s:s, s:b, s:o, s:s, s:s*, s:o, s:o}", "pid", t->pid, "comm",

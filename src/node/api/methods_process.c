@@ -50,9 +50,12 @@ static json_t *command_of(pid_t pid, const char *comm)
 static unsigned reason_of(const struct node *n, const struct tracked *t)
 {
 	char text[ERR_TEXT_MAX];
+	unsigned waits = start_queue_why(t, text, sizeof(text));
 
 	if (reach_host(n, t, text, sizeof(text)) != HOST_ANSWERS)
 		return REASON_NODE_UNREACHABLE;
+	if (waits)
+		return waits;
 	if (t->treat == TREAT_ALONE)
 		return REASON_PINNED;
 	if (t->treat == TREAT_IO)
@@ -97,7 +100,7 @@ json_t *method_tracked(const struct node *n, struct tracked *t)
 	char comm[sizeof(t->comm)], why[ERR_TEXT_MAX];
 	json_t *row;
 
-	if (reach_host(n, t, why, sizeof(why)) == HOST_ANSWERS)
+	if (reach_host(n, t, why, sizeof(why)) == HOST_ANSWERS && !start_queue_why(t, why, sizeof(why)))
 		(void)snprintf(why, sizeof(why), "%s", reason ? reason_sentence(reason) : "");
 	tracked_comm(t, comm);
 	row = json_pack(
@@ -280,6 +283,49 @@ void method_treat(struct request *req)
 		set_treat(req, (pid_t)pid, treat, false);
 }
 
+/* What Register is told about waiting. */
+struct waiting {
+	bool wait, now;
+	int64_t memory, cpus, since_us;
+};
+
+static int req_waiting(struct request *req, struct waiting *ret)
+{
+	return req_bool(req, "wait", false, &ret->wait) < 0 || req_bool(req, "now", false, &ret->now) < 0 ||
+		       req_int(req, "memory", false, 1, 1LL << 53, &ret->memory) < 0 ||
+		       req_int(req, "cpus", false, 1, 1000000, &ret->cpus) < 0 ||
+		       req_int(req, "since_us", false, 0, 1LL << 53, &ret->since_us) < 0
+		   ? -EINVAL
+		   : 0;
+}
+
+/* A job that starts jobs gives up its claim: they might be waiting for what it holds. */
+static void drop_outer_claim(struct tracked *t)
+{
+	struct tracked *outer;
+
+	family_find(t);
+	outer = t->family ? tracked_find(t->node, t->family) : NULL;
+	if (outer && outer->ruid == t->ruid)
+		claims_drop(outer);
+}
+
+static void queue_job(struct request *req, struct tracked *t, const char *wish, const char *command, struct waiting w)
+{
+	bool claims = w.wait || w.memory || w.cpus;
+
+	t->claim = (struct claim){.state = claims ? CLAIM_WAITS : CLAIM_NONE,
+				  .keys = size_keys_of(t->ruid, command),
+				  .asked_bytes = (uint64_t)w.memory,
+				  .asked_milli = (uint32_t)w.cpus * 1000,
+				  .stays = !*wish};
+	start_queue_ask(req, t, wish,
+			w.now    ? START_NOW
+			: claims ? START_WITH_ROOM
+				 : START_SOON,
+			(uint64_t)w.since_us * NSEC_PER_USEC);
+}
+
 void method_register(struct request *req)
 {
 	struct node *n = req->data;
@@ -289,6 +335,7 @@ void method_register(struct request *req)
 	const char *command = "", *wish;
 	bool pin = false, home = false, report = false;
 	int64_t patience = 0, retry_of = 0;
+	struct waiting waiting = {0};
 	struct tracked *t;
 
 	if (req_int(req, "pid", false, 1, INT32_MAX, &pid) < 0 || req_bool(req, "pin", false, &pin) < 0 ||
@@ -296,7 +343,8 @@ void method_register(struct request *req)
 	    req_string(req, "command", false, CONTROL_REQUEST_MAX, &command) < 0 ||
 	    req_int(req, "patience", false, PATIENCE_MIN, PATIENCE_MAX, &patience) < 0 ||
 	    req_int(req, "retry_of", false, 1, INT32_MAX, &retry_of) < 0 ||
-	    req_treat(req, "treat", false, &treat) < 0 || req_bool(req, "report", false, &report) < 0)
+	    req_treat(req, "treat", false, &treat) < 0 || req_bool(req, "report", false, &report) < 0 ||
+	    req_waiting(req, &waiting) < 0)
 		return;
 	if (pin)
 		treat = TREAT_ALONE;
@@ -311,6 +359,7 @@ void method_register(struct request *req)
 	wish = home ? "" : node ? node : treat == TREAT_ALONE || treat == TREAT_IO ? "" : "best";
 	if (!strcmp(wish, "home") || !strcmp(wish, n->name) || !n->keys)
 		wish = "";
+	drop_outer_claim(t);
 	families_register(t, treat);
 	t->patience = (uint32_t)patience;
 	lifecycle_begun(t, command, (pid_t)retry_of);
@@ -318,7 +367,7 @@ void method_register(struct request *req)
 		accounts_open(t);
 		family_take_leader(t);
 	}
-	start_queue_ask(req, t, wish);
+	queue_job(req, t, wish, command, waiting);
 }
 
 void method_pin(struct request *req)

@@ -37,8 +37,10 @@
 #include "node/process/processes.h"
 #include "node/process/tty_notice.h"
 #include "node/process/start.h"
+#include "vacancies.h"
 
 #define EXEC_EVERY_NS (20 * NSEC_PER_MSEC)
+#define FLEES_EVERY_NS (2 * NSEC_PER_MSEC) /* the same for one that must leave before it grows, at first */
 #define EXEC_TRIES 250 /* 5 s for a program to come to its execve */
 #define UNDER_WAY_NS (2 * NSEC_PER_MSEC) /* of CPU time between two looks at its memory */
 #define UNDER_WAY_MOST_NS (30 * NSEC_PER_MSEC) /* one that has computed for so long may grow for ever */
@@ -61,6 +63,14 @@ static void begin_try(void *arg);
 static bool goes_anywhere(const struct tracked *t)
 {
 	return !strcmp(t->placement.wish, "best");
+}
+
+/* Home has no room for what it will grow to. */
+static bool flees(const struct tracked *t)
+{
+	const char *refuge = claims_refuge(t);
+
+	return refuge && !strcmp(t->placement.wish, refuge);
 }
 
 static void wish_end(struct tracked *t)
@@ -167,6 +177,16 @@ static void look_for_end(struct node *n, struct tracked *t, void *arg)
 		placement_ends_here(t);
 }
 
+/* Its refuge has not taken it. True: it tries another. */
+static bool flee_elsewhere(struct tracked *t)
+{
+	if (!flees(t) || !vacancies_refused(t))
+		return false;
+	memcpy(t->placement.wish, tracked_find(t->node, t->family)->claim.to, sizeof(t->placement.wish));
+	look_after(t, 0);
+	return true;
+}
+
 static void begin_done(struct node *n, void *arg, const struct move_result *r)
 {
 	struct tracked *t = tracked_find(n, (pid_t)(intptr_t)arg);
@@ -178,6 +198,9 @@ static void begin_done(struct node *n, void *arg, const struct move_result *r)
 		look_after(t, 0);
 		return;
 	}
+	if (t && r->err.code && (r->target_fault || reason_kind(r->err.reason) == REASON_KIND_node) &&
+	    flee_elsewhere(t))
+		return;
 	if (t && !r->err.code && goes_anywhere(t)) {
 		tell_placed(t, r->where, false);
 		children_expect_more(t);
@@ -217,7 +240,7 @@ static void begin_resolve(struct node *n, struct tracked *t, char to[static NODE
 	ev.now_ns = clock_mono_ns();
 	ev.place.token = (uint64_t)t->pid;
 	ev.place.rss = size_at_look(t);
-	ev.place.bytes = MAX(NODE_BEGUN_BYTES, ev.place.rss);
+	ev.place.bytes = MAX(MAX(NODE_BEGUN_BYTES, ev.place.rss), claims_bytes(t));
 	ev.place.sampled_milli = p ? p->load_milli : 0;
 	ev.place.work_us = work_left_us(t);
 	to[0] = '\0';
@@ -409,14 +432,21 @@ static enum stage stage_of(struct tracked *t, const struct proc_stat *st)
 	/* execve gives a process another name; before it a move would be undone by it. */
 	if (!strcmp(st->comm, t->placement.old_comm))
 		return ++t->placement.look.tries < EXEC_TRIES ? BEGIN_LATER : BEGIN_STAYS;
+	if (flees(t))
+		return BEGIN_GOES;
 	return goes_anywhere(t) ? stage_of_any(t, st) : stage_of_named(t, st);
+}
+
+static uint64_t look_pause(const struct tracked *t)
+{
+	return flees(t) && t->placement.look.tries < EXEC_TRIES / 2 ? FLEES_EVERY_NS : EXEC_EVERY_NS;
 }
 
 static void begin_look_again(struct tracked *t, bool rarely)
 {
 	uint64_t pause = rarely ? (clock_mono_ns() - t->placement.look.since_ns) / LOOKS : 0;
 
-	look_after(t, MAX(pause, EXEC_EVERY_NS));
+	look_after(t, MAX(pause, look_pause(t)));
 }
 
 /* One that ends before a sample would be remembered as short, and not be placed the next time. So its CPU time is noted
@@ -462,8 +492,11 @@ static void begin_try(void *arg)
 		wish_end(t);
 		return;
 	}
-	cause = goes_anywhere(t) ? MOVE_PLACED : MOVE_WISHED;
+	cause = goes_anywhere(t) ? MOVE_PLACED : flees(t) ? MOVE_TO_ROOM : MOVE_WISHED;
 	if (!move_start(n, t, to, false, cause, begin_done, (void *)(intptr_t)t->pid, &e)) {
+		if (reason_kind(e.reason) == REASON_KIND_node && flee_elsewhere(t))
+			return;
+		uncount_stayer(t, false);
 		lifecycle_refused(t, to, &e);
 		begin_here(t, &e);
 		wish_end(t);
@@ -477,9 +510,9 @@ static void begin_wish(struct tracked *t, const char *wish, const char *old_comm
 
 	(void)snprintf(p->old_comm, sizeof(p->old_comm), "%s", old_comm);
 	begin_afresh(t);
-	(void)snprintf(p->wish, sizeof(p->wish), "%s", wish);
-	if (wish[0])
-		look_after(t, *old_comm ? EXEC_EVERY_NS : 0);
+	(void)snprintf(p->wish, sizeof(p->wish), "%s", claims_refuge(t) ? claims_refuge(t) : wish);
+	if (p->wish[0])
+		look_after(t, *old_comm ? look_pause(t) : 0);
 }
 
 void placement_begin(struct tracked *t, const char *wish, bool warned)
@@ -487,7 +520,7 @@ void placement_begin(struct tracked *t, const char *wish, bool warned)
 	struct placement *p = &t->placement;
 
 	begin_wish(t, wish, t->comm);
-	memcpy(p->begun, p->wish, sizeof(p->begun));
+	(void)snprintf(p->begun, sizeof(p->begun), "%s", flees(t) ? "best" : wish);
 	p->again = 0;
 	p->warned = warned;
 	if (p->wish[0])

@@ -416,8 +416,8 @@ static void process_event(struct node *n, struct tracked *t, void *arg)
 	struct policy_event ev = {.type = POLICY_EV_PROCESS, .now_ns = clock_mono_ns()};
 	uint64_t expected;
 
-	if (!p || !p->measured || !t->family || t->host[0])
-		return; /* too new, or it computes elsewhere: that node watches it */
+	if (!p || !p->measured || !t->family || t->turn || t->host[0])
+		return; /* too new, not begun, or it computes elsewhere: that node watches it */
 	policy_process_id(n, t, &ev.process.id);
 	if (t->confined && ev.now_ns >= t->not_before_ns)
 		t->confined = 0;

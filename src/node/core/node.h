@@ -79,11 +79,12 @@ struct node {
 	struct peer_ask *asks; /* clients that wait for what another node says; cluster/peer_calls.c */
 	struct question *questions; /* to other nodes; cluster/questions.c */
 	struct view *views; /* of the cluster, by user; report/overview.c */
-	struct turn *turns; /* programs that wait until they may begin, the first first; balance/start_queue.c */
-	struct loop_watch *turns_timer;
 	struct client_key *clients; /* cluster/clients.c */
 	uint32_t speed; /* POLICY_SPEED_STANDARD: the standard machine; as measured, see balance/speed.c */
 
+	struct claims *claims;
+	struct start_queue *queue; /* programs that wait until they may begin */
+	struct vacancies *vacancies;
 	struct choices *choices; /* process/automatic.c */
 	struct departure *departure; /* api/methods_cluster.c */
 	struct evictions *evictions;

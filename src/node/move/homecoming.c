@@ -54,7 +54,7 @@ static uint64_t size_away(const struct tracked *t)
 /* What the deputy has already is not free any more. */
 static uint64_t still_to_come(const struct tracked *t)
 {
-	return less(size_away(t), sample_status_bytes(t->pid, "RssAnon"));
+	return less(MAX(size_away(t), claims_bytes(t)), sample_status_bytes(t->pid, "RssAnon"));
 }
 
 static bool is_ordered_home(const struct tracked *t)

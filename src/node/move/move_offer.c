@@ -4,6 +4,7 @@
  * Promise: the offer has the process's present size. Must not: change the state of the move, or end it.
  */
 #include <errno.h>
+#include <sys/param.h>
 #include "base/cpu_features.h"
 #include "base/fault.h"
 #include "node/process/job_limits.h"
@@ -54,7 +55,7 @@ int move_send_offer(struct move *m, struct peer *p, struct err *e)
 				    .uid = m->t->ruid,
 				    .user = wire_str(named == 0 ? user.name : ""),
 				    .comm = wire_str(m->comm),
-				    .bytes = rss,
+				    .bytes = MAX(rss, claims_bytes(m->t)),
 				    .rss = rss,
 				    .dry_run = m->dry_run,
 				    .automatic = m->cause == MOVE_BALANCE || m->cause == MOVE_PLACED,

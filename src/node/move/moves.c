@@ -25,6 +25,7 @@
 #include "base/freezer.h"
 #include "base/log.h"
 #include "node/host/admission.h"
+#include "node/balance/vacancies.h"
 #include "node/core/config.h"
 #include "helpers.h"
 #include "node/core/json.h"
@@ -153,6 +154,7 @@ static const struct {
     [MOVE_BY_HAND] = {REASON_REQUESTED, "it was moved by hand"},
     [MOVE_WISHED] = {REASON_REQUESTED, "its user has named that node"},
     [MOVE_PLACED] = {REASON_BALANCED, "the best node for a new program"},
+    [MOVE_TO_ROOM] = {REASON_NO_ROOM, "its home had too little memory for it"},
     [MOVE_BALANCE] = {REASON_BALANCED, "it is faster there"},
     [MOVE_MUST] = {REASON_EVICTED, "a node was drained or needed the room"},
     [MOVE_LET_GO] = {REASON_REQUESTED, "it has stopped computing, or godwit auto is off"},
@@ -161,6 +163,11 @@ static const struct {
     [MOVE_STREAMS] = {REASON_BALANCED, "it reads or writes much, and another process has taken its place"},
     [MOVE_GREW] = {REASON_JOB_MEMORY, "its job has more memory than it may have"},
 };
+
+static bool is_placement(enum move_cause cause)
+{
+	return cause == MOVE_WISHED || cause == MOVE_PLACED || cause == MOVE_TO_ROOM;
+}
 
 static void log_move(const struct move *m, const struct move_result *r)
 {
@@ -398,7 +405,7 @@ static void note_moved(struct tracked *t, const struct wire_helper_moved *w, con
 	unsigned reason = ordered ? causes[m->cause].reason : t->shepherd->home_reason ?: w->reason;
 
 	if (ordered)
-		t->placement.last_move = m->cause == MOVE_PLACED || m->cause == MOVE_WISHED;
+		t->placement.last_move = is_placement(m->cause);
 	if (note_place(t, w->host, reason, ordered ? causes[m->cause].why : NULL, w->freeze_us))
 		t->balanced = ordered && reason == REASON_BALANCED;
 	members_check_process(t);
@@ -645,6 +652,8 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 		return NULL;
 	if (home && !dry_run && homecoming_check(t, cause, e) < 0)
 		return NULL;
+	if ((cause == MOVE_PLACED || cause == MOVE_BALANCE) && !dry_run && vacancies_allow(t, to, e) < 0)
+		return NULL;
 	if (!home && !t->host[0] && cause != MOVE_BY_HAND && cause != MOVE_WISHED &&
 	    shared_pages_allow(t, cause == MOVE_MUST, e) < 0)
 		return NULL;
@@ -676,7 +685,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	(void)snprintf(m->to, sizeof(m->to), "%s", to);
 	n->moves = m;
 	t->move = m;
-	if (!dry_run && cause != MOVE_WISHED && cause != MOVE_PLACED)
+	if (!dry_run && !is_placement(cause))
 		t->placement.begun[0] = '\0'; /* what was said when it began is of the past */
 	m->at_once = e;
 	m->ended_at_once = &ended;

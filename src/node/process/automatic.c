@@ -126,7 +126,7 @@ static const char *const residents[] = {
 };
 
 struct choices {
-	json_t *users;
+	json_t *users; /* NULL: nobody has chosen */
 	struct answer {
 		uid_t uid;
 		bool on;
@@ -141,6 +141,11 @@ static void choices_path(const struct node *n, char *buf, size_t cap)
 	(void)snprintf(buf, cap, "%s/auto.json", n->cfg.state_dir);
 }
 
+struct choices *automatic_new(void)
+{
+	return calloc(1, sizeof(struct choices));
+}
+
 int automatic_load(struct node *n, struct err *e)
 {
 	_cleanup_free_ char *text = NULL;
@@ -148,14 +153,11 @@ int automatic_load(struct node *n, struct err *e)
 	json_t *doc;
 	int r;
 
-	n->choices = calloc(1, sizeof(*n->choices));
-	if (!n->choices)
-		return err_set(e, -ENOMEM, "out of memory");
 	choices_path(n, path, sizeof(path));
 	r = file_read_all(path, FILE_MAX, &text, NULL);
-	if (r < 0 && r != -ENOENT)
-		return err_set(e, r, "%s cannot be read: %s", path, strerror(-r));
-	doc = r < 0 ? json_pack("{s:i, s:{}}", "format", FORMAT, "users") : json_loads(text, 0, NULL);
+	if (r < 0)
+		return r == -ENOENT ? 0 : err_set(e, r, "%s cannot be read: %s", path, strerror(-r));
+	doc = json_loads(text, 0, NULL);
 	if (json_get_int(doc, "format", 0) == FORMAT && json_is_object(json_object_get(doc, "users")))
 		n->choices->users = json_incref(json_object_get(doc, "users"));
 	json_decref(doc);
@@ -168,9 +170,7 @@ int automatic_load(struct node *n, struct err *e)
 
 void automatic_free(struct node *n)
 {
-	if (n->choices)
-		json_decref(n->choices->users);
-	free(take_ptr(n->choices));
+	json_decref(take_ptr(n->choices->users));
 }
 
 static int save_choices(const struct node *n, json_t *users)
@@ -226,7 +226,7 @@ static bool is_on(const struct node *n, uid_t uid)
 /* set: on, off, or default. */
 static int choose(struct node *n, uid_t uid, const char *set)
 {
-	json_t *users = json_copy(n->choices->users);
+	json_t *users = n->choices->users ? json_copy(n->choices->users) : json_object();
 	char key[16];
 	int r = users ? 0 : -ENOMEM;
 

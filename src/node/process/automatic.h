@@ -16,6 +16,7 @@ struct automatic { /* of one process */
 	uint64_t busy_ns, busy_us; /* when it had last computed for a while, and its CPU time then */
 };
 
+struct choices *automatic_new(void); /* NULL: out of memory */
 int automatic_load(struct node *n, struct err *e) _must_check_; /* what users have chosen */
 void automatic_free(struct node *n);
 void automatic_second(struct node *n); /* after families_step() */

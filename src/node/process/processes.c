@@ -103,6 +103,7 @@ static void tracked_free(struct tracked *t)
 	*p = t->next;
 	moves_process_gone(t);
 	start_queue_forget(t);
+	claims_end(t);
 	placement_forget(t);
 	children_forget(t);
 	if (t->family)
@@ -577,12 +578,16 @@ static void boot_id(char *buf, size_t cap)
 
 static void save_one(struct node *n, struct tracked *t, void *arg)
 {
+	bool runs = claim_runs(&t->claim);
+
 	if (t->family || t->treat != TREAT_AUTO)
-		(void)json_array_append_new(arg, json_pack("{s:i, s:I, s:i, s:s, s:i, s:I, s:b, s:b}", "pid", t->pid,
-							   "start", (json_int_t)t->start_time, "family", t->family,
-							   "treat", treat_word(t->treat), "patience", (int)t->patience,
-							   "registered", (json_int_t)t->registered, "shares_group",
-							   t->shares_group, "auto", t->automatic.is));
+		(void)json_array_append_new(arg, json_pack("{s:i, s:I, s:i, s:s, s:i, s:I, s:b, s:b, s:I, s:i}", "pid",
+							   t->pid, "start", (json_int_t)t->start_time, "family",
+							   t->family, "treat", treat_word(t->treat), "patience",
+							   (int)t->patience, "registered", (json_int_t)t->registered,
+							   "shares_group", t->shares_group, "auto", t->automatic.is,
+							   "memory", (json_int_t)(runs ? t->claim.asked_bytes : 0),
+							   "cpus_milli", runs ? (int)t->claim.asked_milli : 0));
 }
 
 void families_save(struct node *n)
@@ -627,6 +632,10 @@ static void load_one(struct node *n, const json_t *v)
 	t->registered = (uint64_t)json_get_int(v, "registered", 0);
 	t->shares_group = json_is_true(json_object_get(v, "shares_group"));
 	t->automatic.is = json_is_true(json_object_get(v, "auto"));
+	t->claim.asked_bytes = (uint64_t)json_get_int(v, "memory", 0);
+	t->claim.asked_milli = (uint32_t)json_get_int(v, "cpus_milli", 0);
+	if (t->claim.asked_bytes || t->claim.asked_milli)
+		claims_begin(t);
 }
 
 void families_load(struct node *n)

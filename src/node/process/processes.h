@@ -17,6 +17,7 @@
 #include "automatic.h"
 #include "call_counts.h"
 #include "job.h"
+#include "node/balance/claims.h"
 #include "node/balance/locality.h"
 #include "children.h"
 #include "node/balance/placement.h"
@@ -85,6 +86,8 @@ struct tracked {
 	struct locality locality;
 	struct program program; /* what it executed when that was looked at last */
 	uint64_t program_us, looked_us; /* its CPU time when that began, and as known last */
+	struct claim claim;
+	struct turn *turn; /* its place in the start queue; NULL: it has none */
 	uint64_t turn_ns; /* since when it waits for its turn; 0: it does not */
 	struct children_watch watch;
 	struct placement placement;

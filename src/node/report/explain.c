@@ -7,6 +7,7 @@
 #include <string.h>
 #include "base/say.h"
 #include "node/host/admission.h"
+#include "node/balance/start_queue.h"
 #include "node/process/call_rate.h"
 #include "node/move/helpers.h"
 #include "node/core/json.h"
@@ -292,11 +293,13 @@ void explain_tracked(const struct node *n, struct tracked *t, json_t *row)
 	uint64_t there_s = t->arrived_ns ? (clock_mono_ns() - t->arrived_ns) / NSEC_PER_SEC : 0;
 	char sentence[ERR_TEXT_MAX] = "";
 	enum reach_host host = reach_host(n, t, sentence, sizeof(sentence));
-	unsigned reason;
+	unsigned reason, waits = start_queue_why(t, sentence, sizeof(sentence));
 	json_t *why;
 
 	if (host != HOST_ANSWERS)
 		reason = REASON_NODE_UNREACHABLE;
+	else if (waits)
+		reason = waits;
 	else if (t->treat == TREAT_ALONE)
 		reason = REASON_PINNED;
 	else
@@ -311,6 +314,8 @@ void explain_tracked(const struct node *n, struct tracked *t, json_t *row)
 	(void)json_object_set_new(row, "there_s", json_integer((json_int_t)there_s));
 	if (host == HOST_SILENT)
 		(void)json_object_set_new(row, "kept_until", json_integer(reach_kept_until(n, t)));
+	if (waits)
+		(void)json_object_set_new(row, "queued", json_true());
 	(void)json_object_set_new(row, "why_there", why);
 	(void)json_object_set_new(row, "waits", share_or_null(known, known ? p->waits_milli / 1000.0 : 0));
 	(void)json_object_set_new(row, "waits_home", share_or_null(!away, 0));

@@ -97,6 +97,7 @@ static json_t *make_answer(const char *question, const char *brief, const char *
 
 struct mine {
 	unsigned all, away, stopped, silent, nodes;
+	unsigned queued; /* they have yet to begin, and count nowhere else */
 	unsigned unmeasured; /* nobody knows whether they wait */
 	double cpu; /* of those that are heard of */
 	const char *on; /* a node of those that are away */
@@ -111,7 +112,8 @@ static void count_own(const json_t *view, struct mine *m)
 	*m = (struct mine){0};
 	json_array_foreach(json_object_get(view, "processes"), i, p)
 	{
-		if (!get_bool(p, "own"))
+		m->queued += get_bool(p, "own") && get_bool(p, "queued");
+		if (!get_bool(p, "own") || get_bool(p, "queued"))
 			continue;
 		m->all++;
 		m->silent += get_bool(p, "silent");
@@ -158,6 +160,12 @@ static json_t *answer_running(const json_t *view, const struct mine *m)
 	unsigned heard = m->all - m->silent;
 	const char *gets = heard == 1 ? "It gets" : "They get";
 
+	if (!m->all && m->queued) {
+		put(&text,
+		    m->queued == 1 ? "Not yet. Your job waits to begin." : "Not yet. Your %s jobs wait to begin.",
+		    say_count(m->queued).s);
+		return make_answer("Is my work running?", "Running?", "attention", &text, &more);
+	}
 	if (!m->all && json_array_size(json_object_get(view, "missing"))) {
 		put(&text, "None of your processes is on the nodes that answer.");
 		return make_answer("Is my work running?", "Running?", "none", &text, &more);
@@ -184,6 +192,8 @@ static json_t *answer_running(const json_t *view, const struct mine *m)
 		put(&text, "Yes. ");
 		put_places(&text, m);
 	}
+	if (m->queued)
+		put(&text, " %s more wait%s to begin.", say_count(m->queued).s, m->queued == 1 ? "s" : "");
 	if (m->stopped)
 		put(&more, "%u of them %s stopped. ", m->stopped, m->stopped == 1 ? "is" : "are");
 	if (!strcmp(cpu.s, "0"))

@@ -1,4 +1,4 @@
-foreach t : ['answers', 'sample', 'fault', 'control', 'token', 'speed', 'usage', 'settings', 'history', 'habits', 'growth', 'day', 'job']
+foreach t : ['answers', 'sample', 'fault', 'control', 'token', 'speed', 'usage', 'settings', 'history', 'habits', 'growth', 'day', 'job', 'sizes']
   test('node-' + t, executable('test_node_' + t, 'test_' + t + '.c', dependencies : [node_dep, cmocka_dep]), suite : 'unit')
 endforeach
 test('node-page', python, suite : 'unit', args : [files('test_page.py'), meson.project_build_root() / 'src/godwitd', meson.project_source_root()])
