@@ -1,7 +1,7 @@
 cli_sources = files(
   'complete.c', 'help.c', 'sim.c', 'verbs.c',
-  'admin/clients.c', 'admin/doctor.c', 'admin/doctor_units.c', 'admin/init.c', 'admin/join.c', 'admin/leave.c', 'admin/left.c',
-    'admin/node.c', 'admin/token.c',
+  'admin/clients.c', 'admin/doctor.c', 'admin/doctor_units.c', 'admin/init.c', 'admin/join.c', 'admin/leave.c',
+    'admin/left.c', 'admin/node.c', 'admin/token.c',
   'core/cli.c', 'core/client.c', 'core/events.c', 'core/feed.c', 'core/out.c', 'core/parse.c', 'core/reason.c', 'core/signal_process.c',
     'core/trace_watch.c',
   'exec/broker.c', 'exec/exec.c', 'exec/signals.c', 'exec/streams.c',
@@ -12,8 +12,8 @@ cli_sources = files(
     'process/run_environment.c', 'process/run_turn.c', 'process/status.c', 'process/trace.c', 'process/variables.c', 'process/where.c',
     'process/why.c', 'process/writers.c',
   'sandbox/down.c', 'sandbox/fault.c', 'sandbox/init.c', 'sandbox/on.c', 'sandbox/status.c', 'sandbox/up.c',
-  'top/draw.c', 'top/hour.c', 'top/keys.c', 'top/nodes.c', 'top/orders.c', 'top/pen.c', 'top/plain.c', 'top/print.c', 'top/processes.c',
-    'top/requests.c', 'top/rows.c', 'top/texts.c', 'top/top.c',
+  'top/draw.c', 'top/gauges.c', 'top/hour.c', 'top/keys.c', 'top/nodes.c', 'top/orders.c', 'top/pen.c', 'top/plain.c', 'top/print.c',
+    'top/processes.c', 'top/requests.c', 'top/rows.c', 'top/texts.c', 'top/top.c',
   'web/access.c', 'web/web.c',
 )
 m_dep = cc.find_library('m', required : false)

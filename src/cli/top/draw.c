@@ -4,7 +4,7 @@
  * Promise: nothing but the given state is looked at; text of others cannot leave its place. Must not: talk to a
  * terminal.
  *
- * From above: title, three answers, nodes (nodes.c), processes and the chosen one (processes.c), the last
+ * From above: title, three answers, nodes (nodes.c, gauges.c), processes and the chosen one (processes.c), the last
  * hour (hour.c), keys.
  */
 #include <stdlib.h>
@@ -15,6 +15,9 @@
 #include "pen.h"
 
 #define AIRY 20 /* rows from which on some may stay empty */
+#define GAUGES_W 100 /* columns and rows from which on memory and load are drawn, */
+#define GAUGES_H 30
+#define LIST_ROWS 8 /* as far as so many rows are left */
 #define SAID_ROWS 4
 #define DETAILS_X 86 /* right of the last hour */
 #define SMALL_W 40
@@ -84,7 +87,8 @@ static void count_text(const struct top *t, char *buf, size_t cap)
 
 	json_array_foreach(json_object_get(t->view, "processes"), i, row)
 	{
-		if (!out_bool(row, "own") || out_bool(row, "silent") || out_bool(row, "queued") || !strcmp(out_str(row, "state"), "stopped"))
+		if (!out_bool(row, "own") || out_bool(row, "silent") || out_bool(row, "queued") ||
+		    !strcmp(out_str(row, "state"), "stopped"))
 			continue;
 		all++;
 		away += top_is_away(row);
@@ -303,6 +307,8 @@ static void draw_all(struct pen *p)
 		y = top_draw_nodes(p, y, most > 1 ? most : 1) + airy;
 	if (hour)
 		bottom = HOUR_ROWS + 3;
+	if (p->s->w >= GAUGES_W && h >= GAUGES_H)
+		y = top_draw_gauges(p, y, h - y - 1 - bottom - LIST_ROWS);
 	top_draw_list(p, y, h - y - 1 - bottom);
 	if (bottom > 1)
 		pen_line(p, h - bottom);

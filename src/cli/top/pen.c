@@ -81,7 +81,9 @@ static wchar_t plain(wchar_t c)
 {
 	static const wchar_t signs[][2] = {{0x2192, '>'}, {0x2190, '<'}, {0x25a0, '='}, {0x25ba, '>'}, {0x2502, '|'},
 					   {0x2592, '%'}, {0x2588, '#'}, {0x258c, '#'}, {0x2026, '~'}, {0xd7, 'x'},
-					   {0x25bc, 'v'}, {0x25b2, '^'}, {0x2500, '-'}, {0x2550, '='}};
+					   {0x25bc, 'v'}, {0x25b2, '^'}, {0x2500, '-'}, {0x2550, '='}, {0xb7, '.'},
+					   {0x2581, '_'}, {0x2582, '_'}, {0x2583, '.'}, {0x2584, ':'}, {0x2585, ':'},
+					   {0x2586, '|'}, {0x2587, '|'}};
 
 	for (size_t i = 0; i < ARRAY_SIZE(signs); i++)
 		if (signs[i][0] == c)
@@ -93,6 +95,11 @@ void pen_cell(struct top_screen *s, int y, int x, wchar_t c, enum top_look look)
 {
 	if (x >= 0 && x < s->w && y >= 0 && y < s->h)
 		s->cells[y * s->w + x] = (struct top_cell){.c = c, .look = (uint8_t)look};
+}
+
+void pen_sign(struct pen *p, int y, int x, wchar_t c, enum top_look look)
+{
+	pen_cell(p->s, y, x, p->t->ascii ? plain(c) : c, look);
 }
 
 /* Writes as much as fits before column `until`; returns the column behind it. */

@@ -27,6 +27,7 @@ void pen_clear(struct pen *p, int y, int rows);
 void pen_cell(struct top_screen *s, int y, int x, wchar_t c, enum top_look look);
 /* Writes as much as fits before column `until`; returns the column behind it. */
 int pen_put_until(struct pen *p, int y, int x, int until, enum top_look look, const char *text);
+void pen_sign(struct pen *p, int y, int x, wchar_t c, enum top_look look); /* one of our own, one column wide */
 int pen_put(struct pen *p, int y, int x, enum top_look look, const char *text);
 void pen_put_right(struct pen *p, int y, int end, enum top_look look, const char *text); /* ends before that column */
 void pen_line(struct pen *p, int y);
@@ -41,6 +42,10 @@ const char *pen_node_name(const struct pen *p, const char *name, char *buf, size
 /* ---- nodes.c ---- */
 
 int top_draw_nodes(struct pen *p, int y, int most); /* on `most` rows and a heading; returns the next row */
+
+/* ---- gauges.c ---- */
+
+int top_draw_gauges(struct pen *p, int y, int rows); /* on so many at most; returns the row after an empty one */
 
 /* ---- hour.c ---- */
 

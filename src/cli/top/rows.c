@@ -292,6 +292,7 @@ void top_take(struct top *t, json_t *view)
 	note_moves(t, view);
 	json_decref(t->view);
 	t->view = view;
+	top_note_loads(t);
 	t->lost[0] = '\0';
 	top_sort(t);
 	if (old) {
@@ -305,6 +306,7 @@ void top_release(struct top *t)
 {
 	json_decref(t->view);
 	json_decref(t->events);
+	json_decref(t->loads);
 	free(t->rows);
 	free(t->text);
 	*t = (struct top){.n_rows = 0};

@@ -89,6 +89,7 @@ struct top_menu { /* a node that the chosen process may go to */
 struct top {
 	json_t *view; /* the daemon's last answer */
 	json_t *events; /* of the last hour, for a big screen; NULL: none */
+	json_t *loads; /* of each node by its name, at each answer so far; NULL: none */
 	struct top_row *rows; /* those that are shown, in their order */
 	size_t n_rows, cap;
 	size_t first; /* row at the top of the list */
@@ -145,6 +146,10 @@ void top_screen_free(struct top_screen *s);
 /* ---- nodes.c ---- */
 
 int top_compare_nodes(const json_t *x, const json_t *y); /* one's own first, the others by name */
+
+/* ---- gauges.c ---- */
+
+void top_note_loads(struct top *t); /* of a new view */
 
 /* ---- print.c ---- */
 

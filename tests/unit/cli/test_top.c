@@ -105,6 +105,25 @@ static void screens_are_as_drawn(void **state)
 	top_release(&t);
 }
 
+/* The load of n1 rises to three times its processors, and n2 is silent for a while. */
+static void loads_are_drawn_as_they_came(void **state)
+{
+	struct top t;
+
+	take(&t, false);
+	for (int second = 0; second < 48; second++) {
+		json_t *view = answer(), *nodes = json_object_get(view, "nodes");
+
+		while (json_array_size(nodes) > 3)
+			assert_int_equal(json_array_remove(nodes, 3), 0);
+		(void)json_object_set_new(json_array_get(nodes, 0), "programs", json_real(second / 4.0));
+		(void)json_object_set_new(json_array_get(nodes, 1), "silent_s", json_integer(second / 10 == 2));
+		top_take(&t, view);
+	}
+	compare(&t, 120, 36, "120x36");
+	top_release(&t);
+}
+
 /* Nothing to compare: no size may write outside of the screen, which a sanitizer sees. */
 static void any_size_is_drawn(void **state)
 {
@@ -297,6 +316,7 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(screens_are_as_drawn),
+	    cmocka_unit_test(loads_are_drawn_as_they_came),
 	    cmocka_unit_test(any_size_is_drawn),
 	    cmocka_unit_test(headings_are_found),
 	    cmocka_unit_test(the_choice_stays_with_its_process),
