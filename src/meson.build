@@ -21,3 +21,5 @@ endforeach
 # godwit make has it loaded into make, which knows nothing of sanitizers.
 shared_library('godwit-make', 'exec/preload.c', 'exec/fresh.c', 'exec/make.c', 'exec/make_rule.c', 'exec/make_tools.c', install : true, install_dir : helpers_dir, install_mode : 'rw-r--r--',
   gnu_symbol_visibility : 'hidden', override_options : ['b_sanitize=none'])
+configure_file(input : 'cli/admin/enrol.sh', output : 'godwit-enrol', copy : true, install : true, install_mode : 'rwxr-xr-x',
+  install_dir : helpers_dir)

@@ -1,6 +1,6 @@
 cli_sources = files(
   'complete.c', 'help.c', 'sim.c', 'verbs.c',
-  'admin/clients.c', 'admin/doctor.c', 'admin/doctor_units.c', 'admin/init.c', 'admin/join.c', 'admin/leave.c',
+  'admin/clients.c', 'admin/doctor.c', 'admin/doctor_units.c', 'admin/enrol.c', 'admin/init.c', 'admin/join.c', 'admin/leave.c',
     'admin/left.c', 'admin/node.c', 'admin/token.c',
   'core/cli.c', 'core/client.c', 'core/events.c', 'core/feed.c', 'core/out.c', 'core/parse.c', 'core/reason.c', 'core/signal_process.c',
     'core/trace_watch.c',

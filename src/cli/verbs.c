@@ -265,7 +265,7 @@ const struct cli_verb cli_verbs[] = {
 		.name = "top", .args = "", .summary = "watch your programs and the nodes, and move them",
 		.text = "The first lines answer: is my work running, could it be faster, what just happened. Below are the nodes, each with what "
 			"programs want of its processors, and your processes: where each is and why. Arrows choose one; m moves it, ? shows "
-			"all keys. Into a pipe it prints the same once.",
+			"all keys. From 100 columns and 30 rows on, each node also has a bar of its memory and a graph of its load. Into a pipe it prints the same once.",
 		.options = OPTIONS({'a', "all", NULL, "the processes of all users"}, {'1', "once", NULL, "print it once, as text"},
 			{0, "plain", NULL, "lines instead of a screen, for screen readers (also with GODWIT_PLAIN=1 or TERM=dumb)"},
 			{0, "still", NULL, "nothing flies from node to node"}, OPT_JSON),
@@ -388,7 +388,18 @@ const struct cli_verb cli_verbs[] = {
 		.examples = EXAMPLES({"godwit doctor", "before you ask anybody"}),
 		.run = verb_doctor,
 	}, {
-		.name = "init", .group = "Membership", .args = "", .summary = "make this node the first one of a new cluster",
+		.name = "enrol", .group = "Membership", .args = "[USER@]MACHINE...", .summary = "install Godwit on other machines, and join them to this one",
+		.text = "For each machine in turn, it logs in by ssh, installs the package by sudo, joins the cluster, and runs godwit doctor there. If this node "
+			"is in no cluster yet, it makes one. Run it as the user whose ssh reaches the machines; it calls sudo here, too. Each machine gets a "
+			"token of its own, in a file, which is withdrawn afterwards.\n\n"
+			"It can be repeated: a member stays one, and gets the package if its own is older. The last lines name each machine that has failed, "
+			"and why; the exit code is then 1. Ports, keys and jump hosts come from your ssh configuration.",
+		.options = OPTIONS({0, "package", "FILE", "that .deb or .rpm (default: the deb that is installed here)"}),
+		.examples = EXAMPLES({"godwit enrol m2 m3 m4", "a cluster of four"},
+			{"godwit enrol --package godwit.rpm root@m5", "a machine with Fedora"}),
+		.run = verb_enrol, .min_args = 1, .max_args = -1,
+	}, {
+		.name = "init", .args = "", .summary = "make this node the first one of a new cluster",
 		.text = "Makes the keys of the cluster and of this node. Then make a token for the further nodes with godwit token. When the machine gets another "
 			"address later, the others hear of it by themselves.",
 		.options = OPTIONS({0, "name", "NAME", "how the node is called: letters, digits and ._-, but not home or best (default: the host name)"},

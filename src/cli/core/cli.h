@@ -132,6 +132,7 @@ int verb_trace(struct cli *cx);
 int verb_doctor(struct cli *cx);
 int verb_node(struct cli *cx);
 int verb_init(struct cli *cx);
+int verb_enrol(struct cli *cx);
 int verb_token(struct cli *cx);
 int verb_client(struct cli *cx);
 int verb_join(struct cli *cx);
