@@ -20,7 +20,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "node/cluster/absent.h"
-#include "node/balance/vacancies.h"
+#include "node/move/vacancies.h"
 #include "node/process/accounts.h"
 #include "node/cluster/address.h"
 #include "base/fault.h"

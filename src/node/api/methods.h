@@ -39,6 +39,7 @@ void method_cluster(struct request *req);
 void method_processes(struct request *req);
 void method_where(struct request *req);
 void method_register(struct request *req);
+void method_auto(struct request *req);
 void method_pin(struct request *req);
 void method_treat(struct request *req);
 /* The process, if the caller may move it; NULL: req has been answered. */
@@ -47,8 +48,6 @@ struct tracked *method_target(struct request *req, int pid);
 json_t *method_tracked(const struct node *n, struct tracked *t);
 json_t *method_guest(const struct node *n, const struct helper *h);
 json_t *method_usage(const struct node *n, const struct tracked *t); /* what it has used lately */
-/* process/automatic.c */
-void method_auto(struct request *req);
 /* balance/locality.c */
 void method_reads(struct request *req);
 void method_processors(struct request *req);

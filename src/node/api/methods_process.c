@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Methods about processes that move nothing: Processes, Where, Register, Pin, Treat.
+ * Methods about processes that move nothing: Processes, Where, Register, Auto, Pin, Treat.
  * Promise: the command line of a process is shown only as far as /proc shows it to everybody. Must not: start a move.
  */
 #include <errno.h>
@@ -368,6 +368,31 @@ void method_register(struct request *req)
 		family_take_leader(t);
 	}
 	queue_job(req, t, wish, command, waiting);
+}
+
+void method_auto(struct request *req)
+{
+	struct node *n = req->data;
+	struct automatic_state state;
+	const char *set = NULL;
+	int r;
+
+	if (req_string(req, "set", false, NODE_NAME_MAX, &set) < 0 || user_puts_off(req, method_auto))
+		return;
+	if (set && strcmp(set, "on") != 0 && strcmp(set, "off") != 0 && strcmp(set, "default") != 0) {
+		req_invalid(req, "set");
+		return;
+	}
+	r = set ? automatic_choose(n, req->uid,
+				   (struct automatic_state){!strcmp(set, "on"), strcmp(set, "default") != 0})
+		: 0;
+	if (r < 0) {
+		req_refuse(req, REASON_INTERNAL, "the choice cannot be stored in %s: %s", n->cfg.state_dir,
+			   strerror(-r));
+		return;
+	}
+	state = automatic_state_of(n, req->uid);
+	req_reply(req, json_pack("{s:s, s:b, s:b}", "node", n->name, "on", state.on, "chosen", state.chosen));
 }
 
 void method_pin(struct request *req)

@@ -37,7 +37,7 @@
 #include "node/process/processes.h"
 #include "node/process/tty_notice.h"
 #include "node/process/start.h"
-#include "vacancies.h"
+#include "node/move/vacancies.h"
 
 #define EXEC_EVERY_NS (20 * NSEC_PER_MSEC)
 #define FLEES_EVERY_NS (2 * NSEC_PER_MSEC) /* the same for one that must leave before it grows, at first */

@@ -4,8 +4,8 @@
  * Promise: users take turns, and each one's jobs begin in their order. A job overtakes only where it takes nothing from
  * the first one that waits. Must not: make anybody wait who has room, and is as well off here.
  *
- * A job first waits for room: vacancies.c. Then, while max_moves leave already, who would be better off elsewhere waits
- * for its turn, a minute at most: if it ran meanwhile it would take the CPU time that those need to get away.
+ * A job first waits for room: move/vacancies.c. Then, while max_moves leave already, who would be better off elsewhere
+ * waits for its turn, a minute at most: if it ran meanwhile it would take the CPU time that those need to get away.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +19,7 @@
 #include "placement.h"
 #include "node/process/processes.h"
 #include "start_queue.h"
-#include "vacancies.h"
+#include "node/move/vacancies.h"
 
 #define EVERY_NS (20 * NSEC_PER_MSEC) /* between two looks, */
 #define RARELY_NS (250 * NSEC_PER_MSEC)

@@ -25,7 +25,7 @@
 #include "base/freezer.h"
 #include "base/log.h"
 #include "node/host/admission.h"
-#include "node/balance/vacancies.h"
+#include "node/move/vacancies.h"
 #include "node/core/config.h"
 #include "helpers.h"
 #include "node/core/json.h"

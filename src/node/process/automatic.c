@@ -16,7 +16,6 @@
 #include <string.h>
 #include "base/file.h"
 #include "base/system_account.h"
-#include "node/api/methods.h"
 #include "node/core/json.h"
 #include "node/core/node.h"
 #include "node/core/users.h"
@@ -223,17 +222,16 @@ static bool is_on(const struct node *n, uid_t uid)
 	return a->on;
 }
 
-/* set: on, off, or default. */
-static int choose(struct node *n, uid_t uid, const char *set)
+int automatic_choose(struct node *n, uid_t uid, struct automatic_state to)
 {
 	json_t *users = n->choices->users ? json_copy(n->choices->users) : json_object();
 	char key[16];
 	int r = users ? 0 : -ENOMEM;
 
 	(void)snprintf(key, sizeof(key), "%u", uid);
-	if (r == 0 && !strcmp(set, "default"))
+	if (r == 0 && !to.chosen)
 		(void)json_object_del(users, key);
-	else if (r == 0 && json_object_set_new(users, key, json_boolean(!strcmp(set, "on"))) < 0)
+	else if (r == 0 && json_object_set_new(users, key, json_boolean(to.on)) < 0)
 		r = -ENOMEM;
 	if (r == 0)
 		r = save_choices(n, users);
@@ -243,28 +241,11 @@ static int choose(struct node *n, uid_t uid, const char *set)
 	return r;
 }
 
-void method_auto(struct request *req)
+struct automatic_state automatic_state_of(const struct node *n, uid_t uid)
 {
-	struct node *n = req->data;
-	const char *set = NULL;
-	const json_t *choice;
-	int r;
+	const json_t *choice = choice_of(n, uid);
 
-	if (req_string(req, "set", false, NODE_NAME_MAX, &set) < 0 || user_puts_off(req, method_auto))
-		return;
-	if (set && strcmp(set, "on") != 0 && strcmp(set, "off") != 0 && strcmp(set, "default") != 0) {
-		req_invalid(req, "set");
-		return;
-	}
-	r = set ? choose(n, req->uid, set) : 0;
-	if (r < 0) {
-		req_refuse(req, REASON_INTERNAL, "the choice cannot be stored in %s: %s", n->cfg.state_dir,
-			   strerror(-r));
-		return;
-	}
-	choice = choice_of(n, req->uid);
-	req_reply(req, json_pack("{s:s, s:b, s:b}", "node", n->name, "on",
-				 choice ? json_is_true(choice) : setting_names(n, req->uid), "chosen", choice != NULL));
+	return (struct automatic_state){.on = choice ? json_is_true(choice) : setting_names(n, uid), .chosen = choice};
 }
 
 /* ---- which processes --------------------------------------------------------------------------------------------- */

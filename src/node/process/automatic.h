@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 #include "base/err.h"
 
 struct node;
@@ -16,8 +17,15 @@ struct automatic { /* of one process */
 	uint64_t busy_ns, busy_us; /* when it had last computed for a while, and its CPU time then */
 };
 
+struct automatic_state { /* of one user */
+	bool on;
+	bool chosen; /* by the user; else the setting decides */
+};
+
 struct choices *automatic_new(void); /* NULL: out of memory */
 int automatic_load(struct node *n, struct err *e) _must_check_; /* what users have chosen */
+struct automatic_state automatic_state_of(const struct node *n, uid_t uid);
+int automatic_choose(struct node *n, uid_t uid, struct automatic_state to) _must_check_; /* -errno: not stored */
 void automatic_free(struct node *n);
 void automatic_second(struct node *n); /* after families_step() */
 unsigned automatic_reason(const struct node *n, const struct tracked *t); /* why it is in no family */

@@ -17,7 +17,7 @@
 #include "automatic.h"
 #include "call_counts.h"
 #include "job.h"
-#include "node/balance/claims.h"
+#include "node/process/claims.h"
 #include "node/balance/locality.h"
 #include "children.h"
 #include "node/balance/placement.h"

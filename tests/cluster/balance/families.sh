@@ -18,7 +18,7 @@ pid_of() { wait_quietly 60 test -s "$work/pids/$1" && cat "$work/pids/$1"; }
 # belongs NAME ROOT [CONDITION]
 belongs() { expect_soon "$1 is of the family" n1 Processes '{}' "any(p['pid'] == $(pid_of "$1") and p['family'] == $2 and ${3-True} for p in r['processes'])"; }
 # leaves NAME SCRIPT [OPTION]: the root ends at once, and so does each process between it and the member
-leaves() { g godwit run --home ${3-} sh -c 'echo $$ >pids/$0.root; eval "$1"' "$1" "$2" >/dev/null 2>&1; }
+leaves() { g godwit run --home "${@:3}" sh -c 'echo $$ >pids/$0.root; eval "$1"' "$1" "$2" >/dev/null 2>&1; }
 
 up 2
 expect_soon "both see each other" n1 Nodes '{}' 'len(r["nodes"]) == 2 and all(x["state"] == "up" for x in r["nodes"])'

@@ -21,7 +21,7 @@ job() {
 	local name=$1 user=$2 mib=$3 busy=$4
 	shift 4
 	echo "$mib" >"$work/$name.want"
-	start "$name" n1 -u "$user" env --default-signal=INT godwit run "$@" "$python" -IS -c "$holds" "$work/$name" "$mib" $busy
+	start "$name" n1 -u "$user" env --default-signal=INT godwit run "$@" "$python" -IS -c "$holds" "$work/$name" "$mib" ${busy:+"$busy"}
 	pid_of[$name]=$pid
 }
 begins() { wait_for "$1 begins" 60 test -e "$work/$1/grown"; }
