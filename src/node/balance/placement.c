@@ -383,12 +383,18 @@ static void begin_afresh(struct tracked *t)
 
 enum stage { BEGIN_GOES, BEGIN_STAYS, BEGIN_LATER /* look again soon */, BEGIN_RARELY /* or a little later */ };
 
-/* How far is a program for which nobody has named a node? */
-static enum stage stage_of_any(struct tracked *t, const struct proc_stat *st)
+/* Samples of a `godwit run` that waited for its turn say nothing of its program. */
+static bool is_measured(const struct tracked *t)
 {
 	const struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
 
-	if ((p && p->measured && (!(start_is_loading(t) || start_was_long(t)) || st->state == 'S')) ||
+	return p && p->measured && t->node->sampler.last_ns >= t->placement.begun_ns + NSEC_PER_SEC;
+}
+
+/* How far is a program for which nobody has named a node? */
+static enum stage stage_of_any(struct tracked *t, const struct proc_stat *st)
+{
+	if ((is_measured(t) && (!(start_is_loading(t) || start_was_long(t)) || st->state == 'S')) ||
 	    t->treat == TREAT_IO || t->treat == TREAT_ALONE || t->node->kept || admission_keeps(t->node, st->comm))
 		return BEGIN_STAYS;
 	if (tracked_look(t, run_time(t->pid) / 1000 + t->away_cpu_us))
@@ -521,6 +527,7 @@ void placement_begin(struct tracked *t, const char *wish, bool warned)
 
 	begin_wish(t, wish, t->comm);
 	(void)snprintf(p->begun, sizeof(p->begun), "%s", flees(t) ? "best" : wish);
+	p->begun_ns = clock_mono_ns();
 	p->again = 0;
 	p->warned = warned;
 	if (p->wish[0])

@@ -31,6 +31,7 @@ struct placement_look {
 struct placement {
 	char wish[NODE_NAME_MAX + 1]; /* node or "best"; "": none */
 	char old_comm[16]; /* its name before execve */
+	uint64_t begun_ns; /* when `godwit run` had its turn; 0: it has not begun this process */
 	bool warned; /* `godwit run` has said that the node cannot be had */
 	struct placement_look look;
 	struct loop_watch *timer; /* for the next look */
