@@ -32,6 +32,9 @@ install_subdir('../docs', install_dir : doc_dir, exclude_directories : ['man'])
 foreach helper : scdoc.found() ? ['shepherd', 'agent', 'execd', 'executor', 'files', 'opener', 'hook'] : []
   install_symlink('godwit-@0@.8'.format(helper), pointing_to : 'godwit-launcher.8', install_dir : get_option('mandir') / 'man8')
 endforeach
+if scdoc.found()
+  install_symlink('godwit-enrol.1', pointing_to : 'godwit.1', install_dir : get_option('mandir') / 'man1')
+endif
 install_symlink('godwit-sleep.service', pointing_to : '../godwit-sleep.service',
   install_dir : 'lib/systemd/system' / 'sleep.target.wants')
 # NetworkManager looks only here; in pre-down.d it waits for what it calls.

@@ -18,10 +18,10 @@ print(len(ballast))'
 declare -A pid_of
 # job NAME USER MIB BUSY OPTION...
 job() {
-	local name=$1 user=$2 mib=$3 busy=$4
+	local name=$1 who=$2 mib=$3 busy=$4
 	shift 4
 	echo "$mib" >"$work/$name.want"
-	start "$name" n1 -u "$user" env --default-signal=INT godwit run "$@" "$python" -IS -c "$holds" "$work/$name" "$mib" ${busy:+"$busy"}
+	start "$name" n1 -u "$who" env --default-signal=INT godwit run "$@" "$python" -IS -c "$holds" "$work/$name" "$mib" ${busy:+"$busy"}
 	pid_of[$name]=$pid
 }
 begins() { wait_for "$1 begins" 60 test -e "$work/$1/grown"; }
