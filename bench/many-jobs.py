@@ -3,11 +3,12 @@
 """Hundreds of jobs begun at once, and thousands of processes that do nothing.
 
 crowd: jobs of 0.2 s and 40 MiB, on one of four nodes with a quarter of a processor and 1,000 MiB each. Every job must end well.
-Meanwhile home is asked twice a second to run `godwit nodes`.
+Meanwhile home is asked every two seconds to run `godwit nodes`.
 pace: jobs of one second on two nodes with a processor each, begun at once, against GNU parallel with the best of some widths.
 idle: the CPU time of a daemon under `godwit auto on`, beside sleeping processes.
 """
 import argparse
+import collections
 import subprocess
 import time
 from collections.abc import Callable
@@ -50,9 +51,10 @@ def crowd(a: argparse.Namespace, results: measure.Results) -> None:
                 sandbox.call(*sandbox.on('n1', 'godwit', 'nodes'), timeout=60)
                 answers.append(time.monotonic() - asked)
                 waiting = waiting or (private_kib(sandbox) if asked > begin + 10 else [])
-                time.sleep(0.5)
+                time.sleep(2)
             took.append(time.monotonic() - begin)
             check(jobs.stdout.read(), a.jobs, 40)
+            results.note(str(collections.Counter(e['node'] for e in sandbox.json('n1', 'log', '--last', '5000')['events'] if e['event'] == 'ended')))
             slowest.append(max(answers))
             sizes.append(max(waiting, default=0) / 1024)
     results.row(f'{a.jobs} jobs of 40 MiB on four small nodes', took, 's')

@@ -24,6 +24,7 @@
 #define HELPER_BYTES (4LL << 20) /* of an agent */
 #define TAKE_OFF_BYTES (64LL << 20) /* that a program may get before it has left */
 #define SMALL_BYTES (16LL << 20) /* a program of that size is no reason to wait for ever */
+#define WORTH_US 100000 /* of CPU time, for which a move pays */
 #define TOLD_NS (1500 * NSEC_PER_MSEC) /* then a host's figures include a guest */
 #define LINGERS_NS (3 * NSEC_PER_SEC) /* a node's load may still include a job that has ended */
 #define PLACING_NS NSEC_PER_SEC /* for which a job at home counts where it was expected */
@@ -38,6 +39,7 @@ struct vacancy {
 	int64_t held, promised; /* by our jobs there: in all, and what they do not have yet */
 	int64_t doubted; /* of that, at home: what they are not likely to take */
 	int64_t slots, load, ours; /* milli of processors: it has; are wanted there; our jobs have */
+	int64_t jobs; /* of ours that compute there */
 	int64_t reserved, reserved_milli;
 	/* These outlast a survey. */
 	int64_t ours_lately;
@@ -161,8 +163,10 @@ static void count_job(struct node *n, struct tracked *root, void *arg)
 	at = to ? to : at;
 	if (at)
 		at->promised += (int64_t)(likely - c->bytes);
-	if (at && claim_computes(c)) /* else it may be waiting for one that waits for its processor */
-		at->ours += c->asked_milli;
+	if (!at || !claim_computes(c)) /* it may be waiting for one that waits for its processor */
+		return;
+	at->ours += c->asked_milli;
+	at->jobs++;
 }
 
 static void note_ours(struct vacancy *v)
@@ -193,7 +197,8 @@ int vacancies_survey(struct node *n)
 			continue;
 		if (old)
 			now.v[now.n] = *old;
-		now.v[now.n].held = now.v[now.n].promised = now.v[now.n].doubted = now.v[now.n].ours = 0;
+		now.v[now.n].held = now.v[now.n].promised = now.v[now.n].doubted = now.v[now.n].ours =
+		    now.v[now.n].jobs = 0;
 		describe(n, &view, &now.v[now.n++]);
 	}
 	free(n->vacancies->v);
@@ -295,13 +300,21 @@ static bool has_room(const struct vacancy *v, uint64_t bytes)
 	return v->room - v->reserved >= (int64_t)bytes;
 }
 
-/* A program that leaves before it has set itself up is slow at first. So none does while home is only in doubt. */
+/* A program that leaves before it has set itself up is slow at first. So while home is only in doubt, none does but a
+ * large one that computes, and finds an idle host: once it has grown, its move may cost more than it saves. */
+static bool leaves_early(const struct vacancy *home, const struct vacancy *v, struct need need)
+{
+	if (home->room + home->doubted - home->reserved < (int64_t)need.likely)
+		return true;
+	return (int64_t)need.likely > SMALL_BYTES && need.cpu_us >= WORTH_US && home->jobs * 1000 > home->slots &&
+	       MAX(v->jobs * 1000, v->load) < 2 * v->slots;
+}
+
 static bool has_memory(const struct vacancy *home, const struct vacancy *v, struct need need)
 {
-	bool home_is_full = home->room + home->doubted - home->reserved < (int64_t)need.likely;
+	bool can_start = home->room + home->margin * 3 / 4 >= take_off(need.bytes);
 
-	return has_room(v, need.bytes) && (has_room(home, need.bytes) ||
-					   (home_is_full && home->room + home->margin * 3 / 4 >= take_off(need.bytes)));
+	return has_room(v, need.bytes) && (has_room(home, need.bytes) || (can_start && leaves_early(home, v, need)));
 }
 
 /* Home, or else the host with the most room. *lacks: what would be missing where there are processors for it. */
@@ -343,6 +356,7 @@ unsigned vacancies_take(struct tracked *t)
 		count_memory(home, c->must_leave ? (uint64_t)take_off(need.bytes) : need.bytes, 0);
 	home->doubted += c->must_leave ? 0 : (int64_t)(need.bytes - need.likely);
 	v->ours += c->asked_milli;
+	v->jobs++;
 	return REASON_NONE;
 }
 

@@ -61,8 +61,9 @@ static void note_size(const struct tracked *t, bool ended)
 {
 	const struct claim *c = &t->claim;
 
-	sizes_note(&t->node->claims->sizes, &c->keys, (struct size){c->peak, c->grown_ns - c->begun_ns, c->grown_us},
-		   ended, clock_mono_ns());
+	sizes_note(&t->node->claims->sizes, &c->keys,
+		   (struct size){c->peak, c->grown_ns - c->begun_ns, c->grown_us, MAX(c->cpu_us, c->busy_us)}, ended,
+		   clock_mono_ns());
 }
 
 void claims_end(struct tracked *t)
@@ -94,9 +95,9 @@ struct need claim_need(const struct tracked *root)
 			      c->bytes);
 
 	if (c->asked_bytes)
-		return (struct need){NEED_ASKED, likely, likely};
+		return (struct need){NEED_ASKED, likely, likely, before.cpu_us};
 	return (struct need){source == SIZE_OWN ? NEED_LEARNT : NEED_GUESSED, likely,
-			     doubt ? MAX(likely, guess) : likely};
+			     doubt ? MAX(likely, guess) : likely, before.cpu_us};
 }
 
 static struct tracked *running_root(const struct tracked *t)

@@ -47,6 +47,7 @@ enum need_kind {
 struct need {
 	enum need_kind kind;
 	uint64_t likely, bytes; /* that it is expected to have; that it counts for */
+	uint64_t cpu_us; /* that it, or its like, has used before; 0: not known */
 };
 
 struct claims {

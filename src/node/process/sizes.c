@@ -41,6 +41,7 @@ void sizes_note(struct sizes *s, const struct size_keys *keys, struct size size,
 		e->size.bytes = merge(e->size.bytes, size.bytes, ended);
 		e->size.grows_ns = merge(e->size.grows_ns, size.grows_ns, ended);
 		e->size.grows_us = merge(e->size.grows_us, size.grows_us, ended);
+		e->size.cpu_us = merge(e->size.cpu_us, size.cpu_us, ended);
 		e->noted_ns = now_ns;
 	}
 }

@@ -22,6 +22,7 @@ struct size_keys {
 struct size {
 	uint64_t bytes; /* of its largest process */
 	uint64_t grows_ns, grows_us; /* time from its start until it had them, and CPU time */
+	uint64_t cpu_us; /* that it has used in all */
 };
 
 struct sizes {
