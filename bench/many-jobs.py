@@ -9,6 +9,7 @@ idle: the CPU time of a daemon under `godwit auto on`, beside sleeping processes
 """
 import argparse
 import collections
+import json
 import subprocess
 import time
 from collections.abc import Callable
@@ -54,7 +55,8 @@ def crowd(a: argparse.Namespace, results: measure.Results) -> None:
                 time.sleep(2)
             took.append(time.monotonic() - begin)
             check(jobs.stdout.read(), a.jobs, 40)
-            results.note(str(collections.Counter(e['node'] for e in sandbox.json('n1', 'log', '--last', '5000')['events'] if e['event'] == 'ended')))
+            events = map(json.loads, sandbox.call('godwit', '--at', 'n1', 'log', '--json', '--last', '5000').splitlines())
+            results.note(f'ended on {dict(collections.Counter(e["node"] for e in events if e["event"] == "ended"))}')
             slowest.append(max(answers))
             sizes.append(max(waiting, default=0) / 1024)
     results.row(f'{a.jobs} jobs of 40 MiB on four small nodes', took, 's')
