@@ -9,6 +9,7 @@ idle: the CPU time of a daemon under `godwit auto on`, beside sleeping processes
 """
 import argparse
 import collections
+import functools
 import json
 import subprocess
 import time
@@ -17,14 +18,21 @@ from collections.abc import Callable
 import idle
 import measure
 
-# SECONDS MIB NAME
-JOB = '$m = "x"; $m x= $ARGV[1] << 20; $n++ while (times)[0] < $ARGV[0] and grep { 1 } 1 .. 20000; print "$ARGV[2] ", length $m, "\\n"'
+# STEPS MIB NAME
+JOB = '$m = "x"; $m x= $ARGV[1] << 20; $n++ for 1 .. $ARGV[0]; print "$ARGV[2] ", length $m, "\\n"'
 AT_ONCE = 'n=$1; shift; for i in $(seq "$n"); do "$@" "$i" & done; wait'
 WIDTHS = 2, 3, 4
 
 
+@functools.cache
+def steps_per_second() -> float:
+    begin = time.monotonic()
+    subprocess.run(['perl', '-e', JOB, '30000000', '1', ''], check=True, stdout=subprocess.DEVNULL)
+    return 30e6 / (time.monotonic() - begin)
+
+
 def job(seconds: float, mib: int) -> list[str]:
-    return ['perl', '-e', JOB, str(seconds), str(mib)]
+    return ['perl', '-e', JOB, str(round(seconds * steps_per_second())), str(mib)]
 
 
 def check(output: str, jobs: int, mib: int) -> None:
@@ -103,6 +111,7 @@ def bench() -> None:
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], jobs=(500, 'how many jobs'), sleepers=(2000, 'how many idle processes'),
                           parts=('', f'some of {",".join(PARTS)}'))
     results = measure.Results(a.out)
+    steps_per_second()
     for part in measure.chosen(PARTS, a.parts, ',').values():
         part(a, results)
 

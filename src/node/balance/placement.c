@@ -486,7 +486,7 @@ static void begin_try(void *arg)
 		begin_look_again(t, stage == BEGIN_RARELY);
 		return;
 	}
-	if (stage == BEGIN_STAYS || t->host[0]) { /* a later order goes first */
+	if (stage == BEGIN_STAYS || t->host[0] || (t->move && flees(t))) { /* a later order goes first */
 		wish_end(t);
 		return;
 	}

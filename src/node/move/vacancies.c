@@ -37,7 +37,7 @@ struct vacancy {
 	int64_t said_ns;
 	int64_t margin, most, room; /* bytes: that stay free; that one job can get at best; that it can get now */
 	int64_t held, promised; /* by our jobs there: in all, and what they do not have yet */
-	int64_t doubted; /* of that, at home: what they are not likely to take */
+	int64_t doubted; /* of that: what they are not likely to take */
 	int64_t slots, load, ours; /* milli of processors: it has; are wanted there; our jobs have */
 	int64_t jobs; /* of ours that compute there */
 	int64_t reserved, reserved_milli;
@@ -150,8 +150,8 @@ static void count_job(struct node *n, struct tracked *root, void *arg)
 	at = find(all, tracked_place(n, t), 0);
 	to = bound_for(t) ? find(all, bound_for(t), 0) : NULL;
 	count_memory(to, need + HELPER_BYTES, 0);
-	if (at == all->v && !to)
-		at->doubted += (int64_t)(need - likely);
+	if (to || at)
+		(to ? to : at)->doubted += (int64_t)(need - likely);
 	if (at == all->v)
 		count_memory(at, to ? MAX((uint64_t)take_off(need), c->bytes) : need, c->bytes);
 	else if (at && (int64_t)(t->arrived_ns + TOLD_NS) > at->said_ns)
