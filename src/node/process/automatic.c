@@ -29,6 +29,7 @@
 #define KERNEL_PART 3 /* a server under load, or a copy, spends more than this part of its time in the kernel */
 #define RESTS_NS (60 * NSEC_PER_SEC) /* if it computes for less than */
 #define RESTS_US 3000000 /* in that time, it is let go */
+#define ANCESTORS_MOST 32
 #define ANSWER_NS (5 * NSEC_PER_SEC) /* for which the setting is not applied to a user anew */
 
 /* Names of shells, editors, desktops and servers. They may compute for a while, but somebody waits for each of their
@@ -279,6 +280,18 @@ static bool has_computed(struct sample_proc *p)
 	return p->busy > 1 && user && kernel * KERNEL_PART <= user + kernel;
 }
 
+/* `godwit pin` and `treat` hold for later children, too. */
+static enum process_treat inherited_treat(const struct node *n, const struct sample_proc *p)
+{
+	for (int i = 0; p && i < ANCESTORS_MOST; i++, p = sampler_find(&n->sampler, p->ppid)) {
+		const struct tracked *t = tracked_find(n, p->pid);
+
+		if (t && t->treat != TREAT_AUTO)
+			return t->treat;
+	}
+	return TREAT_AUTO;
+}
+
 static void take(struct node *n, struct sample_proc *p)
 {
 	struct tracked *t;
@@ -292,6 +305,7 @@ static void take(struct node *n, struct sample_proc *p)
 	if (!t || t->family)
 		return;
 	t->family = p->family = t->pid;
+	t->treat = inherited_treat(n, p);
 	t->automatic.is = true;
 	n->families_dirty = true;
 }

@@ -60,4 +60,7 @@ says "a group's member is" 0 "on, by this" g godwit auto
 job named games
 expect_soon "and its job is taken" n1 Processes '{}' "any(p['pid'] == $pid == p['family'] for p in r['processes'])"
 let_end named
+start pinned n1 -u games sh -c 'godwit pin $$; "$@"; true' sh "$python" -IS -c "$computes" "$work/pinned"
+expect_soon "the child of a pinned shell is pinned" n1 Processes '{}' "any(p['family'] and p['pinned'] and p['pid'] != $pid for p in r['processes'])"
+: >"$work/pinned/stop"
 result
