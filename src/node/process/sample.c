@@ -13,11 +13,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 #include "base/clock.h"
 #include "base/cgroup.h"
@@ -28,6 +30,7 @@
 #define PF_KTHREAD_FLAG 0x00200000U /* linux/sched.h */
 #define AGENT_MOST (32ULL << 20) /* bytes */
 #define LIMITS_EVERY 10 /* samples between two looks at the limits */
+#define LISTS_EVERY 16 /* samples, after which /proc is listed in any case: hidepid may hide a process for a while */
 #define WAITS_NS (5 * NSEC_PER_SEC) /* between two looks at the threads of a process */
 #define THREADS_YOUNG_US 3000000 /* of CPU time; until then, totals stand in for what no earlier sample has */
 #define THREADS_BUSY_MILLI 50 /* of a CPU: for less, the threads of a process are not looked at one by one */
@@ -625,13 +628,24 @@ static void look_behind(struct sampler *s)
 }
 
 /* Do more tasks run now than the last sample knows of? Then one that has slept for long may be awake. */
-static bool somebody_woke(const struct sampler *s)
+static bool somebody_woke(const struct sampler *s, const char *loadavg)
 {
 	uint32_t running = 0;
-	char text[100];
 
-	return file_read_small("/proc/loadavg", text, sizeof(text)) <= 0 || sample_parse_running(text, &running) < 0 ||
+	return sample_parse_running(loadavg, &running) < 0 ||
 	       running > s->load_milli / 1000 + 2; /* the daemon, and what is left over */
+}
+
+/* The file ends with the number of tasks and the newest pid: proc_loadavg(5). While those stay, none has come or gone.
+ * lxcfs replaces it by one that lags. */
+static bool same_tasks(struct sampler *s, const char *loadavg)
+{
+	const char *tasks = strchr(loadavg, '/');
+	bool same = tasks && !strcmp(tasks, s->tasks);
+	struct statfs fs;
+
+	(void)snprintf(s->tasks, sizeof(s->tasks), "%s", tasks ? tasks : "");
+	return same && statfs("/proc/loadavg", &fs) == 0 && fs.f_type == PROC_SUPER_MAGIC;
 }
 
 /* Is it not looked at this time? Those of families are, always: the end of one is told at once. */
@@ -642,6 +656,12 @@ static bool sleeps_on(const struct sampler *s, const struct sample_proc *p)
 	return (p->kernel && s->count % 64) || (!p->family && (s->count + (uint32_t)p->pid) % every);
 }
 
+static void sample_again(struct sampler *s, int proc, struct sample_proc *p, bool woke, uint64_t now_ns)
+{
+	if ((sleeps_on(s, p) && (p->kernel || !woke)) || sample_known(s, proc, p, now_ns) == 0)
+		p->seen = s->count;
+}
+
 int sampler_step(struct sampler *s, uint64_t now_ns)
 {
 	_cleanup_closedir_ DIR *d = opendir("/proc");
@@ -649,21 +669,27 @@ int sampler_step(struct sampler *s, uint64_t now_ns)
 	size_t known = s->n_procs;
 	struct sample_proc *p;
 	struct dirent *ent;
-	bool woke;
+	char loadavg[100];
+	bool woke, lists;
 	int r = 0;
 
 	if (!d)
 		return -errno;
-	woke = somebody_woke(s);
+	if (file_read_small("/proc/loadavg", loadavg, sizeof(loadavg)) <= 0)
+		loadavg[0] = '\0';
+	woke = somebody_woke(s, loadavg);
 	s->count++;
-	while (r == 0 && (ent = readdir(d))) {
+	lists = !same_tasks(s, loadavg) || s->count % LISTS_EVERY == 0;
+	for (size_t i = 0; !lists && i < known; i++)
+		sample_again(s, dirfd(d), &s->procs[i], woke, now_ns);
+	while (lists && r == 0 && (ent = readdir(d))) {
 		if (!isdigit((unsigned char)ent->d_name[0]))
 			continue;
 		p = find_among(s, known, atoi(ent->d_name));
 		if (!p)
 			r = sample_new(s, dirfd(d), atoi(ent->d_name), now_ns);
-		else if ((sleeps_on(s, p) && (p->kernel || !woke)) || sample_known(s, dirfd(d), p, now_ns) == 0)
-			p->seen = s->count;
+		else
+			sample_again(s, dirfd(d), p, woke, now_ns);
 	}
 	settle_sample(s, known);
 	look_behind(s);

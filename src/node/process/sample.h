@@ -55,6 +55,7 @@ struct sampler {
 	size_t n_procs, cap;
 	uint32_t count; /* samples so far */
 	uint64_t last_ns;
+	char tasks[32]; /* the end of /proc/loadavg then */
 	long tick_hz, page_size;
 	/* limits from the configuration, 0: none; and what is kept for the owner */
 	uint32_t cpus_limit_milli, cpus_kept_milli;
